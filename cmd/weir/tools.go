@@ -30,10 +30,12 @@ import (
 	"weir/internal/tool/producerperf"
 	"weir/internal/tool/quorum"
 	"weir/internal/tool/reassign"
+	"weir/internal/tool/replicaverification"
 	"weir/internal/tool/sharegroups"
 	"weir/internal/tool/shell"
 	"weir/internal/tool/stop"
 	"weir/internal/tool/storage"
+	"weir/internal/tool/streamsgroups"
 	"weir/internal/tool/streamsreset"
 	"weir/internal/tool/topics"
 	"weir/internal/tool/transactions"
@@ -43,40 +45,42 @@ import (
 // tools are Apache Kafka's command-line tools: "weir NAME", kafka-NAME and kafka-NAME.sh.
 func tools() []cli.Command {
 	return []cli.Command{
+		acls.Command(),
+		apiversions.Command(),
+		clientmetrics.Command(),
 		cluster.Command(),
 		configs.Command(),
 		consoleconsumer.Command(),
 		consoleconsumer.ShareCommand(),
 		consoleproducer.Command(),
+		consumergroups.Command(),
 		consumerperf.Command(),
 		consumerperf.ShareCommand(),
-		e2elatency.Command(),
-		producerperf.Command(),
+		delegationtokens.Command(),
 		deleterecords.Command(),
+		dumplog.Command(),
+		e2elatency.Command(),
 		election.Command(),
+		features.Command(),
+		groups.Command(),
+		jmxCommand(),
 		logdirs.Command(),
 		offsets.Command(),
-		apiversions.Command(),
-		clientmetrics.Command(),
-		features.Command(),
+		producerperf.Command(),
 		quorum.Command(),
 		reassign.Command(),
-		topics.Command(),
-		verifiable.ConsumerCommand(),
-		verifiable.ProducerCommand(),
-		dumplog.Command(),
-		storage.Command(),
+		replicaverification.Command(),
+		sharegroups.Command(),
 		shell.Command(),
 		startCommand(),
 		stop.Command(),
-		jmxCommand(),
-		consumergroups.Command(),
-		groups.Command(),
-		transactions.Command(),
+		storage.Command(),
+		streamsgroups.Command(),
 		streamsreset.Command(),
-		sharegroups.Command(),
-		delegationtokens.Command(),
-		acls.Command(),
+		topics.Command(),
+		transactions.Command(),
+		verifiable.ConsumerCommand(),
+		verifiable.ProducerCommand(),
 	}
 }
 

@@ -14,11 +14,11 @@ import (
 )
 
 // streamsApp is an instance of a Kafka Streams application, as far as its group is concerned: it reads a topic and keeps a
-// store, whose changelog is its internal topic. It never works, but commits an offset, so that its group stays. Its session
-// lives for 45 seconds.
+// store, whose changelog is its internal topic. It never works, but commits an offset, so that its group stays.
 type streamsApp struct {
-	node *testnode.Node
-	beat *kmsg.StreamsGroupHeartbeatRequest
+	node   *testnode.Node
+	client *kgo.Client
+	beat   *kmsg.StreamsGroupHeartbeatRequest
 }
 
 // joinStreams starts the only instance of an application, and returns when it has tasks.
@@ -36,7 +36,8 @@ func joinStreams(t *testing.T, n *testnode.Node, d *datadriven.TestData) *stream
 	top := kmsg.NewStreamsGroupHeartbeatRequestTopology()
 	top.Epoch, top.Subtopologies = 1, []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{part}
 	req.Topology, req.ActiveTasks, req.StandbyTasks, req.WarmupTasks = &top, []kmsg.TaskIDs{}, []kmsg.TaskIDs{}, []kmsg.TaskIDs{}
-	a := &streamsApp{n, req}
+	a := &streamsApp{n, n.Client(t), req}
+	n.Admin(t).FindGroupCoordinators(t.Context(), req.Group) // the first to ask has __consumer_offsets created
 	testnode.Until(t, testnode.Patience, "tasks of "+req.Group, func() error {
 		resp := a.heartbeat(t)
 		if len(resp.ActiveTasks) == 0 {
@@ -52,14 +53,13 @@ func joinStreams(t *testing.T, n *testnode.Node, d *datadriven.TestData) *stream
 
 func (a *streamsApp) heartbeat(t *testing.T) *kmsg.StreamsGroupHeartbeatResponse {
 	t.Helper()
-	r, err := a.node.Client(t).Broker(int(a.node.ID)).RetriableRequest(t.Context(), a.beat)
-	if err != nil {
-		t.Fatal(err)
-	}
-	resp := r.(*kmsg.StreamsGroupHeartbeatResponse)
-	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
-		t.Fatal(err)
-	}
+	var resp *kmsg.StreamsGroupHeartbeatResponse
+	testnode.Until(t, testnode.Patience, "a heartbeat of "+a.beat.Group, func() (err error) {
+		if resp, err = a.beat.RequestWith(t.Context(), a.client.SeedBrokers()[0]); err != nil {
+			return err
+		}
+		return kerr.ErrorForCode(resp.ErrorCode)
+	})
 	a.beat.MemberEpoch = resp.MemberEpoch
 	a.beat.Topology, a.beat.ProcessID, a.beat.RebalanceTimeoutMillis = nil, nil, -1
 	a.beat.ActiveTasks, a.beat.StandbyTasks, a.beat.WarmupTasks = nil, nil, nil

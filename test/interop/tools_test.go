@@ -185,6 +185,9 @@ func (s *stage) run(t *testing.T, d *datadriven.TestData) string {
 	t.Helper()
 	switch d.Cmd {
 	case "run":
+		for _, a := range s.apps {
+			a.heartbeat(t)
+		}
 		return s.tool(t, d)
 	case "file":
 		if err := os.WriteFile(filepath.Join(s.nodes[0].Dir, d.CmdArgs[0].Key), []byte(s.given(d.Input)), 0o644); err != nil {
@@ -198,6 +201,7 @@ func (s *stage) run(t *testing.T, d *datadriven.TestData) string {
 		s.apps[d.CmdArgs[0].Key] = joinStreams(t, s.nodes[0], d)
 	case "streams-end":
 		s.apps[d.CmdArgs[0].Key].end(t)
+		delete(s.apps, d.CmdArgs[0].Key)
 	case "kill", "stop", "start":
 		for _, id := range d.CmdArgs {
 			i := slices.IndexFunc(s.nodes, func(n *testnode.Node) bool { return fmt.Sprint(n.ID) == id.Key })
@@ -235,7 +239,7 @@ func (s *stage) tool(t *testing.T, d *datadriven.TestData) string {
 	}
 	run := testnode.ToolFor
 	if s.tools == testnode.Ours {
-		run = ownTool
+		run = testnode.OwnToolFor
 	}
 	once := func() string {
 		if s.cluster == testnode.Ours {
@@ -268,15 +272,6 @@ func (s *stage) tool(t *testing.T, d *datadriven.TestData) string {
 	return out
 }
 
-// ownTool runs a tool of ours, or that of Apache Kafka while there is none.
-func ownTool(t testing.TB, limit time.Duration, stdin, tool string, args ...string) testnode.Output {
-	const noSuchTool = 127
-	if out := testnode.OwnToolFor(t, limit, stdin, tool, args...); out.Code != noSuchTool {
-		return out
-	}
-	return testnode.ToolFor(t, limit, stdin, tool, args...)
-}
-
 // Our tools print a failure as one message, Apache Kafka's also as exceptions with their class and logger, and with a usage; and
 // argparse4j breaks lines. See "exceptions" in docs/differences.md.
 var (
@@ -294,7 +289,7 @@ var (
 
 // alike compares what a tool of ours prints with what Apache Kafka's printed, with failures told once and plainly.
 func alike(ours, theirs string) bool {
-	dressed := javaClass.MatchString(theirs) || strings.Contains(theirs, "(usage)")
+	dressed := javaClass.MatchString(theirs) || javaLogger.MatchString(theirs) || strings.Contains(theirs, "(usage)")
 	return message(ours, dressed) == message(theirs, dressed)
 }
 

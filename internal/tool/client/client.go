@@ -130,6 +130,14 @@ func (c *Client) TimeoutMs() int32 {
 	return int32(c.Props.Duration("request.timeout.ms", 30*time.Second).Milliseconds())
 }
 
+// CheckAddresses refuses a list that is not host:port,… in the words of the tools that look at it before they connect.
+func CheckAddresses(list string) error {
+	if _, err := addresses(list); err != nil {
+		return cli.Failf("Please provide valid host:port like host1:9091,host2:9092\n")
+	}
+	return nil
+}
+
 // addresses checks a list of host:port as Apache Kafka's clients do.
 func addresses(list string) ([]string, error) {
 	if list == "" {

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -45,4 +46,21 @@ func Pattern(text string) (func(name string) bool, error) {
 		return nil, &cli.Failure{Text: text + " is an invalid regex.", Hint: err.Error(), Code: 1}
 	}
 	return re.MatchString, nil
+}
+
+// DeleteTopics deletes topics, each on its own. The error is that of the first one that is refused.
+func (c *Client) DeleteTopics(ctx context.Context, topics []string) error {
+	if len(topics) == 0 {
+		return nil
+	}
+	done, err := c.Admin.DeleteTopics(ctx, topics...)
+	if err != nil {
+		return c.Explain("deleteTopics", err)
+	}
+	for _, t := range done.Sorted() {
+		if t.Err != nil {
+			return fmt.Errorf("deletion of topic %s: %w", t.Topic, t.Err)
+		}
+	}
+	return nil
 }

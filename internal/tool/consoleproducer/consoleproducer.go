@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -100,13 +99,11 @@ func checkFlags(e *cli.Env, g *cli.Given) error {
 	if err := g.Need("topic"); err != nil {
 		return err
 	}
-	for _, b := range strings.Split(g.Value("bootstrap-server"), ",") {
-		if !g.Has("bootstrap-server") {
-			return cli.Failf("Error while validating the bootstrap address")
-		}
-		if i := strings.LastIndexByte(b, ':'); i <= 0 || strings.Trim(b[i+1:], "0123456789") != "" || b[i+1:] == "" {
-			return cli.Failf("Please provide valid host:port like host1:9091,host2:9092\n")
-		}
+	if !g.Has("bootstrap-server") {
+		return cli.Failf("Error while validating the bootstrap address")
+	}
+	if err := client.CheckAddresses(g.Value("bootstrap-server")); err != nil {
+		return err
 	}
 	for _, old := range [][2]string{{"reader-property", "property"}, {"command-property", "producer-property"}, {"command-config", "producer.config"}} {
 		if g.Has(old[0]) && g.Has(old[1]) {

@@ -107,16 +107,8 @@ func check(e *cli.Env, g *cli.Given) error {
 			return err
 		}
 	}
-	if g.Has("describe") {
-		if !g.Has("group") && !g.Has("all-groups") {
-			return cli.Failf("Option [describe] takes one of these options: [all-groups], [group]")
-		}
-		if len(g.Given("members", "offsets", "state")) > 1 {
-			return cli.Failf("Option [describe] takes at most one of these options: [members], [offsets], [state]")
-		}
-		if g.Value("state") != "" {
-			return cli.Failf("Option [describe] does not take a value for [state]")
-		}
+	if err := group.CheckDescribe(g); err != nil {
+		return err
 	}
 	if g.Has("delete") {
 		if !g.Has("group") && !g.Has("all-groups") {
@@ -158,19 +150,5 @@ func validate(e *cli.Env, pattern string) {
 
 // chosen are the groups that a command means.
 func chosen(ctx context.Context, c *client.Client, g *cli.Given) ([]string, error) {
-	if !g.Has("all-groups") {
-		var out []string
-		for _, id := range g.Values("group") {
-			if !slices.Contains(out, id) {
-				out = append(out, id)
-			}
-		}
-		return out, nil
-	}
-	all, err := group.List(ctx, c, group.Filter{Types: []string{"classic", "consumer"}, Protocols: []string{"", "consumer"}})
-	var out []string
-	for _, l := range all {
-		out = append(out, l.ID)
-	}
-	return out, err
+	return group.Chosen(ctx, c, g, group.Filter{Types: types, Protocols: []string{"", "consumer"}})
 }

@@ -101,7 +101,7 @@ func offsets(ctx context.Context, c *client.Client, g group.Consumer, verbose bo
 		v.Add(line...)
 	}
 	if !verbose {
-		v.Drop(3)
+		v.Drop("LEADER-EPOCH")
 	}
 	return v, nil
 }
@@ -139,7 +139,7 @@ func members(g group.Consumer, verbose bool) group.View {
 		}
 	}
 	if !static {
-		v.Drop(2)
+		v.Drop("GROUP-INSTANCE-ID")
 	}
 	return v
 }
@@ -162,8 +162,7 @@ func state(g group.Consumer, verbose bool) group.View {
 	}
 	v.Add(line...)
 	if !verbose {
-		v.Drop(5)
-		v.Drop(4)
+		v.Drop("GROUP-EPOCH", "TARGET-ASSIGNMENT-EPOCH")
 	}
 	return v
 }

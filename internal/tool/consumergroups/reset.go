@@ -67,7 +67,7 @@ func reset(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) erro
 			}
 		}
 	}
-	return group.PrintPlan(e, g, ids, plan)
+	return group.PrintPlan(e, g, ids, plan, group.PlanColumns())
 }
 
 // what reads the flags that say where to and for which topics.

@@ -58,8 +58,13 @@ func ReadPlan(file string, groups []string) (Plan, error) {
 	return out, nil
 }
 
+// PlanColumns are the columns of new offsets for consumer and share groups.
+func PlanColumns() []Column {
+	return []Column{{Title: "GROUP", Width: 15}, {Title: "TOPIC", Width: 15}, {Title: "PARTITION", Width: 10}, {Title: "NEW-OFFSET"}}
+}
+
 // PrintPlan prints new offsets: as rows, with --export as a file for --from-file, or as data with --output.
-func PrintPlan(e *cli.Env, g *cli.Given, ids []string, plan Plan) error {
+func PrintPlan(e *cli.Env, g *cli.Given, ids []string, plan Plan, columns []Column) error {
 	data := cli.Table{Columns: []string{"group", "topic", "partition", "newOffset"}}
 	var rows [][]string
 	for _, id := range ids {
@@ -85,6 +90,6 @@ func PrintPlan(e *cli.Env, g *cli.Given, ids []string, plan Plan) error {
 		return w.Error()
 	}
 	e.Println()
-	Print(e, []Column{{Title: "GROUP", Width: 15}, {Title: "TOPIC", Width: 15}, {Title: "PARTITION", Width: 10}, {Title: "NEW-OFFSET", Width: 0}}, rows)
+	Print(e, columns, rows)
 	return nil
 }

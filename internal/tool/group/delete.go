@@ -15,8 +15,8 @@ import (
 
 // Delete deletes groups of a kind ("consumer"), and tells which went and which did not. Some may be known not to be
 // deletable: they are not asked for.
-func Delete(ctx context.Context, e *cli.Env, c *client.Client, kind string, ids []string, not map[string]error) error {
-	var gone, kept []string
+func Delete(ctx context.Context, e *cli.Env, c *client.Client, kind string, ids []string, not map[string]error) (gone []string, err error) {
+	var kept []string
 	for _, id := range ids {
 		if err := not[id]; err != nil {
 			kept = append(kept, notDeleted(id, err))
@@ -28,12 +28,12 @@ func Delete(ctx context.Context, e *cli.Env, c *client.Client, kind string, ids 
 		req.Groups = ids
 		resp, err := client.Ask[*kmsg.DeleteGroupsResponse](ctx, c, "deleteConsumerGroups", req)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		for _, id := range ids {
 			i := slices.IndexFunc(resp.Groups, func(g kmsg.DeleteGroupsResponseGroup) bool { return g.Group == id })
 			if i < 0 {
-				return fmt.Errorf("the answer says nothing about group '%s'", id)
+				return nil, fmt.Errorf("the answer says nothing about group '%s'", id)
 			}
 			if err := client.Refused(resp.Groups[i].ErrorCode, resp.Groups[i].ErrorMessage); err != nil {
 				kept = append(kept, notDeleted(id, err))
@@ -42,21 +42,29 @@ func Delete(ctx context.Context, e *cli.Env, c *client.Client, kind string, ids 
 			}
 		}
 	}
-	names := ""
-	if gone != nil {
-		names = "'" + strings.Join(hashorder.Map(gone, 0, hashorder.String), "', '") + "'" // in the order of a Java HashMap
-	}
+	names := Quoted(gone)
 	if kept == nil {
 		e.Printf("Deletion of requested %s groups (%s) was successful.\n", kind, names)
-		return nil
+		return gone, nil
 	}
 	e.Printf("\nError: Deletion of some %s groups failed:\n%s\n", kind, strings.Join(kept, "\n"))
 	if gone != nil {
+		if kind == "streams" { // that tool alone ends the sentence
+			names += "."
+		}
 		e.Printf("\nThese %s groups were deleted successfully: %s\n", kind, names)
 	}
-	return nil
+	return gone, nil
 }
 
 func notDeleted(id string, why error) string {
 	return fmt.Sprintf("* Group '%s' could not be deleted due to: %v", id, why)
+}
+
+// Quoted lists groups as messages do, in the order of a Java HashMap: 'a', 'b'.
+func Quoted(ids []string) string {
+	if len(ids) == 0 {
+		return ""
+	}
+	return "'" + strings.Join(hashorder.Map(ids, 0, hashorder.String), "', '") + "'"
 }

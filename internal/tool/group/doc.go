@@ -9,7 +9,9 @@
 //	csv.go        --export and --from-file
 //	when.go       dates and durations in Java's forms
 //	list.go       --list; connecting
-//	delete.go     --delete
+//	flags.go      which flags go together, which groups they mean
+//	streams.go    internal topics of Kafka Streams applications
+//	delete.go     --delete; deleteoffsets.go: --delete-offsets
 //	view.go       tables of --describe, and their data for --output; columns.go prints them
 //	failure.go    how these tools fail
 package group

@@ -28,11 +28,22 @@ func (v *View) Add(line ...any) {
 	v.Rows, v.Data.Rows = append(v.Rows, row), append(v.Data.Rows, line)
 }
 
-// Drop takes a column out of the text; data keeps it.
-func (v *View) Drop(column int) {
-	v.Columns = slices.Delete(v.Columns, column, column+1)
-	for i := range v.Rows {
-		v.Rows[i] = slices.Delete(v.Rows[i], column, column+1)
+// IfKnown is a number for Add, where a negative one stands for unknown.
+func IfKnown[N int32 | int64](n N) any {
+	if n < 0 {
+		return nil
+	}
+	return n
+}
+
+// Drop takes the columns with these titles out of the text; data keeps them.
+func (v *View) Drop(titles ...string) {
+	for _, title := range titles {
+		at := slices.IndexFunc(v.Columns, func(c Column) bool { return c.Title == title })
+		v.Columns = slices.Delete(v.Columns, at, at+1)
+		for i := range v.Rows {
+			v.Rows[i] = slices.Delete(v.Rows[i], at, at+1)
+		}
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -61,8 +60,6 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 	return f
 }
 
-var address = regexp.MustCompile(`^[^,\s]+:\d+(,[^,\s]+:\d+)*$`)
-
 func get(ctx context.Context, e *cli.Env, args []string) error {
 	g, err := syntax().Parse(e, args)
 	if err != nil {
@@ -71,8 +68,8 @@ func get(ctx context.Context, e *cli.Env, args []string) error {
 	if err := g.Need("bootstrap-server"); err != nil {
 		return err
 	}
-	if !address.MatchString(g.Value("bootstrap-server")) {
-		e.Errorf("Please provide valid host:port like host1:9091,host2:9092")
+	if err := client.CheckAddresses(g.Value("bootstrap-server")); err != nil {
+		e.Errorf("%v", err)
 		return cli.Exit(1)
 	}
 	wanted, err := filter(g)

@@ -35,7 +35,8 @@ func remove(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) err
 			kept[id] = fmt.Errorf("Share group '%s' is not EMPTY.", id) //nolint:staticcheck // Apache Kafka's words
 		}
 	}
-	return group.Delete(ctx, e, c, "share", ids, kept)
+	_, err = group.Delete(ctx, e, c, "share", ids, kept)
+	return err
 }
 
 // removeOffsets forgets from where a group reads topics.
@@ -119,7 +120,7 @@ func reset(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) erro
 			return err
 		}
 	}
-	return group.PrintPlan(e, g, []string{id}, group.Plan{id: offsets})
+	return group.PrintPlan(e, g, []string{id}, group.Plan{id: offsets}, group.PlanColumns())
 }
 
 func scope(ctx context.Context, c *client.Client, g *cli.Given, id string, topics []group.Topic) ([]group.Partition, error) {

@@ -93,16 +93,8 @@ func check(g *cli.Given) error {
 	if err := g.Need("bootstrap-server"); err != nil {
 		return err
 	}
-	if g.Has("describe") {
-		if !g.Has("group") && !g.Has("all-groups") {
-			return cli.Failf("Option [describe] takes one of these options: [all-groups], [group]")
-		}
-		if len(g.Given("members", "offsets", "state")) > 1 {
-			return cli.Failf("Option [describe] takes at most one of these options: [members], [offsets], [state]")
-		}
-		if g.Value("state") != "" {
-			return cli.Failf("Option [describe] does not take a value for [state]")
-		}
+	if err := group.CheckDescribe(g); err != nil {
+		return err
 	}
 	if g.Has("delete") && !g.Has("group") && !g.Has("all-groups") {
 		return cli.Failf("Option [delete] takes the options [group] or [all-groups]")
@@ -127,11 +119,8 @@ func check(g *cli.Given) error {
 }
 
 func checkReset(g *cli.Given) error {
-	if g.Has("dry-run") && g.Has("execute") {
-		return cli.Failf("Option [reset-offsets] only accepts one of [execute] and [dry-run]")
-	}
-	if !g.Has("dry-run") && !g.Has("execute") {
-		return cli.Failf("Option [reset-offsets] takes the option: [execute] or [dry-run]")
+	if err := group.CheckExecute(g); err != nil {
+		return err
 	}
 	if !g.Has("group") {
 		return cli.Failf("Option [reset-offsets] takes the option: [group]")
@@ -147,13 +136,5 @@ func checkReset(g *cli.Given) error {
 
 // chosen are the groups that a command means.
 func chosen(ctx context.Context, c *client.Client, g *cli.Given) ([]string, error) {
-	if !g.Has("all-groups") {
-		return g.Values("group"), nil
-	}
-	all, err := group.List(ctx, c, group.Filter{Types: []string{"share"}})
-	var out []string
-	for _, l := range all {
-		out = append(out, l.ID)
-	}
-	return out, err
+	return group.Chosen(ctx, c, g, group.Filter{Types: []string{"share"}})
 }

@@ -98,16 +98,10 @@ func offsets(ctx context.Context, c *client.Client, id string, verbose bool) (gr
 	}
 	for _, p := range group.Sorted(starts) {
 		s := starts[p]
-		known := func(n int64) any {
-			if n < 0 {
-				return nil
-			}
-			return n
-		}
-		v.Add(id, p.Topic, p.Partition, known(int64(s.LeaderEpoch)), known(s.StartOffset), known(s.Lag))
+		v.Add(id, p.Topic, p.Partition, group.IfKnown(s.LeaderEpoch), group.IfKnown(s.StartOffset), group.IfKnown(s.Lag))
 	}
 	if !verbose {
-		v.Drop(3)
+		v.Drop("LEADER-EPOCH")
 	}
 	return v, nil
 }
@@ -157,7 +151,7 @@ func members(g shared, verbose bool) group.View {
 		v.Add(g.GroupID, m.MemberID, m.ClientHost, m.ClientID, len(ps), m.MemberEpoch, group.Assignment(ps))
 	}
 	if !verbose {
-		v.Drop(5)
+		v.Drop("MEMBER-EPOCH")
 	}
 	return v
 }
@@ -176,8 +170,7 @@ func state(ctx context.Context, c *client.Client, g shared, verbose bool) (group
 	}
 	v.Add(g.GroupID, at[g.GroupID].String(), g.GroupState, g.GroupEpoch, g.AssignmentEpoch, len(g.Members))
 	if !verbose {
-		v.Drop(4)
-		v.Drop(3)
+		v.Drop("GROUP-EPOCH", "ASSIGNMENT-EPOCH")
 	}
 	return v, nil
 }

@@ -108,7 +108,7 @@ func work(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error
 	}
 	e.Printf("Deleting %s internal topics %s\n", kind, list(doomed))
 	if !g.Has("dry-run") {
-		if err := drop(ctx, c, doomed); err != nil {
+		if err := c.DeleteTopics(ctx, doomed); err != nil {
 			return err
 		}
 	}

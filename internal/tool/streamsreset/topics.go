@@ -3,7 +3,6 @@ package streamsreset
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -11,6 +10,7 @@ import (
 
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
+	"weir/internal/tool/group"
 )
 
 // existing are all topics, with how many partitions they have.
@@ -28,18 +28,13 @@ func existing(ctx context.Context, c *client.Client) (map[string]int32, error) {
 	return out, nil
 }
 
-// internal says whether Kafka Streams has made a topic for an application: it begins and ends in certain ways.
-func internal(id, topic string) bool {
-	return strings.HasPrefix(topic, id+"-") && slices.ContainsFunc(
-		[]string{"-changelog", "-repartition", "-subscription-registration-topic", "-subscription-response-topic"},
-		func(end string) bool { return strings.HasSuffix(topic, end) })
-}
-
 // doomed are the internal topics to delete: those given, or all.
 func doomed(g *cli.Given, id string, topics map[string]int32) ([]string, error) {
+	// What the user calls input is never the application's own, whatever its name looks like.
+	named := slices.Concat(cli.Items(g.Value("input-topics")), cli.Items(g.Value("intermediate-topics")))
 	var all []string
 	for t := range topics {
-		if internal(id, t) {
+		if group.IsInternalTopic(id, t) && !slices.Contains(named, t) {
 			all = append(all, t)
 		}
 	}
@@ -55,22 +50,6 @@ func doomed(g *cli.Given, id string, topics map[string]int32) ([]string, error) 
 		}
 	}
 	return some, nil
-}
-
-func drop(ctx context.Context, c *client.Client, topics []string) error {
-	if len(topics) == 0 {
-		return nil
-	}
-	done, err := c.Admin.DeleteTopics(ctx, topics...)
-	if err != nil {
-		return c.Explain("deleteTopics", err)
-	}
-	for _, t := range done.Sorted() {
-		if t.Err != nil {
-			return fmt.Errorf("deletion of topic %s: %w", t.Topic, t.Err)
-		}
-	}
-	return nil
 }
 
 func list(items []string) string { return "[" + strings.Join(items, ", ") + "]" }

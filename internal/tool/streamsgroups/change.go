@@ -1,0 +1,186 @@
+package streamsgroups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/tool/cli"
+	"weir/internal/tool/client"
+	"weir/internal/tool/group"
+)
+
+// remove deletes groups, each on its own: those without members go. Internal topics go only after their group has.
+func remove(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids []string) error {
+	apps, kept := map[string]*application{}, map[string]error{}
+	for _, id := range ids {
+		switch app, err := ask(ctx, c, id); {
+		case errors.Is(err, kerr.GroupIDNotFound):
+			kept[id] = fmt.Errorf("Group '%s' does not exist or is not a streams group.", id) //nolint:staticcheck // Apache Kafka's words
+		case err != nil:
+			return err
+		case app.State != "Empty":
+			kept[id] = fmt.Errorf("Streams group '%s' is not EMPTY.", id) //nolint:staticcheck // Apache Kafka's words
+		default:
+			apps[id] = app
+		}
+	}
+	gone, err := group.Delete(ctx, e, c, "streams", ids, kept)
+	if err != nil || !g.Has("delete-all-internal-topics") {
+		return err
+	}
+	var cleared, failures []string
+	for _, id := range gone {
+		topics := internalTopics(e, apps[id])
+		if err := c.DeleteTopics(ctx, topics); err != nil {
+			failures = append(failures, fmt.Sprintf("* Internal topics of the streams group '%s' could not be deleted due to: %v", id, err))
+		} else if topics != nil {
+			cleared = append(cleared, id)
+		}
+	}
+	if cleared != nil {
+		e.Printf("Deletion of associated internal topics of the streams groups (%s) was successful.\n", group.Quoted(cleared))
+	}
+	if failures != nil {
+		e.Printf("\nError: Deletion of some associated internal topics failed:\n%s\n", strings.Join(failures, "\n"))
+	}
+	return nil
+}
+
+// internalTopics are the changelog and repartition topics that the application has made. A source topic that serves as a
+// changelog is the user's.
+func internalTopics(e *cli.Env, app *application) []string {
+	var out []string
+	for _, s := range app.Topology.Subtopologies {
+		for _, topic := range names(slices.Concat(s.StateChangelogTopics, s.RepartitionSourceTopics)) {
+			switch {
+			case isSource(app, topic):
+			case group.IsInternalTopic(app.Group, topic):
+				out = append(out, topic)
+			default:
+				e.Printf("\nError: The internal topic '%s' is not inferred as internal and thus will not be deleted with the group '%s'.\n", topic, app.Group)
+			}
+		}
+	}
+	return out
+}
+
+func isSource(app *application, topic string) bool {
+	return slices.ContainsFunc(app.Topology.Subtopologies, func(s kmsg.StreamsGroupDescribeResponseGroupTopologySubtopology) bool {
+		return slices.Contains(s.SourceTopics, topic)
+	})
+}
+
+// inputs are the partitions of source topics for which the application has committed offsets.
+func inputs(ctx context.Context, c *client.Client, app *application) ([]group.Partition, error) {
+	committed, err := group.Committed(ctx, c, app.Group)
+	return slices.DeleteFunc(group.Sorted(committed), func(p group.Partition) bool { return !isSource(app, p.Topic) }), err
+}
+
+func removeOffsets(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, id string) error {
+	topics, err := group.ParseTopics(g.Values("input-topic"))
+	if err != nil {
+		return err
+	}
+	if g.Has("all-input-topics") {
+		app, err := ask(ctx, c, id)
+		if err != nil {
+			return err
+		}
+		ps, err := inputs(ctx, c, app)
+		if err != nil {
+			return err
+		}
+		topics = nil
+		for _, p := range ps { // sorted by topic
+			if n := len(topics); n == 0 || topics[n-1].Name != p.Topic {
+				topics = append(topics, group.Topic{Name: p.Topic})
+			}
+			last := &topics[len(topics)-1]
+			last.Partitions = append(last.Partitions, p.Partition)
+		}
+	}
+	return group.DeleteOffsets(ctx, e, c, g.Output, id, topics)
+}
+
+// reset moves offsets, or shows where they would go. Everything is read, checked and asked for before the first change.
+func reset(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids []string) error {
+	target, err := group.ParseTarget(g, ids, time.Now())
+	if err != nil {
+		return err
+	}
+	plan := group.Plan{}
+	var planned []*application
+	for _, id := range ids {
+		app, err := ask(ctx, c, id)
+		if app == nil || err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+			return err
+		}
+		ps, refusal, err := scope(ctx, c, g, app)
+		if err != nil {
+			return err
+		}
+		if refusal != "" {
+			e.Printf("\nError: %s\n", refusal)
+			continue
+		}
+		if plan[id], err = target.Resolve(ctx, c, id, ps); err != nil {
+			return err
+		}
+		planned = append(planned, app)
+	}
+	for _, text := range target.Moved {
+		e.Println("\n" + text)
+	}
+	if g.Has("execute") {
+		for _, app := range planned {
+			if err := group.Store(ctx, c, app.Group, plan[app.Group]); err != nil {
+				return err
+			}
+			deleteInternalTopics(ctx, e, c, g, app)
+		}
+	}
+	return group.PrintPlan(e, g, ids, plan, []group.Column{
+		{Title: "GROUP", Width: 30, Fixed: true}, {Title: "TOPIC", Width: 30, Fixed: true}, {Title: "PARTITION", Width: 10}, {Title: "NEW-OFFSET", Width: 15},
+	})
+}
+
+// scope are the partitions whose offsets are to move, or why none of this group's can.
+func scope(ctx context.Context, c *client.Client, g *cli.Given, app *application) (ps []group.Partition, refusal string, err error) {
+	if len(app.Members) > 0 {
+		return nil, fmt.Sprintf("Assignments can only be reset if the group '%s' is inactive, but the current state is %s.", app.Group, app.State), nil
+	}
+	read, err := inputs(ctx, c, app)
+	if err != nil || g.Has("all-input-topics") {
+		return read, "", err
+	}
+	topics, err := group.ParseTopics(g.Values("input-topic"))
+	if err != nil {
+		return nil, "", err
+	}
+	ps, err = group.Scope(ctx, c, topics)
+	if slices.ContainsFunc(ps, func(p group.Partition) bool { return !slices.Contains(read, p) }) {
+		refusal = fmt.Sprintf("One or more topics are not part of the group '%s'.", app.Group)
+	}
+	return ps, refusal, err
+}
+
+// deleteInternalTopics deletes what the flags of a reset name. A failure is told and the reset stands.
+func deleteInternalTopics(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, app *application) {
+	topics := g.Values("delete-internal-topic")
+	if g.Has("delete-all-internal-topics") {
+		topics = internalTopics(e, app)
+	}
+	switch err := c.DeleteTopics(ctx, topics); {
+	case errors.Is(err, kerr.UnknownTopicOrPartition):
+		e.Printf("\nError: Deleting internal topics for group '%s' failed because the topics do not exist.\n", app.Group)
+	case err != nil:
+		e.Printf("\nError: Deleting internal topics for group '%s' failed due to %v\n", app.Group, err)
+	}
+}

@@ -1,0 +1,133 @@
+// Package streamsgroups is the command kafka-streams-groups: the groups of Kafka Streams applications whose tasks the brokers
+// assign (KIP-1071).
+//
+//	command.go   flags, and which of them go together
+//	describe.go  --list and --describe
+//	change.go    --delete, --delete-offsets and --reset-offsets
+package streamsgroups
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"weir/internal/tool/cli"
+	"weir/internal/tool/group"
+)
+
+var streamsOnly = group.Filter{Types: []string{"streams"}}
+
+func flags() *cli.Jopt {
+	return &cli.Jopt{
+		About: "Lists, describes and deletes streams groups, and moves the offsets of their input.",
+		Options: slices.Concat([]cli.Option{
+			{Name: "bootstrap-server", Arg: "host:port,…", Help: "brokers to connect to"},
+			{Name: "command-config", Arg: "file", Help: "settings of the client, for example for TLS and SASL"},
+			{Name: "timeout", Arg: "ms", Help: "how long the cluster is asked for"},
+			{Name: "list", Help: "names of all streams groups"},
+			{Name: "describe", Help: "lag of the active tasks of --group or --all-groups; or --members, or --state"},
+			{Name: "delete", Help: "delete --group or --all-groups. Groups with members are refused"},
+			{Name: "delete-offsets", Help: "forget what --group has committed for --input-topic or --all-input-topics"},
+			{Name: "reset-offsets", Help: "move the offsets of groups without members; needs --dry-run or --execute"},
+			{Name: "group", Arg: "name", Many: true, Help: "a group; may be given several times"},
+			{Name: "all-groups", Help: "all streams groups"},
+			{Name: "input-topic", Arg: "name[:partition,…]", Many: true, Help: "a topic that the group reads, or some of its partitions; may be given several times"},
+			{Name: "all-input-topics", Help: "all source topics for which the group has committed offsets"},
+			{Name: "delete-internal-topic", Arg: "name", Many: true, Help: "with --reset-offsets --execute: also delete this changelog or repartition topic"},
+			{Name: "delete-all-internal-topics", Help: "with --delete or --reset-offsets --execute: also delete all changelog and repartition topics"},
+			{Name: "offsets", With: []string{"describe"}, Help: "with --describe: the lag, which is the default"},
+			{Name: "members", With: []string{"describe"}, Help: "with --describe: the members and their tasks"},
+			{Name: "state", Arg: "state,…", Optional: true, With: []string{"describe", "list"}, Help: "with --describe: state and coordinator; with --list: the states, or only groups in these"},
+			{Name: "verbose", With: []string{"describe"}, Help: "with --describe: epochs, offsets, target assignments"},
+			{Name: "dry-run", Help: "with --reset-offsets: show what would change"},
+			{Name: "execute", Help: "with --reset-offsets: do it"},
+			{Name: "export", Help: "with --reset-offsets: print the new offsets as CSV, for --from-file"},
+			cli.OutputOption,
+		}, group.TargetOptions(group.Targets...)),
+		Examples: []string{
+			"--bootstrap-server 127.0.0.1:9092 --describe --group word-count --members",
+			"--bootstrap-server 127.0.0.1:9092 --reset-offsets --group word-count --all-input-topics --to-earliest --dry-run",
+			"--bootstrap-server 127.0.0.1:9092 --delete --group word-count --delete-all-internal-topics",
+		},
+	}
+}
+
+// Command is kafka-streams-groups.
+func Command() cli.Command {
+	return cli.Command{Name: "streams-groups", About: "Streams groups: lag, tasks, state; reset their offsets", Syntax: flags(), Run: run}
+}
+
+func run(ctx context.Context, e *cli.Env, args []string) error {
+	g, err := flags().Parse(e, args)
+	if err != nil {
+		return err
+	}
+	if err := cmp.Or(g.Need("bootstrap-server"), group.CheckDescribe(g), checkReset(g), checkDeletions(g), g.Alone("group", "all-groups", "list")); err != nil {
+		return err
+	}
+	if len(g.Given("list", "describe", "delete", "reset-offsets", "delete-offsets")) != 1 {
+		return cli.Failf("Command must include exactly one action: --list, --describe, --delete, --reset-offsets, or --delete-offsets.")
+	}
+	return group.Told(act(ctx, e, g), "streams", 1)
+}
+
+func act(ctx context.Context, e *cli.Env, g *cli.Given) error {
+	c, err := group.Connect(e, g)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	if g.Has("list") {
+		return list(ctx, e, c, g)
+	}
+	ids, err := group.Chosen(ctx, c, g, streamsOnly)
+	switch {
+	case err != nil:
+		return err
+	case g.Has("describe"):
+		return describe(ctx, e, c, g, ids)
+	case g.Has("delete"):
+		return remove(ctx, e, c, g, ids)
+	case g.Has("delete-offsets"):
+		return removeOffsets(ctx, e, c, g, ids[0])
+	}
+	return reset(ctx, e, c, g, ids)
+}
+
+func checkReset(g *cli.Given) error {
+	if !g.Has("reset-offsets") {
+		return nil
+	}
+	if err := group.CheckExecute(g); err != nil {
+		return err
+	}
+	if !g.Has("group") && !g.Has("all-groups") {
+		return cli.Failf("Option [reset-offsets] takes one of these options: [all-groups], [group]")
+	}
+	if len(g.Given("input-topic", "all-input-topics", "from-file")) == 0 {
+		return &cli.Failure{Text: "One of the reset scopes should be defined: --all-topics, --topic.", Hint: "this tool calls them --all-input-topics and --input-topic", Code: 1}
+	}
+	return group.CheckTargets(g, group.Targets)
+}
+
+func checkDeletions(g *cli.Given) error {
+	resetting := g.Has("reset-offsets") && g.Has("execute")
+	switch {
+	case g.Has("delete") && !g.Has("group") && !g.Has("all-groups"):
+		return cli.Failf("Option [delete] takes one of these options: [all-groups], [group]")
+	case g.Has("delete") && (g.Has("input-topic") || g.Has("all-input-topics")):
+		return cli.Failf("Kafka Streams does not support topic-specific offset deletion from a streams group.")
+	case g.Has("delete-offsets") && (!g.Has("group") || !g.Has("input-topic") && !g.Has("all-input-topics")):
+		return cli.Failf("Option [delete-offsets] takes the [group] and one of these options: [all-input-topics], [input-topic]")
+	case g.Has("delete-offsets") && len(g.Values("group")) > 1:
+		return cli.Failf("Option [delete-offsets] supports only one [group] at a time, but found: [%s]", strings.Join(g.Values("group"), ", "))
+	case g.Has("delete-all-internal-topics") && !g.Has("delete") && !g.Has("reset-offsets"):
+		return cli.Failf("Option [delete-all-internal-topics] takes one of these options: [delete], [reset-offsets]")
+	case g.Has("delete-all-internal-topics") && !g.Has("delete") && !resetting:
+		return cli.Failf("Option [delete-all-internal-topics] takes [execute] when [reset-offsets] is used.")
+	case g.Has("delete-internal-topic") && !resetting:
+		return cli.Failf("Option [delete-internal-topic] takes [reset-offsets] when [execute] is used.")
+	}
+	return nil
+}

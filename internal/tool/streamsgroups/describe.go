@@ -1,0 +1,209 @@
+package streamsgroups
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/tool/cli"
+	"weir/internal/tool/client"
+	"weir/internal/tool/group"
+)
+
+func list(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error {
+	states, err := group.Choices("state", g.Value("state"), []string{"Assigning", "Dead", "Empty", "NotReady", "Reconciling", "Stable"})
+	if err != nil {
+		return err
+	}
+	all, err := group.List(ctx, c, group.Filter{Types: streamsOnly.Types, States: states})
+	if err != nil {
+		return err
+	}
+	return group.PrintStates(e, g, all)
+}
+
+// application is a streams group as its coordinator describes it. Its Topology is never nil.
+type application = kmsg.StreamsGroupDescribeResponseGroup
+
+func ask(ctx context.Context, c *client.Client, id string) (*application, error) {
+	return client.Retry(ctx, c, func() (*application, error) {
+		at, err := group.Coordinators(ctx, c, []string{id}) // the client library does not route this request
+		if err != nil {
+			return nil, err
+		}
+		req := kmsg.NewPtrStreamsGroupDescribeRequest()
+		req.Groups = []string{id}
+		resp, err := client.AskNode[*kmsg.StreamsGroupDescribeResponse](ctx, c, "describeStreamsGroups", at[id].ID, req)
+		if err != nil {
+			return nil, err
+		}
+		if len(resp.Groups) != 1 {
+			return nil, fmt.Errorf("the answer says nothing about group '%s'", id)
+		}
+		app := &resp.Groups[0]
+		if app.Topology == nil {
+			app.Topology = new(kmsg.StreamsGroupDescribeResponseGroupTopology)
+		}
+		return app, client.Refused(app.ErrorCode, app.ErrorMessage)
+	})
+}
+
+func describe(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids []string) error {
+	var views []group.View
+	for _, id := range ids {
+		app, err := ask(ctx, c, id)
+		if err != nil {
+			return err
+		}
+		var v group.View
+		switch {
+		case g.Has("members"):
+			v = members(app, g.Has("verbose"))
+		case g.Has("state"):
+			if app.State == "Empty" && g.Output == "" {
+				e.Printf("\nError: Streams group '%s' has no active members.\n", id)
+			}
+			v, err = state(ctx, c, app, g.Has("verbose"))
+		default:
+			v, err = lags(ctx, c, app, g.Has("verbose"))
+		}
+		if err != nil {
+			return err
+		}
+		if len(app.Members) == 0 && !g.Has("state") {
+			e.Hint("%s has no members, and so no tasks to show", id)
+		}
+		v.Silent, v.Tight, v.Filled = true, true, true
+		views = append(views, v)
+	}
+	return group.Show(e, g.Output, "Streams", views)
+}
+
+// lags counts from the committed offset, without one from the start of the log.
+func lags(ctx context.Context, c *client.Client, app *application, verbose bool) (group.View, error) {
+	v := group.View{
+		Columns: []group.Column{
+			{Title: "GROUP", Width: 15}, {Title: "TOPIC", Width: 15}, {Title: "PARTITION", Width: 10}, {Title: "CURRENT-OFFSET", Width: 15},
+			{Title: "LEADER-EPOCH", Width: 15}, {Title: "LOG-END-OFFSET", Width: 15}, {Title: "OFFSET-LAG", Width: 15},
+		},
+		Data: cli.Table{Columns: []string{"group", "topic", "partition", "currentOffset", "leaderEpoch", "logEndOffset", "lag"}},
+	}
+	ps := activePartitions(app)
+	committed, err := group.Committed(ctx, c, app.Group)
+	if err != nil {
+		return v, err
+	}
+	starts, err := group.Known(ctx, c, ps, group.Earliest)
+	if err != nil {
+		return v, err
+	}
+	ends, err := group.Known(ctx, c, ps, group.Latest)
+	if err != nil {
+		return v, err
+	}
+	for _, p := range group.AsPrinted(ps) {
+		var offset, epoch any
+		from := starts[p]
+		if commit, ok := committed[p]; ok {
+			from, offset, epoch = commit.Offset, commit.Offset, group.IfKnown(commit.LeaderEpoch)
+		}
+		v.Add(app.Group, p.Topic, p.Partition, offset, epoch, ends[p], ends[p]-from)
+	}
+	if !verbose {
+		v.Columns[len(v.Columns)-1].Width = 0
+		v.Drop("CURRENT-OFFSET", "LEADER-EPOCH", "LOG-END-OFFSET")
+	}
+	return v, nil
+}
+
+// activePartitions are what the active tasks of all members read.
+func activePartitions(app *application) []group.Partition {
+	sources := map[string][]string{}
+	for _, s := range app.Topology.Subtopologies {
+		sources[s.SubtopologyID] = slices.Concat(s.SourceTopics, names(s.RepartitionSourceTopics))
+	}
+	read := map[group.Partition]bool{}
+	for _, m := range app.Members {
+		for _, tasks := range m.Assignment.ActiveTasks {
+			for _, topic := range sources[tasks.SubtopologyID] {
+				for _, n := range tasks.Partitions {
+					read[group.Partition{Topic: topic, Partition: n}] = true
+				}
+			}
+		}
+	}
+	return group.Sorted(read)
+}
+
+func names(topics []kmsg.TopicInfo) []string {
+	var out []string
+	for _, t := range topics {
+		out = append(out, t.Topic)
+	}
+	return out
+}
+
+func members(app *application, verbose bool) group.View {
+	v := group.View{
+		Columns: []group.Column{
+			{Title: "GROUP", Width: 15}, {Title: "TARGET-ASSIGNMENT-EPOCH", Width: 25}, {Title: "TOPOLOGY-EPOCH", Width: 14}, {Title: "MEMBER", Width: 15},
+			{Title: "MEMBER-PROTOCOL", Width: 15}, {Title: "MEMBER-EPOCH", Width: 15}, {Title: "PROCESS", Width: 15}, {Title: "CLIENT-ID", Width: 15},
+			{Title: "ASSIGNMENTS"},
+		},
+		Data: cli.Table{Columns: []string{"group", "assignmentEpoch", "topologyEpoch", "memberId", "protocol", "memberEpoch", "processId", "clientId", "assignment"}},
+	}
+	for _, m := range app.Members {
+		protocol, tasks := "streams", assignment("", m.Assignment)
+		if m.IsClassic {
+			protocol = "classic"
+		}
+		if verbose {
+			tasks += assignment("TARGET-", m.TargetAssignment)
+		}
+		v.Add(app.Group, app.AssignmentEpoch, app.Topology.Epoch, m.MemberID, protocol, m.MemberEpoch, m.ProcessID, m.ClientID, tasks)
+	}
+	if !verbose {
+		v.Drop("TARGET-ASSIGNMENT-EPOCH", "TOPOLOGY-EPOCH", "MEMBER-PROTOCOL", "MEMBER-EPOCH")
+	}
+	return v
+}
+
+// assignment writes tasks as "ACTIVE: 0:[0,1]; 1:[0]; STANDBY: 0:[2]; ".
+func assignment(prefix string, a kmsg.StreamsAssignment) string {
+	var b strings.Builder
+	write := func(role string, all []kmsg.TaskIDs) {
+		if len(all) > 0 {
+			b.WriteString(prefix + role + ": ")
+		}
+		for _, tasks := range all {
+			fmt.Fprintf(&b, "%s:[%s]; ", tasks.SubtopologyID, group.Numbers(tasks.Partitions))
+		}
+	}
+	write("ACTIVE", a.ActiveTasks)
+	write("STANDBY", a.StandbyTasks)
+	write("WARMUP", a.WarmupTasks)
+	return b.String()
+}
+
+func state(ctx context.Context, c *client.Client, app *application, verbose bool) (group.View, error) {
+	v := group.View{
+		Columns: []group.Column{
+			{Title: "GROUP", Width: 15}, {Title: "COORDINATOR (ID)", Width: 25}, {Title: "STATE", Width: 25}, {Title: "GROUP-EPOCH", Width: 15},
+			{Title: "TARGET-ASSIGNMENT-EPOCH", Width: 25}, {Title: "#MEMBERS"},
+		},
+		Data: cli.Table{Columns: []string{"group", "coordinator", "state", "groupEpoch", "assignmentEpoch", "members"}},
+	}
+	at, err := group.Coordinators(ctx, c, []string{app.Group})
+	if err != nil {
+		return v, err
+	}
+	node := at[app.Group]
+	v.Add(app.Group, fmt.Sprintf("%s:%d (%d)", node.Host, node.Port, node.ID), app.State, app.Epoch, app.AssignmentEpoch, len(app.Members))
+	if !verbose {
+		v.Drop("GROUP-EPOCH", "TARGET-ASSIGNMENT-EPOCH")
+	}
+	return v, nil
+}
