@@ -30,13 +30,22 @@ func (b *Broker) listen(list []config.Listener, interBroker string, h network.Ha
 	return s, s.Listen()
 }
 
+// socketBuffer is the size that somebody has set for a buffer of sockets, or 0, which leaves it to the kernel. Kafka's default
+// of 100 KiB would turn the kernel's tuning off: large requests then take many reads, and distant clients are slow.
+func socketBuffer(c *config.Effective, key string) int {
+	if e, _ := c.Describe(key); e.Source == config.SourceDefault {
+		return 0
+	}
+	return int(c.Int(key))
+}
+
 // networkOptions reads the settings of connections and sockets.
 func networkOptions(c *config.Effective, list []config.Listener, h network.Handler, logger *slog.Logger, clk clock.Clock) (network.Options, error) {
 	o := network.Options{
 		Handler: h, Logger: logger, Clock: clk, Limits: limits(c),
 		IdleTimeout:     time.Duration(c.Long("connections.max.idle.ms")) * time.Millisecond,
 		MaxRequestBytes: c.Int("socket.request.max.bytes"), QueuedMaxBytes: c.Long("queued.max.request.bytes"),
-		SendBuffer: int(c.Int("socket.send.buffer.bytes")), ReceiveBuffer: int(c.Int("socket.receive.buffer.bytes")),
+		SendBuffer: socketBuffer(c, "socket.send.buffer.bytes"), ReceiveBuffer: socketBuffer(c, "socket.receive.buffer.bytes"),
 	}
 	for _, l := range list {
 		one, err := listenerOptions(c, l)
