@@ -204,6 +204,9 @@ func TempDir(t testing.TB) string {
 	return dir
 }
 
+// portsGiven are the ports that FreePort has handed out: their nodes may be down, or not started yet.
+var portsGiven sync.Map
+
 // FreePort finds a loopback port that nobody listens on, below the range that the kernel hands out to clients, so that it
 // stays free while a node is down.
 func FreePort(t testing.TB) int {
@@ -211,6 +214,9 @@ func FreePort(t testing.TB) int {
 	var err error
 	for range 100 {
 		port := 10000 + rand.IntN(22000)
+		if _, taken := portsGiven.LoadOrStore(port, true); taken {
+			continue
+		}
 		var l net.Listener
 		if l, err = net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port)); err == nil {
 			if err := l.Close(); err != nil {
