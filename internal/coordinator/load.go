@@ -10,6 +10,13 @@ import (
 	"weir/internal/storage"
 )
 
+const (
+	// progressEvery is how often a long load says how far it has come.
+	progressEvery = 5 * time.Second
+	// replaySpan is how many offsets a load applies in one step: a step has a cost of its own, and most batches hold one record.
+	replaySpan = 16 << 10
+)
+
 // load replays the partition and then leads it, once all that the log held when the
 // leadership began is committed. Before that there is nothing to do: the next change of
 // the replica comes back here.
@@ -42,6 +49,7 @@ func (s *shard[C, S, R]) replay() (records int, err error) {
 	buf := s.rt.o.Buffers.Get()
 	defer s.rt.o.Buffers.Put(buf)
 	var piece []byte
+	told := s.rt.o.Clock.Now()
 	for from := log.LogStart(); from < s.end && !s.closing.Load(); {
 		r, err := log.Read(from, s.rt.o.LoadBuffer, s.end, true)
 		var outside *storage.OutOfRangeError
@@ -63,6 +71,10 @@ func (s *shard[C, S, R]) replay() (records int, err error) {
 			break // compaction has left nothing up to the end
 		}
 		from, records = next, records+n
+		if now := s.rt.o.Clock.Now(); now.Sub(told) >= progressEvery {
+			told = now
+			s.rt.o.Logger.Info("coordinator: still loading", "partition", s.replica.String(), "offset", from, "of", s.end, "records", records)
+		}
 	}
 	// A position beyond the last record: there may be holes.
 	s.machine.Commit(statemachine.Batch[R]{Base: s.end, Last: s.end - 1, Epoch: s.epoch})
@@ -84,48 +96,50 @@ func bytesOf(dst []byte, r storage.ReadResult) ([]byte, error) {
 // apply gives the machine what a piece of the log holds, from offset from on, and
 // returns the offset after it.
 func (s *shard[C, S, R]) apply(piece []byte, from int64, buf *batch.Buffers) (next int64, records int, err error) {
-	next = from
+	step := statemachine.Batch[R]{Base: from, Last: from - 1, Epoch: s.epoch}
+	flush := func() error {
+		s.machine.Commit(step)
+		records += len(step.Records)
+		step.Records = nil
+		_, err := s.machine.Poll()
+		return err
+	}
 	for len(piece) > 0 {
 		e, rest, err := batch.NextEntry(piece)
 		if errors.Is(err, batch.ErrShort) {
 			break // the piece ends within a batch: it comes with the next one
 		}
+		if err == nil && e.LastOffset()-step.Base > replaySpan {
+			err = flush()
+		}
 		if err != nil {
-			return next, records, err
+			return 0, 0, err
+		}
+		if err := s.decode(&step, e, buf); err != nil {
+			return 0, 0, fmt.Errorf("batch that ends at offset %d: %w", e.LastOffset(), err)
 		}
 		piece = rest
-		if e.LastOffset() >= from {
-			n, err := s.applyEntry(e, from, buf)
-			if err != nil {
-				return next, records, fmt.Errorf("batch that ends at offset %d: %w", e.LastOffset(), err)
-			}
-			records += n
-			if _, err := s.machine.Poll(); err != nil {
-				return next, records, err
-			}
-		}
-		next = max(next, e.LastOffset()+1)
 	}
-	return next, records, nil
+	err = flush()
+	return step.Last + 1, records, err
 }
 
-func (s *shard[C, S, R]) applyEntry(e batch.Entry, from int64, buf *batch.Buffers) (int, error) {
+// decode adds to a step the records of e that lie behind its end.
+func (s *shard[C, S, R]) decode(step *statemachine.Batch[R], e batch.Entry, buf *batch.Buffers) error {
 	if !e.CheckCRC() {
-		return 0, errors.New("its checksum does not match")
+		return errors.New("its checksum does not match")
 	}
-	base, err := e.BaseOffset(buf)
-	if err != nil {
-		return 0, err
-	}
-	var recs []R
 	for r, err := range e.Records(buf) {
 		if err != nil {
-			return 0, err
+			return err
 		}
-		if r.Offset < from {
+		if r.Offset <= step.Last {
 			continue
 		}
-		out, ok, err := s.rt.o.Codec.Decode(e, &r, base)
+		if step.Records == nil {
+			step.Base = r.Offset
+		}
+		out, ok, err := s.rt.o.Codec.Decode(e, &r, step.Base)
 		if err != nil {
 			// Kafka skips what it cannot read, too: one bad record must not take
 			// all groups of the partition with it.
@@ -133,9 +147,9 @@ func (s *shard[C, S, R]) applyEntry(e batch.Entry, from int64, buf *batch.Buffer
 			continue
 		}
 		if ok {
-			recs = append(recs, out)
+			step.Records = append(step.Records, out)
 		}
 	}
-	s.machine.Commit(statemachine.Batch[R]{Base: base, Last: e.LastOffset(), Epoch: e.LeaderEpoch(), TimestampMs: e.MaxTimestamp(), Records: recs})
-	return len(recs), nil
+	step.Last = max(step.Last, e.LastOffset())
+	return nil
 }

@@ -3,7 +3,6 @@ package coordinator
 import (
 	"errors"
 	"fmt"
-	"runtime"
 	"sync/atomic"
 	"time"
 
@@ -137,7 +136,6 @@ func (s *shard[C, S, R]) run(inline bool) {
 			clock.Go(s.rt.o.Clock, func() { s.run(false) })
 			return
 		}
-		runtime.Gosched()
 	}
 }
 

@@ -297,7 +297,7 @@ type DeletedTopic struct {
 // TopicsDeleted forgets the offsets of topics that were deleted.
 func (c *Core) TopicsDeleted(s Step, topics []DeletedTopic) Result {
 	var r Result
-	for id := range all(s.State.offsets) {
+	for _, id := range s.State.groupsWithOffsets() {
 		for tp, o := range s.State.Offsets(id) {
 			for _, t := range topics {
 				if tp.Topic == t.Name && (o.TopicID == [16]byte{} || o.TopicID == t.ID) {

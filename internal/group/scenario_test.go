@@ -245,15 +245,11 @@ func (s *State) dump() string {
 		}
 	}
 	b.WriteString(s.dumpConsumers())
-	for id, o := range all(s.offsets) {
-		for tp, v := range all(o) {
-			fmt.Fprintf(&b, "offset %s %v %+v\n", id, tp, *v)
-		}
+	for r := range s.offsets.Scan {
+		fmt.Fprintf(&b, "offset %s %v %+v\n", r.Key.Group, r.Key.TopicPartition, *r.Value)
 	}
-	for id, p := range all(s.open) {
-		for k, v := range all(p) {
-			fmt.Fprintf(&b, "open %d %v %+v\n", id, k, *v)
-		}
+	for p := range s.open.Scan {
+		fmt.Fprintf(&b, "open %d %v %+v\n", p.producer, p.Key, *p.Value)
 	}
 	return b.String()
 }

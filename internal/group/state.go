@@ -1,40 +1,48 @@
 package group
 
 import (
-	"cmp"
 	"iter"
+	"math"
 	"strings"
 
-	"github.com/benbjohnson/immutable"
+	"github.com/tidwall/btree"
 
 	"weir/internal/group/consumer"
 	"weir/internal/records"
 )
 
-// State is the replicated groups and offsets of one partition. It never changes.
+// State is the replicated groups and offsets of one partition. What it holds never changes, and any goroutine may read it.
+//
+// Its trees are copied on write: one Apply copies a node once, however many of its records touch it. That makes a load,
+// which applies thousands at a time, several times cheaper than a path copied for each record.
 type State struct {
 	// groups are the classic groups, consumers those of KIP-848; no id is in both.
-	groups    *immutable.SortedMap[string, *records.GroupMetadataValue]
-	consumers *immutable.SortedMap[string, *consumer.Group]
-	offsets   *immutable.SortedMap[string, *offsets]
-	// open are the offsets of transactions that have not ended, by producer id.
-	open    *immutable.SortedMap[int64, *pending]
-	foreign int64
+	groups    *btree.Map[string, *records.GroupMetadataValue]
+	consumers *btree.Map[string, *consumer.Group]
+	offsets   *btree.BTreeG[OffsetRecord]
+	open      *btree.BTreeG[pendingOffset]
+	foreign   int64
 }
 
-// offsets are those of one group.
-type offsets = immutable.SortedMap[TopicPartition, *Offset]
+// pendingOffset is an offset of a transaction that has not ended.
+type pendingOffset struct {
+	producer int64
+	OffsetRecord
+}
 
-// pending are those of one transaction, of any group.
-type pending = immutable.SortedMap[OffsetKey, *Offset]
+// treeDegree keeps nodes small: a single commit copies one on each level.
+const treeDegree = 8
 
 // NewState is the state before the first record.
 func NewState() *State {
+	o := btree.Options{Degree: treeDegree, NoLocks: true}
 	return &State{
-		groups:    immutable.NewSortedMap[string, *records.GroupMetadataValue](stringOrder{}),
-		consumers: immutable.NewSortedMap[string, *consumer.Group](stringOrder{}),
-		offsets:   immutable.NewSortedMap[string, *offsets](stringOrder{}),
-		open:      immutable.NewSortedMap[int64, *pending](int64Order{}),
+		groups:    btree.NewMap[string, *records.GroupMetadataValue](treeDegree),
+		consumers: btree.NewMap[string, *consumer.Group](treeDegree),
+		offsets:   btree.NewBTreeGOptions(func(a, b OffsetRecord) bool { return a.Key.before(&b.Key) }, o),
+		open: btree.NewBTreeGOptions(func(a, b pendingOffset) bool {
+			return a.Key.before(&b.Key) || a.Key == b.Key && a.producer < b.producer
+		}, o),
 	}
 }
 
@@ -52,71 +60,76 @@ func (s *State) Consumer(id string) *consumer.Group {
 }
 
 // Consumers yields all consumer groups by id.
-func (s *State) Consumers() iter.Seq2[string, *consumer.Group] { return all(s.consumers) }
+func (s *State) Consumers() iter.Seq2[string, *consumer.Group] { return s.consumers.Scan }
 
 // Groups yields all classic groups by id.
-func (s *State) Groups() iter.Seq2[string, *records.GroupMetadataValue] { return all(s.groups) }
+func (s *State) Groups() iter.Seq2[string, *records.GroupMetadataValue] { return s.groups.Scan }
 
 // NumGroups counts the groups of either kind.
 func (s *State) NumGroups() int { return s.groups.Len() + s.consumers.Len() }
 
 // NumOffsets counts the committed offsets.
-func (s *State) NumOffsets() int {
-	n := 0
-	for _, o := range all(s.offsets) {
-		n += o.Len()
-	}
-	return n
-}
+func (s *State) NumOffsets() int { return s.offsets.Len() }
 
 // Foreign counts the records of kinds that are not served.
 func (s *State) Foreign() int64 { return s.foreign }
 
 // Offset returns a committed offset, nil when there is none.
 func (s *State) Offset(group string, tp TopicPartition) *Offset {
-	o, ok := s.offsets.Get(group)
-	if !ok {
-		return nil
-	}
-	v, _ := o.Get(tp)
-	return v
+	r, _ := s.offsets.Get(OffsetRecord{Key: OffsetKey{group, tp}})
+	return r.Value
 }
 
 // Offsets yields the committed offsets of a group by topic and partition.
 func (s *State) Offsets(group string) iter.Seq2[TopicPartition, *Offset] {
-	o, ok := s.offsets.Get(group)
-	if !ok {
-		return func(func(TopicPartition, *Offset) bool) {}
+	return func(yield func(TopicPartition, *Offset) bool) {
+		s.offsets.Ascend(firstOf(group), func(r OffsetRecord) bool { return r.Key.Group == group && yield(r.Key.TopicPartition, r.Value) })
 	}
-	return all(o)
+}
+
+// groupsWithOffsets lists the ids of the groups that have committed offsets.
+func (s *State) groupsWithOffsets() []string {
+	var ids []string
+	for r := range s.offsets.Scan {
+		if len(ids) == 0 || ids[len(ids)-1] != r.Key.Group {
+			ids = append(ids, r.Key.Group)
+		}
+	}
+	return ids
 }
 
 // Unstable tells whether a transaction that has not ended commits this offset.
 func (s *State) Unstable(group string, tp TopicPartition) bool {
-	for _, p := range all(s.open) {
-		if _, ok := p.Get(OffsetKey{group, tp}); ok {
-			return true
+	return len(s.pending(OffsetKey{group, tp})) > 0
+}
+
+// pending lists what open transactions commit for a key.
+func (s *State) pending(k OffsetKey) []pendingOffset {
+	var out []pendingOffset
+	s.open.Ascend(pendingOffset{math.MinInt64, OffsetRecord{Key: k}}, func(p pendingOffset) bool {
+		if p.Key == k {
+			out = append(out, p)
 		}
-	}
-	return false
+		return p.Key == k
+	})
+	return out
 }
 
 // unstableIn lists the offsets of a group that open transactions commit.
 func (s *State) unstableIn(group string) []TopicPartition {
 	var out []TopicPartition
-	for _, p := range all(s.open) {
-		for k := range all(p) {
-			if k.Group == group {
-				out = append(out, k.TopicPartition)
-			}
+	for p := range s.open.Scan {
+		if p.Key.Group == group {
+			out = append(out, p.Key.TopicPartition)
 		}
 	}
 	return out
 }
 
-// Apply returns the state after the records of a batch that begins at offset base.
+// Apply returns the state after the records of a batch that begins at offset base. Only one goroutine at a time may
+// call it on a state.
 func (s *State) Apply(base int64, recs []Record) *State {
-	n := *s
+	n := State{s.groups.Copy(), s.consumers.Copy(), s.offsets.Copy(), s.open.Copy(), s.foreign}
 	for i := range recs {
 		n.apply(&recs[i], base+int64(recs[i].Delta))
 	}
@@ -126,9 +139,11 @@ func (s *State) Apply(base int64, recs []Record) *State {
 func (s *State) apply(r *Record, at int64) {
 	switch {
 	case r.Group != nil && r.Group.Value != nil:
-		s.groups, s.consumers = s.groups.Set(r.Group.ID, r.Group.Value), s.consumers.Delete(r.Group.ID)
+		s.groups.Set(r.Group.ID, r.Group.Value)
+		s.consumers.Delete(r.Group.ID)
 	case r.Group != nil:
-		s.groups, s.consumers = s.groups.Delete(r.Group.ID), s.consumers.Delete(r.Group.ID)
+		s.groups.Delete(r.Group.ID)
+		s.consumers.Delete(r.Group.ID)
 	case r.Consumer != nil:
 		s.applyConsumer(r.Consumer)
 	case r.Offset != nil && r.Offset.Value == nil:
@@ -137,17 +152,13 @@ func (s *State) apply(r *Record, at int64) {
 		r.Offset.Value.at = at
 		if s.Group(r.Offset.Key.Group) == nil && s.Consumer(r.Offset.Key.Group) == nil {
 			v := records.NewGroupMetadataValue()
-			s.groups = s.groups.Set(r.Offset.Key.Group, &v)
+			s.groups.Set(r.Offset.Key.Group, &v)
 		}
 		if r.Producer == noProducer {
-			s.commit(r.Offset.Key, r.Offset.Value)
-			return
+			s.offsets.Set(*r.Offset)
+		} else {
+			s.open.Set(pendingOffset{r.Producer, *r.Offset})
 		}
-		p, ok := s.open.Get(r.Producer)
-		if !ok {
-			p = immutable.NewSortedMap[OffsetKey, *Offset](offsetKeyOrder{})
-		}
-		s.open = s.open.Set(r.Producer, p.Set(r.Offset.Key, r.Offset.Value))
 	case r.Marker != nil:
 		s.end(r.Producer, r.Marker.Commit)
 	case r.Foreign != nil:
@@ -162,80 +173,47 @@ func (s *State) applyConsumer(r *consumer.Record) {
 	g := consumer.Apply(old, r)
 	switch {
 	case g != nil:
-		s.consumers, s.groups = s.consumers.Set(r.Group, g), s.groups.Delete(r.Group)
+		s.consumers.Set(r.Group, g)
+		s.groups.Delete(r.Group)
 	case old != nil:
-		s.consumers = s.consumers.Delete(r.Group)
+		s.consumers.Delete(r.Group)
 	}
-}
-
-func (s *State) commit(k OffsetKey, v *Offset) {
-	o, ok := s.offsets.Get(k.Group)
-	if !ok {
-		o = immutable.NewSortedMap[TopicPartition, *Offset](topicPartitionOrder{})
-	}
-	s.offsets = s.offsets.Set(k.Group, o.Set(k.TopicPartition, v))
 }
 
 // forget removes an offset, also from transactions that have not ended.
 func (s *State) forget(k OffsetKey) {
-	if o, ok := s.offsets.Get(k.Group); ok {
-		if o = o.Delete(k.TopicPartition); o.Len() == 0 {
-			s.offsets = s.offsets.Delete(k.Group)
-		} else {
-			s.offsets = s.offsets.Set(k.Group, o)
-		}
-	}
-	for id, p := range all(s.open) {
-		if _, ok := p.Get(k); !ok {
-			continue
-		}
-		if p = p.Delete(k); p.Len() == 0 {
-			s.open = s.open.Delete(id)
-		} else {
-			s.open = s.open.Set(id, p)
-		}
+	s.offsets.Delete(OffsetRecord{Key: k})
+	for _, p := range s.pending(k) {
+		s.open.Delete(p)
 	}
 }
 
 // end finishes a transaction. What was committed outside of it after it keeps
 // its place.
 func (s *State) end(producer int64, commit bool) {
-	p, ok := s.open.Get(producer)
-	if !ok {
-		return
+	var ended []pendingOffset
+	for p := range s.open.Scan {
+		if p.producer == producer {
+			ended = append(ended, p)
+		}
 	}
-	s.open = s.open.Delete(producer)
-	if commit {
-		for k, v := range all(p) {
-			if old := s.Offset(k.Group, k.TopicPartition); old == nil || v.at > old.at {
-				s.commit(k, v)
-			}
+	for _, p := range ended {
+		s.open.Delete(p)
+		if old, ok := s.offsets.Get(p.OffsetRecord); commit && (!ok || p.Value.at > old.Value.at) {
+			s.offsets.Set(p.OffsetRecord)
 		}
 	}
 }
 
-func all[K, V any](m *immutable.SortedMap[K, V]) iter.Seq2[K, V] {
-	return func(yield func(K, V) bool) {
-		for it := m.Iterator(); !it.Done(); {
-			if k, v, ok := it.Next(); !ok || !yield(k, v) {
-				return
-			}
-		}
+// firstOf stands before all offsets of a group.
+func firstOf(group string) OffsetRecord {
+	return OffsetRecord{Key: OffsetKey{group, TopicPartition{Partition: math.MinInt32}}}
+}
+
+// before orders keys by group, topic and partition.
+func (k *OffsetKey) before(other *OffsetKey) bool {
+	if c := strings.Compare(k.Group, other.Group); c != 0 {
+		return c < 0
 	}
-}
-
-type (
-	stringOrder         struct{}
-	int64Order          struct{}
-	topicPartitionOrder struct{}
-	offsetKeyOrder      struct{}
-)
-
-func (stringOrder) Compare(a, b string) int { return strings.Compare(a, b) }
-func (int64Order) Compare(a, b int64) int   { return cmp.Compare(a, b) }
-func (topicPartitionOrder) Compare(a, b TopicPartition) int {
-	return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-}
-func (offsetKeyOrder) Compare(a, b OffsetKey) int {
-	return cmp.Or(strings.Compare(a.Group, b.Group), topicPartitionOrder{}.Compare(a.TopicPartition, b.TopicPartition))
+	return k.Topic < other.Topic || k.Topic == other.Topic && k.Partition < other.Partition
 }
