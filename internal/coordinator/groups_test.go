@@ -127,6 +127,29 @@ func TestLoading(t *testing.T) {
 	})
 }
 
+// A load applies many batches in one step. Within a step and across steps, a transaction that commits late does not replace
+// an offset that was stored after its own.
+func TestLoadingInSteps(t *testing.T) {
+	inRig(t, func(r *rig) {
+		txn := batch.NewOptions()
+		txn.Transactional, txn.ProducerID, txn.ProducerEpoch, txn.BaseSequence = true, 7, 0, 0
+		r.stored(batch.NewOptions(), offsetOf("g", "t", 3, 1), offsetOf("g", "t", 0, 1))
+		r.stored(txn, offsetOf("g", "t", 0, 2), offsetOf("g", "t", 1, 2), offsetOf("g", "t", 2, 2))
+		r.stored(batch.NewOptions(), offsetOf("g", "t", 1, 3))
+		for i := range int64(replaySpan) {
+			r.stored(batch.NewOptions(), offsetOf("g", "t", 3, i))
+		}
+		r.stored(batch.NewOptions(), offsetOf("g", "t", 2, 4))
+		txn.Control, txn.BaseSequence = true, -1
+		r.stored(txn, group.Record{Marker: &group.Marker{Commit: true}})
+		r.groups.rt.o.LoadBuffer = 5 << 20
+		r.lead(1)
+		for p, want := range []int64{2, 3, 4, replaySpan - 1} {
+			r.wantOffset(int32(p), want)
+		}
+	})
+}
+
 // TestLoadingEnds gives the leadership up while the load waits.
 func TestLoadingEnds(t *testing.T) {
 	inRig(t, func(r *rig) {
