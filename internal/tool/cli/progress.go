@@ -2,6 +2,8 @@ package cli
 
 import (
 	"fmt"
+	"strconv"
+	"strings"
 	"time"
 )
 
@@ -9,7 +11,7 @@ import (
 // prints nothing: logs are not to fill with it.
 type Progress struct {
 	e     *Env
-	what  string // the unit: "records", "bytes"
+	what  string // the unit: "records"; "bytes" are shown as kB, MB and so on
 	total int64  // 0: unknown
 	start time.Time
 	shown time.Time
@@ -35,11 +37,14 @@ func (p *Progress) At(done int64) {
 
 func (p *Progress) line(done int64, took time.Duration) string {
 	rate := float64(done) / max(took.Seconds(), 0.001)
-	text := fmt.Sprintf("%d %s, %.0f/s", done, p.what, rate)
-	if p.total <= 0 {
-		return text
+	amount, unit := func(n int64) string { return strconv.FormatInt(n, 10) }, " "+p.what
+	if p.what == "bytes" {
+		amount, unit = Size, ""
 	}
-	text = fmt.Sprintf("%3d %%  %d of %d %s, %.0f/s", done*100/p.total, done, p.total, p.what, rate)
+	if p.total <= 0 {
+		return fmt.Sprintf("%s%s, %s/s", amount(done), unit, amount(int64(rate)))
+	}
+	text := fmt.Sprintf("%3d %%  %s of %s%s, %s/s", done*100/p.total, amount(done), amount(p.total), unit, amount(int64(rate)))
 	if rate > 0 && done < p.total {
 		left := time.Duration(float64(p.total-done) / rate * float64(time.Second))
 		text += ", " + left.Round(time.Second).String() + " left"
@@ -52,4 +57,22 @@ func (p *Progress) End() {
 	if !p.shown.IsZero() {
 		fmt.Fprint(p.e.Stderr, "\r\x1b[K")
 	}
+}
+
+// Status shows on a terminal what is being waited for, in place of the status before; "" takes the line away.
+func (e *Env) Status(text string) {
+	if e.Live {
+		fmt.Fprint(e.Stderr, "\r\x1b[K", text)
+	}
+}
+
+// Size is a number of bytes as people say it.
+func Size(bytes int64) string {
+	const unit = 1000
+	value, at := float64(bytes), 0
+	names := []string{"B", "kB", "MB", "GB", "TB", "PB"}
+	for value >= unit && at < len(names)-1 {
+		value, at = value/unit, at+1
+	}
+	return strings.TrimSuffix(fmt.Sprintf("%.1f", value), ".0") + " " + names[at]
 }

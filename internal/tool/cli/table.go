@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"strings"
 	"unicode/utf8"
 
@@ -144,9 +145,54 @@ func cell(value any) string {
 	if value == nil {
 		return "-"
 	}
-	text := fmt.Sprint(value)
-	if strings.HasPrefix(text, "[") && strings.HasSuffix(text, "]") {
-		return strings.ReplaceAll(text[1:len(text)-1], " ", ",")
+	list := reflect.ValueOf(value)
+	if list.Kind() != reflect.Slice {
+		return fmt.Sprint(value)
 	}
-	return text
+	items := make([]any, list.Len())
+	for i := range items {
+		items[i] = list.Index(i).Interface()
+	}
+	return Join(items, ",")
+}
+
+// Join is strings.Join for values of any type.
+func Join[T any](list []T, separator string) string {
+	words := make([]string, len(list))
+	for i, item := range list {
+		words[i] = fmt.Sprint(item)
+	}
+	return strings.Join(words, separator)
+}
+
+// ShowOrTabulate is Show, or without a format the table of kafka-transactions and kafka-metadata-quorum: columns padded to their
+// longest entry, a tab behind each.
+func (e *Env) ShowOrTabulate(f Format, titles []string, t Table) error {
+	if f != "" {
+		return e.Show(f, t)
+	}
+	rows := [][]string{titles}
+	width := make([]int, len(titles))
+	for _, r := range t.Rows {
+		row := make([]string, len(r))
+		for i, value := range r {
+			if row[i] = fmt.Sprint(value); value == nil {
+				row[i] = "None"
+			}
+		}
+		rows = append(rows, row)
+	}
+	for _, r := range rows {
+		for i, text := range r {
+			width[i] = max(width[i], len(text))
+		}
+	}
+	for _, r := range rows {
+		var b strings.Builder
+		for i, text := range r {
+			fmt.Fprintf(&b, "%-*s\t", width[i], text)
+		}
+		e.Println(b.String())
+	}
+	return nil
 }

@@ -44,11 +44,11 @@ func modern(name string, args []string) string {
 			}
 		case slices.Contains(gone, flag):
 		case takes && strings.HasSuffix(name, "topics") && slices.Contains(args, "--alter"):
-			configs = append(configs, strings.Replace(flag, "--config", "--add-config", 1), quote(value))
+			configs = append(configs, strings.Replace(flag, "--config", "--add-config", 1), Quote(value))
 		case takes:
-			out = append(out, flag, quote(value))
+			out = append(out, flag, Quote(value))
 		default:
-			out = append(out, quote(args[i]))
+			out = append(out, Quote(args[i]))
 		}
 	}
 	if servers == "" {
@@ -105,8 +105,8 @@ func brokersAt(connect string) string {
 
 var plainWord = regexp.MustCompile(`^[\w@%+=:,./\[\]-]+$`)
 
-// quote writes a word as a shell reads it back.
-func quote(word string) string {
+// Quote writes a word as a shell reads it back.
+func Quote(word string) string {
 	if plainWord.MatchString(word) {
 		return word
 	}
