@@ -2,6 +2,8 @@
 package partitionfile
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -27,7 +29,10 @@ func Read(path string) (Object, error) {
 		return nil, &cli.Failure{Text: "Unable to read file " + path, Hint: err.Error(), Code: 1}
 	}
 	var out Object
-	if err := json.Unmarshal(text, &out); err != nil {
+	d := json.NewDecoder(bytes.NewReader(text))
+	d.UseNumber() // a float64 would round large offsets
+	// Unmarshal also refuses what stands behind the object.
+	if err := cmp.Or(json.Unmarshal(text, new(json.RawMessage)), d.Decode(&out)); err != nil {
 		return nil, fmt.Errorf("%w: %s, %w", ErrJSON, path, place(text, err))
 	}
 	return out, nil
@@ -44,7 +49,7 @@ func place(text []byte, err error) error {
 
 // Version refuses files of a form that came later.
 func (o Object) Version() error {
-	if v, ok := o["version"]; ok && v != 1.0 {
+	if v, ok := o["version"]; ok && v != json.Number("1") {
 		return cli.Failf("Not supported version field value %v", v)
 	}
 	return nil
@@ -105,20 +110,23 @@ func (o Object) Text(name string) (string, error) {
 }
 
 // Long is a field with a whole number.
-func (o Object) Long(name string) (int64, error) {
+func (o Object) Long(name string) (int64, error) { return o.integer(name, 64) }
+
+func (o Object) integer(name string, bits int) (int64, error) {
 	value, err := o.field(name)
 	if err != nil {
 		return 0, err
 	}
-	return whole(value)
+	return whole(value, bits)
 }
 
-func whole(value any) (int64, error) {
-	n, ok := value.(float64)
-	if !ok || n != float64(int64(n)) {
+func whole(value any, bits int) (int64, error) {
+	text, _ := value.(json.Number)
+	n, err := strconv.ParseInt(string(text), 10, bits)
+	if err != nil {
 		return 0, unlike("Integer", value)
 	}
-	return int64(n), nil
+	return n, nil
 }
 
 // Ints is a field with a list of whole numbers.
@@ -130,7 +138,7 @@ func (o Object) Ints(name string) ([]int32, error) {
 	list, err := items(value)
 	out := []int32{}
 	for _, item := range list {
-		n, err := whole(item)
+		n, err := whole(item, 32)
 		if err != nil {
 			return nil, err
 		}
@@ -174,7 +182,7 @@ func (o Object) Partition() (Partition, error) {
 	if err != nil {
 		return Partition{}, err
 	}
-	n, err := o.Long("partition")
+	n, err := o.integer("partition", 32)
 	return Partition{topic, int32(n)}, err
 }
 

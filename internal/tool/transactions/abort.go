@@ -3,6 +3,7 @@ package transactions
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -13,7 +14,7 @@ import (
 )
 
 // together refuses flags that do not go together, before anything is connected.
-func together(p *cli.Parsed) error {
+func together(s *cli.Argparse, p *cli.Parsed) error {
 	switch {
 	case p.Command == "find-hanging" && !p.Has("broker-id") && !p.Has("topic"):
 		return cli.Failf("The `find-hanging` command requires either --topic or --broker-id to limit the scope of the search")
@@ -29,6 +30,9 @@ func together(p *cli.Parsed) error {
 		if !p.Has(f) {
 			return cli.Failf("Missing required argument --%s", f)
 		}
+	}
+	if epoch := p.Number("producer-epoch"); epoch < math.MinInt16 || epoch > math.MaxInt16 {
+		return s.Refuse(p, fmt.Sprintf(`argument --producer-epoch: could not convert '%d' to Short (Value out of range. Value:"%[1]d" Radix:10)`, epoch))
 	}
 	return nil
 }

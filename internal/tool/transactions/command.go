@@ -9,8 +9,6 @@ package transactions
 
 import (
 	"context"
-	"fmt"
-	"strings"
 
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
@@ -72,11 +70,12 @@ func Command() cli.Command {
 }
 
 func run(ctx context.Context, e *cli.Env, args []string) error {
-	p, err := syntax().Parse(e, args)
+	s := syntax()
+	p, err := s.Parse(e, args)
 	if err != nil {
 		return err
 	}
-	if err := together(p); err != nil {
+	if err := together(s, p); err != nil {
 		return err
 	}
 	c, err := client.ConnectTo(e, p)
@@ -97,35 +96,4 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 		return findHanging(ctx, e, c, p)
 	}
 	return terminate(ctx, c, p.Value("transactionalId"))
-}
-
-// show prints rows as Apache Kafka's tool does: columns filled up to their longest entry, a tab behind each.
-func show(e *cli.Env, f cli.Format, titles []string, t cli.Table) error {
-	if f != "" {
-		return e.Show(f, t)
-	}
-	rows := [][]string{titles}
-	width := make([]int, len(titles))
-	for _, r := range t.Rows {
-		row := make([]string, len(r))
-		for i, value := range r {
-			if row[i] = fmt.Sprint(value); value == nil {
-				row[i] = "None"
-			}
-		}
-		rows = append(rows, row)
-	}
-	for _, r := range rows {
-		for i, text := range r {
-			width[i] = max(width[i], len(text))
-		}
-	}
-	for _, r := range rows {
-		var b strings.Builder
-		for i, text := range r {
-			fmt.Fprintf(&b, "%-*s\t", width[i], text)
-		}
-		e.Println(b.String())
-	}
-	return nil
 }

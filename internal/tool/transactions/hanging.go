@@ -13,8 +13,11 @@ import (
 	"weir/internal/tool/group"
 )
 
-// open is a transaction that is open on a partition for longer than any may be.
-type open struct {
+// DefaultMaxTimeout is the default of transaction.max.timeout.ms.
+const DefaultMaxTimeout = 15 * time.Minute
+
+// Hanging is a transaction that is open on a partition for longer than any may be.
+type Hanging struct {
 	group.Partition
 	producer
 }
@@ -30,38 +33,21 @@ func findHanging(ctx context.Context, e *cli.Env, c *client.Client, p *cli.Parse
 	if err != nil {
 		return err
 	}
-	limit := 15 * time.Minute
+	limit := DefaultMaxTimeout
 	if p.Has("max-transaction-timeout") {
 		limit = time.Duration(p.Number("max-transaction-timeout")) * time.Minute
 	}
-	found, err := producers(ctx, c, broker, ps)
+	old, err := FindHanging(ctx, c, broker, ps, limit)
 	if err != nil {
 		return err
 	}
 	now := time.Now()
-	var old []open
-	var ids []int64
-	for at, active := range found {
-		for _, one := range active {
-			if one.CurrentTxnStartOffset >= 0 && now.Sub(time.UnixMilli(one.LastTimestamp)) > limit {
-				old, ids = append(old, open{at, one}), append(ids, one.ProducerID)
-			}
-		}
-	}
-	known, err := coordinated(ctx, c, ids)
-	if err != nil {
-		return err
-	}
-	old = slices.DeleteFunc(old, func(o open) bool { return slices.Contains(known[o.ProducerID], o.Partition) })
-	slices.SortFunc(old, func(a, b open) int {
-		return cmp.Or(a.Compare(b.Partition), cmp.Compare(a.CurrentTxnStartOffset, b.CurrentTxnStartOffset))
-	})
 	t := cli.Table{Columns: []string{"topic", "partition", "producerId", "producerEpoch", "coordinatorEpoch", "startOffset", "lastTimestamp", "durationMinutes"}}
 	for _, o := range old {
 		t.Add(o.Topic, o.Partition.Partition, o.ProducerID, o.ProducerEpoch, o.CoordinatorEpoch, o.CurrentTxnStartOffset, o.LastTimestamp,
 			int64(now.Sub(time.UnixMilli(o.LastTimestamp)).Minutes()))
 	}
-	if err := show(e, p.Output, []string{"Topic", "Partition", "ProducerId", "ProducerEpoch", "CoordinatorEpoch", "StartOffset", "LastTimestamp", "Duration(min)"}, t); err != nil {
+	if err := e.ShowOrTabulate(p.Output, []string{"Topic", "Partition", "ProducerId", "ProducerEpoch", "CoordinatorEpoch", "StartOffset", "LastTimestamp", "Duration(min)"}, t); err != nil {
 		return err
 	}
 	if len(old) > 0 {
@@ -69,6 +55,34 @@ func findHanging(ctx context.Context, e *cli.Env, c *client.Client, p *cli.Parse
 			e.Name, p.Value("bootstrap-server"), old[0].Topic, old[0].Partition.Partition, old[0].CurrentTxnStartOffset)
 	}
 	return nil
+}
+
+// FindHanging asks a broker (-1: the leaders) for transactions that have been idle for longer than limit, and returns those that
+// no coordinator will end. Coordinators are asked last, so they know of every live transaction that was seen.
+func FindHanging(ctx context.Context, c *client.Client, broker int32, ps []group.Partition, limit time.Duration) ([]Hanging, error) {
+	found, err := producers(ctx, c, broker, ps)
+	if err != nil {
+		return nil, err
+	}
+	now := time.Now()
+	var old []Hanging
+	var ids []int64
+	for at, active := range found {
+		for _, one := range active {
+			if one.CurrentTxnStartOffset >= 0 && now.Sub(time.UnixMilli(one.LastTimestamp)) > limit {
+				old, ids = append(old, Hanging{at, one}), append(ids, one.ProducerID)
+			}
+		}
+	}
+	known, err := coordinated(ctx, c, ids)
+	if err != nil {
+		return nil, err
+	}
+	old = slices.DeleteFunc(old, func(o Hanging) bool { return slices.Contains(known[o.ProducerID], o.Partition) })
+	slices.SortFunc(old, func(a, b Hanging) int {
+		return cmp.Or(a.Compare(b.Partition), cmp.Compare(a.CurrentTxnStartOffset, b.CurrentTxnStartOffset))
+	})
+	return old, nil
 }
 
 // hosted are the partitions to look at: of one topic or of all, those that a broker (-1: any) has.

@@ -68,7 +68,7 @@ func list(ctx context.Context, e *cli.Env, c *client.Client, p *cli.Parsed) erro
 	for _, l := range found {
 		t.Add(l.TransactionalID, l.coordinator, l.ProducerID, l.TransactionState)
 	}
-	return show(e, p.Output, []string{"TransactionalId", "Coordinator", "ProducerId", "TransactionState"}, t)
+	return e.ShowOrTabulate(p.Output, []string{"TransactionalId", "Coordinator", "ProducerId", "TransactionState"}, t)
 }
 
 // state asks the coordinators for transactions; ids that they do not know are missing.
@@ -126,7 +126,7 @@ func describe(ctx context.Context, e *cli.Env, c *client.Client, p *cli.Parsed) 
 		"transactionDurationMs", "topicPartitions",
 	}}
 	t.Add(at.NodeID, id, s.ProducerID, s.ProducerEpoch, s.State, s.TimeoutMillis, started, lasts, strings.Join(partitions, ","))
-	return show(e, p.Output, []string{
+	return e.ShowOrTabulate(p.Output, []string{
 		"CoordinatorId", "TransactionalId", "ProducerId", "ProducerEpoch", "TransactionState", "TransactionTimeoutMs", "CurrentTransactionStartTimeMs",
 		"TransactionDurationMs", "TopicPartitions",
 	}, t)

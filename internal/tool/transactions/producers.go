@@ -76,5 +76,5 @@ func describeProducers(ctx context.Context, e *cli.Env, c *client.Client, p *cli
 		}
 		t.Add(one.ProducerID, one.ProducerEpoch, one.CoordinatorEpoch, one.LastSequence, one.LastTimestamp, start)
 	}
-	return show(e, p.Output, []string{"ProducerId", "ProducerEpoch", "LatestCoordinatorEpoch", "LastSequence", "LastTimestamp", "CurrentTransactionStartOffset"}, t)
+	return e.ShowOrTabulate(p.Output, []string{"ProducerId", "ProducerEpoch", "LatestCoordinatorEpoch", "LastSequence", "LastTimestamp", "CurrentTransactionStartOffset"}, t)
 }
