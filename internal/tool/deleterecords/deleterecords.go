@@ -22,6 +22,7 @@ func syntax() *cli.Jopt {
 			{Name: "bootstrap-server", Arg: "host:port,…", Help: "brokers to connect to"},
 			{Name: "command-config", Arg: "file", Help: "settings of the client, for example for TLS and SASL"},
 			{Name: "offset-json-file", Arg: "file", Help: `where to begin anew: {"partitions": [{"topic": "orders", "partition": 0, "offset": 1000}], "version": 1}; the record at the offset stays, -1 stands for the end`},
+			cli.OutputOption,
 		},
 		Examples: []string{"--bootstrap-server 127.0.0.1:9092 --offset-json-file offsets.json"},
 	}
@@ -49,8 +50,20 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 		return err
 	}
 	defer c.Close()
+	if g.Output != "" {
+		return e.Show(g.Output, table(remove(ctx, c, offsets)))
+	}
 	e.Println("Executing records delete operation")
-	return remove(ctx, e, c, offsets)
+	out := remove(ctx, c, offsets)
+	e.Println("Records delete operation completed:")
+	for _, o := range out {
+		if o.err != nil {
+			e.Printf("partition: %s\terror: %v\n", o.Partition, o.err)
+			continue
+		}
+		e.Printf("partition: %s\tlow_watermark: %d\n", o.Partition, o.low)
+	}
+	return ctx.Err()
 }
 
 // limit is where a partition is to begin.
@@ -103,7 +116,7 @@ type outcome struct {
 	err error
 }
 
-func remove(ctx context.Context, e *cli.Env, c *client.Client, offsets []limit) error {
+func remove(ctx context.Context, c *client.Client, offsets []limit) []outcome {
 	req := kmsg.NewPtrDeleteRecordsRequest()
 	req.TimeoutMillis = c.TimeoutMs()
 	for _, o := range offsets {
@@ -122,15 +135,7 @@ func remove(ctx context.Context, e *cli.Env, c *client.Client, offsets []limit) 
 	slices.SortFunc(out, func(a, b outcome) int {
 		return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition.Partition, b.Partition.Partition))
 	})
-	e.Println("Records delete operation completed:")
-	for _, o := range out {
-		if o.err != nil {
-			e.Printf("partition: %s\terror: %v\n", o.Partition, o.err)
-			continue
-		}
-		e.Printf("partition: %s\tlow_watermark: %d\n", o.Partition, o.low)
-	}
-	return ctx.Err()
+	return out
 }
 
 func outcomes(c *client.Client, req *kmsg.DeleteRecordsRequest, resp kmsg.Response, err error) []outcome {
@@ -149,4 +154,16 @@ func outcomes(c *client.Client, req *kmsg.DeleteRecordsRequest, resp kmsg.Respon
 		}
 	}
 	return out
+}
+
+func table(out []outcome) cli.Table {
+	t := cli.Table{Columns: []string{"topic", "partition", "lowWatermark", "error"}}
+	for _, o := range out {
+		if o.err != nil {
+			t.Add(o.Topic, o.Partition.Partition, nil, o.err.Error())
+		} else {
+			t.Add(o.Topic, o.Partition.Partition, o.low, nil)
+		}
+	}
+	return t
 }

@@ -107,7 +107,7 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 	if err != nil {
 		return err
 	}
-	e.Printf("Received log directory information from brokers %s\n%s\n", join(ids), text)
+	e.Printf("Received log directory information from brokers %s\n%s\n", cli.Join(ids, ","), text)
 	return nil
 }
 
@@ -129,17 +129,9 @@ func existing(ctx context.Context, c *client.Client, ids []int32) ([]int32, erro
 	ids = slices.Compact(ids)
 	missing := slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return slices.Contains(all, id) })
 	if len(missing) > 0 {
-		return nil, cli.Failf("ERROR: The given brokers do not exist from --broker-list: %s. Current existent brokers: %s", join(missing), join(all))
+		return nil, cli.Failf("ERROR: The given brokers do not exist from --broker-list: %s. Current existent brokers: %s", cli.Join(missing, ","), cli.Join(all, ","))
 	}
 	return ids, nil
-}
-
-func join(ids []int32) string {
-	words := make([]string, len(ids))
-	for i, id := range ids {
-		words[i] = strconv.Itoa(int(id))
-	}
-	return strings.Join(words, ",")
 }
 
 func ask(ctx context.Context, c *client.Client, id int32, topics []string) (broker, error) {
@@ -173,11 +165,14 @@ func ask(ctx context.Context, c *client.Client, id int32, topics []string) (brok
 }
 
 func (r report) table() cli.Table {
-	t := cli.Table{Columns: []string{"broker", "logDir", "topic", "partition", "size", "offsetLag", "isFuture"}}
+	t := cli.Table{Columns: []string{"broker", "logDir", "topic", "partition", "size", "offsetLag", "isFuture", "error"}}
 	for _, b := range r.Brokers {
 		for _, d := range b.LogDirs {
+			if d.Error != nil {
+				t.Add(b.Broker, d.LogDir, nil, nil, nil, nil, nil, *d.Error)
+			}
 			for _, p := range d.Partitions {
-				t.Add(b.Broker, d.LogDir, p.id.Topic, p.id.Partition, p.Size, p.OffsetLag, p.IsFuture)
+				t.Add(b.Broker, d.LogDir, p.id.Topic, p.id.Partition, p.Size, p.OffsetLag, p.IsFuture, nil)
 			}
 		}
 	}

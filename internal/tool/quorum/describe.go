@@ -2,12 +2,11 @@ package quorum
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -35,20 +34,34 @@ type (
 	member    = kmsg.DescribeQuorumResponseTopicPartitionReplicaState
 )
 
-func ask(ctx context.Context, c *client.Client) (*kmsg.DescribeQuorumResponse, partition, error) {
+// DescribeRequest asks for the state of the metadata quorum.
+func DescribeRequest() *kmsg.DescribeQuorumRequest {
 	topic := kmsg.NewDescribeQuorumRequestTopic()
 	topic.Topic, topic.Partitions = "__cluster_metadata", []kmsg.DescribeQuorumRequestTopicPartition{kmsg.NewDescribeQuorumRequestTopicPartition()}
 	req := kmsg.NewPtrDescribeQuorumRequest()
 	req.Topics = append(req.Topics, topic)
-	resp, err := client.Ask[*kmsg.DescribeQuorumResponse](ctx, c, "describeMetadataQuorum", req)
+	return req
+}
+
+// State is what the answer to DescribeRequest says, or its error.
+func State(resp *kmsg.DescribeQuorumResponse) (kmsg.DescribeQuorumResponseTopicPartition, error) {
+	if err := client.Refused(resp.ErrorCode, resp.ErrorMessage); err != nil {
+		return partition{}, err
+	}
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return partition{}, errors.New("the answer to DescribeQuorum does not have exactly one partition")
+	}
+	p := resp.Topics[0].Partitions[0]
+	return p, client.Refused(p.ErrorCode, p.ErrorMessage)
+}
+
+func ask(ctx context.Context, c *client.Client) (*kmsg.DescribeQuorumResponse, partition, error) {
+	resp, err := client.Ask[*kmsg.DescribeQuorumResponse](ctx, c, "describeMetadataQuorum", DescribeRequest())
 	if err != nil {
 		return nil, partition{}, err
 	}
-	if err := client.Refused(resp.ErrorCode, resp.ErrorMessage); err != nil {
-		return nil, partition{}, err
-	}
-	p := resp.Topics[0].Partitions[0]
-	return resp, p, client.Refused(p.ErrorCode, p.ErrorMessage)
+	p, err := State(resp)
+	return resp, p, err
 }
 
 func status(ctx context.Context, e *cli.Env, c *client.Client, flags *cli.Parsed) error {
@@ -73,46 +86,58 @@ func status(ctx context.Context, e *cli.Env, c *client.Client, flags *cli.Parsed
 	case leader.LastCaughtUpTimestamp >= 0 && last.LastCaughtUpTimestamp >= 0:
 		behind = leader.LastCaughtUpTimestamp - last.LastCaughtUpTimestamp
 	}
-	rows := [][2]string{
-		{"ClusterId", cluster.ClusterID}, {"LeaderId", fmt.Sprint(p.LeaderID)}, {"LeaderEpoch", fmt.Sprint(p.LeaderEpoch)},
-		{"HighWatermark", fmt.Sprint(p.HighWatermark)}, {"MaxFollowerLag", fmt.Sprint(leader.LogEndOffset - last.LogEndOffset)},
-		{"MaxFollowerLagTimeMs", fmt.Sprint(behind)},
-		{"CurrentVoters", members(resp, p.CurrentVoters)}, {"CurrentObservers", members(resp, p.Observers)},
-	}
-	t := cli.Table{Columns: []string{"name", "value"}}
-	var b strings.Builder
-	for _, r := range rows {
-		t.Add(r[0], r[1])
-		fmt.Fprintf(&b, "%-24s%s\n", r[0]+":", r[1])
-	}
+	t := cli.Table{Columns: []string{
+		"clusterId", "leaderId", "leaderEpoch", "highWatermark", "maxFollowerLag", "maxFollowerLagTimeMs", "currentVoters", "currentObservers",
+	}}
+	t.Add(cluster.ClusterID, p.LeaderID, p.LeaderEpoch, p.HighWatermark, leader.LogEndOffset-last.LogEndOffset, behind,
+		nodes(resp, p.CurrentVoters), nodes(resp, p.Observers))
 	if flags.Output != "" {
 		return e.Show(flags.Output, t)
 	}
-	e.Printf("%s", b.String())
+	for i, title := range titles(t) {
+		value := t.Rows[0][i]
+		if list, ok := value.([]node); ok {
+			value = "[" + cli.Join(list, ", ") + "]"
+		}
+		e.Printf("%-24s%v\n", title+":", value)
+	}
 	return nil
 }
 
-func members(resp *kmsg.DescribeQuorumResponse, list []member) string {
-	var out []string
-	for _, m := range list {
-		text := fmt.Sprintf(`{"id": %d`, m.ReplicaID)
+// node is a voter or an observer.
+type node struct {
+	ID          int32    `json:"id"`
+	DirectoryID string   `json:"directoryId,omitempty"`
+	Endpoints   []string `json:"endpoints,omitempty"`
+}
+
+func (n node) String() string {
+	text := fmt.Sprintf(`{"id": %d`, n.ID)
+	if n.DirectoryID != "" {
+		text += fmt.Sprintf(`, "directoryId": "%s"`, n.DirectoryID)
+	}
+	if n.Endpoints != nil {
+		text += fmt.Sprintf(`, "endpoints": ["%s"]`, strings.Join(n.Endpoints, `", "`))
+	}
+	return text + "}"
+}
+
+func nodes(resp *kmsg.DescribeQuorumResponse, list []member) []node {
+	out := make([]node, len(list))
+	for i, m := range list {
+		out[i].ID = m.ReplicaID
 		if m.ReplicaDirectoryID != uuid.Zero {
-			text += fmt.Sprintf(`, "directoryId": "%s"`, uuid.UUID(m.ReplicaDirectoryID))
+			out[i].DirectoryID = uuid.UUID(m.ReplicaDirectoryID).String()
 		}
-		var endpoints []string
 		for _, n := range resp.Nodes {
 			for _, l := range n.Listeners {
 				if n.NodeID == m.ReplicaID {
-					endpoints = append(endpoints, fmt.Sprintf(`"%s://%s:%d"`, l.Name, l.Host, l.Port))
+					out[i].Endpoints = append(out[i].Endpoints, fmt.Sprintf("%s://%s:%d", l.Name, l.Host, l.Port))
 				}
 			}
 		}
-		if endpoints != nil {
-			text += fmt.Sprintf(`, "endpoints": [%s]`, strings.Join(endpoints, ", "))
-		}
-		out = append(out, text+"}")
 	}
-	return "[" + strings.Join(out, ", ") + "]"
+	return out
 }
 
 func replication(ctx context.Context, e *cli.Env, c *client.Client, flags *cli.Parsed) error {
@@ -126,9 +151,9 @@ func replication(ctx context.Context, e *cli.Env, c *client.Client, flags *cli.P
 			end = m.LogEndOffset
 		}
 	}
-	moment := func(ms int64) string {
+	moment := func(ms int64) any {
 		if ms < 0 || !flags.Has("human-readable") {
-			return strconv.FormatInt(ms, 10)
+			return ms
 		}
 		return fmt.Sprintf("%d ms ago", time.Now().UnixMilli()-ms)
 	}
@@ -136,8 +161,8 @@ func replication(ctx context.Context, e *cli.Env, c *client.Client, flags *cli.P
 	add := func(list []member, status string, keep func(member) bool) {
 		for _, m := range list {
 			if keep(m) {
-				t.Add(strconv.Itoa(int(m.ReplicaID)), uuid.UUID(m.ReplicaDirectoryID).String(), strconv.FormatInt(m.LogEndOffset, 10),
-					strconv.FormatInt(end-m.LogEndOffset, 10), moment(m.LastFetchTimestamp), moment(m.LastCaughtUpTimestamp), status)
+				t.Add(m.ReplicaID, uuid.UUID(m.ReplicaDirectoryID).String(), m.LogEndOffset,
+					end-m.LogEndOffset, moment(m.LastFetchTimestamp), moment(m.LastCaughtUpTimestamp), status)
 			}
 		}
 	}
@@ -145,30 +170,14 @@ func replication(ctx context.Context, e *cli.Env, c *client.Client, flags *cli.P
 	add(p.CurrentVoters, "Leader", leads)
 	add(p.CurrentVoters, "Follower", func(m member) bool { return !leads(m) })
 	add(p.Observers, "Observer", func(member) bool { return true })
-	if flags.Output != "" {
-		return e.Show(flags.Output, t)
-	}
-	e.Printf("%s", columns(t))
-	return nil
+	return e.ShowOrTabulate(flags.Output, titles(t), t)
 }
 
-// columns are as wide as their longest entry, and each ends with a tab.
-func columns(t cli.Table) string {
-	lines := [][]any{{}}
+// titles are the names of the columns with a capital.
+func titles(t cli.Table) []string {
+	var out []string
 	for _, c := range t.Columns {
-		lines[0] = append(lines[0], strings.ToUpper(c[:1])+c[1:])
+		out = append(out, strings.ToUpper(c[:1])+c[1:])
 	}
-	lines = append(lines, t.Rows...)
-	var b strings.Builder
-	for _, line := range lines {
-		for i, cell := range line {
-			width := 0
-			for _, other := range lines {
-				width = max(width, utf8.RuneCountInString(other[i].(string)))
-			}
-			fmt.Fprintf(&b, "%-*s\t", width, cell)
-		}
-		b.WriteString("\n")
-	}
-	return b.String()
+	return out
 }
