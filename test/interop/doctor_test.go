@@ -113,6 +113,7 @@ func TestDoctor(t *testing.T) {
 		{"losses are allowed", func(x *ill) { x.topic("unclean", "1:2:3", "--config unclean.leader.election.enable=true") }, `^unclean lets replicas lead that lack records`, nil},
 		{"a forgotten throttle", func(x *ill) {
 			x.weir("configs --bootstrap-server %s --alter --entity-type brokers --entity-name 2 --add-config follower.replication.throttled.rate=1000", x.addr())
+			x.weir("configs --bootstrap-server %s --alter --entity-type brokers --entity-default --add-config leader.replication.throttled.rate=1000", x.addr())
 			x.weir("configs --bootstrap-server %s --alter --entity-type topics --entity-name weak --add-config follower.replication.throttled.replicas=*", x.addr())
 		}, `^replication is throttled, although`, nil},
 		{"a hanging transaction", func(x *ill) {
@@ -182,6 +183,31 @@ func TestDoctor(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestDoctorAsQuorumIsLost asks right after each of two nodes of three has died, before the cluster has noticed.
+func TestDoctorAsQuorumIsLost(t *testing.T) {
+	c := testnode.NewCluster(t, testnode.ClusterOptions{Members: testnode.Nodes(3, testnode.Member{})})
+	c.Start(t)
+	x := &ill{Cluster: c, T: t}
+	safeToStop := func(id string, want bool) {
+		t.Helper()
+		out := testnode.Weir(t, "", "safe-to-stop", id, "--output", "json", "--bootstrap-server", x.addr())
+		if (out.Code == 0) != want || !strings.Contains(out.Stdout, fmt.Sprintf(`"safe": %t, "reasons": [`, want)) {
+			t.Fatalf("node %s: exit code %d\n%s%s", id, out.Code, out.Stdout, out.Stderr)
+		}
+	}
+	safeToStop("3", true)
+	c.Node(3).Kill(t)
+	safeToStop("2", false)
+	c.Node(2).Kill(t)
+	safeToStop("1", false)
+	testnode.Until(t, testnode.Patience, "diagnosis", func() error {
+		if found := x.ask(); found.Title != "the controllers have no leader" {
+			return fmt.Errorf("the doctor says first: %+v", found)
+		}
+		return nil
+	})
 }
 
 // inSync waits until the only partition of a topic has so many replicas in sync.

@@ -8,23 +8,22 @@ import (
 
 // Cluster is what a client can learn of a cluster.
 type Cluster struct {
-	Bootstrap string // how it was reached, for the commands
-	ID        string
-	Brokers   []Broker // in order of their ids; also those that are known only as replicas
-	Quorum    Quorum
-	Topics    []Topic
-	Moves     []Move
-	Throttles []Throttle
-	Hanging   []Hanging
-	Stuck     []Stuck
-	Unread    []string // what could not be read, and why
+	ConnectFlags  string // how it was reached, for the commands
+	ID            string
+	Brokers       []Broker // in order of their ids; also those that are known only as replicas
+	Quorum        Quorum
+	Topics        []Topic
+	Reassignments []Reassignment
+	Throttles     []Throttle
+	Hanging       []Hanging
+	Stuck         []Stuck
+	Unread        []string // what could not be read, and why
 }
 
 // Broker is a node that keeps replicas.
 type Broker struct {
 	ID    int32
-	Addr  string // "" when it is not registered
-	Alive bool   // registered and not fenced
+	Alive bool // registered, not fenced, and it answers
 	Dirs  []Dir
 	Seen  time.Time // when it last fetched the metadata; zero when that is not known
 }
@@ -33,15 +32,16 @@ type Broker struct {
 type Dir struct {
 	Path         string
 	Error        string
-	Total, Free  int64 // bytes; 0 when the broker does not tell
-	Replicas     int
+	Total, Free  int64  // bytes; 0 when the broker does not tell
 	LargestTopic string // of the replicas in it
 }
 
-// Quorum is what the active controller says of the controllers.
+// Quorum is what the active controller says of the controllers. It is empty when it could not be read.
 type Quorum struct {
-	Leader int32 // -1: nobody answers for it
-	Voters []Voter
+	Lost          bool // no controller answers as the leader
+	Leader        int32
+	HighWatermark int64
+	Voters        []Voter
 }
 
 // Voter is a controller with a vote.
@@ -50,6 +50,8 @@ type Voter struct {
 	Directory string // its directory id; "" with static voters
 	End       int64
 	Seen      time.Time // when it last fetched
+	CaughtUp  time.Time // when it last had all that the leader had
+	Stalled   bool      // it did not fetch while it was watched
 }
 
 // Topic is a topic with what matters of its settings.
@@ -69,6 +71,7 @@ type Partition struct {
 	Leader   int32 // -1: none
 	Replicas []int32
 	InSync   []int32
+	Offline  []int32 // on a fenced broker, or in a failed log directory
 	Eligible []int32 // ELR: not in sync, but with every committed record
 	LastELR  []int32 // who was eligible before the last was lost
 }
@@ -78,15 +81,15 @@ func (p Partition) String() string { return fmt.Sprintf("%s-%d", p.Topic, p.ID) 
 // need is how many replicas must be in sync for acks=all.
 func (t Topic) need(p Partition) int { return min(t.MinInSync, len(p.Replicas)) }
 
-// Move is a reassignment that goes on.
-type Move struct {
+// Reassignment is a reassignment that goes on.
+type Reassignment struct {
 	Partition
 	Adding, Removing []int32
 }
 
 // Throttle is a setting that slows replication, of a broker or of a topic.
 type Throttle struct {
-	Entity, Name, Key string // "brokers", "1", "leader.replication.throttled.rate"
+	Entity, Name, Key string // "brokers", "1" ("" for the default of all), "leader.replication.throttled.rate"
 }
 
 // Hanging is an open transaction that no coordinator knows of.
@@ -97,7 +100,7 @@ type Hanging struct {
 	Since      time.Time
 }
 
-// Stuck is a partition that a group's member has and does not get on with.
+// Stuck is a partition that a group's member has and makes no progress on.
 type Stuck struct {
 	Partition
 	Group, Member, Host string

@@ -3,16 +3,20 @@ package doctor
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
+	"weir/internal/tool/quorum"
 	"weir/internal/uuid"
 )
 
@@ -22,28 +26,73 @@ type reader struct {
 	*Cluster
 }
 
+// How long answers are waited for. A broken cluster is what the doctor is for, so it must not wait as a client would.
+const (
+	probeTimeout  = 3 * time.Second  // for a sign of life of a broker
+	quorumTimeout = 5 * time.Second  // longer than an election takes
+	readTimeout   = 20 * time.Second // for one part of the examination
+)
+
 func collect(ctx context.Context, e *cli.Env, c *client.Client, o Options) (*Cluster, error) {
-	r := &reader{c, &Cluster{Bootstrap: o.Bootstrap}}
-	if err := r.brokers(ctx); err != nil {
+	r := &reader{c, &Cluster{ConnectFlags: o.connectFlags()}}
+	defer e.Status("")
+	e.Status("examining brokers …")
+	if err := r.metadata(ctx); err != nil {
 		return nil, err
 	}
-	if err := r.topics(ctx); err != nil {
-		return nil, err
-	}
-	for _, part := range []struct {
-		what string
-		read func(context.Context) error
-	}{{"disks", r.disks}, {"controllers", r.quorum}, {"settings", r.settings}, {"reassignments", r.moves}, {"transactions", r.transactions}} {
-		if err := part.read(ctx); err != nil {
-			r.Unread = append(r.Unread, part.what+": "+err.Error())
+	read := func(what string, part func(context.Context) error) {
+		e.Status("examining " + what + " …")
+		ctx, cancel := context.WithTimeout(ctx, readTimeout)
+		defer cancel()
+		if err := part(ctx); err != nil {
+			r.Unread = append(r.Unread, what+": "+err.Error())
 		}
 	}
+	read("disks", r.disks)
+	read("controllers", r.quorum)
+	if r.Quorum.Lost {
+		r.Unread = append(r.Unread, "partitions, settings, transactions and groups: without a quorum, what brokers know is out of date")
+		return r.Cluster, ctx.Err()
+	}
+	read("settings", r.settings)
+	read("reassignments", r.reassignments)
+	read("transactions", r.transactions)
 	if !o.Quick {
-		if err := r.groups(ctx, e); err != nil {
-			r.Unread = append(r.Unread, "groups: "+err.Error())
-		}
+		read("the progress of groups", r.groups)
 	}
 	return r.Cluster, ctx.Err()
+}
+
+// metadata reads what nothing can be said without: brokers, whether they answer, and partitions.
+func (r *reader) metadata(ctx context.Context) error {
+	if err := r.brokers(ctx); err != nil {
+		return err
+	}
+	r.probe(ctx)
+	return r.topics(ctx)
+}
+
+// probe finds the brokers that are dead but not fenced: the controller has not noticed yet, or there is none.
+func (r *reader) probe(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	var wg sync.WaitGroup
+	for _, id := range r.living() {
+		b := r.broker(id)
+		wg.Go(func() {
+			_, err := r.Broker(int(id)).Request(ctx, kmsg.NewPtrDescribeClusterRequest())
+			b.Alive = err == nil
+		})
+	}
+	wg.Wait()
+}
+
+// askLiving sends what any broker answers or forwards to one that lives: the client's own choice may be a dead one.
+func askLiving[R kmsg.Response](ctx context.Context, r *reader, call string, req kmsg.Request) (R, error) {
+	if ids := r.living(); len(ids) > 0 {
+		return client.AskNode[R](ctx, r.Client, call, ids[0], req)
+	}
+	return client.AskSeed[R](ctx, r.Client, call, req)
 }
 
 func (r *reader) brokers(ctx context.Context) error {
@@ -53,12 +102,12 @@ func (r *reader) brokers(ctx context.Context) error {
 	}
 	r.ID = resp.ClusterID
 	for _, b := range resp.Brokers {
-		r.Brokers = append(r.Brokers, Broker{ID: b.NodeID, Addr: fmt.Sprintf("%s:%d", b.Host, b.Port), Alive: !b.IsFenced})
+		r.broker(b.NodeID).Alive = !b.IsFenced
 	}
 	return nil
 }
 
-// broker finds a broker, and adds one that is known only because it has replicas.
+// broker finds a broker, and adds one that is not known yet.
 func (r *reader) broker(id int32) *Broker {
 	i, ok := slices.BinarySearchFunc(r.Brokers, id, func(b Broker, id int32) int { return cmp.Compare(b.ID, id) })
 	if !ok {
@@ -68,8 +117,7 @@ func (r *reader) broker(id int32) *Broker {
 }
 
 func (r *reader) topics(ctx context.Context) error {
-	slices.SortFunc(r.Brokers, func(a, b Broker) int { return cmp.Compare(a.ID, b.ID) })
-	resp, err := client.Ask[*kmsg.MetadataResponse](ctx, r.Client, "listTopics", kmsg.NewPtrMetadataRequest())
+	resp, err := askLiving[*kmsg.MetadataResponse](ctx, r, "listTopics", kmsg.NewPtrMetadataRequest())
 	if err != nil {
 		return err
 	}
@@ -79,7 +127,7 @@ func (r *reader) topics(ctx context.Context) error {
 		}
 		topic := Topic{Name: *t.Topic, Internal: t.IsInternal, MinInSync: 1}
 		for _, p := range t.Partitions {
-			topic.Partitions = append(topic.Partitions, Partition{Topic: *t.Topic, ID: p.Partition, Leader: p.Leader, Replicas: p.Replicas, InSync: p.ISR})
+			topic.Partitions = append(topic.Partitions, Partition{Topic: *t.Topic, ID: p.Partition, Leader: p.Leader, Replicas: p.Replicas, InSync: p.ISR, Offline: p.OfflineReplicas})
 			for _, id := range p.Replicas {
 				r.broker(id)
 			}
@@ -91,44 +139,41 @@ func (r *reader) topics(ctx context.Context) error {
 	return nil
 }
 
-// askQuorum asks what the leader of the controllers knows.
-func askQuorum(ctx context.Context, c *client.Client) (*kmsg.DescribeQuorumResponse, error) {
-	req := kmsg.NewPtrDescribeQuorumRequest()
-	t := kmsg.NewDescribeQuorumRequestTopic()
-	t.Topic = "__cluster_metadata"
-	t.Partitions = []kmsg.DescribeQuorumRequestTopicPartition{kmsg.NewDescribeQuorumRequestTopicPartition()}
-	req.Topics = append(req.Topics, t)
-	resp, err := client.Ask[*kmsg.DescribeQuorumResponse](ctx, c, "describeMetadataQuorum", req)
-	if err != nil {
-		return nil, err
-	}
-	return resp, client.Refused(resp.ErrorCode, resp.ErrorMessage)
-}
-
+// quorum asks what the leader of the controllers knows. That there is none is a result, not an error.
 func (r *reader) quorum(ctx context.Context) error {
-	r.Quorum.Leader = -1
-	resp, err := askQuorum(ctx, r.Client)
-	if err != nil {
+	wait, cancel := context.WithTimeout(ctx, quorumTimeout)
+	defer cancel()
+	var p kmsg.DescribeQuorumResponseTopicPartition
+	resp, err := askLiving[*kmsg.DescribeQuorumResponse](wait, r, "describeMetadataQuorum", quorum.DescribeRequest())
+	if err == nil {
+		p, err = quorum.State(resp)
+	}
+	switch {
+	case err == nil:
+	case ctx.Err() == nil && (wait.Err() != nil || meansNoLeader(err)):
+		r.Quorum = Quorum{Lost: true}
+		return nil
+	default:
 		return err
 	}
-	for _, t := range resp.Topics {
-		for _, p := range t.Partitions {
-			r.Quorum.Leader = p.LeaderID
-			for _, v := range p.CurrentVoters {
-				voter := Voter{ID: v.ReplicaID, End: v.LogEndOffset, Seen: stamp(v.LastFetchTimestamp)}
-				if id := uuid.UUID(v.ReplicaDirectoryID); !id.IsZero() {
-					voter.Directory = id.String()
-				}
-				r.Quorum.Voters = append(r.Quorum.Voters, voter)
-			}
-			for _, o := range slices.Concat(p.CurrentVoters, p.Observers) {
-				if i := slices.IndexFunc(r.Brokers, func(b Broker) bool { return b.ID == o.ReplicaID }); i >= 0 {
-					r.Brokers[i].Seen = stamp(o.LastFetchTimestamp)
-				}
-			}
+	r.Quorum = Quorum{Leader: p.LeaderID, HighWatermark: p.HighWatermark}
+	for _, v := range p.CurrentVoters {
+		voter := Voter{ID: v.ReplicaID, End: v.LogEndOffset, Seen: stamp(v.LastFetchTimestamp), CaughtUp: stamp(v.LastCaughtUpTimestamp)}
+		if id := uuid.UUID(v.ReplicaDirectoryID); !id.IsZero() {
+			voter.Directory = id.String()
+		}
+		r.Quorum.Voters = append(r.Quorum.Voters, voter)
+	}
+	for _, o := range slices.Concat(p.CurrentVoters, p.Observers) {
+		if i := slices.IndexFunc(r.Brokers, func(b Broker) bool { return b.ID == o.ReplicaID }); i >= 0 {
+			r.Brokers[i].Seen = stamp(o.LastFetchTimestamp)
 		}
 	}
 	return nil
+}
+
+func meansNoLeader(err error) bool {
+	return errors.Is(err, kerr.RequestTimedOut) || errors.Is(err, kerr.NotLeaderForPartition) || errors.Is(err, kerr.NotController)
 }
 
 func stamp(ms int64) time.Time {
@@ -146,23 +191,24 @@ const (
 
 // settings reads what the checks need of topics, and throttles.
 func (r *reader) settings(ctx context.Context) error {
-	req := kmsg.NewPtrDescribeConfigsRequest()
-	add := func(kind kmsg.ConfigResourceType, name string, keys ...string) {
-		x := kmsg.NewDescribeConfigsRequestResource()
-		x.ResourceType, x.ResourceName, x.ConfigNames = kind, name, keys
-		req.Resources = append(req.Resources, x)
-	}
-	for _, t := range r.Topics {
-		add(topicEntity, t.Name, "min.insync.replicas", "unclean.leader.election.enable", "leader.replication.throttled.replicas", "follower.replication.throttled.replicas")
-	}
-	for _, id := range r.living() {
-		add(brokerEntity, strconv.Itoa(int(id)), "leader.replication.throttled.rate", "follower.replication.throttled.rate", "replica.alter.log.dirs.io.max.bytes.per.second")
-	}
-	for _, shard := range r.RequestSharded(ctx, req) {
-		if shard.Err != nil {
-			return r.Explain("describeConfigs", shard.Err)
+	for i, id := range r.living() {
+		req := kmsg.NewPtrDescribeConfigsRequest()
+		add := func(kind kmsg.ConfigResourceType, name string, keys ...string) {
+			x := kmsg.NewDescribeConfigsRequestResource()
+			x.ResourceType, x.ResourceName, x.ConfigNames = kind, name, keys
+			req.Resources = append(req.Resources, x)
 		}
-		for _, x := range shard.Resp.(*kmsg.DescribeConfigsResponse).Resources {
+		if i == 0 { // every broker knows those of topics
+			for _, t := range r.Topics {
+				add(topicEntity, t.Name, "min.insync.replicas", "unclean.leader.election.enable", "leader.replication.throttled.replicas", "follower.replication.throttled.replicas")
+			}
+		}
+		add(brokerEntity, strconv.Itoa(int(id)), "leader.replication.throttled.rate", "follower.replication.throttled.rate", "replica.alter.log.dirs.io.max.bytes.per.second")
+		resp, err := client.AskNode[*kmsg.DescribeConfigsResponse](ctx, r.Client, "describeConfigs", id, req)
+		if err != nil {
+			return err
+		}
+		for _, x := range resp.Resources {
 			if err := client.Refused(x.ErrorCode, x.ErrorMessage); err != nil {
 				return err
 			}
@@ -172,6 +218,7 @@ func (r *reader) settings(ctx context.Context) error {
 	slices.SortFunc(r.Throttles, func(a, b Throttle) int {
 		return cmp.Or(strings.Compare(a.Entity, b.Entity), strings.Compare(a.Name, b.Name), strings.Compare(a.Key, b.Key))
 	})
+	r.Throttles = slices.Compact(r.Throttles) // each broker tells of the default
 	return nil
 }
 
@@ -195,20 +242,22 @@ func (r *reader) setting(x kmsg.DescribeConfigsResponseResource) {
 			topic.Unclean = value == "true" && c.Source == byTopic
 		case x.ResourceType == topicEntity && value != "":
 			r.Throttles = append(r.Throttles, Throttle{"topics", x.ResourceName, c.Name})
-		case x.ResourceType == brokerEntity && (c.Source == kmsg.ConfigSourceDynamicBrokerConfig || c.Source == kmsg.ConfigSourceDynamicDefaultBrokerConfig):
+		case x.ResourceType == brokerEntity && c.Source == kmsg.ConfigSourceDynamicDefaultBrokerConfig:
+			r.Throttles = append(r.Throttles, Throttle{"brokers", "", c.Name})
+		case x.ResourceType == brokerEntity && c.Source == kmsg.ConfigSourceDynamicBrokerConfig:
 			r.Throttles = append(r.Throttles, Throttle{"brokers", x.ResourceName, c.Name})
 		}
 	}
 }
 
-func (r *reader) moves(ctx context.Context) error {
-	resp, err := client.Ask[*kmsg.ListPartitionReassignmentsResponse](ctx, r.Client, "listPartitionReassignments", kmsg.NewPtrListPartitionReassignmentsRequest())
+func (r *reader) reassignments(ctx context.Context) error {
+	resp, err := askLiving[*kmsg.ListPartitionReassignmentsResponse](ctx, r, "listPartitionReassignments", kmsg.NewPtrListPartitionReassignmentsRequest())
 	if err != nil {
 		return err
 	}
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			r.Moves = append(r.Moves, Move{
+			r.Cluster.Reassignments = append(r.Cluster.Reassignments, Reassignment{
 				Partition: Partition{Topic: t.Topic, ID: p.Partition, Replicas: p.Replicas}, Adding: p.AddingReplicas, Removing: p.RemovingReplicas,
 			})
 			for _, id := range p.AddingReplicas {
@@ -226,8 +275,11 @@ func (r *reader) disks(ctx context.Context) error {
 			continue
 		}
 		resp, err := client.AskNode[*kmsg.DescribeLogDirsResponse](ctx, r.Client, "describeLogDirs", b.ID, kmsg.NewPtrDescribeLogDirsRequest())
+		if err == nil {
+			err = client.Refused(resp.ErrorCode, nil)
+		}
 		if err != nil {
-			b.Alive = false // the controller has not noticed yet, or there is none
+			r.Unread = append(r.Unread, fmt.Sprintf("disks of broker %d: %v", b.ID, err))
 			continue
 		}
 		for _, d := range resp.Dirs {
@@ -241,7 +293,6 @@ func (r *reader) disks(ctx context.Context) error {
 				for _, p := range t.Partitions {
 					sum += p.Size
 				}
-				dir.Replicas += len(t.Partitions)
 				if sum > largest && !strings.HasPrefix(t.Topic, "__") {
 					largest, dir.LargestTopic = sum, t.Topic
 				}

@@ -5,7 +5,18 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"weir/internal/tool/cli"
 )
+
+// connectFlags let a cure reach the cluster as the doctor did.
+func (o Options) connectFlags() string {
+	flags := "--bootstrap-server " + cli.Quote(o.Bootstrap)
+	if o.Config != "" {
+		flags += " --command-config " + cli.Quote(o.Config)
+	}
+	return flags
+}
 
 // living are the brokers that new replicas may be put on.
 func (c *Cluster) living() []int32 {
@@ -19,27 +30,37 @@ func (c *Cluster) living() []int32 {
 }
 
 func (c *Cluster) setTopic(topic, setting string) string {
-	return fmt.Sprintf("weir configs --bootstrap-server %s --alter --entity-type topics --entity-name %s --add-config %s", c.Bootstrap, topic, setting)
+	return fmt.Sprintf("weir configs %s --alter --entity-type topics --entity-name %s --add-config %s", c.ConnectFlags, topic, setting)
 }
 
 func (c *Cluster) unset(entity, name string, keys []string) string {
-	return fmt.Sprintf("weir configs --bootstrap-server %s --alter --entity-type %s --entity-name %s --delete-config %s", c.Bootstrap, entity, name, strings.Join(keys, ","))
+	which := "--entity-name " + name
+	if name == "" {
+		which = "--entity-default"
+	}
+	return fmt.Sprintf("weir configs %s --alter --entity-type %s %s --delete-config %s", c.ConnectFlags, entity, which, strings.Join(keys, ","))
+}
+
+// candidates are the replicas that an unclean election can choose. It takes the first, however short its log is.
+func (c *Cluster) candidates(p Partition) []int32 {
+	return slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return !c.alive(id) || slices.Contains(p.Offline, id) })
 }
 
 // electUnclean lets a living replica lead that may lack records. The doctor cannot know how many: who has them is down.
 func (c *Cluster) electUnclean(offline []Partition) []Cure {
 	var out []Cure
 	for _, p := range offline {
-		if !slices.ContainsFunc(p.Replicas, c.alive) {
+		candidates := c.candidates(p)
+		if len(candidates) == 0 {
 			continue
 		}
 		if len(out) == 3 {
 			break
 		}
 		out = append(out, Cure{
-			What:    fmt.Sprintf("or let a living replica of %s lead", p),
+			What:    fmt.Sprintf("or let broker %d lead %s", candidates[0], p),
 			Cost:    fmt.Sprintf("records that it lacks are lost for good; weir doctor partition %s shows how far each replica is", p),
-			Command: fmt.Sprintf("weir leader-election --bootstrap-server %s --election-type unclean --topic %s --partition %d", c.Bootstrap, p.Topic, p.ID),
+			Command: fmt.Sprintf("weir leader-election %s --election-type unclean --topic %s --partition %d", c.ConnectFlags, p.Topic, p.ID),
 		})
 	}
 	return out
@@ -137,5 +158,5 @@ func (c *Cluster) reassign(action string, partitions []Partition, replicas func(
 	if err != nil {
 		panic("BUG: " + err.Error()) // numbers and strings
 	}
-	return fmt.Sprintf("echo '%s' | weir reassign-partitions --bootstrap-server %s --reassignment-json-file /dev/stdin %s", text, c.Bootstrap, action)
+	return fmt.Sprintf("echo '%s' | weir reassign-partitions %s --reassignment-json-file /dev/stdin %s", text, c.ConnectFlags, action)
 }

@@ -2,11 +2,11 @@
 // fragile, why, what each cure costs, and the exact command.
 //
 //	cluster.go    what is known of a cluster: plain data
-//	collect.go    reads it, as any client can;  watch.go  groups that do not get on
+//	collect.go    reads it, as any client can;  watch.go  transactions, voters and groups
 //	findings.go   Finding and Cure; the order of danger
 //	nodes.go      checks of brokers, controllers and disks
 //	replicas.go   checks of partitions: offline, short of replicas, fragile
-//	moves.go      reassignments that wait, forgotten throttles, leaders;  work.go  of transactions and groups
+//	reassignments.go  reassignments that wait, forgotten throttles, leaders;  work.go  of transactions and groups
 //	commands.go   the commands that cure, ready to paste
 //	report.go     how findings are printed
 //	partition.go  weir doctor partition T-3: who may lead, and what each choice loses
@@ -18,6 +18,7 @@ package doctor
 
 import (
 	"context"
+	"errors"
 
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
@@ -32,8 +33,8 @@ type Options struct {
 
 // checks, the most dangerous causes first: findings of equal severity stay in this order.
 var checks = []func(*Cluster) []Finding{
-	noQuorum, deadBrokers, failedDirs, shortOfInSync, lagging, deadControllers, fullDisks, hangingTransactions,
-	idleGroups, singleReplicas, weakAcks, uncleanAllowed, evenControllers, orphanThrottles, strayLeaders,
+	deadBrokers, unreachableBrokers, leaderless, failedDirs, shortOfInSync, lagging, deadControllers, laggingControllers, fullDisks,
+	hangingTransactions, idleGroups, singleReplicas, noSpareReplica, weakAcks, uncleanAllowed, evenControllers, orphanThrottles, strayLeaders,
 }
 
 // Run examines a cluster and prints what it finds. The exit code is 2 when something is broken, 1 when something is at risk.
@@ -45,11 +46,14 @@ func Run(ctx context.Context, e *cli.Env, o Options) error {
 	defer c.Close()
 	cluster, err := collect(ctx, e, c, o)
 	if err != nil {
-		return err
+		return broken(ctx, err)
+	}
+	for _, what := range cluster.Unread {
+		e.Errorf("not examined: %s", what)
 	}
 	found := examine(cluster)
 	if o.Output != "" {
-		if err := e.Show(o.Output, table(found)); err != nil {
+		if err := e.Show(o.Output, table(found, o.Output)); err != nil {
 			return err
 		}
 	} else {
@@ -59,4 +63,17 @@ func Run(ctx context.Context, e *cli.Env, o Options) error {
 		return cli.Exit(code)
 	}
 	return nil
+}
+
+// broken gives the exit code of a broken cluster to one that cannot be read at all.
+func broken(ctx context.Context, err error) error {
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	var f *cli.Failure
+	if !errors.As(err, &f) {
+		f = &cli.Failure{Text: err.Error()}
+	}
+	f.Code = int(Broken)
+	return f
 }

@@ -5,11 +5,13 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weir/internal/tool/cli"
 )
 
 // healthy is a cluster of three nodes without a fault.
 func healthy() *Cluster {
-	c := &Cluster{Bootstrap: "here:9092", Quorum: Quorum{Leader: 1}}
+	c := &Cluster{ConnectFlags: "--bootstrap-server here:9092", Quorum: Quorum{Leader: 1}}
 	now := time.Now()
 	for id := int32(1); id <= 3; id++ {
 		c.Brokers = append(c.Brokers, Broker{ID: id, Alive: true, Seen: now, Dirs: []Dir{{Path: "/data", Total: 1000, Free: 900}}})
@@ -31,7 +33,12 @@ func TestFindings(t *testing.T) {
 		found string // of all findings: severity, title
 	}{
 		{func(*Cluster) {}, ""},
-		{func(c *Cluster) { c.Quorum.Leader = -1 }, "broken: the controllers have no leader"},
+		{func(c *Cluster) { kill(c, 3, true); c.Quorum = Quorum{Lost: true} }, "broken: the controllers have no leader"},
+		{func(c *Cluster) { c.Quorum = Quorum{} }, ""},
+		{func(c *Cluster) { c.Brokers[2].Alive = false }, "broken: broker 3 does not answer"},
+		{func(c *Cluster) { c.Topics[0].Partitions[0].Leader = -1 }, "broken: no leader for t-0"},
+		{func(c *Cluster) { c.Topics[0].MinInSync = 3 }, "risk: t needs all its replicas (min.insync.replicas=3)"},
+		{func(c *Cluster) { c.Quorum.HighWatermark, c.Quorum.Voters[0].End, c.Quorum.Voters[1].End = 9, 9, 9 }, "risk: controller 3 is 9 records behind"},
 		{func(c *Cluster) { c.Brokers[0].Dirs[0].Error = "input/output error" }, "risk: broker 1 has lost the log directory /data"},
 		{func(c *Cluster) { c.Brokers[0].Dirs[0].Free = 100 }, "risk: the disk below /data of broker 1 is 90 % full"},
 		{func(c *Cluster) { c.Brokers[0].Dirs[0].Free = 10 }, "broken: the disk below /data of broker 1 is 99 % full"},
@@ -42,12 +49,12 @@ func TestFindings(t *testing.T) {
 		{func(c *Cluster) { kill(c, 3, false) }, "risk: broker 3 is down"},
 		{func(c *Cluster) { kill(c, 3, true) }, "broken: broker 3 is down"},
 		{func(c *Cluster) {
-			c.Moves = []Move{{Partition: Partition{Topic: "t", Replicas: []int32{1, 9}}, Adding: []int32{9}}}
+			c.Reassignments = []Reassignment{{Partition: Partition{Topic: "t", Replicas: []int32{1, 9}}, Adding: []int32{9}}}
 			c.Brokers = append(c.Brokers, Broker{ID: 9})
 		}, "risk: broker 9 is down"},
 		{func(c *Cluster) {
 			c.Stuck = []Stuck{{Group: "g", Member: "m", Partition: c.Topics[0].Partitions[0]}, {Group: "g", Member: "m", Partition: c.Topics[0].Partitions[1]}}
-		}, "risk: group g does not get on with 2 partitions"},
+		}, "risk: group g makes no progress on 2 partitions"},
 	} {
 		c := healthy()
 		x.harm(c)
@@ -105,5 +112,34 @@ func TestSafeToStop(t *testing.T) {
 	}
 	if r := c.without(3); r != nil {
 		t.Errorf("stopping a dead node takes nothing: %v", r)
+	}
+}
+
+// A node that has just died is still in sync, and a voter that fetched a moment ago.
+func TestSafeToStopBeforeFencing(t *testing.T) {
+	c := healthy()
+	c.Brokers[2].Alive, c.Quorum.Voters[2].Stalled = false, true
+	if r := c.without(2); len(r) != 2 {
+		t.Errorf("got %q, want partitions and controllers", r)
+	}
+}
+
+// The command stands only with the replica that the controller will choose.
+func TestUncleanCandidate(t *testing.T) {
+	c := healthy()
+	kill(c, 1, true)
+	var out strings.Builder
+	(&reader{Cluster: c}).show(&cli.Env{Stdout: &out}, c.Topics[0].Partitions[0], []replica{{Broker: 2, Alive: true}, {Broker: 3, Alive: true}})
+	first, second, _ := strings.Cut(out.String(), "let broker 3 lead")
+	if !strings.Contains(first, "leader-election") || strings.Contains(second, "leader-election") || !strings.Contains(second, "stop broker 2") {
+		t.Error(out.String())
+	}
+}
+
+func TestConnectFlags(t *testing.T) {
+	var o Options
+	o.Bootstrap, o.Config = "here:9092", "my client.properties"
+	if got := o.connectFlags(); got != "--bootstrap-server here:9092 --command-config 'my client.properties'" {
+		t.Error(got)
 	}
 }

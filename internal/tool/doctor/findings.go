@@ -39,6 +39,9 @@ type Cure struct {
 
 // examine runs all checks; the worst comes first.
 func examine(c *Cluster) []Finding {
+	if c.Quorum.Lost { // the state of partitions is out of date, and no command could change it; a disk may be the cause
+		return slices.Concat(noQuorum(c), fullDisks(c), failedDirs(c))
+	}
 	var out []Finding
 	for _, check := range checks {
 		out = append(out, check(c)...)
@@ -55,7 +58,17 @@ func exitCode(found []Finding) int {
 	return code
 }
 
-func table(found []Finding) cli.Table {
+// table has a row for each finding, or for each cure where cells cannot nest.
+func table(found []Finding, format cli.Format) cli.Table {
+	if format == "table" {
+		t := cli.Table{Columns: []string{"severity", "title", "why", "cure", "cost", "command"}}
+		for _, f := range found {
+			for _, c := range f.Cures {
+				t.Add(f.Severity.String(), f.Title, f.Why, c.What, c.Cost, c.Command)
+			}
+		}
+		return t
+	}
 	t := cli.Table{Columns: []string{"severity", "title", "why", "cures"}}
 	for _, f := range found {
 		cures := []map[string]string{}

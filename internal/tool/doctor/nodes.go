@@ -2,18 +2,23 @@ package doctor
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
+
+	"weir/internal/tool/cli"
 )
 
 func noQuorum(c *Cluster) []Finding {
-	if c.Quorum.Leader >= 0 {
-		return nil
+	why := "no majority of them is alive and connected: nothing can be created or changed, and no partition gets a new leader"
+	for _, b := range c.Brokers {
+		if !b.Alive {
+			why += fmt.Sprintf("; broker %d is down", b.ID)
+		}
 	}
 	return []Finding{{
-		Severity: Broken, Title: "the controllers have no leader",
-		Why:   "no majority of them is alive and connected: nothing can be created or changed, and no partition gets a new leader",
+		Severity: Broken, Title: "the controllers have no leader", Why: why,
 		Cures: []Cure{{What: "start the controllers that are down: more than half of the voters must run"}},
 	}}
 }
@@ -52,7 +57,7 @@ func deadBrokers(c *Cluster) []Finding {
 			why = append(why, fmt.Sprintf("%s refuse acks=all, since fewer than min.insync.replicas are in sync: %s", count(len(readOnly), "partition"), some(readOnly)))
 		}
 		if len(short) > 0 {
-			why = append(why, fmt.Sprintf("%s have a replica less: %s", count(len(short), "partition"), some(short)))
+			why = append(why, fmt.Sprintf("%s have a replica less: %s", count(len(short), "partition"), some(short))+c.atMinInSync(b.ID))
 		}
 		if len(moves) > 0 {
 			why = append(why, fmt.Sprintf("the reassignment of %s waits for it: %s", count(len(moves), "partition"), some(moves)))
@@ -70,6 +75,27 @@ func deadBrokers(c *Cluster) []Finding {
 	}
 	// The broker whose loss hurts most is the cause that matters.
 	slices.SortStableFunc(out, func(a, b Finding) int { return int(b.Severity - a.Severity) })
+	return out
+}
+
+// unreachableBrokers do not answer, although the controller still counts on them.
+func unreachableBrokers(c *Cluster) []Finding {
+	inSync := map[int32][]Partition{}
+	c.partitions(func(_ Topic, p Partition) {
+		for _, id := range p.InSync {
+			if p.Leader >= 0 && !c.alive(id) {
+				inSync[id] = append(inSync[id], p)
+			}
+		}
+	})
+	var out []Finding
+	for _, id := range slices.Sorted(maps.Keys(inSync)) {
+		out = append(out, Finding{
+			Severity: Broken, Title: fmt.Sprintf("broker %d does not answer", id),
+			Why:   "it has just died, or cannot be reached from here; it still counts as in sync for " + some(inSync[id]),
+			Cures: []Cure{{What: fmt.Sprintf("start broker %d; if it runs, check its advertised.listeners and the network", id)}},
+		})
+	}
 	return out
 }
 
@@ -106,7 +132,7 @@ func fullDisks(c *Cluster) []Finding {
 			}
 			f := Finding{
 				Severity: Risk, Title: fmt.Sprintf("the disk below %s of broker %d is %.0f %% full", d.Path, b.ID, used*100),
-				Why: fmt.Sprintf("%s of %s are free; when it is full the broker takes no more records", size(d.Free), size(d.Total)),
+				Why: fmt.Sprintf("%s of %s are free; when it is full the broker takes no more records", cli.Size(d.Free), cli.Size(d.Total)),
 			}
 			if used >= nearlyFull {
 				f.Severity = Broken
@@ -124,8 +150,8 @@ func fullDisks(c *Cluster) []Finding {
 	return out
 }
 
-// silent is how long a voter may not have fetched before it counts as gone.
-const silent = 10 * time.Second
+// silent is how long a voter may not have fetched before it counts as gone. A healthy one fetches twice a second.
+const silent = 3 * time.Second
 
 func (c *Cluster) deadVoters() []Voter {
 	var newest time.Time
@@ -135,27 +161,53 @@ func (c *Cluster) deadVoters() []Voter {
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(c.Quorum.Voters), func(v Voter) bool {
-		return v.ID == c.Quorum.Leader || newest.Sub(v.Seen) < silent
+		return v.ID == c.Quorum.Leader || !v.Stalled && newest.Sub(v.Seen) < silent
 	})
 }
 
 func deadControllers(c *Cluster) []Finding {
 	var out []Finding
 	dead := c.deadVoters()
-	spare := (len(c.Quorum.Voters)-1)/2 - len(dead)
+	margin := "if one more controller fails, nothing can be changed any more"
+	if spare := (len(c.Quorum.Voters)-1)/2 - len(dead); spare > 0 {
+		margin = "the quorum survives the loss of " + count(spare, "more controller")
+	}
 	for _, v := range dead {
 		f := Finding{
 			Severity: Risk, Title: fmt.Sprintf("controller %d does not follow the quorum", v.ID),
-			Why:   fmt.Sprintf("it has not fetched since %s; %s more may fail before nothing can be changed any more", seen(v.Seen), count(max(spare, 0), "controller")),
+			Why:   fmt.Sprintf("it has not fetched since %s; %s", seen(v.Seen), margin),
 			Cures: []Cure{{What: fmt.Sprintf("start controller %d", v.ID)}},
 		}
 		if v.Directory != "" {
 			f.Cures = append(f.Cures, Cure{
 				What: "take it out of the quorum, when it is gone for good", Cost: "it has to be added again to vote",
-				Command: fmt.Sprintf("weir metadata-quorum --bootstrap-server %s remove-controller --controller-id %d --controller-directory-id %s", c.Bootstrap, v.ID, v.Directory),
+				Command: fmt.Sprintf("weir metadata-quorum %s remove-controller --controller-id %d --controller-directory-id %s", c.ConnectFlags, v.ID, v.Directory),
 			})
 		}
 		out = append(out, f)
+	}
+	return out
+}
+
+// maxVoterLag is how long a voter may fetch without reaching the end of the leader's log.
+const maxVoterLag = 10 * time.Second
+
+// laggingVoters fetch, but lack committed records: nothing is committed with their help.
+func (c *Cluster) laggingVoters() []Voter {
+	dead := c.deadVoters()
+	return slices.DeleteFunc(slices.Clone(c.Quorum.Voters), func(v Voter) bool {
+		return v.End >= c.Quorum.HighWatermark || v.Seen.Sub(v.CaughtUp) < maxVoterLag || slices.Contains(dead, v)
+	})
+}
+
+func laggingControllers(c *Cluster) []Finding {
+	var out []Finding
+	for _, v := range c.laggingVoters() {
+		out = append(out, Finding{
+			Severity: Risk, Title: fmt.Sprintf("controller %d is %s behind", v.ID, count(int(c.Quorum.HighWatermark-v.End), "record")),
+			Why:   fmt.Sprintf("it has not caught up since %s, and cannot stand in for a controller that fails", seen(v.CaughtUp)),
+			Cures: []Cure{{What: "wait, if it has just started; otherwise look at its disk, its network and its log"}},
+		})
 	}
 	return out
 }

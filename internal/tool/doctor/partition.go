@@ -14,8 +14,8 @@ import (
 	"weir/internal/tool/client"
 )
 
-// copyOf is one replica of a partition, as far as its broker tells.
-type copyOf struct {
+// replica is one replica of a partition, as far as its broker tells.
+type replica struct {
 	Broker  int32
 	Alive   bool
 	InSync  bool
@@ -38,25 +38,27 @@ func RunPartition(ctx context.Context, e *cli.Env, o Options, name string) error
 		return err
 	}
 	defer c.Close()
-	r := &reader{c, &Cluster{Bootstrap: o.Bootstrap}}
-	for _, read := range []func(context.Context) error{r.brokers, r.topics, func(ctx context.Context) error { return r.eligible(ctx, topic) }} {
-		if err := read(ctx); err != nil {
-			return err
-		}
+	r := &reader{c, &Cluster{ConnectFlags: o.connectFlags()}}
+	if err := r.metadata(ctx); err != nil {
+		return broken(ctx, err)
+	}
+	if err := r.eligible(ctx, topic); err != nil {
+		return err
 	}
 	p, ok := r.partition(topic, id)
 	if !ok {
 		return cli.Failf("there is no partition %s", name)
 	}
-	if err := r.quorum(ctx); err != nil { // only tells when a dead broker was last seen
+	if err := r.quorum(ctx); err != nil {
 		e.Errorf("not examined: controllers: %v", err)
 	}
-	copies := r.copies(ctx, p)
-	if o.Output != "" {
-		return e.Show(o.Output, copyTable(copies))
+	replicas := r.replicas(ctx, p)
+	if o.Output == "" {
+		r.show(e, p, replicas)
+	} else if err := e.Show(o.Output, replicaTable(replicas)); err != nil {
+		return err
 	}
-	r.show(e, p, copies)
-	if p.Leader < 0 {
+	if !r.alive(p.Leader) {
 		return cli.Exit(int(Broken))
 	}
 	return nil
@@ -82,12 +84,12 @@ func (c *Cluster) partition(topic string, id int32) (Partition, bool) {
 	return Partition{}, false
 }
 
-func (r *reader) copies(ctx context.Context, p Partition) []copyOf {
-	out := make([]copyOf, len(p.Replicas))
+func (r *reader) replicas(ctx context.Context, p Partition) []replica {
+	out := make([]replica, len(p.Replicas))
 	furthest := int64(-1)
 	for i, id := range p.Replicas {
 		b := r.broker(id)
-		out[i] = copyOf{
+		out[i] = replica{
 			Broker: id, Alive: b.Alive, InSync: slices.Contains(p.InSync, id), Seen: b.Seen, End: -1, Epoch: -1, Missing: -1,
 			Safe: slices.Contains(p.InSync, id) || slices.Contains(p.Eligible, id),
 		}
@@ -108,7 +110,7 @@ func (r *reader) copies(ctx context.Context, p Partition) []copyOf {
 const debugging = -2
 
 // ends asks one replica how far its log goes and when its newest record was made; what it does not tell stays unknown.
-func (r *reader) ends(ctx context.Context, p Partition, c *copyOf) {
+func (r *reader) ends(ctx context.Context, p Partition, c *replica) {
 	for _, timestamp := range []int64{-1, -3} { // the end; the newest record
 		req := kmsg.NewPtrListOffsetsRequest()
 		req.ReplicaID = debugging
@@ -130,9 +132,9 @@ func (r *reader) ends(ctx context.Context, p Partition, c *copyOf) {
 	}
 }
 
-func copyTable(copies []copyOf) cli.Table {
+func replicaTable(replicas []replica) cli.Table {
 	t := cli.Table{Columns: []string{"broker", "alive", "inSync", "mayLead", "logEnd", "leaderEpoch", "newestRecord", "lastSeen", "lacks"}}
-	for _, c := range copies {
+	for _, c := range replicas {
 		t.Add(c.Broker, c.Alive, c.InSync, c.Safe, known(c.End), known(int64(c.Epoch)), when(c.Newest), when(c.Seen), known(c.Missing))
 	}
 	return t
@@ -152,13 +154,13 @@ func when(t time.Time) any {
 	return t.Format(time.DateTime)
 }
 
-func (r *reader) show(e *cli.Env, p Partition, copies []copyOf) {
+func (r *reader) show(e *cli.Env, p Partition, replicas []replica) {
 	if p.Leader >= 0 {
 		e.Printf("%s is led by broker %d; in sync: %v of %v\n\n", p, p.Leader, p.InSync, p.Replicas)
 	} else {
 		e.Printf("%s has no leader: it cannot be read or written\n\n", p)
 	}
-	t := copyTable(copies)
+	t := replicaTable(replicas)
 	if err := e.Show("table", t); err != nil {
 		e.Errorf("%v", err)
 	}
@@ -166,20 +168,28 @@ func (r *reader) show(e *cli.Env, p Partition, copies []copyOf) {
 		return
 	}
 	e.Println()
-	for _, c := range copies {
-		switch {
+	if r.Quorum.Lost {
+		e.Println("start the controllers that are down: no leader can be elected without a quorum")
+		return
+	}
+	candidates := r.candidates(p)
+	for _, c := range replicas {
+		switch rank := slices.Index(candidates, c.Broker); {
 		case !c.Alive && c.Safe:
 			e.Printf("start broker %d: it leads at once, nothing is lost\n", c.Broker)
 		case !c.Alive && slices.Contains(p.LastELR, c.Broker):
 			e.Printf("start broker %d: it was the last that had everything; what its disk kept is back\n", c.Broker)
-		case c.Alive:
+		case rank > 0:
+			e.Printf("let broker %d lead: %s\n", c.Broker, loss(c))
+			e.Printf("  the election takes the first living replica: stop broker %s (ask weir safe-to-stop), then ask here again\n", cli.Join(candidates[:rank], " and "))
+		case rank == 0:
 			e.Printf("let broker %d lead: %s\n  $ %s\n", c.Broker, loss(c), r.electUnclean([]Partition{p})[0].Command)
 		}
 	}
 }
 
 // loss says what is given up when a replica leads that is not known to have everything.
-func loss(c copyOf) string {
+func loss(c replica) string {
 	if c.End < 0 {
 		return "how far its log goes is not known, nor what is lost"
 	}

@@ -15,6 +15,64 @@ func (c *Cluster) dead(p Partition) bool {
 	return slices.ContainsFunc(p.Replicas, func(id int32) bool { return !c.alive(id) })
 }
 
+// leaderless are partitions that are offline although all their brokers live.
+func leaderless(c *Cluster) []Finding {
+	var offline []Partition
+	c.partitions(func(_ Topic, p Partition) {
+		if p.Leader < 0 && !c.dead(p) {
+			offline = append(offline, p)
+		}
+	})
+	if offline == nil {
+		return nil
+	}
+	return []Finding{{
+		Severity: Broken, Title: "no leader for " + some(offline),
+		Why:   count(len(offline), "partition") + " cannot be read or written: the brokers live, but the replicas that may lead are in a failed log directory, or may have lost records in a crash",
+		Cures: append([]Cure{{What: "if a log directory has failed, mend it and restart its broker"}}, c.electUnclean(offline)...),
+	}}
+}
+
+// atMinInSync is a clause about the partitions that can lose no further replica while a broker is out of sync; "" without any.
+func (c *Cluster) atMinInSync(id int32) string {
+	n := 0
+	c.partitions(func(t Topic, p Partition) {
+		if p.Leader >= 0 && len(p.InSync) == t.need(p) && slices.Contains(p.Replicas, id) && !slices.Contains(p.InSync, id) {
+			n++
+		}
+	})
+	if n == 0 {
+		return ""
+	}
+	return fmt.Sprintf("; one more failure stops writes to %s at min.insync.replicas", count(n, "partition"))
+}
+
+// noSpareReplica are topics that are at min.insync.replicas even with all replicas in sync.
+func noSpareReplica(c *Cluster) []Finding {
+	var out []Finding
+	for _, t := range c.Topics {
+		tight := slices.DeleteFunc(slices.Clone(t.Partitions), func(p Partition) bool {
+			return len(p.Replicas) < 2 || len(p.Replicas) > t.MinInSync || len(p.InSync) < len(p.Replicas)
+		})
+		if len(tight) == 0 {
+			continue
+		}
+		f := Finding{
+			Severity: Risk, Title: fmt.Sprintf("%s needs all its replicas (min.insync.replicas=%d)", t.Name, t.MinInSync),
+			Why: "when one broker stops, even for a restart, acks=all is refused by " + some(tight),
+		}
+		if len(c.living()) > t.MinInSync {
+			f.Cures = append(f.Cures, c.raise(tight, t.MinInSync+1))
+		}
+		f.Cures = append(f.Cures, Cure{
+			What: "ask for fewer in sync", Cost: "an acknowledged record may have a copy less",
+			Command: c.setTopic(t.Name, fmt.Sprintf("min.insync.replicas=%d", len(tight[0].Replicas)-1)),
+		})
+		out = append(out, f)
+	}
+	return out
+}
+
 // shortOfInSync are partitions that refuse acks=all although all their brokers live.
 func shortOfInSync(c *Cluster) []Finding {
 	var out []Finding
@@ -44,7 +102,7 @@ func shortOfInSync(c *Cluster) []Finding {
 func lagging(c *Cluster) []Finding {
 	behind := map[int32][]Partition{}
 	c.partitions(func(t Topic, p Partition) {
-		if p.Leader < 0 || len(p.InSync) < t.need(p) || slices.ContainsFunc(c.Moves, func(m Move) bool { return m.Topic == p.Topic && m.ID == p.ID }) {
+		if p.Leader < 0 || len(p.InSync) < t.need(p) || slices.ContainsFunc(c.Reassignments, func(m Reassignment) bool { return m.Topic == p.Topic && m.ID == p.ID }) {
 			return
 		}
 		for _, id := range c.blockers(p) {
@@ -58,7 +116,7 @@ func lagging(c *Cluster) []Finding {
 		}
 		out = append(out, Finding{
 			Severity: Risk, Title: fmt.Sprintf("broker %d does not keep up with %s", b.ID, count(len(behind[b.ID]), "partition")),
-			Why:   "its replicas are not in sync: " + some(behind[b.ID]),
+			Why:   "its replicas are not in sync: " + some(behind[b.ID]) + c.atMinInSync(b.ID),
 			Cures: []Cure{{What: "wait, if it has just started; otherwise look at its disk, its network and its log"}},
 		})
 	}

@@ -1,7 +1,6 @@
 package doctor
 
 import (
-	"fmt"
 	"strings"
 
 	"weir/internal/tool/cli"
@@ -14,8 +13,9 @@ func report(e *cli.Env, c *Cluster, found []Finding) {
 	partitions := 0
 	c.partitions(func(Topic, Partition) { partitions++ })
 	e.Printf("cluster %s: %d of %s alive, %s, %s\n", c.ID, len(c.living()), count(len(c.Brokers), "broker"), count(len(c.Topics), "topic"), count(partitions, "partition"))
-	for _, what := range c.Unread {
-		e.Errorf("not examined: %s", what)
+	if len(found) == 0 && len(c.Unread) > 0 {
+		e.Println("\nNothing is wrong in what could be examined.")
+		return
 	}
 	if len(found) == 0 {
 		e.Println("\nNothing is wrong that can be seen from outside.")
@@ -38,15 +38,4 @@ func report(e *cli.Env, c *Cluster, found []Finding) {
 			}
 		}
 	}
-}
-
-// size is a number of bytes as people say it.
-func size(bytes int64) string {
-	const unit = 1000
-	value, at := float64(bytes), 0
-	names := []string{"B", "kB", "MB", "GB", "TB", "PB"}
-	for value >= unit && at < len(names)-1 {
-		value, at = value/unit, at+1
-	}
-	return strings.TrimSuffix(fmt.Sprintf("%.1f", value), ".0") + " " + names[at]
 }

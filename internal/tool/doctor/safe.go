@@ -16,19 +16,19 @@ func RunSafeToStop(ctx context.Context, e *cli.Env, o Options, id int32) error {
 		return err
 	}
 	defer c.Close()
-	r := &reader{c, &Cluster{Bootstrap: o.Bootstrap}}
-	for _, read := range []func(context.Context) error{r.brokers, r.topics, r.settings, r.quorum} {
+	r := &reader{c, &Cluster{ConnectFlags: o.connectFlags()}}
+	for _, read := range []func(context.Context) error{r.metadata, r.settings, r.watchVoters} {
 		if err := read(ctx); err != nil {
 			return err
 		}
 	}
-	if !slices.ContainsFunc(r.Brokers, func(b Broker) bool { return b.ID == id }) && !slices.ContainsFunc(r.Quorum.Voters, func(v Voter) bool { return v.ID == id }) {
+	if !r.Quorum.Lost && !slices.ContainsFunc(r.Brokers, func(b Broker) bool { return b.ID == id }) && !slices.ContainsFunc(r.Quorum.Voters, func(v Voter) bool { return v.ID == id }) {
 		return cli.Failf("there is no node %d", id)
 	}
 	reasons := r.without(id)
 	if o.Output != "" {
 		t := cli.Table{Columns: []string{"node", "safe", "reasons"}}
-		t.Add(id, len(reasons) == 0, slices.Concat([]string{}, reasons))
+		t.Add(id, len(reasons) == 0, append([]string{}, reasons...))
 		if err := e.Show(o.Output, t); err != nil {
 			return err
 		}
@@ -48,12 +48,16 @@ func RunSafeToStop(ctx context.Context, e *cli.Env, o Options, id int32) error {
 
 // without says what would stop when a node does.
 func (c *Cluster) without(id int32) []string {
+	if c.Quorum.Lost {
+		return []string{"the controllers have no leader: no other node could take over"}
+	}
 	var offline, readOnly []Partition
 	c.partitions(func(t Topic, p Partition) {
 		if !slices.Contains(p.InSync, id) {
 			return
 		}
-		switch left := len(p.InSync) - 1; {
+		others := slices.DeleteFunc(slices.Clone(p.InSync), func(other int32) bool { return other == id || !c.alive(other) })
+		switch left := len(others); {
 		case left == 0:
 			offline = append(offline, p)
 		case left < t.need(p):
@@ -69,7 +73,7 @@ func (c *Cluster) without(id int32) []string {
 	}
 	voters := c.Quorum.Voters
 	if slices.ContainsFunc(voters, func(v Voter) bool { return v.ID == id }) {
-		dead := c.deadVoters()
+		dead := slices.Concat(c.deadVoters(), c.laggingVoters())
 		left := len(voters) - len(dead)
 		if !slices.ContainsFunc(dead, func(v Voter) bool { return v.ID == id }) {
 			left--

@@ -3,83 +3,80 @@ package doctor
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
+	"weir/internal/tool/group"
+	"weir/internal/tool/transactions"
 )
 
-// transactions finds open ones that no coordinator knows of: where the last stable offset is behind the high watermark,
-// the producers are looked up.
+// transactions finds those that hang, as kafka-transactions find-hanging does.
 func (r *reader) transactions(ctx context.Context) error {
-	ends, err := r.Admin.ListEndOffsets(ctx)
-	if err != nil {
-		return r.Explain("listOffsets", err)
-	}
-	stable, err := r.Admin.ListCommittedOffsets(ctx)
-	if err != nil {
-		return r.Explain("listOffsets", err)
-	}
-	held := kadm.TopicsSet{}
-	stable.Each(func(o kadm.ListedOffset) {
-		if end, ok := ends.Lookup(o.Topic, o.Partition); ok && o.Err == nil && end.Err == nil && o.Offset < end.Offset {
-			held.Add(o.Topic, o.Partition)
-		}
+	led := map[int32][]group.Partition{}
+	coordinatorDown := false
+	r.partitions(func(t Topic, p Partition) {
+		led[p.Leader] = append(led[p.Leader], group.Partition{Topic: p.Topic, Partition: p.ID})
+		coordinatorDown = coordinatorDown || t.Name == "__transaction_state" && !r.alive(p.Leader)
 	})
-	if len(held) == 0 {
-		return nil
+	if coordinatorDown {
+		return errors.New("a coordinator is down, and its transactions cannot be told from hanging ones")
 	}
-	known, err := r.Admin.ListTransactions(ctx, nil, nil)
-	var shards *kadm.ShardErrors
-	if err != nil && !errors.As(err, &shards) {
-		return r.Explain("listTransactions", err)
-	}
-	ongoing := map[int64]bool{}
-	for _, t := range known {
-		if t.State != "Empty" && t.State != "CompleteCommit" && t.State != "CompleteAbort" {
-			ongoing[t.ProducerID] = true
+	for _, id := range r.living() {
+		found, err := transactions.FindHanging(ctx, r.Client, id, led[id], transactions.DefaultMaxTimeout)
+		if err != nil {
+			r.Unread = append(r.Unread, fmt.Sprintf("transactions on broker %d: %v", id, err))
 		}
-	}
-	producers, err := r.Admin.DescribeProducers(ctx, held)
-	if err != nil && !errors.As(err, &shards) {
-		return r.Explain("describeProducers", err)
-	}
-	for _, p := range producers.SortedProducers() {
-		if p.CurrentTxnStartOffset < 0 || ongoing[p.ProducerID] {
-			continue
+		for _, h := range found {
+			r.Hanging = append(r.Hanging, Hanging{
+				Partition: Partition{Topic: h.Topic, ID: h.Partition.Partition}, ProducerID: h.ProducerID, Start: h.CurrentTxnStartOffset, Since: stamp(h.LastTimestamp),
+			})
 		}
-		r.Hanging = append(r.Hanging, Hanging{
-			Partition: Partition{Topic: p.Topic, ID: p.Partition}, ProducerID: p.ProducerID, Start: p.CurrentTxnStartOffset, Since: stamp(p.LastTimestamp),
-		})
 	}
 	return nil
+}
+
+// watchVoters reads the quorum until every follower has been seen to fetch, and marks those that have not: in a single answer,
+// a voter that died a moment ago looks alive.
+func (r *reader) watchVoters(ctx context.Context) error {
+	// One from before, one that may be of a request that was still waiting at the leader, and one that proves life.
+	const timesNeeded = 3
+	fetched := map[int32][]time.Time{}
+	for end := time.Now().Add(silent); ; {
+		if err := r.quorum(ctx); err != nil {
+			return err
+		}
+		for i, v := range r.Quorum.Voters {
+			fetched[v.ID] = slices.CompactFunc(append(fetched[v.ID], v.Seen), time.Time.Equal)
+			r.Quorum.Voters[i].Stalled = len(fetched[v.ID]) < timesNeeded
+		}
+		if len(r.deadVoters()) == 0 || time.Now().After(end) {
+			return nil
+		}
+		select {
+		case <-time.After(100 * time.Millisecond):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
 }
 
 // watched is how long a group that is behind is looked at: a little more than the five seconds between two automatic
 // commits.
 const watched = 6 * time.Second
 
-// groups finds members that have something to do and do not get on with it.
-func (r *reader) groups(ctx context.Context, e *cli.Env) error {
+// groups finds members that have something to do and make no progress on it.
+func (r *reader) groups(ctx context.Context) error {
 	first, err := r.behind(ctx)
 	if err != nil || len(first) == 0 {
 		return err
 	}
-	p := e.Progress("ms to see whether groups that are behind get on (--quick leaves it out)", watched.Milliseconds())
-	defer p.End()
-	tick := time.NewTicker(200 * time.Millisecond)
-	defer tick.Stop()
-	for start := time.Now(); time.Since(start) < watched; {
-		select {
-		case <-tick.C:
-			p.At(time.Since(start).Milliseconds())
-		case <-ctx.Done():
-			return ctx.Err()
-		}
+	select {
+	case <-time.After(watched):
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 	later, err := r.behind(ctx)
 	for _, s := range first {
@@ -120,7 +117,7 @@ func (r *reader) eligible(ctx context.Context, topic string) error {
 	t := kmsg.NewDescribeTopicPartitionsRequestTopic()
 	t.Topic = topic
 	req.Topics = append(req.Topics, t)
-	resp, err := client.Ask[*kmsg.DescribeTopicPartitionsResponse](ctx, r.Client, "describeTopicPartitions", req)
+	resp, err := askLiving[*kmsg.DescribeTopicPartitionsResponse](ctx, r, "describeTopicPartitions", req)
 	if err != nil {
 		return err
 	}

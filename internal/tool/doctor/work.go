@@ -14,7 +14,7 @@ func hangingTransactions(c *Cluster) []Finding {
 				h.ProducerID, h.Start, since(h.Since)),
 			Cures: []Cure{{
 				What: "abort it", Cost: "its records, which nobody has committed, are never shown to read_committed consumers",
-				Command: fmt.Sprintf("weir transactions --bootstrap-server %s abort --topic %s --partition %d --start-offset %d", c.Bootstrap, h.Topic, h.ID, h.Start),
+				Command: fmt.Sprintf("weir transactions %s abort --topic %s --partition %d --start-offset %d", c.ConnectFlags, h.Topic, h.ID, h.Start),
 			}},
 		})
 	}
@@ -41,7 +41,7 @@ func idleGroups(c *Cluster) []Finding {
 	for _, g := range order {
 		s := byGroup[g][0]
 		out = append(out, Finding{
-			Severity: Risk, Title: fmt.Sprintf("group %s does not get on with %s", g, count(len(byGroup[g]), "partition")),
+			Severity: Risk, Title: fmt.Sprintf("group %s makes no progress on %s", g, count(len(byGroup[g]), "partition")),
 			Why:   fmt.Sprintf("member %s at %s has %s, committed offset %d of %d, and does not go on", s.Member, s.Host, s.Partition, s.Committed, s.End),
 			Cures: []Cure{{What: fmt.Sprintf("look at the log of %s: a record that it cannot process, or a call that never returns; a restart gives its partitions to others", s.Member)}},
 		})

@@ -8,13 +8,13 @@ import (
 
 // comes says whether a reassignment brings a partition to a broker that has no whole copy yet.
 func (c *Cluster) comes(p Partition, id int32) bool {
-	return slices.ContainsFunc(c.Moves, func(m Move) bool { return m.Topic == p.Topic && m.ID == p.ID && slices.Contains(m.Adding, id) })
+	return slices.ContainsFunc(c.Reassignments, func(m Reassignment) bool { return m.Topic == p.Topic && m.ID == p.ID && slices.Contains(m.Adding, id) })
 }
 
 // awaited are the partitions whose reassignment cannot end before a broker has a copy.
 func (c *Cluster) awaited(id int32) []Partition {
 	var out []Partition
-	for _, m := range c.Moves {
+	for _, m := range c.Reassignments {
 		if slices.Contains(m.Adding, id) {
 			out = append(out, m.Partition)
 		}
@@ -35,7 +35,7 @@ func (c *Cluster) cancel(moves []Partition) []Cure {
 
 // orphanThrottles slow replication down although nothing is moved any more.
 func orphanThrottles(c *Cluster) []Finding {
-	if len(c.Throttles) == 0 || len(c.Moves) > 0 {
+	if len(c.Throttles) == 0 || len(c.Reassignments) > 0 {
 		return nil
 	}
 	f := Finding{
@@ -53,7 +53,11 @@ func orphanThrottles(c *Cluster) []Finding {
 	}
 	var names, commands []string
 	for _, at := range order {
-		names = append(names, at[0]+" "+at[1])
+		name := strings.TrimSuffix(at[0], "s") + " " + at[1]
+		if at[1] == "" {
+			name = "the default of all brokers"
+		}
+		names = append(names, name)
 		commands = append(commands, c.unset(at[0], at[1], keys[at]))
 	}
 	f.Cures = []Cure{{What: "take it off " + strings.Join(names, ", "), Command: strings.Join(commands, " && ")}}
@@ -84,7 +88,7 @@ func strayLeaders(c *Cluster) []Finding {
 			Why: fmt.Sprintf("%s are not led by their first replica, which is in sync: %s", count(len(stray), "partition"), some(stray)),
 			Cures: []Cure{{
 				What: "let the first replicas lead", Cost: "clients look for the new leaders, a few milliseconds",
-				Command: fmt.Sprintf("weir leader-election --bootstrap-server %s --election-type preferred --all-topic-partitions", c.Bootstrap),
+				Command: fmt.Sprintf("weir leader-election %s --election-type preferred --all-topic-partitions", c.ConnectFlags),
 			}},
 		}}
 	}
