@@ -10,7 +10,7 @@ import (
 
 // cancel sends the moving partitions of the file back to where they were.
 func (t *tool) cancel(ctx context.Context) error {
-	wanted, err := readPlaces(t.Value("reassignment-json-file"))
+	wanted, err := readAssignments(t.Value("reassignment-json-file"))
 	if err != nil {
 		return err
 	}
@@ -18,10 +18,10 @@ func (t *tool) cancel(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var active []place
+	var active []assignment
 	for _, p := range wanted {
 		if _, ok := find(moves, p.Partition); ok {
-			active = append(active, place{Partition: p.Partition})
+			active = append(active, assignment{Partition: p.Partition})
 		}
 	}
 	if active == nil {
@@ -30,7 +30,7 @@ func (t *tool) cancel(ctx context.Context) error {
 		if err := t.reassign(ctx, active); err != nil {
 			return err
 		}
-		t.Printf("Successfully cancelled partition reassignment%s for: %s\n", plural(active), join(partitions(active), ","))
+		t.Printf("Successfully cancelled partition reassignment%s for: %s\n", plural(active), cli.Join(partitions(active), ","))
 	}
 	if err := t.cancelDirs(ctx, wanted); err != nil || t.Has("preserve-throttles") {
 		return err
@@ -39,16 +39,16 @@ func (t *tool) cancel(ctx context.Context) error {
 }
 
 // cancelDirs leaves replicas of the file in the directories where they stand.
-func (t *tool) cancelDirs(ctx context.Context, wanted []place) error {
-	var stay []settling
-	all := directed(wanted)
+func (t *tool) cancelDirs(ctx context.Context, wanted []assignment) error {
+	var stay []logDirMove
+	all := logDirMoves(wanted)
 	for _, s := range all {
-		dirs, err := t.standings(ctx, []int32{s.broker})
+		dirs, err := t.logDirStates(ctx, []int32{s.broker})
 		if err != nil {
 			return err
 		}
 		if at := dirs[s.replica]; at.next != "" {
-			stay = append(stay, settling{s.replica, at.now})
+			stay = append(stay, logDirMove{s.replica, at.now})
 		}
 	}
 	if stay == nil {
@@ -60,7 +60,7 @@ func (t *tool) cancelDirs(ctx context.Context, wanted []place) error {
 			return fmt.Errorf("Failed to alter dir for %s: %w", s, err) //nolint:staticcheck // Apache Kafka's words
 		}
 	}
-	t.Printf("Successfully cancelled log directory move%s for: %s\n", plural(stay), join(stay, ","))
+	t.Printf("Successfully cancelled log directory move%s for: %s\n", plural(stay), cli.Join(stay, ","))
 	return nil
 }
 
@@ -83,12 +83,12 @@ func (t *tool) list(ctx context.Context) error {
 	var b strings.Builder
 	b.WriteString("Current partition reassignments:\n")
 	for _, m := range moves {
-		fmt.Fprintf(&b, "%s: replicas: %s.", m.Partition, join(m.replicas, ","))
+		fmt.Fprintf(&b, "%s: replicas: %s.", m.Partition, cli.Join(m.replicas, ","))
 		if len(m.adding) > 0 {
-			fmt.Fprintf(&b, " adding: %s.", join(m.adding, ","))
+			fmt.Fprintf(&b, " adding: %s.", cli.Join(m.adding, ","))
 		}
 		if len(m.removing) > 0 {
-			fmt.Fprintf(&b, " removing: %s.", join(m.removing, ","))
+			fmt.Fprintf(&b, " removing: %s.", cli.Join(m.removing, ","))
 		}
 		b.WriteString("\n")
 	}

@@ -50,9 +50,9 @@ func (t *tool) now(ctx context.Context, topics []string) (map[partitionfile.Part
 	return out, nil
 }
 
-func topicsOf(places []place) []string {
+func topicsOf(assignments []assignment) []string {
 	var out []string
-	for _, p := range places {
+	for _, p := range assignments {
 		out = append(out, p.Topic)
 	}
 	slices.Sort(out)
@@ -101,12 +101,15 @@ type replica struct {
 	broker int32
 }
 
-// standing is the directory of a replica, and the one it moves to.
-type standing struct{ now, next string }
+// logDirState is the directory of a replica, and the one it moves to.
+type logDirState struct {
+	now, next      string
+	size, nextSize int64 // bytes in each
+}
 
-// standings asks brokers for the directories of their replicas. A dead broker has none.
-func (t *tool) standings(ctx context.Context, brokers []int32) (map[replica]standing, error) {
-	out := map[replica]standing{}
+// logDirStates asks brokers for the directories of their replicas. A dead broker has none.
+func (t *tool) logDirStates(ctx context.Context, brokers []int32) (map[replica]logDirState, error) {
+	out := map[replica]logDirState{}
 	for _, id := range brokers {
 		resp, err := client.AskNode[*kmsg.DescribeLogDirsResponse](ctx, t.Client, "describeLogDirs", id, kmsg.NewPtrDescribeLogDirsRequest())
 		if err != nil {
@@ -118,9 +121,9 @@ func (t *tool) standings(ctx context.Context, brokers []int32) (map[replica]stan
 					r := replica{partitionfile.Partition{Topic: topic.Topic, Partition: p.Partition}, id}
 					s := out[r]
 					if p.IsFuture {
-						s.next = d.Dir
+						s.next, s.nextSize = d.Dir, p.Size
 					} else {
-						s.now = d.Dir
+						s.now, s.size = d.Dir, p.Size
 					}
 					out[r] = s
 				}
@@ -130,8 +133,8 @@ func (t *tool) standings(ctx context.Context, brokers []int32) (map[replica]stan
 	return out, nil
 }
 
-// places says where partitions stand, with directories.
-func (t *tool) places(ctx context.Context, now map[partitionfile.Partition][]int32, of []partitionfile.Partition) ([]place, error) {
+// assignments says where partitions stand, with directories.
+func (t *tool) assignments(ctx context.Context, now map[partitionfile.Partition][]int32, of []partitionfile.Partition) ([]assignment, error) {
 	live, err := t.brokers(ctx)
 	if err != nil {
 		return nil, err
@@ -142,18 +145,18 @@ func (t *tool) places(ctx context.Context, now map[partitionfile.Partition][]int
 			involved = append(involved, id)
 		}
 	}
-	dirs, err := t.standings(ctx, involved)
+	dirs, err := t.logDirStates(ctx, involved)
 	if err != nil {
 		return nil, err
 	}
-	var out []place
+	var out []assignment
 	for _, id := range of {
-		p := place{Partition: id, replicas: now[id]}
+		p := assignment{Partition: id, replicas: now[id]}
 		for _, broker := range p.replicas {
 			p.dirs = append(p.dirs, cmp.Or(dirs[replica{id, broker}].now, anywhere))
 		}
 		out = append(out, p)
 	}
-	sortPlaces(out)
+	sortAssignments(out)
 	return out, nil
 }

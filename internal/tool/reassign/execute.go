@@ -32,11 +32,11 @@ func (t *tool) execute(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	wanted, err := readPlaces(t.Value("reassignment-json-file"))
+	wanted, err := readAssignments(t.Value("reassignment-json-file"))
 	if err != nil {
 		return err
 	}
-	if err := checkPlaces(wanted); err != nil {
+	if err := checkAssignments(wanted); err != nil {
 		return err
 	}
 	now, moves, err := t.before(ctx, wanted)
@@ -56,10 +56,10 @@ func (t *tool) execute(ctx context.Context) error {
 		}
 		t.Printf("The inter-broker throttle limit was set to %d B/s\n", rate)
 	}
-	settled := directed(wanted)
+	dirMoves := logDirMoves(wanted)
 	if dirs >= 0 {
 		var brokers []int32
-		for _, s := range settled {
+		for _, s := range dirMoves {
 			brokers = append(brokers, s.broker)
 		}
 		if err := t.alterBrokers(ctx, brokers, client.Set(dirRate, fmt.Sprint(dirs))); err != nil {
@@ -70,12 +70,12 @@ func (t *tool) execute(ctx context.Context) error {
 	if err := t.reassign(ctx, wanted); err != nil {
 		return err
 	}
-	t.Printf("Successfully started partition reassignment%s for %s\n", plural(wanted), join(partitions(wanted), ","))
-	return t.moveDirs(ctx, settled, time.Duration(timeout)*time.Millisecond)
+	t.Printf("Successfully started partition reassignment%s for %s\n", plural(wanted), cli.Join(partitions(wanted), ","))
+	return t.moveDirs(ctx, dirMoves, time.Duration(timeout)*time.Millisecond)
 }
 
 // before checks the file against the cluster, and says where everything stands.
-func (t *tool) before(ctx context.Context, wanted []place) ([]place, []move, error) {
+func (t *tool) before(ctx context.Context, wanted []assignment) ([]assignment, []move, error) {
 	live, err := t.brokers(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -83,7 +83,7 @@ func (t *tool) before(ctx context.Context, wanted []place) ([]place, []move, err
 	for _, p := range wanted {
 		for _, id := range p.replicas {
 			if !slices.Contains(ids(live), id) {
-				return nil, nil, &cli.Failure{Text: fmt.Sprintf("Unknown broker id %d", id), Hint: "live brokers: " + join(ids(live), ", "), Code: 1}
+				return nil, nil, &cli.Failure{Text: fmt.Sprintf("Unknown broker id %d", id), Hint: "live brokers: " + cli.Join(ids(live), ", "), Code: 1}
 			}
 		}
 	}
@@ -103,23 +103,23 @@ func (t *tool) before(ctx context.Context, wanted []place) ([]place, []move, err
 			return nil, nil, cli.Failf("Unable to find partition: %s", p.Partition)
 		}
 	}
-	now, err := t.places(ctx, replicas, partitions(wanted))
+	now, err := t.assignments(ctx, replicas, partitions(wanted))
 	return now, moves, err
 }
 
-func partitions(places []place) []partitionfile.Partition {
+func partitions(assignments []assignment) []partitionfile.Partition {
 	var out []partitionfile.Partition
-	for _, p := range places {
+	for _, p := range assignments {
 		out = append(out, p.Partition)
 	}
 	return out
 }
 
-// reassign starts the moves; places without replicas cancel theirs.
-func (t *tool) reassign(ctx context.Context, places []place) error {
+// reassign starts the moves; assignments without replicas cancel theirs.
+func (t *tool) reassign(ctx context.Context, assignments []assignment) error {
 	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 	req.TimeoutMillis = t.TimeoutMs()
-	for _, p := range places {
+	for _, p := range assignments {
 		one := kmsg.NewAlterPartitionAssignmentsRequestTopicPartition()
 		one.Partition, one.Replicas = p.Partition.Partition, p.replicas
 		topic := kmsg.NewAlterPartitionAssignmentsRequestTopic()
@@ -153,7 +153,7 @@ func refused(partitions []string) error {
 }
 
 // sameFactor is --disallow-replication-factor-change.
-func (t *tool) sameFactor(now, wanted []place) error {
+func (t *tool) sameFactor(now, wanted []assignment) error {
 	if !t.Has("disallow-replication-factor-change") {
 		return nil
 	}
@@ -166,20 +166,20 @@ func (t *tool) sameFactor(now, wanted []place) error {
 	return refused(other)
 }
 
-// settling is a replica that is to stand in a directory.
-type settling struct {
+// logDirMove is a replica that is to stand in a directory.
+type logDirMove struct {
 	replica
 	dir string
 }
 
-func (s settling) String() string { return fmt.Sprintf("%s-%d", s.Partition, s.broker) }
+func (s logDirMove) String() string { return fmt.Sprintf("%s-%d", s.Partition, s.broker) }
 
-func directed(places []place) []settling {
-	var out []settling
-	for _, p := range places {
+func logDirMoves(assignments []assignment) []logDirMove {
+	var out []logDirMove
+	for _, p := range assignments {
 		for i, dir := range p.dirs {
 			if dir != anywhere {
-				out = append(out, settling{replica{p.Partition, p.replicas[i]}, dir})
+				out = append(out, logDirMove{replica{p.Partition, p.replicas[i]}, dir})
 			}
 		}
 	}
@@ -190,8 +190,8 @@ func directed(places []place) []settling {
 const retryDirs = 100 * time.Millisecond
 
 // moveDirs tells brokers which directories their replicas go to. New replicas come into being a little later.
-func (t *tool) moveDirs(ctx context.Context, all []settling, patience time.Duration) error {
-	end := time.Now().Add(patience)
+func (t *tool) moveDirs(ctx context.Context, all []logDirMove, timeout time.Duration) error {
+	end := time.Now().Add(timeout)
 	for _, s := range all {
 		for {
 			err := t.moveDir(ctx, s)
@@ -212,7 +212,7 @@ func (t *tool) moveDirs(ctx context.Context, all []settling, patience time.Durat
 	return nil
 }
 
-func (t *tool) moveDir(ctx context.Context, s settling) error {
+func (t *tool) moveDir(ctx context.Context, s logDirMove) error {
 	topic := kmsg.NewAlterReplicaLogDirsRequestDirTopic()
 	topic.Topic, topic.Partitions = s.Topic, []int32{s.Partition.Partition}
 	dir := kmsg.NewAlterReplicaLogDirsRequestDir()

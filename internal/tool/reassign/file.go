@@ -14,15 +14,15 @@ import (
 // anywhere leaves the directory to the broker.
 const anywhere = "any"
 
-// place is where a partition stands or is to stand. Each replica has a directory, when they are known.
-type place struct {
+// assignment is where a partition stands or is to stand. Each replica has a directory, when they are known.
+type assignment struct {
 	partitionfile.Partition
 	replicas []int32
 	dirs     []string
 }
 
-// readPlaces reads a reassignment file, and refuses what cannot be meant.
-func readPlaces(path string) ([]place, error) {
+// readAssignments reads a reassignment file, and refuses what cannot be meant.
+func readAssignments(path string) ([]assignment, error) {
 	file, err := partitionfile.Read(path)
 	if errors.Is(err, partitionfile.ErrJSON) {
 		return nil, &cli.Failure{Text: err.Error(), Hint: "--generate prints files of the right form", Code: 1}
@@ -37,10 +37,10 @@ func readPlaces(path string) ([]place, error) {
 	if err != nil {
 		return nil, err
 	}
-	var out []place
+	var out []assignment
 	var seen []partitionfile.Partition
 	for _, o := range list {
-		p, err := readPlace(o)
+		p, err := readAssignment(o)
 		if err != nil {
 			return nil, err
 		}
@@ -49,16 +49,16 @@ func readPlaces(path string) ([]place, error) {
 	if twice := partitionfile.Duplicates(seen); twice != nil {
 		return nil, cli.Failf("Partition reassignment contains duplicate topic partitions: %s", strings.Join(twice, ","))
 	}
-	sortPlaces(out)
+	sortAssignments(out)
 	return out, nil
 }
 
-func readPlace(o partitionfile.Object) (place, error) {
+func readAssignment(o partitionfile.Object) (assignment, error) {
 	id, err := o.Partition()
 	if err != nil {
-		return place{}, err
+		return assignment{}, err
 	}
-	p := place{Partition: id}
+	p := assignment{Partition: id}
 	if p.replicas, err = o.Ints("replicas"); err != nil {
 		return p, err
 	}
@@ -69,18 +69,18 @@ func readPlace(o partitionfile.Object) (place, error) {
 		p.dirs = slices.Repeat([]string{anywhere}, len(p.replicas))
 	}
 	if len(p.dirs) != len(p.replicas) {
-		return p, cli.Failf("Size of replicas list [%s] is different from size of log dirs list [%s] for partition %s", join(p.replicas, ", "), strings.Join(p.dirs, ", "), p.Partition)
+		return p, cli.Failf("Size of replicas list [%s] is different from size of log dirs list [%s] for partition %s", cli.Join(p.replicas, ", "), strings.Join(p.dirs, ", "), p.Partition)
 	}
 	return p, nil
 }
 
-// checkPlaces is what only moving needs: --verify and --cancel take such files.
-func checkPlaces(places []place) error {
-	if len(places) == 0 {
+// checkAssignments is what only moving needs: --verify and --cancel take such files.
+func checkAssignments(assignments []assignment) error {
+	if len(assignments) == 0 {
 		return cli.Failf("Partition reassignment list cannot be empty")
 	}
 	var twice []string
-	for _, p := range places {
+	for _, p := range assignments {
 		if len(p.replicas) == 0 {
 			return cli.Failf("Partition replica list cannot be empty")
 		}
@@ -126,29 +126,21 @@ func readTopics(path string) ([]string, error) {
 	return out, nil
 }
 
-func sortPlaces(places []place) {
-	slices.SortFunc(places, func(a, b place) int {
+func sortAssignments(assignments []assignment) {
+	slices.SortFunc(assignments, func(a, b assignment) int {
 		return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition.Partition, b.Partition.Partition))
 	})
 }
 
 // text is the content of a reassignment file.
-func text(places []place) string {
+func text(assignments []assignment) string {
 	var out []string
-	for _, p := range places {
+	for _, p := range assignments {
 		dirs := make([]string, len(p.replicas))
 		for i := range dirs {
 			dirs[i] = fmt.Sprintf("%q", p.dirs[i])
 		}
-		out = append(out, fmt.Sprintf(`{"topic":%q,"partition":%d,"replicas":[%s],"log_dirs":[%s]}`, p.Topic, p.Partition.Partition, join(p.replicas, ","), strings.Join(dirs, ",")))
+		out = append(out, fmt.Sprintf(`{"topic":%q,"partition":%d,"replicas":[%s],"log_dirs":[%s]}`, p.Topic, p.Partition.Partition, cli.Join(p.replicas, ","), strings.Join(dirs, ",")))
 	}
 	return fmt.Sprintf(`{"version":1,"partitions":[%s]}`, strings.Join(out, ","))
-}
-
-func join[T any](list []T, separator string) string {
-	words := make([]string, len(list))
-	for i, item := range list {
-		words[i] = fmt.Sprint(item)
-	}
-	return strings.Join(words, separator)
 }

@@ -37,7 +37,7 @@ func (t *tool) generate(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	current, err := t.places(ctx, now, slices.Collect(maps.Keys(now)))
+	current, err := t.assignments(ctx, now, slices.Collect(maps.Keys(now)))
 	if err != nil {
 		return err
 	}
@@ -86,8 +86,8 @@ func (t *tool) targets(live []kmsg.DescribeClusterResponseBroker, wanted []int32
 }
 
 // propose places topic after topic; what an earlier one got counts for the next.
-func propose(current []place, targets []placement.Broker) ([]place, error) {
-	var out []place
+func propose(current []assignment, targets []placement.Broker) ([]assignment, error) {
+	var out []assignment
 	for start := 0; start < len(current); {
 		end := start
 		for end < len(current) && current[end].Topic == current[start].Topic {
@@ -103,7 +103,7 @@ func propose(current []place, targets []placement.Broker) ([]place, error) {
 		}
 		for i, replicas := range placed {
 			id := partitionfile.Partition{Topic: current[start].Topic, Partition: current[start+i].Partition.Partition}
-			out = append(out, place{id, replicas, slices.Repeat([]string{anywhere}, factor)})
+			out = append(out, assignment{id, replicas, slices.Repeat([]string{anywhere}, factor)})
 			for j := range targets {
 				if slices.Contains(replicas, targets[j].ID) {
 					targets[j].Replicas++

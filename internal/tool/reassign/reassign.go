@@ -28,7 +28,7 @@ func syntax() *cli.Jopt {
 			{Name: "bootstrap-controller", Arg: "host:port,…", Help: "controllers to connect to; for --list and --cancel"},
 			{Name: "command-config", Arg: "file", Help: "settings of the client, for example for TLS and SASL"},
 			{Name: "generate", Help: "propose how to spread topics over brokers; nothing is changed. The proposal is a file for --execute"},
-			{Name: "execute", Help: "begin to move what the file says; the old places are printed, to go back"},
+			{Name: "execute", Help: "begin to move what the file says; the old assignments are printed, to go back"},
 			{Name: "verify", Help: "tell how far the moves of the file have come; when all are done, take the throttles away"},
 			{Name: "cancel", Help: "go back to where the partitions of the file were before"},
 			{Name: "list", Help: "print the moves that are under way"},
@@ -38,7 +38,7 @@ func syntax() *cli.Jopt {
 			{Name: "disable-rack-aware", Help: "for --generate: do not look at racks"},
 			{Name: "reassignment-json-file", Arg: "file", Help: `what is to move where: {"partitions": [{"topic": "orders", "partition": 0, "replicas": [1, 2], "log_dirs": ["any", "/disk2"]}], "version": 1}; log_dirs may be left out`},
 			{Name: "throttle", Arg: "bytes", Help: "for --execute: how many bytes a second each broker copies for the moves. --verify takes the limit away in the end"},
-			{Name: "replica-alter-log-dirs-throttle", Arg: "bytes", Help: "the same for moves between directories of a broker"},
+			{Name: "replica-alter-log-dirs-throttle", Arg: "bytes", Help: "for --execute: how many bytes a second each broker copies between its own directories"},
 			{Name: "timeout", Arg: "ms", Help: "how long to wait for moves between directories to begin; 10000 without"},
 			{Name: "additional", Help: "for --execute: although other partitions are moving; also changes the throttle of what is moving"},
 			{Name: "disallow-replication-factor-change", Help: "for --execute: refuse a file that changes how many replicas a partition has"},
@@ -77,7 +77,7 @@ func actions() []action {
 	return []action{
 		{"generate", []string{"topics-to-move-json-file", "broker-list"}, []string{server, "disable-rack-aware"}, (*tool).generate},
 		{"execute", []string{file}, []string{server, "throttle", "replica-alter-log-dirs-throttle", "timeout", "additional", "disallow-replication-factor-change"}, (*tool).execute},
-		{"verify", []string{file}, []string{server, "preserve-throttles", "wait"}, (*tool).verify},
+		{"verify", []string{file}, []string{server, "preserve-throttles", "wait", "output"}, (*tool).verify},
 		{"cancel", []string{file}, []string{server, controller, "preserve-throttles", "timeout"}, (*tool).cancel},
 		{"list", nil, []string{server, controller, "output"}, (*tool).list},
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
 )
 
@@ -24,16 +25,16 @@ const (
 
 // copying is one partition that moves: from the replicas that have it to those that do not.
 type copying struct {
-	place
+	assignment
 	from, to []int32
 }
 
 // copies are all partitions that will move: those that do already, and those of the file.
-func copies(now []place, wanted []place, moves []move) []copying {
+func copies(now []assignment, wanted []assignment, moves []move) []copying {
 	var out []copying
 	for _, m := range moves {
-		if !slices.ContainsFunc(wanted, func(p place) bool { return p.Partition == m.Partition }) {
-			out = append(out, copying{place{Partition: m.Partition}, without(m.replicas, m.adding), m.adding})
+		if !slices.ContainsFunc(wanted, func(p assignment) bool { return p.Partition == m.Partition }) {
+			out = append(out, copying{assignment{Partition: m.Partition}, without(m.replicas, m.adding), m.adding})
 		}
 	}
 	for i, p := range wanted { // both sorted
@@ -94,29 +95,33 @@ func (t *tool) alterBrokers(ctx context.Context, ids []int32, changes ...kmsg.In
 }
 
 // unthrottle takes the limits away again, from all brokers and those of the file.
-func (t *tool) unthrottle(ctx context.Context, places []place) error {
+func (t *tool) unthrottle(ctx context.Context, assignments []assignment) error {
 	live, err := t.brokers(ctx)
 	if err != nil {
 		return err
 	}
+	out := t.Stdout
+	if t.Output != "" {
+		out = t.Stderr
+	}
 	brokers := ids(live)
-	for _, p := range places {
+	for _, p := range assignments {
 		brokers = append(brokers, p.replicas...)
 	}
 	slices.Sort(brokers)
 	brokers = slices.Compact(brokers)
-	t.Printf("Clearing broker-level throttles on broker%s %s\n", plural(brokers), join(brokers, ","))
+	fmt.Fprintf(out, "Clearing broker-level throttles on broker%s %s\n", plural(brokers), cli.Join(brokers, ","))
 	// A dead broker's own settings can only be changed by itself: it must not keep the others slow.
 	there := ids(live)
 	dead := slices.DeleteFunc(slices.Clone(brokers), func(id int32) bool { return slices.Contains(there, id) })
 	if len(dead) > 0 {
-		t.Hint("not cleared on broker%s %s, which cannot be reached: run --verify again when it is back", plural(dead), join(dead, ","))
+		t.Hint("not cleared on broker%s %s, which cannot be reached: run --verify again when it is back", plural(dead), cli.Join(dead, ","))
 	}
 	if err := t.alterBrokers(ctx, there, client.Unset(leaderRate), client.Unset(followerRate), client.Unset(dirRate)); err != nil {
 		return err
 	}
-	topics := topicsOf(places)
-	t.Printf("Clearing topic-level throttles on topic%s %s\n", plural(topics), join(topics, ","))
+	topics := topicsOf(assignments)
+	fmt.Fprintf(out, "Clearing topic-level throttles on topic%s %s\n", plural(topics), cli.Join(topics, ","))
 	for _, name := range topics {
 		if err := t.Alter(ctx, client.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: name}, client.Unset(leaderReplicas), client.Unset(followerReplicas)); err != nil {
 			return err

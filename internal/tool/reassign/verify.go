@@ -4,15 +4,17 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
+
+	"weir/internal/tool/cli"
+	"weir/internal/tool/partitionfile"
 )
 
 // every is how often --wait looks.
 const every = 500 * time.Millisecond
 
 func (t *tool) verify(ctx context.Context) error {
-	wanted, err := readPlaces(t.Value("reassignment-json-file"))
+	wanted, err := readAssignments(t.Value("reassignment-json-file"))
 	if err != nil {
 		return err
 	}
@@ -25,19 +27,38 @@ func (t *tool) verify(ctx context.Context) error {
 			return err
 		}
 	}
-	t.Printf("%s", status.text)
+	if t.Output == "" {
+		t.Printf("%s", status.text)
+	} else if err := t.Show(t.Output, status.table); err != nil {
+		return err
+	}
 	if status.moving > 0 || t.Has("preserve-throttles") {
+		return nil
+	}
+	if len(status.moves) > 0 { // they share the rates of the brokers
+		t.Hint("throttles stay while other partitions move (--list shows them): run --verify again afterwards")
 		return nil
 	}
 	return t.unthrottle(ctx, wanted)
 }
 
 // wait looks until nothing moves any more. When it is interrupted, it tells how far things are.
-func (t *tool) wait(ctx context.Context, wanted []place, s status) (status, error) {
-	progress := t.Progress("replicas", int64(s.total))
-	defer progress.End()
+func (t *tool) wait(ctx context.Context, wanted []assignment, s status) (status, error) {
+	var total int64
+	progress := t.Progress("bytes", total)
+	defer t.Status("")
 	for s.moving > 0 {
-		progress.At(int64(s.total - s.moving))
+		if t.Live {
+			if dirs, err := t.liveLogDirStates(ctx); err != nil {
+				t.Status("progress is not known: " + err.Error())
+			} else {
+				left := bytesLeft(wanted, s.moves, dirs)
+				if left > total { // the first look, or producers are faster than the copy
+					total, progress = left, t.Progress("bytes", left)
+				}
+				progress.At(total - left)
+			}
+		}
 		select {
 		case <-ctx.Done():
 			return s, nil
@@ -55,13 +76,62 @@ func (t *tool) wait(ctx context.Context, wanted []place, s status) (status, erro
 	return s, nil
 }
 
-// status is how far the moves of a file are.
-type status struct {
-	text          string
-	moving, total int // partitions, and replicas that go to another directory
+func (t *tool) liveLogDirStates(ctx context.Context) (map[replica]logDirState, error) {
+	live, err := t.brokers(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return t.logDirStates(ctx, ids(live))
 }
 
-func (t *tool) status(ctx context.Context, wanted []place) (status, error) {
+// bytesLeft is what new replicas lack of the largest one, and what copies in other directories lack of their originals.
+func bytesLeft(wanted []assignment, moves []move, dirs map[replica]logDirState) int64 {
+	var left int64
+	for _, p := range wanted {
+		m, _ := find(moves, p.Partition)
+		var largest int64
+		for _, id := range m.replicas {
+			largest = max(largest, dirs[replica{p.Partition, id}].size)
+		}
+		for _, id := range m.adding {
+			left += largest - dirs[replica{p.Partition, id}].size
+		}
+	}
+	for _, m := range logDirMoves(wanted) {
+		if at := dirs[m.replica]; at.next != "" {
+			left += max(0, at.size-at.nextSize)
+		}
+	}
+	return left
+}
+
+// status is how far the moves of a file are.
+type status struct {
+	text   []byte
+	table  cli.Table
+	moving int    // partitions, and replicas that go to another directory
+	moves  []move // of the whole cluster
+}
+
+// The states of a move, for --output.
+const (
+	completed  = "completed"
+	inProgress = "inProgress"
+	notMoving  = "notMoving" // and not where the file wants it
+	missing    = "missing"
+)
+
+// add tells of the move of a partition (broker is nil), or of its replica on a broker.
+func (s *status) add(p partitionfile.Partition, broker any, state, format string, args ...any) {
+	if state == inProgress || state == missing {
+		s.moving++
+	}
+	line := fmt.Sprintf(format, args...)
+	s.text = fmt.Appendln(s.text, line)
+	s.table.Add(p.Topic, p.Partition, broker, state, line)
+}
+
+func (t *tool) status(ctx context.Context, wanted []assignment) (status, error) {
 	moves, err := t.moves(ctx)
 	if err != nil {
 		return status{}, err
@@ -76,36 +146,28 @@ func (t *tool) status(ctx context.Context, wanted []place) (status, error) {
 			now[fmt.Sprintf("%s-%d", *topic.Topic, p.Partition)] = p.Replicas
 		}
 	}
-	s := status{total: len(wanted)}
-	var b strings.Builder
-	b.WriteString("Status of partition reassignment:\n")
+	s := status{text: []byte("Status of partition reassignment:\n"), moves: moves}
+	s.table.Columns = []string{"topic", "partition", "broker", "state", "message"}
 	for _, p := range wanted {
 		replicas := now[p.Partition.String()]
 		if _, ok := find(moves, p.Partition); ok {
-			s.moving++
-			fmt.Fprintf(&b, "Reassignment of partition %s is still in progress.\n", p.Partition)
+			s.add(p.Partition, nil, inProgress, "Reassignment of partition %s is still in progress.", p.Partition)
 		} else if slices.Equal(replicas, p.replicas) {
-			fmt.Fprintf(&b, "Reassignment of partition %s is completed.\n", p.Partition)
+			s.add(p.Partition, nil, completed, "Reassignment of partition %s is completed.", p.Partition)
 		} else {
-			fmt.Fprintf(&b, "There is no active reassignment of partition %s, but replica set is %s rather than %s.\n", p.Partition, join(replicas, ","), join(p.replicas, ","))
+			s.add(p.Partition, nil, notMoving, "There is no active reassignment of partition %s, but replica set is %s rather than %s.", p.Partition, cli.Join(replicas, ","), cli.Join(p.replicas, ","))
 		}
 	}
-	dirs, moving, err := t.dirStatus(ctx, wanted)
-	if err != nil {
-		return s, err
-	}
-	if dirs == "" {
-		dirs = "\n"
-	}
-	s.text, s.moving, s.total = b.String()+dirs, s.moving+moving, s.total+len(directed(wanted))
-	return s, nil
+	err = t.dirStatus(ctx, wanted, &s)
+	return s, err
 }
 
 // dirStatus tells of the replicas that the file sends to directories.
-func (t *tool) dirStatus(ctx context.Context, wanted []place) (text string, moving int, err error) {
-	all := directed(wanted)
+func (t *tool) dirStatus(ctx context.Context, wanted []assignment, out *status) error {
+	all := logDirMoves(wanted)
 	if all == nil {
-		return "", 0, nil
+		out.text = append(out.text, '\n')
+		return nil
 	}
 	var brokers []int32
 	for _, s := range all {
@@ -113,28 +175,24 @@ func (t *tool) dirStatus(ctx context.Context, wanted []place) (text string, movi
 			brokers = append(brokers, s.broker)
 		}
 	}
-	dirs, err := t.standings(ctx, brokers)
+	dirs, err := t.logDirStates(ctx, brokers)
 	if err != nil {
-		return "", 0, err
+		return err
 	}
-	var b strings.Builder
 	for _, s := range all {
 		at, ok := dirs[s.replica]
 		switch {
 		case !ok:
-			moving++
-			fmt.Fprintf(&b, "Partition %s is not found in any live log dir on broker %d. There is likely an offline log directory on the broker.\n", s.Partition, s.broker)
+			out.add(s.Partition, s.broker, missing, "Partition %s is not found in any live log dir on broker %d. There is likely an offline log directory on the broker.", s.Partition, s.broker)
 		case at.next == s.dir:
-			moving++
-			fmt.Fprintf(&b, "Reassignment of replica %s is still in progress.\n", s)
+			out.add(s.Partition, s.broker, inProgress, "Reassignment of replica %s is still in progress.", s)
 		case at.next != "":
-			moving++
-			fmt.Fprintf(&b, "Partition %s on broker %d is being moved to log dir %s instead of %s.\n", s.Partition, s.broker, at.next, s.dir)
+			out.add(s.Partition, s.broker, inProgress, "Partition %s on broker %d is being moved to log dir %s instead of %s.", s.Partition, s.broker, at.next, s.dir)
 		case at.now == s.dir:
-			fmt.Fprintf(&b, "Reassignment of replica %s completed successfully.\n", s)
+			out.add(s.Partition, s.broker, completed, "Reassignment of replica %s completed successfully.", s)
 		default:
-			fmt.Fprintf(&b, "Partition %s on broker %d is not being moved from log dir %s to %s.\n", s.Partition, s.broker, at.now, s.dir)
+			out.add(s.Partition, s.broker, notMoving, "Partition %s on broker %d is not being moved from log dir %s to %s.", s.Partition, s.broker, at.now, s.dir)
 		}
 	}
-	return b.String(), moving, nil
+	return nil
 }
