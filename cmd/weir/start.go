@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -42,7 +43,7 @@ func runStart(ctx context.Context, e *cli.Env, args []string) error {
 
 // startDaemon starts the node as a process of its own, which outlives the terminal.
 func startDaemon(e *cli.Env, g *cli.Given) error {
-	if _, err := os.Stat(g.Args[0]); err != nil {
+	if _, _, err := readConfig(serverFlags{overrides: g.Values("override")}, g.Args, slog.New(slog.DiscardHandler)); err != nil {
 		return err
 	}
 	exe, err := os.Executable()
@@ -57,7 +58,7 @@ func startDaemon(e *cli.Env, g *cli.Given) error {
 		return err
 	}
 	name := filepath.Join(dir, "kafkaServer.out")
-	log, err := os.Create(name)
+	log, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o666) // a node that runs may be writing to it
 	if err != nil {
 		return err
 	}

@@ -51,6 +51,9 @@ func TestToolNames(t *testing.T) {
 	n := testnode.New(t, testnode.Options{ID: int32(os.Getpid()) + 1_000_000}) // not the id of any other node on this machine
 	id := fmt.Sprintf("--node-id=%d", n.ID)
 	t.Setenv("LOG_DIR", filepath.Join(dir, "logs"))
+	if out, code := named(t, dir, "kafka-server-start.sh", "-daemon", n.Properties(), "--override", "num.partitions=many"); code == 0 {
+		t.Errorf("a broken configuration was started: %s", out)
+	}
 	out, code := named(t, dir, "kafka-server-start.sh", "-daemon", n.Properties())
 	pid := regexp.MustCompile(`process (\d+)`).FindStringSubmatch(out)
 	if code != 0 || pid == nil {

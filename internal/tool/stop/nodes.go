@@ -2,12 +2,16 @@ package stop
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
+
+	"weir/internal/config"
 )
 
 // node is a process that serves Kafka's protocol. Its id and roles are those of its configuration, "" where they are not known.
@@ -69,30 +73,32 @@ func served(args []string) ([]string, bool) {
 // and the id 1.
 func (n *node) read(dir string, args []string) {
 	settings := map[string]string{"node.id": "1", "process.roles": "broker,controller"}
-	for i, a := range args {
-		switch {
-		case strings.HasSuffix(a, ".properties"):
-			if !filepath.IsAbs(a) {
-				a = filepath.Join(dir, "cwd", a)
+	overrides := map[string]string{}
+	for i := 0; i < len(args); i++ {
+		arg := args[i]
+		if !strings.HasPrefix(arg, "-") {
+			if !filepath.IsAbs(arg) {
+				arg = dir + "/cwd/" + arg // not Join: it would resolve ".." before the link is followed
 			}
-			text, err := os.ReadFile(a)
-			if err != nil { // of another user: it may be stopped by those who can, but not by its id
+			text, err := os.ReadFile(arg)
+			if err == nil {
+				settings, err = config.Properties(arg, string(text))
+			}
+			if err != nil { // of another user, say: it may be stopped by those who can, but not by its id
 				return
 			}
-			for line := range strings.Lines(string(text)) {
-				set(settings, line)
-			}
-		case strings.HasPrefix(a, "--override="):
-			set(settings, strings.TrimPrefix(a, "--override="))
-		case a == "--override" && i+1 < len(args):
-			set(settings, args[i+1])
+			continue
+		}
+		flag, value, attached := strings.Cut(strings.TrimLeft(arg, "-"), "=")
+		if !attached && flag != "daemon" && flag != "" && i+1 < len(args) { // all other flags of a node take a value
+			i++
+			value = args[i]
+		}
+		if key, value, ok := strings.Cut(value, "="); ok && flag == "override" {
+			overrides[strings.TrimSpace(key)] = value
 		}
 	}
-	n.id, n.roles = settings["node.id"], strings.ReplaceAll(settings["process.roles"], " ", "")
-}
-
-func set(settings map[string]string, line string) {
-	if key, value, ok := strings.Cut(line, "="); ok {
-		settings[strings.TrimSpace(key)] = strings.TrimSpace(value)
-	}
+	maps.Copy(settings, overrides)
+	n.id = strings.TrimSpace(cmp.Or(settings["node.id"], settings["broker.id"]))
+	n.roles = strings.ReplaceAll(settings["process.roles"], " ", "")
 }

@@ -80,3 +80,22 @@ func TestNotPermitted(t *testing.T) {
 		t.Errorf("%v\n%s", err, says.String())
 	}
 }
+
+func TestNodeID(t *testing.T) {
+	for _, c := range []struct{ args, file, id string }{
+		{"FILE", "node.id: 3", "3"},
+		{"--log-level debug FILE", "broker.id=4", "4"},
+		{"--override node.id=5 FILE", "node.id=3", "5"},
+		{"FILE", "", ""},
+		{"--log-level debug", "", "1"},
+	} {
+		path := filepath.Join(t.TempDir(), "node.conf")
+		if err := os.WriteFile(path, []byte(c.file), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		var n node
+		if n.read("", strings.Fields(strings.ReplaceAll(c.args, "FILE", path))); n.id != c.id {
+			t.Errorf("%+v: id %q", c, n.id)
+		}
+	}
+}
