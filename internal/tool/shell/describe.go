@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/records"
+	"weir/internal/tool/cli"
 	"weir/internal/uuid"
 )
 
@@ -46,13 +47,7 @@ func featuresText(list []feature) string {
 	return "{" + strings.Join(parts, ", ") + "}"
 }
 
-func joined[T any](list []T) string {
-	parts := make([]string, len(list))
-	for i, v := range list {
-		parts[i] = fmt.Sprint(v)
-	}
-	return "[" + strings.Join(parts, ", ") + "]"
-}
+func joined[T any](list []T) string { return "[" + cli.Join(list, ", ") + "]" }
 
 func brokerText(r *records.RegisterBrokerRecord) string {
 	var listeners []listener

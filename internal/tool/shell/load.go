@@ -30,8 +30,8 @@ func load(path string) (*image.Image, error) {
 		}
 	}
 	l := image.NewLoader(image.New())
-	for _, file := range files {
-		if err := replay(l, file); err != nil {
+	for i, file := range files {
+		if err := replay(l, file, i == len(files)-1); err != nil {
 			return nil, fmt.Errorf("%s: %w", file, err)
 		}
 		l.Publish()
@@ -72,9 +72,9 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// replay reads a segment or a snapshot. A batch that is cut off, as a node's crash may leave one, ends it. Batches that a
-// snapshot before holds already are passed over.
-func replay(l *image.Loader, file string) error {
+// replay reads a segment or a snapshot. Only the last segment may end in a batch that is cut off, as after a crash. Batches that
+// a snapshot before holds already are passed over.
+func replay(l *image.Loader, file string, last bool) error {
 	rest, err := os.ReadFile(file)
 	if err != nil {
 		return err
@@ -85,7 +85,7 @@ func replay(l *image.Loader, file string) error {
 	for len(rest) > 0 {
 		var b batch.Batch
 		b, rest, err = batch.Next(rest)
-		if errors.Is(err, batch.ErrShort) {
+		if errors.Is(err, batch.ErrShort) && last && !snapshot {
 			break
 		}
 		if err != nil {

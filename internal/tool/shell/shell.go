@@ -3,11 +3,10 @@ package shell
 import (
 	"bufio"
 	"context"
+	"io"
 	"os"
 	"runtime/debug"
 	"strings"
-
-	"golang.org/x/term"
 
 	"weir/internal/tool/cli"
 )
@@ -47,10 +46,17 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 		return nil
 	}
 	s.talk = true
-	if in, ok := e.Stdin.(*os.File); ok && e.Terminal && term.IsTerminal(int(in.Fd())) {
+	if in, ok := e.Stdin.(*os.File); ok && e.Dialogue {
 		return s.dialogue(in, e.Stdout)
 	}
-	lines := bufio.NewScanner(e.Stdin)
+	in, feed := io.Pipe() // unlike standard input, a pipe can be interrupted
+	defer in.Close()
+	go func() {
+		_, err := io.Copy(feed, e.Stdin)
+		feed.CloseWithError(err)
+	}()
+	defer context.AfterFunc(ctx, func() { feed.CloseWithError(ctx.Err()) })()
+	lines := bufio.NewScanner(in)
 	for !s.over && ctx.Err() == nil && lines.Scan() {
 		s.line(lines.Text())
 	}

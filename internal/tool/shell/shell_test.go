@@ -2,10 +2,15 @@ package shell
 
 import (
 	"bytes"
+	"context"
+	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/cockroachdb/datadriven"
 
@@ -91,4 +96,34 @@ func TestFolder(t *testing.T) {
 	if err != nil || img.Offset != 42 || img.NumTopics() != 3 {
 		t.Errorf("%+v, %v", img, err)
 	}
+}
+
+func TestTruncated(t *testing.T) {
+	data, err := os.ReadFile(log)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for names, ok := range map[string]bool{"0.log": true, "0.log 9.log": false, "9-1.checkpoint": false} {
+		dir := t.TempDir()
+		for _, name := range strings.Fields(names) {
+			if err := os.WriteFile(filepath.Join(dir, name), data[:len(data)-1], 0o644); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if _, err := load(dir); (err == nil) != ok {
+			t.Errorf("%s: %v", names, err)
+		}
+	}
+}
+
+func TestInterruptedWhileReading(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		in, w := io.Pipe()
+		defer w.Close()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if err := run(ctx, &cli.Env{Stdin: in}, []string{"--snapshot", log}); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("got %v", err)
+		}
+	})
 }
