@@ -1,6 +1,10 @@
 package perf
 
-import "time"
+import (
+	"maps"
+	"slices"
+	"time"
+)
 
 // Latencies counts how long things took, in whole milliseconds as Apache Kafka's tools do. Memory does not grow with them.
 type Latencies struct {
@@ -44,22 +48,12 @@ func (l *Latencies) At(part float64) int64 {
 			return int64(ms)
 		}
 	}
-	if l.late == nil {
-		return 0
-	}
-	best := l.Max
-	for ms := range l.late { // few: what took longer than four seconds
-		var before int64
-		for other, n := range l.late {
-			if other <= ms {
-				before += n
-			}
-		}
-		if before > rank {
-			best = min(best, ms)
+	for _, ms := range slices.Sorted(maps.Keys(l.late)) {
+		if rank -= l.late[ms]; rank < 0 {
+			return ms
 		}
 	}
-	return best
+	return 0
 }
 
 // Rate is how many a second there are of an amount.
