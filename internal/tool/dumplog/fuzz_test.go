@@ -4,6 +4,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"weir/internal/tool/cli"
@@ -23,7 +24,7 @@ func FuzzFiles(f *testing.F) {
 		if err != nil {
 			f.Fatal(err)
 		}
-		f.Add(data, uint8(i), uint8(0))
+		f.Add(data, uint8(i), uint8(max(0, slices.Index(kinds, filepath.Ext(name)))))
 	}
 	f.Fuzz(func(t *testing.T, data []byte, flag, kind uint8) {
 		dir := t.TempDir()

@@ -92,7 +92,13 @@ func (d *dump) offsetIndex(path, stem string) (err error) {
 	if err != nil {
 		return err
 	}
-	for _, entry := range list {
+	progress := d.e.Progress("entries", int64(len(list)))
+	defer progress.End()
+	for i, entry := range list {
+		if d.ctx.Err() != nil {
+			break
+		}
+		progress.At(int64(i))
 		found, err := s.indexed(entry.pos, entry.pos+int64(reach))
 		if err != nil {
 			return err
@@ -151,7 +157,11 @@ func (d *dump) timeIndex(path, stem string) (err error) {
 		}
 	}
 	before := batch.NoTimestamp
+	entries := int64(len(b) / timeEntry)
+	progress := d.e.Progress("entries", entries)
+	defer progress.End()
 	for ; len(b) > 0 && d.ctx.Err() == nil; b = b[timeEntry:] {
+		progress.At(entries - int64(len(b)/timeEntry))
 		timestamp, offset := timeOf(b, base)
 		if err := d.checkTime(s, path, positions, offset, timestamp, before); err != nil {
 			return err

@@ -75,7 +75,10 @@ func (r *roundTrips) create(ctx context.Context, e *cli.Env, p *client.Producer)
 func (r *roundTrips) measure(ctx context.Context, e *cli.Env, p *client.Producer, c *client.Consumer) error {
 	took := make([]time.Duration, 0, r.records)
 	var sum time.Duration
+	progress := e.Progress("records", int64(r.records))
+	defer progress.End()
 	for i := range r.records {
+		progress.At(int64(i))
 		one, err := r.send(ctx, p, c)
 		if ctx.Err() != nil {
 			break
@@ -85,9 +88,11 @@ func (r *roundTrips) measure(ctx context.Context, e *cli.Env, p *client.Producer
 		}
 		took = append(took, one)
 		if sum += one; i%1000 == 0 {
+			progress.End()
 			e.Printf("%d\t%s\n", i, cli.Decimal(ms(one), 64))
 		}
 	}
+	progress.End()
 	if len(took) == 0 {
 		return nil
 	}
