@@ -63,7 +63,7 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 	}
 	switch p.Command {
 	case "version-mapping":
-		return mapping(e, p)
+		return VersionMapping(e, p)
 	case "feature-dependencies":
 		return dependencies(e, p)
 	}
@@ -130,7 +130,8 @@ func describe(ctx context.Context, e *cli.Env, c *client.Client, p *cli.Parsed) 
 	return nil
 }
 
-func mapping(e *cli.Env, p *cli.Parsed) error {
+// VersionMapping is the sub-command version-mapping, which kafka-storage has too.
+func VersionMapping(e *cli.Env, p *cli.Parsed) error {
 	r, name := format.LatestStable(), format.LatestStable().Name
 	if p.Has("release-version") {
 		var err error
@@ -291,9 +292,6 @@ func told(p *cli.Parsed, u update, err error) string {
 		to = ""
 	}
 	done := p.Command + "d" // upgraded, disabled
-	if strings.HasSuffix(p.Command, "grade") {
-		done = strings.TrimSuffix(p.Command, "e") + "ed"
-	}
 	switch {
 	case err != nil && p.Has("dry-run"):
 		return fmt.Sprintf("Can not %s %s%s. %v", p.Command, u.name, to, err)

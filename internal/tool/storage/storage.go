@@ -24,6 +24,7 @@ import (
 	"weir/internal/rng"
 	"weir/internal/storage/format"
 	"weir/internal/tool/cli"
+	"weir/internal/tool/features"
 	"weir/internal/uuid"
 	"weir/internal/vfs"
 )
@@ -96,7 +97,7 @@ func (m machine) run(_ context.Context, e *cli.Env, args []string) error {
 	case "format":
 		return j.format()
 	case "version-mapping":
-		return j.versionMapping()
+		return features.VersionMapping(e, p)
 	case "feature-dependencies":
 		return j.featureDependencies()
 	}
@@ -136,7 +137,7 @@ func (j *job) format() error {
 		}
 		o.Release = &r
 	}
-	if o.Features, err = features(j.Values("feature")); err != nil {
+	if o.Features, err = parseFeatures(j.Values("feature")); err != nil {
 		return err
 	}
 	for _, s := range j.Values("add-scram") {
@@ -158,8 +159,8 @@ func (j *job) format() error {
 	return format.Format(o)
 }
 
-// features reads NAME=LEVEL arguments; the last one of a name counts.
-func features(args []string) (map[string]int16, error) {
+// parseFeatures reads NAME=LEVEL arguments; the last one of a name counts.
+func parseFeatures(args []string) (map[string]int16, error) {
 	out := map[string]int16{}
 	for _, a := range args {
 		name, text, ok := strings.Cut(a, "=")
@@ -173,22 +174,6 @@ func features(args []string) (map[string]int16, error) {
 		out[name] = int16(level)
 	}
 	return out, nil
-}
-
-func (j *job) versionMapping() error {
-	r, shown := format.LatestStable(), format.LatestStable().Name
-	if j.Has("release-version") {
-		var err error
-		shown = j.Value("release-version")
-		if r, err = format.ParseRelease(shown, true); err != nil {
-			return err
-		}
-	}
-	j.Printf("%s=%d (%s)\n", image.FeatureMetadata, r.Level, shown)
-	for _, f := range format.Features() {
-		j.Printf("%s=%d\n", f.Name, f.Default(r))
-	}
-	return nil
 }
 
 func (j *job) featureDependencies() error {
