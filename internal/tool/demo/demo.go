@@ -69,11 +69,14 @@ func Run(ctx context.Context, o Options) (err error) {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	l, err := newLoad(c.bootstrap(), o.Nodes, o.Rate)
+	l, err := newLoad(ctx, c.bootstrap(), o.Nodes, o.Rate)
 	if err != nil {
 		return err
 	}
-	defer l.close()
+	defer func() {
+		cancel() // first, or the consumer waits to leave its group on nodes that may be dead
+		l.close()
+	}()
 	fmt.Fprintf(o.Out, "Starting %d nodes in %s …\n", o.Nodes, o.Dir)
 	if err := l.prepare(ctx); err != nil {
 		return fmt.Errorf("%w; the nodes' logs are %s/node-*/log", err, o.Dir)
@@ -103,6 +106,10 @@ func loop(ctx context.Context, o Options, c *cluster, l *load) error {
 	tick := time.NewTicker(every)
 	defer tick.Stop()
 	said := ""
+	prompt(o)
+	if o.Screen {
+		defer fmt.Fprint(o.Out, belowAll)
+	}
 	for {
 		show(o, view{bootstrap: c.bootstrap(), dir: o.Dir, nodes: c.look(), topic: l.look(ctx), said: said})
 		select {
@@ -118,6 +125,7 @@ func loop(ctx context.Context, o Options, c *cluster, l *load) error {
 			if said, quit = obey(c, l, line); quit {
 				return nil
 			}
+			prompt(o)
 		}
 	}
 }

@@ -43,14 +43,14 @@ type counts struct {
 	acked, read int64
 }
 
-func newLoad(bootstrap []string, nodes, rate int) (*load, error) {
+func newLoad(ctx context.Context, bootstrap []string, nodes, rate int) (*load, error) {
 	l := &load{nodes: nodes, rate: rate, lastAck: map[int32]time.Time{}}
 	var err error
-	if l.client, err = kgo.NewClient(kgo.SeedBrokers(bootstrap...), kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()),
+	if l.client, err = kgo.NewClient(kgo.WithContext(ctx), kgo.SeedBrokers(bootstrap...), kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()),
 		kgo.ProducerLinger(5*time.Millisecond), kgo.MetadataMinAge(100*time.Millisecond), kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond })); err != nil {
 		return nil, err
 	}
-	l.readers, err = kgo.NewClient(kgo.SeedBrokers(bootstrap...), kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic),
+	l.readers, err = kgo.NewClient(kgo.WithContext(ctx), kgo.SeedBrokers(bootstrap...), kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic),
 		kgo.MetadataMinAge(100*time.Millisecond), kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond }))
 	return l, err
 }
@@ -70,10 +70,7 @@ func (l *load) prepare(ctx context.Context) error {
 	}
 	req.Topics = append(req.Topics, t)
 	for {
-		res, err := req.RequestWith(ctx, l.client)
-		if err == nil && len(res.Topics) == 1 {
-			err = kerr.ErrorForCode(res.Topics[0].ErrorCode)
-		}
+		err := l.create(ctx, req)
 		if err == nil || errors.Is(err, kerr.TopicAlreadyExists) {
 			return nil
 		}
@@ -83,6 +80,22 @@ func (l *load) prepare(ctx context.Context) error {
 		case <-time.After(100 * time.Millisecond): // not all of the nodes are there yet
 		}
 	}
+}
+
+// create makes the topic if all nodes serve: one that is still fenced would get replicas, but lead none.
+func (l *load) create(ctx context.Context, req *kmsg.CreateTopicsRequest) error {
+	cluster, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, l.client)
+	if err != nil {
+		return err
+	}
+	if len(cluster.Brokers) < l.nodes {
+		return fmt.Errorf("%d of %d nodes serve", len(cluster.Brokers), l.nodes)
+	}
+	res, err := req.RequestWith(ctx, l.client)
+	if err == nil && len(res.Topics) == 1 {
+		err = kerr.ErrorForCode(res.Topics[0].ErrorCode)
+	}
+	return err
 }
 
 func (l *load) close() {

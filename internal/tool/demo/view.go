@@ -17,18 +17,39 @@ type view struct {
 	said      string // what came of the last command
 }
 
-const home = "\x1b[H\x1b[2J" // top left, and clear the screen
+const usage = "Type, then Enter: k N kills node N, t N stops it, s N starts it, q ends."
+
+// Control sequences of terminals.
+const (
+	clearScreen  = "\x1b[H\x1b[2J"
+	leavePrompt  = "\x1b7\x1b[?7l\x1b[3H\x1b[J" // save the cursor, cut long lines off, clear from the third line on
+	backToPrompt = "\x1b[?7h\x1b8"
+	nextLine     = "\x1b[E" // unlike a line feed, it never scrolls
+	belowAll     = "\x1b[999H\n"
+)
+
+// prompt asks for a command. On a screen it stands above the table, where redrawing does not touch what is being typed.
+func prompt(o Options) {
+	if o.Screen {
+		fmt.Fprint(o.Out, clearScreen, usage, "\n> ")
+	} else {
+		fmt.Fprintln(o.Out, usage)
+	}
+}
 
 func show(o Options, v view) {
-	if o.Screen {
-		fmt.Fprint(o.Out, home)
+	if !o.Screen {
+		v.write(o.Out)
+		return
 	}
-	v.write(o.Out)
+	var b strings.Builder
+	v.write(&b)
+	fmt.Fprint(o.Out, leavePrompt, strings.ReplaceAll(b.String(), "\n", nextLine), backToPrompt)
 }
 
 // write shows the nodes, the partitions and the load.
 func (v view) write(out io.Writer) {
-	fmt.Fprintf(out, "bootstrap.servers=%s   data: %s\n\n", strings.Join(v.bootstrap, ","), v.dir)
+	fmt.Fprintf(out, "%s\nbootstrap.servers=%s\ndata: %s\n\n", v.said, strings.Join(v.bootstrap, ","), v.dir)
 	t := tabwriter.NewWriter(out, 0, 0, 3, ' ', 0)
 	fmt.Fprintln(t, "NODE\tADDRESS\tPID\tSTATE\tMEMORY\tLEADS\t")
 	for _, n := range v.nodes {
@@ -51,12 +72,11 @@ func (v view) write(out io.Writer) {
 	}
 	_ = t.Flush() // the table goes where the rest goes
 	w := v.topic
-	fmt.Fprintf(out, "\n%.0f records/s written (acks=all), %.0f/s read by group %s; %d acknowledged, %d failed; longest write gap of a partition: %s\n",
+	fmt.Fprintf(out, "\n%.0f records/s written (acks=all), %.0f/s read by group %s\n%d acknowledged, %d failed; longest write gap since the last command: %s\n",
 		w.writes, w.reads, group, w.acked, w.failed, w.gap.Round(time.Millisecond))
 	if w.err != "" {
 		fmt.Fprintln(out, "last error:", w.err)
 	}
-	fmt.Fprintf(out, "\nk N kills node N, t N lets it stop in good order, s N starts it, q ends.   %s\n", v.said)
 }
 
 func (v view) leads(id int) int {
