@@ -16,16 +16,25 @@ var units = []struct {
 	{"PB", 1e15}, {"TB", 1e12}, {"GB", 1e9}, {"MB", 1e6}, {"kB", 1e3}, {"B", 1},
 }
 
-// Bytes reads "10TB", "1.5 GiB", "50MB/s".
+// Bytes reads "10TB", "1.5 GiB", "50MB/s", and bits: "10Gbit/s", "10Gbps".
 type Bytes float64
 
 // Set implements pflag.Value.
 func (b *Bytes) Set(text string) error {
 	s := strings.TrimSuffix(strings.ReplaceAll(text, " ", ""), "/s")
+	if number, ok := strings.CutSuffix(s, "b"); ok {
+		return fmt.Errorf("%q: write %sB for bytes or %[2]sbit for bits", text, number)
+	}
+	perByte := 1.0
+	for _, bits := range []string{"bit", "bps"} {
+		if number, ok := strings.CutSuffix(s, bits); ok {
+			s, perByte = number+"B", 8
+		}
+	}
 	for _, u := range units {
 		if len(s) > len(u.name) && strings.EqualFold(s[len(s)-len(u.name):], u.name) {
 			n, err := positive(s[:len(s)-len(u.name)])
-			*b = Bytes(n * u.size)
+			*b = Bytes(n * u.size / perByte)
 			return err
 		}
 	}
@@ -77,8 +86,8 @@ type Part float64
 func (p *Part) Set(text string) error {
 	s, percent := strings.CutSuffix(text, "%")
 	n, err := strconv.ParseFloat(strings.TrimSpace(s), 64)
-	if err != nil || n < 0 {
-		return fmt.Errorf("%q: a part; example: 25%%", text)
+	if err != nil || !(n >= 0 && n <= 1e6) || !percent && n >= 1 {
+		return fmt.Errorf("%q: a percentage with its sign, or a fraction below 1; example: 25%%", text)
 	}
 	if percent {
 		n /= 100

@@ -5,9 +5,12 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"math"
+
+	"weir/internal/tool/cli"
 )
 
 // Load is what a cluster is to carry.
@@ -16,6 +19,7 @@ type Load struct {
 	Rate      float64 // bytes a second that are written
 	Retention float64 // seconds for which they are kept
 	Capacity  float64 // bytes that one broker's disks hold
+	DiskSize  float64 // bytes that one disk holds; 0: disks are not counted
 	Network   float64 // bytes a second that one broker's network carries one way; 0: not looked at
 	Consumers int     // how often each record is read
 	Replicas  int     // replication factor
@@ -62,6 +66,36 @@ func (l Load) Brokers(w io.Writer) int {
 		n = least
 	}
 	return n
+}
+
+// Disks is how many disks give one broker its capacity. DiskSize must be set.
+func (l Load) Disks() int { return ceil(l.Capacity / l.DiskSize) }
+
+// Print shows the plan: with its arithmetic, or the result alone in a format.
+func (l Load) Print(e *cli.Env, format cli.Format) error {
+	if format != "" {
+		n := l.Brokers(io.Discard)
+		var each, all any
+		if l.DiskSize > 0 {
+			each, all = l.Disks(), n*l.Disks()
+		}
+		t := cli.Table{Columns: []string{"brokers", "controllers", "disksPerBroker", "disks"}}
+		t.Add(n, Controllers(l.Failures), each, all)
+		return e.Show(format, t)
+	}
+	n := l.Brokers(e.Stdout)
+	e.Printf("\n%s, and %d controllers (they may be the same nodes)\n", brokers(n), Controllers(l.Failures))
+	if l.DiskSize > 0 {
+		e.Printf("disks: %s / %s = %d in each broker, %d in all\n", bytes(l.Capacity), bytes(l.DiskSize), l.Disks(), n*l.Disks())
+	}
+	if l.Failures >= l.Replicas {
+		e.Hint("%d replicas survive the loss of %s, not of %d", l.Replicas, brokers(l.Replicas-1), l.Failures)
+	}
+	stored := cmp.Or(l.Data, l.Rate*l.Retention) * (1 + l.Growth) * float64(l.Replicas)
+	if used := stored / (float64(n) * l.Capacity); l.Headroom == 0 && used > 0.8 {
+		e.Hint("the disks are %.0f %% full then; --headroom 20%% keeps room for a busy day and for moving replicas", used*100)
+	}
+	return nil
 }
 
 // ceil rounds up, but not for what only the arithmetic of fractions has added.

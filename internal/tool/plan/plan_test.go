@@ -3,6 +3,8 @@ package plan
 import (
 	"strings"
 	"testing"
+
+	"weir/internal/tool/cli"
 )
 
 func TestBrokers(t *testing.T) {
@@ -30,7 +32,7 @@ func TestBrokers(t *testing.T) {
 }
 
 func TestAmounts(t *testing.T) {
-	for text, want := range map[string]float64{"10TB": 1e13, "1.5 GiB": 1.5 * (1 << 30), "50MB/s": 5e7, "7b": 7, "10": -1, "TB": -1, "-1TB": -1, "NaNTB": -1, "1e99TB": -1} {
+	for text, want := range map[string]float64{"10TB": 1e13, "1.5 GiB": 1.5 * (1 << 30), "50MB/s": 5e7, "7B": 7, "1Gb/s": -1, "1Gbit/s": 125e6, "10Gbps": 1.25e9, "10": -1, "TB": -1, "-1TB": -1, "NaNTB": -1, "1e99TB": -1} {
 		var b Bytes
 		if err := b.Set(text); (err != nil) != (want < 0) || err == nil && float64(b) != want {
 			t.Errorf("%q: %v, %v; want %v", text, float64(b), err, want)
@@ -40,6 +42,25 @@ func TestAmounts(t *testing.T) {
 		var s Span
 		if err := s.Set(text); (err != nil) != (want < 0) || err == nil && float64(s) != want {
 			t.Errorf("%q: %v, %v; want %v", text, float64(s), err, want)
+		}
+	}
+}
+
+func TestPart(t *testing.T) {
+	for text, want := range map[string]Part{"150%": 1.5, "0.25": 0.25, "50": -1, "NaN": -1, "Inf%": -1} {
+		var p Part
+		if err := p.Set(text); (err != nil) != (want < 0) || err == nil && p != want {
+			t.Errorf("%q: %v, %v; want %v", text, p, err, want)
+		}
+	}
+}
+
+func TestPrint(t *testing.T) {
+	for format, want := range map[cli.Format]string{"": "3 in each broker, 9 in all", "json": `"disks": 9`} {
+		var b strings.Builder
+		err := Load{Data: 1e9, Capacity: 5e12, DiskSize: 2e12, Replicas: 3}.Print(&cli.Env{Stdout: &b, Stderr: &b}, format)
+		if err != nil || !strings.Contains(b.String(), want) || strings.Contains(b.String(), "full") {
+			t.Errorf("%v\n%s", err, &b)
 		}
 	}
 }
