@@ -29,9 +29,14 @@ func clusterFlags(cmd *cobra.Command, o *doctor.Options) {
 	f := cmd.PersistentFlags()
 	f.StringVar(&o.Bootstrap, "bootstrap-server", "127.0.0.1:9092", "brokers to connect to, host:port,…")
 	f.StringVar(&o.Config, "command-config", "", "a file with settings of the client, for example for TLS and SASL")
-	f.StringVar((*string)(&o.Output), "output", "", "json, yaml or table instead of text")
-	cmd.PersistentPreRunE = func(*cobra.Command, []string) error { return o.Output.Valid() }
+	outputFlag(cmd, &o.Output)
 	o.Name = "weir-doctor"
+}
+
+func outputFlag(cmd *cobra.Command, format *cli.Format) {
+	cmd.PersistentFlags().StringVar((*string)(format), "output", "", "json, yaml or table instead of text")
+	cmd.PersistentPreRunE = func(*cobra.Command, []string) error { return format.Valid() }
+	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions([]string{"json", "yaml", "table"}, cobra.ShellCompDirectiveNoFileComp)))
 }
 
 func doctorCommand() *cobra.Command {
@@ -49,12 +54,12 @@ The exit code is 2 when something is broken, 1 when something is at risk, else 0
 			advice("doctor", func(ctx context.Context, e *cli.Env) error { return doctor.Run(ctx, e, o) })
 		},
 	}
-	cmd.Flags().BoolVar(&o.Quick, "quick", false, "do not watch for six seconds whether groups get on")
+	cmd.Flags().BoolVar(&o.Quick, "quick", false, "do not watch for six seconds whether groups make progress")
 	clusterFlags(cmd, &o)
 	cmd.AddCommand(&cobra.Command{
 		Use:   "partition TOPIC-N",
 		Short: "The replicas of one partition, and the records that each would lose as its leader",
-		Args:  cobra.ExactArgs(1),
+		Args:  oneArg,
 		Run: func(_ *cobra.Command, args []string) {
 			advice("doctor partition", func(ctx context.Context, e *cli.Env) error { return doctor.RunPartition(ctx, e, o, args[0]) })
 		},
@@ -69,7 +74,7 @@ func safeCommand() *cobra.Command {
 		Short:   "Whether clients would notice that a node is stopped",
 		Long:    "Says whether a node can be stopped without a partition or the controllers' majority being lost.\nThe exit code is 0 when it can: a rolling restart may wait for that.",
 		Example: "  weir safe-to-stop 2 --bootstrap-server kafka1:9092 && ssh kafka2 systemctl restart weir",
-		Args:    cobra.ExactArgs(1),
+		Args:    oneArg,
 		RunE: func(_ *cobra.Command, args []string) error {
 			id, err := strconv.ParseInt(args[0], 10, 32)
 			if err != nil || id < 0 {
@@ -87,6 +92,7 @@ func planCommand() *cobra.Command {
 	var data, rate, capacity, network plan.Bytes
 	var retention plan.Span
 	var growth, headroom plan.Part
+	var format cli.Format
 	l := plan.Load{}
 	cmd := &cobra.Command{
 		Use:   "plan",
@@ -94,7 +100,7 @@ func planCommand() *cobra.Command {
 		Example: `  weir plan --data 10TB --broker-capacity 2TB --replication-factor 2
   weir plan --rate 50MB/s --retention 7d --broker-capacity 4TB --growth 50% --headroom 20% --failures 1`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		RunE: func(*cobra.Command, []string) error {
 			l.Data, l.Rate, l.Capacity, l.Network = float64(data), float64(rate), float64(capacity), float64(network)
 			l.Retention, l.Growth, l.Headroom = float64(retention), float64(growth), float64(headroom)
 			switch {
@@ -107,16 +113,7 @@ func planCommand() *cobra.Command {
 			case l.Replicas < 1 || l.Failures < 0 || l.Consumers < 0:
 				return errors.New("--replication-factor is 1 or more, --failures and --consumers are 0 or more")
 			}
-			out := cmd.OutOrStdout()
-			n := l.Brokers(out)
-			fmt.Fprintf(out, "\n%d brokers, and %d controllers (they may be the same nodes)\n", n, plan.Controllers(l.Failures))
-			if l.Failures >= l.Replicas {
-				fmt.Fprintf(out, "hint: %d replicas survive the loss of %d brokers, not of %d\n", l.Replicas, l.Replicas-1, l.Failures)
-			}
-			if headroom == 0 {
-				fmt.Fprintln(out, "hint: the disks are full then; --headroom 20% keeps room for a busy day and for moving replicas")
-			}
-			return nil
+			return l.Print(cli.System("weir plan", version), format)
 		},
 	}
 	f := cmd.Flags()
@@ -124,11 +121,13 @@ func planCommand() *cobra.Command {
 	f.Var(&rate, "rate", "what is written each second")
 	f.Var(&retention, "retention", "for how long it is kept")
 	f.Var(&capacity, "broker-capacity", "the size of one broker's disks")
-	f.Var(&network, "broker-network", "what one broker's network carries each second, one way")
+	f.Var((*plan.Bytes)(&l.DiskSize), "disk-size", "the size of one disk, to count them")
+	f.Var(&network, "broker-network", "what one broker's network carries each second, one way: 10Gbit, 125MB")
 	f.IntVar(&l.Consumers, "consumers", 1, "how often each record is read")
 	f.IntVar(&l.Replicas, "replication-factor", 3, "copies of each record")
 	f.Var(&growth, "growth", "how much more is to fit later")
 	f.Var(&headroom, "headroom", "what part of each disk stays free")
 	f.IntVar(&l.Failures, "failures", 0, "brokers that may be lost while the others hold everything")
+	outputFlag(cmd, &format)
 	return cmd
 }

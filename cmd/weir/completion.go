@@ -14,9 +14,9 @@ func completionCommand() *cobra.Command {
 		Use:   "completion bash|zsh|fish",
 		Short: "Completion with the Tab key, for weir and for kafka-topics.sh and so on",
 		Example: `  source <(weir completion bash)        # now; for always: in ~/.bashrc
-  source <(weir completion zsh)         # now; for always: in ~/.zshrc, behind compinit
+  source <(weir completion zsh)         # now; for always: in ~/.zshrc
   weir completion fish | source         # now; for always: > ~/.config/fish/completions/weir.fish`,
-		Args:      cobra.MatchAll(cobra.ExactArgs(1), cobra.OnlyValidArgs),
+		Args:      cobra.MatchAll(oneArg, cobra.OnlyValidArgs),
 		ValidArgs: []string{"bash", "zsh", "fish"},
 		RunE:      func(cmd *cobra.Command, args []string) error { return complete(cmd.OutOrStdout(), cmd.Root(), args[0]) },
 	}
@@ -33,6 +33,9 @@ func complete(w io.Writer, root *cobra.Command, shell string) error {
 			_, err = io.WriteString(w, bareBash)
 		}
 	case "zsh":
+		if _, err := io.WriteString(w, bareZsh); err != nil {
+			return err
+		}
 		err, bind = root.GenZshCompletion(w), "compdef _weir %s\n"
 	case "fish":
 		err, bind = root.GenFishCompletion(w, true), "complete -c %s -n '__weir_clear_perform_completion_once_result'\n"+
@@ -58,4 +61,9 @@ const bareBash = `if ! declare -F _get_comp_words_by_ref >/dev/null; then
         cur=${COMP_WORDS[COMP_CWORD]} prev=${COMP_WORDS[COMP_CWORD-1]} words=("${COMP_WORDS[@]}") cword=$COMP_CWORD
     }
 fi
+`
+
+// bareZsh starts zsh's completion system where nothing has yet. The first line must stay the first, for a file in fpath.
+const bareZsh = `#compdef weir
+(( $+functions[compdef] )) || { autoload -Uz compinit && compinit; }
 `

@@ -18,7 +18,7 @@ func installCommand() *cobra.Command {
 		Long: `Makes links in DIR that lead here: kafka-topics, kafka-topics.sh and so on. Scripts
 that call Apache Kafka's tools then call these. What is not Weir's is not touched.`,
 		Example: "  weir install-tools ~/.local/bin",
-		Args:    cobra.ExactArgs(1),
+		Args:    oneArg,
 		RunE: func(_ *cobra.Command, args []string) error {
 			exe, err := os.Executable()
 			if err != nil {

@@ -12,7 +12,9 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"runtime/debug"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -22,6 +24,14 @@ import (
 // version is set by the linker.
 var version = "dev" // lint: the linker can set nothing but a package variable
 
+// buildVersion is the version, or after a plain go build the one that Go has made of the commit.
+func buildVersion() string {
+	if info, ok := debug.ReadBuildInfo(); ok && version == "dev" && strings.HasPrefix(info.Main.Version, "v") {
+		return info.Main.Version
+	}
+	return version
+}
+
 // noSuchTool is the exit code of shells for a command that does not exist.
 const noSuchTool = 127
 
@@ -29,7 +39,7 @@ func main() {
 	root := &cobra.Command{
 		Use:           "weir",
 		Short:         "Apache Kafka's job done by one static binary",
-		Version:       version,
+		Version:       buildVersion(),
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
@@ -47,6 +57,7 @@ func main() {
 	root.AddCommand(toolCommands()...)
 	root.AddCommand(serverCommand(), demoCommand(), doctorCommand(), safeCommand(), planCommand(), installCommand(), completionCommand())
 	arrange(root)
+	root.SetFlagErrorFunc(hintAtFlag)
 	if err := root.ExecuteContext(context.Background()); err != nil {
 		fmt.Fprintln(os.Stderr, "weir:", err)
 		os.Exit(1)

@@ -89,20 +89,22 @@ func runTool(c cli.Command, name string, args []string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
-	return cli.Main(ctx, cli.System(name, version), c, args)
+	return cli.Main(ctx, cli.System(name, buildVersion()), c, args)
 }
 
 // toolCommands make tools sub-commands of weir. Their flags are Kafka's: cobra leaves them alone, but completes them.
 func toolCommands() []*cobra.Command {
 	var out []*cobra.Command
 	for _, c := range tools() {
-		out = append(out, &cobra.Command{
+		cmd := &cobra.Command{
 			Use: c.Name, Short: c.About, DisableFlagParsing: true,
 			Run: func(_ *cobra.Command, args []string) { os.Exit(runTool(c, "weir "+c.Name, args)) },
 			ValidArgsFunction: func(_ *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
 				return c.Syntax.Complete(args, word), cobra.ShellCompDirectiveDefault
 			},
-		})
+		}
+		cmd.SetHelpFunc(func(cmd *cobra.Command, _ []string) { c.Syntax.Help(cmd.OutOrStdout(), "weir "+c.Name) })
+		out = append(out, cmd)
 	}
 	return out
 }

@@ -1,20 +1,25 @@
 package main
 
 import (
+	"fmt"
 	"slices"
+	"strings"
+
+	"weir/internal/tool/cli"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
-// shelf is a group of commands in `weir --help`.
-type shelf struct {
+// commandGroup is a group of commands in `weir --help`.
+type commandGroup struct {
 	title    string
 	commands []string
 }
 
-// shelves go from what a newcomer needs to what is rarely needed.
-func shelves() []shelf {
-	return []shelf{
+// commandGroups go from what a newcomer needs to what is rarely needed.
+func commandGroups() []commandGroup {
+	return []commandGroup{
 		{"Run a node or a cluster:", []string{"server", "demo", "server-start", "server-stop"}},
 		{"Look after a cluster:", []string{"doctor", "safe-to-stop", "plan"}},
 		{"Topics and records:", []string{"topics", "configs", "console-producer", "console-consumer", "console-share-consumer", "get-offsets", "delete-records"}},
@@ -27,9 +32,9 @@ func shelves() []shelf {
 	}
 }
 
-// arrange puts the commands of root on their shelves.
+// arrange puts the commands of root into their groups.
 func arrange(root *cobra.Command) {
-	for _, s := range shelves() {
+	for _, s := range commandGroups() {
 		if slices.ContainsFunc(root.Commands(), func(c *cobra.Command) bool { return slices.Contains(s.commands, c.Name()) }) || slices.Contains(s.commands, "help") {
 			root.AddGroup(&cobra.Group{ID: s.title, Title: s.title})
 		}
@@ -39,6 +44,32 @@ func arrange(root *cobra.Command) {
 			}
 		}
 	}
-	last := shelves()[len(shelves())-1].title
+	last := commandGroups()[len(commandGroups())-1].title
 	root.SetHelpCommandGroupID(last)
+}
+
+// oneArg is cobra.ExactArgs(1) with a message that says what is wanted.
+func oneArg(cmd *cobra.Command, args []string) error {
+	if len(args) == 1 {
+		return nil
+	}
+	return fmt.Errorf("one argument is needed: %s", cmd.UseLine())
+}
+
+// hintAtFlag adds to the error about an unknown flag the one that was probably meant.
+func hintAtFlag(cmd *cobra.Command, err error) error {
+	name, ok := strings.CutPrefix(err.Error(), "unknown flag: --")
+	if !ok {
+		return err
+	}
+	if name == "zookeeper" || name == "broker-list" {
+		name = "bootstrap-server"
+	}
+	hint := "--help lists the flags"
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if cli.Similar(name, f.Name) {
+			hint = "did you mean --" + f.Name + "?"
+		}
+	})
+	return fmt.Errorf("%w\nhint: %s", err, hint)
 }
