@@ -89,9 +89,6 @@ func (p Properties) security() ([]kgo.Opt, error) {
 
 func (p Properties) tls() (*tls.Config, error) {
 	conf := &tls.Config{MinVersion: tls.VersionTLS12}
-	if p.Or("ssl.endpoint.identification.algorithm", "https") == "" {
-		conf.InsecureSkipVerify = true // as asked for: Apache Kafka's clients check no name then
-	}
 	trusted, err := p.trusted()
 	if err != nil {
 		return nil, fmt.Errorf("ssl.truststore: %w", err)
@@ -102,6 +99,11 @@ func (p Properties) tls() (*tls.Config, error) {
 			conf.RootCAs.AddCert(c)
 		}
 	}
+	if p.Or("ssl.endpoint.identification.algorithm", "https") == "" {
+		// Only the name is to go unchecked, but crypto/tls has one switch for name and chain.
+		conf.InsecureSkipVerify = true
+		conf.VerifyConnection = func(s tls.ConnectionState) error { return verifyChain(s.PeerCertificates, conf.RootCAs) }
+	}
 	own, err := p.identity()
 	if err != nil {
 		return nil, fmt.Errorf("ssl.keystore: %w", err)
@@ -110,6 +112,19 @@ func (p Properties) tls() (*tls.Config, error) {
 		conf.Certificates = []tls.Certificate{*own}
 	}
 	return conf, nil
+}
+
+// verifyChain checks that a server's certificate comes from one of the roots, whatever host it is for. crypto/tls has refused
+// a server without one.
+func verifyChain(chain []*x509.Certificate, roots *x509.CertPool) error {
+	opts := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool()}
+	for _, c := range chain[1:] {
+		opts.Intermediates.AddCert(c)
+	}
+	if _, err := chain[0].Verify(opts); err != nil {
+		return &tls.CertificateVerificationError{UnverifiedCertificates: chain, Err: err}
+	}
+	return nil
 }
 
 // trusted are the authorities of the settings, nil without: those of the system count then.
