@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"os"
 	"regexp"
+	"strconv"
 	"strings"
 	"time"
 
@@ -20,14 +21,30 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
-// jaas finds the options of a login module.
-var jaas = regexp.MustCompile(`(\w+)\s*=\s*(?:"([^"]*)"|([^\s;]+))`)
+var (
+	jaasOption = regexp.MustCompile(`(\w+)\s*=\s*(?:"((?:\\.|[^"\\])*)"|'((?:\\.|[^'\\])*)'|([^\s;]+))`)
+	jaasEscape = regexp.MustCompile(`\\(?:[0-3][0-7]{2}|.)`)
+)
+
+// loginOptions are the options of the login module in sasl.jaas.config. Values may stand in single or double quotes.
+func loginOptions(config string) map[string]string {
+	out := map[string]string{}
+	for _, m := range jaasOption.FindAllStringSubmatch(config, -1) {
+		out[m[1]] = jaasEscape.ReplaceAllStringFunc(m[2]+m[3], unescape) + m[4]
+	}
+	return out
+}
+
+// unescape reads an escape as in C; any other character behind a backslash stands for itself.
+func unescape(escape string) string {
+	if r, _, _, err := strconv.UnquoteChar(escape, 0); err == nil {
+		return string(r)
+	}
+	return escape[1:]
+}
 
 func (p Properties) sasl() (sasl.Mechanism, error) {
-	login := map[string]string{}
-	for _, m := range jaas.FindAllStringSubmatch(p["sasl.jaas.config"], -1) {
-		login[m[1]] = m[2] + m[3]
-	}
+	login := loginOptions(p["sasl.jaas.config"])
 	m := p.Or("sasl.mechanism", "GSSAPI")
 	switch {
 	case m == "OAUTHBEARER":

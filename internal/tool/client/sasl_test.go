@@ -63,3 +63,12 @@ func TestMechanismsThatAreNotThere(t *testing.T) {
 		}
 	}
 }
+
+func TestQuotedLoginOptions(t *testing.T) {
+	for written, want := range map[string]string{`bare`: "bare", `'a "b";'`: `a "b";`, `"a\"b\\"`: `a"b\`, `'it\'s\t\101'`: "it's\tA"} {
+		got := loginOptions("Module required password=" + written + " username='alice';")
+		if got["password"] != want || got["username"] != "alice" {
+			t.Errorf("%s: %q", written, got)
+		}
+	}
+}
