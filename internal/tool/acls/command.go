@@ -8,7 +8,6 @@ package acls
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -69,20 +68,7 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 	if err := check(g); err != nil {
 		return err
 	}
-	err = act(ctx, e, g)
-	var wrong misuse
-	switch {
-	case err == nil:
-		return nil
-	case errors.As(err, &wrong):
-		return cli.Failf("%s", wrong)
-	}
-	out := &cli.Failure{Said: fmt.Sprintf("Error while executing ACL command: %v", err), Text: err.Error(), Code: 1}
-	var f *cli.Failure
-	if errors.As(err, &f) {
-		out.Hint = f.Hint
-	}
-	return out
+	return cli.WrapStdout("Error while executing ACL command: ", act(ctx, e, g), 1)
 }
 
 func act(ctx context.Context, e *cli.Env, g *cli.Given) error {
@@ -118,11 +104,6 @@ func act(ctx context.Context, e *cli.Env, g *cli.Given) error {
 	}
 	return remove(ctx, e, c, g, rules)
 }
-
-// misuse is what is wrong with a command line and shows only when its rules are made.
-type misuse string
-
-func (m misuse) Error() string { return string(m) }
 
 // check refuses flags that do not go together.
 func check(g *cli.Given) error {

@@ -63,7 +63,7 @@ func patternType(g *cli.Given) (kmsg.ACLResourcePatternType, error) {
 	if t := kmsg.ACLResourcePatternType(i); !g.Has("add") || t > kmsg.ACLResourcePatternTypeMatch {
 		return t, nil
 	}
-	return 0, misuse(fmt.Sprintf("A '--resource-pattern-type' value of '%s' is not valid when adding acls.", patterns[i]))
+	return 0, cli.Misusef("A '--resource-pattern-type' value of '%s' is not valid when adding acls.", patterns[i])
 }
 
 func operationName(o kmsg.ACLOperation) string { return name(operations, int(o)) }

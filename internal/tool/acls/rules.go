@@ -31,10 +31,10 @@ type rule struct {
 // wanted are the rules that --add or --remove mean.
 func wanted(g *cli.Given, resources []resource) ([]rule, error) {
 	if len(resources) == 0 {
-		return nil, misuse("You must provide at least one resource: --topic <topic> or --cluster or --group <group> or --delegation-token <Delegation Token ID>")
+		return nil, cli.Misuse("You must provide at least one resource: --topic <topic> or --cluster or --group <group> or --delegation-token <Delegation Token ID>")
 	}
 	if g.Has("add") && !g.Has("allow-principal") && !g.Has("deny-principal") {
-		return nil, misuse("You must specify one of: --allow-principal, --deny-principal when trying to add ACLs.")
+		return nil, cli.Misuse("You must specify one of: --allow-principal, --deny-principal when trying to add ACLs.")
 	}
 	var asked []kmsg.ACLOperation
 	for _, text := range g.Values("operation") {
@@ -91,7 +91,7 @@ func needed(g *cli.Given, kind kmsg.ACLResourceType) []kmsg.ACLOperation {
 func possible(r resource, operations []kmsg.ACLOperation) error {
 	for _, o := range operations {
 		if o != kmsg.ACLOperationAll && !slices.Contains(able[r.kind], operationName(o)) {
-			return misuse(fmt.Sprintf("ResourceType %s only supports operations [%s]", kinds[r.kind], strings.Join(append(slices.Clone(able[r.kind]), "ALL"), ", ")))
+			return cli.Misusef("ResourceType %s only supports operations [%s]", kinds[r.kind], strings.Join(append(slices.Clone(able[r.kind]), "ALL"), ", "))
 		}
 	}
 	return nil
@@ -105,7 +105,7 @@ func entries(g *cli.Given, operations []kmsg.ACLOperation) ([]entry, error) {
 		principal, host string
 	}{{kmsg.ACLPermissionTypeAllow, "allow-principal", "allow-host"}, {kmsg.ACLPermissionTypeDeny, "deny-principal", "deny-host"}} {
 		if g.Has(side.host) && !g.Has(side.principal) {
-			return nil, misuse(fmt.Sprintf("--%s goes with --%s", side.host, side.principal))
+			return nil, cli.Misusef("--%s goes with --%s", side.host, side.principal)
 		}
 		hosts := g.Values(side.host)
 		if hosts == nil {

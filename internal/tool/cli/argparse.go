@@ -141,6 +141,7 @@ func (a *Argparse) Parse(e *Env, args []string) (*Parsed, error) {
 		return nil, err
 	}
 	p.Output = Format(p.Value("output"))
+	e.structured = p.Output != ""
 	return p, p.Output.Valid()
 }
 

@@ -41,6 +41,9 @@ type Env struct {
 	Terminal bool // standard output is a terminal: colours are welcome
 	Live     bool // standard error is a terminal: progress is welcome
 	Dialogue bool // standard input and output are terminals: a prompt is welcome
+
+	merged     bool // standard output and error go to the same place
+	structured bool // Parse has seen --output: standard output is for data alone
 }
 
 // System is the environment of a process that was called by this name.
@@ -48,8 +51,14 @@ func System(name, version string) *Env {
 	return &Env{
 		Name: name, Version: version, Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr,
 		Terminal: isTerminal(os.Stdout) && os.Getenv("NO_COLOR") == "", Live: isTerminal(os.Stderr),
-		Dialogue: isTerminal(os.Stdin) && isTerminal(os.Stdout),
+		Dialogue: isTerminal(os.Stdin) && isTerminal(os.Stdout), merged: sameFile(os.Stdout, os.Stderr),
 	}
+}
+
+func sameFile(a, b *os.File) bool {
+	infoA, errA := a.Stat()
+	infoB, errB := b.Stat()
+	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
 }
 
 func isTerminal(f *os.File) bool {
@@ -65,6 +74,15 @@ func (e *Env) Printf(format string, args ...any) { fmt.Fprintf(e.Stdout, format,
 
 // Println prints a line of the result.
 func (e *Env) Println(args ...any) { fmt.Fprintln(e.Stdout, args...) }
+
+// Noticef prints prose that Apache Kafka's tool has on standard output. With --output it goes to standard error.
+func (e *Env) Noticef(format string, args ...any) {
+	w := e.Stdout
+	if e.structured {
+		w = e.Stderr
+	}
+	fmt.Fprintf(w, format, args...)
+}
 
 // Errorf prints a line about the work, on standard error.
 func (e *Env) Errorf(format string, args ...any) { fmt.Fprintf(e.Stderr, format+"\n", args...) }
@@ -87,8 +105,7 @@ func Main(ctx context.Context, e *Env, c Command, args []string) int {
 	case err == nil:
 		return 0
 	case errors.As(err, &f):
-		f.print(e)
-		return f.Code
+		return f.report(e)
 	}
 	e.Errorf("%v", err)
 	return 1

@@ -76,6 +76,7 @@ func (j *Jopt) Parse(e *Env, args []string) (*Given, error) {
 		return nil, err
 	}
 	g.Output = Format(g.Value("output"))
+	e.structured = g.Output != ""
 	return g, g.Output.Valid()
 }
 

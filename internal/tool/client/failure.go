@@ -70,7 +70,7 @@ func (c *Client) Explain(call string, err error) error {
 	default:
 		return err
 	}
-	return &cli.Failure{Text: unassigned + call, Hint: hint, Code: 1}
+	return &cli.Failure{Text: unassigned + call, Hint: hint, Code: 1, Cause: err}
 }
 
 const unassigned = "Timed out waiting for a node assignment. Call: "

@@ -3,8 +3,6 @@ package clientmetrics
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -59,15 +57,7 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 		return err
 	}
 	defer c.Close()
-	if err = execute(ctx, e, g, c); err == nil {
-		return nil
-	}
-	f := &cli.Failure{Text: err.Error(), Said: fmt.Sprintf("Error while executing client metrics command : %v", err), Code: 1}
-	var known *cli.Failure
-	if errors.As(err, &known) {
-		f.Hint = known.Hint
-	}
-	return f
+	return cli.WrapStdout("Error while executing client metrics command : ", execute(ctx, e, g, c), 1)
 }
 
 // settings are the flags that change a subscription, with the names of what they set.

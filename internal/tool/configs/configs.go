@@ -11,7 +11,6 @@ package configs
 
 import (
 	"context"
-	"errors"
 	"strings"
 
 	"weir/internal/tool/cli"
@@ -74,11 +73,6 @@ type tool struct {
 	table cli.Table // for --output
 }
 
-// illegal is what is wrong with the command line, also when only the cluster could tell.
-type illegal string
-
-func (i illegal) Error() string { return string(i) }
-
 func run(ctx context.Context, e *cli.Env, args []string) error {
 	g, err := syntax().Parse(e, args)
 	if err != nil {
@@ -88,24 +82,7 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 	if err := t.check(args); err != nil {
 		return err
 	}
-	err = t.execute(ctx)
-	var said illegal
-	if err == nil || errors.As(err, &said) {
-		return told(said)
-	}
-	f := &cli.Failure{Text: "Error while executing config command with args '" + strings.Join(args, " ") + "'\n" + err.Error(), Code: 1}
-	var known *cli.Failure
-	if errors.As(err, &known) {
-		f.Hint = known.Hint
-	}
-	return f
-}
-
-func told(said illegal) error {
-	if said == "" {
-		return nil
-	}
-	return cli.Failf("%s", string(said))
+	return cli.Wrap("Error while executing config command with args '"+strings.Join(args, " ")+"'\n", t.execute(ctx))
 }
 
 // check reads everything that the command line says, before anything is asked.

@@ -2,7 +2,6 @@ package configs
 
 import (
 	"context"
-	"fmt"
 	"math"
 	"slices"
 	"strconv"
@@ -11,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/group/hashorder"
+	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
 )
 
@@ -51,15 +51,15 @@ func (t *tool) checkQuotas() error {
 	addUnknown, delUnknown := filter(add, unknown), filter(t.del, unknown)
 	switch {
 	case kind == "ips" && addUnknown != nil, kind == "ips" && delUnknown != nil:
-		return illegal(fmt.Sprintf("Only %s can be added for 'ips' using --bootstrap-server. Unexpected config names: %s", can, strings.Join(append(addUnknown, delUnknown...), ",")))
+		return cli.Misusef("Only %s can be added for 'ips' using --bootstrap-server. Unexpected config names: %s", can, strings.Join(append(addUnknown, delUnknown...), ","))
 	case addUnknown != nil:
-		return illegal(fmt.Sprintf("Only %s can be added for '%s' using --bootstrap-server. Unexpected config names: Set(%s)", can, kind, strings.Join(addUnknown, ", ")))
+		return cli.Misusef("Only %s can be added for '%s' using --bootstrap-server. Unexpected config names: Set(%s)", can, kind, strings.Join(addUnknown, ", "))
 	case delUnknown != nil:
-		return illegal(fmt.Sprintf("Only %s can be deleted for '%s' using --bootstrap-server. Unexpected config names: ArrayBuffer(%s)", can, kind, strings.Join(delUnknown, ", ")))
+		return cli.Misusef("Only %s can be deleted for '%s' using --bootstrap-server. Unexpected config names: ArrayBuffer(%s)", can, kind, strings.Join(delUnknown, ", "))
 	case scram > 0 && scram < len(add)+len(t.del):
-		return illegal("Cannot alter both quota and SCRAM credential configs simultaneously for 'users' using --bootstrap-server.")
+		return cli.Misuse("Cannot alter both quota and SCRAM credential configs simultaneously for 'users' using --bootstrap-server.")
 	case scram > 0 && t.who[0].name == "":
-		return illegal("The use of --entity-default or --user-defaults is not allowed with User SCRAM Credentials using --bootstrap-server.")
+		return cli.Misuse("The use of --entity-default or --user-defaults is not allowed with User SCRAM Credentials using --bootstrap-server.")
 	}
 	return nil
 }
@@ -213,7 +213,7 @@ func (t *tool) alterQuota(ctx context.Context) error {
 		op := kmsg.NewAlterClientQuotasRequestEntryOp()
 		op.Key = s.name
 		if op.Value, err = strconv.ParseFloat(s.value, 64); err != nil {
-			return illegal(fmt.Sprintf("Cannot parse quota configuration value for %s: %s", s.name, s.value))
+			return cli.Misusef("Cannot parse quota configuration value for %s: %s", s.name, s.value)
 		}
 		entry.Ops = append(entry.Ops, op)
 	}
@@ -221,7 +221,7 @@ func (t *tool) alterQuota(ctx context.Context) error {
 		return len(now) == 0 || !slices.ContainsFunc(now[0].values, func(v kmsg.DescribeClientQuotasResponseEntryValue) bool { return v.Key == name })
 	})
 	if missing != nil {
-		return illegal("Invalid config(s): " + strings.Join(missing, ","))
+		return cli.Misuse("Invalid config(s): " + strings.Join(missing, ","))
 	}
 	for _, name := range t.del {
 		op := kmsg.NewAlterClientQuotasRequestEntryOp()

@@ -243,7 +243,7 @@ func (t *tool) checkLoggers(ctx context.Context, e entity) error {
 		}
 	}
 	if unknown != nil {
-		return illegal("Invalid broker logger(s): " + strings.Join(unknown, ","))
+		return cli.Misuse("Invalid broker logger(s): " + strings.Join(unknown, ","))
 	}
 	return nil
 }

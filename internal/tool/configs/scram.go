@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/group/hashorder"
+	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
 )
 
@@ -101,19 +102,19 @@ func upsertion(user string, s setting) (kmsg.AlterUserSCRAMCredentialsRequestUps
 	u := kmsg.NewAlterUserSCRAMCredentialsRequestUpsertion()
 	m := credential.FindStringSubmatch(s.value)
 	if m == nil {
-		return u, illegal(fmt.Sprintf("Invalid credential property %s=%s", strings.ReplaceAll(s.name, "-", "_"), s.value))
+		return u, cli.Misusef("Invalid credential property %s=%s", strings.ReplaceAll(s.name, "-", "_"), s.value)
 	}
 	iterations := fewestIterations
 	if m[1] != "" {
 		n, err := strconv.Atoi(m[1])
 		if err != nil {
-			return u, illegal(fmt.Sprintf("For input string: %q", m[1]))
+			return u, cli.Misusef("For input string: %q", m[1])
 		}
 		iterations = n
 	}
 	switch {
 	case iterations < fewestIterations:
-		return u, illegal(fmt.Sprintf("Iterations %d is less than the minimum %d required for %s", iterations, fewestIterations, s.name))
+		return u, cli.Misusef("Iterations %d is less than the minimum %d required for %s", iterations, fewestIterations, s.name)
 	case iterations > mostIterations:
 		return u, errors.New("Too many iterations") //nolint:staticcheck // Apache Kafka's words
 	case m[2] == "":

@@ -53,11 +53,7 @@ func newPrinter(e *cli.Env, g *cli.Given) (*printer, error) {
 
 // unknown is how Apache Kafka's tools begin to tell of a failure that nobody has foreseen.
 func unknown(err error) error {
-	var f *cli.Failure
-	if errors.As(err, &f) {
-		return &cli.Failure{Text: "ERROR Unknown error when running consumer:\n" + f.Text, Hint: f.Hint, Code: 1}
-	}
-	return cli.Failf("ERROR Unknown error when running consumer:\n%v", err)
+	return cli.Wrap("ERROR Unknown error when running consumer:\n", err)
 }
 
 // run reads and prints. done, if there is one, is told of each record and whether it could be printed.

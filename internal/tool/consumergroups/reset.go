@@ -77,7 +77,7 @@ func what(g *cli.Given, ids []string) (*group.Target, []group.Topic, error) {
 		return nil, nil, err
 	}
 	if !target.FromFile() && !g.Has("topic") && !g.Has("all-topics") {
-		return nil, nil, group.Misusef("One of the reset scopes should be defined: --all-topics, --topic.")
+		return nil, nil, cli.Misusef("One of the reset scopes should be defined: --all-topics, --topic.")
 	}
 	topics, err := group.ParseTopics(g.Values("topic"))
 	return target, topics, err

@@ -83,7 +83,7 @@ func Choices(what, list string, valid []string) ([]string, error) {
 	for _, item := range cli.Items(list) {
 		item = strings.TrimSpace(item)
 		if !slices.ContainsFunc(valid, func(v string) bool { return strings.EqualFold(v, item) }) {
-			return nil, Misusef("Invalid %s list '%s'. Valid %s are: %s", what, list, strings.TrimSuffix(what, "s")+"s", strings.Join(valid, ", "))
+			return nil, cli.Misusef("Invalid %s list '%s'. Valid %s are: %s", what, list, strings.TrimSuffix(what, "s")+"s", strings.Join(valid, ", "))
 		}
 		out = append(out, item)
 	}

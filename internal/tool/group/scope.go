@@ -29,7 +29,7 @@ func ParseTopics(values []string) ([]Topic, error) {
 		for _, item := range cli.Items(list) {
 			n, err := strconv.ParseInt(item, 10, 32)
 			if err != nil {
-				return nil, Misusef("Invalid partition '%s' specified in topic arg '%s''", item, v)
+				return nil, cli.Misusef("Invalid partition '%s' specified in topic arg '%s''", item, v)
 			}
 			t.Partitions = append(t.Partitions, int32(n))
 		}

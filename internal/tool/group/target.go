@@ -100,7 +100,7 @@ func (t *Target) Resolve(ctx context.Context, c *client.Client, group string, ps
 		if at, ok := committed[p]; ok {
 			wanted[p] = at.Offset + t.n // n is 0 for to-current
 		} else if without = append(without, p); t.name == "shift-by" && !t.FromStart {
-			return nil, Misusef("Cannot shift offset for partition %s since there is no current committed offset", p)
+			return nil, cli.Misusef("Cannot shift offset for partition %s since there is no current committed offset", p)
 		}
 	}
 	from := int64(Latest)

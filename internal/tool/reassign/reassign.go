@@ -13,7 +13,6 @@ package reassign
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"weir/internal/tool/cli"
@@ -142,10 +141,5 @@ func failed(err error) error {
 	if errors.As(err, &said) {
 		return cli.Failf("%v", err)
 	}
-	f := &cli.Failure{Text: err.Error(), Said: fmt.Sprintf("Error: %v", err), Code: 1}
-	var known *cli.Failure
-	if errors.As(err, &known) {
-		f.Hint = known.Hint
-	}
-	return f
+	return cli.WrapStdout("Error: ", err, 1)
 }

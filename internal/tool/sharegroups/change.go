@@ -102,7 +102,7 @@ func reset(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) erro
 		return err
 	}
 	if err == nil && groups[0].GroupState != "Empty" && groups[0].GroupState != "Dead" {
-		return group.Misusef("Share group '%s' is not empty.", id)
+		return cli.Misusef("Share group '%s' is not empty.", id)
 	}
 	ps, err := scope(ctx, c, g, id, topics)
 	if err != nil {

@@ -69,16 +69,7 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 		return err
 	}
 	defer c.Close()
-	err = work(ctx, e, c, g)
-	var done *cli.Failure
-	if err == nil || errors.As(err, &done) && done.Text == "" {
-		return err
-	}
-	out := &cli.Failure{Said: "ERROR: " + err.Error(), Text: err.Error(), Code: 1}
-	if done != nil {
-		out.Hint = done.Hint
-	}
-	return out
+	return cli.WrapStdout("ERROR: ", work(ctx, e, c, g), 1)
 }
 
 // work does everything in the order of Apache Kafka's tool, but looks at all input before it changes anything.

@@ -8,7 +8,6 @@ package topics
 
 import (
 	"context"
-	"errors"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -98,16 +97,7 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 
 // executing tells a failure as the real tool does: on standard output, and once more on standard error.
 func executing(err error) error {
-	if err == nil {
-		return nil
-	}
-	f := &cli.Failure{Text: err.Error(), Code: 1}
-	var known *cli.Failure
-	if errors.As(err, &known) {
-		f.Hint = known.Hint
-	}
-	f.Said = "Error while executing topic command : " + f.Text
-	return f
+	return cli.WrapStdout("Error while executing topic command : ", err, 1)
 }
 
 // Which flags belong to which actions only.

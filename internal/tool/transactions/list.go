@@ -43,12 +43,7 @@ func all(ctx context.Context, c *client.Client, req *kmsg.ListTransactionsReques
 
 // failed says what could not be done, and why.
 func failed(what string, err error) error {
-	out := &cli.Failure{Text: fmt.Sprintf("%s: %v", what, err), Code: 1}
-	var f *cli.Failure
-	if errors.As(err, &f) {
-		out.Hint = f.Hint
-	}
-	return out
+	return cli.Wrap(what+": ", err)
 }
 
 func list(ctx context.Context, e *cli.Env, c *client.Client, p *cli.Parsed) error {
