@@ -49,10 +49,7 @@ func operation(text string) kmsg.ACLOperation {
 
 // patternType reads --resource-pattern-type; what is added needs a definite one.
 func patternType(g *cli.Given) (kmsg.ACLResourcePatternType, error) {
-	text, err := g.One("resource-pattern-type")
-	if err != nil {
-		return 0, err
-	}
+	text := g.Value("resource-pattern-type")
 	if text == "" {
 		return kmsg.ACLResourcePatternTypeLiteral, nil
 	}

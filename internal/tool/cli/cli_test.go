@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"strings"
 	"testing"
 )
@@ -22,6 +23,30 @@ func TestModern(t *testing.T) {
 		name := line[:at]
 		if got := modern(name, words[len(strings.Fields(name)):]); got != want {
 			t.Errorf("%s\n got %s\nwant %s", line, got, want)
+		}
+	}
+}
+
+func TestRepeatedFlag(t *testing.T) {
+	syntax := &Jopt{Options: []Option{{Name: "one", Arg: "x"}, {Name: "many", Arg: "x", Many: true}, {Name: "switch"}}}
+	for line, want := range map[string]error{"--one a --one b": ErrRepeated, "--many a --many b": nil, "--switch --switch": nil} {
+		if _, err := syntax.Parse(&Env{}, strings.Fields(line)); !errors.Is(err, want) {
+			t.Errorf("%s: %v", line, err)
+		}
+	}
+}
+
+func TestCompleteValue(t *testing.T) {
+	for _, syntax := range []Syntax{
+		&Jopt{Options: []Option{{Name: "topic", Arg: "name"}, OutputOption}},
+		&Argparse{Flags: []Flag{{Long: "topic", Value: "NAME"}, OutputFlag}},
+	} {
+		for line, want := range map[string]string{"--output ": "json yaml table", "--output y": "yaml", "--topic ": "", "--output json --t": "--topic\t"} {
+			words := strings.Split(line, " ")
+			last := len(words) - 1
+			if got := strings.Join(syntax.Complete(words[:last], words[last]), " "); got != want {
+				t.Errorf("%T, %q: %q", syntax, line, got)
+			}
 		}
 	}
 }

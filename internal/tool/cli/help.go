@@ -30,7 +30,11 @@ func (j *Jopt) Help(w io.Writer, name string) {
 }
 
 // Complete implements Syntax.
-func (j *Jopt) Complete(_ []string, word string) []string {
+func (j *Jopt) Complete(args []string, word string) []string {
+	o, ok := j.find(strings.TrimLeft(lastFlag(args), "-"))
+	if ok && o.Arg != "" && !(o.Optional && strings.HasPrefix(word, "-")) {
+		return completeValue(o.Name, o.Suggestions, word)
+	}
 	var out []string
 	for _, o := range j.all() {
 		if strings.HasPrefix("--"+o.Name, word) {
@@ -40,8 +44,29 @@ func (j *Jopt) Complete(_ []string, word string) []string {
 	return out
 }
 
+// lastFlag is the last word of a line if that is a flag, otherwise "".
+func lastFlag(args []string) string {
+	if len(args) == 0 || !isFlag(args[len(args)-1]) {
+		return ""
+	}
+	return args[len(args)-1]
+}
+
+func completeValue(flag string, values []string, word string) []string {
+	if flag == OutputOption.Name {
+		values = []string{"json", "yaml", "table"}
+	}
+	return slices.DeleteFunc(slices.Clone(values), func(v string) bool { return !strings.HasPrefix(v, word) })
+}
+
+// successors are the flags that have replaced those of earlier versions.
+var successors = map[string]string{"broker-list": "bootstrap-server", "bootstrap-servers": "bootstrap-server", "whitelist": "include"}
+
 // suggest names the flag that was probably meant.
 func (j *Jopt) suggest(name string) string {
+	if o, ok := j.find(successors[name]); ok {
+		return "--" + name + " is now called --" + o.Name
+	}
 	for _, o := range j.all() {
 		if Similar(name, o.Name) {
 			return "did you mean --" + o.Name + "?"
@@ -166,6 +191,9 @@ func (a *Argparse) Complete(args []string, word string) []string {
 				out = append(out, s.Name+"\t"+s.About)
 			}
 		}
+	}
+	if f, _, attached, why := findFlag(flags, lastFlag(args)); why == "" && f.Value != "" && !attached {
+		return completeValue(f.Long, f.Choices, word)
 	}
 	for _, f := range flags {
 		if strings.HasPrefix("--"+f.Long, word) {

@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -8,12 +10,11 @@ import (
 )
 
 // Jopt is the command line of a tool whose flags Apache Kafka reads with jopt-simple: --flag value and --flag=value, in any
-// order, and each tool's own rules about which go together.
+// order, and each tool's own rules about which go together. None of these tools takes abbreviations.
 type Jopt struct {
 	About    string   // first line of the help
 	Options  []Option // --help and --version are always there
 	Examples []string // command lines without the tool's name
-	Abbrev   bool     // unambiguous beginnings of flags are understood; only few tools do that
 }
 
 // Option is one flag.
@@ -27,7 +28,9 @@ type Option struct {
 	Many     bool // may be given several times
 	// With refuses the flag on a line that has none of these.
 	With []string
-	Help string
+	// Suggestions are values that completion offers.
+	Suggestions []string
+	Help        string
 }
 
 // Given are the flags of one command line.
@@ -69,10 +72,7 @@ func (j *Jopt) Parse(e *Env, args []string) (*Given, error) {
 		e.Println(e.Version)
 		return nil, Exit(0)
 	}
-	if err := j.missing(g); err != nil {
-		return nil, err
-	}
-	if err := j.stray(g); err != nil {
+	if err := cmp.Or(j.missing(g), j.stray(g), j.repeated(g)); err != nil {
 		return nil, err
 	}
 	g.Output = Format(g.Value("output"))
@@ -120,6 +120,18 @@ func (j *Jopt) missing(g *Given) error {
 	return Failf("Missing required option(s) [%s]", strings.Join(names, ", "))
 }
 
+// ErrRepeated is the cause of the failure for a flag that takes one value and has several.
+var ErrRepeated = errors.New("a flag is repeated")
+
+func (j *Jopt) repeated(g *Given) error {
+	for _, o := range j.Options {
+		if _, err := g.One(o.Name); err != nil && !o.Many {
+			return err
+		}
+	}
+	return nil
+}
+
 // stray refuses flags that mean nothing beside the others.
 func (j *Jopt) stray(g *Given) error {
 	var names, with []string
@@ -139,26 +151,19 @@ func (j *Jopt) stray(g *Given) error {
 
 // every are the flags of all tools.
 var every = []Option{
-	{Name: "help", Help: "this text"},
+	{Name: "help", Alias: "h", Help: "this text"},
 	{Name: "version", Help: "the version"},
 }
 
 func (j *Jopt) all() []Option { return slices.Concat(j.Options, every) }
 
 func (j *Jopt) find(name string) (Option, bool) {
-	var hits []Option
 	for _, o := range j.all() {
 		if o.Name == name || o.Alias != "" && o.Alias == name {
 			return o, true
 		}
-		if j.Abbrev && name != "" && strings.HasPrefix(o.Name, name) {
-			hits = append(hits, o)
-		}
 	}
-	if len(hits) != 1 {
-		return Option{}, false
-	}
-	return hits[0], true
+	return Option{}, false
 }
 
 // names is how messages call a flag: with a second name, both in brackets.
@@ -196,10 +201,10 @@ func (g *Given) Or(name, without string) string {
 // Values are all values of a flag, in order.
 func (g *Given) Values(name string) []string { return g.values[name] }
 
-// One is the value of a flag that may be given only once.
+// One is the value of a flag with Many, for an action that takes only one.
 func (g *Given) One(name string) (string, error) {
 	if len(g.values[name]) > 1 {
-		return "", Failf("Found multiple arguments for option %s, but you asked for only one", name)
+		return "", &Failure{Text: "Found multiple arguments for option " + name + ", but you asked for only one", Code: 1, Cause: ErrRepeated}
 	}
 	return g.Value(name), nil
 }

@@ -28,8 +28,8 @@ func syntax() *cli.Jopt {
 			{Name: "name", Arg: "name", Help: "the subscription; without, --describe prints all"},
 			{Name: "generate-name", Help: "for --alter: a new subscription with a name that nobody has"},
 			{Name: "interval", Arg: "ms", Help: "how often clients send; empty for the default"},
-			{Name: "metrics", Arg: "prefix,…", Help: "beginnings of the names of metrics; empty for none, * for all"},
-			{Name: "match", Arg: "label=pattern,…", Help: "which clients, by client_id, client_instance_id, client_software_name, client_software_version, client_source_address or client_source_port; empty for all"},
+			{Name: "metrics", Arg: "prefix,…", Many: true, Help: "beginnings of the names of metrics; empty for none, * for all"},
+			{Name: "match", Arg: "label=pattern,…", Many: true, Help: "which clients, by client_id, client_instance_id, client_software_name, client_software_version, client_source_address or client_source_port; empty for all"},
 			cli.OutputOption,
 		},
 		Examples: []string{
@@ -94,10 +94,8 @@ func check(g *cli.Given) error {
 }
 
 func execute(ctx context.Context, e *cli.Env, g *cli.Given, c *client.Client) error {
-	name, err := g.One("name")
+	name := g.Value("name")
 	switch {
-	case err != nil:
-		return err
 	case g.Has("alter"):
 		return alter(ctx, e, g, c, name)
 	case g.Has("delete"):
@@ -176,7 +174,7 @@ func alter(ctx context.Context, e *cli.Env, g *cli.Given, c *client.Client, name
 	}
 	var changes []kmsg.IncrementalAlterConfigsRequestResourceConfig
 	for _, s := range settings {
-		switch value := g.Value(s.flag); {
+		switch value := strings.Join(g.Values(s.flag), ","); {
 		case !g.Has(s.flag):
 		case value == "":
 			changes = append(changes, client.Unset(s.name))

@@ -42,7 +42,7 @@ func syntax() *cli.Jopt {
 			{Name: "client-defaults", Help: "quotas of clients without quotas of their own"},
 			{Name: "ip", Arg: "address", Help: "an address that clients come from"},
 			{Name: "ip-defaults", Help: "quotas of addresses without quotas of their own"},
-			{Name: "entity-type", Arg: "type", Many: true, Help: "the long way to say whose settings: " + strings.Join(kinds, ", ")},
+			{Name: "entity-type", Arg: "type", Many: true, Suggestions: kinds, Help: "the long way to say whose settings: " + strings.Join(kinds, ", ")},
 			{Name: "entity-name", Arg: "name", Many: true, Help: "the name that belongs to --entity-type; without, all are described"},
 			{Name: "entity-default", Help: "instead of a name: the defaults"},
 			cli.OutputOption,
@@ -92,11 +92,6 @@ func (t *tool) check(args []string) error {
 	}
 	if err := t.Alone("describe", "add-config", "delete-config"); err != nil {
 		return err
-	}
-	for _, flag := range []string{"bootstrap-server", "add-config"} {
-		if _, err := t.One(flag); err != nil {
-			return err
-		}
 	}
 	switch len(t.Given.Given("bootstrap-server", "bootstrap-controller")) {
 	case 0:

@@ -11,11 +11,7 @@ import (
 
 // assignment reads --replica-assignment: the brokers of each partition. Nothing is said without, or with an empty one.
 func (t *tool) assignment() ([][]int32, error) {
-	text, err := t.One("replica-assignment")
-	if err != nil || text == "" {
-		return nil, err
-	}
-	return parseAssignment(text)
+	return parseAssignment(t.Value("replica-assignment"))
 }
 
 func parseAssignment(text string) ([][]int32, error) {

@@ -17,13 +17,11 @@ import (
 // create checks everything before it asks.
 func (t *tool) create(ctx context.Context) error {
 	topic := kmsg.NewCreateTopicsRequestTopic()
-	var err error
-	if topic.Topic, err = t.One("topic"); err != nil {
-		return err
-	}
+	topic.Topic = t.Value("topic")
 	if strings.ContainsAny(topic.Topic, "._") {
 		t.Println("WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could collide. To avoid issues it is best to use either, but not both.")
 	}
+	var err error
 	if topic.NumPartitions, topic.ReplicationFactor, err = t.size(); err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ package topics
 
 import (
 	"context"
+	"errors"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -68,6 +69,9 @@ type tool struct {
 
 func run(ctx context.Context, e *cli.Env, args []string) error {
 	g, err := syntax().Parse(e, args)
+	if errors.Is(err, cli.ErrRepeated) { // the real tool notices it only at work
+		return executing(err)
+	}
 	if err != nil {
 		return err
 	}
@@ -159,12 +163,10 @@ func check(e *cli.Env, g *cli.Given) error {
 
 // find lists the topics that the flags mean, sorted. When there is none but one was asked for, that is an error.
 func (t *tool) find(ctx context.Context) ([]kmsg.MetadataResponseTopic, error) {
-	topic, err := t.One("topic")
-	if err != nil {
-		return nil, err
-	}
+	topic := t.Value("topic")
 	named := func(string) bool { return true }
 	if t.Has("topic") {
+		var err error
 		if named, err = client.Pattern(topic); err != nil {
 			return nil, err
 		}
