@@ -88,10 +88,7 @@ func act(ctx context.Context, e *cli.Env, g *cli.Given) error {
 			return err
 		}
 	}
-	c, err := client.Connect(client.Options{
-		Bootstrap: g.Value("bootstrap-server") + g.Value("bootstrap-controller"), Controllers: g.Has("bootstrap-controller"),
-		Config: g.Value("command-config"), Name: e.ClientID(),
-	})
+	c, err := client.ConnectWith(e, g)
 	if err != nil {
 		return err
 	}

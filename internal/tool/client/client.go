@@ -16,6 +16,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"os"
 	"slices"
 	"strconv"
@@ -45,13 +46,14 @@ type Client struct {
 	Admin *kadm.Client
 	Props Properties
 
+	name        string
 	bootstrap   string
 	controllers bool
 }
 
-// patience is how long a cluster is asked for when nothing answers, unless default.api.timeout.ms says otherwise. Apache
+// apiTimeout is how long a cluster is asked for when nothing answers, unless default.api.timeout.ms says otherwise. Apache
 // Kafka's tools wait a minute; a person at a terminal wants to know at once.
-const patience = 5 * time.Second
+const apiTimeout = 5 * time.Second
 
 // Connect prepares a client; the first request dials. Further options are for those that produce and consume.
 func Connect(o Options, more ...kgo.Opt) (*Client, error) {
@@ -68,7 +70,7 @@ func Open(o Options, props Properties, more ...kgo.Opt) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	wait := props.Duration("default.api.timeout.ms", patience)
+	wait := props.Duration("default.api.timeout.ms", apiTimeout)
 	opts := []kgo.Opt{
 		kgo.SeedBrokers(seeds...), kgo.ClientID(props.Or("client.id", o.Name)),
 		kgo.RetryTimeout(wait),
@@ -83,7 +85,7 @@ func Open(o Options, props Properties, more ...kgo.Opt) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{Client: kc, Admin: kadm.NewClient(kc), Props: props, bootstrap: o.Bootstrap, controllers: o.Controllers}
+	c := &Client{Client: kc, Admin: kadm.NewClient(kc), Props: props, name: o.Name, bootstrap: o.Bootstrap, controllers: o.Controllers}
 	c.Admin.SetTimeoutMillis(c.TimeoutMs())
 	return c, nil
 }
@@ -97,21 +99,11 @@ func ConnectTo(e *cli.Env, p *cli.Parsed) (*Client, error) {
 }
 
 // ConnectWith is Connect for a tool whose flags are a cli.Jopt, with --bootstrap-server or --bootstrap-controller, and
-// --command-config.
-func ConnectWith(e *cli.Env, g *cli.Given) (*Client, error) {
-	o := Options{Controllers: g.Has("bootstrap-controller"), Name: e.ClientID()}
-	var err error
-	if o.Bootstrap, err = g.One("bootstrap-server"); err != nil {
-		return nil, err
-	}
-	if o.Controllers {
-		o.Bootstrap = g.Value("bootstrap-controller")
-	}
-	if o.Config, err = g.One("command-config"); err != nil {
-		return nil, err
-	}
-	if g.Has("admin.config") { // its name in older tools
-		o.Config = g.Value("admin.config")
+// --command-config (--admin.config in older tools). Settings, as key=value, win over the file's.
+func ConnectWith(e *cli.Env, g *cli.Given, settings ...string) (*Client, error) {
+	o := Options{
+		Bootstrap: g.Or("bootstrap-controller", g.Value("bootstrap-server")), Controllers: g.Has("bootstrap-controller"),
+		Config: g.Or("admin.config", g.Value("command-config")), Properties: settings, Name: e.ClientID(),
 	}
 	if o.Config != "" {
 		if _, err := os.Stat(o.Config); err != nil {
@@ -120,7 +112,7 @@ func ConnectWith(e *cli.Env, g *cli.Given) (*Client, error) {
 	}
 	c, err := Connect(o)
 	if err != nil {
-		return nil, cli.Failf("Failed to create new KafkaAdminClient\n%v", err)
+		return nil, cli.Wrap("Failed to create new KafkaAdminClient\n", err)
 	}
 	return c, nil
 }
@@ -149,11 +141,8 @@ func addresses(list string) ([]string, error) {
 			continue
 		}
 		i := strings.LastIndexByte(a, ':')
-		if i <= 0 {
-			return nil, fmt.Errorf("Invalid url in bootstrap.servers: %s", a) //nolint:staticcheck // Apache Kafka's words
-		}
-		if port, err := strconv.ParseUint(a[i+1:], 10, 16); err != nil || port == 0 {
-			return nil, fmt.Errorf("Invalid url in bootstrap.servers: %s", a) //nolint:staticcheck // Apache Kafka's words
+		if port, err := strconv.ParseUint(a[i+1:], 10, 16); i <= 0 || err != nil || port == 0 {
+			return nil, &cli.Failure{Text: "Invalid url in bootstrap.servers: " + a, Hint: "an address is host:port, such as localhost:9092", Code: 1}
 		}
 		out = append(out, a)
 	}
@@ -208,6 +197,17 @@ func typed[R kmsg.Response](resp kmsg.Response, err error) (R, error) {
 	return resp.(R), nil
 }
 
+// Single is the result in the answer to a request about one thing.
+func Single[T any](results []T) (T, error) {
+	if len(results) != 1 {
+		var none T
+		return none, fmt.Errorf("the answer has %d results instead of one", len(results))
+	}
+	return results[0], nil
+}
+
+func hostPort(host string, port int32) string { return net.JoinHostPort(host, strconv.Itoa(int(port))) }
+
 // active stands for the id of the active controller.
 const active = -1
 
@@ -224,11 +224,8 @@ func (c *Client) askController(ctx context.Context, call string, id int32, req k
 	if i < 0 {
 		return nil, &cli.Failure{Text: unassigned + call, Hint: fmt.Sprintf("there is no controller %d", id), Code: 1}
 	}
-	secure, err := c.Props.security()
-	if err != nil {
-		return nil, err
-	}
-	direct, err := kgo.NewClient(append(secure, kgo.SeedBrokers(fmt.Sprintf("%s:%d", cluster.Brokers[i].Host, cluster.Brokers[i].Port)))...)
+	node := cluster.Brokers[i]
+	direct, err := Open(Options{Bootstrap: hostPort(node.Host, node.Port), Name: c.name}, c.Props)
 	if err != nil {
 		return nil, err
 	}

@@ -12,13 +12,13 @@ import (
 	"weir/internal/tool/cli"
 )
 
-// persistence is how long requests are tried again by clients that produce and consume: a cluster may lose brokers meanwhile.
-const persistence = 45 * time.Second
+// retryTimeout is how long requests are tried again by clients that produce and consume: a cluster may lose brokers meanwhile.
+const retryTimeout = 45 * time.Second
 
 // connections are settings that producers and consumers share.
 func (s *settings) connections() []kgo.Opt {
 	out := []kgo.Opt{
-		kgo.RetryTimeout(persistence),
+		kgo.RetryTimeout(retryTimeout),
 		kgo.MetadataMaxAge(max(time.Second, s.millis("metadata.max.age.ms", 5*time.Minute))),
 		kgo.ConnIdleTimeout(max(time.Second, s.millis("connections.max.idle.ms", 9*time.Minute))),
 	}
@@ -35,19 +35,19 @@ func (s *settings) connections() []kgo.Opt {
 	return out
 }
 
-// doubt tells once that a broker cannot be reached: producers and consumers go on trying, and a person should know why nothing
+// connectWarning tells once that a broker cannot be reached: producers and consumers go on trying, and a person should know why nothing
 // happens.
-type doubt struct {
+type connectWarning struct {
 	e    *cli.Env
 	once sync.Once
 }
 
-func unreachable(e *cli.Env) []kgo.Opt { return []kgo.Opt{kgo.WithHooks(&doubt{e: e})} }
+func unreachable(e *cli.Env) []kgo.Opt { return []kgo.Opt{kgo.WithHooks(&connectWarning{e: e})} }
 
 // OnBrokerConnect implements kgo.HookBrokerConnect.
-func (d *doubt) OnBrokerConnect(b kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+func (w *connectWarning) OnBrokerConnect(b kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
 	if err == nil || errors.Is(err, context.Canceled) || errors.Is(err, net.ErrClosed) {
 		return
 	}
-	d.once.Do(func() { d.e.Hint("no connection to %s:%d (%v); trying on", b.Host, b.Port, err) })
+	w.once.Do(func() { w.e.Hint("no connection to %s (%v); still trying", hostPort(b.Host, b.Port), err) })
 }

@@ -210,8 +210,8 @@ func committing(ctx context.Context, change func(topic string, p *kmsg.OffsetCom
 	})
 }
 
-// goodbye is how long the last commit may take.
-const goodbye = 5 * time.Second
+// commitTimeout is how long the last commit may take.
+const commitTimeout = 5 * time.Second
 
 // Stop commits what was polled, if it is committed at all, and leaves the group. An offset before the end of its partition is
 // committed without a leader's epoch: Apache Kafka's consumer has read on by then, and goes back to it.
@@ -224,7 +224,7 @@ func (c *Consumer) Stop() error {
 		if p.Offset < c.ends[topic][p.Partition] {
 			p.LeaderEpoch = -1
 		}
-	}), goodbye)
+	}), commitTimeout)
 	defer cancel()
 	return c.CommitUncommittedOffsets(ctx)
 }

@@ -11,6 +11,7 @@ import (
 	"unicode"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/internal/tool/cli"
 )
@@ -55,16 +56,24 @@ func Meaning(code int16) string {
 func (c *Client) Explain(call string, err error) error {
 	var network net.Error
 	var refused *kerr.Error
+	var dial *net.OpError
 	var hint string
+	address := c.bootstrap
+	if errors.As(err, &dial) && dial.Addr != nil { // it may be another node than the one that was named
+		address = dial.Addr.String()
+	}
 	switch {
 	case err == nil:
 		return nil
 	case errors.As(err, &refused): // the client library has asked for metadata on the way
 		return &Error{refused.Code, refused.Description}
 	case errors.Is(err, syscall.ECONNREFUSED):
-		hint = fmt.Sprintf("nothing listens on %s (connection refused): is the node running, and is this its address?", c.bootstrap)
+		hint = fmt.Sprintf("nothing listens on %s (connection refused): is the node running, and is this its address?", address)
+	case errors.As(err, new(*kgo.ErrFirstReadEOF)) && !c.controllers:
+		hint = fmt.Sprintf("a controller does the same: is %s the port of a controller instead of a broker's?", address)
+		return &cli.Failure{Text: err.Error(), Hint: hint, Code: 1, Cause: err}
 	case errors.As(err, &network), errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, context.DeadlineExceeded):
-		hint = fmt.Sprintf("%s: %v", c.bootstrap, err)
+		hint = fmt.Sprintf("%s: %v", address, err)
 	case strings.Contains(err.Error(), "broker is too old"), strings.Contains(err.Error(), "request key is unknown"): // the client has no type for it
 		return &Error{kerr.UnsupportedVersion.Code, "The node does not support " + constant(call)}
 	default:

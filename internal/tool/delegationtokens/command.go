@@ -56,7 +56,7 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 	do := map[string]func(context.Context, *cli.Env, *client.Client, *cli.Given) error{
 		"create": create, "renew": renew, "expire": expire, "describe": describe,
 	}[g.Given("create", "renew", "expire", "describe")[0]]
-	c, err := client.Connect(client.Options{Bootstrap: g.Value("bootstrap-server"), Config: g.Value("command-config"), Name: e.ClientID()})
+	c, err := client.ConnectWith(e, g)
 	if err != nil {
 		return err
 	}

@@ -15,22 +15,14 @@ import (
 
 // Connect connects a tool with the flags --bootstrap-server, --command-config and --timeout.
 func Connect(e *cli.Env, g *cli.Given) (*client.Client, error) {
-	o := client.Options{Name: e.ClientID()}
-	var err error
-	if o.Bootstrap, err = g.One("bootstrap-server"); err != nil {
-		return nil, err
-	}
-	if o.Config, err = g.One("command-config"); err != nil {
-		return nil, err
-	}
 	ms, err := g.Long("timeout", 0)
 	if err != nil {
 		return nil, err
 	}
 	if ms > 0 {
-		o.Properties = []string{"default.api.timeout.ms=" + strconv.FormatInt(ms, 10)}
+		return client.ConnectWith(e, g, "default.api.timeout.ms="+strconv.FormatInt(ms, 10))
 	}
-	return client.Connect(o)
+	return client.ConnectWith(e, g)
 }
 
 // Listed is a group in a list.
