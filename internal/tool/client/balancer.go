@@ -37,7 +37,10 @@ func (b asJava) MemberBalancer(members []kmsg.JoinGroupResponseMember) (kgo.Grou
 		return b.GroupBalancer.MemberBalancer(members)
 	}
 	c, err := kgo.NewConsumerBalancer(planner{inner}, members)
-	return c, c.MemberTopics(), err
+	if err != nil {
+		return nil, nil, err
+	}
+	return c, c.MemberTopics(), nil
 }
 
 type planner struct{ kgo.ConsumerBalancerBalance }

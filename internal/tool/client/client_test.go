@@ -7,6 +7,9 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"weir/internal/tool/cli"
 )
 
@@ -15,5 +18,12 @@ func TestHintNamesTheNodeThatIsDown(t *testing.T) {
 	var f *cli.Failure
 	if !errors.As((&Client{bootstrap: "alive:1"}).Explain("call", refused), &f) || !strings.Contains(f.Hint, hostPort("::1", 2)) {
 		t.Errorf("%#v", f)
+	}
+}
+
+func TestUnreadableMemberMetadata(t *testing.T) {
+	members := []kmsg.JoinGroupResponseMember{{MemberID: "m", ProtocolMetadata: []byte{1}}}
+	if _, _, err := (asJava{kgo.RangeBalancer()}).MemberBalancer(members); err == nil {
+		t.Error("it was read")
 	}
 }

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"fmt"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -40,6 +41,9 @@ func (c *Client) Configs(ctx context.Context, synonyms bool, resources ...Resour
 		if err := Refused(r.ErrorCode, r.ErrorMessage); err != nil {
 			return nil, err
 		}
+	}
+	if len(resp.Resources) != len(resources) {
+		return nil, fmt.Errorf("the answer describes %d of %d resources", len(resp.Resources), len(resources))
 	}
 	return resp.Resources, nil
 }
@@ -88,5 +92,9 @@ func (c *Client) Alter(ctx context.Context, of Resource, changes ...kmsg.Increme
 	if err != nil {
 		return err
 	}
-	return Refused(resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
+	result, err := Single(resp.Resources)
+	if err != nil {
+		return err
+	}
+	return Refused(result.ErrorCode, result.ErrorMessage)
 }

@@ -234,7 +234,11 @@ func (t *tool) alterQuota(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := client.Refused(resp.Entries[0].ErrorCode, resp.Entries[0].ErrorMessage); err != nil {
+	result, err := client.Single(resp.Entries)
+	if err != nil {
+		return err
+	}
+	if err := client.Refused(result.ErrorCode, result.ErrorMessage); err != nil {
 		return err
 	}
 	t.completed(t.who[0])

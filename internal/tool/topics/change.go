@@ -12,6 +12,7 @@ import (
 
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
+	"weir/internal/uuid"
 )
 
 // create checks everything before it asks.
@@ -46,7 +47,11 @@ func (t *tool) create(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	err = client.Refused(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
+	result, err := client.Single(resp.Topics)
+	if err != nil {
+		return err
+	}
+	err = client.Refused(result.ErrorCode, result.ErrorMessage)
 	if errors.Is(err, kerr.TopicAlreadyExists) && t.Has("if-not-exists") {
 		return nil
 	}
@@ -159,11 +164,20 @@ func (t *tool) delete(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	return deletionError(resp.Topics)
+}
+
+// deletionError names topics as the results do: they come in any order.
+func deletionError(results []kmsg.DeleteTopicsResponseTopic) error {
 	refused := refusals{}
-	for i, r := range resp.Topics {
-		refused.add(*found[i].Topic, client.Refused(r.ErrorCode, r.ErrorMessage))
+	for _, r := range results {
+		name := uuid.UUID(r.TopicID).String()
+		if r.Topic != nil {
+			name = *r.Topic
+		}
+		refused.add(name, client.Refused(r.ErrorCode, r.ErrorMessage))
 	}
-	return refused.err(len(found))
+	return refused.err(len(results))
 }
 
 // refusals are the topics of a request that were left as they are.

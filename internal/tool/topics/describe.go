@@ -201,8 +201,9 @@ func (t *tool) addConfigs(ctx context.Context, topics []*topic) error {
 		return err
 	}
 	for _, a := range answers {
-		i := slices.IndexFunc(topics, func(t *topic) bool { return t.name == a.ResourceName })
-		topics[i].configs = client.InTableOrder(a.Configs)
+		if i := slices.IndexFunc(topics, func(t *topic) bool { return t.name == a.ResourceName }); i >= 0 {
+			topics[i].configs = client.InTableOrder(a.Configs)
+		}
 	}
 	return nil
 }
