@@ -9,7 +9,6 @@ package acls
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -77,12 +76,12 @@ func act(ctx context.Context, e *cli.Env, g *cli.Given) error {
 		return err
 	}
 	resources := named(g, pattern)
-	for _, who := range g.Values("principal") {
+	for _, who := range trimmed(g, "principal") {
 		if err := principal(who); err != nil {
 			return err
 		}
 	}
-	var rules []rule
+	var rules []resourceACL
 	if !g.Has("list") {
 		if rules, err = wanted(g, resources); err != nil {
 			return err
@@ -140,7 +139,7 @@ type resource struct {
 }
 
 func (r resource) String() string {
-	return fmt.Sprintf("ResourcePattern(resourceType=%s, name=%s, patternType=%s)", kinds[r.kind], r.name, patterns[r.pattern])
+	return fmt.Sprintf("ResourcePattern(resourceType=%s, name=%s, patternType=%s)", name(kinds, int(r.kind)), r.name, name(patterns, int(r.pattern)))
 }
 
 // clusterName is what the cluster is called as a resource.
@@ -156,8 +155,8 @@ func named(g *cli.Given, pattern kmsg.ACLResourcePatternType) []resource {
 		{"topic", kmsg.ACLResourceTypeTopic}, {"group", kmsg.ACLResourceTypeGroup}, {"transactional-id", kmsg.ACLResourceTypeTransactionalId},
 		{"delegation-token", kmsg.ACLResourceTypeDelegationToken}, {"user-principal", kmsg.ACLResourceTypeUser},
 	} {
-		for _, name := range g.Values(f.flag) {
-			out = append(out, resource{f.kind, strings.TrimSpace(name), pattern})
+		for _, name := range trimmed(g, f.flag) {
+			out = append(out, resource{f.kind, name, pattern})
 		}
 	}
 	if g.Has("cluster") || g.Has("idempotent") {

@@ -12,9 +12,9 @@ import (
 
 // Names as Apache Kafka prints them, at the number of the protocol.
 var (
-	kinds    = []string{"UNKNOWN", "ANY", "TOPIC", "GROUP", "CLUSTER", "TRANSACTIONAL_ID", "DELEGATION_TOKEN", "USER"}
-	patterns = []string{"UNKNOWN", "ANY", "MATCH", "LITERAL", "PREFIXED"}
-	verdicts = []string{"UNKNOWN", "ANY", "DENY", "ALLOW"}
+	kinds           = []string{"UNKNOWN", "ANY", "TOPIC", "GROUP", "CLUSTER", "TRANSACTIONAL_ID", "DELEGATION_TOKEN", "USER"}
+	patterns        = []string{"UNKNOWN", "ANY", "MATCH", "LITERAL", "PREFIXED"}
+	permissionTypes = []string{"UNKNOWN", "ANY", "DENY", "ALLOW"}
 	// operations are also what --operation takes, without underscores and in any case.
 	operations = []string{
 		"UNKNOWN", "ANY", "ALL", "READ", "WRITE", "CREATE", "DELETE", "ALTER", "DESCRIBE", "CLUSTER_ACTION", "DESCRIBE_CONFIGS", "ALTER_CONFIGS",
@@ -22,8 +22,8 @@ var (
 	}
 )
 
-// able are the operations that a kind of resource knows, besides All.
-var able = map[kmsg.ACLResourceType][]string{
+// supportedOperations are the operations that a kind of resource knows, besides All.
+var supportedOperations = map[kmsg.ACLResourceType][]string{
 	kmsg.ACLResourceTypeTopic:           {"READ", "WRITE", "CREATE", "DESCRIBE", "DELETE", "ALTER", "DESCRIBE_CONFIGS", "ALTER_CONFIGS"},
 	kmsg.ACLResourceTypeGroup:           {"READ", "DESCRIBE", "DELETE", "DESCRIBE_CONFIGS", "ALTER_CONFIGS"},
 	kmsg.ACLResourceTypeCluster:         {"CREATE", "CLUSTER_ACTION", "DESCRIBE_CONFIGS", "ALTER_CONFIGS", "IDEMPOTENT_WRITE", "ALTER", "DESCRIBE"},

@@ -3,6 +3,7 @@ package acls
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -18,7 +19,7 @@ func list(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, resou
 	if resources == nil {
 		resources = []resource{{kind: kmsg.ACLResourceTypeAny, pattern: kmsg.ACLResourcePatternTypeAny}}
 	}
-	var found []rule
+	var found []resourceACL
 	for _, r := range resources {
 		more, err := matching(ctx, c, r)
 		if err != nil {
@@ -26,13 +27,13 @@ func list(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, resou
 		}
 		found = append(found, more...)
 	}
-	who := g.Values("principal")
+	who := trimmed(g, "principal")
 	if g.Output != "" {
 		t := cli.Table{Columns: []string{"resourceType", "name", "patternType", "principal", "host", "operation", "permissionType"}}
 		for _, r := range found {
 			for _, a := range r.entries {
 				if who == nil || slices.Contains(who, a.principal) {
-					t.Add(kinds[r.kind], r.name, patterns[r.pattern], a.principal, a.host, name(operations, int(a.operation)), name(verdicts, int(a.verdict)))
+					t.Add(name(kinds, int(r.kind)), r.name, name(patterns, int(r.pattern)), a.principal, a.host, name(operations, int(a.operation)), name(permissionTypes, int(a.permissionType)))
 				}
 			}
 		}
@@ -56,7 +57,7 @@ func list(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, resou
 	return nil
 }
 
-func tell(e *cli.Env, r rule) {
+func tell(e *cli.Env, r resourceACL) {
 	e.Printf("Current ACLs for resource `%s`:\n", r.resource)
 	for _, a := range r.entries {
 		e.Printf("\t%s\n", a)
@@ -65,7 +66,7 @@ func tell(e *cli.Env, r rule) {
 }
 
 // matching asks for the rules that a filter matches.
-func matching(ctx context.Context, c *client.Client, r resource) ([]rule, error) {
+func matching(ctx context.Context, c *client.Client, r resource) ([]resourceACL, error) {
 	req := kmsg.NewPtrDescribeACLsRequest()
 	req.ResourceType, req.ResourcePatternType = r.kind, r.pattern
 	if r.name != "" {
@@ -79,9 +80,9 @@ func matching(ctx context.Context, c *client.Client, r resource) ([]rule, error)
 	if err := client.Refused(resp.ErrorCode, resp.ErrorMessage); err != nil {
 		return nil, err
 	}
-	var out []rule
+	var out []resourceACL
 	for _, found := range resp.Resources {
-		one := rule{resource: resource{found.ResourceType, found.ResourceName, found.ResourcePatternType}}
+		one := resourceACL{resource: resource{found.ResourceType, found.ResourceName, found.ResourcePatternType}}
 		for _, a := range found.ACLs {
 			one.entries = append(one.entries, entry{a.Principal, a.Host, a.Operation, a.PermissionType})
 		}
@@ -91,7 +92,7 @@ func matching(ctx context.Context, c *client.Client, r resource) ([]rule, error)
 }
 
 // add adds the rules that there are not yet.
-func add(ctx context.Context, e *cli.Env, c *client.Client, rules []rule) error {
+func add(ctx context.Context, e *cli.Env, c *client.Client, rules []resourceACL) error {
 	for _, r := range rules {
 		there, err := matching(ctx, c, r.resource)
 		if err != nil {
@@ -107,7 +108,7 @@ func add(ctx context.Context, e *cli.Env, c *client.Client, rules []rule) error 
 			missing = append(missing, a)
 			one := kmsg.NewCreateACLsRequestCreation()
 			one.ResourceType, one.ResourceName, one.ResourcePatternType = r.kind, r.name, r.pattern
-			one.Principal, one.Host, one.Operation, one.PermissionType = a.principal, a.host, a.operation, a.verdict
+			one.Principal, one.Host, one.Operation, one.PermissionType = a.principal, a.host, a.operation, a.permissionType
 			req.Creations = append(req.Creations, one)
 		}
 		if missing == nil {
@@ -117,6 +118,9 @@ func add(ctx context.Context, e *cli.Env, c *client.Client, rules []rule) error 
 		resp, err := client.Ask[*kmsg.CreateACLsResponse](ctx, c, "createAcls", req)
 		if err != nil {
 			return err
+		}
+		if len(resp.Results) != len(missing) {
+			return fmt.Errorf("the answer has %d results for %d ACLs", len(resp.Results), len(missing))
 		}
 		for i, one := range resp.Results {
 			if err := client.Refused(one.ErrorCode, one.ErrorMessage); err != nil {
@@ -136,7 +140,7 @@ func lines(entries []entry) string {
 }
 
 // remove asks before it deletes, unless it is told not to.
-func remove(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, rules []rule) error {
+func remove(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, rules []resourceACL) error {
 	answers := bufio.NewScanner(e.Stdin)
 	for _, r := range rules {
 		question := fmt.Sprintf("Are you sure you want to delete all ACLs for resource filter `%s`? (y/n)", r.resource)
@@ -144,11 +148,12 @@ func remove(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, rul
 			question = fmt.Sprintf("Are you sure you want to remove ACLs: \n %s from resource filter `%s`? (y/n)", lines(r.entries), r.resource)
 		}
 		if !g.Has("force") {
-			e.Println(question)
-			if !answers.Scan() {
-				return fmt.Errorf("there is no answer; --force asks nothing")
+			e.Noticef("%s\n", question)
+			yes, err := confirmed(ctx, answers)
+			if err != nil {
+				return err
 			}
-			if !strings.EqualFold(strings.TrimSpace(answers.Text()), "y") {
+			if !yes {
 				continue
 			}
 		}
@@ -159,7 +164,22 @@ func remove(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, rul
 	return nil
 }
 
-func drop(ctx context.Context, c *client.Client, r rule) error {
+// confirmed reads the answer to a question. A read cannot be interrupted, so it is left behind when the context ends.
+func confirmed(ctx context.Context, answers *bufio.Scanner) (bool, error) {
+	scanned := make(chan bool, 1)
+	go func() { scanned <- answers.Scan() }()
+	select {
+	case <-ctx.Done():
+		return false, ctx.Err()
+	case ok := <-scanned:
+		if !ok {
+			return false, errors.New("there is no answer; --force asks nothing")
+		}
+		return strings.EqualFold(strings.TrimSpace(answers.Text()), "y"), nil
+	}
+}
+
+func drop(ctx context.Context, c *client.Client, r resourceACL) error {
 	req := kmsg.NewPtrDeleteACLsRequest()
 	filter := kmsg.NewDeleteACLsRequestFilter()
 	filter.ResourceType, filter.ResourceName, filter.ResourcePatternType = r.kind, kmsg.StringPtr(r.name), r.pattern
@@ -169,7 +189,7 @@ func drop(ctx context.Context, c *client.Client, r rule) error {
 	}
 	for _, a := range r.entries {
 		one := filter
-		one.Principal, one.Host, one.Operation, one.PermissionType = kmsg.StringPtr(a.principal), kmsg.StringPtr(a.host), a.operation, a.verdict
+		one.Principal, one.Host, one.Operation, one.PermissionType = kmsg.StringPtr(a.principal), kmsg.StringPtr(a.host), a.operation, a.permissionType
 		req.Filters = append(req.Filters, one)
 	}
 	resp, err := client.Ask[*kmsg.DeleteACLsResponse](ctx, c, "deleteAcls", req)

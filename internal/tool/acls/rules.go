@@ -14,22 +14,22 @@ import (
 type entry struct {
 	principal, host string
 	operation       kmsg.ACLOperation
-	verdict         kmsg.ACLPermissionType
+	permissionType  kmsg.ACLPermissionType
 }
 
 func (a entry) String() string {
 	return fmt.Sprintf("(principal=%s, host=%s, operation=%s, permissionType=%s)",
-		a.principal, a.host, name(operations, int(a.operation)), name(verdicts, int(a.verdict)))
+		a.principal, a.host, name(operations, int(a.operation)), name(permissionTypes, int(a.permissionType)))
 }
 
-// rule is a resource with what holds for it. Without entries it stands for all of them, when they are removed.
-type rule struct {
+// resourceACL is a resource with what holds for it. Without entries it stands for all of them, when they are removed.
+type resourceACL struct {
 	resource
 	entries []entry
 }
 
 // wanted are the rules that --add or --remove mean.
-func wanted(g *cli.Given, resources []resource) ([]rule, error) {
+func wanted(g *cli.Given, resources []resource) ([]resourceACL, error) {
 	if len(resources) == 0 {
 		return nil, cli.Misuse("You must provide at least one resource: --topic <topic> or --cluster or --group <group> or --delegation-token <Delegation Token ID>")
 	}
@@ -43,7 +43,7 @@ func wanted(g *cli.Given, resources []resource) ([]rule, error) {
 	if asked == nil {
 		asked = []kmsg.ACLOperation{kmsg.ACLOperationAll}
 	}
-	var out []rule
+	var out []resourceACL
 	for _, r := range resources {
 		these := asked
 		if g.Has("producer") || g.Has("consumer") {
@@ -57,7 +57,7 @@ func wanted(g *cli.Given, resources []resource) ([]rule, error) {
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, rule{r, entries})
+		out = append(out, resourceACL{r, entries})
 	}
 	return out, nil
 }
@@ -72,7 +72,9 @@ func needed(g *cli.Given, kind kmsg.ACLResourceType) []kmsg.ACLOperation {
 		case kmsg.ACLResourceTypeTransactionalId:
 			out = append(out, kmsg.ACLOperationWrite, kmsg.ACLOperationDescribe)
 		case kmsg.ACLResourceTypeCluster:
-			out = append(out, kmsg.ACLOperationIdempotentWrite)
+			if g.Has("idempotent") {
+				out = append(out, kmsg.ACLOperationIdempotentWrite)
+			}
 		}
 	}
 	if g.Has("consumer") {
@@ -90,8 +92,8 @@ func needed(g *cli.Given, kind kmsg.ACLResourceType) []kmsg.ACLOperation {
 // possible refuses operations that nobody can do with a resource.
 func possible(r resource, operations []kmsg.ACLOperation) error {
 	for _, o := range operations {
-		if o != kmsg.ACLOperationAll && !slices.Contains(able[r.kind], operationName(o)) {
-			return cli.Misusef("ResourceType %s only supports operations [%s]", kinds[r.kind], strings.Join(append(slices.Clone(able[r.kind]), "ALL"), ", "))
+		if o != kmsg.ACLOperationAll && !slices.Contains(supportedOperations[r.kind], operationName(o)) {
+			return cli.Misusef("ResourceType %s only supports operations [%s]", name(kinds, int(r.kind)), strings.Join(append(slices.Clone(supportedOperations[r.kind]), "ALL"), ", "))
 		}
 	}
 	return nil
@@ -101,23 +103,23 @@ func possible(r resource, operations []kmsg.ACLOperation) error {
 func entries(g *cli.Given, operations []kmsg.ACLOperation) ([]entry, error) {
 	var out []entry
 	for _, side := range []struct {
-		verdict         kmsg.ACLPermissionType
+		permissionType  kmsg.ACLPermissionType
 		principal, host string
 	}{{kmsg.ACLPermissionTypeAllow, "allow-principal", "allow-host"}, {kmsg.ACLPermissionTypeDeny, "deny-principal", "deny-host"}} {
 		if g.Has(side.host) && !g.Has(side.principal) {
 			return nil, cli.Misusef("--%s goes with --%s", side.host, side.principal)
 		}
-		hosts := g.Values(side.host)
+		hosts := trimmed(g, side.host)
 		if hosts == nil {
 			hosts = []string{"*"}
 		}
-		for _, who := range g.Values(side.principal) {
+		for _, who := range trimmed(g, side.principal) {
 			if err := principal(who); err != nil {
 				return nil, err
 			}
 			for _, host := range hosts {
 				for _, o := range operations {
-					out = append(out, entry{who, host, o, side.verdict})
+					out = append(out, entry{who, host, o, side.permissionType})
 				}
 			}
 		}
@@ -130,4 +132,13 @@ func principal(text string) error {
 		return fmt.Errorf("expected a string in format principalType:principalName but got %s", text)
 	}
 	return nil
+}
+
+// trimmed are the values of a flag without blanks around them: with one, a rule would match nothing.
+func trimmed(g *cli.Given, flag string) []string {
+	var out []string
+	for _, v := range g.Values(flag) {
+		out = append(out, strings.TrimSpace(v))
+	}
+	return out
 }
