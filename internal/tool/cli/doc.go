@@ -9,6 +9,7 @@
 //	rules.go     what is demanded of flags, and how lists are split
 //	zookeeper.go a command of the days of ZooKeeper is answered with that of today
 //	argparse.go  the flags of those with sub-commands (argparse4j)
+//	decimal.go   numbers as Java writes them; duration.go: durations as it reads them
 //	help.go      --help
 //	table.go     --output json|yaml|table, for everything that prints rows
 //	progress.go  how far long work has come

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"math"
 	"net"
 	"sync"
 	"time"
@@ -17,10 +18,15 @@ const retryTimeout = 45 * time.Second
 
 // connections are settings that producers and consumers share.
 func (s *settings) connections() []kgo.Opt {
+	const idleKey = "connections.max.idle.ms"
+	idleMs := s.long(idleKey, (9 * time.Minute).Milliseconds(), math.MinInt64)
+	if idleMs < 0 { // never closed
+		idleMs = math.MaxInt64
+	}
 	out := []kgo.Opt{
 		kgo.RetryTimeout(retryTimeout),
-		kgo.MetadataMaxAge(max(time.Second, s.millis("metadata.max.age.ms", 5*time.Minute))),
-		kgo.ConnIdleTimeout(max(time.Second, s.millis("connections.max.idle.ms", 9*time.Minute))),
+		kgo.MetadataMaxAge(s.millisWithin("metadata.max.age.ms", 5*time.Minute, time.Second, time.Hour)),
+		kgo.ConnIdleTimeout(s.clamp(idleKey, idleMs, time.Second, 15*time.Minute)),
 	}
 	if rack, ok := s.get("client.rack"); ok {
 		out = append(out, kgo.Rack(rack))

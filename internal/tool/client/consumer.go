@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"strconv"
 	"strings"
 	"time"
 
@@ -104,7 +103,7 @@ func (s *settings) fetching() []kgo.Opt {
 		kgo.FetchIsolationLevel(level), kgo.FetchMaxPartitionBytes(partition),
 		kgo.FetchMaxBytes(max(partition, int32(s.int("fetch.max.bytes", 50<<20, 0)))),
 		kgo.FetchMinBytes(int32(s.int("fetch.min.bytes", 1, 0))),
-		kgo.FetchMaxWait(s.millis("fetch.max.wait.ms", 500*time.Millisecond)),
+		kgo.FetchMaxWait(s.millisWithin("fetch.max.wait.ms", 500*time.Millisecond, 10*time.Millisecond, unlimited)),
 	}
 	out = append(out, s.reset()...)
 	if s.bool("allow.auto.create.topics", true) {
@@ -116,39 +115,25 @@ func (s *settings) fetching() []kgo.Opt {
 	return out
 }
 
-// duration is the part of ISO 8601 that ends offsets "by_duration:P1DT2H3M4.5S".
-var duration = regexp.MustCompile(`^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d+)?)S)?)?$`)
-
 // reset is where a group without offsets begins, and one whose offsets are gone goes on.
 func (s *settings) reset() []kgo.Opt {
 	text, ok := s.get("auto.offset.reset")
 	back, by := strings.CutPrefix(text, "by_duration:")
 	start := kgo.NewOffset()
-	switch m := duration.FindStringSubmatch(back); {
+	switch d, err := cli.Duration(back); {
 	case !ok || text == "latest":
 		start = start.AtEnd()
 	case text == "earliest":
 		start = start.AtStart()
 	case text == "none":
 		return []kgo.Opt{kgo.ConsumeStartOffset(start.AtCommitted()), kgo.ConsumeResetOffset(kgo.NoResetOffset())}
-	case by && m != nil:
-		start = kgo.LookbackOffset(length(m[1:]))
+	case by && err == nil && d >= 0:
+		start = kgo.LookbackOffset(d)
 	default:
 		s.refuse("auto.offset.reset", text, "Invalid value `"+text+
 			"` for configuration auto.offset.reset. The value must be either 'earliest', 'latest', 'none' or of the format 'by_duration:<PnDTnHnMn.nS.>'.")
 	}
 	return []kgo.Opt{kgo.ConsumeStartOffset(start), kgo.ConsumeResetOffset(start)}
-}
-
-// length adds up days, hours, minutes and seconds, as duration finds them.
-func length(parts []string) time.Duration {
-	var sum float64
-	for i, unit := range []time.Duration{24 * time.Hour, time.Hour, time.Minute, time.Second} {
-		if n, err := strconv.ParseFloat(parts[i], 64); err == nil { // or there is none of this unit
-			sum += n * float64(unit)
-		}
-	}
-	return time.Duration(sum)
 }
 
 // member are the settings of a member of a consumer group.
@@ -160,16 +145,16 @@ func (s *settings) member(c *Consumer, group string) []kgo.Opt {
 	}
 	c.Classic = protocol != "consumer"
 	c.commits = s.bool("enable.auto.commit", true)
-	every := s.millis("auto.commit.interval.ms", 5*time.Second)
+	every := s.millisWithin("auto.commit.interval.ms", 5*time.Second, 100*time.Millisecond, unlimited)
 	out := []kgo.Opt{
-		kgo.ConsumerGroup(group), kgo.RebalanceTimeout(s.millis("max.poll.interval.ms", 5*time.Minute)),
+		kgo.ConsumerGroup(group), kgo.RebalanceTimeout(s.millisWithin("max.poll.interval.ms", 5*time.Minute, 100*time.Millisecond, unlimited)),
 		kgo.WithContext(WithoutMetadata(context.Background())),
 	}
 	if id, ok := s.get("group.instance.id"); ok {
 		out = append(out, kgo.InstanceID(id))
 	}
 	if c.commits {
-		out = append(out, kgo.AutoCommitInterval(max(100*time.Millisecond, every)))
+		out = append(out, kgo.AutoCommitInterval(every))
 	} else {
 		out = append(out, kgo.DisableAutoCommit())
 	}

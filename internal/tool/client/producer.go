@@ -92,15 +92,15 @@ func (s *settings) delivery() []kgo.Opt {
 	}
 	const least = 100 * time.Millisecond // the client takes no less
 	return append(out,
-		kgo.RecordDeliveryTimeout(max(time.Second, s.millis("delivery.timeout.ms", 2*time.Minute))),
-		kgo.ProduceRequestTimeout(max(least, s.millis("request.timeout.ms", 30*time.Second))),
+		kgo.RecordDeliveryTimeout(s.millisWithin("delivery.timeout.ms", 2*time.Minute, time.Second, unlimited)),
+		kgo.ProduceRequestTimeout(s.millisWithin("request.timeout.ms", 30*time.Second, least, unlimited)),
 	)
 }
 
 // pace are the settings for how much is gathered before it is sent.
 func (s *settings) pace() []kgo.Opt {
 	return []kgo.Opt{
-		kgo.ProducerLinger(s.millis("linger.ms", 5*time.Millisecond)),
+		kgo.ProducerLinger(s.millisWithin("linger.ms", 5*time.Millisecond, 0, time.Minute)),
 		kgo.MaxBufferedBytes(int(max(1, s.long("buffer.memory", 32<<20, 0)))),
 		kgo.ProducerBatchCompression(s.codec()),
 	}

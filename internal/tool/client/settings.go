@@ -2,6 +2,7 @@ package client
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,9 +13,10 @@ import (
 
 // settings reads properties one by one. The first that is wrong is kept as err, in the words of Apache Kafka's clients.
 type settings struct {
-	props Properties
-	known []string
-	err   error
+	props   Properties
+	known   []string
+	clamped []string // key=value, as it counts instead of what was given
+	err     error
 }
 
 func (s *settings) get(key string) (string, bool) {
@@ -54,7 +56,23 @@ func (s *settings) long(key string, without, least int64) int64 {
 
 // millis is a duration that Apache Kafka counts in milliseconds.
 func (s *settings) millis(key string, without time.Duration) time.Duration {
-	return time.Duration(s.long(key, without.Milliseconds(), 0)) * time.Millisecond
+	return s.millisWithin(key, without, 0, unlimited)
+}
+
+// unlimited is the longest duration that requests can name.
+const unlimited = math.MaxInt32 * time.Millisecond
+
+// millisWithin is millis for a setting of which the client library takes a narrower range than Apache Kafka's clients.
+func (s *settings) millisWithin(key string, without, least, most time.Duration) time.Duration {
+	return s.clamp(key, s.long(key, without.Milliseconds(), 0), least, most)
+}
+
+func (s *settings) clamp(key string, ms int64, least, most time.Duration) time.Duration {
+	nearest := min(max(ms, least.Milliseconds()), most.Milliseconds())
+	if nearest != ms {
+		s.clamped = append(s.clamped, fmt.Sprintf("%s=%d", key, nearest))
+	}
+	return time.Duration(nearest) * time.Millisecond
 }
 
 // word is one of a few words.
@@ -127,8 +145,11 @@ func (s *settings) idle() []string {
 	return out
 }
 
-// hint says which settings have no effect.
+// hint says which settings have no effect, or another value.
 func (s *settings) hint(e *cli.Env) {
+	if s.clamped != nil {
+		e.Hint("the nearest possible values are used: %s", strings.Join(s.clamped, ", "))
+	}
 	if idle := s.idle(); len(idle) > 0 {
 		e.Hint("without effect here: %s", strings.Join(idle, ", "))
 	}

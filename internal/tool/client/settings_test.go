@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -41,6 +40,10 @@ func TestConsumerSettings(t *testing.T) {
 	for setting, want := range map[string]string{
 		"auto.offset.reset=middle":                         "Invalid value `middle`",
 		"auto.offset.reset=by_duration:P1DT2H":             "",
+		"auto.offset.reset=by_duration:P":                  "Invalid value",
+		"fetch.max.wait.ms=0 metadata.max.age.ms=7200000":  "",
+		"connections.max.idle.ms=-1":                       "",
+		"connections.max.idle.ms=9223372036854775807":      "",
 		"auto.offset.reset=none":                           "",
 		"group.protocol=streams":                           "String must be one of (case insensitive): CONSUMER, CLASSIC",
 		"group.protocol=Consumer":                          "",
@@ -77,15 +80,6 @@ func TestSize(t *testing.T) {
 	for n, want := range map[int]int{1100000: 1100088, 2000000: 2000088, 14: 99} {
 		if got := Size(&kgo.Record{Value: make([]byte, n)}); got != want {
 			t.Errorf("%d bytes: %d, not %d", n, got, want)
-		}
-	}
-}
-
-func TestDuration(t *testing.T) {
-	for text, want := range map[string]time.Duration{"P1DT2H": 26 * time.Hour, "PT1M0.5S": 60500 * time.Millisecond, "PT0S": 0} {
-		m := duration.FindStringSubmatch(text)
-		if m == nil || length(m[1:]) != want {
-			t.Errorf("%s: %q", text, m)
 		}
 	}
 }

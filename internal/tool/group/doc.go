@@ -7,7 +7,7 @@
 //	scope.go      --topic t:0,1 and --all-topics
 //	target.go     --to-earliest, --shift-by and the other ways to say where offsets go
 //	csv.go        --export and --from-file
-//	when.go       dates and durations in Java's forms
+//	when.go       dates in Java's forms
 //	list.go       --list; connecting
 //	flags.go      which flags go together, which groups they mean
 //	streams.go    internal topics of Kafka Streams applications

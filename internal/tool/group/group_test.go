@@ -8,21 +8,6 @@ import (
 	"time"
 )
 
-func TestDuration(t *testing.T) {
-	for text, want := range map[string]time.Duration{
-		"P7D": 168 * time.Hour, "PT2H30M": 150 * time.Minute, "P1DT0.5S": 24*time.Hour + 500*time.Millisecond, "pt-3m": -3 * time.Minute, "-PT1H": -time.Hour, "PT0S": 0,
-	} {
-		if got, err := Duration(text); err != nil || got != want {
-			t.Errorf("%s: %v, %v", text, got, err)
-		}
-	}
-	for _, text := range []string{"", "P", "PT", "P1DT", "7D", "P1M", "PT1H1", "nonsense"} {
-		if got, err := Duration(text); err == nil {
-			t.Errorf("%q is read as %v", text, got)
-		}
-	}
-}
-
 func TestTime(t *testing.T) {
 	want := time.Date(2026, 1, 31, 12, 0, 0, 500e6, time.UTC)
 	for _, text := range []string{"2026-01-31T12:00:00.500", "2026-01-31T12:00:00.500Z", "2026-01-31T14:00:00.500+02:00", "2026-01-31T14:00:00.500+0200", "2026-01-31T14:00:00.500+02"} {

@@ -56,7 +56,7 @@ func ParseTarget(g *cli.Given, groups []string, now time.Time) (*Target, error) 
 		t.n = at.UnixMilli()
 	case "by-duration":
 		var d time.Duration
-		d, err = Duration(g.Value(t.name))
+		d, err = cli.Duration(g.Value(t.name))
 		t.n = now.Add(-d).UnixMilli()
 	case "from-file":
 		t.plan, err = ReadPlan(g.Value(t.name), groups)
