@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -25,5 +26,21 @@ func TestUnreadableMemberMetadata(t *testing.T) {
 	members := []kmsg.JoinGroupResponseMember{{MemberID: "m", ProtocolMetadata: []byte{1}}}
 	if _, _, err := (asJava{kgo.RangeBalancer()}).MemberBalancer(members); err == nil {
 		t.Error("it was read")
+	}
+}
+
+func TestFatalFetchError(t *testing.T) {
+	for err, fatal := range map[error]bool{
+		&kgo.ErrDataLoss{Topic: "t"}:                             false,
+		&kgo.ErrGroupSession{Err: kerr.UnknownMemberID}:          false,
+		&kgo.ErrGroupSession{Err: kerr.NotCoordinator}:           false,
+		&kgo.ErrGroupSession{Err: syscall.ECONNREFUSED}:          false,
+		&kgo.ErrGroupSession{Err: kerr.FencedInstanceID}:         true,
+		&kgo.ErrGroupSession{Err: kerr.GroupAuthorizationFailed}: true,
+		kerr.TopicAuthorizationFailed:                            true,
+	} {
+		if got := FatalFetchError(kgo.NewErrFetch(err)); (got != nil) != fatal {
+			t.Errorf("%v: %v", err, got)
+		}
 	}
 }

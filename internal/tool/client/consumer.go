@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"regexp"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -21,21 +24,28 @@ type Subscription struct {
 	Include    string
 	Partitions map[string]map[int32]kgo.Offset
 	Share      bool // as a member of a share group
+	Marked     bool // not all that was polled is committed, only what is given to MarkCommitRecords
 }
 
 // Consumer reads with the settings, and without them the defaults, of Apache Kafka's consumers.
 type Consumer struct {
 	*Client
-	Classic bool                       // a member of a classic group
-	MaxPoll int                        // max.poll.records
+	Classic bool // a member of a classic group
+	MaxPoll int  // max.poll.records
+	env     *cli.Env
+	marked  bool                       // see Subscription
+	stopped atomic.Bool                // read by the goroutine that manages the group
 	commits bool                       // what was polled is committed, at the end as well
 	ends    map[string]map[int32]int64 // where partitions ended when they were read last
 }
 
-// PollRecords is that of the client; it notes where partitions end.
+// PollRecords is that of the client; it notes where partitions end, and tells of errors that heal by themselves.
 func (c *Consumer) PollRecords(ctx context.Context, most int) kgo.Fetches {
 	f := c.Client.PollRecords(ctx, most)
 	f.EachPartition(func(p kgo.FetchTopicPartition) {
+		if p.Err != nil && recoverable(p.Err) {
+			c.env.Hint("%v; going on", p.Err)
+		}
 		if c.ends == nil {
 			c.ends = map[string]map[int32]int64{}
 		}
@@ -50,7 +60,7 @@ func (c *Consumer) PollRecords(ctx context.Context, most int) kgo.Fetches {
 // NewConsumer prepares a consumer. group.id comes from the settings. Settings that have no effect are told about in one hint.
 func NewConsumer(e *cli.Env, o Options, props Properties, what Subscription, more ...kgo.Opt) (*Consumer, error) {
 	s := &settings{props: props}
-	c := &Consumer{MaxPoll: int(s.int("max.poll.records", 500, 1))}
+	c := &Consumer{env: e, marked: what.Marked, MaxPoll: int(s.int("max.poll.records", 500, 1))}
 	opts := s.fetching()
 	opts = append(opts, s.connections()...)
 	opts = append(opts, unreachable(e)...)
@@ -155,6 +165,9 @@ func (s *settings) member(c *Consumer, group string) []kgo.Opt {
 	}
 	if c.commits {
 		out = append(out, kgo.AutoCommitInterval(every))
+		if c.marked {
+			out = append(out, kgo.AutoCommitMarks(), kgo.OnPartitionsRevoked(c.commitOnRevoke))
+		}
 	} else {
 		out = append(out, kgo.DisableAutoCommit())
 	}
@@ -198,10 +211,11 @@ func committing(ctx context.Context, change func(topic string, p *kmsg.OffsetCom
 // commitTimeout is how long the last commit may take.
 const commitTimeout = 5 * time.Second
 
-// Stop commits what was polled, if it is committed at all, and leaves the group. An offset before the end of its partition is
+// Stop commits what was read, if it is committed at all, and leaves the group. An offset before the end of its partition is
 // committed without a leader's epoch: Apache Kafka's consumer has read on by then, and goes back to it.
 func (c *Consumer) Stop() error {
 	defer c.Close()
+	defer c.stopped.Store(true)
 	if !c.commits {
 		return nil
 	}
@@ -211,18 +225,48 @@ func (c *Consumer) Stop() error {
 		}
 	}), commitTimeout)
 	defer cancel()
+	if c.marked {
+		return c.CommitMarkedOffsets(ctx)
+	}
 	return c.CommitUncommittedOffsets(ctx)
+}
+
+// commitOnRevoke commits before partitions go to another member. Unlike the client's default it does not write over the commit
+// of Stop, whose epochs differ from the marked ones.
+func (c *Consumer) commitOnRevoke(ctx context.Context, kc *kgo.Client, _ map[string][]int32) {
+	if c.stopped.Load() {
+		return
+	}
+	if err := kc.CommitMarkedOffsets(ctx); err != nil {
+		c.env.Hint("offsets were not committed, so records may be read again: %v", err)
+	}
 }
 
 // noOffset is kgo's error of a group without an offset and auto.offset.reset=none, which has no type.
 const noOffset = "partition has no prior committed offset"
 
-// Broken is the first failure of a poll that will not heal by itself. That the wait is over is none.
-func Broken(f kgo.Fetches) error {
+// recoverable says that an error of a poll is a notice: the client has moved to the end of a truncated log, or joins its group anew.
+func recoverable(err error) bool {
+	var code *kerr.Error
+	switch {
+	case errors.As(err, new(*kgo.ErrDataLoss)):
+		return true
+	case !errors.As(err, new(*kgo.ErrGroupSession)):
+		return false
+	case errors.As(err, &code):
+		return code.Retriable || slices.Contains([]*kerr.Error{
+			kerr.UnknownMemberID, kerr.IllegalGeneration, kerr.RebalanceInProgress, kerr.FencedMemberEpoch, kerr.StaleMemberEpoch,
+		}, code)
+	}
+	return errors.As(err, new(net.Error)) || kgo.IsRetryableBrokerErr(err)
+}
+
+// FatalFetchError is the first failure of a poll that will not heal by itself. That the wait is over is none.
+func FatalFetchError(f kgo.Fetches) error {
 	for _, e := range f.Errors() {
 		var code *kerr.Error
 		switch {
-		case errors.Is(e.Err, context.DeadlineExceeded), errors.Is(e.Err, context.Canceled):
+		case errors.Is(e.Err, context.DeadlineExceeded), errors.Is(e.Err, context.Canceled), recoverable(e.Err):
 		case errors.As(e.Err, &code):
 			return Refused(code.Code, nil)
 		case e.Err.Error() == noOffset:

@@ -45,8 +45,6 @@ func Command() cli.Command {
 	return cli.Command{Name: "console-consumer", About: "Print the records of topics", Syntax: syntax(), Run: run}
 }
 
-const tool = "ConsoleConsumer"
-
 func run(ctx context.Context, e *cli.Env, args []string) error {
 	g, err := syntax().Parse(e, args)
 	if err != nil {
@@ -75,7 +73,8 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 	if c.Classic {
 		e.Errorf("The consumer rebalance protocol (KIP-848) is production-ready! Set group.protocol=consumer to try it out. See https://kafka.apache.org/documentation/#consumer_rebalance_protocol")
 	}
-	err = p.run(ctx, c, nil)
+	// As with Apache Kafka's tool, a record that the formatter has refused counts as read.
+	err = p.run(ctx, c, func(r *kgo.Record, _ error) { c.MarkCommitRecords(r) })
 	if stopped := c.Stop(); err == nil {
 		err = stopped
 	}
@@ -116,7 +115,7 @@ func subscription(g *cli.Given, props client.Properties) (client.Subscription, e
 				props["enable.auto.commit"] = "false"
 			}
 		}
-		return client.Subscription{Topic: g.Value("topic"), Include: g.Value("include")}, nil
+		return client.Subscription{Topic: g.Value("topic"), Include: g.Value("include"), Marked: true}, nil
 	}
 	partition, err := g.Int("partition", 0)
 	if err != nil {

@@ -1,7 +1,6 @@
 package consoleconsumer
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"math"
@@ -19,10 +18,9 @@ import (
 // printer prints records until there are enough, none comes any more, or the tool is to end.
 type printer struct {
 	e        *cli.Env
-	out      *bufio.Writer
 	format   message.Formatter
 	most     int
-	patience time.Duration
+	timeout  time.Duration
 	skip     bool   // go on behind a record that cannot be printed
 	skipping string // how that is told
 	systest  bool
@@ -43,12 +41,12 @@ func newPrinter(e *cli.Env, g *cli.Given) (*printer, error) {
 	if most < 0 { // as many as there are
 		most = math.MaxInt
 	}
-	patience, err := g.Long("timeout-ms", -1)
+	timeout, err := g.Long("timeout-ms", -1)
 	if err != nil {
 		return nil, err
 	}
-	return &printer{e: e, out: bufio.NewWriterSize(e.Stdout, 1<<16), format: f, most: most,
-		patience: time.Duration(patience) * time.Millisecond, systest: g.Has("enable-systest-events")}, nil
+	return &printer{e: e, format: f, most: most,
+		timeout: time.Duration(timeout) * time.Millisecond, systest: g.Has("enable-systest-events")}, nil
 }
 
 // unknown is how Apache Kafka's tools begin to tell of a failure that nobody has foreseen.
@@ -56,13 +54,10 @@ func unknown(err error) error {
 	return cli.Wrap("ERROR Unknown error when running consumer:\n", err)
 }
 
-// run reads and prints. done, if there is one, is told of each record and whether it could be printed.
+// run reads and prints. done is told of each record that has reached standard output, and of each that the formatter refuses.
 func (p *printer) run(ctx context.Context, c *client.Consumer, done func(*kgo.Record, error)) error {
 	signal.Ignore(syscall.SIGPIPE) // a pipe that is closed ends the tool like anything else: offsets are committed
 	err := p.read(ctx, c, done)
-	if flushed := p.out.Flush(); err == nil && flushed != nil {
-		err = errClosed
-	}
 	if errors.Is(err, errClosed) {
 		p.e.Errorf("Unable to write to standard out, closing consumer.")
 		err = nil
@@ -79,46 +74,32 @@ var errClosed = errors.New("standard output is closed") // lint: never changed
 func (p *printer) read(ctx context.Context, c *client.Consumer, done func(*kgo.Record, error)) error {
 	for p.printed < p.most {
 		records, err := p.poll(ctx, c)
+		if err := p.print(records, done); err != nil {
+			return err
+		}
 		if err != nil {
 			p.e.Errorf("ERROR Error processing message, terminating consumer process:\n%v", err)
 			return nil
 		}
-		if records == nil {
+		if len(records) == 0 {
 			return nil
-		}
-		for _, r := range records {
-			p.printed++
-			err := p.print(r)
-			if done != nil {
-				done(r, err)
-			}
-			if err != nil && !p.skip {
-				return unknown(err)
-			}
-			if err != nil {
-				p.e.Errorf("ERROR Error processing message, %s:\n%v", p.skipping, err)
-			}
-		}
-		if p.out.Flush() != nil {
-			return errClosed
 		}
 	}
 	return nil
 }
 
-// poll waits for records. There are none when the tool is to end.
+// poll waits for records; an error may come with some. There are none when the tool is to end.
 func (p *printer) poll(ctx context.Context, c *client.Consumer) ([]*kgo.Record, error) {
 	limit, cancel := ctx, context.CancelFunc(func() {})
-	if p.patience >= 0 {
-		limit, cancel = context.WithTimeout(ctx, p.patience)
+	if p.timeout >= 0 {
+		limit, cancel = context.WithTimeout(ctx, p.timeout)
 	}
 	defer cancel()
 	for {
 		f := c.PollRecords(limit, min(c.MaxPoll, p.most-p.printed))
-		if records := f.Records(); len(records) > 0 {
-			return records, nil
-		}
-		switch err := client.Broken(f); {
+		switch records, err := f.Records(), client.FatalFetchError(f); {
+		case len(records) > 0:
+			return records, err
 		case ctx.Err() != nil:
 			return nil, nil
 		case err != nil:
@@ -129,15 +110,30 @@ func (p *printer) poll(ctx context.Context, c *client.Consumer) ([]*kgo.Record, 
 	}
 }
 
-func (p *printer) print(r *kgo.Record) error {
-	text, err := p.format.Append(p.buf[:0], r)
-	p.buf = text
-	if err != nil {
-		return err
+// print writes the records of one poll at once. Only then is done told of them: what is committed must have been printed.
+func (p *printer) print(records []*kgo.Record, done func(*kgo.Record, error)) error {
+	var fatal error
+	results := make([]error, 0, len(records))
+	p.buf = p.buf[:0]
+	for _, r := range records {
+		p.printed++
+		text, err := p.format.Append(p.buf, r)
+		results = append(results, err)
+		if err == nil {
+			p.buf = text
+			continue
+		}
+		if !p.skip {
+			fatal = unknown(err)
+			break
+		}
+		p.e.Errorf("ERROR Error processing message, %s:\n%v", p.skipping, err)
 	}
-	_, err = p.out.Write(text)
-	if err != nil {
+	if _, err := p.e.Stdout.Write(p.buf); err != nil {
 		return errClosed
 	}
-	return nil
+	for i, err := range results {
+		done(records[i], err)
+	}
+	return fatal
 }

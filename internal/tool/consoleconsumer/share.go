@@ -63,22 +63,23 @@ func runShare(ctx context.Context, e *cli.Env, args []string) error {
 	if err != nil {
 		return unknown(err)
 	}
-	verdict := kgo.AckAccept
-	switch {
-	case g.Has("release"):
-		verdict = kgo.AckRelease
-	case g.Has("reject"):
-		verdict = kgo.AckReject
-	}
-	err = p.run(ctx, c, func(r *kgo.Record, err error) {
-		if err != nil {
-			r.Ack(kgo.AckReject)
-			return
-		}
-		r.Ack(verdict)
-	})
+	// Stop releases the records that are not acknowledged here.
+	err = p.run(ctx, c, func(r *kgo.Record, err error) { r.Ack(acknowledgement(g, err)) })
 	if stopped := c.Stop(); err == nil {
 		err = stopped
 	}
 	return err
+}
+
+// acknowledgement is what becomes of a record that was printed, or that the formatter has refused.
+func acknowledgement(g *cli.Given, formatErr error) kgo.AckStatus {
+	switch {
+	case formatErr != nil && g.Has("reject-message-on-error"):
+		return kgo.AckReject
+	case formatErr != nil, g.Has("release"):
+		return kgo.AckRelease
+	case g.Has("reject"):
+		return kgo.AckReject
+	}
+	return kgo.AckAccept
 }

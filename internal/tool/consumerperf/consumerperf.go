@@ -116,7 +116,12 @@ func measure(ctx context.Context, e *cli.Env, g *cli.Given, o *options) error {
 	if !g.Has("show-detailed-stats") {
 		detailed = nil
 	}
-	if !m.read(ctx, c, o, o.records, detailed) && ctx.Err() == nil {
+	enough := m.read(ctx, c, o, o.records, detailed)
+	if m.err != nil {
+		c.Close()
+		return m.err
+	}
+	if !enough && ctx.Err() == nil {
 		o.tooFew(e)
 	}
 	end := time.Now()

@@ -104,12 +104,13 @@ type meter struct {
 	before       amount    // what that line and those before have told of
 	joined       time.Duration
 	live         *cli.Progress
+	err          error // what has ended the reading
 }
 
 // last is what was read since the last line.
 func (m *meter) last() amount { return amount{m.records - m.before.records, m.bytes - m.before.bytes} }
 
-// read polls until there are enough records, none has come for too long or the tool is to end; it says whether there are
+// read polls until there are enough records, none has come for too long, a fetch fails or the tool is to end; it says whether there are
 // enough. each, if there is one, prints what came since it was last called.
 func (m *meter) read(ctx context.Context, c *client.Consumer, o *options, enough int64, each func(now time.Time)) bool {
 	defer m.live.End()
@@ -118,6 +119,9 @@ func (m *meter) read(ctx context.Context, c *client.Consumer, o *options, enough
 		wait, cancel := context.WithDeadline(ctx, limit)
 		f := c.PollRecords(wait, c.MaxPoll)
 		cancel()
+		if m.err = client.FatalFetchError(f); m.err != nil {
+			return false
+		}
 		now := time.Now()
 		n := m.records
 		for i := f.RecordIter(); !i.Done(); {

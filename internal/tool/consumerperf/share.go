@@ -67,8 +67,7 @@ const shareClientID = "perf-share-consumer-client"
 type member struct {
 	*client.Consumer
 	*meter
-	id   string
-	done bool
+	id string
 }
 
 func share(ctx context.Context, e *cli.Env, g *cli.Given, o *options, threads int) error {
@@ -96,7 +95,13 @@ func share(ctx context.Context, e *cli.Env, g *cli.Given, o *options, threads in
 		}
 		members = append(members, m)
 	}
-	if !together(ctx, e, o, members, g.Has("show-detailed-stats")) && ctx.Err() == nil {
+	enough := together(ctx, e, o, members, g.Has("show-detailed-stats"))
+	for _, m := range members {
+		if m.err != nil {
+			return m.err
+		}
+	}
+	if !enough && ctx.Err() == nil {
 		o.tooFew(e)
 	}
 	end := time.Now()

@@ -129,7 +129,7 @@ func (r *roundTrips) send(ctx context.Context, p *client.Producer, c *client.Con
 	f := c.PollRecords(ctx, c.MaxPoll)
 	took := time.Since(start)
 	got := f.Records()
-	switch err := client.Broken(f); {
+	switch err := client.FatalFetchError(f); {
 	case err != nil:
 		return 0, err
 	case len(got) == 0:

@@ -176,7 +176,7 @@ func list(parts map[string][]int32) []partition {
 func (m *member) read(ctx context.Context) error {
 	for m.left > 0 && ctx.Err() == nil {
 		f := m.c.PollRecords(ctx, int(min(m.left, int64(m.c.MaxPoll))))
-		if err := client.Broken(f); err != nil && ctx.Err() == nil {
+		if err := client.FatalFetchError(f); err != nil && ctx.Err() == nil {
 			return err
 		}
 		if f.NumRecords() > 0 {
