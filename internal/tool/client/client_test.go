@@ -1,11 +1,14 @@
 package client
 
 import (
+	"context"
 	"errors"
 	"net"
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -43,4 +46,18 @@ func TestFatalFetchError(t *testing.T) {
 			t.Errorf("%v: %v", err, got)
 		}
 	}
+}
+
+func TestWithGrace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		start := time.Now()
+		parent, interrupt := context.WithTimeout(t.Context(), time.Hour)
+		defer interrupt()
+		ctx, cancel := WithGrace(parent)
+		defer cancel()
+		<-ctx.Done()
+		if got := time.Since(start); got != time.Hour+gracePeriod {
+			t.Errorf("it ends after %v", got)
+		}
+	})
 }

@@ -23,6 +23,7 @@ type Producer struct {
 	// MaxBlock is how long a topic may be unknown.
 	MaxBlock time.Duration
 
+	env        *cli.Env
 	o          Options
 	props      Properties
 	opts       []kgo.Opt
@@ -34,7 +35,7 @@ type Producer struct {
 // NewProducer prepares a producer. Settings that have no effect are told about in one hint.
 func NewProducer(e *cli.Env, o Options, props Properties, more ...kgo.Opt) (*Producer, error) {
 	s := &settings{props: props}
-	p := &Producer{o: o, props: props, topics: map[string]error{}}
+	p := &Producer{env: e, o: o, props: props, topics: map[string]error{}}
 	p.MaxBlock = s.millis("max.block.ms", time.Minute)
 	p.maxRequest = int(s.int("max.request.size", 1<<20, 0))
 	p.batch = int(s.int("batch.size", 16384, 0))
@@ -185,8 +186,8 @@ func (p *Producer) Reserve(ctx context.Context, topic string, longest int) error
 	return nil
 }
 
-// Produce sends a record; done is told what became of it, from another goroutine or from this one. Once the topic is known the
-// record is written even if the context ends. Records longer than a batch get batches of their size.
+// Produce sends a record; done is told what became of it, from another goroutine or from this one. Records
+// longer than a batch get batches of their size.
 func (p *Producer) Produce(ctx context.Context, r *kgo.Record, done func(*kgo.Record, error)) {
 	if err := p.Find(ctx, r.Topic); err != nil {
 		done(r, err)
@@ -198,7 +199,30 @@ func (p *Producer) Produce(ctx context.Context, r *kgo.Record, done func(*kgo.Re
 			return
 		}
 	}
-	p.Client.Produce(context.WithoutCancel(ctx), r, done)
+	p.Client.Produce(ctx, r, done)
+}
+
+// gracePeriod is how long records that are on their way are waited for after Ctrl-C.
+const gracePeriod = 2 * time.Second
+
+// WithGrace is the context to produce with: it ends a little after its parent, so that what was taken before Ctrl-C is still
+// written, but dead brokers do not hold the tool.
+func WithGrace(parent context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(parent))
+	stop := context.AfterFunc(parent, func() { time.AfterFunc(gracePeriod, cancel) })
+	return ctx, func() { stop(); cancel() }
+}
+
+// Drain waits for the answers to all records. When the context ends first, the producer is closed and the rest fail.
+func (p *Producer) Drain(ctx context.Context) {
+	if p.Flush(ctx) == nil {
+		return
+	}
+	p.env.Hint("interrupted before all records were acknowledged: the last ones may not be written")
+	p.Close()
+	told, cancel := WithGrace(ctx)
+	defer cancel()
+	_ = p.Flush(told) // only so that the failures are told before the tool's summary
 }
 
 // grow makes room for a record. All before it must have been written, so that the order stays.

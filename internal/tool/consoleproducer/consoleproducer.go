@@ -164,19 +164,18 @@ func settings(g *cli.Given) (client.Properties, error) {
 // send writes lines as fast as they come. What fails is told and does not stop the others.
 func send(ctx context.Context, e *cli.Env, lines *reader, p *client.Producer) error {
 	told := func(r *kgo.Record, err error) {
-		if err == nil {
+		if err == nil || errors.Is(err, context.Canceled) || errors.Is(err, kgo.ErrClientClosed) { // Drain tells of these at once
 			return
 		}
 		e.Errorf("ERROR Error when sending message to topic %s with key: %s, value: %s with error:\n%v", r.Topic, size(r.Key), size(r.Value), err)
 	}
+	sending, cancel := client.WithGrace(ctx)
+	defer cancel()
 	f := follow(lines)
 	for r := f.next(ctx); r != nil; r = f.next(ctx) {
-		p.Produce(ctx, r, told)
+		p.Produce(sending, r, told)
 	}
-	// What was read is written, also after Ctrl-C.
-	if err := p.Flush(context.WithoutCancel(ctx)); err != nil {
-		return err
-	}
+	p.Drain(sending)
 	return f.end(ctx)
 }
 
@@ -232,10 +231,16 @@ func size(b []byte) string {
 
 // inTurn waits for each answer; the first that is an error ends it.
 func inTurn(ctx context.Context, lines *reader, p *client.Producer) error {
+	sending, cancel := client.WithGrace(ctx)
+	defer cancel()
 	f := follow(lines)
 	for r := f.next(ctx); r != nil; r = f.next(ctx) {
 		answer := make(chan error, 1)
-		p.Produce(ctx, r, func(_ *kgo.Record, err error) { answer <- err })
+		p.Produce(sending, r, func(_ *kgo.Record, err error) { answer <- err })
+		p.Drain(sending)
+		if sending.Err() != nil {
+			return sending.Err()
+		}
 		if err := <-answer; err != nil {
 			return err
 		}

@@ -170,6 +170,8 @@ type load struct {
 }
 
 func (l *load) send(ctx context.Context, n int64, pace *perf.Pace) error {
+	sending, cancel := client.WithGrace(ctx)
+	defer cancel()
 	var began time.Time // the open transaction
 	for i := range n {
 		if pace.Wait(ctx) != nil {
@@ -187,18 +189,19 @@ func (l *load) send(ctx context.Context, n int64, pace *perf.Pace) error {
 			r = new(kgo.Record)
 		}
 		*r = kgo.Record{Topic: l.topic, Value: l.values.at(i), Timestamp: now}
-		l.producer.Produce(ctx, r, l.answered)
+		l.producer.Produce(sending, r, l.answered)
 		if l.txn > 0 && now.Sub(began) >= l.txn {
-			if err := l.commit(ctx); err != nil {
+			if err := l.commit(sending); err != nil {
 				return err
 			}
 			began = time.Time{}
 		}
 	}
 	if !began.IsZero() {
-		return l.commit(context.WithoutCancel(ctx))
+		return l.commit(sending)
 	}
-	return l.producer.Flush(context.WithoutCancel(ctx)) // what was sent counts, also after Ctrl-C
+	l.producer.Drain(sending)
+	return nil
 }
 
 func (l *load) commit(ctx context.Context) error {

@@ -83,13 +83,13 @@ func produce(ctx context.Context, e *cli.Env, args []string) error {
 		target = p.Number("throughput")
 	}
 	pace := perf.NewPace(float64(target))
+	sending, cancel := client.WithGrace(ctx)
+	defer cancel()
 	var i int64
 	for ; (most < 0 || i < most) && pace.Wait(ctx) == nil; i++ {
-		out.Produce(ctx, n.record(i, start), n.answered)
+		out.Produce(sending, n.record(i, start), n.answered)
 	}
-	if err := out.Flush(context.WithoutCancel(ctx)); err != nil {
-		return err
-	}
+	out.Drain(sending)
 	took := time.Since(start)
 	n.out.say("shutdown_complete", nil)
 	n.mu.Lock()
