@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -75,21 +76,26 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 // work does everything in the order of Apache Kafka's tool, but looks at all input before it changes anything.
 func work(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error {
 	id := g.Value("application-id")
-	if err := vacate(ctx, e, c, id, g.Has("force") && !g.Has("dry-run")); err != nil {
+	target, err := group.ParseTarget(g, []string{id}, time.Now())
+	if err != nil {
 		return err
 	}
+	target.FromStart = true
 	topics, err := existing(ctx, c)
 	if err != nil {
 		return err
 	}
-	doomed, err := doomed(g, id, topics)
+	internal, err := internalTopics(g, id, topics)
 	if err != nil {
+		return err
+	}
+	if err := vacate(ctx, e, c, id, g.Has("force") && !g.Has("dry-run")); err != nil {
 		return err
 	}
 	if g.Has("dry-run") {
 		e.Println("----Dry run displays the actions which will be performed when running Streams Reset Tool----")
 	}
-	missing, err := seek(ctx, e, c, g, id, topics)
+	missing, err := seek(ctx, e, c, g, target, id, topics)
 	if err != nil {
 		return err
 	}
@@ -97,9 +103,9 @@ func work(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error
 	if g.Has("internal-topics") {
 		kind = "specified"
 	}
-	e.Printf("Deleting %s internal topics %s\n", kind, list(doomed))
+	e.Printf("Deleting %s internal topics %s\n", kind, list(internal))
 	if !g.Has("dry-run") {
-		if err := c.DeleteTopics(ctx, doomed); err != nil {
+		if err := c.DeleteTopics(ctx, internal); err != nil {
 			return err
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"time"
 
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
@@ -12,7 +11,7 @@ import (
 )
 
 // seek moves the offsets of the given topics, and says whether some of them are missing.
-func seek(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, id string, topics map[string]int32) (bool, error) {
+func seek(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, target *group.Target, id string, topics map[string]int32) (bool, error) {
 	if g.Has("intermediate-topics") {
 		e.Println("WARN: `--intermediate-topics` is deprecated and will be removed in a future release")
 	}
@@ -45,7 +44,7 @@ func seek(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, id st
 	if len(read)+len(skip) == 0 {
 		return missing, nil
 	}
-	offsets, err := positions(ctx, e, c, g, id, read)
+	offsets, err := positions(ctx, e, c, target, id, read)
 	if err != nil {
 		return missing, err
 	}
@@ -84,15 +83,10 @@ func found(names []string, topics map[string]int32) (ps []group.Partition, missi
 }
 
 // positions are the new offsets of the input.
-func positions(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, id string, ps []group.Partition) (group.Offsets, error) {
+func positions(ctx context.Context, e *cli.Env, c *client.Client, target *group.Target, id string, ps []group.Partition) (group.Offsets, error) {
 	if len(ps) == 0 {
 		return group.Offsets{}, nil
 	}
-	target, err := group.ParseTarget(g, []string{id}, time.Now())
-	if err != nil {
-		return nil, err
-	}
-	target.FromStart = true
 	offsets, err := target.Resolve(ctx, c, id, ps)
 	if err != nil {
 		return nil, err

@@ -28,8 +28,8 @@ func existing(ctx context.Context, c *client.Client) (map[string]int32, error) {
 	return out, nil
 }
 
-// doomed are the internal topics to delete: those given, or all.
-func doomed(g *cli.Given, id string, topics map[string]int32) ([]string, error) {
+// internalTopics are the internal topics to delete: those given, or all.
+func internalTopics(g *cli.Given, id string, topics map[string]int32) ([]string, error) {
 	// What the user calls input is never the application's own, whatever its name looks like.
 	named := slices.Concat(cli.Items(g.Value("input-topics")), cli.Items(g.Value("intermediate-topics")))
 	var all []string
