@@ -9,6 +9,7 @@
 package consumergroups
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"regexp"
@@ -107,7 +108,7 @@ func check(e *cli.Env, g *cli.Given) error {
 			return err
 		}
 	}
-	if err := group.CheckDescribe(g); err != nil {
+	if err := cmp.Or(group.CheckDescribe(g), group.CheckDryRun(g)); err != nil {
 		return err
 	}
 	if g.Has("delete") {

@@ -28,7 +28,7 @@ func describe(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) e
 		case g.Has("state"):
 			v = state(one, g.Has("verbose"))
 		default:
-			if v, err = offsets(ctx, c, one, g.Has("verbose")); err != nil {
+			if v, err = offsets(ctx, e, c, one, g.Has("verbose")); err != nil {
 				return err
 			}
 			v.Filled = true
@@ -40,7 +40,7 @@ func describe(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) e
 }
 
 // offsets shows what has been read of each partition: those of members first, then the rest of what is committed.
-func offsets(ctx context.Context, c *client.Client, g group.Consumer, verbose bool) (group.View, error) {
+func offsets(ctx context.Context, e *cli.Env, c *client.Client, g group.Consumer, verbose bool) (group.View, error) {
 	v := group.View{
 		Columns: []group.Column{
 			{Title: "GROUP", Width: 15}, {Title: "TOPIC", Width: 15}, {Title: "PARTITION", Width: 10}, {Title: "LEADER-EPOCH", Width: 15},
@@ -75,7 +75,7 @@ func offsets(ctx context.Context, c *client.Client, g group.Consumer, verbose bo
 	for p := range seen {
 		ps = append(ps, p)
 	}
-	ends, _, err := group.ListOffsets(ctx, c, ps, group.Latest) // of a partition without a leader the end is unknown
+	ends, err := group.Available(ctx, e, c, ps, group.Latest)
 	if err != nil {
 		return v, err
 	}

@@ -32,7 +32,6 @@ type Member struct {
 	Assigned         []Partition
 	Target           []Partition // what it is to have, in a Modern group
 	Epoch            int32
-	Upgraded         bool // speaks the consumer protocol, in a Modern group
 }
 
 // Node is a broker.
@@ -126,7 +125,7 @@ func fromModern(g *kmsg.ConsumerGroupDescribeResponseGroup) Consumer {
 	for _, m := range g.Members {
 		out.Members = append(out.Members, Member{
 			ID: m.MemberID, Client: m.ClientID, Host: m.ClientHost, Instance: m.InstanceID,
-			Assigned: partitions(m.Assignment), Target: partitions(m.TargetAssignment), Epoch: m.MemberEpoch, Upgraded: m.MemberType == 1,
+			Assigned: partitions(m.Assignment), Target: partitions(m.TargetAssignment), Epoch: m.MemberEpoch,
 		})
 	}
 	return out

@@ -33,6 +33,9 @@ func CheckExecute(g *cli.Given) error {
 	return nil
 }
 
+// CheckDryRun refuses --dry-run beside a deletion. Apache Kafka's tools ignore the flag there, and delete.
+func CheckDryRun(g *cli.Given) error { return g.Alone("dry-run", "delete", "delete-offsets") }
+
 // Chosen are the groups of --group, each once, or with --all-groups those that pass the filter.
 func Chosen(ctx context.Context, c *client.Client, g *cli.Given, f Filter) ([]string, error) {
 	var ids []string

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
 )
 
@@ -27,7 +28,7 @@ func ListOffsets(ctx context.Context, c *client.Client, ps []Partition, at int64
 		return Offsets{}, nil, nil
 	}
 	req := kmsg.NewPtrListOffsetsRequest()
-	req.ReplicaID = -1
+	req.ReplicaID, req.TimeoutMillis = -1, c.TimeoutMs()
 	topics := map[string]int{}
 	for _, p := range ps {
 		i, ok := topics[p.Topic]
@@ -42,22 +43,38 @@ func ListOffsets(ctx context.Context, c *client.Client, ps []Partition, at int64
 		part.Partition, part.Timestamp = p.Partition, at
 		req.Topics[i].Partitions = append(req.Topics[i].Partitions, part)
 	}
-	resp, err := client.Ask[*kmsg.ListOffsetsResponse](ctx, c, "listOffsets", req)
-	if err != nil {
-		return nil, nil, err
-	}
 	out, failed := Offsets{}, map[Partition]error{}
-	for _, t := range resp.Topics {
-		for _, p := range t.Partitions {
-			at := Partition{t.Topic, p.Partition}
-			if err := client.Refused(p.ErrorCode, nil); err != nil {
-				failed[at] = err
-				continue
+	for _, shard := range c.RequestSharded(ctx, req) {
+		if shard.Err != nil {
+			for _, t := range shard.Req.(*kmsg.ListOffsetsRequest).Topics {
+				for _, p := range t.Partitions {
+					failed[Partition{Topic: t.Topic, Partition: p.Partition}] = c.Explain("listOffsets", shard.Err)
+				}
 			}
-			out[at] = p.Offset
+			continue
+		}
+		for _, t := range shard.Resp.(*kmsg.ListOffsetsResponse).Topics {
+			for _, p := range t.Partitions {
+				at := Partition{Topic: t.Topic, Partition: p.Partition}
+				if err := client.Refused(p.ErrorCode, nil); err != nil {
+					failed[at] = err
+					continue
+				}
+				out[at] = p.Offset
+			}
 		}
 	}
-	return out, failed, nil
+	return out, failed, ctx.Err()
+}
+
+// Available is ListOffsets for those who show what there is: a hint says why some are missing.
+func Available(ctx context.Context, e *cli.Env, c *client.Client, ps []Partition, at int64) (Offsets, error) {
+	offsets, failed, err := ListOffsets(ctx, c, ps, at)
+	if err == nil && len(failed) > 0 {
+		first := Sorted(failed)[0]
+		e.Hint("no offsets for %d of %d partitions; %s: %v", len(failed), len(ps), first, failed[first])
+	}
+	return offsets, err
 }
 
 // Known is ListOffsets for those who need all of them.

@@ -6,6 +6,7 @@
 package sharegroups
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -93,7 +94,7 @@ func check(g *cli.Given) error {
 	if err := g.Need("bootstrap-server"); err != nil {
 		return err
 	}
-	if err := group.CheckDescribe(g); err != nil {
+	if err := cmp.Or(group.CheckDescribe(g), group.CheckDryRun(g)); err != nil {
 		return err
 	}
 	if g.Has("delete") && !g.Has("group") && !g.Has("all-groups") {

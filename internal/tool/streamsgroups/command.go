@@ -129,5 +129,5 @@ func checkDeletions(g *cli.Given) error {
 	case g.Has("delete-internal-topic") && !resetting:
 		return cli.Failf("Option [delete-internal-topic] takes [reset-offsets] when [execute] is used.")
 	}
-	return nil
+	return group.CheckDryRun(g)
 }

@@ -68,7 +68,7 @@ func describe(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, i
 			}
 			v, err = state(ctx, c, app, g.Has("verbose"))
 		default:
-			v, err = lags(ctx, c, app, g.Has("verbose"))
+			v, err = lags(ctx, e, c, app, g.Has("verbose"))
 		}
 		if err != nil {
 			return err
@@ -83,7 +83,7 @@ func describe(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, i
 }
 
 // lags counts from the committed offset, without one from the start of the log.
-func lags(ctx context.Context, c *client.Client, app *application, verbose bool) (group.View, error) {
+func lags(ctx context.Context, e *cli.Env, c *client.Client, app *application, verbose bool) (group.View, error) {
 	v := group.View{
 		Columns: []group.Column{
 			{Title: "GROUP", Width: 15}, {Title: "TOPIC", Width: 15}, {Title: "PARTITION", Width: 10}, {Title: "CURRENT-OFFSET", Width: 15},
@@ -96,21 +96,24 @@ func lags(ctx context.Context, c *client.Client, app *application, verbose bool)
 	if err != nil {
 		return v, err
 	}
-	starts, err := group.Known(ctx, c, ps, group.Earliest)
+	starts, err := group.Available(ctx, e, c, ps, group.Earliest)
 	if err != nil {
 		return v, err
 	}
-	ends, err := group.Known(ctx, c, ps, group.Latest)
+	ends, err := group.Available(ctx, e, c, group.Sorted(starts), group.Latest)
 	if err != nil {
 		return v, err
 	}
 	for _, p := range group.AsPrinted(ps) {
-		var offset, epoch any
+		var offset, epoch, end, lag any
 		from := starts[p]
 		if commit, ok := committed[p]; ok {
 			from, offset, epoch = commit.Offset, commit.Offset, group.IfKnown(commit.LeaderEpoch)
 		}
-		v.Add(app.Group, p.Topic, p.Partition, offset, epoch, ends[p], ends[p]-from)
+		if at, ok := ends[p]; ok {
+			end, lag = at, at-from
+		}
+		v.Add(app.Group, p.Topic, p.Partition, offset, epoch, end, lag)
 	}
 	if !verbose {
 		v.Columns[len(v.Columns)-1].Width = 0
