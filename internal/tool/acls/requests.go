@@ -102,7 +102,7 @@ func add(ctx context.Context, e *cli.Env, c *client.Client, rules []resourceACL)
 		var missing []entry
 		for _, a := range r.entries {
 			if len(there) > 0 && slices.Contains(there[0].entries, a) {
-				e.Printf("Acl (pattern=%s, entry=%s) already exists.\n", r.resource, a)
+				e.Noticef("Acl (pattern=%s, entry=%s) already exists.\n", r.resource, a)
 				continue
 			}
 			missing = append(missing, a)
@@ -114,7 +114,7 @@ func add(ctx context.Context, e *cli.Env, c *client.Client, rules []resourceACL)
 		if missing == nil {
 			continue
 		}
-		e.Printf("Adding ACLs for resource `%s`: \n %s\n", r.resource, lines(missing))
+		e.Noticef("Adding ACLs for resource `%s`: \n %s\n", r.resource, lines(missing))
 		resp, err := client.Ask[*kmsg.CreateACLsResponse](ctx, c, "createAcls", req)
 		if err != nil {
 			return err

@@ -18,6 +18,9 @@ type Resource struct {
 
 // Configs asks for the settings of resources: of a broker, or its loggers, that broker itself, of others any one.
 func (c *Client) Configs(ctx context.Context, synonyms bool, resources ...Resource) ([]kmsg.DescribeConfigsResponseResource, error) {
+	if len(resources) == 0 {
+		return nil, nil
+	}
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	req.IncludeSynonyms = synonyms
 	for _, r := range resources {

@@ -118,8 +118,8 @@ func execute(ctx context.Context, e *cli.Env, g *cli.Given, c *client.Client) er
 	}
 	if g.Has("name") {
 		if !slices.Contains(names, name) {
-			e.Printf("The client metric resource %s doesn't exist and doesn't have dynamic config.\n", name)
-			return nil
+			e.Noticef("The client metric resource %s doesn't exist and doesn't have dynamic config.\n", name)
+			return describe(ctx, e, g, c, nil)
 		}
 		names = []string{name}
 	}
@@ -185,7 +185,7 @@ func alter(ctx context.Context, e *cli.Env, g *cli.Given, c *client.Client, name
 	if err := c.Alter(ctx, client.Resource{Type: kmsg.ConfigResourceTypeClientMetrics, Name: name}, changes...); err != nil {
 		return err
 	}
-	e.Printf("Altered client metrics config for %s.\n", name)
+	e.Noticef("Altered client metrics config for %s.\n", name)
 	return nil
 }
 
@@ -197,6 +197,6 @@ func remove(ctx context.Context, e *cli.Env, c *client.Client, name string) erro
 	if err := c.Alter(ctx, client.Resource{Type: kmsg.ConfigResourceTypeClientMetrics, Name: name}, changes...); err != nil {
 		return err
 	}
-	e.Printf("Deleted client metrics config for %s.\n", name)
+	e.Noticef("Deleted client metrics config for %s.\n", name)
 	return nil
 }

@@ -16,7 +16,7 @@ var syntax = func() *cli.Argparse {
 	return &cli.Argparse{
 		About: "Tells about a cluster as a whole.",
 		Commands: []cli.Sub{
-			{Name: "cluster-id", About: "Print the id of the cluster.", Flags: where},
+			{Name: "cluster-id", About: "Print the id of the cluster.", Flags: slices.Concat(where, []cli.Flag{cli.OutputFlag})},
 			{Name: "unregister", About: "Take a broker that is gone for good off the list of brokers.", Flags: slices.Concat([]cli.Flag{
 				{Long: "id", Short: "i", Value: "ID", Number: true, Required: true, Help: "the broker's node.id"},
 			}, where)},
@@ -44,7 +44,7 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 		return err
 	}
 	if p.Has("config") {
-		e.Println("Option --config has been deprecated and will be removed in a future version. Use --command-config instead.")
+		e.Noticef("Option --config has been deprecated and will be removed in a future version. Use --command-config instead.\n")
 	}
 	if p.Has("include-fenced-brokers") && p.Has("bootstrap-controller") {
 		return cli.Failf("The option --include-fenced-brokers is only supported with --bootstrap-server option")
@@ -56,17 +56,20 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 	defer c.Close()
 	switch p.Command {
 	case "cluster-id":
-		return clusterID(ctx, e, c)
+		return clusterID(ctx, e, c, p.Output)
 	case "unregister":
 		return unregister(ctx, e, c, p.Number("id"))
 	}
 	return list(ctx, e, c, p)
 }
 
-func clusterID(ctx context.Context, e *cli.Env, c *client.Client) error {
+func clusterID(ctx context.Context, e *cli.Env, c *client.Client, f cli.Format) error {
 	cluster, err := c.Cluster(ctx, "listNodes", false)
 	if err != nil {
 		return err
+	}
+	if f != "" {
+		return e.Show(f, cli.Table{Columns: []string{"clusterId"}, Rows: [][]any{{cluster.ClusterID}}})
 	}
 	e.Printf("Cluster ID: %s\n", cluster.ClusterID)
 	return nil

@@ -66,7 +66,7 @@ func (t *tool) describeResources(ctx context.Context) error {
 	case e.name != "" && slices.Contains(names, e.name), e.name == "" && e.kind == "brokers":
 		names = []string{e.name}
 	default:
-		t.Printf("The %s '%s' doesn't exist and doesn't have dynamic config.\n", e.single(), e.name)
+		t.Noticef("The %s '%s' doesn't exist and doesn't have dynamic config.\n", e.single(), e.name)
 		return nil
 	}
 	for _, name := range names {
@@ -216,10 +216,10 @@ func (t *tool) alterResource(ctx context.Context) error {
 
 func (t *tool) completed(e entity) {
 	if e.name == "" {
-		t.Printf("Completed updating default config for %s in the cluster.\n", e.kind)
+		t.Noticef("Completed updating default config for %s in the cluster.\n", e.kind)
 		return
 	}
-	t.Printf("Completed updating config for %s %s.\n", e.single(), e.name)
+	t.Noticef("Completed updating config for %s %s.\n", e.single(), e.name)
 }
 
 // checkLoggers refuses loggers that the broker does not have: it would take them without effect.

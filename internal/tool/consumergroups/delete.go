@@ -14,7 +14,7 @@ func remove(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) err
 	if err != nil {
 		return err
 	}
-	_, err = group.Delete(ctx, e, c, "consumer", ids, nil)
+	_, err = group.Delete(ctx, e, c, g.Output, "consumer", ids, nil)
 	return err
 }
 

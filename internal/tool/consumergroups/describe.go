@@ -12,8 +12,11 @@ import (
 
 func describe(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error {
 	ids, err := chosen(ctx, c, g)
-	if err != nil || len(ids) == 0 {
+	if err != nil {
 		return err
+	}
+	if len(ids) == 0 {
+		return group.Show(e, g.Output, "Consumer", nil)
 	}
 	groups, err := group.DescribeConsumers(ctx, c, ids)
 	if err != nil {

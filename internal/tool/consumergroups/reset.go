@@ -58,7 +58,7 @@ func reset(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) erro
 		}
 	}
 	for _, text := range target.Moved {
-		e.Println("\n" + text)
+		e.Noticef("\n%s\n", text)
 	}
 	if g.Has("execute") {
 		for _, id := range ids {
@@ -93,7 +93,7 @@ func inactive(ctx context.Context, e *cli.Env, c *client.Client, id string) (boo
 		return false, err
 	}
 	if groups[0].Active() {
-		e.Printf("\nError: Assignments can only be reset if the group '%s' is inactive, but the current state is %s.\n", id, groups[0].State)
+		e.Noticef("\nError: Assignments can only be reset if the group '%s' is inactive, but the current state is %s.\n", id, groups[0].State)
 		return false, nil
 	}
 	return true, nil

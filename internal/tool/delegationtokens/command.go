@@ -94,7 +94,7 @@ func check(g *cli.Given) error {
 func create(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error {
 	req := kmsg.NewPtrCreateDelegationTokenRequest()
 	req.MaxLifetimeMillis, _ = g.Long("max-life-time-period", -1) // check has read it
-	say(e, g, "Calling create token operation with renewers :%s , max-life-time-period :%d\n", list(g.Values("renewer-principal")), req.MaxLifetimeMillis)
+	e.Noticef("Calling create token operation with renewers :%s , max-life-time-period :%d\n", list(g.Values("renewer-principal")), req.MaxLifetimeMillis)
 	for _, who := range g.Values("renewer-principal") {
 		one := kmsg.NewCreateDelegationTokenRequestRenewer()
 		one.PrincipalType, one.PrincipalName, _ = strings.Cut(who, ":")
@@ -111,7 +111,7 @@ func create(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) err
 	if err := client.Refused(resp.ErrorCode, nil); err != nil {
 		return err
 	}
-	say(e, g, "Created delegation token with tokenId : %s\n\n", resp.TokenID)
+	e.Noticef("Created delegation token with tokenId : %s\n\n", resp.TokenID)
 	return show(e, g, []token{{
 		id: resp.TokenID, hmac: resp.HMAC, owner: resp.PrincipalType + ":" + resp.PrincipalName,
 		requester: resp.TokenRequesterPrincipalType + ":" + resp.TokenRequesterPrincipalName, renewers: g.Values("renewer-principal"),
@@ -136,7 +136,7 @@ func renew(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) erro
 	if err != nil {
 		return err
 	}
-	e.Printf("Calling renew token operation with hmac :%s , renew-time-period :%d\n", g.Value("hmac"), ms)
+	e.Noticef("Calling renew token operation with hmac :%s , renew-time-period :%d\n", g.Value("hmac"), ms)
 	req := kmsg.NewPtrRenewDelegationTokenRequest()
 	req.HMAC, req.RenewTimeMillis = hmac, ms
 	resp, err := client.Ask[*kmsg.RenewDelegationTokenResponse](ctx, c, "renewDelegationToken", req)
@@ -146,8 +146,7 @@ func renew(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) erro
 	if err := client.Refused(resp.ErrorCode, nil); err != nil {
 		return err
 	}
-	e.Printf("Completed renew operation. New expiry date : %s\n", date(resp.ExpiryTimestamp))
-	return nil
+	return showExpiry(e, g, "renew", resp.ExpiryTimestamp)
 }
 
 func expire(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error {
@@ -155,7 +154,7 @@ func expire(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) err
 	if err != nil {
 		return err
 	}
-	e.Printf("Calling expire token operation with hmac :%s , expire-time-period :%d\n", g.Value("hmac"), ms)
+	e.Noticef("Calling expire token operation with hmac :%s , expire-time-period :%d\n", g.Value("hmac"), ms)
 	req := kmsg.NewPtrExpireDelegationTokenRequest()
 	req.HMAC, req.ExpiryPeriodMillis = hmac, ms
 	resp, err := client.Ask[*kmsg.ExpireDelegationTokenResponse](ctx, c, "expireDelegationToken", req)
@@ -165,16 +164,15 @@ func expire(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) err
 	if err := client.Refused(resp.ErrorCode, nil); err != nil {
 		return err
 	}
-	e.Printf("Completed expire operation. New expiry date : %s\n", date(resp.ExpiryTimestamp))
-	return nil
+	return showExpiry(e, g, "expire", resp.ExpiryTimestamp)
 }
 
 func describe(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error {
 	req := kmsg.NewPtrDescribeDelegationTokenRequest()
 	if owners := g.Values("owner-principal"); owners == nil {
-		say(e, g, "Calling describe token operation for current user.\n")
+		e.Noticef("Calling describe token operation for current user.\n")
 	} else {
-		say(e, g, "Calling describe token operation for owners: %s\n", list(owners))
+		e.Noticef("Calling describe token operation for owners: %s\n", list(owners))
 		for _, who := range owners {
 			one := kmsg.NewDescribeDelegationTokenRequestOwner()
 			one.PrincipalType, one.PrincipalName, _ = strings.Cut(who, ":")
@@ -200,15 +198,17 @@ func describe(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) e
 		}
 		tokens = append(tokens, one)
 	}
-	say(e, g, "Total number of tokens : %d\n", len(tokens))
+	e.Noticef("Total number of tokens : %d\n", len(tokens))
 	return show(e, g, tokens)
 }
 
-// say tells about the work, where the result is not data for a program.
-func say(e *cli.Env, g *cli.Given, format string, args ...any) {
-	if g.Output == "" {
-		e.Printf(format, args...)
+// showExpiry prints the result of --renew or --expire.
+func showExpiry(e *cli.Env, g *cli.Given, action string, ms int64) error {
+	if g.Output != "" {
+		return e.Show(g.Output, cli.Table{Columns: []string{"expiryDate"}, Rows: [][]any{{date(ms)}}})
 	}
+	e.Printf("Completed %s operation. New expiry date : %s\n", action, date(ms))
+	return nil
 }
 
 type token struct {

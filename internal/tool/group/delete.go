@@ -15,11 +15,13 @@ import (
 
 // Delete deletes groups of a kind ("consumer"), and tells which went and which did not. Some may be known not to be
 // deletable: they are not asked for.
-func Delete(ctx context.Context, e *cli.Env, c *client.Client, kind string, ids []string, not map[string]error) (gone []string, err error) {
+func Delete(ctx context.Context, e *cli.Env, c *client.Client, f cli.Format, kind string, ids []string, not map[string]error) (gone []string, err error) {
 	var kept []string
+	table := cli.Table{Columns: []string{"group", "error"}}
 	for _, id := range ids {
 		if err := not[id]; err != nil {
 			kept = append(kept, notDeleted(id, err))
+			table.Add(id, err.Error())
 		}
 	}
 	ids = slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return not[id] != nil })
@@ -37,10 +39,15 @@ func Delete(ctx context.Context, e *cli.Env, c *client.Client, kind string, ids 
 			}
 			if err := client.Refused(resp.Groups[i].ErrorCode, resp.Groups[i].ErrorMessage); err != nil {
 				kept = append(kept, notDeleted(id, err))
+				table.Add(id, err.Error())
 			} else {
 				gone = append(gone, id)
+				table.Add(id, nil)
 			}
 		}
+	}
+	if f != "" {
+		return gone, e.Show(f, table)
 	}
 	names := Quoted(gone)
 	if kept == nil {

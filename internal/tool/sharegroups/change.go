@@ -35,7 +35,7 @@ func remove(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) err
 			kept[id] = fmt.Errorf("Share group '%s' is not EMPTY.", id) //nolint:staticcheck // Apache Kafka's words
 		}
 	}
-	_, err = group.Delete(ctx, e, c, "share", ids, kept)
+	_, err = group.Delete(ctx, e, c, g.Output, "share", ids, kept)
 	return err
 }
 
@@ -113,7 +113,7 @@ func reset(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) erro
 		return err
 	}
 	for _, text := range target.Moved {
-		e.Println("\n" + text)
+		e.Noticef("\n%s\n", text)
 	}
 	if g.Has("execute") {
 		if err := alter(ctx, c, id, offsets); err != nil {

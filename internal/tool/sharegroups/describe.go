@@ -55,8 +55,11 @@ func askOnce(ctx context.Context, c *client.Client, ids []string) ([]shared, err
 
 func describe(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error {
 	ids, err := chosen(ctx, c, g)
-	if err != nil || len(ids) == 0 {
+	if err != nil {
 		return err
+	}
+	if len(ids) == 0 {
+		return group.Show(e, g.Output, "Share", nil)
 	}
 	groups, err := ask(ctx, c, ids)
 	if err != nil {

@@ -31,7 +31,7 @@ func remove(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids
 			apps[id] = app
 		}
 	}
-	gone, err := group.Delete(ctx, e, c, "streams", ids, kept)
+	gone, err := group.Delete(ctx, e, c, g.Output, "streams", ids, kept)
 	if err != nil || !g.Has("delete-all-internal-topics") {
 		return err
 	}
@@ -45,10 +45,10 @@ func remove(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids
 		}
 	}
 	if cleared != nil {
-		e.Printf("Deletion of associated internal topics of the streams groups (%s) was successful.\n", group.Quoted(cleared))
+		e.Noticef("Deletion of associated internal topics of the streams groups (%s) was successful.\n", group.Quoted(cleared))
 	}
 	if failures != nil {
-		e.Printf("\nError: Deletion of some associated internal topics failed:\n%s\n", strings.Join(failures, "\n"))
+		e.Noticef("\nError: Deletion of some associated internal topics failed:\n%s\n", strings.Join(failures, "\n"))
 	}
 	return nil
 }
@@ -64,7 +64,7 @@ func internalTopics(e *cli.Env, app *application) []string {
 			case group.IsInternalTopic(app.Group, topic):
 				out = append(out, topic)
 			default:
-				e.Printf("\nError: The internal topic '%s' is not inferred as internal and thus will not be deleted with the group '%s'.\n", topic, app.Group)
+				e.Noticef("\nError: The internal topic '%s' is not inferred as internal and thus will not be deleted with the group '%s'.\n", topic, app.Group)
 			}
 		}
 	}
@@ -127,7 +127,7 @@ func reset(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids 
 			return err
 		}
 		if refusal != "" {
-			e.Printf("\nError: %s\n", refusal)
+			e.Noticef("\nError: %s\n", refusal)
 			continue
 		}
 		if plan[id], err = target.Resolve(ctx, c, id, ps); err != nil {
@@ -136,7 +136,7 @@ func reset(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids 
 		planned = append(planned, app)
 	}
 	for _, text := range target.Moved {
-		e.Println("\n" + text)
+		e.Noticef("\n%s\n", text)
 	}
 	if g.Has("execute") {
 		for _, app := range planned {
@@ -179,8 +179,8 @@ func deleteInternalTopics(ctx context.Context, e *cli.Env, c *client.Client, g *
 	}
 	switch err := c.DeleteTopics(ctx, topics); {
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
-		e.Printf("\nError: Deleting internal topics for group '%s' failed because the topics do not exist.\n", app.Group)
+		e.Noticef("\nError: Deleting internal topics for group '%s' failed because the topics do not exist.\n", app.Group)
 	case err != nil:
-		e.Printf("\nError: Deleting internal topics for group '%s' failed due to %v\n", app.Group, err)
+		e.Noticef("\nError: Deleting internal topics for group '%s' failed due to %v\n", app.Group, err)
 	}
 }

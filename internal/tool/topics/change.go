@@ -20,7 +20,7 @@ func (t *tool) create(ctx context.Context) error {
 	topic := kmsg.NewCreateTopicsRequestTopic()
 	topic.Topic = t.Value("topic")
 	if strings.ContainsAny(topic.Topic, "._") {
-		t.Println("WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could collide. To avoid issues it is best to use either, but not both.")
+		t.Noticef("WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could collide. To avoid issues it is best to use either, but not both.\n")
 	}
 	var err error
 	if topic.NumPartitions, topic.ReplicationFactor, err = t.size(); err != nil {
@@ -56,7 +56,7 @@ func (t *tool) create(ctx context.Context) error {
 		return nil
 	}
 	if err == nil {
-		t.Printf("Created topic %s.\n", topic.Topic)
+		t.Noticef("Created topic %s.\n", topic.Topic)
 	}
 	return err
 }

@@ -47,7 +47,7 @@ type topic struct {
 
 func (t *tool) describe(ctx context.Context) error {
 	topics, err := t.read(ctx)
-	if err != nil || len(topics) == 0 {
+	if err != nil {
 		return err
 	}
 	if err := t.addConfigs(ctx, topics); err != nil {
@@ -211,6 +211,9 @@ func (t *tool) addConfigs(ctx context.Context, topics []*topic) error {
 // addMoves finds the reassignments that are under way. It needs a right on the cluster that describing topics does not need:
 // whoever lacks it sees the topics without.
 func (t *tool) addMoves(ctx context.Context, topics []*topic) error {
+	if len(topics) == 0 {
+		return nil
+	}
 	moves, err := t.Reassignments(ctx, nil)
 	if client.IsUnauthorized(err) {
 		t.Hint("reassignments are not shown: %v", err)
@@ -232,15 +235,17 @@ func (t *tool) addMoves(ctx context.Context, topics []*topic) error {
 	return nil
 }
 
-// settings are those that are not at their defaults.
-func (t *topic) settings() string {
-	var out []string
+func (t *topic) settings() string { return strings.Join(t.overrides(), ",") }
+
+// overrides are the settings that are not at their defaults, as name=value.
+func (t *topic) overrides() []string {
+	out := []string{}
 	for _, c := range t.configs {
 		if c.Source != kmsg.ConfigSourceDefaultConfig && c.Value != nil {
 			out = append(out, c.Name+"="+*c.Value)
 		}
 	}
-	return strings.Join(out, ",")
+	return out
 }
 
 // replication is how many replicas a partition is to have when nothing moves any more.
@@ -298,14 +303,14 @@ func (t *topic) line(b *bytes.Buffer, p kmsg.DescribeTopicPartitionsResponseTopi
 
 // show is describe for --output: a row a partition, or a topic when partitions are not wanted.
 func (t *tool) show(topics []*topic, keep func(*topic, kmsg.DescribeTopicPartitionsResponseTopicPartition) bool) error {
-	table := cli.Table{Columns: []string{"topic", "partition", "leader", "replicas", "isr", "adding", "removing", "elr", "lastKnownElr"}}
+	table := cli.Table{Columns: []string{"topic", "partition", "leader", "replicas", "isr", "adding", "removing", "elr", "lastKnownElr", "topicId", "configs"}}
 	if t.Has("topics-with-overrides") {
 		table.Columns = []string{"topic", "topicId", "partitions", "replicationFactor", "configs"}
 	}
 	for _, one := range topics {
 		if t.Has("topics-with-overrides") {
 			if one.settings() != "" {
-				table.Add(one.name, one.id.String(), len(one.partitions), one.replication(one.partitions[0]), one.settings())
+				table.Add(one.name, one.id.String(), len(one.partitions), one.replication(one.partitions[0]), one.overrides())
 			}
 			continue
 		}
@@ -313,7 +318,7 @@ func (t *tool) show(topics []*topic, keep func(*topic, kmsg.DescribeTopicPartiti
 			if keep(one, p) {
 				m := one.moves[p.Partition]
 				table.Add(one.name, p.Partition, p.LeaderID, ids(p.Replicas), ids(p.ISR), ids(m.AddingReplicas), ids(m.RemovingReplicas),
-					ids(p.EligibleLeaderReplicas), ids(p.LastKnownELR))
+					ids(p.EligibleLeaderReplicas), ids(p.LastKnownELR), one.id.String(), one.overrides())
 			}
 		}
 	}
