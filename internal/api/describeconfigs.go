@@ -61,7 +61,7 @@ func (h *DescribeConfigs) entries(img *image.Image, q *kmsg.DescribeConfigsReque
 	eff := h.Configs.Effective()
 	switch q.ResourceType {
 	case kmsg.ConfigResourceTypeTopic:
-		if reason := invalidTopicName(q.ResourceName); reason != "" {
+		if reason := config.InvalidTopicName(q.ResourceName); reason != "" {
 			return nil, refuse(kerr.InvalidTopicException, reason)
 		}
 		if _, ok := img.Topic(q.ResourceName); !ok {

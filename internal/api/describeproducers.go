@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/config"
 	"weir/internal/wire"
 )
 
@@ -40,7 +41,7 @@ func (h *DescribeProducers) Handle(_ context.Context, _ *Call, r kmsg.Request) w
 
 func (h *DescribeProducers) one(topic string, id int32, rp *kmsg.DescribeProducersResponseTopicPartition) error {
 	img := h.Images.Image()
-	if reason := invalidTopicName(topic); reason != "" {
+	if reason := config.InvalidTopicName(topic); reason != "" {
 		return refuse(kerr.InvalidTopicException, reason)
 	}
 	t, ok := img.Topic(topic)

@@ -1,9 +1,6 @@
 package api
 
-import (
-	"fmt"
-	"strings"
-)
+import "weir/internal/config"
 
 // internal tells Kafka's own topics, which clients may not write as they like.
 func internal(topic string) bool {
@@ -14,28 +11,8 @@ func internal(topic string) bool {
 	return false
 }
 
-// maxTopicName is the longest legal topic name, in bytes.
-const maxTopicName = 249
-
 // validTopicName is Kafka's Topic.isValid.
-func validTopicName(name string) bool { return invalidTopicName(name) == "" }
-
-// invalidTopicName says why a name is none, "" when it is one (Topic.validate).
-func invalidTopicName(name string) string {
-	switch {
-	case name == "":
-		return "Topic name is invalid: the empty string is not allowed"
-	case name == "." || name == "..":
-		return fmt.Sprintf("Topic name is invalid: '%s' is not allowed", name)
-	case len(name) > maxTopicName:
-		return fmt.Sprintf("Topic name is invalid: the length of '%s' is longer than the max allowed length %d", name, maxTopicName)
-	case strings.ContainsFunc(name, func(r rune) bool {
-		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && r != '.' && r != '_' && r != '-'
-	}):
-		return fmt.Sprintf("Topic name is invalid: '%s' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'", name)
-	}
-	return ""
-}
+func validTopicName(name string) bool { return config.InvalidTopicName(name) == "" }
 
 // Operations that a client may do when there is no authorizer, as bits of
 // Kafka's AclOperation codes.

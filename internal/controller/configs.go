@@ -158,7 +158,7 @@ func checkResourceName(res image.Resource) *Error {
 		if res.Name == "" {
 			return refuse(kerr.InvalidRequest, "Default topic resources are not allowed.")
 		}
-		if reason := checkTopicName(res.Name); reason != "" {
+		if reason := config.InvalidTopicName(res.Name); reason != "" {
 			return refuse(kerr.InvalidTopicException, "%s", reason)
 		}
 	case image.ResourceBroker:

@@ -2,7 +2,6 @@ package controller
 
 import (
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -10,35 +9,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/config"
 	"weir/internal/controller/placement"
 	"weir/internal/image"
 	"weir/internal/records"
 	"weir/internal/uuid"
 )
 
-const (
-	metadataTopic   = "__cluster_metadata"
-	maxTopicNameLen = 249
-)
-
-// checkTopicName returns the reason why a name is not valid, "" when it is (Kafka's Topic.validate).
-func checkTopicName(name string) string {
-	switch {
-	case name == "":
-		return "Topic name is invalid: the empty string is not allowed"
-	case name == "." || name == "..":
-		return "Topic name is invalid: '" + name + "' is not allowed"
-	case len(name) > maxTopicNameLen:
-		return fmt.Sprintf("Topic name is invalid: the length of '%s' is longer than the max allowed length %d", name, maxTopicNameLen)
-	}
-	for _, r := range name {
-		ok := r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '.' || r == '_' || r == '-'
-		if !ok {
-			return "Topic name is invalid: '" + name + "' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'"
-		}
-	}
-	return ""
-}
+const metadataTopic = "__cluster_metadata"
 
 // collision returns a topic of the image whose name differs only in '.' against '_', which metrics could not tell apart.
 func collision(img *image.Image, name string) (string, bool) {
@@ -170,7 +148,7 @@ func checkNewTopic(img *image.Image, name string) *Error {
 	if name == metadataTopic {
 		return refuse(kerr.InvalidRequest, "Creation of internal topic %s is prohibited.", name)
 	}
-	if reason := checkTopicName(name); reason != "" {
+	if reason := config.InvalidTopicName(name); reason != "" {
 		return refuse(kerr.InvalidTopicException, "%s", reason)
 	}
 	if _, ok := img.Topic(name); ok {

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"weir/internal/config"
 	"weir/internal/tool/cli"
 )
 
@@ -146,29 +147,9 @@ func checkNames(g *cli.Given, types, names []string) error {
 			return &cli.Failure{Text: fmt.Sprintf("The entity name for %s must be a valid IP or resolvable host, but it is: %s", kind, name), Hint: err.Error(), Code: 1}
 		}
 	case "topics":
-		if why := notATopic(name); why != "" && g.Has("describe") {
-			return cli.Failf("Topic name is invalid: %s", why)
+		if why := config.InvalidTopicName(name); why != "" && g.Has("describe") {
+			return cli.Failf("%s", why)
 		}
 	}
 	return nil
-}
-
-const longestTopic = 249
-
-// notATopic says why no topic can have this name, "" when one can.
-func notATopic(name string) string {
-	legal := func(r rune) bool {
-		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("._-", r)
-	}
-	switch {
-	case name == "":
-		return "the empty string is not allowed"
-	case name == "." || name == "..":
-		return "'" + name + "' is not allowed"
-	case len(name) > longestTopic:
-		return fmt.Sprintf("the length of '%s' is longer than the max allowed length %d", name, longestTopic)
-	case strings.ContainsFunc(name, func(r rune) bool { return !legal(r) }):
-		return "'" + name + "' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'"
-	}
-	return ""
 }

@@ -2,7 +2,6 @@ package configs
 
 import (
 	"context"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -143,7 +142,7 @@ func (t *tool) describeQuotas(ctx context.Context) error {
 	for _, l := range all {
 		var values []string
 		for _, v := range l.values {
-			values = append(values, v.Key+"="+javaDouble(v.Value))
+			values = append(values, v.Key+"="+cli.Decimal(v.Value, 64))
 			t.table.Add(l.String(), v.Key, v.Value, "QUOTA", false)
 		}
 		if t.Output == "" {
@@ -172,23 +171,6 @@ func (l limited) String() string {
 		}
 	}
 	return strings.Join(out, ", ")
-}
-
-// javaDouble writes a number as Java does: 1000.0, and 1.048576E7 from ten millions on.
-func javaDouble(f float64) string {
-	if f == 0 || math.Abs(f) >= 1e-3 && math.Abs(f) < 1e7 {
-		text := strconv.FormatFloat(f, 'f', -1, 64)
-		if !strings.Contains(text, ".") {
-			text += ".0"
-		}
-		return text
-	}
-	digits, exponent, _ := strings.Cut(strconv.FormatFloat(f, 'e', -1, 64), "e")
-	if !strings.Contains(digits, ".") {
-		digits += ".0"
-	}
-	n, _ := strconv.Atoi(exponent) // FormatFloat wrote it
-	return digits + "E" + strconv.Itoa(n)
 }
 
 func (t *tool) alterQuota(ctx context.Context) error {
