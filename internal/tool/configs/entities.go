@@ -43,14 +43,9 @@ func entities(g *cli.Given, args []string) ([]entity, error) {
 	types := slices.Clone(g.Values("entity-type"))
 	names := longNames(args)
 	for _, d := range direct {
-		if !g.Has(d.flag) {
-			continue
+		if g.Has(d.flag) {
+			types, names = append(types, d.kind), append(names, g.Value(d.flag))
 		}
-		name, err := g.One(d.flag)
-		if err != nil {
-			return nil, err
-		}
-		types, names = append(types, d.kind), append(names, name)
 	}
 	for _, d := range defaults {
 		if g.Has(d.flag) {

@@ -47,17 +47,7 @@ func Command() cli.Command {
 }
 
 func run(ctx context.Context, e *cli.Env, args []string) error {
-	err := get(ctx, e, args)
-	var f *cli.Failure
-	switch {
-	case err == nil:
-		return nil
-	case !errors.As(err, &f):
-		return cli.Failf("Error occurred: %v", err)
-	case f.Text != "":
-		f.Text = "Error occurred: " + f.Text
-	}
-	return f
+	return cli.Wrap("Error occurred: ", get(ctx, e, args))
 }
 
 func get(ctx context.Context, e *cli.Env, args []string) error {
