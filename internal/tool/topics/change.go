@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/config"
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
 	"weir/internal/uuid"
@@ -55,10 +56,28 @@ func (t *tool) create(ctx context.Context) error {
 	if errors.Is(err, kerr.TopicAlreadyExists) && t.Has("if-not-exists") {
 		return nil
 	}
+	if errors.Is(err, kerr.InvalidConfig) {
+		return &cli.Failure{Text: err.Error(), Hint: similarConfig(topic.Configs), Code: 1, Cause: err}
+	}
 	if err == nil {
 		t.Noticef("Created topic %s.\n", topic.Topic)
 	}
 	return err
+}
+
+// similarConfig names the setting that was probably meant by one that topics do not have.
+func similarConfig(given []kmsg.CreateTopicsRequestTopicConfig) string {
+	for _, c := range given {
+		if _, known := config.Lookup(config.ScopeTopic, c.Name); known {
+			continue
+		}
+		for _, k := range config.Keys(config.ScopeTopic) {
+			if cli.Similar(c.Name, k.Name) {
+				return "did you mean " + k.Name + "?"
+			}
+		}
+	}
+	return ""
 }
 
 // size is how many partitions and replicas a new topic gets; -1 leaves it to the brokers.
