@@ -223,5 +223,13 @@ func (t *tool) moveDir(ctx context.Context, s logDirMove) error {
 	if err != nil {
 		return err
 	}
-	return client.Refused(resp.Topics[0].Partitions[0].ErrorCode, nil)
+	topicResult, err := client.Single(resp.Topics)
+	if err != nil {
+		return err
+	}
+	result, err := client.Single(topicResult.Partitions)
+	if err != nil {
+		return err
+	}
+	return client.Refused(result.ErrorCode, nil)
 }
