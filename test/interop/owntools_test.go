@@ -1,0 +1,74 @@
+package interop
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/cockroachdb/datadriven"
+
+	"weir/internal/tool/client"
+	"weir/internal/tool/group"
+	"weir/test/testnode"
+)
+
+// TestOwnTools is what scenarios cannot compare, since Apache Kafka's tools do not have it.
+func TestOwnTools(t *testing.T) {
+	n := testnode.New(t, testnode.Options{System: testnode.Ours})
+	n.Start(t)
+	run := func(t *testing.T, line string) testnode.Output {
+		return testnode.Weir(t, "", append(strings.Fields(line), "--bootstrap-server", n.Addr)...)
+	}
+	// The producer waits until the topic is there and led.
+	if out := testnode.Weir(t, "x\n", "console-producer", "--topic", "t", "--bootstrap-server", n.Addr); out.Code != 0 {
+		t.Fatal(out.Stderr)
+	}
+
+	t.Run("output is data alone", func(t *testing.T) {
+		for _, line := range []string{
+			"topics --describe --topic none --if-exists",
+			"configs --describe --topic none",
+			"client-metrics --describe --name none",
+			"cluster cluster-id",
+			"consumer-groups --describe --all-groups",
+			"share-groups --describe --all-groups",
+			"consumer-groups --reset-offsets --group g --topic t --to-datetime 2199-01-01T00:00:00.000 --execute",
+			"consumer-groups --delete --group g",
+		} {
+			if out := run(t, line+" --output json"); out.Code != 0 || !json.Valid([]byte(out.Stdout)) {
+				t.Errorf("%s: %+v", line, out)
+			}
+		}
+	})
+
+	t.Run("a bad reset evicts nobody", func(t *testing.T) {
+		in := members{}
+		in.join(t, n, &datadriven.TestData{CmdArgs: []datadriven.CmdArg{{Key: "m"}, {Key: "group", Vals: []string{"app"}}, {Key: "topic", Vals: []string{"t"}}}})
+		defer in.leave(t, "m")
+		for _, bad := range []string{"--to-datetime noon", "--internal-topics t"} {
+			if out := run(t, "streams-application-reset --application-id app --input-topics t --force "+bad); out.Code != 1 || strings.Contains(out.Stdout, "Force deleting") {
+				t.Errorf("%s: %+v", bad, out)
+			}
+		}
+	})
+
+	t.Run("a fetch error is no timeout", func(t *testing.T) {
+		out := run(t, "consumer-perf-test --topic t --num-records 1 --command-property auto.offset.reset=none")
+		if out.Code != 1 || !strings.Contains(out.Stderr, "no reset policy") {
+			t.Errorf("%+v", out)
+		}
+	})
+
+	t.Run("a partition without a leader hides no other", func(t *testing.T) {
+		c, err := client.Connect(client.Options{Bootstrap: n.Addr, Properties: []string{"default.api.timeout.ms=200"}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		led, leaderless := group.Partition{Topic: "t"}, group.Partition{Topic: "t", Partition: 9}
+		ends, failed, err := group.ListOffsets(t.Context(), c, []group.Partition{led, leaderless}, group.Latest)
+		if err != nil || ends[led] != 1 || failed[leaderless] == nil {
+			t.Error(ends, failed, err)
+		}
+	})
+}
