@@ -134,6 +134,32 @@ func TestLz4Frames(t *testing.T) {
 	}
 }
 
+// A frame that announces large blocks, as those of franz-go and sarama do, costs memory by what it holds, and only once.
+func TestLz4LargeBlocksAnnounced(t *testing.T) {
+	for _, size := range []int{1000, 4 << 20} {
+		var frame bytes.Buffer
+		w := lz4.NewWriter(&frame)
+		_, err := w.Write(make([]byte, size))
+		if err := errors.Join(err, w.Close()); err != nil {
+			t.Fatal(err)
+		}
+		var r Reader
+		out := make([]byte, size)
+		allocations := testing.AllocsPerRun(3, func() {
+			defer r.Release()
+			if err := r.Reset(Lz4, frame.Bytes(), false); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := io.ReadFull(&r, out); err != nil {
+				t.Fatal(err)
+			}
+		})
+		if allocations > 0 || cap(r.lz.block) > 16*size {
+			t.Errorf("%d bytes: %v allocations a frame, %d bytes kept", size, allocations, cap(r.lz.block))
+		}
+	}
+}
+
 func TestLz4Refuses(t *testing.T) {
 	var w Writer
 	var r Reader

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
+	"slices"
 
 	"github.com/pierrec/lz4/v4"
 )
@@ -36,16 +37,12 @@ type lz4Reader struct {
 	ended  bool
 	sums   bool
 	most   int    // largest block
-	block  []byte // memory for inflated blocks
+	block  []byte // memory for inflated blocks, kept from frame to frame; the format bounds them to 4 MiB
 	unread []byte
 }
 
 func (l *lz4Reader) reset(src []byte, broken bool) {
-	block := l.block
-	if cap(block) > keepBlock {
-		block = nil
-	}
-	*l = lz4Reader{src: src, broken: broken, block: block}
+	*l = lz4Reader{src: src, broken: broken, block: l.block}
 }
 
 func (l *lz4Reader) Read(p []byte) (int, error) {
@@ -94,6 +91,9 @@ func (l *lz4Reader) header() error {
 	return nil
 }
 
+// lz4MaxRatio is the most that one byte of a block can inflate to.
+const lz4MaxRatio = 255
+
 // next inflates the next block into l.unread.
 func (l *lz4Reader) next() error {
 	if !l.began {
@@ -131,10 +131,10 @@ func (l *lz4Reader) next() error {
 		l.unread = data
 		return nil
 	}
-	if cap(l.block) < l.most {
-		l.block = make([]byte, l.most)
-	}
-	out, err := lz4.UncompressBlock(data, l.block[:l.most])
+	// Go's clients announce blocks of 4 MiB however little they send.
+	room := min(l.most, n*lz4MaxRatio)
+	l.block = slices.Grow(l.block[:0], room)
+	out, err := lz4.UncompressBlock(data, l.block[:room])
 	if err != nil {
 		return errLz4
 	}
