@@ -279,7 +279,7 @@ func TestForeignAppend(t *testing.T) {
 		}
 		time.Sleep(2 * reloadPause)
 		synctest.Wait()
-		r.wantOffset(0, 6)
+		r.wantOffset(0, 5) // what was refused has not taken effect
 		r.wantOffset(1, 77)
 		if err := r.commit(7); err != nil {
 			r.Errorf("commit after loading again: %v", err)

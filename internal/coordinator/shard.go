@@ -214,6 +214,10 @@ func (s *shard[C, S, R]) Resign(int32) { s.resign = true }
 // Append is statemachine.Log's: records go into one batch, or, unless atomic, into
 // as many as their size demands.
 func (s *shard[C, S, R]) Append(_ int32, recs []R, atomic bool) (int64, error) {
+	if end := s.replica.Log().LogEnd(); end != s.end {
+		// What was decided without the records of somebody else must not reach the log.
+		return 0, fmt.Errorf("the log ends at offset %d instead of %d: somebody else has written to it", end, s.end)
+	}
 	limit := int(s.replica.Log().Config().MaxMessageBytes)
 	for first := true; len(recs) > 0; first = false {
 		e := s.rt.o.Codec.Envelope(&recs[0])
@@ -270,7 +274,7 @@ func (s *shard[C, S, R]) append(b batch.Batch, e Envelope, first bool) error {
 	case err != nil:
 		return fmt.Errorf("%w: %w", statemachine.ErrRefused, err)
 	case a.FirstOffset != s.end || a.LeaderEpoch != s.epoch:
-		// Somebody else has written to the topic: our state is not what it tells.
+		// Somebody else has written to the topic just now: our state is not what it tells.
 		return fmt.Errorf("appended at offset %d in epoch %d instead of offset %d in epoch %d", a.FirstOffset, a.LeaderEpoch, s.end, s.epoch)
 	}
 	s.end = a.LastOffset + 1
