@@ -1,7 +1,7 @@
 // Package client connects command-line tools to a cluster, Weir's or Apache Kafka's: they are plain Kafka clients.
 //
 //	client.go      Connect, and requests to a broker, to the controller, to all brokers
-//	topics.go      topics, patterns of names, reassignments
+//	topics.go      topics, patterns of names, reassignments; partition.go: the name of a partition
 //	configs.go     settings of topics, brokers and others
 //	properties.go  --command-config: the keys of Apache Kafka's clients, as settings of ours
 //	settings.go    reads such settings one by one, checks them, and knows those that mean nothing to us

@@ -57,11 +57,11 @@ func offsets(ctx context.Context, e *cli.Env, c *client.Client, g group.Consumer
 		return v, err
 	}
 	type row struct {
-		group.Partition
+		client.Partition
 		member *group.Member
 	}
 	var rows []row
-	seen := map[group.Partition]bool{}
+	seen := map[client.Partition]bool{}
 	for _, m := range bySize(g.Members) {
 		for _, p := range m.Assigned {
 			rows, seen[p] = append(rows, row{p, &m}), true
@@ -74,7 +74,7 @@ func offsets(ctx context.Context, e *cli.Env, c *client.Client, g group.Consumer
 		}
 	}
 	slices.SortFunc(rows[rest:], func(a, b row) int { return a.Compare(b.Partition) })
-	var ps []group.Partition
+	var ps []client.Partition
 	for p := range seen {
 		ps = append(ps, p)
 	}
@@ -174,7 +174,7 @@ func bySize(members []group.Member) []group.Member {
 	out := slices.Clone(members)
 	slices.SortStableFunc(out, func(a, b group.Member) int { return cmp.Compare(len(b.Assigned), len(a.Assigned)) })
 	for i := range out {
-		out[i].Assigned = slices.SortedFunc(slices.Values(out[i].Assigned), group.Partition.Compare)
+		out[i].Assigned = slices.SortedFunc(slices.Values(out[i].Assigned), client.Partition.Compare)
 	}
 	return out
 }

@@ -100,7 +100,7 @@ func inactive(ctx context.Context, e *cli.Env, c *client.Client, id string) (boo
 }
 
 // scope are the partitions whose offsets are to move.
-func scope(ctx context.Context, c *client.Client, g *cli.Given, target *group.Target, id string, topics []group.Topic) ([]group.Partition, error) {
+func scope(ctx context.Context, c *client.Client, g *cli.Given, target *group.Target, id string, topics []group.Topic) ([]client.Partition, error) {
 	if target.FromFile() {
 		return nil, nil
 	}
@@ -108,7 +108,7 @@ func scope(ctx context.Context, c *client.Client, g *cli.Given, target *group.Ta
 		return group.Scope(ctx, c, topics)
 	}
 	committed, err := group.Committed(ctx, c, id)
-	var out []group.Partition
+	var out []client.Partition
 	for p := range committed {
 		out = append(out, p)
 	}

@@ -68,7 +68,7 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 
 // limit is where a partition is to begin.
 type limit struct {
-	partitionfile.Partition
+	client.Partition
 	offset int64
 }
 
@@ -91,7 +91,7 @@ func read(path string) ([]limit, error) {
 		return nil, cli.Failf("Missing partitions field")
 	}
 	var out []limit
-	var seen []partitionfile.Partition
+	var seen []client.Partition
 	for _, o := range list {
 		p, err := o.Partition()
 		if err != nil {
@@ -111,7 +111,7 @@ func read(path string) ([]limit, error) {
 
 // outcome is what became of one partition.
 type outcome struct {
-	partitionfile.Partition
+	client.Partition
 	low int64
 	err error
 }
@@ -143,14 +143,14 @@ func outcomes(c *client.Client, req *kmsg.DeleteRecordsRequest, resp kmsg.Respon
 	if err != nil {
 		for _, t := range req.Topics {
 			for _, p := range t.Partitions {
-				out = append(out, outcome{partitionfile.Partition{Topic: t.Topic, Partition: p.Partition}, 0, c.Explain("deleteRecords", err)})
+				out = append(out, outcome{client.Partition{Topic: t.Topic, Partition: p.Partition}, 0, c.Explain("deleteRecords", err)})
 			}
 		}
 		return out
 	}
 	for _, t := range resp.(*kmsg.DeleteRecordsResponse).Topics {
 		for _, p := range t.Partitions {
-			out = append(out, outcome{partitionfile.Partition{Topic: t.Topic, Partition: p.Partition}, p.LowWatermark, client.Refused(p.ErrorCode, nil)})
+			out = append(out, outcome{client.Partition{Topic: t.Topic, Partition: p.Partition}, p.LowWatermark, client.Refused(p.ErrorCode, nil)})
 		}
 	}
 	return out

@@ -9,16 +9,16 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/tool/group"
+	"weir/internal/tool/client"
 	"weir/internal/tool/transactions"
 )
 
 // transactions finds those that hang, as kafka-transactions find-hanging does.
 func (r *reader) transactions(ctx context.Context) error {
-	led := map[int32][]group.Partition{}
+	led := map[int32][]client.Partition{}
 	coordinatorDown := false
 	r.partitions(func(t Topic, p Partition) {
-		led[p.Leader] = append(led[p.Leader], group.Partition{Topic: p.Topic, Partition: p.ID})
+		led[p.Leader] = append(led[p.Leader], client.Partition{Topic: p.Topic, Partition: p.ID})
 		coordinatorDown = coordinatorDown || t.Name == "__transaction_state" && !r.alive(p.Leader)
 	})
 	if coordinatorDown {

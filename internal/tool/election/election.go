@@ -94,13 +94,13 @@ func check(g *cli.Given) (unclean bool, err error) {
 }
 
 // partitions are those that the flags mean, nil for all.
-func partitions(g *cli.Given) ([]partitionfile.Partition, error) {
+func partitions(g *cli.Given) ([]client.Partition, error) {
 	if g.Has("all-topic-partitions") {
 		return nil, nil
 	}
 	if g.Has("topic") {
 		n, err := g.Int("partition", 0)
-		return []partitionfile.Partition{{Topic: g.Value("topic"), Partition: int32(n)}}, err
+		return []client.Partition{{Topic: g.Value("topic"), Partition: int32(n)}}, err
 	}
 	file, err := partitionfile.Read(g.Value("path-to-json-file"))
 	if errors.Is(err, partitionfile.ErrJSON) {
@@ -116,7 +116,7 @@ func partitions(g *cli.Given) ([]partitionfile.Partition, error) {
 	if !ok {
 		return nil, cli.Failf(`Replica election data is missing "partitions" field`)
 	}
-	out := []partitionfile.Partition{}
+	out := []client.Partition{}
 	for _, o := range list {
 		p, err := o.Partition()
 		if err != nil {
@@ -130,7 +130,7 @@ func partitions(g *cli.Given) ([]partitionfile.Partition, error) {
 	return out, nil
 }
 
-func elect(ctx context.Context, e *cli.Env, c *client.Client, unclean bool, meant []partitionfile.Partition) error {
+func elect(ctx context.Context, e *cli.Env, c *client.Client, unclean bool, meant []client.Partition) error {
 	req := kmsg.NewPtrElectLeadersRequest()
 	kind := "PREFERRED"
 	if req.TimeoutMillis = c.TimeoutMs(); unclean {
@@ -151,11 +151,11 @@ func elect(ctx context.Context, e *cli.Env, c *client.Client, unclean bool, mean
 	if err := client.Refused(resp.ErrorCode, nil); err != nil {
 		return err
 	}
-	var done, needless []partitionfile.Partition
+	var done, needless []client.Partition
 	var failed []string
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			id := partitionfile.Partition{Topic: t.Topic, Partition: p.Partition}
+			id := client.Partition{Topic: t.Topic, Partition: p.Partition}
 			err := client.Refused(p.ErrorCode, p.ErrorMessage)
 			switch {
 			case err == nil:
@@ -180,9 +180,9 @@ func elect(ctx context.Context, e *cli.Env, c *client.Client, unclean bool, mean
 	return cli.Failf("%d replica(s) could not be elected", len(failed))
 }
 
-func join(list []partitionfile.Partition) string {
+func join(list []client.Partition) string {
 	var out []string
-	for _, p := range hashorder.Map(list, 0, partitionfile.Partition.Hash) {
+	for _, p := range hashorder.Map(list, 0, client.Partition.Hash) {
 		out = append(out, p.String())
 	}
 	return strings.Join(out, ", ")

@@ -29,8 +29,8 @@ type Consumer struct {
 type Member struct {
 	ID, Client, Host string
 	Instance         *string
-	Assigned         []Partition
-	Target           []Partition // what it is to have, in a Modern group
+	Assigned         []client.Partition
+	Target           []client.Partition // what it is to have, in a Modern group
 	Epoch            int32
 }
 
@@ -131,11 +131,11 @@ func fromModern(g *kmsg.ConsumerGroupDescribeResponseGroup) Consumer {
 	return out
 }
 
-func partitions(a kmsg.Assignment) []Partition {
-	var out []Partition
+func partitions(a kmsg.Assignment) []client.Partition {
+	var out []client.Partition
 	for _, t := range a.TopicPartitions {
 		for _, p := range t.Partitions {
-			out = append(out, Partition{t.Topic, p})
+			out = append(out, client.Partition{Topic: t.Topic, Partition: p})
 		}
 	}
 	return out
@@ -158,7 +158,7 @@ func fromClassic(g kmsg.DescribeGroupsResponseGroup) (Consumer, error) {
 			}
 			for _, t := range a.Topics {
 				for _, p := range t.Partitions {
-					member.Assigned = append(member.Assigned, Partition{t.Topic, p})
+					member.Assigned = append(member.Assigned, client.Partition{Topic: t.Topic, Partition: p})
 				}
 			}
 		}

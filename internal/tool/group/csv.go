@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"weir/internal/tool/cli"
+	"weir/internal/tool/client"
 )
 
 // Plan says for groups where their offsets are to go.
@@ -53,7 +54,7 @@ func ReadPlan(file string, groups []string) (Plan, error) {
 		if out[group] == nil {
 			out[group] = Offsets{}
 		}
-		out[group][Partition{fields[0], int32(partition)}] = offset
+		out[group][client.Partition{Topic: fields[0], Partition: int32(partition)}] = offset
 	}
 	return out, nil
 }

@@ -53,7 +53,7 @@ func DeleteOffsets(ctx context.Context, e *cli.Env, c *client.Client, f cli.Form
 
 // deletion is what became of the offset of a partition; of a topic that there is not, the partition is -1.
 type deletion struct {
-	Partition
+	client.Partition
 	err error
 }
 
@@ -72,7 +72,7 @@ func deleteOffsets(ctx context.Context, c *client.Client, id string, topics []To
 			numbers = all(counts[t.Name])
 		}
 		if numbers == nil {
-			out = append(out, deletion{Partition{Topic: t.Name, Partition: -1}, ErrNoPartition})
+			out = append(out, deletion{client.Partition{Topic: t.Name, Partition: -1}, ErrNoPartition})
 			continue
 		}
 		one := kmsg.NewOffsetDeleteRequestTopic()
@@ -81,7 +81,7 @@ func deleteOffsets(ctx context.Context, c *client.Client, id string, topics []To
 			part := kmsg.NewOffsetDeleteRequestTopicPartition()
 			part.Partition = n
 			one.Partitions = append(one.Partitions, part)
-			out = append(out, deletion{Partition: Partition{Topic: t.Name, Partition: n}})
+			out = append(out, deletion{Partition: client.Partition{Topic: t.Name, Partition: n}})
 		}
 		req.Topics = append(req.Topics, one)
 	}
@@ -94,10 +94,10 @@ func deleteOffsets(ctx context.Context, c *client.Client, id string, topics []To
 		return nil, nil, err
 	}
 	refused := client.Refused(resp.ErrorCode, nil)
-	answers := map[Partition]error{}
+	answers := map[client.Partition]error{}
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			answers[Partition{Topic: t.Topic, Partition: p.Partition}] = client.Refused(p.ErrorCode, nil)
+			answers[client.Partition{Topic: t.Topic, Partition: p.Partition}] = client.Refused(p.ErrorCode, nil)
 		}
 	}
 	for i := range out {

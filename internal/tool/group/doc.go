@@ -1,7 +1,7 @@
 // Package group is what the tools about groups share: what a group is and what it has committed, which partitions a command
 // means, and to where their offsets are to go.
 //
-//	partition.go  a partition, and the order in which Apache Kafka's tools print them
+//	partition.go  the order in which Apache Kafka's tools print partitions
 //	consumer.go   consumer groups of both protocols: state, members, assignments
 //	offsets.go    first and last offsets of partitions, and those of times; what groups have committed
 //	scope.go      --topic t:0,1 and --all-topics

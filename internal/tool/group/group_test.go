@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weir/internal/tool/client"
 )
 
 func TestTime(t *testing.T) {
@@ -32,11 +34,11 @@ func TestReadPlan(t *testing.T) {
 		return ReadPlan(file, groups)
 	}
 	plan, err := read("t,0,5\nt,1,7\n", "g")
-	if err != nil || plan["g"][Partition{"t", 1}] != 7 || len(plan["g"]) != 2 {
+	if err != nil || plan["g"][client.Partition{Topic: "t", Partition: 1}] != 7 || len(plan["g"]) != 2 {
 		t.Errorf("three columns: %v, %v", plan, err)
 	}
 	plan, err = read("g,t,0,5\nh,t,0,6\nother,t,0,7\n", "g", "h")
-	if err != nil || plan["h"][Partition{"t", 0}] != 6 || len(plan) != 2 {
+	if err != nil || plan["h"][client.Partition{Topic: "t", Partition: 0}] != 6 || len(plan) != 2 {
 		t.Errorf("four columns: %v, %v", plan, err)
 	}
 	for text, want := range map[string]string{

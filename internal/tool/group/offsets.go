@@ -19,11 +19,11 @@ const (
 )
 
 // Offsets are offsets of partitions.
-type Offsets map[Partition]int64
+type Offsets map[client.Partition]int64
 
 // ListOffsets asks the leaders where partitions end, begin, or which offset has the first record of a time (milliseconds) or
 // later; -1 without one. Partitions that cannot be asked are missing from the answer and have their reason in the second.
-func ListOffsets(ctx context.Context, c *client.Client, ps []Partition, at int64) (Offsets, map[Partition]error, error) {
+func ListOffsets(ctx context.Context, c *client.Client, ps []client.Partition, at int64) (Offsets, map[client.Partition]error, error) {
 	if len(ps) == 0 {
 		return Offsets{}, nil, nil
 	}
@@ -43,19 +43,19 @@ func ListOffsets(ctx context.Context, c *client.Client, ps []Partition, at int64
 		part.Partition, part.Timestamp = p.Partition, at
 		req.Topics[i].Partitions = append(req.Topics[i].Partitions, part)
 	}
-	out, failed := Offsets{}, map[Partition]error{}
+	out, failed := Offsets{}, map[client.Partition]error{}
 	for _, shard := range c.RequestSharded(ctx, req) {
 		if shard.Err != nil {
 			for _, t := range shard.Req.(*kmsg.ListOffsetsRequest).Topics {
 				for _, p := range t.Partitions {
-					failed[Partition{Topic: t.Topic, Partition: p.Partition}] = c.Explain("listOffsets", shard.Err)
+					failed[client.Partition{Topic: t.Topic, Partition: p.Partition}] = c.Explain("listOffsets", shard.Err)
 				}
 			}
 			continue
 		}
 		for _, t := range shard.Resp.(*kmsg.ListOffsetsResponse).Topics {
 			for _, p := range t.Partitions {
-				at := Partition{Topic: t.Topic, Partition: p.Partition}
+				at := client.Partition{Topic: t.Topic, Partition: p.Partition}
 				if err := client.Refused(p.ErrorCode, nil); err != nil {
 					failed[at] = err
 					continue
@@ -68,7 +68,7 @@ func ListOffsets(ctx context.Context, c *client.Client, ps []Partition, at int64
 }
 
 // Available is ListOffsets for those who show what there is: a hint says why some are missing.
-func Available(ctx context.Context, e *cli.Env, c *client.Client, ps []Partition, at int64) (Offsets, error) {
+func Available(ctx context.Context, e *cli.Env, c *client.Client, ps []client.Partition, at int64) (Offsets, error) {
 	offsets, failed, err := ListOffsets(ctx, c, ps, at)
 	if err == nil && len(failed) > 0 {
 		first := Sorted(failed)[0]
@@ -78,7 +78,7 @@ func Available(ctx context.Context, e *cli.Env, c *client.Client, ps []Partition
 }
 
 // Known is ListOffsets for those who need all of them.
-func Known(ctx context.Context, c *client.Client, ps []Partition, at int64) (Offsets, error) {
+func Known(ctx context.Context, c *client.Client, ps []client.Partition, at int64) (Offsets, error) {
 	offsets, failed, err := ListOffsets(ctx, c, ps, at)
 	if err != nil {
 		return nil, err
@@ -98,19 +98,19 @@ type Commit struct {
 }
 
 // Committed are the offsets that a group has committed.
-func Committed(ctx context.Context, c *client.Client, group string) (map[Partition]Commit, error) {
+func Committed(ctx context.Context, c *client.Client, group string) (map[client.Partition]Commit, error) {
 	all, err := c.Admin.FetchOffsets(ctx, group)
 	if err != nil {
 		return nil, c.Explain("listConsumerGroupOffsets", err)
 	}
-	out := map[Partition]Commit{}
+	out := map[client.Partition]Commit{}
 	for topic, ps := range all {
 		for n, o := range ps {
 			if o.Err != nil {
 				return nil, fmt.Errorf("%s-%d: %w", topic, n, o.Err)
 			}
 			if o.At >= 0 {
-				out[Partition{topic, n}] = Commit{o.At, o.LeaderEpoch}
+				out[client.Partition{Topic: topic, Partition: n}] = Commit{o.At, o.LeaderEpoch}
 			}
 		}
 	}

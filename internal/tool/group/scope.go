@@ -45,12 +45,12 @@ func ParseTopics(values []string) ([]Topic, error) {
 var ErrNoPartition = errors.New("This server does not host this topic-partition.") //nolint:staticcheck // Apache Kafka's words
 
 // Scope are the partitions that topics stand for. It is an error when one does not exist.
-func Scope(ctx context.Context, c *client.Client, topics []Topic) ([]Partition, error) {
+func Scope(ctx context.Context, c *client.Client, topics []Topic) ([]client.Partition, error) {
 	counts, err := Counts(ctx, c, topics)
 	if err != nil {
 		return nil, err
 	}
-	var out []Partition
+	var out []client.Partition
 	var missing []string
 	for _, t := range topics {
 		count, ok := counts[t.Name]
@@ -59,11 +59,11 @@ func Scope(ctx context.Context, c *client.Client, topics []Topic) ([]Partition, 
 		}
 		for n := range count {
 			if t.Partitions == nil {
-				out = append(out, Partition{t.Name, n})
+				out = append(out, client.Partition{Topic: t.Name, Partition: n})
 			}
 		}
 		for _, n := range t.Partitions {
-			p := Partition{t.Name, n}
+			p := client.Partition{Topic: t.Name, Partition: n}
 			if out = append(out, p); n < 0 || n >= count {
 				missing = append(missing, p.String())
 			}

@@ -68,7 +68,7 @@ func ParseTarget(g *cli.Given, groups []string, now time.Time) (*Target, error) 
 func (t *Target) FromFile() bool { return t.plan != nil }
 
 // Resolve finds the new offsets for partitions of a group; from a file, those of the partitions that it names.
-func (t *Target) Resolve(ctx context.Context, c *client.Client, group string, ps []Partition) (Offsets, error) {
+func (t *Target) Resolve(ctx context.Context, c *client.Client, group string, ps []client.Partition) (Offsets, error) {
 	if t.FromFile() {
 		ps = nil
 		for p := range t.plan[group] {
@@ -95,7 +95,7 @@ func (t *Target) Resolve(ctx context.Context, c *client.Client, group string, ps
 		return nil, err
 	}
 	wanted := Offsets{}
-	var without []Partition
+	var without []client.Partition
 	for _, p := range ps {
 		if at, ok := committed[p]; ok {
 			wanted[p] = at.Offset + t.n // n is 0 for to-current
@@ -118,12 +118,12 @@ func (t *Target) Resolve(ctx context.Context, c *client.Client, group string, ps
 }
 
 // since are the first offsets of a time or later. Where there is no such record, it is the end.
-func (t *Target) since(ctx context.Context, c *client.Client, ps []Partition) (Offsets, error) {
+func (t *Target) since(ctx context.Context, c *client.Client, ps []client.Partition) (Offsets, error) {
 	out, err := Known(ctx, c, ps, t.n)
 	if err != nil {
 		return nil, err
 	}
-	var without []Partition
+	var without []client.Partition
 	for _, p := range AsPrinted(slices.Clone(ps)) {
 		if out[p] < 0 {
 			without = append(without, p)
@@ -138,7 +138,7 @@ func (t *Target) since(ctx context.Context, c *client.Client, ps []Partition) (O
 }
 
 // bounded moves offsets that are not there to the nearest that is.
-func (t *Target) bounded(ctx context.Context, c *client.Client, wanted Offsets, ps []Partition) (Offsets, error) {
+func (t *Target) bounded(ctx context.Context, c *client.Client, wanted Offsets, ps []client.Partition) (Offsets, error) {
 	first, err := Known(ctx, c, ps, Earliest)
 	if err != nil {
 		return nil, err

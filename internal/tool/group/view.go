@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"weir/internal/tool/cli"
+	"weir/internal/tool/client"
 )
 
 // View is one way to describe a group: a table for each, or all in one as data.
@@ -67,10 +68,10 @@ func Show(e *cli.Env, f cli.Format, kind string, views []View) error {
 }
 
 // Assignment writes partitions as "a:0,1;b:0".
-func Assignment(ps []Partition) string {
+func Assignment(ps []client.Partition) string {
 	var b strings.Builder
 	topic := ""
-	for i, p := range slices.SortedFunc(slices.Values(ps), Partition.Compare) {
+	for i, p := range slices.SortedFunc(slices.Values(ps), client.Partition.Compare) {
 		switch {
 		case i == 0:
 			b.WriteString(p.Topic + ":")

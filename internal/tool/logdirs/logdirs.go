@@ -14,7 +14,6 @@ import (
 	"weir/internal/group/hashorder"
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
-	"weir/internal/tool/partitionfile"
 )
 
 func syntax() *cli.Jopt {
@@ -61,7 +60,7 @@ type (
 		OffsetLag int64  `json:"offsetLag"`
 		IsFuture  bool   `json:"isFuture"`
 
-		id partitionfile.Partition
+		id client.Partition
 	}
 )
 
@@ -151,7 +150,7 @@ func ask(ctx context.Context, c *client.Client, id int32, topics []string) (brok
 		}
 		for _, t := range d.Topics {
 			for _, p := range t.Partitions {
-				id := partitionfile.Partition{Topic: t.Topic, Partition: p.Partition}
+				id := client.Partition{Topic: t.Topic, Partition: p.Partition}
 				one.Partitions = append(one.Partitions, replica{id.String(), p.Size, p.OffsetLag, p.IsFuture, id})
 			}
 		}

@@ -12,8 +12,8 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/group/hashorder"
 	"weir/internal/tool/cli"
+	"weir/internal/tool/client"
 )
 
 // ErrJSON is what text without meaning leads to. What the tools say then differs.
@@ -165,29 +165,18 @@ func (o Object) Texts(name string) ([]string, error) {
 	return out, err
 }
 
-// Partition is a partition of a topic.
-type Partition struct {
-	Topic     string
-	Partition int32
-}
-
-func (p Partition) String() string { return p.Topic + "-" + strconv.Itoa(int(p.Partition)) }
-
-// Hash is that of Apache Kafka's TopicPartition, whose tables say in which order its tools print.
-func (p Partition) Hash() int32 { return 31*(31+p.Partition) + hashorder.String(p.Topic) }
-
 // Partition is the partition that an object names.
-func (o Object) Partition() (Partition, error) {
+func (o Object) Partition() (client.Partition, error) {
 	topic, err := o.Text("topic")
 	if err != nil {
-		return Partition{}, err
+		return client.Partition{}, err
 	}
 	n, err := o.integer("partition", 32)
-	return Partition{topic, int32(n)}, err
+	return client.Partition{Topic: topic, Partition: int32(n)}, err
 }
 
 // Duplicates are the partitions that a list has more than once.
-func Duplicates(list []Partition) []string {
+func Duplicates(list []client.Partition) []string {
 	var out []string
 	for i, p := range list {
 		if slices.Contains(list[:i], p) && !slices.Contains(out, p.String()) {

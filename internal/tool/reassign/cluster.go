@@ -10,7 +10,6 @@ import (
 
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
-	"weir/internal/tool/partitionfile"
 )
 
 // brokers are those that live, sorted by id.
@@ -32,19 +31,19 @@ func ids(brokers []kmsg.DescribeClusterResponseBroker) []int32 {
 }
 
 // now says where the partitions of these topics stand; an unknown topic is an error.
-func (t *tool) now(ctx context.Context, topics []string) (map[partitionfile.Partition][]int32, error) {
+func (t *tool) now(ctx context.Context, topics []string) (map[client.Partition][]int32, error) {
 	all, err := t.AllTopics(ctx, true)
 	if err != nil {
 		return nil, err
 	}
-	out := map[partitionfile.Partition][]int32{}
+	out := map[client.Partition][]int32{}
 	for _, name := range topics {
 		i := slices.IndexFunc(all, func(m kmsg.MetadataResponseTopic) bool { return *m.Topic == name })
 		if i < 0 {
 			return nil, cli.Failf("Topic %s not found.", name)
 		}
 		for _, p := range all[i].Partitions {
-			out[partitionfile.Partition{Topic: name, Partition: p.Partition}] = p.Replicas
+			out[client.Partition{Topic: name, Partition: p.Partition}] = p.Replicas
 		}
 	}
 	return out, nil
@@ -61,7 +60,7 @@ func topicsOf(assignments []assignment) []string {
 
 // move is a reassignment under way.
 type move struct {
-	partitionfile.Partition
+	client.Partition
 	replicas, adding, removing []int32
 }
 
@@ -78,7 +77,7 @@ func (t *tool) moves(ctx context.Context) ([]move, error) {
 	var out []move
 	for _, m := range topics {
 		for _, p := range m.Partitions {
-			out = append(out, move{partitionfile.Partition{Topic: m.Topic, Partition: p.Partition}, p.Replicas, p.AddingReplicas, p.RemovingReplicas})
+			out = append(out, move{client.Partition{Topic: m.Topic, Partition: p.Partition}, p.Replicas, p.AddingReplicas, p.RemovingReplicas})
 		}
 	}
 	slices.SortFunc(out, func(a, b move) int {
@@ -87,7 +86,7 @@ func (t *tool) moves(ctx context.Context) ([]move, error) {
 	return out, nil
 }
 
-func find(moves []move, of partitionfile.Partition) (move, bool) {
+func find(moves []move, of client.Partition) (move, bool) {
 	i := slices.IndexFunc(moves, func(m move) bool { return m.Partition == of })
 	if i < 0 {
 		return move{}, false
@@ -97,7 +96,7 @@ func find(moves []move, of partitionfile.Partition) (move, bool) {
 
 // replica is a partition on a broker.
 type replica struct {
-	partitionfile.Partition
+	client.Partition
 	broker int32
 }
 
@@ -118,7 +117,7 @@ func (t *tool) logDirStates(ctx context.Context, brokers []int32) (map[replica]l
 		for _, d := range resp.Dirs {
 			for _, topic := range d.Topics {
 				for _, p := range topic.Partitions {
-					r := replica{partitionfile.Partition{Topic: topic.Topic, Partition: p.Partition}, id}
+					r := replica{client.Partition{Topic: topic.Topic, Partition: p.Partition}, id}
 					s := out[r]
 					if p.IsFuture {
 						s.next, s.nextSize = d.Dir, p.Size
@@ -134,14 +133,14 @@ func (t *tool) logDirStates(ctx context.Context, brokers []int32) (map[replica]l
 }
 
 // assignments says where partitions stand, with directories.
-func (t *tool) assignments(ctx context.Context, now map[partitionfile.Partition][]int32, of []partitionfile.Partition) ([]assignment, error) {
+func (t *tool) assignments(ctx context.Context, now map[client.Partition][]int32, of []client.Partition) ([]assignment, error) {
 	live, err := t.brokers(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var involved []int32
 	for _, id := range ids(live) {
-		if slices.ContainsFunc(of, func(p partitionfile.Partition) bool { return slices.Contains(now[p], id) }) {
+		if slices.ContainsFunc(of, func(p client.Partition) bool { return slices.Contains(now[p], id) }) {
 			involved = append(involved, id)
 		}
 	}

@@ -13,7 +13,6 @@ import (
 
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
-	"weir/internal/tool/partitionfile"
 )
 
 // defaultTimeoutMs is how long --execute waits for directories to be taken.
@@ -107,8 +106,8 @@ func (t *tool) before(ctx context.Context, wanted []assignment) ([]assignment, [
 	return now, moves, err
 }
 
-func partitions(assignments []assignment) []partitionfile.Partition {
-	var out []partitionfile.Partition
+func partitions(assignments []assignment) []client.Partition {
+	var out []client.Partition
 	for _, p := range assignments {
 		out = append(out, p.Partition)
 	}

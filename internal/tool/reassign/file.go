@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"weir/internal/tool/cli"
+	"weir/internal/tool/client"
 	"weir/internal/tool/partitionfile"
 )
 
@@ -16,7 +17,7 @@ const anywhere = "any"
 
 // assignment is where a partition stands or is to stand. Each replica has a directory, when they are known.
 type assignment struct {
-	partitionfile.Partition
+	client.Partition
 	replicas []int32
 	dirs     []string
 }
@@ -38,7 +39,7 @@ func readAssignments(path string) ([]assignment, error) {
 		return nil, err
 	}
 	var out []assignment
-	var seen []partitionfile.Partition
+	var seen []client.Partition
 	for _, o := range list {
 		p, err := readAssignment(o)
 		if err != nil {

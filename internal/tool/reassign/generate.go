@@ -12,7 +12,7 @@ import (
 	"weir/internal/controller/placement"
 	"weir/internal/rng"
 	"weir/internal/tool/cli"
-	"weir/internal/tool/partitionfile"
+	"weir/internal/tool/client"
 )
 
 // generate spreads each topic evenly over the brokers.
@@ -102,7 +102,7 @@ func propose(current []assignment, targets []placement.Broker) ([]assignment, er
 			return nil, err
 		}
 		for i, replicas := range placed {
-			id := partitionfile.Partition{Topic: current[start].Topic, Partition: current[start+i].Partition.Partition}
+			id := client.Partition{Topic: current[start].Topic, Partition: current[start+i].Partition.Partition}
 			out = append(out, assignment{id, replicas, slices.Repeat([]string{anywhere}, factor)})
 			for j := range targets {
 				if slices.Contains(replicas, targets[j].ID) {

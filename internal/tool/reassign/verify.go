@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weir/internal/tool/cli"
-	"weir/internal/tool/partitionfile"
+	"weir/internal/tool/client"
 )
 
 // every is how often --wait looks.
@@ -122,7 +122,7 @@ const (
 )
 
 // add tells of the move of a partition (broker is nil), or of its replica on a broker.
-func (s *status) add(p partitionfile.Partition, broker any, state, format string, args ...any) {
+func (s *status) add(p client.Partition, broker any, state, format string, args ...any) {
 	if state == inProgress || state == missing {
 		s.moving++
 	}

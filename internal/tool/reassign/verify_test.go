@@ -3,11 +3,11 @@ package reassign
 import (
 	"testing"
 
-	"weir/internal/tool/partitionfile"
+	"weir/internal/tool/client"
 )
 
 func TestBytesLeft(t *testing.T) {
-	p := partitionfile.Partition{Topic: "t"}
+	p := client.Partition{Topic: "t"}
 	wanted := []assignment{{p, []int32{1, 2, 3}, []string{"/b", anywhere, anywhere}}}
 	moves := []move{{Partition: p, replicas: []int32{1, 2, 3}, adding: []int32{2, 3}}}
 	dirs := map[replica]logDirState{{p, 1}: {now: "/a", size: 100, next: "/b", nextSize: 95}, {p, 2}: {now: "/a", size: 30}}

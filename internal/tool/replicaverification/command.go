@@ -90,13 +90,13 @@ func choose(ctx context.Context, c *client.Client, wanted func(topic string) boo
 		return nil, err
 	}
 	var out []*partition
-	var names []group.Partition
+	var names []client.Partition
 	for _, t := range topics {
 		if !wanted(*t.Topic) {
 			continue
 		}
 		for _, described := range t.Partitions {
-			p := &partition{name: group.Partition{Topic: *t.Topic, Partition: described.Partition}, topicID: t.TopicID}
+			p := &partition{name: client.Partition{Topic: *t.Topic, Partition: described.Partition}, topicID: t.TopicID}
 			for _, broker := range slices.Sorted(slices.Values(described.Replicas)) {
 				p.replicas = append(p.replicas, &replica{broker: broker})
 			}

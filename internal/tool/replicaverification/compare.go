@@ -5,12 +5,12 @@ import (
 	"fmt"
 
 	"weir/internal/batch"
-	"weir/internal/tool/group"
+	"weir/internal/tool/client"
 )
 
 // partition is a partition under verification.
 type partition struct {
-	name     group.Partition
+	name     client.Partition
 	topicID  [16]byte
 	offset   int64 // everything before it has been compared
 	replicas []*replica

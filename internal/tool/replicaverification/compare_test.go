@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"weir/internal/batch"
-	"weir/internal/tool/group"
+	"weir/internal/tool/client"
 )
 
 // logOf has a batch for each word and in it a record for each letter.
@@ -44,7 +44,7 @@ func TestCompare(t *testing.T) {
 		"other batches": {replica{records: logOf("ab cde"), highWatermark: 5}, 2, 3, "replica 1's offset 3 doesn't match replica 0's offset 4"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := partition{name: group.Partition{Topic: "t"}, replicas: []*replica{{broker: 1, records: whole, highWatermark: 5}, &c.follower}}
+			p := partition{name: client.Partition{Topic: "t"}, replicas: []*replica{{broker: 1, records: whole, highWatermark: 5}, &c.follower}}
 			said := ""
 			if err := p.compare(func(format string, args ...any) { said += fmt.Sprintf(format, args...) }); err != nil {
 				said += err.Error()

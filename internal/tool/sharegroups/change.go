@@ -123,7 +123,7 @@ func reset(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) erro
 	return group.PrintPlan(e, g, []string{id}, group.Plan{id: offsets}, group.PlanColumns())
 }
 
-func scope(ctx context.Context, c *client.Client, g *cli.Given, id string, topics []group.Topic) ([]group.Partition, error) {
+func scope(ctx context.Context, c *client.Client, g *cli.Given, id string, topics []group.Topic) ([]client.Partition, error) {
 	if !g.Has("all-topics") {
 		return group.Scope(ctx, c, topics)
 	}

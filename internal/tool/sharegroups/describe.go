@@ -110,7 +110,7 @@ func offsets(ctx context.Context, c *client.Client, id string, verbose bool) (gr
 }
 
 // startOffsets says from where a group reads partitions.
-func startOffsets(ctx context.Context, c *client.Client, id string) (map[group.Partition]kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition, error) {
+func startOffsets(ctx context.Context, c *client.Client, id string) (map[client.Partition]kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition, error) {
 	req := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
 	one := kmsg.NewDescribeShareGroupOffsetsRequestGroup()
 	one.GroupID = id // without topics: all
@@ -119,7 +119,7 @@ func startOffsets(ctx context.Context, c *client.Client, id string) (map[group.P
 	if err != nil {
 		return nil, err
 	}
-	out := map[group.Partition]kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition{}
+	out := map[client.Partition]kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition{}
 	for _, g := range resp.Groups {
 		if err := client.Refused(g.ErrorCode, g.ErrorMessage); err != nil {
 			return nil, err
@@ -129,7 +129,7 @@ func startOffsets(ctx context.Context, c *client.Client, id string) (map[group.P
 				if err := client.Refused(p.ErrorCode, p.ErrorMessage); err != nil {
 					return nil, fmt.Errorf("%s-%d: %w", t.Topic, p.Partition, err)
 				}
-				out[group.Partition{Topic: t.Topic, Partition: p.Partition}] = p
+				out[client.Partition{Topic: t.Topic, Partition: p.Partition}] = p
 			}
 		}
 	}
@@ -145,10 +145,10 @@ func members(g shared, verbose bool) group.View {
 		Data: cli.Table{Columns: []string{"group", "consumerId", "host", "clientId", "partitions", "memberEpoch", "assignment"}},
 	}
 	for _, m := range g.Members {
-		var ps []group.Partition
+		var ps []client.Partition
 		for _, t := range m.Assignment.TopicPartitions {
 			for _, n := range t.Partitions {
-				ps = append(ps, group.Partition{Topic: t.Topic, Partition: n})
+				ps = append(ps, client.Partition{Topic: t.Topic, Partition: n})
 			}
 		}
 		v.Add(g.GroupID, m.MemberID, m.ClientHost, m.ClientID, len(ps), m.MemberEpoch, group.Assignment(ps))

@@ -78,9 +78,9 @@ func isSource(app *application, topic string) bool {
 }
 
 // inputs are the partitions of source topics for which the application has committed offsets.
-func inputs(ctx context.Context, c *client.Client, app *application) ([]group.Partition, error) {
+func inputs(ctx context.Context, c *client.Client, app *application) ([]client.Partition, error) {
 	committed, err := group.Committed(ctx, c, app.Group)
-	return slices.DeleteFunc(group.Sorted(committed), func(p group.Partition) bool { return !isSource(app, p.Topic) }), err
+	return slices.DeleteFunc(group.Sorted(committed), func(p client.Partition) bool { return !isSource(app, p.Topic) }), err
 }
 
 func removeOffsets(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, id string) error {
@@ -152,7 +152,7 @@ func reset(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids 
 }
 
 // scope are the partitions whose offsets are to move, or why none of this group's can.
-func scope(ctx context.Context, c *client.Client, g *cli.Given, app *application) (ps []group.Partition, refusal string, err error) {
+func scope(ctx context.Context, c *client.Client, g *cli.Given, app *application) (ps []client.Partition, refusal string, err error) {
 	if len(app.Members) > 0 {
 		return nil, fmt.Sprintf("Assignments can only be reset if the group '%s' is inactive, but the current state is %s.", app.Group, app.State), nil
 	}
@@ -165,7 +165,7 @@ func scope(ctx context.Context, c *client.Client, g *cli.Given, app *application
 		return nil, "", err
 	}
 	ps, err = group.Scope(ctx, c, topics)
-	if slices.ContainsFunc(ps, func(p group.Partition) bool { return !slices.Contains(read, p) }) {
+	if slices.ContainsFunc(ps, func(p client.Partition) bool { return !slices.Contains(read, p) }) {
 		refusal = fmt.Sprintf("One or more topics are not part of the group '%s'.", app.Group)
 	}
 	return ps, refusal, err

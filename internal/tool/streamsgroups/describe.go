@@ -123,17 +123,17 @@ func lags(ctx context.Context, e *cli.Env, c *client.Client, app *application, v
 }
 
 // activePartitions are what the active tasks of all members read.
-func activePartitions(app *application) []group.Partition {
+func activePartitions(app *application) []client.Partition {
 	sources := map[string][]string{}
 	for _, s := range app.Topology.Subtopologies {
 		sources[s.SubtopologyID] = slices.Concat(s.SourceTopics, names(s.RepartitionSourceTopics))
 	}
-	read := map[group.Partition]bool{}
+	read := map[client.Partition]bool{}
 	for _, m := range app.Members {
 		for _, tasks := range m.Assignment.ActiveTasks {
 			for _, topic := range sources[tasks.SubtopologyID] {
 				for _, n := range tasks.Partitions {
-					read[group.Partition{Topic: topic, Partition: n}] = true
+					read[client.Partition{Topic: topic, Partition: n}] = true
 				}
 			}
 		}
@@ -182,7 +182,7 @@ func assignment(prefix string, a kmsg.StreamsAssignment) string {
 			b.WriteString(prefix + role + ": ")
 		}
 		for _, tasks := range all {
-			fmt.Fprintf(&b, "%s:[%s]; ", tasks.SubtopologyID, group.Numbers(tasks.Partitions))
+			fmt.Fprintf(&b, "%s:[%s]; ", tasks.SubtopologyID, cli.Join(tasks.Partitions, ","))
 		}
 	}
 	write("ACTIVE", a.ActiveTasks)

@@ -69,21 +69,21 @@ func seek(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, targe
 }
 
 // found are the partitions of those topics that there are, and the names of the others.
-func found(names []string, topics map[string]int32) (ps []group.Partition, missing []string) {
+func found(names []string, topics map[string]int32) (ps []client.Partition, missing []string) {
 	for _, t := range names {
 		count, ok := topics[t]
 		if !ok {
 			missing = append(missing, t)
 		}
 		for n := range count {
-			ps = append(ps, group.Partition{Topic: t, Partition: n})
+			ps = append(ps, client.Partition{Topic: t, Partition: n})
 		}
 	}
 	return ps, missing
 }
 
 // positions are the new offsets of the input.
-func positions(ctx context.Context, e *cli.Env, c *client.Client, target *group.Target, id string, ps []group.Partition) (group.Offsets, error) {
+func positions(ctx context.Context, e *cli.Env, c *client.Client, target *group.Target, id string, ps []client.Partition) (group.Offsets, error) {
 	if len(ps) == 0 {
 		return group.Offsets{}, nil
 	}
@@ -91,7 +91,7 @@ func positions(ctx context.Context, e *cli.Env, c *client.Client, target *group.
 	if err != nil {
 		return nil, err
 	}
-	maps.DeleteFunc(offsets, func(p group.Partition, _ int64) bool { return !slices.Contains(ps, p) }) // a file may name others
+	maps.DeleteFunc(offsets, func(p client.Partition, _ int64) bool { return !slices.Contains(ps, p) }) // a file may name others
 	e.Printf("Following input topics offsets will be reset to (for consumer group %s)\n", id)
 	for _, text := range slices.Concat(target.Moved, target.Clamped) {
 		e.Println(text)

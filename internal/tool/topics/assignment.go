@@ -32,17 +32,9 @@ func parseAssignment(text string) ([][]int32, error) {
 			replicas = append(replicas, int32(id))
 		}
 		if i > 0 && len(replicas) != len(out[0]) {
-			return nil, cli.Failf("Partition %d has different replication factor: [%s]", i, list(replicas, ", "))
+			return nil, cli.Failf("Partition %d has different replication factor: [%s]", i, cli.Join(replicas, ", "))
 		}
 		out = append(out, replicas)
 	}
 	return out, nil
-}
-
-func list(ids []int32, separator string) string {
-	words := make([]string, len(ids))
-	for i, id := range ids {
-		words[i] = strconv.Itoa(int(id))
-	}
-	return strings.Join(words, separator)
 }

@@ -290,11 +290,11 @@ func (t *topic) line(b *bytes.Buffer, p kmsg.DescribeTopicPartitionsResponseTopi
 	if p.LeaderID >= 0 {
 		leader = strconv.Itoa(int(p.LeaderID))
 	}
-	fmt.Fprintf(b, "\tTopic: %s\tPartition: %d\tLeader: %s\tReplicas: %s\tIsr: %s", t.name, p.Partition, leader, list(p.Replicas, ","), list(p.ISR, ","))
+	fmt.Fprintf(b, "\tTopic: %s\tPartition: %d\tLeader: %s\tReplicas: %s\tIsr: %s", t.name, p.Partition, leader, cli.Join(p.Replicas, ","), cli.Join(p.ISR, ","))
 	if m, ok := t.moves[p.Partition]; ok {
-		fmt.Fprintf(b, "\tAdding Replicas: %s\tRemoving Replicas: %s", list(m.AddingReplicas, ","), list(m.RemovingReplicas, ","))
+		fmt.Fprintf(b, "\tAdding Replicas: %s\tRemoving Replicas: %s", cli.Join(m.AddingReplicas, ","), cli.Join(m.RemovingReplicas, ","))
 	}
-	eligible, last := list(p.EligibleLeaderReplicas, ","), list(p.LastKnownELR, ",")
+	eligible, last := cli.Join(p.EligibleLeaderReplicas, ","), cli.Join(p.LastKnownELR, ",")
 	if t.noELR {
 		eligible, last = "N/A", "N/A"
 	}

@@ -10,7 +10,6 @@ import (
 
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
-	"weir/internal/tool/group"
 )
 
 // together refuses flags that do not go together, before anything is connected.
@@ -39,11 +38,11 @@ func together(s *cli.Argparse, p *cli.Parsed) error {
 
 // abort writes the marker that a coordinator should have written.
 func abort(ctx context.Context, c *client.Client, p *cli.Parsed) error {
-	at := group.Partition{Topic: p.Value("topic"), Partition: p.Number("partition")}
+	at := client.Partition{Topic: p.Value("topic"), Partition: p.Number("partition")}
 	marker := kmsg.NewWriteTxnMarkersRequestMarker()
 	marker.ProducerID, marker.ProducerEpoch, marker.CoordinatorEpoch = p.Long("producer-id"), int16(p.Number("producer-epoch")), p.Number("coordinator-epoch")
 	if p.Has("start-offset") {
-		found, err := producers(ctx, c, -1, []group.Partition{at})
+		found, err := producers(ctx, c, -1, []client.Partition{at})
 		if err != nil {
 			return err
 		}

@@ -10,7 +10,6 @@ import (
 
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
-	"weir/internal/tool/group"
 )
 
 // DefaultMaxTimeout is the default of transaction.max.timeout.ms.
@@ -18,7 +17,7 @@ const DefaultMaxTimeout = 15 * time.Minute
 
 // Hanging is a transaction that is open on a partition for longer than any may be.
 type Hanging struct {
-	group.Partition
+	client.Partition
 	producer
 }
 
@@ -59,7 +58,7 @@ func findHanging(ctx context.Context, e *cli.Env, c *client.Client, p *cli.Parse
 
 // FindHanging asks a broker (-1: the leaders) for transactions that have been idle for longer than limit, and returns those that
 // no coordinator will end. Coordinators are asked last, so they know of every live transaction that was seen.
-func FindHanging(ctx context.Context, c *client.Client, broker int32, ps []group.Partition, limit time.Duration) ([]Hanging, error) {
+func FindHanging(ctx context.Context, c *client.Client, broker int32, ps []client.Partition, limit time.Duration) ([]Hanging, error) {
 	found, err := producers(ctx, c, broker, ps)
 	if err != nil {
 		return nil, err
@@ -86,7 +85,7 @@ func FindHanging(ctx context.Context, c *client.Client, broker int32, ps []group
 }
 
 // hosted are the partitions to look at: of one topic or of all, those that a broker (-1: any) has.
-func hosted(ctx context.Context, c *client.Client, p *cli.Parsed, broker int32) ([]group.Partition, error) {
+func hosted(ctx context.Context, c *client.Client, p *cli.Parsed, broker int32) ([]client.Partition, error) {
 	req := kmsg.NewPtrMetadataRequest()
 	if p.Has("topic") {
 		t := kmsg.NewMetadataRequestTopic()
@@ -97,14 +96,14 @@ func hosted(ctx context.Context, c *client.Client, p *cli.Parsed, broker int32) 
 	if err != nil {
 		return nil, err
 	}
-	var out []group.Partition
+	var out []client.Partition
 	for _, t := range resp.Topics {
 		if err := client.Refused(t.ErrorCode, nil); err != nil {
 			return nil, err
 		}
 		for _, one := range t.Partitions {
 			if (broker < 0 || slices.Contains(one.Replicas, broker)) && (!p.Has("partition") || one.Partition == p.Number("partition")) {
-				out = append(out, group.Partition{Topic: *t.Topic, Partition: one.Partition})
+				out = append(out, client.Partition{Topic: *t.Topic, Partition: one.Partition})
 			}
 		}
 	}
@@ -112,8 +111,8 @@ func hosted(ctx context.Context, c *client.Client, p *cli.Parsed, broker int32) 
 }
 
 // coordinated are the partitions that coordinators will end transactions of producers on.
-func coordinated(ctx context.Context, c *client.Client, producers []int64) (map[int64][]group.Partition, error) {
-	out := map[int64][]group.Partition{}
+func coordinated(ctx context.Context, c *client.Client, producers []int64) (map[int64][]client.Partition, error) {
+	out := map[int64][]client.Partition{}
 	if len(producers) == 0 {
 		return out, nil
 	}
@@ -135,7 +134,7 @@ func coordinated(ctx context.Context, c *client.Client, producers []int64) (map[
 	for _, s := range states {
 		for _, t := range s.Topics {
 			for _, n := range t.Partitions {
-				out[s.ProducerID] = append(out[s.ProducerID], group.Partition{Topic: t.Topic, Partition: n})
+				out[s.ProducerID] = append(out[s.ProducerID], client.Partition{Topic: t.Topic, Partition: n})
 			}
 		}
 	}

@@ -8,15 +8,14 @@ import (
 
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
-	"weir/internal/tool/group"
 )
 
 // producer is what a partition remembers of a producer.
 type producer = kmsg.DescribeProducersResponseTopicPartitionActiveProducer
 
 // producers asks the leaders of partitions, or one broker (-1: the leaders), which producers they remember.
-func producers(ctx context.Context, c *client.Client, broker int32, ps []group.Partition) (map[group.Partition][]producer, error) {
-	out := map[group.Partition][]producer{}
+func producers(ctx context.Context, c *client.Client, broker int32, ps []client.Partition) (map[client.Partition][]producer, error) {
+	out := map[client.Partition][]producer{}
 	if len(ps) == 0 {
 		return out, nil
 	}
@@ -48,19 +47,19 @@ func producers(ctx context.Context, c *client.Client, broker int32, ps []group.P
 			if err := client.Refused(p.ErrorCode, p.ErrorMessage); err != nil {
 				return nil, fmt.Errorf("%s-%d: %w", t.Topic, p.Partition, err)
 			}
-			out[group.Partition{Topic: t.Topic, Partition: p.Partition}] = p.ActiveProducers
+			out[client.Partition{Topic: t.Topic, Partition: p.Partition}] = p.ActiveProducers
 		}
 	}
 	return out, nil
 }
 
 func describeProducers(ctx context.Context, e *cli.Env, c *client.Client, p *cli.Parsed) error {
-	at := group.Partition{Topic: p.Value("topic"), Partition: p.Number("partition")}
+	at := client.Partition{Topic: p.Value("topic"), Partition: p.Number("partition")}
 	broker := int32(-1)
 	if p.Has("broker-id") {
 		broker = p.Number("broker-id")
 	}
-	found, err := producers(ctx, c, broker, []group.Partition{at})
+	found, err := producers(ctx, c, broker, []client.Partition{at})
 	if err != nil {
 		who := "leader"
 		if broker >= 0 {
