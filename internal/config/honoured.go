@@ -49,6 +49,7 @@ producer.id.expiration.ms producer.id.expiration.check.interval.ms
 replica.lag.time.max.ms replica.high.watermark.checkpoint.interval.ms
 replica.fetch.wait.max.ms replica.fetch.min.bytes replica.fetch.max.bytes replica.fetch.response.max.bytes
 leader.replication.throttled.rate follower.replication.throttled.rate replication.quota.window.num replication.quota.window.size.seconds
+replica.alter.log.dirs.io.max.bytes.per.second alter.log.dirs.replication.quota.window.num alter.log.dirs.replication.quota.window.size.seconds
 replica.selector.class replica.fetch.backoff.ms replica.socket.timeout.ms num.replica.fetchers
 unstable.feature.versions.enable unstable.api.versions.enable
 group.initial.rebalance.delay.ms group.max.size group.min.session.timeout.ms group.max.session.timeout.ms

@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/internal/checkpoint"
+	"weir/internal/clock"
 	"weir/internal/partition"
 	"weir/internal/storage"
 	"weir/internal/storage/dirs"
@@ -24,6 +26,9 @@ import (
 
 // moveChunk is how much is copied at a time.
 const moveChunk = 1 << 20
+
+// throttledPause is how long a move that is ahead of its throttle waits before it looks again.
+const throttledPause = 50 * time.Millisecond
 
 // Move starts to move a replica into dir, or back: naming the present directory
 // cancels a move. For a partition that is not here yet it notes where to create
@@ -159,10 +164,16 @@ func (m *Manager) move(ctx context.Context, p checkpoint.TopicPartition) error {
 		if future == nil {
 			return nil // cancelled, or the topic was deleted
 		}
+		if m.throttles.logDirs.Exceeded() && future.LogEnd() < r.Log().LogEnd() {
+			clock.Sleep(ctx, m.o.Clock, throttledPause)
+			continue
+		}
+		buf = buf[:0]
 		more, err := copyChunk(r.Log(), future, &buf)
 		if err != nil {
 			return err
 		}
+		m.throttles.logDirs.Record(int64(len(buf)))
 		if more {
 			continue
 		}

@@ -152,7 +152,7 @@ type Manager struct {
 	// proposals belongs to the goroutine that sends ISR changes.
 	proposals proposals
 	// throttles bound what is copied while replicas catch up.
-	throttles struct{ leader, follower *Throttle }
+	throttles struct{ leader, follower, logDirs *Throttle }
 	image     atomic.Pointer[image.Image]
 
 	stats struct {
@@ -185,6 +185,8 @@ func New(o Options) *Manager {
 	m.fetchers = newFetchers(m)
 	samples, sampleMs := int(o.Static.Int("replication.quota.window.num")), int64(o.Static.Int("replication.quota.window.size.seconds"))*1000
 	m.throttles.leader, m.throttles.follower = newThrottle(o.Clock, samples, sampleMs), newThrottle(o.Clock, samples, sampleMs)
+	m.throttles.logDirs = newThrottle(o.Clock, int(o.Static.Int("alter.log.dirs.replication.quota.window.num")),
+		1000*int64(o.Static.Int("alter.log.dirs.replication.quota.window.size.seconds")))
 	m.image.Store(image.New())
 	m.effective.Store(config.NewEffective(o.Static, nil, nil))
 	return m

@@ -14,7 +14,8 @@ import (
 
 // Replication throttles (KIP-73) bound how much of the replicas that topics name is
 // copied per second while those are catching up, so that a reassignment leaves room
-// for clients: what this broker sends as leader, and what it fetches as follower.
+// for clients: what this broker sends as leader, and what it fetches as follower. A third
+// one bounds all copies between its own log directories (KIP-113).
 
 // The topic configurations that name replicas, as partition:broker or *.
 const (
@@ -66,6 +67,7 @@ func (m *Manager) limit() {
 	e := m.effective.Load()
 	m.throttles.leader.limit.Store(e.Long("leader.replication.throttled.rate"))
 	m.throttles.follower.limit.Store(e.Long("follower.replication.throttled.rate"))
+	m.throttles.logDirs.limit.Store(e.Long("replica.alter.log.dirs.io.max.bytes.per.second"))
 }
 
 // throttle sets which limits hold for a replica.

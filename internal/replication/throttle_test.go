@@ -1,9 +1,12 @@
 package replication
 
 import (
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"weir/internal/checkpoint"
 	"weir/internal/image"
 	"weir/internal/records"
 )
@@ -66,6 +69,33 @@ func TestThrottles(t *testing.T) {
 			t.Fatalf("follower.replication.throttled.rate of %q: exceeded when it is gone", level)
 		}
 	}
+}
+
+func TestThrottledMove(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := newEnv(t)
+		e.replay(topic("a", t1), part(t1, 0, 1, 0, dirA, 1), brokerSetting("1", "replica.alter.log.dirs.io.max.bytes.per.second", "1"))
+		for n := range int64(30) {
+			if err := numbered(e.get(t1, 0), n, strings.Repeat("x", moveChunk/10)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := e.Move("a", 0, e.o.Dirs.ByID(dirB).Path); err != nil {
+			t.Fatal(err)
+		}
+		p, done := checkpoint.TopicPartition{Topic: "a"}, make(chan error, 1)
+		go func() { done <- e.move(t.Context(), p) }()
+		synctest.Wait()
+		if future, _ := e.o.Dirs.FutureLog(p); future == nil || future.LogEnd() > 10 {
+			t.Fatal("more than one chunk was copied at a byte a second")
+		}
+		e.replay(unset(brokerSetting("1", "replica.alter.log.dirs.io.max.bytes.per.second", "")))
+		e.clock.Advance(throttledPause)
+		err := <-done
+		if _, at := e.o.Dirs.Log(p); err != nil || at.ID != dirB {
+			t.Fatalf("without the throttle the log is in %s: %v", at.Path, err)
+		}
+	})
 }
 
 // unset makes a setting the end of one.
