@@ -26,7 +26,7 @@ race: ## the packages with goroutines, under the race detector
 
 interop: build ## clients, tools and disks of the real Apache Kafka, in short form
 	$(GO) test -count=1 -tags interop ./internal/records ./internal/tool/storage
-	$(GO) test -count=1 -timeout 20m -p 1 ./test/... ./bench
+	$(GO) test -count=1 -timeout 30m -p 1 ./test/... ./bench
 
 interop-full: build ## all of it; writes test/results/interop-full.json
 	$(GO) test -count=1 -tags interop ./internal/tool/dumplog

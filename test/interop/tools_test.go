@@ -48,7 +48,7 @@ import (
 //
 // member and leave join a classic consumer to a group, with NAME as its client id, and take it out again; streams and
 // streams-end do so with the one instance of a Kafka Streams application, for Apache Kafka; the last ones are for
-// the nodes with these ids. The scenarios of testdata/tools-long are for our tools; Apache Kafka's, which take a second each, run them in
+// the nodes with these ids. Apache Kafka's tools run the scenarios of testdata/tools-long, and those of three nodes, in
 // long runs only. Those of testdata/tools-apache need what Weir does not serve yet and run on one Apache Kafka alone.
 //
 // sort sorts the lines of the output, only keeps the lines that match, find keeps what matches (its groups, if it has
@@ -61,7 +61,7 @@ func TestTools(t *testing.T) {
 		t.Run(p.String(), func(t *testing.T) {
 			testnode.Oracle(t)
 			scenarios := []string{"tools"}
-			if p.tools == testnode.Ours || recording() || testnode.Full() {
+			if !p.short() {
 				scenarios = append(scenarios, "tools-long")
 			}
 			for _, folder := range scenarios {
@@ -82,7 +82,7 @@ func TestTools(t *testing.T) {
 func TestToolsOnApache(t *testing.T) {
 	for _, tools := range []testnode.System{testnode.Ours, testnode.Apache} {
 		p := pair{tools, testnode.Apache}
-		if tools == testnode.Apache && !recording() && !testnode.Full() || tools == testnode.Ours && recording() {
+		if p.short() || tools == testnode.Ours && recording() {
 			continue
 		}
 		t.Run(p.String(), func(t *testing.T) {
@@ -109,6 +109,9 @@ func TestToolsOfStaticVoters(t *testing.T) { playOnThree(t, "tools-static", fals
 
 func playOnThree(t *testing.T, folder string, dynamicVoters bool) {
 	for _, p := range pairs() {
+		if p.short() {
+			continue
+		}
 		t.Run(p.String(), func(t *testing.T) {
 			testnode.Oracle(t)
 			c := testnode.NewCluster(t, testnode.ClusterOptions{
@@ -131,6 +134,9 @@ func playOnThree(t *testing.T, folder string, dynamicVoters bool) {
 type pair struct{ tools, cluster testnode.System }
 
 func (p pair) String() string { return string(p.tools) + "-on-" + string(p.cluster) }
+
+// short says that only the scenarios of testdata/tools are run: Apache Kafka's tools take a second each.
+func (p pair) short() bool { return p.tools == testnode.Apache && !recording() && !testnode.Full() }
 
 // pairs are those that scenarios run with: both kinds of tools on our nodes; the real ones where they are recorded; all in a
 // long run.
