@@ -65,8 +65,8 @@ func TestOwnTools(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer c.Close()
-		led, leaderless := group.Partition{Topic: "t"}, group.Partition{Topic: "t", Partition: 9}
-		ends, failed, err := group.ListOffsets(t.Context(), c, []group.Partition{led, leaderless}, group.Latest)
+		led, leaderless := client.Partition{Topic: "t"}, client.Partition{Topic: "t", Partition: 9}
+		ends, failed, err := group.ListOffsets(t.Context(), c, []client.Partition{led, leaderless}, group.Latest)
 		if err != nil || ends[led] != 1 || failed[leaderless] == nil {
 			t.Error(ends, failed, err)
 		}
