@@ -36,11 +36,12 @@ func copyNumbers(t *testing.T, programs ...*exec.Cmd) {
 	once(t, out.values(t), numbers)
 }
 
-// TestConfluentTransactions: today's librdkafka.
+// TestConfluentTransactions: librdkafka 2.8. Later ones may hang in send_offsets_to_transaction, without asking any broker, once
+// the group's coordinator has gone from the metadata (librdkafka issue 5511).
 func TestConfluentTransactions(t *testing.T) {
 	together(t)
 	copier := func() *exec.Cmd {
-		return exec.Command(python(t, "confluent-kafka==2.16.1"), "testdata/confluent_copy.py")
+		return exec.Command(python(t, "confluent-kafka==2.8.2"), "testdata/confluent_copy.py")
 	}
 	copyNumbers(t, copier(), copier())
 }
