@@ -70,6 +70,13 @@ func (m *Manager) Move(topic string, p int32, dir string) error {
 	return nil
 }
 
+// Moving says that a partition is being copied to another log directory. Its log must not be compacted then: a tombstone or
+// an abort marker could go before it is copied, and the records that it cancels would live again in the copy.
+func (m *Manager) Moving(p checkpoint.TopicPartition) bool {
+	future, _ := m.o.Dirs.FutureLog(p)
+	return future != nil
+}
+
 func (m *Manager) isOffline(p checkpoint.TopicPartition) bool {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -154,15 +161,19 @@ func (m *Manager) find(p checkpoint.TopicPartition) *partition.Replica {
 
 // move copies one partition until the copy has taken the place of its log.
 func (m *Manager) move(ctx context.Context, p checkpoint.TopicPartition) error {
+	future, d := m.o.Dirs.FutureLog(p)
 	r := m.find(p)
-	if r == nil {
-		return nil // not placed yet: its turn comes when it is
+	if future == nil || r == nil {
+		return nil // cancelled; or not placed yet: its turn comes when it is
 	}
+	if id := future.TopicID(); id != r.Log().TopicID() {
+		return fmt.Errorf("the copy is of topic %s, the log of topic %s", id, r.Log().TopicID())
+	}
+	r.Log().AbortCompaction() // see Moving
 	buf := make([]byte, 0, moveChunk)
 	for ctx.Err() == nil {
-		future, d := m.o.Dirs.FutureLog(p)
-		if future == nil {
-			return nil // cancelled, or the topic was deleted
+		if now, _ := m.o.Dirs.FutureLog(p); now != future {
+			return nil // cancelled, or the topic was deleted; a new copy of this name has its own turn
 		}
 		if m.throttles.logDirs.Exceeded() && future.LogEnd() < r.Log().LogEnd() {
 			clock.Sleep(ctx, m.o.Clock, throttledPause)
@@ -185,7 +196,7 @@ func (m *Manager) move(ctx context.Context, p checkpoint.TopicPartition) error {
 			if done, err := finishCopy(old, future, &buf); !done || err != nil {
 				return nil, err
 			}
-			return future, m.o.Dirs.Promote(p)
+			return future, m.o.Dirs.Promote(p, future)
 		})
 		if err != nil {
 			return err

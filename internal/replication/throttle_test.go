@@ -71,29 +71,69 @@ func TestThrottles(t *testing.T) {
 	}
 }
 
-func TestThrottledMove(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		e := newEnv(t)
-		e.replay(topic("a", t1), part(t1, 0, 1, 0, dirA, 1), brokerSetting("1", "replica.alter.log.dirs.io.max.bytes.per.second", "1"))
-		for n := range int64(30) {
-			if err := numbered(e.get(t1, 0), n, strings.Repeat("x", moveChunk/10)); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if err := e.Move("a", 0, e.o.Dirs.ByID(dirB).Path); err != nil {
+const logDirsRate = "replica.alter.log.dirs.io.max.bytes.per.second"
+
+// stalledMove begins to move partition 0 of topic a to /b, and returns when its throttle holds it. resume lifts that and waits
+// for the end of the move.
+func stalledMove(t *testing.T, e *env) (resume func()) {
+	t.Helper()
+	e.replay(brokerSetting("1", logDirsRate, "1"))
+	for n := range int64(30) {
+		if err := numbered(e.get(t1, 0), n, strings.Repeat("x", moveChunk/10)); err != nil {
 			t.Fatal(err)
 		}
-		p, done := checkpoint.TopicPartition{Topic: "a"}, make(chan error, 1)
-		go func() { done <- e.move(t.Context(), p) }()
-		synctest.Wait()
-		if future, _ := e.o.Dirs.FutureLog(p); future == nil || future.LogEnd() > 10 {
-			t.Fatal("more than one chunk was copied at a byte a second")
-		}
-		e.replay(unset(brokerSetting("1", "replica.alter.log.dirs.io.max.bytes.per.second", "")))
+	}
+	if err := e.Move("a", 0, "/b"); err != nil {
+		t.Fatal(err)
+	}
+	p, done := checkpoint.TopicPartition{Topic: "a"}, make(chan error, 1)
+	go func() { done <- e.move(t.Context(), p) }()
+	synctest.Wait()
+	if future, _ := e.o.Dirs.FutureLog(p); future == nil || future.LogEnd() > 10 {
+		t.Fatal("more than one chunk was copied at a byte a second")
+	}
+	return func() {
+		e.replay(unset(brokerSetting("1", logDirsRate, "")))
 		e.clock.Advance(throttledPause)
-		err := <-done
-		if _, at := e.o.Dirs.Log(p); err != nil || at.ID != dirB {
-			t.Fatalf("without the throttle the log is in %s: %v", at.Path, err)
+		if err := <-done; err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestThrottledMove(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e, p := newEnv(t), checkpoint.TopicPartition{Topic: "a"}
+		e.replay(topic("a", t1), part(t1, 0, 1, 0, dirA, 1))
+		compaction, err := e.get(t1, 0).Log().BeginCompaction()
+		if err != nil {
+			t.Fatal(err)
+		}
+		resume := stalledMove(t, e)
+		if compaction.Check() == nil || !e.Moving(p) {
+			t.Error("the log may be compacted while it is copied")
+		}
+		resume()
+		if _, at := e.o.Dirs.Log(p); at.ID != dirB || e.Moving(p) {
+			t.Fatalf("without the throttle the log is in %s", at.Path)
+		}
+	})
+}
+
+// A topic is deleted, created again and moved while the move of its predecessor waits.
+func TestMoveDoesNotFillItsSuccessor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := newEnv(t)
+		e.replay(topic("a", t1), part(t1, 0, 1, 0, dirA, 1))
+		resume := stalledMove(t, e)
+		e.replay(&records.RemoveTopicRecord{TopicID: t1})
+		e.replay(topic("a", t2), part(t2, 0, 1, 0, dirA, 1))
+		if err := e.Move("a", 0, "/b"); err != nil {
+			t.Fatal(err)
+		}
+		resume()
+		if log, _ := e.o.Dirs.Log(checkpoint.TopicPartition{Topic: "a"}); log != e.get(t2, 0).Log() || log.LogEnd() != 0 {
+			t.Fatalf("the new topic's log is %s, with %d records", log.Dir(), log.LogEnd())
 		}
 	})
 }

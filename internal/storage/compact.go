@@ -8,7 +8,7 @@ import (
 	"weir/internal/storage/segment"
 )
 
-// ErrCompactionAborted ends a run of the cleaner: the log was truncated, renamed or closed, or segments of the run were
+// ErrCompactionAborted ends a run of the cleaner: the log was truncated, moved, renamed or closed, or segments of the run were
 // deleted meanwhile. Nothing of the log was changed by the run since the last Replace.
 var ErrCompactionAborted = errors.New("the log changed while it was compacted")
 
@@ -17,7 +17,7 @@ var ErrCompactionAborted = errors.New("the log changed while it was compacted")
 type Compaction struct {
 	l        *Log
 	dir      string
-	cuts     uint64
+	aborts   uint64
 	segments []*segment.Segment // without the active one
 	offsets  Offsets
 	active   int64
@@ -33,9 +33,16 @@ func (l *Log) BeginCompaction() (*Compaction, error) {
 	}
 	n := len(v.segments) - 1
 	return &Compaction{
-		l: l, dir: l.Dir(), cuts: l.mu.cuts, segments: v.segments[:n:n], active: v.active().BaseOffset(),
+		l: l, dir: l.Dir(), aborts: l.mu.aborts, segments: v.segments[:n:n], active: v.active().BaseOffset(),
 		offsets: Offsets{LogStart: v.logStart, HighWatermark: v.hw, LastStable: v.lastStable(), LogEnd: v.logEnd, FirstUnstable: v.unstable},
 	}, nil
+}
+
+// AbortCompaction ends the runs that have begun: none of them replaces a segment after it has returned.
+func (l *Log) AbortCompaction() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.mu.aborts++
 }
 
 // Segments are the segments that were not active when the run began, in order. Shared: read-only.
@@ -59,8 +66,8 @@ func (c *Compaction) checkLocked() error {
 	switch {
 	case l.mu.view.gone != nil:
 		return fmt.Errorf("%w: %w", ErrCompactionAborted, l.mu.view.gone)
-	case l.mu.cuts != c.cuts:
-		return fmt.Errorf("%w: it was truncated", ErrCompactionAborted)
+	case l.mu.aborts != c.aborts:
+		return fmt.Errorf("%w: it was truncated, or is being moved", ErrCompactionAborted)
 	case l.Dir() != c.dir:
 		return fmt.Errorf("%w: it was renamed", ErrCompactionAborted)
 	}

@@ -59,7 +59,7 @@ type Log struct {
 
 		producers *producer.State
 		jitterMs  int64  // taken off segment.ms of the active segment
-		cuts      uint64 // truncations so far, see Compaction
+		aborts    uint64 // truncations and calls of AbortCompaction so far, see Compaction
 		doomed    []doomed
 
 		// unsyncedSnapshots are producer snapshots written since the last flush;

@@ -61,7 +61,7 @@ func (l *Log) cutLocked(truncate func() (bool, error)) (*segment.Segment, string
 	if err := l.mu.view.gone; err != nil {
 		return nil, "", false, err
 	}
-	l.mu.cuts++
+	l.mu.aborts++
 	done, err := truncate()
 	if err != nil {
 		err = l.failLocked("truncate", err)

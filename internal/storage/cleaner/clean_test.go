@@ -11,11 +11,24 @@ import (
 	"time"
 
 	"weir/internal/batch"
+	"weir/internal/checkpoint"
 	"weir/internal/config"
 	"weir/internal/storage"
 	"weir/internal/storage/segment"
 	"weir/internal/vfs/errfs"
 )
+
+func TestPausedLogStays(t *testing.T) {
+	e, paused := newEnv(t, nil), true
+	e.cleaner.o.Paused = func(checkpoint.TopicPartition) bool { return paused }
+	e.puts("a=1", "a=2")
+	e.roll()
+	e.cleaner.Step(t.Context())
+	e.expect("0-0[0:a=1] 1-1[1:a=2]")
+	paused = false
+	e.clean()
+	e.expect("1-1[1:a=2]")
+}
 
 func TestLastValueStays(t *testing.T) {
 	e := newEnv(t, nil)

@@ -68,6 +68,8 @@ type Options struct {
 	// Each lists the logs whose configuration is known; those that are not compacted are passed over.
 	Each        func(visit func(p checkpoint.TopicPartition, log *storage.Log))
 	Checkpoints Checkpoints
+	// Paused, when set, says that a log must stay as it is for now. Who pauses one calls its AbortCompaction afterwards.
+	Paused func(p checkpoint.TopicPartition) bool
 	// Failed is told of a failed disk, which takes the log's directory offline. Called from a run, without locks.
 	Failed func(p checkpoint.TopicPartition, log *storage.Log, err error)
 }
@@ -236,6 +238,9 @@ func (c *Cleaner) look(p checkpoint.TopicPartition, log *storage.Log, now int64)
 	run, err := log.BeginCompaction()
 	if err != nil {
 		return job{}, false // closed or offline: its owner knows
+	}
+	if c.o.Paused != nil && c.o.Paused(p) { // asked after the run has begun, so that a later pause aborts it
+		return job{}, false
 	}
 	o, segs := run.Offsets(), run.Segments()
 	pic := picture{

@@ -470,7 +470,11 @@ func TestMoveBetweenDirectories(t *testing.T) {
 	if err := s.SetCleaned(tp("foo", 0), was, 0); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Promote(tp("foo", 0)); err != nil {
+	if err := s.Promote(tp("foo", 0), next); err == nil {
+		t.Error("promoted another copy than the one that was asked for")
+	}
+	next, _ = s.FutureLog(tp("foo", 0))
+	if err := s.Promote(tp("foo", 0), next); err != nil {
 		t.Fatal(err)
 	}
 	if text := n.read("/a/" + checkpoint.CleanerOffsetFile); text != "0\n0\n" {
@@ -487,7 +491,7 @@ func TestMoveBetweenDirectories(t *testing.T) {
 	if slices.ContainsFunc(n.ls("/a"), func(f string) bool { return strings.HasPrefix(f, "foo") }) {
 		t.Errorf("%v", n.ls("/a"))
 	}
-	if err := s.Promote(tp("foo", 0)); err == nil {
+	if err := s.Promote(tp("foo", 0), next); err == nil {
 		t.Error("promoted nothing")
 	}
 }

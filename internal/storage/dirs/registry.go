@@ -306,12 +306,12 @@ func (s *Set) retired(p checkpoint.TopicPartition, e *entry, kind storage.Kind) 
 }
 
 // Promote makes the future copy of a partition its log, and dooms the old one. With an error the old one stays in use.
-func (s *Set) Promote(p checkpoint.TopicPartition) error {
+func (s *Set) Promote(p checkpoint.TopicPartition, future *storage.Log) error {
 	s.mu.Lock()
 	old, next := s.current[p], s.future[p]
-	if next == nil {
+	if next == nil || next.log != future {
 		s.mu.Unlock()
-		return fmt.Errorf("partition %s has no future log", p)
+		return fmt.Errorf("%s is not the future log of partition %s any more", future.Dir(), p)
 	}
 	delete(s.future, p)
 	s.current[p] = next

@@ -51,7 +51,7 @@ func TestRenameFails(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.fs.Set(errfs.Rule{Op: errfs.Rename, Err: syscall.ENOSPC})
-	if err := s.Promote(tp("foo", 0)); !errors.Is(err, storage.ErrNoSpace) {
+	if err := s.Promote(tp("foo", 0), next); !errors.Is(err, storage.ErrNoSpace) {
 		t.Errorf("promoted: %v", err)
 	}
 	if err := s.Delete(tp("foo", 0), false); !errors.Is(err, storage.ErrNoSpace) {
@@ -64,7 +64,7 @@ func TestRenameFails(t *testing.T) {
 		t.Errorf("the copy is %v in %v", l, d)
 	}
 	n.fs.Set(errfs.Rule{Op: errfs.Rename, Path: "/b/*", Err: syscall.EIO})
-	if err := s.Promote(tp("foo", 0)); !errors.Is(err, syscall.EIO) {
+	if err := s.Promote(tp("foo", 0), next); !errors.Is(err, syscall.EIO) {
 		t.Errorf("promoted: %v", err)
 	}
 	n.fs.Set()
