@@ -82,7 +82,7 @@ func dirsByTool(t *testing.T, s *cast, n *testnode.Node) {
 		t.Fatal(err)
 	}
 	out := s.Node(1).Tool(t, "", "kafka-reassign-partitions", "--execute", "--reassignment-json-file", path)
-	if out.Code != 0 || !strings.Contains(out.Stdout, "Successfully started log directory moves for: between-0-2,between-1-2") {
+	if out.Code != 0 || strings.Count(out.Stdout, "Successfully started moving log directory to "+n.LogDirs[0]) != 2 {
 		t.Fatalf("--execute: exit code %d\n%s%s", out.Code, out.Stdout, out.Stderr)
 	}
 	testnode.Until(t, 60*time.Second, "the move by the tool ends", func() error { return standsIn(n, "between", 2, n.LogDirs[0]) })

@@ -22,6 +22,7 @@ import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.clients.producer.RecordMetadata;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.errors.RebalanceInProgressException;
 import org.apache.kafka.common.errors.RetriableException;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
@@ -162,6 +163,7 @@ public final class Crew {
         private final KafkaConsumer<String, String> consumer;
         private final Set<Integer> held = new TreeSet<>();
         private volatile boolean leaving;
+        private boolean uncommitted; // the last commit was refused
 
         Member(String name, String[] options) {
             this.name = name;
@@ -185,7 +187,7 @@ public final class Crew {
                     for (ConsumerRecord<String, String> r : records) {
                         say(name + " record " + r.partition() + " " + r.offset() + " " + r.value());
                     }
-                    if (!records.isEmpty()) commit();
+                    if (uncommitted || !records.isEmpty()) commit();
                 }
                 consumer.close();
             } catch (Throwable e) {
@@ -196,8 +198,10 @@ public final class Crew {
 
         private void commit() {
             try {
+                uncommitted = true;
                 consumer.commitSync();
-            } catch (CommitFailedException | RetriableException e) { // the group moved on: who has the partition now reads on
+                uncommitted = false;
+            } catch (CommitFailedException | RebalanceInProgressException | RetriableException e) { // the group moved on: who has the partition now reads on
                 System.err.println(name + ": " + e);
             }
         }
