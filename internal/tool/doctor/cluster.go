@@ -34,6 +34,7 @@ type Dir struct {
 	Error        string
 	Total, Free  int64  // bytes; 0 when the broker does not tell
 	LargestTopic string // of the replicas in it
+	Receiving    bool   // a replica is being moved here from another directory
 }
 
 // Quorum is what the active controller says of the controllers. It is empty when it could not be read.

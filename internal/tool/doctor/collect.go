@@ -292,6 +292,7 @@ func (r *reader) disks(ctx context.Context) error {
 				sum := int64(0)
 				for _, p := range t.Partitions {
 					sum += p.Size
+					dir.Receiving = dir.Receiving || p.IsFuture
 				}
 				if sum > largest && !strings.HasPrefix(t.Topic, "__") {
 					largest, dir.LargestTopic = sum, t.Topic

@@ -28,11 +28,14 @@ func healthy() *Cluster {
 
 // Each fault alone is told of once, with its severity, and by the cause.
 func TestFindings(t *testing.T) {
+	throttles := []Throttle{{"brokers", "1", "replica.alter.log.dirs.io.max.bytes.per.second"}}
 	for _, x := range []struct {
 		harm  func(c *Cluster)
 		found string // of all findings: severity, title
 	}{
 		{func(*Cluster) {}, ""},
+		{func(c *Cluster) { c.Throttles = throttles }, "risk: replication is throttled, although no reassignment goes on"},
+		{func(c *Cluster) { c.Throttles, c.Brokers[0].Dirs[0].Receiving = throttles, true }, ""},
 		{func(c *Cluster) { kill(c, 3, true); c.Quorum = Quorum{Lost: true} }, "broken: the controllers have no leader"},
 		{func(c *Cluster) { c.Quorum = Quorum{} }, ""},
 		{func(c *Cluster) { c.Brokers[2].Alive = false }, "broken: broker 3 does not answer"},

@@ -33,9 +33,16 @@ func (c *Cluster) cancel(moves []Partition) []Cure {
 	}}
 }
 
+// moving says whether any replica is on its way to another broker or log directory.
+func (c *Cluster) moving() bool {
+	return len(c.Reassignments) > 0 || slices.ContainsFunc(c.Brokers, func(b Broker) bool {
+		return slices.ContainsFunc(b.Dirs, func(d Dir) bool { return d.Receiving })
+	})
+}
+
 // orphanThrottles slow replication down although nothing is moved any more.
 func orphanThrottles(c *Cluster) []Finding {
-	if len(c.Throttles) == 0 || len(c.Reassignments) > 0 {
+	if len(c.Throttles) == 0 || c.moving() {
 		return nil
 	}
 	f := Finding{
