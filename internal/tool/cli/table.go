@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
+	"regexp"
 	"strings"
 	"unicode/utf8"
 
@@ -94,9 +95,13 @@ func (t *Table) yaml(e *Env) error {
 	if err := yaml.Unmarshal(text, &n); err != nil {
 		return err
 	}
+	// Without quotes, readers of YAML 1.1 take these for booleans, or numbers of base 60.
+	ambiguous := regexp.MustCompile(`^(?i:y|n|yes|no|on|off|[-+]?\d[\d_]*(:[0-5]?\d)+(\.[\d_]*)?)$`)
 	var block func(*yaml.Node)
 	block = func(n *yaml.Node) {
-		n.Style &^= yaml.FlowStyle | yaml.DoubleQuotedStyle
+		if !ambiguous.MatchString(n.Value) {
+			n.Style &^= yaml.FlowStyle | yaml.DoubleQuotedStyle
+		}
 		for _, c := range n.Content {
 			block(c)
 		}
