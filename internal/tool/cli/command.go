@@ -10,6 +10,9 @@ import (
 	"strings"
 	"syscall"
 
+	"cmp"
+	"sync"
+
 	"golang.org/x/sys/unix"
 )
 
@@ -95,9 +98,47 @@ func ToolName(argv0 string) (string, bool) {
 	return strings.CutPrefix(strings.TrimSuffix(filepath.Base(argv0), ".sh"), "kafka-")
 }
 
-// Main runs a command and returns the exit code of the process.
+// Main runs a command and returns the exit code of the process. A command whose output was lost has failed.
 func Main(ctx context.Context, e *Env, c Command, args []string) int {
-	err := c.Run(ctx, e, args)
+	stdout := &checkedWriter{w: e.Stdout}
+	env := *e
+	env.Stdout = stdout
+	err := c.Run(ctx, &env, args)
+	code := finish(ctx, &env, err)
+	if lost := stdout.firstError(); code == 0 && lost != nil {
+		if !errors.Is(err, lost) {
+			e.Errorf("%v", lost)
+		}
+		return 1
+	}
+	return code
+}
+
+// checkedWriter remembers the first write error. A closed pipe is none: its reader has seen enough.
+type checkedWriter struct {
+	w   io.Writer
+	mu  sync.Mutex // guards err
+	err error
+}
+
+func (c *checkedWriter) Write(p []byte) (int, error) {
+	n, err := c.w.Write(p)
+	if n < len(p) && !errors.Is(err, syscall.EPIPE) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.err = cmp.Or(c.err, err)
+	}
+	return n, err
+}
+
+func (c *checkedWriter) firstError() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.err
+}
+
+// finish reports the result of a command and returns its exit code.
+func finish(ctx context.Context, e *Env, err error) int {
 	var f *Failure
 	switch {
 	case ctx.Err() != nil && (err == nil || errors.Is(err, context.Canceled)):

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -34,6 +35,24 @@ func TestWrappedFailure(t *testing.T) {
 		code := Main(c.ctx, &Env{Stdout: &stdout, Stderr: &stderr}, tool, []string{c.flag})
 		if code != c.code || stdout.String() != c.stdout || stderr.String() != c.stderr {
 			t.Errorf("%s: %q, %q, exit code %d", name, &stdout, &stderr, code)
+		}
+	}
+}
+
+type failingWriter struct{ err error }
+
+func (w failingWriter) Write([]byte) (int, error) { return 0, w.err }
+
+func TestLostOutput(t *testing.T) {
+	c := Command{Run: func(_ context.Context, e *Env, _ []string) error {
+		e.Println("result")
+		return nil
+	}}
+	for err, want := range map[error]int{syscall.ENOSPC: 1, syscall.EPIPE: 0} {
+		var stderr strings.Builder
+		code := Main(t.Context(), &Env{Stdout: failingWriter{err}, Stderr: &stderr}, c, nil)
+		if code != want || strings.Count(stderr.String(), err.Error()) != want {
+			t.Errorf("%v: exit code %d, %q", err, code, stderr.String())
 		}
 	}
 }
