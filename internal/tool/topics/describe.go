@@ -67,7 +67,7 @@ func (t *tool) describe(ctx context.Context) error {
 	for _, one := range topics {
 		if len(t.Given.Given(filters...)) == 0 && (!t.Has("topics-with-overrides") || one.settings() != "") {
 			fmt.Fprintf(&b, "Topic: %s\tTopicId: %s\tPartitionCount: %d\tReplicationFactor: %d\tConfigs: %s\n",
-				one.name, one.id, len(one.partitions), one.replication(one.partitions[0]), one.settings())
+				one.name, one.id, len(one.partitions), one.replicationFactor(), one.settings())
 		}
 		for _, p := range one.partitions {
 			if !t.Has("topics-with-overrides") && keep(one, p) {
@@ -253,6 +253,14 @@ func (t *topic) replication(p kmsg.DescribeTopicPartitionsResponseTopicPartition
 	return len(p.Replicas) - len(t.moves[p.Partition].AddingReplicas)
 }
 
+// replicationFactor is that of the first partition, 0 without one.
+func (t *topic) replicationFactor() int {
+	if len(t.partitions) == 0 {
+		return 0
+	}
+	return t.replication(t.partitions[0])
+}
+
 func (t *topic) minISR() int {
 	for _, c := range t.configs {
 		if c.Name == "min.insync.replicas" && c.Value != nil {
@@ -310,7 +318,7 @@ func (t *tool) show(topics []*topic, keep func(*topic, kmsg.DescribeTopicPartiti
 	for _, one := range topics {
 		if t.Has("topics-with-overrides") {
 			if one.settings() != "" {
-				table.Add(one.name, one.id.String(), len(one.partitions), one.replication(one.partitions[0]), one.overrides())
+				table.Add(one.name, one.id.String(), len(one.partitions), one.replicationFactor(), one.overrides())
 			}
 			continue
 		}
