@@ -80,6 +80,8 @@ func replay(l *image.Loader, file string, last bool) error {
 		return err
 	}
 	snapshot := filepath.Ext(file) == ".checkpoint"
+	// Old versions wrote bootstrap.checkpoint with neither header nor footer: only a header promises a footer.
+	whole := len(rest) > 0
 	var content []records.Versioned
 	var at image.Provenance
 	for len(rest) > 0 {
@@ -98,6 +100,10 @@ func replay(l *image.Loader, file string, last bool) error {
 			return err
 		case snapshot:
 			content = append(content, list...)
+			if hasControl(b, records.ControlSnapshotHeader) {
+				whole = false
+			}
+			whole = whole || hasControl(b, records.ControlSnapshotFooter)
 		case at.Offset > l.Published().Offset:
 			if err := l.Replay(list, at); err != nil {
 				return err
@@ -106,6 +112,9 @@ func replay(l *image.Loader, file string, last bool) error {
 	}
 	if !snapshot {
 		return nil
+	}
+	if !whole {
+		return errors.New("the snapshot is cut off: it has no footer record")
 	}
 	if end, epoch, ok := named(file); ok {
 		at.Offset, at.Epoch = end-1, epoch
@@ -135,4 +144,20 @@ func metadataOf(b batch.Batch) ([]records.Versioned, error) {
 		out = append(out, v)
 	}
 	return out, nil
+}
+
+// hasControl says whether a batch holds a readable control record of a type.
+func hasControl(b batch.Batch, want int16) bool {
+	if !b.IsControl() {
+		return false
+	}
+	for r, err := range b.Records(nil) {
+		if err != nil {
+			break
+		}
+		if got, err := records.ControlType(r.Key); err == nil && got == want {
+			return true
+		}
+	}
+	return false
 }

@@ -127,3 +127,19 @@ func TestInterruptedWhileReading(t *testing.T) {
 		}
 	})
 }
+
+func TestSnapshotWithoutFooter(t *testing.T) {
+	data, err := os.ReadFile("../../metalog/testdata/apache-4.3.1-bootstrap.checkpoint")
+	if err != nil {
+		t.Fatal(err)
+	}
+	file := filepath.Join(t.TempDir(), "bootstrap.checkpoint")
+	for n := range len(data) + 1 {
+		if err := os.WriteFile(file, data[:n], 0o644); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := load(file); (err == nil) != (n == len(data)) {
+			t.Errorf("%d of %d bytes: %v", n, len(data), err)
+		}
+	}
+}
