@@ -9,6 +9,7 @@ package replicaverification
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -135,6 +136,9 @@ func (v *verifier) verify(ctx context.Context) error {
 			before := p.offset
 			if err := p.compare(v.say); err != nil {
 				v.say("%v", err)
+				if f, ok := errors.AsType[*cli.Failure](err); ok {
+					return &cli.Failure{Hint: f.Hint, Code: f.Code}
+				}
 				return cli.Exit(1)
 			}
 			advanced = advanced || p.offset > before

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"weir/internal/batch"
+	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
 )
 
@@ -43,7 +44,10 @@ func (p *partition) compare(tell func(format string, args ...any)) error {
 		first, last := p.replicas[0].broker, entries[0].LastOffset()
 		for i, e := range entries {
 			if e.LastOffset() != last {
-				return fmt.Errorf("partition %s: replica %d's offset %d doesn't match replica %d's offset %d", p.name, first, last, p.replicas[i].broker, e.LastOffset())
+				return &cli.Failure{
+					Text: fmt.Sprintf("partition %s: replica %d's offset %d doesn't match replica %d's offset %d", p.name, first, last, p.replicas[i].broker, e.LastOffset()),
+					Hint: "in a compacted topic this need not be damage: its replicas are cleaned at different times", Code: 1,
+				}
 			}
 			if checksum(e) != checksum(entries[0]) {
 				tell("partition %s has unmatched checksum at offset %d; replica %d's checksum %d; replica %d's checksum %d",
