@@ -180,7 +180,7 @@ func (p *Producer) Find(ctx context.Context, topic string) error {
 // transaction would not survive. A topic that is not there now will not be looked for again: each record fails at once.
 func (p *Producer) Reserve(ctx context.Context, topic string, longest int) error {
 	p.topics[topic] = p.Find(ctx, topic)
-	if size := Size(&kgo.Record{Value: make([]byte, longest)}); size > p.batch && size <= p.maxRequest {
+	if size := (Shape{Value: longest}).Size(); size > p.batch && size <= p.maxRequest {
 		return p.grow(ctx, size)
 	}
 	return nil
@@ -225,11 +225,19 @@ func (p *Producer) Drain(ctx context.Context) {
 	_ = p.Flush(told) // only so that the failures are told before the tool's summary
 }
 
-// grow makes room for a record. All before it must have been written, so that the order stays.
-func (p *Producer) grow(ctx context.Context, size int) error {
+// CheckSize refuses a record of this Size if it is too large to be sent.
+func (p *Producer) CheckSize(size int) error {
 	if size > p.maxRequest {
 		return &Error{kerr.MessageTooLarge.Code, fmt.Sprintf(
 			"The message is %d bytes when serialized which is larger than %d, which is the value of the max.request.size configuration.", size, p.maxRequest)}
+	}
+	return nil
+}
+
+// grow makes room for a record. All before it must have been written, so that the order stays.
+func (p *Producer) grow(ctx context.Context, size int) error {
+	if err := p.CheckSize(size); err != nil {
+		return err
 	}
 	if err := p.Flush(ctx); err != nil {
 		return err
@@ -241,20 +249,29 @@ func (p *Producer) grow(ctx context.Context, size int) error {
 
 // Size is what Apache Kafka's producers take a record for, alone in a batch: an upper bound.
 func Size(r *kgo.Record) int {
-	const batchHead, recordHead = 61, 21
-	n := batchHead + recordHead + sized(r.Key) + sized(r.Value) + varint(len(r.Headers))
+	n := overhead + sized(len(r.Key)) + sized(len(r.Value)) + varint(len(r.Headers))
 	for _, h := range r.Headers {
-		n += varint(len(h.Key)) + len(h.Key) + sized(h.Value)
+		n += sized(len(h.Key)) + sized(len(h.Value))
 	}
 	return n
 }
 
-// sized is the room for bytes behind their length; nil has length -1.
-func sized(b []byte) int {
-	if b == nil {
-		return 1
-	}
-	return varint(len(b)) + len(b)
+// overhead is the room for the heads of a batch and of a record.
+const overhead = 61 + 21
+
+// Shape is a record that is not allocated yet: its lengths, and its number of headers.
+type Shape struct{ Key, Value, Headers, HeaderKey, HeaderValue int }
+
+// Size is the Size of such a record.
+func (s Shape) Size() int {
+	header := min(sized(s.HeaderKey)+sized(s.HeaderValue), math.MaxInt32) // the product must not overflow
+	return overhead + sized(s.Key) + sized(s.Value) + varint(s.Headers) + s.Headers*header
+}
+
+// sized is the room for n bytes behind their length; null, -1, takes as much as none.
+func sized(n int) int {
+	n = max(n, 0)
+	return varint(n) + n
 }
 
 // varint is the room for a number that is not negative, in zigzag form.

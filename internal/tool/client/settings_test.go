@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -81,5 +82,16 @@ func TestSize(t *testing.T) {
 		if got := Size(&kgo.Record{Value: make([]byte, n)}); got != want {
 			t.Errorf("%d bytes: %d, not %d", n, got, want)
 		}
+	}
+}
+
+func TestShapeSize(t *testing.T) {
+	r := &kgo.Record{Key: make([]byte, 3), Value: make([]byte, 200), Headers: []kgo.RecordHeader{{Key: "ab"}, {Key: "cd"}}}
+	if got := (Shape{Key: 3, Value: 200, Headers: 2, HeaderKey: 2, HeaderValue: -1}).Size(); got != Size(r) {
+		t.Errorf("%d, want %d", got, Size(r))
+	}
+	const most = math.MaxInt32
+	if err := (&Producer{maxRequest: most}).CheckSize(Shape{most, most, most, most, most}.Size()); err == nil {
+		t.Error("the largest record fits")
 	}
 }

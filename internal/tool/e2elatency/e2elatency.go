@@ -78,11 +78,11 @@ func read(g *cli.Given) (*roundTrips, error) {
 		must  string
 	}{
 		{"num-records", &r.records, 1, "a positive integer."},
-		{"record-size", &r.value, 0, "a non-negative integer."},
-		{"record-key-size", &r.key, 0, "a non-negative integer."},
-		{"num-headers", &r.headers, 0, "a non-negative integer."},
-		{"record-header-key-size", &r.headerKey, 0, "a non-negative integer."},
-		{"record-header-size", &r.headerValue, -1, "a non-negative integer or -1 for null header value."},
+		{"record-size", &r.shape.Value, 0, "a non-negative integer."},
+		{"record-key-size", &r.shape.Key, 0, "a non-negative integer."},
+		{"num-headers", &r.shape.Headers, 0, "a non-negative integer."},
+		{"record-header-key-size", &r.shape.HeaderKey, 0, "a non-negative integer."},
+		{"record-header-size", &r.shape.HeaderValue, -1, "a non-negative integer or -1 for null header value."},
 	} {
 		var err error
 		if *n.into, err = g.Int(n.name, 0); err != nil {

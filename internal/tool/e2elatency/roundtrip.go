@@ -18,8 +18,9 @@ import (
 
 // roundTrips are the records to send: their number, and lengths.
 type roundTrips struct {
-	topic, acks                                          string
-	records, value, key, headers, headerKey, headerValue int
+	topic, acks string
+	records     int
+	shape       client.Shape
 }
 
 // patience is how long a record may take to come back.
@@ -34,6 +35,9 @@ func (r *roundTrips) run(ctx context.Context, e *cli.Env, bootstrap string, prop
 		return err
 	}
 	defer func() { p.Close() }()
+	if err := p.CheckSize(r.shape.Size()); err != nil {
+		return err
+	}
 	if err := r.create(ctx, e, p); err != nil {
 		return err
 	}
@@ -73,7 +77,7 @@ func (r *roundTrips) create(ctx context.Context, e *cli.Env, p *client.Producer)
 }
 
 func (r *roundTrips) measure(ctx context.Context, e *cli.Env, p *client.Producer, c *client.Consumer) error {
-	took := make([]time.Duration, 0, r.records)
+	var took []time.Duration
 	var sum time.Duration
 	progress := e.Progress("records", int64(r.records))
 	defer progress.End()
@@ -107,14 +111,14 @@ func ms(d time.Duration) float64 { return float64(d) / float64(time.Millisecond)
 
 // send sends a record and waits until it has come back.
 func (r *roundTrips) send(ctx context.Context, p *client.Producer, c *client.Consumer) (time.Duration, error) {
-	rec := &kgo.Record{Topic: r.topic, Value: letters(r.value)}
-	if r.key > 0 {
-		rec.Key = letters(r.key)
+	rec := &kgo.Record{Topic: r.topic, Value: letters(r.shape.Value)}
+	if r.shape.Key > 0 {
+		rec.Key = letters(r.shape.Key)
 	}
-	for range r.headers {
-		h := kgo.RecordHeader{Key: string(letters(r.headerKey))}
-		if r.headerValue >= 0 {
-			h.Value = letters(r.headerValue)
+	for range r.shape.Headers {
+		h := kgo.RecordHeader{Key: string(letters(r.shape.HeaderKey))}
+		if r.shape.HeaderValue >= 0 {
+			h.Value = letters(r.shape.HeaderValue)
 		}
 		rec.Headers = append(rec.Headers, h)
 	}

@@ -73,10 +73,6 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 	if err != nil {
 		return err
 	}
-	values, longest, err := newPayload(e, p)
-	if err != nil {
-		return err
-	}
 	txn := transactions(p, props)
 	traffic := perf.NewTraffic()
 	var watch []kgo.Opt
@@ -88,7 +84,22 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 		return err
 	}
 	defer func() { producer.Close() }()
-	r := newReport(e, p.Long("num-records"), p.Long("warmup-records"), time.Duration(p.LongOr("reporting-interval", 5000))*time.Millisecond)
+	start := func() *report {
+		return newReport(e, p.Long("num-records"), p.Long("warmup-records"), time.Duration(p.LongOr("reporting-interval", 5000))*time.Millisecond)
+	}
+	if p.Has("record-size") {
+		if err := producer.CheckSize(client.Shape{Value: int(p.Number("record-size"))}.Size()); err != nil {
+			r := start() // every record would fail, so none is allocated
+			r.failed(p.Long("num-records"), err)
+			r.end()
+			return nil
+		}
+	}
+	values, longest, err := newPayload(e, p)
+	if err != nil {
+		return err
+	}
+	r := start()
 	l := &load{topic: p.Value("topic"), values: values, report: r, producer: producer, txn: txn}
 	if err := producer.Reserve(ctx, l.topic, longest); err != nil {
 		return err
@@ -213,7 +224,7 @@ func (l *load) commit(ctx context.Context) error {
 
 func (l *load) answered(r *kgo.Record, err error) {
 	if err != nil {
-		l.report.failed(err)
+		l.report.failed(1, err)
 	} else {
 		l.report.done(len(r.Value), r.Timestamp)
 	}

@@ -17,7 +17,7 @@ type report struct {
 
 	mu                  sync.Mutex // guards the rest: answers come from other goroutines
 	total, steady, last part
-	errors              map[string]int
+	errors              map[string]int64
 }
 
 // part is what happened in a stretch of time.
@@ -29,7 +29,7 @@ type part struct {
 
 func newReport(e *cli.Env, total, warmup int64, every time.Duration) *report {
 	now := time.Now()
-	r := &report{e: e, every: every, warmup: warmup, live: e.Progress("records", total), errors: map[string]int{}}
+	r := &report{e: e, every: every, warmup: warmup, live: e.Progress("records", total), errors: map[string]int64{}}
 	r.total.since, r.last.since = now, now
 	if warmup > 0 {
 		e.Printf("Warmup first %d records. Steady state results will print after the complete test summary.\n", warmup)
@@ -70,10 +70,10 @@ func (r *report) done(bytes int, sent time.Time) {
 }
 
 // failed tells of a record that was not written: each reason once.
-func (r *report) failed(err error) {
+func (r *report) failed(records int64, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.errors[err.Error()]++; r.errors[err.Error()] == 1 {
+	if r.errors[err.Error()] += records; r.errors[err.Error()] == records {
 		r.e.Errorf("%v", err)
 	}
 }
@@ -86,7 +86,7 @@ func (r *report) end() {
 	if r.warmup > 0 {
 		r.summary(&r.steady, "steady state records sent")
 	}
-	failed := 0
+	var failed int64
 	for _, n := range r.errors {
 		failed += n
 	}
