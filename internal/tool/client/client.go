@@ -1,6 +1,7 @@
 // Package client connects command-line tools to a cluster, Weir's or Apache Kafka's: they are plain Kafka clients.
 //
 //	client.go      Connect, and requests to a broker, to the controller, to all brokers
+//	seeds.go       requests to whichever bootstrap server answers
 //	topics.go      topics, patterns of names, reassignments; partition.go: the name of a partition
 //	configs.go     settings of topics, brokers and others
 //	properties.go  --command-config: the keys of Apache Kafka's clients, as settings of ours
@@ -14,6 +15,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -21,6 +23,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -49,6 +52,9 @@ type Client struct {
 	name        string
 	bootstrap   string
 	controllers bool
+
+	seedsMu sync.Mutex // guards seeds, and those of the client library
+	seeds   []string   // the bootstrap servers, first the one that answered last
 }
 
 // apiTimeout is how long a cluster is asked for when nothing answers, unless default.api.timeout.ms says otherwise. Apache
@@ -60,6 +66,10 @@ func Connect(o Options, more ...kgo.Opt) (*Client, error) {
 	props, err := Load(o.Config, o.Properties)
 	if err != nil {
 		return nil, err
+	}
+	s := &settings{props: props}
+	if s.checkTimeouts(); s.err != nil {
+		return nil, s.err
 	}
 	return Open(o, props, more...)
 }
@@ -85,7 +95,7 @@ func Open(o Options, props Properties, more ...kgo.Opt) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{Client: kc, Admin: kadm.NewClient(kc), Props: props, name: o.Name, bootstrap: o.Bootstrap, controllers: o.Controllers}
+	c := &Client{Client: kc, Admin: kadm.NewClient(kc), Props: props, name: o.Name, bootstrap: o.Bootstrap, controllers: o.Controllers, seeds: seeds}
 	c.Admin.SetTimeoutMillis(c.TimeoutMs())
 	return c, nil
 }
@@ -111,10 +121,10 @@ func ConnectWith(e *cli.Env, g *cli.Given, settings ...string) (*Client, error) 
 		}
 	}
 	c, err := Connect(o)
-	if err != nil {
-		return nil, cli.Wrap("Failed to create new KafkaAdminClient\n", err)
+	if errors.As(err, new(invalidSetting)) {
+		return nil, err
 	}
-	return c, nil
+	return c, cli.Wrap("Failed to create new KafkaAdminClient\n", err)
 }
 
 // TimeoutMs is how long a cluster may work on a request.
@@ -173,18 +183,6 @@ func AskNode[R kmsg.Response](ctx context.Context, c *Client, call string, id in
 		resp, err = c.askController(ctx, call, id, req)
 	} else {
 		resp, err = c.Broker(int(id)).RetriableRequest(ctx, req)
-	}
-	return typed[R](resp, c.Explain(call, err))
-}
-
-// AskSeed sends a request to the first bootstrap server that answers: for what every node answers, controllers too.
-func AskSeed[R kmsg.Response](ctx context.Context, c *Client, call string, req kmsg.Request) (R, error) {
-	var resp kmsg.Response
-	var err error
-	for _, b := range c.SeedBrokers() {
-		if resp, err = b.RetriableRequest(ctx, req); err == nil {
-			break
-		}
 	}
 	return typed[R](resp, c.Explain(call, err))
 }

@@ -61,3 +61,14 @@ func TestWithGrace(t *testing.T) {
 		}
 	})
 }
+
+func TestInvalidTimeouts(t *testing.T) {
+	for setting, want := range map[string]string{
+		"default.api.timeout.ms=abc": "Invalid value abc for configuration default.api.timeout.ms: Not a number of type INT",
+		"request.timeout.ms=-1":      "Invalid value -1 for configuration request.timeout.ms: Value must be at least 0",
+	} {
+		if _, err := Connect(Options{Bootstrap: "localhost:1", Properties: []string{setting}}); err == nil || err.Error() != want {
+			t.Errorf("%s: %v", setting, err)
+		}
+	}
+}

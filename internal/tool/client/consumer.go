@@ -60,6 +60,7 @@ func (c *Consumer) PollRecords(ctx context.Context, most int) kgo.Fetches {
 // NewConsumer prepares a consumer. group.id comes from the settings. Settings that have no effect are told about in one hint.
 func NewConsumer(e *cli.Env, o Options, props Properties, what Subscription, more ...kgo.Opt) (*Consumer, error) {
 	s := &settings{props: props}
+	s.checkTimeouts()
 	c := &Consumer{env: e, marked: what.Marked, MaxPoll: int(s.int("max.poll.records", 500, 1))}
 	opts := s.fetching()
 	opts = append(opts, s.connections()...)

@@ -25,9 +25,16 @@ func (s *settings) get(key string) (string, bool) {
 	return strings.TrimSpace(v), ok
 }
 
+// invalidSetting is the error for a value of the wrong type or out of range.
+type invalidSetting struct{ key, value, why string }
+
+func (e invalidSetting) Error() string {
+	return fmt.Sprintf("Invalid value %s for configuration %s: %s", e.value, e.key, e.why)
+}
+
 func (s *settings) refuse(key, value, why string) {
 	if s.err == nil {
-		s.err = cli.Failf("Invalid value %s for configuration %s: %s", value, key, why)
+		s.err = invalidSetting{key, value, why}
 	}
 }
 
@@ -52,6 +59,12 @@ func (s *settings) int(key string, without, least int64) int64 {
 }
 func (s *settings) long(key string, without, least int64) int64 {
 	return s.number(key, without, least, 64)
+}
+
+// checkTimeouts checks the settings that are read later with Properties.Duration.
+func (s *settings) checkTimeouts() {
+	s.int("request.timeout.ms", 0, 0)
+	s.int("default.api.timeout.ms", 0, 0)
 }
 
 // millis is a duration that Apache Kafka counts in milliseconds.

@@ -3,6 +3,7 @@ package group
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,7 +21,7 @@ func Connect(e *cli.Env, g *cli.Given) (*client.Client, error) {
 		return nil, err
 	}
 	if ms > 0 {
-		return client.ConnectWith(e, g, "default.api.timeout.ms="+strconv.FormatInt(ms, 10))
+		return client.ConnectWith(e, g, "default.api.timeout.ms="+strconv.FormatInt(min(ms, math.MaxInt32), 10))
 	}
 	return client.ConnectWith(e, g)
 }
