@@ -64,7 +64,8 @@ func PlanColumns() []Column {
 	return []Column{{Title: "GROUP", Width: 15}, {Title: "TOPIC", Width: 15}, {Title: "PARTITION", Width: 10}, {Title: "NEW-OFFSET"}}
 }
 
-// PrintPlan prints new offsets: as rows, with --export as a file for --from-file, or as data with --output.
+// PrintPlan prints new offsets: as rows, with --export as a file for --from-file, or as data with --output. A group that is
+// not in the plan has been refused, which with --output is a failure.
 func PrintPlan(e *cli.Env, g *cli.Given, ids []string, plan Plan, columns []Column) error {
 	data := cli.Table{Columns: []string{"group", "topic", "partition", "newOffset"}}
 	var rows [][]string
@@ -76,7 +77,13 @@ func PrintPlan(e *cli.Env, g *cli.Given, ids []string, plan Plan, columns []Colu
 	}
 	switch {
 	case g.Output != "":
-		return e.Show(g.Output, data)
+		err := e.Show(g.Output, data)
+		for _, id := range ids {
+			if _, planned := plan[id]; !planned && err == nil {
+				return cli.Exit(1)
+			}
+		}
+		return err
 	case g.Has("export"):
 		w := csv.NewWriter(e.Stdout)
 		for _, r := range rows {
