@@ -3,7 +3,9 @@ package clients
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"weir/test/testnode"
@@ -63,7 +65,8 @@ func oldRead(t *testing.T, n *testnode.Node, records int, args ...string) []byte
 
 func oldOffsets(t *testing.T, n *testnode.Node, topic, time string) string {
 	t.Helper()
-	return string(oldTool(t, nil, "kafka.tools.GetOffsetShell", "--broker-list", n.Addr, "--topic", topic, "--time", time))
+	out := oldTool(t, nil, "kafka.tools.GetOffsetShell", "--broker-list", n.Addr, "--topic", topic, "--time", time)
+	return strings.Join(slices.Sorted(strings.Lines(string(out))), "") // it prints in the order of the broker's metadata
 }
 
 // after is what follows the first n lines.

@@ -261,17 +261,24 @@ func (s *stage) tool(t *testing.T, d *datadriven.TestData) string {
 		}
 		return text + "\n"
 	}
-	until, ok := d.Arg("until")
-	if !ok {
-		if out := once(); s.tools != testnode.Ours || !alike(out, d.Expected) {
-			return out
+	return s.settled(t, d, once)
+}
+
+// onlyReads finds the commands that change nothing.
+var onlyReads = regexp.MustCompile(`\A.* (--)?(describe|list)\b`)
+
+// settled runs a tool, and again for as long as it may show the past: a broker hears of a change a little later than the
+// controller answers, and our tools start sooner than that. It returns what the block is to be compared with.
+func (s *stage) settled(t *testing.T, d *datadriven.TestData, once func() string) (out string) {
+	t.Helper()
+	until, waits := d.Arg("until")
+	repeatable := !recording() && (waits || onlyReads.MatchString(d.Input))
+	testnode.Until(t, 2*testnode.Patience, d.Input, func() error {
+		if out = once(); s.tools == testnode.Ours && alike(out, d.Expected) {
+			out = d.Expected
 		}
-		return d.Expected
-	}
-	re, out := regexp.MustCompile(until.SingleVal(t)), ""
-	testnode.Until(t, 2*testnode.Patience, command, func() error {
-		if out = once(); !re.MatchString(out) {
-			return fmt.Errorf("it prints:\n%s", out)
+		if repeatable && out != d.Expected || waits && !regexp.MustCompile(until.SingleVal(t)).MatchString(out) {
+			return fmt.Errorf("it prints:\n%s\nrecorded is:\n%s", out, d.Expected)
 		}
 		return nil
 	})
