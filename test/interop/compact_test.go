@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/internal/batch"
@@ -291,13 +292,22 @@ func (c *compaction) alike(topic string, ours, theirs map[string][]byte) {
 	for name, b := range theirs {
 		switch filepath.Ext(name) {
 		case ".log":
-			if a, b := c.text(ours[name]), c.text(b); a != b {
-				c.Errorf("%s/%s:\n%s\nApache Kafka leaves:\n%s", topic, name, a, b)
+			if d := cmp.Diff(c.text(b), c.text(ours[name])); d != "" {
+				c.Errorf("%s/%s (- Apache Kafka leaves, + Weir):\n%s", topic, name, d)
 			}
 			figures.add("compacted_bytes_compared", len(b))
 		case ".index": // holds positions, which differ where the compressors do
 			if log := strings.TrimSuffix(name, ".index") + ".log"; bytes.Equal(ours[log], theirs[log]) && !bytes.Equal(ours[name], b) {
 				c.Errorf("%s/%s:\n%x\nApache Kafka leaves:\n%x", topic, name, ours[name], b)
+			}
+		case ".timeindex": // has an entry every so many bytes; only the last, the segment's newest record, does not depend on the compressors
+			const entryLen = 12
+			a, log := ours[name], strings.TrimSuffix(name, ".timeindex")+".log"
+			if !slices.Equal(c.batchLengths(ours[log]), c.batchLengths(theirs[log])) {
+				a, b = a[max(0, len(a)-entryLen):], b[max(0, len(b)-entryLen):]
+			}
+			if !bytes.Equal(a, b) {
+				c.Errorf("%s/%s:\n%x\nApache Kafka leaves:\n%x", topic, name, a, b)
 			}
 		default:
 			if !bytes.Equal(ours[name], b) {
@@ -305,6 +315,16 @@ func (c *compaction) alike(topic string, ours, theirs map[string][]byte) {
 			}
 		}
 	}
+}
+
+func (c *compaction) batchLengths(log []byte) (lengths []int) {
+	c.Helper()
+	for len(log) > 0 {
+		e, rest, err := batch.NextEntry(log)
+		c.must(err, "split")
+		lengths, log = append(lengths, e.Len()), rest
+	}
+	return lengths
 }
 
 // TestCompactionLikeKafka has both systems clean the same directory, and compares the segments that they leave: first what
@@ -334,6 +354,9 @@ func TestCompactionLikeKafka(t *testing.T) {
 		}
 		c.n.Become(t, testnode.Apache)
 		c.n.SetProp(t, "log.cleaner.io.buffer.load.factor", []string{"0.0004", "0.9"}[i%2]) // a table of 34 keys, then one that is large enough
+		// A run of Apache Kafka's that begins at an index entry behind an abort marker takes the producer's next transaction for
+		// aborted too, and keeps what that supersedes. Without entries it reads segments from their start.
+		c.n.SetProp(t, "log.index.interval.bytes", []string{"1000000", "4096"}[i%2])
 		c.n.Start(t)
 		c.compare(fmt.Sprintf("round %d, cleaned before", i))
 		c.fill(true)
