@@ -238,8 +238,8 @@ func (p *mover) sameDump() {
 // expected are the complaints of Apache Kafka's nodes that no answer of ours causes: of nodes that were killed, of leaders
 // that changed a moment ago (FENCED_LEADER_EPOCH marks a partition as failed until the image has it; a new leader may
 // know less of what is committed than another follower; a new leader of the quorum is not at once the active
-// controller), and of a machine that is too slow for its time limits.
-var expected = regexp.MustCompile(`could not be established|Error in response for fetch request|marked as failed|` +
+// controller), of a replica that a reassignment adds to a topic that they know, and of a machine that is too slow for its time limits.
+var expected = regexp.MustCompile(`could not be established|Error in response for fetch request|marked as failed|to exist, but it was missing|` +
 	`Non-monotonic update of high watermark|The active controller appears to be node|Performing controller activation|insufficient to satisfy the min.isr|Error processing append operation|` +
 	`Exceptionally slow|event queue overloaded|received error REQUEST_TIMED_OUT|due to request timeout|was too slow`)
 
