@@ -26,7 +26,7 @@ type Verification struct {
 	Txns    TxnAsks
 	Configs Configs
 	// Backoff and BackoffMax are add.partitions.to.txn.retry.backoff.ms and …max.ms:
-	// how often, and for how long, a transaction that is still ending is asked again.
+	// the longest pause before a transaction that is still ending is asked again, and for how long it is.
 	Backoff, BackoffMax time.Duration
 	Clock               clock.Clock
 }
@@ -70,9 +70,11 @@ func (d *produced) verify(ctx context.Context) error {
 	if len(x.parts) == 0 || d.unverified {
 		return nil
 	}
-	began := x.v.Clock.Now()
+	// The transaction before is mostly complete within a few milliseconds: the first pauses are short.
+	began, pause := x.v.Clock.Now(), x.v.Backoff/8
 	for x.round(ctx) && x.add && ctx.Err() == nil && x.v.Clock.Now().Sub(began) < x.v.BackoffMax {
-		clock.Sleep(ctx, x.v.Clock, x.v.Backoff)
+		clock.Sleep(ctx, x.v.Clock, pause)
+		pause = min(2*pause, x.v.Backoff)
 	}
 	for i := range x.parts {
 		x.parts[i].row.explain(x.add, d.req.Version)
