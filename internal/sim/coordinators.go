@@ -153,6 +153,11 @@ type link struct {
 // Do is txns.Node's.
 func (l link) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	req.SetVersion(req.MaxVersion())
+	if q, ok := req.(*kmsg.WriteTxnMarkersRequest); ok {
+		for _, m := range q.Markers {
+			l.n.w.check.sendsMarker(l.n, m)
+		}
+	}
 	a, err := l.n.w.wait(ctx, &l.n.tasks, laneKey{l.n.id, l.to, l.who}, req)
 	return a.res, err
 }

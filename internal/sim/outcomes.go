@@ -4,8 +4,12 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"weir/internal/batch"
+	"weir/internal/coordinator/txns"
 	"weir/internal/records"
+	"weir/internal/txn"
 )
 
 // outcomes is what is known of the transactions in the output's partition: what the
@@ -67,6 +71,31 @@ func (o *outcomes) learn(b batch.Batch) error {
 		}
 	}
 	return nil
+}
+
+// sendsMarker: a marker leaves its coordinator only when the outcome is committed, or the next coordinator could decide otherwise.
+func (c *checker) sendsMarker(n *node, m kmsg.WriteTxnMarkersRequestMarker) {
+	if !n.up || n.faulty {
+		return
+	}
+	r, err := n.replicas.Replica(c.w.states.Topic, 0)
+	if err != nil || !r.Status().Leading || r.Status().LeaderEpoch != m.CoordinatorEpoch {
+		return
+	}
+	c.each(n, r.Log(), r.Log().HighWatermark(), r.Log().LogEnd(), func(b batch.Batch) bool {
+		for rec, err := range b.Records(nil) {
+			var stored txn.Record
+			if err == nil {
+				stored, _, err = txn.ParseRecord(rec.Key, rec.Value)
+			}
+			if err != nil {
+				c.w.broken("%s cannot be read at %d: %v", txns.Topic, b.BaseOffset(), err)
+			} else if x := stored.Txn; x != nil && x.ProducerID == m.ProducerID && (x.Status == txn.PrepareCommit || x.Status == txn.PrepareAbort) {
+				c.w.broken("node %d sends a marker of producer %d while its %s at %d is not committed", n.id, m.ProducerID, x.Status, rec.Offset)
+			}
+		}
+		return true
+	})
 }
 
 // ended notes what a producer was told.
