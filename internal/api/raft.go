@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -42,6 +43,11 @@ func (h *QuorumRequest) Key() kmsg.Key { return h.API }
 
 var errLogClosed = errors.New("the metadata log is closed, or waits for room on its disk")
 
+// unanswered closes the connection of a request that the replica has not answered, and says why.
+func unanswered(ctx context.Context) wire.Fail {
+	return wire.Fail{Err: cmp.Or(context.Cause(ctx), errLogClosed)}
+}
+
 // Handle hands the request to the replica.
 func (h *QuorumRequest) Handle(ctx context.Context, c *Call, req kmsg.Request) wire.Response {
 	body, code := rpc.DecodeRequest(req, h.ClusterID)
@@ -56,7 +62,7 @@ func (h *QuorumRequest) Handle(ctx context.Context, c *Call, req kmsg.Request) w
 	}
 	res, _ := h.Raft.Answer(ctx, kraft.None, body)
 	if res == nil {
-		return wire.Fail{Err: errLogClosed}
+		return unanswered(ctx)
 	}
 	return reply(rpc.EncodeResponse(req, res, leaderNode(h.Raft, res, c.Conn.Listener())))
 }
@@ -100,7 +106,7 @@ func (h *MetadataFetch) Handle(ctx context.Context, c *Call, r kmsg.Request) wir
 	}
 	res, regions := h.Raft.Answer(ctx, kraft.None, body)
 	if res == nil {
-		return wire.Fail{Err: errLogClosed}
+		return unanswered(ctx)
 	}
 	return fetchAnswer(req, res.(kraft.FetchResponse), regions, leaderNode(h.Raft, res, c.Conn.Listener()))
 }

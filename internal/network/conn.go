@@ -270,7 +270,8 @@ func (c *Conn) linger() {
 	_, _ = io.CopyN(io.Discard, tcp, enough)
 }
 
-// report counts and logs why a connection closes. An end of stream between frames, a reset and a stop are ordinary.
+// report counts and logs why a connection closes. An end of stream between frames, a reset and a stop are ordinary,
+// also when a handler gives up its wait because of them.
 func (c *Conn) report(err error) {
 	s := c.srv
 	var fe *frameError
@@ -279,7 +280,7 @@ func (c *Conn) report(err error) {
 	case errors.As(err, &fe):
 		s.stats.BadFrames.Add(1)
 		s.warn.warn("Connection closed: bad request", "listener", c.listener, "peer", c.RemoteAddr(), "reason", fe.reason)
-	case errors.As(err, &fail):
+	case errors.As(err, &fail) && !errors.Is(err, errPeerClosed) && !errors.Is(err, errStopping):
 		s.stats.Failed.Add(1)
 		s.warn.warn("Connection closed by a request", "listener", c.listener, "peer", c.RemoteAddr(),
 			"api", wire.Name(fail.header.Key), "version", fail.header.Version, "client", clientID(fail.header), "reason", fail.err)

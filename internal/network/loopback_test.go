@@ -212,7 +212,7 @@ func TestPeerGoneEndsLongPoll(t *testing.T) {
 		polling <- struct{}{}
 		<-ctx.Done()
 		cause <- context.Cause(ctx)
-		return ok(h)
+		return wire.Fail{Err: context.Cause(ctx)}
 	}, &l))
 	nc := dial(t, s)
 	write(t, nc, fetch(1))
@@ -220,6 +220,12 @@ func TestPeerGoneEndsLongPoll(t *testing.T) {
 	nc.Close()
 	if err := <-cause; !errors.Is(err, errPeerClosed) {
 		t.Errorf("cause %v", err)
+	}
+	if err := s.Shutdown(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if l.lines("closed by a request") > 0 {
+		t.Error("a peer that goes is no reason for a warning")
 	}
 }
 
