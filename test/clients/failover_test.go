@@ -234,13 +234,27 @@ func (w *worker) fail(err error) {
 	w.err = errors.Join(w.err, err)
 }
 
+// said tells whether a line of the program's standard error holds text.
+func (w *worker) said(text string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.ContainsFunc(w.told, func(line string) bool { return strings.Contains(line, text) })
+}
+
+func (w *worker) ended() bool {
+	select {
+	case <-w.gone:
+		return true
+	default:
+		return false
+	}
+}
+
 // alive fails the test when the program has ended before it was asked to.
 func (w *worker) alive() {
 	w.t.Helper()
-	select {
-	case <-w.gone:
+	if w.ended() {
 		w.t.Fatal("the program has ended")
-	default:
 	}
 }
 

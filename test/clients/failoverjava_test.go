@@ -68,6 +68,11 @@ func tool(t *testing.T, name string, args ...string) *exec.Cmd {
 	return cmd
 }
 
+// positionRace is what the KIP-848 consumer of kafka-clients 4.3.1 dies of, rarely, when a partition gets a new leader:
+// FetchCollector.fetchRecords checks that the position is valid, parses records and then advances it, while the network thread
+// sets it aside for validation. No answer of a broker can prevent that.
+const positionRace = "IllegalStateException: Cannot set a new position without a valid current position"
+
 // TestVerifiableConsumer: two members of a group by either protocol, which commit every batch that they have read.
 func TestVerifiableConsumer(t *testing.T) {
 	together(t)
@@ -86,41 +91,48 @@ func TestVerifiableConsumer(t *testing.T) {
 					read.add(event.Value)
 				}
 			}
-			var members []*worker
-			for range 2 {
-				members = append(members, startWorker(t, tool(t, "kafka-verifiable-consumer", "--bootstrap-server", x.seeds(), "--topic", "source",
-					"--group-id", "verified", "--group-protocol", protocol, "--reset-policy", "earliest", "--verbose"), hear))
+			start := func() *worker {
+				return startWorker(t, tool(t, "kafka-verifiable-consumer", "--bootstrap-server", x.seeds(), "--topic", "source",
+					"--group-id", "verified", "--group-protocol", protocol, "--reset-policy", "earliest", "--verbose"), hear)
+			}
+			members := []*worker{start(), start()}
+			supervise := func() {
+				for i, m := range members {
+					if m.ended() {
+						if !m.said(positionRace) {
+							t.Fatal("the program has ended")
+						}
+						t.Logf("member %d starts again after: %s", i, positionRace)
+						members[i] = start()
+					}
+				}
 			}
 			numbers := testnode.Rounds(3_000, 60_000)
 			x.ordeal(numbers, x.feeder("source"), func() int {
-				for _, m := range members {
-					m.alive()
-				}
+				supervise()
 				return read.count()
 			}, victim{group: "verified"}, victim{group: "verified"})
-			for _, m := range members {
-				m.stop(syscall.SIGTERM, 143)
-			}
+			testnode.Until(t, crewPatience, "all that was read is committed", func() error {
+				supervise()
+				return x.allCommitted("verified", "source")
+			})
 			read.complete(t, numbers)
-			x.allCommitted("verified", "source")
 		})
 	}
 }
 
-// allCommitted fails unless a group has committed the ends of a topic's partitions.
-func (x *trio) allCommitted(group, topic string) {
-	x.t.Helper()
+// allCommitted is nil when a group has committed the ends of a topic's partitions.
+func (x *trio) allCommitted(group, topic string) error {
 	adm := x.c.Node(1).Admin(x.t)
 	ends, err1 := adm.ListEndOffsets(x.t.Context(), topic)
 	offsets, err2 := adm.FetchOffsets(x.t.Context(), group)
-	if err := errors.Join(err1, err2, ends.Error(), offsets.Error()); err != nil {
-		x.t.Fatal(err)
-	}
+	errs := []error{err1, err2, ends.Error(), offsets.Error()}
 	ends.Each(func(end kadm.ListedOffset) {
 		if at, _ := offsets.Lookup(topic, end.Partition); at.At != end.Offset {
-			x.t.Errorf("%s-%d: committed %d, the end is %d", topic, end.Partition, at.At, end.Offset)
+			errs = append(errs, fmt.Errorf("%s-%d: committed %d, the end is %d", topic, end.Partition, at.At, end.Offset))
 		}
 	})
+	return errors.Join(errs...)
 }
 
 // TestConsoleReadCommitted: a group of one that must see what is committed, once, and nothing of what is aborted, while the
@@ -154,7 +166,9 @@ func TestConsoleReadCommitted(t *testing.T) {
 	}, victim{group: "console"}, victim{txn: "writer"})
 	console.stop(syscall.SIGTERM, 143)
 	once(t, lines, numbers)
-	x.allCommitted("console", "source")
+	if err := x.allCommitted("console", "source"); err != nil {
+		t.Error(err)
+	}
 }
 
 // transaction writes numbers in one transaction.
