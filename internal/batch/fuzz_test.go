@@ -2,6 +2,7 @@ package batch
 
 import (
 	"bytes"
+	"reflect"
 	"testing"
 )
 
@@ -97,6 +98,48 @@ func FuzzValidate(f *testing.F) {
 		}
 		if n != got.Count {
 			t.Fatalf("accepted %d records, %d can be read", got.Count, n)
+		}
+	})
+}
+
+// FuzzOrdinary: what passOrdinary lets pass, the full parser and the topic's rules let pass too, with the same findings.
+func FuzzOrdinary(f *testing.F) {
+	seed(f, func(b []byte) { f.Add(b) })
+	bl := NewBuilder(NewOptions())
+	bl.Append(nowMs, []byte("k"), make([]byte, 70), []Header{{Key: []byte("h"), Value: []byte("v")}, {Key: []byte{}}})
+	bl.Append(nowMs+100, nil, nil, nil)
+	good := bl.Build()
+	for at := HeaderLen; at < len(good); at++ {
+		for _, c := range []byte{0, 1, 2, 0x80} {
+			b := bytes.Clone(good)
+			b[at] = c
+			f.Add(b)
+		}
+	}
+	f.Fuzz(func(t *testing.T, raw []byte) {
+		b, _, err := Next(raw)
+		if err != nil {
+			return
+		}
+		for _, kind := range []string{"plain", "compacted", "appended", "bounded"} {
+			quick := newValidator(policyOf(kind, nowMs), b.TimestampType(), None)
+			quick.b = b
+			full := quick
+			var buf Buffers
+			for rest := b.RecordBytes()[:quick.passOrdinary(b.RecordBytes())]; len(rest) > 0; {
+				var body []byte
+				if body, rest, err = splitRecord(rest); err == nil {
+					err = buf.parse(body, false)
+				}
+				if err != nil || buf.rec.OffsetDelta != full.index {
+					t.Fatalf("%s: record %d has passed: %+v, %v", kind, full.index, buf.rec, err)
+				}
+				b.place(&buf.rec)
+				full.check(&buf.rec, 0, 0)
+			}
+			if !reflect.DeepEqual(quick, full) {
+				t.Fatalf("%s: found %+v, want %+v", kind, quick, full)
+			}
 		}
 	})
 }

@@ -130,6 +130,11 @@ func checkClientHeader(b Batch, p *Policy) error {
 	return nil
 }
 
+func (p *Policy) outOfRange(timestamp int64) bool {
+	ago := p.Now - timestamp
+	return ago > p.BeforeMaxMs || -ago > p.AfterMaxMs
+}
+
 func (p *Policy) where() string { return fmt.Sprintf("%s-%d", p.Topic, p.Partition) }
 
 func (p *Policy) tooLarge(size int) *InvalidRecordError {
@@ -166,7 +171,10 @@ func (v *validator) plain(buf *Buffers) error {
 	if err := checkCount(count, len(rest)); err != nil {
 		return err
 	}
-	for range count {
+	for {
+		if rest = rest[v.passOrdinary(rest):]; v.index == count {
+			break
+		}
 		body, next, err := splitRecord(rest)
 		if err != nil {
 			return err
@@ -192,7 +200,13 @@ func (v *validator) compressed(buf *Buffers, out *Builder) error {
 	if err := win.reset(v.b.Codec(), v.b.RecordBytes(), false); err != nil {
 		return errInflate(err)
 	}
-	for range v.b.Count() {
+	for {
+		if out == nil {
+			win.r += v.passOrdinary(win.buf[win.r:win.w])
+		}
+		if v.index >= v.b.Count() {
+			break
+		}
 		size, err := win.recordLen()
 		if err != nil {
 			return err
@@ -244,7 +258,7 @@ func (v *validator) check(r *Record, keyLen, valueLen int) {
 	case v.p.Compacted && r.Key == nil:
 		v.reject("Compacted topic cannot accept message without key in topic partition %s", v.p.where())
 	case v.p.TimestampType == CreateTime && r.Timestamp != NoTimestamp:
-		if ago := v.p.Now - r.Timestamp; ago > v.p.BeforeMaxMs || -ago > v.p.AfterMaxMs {
+		if v.p.outOfRange(r.Timestamp) {
 			v.badTime = true
 			v.reject("Timestamp %d of message with offset %d is out of range. The timestamp should be within [%d, %d]",
 				r.Timestamp, r.Offset, v.p.Now-v.p.BeforeMaxMs, v.p.Now+v.p.AfterMaxMs)
@@ -254,8 +268,13 @@ func (v *validator) check(r *Record, keyLen, valueLen int) {
 		v.reject("Invalid timestamp type in message DefaultRecord(offset=%d, timestamp=%d, key=%d bytes, value=%d bytes). Producer should not set timestamp type to LogAppendTime.",
 			r.Offset, r.Timestamp, max(keyLen, 0), max(valueLen, 0))
 	}
-	if r.Timestamp > v.max {
-		v.max, v.maxAt = r.Timestamp, v.index
+	v.count(r.Timestamp)
+}
+
+// count moves on behind a record.
+func (v *validator) count(timestamp int64) {
+	if timestamp > v.max {
+		v.max, v.maxAt = timestamp, v.index
 	}
 	v.index++
 }
