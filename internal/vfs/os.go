@@ -38,11 +38,16 @@ func (osFS) Open(name string, flag int, perm os.FileMode) (File, error) {
 	if flag&os.O_APPEND != 0 {
 		return nil, &fs.PathError{Op: "open", Path: name, Err: fs.ErrInvalid}
 	}
-	f, err := os.OpenFile(name, flag, perm)
-	if err != nil {
-		return nil, err
+	// os.OpenFile offers every file to the network poller, which takes five system calls and fails for files on a disk.
+	for {
+		fd, err := unix.Open(name, flag|unix.O_CLOEXEC, uint32(perm.Perm()))
+		if err == nil {
+			return OSFile{os.NewFile(uintptr(fd), name)}, nil
+		}
+		if !errors.Is(err, unix.EINTR) {
+			return nil, &fs.PathError{Op: "open", Path: name, Err: err}
+		}
 	}
-	return OSFile{f}, nil
 }
 
 func (osFS) Remove(name string) error                     { return os.Remove(name) }
