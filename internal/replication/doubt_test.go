@@ -67,3 +67,30 @@ func TestLeadersAreDoubted(t *testing.T) {
 		check(false, false)
 	})
 }
+
+// Readers see an image only after the replicas have: until then the leader that it replaces stays doubted, or a Metadata
+// request that waits would be let go to name it.
+func TestADoubtOutlastsItsFetcher(t *testing.T) {
+	follow(t, func(t *testing.T, e *env, l *fakeLeader) {
+		b := records.NewRegisterBrokerRecord()
+		b.BrokerID, b.BrokerEpoch = 2, 8
+		l.fail(&peer.Error{Kind: peer.Refused, Gone: true})
+		e.replay(&b, topic("a", t1), part(t1, 0, 2, 3, dirA, 2, 1))
+		synctest.Wait()
+		old, _ := e.img.Broker(2)
+
+		e.replay(elect(t1, 0, 1))
+		synctest.Wait()
+		if !e.Doubted(old) || e.Gone(old) {
+			t.Errorf("replaced: doubted %v, gone %v", e.Doubted(old), e.Gone(old))
+		}
+
+		l.fail(nil)
+		l.lead(5)
+		e.replay(elect(t1, 0, 2))
+		synctest.Wait()
+		if e.Doubted(old) {
+			t.Error("it leads again, and is still doubted")
+		}
+	})
+}

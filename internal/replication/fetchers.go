@@ -157,6 +157,7 @@ func (f *fetchers) fetcherLocked(k fetcherKey) *fetcher {
 	x.name = fmt.Sprintf("broker-%d-fetcher-%d", f.m.o.NodeID, k.slot)
 	x.open()
 	f.set[k] = x
+	delete(f.doubts, k.leader) // of an earlier fetcher
 	if !f.m.o.Stepped {
 		f.work.Go(func() { x.run(f.life) })
 	}
@@ -171,7 +172,11 @@ func (f *fetchers) leave(x *fetcher) bool {
 		return false
 	}
 	delete(f.set, x.key)
-	delete(f.doubts, x.key.leader)
+	// Readers may not see yet the image that took its partitions: a doubt runs out by itself. Gone would stay for ever.
+	if d, ok := f.doubts[x.key.leader]; ok {
+		d.gone = false
+		f.doubts[x.key.leader] = d
+	}
 	return true
 }
 
