@@ -50,8 +50,11 @@ const (
 	// trustAgain is how long only timeouts decide about a broker that was taken for
 	// dead and was not.
 	trustAgain = 5 * time.Minute
-	// The pauses between attempts to reach a broker that is silent.
-	firstPause, lastPause = 100 * time.Millisecond, 5 * time.Second
+	// The pauses between attempts to reach a broker that is silent. The first is short: a process that ends closes its
+	// sockets one by one, so the dial after a lost connection is often reset instead of refused.
+	firstPause, lastPause = 5 * time.Millisecond, 5 * time.Second
+	// fencedPause is how long after an attempt to fence a broker it is looked at again.
+	fencedPause = 100 * time.Millisecond
 	// gather is how long the first of a batch of the dead waits for others: nodes of
 	// one machine end together, and each batch costs a commit.
 	gather = 2 * time.Millisecond
@@ -310,8 +313,8 @@ func (w *Watch) fence(ctx context.Context, dead []controller.BrokerRef) {
 			delete(w.fenced, ref.ID)
 		}
 		if x != nil && x.ref == ref { // look again before it is said a second time
-			x.gone, x.pause = false, firstPause
-			x.next = w.o.Clock.Now().Add(firstPause)
+			x.gone, x.pause = false, fencedPause
+			x.next = w.o.Clock.Now().Add(fencedPause)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -152,6 +153,21 @@ func TestTheDeadAreFencedInOneBatch(t *testing.T) {
 		e.want(t, []int32{2, 4})
 		time.Sleep(time.Minute)
 		e.want(t)
+	})
+}
+
+// A process that ends closes its sockets one by one: the first dial may still find its listener, and is reset.
+func TestAListenerThatClosesLast(t *testing.T) {
+	bubble(t, func(t *testing.T, e *env) {
+		e.set(address(2), "up")
+		e.register(7, 2)
+		synctest.Wait()
+		e.Set(address(2), peertest.Refuses(syscall.ECONNRESET))
+		e.HangUp(address(2))
+		synctest.Wait()
+		e.set(address(2), "refuses")
+		time.Sleep(10 * time.Millisecond)
+		e.want(t, []int32{2})
 	})
 }
 
