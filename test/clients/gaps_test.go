@@ -147,7 +147,7 @@ func (m *meter) settle(t *testing.T) {
 }
 
 // rest lets the clients' metadata grow old: franz-go asks for it at once when a connection ends, but not within five seconds
-// of the last time.
+// of the last time, and a second question that the last strike has raised is put off by as much.
 func (m *meter) rest(t *testing.T) {
 	t.Helper()
 	if !testnode.Full() {
@@ -155,7 +155,7 @@ func (m *meter) rest(t *testing.T) {
 	}
 	began := time.Now()
 	testnode.Until(t, gapPatience, "clients at rest", func() error {
-		if since := time.Since(began); since < 6*time.Second {
+		if since := time.Since(began); since < 12*time.Second {
 			return fmt.Errorf("for %v", since)
 		}
 		return nil
