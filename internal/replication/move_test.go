@@ -106,7 +106,7 @@ func TestReadersAndAProducerBesideMoves(t *testing.T) {
 	}
 	next, limit := int64(100), atomic.Int64{} // so that the log does not grow faster than it is copied
 	loop(func() error {
-		if next == limit.Load() {
+		if next >= limit.Load() {
 			runtime.Gosched()
 			return nil
 		}
