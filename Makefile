@@ -22,10 +22,10 @@ check: ## the quick one: format, vet, architecture rules, unit and scenario test
 test: check race build interop ## everything CI runs
 
 race: ## the packages with goroutines, under the race detector
-	$(GO) test -short -race ./internal/network ./internal/partition ./internal/replication ./internal/statemachine ./internal/storage/...
+	$(GO) test -short -race ./internal/network ./internal/replication/partition ./internal/replication ./internal/statemachine ./internal/storage/...
 
 interop: build ## clients, tools and disks of the real Apache Kafka, in short form
-	$(GO) test -count=1 -tags interop ./internal/records ./internal/tool/storage
+	$(GO) test -count=1 -tags interop ./internal/protocol/records ./internal/tool/storage
 	$(GO) test -count=1 -timeout 30m -p 1 ./test/... ./bench
 
 interop-full: build ## all of it; writes test/results/interop-full.json

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/batch"
+	"weir/internal/protocol/batch"
 )
 
 // A probe writes one record after the other to every partition of a topic, with acks=all and one request in flight, to

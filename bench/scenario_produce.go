@@ -3,7 +3,7 @@ package bench
 import (
 	"fmt"
 
-	"weir/internal/batch"
+	"weir/internal/protocol/batch"
 )
 
 // The shape of the topics of one node that are produced to and consumed from: each client has three partitions.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/batch"
+	"weir/internal/protocol/batch"
 )
 
 // A transaction of the benchmark: 100 records of 1 KiB, in one partition.

@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"time"
 
-	"weir/internal/vfs"
-	"weir/internal/vfs/errfs"
+	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/errfs"
 )
 
 // faultsEvery is how often the file of faults is looked at.

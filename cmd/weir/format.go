@@ -7,12 +7,12 @@ import (
 	"path/filepath"
 	"time"
 
-	"weir/internal/checkpoint"
+	"weir/internal/base/rng"
+	"weir/internal/base/vfs"
 	"weir/internal/config"
-	"weir/internal/rng"
-	"weir/internal/storage/format"
-	"weir/internal/uuid"
-	"weir/internal/vfs"
+	"weir/internal/metadata/format"
+	"weir/internal/protocol/uuid"
+	"weir/internal/storage/checkpoint"
 )
 
 // formatFresh formats the data directories of a node that runs on defaults, the

@@ -16,11 +16,11 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
+	"weir/internal/base/clock"
+	"weir/internal/base/loggers"
 	"weir/internal/broker"
-	"weir/internal/clock"
 	"weir/internal/config"
-	"weir/internal/image"
-	"weir/internal/loggers"
+	"weir/internal/metadata/image"
 	"weir/internal/storage/dirs"
 )
 

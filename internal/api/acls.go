@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/wire"
+	"weir/internal/protocol/wire"
 )
 
 // ACLs answers DescribeAcls (29), CreateAcls (30) and DeleteAcls (31), versions

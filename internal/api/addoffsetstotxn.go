@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/coordinator"
-	"weir/internal/txn"
-	"weir/internal/wire"
+	"weir/internal/coordinator/txn"
+	"weir/internal/protocol/wire"
 )
 
 // AddOffsetsToTxn makes the offsets of a group part of a producer's transaction,

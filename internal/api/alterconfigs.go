@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/config"
-	"weir/internal/image"
-	"weir/internal/wire"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/wire"
 )
 
 // AlterConfigs serves AlterConfigs (33), versions 0–2, and

@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/image"
+	"weir/internal/metadata/image"
 	"weir/internal/network"
-	"weir/internal/wire"
+	"weir/internal/protocol/wire"
 )
 
 // ApiVersions lists what the listener serves (API key 18), versions 0–4.

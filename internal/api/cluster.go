@@ -5,9 +5,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/image"
-	"weir/internal/partition"
-	"weir/internal/uuid"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/uuid"
+	"weir/internal/replication/partition"
 )
 
 // Images gives the cluster as committed and seen by this node.

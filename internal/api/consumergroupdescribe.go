@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/wire"
+	"weir/internal/protocol/wire"
 )
 
 // ConsumerGroupDescribe tells of consumer groups and their members (API key 69,

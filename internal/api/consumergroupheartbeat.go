@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/group/classic"
-	"weir/internal/image"
-	"weir/internal/wire"
+	"weir/internal/coordinator/group/classic"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/wire"
 )
 
 // Consumers are the consumer groups of KIP-848, at the coordinator.

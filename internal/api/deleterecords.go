@@ -7,10 +7,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/clock"
-	"weir/internal/isr"
-	"weir/internal/partition"
-	"weir/internal/wire"
+	"weir/internal/base/clock"
+	"weir/internal/protocol/wire"
+	"weir/internal/replication/isr"
+	"weir/internal/replication/partition"
 )
 
 // DeleteRecords moves log start offsets (API key 21), versions 0–2; v2 flexible.

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/config"
-	"weir/internal/image"
-	"weir/internal/wire"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/wire"
 )
 
 // Configs gives the broker's configuration as it is now, dynamic values included.

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/config"
-	"weir/internal/wire"
+	"weir/internal/protocol/wire"
 )
 
 // DescribeProducers lists the producers that a replica knows, be it leader or

@@ -5,9 +5,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/kraft"
-	"weir/internal/kraft/rpc"
-	"weir/internal/wire"
+	"weir/internal/metadata/kraft"
+	"weir/internal/metadata/kraft/rpc"
+	"weir/internal/protocol/wire"
 )
 
 // Quorum tells about the metadata quorum, as its leader sees it; ok is false

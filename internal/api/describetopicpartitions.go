@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/image"
-	"weir/internal/partition"
-	"weir/internal/wire"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/wire"
+	"weir/internal/replication/partition"
 )
 
 // DescribeTopicPartitions describes topics page by page, with ELR (API key 75),

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/image"
+	"weir/internal/metadata/image"
 )
 
 // doubtLook is how often it is looked whether a leader is still doubted: that ends

@@ -5,8 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/txn"
-	"weir/internal/wire"
+	"weir/internal/coordinator/txn"
+	"weir/internal/protocol/wire"
 )
 
 // EndTxn commits or aborts a producer's transaction (API key 26), versions 0–5. The

@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/metadata/quorum"
 	"weir/internal/network"
-	"weir/internal/quorum"
-	"weir/internal/wire"
+	"weir/internal/protocol/wire"
 )
 
 // Envelope serves what brokers forward for their clients (API key 58, KIP-590),

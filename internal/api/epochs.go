@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/wire"
+	"weir/internal/protocol/wire"
 )
 
 // OffsetForLeaderEpoch tells where a leader epoch ends (API key 23), versions 0–4.

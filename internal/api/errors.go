@@ -6,9 +6,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"weir/internal/batch"
-	"weir/internal/partition"
+	"weir/internal/protocol/batch"
 	"weir/internal/replication"
+	"weir/internal/replication/partition"
 	"weir/internal/statemachine"
 	"weir/internal/storage"
 )

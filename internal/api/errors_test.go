@@ -10,14 +10,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/batch"
 	"weir/internal/config"
-	"weir/internal/image"
-	"weir/internal/partition"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/batch"
+	"weir/internal/protocol/wire"
 	"weir/internal/replication"
+	"weir/internal/replication/partition"
 	"weir/internal/statemachine"
 	"weir/internal/storage"
-	"weir/internal/wire"
 )
 
 func TestErrorCodes(t *testing.T) {

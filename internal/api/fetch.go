@@ -10,14 +10,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/batch"
-	"weir/internal/clock"
-	"weir/internal/image"
-	"weir/internal/isr"
-	"weir/internal/partition"
+	"weir/internal/base/clock"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/batch"
+	"weir/internal/protocol/wire"
 	"weir/internal/replication"
+	"weir/internal/replication/isr"
+	"weir/internal/replication/partition"
 	"weir/internal/storage"
-	"weir/internal/wire"
 )
 
 // Fetch reads record batches (API key 1), versions 0–18.

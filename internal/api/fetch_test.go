@@ -9,12 +9,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/batch"
-	"weir/internal/image"
-	"weir/internal/isr"
-	"weir/internal/partition"
-	"weir/internal/records"
-	"weir/internal/wire"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/batch"
+	"weir/internal/protocol/records"
+	"weir/internal/protocol/wire"
+	"weir/internal/replication/isr"
+	"weir/internal/replication/partition"
 )
 
 // fetchQuery is a fetch of partitions of topic "t", by id.

@@ -7,9 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"weir/internal/isr"
-	"weir/internal/records"
-	"weir/internal/wire"
+	"weir/internal/protocol/records"
+	"weir/internal/protocol/wire"
+	"weir/internal/replication/isr"
 )
 
 func broker(id int32, rack string) records.Versioned {

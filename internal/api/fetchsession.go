@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/clock"
-	"weir/internal/image"
-	"weir/internal/partition"
-	"weir/internal/uuid"
+	"weir/internal/base/clock"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/uuid"
+	"weir/internal/replication/partition"
 )
 
 // Fetch sessions (KIP-227) let a client name its partitions once; later fetches

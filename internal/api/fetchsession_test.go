@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/clock"
-	"weir/internal/partition"
+	"weir/internal/base/clock"
+	"weir/internal/replication/partition"
 )
 
 func sessionRequest(version int16, id, epoch int32) *kmsg.FetchRequest {

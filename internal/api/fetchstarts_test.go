@@ -5,9 +5,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/internal/records"
+	"weir/internal/protocol/records"
+	"weir/internal/protocol/wire"
 	"weir/internal/replication"
-	"weir/internal/wire"
 )
 
 // fakeStarts tells one follower's fetches what the test says.

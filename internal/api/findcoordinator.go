@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/image"
-	"weir/internal/uuid"
-	"weir/internal/wire"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/uuid"
+	"weir/internal/protocol/wire"
 )
 
 // Kinds of coordinators, as FindCoordinator numbers them.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/image"
-	"weir/internal/wire"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/wire"
 )
 
 // Forward serves an API of the controller, in all its versions. The active controller decides: the

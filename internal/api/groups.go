@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/group/classic"
-	"weir/internal/image"
-	"weir/internal/uuid"
+	"weir/internal/coordinator/group/classic"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/uuid"
 )
 
 // Members are the groups' members, at the coordinator.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/wire"
+	"weir/internal/protocol/wire"
 )
 
 // Heartbeat keeps a member's session and tells it of a rebalance (API key 12),

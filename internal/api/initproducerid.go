@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/image"
-	"weir/internal/txn"
-	"weir/internal/wire"
+	"weir/internal/coordinator/txn"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/wire"
 )
 
 // InitProducerID hands out producer ids (API key 22), versions 0–5.

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/image"
-	"weir/internal/wire"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/wire"
 )
 
 // ListConfigResources names what has a configuration (API key 74), versions 0–1.

@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/partition"
+	"weir/internal/protocol/wire"
+	"weir/internal/replication/partition"
 	"weir/internal/storage"
-	"weir/internal/wire"
 )
 
 // ListOffsets finds offsets by time (API key 2), versions 0–11.

@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/txn"
-	"weir/internal/wire"
+	"weir/internal/coordinator/txn"
+	"weir/internal/protocol/wire"
 )
 
 // ListTransactions lists the transactional ids that this broker coordinates (API

@@ -6,9 +6,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/image"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/wire"
 	"weir/internal/replication"
-	"weir/internal/wire"
 )
 
 // LogDirs tells about the broker's log directories and moves replicas between

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/loggers"
 	"weir/internal/config"
-	"weir/internal/loggers"
 )
 
 // Loggers are those of this node, whose levels clients describe and change as

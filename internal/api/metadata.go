@@ -9,10 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/image"
-	"weir/internal/partition"
-	"weir/internal/uuid"
-	"weir/internal/wire"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/uuid"
+	"weir/internal/protocol/wire"
+	"weir/internal/replication/partition"
 )
 
 // Metadata describes brokers and topics (API key 3), versions 0–13.

@@ -3,7 +3,7 @@ package api
 import (
 	"testing"
 
-	"weir/internal/image"
+	"weir/internal/metadata/image"
 )
 
 // Topics that clients make by asking for them have the form that the broker's own

@@ -9,10 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/image"
-	"weir/internal/isr"
-	"weir/internal/records"
-	"weir/internal/wire"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/records"
+	"weir/internal/protocol/wire"
+	"weir/internal/replication/isr"
 )
 
 // An answer that would name a leader which has just died waits for another one, for as long as there is hope.

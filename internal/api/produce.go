@@ -10,13 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/batch"
-	"weir/internal/clock"
-	"weir/internal/image"
-	"weir/internal/partition"
+	"weir/internal/base/clock"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/batch"
+	"weir/internal/protocol/uuid"
+	"weir/internal/protocol/wire"
+	"weir/internal/replication/partition"
 	"weir/internal/storage/producer"
-	"weir/internal/uuid"
-	"weir/internal/wire"
 )
 
 // Produce appends record batches (API key 0), versions 0–13.

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/isr"
-	"weir/internal/wire"
+	"weir/internal/protocol/wire"
+	"weir/internal/replication/isr"
 )
 
 // produceRequest writes one record to each of the partitions.

@@ -7,12 +7,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/batch"
-	"weir/internal/clock"
-	"weir/internal/image"
-	"weir/internal/partition"
+	"weir/internal/base/clock"
+	"weir/internal/coordinator/txn"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/batch"
+	"weir/internal/replication/partition"
 	"weir/internal/storage/producer"
-	"weir/internal/txn"
 )
 
 // verificationKey waives verification when it is false, except where it is also how

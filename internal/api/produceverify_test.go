@@ -8,9 +8,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"weir/internal/batch"
 	"weir/internal/config"
-	"weir/internal/txn"
+	"weir/internal/coordinator/txn"
+	"weir/internal/protocol/batch"
 )
 
 // busyTxns is a coordinator with a transaction that is still ending. The first question

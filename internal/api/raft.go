@@ -7,11 +7,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/kraft"
-	"weir/internal/kraft/rpc"
-	"weir/internal/uuid"
-	"weir/internal/vfs"
-	"weir/internal/wire"
+	"weir/internal/base/vfs"
+	"weir/internal/metadata/kraft"
+	"weir/internal/metadata/kraft/rpc"
+	"weir/internal/protocol/uuid"
+	"weir/internal/protocol/wire"
 )
 
 // Raft is the replica of the metadata log on this node.

@@ -9,12 +9,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/kraft"
-	"weir/internal/kraft/rpc"
+	"weir/internal/base/vfs"
+	"weir/internal/metadata/kraft"
+	"weir/internal/metadata/kraft/rpc"
 	"weir/internal/network"
-	"weir/internal/records"
-	"weir/internal/vfs"
-	"weir/internal/wire"
+	"weir/internal/protocol/records"
+	"weir/internal/protocol/wire"
 )
 
 // fakeRaft answers everything alike and notes what it was told.

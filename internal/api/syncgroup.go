@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/wire"
+	"weir/internal/protocol/wire"
 )
 
 // SyncGroup gives a member its assignment (API key 14), versions 0–5. The leader

@@ -9,9 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/metadata/quorum"
 	"weir/internal/network"
-	"weir/internal/quorum"
-	"weir/internal/wire"
+	"weir/internal/protocol/wire"
 )
 
 // Call is one request and where it came from.

@@ -6,9 +6,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/coordinator/txn"
 	"weir/internal/coordinator/txns"
-	"weir/internal/image"
-	"weir/internal/txn"
+	"weir/internal/metadata/image"
 )
 
 // TxnProducers is the coordinator of transactional ids, for their producers.

@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/clock"
-	"weir/internal/txn"
-	"weir/internal/wire"
+	"weir/internal/base/clock"
+	"weir/internal/coordinator/txn"
+	"weir/internal/protocol/wire"
 )
 
 // slowTxns is a coordinator that takes a second for each transaction.

@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/wire"
+	"weir/internal/protocol/wire"
 )
 
 // TxnOffsetCommit stores offsets of a group as part of a producer's transaction

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/txn"
-	"weir/internal/wire"
+	"weir/internal/coordinator/txn"
+	"weir/internal/protocol/wire"
 )
 
 // oneTxn gives every producer the same identity.

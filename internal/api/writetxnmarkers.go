@@ -7,15 +7,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/batch"
-	"weir/internal/clock"
+	"weir/internal/base/clock"
 	"weir/internal/coordinator"
-	"weir/internal/group"
-	"weir/internal/image"
-	"weir/internal/partition"
-	"weir/internal/records"
+	"weir/internal/coordinator/group"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/batch"
+	"weir/internal/protocol/records"
+	"weir/internal/protocol/wire"
+	"weir/internal/replication/partition"
 	"weir/internal/storage/producer"
-	"weir/internal/wire"
 )
 
 // WriteTxnMarkers ends transactions in partitions that this broker leads (API key

@@ -8,19 +8,19 @@ import (
 	"time"
 
 	"weir/internal/api"
-	"weir/internal/checkpoint"
+	"weir/internal/base/loggers"
+	"weir/internal/base/rng"
 	"weir/internal/config"
-	"weir/internal/image"
-	"weir/internal/lifecycle"
-	"weir/internal/loggers"
+	"weir/internal/metadata/format"
+	"weir/internal/metadata/image"
+	"weir/internal/metadata/lifecycle"
+	"weir/internal/protocol/uuid"
 	"weir/internal/replication"
-	"weir/internal/rng"
 	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/dirs"
-	"weir/internal/storage/format"
 	"weir/internal/storage/producer"
 	"weir/internal/storage/segment"
-	"weir/internal/uuid"
 )
 
 // openDirs locks the log directories and opens every log, but for those that have to be recovered: recover does that.

@@ -4,11 +4,11 @@ import (
 	"context"
 	"time"
 
-	"weir/internal/checkpoint"
-	"weir/internal/loggers"
+	"weir/internal/base/loggers"
 	"weir/internal/metrics"
-	"weir/internal/partition"
+	"weir/internal/replication/partition"
 	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/cleaner"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"weir/internal/config"
-	"weir/internal/image"
+	"weir/internal/metadata/image"
 )
 
 // nodeConfigs is the configuration of a node without replicas, dynamic values

@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/internal/base/vfs/errfs"
+	"weir/internal/base/vfs/memfs"
 	"weir/internal/broker"
-	"weir/internal/vfs/errfs"
-	"weir/internal/vfs/memfs"
 )
 
 // produceTo sends one record to a partition, at most for a moment.

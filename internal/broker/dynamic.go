@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"weir/internal/config"
-	"weir/internal/image"
+	"weir/internal/metadata/image"
 )
 
 // dynamic follows the dynamic configuration of brokers, for what is not a

@@ -12,18 +12,18 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/internal/batch"
-	"weir/internal/checkpoint"
-	"weir/internal/clock"
+	"weir/internal/base/clock"
+	"weir/internal/base/loggers"
+	"weir/internal/base/vfs/errfs"
+	"weir/internal/base/vfs/memfs"
 	"weir/internal/config"
-	"weir/internal/image"
-	"weir/internal/loggers"
-	"weir/internal/partition"
-	"weir/internal/records"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/batch"
+	"weir/internal/protocol/records"
+	"weir/internal/protocol/uuid"
 	"weir/internal/replication"
-	"weir/internal/uuid"
-	"weir/internal/vfs/errfs"
-	"weir/internal/vfs/memfs"
+	"weir/internal/replication/partition"
+	"weir/internal/storage/checkpoint"
 )
 
 // effect is a dynamic key and how what it does is seen.
@@ -44,7 +44,7 @@ type effect struct {
 // elsewhere names the file that proves the effect of a key which is not one of these parts.
 func elsewhere() map[string]string {
 	return map[string]string{
-		"unclean.leader.election.enable":                 "../controller/testdata/unclean_dynamic.txt",
+		"unclean.leader.election.enable":                 "../metadata/controller/testdata/unclean_dynamic.txt",
 		"replica.alter.log.dirs.io.max.bytes.per.second": "../replication/throttle_test.go",
 		"follower.replication.throttled.rate":            "../replication/throttle_test.go",
 		"num.replica.fetchers":                           "../replication/fetcher_test.go",

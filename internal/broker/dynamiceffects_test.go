@@ -13,12 +13,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/batch"
 	"weir/internal/network"
-	"weir/internal/partition"
-	"weir/internal/records"
-	"weir/internal/uuid"
-	"weir/internal/wire"
+	"weir/internal/protocol/batch"
+	"weir/internal/protocol/records"
+	"weir/internal/protocol/uuid"
+	"weir/internal/protocol/wire"
+	"weir/internal/replication/partition"
 )
 
 // effects are all rows, those of the logs first.

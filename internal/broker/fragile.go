@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"slices"
 
-	"weir/internal/image"
+	"weir/internal/metadata/image"
 )
 
 // fragile warns of internal topics that one dead broker takes away, in a cluster where that need not be, and says what

@@ -4,9 +4,9 @@ import (
 	"encoding/json"
 	"testing"
 
-	"weir/internal/image"
-	"weir/internal/records"
-	"weir/internal/uuid"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/records"
+	"weir/internal/protocol/uuid"
 )
 
 // TestCure: partitions with one replica get up to three, spread over the brokers; others are left alone.

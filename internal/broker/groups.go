@@ -8,16 +8,16 @@ import (
 	"time"
 
 	"weir/internal/api"
-	"weir/internal/batch"
+	"weir/internal/base/loggers"
+	"weir/internal/base/rng"
 	"weir/internal/config"
 	"weir/internal/coordinator"
-	"weir/internal/group"
-	"weir/internal/group/classic"
-	"weir/internal/group/consumer"
-	"weir/internal/image"
-	"weir/internal/loggers"
+	"weir/internal/coordinator/group"
+	"weir/internal/coordinator/group/classic"
+	"weir/internal/coordinator/group/consumer"
+	"weir/internal/metadata/image"
 	"weir/internal/metrics"
-	"weir/internal/rng"
+	"weir/internal/protocol/batch"
 )
 
 // openGroups makes the group coordinator. It leads what package replication tells it.

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/clock"
+	"weir/internal/base/clock"
+	"weir/internal/base/loggers"
 	"weir/internal/config"
-	"weir/internal/image"
-	"weir/internal/loggers"
+	"weir/internal/metadata/image"
 	"weir/internal/network"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weir/internal/config"
-	"weir/internal/image"
+	"weir/internal/metadata/image"
 )
 
 // TestListenersChange: listeners and listener.security.protocol.map open and close listeners of clients while the node

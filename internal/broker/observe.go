@@ -6,12 +6,12 @@ import (
 	"iter"
 	"time"
 
-	"weir/internal/kraft"
-	"weir/internal/lifecycle"
+	"weir/internal/metadata/kraft"
+	"weir/internal/metadata/lifecycle"
 	"weir/internal/metrics"
 	"weir/internal/network"
-	"weir/internal/partition"
-	"weir/internal/wire"
+	"weir/internal/protocol/wire"
+	"weir/internal/replication/partition"
 )
 
 // openMetrics serves /metrics, /livez and /readyz when weir.metrics.listener is set.

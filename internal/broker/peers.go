@@ -10,9 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/image"
-	"weir/internal/loggers"
-	"weir/internal/peer"
+	"weir/internal/base/loggers"
+	"weir/internal/metadata/image"
+	"weir/internal/network/peer"
 	"weir/internal/replication"
 )
 

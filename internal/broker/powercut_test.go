@@ -16,15 +16,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/internal/base/clock"
+	"weir/internal/base/loggers"
+	"weir/internal/base/rng"
+	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/memfs"
 	"weir/internal/broker"
-	"weir/internal/clock"
 	"weir/internal/config"
-	"weir/internal/loggers"
-	"weir/internal/rng"
-	"weir/internal/storage/format"
-	"weir/internal/uuid"
-	"weir/internal/vfs"
-	"weir/internal/vfs/memfs"
+	"weir/internal/metadata/format"
+	"weir/internal/protocol/uuid"
 )
 
 // cuts is how many times the power fails in each run, from which seed:

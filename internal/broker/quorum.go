@@ -8,16 +8,16 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/base/loggers"
+	"weir/internal/base/rng"
 	"weir/internal/config"
-	"weir/internal/controller"
-	"weir/internal/kraft"
-	"weir/internal/lifecycle"
-	"weir/internal/liveness"
-	"weir/internal/loggers"
-	"weir/internal/metalog"
-	"weir/internal/quorum"
-	"weir/internal/rng"
-	"weir/internal/uuid"
+	"weir/internal/metadata/controller"
+	"weir/internal/metadata/kraft"
+	"weir/internal/metadata/lifecycle"
+	"weir/internal/metadata/liveness"
+	"weir/internal/metadata/metalog"
+	"weir/internal/metadata/quorum"
+	"weir/internal/protocol/uuid"
 )
 
 // openQuorum opens the metadata log, which a broker alone only follows, and joins

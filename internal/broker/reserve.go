@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"weir/internal/vfs"
+	"weir/internal/base/vfs"
 )
 
 // A node must be able to start on a full disk: its clients want to read, and its

@@ -8,12 +8,12 @@ import (
 
 	"weir/internal/api"
 	"weir/internal/config"
+	"weir/internal/coordinator/txn"
 	"weir/internal/coordinator/txns"
-	"weir/internal/image"
+	"weir/internal/metadata/image"
 	"weir/internal/metrics"
-	"weir/internal/partition"
 	"weir/internal/replication"
-	"weir/internal/txn"
+	"weir/internal/replication/partition"
 )
 
 // openTxns makes the transaction coordinator. It leads what package replication tells it.

@@ -1,9 +1,9 @@
 package coordinator
 
 import (
-	"weir/internal/batch"
-	"weir/internal/group"
-	"weir/internal/records"
+	"weir/internal/coordinator/group"
+	"weir/internal/protocol/batch"
+	"weir/internal/protocol/records"
 	"weir/internal/storage/producer"
 )
 

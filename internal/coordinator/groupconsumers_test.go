@@ -10,15 +10,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/batch"
-	"weir/internal/clock"
-	"weir/internal/group"
-	"weir/internal/group/classic"
-	"weir/internal/group/consumer"
-	"weir/internal/image"
-	"weir/internal/records"
-	"weir/internal/rng"
-	"weir/internal/uuid"
+	"weir/internal/base/clock"
+	"weir/internal/base/rng"
+	"weir/internal/coordinator/group"
+	"weir/internal/coordinator/group/classic"
+	"weir/internal/coordinator/group/consumer"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/batch"
+	"weir/internal/protocol/records"
+	"weir/internal/protocol/uuid"
 )
 
 // consumers gives the rig a new coordinator, which knows a topic t with two

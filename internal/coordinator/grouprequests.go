@@ -8,11 +8,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/clock"
-	"weir/internal/group"
-	"weir/internal/group/classic"
-	"weir/internal/group/consumer"
-	"weir/internal/image"
+	"weir/internal/base/clock"
+	"weir/internal/coordinator/group"
+	"weir/internal/coordinator/group/classic"
+	"weir/internal/coordinator/group/consumer"
+	"weir/internal/metadata/image"
 )
 
 // Join waits until the member's rebalance has come to its end.

@@ -10,11 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/batch"
-	"weir/internal/group"
-	"weir/internal/group/classic"
-	"weir/internal/isr"
-	"weir/internal/partition"
+	"weir/internal/coordinator/group"
+	"weir/internal/coordinator/group/classic"
+	"weir/internal/protocol/batch"
+	"weir/internal/replication/isr"
+	"weir/internal/replication/partition"
 )
 
 func joinRequest(id string) *kmsg.JoinGroupRequest {

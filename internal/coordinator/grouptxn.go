@@ -7,12 +7,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/group"
-	"weir/internal/group/classic"
-	"weir/internal/partition"
+	"weir/internal/coordinator/group"
+	"weir/internal/coordinator/group/classic"
+	"weir/internal/coordinator/txn"
+	"weir/internal/replication/partition"
 	"weir/internal/storage"
 	"weir/internal/storage/producer"
-	"weir/internal/txn"
 )
 
 // Verifier asks the coordinator of a transactional id, on whatever broker it is,

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"weir/internal/batch"
+	"weir/internal/protocol/batch"
 	"weir/internal/statemachine"
 	"weir/internal/storage"
 )

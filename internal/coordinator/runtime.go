@@ -7,9 +7,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/batch"
-	"weir/internal/clock"
-	"weir/internal/partition"
+	"weir/internal/base/clock"
+	"weir/internal/protocol/batch"
+	"weir/internal/replication/partition"
 	"weir/internal/statemachine"
 	"weir/internal/storage/producer"
 )

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/group/classic"
+	"weir/internal/coordinator/group/classic"
 )
 
 // late is a little more than offsets.commit.timeout.ms of the rig.

@@ -18,11 +18,11 @@ type zone struct {
 func zoneOf(f *goFile, layers map[string]layer) zone {
 	z := zone{test: f.test}
 	pkg, inside := strings.CutPrefix(f.pkg, "internal/")
-	z.prints = !inside || strings.HasPrefix(pkg, "tool") || pkg == "records/gen"
+	z.prints = !inside || strings.HasPrefix(pkg, "tool") || pkg == "protocol/records/gen"
 	if l, ok := layerOf(layers, pkg); inside && ok {
 		z.core = l.tier == 2
-		z.below = l.tier <= 3 && pkg != "records/gen"
-		z.ground = pkg == "clock" || pkg == "rng" || pkg == "vfs"
+		z.below = l.tier <= 3 && pkg != "protocol/records/gen"
+		z.ground = pkg == "base/clock" || pkg == "base/rng" || pkg == "base/vfs"
 	}
 	return z
 }
@@ -76,7 +76,7 @@ func (z zone) forbidsImport(p string) string {
 		switch root, _, _ := strings.Cut(p, "/"); {
 		case root == "sync", root == "os", root == "net" && p != "net/netip", root == "log", p == "math/rand", p == "math/rand/v2", p == "crypto/rand":
 			return "a core must not import " + p + ": it is stepped from one goroutine and gets time, dice and input as arguments"
-		case p == module+"/internal/vfs", p == module+"/internal/clock":
+		case p == module+"/internal/base/vfs", p == module+"/internal/base/clock":
 			return "a core must not import " + p + ": files and time belong to the runtime that steps it"
 		}
 	}

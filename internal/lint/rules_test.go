@@ -78,7 +78,7 @@ func TestLayerRule(t *testing.T) {
 	tools := theLayers(t)
 	for from, want := range map[string][2]bool{"broker": {true, false}, "tool": {true, true}, "tool/topics": {true, true}} {
 		l, _ := layerOf(tools, from)
-		for i, to := range []string{"wire", "tool/storage"} {
+		for i, to := range []string{"protocol/wire", "tool/storage"} {
 			if ok := l.forbids(tools, from, to, false) == ""; ok != want[i] {
 				t.Errorf("%s imports %s: allowed %v, want %v", from, to, ok, want[i])
 			}
@@ -91,7 +91,7 @@ func TestLayerRule(t *testing.T) {
 }
 
 func TestCallRule(t *testing.T) {
-	layers, err := parseLayers("0 clock\n2 core\n3 run\n4 srv\n")
+	layers, err := parseLayers("0 base/clock\n2 core\n3 run\n4 srv\n")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -108,14 +108,14 @@ func TestCallRule(t *testing.T) {
 		{"durations are fine", one("internal/core/a.go", src("time", "_ = 3 * time.Second")), nil},
 		{"goroutine in a core", one("internal/core/a.go", src("", "go f()")), []string{"internal/core/a.go:3 starts no goroutine"}},
 		{"goroutine in its test", one("internal/core/a_test.go", src("", "go f()")), nil},
-		{"imports of a core", one("internal/core/a.go", src("sync net log/slog math/rand/v2 weir/internal/vfs net/netip", "")), []string{
+		{"imports of a core", one("internal/core/a.go", src("sync net log/slog math/rand/v2 weir/internal/base/vfs net/netip", "")), []string{
 			"internal/core/a.go:2 must not import sync", "internal/core/a.go:3 must not import net",
 			"internal/core/a.go:4 must not import log/slog", "internal/core/a.go:5 must not import math/rand/v2", "internal/core/a.go:6 files and time belong",
 		}},
 		{"clock in a runtime", one("internal/run/a.go", src("time", "time.NewTicker(1)")), []string{"internal/run/a.go:4 clock.Clock"}},
 		{"disk in a runtime", one("internal/run/a.go", src("os", "os.Open(\"x\"); _ = os.O_RDONLY")), []string{"internal/run/a.go:4 vfs.FS"}},
 		{"dice in a runtime", one("internal/run/a.go", src("math/rand", "rand.Int()")), []string{"internal/run/a.go:2 rng.Source"}},
-		{"the clock itself", one("internal/clock/a.go", src("time", "time.Now()")), nil},
+		{"the clock itself", one("internal/base/clock/a.go", src("time", "time.Now()")), nil},
 		{"a local variable named time", one("internal/run/a.go", src("time", "_ = time.Second; { time := g(); time.Now() }")), nil},
 		{"the server", one("internal/srv/a.go", src("time fmt log os", "time.Now(); fmt.Println(); log.Print(); os.Exit(1); println()")), []string{
 			"internal/srv/a.go:7 fmt.Println", "internal/srv/a.go:7 log.Print", "internal/srv/a.go:7 return an error", "internal/srv/a.go:7 println",

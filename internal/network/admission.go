@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/clock"
+	"weir/internal/base/clock"
 )
 
 // errPerIP is why a connection was closed at once.

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/internal/clock"
+	"weir/internal/base/clock"
 )
 
 func newTestAdmission(t *testing.T, l Limits, listeners ...Listener) *admission {

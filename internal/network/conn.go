@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"time"
 
-	"weir/internal/clock"
-	"weir/internal/wire"
+	"weir/internal/base/clock"
+	"weir/internal/protocol/wire"
 )
 
 const produceKey = 0

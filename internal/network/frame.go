@@ -8,7 +8,7 @@ import (
 	"os"
 	"time"
 
-	"weir/internal/wire"
+	"weir/internal/protocol/wire"
 )
 
 // errIdle ends a connection after connections.max.idle.ms without a request.

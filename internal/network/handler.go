@@ -3,7 +3,7 @@ package network
 import (
 	"context"
 
-	"weir/internal/wire"
+	"weir/internal/protocol/wire"
 )
 
 // Handler executes requests. Handle is called from the goroutine of the connection, one request after another.

@@ -18,9 +18,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/vfs"
-	"weir/internal/vfs/memfs"
-	"weir/internal/wire"
+	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/memfs"
+	"weir/internal/protocol/wire"
 )
 
 func TestRoundTripEveryAPI(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/clock"
-	"weir/internal/wire"
+	"weir/internal/base/clock"
+	"weir/internal/protocol/wire"
 )
 
 const listenerName = "PLAINTEXT"

@@ -7,7 +7,7 @@ import (
 	"math"
 	"time"
 
-	"weir/internal/clock"
+	"weir/internal/base/clock"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/wire"
+	"weir/internal/protocol/wire"
 )
 
 // These tests run rule 8 on pipes inside a synctest bubble: synctest.Wait returns when nothing can move any more, so

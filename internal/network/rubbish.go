@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/clock"
+	"weir/internal/base/clock"
 )
 
 // frameError tells why what a peer sent is no request. The connection is closed and one line logged.

@@ -7,8 +7,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"weir/internal/vfs"
-	"weir/internal/wire"
+	"weir/internal/base/vfs"
+	"weir/internal/protocol/wire"
 )
 
 const (

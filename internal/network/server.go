@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/clock"
+	"weir/internal/base/clock"
 )
 
 // Causes of a cancelled request context.

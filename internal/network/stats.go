@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/wire"
+	"weir/internal/protocol/wire"
 )
 
 // maxKey bounds the API keys that are counted; wire's table ends below it.

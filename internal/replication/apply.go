@@ -8,14 +8,14 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"weir/internal/checkpoint"
 	"weir/internal/config"
-	"weir/internal/image"
-	"weir/internal/isr"
-	"weir/internal/partition"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/uuid"
+	"weir/internal/replication/isr"
+	"weir/internal/replication/partition"
 	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/dirs"
-	"weir/internal/uuid"
 )
 
 // Apply brings the replicas to the state of the image. It is called from one

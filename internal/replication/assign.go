@@ -8,10 +8,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/clock"
+	"weir/internal/base/clock"
+	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
 	"weir/internal/storage/dirs"
-	"weir/internal/uuid"
 )
 
 // assignTimeout bounds one AssignReplicasToDirs; what it did not settle is sent

@@ -5,8 +5,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/internal/peer"
-	"weir/internal/records"
+	"weir/internal/network/peer"
+	"weir/internal/protocol/records"
 )
 
 // A leader that closes its connection is doubted for a moment and dialed at once; one whose process is gone is doubted for

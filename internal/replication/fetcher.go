@@ -9,12 +9,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/clock"
-	"weir/internal/follower"
-	"weir/internal/partition"
-	"weir/internal/peer"
+	"weir/internal/base/clock"
+	"weir/internal/network/peer"
+	"weir/internal/protocol/uuid"
+	"weir/internal/replication/follower"
+	"weir/internal/replication/partition"
 	"weir/internal/storage"
-	"weir/internal/uuid"
 )
 
 // A fetcher copies the partitions that one leader leads, one Fetch after another

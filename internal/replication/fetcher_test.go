@@ -16,15 +16,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/batch"
-	"weir/internal/clock"
-	"weir/internal/isr"
-	"weir/internal/partition"
-	"weir/internal/peer"
-	"weir/internal/records"
+	"weir/internal/base/clock"
+	"weir/internal/base/vfs/memfs"
+	"weir/internal/network/peer"
+	"weir/internal/protocol/batch"
+	"weir/internal/protocol/records"
+	"weir/internal/protocol/uuid"
+	"weir/internal/replication/isr"
+	"weir/internal/replication/partition"
 	"weir/internal/storage"
-	"weir/internal/uuid"
-	"weir/internal/vfs/memfs"
 )
 
 // fakeLeader answers Fetch and ListOffsets out of one replica, without sessions.

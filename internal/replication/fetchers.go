@@ -9,10 +9,10 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/follower"
-	"weir/internal/image"
-	"weir/internal/partition"
-	"weir/internal/peer"
+	"weir/internal/metadata/image"
+	"weir/internal/network/peer"
+	"weir/internal/replication/follower"
+	"weir/internal/replication/partition"
 )
 
 // fetchers is who copies which partition from where: one fetcher for each leader

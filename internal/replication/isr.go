@@ -12,11 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/clock"
-	"weir/internal/isr"
-	"weir/internal/partition"
-	"weir/internal/uuid"
-	"weir/internal/wire"
+	"weir/internal/base/clock"
+	"weir/internal/protocol/uuid"
+	"weir/internal/protocol/wire"
+	"weir/internal/replication/isr"
+	"weir/internal/replication/partition"
 )
 
 // proposed is an ISR change on its way to the controller.

@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/partition"
-	"weir/internal/records"
-	"weir/internal/uuid"
+	"weir/internal/protocol/records"
+	"weir/internal/protocol/uuid"
+	"weir/internal/replication/partition"
 )
 
 // recovering is a partition of this broker that has an ISR change to propose.

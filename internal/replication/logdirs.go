@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"weir/internal/checkpoint"
 	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/dirs"
 )
 

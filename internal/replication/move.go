@@ -10,13 +10,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"weir/internal/checkpoint"
-	"weir/internal/clock"
-	"weir/internal/partition"
+	"weir/internal/base/clock"
+	"weir/internal/protocol/uuid"
+	"weir/internal/replication/partition"
 	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/dirs"
 	"weir/internal/storage/producer"
-	"weir/internal/uuid"
 )
 
 // A replica moves to another log directory (AlterReplicaLogDirs, KIP-113) by a

@@ -12,13 +12,13 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/batch"
-	"weir/internal/checkpoint"
-	"weir/internal/partition"
-	"weir/internal/records"
+	"weir/internal/base/vfs/errfs"
+	"weir/internal/protocol/batch"
+	"weir/internal/protocol/records"
+	"weir/internal/protocol/uuid"
+	"weir/internal/replication/partition"
 	"weir/internal/storage"
-	"weir/internal/uuid"
-	"weir/internal/vfs/errfs"
+	"weir/internal/storage/checkpoint"
 )
 
 // numbered appends a record whose value begins with its offset.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/checkpoint"
-	"weir/internal/image"
+	"weir/internal/metadata/image"
+	"weir/internal/storage/checkpoint"
 )
 
 // After a power cut the logs are recovered while this broker is in the cluster already

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"testing"
 
-	"weir/internal/checkpoint"
-	"weir/internal/records"
+	"weir/internal/protocol/records"
+	"weir/internal/storage/checkpoint"
 )
 
 func broker(id int32, fenced bool) records.Metadata {

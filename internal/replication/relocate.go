@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/follower"
-	"weir/internal/partition"
+	"weir/internal/replication/follower"
+	"weir/internal/replication/partition"
 )
 
 // relocation finds a place within the leader's log for a partition whose own is

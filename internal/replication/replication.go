@@ -25,15 +25,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/batch"
-	"weir/internal/checkpoint"
-	"weir/internal/clock"
+	"weir/internal/base/clock"
+	"weir/internal/base/vfs"
 	"weir/internal/config"
-	"weir/internal/image"
-	"weir/internal/partition"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/batch"
+	"weir/internal/protocol/uuid"
+	"weir/internal/replication/partition"
+	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/dirs"
-	"weir/internal/uuid"
-	"weir/internal/vfs"
 )
 
 // NotHostedError says that this broker has no replica of the partition.

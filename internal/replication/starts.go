@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/image"
+	"weir/internal/metadata/image"
 )
 
 // A follower's fetch that waits here names only what the follower had to copy when it

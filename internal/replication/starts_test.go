@@ -3,7 +3,7 @@ package replication
 import (
 	"testing"
 
-	"weir/internal/records"
+	"weir/internal/protocol/records"
 )
 
 func begun(next <-chan struct{}) bool {

@@ -6,10 +6,10 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"weir/internal/clock"
-	"weir/internal/image"
-	"weir/internal/partition"
+	"weir/internal/base/clock"
+	"weir/internal/metadata/image"
 	"weir/internal/quota"
+	"weir/internal/replication/partition"
 )
 
 // Replication throttles (KIP-73) bound how much of the replicas that topics name is

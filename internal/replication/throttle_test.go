@@ -6,9 +6,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/internal/checkpoint"
-	"weir/internal/image"
-	"weir/internal/records"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/records"
+	"weir/internal/storage/checkpoint"
 )
 
 func brokerSetting(name, key, value string) records.Metadata {

@@ -7,8 +7,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"weir/internal/clock"
-	"weir/internal/partition"
+	"weir/internal/base/clock"
+	"weir/internal/replication/partition"
 	"weir/internal/storage"
 )
 

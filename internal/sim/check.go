@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"weir/internal/batch"
-	"weir/internal/image"
-	"weir/internal/partition"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/batch"
+	"weir/internal/replication/partition"
 	"weir/internal/storage"
 )
 

@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/image"
-	"weir/internal/partition"
+	"weir/internal/metadata/image"
+	"weir/internal/replication/partition"
 )
 
 // client is what asks brokers, in a task.

@@ -6,12 +6,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/batch"
 	"weir/internal/coordinator"
 	"weir/internal/coordinator/txns"
-	"weir/internal/image"
-	"weir/internal/kraft"
-	"weir/internal/partition"
+	"weir/internal/metadata/image"
+	"weir/internal/metadata/kraft"
+	"weir/internal/protocol/batch"
+	"weir/internal/replication/partition"
 	"weir/internal/storage"
 	sequences "weir/internal/storage/producer"
 )

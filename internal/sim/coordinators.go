@@ -7,19 +7,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/api"
-	"weir/internal/batch"
-	"weir/internal/clock"
+	"weir/internal/base/clock"
 	"weir/internal/coordinator"
+	"weir/internal/coordinator/group"
+	"weir/internal/coordinator/group/classic"
+	kip848 "weir/internal/coordinator/group/consumer"
+	"weir/internal/coordinator/txn"
 	"weir/internal/coordinator/txns"
-	"weir/internal/group"
-	"weir/internal/group/classic"
-	kip848 "weir/internal/group/consumer"
-	"weir/internal/image"
+	"weir/internal/metadata/image"
 	"weir/internal/network"
-	"weir/internal/partition"
+	"weir/internal/protocol/batch"
+	"weir/internal/protocol/wire"
 	"weir/internal/replication"
-	"weir/internal/txn"
-	"weir/internal/wire"
+	"weir/internal/replication/partition"
 )
 
 // coordinators are those of groups and transactions on one broker, and the handlers of

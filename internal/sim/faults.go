@@ -5,13 +5,13 @@ import (
 	"syscall"
 	"time"
 
-	"weir/internal/batch"
-	"weir/internal/checkpoint"
-	"weir/internal/image"
-	"weir/internal/records"
+	"weir/internal/base/vfs/errfs"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/batch"
+	"weir/internal/protocol/records"
 	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/dirs"
-	"weir/internal/vfs/errfs"
 )
 
 func (w *World) startFaults() { w.after(w.gap(), w.fault) }

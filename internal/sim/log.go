@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"time"
 
-	"weir/internal/clock"
+	"weir/internal/base/clock"
 )
 
 // timed tells the world's time instead of ours.

@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/storage/format"
-	"weir/internal/uuid"
+	"weir/internal/metadata/format"
+	"weir/internal/protocol/uuid"
 )
 
 // member is a broker's place in the cluster: what package lifecycle does, stepped.

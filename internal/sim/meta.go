@@ -4,10 +4,10 @@ import (
 	"hash/fnv"
 	"slices"
 
-	"weir/internal/image"
-	"weir/internal/kraft"
-	"weir/internal/metalog"
-	"weir/internal/records"
+	"weir/internal/metadata/image"
+	"weir/internal/metadata/kraft"
+	"weir/internal/metadata/metalog"
+	"weir/internal/protocol/records"
 )
 
 // metaTruth is what is known of the metadata log and the images it makes. It follows

@@ -6,10 +6,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/batch"
+	"weir/internal/coordinator/txn"
 	"weir/internal/coordinator/txns"
-	"weir/internal/records"
-	"weir/internal/txn"
+	"weir/internal/protocol/batch"
+	"weir/internal/protocol/records"
 )
 
 // outcomes is what is known of the transactions in the output's partition: what the

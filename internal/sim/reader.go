@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/batch"
-	"weir/internal/partition"
+	"weir/internal/protocol/batch"
+	"weir/internal/replication/partition"
 	"weir/internal/storage"
 )
 

@@ -8,14 +8,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/image"
-	"weir/internal/isr"
-	"weir/internal/kraft"
-	"weir/internal/partition"
+	"weir/internal/base/vfs"
+	"weir/internal/metadata/image"
+	"weir/internal/metadata/kraft"
+	"weir/internal/protocol/uuid"
 	"weir/internal/replication"
+	"weir/internal/replication/isr"
+	"weir/internal/replication/partition"
 	"weir/internal/storage"
-	"weir/internal/uuid"
-	"weir/internal/vfs"
 )
 
 // bytesOf reads regions and lets go of them.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/rng"
+	"weir/internal/base/rng"
 )
 
 // Settings is what a seed decides before anything happens.

@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"weir/internal/rng"
+	"weir/internal/base/rng"
 	"weir/test/testnode"
 )
 

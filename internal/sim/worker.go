@@ -5,9 +5,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"weir/internal/batch"
-	"weir/internal/partition"
-	"weir/internal/txn"
+	"weir/internal/coordinator/txn"
+	"weir/internal/protocol/batch"
+	"weir/internal/replication/partition"
 )
 
 // A worker is one instance of an application: a member of a group that reads one topic

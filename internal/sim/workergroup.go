@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/txn"
+	"weir/internal/coordinator/txn"
 )
 
 // join makes the worker a member of the group and gives it partitions.

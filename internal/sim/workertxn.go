@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/txn"
+	"weir/internal/coordinator/txn"
 )
 
 // init gives the worker an identity to write with, which ends what an earlier instance was

@@ -6,11 +6,11 @@ import (
 	"log/slog"
 	"time"
 
-	"weir/internal/clock"
+	"weir/internal/base/clock"
+	"weir/internal/base/rng"
 	"weir/internal/config"
-	"weir/internal/image"
-	"weir/internal/quorum"
-	"weir/internal/rng"
+	"weir/internal/metadata/image"
+	"weir/internal/metadata/quorum"
 	"weir/internal/storage/segment"
 )
 

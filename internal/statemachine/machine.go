@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/clock"
-	"weir/internal/invariant"
+	"weir/internal/base/clock"
+	"weir/internal/base/invariant"
 )
 
 var (

@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/internal/clock"
+	"weir/internal/base/clock"
 )
 
 // fakeLog holds records; the test decides what is committed.

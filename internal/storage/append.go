@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"weir/internal/batch"
-	"weir/internal/invariant"
+	"weir/internal/base/invariant"
+	"weir/internal/protocol/batch"
 	"weir/internal/storage/producer"
 	"weir/internal/storage/segment"
 )

@@ -3,11 +3,11 @@ package storage
 import (
 	"testing"
 
-	"weir/internal/batch"
+	"weir/internal/base/vfs"
+	"weir/internal/protocol/batch"
 	"weir/internal/storage/producer"
-	"weir/internal/vfs"
 
-	"weir/internal/clock"
+	"weir/internal/base/clock"
 )
 
 func benchLog(b *testing.B) *Log {

@@ -6,8 +6,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"weir/internal/checkpoint"
-	"weir/internal/vfs"
+	"weir/internal/base/vfs"
+	"weir/internal/storage/checkpoint"
 )
 
 // manyLogs is from how many logs on their volume is synced as a whole. With fewer the files are synced one by one: a

@@ -8,10 +8,10 @@ import (
 	"syscall"
 	"testing"
 
-	"weir/internal/checkpoint"
-	"weir/internal/vfs"
-	"weir/internal/vfs/errfs"
-	"weir/internal/vfs/memfs"
+	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/errfs"
+	"weir/internal/base/vfs/memfs"
+	"weir/internal/storage/checkpoint"
 )
 
 // crowd opens logs with records of several leader epochs: few enough for one sector of the epoch file, or more.

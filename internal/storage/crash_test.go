@@ -9,12 +9,12 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/batch"
+	"weir/internal/base/rng"
+	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/memfs"
 	"weir/internal/config"
-	"weir/internal/rng"
+	"weir/internal/protocol/batch"
 	"weir/internal/storage/producer"
-	"weir/internal/vfs"
-	"weir/internal/vfs/memfs"
 )
 
 // opFS calls before each operation that changes the disk.

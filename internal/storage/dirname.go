@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/uuid"
+	"weir/internal/protocol/uuid"
 )
 
 // Kind is what the suffix of a log's directory says.

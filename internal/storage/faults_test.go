@@ -10,12 +10,12 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/clock"
+	"weir/internal/base/clock"
+	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/errfs"
+	"weir/internal/base/vfs/memfs"
 	"weir/internal/config"
 	"weir/internal/storage/producer"
-	"weir/internal/vfs"
-	"weir/internal/vfs/errfs"
-	"weir/internal/vfs/memfs"
 )
 
 // faulty puts an errfs before the env's file system.

@@ -6,11 +6,11 @@ import (
 	"path/filepath"
 	"time"
 
-	"weir/internal/checkpoint"
+	"weir/internal/protocol/uuid"
+	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/epoch"
 	"weir/internal/storage/producer"
 	"weir/internal/storage/segment"
-	"weir/internal/uuid"
 )
 
 // never is a time that Tick does not reach.

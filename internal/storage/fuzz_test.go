@@ -4,8 +4,8 @@ import (
 	"log/slog"
 	"testing"
 
+	"weir/internal/base/vfs/memfs"
 	"weir/internal/storage/producer"
-	"weir/internal/vfs/memfs"
 )
 
 // FuzzFollowerAppend: whatever a leader sends, the log refuses it whole or ends

@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/batch"
-	"weir/internal/clock"
-	"weir/internal/vfs"
-	"weir/internal/vfs/memfs"
+	"weir/internal/base/clock"
+	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/memfs"
+	"weir/internal/protocol/batch"
 )
 
 // kafkaDir is one more partition directory of Apache Kafka, cleanly closed, to be held against:

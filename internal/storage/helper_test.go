@@ -7,13 +7,13 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/batch"
-	"weir/internal/clock"
+	"weir/internal/base/clock"
+	"weir/internal/base/rng"
+	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/memfs"
 	"weir/internal/config"
-	"weir/internal/rng"
+	"weir/internal/protocol/batch"
 	"weir/internal/storage/producer"
-	"weir/internal/vfs"
-	"weir/internal/vfs/memfs"
 )
 
 const testDir = "/data/t-0"

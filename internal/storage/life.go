@@ -6,7 +6,7 @@ import (
 	"io"
 	"path/filepath"
 
-	"weir/internal/uuid"
+	"weir/internal/protocol/uuid"
 )
 
 // TopicID is the topic's id, Zero when it is not known.

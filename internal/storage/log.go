@@ -7,15 +7,15 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"weir/internal/batch"
-	"weir/internal/clock"
+	"weir/internal/base/clock"
+	"weir/internal/base/invariant"
+	"weir/internal/base/vfs"
 	"weir/internal/config"
-	"weir/internal/invariant"
+	"weir/internal/protocol/batch"
+	"weir/internal/protocol/uuid"
 	"weir/internal/storage/epoch"
 	"weir/internal/storage/producer"
 	"weir/internal/storage/segment"
-	"weir/internal/uuid"
-	"weir/internal/vfs"
 )
 
 // Log is one replica's log. All methods are safe for concurrent use.

@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/base/rng"
 	"weir/internal/config"
-	"weir/internal/rng"
+	"weir/internal/protocol/uuid"
 	"weir/internal/storage/producer"
-	"weir/internal/uuid"
 )
 
 func seq(from, to int64) []int64 {

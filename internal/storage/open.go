@@ -9,11 +9,11 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/checkpoint"
+	"weir/internal/base/vfs"
+	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/epoch"
 	"weir/internal/storage/producer"
 	"weir/internal/storage/segment"
-	"weir/internal/vfs"
 )
 
 // Open opens the log in o.Dir, or makes an empty one. Unless the last stop was

@@ -4,12 +4,12 @@ import (
 	"log/slog"
 	"time"
 
-	"weir/internal/clock"
+	"weir/internal/base/clock"
+	"weir/internal/base/vfs"
 	"weir/internal/config"
+	"weir/internal/protocol/uuid"
 	"weir/internal/storage/producer"
 	"weir/internal/storage/segment"
-	"weir/internal/uuid"
-	"weir/internal/vfs"
 )
 
 // Dice is the randomness a log needs: the jitter of segment.ms.

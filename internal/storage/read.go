@@ -1,8 +1,8 @@
 package storage
 
 import (
+	"weir/internal/base/vfs"
 	"weir/internal/storage/segment"
-	"weir/internal/vfs"
 )
 
 // Read finds the batches from offset from on: those that end below upTo

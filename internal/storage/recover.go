@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"weir/internal/batch"
+	"weir/internal/protocol/batch"
 	"weir/internal/storage/producer"
 	"weir/internal/storage/segment"
 )

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
+	"weir/internal/base/vfs"
 	"weir/internal/config"
 	"weir/internal/storage/epoch"
 	"weir/internal/storage/producer"
-	"weir/internal/vfs"
 )
 
 // names lists the files of the log that end in suffix.

@@ -3,8 +3,8 @@ package storage
 import (
 	"path/filepath"
 
+	"weir/internal/base/vfs"
 	"weir/internal/storage/segment"
-	"weir/internal/vfs"
 )
 
 // RecoverySize is how many bytes Open has to read of a log's directory after an unclean stop: those of the segments from the

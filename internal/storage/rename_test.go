@@ -5,8 +5,8 @@ import (
 	"runtime"
 	"testing"
 
+	"weir/internal/base/vfs"
 	"weir/internal/config"
-	"weir/internal/vfs"
 )
 
 // betweenFS calls between when a renaming has been done and nobody was told yet.

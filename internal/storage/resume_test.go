@@ -8,12 +8,12 @@ import (
 	"slices"
 	"testing"
 
+	"weir/internal/base/rng"
+	"weir/internal/base/vfs/memfs"
 	"weir/internal/config"
-	"weir/internal/rng"
 	"weir/internal/storage/epoch"
 	"weir/internal/storage/producer"
 	"weir/internal/storage/segment"
-	"weir/internal/vfs/memfs"
 )
 
 // killed makes a log of several segments and leader epochs by idempotent producers, part of it flushed, and lets its

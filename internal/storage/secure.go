@@ -4,9 +4,9 @@ import (
 	"errors"
 	"path/filepath"
 
-	"weir/internal/checkpoint"
-	"weir/internal/uuid"
-	"weir/internal/vfs"
+	"weir/internal/base/vfs"
+	"weir/internal/protocol/uuid"
+	"weir/internal/storage/checkpoint"
 )
 
 // A new log is made without waiting for the disk: neither its directory's name nor

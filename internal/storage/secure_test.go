@@ -5,12 +5,12 @@ import (
 	"path"
 	"testing"
 
-	"weir/internal/checkpoint"
-	"weir/internal/rng"
-	"weir/internal/uuid"
-	"weir/internal/vfs"
-	"weir/internal/vfs/errfs"
-	"weir/internal/vfs/memfs"
+	"weir/internal/base/rng"
+	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/errfs"
+	"weir/internal/base/vfs/memfs"
+	"weir/internal/protocol/uuid"
+	"weir/internal/storage/checkpoint"
 )
 
 // fresh makes new logs of one topic, and counts the syncs that it takes.

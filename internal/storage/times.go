@@ -1,7 +1,7 @@
 package storage
 
 import (
-	"weir/internal/batch"
+	"weir/internal/protocol/batch"
 	"weir/internal/storage/segment"
 )
 

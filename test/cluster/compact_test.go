@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/batch"
-	"weir/internal/rng"
+	"weir/internal/base/rng"
+	"weir/internal/protocol/batch"
 	"weir/test/testnode"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/group"
+	"weir/internal/coordinator/group"
 	"weir/test/testnode"
 )
 

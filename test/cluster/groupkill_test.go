@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/rng"
+	"weir/internal/base/rng"
 	"weir/test/testnode"
 )
 

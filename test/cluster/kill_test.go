@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/rng"
+	"weir/internal/base/rng"
 	"weir/test/testnode"
 )
 

@@ -25,7 +25,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"weir/internal/batch"
+	"weir/internal/protocol/batch"
 	"weir/test/testnode"
 )
 

@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"weir/internal/rng"
+	"weir/internal/base/rng"
 	"weir/test/testnode"
 )
 

@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/batch"
-	"weir/internal/checkpoint"
-	"weir/internal/vfs"
+	"weir/internal/base/vfs"
+	"weir/internal/protocol/batch"
+	"weir/internal/storage/checkpoint"
 	"weir/test/testnode"
 )
 

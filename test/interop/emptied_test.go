@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/batch"
+	"weir/internal/protocol/batch"
 	"weir/test/testnode"
 )
 

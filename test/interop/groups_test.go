@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"weir/internal/checkpoint"
-	"weir/internal/vfs"
+	"weir/internal/base/vfs"
+	"weir/internal/storage/checkpoint"
 	"weir/test/testnode"
 )
 

@@ -7,8 +7,6 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
-	"weir/internal/tool/client"
-	"weir/internal/tool/group"
 	"weir/test/testnode"
 )
 
@@ -56,19 +54,6 @@ func TestOwnTools(t *testing.T) {
 		out := run(t, "consumer-perf-test --topic t --num-records 1 --command-property auto.offset.reset=none")
 		if out.Code != 1 || !strings.Contains(out.Stderr, "no reset policy") {
 			t.Errorf("%+v", out)
-		}
-	})
-
-	t.Run("a partition without a leader hides no other", func(t *testing.T) {
-		c, err := client.Connect(client.Options{Bootstrap: n.Addr, Properties: []string{"default.api.timeout.ms=200"}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer c.Close()
-		led, leaderless := client.Partition{Topic: "t"}, client.Partition{Topic: "t", Partition: 9}
-		ends, failed, err := group.ListOffsets(t.Context(), c, []client.Partition{led, leaderless}, group.Latest)
-		if err != nil || ends[led] != 1 || failed[leaderless] == nil {
-			t.Error(ends, failed, err)
 		}
 	})
 }

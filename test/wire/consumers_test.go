@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/coordinator"
-	"weir/internal/group/consumer"
-	"weir/internal/records"
+	"weir/internal/coordinator/group/consumer"
+	"weir/internal/protocol/records"
 )
 
 // consumerCases are those of consumer groups of KIP-848.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/batch"
+	"weir/internal/protocol/batch"
 )
 
 func fetchCases() []testCase {

@@ -11,9 +11,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/batch"
-	"weir/internal/group/consumer"
-	"weir/internal/records"
+	"weir/internal/coordinator/group/consumer"
+	"weir/internal/protocol/batch"
+	"weir/internal/protocol/records"
 )
 
 func groupAdminCases() []testCase {

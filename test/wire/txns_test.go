@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/batch"
-	"weir/internal/records"
+	"weir/internal/protocol/batch"
+	"weir/internal/protocol/records"
 )
 
 func txnCases() []testCase {

@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/clock"
-	"weir/internal/txn"
+	"weir/internal/base/clock"
+	"weir/internal/coordinator/txn"
 )
 
 // question is about one transaction, to its coordinator on another broker

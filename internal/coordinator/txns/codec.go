@@ -1,9 +1,9 @@
 package txns
 
 import (
-	"weir/internal/batch"
 	"weir/internal/coordinator"
-	"weir/internal/txn"
+	"weir/internal/coordinator/txn"
+	"weir/internal/protocol/batch"
 )
 
 // codec is the records of __transaction_state.

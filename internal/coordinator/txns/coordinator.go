@@ -11,13 +11,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/batch"
-	"weir/internal/clock"
+	"weir/internal/base/clock"
 	"weir/internal/coordinator"
-	"weir/internal/image"
-	"weir/internal/partition"
+	"weir/internal/coordinator/txn"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/batch"
+	"weir/internal/replication/partition"
 	"weir/internal/statemachine"
-	"weir/internal/txn"
 )
 
 // Topic is where transactional ids are kept.

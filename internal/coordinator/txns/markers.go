@@ -9,10 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/clock"
+	"weir/internal/base/clock"
 	"weir/internal/coordinator"
-	"weir/internal/image"
-	"weir/internal/txn"
+	"weir/internal/coordinator/txn"
+	"weir/internal/metadata/image"
 )
 
 // marker is the outcome of a transaction on its way to some of its partitions.

@@ -3,7 +3,7 @@ package txns
 import (
 	"sync"
 
-	"weir/internal/clock"
+	"weir/internal/base/clock"
 )
 
 // outbox brings items to brokers. Requests to one broker go one at a time, and each

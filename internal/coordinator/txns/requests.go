@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"weir/internal/clock"
-	"weir/internal/txn"
+	"weir/internal/base/clock"
+	"weir/internal/coordinator/txn"
 )
 
 // step is a method of a core with its answer.

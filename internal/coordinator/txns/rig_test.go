@@ -14,17 +14,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/batch"
-	"weir/internal/clock"
+	"weir/internal/base/clock"
+	"weir/internal/base/vfs/memfs"
 	"weir/internal/config"
-	"weir/internal/image"
-	"weir/internal/isr"
-	"weir/internal/partition"
-	"weir/internal/records"
+	"weir/internal/coordinator/txn"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/batch"
+	"weir/internal/protocol/records"
+	"weir/internal/protocol/uuid"
+	"weir/internal/replication/isr"
+	"weir/internal/replication/partition"
 	"weir/internal/storage"
-	"weir/internal/txn"
-	"weir/internal/uuid"
-	"weir/internal/vfs/memfs"
 )
 
 // rig is a broker (node 1) with one partition of __transaction_state on a file

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/isr"
-	"weir/internal/txn"
+	"weir/internal/coordinator/txn"
+	"weir/internal/replication/isr"
 )
 
 func TestOneTransaction(t *testing.T) {

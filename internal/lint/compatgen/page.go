@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"weir/internal/api"
-	"weir/internal/wire"
+	"weir/internal/protocol/wire"
 )
 
 const intro = `# Compatibility

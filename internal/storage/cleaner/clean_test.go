@@ -10,12 +10,12 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/batch"
-	"weir/internal/checkpoint"
+	"weir/internal/base/vfs/errfs"
 	"weir/internal/config"
+	"weir/internal/protocol/batch"
 	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/segment"
-	"weir/internal/vfs/errfs"
 )
 
 func TestPausedLogStays(t *testing.T) {

@@ -8,10 +8,10 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/checkpoint"
-	"weir/internal/clock"
+	"weir/internal/base/clock"
 	"weir/internal/config"
 	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/segment"
 )
 

@@ -9,14 +9,14 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/batch"
-	"weir/internal/checkpoint"
-	"weir/internal/clock"
+	"weir/internal/base/clock"
+	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/memfs"
 	"weir/internal/config"
+	"weir/internal/protocol/batch"
 	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/producer"
-	"weir/internal/vfs"
-	"weir/internal/vfs/memfs"
 )
 
 const testDir = "/data/t-0"

@@ -1,7 +1,7 @@
 package cleaner
 
 import (
-	"weir/internal/batch"
+	"weir/internal/protocol/batch"
 	"weir/internal/storage"
 )
 

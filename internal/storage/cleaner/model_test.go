@@ -8,13 +8,13 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/batch"
+	"weir/internal/base/rng"
+	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/memfs"
 	"weir/internal/config"
-	"weir/internal/rng"
+	"weir/internal/protocol/batch"
 	"weir/internal/storage"
 	"weir/internal/storage/producer"
-	"weir/internal/vfs"
-	"weir/internal/vfs/memfs"
 )
 
 // written is a record as it was produced.

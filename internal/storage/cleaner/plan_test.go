@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/clock"
+	"weir/internal/base/clock"
 )
 
 // segs are pieces of 100 bytes at the bases, whose timestamps are their bases.

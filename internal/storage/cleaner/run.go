@@ -7,8 +7,8 @@ import (
 	"iter"
 	"math"
 
-	"weir/internal/batch"
 	"weir/internal/config"
+	"weir/internal/protocol/batch"
 	"weir/internal/storage"
 	"weir/internal/storage/segment"
 )

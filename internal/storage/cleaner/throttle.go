@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/clock"
+	"weir/internal/base/clock"
 )
 
 // throttle spreads bytes over time: all runs together read and write at most rate bytes a second.

@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"weir/internal/batch"
+	"weir/internal/protocol/batch"
 	"weir/internal/storage/segment"
 )
 

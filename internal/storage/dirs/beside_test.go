@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/checkpoint"
-	"weir/internal/uuid"
+	"weir/internal/protocol/uuid"
+	"weir/internal/storage/checkpoint"
 )
 
 // TestLoadBesideUsers: after a power cut a Set is used while its logs are recovered. The owner says which come first, and is

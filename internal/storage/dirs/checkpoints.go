@@ -8,8 +8,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"weir/internal/checkpoint"
 	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
 )
 
 // checkpointFiles are the files of a directory that hold an offset for each of its logs.

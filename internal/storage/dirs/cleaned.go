@@ -6,8 +6,8 @@ import (
 	"maps"
 	"path/filepath"
 
-	"weir/internal/checkpoint"
 	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
 )
 
 // Cleaned is the cleaner's checkpoint of a partition's log: the first offset that compaction has not seen. false: none.

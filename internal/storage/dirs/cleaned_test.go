@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/checkpoint"
-	"weir/internal/uuid"
-	"weir/internal/vfs"
+	"weir/internal/base/vfs"
+	"weir/internal/protocol/uuid"
+	"weir/internal/storage/checkpoint"
 )
 
 func TestCleanerCheckpoint(t *testing.T) {

@@ -14,16 +14,16 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"weir/internal/batch"
-	"weir/internal/checkpoint"
-	"weir/internal/clock"
+	"weir/internal/base/clock"
+	"weir/internal/base/rng"
+	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/errfs"
+	"weir/internal/base/vfs/memfs"
 	"weir/internal/config"
-	"weir/internal/rng"
+	"weir/internal/protocol/batch"
+	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
-	"weir/internal/uuid"
-	"weir/internal/vfs"
-	"weir/internal/vfs/errfs"
-	"weir/internal/vfs/memfs"
+	"weir/internal/storage/checkpoint"
 )
 
 const cluster = "4L6g3nShT-eMCtK--X86sw"

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"syscall"
 
+	"weir/internal/base/vfs"
 	"weir/internal/storage"
-	"weir/internal/vfs"
 )
 
 // LockedError means that another process, Weir or Apache Kafka, works in the directory.

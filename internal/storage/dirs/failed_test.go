@@ -6,10 +6,10 @@ import (
 	"syscall"
 	"testing"
 
-	"weir/internal/checkpoint"
+	"weir/internal/base/vfs/errfs"
+	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
-	"weir/internal/uuid"
-	"weir/internal/vfs/errfs"
+	"weir/internal/storage/checkpoint"
 )
 
 func TestDirectoryFails(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"weir/internal/checkpoint"
 	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
 )
 
 // loading is what is known of one directory from Find until its logs are open.

@@ -5,7 +5,7 @@ import (
 	"io/fs"
 	"path/filepath"
 
-	"weir/internal/vfs"
+	"weir/internal/base/vfs"
 )
 
 // hintFile holds the session (vfs.FS.Session) in which all logs of the directory were loaded and since when every write to

@@ -6,9 +6,9 @@ import (
 	"syscall"
 	"testing"
 
-	"weir/internal/uuid"
-	"weir/internal/vfs"
-	"weir/internal/vfs/errfs"
+	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/errfs"
+	"weir/internal/protocol/uuid"
 )
 
 const resumedLine = "only the ends of logs are checked"

@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"weir/internal/uuid"
-	"weir/internal/vfs"
+	"weir/internal/base/vfs"
+	"weir/internal/protocol/uuid"
 )
 
 // holdersFile names the broker incarnations whose processes have held the metadata directory, the newest first, below the

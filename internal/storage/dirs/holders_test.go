@@ -6,9 +6,9 @@ import (
 	"syscall"
 	"testing"
 
-	"weir/internal/uuid"
-	"weir/internal/vfs"
-	"weir/internal/vfs/errfs"
+	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/errfs"
+	"weir/internal/protocol/uuid"
 )
 
 func holder(n byte) uuid.UUID { return uuid.UUID{0: 0x40, 15: n} }

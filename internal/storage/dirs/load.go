@@ -9,9 +9,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"weir/internal/checkpoint"
+	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
-	"weir/internal/uuid"
+	"weir/internal/storage/checkpoint"
 )
 
 // Failure is a partition that could not be opened. Its directory is untouched.

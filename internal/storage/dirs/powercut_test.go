@@ -10,12 +10,12 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/batch"
-	"weir/internal/checkpoint"
-	"weir/internal/rng"
+	"weir/internal/base/rng"
+	"weir/internal/base/vfs/errfs"
+	"weir/internal/protocol/batch"
+	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
-	"weir/internal/uuid"
-	"weir/internal/vfs/errfs"
+	"weir/internal/storage/checkpoint"
 )
 
 // known is what the test knows of one partition.

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/uuid"
-	"weir/internal/vfs/errfs"
+	"weir/internal/base/vfs/errfs"
+	"weir/internal/protocol/uuid"
 )
 
 // TestRecoveryTellsHowLong: recovery that takes long says how far it is and how long it still takes; a start that recovers

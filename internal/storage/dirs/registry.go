@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/checkpoint"
+	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
-	"weir/internal/uuid"
+	"weir/internal/storage/checkpoint"
 )
 
 // doomed is a log on its way out: renamed to -delete, removed from due on.

@@ -5,9 +5,9 @@ import (
 	"syscall"
 	"testing"
 
+	"weir/internal/base/vfs/errfs"
+	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
-	"weir/internal/uuid"
-	"weir/internal/vfs/errfs"
 )
 
 // What the checkpoint files say of a deleted topic must not be held against one of the same name that comes after it.

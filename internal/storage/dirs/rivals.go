@@ -4,9 +4,9 @@ import (
 	"errors"
 	"fmt"
 
-	"weir/internal/checkpoint"
+	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
-	"weir/internal/uuid"
+	"weir/internal/storage/checkpoint"
 )
 
 // rivalError is why a log is not served at first: another directory has one of the same name, of another topic. Which of

@@ -1,8 +1,8 @@
 package dirs
 
 import (
-	"weir/internal/checkpoint"
 	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
 )
 
 // fresh is a log that a power cut may take.

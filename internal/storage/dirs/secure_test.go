@@ -4,8 +4,8 @@ import (
 	"syscall"
 	"testing"
 
-	"weir/internal/uuid"
-	"weir/internal/vfs/errfs"
+	"weir/internal/base/vfs/errfs"
+	"weir/internal/protocol/uuid"
 )
 
 // What a full disk does not let be made sure is made sure by a later call.

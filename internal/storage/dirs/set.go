@@ -11,11 +11,11 @@ import (
 	"strconv"
 	"sync"
 
-	"weir/internal/checkpoint"
-	"weir/internal/clock"
+	"weir/internal/base/clock"
+	"weir/internal/base/vfs"
+	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
-	"weir/internal/uuid"
-	"weir/internal/vfs"
+	"weir/internal/storage/checkpoint"
 )
 
 // Options opens a Set.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/vfs"
-	"weir/internal/vfs/memfs"
+	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/memfs"
 )
 
 func newState(t *testing.T, cfg Config) (*State, *memfs.FS) {

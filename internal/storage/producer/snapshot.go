@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/vfs"
+	"weir/internal/base/vfs"
 )
 
 // Suffixes of snapshot files; a snapshot marked for deletion keeps its name

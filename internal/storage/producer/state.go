@@ -8,8 +8,8 @@ import (
 	"math"
 	"slices"
 
-	"weir/internal/invariant"
-	"weir/internal/vfs"
+	"weir/internal/base/invariant"
+	"weir/internal/base/vfs"
 )
 
 // Origin says who wrote a batch; it decides what is checked (AppendOrigin).

@@ -6,7 +6,7 @@ import (
 	"io/fs"
 	"math"
 
-	"weir/internal/batch"
+	"weir/internal/protocol/batch"
 )
 
 // Append writes b, whole batches with their final offsets, at the end with one write, and returns where they begin.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"weir/internal/batch"
-	"weir/internal/vfs"
+	"weir/internal/base/vfs"
+	"weir/internal/protocol/batch"
 )
 
 func benchOptions(b *testing.B) Options {

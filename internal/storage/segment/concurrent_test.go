@@ -11,9 +11,9 @@ import (
 	"syscall"
 	"testing"
 
-	"weir/internal/batch"
-	"weir/internal/rng"
-	"weir/internal/vfs/errfs"
+	"weir/internal/base/rng"
+	"weir/internal/base/vfs/errfs"
+	"weir/internal/protocol/batch"
 )
 
 // A reader that holds an old view of an index must not see it change.

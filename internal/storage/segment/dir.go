@@ -3,7 +3,7 @@ package segment
 import (
 	"sync"
 
-	"weir/internal/vfs"
+	"weir/internal/base/vfs"
 )
 
 // Dir is the directory of a log. All segments of the log share it, since it may be renamed while readers open files

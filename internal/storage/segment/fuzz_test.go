@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"weir/internal/batch"
+	"weir/internal/protocol/batch"
 )
 
 // Whatever the log file holds, recovery leaves a prefix of it that is good in itself.

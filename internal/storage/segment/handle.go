@@ -8,7 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"weir/internal/vfs"
+	"weir/internal/base/vfs"
 )
 
 // handle is one file of a segment, opened when it is needed.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/vfs"
+	"weir/internal/base/vfs"
 )
 
 func TestHandles(t *testing.T) {

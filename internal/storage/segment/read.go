@@ -6,8 +6,8 @@ import (
 	"io"
 	"iter"
 
-	"weir/internal/batch"
-	"weir/internal/vfs"
+	"weir/internal/base/vfs"
+	"weir/internal/protocol/batch"
 )
 
 // Entry is one whole batch, or one message (perhaps a compressed wrapper) of a message set v0/v1, and where it stands.

@@ -3,7 +3,7 @@ package segment
 import (
 	"sync"
 
-	"weir/internal/batch"
+	"weir/internal/protocol/batch"
 )
 
 // recent is where the batches stand that were appended last: followers and most consumers read these, and would else have

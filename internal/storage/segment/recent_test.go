@@ -5,7 +5,7 @@ import (
 	"syscall"
 	"testing"
 
-	"weir/internal/vfs/errfs"
+	"weir/internal/base/vfs/errfs"
 )
 
 // Batches appended last are found without a read, older ones and those that were cut off are not.

@@ -13,10 +13,10 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/batch"
-	"weir/internal/rng"
-	"weir/internal/vfs"
-	"weir/internal/vfs/memfs"
+	"weir/internal/base/rng"
+	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/memfs"
+	"weir/internal/protocol/batch"
 )
 
 func golden(t testing.TB, name string) []byte {

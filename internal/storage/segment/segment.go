@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/vfs"
+	"weir/internal/base/vfs"
 )
 
 // Options says which segment, and where. FS, Dir and BaseOffset are needed.

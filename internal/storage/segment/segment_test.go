@@ -11,10 +11,10 @@ import (
 	"syscall"
 	"testing"
 
-	"weir/internal/batch"
-	"weir/internal/vfs"
-	"weir/internal/vfs/errfs"
-	"weir/internal/vfs/memfs"
+	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/errfs"
+	"weir/internal/base/vfs/memfs"
+	"weir/internal/protocol/batch"
 )
 
 const dir = "/t-0"

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"weir/internal/vfs"
+	"weir/internal/base/vfs"
 )
 
 // AbortedTxn is an entry of the transaction index: an aborted transaction whose marker stands in the segment.

@@ -9,9 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/protocol/wire"
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
-	"weir/internal/wire"
 )
 
 func syntax() *cli.Jopt {

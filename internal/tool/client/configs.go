@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/group/hashorder"
+	"weir/internal/base/hashorder"
 )
 
 // Resource is something that has settings.

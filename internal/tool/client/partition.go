@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/group/hashorder"
+	"weir/internal/base/hashorder"
 )
 
 // Partition is one partition of a topic.

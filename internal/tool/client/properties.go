@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/internal/config"
-	"weir/internal/keystore"
+	"weir/internal/security/keystore"
 )
 
 // Properties are settings of a client, under the names that Apache Kafka's clients have for them.

@@ -9,10 +9,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/rng"
+	"weir/internal/base/rng"
+	"weir/internal/protocol/uuid"
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
-	"weir/internal/uuid"
 )
 
 func syntax() *cli.Jopt {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/group/hashorder"
+	"weir/internal/base/hashorder"
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
 )

@@ -6,7 +6,7 @@ import (
 
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
-	"weir/internal/tool/message"
+	"weir/internal/tool/internal/message"
 )
 
 // shared are the flags of both commands. columns are the most wanted print.* properties.

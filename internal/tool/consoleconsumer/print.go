@@ -12,7 +12,7 @@ import (
 
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
-	"weir/internal/tool/message"
+	"weir/internal/tool/internal/message"
 )
 
 // printer prints records until there are enough, none comes any more, or the tool is to end.

@@ -19,7 +19,7 @@ import (
 
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
-	"weir/internal/tool/group"
+	"weir/internal/tool/internal/group"
 )
 
 var actions = []string{"list", "describe", "delete", "reset-offsets", "delete-offsets", "validate-regex"}

@@ -7,7 +7,7 @@ import (
 
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
-	"weir/internal/tool/group"
+	"weir/internal/tool/internal/group"
 )
 
 func describe(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error {

@@ -9,7 +9,7 @@ import (
 
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
-	"weir/internal/tool/group"
+	"weir/internal/tool/internal/group"
 )
 
 const withoutExecute = "WARN: No action will be performed as the --execute option is missing. In version 5.0, this command will require " +

@@ -6,7 +6,7 @@ import (
 
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
-	"weir/internal/tool/perf"
+	"weir/internal/tool/internal/perf"
 )
 
 // shared are the flags of both commands.

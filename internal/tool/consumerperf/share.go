@@ -13,7 +13,7 @@ import (
 
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
-	"weir/internal/tool/perf"
+	"weir/internal/tool/internal/perf"
 )
 
 func shareSyntax() *cli.Jopt {

@@ -12,7 +12,7 @@ import (
 
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
-	"weir/internal/tool/partitionfile"
+	"weir/internal/tool/internal/partitionfile"
 )
 
 func syntax() *cli.Jopt {

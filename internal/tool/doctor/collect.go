@@ -14,10 +14,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/protocol/uuid"
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
 	"weir/internal/tool/quorum"
-	"weir/internal/uuid"
 )
 
 // reader fills a Cluster. What a cluster refuses to tell is noted there, and the rest is examined all the same.

@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/batch"
-	"weir/internal/records"
-	"weir/internal/records/schema"
+	"weir/internal/protocol/batch"
+	"weir/internal/protocol/records"
+	"weir/internal/protocol/records/schema"
 	"weir/internal/tool/cli"
 )
 

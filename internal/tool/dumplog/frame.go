@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"math"
 
-	"weir/internal/records"
+	"weir/internal/protocol/records"
 )
 
 // framed reads a message behind the frame that metadata records and those of tiered storage share (see records.AppendMetadata).

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/batch"
+	"weir/internal/protocol/batch"
 	"weir/internal/tool/cli"
 )
 

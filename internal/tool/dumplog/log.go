@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"weir/internal/batch"
+	"weir/internal/protocol/batch"
 )
 
 // log prints the title and the batches of a segment, and with a flag that asks for them the records.

@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"strings"
 
-	"weir/internal/records"
+	"weir/internal/protocol/records"
 )
 
 // consumers puts what the members of a classic consumer group subscribe to and were given into a group's JSON, where it stands

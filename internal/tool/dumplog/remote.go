@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/batch"
-	"weir/internal/records"
-	"weir/internal/uuid"
+	"weir/internal/protocol/batch"
+	"weir/internal/protocol/records"
+	"weir/internal/protocol/uuid"
 )
 
 // remote reads the records of tiered storage, which Apache Kafka's tool does not show as JSON.

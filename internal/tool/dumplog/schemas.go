@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/records"
-	"weir/internal/records/schema"
+	"weir/internal/protocol/records"
+	"weir/internal/protocol/records/schema"
 )
 
 // schemas know which message a type id stands for in each of Kafka's topics.

@@ -7,7 +7,7 @@ import (
 	"io"
 	"os"
 
-	"weir/internal/batch"
+	"weir/internal/protocol/batch"
 	"weir/internal/tool/cli"
 )
 

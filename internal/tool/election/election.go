@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/group/hashorder"
+	"weir/internal/base/hashorder"
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
-	"weir/internal/tool/partitionfile"
+	"weir/internal/tool/internal/partitionfile"
 )
 
 func syntax() *cli.Jopt {

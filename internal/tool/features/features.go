@@ -11,8 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/image"
-	"weir/internal/storage/format"
+	"weir/internal/metadata/format"
+	"weir/internal/metadata/image"
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"weir/internal/tool/cli"
-	"weir/internal/tool/group"
+	"weir/internal/tool/internal/group"
 )
 
 func flags() *cli.Jopt {

@@ -12,11 +12,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/rng"
+	"weir/internal/base/rng"
+	"weir/internal/protocol/uuid"
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
-	"weir/internal/tool/perf"
-	"weir/internal/uuid"
+	"weir/internal/tool/internal/perf"
 )
 
 func syntax() *cli.Argparse {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"weir/internal/tool/cli"
-	"weir/internal/tool/perf"
+	"weir/internal/tool/internal/perf"
 )
 
 // report counts what became of the records, and prints it in between and at the end.

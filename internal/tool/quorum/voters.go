@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/config"
+	"weir/internal/protocol/uuid"
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
-	"weir/internal/uuid"
 )
 
 func remove(p *cli.Parsed) (func(context.Context, *cli.Env, *client.Client) error, error) {

@@ -9,7 +9,7 @@ import (
 
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
-	"weir/internal/tool/partitionfile"
+	"weir/internal/tool/internal/partitionfile"
 )
 
 // anywhere leaves the directory to the broker.

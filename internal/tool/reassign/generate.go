@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/controller/placement"
-	"weir/internal/rng"
+	"weir/internal/base/rng"
+	"weir/internal/metadata/controller/placement"
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
 )

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"weir/internal/batch"
+	"weir/internal/protocol/batch"
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
 )

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/batch"
+	"weir/internal/protocol/batch"
 	"weir/internal/tool/client"
 )
 

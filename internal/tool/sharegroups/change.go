@@ -12,7 +12,7 @@ import (
 
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
-	"weir/internal/tool/group"
+	"weir/internal/tool/internal/group"
 )
 
 // remove deletes groups, each on its own: those without members go.

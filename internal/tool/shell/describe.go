@@ -8,9 +8,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/records"
+	"weir/internal/protocol/records"
+	"weir/internal/protocol/uuid"
 	"weir/internal/tool/cli"
-	"weir/internal/uuid"
 )
 
 // listener and feature are the parts that brokers and controllers register alike.

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/batch"
-	"weir/internal/image"
-	"weir/internal/records"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/batch"
+	"weir/internal/protocol/records"
 	"weir/internal/tool/cli"
 )
 

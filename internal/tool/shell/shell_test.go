@@ -129,7 +129,7 @@ func TestInterruptedWhileReading(t *testing.T) {
 }
 
 func TestSnapshotWithoutFooter(t *testing.T) {
-	data, err := os.ReadFile("../../metalog/testdata/apache-4.3.1-bootstrap.checkpoint")
+	data, err := os.ReadFile("../../metadata/metalog/testdata/apache-4.3.1-bootstrap.checkpoint")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/image"
-	"weir/internal/records"
-	"weir/internal/storage/format"
+	"weir/internal/metadata/format"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/records"
 )
 
 // node is a folder when it has children, else a file. Texts are made when they are looked at: a cluster may have many partitions.

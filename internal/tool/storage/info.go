@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/checkpoint"
+	"weir/internal/storage/checkpoint"
 	"weir/internal/tool/cli"
 )
 

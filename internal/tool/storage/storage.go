@@ -19,14 +19,14 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/base/rng"
+	"weir/internal/base/vfs"
 	"weir/internal/config"
-	"weir/internal/image"
-	"weir/internal/rng"
-	"weir/internal/storage/format"
+	"weir/internal/metadata/format"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/uuid"
 	"weir/internal/tool/cli"
 	"weir/internal/tool/features"
-	"weir/internal/uuid"
-	"weir/internal/vfs"
 )
 
 // machine is what the tool works on.

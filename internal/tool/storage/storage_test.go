@@ -7,12 +7,12 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/metalog"
-	"weir/internal/rng"
+	"weir/internal/base/rng"
+	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/memfs"
+	"weir/internal/metadata/metalog"
+	"weir/internal/protocol/uuid"
 	"weir/internal/tool/cli"
-	"weir/internal/uuid"
-	"weir/internal/vfs"
-	"weir/internal/vfs/memfs"
 )
 
 const cluster = "4L6g3nShT-eMCtK--X86sw"

@@ -13,7 +13,7 @@ import (
 
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
-	"weir/internal/tool/group"
+	"weir/internal/tool/internal/group"
 )
 
 // remove deletes groups, each on its own: those without members go. Internal topics go only after their group has.

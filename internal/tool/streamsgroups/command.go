@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"weir/internal/tool/cli"
-	"weir/internal/tool/group"
+	"weir/internal/tool/internal/group"
 )
 
 var streamsOnly = group.Filter{Types: []string{"streams"}}

@@ -18,7 +18,7 @@ import (
 
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
-	"weir/internal/tool/group"
+	"weir/internal/tool/internal/group"
 )
 
 // targets are the ways to say from where input is read.

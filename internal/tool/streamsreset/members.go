@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/tool/client"
-	"weir/internal/tool/group"
+	"weir/internal/tool/internal/group"
 )
 
 // describe writes members as Apache Kafka's tool does.

@@ -7,7 +7,7 @@ import (
 
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
-	"weir/internal/tool/group"
+	"weir/internal/tool/internal/group"
 )
 
 // seek moves the offsets of the given topics, and says whether some of them are missing.

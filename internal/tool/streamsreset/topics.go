@@ -10,7 +10,7 @@ import (
 
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
-	"weir/internal/tool/group"
+	"weir/internal/tool/internal/group"
 )
 
 // existing are all topics, with how many partitions they have.

@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/config"
+	"weir/internal/protocol/uuid"
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
-	"weir/internal/uuid"
 )
 
 // create checks everything before it asks.

@@ -11,10 +11,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/group/hashorder"
+	"weir/internal/base/hashorder"
+	"weir/internal/protocol/uuid"
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
-	"weir/internal/uuid"
 )
 
 func (t *tool) list(ctx context.Context) error {

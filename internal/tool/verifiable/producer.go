@@ -10,7 +10,7 @@ import (
 
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
-	"weir/internal/tool/perf"
+	"weir/internal/tool/internal/perf"
 )
 
 func producerSyntax() *cli.Argparse {

@@ -1,0 +1,219 @@
+package group
+
+import (
+	"iter"
+	"math"
+	"strings"
+
+	"github.com/tidwall/btree"
+
+	"weir/internal/coordinator/group/consumer"
+	"weir/internal/protocol/records"
+)
+
+// State is the replicated groups and offsets of one partition. What it holds never changes, and any goroutine may read it.
+//
+// Its trees are copied on write: one Apply copies a node once, however many of its records touch it. That makes a load,
+// which applies thousands at a time, several times cheaper than a path copied for each record.
+type State struct {
+	// groups are the classic groups, consumers those of KIP-848; no id is in both.
+	groups    *btree.Map[string, *records.GroupMetadataValue]
+	consumers *btree.Map[string, *consumer.Group]
+	offsets   *btree.BTreeG[OffsetRecord]
+	open      *btree.BTreeG[pendingOffset]
+	foreign   int64
+}
+
+// pendingOffset is an offset of a transaction that has not ended.
+type pendingOffset struct {
+	producer int64
+	OffsetRecord
+}
+
+// treeDegree keeps nodes small: a single commit copies one on each level.
+const treeDegree = 8
+
+// NewState is the state before the first record.
+func NewState() *State {
+	o := btree.Options{Degree: treeDegree, NoLocks: true}
+	return &State{
+		groups:    btree.NewMap[string, *records.GroupMetadataValue](treeDegree),
+		consumers: btree.NewMap[string, *consumer.Group](treeDegree),
+		offsets:   btree.NewBTreeGOptions(func(a, b OffsetRecord) bool { return a.Key.before(&b.Key) }, o),
+		open: btree.NewBTreeGOptions(func(a, b pendingOffset) bool {
+			return a.Key.before(&b.Key) || a.Key == b.Key && a.producer < b.producer
+		}, o),
+	}
+}
+
+// Group returns the stored state of a classic group, nil when there is no such
+// group. A group that only stores offsets has an empty one.
+func (s *State) Group(id string) *records.GroupMetadataValue {
+	v, _ := s.groups.Get(id)
+	return v
+}
+
+// Consumer returns a consumer group, nil when there is no such group.
+func (s *State) Consumer(id string) *consumer.Group {
+	g, _ := s.consumers.Get(id)
+	return g
+}
+
+// Consumers yields all consumer groups by id.
+func (s *State) Consumers() iter.Seq2[string, *consumer.Group] { return s.consumers.Scan }
+
+// Groups yields all classic groups by id.
+func (s *State) Groups() iter.Seq2[string, *records.GroupMetadataValue] { return s.groups.Scan }
+
+// NumGroups counts the groups of either kind.
+func (s *State) NumGroups() int { return s.groups.Len() + s.consumers.Len() }
+
+// NumOffsets counts the committed offsets.
+func (s *State) NumOffsets() int { return s.offsets.Len() }
+
+// Foreign counts the records of kinds that are not served.
+func (s *State) Foreign() int64 { return s.foreign }
+
+// Offset returns a committed offset, nil when there is none.
+func (s *State) Offset(group string, tp TopicPartition) *Offset {
+	r, _ := s.offsets.Get(OffsetRecord{Key: OffsetKey{group, tp}})
+	return r.Value
+}
+
+// Offsets yields the committed offsets of a group by topic and partition.
+func (s *State) Offsets(group string) iter.Seq2[TopicPartition, *Offset] {
+	return func(yield func(TopicPartition, *Offset) bool) {
+		s.offsets.Ascend(firstOf(group), func(r OffsetRecord) bool { return r.Key.Group == group && yield(r.Key.TopicPartition, r.Value) })
+	}
+}
+
+// groupsWithOffsets lists the ids of the groups that have committed offsets.
+func (s *State) groupsWithOffsets() []string {
+	var ids []string
+	for r := range s.offsets.Scan {
+		if len(ids) == 0 || ids[len(ids)-1] != r.Key.Group {
+			ids = append(ids, r.Key.Group)
+		}
+	}
+	return ids
+}
+
+// Unstable tells whether a transaction that has not ended commits this offset.
+func (s *State) Unstable(group string, tp TopicPartition) bool {
+	return len(s.pending(OffsetKey{group, tp})) > 0
+}
+
+// pending lists what open transactions commit for a key.
+func (s *State) pending(k OffsetKey) []pendingOffset {
+	var out []pendingOffset
+	s.open.Ascend(pendingOffset{math.MinInt64, OffsetRecord{Key: k}}, func(p pendingOffset) bool {
+		if p.Key == k {
+			out = append(out, p)
+		}
+		return p.Key == k
+	})
+	return out
+}
+
+// unstableIn lists the offsets of a group that open transactions commit.
+func (s *State) unstableIn(group string) []TopicPartition {
+	var out []TopicPartition
+	for p := range s.open.Scan {
+		if p.Key.Group == group {
+			out = append(out, p.Key.TopicPartition)
+		}
+	}
+	return out
+}
+
+// Apply returns the state after the records of a batch that begins at offset base. Only one goroutine at a time may
+// call it on a state.
+func (s *State) Apply(base int64, recs []Record) *State {
+	n := State{s.groups.Copy(), s.consumers.Copy(), s.offsets.Copy(), s.open.Copy(), s.foreign}
+	for i := range recs {
+		n.apply(&recs[i], base+int64(recs[i].Delta))
+	}
+	return &n
+}
+
+func (s *State) apply(r *Record, at int64) {
+	switch {
+	case r.Group != nil && r.Group.Value != nil:
+		s.groups.Set(r.Group.ID, r.Group.Value)
+		s.consumers.Delete(r.Group.ID)
+	case r.Group != nil:
+		s.groups.Delete(r.Group.ID)
+		s.consumers.Delete(r.Group.ID)
+	case r.Consumer != nil:
+		s.applyConsumer(r.Consumer)
+	case r.Offset != nil && r.Offset.Value == nil:
+		s.forget(r.Offset.Key)
+	case r.Offset != nil:
+		r.Offset.Value.at = at
+		if s.Group(r.Offset.Key.Group) == nil && s.Consumer(r.Offset.Key.Group) == nil {
+			v := records.NewGroupMetadataValue()
+			s.groups.Set(r.Offset.Key.Group, &v)
+		}
+		if r.Producer == noProducer {
+			s.offsets.Set(*r.Offset)
+		} else {
+			s.open.Set(pendingOffset{r.Producer, *r.Offset})
+		}
+	case r.Marker != nil:
+		s.end(r.Producer, r.Marker.Commit)
+	case r.Foreign != nil:
+		s.foreign++
+	}
+}
+
+// applyConsumer applies a record of a consumer group. The offsets of such a group may
+// stand before it in the log: then they have made a classic one, whose place it takes.
+func (s *State) applyConsumer(r *consumer.Record) {
+	old := s.Consumer(r.Group)
+	g := consumer.Apply(old, r)
+	switch {
+	case g != nil:
+		s.consumers.Set(r.Group, g)
+		s.groups.Delete(r.Group)
+	case old != nil:
+		s.consumers.Delete(r.Group)
+	}
+}
+
+// forget removes an offset, also from transactions that have not ended.
+func (s *State) forget(k OffsetKey) {
+	s.offsets.Delete(OffsetRecord{Key: k})
+	for _, p := range s.pending(k) {
+		s.open.Delete(p)
+	}
+}
+
+// end finishes a transaction. What was committed outside of it after it keeps
+// its place.
+func (s *State) end(producer int64, commit bool) {
+	var ended []pendingOffset
+	for p := range s.open.Scan {
+		if p.producer == producer {
+			ended = append(ended, p)
+		}
+	}
+	for _, p := range ended {
+		s.open.Delete(p)
+		if old, ok := s.offsets.Get(p.OffsetRecord); commit && (!ok || p.Value.at > old.Value.at) {
+			s.offsets.Set(p.OffsetRecord)
+		}
+	}
+}
+
+// firstOf stands before all offsets of a group.
+func firstOf(group string) OffsetRecord {
+	return OffsetRecord{Key: OffsetKey{group, TopicPartition{Partition: math.MinInt32}}}
+}
+
+// before orders keys by group, topic and partition.
+func (k *OffsetKey) before(other *OffsetKey) bool {
+	if c := strings.Compare(k.Group, other.Group); c != 0 {
+		return c < 0
+	}
+	return k.Topic < other.Topic || k.Topic == other.Topic && k.Partition < other.Partition
+}

@@ -1,0 +1,77 @@
+package group
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/base/hashorder"
+	"weir/internal/tool/cli"
+	"weir/internal/tool/client"
+)
+
+// Delete deletes groups of a kind ("consumer"), and tells which went and which did not. Some may be known not to be
+// deletable: they are not asked for.
+func Delete(ctx context.Context, e *cli.Env, c *client.Client, f cli.Format, kind string, ids []string, not map[string]error) (gone []string, err error) {
+	var kept []string
+	table := cli.Table{Columns: []string{"group", "error"}}
+	for _, id := range ids {
+		if err := not[id]; err != nil {
+			kept = append(kept, notDeleted(id, err))
+			table.Add(id, err.Error())
+		}
+	}
+	ids = slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return not[id] != nil })
+	if len(ids) > 0 {
+		req := kmsg.NewPtrDeleteGroupsRequest()
+		req.Groups = ids
+		resp, err := client.Ask[*kmsg.DeleteGroupsResponse](ctx, c, "deleteConsumerGroups", req)
+		if err != nil {
+			return nil, err
+		}
+		for _, id := range ids {
+			i := slices.IndexFunc(resp.Groups, func(g kmsg.DeleteGroupsResponseGroup) bool { return g.Group == id })
+			if i < 0 {
+				return nil, fmt.Errorf("the answer says nothing about group '%s'", id)
+			}
+			if err := client.Refused(resp.Groups[i].ErrorCode, resp.Groups[i].ErrorMessage); err != nil {
+				kept = append(kept, notDeleted(id, err))
+				table.Add(id, err.Error())
+			} else {
+				gone = append(gone, id)
+				table.Add(id, nil)
+			}
+		}
+	}
+	if f != "" {
+		return gone, e.Show(f, table)
+	}
+	names := Quoted(gone)
+	if kept == nil {
+		e.Printf("Deletion of requested %s groups (%s) was successful.\n", kind, names)
+		return gone, nil
+	}
+	e.Printf("\nError: Deletion of some %s groups failed:\n%s\n", kind, strings.Join(kept, "\n"))
+	if gone != nil {
+		if kind == "streams" { // that tool alone ends the sentence
+			names += "."
+		}
+		e.Printf("\nThese %s groups were deleted successfully: %s\n", kind, names)
+	}
+	return gone, nil
+}
+
+func notDeleted(id string, why error) string {
+	return fmt.Sprintf("* Group '%s' could not be deleted due to: %v", id, why)
+}
+
+// Quoted lists groups as messages do, in the order of a Java HashMap: 'a', 'b'.
+func Quoted(ids []string) string {
+	if len(ids) == 0 {
+		return ""
+	}
+	return "'" + strings.Join(hashorder.Map(ids, 0, hashorder.String), "', '") + "'"
+}
