@@ -21,11 +21,11 @@ const (
 // leadership began is committed. Before that there is nothing to do: the next change of
 // the replica comes back here.
 func (s *shard[C, S, R]) load() {
-	switch st := s.replica.Status(); {
-	case !st.Leading || st.LeaderEpoch != s.epoch:
+	switch hw, deposed := s.replica.HighWatermarkIn(s.epoch); {
+	case deposed != nil:
 		s.closing.Store(true)
 		return
-	case s.replica.Log().HighWatermark() < s.end:
+	case hw < s.end:
 		return
 	}
 	n, err := s.replay()

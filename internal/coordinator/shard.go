@@ -153,18 +153,18 @@ func (s *shard[C, S, R]) step() {
 	case s.phase.Load() == phaseLoading:
 		return
 	}
+	s.commit()
 	for {
-		s.commit()
 		next, err := s.machine.Poll()
 		if err != nil {
 			s.rt.o.Logger.Error("coordinator: the partition's state cannot be kept: loading it again", "partition", s.replica.String(), "err", err)
 			s.resign = true
 		}
-		if s.resign {
+		if s.resign || s.closing.Load() {
 			s.finish()
 			return
 		}
-		if len(s.spans) > 0 && s.replica.Log().HighWatermark() > s.spans[0].last {
+		if s.commit() {
 			continue // committed while it was appended
 		}
 		if !next.IsZero() {
@@ -174,17 +174,23 @@ func (s *shard[C, S, R]) step() {
 	}
 }
 
-// commit tells the machine which of its batches are committed.
-func (s *shard[C, S, R]) commit() {
-	hw := s.replica.Log().HighWatermark()
+// commit tells the machine which of its batches are committed, and reports whether there were any.
+// It closes the shard once the replica no longer leads in the shard's epoch.
+func (s *shard[C, S, R]) commit() (progress bool) {
+	hw, deposed := s.replica.HighWatermarkIn(s.epoch)
+	if deposed != nil {
+		s.close()
+		return false
+	}
 	for len(s.spans) > 0 && s.spans[0].last < hw {
 		p := s.spans[0]
-		s.spans = s.spans[1:]
+		s.spans, progress = s.spans[1:], true
 		s.machine.Commit(statemachine.Batch[R]{Base: p.base, Last: p.last, Epoch: s.epoch})
 	}
 	if len(s.spans) == 0 {
 		s.spans = nil
 	}
+	return progress
 }
 
 // finish answers all who wait, and gives the shard up.
@@ -265,7 +271,7 @@ const recordOverhead = 32
 func (s *shard[C, S, R]) append(b batch.Batch, e Envelope, first bool) error {
 	a, err := s.replica.AppendAsLeader(partition.AppendRequest{
 		Records: b, Version: produceVersion, Acks: partition.AcksAll, Origin: producer.OriginCoordinator,
-		Guard: e.Guard, Unverified: e.Unverified, TxnVersion: e.TxnVersion,
+		Guard: e.Guard, Unverified: e.Unverified, TxnVersion: e.TxnVersion, InEpoch: &s.epoch,
 	})
 	var moved *partition.NotLeaderError
 	switch {
@@ -273,9 +279,9 @@ func (s *shard[C, S, R]) append(b batch.Batch, e Envelope, first bool) error {
 		return err
 	case err != nil:
 		return fmt.Errorf("%w: %w", statemachine.ErrRefused, err)
-	case a.FirstOffset != s.end || a.LeaderEpoch != s.epoch:
+	case a.FirstOffset != s.end:
 		// Somebody else has written to the topic just now: our state is not what it tells.
-		return fmt.Errorf("appended at offset %d in epoch %d instead of offset %d in epoch %d", a.FirstOffset, a.LeaderEpoch, s.end, s.epoch)
+		return fmt.Errorf("appended at offset %d instead of %d", a.FirstOffset, s.end)
 	}
 	s.end = a.LastOffset + 1
 	s.spans = append(s.spans, span{base: a.FirstOffset, last: a.LastOffset})

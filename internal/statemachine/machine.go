@@ -448,6 +448,12 @@ func (m *Machine[S, R]) commit(b Batch[R]) error {
 	if b.Last <= m.committedAt {
 		return nil // contained in the snapshot that was loaded
 	}
+	if led := m.Epoch(); led >= 0 && b.Epoch > led {
+		// A successor wrote b, so whatever is still pending was truncated. Follow may come later.
+		if err := m.drop(ErrNotLeader); err != nil {
+			return err
+		}
+	}
 	if len(m.pending) == 0 {
 		return m.apply(b)
 	}

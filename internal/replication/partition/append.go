@@ -36,6 +36,9 @@ type AppendRequest struct {
 	// Quiet leaves it to the caller to tell the watchers, with Tell: one that appends
 	// to several replicas wakes readers once, who find all of it.
 	Quiet bool
+	// InEpoch, when set, refuses the append in any other leader epoch. It is for
+	// records that were decided on from what the log held in that epoch.
+	InEpoch *int32
 }
 
 // Appended is what AppendAsLeader did.
@@ -82,7 +85,7 @@ func (r *Replica) append(q AppendRequest, checked batch.Checked) (Appended, erro
 	r.role.RLock()
 	defer r.role.RUnlock()
 	s := r.status.Load()
-	if !s.Leading {
+	if !s.Leading || q.InEpoch != nil && *q.InEpoch != s.LeaderEpoch {
 		return Appended{}, r.notLeader(s)
 	}
 	if q.Acks == AcksAll {

@@ -19,7 +19,8 @@ func (r *Replica) Latest(currentEpoch int32, i Isolation) (int64, error) {
 	if i == ReadCopyEnd {
 		return o.LogEnd, nil
 	}
-	if err := r.CheckEpoch(currentEpoch); err != nil {
+	epoch, err := r.checkRole(currentEpoch, false)
+	if err != nil {
 		return 0, err
 	}
 	if i == ReadLogEnd {
@@ -27,6 +28,9 @@ func (r *Replica) Latest(currentEpoch int32, i Isolation) (int64, error) {
 	}
 	if s := r.status.Load(); o.HighWatermark < s.EpochStart {
 		return 0, &OffsetNotAvailableError{Topic: r.topic, Partition: r.id}
+	}
+	if err := r.leadsIn(epoch); err != nil { // else EpochStart was not this leadership's
+		return 0, err
 	}
 	if i == ReadCommitted {
 		return o.LastStable, nil
