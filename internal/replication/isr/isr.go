@@ -17,6 +17,10 @@
 // the answer to the proposal and the cluster image; both carry a partition
 // epoch, and only a higher one is taken.
 //
+// Under steady writes a follower is always one round trip behind, so it would
+// never reach a high watermark that ignores it. The high watermark therefore also
+// waits for candidates: followers outside the ISR that keep up and may join it.
+//
 // A Leader is a plain value that is stepped: time is an argument, proposals are
 // return values. It has no lock; its owner (package partition) guards it.
 package isr
@@ -94,6 +98,11 @@ type progress struct {
 	// fetch reaches what was the end at its previous fetch was caught up then.
 	lastFetch            time.Time
 	leaderEndAtLastFetch int64
+
+	// removed is set from the follower's removal from the ISR until its next fetch.
+	removed bool
+	// keepsUp is set when the follower last advanced by all that the leader had for it.
+	keepsUp bool
 }
 
 // Leader is the leader's view of one partition in one leader epoch.
@@ -107,6 +116,8 @@ type Leader struct {
 	// pending is the proposal in flight, nil when there is none.
 	pending *Proposal
 	maximal []int32 // committed ISR ∪ additions of pending
+	// candidates are the followers outside the ISR that the high watermark waits for.
+	candidates []*progress
 
 	followers     map[int32]*progress
 	logStart      int64
@@ -233,8 +244,8 @@ func (l *Leader) LowWatermark(brokers Brokers) int64 {
 	return low
 }
 
-// advance moves the high watermark to the smallest log end of the maximal ISR,
-// as far as the ISR is large enough. It never moves back.
+// advance moves the high watermark to the smallest log end of the maximal ISR
+// and the candidates, as far as the ISR is large enough. It never moves back.
 func (l *Leader) advance() bool {
 	if !l.Enough() {
 		return false
@@ -249,6 +260,9 @@ func (l *Leader) advance() bool {
 			return false
 		}
 		to = min(to, p.end)
+	}
+	for _, candidate := range l.candidates {
+		to = min(to, candidate.end)
 	}
 	if to <= l.highWatermark {
 		return false
@@ -281,6 +295,10 @@ func (l *Leader) Fetched(f Fetch) (moved, ok bool) {
 	case !p.lastFetch.IsZero() && f.Offset >= p.leaderEndAtLastFetch:
 		p.caughtUp = later(p.caughtUp, p.lastFetch)
 	}
+	if f.Offset != p.end {
+		p.keepsUp = p.end >= 0 && f.Offset >= p.leaderEndAtLastFetch
+	}
+	p.removed = false
 	p.start, p.end, p.epoch = f.LogStart, f.Offset, f.BrokerEpoch
 	p.lastFetch, p.leaderEndAtLastFetch = f.Now, l.logEnd
 	return l.advance(), true
@@ -308,7 +326,10 @@ func (l *Leader) Holders(offset int64) []int32 {
 
 // Propose returns the ISR change that is due, or nil. The caller sends it and
 // reports the outcome with Committed or Refused; until then Propose is silent.
+// It also renews the candidates, so the high watermark may move.
 func (l *Leader) Propose(now time.Time, maxLag time.Duration, brokers Brokers) *Proposal {
+	l.chooseCandidates(now, maxLag, brokers)
+	defer l.advance() // after the proposal, whose new members must not fall below the high watermark
 	if l.pending != nil {
 		return nil
 	}
@@ -324,7 +345,7 @@ func (l *Leader) Propose(now time.Time, maxLag time.Duration, brokers Brokers) *
 		keep = append(keep, l.member(id, brokers))
 	}
 	for _, id := range l.a.Replicas {
-		if id != l.self && !slices.Contains(l.a.ISR, id) && l.mayJoin(id, brokers) {
+		if l.eligible(id, now, maxLag, brokers) && l.reached(id) {
 			changed = true
 			changes = append(changes, l.change(id, true, now))
 			keep = append(keep, l.member(id, brokers))
@@ -363,27 +384,45 @@ func (l *Leader) outOfSync(id int32, now time.Time, maxLag time.Duration) bool {
 	return p == nil || (p.end != l.logEnd && now.Sub(p.caughtUp) > maxLag)
 }
 
-// mayJoin: log end ≥ high watermark and ≥ the epoch's start, so that no
-// committed record can be missing; and the very incarnation that fetched is the
-// one registered, unfenced and staying.
-func (l *Leader) mayJoin(id int32, brokers Brokers) bool {
-	if !l.reached(id) {
+// eligible reports whether a follower outside the ISR may join once it has reached the
+// high watermark. The incarnation that fetched must be registered, unfenced and staying.
+func (l *Leader) eligible(id int32, now time.Time, maxLag time.Duration, brokers Brokers) bool {
+	p := l.followers[id]
+	if p == nil || slices.Contains(l.a.ISR, id) {
+		return false
+	}
+	// Below min.insync.replicas the high watermark stands still, so a stuck follower
+	// reaches it too. It would join and be removed again without end.
+	if p.removed || l.outOfSync(id, now, maxLag) {
 		return false
 	}
 	b, ok := brokers(id)
-	epoch := l.followers[id].epoch
-	return ok && !b.Fenced && !b.ShuttingDown && (epoch < 0 || epoch == b.Epoch)
+	return ok && !b.Fenced && !b.ShuttingDown && (p.epoch < 0 || p.epoch == b.Epoch)
 }
 
+func (l *Leader) chooseCandidates(now time.Time, maxLag time.Duration, brokers Brokers) {
+	l.candidates = l.candidates[:0]
+	for _, id := range l.a.Replicas {
+		if p := l.followers[id]; l.eligible(id, now, maxLag, brokers) && p.keepsUp {
+			l.candidates = append(l.candidates, p)
+		}
+	}
+}
+
+// reached reports whether the follower can lack no committed record.
 func (l *Leader) reached(id int32) bool {
 	p := l.followers[id]
 	return p != nil && p.end >= l.highWatermark && p.end >= l.epochStart
 }
 
-// Wants tells whether a follower outside the ISR has come far enough to join it,
-// so that Propose should be called soon.
+// Wants tells whether a follower outside the ISR has come far enough to join it
+// or to be a candidate, so that Propose should be called soon.
 func (l *Leader) Wants(follower int32) bool {
-	return l.pending == nil && !slices.Contains(l.a.ISR, follower) && l.reached(follower)
+	if l.pending != nil || slices.Contains(l.a.ISR, follower) {
+		return false
+	}
+	p := l.followers[follower]
+	return p != nil && p.keepsUp || l.reached(follower)
 }
 
 // Committed takes a state committed by the controller, from the answer to a
@@ -397,12 +436,18 @@ func (l *Leader) Committed(a Assignment, now time.Time) (taken, moved bool) {
 	invariant.Check(a.LeaderEpoch == l.a.LeaderEpoch, "state of leader epoch %d given to the leader of epoch %d", a.LeaderEpoch, l.a.LeaderEpoch)
 	switch {
 	case a.PartitionEpoch > l.a.PartitionEpoch:
+		for _, id := range l.maximal {
+			if p := l.followers[id]; p != nil && !slices.Contains(a.ISR, id) {
+				p.removed, p.keepsUp = true, false
+			}
+		}
 		l.a, l.pending = a, nil
 	case a.PartitionEpoch == l.a.PartitionEpoch && !slices.Equal(a.Replicas, l.a.Replicas):
 		l.a.Replicas = a.Replicas
 	default:
 		return false, false
 	}
+	l.candidates = nil // the next Propose chooses among the new replicas
 	l.trackFollowers(now)
 	l.recomputeMaximal()
 	return true, l.advance()
@@ -410,8 +455,12 @@ func (l *Leader) Committed(a Assignment, now time.Time) (taken, moved bool) {
 
 // Refused ends a proposal that the controller has not committed and never will. A
 // proposal whose outcome is unknown (time-out) must be sent again, not refused: it
-// may have been committed.
+// may have been committed. The high watermark no longer waits for the refused members.
 func (l *Leader) Refused() {
-	l.pending = nil
+	for _, p := range l.candidates {
+		p.keepsUp = false
+	}
+	l.pending, l.candidates = nil, nil
 	l.recomputeMaximal()
+	l.advance()
 }

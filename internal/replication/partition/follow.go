@@ -1,6 +1,8 @@
 package partition
 
 import (
+	"errors"
+
 	"weir/internal/protocol/batch"
 	"weir/internal/storage"
 	"weir/internal/storage/producer"
@@ -58,14 +60,21 @@ func (r *Replica) following(leaderEpoch int32, f func(*storage.Log) error) (at P
 // role has changed since; storage errors.
 func (r *Replica) AppendAsFollower(q FollowerAppend) (Place, error) {
 	return r.following(q.LeaderEpoch, func(log *storage.Log) error {
-		if err := r.appendFetched(log, q); err != nil {
+		logStart := max(q.LogStart, log.LogStart())
+		err := r.appendFetched(log, q)
+		if base, ok := startsInsideBatch(err, logStart); ok {
+			if err = log.TruncateFullyAndStartAt(base); err == nil {
+				err = r.appendFetched(log, q)
+			}
+		}
+		if err != nil {
 			return err
 		}
 		before := log.Offsets()
 		if hw := min(q.HighWatermark, before.LogEnd); hw > before.HighWatermark {
 			log.SetHighWatermark(hw)
 		}
-		if start := min(q.LogStart, log.HighWatermark()); start > before.LogStart {
+		if start := min(logStart, log.HighWatermark()); start > before.LogStart {
 			if _, err := log.SetLogStart(start); err != nil {
 				return err
 			}
@@ -73,6 +82,19 @@ func (r *Replica) AppendAsFollower(q FollowerAppend) (Place, error) {
 		r.notify(Readable)
 		return nil
 	})
+}
+
+// startsInsideBatch reports whether an append failed because the log ends inside the batch and holds nothing at or above
+// logStart, which DeleteRecords may put at any offset. Batches are copied whole, so the log has to restart at base.
+func startsInsideBatch(err error, logStart int64) (base int64, ok bool) {
+	if err == nil {
+		return 0, false
+	}
+	var overlap *storage.UnexpectedOffsetError
+	if !errors.As(err, &overlap) {
+		return 0, false
+	}
+	return overlap.First, overlap.Expected <= min(logStart, overlap.Last) && overlap.First < overlap.Expected
 }
 
 func (r *Replica) appendFetched(log *storage.Log, q FollowerAppend) error {

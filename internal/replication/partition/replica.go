@@ -296,13 +296,25 @@ func (r *Replica) ThrottledFor(follower int32) bool {
 
 // Propose returns the ISR change that is due, or nil. Its outcome goes to
 // Committed or Refused.
-func (r *Replica) Propose(now time.Time, maxLag time.Duration, brokers isr.Brokers) *isr.Proposal {
+func (r *Replica) Propose(now time.Time, maxLag time.Duration, brokers isr.Brokers) (p *isr.Proposal) {
+	r.stepLeader(func(l *isr.Leader) { p = l.Propose(now, maxLag, brokers) })
+	return p
+}
+
+// stepLeader runs step if this replica leads, and publishes the high watermark if it moved.
+func (r *Replica) stepLeader(step func(*isr.Leader)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.mu.leader == nil {
-		return nil
+	l := r.mu.leader
+	if l == nil {
+		return
 	}
-	return r.mu.leader.Propose(now, maxLag, brokers)
+	before := l.HighWatermark()
+	step(l)
+	if l.HighWatermark() != before {
+		r.publishLocked()
+		r.notify(Committed)
+	}
 }
 
 // Committed takes what the controller has made of a proposal: the ISR and the
@@ -331,11 +343,11 @@ func (r *Replica) InFlight(p *isr.Proposal) bool {
 
 // Refused ends a proposal that the controller turned down.
 func (r *Replica) Refused(p *isr.Proposal) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if l := r.mu.leader; l != nil && l.InFlight(p) {
-		l.Refused()
-	}
+	r.stepLeader(func(l *isr.Leader) {
+		if l.InFlight(p) {
+			l.Refused()
+		}
+	})
 }
 
 // ISR is the committed ISR as the leader knows it, nil when not leading.
