@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -136,19 +137,19 @@ func (d *fetching) wait(ctx context.Context) {
 	late, stop := clock.After(d.f.Clock, limit)
 	defer stop()
 	for !d.enough() {
-		select {
-		case <-begins:
+		switch clock.Select(ctx, d.f.Clock, d.s.wake, begins, late) {
+		case nil:
+			return
+		case begins:
 			if begins = nil; len(d.held) == 0 {
 				d.readNews()
 				return
 			}
-		case <-d.s.wake:
+		case d.s.wake:
 			d.img, d.waited = d.settled(ctx), true
 			d.readNews()
-		case <-late:
+		case late:
 			d.readNews() // a high watermark that did not wake
-			return
-		case <-ctx.Done():
 			return
 		}
 	}
@@ -168,7 +169,7 @@ func (d *fetching) settled(ctx context.Context) *image.Image {
 			continue
 		}
 		old := partitionOf(img, p)
-		wait, cancel := context.WithTimeout(ctx, settleWait)
+		wait, cancel := clock.WithTimeout(ctx, d.f.Clock, settleWait)
 		img = d.f.Images.WaitFor(wait, func(i *image.Image) bool {
 			now := partitionOf(i, p)
 			return now == nil || now != old
@@ -503,9 +504,12 @@ func downConvert(dst, raw []byte, magic int8, from int64, buf *batch.Buffers) ([
 // they were read, then the others. Neighbours of one topic share an entry. An
 // incremental answer leaves out partitions without news (K14).
 func (d *fetching) answer() wire.Response {
-	if d.full {
-		for p, err := range d.held {
-			d.fail(p, err)
+	if d.full && len(d.held) > 0 {
+		byName := func(a, b *fetchPart) int {
+			return cmp.Or(cmp.Compare(a.topic, b.topic), cmp.Compare(a.key.partition, b.key.partition))
+		}
+		for _, p := range slices.SortedFunc(maps.Keys(d.held), byName) {
+			d.fail(p, d.held[p])
 		}
 	}
 	r := &wire.FetchResponse{Version: d.req.Version, SessionID: d.s.id}

@@ -162,12 +162,10 @@ func (l *Lifecycle) Shutdown(ctx context.Context) error {
 		return nil // the controller does not know us: nothing to move
 	}
 	l.Wake()
-	select {
-	case <-l.stopped:
-		return nil
-	case <-ctx.Done():
-		return fmt.Errorf("controlled shutdown not finished: %w", context.Cause(ctx))
+	if _, err := clock.Receive(ctx, l.o.Clock, l.stopped, nil); err != nil {
+		return fmt.Errorf("controlled shutdown not finished: %w", err)
 	}
+	return nil
 }
 
 // Run registers and sends heartbeats until ctx ends. It returns an error only
@@ -175,17 +173,17 @@ func (l *Lifecycle) Shutdown(ctx context.Context) error {
 func (l *Lifecycle) Run(ctx context.Context) error {
 	alarm := clock.NewAlarm(l.o.Clock, 0)
 	defer alarm.Stop()
-	var watch sync.WaitGroup
 	ctx, cancel := context.WithCancel(ctx)
-	watch.Go(func() { l.followLeavers(ctx) })
-	defer watch.Wait()
+	watched := make(chan struct{})
+	clock.Go(l.o.Clock, func() {
+		defer close(watched)
+		l.followLeavers(ctx)
+	})
+	defer clock.Select(context.WithoutCancel(ctx), l.o.Clock, watched, nil, nil)
 	defer cancel()
 	for {
-		select {
-		case <-ctx.Done():
+		if clock.Select(ctx, l.o.Clock, alarm.C, l.wake, nil) == nil {
 			return nil
-		case <-alarm.C:
-		case <-l.wake:
 		}
 		again, err := l.step(ctx)
 		if err != nil {
@@ -221,7 +219,7 @@ const retryAfter = 50 * time.Millisecond
 
 // step sends what is due and returns the time to the next step.
 func (l *Lifecycle) step(ctx context.Context) (time.Duration, error) {
-	ctx, cancel := context.WithTimeout(ctx, max(l.o.Interval, time.Second))
+	ctx, cancel := clock.WithTimeout(ctx, l.o.Clock, max(l.o.Interval, time.Second))
 	defer cancel()
 	switch l.Phase() {
 	case Registering:
@@ -407,7 +405,7 @@ func (l *Lifecycle) heard(ctx context.Context, res *kmsg.BrokerHeartbeatResponse
 		return retryAfter
 	}
 	// Fenced: the controller waits for our offset, so tell it as soon as it changes.
-	wait, cancel := context.WithTimeout(ctx, l.o.Interval)
+	wait, cancel := clock.WithTimeout(ctx, l.o.Clock, l.o.Interval)
 	defer cancel()
 	if l.o.Images.WaitFor(wait, func(i *image.Image) bool { return i.Provenance.Offset > told }).Provenance.Offset > told {
 		return 0
