@@ -200,6 +200,7 @@ func (v *validator) compressed(buf *Buffers, out *Builder) error {
 	if err := win.reset(v.b.Codec(), v.b.RecordBytes(), false); err != nil {
 		return errInflate(err)
 	}
+	win.src.Strict()
 	for {
 		if out == nil {
 			win.r += v.passOrdinary(win.buf[win.r:win.w])

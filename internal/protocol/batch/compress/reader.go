@@ -61,6 +61,10 @@ func (r *Reader) Reset(c Codec, src []byte, brokenLz4 bool) error {
 	return nil
 }
 
+// Strict rejects, until the next Reset, the S2 extensions of snappy, which consumers cannot decode. It is for new batches only:
+// logs written by earlier releases may hold S2 and must stay readable.
+func (r *Reader) Strict() { r.sn.strict = true }
+
 func (r *Reader) resetGzip() error {
 	var err error
 	if r.gz == nil {

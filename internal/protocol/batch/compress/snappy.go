@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 
+	standard "github.com/golang/snappy"
 	"github.com/klauspost/compress/snappy"
 )
 
@@ -30,11 +31,12 @@ type snappyReader struct {
 	src    []byte
 	framed bool
 	began  bool
+	strict bool   // see Reader.Strict
 	block  []byte // memory of the current block
 	unread []byte // of the current block
 }
 
-func (s *snappyReader) reset(src []byte) { s.src, s.framed, s.began, s.unread = src, false, false, nil }
+func (s *snappyReader) reset(src []byte) { *s = snappyReader{src: src, block: s.block} }
 
 func (s *snappyReader) release() {
 	s.reset(nil)
@@ -100,7 +102,11 @@ func (s *snappyReader) inflate(block []byte) error {
 	if cap(s.block) < n {
 		s.block = make([]byte, n)
 	}
-	out, err := snappy.Decode(s.block[:cap(s.block)], block)
+	decode := snappy.Decode // also accepts S2
+	if s.strict {
+		decode = standard.Decode // twice as fast as snappy.DecodeStrict
+	}
+	out, err := decode(s.block[:cap(s.block)], block)
 	if err != nil {
 		return errSnappy
 	}
