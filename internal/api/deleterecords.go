@@ -66,6 +66,9 @@ func (h *DeleteRecords) one(topic string, q *kmsg.DeleteRecordsRequestTopicParti
 	if !ok {
 		return nil, 0, errUnknownPartition
 	}
+	if internal(topic) {
+		return nil, 0, kerr.InvalidTopicException // the coordinators rebuild their state from these records
+	}
 	replica, err := find(img, h.Replicas, t, q.Partition)
 	if err != nil {
 		return nil, 0, err

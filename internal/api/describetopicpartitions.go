@@ -110,7 +110,7 @@ func (d *describing) page(name string, from, limit int32) (row kmsg.DescribeTopi
 		n.Replicas, n.ISR, n.OfflineReplicas = p.Replicas, p.ISR, d.offline(p)
 		n.EligibleLeaderReplicas, n.LastKnownELR = notNil(p.ELR), notNil(p.LastKnownELR)
 		if b, ok := d.img.Broker(p.Leader); p.Leader == partition.None || !ok || b.Fenced {
-			n.ErrorCode, n.LeaderID = kerr.LeaderNotAvailable.Code, partition.None
+			n.LeaderID = partition.None // no error code, unlike in Metadata
 		}
 		row.Partitions = append(row.Partitions, n)
 	}

@@ -84,9 +84,12 @@ func timeoutOf(req kmsg.Request) time.Duration {
 
 // topicsCreated tells whether every topic that the answer says was created has
 // leaders here.
-func topicsCreated(_ kmsg.Request, r kmsg.Response, img *image.Image) bool {
+func topicsCreated(q kmsg.Request, r kmsg.Response, img *image.Image) bool {
+	if q.(*kmsg.CreateTopicsRequest).ValidateOnly {
+		return true
+	}
 	for _, t := range r.(*kmsg.CreateTopicsResponse).Topics {
-		if t.ErrorCode == 0 && t.TopicID != [16]byte{} && !led(img, t.Topic) {
+		if t.ErrorCode == 0 && !led(img, t.Topic) {
 			return false
 		}
 	}

@@ -1,14 +1,18 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"iter"
+	"log/slog"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clock"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
 	"weir/internal/protocol/wire"
@@ -26,15 +30,17 @@ import (
 //	v10     topic ids; v12 topics asked by id
 //	v13     an error of the whole answer
 //
-// A missing topic is created when auto.create.topics.enable says so. Unlike
-// Kafka, the answer waits a moment for the new topic's leaders, which saves the
-// client a round of retries. It also waits a moment when a leader that it would name
+// A missing topic is created when auto.create.topics.enable says so. As in Kafka, that response reports
+// UNKNOWN_TOPIC_OR_PARTITION whether or not the creation succeeds; a failure is logged. The response is
+// held until the topic has leaders, so the first retry finds them. It also waits a moment when a leader that it would name
 // has just died: clients ask at once when a connection ends, and some not again for
 // seconds (franz-go: five) when they are told of the leader that they know.
 type Metadata struct {
 	Images     Images
 	Controller Controller
 	ClusterID  string
+	Clock      clock.Clock
+	Logger     *slog.Logger
 	// AutoCreate is auto.create.topics.enable.
 	AutoCreate bool
 	// Created is the form of topics that are created so, and Internal that of
@@ -47,6 +53,8 @@ type Metadata struct {
 	// Doubted tells whether it is worth to wait for another leader: this one has
 	// ended, or closed its connections to this node, a moment ago. Nil: never.
 	Doubted func(*image.Broker) bool
+
+	failureLogged atomic.Pointer[time.Time]
 }
 
 // NewTopic is what a broker's own configuration says of topics that it creates
@@ -60,6 +68,9 @@ type NewTopic struct {
 // createWait bounds how long an answer waits for topics it has created.
 const createWait = 2 * time.Second
 
+// createFailureLogInterval keeps clients that retry from flooding the log.
+const createFailureLogInterval = 10 * time.Second
+
 // Key is Metadata.
 func (*Metadata) Key() kmsg.Key { return kmsg.Metadata }
 
@@ -67,12 +78,11 @@ func (*Metadata) Key() kmsg.Key { return kmsg.Metadata }
 func (m *Metadata) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
 	req := as[*kmsg.MetadataRequest](r)
 	res := responseTo[*kmsg.MetadataResponse](r)
-	img := m.Images.Image()
-	refused := m.create(ctx, req, img)
-	if refused != nil {
-		img = m.Images.Image()
+	if req.Version < 12 && slices.ContainsFunc(req.Topics, lacksNameOrHasID) {
+		return reply(invalidMetadata(req, res))
 	}
-	img = settled(ctx, m.Images, m.Doubted, func(i *image.Image) iter.Seq[*image.Topic] { return topicsOf(i, req) })
+	missing := m.create(ctx, req, m.Images.Image())
+	img := settled(ctx, m.Images, m.Doubted, func(i *image.Image) iter.Seq[*image.Topic] { return topicsOf(i, req) })
 	d := describing{img: img, listener: c.Conn.Listener(), version: req.Version, gone: m.Gone}
 	d.cluster(res, m.ClusterID, req.IncludeClusterAuthorizedOperations)
 	switch {
@@ -82,13 +92,28 @@ func (m *Metadata) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Res
 		}
 	default:
 		for _, q := range asked(req.Topics) {
-			res.Topics = append(res.Topics, d.asked(q, refused))
+			res.Topics = append(res.Topics, d.asked(q, missing))
 		}
 	}
 	for i := range res.Topics {
 		res.Topics[i].AuthorizedOperations = authorized(req.IncludeTopicAuthorizedOperations && res.Topics[i].ErrorCode != kerr.UnknownTopicID.Code, topicOperations)
 	}
 	return reply(res)
+}
+
+func lacksNameOrHasID(t kmsg.MetadataRequestTopic) bool {
+	return t.Topic == nil || t.TopicID != uuid.Zero
+}
+
+// invalidMetadata refuses every topic of a request. Versions 10 and 11 have a field for topic ids, but their response cannot
+// carry the null name of an unknown id.
+func invalidMetadata(req *kmsg.MetadataRequest, res *kmsg.MetadataResponse) *kmsg.MetadataResponse {
+	for _, q := range req.Topics {
+		t := kmsg.NewMetadataResponseTopic()
+		t.Topic, t.TopicID, t.ErrorCode = cmp.Or(q.Topic, new("")), q.TopicID, kerr.InvalidRequest.Code
+		res.Topics = append(res.Topics, t)
+	}
+	return res
 }
 
 // wantsAll tells whether a request is for every topic.
@@ -139,20 +164,21 @@ func asked(topics []kmsg.MetadataRequestTopic) []*kmsg.MetadataRequestTopic {
 	return out
 }
 
-// create makes the missing topics, if it may, and waits for their leaders. It
-// returns the controller's refusals by name, nil when nothing was missing.
-func (m *Metadata) create(ctx context.Context, req *kmsg.MetadataRequest, img *image.Image) map[string]int16 {
+// create creates the missing topics, if it may, and waits for their leaders. It returns the names that were missing.
+func (m *Metadata) create(ctx context.Context, req *kmsg.MetadataRequest, img *image.Image) map[string]bool {
 	if !m.AutoCreate || (req.Version >= 4 && !req.AllowAutoTopicCreation) {
 		return nil
 	}
 	want := kmsg.NewPtrCreateTopicsRequest()
 	want.Version = want.MaxVersion()
 	want.TimeoutMillis = int32(createWait.Milliseconds())
+	missing := map[string]bool{}
 	for _, t := range req.Topics {
-		if t.Topic == nil || *t.Topic == "" || t.TopicID != uuid.Zero {
+		if lacksNameOrHasID(t) {
 			continue
 		}
-		if _, ok := img.Topic(*t.Topic); !ok && !slices.ContainsFunc(want.Topics, func(x kmsg.CreateTopicsRequestTopic) bool { return x.Topic == *t.Topic }) {
+		if _, ok := img.Topic(*t.Topic); !ok && !missing[*t.Topic] && validTopicName(*t.Topic) {
+			missing[*t.Topic] = true
 			want.Topics = append(want.Topics, m.created(*t.Topic, img))
 		}
 	}
@@ -161,25 +187,32 @@ func (m *Metadata) create(ctx context.Context, req *kmsg.MetadataRequest, img *i
 	}
 	ctx, cancel := context.WithTimeout(ctx, createWait)
 	defer cancel()
-	refused := map[string]int16{}
 	res, err := m.Controller.Do(ctx, want)
 	if err != nil {
-		return refused // the topics stay unknown: the client asks again
+		m.logCreateFailure(want.Topics[0].Topic, err, nil)
+		return missing
 	}
 	for _, t := range res.(*kmsg.CreateTopicsResponse).Topics {
 		if t.ErrorCode != 0 && t.ErrorCode != kerr.TopicAlreadyExists.Code {
-			refused[t.Topic] = t.ErrorCode
+			m.logCreateFailure(t.Topic, kerr.ErrorForCode(t.ErrorCode), t.ErrorMessage)
+			continue
 		}
+		m.Images.WaitFor(ctx, func(i *image.Image) bool { return led(i, t.Topic) })
 	}
-	m.Images.WaitFor(ctx, func(i *image.Image) bool {
-		for _, t := range want.Topics {
-			if refused[t.Topic] == 0 && !led(i, t.Topic) {
-				return false
-			}
-		}
-		return true
-	})
-	return refused
+	return missing
+}
+
+// logCreateFailure logs the cause that the client is not given, at most once per createFailureLogInterval.
+func (m *Metadata) logCreateFailure(topic string, err error, message *string) {
+	now, last := m.Clock.Now(), m.failureLogged.Load()
+	if last != nil && now.Sub(*last) < createFailureLogInterval || !m.failureLogged.CompareAndSwap(last, &now) {
+		return
+	}
+	attrs := []any{"topic", topic, "err", err}
+	if message != nil {
+		attrs = append(attrs, "message", *message)
+	}
+	m.Logger.Warn("automatic topic creation failed", attrs...)
 }
 
 // created is the topic that a name stands for.
@@ -235,7 +268,7 @@ func (d *describing) cluster(res *kmsg.MetadataResponse, clusterID string, opera
 }
 
 // asked describes a topic named by the client, or says why not.
-func (d *describing) asked(q *kmsg.MetadataRequestTopic, refused map[string]int16) kmsg.MetadataResponseTopic {
+func (d *describing) asked(q *kmsg.MetadataRequestTopic, missing map[string]bool) kmsg.MetadataResponseTopic {
 	if q.TopicID != uuid.Zero {
 		if t, ok := d.img.TopicByID(uuid.UUID(q.TopicID)); ok {
 			return d.topic(t)
@@ -248,18 +281,14 @@ func (d *describing) asked(q *kmsg.MetadataRequestTopic, refused map[string]int1
 	if q.Topic != nil {
 		name = *q.Topic
 	}
-	if t, ok := d.img.Topic(name); ok {
+	if t, ok := d.img.Topic(name); ok && !missing[name] {
 		return d.topic(t)
 	}
 	r := kmsg.NewMetadataResponseTopic()
 	r.Topic, r.IsInternal = &name, internal(name)
-	switch {
-	case refused[name] != 0:
-		r.ErrorCode = refused[name]
-	case !validTopicName(name):
+	r.ErrorCode = kerr.UnknownTopicOrPartition.Code
+	if !validTopicName(name) {
 		r.ErrorCode = kerr.InvalidTopicException.Code
-	default:
-		r.ErrorCode = kerr.UnknownTopicOrPartition.Code
 	}
 	return r
 }
@@ -282,6 +311,9 @@ func (d *describing) partition(id int32, p *image.Partition) kmsg.MetadataRespon
 	if d.version == 0 {
 		// v0 clients do not know brokers that are down (ErrorUnavailableEndpoints).
 		r.Replicas, r.ISR = d.alive(p.Replicas), d.alive(p.ISR)
+		if len(r.Replicas) < len(p.Replicas) {
+			r.ErrorCode = kerr.ReplicaNotAvailable.Code
+		}
 	}
 	switch b, ok := d.img.Broker(p.Leader); {
 	case p.Leader == partition.None, !ok, b.Fenced, d.gone != nil && d.gone(b):

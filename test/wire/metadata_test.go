@@ -10,7 +10,7 @@ import (
 func metadataCases() []testCase {
 	return []testCase{
 		{name: "metadata-versions", run: metadataVersions},
-		{name: "metadata-auto-create", run: metadataAutoCreate, differs: "the answer waits for the leaders of topics it has created, Kafka answers UNKNOWN_TOPIC_OR_PARTITION and lets the client ask again"},
+		{name: "metadata-auto-create", run: metadataAutoCreate},
 		{name: "K29-null-and-empty", run: nullAndEmpty},
 		{name: "K29-unknown-tags", run: unknownTags},
 		{name: "K34-two-listeners", run: twoListeners},
