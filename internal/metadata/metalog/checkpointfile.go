@@ -196,6 +196,29 @@ func readFile(fsys vfs.FS, name string, at int64, yield func(records.Versioned) 
 	return head, nil
 }
 
+// readHead reads only the first batch of a snapshot.
+func readHead(fsys vfs.FS, name string) (head snapshotHead, err error) {
+	f, err := fsys.Open(name, os.O_RDONLY, 0)
+	if err != nil {
+		return head, err
+	}
+	defer f.Close()
+	next, stop := iter.Pull2(batches(f))
+	defer stop()
+	var sawHeader, sawFooter bool
+	b, err, ok := next()
+	if ok && err == nil && b.IsControl() {
+		err = head.read(b, 0, &sawHeader, &sawFooter)
+	}
+	if err == nil && !sawHeader {
+		err = errors.New("no header")
+	}
+	if err != nil {
+		return head, fmt.Errorf("snapshot %s: %w", name, err)
+	}
+	return head, nil
+}
+
 func (h *snapshotHead) read(b batch.Batch, at int64, header, footer *bool) error {
 	for r, err := range b.Records(nil) {
 		if err != nil {

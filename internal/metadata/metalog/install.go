@@ -153,7 +153,7 @@ func (l *Log) adopt(id kraft.Position, head snapshotHead) error {
 	for len(l.snapshots) > 0 && l.snapshots[0].Offset < id.Offset {
 		old := l.snapshots[0]
 		gone := l.path(old) + deletedSuffix
-		if err := l.o.FS.Rename(l.path(old), gone); err != nil {
+		if err := l.o.FS.Rename(l.path(old), gone); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 		l.snapshots = l.snapshots[1:]

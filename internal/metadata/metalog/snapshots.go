@@ -71,19 +71,23 @@ func (l *Log) listSnapshots() ([]kraft.Position, error) {
 // kept: by the age of what they contain, then while log and snapshots together
 // are too big. The newest always stays.
 func (l *Log) retainSnapshots(now time.Time) error {
-	for {
+	for verified := false; ; verified = true {
 		l.mu.Lock()
 		ids := slices.Clone(l.snapshots)
 		l.mu.Unlock()
 		if len(ids) < 2 {
 			return nil
 		}
-		why, err := l.expired(ids, now)
-		if err != nil {
-			return err
-		}
+		why := l.expired(ids, now)
 		if why == "" {
 			return nil
+		}
+		// What goes now may be the only way to rebuild a damaged newest snapshot.
+		if !verified {
+			if _, err := readFile(l.o.FS, l.path(ids[len(ids)-1]), 0, nil); err != nil {
+				l.o.Logger.Error("newest metadata snapshot is unreadable; keeping older snapshots and the log", "err", err)
+				return nil
+			}
 		}
 		if err := l.dropSnapshot(ids[0], ids[1], why, now); err != nil {
 			return err
@@ -92,15 +96,16 @@ func (l *Log) retainSnapshots(now time.Time) error {
 }
 
 // expired says why the first of ids may go, "" when it may not.
-func (l *Log) expired(ids []kraft.Position, now time.Time) (string, error) {
+func (l *Log) expired(ids []kraft.Position, now time.Time) string {
 	lim := l.o.Limits
 	if lim.RetentionMs >= 0 {
-		head, err := readFile(l.o.FS, l.path(ids[0]), ids[0].Offset-1, nil)
+		head, err := readHead(l.o.FS, l.path(ids[0]))
 		if err != nil {
-			return "", err
+			l.o.Logger.Warn("old metadata snapshot is unreadable; a newer one replaces it", "err", err)
+			return "it is unreadable"
 		}
 		if age := now.UnixMilli() - head.timestampMs; age > lim.RetentionMs {
-			return fmt.Sprintf("its records are %d ms old, metadata.max.retention.ms is %d", age, lim.RetentionMs), nil
+			return fmt.Sprintf("its records are %d ms old, metadata.max.retention.ms is %d", age, lim.RetentionMs)
 		}
 	}
 	if lim.RetentionBytes >= 0 {
@@ -108,15 +113,16 @@ func (l *Log) expired(ids []kraft.Position, now time.Time) (string, error) {
 		for _, id := range ids {
 			info, err := l.o.FS.Stat(l.path(id))
 			if err != nil {
-				return "", err
+				l.o.Logger.Warn("metadata snapshot is not counted for retention", "err", err)
+				continue
 			}
 			total += info.Size()
 		}
 		if total > lim.RetentionBytes {
-			return fmt.Sprintf("log and snapshots have %d bytes, metadata.max.retention.bytes is %d", total, lim.RetentionBytes), nil
+			return fmt.Sprintf("log and snapshots have %d bytes, metadata.max.retention.bytes is %d", total, lim.RetentionBytes)
 		}
 	}
-	return "", nil
+	return ""
 }
 
 // dropSnapshot starts the log at next and renames id for deletion.
@@ -137,7 +143,7 @@ func (l *Log) dropSnapshot(id, next kraft.Position, why string, now time.Time) e
 		return err
 	}
 	gone := l.path(id) + deletedSuffix
-	if err := l.o.FS.Rename(l.path(id), gone); err != nil {
+	if err := l.o.FS.Rename(l.path(id), gone); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	l.deletes = append(l.deletes, dueDelete{at: now.Add(time.Duration(l.o.Limits.DeleteDelayMs) * time.Millisecond), path: gone})
