@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"weir/internal/base/clock"
 	"weir/internal/base/loggers"
 	"weir/internal/metrics"
 	"weir/internal/replication/partition"
@@ -43,7 +44,7 @@ func (b *Broker) cleanerMetrics(r *metrics.Registry) {
 	r.Gauge(manager+"uncleanable_partitions_count", "Logs that the cleaner has given up.", func() float64 { return float64(s.UncleanablePartitions.Load()) })
 	r.Gauge(manager+"uncleanable_bytes", "What could be cleaned of those.", func() float64 { return float64(s.UncleanableBytes.Load()) })
 	r.Gauge(manager+"time_since_last_run_ms", "Since the cleaner last looked for work.", func() float64 {
-		return float64(b.clock.Now().UnixMilli() - s.LastLookMs.Load())
+		return float64(clock.Millis(b.clock.Now()) - s.LastLookMs.Load())
 	})
 	r.Gauge(runs+"max_compaction_delay_secs", "By how much max.compaction.lag.ms is exceeded.", func() float64 {
 		return float64(s.MaxDelayMs.Load()) / 1000

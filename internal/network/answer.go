@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clock"
 	"weir/internal/protocol/wire"
 )
 
@@ -120,7 +121,7 @@ func (c *Conn) mute(millis int32) {
 		return
 	}
 	c.srv.stats.Throttled.Add(1)
-	until := c.srv.o.Clock.Now().Add(time.Duration(millis) * time.Millisecond).UnixNano()
+	until := clock.Nanos(c.srv.o.Clock.Now().Add(time.Duration(millis) * time.Millisecond))
 	for {
 		old := c.muteUntil.Load()
 		if old >= until || c.muteUntil.CompareAndSwap(old, until) {

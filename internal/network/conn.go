@@ -30,8 +30,8 @@ type Conn struct {
 	ctx        context.Context // ends also when the peer closes or the server stops: waits of handlers end
 	cancel     context.CancelCauseFunc
 	draining   atomic.Bool
-	lastActive atomic.Int64 // unix nanoseconds of the last whole frame
-	muteUntil  atomic.Int64 // unix nanoseconds: nothing is read or executed before (throttle)
+	lastActive atomic.Int64 // clock.Nanos of the last whole frame
+	muteUntil  atomic.Int64 // clock.Nanos: nothing is read or executed before (throttle)
 
 	// owed counts answers not yet written. Only the reader raises it; while it is 0 the reader writes answers itself,
 	// otherwise only the writer goroutine touches the fields under "writing".
@@ -64,7 +64,7 @@ func newConn(s *Server, listener string, nc net.Conn) (*Conn, error) {
 	c.settled.L = &c.mu
 	c.life, c.cut = context.WithCancelCause(context.Background())
 	c.ctx, c.cancel = context.WithCancelCause(c.life)
-	c.lastActive.Store(s.o.Clock.Now().UnixNano())
+	c.lastActive.Store(clock.Nanos(s.o.Clock.Now()))
 	tcp, ok := nc.(*net.TCPConn)
 	if !ok {
 		return c, nil
@@ -167,7 +167,7 @@ func (c *Conn) loop() error {
 // execute runs one request and answers it or owes the answer.
 func (c *Conn) execute(f frame) error {
 	started := c.srv.o.Clock.Now()
-	c.lastActive.Store(started.UnixNano())
+	c.lastActive.Store(clock.Nanos(started))
 	h, body, err := wire.ParseHeaderReusing(f.buf.b, c.clientID)
 	if err == nil && h.Key != produceKey {
 		err = c.awaitOwed(0)
@@ -226,7 +226,7 @@ func (c *Conn) awaitThrottle() {
 		if until == 0 {
 			return
 		}
-		wait := time.Duration(until - c.srv.o.Clock.Now().UnixNano())
+		wait := time.Duration(until - clock.Nanos(c.srv.o.Clock.Now()))
 		if wait <= 0 {
 			c.muteUntil.CompareAndSwap(until, 0)
 			continue

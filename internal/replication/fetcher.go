@@ -164,7 +164,7 @@ func (f *fetcher) hold() func(follower.Key) bool {
 	}
 }
 
-func (f *fetcher) nowMs() int64 { return f.m.o.Clock.Now().UnixMilli() }
+func (f *fetcher) nowMs() int64 { return clock.Millis(f.m.o.Clock.Now()) }
 
 // wait sleeps until something is to be done, at the latest at the given time.
 func (f *fetcher) wait(ctx context.Context, atMs int64) {

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/base/clock"
 )
 
 // Fetcher is what copies from one leader, for the owner of a Manager that is Stepped:
@@ -32,7 +34,7 @@ func (x Fetcher) Next() (req kmsg.Request, at time.Time) {
 	if ended || req == nil && ms == math.MaxInt64 {
 		return nil, time.Time{}
 	}
-	return req, time.UnixMilli(ms)
+	return req, clock.FromMillis(ms)
 }
 
 // Answered hands in the answer.

@@ -44,7 +44,7 @@ func (t *Throttle) Record(n int64) {
 		return
 	}
 	t.mu.Lock()
-	t.rate.Record(t.clock.Now().UnixMilli(), float64(n))
+	t.rate.Record(clock.Millis(t.clock.Now()), float64(n))
 	t.mu.Unlock()
 }
 
@@ -56,7 +56,7 @@ func (t *Throttle) Exceeded() bool {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.rate.PerSecond(t.clock.Now().UnixMilli()) > float64(limit)
+	return t.rate.PerSecond(clock.Millis(t.clock.Now())) > float64(limit)
 }
 
 // LeaderThrottle bounds what followers that are not in sync get from this broker.

@@ -105,7 +105,7 @@ func (m *Manager) ExpireProducers(now time.Time) {
 const fullEvery = 10 * time.Second
 
 func (m *Manager) full(r *partition.Replica, err error) {
-	now, last := m.o.Clock.Now().UnixMilli(), m.fullAt.Load()
+	now, last := clock.Millis(m.o.Clock.Now()), m.fullAt.Load()
 	if now-last >= fullEvery.Milliseconds() && m.fullAt.CompareAndSwap(last, now) {
 		m.o.Logger.Error("disk is full: produce is refused until there is room, reads and deletions go on",
 			"topic", r.Topic(), "partition", r.ID(), "err", err)

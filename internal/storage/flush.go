@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"weir/internal/base/clock"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/epoch"
@@ -72,7 +73,7 @@ func (l *Log) flushHeld(upTo int64, group bool) error {
 	if w.end > l.recovery.Load() {
 		l.recovery.Store(w.end)
 	}
-	l.lastFlushMs.Store(l.nowMs())
+	l.lastFlushMs.Store(clock.Millis(l.clock.Now()))
 	l.wakeTickLocked()
 	return nil
 }
@@ -183,7 +184,7 @@ func (l *Log) wakeTickLocked() {
 		}
 	}
 	for _, p := range l.mu.doomed {
-		at = min(at, p.due.UnixMilli())
+		at = min(at, clock.Millis(p.due))
 	}
 	l.nextTick.Store(at)
 }
@@ -193,7 +194,7 @@ func (l *Log) wakeTickLocked() {
 // owner calls it for all its logs, once in a while; when nothing is due it
 // costs one atomic load.
 func (l *Log) Tick(now time.Time) error {
-	if now.UnixMilli() < l.nextTick.Load() {
+	if clock.Millis(now) < l.nextTick.Load() {
 		return nil
 	}
 	var err error
@@ -209,7 +210,7 @@ func (l *Log) flushDue(now time.Time) int64 {
 	if v.gone != nil {
 		return 0
 	}
-	if ms := l.cfg.Load().FlushMs; from < v.logEnd && now.UnixMilli()-l.lastFlushMs.Load() >= ms {
+	if ms := l.cfg.Load().FlushMs; from < v.logEnd && clock.Millis(now)-l.lastFlushMs.Load() >= ms {
 		return v.logEnd
 	}
 	return min(v.active().BaseOffset(), v.logEnd)

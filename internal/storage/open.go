@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"weir/internal/base/clock"
 	"weir/internal/base/vfs"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/epoch"
@@ -35,7 +36,7 @@ func Open(o Options) (*Log, error) {
 		l.buffers = segment.NewBuffers()
 	}
 	l.cfg.Store(o.Config)
-	l.lastFlushMs.Store(l.nowMs())
+	l.lastFlushMs.Store(clock.Millis(l.clock.Now()))
 	ld := &loader{l: l, o: &o}
 	if err := ld.load(); err != nil {
 		for _, s := range ld.segments {

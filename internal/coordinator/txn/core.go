@@ -2,6 +2,7 @@ package txn
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -32,6 +33,7 @@ type Core struct {
 type soft struct {
 	// marking are the ended transactions whose markers are on their way.
 	marking map[string]*marking
+	starts  map[string]start // of open transactions, by id
 	timers  deadline.Queue[timer]
 	// told is the transaction that the log was told of last for being open for long.
 	told struct {
@@ -39,6 +41,8 @@ type soft struct {
 		startMs int64
 	}
 }
+
+func newSoft() soft { return soft{marking: map[string]*marking{}, starts: map[string]start{}} }
 
 // marking is one transaction whose outcome is committed.
 type marking struct {
@@ -71,7 +75,7 @@ type Stats struct {
 }
 
 // New makes a core. The configuration is shared and not changed.
-func New(c *Config) *Core { return &Core{config: c, soft: soft{marking: map[string]*marking{}}} }
+func New(c *Config) *Core { return &Core{config: c, soft: newSoft()} }
 
 // Stats is what the core did so far.
 func (c *Core) Stats() Stats { return c.stats }
@@ -136,6 +140,7 @@ func (r *Result) note(format string, args ...any) {
 func (c *Core) Activate(s Step) Result {
 	var r Result
 	for t := range s.State.Open() {
+		c.startOf(s, t)
 		if t.Status.ending() {
 			r.Ended = append(r.Ended, ended(t))
 		}
@@ -146,7 +151,7 @@ func (c *Core) Activate(s Step) Result {
 
 // Lost ends leading. Markers that are under way may still be written; a new leader
 // sends them again.
-func (c *Core) Lost() { c.soft = soft{marking: map[string]*marking{}} }
+func (c *Core) Lost() { c.soft = newSoft() }
 
 // arm sets the sweeps that have something to look for.
 func (c *Core) arm(s Step) {
@@ -170,6 +175,10 @@ func (c *Core) Due(s Step) Result {
 	}
 	switch t.kind {
 	case abortSweep:
+		maps.DeleteFunc(c.soft.starts, func(id string, _ start) bool {
+			t := s.State.Txn(id)
+			return t == nil || t.Status.complete()
+		})
 		c.tellOldest(s, &r)
 		if c.abortLate(s, &r); r.WantID {
 			c.soft.timers.Set(t, s.Now.Add(againAfter))
@@ -195,11 +204,11 @@ const tellAfterMs = 60_000
 // tellOldest tells the log of the transaction that has been open for longest, once.
 func (c *Core) tellOldest(s Step, r *Result) {
 	t := s.State.Oldest()
-	if t == nil || s.ms()-t.StartMs < tellAfterMs || c.soft.told.id == t.ID && c.soft.told.startMs == t.StartMs {
+	if t == nil || c.ageMs(s, t) < tellAfterMs || c.soft.told.id == t.ID && c.soft.told.startMs == t.StartMs {
 		return
 	}
 	c.soft.told.id, c.soft.told.startMs = t.ID, t.StartMs
-	r.note("the oldest open transaction is that of %q: %v for %d ms, its time is %d ms; producer id %d epoch %d, %d partitions", t.ID, t.Status, s.ms()-t.StartMs, t.TimeoutMs, t.ProducerID, t.Epoch, len(t.Partitions))
+	r.note("the oldest open transaction is that of %q: %v for %d ms, its time is %d ms; producer id %d epoch %d, %d partitions", t.ID, t.Status, c.ageMs(s, t), t.TimeoutMs, t.ProducerID, t.Epoch, len(t.Partitions))
 }
 
 // twoPhase is the timeout of transactions that have none (KIP-939).
@@ -209,7 +218,7 @@ const twoPhase = 1<<31 - 1
 // fenced.
 func (c *Core) abortLate(s Step, r *Result) {
 	for t := range s.State.Open() {
-		if t.Status != Ongoing || t.TimeoutMs == twoPhase || t.StartMs+int64(t.TimeoutMs) >= s.ms() {
+		if t.Status != Ongoing || t.TimeoutMs == twoPhase || c.ageMs(s, t) <= int64(t.TimeoutMs) {
 			continue
 		}
 		n, ok := fence(s, t)
@@ -222,7 +231,7 @@ func (c *Core) abortLate(s Step, r *Result) {
 		}
 		r.store(s, n)
 		r.swept.TimedOut++
-		r.note("transaction of %q aborted: open for %d ms, its time was %d ms; producer id %d epoch %d is fenced", t.ID, s.ms()-t.StartMs, t.TimeoutMs, t.ProducerID, t.Epoch)
+		r.note("transaction of %q aborted: open for %d ms, its time was %d ms; producer id %d epoch %d is fenced", t.ID, c.ageMs(s, t), t.TimeoutMs, t.ProducerID, t.Epoch)
 		if len(r.Records) == sweepAtOnce {
 			c.soft.timers.Set(timer{kind: abortSweep}, s.Now.Add(againAfter))
 			return
@@ -411,6 +420,7 @@ func (c *Core) Add(s Step, id string, producerID int64, epoch int16, partitions 
 	n := *t
 	if t.Status != Ongoing {
 		n.StartMs = s.ms()
+		c.soft.starts[id] = start{ms: n.StartMs, at: s.Now}
 	}
 	n.Status, n.Partitions, n.UpdateMs, n.Version, n.Previous = Ongoing, t.with(partitions), s.ms(), version, t.ProducerID
 	r.store(s, &n)

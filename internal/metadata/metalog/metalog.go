@@ -191,7 +191,19 @@ func (l *Log) Quorum() (q kraft.Quorum, ok bool) {
 	if l.step(kraft.Tick{}) != nil || l.stall != nil { // the leader's own times are those of the last step
 		return q, false
 	}
-	return l.core.Quorum()
+	q, ok = l.core.Quorum()
+	now := l.o.Clock.Now()
+	skew := now.UnixMilli() - clock.Millis(now) // the core's times are monotonic; clients expect timestamps
+	for _, replicas := range [][]kraft.ReplicaState{q.Voters, q.Observers} {
+		for i := range replicas {
+			for _, ms := range []*int64{&replicas[i].LastFetch, &replicas[i].LastCaughtUp} {
+				if *ms >= 0 {
+					*ms += skew
+				}
+			}
+		}
+	}
+	return q, ok
 }
 
 // Voters is the voter set in force and the kraft.version.

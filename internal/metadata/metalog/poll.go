@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/base/clock"
 	"weir/internal/metadata/kraft"
 	"weir/internal/protocol/records"
 	"weir/internal/storage"
@@ -43,8 +44,8 @@ func (l *Log) Poll() (next time.Time, err error) {
 			next = l.stall.at
 		}
 		return next, nil
-	case ms < next.UnixMilli():
-		next = time.UnixMilli(ms)
+	case ms < clock.Millis(next):
+		next = clock.FromMillis(ms)
 	}
 	if again := l.fullAt.Add(spaceInterval); !l.fullAt.IsZero() && again.Before(next) {
 		next = again
@@ -284,7 +285,7 @@ func (l *Log) WriteSnapshot(last int64, epoch int32, timestampMs int64, recs ite
 	}
 	began := l.o.Clock.Now()
 	if err := writeFile(l.o.FS, l.path(id), Content{ID: id, TimestampMs: timestampMs, Version: version, Voters: &set, Records: recs},
-		l.nowMs(), l.o.Limits.MaxBatchBytes); err != nil {
+		l.timestampMs(), l.o.Limits.MaxBatchBytes); err != nil {
 		return err
 	}
 	l.mu.Lock()

@@ -6,6 +6,7 @@ import (
 	"iter"
 	"slices"
 
+	"weir/internal/base/clock"
 	"weir/internal/base/vfs"
 	"weir/internal/metadata/kraft"
 	"weir/internal/protocol/batch"
@@ -21,7 +22,11 @@ const recordOverhead = 32
 // readBytes is how much of the log is read at a time.
 const readBytes = 1 << 20
 
-func (l *Log) nowMs() int64 { return l.o.Clock.Now().UnixMilli() }
+// timestampMs is the wall clock, for records.
+func (l *Log) timestampMs() int64 { return l.o.Clock.Now().UnixMilli() }
+
+// nowMs is the monotonic clock, for the core's timers.
+func (l *Log) nowMs() int64 { return clock.Millis(l.o.Clock.Now()) }
 
 // unlock lets go of mu, makes the calls that were collected and wakes Poll.
 func (l *Log) unlock() {
@@ -155,7 +160,7 @@ func (l *Log) do(r kraft.Ready) error {
 }
 
 func (l *Log) writeControl(c *kraft.ControlBatch) error {
-	b := controlBatch(c, l.nowMs())
+	b := controlBatch(c, l.timestampMs())
 	a, err := l.store.Append(b, storage.Append{LeaderEpoch: c.Epoch, Origin: producer.OriginRaftLeader, Assign: true, TxnVersion: -1})
 	if err != nil {
 		return err
@@ -341,7 +346,7 @@ func (l *Log) encode(epoch int32, recs []records.Versioned, atomic bool) ([]piec
 	if len(recs) == 0 {
 		return nil, fmt.Errorf("metadata log: append of no records")
 	}
-	now, limit := l.nowMs(), int(l.o.Limits.MaxBatchBytes)
+	now, limit := l.timestampMs(), int(l.o.Limits.MaxBatchBytes)
 	var out []piece
 	var value []byte
 	b := newBuilder(0, epoch, false)

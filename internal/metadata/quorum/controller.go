@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clock"
 	"weir/internal/metadata/controller"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/kraft"
@@ -122,7 +123,7 @@ func (n *Node) write(f step) statemachine.Write[*image.Image, records.Versioned]
 		for _, voter := range set.Voters() {
 			q.Voters = append(q.Voters, voter.ID)
 		}
-		r := f(controller.Step{NowMs: v.Now.UnixMilli(), Rand: n.o.Rand, Image: v.State, NextOffset: v.NextOffset, Quorum: q})
+		r := f(controller.Step{NowMs: clock.Millis(v.Now), Rand: n.o.Rand, Image: v.State, NextOffset: v.NextOffset, Quorum: q})
 		for _, note := range r.Notes {
 			n.o.Logger.Info(note)
 		}
@@ -196,7 +197,7 @@ func (n *Node) planTick(now time.Time) {
 		n.machine.Cancel(tickTimer)
 		return
 	}
-	n.machine.After(tickTimer, max(time.Duration(next-now.UnixMilli())*time.Millisecond, 0), n.write(n.o.Core.Tick))
+	n.machine.After(tickTimer, max(time.Duration(next-clock.Millis(now))*time.Millisecond, 0), n.write(n.o.Core.Tick))
 }
 
 const tickTimer = "tick"

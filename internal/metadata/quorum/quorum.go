@@ -319,7 +319,9 @@ func (n *Node) applyFed() (some bool, err error) {
 
 func (n *Node) replay(c committed) error {
 	if c.snapshot {
-		n.snapshot.bytes, n.snapshot.at = 0, time.UnixMilli(c.prov.TimestampMs)
+		now := n.o.Clock.Now()
+		age := max(now.Sub(time.UnixMilli(c.prov.TimestampMs)), 0)
+		n.snapshot.bytes, n.snapshot.at = 0, now.Add(-age) // keeps the monotonic reading
 		return n.loader.LoadSnapshot(each(c.records), c.prov)
 	}
 	n.snapshot.bytes += int64(c.bytes)

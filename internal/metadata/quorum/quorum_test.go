@@ -42,6 +42,11 @@ type node struct {
 // start opens the metadata log on fs and runs a Node; seen is told every image.
 func start(t *testing.T, fs *memfs.FS, snapshotBytes int64, subs ...Subscriber) *node {
 	t.Helper()
+	return startWithClock(t, clock.System{}, fs, snapshotBytes, subs...)
+}
+
+func startWithClock(t *testing.T, c clock.Clock, fs *memfs.FS, snapshotBytes int64, subs ...Subscriber) *node {
+	t.Helper()
 	static, _, err := config.Load("test", []byte("process.roles=broker,controller\nnode.id=1\ncontroller.listener.names=C\n"), nil)
 	if err != nil {
 		t.Fatal(err)
@@ -52,7 +57,7 @@ func start(t *testing.T, fs *memfs.FS, snapshotBytes int64, subs ...Subscriber) 
 		Voters:   []kraft.Voter{{Replica: kraft.Replica{ID: 1}}},
 		Timeouts: kraft.Timeouts{ElectionMs: 1000, FetchMs: 2000, RetryMs: 20, MaxWaitMs: 500, MaxFetch: 1 << 20, BackoffMaxMs: 1000},
 		Limits:   metalog.Limits{SegmentBytes: 8 << 20, SegmentMs: 1 << 40, RetentionBytes: -1, RetentionMs: -1, MaxBatchBytes: 8 << 20},
-		Clock:    clock.System{}, Rand: rng.New(1), Logger: quiet,
+		Clock:    c, Rand: rng.New(1), Logger: quiet,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -66,7 +71,7 @@ func start(t *testing.T, fs *memfs.FS, snapshotBytes int64, subs ...Subscriber) 
 		Bootstrap: []records.Versioned{{Record: &level}}, Config: NewConfigRules(static),
 	})
 	n := &node{log: log, done: make(chan error, 1), Node: New(Options{
-		NodeID: 1, Log: log, Core: core, Rand: rng.New(2), Clock: clock.System{}, Logger: quiet, SnapshotBytes: snapshotBytes,
+		NodeID: 1, Log: log, Core: core, Rand: rng.New(2), Clock: c, Logger: quiet, SnapshotBytes: snapshotBytes,
 	})}
 	for _, s := range subs {
 		n.Subscribe(s)

@@ -187,7 +187,7 @@ type job struct {
 // next finds the log with the largest dirty share among those that are due, and takes it.
 func (c *Cleaner) next() (job, bool) {
 	now := c.o.Clock.Now().UnixMilli()
-	c.Stats.LastLookMs.Store(now)
+	c.Stats.LastLookMs.Store(clock.Millis(c.o.Clock.Now()))
 	var best job
 	var seen struct {
 		logs    map[*storage.Log]bool

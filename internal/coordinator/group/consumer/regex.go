@@ -92,11 +92,11 @@ func (g *Group) updateRegex(s *Step, soft *Soft, c change) (regexChange, *Error)
 	}
 	patterns := g.patternsAfter(c)
 	last := g.lastResolved()
-	if last != nil && s.Now.UnixMilli() <= last.TimestampMs+regexPause.Milliseconds() {
+	if last != nil && s.within(last.TimestampMs, regexPause.Milliseconds()) {
 		return status, nil
 	}
 	refresh = refresh || size(patterns) != size(g.regexes) || last == nil ||
-		last.Version < s.NewTopicsAt || s.Now.UnixMilli() > last.TimestampMs+s.Config.RegexRefresh.Milliseconds()
+		last.Version < s.NewTopicsAt || !s.within(last.TimestampMs, s.Config.RegexRefresh.Milliseconds())
 	if refresh && size(patterns) > 0 {
 		soft.resolving = true
 		s.Resolve = &Resolve{Group: g.ID, Regexes: keys(patterns)}

@@ -176,7 +176,14 @@ func (g *Group) targetEpochRecord(epoch int32, timestampMs int64) Record {
 // mayAssign tells whether enough time has passed since the last target assignment.
 func (g *Group) mayAssign(s *Step) bool {
 	every := s.Settings.AssignmentInterval.Milliseconds()
-	return g.AssignmentMs == 0 || every == 0 || s.Now.UnixMilli() >= g.AssignmentMs+every
+	return g.AssignmentMs == 0 || every == 0 || !s.within(g.AssignmentMs, every-1)
+}
+
+// within reports whether a stored timestamp is at most ms old. One in the future is not: the wall clock was set back,
+// and waiting for it would stall the group for the size of the step.
+func (s *Step) within(timestampMs, ms int64) bool {
+	age := s.Now.UnixMilli() - timestampMs
+	return age >= 0 && age <= ms
 }
 
 func numPartitions(img *image.Image, id uuid.UUID) int32 {
