@@ -167,7 +167,7 @@ func (c *compaction) text(log []byte) string {
 		}
 		for r, err := range e.Records(nil) {
 			c.must(err, "records")
-			fmt.Fprintf(&out, "  %d at %d: %q=%q (null %t) %q\n", r.Offset, r.Timestamp, r.Key, r.Value, r.Value == nil, r.Headers)
+			fmt.Fprintf(&out, "  %d at %d: %q=%q (null %t) %q\n", r.Offset, r.Timestamp, r.Key, r.Value, r.Value == nil, slices.Collect(r.Headers.All))
 		}
 	}
 	return out.String()

@@ -198,7 +198,7 @@ func (s *session) groupRecords(p int32, groups ...string) {
 				s.Fatal(err)
 			}
 			if text := s.groupRecord(r.Key, r.Value, groups); text != "" {
-				lines = append(lines, fmt.Sprintf("%s headers=%d", text, len(r.Headers)))
+				lines = append(lines, fmt.Sprintf("%s headers=%d", text, r.Headers.Len()))
 			}
 		}
 		if len(lines) > 0 && !s.hide["batch"] {

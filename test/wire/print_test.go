@@ -258,7 +258,7 @@ func (p *printer) records(name string, raw []byte, indent string) {
 				break
 			}
 			fmt.Fprintf(p.out, "%s    %d at %s key=%s value=%s", indent, r.Offset, p.number("", r.Timestamp), p.value(r.Key), p.value(r.Value))
-			for _, h := range r.Headers {
+			for h := range r.Headers.All {
 				fmt.Fprintf(p.out, " %q:%s", h.Key, p.value(h.Value))
 			}
 			fmt.Fprintln(p.out)

@@ -401,7 +401,7 @@ func nullsAndBytes(s *session) {
 					s.Fatal(err)
 				}
 				s.note("  %s %s", p.value(r.Key), p.value(r.Value))
-				for _, h := range r.Headers {
+				for h := range r.Headers.All {
 					s.note("    %q=%s", h.Key, p.value(h.Value))
 				}
 			}

@@ -611,7 +611,7 @@ func (s *session) txnRecords(n int32, id string) {
 				}
 				if text := s.txnRecord(&r, id); text != "" {
 					b, _ := e.Batch()
-					s.note("partition %d: %s producer=%d/%d/%d txn=%t %s headers=%d\n  %s", n, b.Codec(), b.ProducerID(), b.ProducerEpoch(), b.BaseSequence(), b.IsTransactional(), b.TimestampType(), len(r.Headers), text)
+					s.note("partition %d: %s producer=%d/%d/%d txn=%t %s headers=%d\n  %s", n, b.Codec(), b.ProducerID(), b.ProducerEpoch(), b.BaseSequence(), b.IsTransactional(), b.TimestampType(), r.Headers.Len(), text)
 				}
 			}
 		}

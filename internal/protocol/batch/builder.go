@@ -90,6 +90,17 @@ func (b *Builder) AppendAt(delta int32, ts int64, key, value []byte, headers []H
 	}
 }
 
+// copyRecord is AppendAt for the key, value and headers of a record of another batch.
+func (b *Builder) copyRecord(delta int32, ts int64, r *Record) {
+	b.begin(delta, ts, fieldLen(r.Key)+fieldLen(r.Value)+varlongLen(int64(r.Headers.count))+len(r.Headers.raw))
+	s := appendVarint(b.field(b.field(b.scratch[:0], r.Key), r.Value), r.Headers.count)
+	b.write(s)
+	if r.Headers.count > 0 {
+		b.write(r.Headers.raw)
+	}
+	b.scratch = s[:0]
+}
+
 // begin writes a record up to its deltas; rest bytes of it are to follow: key, value, headers.
 func (b *Builder) begin(delta int32, ts int64, rest int) {
 	if delta <= b.last {

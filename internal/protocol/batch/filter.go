@@ -101,7 +101,7 @@ func (e Entry) keeping(keep []bool, o Options, buf *Buffers) (Entry, error) {
 				return nil, &CorruptError{Offset: o.BaseOffset, Reason: "offsets of the records do not rise within the batch"}
 			}
 			last = r.Offset
-			w.AppendAt(int32(r.Offset-o.BaseOffset), r.Timestamp, r.Key, r.Value, r.Headers)
+			w.copyRecord(int32(r.Offset-o.BaseOffset), r.Timestamp, &r)
 		}
 		i++
 	}

@@ -129,7 +129,7 @@ func FuzzOrdinary(f *testing.F) {
 			for rest := b.RecordBytes()[:quick.passOrdinary(b.RecordBytes())]; len(rest) > 0; {
 				var body []byte
 				if body, rest, err = splitRecord(rest); err == nil {
-					err = buf.parse(body, false)
+					err = buf.parse(body)
 				}
 				if err != nil || buf.rec.OffsetDelta != full.index {
 					t.Fatalf("%s: record %d has passed: %+v, %v", kind, full.index, buf.rec, err)

@@ -44,7 +44,7 @@ func dump(t testing.TB, entries []byte, buf *Buffers) string {
 				t.Fatal(err)
 			}
 			fmt.Fprintf(&sb, "%d %d %s %s", r.Offset, r.Timestamp, show(r.Key), show(r.Value))
-			for _, h := range r.Headers {
+			for h := range r.Headers.All {
 				fmt.Fprintf(&sb, " %s=%s", show(h.Key), show(h.Value))
 			}
 			sb.WriteByte('\n')

@@ -22,10 +22,7 @@ func recordsOf(t *testing.T, b Batch) (out []Record) {
 		}
 		c := r
 		c.Key, c.Value = bytes.Clone(r.Key), bytes.Clone(r.Value)
-		c.Headers = nil
-		for _, h := range r.Headers {
-			c.Headers = append(c.Headers, Header{bytes.Clone(h.Key), bytes.Clone(h.Value)})
-		}
+		c.Headers.raw = bytes.Clone(r.Headers.raw)
 		out = append(out, c)
 	}
 	return out
@@ -65,9 +62,7 @@ func TestLargeRecordsRecompressed(t *testing.T) {
 			for i := range want {
 				w, g := want[i], got[i]
 				same := w.Timestamp == g.Timestamp && w.Offset == g.Offset && bytes.Equal(w.Key, g.Key) && bytes.Equal(w.Value, g.Value) && (w.Value == nil) == (g.Value == nil)
-				for j := range w.Headers {
-					same = same && len(g.Headers) == 2 && bytes.Equal(w.Headers[j].Key, g.Headers[j].Key) && bytes.Equal(w.Headers[j].Value, g.Headers[j].Value)
-				}
+				same = same && g.Headers.Len() == 2 && bytes.Equal(w.Headers.raw, g.Headers.raw)
 				if !same {
 					t.Fatalf("%v to %v: record %d differs", from, to, i)
 				}

@@ -16,7 +16,7 @@ type Record struct {
 	Offset         int64
 	Timestamp      int64  // ms; the batch's MaxTimestamp with LogAppendTime; -1 for magic 0
 	Key, Value     []byte // nil is null, empty is empty
-	Headers        []Header
+	Headers        Headers
 	Attributes     int8 // unused by Kafka so far
 }
 
@@ -57,7 +57,7 @@ func (b Batch) plainRecords(buf *Buffers, yield func(Record, error) bool) {
 	for range count {
 		body, next, err := splitRecord(rest)
 		if err == nil {
-			err = buf.parse(body, true)
+			err = buf.parse(body)
 		}
 		if err != nil {
 			yield(Record{}, err)
@@ -96,7 +96,7 @@ func (b Batch) streamedRecords(buf *Buffers, yield func(Record, error) bool) {
 			body, err = win.take(size)
 		}
 		if err == nil {
-			err = buf.parse(body, true)
+			err = buf.parse(body)
 		}
 		if err != nil {
 			yield(Record{}, err)
@@ -173,11 +173,9 @@ func splitRecord(b []byte) (body, rest []byte, err error) {
 	return b[:size], b[size:], nil
 }
 
-// parse reads a record's body, without its length, into buf.rec. The header slice is kept and reused; with headers
-// false they are only checked.
-func (buf *Buffers) parse(body []byte, headers bool) error {
+// parse reads a record's body, without its length, into buf.rec.
+func (buf *Buffers) parse(body []byte) error {
 	r := &buf.rec
-	hs := r.Headers[:0]
 	*r = Record{}
 	if len(body) < minRecordLen-1 {
 		return errStructure()
@@ -212,6 +210,7 @@ func (buf *Buffers) parse(body []byte, headers bool) error {
 	if int(count) > len(body) {
 		return invalid("Found invalid number of record headers. %d is larger than the remaining size of the buffer", count)
 	}
+	hs := Headers{count: count, raw: body}
 	for range count {
 		var h Header
 		if h.Key, body, ok = field(body); !ok {
@@ -222,9 +221,6 @@ func (buf *Buffers) parse(body []byte, headers bool) error {
 		}
 		if h.Value, body, ok = field(body); !ok {
 			return errStructure()
-		}
-		if headers {
-			hs = append(hs, h)
 		}
 	}
 	if len(body) != 0 {

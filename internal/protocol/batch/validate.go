@@ -179,7 +179,7 @@ func (v *validator) plain(buf *Buffers) error {
 		if err != nil {
 			return err
 		}
-		if err := buf.parse(body, false); err != nil {
+		if err := buf.parse(body); err != nil {
 			return err
 		}
 		rest = next
@@ -216,7 +216,7 @@ func (v *validator) compressed(buf *Buffers, out *Builder) error {
 		if size <= windowLen {
 			var body []byte
 			if body, err = win.take(size); err == nil {
-				err = buf.parse(body, out != nil)
+				err = buf.parse(body)
 			}
 			keyLen, valueLen = len(buf.rec.Key), len(buf.rec.Value)
 		} else {
@@ -352,7 +352,7 @@ func (v *validator) rewrite(out *Builder, r *Record) error {
 			return err
 		}
 	}
-	out.Append(v.timestamp(r), r.Key, r.Value, r.Headers)
+	out.copyRecord(out.last+1, v.timestamp(r), r)
 	return v.checkGrown(out.Len())
 }
 

@@ -171,7 +171,7 @@ func streamErr(err error) error {
 // Key and value of rec are only null or not. The record is copied as it passes.
 func (win *window) skim(size int, rec *Record, to copier) (keyLen, valueLen int, err error) {
 	s := skimmer{win: win, left: size}
-	*rec = Record{Headers: rec.Headers[:0]}
+	*rec = Record{}
 	s.skip(1)
 	rec.TimestampDelta = s.varint(10)
 	rec.OffsetDelta = int32(s.varint(5))

@@ -86,7 +86,7 @@ func TestWithinABatch(t *testing.T) {
 					t.Errorf("%s: header changed: %d %s", codec, v.MaxTimestamp(), v.TimestampType())
 				}
 				for r, err := range b.Records(nil) {
-					if err != nil || len(r.Headers) != 1 {
+					if err != nil || r.Headers.Len() != 1 {
 						t.Errorf("headers %v %v", r.Headers, err)
 					}
 				}

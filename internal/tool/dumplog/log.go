@@ -181,10 +181,10 @@ func length(b []byte) int {
 	return len(b)
 }
 
-func headerKeys(headers []batch.Header) string {
-	keys := make([]string, len(headers))
-	for i, h := range headers {
-		keys[i] = text(h.Key)
+func headerKeys(headers batch.Headers) string {
+	keys := make([]string, 0, headers.Len())
+	for h := range headers.All {
+		keys = append(keys, text(h.Key))
 	}
 	return strings.Join(keys, ",")
 }
