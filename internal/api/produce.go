@@ -91,6 +91,9 @@ func (p *Produce) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Resp
 	case len(d.waits) == 0:
 		return d.answer()
 	}
+	// The records are no longer charged to the memory budget, so nothing may keep them while the commit is awaited.
+	d.req = &kmsg.ProduceRequest{Version: req.Version, TimeoutMillis: req.TimeoutMillis}
+	d.c, d.verified = &Call{Conn: c.Conn, Header: c.Header}, nil
 	done := make(chan struct{})
 	clock.Go(p.Clock, func() { d.wait(ctx, done) })
 	return wire.Pending{Done: done, Finish: d.answer}
@@ -348,6 +351,9 @@ func (d *produced) fail(rp *kmsg.ProduceResponseTopicPartition, err error) {
 			er := kmsg.NewProduceResponseTopicPartitionErrorRecord()
 			er.RelativeOffset, er.ErrorMessage = e.Index, &e.Message
 			rp.ErrorRecords = append(rp.ErrorRecords, er)
+		}
+		if d.c.Conn.Reserve(wire.PrepareResponse(rp)) != nil {
+			rp.ErrorMessage, rp.ErrorRecords = nil, nil // no memory for details: the code must do
 		}
 	}
 	var moved *partition.NotLeaderError

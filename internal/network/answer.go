@@ -75,13 +75,41 @@ func (c *Conn) settleError(a answer, err error) {
 // complete writes the answer and gives back all memory of the request. The caller owns the socket's writing side. After
 // an error the connection must be cut, for a frame may have left in part.
 func (c *Conn) complete(a answer, resp wire.Response) error {
-	err := c.write(a.header, resp)
+	err := c.chargeResponse(&a, resp)
+	if err == nil {
+		c.progress.Add(1)
+		c.transfers.Add(1)
+		err = c.write(a.header, resp)
+		c.transfers.Add(-1)
+	}
 	if f, ok := resp.(*wire.FetchResponse); ok {
 		f.Release()
 	}
 	c.srv.releaseFrame(a.frame)
 	c.srv.stats.API(a.header.Key).Total.Observe(c.srv.o.Clock.Now().Sub(a.started))
 	return err
+}
+
+// chargeResponse takes the memory of a response, as far as its handler has not reserved it, before it is encoded.
+func (c *Conn) chargeResponse(a *answer, resp wire.Response) error {
+	var size int64
+	switch r := resp.(type) {
+	case wire.Message:
+		// The charge for its entries covers the response to a Produce. Waiting here could deadlock: the requests that follow it
+		// on the connection hold memory until it is written.
+		if a.header.Key == produceKey {
+			return nil
+		}
+		size = wire.PrepareResponse(r.Response)
+	case *wire.FetchResponse:
+		size = r.HeapSize()
+	default:
+		return nil
+	}
+	if err := c.chargeWork(c.life, &a.frame.charge, size); err != nil {
+		return &failure{a.header, err}
+	}
+	return nil
 }
 
 func (c *Conn) write(h wire.Header, resp wire.Response) error {

@@ -3,62 +3,115 @@ package network
 import (
 	"bytes"
 	"context"
+	"errors"
+	"fmt"
 	"math"
 	"os"
 	"runtime/debug"
 	"strconv"
 
-	"golang.org/x/sync/semaphore"
 	"golang.org/x/sys/unix"
+
+	"weir/internal/base/clock"
 )
 
-// decodeFactor is what a byte of a frame without records is charged: such a frame becomes a tree of small structs, about
-// thirty times its size. (What Produce has beside its records is bounded by wire.)
-const decodeFactor = 32
+const (
+	// entryCost is the charge for one array element of a request: its decoded form, the handler's state and its response row.
+	entryCost = 400
+	// allowance is what a request may use without a lease, so that heartbeats, votes and most fetches never wait for memory.
+	allowance = 64 << 10
+	// minRequestLimit is the least that one request may use beyond its frame, however small the budget is.
+	minRequestLimit = 256 << 20
+)
 
-// budget bounds the memory of all requests from before they are read until they are answered (rule 13). Waiters are
-// served in order, so a large frame is not starved by small ones.
+// ErrResponseTooLarge refuses a request that needs more memory than one request may have.
+var ErrResponseTooLarge = errors.New("response too large")
+
+var errReclaimed = errors.New("request stalled while others waited for its memory (queued.max.request.bytes)")
+
+// budget bounds the memory of all requests from before they are read until their responses are written.
 //
-// Requests with records have a budget of their own: they may stay until followers have fetched what they appended, and
-// the followers' requests must get in meanwhile.
+// Frames with records have a budget of their own, so that producers cannot keep out the followers that they wait for.
 type budget struct {
-	stats          *Stats
-	records, plain *semaphore.Weighted
+	records *memoryPool
+	general *memoryPool
 }
 
-func newBudget(total int64, maxFrame int32, stats *Stats) *budget {
-	return &budget{
-		stats:   stats,
-		records: semaphore.NewWeighted(max(total, int64(maxFrame))),
-		plain:   semaphore.NewWeighted(max(total/2, decodeFactor*min(maxPlainFrame, int64(maxFrame)))),
-	}
+func newBudget(total int64, c clock.Clock, stats *Stats) *budget {
+	return &budget{records: newMemoryPool(total, c, stats), general: newMemoryPool(total/2, c, stats)}
 }
 
-// charge is a part of the budget in use; it is released once.
+// charge is the part of the budget that one request uses; it is released once.
 type charge struct {
-	from *semaphore.Weighted
-	n    int64
+	records *lease // a frame with records
+	frame   int64  // any other frame, and the strings copied from it
+	work    int64  // entries and response
+	leased  int64
+	lease   *lease // nil while frame and work are within the allowance
 }
 
-// acquire takes the memory of a frame, waiting until there is enough or ctx is done.
-func (b *budget) acquire(ctx context.Context, size int64, records bool) (charge, error) {
-	c := charge{b.records, size}
-	if !records {
-		c = charge{b.plain, size * decodeFactor}
+// chargeFrame takes the memory of a frame, waiting until there is enough or the connection ends.
+func (c *Conn) chargeFrame(size int64, records bool) (ch charge, err error) {
+	switch {
+	case !records:
+		ch.frame = 2 * size
+		err = c.chargeWork(c.ctx, &ch, 0)
+	case size > allowance:
+		ch.records = &lease{conn: c, pool: c.srv.budget.records}
+		err = ch.records.pool.grow(c.ctx, ch.records, size)
 	}
-	if !c.from.TryAcquire(c.n) {
-		b.stats.BudgetWaits.Add(1)
-		if err := c.from.Acquire(ctx, c.n); err != nil {
-			return charge{}, err
-		}
+	if err != nil {
+		ch.release()
 	}
-	b.stats.BudgetUsed.Add(c.n)
-	return c, nil
+	return ch, err
 }
 
-func (b *budget) release(c charge) {
-	b.stats.BudgetUsed.Add(-c.n)
-	c.from.Release(c.n)
+// chargeWork raises ch.work to at least work bytes.
+func (c *Conn) chargeWork(ctx context.Context, ch *charge, work int64) error {
+	pool := c.srv.budget.general
+	if limit := min(max(pool.limit, minRequestLimit), math.MaxInt32); work > limit {
+		return fmt.Errorf("%w: it needs more than %d MiB; request less or raise queued.max.request.bytes", ErrResponseTooLarge, limit>>20)
+	}
+	ch.work = max(ch.work, work)
+	need := ch.frame + ch.work
+	if need <= ch.leased+allowance {
+		return nil
+	}
+	if ch.lease == nil {
+		ch.lease = &lease{conn: c, pool: pool}
+	}
+	if err := pool.grow(ctx, ch.lease, need); err != nil {
+		return err
+	}
+	ch.leased = need
+	return nil
+}
+
+// Reserve charges n more bytes to the running request until its response is written, and may wait for them. A handler calls it,
+// on the goroutine of Handle, while it builds a response that can be much larger than the request.
+// The zero Conn, with which simulations call handlers, has no budget.
+func (c *Conn) Reserve(n int64) error {
+	if c.srv == nil {
+		return nil
+	}
+	return c.chargeWork(c.ctx, &c.running, c.running.work+n)
+}
+
+// reclaim makes a stalled request return its lease: a parked one responds early, and a slow peer is disconnected.
+func (c *Conn) reclaim() {
+	if c.transfers.Load() == 0 {
+		c.mu.Lock()
+		c.interrupt(fmt.Errorf("%w: %w", errReclaimed, context.DeadlineExceeded))
+		c.mu.Unlock()
+	} else if c.life.Err() == nil {
+		c.report(errReclaimed)
+		c.kill(errReclaimed)
+	}
+}
+
+func (ch *charge) release() {
+	ch.records.release()
+	ch.lease.release()
 }
 
 // shareOfMemory is the budget when queued.max.request.bytes does not give one: a quarter of GOMEMLIMIT, or else an

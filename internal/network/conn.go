@@ -33,6 +33,11 @@ type Conn struct {
 	lastActive atomic.Int64 // clock.Nanos of the last whole frame
 	muteUntil  atomic.Int64 // clock.Nanos: nothing is read or executed before (throttle)
 
+	handlerCtx context.Context         // ctx, but ends also when memory is reclaimed; the reader then replaces it
+	interrupt  context.CancelCauseFunc // of handlerCtx; guarded by mu
+	progress   atomic.Uint64           // counts reads, writes and grants of memory
+	transfers  atomic.Int32            // frames being read or written
+
 	// owed counts answers not yet written. Only the reader raises it; while it is 0 the reader writes answers itself,
 	// otherwise only the writer goroutine touches the fields under "writing".
 	owed    atomic.Int32
@@ -46,6 +51,7 @@ type Conn struct {
 	in           inBuffer
 	clientID     *string // of the last request, reused for the next
 	readDeadline time.Time
+	running      charge // of the request inside Handle
 
 	// writing
 	out           []byte
@@ -65,6 +71,7 @@ func newConn(s *Server, listener string, nc net.Conn) (*Conn, error) {
 	c.life, c.cut = context.WithCancelCause(context.Background())
 	c.ctx, c.cancel = context.WithCancelCause(c.life)
 	c.lastActive.Store(clock.Nanos(s.o.Clock.Now()))
+	c.handlerCtx, c.interrupt = context.WithCancelCause(c.ctx)
 	tcp, ok := nc.(*net.TCPConn)
 	if !ok {
 		return c, nil
@@ -178,6 +185,10 @@ func (c *Conn) execute(f frame) error {
 			err = errStopping
 		}
 	}
+	if err == nil {
+		entries, _ := wire.CountEntries(h, body) // the handler gets the same error when it decodes, and decides on the response
+		err = c.chargeWork(c.ctx, &f.charge, int64(entries)*entryCost)
+	}
 	if err != nil {
 		c.srv.releaseFrame(f)
 		if he := (*wire.HeaderError)(nil); errors.As(err, &he) {
@@ -189,7 +200,7 @@ func (c *Conn) execute(f frame) error {
 	api := c.srv.stats.API(h.Key)
 	api.Requests.Add(1)
 	api.InBytes.Add(int64(len(f.buf.b)))
-	resp := c.srv.o.Handler.Handle(c.ctx, c, h, body)
+	resp := c.handle(&f, h, body)
 	api.Local.Observe(c.srv.o.Clock.Now().Sub(started))
 	a := answer{header: h, resp: resp, frame: f, started: started}
 	_, pending := resp.(wire.Pending)
@@ -201,6 +212,26 @@ func (c *Conn) execute(f frame) error {
 		return &failure{h, fail.Err}
 	}
 	return nil
+}
+
+// handle runs the handler, which may add to the frame's charge.
+func (c *Conn) handle(f *frame, h wire.Header, body []byte) wire.Response {
+	if c.handlerCtx.Err() != nil {
+		c.mu.Lock()
+		c.handlerCtx, c.interrupt = context.WithCancelCause(c.ctx)
+		c.mu.Unlock()
+	}
+	c.running = f.charge
+	resp := c.srv.o.Handler.Handle(c.handlerCtx, c, h, body)
+	f.charge, c.running = c.running, charge{}
+	if c.handlerCtx.Err() != nil {
+		f.buf = nil // not for reuse: a handler that stopped waiting may have left the request in a coordinator's queue
+	}
+	if h.Key == produceKey { // its records are in the log, and the commit may take long
+		c.srv.releaseFrame(frame{buf: f.buf, charge: charge{records: f.charge.records}})
+		f.buf, f.charge.records = nil, nil
+	}
+	return resp
 }
 
 // awaitOwed waits until at most n answers are owed. It fails when the connection has been cut.
@@ -290,7 +321,7 @@ func (c *Conn) report(err error) {
 	case errors.Is(err, errShortRegion):
 		s.stats.ShortRegions.Add(1)
 		s.warn.warn("Connection closed: records went away while they were sent", "listener", c.listener, "peer", c.RemoteAddr(), "reason", err)
-	case errors.Is(err, os.ErrDeadlineExceeded):
+	case errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, errReclaimed):
 		s.stats.SlowClosed.Add(1)
 		s.warn.warn("Connection closed: too slow", "listener", c.listener, "peer", c.RemoteAddr(), "reason", err)
 	default:

@@ -19,5 +19,5 @@
 //
 // # Lock order
 //
-// Server.mu, then Conn.mu. admission.mu and hangups.mu are leaves. None is held while reading, writing or executing.
+// Server.mu, then Conn.mu. admission.mu, hangups.mu and memoryPool.mu are leaves. None is held while reading, writing or executing.
 package network

@@ -21,8 +21,10 @@ type frame struct {
 }
 
 func (s *Server) releaseFrame(f frame) {
-	s.pool.put(f.buf)
-	s.budget.release(f.charge)
+	if f.buf != nil {
+		s.pool.put(f.buf)
+	}
+	f.charge.release()
 }
 
 const (
@@ -65,17 +67,13 @@ func (c *Conn) readFrame() (frame, error) {
 	if _, known := wire.Supported(key); !known {
 		return frame{}, badFrame(first, "unknown API key %d", key)
 	}
-	records := wire.CarriesRecords(key)
-	if !records && size > maxPlainFrame {
-		return frame{}, badFrame(first, "frame of %d bytes is larger than the %d that %s may have", size, maxPlainFrame, wire.Name(key))
-	}
 	// Who only claims to send a large frame takes no memory from those who do send.
 	if size > inBufferLen {
 		if err := c.fill(inBufferLen); err != nil {
 			return frame{}, err
 		}
 	}
-	charge, err := c.srv.budget.acquire(c.ctx, size, records)
+	charge, err := c.chargeFrame(size, wire.CarriesRecords(key))
 	if err != nil {
 		return frame{}, err
 	}
@@ -96,6 +94,8 @@ func (c *Conn) readBody(b []byte) error {
 		return nil
 	}
 	c.in.r, c.in.w = 0, 0
+	c.transfers.Add(1)
+	defer c.transfers.Add(-1)
 	whole := c.srv.o.Clock.Now().Add(frameTimeout(int64(len(b))))
 	for n < len(b) {
 		part := b[n:min(n+partLen, len(b))]
@@ -103,13 +103,21 @@ func (c *Conn) readBody(b []byte) error {
 		if err := c.setReadDeadline(max(min(frameTimeout(int64(len(part))), left), 1)); err != nil {
 			return err
 		}
-		m, err := io.ReadFull(c.nc, part)
+		m, err := io.ReadFull(progressReader{c}, part)
 		if n += m; err != nil {
 			return c.cutInFrame(err, n, len(b))
 		}
 	}
 	c.readDeadline = time.Time{}
 	return nil
+}
+
+// progressReader reads from a connection and counts that as progress.
+type progressReader struct{ c *Conn }
+
+func (r progressReader) Read(b []byte) (int, error) {
+	r.c.progress.Add(1)
+	return r.c.nc.Read(b)
 }
 
 // partLen is how much of a large frame has a deadline of its own, so that a peer that stalls is noticed long before the

@@ -131,7 +131,6 @@ func TestHostileFrames(t *testing.T) {
 		{name: "short", bytes: sized(7, ""), reason: "7 bytes is too short"},
 		{name: "unknown key", bytes: sized(100, "\x00\x07\x00\x00"), reason: "unknown API key 7"},
 		{name: "negative key", bytes: sized(100, "\xff\xff\x00\x00"), reason: "unknown API key -1"},
-		{name: "plain too large", bytes: sized(8<<20+1, "\x00\x03\x00\x01"), reason: "larger than the 8388608 that Metadata may have"},
 		{name: "cut head", bytes: []byte("\x00\x00"), half: true, reason: "ended after 2 of 4 bytes"},
 		{name: "cut body", bytes: produce(1)[:20], half: true, reason: "ended after 16 of"},
 		{name: "bad client id", bytes: sized(10, "\x00\x03\x00\x01\x00\x00\x00\x01\x7f\xff"), reason: "cut inside the client id"},

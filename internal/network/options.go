@@ -13,9 +13,6 @@ import (
 const (
 	// maxPending is how many answers of one connection may be owed at once (rule 8).
 	maxPending = 64
-	// maxPlainFrame limits the frames of APIs that carry no records. They hold names and numbers, and decode to up to
-	// thirty times their size.
-	maxPlainFrame = 8 << 20
 	// sendfileMin is the smallest region worth a system call of its own.
 	sendfileMin = 32 << 10
 	// defaultWriteTimeout is how long a peer may take to accept the next writeChunk bytes of an answer.

@@ -497,36 +497,3 @@ func TestShutdownDeadlineCuts(t *testing.T) {
 		synctest.Wait()
 	})
 }
-
-// With the budget for records used up, the next produce is not read, other requests are; freed memory lets it in.
-func TestBudgetHoldsBack(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		b := newBubble(t)
-		b.s.budget = newBudget(1000, 1000, &b.s.stats)
-		b.respond = b.hold
-		big := func(id int32) []byte { return request(0, 3, id, 500) }
-		b.send(big(1), big(2))
-		b.want("executed", b.executed, 1)
-		if b.s.stats.BudgetWaits.Load() != 1 {
-			t.Fatalf("%d waits", b.s.stats.BudgetWaits.Load())
-		}
-		other, server := net.Pipe()
-		if _, err := b.s.admission.admit(listenerName, addrOf(server.RemoteAddr())); err != nil {
-			t.Fatal(err)
-		}
-		b.s.stats.Accepted.Add(1)
-		b.s.serve(&boundListener{name: listenerName, life: t.Context()}, server)
-		go func() {
-			write(t, other, fetch(9))
-			wantAnswers(t, other, 9)
-		}()
-		synctest.Wait()
-		b.want("executed", b.executed, 1, 9)
-		b.commit(1)
-		b.want("executed", b.executed, 1, 9, 2)
-		b.commit(2)
-		b.want("answers", b.answers, 1, 2)
-		other.Close()
-		b.stop()
-	})
-}

@@ -32,6 +32,7 @@ type sendOp struct {
 
 // armWrite gives the peer WriteTimeout from now, moving the deadline only when a sixteenth of it has passed.
 func (c *Conn) armWrite() error {
+	c.progress.Add(1)
 	patience := c.srv.o.WriteTimeout
 	now := c.srv.o.Clock.Now()
 	if c.writeDeadline.Sub(now) >= patience-patience/16 {

@@ -66,7 +66,7 @@ func New(o Options) (*Server, error) {
 	if total <= 0 {
 		total = shareOfMemory()
 	}
-	s.budget = newBudget(total, o.MaxRequestBytes, &s.stats)
+	s.budget = newBudget(total, o.Clock, &s.stats)
 	s.mu.conns, s.mu.listeners = map[*Conn]struct{}{}, map[string]*boundListener{}
 	var err error
 	if s.admission, err = newAdmission(&s.o); err != nil {

@@ -47,7 +47,7 @@ const maxString = math.MaxInt16
 
 func appendString(dst []byte, flex bool, s string) []byte {
 	if len(s) > maxString {
-		invariant.Check(false, "a string of %d bytes in a record: at most %d", len(s), maxString)
+		panic(&EncodeError{fmt.Sprintf("a string of %d bytes exceeds the limit of %d", len(s), maxString)})
 	}
 	if flex {
 		dst = binary.AppendUvarint(dst, uint64(len(s))+1)
@@ -183,11 +183,11 @@ func checkVersion(name string, version, lowest, highest int16) {
 	}
 }
 
-// mustFit stops a program that would lose the value of a field: the version being written does not have it.
+// mustFit stops an encoding that would lose the value of a field: the version being written does not have it.
 // Kafka throws UnsupportedVersionException there.
 func mustFit(isDefault bool, field string, version int16) {
 	if !isDefault {
-		invariant.Check(false, "%s is set, but version %d does not have it", field, version)
+		panic(&EncodeError{fmt.Sprintf("%s is set, but version %d does not have it", field, version)})
 	}
 }
 

@@ -19,7 +19,8 @@ import (
 
 // Message is any versioned message; the pointer types of this package.
 type Message interface {
-	// AppendTo appends the message, written as version, to dst. It panics on a version that does not exist.
+	// AppendTo appends the message, written as version, to dst. It panics on a version that does not exist,
+	// and on a value that does not fit: see TryEncode.
 	AppendTo(dst []byte, version int16) []byte
 	// ReadFrom sets the message from src, which must hold exactly one.
 	ReadFrom(src []byte, version int16) error

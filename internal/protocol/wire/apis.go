@@ -190,6 +190,5 @@ func Name(key int16) string {
 	return "Unknown"
 }
 
-// CarriesRecords reports whether requests of this API hold records, so that only socket.request.max.bytes limits their
-// size. Requests of all other APIs are small lists of names and numbers.
+// CarriesRecords reports whether requests of this API hold records.
 func CarriesRecords(key int16) bool { return key == produceKey }

@@ -106,6 +106,18 @@ func (r *FetchResponse) Size() int64 {
 	return n
 }
 
+// HeapSize returns how many bytes of records and aborted transactions the response holds in memory.
+func (r *FetchResponse) HeapSize() (n int64) {
+	const abortedSize = 32 // decoded and encoded
+	for i := range r.Topics {
+		for j := range r.Topics[i].Partitions {
+			p := &r.Topics[i].Partitions[j]
+			n += int64(cap(p.Bytes) + abortedSize*len(p.AbortedTransactions))
+		}
+	}
+	return n
+}
+
 // Release gives back the files of all regions. A second call does nothing.
 func (r *FetchResponse) Release() {
 	for i := range r.Topics {

@@ -79,29 +79,18 @@ func (e *BodyError) Error() string {
 func (e *BodyError) Unwrap() error { return e.Err }
 
 // ReadRequest decodes a request body. Strings are copied; byte slices (records, member metadata, SASL bytes) alias
-// body, so who keeps them beyond the answer must copy them. Array counts are checked against the bytes left before
-// anything is allocated: memory stays within about eighty times the body for rubbish, and within a few MiB beside the
-// records for Produce.
+// body, so who keeps them beyond the answer must copy them. The limits of CountEntries are checked before anything is allocated.
 func ReadRequest(h Header, body []byte) (req kmsg.Request, err error) {
-	r, ok := Supported(h.Key)
-	if !ok || h.Version < r.Min || h.Version > r.Max {
-		return nil, &UnsupportedVersionError{h.Key, h.Version}
+	if _, err := CountEntries(h, body); err != nil {
+		return nil, err
 	}
 	req = kmsg.RequestForKey(h.Key)
-	if req == nil {
-		return nil, &UnsupportedVersionError{h.Key, h.Version}
-	}
 	req.SetVersion(h.Version)
 	defer func() {
 		if p := recover(); p != nil {
 			req, err = nil, &BodyError{h.Key, h.Version, fmt.Errorf("decoder: %v", p)}
 		}
 	}()
-	if h.Key == produceKey {
-		if err := checkProduce(h.Version, body); err != nil {
-			return nil, &BodyError{h.Key, h.Version, err}
-		}
-	}
 	if err := req.ReadFrom(body); err != nil {
 		return nil, &BodyError{h.Key, h.Version, err}
 	}

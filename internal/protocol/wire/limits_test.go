@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"reflect"
 	"runtime"
 	"strings"
 	"testing"
@@ -105,6 +106,70 @@ func BenchmarkCheckProduce(b *testing.B) {
 	for b.Loop() {
 		if err := checkProduce(9, body); err != nil {
 			b.Fatal(err)
+		}
+	}
+}
+
+func checkProduce(version int16, body []byte) error {
+	_, err := CountEntries(Header{Key: produceKey, Version: version}, body)
+	return err
+}
+
+// populate gives every field of a request a value, and every array two elements.
+func populate(v reflect.Value) {
+	switch {
+	case !v.CanSet():
+	case v.Kind() == reflect.Struct:
+		for i := range v.NumField() {
+			populate(v.Field(i))
+		}
+	case v.Kind() == reflect.Pointer:
+		v.Set(reflect.New(v.Type().Elem()))
+		populate(v.Elem())
+	case v.Kind() == reflect.Slice:
+		v.Set(reflect.MakeSlice(v.Type(), 2, 2))
+		fallthrough
+	case v.Kind() == reflect.Array:
+		populate(v.Index(0))
+	case v.Kind() == reflect.String:
+		v.SetString("abc")
+	case v.CanInt():
+		v.SetInt(77)
+	case v.CanUint():
+		v.SetUint(77)
+	}
+}
+
+func TestLayoutsMatchEveryRequestVersion(t *testing.T) {
+	for api := range APIs() {
+		for version := api.Versions.Min; version <= api.Versions.Max; version++ {
+			empty, full := kmsg.RequestForKey(api.Key), kmsg.RequestForKey(api.Key)
+			populate(reflect.ValueOf(full).Elem())
+			for _, req := range []kmsg.Request{empty, full} {
+				req.SetVersion(version)
+				s := scanner{rest: req.AppendTo(nil), flexible: FlexibleRequest(api.Key, version), limit: MaxEntries}
+				if s.skipValue(&requestLayouts()[api.Key][version]); s.err != nil || len(s.rest) > 0 {
+					t.Errorf("%s v%d: %d bytes left, error %v", api.Name, version, len(s.rest), s.err)
+				}
+			}
+		}
+	}
+}
+
+func TestRequestLimitsAreExact(t *testing.T) {
+	for _, c := range []struct {
+		groups []string
+		want   string
+	}{
+		{[]string{strings.Repeat("g", MaxString)}, ""},
+		{[]string{strings.Repeat("g", MaxString+1)}, "a string of 32768 bytes exceeds the limit of 32767"},
+		{make([]string, MaxEntries), ""},
+		{make([]string, MaxEntries+1), "more than 500000"},
+	} {
+		req := &kmsg.DescribeGroupsRequest{Version: 5, Groups: c.groups}
+		_, err := ReadRequest(Header{Key: req.Key(), Version: 5}, req.AppendTo(nil))
+		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+			t.Errorf("got %v, want %q", err, c.want)
 		}
 	}
 }

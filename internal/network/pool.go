@@ -1,0 +1,164 @@
+package network
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"weir/internal/base/clock"
+)
+
+// stallLimit is how long a request may hold memory without progress while another request waits for it.
+const stallLimit = 2 * time.Second
+
+// memoryPool lends memory to requests whose needs grow as they are read, executed and answered.
+//
+// A lease that fits is granted at once, whatever else waits. Those that do not fit take turns as the one overdraft, which never
+// waits again. So growing leases cannot deadlock, large ones are not starved, and the total stays within the limit plus one
+// request. Waiters reclaim the leases of stalled requests.
+type memoryPool struct {
+	limit int64
+	clock clock.Clock
+	stats *Stats
+
+	mu        sync.Mutex
+	used      int64 // by all leases but the overdraft
+	overdraft *lease
+	leases    map[*lease]struct{}
+	waiters   []*lease
+}
+
+// lease is the share of a memoryPool that one request holds.
+type lease struct {
+	conn *Conn
+	pool *memoryPool
+
+	// Guarded by the pool's mu.
+	size     int64
+	wanted   int64
+	granted  chan struct{} // not nil while it waits
+	progress uint64        // the connection's, when a waiter last checked
+	since    time.Time     // when a waiter first saw that value
+}
+
+func newMemoryPool(limit int64, c clock.Clock, stats *Stats) *memoryPool {
+	return &memoryPool{limit: limit, clock: c, stats: stats, leases: map[*lease]struct{}{}}
+}
+
+// grow raises a lease to size bytes, waiting until there is room or ctx ends.
+func (p *memoryPool) grow(ctx context.Context, l *lease, size int64) error {
+	p.mu.Lock()
+	if l.wanted = size; p.grant(l) {
+		p.mu.Unlock()
+		return nil
+	}
+	granted := make(chan struct{})
+	l.granted, p.waiters = granted, append(p.waiters, l)
+	p.mu.Unlock()
+	p.stats.BudgetWaits.Add(1)
+	alarm := clock.NewAlarm(p.clock, 0)
+	defer alarm.Stop()
+	for {
+		select {
+		case <-granted:
+			return nil
+		case <-alarm.C:
+			for _, stalled := range p.pickStalled(l) {
+				stalled.conn.reclaim()
+			}
+			alarm.Set(stallLimit / 8)
+		case <-ctx.Done():
+			p.mu.Lock()
+			l.granted, p.waiters = nil, slices.DeleteFunc(p.waiters, func(w *lease) bool { return w == l })
+			p.mu.Unlock()
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// shortfall is how much must be freed before l fits. Large leases leave a quarter of the pool to the others.
+func (p *memoryPool) shortfall(l *lease) int64 {
+	limit := p.limit
+	if l.wanted > limit/16 {
+		limit -= limit / 4
+	}
+	return p.used + l.wanted - l.size - limit
+}
+
+// grant gives l what it wants, if possible. mu is held.
+func (p *memoryPool) grant(l *lease) bool {
+	switch {
+	case p.overdraft == l:
+	case p.shortfall(l) <= 0:
+		p.used += l.wanted - l.size
+	case p.overdraft == nil:
+		p.overdraft = l
+		p.used -= l.size
+	default:
+		return false
+	}
+	p.stats.BudgetUsed.Add(l.wanted - l.size)
+	l.size, p.leases[l] = l.wanted, struct{}{}
+	l.conn.progress.Add(1)
+	return true
+}
+
+// release returns the memory of a lease, which may be nil.
+func (l *lease) release() {
+	if l == nil {
+		return
+	}
+	p := l.pool
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.overdraft == l {
+		p.overdraft = nil
+	} else {
+		p.used -= l.size
+	}
+	p.stats.BudgetUsed.Add(-l.size)
+	delete(p.leases, l)
+	waiting := p.waiters[:0]
+	for _, w := range p.waiters {
+		if p.grant(w) {
+			close(w.granted)
+			w.granted = nil
+		} else {
+			waiting = append(waiting, w)
+		}
+	}
+	clear(p.waiters[len(waiting):])
+	p.waiters = waiting
+}
+
+// pickStalled returns the largest stalled leases, as many as the waiters need. Only the first waiter does this, for all.
+func (p *memoryPool) pickStalled(waiter *lease) []*lease {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.waiters) == 0 || p.waiters[0] != waiter {
+		return nil
+	}
+	now := p.clock.Now()
+	var stalled []*lease
+	for l := range p.leases {
+		if n := l.conn.progress.Load(); n != l.progress {
+			l.progress, l.since = n, now
+		}
+		if l.granted == nil && now.Sub(l.since) >= stallLimit {
+			stalled = append(stalled, l)
+		}
+	}
+	slices.SortFunc(stalled, func(a, b *lease) int { return cmp.Compare(b.size, a.size) })
+	var need int64
+	for _, w := range p.waiters {
+		need += w.wanted - w.size
+	}
+	for i, l := range stalled {
+		if need -= l.size; need <= 0 {
+			return stalled[:i+1]
+		}
+	}
+	return stalled
+}
