@@ -15,7 +15,11 @@
 // Loading replays the log up to its end as it was when the leadership began, in
 // pieces of offsets.load.buffer.size, once all of that is committed. Meanwhile
 // requests are refused with [ErrLoading], and nobody waits: a partition is loaded by
-// whoever finds that its high watermark has come far enough.
+// whoever finds that its high watermark has come far enough. Below min.insync.replicas it
+// cannot come that far, and the partition serves reads meanwhile (readonly.go).
+//
+// A write is committed only by a high watermark that the replica reached as leader in
+// the epoch of that write.
 //
 // What has to wait (a request for its answer), or must not hold its caller up, does so
 // through package clock: a simulation steps all of it.

@@ -80,6 +80,14 @@ func (g *Groups) Fetch(ctx context.Context, q *kmsg.OffsetFetchRequestGroup, sta
 	if !stable {
 		s, err := g.rt.Committed(id)
 		if err != nil {
+			g.rt.ReadOnly(id, func(_ *member, v groupView, appended *group.State) {
+				// A consumer names its partitions, and must not resume before a commit that may have been acknowledged.
+				if v.State.SameOffsets(appended, q) {
+					s, err = v.State, nil
+				}
+			})
+		}
+		if err != nil {
 			return kmsg.OffsetFetchResponseGroup{}, kindOf(err)
 		}
 		if err := s.MayFetch(q); err != nil {
@@ -98,6 +106,10 @@ func (g *Groups) Fetch(ctx context.Context, q *kmsg.OffsetFetchRequestGroup, sta
 
 // read asks a core for what is committed, and waits for no commit.
 func read[T any](ctx context.Context, g *Groups, id int32, f func(c *group.Core, s group.Step) T) (T, *kerr.Error) {
+	var out T
+	if g.rt.ReadOnly(id, func(m *member, v groupView, _ *group.State) { out = f(m.core, g.step(v)) }) {
+		return out, nil
+	}
 	return inLoop(ctx, g, id, func(m *member, v groupView, to func(T, error)) (groupResult, error) {
 		s, err := g.rt.Committed(id)
 		if err == nil {
@@ -175,7 +187,7 @@ func (g *Groups) Describe(ctx context.Context, id string, version int16) kmsg.De
 // List tells of the groups of this broker; a partition that is being loaded makes
 // the whole list fail, so that no group seems to be missing.
 func (g *Groups) List(ctx context.Context, states, types []string) ([]kmsg.ListGroupsResponseGroup, *kerr.Error) {
-	ids, loading := g.rt.Active()
+	ids, loading := g.rt.Readable()
 	if loading > 0 {
 		return nil, kerr.CoordinatorLoadInProgress
 	}

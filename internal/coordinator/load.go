@@ -3,6 +3,8 @@ package coordinator
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"weir/internal/protocol/batch"
@@ -17,69 +19,98 @@ const (
 	replaySpan = 16 << 10
 )
 
+// loadState is what a load has found so far.
+type loadState struct {
+	records int
+	// unreadable holds, by key, the records that cannot be decoded and that no later record has replaced.
+	unreadable map[string]error
+}
+
 // load replays the partition and then leads it, once all that the log held when the
-// leadership began is committed. Before that there is nothing to do: the next change of
-// the replica comes back here.
+// leadership began is committed. Until then each change of the replica comes back here.
 func (s *shard[C, S, R]) load() {
+	var err error
 	switch hw, deposed := s.replica.HighWatermarkIn(s.epoch); {
 	case deposed != nil:
 		s.closing.Store(true)
-		return
-	case hw < s.end:
-		return
-	}
-	n, err := s.replay()
-	switch {
-	case s.closing.Load():
-	case err != nil:
-		s.rt.o.Logger.Error("coordinator: cannot load a partition: what belongs to it is not served", "partition", s.replica.String(), "epoch", s.epoch, "err", err)
-		s.closing.Store(true)
-	default:
-		s.machine.Lead(s.epoch)
-		if n > 0 {
-			s.rt.o.Logger.Info("coordinator: loaded", "partition", s.replica.String(), "epoch", s.epoch, "records", n, "took", s.rt.o.Clock.Now().Sub(s.began).Round(time.Millisecond))
+	case hw >= s.end:
+		if err = s.replayAll(); err == nil {
+			s.activate()
 		}
-		s.phase.Store(phaseActive)
+	case s.readOnly.Load() == nil:
+		if h, _ := s.replica.Health(); h.InSync < h.Need {
+			err = s.loadReadOnly(hw)
+		}
+	}
+	if err != nil && !s.closing.Swap(true) {
+		s.rt.o.Logger.Error("coordinator: cannot load a partition: what belongs to it is not served",
+			"partition", s.replica.String(), "epoch", s.epoch, "err", err)
 	}
 }
 
-// replay brings the machine to the log's end, or as far as it comes before the shard is closed.
-func (s *shard[C, S, R]) replay() (records int, err error) {
+func (s *shard[C, S, R]) activate() {
+	s.machine.Lead(s.epoch)
+	if n := s.loaded.records; n > 0 {
+		took := s.rt.o.Clock.Now().Sub(s.began).Round(time.Millisecond)
+		s.rt.o.Logger.Info("coordinator: loaded", "partition", s.replica.String(), "epoch", s.epoch, "records", n, "took", took)
+	}
+	s.phase.Store(phaseActive)
+	s.readOnly.Store(nil)
+}
+
+// replayAll brings the machine to the log's end. It fails if the latest record of a key is unreadable: the key's earlier
+// state would be an older offset, or a transaction that is open again.
+func (s *shard[C, S, R]) replayAll() error {
+	if err := s.replay(s.end); err != nil {
+		return err
+	}
+	if bad := s.loaded.unreadable; len(bad) > 0 {
+		return fmt.Errorf("%w (unreadable records in all: %d)", bad[slices.Min(slices.Collect(maps.Keys(bad)))], len(bad))
+	}
+	return nil
+}
+
+// replay applies the records below end that the machine lacks.
+func (s *shard[C, S, R]) replay(end int64) error {
 	log := s.replica.Log()
 	buf := s.rt.o.Buffers.Get()
 	defer s.rt.o.Buffers.Put(buf)
 	var piece []byte
 	told := s.rt.o.Clock.Now()
-	for from := log.LogStart(); from < s.end && !s.closing.Load(); {
-		r, err := log.Read(from, s.rt.o.LoadBuffer, s.end, true)
+	for from := max(log.LogStart(), s.machine.Committed().Offset+1); from < end; {
+		if s.closing.Load() {
+			return ErrNotCoordinator
+		}
+		r, err := log.Read(from, s.rt.o.LoadBuffer, end, true)
 		var outside *storage.OutOfRangeError
 		if errors.As(err, &outside) && log.LogStart() > from {
 			from = log.LogStart() // retention or DeleteRecords was quicker
 			continue
 		}
 		if err != nil {
-			return records, err
+			return err
 		}
 		if piece, err = bytesOf(piece[:0], r); err != nil {
-			return records, err
+			return err
 		}
 		next, n, err := s.apply(piece, from, buf)
 		if err != nil {
-			return records, err
+			return err
 		}
 		if next == from {
 			break // compaction has left nothing up to the end
 		}
-		from, records = next, records+n
+		from, s.loaded.records = next, s.loaded.records+n
 		if now := s.rt.o.Clock.Now(); now.Sub(told) >= progressEvery {
 			told = now
-			s.rt.o.Logger.Info("coordinator: still loading", "partition", s.replica.String(), "offset", from, "of", s.end, "records", records)
+			s.rt.o.Logger.Info("coordinator: still loading", "partition", s.replica.String(),
+				"offset", from, "of", s.end, "records", s.loaded.records)
 		}
 	}
 	// A position beyond the last record: there may be holes.
-	s.machine.Commit(statemachine.Batch[R]{Base: s.end, Last: s.end - 1, Epoch: s.epoch})
-	_, err = s.machine.Poll()
-	return records, err
+	s.machine.Commit(statemachine.Batch[R]{Base: end, Last: end - 1, Epoch: s.epoch})
+	_, err := s.machine.Poll()
+	return err
 }
 
 func bytesOf(dst []byte, r storage.ReadResult) ([]byte, error) {
@@ -129,6 +160,8 @@ func (s *shard[C, S, R]) decode(step *statemachine.Batch[R], e batch.Entry, buf 
 	if !e.CheckCRC() {
 		return errors.New("its checksum does not match")
 	}
+	b, v2 := e.Batch()
+	control, transactional := v2 && b.IsControl(), v2 && b.IsTransactional()
 	for r, err := range e.Records(buf) {
 		if err != nil {
 			return err
@@ -141,10 +174,15 @@ func (s *shard[C, S, R]) decode(step *statemachine.Batch[R], e batch.Entry, buf 
 		}
 		out, ok, err := s.rt.o.Codec.Decode(e, &r, step.Base)
 		if err != nil {
-			// Kafka skips what it cannot read, too: one bad record must not take
-			// all groups of the partition with it.
-			s.rt.o.Logger.Error("coordinator: a record that cannot be read is passed over", "partition", s.replica.String(), "offset", r.Offset, "err", err)
+			err = fmt.Errorf("record at offset %d with key %.200q: %w", r.Offset, r.Key, err)
+			if control {
+				return err
+			}
+			s.loaded.unreadable[string(r.Key)] = err
 			continue
+		}
+		if len(s.loaded.unreadable) > 0 && !transactional { // a transaction may yet abort
+			delete(s.loaded.unreadable, string(r.Key))
 		}
 		if ok {
 			step.Records = append(step.Records, out)

@@ -227,7 +227,12 @@ func (rt *Runtime[C, S, R]) Replica(id int32) (*partition.Replica, error) {
 
 // Active lists the partitions that have been loaded; loading counts the others
 // that this broker leads.
-func (rt *Runtime[C, S, R]) Active() (ids []int32, loading int) {
+func (rt *Runtime[C, S, R]) Active() (ids []int32, loading int) { return rt.list(false) }
+
+// Readable is like Active, but lists the partitions that serve only reads too.
+func (rt *Runtime[C, S, R]) Readable() (ids []int32, loading int) { return rt.list(true) }
+
+func (rt *Runtime[C, S, R]) list(withReadOnly bool) (ids []int32, loading int) {
 	rt.mu.RLock()
 	defer rt.mu.RUnlock()
 	for id, s := range rt.shards {
@@ -235,7 +240,11 @@ func (rt *Runtime[C, S, R]) Active() (ids []int32, loading int) {
 		case phaseActive:
 			ids = append(ids, id)
 		case phaseLoading:
-			loading++
+			if withReadOnly && s.readOnly.Load() != nil {
+				ids = append(ids, id)
+			} else {
+				loading++
+			}
 		}
 	}
 	return ids, loading

@@ -26,9 +26,12 @@ type shard[C, S, R any] struct {
 	closing atomic.Bool
 	token   atomic.Int32 // idle, running or again; see kick
 
+	readOnly atomic.Pointer[readOnly[C, S]] // set while loading waits for a replica to return
+
 	// The rest belongs to whoever holds the token.
 
 	began  time.Time
+	loaded loadState
 	end    int64  // the log's end as the machine knows it
 	spans  []span // what was appended and is not known to be committed
 	resign bool   // the machine has given up the epoch
@@ -49,7 +52,7 @@ const (
 func newShard[C, S, R any](rt *Runtime[C, S, R], r *partition.Replica, epoch int32) *shard[C, S, R] {
 	s := &shard[C, S, R]{rt: rt, id: r.ID(), replica: r, epoch: epoch, began: rt.o.Clock.Now(), end: r.Log().LogEnd()}
 	p := rt.o.Program(s.post)
-	s.core = p.Core
+	s.core, s.loaded.unreadable = p.Core, map[string]error{}
 	s.machine = statemachine.New(statemachine.Options[S, R]{
 		Name: r.String(), Log: s, Initial: p.Initial, Apply: p.Apply, Activate: p.Activate, Lost: p.Lost, Due: p.Due,
 		Clock: rt.o.Clock, Logger: rt.o.Logger,

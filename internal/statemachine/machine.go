@@ -290,10 +290,14 @@ func (m *Machine[S, R]) Run(ctx context.Context) error {
 	}
 }
 
-// Poll handles every queued event and due timer, and returns when the next
-// timer is due, zero when there is none.
+// pollRounds bounds one Poll, so that a core that always has work cannot keep its
+// driver from reporting commits and role changes. A round is one timer or all queued events.
+const pollRounds = 256
+
+// Poll handles queued events and due timers, and returns when to call it again:
+// now if work may be left, else when the next timer is due, zero when there is none.
 func (m *Machine[S, R]) Poll() (next time.Time, err error) {
-	for {
+	for range pollRounds {
 		m.inbox.Lock()
 		events := m.inbox.events
 		m.inbox.events = nil
@@ -315,6 +319,7 @@ func (m *Machine[S, R]) Poll() (next time.Time, err error) {
 			return time.Time{}, fmt.Errorf("%s: %w", m.o.Name, err)
 		}
 	}
+	return m.o.Clock.Now(), nil
 }
 
 // requeue puts back what a failed Poll did not reach, so that Stop answers it.

@@ -68,6 +68,8 @@ func (c *Core) mayCommit(s Step, q *kmsg.OffsetCommitRequest) (check consumer.Pa
 			return nil, err
 		}
 		g.Committed(c.step(s), q.MemberID)
+	case s.State.isShareGroup(q.Group):
+		return nil, kerr.GroupIDNotFound
 	case q.Generation < 0: // the commit itself makes the group
 	case q.Version >= 9:
 		return nil, kerr.GroupIDNotFound
@@ -294,17 +296,27 @@ type DeletedTopic struct {
 	ID   [16]byte
 }
 
-// TopicsDeleted forgets the offsets of topics that were deleted.
+// TopicsDeleted forgets the offsets of topics that were deleted, those of open transactions too.
 func (c *Core) TopicsDeleted(s Step, topics []DeletedTopic) Result {
 	var r Result
-	for _, id := range s.State.groupsWithOffsets() {
-		for tp, o := range s.State.Offsets(id) {
-			for _, t := range topics {
-				if tp.Topic == t.Name && (o.TopicID == [16]byte{} || o.TopicID == t.ID) {
-					r.tombstone(id, tp)
-					break
-				}
-			}
+	deleted := map[DeletedTopic]bool{}
+	for _, t := range topics {
+		deleted[t], deleted[DeletedTopic{Name: t.Name}] = true, true // an offset may lack its topic's id
+	}
+	written := map[OffsetKey]bool{}
+	forget := func(o OffsetRecord) {
+		if deleted[DeletedTopic{o.Key.Topic, o.Value.TopicID}] && !written[o.Key] {
+			written[o.Key] = true
+			r.tombstone(o.Key.Group, o.Key.TopicPartition)
+		}
+	}
+	for o := range s.State.offsets.Scan {
+		forget(o)
+	}
+	for p := range s.State.open.Scan {
+		// The tombstone would also delete a commit for a new topic of that name.
+		if o := s.State.Offset(p.Key.Group, p.Key.TopicPartition); o == nil || o.TopicID != topicID(s.Image, p.Key.Topic) {
+			forget(p.OffsetRecord)
 		}
 	}
 	c.stats.Deletions += int64(len(r.Records))

@@ -118,6 +118,8 @@ func (c *Core) consumerFor(s Step, st *consumer.Step, id string, create bool, r 
 	}
 	old := c.find(s, id)
 	switch {
+	case s.State.isShareGroup(id):
+		return nil, notConsumer(id)
 	case old == nil && !create:
 		return nil, &consumer.Error{Kind: kerr.GroupIDNotFound, Text: "Consumer group " + id + " not found."}
 	case old == nil:
@@ -142,7 +144,7 @@ func (s *State) consumerOf(id string) (*consumer.Group, *consumer.Error) {
 	if g := s.Consumer(id); g != nil {
 		return g, nil
 	}
-	if s.Group(id) != nil {
+	if s.Group(id) != nil || s.isShareGroup(id) {
 		return nil, notConsumer(id)
 	}
 	return nil, &consumer.Error{Kind: kerr.GroupIDNotFound, Text: "Group " + id + " not found."}
@@ -255,7 +257,7 @@ func (c *Core) heartbeatConsumer(s Step, g *consumer.Group, q *kmsg.HeartbeatReq
 	var r Result
 	st := c.consumerStep(s, q.Group)
 	m := q.ResponseKind().(*kmsg.HeartbeatResponse)
-	if err := g.ClassicHeartbeat(st, q); err != nil {
+	if err := g.ClassicHeartbeat(st, c.softOf(q.Group), q); err != nil {
 		m.ErrorCode = err.Kind.Code
 	}
 	r.takeConsumer(c, st)

@@ -100,7 +100,7 @@ func (c *Core) Stats() Stats { return c.stats }
 
 // Activate begins to lead: sessions of all members start anew.
 func (c *Core) Activate(s Step) Result {
-	var r Result
+	r := Result{Notes: s.State.foreignNotes()}
 	for id, v := range s.State.Groups() {
 		if len(v.Members) == 0 {
 			continue
@@ -254,6 +254,9 @@ func (c *Core) Join(s Step, q *kmsg.JoinGroupRequest, from classic.Client, to cl
 	}
 	if d := time.Duration(q.SessionTimeoutMillis) * time.Millisecond; d < c.config.MinSession || d > c.config.MaxSession {
 		return refuse(q.MemberID, kerr.InvalidSessionTimeout)
+	}
+	if s.State.isShareGroup(q.Group) {
+		return refuse(q.MemberID, kerr.InconsistentGroupProtocol)
 	}
 	old := s.State.Consumer(q.Group)
 	if old != nil && old.Size() > 0 {

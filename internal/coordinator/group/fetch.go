@@ -31,6 +31,18 @@ func (s *State) Fetch(q *kmsg.OffsetFetchRequestGroup, stable bool) kmsg.OffsetF
 	return out
 }
 
+// SameOffsets reports whether a later state has the very same commits for the partitions that q names.
+func (s *State) SameOffsets(later *State, q *kmsg.OffsetFetchRequestGroup) bool {
+	for _, t := range q.Topics {
+		for _, p := range t.Partitions {
+			if tp := (TopicPartition{t.Topic, p}); s.Offset(q.Group, tp) != later.Offset(q.Group, tp) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
 func (s *State) fetchAll(group string, stable bool) []kmsg.OffsetFetchResponseGroupTopic {
 	out := []kmsg.OffsetFetchResponseGroupTopic{}
 	for tp, o := range s.Offsets(group) {

@@ -66,9 +66,6 @@ type Marker struct {
 	Version          int16
 }
 
-// Foreign is a record that this version does not act on.
-type Foreign struct{ Type int16 }
-
 // OffsetKey says whose offset of what.
 type OffsetKey struct {
 	Group string
@@ -93,10 +90,13 @@ type Offset struct {
 }
 
 // Append adds the record's key and value to two buffers; value is nil for a
-// tombstone. Only groups and offsets are ever written.
+// tombstone. Of foreign records only tombstones are written.
 func (r *Record) Append(k []byte) (key, value []byte) {
 	if r.Consumer != nil {
 		return r.Consumer.Append(k)
+	}
+	if r.Foreign != nil {
+		return r.Foreign.appendKey(k), nil
 	}
 	if g := r.Group; g != nil {
 		m := records.NewGroupMetadataKey()
@@ -148,7 +148,7 @@ func ParseRecord(producer int64, key, value []byte) (Record, error) {
 		r.Group, err = parseGroup(key[2:], value)
 	default:
 		if !consumer.IsKind(kind) {
-			r.Foreign = &Foreign{Type: kind}
+			r.Foreign, err = parseForeign(kind, key[2:], value)
 			break
 		}
 		var body []byte

@@ -45,8 +45,8 @@ func TestForeignRecords(t *testing.T) {
 	if err != nil || r.Foreign == nil || r.Foreign.Type != 11 {
 		t.Fatalf("%+v %v", r, err)
 	}
-	if s := NewState().Apply(0, []Record{r}); s.NumGroups() != 0 || s.Foreign() != 1 {
-		t.Fatalf("%d groups, %d foreign records", s.NumGroups(), s.Foreign())
+	if s := NewState().Apply(0, []Record{r}); s.NumGroups() != 0 || s.isShareGroup("g") {
+		t.Fatalf("after a tombstone: %d groups, %v", s.NumGroups(), s.foreignNotes())
 	}
 }
 

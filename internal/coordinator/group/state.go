@@ -21,7 +21,7 @@ type State struct {
 	consumers *btree.Map[string, *consumer.Group]
 	offsets   *btree.BTreeG[OffsetRecord]
 	open      *btree.BTreeG[pendingOffset]
-	foreign   int64
+	foreign   *btree.Map[string, foreignGroup]
 }
 
 // pendingOffset is an offset of a transaction that has not ended.
@@ -39,6 +39,7 @@ func NewState() *State {
 	return &State{
 		groups:    btree.NewMap[string, *records.GroupMetadataValue](treeDegree),
 		consumers: btree.NewMap[string, *consumer.Group](treeDegree),
+		foreign:   btree.NewMap[string, foreignGroup](treeDegree),
 		offsets:   btree.NewBTreeGOptions(func(a, b OffsetRecord) bool { return a.Key.before(&b.Key) }, o),
 		open: btree.NewBTreeGOptions(func(a, b pendingOffset) bool {
 			return a.Key.before(&b.Key) || a.Key == b.Key && a.producer < b.producer
@@ -71,9 +72,6 @@ func (s *State) NumGroups() int { return s.groups.Len() + s.consumers.Len() }
 // NumOffsets counts the committed offsets.
 func (s *State) NumOffsets() int { return s.offsets.Len() }
 
-// Foreign counts the records of kinds that are not served.
-func (s *State) Foreign() int64 { return s.foreign }
-
 // Offset returns a committed offset, nil when there is none.
 func (s *State) Offset(group string, tp TopicPartition) *Offset {
 	r, _ := s.offsets.Get(OffsetRecord{Key: OffsetKey{group, tp}})
@@ -85,17 +83,6 @@ func (s *State) Offsets(group string) iter.Seq2[TopicPartition, *Offset] {
 	return func(yield func(TopicPartition, *Offset) bool) {
 		s.offsets.Ascend(firstOf(group), func(r OffsetRecord) bool { return r.Key.Group == group && yield(r.Key.TopicPartition, r.Value) })
 	}
-}
-
-// groupsWithOffsets lists the ids of the groups that have committed offsets.
-func (s *State) groupsWithOffsets() []string {
-	var ids []string
-	for r := range s.offsets.Scan {
-		if len(ids) == 0 || ids[len(ids)-1] != r.Key.Group {
-			ids = append(ids, r.Key.Group)
-		}
-	}
-	return ids
 }
 
 // Unstable tells whether a transaction that has not ended commits this offset.
@@ -129,7 +116,7 @@ func (s *State) unstableIn(group string) []TopicPartition {
 // Apply returns the state after the records of a batch that begins at offset base. Only one goroutine at a time may
 // call it on a state.
 func (s *State) Apply(base int64, recs []Record) *State {
-	n := State{s.groups.Copy(), s.consumers.Copy(), s.offsets.Copy(), s.open.Copy(), s.foreign}
+	n := State{s.groups.Copy(), s.consumers.Copy(), s.offsets.Copy(), s.open.Copy(), s.foreign.Copy()}
 	for i := range recs {
 		n.apply(&recs[i], base+int64(recs[i].Delta))
 	}
@@ -137,6 +124,9 @@ func (s *State) Apply(base int64, recs []Record) *State {
 }
 
 func (s *State) apply(r *Record, at int64) {
+	if id, ok := r.groupID(); ok {
+		s.foreign.Delete(id) // a log in which the id was reused without tombstones: the later group counts
+	}
 	switch {
 	case r.Group != nil && r.Group.Value != nil:
 		s.groups.Set(r.Group.ID, r.Group.Value)
@@ -162,7 +152,7 @@ func (s *State) apply(r *Record, at int64) {
 	case r.Marker != nil:
 		s.end(r.Producer, r.Marker.Commit)
 	case r.Foreign != nil:
-		s.foreign++
+		s.applyForeign(r.Foreign)
 	}
 }
 

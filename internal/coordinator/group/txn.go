@@ -68,6 +68,8 @@ func (c *Core) mayTxnCommit(s Step, q *kmsg.TxnOffsetCommitRequest) (check consu
 	switch {
 	case g != nil:
 		return nil, g.CheckCommit(q.MemberID, q.InstanceID, q.Generation, true)
+	case s.State.isShareGroup(q.Group):
+		return nil, kerr.GroupIDNotFound
 	case q.Generation < 0:
 		return nil, nil // the commit itself makes the group
 	}

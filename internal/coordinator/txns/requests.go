@@ -145,6 +145,10 @@ func (c *Coordinator) End(ctx context.Context, id string, was txn.Identity, comm
 
 // look asks a core for what is committed, and waits for no commit.
 func look[T any](ctx context.Context, c *Coordinator, part int32, f func(m *member, s txn.Step) T) (T, *kerr.Error) {
+	var out T
+	if c.rt.ReadOnly(part, func(m *member, v view, _ *txn.State) { out = f(m, c.step(v, txn.NoProducerID)) }) {
+		return out, nil
+	}
 	type answer struct {
 		value T
 		err   error
@@ -197,7 +201,7 @@ func (c *Coordinator) Describe(ctx context.Context, id string) (Described, *kerr
 // List tells of the transactional ids of this broker; a partition that is being
 // loaded makes the whole list fail.
 func (c *Coordinator) List(ctx context.Context, f *txn.Filter) ([]*txn.Txn, *kerr.Error) {
-	ids, loading := c.rt.Active()
+	ids, loading := c.rt.Readable()
 	if loading > 0 {
 		return nil, kerr.CoordinatorLoadInProgress
 	}

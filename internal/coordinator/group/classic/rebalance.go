@@ -3,6 +3,7 @@ package classic
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -61,13 +62,17 @@ func (g *Group) JoinDue(s *Step) {
 	s.Timers.Set(Timer{Kind: Join, Group: g.ID}, s.Now.Add(delay))
 }
 
+// minRebalanceRetry is the shortest pause before a rebalance that no member has joined is tried again.
+// Clients choose the rebalance timeout, and may choose 0.
+const minRebalanceRetry = time.Second
+
 // complete ends the join phase with the members that have joined.
 func (g *Group) complete(s *Step) {
 	s.Timers.Cancel(Timer{Kind: Join, Group: g.ID})
 	g.dropMissing(s)
 	if !g.electLeader() && len(g.order) > 0 {
 		s.Notes = append(s.Notes, fmt.Sprintf("group %s could not complete its rebalance: no member has rejoined", g.ID))
-		s.Timers.Set(Timer{Kind: Join, Group: g.ID}, s.Now.Add(g.rebalanceTimeout()))
+		s.Timers.Set(Timer{Kind: Join, Group: g.ID}, s.Now.Add(max(g.rebalanceTimeout(), minRebalanceRetry)))
 		g.initial = false
 		return
 	}

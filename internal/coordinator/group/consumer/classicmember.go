@@ -59,7 +59,7 @@ func (g *Group) Join(s *Step, soft *Soft, q *kmsg.JoinGroupRequest, from classic
 	s.cancelTimer(MemberJoin, g, m.ID)
 	if down == nil {
 		s.setTimer(MemberSession, g, m.ID, ms(q.SessionTimeoutMillis))
-		s.setTimer(MemberSync, g, m.ID, ms(q.RebalanceTimeoutMillis))
+		s.setTimer(MemberSync, g, m.ID, ms(classic.RebalanceTimeout(q)))
 	}
 	return Joined{Response: r, Downgrade: down}, nil
 }
@@ -255,17 +255,27 @@ func (g *Group) expectJoin(s *Step, m *Member) {
 
 // ClassicHeartbeat keeps the session of a member of the classic protocol, and has it
 // join again when there is something for it to give up or to get.
-func (g *Group) ClassicHeartbeat(s *Step, q *kmsg.HeartbeatRequest) *Error {
+func (g *Group) ClassicHeartbeat(s *Step, soft *Soft, q *kmsg.HeartbeatRequest) *Error {
 	m, err := g.classicMember(q.MemberID, q.InstanceID, q.Generation)
 	if err != nil {
 		return err
 	}
 	s.setTimer(MemberSession, g, m.ID, ms(m.Classic.SessionTimeoutMs))
-	if m.Epoch < g.AssignmentEpoch || m.State == Unrevoked || m.State == Unreleased && !g.waits(m) {
+	if m.Epoch < g.AssignmentEpoch || m.State == Unrevoked || m.State == Unreleased && !g.waits(m) || g.needsJoinToAssign(s, soft, m) {
 		g.expectJoin(s, m)
 		return refuse(kerr.RebalanceInProgress, "")
 	}
 	return nil
+}
+
+// needsJoinToAssign reports whether a new target assignment is due that only a JoinGroup can bring about, because no
+// member sends the consumer protocol's heartbeats. Like those, it bumps the group epoch if the topics have changed.
+func (g *Group) needsJoinToAssign(s *Step, soft *Soft, m *Member) bool {
+	if g.classic < g.Size() {
+		return false
+	}
+	epoch, _ := g.current(s, soft, change{was: m, is: m}, false)
+	return g.AssignmentEpoch < epoch && g.mayAssign(s)
 }
 
 // waits tells whether a partition that the member shall have is still another's.

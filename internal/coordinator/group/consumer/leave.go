@@ -111,7 +111,7 @@ func (g *Group) Due(s *Step, kind TimerKind, id string) (out []*Member) {
 		why = "it did not join again in its rebalance timeout"
 	case kind == MemberSync && m.Classic != nil:
 		why = "it did not ask for its assignment in its rebalance timeout"
-	case kind == MemberRevoke && m.Classic == nil && m.State == Unrevoked:
+	case kind == MemberRevoke && m.mustRevoke():
 		why = "it did not give up partitions in its rebalance timeout"
 	default:
 		return nil
@@ -120,11 +120,16 @@ func (g *Group) Due(s *Step, kind TimerKind, id string) (out []*Member) {
 	return []*Member{m}
 }
 
+// mustRevoke reports whether the member has yet to confirm a revocation. A static member that has left gave the partitions up by leaving.
+func (m *Member) mustRevoke() bool {
+	return m.Classic == nil && m.State == Unrevoked && m.Epoch != StaticLeaveEpoch
+}
+
 // Load starts the timers of all members, when the group has been taken over.
 func (g *Group) Load(s *Step) {
 	for id, m := range all(g.members) {
 		s.setTimer(MemberSession, g, id, s.Settings.Session)
-		if m.Classic == nil && m.State == Unrevoked {
+		if m.mustRevoke() {
 			s.setTimer(MemberRevoke, g, id, ms(m.RebalanceTimeout))
 		}
 	}
