@@ -44,7 +44,7 @@ func (k *Key) parse(raw string) (value, *fault) {
 }
 
 func (k *Key) parseType(raw string) (value, *fault) {
-	trimmed := strings.TrimFunc(raw, func(r rune) bool { return r <= ' ' }) // Java's String.trim
+	trimmed := Trim(raw)
 	v := value{text: trimmed}
 	switch k.Type {
 	case TypeBoolean:

@@ -18,6 +18,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
 
 	"weir/internal/base/clock"
@@ -47,6 +48,9 @@ type Options struct {
 	// Activated is told that this node has become the active controller; it must not
 	// block. Nil: nobody is.
 	Activated func()
+	// AskBroker carries the requests of unclean recovery. It must not block, and calls done exactly once within a bounded time.
+	// Nil: no broker can be reached.
+	AskBroker func(b *image.Broker, req kmsg.Request, done func(kmsg.Response, error))
 	// RequestTimeout bounds a dial of a controller.
 	RequestTimeout time.Duration
 	Rand           *rng.Source // owned by the Node from now on

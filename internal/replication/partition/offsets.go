@@ -17,7 +17,11 @@ const DeleteToHighWatermark int64 = -1
 func (r *Replica) Latest(currentEpoch int32, i Isolation) (int64, error) {
 	o := r.Log().Offsets()
 	if i == ReadCopyEnd {
-		return o.LogEnd, nil
+		// The end is read after the epoch: unclean recovery relies on no append of an earlier epoch following it.
+		if have := r.status.Load().LeaderEpoch; currentEpoch != None && currentEpoch != have {
+			return 0, &EpochError{Topic: r.topic, Partition: r.id, Asked: currentEpoch, Have: have}
+		}
+		return r.Log().LogEnd(), nil
 	}
 	epoch, err := r.checkRole(currentEpoch, false)
 	if err != nil {

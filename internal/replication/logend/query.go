@@ -1,0 +1,178 @@
+package logend
+
+import (
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/protocol/batch"
+)
+
+const (
+	debuggingReplica = -2 // ListOffsets: any replica responds, with its log end
+	localCopyReplica = -3 // Fetch: any replica responds, also above its high watermark
+	latest           = -1
+	fetchByName      = 12 // the last version of Fetch that names topics
+	fetchBytes       = 8 << 20
+)
+
+var errNoResponse = errors.New("no response for this partition")
+
+// Partition names a leaderless partition.
+type Partition struct {
+	Topic string
+	ID    int32
+	// LeaderEpoch is the current one. A broker responds only once it has applied it, and from then on its log cannot change.
+	LeaderEpoch int32
+}
+
+// Report is what a broker said about one partition. End is valid when Err is nil.
+type Report struct {
+	End End
+	Err error
+}
+
+// Loading reports whether the broker is still opening the log.
+func (r Report) Loading() bool { return errors.Is(r.Err, kerr.NotLeaderForPartition) }
+
+type name struct {
+	topic string
+	id    int32
+}
+
+// Query asks one broker about its replicas. Send what Next returns and pass the outcome to Handle until Next returns nil.
+//
+// One ListOffsets is enough for a Weir broker. Apache Kafka returns the partition's current epoch there instead of the log's last.
+// No record can carry the epoch of a leaderless partition, so that is recognisable, and the last batch is fetched for its epoch.
+type Query struct {
+	partitions []Partition
+	reports    []Report
+	pending    map[name]int // index into partitions
+	listed     bool
+}
+
+// NewQuery returns a query for partitions, which are grouped by topic.
+func NewQuery(partitions []Partition) *Query {
+	q := &Query{partitions: partitions, reports: make([]Report, len(partitions)), pending: map[name]int{}}
+	for i, p := range partitions {
+		q.pending[name{p.Topic, p.ID}], q.reports[i].Err = i, errNoResponse
+	}
+	return q
+}
+
+// Reports returns one report for each partition, in their order.
+func (q *Query) Reports() []Report { return q.reports }
+
+// Next returns the next request, or nil when the query is finished.
+func (q *Query) Next() kmsg.Request {
+	switch {
+	case len(q.pending) == 0:
+		return nil
+	case q.listed:
+		return q.fetchRequest()
+	}
+	req := kmsg.NewPtrListOffsetsRequest()
+	req.Version, req.ReplicaID = req.MaxVersion(), debuggingReplica
+	for _, p := range q.partitions {
+		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != p.Topic {
+			req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: p.Topic})
+		}
+		t, rp := &req.Topics[len(req.Topics)-1], kmsg.NewListOffsetsRequestTopicPartition()
+		rp.Partition, rp.CurrentLeaderEpoch, rp.Timestamp = p.ID, p.LeaderEpoch, latest
+		t.Partitions = append(t.Partitions, rp)
+	}
+	return req
+}
+
+func (q *Query) fetchRequest() kmsg.Request {
+	req := kmsg.NewPtrFetchRequest()
+	req.Version, req.ReplicaID, req.MaxBytes, req.SessionEpoch = fetchByName, localCopyReplica, fetchBytes, -1
+	for i, p := range q.partitions {
+		if _, ok := q.pending[name{p.Topic, p.ID}]; !ok {
+			continue
+		}
+		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != p.Topic {
+			req.Topics = append(req.Topics, kmsg.FetchRequestTopic{Topic: p.Topic})
+		}
+		t, rp := &req.Topics[len(req.Topics)-1], kmsg.NewFetchRequestTopicPartition()
+		rp.Partition, rp.CurrentLeaderEpoch, rp.FetchOffset, rp.PartitionMaxBytes = p.ID, p.LeaderEpoch, q.reports[i].End.Offset-1, fetchBytes
+		t.Partitions = append(t.Partitions, rp)
+	}
+	return req
+}
+
+// Handle takes the outcome of the request that Next returned.
+func (q *Query) Handle(res kmsg.Response, err error) {
+	if err != nil {
+		q.fail(err)
+		return
+	}
+	switch res := res.(type) {
+	case *kmsg.ListOffsetsResponse:
+		q.handleOffsets(res)
+	case *kmsg.FetchResponse:
+		q.handleFetch(res)
+	default:
+		q.fail(errNoResponse)
+	}
+}
+
+func (q *Query) fail(err error) {
+	for _, i := range q.pending {
+		q.reports[i].Err = err
+	}
+	q.pending = nil
+}
+
+func (q *Query) handleOffsets(res *kmsg.ListOffsetsResponse) {
+	asked := q.pending
+	q.pending, q.listed = map[name]int{}, true
+	for _, t := range res.Topics {
+		for _, p := range t.Partitions {
+			i, ok := asked[name{t.Topic, p.Partition}]
+			switch {
+			case !ok:
+			case p.ErrorCode != 0:
+				q.reports[i].Err = kerr.ErrorForCode(p.ErrorCode)
+			case p.Offset < 0:
+			case p.Offset == 0: // an empty log that once led knows an epoch, and must not win by it
+				q.reports[i] = Report{End: End{NoEpoch, 0}}
+			case p.LeaderEpoch < q.partitions[i].LeaderEpoch:
+				q.reports[i] = Report{End: End{p.LeaderEpoch, p.Offset}}
+			default:
+				q.reports[i].End, q.pending[name{t.Topic, p.Partition}] = End{NoEpoch, p.Offset}, i
+			}
+		}
+	}
+}
+
+func (q *Query) handleFetch(res *kmsg.FetchResponse) {
+	before, roomLeft := len(q.pending), true
+	for _, t := range res.Topics {
+		for _, p := range t.Partitions {
+			i, ok := q.pending[name{t.Topic, p.Partition}]
+			if !ok {
+				continue
+			}
+			r := &q.reports[i]
+			roomLeft = roomLeft && len(p.RecordBatches) == 0
+			switch last, _, err := batch.NextEntry(p.RecordBatches); {
+			case p.ErrorCode == kerr.OffsetOutOfRange.Code: // retention has emptied the log
+				r.Err = nil
+			case p.ErrorCode != 0:
+				r.Err = kerr.ErrorForCode(p.ErrorCode)
+			case err == nil:
+				r.End.Epoch, r.Err = last.LeaderEpoch(), nil
+			case roomLeft: // compaction has removed the last batch
+				r.Err = nil
+			default: // the response may have been full: fetch again
+				continue
+			}
+			delete(q.pending, name{t.Topic, p.Partition})
+		}
+	}
+	if len(q.pending) == before {
+		q.fail(errors.Join(errNoResponse, kerr.ErrorForCode(res.ErrorCode)))
+	}
+}
