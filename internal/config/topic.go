@@ -20,6 +20,9 @@ type Topic struct {
 
 	CleanupDelete, CleanupCompact bool // both false: the log only grows
 
+	// CleanupSuspended stops retention and compaction: a stored value that governs them is invalid.
+	CleanupSuspended bool
+
 	DeleteRetentionMs      int64 // how long compaction keeps tombstones
 	MinCompactionLagMs     int64
 	MaxCompactionLagMs     int64
@@ -37,6 +40,9 @@ type Topic struct {
 	MinInsyncReplicas int32
 	UncleanElection   bool
 }
+
+// Compacts reports whether the cleaner may compact the topic's logs.
+func (t *Topic) Compacts() bool { return t.CleanupCompact && !t.CleanupSuspended }
 
 // newTopic fills a Topic from the value of every topic key.
 func newTopic(v map[string]value) *Topic {

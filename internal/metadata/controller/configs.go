@@ -199,7 +199,10 @@ func (c *Core) alterResource(img *image.Image, res image.Resource, ops []configO
 	current := img.Configs(res.Type, res.Name)
 	after := map[string]string{}
 	for k, v := range current {
-		after[k] = v
+		// A retired topic key that an older version stored must not block changes to the others.
+		if _, known := config.Lookup(config.ScopeTopic, k); known || res.Type != image.ResourceTopic {
+			after[k] = v
+		}
 	}
 	var recs []records.Versioned
 	for _, op := range ops {
