@@ -54,6 +54,9 @@ func (b *Broker) cleanerMetrics(r *metrics.Registry) {
 	r.Gauge(runs+"cleaner_recopy_percent", "Bytes written per bytes read in the last run.", func() float64 { return 100 * s.RecopyRatio() })
 	r.Counter("weir_log_cleaner_runs_total", "Logs compacted.", func() float64 { return float64(s.Runs.Load()) })
 	r.Counter("weir_log_cleaner_failures_total", "Compactions that ended in an error.", func() float64 { return float64(s.Failures.Load()) })
+	r.Counter("weir_log_cleaner_aborts_total", "Compactions discarded because the log changed.", func() float64 {
+		return float64(s.Aborts.Load())
+	})
 	r.Counter("weir_log_cleaner_read_bytes_total", "Bytes read, offset maps included.", func() float64 {
 		return float64(s.BytesRead.Load() + s.IndexBytesRead.Load())
 	})

@@ -24,8 +24,8 @@ import (
 //
 // Errors: *producer.Error and its kinds, *UnexpectedOffsetError,
 // *BadBatchError, *TooLargeError: refused. *DiskError with ErrNoSpace: refused
-// for want of room, the log is as before. *DiskError otherwise: the directory
-// is to be taken offline.
+// for want of room, the log is as before. *DiskError otherwise: see Transient
+// and DiskFailed.
 func (l *Log) Append(b []byte, a Append) (Appended, error) {
 	l.mu.Lock()
 	r, err := l.appendLocked(b, a)
@@ -223,6 +223,7 @@ func (l *Log) endTxnLocked(seg *segment.Segment, t producer.CompletedTxn) error 
 // index entry failed, so that the log is as before. When that fails too, the
 // log is unusable until it is opened again.
 func (l *Log) undoAppendLocked(first int64, cause error) error {
+	defer l.beginCritical()()
 	v := &l.mu.view
 	_, err := v.active().TruncateTo(first)
 	if err == nil {
@@ -231,10 +232,7 @@ func (l *Log) undoAppendLocked(first int64, cause error) error {
 		err = l.rebuildProducersLocked(v.segments, v.logStart, v.logEnd)
 	}
 	if err != nil {
-		err = l.diskLocked("append", errors.Join(cause, err))
-		v.gone = err
-		l.publishLocked()
-		return err
+		return l.failLocked("append", errors.Join(cause, err))
 	}
 	// Read again, ended transactions are held to be above the high watermark: the last stable offset would fall to them.
 	l.mu.producers.OnHighWatermark(v.hw)

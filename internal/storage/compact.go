@@ -67,7 +67,7 @@ func (c *Compaction) checkLocked() error {
 	case l.mu.view.gone != nil:
 		return fmt.Errorf("%w: %w", ErrCompactionAborted, l.mu.view.gone)
 	case l.mu.aborts != c.aborts:
-		return fmt.Errorf("%w: it was truncated, or is being moved", ErrCompactionAborted)
+		return fmt.Errorf("%w: it was truncated, is being moved, or its cleanup policy changed", ErrCompactionAborted)
 	case l.Dir() != c.dir:
 		return fmt.Errorf("%w: it was renamed", ErrCompactionAborted)
 	}
@@ -163,6 +163,7 @@ func (c *Compaction) Replace(old []*segment.Segment, with *segment.Segment, modi
 	// Truncation, renaming, closing and fsyncs of the log wait until all is done.
 	l.flushMu.Lock()
 	defer l.flushMu.Unlock()
+	defer l.beginCritical()()
 	swapped, err := c.swapHeld(old, with)
 	if err != nil && !swapped {
 		return errors.Join(err, c.Discard(with))

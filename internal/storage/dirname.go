@@ -50,6 +50,11 @@ func RenamedDirName(topic string, partition int32, kind Kind, rand io.Reader) st
 	return topic + name
 }
 
+// FutureNameFits reports whether a partition's -future directory has a name that file systems accept.
+func FutureNameFits(topic string, partition int32) bool {
+	return len(DirName(topic, partition))+len(".")+hex.EncodedLen(len(uuid.UUID{}))+len(suffixes[Future]) <= maxDirName
+}
+
 // ParseDirName splits a directory name. It fails on names that no log has; a
 // directory with such a name is left alone.
 func ParseDirName(name string) (topic string, partition int32, kind Kind, err error) {

@@ -3,7 +3,6 @@ package storage
 import (
 	"errors"
 	"fmt"
-	"syscall"
 
 	"weir/internal/storage/producer"
 )
@@ -37,8 +36,8 @@ func (e *CorruptError) Error() string {
 }
 func (e *CorruptError) Unwrap() error { return e.Err }
 
-// DiskError is a failed file operation. Unless it wraps ErrNoSpace the log
-// directory is to be taken offline.
+// DiskError is a failed file operation. Transient and DiskFailed classify it; one that is neither
+// takes only its log offline.
 type DiskError struct {
 	Dir string // of the log
 	Op  string // what was done: "append", "flush", "roll"…
@@ -101,7 +100,7 @@ func (e *TopicIDError) Error() string {
 	return fmt.Sprintf("log %s belongs to topic id %s, not %s", e.Dir, e.Stored, e.Assigned)
 }
 
-// diskError wraps err of a file operation; ENOSPC and EDQUOT become ErrNoSpace.
+// diskError wraps err of a file operation; ENOSPC and EDQUOT of a write become ErrNoSpace.
 func diskError(dir, op string, err error) error {
 	if err == nil {
 		return nil
@@ -111,7 +110,7 @@ func diskError(dir, op string, err error) error {
 	if errors.As(err, &already) || errors.As(err, &corrupt) {
 		return err
 	}
-	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+	if diskFull(err) {
 		err = fmt.Errorf("%w (%w)", ErrNoSpace, err)
 	}
 	return &DiskError{Dir: dir, Op: op, Err: err}

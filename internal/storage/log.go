@@ -44,6 +44,9 @@ type Log struct {
 	// nextTick is when Tick has something to do, in ms; far away when idle.
 	nextTick atomic.Int64
 
+	critical atomic.Int32                  // changes in progress that wait for file descriptors
+	inferred atomic.Pointer[inferredStart] // nil once the log start may be stored
+
 	// flushMu is held while files are fsynced, and by all that must not race
 	// with that: truncate, rename, delete, close. Taken before mu.
 	flushMu sync.Mutex
@@ -61,6 +64,9 @@ type Log struct {
 		jitterMs  int64  // taken off segment.ms of the active segment
 		aborts    uint64 // truncations and calls of AbortCompaction so far, see Compaction
 		doomed    []doomed
+
+		retentionPaused bool // by a running compaction
+		retentionDue    bool // Retain was called during the pause
 
 		// unsyncedSnapshots are producer snapshots written since the last flush;
 		// unsyncedNames says that files were created or renamed since then.
@@ -202,7 +208,9 @@ func (l *Log) Config() *config.Topic { return l.cfg.Load() }
 func (l *Log) SetConfig(c *config.Topic) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.cfg.Store(c)
+	if l.cfg.Swap(c).Compacts() && !c.Compacts() {
+		l.mu.aborts++
+	}
 	for _, s := range l.mu.view.segments {
 		s.SetConfig(c.IndexIntervalBytes, c.SegmentIndexBytes)
 	}

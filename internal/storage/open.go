@@ -35,6 +35,10 @@ func Open(o Options) (*Log, error) {
 	if l.buffers == nil {
 		l.buffers = segment.NewBuffers()
 	}
+	l.fs = vfs.Retrying(o.FS, l.awaitDescriptor)
+	if !o.HadCleanShutdown { // recovery runs while the node accepts connections
+		defer l.beginCritical()()
+	}
 	l.cfg.Store(o.Config)
 	l.lastFlushMs.Store(clock.Millis(l.clock.Now()))
 	ld := &loader{l: l, o: &o}
@@ -44,6 +48,12 @@ func Open(o Options) (*Log, error) {
 			err = errors.Join(err, s.Abandon())
 		}
 		return nil, diskError(o.Dir, "open", err)
+	}
+	// The next checkpoint must lie above the gaps that were kept, or the next recovery would cut there.
+	if o.CheckpointLost {
+		if err := l.Flush(-1); err != nil && !Transient(err) {
+			return nil, errors.Join(err, l.drop())
+		}
 	}
 	// Many logs are opened and few are used at once.
 	if err := l.CloseIdle(); err != nil {
@@ -294,6 +304,12 @@ func (ld *loader) findEnd() (int64, error) {
 		if end >= start {
 			return end, nil
 		}
+		if ld.o.HadCleanShutdown && ld.o.RecoveryPoint < start { // the log never reached that offset
+			l.logger.Error("ignoring a log start beyond the end of a cleanly closed log",
+				"partition", l.name, "file", checkpoint.LogStartFile, "logStart", start, "logEnd", end)
+			ld.o.LogStart = 0
+			return end, nil
+		}
 		l.logger.Warn("the log start lies beyond the log end: all segments go", "partition", l.name, "logStart", start, "logEnd", end)
 		if err := l.doomLocked(ld.segments, noSnapshot); err != nil {
 			return 0, err
@@ -333,7 +349,11 @@ func (ld *loader) finish(end int64, rebuildEpochs bool) error {
 		}
 	}
 	l.epochs.TruncateFromEnd(end)
-	l.epochs.TruncateFromStart(v.logStart)
+	if ld.o.MaybeTiered && v.logStart > ld.o.LogStart {
+		l.inferred.Store(&inferredStart{offset: v.logStart, checkpointed: ld.o.LogStart})
+	} else {
+		l.epochs.TruncateFromStart(v.logStart)
+	}
 	if err := ld.finishProducers(end); err != nil {
 		return err
 	}

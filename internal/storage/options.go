@@ -29,6 +29,11 @@ type Options struct {
 	// Checkpointed by storage/dirs; 0 when the checkpoint has no entry.
 	RecoveryPoint int64
 	LogStart      int64
+	// CheckpointLost means that the recovery point checkpoint is missing or unreadable. Any segment may then have been
+	// flushed or compacted, so recovery cuts only the last one.
+	CheckpointLost bool
+	// MaybeTiered means that the topic's configuration is not known yet; see ConfirmLocal.
+	MaybeTiered bool
 	// Cleaned is the cleaner's checkpoint: below it offsets may be missing
 	// between segments.
 	Cleaned int64
@@ -109,6 +114,8 @@ type ReadResult struct {
 	// SegmentBase and Position locate the asked offset in the log, for
 	// counting the bytes between two offsets.
 	SegmentBase, Position int64
+
+	segment *segment.Segment // that Regions are in
 }
 
 // Release gives up all regions.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"weir/internal/storage/producer"
+	"weir/internal/storage/segment"
 )
 
 // AbortedTransactions lists the aborted transactions that overlap offsets
@@ -12,6 +13,34 @@ import (
 // read-committed fetch. Takes no lock.
 func (l *Log) AbortedTransactions(from, upTo int64) ([]AbortedTxn, error) {
 	return onView(l, func(v *view) ([]AbortedTxn, error) { return l.abortedIn(v, from, upTo) })
+}
+
+// AbortedInRead is AbortedTransactions for only the batches that a Read(from, …, upTo) returned.
+func (l *Log) AbortedInRead(r ReadResult, from, upTo int64) ([]AbortedTxn, error) {
+	return onView(l, func(v *view) ([]AbortedTxn, error) {
+		// If compaction or retention has replaced the segment, its positions mean nothing: keep the wider bound.
+		if i := v.floor(r.SegmentBase); v.segments[i] == r.segment {
+			if some, err := anyAborted(v.segments[i:]); err != nil || !some {
+				return nil, diskError(l.Dir(), "read", err)
+			}
+			end, err := r.segment.OffsetAfter(r.Position + r.Size)
+			if err != nil {
+				return nil, l.readError(r.segment, from, err)
+			}
+			upTo = min(upTo, end)
+		}
+		return l.abortedIn(v, from, upTo)
+	})
+}
+
+// anyAborted spares a log without aborted transactions the index lookup.
+func anyAborted(segments []*segment.Segment) (bool, error) {
+	for _, s := range segments {
+		if some, err := s.HasAborted(); some || err != nil {
+			return some, err
+		}
+	}
+	return false, nil
 }
 
 func (l *Log) abortedIn(v *view, from, upTo int64) ([]AbortedTxn, error) {

@@ -110,7 +110,7 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 	// A cut may also fall between two batches: then the next segment starts
 	// above the end of this one. Compaction makes such holes too, and
 	// the topic's own configuration is not known yet when logs are loaded.
-	if i+1 == len(ld.segments) || l.cfg.Load().CleanupCompact || ld.holes {
+	if i+1 == len(ld.segments) || l.cfg.Load().CleanupCompact || ld.holes || ld.o.CheckpointLost {
 		return false, nil
 	}
 	next = ld.segments[i+1].BaseOffset()
@@ -128,7 +128,7 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 // the recovery point everything, in the one that holds it the records below.
 func (ld *loader) verify(s *segment.Segment, i int, unsafe bool) error {
 	below := ld.o.RecoveryPoint
-	if !unsafe {
+	if !unsafe || ld.o.CheckpointLost {
 		below = s.BaseOffset()
 		if i+1 < len(ld.segments) {
 			below = ld.segments[i+1].BaseOffset()

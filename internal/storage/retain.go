@@ -43,8 +43,14 @@ func (l *Log) Retain(now time.Time) (int, error) {
 	if v.gone != nil {
 		return 0, v.gone
 	}
+	if l.mu.retentionDue = l.mu.retentionPaused; l.mu.retentionDue {
+		return 0, nil
+	}
 	n, err := l.retainLocked("below the log start", l.belowStart())
 	cfg := l.cfg.Load()
+	if cfg.CleanupSuspended {
+		return n, err
+	}
 	if err == nil && cfg.CleanupDelete && cfg.RetentionBytes >= 0 {
 		var more int
 		more, err = l.retainLocked("retention.bytes", l.overSize(cfg.RetentionBytes))
@@ -56,6 +62,24 @@ func (l *Log) Retain(now time.Time) (int, error) {
 		n += more
 	}
 	return n, err
+}
+
+// PauseRetention keeps Retain from deleting the segments that a compaction is reading. The returned function ends the
+// pause and runs a Retain that was skipped, so that back-to-back compactions cannot starve retention.
+func (l *Log) PauseRetention() (resume func(now time.Time) error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.mu.retentionPaused = true
+	return func(now time.Time) (err error) {
+		l.mu.Lock()
+		due := l.mu.retentionDue
+		l.mu.retentionPaused = false
+		l.mu.Unlock()
+		if due {
+			_, err = l.Retain(now)
+		}
+		return err
+	}
 }
 
 // expendable says whether the segment at an index may go, when all before it go.

@@ -2,11 +2,13 @@ package storage
 
 import (
 	"errors"
+	"fmt"
 	"path/filepath"
 
 	"weir/internal/base/vfs"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage/checkpoint"
+	"weir/internal/storage/segment"
 )
 
 // A new log is made without waiting for the disk: neither its directory's name nor
@@ -102,6 +104,9 @@ func secureTogether(fsys vfs.FS, dir string, logs []*Log) error {
 	if err := fsys.SyncVolume(dir); errors.Is(err, errors.ErrUnsupported) {
 		return err
 	} else if err != nil {
+		if !vfs.OutOfDescriptors(err) { // a retry would commit staged files whose bytes may be lost
+			err = fmt.Errorf("%w: %w", segment.ErrWriteback, err)
+		}
 		return diskError(dir, "create", err)
 	}
 	// What was staged is complete on disk.

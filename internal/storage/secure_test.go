@@ -77,7 +77,10 @@ func TestPowerCutWhileSecuring(t *testing.T) {
 			}
 		}
 		cut := mem
-		disk := logs[0].fs.(*errfs.FS)
+		disk := errfs.Wrap(mem)
+		for _, l := range logs {
+			l.fs = disk
+		}
 		disk.Set(errfs.Rule{Skip: at, Count: 1, Before: func() { cut = mem.Crash(rng.New(uint64(at))) }})
 		if err := SecureAll(disk, "/data", logs); err != nil {
 			t.Fatal(err)

@@ -35,6 +35,7 @@ func (l *Log) TruncateFullyAndStartAt(at int64) error {
 func (l *Log) cut(truncate func() (bool, error)) (bool, error) {
 	l.flushMu.Lock()
 	defer l.flushMu.Unlock()
+	defer l.beginCritical()()
 	before := l.recovery.Load()
 	active, dir, done, err := l.cutLocked(truncate)
 	if err != nil || !done {
@@ -45,7 +46,7 @@ func (l *Log) cut(truncate func() (bool, error)) (bool, error) {
 		err = l.fs.SyncDir(dir)
 	}
 	if after := l.recovery.Load(); err == nil && after < before && l.lowered != nil {
-		err = l.lowered(after)
+		err = AwaitDescriptor(l.clock).Retry(func() error { return l.lowered(after) })
 	}
 	if err == nil {
 		return true, nil
@@ -72,7 +73,7 @@ func (l *Log) cutLocked(truncate func() (bool, error)) (*segment.Segment, string
 // failLocked makes the log unusable: what is in memory and what is on disk may
 // differ.
 func (l *Log) failLocked(op string, err error) error {
-	err = l.diskLocked(op, err)
+	err = fmt.Errorf("%w; %w", l.diskLocked(op, err), errUnusable)
 	l.mu.view.gone = err
 	v := l.mu.view
 	l.view.Store(&v)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"math"
 	"sync"
 	"time"
@@ -92,14 +93,17 @@ type Cleaner struct {
 	mu struct {
 		sync.Mutex
 		busy map[*storage.Log]bool
-		bad  map[*storage.Log]Uncleanable
-		maps []*offsetMap // of ended runs, for the next ones; let go when there is nothing to do
+		// setbacks counts each log's unsuccessful runs since any run last succeeded.
+		setbacks map[*storage.Log]int
+		bad      map[*storage.Log]Uncleanable
+		maps     []*offsetMap // of ended runs, for the next ones; let go when there is nothing to do
 	}
 }
 
 // New makes a Cleaner; Run or Step does the work.
 func New(o Options) *Cleaner {
 	c := &Cleaner{o: o, throttle: throttle{clock: o.Clock}, wake: make(chan struct{}, 1)}
+	c.mu.setbacks = map[*storage.Log]int{}
 	c.mu.busy, c.mu.bad = map[*storage.Log]bool{}, map[*storage.Log]Uncleanable{}
 	return c
 }
@@ -197,7 +201,7 @@ func (c *Cleaner) next() (job, bool) {
 	}
 	seen.logs = map[*storage.Log]bool{}
 	c.o.Each(func(p checkpoint.TopicPartition, log *storage.Log) {
-		if !log.Config().CleanupCompact {
+		if !log.Config().Compacts() {
 			return
 		}
 		seen.logs[log] = true
@@ -210,7 +214,7 @@ func (c *Cleaner) next() (job, bool) {
 			return
 		}
 		seen.dirtier, seen.delay = max(seen.dirtier, j.plan.ratio()), max(seen.delay, j.plan.delayMs)
-		if j.plan.due(rulesOf(log.Config())) && (best.log == nil || j.plan.ratio() > best.plan.ratio()) && !c.isBusy(log) {
+		if j.plan.due(rulesOf(log.Config())) && (best.log == nil || c.precedes(j, best)) && !c.isBusy(log) {
 			best = j
 		}
 	})
@@ -223,6 +227,26 @@ func (c *Cleaner) next() (job, bool) {
 	}
 	c.setBusy(best.log, true)
 	return best, true
+}
+
+// precedes reports whether a goes before b: the dirtier log, unless its runs keep failing and would block the others.
+func (c *Cleaner) precedes(a, b job) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if x, y := c.mu.setbacks[a.log], c.mu.setbacks[b.log]; x != y {
+		return x < y
+	}
+	return a.plan.ratio() > b.plan.ratio()
+}
+
+func (c *Cleaner) recordOutcome(log *storage.Log, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if err == nil {
+		clear(c.mu.setbacks)
+	} else {
+		c.mu.setbacks[log]++
+	}
 }
 
 func rulesOf(t *config.Topic) rules {
@@ -239,7 +263,7 @@ func (c *Cleaner) look(p checkpoint.TopicPartition, log *storage.Log, now int64)
 	if err != nil {
 		return job{}, false // closed or offline: its owner knows
 	}
-	if c.o.Paused != nil && c.o.Paused(p) { // asked after the run has begun, so that a later pause aborts it
+	if !log.Config().Compacts() || c.o.Paused != nil && c.o.Paused(p) { // asked after the run has begun, so that a later pause aborts it
 		return job{}, false
 	}
 	o, segs := run.Offsets(), run.Segments()
@@ -309,10 +333,15 @@ func (c *Cleaner) do(ctx context.Context, cfg Config, j job) bool {
 		durable: func(upTo int64) error { return c.o.Checkpoints.SaveRecoveryPoint(j.p, upTo) },
 	}
 	began := c.o.Clock.Now()
+	resumeRetention := j.log.PauseRetention()
 	err := r.clean()
 	r.took = c.o.Clock.Now().Sub(began)
 	if err == nil && r.end > j.plan.dirty {
 		err = c.o.Checkpoints.SetCleaned(j.p, j.log, r.end)
+	}
+	c.recordOutcome(j.log, err)
+	if err := resumeRetention(c.o.Clock.Now()); err != nil {
+		c.failed(j, err)
 	}
 	if err != nil {
 		c.failed(j, err)
@@ -331,17 +360,19 @@ func (c *Cleaner) do(ctx context.Context, cfg Config, j job) bool {
 
 // failed takes the error of a run: some pass, a failed disk is its directory's affair, and what is left is this log's.
 func (c *Cleaner) failed(j job, err error) {
-	var disk *storage.DiskError
 	switch {
-	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded),
-		errors.Is(err, storage.ErrCompactionAborted), errors.Is(err, storage.ErrClosed):
+	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded), errors.Is(err, storage.ErrClosed):
 		c.o.Logger.Debug("a compaction was given up", "partition", j.p.String(), "reason", err)
 		return
-	case errors.Is(err, storage.ErrNoSpace):
-		c.Stats.Failures.Add(1)
-		c.o.Logger.Warn("no room to compact a log: tried again later", "partition", j.p.String(), "err", err)
+	case errors.Is(err, storage.ErrCompactionAborted):
+		c.Stats.Aborts.Add(1)
+		c.o.Logger.Info("compaction aborted; other logs go first", "partition", j.p.String(), "reason", err)
 		return
-	case errors.As(err, &disk):
+	case storage.Transient(err):
+		c.Stats.Failures.Add(1)
+		c.o.Logger.Warn("no disk space or file descriptor to compact a log; retrying later", "partition", j.p.String(), "err", err)
+		return
+	case errors.As(err, new(*storage.DiskError)) && !errors.Is(err, segment.ErrMissing):
 		c.Stats.Failures.Add(1)
 		c.o.Failed(j.p, j.log, err)
 		return
@@ -393,6 +424,7 @@ func (c *Cleaner) setBusy(log *storage.Log, busy bool) {
 func (c *Cleaner) prune(there map[*storage.Log]bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	maps.DeleteFunc(c.mu.setbacks, func(log *storage.Log, _ int) bool { return !there[log] })
 	for log := range c.mu.bad {
 		if !there[log] {
 			delete(c.mu.bad, log)

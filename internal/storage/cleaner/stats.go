@@ -12,6 +12,7 @@ type Stats struct {
 	BytesRead, BytesWritten       atomic.Int64 // while segments were written anew
 	IndexBytesRead                atomic.Int64 // while offset maps were built
 	MessagesRead, MessagesWritten atomic.Int64
+	Aborts                        atomic.Int64 // runs discarded because the log changed
 	UnkeyedDropped                atomic.Int64
 	Running                       atomic.Int64 // gauge: logs being cleaned
 	LastLookMs                    atomic.Int64 // when the cleaner last looked for work

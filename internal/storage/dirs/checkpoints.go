@@ -32,7 +32,7 @@ func offsetFor(name string, l *storage.Log) (offset int64, listed bool) {
 	case checkpoint.RecoveryPointFile:
 		return l.RecoveryPoint(), true
 	case checkpoint.LogStartFile:
-		start := l.LogStart()
+		start := l.StoredLogStart()
 		return start, start > 0
 	}
 	return l.HighWatermark(), true
@@ -67,6 +67,9 @@ func (s *Set) write(d *Dir, name string) error {
 // writeHeld is write by the holder of writeMu; change may change the entries. It looks at every log: who writes on behalf of
 // one asks onDisk first whether there is need to.
 func (s *Set) writeHeld(d *Dir, name string, change func(checkpoint.Offsets)) error {
+	if name == checkpoint.RecoveryPointFile && d.pointsLost {
+		return nil // see restorePoints
+	}
 	offsets := checkpoint.Offsets{}
 	s.mu.Lock()
 	maps.Copy(offsets, d.kept[name])
@@ -165,7 +168,13 @@ func (s *Set) Close(brokerEpoch int64) error {
 }
 
 func (s *Set) closeDir(d *Dir, logs []*storage.Log, brokerEpoch int64, broken bool) error {
-	err := storage.CloseAll(s.o.FS, d.Path, logs, s.o.RecoveryThreads)
+	var err error
+	for _, l := range logs {
+		if d.linked[l.Dir()] { // CloseAll may sync only the directory's own volume
+			err = errors.Join(err, l.Close())
+		}
+	}
+	err = errors.Join(err, storage.CloseAll(s.o.FS, d.Path, logs, s.o.RecoveryThreads))
 	for _, name := range checkpointFiles() {
 		if err == nil {
 			err = s.write(d, name) // closed logs still tell their offsets

@@ -4,10 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"syscall"
 
 	"weir/internal/base/vfs"
-	"weir/internal/storage"
 )
 
 // LockedError means that another process, Weir or Apache Kafka, works in the directory.
@@ -57,20 +55,6 @@ var ErrNoDirectory = errors.New("all log directories are offline")
 
 // ErrExists is returned by Create for a partition that has its log already.
 var ErrExists = errors.New("the log exists already")
-
-// noSpace tells a full disk, which takes no directory offline.
-func noSpace(err error) bool {
-	return errors.Is(err, storage.ErrNoSpace) || errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
-}
-
-// isDiskFailure tells errors that put the directory itself in doubt from those that concern one log.
-func isDiskFailure(err error) bool {
-	if noSpace(err) {
-		return false
-	}
-	var disk *storage.DiskError
-	return errors.As(err, &disk)
-}
 
 func lockError(dir string, err error) error {
 	if errors.Is(err, vfs.ErrLocked) {

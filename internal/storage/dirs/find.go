@@ -6,6 +6,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
@@ -20,8 +21,10 @@ type loading struct {
 	clean bool
 	// session is vfs.FS.Session of the directory now, "" when it is not known; resumed says that the process before died in
 	// the same one. See hintFile.
-	session string
-	resumed bool
+	session    string
+	resumed    bool
+	pointsLost bool        // the recovery point checkpoint is missing or unreadable
+	unflushed  atomic.Bool // a log did not open, or opened with records above its recovery point
 	// Entries of the checkpoint files; read-only once found.
 	recovery, starts, highs checkpoint.Offsets
 	cleaned                 checkpoint.Offsets
@@ -47,7 +50,7 @@ func (s *Set) Find() (slow bool) {
 		g.Go(func() error {
 			l := &loading{set: s, dir: d, progress: progress{started: s.o.Clock.Now()}}
 			if err := l.find(); err != nil {
-				s.Fail(d, err)
+				s.takeOffline(d, err) // whatever the cause: a log that was not listed would be taken for a new one
 				return nil
 			}
 			all[i] = l
@@ -80,10 +83,11 @@ func (l *loading) find() error {
 	}
 	l.readSession()
 	l.resumed = !l.clean && l.intact()
-	l.recovery = l.readOffsets(checkpoint.RecoveryPointFile, "every log is recovered from its start")
-	l.starts = l.readOffsets(checkpoint.LogStartFile, "logs start at their first segment")
-	l.highs = l.readOffsets(checkpoint.HighWatermarkFile, "high watermarks start at the log start")
+	l.recovery, l.pointsLost = l.readOffsets(checkpoint.RecoveryPointFile, "every log is recovered from its start")
+	l.starts, _ = l.readOffsets(checkpoint.LogStartFile, "logs start at their first segment")
+	l.highs, _ = l.readOffsets(checkpoint.HighWatermarkFile, "high watermarks start at the log start")
 	s.writeMu.Lock()
+	d.pointsLost = l.pointsLost
 	d.onDisk = map[string]checkpoint.Offsets{
 		checkpoint.RecoveryPointFile: l.recovery, checkpoint.LogStartFile: l.starts, checkpoint.HighWatermarkFile: l.highs,
 	}
@@ -92,7 +96,7 @@ func (l *loading) find() error {
 		return err
 	}
 	l.queue = slices.Clone(l.found)
-	l.cleaned = l.readOffsets(checkpoint.CleanerOffsetFile, "compaction starts again")
+	l.cleaned, _ = l.readOffsets(checkpoint.CleanerOffsetFile, "compaction starts again")
 	s.mu.Lock()
 	d.cleaned = maps.Clone(l.cleaned)
 	s.mu.Unlock()
@@ -129,8 +133,8 @@ func (l *loading) consumeMarker() error {
 	return fsys.SyncDir(l.dir.Path)
 }
 
-// readOffsets reads a checkpoint; a damaged or missing one costs time, not data.
-func (l *loading) readOffsets(name, consequence string) checkpoint.Offsets {
+// readOffsets reads a checkpoint. A damaged or missing one is empty, and lost.
+func (l *loading) readOffsets(name, consequence string) (offsets checkpoint.Offsets, lost bool) {
 	o, err := checkpoint.ReadOffsets(l.set.o.FS, filepath.Join(l.dir.Path, name))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		l.set.log.Warn("checkpoint cannot be read: "+consequence, "dir", l.dir.Path, "err", err)
@@ -138,7 +142,7 @@ func (l *loading) readOffsets(name, consequence string) checkpoint.Offsets {
 	if o == nil {
 		o = checkpoint.Offsets{}
 	}
-	return o
+	return o, err != nil
 }
 
 // scan lists what stands in the directory. Nothing that is not known to be a log is touched.
@@ -148,8 +152,10 @@ func (l *loading) scan() error {
 	if err != nil {
 		return err
 	}
+	l.dir.linked = map[string]bool{}
 	for _, e := range list {
-		if !e.IsDir() || e.Name() == metadataLogDir || e.Name() == "remote-log-index-cache" {
+		link := e.Type()&fs.ModeSymlink != 0
+		if !e.IsDir() && !link || e.Name() == metadataLogDir || e.Name() == "remote-log-index-cache" {
 			continue
 		}
 		path := filepath.Join(l.dir.Path, e.Name())
@@ -165,6 +171,9 @@ func (l *loading) scan() error {
 		case storage.Stray:
 			s.log.Warn("keeping a stray log; remove it by hand when it is not wanted", "dir", path)
 		default:
+			if link {
+				l.dir.linked[path] = true
+			}
 			l.found = append(l.found, found{p, kind, path})
 		}
 	}

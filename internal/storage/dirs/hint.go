@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 
 	"weir/internal/base/vfs"
+	"weir/internal/storage"
 )
 
 // hintFile holds the session (vfs.FS.Session) in which all logs of the directory were loaded and since when every write to
@@ -55,8 +56,8 @@ func (l *loading) leaveHint() error {
 	if err == nil {
 		err = vfs.CommitStaged(l.set.o.FS, path)
 	}
-	if noSpace(err) {
-		l.set.log.Warn("no room for the hint of a faster recovery", "dir", l.dir.Path, "err", err)
+	if storage.Transient(err) {
+		l.set.log.Warn("cannot write the hint for a faster recovery", "dir", l.dir.Path, "err", err)
 		return l.set.removeHint(l.dir)
 	}
 	return err

@@ -91,6 +91,9 @@ func (l *loading) openAll(ctx context.Context) error {
 	s.mu.Lock()
 	l.complete = true
 	s.mu.Unlock()
+	if err := l.restorePoints(); err != nil {
+		return err
+	}
 	if err := s.tidyCleaned(d); err != nil {
 		return err
 	}
@@ -167,9 +170,13 @@ func (l *loading) open(f found) error {
 		o.Cleaned = l.cleaned[f.p]
 	}
 	o.Progress = l.recovered
-	log, err := storage.Open(o)
-	if isDiskFailure(err) {
+	o.CheckpointLost, o.MaybeTiered = l.pointsLost, true
+	log, err := l.openLog(o)
+	if storage.DiskFailed(err) {
 		return err
+	}
+	if err != nil || log.RecoveryPoint() < log.LogEnd() {
+		l.unflushed.Store(true)
 	}
 	if err == nil {
 		if high, ok := l.highs[f.p]; ok {
@@ -187,7 +194,40 @@ func (l *loading) open(f found) error {
 		s.mu.Unlock()
 	}
 	l.count()
+	if err == nil && log.LogStart() < o.LogStart { // after a crash the rejected entry would be believed
+		if err := s.write(l.dir, checkpoint.LogStartFile); !storage.Transient(err) {
+			return err
+		}
+	}
 	return nil
+}
+
+// openLog opens a log whose directory may be a symbolic link.
+func (l *loading) openLog(o storage.Options) (*storage.Log, error) {
+	if l.dir.linked[o.Dir] {
+		if _, err := o.FS.ReadDir(o.Dir); err != nil {
+			return nil, fmt.Errorf("cannot follow the symbolic link: %w", err)
+		}
+		o.Intact = false // the session hint covers only the log directory's own volume
+	}
+	return storage.Open(o)
+}
+
+// restorePoints writes the recovery point checkpoint if it was lost. The file lets recovery cut a log at a gap above its
+// entry, so it stays absent until every log that may have gaps is flushed.
+func (l *loading) restorePoints() error {
+	if !l.pointsLost {
+		return nil
+	}
+	s, d := l.set, l.dir
+	if l.unflushed.Load() {
+		s.log.Warn("not writing the recovery point checkpoint until a start can open and flush every log", "dir", d.Path)
+		return nil
+	}
+	s.writeMu.Lock()
+	d.pointsLost = false
+	s.writeMu.Unlock()
+	return s.write(d, checkpoint.RecoveryPointFile)
 }
 
 // enter puts a loaded log into the registry. A topic's partition may be found in two directories when the node died

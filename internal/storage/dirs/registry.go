@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/base/vfs"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
@@ -151,7 +152,7 @@ func (s *Set) createIn(candidates []*Dir, p checkpoint.TopicPartition, topicID u
 				return &entry{log, d}, nil
 			}
 		}
-		if !isDiskFailure(err) {
+		if !storage.DiskFailed(err) {
 			break
 		}
 		s.Fail(d, err)
@@ -397,6 +398,9 @@ func (s *Set) remove(d doomed) {
 	}
 	switch {
 	case errors.Is(err, storage.ErrClosed): // its directory failed meanwhile
+	case storage.Transient(err):
+		s.log.Warn("cannot delete a log; retrying", "dir", d.path, "err", err)
+		s.doom(doomed{path: d.path, dir: d.dir, due: s.o.Clock.Now().Add(10 * time.Second)})
 	case err != nil:
 		s.Fail(d.dir, fmt.Errorf("deleting %s: %w", d.path, err))
 	default:
@@ -406,7 +410,7 @@ func (s *Set) remove(d doomed) {
 
 // judge takes the directory offline when err says so, and returns err.
 func (s *Set) judge(d *Dir, err error) error {
-	if isDiskFailure(err) {
+	if storage.DiskFailed(err) {
 		s.Fail(d, err)
 	}
 	return err
@@ -416,7 +420,7 @@ func (s *Set) judge(d *Dir, err error) error {
 // failed, and tells whether it did say so. The caller must not be inside a call of a log.
 func (s *Set) Report(err error) bool {
 	var disk *storage.DiskError
-	if !errors.As(err, &disk) || noSpace(err) {
+	if !errors.As(err, &disk) || !storage.DiskFailed(err) {
 		return false
 	}
 	d := s.byPath(filepath.Dir(disk.Dir))
@@ -427,18 +431,27 @@ func (s *Set) Report(err error) bool {
 	return true
 }
 
-// Fail takes a directory offline after a failed disk operation. The first call counts; a full disk never does.
+// Fail takes a directory offline after a failed disk operation. The first call counts; a shortage of space or
+// file descriptors never does.
 func (s *Set) Fail(d *Dir, err error) {
-	if noSpace(err) {
+	switch {
+	case !storage.Transient(err):
+		s.takeOffline(d, err)
+	case vfs.OutOfDescriptors(err):
+		s.log.Warn("out of file descriptors; raise the limit (ulimit -n)", "dir", d.Path, "err", err)
+	default:
 		s.log.Warn("disk is full", "dir", d.Path, "err", err)
-		return
 	}
+}
+
+func (s *Set) takeOffline(d *Dir, err error) {
 	s.mu.Lock()
 	if d.failed != nil {
 		s.mu.Unlock()
 		return
 	}
 	d.failed = err
+	s.checkFatalLocked(d)
 	var logs []*storage.Log
 	for _, m := range []map[checkpoint.TopicPartition]*entry{s.current, s.future} {
 		for p, e := range m {

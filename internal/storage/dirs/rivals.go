@@ -73,7 +73,7 @@ func (s *Set) serveRival(f Failure) error {
 // reopen opens a rival again, which enter has closed.
 func (s *Set) reopen(f Failure) error {
 	o := s.logOptions(f.Partition, f.Dir, f.Path)
-	o.HadCleanShutdown = true
+	o.HadCleanShutdown, o.MaybeTiered = true, true
 	s.mu.Lock()
 	o.RecoveryPoint = f.Dir.kept[checkpoint.RecoveryPointFile][f.Partition]
 	o.LogStart = f.Dir.kept[checkpoint.LogStartFile][f.Partition]

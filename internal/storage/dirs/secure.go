@@ -38,7 +38,7 @@ func (s *Set) Secure() {
 			}
 		}
 		err := s.judge(d, storage.SecureAll(s.o.FS, d.Path, unsure))
-		full := noSpace(err)
+		full := storage.Transient(err)
 		s.mu.Lock()
 		if full {
 			s.fresh = append(s.fresh, made[d]...)
@@ -48,7 +48,7 @@ func (s *Set) Secure() {
 		d.unsure = full
 		s.mu.Unlock()
 		if full && !told {
-			s.log.Warn("disk is full: new logs are not sure yet to survive a power cut", "dir", d.Path, "err", err)
+			s.log.Warn("new logs are not yet durable; retrying", "dir", d.Path, "err", err)
 		}
 	}
 }

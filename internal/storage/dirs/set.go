@@ -59,6 +59,11 @@ type Dir struct {
 	kept map[string]checkpoint.Offsets // by file name
 	// onDisk is what the checkpoint files say, by file name. Guarded by Set.writeMu once Find has returned.
 	onDisk map[string]checkpoint.Offsets
+	// pointsLost means that the recovery point checkpoint was missing or unreadable and must not be replaced yet; see
+	// restorePoints. Guarded by Set.writeMu.
+	pointsLost bool
+	// linked holds the paths of logs that are symbolic links, perhaps to another volume. Fixed once Find has returned.
+	linked map[string]bool
 	// cleaned is what cleaner-offset-checkpoint says. Guarded by Set.mu once Find has returned.
 	cleaned checkpoint.Offsets
 }
@@ -70,6 +75,7 @@ type Set struct {
 	clusterID string
 	dirs      []*Dir // log.dirs in their order, then a metadata directory of its own; fixed after Open
 	metadata  *Dir
+	fatal     chan error // holds the first failure that the node cannot survive
 
 	// writeMu serializes the writers of checkpoint files and is held over their writes. Order: the locks of a log (a
 	// truncation lowers the recovery point), writeMu, mu. With writeMu or mu held only lock-free methods of logs are used.
@@ -118,6 +124,7 @@ func Open(o Options) (*Set, error) {
 		creating: map[slot]*Dir{}, loading: map[checkpoint.TopicPartition]int{},
 	}
 	s.created.L = &s.mu
+	s.fatal = make(chan error, 1)
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}

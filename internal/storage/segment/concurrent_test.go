@@ -153,15 +153,16 @@ func TestReadersBesideTruncation(t *testing.T) {
 	wg.Wait()
 }
 
-// A sync that fails leaves the segment dirty, and the next Flush tries again.
+// A Flush that cannot open a file leaves the segment dirty, and the next one tries again. A failed fsync is final.
 func TestFlushFails(t *testing.T) {
 	for _, path := range []string{"*.log", "*.index", "*.timeindex"} {
 		mem := newFS(t)
 		f := errfs.Wrap(mem)
 		s := create(t, options(f, 0))
 		all := slices.Concat(fill(t, s, 20)...)
-		f.Set(errfs.Rule{Op: errfs.Sync, Path: path, Count: 1, Err: syscall.EIO})
-		if err := s.Flush(); !errors.Is(err, syscall.EIO) || !s.Dirty() {
+		must(t, errors.Join(s.WriteOut(), s.CloseHandles()))
+		f.Set(errfs.Rule{Op: errfs.Open, Path: path, Count: 1, Err: syscall.EMFILE})
+		if err := s.Flush(); !errors.Is(err, syscall.EMFILE) || !s.Dirty() {
 			t.Errorf("%s: Flush = %v, dirty %v", path, err, s.Dirty())
 		}
 		must(t, s.Flush())
@@ -172,6 +173,13 @@ func TestFlushFails(t *testing.T) {
 		}
 		if len(file(t, dead, 0, ExtIndex)) == 0 || len(file(t, dead, 0, ExtTimeIndex)) == 0 {
 			t.Errorf("%s: an index is not sure", path)
+		}
+		s = create(t, options(f, 1000))
+		f.Set(errfs.Rule{Op: errfs.Sync, Path: path, Count: 1, Err: syscall.EIO})
+		for range 2 {
+			if err := s.Flush(); !errors.Is(err, syscall.EIO) || !s.Dirty() {
+				t.Errorf("%s: Flush after a failed fsync = %v, dirty %v", path, err, s.Dirty())
+			}
 		}
 	}
 }

@@ -1,6 +1,16 @@
 package segment
 
-import "fmt"
+import (
+	"errors"
+	"fmt"
+)
+
+// ErrWriteback marks a failed fsync. Linux reports the failure once and may drop the pages, so a later fsync that
+// succeeds proves nothing, whatever the errno was.
+var ErrWriteback = errors.New("written data may not have reached the disk")
+
+// ErrMissing marks a segment file that something other than this process removed.
+var ErrMissing = errors.New("segment file is missing")
 
 // CorruptError is a batch that cannot be one. From Batches, Position or Read it means that the log file is damaged
 // below its size; from Recover it is the reason of a cut.

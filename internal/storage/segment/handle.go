@@ -2,6 +2,7 @@ package segment
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -19,7 +20,10 @@ type handle struct {
 	// shared is the open file, of which the handle owns one reference; nil when it is not open.
 	shared atomic.Pointer[vfs.Shared]
 	// dirty: written to since the last sync. Kept while the file is closed.
+	// It is set after the write: a concurrent sync could otherwise clear it without covering that write.
 	dirty atomic.Bool
+	// syncErr is the first failed fsync, which every later sync returns.
+	syncErr atomic.Pointer[error]
 
 	dir *Dir
 
@@ -48,7 +52,11 @@ func (h *handle) at(f func(path string) error) error {
 func (h *handle) atLocked(f func(path string) error) error {
 	h.dir.mu.RLock()
 	defer h.dir.mu.RUnlock()
-	return f(filepath.Join(h.dir.path, h.name+h.suffix))
+	err := f(filepath.Join(h.dir.path, h.name+h.suffix))
+	if errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%w: %w", ErrMissing, err)
+	}
+	return err
 }
 
 // stat looks at the file by its name.
@@ -179,7 +187,7 @@ func (h *handle) writeAt(p []byte, off int64, create bool) error {
 		return err
 	}
 	defer f.Release()
-	h.dirty.Store(true)
+	defer h.dirty.Store(true)
 	_, err = f.File().WriteAt(p, off)
 	return err
 }
@@ -191,18 +199,26 @@ func (h *handle) truncate(size int64) error {
 		return err
 	}
 	defer f.Release()
-	h.dirty.Store(true)
+	defer h.dirty.Store(true)
 	return f.File().Truncate(size)
 }
 
 // sync makes what was written before the call survive a power cut, if anything was.
 func (h *handle) sync() error {
+	if failed := h.syncErr.Load(); failed != nil {
+		return *failed
+	}
 	if !h.dirty.Swap(false) {
 		return nil
 	}
 	f, err := h.acquire(false)
 	if err == nil {
 		err = errors.Join(f.File().Sync(), f.Release())
+		if err != nil && h.suffixNow() != SuffixCleaned { // the cleaner discards its output after any error
+			failed := fmt.Errorf("%w: %w", ErrWriteback, err)
+			h.syncErr.Store(&failed)
+			err = failed
+		}
 	}
 	if err != nil {
 		h.dirty.Store(true)

@@ -128,6 +128,37 @@ func (s *Segment) Read(offset int64, maxBytes, maxPos int64, minOne bool) (ReadR
 	return ReadResult{Region: vfs.Region{File: f, Off: p.Pos, N: n}, First: p}, true, nil
 }
 
+// OffsetAfter returns one more than the last offset of the batches that begin before position end.
+func (s *Segment) OffsetAfter(end int64) (int64, error) {
+	v, err := s.offsets.load()
+	if err != nil {
+		return 0, err
+	}
+	_, from, err := s.offsets.upTo(v, end-1, byValue)
+	if err != nil {
+		return 0, err
+	}
+	f, err := s.log.acquire(false)
+	if err != nil {
+		return 0, err
+	}
+	defer f.Release()
+	w := newWindow(s, f)
+	defer w.free()
+	next, size := s.base, s.size.Load()
+	if err := w.lead(from, size); err != nil {
+		return 0, err
+	}
+	for pos := from.value; pos < end; {
+		h, ok, err := w.header(pos, size)
+		if err != nil || !ok {
+			return next, err
+		}
+		next, pos = h.LastOffset+1, h.End()
+	}
+	return next, nil
+}
+
 // Region gives n bytes from position pos on, clipped to Size; the caller releases it.
 func (s *Segment) Region(pos, n int64) (vfs.Region, error) {
 	f, err := s.log.acquire(false)

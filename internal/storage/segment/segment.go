@@ -86,7 +86,7 @@ func Create(o Options) (*Segment, error) {
 		return nil, err
 	}
 	fail := func(err error) (*Segment, error) {
-		return nil, errors.Join(err, s.CloseHandles())
+		return nil, errors.Join(err, s.Delete()) // the next start would take a leftover for the active segment
 	}
 	if err := s.offsets.create(); err != nil {
 		return fail(err)

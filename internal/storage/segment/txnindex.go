@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"sort"
 	"sync"
 	"sync/atomic"
 
@@ -74,7 +75,10 @@ func (x *txnIndex) load() (int64, error) {
 }
 
 // each calls visit for every entry in order, with its position, until it returns false.
-func (x *txnIndex) each(visit func(t AbortedTxn, pos int64) bool) error {
+func (x *txnIndex) each(visit func(t AbortedTxn, pos int64) bool) error { return x.eachFrom(0, visit) }
+
+// eachFrom is each, but may skip entries whose marker lies below offset.
+func (x *txnIndex) eachFrom(offset int64, visit func(t AbortedTxn, pos int64) bool) error {
 	n, err := x.load()
 	if err != nil || n == 0 {
 		return err
@@ -87,7 +91,16 @@ func (x *txnIndex) each(visit func(t AbortedTxn, pos int64) bool) error {
 	p := x.h.seg.buffers.getSmall()
 	defer x.h.seg.buffers.putSmall(p)
 	block := int64(len(*p) / txnLen * txnLen)
-	for pos := int64(0); pos < n; pos += block {
+	first := 0
+	if offset > x.h.seg.base {
+		// Find the first block whose successor begins at or above offset. The scan reports read errors.
+		first = sort.Search(int((n-1)/block), func(i int) bool {
+			_, err := f.File().ReadAt((*p)[:txnLen], int64(i+1)*block)
+			t, _ := decodeTxn(*p)
+			return err != nil || t.LastOffset >= offset
+		})
+	}
+	for pos := int64(first) * block; pos < n; pos += block {
 		b := (*p)[:min(block, n-pos)]
 		if _, err := (vfs.Region{File: f, Off: pos, N: int64(len(b))}).ReadAt(b, 0); err != nil {
 			if x.size.Load() < pos+int64(len(b)) {
@@ -137,10 +150,16 @@ func (s *Segment) AppendAborted(t AbortedTxn) error {
 	return nil
 }
 
+// HasAborted reports whether the transaction index has any entry.
+func (s *Segment) HasAborted() (bool, error) {
+	n, err := s.txns.load()
+	return n > 0, err
+}
+
 // Aborted lists the aborted transactions that overlap the offsets from (inclusive) to upTo (exclusive). complete says
 // that no later segment can hold more of them.
 func (s *Segment) Aborted(from, upTo int64) (txns []AbortedTxn, complete bool, err error) {
-	err = s.txns.each(func(t AbortedTxn, _ int64) bool {
+	err = s.txns.eachFrom(from, func(t AbortedTxn, _ int64) bool {
 		if t.LastOffset >= from && t.FirstOffset < upTo {
 			txns = append(txns, t)
 		}
