@@ -38,6 +38,7 @@ func (m *Manager) Apply(img *image.Image, d *image.Delta) {
 			m.drop(key{t.ID, p}, "its topic was deleted")
 		}
 	}
+	m.applyTiering(img, d)
 	var changed []placement
 	for _, id := range d.ChangedTopics() {
 		if t, ok := img.TopicByID(id); ok {
@@ -269,6 +270,9 @@ func (m *Manager) open(img *image.Image, p *placement, c *config.Topic) (*partit
 	if m.o.Dirs.Loading(name) {
 		return nil, ErrRecovering
 	}
+	if err := m.checkServable(img, p); err != nil {
+		return nil, err
+	}
 	known := p.part.Directory(m.o.NodeID)
 	there := m.hasDir(known)
 	want := known
@@ -291,7 +295,8 @@ func (m *Manager) open(img *image.Image, p *placement, c *config.Topic) (*partit
 		return nil, err
 	}
 	log.SetConfig(c)
-	if known != dir.ID {
+	log.ConfirmLocal()
+	if known != dir.ID || errors.Is(m.offlineCause(k), errTiered) { // an assignment to LOST may still be in flight
 		m.assign(k, dir.ID)
 	}
 	r := partition.New(partition.Options{
@@ -324,7 +329,11 @@ func (m *Manager) hasDir(id uuid.UUID) bool {
 
 // offline records why there is no replica to use.
 func (m *Manager) offline(k key, topic string, err error) {
-	if !errors.Is(err, ErrRecovering) {
+	retry := storage.Transient(err)
+	if retry {
+		m.retryOpen.Store(true)
+	}
+	if repeated := retry && storage.Transient(m.offlineCause(k)); !repeated && !errors.Is(err, ErrRecovering) {
 		m.o.Logger.Error("replica is offline", "topic", topic, "partition", k.partition, "err", err)
 	}
 	m.mu.Lock()

@@ -32,10 +32,13 @@ const throttledPause = 50 * time.Millisecond
 
 // Move starts to move a replica into dir, or back: naming the present directory
 // cancels a move. For a partition that is not here yet it notes where to create
-// it. Errors are Kafka's: LOG_DIR_NOT_FOUND, KAFKA_STORAGE_ERROR, and
+// it. Errors are Kafka's: LOG_DIR_NOT_FOUND, KAFKA_STORAGE_ERROR, INVALID_TOPIC_EXCEPTION for a name that is too long, and
 // INVALID_REPLICA_ASSIGNMENT for a cordoned directory.
 func (m *Manager) Move(topic string, p int32, dir string) error {
 	name := checkpoint.TopicPartition{Topic: topic, Partition: p}
+	if !storage.FutureNameFits(topic, p) {
+		return kerr.InvalidTopicException
+	}
 	d := m.o.Dirs.ByPath(dir)
 	if d == nil {
 		return kerr.LogDirNotFound

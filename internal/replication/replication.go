@@ -163,8 +163,9 @@ type Manager struct {
 	effective atomic.Pointer[config.Effective]
 	fullAt    atomic.Int64 // ms: when a full disk was told of last
 
-	applying sync.Mutex  // held while replicas are made what the image says
-	joined   atomic.Bool // the replicas follow the image, see join
+	applying  sync.Mutex  // held while replicas are made what the image says
+	retryOpen atomic.Bool // a log could not be created for lack of space or descriptors
+	joined    atomic.Bool // the replicas follow the image, see join
 }
 
 type key struct {
@@ -283,13 +284,14 @@ func (m *Manager) TopicDefaults() *config.Topic {
 	return c
 }
 
-// topicConfig resolves a topic's configuration. A stored override that does not
-// parse was written by another version: the topic then runs on the defaults.
+// topicConfig resolves a topic's stored configuration and logs what had to be skipped.
 func (m *Manager) topicConfig(img *image.Image, topic string) *config.Topic {
-	c, err := m.effective.Load().Topic(img.Configs(image.ResourceTopic, topic))
-	if err != nil {
-		m.o.Logger.Error("a stored topic configuration is not valid: using the defaults", "topic", topic, "err", err)
-		return m.TopicDefaults()
+	c, skipped := m.effective.Load().StoredTopic(img.Configs(image.ResourceTopic, topic))
+	for _, w := range skipped {
+		m.o.Logger.Warn("ignoring a stored setting", "topic", topic, "key", w.Key, "reason", w.Message)
+	}
+	if c.CleanupSuspended {
+		m.o.Logger.Error("retention and compaction are suspended until the ignored setting is corrected", "topic", topic)
 	}
 	return c
 }

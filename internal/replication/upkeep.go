@@ -80,6 +80,7 @@ func (m *Manager) duties(now time.Time) []duty {
 func (m *Manager) Tick(now time.Time) {
 	m.Each(func(r *partition.Replica) { m.report(r, r.Log().Tick(now)) })
 	m.o.Dirs.Tick(now)
+	m.retryOpens()
 }
 
 // Retain deletes segments by age, size and log start offset.
@@ -107,25 +108,30 @@ const fullEvery = 10 * time.Second
 func (m *Manager) full(r *partition.Replica, err error) {
 	now, last := clock.Millis(m.o.Clock.Now()), m.fullAt.Load()
 	if now-last >= fullEvery.Milliseconds() && m.fullAt.CompareAndSwap(last, now) {
-		m.o.Logger.Error("disk is full: produce is refused until there is room, reads and deletions go on",
-			"topic", r.Topic(), "partition", r.ID(), "err", err)
+		msg := "disk is full: produce is refused until there is room, reads and deletions go on"
+		if !errors.Is(err, storage.ErrNoSpace) {
+			msg = "out of file descriptors: requests that open a file fail; raise the limit (ulimit -n)"
+		}
+		m.o.Logger.Error(msg, "topic", r.Topic(), "partition", r.ID(), "err", err)
 	}
 }
 
-// report takes an error of a log: a full disk is waited out, another disk error
-// takes the directory offline, a corrupt file its partition.
+// report takes an error of a log: a shortage of space or descriptors is waited out, a failed disk
+// takes the directory offline, a corrupt or missing file its partition.
 func (m *Manager) report(r *partition.Replica, err error) {
 	var disk *storage.DiskError
 	var corrupt *storage.CorruptError
 	switch {
 	case err == nil || errors.Is(err, storage.ErrClosed):
-	case errors.Is(err, storage.ErrNoSpace):
+	case storage.Transient(err):
 		m.full(r, err)
 	case errors.As(err, &corrupt):
 		m.fail(r, err)
-	case errors.As(err, &disk):
+	case storage.DiskFailed(err):
 		m.fail(r, err)
 		m.o.Dirs.Report(err)
+	case errors.As(err, &disk):
+		m.withdraw(r, err)
 	default:
 		m.o.Logger.Error("log upkeep failed", "topic", r.Topic(), "partition", r.ID(), "err", err)
 	}

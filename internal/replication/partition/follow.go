@@ -29,7 +29,8 @@ type FollowerAppend struct {
 // *EpochError when the replica's role has changed.
 func (r *Replica) StartFollowing(leaderEpoch int32) (Place, error) {
 	return r.following(leaderEpoch, func(log *storage.Log) error {
-		if _, ok := log.LatestEpoch(); ok {
+		// A high watermark at the log start is what a missing checkpoint leaves: it does not show that records are uncommitted.
+		if _, ok := log.LatestEpoch(); ok || log.HighWatermark() == log.LogStart() {
 			return nil
 		}
 		_, err := log.Truncate(log.HighWatermark())
@@ -145,7 +146,7 @@ func (r *Replica) TruncateToLeader(leaderEpoch int32, end storage.EpochEnd) (at 
 				to = min(to, end.EndOffset)
 			}
 		}
-		_, err := log.Truncate(max(to, 0))
+		_, err := log.Truncate(to)
 		return err
 	})
 }

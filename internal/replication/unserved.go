@@ -1,0 +1,101 @@
+package replication
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"weir/internal/config"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/uuid"
+	"weir/internal/replication/partition"
+	"weir/internal/storage"
+)
+
+// Replicas that are offline although their log directory works. Assigning one to the LOST directory (KIP-858) makes the
+// controller move its leadership and list it as offline.
+
+var (
+	errTiered = errors.New("the topic uses tiered storage (remote.storage.enable), which Weir does not serve: " +
+		"the replica is left untouched; reassign it to an Apache Kafka broker")
+	errWithdrawn = errors.New("offline until the broker restarts")
+)
+
+func tiered(img *image.Image, topic string) bool {
+	return config.Tiered(img.Configs(image.ResourceTopic, topic))
+}
+
+// offlineCause returns why a replica is offline, or nil.
+func (m *Manager) offlineCause(k key) error {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	if e := m.replicas[k]; e != nil && e.offline != nil {
+		return e.offline.Err
+	}
+	return nil
+}
+
+// checkServable returns why a replica must not be opened, or nil.
+func (m *Manager) checkServable(img *image.Image, p *placement) error {
+	if err := m.offlineCause(p.key()); errors.Is(err, errWithdrawn) {
+		return err
+	}
+	if !tiered(img, p.topic.Name) {
+		return nil
+	}
+	if p.part.Directory(m.o.NodeID) != uuid.DirLost {
+		m.assign(p.key(), uuid.DirLost)
+	}
+	return errTiered
+}
+
+// applyTiering stops the replicas of topics that have turned tiered storage on, and resumes those that have turned it off.
+func (m *Manager) applyTiering(img *image.Image, d *image.Delta) {
+	for _, res := range d.ChangedConfigs() {
+		t, ok := img.Topic(res.Name)
+		if !ok || res.Type != image.ResourceTopic {
+			continue
+		}
+		on := tiered(img, t.Name)
+		var resumed []placement
+		for id, part := range t.Partitions() {
+			if r, err := m.Replica(t.ID, id); on && err == nil {
+				m.fail(r, errTiered)
+				r.Log().AbortCompaction()
+				m.assign(key{t.ID, id}, uuid.DirLost)
+			} else if !on && errors.Is(err, errTiered) {
+				resumed = append(resumed, placement{topic: t, id: id, part: part})
+			}
+		}
+		if len(resumed) > 0 {
+			m.placeAll(img, resumed)
+		}
+	}
+}
+
+// withdraw takes a replica with an unusable log offline, and gives up its leadership if another one is in sync.
+func (m *Manager) withdraw(r *partition.Replica, err error) {
+	m.fail(r, fmt.Errorf("%w; %w", err, errWithdrawn))
+	p := m.image.Load().Partition(image.PartitionID{Topic: r.TopicID(), Partition: r.ID()})
+	if p != nil && slices.ContainsFunc(p.ISR, func(id int32) bool { return id != m.o.NodeID }) {
+		m.assign(key{r.TopicID(), r.ID()}, uuid.DirLost)
+	}
+}
+
+// retryOpens creates the logs for which there was no disk space or file descriptor.
+func (m *Manager) retryOpens() {
+	if !m.retryOpen.Swap(false) {
+		return
+	}
+	m.applying.Lock()
+	defer m.applying.Unlock()
+	img := m.image.Load()
+	var list []placement
+	for id, part := range img.PartitionsOn(m.o.NodeID) {
+		if t, ok := img.TopicByID(id.Topic); ok && storage.Transient(m.offlineCause(key{id.Topic, id.Partition})) {
+			list = append(list, placement{topic: t, id: id.Partition, part: part})
+		}
+	}
+	m.placeAll(img, list)
+	m.fetchers.apply()
+}
