@@ -27,6 +27,9 @@ type Options struct {
 	Members   Members
 	Rand      Rand
 	NowMs     int64
+	// Committed is a position that this replica once saw committed. If its log has lost it, the replica still
+	// votes for no log without it, its own included.
+	Committed Position
 }
 
 // Core is one replica. It is not safe for concurrent use.
@@ -37,10 +40,11 @@ type Core struct {
 	rand      Rand
 	now       int64
 
-	log     Outline
-	members Members
-	set     VoterSet // in force
-	version int16    // kraft.version in force
+	log       Outline
+	committed Position // Options.Committed, until the log has caught up with a leader
+	members   Members
+	set       VoterSet // in force
+	version   int16    // kraft.version in force
 
 	role   Role
 	state  QuorumState
@@ -110,7 +114,7 @@ type waiting struct {
 // event, starts it.
 func New(o Options) *Core {
 	c := &Core{self: o.Self, endpoints: o.Endpoints, t: o.Timeouts, rand: o.Rand, now: o.NowMs,
-		log: o.Log, members: o.Members, hw: -1, told: LeaderAndEpoch{ID: None, Epoch: -1},
+		log: o.Log, committed: o.Committed, members: o.Members, hw: -1, told: LeaderAndEpoch{ID: None, Epoch: -1},
 		sent: map[uint64]sent{}, state: QuorumState{Leader: None, Voted: Replica{ID: None}}}
 	c.log.check()
 	if c.log.Snapshot != nil { // a snapshot holds only what was committed
@@ -167,6 +171,9 @@ func (c *Core) Log() Outline { return c.log }
 
 // HighWatermark is the offset below which all is committed, -1 while unknown.
 func (c *Core) HighWatermark() int64 { return c.hw }
+
+// Incomplete reports whether the log lacks records that this replica once saw committed.
+func (c *Core) Incomplete() bool { return c.log.last().Compare(c.committed) < 0 }
 
 // Voters is the voter set in force and the kraft.version.
 func (c *Core) Voters() (VoterSet, int16) { return c.set, c.version }

@@ -72,6 +72,9 @@ func (c *Core) openBallots() {
 		b := ballot{voter: v.Replica}
 		if v.is(c.self) {
 			b.answer = granted
+			if c.Incomplete() {
+				b.answer = rejected
+			}
 		}
 		c.ballots = append(c.ballots, b)
 	}
@@ -182,6 +185,9 @@ func (c *Core) voteRequest(ref uint64, q VoteRequest) {
 
 // grants is the rule of KIP-595 and KIP-996.
 func (c *Core) grants(q VoteRequest) bool {
+	if q.Last.Compare(c.committed) < 0 {
+		return false
+	}
 	upToDate := q.Last.Compare(c.log.last()) >= 0
 	if q.PreVote {
 		switch c.role {

@@ -97,6 +97,9 @@ func (c *Core) diverge(d Position) {
 // reaches. It never goes back.
 func (c *Core) followHighWatermark() {
 	c.hw = max(c.hw, min(c.fetch.hw, c.log.End))
+	if c.Incomplete() && c.log.lastEpoch() == c.state.Epoch && c.hw > 0 && c.hw == c.fetch.hw {
+		c.committed = Position{} // it was of a history that the operator has removed
+	}
 }
 
 func (c *Core) installing(failed bool) {

@@ -16,18 +16,20 @@ import (
 
 // quorum is three nodes in one goroutine, on disks that can lose power.
 type quorum struct {
-	t     *testing.T
-	clock *clock.Manual
-	nodes map[int32]*member
-	dice  *rng.Source
-	queue []func()
-	cut   map[int32]bool // isolated
+	t       *testing.T
+	clock   *clock.Manual
+	nodes   map[int32]*member
+	dice    *rng.Source
+	queue   []func()
+	cut     map[int32]bool // isolated
+	mayStop bool
 }
 
 type member struct {
 	*testNode
-	disk *memfs.FS
-	down bool
+	disk    *memfs.FS
+	down    bool
+	stopped error // why Poll failed, if the quorum allows that
 }
 
 // wire is one node's Transport.
@@ -119,9 +121,12 @@ func (q *quorum) run(ms int) {
 		for _, f := range calls {
 			f()
 		}
-		for id := int32(1); id <= 3; id++ {
+		for id := int32(1); int(id) <= len(q.nodes); id++ {
 			if m := q.nodes[id]; !m.down {
-				m.poll()
+				if _, m.stopped = m.Poll(); m.stopped != nil && !q.mayStop {
+					q.t.Fatal(m.stopped)
+				}
+				m.down = m.stopped != nil
 			}
 		}
 		q.clock.Advance(time.Millisecond)

@@ -10,6 +10,7 @@
 // # On disk
 //
 //	<dir>/bootstrap.checkpoint                     records for the very first start
+//	<dir>/.weir-committed                          a hint: the last batch seen committed
 //	<dir>/__cluster_metadata-0/
 //	    partition.metadata                         topic id 00…01
 //	    quorum-state                               epoch, leader, vote; fsynced before use

@@ -121,6 +121,12 @@ func (l *Log) finishInstall() (bool, error) {
 		l.install = nil
 		return true, l.step(kraft.Installing{Failed: true})
 	}
+	if err := l.checkLineage(in); err != nil {
+		l.mu.Lock()
+		defer l.release()
+		l.install = nil
+		return false, errors.Join(err, l.o.FS.Remove(l.partPath(in.id)))
+	}
 	if err := l.o.FS.Rename(l.partPath(in.id), l.path(in.id)); err != nil {
 		return false, err
 	}
@@ -136,6 +142,7 @@ func (l *Log) finishInstall() (bool, error) {
 // adopt makes a snapshot that is durable the beginning of the log; mu is held.
 func (l *Log) adopt(id kraft.Position, head snapshotHead) error {
 	l.addSnapshot(id)
+	l.history.confirmed = true
 	last, _ := l.store.LatestEpoch()
 	end := kraft.Position{Offset: l.store.LogEnd(), Epoch: last}
 	if end.Offset < id.Offset || end.Compare(id) < 0 {

@@ -132,6 +132,7 @@ type Log struct {
 	nextRef   uint64
 	outbox    []func() // calls out, made by unlock
 	install   *install
+	history   history
 	stall     *stall    // nil unless the disk is full; see there
 	retryAt   time.Time // when the leader is asked again for what found no space; zero: all did
 	// retryInstall: it is a snapshot that found none.
@@ -142,12 +143,14 @@ type Log struct {
 	hw, end atomic.Int64
 
 	// Of the goroutine that polls.
-	started   bool
-	delivered int64           // listeners were told everything below
-	load      *kraft.Position // snapshot to be told to listeners first
-	cleanAt   time.Time
-	fullAt    time.Time // when the disk was found full in this Poll; zero: it was not
-	buf       batch.Buffers
+	started    bool
+	delivered  int64           // listeners were told everything below
+	load       *kraft.Position // snapshot to be told to listeners first
+	cleanAt    time.Time
+	fullAt     time.Time // when the disk was found full in this Poll; zero: it was not
+	buf        batch.Buffers
+	hint       committedHint // of the last batch delivered
+	hintFailed bool          // its last write failed
 }
 
 // Register adds a listener. It is called before the first Poll.

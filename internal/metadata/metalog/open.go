@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"iter"
 	"math"
 	"path/filepath"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"weir/internal/base/vfs"
 	"weir/internal/config"
 	"weir/internal/metadata/kraft"
+	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
@@ -35,10 +37,17 @@ func Open(o Options) (*Log, error) {
 	if l.snapshots, err = l.listSnapshots(); err != nil {
 		return nil, err
 	}
+	hint, err := l.readHint()
+	if err != nil {
+		return nil, err
+	}
+	if err := l.checkDurable(hint); err != nil {
+		return nil, err
+	}
 	if err := l.openStore(); err != nil {
 		return nil, err
 	}
-	if err := l.openCore(); err != nil {
+	if err := l.openCore(hint); err != nil {
 		return nil, errors.Join(err, l.store.Close())
 	}
 	return l, nil
@@ -121,7 +130,7 @@ func (l *Log) start() kraft.Position {
 	return l.snapshots[i]
 }
 
-func (l *Log) openCore() error {
+func (l *Log) openCore(hint committedHint) error {
 	set, err := kraft.NewVoterSet(slices.Clone(l.o.Voters))
 	if err != nil {
 		return err
@@ -150,34 +159,70 @@ func (l *Log) openCore() error {
 		return err
 	}
 	l.core = kraft.New(kraft.Options{Self: l.o.Self, Endpoints: l.o.Endpoints, Timeouts: l.o.Timeouts, State: state,
-		Log: outline, Members: members, Rand: l.o.Rand, NowMs: l.nowMs()})
+		Log: outline, Members: members, Rand: l.o.Rand, NowMs: l.nowMs(), Committed: hint.End})
+	if err := l.applyHint(hint); err != nil {
+		return err
+	}
+	l.history.probes, l.history.confirmed = map[uint64]func(kraft.ResponseBody){}, l.committedEnd() == 0
 	l.publish()
 	return nil
 }
 
-// scan reads what the log from offset on says about membership.
+// scan reads what the log from offset on says about membership, and how much of it must be committed: a controller
+// writes records only once the batch that opens its epoch is.
 func (l *Log) scan(from int64, members *kraft.Members) error {
-	end := l.store.LogEnd()
-	for from < end {
-		raw, err := l.read(from, end)
+	opened := kraft.Position{}
+	if id := l.latest(); id != nil {
+		opened = *id
+	}
+	for b, err := range l.batchesBetween(from, l.store.LogEnd()) {
 		if err != nil {
 			return err
 		}
-		for b, err := range split(raw) {
-			if err != nil {
-				return &storage.CorruptError{Dir: l.dir, File: "log", Offset: from, Err: err}
-			}
-			if b.IsControl() && b.LastOffset() >= from {
-				cs, err := membership(b)
-				if err != nil {
-					return &storage.CorruptError{Dir: l.dir, File: "log", Offset: from, Err: err}
-				}
-				members.Log = append(members.Log, cs...)
-			}
-			from = max(from, b.NextOffset())
+		if !b.IsControl() {
+			l.history.committed = opened.Offset
+			continue
 		}
+		if b.LeaderEpoch() > opened.Epoch {
+			opened = endOf(b)
+		}
+		cs, err := membership(b)
+		if err != nil {
+			return l.corruptAt(b.BaseOffset(), err)
+		}
+		members.Log = append(members.Log, cs...)
 	}
 	return nil
+}
+
+// batchesBetween walks over the log's batches between two offsets. A hole is an error: this log is never compacted.
+func (l *Log) batchesBetween(from, to int64) iter.Seq2[batch.Batch, error] {
+	return func(yield func(batch.Batch, error) bool) {
+		for from < to {
+			raw, err := l.read(from, to)
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			for b, err := range split(raw) {
+				if err == nil && (b.BaseOffset() > from || b.NextOffset() <= from) {
+					err = fmt.Errorf("the next batch has offset %d (is %020d.log missing?)", b.BaseOffset(), from)
+				}
+				if err != nil {
+					yield(nil, l.corruptAt(from, err))
+					return
+				}
+				if !yield(b, nil) {
+					return
+				}
+				from = b.NextOffset()
+			}
+		}
+	}
+}
+
+func (l *Log) corruptAt(offset int64, err error) error {
+	return &storage.CorruptError{Dir: l.dir, File: l.segmentOf(offset), Offset: offset, Err: err}
 }
 
 func (l *Log) statePath() string { return filepath.Join(l.dir, "quorum-state") }

@@ -10,13 +10,12 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/metadata/kraft"
 	"weir/internal/protocol/records"
-	"weir/internal/storage"
 )
 
 // Poll does everything that is due and returns when to call it again at the
 // latest. One goroutine calls it; Run does.
 func (l *Log) Poll() (next time.Time, err error) {
-	work := []func() (bool, error){l.resume, l.tick, l.retryFetch, l.flush, l.finishInstall, l.deliver, l.tellLeader, l.clean}
+	work := []func() (bool, error){l.resume, l.tick, l.endQuiet, l.retryFetch, l.flush, l.finishInstall, l.deliver, l.tellLeader, l.clean}
 	for busy := true; busy; {
 		busy = false
 		for _, do := range work {
@@ -38,6 +37,9 @@ func (l *Log) Poll() (next time.Time, err error) {
 		return time.Time{}, l.err
 	}
 	next = l.cleanAt
+	if at := l.history.quietUntil; !at.IsZero() && at.Before(next) {
+		next = at
+	}
 	switch ms := l.core.Deadline(); {
 	case l.stall != nil:
 		if l.stall.at.Before(next) {
@@ -96,6 +98,7 @@ func (l *Log) tick() (bool, error) {
 		return false, nil
 	}
 	l.started = true
+	l.survey()
 	return true, l.step(kraft.Tick{})
 }
 
@@ -142,6 +145,9 @@ func (l *Log) deliver() (busy bool, err error) {
 			return busy, err
 		}
 	}
+	if busy {
+		l.saveHint()
+	}
 	return busy, nil
 }
 
@@ -168,7 +174,7 @@ func (l *Log) deliverRead(hw int64) error {
 	}
 	for b, err := range split(raw) {
 		if err != nil {
-			return &storage.CorruptError{Dir: l.dir, File: "log", Offset: l.delivered, Err: err}
+			return l.corruptAt(l.delivered, err)
 		}
 		if b.LastOffset() < l.delivered {
 			continue
@@ -179,7 +185,7 @@ func (l *Log) deliverRead(hw int64) error {
 		c := Batch{Base: b.BaseOffset(), Last: b.LastOffset(), Epoch: b.LeaderEpoch(), TimestampMs: b.MaxTimestamp(), Bytes: b.Len()}
 		if !b.IsControl() {
 			if c.Records, err = parse(b, &l.buf); err != nil {
-				return &storage.CorruptError{Dir: l.dir, File: "log", Offset: l.delivered, Err: err}
+				return l.corruptAt(l.delivered, err)
 			}
 		}
 		if err := l.tell(c); err != nil {
@@ -187,7 +193,7 @@ func (l *Log) deliverRead(hw int64) error {
 		}
 	}
 	if l.delivered == from {
-		return &storage.CorruptError{Dir: l.dir, File: "log", Offset: from, Err: fmt.Errorf("no batch below the high watermark %d", hw)}
+		return l.corruptAt(from, fmt.Errorf("no batch below the high watermark %d", hw))
 	}
 	return nil
 }
@@ -199,6 +205,7 @@ func (l *Log) tell(b Batch) error {
 		}
 	}
 	l.delivered = b.Last + 1
+	l.hint.End, l.hint.TimestampMs = kraft.Position{Offset: l.delivered, Epoch: b.Epoch}, b.TimestampMs
 	return nil
 }
 
@@ -235,6 +242,12 @@ func (l *Log) tellLeader() (bool, error) {
 	news := l.news
 	if news != nil && news.ID == l.o.Self.ID && l.delivered <= l.core.EpochStart() {
 		news = nil
+	}
+	if news != nil && news.ID == l.o.Self.ID {
+		l.history.confirmed = true
+	}
+	if news != nil && news.ID != kraft.None && !l.history.confirmed {
+		news = nil // the node must not register with the controller of another history
 	}
 	if news != nil {
 		l.news = nil

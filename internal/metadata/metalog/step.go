@@ -134,7 +134,7 @@ func (l *Log) do(r kraft.Ready) error {
 		}
 	}
 	for _, s := range r.Send {
-		l.send(s)
+		l.sendChecked(s)
 	}
 	for _, rep := range r.Reply {
 		if err := l.reply(rep); err != nil {
@@ -289,7 +289,7 @@ func (l *Log) read(from, end int64) ([]byte, error) {
 		}
 	}
 	if _, _, err := batch.Next(raw); err != nil {
-		return nil, &storage.CorruptError{Dir: l.dir, File: "log", Offset: from, Err: err}
+		return nil, l.corruptAt(from, err)
 	}
 	return raw, nil
 }
@@ -407,7 +407,14 @@ func (l *Log) Request(from int32, body kraft.RequestBody, reply func(kraft.Respo
 		inner := reply
 		l.requests[ref] = func(r kraft.ResponseBody, regions []vfs.Region) { inner(l.withSnapshot(s, r), regions) }
 	}
-	_ = l.step(kraft.Request{From: from, Ref: ref, Body: body}) // kept in l.err: Poll returns it
+	l.survey()
+	handle := func() { _ = l.step(kraft.Request{From: from, Ref: ref, Body: body}) } // kept in l.err: Poll returns it
+	if q, ok := body.(kraft.BeginRequest); ok && l.isRival(q.Leader) {
+		l.audit(q.Leader)
+		l.afterQuiet(handle)
+		return
+	}
+	handle()
 }
 
 // Response hands in what came of a Transport.Send.
@@ -421,7 +428,12 @@ func (l *Log) Response(r kraft.Response) {
 		_ = l.installed(r) // kept in l.err: Poll returns it
 		return
 	}
-	_ = l.step(r) // kept in l.err: Poll returns it
+	if then, ok := l.history.probes[r.ID]; ok {
+		delete(l.history.probes, r.ID)
+		then(r.Body)
+		return
+	}
+	l.respond(r)
 }
 
 // Refused tells that node id refused a connection at an address of its own

@@ -1,0 +1,161 @@
+package metalog
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"weir/internal/base/vfs"
+	"weir/internal/metadata/kraft"
+	"weir/internal/protocol/uuid"
+	"weir/internal/storage/segment"
+)
+
+// committedName is a hint beside the partition's directory: the last batch that this node saw committed. It is never
+// synced, since an older one is still true. Without it, the log itself proves most of that (see scan).
+const committedName = ".weir-committed"
+
+// committedHint is the content of that file, big-endian and followed by its CRC-32.
+type committedHint struct {
+	Dir         uuid.UUID // formatting again voids the hint
+	End         kraft.Position
+	TimestampMs int64
+	Durable     bool // the log was synced up to End
+	Alone       bool // this node was the only voter
+}
+
+func (l *Log) hintPath() string { return filepath.Join(l.o.Dir, committedName) }
+
+// readHint returns the zero hint when there is no valid one.
+func (l *Log) readHint() (committedHint, error) {
+	var h committedHint
+	raw, err := vfs.ReadFile(l.o.FS, l.hintPath())
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return h, err
+	}
+	n := binary.Size(h)
+	if len(raw) < n+4 || binary.BigEndian.Uint32(raw[n:]) != crc32.ChecksumIEEE(raw[:n]) {
+		return h, nil
+	}
+	if _, err := binary.Decode(raw, binary.BigEndian, &h); err != nil || h.Dir != l.o.Self.Dir {
+		return committedHint{}, err
+	}
+	return h, nil
+}
+
+// saveHint records the last batch delivered.
+func (l *Log) saveHint() {
+	h := l.hint
+	l.mu.Lock()
+	set, _ := l.core.Voters()
+	h.Dir, h.Durable, h.Alone = l.o.Self.Dir, h.End.Offset <= l.core.Log().Flushed, set.IsOnly(l.o.Self)
+	older := h.End.Offset == 0 || h.End.Offset < l.history.committed || l.core.Incomplete()
+	l.mu.Unlock()
+	if older {
+		return
+	}
+	err := l.writeHint(h)
+	if err != nil && !l.hintFailed {
+		l.o.Logger.Warn("cannot record the committed metadata offset; continuing", "file", l.hintPath(), "err", err)
+	}
+	l.hintFailed = err != nil
+}
+
+func (l *Log) writeHint(h committedHint) error {
+	raw, err := binary.Append(nil, binary.BigEndian, h)
+	if err != nil {
+		return err
+	}
+	f, err := l.o.FS.Open(l.hintPath(), os.O_WRONLY|os.O_CREATE, 0o644)
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteAt(binary.BigEndian.AppendUint32(raw, crc32.ChecksumIEEE(raw)), 0)
+	return errors.Join(err, f.Close())
+}
+
+// applyHint compares the opened log with the hint.
+func (l *Log) applyHint(h committedHint) error {
+	end := l.store.LogEnd()
+	if l.core.Incomplete() {
+		if set, _ := l.core.Voters(); h.Alone && set.Len() <= 1 {
+			return fmt.Errorf("%s: the metadata log ends at offset %d, but it was committed up to %d and there is no other voter. "+
+				"Restore the directory, or remove %s to go on without the lost metadata",
+				filepath.Join(l.dir, l.segmentOf(end)), end, h.End.Offset, l.hintPath())
+		}
+		l.o.Logger.Warn("metadata log lacks committed records; waiting for a leader that has them (if no voter does, remove the hint file)",
+			"dir", l.dir, "logEnd", end, "committed", h.End.Offset, "hint", l.hintPath())
+		return nil
+	}
+	if h.End.Offset <= l.committedEnd() || h.End.Offset > end {
+		return nil
+	}
+	m, err := l.markBefore(h.End.Offset)
+	if err == nil && m.end == h.End && m.timestampMs == h.TimestampMs { // otherwise the operator has replaced the log
+		l.history.committed = h.End.Offset
+	}
+	return err
+}
+
+// checkDurable reads what was committed and synced, before recovery can take damage there for a torn write.
+func (l *Log) checkDurable(h committedHint) error {
+	if !h.Durable {
+		return nil
+	}
+	entries, err := l.o.FS.ReadDir(l.dir)
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		if base, ext, suffix, ok := segment.ParseName(e.Name()); ok && ext == segment.ExtLog && suffix == "" {
+			path := filepath.Join(l.dir, e.Name())
+			if err := l.checkSegment(path, base, h); err != nil {
+				return fmt.Errorf("%s: %w. Restore the file or, if the other voters are healthy, move %s away to copy it from them", path, err, l.dir)
+			}
+		}
+	}
+	return nil
+}
+
+func (l *Log) checkSegment(path string, base int64, h committedHint) error {
+	f, err := l.o.FS.Open(path, os.O_RDONLY, 0)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	at := kraft.Position{Offset: base}
+	for b, err := range batches(f) {
+		switch {
+		case at.Offset >= h.End.Offset, err != nil && !h.Alone: // recovery cuts the log here, and the leader has the rest
+			return nil
+		case err != nil:
+			return err
+		}
+		// The CRC covers neither offset nor epoch. An epoch begins with a control batch.
+		epoch := b.LeaderEpoch()
+		if b.BaseOffset() != at.Offset || epoch < at.Epoch || epoch > at.Epoch && at.Offset > base && !b.IsControl() {
+			return fmt.Errorf("a batch with offset %d and epoch %d cannot follow offset %d of epoch %d", b.BaseOffset(), epoch, at.Offset-1, at.Epoch)
+		}
+		at = endOf(b)
+	}
+	return nil
+}
+
+// segmentOf names the file that holds offset, for messages.
+func (l *Log) segmentOf(offset int64) string {
+	name := "*" + segment.ExtLog
+	entries, err := l.o.FS.ReadDir(l.dir)
+	if err != nil {
+		return name
+	}
+	for _, e := range entries { // sorted by name
+		if base, ext, suffix, ok := segment.ParseName(e.Name()); ok && ext == segment.ExtLog && suffix == "" && base <= offset {
+			name = e.Name()
+		}
+	}
+	return name
+}
