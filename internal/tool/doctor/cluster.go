@@ -17,6 +17,7 @@ type Cluster struct {
 	Throttles     []Throttle
 	Hanging       []Hanging
 	Stuck         []Stuck
+	Disputes      []Dispute
 	Unread        []string // what could not be read, and why
 }
 

@@ -54,6 +54,10 @@ func collect(ctx context.Context, e *cli.Env, c *client.Client, o Options) (*Clu
 		r.Unread = append(r.Unread, "partitions, settings, transactions and groups: without a quorum, what brokers know is out of date")
 		return r.Cluster, ctx.Err()
 	}
+	read("the metadata of each broker", r.views)
+	if len(r.Disputes) > 0 {
+		return r.Cluster, ctx.Err()
+	}
 	read("settings", r.settings)
 	read("reassignments", r.reassignments)
 	read("transactions", r.transactions)

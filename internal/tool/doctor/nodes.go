@@ -19,7 +19,8 @@ func noQuorum(c *Cluster) []Finding {
 	}
 	return []Finding{{
 		Severity: Broken, Title: "the controllers have no leader", Why: why,
-		Cures: []Cure{{What: "start the controllers that are down: more than half of the voters must run"}},
+		Cures: []Cure{{What: "start the controllers that are down: more than half of the voters must run; " +
+			"if their disks are lost, read docs/quorum.md before formatting any"}},
 	}}
 }
 
