@@ -60,6 +60,7 @@ func (b *Broker) openQuorum() error {
 			Clock: b.clock, Logger: b.log(loggers.Lifecycle),
 		})
 		o.Activated = b.liveness.Lead
+		o.AskBroker = b.askBroker
 	}
 	b.quorum = quorum.New(o)
 	if b.liveness != nil {
@@ -81,8 +82,9 @@ func (b *Broker) controllerCore() (*controller.Core, error) {
 		DefaultPartitions: s.Int("num.partitions"), DefaultReplicationFactor: int16(s.Int("default.replication.factor")),
 		NoTopicDeletion: !s.Bool("delete.topic.enable"),
 		Supported:       b.served(), Bootstrap: bootstrap, BootstrapSource: "bootstrap.checkpoint",
-		Raise:  raised(s),
-		Config: quorum.NewConfigRules(s),
+		RecoveryTimeoutMs: s.Long("weir.unclean.recovery.timeout.ms"),
+		Raise:             raised(s),
+		Config:            quorum.NewConfigRules(s),
 	}), nil
 }
 

@@ -9,7 +9,7 @@ import (
 // records first. On an empty log they are the bootstrap records; a metadata transaction that the last controller left open is
 // aborted. Every broker that is not fenced gets a fresh session, because its heartbeats went elsewhere until now.
 func (c *Core) Activate(s Step) Result {
-	c.soft = soft{active: true, brokers: map[int32]*session{}}
+	c.soft = newSoft(true)
 	for b := range s.Image.Brokers() {
 		c.register(b.ID, b.Epoch, b.Fenced, s.NowMs)
 	}
@@ -19,7 +19,7 @@ func (c *Core) Activate(s Step) Result {
 		own.contactMs = noContact
 	}
 	c.soft.nextNoOpMs = s.NowMs + c.o.NoOpIntervalMs
-	c.soft.nextUncleanMs = s.NowMs + c.o.UncleanIntervalMs
+	c.recoverSoon()
 	c.soft.nextBalanceMs = s.NowMs + c.o.RebalanceIntervalMs
 
 	var recs []records.Versioned

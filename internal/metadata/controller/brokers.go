@@ -38,13 +38,13 @@ func (c *Core) RegisterBroker(s Step, req *kmsg.BrokerRegistrationRequest) Resul
 			stored = old.Epoch
 		}
 		clean := req.Version < 3 || req.PreviousBrokerEpoch == stored
+		c.renew(b.ID, b.Epoch, s.NowMs)
+		c.soft.registeredMs[b.ID] = s.NowMs
 		recs = c.brokerGone(s.Image, b.ID, clean)
 	}
 	recs = append(recs, b.Record(s.Image.Features()))
 	if amended {
 		c.register(b.ID, b.Epoch, b.Fenced, s.NowMs)
-	} else {
-		c.renew(b.ID, b.Epoch, s.NowMs)
 	}
 	resp.BrokerEpoch = b.Epoch
 	return Result{Records: recs, Response: resp, Atomic: true}
@@ -144,7 +144,7 @@ func registration(f image.Features, req *kmsg.BrokerRegistrationRequest) *image.
 
 // brokerGone takes a broker out of each ISR before a new incarnation registers; after an unclean shutdown out of each ELR too.
 func (c *Core) brokerGone(img *image.Image, broker int32, clean bool) []records.Versioned {
-	if !img.Features().ELR() || clean {
+	if clean {
 		return c.leaderUpdates(img, brokerChange{remove: broker, add: nobody, unclean: nobody}, inISR(img, broker))
 	}
 	u := brokerChange{remove: nobody, add: nobody, unclean: broker}

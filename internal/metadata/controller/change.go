@@ -14,7 +14,7 @@ type election int8
 const (
 	electOnline    election = iota // keep the leader if it is fine, else any eligible replica
 	electPreferred                 // the first replica if it is eligible
-	electUnclean                   // like electOnline, and if nobody is eligible, any live replica: data may be lost
+	electUnclean                   // like electOnline, and if nobody is eligible, the only live replica: data may be lost
 )
 
 // change works out one PartitionChangeRecord (Kafka's PartitionChangeBuilder). Set the targets, then call build.
@@ -25,12 +25,14 @@ type change struct {
 	minISR     int
 	acceptable func(broker int32) bool
 	defaultDir func(broker int32) uuid.UUID
+	starting   func(broker int32) bool
 	election   election
+	recovered  int32 // the winner of an unclean recovery, or NoLeader
 
 	isr, replicas, adding, removing, elr []int32
 	dirs                                 map[int32]uuid.UUID
 	recovering                           bool
-	forgetsLeader                        bool    // the last known leader has lost its disk
+	suspect                              bool    // the ISR proves nothing, see distrust
 	unclean                              []int32 // brokers that came back without a clean shutdown: they leave the ELR
 }
 
@@ -40,12 +42,26 @@ func (c *Core) newChange(img *image.Image, t *image.Topic, partition int32, p *i
 		acceptable: func(b int32) bool { return acceptable(img, p, b) },
 		defaultDir: func(b int32) uuid.UUID { return defaultDir(img, b) },
 		isr:        p.ISR, replicas: p.Replicas, adding: p.Adding, removing: p.Removing, elr: p.ELR, recovering: p.Recovering,
-		dirs: map[int32]uuid.UUID{},
+		dirs:      map[int32]uuid.UUID{},
+		starting:  c.starting,
+		recovered: image.NoLeader,
+	}
+	if p.Leader == image.NoLeader && p.Recovering && len(p.ISR) == 1 {
+		ch.distrust(p.ISR[0])
 	}
 	for i, b := range p.Replicas {
 		ch.dirs[b] = p.Directories[i]
 	}
 	return ch
+}
+
+// distrust keeps a replica that may have lost records from being elected as if it had them all. Without the ELR feature the last
+// member cannot leave the ISR; the partition is then recorded as recovering while it has no leader, which outlasts this controller.
+func (ch *change) distrust(broker int32) {
+	ch.unclean = append(ch.unclean, broker)
+	if len(ch.replicas) > 1 && slices.Equal(ch.isr, []int32{broker}) && (!ch.features.ELR() || ch.p.Leader == image.NoLeader) {
+		ch.suspect, ch.recovering = true, true
+	}
 }
 
 // build returns the record; ok is false when nothing changes.
@@ -111,7 +127,7 @@ func (ch *change) populateELR() {
 
 func (ch *change) valid(broker int32) bool {
 	inSync := slices.Contains(ch.isr, broker) || len(ch.isr) == 0 && slices.Contains(ch.elr, broker)
-	return inSync && ch.acceptable(broker)
+	return inSync && !ch.suspect && ch.acceptable(broker)
 }
 
 // findLeader returns the broker to lead and whether that is an unclean choice; NoLeader when there is none.
@@ -125,21 +141,23 @@ func (ch *change) findLeader() (leader int32, unclean bool) {
 	if i := slices.IndexFunc(ch.replicas, ch.valid); i >= 0 {
 		return ch.replicas[i], false
 	}
-	if ch.canElectLastKnown() {
-		return ch.p.LastKnownELR[0], true
+	if leader = ch.recovered; leader == image.NoLeader {
+		leader = ch.unrivalled()
 	}
-	if ch.election == electUnclean {
-		if i := slices.IndexFunc(ch.replicas, ch.acceptable); i >= 0 {
-			return ch.replicas[i], true
-		}
-	}
-	return image.NoLeader, false
+	return leader, leader != image.NoLeader
 }
 
-// canElectLastKnown: everybody who might have known better is gone for good, and the last leader is back. It may have lost its
-// unsynced tail, therefore it starts in recovery.
-func (ch *change) canElectLastKnown() bool {
-	return !ch.forgetsLeader && ch.features.ELR() && len(ch.elr) == 0 && len(ch.isr) == 0 && len(ch.p.LastKnownELR) == 1 && ch.acceptable(ch.p.LastKnownELR[0])
+// unrivalled returns the replica that wins an unclean recovery whatever it holds, because there is none to compare it with;
+// otherwise NoLeader.
+func (ch *change) unrivalled() int32 {
+	rivals := ch.replicas
+	if ch.election == electUnclean {
+		rivals = slices.DeleteFunc(slices.Clone(rivals), func(b int32) bool { return !ch.acceptable(b) && !ch.starting(b) })
+	}
+	if len(rivals) == 1 && ch.acceptable(rivals[0]) {
+		return rivals[0]
+	}
+	return image.NoLeader
 }
 
 func (ch *change) elect(r *records.PartitionChangeRecord) {
@@ -192,7 +210,7 @@ func (ch *change) recordLastLeader(r *records.PartitionChangeRecord) {
 	if r.Leader == image.NoLeader && len(ch.p.LastKnownELR) == 0 {
 		r.LastKnownELR = []int32{ch.p.Leader}
 	}
-	if (r.Leader >= 0 || ch.forgetsLeader) && len(ch.p.LastKnownELR) > 0 {
+	if r.Leader >= 0 && len(ch.p.LastKnownELR) > 0 {
 		r.LastKnownELR = []int32{}
 	}
 }

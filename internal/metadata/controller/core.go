@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
@@ -48,6 +49,7 @@ type Options struct {
 	SessionTimeoutMs       int64 // broker.session.timeout.ms
 	NoOpIntervalMs         int64 // metadata.max.idle.interval.ms
 	UncleanIntervalMs      int64 // unclean.leader.election.interval.ms: how often leaderless partitions are looked at
+	RecoveryTimeoutMs      int64 // weir.unclean.recovery.timeout.ms: when a majority of the replicas is enough to elect from
 	RebalanceIntervalMs    int64 // leader.imbalance.check.interval.seconds; off unless auto.leader.rebalance.enable
 	RebalanceAfterReturnMs int64 // how long after a broker is in sync again it gets its leaders back; needs RebalanceIntervalMs > 0
 
@@ -80,10 +82,25 @@ type soft struct {
 	nextUncleanMs int64
 	nextBalanceMs int64
 	nextRaiseMs   int64
+
+	recoveries         map[image.PartitionID]*recovery
+	probers            map[BrokerRef]*prober
+	registeredMs       map[int32]int64 // registrations within the last session timeout
+	nextRecoveryWarnMs int64
+}
+
+func newSoft(active bool) soft {
+	return soft{
+		active:       active,
+		brokers:      map[int32]*session{},
+		recoveries:   map[image.PartitionID]*recovery{},
+		probers:      map[BrokerRef]*prober{},
+		registeredMs: map[int32]int64{},
+	}
 }
 
 // New makes a Core; it refuses everything until Activate.
-func New(o Options) *Core { return &Core{o: o, soft: soft{brokers: map[int32]*session{}}} }
+func New(o Options) *Core { return &Core{o: o, soft: newSoft(false)} }
 
 // Step is the moment at which a method is called.
 type Step struct {
@@ -108,6 +125,9 @@ type Result struct {
 	Atomic   bool
 	Err      *Error // the refusal of the whole request, also in Response as far as it has room for it
 	Notes    []string
+	Warnings []string
+	Probes   []Probe
+	Compared []image.PartitionID // elections among Records that compared every replica, and so discard nothing
 }
 
 // Error is a refusal: Kafka's error code and the text for the client, "" for none.
@@ -135,7 +155,7 @@ func (e *Error) text() *string {
 func (c *Core) Active() bool { return c.soft.active }
 
 // Deactivate forgets the soft state when another node leads the quorum.
-func (c *Core) Deactivate() { c.soft = soft{brokers: map[int32]*session{}} }
+func (c *Core) Deactivate() { c.soft = newSoft(false) }
 
 // acceptable reports whether a broker may lead a partition: registered, unfenced, not shutting down, its directory online.
 func acceptable(img *image.Image, p *image.Partition, broker int32) bool {
@@ -184,7 +204,7 @@ const (
 
 // minISR is min(min.insync.replicas, replication factor) of a topic.
 func (c *Core) minISR(img *image.Image, t *image.Topic) int {
-	n, err := strconv.Atoi(c.topicConfig(img, t.Name, keyMinISR))
+	n, err := strconv.Atoi(config.Trim(c.topicConfig(img, t.Name, keyMinISR)))
 	if err != nil {
 		n = 1 // Kafka's default; a stored value was validated when it was set
 	}
@@ -195,7 +215,7 @@ func (c *Core) minISR(img *image.Image, t *image.Topic) int {
 }
 
 func (c *Core) uncleanEnabled(img *image.Image, topic string) bool {
-	return c.topicConfig(img, topic, keyUnclean) == "true"
+	return config.IsTrue(c.topicConfig(img, topic, keyUnclean))
 }
 
 func ptr[T any](v T) *T { return &v }

@@ -24,6 +24,7 @@ type brokerChange struct {
 
 // leaderUpdates works out the change of each partition (Kafka's generateLeaderAndIsrUpdates).
 func (c *Core) leaderUpdates(img *image.Image, u brokerChange, partitions []image.PartitionID) []records.Versioned {
+	c.recoverSoon()
 	var recs []records.Versioned
 	for _, id := range partitions {
 		t, ok := img.TopicByID(id.Topic)
@@ -45,7 +46,7 @@ func (c *Core) leaderUpdates(img *image.Image, u brokerChange, partitions []imag
 			ch.election = electUnclean
 		}
 		if u.unclean != nobody {
-			ch.unclean = []int32{u.unclean}
+			ch.distrust(u.unclean)
 		}
 		ch.isr = without(p.ISR, u.remove, u.unclean)
 		if v, ok := ch.build(); ok {
@@ -87,7 +88,8 @@ func replay(d *image.Delta, recs, more []records.Versioned) []records.Versioned 
 }
 
 // ElectLeaders handles the request of kafka-leader-election: preferred (type 0) or unclean (type 1), for some partitions or, with null
-// topics, for all; in the latter case partitions that need no election are left out of the answer.
+// topics, for all; in the latter case partitions that need no election are left out of the answer. An unclean election that has
+// to compare replicas is only started, and marked REQUEST_TIMED_OUT: the driver waits for its outcome.
 func (c *Core) ElectLeaders(s Step, req *kmsg.ElectLeadersRequest) Result {
 	resp := kmsg.NewPtrElectLeadersResponse()
 	resp.Version = req.Version
@@ -114,7 +116,7 @@ func (c *Core) ElectLeaders(s Step, req *kmsg.ElectLeadersRequest) Result {
 	one := func(topic string, partition int32) (kmsg.ElectLeadersResponseTopicPartition, int16) {
 		r := kmsg.NewElectLeadersResponseTopicPartition()
 		r.Partition = partition
-		v, err := c.electLeader(s.Image, topic, partition, how)
+		v, err := c.electLeader(s, topic, partition, how)
 		if err != nil {
 			r.ErrorCode, r.ErrorMessage = err.Code, err.text()
 			return r, err.Code
@@ -147,7 +149,8 @@ func (c *Core) ElectLeaders(s Step, req *kmsg.ElectLeadersRequest) Result {
 	return Result{Records: recs, Response: resp}
 }
 
-func (c *Core) electLeader(img *image.Image, topic string, partition int32, how election) (records.Versioned, *Error) {
+func (c *Core) electLeader(s Step, topic string, partition int32, how election) (records.Versioned, *Error) {
+	img := s.Image
 	t, ok := img.Topic(topic)
 	if !ok {
 		return records.Versioned{}, refuse(kerr.UnknownTopicOrPartition, "No such topic as %s", topic)
@@ -161,6 +164,11 @@ func (c *Core) electLeader(img *image.Image, topic string, partition int32, how 
 	}
 	ch := c.newChange(img, t, partition, p)
 	ch.election = how
+	if leader, _ := ch.findLeader(); how == electUnclean && leader == image.NoLeader && slices.ContainsFunc(p.Replicas, ch.acceptable) {
+		c.recoveryOf(ch.id, p, s.NowMs).forcedUntilMs = s.NowMs + 2*c.o.SessionTimeoutMs
+		c.recoverSoon()
+		return records.Versioned{}, refuse(kerr.RequestTimedOut, "A live replica has not reported its log end yet; retry the election.")
+	}
 	v, ok := ch.build()
 	if !ok {
 		if how == electPreferred {
@@ -169,21 +177,6 @@ func (c *Core) electLeader(img *image.Image, topic string, partition int32, how 
 		return v, refuse(kerr.EligibleLeadersNotAvailable, textNoEligible)
 	}
 	return v, nil
-}
-
-// electUncleanly gives leaders to partitions that have none and whose topics allow it.
-func (c *Core) electUncleanly(img *image.Image) []records.Versioned {
-	var recs []records.Versioned
-	for id := range img.Leaderless() {
-		t, _ := img.TopicByID(id.Topic)
-		if !c.uncleanEnabled(img, t.Name) || len(recs) >= maxElectionsPerTick {
-			continue
-		}
-		if v, err := c.electLeader(img, t.Name, id.Partition, electUnclean); err == nil {
-			recs = append(recs, v)
-		}
-	}
-	return recs
 }
 
 // balance moves leaderships back to preferred replicas; only those of one broker unless it is nobody.
@@ -208,3 +201,6 @@ func (c *Core) balance(img *image.Image, only int32) []records.Versioned {
 
 // maxElectionsPerTick bounds one batch of elections, as in Kafka.
 const maxElectionsPerTick = 1000
+
+// nextRoundMs is the pause after a full batch of elections, in which other requests get their turn.
+const nextRoundMs = 10

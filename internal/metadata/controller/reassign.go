@@ -53,6 +53,7 @@ func (c *Core) reassign(img *image.Image, topic string, rp kmsg.AlterPartitionAs
 	if !known {
 		return v, false, refuse(kerr.UnknownTopicOrPartition, "Unable to find partition %s:%d.", topic, rp.Partition)
 	}
+	c.recoverSoon()
 	ch := c.newChange(img, t, rp.Partition, p)
 	if rp.Replicas == nil {
 		err = c.revert(img, t, rp.Partition, p, ch)
@@ -104,7 +105,11 @@ func (c *Core) revert(img *image.Image, t *image.Topic, partition int32, p *imag
 	if !c.uncleanEnabled(img, t.Name) {
 		return refuse(kerr.InvalidReplicaAssignment, "Unable to revert partition assignment for %s:%d because it would require an unclean leader election.", t.Name, partition)
 	}
-	ch.isr, ch.election = ch.replicas[:1:1], electUnclean
+	ch.election, ch.unclean = electUnclean, list(p.Adding)
+	if !ch.features.ELR() { // the ISR cannot be empty
+		ch.isr = ch.replicas[:1:1]
+		ch.distrust(ch.isr[0])
+	}
 	return nil
 }
 

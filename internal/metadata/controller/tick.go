@@ -9,7 +9,7 @@ import (
 	"weir/internal/protocol/records"
 )
 
-// Tick does what time asks for: sessions that ran out are fenced, leaderless partitions get unclean leaders where that is allowed,
+// Tick does what time asks for: sessions that ran out are fenced, leaderless partitions go through unclean recovery,
 // leaderships go back to preferred replicas, and an idle log gets a NoOpRecord so that followers and brokers see it move.
 // Call it at NextTick or at any other time.
 func (c *Core) Tick(s Step) Result {
@@ -29,11 +29,15 @@ func (c *Core) Tick(s Step) Result {
 		res.Records = replay(d, res.Records, c.fence(img, b))
 	}
 	if due(&c.soft.nextUncleanMs, c.o.UncleanIntervalMs, s.NowMs) {
-		res.Records = replay(d, res.Records, c.electUncleanly(d.Image()))
+		c.recoverLeaderless(s.NowMs, d, &res)
 	}
 	res.Records = c.giveBack(s, d, res.Records)
 	if due(&c.soft.nextBalanceMs, c.o.RebalanceIntervalMs, s.NowMs) {
-		res.Records = replay(d, res.Records, c.balance(d.Image(), nobody))
+		moved := c.balance(d.Image(), nobody)
+		if len(moved) == maxElectionsPerTick {
+			c.soft.nextBalanceMs = s.NowMs + nextRoundMs
+		}
+		res.Records = replay(d, res.Records, moved)
 	}
 	if len(c.o.Raise) > 0 && due(&c.soft.nextRaiseMs, raiseIntervalMs, s.NowMs) {
 		recs, notes := c.raise(s, d.Image())
@@ -121,7 +125,11 @@ func (c *Core) giveBack(s Step, d *image.Delta, recs []records.Versioned) []reco
 			continue
 		}
 		b.returnDueMs = 0
-		recs = replay(d, recs, c.balance(img, id))
+		moved := c.balance(img, id)
+		if len(moved) == maxElectionsPerTick {
+			b.returnDueMs = s.NowMs + nextRoundMs
+		}
+		recs = replay(d, recs, moved)
 	}
 	return recs
 }

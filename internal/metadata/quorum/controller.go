@@ -16,6 +16,7 @@ import (
 	"weir/internal/metadata/kraft/rpc"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
+	"weir/internal/replication/logend"
 	"weir/internal/statemachine"
 )
 
@@ -45,6 +46,9 @@ func (n *Node) local(ctx context.Context, req kmsg.Request) (kmsg.Response, erro
 	res, err := n.machine.Do(ctx, kmsg.NameForKey(req.Key()), n.write(f))
 	if err != nil {
 		return nil, err
+	}
+	if q, ok := req.(*kmsg.ElectLeadersRequest); ok {
+		n.awaitElections(ctx, q, res.(*kmsg.ElectLeadersResponse))
 	}
 	return res.(kmsg.Response), nil
 }
@@ -127,7 +131,13 @@ func (n *Node) write(f step) statemachine.Write[*image.Image, records.Versioned]
 		for _, note := range r.Notes {
 			n.o.Logger.Info(note)
 		}
-		n.tellUnclean(r.Records, v.State)
+		for _, warning := range r.Warnings {
+			n.o.Logger.Warn(warning)
+		}
+		for _, p := range r.Probes {
+			n.probe(p, logend.NewQuery(p.Partitions))
+		}
+		n.tellUnclean(r, v.State)
 		n.planTick(v.Now)
 		recs, atomic := n.together(r, v.State)
 		return statemachine.Result[records.Versioned]{Records: recs, Response: r.Response, Atomic: atomic}, nil
@@ -136,26 +146,24 @@ func (n *Node) write(f step) statemachine.Write[*image.Image, records.Versioned]
 
 // tellUnclean counts and logs the elections among records that may lose what was
 // acknowledged (availability C5). The new leader tells how far its log reaches.
-func (n *Node) tellUnclean(recs []records.Versioned, img *image.Image) {
-	for _, v := range recs {
+func (n *Node) tellUnclean(res controller.Result, img *image.Image) {
+	for _, v := range res.Records {
 		r, ok := v.Record.(*records.PartitionChangeRecord)
-		if !ok || r.LeaderRecoveryState != 1 {
+		if !ok || r.LeaderRecoveryState != 1 || r.Leader < 0 {
 			continue
 		}
 		n.unclean.Add(1)
-		var last []int32
-		if p := img.Partition(image.PartitionID{Topic: r.TopicID, Partition: r.PartitionID}); p != nil {
-			last = p.LastKnownELR
-		}
-		if slices.Equal(last, []int32{r.Leader}) {
-			continue // nobody else has more than the one that led last
+		id := image.PartitionID{Topic: r.TopicID, Partition: r.PartitionID}
+		p := img.Partition(id)
+		if p == nil || len(p.Replicas) == 1 || slices.Contains(res.Compared, id) {
+			continue // no replica has more than the new leader
 		}
 		name := uuid.UUID(r.TopicID).String()
 		if t, ok := img.TopicByID(r.TopicID); ok {
 			name = t.Name
 		}
 		n.o.Logger.Warn("a leader is elected uncleanly: records that were acknowledged may be lost",
-			"partition", fmt.Sprintf("%s-%d", name, r.PartitionID), "leader", r.Leader, "last known leader", last)
+			"partition", fmt.Sprintf("%s-%d", name, r.PartitionID), "leader", r.Leader, "last known leader", p.LastKnownELR)
 	}
 }
 

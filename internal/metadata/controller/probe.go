@@ -1,0 +1,92 @@
+package controller
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"weir/internal/metadata/image"
+	"weir/internal/replication/logend"
+)
+
+const (
+	maxProbePartitions = 2000
+	firstProbeRetryMs  = 10
+)
+
+// Probe asks the driver to run a logend.Query against a broker and to pass the reports to Core.Probed, whatever the outcome.
+type Probe struct {
+	Broker     *image.Broker
+	Partitions []logend.Partition
+	ids        []image.PartitionID
+}
+
+// prober paces the probes of one broker epoch: one at a time, with a backoff after those that bring nothing.
+type prober struct {
+	inFlight   bool
+	nextMs     int64
+	backoffMs  int64
+	nextWarnMs int64
+	skip       int // where the next probe starts, so that partitions that keep failing do not starve the others
+}
+
+func (c *Core) planProbes(img *image.Image, wanted map[int32][]image.PartitionID, nowMs int64) []Probe {
+	maps.DeleteFunc(c.soft.probers, func(ref BrokerRef, _ *prober) bool { return checkEpoch(img, ref.ID, ref.Epoch) != nil })
+	var out []Probe
+	for _, id := range slices.Sorted(maps.Keys(wanted)) {
+		b, _ := img.Broker(id)
+		pr := c.soft.probers[BrokerRef{id, b.Epoch}]
+		if pr == nil {
+			pr = &prober{}
+			c.soft.probers[BrokerRef{id, b.Epoch}] = pr
+		}
+		if pr.inFlight {
+			continue
+		}
+		if nowMs < pr.nextMs {
+			c.soft.nextUncleanMs = min(c.soft.nextUncleanMs, pr.nextMs)
+			continue
+		}
+		if pr.skip >= len(wanted[id]) {
+			pr.skip = 0
+		}
+		probe := Probe{Broker: b, ids: wanted[id][pr.skip:min(len(wanted[id]), pr.skip+maxProbePartitions)]}
+		for _, p := range probe.ids {
+			t, _ := img.TopicByID(p.Topic)
+			probe.Partitions = append(probe.Partitions, logend.Partition{Topic: t.Name, ID: p.Partition, LeaderEpoch: img.Partition(p).LeaderEpoch})
+		}
+		pr.inFlight, pr.skip = true, pr.skip+maxProbePartitions
+		out = append(out, probe)
+	}
+	return out
+}
+
+// Probed takes one report for each partition of a probe. Those of an earlier broker epoch or leader epoch are ignored.
+func (c *Core) Probed(s Step, probe Probe, reports []logend.Report) Result {
+	b := probe.Broker
+	pr := c.soft.probers[BrokerRef{b.ID, b.Epoch}]
+	if pr == nil {
+		return Result{}
+	}
+	var res Result
+	pr.backoffMs = min(max(2*pr.backoffMs, firstProbeRetryMs), recoveryCheckMs, c.o.SessionTimeoutMs/4)
+	for i, report := range reports {
+		r, p := c.soft.recoveries[probe.ids[i]], probe.Partitions[i]
+		if r == nil || r.leaderEpoch != p.LeaderEpoch {
+			continue
+		}
+		switch x := r.replicas[b.ID]; {
+		case x == nil || x.brokerEpoch != b.Epoch:
+		case report.Err == nil:
+			x.end, pr.backoffMs = &report.End, 0
+		case report.Loading():
+			x.silentSinceMs = s.NowMs
+		case s.NowMs-x.silentSinceMs >= c.o.SessionTimeoutMs/2 && due(&pr.nextWarnMs, recoveryWarnMs, s.NowMs):
+			res.Warnings = append(res.Warnings,
+				fmt.Sprintf("unclean recovery cannot get the log end of %s-%d from broker %d; retrying: %v", p.Topic, p.ID, b.ID, report.Err))
+		}
+	}
+	pr.inFlight, pr.nextMs = false, s.NowMs+pr.backoffMs
+	c.recoverSoon()
+	return res
+}

@@ -1,0 +1,189 @@
+package controller
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"weir/internal/metadata/image"
+	"weir/internal/replication/logend"
+)
+
+// Unclean recovery (KIP-966) elects a leader when no member of the ISR or ELR can lead. The replicas report where their logs end
+// (probe.go) and the most complete one wins. What differs is whose reports the election waits for:
+//
+//	by default                               every replica on a registered broker
+//	after Options.RecoveryTimeoutMs          every live replica, and at least a majority
+//	unclean election, enabled or requested   every live replica
+//
+// A live replica that stays silent for a session timeout no longer counts as live. One that is loading its log does.
+
+const (
+	recoveryCheckMs = 1000   // how often leaderless partitions are checked when nothing happens
+	recoveryWarnMs  = 30_000 // how often a recovery that waits is logged
+)
+
+// recovery is the soft state of one leaderless partition. No log changes during a leader epoch without a leader, so reports
+// stay true until that epoch or the reporting broker's epoch ends.
+type recovery struct {
+	leaderEpoch   int32
+	sinceMs       int64
+	forcedUntilMs int64 // an operator has requested an unclean election
+	replicas      map[int32]*candidate
+}
+
+// candidate is a replica that could lead.
+type candidate struct {
+	brokerEpoch   int64
+	silentSinceMs int64
+	end           *logend.End // nil until it has reported
+}
+
+// tally sorts the replicas of a partition, in assignment order, by what is known about them.
+type tally struct {
+	reported []int32
+	silent   []int32 // could lead, but have not reported
+	absent   []int32 // registered, but cannot lead now
+	expected bool    // a live replica may still report
+}
+
+// recoverSoon makes the next Tick, which is due at once, check the leaderless partitions.
+func (c *Core) recoverSoon() { c.soft.nextUncleanMs = 0 }
+
+func (c *Core) recoveryOf(id image.PartitionID, p *image.Partition, nowMs int64) *recovery {
+	r := c.soft.recoveries[id]
+	if r == nil || r.leaderEpoch != p.LeaderEpoch {
+		r = &recovery{leaderEpoch: p.LeaderEpoch, sinceMs: nowMs, replicas: map[int32]*candidate{}}
+		c.soft.recoveries[id] = r
+	}
+	return r
+}
+
+// starting reports whether a fenced broker is alive, and so about to become a candidate.
+func (c *Core) starting(broker int32) bool {
+	ses := c.soft.brokers[broker]
+	_, justRegistered := c.soft.registeredMs[broker]
+	return ses != nil && ses.fenced && (ses.contactMs != noContact || justRegistered && ses.metadataOffset < 0)
+}
+
+// recoverLeaderless adds to res the elections that can be decided, and the probes that the others need.
+func (c *Core) recoverLeaderless(nowMs int64, d *image.Delta, res *Result) {
+	img := d.Image()
+	maps.DeleteFunc(c.soft.registeredMs, func(_ int32, at int64) bool { return nowMs-at >= c.o.SessionTimeoutMs })
+	maps.DeleteFunc(c.soft.recoveries, func(id image.PartitionID, _ *recovery) bool {
+		p := img.Partition(id)
+		return p == nil || p.Leader != image.NoLeader
+	})
+	wanted := map[int32][]image.PartitionID{}
+	var overdue []int32
+	first := len(res.Records)
+	for id, p := range img.Leaderless() {
+		if len(res.Records)-first == maxElectionsPerTick {
+			c.soft.nextUncleanMs = nowMs + nextRoundMs
+			break
+		}
+		r := c.recoveryOf(id, p, nowMs)
+		t := c.count(img, p, r, nowMs)
+		if len(t.reported)+len(t.silent) == 0 {
+			continue
+		}
+		c.soft.nextUncleanMs = min(c.soft.nextUncleanMs, nowMs+recoveryCheckMs)
+		if c.electRecovered(nowMs, img, id, t, res) {
+			continue
+		}
+		for _, b := range t.silent {
+			wanted[b] = append(wanted[b], id)
+		}
+		if nowMs-r.sinceMs >= c.o.SessionTimeoutMs {
+			overdue = union(overdue, slices.Concat(t.silent, t.absent))
+		}
+	}
+	replay(d, nil, res.Records[first:])
+	res.Probes = c.planProbes(img, wanted, nowMs)
+	if len(overdue) > 0 && due(&c.soft.nextRecoveryWarnMs, recoveryWarnMs, nowMs) {
+		res.Warnings = append(res.Warnings, fmt.Sprintf("partitions have no leader until brokers %v report their logs, "+
+			"which may hold records that no other replica has; weir doctor lists the options", overdue))
+	}
+}
+
+// count tallies the replicas, and drops the reports of brokers that have left or restarted since.
+func (c *Core) count(img *image.Image, p *image.Partition, r *recovery, nowMs int64) tally {
+	var t tally
+	for _, id := range p.Replicas {
+		b, registered := img.Broker(id)
+		if !acceptable(img, p, id) {
+			delete(r.replicas, id)
+			if registered {
+				t.absent, t.expected = append(t.absent, id), t.expected || c.starting(id)
+			}
+			continue
+		}
+		x := r.replicas[id]
+		if x == nil || x.brokerEpoch != b.Epoch {
+			x = &candidate{brokerEpoch: b.Epoch, silentSinceMs: nowMs}
+			r.replicas[id] = x
+		}
+		if x.end != nil {
+			t.reported = append(t.reported, id)
+		} else {
+			t.silent, t.expected = append(t.silent, id), t.expected || nowMs-x.silentSinceMs < c.o.SessionTimeoutMs
+		}
+	}
+	return t
+}
+
+// electRecovered adds the partition's election to res if enough is known, and reports whether it did.
+func (c *Core) electRecovered(nowMs int64, img *image.Image, id image.PartitionID, t tally, res *Result) bool {
+	topic, _ := img.TopicByID(id.Topic)
+	p, r := img.Partition(id), c.soft.recoveries[id]
+	complete := len(t.silent)+len(t.absent) == 0
+	unclean := nowMs < r.forcedUntilMs || c.uncleanEnabled(img, topic.Name)
+	majority := c.o.RecoveryTimeoutMs > 0 && nowMs-r.sinceMs >= c.o.RecoveryTimeoutMs && 2*len(t.reported) > len(p.Replicas)
+	ch := c.newChange(img, topic, id.Partition, p)
+	if unclean {
+		ch.election = electUnclean
+	}
+	if complete || (unclean || majority) && !t.expected {
+		ch.recovered = r.winner(p, t)
+	}
+	leader, _ := ch.findLeader()
+	if leader == image.NoLeader {
+		return false
+	}
+	v, _ := ch.build() // a new leader is always a change
+	res.Records = append(res.Records, v)
+	if len(t.reported) == len(p.Replicas) {
+		res.Compared = append(res.Compared, id)
+	}
+	if len(t.reported) > 0 {
+		res.Notes = append(res.Notes, fmt.Sprintf("unclean recovery of %s-%d elects broker %d: %s", topic.Name, id.Partition, leader, r.list(p)))
+	}
+	return true
+}
+
+// winner returns the most complete replica. If none has reported records, a silent one cannot be worse: the last leader, if possible.
+func (r *recovery) winner(p *image.Partition, t tally) int32 {
+	ids := t.reported
+	if len(t.silent) > 0 && !slices.ContainsFunc(ids, func(b int32) bool { return r.replicas[b].end.Offset > 0 }) {
+		return t.silent[max(0, slices.IndexFunc(t.silent, func(b int32) bool { return slices.Contains(p.LastKnownELR, b) }))]
+	}
+	ends := make([]logend.End, len(ids))
+	for i, id := range ids {
+		ends[i] = *r.replicas[id].end
+	}
+	return ids[logend.Best(ends)]
+}
+
+// list describes the reports for the log.
+func (r *recovery) list(p *image.Partition) string {
+	var out []string
+	for _, id := range p.Replicas {
+		if x := r.replicas[id]; x != nil && x.end != nil {
+			out = append(out, fmt.Sprintf("broker %d ends at offset %d in epoch %d", id, x.end.Offset, x.end.Epoch))
+		} else {
+			out = append(out, fmt.Sprintf("broker %d has not reported", id))
+		}
+	}
+	return strings.Join(out, ", ")
+}
