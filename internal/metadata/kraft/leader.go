@@ -27,6 +27,7 @@ type leading struct {
 type peer struct {
 	replica    Replica
 	end        int64  // its log is flushed below; -1 unknown
+	hw         int64  // the high watermark in its last fetch; -1 unknown
 	fetchedAt  int64  // ms, -1 never
 	caughtUpAt int64  // ms when it last had all that we had
 	endAtFetch int64  // our log's end at its last fetch
@@ -48,6 +49,8 @@ type ReplicaState struct {
 	LogEnd       int64 // -1 unknown
 	LastFetch    int64
 	LastCaughtUp int64
+	// HighWatermark is the one that the replica sent in its last fetch; -1 unknown.
+	HighWatermark int64
 }
 
 // enterLeader opens our epoch with a LeaderChange record.
@@ -226,7 +229,7 @@ func (c *Core) peer(r Replica) *peer {
 			return p
 		}
 	}
-	c.lead.peers = append(c.lead.peers, peer{replica: r, end: -1, fetchedAt: -1, caughtUpAt: -1, endAtFetch: -1})
+	c.lead.peers = append(c.lead.peers, peer{replica: r, end: -1, hw: -1, fetchedAt: -1, caughtUpAt: -1, endAtFetch: -1})
 	return &c.lead.peers[len(c.lead.peers)-1]
 }
 
@@ -296,20 +299,26 @@ func (c *Core) Quorum() (q Quorum, ok bool) {
 	}
 	q = Quorum{Leader: LeaderAndEpoch{ID: c.self.ID, Epoch: c.state.Epoch}, HighWatermark: c.hw, Members: c.set}
 	for _, v := range c.set.voters {
-		st := ReplicaState{Replica: v.Replica, LogEnd: -1, LastFetch: -1, LastCaughtUp: -1}
+		st := ReplicaState{Replica: v.Replica, LogEnd: -1, LastFetch: -1, LastCaughtUp: -1, HighWatermark: -1}
 		if v.is(c.self) {
-			st = ReplicaState{Replica: c.self, LogEnd: c.log.End, LastFetch: c.now, LastCaughtUp: c.now}
+			st = ReplicaState{Replica: c.self, LogEnd: c.log.End, LastFetch: c.now, LastCaughtUp: c.now, HighWatermark: c.hw}
 		}
 		for _, p := range c.lead.peers {
 			if p.replica.is(v.Replica) {
-				st.LogEnd, st.LastFetch, st.LastCaughtUp = p.end, p.fetchedAt, p.caughtUpAt
+				st.LogEnd, st.LastFetch, st.LastCaughtUp, st.HighWatermark = p.end, p.fetchedAt, p.caughtUpAt, p.hw
 			}
 		}
 		q.Voters = append(q.Voters, st)
 	}
 	for _, p := range c.lead.peers {
 		if !c.set.Has(p.replica) && c.now-p.fetchedAt < observerSessionMs {
-			q.Observers = append(q.Observers, ReplicaState{Replica: p.replica, LogEnd: p.end, LastFetch: p.fetchedAt, LastCaughtUp: p.caughtUpAt})
+			q.Observers = append(q.Observers, ReplicaState{
+				Replica:       p.replica,
+				LogEnd:        p.end,
+				LastFetch:     p.fetchedAt,
+				LastCaughtUp:  p.caughtUpAt,
+				HighWatermark: p.hw,
+			})
 		}
 	}
 	return q, true

@@ -113,6 +113,7 @@ func (c *Core) fetched(q FetchRequest) {
 		p.caughtUpAt = max(p.caughtUpAt, p.fetchedAt)
 	}
 	p.end, p.fetchedAt, p.endAtFetch = q.Offset, c.now, c.log.End
+	p.hw = q.HighWatermark
 	if c.set.Has(q.Replica) {
 		c.checkQuorum()
 		c.advance()

@@ -34,7 +34,8 @@ import (
 // pipes, and refusals where nobody listens.
 type netw struct {
 	*peertest.Net
-	t *testing.T
+	t      *testing.T
+	voters int32
 }
 
 // member is one node of a cluster, with a server as package api has it.
@@ -155,7 +156,7 @@ func (m *member) raft(ctx context.Context, req kmsg.Request) kmsg.Response {
 
 func addrOf(id int32) string { return "10.0.0." + strconv.Itoa(int(id)) + ":9093" }
 
-// start makes member id of a cluster whose voters are 1 to 3; others observe.
+// start makes member id of a cluster whose voters are 1 to w.voters; others observe.
 func (w *netw) start(id int32, clusterID string, fs *memfs.FS) *member {
 	w.t.Helper()
 	static, _, err := config.Load("test", []byte("process.roles=broker,controller\nnode.id=1\ncontroller.listener.names=C\n"), nil)
@@ -164,13 +165,13 @@ func (w *netw) start(id int32, clusterID string, fs *memfs.FS) *member {
 	}
 	quiet := slog.New(slog.DiscardHandler)
 	var voters []kraft.Voter
-	for v := range int32(3) {
+	for v := range w.voters {
 		host, _, _ := net.SplitHostPort(addrOf(v + 1))
 		voters = append(voters, kraft.Voter{Replica: kraft.Replica{ID: v + 1}, Endpoints: []kraft.Endpoint{{Name: "CONTROLLER", Host: host, Port: 9093}}})
 	}
 	m := &member{id: id, addr: addrOf(id), fs: fs, done: make(chan error, 1)}
 	book := NewBook("CONTROLLER", voters)
-	m.tr = NewTransport(TransportOptions{NodeID: id, ClusterID: clusterID, Book: book, Static: []int32{1, 2, 3}, RequestTimeout: 2 * time.Second,
+	m.tr = NewTransport(TransportOptions{NodeID: id, ClusterID: clusterID, Book: book, Static: []int32{1, 2, 3}[:w.voters], RequestTimeout: 2 * time.Second,
 		Dial: w.Dial, Clock: clock.System{}, Logger: quiet})
 	m.log, err = metalog.Open(metalog.Options{
 		FS: fs, Dir: "/meta", Self: kraft.Replica{ID: id, Dir: uuid.UUID{0: byte(id), 15: 7}}, Voters: voters, Transport: m.tr,
@@ -184,7 +185,7 @@ func (w *netw) start(id int32, clusterID string, fs *memfs.FS) *member {
 	m.tr.Bind(m.log)
 	o := Options{NodeID: id, Log: m.log, Book: book, Transport: m.tr, Dial: w.Dial, RequestTimeout: 2 * time.Second,
 		Rand: rng.New(uint64(id) + 100), Clock: clock.System{}, Logger: quiet, SnapshotBytes: 1 << 30}
-	if id <= 3 {
+	if id <= w.voters {
 		level := records.NewFeatureLevelRecord()
 		level.Name, level.FeatureLevel = "metadata.version", image.MetadataLatest
 		o.Core = controller.New(controller.Options{
@@ -219,7 +220,7 @@ func (w *netw) stop(m *member) {
 }
 
 func newNet(t *testing.T) *netw {
-	return &netw{peertest.New(t, peertest.Nobody()), t}
+	return &netw{peertest.New(t, peertest.Nobody()), t, 3}
 }
 
 // leader waits until one of the members is the active controller.

@@ -136,10 +136,16 @@ func (n *Node) Active() bool { return n.machine != nil && n.machine.Epoch() >= 0
 
 // Resign hands the leadership on, when this node leads a quorum with others in
 // it, and returns when another node leads. An error says that none does yet.
+// If the quorum cannot outlive this node, it first delivers what is committed to the brokers.
 func (n *Node) Resign(ctx context.Context) error {
 	l := n.o.Log.Leader()
-	if set, _ := n.o.Log.Voters(); l.ID != n.o.NodeID || set.Len() < 2 {
+	if l.ID != n.o.NodeID {
 		return nil
+	}
+	if set, _ := n.o.Log.Voters(); set.Len() < 3 { // the others are no majority
+		if err := n.drain(ctx); err != nil || set.Len() < 2 {
+			return err
+		}
 	}
 	n.o.Log.Resign(l.Epoch)
 	for {

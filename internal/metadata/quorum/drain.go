@@ -1,0 +1,37 @@
+package quorum
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"weir/internal/base/clock"
+	"weir/internal/metadata/kraft"
+)
+
+const drainPollInterval = 5 * time.Millisecond
+
+// drain waits until every unfenced broker knows what is committed now. It is for a leader whose stop ends the quorum: brokers
+// that miss its last changes, such as the fencing of its own broker, would keep sending clients to it until it returns.
+func (n *Node) drain(ctx context.Context) error {
+	q, leads := n.Quorum()
+	for committed := q.HighWatermark; leads; q, leads = n.Quorum() {
+		img, replicas := n.Images().Image(), slices.Concat(q.Voters, q.Observers)
+		lagging := slices.IndexFunc(replicas, func(r kraft.ReplicaState) bool {
+			b, ok := img.Broker(r.Replica.ID)
+			known := r.HighWatermark
+			if known < 0 { // Fetch carries it from v18
+				known = r.LogEnd
+			}
+			return ok && !b.Fenced && b.ID != n.o.NodeID && known < committed
+		})
+		if lagging < 0 {
+			break
+		}
+		if clock.Sleep(ctx, n.o.Clock, drainPollInterval); ctx.Err() != nil {
+			return fmt.Errorf("broker %d has not fetched the latest metadata: %w", replicas[lagging].Replica.ID, context.Cause(ctx))
+		}
+	}
+	return nil
+}
