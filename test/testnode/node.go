@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -136,7 +137,7 @@ func (n *Node) format(t testing.TB, by System, args []string) {
 	var out Output
 	switch by {
 	case Ours:
-		out = Weir(t, "", append([]string{"storage"}, args...)...)
+		out = run(t, exec.CommandContext(t.Context(), n.binary, append([]string{"storage"}, args...)...), "")
 	case Apache:
 		out = Tool(t, "", "kafka-storage", args...)
 	}
@@ -179,6 +180,9 @@ func (n *Node) Become(t testing.TB, s System) {
 	}
 	n.system = s
 }
+
+// SetBinary selects the weir that the next Start runs and that Wipe formats with.
+func (n *Node) SetBinary(path string) { n.binary = path }
 
 func (n *Node) cleanup(t testing.TB) {
 	if n.Running() {

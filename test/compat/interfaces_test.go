@@ -1,0 +1,173 @@
+package compat
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/test/testnode"
+)
+
+// Each file lists what the release offered. The current binary may offer more, never less.
+func TestReleasedInterfacesRemain(t *testing.T) {
+	if *generate {
+		for name, lines := range interfacesOf(t, releaseBinary(t)) {
+			slices.Sort(lines)
+			writeLines(t, name, slices.Compact(lines))
+		}
+	}
+	for name, got := range interfacesOf(t, testnode.Binary(t)) {
+		for _, line := range readLines(t, name) {
+			if !slices.Contains(got, line) {
+				t.Errorf("%s: no longer offered: %s", name, line)
+			}
+		}
+	}
+}
+
+// interfacesOf observes a binary from the outside and returns the lines of each file.
+func interfacesOf(t *testing.T, binary string) map[string]facts {
+	n := fixtures[0].restore(t, binary)
+	httpAddr := fmt.Sprintf("127.0.0.1:%d", testnode.FreePort(t))
+	n.SetProp(t, "weir.metrics.listener", httpAddr)
+	n.SetProp(t, "weir.internal.topics.auto.raise", "false")
+	n.Start(t, "--log-format", "json")
+	s := connect(t, n)
+	s.state() // waits for the coordinators to load
+	return map[string]facts{
+		"commands.txt": append(commands(t, binary), toolNames(t, binary)...),
+		"protocol.txt": append(protocolVersions(t, "broker", n.Addr), protocolVersions(t, "controller", n.Controller)...),
+		"keys.txt":     s.weirKeys(),
+		"json.txt":     s.jsonFields(binary),
+		"http.txt":     routesAndMetrics(t, httpAddr), // last: some metrics appear only after traffic
+	}
+}
+
+// run returns a command's standard output. It accepts an exit code with output, since doctor and safe-to-stop report by it.
+func run(t *testing.T, binary string, args ...string) string {
+	t.Helper()
+	var stderr bytes.Buffer
+	cmd := exec.CommandContext(t.Context(), binary, args...)
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil && len(out) == 0 {
+		t.Errorf("weir %s: %v\n%s", strings.Join(args, " "), err, &stderr)
+	}
+	return string(out)
+}
+
+var (
+	helpCommand = regexp.MustCompile(`^  ([a-z][\w-]*)( |$)`)
+	helpFlags   = regexp.MustCompile(`^ {2,6}(-[\w.-]+)(?:(?: \S+)?, (-[\w.-]+))?`)
+)
+
+// help returns a command's help. Like Apache Kafka's, some tools print it to standard error and exit with code 1.
+func help(t *testing.T, binary string, path []string) string {
+	out, err := exec.CommandContext(t.Context(), binary, slices.Concat(path, []string{"--help"})...).CombinedOutput()
+	if len(out) == 0 {
+		t.Fatalf("weir %s --help printed nothing: %v", strings.Join(path, " "), err)
+	}
+	return string(out)
+}
+
+// commands lists a command, its flags and its subcommands by their help, which is generated from the parsers' definitions.
+func commands(t *testing.T, binary string, path ...string) facts {
+	name := strings.TrimSpace("weir " + strings.Join(path, " "))
+	f, listsCommands := facts{name}, false
+	for line := range strings.SplitSeq(help(t, binary, path), "\n") {
+		if !strings.HasPrefix(line, " ") {
+			listsCommands = len(path) == 0 || strings.HasSuffix(strings.ToLower(line), "commands:")
+		}
+		if m := helpCommand.FindStringSubmatch(line); m != nil && listsCommands && m[1] != "weir" {
+			f = append(f, commands(t, binary, slices.Concat(path, m[1:2])...)...)
+		}
+		if m := helpFlags.FindStringSubmatch(line); m != nil {
+			for _, flag := range strings.Fields(m[1] + " " + m[2]) {
+				f.addf("%s %s", name, flag)
+			}
+		}
+	}
+	return f
+}
+
+func toolNames(t *testing.T, binary string) (f facts) {
+	dir := t.TempDir()
+	run(t, binary, "install-tools", dir)
+	links, err := os.ReadDir(dir)
+	check(t, err)
+	for _, link := range links {
+		f = append(f, link.Name())
+	}
+	return f
+}
+
+func protocolVersions(t *testing.T, listener, addr string) (f facts) {
+	client, err := kgo.NewClient(kgo.SeedBrokers(addr))
+	check(t, err)
+	defer client.Close()
+	req := kmsg.NewPtrApiVersionsRequest()
+	req.ClientSoftwareName, req.ClientSoftwareVersion = "compat", "1"
+	res, err := req.RequestWith(t.Context(), client.SeedBrokers()[0])
+	check(t, err)
+	for _, api := range res.ApiKeys {
+		for v := api.MinVersion; v <= api.MaxVersion; v++ {
+			f.addf("%s %s v%d", listener, kmsg.NameForKey(api.ApiKey), v)
+		}
+	}
+	for _, feature := range res.SupportedFeatures {
+		for v := feature.MinVersion; v <= feature.MaxVersion; v++ {
+			f.addf("%s %s=%d", listener, feature.Name, v)
+		}
+	}
+	return f
+}
+
+func (s *session) weirKeys() (f facts) {
+	configs, err := s.admin.DescribeBrokerConfigs(s.t.Context(), s.node.ID)
+	check(s.t, err)
+	for _, c := range configs[0].Configs {
+		if strings.HasPrefix(c.Key, "weir.") && c.Value != nil { // an unknown key has no value
+			f.addf("%s %s", c.Key, c.Source)
+		}
+	}
+	return f
+}
+
+var metricLabel = regexp.MustCompile(`(\w+)="`)
+
+func routesAndMetrics(t *testing.T, addr string) (f facts) {
+	get := func(path string) string {
+		res, err := http.Get("http://" + addr + path)
+		check(t, err)
+		body, err := io.ReadAll(res.Body)
+		check(t, err, res.Body.Close())
+		f.addf("GET %s %d", path, res.StatusCode)
+		return string(body)
+	}
+	get("/livez")
+	get("/readyz")
+	for line := range strings.Lines(get("/metrics")) {
+		line, isType := strings.CutPrefix(line, "# TYPE ")
+		if strings.HasPrefix(line, "go_") || strings.HasPrefix(line, "process_") {
+			continue // these depend on the Go version and the operating system
+		}
+		if isType {
+			f.addf("metric %s", strings.TrimSpace(line))
+		} else if name, labels, ok := strings.Cut(line, "{"); ok && line[0] != '#' {
+			for _, m := range metricLabel.FindAllStringSubmatch(labels, -1) {
+				f.addf("metric %s{%s}", name, m[1])
+			}
+		}
+	}
+	return f
+}

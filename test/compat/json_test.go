@@ -1,0 +1,101 @@
+package compat
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// jsonCommands run in this order. NODE stands for the bootstrap flag, PARTITIONS for a file that names a partition.
+var jsonCommands = []string{
+	"broker-api-versions NODE --output json",
+	"cluster cluster-id NODE --output json",
+	"cluster list-endpoints NODE --output json",
+	"configs NODE --describe --topic compacted --output json",
+	"consumer-groups NODE --list --output json",
+	"consumer-groups NODE --describe --all-groups --output json",
+	"consumer-groups NODE --describe --all-groups --members --output json",
+	"consumer-groups NODE --describe --all-groups --state --output json",
+	"doctor NODE --quick --output json",
+	"doctor partition events-0 NODE --output json",
+	"features NODE describe --output json",
+	"get-offsets NODE --output json",
+	"groups NODE --list --output json",
+	"log-dirs NODE --describe",
+	"log-dirs NODE --describe --output json",
+	"metadata-quorum NODE describe --status --output json",
+	"metadata-quorum NODE describe --replication --output json",
+	"plan --data 10TB --broker-capacity 2TB --disk-size 1TB --output json",
+	"reassign-partitions NODE --verify --reassignment-json-file PARTITIONS --output json",
+	"safe-to-stop 1 NODE --output json",
+	"topics NODE --list --output json",
+	"topics NODE --describe --output json",
+	"transactions NODE list --output json",
+	"transactions NODE describe --transactional-id open --output json",
+	"transactions NODE describe-producers --topic transactions --partition 0 --output json",
+	"client-metrics NODE --list --output json",
+	"client-metrics NODE --describe --output json",
+	"verifiable-producer NODE --topic events --max-messages 1",
+	"verifiable-consumer NODE --topic events --group-id tool --max-messages 1 --verbose",
+	"consumer-groups NODE --reset-offsets --group tool --topic events --to-earliest --execute --output json",
+	"consumer-groups NODE --delete-offsets --group tool --topic events:1 --output json",
+	"consumer-groups NODE --delete --group tool --output json",
+	"delete-records NODE --offset-json-file PARTITIONS --output json",
+}
+
+// jsonFields lists the paths and types of the fields that the tools print and that every log line has.
+func (s *session) jsonFields(binary string) (f facts) {
+	file := filepath.Join(s.t.TempDir(), "partitions.json")
+	check(s.t, os.WriteFile(file, []byte(`{"version":1,"partitions":[{"topic":"events","partition":0,"offset":2,"replicas":[1]}]}`), 0o644))
+	bootstrap := "--bootstrap-server=" + s.node.Addr
+	run(s.t, binary, "client-metrics", bootstrap, "--alter", "--name", "all", "--interval", "60000")
+	// A risky setting gives doctor something to report.
+	s.createTopic("risky", 1, map[string]*string{"unclean.leader.election.enable": new("true"), "leader.replication.throttled.replicas": new("*")})
+	placeholders := strings.NewReplacer("NODE", bootstrap, "PARTITIONS", file)
+	for _, command := range jsonCommands {
+		args := strings.Fields(command)
+		for i := range args {
+			args[i] = placeholders.Replace(args[i])
+		}
+		out, before := run(s.t, binary, args...), len(f)
+		if !strings.Contains(command, "--output json") { // Apache Kafka's formats may begin with text
+			out = out[max(strings.Index(out, "{"), 0):]
+		}
+		for decoder := json.NewDecoder(strings.NewReader(out)); decoder.More(); {
+			var value any
+			if err := decoder.Decode(&value); err != nil {
+				s.t.Errorf("%s: %v in %q", command, err, out)
+				break
+			}
+			f.addFields(command+": ", value)
+		}
+		if len(f) == before {
+			s.t.Errorf("%s printed no field: %q", command, out)
+		}
+	}
+	_, log, _ := strings.Cut(s.node.LogText(s.t), "\n") // the first line is testnode's
+	var entry map[string]any
+	check(s.t, json.NewDecoder(strings.NewReader(log)).Decode(&entry))
+	for _, key := range []string{"time", "level", "msg"} {
+		f.addFields("server --log-format json: ."+key, entry[key])
+	}
+	return f
+}
+
+func (f *facts) addFields(path string, value any) {
+	switch v := value.(type) {
+	case map[string]any:
+		for key, field := range v {
+			f.addf("%s.%s", path, key)
+			f.addFields(path+"."+key, field)
+		}
+	case []any:
+		for _, element := range v {
+			f.addFields(path+"[]", element)
+		}
+	case nil: // says nothing about the type
+	default:
+		f.addf("%s %T", path, v)
+	}
+}
