@@ -91,7 +91,7 @@ func runServer(ctx context.Context, f serverFlags, args []string) error {
 	defer stop()
 	start := time.Now()
 	b, err := broker.Start(signals, broker.Options{
-		Static: static, Node: node, FS: fsys, Clock: clock.System{}, Loggers: logs, OpenFiles: openFiles(),
+		Static: static, Node: node, FS: fsys, Clock: clock.System{}, Loggers: logs, OpenFiles: openFiles(), Connections: connections(),
 	})
 	if err != nil {
 		if signals.Err() != nil {
@@ -191,6 +191,12 @@ func openFiles() int {
 		return 1 << 19
 	}
 	return int(r.Cur) / 2
+}
+
+// connections is the other half of the limit, less a reserve for the metadata log, checkpoints and outbound connections.
+func connections() int {
+	half := openFiles()
+	return half - min(max(half/16, 64), half/2)
 }
 
 func addresses(list []image.Endpoint) string {

@@ -51,6 +51,8 @@ type Options struct {
 	Loggers *loggers.Set
 	// OpenFiles bounds the files that logs keep open.
 	OpenFiles int
+	// Connections bounds the accepted connections of all listeners; 0 leaves it to max.connections.
+	Connections int
 }
 
 // Broker is one running node. A node that is only a controller has no cleaner,
@@ -100,6 +102,9 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 }
 
 func (b *Broker) start(ctx context.Context) error {
+	if err := b.refuseTieredStorage(); err != nil {
+		return err
+	}
 	previousEpoch, err := b.openDirs(ctx)
 	if err != nil {
 		return err
@@ -167,6 +172,7 @@ func (b *Broker) run() {
 	b.parts, run = errgroup.WithContext(run)
 	b.parts.Go(func() error { return b.quorum.Run(run) })
 	b.parts.Go(func() error { return b.recover(run) })
+	b.parts.Go(func() error { return b.dirs.Watch(run) })
 	if b.o.Node.Broker {
 		b.parts.Go(func() error { return b.replicas.Run(run) })
 		b.parts.Go(func() error { return b.runCleaner(run) })

@@ -57,7 +57,7 @@ func (b *Broker) limit(eff *config.Effective) {
 	if b.clients == nil {
 		return
 	}
-	if err := b.clients.SetLimits(limits(eff)); err != nil {
+	if err := b.clients.SetLimits(b.capConnections(limits(eff), false)); err != nil {
 		b.logger.Error("limits of connections stay as they were", "err", err)
 	}
 	for _, name := range b.clients.Listeners() {

@@ -23,6 +23,7 @@ func (b *Broker) listen(list []config.Listener, interBroker string, h network.Ha
 		return nil, err
 	}
 	o.InterBroker = interBroker
+	o.Limits = b.capConnections(o.Limits, slices.Equal(list, controllerListeners(b.o.Node)))
 	s, err := network.New(o)
 	if err != nil {
 		return nil, err

@@ -1,0 +1,57 @@
+package broker_test
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"testing"
+	"time"
+
+	"weir/internal/base/clock"
+	"weir/internal/base/loggers"
+	"weir/internal/broker"
+)
+
+func TestConnectionsAreHeldToTheirShareOfDescriptors(t *testing.T) {
+	static, node := settings(t, nodeProperties)
+	b, err := broker.Start(t.Context(), broker.Options{
+		Static:      static,
+		Node:        node,
+		FS:          formatted(t, nodeProperties),
+		Clock:       clock.System{},
+		Loggers:     loggers.New(slog.DiscardHandler, slog.LevelInfo),
+		OpenFiles:   100,
+		Connections: 8, // half of them for the controller
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer stopNode(t, b)
+	var idle []net.Conn
+	for range 4 {
+		conn, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", b.Addresses()[0].Port))
+		if err != nil {
+			t.Fatal(err)
+		}
+		idle = append(idle, conn)
+	}
+	ping := func(timeout time.Duration) error {
+		ctx, cancel := context.WithTimeout(t.Context(), timeout)
+		defer cancel()
+		c := plain(t, b)
+		context.AfterFunc(ctx, c.Close) // the handshake ignores ctx
+		return c.Ping(ctx)
+	}
+	if ping(300*time.Millisecond) == nil {
+		t.Error("a connection beyond the share was served")
+	}
+	for _, conn := range idle {
+		if err := conn.Close(); err != nil {
+			t.Error(err)
+		}
+	}
+	if err := ping(time.Minute); err != nil {
+		t.Errorf("after the idle connections closed: %v", err)
+	}
+}

@@ -1,0 +1,78 @@
+package metalog
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"weir/internal/base/vfs"
+	"weir/internal/protocol/batch"
+	"weir/internal/protocol/records"
+)
+
+// Peek visits the records of the newest snapshot and of the log after it, committed or not, without writing anything.
+// dir is the metadata directory. It stops with an error at the first unreadable batch, such as a torn tail.
+func Peek(fsys vfs.FS, dir string, visit func(records.Versioned)) error {
+	dir = filepath.Join(dir, PartitionDir)
+	entries, err := fsys.ReadDir(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	var snapshot string
+	var from int64
+	for _, e := range entries {
+		if id, ok := parseFileName(e.Name()); ok {
+			snapshot, from = e.Name(), id.Offset
+		}
+	}
+	if snapshot != "" {
+		if err := peekFile(fsys, filepath.Join(dir, snapshot), 0, visit); err != nil {
+			return err
+		}
+	}
+	var segments []string
+	for _, e := range entries {
+		stem, isLog := strings.CutSuffix(e.Name(), ".log")
+		if base, err := strconv.ParseInt(stem, 10, 64); isLog && err == nil {
+			if base <= from { // the snapshot covers the earlier ones
+				segments = segments[:0]
+			}
+			segments = append(segments, filepath.Join(dir, e.Name()))
+		}
+	}
+	for _, path := range segments {
+		if err := peekFile(fsys, path, from, visit); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func peekFile(fsys vfs.FS, path string, from int64, visit func(records.Versioned)) error {
+	f, err := fsys.Open(path, os.O_RDONLY, 0)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	var buf batch.Buffers
+	for b, err := range batches(f) {
+		var recs []records.Versioned
+		if err == nil && !b.IsControl() && b.LastOffset() >= from {
+			recs, err = parse(b, &buf)
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", path, err)
+		}
+		for _, r := range recs {
+			visit(r)
+		}
+	}
+	return nil
+}
