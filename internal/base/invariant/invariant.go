@@ -1,9 +1,5 @@
 // Package invariant holds assertions about our own code. A failed Check is a bug, never bad input or a bad disk: those
-// are errors. Check is cheap and always on. What costs more than the work it guards stands behind
-//
-//	if invariant.Expensive { … }
-//
-// which is compiled in only with -tags invariants.
+// are errors. Check is cheap and always on.
 package invariant
 
 import "fmt"

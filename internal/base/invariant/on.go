@@ -1,6 +1,0 @@
-//go:build invariants
-
-package invariant
-
-// Expensive is true in builds with -tags invariants.
-const Expensive = true
