@@ -1,40 +1,77 @@
-# The targets a developer needs. `make test` is what CI runs (.ci/run).
+# docs/HACKING.md describes the targets. `make test` needs only Go; .ci/run calls it and `make lint race interop-short`.
 GO      ?= go
 BIN     := bin/weir
-ORACLE  ?= ../shared/oracle/kafka
 VERSION := $(shell git describe --always --dirty 2>/dev/null || echo unknown)
 LDFLAGS := -s -w -X main.version=$(VERSION)
-LINT    := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 FUZZTIME ?= 10s
+GOLANGCI_LINT ?= golangci-lint
 
-export WEIR_ORACLE ?= $(abspath $(ORACLE))
+# go test, ending with every skipped test and its reason. `make vet` does the vetting.
+TEST := $(GO) tool -modfile=test/tools.mod gotestsum --format standard-quiet -- -count=1 -vet=off
+# Tests that start processes mostly wait, so several of one package run at a time.
+PROCESSES := -p 1 -parallel 4
 
-.PHONY: build check test race fuzz bench bench-go interop interop-full soak sim sim-mutations generate lint clean
+# Tests are compiled like the binary that ships, and share its build cache.
+export CGO_ENABLED := 0
+export GOFLAGS += -trimpath
+export WEIR_ORACLE ?= $(abspath test/kafka/run)
+
+.PHONY: build vet check test race lint kafka interop-deps interop-short interop interop-full suites soak \
+	sim sim-mutations fuzz bench bench-limits bench-go generate clean
+.NOTPARALLEL:
 
 build: ## one static binary in bin/
-	CGO_ENABLED=0 $(GO) build -trimpath -ldflags '$(LDFLAGS)' -o $(BIN) ./cmd/weir
+	$(GO) build -ldflags '$(LDFLAGS)' -o $(BIN) ./cmd/weir
 
-check: ## the quick one: format, vet, architecture rules, unit and scenario tests
-	@test -z "$$(gofmt -l cmd internal test bench)" || { gofmt -l cmd internal test bench; echo 'run: gofmt -w cmd internal test bench'; exit 1; }
-	$(GO) vet ./...
-	$(GO) test -short ./cmd/... ./internal/...
+vet: ## formatting and go vet
+	@files=$$($$($(GO) env GOROOT)/bin/gofmt -l cmd internal test bench) && test -z "$$files" || { echo run: gofmt -w $$files; exit 1; }
+	$(GO) vet -tags interop ./...
 
-test: check race build interop ## everything CI runs
+check: ## the quick one: architecture rules, unit, scenario and simulation tests
+	$(TEST) -short ./cmd/... ./internal/...
 
-race: ## the packages with goroutines, under the race detector
-	$(GO) test -short -race ./internal/network ./internal/replication/partition ./internal/replication ./internal/statemachine ./internal/storage/...
+test: build check ## and recorded transcripts, and clusters of real processes
+	$(TEST) -short -timeout 20m $(PROCESSES) ./test/... ./bench
 
-interop: build ## clients, tools and disks of the real Apache Kafka, in short form
-	$(GO) test -count=1 -tags interop ./internal/protocol/records ./internal/tool/storage
-	$(GO) test -count=1 -timeout 30m -p 1 ./test/... ./bench
+race: ## every package that starts goroutines or synchronises them, under the race detector; needs a C compiler
+	CGO_ENABLED=1 $(TEST) -short -race \
+	  $$(grep -rlE --include='*.go' '^\s*go \w|\.Go\(|"sync(/atomic)?"$$' ./cmd ./internal | xargs dirname | sort -u)
 
-interop-full: build ## all of it; writes test/results/interop-full.json
-	$(GO) test -count=1 -tags interop ./internal/tool/dumplog
-	WEIR_FULL=1 $(GO) test -count=1 -timeout 180m -p 1 ./test/interop/... ./test/clients/... ./test/wire/... ./test/suites/...
+lint: ## golangci-lint on the code that is newer than the folder internal/base
+	@command -v $(GOLANGCI_LINT) >/dev/null || { echo 'install golangci-lint, in the version that .ci/run pins'; exit 1; }
+	@test "$$(git rev-parse --is-shallow-repository)" = false || { echo 'lint needs the whole history: git fetch --unshallow'; exit 1; }
+	$(GOLANGCI_LINT) run --build-tags interop --new-from-rev "$$(git log --format=%H -- internal/base | tail -1)" ./...
 
-soak: build ## the long fault runs; writes test/results/soak.json and faults.json
-	WEIR_FULL=1 $(GO) test -count=1 -timeout 180m ./test/cluster/...
-	WEIR_FULL=1 $(GO) test -count=1 -timeout 60m -run 'PowerCut|Crash' ./internal/...
+kafka: ## downloads Apache Kafka; needs Java 17 and Maven
+	$(WEIR_ORACLE) install
+	$(WEIR_ORACLE) fast
+
+interop-deps: kafka ## and the client libraries and older Kafka releases
+	$(GO) test -count=1 -timeout 30m ./test/clients -run '^TestDownload$$' -download
+
+interop-short: kafka ## the part of interop that does not depend on other projects' timing; needs kcat
+	$(TEST) -tags interop -run Interop ./internal/protocol/records ./internal/tool/storage
+	$(TEST) -p 1 ./test/interop ./test/clients \
+	  -run '^TestToolsOfStaticVoters$$/kafka-on-weir|^Test(DataDirectory|JavaProducer|KcatLines|KcatKeysAndHeaders)$$'
+
+interop: interop-deps ## comparisons with the real Apache Kafka, its tools and real clients
+	$(TEST) -tags interop -run Interop ./internal/protocol/records ./internal/tool/storage
+	$(TEST) -timeout 40m -p 1 ./test/wire ./test/interop ./test/clients
+	$(TEST) ./test/cluster -run '^Test(Growing|VotersChange|CompactedTopics)$$'
+
+interop-full: interop-deps ## their long form, and the third-party suites if WEIR_SUITES is set
+	$(TEST) -tags interop -run Interop ./internal/protocol/records ./internal/tool/storage ./internal/tool/dumplog
+	WEIR_FULL=1 $(TEST) -timeout 180m -p 1 ./test/wire ./test/interop ./test/clients ./test/suites
+	$(GO) test -count=1 ./test/clients -run '^TestConfluentTransactions$$' -newest-librdkafka || \
+	  echo 'known failure: the newest librdkafka can hang when a coordinator dies (docs/availability.md)'
+
+suites: kafka ## third-party suites, from the folder WEIR_SUITES
+	@test -n "$(WEIR_SUITES)" || { echo 'set WEIR_SUITES to the folder of the suites'; exit 1; }
+	WEIR_SUITES=$(abspath $(WEIR_SUITES)) $(TEST) -timeout 120m ./test/suites
+
+soak: kafka ## the long fault runs
+	WEIR_FULL=1 CGO_ENABLED=1 $(TEST) -timeout 240m -p 1 ./test/cluster
+	WEIR_FULL=1 $(TEST) -timeout 60m -run 'PowerCut|Crash' ./internal/...
 
 sim: ## 2,000 seeds of a whole cluster in one goroutine; seeds of the power-cut and scenario runs beyond the fixed ones
 	WEIR_SEEDS=2000 $(GO) test -count=1 -timeout 60m -run 'TestSeeds$$' -v ./internal/sim
@@ -48,10 +85,14 @@ fuzz: ## each fuzz target for FUZZTIME
 	  for f in $$($(GO) test -list '^Fuzz' $$p | grep '^Fuzz'); do echo "== $$p $$f"; $(GO) test -run '^$$' -fuzz "^$$f\$$" -fuzztime $(FUZZTIME) $$p || exit 1; done; done
 
 # make bench ONLY=produce,consume SYSTEM=weir SMALL=1 LOCK=FILE
-bench: build ## the same load on Weir and on Apache Kafka (all of it: 45 minutes); what both have run goes to test/results/bench.json
+bench: build kafka ## the same load on Weir and on Apache Kafka (all of it: 45 minutes); what both have run goes to test/results/bench.json
 	@mkdir -p bin && $(GO) test -c -o bin/weir-bench ./bench
 	@cd bench && WEIR_BIN=$(abspath $(BIN)) ../bin/weir-bench -test.run '^TestBench$$' -test.timeout 60m -full \
 	  $(if $(ONLY),-only $(ONLY)) $(if $(SYSTEM),-system $(SYSTEM)) $(if $(SMALL),-small) $(if $(LOCK),-lock $(LOCK))
+
+bench-limits: interop-deps ## failover and stop times against their promised values; wants an idle machine
+	WEIR_TIMED=1 $(GO) test -count=1 -v -timeout 60m -p 1 -parallel 1 ./test/cluster ./test/clients \
+	  -run '^TestThreeNodes$$/(C3|C5_unclean)|^Test(QuorumLeader.*|KilledAndBack|StopUnderLoad|StopDuringLongPoll|Gaps)$$'
 
 bench-go: ## benchmarks beside the code
 	$(GO) test -run '^$$' -bench . -benchmem ./internal/...
@@ -59,8 +100,5 @@ bench-go: ## benchmarks beside the code
 generate: ## code generated from our schema text
 	$(GO) generate ./internal/...
 
-lint: ## golangci-lint; builds the linter the first time
-	$(GO) run $(LINT) run ./...
-
 clean:
-	rm -rf bin
+	rm -rf bin test/out

@@ -191,7 +191,7 @@ func (r *Report) Save(t testing.TB) {
 		t.Fatal(err)
 	}
 	out := r.merge(old.Figures.Scenarios, commit, time.Now())
-	testnode.WriteResult(t, resultName, time.Since(r.started), map[string]any{"scenarios": out})
+	testnode.PublishResult(t, resultName, time.Since(r.started), map[string]any{"scenarios": out})
 	if err := writePage(); err != nil {
 		t.Fatal(err)
 	}

@@ -8,8 +8,8 @@
 // On a cluster of three, programs go on while the coordinators of their group and of their transactions are killed (trio, in
 // failover_test.go): groups of both protocols, exactly-once copies, Kafka Streams, Kafka Connect.
 //
-// kcat, Node.js, Maven, a C compiler and Python come with the system's packages; the libraries are installed by the tests,
-// pinned to a version, below SUITES_HOME or the user's cache folder. A test whose client is missing is skipped and says how
-// to get it; in CI it fails. WEIR_FULL=1 runs all forms of all clients with more records and writes
-// test/results/clients.json and clients-groups.json.
+// kcat, Node.js, Maven, a C compiler and Python come with the system's packages; the libraries are installed by make interop-deps,
+// pinned to a version, below SUITES_HOME or the user's cache folder. A test whose client is missing fails and says how
+// to get it. WEIR_FULL=1 runs all forms of all clients with more records and writes
+// test/out/clients.json and clients-groups.json.
 package clients

@@ -2,6 +2,7 @@ package clients
 
 import (
 	"bytes"
+	"flag"
 	"fmt"
 	"os/exec"
 	"strconv"
@@ -36,12 +37,20 @@ func copyNumbers(t *testing.T, programs ...*exec.Cmd) {
 	once(t, out.values(t), numbers)
 }
 
+const confluentKafkaTxn = "confluent-kafka==2.8.2"
+
+var newestLibrdkafka = flag.Bool("newest-librdkafka", false, "TestConfluentTransactions: use the release that is known to hang")
+
 // TestConfluentTransactions: librdkafka 2.8. Later ones may hang in send_offsets_to_transaction, without asking any broker, once
 // the group's coordinator has gone from the metadata (librdkafka issue 5511).
 func TestConfluentTransactions(t *testing.T) {
 	together(t)
+	release := confluentKafkaTxn
+	if *newestLibrdkafka {
+		release = confluentKafka
+	}
 	copier := func() *exec.Cmd {
-		return exec.Command(python(t, "confluent-kafka==2.8.2"), "testdata/confluent_copy.py")
+		return exec.Command(python(t, release), "testdata/confluent_copy.py")
 	}
 	copyNumbers(t, copier(), copier())
 }
@@ -61,7 +70,7 @@ func TestKcatTransactions(t *testing.T) {
 		t.Skip("WEIR_FULL=1 runs more clients")
 	}
 	if _, err := exec.LookPath("kcat"); err != nil {
-		unavailable(t, "kcat is missing: apt-get install kcat")
+		t.Fatalf("kcat is missing: apt-get install kcat")
 	}
 	x := startTrio(t, "source")
 	out := x.shelf("source")

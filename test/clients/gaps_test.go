@@ -36,9 +36,9 @@ const (
 	gapTopic      = "gaps"
 	gapPartitions = 6
 	gapPatience   = 60 * time.Second
-	// gapLimit is far more than the promise, for a machine that does other things, and for franz-go: when the first answer to
-	// its question who leads comes too early, it asks again after five seconds.
-	gapLimit = 7 * time.Second
+	gapLimit      = time.Second // the promise for default producers
+	// franz-go requests metadata at most this often, so a fault soon after another can cost it that much more.
+	franzMetadataAge = 5 * time.Second
 )
 
 // TestGaps measures for how long producers of each library cannot write when a node dies or stops: three combined nodes, the
@@ -55,30 +55,41 @@ func TestGaps(t *testing.T) {
 				testnode.Oracle(t)
 			}
 			m := newMeter(t, system)
+			pauses := []time.Duration{0}
+			if measuring() {
+				pauses = []time.Duration{12 * time.Second, 6 * time.Second}
+			}
 			rounds := testnode.Rounds(1, 5)
 			if system == testnode.Apache {
 				rounds = 1
 			}
-			for range rounds {
-				m.round(t)
+			for _, m.pause = range pauses {
+				m.gaps = map[string]map[string][]int64{}
+				for range rounds {
+					m.round(t)
+				}
+				report(t, "gaps", fmt.Sprintf("%s, faults %v apart", system, m.pause), m.gaps)
 			}
-			report(t, "gaps", string(system), m.gaps)
 		})
 	}
 }
+
+// measuring reports whether all three libraries run, with their default settings.
+func measuring() bool { return testnode.Full() || testnode.Timed() }
 
 // meter is a cluster, and the clients that write to it.
 type meter struct {
 	*testnode.Cluster
 	admin  *kadm.Client
 	gauges map[string]gauge
+	pause  time.Duration // between faults
 	// gaps are the longest of each strike in milliseconds: by fault, client, and whether the node struck had led the partition.
 	gaps map[string]map[string][]int64
 }
 
 func newMeter(t *testing.T, system testnode.System) *meter {
 	t.Helper()
-	m := &meter{gauges: map[string]gauge{}, gaps: map[string]map[string][]int64{}}
+	m := &meter{gauges: map[string]gauge{}}
 	m.Cluster = testnode.NewCluster(t, testnode.ClusterOptions{Members: testnode.Nodes(3, testnode.Member{System: system}), Props: map[string]string{"offsets.topic.replication.factor": "3"}})
 	m.Start(t)
 	m.admin = kadm.NewClient(m.Client(t, kgo.MetadataMinAge(50*time.Millisecond), kgo.RequestTimeoutOverhead(2*time.Second)))
@@ -91,7 +102,7 @@ func newMeter(t *testing.T, system testnode.System) *meter {
 		addrs = append(addrs, n.Addr)
 	}
 	m.gauges["franz-go"] = newFranzGauge(t, addrs)
-	if testnode.Full() {
+	if measuring() {
 		args := []string{strings.Join(addrs, ","), gapTopic, strconv.Itoa(gapPartitions)}
 		m.gauges["java"] = newProgramGauge(t, javaProgram(t, javaLibrary(t, "kafka-clients", javaNow), "Gaps", []string{"testdata/java/Gaps.java"}, args...))
 		m.gauges["librdkafka"] = newProgramGauge(t, exec.Command(python(t, confluentKafka), append([]string{filepath.Join("testdata", "gaps.py")}, args...)...))
@@ -108,7 +119,7 @@ func (m *meter) round(t *testing.T) {
 	}{{"kill -9", (*testnode.Node).Kill}, {"SIGTERM", (*testnode.Node).Stop}} {
 		for _, active := range []bool{true, false} {
 			m.settle(t)
-			m.rest(t)
+			time.Sleep(m.pause) // the age of the clients' metadata is an input of the measurement
 			id := m.WaitLeader(t, testnode.Patience, -1).Leader
 			who := "the active controller"
 			if !active {
@@ -141,22 +152,6 @@ func (m *meter) settle(t *testing.T) {
 				_, err := m.admin.ElectLeaders(t.Context(), kadm.ElectPreferredReplica, all)
 				return errors.Join(fmt.Errorf("%+v", p), err)
 			}
-		}
-		return nil
-	})
-}
-
-// rest lets the clients' metadata grow old: franz-go asks for it at once when a connection ends, but not within five seconds
-// of the last time, and a second question that the last strike has raised is put off by as much.
-func (m *meter) rest(t *testing.T) {
-	t.Helper()
-	if !testnode.Full() {
-		return // the client of the short form asks sooner
-	}
-	began := time.Now()
-	testnode.Until(t, gapPatience, "clients at rest", func() error {
-		if since := time.Since(began); since < 12*time.Second {
-			return fmt.Errorf("for %v", since)
 		}
 		return nil
 	})
@@ -214,8 +209,12 @@ func (m *meter) strike(t *testing.T, fault string, id int32, how func()) {
 			led.Round(time.Millisecond), others.Round(time.Millisecond))
 		for what, d := range map[string]time.Duration{name: led, name + ", led by others": others} {
 			m.gaps[fault][what] = append(m.gaps[fault][what], d.Milliseconds())
-			if d > gapLimit && m.Nodes[0].System() == testnode.Ours {
-				t.Errorf("%s: %s could not write for %v", fault, what, d)
+			limit := gapLimit
+			if name == "franz-go" && m.pause <= 2*franzMetadataAge {
+				limit += franzMetadataAge
+			}
+			if m.Nodes[0].System() == testnode.Ours {
+				testnode.CheckDuration(t, fault+": "+what, d, limit)
 			}
 		}
 	}
@@ -258,7 +257,7 @@ type franzGauge struct {
 func newFranzGauge(t *testing.T, addrs []string) *franzGauge {
 	t.Helper()
 	opts := []kgo.Opt{kgo.SeedBrokers(addrs...), kgo.DefaultProduceTopic(gapTopic), kgo.RecordPartitioner(kgo.ManualPartitioner())}
-	if !testnode.Full() {
+	if !measuring() {
 		opts = append(opts, kgo.MetadataMinAge(250*time.Millisecond))
 	}
 	c, err := kgo.NewClient(opts...)

@@ -1,10 +1,8 @@
 package clients
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"os/exec"
 	"testing"
 	"time"
 
@@ -145,6 +143,7 @@ func (c *crew) checkKept(members ...string) {
 // together lets a test run beside others in the short form: members of groups spend most of their time waiting. The long
 // form runs one after the other, and measures.
 func together(t *testing.T) {
+	testnode.NeedsInterop(t)
 	if !testnode.Full() {
 		t.Parallel()
 	}
@@ -171,14 +170,9 @@ const olderApache = "3.9.2"
 // oracleVersion makes the tools and nodes of Apache Kafka of another version for the rest of the test.
 func oracleVersion(t *testing.T, version string) {
 	t.Helper()
-	oracle := testnode.Oracle(t)
+	testnode.Oracle(t)
 	t.Setenv("KAFKA_VERSION", version)
 	t.Setenv("ORACLE_HOME", "") // the usual folder of that version
-	ctx, cancel := context.WithTimeout(t.Context(), installLimit)
-	defer cancel()
-	if out, err := exec.CommandContext(ctx, oracle, "install").CombinedOutput(); err != nil {
-		unavailable(t, "Apache Kafka %s cannot be had: %v\n%s", version, err, out)
-	}
 }
 
 // oldClient runs a test on Weir and, in the long form, on the last Apache Kafka that serves such a client.

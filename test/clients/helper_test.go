@@ -32,8 +32,9 @@ func client(t *testing.T, stdin []byte, name string, args ...string) []byte {
 // kcat runs kcat against the node.
 func kcat(t *testing.T, n *testnode.Node, stdin []byte, args ...string) []byte {
 	t.Helper()
+	testnode.NeedsInterop(t)
 	if _, err := exec.LookPath("kcat"); err != nil {
-		t.Skip("kcat is missing: apt-get install kcat")
+		t.Fatal("kcat is missing: apt-get install kcat")
 	}
 	args = append([]string{"-b", n.Addr}, args...)
 	if slices.Contains(args, "-C") {
@@ -75,7 +76,7 @@ func start(t *testing.T) *testnode.Node {
 	return n
 }
 
-// figures is what the tests measured, for test/results.
+// figures is what the tests measured, for test/out.
 type figures struct {
 	mu    sync.Mutex
 	start time.Time
@@ -84,7 +85,7 @@ type figures struct {
 
 var measured = &figures{start: time.Now(), files: map[string]map[string]any{}}
 
-// report notes what a test measured; a long run writes all there is so far of test/results/FILE.json.
+// report notes what a test measured; a long run writes all there is so far of test/out/FILE.json.
 func report(t *testing.T, file, name string, value any) {
 	t.Helper()
 	t.Logf("%s: %v", name, value)

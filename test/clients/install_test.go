@@ -3,6 +3,7 @@ package clients
 import (
 	"context"
 	"crypto/sha256"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -11,32 +12,84 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"weir/test/testnode"
 )
 
-// Clients are installed on demand, each pinned to a version, into a folder that is kept. A client that cannot be had skips
-// its tests, except in CI, whose script has installed all that is needed to get them.
+// Clients are pinned to a version and installed into a folder that is kept. Only TestDownload uses the network.
+var download = flag.Bool("download", false, "let TestDownload install the client libraries")
+
+// TestDownload installs every client that the other tests use.
+func TestDownload(t *testing.T) {
+	if !*download {
+		t.Skip("make interop-deps runs it")
+	}
+	for program, pkg := range map[string]string{
+		"kcat": "kcat", "javac": "default-jdk-headless", "mvn": "maven", "npm": "npm", "python3": "python3-venv", "gcc": "gcc",
+	} {
+		if _, err := exec.LookPath(program); err != nil {
+			t.Errorf("%s is missing: install it (Debian and Ubuntu: apt-get install %s)", program, pkg)
+		}
+	}
+	if t.Failed() {
+		return
+	}
+	for _, packages := range [][]string{kafkaPython, pykafka, {confluentKafka}, {confluentKafkaTxn}} {
+		python(t, packages...)
+	}
+	node(t, "kafkajs.js", "kafkajs", "2.2.4")
+	javaLibrary(t, "kafka-clients", javaOld)
+	for _, artifact := range []string{"kafka-clients", "kafka-streams", "connect-file"} {
+		javaLibrary(t, artifact, javaNow)
+	}
+	for _, module := range []string{"sarama", "librdkafka"} {
+		runWithRetries(t, filepath.Join("testdata", module), "go", "mod", "download")
+	}
+	for _, version := range []string{olderApache, "1.0.2"} {
+		oracleVersion(t, version)
+		client(t, nil, testnode.Oracle(t), "install")
+	}
+}
+
+func runWithRetries(t *testing.T, dir string, args ...string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), installLimit)
+	defer cancel()
+	for attempt := 1; ; attempt++ {
+		cmd := exec.CommandContext(ctx, args[0], args[1:]...)
+		cmd.Dir = dir
+		out, err := cmd.CombinedOutput()
+		if err == nil {
+			return
+		}
+		if attempt == 3 {
+			t.Fatalf("%v: %v\n%s", args, err, out)
+		}
+	}
+}
+
+// fetchOnce is install for commands that use the network.
+func fetchOnce(t *testing.T, name string, files map[string]string, commands ...[]string) string {
+	t.Helper()
+	if _, err := os.Stat(filepath.Join(cacheDir(t, name), ".complete")); err != nil && !*download {
+		t.Fatalf("%s is not installed: run make interop-deps", name)
+	}
+	return install(t, name, files, commands...)
+}
 
 // cacheDir is a folder below SUITES_HOME or the user's cache for one client.
 func cacheDir(t *testing.T, name string) string {
 	t.Helper()
+	testnode.NeedsInterop(t)
 	home := os.Getenv("SUITES_HOME")
 	if home == "" {
 		dir, err := os.UserCacheDir()
 		if err != nil {
-			unavailable(t, "no cache folder: %v", err)
+			t.Fatalf("no cache folder: %v", err)
 		}
 		home = dir
 	}
 	return filepath.Join(home, "weir-tests", name)
-}
-
-// unavailable skips the test, or fails it in CI.
-func unavailable(t *testing.T, format string, args ...any) {
-	t.Helper()
-	if os.Getenv("CI") != "" {
-		t.Fatalf(format, args...)
-	}
-	t.Skipf(format, args...)
 }
 
 // installLimit ends an installation that hangs.
@@ -64,14 +117,8 @@ func install(t *testing.T, name string, files map[string]string, commands ...[]s
 			t.Fatal(err)
 		}
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), installLimit)
-	defer cancel()
 	for _, args := range commands {
-		cmd := exec.CommandContext(ctx, args[0], args[1:]...)
-		cmd.Dir = dir
-		if out, err := cmd.CombinedOutput(); err != nil {
-			unavailable(t, "%s cannot be had: %v: %v\n%s", name, args, err, out)
-		}
+		runWithRetries(t, dir, args...)
 	}
 	if err := os.WriteFile(complete, nil, 0o644); err != nil {
 		t.Fatal(err)
@@ -84,7 +131,7 @@ func python(t *testing.T, packages ...string) string {
 	t.Helper()
 	name := strings.ReplaceAll(strings.Join(packages, "+"), "==", "-")
 	bin := filepath.Join(cacheDir(t, name), "bin", "python")
-	install(t, name, nil,
+	fetchOnce(t, name, nil,
 		[]string{"python3", "-m", "venv", "."},
 		append([]string{bin, "-m", "pip", "install", "--quiet", "--disable-pip-version-check"}, packages...))
 	return bin
@@ -93,7 +140,7 @@ func python(t *testing.T, packages ...string) string {
 // node is a Node.js command that finds one npm package.
 func node(t *testing.T, script, name, version string) *exec.Cmd {
 	t.Helper()
-	dir := install(t, name+"-"+version, map[string]string{"package.json": "{}"},
+	dir := fetchOnce(t, name+"-"+version, map[string]string{"package.json": "{}"},
 		[]string{"npm", "install", "--silent", "--no-audit", "--no-fund", name + "@" + version})
 	cmd := exec.Command("node", filepath.Join("testdata", script))
 	cmd.Env = append(os.Environ(), "NODE_PATH="+filepath.Join(dir, "node_modules"))
@@ -108,8 +155,8 @@ const pom = `<project xmlns="http://maven.apache.org/POM/4.0.0"><modelVersion>4.
 // javaLibrary is a folder with one of Apache Kafka's libraries and all that it needs.
 func javaLibrary(t *testing.T, artifact, version string) string {
 	t.Helper()
-	return install(t, artifact+"-"+version, map[string]string{"pom.xml": fmt.Sprintf(pom, artifact, version)},
-		[]string{"mvn", "-q", "-B", "dependency:copy-dependencies", "-DoutputDirectory=.", "-DincludeScope=runtime"})
+	return fetchOnce(t, artifact+"-"+version, map[string]string{"pom.xml": fmt.Sprintf(pom, artifact, version)},
+		[]string{"mvn", "-q", "-B", "-U", "dependency:copy-dependencies", "-DoutputDirectory=.", "-DincludeScope=runtime"})
 }
 
 // javaClient is the program testdata/java with a version of kafka-clients. poll is the folder with the one class that differs.
@@ -143,12 +190,13 @@ func javaProgram(t *testing.T, libs, class string, sources []string, args ...str
 // goClient builds the program in a module of its own below testdata. Its go.sum pins the client.
 func goClient(t *testing.T, module string) *exec.Cmd {
 	t.Helper()
+	testnode.NeedsInterop(t)
 	bin := filepath.Join(t.TempDir(), module)
 	build := exec.CommandContext(t.Context(), "go", "build", "-o", bin, ".")
 	build.Dir = filepath.Join("testdata", module)
-	build.Env = append(os.Environ(), "GOWORK=off")
+	build.Env = append(os.Environ(), "GOWORK=off", "GOPROXY=off", "CGO_ENABLED=1")
 	if out, err := build.CombinedOutput(); err != nil {
-		unavailable(t, "%s cannot be built: %v\n%s", module, err, out)
+		t.Fatalf("%s cannot be built (make interop-deps downloads it): %v\n%s", module, err, out)
 	}
 	return exec.Command(bin)
 }

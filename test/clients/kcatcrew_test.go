@@ -32,7 +32,7 @@ type kcatMember struct {
 func startKcat(t *testing.T, n *testnode.Node, topic, group string, options ...string) *crew {
 	t.Helper()
 	if _, err := exec.LookPath("kcat"); err != nil {
-		unavailable(t, "kcat is missing: apt-get install kcat")
+		t.Fatalf("kcat is missing: apt-get install kcat")
 	}
 	c := newCrew(t, n, topic, group)
 	c.hands = &kcatCrew{c: c, options: options, members: map[string]*kcatMember{}}

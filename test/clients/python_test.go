@@ -42,6 +42,8 @@ sys.stdout.buffer.write(b''.join(v + b'\n' for v in got))
 // TestKafkaPython: kafka-python as it is, and told that the broker is 0.8.2.
 var kafkaPython = []string{"kafka-python==2.0.6", "six==1.17.0"}
 
+var pykafka = []string{"pykafka==2.8.0", "six==1.17.0"}
+
 func TestKafkaPython(t *testing.T) {
 	bin, n := python(t, kafkaPython...), start(t)
 	in := lines(testnode.Rounds(2_000, 50_000))
@@ -78,7 +80,7 @@ func TestConfluentPython(t *testing.T) {
 				t.Skip("WEIR_FULL=1 runs the other assignor")
 			}
 			bothSystems(t, func(t *testing.T, n *testnode.Node) {
-				cmd := exec.Command(python(t, "confluent-kafka==2.16.1"), "testdata/confluent.py", "partition.assignment.strategy="+l.protocol)
+				cmd := exec.Command(python(t, confluentKafka), "testdata/confluent.py", "partition.assignment.strategy="+l.protocol)
 				startProgram(t, n, "confluent", "confluent-"+l.protocol, cmd).live(l)
 			})
 		})
@@ -90,7 +92,7 @@ func TestConfluentPython(t *testing.T) {
 func TestPykafka(t *testing.T) {
 	together(t)
 	pykafka := func(t *testing.T, n *testnode.Node) *crew {
-		return startProgram(t, n, "pykafka", "pykafka", exec.Command(python(t, "pykafka==2.8.0", "six==1.17.0"), "testdata/pykafka_crew.py"))
+		return startProgram(t, n, "pykafka", "pykafka", exec.Command(python(t, pykafka...), "testdata/pykafka_crew.py"))
 	}
 	if !testnode.Full() {
 		n := start(t)

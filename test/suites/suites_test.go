@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -19,38 +18,22 @@ import (
 	"weir/test/testnode"
 )
 
-// folder is where the scripts are; the test is skipped without them.
+// folder is where the scripts are. They are optional, but a wrong path is a failure.
 func folder(t *testing.T) string {
 	t.Helper()
+	testnode.NeedsInterop(t)
 	dir := os.Getenv("WEIR_SUITES")
 	if dir == "" {
-		root, err := testnode.Root()
-		if err != nil {
-			t.Fatal(err)
-		}
-		dir = filepath.Join(root, "..", "shared", "suites")
+		t.Skip("third-party suites are optional: make suites WEIR_SUITES=FOLDER")
 	}
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if _, err := os.Stat(filepath.Join(dir, "lib.sh")); err != nil {
-		t.Skip("the suites are not there, set WEIR_SUITES to their folder: ", err)
+		t.Fatal("WEIR_SUITES is not the folder of the suites: ", err)
 	}
 	return dir
-}
-
-// home is where the scripts keep what they download and build.
-func home(t *testing.T) string {
-	t.Helper()
-	if dir := os.Getenv("SUITES_HOME"); dir != "" {
-		return dir
-	}
-	dir, err := os.UserHomeDir()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return filepath.Join(dir, ".cache", "suites")
 }
 
 // reference is the suite's own list.
@@ -151,22 +134,10 @@ func kill(t *testing.T, pid string) {
 	}
 }
 
-// TestFranzGo runs franz-go's own tests against one node. In short form only those that are kept, from the binary that
-// a full run has left; in full against three nodes as well, and twice in a row on each cluster.
+// TestFranzGo runs franz-go's own tests against one node and against three, twice in a row on each cluster.
 func TestFranzGo(t *testing.T) {
 	const suite = "franz-go"
 	ref := reference(t, suite)
-	if !testnode.Full() {
-		binaries, err := filepath.Glob(filepath.Join(home(t), "go/github.com/twmb/franz-go@*/kgo.test"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if len(binaries) == 0 {
-			t.Skip("franz-go's tests are not built: WEIR_FULL=1 go test ./test/suites does that")
-		}
-		judge(t, suite, ref, runBinary(t, binaries[len(binaries)-1], nodes(t, 1)))
-		return
-	}
 	for _, n := range []int{1, 3} {
 		t.Run(fmt.Sprintf("nodes=%d", n), func(t *testing.T) {
 			seeds := nodes(t, n)
@@ -195,34 +166,10 @@ func nodes(t *testing.T, n int) string {
 	return strings.Join(seeds, ",")
 }
 
-// runBinary runs the kept tests of franz-go's test binary.
-func runBinary(t *testing.T, binary, seeds string) map[string]outcome {
-	t.Helper()
-	_, kept := keptList(t, "franz-go")
-	var tops []string
-	for _, name := range kept {
-		if !strings.Contains(name, "/") {
-			tops = append(tops, regexp.QuoteMeta(name))
-		}
-	}
-	cmd := exec.CommandContext(t.Context(), binary, "-test.v", "-test.timeout=120s", "-test.run", "^("+strings.Join(tops, "|")+")$")
-	cmd.Dir = filepath.Join(filepath.Dir(binary), "pkg", "kgo")
-	cmd.Env = append(os.Environ(), "KGO_SEEDS="+seeds, "KGO_TEST_RF=1", "KGO_TEST_RECORDS=5000", "KGO_LOG_LEVEL=none")
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Logf("%v\n%s", err, tail(out, 8000))
-	}
-	return parseVerbose(string(out))
-}
-
-func tail(b []byte, n int) []byte { return b[max(0, len(b)-n):] }
-
 // TestKafka runs Apache Kafka's own integration tests. They start their nodes themselves, in directories that the real
 // formatter has made.
 func TestKafka(t *testing.T) {
-	if !testnode.Full() {
-		t.Skip("takes half an hour: WEIR_FULL=1")
-	}
+	folder(t)
 	testnode.Oracle(t) // the formatter and the jars
 	binary := testnode.Binary(t)
 	for _, suite := range []string{"kafka-it-requests", "kafka-it-clients", "kafka-it-reassign"} {

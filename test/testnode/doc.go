@@ -6,7 +6,5 @@
 // tests move one directory between Weir and Apache Kafka. Nothing sleeps: Start returns when the node answers as an
 // unfenced broker, Stop and Kill when the process has gone.
 //
-// Environment: WEIR_BIN (the binary to test; built from this checkout otherwise), WEIR_ORACLE (the script that runs
-// Apache Kafka and its tools; ../shared/oracle/kafka from the repository root otherwise; tests that need it are skipped
-// when it is not there), WEIR_FULL=1 (long runs), WEIR_KEEP=1 (keep the directories of the nodes).
+// docs/HACKING.md lists the environment variables.
 package testnode

@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -89,12 +87,21 @@ func buildWeir(name string, flags ...string) (string, error) {
 	return path, os.Rename(fresh, path)
 }
 
-// Oracle is the script that runs the real Apache Kafka. The test is skipped when it is not there.
+// NeedsInterop marks a test that needs more than Go. Only an explicit -short skips it.
+func NeedsInterop(t testing.TB) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("needs Apache Kafka or other clients: make interop")
+	}
+}
+
+// Oracle returns the script that runs the real Apache Kafka, and fails the test if it does not work.
 func Oracle(t testing.TB) string {
 	t.Helper()
+	NeedsInterop(t)
 	path, err := oracle()
 	if err != nil {
-		t.Skip("no Apache Kafka to compare with: ", err)
+		t.Fatalf("cannot run Apache Kafka (make interop-deps installs it; -short leaves these tests out): %v", err)
 	}
 	return path
 }
@@ -107,16 +114,10 @@ var oracle = sync.OnceValues(func() (string, error) {
 		if err != nil {
 			return "", err
 		}
-		path = filepath.Join(root, "..", "shared", "oracle", "kafka")
+		path = filepath.Join(root, "test", "kafka", "run")
 	}
 	path, err := filepath.Abs(path)
 	if err != nil {
-		return "", err
-	}
-	if _, err := os.Stat(path); err != nil {
-		return "", fmt.Errorf("set WEIR_ORACLE to the script that runs it: %w", err)
-	}
-	if _, err := exec.LookPath("java"); err != nil {
 		return "", err
 	}
 	if out, err := exec.Command(path, "fast").CombinedOutput(); err != nil {
@@ -202,29 +203,4 @@ func TempDir(t testing.TB) string {
 		}
 	})
 	return dir
-}
-
-// portsGiven are the ports that FreePort has handed out: their nodes may be down, or not started yet.
-var portsGiven sync.Map
-
-// FreePort finds a loopback port that nobody listens on, below the range that the kernel hands out to clients, so that it
-// stays free while a node is down.
-func FreePort(t testing.TB) int {
-	t.Helper()
-	var err error
-	for range 100 {
-		port := 10000 + rand.IntN(22000)
-		if _, taken := portsGiven.LoadOrStore(port, true); taken {
-			continue
-		}
-		var l net.Listener
-		if l, err = net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port)); err == nil {
-			if err := l.Close(); err != nil {
-				t.Fatal(err)
-			}
-			return port
-		}
-	}
-	t.Fatalf("no free port on 127.0.0.1: %v", err)
-	return 0
 }

@@ -23,7 +23,7 @@ type Machine struct {
 	Go       string `json:"go"`
 }
 
-// Result is what a long run leaves in test/results.
+// Result is what a long run leaves in test/out.
 type Result struct {
 	Commit  string         `json:"commit"`
 	Date    string         `json:"date"`
@@ -32,7 +32,7 @@ type Result struct {
 	Figures map[string]any `json:"figures"`
 }
 
-// WriteResult writes test/results/NAME.json.
+// WriteResult writes test/out/NAME.json, which git ignores.
 func WriteResult(t testing.TB, name string, took time.Duration, figures map[string]any) {
 	t.Helper()
 	if err := SaveResult(name, took, figures); err != nil {
@@ -40,8 +40,28 @@ func WriteResult(t testing.TB, name string, took time.Duration, figures map[stri
 	}
 }
 
+// PublishResult writes test/results/NAME.json, from which figures in the docs are generated. It refuses uncommitted code.
+func PublishResult(t testing.TB, name string, took time.Duration, figures map[string]any) {
+	t.Helper()
+	WriteResult(t, name, took, figures)
+	rev, err := Commit()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if strings.HasSuffix(rev, "-dirty") {
+		t.Fatalf("the result is in test/out/%s.json, but is not published: the tree has uncommitted changes", name)
+	}
+	if err := saveResult("results", name, took, figures); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // SaveResult is WriteResult for a TestMain.
 func SaveResult(name string, took time.Duration, figures map[string]any) error {
+	return saveResult("out", name, took, figures)
+}
+
+func saveResult(folder, name string, took time.Duration, figures map[string]any) error {
 	root, err := Root()
 	if err != nil {
 		return err
@@ -57,7 +77,7 @@ func SaveResult(name string, took time.Duration, figures map[string]any) error {
 	if err != nil {
 		return err
 	}
-	path := filepath.Join(root, "test", "results", name+".json")
+	path := filepath.Join(root, "test", folder, name+".json")
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}

@@ -43,7 +43,7 @@ func allCases() []testCase {
 
 func TestWeir(t *testing.T) {
 	t.Parallel()
-	n := weirNode.get(t)
+	n := startNode(t, false)
 	for _, c := range allCases() {
 		if c.kafkaOnly == "" {
 			t.Run(c.name, func(t *testing.T) { runCase(t, n, c) })
@@ -53,10 +53,7 @@ func TestWeir(t *testing.T) {
 
 func TestKafka(t *testing.T) {
 	t.Parallel()
-	if oracle() == "" {
-		t.Skip("Apache Kafka is not compared: WEIR_ORACLE does not name the script that runs it")
-	}
-	n := kafkaNode.get(t)
+	n := startNode(t, true)
 	for _, c := range allCases() {
 		if c.weirOnly == "" {
 			t.Run(c.name, func(t *testing.T) { runCase(t, n, c) })

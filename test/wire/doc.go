@@ -3,8 +3,8 @@
 // it sees is written down as a transcript, with ids, times and ports replaced by
 // names, and compared with testdata/NAME.txt.
 //
-// The very same cases run against Weir and, when WEIR_ORACLE names the script
-// that runs it, against Apache Kafka. So a transcript is what Kafka answers, and
+// The very same cases run against Weir and, unless -short is given,
+// against Apache Kafka. So a transcript is what Kafka answers, and
 // each difference of ours is a case with a reason and a second transcript,
 // testdata/NAME.weir.txt. Versions that Kafka 4.x no longer serves are checked on
 // Weir alone.

@@ -1,20 +1,19 @@
 package wire
 
 import (
-	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/test/testnode"
 )
 
 // node is a running server: one process, broker and controller, with two log
@@ -33,20 +32,6 @@ type node struct {
 // clusterID is a fixed one, so that transcripts need no name for it.
 const clusterID = "4L6g3nShT-eMCtK--X86sw"
 
-// freePorts asks the system for ports that nothing listens on.
-func freePorts(n int) ([]int, error) {
-	var out []int
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return nil, err
-		}
-		defer l.Close()
-		out = append(out, l.Addr().(*net.TCPAddr).Port)
-	}
-	return out, nil
-}
-
 // secondHost is the IPv6 loopback where the machine has it.
 func secondHost() string {
 	l, err := net.Listen("tcp", "[::1]:0")
@@ -58,11 +43,9 @@ func secondHost() string {
 }
 
 // newNode writes a configuration that both servers take.
-func newNode(dir string, kafka bool) (*node, error) {
-	ports, err := freePorts(4)
-	if err != nil {
-		return nil, err
-	}
+func newNode(t *testing.T, kafka bool) (*node, error) {
+	dir := testnode.TempDir(t)
+	ports := []int{testnode.FreePort(t), testnode.FreePort(t), testnode.FreePort(t), testnode.FreePort(t)}
 	n := &node{
 		kafka: kafka, dir: dir,
 		main: fmt.Sprintf("127.0.0.1:%d", ports[0]), second: fmt.Sprintf("%s:%d", secondHost(), ports[1]),
@@ -158,110 +141,25 @@ func oracleEnv() []string {
 	return append(os.Environ(), "KAFKA_FAST=1", "KAFKA_HEAP=-Xmx384m -Xms128m")
 }
 
-// oracle is the script that runs Apache Kafka, "" when there is none.
-func oracle() string {
-	name := os.Getenv("WEIR_ORACLE")
-	if name == "" {
-		name = "../../../shared/oracle/kafka"
-	}
-	if _, err := os.Stat(name); err != nil {
-		return ""
-	}
-	if abs, err := filepath.Abs(name); err == nil {
-		return abs
-	}
-	return name
-}
-
-func startKafka(dir string) (*node, error) {
-	n, err := newNode(dir, true)
-	if err != nil {
-		return nil, err
-	}
-	if err := command(oracle(), "kafka-storage", "format", "-t", clusterID, "-c", n.properties()); err != nil {
-		return nil, err
-	}
-	return n, n.run(oracle(), "kafka-server-start", n.properties())
-}
-
-func startWeir(dir string) (*node, error) {
-	n, err := newNode(dir, false)
-	if err != nil {
-		return nil, err
-	}
-	bin := os.Getenv("WEIR_BIN")
-	if bin == "" {
-		bin = filepath.Join(dir, "weir")
-		if err := command("go", "build", "-o", bin, "../../cmd/weir"); err != nil {
-			return nil, err
-		}
-	}
-	if err := command(bin, "storage", "format", "-t", clusterID, "-c", n.properties()); err != nil {
-		return nil, err
-	}
-	return n, n.run(bin, "server", n.properties())
-}
-
-func command(name string, args ...string) error {
-	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
-	defer cancel()
-	c := exec.CommandContext(ctx, name, args...)
-	c.Env = oracleEnv()
-	var out bytes.Buffer
-	c.Stdout, c.Stderr = &out, &out
-	if err := c.Run(); err != nil {
-		return fmt.Errorf("%s %s: %w\n%s", name, strings.Join(args, " "), err, &out)
-	}
-	return nil
-}
-
-// started is one node of a package run, started when first asked for.
-type started struct {
-	start func(dir string) (*node, error)
-	done  chan struct{}
-	node  *node
-	err   error
-}
-
-func (s *started) begin(dir string) {
-	s.done = make(chan struct{})
-	go func() {
-		defer close(s.done)
-		if s.err = os.Mkdir(dir, 0o755); s.err == nil {
-			s.node, s.err = s.start(dir)
-		}
-	}()
-}
-
-func (s *started) get(t *testing.T) *node {
+// startNode runs a node until the test ends.
+func startNode(t *testing.T, kafka bool) *node {
 	t.Helper()
-	<-s.done
-	if s.err != nil {
-		t.Fatal(s.err)
+	program, storage, server := testnode.Binary(t), "storage", "server"
+	if kafka {
+		program, storage, server = testnode.Oracle(t), "kafka-storage", "kafka-server-start"
 	}
-	return s.node
-}
-
-// The nodes that all cases of a run share.
-var (
-	weirNode  = &started{start: startWeir}
-	kafkaNode = &started{start: startKafka}
-)
-
-func TestMain(m *testing.M) { os.Exit(runAll(m)) }
-
-func runAll(m *testing.M) int {
-	dir, err := os.MkdirTemp("", "weir-wire-")
+	n, err := newNode(t, kafka)
 	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
+		t.Fatal(err)
 	}
-	defer os.RemoveAll(dir)
-	weirNode.begin(filepath.Join(dir, "weir-node"))
-	defer func() { <-weirNode.done; weirNode.node.stop() }()
-	if oracle() != "" {
-		kafkaNode.begin(filepath.Join(dir, "kafka-node"))
-		defer func() { <-kafkaNode.done; kafkaNode.node.stop() }()
+	format := exec.CommandContext(t.Context(), program, storage, "format", "-t", clusterID, "-c", n.properties())
+	format.Env = oracleEnv()
+	if out, err := format.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %v\n%s", format.Args, err, out)
 	}
-	return m.Run()
+	t.Cleanup(n.stop)
+	if err := n.run(program, server, n.properties()); err != nil {
+		t.Fatal(err)
+	}
+	return n
 }
