@@ -1,7 +1,9 @@
 package wire
 
 import (
+	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -109,32 +111,45 @@ func (s *session) sizes(what string, req *kmsg.FetchRequest, v int16) {
 func fetchLongPoll(s *session) {
 	t := s.topic("t")
 	id := s.create(t, 2)
-	waits := func(what string, req *kmsg.FetchRequest, v int16, while func()) {
+	// Far longer than a case waits for a response: a fetch that is not woken fails the case.
+	const forever = 600_000
+	wakes := func(what string, req *kmsg.FetchRequest, v int16, event func()) {
 		c := s.dial()
 		req.SetVersion(v)
-		start := time.Now()
 		n, err := c.send(req)
 		if err != nil {
 			s.Fatal(err)
 		}
-		time.Sleep(150 * time.Millisecond) // the request must have begun to wait, which nothing tells
-		began := time.Now()
-		while()
+		if _, err := c.readFrame(150 * time.Millisecond); !errors.Is(err, os.ErrDeadlineExceeded) {
+			s.Fatalf("%s: the fetch did not wait (read error: %v)", what, err)
+		}
+		event()
 		res, err := c.receive(req, n)
 		if err != nil {
 			s.Fatal(err)
 		}
 		s.show(what, res)
-		s.note("  waited: %t, woken at once: %t", time.Since(start) > 140*time.Millisecond, time.Since(began) < 2*time.Second)
+	}
+	expires := func(what string, req *kmsg.FetchRequest, v int16) {
+		start := time.Now()
+		s.do(what, req, v)
+		// Kafka's timers count whole milliseconds.
+		if took := time.Since(start); took.Milliseconds()+1 < int64(req.MaxWaitMillis) {
+			s.Errorf("%s: a response after %v, before the maximum wait of %d ms", what, took, req.MaxWaitMillis)
+		}
 	}
 	one := func() { s.ask(produce(1, part{topic: t, n: 1, records: plain(kv("a", "1"))}), 9) }
-	waits("a record comes", fetch(10_000, 1, part{topic: t, id: id}, part{topic: t, id: id, n: 1}), 13, one)
-	waits("one more record is too few for min bytes", fetch(700, 100_000, part{topic: t, id: id, n: 1, offset: 1}), 13, one)
-	waits("without a session", fetch(5000, 1, part{topic: t, n: 1, offset: 2}), 4, one)
-	waits("nothing comes", fetch(300, 1, part{topic: t}), 12, func() {})
-	waits("there is enough", fetch(5000, 1, part{topic: t, n: 1}), 12, func() {})
-	waits("an error does not wait", fetch(5000, 1, part{topic: t, n: 9}), 12, func() {})
-	waits("the topic is deleted", fetch(5000, 1, part{topic: t}), 12, func() {
+	wakes("a record comes", fetch(forever, 1, part{topic: t, id: id}, part{topic: t, id: id, n: 1}), 13, one)
+	start := time.Now()
+	wakes("one more record is too few for min bytes", fetch(3000, 100_000, part{topic: t, id: id, n: 1, offset: 1}), 13, one)
+	if took := time.Since(start); took < 2999*time.Millisecond {
+		s.Errorf("too few bytes ended the wait after %v", took)
+	}
+	wakes("without a session", fetch(forever, 1, part{topic: t, n: 1, offset: 2}), 4, one)
+	expires("nothing comes", fetch(300, 1, part{topic: t}), 12)
+	s.do("there is enough", fetch(forever, 1, part{topic: t, n: 1}), 12)
+	s.do("an error does not wait", fetch(forever, 1, part{topic: t, n: 9}), 12)
+	wakes("the topic is deleted", fetch(forever, 1, part{topic: t}), 12, func() {
 		req := kmsg.NewPtrDeleteTopicsRequest()
 		req.TopicNames, req.TimeoutMillis = []string{t}, 5000
 		s.ask(req, 5)

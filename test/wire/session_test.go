@@ -30,21 +30,19 @@ func nothingNew(s *session) {
 		sid := s.openSession("a session of two partitions", v, a, b)
 		s.do("an empty fetch", inSession(fetch(0, 1), sid, 1), v)
 		c := s.dial()
-		req := inSession(fetch(10_000, 1), sid, 2)
+		req := inSession(fetch(600_000, 1), sid, 2) // only the record can end it in time
 		req.SetVersion(v)
 		n, err := c.send(req)
 		if err != nil {
 			s.Fatal(err)
 		}
 		time.Sleep(100 * time.Millisecond) // the request must have begun to wait, which nothing tells
-		start := time.Now()
 		s.ask(produce(1, part{topic: t, n: 1, records: plain(kv("a", "1"))}), 9)
 		res, err := c.receive(req, n)
 		if err != nil {
 			s.Fatal(err)
 		}
 		s.show("it waits for a record", res)
-		s.note("  at once: %t", time.Since(start) < 2*time.Second)
 		s.do("not moved on: the record again", inSession(fetch(0, 1), sid, 3), v)
 		b.offset = 1
 		s.do("moved on", inSession(fetch(0, 1, b), sid, 4), v)
