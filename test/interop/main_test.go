@@ -44,7 +44,7 @@ func (c *tally) all() map[string]any {
 	return out
 }
 
-// TestMain writes test/results/interop-full.json when a long run has passed and done everything.
+// TestMain writes test/out/interop-full.json when a long run has passed and done everything.
 func TestMain(m *testing.M) {
 	start := time.Now()
 	code := m.Run()

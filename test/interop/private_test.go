@@ -240,7 +240,8 @@ func (p *mover) sameDump() {
 // know less of what is committed than another follower; a new leader of the quorum is not at once the active
 // controller), of a replica that a reassignment adds to a topic that they know, and of a machine that is too slow for its time limits.
 var expected = regexp.MustCompile(`could not be established|Error in response for fetch request|marked as failed|to exist, but it was missing|` +
-	`Non-monotonic update of high watermark|The active controller appears to be node|Performing controller activation|insufficient to satisfy the min.isr|Error processing append operation|` +
+	`Non-monotonic update of high watermark|The active controller appears to be node|Performing controller activation|insufficient to satisfy the min.isr|` +
+	`Error processing append operation.*\n.*NotEnoughReplicasException|` +
 	`Exceptionally slow|event queue overloaded|received error REQUEST_TIMED_OUT|due to request timeout|was too slow`)
 
 // complain looks for what Apache Kafka's nodes have to say about ours.

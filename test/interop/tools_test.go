@@ -48,7 +48,7 @@ import (
 //
 // member and leave join a classic consumer to a group, with NAME as its client id, and take it out again; streams and
 // streams-end do so with the one instance of a Kafka Streams application, for Apache Kafka; the last ones are for
-// the nodes with these ids. Apache Kafka's tools run the scenarios of testdata/tools-long, and those of three nodes, in
+// the nodes with these ids. Apache Kafka's tools run the scenarios of testdata/tools-long and of testdata/tools-cluster in
 // long runs only. Those of testdata/tools-apache need what Weir does not serve yet and run on one Apache Kafka alone.
 //
 // sort sorts the lines of the output, only keeps the lines that match, find keeps what matches (its groups, if it has
@@ -59,7 +59,7 @@ import (
 func TestTools(t *testing.T) {
 	for _, p := range pairs() {
 		t.Run(p.String(), func(t *testing.T) {
-			testnode.Oracle(t)
+			p.require(t)
 			scenarios := []string{"tools"}
 			if !p.short() {
 				scenarios = append(scenarios, "tools-long")
@@ -86,7 +86,7 @@ func TestToolsOnApache(t *testing.T) {
 			continue
 		}
 		t.Run(p.String(), func(t *testing.T) {
-			testnode.Oracle(t)
+			p.require(t)
 			n := testnode.New(t, testnode.Options{System: testnode.Apache, LogDirs: 2, Props: map[string]string{
 				"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found": "true",
 				"super.users": "User:ANONYMOUS",
@@ -109,11 +109,11 @@ func TestToolsOfStaticVoters(t *testing.T) { playOnThree(t, "tools-static", fals
 
 func playOnThree(t *testing.T, folder string, dynamicVoters bool) {
 	for _, p := range pairs() {
-		if p.short() {
+		if p.short() && dynamicVoters {
 			continue
 		}
 		t.Run(p.String(), func(t *testing.T) {
-			testnode.Oracle(t)
+			p.require(t)
 			c := testnode.NewCluster(t, testnode.ClusterOptions{
 				Members: testnode.Nodes(3, testnode.Member{System: p.cluster}), Dynamic: dynamicVoters,
 				Props: map[string]string{"auto.leader.rebalance.enable": "false"},
@@ -134,6 +134,14 @@ func playOnThree(t *testing.T, folder string, dynamicVoters bool) {
 type pair struct{ tools, cluster testnode.System }
 
 func (p pair) String() string { return string(p.tools) + "-on-" + string(p.cluster) }
+
+// require checks that Apache Kafka runs, if the pair uses it.
+func (p pair) require(t *testing.T) {
+	t.Helper()
+	if p.tools == testnode.Apache || p.cluster == testnode.Apache {
+		testnode.Oracle(t)
+	}
+}
 
 // short says that only the scenarios of testdata/tools are run: Apache Kafka's tools take a second each.
 func (p pair) short() bool { return p.tools == testnode.Apache && !recording() && !testnode.Full() }
@@ -252,7 +260,7 @@ func (s *stage) tool(t *testing.T, d *datadriven.TestData) string {
 			figures.tool(args[0])
 		}
 		out := run(t, limit, stdin, args[0], args[1:]...)
-		text := strings.Trim(normal.Text(pick(t, d, out), s.names, testnode.ClusterID), "\n")
+		text := strings.Trim(normal.Text(pick(t, d, out), s.names, func(id string) bool { return s.generated(t, id) }), "\n")
 		if out.Code != 0 && !d.HasArg("seconds") {
 			text += fmt.Sprintf("\nexit code %d", out.Code)
 		}
@@ -272,7 +280,9 @@ var onlyReads = regexp.MustCompile(`\A.* (--)?(describe|list)\b`)
 func (s *stage) settled(t *testing.T, d *datadriven.TestData, once func() string) (out string) {
 	t.Helper()
 	until, waits := d.Arg("until")
-	repeatable := !recording() && (waits || onlyReads.MatchString(d.Input))
+	// A single Weir node must show every change that it has acknowledged.
+	mayLag := s.cluster == testnode.Apache || len(s.nodes) > 1
+	repeatable := !recording() && (waits || mayLag && onlyReads.MatchString(d.Input))
 	testnode.Until(t, 2*testnode.Patience, d.Input, func() error {
 		if out = once(); s.tools == testnode.Ours && alike(out, d.Expected) {
 			out = d.Expected

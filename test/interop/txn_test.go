@@ -23,7 +23,7 @@ import (
 func TestTransactionTools(t *testing.T) {
 	for _, p := range pairs() {
 		t.Run(p.String(), func(t *testing.T) {
-			testnode.Oracle(t)
+			p.require(t)
 			n := testnode.New(t, testnode.Options{System: p.cluster})
 			n.Start(t)
 			s, ps := newStage(p, n), producers{}

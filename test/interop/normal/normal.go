@@ -46,17 +46,14 @@ var rules = []struct {
 // ids are candidates for UUIDs of Kafka: 22 characters of base64, of which the last holds two bits.
 var ids = regexp.MustCompile(`(^|[\s:="[(])([A-Za-z0-9_-]{21}[AQgw])\b`)
 
-// random is what no word of 22 letters has, be it a class or a key: both cases, and a digit or two capitals in a row.
-var random = regexp.MustCompile(`[a-z].*([0-9]|[A-Z]{2})|([0-9]|[A-Z]{2}).*[a-z]`)
-
-// Text is the output without what differs between runs. The UUIDs in keep stay: they are the same in every run.
-func Text(output string, names Names, keep ...string) string {
+// Text is the output without what differs between runs. generated reports whether a candidate is an id of this run.
+func Text(output string, names Names, generated func(id string) bool) string {
 	output = names.replace(output)
 	for _, r := range rules {
 		output = r.find.ReplaceAllString(output, r.put)
 	}
 	return ids.ReplaceAllStringFunc(output, func(s string) string {
-		if id := s[len(s)-22:]; random.MatchString(id) && !slices.Contains(keep, id) {
+		if generated(s[len(s)-22:]) {
 			return s[:len(s)-22] + "ID"
 		}
 		return s

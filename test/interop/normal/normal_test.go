@@ -20,11 +20,12 @@ func TestReplaced(t *testing.T) {
 		{"TopicId: 4L6g3nShT-eMCtK-0X86sw\tx", "TopicId: ID\tx"},
 		{`"AAAAAAAAAAAAAAAAAAAa1g"`, `"ID"`},
 		{"TopicId: OYzOmSjpSeCUswOgOlbnZA\t", "TopicId: ID\t"}, // no digit
+		{"TopicId: HpWuIiUkReimdY_wahmvoQ", "TopicId: ID"},
 		{"directoryId=Optional[AAAAAAAAAAAAAAAAAAAa1g])", "directoryId=Optional[ID])"},
 		{"NODE is at 127.0.0.1:12345, host 127.0.0.1 port 12345", "NODE is at NODE, host 127.0.0.1 port PORT"},
 		{"/tmp/weir-node-1/data-1 /tmp/weir-node-12/data-1", "DIR/data-1 DIR2/data-1"},
 	} {
-		if got := Text(x.text, names); got != x.want {
+		if got := Text(x.text, names, func(string) bool { return true }); got != x.want {
 			t.Errorf("%q: %q, want %q", x.text, got, x.want)
 		}
 	}
@@ -42,7 +43,7 @@ func TestKept(t *testing.T) {
 		"ApproximatelyTwentyTwo", "TheConsumerRebalancing", "group.coordinator.rebalance.protocols", "ClusterId: " + kept,
 		"127.0.0.1:12346",
 	} {
-		if got := Text(text, Names{"127.0.0.1:12345": "NODE"}, kept); got != text {
+		if got := Text(text, Names{"127.0.0.1:12345": "NODE"}, func(string) bool { return false }); got != text {
 			t.Errorf("%q became %q", text, got)
 		}
 	}
