@@ -228,6 +228,7 @@ func bomb(t *testing.T, codec batch.Codec, count, size int) []byte {
 // TestCompressionBombs sends small batches that inflate to much, to topics that make the broker look inside or compress
 // anew. Each is refused or taken as the limits say, memory stays bounded, and the node goes on.
 func TestCompressionBombs(t *testing.T) {
+	t.Setenv("GOGC", "50") // so that the peak depends less on when the node collects garbage
 	n := testnode.New(t, testnode.Options{Props: map[string]string{"message.max.bytes": "10485760"}})
 	n.Start(t)
 	for _, c := range []string{"producer", "lz4", "zstd", "uncompressed"} {
@@ -274,7 +275,7 @@ func TestCompressionBombs(t *testing.T) {
 	all.Wait()
 	mib := residentMiB(t, n)
 	t.Logf("after all: %d MiB", mib)
-	if mib > idle+400 { // a tenth of what they inflate to at a time; the heap may double before it is collected
+	if mib > idle+300 {
 		t.Errorf("the node took %d MiB, %d at the beginning", mib, idle)
 	}
 	if _, err := produceOne(t.Context(), cl, &kgo.Record{Topic: "lz4", Value: []byte("still here")}, -1); err != nil {
