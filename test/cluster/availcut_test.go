@@ -16,16 +16,10 @@ import (
 	"weir/test/testnode"
 )
 
-// TestControllersApart runs what needs controllers apart from the brokers, or a network that can be cut, on one cluster:
+// TestControllersApart runs what needs controllers apart from the brokers, or a network that can be cut, each on a cluster of its own:
 // nodes 1 to 3 are controllers, 4 to 6 brokers.
 func TestControllersApart(t *testing.T) {
 	t.Parallel()
-	s := hire(t, testnode.ClusterOptions{
-		Members: append(testnode.Nodes(3, testnode.Member{Roles: testnode.ControllerOnly}), testnode.Nodes(3, testnode.Member{Roles: testnode.BrokerOnly})...),
-		Props:   map[string]string{"offsets.topic.replication.factor": "3"},
-		Wired:   true,
-	})
-	s.Start(t)
 	for _, x := range []struct {
 		name string
 		run  func(*testing.T, *cast)
@@ -38,14 +32,18 @@ func TestControllersApart(t *testing.T) {
 		{"C7 a follower cut off from its leader", cutPair},
 		{"C7 the quorum's leader cut off", cutController},
 	} {
-		if !t.Run(x.name, func(t *testing.T) { x.run(t, s) }) {
-			s.Wires.HealAll() // what one has left behind is not for the next
-			for _, n := range s.Nodes {
-				if !n.Running() {
-					n.Start(t)
-				}
-			}
-		}
+		t.Run(x.name, func(t *testing.T) {
+			t.Parallel()
+			s := hire(t, testnode.ClusterOptions{
+				Members: slices.Concat(
+					testnode.Nodes(3, testnode.Member{Roles: testnode.ControllerOnly}),
+					testnode.Nodes(3, testnode.Member{Roles: testnode.BrokerOnly})),
+				Props: map[string]string{"offsets.topic.replication.factor": "3"},
+				Wired: true,
+			})
+			s.Start(t)
+			x.run(t, s)
+		})
 	}
 }
 
@@ -89,7 +87,10 @@ func notShown(t *testing.T, s *cast) {
 
 // B3, KIP-207: a new leader that does not know yet how far is committed says so, and never names an older offset.
 func offsetNotKnown(t *testing.T, s *cast) {
-	s.must(t, "shown", "c")
+	s.place(t, "shown", [][]int32{{4, 5, 6}})
+	for _, value := range []string{"a", "b", "c"} {
+		s.must(t, "shown", value)
+	}
 	// Node 6 lives and is in the ISR, and fetches from nobody.
 	s.Wires.Cut(4, 6)
 	s.Wires.Cut(5, 6)

@@ -75,18 +75,17 @@ func standsIn(n *testnode.Node, topic string, partitions int, dir string) error 
 // dirsByTool moves back by kafka-reassign-partitions with log_dirs.
 func dirsByTool(t *testing.T, s *cast, n *testnode.Node) {
 	t.Helper()
-	testnode.Oracle(t)
 	path := filepath.Join(n.Dir, "dirs.json")
 	text := fmt.Sprintf(`{"version":1,"partitions":[{"topic":"between","partition":0,"replicas":[2,1,3],"log_dirs":[%q,"any","any"]},{"topic":"between","partition":1,"replicas":[1,2,3],"log_dirs":["any",%q,"any"]}]}`, n.LogDirs[0], n.LogDirs[0])
 	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	out := s.Node(1).Tool(t, "", "kafka-reassign-partitions", "--execute", "--reassignment-json-file", path)
+	out := runKafkaTool(t, "kafka-reassign-partitions", "--bootstrap-server", s.Node(1).Addr, "--execute", "--reassignment-json-file", path)
 	if out.Code != 0 || strings.Count(out.Stdout, "Successfully started moving log directory to "+n.LogDirs[0]) != 2 {
 		t.Fatalf("--execute: exit code %d\n%s%s", out.Code, out.Stdout, out.Stderr)
 	}
 	testnode.Until(t, 60*time.Second, "the move by the tool ends", func() error { return standsIn(n, "between", 2, n.LogDirs[0]) })
-	out = s.Node(1).Tool(t, "", "kafka-reassign-partitions", "--verify", "--reassignment-json-file", path)
+	out = runKafkaTool(t, "kafka-reassign-partitions", "--bootstrap-server", s.Node(1).Addr, "--verify", "--reassignment-json-file", path)
 	if !strings.Contains(out.Stdout, "Reassignment of replica between-0-2 completed successfully.") {
 		t.Errorf("--verify: exit code %d\n%s%s", out.Code, out.Stdout, out.Stderr)
 	}

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"syscall"
 	"testing"
@@ -20,8 +21,11 @@ type gap struct {
 	Each  []int64         `json:"by_partition_ms"`
 }
 
-// gapLimit is ten times the promise: what a busy machine may take.
-const gapLimit = 5 * time.Second
+// The promised limits of a gap.
+const (
+	killGapLimit = 500 * time.Millisecond
+	stopGapLimit = 250 * time.Millisecond
+)
 
 // scene is a cluster under load, with a probe, to inflict faults on.
 type scene struct {
@@ -66,15 +70,13 @@ func (x *scene) strike(t *testing.T, fault string, id int32, how func()) {
 // kill, term and pause are faults; each leaves the node as it was.
 func (x *scene) kill(t *testing.T, fault string, id int32) {
 	t.Helper()
-	x.strike(t, fault, id, func() { x.Node(id).Kill(t) })
-	x.limit(t)
+	x.failOver(t, fault, id, killGapLimit, func() { x.Node(id).Kill(t) })
 	x.Node(id).Start(t)
 }
 
 func (x *scene) term(t *testing.T, fault string, id int32) {
 	t.Helper()
-	x.strike(t, fault, id, func() { x.Node(id).Stop(t) })
-	x.limit(t)
+	x.failOver(t, fault, id, stopGapLimit, func() { x.Node(id).Stop(t) })
 	x.Node(id).Start(t)
 }
 
@@ -84,11 +86,21 @@ func (x *scene) pause(t *testing.T, fault string, id int32) {
 	x.Node(id).Signal(t, syscall.SIGCONT)
 }
 
-func (x *scene) limit(t *testing.T) {
+// failOver ends a node and checks that the others took over without waiting for its session to time out.
+func (x *scene) failOver(t *testing.T, fault string, id int32, limit time.Duration, end func()) {
 	t.Helper()
-	if g := x.gaps[len(x.gaps)-1]; time.Duration(g.Most)*time.Millisecond > gapLimit {
-		t.Errorf("%s: no write for %d ms", g.Fault, g.Most)
+	since := map[*testnode.Node]int{}
+	for _, n := range x.Nodes {
+		since[n] = mark(t, n)
 	}
+	x.strike(t, fault, id, end)
+	timedOut := regexp.MustCompile(fmt.Sprintf(`fencing broker %d at epoch \d+ because its session has timed out`, id))
+	for n, at := range since {
+		if line := timedOut.FindString(n.LogText(t)[at:]); line != "" {
+			t.Errorf("%s: node %d logs: %s", fault, n.ID, line)
+		}
+	}
+	testnode.CheckDuration(t, fault+": longest gap", slices.Max(x.gaps[len(x.gaps)-1].MS), limit)
 }
 
 // quorumLeader is who leads the metadata quorum.

@@ -72,11 +72,7 @@ func unclean(t *testing.T, s *cast) {
 	s.alter(t, "astray", "unclean.leader.election.enable", "true")
 	allowed := time.Now()
 	s.until(t, 20*time.Second, "astray", "the live replica leads", func(p kadm.PartitionDetail) bool { return p.Leader == old })
-	took := time.Since(allowed)
-	t.Logf("an unclean leader after %v", took.Round(time.Millisecond))
-	if took > 10*time.Second {
-		t.Errorf("an unclean leader only after %v", took)
-	}
+	testnode.CheckDuration(t, "an unclean election", time.Since(allowed), 2*time.Second)
 	after := 0.0
 	for _, n := range s.brokers() {
 		if n.Running() {

@@ -18,7 +18,6 @@ import (
 // reassignTool is E1 with Apache Kafka's own tool: a plan is generated, executed with a throttle, listed, verified, and another
 // one is cancelled.
 func reassignTool(t *testing.T, s *cast) {
-	testnode.Oracle(t)
 	s.place(t, "tooled", [][]int32{{1}, {2}})
 	s.must(t, "tooled", "a")
 	file := func(name, text string) string {
@@ -30,7 +29,7 @@ func reassignTool(t *testing.T, s *cast) {
 	}
 	run := func(args ...string) string {
 		t.Helper()
-		out := s.Node(1).Tool(t, "", "kafka-reassign-partitions", args...)
+		out := runKafkaTool(t, "kafka-reassign-partitions", append(args, "--bootstrap-server", s.Node(1).Addr)...)
 		if out.Code != 0 {
 			t.Errorf("%v: exit code %d\n%s%s", args, out.Code, out.Stdout, out.Stderr)
 		}

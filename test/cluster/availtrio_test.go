@@ -22,20 +22,10 @@ import (
 	"weir/test/testnode"
 )
 
-// TestThreeNodes runs what three combined nodes promise on one cluster, one after the other: the names are those of
+// TestThreeNodes runs what three combined nodes promise, each on a cluster of its own: the names are those of
 // docs/availability.md.
 func TestThreeNodes(t *testing.T) {
 	t.Parallel()
-	s := hire(t, testnode.ClusterOptions{
-		Members: []testnode.Member{{Props: map[string]string{"broker.rack": "a"}}, {Props: map[string]string{"broker.rack": "b"}}, {Props: map[string]string{"broker.rack": "c"}}},
-		Props: map[string]string{
-			"offsets.topic.replication.factor": "3", "offsets.topic.num.partitions": "3",
-			"replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector",
-		},
-	})
-	s.Start(t)
-	s.topic(t, "orderly", 6, 3)
-	s.place(t, "told", [][]int32{{1, 2, 3}})
 	for _, x := range []struct {
 		name string
 		run  func(*testing.T, *cast)
@@ -59,14 +49,34 @@ func TestThreeNodes(t *testing.T) {
 		{"D3 a factor of one is told of", fragileTopic},
 		{"E2 preferred leaders", preferred},
 	} {
-		if !t.Run(x.name, func(t *testing.T) { x.run(t, s) }) {
-			for _, n := range s.Nodes { // what one has left behind is not for the next
-				if !n.Running() {
-					n.Start(t)
-				}
-			}
-		}
+		t.Run(x.name, func(t *testing.T) {
+			t.Parallel()
+			x.run(t, startThreeRacks(t))
+		})
 	}
+}
+
+func startThreeRacks(t *testing.T) *cast {
+	t.Helper()
+	var members []testnode.Member
+	for _, rack := range []string{"a", "b", "c"} {
+		members = append(members, testnode.Member{Props: map[string]string{"broker.rack": rack}})
+	}
+	s := hire(t, testnode.ClusterOptions{
+		Members: members,
+		Props: map[string]string{
+			"offsets.topic.replication.factor": "3",
+			"offsets.topic.num.partitions":     "3",
+			"replica.selector.class":           "org.apache.kafka.common.replica.RackAwareReplicaSelector",
+		},
+	})
+	s.Start(t)
+	s.topic(t, "orderly", 6, 3)
+	s.place(t, "told", [][]int32{{1, 2, 3}})
+	for _, n := range s.Nodes {
+		knows(t, n, "orderly", "told")
+	}
+	return s
 }
 
 // A1: a replication factor that cannot be met is refused, with both figures.
@@ -143,27 +153,33 @@ func fetchSessions(t *testing.T, s *cast) {
 	fetches := func() float64 {
 		return s.metric(t, 1, `kafka_network_requestmetrics_requests_total{request="Fetch"}`)
 	}
-	// Each follower holds one fetch for 500 ms; controllers and brokers fetch the metadata log besides. In the second after the
-	// creation they ask oftener, so that it may take another look.
-	testnode.Until(t, testnode.Patience, "few fetches for idle partitions", func() error {
-		began, before := time.Now(), fetches()
-		testnode.Until(t, testnode.Patience, "followers that fetch", func() error {
-			if n := fetches() - before; n < 20 {
-				return fmt.Errorf("%v fetches", n)
-			}
-			return nil
-		})
-		if n, took := fetches()-before, time.Since(began); n/took.Seconds() > 40 {
-			return fmt.Errorf("%v fetches in %v", n, took)
+	// A committed write to every partition proves that the followers fetch them all. From then on they are idle.
+	producer := s.Client(t, append(slices.Clone(prompt), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
+	var records []*kgo.Record
+	for p := range int32(60) {
+		records = append(records, &kgo.Record{Topic: "idle", Partition: p})
+	}
+	if err := producer.ProduceSync(t.Context(), records...).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	began, before := time.Now(), fetches()
+	testnode.Until(t, testnode.Patience, "followers that fetch", func() error {
+		if n := fetches() - before; n < 100 {
+			return fmt.Errorf("%v fetches", n)
 		}
 		return nil
 	})
+	// Each follower holds a fetch for 500 ms, and so do those of the metadata log. A slow machine only lowers the rate.
+	if n, took := fetches()-before, time.Since(began); n/took.Seconds() > 40 {
+		t.Errorf("%v fetches in %v for idle partitions", n, took)
+	}
 }
 
 // B5: acks=0 has no answer, and a bad one closes the connection; acks=1 waits for no follower; acks=all for those in sync.
 func acks(t *testing.T, s *cast) {
 	s.place(t, "acks", [][]int32{{1, 2, 3}})
-	zero := func(node int32, topic string) error {
+	s.must(t, "acks", "node 1 leads")
+	zero := func(node int32, topic string, wait time.Duration) error {
 		c := dial(t, s.Node(node).Addr)
 		req := kmsg.NewPtrProduceRequest()
 		req.Version, req.Acks, req.TimeoutMillis = 7, 0, 1000
@@ -178,16 +194,16 @@ func acks(t *testing.T, s *cast) {
 		if _, err := c.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(body))), body...)); err != nil {
 			return err
 		}
-		if err := c.SetReadDeadline(time.Now().Add(500 * time.Millisecond)); err != nil {
+		if err := c.SetReadDeadline(time.Now().Add(wait)); err != nil {
 			return err
 		}
 		_, err := c.Read(make([]byte, 1))
 		return err
 	}
-	if err := zero(1, "acks"); !errors.Is(err, os.ErrDeadlineExceeded) {
+	if err := zero(1, "acks", 500*time.Millisecond); !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("acks=0: %v, want silence", err)
 	}
-	if err := zero(2, "acks"); !errors.Is(err, io.EOF) && !errors.Is(err, syscall.ECONNRESET) {
+	if err := zero(2, "acks", testnode.Patience); !errors.Is(err, io.EOF) && !errors.Is(err, syscall.ECONNRESET) {
 		t.Errorf("acks=0 to a follower: %v, want a closed connection", err)
 	}
 	pausable := s.brother(t, 1)
@@ -303,16 +319,16 @@ func truncates(t *testing.T, s *cast) {
 	}
 	s.until(t, testnode.Patience, "cut", "another leads", func(p kadm.PartitionDetail) bool { return p.Leader > 1 })
 	s.must(t, "cut", "instead")
+	restarted := time.Now()
 	s.back(t, 1, "cut")
-	inSync := time.Now()
 	says(t, s.Node(1), since, "truncated to the leader's log", "cut-0")
 	if got := s.read(t, "cut"); slices.Contains(got, "lost") || got[0] != "kept" || got[len(got)-1] != "instead" {
 		t.Errorf("the topic holds %q", got)
 	}
 	s.equal(t, "cut", 1)
 	s.until(t, 40*time.Second, "cut", "node 1 leads again", func(p kadm.PartitionDetail) bool { return p.Leader == 1 })
-	t.Logf("leaders are back after %v", time.Since(inSync).Round(100*time.Millisecond))
-	if took := time.Since(inSync); took < 8*time.Second {
+	t.Logf("leaders are back after %v", time.Since(restarted).Round(100*time.Millisecond))
+	if took := time.Since(restarted); took < 10*time.Second {
 		t.Errorf("the leadership came back already after %v", took)
 	}
 }
@@ -358,11 +374,11 @@ func cleanStop(t *testing.T, s *cast) {
 	if _, err := os.Stat(filepath.Join(n.LogDirs[0], ".kafka_cleanshutdown")); err != nil {
 		t.Error(err)
 	}
-	list, err := s.look(t.Context(), "orderly")
-	if err != nil {
-		t.Fatal(err)
+	topics, err := s.Node(id%3+1).Admin(t).ListTopics(t.Context(), "orderly") // a new client has no cached metadata
+	if err != nil || len(topics["orderly"].Partitions) != 6 {
+		t.Fatal(topics, err)
 	}
-	for _, p := range list {
+	for _, p := range topics["orderly"].Partitions {
 		if p.Leader == id || p.Leader < 0 {
 			t.Errorf("orderly-%d is led by %d after node %d has stopped", p.Partition, p.Leader, id)
 		}

@@ -377,9 +377,8 @@ func (l *compactLife) checkFiles() {
 		}
 	}
 	l.Run("indexes", func(t *testing.T) {
-		testnode.Oracle(t)
 		slices.Sort(sane)
-		out := testnode.Tool(t, "", "kafka-dump-log", "--index-sanity-check", "--files", strings.Join(sane, ","))
+		out := runKafkaTool(t, "kafka-dump-log", "--index-sanity-check", "--files", strings.Join(sane, ","))
 		if n := strings.Count(out.Stdout, "passed sanity check") + strings.Count(out.Stdout, "is empty"); n != len(sane) || out.Code != 0 {
 			t.Errorf("%d of %d indexes are sane to kafka-dump-log (exit code %d):\n%s%s", n, len(sane), out.Code, out.Stdout, out.Stderr)
 		}

@@ -180,9 +180,7 @@ func TestStopUnderLoad(t *testing.T) {
 		l.wait(t, 100)
 		began := time.Now()
 		n.Stop(t)
-		if took := time.Since(began); took > 5*time.Second {
-			t.Errorf("the stop took %v", took)
-		}
+		testnode.CheckDuration(t, "a stop under load", time.Since(began), 5*time.Second)
 		if err := cleanShutdownMarker(n); err != nil {
 			t.Error(err)
 		}

@@ -20,7 +20,7 @@ import (
 
 // TestManyPartitions: a cluster with very many partitions stays quick. They are created and deleted while another topic is
 // written to, which must go on; a killed node's partitions get leaders at once, and it is back in all ISRs soon after its
-// return. In the long form there are 10,000 with three replicas each, and the figures go to test/results/many.json.
+// return. In the long form there are 10,000 with three replicas each, and the figures go to test/out/many.json.
 func TestManyPartitions(t *testing.T) {
 	started := time.Now()
 	m := &multitude{cast: hire(t, testnode.ClusterOptions{Members: testnode.Nodes(3, testnode.Member{}), Props: map[string]string{

@@ -92,13 +92,13 @@ func TestHealthAndMetrics(t *testing.T) {
 	}
 }
 
-// TestStopDuringLongPoll: a consumer that waits for records for half a minute does not hold up a stop.
+// TestStopDuringLongPoll: a consumer that waits for records for ten minutes does not hold up a stop.
 func TestStopDuringLongPoll(t *testing.T) {
 	n := testnode.New(t, testnode.Options{})
 	n.Start(t)
 	createTopic(t, n, "quiet", 1, nil)
 	for range 20 {
-		c := n.Client(t, kgo.ConsumeTopics("quiet"), kgo.FetchMaxWait(30*time.Second), kgo.FetchMinBytes(1))
+		c := n.Client(t, kgo.ConsumeTopics("quiet"), kgo.FetchMaxWait(10*time.Minute), kgo.FetchMinBytes(1))
 		go c.PollFetches(t.Context())
 	}
 	testnode.Until(t, 10*time.Second, "long polls", func() error {
@@ -109,9 +109,7 @@ func TestStopDuringLongPoll(t *testing.T) {
 	})
 	began := time.Now()
 	n.Stop(t)
-	if took := time.Since(began); took > time.Second {
-		t.Errorf("the stop took %v", took)
-	}
+	testnode.CheckDuration(t, "a stop during long polls", time.Since(began), time.Second)
 }
 
 // established counts the sockets that the node has open.

@@ -50,16 +50,16 @@ func TestQuorumLeaderKilled(t *testing.T) {
 			c := testnode.NewCluster(t, testnode.ClusterOptions{
 				Members: append(testnode.Nodes(3, testnode.Member{Roles: testnode.ControllerOnly}), testnode.Member{Roles: testnode.BrokerOnly}),
 				Dynamic: dynamic,
+				Props:   map[string]string{"controller.quorum.fetch.timeout.ms": neverMs},
 			})
 			c.Start(t)
 			makeTopic(t, c, "before", 1, 1)
-			var took []time.Duration
 			for round := range testnode.Rounds(2, 6) {
 				old := c.WaitLeader(t, testnode.Patience, -1)
 				killed := time.Now()
 				c.Node(old.Leader).Kill(t)
 				fresh := c.WaitLeader(t, testnode.Patience, old.Leader)
-				took = append(took, time.Since(killed).Round(time.Millisecond))
+				testnode.CheckDuration(t, "a new quorum leader", time.Since(killed), killGapLimit)
 				if fresh.Epoch <= old.Epoch {
 					t.Errorf("epoch %d after epoch %d", fresh.Epoch, old.Epoch)
 				}
@@ -78,34 +78,24 @@ func TestQuorumLeaderKilled(t *testing.T) {
 				})
 				knows(t, c.Node(4), "before", topic)
 			}
-			t.Logf("a new leader after %v", took)
-			for _, d := range took {
-				if d > leaderLimit {
-					t.Errorf("a new leader only after %v", d)
-				}
-			}
 		})
 	}
 }
 
-// leaderLimit is the promise of half a second, with room for a machine that runs
-// other tests meanwhile; the timeouts that an election would take without a proof
-// that the leader is gone begin at 2 s.
-const leaderLimit = 1500 * time.Millisecond
-
 // A leader that stops in good order hands on, and nobody waits for a timeout.
 func TestQuorumLeaderStops(t *testing.T) {
 	t.Parallel()
-	c := testnode.NewCluster(t, testnode.ClusterOptions{Members: testnode.Nodes(3, testnode.Member{})})
+	c := testnode.NewCluster(t, testnode.ClusterOptions{
+		Members: testnode.Nodes(3, testnode.Member{}),
+		Props:   map[string]string{"controller.quorum.fetch.timeout.ms": neverMs, "broker.session.timeout.ms": neverMs},
+	})
 	c.Start(t)
 	makeTopic(t, c, "spread", 6, 3)
 	old := c.WaitLeader(t, testnode.Patience, -1)
 	c.Node(old.Leader).Stop(t)
 	begun := time.Now()
 	fresh := c.WaitLeader(t, testnode.Patience, old.Leader)
-	if took := time.Since(begun); took > leaderLimit {
-		t.Errorf("a new leader only %v after the old one had gone", took)
-	}
+	testnode.CheckDuration(t, "a new quorum leader", time.Since(begun), stopGapLimit)
 	// Its leaderships were moved first: no partition lacks a leader.
 	admin := kadm.NewClient(c.Client(t))
 	testnode.Until(t, testnode.Patience, "all partitions are led by the others", func() error {

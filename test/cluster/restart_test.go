@@ -12,9 +12,11 @@ import (
 	"weir/test/testnode"
 )
 
-// backLimit is how long a node that was killed and started at once may be out of the ISR: 1.5 s on an idle machine, and no
-// session (9 s) is waited for on a busy one.
-const backLimit = 5 * time.Second
+// backLimit is how long a node that was killed and started at once may be out of the ISR.
+const backLimit = 1500 * time.Millisecond
+
+// neverMs is a timeout longer than any test waits, so a test that passes with it did not depend on that timeout.
+const neverMs = "600000"
 
 // TestKilledAndBack: a broker that is killed and starts again at once does not wait for the end of its old session, whatever
 // the node is: its new process knows that the old one has ended, and says so.
@@ -22,7 +24,7 @@ func TestKilledAndBack(t *testing.T) {
 	t.Parallel()
 	s := hire(t, testnode.ClusterOptions{
 		Members: append(testnode.Nodes(3, testnode.Member{}), testnode.Member{Roles: testnode.BrokerOnly}),
-		Props:   map[string]string{"broker.session.timeout.ms": "9000", "broker.heartbeat.interval.ms": "2000"},
+		Props:   map[string]string{"broker.session.timeout.ms": neverMs, "broker.heartbeat.interval.ms": "2000"},
 	})
 	s.Start(t)
 	s.place(t, "all", [][]int32{{1, 2, 3, 4}, {2, 3, 4, 1}, {3, 4, 1, 2}, {4, 1, 2, 3}})
@@ -64,9 +66,6 @@ func (s *cast) killedAndBack(t *testing.T, kind string, id int32) time.Duration 
 		return nil
 	})
 	took := time.Since(began).Round(time.Millisecond)
-	t.Logf("%s, node %d: back after %v", kind, id, took)
-	if took > backLimit {
-		t.Errorf("%s, node %d: back in the ISR only after %v", kind, id, took)
-	}
+	testnode.CheckDuration(t, kind+": back in the ISR", took, backLimit)
 	return took
 }

@@ -8,7 +8,7 @@ import (
 	"weir/test/testnode"
 )
 
-// figures is what the tests measured, for test/results/soak.json.
+// figures is what the tests measured, for test/out/soak.json.
 type figures struct {
 	mu    sync.Mutex
 	start time.Time

@@ -30,7 +30,7 @@ func TestVotersChange(t *testing.T) {
 	gone := c.Node(1)
 	gone.Stop(t)
 	c.WaitLeader(t, testnode.Patience, 1)
-	if out := testnode.Tool(t, "", "kafka-metadata-quorum", "--bootstrap-server", c.Node(4).Addr, "remove-controller",
+	if out := runKafkaTool(t, "kafka-metadata-quorum", "--bootstrap-server", c.Node(4).Addr, "remove-controller",
 		"--controller-id", "1", "--controller-directory-id", gone.DirectoryID(t)); out.Code != 0 || !strings.Contains(out.Stdout, "Removed") {
 		t.Fatalf("remove-controller: %+v", out)
 	}
