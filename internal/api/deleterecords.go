@@ -93,12 +93,16 @@ func (h *DeleteRecords) wait(ctx context.Context, timeout time.Duration, waits [
 			return isr.Broker{Epoch: b.Epoch, Fenced: b.Fenced, ShuttingDown: b.InControlledShutdown}, true
 		}
 		for _, w := range waits {
-			if low := w.replica.LowWatermark(brokers); low < w.to {
+			low := w.replica.LowWatermark(brokers)
+			if err := w.replica.CheckEpoch(partition.None); err != nil { // the new leader may still have the records
+				w.row.ErrorCode, w.row.LowWatermark = code(err), -1
+			} else if low < w.to {
 				left = append(left, w)
 			} else {
 				w.row.LowWatermark = low
 			}
 		}
+		waits = left
 		return left
 	}
 	left := behind()
@@ -113,11 +117,8 @@ func (h *DeleteRecords) wait(ctx context.Context, timeout time.Duration, waits [
 	late, stop := clock.After(h.Clock, timeout)
 	defer stop()
 	for left = behind(); len(left) > 0; left = behind() {
-		select {
-		case <-wake:
+		if _, err := clock.Receive(ctx, h.Clock, wake, late); err == nil {
 			continue
-		case <-late:
-		case <-ctx.Done():
 		}
 		for _, w := range left {
 			w.row.ErrorCode, w.row.LowWatermark = kerr.RequestTimedOut.Code, -1

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -159,17 +160,24 @@ func (m *Manager) due() (out []proposed) {
 			out = append(out, proposed{r, p})
 		}
 	}
+	list := slices.Collect(maps.Keys(set))
 	if all {
-		m.Each(ask)
-	} else {
-		for r := range set {
-			ask(r)
-		}
+		list = m.list()
 	}
-	slices.SortFunc(out, func(a, b proposed) int { // the same in every run
-		return cmp.Or(cmp.Compare(a.replica.Topic(), b.replica.Topic()), cmp.Compare(a.replica.ID(), b.replica.ID()))
-	})
+	for _, r := range m.ordered(list) {
+		ask(r)
+	}
 	return out
+}
+
+// ordered sorts replicas by name if the Manager is stepped, so that a simulation's seed replays exactly.
+func (m *Manager) ordered(list []*partition.Replica) []*partition.Replica {
+	if m.o.Stepped {
+		slices.SortFunc(list, func(a, b *partition.Replica) int {
+			return cmp.Or(cmp.Compare(a.Topic(), b.Topic()), cmp.Compare(a.ID(), b.ID()))
+		})
+	}
+	return list
 }
 
 // brokers is what the image that was applied last says of brokers.

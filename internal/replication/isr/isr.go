@@ -281,7 +281,8 @@ type Fetch struct {
 	Now         time.Time
 }
 
-// Fetched notes a follower's fetch and tells whether the high watermark moved.
+// Fetched notes a follower's fetch and reports whether the high watermark, or the
+// follower's log start offset and so perhaps the low watermark, moved.
 // ok is false when the fetch comes from no replica of the partition, from a
 // stale incarnation of it, or was validated in another leader epoch.
 func (l *Leader) Fetched(f Fetch) (moved, ok bool) {
@@ -298,10 +299,10 @@ func (l *Leader) Fetched(f Fetch) (moved, ok bool) {
 	if f.Offset != p.end {
 		p.keepsUp = p.end >= 0 && f.Offset >= p.leaderEndAtLastFetch
 	}
-	p.removed = false
+	p.removed, moved = false, f.LogStart != p.start
 	p.start, p.end, p.epoch = f.LogStart, f.Offset, f.BrokerEpoch
 	p.lastFetch, p.leaderEndAtLastFetch = f.Now, l.logEnd
-	return l.advance(), true
+	return l.advance() || moved, true
 }
 
 func later(a, b time.Time) time.Time {

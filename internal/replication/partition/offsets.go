@@ -131,6 +131,7 @@ func (r *Replica) DeleteRecords(before int64) (logStart int64, err error) {
 	r.mu.Lock()
 	r.mu.leader.LogStart(r.Log().LogStart())
 	r.mu.Unlock()
+	r.notify(Readable) // fetch sessions report only partitions that have changed
 	return r.Log().LogStart(), nil
 }
 
