@@ -35,6 +35,13 @@ type truth struct {
 	unclean   int32              // leader epoch of the last unclean election, -1
 	cut       int32              // leader epoch whose leader's log committed was cut to, -1
 	views     []view
+
+	floor      int64   // where committed begins: above 0 if an uncleanly elected leader had deleted what is below
+	rivals     []int32 // the replicas that the last unclean election had to consider
+	uncleanRun int     // unclean elections since all checks last applied
+	deleted    int64   // the highest offset of any DeleteRecords
+	forgot     bool    // a leader did not know a producer, because all its batches were deleted
+	isrChanges int
 }
 
 // view is what of a node's log has been compared.
@@ -60,16 +67,17 @@ type entry struct {
 
 // sequence is what a producer writes next, in an epoch.
 type sequence struct {
-	epoch int16
-	next  int32
+	epoch  int16
+	next   int32
+	offset int64 // of its last batch
 }
 
 // after is what comes after a batch of the producer.
 func (s sequence) after(e entry) sequence {
 	if e.control {
-		return sequence{e.pepoch, s.next}
+		return sequence{e.pepoch, s.next, e.base}
 	}
-	return sequence{e.pepoch, e.seq + e.count}
+	return sequence{e.pepoch, e.seq + e.count, e.base}
 }
 
 func entryOf(b batch.Batch) entry {
@@ -116,7 +124,7 @@ func (t *truth) end() int64 {
 	if n := len(t.committed); n > 0 {
 		return t.committed[n-1].last + 1
 	}
-	return 0
+	return t.floor
 }
 
 // node looks at a node after it has been polled.
@@ -139,6 +147,9 @@ func (c *checker) node(n *node) {
 // replica compares what is new on one replica.
 func (c *checker) replica(n *node, t *truth, r *partition.Replica) {
 	v, s, o, log := &t.views[n.id-1], r.Status(), r.Log().Offsets(), r.Log()
+	if o.LogStart > t.deleted {
+		c.w.fail("node %d: %s starts at %d, but only records below %d were to be deleted", n.id, t.name, o.LogStart, t.deleted)
+	}
 	if v.run == n.run && v.log == log && v.epoch == s.LeaderEpoch && v.hw == o.HighWatermark && v.end == o.LogEnd && v.stable == o.LastStable {
 		return
 	}
@@ -195,6 +206,7 @@ func (c *checker) follows(n *node, t *truth, s partition.Status, log *storage.Lo
 		c.w.fail("node %d: %s ends at %d, and at %d at its leader %d of epoch %d", n.id, t.name, end, r.Log().LogEnd(), l.id, s.LeaderEpoch)
 		return
 	}
+	from = max(from, log.LogStart(), r.Log().LogStart())
 	theirs := map[int64]entry{}
 	c.each(l, r.Log(), from, end, func(b batch.Batch) bool {
 		theirs[b.BaseOffset()] = entryOf(b)
@@ -225,13 +237,12 @@ func (c *checker) begins(n *node, t *truth, log *storage.Log, epoch int32) {
 	}
 	if t.unclean >= 0 && t.cut < t.unclean {
 		if epoch >= t.unclean {
-			c.cutTo(n, t, log)
-			t.cut = epoch
+			c.electedUncleanly(n, t, log, epoch)
 		}
 		return
 	}
 	if log.LogEnd() < t.end() {
-		c.w.fail("node %d leads %s in epoch %d with a log that ends at %d: committed is all below %d, lost %s", n.id, t.name, epoch, log.LogEnd(), t.end(), t.committed[len(t.committed)-1])
+		c.w.fail("node %d leads %s in epoch %d with a log that ends at %d: committed is all below %d", n.id, t.name, epoch, log.LogEnd(), t.end())
 		return
 	}
 	c.compare(n, t, log, t.end(), false)
@@ -241,7 +252,7 @@ func (c *checker) begins(n *node, t *truth, log *storage.Log, epoch int32) {
 // truth is committed from now on.
 func (c *checker) compare(n *node, t *truth, log *storage.Log, upTo int64, learn bool) {
 	v := &t.views[n.id-1]
-	from := max(v.compared, log.LogStart())
+	from := max(v.compared, log.LogStart(), t.floor)
 	if from >= upTo {
 		return
 	}
@@ -253,6 +264,9 @@ func (c *checker) compare(n *node, t *truth, log *storage.Log, upTo int64, learn
 			return false
 		}
 		next = e.last + 1
+		if e.last >= upTo && upTo <= t.deleted {
+			return false // a restarted replica's high watermark may be its log start
+		}
 		if e.last >= upTo && learn {
 			c.w.fail("node %d: the high watermark %d of %s is within the batch %s", n.id, upTo, t.name, e)
 			return false
@@ -298,6 +312,8 @@ func (c *checker) learn(n *node, t *truth, e entry, b batch.Batch) {
 			return
 		case e.pepoch > want.epoch:
 			ok, want = false, sequence{epoch: e.pepoch}
+		case ok && want.offset < t.deleted && want.next != e.seq: // as in Kafka, an unknown producer may begin anywhere
+			t.forgot, want.next = true, e.seq
 		}
 		if !e.control && (ok && want.next != e.seq || !ok && e.seq != 0 && t.unclean < 0) {
 			c.w.fail("node %d: %s: producer %d has sequence %d at offset %d, expected %d: something is lost, doubled or out of order", n.id, t.name, e.pid, e.seq, e.base, want.next)
@@ -345,28 +361,6 @@ func (c *checker) each(n *node, log *storage.Log, from, upTo int64, f func(b bat
 			}
 			return
 		}
-	}
-}
-
-// cutTo lets an uncleanly elected leader's log decide what is committed.
-func (c *checker) cutTo(n *node, t *truth, log *storage.Log) {
-	keep := 0
-	c.each(n, log, log.LogStart(), log.LogEnd(), func(b batch.Batch) bool {
-		if keep == len(t.committed) || t.committed[keep] != entryOf(b) {
-			return false
-		}
-		keep++
-		return true
-	})
-	t.committed = t.committed[:keep]
-	clear(t.sequences)
-	for _, e := range t.committed {
-		if e.pid >= 0 {
-			t.sequences[e.pid] = t.sequences[e.pid].after(e)
-		}
-	}
-	for i := range t.views {
-		t.views[i].compared = 0
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/coordinator"
@@ -12,8 +13,6 @@ import (
 	"weir/internal/metadata/kraft"
 	"weir/internal/protocol/batch"
 	"weir/internal/replication/partition"
-	"weir/internal/storage"
-	sequences "weir/internal/storage/producer"
 )
 
 // The topics: of one, nothing may be lost; of the other, leaders may be elected uncleanly. With workers there is no
@@ -34,9 +33,10 @@ func (w *World) topics() []string {
 
 // part is a partition that clients use.
 type part struct {
-	id   image.PartitionID
-	name string
-	wild bool
+	id    image.PartitionID
+	topic string
+	name  string
+	wild  bool
 }
 
 // admin makes the topics, and then changes the metadata now and then.
@@ -51,7 +51,7 @@ func (a *admin) step() {
 	w := a.w
 	defer func() { w.after(w.between(20, 80), a.step) }()
 	n := w.newest()
-	if n == nil || a.waiting || w.healed {
+	if n == nil || a.waiting || a.ready && w.healed {
 		return
 	}
 	img := n.q.Images().Image()
@@ -96,7 +96,8 @@ func (a *admin) lookAt(img *image.Image) {
 			return
 		}
 		for p := range t.Partitions() {
-			parts = append(parts, part{id: image.PartitionID{Topic: t.ID, Partition: p}, name: fmt.Sprintf("%s-%d", name, p), wild: name == wildTopic})
+			id := image.PartitionID{Topic: t.ID, Partition: p}
+			parts = append(parts, part{id: id, topic: name, name: fmt.Sprintf("%s-%d", name, p), wild: name == wildTopic})
 		}
 	}
 	a.ready = true
@@ -131,7 +132,7 @@ func (w *World) createTopics() *kmsg.CreateTopicsRequest {
 		if w.set.SegmentBytes < 1<<20 {
 			set("internal.segment.bytes", fmt.Sprint(w.set.SegmentBytes))
 		}
-		set("min.insync.replicas", fmt.Sprint(minISR))
+		set("min.insync.replicas", fmt.Sprint(w.set.MinISR))
 		if name == wildTopic {
 			set("unclean.leader.election.enable", "true")
 		}
@@ -223,7 +224,7 @@ func (p *producer) begin(parts []part) {
 // tick makes a new batch now and then, and sends what is to be sent.
 func (p *producer) tick() {
 	w := p.w
-	if len(p.open) < w.set.Window && !w.healed {
+	if len(p.open) < w.set.Window && !w.draining {
 		s := &sending{seq: p.seq, count: int32(1 + w.dice.IntN(3))}
 		p.seq += s.count
 		p.open = append(p.open, s)
@@ -260,10 +261,19 @@ func (p *producer) send() {
 			break
 		}
 		s.sent = true
-		raw := p.batch(s)
-		try, id := p.try, p.part.id
-		w.ask(p.key(), func(dst *node, reply func(any)) { dst.serveProduce(id, raw, p.acks, reply) }, func(res any, err error) { p.answered(s, try, res, err) })
+		try := p.try
+		w.request(p.key(), p.request(s), func(a answer, err error) { p.answered(s, try, a.res, err) })
 	}
+}
+
+func (p *producer) request(s *sending) *kmsg.ProduceRequest {
+	req := kmsg.NewPtrProduceRequest()
+	req.Version, req.Acks, req.TimeoutMillis = req.MaxVersion(), int16(p.acks), requestMs*2/3
+	req.Topics = []kmsg.ProduceRequestTopic{{
+		TopicID:    p.part.id.Topic,
+		Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: p.part.id.Partition, Records: p.batch(s)}},
+	}}
+	return req
 }
 
 func (p *producer) batch(s *sending) []byte {
@@ -278,14 +288,12 @@ func (p *producer) batch(s *sending) []byte {
 	return b.Build()
 }
 
-func (p *producer) answered(s *sending, try int, res any, err error) {
+func (p *producer) answered(s *sending, try int, res kmsg.Response, err error) {
 	w := p.w
-	a, ok := res.(produced)
-	if !ok && err == nil {
-		err = errCut
-	}
+	var first int64
 	if err == nil {
-		err = a.err
+		row := &res.(*kmsg.ProduceResponse).Topics[0].Partitions[0]
+		first, err = row.BaseOffset, kerr.ErrorForCode(row.ErrorCode)
 	}
 	if p.acks != partition.AcksAll {
 		p.remove(s)
@@ -300,18 +308,18 @@ func (p *producer) answered(s *sending, try int, res any, err error) {
 	if err == nil {
 		w.count.Acked++
 		p.begun = true
-		w.check.acked(p, s, a.first)
+		w.check.acked(p, s, first)
 		p.odd = 0
 		p.remove(s)
 		return
 	}
 	p.err = err
-	if errors.Is(err, sequences.ErrOutOfOrderSequence) && len(p.open) > 0 && p.open[0] == s && w.check.present(p.part.id, p.to) {
+	if errors.Is(err, kerr.OutOfOrderSequenceNumber) && len(p.open) > 0 && p.open[0] == s && w.check.present(p.part.id, p.to) {
 		if p.odd++; p.odd > 8 {
 			// What was acked before may be lost, after an unclean election. And a log that was
 			// loaded from a producer snapshot knows the last batch of each producer alone, as the
 			// format has it: a batch before that one, sent again, is then not known as a duplicate.
-			if w.set.Window == 1 && !w.check.uncleanly(p.part.id) {
+			if w.set.Window == 1 && !w.check.uncleanly(p.part.id) && !w.check.byID[p.part.id].forgot {
 				w.fail("%s: producer %d is refused for ever: %v", p.part.name, p.pid, err)
 			}
 			p.pid, p.odd, p.begun = p.pid+1, 0, false
@@ -381,10 +389,6 @@ func (c *consumer) tick() {
 func (c *consumer) take(i int, r consumed) {
 	w, p := c.w, c.parts[i]
 	if w.check.uncleanly(p.id) {
-		var out *storage.OutOfRangeError
-		if errors.As(r.err, &out) {
-			c.next[i] = out.End
-		}
 		c.latest[i] = 0
 	}
 	switch {
@@ -394,10 +398,15 @@ func (c *consumer) take(i int, r consumed) {
 	default:
 		c.latest[i] = r.latest
 	}
-	var out *storage.OutOfRangeError
-	if errors.As(r.err, &out) && !w.check.uncleanly(p.id) {
-		w.fail("consumer %d: %s: offset %d, below the high watermark before, is out of range %d to %d", c.index, p.name, out.Offset, out.Start, out.End)
-		return
+	if errors.Is(r.err, kerr.OffsetOutOfRange) {
+		switch deleted := w.check.byID[p.id].deleted; {
+		case w.check.uncleanly(p.id):
+			c.next[i] = max(r.latest, 0)
+		case c.next[i] < deleted:
+			c.next[i] = deleted
+		default:
+			w.fail("consumer %d: %s: offset %d, below the high watermark before, is out of range", c.index, p.name, c.next[i])
+		}
 	}
 	for raw := r.raw; len(raw) > 0; {
 		b, rest, err := batch.Next(raw)

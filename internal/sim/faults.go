@@ -14,7 +14,22 @@ import (
 	"weir/internal/storage/dirs"
 )
 
-func (w *World) startFaults() { w.after(w.gap(), w.fault) }
+func (w *World) startFaults() {
+	w.healed = false
+	w.after(w.gap(), w.fault)
+	if w.set.Deletes {
+		w.deleteSometimes()
+	}
+	length := int(w.set.Length.Milliseconds())
+	for range w.set.Blackouts {
+		w.after(w.between(100, length-1), w.blackout)
+	}
+	if w.set.Workers && w.dice.IntN(2) == 0 {
+		w.after(w.between(0, length/2), func() { w.stallNext = []*image.PartitionID{&w.offsets, &w.states}[w.dice.IntN(2)] })
+	}
+}
+
+func (w *World) anyNode() *node { return w.nodes[w.dice.IntN(len(w.nodes))] }
 
 func (w *World) gap() time.Duration {
 	ms := int(w.set.FaultEvery.Milliseconds())
@@ -27,13 +42,19 @@ func (w *World) fault() {
 		return
 	}
 	w.after(w.gap(), w.fault)
-	n := w.nodes[w.dice.IntN(len(w.nodes))]
+	n := w.anyNode()
 	if w.dice.IntN(3) == 0 { // leaders are the best victims
 		if l := w.newest(); l != nil && l.q.Leader().ID > 0 {
 			n = w.node(l.q.Leader().ID)
 		}
 	}
-	switch w.dice.IntN(13) {
+	if w.dice.IntN(6) == 0 {
+		w.stepClock(n)
+	}
+	if o := w.anyNode(); w.set.Damage && o.up && !o.faulty && w.dice.IntN(2) == 0 {
+		o.backUp()
+	}
+	switch w.dice.IntN(14) {
 	case 0, 1, 2:
 		w.crash(n, w.mayLosePower(n))
 	case 3, 4:
@@ -41,19 +62,17 @@ func (w *World) fault() {
 	case 5, 6, 7:
 		w.part(n)
 	case 8:
-		w.isolate(n)
+		w.isolate(n, w.between(20, 600))
 	case 9:
 		n.pausedUntil = w.clock.Now().Add(w.between(10, 400))
 	case 10:
-		if n.up && n.member.registered {
-			n.member.stopping = true
-			n.member.next = w.clock.Now()
-			w.touch(n)
-		}
+		n.shutDown()
 	case 11:
 		w.failDisk(n)
 	case 12:
 		w.fillDisk(n)
+	case 13:
+		w.delay(n)
 	}
 }
 
@@ -259,7 +278,7 @@ func (n *node) leave() {
 	n.up = false
 	n.run++
 	w.count.Stopped++
-	if err := n.dirs.Close(n.member.epoch); err != nil && !n.faulty {
+	if err := n.dirs.Close(n.member.Epoch()); err != nil && !n.faulty {
 		w.fail("node %d: clean stop: %v", n.id, err)
 	}
 	if err := n.log.Close(); err != nil && !n.faulty {
@@ -270,30 +289,48 @@ func (n *node) leave() {
 	n.restartIn(n.downtime())
 }
 
-// part cuts a pair of nodes off each other for a while.
+// part cuts a pair of nodes off each other for a while, in one direction or both.
 func (w *World) part(n *node) {
-	o := w.nodes[w.dice.IntN(len(w.nodes))]
+	o := w.anyNode()
 	if o == n {
 		return
 	}
+	d, routes := w.between(20, 600), []route{{from: n.id, to: o.id}, {from: o.id, to: n.id}}
 	w.count.Parted++
-	w.apart(pair(n.id, o.id), w.between(20, 600))
+	if i := w.dice.IntN(4); i < len(routes) {
+		w.count.OneWay++
+		routes = routes[i : i+1]
+	}
+	for _, r := range routes {
+		w.block(r, d)
+	}
 }
 
-func (w *World) isolate(n *node) {
+func (w *World) isolate(n *node, d time.Duration) {
 	w.count.Parted++
-	d := w.between(20, 600)
 	for _, o := range w.nodes {
 		if o != n {
-			w.apart(pair(n.id, o.id), d)
+			w.block(route{from: n.id, to: o.id}, d)
+			w.block(route{from: o.id, to: n.id}, d)
 		}
 	}
 }
 
-func (w *World) apart(p [2]int32, d time.Duration) {
-	w.logger.Info("- parted", "nodes", p, "for", d)
-	w.parted[p] = true
-	w.after(d, func() { delete(w.parted, p) })
+// delay slows the link from a node to another for a while.
+func (w *World) delay(n *node) {
+	r := route{from: n.id, to: w.anyNode().id}
+	w.count.Delays++
+	w.slow[r] = w.between(20, requestMs)
+	w.logger.Info("- delayed", "route", r, "by", w.slow[r])
+	w.after(w.between(100, 800), func() { delete(w.slow, r) })
+}
+
+// stepClock sets a machine's wall clock forward or back by up to five minutes.
+func (w *World) stepClock(n *node) {
+	d := time.Duration(w.dice.IntN(601)-300) * time.Second
+	w.count.ClockSteps++
+	n.logger.Info("- wall clock stepped", "by", d)
+	n.wall.StepWall(d)
 }
 
 // failDisk lets the log directory of a node fail soon; its process stops then.
@@ -335,7 +372,7 @@ func (w *World) well() bool {
 		}
 	}
 	for _, o := range w.nodes {
-		if !o.up || !o.member.registered || o.member.fenced {
+		if !o.serving() {
 			return false
 		}
 	}
@@ -355,6 +392,9 @@ func (w *World) well() bool {
 			if end < 0 {
 				end = o.LogEnd
 			}
+			if r.Status().LeaderEpoch != t.newest.LeaderEpoch {
+				return false
+			}
 			if o.LogEnd != end || o.HighWatermark != end || o.LastStable != end && !w.check.void {
 				return false
 			}
@@ -365,15 +405,18 @@ func (w *World) well() bool {
 
 // finish compares all of every log once the cluster is well.
 func (w *World) finish() {
+	w.run(w.clock.Now().Add(recoveryTimeout), w.well)
+	if w.err != nil {
+		return
+	}
 	if !w.well() {
-		w.fail("the cluster has not recovered 20 s after the last fault: %s", w.illness())
+		w.fail("the cluster has not recovered %v after the last fault: %s", recoveryTimeout, w.illness())
 		return
 	}
 	if w.set.Workers {
 		w.check.outcomes.finish(w)
 	}
 	for _, t := range w.check.parts {
-		t.unclean = max(t.unclean, -1)
 		for _, id := range t.newest.Replicas {
 			r, err := w.node(id).replicas.Replica(t.id.Topic, t.id.Partition)
 			if err != nil {

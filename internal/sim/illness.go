@@ -13,7 +13,8 @@ func (w *World) illness() string {
 			out = append(out, fmt.Sprintf("node %d is down", n.id))
 			continue
 		}
-		out = append(out, fmt.Sprintf("node %d: quorum leader %v, image %d, registered %t as %d, fenced %t", n.id, n.q.Leader(), n.q.Images().Image().Provenance.Offset, n.member.registered, n.member.epoch, n.member.fenced))
+		out = append(out, fmt.Sprintf("node %d: quorum leader %v, image %d, %s as %d",
+			n.id, n.q.Leader(), n.q.Images().Image().Provenance.Offset, n.member.Phase(), n.member.Epoch()))
 	}
 	for _, p := range w.producers {
 		if len(p.open) > 0 {
@@ -35,7 +36,8 @@ func (w *World) illness() string {
 					continue
 				}
 				o := r.Log().Offsets()
-				line += fmt.Sprintf("; %d: leading %t in %d, HW %d, end %d", id, r.Status().Leading, r.Status().LeaderEpoch, o.HighWatermark, o.LogEnd)
+				line += fmt.Sprintf("; %d: leading %t in %d, start %d, HW %d, end %d",
+					id, r.Status().Leading, r.Status().LeaderEpoch, o.LogStart, o.HighWatermark, o.LogEnd)
 			}
 		}
 		out = append(out, line)

@@ -1,103 +1,97 @@
 package sim
 
 import (
+	"context"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clock"
 	"weir/internal/metadata/format"
+	"weir/internal/metadata/image"
+	"weir/internal/metadata/kraft"
+	"weir/internal/metadata/lifecycle"
 	"weir/internal/protocol/uuid"
 )
 
-// member is a broker's place in the cluster: what package lifecycle does, stepped.
-type member struct {
-	n           *node
-	incarnation uuid.UUID
-	previous    int64 // broker epoch of the last clean stop, -1
-	epoch       int64 // registered, -1
-	registered  bool
-	fenced      bool
-	waiting     *call
-	next        time.Time
-	stopping    bool
-	told        int64 // metadata offset that was told last
-}
-
-// step sends what is due.
-func (m *member) step() {
-	w := m.n.w
-	img := m.n.q.Images().Image()
-	now := w.clock.Now()
-	if m.waiting != nil && !m.waiting.done {
-		return
-	}
-	if now.Before(m.next) && !(m.registered && m.fenced && img.Provenance.Offset > m.told) {
-		m.n.wakeAt(m.next)
-		return
-	}
-	if !m.registered {
-		if img.Features().Metadata == 0 || !m.n.q.Images().Current(img) {
-			m.again(20)
-			return
-		}
-		m.register()
-		return
-	}
-	m.heartbeat(img.Provenance.Offset)
-}
-
-func (m *member) again(ms int) {
-	m.next = m.n.w.clock.Now().Add(time.Duration(ms) * time.Millisecond)
-	m.n.wakeAt(m.next)
-}
-
-func (m *member) register() {
-	req := kmsg.NewPtrBrokerRegistrationRequest()
-	req.Version = req.MaxVersion()
-	req.BrokerID, req.ClusterID, req.IncarnationID, req.PreviousBrokerEpoch = m.n.id, clusterID, m.incarnation, m.previous
-	l := kmsg.NewBrokerRegistrationRequestListener()
-	l.Name, l.Host, l.Port = "P", "sim", uint16(9000+m.n.id)
-	req.Listeners = append(req.Listeners, l)
-	for _, f := range format.Served(false) {
-		r := kmsg.NewBrokerRegistrationRequestFeature()
-		r.Name, r.MinSupportedVersion, r.MaxSupportedVersion = f.Name, f.Min, f.Max
-		req.Features = append(req.Features, r)
-	}
-	req.LogDirs = append(req.LogDirs, dirOf(m.n.id))
-	m.waiting = m.n.control("heartbeat", req, func(res kmsg.Response) {
-		r, ok := res.(*kmsg.BrokerRegistrationResponse)
-		if !ok || r.ErrorCode != 0 {
-			m.again(25)
-			return
-		}
-		m.epoch, m.registered, m.fenced, m.told = r.BrokerEpoch, true, true, -1
-		m.again(0)
+// join starts the broker's registration and heartbeats.
+func (n *node) join(previousEpoch int64) {
+	incarnation := uuid.Random(n.w.dice)
+	n.member = lifecycle.New(lifecycle.Options{
+		NodeID:        n.id,
+		ClusterID:     clusterID,
+		Incarnation:   incarnation,
+		Before:        n.dirs.TakeOver(incarnation),
+		Endpoints:     []image.Endpoint{{Name: "P", Host: "sim", Port: uint16(9000 + n.id)}},
+		Features:      func() []image.FeatureRange { return format.Served(false) },
+		Dirs:          []uuid.UUID{dirOf(n.id)},
+		Cordoned:      n.dirs.Cordoned,
+		PreviousEpoch: previousEpoch,
+		Controller:    controllerLink{n},
+		Images:        steppedImages{n},
+		Interval:      heartbeatMs * time.Millisecond,
+		Clock:         n.clock,
+		Logger:        n.logger,
+		Ready:         n.replicas.Ready,
+		OfflineDirs:   func() []uuid.UUID { return nil }, // the process stops with its only directory
 	})
+	n.tasks.Go(func() { n.failed = n.member.Run(context.Background()) })
 }
 
-func (m *member) heartbeat(offset int64) {
-	req := kmsg.NewPtrBrokerHeartbeatRequest()
-	req.Version = req.MaxVersion()
-	req.BrokerID, req.BrokerEpoch, req.CurrentMetadataOffset, req.WantShutdown = m.n.id, m.epoch, offset, m.stopping
-	m.told = offset
-	m.waiting = m.n.control("heartbeat", req, func(res kmsg.Response) {
-		r, ok := res.(*kmsg.BrokerHeartbeatResponse)
-		switch {
-		case !ok:
-			m.again(25)
-		case r.ErrorCode == kerr.StaleBrokerEpoch.Code || r.ErrorCode == kerr.BrokerIDNotRegistered.Code:
-			m.registered = false
-			m.again(0)
-		case r.ErrorCode != 0:
-			m.again(25)
-		case m.stopping && r.ShouldShutdown:
-			m.n.leave()
-		case m.stopping:
-			m.again(10)
-		default:
-			m.fenced = r.IsFenced
-			m.again(heartbeatMs)
-		}
+// shutDown begins a controlled shutdown.
+func (n *node) shutDown() {
+	if !n.up || n.stopping || n.member.Epoch() < 0 {
+		return
+	}
+	n.stopping = true
+	n.tasks.Go(func() {
+		ctx, cancel := clock.WithTimeout(context.Background(), n.clock, 3*sessionMs*time.Millisecond)
+		defer cancel()
+		n.logger.Info("- stopping", "err", n.member.Shutdown(ctx))
+		run := n.run
+		n.w.after(0, func() { // a task cannot end its own process
+			if n.run == run {
+				n.leave()
+			}
+		})
 	})
+	n.w.touch(n)
+}
+
+// serving reports whether the broker is unfenced and stays.
+func (n *node) serving() bool { return n.up && !n.stopping && n.member.Phase() == lifecycle.Running }
+
+// controllerLink carries a task's requests to the active controller.
+type controllerLink struct{ n *node }
+
+// Do implements lifecycle.Controller.
+func (l controllerLink) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	var res kmsg.Response
+	done := false
+	l.n.tasks.Until(func() bool { return l.n.q.Leader().ID != kraft.None || ctx.Err() != nil })
+	l.n.control("heartbeat", req, func(r kmsg.Response) { res, done = r, true })
+	l.n.tasks.Until(func() bool { return done || ctx.Err() != nil })
+	if res == nil {
+		return nil, errCut
+	}
+	return res, nil
+}
+
+// steppedImages lets tasks wait for a node's images.
+type steppedImages struct{ n *node }
+
+// Image implements lifecycle.Images.
+func (s steppedImages) Image() *image.Image { return s.n.q.Images().Image() }
+
+// Current implements lifecycle.Images.
+func (s steppedImages) Current(img *image.Image) bool { return s.n.q.Images().Current(img) }
+
+// WaitFor implements lifecycle.Images. Like quorum.Images, it tests each image once.
+func (s steppedImages) WaitFor(ctx context.Context, ok func(*image.Image) bool) (img *image.Image) {
+	s.n.tasks.Until(func() bool {
+		tested := img
+		img = s.Image()
+		return img != tested && ok(img) || ctx.Err() != nil
+	})
+	return img
 }

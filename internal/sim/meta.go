@@ -179,6 +179,9 @@ func (c *checker) partition(t *truth, p *image.Partition, at int64) {
 		"last", p.LastKnownELR, "partition epoch", p.PartitionEpoch, "recovering", p.Recovering)
 	was := t.newest
 	t.newest = p
+	if !slices.Equal(was.ISR, p.ISR) {
+		t.isrChanges++
+	}
 	if p.Leader >= 0 {
 		if old, ok := t.leaders[p.LeaderEpoch]; ok && old != p.Leader {
 			c.w.fail("%s: at offset %d %d is to lead in epoch %d; that was %d", t.name, at, p.Leader, p.LeaderEpoch, old)
@@ -201,10 +204,11 @@ func (c *checker) partition(t *truth, p *image.Partition, at int64) {
 	}
 	others := slices.Concat(was.ISR, was.ELR) // whoever comes back from an unclean stop is out of both in the same moment
 	others = slices.DeleteFunc(others, func(id int32) bool { return slices.Contains(c.meta.arrived, id) })
-	if !p.Recovering || !t.wild && (len(others) > 0 || !slices.Contains(was.LastKnownELR, p.Leader)) {
+	if !p.Recovering || !t.wild && len(others) > 0 {
 		c.w.fail("%s: at offset %d %d was elected, recovering %t, although ISR %v, ELR %v and last leader %v are others", t.name, at, p.Leader, p.Recovering, was.ISR, was.ELR, was.LastKnownELR)
 	}
-	t.unclean = p.LeaderEpoch
+	t.unclean, t.rivals = p.LeaderEpoch, c.rivals(t)
+	t.uncleanRun++
 	c.w.count.Unclean++
 	if !t.wild && c.w.set.Workers && !c.void {
 		c.void = true
@@ -221,7 +225,7 @@ func (c *checker) joined(t *truth, was, p *image.Partition, at int64) {
 	for _, id := range p.ISR {
 		n := c.w.node(id)
 		b, ok := c.meta.image.Broker(id)
-		if slices.Contains(was.ISR, id) || !n.up || !ok || n.member.epoch != b.Epoch {
+		if slices.Contains(was.ISR, id) || !n.up || !ok || n.member.Epoch() != b.Epoch {
 			continue
 		}
 		if r, err := n.replicas.Replica(t.id.Topic, t.id.Partition); err == nil && r.Log().LogEnd() < t.end() {

@@ -24,8 +24,9 @@ type laneKey struct {
 // copyKind is the kind of lanes on which followers fetch, joinKind of those on which
 // members wait for a rebalance.
 const (
-	copyKind = "fetch"
-	joinKind = "join"
+	copyKind   = "fetch"
+	joinKind   = "join"
+	deleteKind = "delete"
 	// markersKind ends the kinds of lanes that carry markers of transactions.
 	markersKind = "-txn-markers"
 )
@@ -46,7 +47,19 @@ var (
 	errRefused = errors.New("connection refused")
 )
 
-func pair(a, b int32) [2]int32 { return [2]int32{min(a, b), max(a, b)} }
+// route is one direction between two nodes, for one kind of lane or, with an empty kind, for all.
+type route laneKey
+
+// block drops everything on a route for a while.
+func (w *World) block(r route, d time.Duration) {
+	w.logger.Info("- blocked", "route", r, "for", d)
+	w.blocked[r] = true
+	w.after(d, func() { delete(w.blocked, r) })
+}
+
+func (w *World) drops(from, to int32, kind string) bool {
+	return w.blocked[route{from, to, ""}] || w.blocked[route{from, to, kind}]
+}
 
 // ask sends a request. deliver runs at the receiver; then is called once, unless the
 // asker's process ends before.
@@ -62,10 +75,10 @@ func (w *World) ask(key laneKey, deliver func(dst *node, reply func(any)), then 
 	}
 	l.open = append(l.open, c)
 	patience := requestMs * time.Millisecond
-	if key.kind == copyKind && w.set.Late {
+	if key.kind == copyKind && (w.set.Late || w.set.Distant > 0) {
 		patience = patientMs * time.Millisecond
 	}
-	if key.kind == joinKind {
+	if key.kind == joinKind || key.kind == deleteKind {
 		patience = 3 * memberMs * time.Millisecond
 	}
 	w.after(patience, func() {
@@ -86,6 +99,10 @@ func (w *World) arrival(last time.Time, key laneKey) time.Time {
 	} else if !w.healed && w.set.StallPercent > 0 && w.dice.IntN(100) < w.set.StallPercent {
 		d += w.between(20, 110)
 	}
+	d += w.slow[route{from: key.from, to: key.to}]
+	if key.kind == copyKind && (key.from == w.set.Distant || key.to == w.set.Distant) {
+		d += distantMs * time.Millisecond
+	}
 	t := w.clock.Now().Add(d + 50*time.Microsecond)
 	if t.Before(last) {
 		return last
@@ -96,7 +113,7 @@ func (w *World) arrival(last time.Time, key laneKey) time.Time {
 // arrive is the request at its receiver.
 func (c *call) arrive(deliver func(*node, func(any))) {
 	w, key := c.w, c.key
-	if key.from > 0 && w.parted[pair(key.from, key.to)] {
+	if w.drops(key.from, key.to, key.kind) {
 		return // the asker's patience will end
 	}
 	if !w.healed && !c.done && w.dice.IntN(100) < w.set.LossPercent {
@@ -131,7 +148,7 @@ func (c *call) arrive(deliver func(*node, func(any))) {
 		}
 		answered = true
 		l := w.lanes[key]
-		l.aft = w.arrival(l.aft, key)
+		l.aft = w.arrival(l.aft, laneKey{key.to, key.from, key.kind})
 		w.at(l.aft, func() { c.back(res, run) })
 	})
 	w.touch(n)
@@ -140,7 +157,7 @@ func (c *call) arrive(deliver func(*node, func(any))) {
 // back is the answer at the asker.
 func (c *call) back(res any, run int) {
 	w, key := c.w, c.key
-	if c.done || key.from > 0 && w.parted[pair(key.from, key.to)] {
+	if c.done || w.drops(key.to, key.from, key.kind) {
 		return
 	}
 	if key.kind == copyKind && w.set.Late && !w.healed && !c.kept && w.dice.IntN(8) == 0 {

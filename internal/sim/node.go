@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/api"
+	"weir/internal/base/clock"
 	"weir/internal/base/vfs"
 	"weir/internal/base/vfs/errfs"
 	"weir/internal/base/vfs/memfs"
@@ -16,9 +18,9 @@ import (
 	"weir/internal/metadata/format"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/kraft"
+	"weir/internal/metadata/lifecycle"
 	"weir/internal/metadata/metalog"
 	"weir/internal/metadata/quorum"
-	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication"
@@ -31,6 +33,7 @@ import (
 const (
 	clusterID = "4L6g3nShT-eMCtK--X86sw"
 	logDir    = "/d"
+	voters    = 3 // the first nodes
 )
 
 func dirOf(id int32) uuid.UUID { return uuid.UUID{0: 7, 15: byte(id)} }
@@ -50,6 +53,8 @@ type node struct {
 	w      *World
 	id     int32
 	disk   *memfs.FS
+	backup *memfs.FS
+	wall   *clock.Skewed
 	errfs  *errfs.FS
 	logger *slog.Logger
 
@@ -65,11 +70,13 @@ type node struct {
 	replicas     *replication.Manager
 	tasks        tasks
 	coordinators *coordinators // nil without workers
-	member       *member
+	member       *lifecycle.Lifecycle
+	stopping     bool
+	unprobed     bool // the last request for its log ends has had no response
+	clock        *processClock
+	handlers     map[kmsg.Key]api.Handler
 	meta         *metaCheck
 	copying      map[int32]*copying
-	held         []*heldFetch
-	commits      []*heldProduce
 	altering     *alteration
 	alterAt      time.Time
 	upkeepAt     time.Time
@@ -91,21 +98,9 @@ type alteration struct {
 }
 
 func newNode(w *World, id int32) (*node, error) {
-	n := &node{w: w, id: id, logger: w.logger.With("node", id), disk: memfs.New(), lost: map[string]int64{}}
-	if err := n.disk.MkdirAll(logDir, 0o755); err != nil {
-		return nil, err
-	}
-	meta := checkpoint.MetaProperties{Version: 1, ClusterID: clusterID, NodeID: id, DirectoryID: dirOf(id)}
-	if err := checkpoint.WriteMetaProperties(n.disk, logDir+"/"+checkpoint.MetaFile, meta); err != nil {
-		return nil, err
-	}
-	for _, d := range []string{"/", logDir} {
-		if err := n.disk.SyncDir(d); err != nil {
-			return nil, err
-		}
-	}
-	n.errfs, n.tasks.idle = errfs.Wrap(unlocked{n.disk}), &w.idle
-	return n, nil
+	n := &node{w: w, id: id, logger: w.logger.With("node", id), wall: &clock.Skewed{Clock: w.clock}, lost: map[string]int64{}}
+	n.tasks.idle = &w.idle
+	return n, n.format()
 }
 
 func (n *node) fs() vfs.FS { return n.errfs }
@@ -117,10 +112,14 @@ func (n *node) start() {
 	if n.up {
 		return
 	}
+	if w.set.Damage && w.admin.ready && !w.healed && w.dice.IntN(3) == 0 {
+		n.damage()
+	}
 	n.run++
+	n.clock = &processClock{tasks: &n.tasks, n: n, run: n.run}
 	n.errfs.Set()
 	n.faulty = false
-	n.copying, n.held, n.commits, n.altering, n.failed = map[int32]*copying{}, nil, nil, nil, nil
+	n.copying, n.stopping, n.altering, n.failed = map[int32]*copying{}, false, nil, nil
 	n.alterAt, n.upkeepAt, n.wake = w.clock.Now(), w.clock.Now(), time.Time{}
 	if err := n.open(); err != nil {
 		w.fail("node %d does not start: %v", n.id, err)
@@ -135,7 +134,7 @@ func (n *node) start() {
 func (n *node) open() (err error) {
 	w := n.w
 	n.dirs, err = dirs.Open(dirs.Options{
-		FS: n.fs(), LogDirs: []string{logDir}, NodeID: n.id, RecoveryThreads: 1, Clock: w.clock, Rand: w.dice.Split(), Logger: n.logger,
+		FS: n.fs(), LogDirs: []string{logDir}, NodeID: n.id, RecoveryThreads: 1, Clock: n.wall, Rand: w.dice.Split(), Logger: n.logger,
 		Log: func(checkpoint.TopicPartition) storage.Options {
 			return storage.Options{Config: w.topic, Buffers: w.buffers, Rand: w.dice.Split(), Producer: sequences.Config{ExpirationMs: 1 << 40, MaxTxnTimeoutMs: 900_000}}
 		},
@@ -154,10 +153,9 @@ func (n *node) open() (err error) {
 	if err := n.openQuorum(); err != nil {
 		return err
 	}
-	n.member = &member{n: n, incarnation: uuid.Random(w.dice), previous: previous, epoch: -1, next: w.clock.Now()}
 	o := replication.Options{
-		NodeID: n.id, FS: n.fs(), Dirs: n.dirs, Clock: w.clock, Logger: n.logger, Buffers: new(batch.Pool), Static: w.static,
-		MaxLag: lagMs * time.Millisecond, Epoch: func() int64 { return n.member.epoch }, Stepped: true,
+		NodeID: n.id, FS: n.fs(), Dirs: n.dirs, Clock: n.wall, Logger: n.logger, Buffers: w.batches, Static: w.static,
+		MaxLag: lagMs * time.Millisecond, Epoch: func() int64 { return n.member.Epoch() }, Stepped: true,
 		Fetch: replication.FetchSettings{Fetchers: 1, MaxWait: fetchWaitMs * time.Millisecond, MinBytes: 1, MaxBytes: 1 << 20, PartitionMax: 1 << 20, Backoff: 40 * time.Millisecond},
 	}
 	if w.set.Workers {
@@ -168,34 +166,33 @@ func (n *node) open() (err error) {
 	n.q.Subscribe(watcher{n})
 	n.q.Subscribe(n.replicas)
 	if w.set.Workers {
-		n.coordinators.serve(n.q.Images(), n.replicas)
 		n.q.Subscribe(n.coordinators.groups)
 	}
+	n.openHandlers()
+	n.join(previous)
 	return nil
 }
 
 func (n *node) openQuorum() (err error) {
 	w, set := n.w, n.w.set
-	var voters []kraft.Voter
-	var ids []int32
-	for id := int32(1); id <= 3; id++ {
-		voters = append(voters, kraft.Voter{Replica: kraft.Replica{ID: id}})
-		ids = append(ids, id)
+	var members []kraft.Voter
+	for id := int32(1); id <= voters; id++ {
+		members = append(members, kraft.Voter{Replica: kraft.Replica{ID: id}})
 	}
 	n.log, err = metalog.Open(metalog.Options{
-		FS: n.fs(), Dir: logDir, Self: kraft.Replica{ID: n.id, Dir: dirOf(n.id)}, Voters: voters,
+		FS: n.fs(), Dir: logDir, Self: kraft.Replica{ID: n.id, Dir: dirOf(n.id)}, Voters: members,
 		Timeouts: kraft.Timeouts{ElectionMs: electionMs, FetchMs: fetchMs, RetryMs: 15, MaxWaitMs: fetchWaitMs, MaxFetch: set.FetchBytes, BackoffMaxMs: 100},
 		Limits:   metalog.Limits{SegmentBytes: 1 << 12, SegmentMs: 1 << 40, RetentionBytes: 1, RetentionMs: -1, MaxBatchBytes: set.BatchBytes, DeleteDelayMs: 50, CleanIntervalMs: 200},
-		Clock:    w.clock, Rand: w.dice.Split(), Logger: n.logger, Transport: transport{n},
+		Clock:    n.wall, Rand: w.dice.Split(), Logger: n.logger, Transport: transport{n},
 	})
 	if err != nil {
 		return err
 	}
 	o := quorum.Options{
-		NodeID: n.id, Log: n.log, Rand: w.dice.Split(), Clock: w.clock, Logger: n.logger,
-		SnapshotBytes: set.Snapshot, AtomicBytes: set.AtomicBytes,
+		NodeID: n.id, Log: n.log, Rand: w.dice.Split(), Clock: n.wall, Logger: n.logger,
+		AskBroker: n.askBroker, SnapshotBytes: set.Snapshot, AtomicBytes: set.AtomicBytes,
 	}
-	if n.id <= 3 {
+	if n.id <= voters {
 		o.Core = controller.New(controller.Options{
 			NodeID: n.id, ClusterID: clusterID, BrokerHere: true, SessionTimeoutMs: sessionMs, NoOpIntervalMs: noOpMs, UncleanIntervalMs: uncleanMs,
 			RebalanceIntervalMs: 400, RebalanceAfterReturnMs: 200,
@@ -252,12 +249,9 @@ func (n *node) poll() {
 	}
 	if err == nil {
 		n.meta.started = true
-		n.member.step()
 		n.tasks.step()
-		n.answerFetches()
 		n.stepFetchers()
 		n.stepAlter()
-		n.answerCommits()
 		n.upkeep()
 		if n.tasks.step() { // the high watermark has moved
 			w.touch(n)
@@ -301,22 +295,25 @@ func (n *node) stepFetchers() {
 			}
 			continue
 		}
-		c.call = n.w.ask(laneKey{n.id, x.Leader(), copyKind}, func(dst *node, reply func(any)) { dst.serveFollower(req, reply) }, func(res any, err error) {
+		c.call = n.w.request(laneKey{n.id, x.Leader(), copyKind}, req, func(a answer, err error) {
 			c.call = nil
 			if err != nil {
 				x.Lost(err)
 				return
 			}
-			n.countTruncations(res)
-			x.Answered(res.(kmsg.Response))
+			n.countFetch(req, a.res)
+			x.Answered(a.res)
 		})
 	}
 }
 
-func (n *node) countTruncations(res any) {
+func (n *node) countFetch(req kmsg.Request, res kmsg.Response) {
 	f, ok := res.(*kmsg.FetchResponse)
 	if !ok {
 		return
+	}
+	if req.(*kmsg.FetchRequest).SessionEpoch > 0 && f.ErrorCode == 0 {
+		n.w.count.Incremental++
 	}
 	for _, t := range f.Topics {
 		for _, p := range t.Partitions {
@@ -342,6 +339,16 @@ func (n *node) control(kind string, req kmsg.Request, then func(kmsg.Response)) 
 	return n.w.ask(laneKey{n.id, leader, kind}, func(dst *node, reply func(any)) { dst.serveController(req, reply) }, func(res any, err error) {
 		r, _ := res.(kmsg.Response)
 		then(r)
+	})
+}
+
+// askBroker carries a request of this node's controller to a broker.
+func (n *node) askBroker(b *image.Broker, req kmsg.Request, done func(kmsg.Response, error)) {
+	to := n.w.node(b.ID)
+	to.unprobed = true
+	n.w.request(laneKey{n.id, b.ID, "probe"}, overWire(req), func(a answer, err error) {
+		to.unprobed = err != nil
+		done(a.res, err)
 	})
 }
 
@@ -381,7 +388,7 @@ func (n *node) stepAlter() {
 
 // upkeep does what the tickers of a broker do.
 func (n *node) upkeep() {
-	now := n.w.clock.Now()
+	now := n.wall.Now()
 	if now.Before(n.upkeepAt) {
 		n.wakeAt(n.upkeepAt)
 		return
@@ -393,6 +400,10 @@ func (n *node) upkeep() {
 	err := n.dirs.WriteHighWatermarks()
 	if n.chores%4 == 0 && err == nil {
 		err = n.dirs.WriteRecoveryPoints()
+	}
+	if n.chores%3 == 0 && err == nil && n.w.set.Deletes {
+		n.replicas.Retain(n.wall.Now())
+		err = n.dirs.WriteLogStarts()
 	}
 	if err != nil && n.failed == nil && !n.faulty {
 		n.w.fail("node %d: checkpoint: %v", n.id, err)

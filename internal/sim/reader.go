@@ -8,7 +8,6 @@ import (
 
 	"weir/internal/protocol/batch"
 	"weir/internal/replication/partition"
-	"weir/internal/storage"
 )
 
 // readOutput is a consumer with isolation.level=read_committed.
@@ -38,7 +37,7 @@ func (w *World) readOutput() {
 func (w *World) show(got consumed) {
 	o := w.check.outcomes
 	dropped := map[int64]bool{}
-	slices.SortFunc(got.aborted, func(a, b storage.AbortedTxn) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })
+	slices.SortFunc(got.aborted, func(a, b abortedTxn) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })
 	for raw := got.raw; len(raw) > 0; {
 		b, rest, err := batch.Next(raw)
 		if err != nil {

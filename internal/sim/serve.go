@@ -1,21 +1,21 @@
 package sim
 
 import (
-	"errors"
-	"slices"
+	"context"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/api"
+	"weir/internal/base/clock"
 	"weir/internal/base/vfs"
+	"weir/internal/coordinator/group/classic"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/kraft"
-	"weir/internal/protocol/uuid"
-	"weir/internal/replication"
-	"weir/internal/replication/isr"
+	"weir/internal/network"
+	"weir/internal/protocol/wire"
 	"weir/internal/replication/partition"
-	"weir/internal/storage"
 )
 
 // bytesOf reads regions and lets go of them.
@@ -58,263 +58,144 @@ func (n *node) serveController(req kmsg.Request, reply func(any)) {
 	})
 }
 
-func (n *node) serveFollower(req kmsg.Request, reply func(any)) {
-	switch q := req.(type) {
-	case *kmsg.FetchRequest:
-		begins, just := n.replicas.Starts(q.ReplicaState.ID)
-		wait := time.Duration(q.MaxWaitMillis) * time.Millisecond
-		if just {
-			wait = min(wait, replication.StartWait)
-		}
-		h := &heldFetch{n: n, req: q, reply: reply, until: n.w.clock.Now().Add(wait), begins: begins}
-		n.held = append(n.held, h)
-		n.wakeAt(h.until)
-	case *kmsg.ListOffsetsRequest:
-		reply(n.listOffsets(q))
+// openHandlers wires the handlers of package api as a broker does.
+func (n *node) openHandlers() {
+	wiring := api.Node{
+		NodeID:        n.id,
+		Images:        steppedImages{n},
+		Replicas:      n.replicas,
+		Configs:       n.replicas,
+		Starts:        n.replicas,
+		Clock:         n.clock,
+		Buffers:       n.w.batches,
+		Logger:        n.logger,
+		FetchMaxBytes: 1 << 20,
+		SessionSlots:  n.w.set.SessionSlots,
+		TxnBackoff:    10 * time.Millisecond,
+		TxnBackoffMax: 50 * time.Millisecond,
+	}
+	if c := n.coordinators; c != nil {
+		c.markers.Replicas = n.replicas
+		wiring.Groups, wiring.Txns, wiring.Markers = c.groups, c.txns, c.markers
+	}
+	n.handlers = map[kmsg.Key]api.Handler{}
+	for _, h := range wiring.BrokerTable().Handlers() {
+		n.handlers[h.Key()] = h
 	}
 }
 
-func (n *node) listOffsets(q *kmsg.ListOffsetsRequest) *kmsg.ListOffsetsResponse {
-	res := q.ResponseKind().(*kmsg.ListOffsetsResponse)
-	for _, t := range q.Topics {
-		rt := kmsg.NewListOffsetsResponseTopic()
-		rt.Topic = t.Topic
-		for _, p := range t.Partitions {
-			rp := kmsg.NewListOffsetsResponseTopicPartition()
-			rp.Partition = p.Partition
-			rp.ErrorCode = kerr.NotLeaderForPartition.Code
-			if topic, ok := n.q.Images().Image().Topic(t.Topic); ok {
-				if r, err := n.replicas.Replica(topic.ID, p.Partition); err == nil {
-					if off, err := r.Latest(p.CurrentLeaderEpoch, partition.ReadLogEnd); err == nil {
-						rp.ErrorCode, rp.Offset = 0, off
-						if p.Timestamp == -2 {
-							rp.Offset = r.Log().LogStart()
-						}
-					}
-				}
-			}
-			rt.Partitions = append(rt.Partitions, rp)
+// answer is a broker's response.
+type answer struct {
+	res   kmsg.Response
+	epoch int32 // of the leader of __consumer_offsets, as the node knows it
+}
+
+// request sends req to a broker's handler. The caller must not change req afterwards.
+func (w *World) request(key laneKey, req kmsg.Request, then func(answer, error)) *call {
+	return w.ask(key, func(dst *node, reply func(any)) {
+		dst.tasks.Go(func() { reply(dst.serve(req)) })
+	}, func(res any, err error) {
+		a, _ := res.(answer)
+		if err == nil && a.res == nil {
+			err = errCut
 		}
-		res.Topics = append(res.Topics, rt)
+		then(a, err)
+	})
+}
+
+// serve handles a request in a task and checks what a coordinator acknowledges.
+func (n *node) serve(req kmsg.Request) answer {
+	if n.coordinators == nil {
+		return answer{res: n.handle(req)}
 	}
+	var from int64
+	written := n.w.check.writtenBy(req)
+	if written != nil {
+		from = written.end()
+	}
+	a := answer{res: n.handle(req), epoch: -1}
+	if written != nil && a.res != nil && codeIn(a.res) == nil {
+		n.w.check.ackedWrite(n, written, req, from)
+	}
+	if r, err := n.replicas.Replica(n.w.offsets.Topic, 0); err == nil {
+		a.epoch = r.Status().LeaderEpoch
+	}
+	return a
+}
+
+// handle runs the request's handler. It returns nil if that closes the connection.
+func (n *node) handle(req kmsg.Request) kmsg.Response {
+	ctx, from := context.Background(), classic.Client{ID: "sim", Host: "/sim"}
+	switch q := req.(type) { // their handlers need the socket's address
+	case *kmsg.JoinGroupRequest:
+		return n.coordinators.groups.Join(ctx, q, from)
+	case *kmsg.ConsumerGroupHeartbeatRequest:
+		return n.coordinators.groups.ConsumerHeartbeat(ctx, q, from)
+	}
+	res := n.handlers[kmsg.Key(req.Key())].Handle(ctx, &api.Call{Conn: &network.Conn{}}, req)
+	if p, ok := res.(wire.Pending); ok {
+		clock.Select(ctx, n.clock, p.Done, nil, nil)
+		res = p.Finish()
+	}
+	switch r := res.(type) {
+	case wire.Message:
+		return r.Response
+	case *wire.FetchResponse:
+		return n.transmit(r)
+	}
+	return nil
+}
+
+// transmit encodes a fetch response and decodes it as its receiver does. It returns nil if the records cannot be read
+// any more, because the log was truncated meanwhile.
+func (n *node) transmit(r *wire.FetchResponse) kmsg.Response {
+	const headerLen = 9 // size, correlation id and no tagged fields
+	defer r.Release()
+	g := &n.w.frame
+	n.w.must(r.Encode(g, wire.Header{Key: int16(kmsg.Fetch), Version: r.Version}))
+	raw, at := make([]byte, 0, g.Size), headerLen
+	for _, p := range g.Parts {
+		raw, at = append(append(raw, g.Buf[at:p.Meta]...), p.Bytes...), p.Meta
+		if p.Region.N > 0 {
+			var err error
+			if raw, err = p.Region.AppendTo(raw); err != nil {
+				return nil
+			}
+		}
+	}
+	res := &kmsg.FetchResponse{Version: r.Version}
+	n.w.must(res.ReadFrom(append(raw, g.Buf[at:]...)))
 	return res
 }
 
-// heldFetch is a follower's fetch that waits for something to say.
-type heldFetch struct {
-	n     *node
-	req   *kmsg.FetchRequest
-	reply func(any)
-	until time.Time
-	// begins is closed when this node leads more that the follower copies: it has more to ask for.
-	begins <-chan struct{}
-	seen   []heldState // by partition, in the order of the request
-}
-
-// heldState is what a partition was like when it was read last; reading it again is of
-// use when it has changed.
-type heldState struct {
-	end    int64
-	status partition.Status
-	known  bool
-	early  bool
-}
-
-func (n *node) answerFetches() {
-	n.held = slices.DeleteFunc(n.held, func(h *heldFetch) bool { return h.answer() })
-}
-
-// answer answers a fetch when there is something to say, or when its time is over.
-func (h *heldFetch) answer() bool {
-	n := h.n
-	late := !n.w.clock.Now().Before(h.until)
-	select {
-	case <-h.begins:
-		late = true
-	default:
-	}
-	fresh := h.seen == nil
-	if fresh {
-		for _, t := range h.req.Topics {
-			for range t.Partitions {
-				h.seen = append(h.seen, heldState{})
-			}
-		}
-	}
-	if !late && !fresh && !h.changed() {
-		return false
-	}
-	res := h.req.ResponseKind().(*kmsg.FetchResponse)
-	some := false
-	i := 0
-	for _, t := range h.req.Topics {
-		rt := kmsg.NewFetchResponseTopic()
-		rt.TopicID = t.TopicID
-		for j := range t.Partitions {
-			rp := h.read(t.TopicID, &t.Partitions[j], &h.seen[i], late)
-			some = some || rp.ErrorCode != 0 || len(rp.RecordBatches) > 0 || rp.DivergingEpoch.EndOffset >= 0
-			rt.Partitions = append(rt.Partitions, rp)
-			i++
-		}
-		res.Topics = append(res.Topics, rt)
-	}
-	if !some && !late {
-		return false
-	}
-	h.reply(res)
-	return true
-}
-
-func (h *heldFetch) changed() bool {
-	i := 0
-	for _, t := range h.req.Topics {
-		for _, p := range t.Partitions {
-			r, err := h.n.replicas.Replica(t.TopicID, p.Partition)
-			known := err == nil
-			s := &h.seen[i]
-			i++
-			if known != s.known || known && (r.Log().LogEnd() != s.end || r.Status() != s.status) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// read is a partition's row, as api/fetch.go makes it.
-func (h *heldFetch) read(topic uuid.UUID, p *kmsg.FetchRequestTopicPartition, s *heldState, late bool) kmsg.FetchResponseTopicPartition {
-	n := h.n
-	rp := kmsg.NewFetchResponseTopicPartition()
-	rp.Partition = p.Partition
-	r, err := n.replicas.Replica(topic, p.Partition)
-	*s = heldState{known: err == nil}
-	if err != nil {
-		rp.ErrorCode = kerr.UnknownTopicID.Code
-		return rp
-	}
-	s.end, s.status = r.Log().LogEnd(), r.Status()
-	got, err := r.Read(partition.ReadRequest{
-		Offset: p.FetchOffset, MaxBytes: int(p.PartitionMaxBytes), MinOne: true, Isolation: partition.ReadLogEnd,
-		CurrentLeaderEpoch: p.CurrentLeaderEpoch, LastFetchedEpoch: p.LastFetchedEpoch,
-	})
-	if err != nil {
-		var epoch *partition.EpochError
-		if errors.As(err, &epoch) && !epoch.Fenced() && !late {
-			s.early = true // held until the metadata has come here too
-			return rp
-		}
-		rp.ErrorCode = codeOf(err)
-		return rp
-	}
-	if got.Diverging != nil {
-		got.Release()
-		rp.DivergingEpoch.Epoch, rp.DivergingEpoch.EndOffset = got.Diverging.Epoch, got.Diverging.EndOffset
-		return rp
-	}
-	if !r.Fetched(isr.Fetch{Follower: h.req.ReplicaState.ID, LeaderEpoch: got.LeaderEpoch, BrokerEpoch: h.req.ReplicaState.Epoch, Offset: p.FetchOffset, LogStart: p.LogStartOffset, Now: n.w.clock.Now()}) {
-		got.Release()
-		rp.ErrorCode = kerr.UnknownLeaderEpoch.Code
-		return rp
-	}
-	rp.HighWatermark, rp.LogStartOffset = got.HighWatermark, got.LogStart
-	rp.RecordBatches = n.bytesOf(got.Regions)
-	return rp
-}
-
-func codeOf(err error) int16 {
-	var epoch *partition.EpochError
-	var out *storage.OutOfRangeError
-	switch {
-	case errors.As(err, &epoch) && epoch.Fenced():
-		return kerr.FencedLeaderEpoch.Code
-	case errors.As(err, &epoch):
-		return kerr.UnknownLeaderEpoch.Code
-	case errors.As(err, &out):
-		return kerr.OffsetOutOfRange.Code
-	}
-	return kerr.NotLeaderForPartition.Code
-}
-
-// produced is the answer to a produce.
-type produced struct {
-	first int64
-	err   error
-}
-
-// heldProduce waits for its commit.
-type heldProduce struct {
-	r      *partition.Replica
-	commit *partition.Commit
-	first  int64
-	until  time.Time
-	reply  func(any)
-}
-
-var errTimedOut = errors.New("REQUEST_TIMED_OUT")
-
-func (n *node) serveProduce(id image.PartitionID, raw []byte, acks partition.Acks, reply func(any)) {
-	r, err := n.replicas.Replica(id.Topic, id.Partition)
-	if err != nil {
-		reply(produced{err: err})
-		return
-	}
-	a, err := r.AppendAsLeader(partition.AppendRequest{Records: raw, Version: 9, Acks: acks})
-	if err != nil || acks != partition.AcksAll {
-		reply(produced{first: a.FirstOffset, err: err})
-		return
-	}
-	c, err := r.WaitCommitted(a)
-	if c == nil {
-		reply(produced{first: a.FirstOffset, err: err})
-		return
-	}
-	h := &heldProduce{r: r, commit: c, first: a.FirstOffset, until: n.w.clock.Now().Add(requestMs * 2 / 3 * time.Millisecond), reply: reply}
-	n.commits = append(n.commits, h)
-	n.wakeAt(h.until)
-}
-
-func (n *node) answerCommits() {
-	n.commits = slices.DeleteFunc(n.commits, func(h *heldProduce) bool {
-		select {
-		case <-h.commit.Done():
-			h.reply(produced{first: h.first, err: h.commit.Err()})
-			return true
-		default:
-		}
-		if n.w.clock.Now().Before(h.until) {
-			return false
-		}
-		h.r.Forget(h.commit)
-		h.reply(produced{err: errTimedOut})
-		return true
-	})
-}
+type abortedTxn = kmsg.FetchResponseTopicPartitionAbortedTransaction
 
 // consumed is the answer to a consumer.
 type consumed struct {
 	raw     []byte
-	aborted []storage.AbortedTxn
+	aborted []abortedTxn
 	latest  int64 // ListOffsets(latest); -1 not available
 	err     error
 }
 
+// serveConsumer handles a consumer's ListOffsets and Fetch, which travel together.
 func (n *node) serveConsumer(id image.PartitionID, offset int64, epoch int32, isolation partition.Isolation, reply func(any)) {
-	r, err := n.replicas.Replica(id.Topic, id.Partition)
-	if err != nil {
-		reply(consumed{latest: -1, err: err})
-		return
-	}
-	out := consumed{latest: -1}
-	if latest, err := r.Latest(epoch, isolation); err == nil {
-		out.latest = latest
-	}
-	got, err := r.Read(partition.ReadRequest{
-		Offset: offset, MaxBytes: 4096, MinOne: true, Isolation: isolation, CurrentLeaderEpoch: epoch, LastFetchedEpoch: partition.None,
+	list, fetch := kmsg.NewPtrListOffsetsRequest(), kmsg.NewPtrFetchRequest()
+	list.Version, list.ReplicaID, list.IsolationLevel = list.MaxVersion(), -1, int8(isolation)
+	list.Topics = []kmsg.ListOffsetsRequestTopic{{
+		Topic:      n.w.check.byID[id].topic,
+		Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Partition: id.Partition, CurrentLeaderEpoch: epoch, Timestamp: -1}},
+	}}
+	p := kmsg.NewFetchRequestTopicPartition()
+	p.Partition, p.CurrentLeaderEpoch, p.FetchOffset, p.PartitionMaxBytes = id.Partition, epoch, offset, 4096
+	fetch.Version, fetch.IsolationLevel = fetch.MaxVersion(), int8(isolation)
+	fetch.Topics = []kmsg.FetchRequestTopic{{TopicID: id.Topic, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+	n.tasks.Go(func() {
+		out := consumed{latest: n.handle(list).(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0].Offset, err: errCut}
+		if res, ok := n.handle(fetch).(*kmsg.FetchResponse); ok {
+			row := &res.Topics[0].Partitions[0]
+			out.raw, out.aborted, out.err = row.RecordBatches, row.AbortedTransactions, kerr.ErrorForCode(row.ErrorCode)
+		}
+		reply(out)
 	})
-	if err != nil {
-		out.err = err
-	} else {
-		out.raw, out.aborted = n.bytesOf(got.Regions), got.Aborted
-	}
-	reply(out)
 }

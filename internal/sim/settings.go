@@ -30,7 +30,24 @@ type Settings struct {
 	Workers      bool // transactional applications in a group run, too
 	Modern       int  // bit i: worker i is a member by KIP-848
 	TxnVersion   int16
+	MinISR       int
+	SessionSlots int   // for fetch sessions
+	Standing     bool  // the run begins with one lasting fault
+	Distant      int32 // replication to and from this node is always slow; 0: none
+	Deletes      bool  // records are deleted
+	Damage       bool  // disks are wiped and rolled back
+	Blackouts    int   // power cuts of the whole cluster
+	Ending       ending
 }
+
+// ending is what happens to the cluster once it has recovered.
+type ending string
+
+const (
+	endDeletion ending = "deletion"
+	endNewVoter ending = "new voter"
+	endFork     ending = "fork"
+)
 
 func draw(d *rng.Source) Settings {
 	pick := func(of ...int) int { return of[d.IntN(len(of))] }
@@ -44,19 +61,46 @@ func draw(d *rng.Source) Settings {
 	if s.Hasty {
 		s.FetchBytes = 100 // one batch at a time
 	}
+	s.MinISR, s.SessionSlots = 2, pick(0, 1000, 1000, 1000)
 	if s.Workers = d.IntN(6) == 0; s.Workers {
 		s.Modern, s.TxnVersion, s.Producers = pick(0, 0, 3, 3, 1), int16(pick(0, 1, 2, 2)), 1
 		// A transaction is a dozen requests: it needs some time without faults.
 		s.Nodes, s.Length, s.FaultEvery, s.DelayMs = 3, 2*time.Second, time.Duration(pick(200, 400))*time.Millisecond, pick(2, 5)
+	} else {
+		s.drawHazards(d)
 	}
 	s.AtomicBytes = min(s.AtomicBytes, int(s.BatchBytes)-250) // what is atomic must fit into a batch
 	return s
 }
 
-func (s Settings) String() string {
-	return fmt.Sprintf("nodes %d, %v of faults every %v, delay %d ms, loss %d %%, stalls %d %%, hasty %t, late %t, quick %t, segments %d, metadata batch %d fetch %d atomic %d snapshot %d, %d producers a partition every %v, window %d, workers %t modern %b, transaction.version %d",
-		s.Nodes, s.Length, s.FaultEvery, s.DelayMs, s.LossPercent, s.StallPercent, s.Hasty, s.Late, s.Quick, s.SegmentBytes, s.BatchBytes, s.FetchBytes, s.AtomicBytes, s.Snapshot, s.Producers, s.Pace, s.Window, s.Workers, s.Modern, s.TxnVersion)
+// drawHazards chooses what runs with workers leave out, since a lost record would end all their checks.
+func (s *Settings) drawHazards(d *rng.Source) {
+	oneIn := func(n int) bool { return d.IntN(n) == 0 }
+	s.Deletes, s.Damage, s.Standing = oneIn(3), oneIn(4), oneIn(10)
+	if s.Standing {
+		s.Length -= time.Second
+	}
+	if oneIn(5) {
+		s.MinISR = 1
+	}
+	if oneIn(8) {
+		s.Distant = int32(1 + d.IntN(s.Nodes))
+	}
+	if oneIn(4) {
+		s.Blackouts = 1 + d.IntN(2)
+	}
+	if oneIn(5) {
+		s.Ending = []ending{endDeletion, endNewVoter, endFork}[d.IntN(3)]
+	}
 }
+
+func (s Settings) String() string {
+	type fields Settings // without this method
+	return strings.Trim(fmt.Sprintf("%+v", fields(s)), "{}")
+}
+
+// recoveryTimeout is how long a cluster without faults may take to recover.
+const recoveryTimeout = 20 * time.Second
 
 // The settings of the product that matter, in milliseconds: an hour of a cluster is to
 // pass within seconds.
@@ -73,7 +117,7 @@ const (
 	patientMs    = 450 // that of a follower in Settings.Late: longer than a session, as in the product
 	overtakenMs  = 300 // how long an answer may be kept back
 	upkeepMs     = 90
-	minISR       = 2
+	distantMs    = 30 // added each way for Settings.Distant
 	retryAlterMs = 50
 	memberMs     = 400  // session of a group's member
 	txnMs        = 1000 // a transaction may take as long
@@ -98,6 +142,17 @@ type Counters struct {
 	Zombies        int // workers that died or hung
 	Shown          int // batches read with read_committed
 	Runs, Void     int // with workers; those of them in which a partition that they use had an unclean election
+	Blackouts      int
+	Wipes          int
+	Rollbacks      int
+	OneWay         int
+	Delays         int
+	ClockSteps     int
+	Deletions      int
+	Deposed        int
+	Standing       int
+	Lossless       int
+	Incremental    int
 }
 
 // counts are the counters with their names, in the order in which they are told.
@@ -110,6 +165,17 @@ func (c *Counters) counts() []named {
 		{"batches acked with acks=all", &c.Acked}, {"batches read", &c.Read}, {"steps", &c.Steps},
 		{"transactions committed", &c.Committed}, {"workers that died or hung", &c.Zombies}, {"batches read with read_committed", &c.Shown},
 		{"runs with workers", &c.Runs}, {"of them with an unclean election", &c.Void},
+		{"power cuts of the whole cluster", &c.Blackouts},
+		{"wiped disks", &c.Wipes},
+		{"rolled-back disks", &c.Rollbacks},
+		{"one-way cuts", &c.OneWay},
+		{"delayed links", &c.Delays},
+		{"wall clock steps", &c.ClockSteps},
+		{"DeleteRecords requests", &c.Deletions},
+		{"coordinators deposed within a step", &c.Deposed},
+		{"standing faults", &c.Standing},
+		{"unclean recoveries that lost nothing", &c.Lossless},
+		{"incremental fetches", &c.Incremental},
 	}
 }
 

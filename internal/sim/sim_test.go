@@ -7,7 +7,9 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -38,18 +40,17 @@ func TestSeed(t *testing.T) {
 	}
 }
 
-// TestSeeds runs a few dozen fixed seeds and a few fresh ones, or as many as it is told; a long run writes what happened.
+// TestSeeds runs a few dozen fixed seeds, or as many as it is told; a long run writes what happened.
 func TestSeeds(t *testing.T) {
-	n, fresh, long := 30, 5, false
+	n := 60
 	if s := os.Getenv("WEIR_SEEDS"); s != "" {
 		var err error
 		if n, err = strconv.Atoi(s); err != nil {
 			t.Fatal(err)
 		}
-		long = n >= 2000
 	}
 	if *seedsFlag > 0 {
-		n, fresh, long = *seedsFlag, 0, false
+		n = *seedsFlag
 	}
 	var seeds []uint64
 	for i := range n {
@@ -57,15 +58,12 @@ func TestSeeds(t *testing.T) {
 			seeds = append(seeds, seed)
 		}
 	}
-	for dice := rng.System(); fresh > 0; fresh-- {
-		seeds = append(seeds, dice.Uint64()>>16)
-	}
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // worlds are small, and thrown away
 	began, before := time.Now(), processorTime(t)
 	total := runSeeds(t, seeds)
 	each := ((processorTime(t) - before) / time.Duration(len(seeds))).Round(10 * time.Microsecond)
 	t.Logf("%d seeds, each %v of a processor\n%s", len(seeds), each, total)
-	if long && !t.Failed() {
+	if len(seeds) >= 2000 && !t.Failed() {
 		testnode.WriteResult(t, "sim", time.Since(began), map[string]any{"seeds": len(seeds), "cpu_ms_each": float64(each.Microseconds()) / 1000, "happened": byName(total)})
 	}
 }
@@ -83,11 +81,12 @@ func processorTime(t *testing.T) time.Duration {
 // runSeeds runs seeds on all processors, each world on one.
 func runSeeds(t *testing.T, seeds []uint64) (total Counters) {
 	var mu sync.Mutex
-	bad, next := 0, 0
+	var failed []uint64
+	next := 0
 	take := func() (uint64, bool) {
 		mu.Lock()
 		defer mu.Unlock()
-		if next == len(seeds) || *stopFlag && bad > 0 {
+		if next == len(seeds) || *stopFlag && len(failed) > 0 {
 			return 0, false
 		}
 		next++
@@ -101,15 +100,21 @@ func runSeeds(t *testing.T, seeds []uint64) (total Counters) {
 				mu.Lock()
 				total.Add(c)
 				if err != nil {
-					if bad++; bad <= 10 {
-						t.Errorf("%v\nagain: go test ./internal/sim -run 'TestSeed$' -seed %d", err, seed)
+					text := err.Error()
+					if failed = append(failed, seed); len(failed) > 10 {
+						text, _, _ = strings.Cut(text, "\n")
 					}
+					t.Error(text)
 				}
 				mu.Unlock()
 			}
 		})
 	}
 	workers.Wait()
+	if len(failed) > 0 {
+		slices.Sort(failed)
+		t.Errorf("%d seeds failed: %v\nreplay one: go test ./internal/sim -v -run 'TestSeed$' -seed %d", len(failed), failed, failed[0])
+	}
 	return total
 }
 
@@ -123,15 +128,19 @@ func byName(c Counters) map[string]int {
 
 // TestSameSeedSameRun: a seed replays exactly, down to the log.
 func TestSameSeedSameRun(t *testing.T) {
-	for seed := uint64(1); seed <= 3; seed++ {
+	for seed := uint64(1); seed <= uint64(max(*seedsFlag, 6)); seed++ {
 		var logs [2]bytes.Buffer
 		for i := range logs {
 			if _, err := Run(seed, slog.New(slog.NewTextHandler(&logs[i], nil))); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if !bytes.Equal(logs[0].Bytes(), logs[1].Bytes()) {
-			t.Errorf("seed %d had two runs", seed)
+		first, second := strings.Split(logs[0].String(), "\n"), strings.Split(logs[1].String(), "\n")
+		for i := range min(len(first), len(second)) { // both end with an empty line, so a shorter log differs too
+			if first[i] != second[i] {
+				t.Errorf("seed %d had two runs; line %d:\n%s\n%s", seed, i+1, first[i], second[i])
+				break
+			}
 		}
 	}
 }

@@ -150,7 +150,7 @@ type processClock struct {
 }
 
 // Now is clock.Clock's.
-func (c *processClock) Now() time.Time { return c.n.w.clock.Now() }
+func (c *processClock) Now() time.Time { return c.n.wall.Now() }
 
 // AfterFunc is clock.Clock's.
 func (c *processClock) AfterFunc(d time.Duration, f func()) clock.Timer {

@@ -25,7 +25,7 @@ func (c *worker) join() bool {
 			return true
 		case kerr.MemberIDRequired, kerr.RebalanceInProgress:
 			continue
-		case kerr.UnknownMemberID, kerr.FencedMemberEpoch, kerr.UnreleasedInstanceID:
+		case kerr.UnknownMemberID, kerr.FencedMemberEpoch, kerr.UnreleasedInstanceID, kerr.GroupIDNotFound: // the last: after a downgrade
 			c.member, c.epoch, c.owned = "", 0, nil
 		}
 		c.pause(5, 30)

@@ -4,6 +4,7 @@ import (
 	"container/heap"
 	"fmt"
 	"log/slog"
+	"runtime/debug"
 	"time"
 
 	"weir/internal/base/clock"
@@ -11,6 +12,8 @@ import (
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/quorum"
+	"weir/internal/protocol/batch"
+	"weir/internal/protocol/wire"
 	"weir/internal/storage/segment"
 )
 
@@ -25,13 +28,16 @@ type World struct {
 	rules   *quorum.ConfigRules
 	logger  *slog.Logger
 	buffers *segment.Buffers
+	batches *batch.Pool
+	frame   wire.Gather
 
-	queue  events
-	seq    uint64
-	nodes  []*node // node i has id i+1
-	dirty  []bool  // by index of node
-	lanes  map[laneKey]*lane
-	parted map[[2]int32]bool
+	queue   events
+	seq     uint64
+	nodes   []*node // node i has id i+1
+	dirty   []bool  // by index of node
+	lanes   map[laneKey]*lane
+	blocked map[route]bool
+	slow    map[route]time.Duration
 
 	idle                    []*task // coroutines that nobody uses
 	clients                 tasks   // that are not on a node
@@ -39,12 +45,14 @@ type World struct {
 	members                 int     // of groups, by KIP-848, so far
 	producerID              int64   // that was given out last
 	inputs                  []part
-	output, offsets, states image.PartitionID // that workers use
+	output, offsets, states image.PartitionID  // that workers use
+	stallNext               *image.PartitionID // &offsets or &states: its coordinator stalls at its next write
 
 	producers []*producer
 	consumers []*consumer
 	admin     *admin
-	healed    bool // no more faults
+	healed    bool // no faults now
+	draining  bool // producers make no new batches
 	check     *checker
 	count     Counters
 	err       error // the first thing that must not happen
@@ -75,7 +83,7 @@ func (q *events) Pop() any {
 }
 
 // begin is when every run begins.
-var begin = time.UnixMilli(1_800_000_000_000)
+var begin = clock.Skew(time.UnixMilli(1_800_000_000_000), 0)
 
 // after plans f.
 func (w *World) after(d time.Duration, f func()) { w.at(w.clock.Now().Add(max(d, 0)), f) }
@@ -94,6 +102,13 @@ func (w *World) between(low, high int) time.Duration {
 func (w *World) fail(format string, args ...any) {
 	if w.err == nil {
 		w.err = fmt.Errorf("at %s: %s", w.clock.Now().Sub(begin), fmt.Sprintf(format, args...))
+	}
+}
+
+// must fails the run if the simulation's own machinery has failed.
+func (w *World) must(err error) {
+	if err != nil {
+		w.fail("simulation: %v", err)
 	}
 }
 
@@ -139,10 +154,7 @@ func Run(seed uint64, logger *slog.Logger) (c Counters, err error) {
 	defer w.end()
 	defer func() {
 		if p := recover(); p != nil {
-			if s, ok := p.(string); !ok || len(s) < 4 || s[:4] != "BUG:" {
-				panic(p)
-			}
-			c, err = w.count, fmt.Errorf("seed %d (%s): at %s: %v", seed, w.set, w.clock.Now().Sub(begin), p)
+			c, err = w.count, fmt.Errorf("seed %d (%s): at %s: %v\n%s", seed, w.set, w.clock.Now().Sub(begin), p, debug.Stack())
 		}
 	}()
 	w.live()
@@ -167,7 +179,7 @@ func newWorld(seed uint64, logger *slog.Logger) (*World, error) {
 	dice := rng.New(seed)
 	w := &World{
 		seed: seed, set: draw(dice), dice: dice, clock: clock.NewManual(begin), buffers: segment.NewBuffers(),
-		lanes: map[laneKey]*lane{}, parted: map[[2]int32]bool{},
+		lanes: map[laneKey]*lane{}, blocked: map[route]bool{}, slow: map[route]time.Duration{}, batches: new(batch.Pool),
 	}
 	w.clients.idle = &w.idle
 	w.logger = slog.New(timed{logger.Handler(), w.clock})
@@ -189,6 +201,7 @@ func newWorld(seed uint64, logger *slog.Logger) (*World, error) {
 // live is the story: nodes start, topics are made, clients and faults come, faults end,
 // and all must be well.
 func (w *World) live() {
+	w.healed = w.set.Standing
 	for _, n := range w.nodes {
 		w.after(w.between(0, 30), n.start)
 	}
@@ -196,23 +209,38 @@ func (w *World) live() {
 	w.after(20*time.Millisecond, w.admin.step)
 	w.startClients()
 	w.run(begin.Add(5*time.Second), func() bool { return w.admin.ready })
-	if w.err == nil && !w.admin.ready {
+	if w.err != nil || !w.admin.ready {
 		w.fail("no topics after 5 s")
 		return
+	}
+	if w.set.Standing {
+		w.endure()
 	}
 	w.startFaults()
 	w.run(w.clock.Now().Add(w.set.Length), nil)
 	w.heal()
-	w.run(w.clock.Now().Add(20*time.Second), w.well)
-	if w.err == nil {
-		w.finish()
+	if w.set.Distant > 0 {
+		w.flood()
+	}
+	w.awaitFullISRs()
+	w.draining = true
+	w.finish()
+	if w.err != nil {
+		return
+	}
+	switch w.set.Ending {
+	case endDeletion:
+		w.deleteWhileIdle()
+	case endNewVoter:
+		w.replaceVoter()
 	}
 }
 
 // heal ends all faults.
 func (w *World) heal() {
 	w.healed = true
-	clear(w.parted)
+	clear(w.blocked)
+	clear(w.slow)
 	for _, n := range w.nodes {
 		n.errfs.Set()
 		n.pausedUntil = time.Time{}

@@ -1,0 +1,110 @@
+package sim
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path"
+	"strings"
+
+	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/errfs"
+	"weir/internal/base/vfs/memfs"
+	"weir/internal/storage/checkpoint"
+)
+
+// mount gives the stopped node another disk.
+func (n *node) mount(disk *memfs.FS) { n.disk, n.errfs = disk, errfs.Wrap(unlocked{disk}) }
+
+// format gives the stopped node an empty disk. The directory id stays, as it does with a provisioning script.
+func (n *node) format() error {
+	n.mount(memfs.New())
+	meta := checkpoint.MetaProperties{Version: 1, ClusterID: clusterID, NodeID: n.id, DirectoryID: dirOf(n.id)}
+	return errors.Join(
+		n.disk.MkdirAll(logDir, 0o755),
+		checkpoint.WriteMetaProperties(n.disk, path.Join(logDir, checkpoint.MetaFile), meta),
+		n.disk.SyncVolume(logDir),
+	)
+}
+
+// blackout cuts the power of all nodes at once. Some disks have written everything back, the others lose a random part.
+func (w *World) blackout() {
+	w.count.Blackouts++
+	for _, n := range w.nodes {
+		if w.dice.IntN(3) == 0 {
+			w.must(n.disk.SyncVolume(logDir))
+		}
+		if !n.up {
+			n.mount(n.disk.Crash(w.dice))
+			continue
+		}
+		n.kill(true)
+		n.restartIn(n.downtime())
+	}
+}
+
+// backUp copies the disk as it is now.
+func (n *node) backUp() {
+	n.backup = memfs.New()
+	n.w.must(copyTree(n.backup, n.disk, logDir, everything))
+}
+
+// damage wipes the stopped node's data or rolls it back to the last backup, and reboots the machine.
+func (n *node) damage() {
+	w := n.w
+	// A voter that forgets its votes and log amid other faults is beyond Raft; replaceVoter covers that case alone.
+	lost := func(e fs.DirEntry) bool {
+		return e.Name() != checkpoint.MetaFile && (n.id > voters || !strings.Contains(e.Name(), "metadata"))
+	}
+	partitionsOnly, rollBack := w.dice.IntN(3) == 0, n.backup != nil && w.dice.IntN(2) == 0
+	if partitionsOnly { // checkpoints and the marker of a clean shutdown stay
+		lost = func(e fs.DirEntry) bool { return e.IsDir() && !strings.Contains(e.Name(), "metadata") }
+	}
+	n.logger.Info("- disk damaged", "rolled back", rollBack, "partitions only", partitionsOnly)
+	entries, err := n.disk.ReadDir(logDir)
+	w.must(err)
+	for _, e := range entries {
+		if lost(e) {
+			w.must(n.disk.RemoveAll(path.Join(logDir, e.Name())))
+		}
+	}
+	if rollBack {
+		w.count.Rollbacks++
+		w.must(copyTree(n.disk, n.backup, logDir, lost))
+	} else {
+		w.count.Wipes++
+	}
+	w.must(n.disk.SyncVolume(logDir))
+	n.mount(n.disk.Crash(nil))
+}
+
+func everything(fs.DirEntry) bool { return true }
+
+// copyTree copies the wanted entries of dir with all that they contain.
+func copyTree(to, from *memfs.FS, dir string, want func(fs.DirEntry) bool) error {
+	entries, err := from.ReadDir(dir)
+	err = errors.Join(err, to.MkdirAll(dir, 0o755))
+	for _, e := range entries {
+		switch name := path.Join(dir, e.Name()); {
+		case !want(e):
+		case e.IsDir():
+			err = errors.Join(err, copyTree(to, from, name, everything))
+		default:
+			err = errors.Join(err, copyFile(to, from, name))
+		}
+	}
+	return err
+}
+
+func copyFile(to, from *memfs.FS, name string) error {
+	raw, err := vfs.ReadFile(from, name)
+	if err != nil {
+		return err
+	}
+	f, err := to.Open(name, os.O_CREATE|os.O_WRONLY, 0o644)
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteAt(raw, 0)
+	return errors.Join(err, f.Close())
+}
