@@ -63,6 +63,9 @@ func ValidateBroker(overrides map[string]string, perBroker bool) error {
 		if !ok {
 			continue
 		}
+		if providers := k.providersIn(overrides[name]); len(providers) > 0 {
+			return &Invalid{Message: name + ": " + providerRefusal(providers[0]), Request: true}
+		}
 		if _, f := k.parse(overrides[name]); f != nil && f.repeated == "" {
 			return &Invalid{Message: f.kafka, Request: true}
 		}
@@ -94,6 +97,9 @@ func (e *Effective) ValidateBroker(overrides map[string]string, perBroker bool) 
 
 func (e *Effective) validate(overrides map[string]string, perBroker bool) (next *Effective, err error) {
 	if err := ValidateBroker(overrides, perBroker); err != nil {
+		return nil, err
+	}
+	if err := CheckPlugins(overrides); err != nil {
 		return nil, err
 	}
 	next = NewEffective(e.static, overrides, e.perBroker)

@@ -95,6 +95,15 @@ type Static struct {
 // It checks every value by itself; Node checks how they fit together. The error is always an *Error, the first in
 // order of the lines; the warnings come in that order too.
 func Load(name string, text []byte, overrides []string) (*Static, []Warning, error) {
+	return new(loader).load(name, text, overrides)
+}
+
+// LoadOffline is Load for tools that only work on a node's directories. It accepts plug-in classes: the node may be Apache Kafka.
+func LoadOffline(name string, text []byte) (*Static, []Warning, error) {
+	return (&loader{offline: true}).load(name, text, nil)
+}
+
+func (l *loader) load(name string, text []byte, overrides []string) (*Static, []Warning, error) {
 	inFile, err := parseProperties(name, string(text))
 	if err != nil {
 		return nil, nil, err
@@ -108,7 +117,7 @@ func Load(name string, text []byte, overrides []string) (*Static, []Warning, err
 		}
 		all = append(all, setting{key: key, value: strings.TrimSpace(value), file: overridePlace, line: i + 1})
 	}
-	l := loader{settings: map[string]setting{}}
+	l.settings = map[string]setting{}
 	for _, s := range all {
 		l.add(s)
 	}
@@ -127,6 +136,7 @@ func Load(name string, text []byte, overrides []string) (*Static, []Warning, err
 }
 
 type loader struct {
+	offline  bool
 	settings map[string]setting
 	warnings []Warning
 }
@@ -165,6 +175,9 @@ func (l *loader) check(s setting) error {
 		l.unknown(s)
 		return nil
 	}
+	if err := l.checkProviders(k, s); err != nil {
+		return err
+	}
 	_, f := k.parse(s.value)
 	if f != nil && f.repeated == "" {
 		e := &Error{File: s.file, Line: s.line, Key: s.key, Value: s.value, Reason: f.reason}
@@ -173,6 +186,9 @@ func (l *loader) check(s setting) error {
 		}
 		e.Allowed, e.Example = k.allowed()
 		return e
+	}
+	if why := k.pluginRefusal(s.value); why != "" && !l.offline {
+		return &Error{File: s.file, Line: s.line, Key: s.key, Value: s.value, Reason: why}
 	}
 	if f != nil {
 		l.warn(s, "%s names %s more than once; it counts once", s.key, f.repeated)

@@ -112,7 +112,7 @@ func (j *job) node() (*config.Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	static, _, err := config.Load(name, text, nil)
+	static, _, err := config.LoadOffline(name, text)
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,112 @@
+package config
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Weir runs no Java classes and no config providers. Where running without one would allow what the operator has
+// forbidden, or use a wrong value, the setting is refused.
+
+const keyAssignors = "group.consumer.assignors"
+
+// withoutPlugin returns what would go wrong if the class that a key names were ignored. It returns "" for other keys, and for
+// classes that only report or that belong to a feature which is refused or off as a whole (TLS, SASL, tiered storage, share groups).
+func withoutPlugin(key string) string {
+	switch key {
+	case "authorizer.class.name":
+		return "ACLs would not be enforced and every client could do everything"
+	case "create.topic.policy.class.name":
+		return "topics that the policy forbids would be created"
+	case "alter.config.policy.class.name":
+		return "configuration changes that the policy forbids would be accepted"
+	case "client.quota.callback.class":
+		return "its quotas would not be enforced"
+	case "principal.builder.class":
+		return "clients that it rejects would be served"
+	}
+	return ""
+}
+
+// pluginRefusal returns why a value names a class that Weir cannot run without, or "".
+func (k *Key) pluginRefusal(value string) string {
+	if k.Name == keyAssignors {
+		for _, name := range splitList(value) {
+			if builtinAssignor(name) == "" {
+				return "Weir runs no Java classes and has no assignor " + oneLine(name) + "; allowed: uniform, range"
+			}
+		}
+	}
+	harm := withoutPlugin(k.Name)
+	if harm == "" || strings.TrimSpace(value) == "" || k.isDefault(value) {
+		return ""
+	}
+	return "Weir runs no Java classes, so " + harm + "; remove the setting to run without it"
+}
+
+// builtinAssignor returns the short name of an assignor given by name or by Kafka's class, "" if Weir lacks it.
+func builtinAssignor(name string) string {
+	const classes = "org.apache.kafka.coordinator.group.assignor."
+	switch strings.TrimSpace(name) {
+	case "uniform", classes + "UniformAssignor":
+		return "uniform"
+	case "range", classes + "RangeAssignor":
+		return "range"
+	}
+	return ""
+}
+
+// ConsumerAssignors returns group.consumer.assignors by the names that clients use.
+func (s *Static) ConsumerAssignors() (names []string) {
+	for _, entry := range s.List(keyAssignors) {
+		if name := builtinAssignor(entry); !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// CheckPlugins returns an *Invalid if dynamic broker configs name a class that Weir cannot run without.
+func CheckPlugins(dynamic map[string]string) error {
+	for _, name := range slices.Sorted(maps.Keys(dynamic)) {
+		if k, _, ok := BaseKey(name); ok && k.Dynamic { // Kafka ignores stored values of other keys
+			if why := k.pluginRefusal(dynamic[name]); why != "" {
+				return &Invalid{Message: fmt.Sprintf("%s=%s: %s", oneLine(name), oneLine(dynamic[name]), why), Request: true}
+			}
+		}
+	}
+	return nil
+}
+
+// placeholder matches ${provider:key} and ${provider:path:key}.
+var placeholder = regexp.MustCompile(`\$\{([^}:]*):[^}]*\}`)
+
+// providersIn returns the config providers that a value refers to. A valid value of a key without effect needs none.
+func (k *Key) providersIn(value string) (names []string) {
+	if _, f := k.parse(value); f == nil && !k.Honoured {
+		return nil
+	}
+	for _, m := range placeholder.FindAllStringSubmatch(value, -1) {
+		names = append(names, m[1])
+	}
+	return names
+}
+
+func providerRefusal(provider string) string {
+	return "the value needs the config provider " + oneLine(provider) + ", and Weir has no config providers; write the value itself"
+}
+
+// checkProviders refuses a value that Kafka would have a config provider replace.
+func (l *loader) checkProviders(k *Key, s setting) error {
+	declared := splitList(l.settings["config.providers"].value)
+	for _, name := range k.providersIn(s.value) {
+		if slices.ContainsFunc(declared, func(d string) bool { return strings.TrimSpace(d) == name }) {
+			return &Error{File: s.file, Line: s.line, Key: s.key, Value: shown(k, s.value), Reason: providerRefusal(name)}
+		}
+		l.warn(s, "%s is taken literally: config.providers does not name %s", s.key, name)
+	}
+	return nil
+}
