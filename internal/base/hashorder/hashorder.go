@@ -16,8 +16,6 @@ import (
 	"math/bits"
 	"slices"
 	"unicode/utf16"
-
-	"weir/internal/protocol/uuid"
 )
 
 // String is String.hashCode of Java.
@@ -34,7 +32,7 @@ func String(s string) int32 {
 }
 
 // UUID is Uuid.hashCode of Kafka.
-func UUID(u uuid.UUID) int32 {
+func UUID[ID ~[16]byte](u ID) int32 {
 	x := binary.BigEndian.Uint64(u[:8]) ^ binary.BigEndian.Uint64(u[8:])
 	return int32(x>>32) ^ int32(x)
 }
