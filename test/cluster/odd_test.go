@@ -228,7 +228,7 @@ func bomb(t *testing.T, codec batch.Codec, count, size int) []byte {
 // TestCompressionBombs sends small batches that inflate to much, to topics that make the broker look inside or compress
 // anew. Each is refused or taken as the limits say, memory stays bounded, and the node goes on.
 func TestCompressionBombs(t *testing.T) {
-	t.Setenv("GOGC", "50") // so that the peak depends less on when the node collects garbage
+	t.Setenv("GOGC", "25") // so that the peak depends less on when the node collects garbage
 	n := testnode.New(t, testnode.Options{Props: map[string]string{"message.max.bytes": "10485760"}})
 	n.Start(t)
 	for _, c := range []string{"producer", "lz4", "zstd", "uncompressed"} {
