@@ -70,7 +70,7 @@ suites: kafka ## third-party suites, from the folder WEIR_SUITES
 	WEIR_SUITES=$(abspath $(WEIR_SUITES)) $(TEST) -timeout 120m ./test/suites
 
 soak: kafka ## the long fault runs
-	WEIR_FULL=1 CGO_ENABLED=1 $(TEST) -timeout 240m -p 1 ./test/cluster
+	WEIR_FULL=1 CGO_ENABLED=1 $(TEST) -timeout 240m -p 1 ./test/cluster ./test/compat
 	WEIR_FULL=1 $(TEST) -timeout 60m -run 'PowerCut|Crash' ./internal/...
 
 sim: ## 2,000 seeds of a whole cluster in one goroutine; seeds of the power-cut and scenario runs beyond the fixed ones
