@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/internal/api"
+	"weir/internal/base/clock"
 	"weir/internal/base/loggers"
 	"weir/internal/base/rng"
 	"weir/internal/config"
@@ -33,7 +34,7 @@ func (b *Broker) openGroups() error {
 				MaxSize: int(s.Int("group.max.size")), InitialDelay: ms(int64(s.Int("group.initial.rebalance.delay.ms"))),
 			},
 			MinSession: ms(int64(s.Int("group.min.session.timeout.ms"))), MaxSession: ms(int64(s.Int("group.max.session.timeout.ms"))),
-			Retention:  time.Duration(s.Int("offsets.retention.minutes")) * time.Minute,
+			Retention:  clock.Duration(int64(s.Int("offsets.retention.minutes")), time.Minute),
 			CheckEvery: ms(s.Long("offsets.retention.check.interval.ms")), MaxMetadata: int(s.Int("offset.metadata.max.bytes")),
 			Consumer: consumerConfig(s), Settings: b.consumerSettings,
 		},

@@ -44,7 +44,7 @@ func socketBuffer(c *config.Effective, key string) int {
 func networkOptions(c *config.Effective, list []config.Listener, h network.Handler, logger *slog.Logger, clk clock.Clock) (network.Options, error) {
 	o := network.Options{
 		Handler: h, Logger: logger, Clock: clk, Limits: limits(c),
-		IdleTimeout:     time.Duration(c.Long("connections.max.idle.ms")) * time.Millisecond,
+		IdleTimeout:     clock.Duration(c.Long("connections.max.idle.ms"), time.Millisecond),
 		MaxRequestBytes: c.Int("socket.request.max.bytes"), QueuedMaxBytes: c.Long("queued.max.request.bytes"),
 		SendBuffer: socketBuffer(c, "socket.send.buffer.bytes"), ReceiveBuffer: socketBuffer(c, "socket.receive.buffer.bytes"),
 	}

@@ -50,7 +50,7 @@ func ConfigOf(e *config.Effective) Config {
 		Threads: int(e.Int("log.cleaner.threads")), DedupeBytes: e.Long("log.cleaner.dedupe.buffer.size"),
 		LoadFactor: e.Double("log.cleaner.io.buffer.load.factor"), IOBufferBytes: int(e.Int("log.cleaner.io.buffer.size")),
 		MaxBytesPerSecond: e.Double("log.cleaner.io.max.bytes.per.second"),
-		Backoff:           time.Duration(e.Long("log.cleaner.backoff.ms")) * time.Millisecond,
+		Backoff:           clock.Duration(e.Long("log.cleaner.backoff.ms"), time.Millisecond),
 	}
 }
 

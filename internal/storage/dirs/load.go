@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"weir/internal/base/clock"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
@@ -318,7 +319,7 @@ func (s *Set) options(p checkpoint.TopicPartition) storage.Options {
 // deleteDelay is file.delete.delay.ms of the partition's topic.
 func (s *Set) deleteDelay(p checkpoint.TopicPartition) time.Duration {
 	if c := s.options(p).Config; c != nil {
-		return time.Duration(c.FileDeleteDelayMs) * time.Millisecond
+		return clock.Duration(c.FileDeleteDelayMs, time.Millisecond)
 	}
 	return time.Minute
 }
