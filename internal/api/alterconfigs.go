@@ -60,11 +60,17 @@ func (h *AlterConfigs) Handle(ctx context.Context, c *Call, r kmsg.Request) wire
 		})
 		return reply(res)
 	case *kmsg.IncrementalAlterConfigsRequest:
+		loggers := map[string]int{}
+		for _, x := range req.Resources {
+			if x.ResourceType == kmsg.ConfigResourceTypeBrokerLogger {
+				loggers[x.ResourceName]++
+			}
+		}
 		rest := *req
 		rest.Resources = nil
 		for i, x := range req.Resources {
 			if x.ResourceType == kmsg.ConfigResourceTypeBrokerLogger {
-				own[i] = h.changeLoggers(req, i)
+				own[i] = h.changeLoggers(&x, loggers[x.ResourceName] > 1, req.ValidateOnly)
 				continue
 			}
 			if err := h.check(x.ResourceType, x.ResourceName, func(current map[string]string) (map[string]string, error) {

@@ -24,7 +24,7 @@ type ConsumerGroupDescribe struct {
 func (*ConsumerGroupDescribe) Key() kmsg.Key { return kmsg.ConsumerGroupDescribe }
 
 // Handle asks the coordinator.
-func (h *ConsumerGroupDescribe) Handle(ctx context.Context, _ *Call, r kmsg.Request) wire.Response {
+func (h *ConsumerGroupDescribe) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
 	req := as[*kmsg.ConsumerGroupDescribeRequest](r)
 	res := responseTo[*kmsg.ConsumerGroupDescribeResponse](r)
 	res.Groups = make([]kmsg.ConsumerGroupDescribeResponseGroup, 0, len(req.Groups))
@@ -37,6 +37,9 @@ func (h *ConsumerGroupDescribe) Handle(ctx context.Context, _ *Call, r kmsg.Requ
 		d.AuthorizedOperations = operationsNotAsked
 		if d.ErrorCode == 0 {
 			d.AuthorizedOperations = authorized(req.IncludeAuthorizedOperations, groupOperations)
+		}
+		if err := c.reserveRow(&d); err != nil {
+			return wire.Fail{Err: err}
 		}
 		res.Groups = append(res.Groups, d)
 	}

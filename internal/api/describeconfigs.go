@@ -2,8 +2,8 @@ package api
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -11,6 +11,7 @@ import (
 
 	"weir/internal/config"
 	"weir/internal/metadata/image"
+	"weir/internal/network"
 	"weir/internal/protocol/wire"
 )
 
@@ -34,7 +35,7 @@ type DescribeConfigs struct {
 func (*DescribeConfigs) Key() kmsg.Key { return kmsg.DescribeConfigs }
 
 // Handle answers each resource on its own.
-func (h *DescribeConfigs) Handle(_ context.Context, _ *Call, r kmsg.Request) wire.Response {
+func (h *DescribeConfigs) Handle(_ context.Context, c *Call, r kmsg.Request) wire.Response {
 	req := as[*kmsg.DescribeConfigsRequest](r)
 	res := responseTo[*kmsg.DescribeConfigsResponse](r)
 	img := h.Images.Image()
@@ -47,11 +48,32 @@ func (h *DescribeConfigs) Handle(_ context.Context, _ *Call, r kmsg.Request) wir
 		if row.ErrorMessage == nil {
 			row.ErrorMessage = new(string) // Kafka's is empty where there is nothing to say, not null
 		}
+		wanted := setOf(q.ConfigNames)
 		for _, e := range entries {
-			if len(q.ConfigNames) == 0 || slices.Contains(q.ConfigNames, e.Name) {
+			if len(q.ConfigNames) == 0 || wanted[e.Name] {
 				row.Configs = append(row.Configs, configRow(req, e))
 			}
 		}
+		// Keys that are filtered out were built all the same: charging for them limits the time that a request takes.
+		const filteredKeyCost = 32
+		if err := c.Conn.Reserve(wire.PrepareResponse(&row) + int64(len(entries)-len(row.Configs))*filteredKeyCost); err != nil {
+			return refuseConfigs(req, err)
+		}
+		res.Resources = append(res.Resources, row)
+	}
+	return reply(res)
+}
+
+// refuseConfigs responds to a request for which there is not enough memory.
+func refuseConfigs(req *kmsg.DescribeConfigsRequest, err error) wire.Response {
+	if !errors.Is(err, network.ErrResponseTooLarge) {
+		return wire.Fail{Err: err}
+	}
+	res, message := responseTo[*kmsg.DescribeConfigsResponse](req), err.Error()
+	for _, q := range req.Resources {
+		row := kmsg.NewDescribeConfigsResponseResource()
+		row.ResourceType, row.ResourceName = q.ResourceType, q.ResourceName
+		row.ErrorCode, row.ErrorMessage = kerr.InvalidRequest.Code, &message
 		res.Resources = append(res.Resources, row)
 	}
 	return reply(res)

@@ -21,7 +21,7 @@ type DescribeGroups struct{ Groups Registry }
 func (*DescribeGroups) Key() kmsg.Key { return kmsg.DescribeGroups }
 
 // Handle asks the coordinator.
-func (h *DescribeGroups) Handle(ctx context.Context, _ *Call, r kmsg.Request) wire.Response {
+func (h *DescribeGroups) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
 	req := as[*kmsg.DescribeGroupsRequest](r)
 	res := responseTo[*kmsg.DescribeGroupsResponse](r)
 	res.Groups = make([]kmsg.DescribeGroupsResponseGroup, 0, len(req.Groups))
@@ -30,6 +30,9 @@ func (h *DescribeGroups) Handle(ctx context.Context, _ *Call, r kmsg.Request) wi
 		g.AuthorizedOperations = operationsNotAsked
 		if g.ErrorCode == 0 {
 			g.AuthorizedOperations = authorized(req.IncludeAuthorizedOperations, groupOperations)
+		}
+		if err := c.reserveRow(&g); err != nil {
+			return wire.Fail{Err: err}
 		}
 		res.Groups = append(res.Groups, g)
 	}

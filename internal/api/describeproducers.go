@@ -21,7 +21,7 @@ type DescribeProducers struct {
 func (*DescribeProducers) Key() kmsg.Key { return kmsg.DescribeProducers }
 
 // Handle answers each partition on its own.
-func (h *DescribeProducers) Handle(_ context.Context, _ *Call, r kmsg.Request) wire.Response {
+func (h *DescribeProducers) Handle(_ context.Context, c *Call, r kmsg.Request) wire.Response {
 	req := as[*kmsg.DescribeProducersRequest](r)
 	res := responseTo[*kmsg.DescribeProducersResponse](r)
 	for _, t := range req.Topics {
@@ -32,6 +32,9 @@ func (h *DescribeProducers) Handle(_ context.Context, _ *Call, r kmsg.Request) w
 			rp.Partition = id
 			err := h.one(t.Topic, id, &rp)
 			rp.ErrorCode, rp.ErrorMessage = code(err), ownText(err)
+			if err := c.reserveRow(&rp); err != nil {
+				return wire.Fail{Err: err}
+			}
 			rt.Partitions = append(rt.Partitions, rp)
 		}
 		res.Topics = append(res.Topics, rt)

@@ -19,7 +19,7 @@ type DescribeTransactions struct {
 func (*DescribeTransactions) Key() kmsg.Key { return kmsg.DescribeTransactions }
 
 // Handle looks each id up.
-func (h *DescribeTransactions) Handle(ctx context.Context, _ *Call, r kmsg.Request) wire.Response {
+func (h *DescribeTransactions) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
 	req := as[*kmsg.DescribeTransactionsRequest](r)
 	res := responseTo[*kmsg.DescribeTransactionsResponse](r)
 	for _, id := range req.TransactionalIDs {
@@ -39,6 +39,9 @@ func (h *DescribeTransactions) Handle(ctx context.Context, _ *Call, r kmsg.Reque
 				t := &row.Topics[len(row.Topics)-1]
 				t.Partitions = append(t.Partitions, p.Partition)
 			}
+		}
+		if err := c.reserveRow(&row); err != nil {
+			return wire.Fail{Err: err}
 		}
 		res.TransactionStates = append(res.TransactionStates, row)
 	}

@@ -48,6 +48,9 @@ func (h *Envelope) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Res
 	case tellsNotController(m.Response):
 		res.ErrorCode = kerr.NotController.Code
 	default:
+		if err := c.reserveRow(m.Response); err != nil {
+			return wire.Fail{Err: err}
+		}
 		res.ResponseData = wire.AppendResponse(nil, header, m.Response)[4:] // without the size
 	}
 	return reply(res)

@@ -64,6 +64,9 @@ type Throttle interface {
 	Record(bytes int64)
 }
 
+// maxConverted limits a response that is converted down, because that one is held in memory.
+const maxConverted = 8 << 20
+
 // Key is Fetch.
 func (*Fetch) Key() kmsg.Key { return kmsg.Fetch }
 
@@ -79,16 +82,17 @@ type fetching struct {
 	epoch    int64 // the follower's broker epoch
 	img      *image.Image
 
-	left    int // bytes that may still be read
-	need    int // bytes that are worth an answer: min bytes, as far as max bytes allows
-	size    int64
-	spent   bool // there is more than may be read: waiting brings nothing
-	urgent  bool // an error or a divergence: answer now
-	waited  bool
-	held    map[*fetchPart]error // see early
-	results map[*fetchPart]*wire.FetchPartition
-	order   []*fetchPart
-	leaders map[int32]struct{}
+	left     int // bytes that may still be read
+	need     int // bytes that are worth an answer: min bytes, as far as max bytes allows
+	size     int64
+	reserved int64 // memory for down-conversion
+	spent    bool  // there is more than may be read: waiting brings nothing
+	urgent   bool  // an error or a divergence: answer now
+	waited   bool
+	held     map[*fetchPart]error // see early
+	results  map[*fetchPart]*wire.FetchPartition
+	order    []*fetchPart
+	leaders  map[int32]struct{}
 }
 
 // Handle reads what there is, and waits for min bytes or max wait.
@@ -109,6 +113,9 @@ func (f *Fetch) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Respon
 		d.left = f.MaxBytes
 	}
 	d.left = min(d.left, f.MaxBytes)
+	if req.Version < 4 {
+		d.left = min(d.left, maxConverted)
+	}
 	d.need = min(int(req.MinBytes), d.left)
 	s.update(req)
 	if !full && len(s.parts) == 0 {
@@ -276,6 +283,7 @@ func (d *fetching) read(p *fetchPart) readOutcome {
 		return readMore
 	}
 	d.spent = d.spent || got.FirstBatchCut && limit == d.left
+	d.spent = d.spent || got.LaterSegment && !throttled
 	outcome := d.take(p, got)
 	if d.follower >= 0 {
 		n := d.results[p].Size()
@@ -461,7 +469,14 @@ func (d *fetching) fail(p *fetchPart, err error) {
 // convertDown replaces regions of batches v2 by message sets for old clients.
 func (d *fetching) convertDown(p *fetchPart, fp *wire.FetchPartition, got partition.Read) error {
 	defer func() { got.Release(); fp.Regions = nil }()
-	var raw []byte
+	// What is converted already, the batches, and their messages, which are up to five times as large.
+	if need := d.size + got.Size + min(5*got.Size, got.Size+maxConverted); need > d.reserved {
+		if err := d.c.Conn.Reserve(need - d.reserved); err != nil {
+			return err
+		}
+		d.reserved = need
+	}
+	raw := make([]byte, 0, got.Size)
 	var err error
 	for _, g := range got.Regions {
 		if raw, err = g.AppendTo(raw); err != nil {
@@ -475,12 +490,13 @@ func (d *fetching) convertDown(p *fetchPart, fp *wire.FetchPartition, got partit
 	p.replica.Stats().FetchConversions.Add(1)
 	buf := d.f.Buffers.Get()
 	defer d.f.Buffers.Put(buf)
-	fp.Bytes, err = downConvert(nil, raw, magic, p.offset, buf)
+	fp.Bytes, err = d.downConvert(raw, magic, p.offset, buf)
 	return err
 }
 
-// downConvert converts whole entries and drops a cut one at the end.
-func downConvert(dst, raw []byte, magic int8, from int64, buf *batch.Buffers) ([]byte, error) {
+// downConvert converts whole entries while they fit the response, whose first entry always does. It drops a cut one at the end.
+func (d *fetching) downConvert(raw []byte, magic int8, from int64, buf *batch.Buffers) ([]byte, error) {
+	dst := make([]byte, 0, len(raw))
 	for len(raw) > 0 {
 		e, rest, err := batch.NextEntry(raw)
 		if errors.Is(err, batch.ErrShort) {
@@ -493,8 +509,13 @@ func downConvert(dst, raw []byte, magic int8, from int64, buf *batch.Buffers) ([
 		if e.LastOffset() < from {
 			continue
 		}
+		before := len(dst)
 		if dst, err = batch.DownConvertEntry(dst, e, magic, buf); err != nil {
 			return nil, err
+		}
+		if len(dst) > d.left && (before > 0 || d.size > 0) {
+			d.spent, d.left = true, before // nothing is left for the other partitions either
+			return dst[:before], nil
 		}
 	}
 	return dst, nil
@@ -513,7 +534,9 @@ func (d *fetching) answer() wire.Response {
 		}
 	}
 	r := &wire.FetchResponse{Version: d.req.Version, SessionID: d.s.id}
-	if d.full && d.req.Version >= 7 && d.req.SessionEpoch == sessionEpochNew {
+	if tooManyUnknown(d.order) {
+		d.f.Sessions.remove(d.s.id)
+	} else if d.full && d.req.Version >= 7 && d.req.SessionEpoch == sessionEpochNew {
 		r.SessionID = d.f.Sessions.keep(d.s)
 	}
 	for rank := range int8(3) {

@@ -174,18 +174,29 @@ func (s *fetchSession) update(req *kmsg.FetchRequest) {
 				key = partKey{id: uuid.UUID(t.TopicID), partition: n}
 			}
 			if p := s.parts[key]; p != nil {
-				s.forget(p)
+				p.unwatch()
+				delete(s.parts, key)
 			}
 		}
 	}
+	if len(req.ForgottenTopics) > 0 {
+		s.newsMu.Lock()
+		s.news = slices.DeleteFunc(s.news, func(p *fetchPart) bool { return s.parts[p.key] != p })
+		s.newsMu.Unlock()
+	}
 }
 
-func (s *fetchSession) forget(p *fetchPart) {
-	p.unwatch()
-	delete(s.parts, p.key)
-	s.newsMu.Lock()
-	s.news = slices.DeleteFunc(s.news, func(x *fetchPart) bool { return x == p })
-	s.newsMu.Unlock()
+// tooManyUnknown reports whether partitions that do not exist take too much memory for their session to be cached. Nothing else
+// limits them, as each request may add more. The client goes on with full fetches.
+func tooManyUnknown(parts []*fetchPart) bool {
+	const partSize, limit = 256, 128 << 10
+	size := 0
+	for _, p := range parts {
+		if p.missing != 0 {
+			size += partSize + len(p.key.topic)
+		}
+	}
+	return size > limit
 }
 
 // close stops watching; busy is held and the session no longer used.

@@ -114,14 +114,16 @@ func partitionsCreated(q kmsg.Request, r kmsg.Response, img *image.Image) bool {
 	if req.ValidateOnly {
 		return true
 	}
+	counts := map[string]int{}
+	for _, t := range req.Topics {
+		counts[t.Topic] = int(t.Count)
+	}
 	for _, t := range r.(*kmsg.CreatePartitionsResponse).Topics {
 		if t.ErrorCode != 0 {
 			continue
 		}
-		for _, asked := range req.Topics {
-			if topic, ok := img.Topic(t.Topic); asked.Topic == t.Topic && ok && (topic.NumPartitions() < int(asked.Count) || !led(img, t.Topic)) {
-				return false
-			}
+		if topic, ok := img.Topic(t.Topic); ok && (topic.NumPartitions() < counts[t.Topic] || !led(img, t.Topic)) {
+			return false
 		}
 	}
 	return true

@@ -65,7 +65,7 @@ func specialSince(ts int64) (int16, bool) {
 func (*ListOffsets) Key() kmsg.Key { return kmsg.ListOffsets }
 
 // Handle answers each partition on its own.
-func (l *ListOffsets) Handle(_ context.Context, _ *Call, r kmsg.Request) wire.Response {
+func (l *ListOffsets) Handle(_ context.Context, c *Call, r kmsg.Request) wire.Response {
 	req := as[*kmsg.ListOffsetsRequest](r)
 	res := responseTo[*kmsg.ListOffsetsResponse](r)
 	twice := duplicateOffsets(req)
@@ -90,6 +90,9 @@ func (l *ListOffsets) Handle(_ context.Context, _ *Call, r kmsg.Request) wire.Re
 			rp.ErrorCode = code(err)
 			if req.Version == 0 && rp.OldStyleOffsets == nil {
 				rp.OldStyleOffsets = []int64{}
+			}
+			if err := c.reserveRow(&rp.OldStyleOffsets); err != nil {
+				return wire.Fail{Err: err}
 			}
 			rt.Partitions = append(rt.Partitions, rp)
 		}

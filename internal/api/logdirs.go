@@ -2,7 +2,7 @@ package api
 
 import (
 	"context"
-	"slices"
+	"maps"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -38,13 +38,20 @@ func (h *DescribeLogDirs) Handle(_ context.Context, _ *Call, r kmsg.Request) wir
 	req := as[*kmsg.DescribeLogDirsRequest](r)
 	res := responseTo[*kmsg.DescribeLogDirsResponse](r)
 	told := h.Images.Image().Features().CordonedDirs() // below it a cordon of the file is kept, but not shown
+	wanted := map[string]map[int32]bool{}
+	for _, t := range req.Topics {
+		if wanted[t.Topic] == nil {
+			wanted[t.Topic] = map[int32]bool{}
+		}
+		maps.Copy(wanted[t.Topic], setOf(t.Partitions))
+	}
 	for _, d := range h.Dirs.DescribeDirs() {
 		row := kmsg.NewDescribeLogDirsResponseDir()
 		row.Dir, row.ErrorCode = d.Path, code(d.Err)
 		row.TotalBytes, row.UsableBytes, row.IsCordoned = d.Total, d.Free, d.Cordoned && told
 		topics := map[string]int{}
 		for _, l := range d.Logs {
-			if !askedLog(req, l) {
+			if req.Topics != nil && !wanted[l.Topic][l.Partition] {
 				continue
 			}
 			i, ok := topics[l.Topic]
@@ -62,12 +69,6 @@ func (h *DescribeLogDirs) Handle(_ context.Context, _ *Call, r kmsg.Request) wir
 		res.Dirs = append(res.Dirs, row)
 	}
 	return reply(res)
-}
-
-func askedLog(req *kmsg.DescribeLogDirsRequest, l replication.DirLog) bool {
-	return req.Topics == nil || slices.ContainsFunc(req.Topics, func(t kmsg.DescribeLogDirsRequestTopic) bool {
-		return t.Topic == l.Topic && slices.Contains(t.Partitions, l.Partition)
-	})
 }
 
 // AlterReplicaLogDirs moves replicas between directories (API key 34), versions

@@ -3,7 +3,6 @@ package api
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -41,24 +40,22 @@ func describeLoggers(l Loggers, self int32, node string) ([]config.Entry, error)
 
 // changeLoggers carries out the changes of one resource, all or none, as Kafka's
 // RuntimeLoggerManager does.
-func (h *AlterConfigs) changeLoggers(req *kmsg.IncrementalAlterConfigsRequest, at int) error {
-	x := &req.Resources[at]
+func (h *AlterConfigs) changeLoggers(x *kmsg.IncrementalAlterConfigsRequestResource, repeated, validateOnly bool) error {
 	id, err := strconv.ParseInt(x.ResourceName, 10, 32)
 	switch {
 	case err != nil:
 		return refuse(kerr.InvalidRequest, "Node id must be an integer, but it is: "+x.ResourceName)
 	case int32(id) != h.NodeID:
 		return refuse(kerr.InvalidRequest, fmt.Sprintf("Unexpected node id. Expected %d, but received %d", h.NodeID, id))
+	case repeated:
+		return refuse(kerr.InvalidRequest, "Each resource must appear at most once.")
 	}
-	for i := range req.Resources {
-		if o := &req.Resources[i]; i != at && o.ResourceType == x.ResourceType && o.ResourceName == x.ResourceName {
-			return refuse(kerr.InvalidRequest, "Each resource must appear at most once.")
-		}
-	}
-	for i, op := range x.Configs {
-		if slices.ContainsFunc(x.Configs[:i], func(o kmsg.IncrementalAlterConfigsRequestResourceConfig) bool { return o.Name == op.Name }) {
+	named := map[string]bool{}
+	for _, op := range x.Configs {
+		if named[op.Name] {
 			return refuse(kerr.InvalidRequest, "Error due to duplicate config keys")
 		}
+		named[op.Name] = true
 		if op.Value == nil && op.Op != kmsg.IncrementalAlterConfigOpDelete {
 			return refuse(kerr.InvalidRequest, "Null value not supported for : "+op.Name)
 		}
@@ -70,7 +67,7 @@ func (h *AlterConfigs) changeLoggers(req *kmsg.IncrementalAlterConfigsRequest, a
 				return err
 			}
 		}
-		if req.ValidateOnly {
+		if validateOnly {
 			break
 		}
 		change = h.Loggers.Change

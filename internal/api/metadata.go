@@ -89,10 +89,16 @@ func (m *Metadata) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Res
 	case wantsAll(req):
 		for t := range img.Topics() {
 			res.Topics = append(res.Topics, d.topic(t))
+			if err := c.reserveRow(&res.Topics[len(res.Topics)-1]); err != nil {
+				return wire.Fail{Err: err}
+			}
 		}
 	default:
 		for _, q := range asked(req.Topics) {
 			res.Topics = append(res.Topics, d.asked(q, missing))
+			if err := c.reserveRow(&res.Topics[len(res.Topics)-1].Partitions); err != nil {
+				return wire.Fail{Err: err}
+			}
 		}
 	}
 	for i := range res.Topics {

@@ -29,6 +29,12 @@ func (h *OffsetCommit) Handle(ctx context.Context, _ *Call, r kmsg.Request) wire
 	req := as[*kmsg.OffsetCommitRequest](r)
 	res := responseTo[*kmsg.OffsetCommitResponse](r)
 	res.Topics = []kmsg.OffsetCommitResponseTopic{}
+	rows := topicRows[kmsg.OffsetCommitResponseTopic]{}
+	add := func(row kmsg.OffsetCommitResponseTopic) {
+		if t := rows.add(&res.Topics, partKey{id: row.TopicID, topic: row.Topic}, row); t != nil {
+			t.Partitions = append(t.Partitions, row.Partitions...)
+		}
+	}
 	img := h.Images.Image()
 	known := req.Topics[:0:0]
 	for i := range req.Topics {
@@ -47,7 +53,7 @@ func (h *OffsetCommit) Handle(ctx context.Context, _ *Call, r kmsg.Request) wire
 			}
 		}
 		if len(row.Partitions) > 0 {
-			mergeCommit(res, row)
+			add(row)
 		}
 		if len(exist) > 0 {
 			t.Partitions = exist
@@ -57,19 +63,8 @@ func (h *OffsetCommit) Handle(ctx context.Context, _ *Call, r kmsg.Request) wire
 	if len(known) > 0 {
 		req.Topics = known // the request is ours alone
 		for _, row := range h.Groups.Commit(ctx, req).Topics {
-			mergeCommit(res, row)
+			add(row)
 		}
 	}
 	return reply(res)
-}
-
-// mergeCommit adds rows to the answer: each topic stands in it once.
-func mergeCommit(res *kmsg.OffsetCommitResponse, row kmsg.OffsetCommitResponseTopic) {
-	for i := range res.Topics {
-		if t := &res.Topics[i]; t.Topic == row.Topic && t.TopicID == row.TopicID {
-			t.Partitions = append(t.Partitions, row.Partitions...)
-			return
-		}
-	}
-	res.Topics = append(res.Topics, row)
 }

@@ -23,6 +23,12 @@ func (h *OffsetDelete) Handle(ctx context.Context, _ *Call, r kmsg.Request) wire
 	req := as[*kmsg.OffsetDeleteRequest](r)
 	res := responseTo[*kmsg.OffsetDeleteResponse](r)
 	res.Topics = []kmsg.OffsetDeleteResponseTopic{}
+	rows := topicRows[kmsg.OffsetDeleteResponseTopic]{}
+	add := func(row kmsg.OffsetDeleteResponseTopic) {
+		if t := rows.add(&res.Topics, partKey{topic: row.Topic}, row); t != nil {
+			t.Partitions = append(t.Partitions, row.Partitions...)
+		}
+	}
 	img := h.Images.Image()
 	known := req.Topics[:0:0]
 	for _, t := range req.Topics {
@@ -41,7 +47,7 @@ func (h *OffsetDelete) Handle(ctx context.Context, _ *Call, r kmsg.Request) wire
 			}
 		}
 		if len(row.Partitions) > 0 {
-			mergeDelete(res, row)
+			add(row)
 		}
 		if len(exist) > 0 {
 			t.Partitions = exist
@@ -55,18 +61,7 @@ func (h *OffsetDelete) Handle(ctx context.Context, _ *Call, r kmsg.Request) wire
 		return reply(done)
 	}
 	for _, row := range done.Topics {
-		mergeDelete(res, row)
+		add(row)
 	}
 	return reply(res)
-}
-
-// mergeDelete adds rows to the answer: each topic stands in it once.
-func mergeDelete(res *kmsg.OffsetDeleteResponse, row kmsg.OffsetDeleteResponseTopic) {
-	for i := range res.Topics {
-		if t := &res.Topics[i]; t.Topic == row.Topic {
-			t.Partitions = append(t.Partitions, row.Partitions...)
-			return
-		}
-	}
-	res.Topics = append(res.Topics, row)
 }

@@ -25,13 +25,16 @@ type OffsetFetch struct {
 func (*OffsetFetch) Key() kmsg.Key { return kmsg.OffsetFetch }
 
 // Handle asks the coordinator for each group.
-func (h *OffsetFetch) Handle(ctx context.Context, _ *Call, r kmsg.Request) wire.Response {
+func (h *OffsetFetch) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
 	req := as[*kmsg.OffsetFetchRequest](r)
 	res := responseTo[*kmsg.OffsetFetchResponse](r)
 	if req.Version >= 8 {
 		res.Groups = make([]kmsg.OffsetFetchResponseGroup, 0, len(req.Groups))
 		for i := range req.Groups {
 			res.Groups = append(res.Groups, h.group(ctx, &req.Groups[i], req.RequireStable, req.Version))
+			if err := c.reserveRow(&res.Groups[i]); err != nil {
+				return wire.Fail{Err: err}
+			}
 		}
 		return reply(res)
 	}

@@ -31,7 +31,7 @@ func (c *Call) ClientID() string {
 }
 
 // Handler answers one API. It is called by many connections at once. The
-// request and all its byte slices are valid until the answer is complete.
+// request and all its byte slices are valid as long as network.Handler says.
 type Handler interface {
 	// Key is the API key it serves, at every version that wire.Supported names.
 	Key() kmsg.Key
@@ -107,6 +107,12 @@ func (t *Table) Handle(ctx context.Context, conn *network.Conn, h wire.Header, b
 		return apiVersionsUnsupported(t)
 	case err != nil:
 		return wire.Fail{Err: err}
+	}
+	switch kmsg.Key(h.Key) {
+	case kmsg.ListGroups, kmsg.ListTransactions, kmsg.ListConfigResources, kmsg.ListPartitionReassignments, kmsg.DescribeLogDirs:
+		if err := conn.Reserve(listingReserve); err != nil {
+			return wire.Fail{Err: err}
+		}
 	}
 	if quorum.Forwardable(kmsg.Key(h.Key)) {
 		ctx = quorum.OnBehalf(ctx, origin(conn, h))

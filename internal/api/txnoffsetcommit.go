@@ -30,6 +30,12 @@ func (h *TxnOffsetCommit) Handle(ctx context.Context, _ *Call, r kmsg.Request) w
 	req := as[*kmsg.TxnOffsetCommitRequest](r)
 	res := responseTo[*kmsg.TxnOffsetCommitResponse](r)
 	res.Topics = []kmsg.TxnOffsetCommitResponseTopic{}
+	rows := topicRows[kmsg.TxnOffsetCommitResponseTopic]{}
+	add := func(row kmsg.TxnOffsetCommitResponseTopic) {
+		if t := rows.add(&res.Topics, partKey{topic: row.Topic}, row); t != nil {
+			t.Partitions = append(t.Partitions, row.Partitions...)
+		}
+	}
 	img := h.Images.Image()
 	known := req.Topics[:0:0]
 	for _, t := range req.Topics {
@@ -47,7 +53,7 @@ func (h *TxnOffsetCommit) Handle(ctx context.Context, _ *Call, r kmsg.Request) w
 			row.Partitions = append(row.Partitions, e)
 		}
 		if len(row.Partitions) > 0 {
-			mergeTxnCommit(res, row)
+			add(row)
 		}
 		if len(exist) > 0 {
 			t.Partitions = exist
@@ -57,7 +63,7 @@ func (h *TxnOffsetCommit) Handle(ctx context.Context, _ *Call, r kmsg.Request) w
 	if len(known) > 0 {
 		req.Topics = known // the request is ours alone
 		for _, row := range h.Groups.TxnCommit(ctx, req, h.Configs.Effective().Bool(verificationKey)).Topics {
-			mergeTxnCommit(res, row)
+			add(row)
 		}
 	}
 	if req.Version < 2 {
@@ -70,15 +76,4 @@ func (h *TxnOffsetCommit) Handle(ctx context.Context, _ *Call, r kmsg.Request) w
 		}
 	}
 	return reply(res)
-}
-
-// mergeTxnCommit adds rows to the answer: each topic stands in it once.
-func mergeTxnCommit(res *kmsg.TxnOffsetCommitResponse, row kmsg.TxnOffsetCommitResponseTopic) {
-	for i := range res.Topics {
-		if t := &res.Topics[i]; t.Topic == row.Topic {
-			t.Partitions = append(t.Partitions, row.Partitions...)
-			return
-		}
-	}
-	res.Topics = append(res.Topics, row)
 }

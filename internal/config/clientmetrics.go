@@ -3,9 +3,10 @@ package config
 import (
 	"fmt"
 	"maps"
-	"regexp/syntax"
 	"slices"
 	"strings"
+
+	"weir/internal/base/pattern"
 )
 
 // SourceClientMetrics is DYNAMIC_CLIENT_METRICS_CONFIG.
@@ -71,11 +72,10 @@ func ValidateClientMetrics(overrides map[string]string) error {
 
 // validSelector checks one entry of match: what to select by, an equals sign, and a regular expression. Java's
 // look-around and back references are refused: Go's matcher, which is to run in linear time, has none.
-func validSelector(pattern string) bool {
-	parts := strings.Split(strings.TrimRight(pattern, "="), "=") // Java's split drops what is empty at the end
+func validSelector(selector string) bool {
+	parts := strings.Split(strings.TrimRight(selector, "="), "=") // Java's split drops what is empty at the end
 	if len(parts) != 2 || !slices.Contains(clientSelectors[:], strings.TrimSpace(parts[0])) {
 		return false
 	}
-	_, err := syntax.Parse(strings.TrimSpace(parts[1]), syntax.Perl)
-	return err == nil
+	return pattern.Check(strings.TrimSpace(parts[1])) == nil
 }

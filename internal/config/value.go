@@ -3,7 +3,6 @@ package config
 import (
 	"fmt"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 )
@@ -112,11 +111,13 @@ func splitList(s string) []string {
 // distinct drops later repetitions in place and returns one of the repeated items.
 func distinct(items []string) (kept []string, repeated string) {
 	kept = items[:0]
+	seen := map[string]bool{}
 	for _, it := range items {
-		if slices.Contains(kept, it) {
+		if seen[it] {
 			repeated = it
 			continue
 		}
+		seen[it] = true
 		kept = append(kept, it)
 	}
 	return kept, repeated

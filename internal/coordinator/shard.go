@@ -8,6 +8,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/protocol/batch"
+	"weir/internal/protocol/records"
 	"weir/internal/replication/partition"
 	"weir/internal/statemachine"
 	"weir/internal/storage"
@@ -230,7 +231,13 @@ func (s *shard[C, S, R]) Append(_ int32, recs []R, atomic bool) (int64, error) {
 	limit := int(s.replica.Log().Config().MaxMessageBytes)
 	for first := true; len(recs) > 0; first = false {
 		e := s.rt.o.Codec.Envelope(&recs[0])
-		b, n := s.pack(recs, e, limit, atomic)
+		b, n, err := s.pack(recs, e, limit, atomic)
+		if err != nil {
+			if first {
+				err = fmt.Errorf("%w: %w", statemachine.ErrRefused, err)
+			}
+			return 0, err
+		}
 		if err := s.append(b, e, first); err != nil {
 			return 0, err
 		}
@@ -240,7 +247,7 @@ func (s *shard[C, S, R]) Append(_ int32, recs []R, atomic bool) (int64, error) {
 }
 
 // pack makes a batch of as many records with envelope e as fit; at least one.
-func (s *shard[C, S, R]) pack(recs []R, e Envelope, limit int, atomic bool) (batch.Batch, int) {
+func (s *shard[C, S, R]) pack(recs []R, e Envelope, limit int, atomic bool) (batch.Batch, int, error) {
 	o := batch.NewOptions()
 	o.ProducerID, o.ProducerEpoch, o.Transactional, o.Control = e.ProducerID, e.Epoch, e.ProducerID != batch.NoProducerID, e.Control
 	if !e.Control {
@@ -257,14 +264,21 @@ func (s *shard[C, S, R]) pack(recs []R, e Envelope, limit int, atomic bool) (bat
 		if i > 0 && s.rt.o.Codec.Envelope(&recs[i]) != e {
 			break
 		}
-		key, value := s.rt.o.Codec.Encode(&recs[i])
+		// Every record repeats the group id, so the batch of a small request could take gigabytes before the log refuses it.
+		if n > 0 && atomic && (s.build.Len() > limit || s.build.RawLen() > max(limit, batch.MaxRecord)) {
+			return nil, 0, fmt.Errorf("%d records do not fit into one batch (max.message.bytes=%d)", len(recs), limit)
+		}
+		var key, value []byte
+		if err := records.TryEncode(func() { key, value = s.rt.o.Codec.Encode(&recs[i]) }); err != nil {
+			return nil, 0, err
+		}
 		if n > 0 && !atomic && s.build.RawLen()+len(key)+len(value)+recordOverhead > limit {
 			break
 		}
 		s.build.Append(now, key, value, nil)
 		n++
 	}
-	return s.build.Build(), n
+	return s.build.Build(), n, nil
 }
 
 // recordOverhead is more than a record needs beside its key and value.

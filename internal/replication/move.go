@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/internal/base/clock"
+	"weir/internal/config"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
@@ -54,8 +55,7 @@ func (m *Manager) Move(topic string, p int32, dir string) error {
 	}
 	current, at := m.o.Dirs.Log(name)
 	if current == nil {
-		m.prefer(name, d.ID)
-		return nil
+		return m.prefer(name, d.ID)
 	}
 	if future, in := m.o.Dirs.FutureLog(name); future != nil && in != d {
 		if err := m.o.Dirs.Delete(name, true); err != nil {
@@ -92,13 +92,21 @@ func (m *Manager) isOffline(p checkpoint.TopicPartition) bool {
 }
 
 // prefer notes the directory that a partition shall be created in.
-func (m *Manager) prefer(p checkpoint.TopicPartition, dir uuid.UUID) {
+func (m *Manager) prefer(p checkpoint.TopicPartition, dir uuid.UUID) error {
+	const maxPreferences = 100_000 // the partitions may never be created
+	if config.InvalidTopicName(p.Topic) != "" {
+		return kerr.UnknownTopicOrPartition
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if _, known := m.preferred[p]; !known && len(m.preferred) >= maxPreferences {
+		return kerr.PolicyViolation
+	}
 	if m.preferred == nil {
 		m.preferred = map[checkpoint.TopicPartition]uuid.UUID{}
 	}
 	m.preferred[p] = dir
+	return nil
 }
 
 // preference takes what prefer has noted; it holds for one creation.

@@ -111,6 +111,8 @@ type ReadResult struct {
 	// set: Regions hold only a part of it, or none. Fetch v3 and later answers
 	// nothing then, older ones the part.
 	FirstBatchCut bool
+	// LaterSegment: a later segment has readable records, so waiting cannot make this read larger.
+	LaterSegment bool
 	// SegmentBase and Position locate the asked offset in the log, for
 	// counting the bytes between two offsets.
 	SegmentBase, Position int64

@@ -67,6 +67,7 @@ func (l *Log) readView(v *view, from int64, maxBytes int, upTo int64, minOne boo
 		}
 		return ReadResult{
 			Regions: []vfs.Region{r.Region}, FirstBatchOffset: r.First.BaseOffset, Size: r.Region.N,
+			LaterSegment:  i+1 < len(v.segments) && upTo > v.segments[i+1].BaseOffset(),
 			FirstBatchCut: r.First.Size > r.Region.N, SegmentBase: seg.BaseOffset(), Position: r.First.Pos, segment: seg,
 		}, nil
 	}

@@ -5,14 +5,12 @@ import "slices"
 // Filter says which transactional ids a list is to name; one with
 // LongerThanMs -1 alone names all.
 type Filter struct {
-	ProducerIDs []int64
+	ProducerIDs []int64 // sorted
 	// States are names of states; names that do not exist match nothing.
 	States []string
 	// LongerThanMs leaves out transactions that have been open for so long or less;
 	// negative for none.
 	LongerThanMs int64
-	// Match, when set, decides on the transactional id.
-	Match func(id string) bool
 }
 
 // UnknownStates lists the names of a filter that are no states.
@@ -30,11 +28,11 @@ func (f *Filter) UnknownStates() []string {
 func (c *Core) List(s Step, f *Filter) []*Txn {
 	var out []*Txn
 	for t := range s.State.All() {
+		_, named := slices.BinarySearch(f.ProducerIDs, t.ProducerID)
 		switch {
-		case len(f.ProducerIDs) > 0 && !slices.Contains(f.ProducerIDs, t.ProducerID),
+		case len(f.ProducerIDs) > 0 && !named,
 			len(f.States) > 0 && !slices.Contains(f.States, t.Status.String()),
-			f.LongerThanMs >= 0 && s.ms()-t.StartMs <= f.LongerThanMs,
-			f.Match != nil && !f.Match(t.ID):
+			f.LongerThanMs >= 0 && s.ms()-t.StartMs <= f.LongerThanMs:
 			continue
 		}
 		out = append(out, t)

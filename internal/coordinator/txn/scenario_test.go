@@ -232,9 +232,6 @@ func (s *sim) list(a args) {
 	if _, ok := a.kv["producers"]; ok {
 		f.ProducerIDs = []int64{a.num("producers", 0)}
 	}
-	if len(a.words) > 0 {
-		f.Match = func(id string) bool { return strings.HasPrefix(id, a.words[0]) }
-	}
 	for _, u := range f.UnknownStates() {
 		fmt.Fprintf(&s.out, "unknown state %s\n", u)
 	}

@@ -39,12 +39,14 @@ func (c *Coordinator) Ask(ctx context.Context, id string, producerID int64, epoc
 	}
 	q := &question{t: kmsg.NewAddPartitionsToTxnRequestTransaction(), partitions: partitions, answer: make(chan []*kerr.Error, 1)}
 	q.t.TransactionalID, q.t.ProducerID, q.t.ProducerEpoch, q.t.VerifyOnly = id, producerID, epoch, !add
+	topics := map[string]int{}
 	for _, p := range partitions {
-		i := slices.IndexFunc(q.t.Topics, func(t kmsg.AddPartitionsToTxnRequestTransactionTopic) bool { return t.Topic == p.Topic })
-		if i < 0 {
+		i, ok := topics[p.Topic]
+		if !ok {
 			t := kmsg.NewAddPartitionsToTxnRequestTransactionTopic()
 			t.Topic = p.Topic
 			q.t.Topics, i = append(q.t.Topics, t), len(q.t.Topics)
+			topics[p.Topic] = i
 		}
 		q.t.Topics[i].Partitions = append(q.t.Topics[i].Partitions, p.Partition)
 	}
@@ -109,13 +111,17 @@ func (q *question) rows(res *kmsg.AddPartitionsToTxnResponse) []*kerr.Error {
 		return all(q.partitions, whole)
 	}
 	out := all(q.partitions, kerr.NetworkException) // what is not in the answer
+	index := make(map[txn.TopicPartition]int, len(q.partitions))
+	for i, p := range slices.Backward(q.partitions) {
+		index[p] = i
+	}
 	for _, t := range res.Transactions {
 		if t.TransactionalID != q.t.TransactionalID {
 			continue
 		}
 		for _, topic := range t.Topics {
 			for _, p := range topic.Partitions {
-				if i := slices.Index(q.partitions, txn.TopicPartition{Topic: topic.Topic, Partition: p.Partition}); i >= 0 {
+				if i, ok := index[txn.TopicPartition{Topic: topic.Topic, Partition: p.Partition}]; ok {
 					out[i] = kindOfCode(p.ErrorCode)
 				}
 			}

@@ -67,12 +67,18 @@ func (c *Core) checkRegistration(s Step, req *kmsg.BrokerRegistrationRequest, ol
 	return checkFeatures(s.Image.Features(), req)
 }
 
+// maxLogDirs limits the directories of a broker, which are searched one by one for each partition.
+const maxLogDirs = 1000
+
 func checkDirectories(img *image.Image, req *kmsg.BrokerRegistrationRequest) *Error {
 	if !img.Features().Directories() {
 		return nil
 	}
 	if len(req.LogDirs) == 0 {
 		return refuse(kerr.InvalidRegistration, "No directories specified in request")
+	}
+	if len(req.LogDirs) > maxLogDirs {
+		return refuse(kerr.InvalidRegistration, "%d directories exceed the limit of %d", len(req.LogDirs), maxLogDirs)
 	}
 	seen := map[uuid.UUID]bool{}
 	for _, d := range req.LogDirs {

@@ -83,17 +83,19 @@ func (c *Core) alterEach(s Step, named []image.Resource, validateOnly bool, alte
 
 func (c *Core) incremental(s Step, res image.Resource, configs []kmsg.IncrementalAlterConfigsRequestResourceConfig) ([]records.Versioned, *Error) {
 	var ops []configOp
+	named := map[string]bool{}
 	for _, kv := range configs {
 		kind := opKind(kv.Op)
 		if kind < opSet || kind > opSubtract {
 			return nil, refuse(kerr.InvalidRequest, "Unknown operation %d for key %s", kv.Op, kv.Name)
 		}
-		if slices.ContainsFunc(ops, func(o configOp) bool { return o.key == kv.Name }) {
+		if named[kv.Name] {
 			return nil, refuse(kerr.InvalidRequest, "Error due to duplicate config keys")
 		}
 		if kv.Value == nil && kind != opDelete {
 			return nil, refuse(kerr.InvalidRequest, "Null value not supported for : %s", kv.Name)
 		}
+		named[kv.Name] = true
 		ops = append(ops, configOp{kv.Name, kind, kv.Value})
 	}
 	if err := checkResourceName(res); err != nil {
@@ -128,13 +130,15 @@ func (c *Core) AlterConfigs(s Step, req *kmsg.AlterConfigsRequest) Result {
 
 func (c *Core) replaceAll(s Step, res image.Resource, configs []kmsg.AlterConfigsRequestResourceConfig) ([]records.Versioned, *Error) {
 	var ops []configOp
+	named := map[string]bool{}
 	for _, kv := range configs {
-		if slices.ContainsFunc(ops, func(o configOp) bool { return o.key == kv.Name }) {
+		if named[kv.Name] {
 			return nil, refuse(kerr.InvalidRequest, "Error due to duplicate config keys")
 		}
 		if kv.Value == nil {
 			return nil, refuse(kerr.InvalidRequest, "Null value not supported for : %s", kv.Name)
 		}
+		named[kv.Name] = true
 		ops = append(ops, configOp{kv.Name, opSet, kv.Value})
 	}
 	if err := checkResourceName(res); err != nil {
@@ -143,7 +147,7 @@ func (c *Core) replaceAll(s Step, res image.Resource, configs []kmsg.AlterConfig
 	slices.SortFunc(ops, func(a, b configOp) int { return strings.Compare(a.key, b.key) })
 	var dropped []string
 	for key := range s.Image.Configs(res.Type, res.Name) {
-		if !slices.ContainsFunc(ops, func(o configOp) bool { return o.key == key }) {
+		if !named[key] {
 			dropped = append(dropped, key)
 		}
 	}

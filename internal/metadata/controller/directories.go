@@ -27,6 +27,7 @@ func (c *Core) AssignReplicasToDirs(s Step, req *kmsg.AssignReplicasToDirsReques
 	b, _ := s.Image.Broker(req.BrokerID)
 	var recs []records.Versioned
 	var offline []image.PartitionID
+	listed := map[image.PartitionID]bool{}
 	for _, rd := range req.Directories {
 		out := kmsg.NewAssignReplicasToDirsResponseDirectory()
 		out.ID = rd.ID
@@ -40,7 +41,8 @@ func (c *Core) AssignReplicasToDirs(s Step, req *kmsg.AssignReplicasToDirsReques
 				v, op.ErrorCode = c.assignDir(s.Image, id, b, rd.ID)
 				op.Partition = rp.Partition
 				recs = append(recs, v...)
-				if op.ErrorCode == 0 && !b.HasOnlineDir(rd.ID) && !slices.Contains(offline, id) {
+				if op.ErrorCode == 0 && !b.HasOnlineDir(rd.ID) && !listed[id] {
+					listed[id] = true
 					offline = append(offline, id)
 				}
 				ot.Partitions = append(ot.Partitions, op)

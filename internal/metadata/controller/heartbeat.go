@@ -229,7 +229,7 @@ func newBrokerChange(b *image.Broker) *records.BrokerRegistrationChangeRecord {
 func (c *Core) offlineDirs(img *image.Image, b *image.Broker, lost [][16]byte) []records.Versioned {
 	var gone []uuid.UUID
 	for _, d := range lost {
-		if slices.Contains(b.Dirs, uuid.UUID(d)) {
+		if slices.Contains(b.Dirs, uuid.UUID(d)) && !slices.Contains(gone, uuid.UUID(d)) {
 			gone = append(gone, d)
 		}
 	}

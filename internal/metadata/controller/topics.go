@@ -20,20 +20,33 @@ const metadataTopic = "__cluster_metadata"
 
 // collision returns a topic of the image whose name differs only in '.' against '_', which metrics could not tell apart.
 func collision(img *image.Image, name string) (string, bool) {
-	if !strings.ContainsAny(name, "._") {
-		return "", false
+	return collisionFrom(img, name, "")
+}
+
+// collisionFrom tries both spellings of each separator after prefix, as long as some topic begins that way.
+func collisionFrom(img *image.Image, name, prefix string) (string, bool) {
+	rest := name[len(prefix):]
+	i := strings.IndexAny(rest, "._")
+	if i < 0 {
+		other := prefix + rest
+		_, exists := img.Topic(other)
+		return other, exists && other != name
 	}
-	same := strings.ReplaceAll(name, ".", "_")
-	start, _, _ := strings.Cut(same, "_") // everything that collides begins with what stands before the first of them
-	for t := range img.TopicsFrom(start) {
-		if !strings.HasPrefix(t.Name, start) {
-			break
-		}
-		if t.Name != name && strings.ReplaceAll(t.Name, ".", "_") == same {
-			return t.Name, true
+	for _, separator := range []string{".", "_"} {
+		if next := prefix + rest[:i] + separator; hasTopicWithPrefix(img, next) {
+			if other, ok := collisionFrom(img, name, next); ok {
+				return other, true
+			}
 		}
 	}
 	return "", false
+}
+
+func hasTopicWithPrefix(img *image.Image, prefix string) bool {
+	for t := range img.TopicsFrom(prefix) {
+		return strings.HasPrefix(t.Name, prefix)
+	}
+	return false
 }
 
 // CreateTopics creates topics, each or an error for it. The order of the answer is that of the request. With ValidateOnly nothing is
@@ -355,6 +368,7 @@ func (c *Core) DeleteTopics(s Step, req *kmsg.DeleteTopicsRequest) Result {
 		}
 		ids[w.TopicID]++
 	}
+	refused := map[deletionKey]bool{}
 	var recs []records.Versioned
 	for _, w := range wanted {
 		answer := kmsg.NewDeleteTopicsResponseTopic()
@@ -371,7 +385,8 @@ func (c *Core) DeleteTopics(s Step, req *kmsg.DeleteTopicsRequest) Result {
 		}
 		if err != nil {
 			answer.ErrorCode, answer.ErrorMessage = err.Code, err.text()
-			if !answeredAlready(resp.Topics, answer) {
+			if key := deletionKeyOf(answer); !refused[key] {
+				refused[key] = true
 				resp.Topics = append(resp.Topics, answer)
 			}
 			continue
@@ -400,11 +415,20 @@ func deletionDisabled(resp *kmsg.DeleteTopicsResponse, wanted []kmsg.DeleteTopic
 	return Result{Response: resp, Err: err}
 }
 
-// answeredAlready reports whether an entry that the request repeats has its answer: one is enough.
-func answeredAlready(topics []kmsg.DeleteTopicsResponseTopic, a kmsg.DeleteTopicsResponseTopic) bool {
-	return slices.ContainsFunc(topics, func(b kmsg.DeleteTopicsResponseTopic) bool {
-		return a.TopicID == b.TopicID && a.ErrorCode == b.ErrorCode && (a.Topic == nil) == (b.Topic == nil) && (a.Topic == nil || *a.Topic == *b.Topic)
-	})
+// deletionKey identifies a row of a DeleteTopics response: an entry that the request repeats gets only one.
+type deletionKey struct {
+	id    uuid.UUID
+	code  int16
+	named bool
+	name  string
+}
+
+func deletionKeyOf(row kmsg.DeleteTopicsResponseTopic) deletionKey {
+	key := deletionKey{id: row.TopicID, code: row.ErrorCode}
+	if row.Topic != nil {
+		key.named, key.name = true, *row.Topic
+	}
+	return key
 }
 
 func findForDelete(img *image.Image, w kmsg.DeleteTopicsRequestTopic) (*image.Topic, *Error) {

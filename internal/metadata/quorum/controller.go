@@ -128,6 +128,11 @@ func (n *Node) write(f step) statemachine.Write[*image.Image, records.Versioned]
 			q.Voters = append(q.Voters, voter.ID)
 		}
 		r := f(controller.Step{NowMs: clock.Millis(v.Now), Rand: n.o.Rand, Image: v.State, NextOffset: v.NextOffset, Quorum: q})
+		size, err := encodedSize(r.Records)
+		if err != nil {
+			n.planTick(v.Now)
+			return statemachine.Result[records.Versioned]{}, err
+		}
 		for _, note := range r.Notes {
 			n.o.Logger.Info(note)
 		}
@@ -139,7 +144,7 @@ func (n *Node) write(f step) statemachine.Write[*image.Image, records.Versioned]
 		}
 		n.tellUnclean(r, v.State)
 		n.planTick(v.Now)
-		recs, atomic := n.together(r, v.State)
+		recs, atomic := n.together(r, size, v.State)
 		return statemachine.Result[records.Versioned]{Records: recs, Response: r.Response, Atomic: atomic}, nil
 	}
 }
@@ -172,20 +177,25 @@ func (n *Node) UncleanElections() int64 { return n.unclean.Load() }
 
 // together keeps records that must become visible together in one batch, or,
 // when they do not fit, between the marks of a metadata transaction (KIP-868).
-func (n *Node) together(r controller.Result, img *image.Image) (recs []records.Versioned, atomic bool) {
-	if !r.Atomic || len(r.Records) < 2 || !img.Features().Transactions() || img.InTransaction() {
+func (n *Node) together(r controller.Result, size int, img *image.Image) (recs []records.Versioned, atomic bool) {
+	if !r.Atomic || len(r.Records) < 2 || size <= n.o.AtomicBytes || !img.Features().Transactions() || img.InTransaction() {
 		return r.Records, r.Atomic
 	}
-	size, scratch := 0, []byte(nil)
-	for _, v := range r.Records {
-		scratch = records.AppendMetadata(scratch[:0], v)
-		if size += len(scratch) + 16; size > n.o.AtomicBytes {
-			begin, end := records.NewBeginTransactionRecord(), records.NewEndTransactionRecord()
-			recs = append(make([]records.Versioned, 0, len(r.Records)+2), records.Versioned{Record: &begin})
-			return append(append(recs, r.Records...), records.Versioned{Record: &end}), false
+	begin, end := records.NewBeginTransactionRecord(), records.NewEndTransactionRecord()
+	recs = append(make([]records.Versioned, 0, len(r.Records)+2), records.Versioned{Record: &begin})
+	return append(append(recs, r.Records...), records.Versioned{Record: &end}), false
+}
+
+// encodedSize returns the space that records take in a batch, or a *records.EncodeError if one cannot be written.
+func encodedSize(recs []records.Versioned) (size int, err error) {
+	err = records.TryEncode(func() {
+		var scratch []byte
+		for _, v := range recs {
+			scratch = records.AppendMetadata(scratch[:0], v)
+			size += len(scratch) + 16
 		}
-	}
-	return r.Records, true
+	})
+	return size, err
 }
 
 // activate is the first write of a leadership.

@@ -32,6 +32,7 @@ type API struct {
 const (
 	apiVersionsKey = 18
 	produceKey     = 0
+	envelopeKey    = 58
 	// never stands in the flexible column of APIs without a flexible version.
 	never = math.MaxInt16
 )

@@ -33,7 +33,21 @@ func CountEntries(h Header, body []byte) (int, error) {
 	if s.skipValue(&layouts[h.Key][h.Version]); s.err != nil {
 		return 0, &BodyError{h.Key, h.Version, s.err}
 	}
+	if h.Key == envelopeKey {
+		s.entries += countEnclosed(body)
+	}
 	return s.entries, nil
+}
+
+// countEnclosed counts the entries of the request inside an Envelope. One that will be refused when it is opened has none.
+func countEnclosed(envelope []byte) int {
+	s := scanner{rest: envelope, flexible: true}
+	h, body, err := ParseHeader(s.take(s.readLength(4)))
+	if err != nil || h.Key == envelopeKey {
+		return 0
+	}
+	n, _ := CountEntries(h, body)
+	return n
 }
 
 // scanner is a position in a request body. It stops at the first error.

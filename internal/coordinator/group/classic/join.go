@@ -2,7 +2,9 @@ package classic
 
 import (
 	"fmt"
+	"math"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -269,6 +271,10 @@ func memberID(s *Step, prefix string) string {
 		panic(fmt.Sprintf("BUG: no randomness: %v", err))
 	}
 	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80 // a random UUID, RFC 9562 version 4
+	const maxPrefix = math.MaxInt16 - 37        // the id must fit a string, with a hyphen and the UUID
+	if len(prefix) > maxPrefix {
+		prefix = strings.ToValidUTF8(prefix[:maxPrefix], "")
+	}
 	return fmt.Sprintf("%s-%x-%x-%x-%x-%x", prefix, b[:4], b[4:6], b[6:8], b[8:10], b[10:])
 }
 
