@@ -86,6 +86,8 @@ type Broker struct {
 	failed chan struct{} // closed when a part has failed
 
 	recovers bool // logs are opened while the node runs, see recover
+	// cleanEpoch is the broker epoch of the last shutdown if that was clean and all logs were found complete; otherwise nil.
+	cleanEpoch *int64
 }
 
 func (b *Broker) eff() *config.Effective { return b.configs.Effective() }
@@ -285,7 +287,7 @@ func (b *Broker) watchLeaving(ctx context.Context, cancel context.CancelCauseFun
 	}
 }
 
-// abandon closes what a failed start has opened, without marking anything clean.
+// abandon closes what a failed start has opened.
 func (b *Broker) abandon() error {
 	ctx, cancel := context.WithTimeout(context.Background(), abandonTimeout)
 	defer cancel()
@@ -307,9 +309,20 @@ func (b *Broker) abandon() error {
 		errs = append(errs, b.metalog.Close())
 	}
 	if b.dirs != nil {
-		errs = append(errs, b.dirs.Crash())
+		errs = append(errs, b.abandonDirs())
 	}
 	return errors.Join(errs...)
+}
+
+// abandonDirs leaves the directories as clean as it found them: without its marker the broker would lose its place in every ELR.
+func (b *Broker) abandonDirs() error {
+	if b.cleanEpoch == nil {
+		return b.dirs.Crash()
+	}
+	if b.lifecycle != nil && b.lifecycle.Epoch() >= 0 {
+		return b.dirs.Close(b.lifecycle.Epoch())
+	}
+	return b.dirs.Close(*b.cleanEpoch)
 }
 
 const abandonTimeout = 5 * time.Second

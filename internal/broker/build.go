@@ -52,9 +52,13 @@ func (b *Broker) openDirs(ctx context.Context) (previousEpoch int64, err error) 
 	}
 	previousEpoch = b.dirs.PreviousBrokerEpoch()
 	if b.recovers = b.dirs.Find(); b.recovers {
-		return previousEpoch, nil
+		return -1, nil
 	}
-	return previousEpoch, b.dirs.Load(ctx)
+	if err := b.dirs.Load(ctx); err != nil || previousEpoch < 0 || !b.dirs.Complete() {
+		return -1, err
+	}
+	b.cleanEpoch = &previousEpoch
+	return previousEpoch, nil
 }
 
 // recover opens the logs after a power cut, while the node takes part in the cluster already.
