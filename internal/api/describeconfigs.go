@@ -101,7 +101,7 @@ func (h *DescribeConfigs) entries(img *image.Image, q *kmsg.DescribeConfigsReque
 		if int32(id) != h.NodeID {
 			return nil, refuse(kerr.InvalidRequest, fmt.Sprintf("Unexpected broker id, expected %d or empty string, but received %s", h.NodeID, q.ResourceName))
 		}
-		return eff.DescribeBroker(), nil
+		return h.withTruncations(eff.DescribeBroker(), q.ConfigNames)
 	case kmsg.ConfigResourceTypeGroupConfig:
 		if q.ResourceName == "" {
 			return nil, refuse(kerr.InvalidRequest, "Group name must not be empty")

@@ -301,7 +301,7 @@ func (m *Manager) open(img *image.Image, p *placement, c *config.Topic) (*partit
 	}
 	r := partition.New(partition.Options{
 		Topic: t.Name, TopicID: t.ID, ID: id, Self: m.o.NodeID, Log: log,
-		Clock: m.o.Clock, Buffers: m.o.Buffers, Failed: m.report, Due: m.isrs.add,
+		Clock: m.o.Clock, Buffers: m.o.Buffers, Failed: m.report, Due: m.isrs.add, Truncating: m.keepTruncated,
 	})
 	m.throttle(img, r)
 	m.mu.Lock()

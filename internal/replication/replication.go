@@ -34,6 +34,7 @@ import (
 	"weir/internal/replication/partition"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/dirs"
+	"weir/internal/storage/salvage"
 )
 
 // NotHostedError says that this broker has no replica of the partition.
@@ -148,6 +149,7 @@ type Manager struct {
 	assigned chan struct{} // there are directories to tell
 	isrs     dueSet        // whose ISR may be due for a change
 	fetchers *fetchers
+	salvage  *salvage.Store
 	starts   starts
 	// proposals belongs to the goroutine that sends ISR changes.
 	proposals proposals
@@ -183,6 +185,7 @@ type entry struct {
 func New(o Options) *Manager {
 	m := &Manager{o: o, began: o.Clock.Now(), replicas: map[key]*entry{}, moves: make(chan struct{}, 1), assigned: make(chan struct{}, 1)}
 	m.isrs.wake = make(chan struct{}, 1)
+	m.salvage = &salvage.Store{FS: o.FS, Clock: o.Clock, Logger: o.Logger, Limit: o.Static.Long("weir.truncated.retention.bytes")}
 	m.fetchers = newFetchers(m)
 	samples, sampleMs := int(o.Static.Int("replication.quota.window.num")), int64(o.Static.Int("replication.quota.window.size.seconds"))*1000
 	m.throttles.leader, m.throttles.follower = newThrottle(o.Clock, samples, sampleMs), newThrottle(o.Clock, samples, sampleMs)

@@ -68,6 +68,7 @@ func (m *Manager) duties(now time.Time) []duty {
 	return []duty{
 		{every: upkeepEvery, do: m.Tick},
 		{every: i.Retention, next: now.Add(i.InitialDelay), do: m.Retain},
+		{every: i.Retention, next: now.Add(i.InitialDelay), do: func(time.Time) { m.expireTruncated() }},
 		{every: i.HighWatermarks, next: now.Add(i.HighWatermarks), do: write(m.o.Dirs.WriteHighWatermarks)},
 		{every: i.RecoveryPoints, next: now.Add(i.RecoveryPoints), do: write(m.o.Dirs.WriteRecoveryPoints)},
 		{every: i.LogStarts, next: now.Add(i.LogStarts), do: write(m.o.Dirs.WriteLogStarts)},

@@ -53,7 +53,8 @@ func (c *Core) planProbes(img *image.Image, wanted map[int32][]image.PartitionID
 		probe := Probe{Broker: b, ids: wanted[id][pr.skip:min(len(wanted[id]), pr.skip+maxProbePartitions)]}
 		for _, p := range probe.ids {
 			t, _ := img.TopicByID(p.Topic)
-			probe.Partitions = append(probe.Partitions, logend.Partition{Topic: t.Name, ID: p.Partition, LeaderEpoch: img.Partition(p).LeaderEpoch})
+			probe.Partitions = append(probe.Partitions,
+				logend.Partition{Topic: t.Name, TopicID: t.ID, ID: p.Partition, LeaderEpoch: img.Partition(p).LeaderEpoch})
 		}
 		pr.inFlight, pr.skip = true, pr.skip+maxProbePartitions
 		out = append(out, probe)

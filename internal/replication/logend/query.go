@@ -7,13 +7,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/protocol/batch"
+	"weir/internal/protocol/uuid"
 )
 
 const (
 	debuggingReplica = -2 // ListOffsets: any replica responds, with its log end
 	localCopyReplica = -3 // Fetch: any replica responds, also above its high watermark
 	latest           = -1
-	fetchByName      = 12 // the last version of Fetch that names topics
 	fetchBytes       = 8 << 20
 )
 
@@ -21,8 +21,9 @@ var errNoResponse = errors.New("no response for this partition")
 
 // Partition names a leaderless partition.
 type Partition struct {
-	Topic string
-	ID    int32
+	Topic   string
+	TopicID uuid.UUID
+	ID      int32
 	// LeaderEpoch is the current one. A broker responds only once it has applied it, and from then on its log cannot change.
 	LeaderEpoch int32
 }
@@ -87,13 +88,14 @@ func (q *Query) Next() kmsg.Request {
 
 func (q *Query) fetchRequest() kmsg.Request {
 	req := kmsg.NewPtrFetchRequest()
-	req.Version, req.ReplicaID, req.MaxBytes, req.SessionEpoch = fetchByName, localCopyReplica, fetchBytes, -1
+	req.Version, req.ReplicaID, req.MaxBytes, req.SessionEpoch = req.MaxVersion(), localCopyReplica, fetchBytes, -1
+	req.ReplicaState.ID = localCopyReplica
 	for i, p := range q.partitions {
 		if _, ok := q.pending[name{p.Topic, p.ID}]; !ok {
 			continue
 		}
 		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != p.Topic {
-			req.Topics = append(req.Topics, kmsg.FetchRequestTopic{Topic: p.Topic})
+			req.Topics = append(req.Topics, kmsg.FetchRequestTopic{Topic: p.Topic, TopicID: p.TopicID})
 		}
 		t, rp := &req.Topics[len(req.Topics)-1], kmsg.NewFetchRequestTopicPartition()
 		rp.Partition, rp.CurrentLeaderEpoch, rp.FetchOffset, rp.PartitionMaxBytes = p.ID, p.LeaderEpoch, q.reports[i].End.Offset-1, fetchBytes
@@ -149,7 +151,14 @@ func (q *Query) handleOffsets(res *kmsg.ListOffsetsResponse) {
 
 func (q *Query) handleFetch(res *kmsg.FetchResponse) {
 	before, roomLeft := len(q.pending), true
+	names := map[uuid.UUID]string{}
+	for _, p := range q.partitions {
+		names[p.TopicID] = p.Topic
+	}
 	for _, t := range res.Topics {
+		if t.Topic == "" { // from version 13 on
+			t.Topic = names[t.TopicID]
+		}
 		for _, p := range t.Partitions {
 			i, ok := q.pending[name{t.Topic, p.Partition}]
 			if !ok {

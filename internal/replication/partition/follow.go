@@ -33,8 +33,7 @@ func (r *Replica) StartFollowing(leaderEpoch int32) (Place, error) {
 		if _, ok := log.LatestEpoch(); ok || log.HighWatermark() == log.LogStart() {
 			return nil
 		}
-		_, err := log.Truncate(log.HighWatermark())
-		return err
+		return r.truncate(log, log.HighWatermark())
 	})
 }
 
@@ -146,16 +145,14 @@ func (r *Replica) TruncateToLeader(leaderEpoch int32, end storage.EpochEnd) (at 
 				to = min(to, end.EndOffset)
 			}
 		}
-		_, err := log.Truncate(to)
-		return err
+		return r.truncate(log, to)
 	})
 }
 
 // TruncateTo cuts the log to offset, where the leader's ends.
 func (r *Replica) TruncateTo(leaderEpoch int32, offset int64) (at Place, lost int64, err error) {
 	return r.cut(leaderEpoch, func(log *storage.Log) error {
-		_, err := log.Truncate(offset)
-		return err
+		return r.truncate(log, offset)
 	})
 }
 
@@ -163,6 +160,17 @@ func (r *Replica) TruncateTo(leaderEpoch int32, offset int64) (at Place, lost in
 // the leader no longer has what would come next here.
 func (r *Replica) StartAt(leaderEpoch int32, offset int64) (at Place, lost int64, err error) {
 	return r.cut(leaderEpoch, func(log *storage.Log) error { return log.TruncateFullyAndStartAt(offset) })
+}
+
+// truncate cuts the log once the owner has had the chance to copy what is removed.
+func (r *Replica) truncate(log *storage.Log, to int64) error {
+	if r.truncating != nil && max(to, log.LogStart()) < log.LogEnd() {
+		if err := r.truncating(r, to); err != nil {
+			return err
+		}
+	}
+	_, err := log.Truncate(to)
+	return err
 }
 
 // cut runs a truncation.

@@ -61,6 +61,8 @@ type Options struct {
 	Failed func(r *Replica, err error)
 	// Due is told that an ISR change may be due now, with no lock held; nil: nobody.
 	Due func(r *Replica)
+	// Truncating, if set, is called before a follower removes the records from an offset on. An error prevents the truncation.
+	Truncating func(r *Replica, from int64) error
 }
 
 // Stats counts what happened to one replica since it was opened.
@@ -86,6 +88,8 @@ type Replica struct {
 	stats   Stats
 	failed  func(*Replica, error)
 	due     func(*Replica)
+
+	truncating func(*Replica, int64) error
 
 	// Whether replication throttles hold for this replica, as leader and as follower.
 	throttledLeader, throttledFollower atomic.Bool
@@ -139,7 +143,7 @@ const (
 func New(o Options) *Replica {
 	r := &Replica{
 		topic: o.Topic, topicID: o.TopicID, id: o.ID, self: o.Self,
-		clock: o.Clock, buffers: o.Buffers, failed: o.Failed, due: o.Due,
+		clock: o.Clock, buffers: o.Buffers, failed: o.Failed, due: o.Due, truncating: o.Truncating,
 	}
 	r.log.Store(o.Log)
 	r.status.Store(&Status{Leader: None, LeaderEpoch: None, PartitionEpoch: None})

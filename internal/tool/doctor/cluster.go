@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"weir/internal/replication/logend"
+	"weir/internal/storage/salvage"
 )
 
 // Cluster is what a client can learn of a cluster.
@@ -27,6 +30,8 @@ type Broker struct {
 	Alive bool // registered, not fenced, and it answers
 	Dirs  []Dir
 	Seen  time.Time // when it last fetched the metadata; zero when that is not known
+
+	Truncated salvage.Report
 }
 
 // Dir is a log directory.
@@ -59,6 +64,7 @@ type Voter struct {
 // Topic is a topic with what matters of its settings.
 type Topic struct {
 	Name       string
+	ID         [16]byte
 	Internal   bool
 	MinInSync  int  // min.insync.replicas
 	Unclean    bool // unclean.leader.election.enable, set for this topic
@@ -76,6 +82,9 @@ type Partition struct {
 	Offline  []int32 // on a fenced broker, or in a failed log directory
 	Eligible []int32 // ELR: not in sync, but with every committed record
 	LastELR  []int32 // who was eligible before the last was lost
+
+	Epoch int32                // the leader epoch
+	Ends  map[int32]logend.End // without a leader: how far the replicas reach that have reported
 }
 
 func (p Partition) String() string { return fmt.Sprintf("%s-%d", p.Topic, p.ID) }

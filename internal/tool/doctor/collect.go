@@ -58,6 +58,8 @@ func collect(ctx context.Context, e *cli.Env, c *client.Client, o Options) (*Clu
 	if len(r.Disputes) > 0 {
 		return r.Cluster, ctx.Err()
 	}
+	read("log ends", r.logEnds)
+	read("truncated records", r.truncations)
 	read("settings", r.settings)
 	read("reassignments", r.reassignments)
 	read("transactions", r.transactions)
@@ -129,9 +131,17 @@ func (r *reader) topics(ctx context.Context) error {
 		if t.Topic == nil {
 			continue
 		}
-		topic := Topic{Name: *t.Topic, Internal: t.IsInternal, MinInSync: 1}
+		topic := Topic{Name: *t.Topic, ID: t.TopicID, Internal: t.IsInternal, MinInSync: 1}
 		for _, p := range t.Partitions {
-			topic.Partitions = append(topic.Partitions, Partition{Topic: *t.Topic, ID: p.Partition, Leader: p.Leader, Replicas: p.Replicas, InSync: p.ISR, Offline: p.OfflineReplicas})
+			topic.Partitions = append(topic.Partitions, Partition{
+				Topic:    *t.Topic,
+				ID:       p.Partition,
+				Leader:   p.Leader,
+				Epoch:    p.LeaderEpoch,
+				Replicas: p.Replicas,
+				InSync:   p.ISR,
+				Offline:  p.OfflineReplicas,
+			})
 			for _, id := range p.Replicas {
 				r.broker(id)
 			}

@@ -41,25 +41,25 @@ func (c *Cluster) unset(entity, name string, keys []string) string {
 	return fmt.Sprintf("weir configs %s --alter --entity-type %s %s --delete-config %s", c.ConnectFlags, entity, which, strings.Join(keys, ","))
 }
 
-// candidates are the replicas that an unclean election can choose. It takes the first, however short its log is.
+// candidates are the replicas that an unclean election can choose.
 func (c *Cluster) candidates(p Partition) []int32 {
 	return slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return !c.alive(id) || slices.Contains(p.Offline, id) })
 }
 
-// electUnclean lets a living replica lead that may lack records. The doctor cannot know how many: who has them is down.
+// electUnclean lets the most complete live replica lead. What it lacks is unknown: the replicas that know are down.
 func (c *Cluster) electUnclean(offline []Partition) []Cure {
 	var out []Cure
 	for _, p := range offline {
-		candidates := c.candidates(p)
-		if len(candidates) == 0 {
+		best, ok := c.mostComplete(p)
+		if !ok {
 			continue
 		}
 		if len(out) == 3 {
 			break
 		}
 		out = append(out, Cure{
-			What:    fmt.Sprintf("or let broker %d lead %s", candidates[0], p),
-			Cost:    fmt.Sprintf("records that it lacks are lost for good; weir doctor partition %s shows how far each replica is", p),
+			What:    fmt.Sprintf("or let broker %d lead %s", best, p) + c.apacheCaveat(p, best),
+			Cost:    fmt.Sprintf("records that it lacks are lost; weir doctor partition %s shows how far each replica is", p),
 			Command: fmt.Sprintf("weir leader-election %s --election-type unclean --topic %s --partition %d", c.ConnectFlags, p.Topic, p.ID),
 		})
 	}

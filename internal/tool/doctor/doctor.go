@@ -35,6 +35,7 @@ type Options struct {
 var checks = []func(*Cluster) []Finding{
 	deadBrokers, unreachableBrokers, leaderless, failedDirs, shortOfInSync, lagging, deadControllers, laggingControllers, fullDisks,
 	hangingTransactions, idleGroups, singleReplicas, noSpareReplica, weakAcks, uncleanAllowed, evenControllers, orphanThrottles, strayLeaders,
+	lostRecords,
 }
 
 // Run examines a cluster and prints what it finds. The exit code is 2 when something is broken, 1 when something is at risk.

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/replication/logend"
+	"weir/internal/storage/salvage"
 	"weir/internal/tool/cli"
 )
 
@@ -34,6 +36,10 @@ func TestFindings(t *testing.T) {
 		found string // of all findings: severity, title
 	}{
 		{func(*Cluster) {}, ""},
+		{func(c *Cluster) {
+			c.Brokers[0].Truncated = salvage.NewReport([]salvage.Copy{{End: 5}})
+			c.Brokers[1].Truncated = salvage.NewReport([]salvage.Copy{{End: 5}, {End: 5, Committed: 1}})
+		}, "risk: committed records were lost: broker 2 had to truncate them\nadvice: broker 1 truncated records that the new leader did not have"},
 		{func(c *Cluster) { c.Throttles = throttles }, "risk: replication is throttled, although no reassignment goes on"},
 		{func(c *Cluster) { c.Throttles, c.Brokers[0].Dirs[0].Receiving = throttles, true }, ""},
 		{func(c *Cluster) { kill(c, 3, true); c.Quorum = Quorum{Lost: true} }, "broken: the controllers have no leader"},
@@ -127,15 +133,25 @@ func TestSafeToStopBeforeFencing(t *testing.T) {
 	}
 }
 
-// The command stands only with the replica that the controller will choose.
-func TestUncleanCandidate(t *testing.T) {
-	c := healthy()
-	kill(c, 1, true)
-	var out strings.Builder
-	(&reader{Cluster: c}).show(&cli.Env{Stdout: &out}, c.Topics[0].Partitions[0], []replica{{Broker: 2, Alive: true}, {Broker: 3, Alive: true}})
-	first, second, _ := strings.Cut(out.String(), "let broker 3 lead")
-	if !strings.Contains(first, "leader-election") || strings.Contains(second, "leader-election") || !strings.Contains(second, "stop broker 2") {
-		t.Error(out.String())
+func TestOnlyTheMostCompleteReplicaIsRecommended(t *testing.T) {
+	for want, ends := range map[int32]map[int32]logend.End{
+		2:  {2: {Epoch: 2, Offset: 5}, 3: {Epoch: 1, Offset: 9}},
+		3:  {2: {Epoch: -1}, 3: {Epoch: 1, Offset: 9}},
+		-1: {2: {Epoch: 1, Offset: 5}},
+	} {
+		c := healthy()
+		kill(c, 1, true)
+		p := &c.Topics[0].Partitions[0]
+		p.Ends = ends
+		var out strings.Builder
+		(&reader{Cluster: c}).show(&cli.Env{Stdout: &out}, *p, []replica{{Broker: 2, Alive: true}, {Broker: 3, Alive: true}})
+		for _, text := range []string{out.String(), fmt.Sprint(examine(c))} {
+			for id := int32(2); id <= 3; id++ {
+				if strings.Contains(text, fmt.Sprintf("let broker %d lead", id)) != (id == want) || strings.Contains(text, "stop broker 2") != (want == 3) {
+					t.Errorf("want broker %d recommended:\n%s", want, text)
+				}
+			}
+		}
 	}
 }
 

@@ -67,7 +67,7 @@ func deadBrokers(c *Cluster) []Finding {
 			why = append(why, "it was last seen at "+b.Seen.Format(time.DateTime))
 		}
 		f.Why = strings.Join(why, "; ")
-		f.Cures = append(f.Cures, Cure{What: fmt.Sprintf("start broker %d: nothing is lost, and everything comes back by itself", b.ID)})
+		f.Cures = append(f.Cures, Cure{What: fmt.Sprintf("start broker %d: what its disk holds comes back by itself", b.ID)})
 		f.Cures = append(f.Cures, c.cancel(moves)...)
 		f.Cures = append(f.Cures, c.electUnclean(offline)...)
 		f.Cures = append(f.Cures, c.acceptFewer(readOnly)...)

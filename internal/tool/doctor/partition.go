@@ -45,6 +45,9 @@ func RunPartition(ctx context.Context, e *cli.Env, o Options, name string) error
 	if err := r.eligible(ctx, topic); err != nil {
 		return err
 	}
+	if err := r.logEnds(ctx); err != nil {
+		e.Errorf("not examined: log ends: %v", err)
+	}
 	p, ok := r.partition(topic, id)
 	if !ok {
 		return cli.Failf("there is no partition %s", name)
@@ -95,6 +98,9 @@ func (r *reader) replicas(ctx context.Context, p Partition) []replica {
 		}
 		if b.Alive {
 			r.ends(ctx, p, &out[i])
+			if end, ok := p.Ends[id]; ok {
+				out[i].End, out[i].Epoch = end.Offset, end.Epoch
+			}
 			furthest = max(furthest, out[i].End)
 		}
 	}
@@ -172,18 +178,17 @@ func (r *reader) show(e *cli.Env, p Partition, replicas []replica) {
 		e.Println("start the controllers that are down: no leader can be elected without a quorum")
 		return
 	}
-	candidates := r.candidates(p)
+	best, compared := r.mostComplete(p)
 	for _, c := range replicas {
-		switch rank := slices.Index(candidates, c.Broker); {
+		switch {
 		case !c.Alive && c.Safe:
-			e.Printf("start broker %d: it leads at once, nothing is lost\n", c.Broker)
-		case !c.Alive && slices.Contains(p.LastELR, c.Broker):
-			e.Printf("start broker %d: it was the last that had everything; what its disk kept is back\n", c.Broker)
-		case rank > 0:
-			e.Printf("let broker %d lead: %s\n", c.Broker, loss(c))
-			e.Printf("  the election takes the first living replica: stop broker %s (ask weir safe-to-stop), then ask here again\n", cli.Join(candidates[:rank], " and "))
-		case rank == 0:
-			e.Printf("let broker %d lead: %s\n  $ %s\n", c.Broker, loss(c), r.electUnclean([]Partition{p})[0].Command)
+			e.Printf("start broker %d: it had every committed record, so nothing is lost if its disk is intact\n", c.Broker)
+		case !c.Alive:
+			e.Printf("start broker %d: it may hold records that the others lack\n", c.Broker)
+		case compared && c.Broker == best:
+			e.Printf("let broker %d lead: %s%s\n  $ %s\n", best, loss(c), r.apacheCaveat(p, best), r.electUnclean([]Partition{p})[0].Command)
+		case c.End < 0:
+			e.Printf("see the log of broker %d: it does not report how far its replica reaches\n", c.Broker)
 		}
 	}
 }

@@ -28,8 +28,11 @@ func leaderless(c *Cluster) []Finding {
 	}
 	return []Finding{{
 		Severity: Broken, Title: "no leader for " + some(offline),
-		Why:   count(len(offline), "partition") + " cannot be read or written: the brokers live, but the replicas that may lead are in a failed log directory, or may have lost records in a crash",
-		Cures: append([]Cure{{What: "if a log directory has failed, mend it and restart its broker"}}, c.electUnclean(offline)...),
+		Why: count(len(offline), "partition") + " cannot be read or written: the brokers live, but the replicas that may lead are in a failed log directory, or may have lost records in a crash",
+		Cures: append([]Cure{
+			{What: "if a log directory has failed, mend it and restart its broker"},
+			{What: "see the active controller's log: it must reach every replica to compare their logs"},
+		}, c.electUnclean(offline)...),
 	}}
 }
 

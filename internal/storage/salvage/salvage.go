@@ -1,0 +1,209 @@
+// Package salvage keeps copies of records that a follower is about to truncate, in case they were acknowledged.
+//
+// A copy is a folder TOPIC-PARTITION.ID-stray in the replica's log directory. Apache Kafka refuses to start on folders with other
+// names, and neither system serves a stray log. It holds segment files and a note, by which it differs from other stray logs.
+package salvage
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc64"
+	"io/fs"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"weir/internal/base/clock"
+	"weir/internal/base/rng"
+	"weir/internal/base/vfs"
+	"weir/internal/protocol/batch"
+	"weir/internal/storage"
+	"weir/internal/storage/segment"
+)
+
+const (
+	// Retention is how long a copy is kept.
+	Retention = 7 * 24 * time.Hour
+
+	noteFile  = ".weir-truncated"
+	fileBytes = 16 << 20 // of one file of a copy, which passes through memory
+)
+
+// Copy describes one truncation.
+type Copy struct {
+	Topic     string    `json:"topic"`
+	Partition int32     `json:"partition"`
+	From      int64     `json:"from"`      // the first offset removed
+	End       int64     `json:"end"`       // the log end before
+	KeptEnd   int64     `json:"keptEnd"`   // where the copy ends: below End when it did not fit
+	Committed int64     `json:"committed"` // how many records were below the replica's high watermark, which may have been stale
+	Bytes     int64     `json:"bytes"`
+	Time      time.Time `json:"time"`
+	Path      string    `json:"path"`
+}
+
+// Store holds the copies of one broker. It is safe for concurrent use.
+type Store struct {
+	FS     vfs.FS
+	Clock  clock.Clock
+	Logger *slog.Logger
+	Limit  int64 // bytes of records in each log directory
+
+	mu    sync.Mutex
+	byDir map[string][]Copy // read from disk on first use
+}
+
+// Keep durably copies the records of log from offset from on, as far as the limit and half of the free disk space allow. A full disk or
+// unreadable records shorten the copy, since the replica could otherwise never follow again. After an error the caller must not truncate.
+func (s *Store) Keep(log *storage.Log, topic string, partition int32, from int64) (Copy, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	dir, o := filepath.Dir(log.Dir()), log.Offsets()
+	from = max(from, o.LogStart)
+	c := Copy{Topic: topic, Partition: partition, From: from, End: o.LogEnd, KeptEnd: from, Time: s.Clock.Now()}
+	c.Committed = max(0, o.HighWatermark-from)
+	seed := crc64.Checksum(fmt.Append(nil, c, log.TopicID(), log.Epochs()), crc64.MakeTable(crc64.ISO))
+	c.Path = filepath.Join(dir, storage.RenamedDirName(topic, partition, storage.Stray, rng.New(seed)))
+	room, err := s.room(dir)
+	if err != nil {
+		return c, err
+	}
+	if err := s.write(&c, log, room); err != nil {
+		cleanup := s.FS.RemoveAll(c.Path)
+		if !noSpace(err) {
+			return c, errors.Join(err, cleanup)
+		}
+		s.Logger.Error("no disk space for a copy of truncated records", "dir", c.Path, "err", errors.Join(err, cleanup))
+		c.KeptEnd, c.Bytes = from, 0
+		return c, nil
+	}
+	s.byDir[dir] = append(s.byDir[dir], c)
+	return c, nil
+}
+
+func noSpace(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
+
+func (s *Store) room(dir string) (int64, error) {
+	if err := s.load(dir); err != nil {
+		return 0, err
+	}
+	room := s.Limit
+	for _, c := range s.byDir[dir] {
+		room -= c.Bytes
+	}
+	free, _, err := s.FS.Free(dir)
+	return min(room, int64(free/2)), err
+}
+
+func (s *Store) write(c *Copy, log *storage.Log, room int64) error {
+	if err := s.FS.MkdirAll(c.Path, 0o755); err != nil {
+		return err
+	}
+	for c.KeptEnd < c.End {
+		raw, base, next, err := readBatches(log, c.KeptEnd, min(room-c.Bytes, fileBytes))
+		if errors.As(err, new(*storage.CorruptError)) {
+			s.Logger.Error("damaged records cannot be copied before truncation", "dir", log.Dir(), "err", err)
+			break
+		}
+		if err != nil {
+			return err
+		}
+		if next <= c.KeptEnd || c.Bytes+int64(len(raw)) > room {
+			break
+		}
+		if err := vfs.WriteFileAtomic(s.FS, segment.Path(c.Path, base, segment.ExtLog, ""), raw); err != nil {
+			return err
+		}
+		c.KeptEnd, c.Bytes = next, c.Bytes+int64(len(raw))
+	}
+	note, err := json.Marshal(c)
+	if err != nil {
+		return err
+	}
+	if err := vfs.WriteFileAtomic(s.FS, filepath.Join(c.Path, noteFile), note); err != nil {
+		return err
+	}
+	return s.FS.SyncDir(filepath.Dir(c.Path))
+}
+
+// readBatches returns whole batches from offset from on, at least one, with their first offset and the one after their last.
+func readBatches(log *storage.Log, from, maxBytes int64) (raw []byte, base, next int64, err error) {
+	res, err := log.Read(from, int(maxBytes), log.LogEnd(), true)
+	for _, r := range res.Regions {
+		if err == nil {
+			raw, err = r.AppendTo(raw)
+		}
+		r.Release()
+	}
+	for whole := 0; ; {
+		e, _, incomplete := batch.NextEntry(raw[whole:])
+		if incomplete != nil {
+			return raw[:whole], res.FirstBatchOffset, next, err
+		}
+		whole, next = whole+e.Len(), e.LastOffset()+1
+	}
+}
+
+func (s *Store) load(dir string) error {
+	if _, loaded := s.byDir[dir]; loaded {
+		return nil
+	}
+	entries, err := s.FS.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	var copies []Copy
+	for _, e := range entries {
+		if _, _, kind, err := storage.ParseDirName(e.Name()); err != nil || kind != storage.Stray {
+			continue
+		}
+		var c Copy
+		path := filepath.Join(dir, e.Name())
+		note, err := vfs.ReadFile(s.FS, filepath.Join(path, noteFile))
+		if err == nil {
+			err = json.Unmarshal(note, &c)
+		}
+		if err == nil && !c.Time.IsZero() {
+			c.Path = path
+			copies = append(copies, c)
+		} else if !errors.Is(err, fs.ErrNotExist) {
+			s.Logger.Warn("unreadable note of truncated records; the folder stays until it is removed by hand", "dir", path, "err", err)
+		}
+	}
+	if s.byDir == nil {
+		s.byDir = map[string][]Copy{}
+	}
+	s.byDir[dir] = copies
+	return nil
+}
+
+// List returns the copies in a log directory, without those that an operator has removed.
+func (s *Store) List(dir string) ([]Copy, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err := s.load(dir); err != nil {
+		return nil, err
+	}
+	s.byDir[dir] = slices.DeleteFunc(s.byDir[dir], func(c Copy) bool {
+		_, err := s.FS.Stat(filepath.Join(c.Path, noteFile))
+		return errors.Is(err, fs.ErrNotExist)
+	})
+	return slices.Clone(s.byDir[dir]), nil
+}
+
+// Expire deletes the copies in a log directory that are older than Retention.
+func (s *Store) Expire(dir string) error {
+	copies, err := s.List(dir)
+	for _, c := range copies {
+		if s.Clock.Now().Sub(c.Time) > Retention {
+			s.Logger.Info("deleting an expired copy of truncated records", "dir", c.Path)
+			err = errors.Join(err, s.FS.RemoveAll(c.Path))
+		}
+	}
+	_, refresh := s.List(dir)
+	return errors.Join(err, refresh)
+}

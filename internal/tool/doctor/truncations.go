@@ -1,0 +1,77 @@
+package doctor
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/storage/salvage"
+	"weir/internal/tool/cli"
+	"weir/internal/tool/client"
+)
+
+// truncations reads what each broker has truncated. Apache Kafka does not know the key and returns nothing.
+func (r *reader) truncations(ctx context.Context) error {
+	for _, id := range r.living() {
+		req, x := kmsg.NewPtrDescribeConfigsRequest(), kmsg.NewDescribeConfigsRequestResource()
+		x.ResourceType, x.ResourceName, x.ConfigNames = brokerEntity, strconv.Itoa(int(id)), []string{salvage.ReportKey}
+		req.Resources = append(req.Resources, x)
+		resp, err := client.AskNode[*kmsg.DescribeConfigsResponse](ctx, r.Client, "describeConfigs", id, req)
+		if err != nil {
+			return err
+		}
+		for _, res := range resp.Resources {
+			err := client.Refused(res.ErrorCode, res.ErrorMessage)
+			for _, c := range res.Configs {
+				if err == nil && c.Name == salvage.ReportKey && c.Value != nil {
+					err = json.Unmarshal([]byte(*c.Value), &r.broker(id).Truncated)
+				}
+			}
+			if err != nil {
+				return fmt.Errorf("broker %d: %w", id, err)
+			}
+		}
+	}
+	return nil
+}
+
+// lostRecords reports what brokers had to truncate because a new leader lacked it.
+func lostRecords(c *Cluster) []Finding {
+	var out []Finding
+	for _, b := range c.Brokers {
+		copies := b.Truncated.Copies
+		if len(copies) == 0 {
+			continue
+		}
+		f := Finding{
+			Severity: Advice,
+			Title:    fmt.Sprintf("broker %d truncated records that the new leader did not have", b.ID),
+			Why:      "after an ordinary failover none of them was acknowledged with acks=all; after an unclean election some may have been",
+		}
+		if copies[0].Committed > 0 {
+			f.Severity, f.Title = Risk, fmt.Sprintf("committed records were lost: broker %d had to truncate them", b.ID)
+			f.Why = "a replica that lacked them became leader"
+		}
+		shown := copies[:min(len(copies), 3)]
+		for _, x := range shown {
+			f.Why += fmt.Sprintf("; %s-%d offsets %d to %d at %s", x.Topic, x.Partition, x.From, x.End-1, x.Time.Local().Format(time.DateTime))
+			if x.KeptEnd > x.From {
+				f.Cures = append(f.Cures, Cure{
+					What:    fmt.Sprintf("on broker %d, read the copy of %s-%d offsets %d to %d", b.ID, x.Topic, x.Partition, x.From, x.KeptEnd-1),
+					Command: fmt.Sprintf(`for f in %s/*.log; do weir dump-log --print-data-log --files "$f"; done`, cli.Quote(x.Path)),
+				})
+			}
+		}
+		if more := b.Truncated.Total - len(shown); more > 0 {
+			f.Why += fmt.Sprintf("; and %d more", more)
+		}
+		f.Cures = append(f.Cures, Cure{What: fmt.Sprintf("remove folders such as %s to clear this finding; they are deleted after %d days",
+			copies[0].Path, salvage.Retention/(24*time.Hour))})
+		out = append(out, f)
+	}
+	return out
+}
