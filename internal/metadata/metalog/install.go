@@ -130,7 +130,7 @@ func (l *Log) finishInstall() (bool, error) {
 	if err := l.o.FS.Rename(l.partPath(in.id), l.path(in.id)); err != nil {
 		return false, err
 	}
-	if err := l.o.FS.SyncDir(l.dir); err != nil {
+	if err := l.criticalFS().SyncDir(l.dir); err != nil {
 		return false, err
 	}
 	l.mu.Lock()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/vfs"
 	"weir/internal/metadata/kraft"
 	"weir/internal/protocol/records"
 )
@@ -69,6 +70,10 @@ func (l *Log) waitForSpace(err error) {
 }
 
 func (l *Log) noSpace(err error) {
+	if vfs.OutOfDescriptors(err) {
+		l.o.Logger.Error("no file descriptor for the metadata log; retrying", "dir", l.dir, "err", err)
+		return
+	}
 	l.o.Logger.Error("no space for the metadata log: nothing can be committed here until there is", "dir", l.dir, "err", err)
 }
 
@@ -112,7 +117,7 @@ func (l *Log) flush() (bool, error) {
 		return false, nil
 	}
 	switch err := l.store.Flush(end); {
-	case errors.Is(err, ErrNoSpace): // nothing is committed meanwhile
+	case noRoom(err): // nothing is committed meanwhile
 		l.waitForSpace(err)
 		return false, nil
 	case err != nil:
@@ -141,7 +146,10 @@ func (l *Log) deliver() (busy bool, err error) {
 			}
 			continue
 		}
-		if err := l.deliverRead(hw); err != nil {
+		if err := l.deliverRead(hw); errors.Is(err, errReadLater) {
+			l.waitForSpace(err)
+			return false, nil
+		} else if err != nil {
 			return busy, err
 		}
 	}
@@ -165,10 +173,15 @@ func (l *Log) takeFresh(hw int64) (Batch, bool) {
 	return b, true
 }
 
+var errReadLater = errors.New("reading committed records is postponed")
+
 // deliverRead reads on from the disk.
 func (l *Log) deliverRead(hw int64) error {
 	from := l.delivered
 	raw, err := l.read(from, hw)
+	if noRoom(err) {
+		return fmt.Errorf("%w: %w", errReadLater, err)
+	}
 	if err != nil {
 		return err
 	}
@@ -210,7 +223,7 @@ func (l *Log) tell(b Batch) error {
 }
 
 func (l *Log) deliverSnapshot(id kraft.Position) error {
-	head, err := readFile(l.o.FS, l.path(id), id.Offset-1, nil)
+	head, err := readFile(l.criticalFS(), l.path(id), id.Offset-1, nil)
 	if err != nil {
 		return err
 	}
@@ -225,7 +238,7 @@ func (l *Log) deliverSnapshot(id kraft.Position) error {
 func (l *Log) snapshotRecords(id kraft.Position) iter.Seq2[records.Versioned, error] {
 	return func(yield func(records.Versioned, error) bool) {
 		stopped := false
-		_, err := readFile(l.o.FS, l.path(id), id.Offset-1, func(r records.Versioned) bool {
+		_, err := readFile(l.criticalFS(), l.path(id), id.Offset-1, func(r records.Versioned) bool {
 			stopped = !yield(r, nil)
 			return !stopped
 		})
@@ -274,7 +287,7 @@ func (l *Log) clean() (bool, error) {
 	if err := l.retainSnapshots(now); err != nil {
 		return false, err
 	}
-	if err := l.store.Tick(now); err != nil && !errors.Is(err, ErrNoSpace) { // what is not flushed is at the next commit
+	if err := l.store.Tick(now); err != nil && !noRoom(err) { // what is not flushed is at the next commit
 		return false, err
 	}
 	return false, l.runDeletes(now)

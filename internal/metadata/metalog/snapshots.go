@@ -100,6 +100,10 @@ func (l *Log) expired(ids []kraft.Position, now time.Time) string {
 	lim := l.o.Limits
 	if lim.RetentionMs >= 0 {
 		head, err := readHead(l.o.FS, l.path(ids[0]))
+		if noRoom(err) { // says nothing about the file
+			l.noSpace(err)
+			return ""
+		}
 		if err != nil {
 			l.o.Logger.Warn("old metadata snapshot is unreadable; a newer one replaces it", "err", err)
 			return "it is unreadable"

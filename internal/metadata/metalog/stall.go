@@ -1,11 +1,11 @@
 package metalog
 
 import (
-	"errors"
-	"syscall"
 	"time"
 
+	"weir/internal/base/vfs"
 	"weir/internal/metadata/kraft"
+	"weir/internal/storage"
 )
 
 // stall is what a full disk keeps this replica from doing. Its epoch, its vote or
@@ -20,10 +20,14 @@ type stall struct {
 	events []kraft.Event // what came meanwhile, in order; no more than requests were under way
 }
 
-// noRoom tells whether an operation failed because the disk is full.
-func noRoom(err error) bool {
-	return errors.Is(err, ErrNoSpace) || errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
-}
+// noRoom reports whether an operation may be retried because it only lacked disk space or a file descriptor.
+func noRoom(err error) bool { return storage.Transient(err) }
+
+// Transient reports whether a failed Append wrote nothing and may be retried.
+func Transient(err error) bool { return noRoom(err) }
+
+// criticalFS waits for a file descriptor instead of failing, for steps that cannot be repeated later.
+func (l *Log) criticalFS() vfs.FS { return vfs.Retrying(l.o.FS, storage.AwaitDescriptor(l.o.Clock)) }
 
 // stallOn leaves off in the middle of r; mu is held.
 func (l *Log) stallOn(r kraft.Ready, err error) {

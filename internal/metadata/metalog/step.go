@@ -191,6 +191,11 @@ func (l *Log) reply(rep kraft.Reply) error {
 		return nil
 	}
 	res, err := l.store.Read(f.Offset, int(max(f.MaxBytes, 1)), l.store.LogEnd(), true)
+	if noRoom(err) { // the follower retries
+		l.noSpace(err)
+		l.answer(rep.Ref, nil, nil)
+		return nil
+	}
 	if err != nil {
 		return err
 	}
@@ -245,7 +250,7 @@ func (l *Log) appendFetched(raw []byte) error {
 	}
 	if good > 0 {
 		switch _, err := l.store.Append(raw[:good], storage.Append{LeaderEpoch: epoch, Origin: producer.OriginReplication, TxnVersion: -1}); {
-		case errors.Is(err, ErrNoSpace): // the core asks for nothing before it is told; see retryFetch
+		case noRoom(err): // the core asks for nothing before it is told; see retryFetch
 			l.retryAt = l.o.Clock.Now().Add(spaceInterval)
 			l.noSpace(err)
 			return nil
