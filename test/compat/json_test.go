@@ -51,7 +51,10 @@ func (s *session) jsonFields(binary string) (f facts) {
 	bootstrap := "--bootstrap-server=" + s.node.Addr
 	run(s.t, binary, "client-metrics", bootstrap, "--alter", "--name", "all", "--interval", "60000")
 	// A risky setting gives doctor something to report.
-	s.createTopic("risky", 1, map[string]*string{"unclean.leader.election.enable": new("true"), "leader.replication.throttled.replicas": new("*")})
+	s.createTopic("risky", 1, map[string]*string{
+		"unclean.leader.election.enable":        new("true"),
+		"leader.replication.throttled.replicas": new("*"),
+	})
 	placeholders := strings.NewReplacer("NODE", bootstrap, "PARTITIONS", file)
 	for _, command := range jsonCommands {
 		args := strings.Fields(command)

@@ -47,7 +47,8 @@ func (s *session) topicState() (f facts) {
 				starts[name][p].Offset, stable[name][p].Offset, ends[name][p].Offset, len(s.read(name, p, readCommitted)))
 			for _, r := range s.read(name, p, readUncommitted) {
 				f.addf("record %s-%d@%02d key=%s crc=%08x null=%t headers=%s time=%d codec=%d epoch=%d producer=%d", name, p, r.Offset, r.Key,
-					crc32.ChecksumIEEE(r.Value), r.Value == nil, r.Headers, r.Timestamp.UnixMilli(), r.Attrs.CompressionType(), r.LeaderEpoch, r.ProducerID)
+					crc32.ChecksumIEEE(r.Value), r.Value == nil, r.Headers, r.Timestamp.UnixMilli(), r.Attrs.CompressionType(),
+					r.LeaderEpoch, r.ProducerID)
 			}
 		}
 	}

@@ -189,6 +189,9 @@ func checkResourceName(res image.Resource) *Error {
 // alterKnown is alterResource for a resource that must be there.
 func (c *Core) alterKnown(s Step, res image.Resource, ops []configOp, dropped []string) ([]records.Versioned, *Error) {
 	recs, err := c.alterResource(s.Image, res, ops, dropped)
+	if err == nil && s.Direct {
+		err = refuseNewCordons(s.Image, recs)
+	}
 	if err == nil {
 		err = exists(s.Image, res, s.Quorum.Voters)
 	}

@@ -109,6 +109,7 @@ type Step struct {
 	Image      *image.Image // all that has been appended, committed or not
 	NextOffset int64        // the offset that the next record will get
 	Quorum     Quorum
+	Direct     bool // a client sent the request to the controller itself, so no broker has validated it
 }
 
 // Quorum is what the consensus core says of the controllers at a Step: no record of the metadata does.

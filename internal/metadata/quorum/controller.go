@@ -25,8 +25,8 @@ type step func(s controller.Step) controller.Result
 
 // local lets the controller of this node decide, which is active.
 // statemachine.ErrNotLeader says that it no longer is: the request may or may not
-// have taken effect.
-func (n *Node) local(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+// have taken effect. For direct, see controller.Step.
+func (n *Node) local(ctx context.Context, req kmsg.Request, direct bool) (kmsg.Response, error) {
 	if changesVoters(req) {
 		return n.changeVoters(ctx, req), nil
 	}
@@ -43,7 +43,10 @@ func (n *Node) local(ctx context.Context, req kmsg.Request) (kmsg.Response, erro
 	if err != nil {
 		return nil, err
 	}
-	res, err := n.machine.Do(ctx, kmsg.NameForKey(req.Key()), n.write(f))
+	res, err := n.machine.Do(ctx, kmsg.NameForKey(req.Key()), n.write(func(s controller.Step) controller.Result {
+		s.Direct = direct
+		return f(s)
+	}))
 	if err != nil {
 		return nil, err
 	}
@@ -72,7 +75,8 @@ func (h Here) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 		}
 		return nil, &NotControllerError{Leader: leader}
 	}
-	return h.n.local(ctx, req)
+	_, direct := originOf(ctx) // set for a client's own request, not for one inside an Envelope
+	return h.n.local(ctx, req, direct)
 }
 
 // route finds the core's method for a request.

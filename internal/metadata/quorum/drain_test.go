@@ -33,7 +33,8 @@ func withOnlyVoter(t *testing.T, test func(t *testing.T, w *netw, voter, observe
 			t.Fatal(err)
 		}
 		epoch := res.(*kmsg.BrokerRegistrationResponse).BrokerEpoch
-		if _, err := observer.Do(t.Context(), &kmsg.BrokerHeartbeatRequest{BrokerID: 4, BrokerEpoch: epoch, CurrentMetadataOffset: epoch}); err != nil {
+		unfence := &kmsg.BrokerHeartbeatRequest{BrokerID: 4, BrokerEpoch: epoch, CurrentMetadataOffset: epoch}
+		if _, err := observer.Do(t.Context(), unfence); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := voter.Do(t.Context(), registration(9)); err != nil {

@@ -121,7 +121,7 @@ func (n *Node) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) 
 		switch {
 		case leader == n.o.NodeID && n.machine != nil: // leads; active or soon so
 			if err = n.awaitActive(ctx); err == nil {
-				res, err = n.local(ctx, req)
+				res, err = n.local(ctx, req, false)
 			}
 		case leader == kraft.None:
 			err = &NotControllerError{Leader: kraft.None}
