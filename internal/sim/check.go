@@ -21,6 +21,7 @@ type checker struct {
 	offsets  offsets
 	void     bool // of what workers rely on, something committed may be lost: nothing is promised to them any more
 	meta     metaTruth
+	fork     *fork           // nil while there is one metadata history
 	leaders  map[int32]int32 // of the quorum, by epoch
 }
 
@@ -129,6 +130,9 @@ func (t *truth) end() int64 {
 
 // node looks at a node after it has been polled.
 func (c *checker) node(n *node) {
+	if c.fork != nil {
+		return
+	}
 	if l := n.log.Leader(); l.ID == n.id {
 		if old, ok := c.leaders[l.Epoch]; ok && old != n.id {
 			c.w.fail("two leaders of the metadata quorum in epoch %d: %d and %d", l.Epoch, old, n.id)

@@ -7,31 +7,37 @@
 //	              ones, stepped — on a memfs that can lose power, behind an errfs
 //	  network.go  connections: what is sent on one arrives in order or not at all; a
 //	              connection can be cut at any point, so an answer may be lost and its
-//	              request be asked again; pairs of nodes can be parted
-//	  serve.go    what a node does with a request
-//	  member.go   registration and heartbeats
+//	              request be asked again; links can be slow, or cut in either direction
+//	  serve.go    requests go to the real handlers of package api
+//	  member.go   the real registration, heartbeats and controlled shutdown
 //	  clients.go  producers, and consumers that read below the high watermark
 //	  worker.go   in some runs: applications that read, transform and write in transactions,
 //	              as members of a group (workergroup.go, workertxn.go)
-//	  coordinators.go  the brokers' side of that: the real coordinators and handlers
+//	  coordinators.go  the brokers' side of that: the real coordinators
 //	  tasks.go    who waits, and goes on when it may
-//	  faults.go   crashes, power cuts, partings, pauses, failing disks
+//	  faults.go   crashes, power cuts, network faults, pauses, failing disks, wall clock steps
+//	  disks.go    power cuts of the whole cluster, wiped and rolled-back disks
+//	  deletions.go  DeleteRecords at any offset
+//	  stall.go    coordinators deposed in the middle of a step
 //	  check.go    what must hold after every step; meta.go: of the metadata log;
 //	              outcomes.go: of transactions and committed offsets
+//	  elections.go  no election destroys committed records that a live replica holds
+//	  history.go  a node that meets another metadata history stops
+//	  progress.go every ISR becomes full under load; a standing fault changes it only a few times
 //
 // # What stands in for the product
 //
-// Three things are this package's own, because theirs block a goroutine each: the answering
-// of Fetch and Produce (package api; here without sessions, the reads and appends of
-// package partition are the same), registration and heartbeats (package lifecycle; the
-// requests and the controller's side are the same), and the connections (packages peer
-// and network). What workers ask of their coordinators, and what they write, is handled by
-// the real code, which waits through package clock: here a wait ends the step of a task.
+// The connections (packages peer and network) and the wiring of package broker are this
+// package's own. Handlers and the lifecycle wait through package clock: here a wait ends
+// the step of a task. Voters are static, a node has one log directory, and a replaced disk
+// keeps its directory id. A voter loses its metadata only while no other fault is active.
 //
 // # Running
 //
-//	go test ./internal/sim                          fixed seeds and a few fresh ones
-//	make sim                                        2,000 seeds and how often what happened
-//	go test ./internal/sim -run TestSeed -seed 77 -v   one seed again, with its log
-//	make sim-mutations                              plants the bugs of mutations.txt and finds them
+//	go test ./internal/sim                                        100 fixed seeds
+//	go test ./internal/sim -v -run 'TestSeeds$' -from 1 -seeds 500  a range; lists all seeds that fail
+//	go test ./internal/sim -v -run 'TestSeeds$' -only Damage:true   the seeds with such settings
+//	go test ./internal/sim -v -run 'TestSeed$' -seed 77           one seed, with its log
+//	make sim                                                      2,000 seeds and how often what happened
+//	make sim-mutations                                            plants the bugs of mutations.txt and finds them
 package sim

@@ -405,12 +405,7 @@ func (w *World) well() bool {
 
 // finish compares all of every log once the cluster is well.
 func (w *World) finish() {
-	w.run(w.clock.Now().Add(recoveryTimeout), w.well)
-	if w.err != nil {
-		return
-	}
-	if !w.well() {
-		w.fail("the cluster has not recovered %v after the last fault: %s", recoveryTimeout, w.illness())
+	if !w.await(w.well, "the cluster has not recovered") {
 		return
 	}
 	if w.set.Workers {

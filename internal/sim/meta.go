@@ -49,6 +49,9 @@ type metaCheck struct {
 // Committed compares a batch with what others were told.
 func (m *metaCheck) Committed(b metalog.Batch) error {
 	c := m.n.w.check
+	if c.fork != nil {
+		return nil
+	}
 	if b.Base != m.next {
 		m.n.w.fail("node %d: the metadata log told offset %d after %d", m.n.id, b.Base, m.next-1)
 	}
@@ -132,6 +135,10 @@ type watcher struct{ n *node }
 // made and from whatever snapshot.
 func (x watcher) Apply(img *image.Image, d *image.Delta) {
 	n, c := x.n, x.n.w.check
+	if c.fork != nil {
+		c.fork.checkImage(n, img)
+		return
+	}
 	at := img.Provenance.Offset
 	if truth := c.meta.images[at]; truth == nil {
 		n.w.fail("node %d has an image of offset %d, which is within a transaction or not committed", n.id, at)

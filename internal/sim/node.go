@@ -266,9 +266,14 @@ func (n *node) poll() {
 	n.wakeAt(next)
 }
 
-// die is a process that stops because its disk fails.
+// die is a process that stops because its disk fails, or because it has met another metadata history.
 func (n *node) die(err error) {
 	w := n.w
+	if w.check.fork.explains(err) {
+		n.logger.Info("- stops", "err", err)
+		n.kill(false)
+		return
+	}
 	if !n.faulty {
 		w.fail("node %d stops: %v", n.id, err)
 		return

@@ -43,10 +43,7 @@ func (w *World) endure() {
 
 // awaitFullISRs requires every ISR to become full while the producers keep writing.
 func (w *World) awaitFullISRs() {
-	w.run(w.clock.Now().Add(recoveryTimeout), w.fullISRs)
-	if w.err == nil && !w.fullISRs() {
-		w.fail("not every ISR is full after %v of load without faults: %s", recoveryTimeout, w.illness())
-	}
+	w.await(w.fullISRs, "not every ISR is full under load")
 }
 
 func (w *World) fullISRs() bool {

@@ -13,7 +13,6 @@ import (
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/kraft"
-	"weir/internal/network"
 	"weir/internal/protocol/wire"
 	"weir/internal/replication/partition"
 )
@@ -132,7 +131,7 @@ func (n *node) handle(req kmsg.Request) kmsg.Response {
 	case *kmsg.ConsumerGroupHeartbeatRequest:
 		return n.coordinators.groups.ConsumerHeartbeat(ctx, q, from)
 	}
-	res := n.handlers[kmsg.Key(req.Key())].Handle(ctx, &api.Call{Conn: &network.Conn{}}, req)
+	res := n.handlers[kmsg.Key(req.Key())].Handle(ctx, &api.Call{Conn: &n.w.conn}, req)
 	if p, ok := res.(wire.Pending); ok {
 		clock.Select(ctx, n.clock, p.Done, nil, nil)
 		res = p.Finish()

@@ -152,6 +152,7 @@ type Counters struct {
 	Deposed        int
 	Standing       int
 	Lossless       int
+	Forks          int
 	Incremental    int
 }
 
@@ -175,6 +176,7 @@ func (c *Counters) counts() []named {
 		{"coordinators deposed within a step", &c.Deposed},
 		{"standing faults", &c.Standing},
 		{"unclean recoveries that lost nothing", &c.Lossless},
+		{"second metadata histories", &c.Forks},
 		{"incremental fetches", &c.Incremental},
 	}
 }

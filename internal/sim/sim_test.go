@@ -5,6 +5,7 @@ import (
 	"flag"
 	"log/slog"
 	"os"
+	"regexp"
 	"runtime"
 	"runtime/debug"
 	"slices"
@@ -24,9 +25,11 @@ var (
 	seedFlag  = flag.Uint64("seed", 0, "the seed that TestSeed runs")
 	seedsFlag = flag.Int("seeds", 0, "how many seeds TestSeeds runs, from -from on; 0: WEIR_SEEDS, or a few")
 	stopFlag  = flag.Bool("stop", false, "TestSeeds ends at the first seed that fails")
-	onlyFlag  = flag.Bool("workers", false, "TestSeeds leaves out the seeds without workers")
+	onlyFlag  = flag.String("only", "", "TestSeeds runs only seeds whose settings match this pattern, such as Workers:true")
 	fromFlag  = flag.Uint64("from", 1, "the first seed of TestSeeds")
 )
+
+const defaultSeeds = 100
 
 // TestSeed runs one seed with its log.
 func TestSeed(t *testing.T) {
@@ -40,9 +43,9 @@ func TestSeed(t *testing.T) {
 	}
 }
 
-// TestSeeds runs a few dozen fixed seeds, or as many as it is told; a long run writes what happened.
+// TestSeeds runs fixed seeds, or as many as it is told; a long run writes what happened.
 func TestSeeds(t *testing.T) {
-	n := 60
+	n := defaultSeeds
 	if s := os.Getenv("WEIR_SEEDS"); s != "" {
 		var err error
 		if n, err = strconv.Atoi(s); err != nil {
@@ -53,16 +56,25 @@ func TestSeeds(t *testing.T) {
 		n = *seedsFlag
 	}
 	var seeds []uint64
+	only := regexp.MustCompile(*onlyFlag)
 	for i := range n {
-		if seed := *fromFlag + uint64(i); !*onlyFlag || draw(rng.New(seed)).Workers {
+		if seed := *fromFlag + uint64(i); only.MatchString(draw(rng.New(seed)).String()) {
 			seeds = append(seeds, seed)
 		}
+	}
+	if len(seeds) == 0 {
+		t.Fatalf("no seed matches %q", *onlyFlag)
 	}
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // worlds are small, and thrown away
 	began, before := time.Now(), processorTime(t)
 	total := runSeeds(t, seeds)
 	each := ((processorTime(t) - before) / time.Duration(len(seeds))).Round(10 * time.Microsecond)
 	t.Logf("%d seeds, each %v of a processor\n%s", len(seeds), each, total)
+	for _, x := range total.counts() {
+		if *x.n == 0 && x.n != &total.Void && *seedsFlag == 0 && *onlyFlag == "" && n >= defaultSeeds {
+			t.Errorf("no seed had any %s: the simulation has lost that case", x.name)
+		}
+	}
 	if len(seeds) >= 2000 && !t.Failed() {
 		testnode.WriteResult(t, "sim", time.Since(began), map[string]any{"seeds": len(seeds), "cpu_ms_each": float64(each.Microseconds()) / 1000, "happened": byName(total)})
 	}

@@ -12,6 +12,7 @@ import (
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/quorum"
+	"weir/internal/network"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/wire"
 	"weir/internal/storage/segment"
@@ -30,6 +31,7 @@ type World struct {
 	buffers *segment.Buffers
 	batches *batch.Pool
 	frame   wire.Gather
+	conn    network.Conn // stands for every connection
 
 	queue   events
 	seq     uint64
@@ -61,23 +63,23 @@ type World struct {
 // event is something that happens at a time; events of one time in the order in which
 // they were planned.
 type event struct {
-	at  time.Time
+	at  time.Duration // since begin
 	seq uint64
 	run func()
 }
 
-type events []event
+type events []*event
 
 func (q events) Len() int { return len(q) }
 func (q events) Less(i, j int) bool {
-	return q[i].at.Before(q[j].at) || q[i].at.Equal(q[j].at) && q[i].seq < q[j].seq
+	return q[i].at < q[j].at || q[i].at == q[j].at && q[i].seq < q[j].seq
 }
 func (q events) Swap(i, j int) { q[i], q[j] = q[j], q[i] }
-func (q *events) Push(x any)   { *q = append(*q, x.(event)) }
+func (q *events) Push(x any)   { *q = append(*q, x.(*event)) }
 func (q *events) Pop() any {
 	old := *q
 	e := old[len(old)-1]
-	old[len(old)-1] = event{}
+	old[len(old)-1] = nil
 	*q = old[:len(old)-1]
 	return e
 }
@@ -90,7 +92,7 @@ func (w *World) after(d time.Duration, f func()) { w.at(w.clock.Now().Add(max(d,
 
 func (w *World) at(t time.Time, f func()) {
 	w.seq++
-	heap.Push(&w.queue, event{at: t, seq: w.seq, run: f})
+	heap.Push(&w.queue, &event{at: t.Sub(begin), seq: w.seq, run: f})
 }
 
 // between is a random duration of low to high milliseconds.
@@ -115,11 +117,11 @@ func (w *World) must(err error) {
 // run lets time pass until end, or until something is wrong.
 func (w *World) run(end time.Time, done func() bool) {
 	for len(w.queue) > 0 && w.err == nil {
-		if w.queue[0].at.After(end) || done != nil && done() {
+		if w.queue[0].at > end.Sub(begin) || done != nil && done() {
 			break
 		}
-		e := heap.Pop(&w.queue).(event)
-		if d := e.at.Sub(w.clock.Now()); d > 0 {
+		e := heap.Pop(&w.queue).(*event)
+		if d := e.at - w.clock.Now().Sub(begin); d > 0 {
 			w.clock.Advance(d)
 		}
 		e.run()
@@ -128,6 +130,15 @@ func (w *World) run(end time.Time, done func() bool) {
 	if d := end.Sub(w.clock.Now()); d > 0 && w.err == nil && done == nil {
 		w.clock.Advance(d)
 	}
+}
+
+// await runs until done. If that takes too long, the run fails with the complaint. It reports whether all is well.
+func (w *World) await(done func() bool, complaint string) bool {
+	w.run(w.clock.Now().Add(recoveryTimeout), done)
+	if w.err == nil && !done() {
+		w.fail("%s after %v without faults: %s", complaint, recoveryTimeout, w.illness())
+	}
+	return w.err == nil
 }
 
 // settle polls every node that something happened to.
@@ -233,6 +244,8 @@ func (w *World) live() {
 		w.deleteWhileIdle()
 	case endNewVoter:
 		w.replaceVoter()
+	case endFork:
+		w.forkHistory()
 	}
 }
 
