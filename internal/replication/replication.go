@@ -229,7 +229,7 @@ func (m *Manager) list() []*partition.Replica {
 			out = append(out, e.replica)
 		}
 	}
-	return out
+	return m.ordered(out)
 }
 
 // Counts is a summary for metrics.

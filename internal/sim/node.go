@@ -147,6 +147,9 @@ func (n *node) open() (err error) {
 	if err := n.dirs.Load(context.Background()); err != nil {
 		return err
 	}
+	if !n.dirs.Complete() {
+		previous = -1
+	}
 	if f := n.dirs.Failures(); len(f) > 0 {
 		return fmt.Errorf("%s: %w", f[0].Path, f[0].Err)
 	}

@@ -251,7 +251,7 @@ func (h *snapshotHead) read(b batch.Batch, at int64, header, footer *bool) error
 // yielded is valid until the next.
 func batches(f vfs.File) iter.Seq2[batch.Batch, error] {
 	return func(yield func(batch.Batch, error) bool) {
-		buf := make([]byte, 0, 64<<10)
+		var buf []byte
 		var at int64 // of the end of buf
 		for {
 			b, rest, err := batch.Next(buf)
@@ -269,7 +269,7 @@ func batches(f vfs.File) iter.Seq2[batch.Batch, error] {
 				yield(nil, err)
 				return
 			}
-			more := append(make([]byte, 0, max(2*len(buf), 64<<10)), buf...)
+			more := append(make([]byte, 0, max(2*len(buf), int(min(at+4<<10, 64<<10)))), buf...) // small files need little
 			n, err := f.ReadAt(more[len(more):cap(more)], at)
 			more = more[:len(more)+n]
 			at += int64(n)
