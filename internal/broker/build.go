@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/internal/api"
+	"weir/internal/base/clock"
 	"weir/internal/base/loggers"
 	"weir/internal/base/rng"
 	"weir/internal/config"
@@ -88,7 +89,7 @@ func (b *Broker) dirOffline(d *dirs.Dir, logs []*storage.Log, err error) {
 	}
 }
 
-func ms(n int64) time.Duration { return time.Duration(n) * time.Millisecond }
+func ms(n int64) time.Duration { return clock.Duration(n, time.Millisecond) }
 
 // openReplicas makes the replica manager follow the image.
 func (b *Broker) openReplicas() {
