@@ -182,6 +182,7 @@ func (m *Manager) placeAll(img *image.Image, list []placement) {
 			m.drop(p.key(), "the partition moved to other brokers")
 			continue
 		}
+		m.setAsideIncomplete(p)
 		m.mu.RLock()
 		e := m.replicas[p.key()]
 		m.mu.RUnlock()
@@ -295,7 +296,9 @@ func (m *Manager) open(img *image.Image, p *placement, c *config.Topic) (*partit
 		return nil, err
 	}
 	log.SetConfig(c)
-	log.ConfirmLocal()
+	if !log.LostOldestSegments() { // otherwise setAsideIncomplete decides
+		log.ConfirmLocal()
+	}
 	if known != dir.ID || errors.Is(m.offlineCause(k), errTiered) { // an assignment to LOST may still be in flight
 		m.assign(k, dir.ID)
 	}

@@ -2,6 +2,7 @@ package replication
 
 import (
 	"errors"
+	"io/fs"
 	"slices"
 	"strings"
 	"syscall"
@@ -18,7 +19,6 @@ import (
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
 	"weir/internal/storage/producer"
-	"weir/internal/storage/segment"
 )
 
 func (e *env) noError(errs ...error) {
@@ -94,7 +94,7 @@ func TestRemovedSegmentFailsOnlyItsReplica(t *testing.T) {
 	e.replay(topic("a", t1), part(t1, 0, 1, 0, dirA, 1, 2), topic("b", t2), part(t2, 0, 1, 0, dirA, 1))
 	r := e.get(t1, 0)
 	e.produce(r, "x")
-	e.noError(r.Log().Roll(), r.Log().CloseIdle(), segment.Remove(e.fs, "/a/a-0", 0, ""))
+	e.noError(r.Log().Roll(), r.Log().CloseIdle(), e.fs.RemoveAll("/a/a-0/00000000000000000000.log"))
 	_, err := r.Read(partition.ReadRequest{MaxBytes: 100, Isolation: partition.ReadLogEnd, LastFetchedEpoch: partition.None})
 	if err == nil || !strings.Contains(err.Error(), "00000000000000000000.log") {
 		t.Errorf("read: %v", err)
@@ -180,5 +180,49 @@ func TestFollowerDoesNotTruncateToAnUnknownOffset(t *testing.T) {
 	add()
 	if _, _, err := r.TruncateToLeader(0, storage.EpochEnd{EndOffset: -1}); err == nil || r.Log().LogEnd() == 0 {
 		t.Errorf("without the leader's end offset: log end %d, %v", r.Log().LogEnd(), err)
+	}
+}
+
+// As leader it would advertise its higher log start, and the complete replicas would delete their oldest segments too.
+func TestReplicaWithoutItsOldestSegmentIsFetchedAgain(t *testing.T) {
+	for name, c := range map[string]struct {
+		removed bool
+		leaders []int32
+		wantEnd int64
+	}{
+		"another broker leads":       {true, []int32{2}, 0},
+		"another broker leads later": {true, []int32{-1, 2}, 0},
+		"the only copy":              {true, []int32{1}, 2},
+		"deleted by retention":       {false, []int32{2}, 2},
+	} {
+		e := newEnv(t)
+		e.replay(topic("a", t1), part(t1, 0, 1, 0, dirA, 1))
+		r := e.get(t1, 0)
+		e.produce(r, "x")
+		if e.noError(r.Log().Roll()); !c.removed {
+			e.Retain(start.Add(aYear))
+		}
+		e.produce(r, "y")
+		e.noError(e.dirs.Close(9), e.fs.RemoveAll("/a/a-0/00000000000000000000.log"))
+		e.noError(e.fs.Remove("/a/log-start-offset-checkpoint")) // Kafka lists no log that starts at its first segment
+		e.img = registered(e.epoch)
+		e.open()
+		e.o.Stepped = true
+		if e.dirs.Complete() == c.removed {
+			t.Errorf("%s: the directory counts as complete: %t", name, c.removed)
+		}
+		first := []records.Metadata{topic("a", t1)}
+		for i, leader := range c.leaders {
+			p := part(t1, 0, leader, int32(i+1), dirA, 1, 2).(*records.PartitionRecord)
+			p.ISR = slices.DeleteFunc([]int32{1, 2}, func(id int32) bool { return id != leader })
+			e.replay(append(first, p)...)
+			first = nil
+		}
+		list, err := e.fs.ReadDir("/a")
+		e.noError(err)
+		stray := slices.ContainsFunc(list, func(d fs.DirEntry) bool { return strings.HasSuffix(d.Name(), "-stray") })
+		if end := e.get(t1, 0).Log().LogEnd(); end != c.wantEnd || stray != (c.wantEnd == 0) {
+			t.Errorf("%s: log end %d, old log set aside: %t", name, end, stray)
+		}
 	}
 }

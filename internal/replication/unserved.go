@@ -10,6 +10,7 @@ import (
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
 )
 
 // Replicas that are offline although their log directory works. Assigning one to the LOST directory (KIP-858) makes the
@@ -79,6 +80,31 @@ func (m *Manager) withdraw(r *partition.Replica, err error) {
 	p := m.image.Load().Partition(image.PartitionID{Topic: r.TopicID(), Partition: r.ID()})
 	if p != nil && slices.ContainsFunc(p.ISR, func(id int32) bool { return id != m.o.NodeID }) {
 		m.assign(key{r.TopicID(), r.ID()}, uuid.DirLost)
+	}
+}
+
+// setAsideIncomplete keeps a log that lost its oldest segments as a stray, so that the partition is fetched again. If that
+// log led later, the other replicas would follow its log start and delete their copies. It acts only while another broker
+// leads and the controller does not count on this replica.
+func (m *Manager) setAsideIncomplete(p *placement) {
+	name, self := checkpoint.TopicPartition{Topic: p.topic.Name, Partition: p.id}, m.o.NodeID
+	log, _ := m.o.Dirs.Log(name)
+	if log == nil || !log.LostOldestSegments() || tiered(m.image.Load(), name.Topic) {
+		return
+	}
+	if p.part.Leader == self {
+		log.ConfirmLocal()
+		return
+	}
+	if p.part.Leader == partition.None || slices.Contains(p.part.ISR, self) || slices.Contains(p.part.ELR, self) {
+		return
+	}
+	if r, err := m.Replica(p.topic.ID, p.id); err == nil {
+		m.fail(r, errors.New("its oldest segments are missing"))
+	}
+	m.o.Logger.Warn("setting aside a log that lost its oldest segments; fetching it again", "dir", log.Dir(), "leader", p.part.Leader)
+	if err := errors.Join(m.o.Dirs.MarkStray(name, true), m.o.Dirs.MarkStray(name, false)); err != nil {
+		m.offline(p.key(), name.Topic, fmt.Errorf("%w; %w", err, errWithdrawn))
 	}
 }
 

@@ -8,6 +8,7 @@ package storage
 type inferredStart struct {
 	offset       int64
 	checkpointed int64
+	lost         bool // see LostOldestSegments
 }
 
 // StoredLogStart returns the offset that belongs in the log start checkpoint.
@@ -17,6 +18,13 @@ func (l *Log) StoredLogStart() int64 {
 		return i.checkpointed
 	}
 	return start
+}
+
+// LostOldestSegments reports whether the log begins later than both its checkpoint and its leader epochs said at a clean
+// shutdown. Unless the topic is tiered, its oldest files were removed from outside. ConfirmLocal accepts the loss.
+func (l *Log) LostOldestSegments() bool {
+	i := l.inferred.Load()
+	return i != nil && i.lost && i.offset == l.LogStart()
 }
 
 // ConfirmLocal records that the topic does not use tiered storage; see Options.MaybeTiered.

@@ -350,7 +350,8 @@ func (ld *loader) finish(end int64, rebuildEpochs bool) error {
 	}
 	l.epochs.TruncateFromEnd(end)
 	if ld.o.MaybeTiered && v.logStart > ld.o.LogStart {
-		l.inferred.Store(&inferredStart{offset: v.logStart, checkpointed: ld.o.LogStart})
+		_, hadEarlier := l.epochs.At(v.logStart - 1)
+		l.inferred.Store(&inferredStart{offset: v.logStart, checkpointed: ld.o.LogStart, lost: hadEarlier && ld.o.HadCleanShutdown})
 	} else {
 		l.epochs.TruncateFromStart(v.logStart)
 	}

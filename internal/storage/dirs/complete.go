@@ -32,6 +32,10 @@ func (l *loading) matchesCheckpoint() bool {
 		was, now := max(point, l.highs[p]), int64(0)
 		if log, _ := s.Log(p); log != nil {
 			now = log.LogEnd()
+			if log.LostOldestSegments() {
+				s.log.Error("log has lost its oldest segments"+consequence, "dir", log.Dir(), "start", log.LogStart())
+				matches = false
+			}
 		}
 		if now < was {
 			s.log.Warn("log has lost records since the clean shutdown"+consequence, "partition", p.String(), "dir", l.dir.Path, "was", was, "now", now)
