@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -74,7 +73,7 @@ func TestMutationsFit(t *testing.T) {
 		t.Errorf("only %d mutations", len(list))
 	}
 	for _, m := range list {
-		m.plant(t)
+		t.Run(m.name, func(t *testing.T) { m.plant(t) })
 	}
 }
 
@@ -114,7 +113,8 @@ func (m mutation) hunt(t *testing.T) {
 		t.Fatal(err)
 	}
 	bin := filepath.Join(dir, "sim.test")
-	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-overlay", filepath.Join(dir, "overlay.json"), "-o", bin, ".")
+	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-ldflags=-w",
+		"-overlay", filepath.Join(dir, "overlay.json"), "-o", bin, ".")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
@@ -130,6 +130,6 @@ func (m mutation) hunt(t *testing.T) {
 	case found != nil:
 		t.Logf("found by seed %s: %.200s", found[1], found[2])
 	default:
-		t.Log(fmt.Sprintf("found: %.300s", out))
+		t.Errorf("failed, but not by a seed's check: %.2000s", out)
 	}
 }
