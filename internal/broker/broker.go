@@ -117,6 +117,7 @@ func (b *Broker) start(ctx context.Context) error {
 	if err := b.openQuorum(); err != nil {
 		return err
 	}
+	b.quorum.Subscribe(&unenforced{logger: b.logger})
 	if err := b.openRoles(); err != nil {
 		return err
 	}
@@ -139,6 +140,9 @@ func (b *Broker) start(ctx context.Context) error {
 			return context.Cause(ctx)
 		}
 		// The registration told the controller that we have caught up: the image holds every topic there is.
+		if err := b.checkStoredPlugins(b.quorum.Images().Image()); err != nil {
+			return err
+		}
 		b.unserved()
 		b.fragile()
 	}

@@ -51,7 +51,7 @@ func consumerConfig(s *config.Static) consumer.Config {
 	policy := strings.ToLower(s.String("group.consumer.migration.policy"))
 	return consumer.Config{
 		MaxSize: int(s.Int("group.consumer.max.size")), ClassicMaxSize: int(s.Int("group.max.size")),
-		Assignors: s.List("group.consumer.assignors"), RegexRefresh: ms(int64(s.Int("group.consumer.regex.refresh.interval.ms"))),
+		Assignors: s.ConsumerAssignors(), RegexRefresh: ms(int64(s.Int("group.consumer.regex.refresh.interval.ms"))),
 		Upgrade: policy == "bidirectional" || policy == "upgrade", Downgrade: policy == "bidirectional" || policy == "downgrade",
 	}
 }

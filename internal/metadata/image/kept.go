@@ -74,6 +74,9 @@ func (k *kept) write(from, to keptKind, sink recordSink) bool {
 // own packages read them.
 func (i *Image) Kept(yield func(records.Versioned) bool) { i.kept.write(keptQuota, keptUnknown, yield) }
 
+// KeptChanged reports whether the records that Kept yields may have changed.
+func (d *Delta) KeptChanged() bool { return d.changed.kept }
+
 func aclKey(id uuid.UUID) keptKey   { return keptKey{kind: keptACL, name: string(id[:])} }
 func tokenKey(token string) keptKey { return keptKey{kind: keptToken, name: token} }
 func scramKey(mechanism int8, user string) keptKey {
