@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/escape"
 	"weir/internal/base/loggers"
 	"weir/internal/broker"
 	"weir/internal/config"
@@ -140,7 +141,7 @@ func newLoggers(level, format string) (*loggers.Set, error) {
 	case "text":
 		return loggers.New(slog.NewTextHandler(os.Stderr, o), l), nil
 	case "json":
-		return loggers.New(slog.NewJSONHandler(os.Stderr, o), l), nil
+		return loggers.New(slog.NewJSONHandler(escape.JSONWriter{To: os.Stderr}, o), l), nil
 	}
 	return nil, fmt.Errorf("--log-format %q: use text or json", format)
 }

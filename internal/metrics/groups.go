@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/internal/base/escape"
 )
 
 // Groups is what a group coordinator knows (Kafka's GroupMetadataManager and group-coordinator-metrics).
@@ -103,8 +105,8 @@ func (e emitter) waiting(all []WaitingRebalance) {
 	for i, w := range all {
 		members, oldest = members+w.Members, max(oldest, w.For)
 		if i < namedGroups && w.For >= namedAfter {
-			e.gauge(rebalances+"_waiting_members", int64(w.Members), w.Group)
-			seconds(rebalances+"_waiting_seconds", w.For, w.Group)
+			e.gauge(rebalances+"_waiting_members", int64(w.Members), escape.Name(w.Group))
+			seconds(rebalances+"_waiting_seconds", w.For, escape.Name(w.Group))
 		}
 	}
 	e.gauge(rebalances+"s_waiting", int64(len(all)))

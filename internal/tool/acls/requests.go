@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/escape"
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
 )
@@ -131,24 +132,24 @@ func add(ctx context.Context, e *cli.Env, c *client.Client, rules []resourceACL)
 	return nil
 }
 
-func lines(entries []entry) string {
+func lines(entries []entry) escape.Lines {
 	var b strings.Builder
 	for _, a := range entries {
-		fmt.Fprintf(&b, "\t%s\n", a)
+		b.WriteString(escape.Sprintf("\t%s\n", a))
 	}
-	return b.String()
+	return escape.Lines(b.String())
 }
 
 // remove asks before it deletes, unless it is told not to.
 func remove(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, rules []resourceACL) error {
 	answers := bufio.NewScanner(e.Stdin)
 	for _, r := range rules {
-		question := fmt.Sprintf("Are you sure you want to delete all ACLs for resource filter `%s`? (y/n)", r.resource)
+		question := escape.Sprintf("Are you sure you want to delete all ACLs for resource filter `%s`? (y/n)", r.resource)
 		if r.entries != nil {
-			question = fmt.Sprintf("Are you sure you want to remove ACLs: \n %s from resource filter `%s`? (y/n)", lines(r.entries), r.resource)
+			question = escape.Sprintf("Are you sure you want to remove ACLs: \n %s from resource filter `%s`? (y/n)", lines(r.entries), r.resource)
 		}
 		if !g.Has("force") {
-			e.Noticef("%s\n", question)
+			e.Noticef("%s\n", escape.Lines(question))
 			yes, err := confirmed(ctx, answers)
 			if err != nil {
 				return err

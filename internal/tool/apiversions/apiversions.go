@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/escape"
 	"weir/internal/protocol/wire"
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
@@ -67,7 +68,8 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 			if b.Rack != nil {
 				rack = *b.Rack
 			}
-			e.Printf("%s:%d (id: %d rack: %s isFenced: %t) -> (\n%s\n)\n", b.Host, b.Port, b.NodeID, rack, b.IsFenced, strings.Join(lines, ",\n"))
+			e.Printf("%s:%d (id: %d rack: %s isFenced: %t) -> (\n%s\n)\n", b.Host, b.Port, b.NodeID, rack, b.IsFenced,
+				escape.Lines(strings.Join(lines, ",\n")))
 		}
 	}
 	if g.Output != "" {

@@ -14,6 +14,8 @@ import (
 	"sync"
 
 	"golang.org/x/sys/unix"
+
+	"weir/internal/base/escape"
 )
 
 // Command is one tool.
@@ -72,11 +74,14 @@ func isTerminal(f *os.File) bool {
 // ClientID is how a tool calls itself towards brokers.
 func (e *Env) ClientID() string { return strings.ReplaceAll(e.Name, " ", "-") }
 
-// Printf prints a result.
-func (e *Env) Printf(format string, args ...any) { fmt.Fprintf(e.Stdout, format, args...) }
+// Printf prints a result. Like the methods below it escapes its arguments, which may be clients' text;
+// pass escape.Lines to keep a layout, and write record data to Stdout.
+func (e *Env) Printf(format string, args ...any) {
+	fmt.Fprint(e.Stdout, escape.Sprintf(format, args...))
+}
 
 // Println prints a line of the result.
-func (e *Env) Println(args ...any) { fmt.Fprintln(e.Stdout, args...) }
+func (e *Env) Println(args ...any) { fmt.Fprint(e.Stdout, escape.Sprintln(args...)) }
 
 // Noticef prints prose that Apache Kafka's tool has on standard output. With --output it goes to standard error.
 func (e *Env) Noticef(format string, args ...any) {
@@ -84,14 +89,18 @@ func (e *Env) Noticef(format string, args ...any) {
 	if e.structured {
 		w = e.Stderr
 	}
-	fmt.Fprintf(w, format, args...)
+	fmt.Fprint(w, escape.Sprintf(format, args...))
 }
 
 // Errorf prints a line about the work, on standard error.
-func (e *Env) Errorf(format string, args ...any) { fmt.Fprintf(e.Stderr, format+"\n", args...) }
+func (e *Env) Errorf(format string, args ...any) {
+	fmt.Fprintln(e.Stderr, escape.Sprintf(format, args...))
+}
 
 // Hint prints a line that Apache Kafka's tool does not have and that helps.
-func (e *Env) Hint(format string, args ...any) { fmt.Fprintf(e.Stderr, "hint: "+format+"\n", args...) }
+func (e *Env) Hint(format string, args ...any) {
+	fmt.Fprintln(e.Stderr, "hint:", escape.Sprintf(format, args...))
+}
 
 // ToolName is the command that a program name stands for: kafka-topics and kafka-topics.sh are "topics".
 func ToolName(argv0 string) (string, bool) {
@@ -148,7 +157,7 @@ func finish(ctx context.Context, e *Env, err error) int {
 	case errors.As(err, &f):
 		return f.report(e)
 	}
-	e.Errorf("%v", err)
+	e.Errorf("%s", escape.Lines(err.Error()))
 	return 1
 }
 

@@ -3,6 +3,8 @@ package cli
 import (
 	"errors"
 	"fmt"
+
+	"weir/internal/base/escape"
 )
 
 // Failure ends a tool.
@@ -28,13 +30,13 @@ func (f *Failure) Error() string {
 func (f *Failure) report(e *Env) int {
 	said := f.Said != "" && !e.structured
 	if said {
-		e.Println(f.Said)
+		e.Println(escape.Lines(f.Said))
 	}
 	if f.Text != "" && !(said && e.merged) {
-		e.Errorf("%s", f.Text)
+		e.Errorf("%s", escape.Lines(f.Text))
 	}
 	if f.Hint != "" {
-		e.Hint("%s", f.Hint)
+		e.Hint("%s", escape.Lines(f.Hint))
 	}
 	if e.structured && f.Text != "" { // no script for Apache Kafka's tools has --output, so none counts on their 0
 		return max(f.Code, 1)

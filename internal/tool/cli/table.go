@@ -10,6 +10,8 @@ import (
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
+
+	"weir/internal/base/escape"
 )
 
 // Format is how rows are printed: "" as Apache Kafka's tool does, or json, yaml, table.
@@ -82,7 +84,7 @@ func (t *Table) json() ([]byte, error) {
 		b.WriteString("\n")
 	}
 	b.WriteString("]")
-	return b.Bytes(), nil
+	return escape.JSON(b.Bytes()), nil
 }
 
 // yaml goes by way of JSON, which is YAML too: so both show the same.
@@ -124,7 +126,7 @@ func (t *Table) table(e *Env) {
 	for _, row := range t.Rows {
 		line := make([]string, len(row))
 		for i, value := range row {
-			line[i] = cell(value)
+			line[i] = escape.Text(cell(value))
 		}
 		lines = append(lines, line)
 	}
@@ -140,7 +142,8 @@ func (t *Table) table(e *Env) {
 		}
 		text := strings.TrimRight(b.String(), " ")
 		if n == 0 && e.Terminal {
-			text = "\x1b[1m" + text + "\x1b[0m"
+			e.Printf("\x1b[1m%s\x1b[0m\n", text)
+			continue
 		}
 		e.Println(text)
 	}
@@ -181,7 +184,7 @@ func (e *Env) ShowOrTabulate(f Format, titles []string, t Table) error {
 	for _, r := range t.Rows {
 		row := make([]string, len(r))
 		for i, value := range r {
-			if row[i] = fmt.Sprint(value); value == nil {
+			if row[i] = escape.Sprintf("%v", value); value == nil {
 				row[i] = "None"
 			}
 		}
@@ -197,7 +200,7 @@ func (e *Env) ShowOrTabulate(f Format, titles []string, t Table) error {
 		for i, text := range r {
 			fmt.Fprintf(&b, "%-*s\t", width[i], text)
 		}
-		e.Println(b.String())
+		e.Println(escape.Lines(b.String()))
 	}
 	return nil
 }

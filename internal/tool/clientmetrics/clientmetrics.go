@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/escape"
 	"weir/internal/base/rng"
 	"weir/internal/protocol/uuid"
 	"weir/internal/tool/cli"
@@ -113,7 +114,7 @@ func execute(ctx context.Context, e *cli.Env, g *cli.Given, c *client.Client) er
 		if g.Output != "" {
 			return e.Show(g.Output, t)
 		}
-		e.Println(strings.Join(names, "\n"))
+		e.Println(escape.Join(names))
 		return nil
 	}
 	if g.Has("name") {

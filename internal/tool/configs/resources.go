@@ -3,7 +3,6 @@ package configs
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -97,23 +96,21 @@ func (t *tool) describeResource(ctx context.Context, e entity) error {
 		}
 		return nil
 	}
-	var b strings.Builder
 	switch {
 	case e.name == "":
-		b.WriteString("Default configs for brokers in the cluster are:\n")
+		t.Printf("Default configs for brokers in the cluster are:\n")
 	case t.Has("all"):
-		fmt.Fprintf(&b, "All configs for %s %s are:\n", e.single(), e.name)
+		t.Printf("All configs for %s %s are:\n", e.single(), e.name)
 	default:
-		fmt.Fprintf(&b, "Dynamic configs for %s %s are:\n", e.single(), e.name)
+		t.Printf("Dynamic configs for %s %s are:\n", e.single(), e.name)
 	}
 	for _, c := range entries {
 		synonyms := make([]string, len(c.ConfigSynonyms))
 		for i, s := range c.ConfigSynonyms {
 			synonyms[i] = sources[s.Source] + ":" + s.Name + "=" + orNull(s.Value)
 		}
-		fmt.Fprintf(&b, "  %s=%s sensitive=%t synonyms={%s}\n", c.Name, orNull(c.Value), c.IsSensitive, strings.Join(synonyms, ", "))
+		t.Printf("  %s=%s sensitive=%t synonyms={%s}\n", c.Name, orNull(c.Value), c.IsSensitive, strings.Join(synonyms, ", "))
 	}
-	t.Printf("%s", b.String())
 	return nil
 }
 

@@ -14,19 +14,19 @@ func report(e *cli.Env, c *Cluster, found []Finding) {
 	c.partitions(func(Topic, Partition) { partitions++ })
 	e.Printf("cluster %s: %d of %s alive, %s, %s\n", c.ID, len(c.living()), count(len(c.Brokers), "broker"), count(len(c.Topics), "topic"), count(partitions, "partition"))
 	if len(found) == 0 && len(c.Unread) > 0 {
-		e.Println("\nNothing is wrong in what could be examined.")
+		e.Printf("\nNothing is wrong in what could be examined.\n")
 		return
 	}
 	if len(found) == 0 {
-		e.Println("\nNothing is wrong that can be seen from outside.")
+		e.Printf("\nNothing is wrong that can be seen from outside.\n")
 		return
 	}
 	for _, f := range found {
-		label := strings.ToUpper(f.Severity.String())
+		label := "%s"
 		if e.Terminal {
 			label = colours[f.Severity] + label + "\x1b[0m"
 		}
-		e.Printf("\n%s  %s\n", label, f.Title)
+		e.Printf("\n"+label+"  %s\n", strings.ToUpper(f.Severity.String()), f.Title)
 		e.Printf("  why   %s\n", f.Why)
 		for _, cure := range f.Cures {
 			e.Printf("  cure  %s\n", cure.What)

@@ -3,6 +3,8 @@ package doctor
 import (
 	"fmt"
 	"time"
+
+	"weir/internal/base/escape"
 )
 
 func hangingTransactions(c *Cluster) []Finding {
@@ -40,8 +42,9 @@ func idleGroups(c *Cluster) []Finding {
 	var out []Finding
 	for _, g := range order {
 		s := byGroup[g][0]
+		s.Member = escape.Name(s.Member)
 		out = append(out, Finding{
-			Severity: Risk, Title: fmt.Sprintf("group %s makes no progress on %s", g, count(len(byGroup[g]), "partition")),
+			Severity: Risk, Title: fmt.Sprintf("group %s makes no progress on %s", escape.Name(g), count(len(byGroup[g]), "partition")),
 			Why:   fmt.Sprintf("member %s at %s has %s, committed offset %d of %d, and does not go on", s.Member, s.Host, s.Partition, s.Committed, s.End),
 			Cures: []Cure{{What: fmt.Sprintf("look at the log of %s: a record that it cannot process, or a call that never returns; a restart gives its partitions to others", s.Member)}},
 		})

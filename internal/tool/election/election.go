@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/escape"
 	"weir/internal/base/hashorder"
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
@@ -176,7 +177,7 @@ func elect(ctx context.Context, e *cli.Env, c *client.Client, unclean bool, mean
 	if failed == nil {
 		return nil
 	}
-	e.Println(strings.Join(failed, "\n"))
+	e.Println(escape.Join(failed))
 	return cli.Failf("%d replica(s) could not be elected", len(failed))
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/escape"
 	"weir/internal/metadata/format"
 	"weir/internal/metadata/image"
 	"weir/internal/tool/cli"
@@ -126,7 +127,7 @@ func describe(ctx context.Context, e *cli.Env, c *client.Client, p *cli.Parsed) 
 	if p.Output != "" {
 		return e.Show(p.Output, t)
 	}
-	e.Printf("%s", b.String())
+	e.Printf("%s", escape.Lines(b.String()))
 	return nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"weir/internal/base/escape"
 	"weir/internal/tool/cli"
 	"weir/internal/tool/internal/group"
 )
@@ -85,7 +86,7 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 	}
 	width := 20
 	for _, l := range all {
-		width = max(width, len(l.ID))
+		width = max(width, len(escape.Text(l.ID)))
 	}
 	e.Printf("%-*s %-20s %-20s\n", width, "GROUP", "TYPE", "PROTOCOL")
 	for _, l := range all {

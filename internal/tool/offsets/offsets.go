@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/escape"
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
 )
@@ -164,7 +165,7 @@ func show(e *cli.Env, g *cli.Given, answers []answer) error {
 	if g.Output != "" {
 		return e.Show(g.Output, table)
 	}
-	e.Printf("%s", b.String())
+	e.Printf("%s", escape.Lines(b.String()))
 	return nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"weir/internal/base/escape"
 	"weir/internal/tool/cli"
 )
 
@@ -92,6 +93,6 @@ func (t *tool) list(ctx context.Context) error {
 		}
 		b.WriteString("\n")
 	}
-	t.Printf("%s", b.String())
+	t.Printf("%s", escape.Lines(b.String()))
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/base/escape"
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
 )
@@ -28,7 +29,7 @@ func (t *tool) verify(ctx context.Context) error {
 		}
 	}
 	if t.Output == "" {
-		t.Printf("%s", status.text)
+		t.Printf("%s", escape.Lines(status.text))
 	} else if err := t.Show(t.Output, status.table); err != nil {
 		return err
 	}

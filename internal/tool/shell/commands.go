@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"weir/internal/base/escape"
 )
 
 // command is one of the shell's.
@@ -73,9 +75,11 @@ type session struct {
 	over  bool
 }
 
-func (s *session) println(args ...any) { fmt.Fprintln(s.out, args...) }
+func (s *session) println(args ...any) { fmt.Fprint(s.out, escape.Sprintln(args...)) }
 
-func (s *session) printf(format string, args ...any) { fmt.Fprintf(s.out, format+"\n", args...) }
+func (s *session) printf(format string, args ...any) {
+	fmt.Fprintln(s.out, escape.Sprintf(format, args...))
+}
 
 // do executes a command.
 func (s *session) do(words []string) {
@@ -108,7 +112,7 @@ func (s *session) cat(targets []string) {
 				s.printf("cat: %s: Is a directory", m.path)
 				continue
 			}
-			s.println(m.node.text())
+			s.println(escape.Lines(m.node.text()))
 		}
 	}
 }
@@ -221,7 +225,7 @@ func (s *session) tree(targets []string) {
 	var show func(n *node, indent string)
 	show = func(n *node, indent string) {
 		if n.text != nil {
-			s.println(indent + n.text())
+			s.println(escape.Lines(indent + n.text()))
 		}
 		for _, name := range n.names() {
 			s.println(indent + name + ":")
@@ -260,7 +264,7 @@ func (s *session) help([]string) {
 	for _, c := range commands() {
 		s.printf("  %-8s %s", c.name, c.about)
 	}
-	s.println("\nPaths may have * and ? for any letters, and {a,b} for one of several. For example: tree image/topics/byName/orders*")
+	s.printf("\nPaths may have * and ? for any letters, and {a,b} for one of several. For example: tree image/topics/byName/orders*")
 }
 
 func (s *session) man(args []string) {

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/escape"
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
 	"weir/internal/tool/internal/group"
@@ -48,7 +48,7 @@ func remove(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids
 		e.Noticef("Deletion of associated internal topics of the streams groups (%s) was successful.\n", group.Quoted(cleared))
 	}
 	if failures != nil {
-		e.Noticef("\nError: Deletion of some associated internal topics failed:\n%s\n", strings.Join(failures, "\n"))
+		e.Noticef("\nError: Deletion of some associated internal topics failed:\n%s\n", escape.Join(failures))
 	}
 	return nil
 }

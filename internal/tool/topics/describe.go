@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/escape"
 	"weir/internal/base/hashorder"
 	"weir/internal/protocol/uuid"
 	"weir/internal/tool/cli"
@@ -31,7 +32,7 @@ func (t *tool) list(ctx context.Context) error {
 	if t.Output != "" {
 		return t.Show(t.Output, table)
 	}
-	t.Println(strings.Join(names, "\n"))
+	t.Println(escape.Join(names))
 	return nil
 }
 

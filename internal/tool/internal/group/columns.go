@@ -5,6 +5,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"weir/internal/base/escape"
 	"weir/internal/tool/cli"
 )
 
@@ -29,7 +30,7 @@ func Print(e *cli.Env, columns []Column, rows [][]string) {
 			continue
 		}
 		for _, r := range rows {
-			width[i] = max(width[i], utf8.RuneCountInString(r[i]))
+			width[i] = max(width[i], utf8.RuneCountInString(escape.Text(r[i])))
 		}
 	}
 	for _, line := range append([][]string{titles}, rows...) {
@@ -38,7 +39,7 @@ func Print(e *cli.Env, columns []Column, rows [][]string) {
 			if i > 0 {
 				b.WriteByte(' ')
 			}
-			fmt.Fprintf(&b, "%-*s", width[i], text)
+			fmt.Fprintf(&b, "%-*s", width[i], escape.Text(text))
 		}
 		e.Println(b.String())
 	}

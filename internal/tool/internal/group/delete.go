@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/escape"
 	"weir/internal/base/hashorder"
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
@@ -54,7 +55,7 @@ func Delete(ctx context.Context, e *cli.Env, c *client.Client, f cli.Format, kin
 		e.Printf("Deletion of requested %s groups (%s) was successful.\n", kind, names)
 		return gone, nil
 	}
-	e.Printf("\nError: Deletion of some %s groups failed:\n%s\n", kind, strings.Join(kept, "\n"))
+	e.Printf("\nError: Deletion of some %s groups failed:\n%s\n", kind, escape.Join(kept))
 	if gone != nil {
 		if kind == "streams" { // that tool alone ends the sentence
 			names += "."

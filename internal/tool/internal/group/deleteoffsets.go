@@ -34,7 +34,7 @@ func DeleteOffsets(ctx context.Context, e *cli.Env, c *client.Client, f cli.Form
 	case refused != nil:
 		e.Printf("\nError: %v\n", refused)
 	case slices.ContainsFunc(done, func(d deletion) bool { return d.err != nil && d.Partition.Partition >= 0 }):
-		e.Println("\nError: Encountered some partition-level error, see the follow-up details.")
+		e.Printf("\nError: Encountered some partition-level error, see the follow-up details.\n")
 	default:
 		e.Printf("\nRequest succeeded for deleting offsets from group %s.\n", id)
 	}
