@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"weir/internal/metadata/image"
-	"weir/internal/replication/logend"
+	"weir/internal/protocol/logend"
 )
 
 const (

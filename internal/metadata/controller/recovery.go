@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"weir/internal/metadata/image"
-	"weir/internal/replication/logend"
+	"weir/internal/protocol/logend"
 )
 
 // Unclean recovery (KIP-966) elects a leader when no member of the ISR or ELR can lead. The replicas report where their logs end

@@ -8,7 +8,7 @@ import (
 	"github.com/cockroachdb/datadriven"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"weir/internal/replication/logend"
+	"weir/internal/protocol/logend"
 )
 
 // recoveryEnv is a controller with three brokers whose logs the test describes.

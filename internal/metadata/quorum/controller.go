@@ -14,9 +14,9 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/kraft"
 	"weir/internal/metadata/kraft/rpc"
+	"weir/internal/protocol/logend"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
-	"weir/internal/replication/logend"
 	"weir/internal/statemachine"
 )
 

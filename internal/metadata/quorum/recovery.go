@@ -11,7 +11,7 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/metadata/controller"
 	"weir/internal/metadata/image"
-	"weir/internal/replication/logend"
+	"weir/internal/protocol/logend"
 )
 
 // probe carries the remaining requests of q, then hands its reports to the controller.

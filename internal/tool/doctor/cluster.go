@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/replication/logend"
+	"weir/internal/protocol/logend"
 	"weir/internal/storage/salvage"
 )
 

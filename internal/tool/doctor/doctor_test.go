@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/replication/logend"
+	"weir/internal/protocol/logend"
 	"weir/internal/storage/salvage"
 	"weir/internal/tool/cli"
 )

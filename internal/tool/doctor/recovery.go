@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/replication/logend"
+	"weir/internal/protocol/logend"
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
 )
