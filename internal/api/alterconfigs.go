@@ -31,6 +31,9 @@ type AlterConfigs struct {
 // Handle refuses what is for another broker or not valid for this one, does what is
 // for this node, and forwards the rest.
 func (h *AlterConfigs) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
+	if n := countBrokerResources(r); n > maxBrokerResources {
+		return reply(errorResponse(r, refuse(kerr.InvalidRequest, fmt.Sprintf("%d broker resources exceed the limit of %d", n, maxBrokerResources))))
+	}
 	own := map[int]error{} // what is decided here, by place in the request; nil: done
 	switch req := r.(type) {
 	case *kmsg.AlterConfigsRequest:
@@ -97,6 +100,24 @@ func (h *AlterConfigs) Handle(ctx context.Context, c *Call, r kmsg.Request) wire
 		return reply(res)
 	}
 	return h.Forward.Handle(ctx, c, r)
+}
+
+// maxBrokerResources limits the brokers in one request, since a whole configuration is built and validated for each.
+const maxBrokerResources = 1000
+
+func countBrokerResources(r kmsg.Request) int {
+	counts := map[kmsg.ConfigResourceType]int{}
+	switch req := r.(type) {
+	case *kmsg.AlterConfigsRequest:
+		for _, x := range req.Resources {
+			counts[x.ResourceType]++
+		}
+	case *kmsg.IncrementalAlterConfigsRequest:
+		for _, x := range req.Resources {
+			counts[x.ResourceType]++
+		}
+	}
+	return counts[kmsg.ConfigResourceTypeBroker]
 }
 
 // check refuses the configuration of another broker, and what is not valid for

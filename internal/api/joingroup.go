@@ -3,8 +3,10 @@ package api
 import (
 	"context"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/coordinator/group/classic"
 	"weir/internal/protocol/wire"
 )
 
@@ -18,10 +20,23 @@ import (
 //	v9  a returning static leader may skip the assignment (KIP-814)
 type JoinGroup struct{ Groups Members }
 
+// Limits on what the coordinator keeps for one member.
+const (
+	maxProtocols      = 100
+	maxMemberMetadata = 16 << 20
+)
+
 // Key is JoinGroup.
 func (*JoinGroup) Key() kmsg.Key { return kmsg.JoinGroup }
 
 // Handle waits for the rebalance.
 func (h *JoinGroup) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
-	return reply(h.Groups.Join(ctx, as[*kmsg.JoinGroupRequest](r), member(c)))
+	req, size := as[*kmsg.JoinGroupRequest](r), 0
+	for _, p := range req.Protocols {
+		size += len(p.Metadata)
+	}
+	if len(req.Protocols) > maxProtocols || size > maxMemberMetadata {
+		return reply(classic.RefusedJoin(req.Version, req.MemberID, kerr.InvalidRequest))
+	}
+	return reply(h.Groups.Join(ctx, req, member(c)))
 }

@@ -336,8 +336,13 @@ func AlterList(scope Scope, name string, current *string, items string, subtract
 // AppendList returns the list current with those items of add at its end that it does not hold yet.
 func AppendList(current, add string) string {
 	items := splitList(current)
+	present := map[string]bool{}
+	for _, item := range items {
+		present[item] = true
+	}
 	for _, a := range splitList(add) {
-		if !slices.Contains(items, a) {
+		if !present[a] {
+			present[a] = true
 			items = append(items, a)
 		}
 	}
@@ -347,10 +352,14 @@ func AppendList(current, add string) string {
 // SubtractList returns the list current without the items of remove. Of an item that current holds several times each
 // mention takes one away, as in Kafka.
 func SubtractList(current, remove string) string {
-	items := splitList(current)
+	mentions := map[string]int{}
 	for _, gone := range splitList(remove) {
-		if i := slices.Index(items, gone); i >= 0 {
-			items = slices.Delete(items, i, i+1)
+		mentions[gone]++
+	}
+	var items []string
+	for _, item := range splitList(current) {
+		if mentions[item]--; mentions[item] < 0 {
+			items = append(items, item)
 		}
 	}
 	return strings.Join(items, ",")

@@ -158,7 +158,7 @@ func (c *Core) pollNominee() {
 
 func (c *Core) voteRequest(ref uint64, q VoteRequest) {
 	switch {
-	case q.Candidate.ID < 0 || q.Last.Offset < 0 || q.Last.Epoch < 0 || q.Epoch < 0 ||
+	case q.Candidate.ID < 0 || q.Last.Offset < 0 || q.Last.Epoch < 0 || q.Epoch < 0 || c.exhaustsEpochs(q.Epoch) ||
 		q.PreVote && q.Last.Epoch > q.Epoch || !q.PreVote && q.Last.Epoch >= q.Epoch:
 		c.reply(ref, VoteResponse{Head: c.head(InvalidRequest)})
 		return
@@ -181,6 +181,13 @@ func (c *Core) voteRequest(ref uint64, q VoteRequest) {
 		}
 	}
 	c.reply(ref, VoteResponse{Head: c.head(OK), Granted: ok})
+}
+
+// exhaustsEpochs reports whether a request jumps far into the upper half of the epochs, which elections never reach. Epochs
+// cannot go back, and after the last one no leader could ever be elected.
+func (c *Core) exhaustsEpochs(epoch int32) bool {
+	const half, maxJump = 1 << 30, 1000
+	return epoch > half && epoch-maxJump > c.state.Epoch
 }
 
 // grants is the rule of KIP-595 and KIP-996.
@@ -268,7 +275,7 @@ func (c *Core) consistent(l LeaderAndEpoch) bool {
 
 func (c *Core) beginRequest(ref uint64, q BeginRequest) {
 	switch {
-	case q.Leader.ID < 0 || !c.consistent(q.Leader):
+	case q.Leader.ID < 0 || !c.consistent(q.Leader) || c.exhaustsEpochs(q.Leader.Epoch):
 		c.reply(ref, BeginResponse{c.head(InvalidRequest)})
 		return
 	case q.Leader.Epoch < c.state.Epoch:
@@ -287,7 +294,7 @@ func (c *Core) beginRequest(ref uint64, q BeginRequest) {
 
 func (c *Core) endRequest(ref uint64, q EndRequest) {
 	switch {
-	case q.Leader.ID < 0 || !c.consistent(q.Leader):
+	case q.Leader.ID < 0 || !c.consistent(q.Leader) || c.exhaustsEpochs(q.Leader.Epoch):
 		c.reply(ref, EndResponse{c.head(InvalidRequest)})
 		return
 	case q.Leader.Epoch < c.state.Epoch:

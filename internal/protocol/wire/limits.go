@@ -15,6 +15,11 @@ const (
 	MaxEntries = 500_000
 	// maxProduceEntries is lower because a Produce names only partitions that one broker leads.
 	maxProduceEntries = 1 << 17
+	// maxExpandedNames limits the names of a request, each counted once for every entry below it: a group id or a topic name is
+	// sent once, but hashed, logged or stored for each partition.
+	maxExpandedNames = 64 << 20
+	// nameFields is how many leading fields of a struct can be its names.
+	nameFields = 2
 )
 
 var errTruncated = errors.New("cut short")
@@ -56,6 +61,8 @@ type scanner struct {
 	flexible bool
 	entries  int
 	limit    int
+	names    int // bytes in the names of the enclosing structs
+	expanded int
 	err      error
 }
 
@@ -79,9 +86,14 @@ func (s *scanner) skipValue(l *layout) {
 			s.skipValue(&l.parts[0])
 		}
 	case structValue:
+		outer := s.names
 		for i := range l.parts {
-			s.skipValue(&l.parts[i])
+			before := len(s.rest)
+			if s.skipValue(&l.parts[i]); i < nameFields && l.parts[i].kind == stringValue {
+				s.names += before - len(s.rest)
+			}
 		}
+		s.names = outer
 		if s.flexible {
 			s.skipTags()
 		}
@@ -105,6 +117,9 @@ func (s *scanner) fail(err error) {
 func (s *scanner) count(n int) {
 	if s.entries += n; s.entries > s.limit {
 		s.fail(fmt.Errorf("more than %d topics, partitions and other entries", s.limit))
+	}
+	if s.expanded += n * s.names; s.expanded > maxExpandedNames {
+		s.fail(fmt.Errorf("its names, repeated for each entry below them, exceed %d MiB", maxExpandedNames>>20))
 	}
 }
 

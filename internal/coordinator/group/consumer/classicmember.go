@@ -45,6 +45,9 @@ func (g *Group) Join(s *Step, soft *Soft, q *kmsg.JoinGroupRequest, from classic
 	if version < 0 {
 		return Joined{}, refuse(kerr.UnknownServerError, "Malformed embedded consumer protocol in subscription deserialization.")
 	}
+	if len(sub.Topics) > maxSubscribedTopics {
+		return Joined{}, refuse(kerr.InvalidRequest, "The subscription exceeds the limit of %d topics.", maxSubscribedTopics)
+	}
 	c, err := g.admit(s, arrival{id: id, instance: q.InstanceID, create: fresh || q.InstanceID == nil, classic: true})
 	if err != nil {
 		return Joined{}, err

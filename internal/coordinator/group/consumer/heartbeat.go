@@ -13,6 +13,9 @@ import (
 	"weir/internal/protocol/uuid"
 )
 
+// maxSubscribedTopics limits a subscription by name: the other groups of the partition wait while it is indexed.
+const maxSubscribedTopics = 100_000
+
 // Validate refuses a heartbeat that makes no sense, before any group is asked.
 func Validate(q *kmsg.ConsumerGroupHeartbeatRequest, assignors []string) *Error {
 	empty := func(s *string) bool { return s != nil && strings.TrimSpace(*s) == "" }
@@ -36,6 +39,8 @@ func Validate(q *kmsg.ConsumerGroupHeartbeatRequest, assignors []string) *Error 
 		return bad("InstanceId can't be null.")
 	case q.MemberEpoch < StaticLeaveEpoch:
 		return bad("MemberEpoch is invalid.")
+	case len(q.SubscribedTopicNames) > maxSubscribedTopics:
+		return refuse(kerr.InvalidRequest, "SubscribedTopicNames exceeds the limit of %d topics.", maxSubscribedTopics)
 	case q.ServerAssignor != nil && !slices.Contains(assignors, *q.ServerAssignor):
 		known := hashorder.Map(slices.Clone(assignors), 0, hashorder.String)
 		return refuse(kerr.UnsupportedAssignor, "ServerAssignor %s is not supported. Supported assignors: %s.", *q.ServerAssignor, strings.Join(known, ", "))
