@@ -196,6 +196,9 @@ func (m *Manager) placeAll(img *image.Image, list []placement) {
 	for _, p := range fresh {
 		if p.err != nil {
 			m.offline(p.key(), p.topic.Name, p.err)
+			if errors.As(p.err, new(*storage.CorruptError)) {
+				m.reportLost(p.key(), p.part)
+			}
 			continue
 		}
 		m.cast(p.replica, p.part)
@@ -299,7 +302,8 @@ func (m *Manager) open(img *image.Image, p *placement, c *config.Topic) (*partit
 	if !log.LostOldestSegments() { // otherwise setAsideIncomplete decides
 		log.ConfirmLocal()
 	}
-	if known != dir.ID || errors.Is(m.offlineCause(k), errTiered) { // an assignment to LOST may still be in flight
+	if cause := m.offlineCause(k); known != dir.ID || errors.Is(cause, errTiered) || errors.As(cause, new(*storage.CorruptError)) {
+		// an assignment to LOST may still be in flight
 		m.assign(k, dir.ID)
 	}
 	r := partition.New(partition.Options{

@@ -42,12 +42,39 @@ func (m *Manager) checkServable(img *image.Image, p *placement) error {
 		return err
 	}
 	if !tiered(img, p.topic.Name) {
-		return nil
+		return m.checkSegments(p)
 	}
 	if p.part.Directory(m.o.NodeID) != uuid.DirLost {
 		m.assign(p.key(), uuid.DirLost)
 	}
 	return errTiered
+}
+
+// checkSegments keeps a damaged log offline while another replica may be intact.
+func (m *Manager) checkSegments(p *placement) error {
+	log, _ := m.o.Dirs.Log(checkpoint.TopicPartition{Topic: p.topic.Name, Partition: p.id})
+	if log == nil {
+		return nil
+	}
+	err := damage(log, p.part)
+	if err == nil {
+		return nil
+	}
+	if m.onlyCopy(p.part) {
+		m.o.Logger.Error("the only usable replica is damaged; serving what is left", "err", err)
+		return log.AcceptMissingSegments()
+	}
+	return fmt.Errorf("%w; the partition is fetched again once another replica leads (see docs/damage.md)", err)
+}
+
+// damage returns what was found wrong with a log that could still be opened, or nil.
+func damage(log *storage.Log, p *image.Partition) error {
+	return errors.Join(log.MissingSegments(), log.CheckRecoveredEpoch(p.LeaderEpoch))
+}
+
+// onlyCopy reports whether there is no other replica, or the controller has elected this one for want of a better.
+func (m *Manager) onlyCopy(p *image.Partition) bool {
+	return len(p.Replicas) == 1 || p.Leader == m.o.NodeID && len(p.ISR) == 1 && len(p.ELR) == 0
 }
 
 // applyTiering stops the replicas of topics that have turned tiered storage on, and resumes those that have turned it off.
@@ -77,9 +104,16 @@ func (m *Manager) applyTiering(img *image.Image, d *image.Delta) {
 // withdraw takes a replica with an unusable log offline, and gives up its leadership if another one is in sync.
 func (m *Manager) withdraw(r *partition.Replica, err error) {
 	m.fail(r, fmt.Errorf("%w; %w", err, errWithdrawn))
-	p := m.image.Load().Partition(image.PartitionID{Topic: r.TopicID(), Partition: r.ID()})
-	if p != nil && slices.ContainsFunc(p.ISR, func(id int32) bool { return id != m.o.NodeID }) {
-		m.assign(key{r.TopicID(), r.ID()}, uuid.DirLost)
+	if p := m.image.Load().Partition(image.PartitionID{Topic: r.TopicID(), Partition: r.ID()}); p != nil {
+		m.reportLost(key{r.TopicID(), r.ID()}, p)
+	}
+}
+
+// reportLost lists an unusable replica as offline at the controller, if another one has all committed records.
+func (m *Manager) reportLost(k key, p *image.Partition) {
+	other := func(id int32) bool { return id != m.o.NodeID }
+	if p.Directory(m.o.NodeID) != uuid.DirLost && slices.ContainsFunc(slices.Concat(p.ISR, p.ELR), other) {
+		m.assign(k, uuid.DirLost)
 	}
 }
 
@@ -89,10 +123,10 @@ func (m *Manager) withdraw(r *partition.Replica, err error) {
 func (m *Manager) setAsideIncomplete(p *placement) {
 	name, self := checkpoint.TopicPartition{Topic: p.topic.Name, Partition: p.id}, m.o.NodeID
 	log, _ := m.o.Dirs.Log(name)
-	if log == nil || !log.LostOldestSegments() || tiered(m.image.Load(), name.Topic) {
+	if log == nil || !log.LostOldestSegments() && damage(log, p.part) == nil || tiered(m.image.Load(), name.Topic) {
 		return
 	}
-	if p.part.Leader == self {
+	if p.part.Leader == self && (damage(log, p.part) == nil || m.onlyCopy(p.part)) {
 		log.ConfirmLocal()
 		return
 	}
@@ -102,7 +136,8 @@ func (m *Manager) setAsideIncomplete(p *placement) {
 	if r, err := m.Replica(p.topic.ID, p.id); err == nil {
 		m.fail(r, errors.New("its oldest segments are missing"))
 	}
-	m.o.Logger.Warn("setting aside a log that lost its oldest segments; fetching it again", "dir", log.Dir(), "leader", p.part.Leader)
+	m.o.Logger.Warn("setting aside an incomplete log; fetching it again",
+		"dir", log.Dir(), "leader", p.part.Leader, "damage", damage(log, p.part))
 	if err := errors.Join(m.o.Dirs.MarkStray(name, true), m.o.Dirs.MarkStray(name, false)); err != nil {
 		m.offline(p.key(), name.Topic, fmt.Errorf("%w; %w", err, errWithdrawn))
 	}

@@ -127,7 +127,7 @@ func (m *Manager) report(r *partition.Replica, err error) {
 	case storage.Transient(err):
 		m.full(r, err)
 	case errors.As(err, &corrupt):
-		m.fail(r, err)
+		m.withdraw(r, err)
 	case storage.DiskFailed(err):
 		m.fail(r, err)
 		m.o.Dirs.Report(err)

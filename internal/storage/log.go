@@ -44,6 +44,11 @@ type Log struct {
 	// nextTick is when Tick has something to do, in ms; far away when idle.
 	nextTick atomic.Int64
 
+	missing  atomic.Pointer[[]int64] // base offsets; see MissingSegments
+	searched searchedTxns
+	// recoveredEpoch is the highest epoch that recovery found in a batch but not in the epoch file. It is fixed after Open.
+	recoveredEpoch epoch.Entry
+
 	critical atomic.Int32                  // changes in progress that wait for file descriptors
 	inferred atomic.Pointer[inferredStart] // nil once the log start may be stored
 

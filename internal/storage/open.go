@@ -41,7 +41,7 @@ func Open(o Options) (*Log, error) {
 	}
 	l.cfg.Store(o.Config)
 	l.lastFlushMs.Store(clock.Millis(l.clock.Now()))
-	ld := &loader{l: l, o: &o}
+	ld := &loader{l: l, o: &o, retiring: map[int64]bool{}}
 	if err := ld.load(); err != nil {
 		for _, s := range ld.segments {
 			l.files.closed(s)
@@ -70,6 +70,7 @@ type loader struct {
 	changed  bool               // recovery cut or removed something
 	holes    bool               // recovery has found offsets missing within a segment
 	resumed  bool               // the producer state is that of the log end already
+	retiring map[int64]bool     // segments whose deletion or replacement was interrupted
 	made     bool               // the directory is new: there is nothing to be read
 }
 
@@ -79,6 +80,9 @@ func (ld *loader) load() error {
 		return err
 	}
 	if err := ld.loadTopicID(); err != nil {
+		return err
+	}
+	if err := ld.checkInventory(); err != nil {
 		return err
 	}
 	if err := ld.openSegments(); err != nil {
@@ -155,6 +159,7 @@ func (ld *loader) openSegments() error {
 		return err
 	}
 	logs := map[int64]bool{}
+	var orphans []int64
 	for _, f := range files {
 		if base, ext, suffix, ok := segment.ParseName(f.Name()); ok && ext == segment.ExtLog && suffix == "" {
 			logs[base] = true
@@ -171,10 +176,7 @@ func (ld *loader) openSegments() error {
 			}
 			ld.segments = append(ld.segments, s)
 		case !logs[base]:
-			ld.l.logger.Warn("removing an index without its log file", "partition", ld.l.name, "file", f.Name())
-			if err := ld.l.fs.Remove(filepath.Join(ld.o.Dir, f.Name())); err != nil {
-				return err
-			}
+			orphans = append(orphans, base)
 		}
 	}
 	slices.SortFunc(ld.segments, func(a, b *segment.Segment) int {
@@ -183,7 +185,7 @@ func (ld *loader) openSegments() error {
 		}
 		return 1
 	})
-	return nil
+	return ld.findMissing(orphans)
 }
 
 // removeLeftovers removes files marked as deleted and unfinished output of the
@@ -200,6 +202,9 @@ func (ld *loader) removeLeftovers() error {
 		base, _, suffix, ok := segment.ParseName(f.Name())
 		if !ok {
 			continue
+		}
+		if suffix != "" {
+			ld.retiring[base] = true
 		}
 		switch suffix {
 		case segment.SuffixDeleted:
@@ -283,6 +288,8 @@ func (ld *loader) loadEpochs() (rebuild bool, err error) {
 		rebuild = true
 	case err != nil:
 		return false, err
+	case len(entries) == 0: // an emptied file reads as an empty table
+		rebuild = slices.ContainsFunc(ld.segments, func(s *segment.Segment) bool { return s.Size() > 0 })
 	}
 	list := make([]epoch.Entry, len(entries))
 	for i, e := range entries {
@@ -298,6 +305,9 @@ func (ld *loader) findEnd() (int64, error) {
 	l, start := ld.l, ld.o.LogStart
 	if n := len(ld.segments); n > 0 {
 		end, err := ld.segments[n-1].NextOffset()
+		if err == nil {
+			err = ld.checkLastBatch(ld.segments[n-1], end)
+		}
 		if err != nil {
 			return 0, l.segmentError(ld.o.Dir, "open", ld.segments[n-1], ld.segments[n-1].BaseOffset(), err)
 		}
@@ -343,7 +353,7 @@ func (ld *loader) finish(end int64, rebuildEpochs bool) error {
 		point = end
 	}
 	l.recovery.Store(point)
-	if rebuildEpochs {
+	if rebuildEpochs || ld.epochsChanged(v.logStart, end) || ld.epochsMisplaced(v) {
 		if err := ld.scanEpochs(); err != nil {
 			return err
 		}

@@ -37,6 +37,10 @@ type Options struct {
 	// Cleaned is the cleaner's checkpoint: below it offsets may be missing
 	// between segments.
 	Cleaned int64
+	// HighWatermark is the checkpointed one, as evidence for recovery. Open does not apply it.
+	HighWatermark int64
+	// Inventory is that of the clean shutdown before, nil when unknown.
+	Inventory *Inventory
 	// HadCleanShutdown: the directory's clean-shutdown marker was there, so
 	// nothing needs recovery.
 	HadCleanShutdown bool

@@ -56,6 +56,9 @@ func (l *Log) readView(v *view, from int64, maxBytes int, upTo int64, minOne boo
 		}
 		if !found {
 			r.Region.Release()
+			if err := l.checkEnd(v, i); err != nil {
+				return ReadResult{}, l.readError(seg, from, err)
+			}
 			continue
 		}
 		if r.Region.N == 0 {
@@ -64,6 +67,10 @@ func (l *Log) readView(v *view, from int64, maxBytes int, upTo int64, minOne boo
 			// Either nothing below upTo, or the first batch alone is too large.
 			empty.FirstBatchCut = r.First.Pos < limit
 			return empty, nil
+		}
+		if err := l.verifyRead(v, i, r.First.Pos, r.First.Pos+r.Region.N); err != nil {
+			r.Region.Release()
+			return ReadResult{}, l.readError(seg, from, err)
 		}
 		return ReadResult{
 			Regions: []vfs.Region{r.Region}, FirstBatchOffset: r.First.BaseOffset, Size: r.Region.N,

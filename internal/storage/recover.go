@@ -33,7 +33,7 @@ func (ld *loader) recover() error {
 			continue
 		}
 		if err != nil {
-			return err
+			return ld.l.segmentError(ld.o.Dir, "open", s, s.BaseOffset(), err)
 		}
 	}
 	for i := 0; i < len(ld.segments); i++ {
@@ -80,6 +80,9 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 	visit := func(e segment.Entry) error {
 		if b, ok := e.Batch(); ok {
 			ld.holes = ld.holes || next > base && b.BaseOffset() > next
+		}
+		if err := ld.checkBaseOffset(e, next); err != nil {
+			return err
 		}
 		next = e.LastOffset() + 1
 		if unsafe {
@@ -150,11 +153,18 @@ func (ld *loader) verify(s *segment.Segment, i int, unsafe bool) error {
 			err := &segment.CorruptError{File: s.LogPath(), Pos: e.Pos, Reason: "the CRC is wrong"}
 			return ld.l.segmentError(ld.o.Dir, "recover", s, next, err)
 		}
+		if !unsafe && (e.LastOffset() < next || e.LastOffset() >= below) {
+			err := &segment.CorruptError{File: s.LogPath(), Pos: e.Pos, Reason: "its offsets are out of order"}
+			return ld.l.segmentError(ld.o.Dir, "recover", s, next, err)
+		}
 		next, pos = e.LastOffset()+1, e.Pos+int64(e.Len())
 	}
 	if pos < size && next < below {
 		err := &segment.CorruptError{File: s.LogPath(), Pos: pos, Reason: "the file ends within it"}
 		return ld.l.segmentError(ld.o.Dir, "recover", s, next, err)
+	}
+	if !unsafe { // rebuilding the indexes would erase the evidence
+		return ld.l.segmentError(ld.o.Dir, "recover", s, next, s.CheckGap(next, below))
 	}
 	return nil
 }
@@ -277,6 +287,9 @@ func (l *Log) agreeOnEpoch(e batch.Entry) {
 	if !known || first != b.LeaderEpoch() || last != b.LeaderEpoch() {
 		l.epochs.TruncateFromEnd(b.BaseOffset())
 		l.noteEpoch(e)
+		if b.LeaderEpoch() > l.recoveredEpoch.Epoch {
+			l.recoveredEpoch.Epoch, l.recoveredEpoch.StartOffset = b.LeaderEpoch(), b.BaseOffset()
+		}
 	}
 }
 

@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"errors"
 	"log/slog"
 	"os"
 	"slices"
@@ -247,8 +246,7 @@ func abortOne(e *env, seq int32) {
 	}
 }
 
-// An index that turns out to be damaged while the log is in use takes the
-// partition offline, not the directory.
+// Reads go around an index entry that is damaged while the log is open.
 func TestIndexDamagedInUse(t *testing.T) {
 	e := newEnv(t, func(c *config.Topic) { c.IndexIntervalBytes = 10 })
 	for range 20 {
@@ -265,16 +263,14 @@ func TestIndexDamagedInUse(t *testing.T) {
 	if err := f.Close(); err != nil {
 		t.Fatal(err)
 	}
-	var corrupt *CorruptError
 	for from := range int64(20) {
 		r, err := e.log.Read(from, 1<<10, 20, true)
-		r.Release()
-		if err != nil && !errors.As(err, &corrupt) {
-			t.Fatalf("read at %d: %v", from, err)
+		if r.Release(); err != nil || r.FirstBatchOffset != from {
+			t.Fatalf("read at %d: offset %d, %v", from, r.FirstBatchOffset, err)
 		}
 	}
-	if corrupt == nil || corrupt.File != "00000000000000000000.index" {
-		t.Fatalf("got %+v", corrupt)
+	if !e.log.view.Load().segments[0].IndexBypassed() {
+		t.Fatal("the bad entry was never noticed")
 	}
 }
 

@@ -35,7 +35,15 @@ func (ld *loader) resume() (bool, error) {
 			return ld.notResumed(&segment.CorruptError{File: s.LogPath(), Reason: "it begins below the end of the one before"})
 		}
 		var err error
-		if next, err = s.Resume(ld.visitResumed); err != nil {
+		expected := s.BaseOffset()
+		visit := func(e segment.Entry) error {
+			if err := ld.checkBaseOffset(e, expected); err != nil {
+				return err
+			}
+			expected = e.LastOffset() + 1
+			return ld.visitResumed(e)
+		}
+		if next, err = s.Resume(visit); err != nil {
 			return ld.notResumed(err)
 		}
 	}

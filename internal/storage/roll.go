@@ -95,6 +95,9 @@ func (l *Log) segmentOptions(base int64, suffix string) segment.Options {
 		FS: l.fs, Dir: l.dir, BaseOffset: base, Suffix: suffix,
 		IndexIntervalBytes: cfg.IndexIntervalBytes, MaxIndexBytes: cfg.SegmentIndexBytes,
 		CreatedMs: l.nowMs(), Buffers: l.buffers, Opened: l.files.opened,
+		BadIndex: func(err error) {
+			l.logger.Warn("scanning a segment in place of its index; to rebuild the index, remove it and restart", "partition", l.name, "err", err)
+		},
 	}
 }
 

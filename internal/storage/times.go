@@ -14,10 +14,15 @@ func (l *Log) OffsetForTimestamp(ts int64) (TimestampOffset, bool, error) {
 
 // offsetFor is OffsetForTimestamp in one view; nil when there is none.
 func (l *Log) offsetFor(v *view, ts int64) (*TimestampOffset, error) {
-	for _, seg := range v.segments {
+	for i, seg := range v.segments {
 		largest, err := l.largestTimestamp(seg)
 		if err != nil {
 			return nil, err
+		}
+		if seg.IndexBypassed() || seg.Size() == 0 {
+			if err := l.checkEnd(v, i); err != nil {
+				return nil, l.readError(seg, seg.BaseOffset(), err)
+			}
 		}
 		if largest >= ts {
 			return l.findTimestamp(v, seg, ts, v.logStart)
@@ -66,6 +71,18 @@ func (l *Log) findTimestamp(v *view, seg *segment.Segment, ts, from int64) (*Tim
 	f, found, err := seg.FindTimestamp(ts, from, nil)
 	if err != nil {
 		return nil, l.readError(seg, seg.BaseOffset(), err)
+	}
+	if found {
+		p, ok, err := seg.Position(f.Offset)
+		if err == nil && !ok {
+			err = &segment.CorruptError{File: seg.LogPath(), Pos: seg.Size(), Reason: "its offsets are out of order"}
+		}
+		if i := v.floor(seg.BaseOffset()); err == nil && p.Pos < v.end(i) {
+			err = l.verifyRead(v, i, p.Pos, p.End())
+		}
+		if err != nil {
+			return nil, l.readError(seg, seg.BaseOffset(), err)
+		}
 	}
 	if !found || f.Offset >= v.logEnd {
 		return nil, nil

@@ -98,6 +98,10 @@ func startsInsideBatch(err error, logStart int64) (base int64, ok bool) {
 }
 
 func (r *Replica) appendFetched(log *storage.Log, q FollowerAppend) error {
+	if err := r.checkHole(log, q); err != nil {
+		return err
+	}
+	r.noteCutBatch(log, q)
 	for rest := q.Records; len(rest) > 0; {
 		n := fit(rest, int(log.Config().SegmentBytes))
 		_, err := log.Append(rest[:n], storage.Append{LeaderEpoch: q.LeaderEpoch, Origin: producer.OriginReplication, TxnVersion: -1})

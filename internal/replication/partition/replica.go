@@ -90,6 +90,7 @@ type Replica struct {
 	due     func(*Replica)
 
 	truncating func(*Replica, int64) error
+	announced  atomic.Pointer[announced] // see checkHole
 
 	// Whether replication throttles hold for this replica, as leader and as follower.
 	throttledLeader, throttledFollower atomic.Bool

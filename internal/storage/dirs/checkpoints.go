@@ -181,6 +181,9 @@ func (s *Set) closeDir(d *Dir, logs []*storage.Log, brokerEpoch int64, broken bo
 		}
 	}
 	if err == nil {
+		err = s.writeInventory(d, logs, brokerEpoch)
+	}
+	if err == nil {
 		err = s.removeHint(d)
 	}
 	switch {

@@ -32,7 +32,10 @@ func (l *loading) matchesCheckpoint() bool {
 		was, now := max(point, l.highs[p]), int64(0)
 		if log, _ := s.Log(p); log != nil {
 			now = log.LogEnd()
-			if log.LostOldestSegments() {
+			if err := log.MissingSegments(); err != nil {
+				s.log.Error("log has lost segments"+consequence, "err", err)
+				matches = false
+			} else if log.LostOldestSegments() {
 				s.log.Error("log has lost its oldest segments"+consequence, "dir", log.Dir(), "start", log.LogStart())
 				matches = false
 			}

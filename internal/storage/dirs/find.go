@@ -28,6 +28,7 @@ type loading struct {
 	// Entries of the checkpoint files; read-only once found.
 	recovery, starts, highs checkpoint.Offsets
 	cleaned                 checkpoint.Offsets
+	inventory               map[string]*storage.Inventory
 	found                   []found
 	queue                   []found // those that nobody opens yet; guarded by Set.mu
 	complete                bool    // all are open, or failed by themselves; guarded by Set.mu
@@ -78,6 +79,7 @@ func (s *Set) Find() (slow bool) {
 // find sees what stands in one directory, and how the last process left it.
 func (l *loading) find() error {
 	s, d := l.set, l.dir
+	l.inventory = l.readInventory()
 	if err := l.consumeMarker(); err != nil {
 		return err
 	}

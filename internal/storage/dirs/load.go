@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -168,9 +169,9 @@ func (l *loading) open(f found) error {
 	o := s.logOptions(f.p, l.dir, f.path)
 	o.RecoveryPoint, o.LogStart, o.HadCleanShutdown, o.Intact = l.recovery[f.p], l.starts[f.p], l.clean, l.resumed
 	if f.kind == storage.Current {
-		o.Cleaned = l.cleaned[f.p]
+		o.Cleaned, o.HighWatermark = l.cleaned[f.p], l.highs[f.p]
 	}
-	o.Progress = l.recovered
+	o.Progress, o.Inventory = l.recovered, l.inventory[filepath.Base(f.path)]
 	o.CheckpointLost, o.MaybeTiered = l.pointsLost, true
 	log, err := l.openLog(o)
 	if storage.DiskFailed(err) {

@@ -74,18 +74,25 @@ func (s *Segment) position(f *vfs.Shared, offset int64) (Position, bool, error) 
 
 // find scans from an index entry for the batch that ends at offset or after.
 func (w *window) find(from pair, offset, end int64) (Position, bool, error) {
-	if err := w.lead(from, end); err != nil {
+	from, err := w.trusted(from, end)
+	if err != nil {
 		return Position{}, false, err
 	}
-	for pos := from.value; ; {
+	for pos, next := from.value, w.seg.base; ; {
 		h, ok, err := w.header(pos, end)
+		switch {
+		case err == nil && !ok && pos < end:
+			err = w.seg.corruptLog(pos, errCutBatch)
+		case ok && h.BaseOffset < next:
+			err = w.seg.corruptLog(pos, fmt.Errorf("offset %d cannot follow %d", h.BaseOffset, next-1))
+		}
 		if err != nil || !ok {
 			return Position{}, false, err
 		}
 		if h.LastOffset >= offset {
 			return h, true, nil
 		}
-		pos = h.End()
+		pos, next = h.End(), h.LastOffset+1
 	}
 }
 
@@ -146,7 +153,7 @@ func (s *Segment) OffsetAfter(end int64) (int64, error) {
 	w := newWindow(s, f)
 	defer w.free()
 	next, size := s.base, s.size.Load()
-	if err := w.lead(from, size); err != nil {
+	if from, err = w.trusted(from, size); err != nil {
 		return 0, err
 	}
 	for pos := from.value; pos < end; {
@@ -215,17 +222,25 @@ func (s *Segment) FindTimestamp(ts, from int64, buf *batch.Buffers) (Found, bool
 	if err != nil {
 		return Found{}, false, err
 	}
+	headers := newWindow(s, f)
+	defer headers.free()
+	if holds, err := headers.timeEntryHolds(entry); err != nil {
+		return Found{}, false, err
+	} else if !holds {
+		entry = timeEntry.none(s.base)
+	}
 	start, ok, err := s.position(f, max(entry.value, from))
 	if err != nil || !ok {
 		return Found{}, false, err
 	}
-	headers := newWindow(s, f)
-	defer headers.free()
 	bodies := newWindow(s, f)
 	defer bodies.free()
 	end := s.size.Load()
 	for pos := start.Pos; ; {
 		h, ok, err := headers.header(pos, end)
+		if err == nil && !ok && pos < end {
+			err = s.corruptLog(pos, errCutBatch)
+		}
 		if err != nil || !ok {
 			return Found{}, false, err
 		}
@@ -248,7 +263,7 @@ func (s *Segment) FindTimestamp(ts, from int64, buf *batch.Buffers) (Found, bool
 }
 
 // LargestTimestamp is the largest timestamp in the segment and the last offset of its (first) batch; (-1, BaseOffset)
-// when no record has one. For a segment that was just opened it is what the time index says.
+// when no record has one.
 func (s *Segment) LargestTimestamp() (TimestampOffset, error) {
 	if t := s.largest.Load(); t != nil {
 		return *t, nil
@@ -257,8 +272,12 @@ func (s *Segment) LargestTimestamp() (TimestampOffset, error) {
 	if err != nil {
 		return TimestampOffset{}, err
 	}
+	t, err := s.confirmLargest(v.last)
+	if err != nil {
+		return TimestampOffset{}, err
+	}
 	// Unless an append was faster.
-	s.largest.CompareAndSwap(nil, &TimestampOffset{Timestamp: v.last.key, Offset: v.last.value})
+	s.largest.CompareAndSwap(nil, &t)
 	return *s.largest.Load(), nil
 }
 

@@ -25,6 +25,7 @@ func (s *Segment) TruncateTo(offset int64) (int64, error) {
 		return 0, err
 	}
 	s.size.Store(size)
+	s.MarkVerified(size, math.MaxInt64)
 	if err := s.txns.truncate(offset); err != nil {
 		return 0, err
 	}
@@ -88,23 +89,13 @@ func (s *Segment) reloadLargest() error {
 	if err != nil {
 		return err
 	}
-	if err := w.lead(start, end); err != nil {
+	if start, err = w.trusted(start, end); err != nil {
 		return err
 	}
-	for pos := start.value; ; {
-		p, ok, err := w.header(pos, end)
-		if err != nil {
-			return err
-		}
-		if !ok {
-			s.largest.Store(&t)
-			return nil
-		}
-		if ts := w.last.MaxTimestamp(); ts > t.Timestamp {
-			t = TimestampOffset{Timestamp: ts, Offset: p.LastOffset}
-		}
-		pos = p.End()
+	if t, err = w.largestFrom(start.value, end, t); err == nil {
+		s.largest.Store(&t)
 	}
+	return err
 }
 
 // ResetCreated sets the time from which the age of a segment without timestamps is reckoned; Kafka does so when a
@@ -232,6 +223,7 @@ func (s *Segment) endRecovery(size int64, r Recovered) error {
 	defer s.mu.Unlock()
 	s.mu.torn = false
 	s.mu.last = r.NextOffset - 1
+	s.MarkVerified(s.size.Load(), math.MaxInt64) // what is appended from here on
 	// As Kafka does, so that the largest timestamp is known again when the segment is opened the next time.
 	s.addTime(s.times.view.Load(), *s.largest.Load())
 	if r.Cut == 0 {
@@ -257,7 +249,7 @@ func (s *Segment) SanityCheck(deep bool) error {
 	}
 	// The last offset entry has to lead to a batch.
 	v, err := s.offsets.load()
-	if err != nil || v.entries(offsetEntry) == 0 {
+	if err != nil {
 		return err
 	}
 	f, err := s.log.acquire(false)
@@ -267,5 +259,5 @@ func (s *Segment) SanityCheck(deep bool) error {
 	defer f.Release()
 	w := newWindow(s, f)
 	defer w.free()
-	return w.lead(v.last, s.size.Load())
+	return w.checkTail(v.last, s.size.Load())
 }

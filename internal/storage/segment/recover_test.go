@@ -105,7 +105,7 @@ func TestPreallocatedIndexes(t *testing.T) {
 		}
 		at += int64(e.Len())
 	}
-	if l, err := s.LargestTimestamp(); err != nil || l.Offset != 480 {
+	if l, err := s.LargestTimestamp(); err != nil || l.Offset != 502 { // the index ends at 480
 		t.Errorf("LargestTimestamp = %+v, %v", l, err)
 	}
 	put(t, s, records(503, 1<<42))
@@ -357,16 +357,13 @@ func TestMisleadingIndex(t *testing.T) {
 	index[len(index)/8/2*8+7] += 3
 	write(t, f, 0, ExtIndex, index)
 	s = open(t, options(f, 0))
-	bad := 0
 	for offset := range int64(120) {
 		p, ok, err := s.Position(offset)
-		if errors.As(err, new(*CorruptIndexError)) {
-			bad++
-		} else if err != nil || !ok || p.BaseOffset > offset || p.LastOffset < offset {
+		if err != nil || !ok || p.BaseOffset > offset || p.LastOffset < offset {
 			t.Errorf("Position(%d) = %+v %v %v", offset, p, ok, err)
 		}
 	}
-	if bad == 0 {
+	if !s.IndexBypassed() {
 		t.Error("the bad entry was never noticed")
 	}
 }

@@ -26,6 +26,8 @@ type Options struct {
 	Buffers *Buffers
 	// Opened is called, without locks, after the segment has opened a file that was not open. May be nil.
 	Opened func(*Segment)
+	// BadIndex is called once when a damaged index makes lookups scan the log file. May be nil.
+	BadIndex func(error)
 }
 
 // Segment is one segment. See the package documentation for who may call what.
@@ -50,6 +52,10 @@ type Segment struct {
 	created atomic.Int64                    // ms
 	recent  recent
 
+	unverified unverified
+	badIndex   func(error)
+	bypassed   atomic.Bool // badIndex was called
+
 	// flushMu orders callers of Flush and is held while they sync; nobody else takes it. Taken before mu.
 	flushMu sync.Mutex
 	// mu orders changes: appends, truncation, and index writes of Flush. Readers never take it.
@@ -63,7 +69,7 @@ type Segment struct {
 }
 
 func newSegment(o Options) *Segment {
-	s := &Segment{fs: o.FS, base: o.BaseOffset, buffers: o.Buffers, opened: o.Opened}
+	s := &Segment{fs: o.FS, base: o.BaseOffset, buffers: o.Buffers, opened: o.Opened, badIndex: o.BadIndex}
 	if s.buffers == nil {
 		s.buffers = NewBuffers()
 	}
@@ -111,6 +117,8 @@ func Open(o Options) (*Segment, error) {
 		return nil, err
 	}
 	s.size.Store(min(info.Size(), math.MaxInt32))
+	s.unverified.ranges = []byteRange{{0, s.Size()}}
+	s.unverified.end.Store(s.Size())
 	return s, nil
 }
 

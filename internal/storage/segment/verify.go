@@ -1,0 +1,236 @@
+package segment
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+)
+
+// unverified tracks the bytes that were in the log file at Open and that no read has checked since. Bytes that this
+// process appends are checked then, so readers at the log's end pay one atomic load.
+type unverified struct {
+	end    atomic.Int64 // of the last range
+	mu     sync.Mutex
+	ranges []byteRange // ascending, at batch boundaries
+}
+
+type byteRange struct{ from, to int64 }
+
+// maxRanges bounds the memory that scattered reads cost. Beyond it some bytes are checked again.
+const maxRanges = 64
+
+// Unverified returns the first position between from and to that has not been verified.
+func (s *Segment) Unverified(from, to int64) (int64, bool) {
+	u := &s.unverified
+	if from >= u.end.Load() {
+		return 0, false
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for _, r := range u.ranges {
+		if r.to > from && r.from < to {
+			return max(from, r.from), true
+		}
+	}
+	return 0, false
+}
+
+// MarkVerified records that the batches between two positions are intact.
+func (s *Segment) MarkVerified(from, to int64) {
+	u := &s.unverified
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	var left []byteRange
+	for _, r := range u.ranges {
+		left = append(left, byteRange{r.from, min(r.to, from)}, byteRange{max(r.from, to), r.to})
+	}
+	left = slices.DeleteFunc(left, func(r byteRange) bool { return r.from >= r.to })
+	if len(left) > maxRanges {
+		return
+	}
+	u.ranges = left
+	if len(left) == 0 {
+		u.end.Store(0)
+	} else {
+		u.end.Store(left[len(left)-1].to)
+	}
+}
+
+// errCutBatch is a batch that reaches beyond the segment's size, which always lies between two batches.
+var errCutBatch = errors.New("the file ends within it")
+
+// Verify checks the batches that begin between two positions, passes each to visit, and returns where the last one
+// ends. The CRC does not cover the base offset, so each batch must also end before its successor begins, and the
+// segment's last one below nextOffset. visit gets the successor's leader epoch too, -1 when there is none.
+func (s *Segment) Verify(from, to, nextOffset int64, visit func(e Entry, nextEpoch int32) error) (int64, error) {
+	f, err := s.log.acquire(false)
+	if err != nil {
+		return 0, err
+	}
+	defer f.Release()
+	w := newLargeWindow(s, f)
+	defer w.free()
+	size, next := s.size.Load(), s.base
+	for from < to {
+		h, ok, err := w.header(from, size)
+		if err == nil && !ok {
+			err = s.corruptLog(from, errCutBatch)
+		}
+		if err != nil {
+			return 0, err
+		}
+		raw, err := w.bytes(from, int(min(h.Size+prefixLen, size-from)), size)
+		if err != nil {
+			return 0, err
+		}
+		e := Entry{Entry: raw[:h.Size], Pos: from}
+		if err := s.checkRecovered(e, next); err != nil {
+			return 0, err
+		}
+		limit, nextEpoch := nextOffset, int32(-1)
+		if after := raw[h.Size:]; len(after) == prefixLen {
+			limit = min(limit, int64(binary.BigEndian.Uint64(after)))
+			if after[prefixLen-1] == 2 { // the magic, which follows the epoch
+				nextEpoch = int32(binary.BigEndian.Uint32(after[prefixLen-5:]))
+			}
+		}
+		if h.LastOffset >= limit {
+			return 0, s.corruptLog(from, fmt.Errorf("it ends with offset %d, and offset %d follows", h.LastOffset, limit))
+		}
+		if err := visit(e, nextEpoch); err != nil {
+			return 0, err
+		}
+		from, next = h.End(), h.LastOffset+1
+	}
+	return from, nil
+}
+
+// CheckGap is for a segment that has no record from one offset up to another. Compaction leaves such gaps, but it
+// rewrites the indexes: an index entry within the gap shows that the log file has lost its end.
+func (s *Segment) CheckGap(from, to int64) error {
+	offsets, err := s.offsets.load()
+	if err != nil {
+		return err
+	}
+	times, err := s.times.load()
+	if err != nil {
+		return err
+	}
+	inGap := func(offset int64) bool { return offset >= from && offset < to }
+	if offsets.entries(offsetEntry) > 0 && inGap(offsets.last.key) || times.entries(timeEntry) > 0 && inGap(times.last.value) {
+		return s.corruptLog(s.size.Load(), fmt.Errorf("the file ends before offset %d, but its indexes reach further", from))
+	}
+	return nil
+}
+
+// trusted returns an offset index entry if it leads to its batch, and otherwise the segment's start.
+func (w *window) trusted(from pair, end int64) (pair, error) {
+	err := w.lead(from, end)
+	if err != nil && errors.As(err, new(*CorruptIndexError)) {
+		w.seg.bypass(err)
+		return offsetEntry.none(w.seg.base), nil
+	}
+	return from, err
+}
+
+// bypass reports, once, that the log file is scanned in place of an index.
+func (s *Segment) bypass(err error) {
+	if !s.bypassed.Swap(true) && s.badIndex != nil {
+		s.badIndex(err)
+	}
+}
+
+// IndexBypassed reports whether an index was found not to match the log file.
+func (s *Segment) IndexBypassed() bool { return s.bypassed.Load() }
+
+// timeEntryHolds reports whether the batch that a time index entry names has that timestamp.
+func (w *window) timeEntryHolds(entry pair) (bool, error) {
+	if entry == timeEntry.none(w.seg.base) {
+		return true, nil
+	}
+	p, ok, err := w.seg.position(w.file, entry.value)
+	if ok {
+		_, ok, err = w.header(p.Pos, p.End())
+	}
+	return ok && w.last.MaxTimestamp() == entry.key, err
+}
+
+// largestFrom returns the larger of t and the timestamps of the batches from pos on.
+func (w *window) largestFrom(pos, end int64, t TimestampOffset) (TimestampOffset, error) {
+	for {
+		p, ok, err := w.header(pos, end)
+		if err == nil && !ok && pos < end {
+			err = w.seg.corruptLog(pos, errCutBatch)
+		}
+		if err != nil || !ok {
+			return t, err
+		}
+		if ts := w.last.MaxTimestamp(); ts > t.Timestamp {
+			t = TimestampOffset{Timestamp: ts, Offset: p.LastOffset}
+		}
+		pos = p.End()
+	}
+}
+
+// confirmLargest returns the segment's largest timestamp. Retention deletes by it and the time index has no checksum,
+// so its last entry counts only if the batch that it names agrees and the segment's last batches are not newer.
+func (s *Segment) confirmLargest(entry pair) (TimestampOffset, error) {
+	claimed := TimestampOffset{Timestamp: entry.key, Offset: entry.value}
+	offsets, err := s.offsets.load()
+	end := s.size.Load()
+	if err != nil || end == 0 {
+		return claimed, err
+	}
+	f, err := s.log.acquire(false)
+	if err != nil {
+		return claimed, err
+	}
+	defer f.Release()
+	w := newWindow(s, f)
+	defer w.free()
+	holds, err := w.timeEntryHolds(entry)
+	if err != nil {
+		return claimed, err
+	}
+	tail, err := w.trusted(offsets.last, end)
+	if err != nil {
+		return claimed, err
+	}
+	if t, err := w.largestFrom(tail.value, end, claimed); err != nil || holds && t == claimed {
+		return t, err
+	}
+	s.bypass(s.times.corrupt("its last entry is not the largest timestamp"))
+	return w.largestFrom(0, end, TimestampOffset{Timestamp: -1, Offset: s.base})
+}
+
+// checkTail checks that the file ends with a whole batch and that no index entry lies beyond it. Appends rely on both.
+func (w *window) checkTail(from pair, end int64) error {
+	s := w.seg
+	if err := w.lead(from, end); err != nil {
+		return err
+	}
+	last := s.base
+	for pos := from.value; pos < end; {
+		h, ok, err := w.header(pos, end)
+		if err != nil {
+			return err
+		}
+		if !ok {
+			return s.offsets.corrupt("it leads to an incomplete batch at position %d of %s", pos, s.LogPath())
+		}
+		last, pos = h.LastOffset, h.End()
+	}
+	times, err := s.times.load()
+	switch {
+	case err != nil:
+		return err
+	case from.key > last:
+		return s.offsets.corrupt("offset %d is beyond the log file", from.key)
+	case times.last.value > last || end == 0 && times.entries(timeEntry) > 0:
+		return s.times.corrupt("offset %d is beyond the log file", times.last.value)
+	}
+	return nil
+}
