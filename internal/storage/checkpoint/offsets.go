@@ -50,6 +50,11 @@ func ReadOffsets(fsys vfs.FS, path string) (Offsets, error) {
 
 // WriteOffsets replaces one of the offset tables; entries stand in order.
 func WriteOffsets(fsys vfs.FS, path string, o Offsets) error {
+	return vfs.WriteFileAtomic(fsys, path, EncodeOffsets(o))
+}
+
+// EncodeOffsets returns what WriteOffsets writes.
+func EncodeOffsets(o Offsets) []byte {
 	keys := make([]TopicPartition, 0, len(o))
 	for p := range o {
 		keys = append(keys, p)
@@ -59,5 +64,5 @@ func WriteOffsets(fsys vfs.FS, path string, o Offsets) error {
 	for _, p := range keys {
 		b = fmt.Appendf(b, "%s %d %d\n", p.Topic, p.Partition, o[p])
 	}
-	return vfs.WriteFileAtomic(fsys, path, encodeTable(len(o), b))
+	return encodeTable(len(o), b)
 }

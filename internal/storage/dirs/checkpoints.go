@@ -89,6 +89,9 @@ func (s *Set) writeHeld(d *Dir, name string, change func(checkpoint.Offsets)) er
 		return fmt.Errorf("writing %s of %s: %w", name, d.Path, err)
 	}
 	d.onDisk[name] = offsets
+	if name == checkpoint.LogStartFile {
+		return s.copyLogStarts(d, offsets)
+	}
 	return nil
 }
 

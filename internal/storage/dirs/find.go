@@ -79,7 +79,7 @@ func (s *Set) Find() (slow bool) {
 // find sees what stands in one directory, and how the last process left it.
 func (l *loading) find() error {
 	s, d := l.set, l.dir
-	l.inventory = l.readInventory()
+	l.useInventory()
 	if err := l.consumeMarker(); err != nil {
 		return err
 	}

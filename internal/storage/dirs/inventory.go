@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io/fs"
+	"math/bits"
 	"path/filepath"
 	"strings"
 
@@ -14,21 +15,42 @@ import (
 	"weir/internal/storage/checkpoint"
 )
 
-// inventory is the second line of storage.InventoryFile; the first is its CRC-32. It counts only beside a clean shutdown
-// marker of the same broker epoch, because Apache Kafka may have used the directory since.
+// inventory is the second line of storage.InventoryFile; the first is its CRC-32. Apache Kafka may have used the
+// directory since it was written, so each part has its own test of whether it still applies.
 type inventory struct {
+	// After a clean shutdown. Logs counts only beside a marker of the same broker epoch.
 	BrokerEpoch int64
 	Logs        map[string]*storage.Inventory // by directory name
+	// While the node runs: a copy of the log start checkpoint, in which a wrong digit deletes records on every replica.
+	LogStarts string
 }
 
 func checksum(b []byte) string { return fmt.Sprintf("%08x", crc32.ChecksumIEEE(b)) }
 
-// writeInventory replaces the hint. A full disk costs only the hint.
+// writeInventory describes the logs of a directory that is being closed.
 func (s *Set) writeInventory(d *Dir, logs []*storage.Log, brokerEpoch int64) error {
 	inv := inventory{BrokerEpoch: brokerEpoch, Logs: map[string]*storage.Inventory{}}
 	for _, l := range logs {
 		inv.Logs[filepath.Base(l.Dir())] = new(l.Inventory())
 	}
+	return s.saveInventory(d, inv)
+}
+
+// copyLogStarts follows each write of the log start checkpoint; writeMu is held.
+func (s *Set) copyLogStarts(d *Dir, starts checkpoint.Offsets) error {
+	text := string(checkpoint.EncodeOffsets(starts))
+	if text == d.copiedStarts {
+		return nil
+	}
+	err := s.saveInventory(d, inventory{LogStarts: text})
+	if err == nil {
+		d.copiedStarts = text
+	}
+	return err
+}
+
+// saveInventory replaces the hint. A full disk costs only the hint.
+func (s *Set) saveInventory(d *Dir, inv inventory) error {
 	body, err := json.Marshal(inv)
 	if err != nil {
 		return err
@@ -43,25 +65,43 @@ func (s *Set) writeInventory(d *Dir, logs []*storage.Log, brokerEpoch int64) err
 	return err
 }
 
-// readInventory returns nil unless the hint is intact and belongs to the clean shutdown marker.
-func (l *loading) readInventory() map[string]*storage.Inventory {
+// useInventory reads the hint, before the clean shutdown marker is consumed.
+func (l *loading) useInventory() {
 	fsys, path := l.set.o.FS, filepath.Join(l.dir.Path, storage.InventoryFile)
-	marker, err := checkpoint.ReadCleanShutdown(fsys, filepath.Join(l.dir.Path, checkpoint.CleanShutdownFile))
-	if err != nil || marker.BrokerEpoch < 0 {
-		return nil
-	}
 	raw, err := vfs.ReadFile(fsys, path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil
+		return
 	}
 	var inv inventory
 	sum, body, _ := strings.Cut(string(raw), "\n")
 	if err != nil || sum != checksum([]byte(body)) || json.Unmarshal([]byte(body), &inv) != nil {
 		l.set.log.Warn("ignoring an unreadable inventory of logs", "file", path, "err", err)
-		return nil
+		return
 	}
-	if inv.BrokerEpoch != marker.BrokerEpoch {
-		return nil
+	switch marker, err := checkpoint.ReadCleanShutdown(fsys, filepath.Join(l.dir.Path, checkpoint.CleanShutdownFile)); {
+	case err == nil && marker.BrokerEpoch >= 0 && marker.BrokerEpoch == inv.BrokerEpoch:
+		l.inventory = inv.Logs
+	case errors.Is(err, fs.ErrNotExist) && inv.LogStarts != "":
+		l.restoreLogStarts(inv.LogStarts)
 	}
-	return inv.Logs
+}
+
+// restoreLogStarts puts the copy back if the checkpoint is missing, is a part of it or differs from it by one bit.
+// Any other difference is taken for a later write.
+func (l *loading) restoreLogStarts(copied string) {
+	s, path := l.set, filepath.Join(l.dir.Path, checkpoint.LogStartFile)
+	raw, err := vfs.ReadFile(s.o.FS, path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) || len(raw) > len(copied) {
+		return // readOffsets reports the error
+	}
+	flipped := 0
+	for i, b := range raw {
+		flipped += bits.OnesCount8(b ^ copied[i])
+	}
+	if cut := len(raw) < len(copied); cut && flipped == 0 || !cut && flipped == 1 {
+		s.log.Warn("restoring a damaged checkpoint from its copy", "file", path)
+		if err := vfs.WriteFileAtomic(s.o.FS, path, []byte(copied)); err != nil {
+			s.log.Error("cannot restore a damaged checkpoint", "file", path, "err", err)
+		}
+	}
 }
