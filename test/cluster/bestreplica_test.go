@@ -45,7 +45,10 @@ func startBrokers(t *testing.T, systems ...testnode.System) *cast {
 	for _, system := range systems {
 		members = append(members, testnode.Member{Roles: testnode.BrokerOnly, System: system})
 	}
-	s := hire(t, testnode.ClusterOptions{Members: members, Props: map[string]string{"replica.high.watermark.checkpoint.interval.ms": "3600000"}})
+	s := hire(t, testnode.ClusterOptions{
+		Members: members,
+		Props:   map[string]string{"replica.high.watermark.checkpoint.interval.ms": "3600000"},
+	})
 	s.Start(t)
 	return s
 }

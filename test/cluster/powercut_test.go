@@ -42,7 +42,8 @@ func TestPowerCuts(t *testing.T) {
 		if round == 0 { // the worst case is always among the rounds
 			short, lastIsLate = order[1:], true
 		}
-		t.Logf("seed %d, round %d: node indexes %v lose their tails, start order %v, last is late: %v", *powerCutSeed, round, short, order, lastIsLate)
+		t.Logf("seed %d, round %d: node indexes %v lose their tails, start order %v, last is late: %v",
+			*powerCutSeed, round, short, order, lastIsLate)
 		var disks []byte
 		for i, n := range s.Nodes {
 			for p := range partitions {

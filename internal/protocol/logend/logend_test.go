@@ -31,13 +31,14 @@ func TestCurrentEpochIsReplacedByThatOfTheLastBatch(t *testing.T) {
 		partitions = append(partitions, Partition{Topic: "t", TopicID: id, ID: i, LeaderEpoch: 9})
 	}
 	q := NewQuery(partitions)
-	q.Handle(&kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{{Topic: "t", Partitions: []kmsg.ListOffsetsResponseTopicPartition{
+	listed := []kmsg.ListOffsetsResponseTopicPartition{
 		{Partition: 0, Offset: 5, LeaderEpoch: 9},
 		{Partition: 1, Offset: 6, LeaderEpoch: 9},
 		{Partition: 2, Offset: 7, LeaderEpoch: 8},
 		{Partition: 3, Offset: 0, LeaderEpoch: 8},
 		{Partition: 4, ErrorCode: kerr.NotLeaderForPartition.Code},
-	}}}}, nil)
+	}
+	q.Handle(&kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{{Topic: "t", Partitions: listed}}}, nil)
 	for epoch := range int32(2) { // each response has room for one batch
 		b := batch.NewBuilder(batch.NewOptions())
 		b.Append(1, nil, nil, nil)
