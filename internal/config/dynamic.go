@@ -118,6 +118,12 @@ func (e *Effective) validate(overrides map[string]string, perBroker bool) (next 
 			return nil, &Invalid{Message: reason, Request: true}
 		}
 	}
+	// Some broker keys have a wider range than the topic keys whose defaults they are.
+	if _, err := next.Topic(nil); err != nil {
+		if _, before := e.Topic(nil); before == nil {
+			return nil, &Invalid{Message: err.Error(), Request: true}
+		}
+	}
 	return next, nil
 }
 

@@ -280,10 +280,7 @@ func one(b bool) int {
 // TopicDefaults is the configuration of a topic without its own, for logs whose
 // topic is not known, as the broker's dynamic values make it.
 func (m *Manager) TopicDefaults() *config.Topic {
-	c, err := m.effective.Load().Topic(nil)
-	if err != nil {
-		panic(fmt.Sprintf("BUG: the broker's own topic defaults are not valid: %v", err))
-	}
+	c, _ := m.effective.Load().StoredTopic(nil) // topicConfig logs what is skipped
 	return c
 }
 

@@ -133,14 +133,14 @@ func (r *round) run(sinkPort uint16) {
 }
 
 func (r *round) checkLog() {
-	if crash := regexp.MustCompile(`(?m)(^panic: |^fatal error: |BUG: )(.*\n){1,24}`).FindString(r.node.LogText(r.t)); crash != "" {
+	if crash := regexp.MustCompile(`(?m)(^panic: |^fatal error: |BUG: |records are invalid)(.*\n){1,24}`).FindString(r.node.LogText(r.t)); crash != "" {
 		r.t.Errorf("the node's log has:\n%.4000s", crash)
 	}
 }
 
 func oneRecord(size int) []byte {
 	b := batch.NewBuilder(batch.NewOptions())
-	b.Append(time.Now().UnixMilli(), nil, make([]byte, size), nil)
+	b.Append(time.Now().UnixMilli(), []byte("key"), make([]byte, size), nil)
 	return b.Build()
 }
 

@@ -118,6 +118,40 @@ func TestVoteCannotExhaustTheEpochs(t *testing.T) {
 	n.createTopic(t, "t", 1, nil)
 }
 
+func TestNegativeBrokerIDIsRefused(t *testing.T) {
+	n, w := startTarget(t, testnode.Options{}), new(world)
+	w.discoverAPIs(t, n.Controller, true)
+	res := call[*kmsg.BrokerRegistrationResponse](t, n.Controller, &kmsg.BrokerRegistrationRequest{
+		Version: 3, BrokerID: -1, ClusterID: testnode.ClusterID, Features: w.features, LogDirs: list([16]byte{1}),
+	})
+	wantCode(t, res.ErrorCode, kerr.InvalidRegistration)
+}
+
+// The controller's listener skips the checks that a broker makes of its own settings.
+func TestExtremeBrokerSettingsStopNothing(t *testing.T) {
+	sinkPort := startSink(t)
+	n := startTarget(t, testnode.Options{Props: map[string]string{"log.cleaner.backoff.ms": "10"}})
+	w := newWorld(t, n, sinkPort, false)
+	for round, value := range list(-1, 0, 1, math.MaxInt32, math.MaxInt64) {
+		for _, key := range w.configs[kmsg.ConfigResourceTypeBroker] {
+			call[kmsg.Response](t, n.Controller, &kmsg.IncrementalAlterConfigsRequest{Resources: list(kmsg.IncrementalAlterConfigsRequestResource{
+				ResourceType: kmsg.ConfigResourceTypeBroker,
+				Configs:      list(kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key.Name, Value: new(strconv.Itoa(value))}),
+			})})
+		}
+		topic := fmt.Sprint("after-", round)
+		n.createTopic(t, topic, 1, map[string]*string{
+			"cleanup.policy": new("compact"), "segment.ms": new("1"), "max.message.bytes": new("1000"),
+			"min.compaction.lag.ms": new("0"), "min.cleanable.dirty.ratio": new("0"), "message.timestamp.type": new("LogAppendTime"),
+		})
+		for range 20 {
+			must(t, n.produce(topic, oneRecord(1)))
+		}
+	}
+	n.Stop(t)
+	n.start(t)
+}
+
 func TestOversizedResponsesAreRefused(t *testing.T) {
 	n := startWithTopic(t, nil)
 	broker := kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: "1"}

@@ -58,6 +58,9 @@ func (c *Core) checkRegistration(s Step, req *kmsg.BrokerRegistrationRequest, ol
 		return refuse(kerr.DuplicateBrokerRegistration, "Another broker is registered with that broker id (incarnation %s, yours is %s). If the broker was recently restarted this should self-resolve once the heartbeat manager expires the broker's session.",
 			old.Incarnation, uuid.UUID(req.IncarnationID))
 	}
+	if req.BrokerID < 0 {
+		return refuse(kerr.InvalidRegistration, "Broker id %d is negative.", req.BrokerID)
+	}
 	if req.IsMigratingZkBroker {
 		return refuse(kerr.BrokerIDNotRegistered, "Controller does not support registering ZK brokers.")
 	}

@@ -133,7 +133,11 @@ func (n *Node) write(f step) statemachine.Write[*image.Image, records.Versioned]
 		}
 		r := f(controller.Step{NowMs: clock.Millis(v.Now), Rand: n.o.Rand, Image: v.State, NextOffset: v.NextOffset, Quorum: q})
 		size, err := encodedSize(r.Records)
+		if err == nil && r.Response != nil {
+			err = checkReplay(v.State, r.Records)
+		}
 		if err != nil {
+			n.o.Logger.Error("refusing a change whose records are invalid", "err", err)
 			n.planTick(v.Now)
 			return statemachine.Result[records.Versioned]{}, err
 		}
@@ -188,6 +192,21 @@ func (n *Node) together(r controller.Result, size int, img *image.Image) (recs [
 	begin, end := records.NewBeginTransactionRecord(), records.NewEndTransactionRecord()
 	recs = append(make([]records.Versioned, 0, len(r.Records)+2), records.Versioned{Record: &begin})
 	return append(append(recs, r.Records...), records.Versioned{Record: &end}), false
+}
+
+// checkReplay tries the records of a request before they are written. One that does not apply would stop every node that reads
+// it from the log, at every start.
+func checkReplay(img *image.Image, recs []records.Versioned) error {
+	if len(recs) == 0 {
+		return nil
+	}
+	d := image.NewDelta(img)
+	for _, v := range recs {
+		if err := d.Replay(v); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // encodedSize returns the space that records take in a batch, or a *records.EncodeError if one cannot be written.
