@@ -1,5 +1,13 @@
 package dirs
 
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"weir/internal/storage/checkpoint"
+)
+
 // Complete reports whether every log still reaches as far as the checkpoints of the last clean shutdown say. Call it right after Load.
 // The marker alone does not prove that: files may have been removed, cut or restored while the node was down. A broker that is not
 // complete must register without its previous epoch, so that it is no longer trusted to hold all committed records.
@@ -28,8 +36,11 @@ func (l *loading) matchesCheckpoint() bool {
 			matches = false
 		}
 	}
-	for p, point := range l.recovery {
-		was, now := max(point, l.highs[p]), int64(0)
+	byName := func(a, b checkpoint.TopicPartition) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	}
+	for _, p := range slices.SortedFunc(maps.Keys(l.recovery), byName) {
+		was, now := max(l.recovery[p], l.highs[p]), int64(0)
 		if log, _ := s.Log(p); log != nil {
 			now = log.LogEnd()
 			if err := log.MissingSegments(); err != nil {
