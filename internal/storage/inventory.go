@@ -152,6 +152,7 @@ func (ld *loader) epochsChanged(start, end int64) bool {
 	if inv == nil || end != ld.o.RecoveryPoint || start != inv.LogStart || inv.Epochs == ld.l.epochsChecksum(start, end) {
 		return false
 	}
-	ld.l.logger.Warn("rebuilding leader epochs that changed since the clean shutdown", "partition", ld.l.name, "file", checkpoint.LeaderEpochFile)
+	ld.l.logger.Warn("rebuilding leader epochs that changed since the clean shutdown",
+		"partition", ld.l.name, "file", checkpoint.LeaderEpochFile)
 	return true
 }

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"os"
 	"testing"
+
+	"weir/internal/config"
 )
 
 func TestReadDoesNotSkipABatchWhoseLengthIsDamagedInUse(t *testing.T) {
@@ -24,5 +26,23 @@ func TestReadDoesNotSkipABatchWhoseLengthIsDamagedInUse(t *testing.T) {
 	defer r.Release()
 	if corrupt, ok := errors.AsType[*CorruptError](err); !ok || corrupt.File != "00000000000000000000.log" {
 		t.Fatalf("read from offset %d: %v", r.FirstBatchOffset, err)
+	}
+}
+
+// BenchmarkFirstRead measures the verification of records from before the start.
+func BenchmarkFirstRead(b *testing.B) {
+	e := newEnv(b, func(c *config.Topic) { c.SegmentBytes = 1 << 30 })
+	for range 2048 {
+		e.append(spec{size: 16 << 10})
+	}
+	b.SetBytes(e.log.Size())
+	for b.Loop() {
+		e.reopen(true)
+		for offset := int64(0); offset < e.log.LogEnd(); offset += 63 {
+			r, err := e.log.Read(offset, 1<<20, e.log.LogEnd(), true)
+			if r.Release(); err != nil {
+				b.Fatal(err)
+			}
+		}
 	}
 }

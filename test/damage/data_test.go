@@ -171,7 +171,8 @@ func (p *prepared) query(n *node, report func(what, got string)) error {
 	maps.DeleteFunc(epochs, func(_ int32, ended bool) bool { return !ended })
 	for epoch := range epochs {
 		parts := []kmsg.OffsetForLeaderEpochRequestTopicPartition{{CurrentLeaderEpoch: -1, LeaderEpoch: epoch}}
-		req := &kmsg.OffsetForLeaderEpochRequest{ReplicaID: -1, Topics: []kmsg.OffsetForLeaderEpochRequestTopic{{Topic: topic, Partitions: parts}}}
+		req := &kmsg.OffsetForLeaderEpochRequest{ReplicaID: -1}
+		req.Topics = []kmsg.OffsetForLeaderEpochRequestTopic{{Topic: topic, Partitions: parts}}
 		res, err := ask[*kmsg.OffsetForLeaderEpochResponse](n, req)
 		if err == nil {
 			err = kerr.ErrorForCode(res.Topics[0].Partitions[0].ErrorCode)

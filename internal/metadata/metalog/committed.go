@@ -138,7 +138,8 @@ func (l *Log) checkSegment(path string, base int64, h committedHint) error {
 		// The CRC covers neither offset nor epoch. An epoch begins with a control batch.
 		epoch := b.LeaderEpoch()
 		if b.BaseOffset() != at.Offset || epoch < at.Epoch || epoch > at.Epoch && at.Offset > base && !b.IsControl() {
-			return fmt.Errorf("a batch with offset %d and epoch %d cannot follow offset %d of epoch %d", b.BaseOffset(), epoch, at.Offset-1, at.Epoch)
+			return fmt.Errorf("a batch with offset %d and epoch %d cannot follow offset %d of epoch %d",
+				b.BaseOffset(), epoch, at.Offset-1, at.Epoch)
 		}
 		at = endOf(b)
 	}

@@ -21,7 +21,8 @@ func (r *Replica) checkHole(log *storage.Log, q FollowerAppend) error {
 		return nil
 	}
 	if base, ok := baseOffset(q.Records); ok && base > next.offset {
-		return &storage.BadBatchError{Name: r.String(), Err: fmt.Errorf("offsets %d to %d are skipped: the leader's log is damaged", next.offset, base-1)}
+		err := fmt.Errorf("offsets %d to %d are skipped: the leader's log is damaged", next.offset, base-1)
+		return &storage.BadBatchError{Name: r.String(), Err: err}
 	}
 	return nil
 }

@@ -350,6 +350,7 @@ type window struct {
 	at   int64   // position of the first byte held
 	n    int     // bytes held
 	last batch.Entry
+	stop int64 // position at which reading ahead ends; 0: none
 }
 
 func newWindow(s *Segment, f *vfs.Shared) *window {
@@ -380,6 +381,9 @@ func (w *window) bytes(pos int64, n int, end int64) ([]byte, error) {
 	if n > len(*w.buf) {
 		b := make([]byte, n)
 		w.buf = &b
+	}
+	if w.stop > 0 {
+		end = min(end, max(w.stop, pos+int64(n)))
 	}
 	b := (*w.buf)[:min(int64(len(*w.buf)), end-pos)]
 	w.n = 0

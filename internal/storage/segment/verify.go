@@ -73,6 +73,7 @@ func (s *Segment) Verify(from, to, nextOffset int64, visit func(e Entry, nextEpo
 	defer f.Release()
 	w := newLargeWindow(s, f)
 	defer w.free()
+	w.stop = to + prefixLen
 	size, next := s.size.Load(), s.base
 	for from < to {
 		h, ok, err := w.header(from, size)
