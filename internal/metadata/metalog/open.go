@@ -146,6 +146,9 @@ func (l *Log) openCore(hint committedHint) error {
 	}
 	outline := kraft.Outline{Start: l.start(), End: l.store.LogEnd(), Flushed: l.store.LogEnd(), Snapshot: l.latest()}
 	for _, e := range l.store.Epochs() {
+		if outline.Start.Offset == outline.End {
+			break // the epochs of a log that a snapshot replaced just before a crash; only the snapshot's counts
+		}
 		outline.Epochs = append(outline.Epochs, kraft.EpochStart{Epoch: e.Epoch, Start: max(e.StartOffset, outline.Start.Offset)})
 	}
 	if outline.Snapshot != nil {
