@@ -29,9 +29,13 @@ func (n *node) openCoordinators() *coordinators {
 	w := n.w
 	c, images := &coordinators{}, steppedImages{n}
 	c.markers = &api.Markers{Images: images, Timeout: requestMs * time.Millisecond, Clock: n.clock}
+	timeout := requestMs * time.Millisecond
+	if w.set.Depose {
+		timeout += maxStall // the request must still be waiting when its coordinator goes on
+	}
 	c.txns = txns.New(txns.Options{
 		Config: &txn.Config{MaxTimeout: time.Minute, AbortEvery: 50 * time.Millisecond, Expiration: time.Hour, ExpireEvery: time.Hour},
-		NodeID: n.id, Partitions: 1, LoadBuffer: 300, Timeout: requestMs * time.Millisecond, Image: images.Image,
+		NodeID: n.id, Partitions: 1, LoadBuffer: 300, Timeout: timeout, Image: images.Image,
 		NewID: func(context.Context) (int64, error) {
 			w.producerID++
 			return w.producerID, nil
@@ -49,7 +53,7 @@ func (n *node) openCoordinators() *coordinators {
 				return kip848.Settings{Session: memberMs * time.Millisecond, Heartbeat: memberMs / 5 * time.Millisecond}
 			},
 		},
-		Partitions: 1, Timeout: requestMs * time.Millisecond, LoadBuffer: 300, Image: images.Image, Txns: c.txns,
+		Partitions: 1, Timeout: timeout, LoadBuffer: 300, Image: images.Image, Txns: c.txns,
 		Buffers: w.batches, Clock: stallingClock{n.clock, &w.offsets}, Rand: w.dice.Split(), Logger: n.logger,
 	})
 	c.markers.Groups = c.groups

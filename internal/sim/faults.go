@@ -24,8 +24,8 @@ func (w *World) startFaults() {
 	for range w.set.Blackouts {
 		w.after(w.between(100, length-1), w.blackout)
 	}
-	if w.set.Workers && w.dice.IntN(2) == 0 {
-		w.after(w.between(0, length/2), func() { w.stallNext = []*image.PartitionID{&w.offsets, &w.states}[w.dice.IntN(2)] })
+	if w.set.Depose {
+		w.after(w.between(0, length/2), func() { w.deposing = true })
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/api"
@@ -71,8 +72,9 @@ type node struct {
 	tasks        tasks
 	coordinators *coordinators // nil without workers
 	member       *lifecycle.Lifecycle
+	writer       *task // has just begun a request that a coordinator writes for
 	stopping     bool
-	unprobed     bool // the last request for its log ends has had no response
+	unprobed     bool // the last request for its log ends has had no response, or it could not follow the metadata
 	clock        *processClock
 	handlers     map[kmsg.Key]api.Handler
 	meta         *metaCheck
@@ -355,9 +357,23 @@ func (n *node) askBroker(b *image.Broker, req kmsg.Request, done func(kmsg.Respo
 	to := n.w.node(b.ID)
 	to.unprobed = true
 	n.w.request(laneKey{n.id, b.ID, "probe"}, overWire(req), func(a answer, err error) {
-		to.unprobed = err != nil
+		to.unprobed = err != nil || lacksMetadata(a.res)
 		done(a.res, err)
 	})
+}
+
+// lacksMetadata reports whether a broker cannot tell its log ends because it does not know the leader epoch yet.
+func lacksMetadata(res kmsg.Response) bool {
+	if r, ok := res.(*kmsg.ListOffsetsResponse); ok {
+		for _, t := range r.Topics {
+			for _, p := range t.Partitions {
+				if p.ErrorCode == kerr.UnknownLeaderEpoch.Code {
+					return true
+				}
+			}
+		}
+	}
+	return false
 }
 
 func (n *node) stepAlter() {

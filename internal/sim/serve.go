@@ -110,9 +110,10 @@ func (n *node) serve(req kmsg.Request) answer {
 	var from int64
 	written := n.w.check.writtenBy(req)
 	if written != nil {
-		from = written.end()
+		from, n.writer = written.end(), n.tasks.running
 	}
 	a := answer{res: n.handle(req), epoch: -1}
+	n.writer = nil
 	if written != nil && a.res != nil && codeIn(a.res) == nil {
 		n.w.check.ackedWrite(n, written, req, from)
 	}

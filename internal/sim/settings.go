@@ -30,6 +30,7 @@ type Settings struct {
 	Workers      bool // transactional applications in a group run, too
 	Modern       int  // bit i: worker i is a member by KIP-848
 	TxnVersion   int16
+	Depose       bool // a coordinator loses its partition in the middle of a step
 	MinISR       int
 	SessionSlots int   // for fetch sessions
 	Standing     bool  // the run begins with one lasting fault
@@ -66,6 +67,7 @@ func draw(d *rng.Source) Settings {
 		s.Modern, s.TxnVersion, s.Producers = pick(0, 0, 3, 3, 1), int16(pick(0, 1, 2, 2)), 1
 		// A transaction is a dozen requests: it needs some time without faults.
 		s.Nodes, s.Length, s.FaultEvery, s.DelayMs = 3, 2*time.Second, time.Duration(pick(200, 400))*time.Millisecond, pick(2, 5)
+		s.Depose = d.IntN(2) == 0
 	} else {
 		s.drawHazards(d)
 	}

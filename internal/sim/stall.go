@@ -11,6 +11,8 @@ import (
 	"weir/internal/metadata/image"
 )
 
+const maxStall = 5 * sessionMs * time.Millisecond
+
 // stallingClock is a coordinator's clock. Reading it in the middle of a step can take as long as it takes to depose the
 // coordinator and overwrite its uncommitted records, as if its goroutine got no processor.
 type stallingClock struct {
@@ -20,19 +22,20 @@ type stallingClock struct {
 
 // Now implements clock.Clock.
 func (c stallingClock) Now() time.Time {
-	if w := c.n.w; w.stallNext == c.partition && !w.healed && c.running != nil && !c.running.killed && calledByMachine() {
+	now := c.processClock.Now()
+	if w := c.n.w; w.deposing && !w.healed && c.running != nil && c.running == c.n.writer && !c.running.killed && calledByMachine() {
 		c.stall()
 	}
-	return c.processClock.Now()
+	return now
 }
 
-// calledByMachine reports whether the caller of Now is the state machine's loop, which holds no lock and so may wait.
+// calledByMachine reports whether the caller of Now is the state machine after its writes. It holds no lock, so it may wait.
 func calledByMachine() bool {
 	var pc [1]uintptr
 	runtime.Callers(3, pc[:])
 	frame, _ := runtime.CallersFrames(pc[:]).Next()
 	_, method, _ := strings.Cut(frame.Function, "statemachine.(*Machine[...]).")
-	return method == "Poll" || method == "due"
+	return method == "due"
 }
 
 func (c stallingClock) stall() {
@@ -41,10 +44,12 @@ func (c stallingClock) stall() {
 	if err != nil || !r.Status().Leading || r.Log().HighWatermark() == r.Log().LogEnd() {
 		return
 	}
-	w.stallNext = nil
+	w.deposing = false
 	n.logger.Info("- coordinator stalls", "partition", r.String())
-	w.isolate(n, w.between(sessionMs+100, 2*sessionMs+100))
-	late, stop := clock.After(c.processClock, 5*sessionMs*time.Millisecond)
+	d := w.between(sessionMs+100, 2*sessionMs+100)
+	w.isolate(n, d)
+	w.block(route{from: anyClient, to: n.id}, d+requestMs*time.Millisecond) // a further write would fail and so reveal the change
+	late, stop := clock.After(c.processClock, maxStall)
 	defer stop()
 	end := r.Log().LogEnd()
 	c.Until(func() bool {
@@ -55,7 +60,8 @@ func (c stallingClock) stall() {
 			return !r.Status().Leading && r.Log().HighWatermark() >= end
 		}
 	})
-	if !r.Status().Leading {
+	n.logger.Info("- coordinator goes on", "status", r.Status(), "wrote to", end, "high watermark", r.Log().HighWatermark())
+	if !r.Status().Leading && r.Log().HighWatermark() >= end {
 		w.count.Deposed++
 	}
 }

@@ -47,8 +47,8 @@ type World struct {
 	members                 int     // of groups, by KIP-848, so far
 	producerID              int64   // that was given out last
 	inputs                  []part
-	output, offsets, states image.PartitionID  // that workers use
-	stallNext               *image.PartitionID // &offsets or &states: its coordinator stalls at its next write
+	output, offsets, states image.PartitionID // that workers use
+	deposing                bool              // the next coordinator that writes for a request stalls
 
 	producers []*producer
 	consumers []*consumer
