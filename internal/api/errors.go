@@ -37,9 +37,14 @@ func kind(err error) *kerr.Error {
 	if err == nil {
 		return &kerr.Error{}
 	}
+	// These two can fill every row of a large response, so they avoid the allocations below.
+	if known, ok := errors.AsType[*kerr.Error](err); ok {
+		return known
+	}
+	if refused, ok := errors.AsType[*refusal](err); ok {
+		return refused.kind
+	}
 	var (
-		known    *kerr.Error
-		refused  *refusal
 		invalid  *batch.InvalidRecordError
 		corrupt  *batch.CorruptError
 		moved    *partition.NotLeaderError
@@ -55,10 +60,6 @@ func kind(err error) *kerr.Error {
 		offline  *replication.OfflineError
 	)
 	switch {
-	case errors.As(err, &known):
-		return known
-	case errors.As(err, &refused):
-		return refused.kind
 	case errors.As(err, &invalid):
 		if e, ok := kerr.ErrorForCode(invalid.Code).(*kerr.Error); ok {
 			return e

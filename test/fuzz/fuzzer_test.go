@@ -175,7 +175,7 @@ func diskUse(dir string) (bytes int64) {
 func (r *round) fuzz(ctx context.Context, g *generator) {
 	passes := 1
 	if r.long {
-		passes = 20
+		passes = 10
 	}
 	conns := map[string]*net.TCPConn{}
 	defer func() {

@@ -35,7 +35,7 @@ type target struct {
 
 func startTarget(t *testing.T, o testnode.Options) *target {
 	o.Binary = testnode.Binary(t) // built before the limit applies
-	t.Setenv("GOMEMLIMIT", "768MiB")
+	t.Setenv("GOMEMLIMIT", "640MiB")
 	props := map[string]string{"offsets.topic.num.partitions": "3", "transaction.state.log.num.partitions": "3"}
 	maps.Copy(props, o.Props)
 	o.Props = props
