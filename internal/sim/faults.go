@@ -42,6 +42,9 @@ func (w *World) fault() {
 		return
 	}
 	w.after(w.gap(), w.fault)
+	if w.stalled > 0 {
+		return
+	}
 	n := w.anyNode()
 	if w.dice.IntN(3) == 0 { // leaders are the best victims
 		if l := w.newest(); l != nil && l.q.Leader().ID > 0 {
@@ -175,7 +178,7 @@ func endsInTransaction(raw []byte) (open bool) {
 // crash ends a process; with power the machine goes with it, and what it did not sync. With workers it must not be the
 // last in-sync replica of anything: an unclean election would end all that is promised to them.
 func (w *World) crash(n *node, power bool) {
-	if !n.up || w.set.Workers && !w.mayLosePower(n) {
+	if !n.up || w.stalled > 0 || w.set.Workers && !w.mayLosePower(n) {
 		return
 	}
 	n.kill(power)

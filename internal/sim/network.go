@@ -50,9 +50,6 @@ var (
 // route is one direction between two nodes, for one kind of lane or, with an empty kind, for all.
 type route laneKey
 
-// anyClient stands for all clients as the source of a route.
-const anyClient = -1
-
 // block drops everything on a route for a while.
 func (w *World) block(r route, d time.Duration) {
 	w.logger.Info("- blocked", "route", r, "for", d)
@@ -61,7 +58,10 @@ func (w *World) block(r route, d time.Duration) {
 }
 
 func (w *World) drops(from, to int32, kind string) bool {
-	return w.blocked[route{max(from, anyClient), to, ""}] || w.blocked[route{from, to, kind}]
+	if from < 0 && to == w.stalled {
+		return true // a further write would fail, and so tell the coordinator that it was deposed
+	}
+	return w.blocked[route{from, to, ""}] || w.blocked[route{from, to, kind}]
 }
 
 // ask sends a request. deliver runs at the receiver; then is called once, unless the

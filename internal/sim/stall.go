@@ -7,7 +7,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/clock"
 	"weir/internal/metadata/image"
 )
 
@@ -44,22 +43,15 @@ func (c stallingClock) stall() {
 	if err != nil || !r.Status().Leading || r.Log().HighWatermark() == r.Log().LogEnd() {
 		return
 	}
-	w.deposing = false
+	w.deposing, w.stalled = false, n.id
+	defer func() { w.stalled = 0 }()
 	n.logger.Info("- coordinator stalls", "partition", r.String())
-	d := w.between(sessionMs+100, 2*sessionMs+100)
-	w.isolate(n, d)
-	w.block(route{from: anyClient, to: n.id}, d+requestMs*time.Millisecond) // a further write would fail and so reveal the change
-	late, stop := clock.After(c.processClock, maxStall)
-	defer stop()
-	end := r.Log().LogEnd()
-	c.Until(func() bool {
-		select {
-		case <-late:
-			return true
-		default:
-			return !r.Status().Leading && r.Log().HighWatermark() >= end
-		}
-	})
+	deadline, end := w.clock.Now().Add(maxStall), r.Log().LogEnd()
+	late := func() bool { return !w.clock.Now().Before(deadline) }
+	w.isolate(n, maxStall)
+	c.Until(func() bool { return late() || !w.check.present(*c.partition, n.id) })
+	clear(w.blocked)
+	c.Until(func() bool { return late() || !r.Status().Leading && r.Log().HighWatermark() >= end })
 	n.logger.Info("- coordinator goes on", "status", r.Status(), "wrote to", end, "high watermark", r.Log().HighWatermark())
 	if !r.Status().Leading && r.Log().HighWatermark() >= end {
 		w.count.Deposed++

@@ -48,6 +48,7 @@ type World struct {
 	producerID              int64   // that was given out last
 	inputs                  []part
 	output, offsets, states image.PartitionID // that workers use
+	stalled                 int32             // the node whose coordinator stalls, while other faults pause; 0: none
 	deposing                bool              // the next coordinator that writes for a request stalls
 
 	producers []*producer
