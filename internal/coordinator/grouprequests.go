@@ -229,25 +229,25 @@ func (g *Groups) Delete(ctx context.Context, id string) *kerr.Error {
 // Apply is quorum.Subscriber's: offsets of deleted topics are forgotten, and consumer
 // groups look at the topics that have changed.
 func (g *Groups) Apply(img *image.Image, d *image.Delta) {
-	var gone []group.DeletedTopic
+	var gone, goneAfterLoad []group.DeletedTopic
 	for _, t := range d.DeletedTopics() {
 		gone = append(gone, group.DeletedTopic{Name: t.Name, ID: t.ID})
+		// If the name is in use again, a loading partition's previous coordinator may have taken commits for the new topic.
+		_, reused := img.Topic(t.Name)
+		goneAfterLoad = append(goneAfterLoad, group.DeletedTopic{Name: t.Name, ID: t.ID, OnlyByID: reused})
 	}
 	// A partition that becomes active after it was asked for has to see this image.
 	names := g.see(img, d)
 	ids, _ := g.rt.Active()
 	g.topicsChanged(names, ids)
-	if len(gone) == 0 {
-		return
+	if len(gone) > 0 {
+		g.rt.SubmitAll("delete the offsets of deleted topics", g.deleteOffsetsOf(gone), g.deleteOffsetsOf(goneAfterLoad))
 	}
-	for _, id := range ids {
-		g.rt.Submit(id, "topics deleted", func(m *member, v groupView) (groupResult, error) {
-			return g.decide(m, v, func(s group.Step) group.Result { return m.core.TopicsDeleted(s, gone) })
-		}, func(_ any, err error) {
-			if err != nil {
-				g.o.Logger.Error("group coordinator: offsets of deleted topics are left", "partition", id, "err", err)
-			}
-		})
+}
+
+func (g *Groups) deleteOffsetsOf(topics []group.DeletedTopic) Write[*member, *group.State, group.Record] {
+	return func(m *member, v groupView) (groupResult, error) {
+		return g.decide(m, v, func(s group.Step) group.Result { return m.core.TopicsDeleted(s, topics) })
 	}
 }
 

@@ -54,7 +54,7 @@ func (s *shard[C, S, R]) activate() {
 		took := s.rt.o.Clock.Now().Sub(s.began).Round(time.Millisecond)
 		s.rt.o.Logger.Info("coordinator: loaded", "partition", s.replica.String(), "epoch", s.epoch, "records", n, "took", took)
 	}
-	s.phase.Store(phaseActive)
+	s.admitRequests()
 	s.readOnly.Store(nil)
 }
 

@@ -28,6 +28,7 @@ type shard[C, S, R any] struct {
 	token   atomic.Int32 // idle, running or again; see kick
 
 	readOnly atomic.Pointer[readOnly[C, S]] // set while loading waits for a replica to return
+	deferred deferredWrites
 
 	// The rest belongs to whoever holds the token.
 
@@ -90,9 +91,12 @@ func (s *shard[C, S, R]) close() {
 	s.kick(false)
 }
 
+func (s *shard[C, S, R]) bind(w Write[C, S, R]) statemachine.Write[S, R] {
+	return func(v statemachine.View[S]) (statemachine.Result[R], error) { return w(s.core, v) }
+}
+
 func (s *shard[C, S, R]) submit(name string, w Write[C, S, R], done func(any, error)) {
-	bound := func(v statemachine.View[S]) (statemachine.Result[R], error) { return w(s.core, v) }
-	s.machine.Submit(name, bound, func(r any, err error) {
+	s.machine.Submit(name, s.bind(w), func(r any, err error) {
 		if errors.Is(err, statemachine.ErrStopped) || errors.Is(err, statemachine.ErrNotLeader) {
 			err = ErrNotCoordinator
 		}

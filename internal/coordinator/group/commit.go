@@ -294,6 +294,8 @@ func (c *Core) expireOffsets(s Step, g *classic.Group, r *Result) (left bool) {
 type DeletedTopic struct {
 	Name string
 	ID   [16]byte
+	// OnlyByID keeps the offsets that were stored without a topic id.
+	OnlyByID bool
 }
 
 // TopicsDeleted forgets the offsets of topics that were deleted, those of open transactions too.
@@ -301,11 +303,14 @@ func (c *Core) TopicsDeleted(s Step, topics []DeletedTopic) Result {
 	var r Result
 	deleted := map[DeletedTopic]bool{}
 	for _, t := range topics {
-		deleted[t], deleted[DeletedTopic{Name: t.Name}] = true, true // an offset may lack its topic's id
+		deleted[DeletedTopic{Name: t.Name, ID: t.ID}] = true
+		if !t.OnlyByID {
+			deleted[DeletedTopic{Name: t.Name}] = true
+		}
 	}
 	written := map[OffsetKey]bool{}
 	forget := func(o OffsetRecord) {
-		if deleted[DeletedTopic{o.Key.Topic, o.Value.TopicID}] && !written[o.Key] {
+		if deleted[DeletedTopic{Name: o.Key.Topic, ID: o.Value.TopicID}] && !written[o.Key] {
 			written[o.Key] = true
 			r.tombstone(o.Key.Group, o.Key.TopicPartition)
 		}
