@@ -21,10 +21,11 @@ type loading struct {
 	clean bool
 	// session is vfs.FS.Session of the directory now, "" when it is not known; resumed says that the process before died in
 	// the same one. See hintFile.
-	session    string
-	resumed    bool
-	pointsLost bool        // the recovery point checkpoint is missing or unreadable
-	unflushed  atomic.Bool // a log did not open, or opened with records above its recovery point
+	session      string
+	resumed      bool
+	pointsLost   bool        // the recovery point checkpoint is missing or unreadable
+	pointsBehind atomic.Bool // see savePoints
+	unflushed    atomic.Bool // a log did not open, or opened with records above its recovery point
 	// Entries of the checkpoint files; read-only once found.
 	recovery, starts, highs checkpoint.Offsets
 	cleaned                 checkpoint.Offsets
@@ -95,6 +96,9 @@ func (l *loading) find() error {
 	}
 	s.writeMu.Unlock()
 	if err := l.scan(); err != nil {
+		return err
+	}
+	if err := l.inferPoints(); err != nil {
 		return err
 	}
 	l.queue = slices.Clone(l.found)

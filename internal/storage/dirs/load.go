@@ -181,6 +181,9 @@ func (l *loading) open(f found) error {
 		l.unflushed.Store(true)
 	}
 	if err == nil {
+		if log.RecoveryPoint() > o.RecoveryPoint {
+			l.pointsBehind.Store(true)
+		}
 		if high, ok := l.highs[f.p]; ok {
 			log.SetHighWatermark(high)
 		}
@@ -219,7 +222,7 @@ func (l *loading) openLog(o storage.Options) (*storage.Log, error) {
 // entry, so it stays absent until every log that may have gaps is flushed.
 func (l *loading) restorePoints() error {
 	if !l.pointsLost {
-		return nil
+		return l.savePoints()
 	}
 	s, d := l.set, l.dir
 	if l.unflushed.Load() {

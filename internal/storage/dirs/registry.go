@@ -317,7 +317,13 @@ func (s *Set) Promote(p checkpoint.TopicPartition, future *storage.Log) error {
 	delete(s.future, p)
 	s.current[p] = next
 	s.mu.Unlock()
-	err := next.log.Rename(storage.Current, s.o.Rand)
+	// Without its recovery point on disk, a crash would cut the only copy at the first gap that compaction left.
+	err := s.write(next.dir, checkpoint.RecoveryPointFile)
+	if err != nil {
+		err = &storage.DiskError{Dir: next.log.Dir(), Op: "checkpoint", Err: err}
+	} else {
+		err = next.log.Rename(storage.Current, s.o.Rand)
+	}
 	if err == nil { // or a power cut might take both
 		if serr := s.o.FS.SyncDir(next.dir.Path); serr != nil {
 			err = &storage.DiskError{Dir: next.log.Dir(), Op: "rename", Err: serr}

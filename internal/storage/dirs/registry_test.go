@@ -50,7 +50,7 @@ func TestRenameFails(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.fs.Set(errfs.Rule{Op: errfs.Rename, Err: syscall.ENOSPC})
+	n.fs.Set(errfs.Rule{Op: errfs.Rename, Path: "foo-0*", Err: syscall.ENOSPC})
 	if err := s.Promote(tp("foo", 0), next); !errors.Is(err, storage.ErrNoSpace) {
 		t.Errorf("promoted: %v", err)
 	}
