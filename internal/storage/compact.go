@@ -177,7 +177,7 @@ func (c *Compaction) Replace(old []*segment.Segment, with *segment.Segment, modi
 	}
 	l.mu.Unlock()
 	if err == nil {
-		err = diskError(c.dir, "compact", l.fs.SyncDir(c.dir))
+		err = diskError(c.dir, "compact", syncError(l.fs.SyncDir(c.dir)))
 	}
 	return err
 }
@@ -187,13 +187,13 @@ func (c *Compaction) swapHeld(old []*segment.Segment, with *segment.Segment) (sw
 	if err := c.Check(); err != nil {
 		return false, err
 	}
-	if err := errors.Join(with.Rename(segment.SuffixSwap), c.l.fs.SyncDir(c.dir)); err != nil {
+	if err := errors.Join(with.Rename(segment.SuffixSwap), syncError(c.l.fs.SyncDir(c.dir))); err != nil {
 		return false, diskError(c.dir, "compact", err)
 	}
 	if swapped, err := c.replaceHeld(old, with); err != nil {
 		return swapped, err
 	}
-	return true, diskError(c.dir, "compact", c.l.fs.SyncDir(c.dir))
+	return true, diskError(c.dir, "compact", syncError(c.l.fs.SyncDir(c.dir)))
 }
 
 // replaceHeld makes the new segment part of the log, still under its name as .swap.

@@ -122,9 +122,21 @@ func (l *Log) synced(w *flushWork) {
 	l.secured(w.topicID, w.newDir)
 }
 
-// sync does the fsyncs of a flush: whose log it is, the data, then what describes
-// it, and the directory that names it all.
+// sync runs syncFiles unless an fsync has failed before: callers that waited behind it must fail too.
 func (l *Log) sync(w *flushWork) error {
+	if l.syncErr != nil {
+		return l.syncErr
+	}
+	err := l.syncFiles(w)
+	if errors.Is(err, segment.ErrWriteback) {
+		l.syncErr = err
+	}
+	return err
+}
+
+// syncFiles does the fsyncs of a flush: whose log it is, the data, then what describes
+// it, and the directory that names it all.
+func (l *Log) syncFiles(w *flushWork) error {
 	if !w.topicID.IsZero() {
 		if err := l.saveTopicID(w.dir, w.topicID); err != nil {
 			return err
@@ -132,7 +144,7 @@ func (l *Log) sync(w *flushWork) error {
 	}
 	if w.newDir {
 		if err := l.fs.SyncDir(filepath.Dir(w.dir)); err != nil {
-			return err
+			return syncError(err)
 		}
 	}
 	for _, s := range w.segments {
@@ -142,16 +154,16 @@ func (l *Log) sync(w *flushWork) error {
 	}
 	for _, o := range w.snapshots {
 		if err := producer.SyncSnapshot(l.fs, w.dir, o); err != nil {
-			return err
+			return syncError(err)
+		}
+	}
+	if w.names { // before the epochs, whose replacement syncs the directory too but may be retried
+		if err := l.fs.SyncDir(w.dir); err != nil {
+			return syncError(err)
 		}
 	}
 	if w.epochsDue {
-		if err := writeEpochs(l, w.dir, w.epochs); err != nil {
-			return err
-		}
-	}
-	if w.names {
-		return l.fs.SyncDir(w.dir)
+		return writeEpochs(l, w.dir, w.epochs)
 	}
 	return nil
 }

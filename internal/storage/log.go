@@ -55,6 +55,7 @@ type Log struct {
 	// flushMu is held while files are fsynced, and by all that must not race
 	// with that: truncate, rename, delete, close. Taken before mu.
 	flushMu sync.Mutex
+	syncErr error // the first failed fsync of a flush, which every later flush returns; guarded by flushMu
 
 	mu struct {
 		sync.Mutex

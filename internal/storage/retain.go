@@ -37,6 +37,7 @@ func (d *doomed) paths(dir string) []string {
 // goes. It returns the number of segments; their files are renamed now and
 // deleted by Tick later.
 func (l *Log) Retain(now time.Time) (int, error) {
+	l.scanExpired(now)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	v := &l.mu.view
@@ -107,12 +108,35 @@ func (l *Log) overSize(limit int64) expendable {
 
 func (l *Log) overTime(nowMs, limit int64) expendable {
 	v := &l.mu.view
-	return func(i int) (bool, error) {
-		ts, err := v.segments[i].LargestTimestamp()
-		if err == nil && ts.Timestamp < 0 {
-			ts.Timestamp, err = v.segments[i].LastModifiedMs()
+	return func(i int) (bool, error) { return segmentExpired(v.segments[i], nowMs, limit) }
+}
+
+// segmentExpired reports whether all records of a segment are older than limit. The time index alone can only keep it.
+func segmentExpired(s *segment.Segment, nowMs, limit int64) (bool, error) {
+	if t, err := s.LargestTimestamp(); err != nil || t.Timestamp >= 0 && nowMs-t.Timestamp <= limit {
+		return false, err
+	}
+	ts, err := s.RetentionTimestamp()
+	if err == nil && ts < 0 {
+		ts, err = s.LastModifiedMs()
+	}
+	return err == nil && nowMs-ts > limit, err
+}
+
+// scanExpired does the reads of time retention before the lock is taken, so that appends do not wait for them. Segments keep
+// the results; a read that fails is repeated, and reported, under the lock.
+func (l *Log) scanExpired(now time.Time) {
+	v, cfg := l.view.Load(), l.cfg.Load()
+	if v.gone != nil || !cfg.CleanupDelete || cfg.CleanupSuspended || cfg.RetentionMs < 0 {
+		return
+	}
+	for _, s := range v.segments {
+		if s.Size() == 0 {
+			continue
 		}
-		return err == nil && nowMs-ts.Timestamp > limit, err
+		if old, err := segmentExpired(s, now.UnixMilli(), cfg.RetentionMs); err != nil || !old {
+			return
+		}
 	}
 }
 

@@ -2,13 +2,11 @@ package storage
 
 import (
 	"errors"
-	"fmt"
 	"path/filepath"
 
 	"weir/internal/base/vfs"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage/checkpoint"
-	"weir/internal/storage/segment"
 )
 
 // A new log is made without waiting for the disk: neither its directory's name nor
@@ -91,7 +89,7 @@ func SecureAll(fsys vfs.FS, dir string, logs []*Log) error {
 		}
 	}
 	if err := fsys.SyncDir(dir); err != nil {
-		return diskError(dir, "create", err)
+		return diskError(dir, "create", syncError(err))
 	}
 	for _, l := range logs {
 		l.secured(uuid.Zero, true)
@@ -104,10 +102,7 @@ func secureTogether(fsys vfs.FS, dir string, logs []*Log) error {
 	if err := fsys.SyncVolume(dir); errors.Is(err, errors.ErrUnsupported) {
 		return err
 	} else if err != nil {
-		if !vfs.OutOfDescriptors(err) { // a retry would commit staged files whose bytes may be lost
-			err = fmt.Errorf("%w: %w", segment.ErrWriteback, err)
-		}
-		return diskError(dir, "create", err)
+		return diskError(dir, "create", syncError(err))
 	}
 	// What was staged is complete on disk.
 	for _, l := range logs {
@@ -116,7 +111,7 @@ func secureTogether(fsys vfs.FS, dir string, logs []*Log) error {
 		}
 	}
 	if err := fsys.SyncVolume(dir); err != nil {
-		return diskError(dir, "create", err)
+		return diskError(dir, "create", syncError(err))
 	}
 	for _, l := range logs {
 		l.secured(l.TopicID(), true)

@@ -3,6 +3,7 @@ package storage
 import (
 	"context"
 	"errors"
+	"fmt"
 	"syscall"
 	"time"
 
@@ -31,6 +32,15 @@ func shortage(err error) bool {
 func diskFull(err error) bool {
 	full := errors.Is(err, ErrNoSpace) || errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 	return full && !errors.Is(err, segment.ErrWriteback)
+}
+
+// syncError classifies the error of an fsync whose bytes or names will not be written again. Only a failure to get a
+// descriptor, which precedes the fsync, may be retried.
+func syncError(err error) error {
+	if err == nil || vfs.OutOfDescriptors(err) {
+		return err
+	}
+	return fmt.Errorf("%w: %w", segment.ErrWriteback, err)
 }
 
 // AwaitDescriptor is the bounded wait of a change that cannot be abandoned halfway, such as a truncation.

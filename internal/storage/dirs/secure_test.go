@@ -8,7 +8,18 @@ import (
 	"weir/internal/protocol/uuid"
 )
 
-// What a full disk does not let be made sure is made sure by a later call.
+func TestSecureDoesNotRetryAFailedFsync(t *testing.T) {
+	n := newNode(t)
+	s := n.start()
+	n.create(tp("foo", 0), uuid.Zero)
+	n.fs.Set(errfs.Rule{Op: errfs.SyncDir, Path: "/a", Err: syscall.EDQUOT})
+	s.Secure()
+	if len(s.OfflineDirs()) != 1 {
+		t.Error("the directory is still online")
+	}
+}
+
+// What a full disk or a descriptor shortage prevents is done by a later call.
 func TestSecureOnAFullDisk(t *testing.T) {
 	n := newNode(t)
 	s := n.start()
@@ -27,7 +38,7 @@ func TestSecureOnAFullDisk(t *testing.T) {
 	if err := s.Delete(tp("foo", 0), false); err != nil {
 		t.Fatal(err)
 	}
-	n.fs.Set(errfs.Rule{Op: errfs.SyncDir, Err: syscall.ENOSPC})
+	n.fs.Set(errfs.Rule{Op: errfs.SyncDir, Err: syscall.EMFILE})
 	s.Secure()
 	n.fs.Set(errfs.Rule{Op: errfs.SyncDir, Before: func() { synced++ }})
 	s.Secure()

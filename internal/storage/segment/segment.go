@@ -54,7 +54,8 @@ type Segment struct {
 
 	unverified unverified
 	badIndex   func(error)
-	bypassed   atomic.Bool // badIndex was called
+	bypassed   atomic.Bool           // badIndex was called
+	hidden     atomic.Pointer[int64] // see RetentionTimestamp; nil before its scan, -1 if the time index hides nothing
 
 	// flushMu orders callers of Flush and is held while they sync; nobody else takes it. Taken before mu.
 	flushMu sync.Mutex
