@@ -7,7 +7,6 @@ import (
 
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
-	"weir/internal/storage/segment"
 )
 
 // A log without an entry in the recovery point checkpoint is normally newer than that file, and a gap between its segments
@@ -33,38 +32,13 @@ func (l *loading) inferPoints() error {
 			continue
 		}
 		// Zero is entered too: a checkpoint written during the load must not make a new log look old.
-		if points[f.p], err = l.settledBelow(f.path, info.ModTime().Add(-settledAge)); err != nil && !l.dir.linked[f.path] {
+		points[f.p], err = storage.SettledBelow(l.set.o.FS, f.path, info.ModTime().Add(-settledAge))
+		if err != nil && !l.dir.linked[f.path] {
 			return err // a broken link fails only its partition, in openLog
 		}
 	}
 	l.recovery = points
 	return nil
-}
-
-// settledBelow returns the base offset that follows the leading segments last written before limit, or 0 if there are none.
-func (l *loading) settledBelow(dir string, limit time.Time) (point int64, err error) {
-	entries, err := l.set.o.FS.ReadDir(dir)
-	if err != nil {
-		return 0, err
-	}
-	settled := false
-	for _, e := range entries {
-		base, ext, suffix, ok := segment.ParseName(e.Name())
-		if !ok || ext != segment.ExtLog || suffix != "" {
-			continue
-		}
-		if settled {
-			point = base
-		}
-		info, err := e.Info()
-		if err != nil {
-			return 0, err
-		}
-		if settled = info.ModTime().Before(limit); !settled {
-			break
-		}
-	}
-	return point, nil
 }
 
 // savePoints writes the recovery point checkpoint if a log was opened above its entry, as one that was copied here
