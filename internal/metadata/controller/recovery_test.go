@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -18,6 +19,7 @@ type recoveryEnv struct {
 	logs   map[int32]logend.Report // a broker without an entry does not respond
 	held   []Probe
 	starts int
+	warned string // about probes
 }
 
 func newRecoveryEnv(t *testing.T, clusterArgs string) *recoveryEnv {
@@ -56,7 +58,9 @@ func (e *recoveryEnv) respond(p Probe, r logend.Report) {
 	for i := range reports {
 		reports[i] = r
 	}
-	e.apply(e.core.Probed(e.step(), p, reports))
+	res := e.core.Probed(e.step(), p, reports)
+	e.warned += strings.Join(res.Warnings, "\n")
+	e.apply(res)
 }
 
 // expect lets time pass, with live sessions kept alive, and checks the leader of every partition of topic t.
@@ -177,6 +181,24 @@ func TestRecoveryWithOneReplicaMissing(t *testing.T) {
 			run(e)
 			e.expect(recoveryCheckMs, 2)
 		})
+	}
+}
+
+func TestControllerThatReachesNoBrokerSaysSoAndCanBeOverruled(t *testing.T) {
+	for _, overrule := range []string{"elect unclean t-0", allowUnclean} {
+		e := newRecoveryEnv(t, "")
+		e.do(createThree, "dead brokers=1", "dead brokers=3", "dead brokers=2")
+		refused := logend.Report{Err: errors.New("connection refused")}
+		e.logs = map[int32]logend.Report{1: refused, 2: refused, 3: refused}
+		e.start(1, 2, 3)
+		e.expect(e.o.SessionTimeoutMs, -1)
+		for id := range e.logs {
+			if !strings.Contains(e.warned, fmt.Sprintf("t-0 from broker %d; retrying: connection refused", id)) {
+				t.Errorf("no warning about broker %d: %s", id, e.warned)
+			}
+		}
+		e.do(overrule)
+		e.expect(recoveryCheckMs, 2) // the last leader
 	}
 }
 

@@ -58,7 +58,7 @@ func (c *Cluster) electUnclean(offline []Partition) []Cure {
 			break
 		}
 		out = append(out, Cure{
-			What:    fmt.Sprintf("or let broker %d lead %s", best, p) + c.apacheCaveat(p, best),
+			What:    fmt.Sprintf("or let broker %d lead %s", best, p) + c.reachCaveat(p, best) + c.apacheCaveat(p, best),
 			Cost:    fmt.Sprintf("records that it lacks are lost; weir doctor partition %s shows how far each replica is", p),
 			Command: fmt.Sprintf("weir leader-election %s --election-type unclean --topic %s --partition %d", c.ConnectFlags, p.Topic, p.ID),
 		})

@@ -146,6 +146,9 @@ func TestOnlyTheMostCompleteReplicaIsRecommended(t *testing.T) {
 		var out strings.Builder
 		(&reader{Cluster: c}).show(&cli.Env{Stdout: &out}, *p, []replica{{Broker: 2, Alive: true}, {Broker: 3, Alive: true}})
 		for _, text := range []string{out.String(), fmt.Sprint(examine(c))} {
+			if want > 0 && !strings.Contains(text, fmt.Sprintf("cannot get log ends from broker %d", want)) {
+				t.Errorf("no warning that the controller must reach broker %d:\n%s", want, text)
+			}
 			for id := int32(2); id <= 3; id++ {
 				if strings.Contains(text, fmt.Sprintf("let broker %d lead", id)) != (id == want) || strings.Contains(text, "stop broker 2") != (want == 3) {
 					t.Errorf("want broker %d recommended:\n%s", want, text)

@@ -186,7 +186,8 @@ func (r *reader) show(e *cli.Env, p Partition, replicas []replica) {
 		case !c.Alive:
 			e.Printf("start broker %d: it may hold records that the others lack\n", c.Broker)
 		case compared && c.Broker == best:
-			e.Printf("let broker %d lead: %s%s\n  $ %s\n", best, loss(c), r.apacheCaveat(p, best), r.electUnclean([]Partition{p})[0].Command)
+			caveats := r.reachCaveat(p, best) + r.apacheCaveat(p, best)
+			e.Printf("let broker %d lead: %s%s\n  $ %s\n", best, loss(c), caveats, r.electUnclean([]Partition{p})[0].Command)
 		case c.End < 0:
 			e.Printf("see the log of broker %d: it does not report how far its replica reaches\n", c.Broker)
 		}

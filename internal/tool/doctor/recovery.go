@@ -64,6 +64,15 @@ func (c *Cluster) mostComplete(p Partition) (int32, bool) {
 	return candidates[logend.Best(ends)], true
 }
 
+// reachCaveat warns that doctor may see a replica which the controller cannot ask, and so would pass over.
+func (c *Cluster) reachCaveat(p Partition, best int32) string {
+	if len(c.candidates(p)) == 1 {
+		return ""
+	}
+	return fmt.Sprintf("; if the active controller logs that it cannot get log ends from broker %d, fix that first: "+
+		"it may elect a shorter replica", best)
+}
+
 // apacheCaveat warns where a controller that does not compare logs would elect a worse replica than best; otherwise it is empty.
 func (c *Cluster) apacheCaveat(p Partition, best int32) string {
 	candidates := c.candidates(p)
