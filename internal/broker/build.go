@@ -55,8 +55,14 @@ func (b *Broker) openDirs(ctx context.Context) (previousEpoch int64, err error) 
 	if b.recovers = b.dirs.Find(); b.recovers {
 		return -1, nil
 	}
-	if err := b.dirs.Load(ctx); err != nil || previousEpoch < 0 || !b.dirs.Complete() {
+	if err := b.dirs.Load(ctx); err != nil {
 		return -1, err
+	}
+	if previousEpoch < 0 {
+		return b.dirs.IntactEpoch(), nil
+	}
+	if !b.dirs.Complete() {
+		return -1, nil
 	}
 	b.cleanEpoch = &previousEpoch
 	return previousEpoch, nil

@@ -60,6 +60,7 @@ func (m *Manager) join(img *image.Image) {
 	if epoch := m.o.Epoch(); epoch < 0 || img.Provenance.Offset < epoch {
 		return
 	}
+	m.o.Dirs.RecordExtents(m.o.Epoch())
 	m.rivals(img)
 	m.o.Dirs.Logs(func(p checkpoint.TopicPartition, l *storage.Log, _ *dirs.Dir, future bool) bool {
 		m.judge(img, p, l, future)
@@ -233,6 +234,7 @@ func (m *Manager) openAll(img *image.Image, list []*placement) {
 
 // cast gives a replica the role that the image says.
 func (m *Manager) cast(r *partition.Replica, p *image.Partition) {
+	r.Log().SetSoleReplica(len(p.Replicas) == 1)
 	if p.Leader != m.o.NodeID {
 		r.Follow(p.Leader, p.LeaderEpoch, p.PartitionEpoch)
 		m.leadsNot(r)
@@ -245,7 +247,7 @@ func (m *Manager) cast(r *partition.Replica, p *image.Partition) {
 		m.starts.note(p.Replicas)
 	}
 	if p.Recovering && len(p.Replicas) > 1 && before.LeaderEpoch != p.LeaderEpoch {
-		m.o.Logger.Warn("this replica leads, elected uncleanly: records that were acknowledged may be lost from here on",
+		m.o.Logger.Info("this replica leads, elected uncleanly; the active controller's log says which replicas were compared",
 			"partition", r.String(), "leader epoch", p.LeaderEpoch, "log end", r.Log().LogEnd(), "high watermark", r.Log().HighWatermark())
 	}
 	r.Lead(isr.Assignment{

@@ -150,7 +150,7 @@ func (n *node) open() (err error) {
 		return err
 	}
 	if !n.dirs.Complete() {
-		previous = -1
+		previous = n.dirs.IntactEpoch()
 	}
 	if f := n.dirs.Failures(); len(f) > 0 {
 		return fmt.Errorf("%s: %w", f[0].Path, f[0].Err)

@@ -63,6 +63,9 @@ func (l *Log) Rename(kind Kind, rand io.Reader) error {
 		return l.diskLocked(fmt.Sprintf("rename to %s", name), err)
 	}
 	l.mu.producers.SetDir(to)
+	if kind == Deleted || kind == Stray {
+		l.forgetExtentLocked()
+	}
 	return nil
 }
 

@@ -33,6 +33,7 @@ type Log struct {
 	lowered   func(recoveryPoint int64) error
 
 	epochs *epoch.Cache
+	extent extentState
 
 	// What readers load; replaced as a whole under mu.
 	view atomic.Pointer[view]
@@ -143,6 +144,7 @@ func (l *Log) publishLocked() {
 		invariant.Check(false, "%s: log start %d <= high watermark %d <= log end %d, recovery point %d <= log end, segments %d > 0",
 			l.name, v.logStart, v.hw, v.logEnd, l.recovery.Load(), len(v.segments))
 	}
+	l.recordExtentLocked()
 	l.view.Store(&v)
 }
 

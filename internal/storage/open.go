@@ -369,6 +369,7 @@ func (ld *loader) finish(end int64, rebuildEpochs bool) error {
 		return err
 	}
 	l.mu.jitterMs = l.dice()
+	l.extent = extentState{recorder: ld.o.Extents, replaced: len(ld.retiring) > 0}
 	l.updateUnstableLocked()
 	l.publishLocked()
 	l.wakeTickLocked()

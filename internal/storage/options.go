@@ -58,6 +58,8 @@ type Options struct {
 	// fallen: the checkpoint must not stay above it, or records that are appended
 	// next would be believed to be fsynced. May be nil.
 	Lowered func(recoveryPoint int64) error
+	// Extents is told how much the log holds. May be nil.
+	Extents ExtentRecorder
 	// Buffers is scratch memory shared by all logs; nil: this log has its own.
 	Buffers *segment.Buffers
 

@@ -68,6 +68,7 @@ type Dir struct {
 	linked map[string]bool
 	// cleaned is what cleaner-offset-checkpoint says. Guarded by Set.mu once Find has returned.
 	cleaned checkpoint.Offsets
+	extents extents
 }
 
 // Set is the log directories of this node. Its methods may be used concurrently.
@@ -356,6 +357,7 @@ func (s *Set) PreviousBrokerEpoch() int64 {
 func (s *Set) unlock() error {
 	var errs []error
 	for _, d := range s.dirs {
+		errs = append(errs, d.extents.close())
 		if d.lock != nil {
 			errs = append(errs, d.lock.Close())
 			d.lock = nil

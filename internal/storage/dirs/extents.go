@@ -1,0 +1,271 @@
+package dirs
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"syscall"
+
+	"weir/internal/base/vfs"
+	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
+)
+
+// extentsFile lets a broker that was killed prove that it lost nothing. It holds the extent of each log, written before any
+// acknowledgement. It is never synced, so it counts only within the session (vfs.FS.Session) that wrote it. The session alone
+// is no proof: files may have been cut, removed or restored while the process was down.
+//
+// The file is an array of rows. The first is a header: the file's identity, the broker epoch and the number of rows.
+const extentsFile = ".weir-extents"
+
+const (
+	rowBytes    = 32 // divides the page size, so that a kill cannot tear a row
+	rowKeyBytes = 16
+)
+
+// rowKey is the hash of a partition's name; zero in a free row.
+type rowKey [rowKeyBytes]byte
+
+func keyOf(name string) rowKey {
+	sum := sha256.Sum256([]byte(name))
+	return rowKey(sum[:rowKeyBytes])
+}
+
+type row struct {
+	key    rowKey
+	offset int64
+	count  int32
+}
+
+func (r row) encode(into []byte) {
+	b := append(into[:0], r.key[:]...)
+	b = binary.BigEndian.AppendUint64(b, uint64(r.offset))
+	b = binary.BigEndian.AppendUint32(b, uint32(r.count))
+	binary.BigEndian.PutUint32(into[len(b):], crc32.ChecksumIEEE(b))
+}
+
+// decodeRows returns nil for a damaged file.
+func decodeRows(raw []byte) []row {
+	var rows []row
+	for b := range slices.Chunk(raw, rowBytes) {
+		if len(b) < rowBytes || binary.BigEndian.Uint32(b[rowBytes-crc32.Size:]) != crc32.ChecksumIEEE(b[:rowBytes-crc32.Size]) {
+			return nil
+		}
+		numbers := b[rowKeyBytes:]
+		rows = append(rows, row{rowKey(b), int64(binary.BigEndian.Uint64(numbers)), int32(binary.BigEndian.Uint32(numbers[8:]))})
+	}
+	if len(rows) == 0 || len(rows) < int(rows[0].count) {
+		return nil
+	}
+	return rows
+}
+
+// extentsIdentity changes with the session, when the file is replaced by a copy, and when a backup is copied over the directory.
+func extentsIdentity(fsys vfs.FS, dir string) (rowKey, error) {
+	id, err := fsys.Session(filepath.Join(dir, extentsFile))
+	if err != nil {
+		return rowKey{}, err
+	}
+	info, err := fsys.Stat(filepath.Join(dir, checkpoint.MetaFile))
+	if err != nil {
+		return rowKey{}, err
+	}
+	if st, ok := info.Sys().(*syscall.Stat_t); ok {
+		id += fmt.Sprint(st.Ctim)
+	}
+	return keyOf(id), nil
+}
+
+// extents writes one directory's extentsFile. Until open it only collects rows, so the previous run's file stays valid.
+type extents struct {
+	mu     sync.RWMutex // shared by logs that rewrite their own rows
+	rows   []byte       // without the header
+	free   []int
+	header row
+	file   vfs.File // nil when not recording
+	fs     vfs.FS
+	log    *slog.Logger
+}
+
+func (x *extents) open(fsys vfs.FS, log *slog.Logger, dir string, brokerEpoch int64) (err error) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.fs, x.log, x.header.offset = fsys, log, brokerEpoch
+	file, err := fsys.Open(filepath.Join(dir, extentsFile), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
+	if err != nil {
+		return err
+	}
+	x.file = file
+	if x.header.key, err = extentsIdentity(fsys, dir); err != nil {
+		return err
+	}
+	if _, err := file.WriteAt(x.rows, rowBytes); err != nil {
+		return err
+	}
+	return x.writeHeaderLocked()
+}
+
+func (x *extents) writeHeaderLocked() error {
+	if x.file == nil {
+		return nil
+	}
+	b := make([]byte, rowBytes)
+	x.header.count = int32(1 + len(x.rows)/rowBytes)
+	x.header.encode(b)
+	_, err := x.file.WriteAt(b, 0)
+	return err
+}
+
+func (x *extents) writeRowLocked(at int, r row) error {
+	b := x.rows[at : at+rowBytes]
+	r.encode(b)
+	if x.file == nil {
+		return nil
+	}
+	_, err := x.file.WriteAt(b, int64(rowBytes+at))
+	return err
+}
+
+// discardOn removes the file after an error, because a stale row would vouch for too little.
+func (x *extents) discardOn(err error) {
+	if err == nil {
+		return
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.file != nil {
+		err = errors.Join(err, x.fs.Remove(x.file.Name()), x.file.Close())
+		x.file = nil
+	}
+	x.log.Warn("cannot record the extents of logs; if this broker is killed, it restarts as after a power cut", "err", err)
+}
+
+func (x *extents) close() error {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	file := x.file
+	if x.file = nil; file == nil {
+		return nil
+	}
+	return file.Close()
+}
+
+// logRow is the storage.ExtentRecorder of one log.
+type logRow struct {
+	of  *extents
+	key rowKey
+	at  int // in extents.rows; -1 until the first Record
+}
+
+func (x *extents) recorder(p checkpoint.TopicPartition) storage.ExtentRecorder {
+	return &logRow{of: x, key: keyOf(p.String()), at: -1}
+}
+
+func (r *logRow) Record(e storage.Extent) { r.of.discardOn(r.write(row{r.key, e.End, e.Segments})) }
+
+func (r *logRow) write(content row) error {
+	x := r.of
+	if r.at >= 0 {
+		x.mu.RLock()
+		defer x.mu.RUnlock()
+		return x.writeRowLocked(r.at, content)
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if n := len(x.free); n > 0 {
+		r.at, x.free = x.free[n-1], x.free[:n-1]
+	} else {
+		r.at, x.rows = len(x.rows), append(x.rows, make([]byte, rowBytes)...)
+	}
+	return errors.Join(x.writeRowLocked(r.at, content), x.writeHeaderLocked())
+}
+
+func (r *logRow) Forget() {
+	if r.at < 0 {
+		return
+	}
+	r.of.discardOn(r.write(row{}))
+	r.of.mu.Lock()
+	defer r.of.mu.Unlock()
+	r.of.free = append(r.of.free, r.at)
+}
+
+// RecordExtents starts to keep the evidence for IntactEpoch. Call it once the broker is registered, before any log changes.
+func (s *Set) RecordExtents(brokerEpoch int64) {
+	s.mu.Lock()
+	loads := s.loads
+	s.mu.Unlock()
+	for _, l := range loads {
+		if x := &l.dir.extents; l.session != "" {
+			x.discardOn(x.open(s.o.FS, s.log, l.dir.Path, brokerEpoch))
+		}
+	}
+}
+
+// IntactEpoch returns the broker epoch of a previous run that was killed, if every log still holds all that it held then;
+// otherwise -1. Such a broker may register as after a clean shutdown. Call it right after Load.
+func (s *Set) IntactEpoch() int64 {
+	s.mu.Lock()
+	loads, intact := s.loads, len(s.failures) == 0
+	s.mu.Unlock()
+	epoch := int64(-1)
+	for i, l := range loads {
+		if !l.resumed || len(l.dir.linked) > 0 { // the session does not cover other volumes
+			intact = false
+			continue
+		}
+		e, err := l.checkExtents()
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			s.log.Warn("logs may have lost records; this broker registers as after a power cut", "dir", l.dir.Path, "err", err)
+		}
+		intact, epoch = intact && err == nil && (i == 0 || e == epoch), e
+	}
+	if !intact || len(s.OfflineDirs()) > 0 {
+		return -1
+	}
+	return epoch
+}
+
+// checkExtents compares the opened logs with the previous run's file, and marks those that have lost segments.
+func (l *loading) checkExtents() (brokerEpoch int64, err error) {
+	s := l.set
+	raw, err := vfs.ReadFile(s.o.FS, filepath.Join(l.dir.Path, extentsFile))
+	if err != nil {
+		return -1, err
+	}
+	identity, err := extentsIdentity(s.o.FS, l.dir.Path)
+	if err != nil {
+		return -1, err
+	}
+	rows := decodeRows(raw)
+	if rows == nil || rows[0].key != identity {
+		return -1, fmt.Errorf("%s is damaged, outdated or a copy", extentsFile)
+	}
+	names := map[rowKey]checkpoint.TopicPartition{}
+	for _, f := range l.found {
+		names[keyOf(f.p.String())] = f.p
+	}
+	var losses []error
+	for _, r := range rows[1:] {
+		p, was := names[r.key], storage.Extent{End: r.offset, Segments: r.count}
+		switch log, dir := s.Log(p); {
+		case was.End == 0:
+		case log == nil:
+			losses = append(losses, fmt.Errorf("a log that ended at offset %d is missing", was.End))
+		case !log.Extent().Covers(was):
+			losses = append(losses, fmt.Errorf("%s has shrunk from %+v to %+v", p, was, log.Extent()))
+			if dir == l.dir { // otherwise the row is that of a copy being moved here
+				losses = append(losses, log.FindRemovedSegments(was, l.cleaned[p]))
+			}
+		}
+	}
+	return rows[0].offset, errors.Join(losses...)
+}

@@ -1,0 +1,75 @@
+package dirs
+
+import (
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"weir/internal/base/vfs"
+	"weir/internal/protocol/uuid"
+	"weir/internal/storage"
+)
+
+// BenchmarkRecordExtent is what each append to a replicated partition pays.
+func BenchmarkRecordExtent(b *testing.B) {
+	file, err := vfs.OS().Open(filepath.Join(b.TempDir(), extentsFile), os.O_WRONLY|os.O_CREATE, 0o644)
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer file.Close()
+	r := (&extents{file: file, fs: vfs.OS(), log: slog.Default()}).recorder(tp("t", 0))
+	b.ReportAllocs()
+	for b.Loop() {
+		r.Record(storage.Extent{End: 1, Segments: 1})
+	}
+}
+
+func TestKilledBrokerIsTrustedOnlyWithAllItsRecords(t *testing.T) {
+	const segment, hint = "/a/t-0/00000000000000000000.log", "/a/" + extentsFile
+	halve := func(path string) func(*node) error {
+		return func(n *node) error {
+			raw := n.read(path)
+			return vfs.WriteFileAtomic(n.disk, path, []byte(raw[:len(raw)/2]))
+		}
+	}
+	remove := func(path string) func(*node) error {
+		return func(n *node) error { return n.disk.RemoveAll(path) }
+	}
+	for name, c := range map[string]struct {
+		after func(*node) error
+		want  int64
+	}{
+		"untouched":                 {func(*node) error { return nil }, 7},
+		"killed again unregistered": {func(n *node) error { return n.start().Crash() }, 7},
+		"last batch cut":            {halve(segment), -1},
+		"cut and killed again":      {func(n *node) error { return errors.Join(halve(segment)(n), n.start().Crash()) }, -1},
+		"folder removed":            {remove("/a/t-0"), -1},
+		"session unknown":           {remove("/a/" + hintFile), -1},
+		"other directory's hint":    {remove("/b/" + extentsFile), -1},
+		"hint cut between rows":     {halve(hint), -1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n, dir := newNode(t), uuid.UUID{0: 1, 15: 9}
+			n.start()
+			stray, _ := n.create(tp("stray", 0), dir)
+			n.append(stray, "set aside on purpose")
+			n.set.RecordExtents(7)
+			if err := n.set.MarkStray(tp("stray", 0), false); err != nil {
+				t.Fatal(err)
+			}
+			l, _ := n.create(tp("t", 0), dir)
+			n.append(l, "one")
+			l.SetSoleReplica(true)
+			n.append(l, "two")
+			l.SetSoleReplica(false)
+			if err := errors.Join(n.set.Crash(), c.after(n)); err != nil {
+				t.Fatal(err)
+			}
+			if got := n.start().IntactEpoch(); got != c.want {
+				t.Errorf("epoch %d, want %d\n%s", got, c.want, &n.log)
+			}
+		})
+	}
+}
