@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -38,12 +39,13 @@ func (*DescribeConfigs) Key() kmsg.Key { return kmsg.DescribeConfigs }
 func (h *DescribeConfigs) Handle(_ context.Context, c *Call, r kmsg.Request) wire.Response {
 	req := as[*kmsg.DescribeConfigsRequest](r)
 	res := responseTo[*kmsg.DescribeConfigsResponse](r)
-	img := h.Images.Image()
+	img, eff := h.Images.Image(), h.Configs.Effective()
+	broker := brokerEntries{own: sync.OnceValue(eff.DescribeBroker), defaults: sync.OnceValue(eff.DescribeClusterDefault)}
 	for i := range req.Resources {
 		q := &req.Resources[i]
 		row := kmsg.NewDescribeConfigsResponseResource()
 		row.ResourceType, row.ResourceName = q.ResourceType, q.ResourceName
-		entries, err := h.entries(img, q)
+		entries, err := h.entries(img, broker, q)
 		row.ErrorCode, row.ErrorMessage = code(err), ownText(err)
 		if row.ErrorMessage == nil {
 			row.ErrorMessage = new(string) // Kafka's is empty where there is nothing to say, not null
@@ -64,6 +66,9 @@ func (h *DescribeConfigs) Handle(_ context.Context, c *Call, r kmsg.Request) wir
 	return reply(res)
 }
 
+// brokerEntries builds the hundreds of broker keys once, however often a request names the broker.
+type brokerEntries struct{ own, defaults func() []config.Entry }
+
 // refuseConfigs responds to a request for which there is not enough memory.
 func refuseConfigs(req *kmsg.DescribeConfigsRequest, err error) wire.Response {
 	if !errors.Is(err, network.ErrResponseTooLarge) {
@@ -79,7 +84,7 @@ func refuseConfigs(req *kmsg.DescribeConfigsRequest, err error) wire.Response {
 	return reply(res)
 }
 
-func (h *DescribeConfigs) entries(img *image.Image, q *kmsg.DescribeConfigsRequestResource) ([]config.Entry, error) {
+func (h *DescribeConfigs) entries(img *image.Image, broker brokerEntries, q *kmsg.DescribeConfigsRequestResource) ([]config.Entry, error) {
 	eff := h.Configs.Effective()
 	switch q.ResourceType {
 	case kmsg.ConfigResourceTypeTopic:
@@ -92,7 +97,7 @@ func (h *DescribeConfigs) entries(img *image.Image, q *kmsg.DescribeConfigsReque
 		return eff.DescribeTopic(img.Configs(image.ResourceTopic, q.ResourceName)), nil
 	case kmsg.ConfigResourceTypeBroker:
 		if q.ResourceName == "" {
-			return eff.DescribeClusterDefault(), nil
+			return broker.defaults(), nil
 		}
 		id, err := strconv.ParseInt(q.ResourceName, 10, 32)
 		if err != nil {
@@ -101,7 +106,7 @@ func (h *DescribeConfigs) entries(img *image.Image, q *kmsg.DescribeConfigsReque
 		if int32(id) != h.NodeID {
 			return nil, refuse(kerr.InvalidRequest, fmt.Sprintf("Unexpected broker id, expected %d or empty string, but received %s", h.NodeID, q.ResourceName))
 		}
-		return h.withTruncations(eff.DescribeBroker(), q.ConfigNames)
+		return h.withTruncations(broker.own(), q.ConfigNames)
 	case kmsg.ConfigResourceTypeGroupConfig:
 		if q.ResourceName == "" {
 			return nil, refuse(kerr.InvalidRequest, "Group name must not be empty")
