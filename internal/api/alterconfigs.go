@@ -32,7 +32,8 @@ type AlterConfigs struct {
 // for this node, and forwards the rest.
 func (h *AlterConfigs) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
 	if n := countBrokerResources(r); n > maxBrokerResources {
-		return reply(errorResponse(r, refuse(kerr.InvalidRequest, fmt.Sprintf("%d broker resources exceed the limit of %d", n, maxBrokerResources))))
+		message := fmt.Sprintf("%d broker resources exceed the limit of %d", n, maxBrokerResources)
+		return reply(errorResponse(r, refuse(kerr.InvalidRequest, message)))
 	}
 	own := map[int]error{} // what is decided here, by place in the request; nil: done
 	switch req := r.(type) {

@@ -103,6 +103,10 @@ func (w *Markers) one(img *image.Image, m *kmsg.WriteTxnMarkersRequestMarker, to
 	}
 	version := int16(m.TransactionVersion)
 	if topic == coordinator.OffsetsTopic {
+		if m.ProducerID == batch.NoProducerID { // it would be stored as a plain record that no coordinator can read
+			*code = kerr.InvalidRequest.Code
+			return nil
+		}
 		done := make(chan error, 1)
 		w.Groups.EndTxn(p, m.ProducerID, m.ProducerEpoch, group.Marker{Commit: m.Committed, CoordinatorEpoch: m.CoordinatorEpoch, Version: version}, func(err error) { done <- err })
 		return &markerWait{code: code, done: done}

@@ -133,7 +133,8 @@ func (r *round) run(sinkPort uint16) {
 }
 
 func (r *round) checkLog() {
-	if crash := regexp.MustCompile(`(?m)(^panic: |^fatal error: |BUG: |records are invalid)(.*\n){1,24}`).FindString(r.node.LogText(r.t)); crash != "" {
+	faults := regexp.MustCompile(`(?m)(^panic: |^fatal error: |BUG: |records are invalid|record at offset \d+ with key)(.*\n){1,24}`)
+	if crash := faults.FindString(r.node.LogText(r.t)); crash != "" {
 		r.t.Errorf("the node's log has:\n%.4000s", crash)
 	}
 }

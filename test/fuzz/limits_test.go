@@ -80,7 +80,9 @@ func TestLongestClientIDCanJoinAGroup(t *testing.T) {
 	})
 	must(t, err)
 	joined := res.(*kmsg.JoinGroupResponse)
-	synced := call[*kmsg.SyncGroupResponse](t, n.Addr, &kmsg.SyncGroupRequest{Group: "g", Generation: joined.Generation, MemberID: joined.MemberID})
+	synced := call[*kmsg.SyncGroupResponse](t, n.Addr, &kmsg.SyncGroupRequest{
+		Group: "g", Generation: joined.Generation, MemberID: joined.MemberID,
+	})
 	must(t, kerr.ErrorForCode(synced.ErrorCode))
 }
 
@@ -116,6 +118,26 @@ func TestVoteCannotExhaustTheEpochs(t *testing.T) {
 	})})
 	wantCode(t, res.Topics[0].Partitions[0].ErrorCode, kerr.InvalidRequest)
 	n.createTopic(t, "t", 1, nil)
+}
+
+func TestStrayMarkersLeaveCoordinatorsLoadable(t *testing.T) {
+	n := startTarget(t, testnode.Options{})
+	for topic, producer := range map[string]int64{"__transaction_state": 7, "__consumer_offsets": -1} {
+		call[kmsg.Response](t, n.Addr, &kmsg.WriteTxnMarkersRequest{Version: 1, Markers: list(kmsg.WriteTxnMarkersRequestMarker{
+			ProducerID: producer,
+			Committed:  true,
+			Topics:     list(kmsg.WriteTxnMarkersRequestMarkerTopic{Topic: topic, Partitions: list[int32](0, 1, 2)}),
+		})})
+	}
+	n.Stop(t)
+	n.start(t)
+	testnode.Until(t, testnode.Patience, "both coordinators", func() error {
+		id := call[*kmsg.InitProducerIDResponse](t, n.Addr, &kmsg.InitProducerIDRequest{
+			TransactionalID: new("x"), TransactionTimeoutMillis: 1000,
+		})
+		offsets := call[*kmsg.OffsetFetchResponse](t, n.Addr, &kmsg.OffsetFetchRequest{Version: 5, Group: "g"})
+		return errors.Join(kerr.ErrorForCode(id.ErrorCode), kerr.ErrorForCode(offsets.ErrorCode))
+	})
 }
 
 func TestNegativeBrokerIDIsRefused(t *testing.T) {

@@ -41,15 +41,21 @@ func startTarget(t *testing.T, o testnode.Options) *target {
 	o.Props = props
 	n := &target{Node: testnode.New(t, o)}
 	n.start(t)
+	n.awaitCoordinators(t)
+	return n
+}
+
+func (n *target) awaitCoordinators(t *testing.T) {
 	for kind := range int8(2) {
 		testnode.Until(t, stallTimeout, "the coordinators", func() error {
-			res := call[*kmsg.FindCoordinatorResponse](t, n.Addr, &kmsg.FindCoordinatorRequest{Version: 1, CoordinatorKey: "k", CoordinatorType: kind})
+			res := call[*kmsg.FindCoordinatorResponse](t, n.Addr, &kmsg.FindCoordinatorRequest{
+				Version: 1, CoordinatorKey: "k", CoordinatorType: kind,
+			})
 			groups := call[*kmsg.ListGroupsResponse](t, n.Addr, &kmsg.ListGroupsRequest{})
 			txns := call[*kmsg.ListTransactionsResponse](t, n.Addr, &kmsg.ListTransactionsRequest{})
 			return errors.Join(kerr.ErrorForCode(res.ErrorCode), kerr.ErrorForCode(groups.ErrorCode), kerr.ErrorForCode(txns.ErrorCode))
 		})
 	}
-	return n
 }
 
 func (n *target) start(t *testing.T) {

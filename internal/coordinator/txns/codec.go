@@ -16,6 +16,9 @@ func (codec) Encode(r *txn.Record) (key, value []byte) { return r.Append(nil) }
 func (codec) Envelope(*txn.Record) coordinator.Envelope { return coordinator.Plain() }
 
 // Decode is coordinator.Codec's.
-func (codec) Decode(_ batch.Entry, r *batch.Record, _ int64) (txn.Record, bool, error) {
+func (codec) Decode(e batch.Entry, r *batch.Record, _ int64) (txn.Record, bool, error) {
+	if b, ok := e.Batch(); ok && b.IsControl() {
+		return txn.Record{}, false, nil // the marker of a transaction that named this partition
+	}
 	return txn.ParseRecord(r.Key, r.Value)
 }
