@@ -246,7 +246,8 @@ func (c *checker) begins(n *node, t *truth, log *storage.Log, epoch int32) {
 		return
 	}
 	if log.LogEnd() < t.end() {
-		c.w.fail("node %d leads %s in epoch %d with a log that ends at %d: committed is all below %d", n.id, t.name, epoch, log.LogEnd(), t.end())
+		c.w.fail("node %d leads %s in epoch %d with a log that ends at %d: committed is all below %d",
+			n.id, t.name, epoch, log.LogEnd(), t.end())
 		return
 	}
 	c.compare(n, t, log, t.end(), false)

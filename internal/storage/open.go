@@ -376,8 +376,8 @@ func (ld *loader) finish(end int64, rebuildEpochs bool) error {
 	return nil
 }
 
-// finishProducers brings the producer state to the log end. As in Kafka a
-// cleanly closed log without any snapshot has no producers.
+// finishProducers brings the producer state to the log end. A clean close
+// leaves a snapshot there; if that is missing, the log may still have producers.
 func (ld *loader) finishProducers(end int64) error {
 	l, v := ld.l, &ld.l.mu.view
 	bases := make([]int64, len(ld.segments))
@@ -388,13 +388,6 @@ func (ld *loader) finishProducers(end int64) error {
 		return err
 	}
 	if ld.resumed {
-		return nil
-	}
-	if _, some := l.mu.producers.NewestSnapshot(); !some && ld.o.HadCleanShutdown && end > 0 {
-		for _, o := range l.snapshotOffsets(v.segments, end) {
-			l.mu.producers.SetMapEnd(o)
-			l.snapshotLocked()
-		}
 		return nil
 	}
 	return l.rebuildProducersLocked(v.segments, v.logStart, end)

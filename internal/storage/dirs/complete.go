@@ -52,7 +52,8 @@ func (l *loading) matchesCheckpoint() bool {
 			}
 		}
 		if now < was {
-			s.log.Warn("log has lost records since the clean shutdown"+consequence, "partition", p.String(), "dir", l.dir.Path, "was", was, "now", now)
+			s.log.Warn("log has lost records since the clean shutdown"+consequence,
+				"partition", p.String(), "dir", l.dir.Path, "was", was, "now", now)
 			matches = false
 		}
 	}
