@@ -357,7 +357,9 @@ func (s *Set) PreviousBrokerEpoch() int64 {
 func (s *Set) unlock() error {
 	var errs []error
 	for _, d := range s.dirs {
-		errs = append(errs, d.extents.close())
+		if err := d.extents.close(); err != nil { // a hint on a failed disk must not fail the shutdown
+			s.log.Warn("cannot close the extents of logs", "dir", d.Path, "err", err)
+		}
 		if d.lock != nil {
 			errs = append(errs, d.lock.Close())
 			d.lock = nil
