@@ -65,6 +65,9 @@ type NewTopic struct {
 	Replicas   int16
 }
 
+// maxCreated is the most topics that a controller creates for one request.
+const maxCreated = 10_000
+
 // createWait bounds how long an answer waits for topics it has created.
 const createWait = 2 * time.Second
 
@@ -185,7 +188,9 @@ func (m *Metadata) create(ctx context.Context, req *kmsg.MetadataRequest, img *i
 		}
 		if _, ok := img.Topic(*t.Topic); !ok && !missing[*t.Topic] && validTopicName(*t.Topic) {
 			missing[*t.Topic] = true
-			want.Topics = append(want.Topics, m.created(*t.Topic, img))
+			if len(want.Topics) <= maxCreated { // one more is enough to be refused
+				want.Topics = append(want.Topics, m.created(*t.Topic, img))
+			}
 		}
 	}
 	if len(want.Topics) == 0 {
