@@ -15,8 +15,8 @@ func SettledBelow(fsys vfs.FS, dir string, limit time.Time) (point int64, err er
 	}
 	settled := false
 	for _, e := range entries {
-		base, ext, suffix, ok := segment.ParseName(e.Name())
-		if !ok || ext != segment.ExtLog || suffix != "" {
+		base, ok := segment.ParseLogName(e.Name())
+		if !ok {
 			continue
 		}
 		if settled {

@@ -82,7 +82,7 @@ func (c *Core) assignDir(img *image.Image, id image.PartitionID, b *image.Broker
 }
 
 // replacedDisk reports whether a replica has started over in place of a directory that its broker no longer has. The broker's other
-// directories may have shut down cleanly, so its registration did not show the loss (availability promise C6).
+// directories may have shut down cleanly, so its registration did not show the loss.
 func replacedDisk(p *image.Partition, b *image.Broker, dir uuid.UUID) bool {
 	old := p.Directory(b.ID)
 	return old != dir && !b.HasOnlineDir(old) && b.HasOnlineDir(dir)

@@ -111,7 +111,7 @@ func (l *Log) checkDurable(h committedHint) error {
 		return err
 	}
 	for _, e := range entries {
-		if base, ext, suffix, ok := segment.ParseName(e.Name()); ok && ext == segment.ExtLog && suffix == "" {
+		if base, ok := segment.ParseLogName(e.Name()); ok {
 			path := filepath.Join(l.dir, e.Name())
 			if err := l.checkSegment(path, base, h); err != nil {
 				return fmt.Errorf("%s: %w. Restore the file or, if the other voters are healthy, move %s away to copy it from them", path, err, l.dir)
@@ -154,7 +154,7 @@ func (l *Log) segmentOf(offset int64) string {
 		return name
 	}
 	for _, e := range entries { // sorted by name
-		if base, ext, suffix, ok := segment.ParseName(e.Name()); ok && ext == segment.ExtLog && suffix == "" && base <= offset {
+		if base, ok := segment.ParseLogName(e.Name()); ok && base <= offset {
 			name = e.Name()
 		}
 	}

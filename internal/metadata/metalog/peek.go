@@ -6,12 +6,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strconv"
-	"strings"
 
 	"weir/internal/base/vfs"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
+	"weir/internal/storage/segment"
 )
 
 // Peek visits the records of the newest snapshot and of the log after it, committed or not, without writing anything.
@@ -39,8 +38,7 @@ func Peek(fsys vfs.FS, dir string, visit func(records.Versioned)) error {
 	}
 	var segments []string
 	for _, e := range entries {
-		stem, isLog := strings.CutSuffix(e.Name(), ".log")
-		if base, err := strconv.ParseInt(stem, 10, 64); isLog && err == nil {
+		if base, ok := segment.ParseLogName(e.Name()); ok {
 			if base <= from { // the snapshot covers the earlier ones
 				segments = segments[:0]
 			}

@@ -63,3 +63,9 @@ func ParseName(name string) (offset int64, ext, suffix string, ok bool) {
 	}
 	return int64(u), rest, suffix, true
 }
+
+// ParseLogName returns the base offset in the name of a log file. It rejects other files, and names with a suffix.
+func ParseLogName(name string) (base int64, ok bool) {
+	base, ext, suffix, ok := ParseName(name)
+	return base, ok && ext == ExtLog && suffix == ""
+}
