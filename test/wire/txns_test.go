@@ -24,10 +24,7 @@ func txnCases() []testCase {
 		{name: "txn-state-records", run: txnStateRecords},
 		{name: "internal-topics", run: internalTopics},
 		{name: "K21-last-stable-offset", run: lastStableOffset},
-		{
-			name: "K22-offsets-of-an-abort", run: offsetsOfAnAbort,
-			differs: "aborted transactions are told up to the last stable offset, not only as far as the index says that the data may reach: consumers pass over those",
-		},
+		{name: "K22-offsets-of-an-abort", run: offsetsOfAnAbort},
 		{name: "K23-timeouts-and-epochs", run: timeoutsAndEpochs},
 		{name: "K24-unstable-offsets", run: unstableOffsets},
 	}
