@@ -24,6 +24,7 @@ func TestControllersApart(t *testing.T) {
 		name string
 		run  func(*testing.T, *cast)
 	}{
+		{"B2 fetch sessions", fetchSessions},
 		{"B3 what the ISR does not hold is not shown", notShown},
 		{"B3 the latest offset is not known at first", offsetNotKnown},
 		{"B4 a laggard leaves the ISR and returns", laggard},

@@ -33,7 +33,6 @@ func TestThreeNodes(t *testing.T) {
 		{"A1 more replicas than brokers", refusedFactor},
 		{"B1 others name the leader", namedLeader},
 		{"B1 near consumers read from a follower", nearReads},
-		{"B2 fetch sessions", fetchSessions},
 		{"B5 acks", acks},
 		{"B6 fewer in sync than needed", tooFew},
 		{"B6 fewer in sync after the append", tooFewAfter},
@@ -151,7 +150,7 @@ func (f fetchedFrom) OnFetchBatchRead(meta kgo.BrokerMetadata, _ string, _ int32
 func fetchSessions(t *testing.T, s *cast) {
 	s.topic(t, "idle", 60, 3)
 	fetches := func() float64 {
-		return s.metric(t, 1, `kafka_network_requestmetrics_requests_total{request="Fetch"}`)
+		return s.metric(t, 4, `kafka_network_requestmetrics_requests_total{request="Fetch"}`)
 	}
 	// A committed write to every partition proves that the followers fetch them all. From then on they are idle.
 	producer := s.Client(t, append(slices.Clone(prompt), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
@@ -164,13 +163,13 @@ func fetchSessions(t *testing.T, s *cast) {
 	}
 	began, before := time.Now(), fetches()
 	testnode.Until(t, testnode.Patience, "followers that fetch", func() error {
-		if n := fetches() - before; n < 100 {
+		if n := fetches() - before; n < 16 {
 			return fmt.Errorf("%v fetches", n)
 		}
 		return nil
 	})
-	// Each follower holds a fetch for 500 ms, and so do those of the metadata log. A slow machine only lowers the rate.
-	if n, took := fetches()-before, time.Since(began); n/took.Seconds() > 40 {
+	// Node 4 serves no metadata log, and each of its two followers holds a fetch for 500 ms. A slow machine only lowers the rate.
+	if n, took := fetches()-before, time.Since(began); n/took.Seconds() > 10 {
 		t.Errorf("%v fetches in %v for idle partitions", n, took)
 	}
 }
