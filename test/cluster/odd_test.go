@@ -135,6 +135,7 @@ func TestDamagedMetadata(t *testing.T) {
 // TestPausedProcess stops the process for 20 s under load, as a debugger or a suspended machine does: nothing acked is
 // lost, nobody is told of an error that cannot be tried again, and the node goes on by itself.
 func TestPausedProcess(t *testing.T) {
+	t.Parallel()
 	n := testnode.New(t, testnode.Options{Props: small()})
 	n.Start(t)
 	l := newLedger("paused", 3, true)

@@ -66,6 +66,9 @@ func TestTools(t *testing.T) {
 			}
 			for _, folder := range scenarios {
 				datadriven.Walk(t, filepath.Join("testdata", folder), func(t *testing.T, path string) {
+					if testing.Short() { // without JVMs, scenarios mostly wait
+						t.Parallel()
+					}
 					n := testnode.New(t, testnode.Options{System: p.cluster, LogDirs: 2})
 					n.Start(t)
 					s := newStage(p, n)
