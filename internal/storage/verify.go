@@ -19,14 +19,19 @@ func (l *Log) verifyRead(v *view, i int, from, to int64) error {
 	}
 	var txns txnScan
 	latest, _ := l.epochs.Latest()
+	previous := int32(-1)
 	end, err := seg.Verify(from, to, v.nextOffset(i), func(e segment.Entry, nextEpoch int32) error {
 		b, ok := e.Batch()
 		if !ok {
 			return nil
 		}
-		// Old logs may have epochs out of order or an incomplete epoch file. Only both together show damage.
-		if epoch := b.LeaderEpoch(); epoch > latest.Epoch || nextEpoch >= 0 && epoch > nextEpoch {
-			if want, known := l.epochs.At(b.LastOffset()); known && want != epoch {
+		// Old logs may have epochs out of order, which the epoch file then omits. Damage changes a single batch.
+		epoch := b.LeaderEpoch()
+		alone := epoch != previous && epoch != nextEpoch
+		previous = epoch
+		if alone && (epoch > latest.Epoch || nextEpoch >= 0 && epoch > nextEpoch) {
+			want, known := l.epochs.At(b.LastOffset())
+			if known && want != epoch && v.epochAt(b.BaseOffset()-1) != epoch && v.epochAt(b.NextOffset()) != epoch {
 				reason := fmt.Sprintf("its leader epoch is %d, leader-epoch-checkpoint has %d", epoch, want)
 				return &segment.CorruptError{File: seg.LogPath(), Pos: e.Pos, Reason: reason}
 			}

@@ -29,6 +29,21 @@ func TestReadDoesNotSkipABatchWhoseLengthIsDamagedInUse(t *testing.T) {
 	}
 }
 
+// A partition whose state in ZooKeeper was lost counted its epochs from the start again. The epoch file then drops the higher ones.
+func TestEpochsThatStartedAgainAreNoDamage(t *testing.T) {
+	e := newEnv(t, nil)
+	epochs := []int32{0, 5, 5, 5, 1, 1}
+	for _, epoch := range epochs {
+		e.append(spec{leader: epoch})
+	}
+	for from := range epochs {
+		e.reopen(true)
+		if got := readOffsets(t, e.log, int64(from)); len(got) != len(epochs)-from {
+			t.Errorf("read %v from offset %d", got, from)
+		}
+	}
+}
+
 // BenchmarkFirstRead measures the verification of records from before the start.
 func BenchmarkFirstRead(b *testing.B) {
 	e := newEnv(b, func(c *config.Topic) { c.SegmentBytes = 1 << 30 })
