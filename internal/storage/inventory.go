@@ -12,7 +12,7 @@ import (
 	"weir/internal/storage/segment"
 )
 
-// InventoryFile is the hint in a log directory that holds the Inventory of each log at the last clean shutdown.
+// InventoryFile is the hint in a log directory that holds the Inventory of each log at the last clean shutdown, or else its Listing.
 const InventoryFile = ".weir-inventory"
 
 // Inventory is what Kafka's files say about a log without a checksum, or only by being there.
@@ -83,11 +83,11 @@ func (l *Log) removeIndexes(base int64) error {
 	return nil
 }
 
-// findMissing looks for flushed segments that the inventory or leftover indexes name and no log file covers. orphans
-// are the base offsets of indexes without a log file; those that are no such evidence are removed.
+// findMissing looks for flushed segments that the inventory, the listing or leftover indexes name and no log file covers.
+// orphans are the base offsets of indexes without a log file; those that are no such evidence are removed.
 func (ld *loader) findMissing(orphans []int64) error {
 	l, v := ld.l, view{segments: ld.segments}
-	named := slices.Clone(orphans)
+	named := slices.Concat(orphans, ld.listedButAbsent())
 	if ld.o.Inventory != nil {
 		named = append(named, ld.o.Inventory.Segments...)
 	}

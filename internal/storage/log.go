@@ -31,6 +31,7 @@ type Log struct {
 	buffers   *segment.Buffers
 	files     *FileLimiter
 	lowered   func(recoveryPoint int64) error
+	deleting  func(remaining []int64) error
 
 	epochs *epoch.Cache
 	extent extentState

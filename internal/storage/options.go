@@ -41,6 +41,8 @@ type Options struct {
 	HighWatermark int64
 	// Inventory is that of the clean shutdown before, nil when unknown.
 	Inventory *Inventory
+	// Listing is the last one before a crash, zero when unknown.
+	Listing Listing
 	// HadCleanShutdown: the directory's clean-shutdown marker was there, so
 	// nothing needs recovery.
 	HadCleanShutdown bool
@@ -58,6 +60,8 @@ type Options struct {
 	// fallen: the checkpoint must not stay above it, or records that are appended
 	// next would be believed to be fsynced. May be nil.
 	Lowered func(recoveryPoint int64) error
+	// Deleting is called before segment files are deleted, with the ClosedSegments that remain. An error keeps the files. May be nil.
+	Deleting func(remaining []int64) error
 	// Extents is told how much the log holds. May be nil.
 	Extents ExtentRecorder
 	// Buffers is scratch memory shared by all logs; nil: this log has its own.

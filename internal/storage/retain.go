@@ -236,6 +236,14 @@ func (l *Log) RunDeletes(now time.Time) error {
 	// A flush under way may have captured them before they were renamed.
 	l.flushMu.Lock()
 	defer l.flushMu.Unlock()
+	if l.deleting != nil {
+		if err := l.deleting(l.ClosedSegments()); err != nil {
+			l.mu.Lock()
+			defer l.mu.Unlock()
+			l.mu.doomed = append(due, l.mu.doomed...)
+			return storageError(dir, "delete", err)
+		}
+	}
 	var errs []error
 	for i := range due {
 		errs = append(errs, l.remove(dir, &due[i]))

@@ -96,6 +96,7 @@ func (p *prepared) checkpointed(f files) bool {
 	return strings.Contains(f["/data/replication-offset-checkpoint"], entry(p.end)) &&
 		strings.Contains(f["/data/log-start-offset-checkpoint"], entry(logStart)) &&
 		strings.Contains(f["/data/recovery-point-offset-checkpoint"], entry(active)) &&
+		strings.Contains(f["/data/.weir-inventory"], `"t-0"`) &&
 		strings.Contains(f["/data/cleaner-offset-checkpoint"], "compacted")
 }
 

@@ -90,13 +90,13 @@ func harms(name, content string) map[string]func(files) {
 
 // sample is what runs without WEIR_FULL, by victim.
 var sample = [3][]string{
-	{"clean/partition:middle.log/flipped-length", "clean/partition:first.log/removed", "clean/metadata:folder/removed"},
+	{
+		"clean/partition:middle.log/flipped-length", "clean/partition:first.log/removed", "clean/metadata:folder/removed",
+		"crashed/partition:first.log/removed-with-indexes",
+	},
 	{"clean/partition:middle.txnindex/removed", "clean/root:log-start-offset-checkpoint/flipped-end", "clean/root:meta.properties/emptied"},
 	{"clean/partition:first.timeindex/flipped-to-the-past", "clean/partition:middle.log/flipped", "crashed/partition:middle.log/emptied"},
 }
-
-// undetectable are the cells that leave no evidence: retention and compaction remove whole segments too.
-var undetectable = []string{"crashed/partition:first.log/removed-with-indexes", "crashed/partition:middle.log/removed-with-indexes"}
 
 func TestDamagedDirectory(t *testing.T) {
 	for victim := range int32(3) {
@@ -119,12 +119,7 @@ func TestDamagedDirectory(t *testing.T) {
 				if cells[name] == nil {
 					t.Fatalf("the table has no cell %s", name)
 				}
-				t.Run(name, func(t *testing.T) {
-					if slices.Contains(undetectable, name) {
-						t.Skip("known limit, see docs/damage.md")
-					}
-					cells[name](t)
-				})
+				t.Run(name, cells[name])
 			}
 		})
 	}

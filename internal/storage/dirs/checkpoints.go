@@ -103,7 +103,7 @@ func (s *Set) forget(d *Dir, p checkpoint.TopicPartition) error {
 			return err
 		}
 	}
-	return s.forgetCleaned(p, d)
+	return errors.Join(s.withdrawListings(d, p, nil), s.forgetCleaned(p, d))
 }
 
 func (s *Set) forgetIn(d *Dir, name string, p checkpoint.TopicPartition) error {

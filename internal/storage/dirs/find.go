@@ -30,6 +30,7 @@ type loading struct {
 	recovery, starts, highs checkpoint.Offsets
 	cleaned                 checkpoint.Offsets
 	inventory               map[string]*storage.Inventory
+	listings                map[string]storage.Listing
 	found                   []found
 	queue                   []found // those that nobody opens yet; guarded by Set.mu
 	complete                bool    // all are open, or failed by themselves; guarded by Set.mu
@@ -80,7 +81,9 @@ func (s *Set) Find() (slow bool) {
 // find sees what stands in one directory, and how the last process left it.
 func (l *loading) find() error {
 	s, d := l.set, l.dir
-	l.useInventory()
+	if err := l.useInventory(); err != nil {
+		return err
+	}
 	if err := l.consumeMarker(); err != nil {
 		return err
 	}

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io/fs"
+	"maps"
 	"math/bits"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"weir/internal/base/vfs"
@@ -23,6 +25,8 @@ type inventory struct {
 	Logs        map[string]*storage.Inventory // by directory name
 	// While the node runs: a copy of the log start checkpoint, in which a wrong digit deletes records on every replica.
 	LogStarts string
+	// While the node runs: the segments of each log, by partition name.
+	Listings map[string]storage.Listing
 }
 
 func checksum(b []byte) string { return fmt.Sprintf("%08x", crc32.ChecksumIEEE(b)) }
@@ -38,13 +42,18 @@ func (s *Set) writeInventory(d *Dir, logs []*storage.Log, brokerEpoch int64) err
 
 // copyLogStarts follows each write of the log start checkpoint; writeMu is held.
 func (s *Set) copyLogStarts(d *Dir, starts checkpoint.Offsets) error {
-	text := string(checkpoint.EncodeOffsets(starts))
-	if text == d.copiedStarts {
+	return s.updateInventory(d, inventory{LogStarts: string(checkpoint.EncodeOffsets(starts)), Listings: s.listSegments(d)})
+}
+
+// updateInventory saves the inventory of the running node if it has changed; writeMu is held.
+func (s *Set) updateInventory(d *Dir, inv inventory) error {
+	same := func(a, b storage.Listing) bool { return a.Cleaned == b.Cleaned && slices.Equal(a.Segments, b.Segments) }
+	if inv.LogStarts == d.saved.LogStarts && maps.EqualFunc(inv.Listings, d.saved.Listings, same) {
 		return nil
 	}
-	err := s.saveInventory(d, inventory{LogStarts: text})
+	err := s.saveInventory(d, inv)
 	if err == nil {
-		d.copiedStarts = text
+		d.saved = inv
 	}
 	return err
 }
@@ -66,24 +75,32 @@ func (s *Set) saveInventory(d *Dir, inv inventory) error {
 }
 
 // useInventory reads the hint, before the clean shutdown marker is consumed.
-func (l *loading) useInventory() {
+func (l *loading) useInventory() error {
 	fsys, path := l.set.o.FS, filepath.Join(l.dir.Path, storage.InventoryFile)
 	raw, err := vfs.ReadFile(fsys, path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return
+		return nil
 	}
 	var inv inventory
 	sum, body, _ := strings.Cut(string(raw), "\n")
 	if err != nil || sum != checksum([]byte(body)) || json.Unmarshal([]byte(body), &inv) != nil {
 		l.set.log.Warn("ignoring an unreadable inventory of logs", "file", path, "err", err)
-		return
+		return nil
 	}
 	switch marker, err := checkpoint.ReadCleanShutdown(fsys, filepath.Join(l.dir.Path, checkpoint.CleanShutdownFile)); {
 	case err == nil && marker.BrokerEpoch >= 0 && marker.BrokerEpoch == inv.BrokerEpoch:
 		l.inventory = inv.Logs
-	case errors.Is(err, fs.ErrNotExist) && inv.LogStarts != "":
-		l.restoreLogStarts(inv.LogStarts)
+	case errors.Is(err, fs.ErrNotExist):
+		l.listings = inv.Listings
+		if inv.LogStarts != "" {
+			l.restoreLogStarts(inv.LogStarts)
+		}
 	}
+	// Opening the logs finishes interrupted deletions, after which the listings would be wrong.
+	l.set.writeMu.Lock()
+	defer l.set.writeMu.Unlock()
+	l.dir.saved = inventory{LogStarts: inv.LogStarts, Listings: inv.Listings}
+	return l.set.updateInventory(l.dir, inventory{LogStarts: inv.LogStarts})
 }
 
 // restoreLogStarts puts the copy back if the checkpoint is missing, is a part of it or differs from it by one bit.

@@ -99,6 +99,9 @@ func (l *loading) openAll(ctx context.Context) error {
 	if err := s.tidyCleaned(d); err != nil {
 		return err
 	}
+	if err := s.saveListings(d); err != nil {
+		return err
+	}
 	// A process that was killed may not have come to Secure.
 	if err := s.o.FS.SyncDir(d.Path); err != nil {
 		return err
@@ -169,7 +172,7 @@ func (l *loading) open(f found) error {
 	o := s.logOptions(f.p, l.dir, f.path)
 	o.RecoveryPoint, o.LogStart, o.HadCleanShutdown, o.Intact = l.recovery[f.p], l.starts[f.p], l.clean, l.resumed
 	if f.kind == storage.Current {
-		o.Cleaned, o.HighWatermark = l.cleaned[f.p], l.highs[f.p]
+		o.Cleaned, o.HighWatermark, o.Listing = l.cleaned[f.p], l.highs[f.p], l.listings[f.p.String()]
 	}
 	o.Progress, o.Inventory = l.recovered, l.inventory[filepath.Base(f.path)]
 	o.CheckpointLost, o.MaybeTiered = l.pointsLost, true
@@ -311,6 +314,7 @@ func (s *Set) logOptions(p checkpoint.TopicPartition, d *Dir, path string) stora
 	o.FS, o.Dir, o.Topic, o.Partition, o.Clock, o.Logger = s.o.FS, path, p.Topic, p.Partition, s.o.Clock, s.log
 	o.Extents = d.extents.recorder(p)
 	o.Lowered = func(point int64) error { return s.joinLowered(p, d, point) }
+	o.Deleting = func(remaining []int64) error { return s.withdrawListings(d, p, remaining) }
 	return o
 }
 

@@ -59,8 +59,8 @@ type Dir struct {
 	kept map[string]checkpoint.Offsets // by file name
 	// onDisk is what the checkpoint files say, by file name. Guarded by Set.writeMu once Find has returned.
 	onDisk map[string]checkpoint.Offsets
-	// copiedStarts is what copyLogStarts wrote last. Guarded by Set.writeMu.
-	copiedStarts string
+	// saved is the inventory that the running node wrote last. Guarded by Set.writeMu.
+	saved inventory
 	// pointsLost means that the recovery point checkpoint was missing or unreadable and must not be replaced yet; see
 	// restorePoints. Guarded by Set.writeMu.
 	pointsLost bool

@@ -1,0 +1,44 @@
+package dirs
+
+import (
+	"slices"
+
+	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
+)
+
+// listSegments returns the listings of the logs in d that have closed segments.
+func (s *Set) listSegments(d *Dir) map[string]storage.Listing {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	listings := map[string]storage.Listing{}
+	for p, e := range s.current {
+		if e.dir != d {
+			continue
+		}
+		if bases := e.log.ClosedSegments(); len(bases) > 0 {
+			listings[p.String()] = storage.Listing{Segments: bases, Cleaned: d.cleaned[p]}
+		}
+	}
+	return listings
+}
+
+// saveListings covers the time from the start to the first log start checkpoint.
+func (s *Set) saveListings(d *Dir) error {
+	s.writeMu.Lock()
+	defer s.writeMu.Unlock()
+	return s.updateInventory(d, inventory{LogStarts: d.saved.LogStarts, Listings: s.listSegments(d)})
+}
+
+// withdrawListings makes sure that the inventory names no segment of p but the remaining ones. A checkpoint has usually done
+// that within file.delete.delay.ms. If not, all listings go until the next one, so that deletions in many logs cost one write.
+func (s *Set) withdrawListings(d *Dir, p checkpoint.TopicPartition, remaining []int64) error {
+	s.writeMu.Lock()
+	defer s.writeMu.Unlock()
+	for _, base := range d.saved.Listings[p.String()].Segments {
+		if _, remains := slices.BinarySearch(remaining, base); !remains {
+			return s.updateInventory(d, inventory{LogStarts: d.saved.LogStarts})
+		}
+	}
+	return nil
+}
