@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/base/clock"
 	"weir/internal/base/loggers"
 	"weir/internal/base/rng"
 	"weir/internal/config"
@@ -78,7 +79,7 @@ func (b *Broker) controllerCore() (*controller.Core, error) {
 	return controller.New(controller.Options{
 		NodeID: n.NodeID, ClusterID: b.dirs.ClusterID(), BrokerHere: n.Broker,
 		SessionTimeoutMs: s.Long("broker.session.timeout.ms"), NoOpIntervalMs: s.Long("metadata.max.idle.interval.ms"),
-		UncleanIntervalMs: s.Long("unclean.leader.election.interval.ms"), RebalanceIntervalMs: rebalanceEvery(s), RebalanceAfterReturnMs: 10_000,
+		UncleanIntervalMs: uncleanEvery(s), RebalanceIntervalMs: rebalanceEvery(s), RebalanceAfterReturnMs: 10_000,
 		DefaultPartitions: s.Int("num.partitions"), DefaultReplicationFactor: int16(s.Int("default.replication.factor")),
 		NoTopicDeletion: !s.Bool("delete.topic.enable"),
 		Supported:       b.served(), Bootstrap: bootstrap, BootstrapSource: "bootstrap.checkpoint",
@@ -192,15 +193,20 @@ func metadataLimits(s *config.Static) metalog.Limits {
 	return metalog.Limits{
 		SegmentBytes: segment, SegmentMs: s.Long("metadata.log.segment.ms"),
 		RetentionBytes: s.Long("metadata.max.retention.bytes"), RetentionMs: s.Long("metadata.max.retention.ms"),
-		MaxBatchBytes: s.Int("internal.metadata.max.batch.size.in.bytes"), DeleteDelayMs: s.Long("internal.metadata.delete.delay.millis"),
+		MaxBatchBytes: s.Int("internal.metadata.max.batch.size.in.bytes"),
+		DeleteDelayMs: ms(s.Long("internal.metadata.delete.delay.millis")).Milliseconds(),
 	}
+}
+
+func uncleanEvery(s *config.Static) int64 {
+	return ms(s.Long("unclean.leader.election.interval.ms")).Milliseconds()
 }
 
 func rebalanceEvery(s *config.Static) int64 {
 	if !s.Bool("auto.leader.rebalance.enable") {
 		return 0
 	}
-	return s.Long("leader.imbalance.check.interval.seconds") * 1000
+	return clock.Duration(s.Long("leader.imbalance.check.interval.seconds"), time.Second).Milliseconds()
 }
 
 // controllerRegistration is what this node's controller tells of itself.
