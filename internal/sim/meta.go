@@ -2,12 +2,16 @@ package sim
 
 import (
 	"hash/fnv"
+	"path"
 	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/kraft"
 	"weir/internal/metadata/metalog"
 	"weir/internal/protocol/records"
+	"weir/internal/storage/checkpoint"
 )
 
 // metaTruth is what is known of the metadata log and the images it makes. It follows
@@ -237,6 +241,28 @@ func (c *checker) joined(t *truth, was, p *image.Partition, at int64) {
 		}
 		if r, err := n.replicas.Replica(t.id.Topic, t.id.Partition); err == nil && r.Log().LogEnd() < t.end() {
 			c.w.fail("%s: at offset %d broker %d joins the ISR %v with a log that ends at %d; committed is all below %d", t.name, at, id, p.ISR, r.Log().LogEnd(), t.end())
+		}
+	}
+}
+
+// voted requires a vote to be on disk when it is granted.
+func (c *checker) voted(n *node, req kraft.VoteRequest) {
+	if req.PreVote {
+		return
+	}
+	s, _, err := checkpoint.ReadQuorumState(n.disk, path.Join(logDir, metalog.PartitionDir, "quorum-state"))
+	if err != nil || s.LeaderEpoch < req.Epoch || s.LeaderEpoch == req.Epoch && s.VotedID != req.Candidate.ID {
+		c.w.fail("node %d votes for %d in epoch %d, but has stored %+v (error: %v)", n.id, req.Candidate.ID, req.Epoch, s, err)
+	}
+}
+
+// altered requires an accepted ISR change to follow directly on the state for which it was proposed.
+func (c *checker) altered(req *kmsg.AlterPartitionRequest, res *kmsg.AlterPartitionResponse) {
+	for i, t := range res.Topics {
+		for j, p := range t.Partitions {
+			if asked := req.Topics[i].Partitions[j].PartitionEpoch; p.ErrorCode == 0 && p.PartitionEpoch > asked+1 {
+				c.w.fail("broker %d's ISR change for partition epoch %d is accepted as epoch %d", req.BrokerID, asked, p.PartitionEpoch)
+			}
 		}
 	}
 }

@@ -37,6 +37,9 @@ func (n *node) serveQuorum(from int32, body kraft.RequestBody, reply func(any)) 
 			n.hasten(f.Records)
 			res = f
 		}
+		if v, ok := res.(kraft.VoteResponse); ok && v.Granted {
+			n.w.check.voted(n, body.(kraft.VoteRequest))
+		}
 		if n.doomed != n.run {
 			reply(res)
 		}
@@ -52,6 +55,9 @@ func (n *node) serveController(req kmsg.Request, reply func(any)) {
 		if err != nil {
 			reply(nil)
 			return
+		}
+		if r, ok := res.(*kmsg.AlterPartitionResponse); ok {
+			n.w.check.altered(req.(*kmsg.AlterPartitionRequest), r)
 		}
 		reply(res)
 	})
