@@ -175,7 +175,18 @@ func (m *model) check(l *storage.Log) error {
 	if n := l.ProducerCount(); n != want {
 		return fmt.Errorf("%d producers are known, want %d", n, want)
 	}
-	return nil
+	return checkNoDamage(l)
+}
+
+// checkNoDamage reads as consumers do: the checks for damaged files must accept whatever compaction leaves.
+func checkNoDamage(l *storage.Log) error {
+	for offset := l.LogStart(); offset < l.LogEnd(); offset++ {
+		r, err := l.Read(offset, 300, l.LogEnd(), true)
+		if r.Release(); err != nil {
+			return err
+		}
+	}
+	return l.MissingSegments()
 }
 
 // unique checks that no key is twice in the clean part.
