@@ -2,7 +2,6 @@ package config
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 )
 
@@ -121,7 +120,13 @@ func (l *loader) load(name string, text []byte, overrides []string) (*Static, []
 	for _, s := range all {
 		l.add(s)
 	}
-	for _, s := range l.lastWins(all) {
+	for _, s := range all {
+		if err := checkGarbled(s); err != nil && !l.offline {
+			return nil, l.warnings, err
+		}
+		if l.settings[s.key] != s { // a later one counts
+			continue
+		}
 		if err := l.check(s); err != nil {
 			return nil, l.warnings, err
 		}
@@ -157,11 +162,6 @@ func (l *loader) add(s setting) {
 	l.settings[s.key] = s
 }
 
-// lastWins keeps of every key the setting that counts, in the order written.
-func (l *loader) lastWins(all []setting) []setting {
-	return slices.DeleteFunc(slices.Clone(all), func(s setting) bool { return l.settings[s.key] != s })
-}
-
 func (l *loader) check(s setting) error {
 	if instead, ok := zooKeeperKeys()[s.key]; ok {
 		return &Error{File: s.file, Line: s.line, Key: s.key, Value: s.value, Reason: zooKeeperReason + instead}
@@ -195,6 +195,7 @@ func (l *loader) check(s setting) error {
 	}
 	switch {
 	case k.ByDesign != "":
+	case s.key == "remote.log.storage.system.enable": // not without effect: the broker refuses to start
 	case listener != "" && !honouredForListener(k):
 		l.warn(s, "%s: Weir does not honour this setting of a single listener yet; it has no effect", s.key)
 	case !k.Honoured && !k.isDefault(s.value):
@@ -273,6 +274,9 @@ func nearest(name string) string {
 		if d := editDistance(name, k.Name, bestDistance); d < bestDistance {
 			best, bestDistance = k.Name, d
 		}
+	}
+	if _, ok := Lookup(ScopeBroker, "weir."+name); ok {
+		return "weir." + name
 	}
 	if best == "" {
 		// A topic's key in the broker's file: name the broker's one.

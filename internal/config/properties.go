@@ -31,11 +31,12 @@ func Properties(file, text string) (map[string]string, error) {
 // parseProperties reads the text of a Java .properties file: Properties.load over UTF-8 (a byte sequence that is no
 // UTF-8 is read as ISO 8859-1, which is what Java assumes; a byte order mark is skipped). It returns every setting in order, also repeated keys.
 func parseProperties(file, text string) ([]setting, error) {
+	text = strings.TrimPrefix(text, "\ufeff")
 	if !utf8.ValidString(text) {
 		text = fromLatin1(text)
 	}
 	var out []setting
-	lines := splitLines(strings.TrimPrefix(text, "\ufeff"))
+	lines := splitLines(text)
 	for i := 0; i < len(lines); i++ {
 		start := i + 1
 		line := strings.TrimLeft(lines[i], " \t\f")

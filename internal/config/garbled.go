@@ -1,0 +1,54 @@
+package config
+
+import (
+	"regexp"
+	"strings"
+)
+
+// assignment matches the rest of a line after its key, and captures the value. The separator may be a Unicode look-alike.
+var assignment = regexp.MustCompile(`^\s*[=:＝：\x{a0}]\s*(\S+)`)
+
+// checkGarbled refuses a line that was meant to set a safety plug-in but does not parse as its key. Kafka would ignore the line,
+// but whoever wrote it would take a node that starts for a protected one.
+func checkGarbled(s setting) error {
+	_, _, known := BaseKey(s.key)
+	text := s.value
+	if !known {
+		text = s.key + " " + s.value
+	}
+	for _, k := range Keys(ScopeBroker) {
+		if withoutPlugin(k.Name) == "" {
+			continue
+		}
+		var value string
+		_, rest, _ := strings.Cut(text, k.Name)
+		if m := assignment.FindStringSubmatch(rest); m != nil { // a missing line end, or a stray backslash before it
+			value = m[1]
+		} else if !known && resembles(s.key, k.Name) {
+			value = s.value
+		}
+		if why := k.pluginRefusal(value); why != "" {
+			return &Error{
+				File:   s.file,
+				Line:   s.line,
+				Reason: "this looks like " + k.Name + ", misspelled or joined to another line: " + why,
+			}
+		}
+	}
+	return nil
+}
+
+// resembles reports whether written is name apart from case, punctuation, invisible characters, a KAFKA_ prefix and a small typo.
+func resembles(written, name string) bool {
+	const tooFar = 3
+	return editDistance(strings.TrimPrefix(letters(written), "kafka"), letters(name), tooFar) < tooFar
+}
+
+func letters(s string) string {
+	return strings.Map(func(r rune) rune {
+		if r < 'a' || r > 'z' {
+			return -1
+		}
+		return r
+	}, strings.ToLower(s))
+}

@@ -1,0 +1,42 @@
+package config
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestGarbledSafetySettingsAreRefused(t *testing.T) {
+	for _, key := range []string{"authorizer.class.name", "create.topic.policy.class.name", "principal.builder.class"} {
+		for name, text := range map[string]string{
+			"byte order mark and Latin-1": "\ufeff" + key + "=x.Y\n# caf\xe9",
+			"concatenated files":          "node.id=1\n\ufeff" + key + "=x.Y",
+			"appended as UTF-16":          "node.id=1\n" + strings.Join(strings.Split(key+"=x.Y\r\n", ""), "\x00"),
+			"no-break space":              key + "\u00a0=x.Y",
+			"environment variable":        "KAFKA_" + strings.ToUpper(strings.ReplaceAll(key, ".", "_")) + "=x.Y",
+			"full-width equals sign":      key + "＝x.Y",
+			"quotes":                      `"` + key + `": "x.Y"`,
+			"typo":                        key[1:] + "=x.Y",
+			"stray backslash":             "ssl.key.password=secret\\\n" + key + " = x.Y",
+			"joined to an overridden key": "broker.rack=a" + key + "=x.Y",
+		} {
+			_, _, err := Load("f", []byte(text), []string{"broker.rack=b"})
+			if err == nil || !strings.Contains(err.Error(), key) || strings.Contains(err.Error(), "secret") {
+				t.Errorf("%s, %s: %v", key, name, err)
+			}
+			if _, _, err := LoadOffline("f", []byte(text)); err != nil {
+				t.Errorf("%s, %s, offline: %v", key, name, err)
+			}
+		}
+	}
+}
+
+func TestLinesThatSetNoSafetyPluginLoad(t *testing.T) {
+	for _, text := range []string{
+		"#authorizer.class.name=x.Y", "\ufeff#authorizer.class.name=x.Y\n# caf\xe9", "Authorizer.Class.Name=",
+		"opa.authorizer.url=x", "client.quota.callback.static.fetch=1", "my.keys=authorizer.class.name,node.id",
+	} {
+		if _, _, err := Load("f", []byte(text), nil); err != nil {
+			t.Errorf("%q: %v", text, err)
+		}
+	}
+}
