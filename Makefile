@@ -14,7 +14,8 @@ PROCESSES := -p 1 -parallel 4
 # Tests are compiled like the binary that ships, and share its build cache.
 export CGO_ENABLED := 0
 export GOFLAGS += -trimpath
-export WEIR_ORACLE ?= $(abspath test/kafka/run)
+override WEIR_ORACLE := $(abspath $(or $(WEIR_ORACLE),test/kafka/run))
+export WEIR_ORACLE
 
 .PHONY: build vet check test race lint kafka interop-deps interop-short interop interop-full suites soak \
 	sim sim-mutations fuzz bench bench-limits bench-go generate clean
@@ -38,13 +39,13 @@ race: ## every package that starts goroutines or synchronises them, under the ra
 	  $$(grep -rlE --include='*.go' '^\s*go \w|\.Go\(|"sync(/atomic)?"$$' ./cmd ./internal | xargs dirname | sort -u)
 
 lint: ## golangci-lint on the code that is newer than the folder internal/base
-	@command -v $(GOLANGCI_LINT) >/dev/null || { echo 'install golangci-lint, in the version that .ci/run pins'; exit 1; }
+	@command -v $(GOLANGCI_LINT) >/dev/null || { echo "install golangci-lint $$(sed -n 's/^lint_version=//p' .ci/run)"; exit 1; }
 	@test "$$(git rev-parse --is-shallow-repository)" = false || { echo 'lint needs the whole history: git fetch --unshallow'; exit 1; }
 	$(GOLANGCI_LINT) run --build-tags interop --new-from-rev "$$(git log --format=%H -- internal/base | tail -1)" ./...
 
 kafka: ## downloads Apache Kafka; needs Java 17 and Maven
-	$(WEIR_ORACLE) install
-	$(WEIR_ORACLE) fast
+	@$(WEIR_ORACLE) install && $(WEIR_ORACLE) fast || \
+	  { echo 'the Kafka runner $(WEIR_ORACLE) (WEIR_ORACLE) failed; the default, test/kafka/run, needs Java 17, Maven and unzip'; exit 1; }
 
 interop-deps: kafka ## and the client libraries and older Kafka releases
 	$(GO) test -count=1 -timeout 30m ./test/clients -run '^TestDownload$$' -download
@@ -65,8 +66,9 @@ interop-full: interop-deps ## their long form, and the third-party suites if WEI
 	$(GO) test -count=1 ./test/clients -run '^TestConfluentTransactions$$' -newest-librdkafka || \
 	  echo 'known failure: the newest librdkafka can hang when a coordinator dies (docs/availability.md)'
 
-suites: kafka ## third-party suites, from the folder WEIR_SUITES
-	@test -n "$(WEIR_SUITES)" || { echo 'set WEIR_SUITES to the folder of the suites'; exit 1; }
+suites: ## third-party suites, from the folder WEIR_SUITES
+	@test -d "$(WEIR_SUITES)" || { echo 'set WEIR_SUITES to the folder of the suites (go doc ./test/suites)'; exit 1; }
+	@$(MAKE) --no-print-directory kafka
 	WEIR_SUITES=$(abspath $(WEIR_SUITES)) $(TEST) -timeout 120m ./test/suites
 
 soak: kafka ## the long fault runs
