@@ -40,13 +40,21 @@ const (
 	sayAfter = 2 * time.Second
 )
 
+// hasLeader reports whether a leader is known and the last request to it did not fail. Without a majority the epoch
+// does not change, so a voter remembers its dead leader indefinitely.
+func (t *Transport) hasLeader() bool {
+	id := t.log.Leader().ID
+	_, failing := t.health.errs[linkKey{node: id}.String()]
+	return id != kraft.None && !failing
+}
+
 // heard notes that a node of this cluster has answered.
 func (t *Transport) heard(k linkKey) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.health.heard = true
 	delete(t.health.errs, k.String())
-	if t.log.Leader().ID != kraft.None {
+	if t.hasLeader() {
 		if !t.health.told.IsZero() {
 			t.o.Logger.Info("the metadata quorum has a leader again", "leader", t.log.Leader().ID)
 		}
@@ -54,7 +62,7 @@ func (t *Transport) heard(k linkKey) {
 	}
 }
 
-// failed notes that no answer came. While no leader is known, the log says so
+// failed notes that no answer came. While no leader responds, the log says so
 // every few seconds, with what was tried.
 func (t *Transport) failed(k linkKey, err error) {
 	if t.life.Err() != nil {
@@ -65,7 +73,7 @@ func (t *Transport) failed(k linkKey, err error) {
 	defer t.mu.Unlock()
 	h, now := &t.health, t.o.Clock.Now()
 	h.errs[k.String()] = err.Error()
-	if t.log.Leader().ID != kraft.None {
+	if t.hasLeader() {
 		h.since = now
 		return
 	}
