@@ -23,6 +23,7 @@ import (
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/storage/dirs"
+	"weir/internal/tool/cli"
 )
 
 // defaultProperties is the node that `weir server` starts without a file.
@@ -98,7 +99,7 @@ func runServer(ctx context.Context, f serverFlags, args []string) error {
 		if signals.Err() != nil {
 			return nil // asked to stop before it was up
 		}
-		return advise(err, args)
+		return advise(err, node, args)
 	}
 	logger.Info("serving", "node", node.NodeID, "cluster", b.ClusterID(), "listeners", addresses(b.Addresses()), "took", time.Since(start).Round(time.Millisecond))
 	if len(args) == 0 {
@@ -120,12 +121,27 @@ func runServer(ctx context.Context, f serverFlags, args []string) error {
 }
 
 // advise adds the command that helps, where there is one.
-func advise(err error, args []string) error {
+func advise(err error, node *config.Node, args []string) error {
 	var unformatted *dirs.NotFormattedError
 	if errors.As(err, &unformatted) && len(args) == 1 {
-		return fmt.Errorf("%w\na new cluster of one node: weir storage format -c %s -t $(weir storage random-uuid) --standalone", err, args[0])
+		return fmt.Errorf("%w\n%s", err, formatAdvice(node, args[0]))
 	}
 	return err
+}
+
+// formatAdvice returns the format commands that suit the node's kind of quorum. An empty directory may be a replaced disk.
+func formatAdvice(node *config.Node, file string) string {
+	format := "weir storage format -c " + cli.Quote(file) + " -t "
+	join := "to join a cluster, with the cluster.id from another node's meta.properties: " + format + "CLUSTER_ID"
+	if !node.Controller {
+		return join
+	}
+	create := "for the first node of a new cluster: " + format + "$(weir storage random-uuid)"
+	if len(node.QuorumVoters) == 0 {
+		join += " --no-initial-controllers"
+		create += " --standalone"
+	}
+	return create + "\n" + join + "\nif a disk was lost, read docs/quorum.md before formatting"
 }
 
 // stopTimeout is how long a node tries to leave in good order.

@@ -59,6 +59,8 @@ type Voter struct {
 	Seen      time.Time // when it last fetched
 	CaughtUp  time.Time // when it last had all that the leader had
 	Stalled   bool      // it did not fetch while it was watched
+
+	Reformatted bool // its node has since fetched with another directory id
 }
 
 // Topic is a topic with what matters of its settings.
@@ -80,6 +82,7 @@ type Partition struct {
 	Replicas []int32
 	InSync   []int32
 	Offline  []int32 // on a fenced broker, or in a failed log directory
+	Damaged  []int32 // taken offline by a live broker, by its own report
 	Eligible []int32 // ELR: not in sync, but with every committed record
 	LastELR  []int32 // who was eligible before the last was lost
 

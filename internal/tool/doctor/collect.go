@@ -58,6 +58,7 @@ func collect(ctx context.Context, e *cli.Env, c *client.Client, o Options) (*Clu
 	if len(r.Disputes) > 0 {
 		return r.Cluster, ctx.Err()
 	}
+	read("offline replicas", r.damage)
 	read("log ends", r.logEnds)
 	read("truncated records", r.truncations)
 	read("settings", r.settings)
@@ -175,6 +176,11 @@ func (r *reader) quorum(ctx context.Context) error {
 		voter := Voter{ID: v.ReplicaID, End: v.LogEndOffset, Seen: stamp(v.LastFetchTimestamp), CaughtUp: stamp(v.LastCaughtUpTimestamp)}
 		if id := uuid.UUID(v.ReplicaDirectoryID); !id.IsZero() {
 			voter.Directory = id.String()
+			for _, o := range p.Observers {
+				if o.ReplicaID == v.ReplicaID && o.ReplicaDirectoryID != v.ReplicaDirectoryID && o.LastFetchTimestamp > v.LastFetchTimestamp {
+					voter.Reformatted = true
+				}
+			}
 		}
 		r.Quorum.Voters = append(r.Quorum.Voters, voter)
 	}

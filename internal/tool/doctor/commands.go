@@ -43,7 +43,9 @@ func (c *Cluster) unset(entity, name string, keys []string) string {
 
 // candidates are the replicas that an unclean election can choose.
 func (c *Cluster) candidates(p Partition) []int32 {
-	return slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return !c.alive(id) || slices.Contains(p.Offline, id) })
+	return slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool {
+		return !c.alive(id) || slices.Contains(p.Offline, id) || slices.Contains(p.Damaged, id)
+	})
 }
 
 // electUnclean lets the most complete live replica lead. What it lacks is unknown: the replicas that know are down.

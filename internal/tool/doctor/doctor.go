@@ -19,6 +19,8 @@ package doctor
 import (
 	"context"
 	"errors"
+	"os"
+	"strings"
 
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
@@ -33,7 +35,8 @@ type Options struct {
 
 // checks, the most dangerous causes first: findings of equal severity stay in this order.
 var checks = []func(*Cluster) []Finding{
-	deadBrokers, unreachableBrokers, leaderless, failedDirs, shortOfInSync, lagging, deadControllers, laggingControllers, fullDisks,
+	deadBrokers, unreachableBrokers, damagedReplicas,
+	leaderless, failedDirs, shortOfInSync, lagging, deadControllers, laggingControllers, fullDisks,
 	hangingTransactions, idleGroups, singleReplicas, noSpareReplica, weakAcks, uncleanAllowed, evenControllers, orphanThrottles, strayLeaders,
 	lostRecords,
 }
@@ -74,6 +77,9 @@ func broken(ctx context.Context, err error) error {
 	var f *cli.Failure
 	if !errors.As(err, &f) {
 		f = &cli.Failure{Text: err.Error()}
+	}
+	if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded) {
+		f.Hint = strings.TrimPrefix(f.Hint+"; a starting node responds only once a majority of the controllers runs: see its log", "; ")
 	}
 	f.Code = int(Broken)
 	return f

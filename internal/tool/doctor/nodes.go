@@ -184,6 +184,13 @@ func deadControllers(c *Cluster) []Finding {
 				What: "take it out of the quorum, when it is gone for good", Cost: "it has to be added again to vote",
 				Command: fmt.Sprintf("weir metadata-quorum %s remove-controller --controller-id %d --controller-directory-id %s", c.ConnectFlags, v.ID, v.Directory),
 			})
+			if v.Reformatted {
+				f.Why = "it was formatted again, and its new directory id has no vote; " + margin
+				f.Cures = []Cure{
+					{What: "remove the old directory id from the quorum", Command: f.Cures[1].Command},
+					{What: fmt.Sprintf("then run weir metadata-quorum add-controller on node %d, with its server.properties as --command-config", v.ID)},
+				}
+			}
 		}
 		out = append(out, f)
 	}

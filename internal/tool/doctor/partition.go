@@ -45,6 +45,9 @@ func RunPartition(ctx context.Context, e *cli.Env, o Options, name string) error
 	if err := r.eligible(ctx, topic); err != nil {
 		return err
 	}
+	if err := r.damage(ctx); err != nil {
+		e.Errorf("not examined: offline replicas: %v", err)
+	}
 	if err := r.logEnds(ctx); err != nil {
 		e.Errorf("not examined: log ends: %v", err)
 	}
@@ -61,7 +64,7 @@ func RunPartition(ctx context.Context, e *cli.Env, o Options, name string) error
 	} else if err := e.Show(o.Output, replicaTable(replicas)); err != nil {
 		return err
 	}
-	if !r.alive(p.Leader) {
+	if !r.served(p) {
 		return cli.Exit(int(Broken))
 	}
 	return nil
@@ -169,6 +172,9 @@ func (r *reader) show(e *cli.Env, p Partition, replicas []replica) {
 	t := replicaTable(replicas)
 	if err := e.Show("table", t); err != nil {
 		e.Errorf("%v", err)
+	}
+	for _, id := range p.Damaged {
+		e.Printf("\nbroker %d has taken its replica offline: see its log and docs/damage.md\n", id)
 	}
 	if p.Leader >= 0 {
 		return

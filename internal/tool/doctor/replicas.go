@@ -109,7 +109,9 @@ func lagging(c *Cluster) []Finding {
 			return
 		}
 		for _, id := range c.blockers(p) {
-			behind[id] = append(behind[id], p)
+			if !slices.Contains(p.Damaged, id) {
+				behind[id] = append(behind[id], p)
+			}
 		}
 	})
 	var out []Finding

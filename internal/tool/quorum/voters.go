@@ -2,6 +2,7 @@ package quorum
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -10,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/config"
@@ -82,11 +84,25 @@ func add(p *cli.Parsed) (func(context.Context, *cli.Env, *client.Client) error, 
 			return err
 		}
 		if err := client.Refused(resp.ErrorCode, resp.ErrorMessage); err != nil {
-			return err
+			return explainAdd(err)
 		}
 		e.Println("Added " + told)
 		return nil
 	}, nil
+}
+
+// explainAdd adds the likely mistake to a refusal to add a voter.
+func explainAdd(err error) error {
+	f := &cli.Failure{Text: err.Error(), Code: 1, Cause: err}
+	switch {
+	case errors.Is(err, kerr.RequestTimedOut):
+		f.Hint = "the node must run and follow this quorum; one that was formatted with --standalone never does (docs/quorum.md)"
+	case errors.Is(err, kerr.DuplicateVoter):
+		f.Hint = "if its disk was replaced, first run remove-controller with the old directory id"
+	default:
+		return err
+	}
+	return f
 }
 
 const notAController = " Is this a valid controller configuration file?"

@@ -1,0 +1,37 @@
+package doctor
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestDamagedReplicaIsDiscardedOnlyWhenAnotherLeads(t *testing.T) {
+	for _, x := range []struct {
+		damaged  int32
+		severity Severity
+		cure     string
+	}{{1, Broken, "keep the partition's folder"}, {3, Risk, "move the partition's folder"}} {
+		c := healthy()
+		p := &c.Topics[0].Partitions[0]
+		p.Damaged, p.InSync = []int32{x.damaged, 3}, []int32{1, 2}
+		for _, f := range examine(c) {
+			if f.Severity != x.severity || !strings.Contains(f.Cures[0].What, x.cure) {
+				t.Errorf("damage on broker %d: %+v", x.damaged, f)
+			}
+		}
+		if got := exitCode(examine(c)); got != int(x.severity) {
+			t.Errorf("damage on broker %d: exit code %d", x.damaged, got)
+		}
+	}
+}
+
+func TestReformattedVoterIsReplacedNotStarted(t *testing.T) {
+	c := healthy()
+	c.Quorum.Voters[2].Seen, c.Quorum.Voters[2].Reformatted = time.Time{}, true
+	found := examine(c)
+	if len(found) != 1 || len(found[0].Cures) != 2 ||
+		!strings.Contains(found[0].Cures[0].Command, "remove-controller") || !strings.Contains(found[0].Cures[1].What, "add-controller") {
+		t.Errorf("%+v", found)
+	}
+}
