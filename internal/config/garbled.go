@@ -41,6 +41,9 @@ func checkGarbled(s setting) error {
 // resembles reports whether written is name apart from case, punctuation, invisible characters, a KAFKA_ prefix and a small typo.
 func resembles(written, name string) bool {
 	const tooFar = 3
+	if len(written) > 10*len(name) { // a key can be megabytes long
+		return false
+	}
 	return editDistance(strings.TrimPrefix(letters(written), "kafka"), letters(name), tooFar) < tooFar
 }
 
