@@ -8,8 +8,10 @@ GOLANGCI_LINT ?= golangci-lint
 
 # go test, ending with every skipped test and its reason. `make vet` does the vetting.
 TEST := $(GO) tool -modfile=test/tools.mod gotestsum --format standard-quiet -- -count=1 -vet=off
-# Tests that start processes mostly wait, so several of one package run at a time.
-PROCESSES := -p 1 -parallel 4
+# Tests that start processes mostly wait, so several run at a time.
+PROCESSES := -p 2 -parallel 4
+# The tests of test/cluster that use Apache Kafka or its tools.
+CLUSTER_INTEROP := '^Test(Growing|VotersChange|CompactedTopics|RecoveryComparesApacheKafkaReplicas)$$'
 
 # Tests are compiled like the binary that ships, and share its build cache.
 export CGO_ENABLED := 0
@@ -35,8 +37,8 @@ test: build check ## and recorded transcripts, and clusters of real processes
 	$(TEST) -short -timeout 20m $(PROCESSES) ./test/... ./bench
 
 race: ## every package that starts goroutines or synchronises them, under the race detector; needs a C compiler
-	CGO_ENABLED=1 $(TEST) -short -race \
-	  $$(grep -rlE --include='*.go' '^\s*go \w|\.Go\(|"sync(/atomic)?"$$' ./cmd ./internal | xargs dirname | sort -u)
+	CGO_ENABLED=1 $(TEST) -short -race ./test/damage \
+	  $$(grep -rlE --include='*.go' '^\s*go \w|\.(Go|AfterFunc)\(|"sync(/atomic)?"$$' ./cmd ./internal | xargs dirname | sort -u)
 
 lint: ## golangci-lint on the code that is newer than the folder internal/base
 	@command -v $(GOLANGCI_LINT) >/dev/null || { echo "install golangci-lint $$(sed -n 's/^lint_version=//p' .ci/run)"; exit 1; }
@@ -57,12 +59,13 @@ interop-short: kafka ## the part of interop that does not depend on other projec
 
 interop: interop-deps ## comparisons with the real Apache Kafka, its tools and real clients
 	$(TEST) -tags interop -run Interop ./internal/protocol/records ./internal/tool/storage
-	$(TEST) -timeout 40m -p 1 ./test/wire ./test/interop ./test/clients
-	$(TEST) ./test/cluster -run '^Test(Growing|VotersChange|CompactedTopics)$$'
+	$(TEST) -timeout 40m -p 1 ./test/testnode ./test/wire ./test/interop ./test/clients
+	$(TEST) ./test/cluster -run $(CLUSTER_INTEROP)
 
 interop-full: interop-deps ## their long form, and the third-party suites if WEIR_SUITES is set
 	$(TEST) -tags interop -run Interop ./internal/protocol/records ./internal/tool/storage ./internal/tool/dumplog
 	WEIR_FULL=1 $(TEST) -timeout 180m -p 1 ./test/wire ./test/interop ./test/clients ./test/suites
+	$(TEST) ./test/cluster -run $(CLUSTER_INTEROP)
 	$(GO) test -count=1 ./test/clients -run '^TestConfluentTransactions$$' -newest-librdkafka || \
 	  echo 'known failure: the newest librdkafka can hang when a coordinator dies (docs/availability.md)'
 
@@ -72,7 +75,7 @@ suites: ## third-party suites, from the folder WEIR_SUITES
 	WEIR_SUITES=$(abspath $(WEIR_SUITES)) $(TEST) -timeout 120m ./test/suites
 
 soak: kafka ## the long fault runs
-	WEIR_FULL=1 CGO_ENABLED=1 $(TEST) -timeout 240m -p 1 ./test/cluster ./test/compat
+	WEIR_FULL=1 CGO_ENABLED=1 $(TEST) -timeout 240m -p 1 ./test/cluster ./test/compat ./test/damage ./test/fuzz
 	WEIR_FULL=1 $(TEST) -timeout 60m -run 'PowerCut|Crash' ./internal/...
 
 sim: ## 2,000 seeds of a whole cluster in one goroutine; seeds of the power-cut and scenario runs beyond the fixed ones
@@ -84,7 +87,8 @@ sim-mutations: ## plants each bug of internal/sim/mutations.txt and lets the sim
 
 fuzz: ## each fuzz target for FUZZTIME
 	@for p in $$($(GO) list ./internal/...); do \
-	  for f in $$($(GO) test -list '^Fuzz' $$p | grep '^Fuzz'); do echo "== $$p $$f"; $(GO) test -run '^$$' -fuzz "^$$f\$$" -fuzztime $(FUZZTIME) $$p || exit 1; done; done
+	  list=$$($(GO) test -list '^Fuzz' $$p) || exit 1; \
+	  for f in $$(echo "$$list" | grep '^Fuzz'); do echo "== $$p $$f"; $(GO) test -run '^$$' -fuzz "^$$f\$$" -fuzztime $(FUZZTIME) $$p || exit 1; done; done
 
 # make bench ONLY=produce,consume SYSTEM=weir SMALL=1 LOCK=FILE
 bench: build kafka ## the same load on Weir and on Apache Kafka (all of it: 45 minutes); what both have run goes to test/results/bench.json
