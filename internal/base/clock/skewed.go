@@ -25,7 +25,7 @@ func Skew(t time.Time, d time.Duration) time.Time {
 	t = steady(t)
 	want := t.Add(d.Truncate(time.Second)).UnixNano()
 	// Package time has no way to move one reading alone. Its first word holds the wall seconds above 30 bits of nanoseconds.
-	*(*uint64)(unsafe.Pointer(&t)) += uint64(d/time.Second) << 30
+	*(*uint64)(unsafe.Pointer(&t)) += uint64(d/time.Second) << 30 //nolint:forbidigo // only tests call it, and the layout is checked below
 	if t.UnixNano() != want {
 		panic("BUG: clock.Skew does not match the layout of time.Time")
 	}

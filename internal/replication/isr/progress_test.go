@@ -65,7 +65,7 @@ func TestStuckFollowerStaysOutBelowMinISR(t *testing.T) {
 	if p.propose() != nil {
 		t.Fatal("the follower joins without a fetch")
 	}
-	if p.fetch(0) != nil || p.fetch(0) != nil {
+	if first, second := p.fetch(0), p.fetch(0); first != nil || second != nil {
 		t.Fatal("the follower joins although its fetches make no progress")
 	}
 	if p.fetch(1) == nil {
