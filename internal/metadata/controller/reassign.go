@@ -19,6 +19,11 @@ func (c *Core) AlterPartitionReassignments(s Step, req *kmsg.AlterPartitionAssig
 	resp.Version, resp.AllowReplicationFactorChange = req.Version, req.AllowReplicationFactorChange
 	var res Result
 	done, all := 0, 0
+	type name struct {
+		topic     string
+		partition int32
+	}
+	seen := map[name]bool{}
 	for _, rt := range req.Topics {
 		out := kmsg.NewAlterPartitionAssignmentsResponseTopic()
 		out.Topic = rt.Topic
@@ -26,7 +31,9 @@ func (c *Core) AlterPartitionReassignments(s Step, req *kmsg.AlterPartitionAssig
 			row := kmsg.NewAlterPartitionAssignmentsResponseTopicPartition()
 			row.Partition = rp.Partition
 			all++
-			if v, ok, err := c.reassign(s.Image, rt.Topic, rp, req.AllowReplicationFactorChange); err != nil {
+			if seen[name{rt.Topic, rp.Partition}] { // its change would be computed from the state before the first
+				row.ErrorCode, row.ErrorMessage = kerr.InvalidRequest.Code, new("The request names this partition more than once.")
+			} else if v, ok, err := c.reassign(s.Image, rt.Topic, rp, req.AllowReplicationFactorChange); err != nil {
 				row.ErrorCode, row.ErrorMessage = err.Code, err.text()
 			} else {
 				done++
@@ -34,6 +41,7 @@ func (c *Core) AlterPartitionReassignments(s Step, req *kmsg.AlterPartitionAssig
 					res.Records = append(res.Records, v)
 				}
 			}
+			seen[name{rt.Topic, rp.Partition}] = true
 			out.Partitions = append(out.Partitions, row)
 		}
 		resp.Topics = append(resp.Topics, out)
