@@ -89,8 +89,11 @@ func (s *Set) writeHeld(d *Dir, name string, change func(checkpoint.Offsets)) er
 		return fmt.Errorf("writing %s of %s: %w", name, d.Path, err)
 	}
 	d.onDisk[name] = offsets
-	if name == checkpoint.LogStartFile {
+	switch name {
+	case checkpoint.LogStartFile:
 		return s.copyLogStarts(d, offsets)
+	case checkpoint.HighWatermarkFile:
+		return s.saveCommittedEpochs(d, offsets)
 	}
 	return nil
 }

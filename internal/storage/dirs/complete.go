@@ -36,6 +36,10 @@ func (l *loading) matchesCheckpoint() bool {
 			matches = false
 		}
 	}
+	if l.diverged.Load() {
+		s.log.Warn("a log has been replaced since the clean shutdown"+consequence, "dir", l.dir.Path)
+		matches = false
+	}
 	byName := func(a, b checkpoint.TopicPartition) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	}

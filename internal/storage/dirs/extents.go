@@ -226,7 +226,7 @@ func (s *Set) IntactEpoch() int64 {
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			s.log.Warn("logs may have lost records; this broker registers as after a power cut", "dir", l.dir.Path, "err", err)
 		}
-		intact, epoch = intact && err == nil && (i == 0 || e == epoch), e
+		intact, epoch = intact && err == nil && !l.diverged.Load() && (i == 0 || e == epoch), e
 	}
 	if !intact || len(s.OfflineDirs()) > 0 {
 		return -1

@@ -26,11 +26,13 @@ type loading struct {
 	pointsLost   bool        // the recovery point checkpoint is missing or unreadable
 	pointsBehind atomic.Bool // see savePoints
 	unflushed    atomic.Bool // a log did not open, or opened with records above its recovery point
+	diverged     atomic.Bool // a log has other records below its high watermark than were committed
 	// Entries of the checkpoint files; read-only once found.
 	recovery, starts, highs checkpoint.Offsets
 	cleaned                 checkpoint.Offsets
 	inventory               map[string]*storage.Inventory
 	listings                map[string]storage.Listing
+	committed               map[string]committedEpochs
 	found                   []found
 	queue                   []found // those that nobody opens yet; guarded by Set.mu
 	complete                bool    // all are open, or failed by themselves; guarded by Set.mu

@@ -27,13 +27,17 @@ type inventory struct {
 	LogStarts string
 	// While the node runs: the segments of each log, by partition name.
 	Listings map[string]storage.Listing
+	// Always, by partition name. Outdated entries can only lower a high watermark, as an older checkpoint would.
+	Committed map[string]committedEpochs
 }
 
 func checksum(b []byte) string { return fmt.Sprintf("%08x", crc32.ChecksumIEEE(b)) }
 
 // writeInventory describes the logs of a directory that is being closed.
 func (s *Set) writeInventory(d *Dir, logs []*storage.Log, brokerEpoch int64) error {
-	inv := inventory{BrokerEpoch: brokerEpoch, Logs: map[string]*storage.Inventory{}}
+	s.writeMu.Lock()
+	inv := inventory{BrokerEpoch: brokerEpoch, Logs: map[string]*storage.Inventory{}, Committed: d.saved.Committed}
+	s.writeMu.Unlock()
 	for _, l := range logs {
 		inv.Logs[filepath.Base(l.Dir())] = new(l.Inventory())
 	}
@@ -42,13 +46,16 @@ func (s *Set) writeInventory(d *Dir, logs []*storage.Log, brokerEpoch int64) err
 
 // copyLogStarts follows each write of the log start checkpoint; writeMu is held.
 func (s *Set) copyLogStarts(d *Dir, starts checkpoint.Offsets) error {
-	return s.updateInventory(d, inventory{LogStarts: string(checkpoint.EncodeOffsets(starts)), Listings: s.listSegments(d)})
+	inv := d.saved
+	inv.LogStarts, inv.Listings = string(checkpoint.EncodeOffsets(starts)), s.listSegments(d)
+	return s.updateInventory(d, inv)
 }
 
 // updateInventory saves the inventory of the running node if it has changed; writeMu is held.
 func (s *Set) updateInventory(d *Dir, inv inventory) error {
 	same := func(a, b storage.Listing) bool { return a.Cleaned == b.Cleaned && slices.Equal(a.Segments, b.Segments) }
-	if inv.LogStarts == d.saved.LogStarts && maps.EqualFunc(inv.Listings, d.saved.Listings, same) {
+	if inv.LogStarts == d.saved.LogStarts && maps.EqualFunc(inv.Listings, d.saved.Listings, same) &&
+		maps.EqualFunc(inv.Committed, d.saved.Committed, slices.Equal) {
 		return nil
 	}
 	err := s.saveInventory(d, inv)
@@ -87,9 +94,12 @@ func (l *loading) useInventory() error {
 		l.set.log.Warn("ignoring an unreadable inventory of logs", "file", path, "err", err)
 		return nil
 	}
+	l.committed = inv.Committed
 	switch marker, err := checkpoint.ReadCleanShutdown(fsys, filepath.Join(l.dir.Path, checkpoint.CleanShutdownFile)); {
 	case err == nil && marker.BrokerEpoch >= 0 && marker.BrokerEpoch == inv.BrokerEpoch:
 		l.inventory = inv.Logs
+	case err == nil && marker.BrokerEpoch != inv.BrokerEpoch:
+		l.committed = nil // a later run wrote the checkpoint
 	case errors.Is(err, fs.ErrNotExist):
 		l.listings = inv.Listings
 		if inv.LogStarts != "" {
@@ -99,8 +109,8 @@ func (l *loading) useInventory() error {
 	// Opening the logs finishes interrupted deletions, after which the listings would be wrong.
 	l.set.writeMu.Lock()
 	defer l.set.writeMu.Unlock()
-	l.dir.saved = inventory{LogStarts: inv.LogStarts, Listings: inv.Listings}
-	return l.set.updateInventory(l.dir, inventory{LogStarts: inv.LogStarts})
+	l.dir.saved = inventory{LogStarts: inv.LogStarts, Listings: inv.Listings, Committed: inv.Committed}
+	return l.set.updateInventory(l.dir, inventory{LogStarts: inv.LogStarts, Committed: l.committed})
 }
 
 // restoreLogStarts puts the copy back if the checkpoint is missing, is a part of it or differs from it by one bit.

@@ -187,10 +187,7 @@ func (l *loading) open(f found) error {
 		if log.RecoveryPoint() > o.RecoveryPoint {
 			l.pointsBehind.Store(true)
 		}
-		// A cleanly closed log that ends below its high watermark was replaced, perhaps by a copy with an uncommitted tail.
-		if high, ok := l.highs[f.p]; ok && (!l.clean || high <= log.LogEnd()) {
-			log.SetHighWatermark(high)
-		}
+		l.restoreHighWatermark(f, log)
 		if err = s.enter(f, log, l.dir); err != nil {
 			err = giveUp(log, err)
 		}

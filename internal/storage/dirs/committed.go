@@ -1,0 +1,75 @@
+package dirs
+
+import (
+	"slices"
+
+	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
+)
+
+// committedEpochs are the last leader epochs below a checkpointed high watermark, in ascending order. The checkpoint is only an
+// offset: they tell whether a log still has the same records there, or was replaced by a copy with a diverged tail.
+type committedEpochs []checkpoint.EpochEntry
+
+// maxCommittedEpochs bounds the inventory. A log that has lost more epochs starts without a high watermark.
+const maxCommittedEpochs = 4
+
+func epochsBelow(log *storage.Log, high int64) committedEpochs {
+	var c committedEpochs
+	for _, e := range log.Epochs() {
+		if e.StartOffset < high {
+			c = append(c, checkpoint.EpochEntry(e))
+		}
+	}
+	return slices.Clone(c[max(0, len(c)-maxCommittedEpochs):])
+}
+
+// confirm returns the offset, at most high, below which log has the committed records. Two logs that have a record of the same
+// epoch at the same offset are equal up to it.
+func (c committedEpochs) confirm(log *storage.Log, high int64) int64 {
+	for _, e := range slices.Backward(c) {
+		end := min(high, log.EndOffsetForEpoch(e.Epoch).EndOffset)
+		if epoch, ok := log.EpochAt(end - 1); ok && epoch == e.Epoch {
+			return end
+		}
+		high = min(high, e.StartOffset)
+	}
+	return min(high, log.LogStart())
+}
+
+// saveCommittedEpochs follows each write of the high watermarks, and writes only if the epochs have changed; writeMu is held.
+func (s *Set) saveCommittedEpochs(d *Dir, highs checkpoint.Offsets) error {
+	inv := d.saved
+	inv.Committed = map[string]committedEpochs{}
+	s.mu.Lock()
+	for p, high := range highs {
+		name := p.String()
+		if e := s.current[p]; e != nil && e.dir == d {
+			if c := epochsBelow(e.log, high); len(c) > 0 || high > 0 && high == e.log.LogStart() {
+				inv.Committed[name] = c
+			}
+		} else if c, ok := d.saved.Committed[name]; ok { // the log is not open
+			inv.Committed[name] = c
+		}
+	}
+	s.mu.Unlock()
+	return s.updateInventory(d, inv)
+}
+
+// restoreHighWatermark applies the checkpoint as far as it describes this log.
+func (l *loading) restoreHighWatermark(f found, log *storage.Log) {
+	high, ok := l.highs[f.p]
+	// A cleanly closed log that ends below its high watermark was replaced, perhaps by a copy with an uncommitted tail.
+	if !ok || l.clean && high > log.LogEnd() {
+		return
+	}
+	if c, ok := l.committed[f.p.String()]; ok && f.kind == storage.Current {
+		if confirmed := c.confirm(log, high); confirmed < min(high, log.LogEnd()) {
+			l.set.log.Warn("lowering the high watermark: the log has other leader epochs than were checkpointed",
+				"dir", f.path, "was", high, "now", confirmed)
+			l.diverged.Store(true)
+			high = confirmed
+		}
+	}
+	log.SetHighWatermark(high)
+}
