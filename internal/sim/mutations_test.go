@@ -8,15 +8,19 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	"weir/internal/base/rng"
 )
 
 // mutation is one planted bug: the text old of a file becomes another.
 type mutation struct {
 	name, why, file string
 	old, new        string
+	only            string // pattern of the settings in which the bug can show
 }
 
 const root = "../.."
@@ -42,6 +46,8 @@ func mutations(t *testing.T) []mutation {
 			out = append(out, mutation{name: name, why: why})
 		case strings.HasPrefix(line, "file "):
 			m.file = line[5:]
+		case strings.HasPrefix(line, "only "):
+			m.only = line[5:]
 		case strings.HasPrefix(line, "-"):
 			m.old += line[1:] + "\n"
 		case strings.HasPrefix(line, "+"):
@@ -73,7 +79,10 @@ func TestMutationsFit(t *testing.T) {
 		t.Errorf("only %d mutations", len(list))
 	}
 	for _, m := range list {
-		t.Run(m.name, func(t *testing.T) { m.plant(t) })
+		t.Run(m.name, func(t *testing.T) {
+			m.plant(t)
+			m.lastSeed(t)
+		})
 	}
 }
 
@@ -94,7 +103,25 @@ func TestMutations(t *testing.T) {
 
 var verdict = regexp.MustCompile(`(?m)seed (\d+) \([^)]*\): (at .*)$`)
 
-// hunt builds the simulation with the bug and runs at most 500 seeds.
+// huntSeeds is how many seeds may run before a mutation counts as not found.
+const huntSeeds = 500
+
+// lastSeed returns the end of the range in which huntSeeds seeds have the mutation's settings.
+func (m mutation) lastSeed(t *testing.T) int {
+	t.Helper()
+	only, matches := regexp.MustCompile(m.only), 0
+	for seed := 1; seed <= 100*huntSeeds; seed++ {
+		if only.MatchString(draw(rng.New(uint64(seed))).String()) {
+			if matches++; matches == huntSeeds {
+				return seed
+			}
+		}
+	}
+	t.Fatalf("%s: too few seeds match %q", m.name, m.only)
+	return 0
+}
+
+// hunt builds the simulation with the bug and runs seeds until one fails.
 func (m mutation) hunt(t *testing.T) {
 	dir := t.TempDir()
 	path, err := filepath.Abs(filepath.Join(root, m.file))
@@ -120,11 +147,12 @@ func (m mutation) hunt(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
-	out, err := exec.CommandContext(ctx, bin, "-test.run", "^TestSeeds$", "-seeds", "500", "-stop").CombinedOutput()
+	out, err := exec.CommandContext(ctx, bin, "-test.run", "^TestSeeds$", "-stop",
+		"-seeds", strconv.Itoa(m.lastSeed(t)), "-only", m.only).CombinedOutput()
 	var exit *exec.ExitError
 	switch found := verdict.FindSubmatch(out); {
 	case err == nil:
-		t.Errorf("not found within 500 seeds: %s", m.why)
+		t.Errorf("not found within %d seeds: %s", huntSeeds, m.why)
 	case ctx.Err() != nil || !errors.As(err, &exit):
 		t.Errorf("%v\n%s", err, out)
 	case found != nil:
