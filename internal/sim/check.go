@@ -157,6 +157,9 @@ func (c *checker) replica(n *node, t *truth, r *partition.Replica) {
 	if v.run == n.run && v.log == log && v.epoch == s.LeaderEpoch && v.hw == o.HighWatermark && v.end == o.LogEnd && v.stable == o.LastStable {
 		return
 	}
+	if v.log != log && c.outcomes != nil && t.id == c.w.output {
+		c.noteLoadedCommits(n, log)
+	}
 	if s.Leading {
 		c.leads(n, t, s.LeaderEpoch)
 	}

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -10,6 +11,7 @@ import (
 	"weir/internal/coordinator/txns"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
+	"weir/internal/storage"
 )
 
 // outcomes is what is known of the transactions in the output's partition: what the
@@ -21,6 +23,9 @@ type outcomes struct {
 	acked map[sentBatch]bool // how a producer was told that it has ended: with a commit or not
 	next  []int64            // by partition of the input: how far its records have come through
 	read  int64              // the output up to here has been read
+
+	loaded []sentBatch // batches whose commit marker was in a log when it was opened
+	early  []int64     // base offsets of those that were read before the marker was replicated
 }
 
 type fate uint8
@@ -101,10 +106,28 @@ func (c *checker) sendsMarker(n *node, m kmsg.WriteTxnMarkersRequestMarker) {
 // ended notes what a producer was told.
 func (c *checker) ended(s sentBatch, commit bool) { c.outcomes.acked[s] = commit }
 
+// noteLoadedCommits finds the commit markers in a newly opened log of the output. Kafka's producer snapshot lists only open
+// transactions, so these no longer hold back the last stable offset, replicated or not. Their outcome is final: see sendsMarker.
+func (c *checker) noteLoadedCommits(n *node, log *storage.Log) {
+	local := newOutcomes(0)
+	c.each(n, log, log.LogStart(), log.LogEnd(), func(b batch.Batch) bool {
+		c.w.must(local.learn(b))
+		return true
+	})
+	for s, base := range local.sent {
+		if local.fates[base] == isCommitted {
+			c.outcomes.loaded = append(c.outcomes.loaded, s)
+		}
+	}
+}
+
 // visible is a batch that a consumer with read_committed gets to see.
 func (c *checker) visible(b batch.Batch) {
 	o := c.outcomes
-	if f := o.fates[b.BaseOffset()]; f != isCommitted {
+	f, replicated := o.fates[b.BaseOffset()]
+	if replicated && f == undecided && slices.Contains(o.loaded, sentBatch{b.ProducerID(), b.ProducerEpoch(), b.BaseSequence()}) {
+		o.early = append(o.early, b.BaseOffset())
+	} else if f != isCommitted {
 		c.w.broken("read_committed shows the batch at %d of producer %d epoch %d: %s", b.BaseOffset(), b.ProducerID(), b.ProducerEpoch(), [...]string{"its transaction has not ended", "", "its transaction was aborted"}[f])
 		return
 	}
@@ -128,6 +151,11 @@ func (c *checker) visible(b batch.Batch) {
 
 // finish: what was acked has come about.
 func (o *outcomes) finish(w *World) {
+	for _, base := range o.early {
+		if o.fates[base] != isCommitted {
+			w.broken("read_committed showed the batch at %d, but its transaction was never committed", base)
+		}
+	}
 	for s, commit := range o.acked {
 		base, there := o.sent[s]
 		if f := o.fates[base]; !there || commit != (f == isCommitted) {
