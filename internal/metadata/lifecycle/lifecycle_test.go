@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -319,7 +320,7 @@ func TestDuplicateNodeIDOfTheDead(t *testing.T) {
 			r.BrokerID, r.BrokerEpoch, r.IncarnationID, r.Fenced = 1, 5, dead, false
 			imgs.replay(&r)
 			f := &fake{imgs: imgs}
-			session := true // of the dead
+			var sessionEnded atomic.Bool // of the dead
 			var told []*kmsg.BrokerHeartbeatRequest
 			l := newLifecycle(f)
 			l.o.Before = []uuid.UUID{{0: 8}, dead}
@@ -334,11 +335,11 @@ func TestDuplicateNodeIDOfTheDead(t *testing.T) {
 							res.ErrorCode = c.first.Code
 							return res, nil
 						}
-						session = !understands
+						sessionEnded.Store(understands)
 						return res, nil
 					}
 				case *kmsg.BrokerRegistrationRequest:
-					if session {
+					if !sessionEnded.Load() {
 						res := q.ResponseKind().(*kmsg.BrokerRegistrationResponse)
 						res.ErrorCode = kerr.DuplicateBrokerRegistration.Code
 						return res, nil
@@ -350,10 +351,11 @@ func TestDuplicateNodeIDOfTheDead(t *testing.T) {
 			defer run(t, l)()
 			if !understands {
 				time.Sleep(9 * time.Second) // synctest's clock
+				synctest.Wait()
 				if l.Phase() != Registering || len(told) != c.reports {
 					t.Fatalf("phase %s, told %d times", l.Phase(), len(told))
 				}
-				session = false
+				sessionEnded.Store(true)
 			}
 			<-l.Running()
 			if took := time.Since(begun); understands && took > 200*time.Millisecond {
