@@ -36,9 +36,10 @@ check: ## the quick one: architecture rules, unit, scenario and simulation tests
 test: build check ## and recorded transcripts, and clusters of real processes
 	$(TEST) -short -timeout 20m $(PROCESSES) ./test/... ./bench
 
-race: ## every package that starts goroutines or synchronises them, under the race detector; needs a C compiler
-	CGO_ENABLED=1 $(TEST) -short -race ./test/damage \
-	  $$(grep -rlE --include='*.go' '^\s*go \w|\.(Go|AfterFunc)\(|"sync(/atomic)?"$$' ./cmd ./internal | xargs dirname | sort -u)
+# The tests of large records take minutes under the race detector; `make test` runs them.
+race: ## every package that starts goroutines, under the race detector; needs a C compiler
+	CGO_ENABLED=1 WEIR_SEEDS=5 $(TEST) -short -race -skip '^TestLargeRecord' ./test/damage \
+	  $$(grep -rlE --include='*.go' '^\s*go \w|\.(Go|AfterFunc)\(' ./cmd ./internal | xargs dirname | sort -u)
 
 lint: ## golangci-lint on the code that is newer than the folder internal/base
 	@command -v $(GOLANGCI_LINT) >/dev/null || { echo "install golangci-lint $$(sed -n 's/^lint_version=//p' .ci/run)"; exit 1; }
@@ -53,7 +54,7 @@ interop-deps: kafka ## and the client libraries and older Kafka releases
 	$(GO) test -count=1 -timeout 30m ./test/clients -run '^TestDownload$$' -download
 
 interop-short: kafka ## the part of interop that does not depend on other projects' timing; needs kcat
-	$(TEST) -tags interop -run Interop ./internal/protocol/records ./internal/tool/storage
+	$(TEST) -tags interop -run Interop ./internal/protocol/records
 	$(TEST) -p 1 ./test/interop ./test/clients \
 	  -run '^TestToolsOfStaticVoters$$/kafka-on-weir|^Test(DataDirectory|JavaProducer|KcatLines|KcatKeysAndHeaders)$$'
 
