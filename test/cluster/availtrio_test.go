@@ -161,6 +161,7 @@ func fetchSessions(t *testing.T, s *cast) {
 	if err := producer.ProduceSync(t.Context(), records...).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
+	time.Sleep(2 * time.Second) // in its first second a new leader holds fetches only for replication.StartWait
 	began, before := time.Now(), fetches()
 	testnode.Until(t, testnode.Patience, "followers that fetch", func() error {
 		if n := fetches() - before; n < 16 {
