@@ -44,7 +44,7 @@ func createIn(t *testing.T, c *kgo.Client, topic string, partitions int32) {
 func TestFailedDirectory(t *testing.T) {
 	disk := formatted(t, nodeProperties)
 	faults := errfs.Wrap(disk)
-	var logs strings.Builder
+	var logs logBuffer
 	b, err := startNode(t, nodeProperties, faults, &logs)
 	if err != nil {
 		t.Fatal(err)
@@ -111,7 +111,7 @@ func hosts(t *testing.T, disk *memfs.FS, dir string, p int32) bool {
 // TestStartOnAFullDisk: not a byte is free, and the node starts, serves what it has and stops, more than once.
 func TestStartOnAFullDisk(t *testing.T) {
 	disk := formatted(t, nodeProperties)
-	var logs strings.Builder
+	var logs logBuffer
 	b, err := startNode(t, nodeProperties, disk, &logs)
 	if err != nil {
 		t.Fatal(err)

@@ -109,7 +109,7 @@ func formatted(t *testing.T, properties string) *memfs.FS {
 }
 
 // startNode starts a node in this process.
-func startNode(t *testing.T, properties string, fsys vfs.FS, logs *strings.Builder) (*broker.Broker, error) {
+func startNode(t *testing.T, properties string, fsys vfs.FS, logs *logBuffer) (*broker.Broker, error) {
 	t.Helper()
 	static, node := settings(t, properties)
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
@@ -365,7 +365,7 @@ func powerCuts(t *testing.T, flush int64) {
 	properties := nodeProperties + fmt.Sprintf("log.flush.interval.messages=%d\n", flush)
 	dice := rng.New(*seed)
 	disk, h := formatted(t, properties), newHistory()
-	var logs strings.Builder
+	var logs logBuffer
 	b, err := startNode(t, properties, disk, &logs)
 	if err != nil {
 		t.Fatal(err)
@@ -427,7 +427,7 @@ func powerCuts(t *testing.T, flush int64) {
 // TestStopsWhenItCannotStart: what a failed start has opened is closed again.
 func TestStopsWhenItCannotStart(t *testing.T) {
 	disk := formatted(t, nodeProperties)
-	var logs strings.Builder
+	var logs logBuffer
 	first, err := startNode(t, nodeProperties, disk, &logs)
 	if err != nil {
 		t.Fatal(err)

@@ -22,7 +22,7 @@ import (
 
 func runningNode(t *testing.T, properties string, disk vfs.FS) *broker.Broker {
 	t.Helper()
-	b, err := startNode(t, properties, disk, new(strings.Builder))
+	b, err := startNode(t, properties, disk, new(logBuffer))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -69,7 +69,7 @@ func TestTieredStorageIsRefusedBeforeAnyWrite(t *testing.T) {
 		for _, op := range []errfs.Op{errfs.Create, errfs.Write, errfs.Truncate, errfs.Remove, errfs.Rename, errfs.Mkdir, errfs.Lock} {
 			rules = append(rules, errfs.Rule{Op: op, Count: 1, Before: func() { t.Errorf("%s: the start did a %s", want, op) }})
 		}
-		b, err := startNode(t, properties, errfs.Wrap(disk, rules...), new(strings.Builder))
+		b, err := startNode(t, properties, errfs.Wrap(disk, rules...), new(logBuffer))
 		if err == nil {
 			stopNode(t, b)
 		}
