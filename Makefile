@@ -55,7 +55,7 @@ interop-deps: kafka ## and the client libraries and older Kafka releases
 
 interop-short: kafka ## the part of interop that does not depend on other projects' timing; needs kcat
 	$(TEST) -tags interop -run Interop ./internal/protocol/records
-	$(TEST) -p 1 ./test/interop ./test/clients \
+	$(TEST) ./test/interop ./test/clients \
 	  -run '^TestToolsOfStaticVoters$$/kafka-on-weir|^Test(DataDirectory|JavaProducer|KcatLines|KcatKeysAndHeaders)$$'
 
 interop: interop-deps ## comparisons with the real Apache Kafka, its tools and real clients
