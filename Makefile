@@ -10,6 +10,8 @@ GOLANGCI_LINT ?= golangci-lint
 TEST := $(GO) tool -modfile=test/tools.mod gotestsum --format standard-quiet -- -count=1 -vet=off
 # Tests that start processes mostly wait, so several run at a time.
 PROCESSES := -p 2 -parallel 4
+# Links, routes and mounts of these tests end with the test process.
+IN_NAMESPACES := WEIR_NAMESPACES=1 $(GO) test -exec 'unshare --net --mount' -count=1 -v -timeout 180m
 # The tests of test/cluster that use Apache Kafka or its tools.
 CLUSTER_INTEROP := '^Test(Growing|VotersChange|CompactedTopics|RecoveryComparesApacheKafkaReplicas)$$'
 
@@ -20,7 +22,7 @@ override WEIR_ORACLE := $(abspath $(or $(WEIR_ORACLE),test/kafka/run))
 export WEIR_ORACLE
 
 .PHONY: build vet check test race lint kafka interop-deps interop-short interop interop-full suites soak \
-	sim sim-mutations fuzz bench bench-limits bench-go generate clean
+	sim sim-mutations fuzz bench bench-limits bench-faults soak-detector bench-go generate clean
 .NOTPARALLEL:
 
 build: ## one static binary in bin/
@@ -100,6 +102,12 @@ bench: build kafka ## the same load on Weir and on Apache Kafka (all of it: 45 m
 bench-limits: interop-deps ## failover and stop times against their promised values; wants an idle machine
 	WEIR_TIMED=1 $(GO) test -count=1 -v -timeout 60m -p 1 -parallel 1 ./test/cluster ./test/clients \
 	  -run '^TestThreeNodes$$/(C3|C5_unclean)|^Test(QuorumLeader.*|KilledAndBack|StopUnderLoad|StopDuringLongPoll|Gaps)$$'
+
+bench-faults: interop-deps ## write gaps after silent faults, beside Apache Kafka's; needs root, iproute2, nftables and an idle machine
+	$(IN_NAMESPACES) -p 1 -parallel 4 ./bench ./test/clients -run '^Test(Faults|IdleCPU|SilentHostGaps)$$'
+
+soak-detector: build ## no failover under overload, pauses or delays; 90 minutes, and needs the same
+	$(IN_NAMESPACES) ./bench -run '^TestNoFalseAlarms$$'
 
 bench-go: ## benchmarks beside the code
 	$(GO) test -run '^$$' -bench . -benchmem ./internal/...

@@ -49,6 +49,7 @@ type ClusterOptions struct {
 	Faulty  bool     // Weir's nodes are a build whose disks can be made to fail: see Node.Faults
 	Stock   bool     // Apache Kafka runs as its users do, with the heap of its own start script; see Options.Stock
 	Wired   bool     // the network between nodes, and to clients, can be cut: see Wires
+	Hosts   bool     // each node has its own network namespace: see Hosts
 }
 
 // Nodes is n members of one kind.
@@ -64,6 +65,7 @@ func Nodes(n int, m Member) []Member {
 type Cluster struct {
 	Nodes []*Node // Nodes[i] has id i+1
 	Wires *Wires  // nil unless ClusterOptions.Wired
+	Hosts *Hosts  // nil unless ClusterOptions.Hosts
 }
 
 // NewCluster formats the nodes of a cluster. It starts nothing.
@@ -72,6 +74,9 @@ func NewCluster(t testing.TB, o ClusterOptions) *Cluster {
 	c := &Cluster{}
 	if o.Wired {
 		c.Wires = newWires(t)
+	}
+	if o.Hosts {
+		c.Hosts = newHosts(t)
 	}
 	var voters, servers, initial []string
 	alone := slices.ContainsFunc(o.Members, func(m Member) bool { return m.First })
@@ -83,6 +88,9 @@ func NewCluster(t testing.TB, o ClusterOptions) *Cluster {
 		c.Nodes = append(c.Nodes, n)
 		if o.Wired {
 			n.wire(t, c.Wires)
+		}
+		if o.Hosts {
+			c.Hosts.add(t, n)
 		}
 		if o.Faulty {
 			n.binary, n.faulty = FaultyBinary(t), true

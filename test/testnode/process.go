@@ -74,6 +74,11 @@ func (n *Node) Launch(t testing.TB, args ...string) {
 			cmd.Env = oracleEnv("-Xmx512m -Xms128m") // the cleaner alone has 128 MiB, twice while it is reconfigured
 		}
 	}
+	if n.namespace != "" {
+		env := cmd.Env
+		cmd = exec.Command("nsenter", append([]string{"--net=/run/netns/" + n.namespace}, cmd.Args...)...)
+		cmd.Env = env
+	}
 	log, err := os.OpenFile(n.Log(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		t.Fatal(err)

@@ -1,0 +1,204 @@
+package bench
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"slices"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"weir/test/testnode"
+)
+
+var faultRuns = flag.Int("runs", 10, "how often TestFaults injects each fault")
+
+const (
+	faultCutoff = 20 * time.Second // a fault ends then, even if writes have not resumed
+	steadyTime  = 3 * time.Second  // of uninterrupted writes, before a fault begins and before it ends
+)
+
+// hostedCluster is three combined nodes with default settings, each on its own host, under a light load.
+type hostedCluster struct {
+	trio
+	volumes map[int32]*testnode.Volume
+	writers gapWriters
+}
+
+func newHostedCluster(t *testing.T, system testnode.System) *hostedCluster {
+	return &hostedCluster{
+		volumes: map[int32]*testnode.Volume{},
+		trio: trio{testnode.NewCluster(t, testnode.ClusterOptions{
+			Members: testnode.Nodes(members, testnode.Member{System: system}),
+			Hosts:   true,
+			Stock:   true,
+			Unset: []string{
+				"offsets.topic.replication.factor", "transaction.state.log.replication.factor",
+				"transaction.state.log.min.isr", "group.initial.rebalance.delay.ms",
+			},
+		})},
+	}
+}
+
+func (c *hostedCluster) createTopic(t *testing.T, name string, partitions int32, configs map[string]*string) {
+	configs["min.insync.replicas"] = new("2")
+	if _, err := kadm.NewClient(c.Client(t)).CreateTopic(t.Context(), partitions, members, configs, name); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (c *hostedCluster) start(t *testing.T) {
+	c.Start(t)
+	c.Ready(t)
+	c.createTopic(t, gapTopic, members, map[string]*string{})
+	c.writers = startGapWriters(t, c.trio)
+	c.awaitHealthy(t)
+}
+
+// awaitHealthy waits until every node leads one partition and is in sync with the others, and has been for steadyTime.
+func (c *hostedCluster) awaitHealthy(t *testing.T) {
+	since := time.Now()
+	pollEvery(t, 250*time.Millisecond, 3*patience, "a healthy cluster", func() error {
+		if err := c.restoreLeaders(t); err != nil {
+			since = time.Now()
+			return err
+		}
+		if time.Since(since) < steadyTime || !c.writers.steadyFor(steadyTime) {
+			return errors.New("writes are not steady")
+		}
+		return nil
+	})
+}
+
+// restoreLeaders returns nil if the cluster is whole. Otherwise it takes the next step that an operator would.
+func (c *hostedCluster) restoreLeaders(t *testing.T) error {
+	for _, n := range c.Nodes {
+		if !n.Running() {
+			if n.System() == testnode.Ours {
+				t.Fatalf("node %d has exited", n.ID)
+			}
+			n.Start(t) // Apache Kafka exits when its disk is full
+		}
+	}
+	topics, err := c.topics([]string{gapTopic})
+	switch {
+	case err != nil:
+		return err
+	case slices.Min(topics[0].isr) < members:
+		return fmt.Errorf("ISR sizes %v", topics[0].isr)
+	case slices.Contains(topics[0].preferred, false):
+		return errors.Join(errors.New("leaders are not the preferred ones"), c.electPreferred())
+	}
+	return nil
+}
+
+// injector starts a fault on a node and returns the function that ends it. The peer does not lead the quorum.
+type injector func(t *testing.T, c *hostedCluster, n, peer *testnode.Node) (end func())
+
+var faults = []struct {
+	name   string
+	limit  time.Duration
+	inject injector
+}{
+	{"killed process", 500 * time.Millisecond, func(t *testing.T, _ *hostedCluster, n, _ *testnode.Node) func() {
+		n.Kill(t)
+		return func() { n.Start(t) }
+	}},
+	{"frozen process", 1500 * time.Millisecond, func(t *testing.T, _ *hostedCluster, n, _ *testnode.Node) func() {
+		n.Pause(t)
+		return func() { n.Signal(t, syscall.SIGCONT) }
+	}},
+	{"dead machine", 1500 * time.Millisecond, func(t *testing.T, c *hostedCluster, n, _ *testnode.Node) func() {
+		c.Hosts.Disconnect(t, n.ID)
+		return func() { c.Hosts.Heal(t) }
+	}},
+	{"one-way cut", 3 * time.Second, func(t *testing.T, c *hostedCluster, n, peer *testnode.Node) func() {
+		c.Hosts.Drop(t, peer.ID, n.ID)
+		return func() { c.Hosts.Heal(t) }
+	}},
+	{"leader cut from followers", 3 * time.Second, func(t *testing.T, c *hostedCluster, n, _ *testnode.Node) func() {
+		c.Hosts.BlockPort(t, n.ID, testnode.BrokerPort)
+		return func() { c.Hosts.Heal(t) }
+	}},
+	{"hung disk", 5 * time.Second, func(t *testing.T, c *hostedCluster, n, _ *testnode.Node) func() {
+		c.volumes[n.ID].Freeze(t)
+		return func() { c.volumes[n.ID].Thaw(t) }
+	}},
+	{"full disk", 5 * time.Second, func(t *testing.T, c *hostedCluster, n, _ *testnode.Node) func() {
+		c.volumes[n.ID].Fill(t)
+		return func() { c.volumes[n.ID].Free(t) }
+	}},
+}
+
+// measureFault returns the write gap of each run. Every second run hits the quorum leader.
+func measureFault(t *testing.T, system testnode.System, inject injector) (gaps []time.Duration) {
+	c := newHostedCluster(t, system)
+	for _, n := range c.Nodes {
+		c.volumes[n.ID] = n.MoveToVolume(t)
+	}
+	c.start(t)
+	for run := range int32(*faultRuns) {
+		leader := c.WaitLeader(t, patience, -1).Leader
+		followers := []int32{leader%members + 1, (leader+1)%members + 1}
+		victim, peer := followers[run/2%2], followers[1-run/2%2]
+		if run%2 == 1 {
+			victim = leader
+		}
+		start := time.Now()
+		end := inject(t, c, c.Node(victim), c.Node(peer))
+		time.Sleep(steadyTime)
+		for !c.writers.steadyFor(steadyTime) && time.Since(start) < faultCutoff {
+			time.Sleep(gapInterval)
+		}
+		during := c.writers.longestGap(start)
+		end()
+		c.awaitHealthy(t)
+		gap := c.writers.longestGap(start) // the node's return counts too
+		t.Logf("%s node %d, quorum leader %d: gap %.2f s (%.2f s during the fault), healthy after %.0f s",
+			start.Format("15:04:05.000"), victim, leader, gap.Seconds(), during.Seconds(), time.Since(start).Seconds())
+		gaps = append(gaps, gap)
+	}
+	c.writers.verify(t, c.trio)
+	return gaps
+}
+
+// TestFaults prints the table of write gaps in docs/availability.md.
+func TestFaults(t *testing.T) {
+	testnode.NeedsNamespaces(t)
+	var mu sync.Mutex
+	cells, seconds, start := map[string]string{}, map[string]any{}, time.Now()
+	for _, system := range []testnode.System{testnode.Ours, testnode.Apache} {
+		t.Run(string(system), func(t *testing.T) {
+			for _, f := range faults {
+				t.Run(f.name, func(t *testing.T) {
+					t.Parallel()
+					gaps := slices.Sorted(slices.Values(measureFault(t, system, f.inject)))
+					n := len(gaps)
+					median, worst := (gaps[(n-1)/2]+gaps[n/2])/2, gaps[n-1]
+					if system == testnode.Ours && worst > f.limit {
+						t.Errorf("writes stopped for %v; the limit is %v", worst, f.limit)
+					}
+					mu.Lock()
+					defer mu.Unlock()
+					cells[f.name] += fmt.Sprintf(" %s / %s |", formatGap(median), formatGap(worst))
+					seconds[f.name+", "+string(system)] = map[string]float64{"median": median.Seconds(), "worst": worst.Seconds()}
+				})
+			}
+		})
+	}
+	for _, f := range faults {
+		fmt.Printf("| %s | %v |%s\n", f.name, f.limit.Seconds(), cells[f.name])
+	}
+	testnode.WriteResult(t, "fault-gaps", time.Since(start), seconds)
+}
+
+func formatGap(d time.Duration) string {
+	if d >= faultCutoff {
+		return fmt.Sprintf("over %v", faultCutoff.Seconds())
+	}
+	return fmt.Sprintf("%.2f", d.Seconds())
+}

@@ -1,0 +1,137 @@
+package testnode
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+)
+
+// BrokerPort and ControllerPort are where a node listens when it has a host of its own.
+const (
+	BrokerPort     = 9092
+	ControllerPort = 9093
+)
+
+// Hosts gives each node of a cluster its own network namespace, and routes between them in the namespace of the test.
+// Unlike Wires it drops real packets, so connects hang and TCP backs off as it does with a dead machine.
+type Hosts struct {
+	subnet int32 // node N is 10.subnet.N.2
+	nodes  []int32
+}
+
+// NeedsNamespaces skips a test that was not started in its own network and mount namespaces.
+func NeedsNamespaces(t testing.TB) {
+	t.Helper()
+	if os.Getenv("WEIR_NAMESPACES") == "" {
+		t.Skip("needs root and an idle machine: make bench-faults")
+	}
+	if err := setUpRouter(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// setUpRouter refuses to touch namespaces that outlive the test process.
+var setUpRouter = sync.OnceValue(func() error {
+	for _, kind := range []string{"net", "mnt"} {
+		own, err := os.Readlink("/proc/self/ns/" + kind)
+		parent, parentErr := os.Readlink(fmt.Sprintf("/proc/%d/ns/%s", os.Getppid(), kind))
+		if err != nil || parentErr != nil {
+			return errors.Join(err, parentErr)
+		}
+		if own == parent {
+			return fmt.Errorf("the test shares its %s namespace: run it with -exec 'unshare --net --mount'", kind)
+		}
+	}
+	return runShell(`mount -t tmpfs tmpfs /run
+		ip link set lo up
+		cd /proc/sys/net/ipv4
+		echo 1 > ip_forward
+		echo 0 | tee conf/all/rp_filter conf/default/rp_filter`)
+})
+
+// runShell runs a script with args as its positional parameters.
+func runShell(script string, args ...string) error {
+	out, err := exec.Command("sh", append([]string{"-ec", script, "sh"}, args...)...).CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("%s %q: %w\n%s", script, args, err, out)
+	}
+	return nil
+}
+
+func mustRunShell(t testing.TB, script string, args ...string) {
+	t.Helper()
+	if err := runShell(script, args...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+var lastSubnet atomic.Int32
+
+func newHosts(t testing.TB) *Hosts {
+	t.Helper()
+	NeedsNamespaces(t)
+	h := &Hosts{subnet: lastSubnet.Add(1)}
+	mustRunShell(t, `nft "table ip $1 {
+		chain arriving { type filter hook prerouting priority 0; }
+		chain leaving { type filter hook postrouting priority 0; }
+	}"`, h.table())
+	return h
+}
+
+func (h *Hosts) table() string          { return fmt.Sprintf("cluster%d", h.subnet) }
+func (h *Hosts) name(id int32) string   { return fmt.Sprintf("c%dn%d", h.subnet, id) }
+func (h *Hosts) prefix(id int32) string { return fmt.Sprintf("10.%d.%d", h.subnet, id) }
+func (h *Hosts) ip(id int32) string     { return h.prefix(id) + ".2" }
+
+// add moves a node's listeners to a new host.
+func (h *Hosts) add(t testing.TB, n *Node) {
+	t.Helper()
+	h.nodes = append(h.nodes, n.ID)
+	n.namespace = h.name(n.ID)
+	mustRunShell(t, `ip netns add $1
+		ip link add $1 up type veth peer name eth0 netns $1
+		ip address add $2.1/24 dev $1
+		ip -n $1 address add $2.2/24 dev eth0
+		ip -n $1 link set lo up
+		ip -n $1 link set eth0 up
+		ip -n $1 route add default via $2.1`, n.namespace, h.prefix(n.ID))
+	var listeners []string
+	if n.Addr != "" {
+		n.Addr = fmt.Sprintf("%s:%d", h.ip(n.ID), BrokerPort)
+		listeners = append(listeners, "PLAINTEXT://"+n.Addr)
+	}
+	if n.Controller != "" {
+		n.Controller = fmt.Sprintf("%s:%d", h.ip(n.ID), ControllerPort)
+		listeners = append(listeners, "CONTROLLER://"+n.Controller)
+	}
+	n.props["listeners"] = strings.Join(listeners, ",")
+}
+
+// Disconnect drops all packets from and to a node, those of clients too.
+func (h *Hosts) Disconnect(t testing.TB, id int32) {
+	t.Helper()
+	mustRunShell(t, `nft "add rule $1 arriving ip saddr $2 drop; add rule $1 leaving ip daddr $2 drop"`, h.table(), h.ip(id))
+}
+
+// Drop drops the packets from one node to another, but not those in the opposite direction.
+func (h *Hosts) Drop(t testing.TB, from, to int32) {
+	t.Helper()
+	mustRunShell(t, `nft add rule $1 arriving ip saddr $2 ip daddr $3 drop`, h.table(), h.ip(from), h.ip(to))
+}
+
+// BlockPort drops the packets from all other nodes to one port of a node. Clients still reach it.
+func (h *Hosts) BlockPort(t testing.TB, id int32, port int) {
+	t.Helper()
+	mustRunShell(t, `nft add rule $1 arriving ip daddr $2 tcp dport $3 drop`, h.table(), h.ip(id), fmt.Sprint(port))
+}
+
+// Heal stops dropping packets.
+func (h *Hosts) Heal(t testing.TB) {
+	t.Helper()
+	mustRunShell(t, `nft flush table $1`, h.table())
+}
