@@ -76,7 +76,7 @@ func (l *Log) rollLocked(base int64) error {
 	l.mu.jitterMs = l.dice()
 	l.publishLocked()
 	l.wakeTickLocked()
-	l.logger.Info("rolled a new segment", "partition", l.name, "offset", base)
+	l.logger.Info("started the next segment", "partition", l.name, "offset", base)
 	return nil
 }
 

@@ -94,7 +94,7 @@ func (x *scene) failOver(t *testing.T, fault string, id int32, limit time.Durati
 		since[n] = mark(t, n)
 	}
 	x.strike(t, fault, id, end)
-	timedOut := regexp.MustCompile(fmt.Sprintf(`fencing broker %d at epoch \d+ because its session has timed out`, id))
+	timedOut := regexp.MustCompile(fmt.Sprintf(`broker %d fenced, epoch \d+: heartbeat timeout`, id))
 	for n, at := range since {
 		if line := timedOut.FindString(n.LogText(t)[at:]); line != "" {
 			t.Errorf("%s: node %d logs: %s", fault, n.ID, line)

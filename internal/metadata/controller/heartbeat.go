@@ -104,7 +104,7 @@ func (c *Core) Heartbeat(s Step, req *kmsg.BrokerHeartbeatRequest) Result {
 	if next == stateShutdownNow { // it leaves: its next incarnation need not wait for the end of the session
 		ses.contactMs = noContact
 		if gone(req) && current != stateFenced {
-			notes = append(notes, fmt.Sprintf("fencing broker %d at epoch %d because its successor says that its process has ended", b.ID, b.Epoch))
+			notes = append(notes, fmt.Sprintf("broker %d fenced, epoch %d: restart reported by its new process", b.ID, b.Epoch))
 			c.died(ses, s.NowMs)
 		}
 	}
@@ -289,7 +289,7 @@ func (c *Core) FenceDead(s Step, dead []BrokerRef) Result {
 		if b.Fenced {
 			continue
 		}
-		res.Notes = append(res.Notes, fmt.Sprintf("fencing broker %d at epoch %d because its process has ended", b.ID, b.Epoch))
+		res.Notes = append(res.Notes, fmt.Sprintf("broker %d fenced, epoch %d: process exited", b.ID, b.Epoch))
 		res.Records = replay(d, res.Records, c.fence(img, b))
 	}
 	return res

@@ -46,7 +46,7 @@ func (c *Core) AlterPartitionReassignments(s Step, req *kmsg.AlterPartitionAssig
 		}
 		resp.Topics = append(resp.Topics, out)
 	}
-	res.Notes = append(res.Notes, fmt.Sprintf("altered %d of %d partition reassignments", done, all))
+	res.Notes = append(res.Notes, fmt.Sprintf("reassignment request: %d accepted, %d rejected", done, all-done))
 	res.Response, res.Atomic = resp, true
 	return res
 }

@@ -25,7 +25,7 @@ func (c *Core) Tick(s Step) Result {
 		if !ok || b.Epoch != ref.Epoch || b.Fenced {
 			continue
 		}
-		res.Notes = append(res.Notes, fmt.Sprintf("fencing broker %d at epoch %d because its session has timed out", b.ID, b.Epoch))
+		res.Notes = append(res.Notes, fmt.Sprintf("broker %d fenced, epoch %d: heartbeat timeout", b.ID, b.Epoch))
 		res.Records = replay(d, res.Records, c.fence(img, b))
 	}
 	if due(&c.soft.nextUncleanMs, c.o.UncleanIntervalMs, s.NowMs) {
