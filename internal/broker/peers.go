@@ -21,19 +21,20 @@ import (
 type peers struct {
 	mu       sync.Mutex
 	answered map[int32]*peer.Answered
+	tracked  openPeers
 }
 
 // connect makes a connection to the listener that brokers use among themselves.
 // Its address is looked up in the image at each dial.
 func (b *Broker) connect(node int32, who string) replication.Peer {
-	return peer.New(b.peerOptions(node, who))
+	return b.peers.tracked.open(b.peerOptions(node, who))
 }
 
 // connectToLeader is connect for a fetcher, which is done with an answer before it asks again.
 func (b *Broker) connectToLeader(node int32, who string) replication.Peer {
 	o := b.peerOptions(node, who)
 	o.Lend = true
-	return peer.New(o)
+	return b.peers.tracked.open(o)
 }
 
 func (b *Broker) peerOptions(node int32, who string) peer.Options {

@@ -74,6 +74,9 @@ type dial struct {
 	done chan struct{} // closed when conn and err are set
 	conn *conn
 	err  error
+
+	started time.Time
+	cancel  context.CancelCauseFunc
 }
 
 // New makes a Client. Nothing is dialed before the first Do.
@@ -187,9 +190,10 @@ func (c *Client) connect(ctx context.Context) (*conn, error) {
 	}
 	d := c.dial
 	if d == nil {
-		d = &dial{done: make(chan struct{})}
+		dialing, cancel := context.WithCancelCause(c.life)
+		d = &dial{done: make(chan struct{}), started: c.o.Clock.Now(), cancel: cancel}
 		c.dial = d
-		c.work.Go(func() { c.runDial(d) })
+		c.work.Go(func() { c.runDial(dialing, d) })
 	}
 	c.mu.Unlock()
 	select {
@@ -200,8 +204,9 @@ func (c *Client) connect(ctx context.Context) (*conn, error) {
 	}
 }
 
-func (c *Client) runDial(d *dial) {
-	d.conn, d.err = c.open(c.life)
+func (c *Client) runDial(ctx context.Context, d *dial) {
+	defer d.cancel(nil)
+	d.conn, d.err = c.open(ctx)
 	c.mu.Lock()
 	c.conn, c.dial = d.conn, nil
 	closed := c.closed

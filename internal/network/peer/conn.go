@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -47,6 +48,8 @@ type call struct {
 	res  kmsg.Response
 	err  error
 	done chan struct{} // closed when res is filled or err is set
+
+	started time.Time
 }
 
 func (c *Client) newConn(nc net.Conn, addr string) *conn {
@@ -108,7 +111,7 @@ func (n *conn) do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) 
 	}
 	req.SetVersion(v)
 	frame := n.client.format.AppendRequest(nil, req, 0)
-	q := &call{res: req.ResponseKind(), done: make(chan struct{})}
+	q := &call{res: req.ResponseKind(), done: make(chan struct{}), started: n.client.o.Clock.Now()}
 	req.SetVersion(own)
 
 	select {

@@ -69,6 +69,8 @@ func (c *Client) open(ctx context.Context) (*conn, error) {
 		}
 	}
 	switch {
+	case context.Cause(ctx) == errAborted:
+		return nil, c.fail(Canceled, "", errAborted)
 	case ctx.Err() != nil:
 		return nil, c.fail(ClientClosed, "", nil)
 	case worst == nil:

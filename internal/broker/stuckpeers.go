@@ -1,0 +1,64 @@
+package broker
+
+import (
+	"sync"
+	"time"
+
+	"weir/internal/metadata/image"
+	"weir/internal/network/peer"
+)
+
+// stuckAfter is longer than a healthy broker holds a fetch.
+const stuckAfter = 2 * time.Second
+
+// openPeers aborts requests between brokers that a silent failure has left hanging. Fetchers and transaction markers
+// would otherwise wait out their 30 s timeout or TCP's retransmission backoff, even after the node has returned.
+type openPeers struct {
+	self int32
+
+	mu      sync.Mutex
+	clients map[*peer.Client]int32
+}
+
+// trackedPeer is a client that leaves its openPeers when it is closed.
+type trackedPeer struct {
+	*peer.Client
+	all *openPeers
+}
+
+func (p *openPeers) open(o peer.Options) trackedPeer {
+	c := peer.New(o)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.clients == nil {
+		p.clients = map[*peer.Client]int32{}
+	}
+	p.clients[c] = o.Node
+	return trackedPeer{c, p}
+}
+
+// Close implements replication.Peer.
+func (t trackedPeer) Close() {
+	t.all.mu.Lock()
+	delete(t.all.clients, t.Client)
+	t.all.mu.Unlock()
+	t.Client.Close()
+}
+
+// Apply implements quorum.Subscriber. A node that was cut off may see its fencing and its return in one delta, so any
+// change of a registration aborts what is overdue.
+func (p *openPeers) Apply(img *image.Image, d *image.Delta) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, id := range d.ChangedBrokers() {
+		b, registered := img.Broker(id)
+		for c, node := range p.clients {
+			switch {
+			case node == id && (!registered || b.Fenced):
+				c.AbortOlder(0)
+			case node == id || id == p.self:
+				c.AbortOlder(stuckAfter)
+			}
+		}
+	}
+}
