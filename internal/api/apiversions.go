@@ -47,6 +47,9 @@ func (a *ApiVersions) Handle(_ context.Context, c *Call, r kmsg.Request) wire.Re
 		c.Conn.SetSoftware(network.Software{Name: req.ClientSoftwareName, Version: req.ClientSoftwareVersion})
 	}
 	res.ApiKeys = a.table.versions()
+	if req.Version < 3 { // liveness probes must not wait for the metadata log, as KRaft may
+		return reply(res)
+	}
 	for _, f := range a.Supported {
 		if req.Version < 4 && f.Min == 0 {
 			continue // older clients refuse a lowest level of 0 (KIP-1022)

@@ -76,6 +76,7 @@ type Broker struct {
 	markers   *api.Markers
 	lifecycle *lifecycle.Lifecycle
 	liveness  *liveness.Watch
+	silence   *silenceMonitor
 	clients   *network.Server
 	control   *network.Server
 	metrics   *metrics.Server
@@ -167,6 +168,8 @@ func (b *Broker) openRoles() error {
 		return err
 	}
 	b.openReplicas()
+	b.peers.tracked.self = b.o.Node.NodeID
+	b.quorum.Subscribe(&b.peers.tracked) // after the replicas, so that an aborted fetcher sees its new partitions
 	b.openCleaner()
 	return nil
 }
@@ -177,6 +180,7 @@ func (b *Broker) run() {
 	b.cancel = cancel
 	b.parts, run = errgroup.WithContext(run)
 	b.parts.Go(func() error { return b.quorum.Run(run) })
+	b.parts.Go(func() error { return b.silence.run(run) })
 	b.parts.Go(func() error { return b.recover(run) })
 	b.parts.Go(func() error { return b.dirs.Watch(run) })
 	if b.o.Node.Broker {

@@ -25,6 +25,7 @@ func (b *Broker) openMetrics() error {
 		State: b.state, Topics: b.topics(), Traffic: b.traffic, Replicas: b.replicaCounts, Controller: b.controllerCounts,
 		Logs: b.logs(), Dirs: b.logDirs(), Requests: b.requestCounts(), Listeners: b.connections(), Network: b.networkCounts,
 	})
+	b.silence.registerMetrics(r)
 	if b.o.Node.Broker {
 		b.cleanerMetrics(r)
 		b.groupMetrics(r)

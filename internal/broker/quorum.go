@@ -28,8 +28,10 @@ func (b *Broker) openQuorum() error {
 	meta := b.dirs.MetadataDir()
 	voters := staticVoters(n)
 	book := quorum.NewBook(n.ControllerListeners[0], voters)
+	b.silence = b.newSilenceMonitor(book)
 	b.transport = quorum.NewTransport(quorum.TransportOptions{
-		NodeID: n.NodeID, ClusterID: b.dirs.ClusterID(), Book: book, Static: ids(voters), Bootstrap: bootstrapServers(n),
+		Contacts: b.silence,
+		NodeID:   n.NodeID, ClusterID: b.dirs.ClusterID(), Book: book, Static: ids(voters), Bootstrap: bootstrapServers(n),
 		RequestTimeout: ms(s.Long("controller.quorum.request.timeout.ms")), Clock: b.clock, Logger: b.log(loggers.Controller),
 	})
 	var err error
@@ -63,7 +65,9 @@ func (b *Broker) openQuorum() error {
 		o.Activated = b.liveness.Lead
 		o.AskBroker = b.askBroker
 	}
+	o.Contacts = b.silence
 	b.quorum = quorum.New(o)
+	b.quorum.Subscribe(b.silence)
 	if b.liveness != nil {
 		b.quorum.Subscribe(b.liveness)
 	}
@@ -83,6 +87,7 @@ func (b *Broker) controllerCore() (*controller.Core, error) {
 		DefaultPartitions: s.Int("num.partitions"), DefaultReplicationFactor: int16(s.Int("default.replication.factor")),
 		NoTopicDeletion: !s.Bool("delete.topic.enable"),
 		Supported:       b.served(), Bootstrap: bootstrap, BootstrapSource: "bootstrap.checkpoint",
+		FastDetection:     s.FastDetection("broker.session.timeout.ms"),
 		RecoveryTimeoutMs: s.Long("weir.unclean.recovery.timeout.ms"),
 		Raise:             raised(s),
 		Config:            quorum.NewConfigRules(s),
@@ -180,8 +185,10 @@ func controllerEndpoints(n *config.Node) []kraft.Endpoint {
 func timeouts(s *config.Static) kraft.Timeouts {
 	return kraft.Timeouts{
 		ElectionMs: s.Long("controller.quorum.election.timeout.ms"), FetchMs: s.Long("controller.quorum.fetch.timeout.ms"),
-		RetryMs: s.Long("controller.quorum.retry.backoff.ms"), MaxWaitMs: 500,
-		MaxFetch: s.Int("controller.quorum.fetch.max.bytes"), BackoffMaxMs: s.Long("controller.quorum.election.backoff.max.ms"),
+		RetryMs: s.Long("controller.quorum.retry.backoff.ms"),
+		// An idle leader must respond several times within the fetch timeout.
+		MaxWaitMs: min(500, max(1, s.Long("controller.quorum.fetch.timeout.ms")/4)),
+		MaxFetch:  s.Int("controller.quorum.fetch.max.bytes"), BackoffMaxMs: s.Long("controller.quorum.election.backoff.max.ms"),
 	}
 }
 

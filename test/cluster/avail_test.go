@@ -31,6 +31,7 @@ type cast struct {
 var quick = map[string]string{
 	"broker.session.timeout.ms": "4000", "broker.heartbeat.interval.ms": "500", "replica.lag.time.max.ms": "3000",
 	"log.initial.task.delay.ms": "200", "min.insync.replicas": "1", "group.min.session.timeout.ms": "500",
+	"controller.quorum.fetch.timeout.ms": "2000", // like the session timeout, it rules out early verdicts by being set
 }
 
 // hire formats and starts a cluster.

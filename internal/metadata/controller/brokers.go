@@ -54,7 +54,8 @@ func (c *Core) checkRegistration(s Step, req *kmsg.BrokerRegistrationRequest, ol
 	if req.ClusterID != c.o.ClusterID {
 		return refuse(kerr.InconsistentClusterID, "Expected cluster ID %s, but got cluster ID %s", c.o.ClusterID, req.ClusterID)
 	}
-	if old != nil && old.Incarnation != req.IncarnationID && c.validSession(old.ID, old.Epoch, s.NowMs) {
+	if old != nil && old.Incarnation != req.IncarnationID && c.validSession(old.ID, old.Epoch, s.NowMs) &&
+		!c.supersedes(registration(s.Image.Features(), req), old, s.NowMs) {
 		return refuse(kerr.DuplicateBrokerRegistration, "Another broker is registered with that broker id (incarnation %s, yours is %s). If the broker was recently restarted this should self-resolve once the heartbeat manager expires the broker's session.",
 			old.Incarnation, uuid.UUID(req.IncarnationID))
 	}

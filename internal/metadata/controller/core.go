@@ -45,6 +45,8 @@ type Options struct {
 	// BrokerHere says that the broker with this node id runs in this process. It holds the lock of its directories, so an earlier
 	// incarnation cannot be alive.
 	BrokerHere bool
+	// FastDetection lets sessions deviate from SessionTimeoutMs; see supersedes and DiscountPause.
+	FastDetection bool
 
 	SessionTimeoutMs       int64 // broker.session.timeout.ms
 	NoOpIntervalMs         int64 // metadata.max.idle.interval.ms

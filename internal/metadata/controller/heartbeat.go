@@ -19,6 +19,7 @@ type session struct {
 	metadataOffset int64 // highest metadata offset that the broker says it has applied; -1 unknown
 	shutdownOffset int64 // offset of the records that moved its leaders away; -1: it is not shutting down
 	fenced         bool
+	presence       presence
 	unfencedMs     int64 // when it was last unfenced by this controller
 	returnDueMs    int64 // when it gets its preferred leaderships back; 0: not waiting
 	returnWaitMs   int64 // the wait, doubled while the broker keeps dying
@@ -92,7 +93,7 @@ func (c *Core) Heartbeat(s Step, req *kmsg.BrokerHeartbeatRequest) Result {
 	b, _ := s.Image.Broker(req.BrokerID)
 	c.register(b.ID, b.Epoch, b.Fenced, s.NowMs)
 	ses := c.soft.brokers[b.ID]
-	ses.contactMs = s.NowMs
+	c.noteHeartbeat(ses, s.NowMs)
 	current := ses.state()
 	next := c.nextState(s.Image, b, ses, req)
 	recs := c.enter(s.Image, b, current, next)

@@ -62,6 +62,9 @@ type Core struct {
 	ending []int32  // resigned: voters still to be told, the best successor first
 	quick  bool     // the leader's process is gone: hurry (C3(d))
 
+	silence    Silence // the standing verdict on the last leader
+	slowRounds int     // see noteSlowRound
+
 	waiting []waiting // fetches held by the leader
 	sent    map[uint64]sent
 	nextID  uint64
@@ -89,6 +92,7 @@ type fetchState struct {
 	timeoutAt  int64 // follower: give the leader up
 	at         int64 // not before
 	inflight   uint64
+	sentAt     int64
 	once       bool  // a fetch succeeded in this epoch
 	missed     bool  // the last fetch, to the leader, was not answered
 	hw         int64 // the leader's, as last heard
@@ -209,6 +213,8 @@ func (c *Core) Step(nowMs int64, ev Event) Ready {
 		c.installing(ev.Failed)
 	case Refused:
 		c.refused(ev.ID)
+	case Silence:
+		c.noteSilence(ev)
 	case Resign:
 		if c.role == Leader {
 			c.enterResigned()

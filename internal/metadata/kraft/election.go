@@ -32,7 +32,7 @@ func (c *Core) enterFollower(epoch, leader int32) {
 	invariant.Check(c.state.Leader == None || c.state.Leader == leader, "kraft: epoch %d has leaders %d and %d", epoch, c.state.Leader, leader)
 	c.state.Leader = leader
 	c.leave()
-	c.role, c.quick = Follower, false
+	c.role, c.quick, c.silence = Follower, false, Silence{}
 	c.fetch.timeoutAt = c.now + c.t.FetchMs
 }
 
@@ -48,7 +48,7 @@ func (c *Core) enterProspective() {
 	c.role = Prospective
 	c.electionAt = c.now + c.electionWait()
 	if c.quick {
-		c.electionAt = c.now + quickMs + int64(c.rand.IntN(quickMs+1))
+		c.electionAt = c.now + c.quickWait(1, 2)
 	}
 	c.openBallots()
 }
@@ -61,7 +61,7 @@ func (c *Core) enterCandidate(epoch int32) {
 	c.role = Candidate
 	c.electionAt = c.now + c.electionWait()
 	if c.quick { // the dead leader's vote stays out, so a split vote cannot show before the wait ends
-		c.electionAt = c.now + 2*quickMs + int64(c.rand.IntN(4*quickMs+1))
+		c.electionAt = c.now + c.quickWait(2, 6)
 	}
 	c.openBallots()
 }
@@ -138,6 +138,7 @@ func (c *Core) pollNominee() {
 		if c.role == Prospective && !c.quick {
 			c.lose() // follow again, or wait and look for a leader
 		} else {
+			c.noteSlowRound()
 			c.enterProspective()
 		}
 	} else {
@@ -330,6 +331,7 @@ func (c *Core) refused(id int32) {
 	if id != c.state.Leader || id == c.self.ID || !c.isVoter() || c.quick {
 		return
 	}
+	c.slowRounds = 0
 	switch c.role {
 	case Follower:
 		c.quick = true

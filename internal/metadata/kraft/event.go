@@ -1,7 +1,7 @@
 package kraft
 
 // Event is what a Core can be stepped with: [Tick], [Appended], [Flushed], [Unwritten],
-// [Snapshotted], [Installing], [Refused], [Resign], [Request] and [Response].
+// [Snapshotted], [Installing], [Refused], [Silence], [Resign], [Request] and [Response].
 type Event interface{ event() }
 
 // Tick lets time pass. The driver sends one when [Core.Deadline] has come;

@@ -40,6 +40,10 @@ func (c *Core) pollFetch() {
 	if c.role == Follower && (c.isVoter() || !c.fetch.missed) {
 		to = c.state.Leader // an observer whom the leader did not answer asks anybody in between: there may be another one
 	}
+	if c.silence.Silent && !c.isVoter() {
+		to = c.alternateVoter()
+	}
+	c.fetch.sentAt = c.now
 	last := c.log.last()
 	c.fetch.inflight = c.send(to, 'f', FetchRequest{Replica: c.self, Epoch: c.state.Epoch, Offset: last.Offset,
 		LastEpoch: last.Epoch, HighWatermark: c.hw, MaxWaitMs: c.t.MaxWaitMs, MaxBytes: c.t.MaxFetch})

@@ -43,6 +43,7 @@ func (n *Node) local(ctx context.Context, req kmsg.Request, direct bool) (kmsg.R
 	if err != nil {
 		return nil, err
 	}
+	defer n.noteHeartbeat(req)()
 	res, err := n.machine.Do(ctx, kmsg.NameForKey(req.Key()), n.write(func(s controller.Step) controller.Result {
 		s.Direct = direct
 		return f(s)
@@ -131,6 +132,7 @@ func (n *Node) write(f step) statemachine.Write[*image.Image, records.Versioned]
 		for _, voter := range set.Voters() {
 			q.Voters = append(q.Voters, voter.ID)
 		}
+		n.o.Core.DiscountPause(n.tickDueMs, clock.Millis(v.Now))
 		r := f(controller.Step{NowMs: clock.Millis(v.Now), Rand: n.o.Rand, Image: v.State, NextOffset: v.NextOffset, Quorum: q})
 		size, err := encodedSize(r.Records)
 		if err == nil && r.Response != nil {
@@ -234,6 +236,7 @@ func (n *Node) activate(v statemachine.View[*image.Image]) (statemachine.Result[
 // planTick sets the timer for what the core has to do next.
 func (n *Node) planTick(now time.Time) {
 	next := n.o.Core.NextTick()
+	n.tickDueMs = max(next, clock.Millis(now))
 	if next == math.MaxInt64 {
 		n.machine.Cancel(tickTimer)
 		return

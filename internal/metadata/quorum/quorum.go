@@ -48,6 +48,8 @@ type Options struct {
 	// Activated is told that this node has become the active controller; it must not
 	// block. Nil: nobody is.
 	Activated func()
+	// Contacts may be nil.
+	Contacts Contacts
 	// AskBroker carries the requests of unclean recovery. It must not block, and calls done exactly once within a bounded time.
 	// Nil: no broker can be reached.
 	AskBroker func(b *image.Broker, req kmsg.Request, done func(kmsg.Response, error))
@@ -85,6 +87,8 @@ type Node struct {
 		sync.Mutex
 		c chan struct{}
 	}
+
+	tickDueMs int64 // used in the machine's loop alone
 
 	unclean atomic.Int64 // elections that may have lost records, decided here
 

@@ -98,7 +98,7 @@ func (n *Node) closePeers() {
 const (
 	retryFirst = 20 * time.Millisecond
 	retryMost  = 500 * time.Millisecond
-	// oldPatience is how long a request waits for its answer after another node
+	// oldPatience is how long a forwarded request waits for its answer after another node
 	// has become the leader.
 	oldPatience = time.Second
 )
@@ -127,6 +127,9 @@ func (n *Node) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) 
 			err = &NotControllerError{Leader: kraft.None}
 		default:
 			res, err = n.remote(ctx, leader, req)
+			if err == nil && n.o.Contacts != nil {
+				n.o.Contacts.ControllerResponded(leader)
+			}
 		}
 		if err == nil && !notController(res) {
 			return res, nil
@@ -195,7 +198,7 @@ func (n *Node) awaitActive(ctx context.Context) error {
 func (n *Node) remote(ctx context.Context, leader int32, req kmsg.Request) (kmsg.Response, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	go n.leaveOld(ctx, leader, cancel)
+	go n.leaveOld(ctx, leader, laneOf(req), cancel)
 	c := n.controllerClient(leader, laneOf(req))
 	from, forwarded := originOf(ctx)
 	if !forwarded || !Forwardable(kmsg.Key(req.Key())) {
@@ -229,11 +232,13 @@ func innerVersion(ctx context.Context, c *peer.Client, req kmsg.Request) (int16,
 
 // leaveOld ends a request to a leader that has not answered although another one
 // leads by now: a node that hangs answers never.
-func (n *Node) leaveOld(ctx context.Context, leader int32, cancel context.CancelFunc) {
+func (n *Node) leaveOld(ctx context.Context, leader int32, on lane, cancel context.CancelFunc) {
 	for {
 		changed := n.leaderChanged()
 		if l := n.Leader().ID; l != leader && l != kraft.None {
-			clock.Sleep(ctx, n.o.Clock, oldPatience)
+			if on == forwarding { // the node's own requests are safe to repeat at once
+				clock.Sleep(ctx, n.o.Clock, oldPatience)
+			}
 			cancel()
 			return
 		}

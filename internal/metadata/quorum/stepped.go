@@ -50,7 +50,9 @@ func (n *Node) Submit(req kmsg.Request, done func(kmsg.Response, error)) {
 		done(nil, err)
 		return
 	}
+	completed := n.noteHeartbeat(req)
 	n.machine.Submit(kmsg.NameForKey(req.Key()), n.write(f), func(res any, err error) {
+		completed()
 		if err != nil {
 			done(nil, err)
 			return

@@ -35,6 +35,8 @@ type TransportOptions struct {
 	Bootstrap []string
 	// RequestTimeout is controller.quorum.request.timeout.ms.
 	RequestTimeout time.Duration
+	// Contacts may be nil.
+	Contacts Contacts
 	// Dial and Resolve are peer.Options'; nil: TCP and the system's.
 	Dial   DialFunc
 	Clock  clock.Clock
@@ -132,6 +134,9 @@ func (t *Transport) ask(s kraft.Send) kraft.ResponseBody {
 	switch {
 	case err == nil:
 		t.heard(k)
+		if t.o.Contacts != nil {
+			t.o.Contacts.ControllerResponded(k.node)
+		}
 	case errors.As(err, &refused) && refused.Code == kerr.InconsistentClusterID.Code:
 		t.foreign(ctx, k, c)
 	default:

@@ -1,0 +1,105 @@
+package controller
+
+import (
+	"fmt"
+	"slices"
+
+	"weir/internal/metadata/image"
+)
+
+// SilentBroker is a failure detector's verdict: the broker has sent no heartbeat and responded to no probe.
+type SilentBroker struct {
+	BrokerRef
+	SilenceMs int64
+	AtMs      int64 // the time of the verdict
+}
+
+// FenceSilent fences silent brokers before their sessions end. The verdict may be wrong, so it must not take any partition
+// below min.insync.replicas. A broker that some partition needs stays unfenced, and leaves only the other partitions.
+func (c *Core) FenceSilent(s Step, silent []SilentBroker) Result {
+	d := image.NewDelta(s.Image)
+	var res Result
+	for _, v := range silent {
+		img, ses := d.Image(), c.soft.brokers[v.ID]
+		b, ok := img.Broker(v.ID)
+		if !ok || b.Epoch != v.Epoch || b.Fenced || ses == nil || ses.presence == heartbeating && ses.contactMs > v.AtMs {
+			continue
+		}
+		spare, needed := c.splitByNeed(img, b.ID)
+		if len(needed) == 0 {
+			c.died(ses, s.NowMs)
+			res.Warnings = append(res.Warnings, fmt.Sprintf("broker %d fenced, epoch %d: silent for %d ms", b.ID, b.Epoch, v.SilenceMs))
+			res.Records = replay(d, res.Records, c.fence(img, b))
+			continue
+		}
+		ses.presence, ses.returnDueMs = sidelined, 0
+		t, _ := img.TopicByID(needed[0].Topic)
+		res.Warnings = append(res.Warnings, fmt.Sprintf(
+			"broker %d silent for %d ms: removed from %d ISRs, but not fenced before its session ends: %d partitions need it, such as %s-%d",
+			b.ID, v.SilenceMs, len(spare), len(needed), t.Name, needed[0].Partition))
+		res.Records = replay(d, res.Records, c.leaderUpdates(img, brokerChange{remove: b.ID, add: nobody, unclean: nobody}, spare))
+	}
+	return res
+}
+
+// splitByNeed divides the partitions in whose ISR a broker is into those that stay writable without it and the rest.
+func (c *Core) splitByNeed(img *image.Image, broker int32) (spare, needed []image.PartitionID) {
+	for _, id := range inISR(img, broker) {
+		t, _ := img.TopicByID(id.Topic)
+		p, others := img.Partition(id), 0
+		for _, member := range p.ISR {
+			if member != broker && acceptable(img, p, member) {
+				others++
+			}
+		}
+		if others >= c.minISR(img, t) {
+			spare = append(spare, id)
+		} else {
+			needed = append(needed, id)
+		}
+	}
+	return spare, needed
+}
+
+// presence is the evidence that this controller has for a session.
+type presence uint8
+
+const (
+	presumed presence = iota // no heartbeat has reached this controller yet
+	heartbeating
+	sidelined // silent, but needed by a partition
+)
+
+func (c *Core) noteHeartbeat(ses *session, nowMs int64) {
+	if ses.presence == sidelined {
+		c.returned(ses, nowMs)
+	}
+	ses.presence, ses.contactMs = heartbeating, nowMs
+}
+
+// takeoverMs is how long a presumed session holds off a successor: several of a live broker's heartbeats.
+const takeoverMs = 400
+
+// supersedes reports whether a new incarnation may end the session of the registered one. It must have the same
+// addresses and disks, as a restarted container does, while the registered one shows no sign of life.
+func (c *Core) supersedes(next, old *image.Broker, nowMs int64) bool {
+	ses := c.soft.brokers[old.ID]
+	return c.o.FastDetection && ses.presence != heartbeating && nowMs-ses.contactMs >= takeoverMs &&
+		len(old.Dirs) > 0 && len(directoriesMinus(old.Dirs, next.Dirs)) == 0 && slices.Equal(old.Endpoints, next.Endpoints)
+}
+
+// minPauseMs is how overdue a Tick must be to show that this controller did not run.
+const minPauseMs = 1000
+
+// DiscountPause extends the sessions by the time for which this controller did not run, and so could not read heartbeats.
+// The driver calls it before each step, with the last result of NextTick.
+func (c *Core) DiscountPause(dueMs, nowMs int64) {
+	if !c.o.FastDetection || dueMs > nowMs-minPauseMs {
+		return
+	}
+	for _, ses := range c.soft.brokers {
+		if ses.contactMs != noContact {
+			ses.contactMs = min(ses.contactMs+nowMs-dueMs, nowMs)
+		}
+	}
+}

@@ -1,0 +1,282 @@
+package detector
+
+// Role is the capacity in which a node is watched. Each has its own listener.
+type Role string
+
+// The roles.
+const (
+	Broker Role = "broker"
+	Leader Role = "quorum leader"
+)
+
+// Peer names a watched node.
+type Peer struct {
+	Role Role
+	ID   int32
+}
+
+// Target is a Peer in one broker epoch or quorum epoch.
+type Target struct {
+	Peer
+	Epoch int64
+}
+
+// View is the cluster as this node sees it at a Step.
+type View struct {
+	// Leader is the quorum leader, or the last one during an election. It is nil on the active controller.
+	Leader *Target
+	// Brokers are the unfenced brokers, this node's included. They are given only on controllers.
+	Brokers []Target
+	Active  bool // this node is the active controller
+}
+
+// Probe asks the driver to send a request and to pass the outcome to Core.Probed within a bounded time.
+type Probe struct {
+	Target
+	Identify bool // ask whether the peer's configuration allows early verdicts
+}
+
+// Outcome is the result of a Probe.
+type Outcome uint8
+
+// The outcomes. Only a probe with Identify ends in OptedIn or OptedOut.
+const (
+	NoResponse Outcome = iota
+	Responded
+	OptedIn
+	OptedOut
+)
+
+// Verdict describes a silent peer.
+type Verdict struct {
+	Target
+	SilenceMs int64
+	TimeoutMs int64 // the peer's current timeout
+}
+
+// Output is what a Step asks for.
+type Output struct {
+	Probes    []Probe
+	Leader    *Verdict  // set for as long as the leader is silent
+	Fence     []Verdict // brokers, each once for a silence unless Retry is called
+	Withheld  []Verdict // brokers that are not fenced because too many are silent, each once
+	Wrong     []Verdict // peers that responded right after their verdict
+	Heartbeat bool      // the active controller is on another node and may expect frequent heartbeats
+	Idle      bool      // no Step is needed until the View changes
+}
+
+type state uint8
+
+const (
+	responsive state = iota
+	suspect          // its traffic is late, and it is being probed
+	silent
+	withheld // silent, and reported in Output.Withheld
+	reported // silent, and reported in Output.Fence
+)
+
+type peer struct {
+	Target
+	consent   Outcome // OptedIn or OptedOut once it is identified
+	state     state
+	heardMs   int64
+	suspectMs int64 // when it became suspect
+	held      int   // its heartbeats that wait for a commit here
+	probing   bool
+	retryMs   int64 // the earliest next attempt to identify it
+	failures  int   // of those attempts
+	step      int64 // the last in which it was judged
+	delay     peakDelay
+	backoff   backoff
+}
+
+// Core is one node's detector. It is not safe for concurrent use.
+type Core struct {
+	self     int32
+	timing   Timing
+	now      int64 // see advance
+	calledMs int64
+	step     int64
+	ownDelay peakDelay
+	peers    map[Peer]*peer
+	watched  []*peer // in the last Step
+	fencedMs []int64 // the time of each recent verdict in Output.Fence
+	wrong    []Verdict
+}
+
+// New returns a Core that knows no peer.
+func New(self int32, timing Timing) *Core {
+	return &Core{self: self, timing: timing, step: 1, peers: map[Peer]*peer{}}
+}
+
+// Heard records a message from a peer.
+func (c *Core) Heard(nowMs int64, from Peer) {
+	c.advance(nowMs)
+	p := c.peers[from]
+	if p == nil {
+		return
+	}
+	switch waited := c.now - p.suspectMs; {
+	case p.state == suspect && p.step == c.step:
+		p.delay.observe(c.now, waited)
+	case p.state >= silent && waited < c.outageMs():
+		p.backoff.extend(c.now, waited)
+		c.wrong = append(c.wrong, c.verdict(p))
+	}
+	p.state, p.heardMs = responsive, c.now
+}
+
+// HeartbeatArrived records a heartbeat. The broker cannot send the next one before HeartbeatCompleted.
+func (c *Core) HeartbeatArrived(nowMs int64, broker int32) {
+	c.Heard(nowMs, Peer{Broker, broker})
+	if p := c.peers[Peer{Broker, broker}]; p != nil {
+		p.held++
+	}
+}
+
+// HeartbeatCompleted records that the response to a heartbeat is on its way.
+func (c *Core) HeartbeatCompleted(nowMs int64, broker int32) {
+	c.advance(nowMs)
+	if p := c.peers[Peer{Broker, broker}]; p != nil && p.held > 0 {
+		p.held--
+		p.heardMs = c.now
+	}
+}
+
+// Probed records the outcome of a Probe.
+func (c *Core) Probed(nowMs int64, t Target, outcome Outcome) {
+	c.advance(nowMs)
+	p := c.peers[t.Peer]
+	p.probing = false
+	switch {
+	case p.Epoch != t.Epoch:
+	case outcome == NoResponse:
+		p.retryMs = c.now + c.timing.IntervalMs<<min(p.failures, 5)
+		p.failures++
+	case outcome == Responded:
+		c.Heard(nowMs, t.Peer)
+	default:
+		p.consent = outcome
+	}
+}
+
+// Retry lets the next Step report a broker again, because its verdict could not be committed.
+func (c *Core) Retry(t Target) {
+	if p := c.peers[t.Peer]; p.Target == t && p.state == reported {
+		p.state = silent
+	}
+}
+
+// Step is called every Timing.IntervalMs, and when the View changes.
+func (c *Core) Step(nowMs int64, v View) Output {
+	c.advance(nowMs)
+	c.step++
+	out := Output{Wrong: c.wrong}
+	c.wrong, c.watched = nil, c.watched[:0]
+	var leader *peer
+	if v.Leader != nil {
+		leader = c.track(*v.Leader, &out)
+		c.judge(leader, &out)
+		out.Heartbeat = leader.consent != OptedOut
+		if leader.state >= silent {
+			out.Leader = new(c.verdict(leader))
+		}
+	}
+	for _, t := range v.Brokers {
+		if t.ID == c.self {
+			continue
+		}
+		switch p := c.track(t, &out); {
+		case v.Active:
+			c.judge(p, &out)
+		case leader != nil && leader.ID == t.ID && leader.state != responsive && p.consent == OptedIn:
+			// A standby probes the broker of a suspect leader, so that it has a verdict as soon as it is elected.
+			c.judge(p, &out)
+			c.suspect(p, &out)
+		}
+	}
+	if v.Active {
+		c.report(len(v.Brokers), &out)
+	}
+	out.Idle = len(c.watched) == 0
+	return out
+}
+
+// track returns the state of a target, and identifies it once in each epoch: the software may have been replaced.
+func (c *Core) track(t Target, out *Output) *peer {
+	p := c.peers[t.Peer]
+	if p == nil {
+		p = &peer{Target: t}
+		c.peers[t.Peer] = p
+	}
+	if p.Epoch != t.Epoch {
+		*p = peer{Target: t, held: p.held, probing: p.probing, delay: p.delay, backoff: p.backoff}
+	}
+	if p.consent == NoResponse && !p.probing && c.now >= p.retryMs {
+		p.probing = true
+		out.Probes = append(out.Probes, Probe{Target: t, Identify: true})
+	}
+	if p.consent != OptedOut {
+		c.watched = append(c.watched, p)
+	}
+	return p
+}
+
+func (c *Core) judge(p *peer, out *Output) {
+	if p.consent != OptedIn {
+		return
+	}
+	if p.step != c.step-1 || p.held > 0 { // no message was to be expected until now
+		p.state, p.heardMs = responsive, c.now
+	}
+	p.step = c.step
+	if p.state == suspect && c.now-p.suspectMs >= c.timeout(p) {
+		p.state = silent
+	}
+	if p.state != responsive || c.now-p.heardMs >= 3*c.timing.IntervalMs/2 {
+		c.suspect(p, out)
+	}
+}
+
+// suspect keeps one probe in flight.
+func (c *Core) suspect(p *peer, out *Output) {
+	if p.state == responsive {
+		p.state, p.suspectMs = suspect, c.now
+	}
+	if !p.probing {
+		p.probing = true
+		out.Probes = append(out.Probes, Probe{Target: p.Target})
+	}
+}
+
+// report lists the silent brokers, unless more than a third of all are failing: one rack of three may fail as a whole.
+func (c *Core) report(unfenced int, out *Output) {
+	for len(c.fencedMs) > 0 && c.now-c.fencedMs[0] >= 2*c.outageMs() {
+		c.fencedMs = c.fencedMs[1:]
+	}
+	failing := len(c.fencedMs)
+	for _, p := range c.watched {
+		if p.state != responsive && p.state != reported && c.now-p.suspectMs >= c.timeout(p)/2 {
+			failing++
+		}
+	}
+	tooMany := failing > max(1, (unfenced+len(c.fencedMs))/3)
+	for _, p := range c.watched {
+		switch {
+		case tooMany && p.state == silent:
+			p.state = withheld
+			out.Withheld = append(out.Withheld, c.verdict(p))
+		case tooMany:
+		case p.state == withheld: // the others have just returned, and this one may be about to
+			p.state, p.heardMs = responsive, c.now
+		case p.state == silent:
+			p.state = reported
+			c.fencedMs = append(c.fencedMs, c.now)
+			out.Fence = append(out.Fence, c.verdict(p))
+		}
+	}
+}
+
+func (c *Core) verdict(p *peer) Verdict {
+	return Verdict{Target: p.Target, SilenceMs: c.now - p.heardMs, TimeoutMs: c.timeout(p)}
+}
