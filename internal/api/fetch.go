@@ -49,6 +49,13 @@ type Fetch struct {
 	Throttle Throttle
 	// Starts lets go of followers' fetches when they have more to ask for; nil: nobody does.
 	Starts Starts
+	// Followers is notified of each follower's fetch; it may be nil.
+	Followers Followers
+}
+
+// Followers tracks which brokers reach this one. Fetched reports false if the sender's broker epoch is not the registered one.
+type Followers interface {
+	Fetched(follower int32, epoch int64, req *kmsg.FetchRequest) bool
 }
 
 // Starts tells when this broker begins to lead partitions of which a follower has a
@@ -98,16 +105,19 @@ type fetching struct {
 // Handle reads what there is, and waits for min bytes or max wait.
 func (f *Fetch) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
 	req := as[*kmsg.FetchRequest](r)
+	follower, epoch := req.ReplicaID, int64(-1)
+	if req.Version >= 15 {
+		follower, epoch = req.ReplicaState.ID, req.ReplicaState.Epoch
+	}
+	if follower >= 0 && f.Followers != nil && !f.Followers.Fetched(follower, epoch, req) {
+		return &wire.FetchResponse{Version: req.Version, ErrorCode: kerr.StaleBrokerEpoch.Code}
+	}
 	s, full, err := f.Sessions.begin(req)
 	if err != nil {
 		return &wire.FetchResponse{Version: req.Version, ErrorCode: code(err)}
 	}
 	defer f.Sessions.end(s)
-	d := &fetching{f: f, c: c, req: req, s: s, full: full, follower: -1, epoch: -1, img: f.Images.Image(), results: map[*fetchPart]*wire.FetchPartition{}}
-	d.follower = req.ReplicaID
-	if req.Version >= 15 {
-		d.follower, d.epoch = req.ReplicaState.ID, req.ReplicaState.Epoch
-	}
+	d := &fetching{f: f, c: c, req: req, s: s, full: full, follower: follower, epoch: epoch, img: f.Images.Image(), results: map[*fetchPart]*wire.FetchPartition{}}
 	d.left = max(int(req.MaxBytes), 0)
 	if req.Version < 3 {
 		d.left = f.MaxBytes

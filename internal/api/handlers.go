@@ -45,6 +45,7 @@ type Node struct {
 
 	Gone, Doubted    func(*image.Broker) bool // see Metadata
 	Throttle         Throttle                 // of leaders, see Fetch
+	Followers        Followers                // see Fetch
 	Starts           Starts                   // see Fetch
 	NearRacks        bool                     // replica.selector.class
 	AutoCreateTopics bool                     // auto.create.topics.enable
@@ -67,6 +68,7 @@ func (n *Node) BrokerTable() *Table {
 		&Fetch{
 			Images: n.Images, Replicas: n.Replicas, Sessions: NewSessions(n.Clock, n.SessionSlots),
 			Clock: n.Clock, Buffers: n.Buffers, MaxBytes: n.FetchMaxBytes, NearRacks: n.NearRacks, Throttle: n.Throttle, Starts: n.Starts,
+			Followers: n.Followers,
 		},
 		&ListOffsets{Images: n.Images, Replicas: n.Replicas},
 		&Metadata{

@@ -37,6 +37,7 @@ import (
 	"weir/internal/network"
 	"weir/internal/protocol/batch"
 	"weir/internal/replication"
+	"weir/internal/replication/watchdog"
 	"weir/internal/storage/cleaner"
 	"weir/internal/storage/dirs"
 )
@@ -77,6 +78,7 @@ type Broker struct {
 	lifecycle *lifecycle.Lifecycle
 	liveness  *liveness.Watch
 	silence   *silenceMonitor
+	watchdog  *watchdog.Watchdog
 	clients   *network.Server
 	control   *network.Server
 	metrics   *metrics.Server
@@ -108,6 +110,7 @@ func (b *Broker) start(ctx context.Context) error {
 	if err := b.refuseTieredStorage(); err != nil {
 		return err
 	}
+	disks := b.observeDisks()
 	previousEpoch, err := b.openDirs(ctx)
 	if err != nil {
 		return err
@@ -122,6 +125,7 @@ func (b *Broker) start(ctx context.Context) error {
 	if err := b.openRoles(); err != nil {
 		return err
 	}
+	b.openWatchdog(disks)
 	if err := b.openNetwork(); err != nil {
 		return err
 	}
@@ -183,6 +187,10 @@ func (b *Broker) run() {
 	b.parts.Go(func() error { return b.silence.run(run) })
 	b.parts.Go(func() error { return b.recover(run) })
 	b.parts.Go(func() error { return b.dirs.Watch(run) })
+	b.parts.Go(func() error {
+		b.watchdog.Run(run)
+		return nil
+	})
 	if b.o.Node.Broker {
 		b.parts.Go(func() error { return b.replicas.Run(run) })
 		b.parts.Go(func() error { return b.runCleaner(run) })

@@ -17,6 +17,7 @@ import (
 	"weir/internal/metadata/lifecycle"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication"
+	"weir/internal/replication/isr"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/dirs"
@@ -113,6 +114,7 @@ func (b *Broker) replicaOptions() replication.Options {
 		NodeID: b.o.Node.NodeID, FS: b.o.FS, Dirs: b.dirs, Clock: b.clock, Logger: b.log(loggers.Replication), Buffers: b.buffers, Static: s,
 		Controller: b.quorum, Epoch: func() int64 { return b.lifecycle.Epoch() }, Leaderships: leaderships{b.groups, b.txns},
 		Connect: b.connectToLeader, Fetch: fetchSettings(s), MaxLag: ms(s.Long("replica.lag.time.max.ms")),
+		Contact: func(id int32) isr.Contact { return b.watchdog.Contact(id) },
 		Intervals: replication.Intervals{
 			InitialDelay: ms(s.Long("log.initial.task.delay.ms")), Retention: ms(s.Long("log.retention.check.interval.ms")),
 			HighWatermarks: ms(s.Long("replica.high.watermark.checkpoint.interval.ms")),
@@ -166,11 +168,12 @@ func (b *Broker) openNetwork() error {
 	if !n.Broker {
 		return nil
 	}
-	node.Replicas, node.LogDirs, node.Epoch = b.replicas, b.replicas, func() int64 { return b.lifecycle.Epoch() }
+	served := b.servedReplicas()
+	node.Replicas, node.LogDirs, node.Epoch = served, served, func() int64 { return b.lifecycle.Epoch() }
 	node.Groups, node.GroupTopic = b.groups, b.groupTopic()
 	b.wireTxns(node)
-	node.Gone, node.Doubted, node.Throttle = b.replicas.Gone, b.replicas.Doubted, b.replicas.LeaderThrottle()
-	node.Starts = b.replicas
+	node.Gone, node.Doubted, node.Throttle = served.Gone, b.replicas.Doubted, b.replicas.LeaderThrottle()
+	node.Starts, node.Followers = b.replicas, b.watchdog
 	if node.NearRacks, err = nearRacks(s); err != nil {
 		return err
 	}
@@ -208,7 +211,8 @@ func (b *Broker) openLifecycle(previousEpoch int64) {
 		Dirs: ids, Cordoned: b.dirs.Cordoned, PreviousEpoch: previousEpoch,
 		Controller: b.quorum, Images: b.quorum.Images(), Interval: ms(b.o.Static.Long("broker.heartbeat.interval.ms")),
 		Clock: b.clock, Logger: b.log(loggers.Lifecycle), Ready: b.replicas.Ready, OfflineDirs: b.offlineDirs, Answers: b.answers,
-		GiveUp: func(err error) bool { return errors.Is(err, storage.ErrNoSpace) },
+		WantFence: b.watchdog.WantFence,
+		GiveUp:    func(err error) bool { return errors.Is(err, storage.ErrNoSpace) },
 	})
 }
 

@@ -26,6 +26,7 @@ func (b *Broker) openMetrics() error {
 		Logs: b.logs(), Dirs: b.logDirs(), Requests: b.requestCounts(), Listeners: b.connections(), Network: b.networkCounts,
 	})
 	b.silence.registerMetrics(r)
+	r.RegisterHandover(b.handoverMetrics)
 	if b.o.Node.Broker {
 		b.cleanerMetrics(r)
 		b.groupMetrics(r)
@@ -46,6 +47,9 @@ func (b *Broker) live() error {
 }
 
 func (b *Broker) ready() error {
+	if err := b.watchdog.Ready(); err != nil {
+		return err
+	}
 	if !b.o.Node.Broker {
 		if b.quorum.Leader().ID == kraft.None {
 			return errors.New("the metadata quorum has no leader")

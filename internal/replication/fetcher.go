@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -32,6 +33,10 @@ type fetcher struct {
 	mu      sync.Mutex
 	changes []change
 	ready   bool // changes are to be taken up now
+
+	fetched   atomic.Bool             // see TakeFetched
+	abandoned atomic.Bool             // see Reconnect
+	abandon   context.CancelCauseFunc // ends the current connection; guarded by all.mu
 
 	// Of the goroutine.
 	core  *follower.Core
@@ -97,15 +102,24 @@ func (f *fetcher) open() {
 
 // run carries the requests that next wants asked to the leader, one after another.
 func (f *fetcher) run(ctx context.Context) {
+	for ended := false; !ended && ctx.Err() == nil; {
+		ended = f.runConnection(ctx)
+	}
+}
+
+// runConnection returns when ctx ends or the connection is abandoned, or true when nothing is left to copy.
+func (f *fetcher) runConnection(ctx context.Context) bool {
+	ctx, abandon := context.WithCancelCause(ctx)
+	defer abandon(nil)
 	p := f.m.o.Connect(f.key.leader, f.name)
 	defer p.Close()
 	f.all.mu.Lock()
-	f.peer = p
+	f.peer, f.abandon = p, abandon
 	f.all.mu.Unlock()
 	for ctx.Err() == nil {
 		req, at, ended := f.next()
 		if ended {
-			return
+			return true
 		}
 		if req == nil {
 			f.wait(ctx, at)
@@ -114,11 +128,15 @@ func (f *fetcher) run(ctx context.Context) {
 		res, err := f.ask(ctx, req)
 		switch {
 		case err == nil:
+			f.abandoned.Store(false)
 			f.answered(res)
 		case ctx.Err() == nil:
 			f.lost(err)
+		case context.Cause(ctx) == errReconnect:
+			f.lost(errReconnect)
 		}
 	}
+	return false
 }
 
 // next takes up what was changed and returns what to ask the leader now. Nil: nothing
@@ -138,6 +156,7 @@ func (f *fetcher) next() (req kmsg.Request, atMs int64, ended bool) {
 	if q == nil {
 		return nil, at, false
 	}
+	f.fetched.Store(true)
 	return q, at, false
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
 	"weir/internal/protocol/wire"
 	"weir/internal/replication/isr"
@@ -151,12 +152,11 @@ func (m *Manager) sleep(ctx context.Context, d time.Duration) bool {
 // due collects those of the replicas that are due.
 func (m *Manager) due() (out []proposed) {
 	set, all := m.isrs.take()
-	brokers := m.brokers()
 	ask := func(r *partition.Replica) {
 		if _, wait := m.proposals.refused[r]; wait {
 			return
 		}
-		if p := r.Propose(m.o.Clock.Now(), m.o.MaxLag, brokers); p != nil {
+		if p := r.Propose(m.o.Clock.Now(), m.o.MaxLag, m.brokersOf(r)); p != nil {
 			out = append(out, proposed{r, p})
 		}
 	}
@@ -180,15 +180,21 @@ func (m *Manager) ordered(list []*partition.Replica) []*partition.Replica {
 	return list
 }
 
-// brokers is what the image that was applied last says of brokers.
-func (m *Manager) brokers() isr.Brokers {
+// brokersOf returns the brokers' state for r's partition, by the image that was applied last.
+func (m *Manager) brokersOf(r *partition.Replica) isr.Brokers {
 	img := m.image.Load()
+	p := img.Partition(image.PartitionID{Topic: r.TopicID(), Partition: r.ID()})
 	return func(id int32) (isr.Broker, bool) {
 		b, ok := img.Broker(id)
 		if !ok {
 			return isr.Broker{}, false
 		}
-		return isr.Broker{Epoch: b.Epoch, Fenced: b.Fenced, ShuttingDown: b.InControlledShutdown}, true
+		out := isr.Broker{Epoch: b.Epoch, Fenced: b.Fenced, ShuttingDown: b.InControlledShutdown}
+		out.Offline = p != nil && p.Directory(id) == uuid.DirLost
+		if m.o.Contact != nil {
+			out.Contact = m.o.Contact(id)
+		}
+		return out, true
 	}
 }
 
@@ -263,7 +269,9 @@ func (m *Manager) tell(p proposed, row *kmsg.AlterPartitionResponseTopicPartitio
 		if c.Joins {
 			expands = 1
 			why = append(why, fmt.Sprintf("%d has caught up at %d", c.ID, c.LogEnd))
-		} else if shrinks = 1; c.LogEnd < 0 {
+		} else if shrinks = 1; c.Silent {
+			why = append(why, fmt.Sprintf("%d has stopped fetching", c.ID))
+		} else if c.LogEnd < 0 {
 			why = append(why, fmt.Sprintf("%d has not fetched from this leader, for %s", c.ID, c.Lacking.Round(time.Millisecond)))
 		} else {
 			why = append(why, fmt.Sprintf("%d stands at %d and has lacked records for %s", c.ID, c.LogEnd, c.Lacking.Round(time.Millisecond)))

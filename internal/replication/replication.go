@@ -31,6 +31,7 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/uuid"
+	"weir/internal/replication/isr"
 	"weir/internal/replication/partition"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/dirs"
@@ -83,6 +84,8 @@ type Options struct {
 	// Connect makes a connection to the leader with that id, named for logs by who.
 	Connect func(leader int32, who string) Peer
 	Fetch   FetchSettings
+	// Contact reports how recently a follower has fetched; nil: only MaxLag applies.
+	Contact func(broker int32) isr.Contact
 	// Stepped starts no goroutine for what copies from leaders: the owner steps
 	// Fetchers itself, from the goroutine that calls Apply. Run is not called.
 	Stepped bool

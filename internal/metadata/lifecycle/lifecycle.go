@@ -90,6 +90,8 @@ type Options struct {
 	Answers func(ctx context.Context, b *image.Broker) bool
 	// Ready tells whether this broker may be unfenced, as far as its logs go. It is asked until it has said yes; nil: yes.
 	Ready func() bool
+	// WantFence reports whether this broker has handed over its partitions; nil: never.
+	WantFence func() bool
 	// OfflineDirs lists log directories that have failed since the start.
 	OfflineDirs func() []uuid.UUID
 }
@@ -348,7 +350,8 @@ func (l *Lifecycle) heartbeat(ctx context.Context) (time.Duration, error) {
 	req.CurrentMetadataOffset = l.o.Images.Image().Provenance.Offset
 	req.WantShutdown = stopping
 	l.ready = l.ready || l.o.Ready == nil || l.o.Ready() // asked after the offset: it judges by that image at least
-	req.WantFence = !l.ready && !stopping                // both together would say that this process has ended
+	handedOver := l.o.WantFence != nil && l.o.WantFence()
+	req.WantFence = (!l.ready || handedOver) && !stopping // both together would say that this process has ended
 	for _, d := range l.o.OfflineDirs() {
 		req.OfflineLogDirs = append(req.OfflineLogDirs, d)
 	}

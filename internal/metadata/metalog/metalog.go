@@ -141,6 +141,7 @@ type Log struct {
 	// What readers see without mu.
 	leader  atomic.Pointer[kraft.LeaderAndEpoch]
 	hw, end atomic.Int64
+	members atomic.Pointer[members]
 
 	// Of the goroutine that polls.
 	started    bool
@@ -211,9 +212,14 @@ func (l *Log) Quorum() (q kraft.Quorum, ok bool) {
 
 // Voters is the voter set in force and the kraft.version.
 func (l *Log) Voters() (kraft.VoterSet, int16) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.core.Voters()
+	m := l.members.Load()
+	return m.voters, m.version
+}
+
+// members is published so that readers do not wait for mu, which a write to a hung disk may hold.
+type members struct {
+	voters  kraft.VoterSet
+	version int16
 }
 
 // Bootstrap returns the records of bootstrap.checkpoint, which the first active

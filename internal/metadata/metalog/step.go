@@ -53,6 +53,8 @@ func (l *Log) poke() {
 }
 
 func (l *Log) publish() {
+	voters, version := l.core.Voters()
+	l.members.Store(&members{voters, version})
 	leader := l.leaderNow()
 	if old := l.leader.Load(); old == nil || *old != leader {
 		l.leader.Store(&leader)

@@ -133,6 +133,9 @@ func (b *Book) Addresses(id int32) []string {
 	return out
 }
 
+// ControllerAddresses lists where a controller may be reached.
+func (n *Node) ControllerAddresses(id int32) []string { return n.o.Book.Addresses(id) }
+
 // Endpoint is where a voter listens by the name of a controller listener.
 func (b *Book) Endpoint(id int32, listener string) (kraft.Endpoint, bool) {
 	b.mu.Lock()

@@ -7,7 +7,7 @@
 //   - the high watermark: the offset below which every member of the maximal
 //     ISR holds every record. Consumers see only records below it.
 //   - who should leave the in-sync replicas (ISR) because it has not caught up
-//     within replica.lag.time.max.ms, and who may join them.
+//     within replica.lag.time.max.ms or is silent, and who may join them.
 //   - whether the ISR is large enough to accept a write with acks=all.
 //
 // The ISR itself is owned by the controller. The leader proposes a change
@@ -50,6 +50,8 @@ type Broker struct {
 	Epoch        int64
 	Fenced       bool
 	ShuttingDown bool
+	Contact      Contact
+	Offline      bool // its replica of this partition
 }
 
 // Brokers looks a broker up in the leader's image; ok is false for an unknown
@@ -80,6 +82,7 @@ type Change struct {
 	Joins   bool
 	LogEnd  int64 // the follower's, -1 when it has not fetched from this leader
 	Lacking time.Duration
+	Silent  bool // it leaves early, because it does not fetch at all
 }
 
 // progress is how far one follower has come.
@@ -337,10 +340,12 @@ func (l *Leader) Propose(now time.Time, maxLag time.Duration, brokers Brokers) *
 	keep := make([]Member, 0, len(l.a.Replicas))
 	changed := l.a.Recovering
 	var changes []Change
+	silent := l.silentFollowers(brokers)
 	for _, id := range l.a.ISR {
-		if id != l.self && l.outOfSync(id, now, maxLag) {
-			changed = true
-			changes = append(changes, l.change(id, false, now))
+		if id != l.self && (l.outOfSync(id, now, maxLag) || slices.Contains(silent, id)) {
+			c := l.change(id, false, now)
+			c.Silent = slices.Contains(silent, id)
+			changed, changes = true, append(changes, c)
 			continue
 		}
 		keep = append(keep, l.member(id, brokers))
@@ -398,7 +403,7 @@ func (l *Leader) eligible(id int32, now time.Time, maxLag time.Duration, brokers
 		return false
 	}
 	b, ok := brokers(id)
-	return ok && !b.Fenced && !b.ShuttingDown && (p.epoch < 0 || p.epoch == b.Epoch)
+	return ok && !b.Fenced && !b.ShuttingDown && !b.Offline && b.Contact != Silent && (p.epoch < 0 || p.epoch == b.Epoch)
 }
 
 func (l *Leader) chooseCandidates(now time.Time, maxLag time.Duration, brokers Brokers) {

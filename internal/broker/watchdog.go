@@ -1,0 +1,142 @@
+package broker
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/internal/base/loggers"
+	"weir/internal/config"
+	"weir/internal/metadata/image"
+	"weir/internal/metrics"
+	"weir/internal/network/peer"
+	"weir/internal/protocol/uuid"
+	"weir/internal/replication"
+	"weir/internal/replication/handover"
+	"weir/internal/replication/partition"
+	"weir/internal/replication/watchdog"
+)
+
+// observeDisks must be called before any file is opened.
+func (b *Broker) observeDisks() *watchdog.FS {
+	fsys := watchdog.Observe(b.o.FS, append([]string{b.o.Node.MetadataDir}, b.o.Node.LogDirs...)...)
+	b.o.FS = fsys
+	return fsys
+}
+
+func (b *Broker) openWatchdog(fsys *watchdog.FS) {
+	o := watchdog.Options{
+		NodeID:            b.o.Node.NodeID,
+		FS:                fsys,
+		Interval:          handover.Interval,
+		DiskTimeout:       diskTimeout(b.o.Static),
+		Image:             b.quorum.Images().Image,
+		Log:               b.metalog,
+		Clock:             b.clock,
+		Logger:            b.log(loggers.Replication),
+		ConnectBroker:     b.watchdogDialer(b.addresses),
+		ConnectController: b.watchdogDialer(b.quorum.ControllerAddresses),
+	}
+	data, meta := b.dirs.Dirs(), b.dirs.MetadataDir()
+	for _, d := range data {
+		o.Dirs = append(o.Dirs, watchdog.Dir{Path: d.Path, ID: d.ID, Data: true, Metadata: d == meta})
+	}
+	if !slices.Contains(data, meta) {
+		o.Dirs = append(o.Dirs, watchdog.Dir{Path: meta.Path, ID: meta.ID, Metadata: true})
+	}
+	if b.o.Node.Broker {
+		o.DetectCuts = b.o.Static.FastDetection("replica.lag.time.max.ms")
+		o.Replicas, o.Epoch = b.replicas, func() int64 { return b.lifecycle.Epoch() }
+		o.OnChange = func() {
+			b.lifecycle.Wake()
+			if b.watchdog.WantFence() && b.watchdog.Health().BadDisk() {
+				b.clients.DisconnectAll() // or clients would wait for their request timeout
+			}
+		}
+	}
+	b.watchdog = watchdog.New(o)
+}
+
+func diskTimeout(s *config.Static) time.Duration {
+	const key = "weir.disk.timeout.ms"
+	if _, set := s.Raw(key); !set && !s.FastDetection(key) {
+		return 0
+	}
+	return ms(s.Long(key))
+}
+
+// watchdogDialer makes connections that call neither the metadata log nor the logger, since both may be blocked.
+func (b *Broker) watchdogDialer(addresses func(int32) []string) func(int32) watchdog.Conn {
+	return func(node int32) watchdog.Conn {
+		return peer.New(peer.Options{
+			Node:      node,
+			ClientID:  fmt.Sprintf("broker-%d-watchdog", b.o.Node.NodeID),
+			Addresses: func() []string { return addresses(node) },
+			Clock:     b.clock,
+			Logger:    slog.New(slog.DiscardHandler),
+		})
+	}
+}
+
+// servedReplicas is the replica manager as request handlers see it. A broker with a bad disk may be unable to apply the
+// metadata that ends its leaderships, so the watchdog's state takes precedence.
+type servedReplicas struct {
+	*replication.Manager
+	watchdog *watchdog.Watchdog
+	self     int32
+}
+
+func (b *Broker) servedReplicas() servedReplicas {
+	return servedReplicas{b.replicas, b.watchdog, b.o.Node.NodeID}
+}
+
+// Replica refuses a replica that is handed over but still acts as the leader.
+func (s servedReplicas) Replica(topic uuid.UUID, p int32) (*partition.Replica, error) {
+	r, err := s.Manager.Replica(topic, p)
+	if state := s.watchdog.State(); err == nil && state.Covers(image.PartitionID{Topic: topic, Partition: p}) && r.Status().Leading {
+		return nil, &replication.OfflineError{Topic: r.Topic(), Partition: p, Err: errors.New(state.Cause)}
+	}
+	return r, err
+}
+
+// Gone keeps a fenced broker from naming itself as a leader.
+func (s servedReplicas) Gone(leader *image.Broker) bool {
+	return leader.ID == s.self && s.watchdog.WantFence() || s.Manager.Gone(leader)
+}
+
+// DescribeDirs shows the watchdog's verdicts to other brokers and to tools.
+func (s servedReplicas) DescribeDirs() []replication.LogDir {
+	list := s.Manager.DescribeDirs()
+	for _, d := range s.watchdog.Health().Dirs {
+		switch i := slices.IndexFunc(list, func(l replication.LogDir) bool { return l.Path == d.Path }); {
+		case i < 0 || list[i].Err != nil:
+		case d.Stalling:
+			list[i].Err = kerr.RequestTimedOut
+		case d.Fault == handover.Full:
+			list[i].Free = 0
+		}
+	}
+	return list
+}
+
+func (b *Broker) handoverMetrics() metrics.Handover {
+	health, state := b.watchdog.Health(), b.watchdog.State()
+	out := metrics.Handover{
+		Disks:         map[string]metrics.DiskFaults{},
+		SilentBrokers: len(health.Silent),
+		Active:        state.HandedOver(),
+		Count:         state.Handovers,
+	}
+	for _, d := range health.Dirs {
+		out.Disks[d.Path] = metrics.DiskFaults{
+			Slow: d.Fault == handover.Slow,
+			Hung: d.Fault == handover.Hung,
+			Full: d.Fault == handover.Full,
+		}
+	}
+	return out
+}

@@ -1,0 +1,35 @@
+package metrics
+
+// Handover is what a node has found wrong with its disks and links, and what it has done about it.
+type Handover struct {
+	Disks         map[string]DiskFaults // by directory
+	SilentBrokers int
+	Active        bool
+	Count         int64
+}
+
+// DiskFaults has at most one field set.
+type DiskFaults struct{ Slow, Hung, Full bool }
+
+var handoverTable = [...]desc{
+	{"weir_disk_fault", "1 while the disk of a directory is slow, hung or full.", []string{"dir", "fault"}},
+	{"weir_silent_followers", "Unfenced brokers whose fetches do not reach this broker.", noLabels},
+	{"weir_handover_active", "1 while this broker has handed over partitions because of a disk or network fault.", noLabels},
+	{"weir_handovers_total", "Times that this broker has handed over partitions.", noLabels},
+}
+
+// RegisterHandover exports what f returns at each scrape; f must not block.
+func (r *Registry) RegisterHandover(f func() Handover) {
+	number := map[bool]int64{true: 1}
+	r.show(handoverTable[:], func(e emitter) {
+		h := f()
+		for dir, d := range h.Disks {
+			e.gauge("weir_disk_fault", number[d.Slow], dir, "slow")
+			e.gauge("weir_disk_fault", number[d.Hung], dir, "hung")
+			e.gauge("weir_disk_fault", number[d.Full], dir, "full")
+		}
+		e.gauge("weir_silent_followers", int64(h.SilentBrokers))
+		e.gauge("weir_handover_active", number[h.Active])
+		e.counter("weir_handovers_total", h.Count)
+	})
+}

@@ -1,0 +1,58 @@
+package handover
+
+import "weir/internal/replication/isr"
+
+const (
+	keepaliveAfter Ticks = 3 // longer than an idle fetch with the default replica.fetch.wait.max.ms
+	overdueAfter   Ticks = 4
+	silentAfter    Ticks = 8
+)
+
+// Link tracks the fetches between this broker and one incarnation of another.
+//
+// A follower that is throttled, busy writing or has nothing to copy sends keepalives: fetches without partitions.
+// Only a broker that has sent one is expected to, so an Apache Kafka broker is never silent.
+type Link struct {
+	sinceReceived Ticks
+	sinceSent     Ticks
+	expected      bool
+	introduced    bool
+}
+
+// Traffic is what happened on a link during one tick.
+type Traffic struct {
+	FetchReceived      bool
+	FetchSent          bool
+	KeepaliveReceived  bool
+	KeepaliveDelivered bool
+}
+
+// Step advances the link by a tick and reports whether to send a keepalive.
+func (l *Link) Step(t Traffic) (keepalive bool) {
+	l.sinceReceived++
+	l.sinceSent++
+	l.expected = l.expected || t.KeepaliveReceived
+	l.introduced = l.introduced || t.KeepaliveDelivered
+	if t.FetchReceived || t.KeepaliveReceived {
+		l.sinceReceived = 0
+	}
+	keepalive = l.sinceSent >= keepaliveAfter
+	if t.FetchSent && l.introduced {
+		keepalive, l.sinceSent = false, 0
+	}
+	if keepalive {
+		l.sinceSent = 0
+	}
+	return keepalive
+}
+
+// Contact returns the verdict on the other broker.
+func (l *Link) Contact() isr.Contact {
+	switch {
+	case !l.expected || l.sinceReceived < overdueAfter:
+		return isr.Heard
+	case l.sinceReceived < silentAfter:
+		return isr.Overdue
+	}
+	return isr.Silent
+}

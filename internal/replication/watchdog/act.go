@@ -1,0 +1,288 @@
+package watchdog
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+
+	"weir/internal/base/clock"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/uuid"
+	"weir/internal/replication/handover"
+)
+
+// State is what a broker has handed over. It is immutable.
+type State struct {
+	Fenced    bool
+	Released  map[image.PartitionID]uuid.UUID // single replicas, with their real directories
+	Cause     string
+	Handovers int64 // since the start
+}
+
+// HandedOver reports whether anything is handed over.
+func (s *State) HandedOver() bool { return s.Fenced || len(s.Released) > 0 }
+
+// Covers reports whether a partition is handed over.
+func (s *State) Covers(id image.PartitionID) bool {
+	_, released := s.Released[id]
+	return s.Fenced || released
+}
+
+const (
+	// A new cause is examined at every tick for urgentFor, and then every relaxedEvery.
+	urgentFor    handover.Ticks = 20
+	relaxedEvery handover.Ticks = 4
+	// lateFor is how long after a return a delayed release is still expected, and undone.
+	lateFor handover.Ticks = 240
+)
+
+var errNoSuccessor = errors.New("too few other replicas are healthy and in sync")
+
+// actor carries out handovers and returns, in one goroutine.
+type actor struct {
+	*Watchdog
+	backoff   handover.Backoff
+	fenceSent bool
+	sent      map[image.PartitionID]bool           // releases that the controller has confirmed
+	returned  map[image.PartitionID]handover.Ticks // replicas taken back, and when they were last listed as lost
+}
+
+func newActor(w *Watchdog) *actor {
+	return &actor{Watchdog: w, sent: map[image.PartitionID]bool{}, returned: map[image.PartitionID]handover.Ticks{}}
+}
+
+func (a *actor) run(ctx context.Context, trouble <-chan struct{}) {
+	for a.await(ctx, trouble) {
+		cause, since, logged := "", a.Health().now, false
+		for ctx.Err() == nil && (a.Health().cause() != "" || a.State().HandedOver() || len(a.returned) > 0) {
+			h, pause := a.Health(), handover.Ticks(1)
+			if h.cause() != cause {
+				cause, since, logged = h.cause(), h.now, false
+			}
+			err := a.step(ctx, h)
+			if h.now-since > urgentFor {
+				pause = relaxedEvery
+				if err != nil && !logged {
+					logged = true
+					a.log(slog.LevelWarn, "cannot move leadership; retrying", slog.String("cause", cause), slog.Any("err", err))
+				}
+			}
+			for range pause {
+				if a.Health().cause() == cause {
+					clock.Sleep(ctx, a.o.Clock, a.o.Interval)
+				}
+			}
+		}
+	}
+}
+
+func (a *actor) step(ctx context.Context, h *Health) error {
+	img := a.o.Image()
+	if a.o.Replicas == nil {
+		if !h.MetadataFault().Stalls() || a.o.Log.Leader().ID != a.o.NodeID {
+			return nil
+		}
+		_, _, err := a.survey(ctx, h, img)
+		return err
+	}
+	s := a.assess(h, img)
+	a.takeBack(h, s)
+	return errors.Join(a.handOver(ctx, h, img, s), a.restore(ctx, h, img))
+}
+
+func (a *actor) assess(h *Health, img *image.Image) *handover.Situation {
+	s := &handover.Situation{
+		Self:     a.o.NodeID,
+		Metadata: h.MetadataFault(),
+		Active:   handover.Brokers{},
+		Silent:   handover.Brokers{},
+	}
+	for b := range img.Brokers() {
+		if b.ID != s.Self && b.Active() {
+			s.Active[b.ID], s.Silent[b.ID] = true, slices.Contains(h.Silent, b.ID)
+		}
+	}
+	data := slices.DeleteFunc(slices.Clone(h.Dirs), func(d DirHealth) bool { return !d.Data })
+	minISR := map[uuid.UUID]int{}
+	for id, p := range img.PartitionsOn(s.Self) {
+		if t, ok := img.TopicByID(id.Topic); ok && minISR[id.Topic] == 0 {
+			minISR[id.Topic] = a.o.Replicas.MinISR(img, t.Name)
+		}
+		r := handover.Replica{Partition: p, ID: id, MinISR: minISR[id.Topic]}
+		dir, released := a.State().Released[id]
+		if !released {
+			dir = p.Directory(s.Self)
+		}
+		for _, d := range data {
+			if d.ID == dir || len(data) == 1 {
+				r.Fault = d.Fault
+			}
+		}
+		s.Replicas = append(s.Replicas, r)
+	}
+	return s
+}
+
+// plan leaves out what is done already or cannot be done.
+func (a *actor) plan(img *image.Image, s *handover.Situation, healthy handover.Brokers) handover.Plan {
+	if a.State().Fenced {
+		return handover.Plan{Fence: !a.fenceSent}
+	}
+	if self, ok := img.Broker(s.Self); !ok || self.Epoch != a.o.Epoch() || !self.Active() {
+		return handover.Plan{}
+	}
+	plan, supported := s.Plan(healthy), img.Features().Directories()
+	plan.Release = slices.DeleteFunc(plan.Release, func(id image.PartitionID) bool { return a.sent[id] || !supported })
+	return plan
+}
+
+func (a *actor) handOver(ctx context.Context, h *Health, img *image.Image, s *handover.Situation) error {
+	stallsQuorum := s.Metadata.Stalls() && a.o.Log.Leader().ID == s.Self && !a.fenceSent
+	if !stallsQuorum && a.plan(img, s, s.Active).Empty() { // even if all others are healthy
+		return nil
+	}
+	controller, healthy, err := a.survey(ctx, h, img)
+	if err != nil {
+		return err
+	}
+	h, img = a.Health(), a.o.Image() // the survey took time
+	s = a.assess(h, img)
+	maps.DeleteFunc(healthy, func(id int32, _ bool) bool { return !s.Active[id] })
+	plan := a.plan(img, s, healthy)
+	if plan.Empty() {
+		return errNoSuccessor
+	}
+	a.record(h, img, plan)
+	if plan.Fence {
+		err = a.requestFence(ctx, controller, img)
+		if a.fenceSent = err == nil; a.fenceSent {
+			a.o.OnChange()
+		}
+		return err
+	}
+	err = a.assign(ctx, controller, uuid.DirLost, plan.Release)
+	for _, id := range plan.Release {
+		a.sent[id] = err == nil
+	}
+	return err
+}
+
+// survey returns the active controller and the other nodes that are healthy. If this node holds up the quorum, it resigns first.
+func (a *actor) survey(ctx context.Context, h *Health, img *image.Image) (int32, handover.Brokers, error) {
+	q, err := a.describeQuorum(ctx)
+	if err != nil {
+		return 0, nil, err
+	}
+	healthy := a.listAlive(q)
+	if !h.BadDisk() && !healthy[a.o.NodeID] {
+		return 0, nil, errors.New("this broker's metadata is out of date")
+	}
+	delete(healthy, a.o.NodeID)
+	if h.BadDisk() && a.o.Replicas != nil {
+		a.dropBadDisks(ctx, img, healthy)
+	}
+	if q.LeaderID == a.o.NodeID && h.MetadataFault().Stalls() && a.resign(h, q, healthy) {
+		return 0, nil, errors.New("waiting for another controller")
+	}
+	return q.LeaderID, healthy, nil
+}
+
+// resign gives up the leadership of the quorum if the healthy voters are a majority, and reports whether they are.
+func (a *actor) resign(h *Health, q *quorumState, healthy handover.Brokers) bool {
+	voters := 0
+	for _, v := range q.CurrentVoters {
+		if healthy[v.ReplicaID] {
+			voters++
+		}
+	}
+	majority := voters > len(q.CurrentVoters)/2
+	if majority && !a.resigning.Swap(true) {
+		a.log(slog.LevelWarn, "resigning as leader of the metadata quorum", slog.String("cause", h.cause()))
+		a.spawn(func() { // if this blocks, so do the voters' fetches, and they elect another leader
+			a.o.Log.Resign(q.LeaderEpoch)
+			a.resigning.Store(false)
+		})
+	}
+	return majority
+}
+
+// record publishes a plan before it is sent, since a request without a response may still take effect.
+func (a *actor) record(h *Health, img *image.Image, plan handover.Plan) {
+	old := a.State()
+	next := &State{Fenced: plan.Fence, Released: map[image.PartitionID]uuid.UUID{}, Cause: h.cause(), Handovers: old.Handovers}
+	maps.Copy(next.Released, old.Released)
+	for _, id := range plan.Release {
+		next.Released[id] = img.Partition(id).Directory(a.o.NodeID)
+		delete(a.returned, id)
+	}
+	if next.Fenced == old.Fenced && len(next.Released) == len(old.Released) {
+		return
+	}
+	if !old.HandedOver() {
+		next.Handovers++
+		a.backoff.Begin(h.now)
+	}
+	a.state.Store(next)
+	scope := slog.Int("replicas", len(next.Released))
+	if next.Fenced {
+		scope = slog.String("replicas", "all")
+	}
+	a.log(slog.LevelWarn, "handing over leadership", slog.String("cause", next.Cause), scope)
+}
+
+// takeBack ends the handover once the trouble is over, and earlier where this broker is needed.
+func (a *actor) takeBack(h *Health, s *handover.Situation) {
+	next := *a.State()
+	if !next.HandedOver() {
+		return
+	}
+	if s.Troubled() {
+		a.backoff.Extend(h.now)
+	}
+	ids, cause := s.Needed(), "other replicas have failed"
+	if a.backoff.Over(h.now) {
+		ids, cause = slices.Collect(maps.Keys(next.Released)), "the fault has ended"
+	} else if !slices.ContainsFunc(ids, next.Covers) {
+		return
+	}
+	next.Fenced, a.fenceSent, next.Released = false, false, maps.Clone(next.Released)
+	for _, id := range ids {
+		if next.Covers(id) {
+			a.returned[id] = h.now
+			delete(next.Released, id)
+			delete(a.sent, id)
+		}
+	}
+	a.state.Store(&next)
+	a.o.OnChange()
+	a.log(slog.LevelInfo, "returning to service", slog.String("cause", cause))
+}
+
+// restore reports the real directories of the replicas that were taken back, for as long as the image lists them as lost.
+func (a *actor) restore(ctx context.Context, h *Health, img *image.Image) (err error) {
+	if len(a.returned) == 0 || slices.ContainsFunc(h.Dirs, func(d DirHealth) bool { return d.Fault == handover.Hung }) {
+		return nil
+	}
+	byDir := map[uuid.UUID][]image.PartitionID{}
+	for id, p := range img.PartitionsOn(a.o.NodeID) {
+		if _, ok := a.returned[id]; !ok || p.Directory(a.o.NodeID) != uuid.DirLost {
+			continue
+		}
+		if dir, ok := a.o.Replicas.DirectoryOf(id); ok {
+			a.returned[id], byDir[dir] = h.now, append(byDir[dir], id)
+		}
+	}
+	q, err := a.describeQuorum(ctx)
+	if err != nil {
+		return err
+	}
+	if img.Provenance.Offset+1 >= q.HighWatermark { // an older image may not show the release yet
+		maps.DeleteFunc(a.returned, func(_ image.PartitionID, at handover.Ticks) bool { return h.now-at > lateFor })
+	}
+	for _, d := range h.Dirs {
+		err = errors.Join(err, a.assign(ctx, q.LeaderID, d.ID, byDir[d.ID]))
+	}
+	return err
+}

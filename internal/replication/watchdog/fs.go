@@ -1,0 +1,139 @@
+package watchdog
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"syscall"
+
+	"weir/internal/base/vfs"
+)
+
+// FS is a file system that counts the modifying operations below some directories. It takes no lock and reads no clock.
+type FS struct {
+	vfs.FS
+	dirs      []*activity // longest path first, since directories may be nested
+	elsewhere activity
+}
+
+// Observe returns fsys with the given directories observed.
+func Observe(fsys vfs.FS, dirs ...string) *FS {
+	f := &FS{FS: fsys}
+	for _, dir := range dirs {
+		f.dirs = append(f.dirs, &activity{path: filepath.Clean(dir)})
+	}
+	slices.SortStableFunc(f.dirs, func(a, b *activity) int { return len(b.path) - len(a.path) })
+	return f
+}
+
+func (f *FS) activityOf(name string) *activity {
+	for _, a := range f.dirs {
+		if rest, ok := strings.CutPrefix(name, a.path); ok && (rest == "" || rest[0] == '/') {
+			return a
+		}
+	}
+	return &f.elsewhere
+}
+
+// activity counts running operations in two generations, which tells one long operation from many short ones.
+type activity struct {
+	path       string
+	generation atomic.Uint32
+	running    [2]atomic.Int32
+	written    atomic.Int64
+	noSpace    atomic.Bool
+}
+
+func (a *activity) track(op func() error) error {
+	running := &a.running[a.generation.Load()%2]
+	running.Add(1)
+	err := op()
+	running.Add(-1)
+	if err != nil && isNoSpace(err) {
+		a.noSpace.Store(true)
+	}
+	return err
+}
+
+// pollLingering reports whether the previous generation still has an operation running, and otherwise starts a new one.
+func (a *activity) pollLingering() bool {
+	if a.running[(a.generation.Load()+1)%2].Load() > 0 {
+		return true
+	}
+	a.generation.Add(1)
+	return false
+}
+
+func isNoSpace(err error) bool {
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
+}
+
+// Open implements vfs.FS.
+func (f *FS) Open(name string, flag int, perm os.FileMode) (vfs.File, error) {
+	out := &file{activity: f.activityOf(name)}
+	err := out.activity.track(func() (err error) {
+		out.File, err = f.FS.Open(name, flag, perm)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	if d, ok := out.File.(descriptor); ok {
+		return &osFile{out, d}, nil
+	}
+	return out, nil
+}
+
+// Remove implements vfs.FS.
+func (f *FS) Remove(name string) error {
+	return f.activityOf(name).track(func() error { return f.FS.Remove(name) })
+}
+
+// Rename implements vfs.FS.
+func (f *FS) Rename(from, to string) error {
+	return f.activityOf(to).track(func() error { return f.FS.Rename(from, to) })
+}
+
+// MkdirAll implements vfs.FS.
+func (f *FS) MkdirAll(name string, perm os.FileMode) error {
+	return f.activityOf(name).track(func() error { return f.FS.MkdirAll(name, perm) })
+}
+
+// SyncDir implements vfs.FS.
+func (f *FS) SyncDir(name string) error {
+	return f.activityOf(name).track(func() error { return f.FS.SyncDir(name) })
+}
+
+type file struct {
+	vfs.File
+	activity *activity
+}
+
+type descriptor interface{ Fd() uintptr }
+
+// osFile keeps the descriptor available for sendfile.
+type osFile struct {
+	*file
+	descriptor
+}
+
+// WriteAt implements vfs.File.
+func (f *file) WriteAt(p []byte, off int64) (n int, err error) {
+	err = f.activity.track(func() error {
+		n, err = f.File.WriteAt(p, off)
+		return err
+	})
+	f.activity.written.Add(int64(n))
+	return n, err
+}
+
+// Truncate implements vfs.File.
+func (f *file) Truncate(size int64) error {
+	return f.activity.track(func() error { return f.File.Truncate(size) })
+}
+
+// Sync implements vfs.File.
+func (f *file) Sync() error { return f.activity.track(f.File.Sync) }

@@ -1,0 +1,140 @@
+package watchdog
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/metadata/image"
+	"weir/internal/replication/handover"
+	"weir/internal/replication/isr"
+)
+
+const keepaliveTimeout handover.Ticks = 8
+
+// link belongs to one incarnation of another broker.
+type link struct {
+	id    int32
+	epoch int64
+
+	// Set by requests, cleared by the next tick.
+	fetchReceived      atomic.Bool
+	keepaliveReceived  atomic.Bool
+	keepaliveDelivered atomic.Bool
+
+	contact atomic.Uint32 // an isr.Contact
+	due     chan struct{} // a keepalive
+	stop    context.CancelFunc
+
+	// Used by ticks alone.
+	core     handover.Link
+	reported bool
+}
+
+type links map[int32]*link
+
+// Fetched records the arrival of a follower's fetch. It reports false for a keepalive from a broker incarnation that
+// is not known here yet, which the sender has to repeat.
+func (w *Watchdog) Fetched(follower int32, epoch int64, req *kmsg.FetchRequest) bool {
+	l := (*w.links.Load())[follower]
+	if len(req.Topics) > 0 || req.SessionID != 0 || req.SessionEpoch != -1 || epoch < 0 {
+		if l != nil {
+			l.fetchReceived.Store(true)
+		}
+		return true
+	}
+	if l == nil || l.epoch != epoch {
+		return !w.o.DetectCuts
+	}
+	l.keepaliveReceived.Store(true)
+	return true
+}
+
+// Contact reports how recently a broker has reached this one.
+func (w *Watchdog) Contact(broker int32) isr.Contact {
+	l := (*w.links.Load())[broker]
+	if l == nil || l.fetchReceived.Load() {
+		return isr.Heard
+	}
+	return isr.Contact(l.contact.Load())
+}
+
+// checkLinks steps the link to every other broker and returns the active ones that are silent.
+func (w *Watchdog) checkLinks(ctx context.Context, img *image.Image) (silent []int32) {
+	old, next := *w.links.Load(), links{}
+	epoch, fetched := w.o.Epoch(), w.o.Replicas.TakeFetched()
+	for b := range img.Brokers() {
+		if b.ID == w.o.NodeID || epoch < 0 {
+			continue
+		}
+		l := old[b.ID]
+		if l == nil || l.epoch != b.Epoch {
+			l = w.openLink(ctx, b)
+		}
+		next[b.ID] = l
+		l.step(fetched[b.ID])
+		cut := l.core.Contact() == isr.Silent && b.Active()
+		if cut {
+			silent = append(silent, b.ID)
+		}
+		if cut && !l.reported {
+			w.log(slog.LevelWarn, "unfenced broker has stopped fetching; check its network path to this broker",
+				slog.Int("broker", int(b.ID)))
+		}
+		l.reported = cut
+	}
+	for id, l := range old {
+		if next[id] != l {
+			l.stop()
+		}
+	}
+	w.links.Store(&next)
+	return silent
+}
+
+func (l *link) step(fetchSent bool) {
+	received := l.fetchReceived.Load()
+	keepalive := l.core.Step(handover.Traffic{
+		FetchReceived:      received,
+		FetchSent:          fetchSent,
+		KeepaliveReceived:  l.keepaliveReceived.Swap(false),
+		KeepaliveDelivered: l.keepaliveDelivered.Swap(false),
+	})
+	l.contact.Store(uint32(l.core.Contact()))
+	if received { // cleared last, so that Contact never falls back to the old verdict
+		l.fetchReceived.Store(false)
+	}
+	if keepalive {
+		signal(l.due)
+	}
+}
+
+func (w *Watchdog) openLink(ctx context.Context, b *image.Broker) *link {
+	l := &link{id: b.ID, epoch: b.Epoch, due: make(chan struct{}, 1)}
+	ctx, l.stop = context.WithCancel(ctx)
+	w.spawn(func() { w.sendKeepalives(ctx, l) })
+	return l
+}
+
+func (w *Watchdog) sendKeepalives(ctx context.Context, l *link) {
+	conn, failed := w.o.ConnectBroker(l.id), false
+	defer func() { conn.Close() }()
+	for w.await(ctx, l.due) {
+		req := kmsg.NewPtrFetchRequest()
+		req.Version, req.SessionEpoch = req.MaxVersion(), -1
+		req.ReplicaID, req.ReplicaState.ID, req.ReplicaState.Epoch = w.o.NodeID, w.o.NodeID, w.o.Epoch()
+		res, err := w.send(ctx, conn, req, keepaliveTimeout)
+		if err != nil { // the other side reports the silence
+			conn.Close()
+			conn, failed = w.o.ConnectBroker(l.id), true
+			continue
+		}
+		if failed {
+			failed = false
+			w.o.Replicas.Reconnect(l.id)
+		}
+		l.keepaliveDelivered.Store(res.(*kmsg.FetchResponse).ErrorCode == 0)
+	}
+}
