@@ -32,6 +32,9 @@ type Broker struct {
 	Seen  time.Time // when it last fetched the metadata; zero when that is not known
 
 	Truncated salvage.Report
+
+	FencedAddress string // host:port; empty unless it is fenced
+	Silent        bool   // that address neither responds nor refuses connections
 }
 
 // Dir is a log directory.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -58,6 +59,7 @@ func collect(ctx context.Context, e *cli.Env, c *client.Client, o Options) (*Clu
 	if len(r.Disputes) > 0 {
 		return r.Cluster, ctx.Err()
 	}
+	read("fenced brokers", r.probeFenced)
 	read("offline replicas", r.damage)
 	read("log ends", r.logEnds)
 	read("truncated records", r.truncations)
@@ -110,6 +112,9 @@ func (r *reader) brokers(ctx context.Context) error {
 	r.ID = resp.ClusterID
 	for _, b := range resp.Brokers {
 		r.broker(b.NodeID).Alive = !b.IsFenced
+		if b.IsFenced {
+			r.broker(b.NodeID).FencedAddress = net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
+		}
 	}
 	return nil
 }

@@ -1,0 +1,62 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/base/clock"
+	"weir/internal/network/peer"
+)
+
+// probeFenced tells a silent broker from one whose process has exited, which refuses connections.
+// It dials by itself, because a client knows only unfenced brokers.
+func (r *reader) probeFenced(ctx context.Context) error {
+	var wg sync.WaitGroup
+	for i := range r.Brokers {
+		b := &r.Brokers[i]
+		if b.FencedAddress == "" || !r.hasReplicas(b.ID) {
+			continue
+		}
+		wg.Go(func() {
+			c := peer.New(peer.Options{
+				Node:        b.ID,
+				ClientID:    "weir-doctor",
+				Addresses:   func() []string { return []string{b.FencedAddress} },
+				DialTimeout: probeTimeout,
+				Clock:       clock.System{},
+				Logger:      slog.New(slog.DiscardHandler),
+			})
+			defer c.Close()
+			_, err := c.Version(ctx, int16(kmsg.ApiVersions), 0)
+			b.Silent = peer.KindOf(err) == peer.Timeout || peer.KindOf(err) == peer.Unreachable
+		})
+	}
+	wg.Wait()
+	return ctx.Err()
+}
+
+func (c *Cluster) hasReplicas(broker int32) (found bool) {
+	c.partitions(func(_ Topic, p Partition) { found = found || slices.Contains(p.Replicas, broker) })
+	return found
+}
+
+func silentBrokers(c *Cluster) []Finding {
+	var out []Finding
+	for _, b := range c.Brokers {
+		if b.Silent {
+			out = append(out, Finding{
+				Severity: Risk,
+				Title:    fmt.Sprintf("broker %d is fenced and silent", b.ID),
+				Why: fmt.Sprintf("%q neither responds nor refuses connections: "+
+					"the process is frozen or still starting, or its host is off or cut from the network", b.FencedAddress),
+				Cures: []Cure{{What: "check the host and its network; the broker rejoins by itself once it responds"}},
+			})
+		}
+	}
+	return out
+}
