@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/loggers"
-	"weir/internal/config"
 	"weir/internal/metadata/detector"
 	"weir/internal/metadata/lifecycle"
 	"weir/internal/metadata/liveness"
@@ -52,9 +51,7 @@ func (b *Broker) newSilenceMonitor(book *quorum.Book) *silenceMonitor {
 }
 
 func (m *silenceMonitor) run(ctx context.Context) error {
-	if m.b.o.Static.Bool(config.KeyFastDetection) {
-		m.Run(ctx, m.b.quorum)
-	}
+	m.Run(ctx, m.b.quorum) // until ctx ends, unless detection is off
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, c := range m.clients {

@@ -23,6 +23,7 @@
 //	              outcomes.go: of transactions and committed offsets
 //	  elections.go  no election destroys committed records that a live replica holds
 //	  history.go  a node that meets another metadata history stops
+//	  silence.go  silent nodes are replaced in time; pauses and slow links cause no verdict
 //	  progress.go every ISR becomes full under load; a standing fault changes it only a few times
 //
 // # What stands in for the product

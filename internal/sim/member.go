@@ -29,7 +29,7 @@ func (n *node) join(previousEpoch int64) {
 		PreviousEpoch: previousEpoch,
 		Controller:    controllerLink{n},
 		Images:        steppedImages{n},
-		Interval:      heartbeatMs * time.Millisecond,
+		Interval:      n.w.timeout(heartbeatMs, 2000),
 		Clock:         n.clock,
 		Logger:        n.logger,
 		Ready:         n.replicas.Ready,

@@ -81,6 +81,9 @@ func (w *World) ask(key laneKey, deliver func(dst *node, reply func(any)), then 
 	if key.kind == copyKind && (w.set.Late || w.set.Distant > 0) {
 		patience = patientMs * time.Millisecond
 	}
+	if key.from > 0 {
+		patience = w.timeout(patience.Milliseconds(), 2000)
+	}
 	if key.kind == joinKind || key.kind == deleteKind {
 		patience = 3 * memberMs * time.Millisecond
 	}

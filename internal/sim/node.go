@@ -20,6 +20,7 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/kraft"
 	"weir/internal/metadata/lifecycle"
+	"weir/internal/metadata/liveness"
 	"weir/internal/metadata/metalog"
 	"weir/internal/metadata/quorum"
 	"weir/internal/protocol/records"
@@ -72,6 +73,7 @@ type node struct {
 	tasks        tasks
 	coordinators *coordinators // nil without workers
 	member       *lifecycle.Lifecycle
+	monitor      *liveness.Monitor
 	writer       *task // has just begun a request that a coordinator writes for
 	stopping     bool
 	unprobed     bool // the last request for its log ends has had no response, or it could not follow the metadata
@@ -160,7 +162,7 @@ func (n *node) open() (err error) {
 	}
 	o := replication.Options{
 		NodeID: n.id, FS: n.fs(), Dirs: n.dirs, Clock: n.wall, Logger: n.logger, Buffers: w.batches, Static: w.static,
-		MaxLag: lagMs * time.Millisecond, Epoch: func() int64 { return n.member.Epoch() }, Stepped: true,
+		MaxLag: w.timeout(lagMs, 30_000), Epoch: func() int64 { return n.member.Epoch() }, Stepped: true,
 		Fetch: replication.FetchSettings{Fetchers: 1, MaxWait: fetchWaitMs * time.Millisecond, MinBytes: 1, MaxBytes: 1 << 20, PartitionMax: 1 << 20, Backoff: 40 * time.Millisecond},
 	}
 	if w.set.Workers {
@@ -175,6 +177,7 @@ func (n *node) open() (err error) {
 	}
 	n.openHandlers()
 	n.join(previous)
+	n.startMonitor()
 	return nil
 }
 
@@ -186,9 +189,16 @@ func (n *node) openQuorum() (err error) {
 	}
 	n.log, err = metalog.Open(metalog.Options{
 		FS: n.fs(), Dir: logDir, Self: kraft.Replica{ID: n.id, Dir: dirOf(n.id)}, Voters: members,
-		Timeouts: kraft.Timeouts{ElectionMs: electionMs, FetchMs: fetchMs, RetryMs: 15, MaxWaitMs: fetchWaitMs, MaxFetch: set.FetchBytes, BackoffMaxMs: 100},
-		Limits:   metalog.Limits{SegmentBytes: 1 << 12, SegmentMs: 1 << 40, RetentionBytes: 1, RetentionMs: -1, MaxBatchBytes: set.BatchBytes, DeleteDelayMs: 50, CleanIntervalMs: 200},
-		Clock:    n.wall, Rand: w.dice.Split(), Logger: n.logger, Transport: transport{n},
+		Timeouts: kraft.Timeouts{
+			ElectionMs:   w.timeoutMs(electionMs, 1000),
+			FetchMs:      w.timeoutMs(fetchMs, 2000),
+			RetryMs:      15,
+			MaxWaitMs:    w.timeoutMs(fetchWaitMs, 500),
+			MaxFetch:     set.FetchBytes,
+			BackoffMaxMs: 100,
+		},
+		Limits: metalog.Limits{SegmentBytes: 1 << 12, SegmentMs: 1 << 40, RetentionBytes: 1, RetentionMs: -1, MaxBatchBytes: set.BatchBytes, DeleteDelayMs: 50, CleanIntervalMs: 200},
+		Clock:  n.wall, Rand: w.dice.Split(), Logger: n.logger, Transport: transport{n},
 	})
 	if err != nil {
 		return err
@@ -199,13 +209,16 @@ func (n *node) openQuorum() (err error) {
 	}
 	if n.id <= voters {
 		o.Core = controller.New(controller.Options{
-			NodeID: n.id, ClusterID: clusterID, BrokerHere: true, SessionTimeoutMs: sessionMs, NoOpIntervalMs: noOpMs, UncleanIntervalMs: uncleanMs,
+			NodeID: n.id, ClusterID: clusterID, BrokerHere: true, FastDetection: set.Detection != "",
+			SessionTimeoutMs: w.timeoutMs(sessionMs, 9000), NoOpIntervalMs: w.timeoutMs(noOpMs, 500), UncleanIntervalMs: uncleanMs,
 			RebalanceIntervalMs: 400, RebalanceAfterReturnMs: 200,
 			DefaultPartitions: 1, DefaultReplicationFactor: 3, Supported: format.Served(false),
 			Bootstrap: bootstrap(w.set.TxnVersion), BootstrapSource: "sim", Config: w.rules,
 		})
 	}
 	n.meta = &metaCheck{n: n}
+	n.monitor = n.newMonitor()
+	o.Contacts = n.monitor
 	n.q = quorum.New(o)
 	n.log.Register(n.meta)
 	return nil
@@ -348,6 +361,9 @@ func (n *node) control(kind string, req kmsg.Request, then func(kmsg.Response)) 
 	}
 	return n.w.ask(laneKey{n.id, leader, kind}, func(dst *node, reply func(any)) { dst.serveController(req, reply) }, func(res any, err error) {
 		r, _ := res.(kmsg.Response)
+		if r != nil {
+			n.monitor.ControllerResponded(leader)
+		}
 		then(r)
 	})
 }
@@ -452,6 +468,9 @@ func (t transport) Send(s kraft.Send) {
 	log := n.log
 	answer := func(res any, err error) {
 		body, _ := res.(kraft.ResponseBody)
+		if body != nil {
+			n.monitor.ControllerResponded(to)
+		}
 		log.Response(kraft.Response{From: to, ID: s.ID, Body: body})
 		if err == errRefused {
 			log.Refused(to)

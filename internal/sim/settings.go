@@ -39,6 +39,7 @@ type Settings struct {
 	Damage       bool  // disks are wiped and rolled back
 	Blackouts    int   // power cuts of the whole cluster
 	Ending       ending
+	Detection    detection
 }
 
 // ending is what happens to the cluster once it has recovered.
@@ -72,6 +73,7 @@ func draw(d *rng.Source) Settings {
 		s.drawHazards(d)
 	}
 	s.AtomicBytes = min(s.AtomicBytes, int(s.BatchBytes)-250) // what is atomic must fit into a batch
+	s.drawDetection(d)
 	return s
 }
 
@@ -156,6 +158,8 @@ type Counters struct {
 	Lossless       int
 	Forks          int
 	Incremental    int
+	Silences       int
+	Hiccups        int
 }
 
 // counts are the counters with their names, in the order in which they are told.
@@ -180,6 +184,8 @@ func (c *Counters) counts() []named {
 		{"unclean recoveries that lost nothing", &c.Lossless},
 		{"second metadata histories", &c.Forks},
 		{"incremental fetches", &c.Incremental},
+		{"silent nodes replaced in time", &c.Silences},
+		{"runs of hiccups without a verdict", &c.Hiccups},
 	}
 }
 

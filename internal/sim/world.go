@@ -213,7 +213,7 @@ func newWorld(seed uint64, logger *slog.Logger) (*World, error) {
 // live is the story: nodes start, topics are made, clients and faults come, faults end,
 // and all must be well.
 func (w *World) live() {
-	w.healed = w.set.Standing
+	w.healed = w.set.Detection.scripted() || w.set.Standing
 	for _, n := range w.nodes {
 		w.after(w.between(0, 30), n.start)
 	}
@@ -223,6 +223,10 @@ func (w *World) live() {
 	w.run(begin.Add(5*time.Second), func() bool { return w.admin.ready })
 	if w.err != nil || !w.admin.ready {
 		w.fail("no topics after 5 s")
+		return
+	}
+	if w.set.Detection.scripted() {
+		w.runDetectionScript()
 		return
 	}
 	if w.set.Standing {

@@ -100,7 +100,6 @@ type Core struct {
 	ownDelay peakDelay
 	peers    map[Peer]*peer
 	watched  []*peer // in the last Step
-	fencedMs []int64 // the time of each recent verdict in Output.Fence
 	wrong    []Verdict
 }
 
@@ -251,16 +250,21 @@ func (c *Core) suspect(p *peer, out *Output) {
 
 // report lists the silent brokers, unless more than a third of all are failing: one rack of three may fail as a whole.
 func (c *Core) report(unfenced int, out *Output) {
-	for len(c.fencedMs) > 0 && c.now-c.fencedMs[0] >= 2*c.outageMs() {
-		c.fencedMs = c.fencedMs[1:]
-	}
-	failing := len(c.fencedMs)
-	for _, p := range c.watched {
-		if p.state != responsive && p.state != reported && c.now-p.suspectMs >= c.timeout(p)/2 {
+	failing, total := 0, unfenced
+	for _, p := range c.peers {
+		switch waited, judged := c.now-p.suspectMs, p.step == c.step; {
+		case p.state == reported:
+			if waited < c.timeout(p)+2*c.outageMs() { // so recently that it is the same incident
+				failing++
+			}
+			if !judged {
+				total++
+			}
+		case judged && p.state != responsive && waited >= c.timeout(p)/2:
 			failing++
 		}
 	}
-	tooMany := failing > max(1, (unfenced+len(c.fencedMs))/3)
+	tooMany := failing > max(1, total/3)
 	for _, p := range c.watched {
 		switch {
 		case tooMany && p.state == silent:
@@ -271,7 +275,6 @@ func (c *Core) report(unfenced int, out *Output) {
 			p.state, p.heardMs = responsive, c.now
 		case p.state == silent:
 			p.state = reported
-			c.fencedMs = append(c.fencedMs, c.now)
 			out.Fence = append(out.Fence, c.verdict(p))
 		}
 	}

@@ -25,7 +25,11 @@ func (m *Monitor) probe(ctx context.Context, p detector.Probe) {
 		m.o.Logger.Debug("probe failed", "node", p.ID, "role", p.Role, "err", err)
 		outcome = detector.NoResponse
 	case p.Identify:
-		outcome = consentIn(res.(*kmsg.DescribeConfigsResponse))
+		if outcome = consentIn(res.(*kmsg.DescribeConfigsResponse)); outcome == detector.OptedIn {
+			m.o.Logger.Info("watching node for silence", "node", p.ID, "role", p.Role)
+		} else {
+			m.o.Logger.Info("node keeps Kafka's timeouts", "node", p.ID, "role", p.Role)
+		}
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -114,6 +114,9 @@ func (m *Monitor) HeartbeatArrived(broker int32) (completed func()) {
 
 // Run steps the detector until ctx ends.
 func (m *Monitor) Run(ctx context.Context, q Quorum) {
+	if !m.o.FenceBrokers && !m.o.DeposeLeader && m.o.Heartbeat == nil {
+		return
+	}
 	alarm := clock.NewAlarm(m.o.Clock, 0)
 	defer alarm.Stop()
 	for changed := q.LeaderChanged(); clock.Select(ctx, m.o.Clock, alarm.C, m.wake, changed) != nil; {
@@ -198,6 +201,9 @@ func (m *Monitor) logExceptions(out detector.Output) {
 		m.o.Logger.Warn("too many brokers are silent at once; not fencing early", "broker", v.ID, "silence", millis(v.SilenceMs))
 	}
 	for _, v := range out.Wrong {
+		if v.Role == detector.Leader && !m.o.DeposeLeader {
+			continue
+		}
 		m.Verdicts.Wrong.Add(1)
 		m.o.Logger.Warn("node responded right after it was declared silent; raising its timeout",
 			"node", v.ID, "role", v.Role, "silence", millis(v.SilenceMs), "timeout", millis(v.TimeoutMs))

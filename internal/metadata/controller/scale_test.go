@@ -1,0 +1,84 @@
+package controller
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/records"
+	"weir/internal/protocol/uuid"
+)
+
+// commit applies a result without printing it.
+func (e *env) commit(r Result) {
+	d := image.NewDelta(e.img)
+	e.offset += int64(len(replay(d, nil, r.Records)))
+	e.img = d.Apply(image.Provenance{Offset: e.offset - 1})
+}
+
+// newLargeCluster returns 100 brokers with 200,000 partitions of three replicas, and each broker's heartbeat.
+func newLargeCluster(b *testing.B) (e *env, heartbeats []*kmsg.BrokerHeartbeatRequest) {
+	e = newEnv(30, true)
+	e.commit(e.core.Activate(e.step()))
+	for id := int32(1); id <= 100; id++ {
+		req := &kmsg.BrokerRegistrationRequest{
+			BrokerID:      id,
+			ClusterID:     e.o.ClusterID,
+			IncarnationID: uuid.Random(e.dice),
+			LogDirs:       [][16]byte{uuid.Random(e.dice)},
+		}
+		for _, f := range supported() {
+			req.Features = append(req.Features,
+				kmsg.BrokerRegistrationRequestFeature{Name: f.Name, MinSupportedVersion: f.Min, MaxSupportedVersion: f.Max})
+		}
+		heartbeat := &kmsg.BrokerHeartbeatRequest{Version: 2, BrokerID: id, BrokerEpoch: e.offset, CurrentMetadataOffset: e.offset}
+		e.commit(e.core.RegisterBroker(e.step(), req))
+		e.commit(e.core.Heartbeat(e.step(), heartbeat))
+		heartbeats = append(heartbeats, heartbeat)
+	}
+	for i := range 200 {
+		topic := kmsg.CreateTopicsRequestTopic{Topic: fmt.Sprint("t", i), NumPartitions: 1000, ReplicationFactor: 3}
+		e.commit(e.core.CreateTopics(e.step(), &kmsg.CreateTopicsRequest{Version: 7, Topics: []kmsg.CreateTopicsRequestTopic{topic}}))
+	}
+	if n := e.img.NumPartitions(); n != 200_000 {
+		b.Fatalf("%d partitions", n)
+	}
+	return e, heartbeats
+}
+
+// BenchmarkLargeCluster measures the controller's loop, without network and disk.
+func BenchmarkLargeCluster(b *testing.B) {
+	e, heartbeats := newLargeCluster(b)
+	b.Run("one second of heartbeats", func(b *testing.B) {
+		for b.Loop() {
+			for i := range 10 * len(heartbeats) {
+				if res := e.core.Heartbeat(e.step(), heartbeats[i%len(heartbeats)]); res.Err != nil {
+					b.Fatal(res.Err)
+				}
+				e.core.NextTick()
+			}
+		}
+	})
+	// The records are decided, encoded and applied to the image.
+	b.Run("failover", func(b *testing.B) {
+		healthy := e.img
+		silent := []SilentBroker{{BrokerRef: BrokerRef{1, heartbeats[0].BrokerEpoch}, AtMs: e.nowMs}}
+		var res Result
+		var encoded []byte
+		for b.Loop() {
+			e.img, encoded = healthy, nil
+			res = e.core.FenceSilent(e.step(), silent)
+			for _, r := range res.Records {
+				encoded = records.AppendMetadata(encoded, r)
+			}
+			e.commit(res)
+		}
+		if active(e.img, 1) || len(inISR(e.img, 1)) > 0 {
+			b.Fatal("the broker is not fenced")
+		}
+		b.ReportMetric(float64(len(res.Records)), "records")
+		b.ReportMetric(float64(len(encoded)), "log-bytes")
+	})
+}

@@ -1,0 +1,211 @@
+package detector
+
+import (
+	"slices"
+	"testing"
+)
+
+// cluster steps the Core of node 1 among peers that behave as the test says.
+type cluster struct {
+	*Core
+	t       *testing.T
+	nowMs   int64
+	view    View
+	frozen  map[int32]bool
+	stalled map[int32]bool // responds to probes, but sends nothing else
+	apache  int32
+	pending []Probe
+	seen    Output // since the start of the last run
+}
+
+func newCluster(t *testing.T, brokers int32) *cluster {
+	c := &cluster{Core: New(1, DefaultTiming()), t: t, view: View{Active: true}, frozen: map[int32]bool{}, stalled: map[int32]bool{}}
+	for id := range brokers {
+		c.view.Brokers = append(c.view.Brokers, Target{Peer{Broker, id + 1}, 1})
+	}
+	c.run(1000)
+	return c
+}
+
+func (c *cluster) deliver() {
+	c.pending = slices.DeleteFunc(c.pending, func(p Probe) bool {
+		switch {
+		case c.frozen[p.ID]:
+			return false
+		case !p.Identify:
+			c.Probed(c.nowMs, p.Target, Responded)
+		case p.ID == c.apache:
+			c.Probed(c.nowMs, p.Target, OptedOut)
+		default:
+			c.Probed(c.nowMs, p.Target, OptedIn)
+		}
+		return true
+	})
+	for _, b := range c.view.Brokers {
+		if !c.frozen[b.ID] && !c.stalled[b.ID] {
+			c.Heard(c.nowMs, b.Peer)
+			c.Heard(c.nowMs, Peer{Leader, b.ID})
+		}
+	}
+}
+
+// run lets time pass and requires exactly the given brokers to be reported meanwhile.
+func (c *cluster) run(ms int64, fenced ...int32) {
+	c.t.Helper()
+	c.seen = Output{}
+	var got []int32
+	for end := c.nowMs + ms; c.nowMs < end; {
+		c.nowMs += 100
+		out := c.Step(c.nowMs, c.view)
+		for _, v := range out.Fence {
+			got = append(got, v.ID)
+		}
+		c.pending = append(c.pending, out.Probes...)
+		out.Probes = append(c.seen.Probes, out.Probes...)
+		out.Wrong = append(c.seen.Wrong, out.Wrong...)
+		out.Withheld = append(c.seen.Withheld, out.Withheld...)
+		c.seen = out
+		c.deliver()
+	}
+	if !slices.Equal(got, fenced) {
+		c.t.Fatalf("reported %v by %d ms, want %v", got, c.nowMs, fenced)
+	}
+}
+
+// pause freezes broker 2 for a while.
+func (c *cluster) pause(ms int64, fenced ...int32) {
+	c.t.Helper()
+	c.frozen[2] = true
+	c.run(ms, fenced...)
+	c.frozen[2] = false
+	c.deliver()
+	c.run(4000)
+}
+
+func TestRepeatedOutagesAreDetectedEquallyFast(t *testing.T) {
+	c := newCluster(t, 3)
+	for range 5 {
+		c.frozen[2] = true
+		c.run(700)
+		c.run(100, 2)
+		c.pause(3000)
+		if len(c.seen.Wrong)+len(c.seen.Probes) > 0 {
+			t.Fatalf("a healthy cluster after an outage: %+v", c.seen)
+		}
+	}
+}
+
+func TestOneWitnessIsNotEnough(t *testing.T) {
+	c := newCluster(t, 3)
+	c.stalled[2] = true
+	c.run(20_000)
+}
+
+func TestHeldHeartbeatIsNotSilence(t *testing.T) {
+	c := newCluster(t, 3)
+	c.HeartbeatArrived(c.nowMs, 2)
+	c.frozen[2] = true
+	c.run(5000)
+	c.HeartbeatCompleted(c.nowMs, 2)
+	c.run(700)
+	c.run(100, 2)
+}
+
+func TestConsentLastsOneEpoch(t *testing.T) {
+	c := newCluster(t, 3)
+	c.apache, c.view.Brokers[1].Epoch = 2, 2
+	c.pause(20_000) // not identified yet
+	c.pause(20_000)
+	c.apache, c.view.Brokers[1].Epoch = 0, 3
+	c.run(200)
+	c.pause(800, 2)
+}
+
+func TestTimeoutFollowsDelays(t *testing.T) {
+	c := newCluster(t, 3)
+	for _, ms := range []int64{600, 1000, 1800} {
+		c.pause(ms)
+	}
+	c.run(delayMemoryMs)
+	c.pause(800, 2)
+}
+
+func TestWrongVerdictsBackOffLongerEachTime(t *testing.T) {
+	c := newCluster(t, 3)
+	c.pause(1200, 2)
+	if len(c.seen.Wrong) != 1 {
+		t.Fatalf("wrong verdicts: %v", c.seen.Wrong)
+	}
+	c.pause(1200)
+	c.run(firstBackoffMs)
+	c.pause(1200, 2)
+	c.run(firstBackoffMs)
+	c.pause(1200)
+	c.pause(3000, 2)
+}
+
+func TestOwnPauseDoesNotCount(t *testing.T) {
+	c := newCluster(t, 3)
+	c.frozen[2] = true
+	c.run(300)
+	c.nowMs += 30_000
+	c.run(500)
+	c.run(100, 2)
+}
+
+func TestOwnHiccupRaisesTimeouts(t *testing.T) {
+	c := newCluster(t, 3)
+	c.nowMs += 500
+	c.run(100)
+	c.pause(1200)
+}
+
+func TestAtMostAThirdIsFenced(t *testing.T) {
+	c := newCluster(t, 6)
+	c.frozen = map[int32]bool{2: true, 3: true}
+	c.run(800, 2, 3)
+	c.frozen[4] = true
+	c.run(2000)
+
+	c = newCluster(t, 3)
+	c.frozen[2] = true
+	c.run(200)
+	c.frozen[3] = true
+	c.run(5000)
+	if len(c.seen.Withheld) != 2 {
+		t.Fatalf("withheld: %v", c.seen.Withheld)
+	}
+	c.frozen[3] = false
+	c.run(800) // broker 2 gets a full timeout to return too
+	c.run(300, 2)
+}
+
+func TestSuccessorFencesTheOldLeaderAtOnce(t *testing.T) {
+	c := newCluster(t, 3)
+	c.view.Active, c.view.Leader = false, &Target{Peer{Leader, 2}, 7}
+	c.stalled[3] = true // its heartbeats go to the leader
+	c.run(1000)
+	c.frozen[2] = true
+	if c.run(700); c.seen.Leader != nil || !c.seen.Heartbeat {
+		t.Fatalf("before the timeout: %+v", c.seen)
+	}
+	if c.run(100); c.seen.Leader == nil {
+		t.Fatal("the leader is not reported")
+	}
+	c.view.Active, c.view.Leader = true, nil
+	c.run(100, 2)
+	c.run(5000)
+	c.Retry(c.view.Brokers[1])
+	c.run(100, 2)
+}
+
+func TestIdleAloneAndUnderApacheKafka(t *testing.T) {
+	c := newCluster(t, 1)
+	if !c.seen.Idle {
+		t.Error("a single node keeps stepping")
+	}
+	c.apache, c.view = 2, View{Leader: &Target{Peer{Leader, 2}, 1}}
+	if c.run(5000); !c.seen.Idle || c.seen.Heartbeat || c.seen.Leader != nil {
+		t.Errorf("under an Apache controller: %+v", c.seen)
+	}
+}

@@ -1,0 +1,216 @@
+package sim
+
+import (
+	"context"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/base/rng"
+	"weir/internal/metadata/detector"
+	"weir/internal/metadata/lifecycle"
+	"weir/internal/metadata/liveness"
+)
+
+// detection is how a run uses the detector of silent nodes. The empty value leaves it off.
+type detection string
+
+const (
+	// detectEagerly makes verdicts, many of them wrong, among the usual random faults.
+	detectEagerly detection = "eager"
+	// The others run with the product's default timeouts, and have only their own faults.
+	detectOutages detection = "outages"
+	detectHiccups detection = "hiccups"
+)
+
+func (d detection) scripted() bool { return d == detectOutages || d == detectHiccups }
+
+func (s *Settings) drawDetection(d *rng.Source) {
+	switch n := d.IntN(24); {
+	case n < 4:
+		s.Detection = detectEagerly
+	case n < 6 && !s.Workers:
+		*s = Settings{
+			Detection:    []detection{detectOutages, detectHiccups}[n-4],
+			Nodes:        s.Nodes,
+			DelayMs:      min(s.DelayMs, 5),
+			SegmentBytes: s.SegmentBytes,
+			BatchBytes:   s.BatchBytes,
+			FetchBytes:   1 << 20,
+			AtomicBytes:  s.AtomicBytes,
+			Snapshot:     1 << 20,
+			Producers:    1,
+			Pace:         30 * time.Millisecond,
+			Window:       1,
+			MinISR:       s.MinISR,
+			SessionSlots: s.SessionSlots,
+		}
+	}
+}
+
+// timeoutMs chooses between a timeout of the simulation and the product's default.
+func (w *World) timeoutMs(simulated, product int64) int64 {
+	if w.set.Detection.scripted() {
+		return product
+	}
+	return simulated
+}
+
+func (w *World) timeout(simulatedMs, productMs int64) time.Duration {
+	return time.Duration(w.timeoutMs(simulatedMs, productMs)) * time.Millisecond
+}
+
+func (n *node) newMonitor() *liveness.Monitor {
+	timing := detector.DefaultTiming()
+	if n.w.set.Detection == detectEagerly {
+		timing = detector.Timing{IntervalMs: 20, TimeoutMs: 40}
+	}
+	return liveness.NewMonitor(liveness.MonitorOptions{
+		NodeID:       n.id,
+		Timing:       timing,
+		FenceBrokers: n.id <= voters,
+		DeposeLeader: true,
+		Ask:          n.probePeer,
+		Clock:        n.clock,
+		Logger:       n.logger,
+		Heartbeat: func() {
+			if n.member.Phase() == lifecycle.Running {
+				n.member.Wake()
+			}
+		},
+	})
+}
+
+func (n *node) startMonitor() {
+	if n.w.set.Detection != "" {
+		n.q.Subscribe(n.monitor)
+		n.tasks.Go(func() { n.monitor.Run(context.Background(), n.q) })
+	}
+}
+
+func (n *node) probePeer(_ context.Context, to detector.Peer, req kmsg.Request) (res kmsg.Response, err error) {
+	done := false
+	n.w.request(laneKey{n.id, to.ID, string(to.Role)}, req, func(a answer, e error) { res, err, done = a.res, e, true })
+	n.tasks.Until(func() bool { return done })
+	return res, err
+}
+
+func (w *World) pass(d time.Duration) { w.run(w.clock.Now().Add(d), nil) }
+
+func (w *World) freeze(n *node, d time.Duration) {
+	n.logger.Info("- frozen", "for", d)
+	n.pausedUntil = w.clock.Now().Add(d)
+}
+
+// awaitCalm waits for a whole cluster in which all nodes have identified each other, and returns the quorum leader.
+func (w *World) awaitCalm() *node {
+	w.awaitFullISRs()
+	w.pass(w.between(500, 700))
+	for _, n := range w.nodes {
+		if n.q.Active() {
+			return n
+		}
+	}
+	w.fail("a cluster without faults has no active controller")
+	return w.nodes[0]
+}
+
+// runDetectionScript replaces the random faults of a run.
+func (w *World) runDetectionScript() {
+	if w.set.Detection == detectOutages {
+		w.injectOutages()
+	} else {
+		w.injectHiccups()
+	}
+	w.heal()
+	w.awaitFullISRs()
+	w.draining = true
+	w.finish()
+}
+
+// injectOutages silences the quorum leader, and the same node again soon after it has returned.
+func (w *World) injectOutages() {
+	const length = 2 * time.Second
+	victim := w.awaitCalm()
+	for range 2 {
+		leader := w.awaitCalm()
+		end := w.clock.Now().Add(length)
+		switch kind := w.dice.IntN(3); {
+		case kind == 0 && leader != victim:
+			w.block(route{from: victim.id, to: leader.id}, length)
+			w.block(route{from: leader.id, to: victim.id}, length)
+		case kind == 1:
+			w.isolate(victim, length)
+		default:
+			w.freeze(victim, length)
+		}
+		w.requireFailover(victim, 1500*time.Millisecond)
+		w.run(end, nil)
+	}
+}
+
+// requireFailover requires that a node is fenced, and every partition commits records after that, within the limit.
+func (w *World) requireFailover(victim *node, limit time.Duration) {
+	w.count.Silences++
+	deadline := w.clock.Now().Add(limit)
+	fenced := func() bool {
+		b, _ := w.check.meta.image.Broker(victim.id)
+		return b.Fenced
+	}
+	if w.run(deadline, fenced); !fenced() {
+		w.fail("node %d is not fenced %v after it went silent", victim.id, limit)
+	}
+	var ends []int64
+	for _, t := range w.check.parts {
+		ends = append(ends, t.end())
+	}
+	for i, t := range w.check.parts {
+		resumed := func() bool { return t.end() > ends[i] }
+		if w.run(deadline, resumed); !resumed() {
+			w.fail("%s commits nothing %v after node %d went silent", t.name, limit, victim.id)
+		}
+	}
+}
+
+// injectHiccups applies what must cause no verdict. Then the quorum leader fails while the links are still slow.
+func (w *World) injectHiccups() {
+	leader := w.awaitCalm()
+	other := w.node(leader.id%int32(len(w.nodes)) + 1)
+	w.count.Hiccups++
+
+	w.block(route{from: other.id, to: leader.id, kind: "heartbeat"}, time.Second)
+	for range 4 {
+		for _, from := range w.nodes {
+			for _, to := range w.nodes {
+				if from != to {
+					w.slow[route{from: from.id, to: to.id}] = w.between(20, 80)
+				}
+			}
+		}
+		w.freeze(w.anyNode(), 300*time.Millisecond)
+		w.pass(w.between(800, 1000))
+	}
+	w.requireNoVerdict("lost heartbeats, slow links and short pauses")
+
+	// Every node stops, as on a paused host, while a probe is in flight. The judge resumes first.
+	w.freeze(other, 1600*time.Millisecond)
+	w.pass(280 * time.Millisecond)
+	for _, n := range w.nodes {
+		if n != other {
+			w.freeze(n, 1300*time.Millisecond)
+		}
+	}
+	w.pass(1700 * time.Millisecond)
+	w.requireNoVerdict("a pause of all nodes")
+
+	w.freeze(leader, time.Minute)
+	w.requireFailover(leader, 8*time.Second)
+}
+
+func (w *World) requireNoVerdict(after string) {
+	for _, n := range w.nodes {
+		if v := &n.monitor.Verdicts; v.Brokers.Load()+v.Leaders.Load()+v.Withheld.Load() > 0 {
+			w.fail("node %d declared a live node silent after %s", n.id, after)
+		}
+	}
+}
