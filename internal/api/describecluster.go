@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/metadata/image"
 	"weir/internal/protocol/wire"
 )
 
@@ -21,6 +22,8 @@ type DescribeCluster struct {
 	Controllers bool
 	// Leader is the quorum's leader, -1 when unknown.
 	Leader func() int32
+	// FencedItself reports a fence that the image may lack because this broker cannot write metadata; it may be nil.
+	FencedItself func(*image.Broker) bool
 }
 
 const (
@@ -73,13 +76,14 @@ func endpointName(t int8) string {
 func (h *DescribeCluster) listBrokers(c *Call, req *kmsg.DescribeClusterRequest, res *kmsg.DescribeClusterResponse) {
 	for b := range h.Images.Image().Brokers() {
 		e, ok := b.Endpoint(c.Conn.Listener())
-		if !ok || (b.Fenced && !(req.Version >= 2 && req.IncludeFencedBrokers)) {
+		fenced := b.Fenced || h.FencedItself != nil && h.FencedItself(b)
+		if !ok || (fenced && !(req.Version >= 2 && req.IncludeFencedBrokers)) {
 			continue
 		}
 		n := kmsg.NewDescribeClusterResponseBroker()
-		n.NodeID, n.Host, n.Port, n.Rack, n.IsFenced = b.ID, e.Host, int32(e.Port), b.Rack, b.Fenced
+		n.NodeID, n.Host, n.Port, n.Rack, n.IsFenced = b.ID, e.Host, int32(e.Port), b.Rack, fenced
 		res.Brokers = append(res.Brokers, n)
-		if res.ControllerID < 0 && !b.Fenced {
+		if res.ControllerID < 0 && !fenced {
 			res.ControllerID = b.ID
 		}
 	}

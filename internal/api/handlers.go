@@ -46,6 +46,7 @@ type Node struct {
 	Gone, Doubted    func(*image.Broker) bool // see Metadata
 	Throttle         Throttle                 // of leaders, see Fetch
 	Followers        Followers                // see Fetch
+	FencedItself     func(*image.Broker) bool // see DescribeCluster
 	Starts           Starts                   // see Fetch
 	NearRacks        bool                     // replica.selector.class
 	AutoCreateTopics bool                     // auto.create.topics.enable
@@ -82,7 +83,7 @@ func (n *Node) BrokerTable() *Table {
 		&DescribeProducers{Images: n.Images, Replicas: n.Replicas},
 		&DescribeConfigs{Images: n.Images, Configs: n.Configs, NodeID: n.NodeID, Loggers: n.Loggers},
 		&ListConfigResources{Images: n.Images},
-		&DescribeCluster{Images: n.Images, ClusterID: n.ClusterID, Leader: n.Leader},
+		&DescribeCluster{FencedItself: n.FencedItself, Images: n.Images, ClusterID: n.ClusterID, Leader: n.Leader},
 		&DescribeLogDirs{Images: n.Images, Dirs: n.LogDirs},
 		&AlterReplicaLogDirs{Images: n.Images, Dirs: n.LogDirs},
 	}

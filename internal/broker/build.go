@@ -173,7 +173,7 @@ func (b *Broker) openNetwork() error {
 	node.Groups, node.GroupTopic = b.groups, b.groupTopic()
 	b.wireTxns(node)
 	node.Gone, node.Doubted, node.Throttle = served.Gone, b.replicas.Doubted, b.replicas.LeaderThrottle()
-	node.Starts, node.Followers = b.replicas, b.watchdog
+	node.Starts, node.Followers, node.FencedItself = b.replicas, b.watchdog, served.fencedItself
 	if node.NearRacks, err = nearRacks(s); err != nil {
 		return err
 	}

@@ -53,7 +53,7 @@ func (b *Broker) openWatchdog(fsys *watchdog.FS) {
 		o.Replicas, o.Epoch = b.replicas, func() int64 { return b.lifecycle.Epoch() }
 		o.OnChange = func() {
 			b.lifecycle.Wake()
-			if b.watchdog.WantFence() && b.watchdog.Health().BadDisk() {
+			if b.watchdog.State().HandedOver() && b.watchdog.Health().BadDisk() {
 				b.clients.DisconnectAll() // or clients would wait for their request timeout
 			}
 		}
@@ -103,9 +103,14 @@ func (s servedReplicas) Replica(topic uuid.UUID, p int32) (*partition.Replica, e
 	return r, err
 }
 
+// fencedItself reports whether the broker is this one and has asked to be fenced.
+func (s servedReplicas) fencedItself(b *image.Broker) bool {
+	return b.ID == s.self && s.watchdog.WantFence()
+}
+
 // Gone keeps a fenced broker from naming itself as a leader.
 func (s servedReplicas) Gone(leader *image.Broker) bool {
-	return leader.ID == s.self && s.watchdog.WantFence() || s.Manager.Gone(leader)
+	return s.fencedItself(leader) || s.Manager.Gone(leader)
 }
 
 // DescribeDirs shows the watchdog's verdicts to other brokers and to tools.

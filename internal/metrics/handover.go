@@ -1,5 +1,7 @@
 package metrics
 
+import "github.com/prometheus/client_golang/prometheus"
+
 // Handover is what a node has found wrong with its disks and links, and what it has done about it.
 type Handover struct {
 	Disks         map[string]DiskFaults // by directory
@@ -18,8 +20,23 @@ var handoverTable = [...]desc{
 	{"weir_handovers_total", "Times that this broker has handed over partitions.", noLabels},
 }
 
-// RegisterHandover exports what f returns at each scrape; f must not block.
+// RegisterHandover exports what f returns at each scrape; f must not block. While a disk is hung, a scrape has only
+// these metrics and the process's own, because the other sources take locks that a stuck write may hold.
 func (r *Registry) RegisterHandover(f func() Handover) {
+	lockFree := New()
+	lockFree.showHandover(f)
+	r.showHandover(f)
+	r.choose = func() prometheus.Gatherer {
+		for _, d := range f().Disks {
+			if d.Hung {
+				return lockFree.reg
+			}
+		}
+		return r.reg
+	}
+}
+
+func (r *Registry) showHandover(f func() Handover) {
 	number := map[bool]int64{true: 1}
 	r.show(handoverTable[:], func(e emitter) {
 		h := f()

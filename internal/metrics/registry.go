@@ -20,18 +20,27 @@ import (
 )
 
 // Registry holds what one node shows. Nodes in one process (in tests) have one each.
-type Registry struct{ reg *prometheus.Registry }
+type Registry struct {
+	reg    *prometheus.Registry
+	choose func() prometheus.Gatherer // see RegisterHandover; may be nil
+}
 
 // New returns a registry with the Go runtime's and the process's own metrics.
 func New() *Registry {
-	r := &Registry{prometheus.NewRegistry()}
+	r := &Registry{reg: prometheus.NewRegistry()}
 	r.reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return r
 }
 
 // Handler serves the registry in Prometheus' text format.
 func (r *Registry) Handler() http.Handler {
-	return promhttp.HandlerFor(r.reg, promhttp.HandlerOpts{ErrorHandling: promhttp.HTTPErrorOnError})
+	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		var from prometheus.Gatherer = r.reg
+		if r.choose != nil {
+			from = r.choose()
+		}
+		promhttp.HandlerFor(from, promhttp.HandlerOpts{ErrorHandling: promhttp.HTTPErrorOnError}).ServeHTTP(w, req)
+	})
 }
 
 // Gauge registers a number that goes up and down. Registering a name twice is a bug and panics.

@@ -45,6 +45,7 @@ type actor struct {
 	*Watchdog
 	backoff   handover.Backoff
 	fenceSent bool
+	resigned  int32                                // the quorum epoch given up because of the current fault; 0: none
 	sent      map[image.PartitionID]bool           // releases that the controller has confirmed
 	returned  map[image.PartitionID]handover.Ticks // replicas taken back, and when they were last listed as lost
 }
@@ -55,6 +56,7 @@ func newActor(w *Watchdog) *actor {
 
 func (a *actor) run(ctx context.Context, trouble <-chan struct{}) {
 	for a.await(ctx, trouble) {
+		a.resigned = 0
 		cause, since, logged := "", a.Health().now, false
 		for ctx.Err() == nil && (a.Health().cause() != "" || a.State().HandedOver() || len(a.returned) > 0) {
 			h, pause := a.Health(), handover.Ticks(1)
@@ -79,6 +81,9 @@ func (a *actor) run(ctx context.Context, trouble <-chan struct{}) {
 }
 
 func (a *actor) step(ctx context.Context, h *Health) error {
+	if !h.MetadataFault().Stalls() {
+		a.resigned = 0
+	}
 	img := a.o.Image()
 	if a.o.Replicas == nil {
 		if !h.MetadataFault().Stalls() || a.o.Log.Leader().ID != a.o.NodeID {
@@ -157,14 +162,15 @@ func (a *actor) handOver(ctx context.Context, h *Health, img *image.Image, s *ha
 	a.record(h, img, plan)
 	if plan.Fence {
 		err = a.requestFence(ctx, controller, img)
-		if a.fenceSent = err == nil; a.fenceSent {
-			a.o.OnChange()
+		a.fenceSent = err == nil
+	} else {
+		err = a.assign(ctx, controller, uuid.DirLost, plan.Release)
+		for _, id := range plan.Release {
+			a.sent[id] = err == nil
 		}
-		return err
 	}
-	err = a.assign(ctx, controller, uuid.DirLost, plan.Release)
-	for _, id := range plan.Release {
-		a.sent[id] = err == nil
+	if err == nil {
+		a.o.OnChange()
 	}
 	return err
 }
@@ -189,8 +195,12 @@ func (a *actor) survey(ctx context.Context, h *Health, img *image.Image) (int32,
 	return q.LeaderID, healthy, nil
 }
 
-// resign gives up the leadership of the quorum if the healthy voters are a majority, and reports whether they are.
+// resign gives up the leadership of the quorum if the healthy voters are a majority, and reports whether an election
+// is pending. It resigns once per fault, or controllers that are all slow would pass the leadership round forever.
 func (a *actor) resign(h *Health, q *quorumState, healthy handover.Brokers) bool {
+	if a.resigned != 0 {
+		return a.resigned == q.LeaderEpoch
+	}
 	voters := 0
 	for _, v := range q.CurrentVoters {
 		if healthy[v.ReplicaID] {
@@ -198,11 +208,11 @@ func (a *actor) resign(h *Health, q *quorumState, healthy handover.Brokers) bool
 		}
 	}
 	majority := voters > len(q.CurrentVoters)/2
-	if majority && !a.resigning.Swap(true) {
+	if majority {
+		a.resigned = q.LeaderEpoch
 		a.log(slog.LevelWarn, "resigning as leader of the metadata quorum", slog.String("cause", h.cause()))
 		a.spawn(func() { // if this blocks, so do the voters' fetches, and they elect another leader
 			a.o.Log.Resign(q.LeaderEpoch)
-			a.resigning.Store(false)
 		})
 	}
 	return majority

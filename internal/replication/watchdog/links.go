@@ -118,14 +118,22 @@ func (w *Watchdog) openLink(ctx context.Context, b *image.Broker) *link {
 	return l
 }
 
+// sendKeepalive begins with a round trip, or a keepalive would vouch for a link that drops all responses.
+func (w *Watchdog) sendKeepalive(ctx context.Context, conn Conn) (kmsg.Response, error) {
+	if _, err := w.send(ctx, conn, &kmsg.ApiVersionsRequest{Version: 2}, keepaliveTimeout); err != nil {
+		return nil, err
+	}
+	req := kmsg.NewPtrFetchRequest()
+	req.Version, req.SessionEpoch = req.MaxVersion(), -1
+	req.ReplicaID, req.ReplicaState.ID, req.ReplicaState.Epoch = w.o.NodeID, w.o.NodeID, w.o.Epoch()
+	return w.send(ctx, conn, req, keepaliveTimeout)
+}
+
 func (w *Watchdog) sendKeepalives(ctx context.Context, l *link) {
 	conn, failed := w.o.ConnectBroker(l.id), false
 	defer func() { conn.Close() }()
 	for w.await(ctx, l.due) {
-		req := kmsg.NewPtrFetchRequest()
-		req.Version, req.SessionEpoch = req.MaxVersion(), -1
-		req.ReplicaID, req.ReplicaState.ID, req.ReplicaState.Epoch = w.o.NodeID, w.o.NodeID, w.o.Epoch()
-		res, err := w.send(ctx, conn, req, keepaliveTimeout)
+		res, err := w.sendKeepalive(ctx, conn)
 		if err != nil { // the other side reports the silence
 			conn.Close()
 			conn, failed = w.o.ConnectBroker(l.id), true

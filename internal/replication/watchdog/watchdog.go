@@ -71,7 +71,7 @@ type Options struct {
 	DetectCuts bool
 	Replicas   Replicas
 	Epoch      func() int64
-	OnChange   func() // called when the controller has confirmed a fence, and when the fence is no longer wanted
+	OnChange   func() // called when the controller has confirmed a handover, and when one ends
 }
 
 // Health is the evidence of the last tick. It is immutable.
@@ -112,13 +112,12 @@ func (h *Health) cause() string {
 
 // Watchdog watches one node. Its methods may be called from any goroutine, and only Run blocks.
 type Watchdog struct {
-	o         Options
-	disks     []*disk
-	links     atomic.Pointer[links]
-	health    atomic.Pointer[Health]
-	state     atomic.Pointer[State]
-	resigning atomic.Bool
-	tasks     sync.WaitGroup
+	o      Options
+	disks  []*disk
+	links  atomic.Pointer[links]
+	health atomic.Pointer[Health]
+	state  atomic.Pointer[State]
+	tasks  sync.WaitGroup
 }
 
 // New returns a Watchdog that does nothing before Run.
