@@ -63,7 +63,7 @@ func (w *World) timeout(simulatedMs, productMs int64) time.Duration {
 func (n *node) newMonitor() *liveness.Monitor {
 	timing := detector.DefaultTiming()
 	if n.w.set.Detection == detectEagerly {
-		timing = detector.Timing{IntervalMs: 20, TimeoutMs: 40}
+		timing = detector.Timing{IntervalMs: 25, TimeoutMs: 48}
 	}
 	return liveness.NewMonitor(liveness.MonitorOptions{
 		NodeID:       n.id,
@@ -193,8 +193,8 @@ func (w *World) injectHiccups() {
 	w.requireNoVerdict("lost heartbeats, slow links and short pauses")
 
 	// Every node stops, as on a paused host, while a probe is in flight. The judge resumes first.
-	w.freeze(other, 1600*time.Millisecond)
-	w.pass(280 * time.Millisecond)
+	w.freeze(other, 1660*time.Millisecond)
+	w.pass(340 * time.Millisecond)
 	for _, n := range w.nodes {
 		if n != other {
 			w.freeze(n, 1300*time.Millisecond)

@@ -77,7 +77,7 @@ func (c *Core) noteHeartbeat(ses *session, nowMs int64) {
 	ses.presence, ses.contactMs = heartbeating, nowMs
 }
 
-// takeoverMs is how long a presumed session holds off a successor: several of a live broker's heartbeats.
+// takeoverMs is how long a presumed session holds off a successor: longer than a live broker's heartbeat interval.
 const takeoverMs = 400
 
 // supersedes reports whether a new incarnation may end the session of the registered one. It must have the same

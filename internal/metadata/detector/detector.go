@@ -61,8 +61,7 @@ type Output struct {
 	Fence     []Verdict // brokers, each once for a silence unless Retry is called
 	Withheld  []Verdict // brokers that are not fenced because too many are silent, each once
 	Wrong     []Verdict // peers that responded right after their verdict
-	Heartbeat bool      // the active controller is on another node and may expect frequent heartbeats
-	Idle      bool      // no Step is needed until the View changes
+	Heartbeat bool      // one is due to the active controller on another node
 }
 
 type state uint8
@@ -101,11 +100,16 @@ type Core struct {
 	peers    map[Peer]*peer
 	watched  []*peer // in the last Step
 	wrong    []Verdict
+
+	// Each may be never.
+	dueMs         int64 // of the next Step
+	pollAtMs      int64
+	heartbeatAtMs int64
 }
 
 // New returns a Core that knows no peer.
 func New(self int32, timing Timing) *Core {
-	return &Core{self: self, timing: timing, step: 1, peers: map[Peer]*peer{}}
+	return &Core{self: self, timing: timing, step: 1, peers: map[Peer]*peer{}, dueMs: never, pollAtMs: never, heartbeatAtMs: never}
 }
 
 // Heard records a message from a peer.
@@ -150,7 +154,7 @@ func (c *Core) Probed(nowMs int64, t Target, outcome Outcome) {
 	switch {
 	case p.Epoch != t.Epoch:
 	case outcome == NoResponse:
-		p.retryMs = c.now + c.timing.IntervalMs<<min(p.failures, 5)
+		p.retryMs = c.now + c.timing.pollMs()<<min(p.failures, 5)
 		p.failures++
 	case outcome == Responded:
 		c.Heard(nowMs, t.Peer)
@@ -166,17 +170,16 @@ func (c *Core) Retry(t Target) {
 	}
 }
 
-// Step is called every Timing.IntervalMs, and when the View changes.
+// Step is called when Schedule says so, and when the View changes.
 func (c *Core) Step(nowMs int64, v View) Output {
 	c.advance(nowMs)
 	c.step++
 	out := Output{Wrong: c.wrong}
-	c.wrong, c.watched = nil, c.watched[:0]
+	c.wrong, c.watched, c.pollAtMs = nil, c.watched[:0], never
 	var leader *peer
 	if v.Leader != nil {
 		leader = c.track(*v.Leader, &out)
 		c.judge(leader, &out)
-		out.Heartbeat = leader.consent != OptedOut
 		if leader.state >= silent {
 			out.Leader = new(c.verdict(leader))
 		}
@@ -197,7 +200,12 @@ func (c *Core) Step(nowMs int64, v View) Output {
 	if v.Active {
 		c.report(len(v.Brokers), &out)
 	}
-	out.Idle = len(c.watched) == 0
+	switch {
+	case leader == nil || leader.consent == OptedOut:
+		c.heartbeatAtMs = never
+	case c.heartbeatAtMs == never || c.now >= c.heartbeatAtMs:
+		out.Heartbeat, c.heartbeatAtMs = true, c.now+c.timing.IntervalMs
+	}
 	return out
 }
 
@@ -215,9 +223,10 @@ func (c *Core) track(t Target, out *Output) *peer {
 		p.probing = true
 		out.Probes = append(out.Probes, Probe{Target: t, Identify: true})
 	}
-	if p.consent != OptedOut {
-		c.watched = append(c.watched, p)
+	if p.consent == NoResponse {
+		c.pollAtMs = c.now + c.timing.pollMs()
 	}
+	c.watched = append(c.watched, p)
 	return p
 }
 
@@ -232,13 +241,14 @@ func (c *Core) judge(p *peer, out *Output) {
 	if p.state == suspect && c.now-p.suspectMs >= c.timeout(p) {
 		p.state = silent
 	}
-	if p.state != responsive || c.now-p.heardMs >= 3*c.timing.IntervalMs/2 {
+	if p.state != responsive || c.now-p.heardMs >= c.timing.lateMs() {
 		c.suspect(p, out)
 	}
 }
 
 // suspect keeps one probe in flight.
 func (c *Core) suspect(p *peer, out *Output) {
+	c.pollAtMs = c.now + c.timing.pollMs()
 	if p.state == responsive {
 		p.state, p.suspectMs = suspect, c.now
 	}

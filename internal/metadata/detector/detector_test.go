@@ -8,14 +8,15 @@ import (
 // cluster steps the Core of node 1 among peers that behave as the test says.
 type cluster struct {
 	*Core
-	t       *testing.T
-	nowMs   int64
-	view    View
-	frozen  map[int32]bool
-	stalled map[int32]bool // responds to probes, but sends nothing else
-	apache  int32
-	pending []Probe
-	seen    Output // since the start of the last run
+	t         *testing.T
+	nowMs     int64
+	view      View
+	frozen    map[int32]bool
+	stalled   map[int32]bool // responds to probes, but sends nothing else
+	apache    int32
+	pending   []Probe
+	scheduled bool
+	seen      Output // since the start of the last run
 }
 
 func newCluster(t *testing.T, brokers int32) *cluster {
@@ -64,8 +65,10 @@ func (c *cluster) run(ms int64, fenced ...int32) {
 		out.Probes = append(c.seen.Probes, out.Probes...)
 		out.Wrong = append(c.seen.Wrong, out.Wrong...)
 		out.Withheld = append(c.seen.Withheld, out.Withheld...)
+		out.Heartbeat = out.Heartbeat || c.seen.Heartbeat
 		c.seen = out
 		c.deliver()
+		_, c.scheduled = c.Schedule()
 	}
 	if !slices.Equal(got, fenced) {
 		c.t.Fatalf("reported %v by %d ms, want %v", got, c.nowMs, fenced)
@@ -86,7 +89,7 @@ func TestRepeatedOutagesAreDetectedEquallyFast(t *testing.T) {
 	c := newCluster(t, 3)
 	for range 5 {
 		c.frozen[2] = true
-		c.run(700)
+		c.run(800)
 		c.run(100, 2)
 		c.pause(3000)
 		if len(c.seen.Wrong)+len(c.seen.Probes) > 0 {
@@ -107,7 +110,7 @@ func TestHeldHeartbeatIsNotSilence(t *testing.T) {
 	c.frozen[2] = true
 	c.run(5000)
 	c.HeartbeatCompleted(c.nowMs, 2)
-	c.run(700)
+	c.run(800)
 	c.run(100, 2)
 }
 
@@ -118,16 +121,16 @@ func TestConsentLastsOneEpoch(t *testing.T) {
 	c.pause(20_000)
 	c.apache, c.view.Brokers[1].Epoch = 0, 3
 	c.run(200)
-	c.pause(800, 2)
+	c.pause(900, 2)
 }
 
 func TestTimeoutFollowsDelays(t *testing.T) {
 	c := newCluster(t, 3)
-	for _, ms := range []int64{600, 1000, 1800} {
+	for _, ms := range []int64{700, 1100, 1900} {
 		c.pause(ms)
 	}
 	c.run(delayMemoryMs)
-	c.pause(800, 2)
+	c.pause(900, 2)
 }
 
 func TestWrongVerdictsBackOffLongerEachTime(t *testing.T) {
@@ -147,7 +150,7 @@ func TestWrongVerdictsBackOffLongerEachTime(t *testing.T) {
 func TestOwnPauseDoesNotCount(t *testing.T) {
 	c := newCluster(t, 3)
 	c.frozen[2] = true
-	c.run(300)
+	c.run(400)
 	c.nowMs += 30_000
 	c.run(500)
 	c.run(100, 2)
@@ -155,7 +158,7 @@ func TestOwnPauseDoesNotCount(t *testing.T) {
 
 func TestOwnHiccupRaisesTimeouts(t *testing.T) {
 	c := newCluster(t, 3)
-	c.nowMs += 500
+	c.nowMs += 700
 	c.run(100)
 	c.pause(1200)
 }
@@ -163,7 +166,7 @@ func TestOwnHiccupRaisesTimeouts(t *testing.T) {
 func TestAtMostAThirdIsFenced(t *testing.T) {
 	c := newCluster(t, 6)
 	c.frozen = map[int32]bool{2: true, 3: true}
-	c.run(800, 2, 3)
+	c.run(900, 2, 3)
 	c.frozen[4] = true
 	c.run(2000)
 
@@ -176,7 +179,7 @@ func TestAtMostAThirdIsFenced(t *testing.T) {
 		t.Fatalf("withheld: %v", c.seen.Withheld)
 	}
 	c.frozen[3] = false
-	c.run(800) // broker 2 gets a full timeout to return too
+	c.run(900) // broker 2 gets a full timeout to return too
 	c.run(300, 2)
 }
 
@@ -186,7 +189,7 @@ func TestSuccessorFencesTheOldLeaderAtOnce(t *testing.T) {
 	c.stalled[3] = true // its heartbeats go to the leader
 	c.run(1000)
 	c.frozen[2] = true
-	if c.run(700); c.seen.Leader != nil || !c.seen.Heartbeat {
+	if c.run(800); c.seen.Leader != nil || !c.seen.Heartbeat {
 		t.Fatalf("before the timeout: %+v", c.seen)
 	}
 	if c.run(100); c.seen.Leader == nil {
@@ -201,11 +204,12 @@ func TestSuccessorFencesTheOldLeaderAtOnce(t *testing.T) {
 
 func TestIdleAloneAndUnderApacheKafka(t *testing.T) {
 	c := newCluster(t, 1)
-	if !c.seen.Idle {
+	if c.scheduled {
 		t.Error("a single node keeps stepping")
 	}
 	c.apache, c.view = 2, View{Leader: &Target{Peer{Leader, 2}, 1}}
-	if c.run(5000); !c.seen.Idle || c.seen.Heartbeat || c.seen.Leader != nil {
+	c.run(200)
+	if c.run(5000); c.scheduled || c.seen.Heartbeat || c.seen.Leader != nil {
 		t.Errorf("under an Apache controller: %+v", c.seen)
 	}
 }

@@ -1,13 +1,37 @@
 package detector
 
+import "math"
+
 // Timing configures a Core.
 type Timing struct {
-	IntervalMs int64 // between steps, and between heartbeats
+	IntervalMs int64 // between heartbeats
 	TimeoutMs  int64 // the shortest wait for a probe's response
 }
 
 // DefaultTiming tolerates a pause of 0.3 s on a slow link, and leaves time for an election within a second.
-func DefaultTiming() Timing { return Timing{IntervalMs: 100, TimeoutMs: 600} }
+// More frequent heartbeats would gain little, and waking up for them is most of what an idle node costs.
+func DefaultTiming() Timing { return Timing{IntervalMs: 250, TimeoutMs: 600} }
+
+// lateMs is the silence after which a peer is probed.
+func (t Timing) lateMs() int64 { return t.IntervalMs * 6 / 5 }
+
+// pollMs is the time between steps while a peer is suspect, which lets this node notice its own pauses.
+func (t Timing) pollMs() int64 { return t.TimeoutMs / 6 }
+
+const never = math.MaxInt64
+
+// Schedule returns the time until the next Step, or false if none is needed until the View changes. The driver calls it
+// after every other method. Each message postpones the Step, so a controller with healthy brokers never wakes up for one.
+func (c *Core) Schedule() (waitMs int64, ok bool) {
+	c.dueMs = min(c.pollAtMs, c.heartbeatAtMs)
+	for _, p := range c.watched {
+		if p.step == c.step && p.state == responsive {
+			c.dueMs = min(c.dueMs, p.heardMs+c.timing.lateMs())
+		}
+	}
+	c.dueMs = max(c.dueMs, c.now)
+	return c.dueMs - c.now, c.dueMs != never
+}
 
 const (
 	delayMemoryMs  = 60_000
@@ -63,8 +87,9 @@ func (c *Core) outageMs() int64 { return 5 * c.timing.TimeoutMs / 2 }
 func (c *Core) advance(nowMs int64) {
 	elapsed := max(nowMs-c.calledMs, 0)
 	c.calledMs += elapsed
-	if late := elapsed - c.timing.IntervalMs; late > c.timing.IntervalMs && len(c.watched) > 0 {
+	if late := c.now + elapsed - c.dueMs; late > c.timing.pollMs() {
 		elapsed = 0 // responses may be waiting to be read
+		c.heartbeatAtMs = c.now
 		if late < c.outageMs() {
 			c.ownDelay.observe(c.now, late)
 		}

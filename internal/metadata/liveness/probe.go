@@ -32,7 +32,7 @@ func (m *Monitor) probe(ctx context.Context, p detector.Probe) {
 		}
 	}
 	m.mu.Lock()
-	defer m.mu.Unlock()
+	defer m.scheduleAndUnlock()
 	m.core.Probed(m.nowMs(), p.Target, outcome)
 }
 

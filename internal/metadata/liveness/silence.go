@@ -53,6 +53,7 @@ type Monitor struct {
 
 	o         MonitorOptions
 	wake      chan struct{}
+	alarm     *clock.Alarm
 	reporting atomic.Bool // a ReportSilence is under way
 
 	mu      sync.Mutex
@@ -66,12 +67,19 @@ type Monitor struct {
 
 // NewMonitor returns a Monitor. Nothing is judged before Run.
 func NewMonitor(o MonitorOptions) *Monitor {
-	return &Monitor{o: o, wake: make(chan struct{}, 1), core: detector.New(o.NodeID, o.Timing)}
+	return &Monitor{o: o, wake: make(chan struct{}, 1), alarm: clock.NewAlarm(o.Clock, 0), core: detector.New(o.NodeID, o.Timing)}
 }
 
 func (m *Monitor) nowMs() int64 { return clock.Millis(m.o.Clock.Now()) }
 
 func millis(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }
+
+func (m *Monitor) scheduleAndUnlock() {
+	if waitMs, ok := m.core.Schedule(); ok {
+		m.alarm.Set(millis(waitMs))
+	}
+	m.mu.Unlock()
+}
 
 // Apply implements quorum.Subscriber.
 func (m *Monitor) Apply(img *image.Image, d *image.Delta) {
@@ -96,18 +104,18 @@ func (m *Monitor) Apply(img *image.Image, d *image.Delta) {
 // ControllerResponded implements quorum.Contacts.
 func (m *Monitor) ControllerResponded(id int32) {
 	m.mu.Lock()
-	defer m.mu.Unlock()
+	defer m.scheduleAndUnlock()
 	m.core.Heard(m.nowMs(), detector.Peer{Role: detector.Leader, ID: id})
 }
 
 // HeartbeatArrived implements quorum.Contacts.
 func (m *Monitor) HeartbeatArrived(broker int32) (completed func()) {
 	m.mu.Lock()
-	defer m.mu.Unlock()
+	defer m.scheduleAndUnlock()
 	m.core.HeartbeatArrived(m.nowMs(), broker)
 	return func() {
 		m.mu.Lock()
-		defer m.mu.Unlock()
+		defer m.scheduleAndUnlock()
 		m.core.HeartbeatCompleted(m.nowMs(), broker)
 	}
 }
@@ -117,14 +125,10 @@ func (m *Monitor) Run(ctx context.Context, q Quorum) {
 	if !m.o.FenceBrokers && !m.o.DeposeLeader && m.o.Heartbeat == nil {
 		return
 	}
-	alarm := clock.NewAlarm(m.o.Clock, 0)
-	defer alarm.Stop()
-	for changed := q.LeaderChanged(); clock.Select(ctx, m.o.Clock, alarm.C, m.wake, changed) != nil; {
+	defer m.alarm.Stop()
+	for changed := q.LeaderChanged(); clock.Select(ctx, m.o.Clock, m.alarm.C, m.wake, changed) != nil; {
 		changed = q.LeaderChanged()
 		out := m.step(q)
-		if !out.Idle {
-			alarm.Set(millis(m.o.Timing.IntervalMs))
-		}
 		for _, p := range out.Probes {
 			clock.Go(m.o.Clock, func() { m.probe(ctx, p) })
 		}
@@ -150,7 +154,7 @@ func (m *Monitor) step(q Quorum) detector.Output {
 		m.leader = &detector.Target{Peer: detector.Peer{Role: detector.Leader, ID: l.ID}, Epoch: int64(l.Epoch)}
 	}
 	m.mu.Lock()
-	defer m.mu.Unlock()
+	defer m.scheduleAndUnlock()
 	return m.core.Step(m.nowMs(), detector.View{Leader: m.leader, Brokers: m.brokers, Active: active})
 }
 
