@@ -104,7 +104,7 @@ bench-limits: interop-deps ## failover and stop times against their promised val
 	  -run '^TestThreeNodes$$/(C3|C5_unclean)|^Test(QuorumLeader.*|KilledAndBack|StopUnderLoad|StopDuringLongPoll|Gaps)$$'
 
 bench-faults: interop-deps ## write gaps after silent faults, beside Apache Kafka's; needs root, iproute2, nftables and an idle machine
-	$(IN_NAMESPACES) -p 1 -parallel 4 ./bench ./test/clients -run '^Test(Faults|IdleCPU|SilentHostGaps)$$'
+	$(IN_NAMESPACES) -p 1 -parallel 4 ./bench ./test/clients -run '^Test(Faults|SlowDisk|IdleCPU|SilentHostGaps)$$'
 
 soak-detector: build ## no failover under overload, pauses or delays; 90 minutes, and needs the same
 	$(IN_NAMESPACES) ./bench -run '^TestNoFalseAlarms$$'

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -23,6 +24,8 @@ const faultsEvery = 50 * time.Millisecond
 //
 //	write *.log EIO       every write to a log file fails
 //	sync * 200ms          every sync takes 200 ms longer
+//	write * hang          every write blocks until the file changes
+//	free * ENOSPC         the volume reports no free space
 //
 // The file beside it that ends in .seen says what has been taken up. Operations and patterns are those of package errfs. Without the variable, or
 // the file, nothing goes wrong.
@@ -31,7 +34,17 @@ func openDisk() vfs.FS {
 	if path := os.Getenv("WEIR_FAULTS"); path != "" {
 		go followFaults(disk, path, setFaults(disk, path, "nothing yet"))
 	}
-	return disk
+	return fillable{disk}
+}
+
+type fillable struct{ vfs.FS }
+
+// Free implements vfs.FS.
+func (f fillable) Free(dir string) (free, total uint64, err error) {
+	if free, total, err = f.FS.Free(dir); errors.Is(err, syscall.ENOSPC) {
+		return 0, 1 << 30, nil
+	}
+	return free, total, err
 }
 
 func followFaults(disk *errfs.FS, path, said string) {
@@ -49,7 +62,13 @@ func setFaults(disk *errfs.FS, path, said string) string {
 	if string(text) == said {
 		return said
 	}
-	rules, err := parseFaults(string(text))
+	rules, err := parseFaults(string(text), func() {
+		for range time.Tick(faultsEvery) {
+			if now, err := os.ReadFile(path); err != nil || string(now) != string(text) {
+				return
+			}
+		}
+	})
 	if err != nil {
 		slog.Error("faults of the disk are not understood", "file", path, "err", err)
 	}
@@ -60,7 +79,7 @@ func setFaults(disk *errfs.FS, path, said string) string {
 	return string(text)
 }
 
-func parseFaults(text string) ([]errfs.Rule, error) {
+func parseFaults(text string, hang func()) ([]errfs.Rule, error) {
 	var out []errfs.Rule
 	for line := range strings.Lines(text) {
 		f := strings.Fields(line)
@@ -73,6 +92,8 @@ func parseFaults(text string) ([]errfs.Rule, error) {
 			r.Err = syscall.EIO
 		case "ENOSPC":
 			r.Err = syscall.ENOSPC
+		case "hang":
+			r.Before = hang
 		default:
 			pause, err := time.ParseDuration(f[2])
 			if err != nil {

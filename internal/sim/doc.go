@@ -24,6 +24,7 @@
 //	  elections.go  no election destroys committed records that a live replica holds
 //	  history.go  a node that meets another metadata history stops
 //	  silence.go  silent nodes are replaced in time; pauses and slow links cause no verdict
+//	  handover.go writes resume in time after a partial cut or a full disk
 //	  progress.go every ISR becomes full under load; a standing fault changes it only a few times
 //
 // # What stands in for the product

@@ -354,7 +354,10 @@ func (w *World) fillDisk(n *node) {
 	}
 	w.count.Full++
 	run := n.run
-	n.errfs.Set(errfs.Rule{Op: errfs.Write, Path: "*.log", Err: syscall.ENOSPC})
+	n.errfs.Set(
+		errfs.Rule{Op: errfs.Write, Path: "*.log", Err: syscall.ENOSPC},
+		errfs.Rule{Op: errfs.Write, Path: ".weir-probe", Err: syscall.ENOSPC},
+	)
 	w.after(w.between(20, 500), func() {
 		if n.run == run && !n.faulty {
 			n.errfs.Set()

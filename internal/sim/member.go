@@ -32,6 +32,7 @@ func (n *node) join(previousEpoch int64) {
 		Interval:      n.w.timeout(heartbeatMs, 2000),
 		Clock:         n.clock,
 		Logger:        n.logger,
+		WantFence:     n.watchdog.WantFence,
 		Ready:         n.replicas.Ready,
 		OfflineDirs:   func() []uuid.UUID { return nil }, // the process stops with its only directory
 	})

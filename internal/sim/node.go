@@ -26,6 +26,8 @@ import (
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication"
+	"weir/internal/replication/isr"
+	"weir/internal/replication/watchdog"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/dirs"
@@ -73,6 +75,8 @@ type node struct {
 	tasks        tasks
 	coordinators *coordinators // nil without workers
 	member       *lifecycle.Lifecycle
+	watchdog     *watchdog.Watchdog
+	observed     *watchdog.FS
 	monitor      *liveness.Monitor
 	writer       *task // has just begun a request that a coordinator writes for
 	stopping     bool
@@ -137,8 +141,9 @@ func (n *node) start() {
 
 func (n *node) open() (err error) {
 	w := n.w
+	n.observed = watchdog.Observe(n.fs(), logDir)
 	n.dirs, err = dirs.Open(dirs.Options{
-		FS: n.fs(), LogDirs: []string{logDir}, NodeID: n.id, RecoveryThreads: 1, Clock: n.wall, Rand: w.dice.Split(), Logger: n.logger,
+		FS: n.observed, LogDirs: []string{logDir}, NodeID: n.id, RecoveryThreads: 1, Clock: n.wall, Rand: w.dice.Split(), Logger: n.logger,
 		Log: func(checkpoint.TopicPartition) storage.Options {
 			return storage.Options{Config: w.topic, Buffers: w.buffers, Rand: w.dice.Split(), Producer: sequences.Config{ExpirationMs: 1 << 40, MaxTxnTimeoutMs: 900_000}}
 		},
@@ -163,7 +168,8 @@ func (n *node) open() (err error) {
 	o := replication.Options{
 		NodeID: n.id, FS: n.fs(), Dirs: n.dirs, Clock: n.wall, Logger: n.logger, Buffers: w.batches, Static: w.static,
 		MaxLag: w.timeout(lagMs, 30_000), Epoch: func() int64 { return n.member.Epoch() }, Stepped: true,
-		Fetch: replication.FetchSettings{Fetchers: 1, MaxWait: fetchWaitMs * time.Millisecond, MinBytes: 1, MaxBytes: 1 << 20, PartitionMax: 1 << 20, Backoff: 40 * time.Millisecond},
+		Contact: func(id int32) isr.Contact { return n.watchdog.Contact(id) },
+		Fetch:   replication.FetchSettings{Fetchers: 1, MaxWait: fetchWaitMs * time.Millisecond, MinBytes: 1, MaxBytes: 1 << 20, PartitionMax: 1 << 20, Backoff: 40 * time.Millisecond},
 	}
 	if w.set.Workers {
 		n.coordinators = n.openCoordinators()
@@ -175,6 +181,7 @@ func (n *node) open() (err error) {
 	if w.set.Workers {
 		n.q.Subscribe(n.coordinators.groups)
 	}
+	n.openWatchdog()
 	n.openHandlers()
 	n.join(previous)
 	n.startMonitor()
@@ -188,7 +195,7 @@ func (n *node) openQuorum() (err error) {
 		members = append(members, kraft.Voter{Replica: kraft.Replica{ID: id}})
 	}
 	n.log, err = metalog.Open(metalog.Options{
-		FS: n.fs(), Dir: logDir, Self: kraft.Replica{ID: n.id, Dir: dirOf(n.id)}, Voters: members,
+		FS: n.observed, Dir: logDir, Self: kraft.Replica{ID: n.id, Dir: dirOf(n.id)}, Voters: members,
 		Timeouts: kraft.Timeouts{
 			ElectionMs:   w.timeoutMs(electionMs, 1000),
 			FetchMs:      w.timeoutMs(fetchMs, 2000),

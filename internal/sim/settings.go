@@ -159,6 +159,8 @@ type Counters struct {
 	Forks          int
 	Incremental    int
 	Silences       int
+	Handovers      int
+	PartialFaults  int
 	Hiccups        int
 }
 
@@ -185,6 +187,8 @@ func (c *Counters) counts() []named {
 		{"second metadata histories", &c.Forks},
 		{"incremental fetches", &c.Incremental},
 		{"silent nodes replaced in time", &c.Silences},
+		{"handovers", &c.Handovers},
+		{"partial cuts and full disks survived in time", &c.PartialFaults},
 		{"runs of hiccups without a verdict", &c.Hiccups},
 	}
 }

@@ -21,17 +21,20 @@ const (
 	// The others run with the product's default timeouts, and have only their own faults.
 	detectOutages detection = "outages"
 	detectHiccups detection = "hiccups"
+	detectPartial detection = "partial"
 )
 
-func (d detection) scripted() bool { return d == detectOutages || d == detectHiccups }
+func (d detection) scripted() bool {
+	return d == detectOutages || d == detectHiccups || d == detectPartial
+}
 
 func (s *Settings) drawDetection(d *rng.Source) {
 	switch n := d.IntN(24); {
 	case n < 4:
 		s.Detection = detectEagerly
-	case n < 6 && !s.Workers:
+	case n < 7 && !s.Workers:
 		*s = Settings{
-			Detection:    []detection{detectOutages, detectHiccups}[n-4],
+			Detection:    []detection{detectOutages, detectHiccups, detectPartial}[n-4],
 			Nodes:        s.Nodes,
 			DelayMs:      min(s.DelayMs, 5),
 			SegmentBytes: s.SegmentBytes,
@@ -117,9 +120,12 @@ func (w *World) awaitCalm() *node {
 
 // runDetectionScript replaces the random faults of a run.
 func (w *World) runDetectionScript() {
-	if w.set.Detection == detectOutages {
+	switch w.set.Detection {
+	case detectOutages:
 		w.injectOutages()
-	} else {
+	case detectPartial:
+		w.injectPartialFault()
+	default:
 		w.injectHiccups()
 	}
 	w.heal()
@@ -209,6 +215,9 @@ func (w *World) injectHiccups() {
 
 func (w *World) requireNoVerdict(after string) {
 	for _, n := range w.nodes {
+		if n.watchdog.State().Handovers > 0 || n.replicas.Counts().ISRShrinks > 0 {
+			w.fail("node %d handed over or shrank an ISR after %s", n.id, after)
+		}
 		if v := &n.monitor.Verdicts; v.Brokers.Load()+v.Leaders.Load()+v.Withheld.Load() > 0 {
 			w.fail("node %d declared a live node silent after %s", n.id, after)
 		}

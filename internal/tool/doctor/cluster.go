@@ -34,6 +34,7 @@ type Broker struct {
 	Truncated salvage.Report
 
 	FencedAddress string // host:port; empty unless it is fenced
+	Responds      bool   // at that address
 	Silent        bool   // that address neither responds nor refuses connections
 }
 
@@ -43,6 +44,7 @@ type Dir struct {
 	Error        string
 	Total, Free  int64  // bytes; 0 when the broker does not tell
 	LargestTopic string // of the replicas in it
+	Stalled      bool   // its disk is hung or very slow
 	Receiving    bool   // a replica is being moved here from another directory
 }
 

@@ -60,6 +60,7 @@ func collect(ctx context.Context, e *cli.Env, c *client.Client, o Options) (*Clu
 		return r.Cluster, ctx.Err()
 	}
 	read("fenced brokers", r.probeFenced)
+	read("disks of fenced brokers", r.readFencedDisks)
 	read("offline replicas", r.damage)
 	read("log ends", r.logEnds)
 	read("truncated records", r.truncations)
@@ -307,24 +308,29 @@ func (r *reader) disks(ctx context.Context) error {
 			r.Unread = append(r.Unread, fmt.Sprintf("disks of broker %d: %v", b.ID, err))
 			continue
 		}
-		for _, d := range resp.Dirs {
-			dir := Dir{Path: d.Dir, Total: max(0, d.TotalBytes), Free: max(0, d.UsableBytes)}
-			if err := client.Refused(d.ErrorCode, nil); err != nil {
-				dir.Error = err.Error()
-			}
-			largest := int64(0)
-			for _, t := range d.Topics {
-				sum := int64(0)
-				for _, p := range t.Partitions {
-					sum += p.Size
-					dir.Receiving = dir.Receiving || p.IsFuture
-				}
-				if sum > largest && !strings.HasPrefix(t.Topic, "__") {
-					largest, dir.LargestTopic = sum, t.Topic
-				}
-			}
-			b.Dirs = append(b.Dirs, dir)
-		}
+		b.addDirs(resp)
 	}
 	return nil
+}
+
+func (b *Broker) addDirs(resp *kmsg.DescribeLogDirsResponse) {
+	for _, d := range resp.Dirs {
+		dir := Dir{Path: d.Dir, Total: max(0, d.TotalBytes), Free: max(0, d.UsableBytes)}
+		dir.Stalled = d.ErrorCode == kerr.RequestTimedOut.Code
+		if err := client.Refused(d.ErrorCode, nil); err != nil && !dir.Stalled {
+			dir.Error = err.Error()
+		}
+		largest := int64(0)
+		for _, t := range d.Topics {
+			sum := int64(0)
+			for _, p := range t.Partitions {
+				sum += p.Size
+				dir.Receiving = dir.Receiving || p.IsFuture
+			}
+			if sum > largest && !strings.HasPrefix(t.Topic, "__") {
+				largest, dir.LargestTopic = sum, t.Topic
+			}
+		}
+		b.Dirs = append(b.Dirs, dir)
+	}
 }

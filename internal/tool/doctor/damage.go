@@ -50,8 +50,8 @@ func (r *reader) damage(ctx context.Context) error {
 func damagedReplicas(c *Cluster) []Finding {
 	var out []Finding
 	for _, b := range c.Brokers {
-		if slices.ContainsFunc(b.Dirs, func(d Dir) bool { return d.Error != "" }) {
-			continue // failedDirs names the cause
+		if slices.ContainsFunc(b.Dirs, Dir.unusable) {
+			continue // the directory's finding names the cause
 		}
 		var served, unserved []Partition
 		c.partitions(func(_ Topic, p Partition) {

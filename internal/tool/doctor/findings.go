@@ -40,10 +40,10 @@ type Cure struct {
 // examine runs all checks; the worst comes first.
 func examine(c *Cluster) []Finding {
 	if c.Quorum.Lost { // the state of partitions is out of date, and no command could change it; a disk may be the cause
-		return slices.Concat(noQuorum(c), fullDisks(c), failedDirs(c))
+		return slices.Concat(noQuorum(c), stalledDisks(c), fullDisks(c), failedDirs(c))
 	}
 	if len(c.Disputes) > 0 { // advice drawn from one broker's view could destroy the other's data
-		return slices.Concat(disputedMetadata(c), fullDisks(c), failedDirs(c))
+		return slices.Concat(disputedMetadata(c), stalledDisks(c), fullDisks(c), failedDirs(c))
 	}
 	var out []Finding
 	for _, check := range checks {

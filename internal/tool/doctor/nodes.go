@@ -68,6 +68,9 @@ func deadBrokers(c *Cluster) []Finding {
 		}
 		f.Why = strings.Join(why, "; ")
 		f.Cures = append(f.Cures, Cure{What: fmt.Sprintf("start broker %d: what its disk holds comes back by itself", b.ID)})
+		if b.Responds {
+			f.Title, f.Cures[0] = fmt.Sprintf("broker %d is running but fenced", b.ID), handoverFix(b.ID)
+		}
 		f.Cures = append(f.Cures, c.cancel(moves)...)
 		f.Cures = append(f.Cures, c.electUnclean(offline)...)
 		f.Cures = append(f.Cures, c.acceptFewer(readOnly)...)
@@ -178,6 +181,9 @@ func deadControllers(c *Cluster) []Finding {
 			Severity: Risk, Title: fmt.Sprintf("controller %d does not follow the quorum", v.ID),
 			Why:   fmt.Sprintf("it has not fetched since %s; %s", seen(v.Seen), margin),
 			Cures: []Cure{{What: fmt.Sprintf("start controller %d", v.ID)}},
+		}
+		if c.responds(v.ID) {
+			f.Cures[0] = handoverFix(v.ID)
 		}
 		if v.Directory != "" {
 			f.Cures = append(f.Cures, Cure{

@@ -33,6 +33,7 @@ func (r *reader) probeFenced(ctx context.Context) error {
 			})
 			defer c.Close()
 			_, err := c.Version(ctx, int16(kmsg.ApiVersions), 0)
+			b.Responds = err == nil
 			b.Silent = peer.KindOf(err) == peer.Timeout || peer.KindOf(err) == peer.Unreachable
 		})
 	}

@@ -1,0 +1,106 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/tool/client"
+)
+
+// readFencedDisks reads the directories of brokers that run although they are fenced: a disk is the usual reason.
+func (r *reader) readFencedDisks(ctx context.Context) error {
+	var errs []error
+	for i := range r.Brokers {
+		if b := &r.Brokers[i]; b.Responds {
+			if err := r.readDisksDirectly(ctx, b); err != nil {
+				errs = append(errs, fmt.Errorf("broker %d: %w", b.ID, err))
+			}
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func (r *reader) readDisksDirectly(ctx context.Context, b *Broker) error {
+	c, err := client.Open(client.Options{Bootstrap: b.FencedAddress, Name: "weir-doctor"}, r.Props)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	resp, err := client.AskSeed[*kmsg.DescribeLogDirsResponse](ctx, c, "describeLogDirs", kmsg.NewPtrDescribeLogDirsRequest())
+	if err != nil {
+		return err
+	}
+	b.addDirs(resp)
+	return client.Refused(resp.ErrorCode, nil)
+}
+
+// unusable reports whether the directory explains why replicas are offline or out of sync.
+func (d Dir) unusable() bool { return d.Error != "" || d.Stalled || d.Total > 0 && d.Free == 0 }
+
+func (c *Cluster) responds(id int32) bool {
+	return slices.ContainsFunc(c.Brokers, func(b Broker) bool { return b.ID == id && b.Responds })
+}
+
+func handoverFix(id int32) Cure {
+	return Cure{What: fmt.Sprintf("check the disks of node %d, and that it and the other nodes reach each other: "+
+		`its log gives the cause after "handing over leadership", and it returns by itself`, id)}
+}
+
+func stalledDisks(c *Cluster) []Finding {
+	var out []Finding
+	for _, b := range c.Brokers {
+		for _, d := range b.Dirs {
+			if !d.Stalled {
+				continue
+			}
+			f := Finding{
+				Severity: Risk,
+				Title:    fmt.Sprintf("the disk below %s of broker %d is hung or very slow", d.Path, b.ID),
+				Why:      "a small write stalls there; the broker hands over the partitions that other replicas can serve",
+				Cures:    []Cure{{What: "check the device and the kernel log; the broker returns by itself when the disk works"}},
+			}
+			if b.Alive {
+				f.Severity = Broken
+			}
+			out = append(out, f)
+		}
+	}
+	return out
+}
+
+// cutLinks reports pairs of brokers that are in sync with other leaders, but with no partition of each other.
+func cutLinks(c *Cluster) []Finding {
+	type link struct{ follower, leader int32 }
+	behind, inSync, follows := map[link]bool{}, map[link]bool{}, map[int32]bool{}
+	c.partitions(func(_ Topic, p Partition) {
+		for _, id := range p.Replicas {
+			switch {
+			case id == p.Leader:
+			case slices.Contains(p.InSync, id):
+				inSync[link{id, p.Leader}], follows[id] = true, true
+			case !slices.Contains(p.Offline, id) && !slices.Contains(p.Damaged, id) && !c.comes(p, id):
+				behind[link{id, p.Leader}] = true
+			}
+		}
+	})
+	cut := func(a, b int32) bool { return behind[link{a, b}] && !inSync[link{a, b}] && follows[a] }
+	var out []Finding
+	living := c.living()
+	for i, a := range living {
+		for _, b := range living[i+1:] {
+			if cut(a, b) && cut(b, a) {
+				out = append(out, Finding{
+					Severity: Risk,
+					Title:    fmt.Sprintf("brokers %d and %d do not replicate from each other", a, b),
+					Why:      "both are in sync with other leaders, so the network between them is probably cut",
+					Cures:    []Cure{{What: "check routes and firewalls in both directions; the replicas rejoin by themselves"}},
+				})
+			}
+		}
+	}
+	return out
+}
