@@ -81,10 +81,12 @@ func (n *node) serveWatchdog(req kmsg.Request, reply func(any)) {
 	}
 }
 
-// cutBrokers blocks one broker's requests to another, but not those to its controller.
+// cutBrokers blocks replication between two brokers, but not their traffic to controllers. It blocks both directions:
+// over a one-way cut TCP completes no handshake, whereas a lane would deliver every retry.
 func (w *World) cutBrokers(from, to *node, d time.Duration) {
 	for _, kind := range []string{copyKind, keepaliveKind} {
 		w.block(route{from: from.id, to: to.id, kind: kind}, d)
+		w.block(route{from: to.id, to: from.id, kind: kind}, d)
 	}
 }
 
