@@ -118,3 +118,25 @@ func TestRestartedContainersDoNotWaitForSessions(t *testing.T) {
 		}
 	}
 }
+
+// Slow commits hold up heartbeats and metadata fetches for longer than the detector's timeout, but not its probes.
+func TestSlowFsyncsCauseNoVerdict(t *testing.T) {
+	if !testnode.Timed() {
+		t.Skip("needs WEIR_TIMED=1: on an overloaded machine a node may really stall")
+	}
+	s := startWithDefaultTiming(t, testnode.ClusterOptions{Members: testnode.Nodes(3, testnode.Member{}), Faulty: true})
+	for _, n := range s.Nodes {
+		n.Faults(t, "sync * 600ms")
+	}
+	for i := range 8 {
+		s.topic(t, fmt.Sprint("t", i), 1, 3)
+	}
+	for _, n := range s.Nodes {
+		for _, name := range []string{"weir_detector_silent_brokers_total", "weir_detector_silent_leaders_total"} {
+			if got := s.metric(t, n.ID, name); got > 0 {
+				t.Errorf("node %d: %s is %v", n.ID, name, got)
+			}
+		}
+		n.Faults(t)
+	}
+}

@@ -119,6 +119,9 @@ func (c *Core) Heard(nowMs int64, from Peer) {
 	if p == nil {
 		return
 	}
+	if from.Role == Leader && c.heartbeatAtMs-c.now <= c.timing.IntervalMs/2 {
+		c.heartbeatAtMs = c.now // both nodes are awake, which makes it cheap
+	}
 	switch waited := c.now - p.suspectMs; {
 	case p.state == suspect && p.step == c.step:
 		p.delay.observe(c.now, waited)

@@ -213,3 +213,16 @@ func TestIdleAloneAndUnderApacheKafka(t *testing.T) {
 		t.Errorf("under an Apache controller: %+v", c.seen)
 	}
 }
+
+func TestHeartbeatJoinsOtherTraffic(t *testing.T) {
+	c := newCluster(t, 1)
+	c.view = View{Leader: &Target{Peer{Leader, 2}, 1}}
+	c.run(100) // sends the first heartbeat
+	for _, want := range []bool{false, true} {
+		c.nowMs += 80
+		c.Heard(c.nowMs, c.view.Leader.Peer)
+		if got := c.Step(c.nowMs, c.view).Heartbeat; got != want {
+			t.Errorf("heartbeat at %d ms: %t", c.nowMs, got)
+		}
+	}
+}

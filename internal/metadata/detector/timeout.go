@@ -10,10 +10,11 @@ type Timing struct {
 
 // DefaultTiming tolerates a pause of 0.3 s on a slow link, and leaves time for an election within a second.
 // More frequent heartbeats would gain little, and waking up for them is most of what an idle node costs.
-func DefaultTiming() Timing { return Timing{IntervalMs: 250, TimeoutMs: 600} }
+// The interval is just over half that of an idle metadata log's records, so every second heartbeat joins one (Core.Heard).
+func DefaultTiming() Timing { return Timing{IntervalMs: 260, TimeoutMs: 600} }
 
 // lateMs is the silence after which a peer is probed.
-func (t Timing) lateMs() int64 { return t.IntervalMs * 6 / 5 }
+func (t Timing) lateMs() int64 { return t.IntervalMs * 115 / 100 }
 
 // pollMs is the time between steps while a peer is suspect, which lets this node notice its own pauses.
 func (t Timing) pollMs() int64 { return t.TimeoutMs / 6 }
