@@ -30,6 +30,7 @@ func (b *Broker) observeDisks() *watchdog.FS {
 
 func (b *Broker) openWatchdog(fsys *watchdog.FS) {
 	o := watchdog.Options{
+		ClusterID:         b.dirs.ClusterID(),
 		NodeID:            b.o.Node.NodeID,
 		FS:                fsys,
 		Interval:          handover.Interval,

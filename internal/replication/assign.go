@@ -1,8 +1,10 @@
 package replication
 
 import (
+	"cmp"
 	"context"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -10,6 +12,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/protocol/uuid"
+	"weir/internal/protocol/wire"
 	"weir/internal/storage"
 	"weir/internal/storage/dirs"
 )
@@ -68,7 +71,7 @@ func (m *Manager) sendAssignments(ctx context.Context) bool {
 		m.assignAgain(pending) // not registered, or the cluster does not keep directories yet
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, assignTimeout)
+	ctx, cancel := clock.WithTimeout(ctx, m.o.Clock, assignTimeout)
 	defer cancel()
 	r, err := m.o.Controller.Do(ctx, assignRequest(m.o.NodeID, epoch, pending))
 	if err != nil {
@@ -104,29 +107,21 @@ func (m *Manager) assignAgain(pending map[key]uuid.UUID) {
 }
 
 func assignRequest(node int32, epoch int64, pending map[key]uuid.UUID) *kmsg.AssignReplicasToDirsRequest {
-	byDir := map[uuid.UUID]map[uuid.UUID][]int32{}
+	byDir := map[uuid.UUID][]key{}
 	for k, d := range pending {
-		if byDir[d] == nil {
-			byDir[d] = map[uuid.UUID][]int32{}
-		}
-		byDir[d][k.topic] = append(byDir[d][k.topic], k.partition)
+		byDir[d] = append(byDir[d], k)
 	}
 	req := kmsg.NewPtrAssignReplicasToDirsRequest()
 	req.BrokerID, req.BrokerEpoch = node, epoch
-	for d, topics := range byDir {
-		rd := kmsg.NewAssignReplicasToDirsRequestDirectory()
-		rd.ID = d
-		for id, parts := range topics {
-			rt := kmsg.NewAssignReplicasToDirsRequestDirectoryTopic()
-			rt.TopicID = id
-			for _, p := range parts {
-				rp := kmsg.NewAssignReplicasToDirsRequestDirectoryTopicPartition()
-				rp.Partition = p
-				rt.Partitions = append(rt.Partitions, rp)
-			}
-			rd.Topics = append(rd.Topics, rt)
+	for _, d := range slices.SortedFunc(maps.Keys(byDir), uuid.UUID.Compare) { // sorted, so that a simulation replays exactly
+		slices.SortFunc(byDir[d], func(a, b key) int { return cmp.Or(a.topic.Compare(b.topic), cmp.Compare(a.partition, b.partition)) })
+		var rows wire.ByTopic[kmsg.AssignReplicasToDirsRequestDirectoryTopic]
+		for _, k := range byDir[d] {
+			t := rows.Of(k.topic, kmsg.NewAssignReplicasToDirsRequestDirectoryTopic)
+			t.TopicID = k.topic
+			t.Partitions = append(t.Partitions, kmsg.AssignReplicasToDirsRequestDirectoryTopicPartition{Partition: k.partition})
 		}
-		req.Directories = append(req.Directories, rd)
+		req.Directories = append(req.Directories, kmsg.AssignReplicasToDirsRequestDirectory{ID: d, Topics: rows.Topics})
 	}
 	return req
 }

@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"context"
 	"math"
 	"time"
 
@@ -42,6 +43,9 @@ func (x Fetcher) Answered(res kmsg.Response) { x.f.answered(res) }
 
 // Lost tells why there is no answer.
 func (x Fetcher) Lost(err error) { x.f.lost(err) }
+
+// SendAssignments reports the directories of replicas to the controller. The next call repeats what was not accepted.
+func (m *Manager) SendAssignments(ctx context.Context) { m.sendAssignments(ctx) }
 
 // NextAlter returns the ISR changes to ask the controller for now, those without an
 // outcome included; nil: none. sweep is when to look again at the latest.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clock"
 	"weir/internal/base/vfs/errfs"
 	"weir/internal/metadata/kraft/rpc"
 	"weir/internal/replication/handover"
@@ -41,6 +42,12 @@ func (n *node) openWatchdog() {
 	})
 	if n.w.set.Detection != "" {
 		n.tasks.Go(func() { n.watchdog.Run(context.Background()) })
+		n.tasks.Go(func() { // after a restart, this brings released replicas back
+			for {
+				clock.Sleep(context.Background(), n.clock, upkeepMs*time.Millisecond)
+				n.replicas.SendAssignments(context.Background())
+			}
+		})
 	}
 }
 

@@ -168,8 +168,9 @@ func (n *node) open() (err error) {
 	o := replication.Options{
 		NodeID: n.id, FS: n.fs(), Dirs: n.dirs, Clock: n.wall, Logger: n.logger, Buffers: w.batches, Static: w.static,
 		MaxLag: w.timeout(lagMs, 30_000), Epoch: func() int64 { return n.member.Epoch() }, Stepped: true,
-		Contact: func(id int32) isr.Contact { return n.watchdog.Contact(id) },
-		Fetch:   replication.FetchSettings{Fetchers: 1, MaxWait: fetchWaitMs * time.Millisecond, MinBytes: 1, MaxBytes: 1 << 20, PartitionMax: 1 << 20, Backoff: 40 * time.Millisecond},
+		Controller: controllerLink{n},
+		Contact:    func(id int32) isr.Contact { return n.watchdog.Contact(id) },
+		Fetch:      replication.FetchSettings{Fetchers: 1, MaxWait: fetchWaitMs * time.Millisecond, MinBytes: 1, MaxBytes: 1 << 20, PartitionMax: 1 << 20, Backoff: 40 * time.Millisecond},
 	}
 	if w.set.Workers {
 		n.coordinators = n.openCoordinators()

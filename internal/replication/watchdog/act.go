@@ -81,20 +81,14 @@ func (a *actor) run(ctx context.Context, trouble <-chan struct{}) {
 }
 
 func (a *actor) step(ctx context.Context, h *Health) error {
-	if !h.MetadataFault().Stalls() {
-		a.resigned = 0
-	}
-	img := a.o.Image()
+	err := a.resign(ctx, h)
 	if a.o.Replicas == nil {
-		if !h.MetadataFault().Stalls() || a.o.Log.Leader().ID != a.o.NodeID {
-			return nil
-		}
-		_, _, err := a.survey(ctx, h, img)
 		return err
 	}
+	img := a.o.Image()
 	s := a.assess(h, img)
 	a.takeBack(h, s)
-	return errors.Join(a.handOver(ctx, h, img, s), a.restore(ctx, h, img))
+	return errors.Join(err, a.handOver(ctx, h, img, s), a.restore(ctx, h, img))
 }
 
 func (a *actor) assess(h *Health, img *image.Image) *handover.Situation {
@@ -144,8 +138,7 @@ func (a *actor) plan(img *image.Image, s *handover.Situation, healthy handover.B
 }
 
 func (a *actor) handOver(ctx context.Context, h *Health, img *image.Image, s *handover.Situation) error {
-	stallsQuorum := s.Metadata.Stalls() && a.o.Log.Leader().ID == s.Self && !a.fenceSent
-	if !stallsQuorum && a.plan(img, s, s.Active).Empty() { // even if all others are healthy
+	if a.plan(img, s, s.Active).Empty() { // even if all others are healthy
 		return nil
 	}
 	controller, healthy, err := a.survey(ctx, h, img)
@@ -175,7 +168,7 @@ func (a *actor) handOver(ctx context.Context, h *Health, img *image.Image, s *ha
 	return err
 }
 
-// survey returns the active controller and the other nodes that are healthy. If this node holds up the quorum, it resigns first.
+// survey returns the active controller and the other nodes that are healthy.
 func (a *actor) survey(ctx context.Context, h *Health, img *image.Image) (int32, handover.Brokers, error) {
 	q, err := a.describeQuorum(ctx)
 	if err != nil {
@@ -186,36 +179,10 @@ func (a *actor) survey(ctx context.Context, h *Health, img *image.Image) (int32,
 		return 0, nil, errors.New("this broker's metadata is out of date")
 	}
 	delete(healthy, a.o.NodeID)
-	if h.BadDisk() && a.o.Replicas != nil {
+	if h.BadDisk() {
 		a.dropBadDisks(ctx, img, healthy)
 	}
-	if q.LeaderID == a.o.NodeID && h.MetadataFault().Stalls() && a.resign(h, q, healthy) {
-		return 0, nil, errors.New("waiting for another controller")
-	}
 	return q.LeaderID, healthy, nil
-}
-
-// resign gives up the leadership of the quorum if the healthy voters are a majority, and reports whether an election
-// is pending. It resigns once per fault, or controllers that are all slow would pass the leadership round forever.
-func (a *actor) resign(h *Health, q *quorumState, healthy handover.Brokers) bool {
-	if a.resigned != 0 {
-		return a.resigned == q.LeaderEpoch
-	}
-	voters := 0
-	for _, v := range q.CurrentVoters {
-		if healthy[v.ReplicaID] {
-			voters++
-		}
-	}
-	majority := voters > len(q.CurrentVoters)/2
-	if majority {
-		a.resigned = q.LeaderEpoch
-		a.log(slog.LevelWarn, "resigning as leader of the metadata quorum", slog.String("cause", h.cause()))
-		a.spawn(func() { // if this blocks, so do the voters' fetches, and they elect another leader
-			a.o.Log.Resign(q.LeaderEpoch)
-		})
-	}
-	return majority
 }
 
 // record publishes a plan before it is sent, since a request without a response may still take effect.

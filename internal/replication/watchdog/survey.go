@@ -11,6 +11,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/kraft"
 	"weir/internal/replication/handover"
 )
 
@@ -24,14 +25,16 @@ const (
 type quorumState = kmsg.DescribeQuorumResponseTopicPartition
 
 // describeQuorum asks all voters, because a node that cannot write its metadata log does not learn of a new leader.
-func (w *Watchdog) describeQuorum(ctx context.Context) (*quorumState, error) {
+func (a *actor) describeQuorum(ctx context.Context) (*quorumState, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	set, _ := w.o.Log.Voters()
-	voters := set.Voters()
+	set, _ := a.o.Log.Voters()
+	voters := slices.DeleteFunc(slices.Clone(set.Voters()), func(v kraft.Voter) bool {
+		return v.ID == a.o.NodeID && (a.o.Log.Leader().ID != v.ID || a.o.Log.Leader().Epoch == a.resigned)
+	})
 	var found atomic.Pointer[quorumState]
-	clock.All(w.o.Clock, len(voters), len(voters), func(i int) {
-		conn := w.o.ConnectController(voters[i].ID)
+	clock.All(a.o.Clock, len(voters), len(voters), func(i int) {
+		conn := a.o.ConnectController(voters[i].ID)
 		defer conn.Close()
 		req := kmsg.NewPtrDescribeQuorumRequest()
 		req.Version = req.MaxVersion()
@@ -39,7 +42,7 @@ func (w *Watchdog) describeQuorum(ctx context.Context) (*quorumState, error) {
 			Topic:      "__cluster_metadata",
 			Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{Partition: 0}},
 		}}
-		res, err := w.send(ctx, conn, req, surveyTimeout)
+		res, err := a.send(ctx, conn, req, surveyTimeout)
 		if err != nil {
 			return
 		}

@@ -5,6 +5,7 @@
 //	links.go          count fetches between brokers, and send keepalives
 //	survey.go         finds the active controller and the healthy brokers
 //	act.go            fences the broker or releases replicas, and undoes that
+//	resign.go         gives up the leadership of the quorum
 //
 // A stuck write may hold the lock of any log, the metadata log included, and may block the logger. A handover therefore
 // reads only atomics and the last image, and uses its own connections.
@@ -54,6 +55,7 @@ type MetadataLog interface {
 
 // Options configures a Watchdog. None of its functions may block.
 type Options struct {
+	ClusterID   string
 	NodeID      int32
 	FS          *FS
 	Dirs        []Dir
