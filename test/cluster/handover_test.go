@@ -96,6 +96,35 @@ func TestQuorumLeaderWithBadDiskHandsOver(t *testing.T) {
 	}
 }
 
+func TestPartialCuts(t *testing.T) {
+	t.Parallel()
+	s := hire(t, testnode.ClusterOptions{
+		Members: append(testnode.Nodes(3, testnode.Member{Roles: testnode.BrokerOnly}), testnode.Member{Roles: testnode.ControllerOnly}),
+		Wired:   true,
+		Props:   map[string]string{"broker.session.timeout.ms": "600000"},
+		Unset:   []string{"replica.lag.time.max.ms"},
+	})
+	s.Start(t)
+	s.place(t, "t", [][]int32{{1, 2, 3}}, "min.insync.replicas=2")
+	n, load := s.Node(1), s.burdenOn(t, "t", 1)
+	says(t, n, 0, "watching link for cuts", "broker=2")
+	says(t, n, 0, "watching link for cuts", "broker=3")
+
+	s.Wires.Cut(1, 2)
+	says(t, n, 0, "ISR changed", "2 has stopped fetching")
+	load.flows(t, testnode.Patience)
+
+	s.Wires.Cut(1, 3)
+	s.awaitReadiness(t, n, http.StatusServiceUnavailable, "brokers [2 3] cannot reach this broker")
+	s.awaitInSync(t, n, "t", 0)
+	load.flows(t, testnode.Patience)
+
+	s.Wires.HealAll()
+	s.awaitReadiness(t, n, http.StatusOK, "ok")
+	s.awaitInSync(t, n, "t", 1)
+	load.end(t)
+}
+
 func TestFullDirectoryReleasesOnlyItsReplicas(t *testing.T) {
 	t.Parallel()
 	s := startHandoverCluster(t, 2)

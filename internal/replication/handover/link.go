@@ -46,6 +46,9 @@ func (l *Link) Step(t Traffic) (keepalive bool) {
 	return keepalive
 }
 
+// Watched reports whether the other broker has sent a keepalive, so that its silence counts.
+func (l *Link) Watched() bool { return l.expected }
+
 // Contact returns the verdict on the other broker.
 func (l *Link) Contact() isr.Contact {
 	switch {

@@ -74,7 +74,10 @@ func (w *Watchdog) checkLinks(ctx context.Context, img *image.Image) (silent []i
 			l = w.openLink(ctx, b)
 		}
 		next[b.ID] = l
-		l.step(fetched[b.ID])
+		watched := l.core.Watched()
+		if l.step(fetched[b.ID]); l.core.Watched() != watched {
+			w.log(slog.LevelInfo, "watching link for cuts", slog.Int("broker", int(b.ID)))
+		}
 		cut := l.core.Contact() == isr.Silent && b.Active()
 		if cut {
 			silent = append(silent, b.ID)
