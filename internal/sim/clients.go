@@ -164,6 +164,9 @@ func (a *admin) change() kmsg.Request {
 // ask any.
 func (w *World) leaderOf(id image.PartitionID) (leader, epoch int32) {
 	n := w.nodes[w.dice.IntN(len(w.nodes))]
+	if w.set.Detection.scripted() { // the write gap is to be the cluster's, without a client's timeouts on stale metadata
+		n = w.newest()
+	}
 	if !n.up {
 		return -1, -1
 	}

@@ -134,7 +134,8 @@ func (w *World) runDetectionScript() {
 	w.finish()
 }
 
-// injectOutages silences the quorum leader, and the same node again soon after it has returned.
+// injectOutages silences the quorum leader, and the same node again soon after it has returned. Then the new
+// leader fails on slow links, where an election and a commit take a dozen round trips.
 func (w *World) injectOutages() {
 	const length = 2 * time.Second
 	victim := w.awaitCalm()
@@ -152,6 +153,21 @@ func (w *World) injectOutages() {
 		}
 		w.requireFailover(victim, 1500*time.Millisecond)
 		w.run(end, nil)
+	}
+	leader := w.awaitCalm()
+	w.slowAllLinks()
+	w.freeze(leader, time.Minute)
+	w.requireFailover(leader, 5*time.Second)
+}
+
+// slowAllLinks delays each link by 50 ± 30 ms.
+func (w *World) slowAllLinks() {
+	for _, from := range w.nodes {
+		for _, to := range w.nodes {
+			if from != to {
+				w.slow[route{from: from.id, to: to.id}] = w.between(20, 80)
+			}
+		}
 	}
 }
 
@@ -178,7 +194,7 @@ func (w *World) requireFailover(victim *node, limit time.Duration) {
 	}
 }
 
-// injectHiccups applies what must cause no verdict. Then the quorum leader fails while the links are still slow.
+// injectHiccups applies what must cause no verdict.
 func (w *World) injectHiccups() {
 	leader := w.awaitCalm()
 	other := w.node(leader.id%int32(len(w.nodes)) + 1)
@@ -186,13 +202,7 @@ func (w *World) injectHiccups() {
 
 	w.block(route{from: other.id, to: leader.id, kind: "heartbeat"}, time.Second)
 	for range 4 {
-		for _, from := range w.nodes {
-			for _, to := range w.nodes {
-				if from != to {
-					w.slow[route{from: from.id, to: to.id}] = w.between(20, 80)
-				}
-			}
-		}
+		w.slowAllLinks() // each time differently
 		w.freeze(w.anyNode(), 300*time.Millisecond)
 		w.pass(w.between(800, 1000))
 	}
@@ -208,9 +218,6 @@ func (w *World) injectHiccups() {
 	}
 	w.pass(1700 * time.Millisecond)
 	w.requireNoVerdict("a pause of all nodes")
-
-	w.freeze(leader, time.Minute)
-	w.requireFailover(leader, 8*time.Second)
 }
 
 func (w *World) requireNoVerdict(after string) {

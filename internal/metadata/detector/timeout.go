@@ -26,8 +26,12 @@ const never = math.MaxInt64
 func (c *Core) Schedule() (waitMs int64, ok bool) {
 	c.dueMs = min(c.pollAtMs, c.heartbeatAtMs)
 	for _, p := range c.watched {
-		if p.step == c.step && p.state == responsive {
+		switch {
+		case p.step != c.step:
+		case p.state == responsive:
 			c.dueMs = min(c.dueMs, p.heardMs+c.timing.lateMs())
+		case p.state == suspect:
+			c.dueMs = min(c.dueMs, p.suspectMs+c.timeout(p))
 		}
 	}
 	c.dueMs = max(c.dueMs, c.now)

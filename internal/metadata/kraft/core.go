@@ -64,6 +64,7 @@ type Core struct {
 
 	silence    Silence // the standing verdict on the last leader
 	slowRounds int     // see noteSlowRound
+	yields     int     // see yieldTo
 
 	waiting []waiting // fetches held by the leader
 	sent    map[uint64]sent

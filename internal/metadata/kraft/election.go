@@ -174,6 +174,9 @@ func (c *Core) voteRequest(ref uint64, q VoteRequest) {
 		return
 	}
 	ok := c.grants(q)
+	if ok && q.PreVote {
+		c.yieldTo(q)
+	}
 	if ok && !q.PreVote && c.state.Voted.ID == None {
 		c.state.Voted = q.Candidate
 		if c.role == Unattached || c.role == Prospective { // give the candidate time
@@ -331,7 +334,7 @@ func (c *Core) refused(id int32) {
 	if id != c.state.Leader || id == c.self.ID || !c.isVoter() || c.quick {
 		return
 	}
-	c.slowRounds = 0
+	c.slowRounds, c.yields = 0, 0
 	switch c.role {
 	case Follower:
 		c.quick = true

@@ -67,3 +67,19 @@ func (c *Core) noteSlowRound() {
 		c.slowRounds = min(c.slowRounds+1, maxSlowRounds)
 	}
 }
+
+// maxYields keeps a rival that cannot win from blocking an election.
+const maxYields = 3
+
+// yieldTo gives up a hurried round of pre-votes in favor of a rival with a longer log or a lower id. Voters lose their
+// leader at the same moment, so otherwise both often become candidates and split the vote.
+func (c *Core) yieldTo(rival VoteRequest) {
+	better := rival.Last.Compare(c.log.last()) > 0 || rival.Candidate.ID < c.self.ID
+	if !c.quick || c.role != Prospective || !better || c.yields == maxYields {
+		return
+	}
+	c.yields++
+	for i := range c.ballots {
+		c.ballots[i].answer, c.ballots[i].askedID = rejected, 0
+	}
+}
