@@ -21,7 +21,7 @@ type commandGroup struct {
 func commandGroups() []commandGroup {
 	return []commandGroup{
 		{"Run a node or a cluster:", []string{"server", "demo", "server-start", "server-stop"}},
-		{"Look after a cluster:", []string{"doctor", "safe-to-stop", "plan"}},
+		{"Look after a cluster:", []string{"doctor", "safe-to-stop", "rebalance", "decommission", "plan"}},
 		{"Topics and records:", []string{"topics", "configs", "console-producer", "console-consumer", "console-share-consumer", "get-offsets", "delete-records"}},
 		{"Groups and transactions:", []string{"groups", "consumer-groups", "share-groups", "streams-groups", "streams-application-reset", "transactions"}},
 		{"Nodes and replicas:", []string{"cluster", "log-dirs", "reassign-partitions", "leader-election", "metadata-quorum", "features", "broker-api-versions", "replica-verification"}},

@@ -26,6 +26,7 @@ func (b *Broker) openMetrics() error {
 		Logs: b.logs(), Dirs: b.logDirs(), Requests: b.requestCounts(), Listeners: b.connections(), Network: b.networkCounts,
 	})
 	b.silence.registerMetrics(r)
+	b.observeBalancer(r)
 	r.RegisterHandover(b.handoverMetrics)
 	if b.o.Node.Broker {
 		b.cleanerMetrics(r)

@@ -89,6 +89,7 @@ func (b *Broker) controllerCore() (*controller.Core, error) {
 		Supported:       b.served(), Bootstrap: bootstrap, BootstrapSource: "bootstrap.checkpoint",
 		FastDetection:     s.FastDetection("broker.session.timeout.ms"),
 		RecoveryTimeoutMs: s.Long("weir.unclean.recovery.timeout.ms"),
+		Balancer:          balancerOptions(s),
 		Raise:             raised(s),
 		Config:            quorum.NewConfigRules(s),
 	}), nil

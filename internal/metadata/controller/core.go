@@ -66,6 +66,8 @@ type Options struct {
 
 	Raise []RaisedTopic // internal topics whose replication factor grows with the cluster
 
+	Balancer BalancerOptions
+
 	Config ConfigRules
 	Policy CreateTopicPolicy // nil: none
 }
@@ -83,6 +85,7 @@ type soft struct {
 	nextNoOpMs    int64
 	nextUncleanMs int64
 	nextBalanceMs int64
+	balancer      balancer
 	nextRaiseMs   int64
 
 	recoveries         map[image.PartitionID]*recovery
@@ -129,6 +132,7 @@ type Result struct {
 	Err      *Error // the refusal of the whole request, also in Response as far as it has room for it
 	Notes    []string
 	Warnings []string
+	Survey   *Survey
 	Probes   []Probe
 	Compared []image.PartitionID // elections among Records that compared every replica, and so discard nothing
 }

@@ -43,6 +43,9 @@ func (c *Core) Tick(s Step) Result {
 		recs, notes := c.raise(s, d.Image())
 		res.Records, res.Notes = replay(d, res.Records, recs), append(res.Notes, notes...)
 	}
+	if due(&c.soft.balancer.nextMs, c.o.Balancer.IntervalMs, s.NowMs) {
+		c.autoBalance(s.NowMs, d, &res)
+	}
 	if due(&c.soft.nextNoOpMs, c.o.NoOpIntervalMs, s.NowMs) {
 		r := records.NewNoOpRecord()
 		res.Records = append(res.Records, records.Versioned{Record: &r})
@@ -67,6 +70,7 @@ func (c *Core) NextTick() int64 {
 	}
 	for _, duty := range []struct{ at, interval int64 }{
 		{c.soft.nextNoOpMs, c.o.NoOpIntervalMs}, {c.soft.nextUncleanMs, c.o.UncleanIntervalMs}, {c.soft.nextBalanceMs, c.o.RebalanceIntervalMs},
+		{c.soft.balancer.nextMs, c.o.Balancer.IntervalMs},
 	} {
 		if duty.interval > 0 {
 			next = min(next, duty.at)

@@ -50,7 +50,7 @@ type Options struct {
 	Activated func()
 	// Contacts may be nil.
 	Contacts Contacts
-	// AskBroker carries the requests of unclean recovery. It must not block, and calls done exactly once within a bounded time.
+	// AskBroker carries the requests of unclean recovery and balancing. It must not block, and calls done exactly once within a bounded time.
 	// Nil: no broker can be reached.
 	AskBroker func(b *image.Broker, req kmsg.Request, done func(kmsg.Response, error))
 	// RequestTimeout bounds a dial of a controller.
@@ -91,6 +91,8 @@ type Node struct {
 	tickDueMs int64 // used in the machine's loop alone
 
 	unclean atomic.Int64 // elections that may have lost records, decided here
+
+	balancer atomic.Pointer[controller.BalancerStatus]
 
 	snapshot struct { // bytes and at belong to the applying goroutine
 		bytes int64

@@ -1,0 +1,78 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"weir/internal/metadata/balance"
+	"weir/internal/tool/cli"
+	"weir/internal/tool/doctor"
+	"weir/internal/tool/plan"
+	"weir/internal/tool/rebalance"
+)
+
+func rebalanceCommand() *cobra.Command {
+	return balancingCommand(&cobra.Command{
+		Use:     "rebalance",
+		Short:   "Even out bytes and leaders across brokers and racks",
+		Example: "  weir rebalance\n  weir rebalance --execute --throttle 100MB/s",
+		Args:    cobra.NoArgs,
+	})
+}
+
+func decommissionCommand() *cobra.Command {
+	return balancingCommand(&cobra.Command{
+		Use:     "decommission NODE...",
+		Short:   "Move all replicas off brokers, so that they can be removed",
+		Example: "  weir decommission 5\n  weir decommission 5 6 --execute",
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return fmt.Errorf("a node id is needed: %s", cmd.UseLine())
+			}
+			return nil
+		},
+	})
+}
+
+func balancingCommand(cmd *cobra.Command) *cobra.Command {
+	var cluster doctor.Options
+	var o rebalance.Options
+	rate, tolerance := plan.Bytes(balance.DefaultRate), plan.Part(balance.DefaultTolerance)
+	cmd.Long = cmd.Short + `, on Weir or Apache Kafka.
+
+Shows the plan; --execute runs it. Ctrl-C reverts the moves in progress and removes the
+throttles. After an interruption or a kill, the same command continues the work.`
+	cmd.RunE = func(_ *cobra.Command, args []string) error {
+		for _, arg := range args {
+			id, err := strconv.ParseInt(arg, 10, 32)
+			if err != nil || id < 0 {
+				return fmt.Errorf("%q is not a node id", arg)
+			}
+			o.Leaving = append(o.Leaving, int32(id))
+		}
+		switch {
+		case o.Execute && o.Cancel:
+			return errors.New("--execute and --cancel cannot be combined")
+		case rate < 1 || rate > 1e15:
+			return errors.New("--throttle must be between 1B/s and 1PB/s")
+		case tolerance < 0.01 || tolerance > 1:
+			return errors.New("--tolerance must be between 1% and 100%")
+		}
+		o.Options, o.Output, o.Rate, o.Tolerance = cluster.Options, cluster.Output, int64(rate), float64(tolerance)
+		o.Name, o.Leaving = "weir-"+cmd.Name(), slices.Compact(slices.Sorted(slices.Values(o.Leaving)))
+		advice(cmd.Name(), func(ctx context.Context, e *cli.Env) error { return rebalance.Run(ctx, e, o) })
+		return nil
+	}
+	f := cmd.Flags()
+	f.BoolVar(&o.Execute, "execute", false, "run the plan, or resume an unfinished run")
+	f.BoolVar(&o.Cancel, "cancel", false, "end the unfinished run and remove its throttles and cordons")
+	f.Var(&rate, "throttle", "what each broker may send, and receive, per second for moving partitions")
+	f.Var(&tolerance, "tolerance", "how far from the mean a broker may be")
+	clusterFlags(cmd, &cluster)
+	return cmd
+}

@@ -1,0 +1,124 @@
+// Package balance plans replica moves that even out a cluster or empty some of its brokers, and works out the
+// configuration changes that go with them. It is pure; weir rebalance, weir decommission and the controller drive it.
+//
+//	cluster.go   the planner's input
+//	plan.go      NewPlan, draining and racks
+//	level.go     evens out bytes and replica counts
+//	leaders.go   evens out preferred leaders
+//	batch.go     splits a plan into batches
+//	journal.go   the record of a run, stored in the cluster
+//	edit.go      changes to the journal and to throttles
+package balance
+
+import (
+	"math"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Role says what a plan may do with a broker.
+type Role int8
+
+// The roles. Only open brokers count towards the mean.
+const (
+	Open    Role = iota // gains and loses replicas
+	Closed              // cordoned or down: keeps its replicas and gains none
+	Leaving             // loses all its replicas
+)
+
+// Broker is a registered or leaving broker.
+type Broker struct {
+	ID    int32
+	Rack  string
+	Role  Role
+	Space int64 // bytes that a plan may copy to it
+}
+
+// ID names a partition.
+type ID struct {
+	Topic     string
+	Partition int32
+}
+
+func (id ID) String() string { return id.Topic + "-" + strconv.Itoa(int(id.Partition)) }
+
+// Partition is the current state of a partition. The zero value stands for one that does not exist.
+type Partition struct {
+	ID
+	Bytes    int64 // of one replica
+	Leader   int32 // negative: none
+	Replicas []int32
+	ISR      []int32
+	Adding   []int32
+	Removing []int32
+}
+
+// Reassigning reports whether a reassignment is in progress.
+func (p Partition) Reassigning() bool { return len(p.Adding)+len(p.Removing) > 0 }
+
+// Target returns the replicas that remain once any reassignment has finished.
+func (p Partition) Target() []int32 { return without(p.Replicas, p.Removing) }
+
+// Revertible reports whether cancelling the reassignment leaves a replica that has every committed record.
+func (p Partition) Revertible() bool { return p.Leader >= 0 && len(without(p.ISR, p.Adding)) > 0 }
+
+// Cluster is the planner's input. List partitions by topic and number: plans then take a share of every topic.
+type Cluster struct {
+	Brokers    []Broker
+	Partitions []Partition
+}
+
+// Measure fills in sizes, free space and cordons from the brokers' responses. An open broker without one is closed.
+func (c *Cluster) Measure(dirs map[int32]*kmsg.DescribeLogDirsResponse) {
+	sizes := make(map[ID]int64, len(c.Partitions))
+	for i := range c.Brokers {
+		b, usable := &c.Brokers[i], false
+		if res := dirs[b.ID]; res != nil {
+			b.Space, usable = space(res)
+			for id, size := range Sizes(res) {
+				sizes[id] = max(sizes[id], size)
+			}
+		}
+		if b.Role == Open && !usable {
+			b.Role = Closed
+		}
+	}
+	for i := range c.Partitions {
+		c.Partitions[i].Bytes = sizes[c.Partitions[i].ID]
+	}
+}
+
+// space returns nine tenths of the free bytes in directories that accept replicas, and whether there is one.
+func space(res *kmsg.DescribeLogDirsResponse) (bytes int64, usable bool) {
+	for _, d := range res.Dirs {
+		if d.ErrorCode != 0 || d.IsCordoned {
+			continue
+		}
+		if d.TotalBytes <= 0 { // the broker does not report it
+			return math.MaxInt64, true
+		}
+		bytes, usable = bytes+min(max(d.UsableBytes, 0)/10*9, math.MaxInt64-bytes), true
+	}
+	return bytes, usable
+}
+
+// Sizes returns the bytes of each replica on one broker.
+func Sizes(res *kmsg.DescribeLogDirsResponse) map[ID]int64 {
+	sizes := map[ID]int64{}
+	for _, d := range res.Dirs {
+		for _, t := range d.Topics {
+			for _, p := range t.Partitions {
+				if !p.IsFuture {
+					sizes[ID{t.Topic, p.Partition}] = p.Size
+				}
+			}
+		}
+	}
+	return sizes
+}
+
+func without(ids, drop []int32) []int32 {
+	return slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return slices.Contains(drop, id) })
+}

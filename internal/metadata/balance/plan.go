@@ -1,0 +1,342 @@
+package balance
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+// Goal says which replicas a plan may copy.
+type Goal int8
+
+// The goals.
+const (
+	Even  Goal = iota // any replica, to empty leaving brokers and even out the others
+	Drain             // those of leaving brokers, and up to drainExtra more
+)
+
+// drainExtra is what Drain may copy on top, as a fraction of what it must. A broker that shares most partitions with
+// the leaving ones can take few of their replicas, and would stay light otherwise.
+const drainExtra = 0.15
+
+// DefaultTolerance is how far from the mean a broker may be, as a fraction of it.
+const DefaultTolerance = 0.05
+
+// Move gives a partition new replicas and makes the first one its leader.
+type Move struct {
+	ID
+	From  []int32
+	To    []int32
+	Bytes int64 // of one replica
+}
+
+// Adding returns the brokers that have to copy the partition.
+func (m Move) Adding() []int32 { return without(m.To, m.From) }
+
+// Copied returns the bytes that the move copies.
+func (m Move) Copied() int64 { return m.Bytes * int64(len(m.Adding())) }
+
+// CanStart reports whether the partition is still as it was when the move was planned.
+func (m Move) CanStart(p Partition) bool {
+	return p.Leader >= 0 && !p.Reassigning() && slices.Equal(p.Replicas, m.From)
+}
+
+// Running reports whether the partition's reassignment is this move.
+func (m Move) Running(p Partition) bool { return p.Reassigning() && slices.Equal(p.Target(), m.To) }
+
+// Done reports whether the partition has arrived.
+func (m Move) Done(p Partition) bool { return !p.Reassigning() && slices.Equal(p.Replicas, m.To) }
+
+// Obstacle is the reason why a partition cannot move.
+type Obstacle string
+
+// The obstacles.
+const (
+	NoLeader      Obstacle = "no leader to copy from"
+	Reassigning   Obstacle = "a reassignment is in progress"
+	Unregistered  Obstacle = "another replica is on an unregistered broker"
+	TooFewBrokers Obstacle = "too few live, uncordoned brokers remain for the replication factor"
+	NoSpace       Obstacle = "the remaining brokers lack disk space"
+)
+
+// Stuck is a partition that keeps a replica on a leaving broker.
+type Stuck struct {
+	ID
+	Obstacle Obstacle
+}
+
+// Load is what one broker carries.
+type Load struct {
+	Bytes    int64
+	Replicas int
+	Leaders  int
+}
+
+// Plan has at most one move for each partition.
+type Plan struct {
+	Moves []Move // largest first
+	Stuck []Stuck
+}
+
+// Copied returns the bytes that the plan copies.
+func (p Plan) Copied() (bytes int64) {
+	for _, m := range p.Moves {
+		bytes += m.Copied()
+	}
+	return bytes
+}
+
+// Loads returns each broker's load once running reassignments and the given moves have finished.
+func (c *Cluster) Loads(moves []Move) map[int32]Load {
+	targets := make(map[ID][]int32, len(moves))
+	for _, m := range moves {
+		targets[m.ID] = m.To
+	}
+	loads := map[int32]Load{}
+	for _, p := range c.Partitions {
+		replicas, leader := p.Target(), p.Leader
+		if to, ok := targets[p.ID]; ok {
+			replicas, leader = to, to[0]
+		}
+		for _, id := range replicas {
+			l := loads[id]
+			l.Bytes += p.Bytes
+			l.Replicas++
+			if id == leader {
+				l.Leaders++
+			}
+			loads[id] = l
+		}
+	}
+	return loads
+}
+
+// node is a broker while a plan is made.
+type node struct {
+	Broker
+	index int
+	rack  int
+	load  int64 // in the unit of the current phase
+}
+
+// part is a partition while a plan is made.
+type part struct {
+	*Partition
+	index    int
+	on       []*node
+	weight   int64 // of one replica, in the unit of the current phase
+	small    bool  // too small to matter for bytes
+	healthy  bool  // it may move for the sake of balance alone
+	obstacle Obstacle
+}
+
+type planner struct {
+	goal      Goal
+	tolerance float64
+	nodes     []*node
+	open      []*node
+	parts     []*part
+	checks    int // placements considered, by which tests measure cost
+}
+
+// NewPlan empties leaving brokers, spreads partitions over racks, and evens out bytes, replica counts and leaders, in
+// that order of priority. Time is about linear in replicas times brokers.
+func NewPlan(c *Cluster, goal Goal, tolerance float64) Plan {
+	return newPlanner(c, goal, tolerance).plan()
+}
+
+func newPlanner(c *Cluster, goal Goal, tolerance float64) *planner {
+	pl := &planner{goal: goal, tolerance: tolerance}
+	byID, racks := map[int32]*node{}, map[string]int{}
+	for i, b := range c.Brokers {
+		racks[b.Rack] = cmp.Or(racks[b.Rack], i+1)
+		n := &node{Broker: b, index: i, rack: racks[b.Rack]}
+		byID[b.ID], pl.nodes = n, append(pl.nodes, n)
+		if b.Role == Open {
+			pl.open = append(pl.open, n)
+		}
+	}
+	var total int64
+	for _, p := range c.Partitions {
+		total += p.Bytes
+	}
+	smallBytes := max(total/int64(max(len(c.Partitions), 1))/100, 1024)
+	for i := range c.Partitions {
+		p := &part{Partition: &c.Partitions[i], index: i, healthy: true}
+		for _, id := range p.Target() {
+			if n := byID[id]; n == nil {
+				p.obstacle = Unregistered
+			} else {
+				p.on = append(p.on, n)
+				p.healthy = p.healthy && (n.Role == Leaving || slices.Contains(p.ISR, id))
+			}
+		}
+		if p.Leader < 0 || len(p.Replicas) == 0 {
+			p.obstacle = NoLeader
+		} else if p.Reassigning() {
+			p.obstacle = Reassigning
+		}
+		p.small, p.healthy = p.Bytes < smallBytes, p.healthy && p.obstacle == ""
+		pl.parts = append(pl.parts, p)
+	}
+	return pl
+}
+
+func (pl *planner) plan() Plan {
+	bySize := slices.Clone(pl.parts)
+	slices.SortFunc(bySize, func(a, b *part) int { return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), a.index-b.index) })
+	large := 0
+	for ; large < len(bySize) && !bySize[large].small; large++ {
+		bySize[large].weight = bySize[large].Bytes
+	}
+	pl.place(bySize[:large])
+	// Small partitions cost next to nothing to move, so they even out the replica counts.
+	for _, p := range pl.parts {
+		p.weight = 1
+	}
+	pl.place(bySize[large:])
+	if pl.goal == Even || slices.ContainsFunc(pl.parts, func(p *part) bool { return slices.ContainsFunc(p.on, p.isNew) }) {
+		pl.levelLeaders()
+	}
+	return pl.result(bySize)
+}
+
+// place finds brokers for the given partitions, by the current weights.
+func (pl *planner) place(parts []*part) {
+	for _, n := range pl.nodes {
+		n.load = 0
+	}
+	for _, p := range pl.parts {
+		for _, n := range p.on {
+			n.load += p.weight
+		}
+	}
+	// One broker that lacks broker.rack must not attract a replica of every partition.
+	racked := !slices.ContainsFunc(pl.open, func(n *node) bool { return n.Rack == "" })
+	var drained int64
+	for _, p := range parts {
+		if p.obstacle == "" {
+			drained += pl.drain(p)
+		}
+		if p.healthy && racked && pl.goal == Even {
+			pl.spreadOverRacks(p)
+		}
+	}
+	budget := int64(math.MaxInt64)
+	if pl.goal == Drain {
+		budget = int64(float64(drained) * drainExtra)
+	}
+	pl.level(parts, budget)
+}
+
+// drain takes the partition off leaving brokers and returns the weight moved.
+func (pl *planner) drain(p *part) (weight int64) {
+	for _, from := range p.on {
+		if from.Role != Leaving {
+			continue
+		}
+		if to := pl.destination(p, from); to != nil {
+			p.move(from, to)
+			weight += p.weight
+		} else {
+			p.healthy = false
+		}
+	}
+	return weight
+}
+
+func (pl *planner) spreadOverRacks(p *part) {
+	for {
+		var from *node
+		for _, n := range p.on {
+			if n.Role == Open && p.inRack(n.rack, n) > 0 && (from == nil || n.load > from.load) {
+				from = n
+			}
+		}
+		if from == nil {
+			return
+		}
+		to := pl.destination(p, from)
+		if to == nil || p.inRack(to.rack, from) > 0 {
+			return
+		}
+		p.move(from, to)
+	}
+}
+
+// destination returns the lightest broker in the racks that the partition uses least, or nil.
+func (pl *planner) destination(p *part, from *node) (best *node) {
+	least := 0
+	for _, n := range pl.open {
+		if !pl.fits(p, n) {
+			continue
+		}
+		if shared := p.inRack(n.rack, from); best == nil || shared < least || shared == least && n.load < best.load {
+			best, least = n, shared
+		}
+	}
+	return best
+}
+
+func (pl *planner) fits(p *part, to *node) bool {
+	pl.checks++
+	return !slices.Contains(p.on, to) && (p.Bytes <= to.Space || !p.isNew(to))
+}
+
+// allows reports whether a replica can move without crowding a rack.
+func (pl *planner) allows(p *part, from, to *node) bool {
+	return pl.fits(p, to) && (from.rack == to.rack || p.inRack(to.rack, from) <= p.inRack(from.rack, from))
+}
+
+// inRack counts the replicas that stay in a rack, apart from one.
+func (p *part) inRack(rack int, except *node) (count int) {
+	for _, n := range p.on {
+		if n.rack == rack && n != except && n.Role != Leaving {
+			count++
+		}
+	}
+	return count
+}
+
+// isNew reports whether the broker would have to copy the partition.
+func (p *part) isNew(n *node) bool { return !slices.Contains(p.Replicas, n.ID) }
+
+func (p *part) move(from, to *node) {
+	p.on[slices.Index(p.on, from)] = to
+	from.load -= p.weight
+	to.load += p.weight
+	// Space that a move frees is not counted on: the move may be the last to run.
+	if p.isNew(from) {
+		from.Space += p.Bytes
+	}
+	if p.isNew(to) {
+		to.Space -= p.Bytes
+	}
+}
+
+func (pl *planner) result(parts []*part) (plan Plan) {
+	leaving := map[int32]bool{}
+	for _, n := range pl.nodes {
+		leaving[n.ID] = n.Role == Leaving
+	}
+	for _, p := range parts {
+		to := p.Replicas
+		if p.obstacle == "" {
+			to = make([]int32, len(p.on))
+			for i, n := range p.on {
+				to[i] = n.ID
+			}
+		}
+		if !slices.Equal(to, p.Replicas) || pl.goal == Even && p.healthy && p.Leader != to[0] {
+			plan.Moves = append(plan.Moves, Move{ID: p.ID, From: p.Replicas, To: to, Bytes: p.Bytes})
+		}
+		if slices.ContainsFunc(to, func(id int32) bool { return leaving[id] }) {
+			obstacle := TooFewBrokers
+			if slices.ContainsFunc(pl.open, func(n *node) bool { return !slices.Contains(p.on, n) }) {
+				obstacle = NoSpace
+			}
+			plan.Stuck = append(plan.Stuck, Stuck{p.ID, cmp.Or(p.obstacle, obstacle)})
+		}
+	}
+	return plan
+}

@@ -1,0 +1,251 @@
+package controller
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"weir/internal/metadata/balance"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/records"
+)
+
+// BalancerOptions configures automatic balancing. A disabled balancer still cleans up after an earlier controller.
+type BalancerOptions struct {
+	Enabled    bool
+	IntervalMs int64 // between checks; 0 turns off everything
+	SettleMs   int64 // how long brokers must have been unchanged before planning, or down before a move is given up
+	DeadMs     int64 // how long a broker stays fenced before its replicas are replaced; negative: forever
+	Rate       int64 // bytes per second
+}
+
+// BalancerStatus is for metrics.
+type BalancerStatus struct {
+	Remaining int // moves that are running or planned
+	Stuck     int // partitions that cannot leave a dead broker
+}
+
+// balancer is soft state. What must outlast a failover is in the journal, from which the next controller replans.
+type balancer struct {
+	nextMs  int64
+	brokers map[int32]sighting
+	quietMs int64 // no plan is made before this time
+	uneven  bool  // a broker has become usable since the cluster was last evened out
+	drain   bool  // dead brokers may hold replicas
+	rounds  int   // plans to even out the cluster since brokers last changed
+	survey  *Survey
+	batches [][]balance.Move
+	running bool // the journal is this controller's
+	status  BalancerStatus
+	warned  string
+}
+
+type sighting struct {
+	state   availability
+	sinceMs int64
+}
+
+type availability int8
+
+const (
+	brokerUsable availability = iota + 1
+	brokerCordoned
+	brokerDown
+	brokerDead
+)
+
+// BalancerStatus returns the progress of automatic balancing.
+func (c *Core) BalancerStatus() BalancerStatus { return c.soft.balancer.status }
+
+// balanceStep is one step of the balancer, which appends its records to res and d.
+type balanceStep struct {
+	*balancer
+	core    *Core
+	o       BalancerOptions
+	nowMs   int64
+	d       *image.Delta
+	res     *Result
+	journal balance.Journal
+}
+
+// newBalanceStep returns nil if the balancer has to keep out.
+func (c *Core) newBalanceStep(nowMs int64, d *image.Delta, res *Result) *balanceStep {
+	b := &balanceStep{balancer: &c.soft.balancer, core: c, o: c.o.Balancer, nowMs: nowMs, d: d, res: res}
+	var err error
+	if b.journal, err = balance.ReadJournal(b.defaults()); err != nil {
+		b.warn("automatic balancing is suspended: " + err.Error())
+		return nil
+	}
+	b.observe()
+	ours := b.journal.OwnedBy(balance.Controller)
+	if b.running && !ours {
+		b.note("automatic balancing was cancelled or taken over by a command")
+		b.uneven, b.drain, b.survey, b.batches, b.status = false, false, nil, nil, BalancerStatus{}
+	}
+	if b.running = ours; !ours && !b.journal.Empty() {
+		if b.uneven || b.drain {
+			b.warn("automatic balancing waits for weir rebalance or weir decommission; if that was killed, resume or cancel it")
+		}
+		return nil
+	}
+	return b
+}
+
+// autoBalance finishes running moves, then starts the next batch, asks for a plan or ends the run.
+func (c *Core) autoBalance(nowMs int64, d *image.Delta, res *Result) {
+	b := c.newBalanceStep(nowMs, d, res)
+	if b == nil {
+		return
+	}
+	busy := b.finishMoves()
+	b.status.Remaining = len(b.journal.Moves)
+	for _, batch := range b.batches {
+		b.status.Remaining += len(batch)
+	}
+	switch {
+	case busy || b.survey != nil:
+	case len(b.batches) > 0:
+		b.startBatch()
+	case b.o.Enabled && nowMs >= b.quietMs && (b.drain || b.uneven && !b.anyDown()):
+		b.survey = b.newSurvey()
+		res.Survey = b.survey
+	case !b.o.Enabled || !b.drain:
+		b.endRun()
+	}
+}
+
+// observe tracks brokers. Any change discards the plan. To a new controller all brokers have just joined or failed,
+// except those that the journal has as dead.
+func (b *balanceStep) observe() {
+	now, ours := map[int32]sighting{}, b.journal.OwnedBy(balance.Controller)
+	for broker := range b.d.Image().Brokers() {
+		p, state := b.brokers[broker.ID], brokerDown
+		recorded := ours && slices.Contains(b.journal.Leaving, broker.ID)
+		switch {
+		case broker.Active() && broker.AllDirsCordoned():
+			state = brokerCordoned
+		case broker.Active():
+			state = brokerUsable
+		case b.o.DeadMs < 0 || !broker.Fenced:
+		case recorded, p.state == brokerDead, p.state == brokerDown && b.nowMs-p.sinceMs >= b.o.DeadMs:
+			state = brokerDead
+		}
+		if recorded && state != brokerDead {
+			b.edit([]balance.Edit{balance.Forget(broker.ID)})
+		}
+		if state != p.state {
+			p, b.uneven = sighting{state, b.nowMs}, b.uneven || state == brokerUsable
+		}
+		now[broker.ID] = p
+	}
+	if !maps.Equal(now, b.brokers) {
+		b.brokers, b.quietMs, b.survey, b.batches = now, b.nowMs+b.o.SettleMs, nil, nil
+		b.drain, b.status.Stuck, b.rounds = len(b.holders(brokerDead)) > 0, 0, 0
+	}
+}
+
+// holders lists the brokers in a state that have replicas.
+func (b *balanceStep) holders(state availability) []int32 {
+	img := b.d.Image()
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(b.brokers)), func(id int32) bool {
+		return b.brokers[id].state != state || img.NumReplicasOn(id) == 0
+	})
+}
+
+// anyDown reports whether a broker may be restarting, which is no time to even out the others.
+func (b *balanceStep) anyDown() bool { return len(b.holders(brokerDown)) > 0 }
+
+// finishMoves releases moves that have ended and reverts those whose destination is lost. It reports whether any move
+// was active; one without a leader is not, so that it cannot hold up the repair of other partitions.
+func (b *balanceStep) finishMoves() (busy bool) {
+	var ended []balance.Entry
+	for _, e := range b.journal.Moves {
+		img := b.d.Image()
+		t, p, state := findPartition(img, e.ID)
+		lost := func(id int32) bool {
+			settled := !active(img, id) && b.nowMs-b.brokers[id].sinceMs >= b.o.SettleMs
+			return settled || active(img, id) && !acceptable(img, p, id)
+		}
+		switch {
+		case !e.Running(state):
+			ended = append(ended, e)
+			if e.Done(state) && slices.Contains(p.ISR, e.To[0]) {
+				ch := b.core.newChange(img, t, e.Partition, p)
+				ch.election = electPreferred
+				b.commit(e.ID, ch, nil)
+			}
+		case !state.Revertible():
+			continue
+		case slices.ContainsFunc(p.Adding, lost):
+			b.note(fmt.Sprintf("automatic balancing cancels the move of %s to %v: a destination is offline", e.ID, e.To))
+			ch := b.core.newChange(img, t, e.Partition, p)
+			b.commit(e.ID, ch, b.core.revert(img, t, e.Partition, p, ch))
+			b.uneven = true
+		}
+		busy = true
+	}
+	b.edit(balance.Release(ended, b.topicConfigs))
+	return busy
+}
+
+func (b *balanceStep) startBatch() {
+	img := b.d.Image()
+	moves := slices.DeleteFunc(b.batches[0], func(m balance.Move) bool {
+		_, _, state := findPartition(img, m.ID)
+		return !m.CanStart(state)
+	})
+	b.batches = b.batches[1:]
+	b.edit(b.journal.Throttle(b.defaults(), b.o.Rate))
+	b.edit(balance.Begin(moves, b.topicConfigs))
+	for _, m := range moves {
+		t, p, _ := findPartition(img, m.ID)
+		ch := b.core.newChange(img, t, m.Partition, p)
+		b.commit(m.ID, ch, moveTo(img, p, ch, m.To, false))
+	}
+}
+
+func (b *balanceStep) endRun() {
+	if b.running && len(b.journal.Moves) == 0 {
+		b.edit(b.journal.Close(b.defaults()))
+		b.running = false
+		b.note("automatic balancing has ended and removed its throttles")
+	}
+}
+
+func (b *balanceStep) commit(id balance.ID, ch *change, refusal *Error) {
+	if refusal != nil {
+		b.warn(fmt.Sprintf("automatic balancing cannot reassign %s: %v", id, refusal))
+	} else if v, ok := ch.build(); ok {
+		b.res.Records = replay(b.d, b.res.Records, []records.Versioned{v})
+	}
+}
+
+func (b *balanceStep) edit(edits []balance.Edit) {
+	for _, e := range edits {
+		resource, value := image.Resource{Type: image.ResourceBroker}, &e.Value
+		if e.Topic != "" {
+			resource = image.Resource{Type: image.ResourceTopic, Name: e.Topic}
+		}
+		if e.Value == "" {
+			value = nil
+		}
+		b.res.Records = replay(b.d, b.res.Records, []records.Versioned{image.ConfigRecord(resource, e.Key, value)})
+	}
+}
+
+func (b *balanceStep) defaults() map[string]string {
+	return b.d.Image().Configs(image.ResourceBroker, "")
+}
+
+func (b *balanceStep) topicConfigs(topic string) map[string]string {
+	return b.d.Image().Configs(image.ResourceTopic, topic)
+}
+
+func (b *balanceStep) note(text string) { b.res.Notes, b.warned = append(b.res.Notes, text), "" }
+
+// warn logs a lasting condition once.
+func (b *balanceStep) warn(text string) {
+	if b.o.Enabled && text != b.warned {
+		b.res.Warnings, b.warned = append(b.res.Warnings, text), text
+	}
+}

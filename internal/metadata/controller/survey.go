@@ -1,0 +1,123 @@
+package controller
+
+import (
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/metadata/balance"
+	"weir/internal/metadata/image"
+)
+
+// Survey asks the driver to send DescribeLogDirs to Brokers, call Plan, and pass the outcome to Core.Planned.
+// It is immutable, so that planning for a large cluster need not delay heartbeats.
+type Survey struct {
+	Brokers []*image.Broker
+
+	image *image.Image
+	roles []balance.Broker
+	goal  balance.Goal
+	rate  int64
+}
+
+// Schedule is the outcome of a Survey.
+type Schedule struct {
+	plan     balance.Plan
+	batches  [][]balance.Move
+	degraded bool // a live replica is out of sync, so the plan had to leave its partition out
+}
+
+func (b *balanceStep) newSurvey() *Survey {
+	s := &Survey{image: b.d.Image(), goal: balance.Even, rate: b.o.Rate}
+	// Restoring lost replicas comes first, unless that is known to be stuck.
+	if !b.uneven || b.anyDown() || len(b.holders(brokerDead)) > 0 && b.status.Stuck == 0 {
+		s.goal = balance.Drain
+	}
+	for broker := range s.image.Brokers() {
+		role := balance.Broker{ID: broker.ID, Role: balance.Closed}
+		switch b.brokers[broker.ID].state {
+		case brokerUsable:
+			role.Role = balance.Open
+		case brokerDead:
+			role.Role = balance.Leaving
+		}
+		if broker.Rack != nil {
+			role.Rack = *broker.Rack
+		}
+		if s.roles = append(s.roles, role); broker.Active() {
+			s.Brokers = append(s.Brokers, broker)
+		}
+	}
+	return s
+}
+
+// Plan may be called once, from any goroutine.
+func (s *Survey) Plan(dirs map[int32]*kmsg.DescribeLogDirsResponse) (out Schedule) {
+	c := balance.Cluster{Brokers: s.roles}
+	for t := range s.image.Topics() {
+		for i, p := range t.Partitions() {
+			c.Partitions = append(c.Partitions, partitionState(balance.ID{Topic: t.Name, Partition: i}, p))
+			for _, id := range without(p.Replicas, p.ISR...) {
+				out.degraded = out.degraded || p.Leader != image.NoLeader && acceptable(s.image, p, id)
+			}
+		}
+	}
+	c.Measure(dirs)
+	out.plan = balance.NewPlan(&c, s.goal, balance.DefaultTolerance)
+	out.batches = balance.Batches(out.plan.Moves, s.rate)
+	return out
+}
+
+// Planned takes the outcome of a survey, or the reason why it failed.
+func (c *Core) Planned(s Step, survey *Survey, out Schedule, failure error) (res Result) {
+	if c.soft.balancer.survey != survey {
+		return res
+	}
+	b := c.newBalanceStep(s.NowMs, image.NewDelta(s.Image), &res)
+	current := c.soft.balancer.survey == survey // brokers may have changed since the last tick
+	if c.soft.balancer.survey = nil; b == nil || !current {
+		return res
+	}
+	b.quietMs = s.NowMs + b.o.SettleMs
+	if failure != nil {
+		b.warn("automatic balancing cannot read replica sizes; retrying: " + failure.Error())
+		return res
+	}
+	dead, plan := b.holders(brokerDead), out.plan
+	b.drain, b.status = len(dead) > 0, BalancerStatus{Remaining: len(plan.Moves), Stuck: len(plan.Stuck)}
+	if survey.goal == balance.Even {
+		// Only an empty plan confirms the result: moves can be skipped or discarded.
+		b.uneven = out.degraded || len(plan.Moves) > 0 && b.rounds < maxBalanceRounds
+		b.rounds++
+	}
+	if len(plan.Moves) == 0 {
+		b.endRun()
+	} else {
+		b.note(fmt.Sprintf("automatic balancing moves %d partitions and copies %d bytes; dead brokers to replace: %v",
+			len(plan.Moves), plan.Copied(), dead))
+		b.edit(b.journal.Claim(balance.Controller, dead))
+		b.batches, b.running = out.batches, true
+	}
+	if len(plan.Stuck) > 0 {
+		b.warn(fmt.Sprintf("automatic balancing cannot move %d partitions off dead brokers %v: %s",
+			len(plan.Stuck), dead, plan.Stuck[0].Obstacle))
+	}
+	return res
+}
+
+// maxBalanceRounds keeps the balancer from chasing sizes that change as fast as it moves replicas.
+const maxBalanceRounds = 2
+
+// findPartition returns zero values for a partition that does not exist.
+func findPartition(img *image.Image, id balance.ID) (*image.Topic, *image.Partition, balance.Partition) {
+	if t, ok := img.Topic(id.Topic); ok {
+		if p, ok := t.Partition(id.Partition); ok {
+			return t, p, partitionState(id, p)
+		}
+	}
+	return nil, nil, balance.Partition{}
+}
+
+func partitionState(id balance.ID, p *image.Partition) balance.Partition {
+	return balance.Partition{ID: id, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR, Adding: p.Adding, Removing: p.Removing}
+}

@@ -1,0 +1,70 @@
+package sim
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"weir/internal/base/rng"
+	"weir/internal/metadata/balance"
+	"weir/internal/metadata/controller"
+)
+
+// drawBalance turns automatic balancing on in some runs that have a spare broker.
+func (s *Settings) drawBalance(d *rng.Source) {
+	s.Balance = s.Nodes > voters && !s.Standing && !s.Detection.scripted() && s.Ending == "" && d.IntN(2) == 0
+}
+
+// balancerOptions are so impatient that ordinary faults move replicas.
+func (s Settings) balancerOptions() controller.BalancerOptions {
+	if !s.Balance {
+		return controller.BalancerOptions{}
+	}
+	return controller.BalancerOptions{Enabled: true, IntervalMs: 40, SettleMs: 80, DeadMs: 150, Rate: balance.DefaultRate}
+}
+
+// replaceBroker requires, under load, that a dead broker is emptied and gets replicas again when it returns, although
+// the controller dies during both runs.
+func (w *World) replaceBroker() {
+	n := w.node(voters + 1)
+	filled := func() bool { return w.check.meta.image.NumReplicasOn(n.id) > 0 && !w.balancing() && w.fullISRs() }
+	emptied := func() bool { return w.check.meta.image.NumReplicasOn(n.id) == 0 && !w.balancing() }
+	if !w.await(filled, "balancing has not settled") {
+		return
+	}
+	n.kill(false)
+	w.interruptBalancer()
+	if !w.await(emptied, "a dead broker keeps replicas, or throttles remain") {
+		return
+	}
+	n.restartIn(0)
+	w.interruptBalancer()
+	if w.await(filled, "a returned broker gets no replicas, or throttles remain") {
+		w.count.Replaced++
+	}
+}
+
+func (w *World) interruptBalancer() {
+	if !w.await(w.balancing, "balancing does not begin") {
+		return
+	}
+	w.run(w.clock.Now().Add(w.between(0, 120)), nil)
+	for _, n := range w.nodes {
+		if n.up && n.q.Active() {
+			n.kill(false)
+			n.restartIn(w.between(0, 100))
+		}
+	}
+}
+
+// balancing reports whether the committed metadata holds a reassignment, a journal or a throttle.
+func (w *World) balancing() bool {
+	for _, values := range w.check.meta.image.ConfigResources() {
+		for key := range maps.Keys(values) {
+			if strings.HasPrefix(key, balance.JournalPrefix) || strings.Contains(key, ".throttled.") {
+				return true
+			}
+		}
+	}
+	return slices.ContainsFunc(w.check.parts, func(t *truth) bool { return t.newest.IsReassigning() })
+}

@@ -1,0 +1,84 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/metadata/balance"
+	"weir/internal/tool/cli"
+	"weir/internal/tool/client"
+)
+
+func (r *reader) readBalancing(ctx context.Context) error {
+	req := kmsg.NewPtrDescribeConfigsRequest()
+	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: brokerEntity}}
+	res, err := askLiving[*kmsg.DescribeConfigsResponse](ctx, r, "describeConfigs", req)
+	if err != nil {
+		return err
+	}
+	defaults := map[string]string{}
+	for _, x := range res.Resources {
+		if err := client.Refused(x.ErrorCode, x.ErrorMessage); err != nil {
+			return err
+		}
+		for _, c := range x.Configs {
+			defaults[c.Name] = ""
+		}
+	}
+	r.Balancing, err = balance.ReadJournal(defaults)
+	return err
+}
+
+func unfinishedBalancing(c *Cluster) []Finding {
+	j, command := c.Balancing, "weir rebalance"
+	if j.Empty() {
+		return nil
+	}
+	if len(j.Leaving) > 0 {
+		command = "weir decommission " + cli.Join(j.Leaving, " ")
+	}
+	f := Finding{
+		Severity: Advice,
+		Title:    command + " is running or was killed",
+		Why:      fmt.Sprintf("its current batch has %s, and its throttles stay until it ends", count(len(j.Moves), "move")),
+		Cures: []Cure{
+			{What: "resume it, if it no longer runs", Command: command + " --execute " + c.ConnectFlags},
+			{What: "or cancel it", Cost: "unfinished copies are discarded", Command: command + " --cancel " + c.ConnectFlags},
+		},
+	}
+	if j.OwnedBy(balance.Controller) {
+		f.Title, f.Cures[0] = "the controller is balancing the cluster", Cure{What: "wait for it to finish"}
+	}
+	return []Finding{f}
+}
+
+// minEvenShare is the number of replicas per broker below which an empty broker is no cause for advice.
+const minEvenShare = 5
+
+func emptyBrokers(c *Cluster) []Finding {
+	held, total := map[int32]bool{}, 0
+	c.partitions(func(_ Topic, p Partition) {
+		for _, id := range p.Replicas {
+			held[id] = true
+			total++
+		}
+	})
+	var empty []int32
+	for _, b := range c.Brokers {
+		if b.Alive && !held[b.ID] && slices.ContainsFunc(b.Dirs, func(d Dir) bool { return !d.Cordoned }) {
+			empty = append(empty, b.ID)
+		}
+	}
+	if len(empty) == 0 || total < minEvenShare*len(c.Brokers) || !c.Balancing.Empty() {
+		return nil
+	}
+	return []Finding{{
+		Severity: Advice,
+		Title:    "brokers without replicas: " + some(empty),
+		Why:      "existing partitions stay where they are when a broker joins, unless weir.auto.balance.enable is set",
+		Cures:    []Cure{{What: "review a plan, then add --execute", Command: "weir rebalance " + c.ConnectFlags}},
+	}}
+}

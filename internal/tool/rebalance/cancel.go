@@ -1,0 +1,59 @@
+package rebalance
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"weir/internal/metadata/balance"
+)
+
+// cancel reverts the running moves and removes the run's throttles and cordons. Finished moves stay.
+func (r *runner) cancel(ctx context.Context) error {
+	if err := r.owned(ctx, func(s state) error { return r.revert(ctx, s.moves()) }); err != nil {
+		return err
+	}
+	if err := r.release(ctx); err != nil {
+		return err
+	}
+	err := r.owned(ctx, func(s state) error {
+		for _, c := range s.Cordons {
+			if err := r.Alter(ctx, brokerResource(c.Broker), change(cordonKey, c.Before)); err != nil {
+				r.e.Errorf("broker %d stays cordoned (%v); reset its %s with weir configs", c.Broker, err, cordonKey)
+			}
+		}
+		return r.apply(ctx, s.Close(s.defaults))
+	})
+	if err == nil {
+		r.e.Errorf("cancelled; finished moves stay and the throttles of this run are removed. --execute continues from here")
+	}
+	return err
+}
+
+// revert takes moves one step back, and fails until there is no step left.
+func (r *runner) revert(ctx context.Context, moves []balance.Move) error {
+	now, err := r.readPartitions(ctx, moves)
+	if err != nil {
+		return err
+	}
+	var steps []balance.Move
+	sorted := func(ids []int32) []int32 { return slices.Sorted(slices.Values(ids)) }
+	for _, m := range moves {
+		switch p := now[m.ID]; {
+		case m.Running(p) && !p.Revertible():
+			err = fmt.Errorf("cancelling the move of %s could lose records: none of its original replicas is in sync", m.ID)
+		case m.Running(p):
+			steps = append(steps, balance.Move{ID: m.ID})
+		case p.Reassigning() || m.Done(p) || slices.Equal(p.Replicas, m.From):
+		case slices.Equal(sorted(p.ISR), sorted(m.From)) && len(p.Replicas) == len(m.From):
+			steps = append(steps, balance.Move{ID: m.ID, To: m.From}) // a cancellation loses the order of the replicas
+		case len(m.Adding()) > 0 && slices.Equal(sorted(p.Replicas), sorted(slices.Concat(m.From, m.Adding()))):
+			err = fmt.Errorf("the metadata still shows the move of %s", m.ID)
+		}
+	}
+	if len(steps) > 0 {
+		return errors.Join(errors.New("moves are still being reverted"), r.reassign(ctx, steps))
+	}
+	return err
+}

@@ -1,0 +1,195 @@
+package rebalance
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/metadata/balance"
+	"weir/internal/tool/client"
+)
+
+const (
+	pollInterval = 250 * time.Millisecond
+	retryTimeout = time.Minute // outlasts a failover or a quick restart
+)
+
+var errTakenOver = errors.New("another process has cancelled or taken over this run")
+
+func pause(ctx context.Context) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(pollInterval):
+		return nil
+	}
+}
+
+// retry repeats an idempotent step until it succeeds, is refused permanently or has failed for retryTimeout.
+func retry(ctx context.Context, step func() error) error {
+	for deadline := time.Now().Add(retryTimeout); ; {
+		err := step()
+		refusal, refused := errors.AsType[*client.Error](err)
+		permanent := errors.Is(err, errTakenOver) || refused && !kerr.IsRetriable(kerr.ErrorForCode(refusal.Code))
+		if err == nil || permanent || time.Now().After(deadline) {
+			return err
+		}
+		if stopped := pause(ctx); stopped != nil {
+			return errors.Join(stopped, err)
+		}
+	}
+}
+
+// readBrokers returns all registered brokers and the ids of the live ones, of which there is at least one.
+func (r *runner) readBrokers(ctx context.Context) (all []balance.Broker, live []int32, err error) {
+	req := kmsg.NewPtrDescribeClusterRequest()
+	req.IncludeFencedBrokers = true
+	res, err := client.Ask[*kmsg.DescribeClusterResponse](ctx, r.Client, "describeCluster", req)
+	if err != nil {
+		return nil, nil, err
+	}
+	slices.SortFunc(res.Brokers, func(a, b kmsg.DescribeClusterResponseBroker) int { return cmp.Compare(a.NodeID, b.NodeID) })
+	for _, b := range res.Brokers {
+		if all = append(all, balance.Broker{ID: b.NodeID, Rack: *cmp.Or(b.Rack, new(""))}); !b.IsFenced {
+			live = append(live, b.NodeID)
+		}
+	}
+	if len(live) == 0 {
+		err = cmp.Or(client.Refused(res.ErrorCode, res.ErrorMessage), errors.New("no broker is available"))
+	}
+	return all, live, err
+}
+
+// ask sends a request to the first live broker. Reading from one broker keeps metadata from going back in time.
+func ask[R kmsg.Response](ctx context.Context, r *runner, req kmsg.Request) (res R, err error) {
+	_, live, err := r.readBrokers(ctx)
+	if err != nil {
+		return res, err
+	}
+	return client.AskNode[R](ctx, r.Client, kmsg.NameForKey(req.Key()), live[0], req)
+}
+
+func (r *runner) readCluster(ctx context.Context) (*balance.Cluster, []int32, error) {
+	brokers, live, err := r.readBrokers(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	partitions, err := r.readPartitions(ctx, nil)
+	if err != nil {
+		return nil, nil, err
+	}
+	order := func(a, b balance.Partition) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), int(a.Partition-b.Partition))
+	}
+	c := &balance.Cluster{Brokers: brokers, Partitions: slices.SortedFunc(maps.Values(partitions), order)}
+	dirs := map[int32]*kmsg.DescribeLogDirsResponse{}
+	for _, id := range live {
+		if dirs[id], err = r.readDirs(ctx, id, nil); err != nil {
+			return nil, nil, err
+		}
+	}
+	c.Measure(dirs)
+	return c, live, nil
+}
+
+// readDirs describes the given replicas of a broker, or all for nil.
+func (r *runner) readDirs(ctx context.Context, broker int32, only map[string][]int32) (*kmsg.DescribeLogDirsResponse, error) {
+	req := kmsg.NewPtrDescribeLogDirsRequest()
+	for topic, partitions := range only {
+		req.Topics = append(req.Topics, kmsg.DescribeLogDirsRequestTopic{Topic: topic, Partitions: partitions})
+	}
+	res, err := client.AskNode[*kmsg.DescribeLogDirsResponse](ctx, r.Client, "describeLogDirs", broker, req)
+	if err == nil {
+		err = client.Refused(res.ErrorCode, nil)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("cannot read replica sizes from broker %d: %w", broker, err)
+	}
+	return res, nil
+}
+
+func topicsOf(moves []balance.Move) []string {
+	names := map[string]bool{}
+	for _, m := range moves {
+		names[m.Topic] = true
+	}
+	return slices.Sorted(maps.Keys(names))
+}
+
+// readPartitions describes the topics of the given moves, or all topics for none.
+func (r *runner) readPartitions(ctx context.Context, moves []balance.Move) (map[balance.ID]balance.Partition, error) {
+	running, err := ask[*kmsg.ListPartitionReassignmentsResponse](ctx, r, kmsg.NewPtrListPartitionReassignmentsRequest())
+	if err != nil {
+		return nil, err
+	}
+	req := kmsg.NewPtrMetadataRequest()
+	req.AllowAutoTopicCreation = false
+	for _, topic := range topicsOf(moves) {
+		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &topic})
+	}
+	res, err := ask[*kmsg.MetadataResponse](ctx, r, req)
+	if err != nil {
+		return nil, err
+	}
+	out := map[balance.ID]balance.Partition{}
+	for _, t := range res.Topics {
+		if err := ignoreDeleted(client.Refused(t.ErrorCode, nil)); err != nil {
+			return nil, err
+		}
+		for _, p := range t.Partitions {
+			id := balance.ID{Topic: *cmp.Or(t.Topic, new("")), Partition: p.Partition}
+			out[id] = balance.Partition{ID: id, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR}
+		}
+	}
+	for _, t := range running.Topics {
+		for _, m := range t.Partitions {
+			if p, ok := out[balance.ID{Topic: t.Topic, Partition: m.Partition}]; ok {
+				p.Replicas, p.Adding, p.Removing = m.Replicas, m.AddingReplicas, m.RemovingReplicas
+				out[p.ID] = p
+			}
+		}
+	}
+	return out, client.Refused(running.ErrorCode, running.ErrorMessage)
+}
+
+func ignoreDeleted(err error) error {
+	if errors.Is(err, kerr.UnknownTopicOrPartition) {
+		return nil
+	}
+	return err
+}
+
+// reassign starts moves, or cancels those whose To is nil.
+func (r *runner) reassign(ctx context.Context, moves []balance.Move) error {
+	var req kadm.AlterPartitionAssignmentsReq
+	for _, m := range moves {
+		req.Assign(m.Topic, m.Partition, m.To)
+	}
+	res, err := r.Admin.AlterPartitionAssignments(ctx, req)
+	for _, p := range res.Sorted() {
+		if ignoreDeleted(p.Err) != nil && !errors.Is(p.Err, kerr.NoReassignmentInProgress) {
+			return fmt.Errorf("cannot reassign %s-%d: %w %s", p.Topic, p.Partition, r.Explain("", p.Err), p.ErrMessage)
+		}
+	}
+	return r.Explain("alterPartitionReassignments", err)
+}
+
+func (r *runner) elect(ctx context.Context, partitions kadm.TopicsSet) error {
+	res, err := r.Admin.ElectLeaders(ctx, kadm.ElectPreferredReplica, partitions)
+	for _, topic := range res {
+		for _, p := range topic {
+			if p.Err != nil && !errors.Is(p.Err, kerr.ElectionNotNeeded) {
+				return fmt.Errorf("cannot elect the leader of %s-%d: %w", p.Topic, p.Partition, p.Err)
+			}
+		}
+	}
+	return err
+}

@@ -1,0 +1,74 @@
+package rebalance
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"weir/internal/metadata/balance"
+	"weir/internal/tool/cli"
+)
+
+// progress reports on a terminal continuously, and elsewhere in a line now and then.
+type progress struct {
+	e       *cli.Env
+	moves   int // not finished
+	total   int64
+	done    int64 // bytes of finished moves
+	initial int64 // bytes copied at start
+	start   time.Time
+	printed time.Time
+}
+
+func newProgress(e *cli.Env, moves []balance.Move) *progress {
+	return &progress{e: e, moves: len(moves), total: balance.Plan{Moves: moves}.Copied()}
+}
+
+func (p *progress) complete(m balance.Move) { p.moves, p.done = p.moves-1, p.done+m.Copied() }
+
+func (p *progress) report(copied int64) {
+	if p.start.IsZero() {
+		p.start, p.initial = time.Now(), copied
+	}
+	line := fmt.Sprintf("%s of %s copied, %d partitions left", cli.Size(copied), cli.Size(p.total), p.moves)
+	if copied > p.initial && copied < p.total {
+		rate := float64(copied-p.initial) / time.Since(p.start).Seconds()
+		eta := time.Duration(min(float64(p.total-copied)/rate, 1e9)) * time.Second
+		line += fmt.Sprintf(", %s/s, ETA %v", cli.Size(int64(rate)), eta)
+	}
+	p.e.Status(line)
+	if !p.e.Live && (p.moves == 0 || time.Since(p.printed) > 10*time.Second) {
+		p.printed = time.Now()
+		p.e.Errorf("%s", line)
+	}
+}
+
+// measure asks the destinations how much they have copied. It fails while one is down or lacks its new replica.
+func (r *runner) measure(ctx context.Context, moves []balance.Move, p *progress) error {
+	incoming, copied := map[int32][]balance.Move{}, p.done
+	for _, m := range moves {
+		for _, id := range m.Adding() {
+			incoming[id] = append(incoming[id], m)
+		}
+	}
+	for id, list := range incoming {
+		only := map[string][]int32{}
+		for _, m := range list {
+			only[m.Topic] = append(only[m.Topic], m.Partition)
+		}
+		res, err := r.readDirs(ctx, id, only)
+		if err != nil {
+			return err
+		}
+		sizes := balance.Sizes(res)
+		for _, m := range list {
+			size, ok := sizes[m.ID]
+			if !ok {
+				return fmt.Errorf("broker %d has no online replica of %s", id, m.ID)
+			}
+			copied += min(size, m.Bytes)
+		}
+	}
+	p.report(copied)
+	return nil
+}
