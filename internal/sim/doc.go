@@ -22,6 +22,7 @@
 //	  check.go    what must hold after every step; meta.go: of the metadata log;
 //	              outcomes.go: of transactions and committed offsets
 //	  elections.go  no election destroys committed records that a live replica holds
+//	  balance.go  automatic balancing empties and refills a broker across controller failovers
 //	  history.go  a node that meets another metadata history stops
 //	  silence.go  silent nodes are replaced in time; pauses and slow links cause no verdict
 //	  handover.go writes resume in time after a partial cut or a full disk

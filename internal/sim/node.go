@@ -219,7 +219,7 @@ func (n *node) openQuorum() (err error) {
 		o.Core = controller.New(controller.Options{
 			NodeID: n.id, ClusterID: clusterID, BrokerHere: true, FastDetection: set.Detection != "",
 			SessionTimeoutMs: w.timeoutMs(sessionMs, 9000), NoOpIntervalMs: w.timeoutMs(noOpMs, 500), UncleanIntervalMs: uncleanMs,
-			RebalanceIntervalMs: 400, RebalanceAfterReturnMs: 200,
+			RebalanceIntervalMs: 400, RebalanceAfterReturnMs: 200, Balancer: set.balancerOptions(),
 			DefaultPartitions: 1, DefaultReplicationFactor: 3, Supported: format.Served(false),
 			Bootstrap: bootstrap(w.set.TxnVersion), BootstrapSource: "sim", Config: w.rules,
 		})
@@ -379,6 +379,10 @@ func (n *node) control(kind string, req kmsg.Request, then func(kmsg.Response)) 
 // askBroker carries a request of this node's controller to a broker.
 func (n *node) askBroker(b *image.Broker, req kmsg.Request, done func(kmsg.Response, error)) {
 	to := n.w.node(b.ID)
+	if req.Key() == int16(kmsg.DescribeLogDirs) {
+		n.w.request(laneKey{n.id, b.ID, "survey"}, overWire(req), func(a answer, err error) { done(a.res, err) })
+		return
+	}
 	to.unprobed = true
 	n.w.request(laneKey{n.id, b.ID, "probe"}, overWire(req), func(a answer, err error) {
 		to.unprobed = err != nil || lacksMetadata(a.res)

@@ -40,6 +40,7 @@ type Settings struct {
 	Blackouts    int   // power cuts of the whole cluster
 	Ending       ending
 	Detection    detection
+	Balance      bool // the controller moves replicas by itself
 }
 
 // ending is what happens to the cluster once it has recovered.
@@ -74,6 +75,7 @@ func draw(d *rng.Source) Settings {
 	}
 	s.AtomicBytes = min(s.AtomicBytes, int(s.BatchBytes)-250) // what is atomic must fit into a batch
 	s.drawDetection(d)
+	s.drawBalance(d)
 	return s
 }
 
@@ -161,6 +163,7 @@ type Counters struct {
 	Silences       int
 	Handovers      int
 	PartialFaults  int
+	Replaced       int
 	Hiccups        int
 }
 
@@ -187,6 +190,7 @@ func (c *Counters) counts() []named {
 		{"second metadata histories", &c.Forks},
 		{"incremental fetches", &c.Incremental},
 		{"silent nodes replaced in time", &c.Silences},
+		{"brokers emptied and refilled automatically", &c.Replaced},
 		{"handovers", &c.Handovers},
 		{"partial cuts and full disks survived in time", &c.PartialFaults},
 		{"runs of hiccups without a verdict", &c.Hiccups},

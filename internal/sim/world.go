@@ -239,6 +239,9 @@ func (w *World) live() {
 		w.flood()
 	}
 	w.awaitFullISRs()
+	if w.set.Balance {
+		w.replaceBroker()
+	}
 	w.draining = true
 	w.finish()
 	if w.err != nil {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/test/testnode"
@@ -182,10 +183,12 @@ func interruptBalancing(t *testing.T, system testnode.System) {
 		cmd.Process.Signal(signal)
 		cmd.Wait()
 	}
+	s.requireFinding(t, "brokers without replicas: 1")
 	interrupt("rebalance", syscall.SIGINT)
 	s.awaitThrottles(t, 1)
 	interrupt("decommission 2", syscall.SIGKILL)
 	s.requireWeir(t, "rebalance", 1, "a decommission is unfinished")
+	s.requireFinding(t, "weir decommission 2 is running or was killed")
 	s.requireWeir(t, "decommission 2 --cancel", 0, "cancelled")
 	s.requireWeir(t, "reassign-partitions --list", 0, "No partition reassignments")
 	s.awaitThrottles(t, 1)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/metadata/balance"
 	"weir/internal/protocol/logend"
 	"weir/internal/storage/salvage"
 )
@@ -17,6 +18,7 @@ type Cluster struct {
 	Quorum        Quorum
 	Topics        []Topic
 	Reassignments []Reassignment
+	Balancing     balance.Journal
 	Throttles     []Throttle
 	Hanging       []Hanging
 	Stuck         []Stuck
@@ -45,7 +47,8 @@ type Dir struct {
 	Total, Free  int64  // bytes; 0 when the broker does not tell
 	LargestTopic string // of the replicas in it
 	Stalled      bool   // its disk is hung or very slow
-	Receiving    bool   // a replica is being moved here from another directory
+	Cordoned     bool
+	Receiving    bool // a replica is being moved here from another directory
 }
 
 // Quorum is what the active controller says of the controllers. It is empty when it could not be read.

@@ -66,6 +66,7 @@ func collect(ctx context.Context, e *cli.Env, c *client.Client, o Options) (*Clu
 	read("truncated records", r.truncations)
 	read("settings", r.settings)
 	read("reassignments", r.reassignments)
+	read("balancing", r.readBalancing)
 	read("transactions", r.transactions)
 	if !o.Quick {
 		read("the progress of groups", r.groups)
@@ -315,7 +316,7 @@ func (r *reader) disks(ctx context.Context) error {
 
 func (b *Broker) addDirs(resp *kmsg.DescribeLogDirsResponse) {
 	for _, d := range resp.Dirs {
-		dir := Dir{Path: d.Dir, Total: max(0, d.TotalBytes), Free: max(0, d.UsableBytes)}
+		dir := Dir{Path: d.Dir, Total: max(0, d.TotalBytes), Free: max(0, d.UsableBytes), Cordoned: d.IsCordoned}
 		dir.Stalled = d.ErrorCode == kerr.RequestTimedOut.Code
 		if err := client.Refused(d.ErrorCode, nil); err != nil && !dir.Stalled {
 			dir.Error = err.Error()

@@ -39,6 +39,7 @@ var checks = []func(*Cluster) []Finding{
 	deadBrokers, silentBrokers, unreachableBrokers, damagedReplicas,
 	leaderless, failedDirs, shortOfInSync, lagging, deadControllers, laggingControllers, fullDisks,
 	hangingTransactions, idleGroups, singleReplicas, noSpareReplica, weakAcks, uncleanAllowed, evenControllers, orphanThrottles, strayLeaders,
+	unfinishedBalancing, emptyBrokers,
 	lostRecords,
 }
 

@@ -147,7 +147,7 @@ func fullDisks(c *Cluster) []Finding {
 					Command: c.setTopic(d.LargestTopic, "retention.ms=86400000"),
 				})
 			}
-			f.Cures = append(f.Cures, Cure{What: "give it a larger disk, or move replicas to other brokers (weir reassign-partitions --generate)"})
+			f.Cures = append(f.Cures, Cure{What: "give it a larger disk, or move replicas to other brokers (weir rebalance)"})
 			out = append(out, f)
 		}
 	}

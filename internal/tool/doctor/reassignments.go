@@ -42,7 +42,7 @@ func (c *Cluster) moving() bool {
 
 // orphanThrottles slow replication down although nothing is moved any more.
 func orphanThrottles(c *Cluster) []Finding {
-	if len(c.Throttles) == 0 || c.moving() {
+	if len(c.Throttles) == 0 || c.moving() || !c.Balancing.Empty() {
 		return nil
 	}
 	f := Finding{
