@@ -556,6 +556,9 @@ func (d *fetching) answer() wire.Response {
 				continue
 			}
 			p.sentHW, p.sentLogStart = fp.HighWatermark, fp.LogStartOffset
+			if fp.DivergingEpoch.EndOffset >= 0 { // a follower takes no offsets from a row that makes it truncate
+				p.sentHW = -1
+			}
 			if n := len(r.Topics); n == 0 || r.Topics[n-1].Topic != p.key.topic || r.Topics[n-1].TopicID != p.key.id {
 				r.Topics = append(r.Topics, wire.FetchTopic{Topic: p.key.topic, TopicID: p.key.id})
 			}
