@@ -53,6 +53,7 @@ func (s *Set) Logs(f func(p checkpoint.TopicPartition, log *storage.Log, d *Dir,
 		all = append(all, item{p, e, true})
 	}
 	s.mu.Unlock()
+	slices.SortStableFunc(all, func(a, b item) int { return a.p.Compare(b.p) }) // simulations must replay exactly
 	for _, i := range all {
 		if !f(i.p, i.e.log, i.e.dir, i.future) {
 			return
