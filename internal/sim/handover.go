@@ -124,6 +124,9 @@ func (w *World) injectPartialFault() {
 		t.isrChanges = 0
 	}
 	w.requireCommits(standing)
+	if s := victim.watchdog.State(); s.Handovers > 1 || s.Handovers == 1 && !s.HandedOver() {
+		w.fail("node %d returned while its fault persisted", victim.id)
+	}
 	for _, t := range w.check.parts {
 		if t.isrChanges > 0 || len(t.newest.ISR) < 2 {
 			w.fail("%s: ISR %v after %d changes under a standing fault", t.name, t.newest.ISR, t.isrChanges)
