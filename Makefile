@@ -101,7 +101,7 @@ bench: build kafka ## the same load on Weir and on Apache Kafka (all of it: 45 m
 
 bench-limits: interop-deps ## failover and stop times against their promised values; wants an idle machine
 	WEIR_TIMED=1 $(GO) test -count=1 -v -timeout 60m -p 1 -parallel 1 ./test/cluster ./test/clients \
-	  -run '^TestThreeNodes$$/(C3|C5_unclean)|^Test(QuorumLeader.*|KilledAndBack|StopUnderLoad|StopDuringLongPoll|Gaps)$$'
+	  -run '^TestThreeNodes$$/(C3|C5_unclean)|^Test(QuorumLeader.*|Frozen.*|RestartedContainers.*|SlowFsyncs.*|KilledAndBack|StopUnderLoad|StopDuringLongPoll|Gaps)$$'
 
 bench-faults: interop-deps ## write gaps after silent faults, beside Apache Kafka's; needs root, iproute2, nftables and an idle machine
 	$(IN_NAMESPACES) -p 1 -parallel 4 ./bench ./test/clients -run '^Test(Faults|SlowDisk|IdleCPU|SilentHostGaps)$$'
