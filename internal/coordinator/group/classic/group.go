@@ -62,25 +62,25 @@ type Member struct {
 type Group struct {
 	ID string
 
-	state, previous State
-	sinceMs         int64 // when the state was entered, -1 when that is not known
-	generation      int32
-	protocolType    *string
-	protocol        *string
-	leader          *string
-	subscribed      map[string]bool // topics, nil when not known
-	members         map[string]*Member
-	order           []*Member         // the members in the order in which they came
-	static          map[string]string // instance id → member id
-	votes           map[string]int
-	joining         int
-	pending         map[string]bool // ids that were handed out and have not come back
-	unsynced        map[string]bool // members that have not asked for their assignment
-	newMember       bool            // somebody joined during the initial delay
-	why             string          // the reason of the last rebalance
-	rebalancing     time.Time       // when the running rebalance began
-	tellAfter       time.Duration   // it is told of again when it has lasted as long
-	told            time.Time       // when the log was told whom it waits for
+	state        State
+	sinceMs      int64 // when the state was entered, -1 when that is not known
+	generation   int32
+	protocolType *string
+	protocol     *string
+	leader       *string
+	subscribed   map[string]bool // topics, nil when not known
+	members      map[string]*Member
+	order        []*Member         // the members in the order in which they came
+	static       map[string]string // instance id → member id
+	votes        map[string]int
+	joining      int
+	pending      map[string]bool // ids that were handed out and have not come back
+	unsynced     map[string]bool // members that have not asked for their assignment
+	newMember    bool            // somebody joined during the initial delay
+	why          string          // the reason of the last rebalance
+	rebalancing  time.Time       // when the running rebalance began
+	tellAfter    time.Duration   // it is told of again when it has lasted as long
+	told         time.Time       // when the log was told whom it waits for
 	// delay and remaining are those of the running initial rebalance.
 	initial          bool
 	delay, remaining time.Duration
@@ -202,9 +202,7 @@ func (g *Group) Valid() error {
 		if m.InstanceID != nil && g.static[*m.InstanceID] != m.ID {
 			return fmt.Errorf("instance %s of member %s belongs to %q", *m.InstanceID, m.ID, g.static[*m.InstanceID])
 		}
-		for _, p := range m.Protocols {
-			votes[p.Name]++
-		}
+		countProtocols(votes, m, 1)
 		if g.pending[m.ID] {
 			return fmt.Errorf("member %s is still pending", m.ID)
 		}
@@ -230,7 +228,7 @@ func (g *Group) Valid() error {
 }
 
 func (g *Group) enter(s *Step, to State) {
-	g.previous, g.state, g.sinceMs = g.state, to, s.nowMs()
+	g.state, g.sinceMs = to, s.nowMs()
 	g.watch(s)
 }
 
@@ -253,10 +251,17 @@ func (g *Group) add(m *Member) {
 	delete(g.pending, m.ID)
 }
 
-func (g *Group) vote(m *Member, by int) {
+func (g *Group) vote(m *Member, by int) { countProtocols(g.votes, m, by) }
+
+func countProtocols(votes map[string]int, m *Member, by int) {
+	seen := map[string]bool{}
 	for _, p := range m.Protocols {
-		if g.votes[p.Name] += by; g.votes[p.Name] == 0 {
-			delete(g.votes, p.Name)
+		if seen[p.Name] {
+			continue
+		}
+		seen[p.Name] = true
+		if votes[p.Name] += by; votes[p.Name] == 0 {
+			delete(votes, p.Name)
 		}
 	}
 }
@@ -326,8 +331,8 @@ func (g *Group) selectProtocol() string {
 		}
 	}
 	best := ""
-	for _, n := range names {
-		if best == "" || votes[n] > votes[best] {
+	for i, n := range names {
+		if i == 0 || votes[n] > votes[best] {
 			best = n
 		}
 	}

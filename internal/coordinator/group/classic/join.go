@@ -109,7 +109,7 @@ func (g *Group) enroll(s *Step, q *kmsg.JoinGroupRequest, c Client, id string, w
 		RebalanceTimeout: RebalanceTimeout(q), SessionTimeout: q.SessionTimeoutMillis, Protocols: protocols(q),
 		Assignment: []byte{}, isNew: true, join: w,
 	}
-	if g.state == PreparingRebalance && g.previous == Empty {
+	if g.state == PreparingRebalance && g.initial {
 		g.newMember = true
 	}
 	if len(g.order) == 0 {
@@ -148,9 +148,9 @@ func (g *Group) update(m *Member, ps []Protocol, rebalance, session int32, w *Wa
 func (g *Group) returnStatic(s *Step, q *kmsg.JoinGroupRequest, old, id string, w *Waiting) {
 	leaderBefore := g.leaderID()
 	m := g.replaceStatic(s, *q.InstanceID, old, id)
-	g.expectHeartbeat(s, m)
 	was := *m
 	g.update(m, protocols(q), RebalanceTimeout(q), q.SessionTimeoutMillis, w)
+	g.expectHeartbeat(s, m)
 	switch g.state {
 	case Stable:
 		if g.protocol == nil || g.selectProtocol() != *g.protocol {
@@ -158,7 +158,12 @@ func (g *Group) returnStatic(s *Step, q *kmsg.JoinGroupRequest, old, id string, 
 			return
 		}
 		s.Record = g.record(func(m *Member) []byte { return m.Assignment })
-		s.Then = func(s *Step, failed *kerr.Error) { g.staticStored(s, &was, q.Version, leaderBefore, old, id, failed) }
+		generation := g.generation
+		s.Then = func(s *Step, failed *kerr.Error) {
+			if g.state == Stable && g.generation == generation { // otherwise a rebalance responds and stores the id
+				g.staticStored(s, &was, q.Version, leaderBefore, old, id, failed)
+			}
+		}
 	case CompletingRebalance:
 		// The leader has, or will have, computed an assignment for the old id.
 		g.prepare(s, "static member "+*q.InstanceID+" comes back as "+id+reason(q.Reason))
@@ -184,9 +189,7 @@ func (g *Group) staticStored(s *Step, was *Member, version int16, leaderBefore, 
 		}
 		return
 	}
-	if g.state != Stable {
-		return // another rebalance has begun: it answers
-	}
+	g.expectHeartbeat(s, m)
 	r := g.joined(id)
 	if version < 9 {
 		// The old leader's id keeps the client from assigning anew.

@@ -13,7 +13,7 @@ func (g *Group) rebalance(s *Step, why string) {
 	switch {
 	case g.state != PreparingRebalance:
 		g.prepare(s, why)
-	case g.previous != Empty && g.allJoined():
+	case !g.initial && g.allJoined():
 		// An initial rebalance is not cut short: its delay is there for more to come.
 		g.complete(s)
 	}
@@ -28,7 +28,7 @@ func (g *Group) prepare(s *Step, why string) {
 	g.initial = g.state == Empty
 	from := g.state
 	if g.initial {
-		g.delay = s.Config.InitialDelay
+		g.delay, g.newMember = s.Config.InitialDelay, false
 		g.remaining = max(g.rebalanceTimeout()-g.delay, 0)
 		s.Timers.Set(Timer{Kind: Join, Group: g.ID}, s.Now.Add(g.delay))
 	}
