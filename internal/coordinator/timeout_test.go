@@ -166,7 +166,7 @@ func TestWaitingIsTold(t *testing.T) {
 		told(0)
 		other := r.join("")
 		told(1)
-		for _, part := range []string{`group=g state=PreparingRebalance generation=1`, m.MemberID + ` of client \"c\" at /192.0.2.1 has to join`, "since=", "until=", "adding new member"} {
+		for _, part := range []string{`group=g state=PreparingRebalance generation=1`, m.MemberID + ` of client \"c\" at /192.0.2.1 has to join`, "since=", "until=", "reason="} {
 			if !strings.Contains(r.text.String(), part) {
 				r.Errorf("the log does not say %s:\n%s", part, r.text.String())
 			}

@@ -1,7 +1,6 @@
 package group
 
 import (
-	"strings"
 	"testing"
 	"time"
 )
@@ -15,8 +14,8 @@ func TestRebalanceWithTimeoutZeroIsNotRetriedAtOnce(t *testing.T) {
 	s.after(7 * time.Second)
 	s.leave(args{T: t, words: []string{"b"}})
 	s.step(s.core.Due)
-	if !strings.Contains(s.out.String(), "no member has rejoined") {
-		t.Fatalf("the rebalance did not time out:\n%s", &s.out)
+	if waits := s.core.Missing(s.now); len(waits) != 1 || waits[0].Until.Sub(s.now) != time.Second {
+		t.Fatalf("the rebalance was not extended by a second:\n%s", &s.out)
 	}
 	if pause := s.core.Next().Sub(s.now); pause < time.Second {
 		t.Errorf("retried after %v", pause)
