@@ -60,9 +60,6 @@ func newSim() *sim {
 // step runs one step of the core as package coordinator does.
 func (s *sim) step(f func(Step) Result) {
 	r := f(s.now0())
-	for _, n := range r.Notes {
-		s.printf("note: %s\n", n)
-	}
 	for _, w := range r.Waits {
 		s.printf("note: group %s: %v waits for %s\n", w.Group, w.State, s.waiting(w))
 	}
@@ -554,7 +551,7 @@ func (s *sim) describe(id string, version int16) {
 func (s *sim) waiting(w *classic.Missing) string {
 	names := w.Names()
 	slices.Sort(names)
-	return fmt.Sprintf("[%s] since %v, for %v more: %s", strings.Join(names, ", "), w.For, w.Until.Sub(s.now), w.Why)
+	return fmt.Sprintf("[%s] since %v, for %v more", strings.Join(names, ", "), w.For, w.Until.Sub(s.now))
 }
 
 // deadlines counts what will happen without any request.
