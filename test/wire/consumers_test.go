@@ -17,7 +17,7 @@ import (
 
 // consumerCases are those of consumer groups of KIP-848.
 func consumerCases() []testCase {
-	return []testCase{
+	return append([]testCase{
 		{name: "consumer-errors", run: consumerErrors},
 		{name: "consumer-life", run: consumerLife},
 		{name: "K26-repeated-heartbeats", run: consumerEpochs},
@@ -28,7 +28,7 @@ func consumerCases() []testCase {
 		{name: "consumer-upgrade", run: consumerUpgrade},
 		{name: "consumer-downgrade", run: consumerDowngrade},
 		{name: "consumer-emptied", run: consumerEmptied},
-	}
+	}, consumerRuleCases()...)
 }
 
 // beat is a heartbeat that tells nothing but who sends it.
@@ -330,9 +330,7 @@ func consumerRegex(s *session) {
 // groupEpoch is the group epoch of a consumer group.
 func (s *session) groupEpoch(g string) int32 {
 	s.Helper()
-	req := kmsg.NewPtrConsumerGroupDescribeRequest()
-	req.Groups = []string{g}
-	return s.ask(req, 1).(*kmsg.ConsumerGroupDescribeResponse).Groups[0].Epoch
+	return s.describeConsumers(g).Epoch
 }
 
 func consumerOffsets(s *session) {

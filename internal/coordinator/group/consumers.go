@@ -176,7 +176,10 @@ func (c *Core) fence(s Step, st *consumer.Step, g *consumer.Group, out []*consum
 		r.Then = func(s Step, failed *kerr.Error) Result {
 			if failed != nil {
 				for _, m := range out {
-					c.soft.members.Set(consumer.Timer{Kind: consumer.MemberSession, Group: g.ID, Member: m.ID}, s.Now.Add(fenceAgain))
+					// A heartbeat renews the session, but must not excuse an overdue revocation.
+					for _, kind := range []consumer.TimerKind{consumer.MemberSession, consumer.MemberRevoke} {
+						c.soft.members.Set(consumer.Timer{Kind: kind, Group: g.ID, Member: m.ID}, s.Now.Add(fenceAgain))
+					}
 				}
 			}
 			return Result{}

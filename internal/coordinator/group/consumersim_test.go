@@ -1,6 +1,7 @@
 package group
 
 import (
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -100,9 +101,10 @@ func (s *sim) showConsumer(r *consumer.Record) string {
 		return what + fmt.Sprintf("epoch %d hash %x", v.Epoch, uint64(v.MetadataHash)&0xffff)
 	case *records.ConsumerGroupMemberMetadataValue:
 		what += fmt.Sprintf("member %s: topics %v regex %s", r.Of, v.SubscribedTopicNames, opt(v.SubscribedTopicRegex))
-		for name, x := range map[string]*string{"instance": v.InstanceID, "rack": v.RackID, "assignor": v.ServerAssignor} {
+		names := []string{"instance", "rack", "assignor"}
+		for i, x := range []*string{v.InstanceID, v.RackID, v.ServerAssignor} {
 			if x != nil {
-				what += " " + name + " " + *x
+				what += " " + names[i] + " " + *x
 			}
 		}
 		if c := v.ClassicMemberMetadata; c != nil {
@@ -150,7 +152,7 @@ func (s *sim) beat(a args, label string) {
 	if t, ok := a.kv["topics"]; ok {
 		q.SubscribedTopicNames = append([]string{}, words(t)...)
 	}
-	q.RebalanceTimeoutMillis = -1
+	q.RebalanceTimeoutMillis = int32(a.num("rebalance", -1))
 	if q.MemberEpoch == 0 {
 		q.RebalanceTimeoutMillis, q.Topics = int32(a.num("rebalance", 60_000)), []kmsg.ConsumerGroupHeartbeatRequestTopic{}
 	}
@@ -236,6 +238,11 @@ func (s *sim) describeConsumers(id string) {
 
 // resolve carries out what a step wants to be looked up.
 func (s *sim) resolve(q *consumer.Resolve) {
+	if s.holdLookups {
+		s.lookups = append(s.lookups, q)
+		s.printf("lookup of %q started\n", q.Regexes)
+		return
+	}
 	found := consumer.ResolveIn(s.image, s.now, q.Regexes)
 	s.printf("looked up %q\n", q.Regexes)
 	s.step(func(st Step) Result { return s.core.RegexResolved(st, q.Group, found) })
@@ -257,6 +264,20 @@ func (s *sim) consumerCommand(a args, cmd string, word func(int) string) bool {
 		}
 		policy := a.get("policy", "both")
 		s.config.Consumer.Upgrade, s.config.Consumer.Downgrade = policy == "both" || policy == "upgrade", policy == "both" || policy == "downgrade"
+	case "max-size":
+		s.config.Consumer.MaxSize, s.config.Consumer.ClassicMaxSize = int(a.num("consumer", 3)), int(a.num("classic", 3))
+	case "hold-lookups":
+		s.holdLookups = true
+	case "finish-lookups":
+		s.holdLookups = false
+		for _, q := range s.lookups {
+			s.resolve(q)
+		}
+		s.lookups = nil
+	case "store":
+		s.store(a, word(0))
+	case "check-txn-commit":
+		s.checkTxnCommit(a)
 	case "member-fetch":
 		q := kmsg.NewOffsetFetchRequestGroup()
 		q.Group, q.MemberID, q.MemberEpoch = a.get("group", "g"), a.opt("id"), int32(a.num("epoch", -1))
@@ -271,18 +292,17 @@ func (s *sim) consumerCommand(a args, cmd string, word func(int) string) bool {
 	return true
 }
 
-// dumpConsumers is all there is of the consumer groups in a state.
-func (s *State) dumpConsumers() string {
-	var b strings.Builder
-	for id, g := range s.Consumers() {
-		fmt.Fprintf(&b, "consumers %s %d %d %d %d\n", id, g.Epoch, g.MetadataHash, g.AssignmentEpoch, g.AssignmentMs)
-		for _, m := range g.Members() {
-			c := *m
-			c.InstanceID, c.RackID, c.Regex, c.Assignor, c.Classic = nil, nil, nil, nil, nil
-			fmt.Fprintf(&b, "  %+v instance %s regex %s assignor %s classic %v target %v\n", c, opt(m.InstanceID), opt(m.Regex), opt(m.Assignor), m.Classic != nil, g.Target(m.ID))
+// dump returns a state as text, with the consumer groups as clients see them.
+func (s *sim) dump(state *State) string {
+	text := state.dump()
+	for id := range state.Consumers() {
+		b, err := json.Marshal(s.core.DescribeConsumer(Step{State: state, Image: s.image}, id))
+		if err != nil {
+			panic(err)
 		}
+		text += string(b) + "\n"
 	}
-	return b.String()
+	return text
 }
 
 // checkConsumers is check for the consumer groups.
@@ -295,20 +315,18 @@ func (s *sim) checkConsumers() error {
 			return fmt.Errorf("group %s is of both kinds", id)
 		}
 		owner := map[image.PartitionID]string{}
-		for _, m := range g.Members() {
-			for _, owned := range []consumer.Owned{m.Assigned, m.Revoking} {
-				for topic, ps := range owned {
-					for p := range ps {
-						tp := image.PartitionID{Topic: topic, Partition: p}
-						if other := owner[tp]; other != "" {
-							return fmt.Errorf("group %s: %v belongs to %s and %s", id, tp, other, m.ID)
-						}
-						owner[tp] = m.ID
+		for _, m := range s.core.DescribeConsumer(s.now0(), id).Members {
+			for _, t := range m.Assignment.TopicPartitions {
+				for _, p := range t.Partitions {
+					tp := image.PartitionID{Topic: t.TopicID, Partition: p}
+					if other := owner[tp]; other != "" {
+						return fmt.Errorf("group %s: %v belongs to %s and %s", id, tp, other, m.MemberID)
 					}
+					owner[tp] = m.MemberID
 				}
 			}
-			if _, ok := s.core.soft.members.Get(consumer.Timer{Kind: consumer.MemberSession, Group: id, Member: m.ID}); !ok {
-				return fmt.Errorf("group %s: member %s has no session", id, m.ID)
+			if _, ok := s.core.soft.members.Get(consumer.Timer{Kind: consumer.MemberSession, Group: id, Member: m.MemberID}); !ok {
+				return fmt.Errorf("group %s: member %s has no session", id, m.MemberID)
 			}
 		}
 	}

@@ -114,7 +114,7 @@ func (s *sim) random(t *testing.T, dice *rng.Source) string {
 }
 
 func (s *sim) check() error {
-	if got, want := stripPointers(replay(s.log).dump()), stripPointers(s.state.dump()); got != want {
+	if got, want := stripPointers(s.dump(replay(s.log))), stripPointers(s.dump(s.state)); got != want {
 		return fmt.Errorf("from the records:\n%s\nlive:\n%s", got, want)
 	}
 	for id, g := range s.core.soft.groups {

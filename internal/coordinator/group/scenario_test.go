@@ -38,6 +38,9 @@ type sim struct {
 	newTopics int64
 	own       consumer.Settings
 	has       map[string][]kmsg.ConsumerGroupHeartbeatResponseAssignmentTopic
+
+	holdLookups bool // pattern lookups wait in lookups
+	lookups     []*consumer.Resolve
 }
 
 var simStart = time.UnixMilli(1_000_000_000_000)
@@ -241,7 +244,6 @@ func (s *State) dump() string {
 			fmt.Fprintf(&b, "  instance %s\n", opt(v.Members[i].GroupInstanceID))
 		}
 	}
-	b.WriteString(s.dumpConsumers())
 	for r := range s.offsets.Scan {
 		fmt.Fprintf(&b, "offset %s %v %+v\n", r.Key.Group, r.Key.TopicPartition, *r.Value)
 	}
@@ -260,11 +262,14 @@ func TestScenarios(t *testing.T) {
 			if err := s.checkConsumers(); err != nil {
 				t.Errorf("%s: %v", d.Pos, err)
 			}
-			if got, want := replay(s.log).dump(), s.state.dump(); stripPointers(got) != stripPointers(want) {
+			if got, want := s.dump(replay(s.log)), s.dump(s.state); stripPointers(got) != stripPointers(want) {
 				t.Errorf("%s: the state from the records differs:\n%s\nlive:\n%s", d.Pos, got, want)
 			}
 			return s.out.String()
 		})
+		if err := s.expireMembers(); err != nil {
+			t.Error(err)
+		}
 	})
 }
 
@@ -424,7 +429,7 @@ func (s *sim) join(a args, label string) {
 	q.InstanceID, q.ProtocolType, q.Reason = a.opt("instance"), a.get("type", "consumer"), a.opt("reason")
 	for _, name := range words(a.get("protocols", "range")) {
 		p := kmsg.NewJoinGroupRequestProtocol()
-		p.Name, p.Metadata = name, subscribing(a.get("topics", "t"))
+		p.Name, p.Metadata = name, s.subscriptionFrom(a)
 		q.Protocols = append(q.Protocols, p)
 	}
 	s.step(func(st Step) Result {
@@ -500,7 +505,7 @@ func (s *sim) commit(a args) {
 			a.Fatal(err)
 		}
 		t := kmsg.NewOffsetCommitRequestTopic()
-		t.Topic = topic
+		t.Topic, t.TopicID = topic, topicID(s.image, topic)
 		p := kmsg.NewOffsetCommitRequestTopicPartition()
 		p.Offset, p.Metadata, p.Timestamp = n, a.opt("metadata"), a.num("timestamp", -1)
 		t.Partitions = append(t.Partitions, p)

@@ -93,6 +93,11 @@ func (g *Group) joinAs(s *Step, soft *Soft, c change, owns report) (*Downgrade, 
 	m, err := g.reconcile(s, c.is, to, bump, owns)
 	if down != nil {
 		down.Joining = m
+		for _, other := range all(g.members) {
+			if other != existing && other.State == Unreleased { // nothing else would make it rejoin
+				down.Why = "a member was waiting for partitions during the downgrade"
+			}
+		}
 	}
 	return down, m, err
 }

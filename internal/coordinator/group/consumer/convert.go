@@ -44,7 +44,9 @@ func Upgrade(s *Step, old *classic.Group) (*Group, *Error) {
 		g.targets = set(g.targets, n.ID, n.Assigned.assignment())
 		g.put(n)
 	}
-	g.MetadataHash = metadataHash(s.Image, keys(g.names))
+	if old.State() == classic.Stable { // otherwise the assignment is incomplete, and hash 0 forces a new one
+		g.MetadataHash = metadataHash(s.Image, keys(g.names))
+	}
 	g.writeAll(s)
 	for id, m := range all(g.members) {
 		s.setTimer(MemberSession, g, id, ms(m.Classic.SessionTimeoutMs))

@@ -2,7 +2,6 @@ package consumer
 
 import (
 	"fmt"
-	"iter"
 	"slices"
 
 	"weir/internal/base/hashorder"
@@ -93,9 +92,6 @@ func (g *Group) Member(id string) *Member {
 	return m
 }
 
-// Members yields the members by id.
-func (g *Group) Members() iter.Seq2[string, *Member] { return all(g.members) }
-
 // Subscribed tells whether any member reads a topic.
 func (g *Group) Subscribed(topic string) bool {
 	_, ok := get(g.names, topic)
@@ -117,7 +113,7 @@ func (g *Group) targetOf(m *Member) assignor.Assignment {
 	if id, ok := get(g.static, *m.InstanceID); ok {
 		return g.Target(id)
 	}
-	return nil
+	return g.Target(m.ID)
 }
 
 // staticMember is the member of an instance id, nil for none.
@@ -309,8 +305,12 @@ func (g *Group) tally(m *Member, by int) {
 	}
 	if m.Classic != nil {
 		g.classic += by
+		seen := map[string]bool{}
 		for _, p := range m.Classic.SupportedProtocols {
-			g.protocols = count(g.protocols, p.Name, by)
+			if !seen[p.Name] {
+				seen[p.Name] = true
+				g.protocols = count(g.protocols, p.Name, by)
+			}
 		}
 	}
 }

@@ -211,7 +211,8 @@ func (g *Group) admitStatic(s *Step, a arrival) (change, *Error) {
 		g.noteJoin(s, a)
 		return change{was: m}, nil
 	case a.create:
-		if !a.classic && old.Classic == nil && old.Epoch != StaticLeaveEpoch {
+		merges := a.id != old.ID && g.Member(a.id) != nil // one of the two targets would be lost
+		if merges || !a.classic && old.Classic == nil && old.Epoch != StaticLeaveEpoch {
 			s.note("group %s: static member %s with instance id %s cannot join: member %s has it", g.ID, a.id, *a.instance, old.ID)
 			return change{}, refuse(kerr.UnreleasedInstanceID, "Static member %s with instance id %s cannot join the group because the instance id is owned by %s member.", a.id, *a.instance, old.ID)
 		}

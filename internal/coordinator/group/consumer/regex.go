@@ -134,6 +134,10 @@ func (g *Group) RegexResolved(s *Step, soft *Soft, found map[string]*Resolved) {
 		v.Topics, v.Version, v.Timestamp = now.Topics, now.Version, now.TimestampMs
 		s.write(Record{Kind: KindRegex, Group: g.ID, Of: text, Value: &v})
 	}
+	// A member that has moved to a pattern without matches still has the old pattern's partitions as its target.
+	for id, m := range all(g.members) {
+		bump = bump || found[m.regex()] != nil && g.resolved(m.regex()) == nil && len(g.Target(id)) > 0
+	}
 	hash := metadataHash(s.Image, keys(names))
 	if !bump && hash == g.MetadataHash {
 		return

@@ -92,8 +92,8 @@ func (g *Group) current(s *Step, soft *Soft, c change, bump bool) (epoch int32, 
 	switch {
 	case bump || soft.outdated(s, g):
 		return g.refresh(s, soft, c, bump)
-	case g.AssignmentEpoch < g.Epoch:
-		return g.Epoch, homogeneous(g.patterns, g.names, g.Size())
+	case g.AssignmentEpoch < g.Epoch && g.mayAssign(s):
+		return g.Epoch, homogeneous(g.patternsAfter(c), g.namesAfter(c), g.sizeAfter(c))
 	}
 	return g.Epoch, false
 }
@@ -111,10 +111,6 @@ func keys[V any](m *table[V]) []string {
 func (g *Group) refresh(s *Step, soft *Soft, c change, bump bool) (epoch int32, same bool) {
 	patterns := g.patternsAfter(c)
 	names := g.namesAfter(c)
-	members := g.Size()
-	if g.Member(c.is.ID) == nil && g.staticMember(c.is.InstanceID) == nil {
-		members++
-	}
 	hash := metadataHash(s.Image, keys(names))
 	epoch = g.Epoch
 	if bump || hash != g.MetadataHash {
@@ -126,7 +122,14 @@ func (g *Group) refresh(s *Step, soft *Soft, c change, bump bool) (epoch int32, 
 	if g.oldMetadata {
 		s.write(Record{Kind: KindPartitionMetadata, Group: g.ID})
 	}
-	return epoch, homogeneous(patterns, names, members)
+	return epoch, homogeneous(patterns, names, g.sizeAfter(c))
+}
+
+func (g *Group) sizeAfter(c change) int {
+	if g.Member(c.is.ID) == nil && g.staticMember(c.is.InstanceID) == nil {
+		return g.Size() + 1
+	}
+	return g.Size()
 }
 
 func (g *Group) bump(s *Step, epoch int32, hash int64) {
