@@ -27,14 +27,6 @@ func (r *Result) takeConsumer(c *Core, st *consumer.Step) {
 	c.stats.Bumps += int64(st.Rebalances)
 }
 
-func wrap(recs []consumer.Record) []Record {
-	out := make([]Record, 0, len(recs))
-	for i := range recs {
-		out = append(out, Record{Producer: noProducer, Consumer: &recs[i]})
-	}
-	return out
-}
-
 func (c *Core) softOf(id string) *consumer.Soft {
 	f := c.soft.consumers[id]
 	if f == nil {
@@ -133,21 +125,6 @@ func (c *Core) consumerFor(s Step, st *consumer.Step, id string, create bool, r 
 		return consumer.New(id), nil
 	}
 	return consumer.Upgrade(st, old)
-}
-
-func notConsumer(id string) *consumer.Error {
-	return &consumer.Error{Kind: kerr.GroupIDNotFound, Text: "Group " + id + " is not a consumer group."}
-}
-
-// consumerOf finds a consumer group that has to be there.
-func (s *State) consumerOf(id string) (*consumer.Group, *consumer.Error) {
-	if g := s.Consumer(id); g != nil {
-		return g, nil
-	}
-	if s.Group(id) != nil || s.isShareGroup(id) {
-		return nil, notConsumer(id)
-	}
-	return nil, &consumer.Error{Kind: kerr.GroupIDNotFound, Text: "Group " + id + " not found."}
 }
 
 func (c *Core) leaveByHeartbeat(s Step, st *consumer.Step, q *kmsg.ConsumerGroupHeartbeatRequest, r *Result) (*kmsg.ConsumerGroupHeartbeatResponse, *consumer.Error) {
@@ -276,91 +253,6 @@ func (c *Core) leaveConsumer(s Step, g *consumer.Group, members []kmsg.LeaveGrou
 	return rows
 }
 
-// bury puts the tombstones of a consumer group without members before the records
-// of the group that takes its place.
-func (c *Core) bury(s Step, g *consumer.Group, r *Result) {
-	r.Records, r.Atomic = append(wrap(g.Tombstones()), r.Records...), true
-	delete(c.soft.consumers, g.ID)
-}
-
-// deleteConsumer deletes a consumer group with its offsets.
-func (c *Core) deleteConsumer(s Step, g *consumer.Group) (Result, *kerr.Error) {
-	if g.Size() > 0 {
-		return Result{}, kerr.NonEmptyGroup
-	}
-	var r Result
-	r.deleteOffsets(s, g.ID)
-	r.Records = append(r.Records, wrap(g.Tombstones())...)
-	delete(c.soft.consumers, g.ID)
-	return r, nil
-}
-
-// expireConsumers forgets the offsets of consumer groups that are too old and of
-// topics that nobody reads, and the groups without members that are left with none.
-// more tells that it has not looked at all groups.
-func (c *Core) expireConsumers(s Step, r *Result) (more bool) {
-	now := s.Now.UnixMilli()
-	for id, g := range s.State.Consumers() {
-		left := len(s.State.unstableIn(id)) > 0
-		for tp, o := range s.State.Offsets(id) {
-			old := now-o.CommitMs >= c.config.Retention.Milliseconds()
-			if o.ExpireMs >= 0 {
-				old = now >= o.ExpireMs
-			}
-			if old && !g.Subscribed(tp.Topic) && !s.State.Unstable(id, tp) {
-				r.tombstone(id, tp)
-				c.stats.Expirations++
-			} else {
-				left = true
-			}
-		}
-		if !left && g.Size() == 0 {
-			r.Records = append(r.Records, wrap(g.Tombstones())...)
-			delete(c.soft.consumers, id)
-		}
-		if len(r.Records) >= expireAtOnce {
-			return true
-		}
-	}
-	return false
-}
-
-// DescribeConsumer tells of one consumer group.
-func (c *Core) DescribeConsumer(s Step, id string) kmsg.ConsumerGroupDescribeResponseGroup {
-	g, err := s.State.consumerOf(id)
-	if err != nil {
-		d := kmsg.NewConsumerGroupDescribeResponseGroup()
-		d.Group, d.ErrorCode, d.ErrorMessage = id, err.Kind.Code, &err.Text
-		return d
-	}
-	return g.Describe(s.Image, c.config.Consumer.Assignors[0])
-}
-
-// listConsumers is List of the consumer groups.
-func (c *Core) listConsumers(s Step, states, types []string) []kmsg.ListGroupsResponseGroup {
-	out := []kmsg.ListGroupsResponseGroup{}
-	if !matches(types, classic.Consumer) {
-		return out
-	}
-	for id, g := range s.State.Consumers() {
-		e := kmsg.NewListGroupsResponseGroup()
-		e.Group, e.ProtocolType, e.GroupType, e.GroupState = id, classic.Consumer, classic.Consumer, g.State().String()
-		if matches(states, e.GroupState) {
-			out = append(out, e)
-		}
-	}
-	return out
-}
-
-// ConsumerStates counts the consumer groups in each state.
-func (c *Core) ConsumerStates(s Step) map[consumer.State]int {
-	out := map[consumer.State]int{}
-	for _, g := range s.State.Consumers() {
-		out[g.State()]++
-	}
-	return out
-}
-
 // TopicsChanged has the consumer groups that read any of the topics look at them
 // again when a member's next heartbeat comes.
 func (c *Core) TopicsChanged(s Step, topics []string) {
@@ -393,12 +285,4 @@ func (c *Core) RegexResolved(s Step, id string, found map[string]*consumer.Resol
 	g.RegexResolved(st, f, found)
 	r.takeConsumer(c, st)
 	return r
-}
-
-// MayFetch is whether a member may read the group's offsets.
-func (s *State) MayFetch(q *kmsg.OffsetFetchRequestGroup) *kerr.Error {
-	if g := s.Consumer(q.Group); g != nil {
-		return g.CheckFetch(q.MemberID, q.MemberEpoch)
-	}
-	return nil
 }

@@ -1,0 +1,125 @@
+package group
+
+import (
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/coordinator/group/classic"
+	"weir/internal/coordinator/group/consumer"
+)
+
+func wrap(recs []consumer.Record) []Record {
+	out := make([]Record, 0, len(recs))
+	for i := range recs {
+		out = append(out, Record{Producer: noProducer, Consumer: &recs[i]})
+	}
+	return out
+}
+
+func notConsumer(id string) *consumer.Error {
+	return &consumer.Error{Kind: kerr.GroupIDNotFound, Text: "Group " + id + " is not a consumer group."}
+}
+
+// consumerOf finds a consumer group that has to be there.
+func (s *State) consumerOf(id string) (*consumer.Group, *consumer.Error) {
+	if g := s.Consumer(id); g != nil {
+		return g, nil
+	}
+	if s.Group(id) != nil || s.isShareGroup(id) {
+		return nil, notConsumer(id)
+	}
+	return nil, &consumer.Error{Kind: kerr.GroupIDNotFound, Text: "Group " + id + " not found."}
+}
+
+// bury puts the tombstones of a consumer group without members before the records
+// of the group that takes its place.
+func (c *Core) bury(s Step, g *consumer.Group, r *Result) {
+	r.Records, r.Atomic = append(wrap(g.Tombstones()), r.Records...), true
+	delete(c.soft.consumers, g.ID)
+}
+
+// deleteConsumer deletes a consumer group with its offsets.
+func (c *Core) deleteConsumer(s Step, g *consumer.Group) (Result, *kerr.Error) {
+	if g.Size() > 0 {
+		return Result{}, kerr.NonEmptyGroup
+	}
+	var r Result
+	r.deleteOffsets(s, g.ID)
+	r.Records = append(r.Records, wrap(g.Tombstones())...)
+	delete(c.soft.consumers, g.ID)
+	return r, nil
+}
+
+// expireConsumers forgets the offsets of consumer groups that are too old and of
+// topics that nobody reads, and the groups without members that are left with none.
+// more tells that it has not looked at all groups.
+func (c *Core) expireConsumers(s Step, r *Result) (more bool) {
+	now := s.Now.UnixMilli()
+	for id, g := range s.State.Consumers() {
+		left := len(s.State.unstableIn(id)) > 0
+		for tp, o := range s.State.Offsets(id) {
+			old := now-o.CommitMs >= c.config.Retention.Milliseconds()
+			if o.ExpireMs >= 0 {
+				old = now >= o.ExpireMs
+			}
+			if old && !g.Subscribed(tp.Topic) && !s.State.Unstable(id, tp) {
+				r.tombstone(id, tp)
+				c.stats.Expirations++
+			} else {
+				left = true
+			}
+		}
+		if !left && g.Size() == 0 {
+			r.Records = append(r.Records, wrap(g.Tombstones())...)
+			delete(c.soft.consumers, id)
+		}
+		if len(r.Records) >= expireAtOnce {
+			return true
+		}
+	}
+	return false
+}
+
+// DescribeConsumer tells of one consumer group.
+func (c *Core) DescribeConsumer(s Step, id string) kmsg.ConsumerGroupDescribeResponseGroup {
+	g, err := s.State.consumerOf(id)
+	if err != nil {
+		d := kmsg.NewConsumerGroupDescribeResponseGroup()
+		d.Group, d.ErrorCode, d.ErrorMessage = id, err.Kind.Code, &err.Text
+		return d
+	}
+	return g.Describe(s.Image, c.config.Consumer.Assignors[0])
+}
+
+// listConsumers is List of the consumer groups.
+func (c *Core) listConsumers(s Step, states, types []string) []kmsg.ListGroupsResponseGroup {
+	out := []kmsg.ListGroupsResponseGroup{}
+	if !matches(types, classic.Consumer) {
+		return out
+	}
+	for id, g := range s.State.Consumers() {
+		e := kmsg.NewListGroupsResponseGroup()
+		e.Group, e.ProtocolType, e.GroupType, e.GroupState = id, classic.Consumer, classic.Consumer, g.State().String()
+		if matches(states, e.GroupState) {
+			out = append(out, e)
+		}
+	}
+	return out
+}
+
+// ConsumerStates counts the consumer groups in each state.
+func (c *Core) ConsumerStates(s Step) map[consumer.State]int {
+	out := map[consumer.State]int{}
+	for _, g := range s.State.Consumers() {
+		out[g.State()]++
+	}
+	return out
+}
+
+// MayFetch is whether a member may read the group's offsets.
+func (s *State) MayFetch(q *kmsg.OffsetFetchRequestGroup) *kerr.Error {
+	if g := s.Consumer(q.Group); g != nil {
+		return g.CheckFetch(q.MemberID, q.MemberEpoch)
+	}
+	return nil
+}
