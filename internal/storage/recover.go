@@ -197,6 +197,7 @@ func (l *Log) rebuildProducersLocked(segs []*segment.Segment, logStart, end int6
 	if err := p.Reload(logStart, end, l.nowMs()); err != nil {
 		return err
 	}
+	nothing = nothing && p.IsEmpty() // an older snapshot may hold transactions that have ended since
 	if end > p.MapEnd() && !nothing && len(segs) > 0 {
 		v := view{segments: segs}
 		snapshots := l.snapshotOffsets(segs, end)

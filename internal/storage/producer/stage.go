@@ -32,6 +32,7 @@ type stage struct {
 	byID      map[int64]int
 	started   []txn
 	completed []CompletedTxn
+	verified  []int64 // producers whose verification ends
 }
 
 // staged is one producer during an append: current as before the append (its
@@ -51,6 +52,7 @@ func (s *State) Begin(origin Origin) {
 	s.stage.entries = s.stage.entries[:0]
 	s.stage.started = s.stage.started[:0]
 	s.stage.completed = s.stage.completed[:0]
+	s.stage.verified = s.stage.verified[:0]
 	clear(s.stage.byID)
 }
 
@@ -99,6 +101,9 @@ func (s *State) Commit() []CompletedTxn {
 	}
 	for _, t := range s.stage.started {
 		s.ongoing = putTxn(s.ongoing, t)
+	}
+	for _, id := range s.stage.verified {
+		delete(s.verifying, id)
 	}
 	return s.stage.completed
 }

@@ -169,7 +169,7 @@ func (s *State) OnHighWatermark(hw int64) {
 func (s *State) LastStable(t CompletedTxn) int64 {
 	for _, o := range s.ongoing {
 		if o.producerID != t.ProducerID {
-			return o.firstOffset
+			return min(o.firstOffset, t.LastOffset+1) // o may begin later in the same append
 		}
 	}
 	return t.LastOffset + 1

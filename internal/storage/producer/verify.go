@@ -73,11 +73,11 @@ func (s *State) CheckVerified(b *Batch, guard Guard) error {
 }
 
 // finishVerification forgets the verification once a batch of the transaction
-// is accepted. A marker of the same epoch does not end one under transaction
+// is written. A marker of the same epoch does not end one under transaction
 // version 2: the bumped epoch is still to come.
 func (s *State) finishVerification(b *Batch) {
 	v, ok := s.verifying[b.ProducerID]
 	if ok && !(v.epochBump && b.Control && b.Epoch == v.epoch) {
-		delete(s.verifying, b.ProducerID)
+		s.stage.verified = append(s.stage.verified, b.ProducerID)
 	}
 }
