@@ -252,11 +252,14 @@ func (m *model) checkState(l *Log) error {
 			return fmt.Errorf("epoch %+v is outside [%d, %d)", e, l.LogStart(), l.LogEnd())
 		}
 	}
-	for _, p := range l.ActiveProducers() {
+	c, err := l.BeginCompaction()
+	if err != nil {
+		return err
+	}
+	for id, last := range c.LastRecords() {
 		// A repeat of the last batch of each producer must be known.
-		e, _ := l.mu.producers.Lookup(p.ProducerID)
-		if e.LastOffset() >= l.LogEnd() {
-			return fmt.Errorf("producer %d reaches %d, the log %d", p.ProducerID, e.LastOffset(), l.LogEnd())
+		if last.LastDataOffset >= l.LogEnd() {
+			return fmt.Errorf("producer %d reaches %d, the log %d", id, last.LastDataOffset, l.LogEnd())
 		}
 	}
 	return nil
