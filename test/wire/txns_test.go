@@ -21,6 +21,7 @@ func txnCases() []testCase {
 		{name: "txn-offsets", run: txnOffsets},
 		{name: "txn-describe-list", run: txnDescribeList},
 		{name: "txn-markers", run: txnMarkers},
+		{name: "producer-rules", run: producerRules},
 		{name: "txn-state-records", run: txnStateRecords},
 		{name: "internal-topics", run: internalTopics},
 		{name: "K21-last-stable-offset", run: lastStableOffset},
