@@ -18,17 +18,16 @@ type round struct {
 	unkeyed       int64 // records without a key that were dropped
 }
 
-// judge says what is to stay of an entry; entries come in the order of the log. whole: all of it.
-func (r *round) judge(e batch.Entry, buf *batch.Buffers) (f batch.Filter, whole bool, err error) {
+// judge says what is to stay of an entry; entries come in the order of the log.
+func (r *round) judge(e batch.Entry, buf *batch.Buffers) (f batch.Filter, err error) {
 	b, v2 := e.Batch()
 	if !v2 {
-		// No empty batch can be made of a message: the last one keeps its records.
-		return batch.Filter{Keep: r.keepLegacy, HorizonMs: r.horizonMs}, e.LastOffset()+1 == r.upper, nil
+		return batch.Filter{Keep: r.keepLegacy, HorizonMs: r.horizonMs}, nil
 	}
 	var done bool // nothing of its transaction is left, or it was aborted
 	if b.IsControl() {
 		if done, err = r.txns.control(b, buf); err != nil {
-			return batch.Filter{}, false, err
+			return batch.Filter{}, err
 		}
 	} else {
 		done = r.txns.data(b)
@@ -52,7 +51,7 @@ func (r *round) judge(e batch.Entry, buf *batch.Buffers) (f batch.Filter, whole 
 		deletes := !b.HasDeleteHorizon() || r.nowMs < b.BaseTimestamp()
 		f.Keep = func(rec *batch.Record) bool { return r.keep(rec, deletes) }
 	}
-	return f, false, nil
+	return f, nil
 }
 
 // isLastOfProducer says that the batch is the newest of its producer, which has to stay for its sequence; of a producer
@@ -71,7 +70,10 @@ func (r *round) isLastOfProducer(b batch.Batch) bool {
 	return b.IsControl() && b.ProducerEpoch() == last.Epoch
 }
 
-func (r *round) keepLegacy(rec *batch.Record) bool { return r.keep(rec, r.legacyDeletes) }
+// keepLegacy always keeps the last message of the run, because a message cannot become an empty batch.
+func (r *round) keepLegacy(rec *batch.Record) bool {
+	return rec.Offset+1 == r.upper || r.keep(rec, r.legacyDeletes)
+}
 
 // keep says whether one record stays; deletes: tombstones do.
 func (r *round) keep(rec *batch.Record, deletes bool) bool {

@@ -117,6 +117,10 @@ func (r *run) batches(s *segment.Segment, from int64) iter.Seq2[segment.Entry, e
 				yield(e, r.c.Error(s, next, err))
 				return
 			}
+			if !e.CheckCRC() {
+				yield(e, r.broken(s, e, errors.New("the CRC is wrong")))
+				return
+			}
 			if unpaid += e.Len(); unpaid >= 1<<16 {
 				if err := r.pay(unpaid); err != nil {
 					yield(e, err)
@@ -274,15 +278,9 @@ func (r *run) copy(to, s *segment.Segment, rd *round) error {
 		if err != nil {
 			return err
 		}
-		if !e.CheckCRC() {
-			return r.broken(s, e, errors.New("the CRC is wrong"))
-		}
-		f, whole, err := rd.judge(e.Entry, &r.buf)
+		f, err := rd.judge(e.Entry, &r.buf)
 		if err != nil {
 			return r.judgeError(s, e, err)
-		}
-		if whole {
-			f.Keep = func(*batch.Record) bool { return true }
 		}
 		left, err := f.Apply(e.Entry, &r.buf)
 		if err != nil {
