@@ -176,9 +176,9 @@ func (e *env) puts(kvs ...string) {
 func (e *env) marker(id int64, epoch int16, abort bool) storage.Appended {
 	e.t.Helper()
 	b := batch.NewBuilder(batch.Options{ProducerID: id - 1, ProducerEpoch: epoch, BaseSequence: batch.NoSequence, Transactional: true, Control: true, Level: batch.LevelDefault})
-	kind := byte(markerCommit)
+	kind := byte(1)
 	if abort {
-		kind = markerAbort
+		kind = 0
 	}
 	b.Append(e.clock.Now().UnixMilli(), []byte{0, 0, 0, kind}, []byte{0, 0, 0, 0, 0, 1}, nil)
 	a, err := e.log.Append(b.Build(), storage.Append{Assign: true, LeaderEpoch: 3, Origin: producer.OriginReplication, TxnVersion: -1})
@@ -269,7 +269,7 @@ func dump(l *storage.Log) (string, error) {
 				v = "null"
 			}
 			if b, ok := e.Batch(); ok && b.IsControl() {
-				v = map[byte]string{markerAbort: "abort", markerCommit: "commit"}[r.Key[3]]
+				v = map[byte]string{0: "abort", 1: "commit"}[r.Key[3]]
 				fmt.Fprintf(&out, "%d:%s", r.Offset, v)
 				continue
 			}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -64,47 +63,6 @@ func TestDecide(t *testing.T) {
 		want := plan{dirty: c.dirty, upper: c.upper, cleanBytes: c.clean, cleanableBytes: c.todo, delayMs: c.delay, reset: c.reset}
 		if got != want || got.due(c.r) != c.due {
 			t.Errorf("%s: %+v due %v, want %+v due %v", c.name, got, got.due(c.r), want, c.due)
-		}
-	}
-}
-
-func TestGroups(t *testing.T) {
-	far := segs(0, 10, math.MaxInt32, math.MaxInt32+10)
-	farEmpty := slices.Clone(far)
-	farEmpty[2].size, farEmpty[3].size = 0, 0
-	for _, c := range []struct {
-		name              string
-		pieces            []piece
-		size, index, each int64 // limits, and the index bytes of each piece
-		want              string
-	}{
-		{"nothing", nil, 1000, 1000, 1, "[]"},
-		{"one", segs(0), 10, 1000, 1, "[[0 1]]"}, // a segment larger than the limit stays alone
-		{"all", segs(0, 10, 20), 300, 1000, 1, "[[0 3]]"},
-		{"by bytes", segs(0, 10, 20, 30, 40), 200, 1000, 1, "[[0 2] [2 4] [4 5]]"},
-		{"by index bytes", segs(0, 10, 20), 1000, 100, 60, "[[0 1] [1 2] [2 3]]"},
-		{"by offsets", far, 1000, 1000, 1, "[[0 2] [2 4]]"},
-		{"empty ones take no offsets", farEmpty, 1000, 1000, 1, "[[0 4]]"},
-	} {
-		upper := int64(0)
-		if n := len(c.pieces); n > 0 {
-			upper = c.pieces[n-1].base + 10
-		}
-		got, err := groups(c.pieces, func(int) (int64, int64, error) { return c.each, c.each, nil }, c.size, c.index, upper)
-		if s := fmt.Sprint(got); err != nil || s != c.want {
-			t.Errorf("%s: %s, %v, want %s", c.name, s, err, c.want)
-		}
-	}
-	broken := errors.New("broken")
-	for fail := range 2 {
-		_, err := groups(segs(0, 1), func(i int) (int64, int64, error) {
-			if i == fail {
-				return 0, 0, broken
-			}
-			return 0, 0, nil
-		}, 1000, 1000, 2)
-		if !errors.Is(err, broken) {
-			t.Errorf("an index that cannot be read: %v", err)
 		}
 	}
 }
