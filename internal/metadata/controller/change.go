@@ -122,6 +122,9 @@ func (ch *change) populateELR() {
 		return
 	}
 	elr := without(union(ch.elr, ch.p.ISR), ch.isr...)
+	elr = slices.DeleteFunc(elr, func(b int32) bool { // a removed replica deletes its log
+		return !slices.Contains(ch.replicas, b) || !slices.Contains(ch.p.Replicas, b)
+	})
 	ch.elr = without(elr, ch.unclean...)
 }
 
@@ -172,9 +175,7 @@ func (ch *change) elect(r *records.PartitionChangeRecord) {
 	}
 	if unclean {
 		r.ISR = []int32{leader}
-		if !ch.p.Recovering {
-			r.LeaderRecoveryState = 1
-		}
+		ch.recovering = true
 	}
 }
 
@@ -207,7 +208,7 @@ func (ch *change) recordLastLeader(r *records.PartitionChangeRecord) {
 	if !ch.features.ELR() {
 		return
 	}
-	if r.Leader == image.NoLeader && len(ch.p.LastKnownELR) == 0 {
+	if r.Leader == image.NoLeader && ch.p.Leader != image.NoLeader && len(ch.p.LastKnownELR) == 0 {
 		r.LastKnownELR = []int32{ch.p.Leader}
 	}
 	if r.Leader >= 0 && len(ch.p.LastKnownELR) > 0 {

@@ -87,9 +87,7 @@ func moveTo(img *image.Image, p *image.Partition, ch *change, target []int32, fa
 	slices.Sort(removing)
 	slices.Sort(adding)
 	ch.replicas = append(slices.Clone(target), removing...)
-	if len(removing) > 0 {
-		ch.removing = removing
-	}
+	ch.removing, ch.adding = removing, without(p.Adding, removing...)
 	if len(adding) > 0 {
 		ch.adding = adding
 	}
