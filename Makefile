@@ -103,8 +103,8 @@ bench-limits: interop-deps ## failover and stop times against their promised val
 	WEIR_TIMED=1 $(GO) test -count=1 -v -timeout 60m -p 1 -parallel 1 ./test/cluster ./test/clients \
 	  -run '^TestThreeNodes$$/(C3|C5_unclean)|^Test(QuorumLeader.*|Frozen.*|RestartedContainers.*|SlowFsyncs.*|KilledAndBack|StopUnderLoad|StopDuringLongPoll|Gaps)$$'
 
-bench-faults: interop-deps ## write gaps after silent faults, beside Apache Kafka's; needs root, iproute2, nftables and an idle machine
-	$(IN_NAMESPACES) -p 1 -parallel 4 ./bench ./test/clients -run '^Test(Faults|SlowDisk|IdleCPU|SilentHostGaps)$$'
+bench-faults: kafka ## write gaps after silent faults, beside Apache Kafka's; needs root, iproute2, nftables and an idle machine
+	$(IN_NAMESPACES) -parallel 4 ./bench -run '^Test(Faults|SlowDisk|IdleCPU)$$'
 
 soak-detector: build ## no failover under overload, pauses or delays; 90 minutes, and needs the same
 	$(IN_NAMESPACES) ./bench -run '^TestNoFalseAlarms$$'

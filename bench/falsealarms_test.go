@@ -29,7 +29,7 @@ func TestNoFalseAlarms(t *testing.T) {
 		"pauses":   pauseNodes,
 		"delay": func(t *testing.T, c *hostedCluster) {
 			c.Hosts.Delay(t, 50*time.Millisecond, 30*time.Millisecond)
-			time.Sleep(*stressTime)
+			time.Sleep(*stressTime) // the duration of the soak
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -114,9 +114,9 @@ func pauseNodes(t *testing.T, c *hostedCluster) {
 	for start := time.Now(); time.Since(start) < *stressTime; pauses++ {
 		n := c.Nodes[random.IntN(members)]
 		n.Signal(t, syscall.SIGSTOP)
-		time.Sleep(300 * time.Millisecond)
+		time.Sleep(300 * time.Millisecond) // the pause under test
 		n.Signal(t, syscall.SIGCONT)
-		time.Sleep(time.Duration(500+random.IntN(10_000)) * time.Millisecond)
+		time.Sleep(time.Duration(500+random.IntN(10_000)) * time.Millisecond) // time between pauses
 	}
 	t.Logf("%d pauses", pauses)
 }
@@ -128,9 +128,9 @@ func TestIdleCPU(t *testing.T) {
 	c.Start(t)
 	c.Ready(t)
 	c.createTopic(t, gapTopic, 6, map[string]*string{})
-	time.Sleep(5 * time.Second)
+	time.Sleep(5 * time.Second) // lets startup work finish
 	before, start := cpu(t, c), time.Now()
-	time.Sleep(30 * time.Second)
+	time.Sleep(30 * time.Second) // the measured interval
 	percent := 100 * (cpu(t, c) - before) / time.Since(start).Seconds()
 	t.Logf("three idle nodes use %.1f %% of a core", percent)
 	if percent > 3 {

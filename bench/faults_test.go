@@ -150,9 +150,9 @@ func measureFault(t *testing.T, system testnode.System, inject injector) (gaps [
 		}
 		start := time.Now()
 		end := inject(t, c, c.Node(victim), c.Node(peer))
-		time.Sleep(steadyTime)
+		time.Sleep(steadyTime) // the shortest duration of a fault
 		for !c.writers.steadyFor(steadyTime) && time.Since(start) < faultCutoff {
-			time.Sleep(gapInterval)
+			time.Sleep(gapInterval) // polls real processes
 		}
 		during := c.writers.longestGap(start)
 		end()
