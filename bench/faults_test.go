@@ -166,7 +166,7 @@ func measureFault(t *testing.T, system testnode.System, inject injector) (gaps [
 	return gaps
 }
 
-// TestFaults prints the table of write gaps in docs/availability.md.
+// TestFaults prints the median and worst write gap of each fault.
 func TestFaults(t *testing.T) {
 	testnode.NeedsNamespaces(t)
 	var mu sync.Mutex
