@@ -15,7 +15,7 @@ import (
 
 const (
 	controllerTimeout handover.Ticks = 8
-	maxAssignments                   = 1000 // per request; a controller limits the records of one operation
+	maxAssignments    int            = 1000 // per request; a controller limits the records of one operation
 )
 
 // requestFence sends one heartbeat, since the regular ones may be going to a former controller.
