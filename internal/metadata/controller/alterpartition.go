@@ -73,17 +73,12 @@ func (c *Core) alterOne(img *image.Image, t *image.Topic, broker int32, rp *kmsg
 	if code := checkISR(img, p, broker, rp, members); code != 0 {
 		return refusedISR(rp.Partition, code), nil
 	}
-	ch := c.newChange(img, t, rp.Partition, p)
-	if c.uncleanEnabled(img, t.Name) {
-		ch.election = electUnclean
-	}
-	ch.isr = nil
+	e := isrAltered{recovering: rp.LeaderRecoveryState == 1}
 	for _, m := range members {
-		ch.isr = append(ch.isr, m.id)
+		e.isr = append(e.isr, m.id)
 	}
-	ch.recovering = rp.LeaderRecoveryState == 1
 	var recs []records.Versioned
-	if v, ok := ch.build(); ok {
+	if v, ok := c.change(img, t, rp.Partition, p, e); ok {
 		change := v.Record.(*records.PartitionChangeRecord)
 		merged, err := p.Merge(change)
 		invariant.Check(err == nil, "a change made here does not apply: %v", err)

@@ -170,16 +170,13 @@ func (b *balanceStep) finishMoves() (busy bool) {
 		case !e.Running(state):
 			ended = append(ended, e)
 			if e.Done(state) && slices.Contains(p.ISR, e.To[0]) {
-				ch := b.core.newChange(img, t, e.Partition, p)
-				ch.election = electPreferred
-				b.commit(e.ID, ch, nil)
+				b.commit(e.ID, preferredElection{}, nil)
 			}
 		case !state.Revertible():
 			continue
 		case slices.ContainsFunc(p.Adding, lost):
 			b.note(fmt.Sprintf("automatic balancing cancels the move of %s to %v: a destination is offline", e.ID, e.To))
-			ch := b.core.newChange(img, t, e.Partition, p)
-			b.commit(e.ID, ch, b.core.revert(img, t, e.Partition, p, ch))
+			b.commit(e.ID, moveCancelled{}, b.core.checkCancel(img, t, e.Partition, p))
 			b.uneven = true
 		}
 		busy = true
@@ -198,9 +195,8 @@ func (b *balanceStep) startBatch() {
 	b.edit(b.journal.Throttle(b.defaults(), b.o.Rate))
 	b.edit(balance.Begin(moves, b.topicConfigs))
 	for _, m := range moves {
-		t, p, _ := findPartition(img, m.ID)
-		ch := b.core.newChange(img, t, m.Partition, p)
-		b.commit(m.ID, ch, moveTo(img, p, ch, m.To, false))
+		_, p, _ := findPartition(img, m.ID)
+		b.commit(m.ID, moveStarted{m.To}, checkMove(img, p, m.To, false))
 	}
 }
 
@@ -212,10 +208,12 @@ func (b *balanceStep) endRun() {
 	}
 }
 
-func (b *balanceStep) commit(id balance.ID, ch *change, refusal *Error) {
+func (b *balanceStep) commit(id balance.ID, e event, refusal *Error) {
+	img := b.d.Image()
+	t, p, _ := findPartition(img, id)
 	if refusal != nil {
 		b.warn(fmt.Sprintf("automatic balancing cannot reassign %s: %v", id, refusal))
-	} else if v, ok := ch.build(); ok {
+	} else if v, ok := b.core.change(img, t, id.Partition, p, e); ok {
 		b.res.Records = replay(b.d, b.res.Records, []records.Versioned{v})
 	}
 }

@@ -154,12 +154,12 @@ func registration(f image.Features, req *kmsg.BrokerRegistrationRequest) *image.
 
 // brokerGone takes a broker out of each ISR before a new incarnation registers; after an unclean shutdown out of each ELR too.
 func (c *Core) brokerGone(img *image.Image, broker int32, clean bool) []records.Versioned {
+	e := brokerLeft{id: broker, lossy: !clean}
+	recs := c.changeAll(img, e, inISR(img, broker))
 	if clean {
-		return c.leaderUpdates(img, brokerChange{remove: broker, add: nobody, unclean: nobody}, inISR(img, broker))
+		return recs
 	}
-	u := brokerChange{remove: nobody, add: nobody, unclean: broker}
-	recs := c.leaderUpdates(img, u, inISR(img, broker))
-	return append(recs, c.leaderUpdates(img, u, inELR(img, broker))...)
+	return append(recs, c.changeAll(img, e, inELR(img, broker))...)
 }
 
 // UnregisterBroker removes a broker from the cluster (kafka-cluster unregister).
@@ -172,10 +172,8 @@ func (c *Core) UnregisterBroker(s Step, req *kmsg.UnregisterBrokerRequest) Resul
 		resp.ErrorCode, resp.ErrorMessage = err.Code, err.text()
 		return Result{Response: resp, Err: err}
 	}
-	gone := brokerChange{remove: b.ID, add: nobody, unclean: nobody}
-	recs := c.leaderUpdates(s.Image, gone, inISR(s.Image, b.ID))
-	lost := brokerChange{remove: nobody, add: nobody, unclean: b.ID}
-	recs = append(recs, c.leaderUpdates(s.Image, lost, inELR(s.Image, b.ID))...)
+	recs := c.changeAll(s.Image, brokerLeft{id: b.ID}, inISR(s.Image, b.ID))
+	recs = append(recs, c.changeAll(s.Image, brokerLeft{id: b.ID, lossy: true}, inELR(s.Image, b.ID))...)
 	r := records.NewUnregisterBrokerRecord()
 	r.BrokerID, r.BrokerEpoch = b.ID, b.Epoch
 	recs = append(recs, records.Versioned{Record: &r})

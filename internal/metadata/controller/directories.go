@@ -51,7 +51,7 @@ func (c *Core) AssignReplicasToDirs(s Step, req *kmsg.AssignReplicasToDirsReques
 		}
 		resp.Directories = append(resp.Directories, out)
 	}
-	recs = append(recs, c.leaderUpdates(s.Image, brokerChange{remove: b.ID, add: nobody, unclean: nobody}, offline)...)
+	recs = append(recs, c.changeAll(s.Image, brokerLeft{id: b.ID}, offline)...)
 	return Result{Records: recs, Response: resp}
 }
 
@@ -67,15 +67,7 @@ func (c *Core) assignDir(img *image.Image, id image.PartitionID, b *image.Broker
 	if !slices.Contains(p.Replicas, b.ID) {
 		return nil, kerr.NotLeaderForPartition.Code
 	}
-	ch := c.newChange(img, t, id.Partition, p)
-	if c.uncleanEnabled(img, t.Name) {
-		ch.election = electUnclean
-	}
-	if replacedDisk(p, b, dir) {
-		ch.distrust(b.ID)
-	}
-	ch.dirs[b.ID] = dir
-	if v, ok := ch.build(); ok {
+	if v, ok := c.change(img, t, id.Partition, p, dirAssigned{b, dir}); ok {
 		return []records.Versioned{v}, 0
 	}
 	return nil, 0

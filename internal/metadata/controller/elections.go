@@ -12,18 +12,11 @@ import (
 	"weir/internal/protocol/records"
 )
 
-// nobody stands for "no broker" in a brokerChange.
+// nobody stands for "no broker".
 const nobody int32 = -1
 
-// brokerChange says how one broker's change of state touches partitions.
-type brokerChange struct {
-	remove  int32 // leaves ISRs and may not lead
-	add     int32 // may lead although the image still has it fenced
-	unclean int32 // leaves ISRs and ELRs
-}
-
-// leaderUpdates works out the change of each partition (Kafka's generateLeaderAndIsrUpdates).
-func (c *Core) leaderUpdates(img *image.Image, u brokerChange, partitions []image.PartitionID) []records.Versioned {
+// changeAll returns the records that one event causes in several partitions.
+func (c *Core) changeAll(img *image.Image, e event, partitions []image.PartitionID) []records.Versioned {
 	c.recoverSoon()
 	var recs []records.Versioned
 	for _, id := range partitions {
@@ -31,25 +24,7 @@ func (c *Core) leaderUpdates(img *image.Image, u brokerChange, partitions []imag
 		invariant.Check(ok, "the index names topic %s, which does not exist", id.Topic)
 		p, ok := t.Partition(id.Partition)
 		invariant.Check(ok, "the index names partition %s-%d, which does not exist", t.Name, id.Partition)
-		ch := c.newChange(img, t, id.Partition, p)
-		ch.acceptable = func(b int32) bool {
-			if b == u.remove || b == u.unclean {
-				return false
-			}
-			if b == u.add {
-				r, ok := img.Broker(b)
-				return ok && r.HasOnlineDir(p.Directory(b))
-			}
-			return acceptable(img, p, b)
-		}
-		if c.uncleanEnabled(img, t.Name) {
-			ch.election = electUnclean
-		}
-		if u.unclean != nobody {
-			ch.distrust(u.unclean)
-		}
-		ch.isr = without(p.ISR, u.remove, u.unclean)
-		if v, ok := ch.build(); ok {
+		if v, ok := c.change(img, t, id.Partition, p, e); ok {
 			recs = append(recs, v)
 		}
 	}
@@ -108,15 +83,11 @@ func (c *Core) ElectLeaders(s Step, req *kmsg.ElectLeadersRequest) Result {
 		}
 		return Result{Response: resp, Err: err}
 	}
-	how := electPreferred
-	if req.ElectionType == 1 {
-		how = electUnclean
-	}
 	var recs []records.Versioned
 	one := func(topic string, partition int32) (kmsg.ElectLeadersResponseTopicPartition, int16) {
 		r := kmsg.NewElectLeadersResponseTopicPartition()
 		r.Partition = partition
-		v, err := c.electLeader(s, topic, partition, how)
+		v, err := c.electLeader(s, topic, partition, req.ElectionType == 0)
 		if err != nil {
 			r.ErrorCode, r.ErrorMessage = err.Code, err.text()
 			return r, err.Code
@@ -149,7 +120,7 @@ func (c *Core) ElectLeaders(s Step, req *kmsg.ElectLeadersRequest) Result {
 	return Result{Records: recs, Response: resp}
 }
 
-func (c *Core) electLeader(s Step, topic string, partition int32, how election) (records.Versioned, *Error) {
+func (c *Core) electLeader(s Step, topic string, partition int32, preferred bool) (records.Versioned, *Error) {
 	img := s.Image
 	t, ok := img.Topic(topic)
 	if !ok {
@@ -159,24 +130,34 @@ func (c *Core) electLeader(s Step, topic string, partition int32, how election) 
 	if !ok {
 		return records.Versioned{}, refuse(kerr.UnknownTopicOrPartition, "No such partition as %s-%d", topic, partition)
 	}
-	if how == electPreferred && p.HasPreferredLeader() || how == electUnclean && p.Leader != image.NoLeader {
+	if preferred && p.HasPreferredLeader() || !preferred && p.Leader != image.NoLeader {
 		return records.Versioned{}, refuse(kerr.ElectionNotNeeded, textElectionNotDone)
 	}
-	ch := c.newChange(img, t, partition, p)
-	ch.election = how
-	if leader, _ := ch.findLeader(); how == electUnclean && leader == image.NoLeader && slices.ContainsFunc(p.Replicas, ch.acceptable) {
-		c.recoveryOf(ch.id, p, s.NowMs).forcedUntilMs = s.NowMs + 2*c.o.SessionTimeoutMs
+	if preferred {
+		v, ok := c.change(img, t, partition, p, preferredElection{})
+		if !ok {
+			return v, refuse(kerr.PreferredLeaderNotAvailable, textNoPreferred)
+		}
+		return v, nil
+	}
+	v, ok := c.change(img, t, partition, p, uncleanElection{requested: true, winner: nobody})
+	if leaderIn(v) == nobody && slices.ContainsFunc(p.Replicas, func(b int32) bool { return acceptable(img, p, b) }) {
+		c.recoveryOf(image.PartitionID{Topic: t.ID, Partition: partition}, p, s.NowMs).forcedUntilMs = s.NowMs + 2*c.o.SessionTimeoutMs
 		c.recoverSoon()
 		return records.Versioned{}, refuse(kerr.RequestTimedOut, "A live replica has not reported its log end yet; retry the election.")
 	}
-	v, ok := ch.build()
 	if !ok {
-		if how == electPreferred {
-			return v, refuse(kerr.PreferredLeaderNotAvailable, textNoPreferred)
-		}
 		return v, refuse(kerr.EligibleLeadersNotAvailable, textNoEligible)
 	}
 	return v, nil
+}
+
+// leaderIn returns the broker that a result of change names as leader, or nobody.
+func leaderIn(v records.Versioned) int32 {
+	if r, ok := v.Record.(*records.PartitionChangeRecord); ok && r.Leader >= 0 {
+		return r.Leader
+	}
+	return nobody
 }
 
 // balance moves leaderships back to preferred replicas; only those of one broker unless it is nobody.
@@ -187,12 +168,7 @@ func (c *Core) balance(img *image.Image, only int32) []records.Versioned {
 			continue
 		}
 		t, _ := img.TopicByID(id.Topic)
-		ch := c.newChange(img, t, id.Partition, p)
-		ch.election = electPreferred
-		if !ch.valid(p.Replicas[0]) {
-			continue
-		}
-		if v, ok := ch.build(); ok {
+		if v, ok := c.change(img, t, id.Partition, p, preferredElection{automatic: true}); ok {
 			recs = append(recs, v)
 		}
 	}

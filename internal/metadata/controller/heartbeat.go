@@ -196,7 +196,7 @@ func (c *Core) enter(img *image.Image, b *image.Broker, current, next brokerStat
 
 // fence takes the broker out of each ISR and then marks it.
 func (c *Core) fence(img *image.Image, b *image.Broker) []records.Versioned {
-	recs := c.leaderUpdates(img, brokerChange{remove: b.ID, add: nobody, unclean: nobody}, inISR(img, b.ID))
+	recs := c.changeAll(img, brokerLeft{id: b.ID}, inISR(img, b.ID))
 	r := newBrokerChange(b)
 	r.Fenced = 1
 	return append(recs, records.Versioned{Record: r})
@@ -207,7 +207,7 @@ func (c *Core) unfence(img *image.Image, b *image.Broker) []records.Versioned {
 	r := newBrokerChange(b)
 	r.Fenced = -1
 	recs := []records.Versioned{{Record: r}}
-	return append(recs, c.leaderUpdates(img, brokerChange{remove: nobody, add: b.ID, unclean: nobody}, ids(img.Leaderless()))...)
+	return append(recs, c.changeAll(img, brokerUnfenced{b.ID}, ids(img.Leaderless()))...)
 }
 
 func (c *Core) startShutdown(img *image.Image, b *image.Broker) []records.Versioned {
@@ -217,7 +217,7 @@ func (c *Core) startShutdown(img *image.Image, b *image.Broker) []records.Versio
 		r.InControlledShutdown = 1
 		recs = append(recs, records.Versioned{Record: r, Version: 1})
 	}
-	return append(recs, c.leaderUpdates(img, brokerChange{remove: b.ID, add: nobody, unclean: nobody}, inISR(img, b.ID))...)
+	return append(recs, c.changeAll(img, brokerLeft{id: b.ID}, inISR(img, b.ID))...)
 }
 
 func newBrokerChange(b *image.Broker) *records.BrokerRegistrationChangeRecord {
@@ -243,7 +243,7 @@ func (c *Core) offlineDirs(img *image.Image, b *image.Broker, lost [][16]byte) [
 			affected = append(affected, id)
 		}
 	}
-	recs := c.leaderUpdates(img, brokerChange{remove: b.ID, add: nobody, unclean: nobody}, affected)
+	recs := c.changeAll(img, brokerLeft{id: b.ID}, affected)
 	r := newBrokerChange(b)
 	r.LogDirs = directoriesMinus(b.Dirs, gone)
 	return append(recs, records.Versioned{Record: r, Version: 2})

@@ -47,11 +47,10 @@ func (c *Core) raise(s Step, img *image.Image) (recs []records.Versioned, notes 
 			}
 			least = min(least, len(p.Replicas))
 			target := lead(extend(p.Replicas, factor, brokers, load), preferred)
-			ch := c.newChange(img, t, i, p)
-			if moveTo(img, p, ch, target, true) != nil {
+			if checkMove(img, p, target, true) != nil {
 				continue // a replica stands on a broker that was unregistered: to move it is for people to decide
 			}
-			if v, ok := ch.build(); ok {
+			if v, ok := c.change(img, t, i, p, moveStarted{target}); ok {
 				recs = append(recs, v)
 				begun++
 			}

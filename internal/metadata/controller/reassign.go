@@ -62,59 +62,42 @@ func (c *Core) reassign(img *image.Image, topic string, rp kmsg.AlterPartitionAs
 		return v, false, refuse(kerr.UnknownTopicOrPartition, "Unable to find partition %s:%d.", topic, rp.Partition)
 	}
 	c.recoverSoon()
-	ch := c.newChange(img, t, rp.Partition, p)
+	var e event
 	if rp.Replicas == nil {
-		err = c.revert(img, t, rp.Partition, p, ch)
+		e, err = moveCancelled{}, c.checkCancel(img, t, rp.Partition, p)
 	} else {
-		err = moveTo(img, p, ch, rp.Replicas, factorMayChange)
+		e, err = moveStarted{rp.Replicas}, checkMove(img, p, rp.Replicas, factorMayChange)
 	}
 	if err != nil {
 		return v, false, err
 	}
-	v, ok = ch.build()
+	v, ok = c.change(img, t, rp.Partition, p, e)
 	return v, ok, nil
 }
 
-// moveTo makes target the replicas, followed by those to be removed until the target is in sync (PartitionReassignmentReplicas).
-func moveTo(img *image.Image, p *image.Partition, ch *change, target []int32, factorMayChange bool) *Error {
+// checkMove returns the reason why a partition cannot be reassigned to target, if there is one.
+func checkMove(img *image.Image, p *image.Partition, target []int32, factorMayChange bool) *Error {
 	if err := checkAssignment(img, target, 0); err != nil {
 		return err
 	}
 	if now := len(without(union(p.Replicas, p.Adding), p.Removing...)); !factorMayChange && now != len(target) {
 		return refuse(kerr.InvalidReplicationFactor, "The replication factor is changed from %d to %d", now, len(target))
 	}
-	removing, adding := without(p.Replicas, target...), without(target, p.Replicas...)
-	slices.Sort(removing)
-	slices.Sort(adding)
-	ch.replicas = append(slices.Clone(target), removing...)
-	ch.removing, ch.adding = removing, without(p.Adding, removing...)
-	if len(adding) > 0 {
-		ch.adding = adding
-	}
 	return nil
 }
 
-// revert takes out what a reassignment was adding (PartitionReassignmentRevert). When only those are in sync, somebody who is not
-// has to lead, which an unclean election must be allowed for.
-func (c *Core) revert(img *image.Image, t *image.Topic, partition int32, p *image.Partition, ch *change) *Error {
-	if len(p.Adding)+len(p.Removing) == 0 {
+// checkCancel returns the reason why a reassignment cannot be cancelled, if there is one.
+func (c *Core) checkCancel(img *image.Image, t *image.Topic, partition int32, p *image.Partition) *Error {
+	switch {
+	case !p.IsReassigning():
 		return refuse(kerr.NoReassignmentInProgress, "No partition reassignment is in progress.")
-	}
-	ch.replicas, ch.isr = without(p.Replicas, p.Adding...), without(p.ISR, p.Adding...)
-	ch.adding, ch.removing = nil, nil
-	if len(ch.isr) > 0 {
+	case !containsAll(p.Adding, p.ISR): // a replica that stays is in sync
 		return nil
-	}
-	if len(ch.replicas) == 0 {
+	case containsAll(p.Adding, p.Replicas):
 		return refuse(kerr.InvalidReplicaAssignment, "Invalid replica assignment: addingReplicas contains all replicas.")
-	}
-	if !c.uncleanEnabled(img, t.Name) {
-		return refuse(kerr.InvalidReplicaAssignment, "Unable to revert partition assignment for %s:%d because it would require an unclean leader election.", t.Name, partition)
-	}
-	ch.election, ch.unclean = electUnclean, list(p.Adding)
-	if !ch.features.ELR() { // the ISR cannot be empty
-		ch.isr = ch.replicas[:1:1]
-		ch.distrust(ch.isr[0])
+	case !c.uncleanEnabled(img, t.Name):
+		return refuse(kerr.InvalidReplicaAssignment,
+			"Unable to revert partition assignment for %s:%d because it would require an unclean leader election.", t.Name, partition)
 	}
 	return nil
 }

@@ -96,7 +96,7 @@ func (c *Core) recoverLeaderless(nowMs int64, d *image.Delta, res *Result) {
 			wanted[b] = append(wanted[b], id)
 		}
 		if nowMs-r.sinceMs >= c.o.SessionTimeoutMs {
-			overdue = union(overdue, slices.Concat(t.silent, t.absent))
+			overdue = union(overdue, t.silent, t.absent)
 		}
 	}
 	replay(d, nil, res.Records[first:])
@@ -138,20 +138,16 @@ func (c *Core) electRecovered(nowMs int64, img *image.Image, id image.PartitionI
 	topic, _ := img.TopicByID(id.Topic)
 	p, r := img.Partition(id), c.soft.recoveries[id]
 	complete := len(t.silent)+len(t.absent) == 0
-	unclean := nowMs < r.forcedUntilMs || c.uncleanEnabled(img, topic.Name)
 	majority := c.o.RecoveryTimeoutMs > 0 && nowMs-r.sinceMs >= c.o.RecoveryTimeoutMs && 2*len(t.reported) > len(p.Replicas)
-	ch := c.newChange(img, topic, id.Partition, p)
-	if unclean {
-		ch.election = electUnclean
+	e := uncleanElection{requested: nowMs < r.forcedUntilMs, winner: nobody}
+	if complete || (e.requested || c.uncleanEnabled(img, topic.Name) || majority) && !t.expected {
+		e.winner = r.winner(p, t)
 	}
-	if complete || (unclean || majority) && !t.expected {
-		ch.recovered = r.winner(p, t)
-	}
-	leader, _ := ch.findLeader()
-	if leader == image.NoLeader {
+	v, _ := c.change(img, topic, id.Partition, p, e)
+	leader := leaderIn(v)
+	if leader == nobody {
 		return false
 	}
-	v, _ := ch.build() // a new leader is always a change
 	res.Records = append(res.Records, v)
 	if len(t.reported) == len(p.Replicas) {
 		res.Compared = append(res.Compared, id)

@@ -37,7 +37,7 @@ func (c *Core) FenceSilent(s Step, silent []SilentBroker) Result {
 		res.Warnings = append(res.Warnings, fmt.Sprintf(
 			"broker %d silent for %d ms: removed from %d ISRs, but not fenced before its session ends: %d partitions need it, such as %s-%d",
 			b.ID, v.SilenceMs, len(spare), len(needed), t.Name, needed[0].Partition))
-		res.Records = replay(d, res.Records, c.leaderUpdates(img, brokerChange{remove: b.ID, add: nobody, unclean: nobody}, spare))
+		res.Records = replay(d, res.Records, c.changeAll(img, brokerLeft{id: b.ID}, spare))
 	}
 	return res
 }

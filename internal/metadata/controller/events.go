@@ -1,0 +1,92 @@
+package controller
+
+import (
+	"slices"
+
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/uuid"
+)
+
+// event is something that happens to one partition: a row of the table "Events" in README.md. The caller has validated it.
+type event interface{ propose(t *transition) }
+
+type brokerLeft struct {
+	id    int32
+	lossy bool
+}
+
+func (e brokerLeft) propose(t *transition) {
+	t.next.ISR, t.left = without(t.stored.ISR, e.id), e.id
+	if e.lossy {
+		t.lossyID = e.id
+	}
+}
+
+type brokerUnfenced struct{ id int32 }
+
+func (e brokerUnfenced) propose(t *transition) { t.unfenced = e.id }
+
+type isrAltered struct {
+	isr        []int32
+	recovering bool
+}
+
+func (e isrAltered) propose(t *transition) { t.next.ISR, t.next.Recovering = e.isr, e.recovering }
+
+type dirAssigned struct {
+	broker *image.Broker
+	dir    uuid.UUID
+}
+
+func (e dirAssigned) propose(t *transition) {
+	t.next.Directories = slices.Clone(t.stored.Directories)
+	t.next.Directories[slices.Index(t.stored.Replicas, e.broker.ID)] = e.dir
+	if replacedDisk(t.stored, e.broker, e.dir) {
+		t.lossyID = e.broker.ID
+	}
+}
+
+type preferredElection struct{ automatic bool }
+
+func (e preferredElection) propose(t *transition) {
+	t.preferFirst, t.onlyFirst, t.unclean = true, e.automatic, forbidden
+}
+
+type uncleanElection struct {
+	requested bool
+	winner    int32 // of unclean recovery, or nobody
+}
+
+// The ISR has no leader to offer, so it does not justify deleting the replicas that the election chooses from.
+func (e uncleanElection) propose(t *transition) {
+	t.winner, t.holdMove = e.winner, true
+	if e.requested {
+		t.unclean = allowed
+	}
+}
+
+type moveStarted struct{ target []int32 }
+
+func (e moveStarted) propose(t *transition) {
+	p, n := t.stored, &t.next
+	n.Removing, n.Adding = union(without(p.Replicas, e.target...)), union(without(e.target, p.Replicas...))
+	if len(n.Adding) == 0 {
+		n.Adding = without(p.Adding, n.Removing...)
+	}
+	n.Replicas, t.unclean = slices.Concat(e.target, n.Removing), forbidden
+}
+
+type moveCancelled struct{}
+
+func (moveCancelled) propose(t *transition) {
+	p, n := t.stored, &t.next
+	n.Replicas, n.ISR, n.Adding, n.Removing = without(p.Replicas, p.Adding...), without(p.ISR, p.Adding...), nil, nil
+	switch {
+	case len(n.ISR) > 0:
+		t.unclean = forbidden
+	case t.features.ELR():
+		t.unclean = allowed
+	default: // the ISR cannot be empty
+		t.unclean, n.ISR, t.untrusted = allowed, []int32{n.Replicas[0]}, len(n.Replicas) > 1
+	}
+}

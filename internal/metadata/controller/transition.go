@@ -1,0 +1,189 @@
+package controller
+
+import (
+	"slices"
+
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/records"
+	"weir/internal/protocol/uuid"
+)
+
+// transition takes one partition from its stored state to the next one, by the tables in README.md.
+type transition struct {
+	core     *Core
+	img      *image.Image
+	features image.Features
+	topic    *image.Topic
+	stored   *image.Partition
+	next     image.Partition // shares lists with stored: replace them, never edit them. Directories is in stored replica order
+
+	// What the event says besides its proposal.
+	left, unfenced         int32 // brokers whose availability the image does not show yet
+	lossyID, winner        int32
+	unclean                permission
+	preferFirst, onlyFirst bool
+	holdMove, untrusted    bool
+}
+
+// permission says whether an event allows an unclean election.
+type permission int8
+
+const (
+	ifConfigured permission = iota
+	allowed
+	forbidden
+)
+
+// change returns the record that an event causes in partition i of a topic, whose state is p. It reports false if there is none.
+func (c *Core) change(img *image.Image, topic *image.Topic, i int32, p *image.Partition, e event) (records.Versioned, bool) {
+	t := &transition{core: c, img: img, features: img.Features(), topic: topic, stored: p, next: *p,
+		left: nobody, unfenced: nobody, lossyID: nobody, winner: nobody}
+	e.propose(t)
+	n, hasELR := &t.next, t.features.ELR()
+	if len(p.ISR) == 1 && t.lossy(p.ISR[0]) && len(p.Replicas) > 1 && (!hasELR || p.Leader == image.NoLeader) {
+		t.untrusted = true
+	}
+
+	if n.IsReassigning() && !t.holdMove && moveFinished(n) {
+		n.Replicas, n.ISR, n.Adding, n.Removing = without(n.Replicas, n.Removing...), without(n.ISR, n.Removing...), nil, nil
+	}
+	n.ELR = nil
+	if len(n.ISR) == 0 || hasELR && len(n.ISR) < c.minISR(img, topic) {
+		n.ELR = t.reserve()
+	}
+
+	if t.onlyFirst && !t.candidate(p.Replicas[0]) {
+		return records.Versioned{}, false
+	}
+	leader, clean := t.elect()
+	elected := leader != p.Leader && leader != image.NoLeader
+	switch {
+	case elected && !clean:
+		n.ISR, n.ELR, n.Recovering = []int32{leader}, nil, true
+	case elected && len(n.ISR) == 0:
+		n.ISR, n.ELR = []int32{leader}, without(n.ELR, leader)
+	case len(n.ISR) == 0 && !hasELR:
+		n.ISR = p.ISR
+	}
+	n.Leader, n.Recovering = leader, n.Recovering || t.untrusted
+	if !hasELR {
+		n.ELR = nil
+	}
+	return t.record(i, elected && !clean)
+}
+
+// moveFinished reports whether a reassignment has nothing left to wait for.
+func moveFinished(p *image.Partition) bool {
+	staying := without(p.Replicas, p.Removing...)
+	lagging := without(staying, p.ISR...)
+	inSync := without(staying, lagging...)
+	return len(inSync) > 0 && containsAll(inSync, p.Adding) && (len(p.Removing) <= len(p.Adding) || len(lagging) == 0)
+}
+
+// lossy reports whether a replica may have lost records that it had acknowledged.
+func (t *transition) lossy(id int32) bool {
+	p := t.stored
+	return id == t.lossyID || p.Recovering && p.Leader == image.NoLeader && len(p.ISR) == 1 && p.ISR[0] == id
+}
+
+// reserve lists the replicas outside the next ISR that have every committed record, given that this ISR is too small to commit more.
+func (t *transition) reserve() []int32 {
+	p, n := t.stored, &t.next
+	return slices.DeleteFunc(union(p.ISR, p.ELR), func(id int32) bool {
+		return slices.Contains(n.ISR, id) || t.lossy(id) || !slices.Contains(p.Replicas, id) || !slices.Contains(n.Replicas, id)
+	})
+}
+
+func (t *transition) available(id int32) bool {
+	if id == t.unfenced {
+		b, ok := t.img.Broker(id)
+		return ok && b.HasOnlineDir(t.stored.Directory(id))
+	}
+	return id != t.left && acceptable(t.img, t.stored, id)
+}
+
+// candidate reports whether a replica can lead without losing a committed record.
+func (t *transition) candidate(id int32) bool {
+	n := &t.next
+	return !t.untrusted && (slices.Contains(n.ISR, id) || len(n.ISR) == 0 && slices.Contains(n.ELR, id)) && t.available(id)
+}
+
+// elect returns the next leader, and whether it is a candidate.
+func (t *transition) elect() (leader int32, clean bool) {
+	replicas := t.next.Replicas
+	first := slices.IndexFunc(replicas, t.candidate)
+	switch {
+	case t.preferFirst && first == 0:
+		return replicas[0], true
+	case t.candidate(t.stored.Leader):
+		return t.stored.Leader, true
+	case first >= 0:
+		return replicas[first], true
+	case t.winner != nobody:
+		return t.winner, false
+	case len(replicas) == 1 && t.available(replicas[0]):
+		return replicas[0], false
+	case t.unclean == allowed || t.unclean == ifConfigured && t.core.uncleanEnabled(t.img, t.topic.Name):
+		// If several are alive, unclean recovery has to compare their logs.
+		alive := slices.DeleteFunc(list(replicas), func(id int32) bool { return !t.available(id) && !t.core.starting(id) })
+		if len(alive) == 1 && t.available(alive[0]) {
+			return alive[0], false
+		}
+	}
+	return image.NoLeader, false
+}
+
+// record returns the difference between the stored and the next state.
+func (t *transition) record(partition int32, electedUncleanly bool) (records.Versioned, bool) {
+	p, n, f := t.stored, &t.next, t.features
+	r, changed := records.NewPartitionChangeRecord(), false
+	diff := func(stored, next []int32) []int32 {
+		if slices.Equal(stored, next) {
+			return nil
+		}
+		changed = true
+		return list(next)
+	}
+	r.Replicas, r.ISR, r.EligibleLeaderReplicas = diff(p.Replicas, n.Replicas), diff(p.ISR, n.ISR), diff(p.ELR, n.ELR)
+	r.AddingReplicas, r.RemovingReplicas = diff(p.Adding, n.Adding), diff(p.Removing, n.Removing)
+	if electedUncleanly {
+		r.ISR = n.ISR
+	}
+	if n.Leader != p.Leader || !containsAll(n.Replicas, p.Replicas) || f.EpochBumpOnISRShrink() && !containsAll(n.ISR, p.ISR) {
+		r.Leader, changed = n.Leader, true
+	}
+	if f.ELR() && r.Leader >= 0 {
+		r.LastKnownELR = diff(p.LastKnownELR, nil)
+	} else if f.ELR() && n.Leader != p.Leader && len(p.LastKnownELR) == 0 {
+		r.LastKnownELR = []int32{p.Leader}
+	}
+	if n.Recovering != p.Recovering {
+		r.LeaderRecoveryState, changed = 0, true
+		if n.Recovering {
+			r.LeaderRecoveryState = 1
+		}
+	}
+	if f.Directories() && (r.Replicas != nil || !slices.Equal(n.Directories, p.Directories)) {
+		if dirs := t.directories(); !slices.Equal(dirs, p.Directories) {
+			r.Directories, changed = dirs, true
+		}
+	}
+	if !changed {
+		return records.Versioned{}, false
+	}
+	r.TopicID, r.PartitionID = t.topic.ID, partition
+	return records.Versioned{Record: new(r), Version: f.PartitionVersion()}, true
+}
+
+// directories lists the directory of each next replica.
+func (t *transition) directories() []uuid.UUID {
+	dirs := make([]uuid.UUID, len(t.next.Replicas))
+	for i, id := range t.next.Replicas {
+		if at := slices.Index(t.stored.Replicas, id); at >= 0 {
+			dirs[i] = t.next.Directories[at]
+		} else {
+			dirs[i] = defaultDir(t.img, id)
+		}
+	}
+	return dirs
+}
