@@ -2,9 +2,11 @@ package group
 
 import (
 	"fmt"
+	"math"
 	"strings"
 	"testing"
 	"time"
+	"unicode/utf8"
 
 	"github.com/cockroachdb/datadriven"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -112,6 +114,51 @@ func TestClassicMemberExpiresAfterSlowReplacement(t *testing.T) {
 	s.step(func(Step) Result { return write })
 	if got := s.runScript(t, "after 10s; list"); !strings.Contains(got, "Empty") {
 		t.Errorf("the member outlived its session: %s", got)
+	}
+}
+
+func TestClassicMemberExpiresAfterLateCreation(t *testing.T) {
+	s := newSim()
+	create := s.core.Join(s.now0(), classicJoinRequest(), classic.Client{}, s.waiter("a"))
+	s.step(func(Step) Result { return Result{Records: create.Records} })
+	s.after(3 * time.Second)
+	assign := s.core.Sync(s.now0(), &kmsg.SyncGroupRequest{Group: "g", MemberID: s.ids["a"], Generation: 1}, s.waiter("a"))
+	s.after(11 * time.Second) // the session runs out while the sync is held
+	s.step(func(st Step) Result { return create.Then(st, kerr.CoordinatorNotAvailable) })
+	s.step(func(Step) Result { return assign })
+	if got := s.runScript(t, "after 9s; list"); !strings.Contains(got, "Stable") {
+		t.Fatalf("the member got no new session: %s", got)
+	}
+	if got := s.runScript(t, "after 1s; list"); !strings.Contains(got, "Empty") {
+		t.Errorf("the member outlived its session: %s", got)
+	}
+}
+
+// A new id has to fit a string of a record, however long the client id is.
+func TestClassicLongClientID(t *testing.T) {
+	s, q := newSim(), classicJoinRequest()
+	q.Version = 4
+	r := s.core.Join(s.now0(), q, classic.Client{ID: "a" + strings.Repeat("é", 16380)}, s.waiter("a"))
+	if id := r.Answers[0].Response.(*kmsg.JoinGroupResponse).MemberID; len(id) != math.MaxInt16-1 || !utf8.ValidString(id) {
+		t.Errorf("an id of %d bytes, valid UTF-8: %t", len(id), utf8.ValidString(id))
+	}
+}
+
+func TestClassicLoadsRepeatedMemberOnce(t *testing.T) {
+	s := newSim()
+	s.runScript(t, "join a v=3; after 3s; sync a assign=(a:1)")
+	want := s.runScript(t, "describe g")
+	v := *s.state.Group("g")
+	v.Members = append(v.Members[:1:1], v.Members[0])
+	v.Members[1].Assignment = []byte("2")
+	s.step(func(Step) Result {
+		return Result{Records: []Record{{Producer: noProducer, Group: &GroupRecord{ID: "g", Value: &v}}}}
+	})
+	if got := s.runScript(t, "restart; describe g"); got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+	if err := s.core.soft.groups["g"].Valid(); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -160,16 +160,7 @@ func (c *Core) Due(s Step) Result {
 		return Result{}
 	}
 	st := c.step(s)
-	switch t.Kind {
-	case classic.Session:
-		g.SessionDue(st, t.Member)
-	case classic.Join:
-		g.JoinDue(st)
-	case classic.Sync:
-		g.SyncDue(st)
-	case classic.Overdue:
-		g.OverdueDue(st)
-	}
+	g.Due(st, t)
 	var r Result
 	r.take(c, g.ID, st)
 	return r
@@ -295,10 +286,12 @@ func (c *Core) create(s Step, g *classic.Group, r *Result) {
 		if failed == nil || c.soft.groups[g.ID] != g {
 			return Result{}
 		}
+		st := c.step(s)
+		g.Abandon(st, failed)
 		if s.State.Group(g.ID) == nil { // else it is only late, and may be committed yet
 			c.drop(s, g.ID)
 		}
-		return Result{Answers: g.Waiters(failed)}
+		return Result{Answers: st.Answers}
 	}
 }
 

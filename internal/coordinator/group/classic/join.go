@@ -1,287 +1,131 @@
 package classic
 
 import (
+	"bytes"
 	"fmt"
+	"io"
 	"math"
 	"slices"
-	"strings"
+	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Client is who sent a request, as the group tells others.
-type Client struct {
-	ID   string
-	Host string // "/192.0.2.1"
-}
+// Client is the sender of a request.
+type Client struct{ ID, Host string }
 
-// Join is a JoinGroup request. It is answered at once or when the rebalance that
-// it begins or takes part in has come to its end.
-func (g *Group) Join(s *Step, q *kmsg.JoinGroupRequest, c Client, w *Waiting) {
+type requestProtocol = kmsg.JoinGroupRequestProtocol
+
+// Join handles JoinGroup. The cases are the rows of its table in README.md.
+func (g *Group) Join(s *Step, q *kmsg.JoinGroupRequest, from Client, w *Waiting) {
+	m, wrongIdentity := g.members.identify(q.MemberID, q.InstanceID)
 	switch {
-	case !g.accepts(q.MemberID, s.Config.MaxSize):
-		g.remove(s, q.MemberID)
-		g.refuseJoin(s, w, "", kerr.GroupMaxSizeReached)
-	case !g.supports(q.ProtocolType, q.Protocols):
-		g.refuseJoin(s, w, q.MemberID, kerr.InconsistentGroupProtocol)
-	case q.MemberID != "":
-		g.joinKnown(s, q, c, w)
-	case q.InstanceID != nil:
-		g.joinStatic(s, q, c, w)
-	default:
-		g.joinDynamic(s, q, c, w)
-	}
-}
-
-// accepts is whether there is room for whoever joins.
-func (g *Group) accepts(id string, limit int) bool {
-	m := g.members[id]
-	switch g.state {
-	case Empty:
-		return true
-	case PreparingRebalance:
-		return (m != nil && m.join != nil) || g.joining < limit
-	}
-	return m != nil || len(g.order) < limit
-}
-
-func (g *Group) joinStatic(s *Step, q *kmsg.JoinGroupRequest, c Client, w *Waiting) {
-	id := memberID(s, *q.InstanceID)
-	if old, ok := g.static[*q.InstanceID]; ok {
-		s.Notes = append(s.Notes, fmt.Sprintf("group %s: static member %s takes the place of %s as %s", g.ID, *q.InstanceID, old, id))
-		g.returnStatic(s, q, old, id, w)
-		return
-	}
-	g.enroll(s, q, c, id, w)
-}
-
-func (g *Group) joinDynamic(s *Step, q *kmsg.JoinGroupRequest, c Client, w *Waiting) {
-	id := memberID(s, c.ID)
-	if q.Version < 4 {
-		g.enroll(s, q, c, id, w)
-		return
-	}
-	// KIP-394: the member gets its id first, so that a join that is tried again
-	// does not make another member. An id that does not come back is forgotten
-	// after a session.
-	g.pending[id] = true
-	s.Timers.Set(Timer{Session, g.ID, id}, s.Now.Add(ms(q.SessionTimeoutMillis)))
-	g.refuseJoin(s, w, id, kerr.MemberIDRequired)
-}
-
-func (g *Group) joinKnown(s *Step, q *kmsg.JoinGroupRequest, c Client, w *Waiting) {
-	if g.pending[q.MemberID] && q.InstanceID == nil {
-		g.enroll(s, q, c, q.MemberID, w)
-		return
-	}
-	if err := g.check(q.MemberID, q.InstanceID); err != nil {
-		r := refusedJoin(q.MemberID, err)
-		r.Protocol = nil
-		s.answer(w, r)
-		return
-	}
-	m := g.members[q.MemberID]
-	switch {
-	case g.state == PreparingRebalance:
-		g.rejoin(s, q, m, w)
-	case g.state == CompletingRebalance && m.matches(q.Protocols):
-		// It has missed the answer to its join: it gets it again.
-		r := g.joined(m.ID)
-		if g.isLeader(m.ID) {
-			r.Members = g.memberList()
+	case g.full(s, q.MemberID):
+		if unjoined := g.members.byID[q.MemberID]; unjoined != nil {
+			g.remove(s, unjoined, "the group is full")
 		}
-		s.answer(w, r)
-	case g.state == CompletingRebalance, g.state == Stable && (g.isLeader(m.ID) || !m.matches(q.Protocols)):
-		g.rejoin(s, q, m, w)
-	case g.state == Stable:
-		// A follower that has lost track learns the generation.
-		s.answer(w, g.joined(m.ID))
+		g.unreserve(s, q.MemberID)
+		s.failJoin(w, "", kerr.GroupMaxSizeReached)
+	case !g.compatible(q):
+		s.failJoin(w, q.MemberID, kerr.InconsistentGroupProtocol)
+	case q.MemberID == "" && g.members.instance(q.InstanceID) != nil:
+		g.replace(s, g.members.instance(q.InstanceID), newID(s, q, from), q, w)
+	case q.MemberID == "" && q.InstanceID == nil && q.Version >= 4:
+		id := newID(s, q, from)
+		g.reserve(s, id, ms(q.SessionTimeoutMillis))
+		s.failJoin(w, id, kerr.MemberIDRequired)
+	case q.MemberID == "":
+		g.admit(s, newID(s, q, from), q, from, w)
+	case g.reserved[q.MemberID] && q.InstanceID == nil:
+		g.admit(s, q.MemberID, q, from, w)
+	case wrongIdentity != nil:
+		s.failJoin(w, q.MemberID, wrongIdentity)
+	case (g.phase == assigning || g.phase == stable && m != g.members.leader) && sameProtocols(m.Protocols, q):
+		s.answer(w, g.joinResponse(m))
 	default:
-		g.refuseJoin(s, w, q.MemberID, kerr.UnknownMemberID)
+		g.members.setOffer(m, offerOf(q, m.Protocols))
+		g.members.swapJoin(m, w)
+		g.react(s, event{rejoined, m.ID, q.Reason})
 	}
 }
 
-// enroll makes a member.
-func (g *Group) enroll(s *Step, q *kmsg.JoinGroupRequest, c Client, id string, w *Waiting) {
-	m := &Member{
-		ID: id, InstanceID: clone(q.InstanceID), ClientID: c.ID, ClientHost: c.Host,
-		RebalanceTimeout: RebalanceTimeout(q), SessionTimeout: q.SessionTimeoutMillis, Protocols: protocols(q),
-		Assignment: []byte{}, isNew: true, join: w,
+// full reports whether the group has no place for the sender. During a rebalance, places go to those that join first.
+func (g *Group) full(s *Step, id string) bool {
+	m := g.members.byID[id]
+	if g.State() == PreparingRebalance {
+		return g.members.joined >= s.Config.MaxSize && (m == nil || m.join == nil)
 	}
-	if g.state == PreparingRebalance && g.initial {
-		g.newMember = true
-	}
-	if len(g.order) == 0 {
-		t := q.ProtocolType
-		g.protocolType = &t
-	}
-	g.add(m)
-	s.Timers.Set(Timer{Session, g.ID, id}, s.Now.Add(newMemberJoinTimeout))
-	g.rebalance(s, "adding new member "+id+reason(q.Reason))
+	return g.phase != empty && g.Size() >= s.Config.MaxSize && m == nil
 }
 
-// rejoin updates a member that joins again, and rebalances.
-func (g *Group) rejoin(s *Step, q *kmsg.JoinGroupRequest, m *Member, w *Waiting) {
-	g.update(m, protocols(q), RebalanceTimeout(q), q.SessionTimeoutMillis, w)
-	g.rebalance(s, fmt.Sprintf("member %s joins again in %v%s", m.ID, g.state, reason(q.Reason)))
-}
-
-// update replaces what a member joined with. A join that still waits is not
-// answered any more: its connection sent another.
-func (g *Group) update(m *Member, ps []Protocol, rebalance, session int32, w *Waiting) {
-	g.vote(m, -1)
-	m.Protocols, m.RebalanceTimeout, m.SessionTimeout = ps, rebalance, session
-	g.vote(m, 1)
-	switch {
-	case w != nil && m.join == nil:
-		g.joining++
-	case w == nil && m.join != nil:
-		g.joining--
+func (g *Group) compatible(q *kmsg.JoinGroupRequest) bool {
+	if g.phase == empty {
+		return q.ProtocolType != "" && len(q.Protocols) > 0
 	}
-	m.join = w
+	return q.ProtocolType == *g.protocolType &&
+		slices.ContainsFunc(q.Protocols, func(p requestProtocol) bool { return g.members.common(p.Name) })
 }
 
-// returnStatic lets a static member that has lost its member id come back
-// (KIP-345). While the group is stable and the protocol stays the same, nobody
-// else notices.
-func (g *Group) returnStatic(s *Step, q *kmsg.JoinGroupRequest, old, id string, w *Waiting) {
-	leaderBefore := g.leaderID()
-	m := g.replaceStatic(s, *q.InstanceID, old, id)
-	was := *m
-	g.update(m, protocols(q), RebalanceTimeout(q), q.SessionTimeoutMillis, w)
-	g.expectHeartbeat(s, m)
-	switch g.state {
-	case Stable:
-		if g.protocol == nil || g.selectProtocol() != *g.protocol {
-			g.rebalance(s, "static member "+id+" changes the protocol"+reason(q.Reason))
+func (g *Group) admit(s *Step, id string, q *kmsg.JoinGroupRequest, from Client, w *Waiting) {
+	if g.phase == empty {
+		g.protocolType = new(q.ProtocolType)
+	}
+	g.unreserve(s, id)
+	m := &Member{ID: id, InstanceID: q.InstanceID, ClientID: from.ID, ClientHost: from.Host, newcomer: true}
+	g.members.add(m)
+	g.members.setOffer(m, offerOf(q, nil))
+	g.members.swapJoin(m, w)
+	g.expireAfter(s, id, newcomerTimeout)
+	g.react(s, event{joined, id, q.Reason})
+}
+
+// replace gives a static member's place to a new process of the same instance.
+func (g *Group) replace(s *Step, m *Member, id string, q *kmsg.JoinGroupRequest, w *Waiting) {
+	oldID, oldOffer, oldLeader, generation := m.ID, m.offer(), g.leaderID(), g.generation
+	g.note(s, "instance %s restarted: member %s replaces %s", *m.InstanceID, id, oldID)
+	g.failHeld(s, m, kerr.FencedInstanceID)
+	g.reidentify(s, m, id, offerOf(q, m.Protocols))
+	g.markSynced(s, m)
+	g.members.swapJoin(m, w)
+	m.newcomer = false
+	if g.phase != stable || g.protocol == nil || g.members.vote() != *g.protocol {
+		g.react(s, event{replaced, id, q.Reason})
+		return
+	}
+
+	s.Record = g.Stored()
+	s.Then = func(s *Step, failed *kerr.Error) {
+		if m.ID != id || g.phase != stable || g.generation != generation {
 			return
 		}
-		s.Record = g.record(func(m *Member) []byte { return m.Assignment })
-		generation := g.generation
-		s.Then = func(s *Step, failed *kerr.Error) {
-			if g.state == Stable && g.generation == generation { // otherwise a rebalance responds and stores the id
-				g.staticStored(s, &was, q.Version, leaderBefore, old, id, failed)
-			}
+		r := g.joinResponse(m)
+		switch {
+		case failed != nil:
+			g.note(s, "could not store member %s, so %s keeps its place: %s", id, oldID, failed.Message)
+			g.reidentify(s, m, oldID, oldOffer)
+			r.ErrorCode, r.MemberID, r.LeaderID, r.Members = failed.Code, "", oldLeader, nil
+		case w.Version >= 9:
+			r.SkipAssignment = m == g.members.leader
+		default: // a client that cannot be asked to skip the assignment must not learn that it leads
+			r.LeaderID, r.Members = oldLeader, nil
 		}
-	case CompletingRebalance:
-		// The leader has, or will have, computed an assignment for the old id.
-		g.prepare(s, "static member "+*q.InstanceID+" comes back as "+id+reason(q.Reason))
-	default:
-		g.rebalance(s, "")
-	}
-}
-
-// staticStored answers a static member once its new id is stored.
-func (g *Group) staticStored(s *Step, was *Member, version int16, leaderBefore, old, id string, failed *kerr.Error) {
-	m := g.members[id]
-	if m == nil {
-		return // replaced or removed meanwhile, and told
-	}
-	if failed != nil {
-		w := m.join
-		g.update(m, was.Protocols, was.RebalanceTimeout, was.SessionTimeout, nil)
-		g.expectHeartbeat(s, g.replaceStatic(s, *m.InstanceID, id, old))
-		if w != nil {
-			r := g.joined("")
-			r.LeaderID, r.ErrorCode = leaderBefore, failed.Code
-			s.answer(w, r)
+		g.renewSession(s, m)
+		if held := g.members.swapJoin(m, nil); held != nil {
+			s.answer(held, r)
 		}
-		return
-	}
-	g.expectHeartbeat(s, m)
-	r := g.joined(id)
-	if version < 9 {
-		// The old leader's id keeps the client from assigning anew.
-		r.LeaderID = leaderBefore
-	} else if g.isLeader(id) {
-		r.Members, r.SkipAssignment = g.memberList(), true
-	}
-	g.answerJoin(s, m, r)
-}
-
-// replaceStatic gives a static member another id. Whoever still uses the old one
-// is fenced.
-func (g *Group) replaceStatic(s *Step, instance, old, id string) *Member {
-	m := g.members[old]
-	if m.join != nil {
-		r := refusedJoin(old, kerr.FencedInstanceID)
-		r.Protocol = nil
-		g.answerJoin(s, m, r)
-	}
-	g.answerSync(s, m, syncFailed(kerr.FencedInstanceID))
-	s.Timers.Cancel(Timer{Session, g.ID, old})
-	n := *m
-	n.ID, n.isNew = id, false
-	delete(g.members, old)
-	delete(g.unsynced, old)
-	g.members[id] = &n
-	g.order[slices.Index(g.order, m)] = &n
-	g.static[instance] = id
-	if g.isLeader(old) {
-		g.leader = &n.ID
-	}
-	return &n
-}
-
-func (g *Group) joined(id string) *kmsg.JoinGroupResponse {
-	r := kmsg.NewPtrJoinGroupResponse()
-	r.MemberID, r.Generation, r.ProtocolType, r.Protocol, r.LeaderID = id, g.generation, g.protocolType, g.protocol, g.leaderID()
-	return r
-}
-
-// memberList is what the leader computes the assignment from.
-func (g *Group) memberList() []kmsg.JoinGroupResponseMember {
-	var out []kmsg.JoinGroupResponseMember
-	for _, m := range g.order {
-		e := kmsg.NewJoinGroupResponseMember()
-		e.MemberID, e.InstanceID, e.ProtocolMetadata = m.ID, m.InstanceID, m.metadata(g.protocol)
-		out = append(out, e)
-	}
-	return out
-}
-
-func (g *Group) answerJoin(s *Step, m *Member, r *kmsg.JoinGroupResponse) {
-	if m.join != nil {
-		s.answer(m.join, r)
-		m.join = nil
-		g.joining--
 	}
 }
 
-func (g *Group) refuseJoin(s *Step, w *Waiting, id string, err *kerr.Error) {
-	s.answer(w, refusedJoin(id, err))
+// reidentify gives a member another id and offer, and moves its session to them.
+func (g *Group) reidentify(s *Step, m *Member, id string, o offer) {
+	s.Timers.Cancel(g.timer(session, m.ID))
+	g.members.rename(m, id)
+	g.members.setOffer(m, o)
+	g.renewSession(s, m)
 }
 
-// refusedJoin is the answer to a join that failed. Kafka's protocol name is then
-// mostly empty, and in some places null.
-func refusedJoin(id string, err *kerr.Error) *kmsg.JoinGroupResponse {
-	r := kmsg.NewPtrJoinGroupResponse()
-	r.Generation, r.MemberID, r.ErrorCode = -1, id, err.Code
-	return r
-}
-
-// RefusedJoin is the answer to a join for which no group was asked.
-func RefusedJoin(version int16, id string, err *kerr.Error) *kmsg.JoinGroupResponse {
-	r := refusedJoin(id, err)
-	r.Version = version
-	return r
-}
-
-func memberID(s *Step, prefix string) string {
-	var b [16]byte
-	if _, err := s.Rand.Read(b[:]); err != nil {
-		panic(fmt.Sprintf("BUG: no randomness: %v", err))
-	}
-	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80 // a random UUID, RFC 9562 version 4
-	const maxPrefix = math.MaxInt16 - 37        // the id must fit a string, with a hyphen and the UUID
-	if len(prefix) > maxPrefix {
-		prefix = strings.ToValidUTF8(prefix[:maxPrefix], "")
-	}
-	return fmt.Sprintf("%s-%x-%x-%x-%x-%x", prefix, b[:4], b[4:6], b[6:8], b[8:10], b[10:])
-}
-
-// RebalanceTimeout of a member: v0 had none of its own.
+// RebalanceTimeout returns a request's rebalance timeout in milliseconds. Version 0 has only a session timeout.
 func RebalanceTimeout(q *kmsg.JoinGroupRequest) int32 {
 	if q.Version == 0 {
 		return q.SessionTimeoutMillis
@@ -289,26 +133,65 @@ func RebalanceTimeout(q *kmsg.JoinGroupRequest) int32 {
 	return q.RebalanceTimeoutMillis
 }
 
-// protocols copies what the request buffer holds.
-func protocols(q *kmsg.JoinGroupRequest) []Protocol {
-	out := make([]Protocol, 0, len(q.Protocols))
-	for _, p := range q.Protocols {
-		out = append(out, Protocol{Name: p.Name, Metadata: append([]byte{}, p.Metadata...)})
+// offerOf copies the offer out of a request, whose buffer is reused. It shares the previous list if nothing changed.
+func offerOf(q *kmsg.JoinGroupRequest, previous []Protocol) offer {
+	o := offer{previous, q.SessionTimeoutMillis, RebalanceTimeout(q)}
+	if !sameProtocols(previous, q) {
+		o.protocols = make([]Protocol, len(q.Protocols))
+		for i, p := range q.Protocols {
+			o.protocols[i] = Protocol{p.Name, bytes.Clone(p.Metadata)}
+		}
 	}
-	return out
+	return o
 }
 
-func clone(s *string) *string {
-	if s == nil {
-		return nil
-	}
-	c := *s
-	return &c
+func sameProtocols(have []Protocol, q *kmsg.JoinGroupRequest) bool {
+	return slices.EqualFunc(have, q.Protocols, func(a Protocol, b requestProtocol) bool {
+		return a.Name == b.Name && bytes.Equal(a.Metadata, b.Metadata)
+	})
 }
 
-func reason(r *string) string {
-	if r == nil || *r == "" {
-		return ""
+// newID returns a member id: the instance id or client id, and a version 4 UUID.
+func newID(s *Step, q *kmsg.JoinGroupRequest, from Client) string {
+	u := make([]byte, 16)
+	if _, err := io.ReadFull(s.Rand, u); err != nil {
+		panic(fmt.Sprintf("no random bytes for a member id: %v", err))
 	}
-	return "; client reason: " + *r
+	u[6], u[8] = u[6]&0x0f|0x40, u[8]&0x3f|0x80
+	prefix, suffix := from.ID, fmt.Sprintf("-%x-%x-%x-%x-%x", u[:4], u[4:6], u[6:8], u[8:10], u[10:])
+	if q.InstanceID != nil {
+		prefix = *q.InstanceID
+	}
+	if n := math.MaxInt16 - len(suffix); len(prefix) > n { // the id has to fit a string of a record
+		for n > 0 && !utf8.RuneStart(prefix[n]) {
+			n--
+		}
+		prefix = prefix[:n]
+	}
+	return prefix + suffix
+}
+
+// joinResponse is the successful response for a member of the current generation.
+func (g *Group) joinResponse(m *Member) *kmsg.JoinGroupResponse {
+	r := &kmsg.JoinGroupResponse{
+		Generation: g.generation, ProtocolType: g.protocolType, Protocol: g.protocol, LeaderID: g.leaderID(), MemberID: m.ID,
+	}
+	if m == g.members.leader {
+		r.Members = make([]kmsg.JoinGroupResponseMember, 0, g.Size())
+		for m := range g.members.all() {
+			r.Members = append(r.Members, kmsg.JoinGroupResponseMember{
+				MemberID: m.ID, InstanceID: m.InstanceID, ProtocolMetadata: g.metadata(m),
+			})
+		}
+	}
+	return r
+}
+
+// RefusedJoin returns the response to a JoinGroup that failed.
+func RefusedJoin(version int16, memberID string, err *kerr.Error) *kmsg.JoinGroupResponse {
+	return &kmsg.JoinGroupResponse{Version: version, ErrorCode: err.Code, Generation: -1, MemberID: memberID}
+}
+
+func (s *Step) failJoin(w *Waiting, memberID string, err *kerr.Error) {
+	s.answer(w, RefusedJoin(w.Version, memberID, err))
 }

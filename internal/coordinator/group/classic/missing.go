@@ -65,16 +65,12 @@ func (m *Missing) Names() []string {
 // Missing says whom a rebalance waits for; nil when it waits for nobody. An
 // initial rebalance waits for nobody: its delay has to pass.
 func (g *Group) Missing(s *Step) *Missing {
-	w := &Missing{Group: g.ID, State: g.state, Generation: g.generation, Why: g.why}
-	timer := Timer{Kind: Join, Group: g.ID}
+	w := &Missing{Group: g.ID, State: g.State(), Generation: g.generation, Why: g.why}
 	switch {
-	case g.state == PreparingRebalance && !g.initial:
+	case g.phase == rejoining:
 		w.Members = g.unjoined()
-	case g.state == CompletingRebalance:
-		timer.Kind = Sync
-		if m := g.members[g.leaderID()]; m != nil && m.sync == nil {
-			w.Members = append(w.Members, absent(m, "assign"))
-		}
+	case g.phase == assigning && g.members.leader.sync == nil:
+		w.Members = []Absent{absent(g.members.leader, "assign")}
 	}
 	if len(w.Members) == 0 {
 		return nil
@@ -83,7 +79,7 @@ func (g *Group) Missing(s *Step) *Missing {
 		w.Since = time.UnixMilli(g.sinceMs)
 		w.For = s.Now.Sub(w.Since)
 	}
-	w.Until, _ = s.Timers.Get(timer)
+	w.Until, _ = s.Timers.Get(g.timer(phaseDeadline, ""))
 	w.Told = !g.told.IsZero() && s.Now.Sub(g.told) < tellFirst
 	return w
 }
@@ -100,12 +96,12 @@ func (g *Group) DescribeMissing(s *Step) *Missing {
 // unjoined lists who has not joined a rebalance, by id.
 func (g *Group) unjoined() []Absent {
 	var out []Absent
-	for _, m := range g.order {
+	for m := range g.members.all() {
 		if m.join == nil {
 			out = append(out, absent(m, "join"))
 		}
 	}
-	for id := range g.pending {
+	for id := range g.reserved {
 		out = append(out, Absent{ID: id, Role: "join for the first time"})
 	}
 	slices.SortFunc(out, func(a, b Absent) int { return cmp.Compare(a.ID, b.ID) })
@@ -126,8 +122,8 @@ func (g *Group) tellMissing(s *Step) {
 // watch sets the timer that tells of a rebalance again, when one begins, and
 // takes it away at its end.
 func (g *Group) watch(s *Step) {
-	timer := Timer{Kind: Overdue, Group: g.ID}
-	if g.state != PreparingRebalance && g.state != CompletingRebalance {
+	timer := g.timer(overdue, "")
+	if g.phase == empty || g.phase == stable {
 		g.rebalancing = time.Time{}
 		s.Timers.Cancel(timer)
 		return
@@ -138,12 +134,12 @@ func (g *Group) watch(s *Step) {
 	}
 }
 
-// OverdueDue tells of a rebalance that still goes on.
-func (g *Group) OverdueDue(s *Step) {
+// reportOverdue logs a rebalance that still goes on.
+func (g *Group) reportOverdue(s *Step) {
 	if g.rebalancing.IsZero() {
 		return
 	}
 	g.tellMissing(s)
 	g.tellAfter *= 2
-	s.Timers.Set(Timer{Kind: Overdue, Group: g.ID}, g.rebalancing.Add(g.tellAfter))
+	s.Timers.Set(g.timer(overdue, ""), g.rebalancing.Add(g.tellAfter))
 }

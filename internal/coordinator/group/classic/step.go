@@ -20,30 +20,19 @@ type Config struct {
 	InitialDelay time.Duration
 }
 
-// newMemberJoinTimeout is how long a member that joins for the first time is kept
-// while its group rebalances (Kafka's constant).
-const newMemberJoinTimeout = 5 * time.Minute
-
-// Timer is what a deadline is about.
+// Timer identifies a deadline. When it fires, it is passed to [Group.Due].
 type Timer struct {
-	Kind   TimerKind
 	Group  string
-	Member string // only for Session
+	kind   timerKind
+	member string // only for session
 }
 
-// TimerKind tells the timers of a group apart.
-type TimerKind uint8
+type timerKind uint8
 
-// The timers.
 const (
-	// Session is due when a member has not been heard of for too long.
-	Session TimerKind = iota
-	// Join is due when a rebalance no longer waits for members to join.
-	Join
-	// Sync is due when members that have joined should have asked for their assignment.
-	Sync
-	// Overdue is due when a rebalance that waits for members is to be told of again.
-	Overdue
+	session       timerKind = iota // a member or reserved id expires
+	phaseDeadline                  // the phase stops waiting for joins or syncs
+	overdue                        // the awaited members are logged again
 )
 
 // Waiter takes the answer of one request. Cores never call it: they put it into
@@ -85,7 +74,5 @@ func (s *Step) answer(w *Waiting, r kmsg.Response) {
 	r.SetVersion(w.Version)
 	s.Answers = append(s.Answers, Answer{To: w.To, Response: r})
 }
-
-func (s *Step) nowMs() int64 { return s.Now.UnixMilli() }
 
 func ms(n int32) time.Duration { return time.Duration(n) * time.Millisecond }
