@@ -101,34 +101,3 @@ func floor(pieces []piece, offset int64) int {
 	}
 	return i
 }
-
-// groups parts the segments into runs of neighbours that fit into one segment each: by bytes, by index bytes, and by the
-// distance of their offsets. index gives the index bytes of a piece. upper is the first uncleanable offset.
-func groups(pieces []piece, index func(i int) (offsets, times int64, err error), maxSize, maxIndex, upper int64) ([][2]int, error) {
-	var out [][2]int
-	for i := 0; i < len(pieces); {
-		first := i
-		size := pieces[i].size
-		offsets, times, err := index(i)
-		if err != nil {
-			return nil, err
-		}
-		for i++; i < len(pieces); i++ {
-			o, t, err := index(i)
-			if err != nil {
-				return nil, err
-			}
-			last := upper - 1
-			if i+1 < len(pieces) {
-				last = pieces[i+1].base - 1
-			}
-			tooFar := pieces[i].size > 0 && last-pieces[first].base > math.MaxInt32
-			if size+pieces[i].size > maxSize || offsets+o > maxIndex || times+t > maxIndex || tooFar {
-				break
-			}
-			size, offsets, times = size+pieces[i].size, offsets+o, times+t
-		}
-		out = append(out, [2]int{first, i})
-	}
-	return out, nil
-}

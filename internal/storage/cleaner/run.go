@@ -1,11 +1,9 @@
 package cleaner
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"iter"
-	"math"
 
 	"weir/internal/config"
 	"weir/internal/protocol/batch"
@@ -13,321 +11,186 @@ import (
 	"weir/internal/storage/segment"
 )
 
-// run is one run over one log.
+// paceBytes is how much I/O a run does before it pays the throttle and checks whether it must stop.
+const paceBytes = 64 << 10
+
+// errMapFull ends the learning of keys early. It is not a failure.
+var errMapFull = errors.New("the key map is full")
+
+// run does the I/O of one compaction of one log. The decisions are in role.go, sieve.go and source.go.
 type run struct {
 	ctx      context.Context
 	c        *storage.Compaction
 	topic    *config.Topic
 	cfg      Config
-	throttle *throttle
-	rate     func() float64 // log.cleaner.io.max.bytes.per.second, which counts from the moment it is changed
-	offsets  *offsetMap
 	plan     plan
 	nowMs    int64
-	durable  func(upTo int64) error // makes the recovery point on disk reach upTo
+	offsets  *offsetMap
+	throttle *throttle
+	rate     func() float64
+	durable  func(upTo int64) error // stores a recovery point of at least upTo
 
-	buf batch.Buffers
-	out []byte
 	result
+	scratch batch.Buffers
+	unpaid  int // bytes read and written since the last pace
 }
 
-// pieces are the segments without timestamps.
-func pieces(segs []*segment.Segment) []piece {
-	out := make([]piece, len(segs))
-	for i, s := range segs {
-		out[i] = piece{base: s.BaseOffset(), size: s.Size(), largest: -1, first: -1}
-	}
-	return out
-}
-
-// clean does the run; r.end is the new checkpoint when it succeeds.
+// clean learns the keys of the dirty range and replaces the segments below the frontier, which it leaves in r.end.
 func (r *run) clean() error {
 	segs := r.c.Segments()
-	horizon, err := r.legacyHorizon(segs)
+	entries, err := r.c.Aborted(segs[0].BaseOffset(), r.plan.upper)
 	if err != nil {
 		return err
 	}
-	if err := r.buildMap(segs); err != nil {
+	aborts := sortAborts(entries)
+	if r.end, err = r.learn(segs, aborts); err != nil {
 		return err
 	}
-	r.end = r.offsets.latest + 1
 	r.utilization = r.offsets.utilization()
-	n := 0
-	for n < len(segs) && segs[n].BaseOffset() < r.end {
-		n++
-	}
-	if n == 0 || r.end <= r.plan.dirty {
-		return nil
+	sources, err := r.measure(segs)
+	if err != nil {
+		return err
 	}
 	if err := r.durable(r.plan.upper); err != nil {
-		return err
+		return cmp.Or(r.c.Check(), err) // a truncation lowers the recovery point
 	}
-	segs = segs[:n]
-	index := func(i int) (int64, int64, error) {
-		o, t, err := segs[i].IndexSizes()
-		return o, t, r.c.Error(segs[i], segs[i].BaseOffset(), err)
-	}
-	gs, err := groups(pieces(segs), index, int64(r.topic.SegmentBytes), int64(r.topic.SegmentIndexBytes), r.plan.upper)
-	if err != nil {
-		return err
-	}
-	rd := &round{
-		nowMs: r.nowMs, horizonMs: addMs(r.nowMs, r.topic.DeleteRetentionMs), upper: r.plan.upper,
-		offsets: r.offsets, txns: newTransactions(),
-	}
-	for _, g := range gs {
-		if err := r.cleanGroup(segs[g[0]:g[1]], rd, horizon); err != nil {
+	w := newRewriter(r, sources, aborts)
+	for len(sources) > 0 {
+		n := mergeCount(sources, int64(r.topic.SegmentBytes), int64(r.topic.SegmentIndexBytes))
+		if err := w.replace(sources[:n]); err != nil {
 			return err
 		}
+		sources = sources[n:]
 	}
-	r.unkeyed = rd.unkeyed
 	return nil
 }
 
-func addMs(a, b int64) int64 {
-	if a > math.MaxInt64-b {
-		return math.MaxInt64
-	}
-	return a + b
-}
-
-// legacyHorizon is the modification time at or before which a segment's tombstones of message sets v0/v1 go:
-// delete.retention.ms before that of the last clean segment.
-func (r *run) legacyHorizon(segs []*segment.Segment) (int64, error) {
-	last := -1
-	for i, s := range segs {
-		if s.BaseOffset() < r.plan.dirty {
-			last = i
+// learn fills the key map from the dirty range and returns the frontier.
+func (r *run) learn(segs []*segment.Segment, aborts abortList) (frontier int64, err error) {
+	r.offsets.reset(r.cfg.mapBytes(), r.cfg.LoadFactor, r.plan.upper-r.plan.dirty)
+	for _, seg := range segs[floor(pieces(segs), r.plan.dirty):] {
+		if seg.BaseOffset() >= r.plan.upper {
+			break
+		}
+		r.offsets.saw(seg.BaseOffset() - 1)
+		err := r.scan(seg, r.plan.dirty, func(e segment.Entry) error { return r.learnBatch(seg, e, aborts) })
+		if errors.Is(err, errMapFull) {
+			return r.offsets.latest + 1, nil
+		}
+		if err != nil {
+			return 0, err
 		}
 	}
-	if last < 0 {
-		return 0, nil
-	}
-	ms, err := segs[last].LastModifiedMs()
-	return ms - r.topic.DeleteRetentionMs, r.c.Error(segs[last], segs[last].BaseOffset(), err)
+	return r.plan.upper, nil
 }
 
-// batches walks over the batches of a segment, paying for their bytes and looking whether the run must end.
-func (r *run) batches(s *segment.Segment, from int64) iter.Seq2[segment.Entry, error] {
-	return func(yield func(segment.Entry, error) bool) {
-		pos, size, unpaid := from, s.Size(), 0
-		next := s.BaseOffset()
-		for e, err := range s.Batches(from, size) {
-			if err != nil {
-				yield(e, r.c.Error(s, next, err))
-				return
-			}
-			if !e.CheckCRC() {
-				yield(e, r.broken(s, e, errors.New("the CRC is wrong")))
-				return
-			}
-			if unpaid += e.Len(); unpaid >= 1<<16 {
-				if err := r.pay(unpaid); err != nil {
-					yield(e, err)
-					return
-				}
-				unpaid = 0
-			}
-			if !yield(e, nil) {
-				return
-			}
-			pos, next = e.Pos+int64(e.Len()), e.LastOffset()+1
-		}
-		if err := r.pay(unpaid); err != nil {
-			yield(segment.Entry{}, err)
-		} else if pos < size {
-			err := &segment.CorruptError{File: s.LogPath(), Pos: pos, Reason: "the file ends within it"}
-			yield(segment.Entry{}, r.c.Error(s, next, err))
-		}
+func (r *run) learnBatch(seg *segment.Segment, e segment.Entry, aborts abortList) error {
+	r.indexBytes += int64(e.Len())
+	var err error
+	if b, v2 := e.Batch(); v2 && b.IsControl() {
+		_, err = controlTypeOf(e.Entry, &r.scratch) // finds a damaged marker before any segment is replaced
+	} else if _, aborted := aborts.find(e.Entry); !aborted {
+		err = r.learnKeys(e.Entry)
 	}
+	switch {
+	case errors.Is(err, errMapFull):
+		return err
+	case err != nil:
+		return r.damaged(seg, e.Pos, e.LastOffset(), err.Error())
+	}
+	r.offsets.saw(e.LastOffset())
+	return nil
 }
 
-func (r *run) pay(n int) error {
+func (r *run) learnKeys(e batch.Entry) error {
+	for rec, err := range e.Records(&r.scratch) {
+		if err != nil {
+			return err
+		}
+		if rec.Key != nil && rec.Offset >= r.plan.dirty && !r.offsets.put(rec.Key, rec.Offset) {
+			return errMapFull
+		}
+	}
+	return nil
+}
+
+// measure describes the segments that begin below the frontier.
+func (r *run) measure(segs []*segment.Segment) ([]source, error) {
+	var sources []source
+	for i, seg := range segs {
+		s := source{seg: seg, base: seg.BaseOffset(), end: r.plan.upper, logBytes: seg.Size()}
+		if s.base >= r.end {
+			break
+		}
+		if i > 0 {
+			sources[i-1].end = s.base
+		}
+		var err error
+		if s.modifiedMs, err = seg.LastModifiedMs(); err == nil {
+			s.offsetIndexBytes, s.timeIndexBytes, err = seg.IndexSizes()
+		}
+		if err != nil {
+			return nil, r.c.Error(seg, s.base, err)
+		}
+		sources = append(sources, s)
+	}
+	return sources, nil
+}
+
+// scan calls visit for each batch of a segment that ends at or after from, having checked its CRC. It returns visit's
+// error unchanged.
+func (r *run) scan(seg *segment.Segment, from int64, visit func(segment.Entry) error) error {
+	pos, offset, size := int64(0), seg.BaseOffset(), seg.Size() // pos and offset are where the next batch is expected
+	if from > offset {
+		first, found, err := seg.Position(from)
+		if err != nil || !found {
+			return r.c.Error(seg, from, err)
+		}
+		pos, offset = first.Pos, from
+	}
+	for e, err := range seg.Batches(pos, size) {
+		if err != nil {
+			return r.c.Error(seg, offset, err)
+		}
+		if r.unpaid += e.Len(); r.unpaid >= paceBytes {
+			if err := r.pace(); err != nil {
+				return err
+			}
+		}
+		if !e.CheckCRC() {
+			return r.damaged(seg, pos, offset, "wrong CRC")
+		}
+		if err := visit(e); err != nil {
+			return err
+		}
+		pos, offset = pos+int64(e.Len()), e.LastOffset()+1
+	}
+	if pos < size {
+		return r.damaged(seg, pos, offset, "the file ends inside the batch")
+	}
+	return nil
+}
+
+// pace waits for the throttle and returns an error if the run must stop.
+func (r *run) pace() error {
+	n := r.unpaid
+	r.unpaid = 0
 	if err := r.throttle.take(r.ctx, n, r.rate); err != nil {
 		return err
 	}
 	return r.c.Check()
 }
 
-// buildMap notes the last offset of each key from the first dirty to the first uncleanable offset, or until the map is
-// full.
-func (r *run) buildMap(segs []*segment.Segment) error {
-	start, end := r.plan.dirty, r.plan.upper
-	r.offsets.reset(r.cfg.mapBytes(), r.cfg.LoadFactor, end-start)
-	r.offsets.saw(start - 1)
-	txns := newTransactions()
-	list, err := r.c.Aborted(start, end)
-	if err != nil {
-		return err
-	}
-	txns.add(list)
-	for i := floor(pieces(segs), start); i < len(segs) && segs[i].BaseOffset() < end; i++ {
-		next := end
-		if i+1 < len(segs) {
-			next = min(end, segs[i+1].BaseOffset())
-		}
-		full, err := r.mapSegment(segs[i], txns)
-		if full || err != nil {
-			return err
-		}
-		r.offsets.saw(next - 1) // a hole may end the segment
-	}
-	return nil
+// damaged returns the error for a batch that cannot be read.
+func (r *run) damaged(seg *segment.Segment, pos, offset int64, reason string) error {
+	return r.c.Error(seg, offset, &segment.CorruptError{File: seg.LogPath(), Pos: pos, Reason: reason})
 }
 
-func (r *run) mapSegment(s *segment.Segment, txns *transactions) (full bool, err error) {
-	start := r.plan.dirty
-	at, found, err := s.Position(start)
-	if err != nil {
-		return false, r.c.Error(s, start, err)
+// pieces describes segments for planning, without their timestamps.
+func pieces(segs []*segment.Segment) []piece {
+	out := make([]piece, len(segs))
+	for i, s := range segs {
+		out[i] = piece{base: s.BaseOffset(), size: s.Size(), largest: -1, first: -1}
 	}
-	if !found {
-		return false, nil
-	}
-	for e, err := range r.batches(s, at.Pos) {
-		if err != nil {
-			return false, err
-		}
-		r.indexBytes += int64(e.Len())
-		b, v2 := e.Batch()
-		switch {
-		case v2 && b.IsControl():
-			if _, err := txns.control(b, &r.buf); err != nil {
-				return false, r.broken(s, e, err)
-			}
-		case v2 && txns.data(b):
-		default:
-			for rec, err := range e.Records(&r.buf) {
-				if err != nil {
-					return false, r.broken(s, e, err)
-				}
-				if rec.Key != nil && rec.Offset >= start && !r.offsets.put(rec.Key, rec.Offset) {
-					return true, nil
-				}
-			}
-		}
-		r.offsets.saw(e.LastOffset())
-	}
-	return false, nil
-}
-
-// broken is the error for a batch whose records cannot be read.
-func (r *run) broken(s *segment.Segment, e segment.Entry, err error) error {
-	return r.c.Error(s, e.LastOffset(), &segment.CorruptError{File: s.LogPath(), Pos: e.Pos, Reason: err.Error()})
-}
-
-// cleanGroup writes neighbouring segments anew as one and puts that in their place.
-func (r *run) cleanGroup(group []*segment.Segment, rd *round, horizon int64) error {
-	last := group[len(group)-1]
-	modified, err := last.LastModifiedMs()
-	if err != nil {
-		return r.c.Error(last, last.BaseOffset(), err)
-	}
-	to, err := r.c.Create(group[0].BaseOffset())
-	if err != nil {
-		return err
-	}
-	if err := r.fill(to, group, rd, horizon); err != nil {
-		return errors.Join(err, r.c.Discard(to))
-	}
-	if err := r.c.Check(); err != nil {
-		return errors.Join(err, r.c.Discard(to))
-	}
-	return r.c.Replace(group, to, modified)
-}
-
-func (r *run) fill(to *segment.Segment, group []*segment.Segment, rd *round, horizon int64) error {
-	rd.txns.index = func(t segment.AbortedTxn) error { return to.AppendAborted(t) }
-	rd.producers = r.c.LastRecords()
-	for i, s := range group {
-		upper, err := r.upperOf(group, i)
-		if err != nil {
-			return err
-		}
-		list, err := r.c.Aborted(s.BaseOffset(), upper)
-		if err != nil {
-			return err
-		}
-		rd.txns.add(list)
-		modified, err := s.LastModifiedMs()
-		if err != nil {
-			return r.c.Error(s, s.BaseOffset(), err)
-		}
-		rd.legacyDeletes = modified > horizon
-		if err := r.copy(to, s, rd); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// upperOf is the offset behind the segment at i of a group.
-func (r *run) upperOf(group []*segment.Segment, i int) (int64, error) {
-	if i+1 < len(group) {
-		return group[i+1].BaseOffset(), nil
-	}
-	next, err := group[i].NextOffset()
-	return next, r.c.Error(group[i], group[i].BaseOffset(), err)
-}
-
-// copy filters the batches of a segment into another.
-func (r *run) copy(to, s *segment.Segment, rd *round) error {
-	r.out = r.out[:0]
-	last := int64(-1)
-	for e, err := range r.batches(s, 0) {
-		if err != nil {
-			return err
-		}
-		f, err := rd.judge(e.Entry, &r.buf)
-		if err != nil {
-			return r.judgeError(s, e, err)
-		}
-		left, err := f.Apply(e.Entry, &r.buf)
-		if err != nil {
-			return r.broken(s, e, err)
-		}
-		r.bytesRead += int64(e.Len())
-		r.messagesRead += int64(left.Read)
-		r.messagesWritten += int64(left.Kept)
-		if left.Bytes == nil {
-			continue
-		}
-		r.out = append(r.out, left.Bytes...)
-		last = left.Bytes.LastOffset()
-		if len(r.out) >= r.cfg.IOBufferBytes {
-			if err := r.write(to, last); err != nil {
-				return err
-			}
-		}
-	}
-	return r.write(to, last)
-}
-
-// judgeError tells a damaged batch from a failing transaction index.
-func (r *run) judgeError(s *segment.Segment, e segment.Entry, err error) error {
-	var corrupt *batch.CorruptError
-	var invalid *batch.InvalidRecordError
-	if errors.As(err, &corrupt) || errors.As(err, &invalid) {
-		return r.broken(s, e, err)
-	}
-	return r.c.Error(s, e.LastOffset(), err)
-}
-
-// write appends what has gathered.
-func (r *run) write(to *segment.Segment, last int64) error {
-	n := len(r.out)
-	if n == 0 {
-		return nil
-	}
-	_, err := to.Append(r.out, last)
-	r.out = r.out[:0]
-	var overflow *segment.OverflowError
-	if errors.As(err, &overflow) {
-		return fmt.Errorf("the compacted segment from offset %d: %w", to.BaseOffset(), err)
-	}
-	if err != nil {
-		return r.c.Error(to, to.BaseOffset(), err)
-	}
-	r.bytesWritten += int64(n)
-	return r.pay(n)
+	return out
 }

@@ -1,0 +1,116 @@
+package cleaner
+
+import (
+	"errors"
+
+	"weir/internal/protocol/batch"
+	"weir/internal/storage/segment"
+)
+
+// rewriter is the second half of a run: it passes the sources through the sieve into new segments.
+type rewriter struct {
+	*run
+	sieve      sieve
+	roles      roles
+	oldUntilMs int64
+	filter     batch.Filter // reused, because a new one allocates
+	current    traits       // of the batch in the filter
+
+	out         *segment.Segment // the unfinished segment
+	pending     []byte           // batches not yet appended to out
+	pendingLast int64            // their last offset
+}
+
+func newRewriter(r *run, sources []source, aborts abortList) *rewriter {
+	w := &rewriter{
+		run: r, roles: newRoles(aborts), oldUntilMs: oldUntilMs(sources, r.plan.dirty, r.topic.DeleteRetentionMs),
+		sieve: sieve{
+			nowMs: r.nowMs, retentionMs: r.topic.DeleteRetentionMs, frontier: r.end, limit: r.plan.upper,
+			newest: r.offsets, producers: r.c.LastRecords(),
+		},
+		pending: make([]byte, 0, min(int64(max(r.cfg.IOBufferBytes, 0))+paceBytes, r.plan.cleanBytes+r.plan.cleanableBytes)),
+	}
+	w.filter = batch.Filter{Keep: w.keep, HorizonMs: w.sieve.horizon()}
+	return w
+}
+
+// replace writes one new segment and puts it in the place of the sources.
+func (w *rewriter) replace(sources []source) (err error) {
+	if w.out, err = w.c.Create(sources[0].base); err != nil {
+		return err
+	}
+	if err := w.fill(sources); err != nil {
+		return errors.Join(err, w.c.Discard(w.out))
+	}
+	old := make([]*segment.Segment, len(sources))
+	for i, s := range sources {
+		old[i] = s.seg
+	}
+	return w.c.Replace(old, w.out, sources[len(sources)-1].modifiedMs)
+}
+
+func (w *rewriter) fill(sources []source) error {
+	for _, s := range sources {
+		if err := w.scan(s.seg, s.base, func(e segment.Entry) error { return w.copyBatch(&s, e) }); err != nil {
+			return err
+		}
+	}
+	if err := w.flush(); err != nil {
+		return err
+	}
+	return w.pace()
+}
+
+// copyBatch writes what stays of a batch, with its transaction index entry.
+func (w *rewriter) copyBatch(from *source, e segment.Entry) error {
+	kept, abort, err := w.sift(e.Entry, from.modifiedMs <= w.oldUntilMs)
+	if err != nil {
+		return w.damaged(from.seg, e.Pos, e.LastOffset(), err.Error())
+	}
+	w.bytesRead += int64(e.Len())
+	w.bytesWritten += int64(len(kept.Bytes))
+	w.messagesRead += int64(kept.Read)
+	w.messagesWritten += int64(kept.Kept)
+	if abort != nil {
+		if err := w.out.AppendAborted(*abort); err != nil {
+			return w.c.Error(w.out, abort.LastOffset, err)
+		}
+	}
+	if kept.Bytes == nil {
+		return nil
+	}
+	w.pending, w.pendingLast = append(w.pending, kept.Bytes...), kept.Bytes.LastOffset()
+	if len(w.pending) < w.cfg.IOBufferBytes {
+		return nil
+	}
+	return w.flush()
+}
+
+// sift applies the rules to a batch. An error means that its records are unreadable.
+func (w *rewriter) sift(e batch.Entry, oldSegment bool) (batch.Filtered, *segment.AbortedTxn, error) {
+	control, err := controlTypeOf(e, &w.scratch)
+	if err != nil {
+		return batch.Filtered{}, nil, err
+	}
+	role, abort := w.roles.next(e, control)
+	w.current = w.sieve.traits(e, role, oldSegment)
+	w.filter.Empty, w.filter.Marker = w.sieve.keepsHeader(e), role == markerUnused
+	kept, err := w.filter.Apply(e, &w.scratch)
+	return kept, abort, err
+}
+
+// keep is the filter's callback for the records of the current batch.
+func (w *rewriter) keep(r *batch.Record) bool {
+	f := w.sieve.fate(w.current, r)
+	if f == removedUnkeyed {
+		w.unkeyed++
+	}
+	return f == stays
+}
+
+func (w *rewriter) flush() error {
+	_, err := w.out.Append(w.pending, w.pendingLast)
+	w.unpaid += len(w.pending)
+	w.pending = w.pending[:0]
+	return w.c.Error(w.out, w.pendingLast, err)
+}

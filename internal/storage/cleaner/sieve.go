@@ -1,0 +1,85 @@
+package cleaner
+
+import (
+	"math"
+
+	"weir/internal/protocol/batch"
+	"weir/internal/storage"
+)
+
+// sieve decides what stays. Its fields are fixed once a run has learned its keys, and its methods are README.md's tables.
+type sieve struct {
+	nowMs, retentionMs int64 // retentionMs is delete.retention.ms
+	frontier, limit    int64
+	newest             *offsetMap
+	producers          map[int64]storage.LastRecord
+}
+
+// traits is what the rules for a record need to know about its batch.
+type traits struct {
+	role          role
+	messageSet    bool // format v0 or v1
+	horizonPassed bool // a message set has no horizon: its segment is old
+}
+
+// fate is the decision about one record.
+type fate uint8
+
+const (
+	stays fate = iota
+	removed
+	removedUnkeyed
+)
+
+func (s *sieve) traits(e batch.Entry, r role, oldSegment bool) traits {
+	if b, v2 := e.Batch(); v2 {
+		return traits{role: r, horizonPassed: b.HasDeleteHorizon() && b.BaseTimestamp() <= s.nowMs}
+	}
+	return traits{role: r, messageSet: true, horizonPassed: oldSegment}
+}
+
+// fate decides about a record. The first matching case wins.
+func (s *sieve) fate(t traits, r *batch.Record) fate {
+	switch {
+	case t.role == markerUnused && t.horizonPassed:
+		return removed
+	case t.role == markerUnused, t.role == markerInUse, t.role == otherControl:
+		return stays
+	case t.role == abortedData:
+		return removed
+	case t.messageSet && r.Offset == s.limit-1:
+		return stays
+	case r.Offset >= s.frontier:
+		return stays
+	case r.Key == nil:
+		return removedUnkeyed
+	case r.Value == nil && t.horizonPassed:
+		return removed
+	case s.newest.get(r.Key) > r.Offset:
+		return removed
+	}
+	return stays
+}
+
+// keepsHeader reports whether a batch remains, empty, when none of its records stays.
+func (s *sieve) keepsHeader(e batch.Entry) bool {
+	b, v2 := e.Batch()
+	if !v2 {
+		return false
+	}
+	p, known := s.producers[b.ProducerID()]
+	switch {
+	case b.LastOffset() == s.limit-1:
+		return true
+	case !known:
+		return false
+	case p.LastDataOffset >= 0:
+		return b.LastOffset() == p.LastDataOffset
+	}
+	return b.IsControl() && b.ProducerEpoch() == p.Epoch
+}
+
+// horizon returns the delete horizon for batches that get one in this run.
+func (s *sieve) horizon() int64 {
+	return s.nowMs + min(s.retentionMs, math.MaxInt64-max(s.nowMs, 0))
+}
