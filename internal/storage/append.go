@@ -1,14 +1,12 @@
 package storage
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 
 	"weir/internal/base/invariant"
 	"weir/internal/protocol/batch"
 	"weir/internal/storage/producer"
-	"weir/internal/storage/segment"
 )
 
 // Append adds whole batches at the end.
@@ -22,7 +20,7 @@ import (
 // When flush.messages asks for it, Append returns after an fsync, which
 // appends that wait at the same time share.
 //
-// Errors: *producer.Error and its kinds, *UnexpectedOffsetError,
+// Errors: the refusals of package producer, *UnexpectedOffsetError,
 // *BadBatchError, *TooLargeError: refused. *DiskError with ErrNoSpace: refused
 // for want of room, the log is as before. *DiskError otherwise: see Transient
 // and DiskFailed.
@@ -64,14 +62,16 @@ func (l *Log) appendLocked(b []byte, a Append) (Appended, error) {
 	if len(in.bytes) > int(cfg.SegmentBytes) {
 		return Appended{}, &TooLargeError{Name: l.name, Size: len(in.bytes), Limit: int(cfg.SegmentBytes)}
 	}
-	original, duplicate, err := l.stageLocked(in.bytes, a)
+	original, duplicate, err := l.mu.producers.Check(in.bytes, producer.Writer{
+		Origin: a.Origin, Guard: a.Guard, Unverified: a.Unverified, TxnVersion: a.TxnVersion,
+	})
 	if err != nil {
-		return Appended{}, err
+		return Appended{}, fmt.Errorf("partition %s: %w", l.name, err)
 	}
 	if duplicate {
 		out.Duplicate = true
-		out.FirstOffset, out.LastOffset, out.MaxTimestamp = original.FirstOffset(), original.LastOffset, original.Timestamp
-		out.LogAppendTimeMs = original.Timestamp
+		out.FirstOffset, out.LastOffset, out.MaxTimestamp = original.FirstOffset(), original.LastOffset, original.TimestampMs
+		out.LogAppendTimeMs = original.TimestampMs
 		return out, nil
 	}
 	if err := l.maybeRollLocked(&in); err != nil {
@@ -146,41 +146,6 @@ func (l *Log) admit(e batch.Entry, a Append, next int64) (first int64, stop bool
 	return first, false, nil
 }
 
-// stageLocked checks every batch against the producer state. A duplicate ends
-// it: nothing of the append is to be written.
-func (l *Log) stageLocked(b []byte, a Append) (producer.BatchMeta, bool, error) {
-	p := l.mu.producers
-	p.Begin(a.Origin)
-	for len(b) > 0 {
-		e, rest, err := batch.NextEntry(b)
-		if err != nil {
-			return producer.BatchMeta{}, false, &BadBatchError{l.name, err}
-		}
-		b = rest
-		v2, ok := e.Batch()
-		if !ok || !v2.HasProducerID() {
-			continue
-		}
-		pb := producerBatch(v2)
-		pb.TxnVersion = a.TxnVersion
-		if a.Origin == producer.OriginClient {
-			if m, dup := p.Duplicate(&pb); dup {
-				return m, true, nil
-			}
-		}
-		if a.Origin == producer.OriginClient || a.Origin == producer.OriginCoordinator {
-			pb.Unverified = a.Unverified
-			if err := p.CheckVerified(&pb, a.Guard); err != nil {
-				return producer.BatchMeta{}, false, err
-			}
-		}
-		if err := p.Stage(&pb); err != nil {
-			return producer.BatchMeta{}, false, err
-		}
-	}
-	return producer.BatchMeta{}, false, nil
-}
-
 // writeLocked is the one write, and what follows from it.
 func (l *Log) writeLocked(in *incoming) error {
 	v := &l.mu.view
@@ -188,14 +153,9 @@ func (l *Log) writeLocked(in *incoming) error {
 	if _, err := seg.Append(in.bytes, in.last); err != nil {
 		return l.diskLocked("append", err)
 	}
-	done := l.mu.producers.Commit()
-	for _, t := range done {
-		err := l.endTxnLocked(seg, t)
-		if err != nil {
-			return l.undoAppendLocked(in.first, err)
-		}
+	if err := l.applyLocked(in.bytes, seg); err != nil {
+		return l.undoAppendLocked(in, err)
 	}
-	l.mu.producers.SetMapEnd(in.last + 1)
 	l.assignEpochs(in.bytes)
 	v.logEnd = in.last + 1
 	v.activeEnd = seg.Size()
@@ -205,31 +165,15 @@ func (l *Log) writeLocked(in *incoming) error {
 	return nil
 }
 
-// endTxnLocked enters an aborted transaction in the index and closes it.
-func (l *Log) endTxnLocked(seg *segment.Segment, t producer.CompletedTxn) error {
-	if t.Aborted {
-		err := seg.AppendAborted(segment.AbortedTxn{
-			ProducerID: t.ProducerID, FirstOffset: t.FirstOffset, LastOffset: t.LastOffset, LastStableOffset: l.mu.producers.LastStable(t),
-		})
-		if err != nil {
-			return err
-		}
-	}
-	l.mu.producers.Complete(t)
-	return nil
-}
-
 // undoAppendLocked takes batches back that are written but whose transaction
 // index entry failed, so that the log is as before. When that fails too, the
 // log is unusable until it is opened again.
-func (l *Log) undoAppendLocked(first int64, cause error) error {
+func (l *Log) undoAppendLocked(in *incoming, cause error) error {
 	defer l.beginCritical()()
 	v := &l.mu.view
-	_, err := v.active().TruncateTo(first)
+	_, err := v.active().TruncateTo(in.first)
 	if err == nil {
-		// The state reflects the append: let it be read again from a snapshot.
-		l.mu.producers.SetMapEnd(v.logEnd + 1)
-		err = l.rebuildProducersLocked(v.segments, v.logStart, v.logEnd)
+		err = l.restoreProducersLocked(v.segments, v.logStart, in.last+1, v.logEnd)
 	}
 	if err != nil {
 		return l.failLocked("append", errors.Join(cause, err))
@@ -250,43 +194,5 @@ func (l *Log) assignEpochs(b []byte) {
 		}
 		l.noteEpoch(e)
 		b = rest
-	}
-}
-
-// producerBatch reads what producer state needs of a batch.
-func producerBatch(b batch.Batch) producer.Batch {
-	pb := producer.Batch{
-		ProducerID: b.ProducerID(), Epoch: b.ProducerEpoch(), Transactional: b.IsTransactional(), Control: b.IsControl(),
-		FirstSequence: b.BaseSequence(), LastSequence: b.LastSequence(), FirstOffset: b.BaseOffset(), LastOffset: b.LastOffset(),
-		MaxTimestamp: b.MaxTimestamp(), TxnVersion: -1,
-	}
-	if pb.Control {
-		readMarker(b, &pb)
-	}
-	return pb
-}
-
-// Control record types of a transaction marker; the key is version and type,
-// the value version and coordinator epoch.
-const (
-	markerAbort  = 0
-	markerCommit = 1
-)
-
-// readMarker fills in the transaction marker of a control batch. A batch whose
-// record compaction has removed, or of another control type, has none.
-func readMarker(b batch.Batch, pb *producer.Batch) {
-	for r, err := range b.Records(nil) {
-		if err != nil || len(r.Key) < 4 || len(r.Value) < 6 {
-			return
-		}
-		kind := binary.BigEndian.Uint16(r.Key[2:])
-		if kind != markerAbort && kind != markerCommit {
-			return
-		}
-		pb.Marker, pb.Abort = true, kind == markerAbort
-		pb.CoordinatorEpoch = int32(binary.BigEndian.Uint32(r.Value[2:]))
-		pb.MarkerTimestamp = r.Timestamp
-		return
 	}
 }

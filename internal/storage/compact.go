@@ -86,8 +86,9 @@ func (c *Compaction) LastRecords() map[int64]LastRecord {
 	c.l.mu.Lock()
 	defer c.l.mu.Unlock()
 	out := make(map[int64]LastRecord, c.l.mu.producers.Len())
-	for e := range c.l.mu.producers.All() {
-		out[e.ProducerID] = LastRecord{LastDataOffset: e.LastOffset(), Epoch: e.Epoch}
+	for p := range c.l.mu.producers.All() {
+		last, _ := p.Last()
+		out[p.ID] = LastRecord{LastDataOffset: last.LastOffset, Epoch: p.Epoch}
 	}
 	return out
 }

@@ -10,7 +10,6 @@ import (
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/epoch"
-	"weir/internal/storage/producer"
 	"weir/internal/storage/segment"
 )
 
@@ -153,7 +152,7 @@ func (l *Log) syncFiles(w *flushWork) error {
 		}
 	}
 	for _, o := range w.snapshots {
-		if err := producer.SyncSnapshot(l.fs, w.dir, o); err != nil {
+		if err := l.syncSnapshot(w.dir, o); err != nil {
 			return syncError(err)
 		}
 	}

@@ -62,7 +62,6 @@ func (l *Log) Rename(kind Kind, rand io.Reader) error {
 	if err := l.dir.Rename(l.fs, to); err != nil {
 		return l.diskLocked(fmt.Sprintf("rename to %s", name), err)
 	}
-	l.mu.producers.SetDir(to)
 	if kind == Deleted || kind == Stray {
 		l.forgetExtentLocked()
 	}
@@ -109,15 +108,8 @@ func (l *Log) settle() error {
 	if v.gone != nil {
 		return v.gone
 	}
-	p := l.mu.producers
-	p.SetMapEnd(max(p.MapEnd(), v.logEnd))
-	wrote, err := p.Snapshot()
-	if err != nil {
+	if err := l.writeSnapshotLocked(v.logEnd); err != nil {
 		return l.diskLocked("close", err)
-	}
-	if wrote {
-		l.mu.unsyncedSnapshots = append(l.mu.unsyncedSnapshots, p.MapEnd())
-		l.mu.unsyncedNames = true
 	}
 	return l.diskLocked("close", v.active().Deactivate())
 }

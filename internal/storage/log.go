@@ -69,6 +69,7 @@ type Log struct {
 		view           view // the working copy; publish makes it visible
 
 		producers *producer.State
+		snapshots snapshotFiles
 		jitterMs  int64  // taken off segment.ms of the active segment
 		aborts    uint64 // truncations and calls of AbortCompaction so far, see Compaction
 		doomed    []doomed

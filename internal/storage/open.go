@@ -72,6 +72,8 @@ type loader struct {
 	resumed  bool               // the producer state is that of the log end already
 	retiring map[int64]bool     // segments whose deletion or replacement was interrupted
 	made     bool               // the directory is new: there is nothing to be read
+
+	producersAt int64 // the offset that the producer state has reached; -1: unknown
 }
 
 func (ld *loader) load() error {
@@ -88,8 +90,8 @@ func (ld *loader) load() error {
 	if err := ld.openSegments(); err != nil {
 		return err
 	}
-	var err error
-	if l.mu.producers, err = producer.New(l.fs, o.Dir, l.name, o.Producer, l.logger); err != nil {
+	l.mu.producers = producer.New(o.Producer)
+	if err := l.listSnapshotsLocked(); err != nil {
 		return err
 	}
 	rebuildEpochs, err := ld.loadEpochs()
@@ -326,7 +328,8 @@ func (ld *loader) findEnd() (int64, error) {
 		}
 		ld.segments, ld.changed = nil, true
 		l.epochs.Clear()
-		if err := l.mu.producers.Reset(start); err != nil {
+		ld.producersAt = start
+		if err := l.resetProducersLocked(start); err != nil {
 			return 0, err
 		}
 	}
@@ -380,17 +383,13 @@ func (ld *loader) finish(end int64, rebuildEpochs bool) error {
 // leaves a snapshot there; if that is missing, the log may still have producers.
 func (ld *loader) finishProducers(end int64) error {
 	l, v := ld.l, &ld.l.mu.view
-	bases := make([]int64, len(ld.segments))
-	for i, s := range ld.segments {
-		bases[i] = s.BaseOffset()
-	}
-	if err := l.mu.producers.RemoveStray(bases); err != nil {
+	if err := l.removeInnerSnapshotsLocked(v.segments); err != nil {
 		return err
 	}
 	if ld.resumed {
 		return nil
 	}
-	return l.rebuildProducersLocked(v.segments, v.logStart, end)
+	return l.restoreProducersLocked(v.segments, v.logStart, ld.producersAt, end)
 }
 
 // scanEpochs makes the epochs anew from every batch.

@@ -1,9 +1,9 @@
 package storage
 
 import (
-	"slices"
 	"time"
 
+	"weir/internal/protocol/batch"
 	"weir/internal/storage/producer"
 	"weir/internal/storage/segment"
 )
@@ -60,23 +60,29 @@ func (l *Log) abortedIn(v *view, from, upTo int64) ([]AbortedTxn, error) {
 	return out, nil
 }
 
+// controlBatch is what the verification of reads needs of a control batch.
+type controlBatch struct {
+	ProducerID, LastOffset int64
+	Marker, Abort          bool
+}
+
+func producerBatch(b batch.Batch) controlBatch {
+	marker, abort := producer.IsMarker(b)
+	return controlBatch{ProducerID: b.ProducerID(), LastOffset: b.LastOffset(), Marker: marker, Abort: abort}
+}
+
 // ActiveProducers lists the known producers in producer id order.
 func (l *Log) ActiveProducers() []ProducerState {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	out := make([]ProducerState, 0, l.mu.producers.Len())
-	for e := range l.mu.producers.All() {
+	for _, p := range l.mu.producers.Sorted() {
+		last, _ := p.Last()
 		out = append(out, ProducerState{
-			ProducerID: e.ProducerID, ProducerEpoch: int32(e.Epoch), LastSequence: e.LastSequence(), LastTimestamp: e.LastTimestamp,
-			CoordinatorEpoch: e.CoordinatorEpoch, TxnStartOffset: e.TxnFirstOffset,
+			ProducerID: p.ID, ProducerEpoch: int32(p.Epoch), LastSequence: last.LastSequence, LastTimestamp: p.TimestampMs,
+			CoordinatorEpoch: p.CoordinatorEpoch, TxnStartOffset: p.TxnStart,
 		})
 	}
-	slices.SortFunc(out, func(a, b ProducerState) int {
-		if a.ProducerID < b.ProducerID {
-			return -1
-		}
-		return 1
-	})
 	return out
 }
 
@@ -95,20 +101,13 @@ func (l *Log) HasLateTransaction(nowMs int64) bool {
 	return l.mu.producers.HasLateTransaction(nowMs)
 }
 
-// HasOpenTransaction reports an open transaction of exactly this epoch.
-func (l *Log) HasOpenTransaction(id int64, epoch int16) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.mu.producers.HasOpenTransaction(id, epoch)
-}
-
 // StartVerification begins the verification of a transactional batch and
 // returns the guard that its append presents; NoGuard when the transaction is
 // open here already. ErrInvalidEpoch: the producer was fenced.
 func (l *Log) StartVerification(id int64, sequence int32, epoch int16, epochBump bool) (producer.Guard, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.mu.producers.StartVerification(id, sequence, epoch, epochBump, l.nowMs())
+	return l.mu.producers.Verify(id, sequence, epoch, epochBump, l.nowMs())
 }
 
 // ExpireProducers forgets producers that have been silent for afterMs
@@ -118,6 +117,5 @@ func (l *Log) StartVerification(id int64, sequence int32, epoch int16, epochBump
 func (l *Log) ExpireProducers(now time.Time, afterMs int64) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.mu.producers.SetExpiration(afterMs)
-	return l.mu.producers.Expire(now.UnixMilli())
+	return l.mu.producers.Expire(now.UnixMilli(), afterMs)
 }

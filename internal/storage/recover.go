@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"weir/internal/protocol/batch"
-	"weir/internal/storage/producer"
 	"weir/internal/storage/segment"
 )
 
@@ -73,7 +72,7 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 	if err := ld.verify(s, i, unsafe); err != nil {
 		return false, err
 	}
-	if err := l.rebuildProducersLocked(ld.segments[:i], ld.o.LogStart, base); err != nil {
+	if err := l.restoreProducersLocked(ld.segments[:i], ld.o.LogStart, ld.producersAt, base); err != nil {
 		return false, err
 	}
 	next := base
@@ -95,8 +94,8 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 	if err != nil {
 		return false, l.segmentError(ld.o.Dir, "recover", s, base, err)
 	}
-	l.mu.producers.SetMapEnd(r.NextOffset)
-	l.snapshotLocked()
+	ld.producersAt = r.NextOffset
+	l.snapshotLocked(r.NextOffset)
 	if r.Cut > 0 {
 		l.logger.Warn("cut the torn end of a segment", "partition", l.name, "segment", base, "bytes", r.Cut, "logEnd", r.NextOffset, "reason", r.Reason)
 		ld.changed = true
@@ -186,93 +185,6 @@ func (ld *loader) dropFrom(i int) error {
 	ld.segments = slices.Clone(ld.segments[:i])
 	ld.l.logger.Warn("removing segments behind missing records", "partition", ld.l.name, "segments", len(removed))
 	return ld.l.doomLocked(removed, noSnapshot)
-}
-
-// rebuildProducersLocked brings the producer state to offset end: from the
-// newest good snapshot, and from there by replaying batches.
-func (l *Log) rebuildProducersLocked(segs []*segment.Segment, logStart, end int64) error {
-	p := l.mu.producers
-	// Without producers there is nothing that a replay could bring back.
-	nothing := p.IsEmpty() && p.MapEnd() >= end
-	if err := p.Reload(logStart, end, l.nowMs()); err != nil {
-		return err
-	}
-	nothing = nothing && p.IsEmpty() // an older snapshot may hold transactions that have ended since
-	if end > p.MapEnd() && !nothing && len(segs) > 0 {
-		v := view{segments: segs}
-		snapshots := l.snapshotOffsets(segs, end)
-		for _, s := range segs[v.floor(p.MapEnd()):] {
-			if s.BaseOffset() >= end {
-				break
-			}
-			start := max(s.BaseOffset(), p.MapEnd(), logStart)
-			p.SetMapEnd(start)
-			if slices.Contains(snapshots, s.BaseOffset()) {
-				l.snapshotLocked()
-			}
-			if err := l.replay(s, start, end); err != nil {
-				return l.segmentError(l.Dir(), "load producers", s, start, err)
-			}
-		}
-	}
-	p.SetMapEnd(end)
-	l.snapshotLocked()
-	return nil
-}
-
-// snapshotOffsets are the places where Kafka takes snapshots while loading: at
-// the last two segments and at the end.
-func (l *Log) snapshotOffsets(segs []*segment.Segment, end int64) []int64 {
-	var out []int64
-	for _, s := range segs[max(0, len(segs)-2):] {
-		out = append(out, s.BaseOffset())
-	}
-	return append(out, end)
-}
-
-// replay takes the batches of a segment from start to end into the producer state.
-func (l *Log) replay(s *segment.Segment, start, end int64) error {
-	at, ok, err := s.Position(start)
-	if err != nil || !ok {
-		return err
-	}
-	for e, err := range s.Batches(at.Pos, s.Size()) {
-		if err != nil {
-			return err
-		}
-		if e.LastOffset() >= end {
-			return nil
-		}
-		if err := l.replayOne(e.Entry, nil); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// replayOne takes one batch that is in the log into the producer state; with a
-// segment it also enters an aborted transaction in that segment's index.
-func (l *Log) replayOne(e batch.Entry, s *segment.Segment) error {
-	b, ok := e.Batch()
-	if !ok || !b.HasProducerID() {
-		return nil
-	}
-	p := l.mu.producers
-	pb := producerBatch(b)
-	p.Begin(producer.OriginReplication)
-	if err := p.Stage(&pb); err != nil {
-		// A leader has accepted it; what it says of the producer is not used.
-		l.logger.Warn("a batch in the log contradicts its producer's state", "partition", l.name, "offset", b.BaseOffset(), "err", err)
-		return nil
-	}
-	for _, t := range p.Commit() {
-		if s == nil {
-			p.Complete(t)
-		} else if err := l.endTxnLocked(s, t); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // agreeOnEpoch makes the epochs agree with one batch of a log that an unclean

@@ -22,14 +22,13 @@ func (ld *loader) resume() (bool, error) {
 		return true, nil
 	}
 	base := ld.segments[unsafe].BaseOffset()
-	if err := l.rebuildProducersLocked(ld.segments[:unsafe], ld.o.LogStart, base); err != nil {
+	if err := l.restoreProducersLocked(ld.segments[:unsafe], ld.o.LogStart, ld.producersAt, base); err != nil {
 		return false, err
 	}
 	next := base
 	for i, s := range ld.segments[unsafe:] {
-		if i > 0 { // as at the roll; Reload has removed the one that was there
-			l.mu.producers.SetMapEnd(s.BaseOffset())
-			l.snapshotLocked()
+		if i > 0 { // as at the roll; the restore has removed the one that was there
+			l.snapshotLocked(s.BaseOffset())
 		}
 		if s.BaseOffset() < next {
 			return ld.notResumed(&segment.CorruptError{File: s.LogPath(), Reason: "it begins below the end of the one before"})
@@ -50,7 +49,6 @@ func (ld *loader) resume() (bool, error) {
 	if next < ld.o.RecoveryPoint {
 		return ld.notResumed(&segment.CorruptError{File: ld.segments[len(ld.segments)-1].LogPath(), Reason: "it ends below the recovery point"})
 	}
-	l.mu.producers.SetMapEnd(next)
 	// Neither files nor names were synced by the process that died.
 	l.mu.unsyncedNames = true
 	ld.resumed = true
@@ -74,6 +72,6 @@ func (ld *loader) notResumed(err error) (bool, error) {
 	}
 	ld.l.logger.Info("recovering a log in full", "partition", ld.l.name, "reason", err)
 	// What was replayed is forgotten: the state is read anew for any end.
-	ld.l.mu.producers.SetMapEnd(-1)
+	ld.producersAt = -1
 	return false, nil
 }

@@ -2,13 +2,10 @@ package storage
 
 import (
 	"errors"
-	"io/fs"
 	"math"
-	"path/filepath"
 	"slices"
 	"time"
 
-	"weir/internal/storage/producer"
 	"weir/internal/storage/segment"
 )
 
@@ -26,7 +23,7 @@ func (d *doomed) paths(dir string) []string {
 		out = append(out, s.LogPath())
 	}
 	for _, o := range d.snapshots {
-		out = append(out, filepath.Join(dir, producer.SnapshotName(o)+producer.DeletedSuffix))
+		out = append(out, snapshotPath(dir, o, segment.SuffixDeleted))
 	}
 	return out
 }
@@ -203,13 +200,12 @@ func (l *Log) doomLocked(segs []*segment.Segment, keep int64) error {
 		if base == keep {
 			continue
 		}
-		marked, err := l.mu.producers.MarkSnapshotDeleted(base)
+		marked, err := l.doomSnapshotLocked(base)
 		if err != nil {
 			return err
 		}
 		if marked {
 			d.snapshots = append(d.snapshots, base)
-			l.mu.unsyncedSnapshots = slices.DeleteFunc(l.mu.unsyncedSnapshots, func(o int64) bool { return o == base })
 		}
 	}
 	l.mu.doomed = append(l.mu.doomed, d)
@@ -272,10 +268,7 @@ func (l *Log) remove(dir string, d *doomed) error {
 		errs = append(errs, s.Delete())
 	}
 	for _, o := range d.snapshots {
-		err := l.fs.Remove(filepath.Join(dir, producer.SnapshotName(o)+producer.DeletedSuffix))
-		if !errors.Is(err, fs.ErrNotExist) {
-			errs = append(errs, err)
-		}
+		errs = append(errs, ignoreMissing(l.fs.Remove(snapshotPath(dir, o, segment.SuffixDeleted))))
 	}
 	return errors.Join(errs...)
 }

@@ -66,8 +66,7 @@ func (l *Log) rollLocked(base int64) error {
 	if err := old.Deactivate(); err != nil {
 		return l.diskLocked("roll", errors.Join(err, next.Delete()))
 	}
-	l.mu.producers.SetMapEnd(base)
-	l.snapshotLocked()
+	l.snapshotLocked(base)
 	segs := make([]*segment.Segment, len(v.segments)+1)
 	copy(segs, v.segments)
 	segs[len(segs)-1] = next
@@ -98,21 +97,6 @@ func (l *Log) segmentOptions(base int64, suffix string) segment.Options {
 		BadIndex: func(err error) {
 			l.logger.Warn("scanning a segment in place of its index; to rebuild the index, remove it and restart", "partition", l.name, "err", err)
 		},
-	}
-}
-
-// snapshotLocked writes the producer state. A snapshot only shortens a later
-// recovery, so a failure is logged and the log goes on (a full disk must not
-// stop it from being opened).
-func (l *Log) snapshotLocked() {
-	wrote, err := l.mu.producers.Snapshot()
-	if err != nil {
-		l.logger.Warn("cannot write a producer snapshot", "partition", l.name, "dir", l.Dir(), "err", err)
-		return
-	}
-	if wrote {
-		l.mu.unsyncedSnapshots = append(l.mu.unsyncedSnapshots, l.mu.producers.MapEnd())
-		l.mu.unsyncedNames = true
 	}
 }
 

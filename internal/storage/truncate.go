@@ -104,9 +104,10 @@ func (l *Log) truncateLocked(to int64) (bool, error) {
 		v.active().ResetCreated(l.nowMs())
 	}
 	l.epochs.TruncateFromEnd(to)
+	oldEnd := v.logEnd
 	l.endsAtLocked(to)
 	v.logStart = min(v.logStart, to)
-	if err := l.rebuildProducersLocked(v.segments, v.logStart, to); err != nil {
+	if err := l.restoreProducersLocked(v.segments, v.logStart, oldEnd, to); err != nil {
 		return true, err
 	}
 	l.afterCutLocked()
@@ -127,10 +128,9 @@ func (l *Log) restartLocked(at int64) error {
 	}
 	v.segments, v.activeEnd = []*segment.Segment{fresh}, 0
 	l.epochs.Clear()
-	if err := l.mu.producers.Reset(at); err != nil {
+	if err := l.resetProducersLocked(at); err != nil {
 		return err
 	}
-	l.mu.unsyncedSnapshots = nil
 	l.endsAtLocked(at)
 	v.logStart, v.hw = at, at
 	l.mu.jitterMs = l.dice()

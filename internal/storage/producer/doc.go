@@ -1,6 +1,14 @@
 // Package producer tracks the idempotent and transactional producers of one log. It detects duplicate batches, refuses
 // sequence gaps and stale epochs, and finds the first offset that read-committed consumers must not pass.
 //
-// README.md has the rules, and docs/format/producer-snapshot.md the file format. The package has no lock and starts no
-// goroutine: the log calls it under its append lock.
+// The log calls Check before it writes batches, and Apply afterwards or when it replays them. The package has no lock, clock
+// or file: the log calls it under its append lock and stores its snapshots. README.md has the rules.
+//
+//	batch.go     what the rules read of a batch
+//	producer.go  one producer, and what a batch changes in it
+//	state.go     all producers of a log
+//	check.go     which batches are written
+//	verify.go    pending verifications
+//	txns.go      open and unreleased transactions
+//	snapshot.go  the bytes of a snapshot (docs/format/producer-snapshot.md)
 package producer

@@ -1,83 +1,56 @@
 package producer
 
-// Guard stands for one verification of a transaction (KIP-890): the partition
-// asks the coordinator whether the transaction includes it, and the append that
-// follows presents the guard. NoGuard is the sentinel of "no verification".
+import "weir/internal/protocol/batch"
+
+// Guard identifies one verification. An append presents it to show that no marker has arrived since the verification began.
 type Guard uint64
 
-// NoGuard is presented by appends that were not verified.
+// NoGuard matches no verification.
 const NoGuard Guard = 0
 
-// verification is a producer whose first transactional write waits for the
-// coordinator (VerificationStateEntry).
+// NoSequence is the sequence number of a batch that has none.
+const NoSequence = -1
+
+// verification is a pending question to the coordinator: does the producer's transaction include this partition?
 type verification struct {
-	timestamp      int64
-	guard          Guard
-	lowestSequence int32
-	epoch          int16
-	epochBump      bool // the producer bumps its epoch per transaction (transaction version 2)
+	guard       Guard
+	startMs     int64
+	maxSequence int32 // the smallest requested in epoch: a later batch must not overtake that one
+	epoch       int16 // the highest requested
+	version2    bool
 }
 
-// StartVerification returns the guard for a transactional batch that does not
-// continue an open transaction, NoGuard for one that does. A second batch
-// meanwhile gets the same guard, and the lowest sequence seen must be appended
-// first. ErrInvalidEpoch: a later epoch of the producer is known.
-func (s *State) StartVerification(id int64, sequence int32, epoch int16, epochBump bool, nowMs int64) (Guard, error) {
-	if e, ok := s.producers[id]; ok && epoch < e.Epoch {
-		return NoGuard, staleEpoch(id, epoch, e.Epoch)
-	}
-	if s.HasOpenTransaction(id, epoch) {
+// Verify starts or joins the verification of a producer and returns its guard, or NoGuard if the transaction is already open.
+// version2 means that the producer uses transaction version 2, in which every marker raises the epoch.
+func (s *State) Verify(id int64, sequence int32, epoch int16, version2 bool, nowMs int64) (Guard, error) {
+	p := s.lookup(id)
+	v, pending := s.pending[id]
+	switch {
+	case epoch < p.Epoch:
+		return NoGuard, p.refuse(ErrInvalidEpoch, "epoch %d is below %d", epoch, p.Epoch)
+	case p.continuesTxn(epoch):
 		return NoGuard, nil
+	case !pending:
+		// Starting from the time keeps guards apart when a partition's log is replaced while a request holds one.
+		s.lastGuard = max(s.lastGuard+1, Guard(nowMs)<<20)
+		v = verification{guard: s.lastGuard, startMs: nowMs, maxSequence: sequence, epoch: epoch, version2: version2}
+	case epoch > v.epoch:
+		v.epoch, v.maxSequence = epoch, sequence
+	case epoch == v.epoch:
+		v.maxSequence = min(v.maxSequence, sequence)
 	}
-	v, ok := s.verifying[id]
-	if !ok {
-		s.guards++
-		v = &verification{timestamp: nowMs, guard: Guard(s.guards), lowestSequence: sequence, epoch: epoch, epochBump: epochBump}
-		s.verifying[id] = v
-	}
-	if epoch == v.epoch && sequence < v.lowestSequence {
-		v.lowestSequence = sequence
-	}
-	if epoch > v.epoch {
-		v.epoch, v.lowestSequence = epoch, sequence
-	}
+	s.pending[id] = v
 	return v.guard, nil
 }
 
-func staleEpoch(id int64, epoch, known int16) error {
-	return refuse(ErrInvalidEpoch, "Epoch of producer %d is %d, which is smaller than the last seen epoch %d", id, epoch, known)
-}
-
-// HasOpenTransaction reports an open transaction of exactly this epoch.
-func (s *State) HasOpenTransaction(id int64, epoch int16) bool {
-	e, ok := s.producers[id]
-	return ok && e.TxnFirstOffset != NoOffset && e.Epoch == epoch
-}
-
-// CheckVerified refuses a transactional batch of a client or coordinator that
-// neither continues an open transaction nor was verified.
-func (s *State) CheckVerified(b *Batch, guard Guard) error {
-	if !b.Transactional || s.HasOpenTransaction(b.ProducerID, b.Epoch) {
-		return nil
+// endVerification ends the verification, if any, that a written batch completes or invalidates.
+func (s *State) endVerification(b batch.Batch) {
+	if !b.IsTransactional() {
+		return
 	}
-	if e, ok := s.producers[b.ProducerID]; ok && b.Epoch < e.Epoch {
-		return staleEpoch(b.ProducerID, b.Epoch, e.Epoch)
-	}
-	if b.Unverified || b.Control {
-		return nil
-	}
-	if v, ok := s.verifying[b.ProducerID]; ok && guard != NoGuard && v.guard == guard {
-		return nil
-	}
-	return refuse(ErrInvalidTxnState, "Record was not part of an ongoing transaction")
-}
-
-// finishVerification forgets the verification once a batch of the transaction
-// is written. A marker of the same epoch does not end one under transaction
-// version 2: the bumped epoch is still to come.
-func (s *State) finishVerification(b *Batch) {
-	v, ok := s.verifying[b.ProducerID]
-	if ok && !(v.epochBump && b.Control && b.Epoch == v.epoch) {
-		s.stage.verified = append(s.stage.verified, b.ProducerID)
+	v, pending := s.pending[b.ProducerID()]
+	endsPreviousTxn := v.version2 && b.IsControl() && b.ProducerEpoch() == v.epoch
+	if pending && !endsPreviousTxn {
+		delete(s.pending, b.ProducerID())
 	}
 }

@@ -40,14 +40,12 @@ func (d *dump) producers(path string) error {
 		d.e.Errorf("%v", err)
 		return nil
 	}
-	for i := range list {
-		p := &list[i]
+	for _, p := range list {
 		fmt.Fprintf(d.out, "producerId: %d producerEpoch: %d coordinatorEpoch: %d currentTxnFirstOffset: %s lastTimestamp: %d",
-			p.ProducerID, p.Epoch, p.CoordinatorEpoch, optional(p.TxnFirstOffset >= 0, p.TxnFirstOffset), p.LastTimestamp)
-		if batches := p.Batches(); len(batches) > 0 {
-			last := batches[len(batches)-1]
+			p.ID, p.Epoch, p.CoordinatorEpoch, optional(p.InTxn(), p.TxnStart), p.TimestampMs)
+		if last, ok := p.Last(); ok {
 			fmt.Fprintf(d.out, " firstSequence: %d lastSequence: %d lastOffset: %d offsetDelta: %d timestamp: %d",
-				last.FirstSequence(), last.LastSequence, last.LastOffset, last.OffsetDelta, last.Timestamp)
+				last.FirstSequence(), last.LastSequence, last.LastOffset, last.OffsetDelta, last.TimestampMs)
 		}
 		fmt.Fprintln(d.out)
 	}

@@ -1,0 +1,73 @@
+package producer
+
+import "weir/internal/protocol/batch"
+
+// none is an epoch, offset or timestamp that is not known.
+const none = -1
+
+// Written describes a data batch in the log.
+type Written struct {
+	LastOffset   int64
+	TimestampMs  int64
+	LastSequence int32
+	OffsetDelta  int32 // last offset - first offset
+}
+
+// FirstOffset is the offset of the batch's first record.
+func (w Written) FirstOffset() int64 { return w.LastOffset - int64(w.OffsetDelta) }
+
+// FirstSequence is the sequence number of the batch's first record.
+func (w Written) FirstSequence() int32 { return batch.AddSequence(w.LastSequence, -w.OffsetDelta) }
+
+// Producer is what a log knows of one producer id. A field that is not known is -1.
+type Producer struct {
+	ID               int64
+	TimestampMs      int64
+	TxnStart         int64 // first offset of the open transaction
+	CoordinatorEpoch int32
+	Epoch            int16
+
+	// recent[:count] are the last data batches of Epoch, newest first. A client has at most five in flight.
+	count  uint8
+	recent [5]Written
+}
+
+func unknown(id int64) Producer {
+	return Producer{ID: id, TimestampMs: none, TxnStart: none, CoordinatorEpoch: none, Epoch: none}
+}
+
+// Last returns the newest data batch of the producer's epoch. Without one, its offset and sequence are -1.
+func (p *Producer) Last() (w Written, ok bool) {
+	if p.count == 0 {
+		return Written{LastOffset: none, TimestampMs: none, LastSequence: NoSequence}, false
+	}
+	return p.recent[0], true
+}
+
+// InTxn reports whether the producer has an open transaction.
+func (p *Producer) InTxn() bool { return p.TxnStart >= 0 }
+
+func (p *Producer) continuesTxn(epoch int16) bool { return p.InTxn() && p.Epoch == epoch }
+
+// after returns the producer as a written batch leaves it.
+func (p Producer) after(e *event) Producer {
+	if e.kind == otherControl {
+		return p
+	}
+	if epoch := e.ProducerEpoch(); epoch != p.Epoch {
+		p.Epoch, p.count = epoch, 0
+	}
+	if e.kind == marker {
+		p.TimestampMs, p.TxnStart, p.CoordinatorEpoch = e.markerMs, none, e.coordinatorEpoch
+		return p
+	}
+	if e.kind == txnData && !p.InTxn() {
+		p.TxnStart = e.BaseOffset()
+	}
+	p.TimestampMs = e.MaxTimestamp()
+	p.count = 1 + uint8(copy(p.recent[1:], p.recent[:p.count]))
+	p.recent[0] = Written{
+		LastOffset: e.LastOffset(), TimestampMs: p.TimestampMs, LastSequence: e.LastSequence(), OffsetDelta: e.LastOffsetDelta(),
+	}
+	return p
+}
