@@ -56,7 +56,7 @@ func main() {
 	}
 	root.AddCommand(toolCommands()...)
 	root.AddCommand(serverCommand(), demoCommand(), doctorCommand(), safeCommand(), planCommand(), installCommand(), completionCommand())
-	root.AddCommand(rebalanceCommand(), decommissionCommand())
+	root.AddCommand(rebalanceCommand(), decommissionCommand(), recoverQuorumCommand())
 	arrange(root)
 	root.SetFlagErrorFunc(hintAtFlag)
 	if err := root.ExecuteContext(context.Background()); err != nil {

@@ -37,7 +37,7 @@ func (b *Broker) openQuorum() error {
 	var err error
 	b.metalog, err = metalog.Open(metalog.Options{
 		FS: b.o.FS, Dir: meta.Path, Self: kraft.Replica{ID: n.NodeID, Dir: meta.ID},
-		Endpoints: controllerEndpoints(n), Voters: voters, Timeouts: timeouts(s), Limits: metadataLimits(s),
+		Endpoints: ControllerEndpoints(n), Voters: voters, Timeouts: timeouts(s), Limits: metadataLimits(s),
 		Clock: b.clock, Rand: rng.System(), Logger: b.log(loggers.Controller), Transport: b.transport,
 	})
 	if err != nil {
@@ -51,7 +51,7 @@ func (b *Broker) openQuorum() error {
 	}
 	if n.Controller {
 		o.Join = &quorum.JoinOptions{
-			Self: kraft.Replica{ID: n.NodeID, Dir: meta.ID}, Endpoints: controllerEndpoints(n),
+			Self: kraft.Replica{ID: n.NodeID, Dir: meta.ID}, Endpoints: ControllerEndpoints(n),
 			Auto: s.Bool("controller.quorum.auto.join.enable"), Every: ms(s.Long("controller.quorum.fetch.timeout.ms")),
 		}
 		if o.Core, err = b.controllerCore(); err != nil {
@@ -171,7 +171,8 @@ func (b *Broker) resign(ctx context.Context) {
 	}
 }
 
-func controllerEndpoints(n *config.Node) []kraft.Endpoint {
+// ControllerEndpoints returns the controller listeners of a node as it announces them to the quorum.
+func ControllerEndpoints(n *config.Node) []kraft.Endpoint {
 	var out []kraft.Endpoint
 	for _, l := range n.ControllerAddresses {
 		host := l.Host

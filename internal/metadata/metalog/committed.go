@@ -15,9 +15,9 @@ import (
 	"weir/internal/storage/segment"
 )
 
-// committedName is a hint beside the partition's directory: the last batch that this node saw committed. It is never
+// CommittedName is a hint beside the partition's directory: the last batch that this node saw committed. It is never
 // synced, since an older one is still true. Without it, the log itself proves most of that (see scan).
-const committedName = ".weir-committed"
+const CommittedName = ".weir-committed"
 
 // committedHint is the content of that file, big-endian and followed by its CRC-32.
 type committedHint struct {
@@ -28,7 +28,7 @@ type committedHint struct {
 	Alone       bool // this node was the only voter
 }
 
-func (l *Log) hintPath() string { return filepath.Join(l.o.Dir, committedName) }
+func (l *Log) hintPath() string { return filepath.Join(l.o.Dir, CommittedName) }
 
 // readHint returns the zero hint when there is no valid one.
 func (l *Log) readHint() (committedHint, error) {

@@ -1,0 +1,60 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"path/filepath"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"weir/internal/broker"
+	"weir/internal/tool/cli"
+	"weir/internal/tool/recoverquorum"
+)
+
+func recoverQuorumCommand() *cobra.Command {
+	var file string
+	var server serverFlags
+	var o recoverquorum.Options
+	cmd := &cobra.Command{
+		Use:   "recover-quorum -c server.properties",
+		Short: "Make a surviving controller the only voter, after the majority is permanently lost",
+		Long: `Makes a stopped controller the only voter of a static or dynamic metadata quorum.
+Use it only when a majority of the voters will never return: metadata that this node
+has not received is lost.
+
+Stop all nodes and run it on each survivor, brokers too, as the user that runs the node.
+It shows the node's last record and the plan. Add --execute on the node with the highest
+epoch, then offset; that takes a backup first. See docs/quorum.md, "Lost quorum".`,
+		Example: `  weir recover-quorum -c server.properties
+  weir recover-quorum -c server.properties --execute
+  weir recover-quorum -c server.properties --from /tmp/copy-of-broker-4 --execute`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+			if file == "" {
+				return errors.New("--config is missing: the server.properties of the surviving node")
+			}
+			// Warnings about unrelated keys are for the server's log.
+			if _, o.Node, err = readConfig(server, []string{file}, slog.New(slog.DiscardHandler)); err != nil {
+				return err
+			}
+			if o.From != "" {
+				if o.From, err = filepath.Abs(o.From); err != nil {
+					return err
+				}
+			}
+			o.FS, o.Endpoints, o.NowMs = openDisk(), broker.ControllerEndpoints(o.Node), time.Now().UnixMilli()
+			advice(cmd.Name(), func(ctx context.Context, e *cli.Env) error { return recoverquorum.Run(ctx, e, o) })
+			return nil
+		},
+	}
+	f := cmd.Flags()
+	f.StringVarP(&file, "config", "c", "", "the node's server.properties")
+	f.StringArrayVar(&server.overrides, "override", nil, "set one key, as for weir server: key=value (repeatable)")
+	f.StringVar(&o.From, "from", "", "take the metadata from this copy of another node's metadata log directory")
+	f.BoolVar(&o.Execute, "execute", false, "run the plan")
+	f.BoolVar(&o.Force, "force", false, "go on although something accepts connections at another node's address")
+	return cmd
+}

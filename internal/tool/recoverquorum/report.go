@@ -1,0 +1,81 @@
+package recoverquorum
+
+import (
+	"fmt"
+	"net"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"weir/internal/metadata/kraft"
+	"weir/internal/metadata/metalog"
+	"weir/internal/tool/cli"
+)
+
+// printState prints what an operator compares between survivors.
+func (r *recovery) printState() {
+	s := r.source
+	kind := "static"
+	if s.Version > 0 {
+		kind = "dynamic"
+	}
+	var voters []int32
+	for _, v := range s.Voters.Voters() {
+		voters = append(voters, v.ID)
+	}
+	r.e.Printf("Metadata of node %d in %s\n", s.meta.NodeID, s.path)
+	r.e.Printf("  cluster      %s\n", s.meta.ClusterID)
+	r.e.Printf("  quorum       %s, voters %v\n", kind, voters)
+	r.e.Printf("  last record  epoch %d, offset %d, written %s\n",
+		s.End.Epoch, s.End.Offset-1, time.UnixMilli(s.TimestampMs).UTC().Format(time.RFC3339))
+	r.e.Printf("  content      topics: %d, partitions: %d, brokers: %v\n", s.Image.NumTopics(), s.Image.NumPartitions(), r.brokerIDs())
+	if s.TornTail != nil {
+		r.e.Errorf("warning: ignoring an incomplete write after the last record: %v", s.TornTail)
+	}
+	if s.Committed.Compare(s.End) > 0 {
+		r.e.Errorf("warning: this log has lost records: it was committed up to epoch %d, offset %d", s.Committed.Epoch, s.Committed.Offset-1)
+	}
+}
+
+func (r *recovery) brokerIDs() []int32 {
+	var ids []int32
+	for b := range r.source.Image.Brokers() {
+		ids = append(ids, b.ID)
+	}
+	return ids
+}
+
+func (r *recovery) printPlan(snapshot kraft.Position, backup string) {
+	r.e.Printf(`
+Plan
+  - Back up the metadata to %s.
+  - Make node %d the only voter, in epoch %d.
+  - Clear every partition's leader and ISR, so that the most complete replica is elected.
+  - Skip %d leader epochs and %d producer ids, which lost metadata may have used.
+
+What may be lost
+  - Metadata after the last record: new topics and partitions (their logs are renamed to *-stray),
+    deletions, reassignments, and changes of settings and ACLs.
+  - Records, committed offsets and transaction states that only lost brokers held.
+`, backup, r.Node.NodeID, snapshot.Epoch, epochGap, producerIDGap)
+}
+
+func (r *recovery) printNextSteps(backup string) {
+	address := net.JoinHostPort(r.Endpoints[0].Host, strconv.Itoa(int(r.Endpoints[0].Port)))
+	setting := fmt.Sprintf("On every node, set controller.quorum.voters=%d@%s.", r.Node.NodeID, address)
+	if r.source.Version > 0 {
+		setting = fmt.Sprintf("On every node, check that controller.quorum.bootstrap.servers lists %s.", address)
+	}
+	dir := r.own.path
+	r.e.Printf(`
+Next steps (docs/quorum.md, "Lost quorum")
+  1. %s
+  2. Start this node, then the surviving brokers. Never start the lost voters on their old metadata.
+  3. Partitions wait for all their replicas. For each broker that is permanently lost:
+       weir cluster unregister --bootstrap-server HOST:PORT --id ID
+  4. Add voters again, and run weir doctor.
+
+To undo this, only before the node is started:
+  rm -r %s && tar -xf %s -C %s
+`, setting, cli.Quote(filepath.Join(dir, metalog.PartitionDir)), cli.Quote(backup), cli.Quote(dir))
+}
