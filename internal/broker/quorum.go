@@ -18,6 +18,7 @@ import (
 	"weir/internal/metadata/liveness"
 	"weir/internal/metadata/metalog"
 	"weir/internal/metadata/quorum"
+	"weir/internal/metrics"
 	"weir/internal/protocol/uuid"
 )
 
@@ -32,6 +33,7 @@ func (b *Broker) openQuorum() error {
 	b.transport = quorum.NewTransport(quorum.TransportOptions{
 		Contacts: b.silence,
 		NodeID:   n.NodeID, ClusterID: b.dirs.ClusterID(), Book: book, Static: ids(voters), Bootstrap: bootstrapServers(n),
+		Endpoints:      ControllerEndpoints(n),
 		RequestTimeout: ms(s.Long("controller.quorum.request.timeout.ms")), Clock: b.clock, Logger: b.log(loggers.Controller),
 	})
 	var err error
@@ -72,6 +74,15 @@ func (b *Broker) openQuorum() error {
 		b.quorum.Subscribe(b.liveness)
 	}
 	return nil
+}
+
+func (b *Broker) observeQuorum(r *metrics.Registry) {
+	r.Gauge("weir_quorum_has_leader", "1 while this node leads the metadata quorum or fetches from its leader, else 0.", func() float64 {
+		if b.transport.HasLeader() {
+			return 1
+		}
+		return 0
+	})
 }
 
 func (b *Broker) controllerCore() (*controller.Core, error) {

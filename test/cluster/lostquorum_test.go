@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -136,6 +138,69 @@ func TestLostQuorumIsRecovered(t *testing.T) {
 		c.WaitLeader(t, testnode.Patience, 1)
 		wantValues(t, lost[0], "kept", "a", "b", "c")
 	})
+}
+
+// A former voter that is not ahead of the recovered metadata rejoins without a vote, and with its records.
+func TestFormerVoterRejoinsAfterRecovery(t *testing.T) {
+	t.Parallel()
+	forBothQuorums(t, func(t *testing.T, dynamic bool) {
+		c := testnode.NewCluster(t, testnode.ClusterOptions{Members: testnode.Nodes(3, testnode.Member{}), Dynamic: dynamic})
+		survivor, former := c.Node(1), c.Node(3)
+		c.Start(t)
+		wantWeir(t, 0, []string{"topics", "--bootstrap-server", former.Addr, "--create", "--topic", "kept", "--replica-assignment", "3"})
+		produceValues(t, former, "kept", "a")
+		former.Stop(t)
+		c.WaitLeader(t, testnode.Patience, 3)
+		makeTopic(t, c, "later", 1, 1) // committed only with node 1
+		c.Node(2).Kill(t)
+		survivor.Kill(t)
+		wantWeir(t, 0, recoverArgs(survivor, "--execute"))
+		if !dynamic {
+			for _, n := range c.Nodes {
+				n.SetProp(t, "controller.quorum.voters", "1@"+survivor.Controller)
+			}
+			former.SetProp(t, "process.roles", "broker")
+			former.SetProp(t, "listeners", "PLAINTEXT://"+former.Addr)
+			former.Controller = ""
+		}
+		survivor.Start(t)
+		former.Launch(t)
+		wantValues(t, survivor, "kept", "a")
+		if s := c.WaitLeader(t, testnode.Patience, -1); len(s.Voters) != 1 {
+			t.Errorf("the voters are %v", s.Voters)
+		}
+	})
+}
+
+func TestLostQuorumIsReported(t *testing.T) {
+	t.Parallel()
+	c := testnode.NewCluster(t, testnode.ClusterOptions{Members: testnode.Nodes(3, testnode.Member{})})
+	survivor, address := c.Node(1), fmt.Sprintf("127.0.0.1:%d", testnode.FreePort(t))
+	survivor.SetProp(t, "weir.metrics.listener", address)
+	awaitGauge := func(value string) {
+		testnode.Until(t, testnode.Patience, "weir_quorum_has_leader is "+value, func() error {
+			res, err := http.Get("http://" + address + "/metrics")
+			if err != nil {
+				return err
+			}
+			defer res.Body.Close()
+			text, err := io.ReadAll(res.Body)
+			if err == nil && !strings.Contains(string(text), "\nweir_quorum_has_leader "+value+"\n") {
+				err = errors.New("it is not")
+			}
+			return err
+		})
+	}
+	c.Start(t)
+	awaitGauge("1")
+	c.Node(2).Kill(t)
+	c.Node(3).Kill(t)
+	awaitGauge("0")
+	wantWeir(t, 2, []string{"doctor", "--quick", "--bootstrap-server", survivor.Addr},
+		"the controllers have no leader", "weir recover-quorum -c", "had not received is lost")
+	awaitLogLine(t, survivor, "permanently lost, see weir recover-quorum")
+	c.Node(2).Launch(t)
+	awaitGauge("1")
 }
 
 // staleSurvivor returns a stopped cluster whose controller 1 has missed a topic, a change of leader and ISR, and a producer id block.

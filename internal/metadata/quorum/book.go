@@ -26,6 +26,7 @@ type Book struct {
 	learned   map[int32]string      // from answers and from leaders' announcements
 	strangers []int32               // those of learned or answered that were no voters then, the last one met at the end
 	answered  map[int32]*peer.Answered
+	moved     map[int32]move // voters found elsewhere than the log says
 }
 
 const (
@@ -36,6 +37,7 @@ const (
 // NewBook makes a book. static is controller.quorum.voters, nil with dynamic voters.
 func NewBook(listener string, static []kraft.Voter) *Book {
 	b := &Book{listener: listener, static: map[int32]string{}, learned: map[int32]string{}, answered: map[int32]*peer.Answered{}}
+	b.moved = map[int32]move{}
 	for _, v := range static {
 		b.static[v.ID] = address(v.Endpoints[0].Host, v.Endpoints[0].Port)
 	}
@@ -113,22 +115,20 @@ func (b *Book) meetLocked(id int32, voter bool) {
 // Addresses lists where a node may be reached, the newest knowledge first.
 func (b *Book) Addresses(id int32) []string {
 	b.mu.Lock()
-	learned, voters := b.learned[id], b.voters
+	learned, moved := b.learned[id], b.moved[id]
 	b.mu.Unlock()
+	stored := b.storedAddress(id)
 	var out []string
 	add := func(addr string) {
 		if addr != "" && !slices.Contains(out, addr) {
 			out = append(out, addr)
 		}
 	}
-	add(learned)
-	if voters != nil {
-		if v, ok := voters().Get(id); ok {
-			if e, ok := v.Endpoint(b.listener); ok {
-				add(address(e.Host, e.Port))
-			}
-		}
+	if moved.stale == stored {
+		add(moved.found)
 	}
+	add(learned)
+	add(stored)
 	add(b.static[id])
 	return out
 }

@@ -18,7 +18,7 @@ type health struct {
 	errs    map[string]string // by node or address: why the last request failed
 	foreign map[string]string // by node or address: the id of its cluster
 	heard   bool              // a node of this cluster has answered
-	since   time.Time         // nothing was heard, or no leader known, since
+	since   time.Time         // when the leader was lost; zero while there is one
 	told    time.Time
 	wrong   chan error // gets one error when this node belongs elsewhere
 }
@@ -40,12 +40,11 @@ const (
 	sayAfter = 2 * time.Second
 )
 
-// hasLeader reports whether a leader is known and the last request to it did not fail. Without a majority the epoch
-// does not change, so a voter remembers its dead leader indefinitely.
-func (t *Transport) hasLeader() bool {
+// HasLeader reports whether this node leads the quorum or fetches from its leader. To know a leader is not enough: without a
+// majority the epoch does not change, so a voter remembers its dead leader indefinitely. It takes no lock.
+func (t *Transport) HasLeader() bool {
 	id := t.log.Leader().ID
-	_, failing := t.health.errs[linkKey{node: id}.String()]
-	return id != kraft.None && !failing
+	return id == t.o.NodeID || id != kraft.None && t.following.Load()
 }
 
 // heard notes that a node of this cluster has answered.
@@ -54,16 +53,10 @@ func (t *Transport) heard(k linkKey) {
 	defer t.mu.Unlock()
 	t.health.heard = true
 	delete(t.health.errs, k.String())
-	if t.hasLeader() {
-		if !t.health.told.IsZero() {
-			t.o.Logger.Info("the metadata quorum has a leader again", "leader", t.log.Leader().ID)
-		}
-		t.health.told, t.health.since = time.Time{}, t.o.Clock.Now()
-	}
+	t.reportLeaderLocked()
 }
 
-// failed notes that no answer came. While no leader responds, the log says so
-// every few seconds, with what was tried.
+// failed notes that no answer came.
 func (t *Transport) failed(k linkKey, err error) {
 	if t.life.Err() != nil {
 		return
@@ -71,17 +64,52 @@ func (t *Transport) failed(k linkKey, err error) {
 	t.o.Logger.Debug("no answer from the metadata quorum", "node", k.String(), "err", err)
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.health.errs[k.String()] = err.Error()
+	t.reportLeaderLocked()
+}
+
+// reportLeaderLocked logs every few seconds that there is no leader, with what was tried, and once that there is one again.
+func (t *Transport) reportLeaderLocked() {
 	h, now := &t.health, t.o.Clock.Now()
-	h.errs[k.String()] = err.Error()
-	if t.hasLeader() {
+	switch {
+	case t.HasLeader():
+		if !h.told.IsZero() {
+			t.o.Logger.Info("the metadata quorum has a leader again", "leader", t.log.Leader().ID)
+		}
+		h.told, h.since = time.Time{}, time.Time{}
+	case h.since.IsZero():
 		h.since = now
-		return
+	case now.Sub(h.since) >= sayAfter && now.Sub(h.told) >= sayEvery:
+		h.told = now
+		t.o.Logger.Warn("waiting for a leader of the metadata quorum",
+			"for", now.Sub(h.since).Round(time.Second), "tried", tried(h.errs), "hint", t.explainLocked())
 	}
-	if now.Sub(h.since) < sayAfter || now.Sub(h.told) < sayEvery {
-		return
+}
+
+// explainLocked names the likely reason why there is no leader, and what to do.
+func (t *Transport) explainLocked() string {
+	const lost = "if a majority of the voters is permanently lost, see weir recover-quorum --help"
+	set, version := t.log.Voters()
+	if version == 0 && set.Len() == 0 && len(t.o.Endpoints) > 0 && t.log.LogEnd() > 0 {
+		return "this node's metadata belongs to a static quorum, whose controllers need controller.quorum.voters"
 	}
-	h.told = now
-	t.o.Logger.Warn("waiting for a leader of the metadata quorum", "for", now.Sub(h.since).Round(time.Second), "tried", tried(h.errs))
+	if version == 0 && set.Len() > 0 {
+		return "start the voters that are down, or correct their addresses in controller.quorum.voters; " + lost
+	}
+	var stale []string
+	for _, v := range set.Voters() {
+		stored := t.o.Book.storedAddress(v.ID)
+		_, failing := t.health.errs[linkKey{node: v.ID}.String()]
+		configured := func(e kraft.Endpoint) bool { return address(e.Host, e.Port) == stored }
+		if v.ID == t.o.NodeID && !slices.ContainsFunc(t.o.Endpoints, configured) || failing && !slices.Contains(t.o.Bootstrap, stored) {
+			stale = append(stale, fmt.Sprintf("node %d at %s", v.ID, stored))
+		}
+	}
+	advice := "start the voters that are down, or list their new addresses in controller.quorum.bootstrap.servers; " + lost
+	if len(stale) > 0 {
+		return "the metadata log has addresses that the configuration does not (" + strings.Join(stale, ", ") + "); " + advice
+	}
+	return advice
 }
 
 func tried(errs map[string]string) string {

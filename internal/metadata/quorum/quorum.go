@@ -27,7 +27,6 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/kraft"
 	"weir/internal/metadata/metalog"
-	"weir/internal/network/peer"
 	"weir/internal/protocol/records"
 	"weir/internal/statemachine"
 )
@@ -78,7 +77,7 @@ type Node struct {
 
 	peers struct { // connections to other controllers
 		sync.Mutex
-		m      map[controllerKey]*peer.Client
+		m      map[controllerKey]controllerLink
 		closed bool
 	}
 

@@ -59,13 +59,24 @@ type controllerKey struct {
 	lane lane
 }
 
-// controllerClient is the connection to a controller for one kind of requests.
+// controllerLink is a connection, and the address that the voter set had for its node when it was made.
+type controllerLink struct {
+	*peer.Client
+	stored string
+}
+
+// controllerClient is the connection to a controller for one kind of requests. It is replaced when the voter's address changes,
+// since the old address may belong to another controller by now.
 func (n *Node) controllerClient(node int32, l lane) *peer.Client {
 	n.peers.Lock()
 	defer n.peers.Unlock()
 	k := controllerKey{node, l}
-	if c := n.peers.m[k]; c != nil {
-		return c
+	stored := n.o.Book.storedAddress(node)
+	if old, ok := n.peers.m[k]; ok {
+		if old.stored == stored || old.stored == "" || stored == "" {
+			return old.Client
+		}
+		old.Close()
 	}
 	c := peer.New(peer.Options{
 		Node: node, ClientID: strconv.Itoa(int(n.o.NodeID)), Dial: n.o.Dial, DialTimeout: n.o.RequestTimeout,
@@ -73,13 +84,20 @@ func (n *Node) controllerClient(node int32, l lane) *peer.Client {
 		Gone: func() { n.o.Log.Refused(node) }, Clock: n.o.Clock, Logger: n.o.Logger,
 	})
 	if n.peers.m == nil {
-		n.peers.m = map[controllerKey]*peer.Client{}
+		n.peers.m = map[controllerKey]controllerLink{}
 	}
 	if n.peers.closed {
 		c.Close()
 	}
-	n.peers.m[k] = c
+	n.peers.m[k] = controllerLink{c, stored}
 	return c
+}
+
+// wasReplaced reports whether a request failed only because controllerClient replaced its connection.
+func (n *Node) wasReplaced(err error) bool {
+	n.peers.Lock()
+	defer n.peers.Unlock()
+	return peer.KindOf(err) == peer.ClientClosed && !n.peers.closed
 }
 
 func (n *Node) closePeers() {
@@ -137,7 +155,7 @@ func (n *Node) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) 
 		if err == nil {
 			err = &NotControllerError{Leader: leader}
 		}
-		if !again(err) {
+		if !again(err) && !n.wasReplaced(err) {
 			return nil, err
 		}
 		if last = err; ctx.Err() != nil {

@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -33,6 +34,8 @@ type TransportOptions struct {
 	// Bootstrap is controller.quorum.bootstrap.servers, host:port each, without this
 	// node's own address.
 	Bootstrap []string
+	// Endpoints are this node's controller listeners; empty for a broker alone.
+	Endpoints []kraft.Endpoint
 	// RequestTimeout is controller.quorum.request.timeout.ms.
 	RequestTimeout time.Duration
 	// Contacts may be nil.
@@ -58,6 +61,9 @@ type Transport struct {
 	next   int // of the bootstrap servers or static voters, for requests to anybody
 	closed bool
 	health health
+
+	searched  map[int32]time.Time // when each voter was last searched for (moved.go)
+	following atomic.Bool         // the last fetch succeeded
 }
 
 // linkKey names one connection: to a node, or to an address whose node is not known.
@@ -69,7 +75,7 @@ type linkKey struct {
 
 // NewTransport makes a Transport; Bind completes it.
 func NewTransport(o TransportOptions) *Transport {
-	t := &Transport{o: o, links: map[linkKey]*peer.Client{}}
+	t := &Transport{o: o, links: map[linkKey]*peer.Client{}, searched: map[int32]time.Time{}}
 	t.life, t.end = context.WithCancel(context.Background())
 	t.health.init(o.Clock.Now())
 	return t
@@ -130,6 +136,10 @@ func (t *Transport) ask(s kraft.Send) kraft.ResponseBody {
 	for _, n := range nodes {
 		t.o.Book.learn(n.ID, n.Host, n.Port)
 	}
+	if _, ok := s.Body.(kraft.FetchRequest); ok {
+		r, ok := body.(kraft.FetchResponse)
+		t.following.Store(ok && r.Code == kraft.OK)
+	}
 	var refused *rpc.ResponseError
 	switch {
 	case err == nil:
@@ -142,7 +152,7 @@ func (t *Transport) ask(s kraft.Send) kraft.ResponseBody {
 	default:
 		t.failed(k, err)
 	}
-	return body
+	return t.followMove(k, s, body)
 }
 
 func (t *Transport) exchange(ctx context.Context, c *peer.Client, body kraft.RequestBody) (kraft.ResponseBody, []rpc.Node, error) {

@@ -3,6 +3,7 @@ package quorum
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -126,7 +127,7 @@ type JoinOptions struct {
 	Every     time.Duration    // controller.quorum.fetch.timeout.ms
 }
 
-// keepPlace tells the leader what has changed about this voter, and, with
+// keepPlace tells the leader, which may be this node, what has changed about this voter, and, with
 // controller.quorum.auto.join.enable, makes this controller a voter. Leaders of
 // Apache Kafka want to hear each voter once, also at kraft.version 0: the levels
 // that it supports decide whether that can be raised.
@@ -138,10 +139,10 @@ func (n *Node) keepPlace(ctx context.Context, o JoinOptions) error {
 			return nil
 		}
 		l := n.Leader()
-		if l.ID == kraft.None || l.ID == n.o.NodeID {
+		set, level := n.o.Log.Voters()
+		if l.ID == kraft.None || l.ID == n.o.NodeID && !(level > 0 && set.Has(o.Self) && dialable(o.Endpoints)) {
 			continue
 		}
-		set, level := n.o.Log.Voters()
 		asked, cancel := context.WithTimeout(ctx, o.Every)
 		mine, known := set.Get(o.Self.ID)
 		switch {
@@ -156,6 +157,10 @@ func (n *Node) keepPlace(ctx context.Context, o JoinOptions) error {
 		}
 		cancel()
 	}
+}
+
+func dialable(endpoints []kraft.Endpoint) bool {
+	return !slices.ContainsFunc(endpoints, func(e kraft.Endpoint) bool { return e.Port == 0 || !routable(e.Host) })
 }
 
 // sameVoter tells whether the log says of us what is true. The endpoints are

@@ -20,7 +20,12 @@ func noQuorum(c *Cluster) []Finding {
 	return []Finding{{
 		Severity: Broken, Title: "the controllers have no leader", Why: why,
 		Cures: []Cure{{What: "start the controllers that are down: more than half of the voters must run; " +
-			"if their disks are lost, read docs/quorum.md before formatting any"}},
+			"if their disks are lost, read docs/quorum.md before formatting any"}, {
+			What: "or, if a majority is permanently lost, stop all nodes and make a survivor the only voter (this shows the plan)",
+			Cost: "metadata that the survivor had not received is lost, and lost voters that return with their old disks " +
+				"could form a second cluster",
+			Command: "weir recover-quorum -c server.properties",
+		}},
 	}}
 }
 
