@@ -149,7 +149,7 @@ func (c *Core) fence(s Step, st *consumer.Step, g *consumer.Group, out []*consum
 		return
 	}
 	if !g.Downgrades(st, out) {
-		g.Fence(st, out)
+		g.Remove(st, out)
 		r.Then = func(s Step, failed *kerr.Error) Result {
 			if failed != nil {
 				for _, m := range out {
@@ -163,7 +163,7 @@ func (c *Core) fence(s Step, st *consumer.Step, g *consumer.Group, out []*consum
 		}
 		return
 	}
-	c.downgrade(s, st, g, out, &consumer.Downgrade{Why: "Downgrade group " + g.ID + " from consumer to classic for member leaving."}, r)
+	c.downgrade(s, st, g, out, &consumer.Downgrade{Why: "members were removed and only classic ones remain"}, r)
 }
 
 // downgrade makes a group a classic one.
@@ -206,14 +206,13 @@ func (c *Core) memberDue(s Step, t consumer.Timer) Result {
 func (c *Core) joinConsumer(s Step, g *consumer.Group, q *kmsg.JoinGroupRequest, from classic.Client, to classic.Waiter) Result {
 	var r Result
 	st := c.consumerStep(s, q.Group)
-	j, err := g.Join(st, c.softOf(q.Group), q, from)
-	var m kmsg.Response = j.Response
+	m, downgrade, err := g.Join(st, c.softOf(q.Group), q, from)
 	switch {
 	case err != nil:
 		st.Records = nil
 		m = classic.RefusedJoin(q.Version, "", err.Kind)
-	case j.Downgrade != nil:
-		c.downgrade(s, st, g, nil, j.Downgrade, &r)
+	case downgrade != nil:
+		c.downgrade(s, st, g, nil, downgrade, &r)
 	}
 	r.takeConsumer(c, st)
 	r.Answers = append(r.Answers, classic.Answer{To: to, Response: m})

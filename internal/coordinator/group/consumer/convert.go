@@ -73,19 +73,15 @@ func whyUnreadable(b []byte) string {
 // has checked the assignment, which is the leader's: partitions that do not exist,
 // and those of taken, to which it adds, are left out.
 func upgraded(s *Step, m *classic.Member, protocol string, generation int32, taken map[image.PartitionID]bool) (n *Member, why string) {
-	sub, version := subscriptionOf(m.Metadata(protocol))
-	if version < 0 {
+	var sub records.ConsumerProtocolSubscription
+	if !readEmbedded(m.Metadata(protocol), &sub) {
 		return nil, whyUnreadable(m.Metadata(protocol))
 	}
 	n = newMember(m.ID)
 	n.Epoch, n.PreviousEpoch, n.Assigned = generation, generation, Owned{}
 	if len(m.Assignment) > 0 { // else it has not got any yet
 		var a records.ConsumerProtocolAssignment
-		version, body := protocolVersion(m.Assignment)
-		if version < 0 {
-			return nil, whyUnreadable(m.Assignment)
-		}
-		if _, err := a.ReadPrefix(body, min(version, newestProtocol)); err != nil {
+		if !readEmbedded(m.Assignment, &a) {
 			return nil, whyUnreadable(m.Assignment)
 		}
 		if len(a.UserData) > 0 {
@@ -120,16 +116,27 @@ func (g *Group) writeAll(s *Step) {
 	for _, id := range ids {
 		s.write(g.Member(id).metadataRecord(g.ID))
 	}
-	v := records.NewConsumerGroupMetadataValue()
-	v.Epoch, v.MetadataHash = g.Epoch, g.MetadataHash
-	s.write(Record{Kind: KindGroup, Group: g.ID, Value: &v})
+	s.write(epochRecord(g.ID, g.Epoch, g.MetadataHash))
 	for _, id := range ids {
 		s.write(targetRecord(g.ID, id, g.Target(id)))
 	}
-	s.write(g.targetEpochRecord(g.AssignmentEpoch, g.AssignmentMs))
+	s.write(targetEpochRecord(g.ID, g.AssignmentEpoch, g.AssignmentMs))
 	for _, id := range ids {
 		s.write(g.Member(id).currentRecord(g.ID))
 	}
+}
+
+// Downgrade describes how a group becomes a classic one.
+type Downgrade struct {
+	// Why is the reason for the classic group to rebalance at once; empty if it need not.
+	Why string
+	// Joining, if set, is the sender of a JoinGroup that takes the place of Replaced.
+	Joining, Replaced *Member
+}
+
+// mayDowngrade reports whether a group of that many members, of which classics are classic, becomes a classic group.
+func (c *Config) mayDowngrade(members, classics int) bool {
+	return c.Downgrade && classics == members && members >= 1 && members <= c.ClassicMaxSize
 }
 
 // Classic is the group that this one becomes when the members out are gone, and
@@ -154,14 +161,16 @@ func (g *Group) Classic(s *Step, out []*Member, d *Downgrade) *classic.Group {
 	if d.Joining != nil {
 		members = append(members, d.Joining.classic())
 	}
-	g.CancelTimers(s)
+	for id := range all(g.members) {
+		s.cancelTimers(g, id)
+	}
 	s.note("group %s: it becomes a classic group", g.ID)
 	return classic.Converted(g.ID, s.Now, g.Epoch, members, func(m *classic.Member, protocol string) []byte {
 		id := m.ID
 		if d.Joining != nil && id == d.Joining.ID {
 			id = d.Replaced.ID
 		}
-		return assignmentOf(s, g.Target(id), m.Metadata(protocol))
+		return embedAssignment(s.Image, g.Target(id), m.Metadata(protocol))
 	})
 }
 

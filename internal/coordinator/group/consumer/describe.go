@@ -13,9 +13,7 @@ import (
 func (g *Group) Describe(img *image.Image, defaultAssignor string) kmsg.ConsumerGroupDescribeResponseGroup {
 	d := kmsg.NewConsumerGroupDescribeResponseGroup()
 	d.Group, d.State, d.Epoch, d.AssignmentEpoch = g.ID, g.State().String(), g.Epoch, g.AssignmentEpoch
-	if d.AssignorName = g.preferred(); d.AssignorName == "" {
-		d.AssignorName = defaultAssignor
-	}
+	d.AssignorName = g.electAssignor(defaultAssignor)
 	d.Members = []kmsg.ConsumerGroupDescribeResponseGroupMember{}
 	for _, id := range g.tableOrder() {
 		d.Members = append(d.Members, g.Member(id).describe(img, g.Target(id)))

@@ -8,7 +8,6 @@ import (
 	"weir/internal/coordinator/group/assignor"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
-	"weir/internal/protocol/uuid"
 )
 
 // Group is one consumer group. It is never changed.
@@ -104,18 +103,6 @@ func (g *Group) Target(id string) assignor.Assignment {
 	return a
 }
 
-// targetOf is what whoever joins as a member shall have: a static member takes over
-// from the one before it.
-func (g *Group) targetOf(m *Member) assignor.Assignment {
-	if m.InstanceID == nil {
-		return g.Target(m.ID)
-	}
-	if id, ok := get(g.static, *m.InstanceID); ok {
-		return g.Target(id)
-	}
-	return g.Target(m.ID)
-}
-
 // staticMember is the member of an instance id, nil for none.
 func (g *Group) staticMember(instance *string) *Member {
 	if instance == nil {
@@ -128,14 +115,6 @@ func (g *Group) staticMember(instance *string) *Member {
 	return g.Member(id)
 }
 
-// owner is the epoch at which a partition is owned, -1 when it is free.
-func (g *Group) owner(topic uuid.UUID, p int32) int32 {
-	if epoch, ok := get(g.owned, image.PartitionID{Topic: topic, Partition: p}); ok {
-		return epoch
-	}
-	return -1
-}
-
 func (g *Group) resolved(regex string) *Resolved {
 	r, _ := get(g.regexes, regex)
 	return r
@@ -143,11 +122,7 @@ func (g *Group) resolved(regex string) *Resolved {
 
 // tableOrder lists the member ids as Kafka iterates its table of them.
 func (g *Group) tableOrder() []string {
-	ids := make([]string, 0, g.Size())
-	for id := range all(g.members) {
-		ids = append(ids, id)
-	}
-	return hashorder.Timeline(ids, hashorder.String)
+	return hashorder.Timeline(keys(g.members), hashorder.String)
 }
 
 // Apply returns the group after a record, nil when it is gone. g is nil when there

@@ -68,6 +68,15 @@ func all[K, V any](m *immutable.SortedMap[K, V]) iter.Seq2[K, V] {
 	}
 }
 
+// keys returns the keys of a table in ascending order.
+func keys[V any](m *table[V]) []string {
+	out := make([]string, 0, size(m))
+	for k := range all(m) {
+		out = append(out, k)
+	}
+	return out
+}
+
 // count adds to a counter, which is gone when it is zero.
 func count(m *table[int], k string, by int) *table[int] {
 	n, _ := get(m, k)

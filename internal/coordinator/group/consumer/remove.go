@@ -1,0 +1,63 @@
+package consumer
+
+// Load starts the timers of a group that this node has begun to coordinate.
+func (g *Group) Load(s *Step) {
+	for id, m := range all(g.members) {
+		s.setTimer(MemberSession, g, id, s.Settings.Session)
+		if m.mustRevoke() {
+			s.setTimer(MemberRevoke, g, id, ms(m.RebalanceTimeout))
+		}
+	}
+}
+
+func (m *Member) mustRevoke() bool { return m.State == Unrevoked && m.Classic == nil && !m.away() }
+
+// Due returns the members to remove because a timer has expired: its member, unless that has moved on since.
+func (g *Group) Due(s *Step, kind TimerKind, id string) []*Member {
+	var missed string
+	m := g.Member(id)
+	switch {
+	case m == nil:
+		return nil
+	case kind == MemberSession:
+		missed = "send a heartbeat"
+	case kind == MemberRevoke && m.mustRevoke():
+		missed = "revoke its partitions"
+	case kind == MemberJoin && m.Classic != nil:
+		missed = "rejoin"
+	case kind == MemberSync && m.Classic != nil:
+		missed = "send SyncGroup"
+	default:
+		return nil
+	}
+	s.note("group %s: removing member %s, which did not %s in time", g.ID, id, missed)
+	return []*Member{m}
+}
+
+// Downgrades reports whether the group becomes a classic one without these members.
+func (g *Group) Downgrades(s *Step, out []*Member) bool {
+	classics := g.classic
+	for _, m := range out {
+		if m.Classic != nil {
+			classics--
+		}
+	}
+	return s.Config.mayDowngrade(g.Size()-len(out), classics)
+}
+
+// Remove takes distinct members out of a group that stays a consumer group.
+func (g *Group) Remove(s *Step, out []*Member) {
+	d := draft{g, s}
+	var unused []string
+	for _, m := range out {
+		d.deleteMember(m.ID)
+		s.cancelTimers(g, m.ID)
+		if !d.usesPattern(m.regex()) {
+			unused = append(unused, m.regex())
+		}
+	}
+	for _, pattern := range unused {
+		d.deleteIfUnused(pattern)
+	}
+	d.raiseEpoch("members were removed")
+}
