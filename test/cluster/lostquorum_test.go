@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -116,8 +117,14 @@ func TestLostQuorumIsRecovered(t *testing.T) {
 		for _, n := range lost {
 			n.Kill(t)
 		}
-		wantWeir(t, 0, recoverArgs(survivor), "voters [1 2 3]", "last record  epoch", "What may be lost", "nothing was changed")
+		plan := wantWeir(t, 0, recoverArgs(survivor), "voters [1 2 3]", "last record  epoch", "What may be lost", "nothing was changed")
 		out := wantWeir(t, 0, recoverArgs(survivor, "--execute"), "Recovered.", "tar -xf")
+		_, undo, _ := strings.Cut(out, "before the node is started:\n")
+		if text, err := exec.CommandContext(t.Context(), "sh", "-c", undo).CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v: %s", undo, err, text)
+		}
+		wantWeir(t, 0, recoverArgs(survivor), plan)
+		wantWeir(t, 0, recoverArgs(survivor, "--execute"), "Recovered.")
 		wantWeir(t, 0, recoverArgs(survivor, "--execute"), "already recovered")
 		if !dynamic {
 			if !strings.Contains(out, "controller.quorum.voters=1@"+survivor.Controller+".") {

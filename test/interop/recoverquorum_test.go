@@ -2,6 +2,8 @@ package interop
 
 import (
 	"context"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -33,6 +35,11 @@ func TestKafkaStartsOnARecoveredQuorum(t *testing.T) {
 			}
 			weir("topics", "--bootstrap-server", n.Addr, "--create", "--topic", "kept", "--replica-assignment", "1:2:3")
 			produce("before")
+			// Apache Kafka sets aside a log without this file, which a new log gets in the background.
+			testnode.Until(t, testnode.Patience, "partition.metadata is in place", func() error {
+				_, err := os.Stat(filepath.Join(n.LogDirs[0], "kept-0", "partition.metadata"))
+				return err
+			})
 			for _, node := range c.Nodes {
 				node.Kill(t)
 			}

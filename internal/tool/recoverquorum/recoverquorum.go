@@ -156,8 +156,11 @@ func (r *recovery) check() error {
 
 // finishEarlierRun reports whether the directory ends with the snapshot of an earlier run, which may have died before its last fsync.
 func (r *recovery) finishEarlierRun() (bool, error) {
+	if !r.Node.Controller || r.own.End != r.own.Snapshot {
+		return false, nil
+	}
 	backup := r.backupPath(r.own.End)
-	if exists, err := vfs.Exists(r.FS, backup); err != nil || !exists || r.own.End != r.own.Snapshot {
+	if exists, err := vfs.Exists(r.FS, backup); err != nil || !exists {
 		return false, err
 	}
 	if err := r.FS.SyncDir(filepath.Join(r.own.path, metalog.PartitionDir)); err != nil {
