@@ -4,10 +4,8 @@ import (
 	"errors"
 	"io/fs"
 	"log/slog"
-	"math"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"weir/internal/base/clock"
 	"weir/internal/base/vfs"
@@ -153,7 +151,7 @@ func (ld *loader) openSegments() error {
 	if ld.made {
 		return nil
 	}
-	if err := ld.removeLeftovers(); err != nil {
+	if err := ld.settleLeftovers(); err != nil {
 		return err
 	}
 	files, err := ld.l.fs.ReadDir(ld.o.Dir)
@@ -188,93 +186,6 @@ func (ld *loader) openSegments() error {
 		return 1
 	})
 	return ld.findMissing(orphans)
-}
-
-// removeLeftovers removes files marked as deleted and unfinished output of the
-// cleaner, and puts finished output (.swap) in the place of the segments it was
-// made from.
-func (ld *loader) removeLeftovers() error {
-	files, err := ld.l.fs.ReadDir(ld.o.Dir)
-	if err != nil {
-		return err
-	}
-	firstCleaned := int64(math.MaxInt64)
-	var swaps, gone []string
-	for _, f := range files {
-		base, _, suffix, ok := segment.ParseName(f.Name())
-		if !ok {
-			continue
-		}
-		if suffix != "" {
-			ld.retiring[base] = true
-		}
-		switch suffix {
-		case segment.SuffixDeleted:
-			gone = append(gone, f.Name())
-		case segment.SuffixCleaned:
-			firstCleaned = min(firstCleaned, base)
-			gone = append(gone, f.Name())
-		case segment.SuffixSwap:
-			swaps = append(swaps, f.Name())
-		}
-	}
-	// Output at or above an unfinished segment belongs to the same, unfinished run.
-	swaps = slices.DeleteFunc(swaps, func(name string) bool {
-		base, _, _, _ := segment.ParseName(name)
-		if base >= firstCleaned {
-			gone = append(gone, name)
-		}
-		return base >= firstCleaned
-	})
-	for _, name := range gone {
-		if err := ld.l.fs.Remove(filepath.Join(ld.o.Dir, name)); err != nil {
-			return err
-		}
-	}
-	if len(swaps) == 0 {
-		return nil
-	}
-	return ld.completeSwap(swaps)
-}
-
-func (ld *loader) completeSwap(swaps []string) error {
-	from, to := int64(math.MaxInt64), int64(-1)
-	for _, name := range swaps {
-		base, ext, _, _ := segment.ParseName(name)
-		if ext != segment.ExtLog {
-			continue
-		}
-		s, err := segment.Open(ld.l.segmentOptions(base, segment.SuffixSwap))
-		if err != nil {
-			return err
-		}
-		next, err := s.NextOffset()
-		ld.l.files.closed(s)
-		if err = errors.Join(err, s.CloseHandles()); err != nil {
-			return err
-		}
-		from, to = min(from, base), max(to, next, base+1)
-	}
-	files, err := ld.l.fs.ReadDir(ld.o.Dir)
-	if err != nil {
-		return err
-	}
-	for _, f := range files {
-		base, ext, suffix, ok := segment.ParseName(f.Name())
-		if ok && suffix == "" && ext != segment.ExtSnapshot && base >= from && base < to {
-			ld.l.logger.Info("removing a segment that was compacted", "partition", ld.l.name, "file", f.Name())
-			if err := ld.l.fs.Remove(filepath.Join(ld.o.Dir, f.Name())); err != nil {
-				return err
-			}
-		}
-	}
-	for _, name := range swaps {
-		path := filepath.Join(ld.o.Dir, name)
-		if err := ld.l.fs.Rename(path, strings.TrimSuffix(path, segment.SuffixSwap)); err != nil {
-			return err
-		}
-	}
-	return ld.l.fs.SyncDir(ld.o.Dir)
 }
 
 // loadEpochs reads the epoch file and reports whether it has to be made anew
