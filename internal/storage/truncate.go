@@ -17,7 +17,7 @@ import (
 // again.
 func (l *Log) Truncate(to int64) (bool, error) {
 	if to < 0 {
-		return false, fmt.Errorf("cannot truncate partition %s to a negative offset (%d)", l.name, to)
+		return false, fmt.Errorf("%s: truncation offset %d is below 0", l.name, to)
 	}
 	return l.cut(func() (bool, error) { return l.truncateLocked(to) })
 }

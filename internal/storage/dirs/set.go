@@ -244,7 +244,7 @@ func (s *Set) checkMetadataPlace() error {
 		}
 		place := filepath.Join(d.Path, metadataLogDir)
 		if there, err := vfs.Exists(s.o.FS, place); err == nil && there {
-			return fmt.Errorf("found unexpected metadata location in data directory %s (the configured metadata directory is %s)", place, s.metadata.Path)
+			return fmt.Errorf("%s holds a metadata log, but the metadata directory is %s", place, s.metadata.Path)
 		}
 	}
 	return nil
