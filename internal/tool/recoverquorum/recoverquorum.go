@@ -34,7 +34,7 @@ type Options struct {
 // directory is a locked metadata directory and its content.
 type directory struct {
 	*metalog.Stored
-	io.Closer
+	lock io.Closer
 	path string
 	meta checkpoint.MetaProperties
 }
@@ -57,7 +57,13 @@ func openDirectory(fsys vfs.FS, path string) (*directory, error) {
 		return nil, errors.Join(cli.Failf("the metadata is unreadable: %v; recover on another node, or move %s away and use --from",
 			err, filepath.Join(path, metalog.PartitionDir)), lock.Close())
 	}
-	return &directory{Stored: stored, Closer: lock, path: path, meta: meta}, nil
+	return &directory{Stored: stored, lock: lock, path: path, meta: meta}, nil
+}
+
+func (d *directory) unlock(e *cli.Env) {
+	if err := d.lock.Close(); err != nil {
+		e.Errorf("warning: cannot unlock %s: %v", d.path, err)
+	}
 }
 
 // recovery is one run of the command.
@@ -74,7 +80,7 @@ func Run(ctx context.Context, e *cli.Env, o Options) error {
 	if err != nil {
 		return err
 	}
-	defer own.Close()
+	defer own.unlock(e)
 	if own.meta.NodeID != o.Node.NodeID {
 		return cli.Failf("%s belongs to node %d, but node.id is %d", own.path, own.meta.NodeID, o.Node.NodeID)
 	}
@@ -89,7 +95,7 @@ func Run(ctx context.Context, e *cli.Env, o Options) error {
 		if r.source, err = openDirectory(o.FS, o.From); err != nil {
 			return err
 		}
-		defer r.source.Close()
+		defer r.source.unlock(e)
 	}
 	if r.source.Image.Features().Metadata == 0 {
 		return cli.Failf("%s holds no metadata; recover on a node that has some, or name a copy of its directory with --from", r.source.path)
