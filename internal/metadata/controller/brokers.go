@@ -8,136 +8,41 @@ import (
 
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
-	"weir/internal/protocol/uuid"
 )
 
-// noEpoch is what stands for the epoch of a broker that was never registered; no request ever has it as its previous epoch.
-const noEpoch int64 = -2
-
-// RegisterBroker handles BrokerRegistration (KIP-631): a broker came up. The same incarnation amends its registration and keeps its
-// epoch; a new one gets a new epoch, starts fenced, and leaves the ISR wherever it still was. From v3 on the request names
-// the epoch of the last clean shutdown; when that is not the registered epoch the broker may have lost what it had not
-// synced, so it leaves the ELR too (KIP-966).
+// RegisterBroker handles BrokerRegistration: a new incarnation of a broker, or a repeated request of the registered one.
 func (c *Core) RegisterBroker(s Step, req *kmsg.BrokerRegistrationRequest) Result {
 	resp := kmsg.NewPtrBrokerRegistrationResponse()
-	resp.Version, resp.BrokerEpoch = req.Version, -1
-	old, existed := s.Image.Broker(req.BrokerID)
-	if err := c.checkRegistration(s, req, old); err != nil {
+	resp.Version = req.Version
+	img := s.Image
+	b := applicant(req, img.Features())
+	if err := c.admit(s, req.ClusterID, b); err != nil {
 		resp.ErrorCode = err.Code
 		return Result{Response: resp, Err: err}
 	}
-	b := registration(s.Image.Features(), req)
+
 	var recs []records.Versioned
-	amended := existed && old.Incarnation == b.Incarnation
-	if amended {
-		b.Epoch, b.Fenced, b.InControlledShutdown = old.Epoch, old.Fenced, old.InControlledShutdown
+	stored, known := img.Broker(b.ID)
+	if known && stored.Incarnation == b.Incarnation {
+		b.Epoch, b.Fenced, b.InControlledShutdown = stored.Epoch, stored.Fenced, stored.InControlledShutdown
+		c.register(b.ID, b.Epoch, b.Fenced, s.NowMs)
 	} else {
-		b.Epoch = s.NextOffset
-		stored := noEpoch
-		if existed {
-			stored = old.Epoch
-		}
-		clean := req.Version < 3 || req.PreviousBrokerEpoch == stored
+		b.Epoch, b.Fenced = s.NextOffset, true
 		c.renew(b.ID, b.Epoch, s.NowMs)
 		c.soft.registeredMs[b.ID] = s.NowMs
-		recs = c.brokerGone(s.Image, b.ID, clean)
-	}
-	recs = append(recs, b.Record(s.Image.Features()))
-	if amended {
-		c.register(b.ID, b.Epoch, b.Fenced, s.NowMs)
+		lossy := !stoppedCleanly(req, stored)
+		recs = c.changeAll(img, brokerLeft{id: b.ID, lossy: lossy}, inISR(img, b.ID))
+		if lossy {
+			recs = append(recs, c.revokeEligibility(img, b.ID)...)
+		}
 	}
 	resp.BrokerEpoch = b.Epoch
-	return Result{Records: recs, Response: resp, Atomic: true}
+	return Result{Records: append(recs, b.Record(img.Features())), Response: resp, Atomic: true}
 }
 
-func (c *Core) checkRegistration(s Step, req *kmsg.BrokerRegistrationRequest, old *image.Broker) *Error {
-	if req.ClusterID != c.o.ClusterID {
-		return refuse(kerr.InconsistentClusterID, "Expected cluster ID %s, but got cluster ID %s", c.o.ClusterID, req.ClusterID)
-	}
-	if old != nil && old.Incarnation != req.IncarnationID && c.validSession(old.ID, old.Epoch, s.NowMs) &&
-		!c.supersedes(registration(s.Image.Features(), req), old, s.NowMs) {
-		return refuse(kerr.DuplicateBrokerRegistration, "Another broker is registered with that broker id (incarnation %s, yours is %s). If the broker was recently restarted this should self-resolve once the heartbeat manager expires the broker's session.",
-			old.Incarnation, uuid.UUID(req.IncarnationID))
-	}
-	if req.BrokerID < 0 {
-		return refuse(kerr.InvalidRegistration, "Broker id %d is negative.", req.BrokerID)
-	}
-	if req.IsMigratingZkBroker {
-		return refuse(kerr.BrokerIDNotRegistered, "Controller does not support registering ZK brokers.")
-	}
-	if err := checkDirectories(s.Image, req); err != nil {
-		return err
-	}
-	return checkFeatures(s.Image.Features(), req)
-}
-
-// maxLogDirs limits the directories of a broker, which are searched one by one for each partition.
-const maxLogDirs = 1000
-
-func checkDirectories(img *image.Image, req *kmsg.BrokerRegistrationRequest) *Error {
-	if !img.Features().Directories() {
-		return nil
-	}
-	if len(req.LogDirs) == 0 {
-		return refuse(kerr.InvalidRegistration, "No directories specified in request")
-	}
-	if len(req.LogDirs) > maxLogDirs {
-		return refuse(kerr.InvalidRegistration, "%d directories exceed the limit of %d", len(req.LogDirs), maxLogDirs)
-	}
-	seen := map[uuid.UUID]bool{}
-	for _, d := range req.LogDirs {
-		if uuid.UUID(d).Reserved() {
-			return refuse(kerr.InvalidRegistration, "Reserved directory ID in request")
-		}
-		if seen[d] {
-			return refuse(kerr.InvalidRegistration, "Duplicate directory ID in request")
-		}
-		seen[d] = true
-	}
-	for b := range img.Brokers() {
-		for _, d := range b.Dirs {
-			if b.ID != req.BrokerID && seen[d] {
-				return refuse(kerr.InvalidRegistration, "Broker %d is already registered with directory %s", b.ID, d)
-			}
-		}
-	}
-	return nil
-}
-
-// checkFeatures sees to it that the broker supports each finalized level. A feature it does not name it supports at level 0 only.
-func checkFeatures(f image.Features, req *kmsg.BrokerRegistrationRequest) *Error {
-	check := func(name string, lo, hi int16) *Error {
-		if level := f.Level(name); level < lo || level > hi {
-			return refuse(kerr.UnsupportedVersion, "Unable to register because the broker does not support finalized version %d of %s. The broker wants a version between %d and %d, inclusive.",
-				level, name, lo, hi)
-		}
-		return nil
-	}
-	named := map[string]bool{}
-	for _, r := range req.Features {
-		named[r.Name] = true
-		if r.Name == image.FeatureKRaft {
-			continue // its level is in the log's control records, and package metalog checks it
-		}
-		if err := check(r.Name, r.MinSupportedVersion, r.MaxSupportedVersion); err != nil {
-			return err
-		}
-	}
-	if !named[image.FeatureMetadata] {
-		return refuse(kerr.InvalidRegistration, "Request features do not contain 'metadata.version'")
-	}
-	for name := range f.All() {
-		if !named[name] {
-			if err := check(name, 0, 0); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-func registration(f image.Features, req *kmsg.BrokerRegistrationRequest) *image.Broker {
-	b := &image.Broker{ID: req.BrokerID, Incarnation: req.IncarnationID, Rack: req.Rack, Fenced: true}
+// applicant returns the registration that a request asks for, without epoch and status.
+func applicant(req *kmsg.BrokerRegistrationRequest, f image.Features) *image.Broker {
+	b := &image.Broker{ID: req.BrokerID, Incarnation: req.IncarnationID, Rack: req.Rack, MigratingZk: req.IsMigratingZkBroker}
 	for _, l := range req.Listeners {
 		b.Endpoints = append(b.Endpoints, image.Endpoint{Name: l.Name, Host: l.Host, Port: l.Port, Protocol: l.SecurityProtocol})
 	}
@@ -145,24 +50,27 @@ func registration(f image.Features, req *kmsg.BrokerRegistrationRequest) *image.
 		b.Features = append(b.Features, image.FeatureRange{Name: r.Name, Min: r.MinSupportedVersion, Max: r.MaxSupportedVersion})
 	}
 	if f.Directories() {
-		for _, d := range req.LogDirs {
-			b.Dirs = append(b.Dirs, d)
-		}
+		b.Dirs = directoryIDs(req.LogDirs)
 	}
 	return b
 }
 
-// brokerGone takes a broker out of each ISR before a new incarnation registers; after an unclean shutdown out of each ELR too.
-func (c *Core) brokerGone(img *image.Image, broker int32, clean bool) []records.Versioned {
-	e := brokerLeft{id: broker, lossy: !clean}
-	recs := c.changeAll(img, e, inISR(img, broker))
-	if clean {
-		return recs
+// stoppedCleanly reports whether the previous incarnation, nil if there is none, flushed its logs. Before v3 a broker cannot say.
+func stoppedCleanly(req *kmsg.BrokerRegistrationRequest, previous *image.Broker) bool {
+	epoch := int64(-2) // not -1, which a broker sends after an unclean stop
+	if previous != nil {
+		epoch = previous.Epoch
 	}
-	return append(recs, c.changeAll(img, e, inELR(img, broker))...)
+	return req.Version < 3 || req.PreviousBrokerEpoch == epoch
 }
 
-// UnregisterBroker removes a broker from the cluster (kafka-cluster unregister).
+// revokeEligibility returns the records that take a broker out of every ELR.
+func (c *Core) revokeEligibility(img *image.Image, id int32) []records.Versioned {
+	eligible := matching(img.PartitionsOn(id), func(p *image.Partition) bool { return slices.Contains(p.ELR, id) })
+	return c.changeAll(img, brokerLeft{id: id, lossy: true}, eligible)
+}
+
+// UnregisterBroker removes a broker's registration and session. Its replicas stay assigned to it.
 func (c *Core) UnregisterBroker(s Step, req *kmsg.UnregisterBrokerRequest) Result {
 	resp := kmsg.NewPtrUnregisterBrokerResponse()
 	resp.Version = req.Version
@@ -172,11 +80,8 @@ func (c *Core) UnregisterBroker(s Step, req *kmsg.UnregisterBrokerRequest) Resul
 		resp.ErrorCode, resp.ErrorMessage = err.Code, err.text()
 		return Result{Response: resp, Err: err}
 	}
-	recs := c.changeAll(s.Image, brokerLeft{id: b.ID}, inISR(s.Image, b.ID))
-	recs = append(recs, c.changeAll(s.Image, brokerLeft{id: b.ID, lossy: true}, inELR(s.Image, b.ID))...)
-	r := records.NewUnregisterBrokerRecord()
-	r.BrokerID, r.BrokerEpoch = b.ID, b.Epoch
-	recs = append(recs, records.Versioned{Record: &r})
+	recs := append(c.changeAll(s.Image, brokerLeft{id: b.ID}, inISR(s.Image, b.ID)), c.revokeEligibility(s.Image, b.ID)...)
+	recs = append(recs, records.Versioned{Record: &records.UnregisterBrokerRecord{BrokerID: b.ID, BrokerEpoch: b.Epoch}})
 	delete(c.soft.brokers, b.ID)
 	return Result{Records: recs, Response: resp, Atomic: true}
 }
@@ -210,14 +115,4 @@ func checkEpoch(img *image.Image, broker int32, epoch int64) *Error {
 		return refuse(kerr.StaleBrokerEpoch, "Expected broker epoch %d, but got broker epoch %d", b.Epoch, epoch)
 	}
 	return nil
-}
-
-func directoriesMinus(dirs, minus []uuid.UUID) []uuid.UUID {
-	var out []uuid.UUID
-	for _, d := range dirs {
-		if !slices.Contains(minus, d) {
-			out = append(out, d)
-		}
-	}
-	return out
 }

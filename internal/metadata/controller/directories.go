@@ -11,66 +11,84 @@ import (
 	"weir/internal/protocol/uuid"
 )
 
-// AssignReplicasToDirs notes in which log directory a broker keeps its replicas (KIP-858). A replica put on a directory that is not
-// online loses its place in the ISR.
+// AssignReplicasToDirs records in which log directories a broker keeps its replicas (KIP-858).
 func (c *Core) AssignReplicasToDirs(s Step, req *kmsg.AssignReplicasToDirsRequest) Result {
 	resp := kmsg.NewPtrAssignReplicasToDirsResponse()
 	resp.Version = req.Version
-	err := checkEpoch(s.Image, req.BrokerID, req.BrokerEpoch)
-	if !s.Image.Features().Directories() {
+	img := s.Image
+	err := checkEpoch(img, req.BrokerID, req.BrokerEpoch)
+	if !img.Features().Directories() {
 		err = refuse(kerr.UnsupportedVersion, "Directory assignment is not supported yet.")
 	}
 	if err != nil {
 		resp.ErrorCode = err.Code
 		return Result{Response: resp, Err: err}
 	}
-	b, _ := s.Image.Broker(req.BrokerID)
+
+	b, _ := img.Broker(req.BrokerID)
 	var recs []records.Versioned
-	var offline []image.PartitionID
-	listed := map[image.PartitionID]bool{}
-	for _, rd := range req.Directories {
-		out := kmsg.NewAssignReplicasToDirsResponseDirectory()
-		out.ID = rd.ID
-		for _, rt := range rd.Topics {
-			ot := kmsg.NewAssignReplicasToDirsResponseDirectoryTopic()
-			ot.TopicID = rt.TopicID
-			for _, rp := range rt.Partitions {
-				op := kmsg.NewAssignReplicasToDirsResponseDirectoryTopicPartition()
-				id := image.PartitionID{Topic: rt.TopicID, Partition: rp.Partition}
-				var v []records.Versioned
-				v, op.ErrorCode = c.assignDir(s.Image, id, b, rd.ID)
-				op.Partition = rp.Partition
-				recs = append(recs, v...)
-				if op.ErrorCode == 0 && !b.HasOnlineDir(rd.ID) && !listed[id] {
-					listed[id] = true
-					offline = append(offline, id)
+	var lost []image.PartitionID
+	seen := map[image.PartitionID]bool{}
+	for _, dir := range req.Directories {
+		outDir := kmsg.AssignReplicasToDirsResponseDirectory{ID: dir.ID}
+		for _, topic := range dir.Topics {
+			outTopic := kmsg.AssignReplicasToDirsResponseDirectoryTopic{TopicID: topic.TopicID}
+			for _, entry := range topic.Partitions {
+				id := image.PartitionID{Topic: topic.TopicID, Partition: entry.Partition}
+				code := replicaError(img, id, b.ID)
+				outTopic.Partitions = append(outTopic.Partitions,
+					kmsg.AssignReplicasToDirsResponseDirectoryTopicPartition{Partition: id.Partition, ErrorCode: code})
+				if code != 0 {
+					continue
 				}
-				ot.Partitions = append(ot.Partitions, op)
+				recs = append(recs, c.changeAll(img, dirAssigned{b, dir.ID}, []image.PartitionID{id})...)
+				if !b.HasOnlineDir(dir.ID) && !seen[id] {
+					lost, seen[id] = append(lost, id), true
+				}
 			}
-			out.Topics = append(out.Topics, ot)
+			outDir.Topics = append(outDir.Topics, outTopic)
 		}
-		resp.Directories = append(resp.Directories, out)
+		resp.Directories = append(resp.Directories, outDir)
 	}
-	recs = append(recs, c.changeAll(s.Image, brokerLeft{id: b.ID}, offline)...)
-	return Result{Records: recs, Response: resp}
+	return Result{Records: append(recs, c.changeAll(img, brokerLeft{id: b.ID}, lost)...), Response: resp}
 }
 
-func (c *Core) assignDir(img *image.Image, id image.PartitionID, b *image.Broker, dir uuid.UUID) ([]records.Versioned, int16) {
-	t, ok := img.TopicByID(id.Topic)
-	if !ok {
-		return nil, kerr.UnknownTopicID.Code
+// replicaError returns the error code that says why a broker has no replica of a partition, or 0 if it has one.
+func replicaError(img *image.Image, id image.PartitionID, broker int32) int16 {
+	_, topicExists := img.TopicByID(id.Topic)
+	switch p := img.Partition(id); {
+	case !topicExists:
+		return kerr.UnknownTopicID.Code
+	case p == nil:
+		return kerr.UnknownTopicOrPartition.Code
+	case !slices.Contains(p.Replicas, broker):
+		return kerr.NotLeaderForPartition.Code
 	}
-	p, ok := t.Partition(id.Partition)
-	if !ok {
-		return nil, kerr.UnknownTopicOrPartition.Code
+	return 0
+}
+
+// dropDirectories returns the records for the failed directories that a registration still lists.
+func (c *Core) dropDirectories(img *image.Image, b *image.Broker, failed []uuid.UUID) []records.Versioned {
+	if len(failed) == 0 || !img.Features().Directories() {
+		return nil
 	}
-	if !slices.Contains(p.Replicas, b.ID) {
-		return nil, kerr.NotLeaderForPartition.Code
+	remaining := directoriesMinus(b.Dirs, failed)
+	lost := directoriesMinus(b.Dirs, remaining)
+	if len(lost) == 0 {
+		return nil
 	}
-	if v, ok := c.change(img, t, id.Partition, p, dirAssigned{b, dir}); ok {
-		return []records.Versioned{v}, 0
+	stranded := matching(img.PartitionsOn(b.ID), func(p *image.Partition) bool { return slices.Contains(lost, p.Directory(b.ID)) })
+	return append(c.changeAll(img, brokerLeft{id: b.ID}, stranded), amend(b, 2, amendment{LogDirs: remaining}))
+}
+
+// updateCordons returns the record, if one is needed, that stores which directories take no new replicas (KIP-1066).
+func updateCordons(b *image.Broker, reported [][16]byte) []records.Versioned {
+	dirs := directoryIDs(reported)
+	slices.SortFunc(dirs, uuid.UUID.Compare)
+	if b.CordonedDirs != nil && slices.Equal(b.CordonedDirs, dirs) {
+		return nil
 	}
-	return nil, 0
+	return []records.Versioned{amend(b, 3, amendment{CordonedLogDirs: dirs})}
 }
 
 // replacedDisk reports whether a replica has started over in place of a directory that its broker no longer has. The broker's other
@@ -78,4 +96,23 @@ func (c *Core) assignDir(img *image.Image, id image.PartitionID, b *image.Broker
 func replacedDisk(p *image.Partition, b *image.Broker, dir uuid.UUID) bool {
 	old := p.Directory(b.ID)
 	return old != dir && !b.HasOnlineDir(old) && b.HasOnlineDir(dir)
+}
+
+// directoryIDs converts a request's list. The result is never nil, which a record would encode as null.
+func directoryIDs(raw [][16]byte) []uuid.UUID {
+	ids := make([]uuid.UUID, len(raw))
+	for i, id := range raw {
+		ids[i] = id
+	}
+	return ids
+}
+
+func directoriesMinus(dirs, minus []uuid.UUID) []uuid.UUID {
+	var out []uuid.UUID
+	for _, d := range dirs {
+		if !slices.Contains(minus, d) {
+			out = append(out, d)
+		}
+	}
+	return out
 }

@@ -1,5 +1,5 @@
 // Package controller decides for the whole cluster: who is registered and alive, who leads each partition, which topics and
-// settings exist. It is the logic of Apache Kafka's QuorumController without its threads: each method takes a request and
+// settings exist. It has no threads and does no I/O: each method takes a request and
 // the present state and returns the records to append and the answer to give once they are committed.
 //
 //	request ─┐
@@ -12,7 +12,7 @@
 //
 // Where records go by the finalized metadata.version, Features of the image decides. Error codes and texts are Kafka's.
 //
-// Files: brokers.go and heartbeat.go (registration, sessions), events.go and transition.go (how a partition changes; see
-// README.md), elections.go, alterpartition.go, topics.go, partitions.go, configs.go, features.go, directories.go, producerids.go,
-// tick.go, activate.go.
+// Files: brokers.go, admission.go, session.go, heartbeat.go, status.go, directories.go, electleaders.go and reassign.go
+// (rules/brokers.md), features.go (rules/features.md), events.go and transition.go (how a partition changes; README.md),
+// elections.go, alterpartition.go, topics.go, partitions.go, configs.go, producerids.go, tick.go, activate.go.
 package controller

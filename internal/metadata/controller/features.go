@@ -11,177 +11,165 @@ import (
 	"weir/internal/protocol/records"
 )
 
-// Upgrade types of UpdateFeatures v1+.
+// direction is the upgrade type of KIP-778.
+type direction int8
+
 const (
-	featureUpgrade         int8 = 1
-	featureSafeDowngrade   int8 = 2
-	featureUnsafeDowngrade int8 = 3
+	up direction = iota + 1
+	downSafely
+	downUnsafely
 )
 
-// UpdateFeatures raises or lowers finalized feature levels (KIP-584, KIP-1022), all or none. kraft.version is not metadata: the caller
-// has the consensus core change it before it appends these records.
+// formatLevels are the levels of metadata.version that added records or fields. A downgrade cannot give one up.
+var formatLevels = []int16{7, 8, 11, 13, 14, 15, 17, 23, 30}
+
+// levelChange is one entry of an UpdateFeatures request.
+type levelChange struct {
+	name      string
+	from, to  int16
+	direction direction
+}
+
+// UpdateFeatures changes finalized feature levels, all or none, by the tables in rules/features.md.
 func (c *Core) UpdateFeatures(s Step, req *kmsg.UpdateFeaturesRequest) Result {
 	resp := kmsg.NewPtrUpdateFeaturesResponse()
 	resp.Version = req.Version
-	recs, err := c.featureRecords(s, req)
-	if err != nil {
-		err.Message = "The update failed for all features since the following feature had an error: " + err.Message
-		resp.ErrorCode, resp.ErrorMessage = err.Code, err.text()
-		recs = nil
-	}
-	if req.Version <= 1 && err == nil {
-		for _, u := range req.FeatureUpdates {
-			r := kmsg.NewUpdateFeaturesResponseResult()
-			r.Feature, r.ErrorMessage = u.Feature, ptr("NONE") // Kafka's text of success
-			resp.Results = append(resp.Results, r)
+	changes := levelChanges(s, req)
+	cluster := c.newFeatureScope(s, changes)
+	for _, change := range changes {
+		if reason := cluster.objection(change); reason != "" {
+			err := refuse(kerr.InvalidUpdateVersion, "The update failed for all features since the following feature had an error: %s", reason)
+			resp.ErrorCode, resp.ErrorMessage = err.Code, err.text()
+			return Result{Response: resp, Err: err}
 		}
 	}
+	if req.Version <= 1 {
+		for _, change := range changes {
+			resp.Results = append(resp.Results, kmsg.UpdateFeaturesResponseResult{Feature: change.name, ErrorMessage: new("NONE")})
+		}
+	}
+	res := Result{Response: resp, Atomic: true}
 	if req.ValidateOnly {
-		recs = nil
+		return res
 	}
-	return Result{Records: recs, Response: resp, Atomic: true, Err: err}
+	if slices.ContainsFunc(changes, levelChange.enablesELR) {
+		res.Records = c.elrSafety(s.Image)
+	}
+	for _, change := range changes {
+		v := records.Versioned{Record: &records.FeatureLevelRecord{Name: change.name, FeatureLevel: change.to}}
+		if change.name == image.FeatureKRaft {
+			v.Record = &records.NoOpRecord{} // the quorum stores the level; this makes the response wait for the commit
+		}
+		res.Records = append(res.Records, v)
+	}
+	return res
 }
 
-func (c *Core) featureRecords(s Step, req *kmsg.UpdateFeaturesRequest) ([]records.Versioned, *Error) {
-	img := s.Image
-	wanted := map[string]int16{image.FeatureMetadata: img.Features().Metadata}
-	for name, level := range img.Features().All() {
-		wanted[name] = level
-	}
-	for _, u := range req.FeatureUpdates {
-		wanted[u.Feature] = u.MaxVersionLevel
-	}
-	var recs []records.Versioned
-	elr := false
-	for _, u := range req.FeatureUpdates {
-		how := u.UpgradeType
-		if req.Version == 0 {
-			how = featureUpgrade
-			if u.AllowDowngrade {
-				how = featureSafeDowngrade
-			}
+func levelChanges(s Step, req *kmsg.UpdateFeaturesRequest) []levelChange {
+	changes := make([]levelChange, len(req.FeatureUpdates))
+	for i, u := range req.FeatureUpdates {
+		l := levelChange{name: u.Feature, from: s.Image.Features().Level(u.Feature), to: u.MaxVersionLevel, direction: up}
+		if l.name == image.FeatureKRaft {
+			l.from = s.Quorum.KRaftVersion
 		}
-		v, err := c.featureRecord(s, u.Feature, u.MaxVersionLevel, how, wanted)
-		if err != nil {
-			return nil, err
+		if req.Version > 0 {
+			l.direction = direction(u.UpgradeType)
+		} else if u.AllowDowngrade {
+			l.direction = downSafely
 		}
-		recs = append(recs, v)
-		elr = elr || u.Feature == image.FeatureELR && u.MaxVersionLevel > 0
+		changes[i] = l
 	}
-	if elr {
-		recs = append(c.elrSafety(img), recs...)
-	}
-	return recs, nil
+	return changes
 }
 
-func (c *Core) featureRecord(s Step, name string, level int16, how int8, wanted map[string]int16) (records.Versioned, *Error) {
-	invalid := func(format string, args ...any) (records.Versioned, *Error) {
-		return records.Versioned{}, refuse(kerr.InvalidUpdateVersion, "Invalid update version %d for feature %s. %s", level, name, fmt.Sprintf(format, args...))
+func (l levelChange) enablesELR() bool { return l.name == image.FeatureELR && l.to > 0 }
+
+func (l levelChange) givesUp(level int16) bool { return l.to < level && level <= l.from }
+
+// featureScope is what the entries of one request are judged against.
+type featureScope struct {
+	nodes         []featureNode // this controller first
+	unknownVoters []int32       // have not registered, so their ranges are unknown
+	metadata      int16         // metadata.version if the request succeeds
+}
+
+type featureNode struct {
+	role   string
+	id     int32
+	ranges []image.FeatureRange
+}
+
+func (c *Core) newFeatureScope(s Step, changes []levelChange) featureScope {
+	f := featureScope{nodes: []featureNode{{"Local controller", c.o.NodeID, c.o.Supported}}, metadata: s.Image.Features().Metadata}
+	for _, l := range changes {
+		if l.name == image.FeatureMetadata {
+			f.metadata = l.to
+		}
 	}
-	img := s.Image
-	current := img.Features().Level(name)
-	if name == image.FeatureKRaft {
-		current = s.Quorum.KRaftVersion
+	for b := range s.Image.Brokers() {
+		f.nodes = append(f.nodes, featureNode{"Broker", b.ID, b.Features})
 	}
-	if how < featureUpgrade || how > featureUnsafeDowngrade {
+	if !s.Image.Features().ControllerRegistrations() {
+		return f
+	}
+	f.unknownVoters = without(s.Quorum.Voters, c.o.NodeID)
+	for other := range s.Image.Controllers() {
+		if other.ID != c.o.NodeID {
+			f.nodes = append(f.nodes, featureNode{"Controller", other.ID, other.Features})
+			f.unknownVoters = without(f.unknownVoters, other.ID)
+		}
+	}
+	return f
+}
+
+// objection returns why a change is refused, or "" if it is allowed. The cases are the rows of the table, in order.
+func (f featureScope) objection(l levelChange) string {
+	invalid := func(format string, args ...any) string {
+		return fmt.Sprintf("Invalid update version %d for feature %s. ", l.to, l.name) + fmt.Sprintf(format, args...)
+	}
+	isMetadata := l.name == image.FeatureMetadata
+	node, limit, excluded := f.excluding(l)
+	_, defined := image.SupportedRange(f.nodes[0].ranges, l.name)
+	switch {
+	case l.direction < up || l.direction > downUnsafely:
 		return invalid("The controller does not support the given upgrade type.")
-	}
-	if level < 0 {
+	case l.to < 0:
 		return invalid("A feature version cannot be less than 0.")
-	}
-	if reason := c.notSupported(s, name, level); reason != "" {
-		return invalid("%s", reason)
-	}
-	if level < current && how == featureUpgrade {
+	case excluded && limit.Max == 0:
+		return invalid("%s %d does not support this feature.", node.role, node.id)
+	case excluded:
+		return invalid("%s %d only supports versions %d-%d", node.role, node.id, limit.Min, limit.Max)
+	case len(f.unknownVoters) > 0:
+		return invalid("controller %d has not registered, and may not support this feature", f.unknownVoters[0])
+	case l.to < l.from && l.direction == up:
 		return invalid("Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe downgrade.")
-	}
-	if level > current && how != featureUpgrade {
+	case l.to > l.from && l.direction != up:
 		return invalid("Can't downgrade to a newer version.")
-	}
-	if _, known := image.SupportedRange(c.o.Supported, name); !known {
-		return invalid("Feature %s not found.", name)
-	}
-	if name == image.FeatureKRaft {
-		if level < current {
-			return invalid("Can't downgrade the version of this feature.")
+	case !defined:
+		return invalid("Feature %s not found.", l.name)
+	case l.name == image.FeatureKRaft && l.to < l.from:
+		return invalid("Can't downgrade the version of this feature.")
+	case isMetadata && (l.to < image.MetadataMinimum || l.to > image.MetadataUnstable):
+		return fmt.Sprintf("Invalid metadata.version %d. Valid versions are from %d to %d.", l.to, image.MetadataMinimum, image.MetadataUnstable)
+	case isMetadata && slices.ContainsFunc(formatLevels, l.givesUp):
+		why := "Refusing to perform the requested downgrade because it might delete metadata information."
+		if l.direction == downUnsafely {
+			why = "Unsafe metadata downgrade is not supported in this version."
 		}
-		// Its level is in the log's control records and the caller has changed it; the NoOp makes the answer wait for the commit.
-		return records.Versioned{Record: ptr(records.NewNoOpRecord())}, nil
-	}
-	if name == image.FeatureMetadata {
-		if err := checkMetadataVersion(current, level, how); err != nil {
-			return records.Versioned{}, err
-		}
-	} else if name == image.FeatureELR && level > 0 && wanted[image.FeatureMetadata] < image.MetadataELR {
-		return invalid("%s could not be set to %d because it depends on %s level %d", name, level, image.FeatureMetadata, image.MetadataELR)
-	}
-	r := records.NewFeatureLevelRecord()
-	r.Name, r.FeatureLevel = name, level
-	return records.Versioned{Record: &r}, nil
-}
-
-// changesMetadata lists the levels of metadata.version that brought new records or fields: a downgrade across one could lose them.
-func changesMetadata(level int16) bool {
-	return slices.Contains([]int16{7, 8, 11, 13, 14, 15, 17, 23, 30}, level)
-}
-
-func checkMetadataVersion(current, level int16, how int8) *Error {
-	if level < image.MetadataMinimum || level > image.MetadataUnstable {
-		return refuse(kerr.InvalidUpdateVersion, "Invalid metadata.version %d. Valid versions are from %d to %d.", level, image.MetadataMinimum, image.MetadataUnstable)
-	}
-	for l := level + 1; l <= current; l++ {
-		if !changesMetadata(l) {
-			continue
-		}
-		reason := "Refusing to perform the requested downgrade because it might delete metadata information."
-		if how == featureUnsafeDowngrade {
-			reason = "Unsafe metadata downgrade is not supported in this version."
-		}
-		return refuse(kerr.InvalidUpdateVersion, "Unsupported metadata.version downgrade from %d to %d. %s", current, level, reason)
-	}
-	return nil
-}
-
-// notSupported says which node of the cluster does not support a level, "" when all do.
-func (c *Core) notSupported(s Step, name string, level int16) string {
-	img := s.Image
-	reason := func(who string, ranges []image.FeatureRange) string {
-		r, ok := image.SupportedRange(ranges, name)
-		switch {
-		case level == 0 && name != image.FeatureMetadata:
-			return ""
-		case !ok || r.Max == 0:
-			return who + " does not support this feature."
-		case level < r.Min || level > r.Max:
-			return fmt.Sprintf("%s only supports versions %d-%d", who, r.Min, r.Max)
-		}
-		return ""
-	}
-	if no := reason(fmt.Sprintf("Local controller %d", c.o.NodeID), c.o.Supported); no != "" {
-		return no
-	}
-	for b := range img.Brokers() {
-		if no := reason(fmt.Sprintf("Broker %d", b.ID), b.Features); no != "" {
-			return no
-		}
-	}
-	if !img.Features().ControllerRegistrations() {
-		return ""
-	}
-	registered := map[int32]bool{c.o.NodeID: true}
-	for ctl := range img.Controllers() {
-		registered[ctl.ID] = true
-		if ctl.ID == c.o.NodeID {
-			continue
-		}
-		if no := reason(fmt.Sprintf("Controller %d", ctl.ID), ctl.Features); no != "" {
-			return no
-		}
-	}
-	for _, id := range s.Quorum.Voters {
-		if !registered[id] {
-			return fmt.Sprintf("controller %d has not registered, and may not support this feature", id)
-		}
+		return fmt.Sprintf("Unsupported metadata.version downgrade from %d to %d. %s", l.from, l.to, why)
+	case l.enablesELR() && f.metadata < image.MetadataELR:
+		return invalid("%s could not be set to %d because it depends on metadata.version level %d", l.name, l.to, image.MetadataELR)
 	}
 	return ""
+}
+
+// excluding returns the first node that cannot run at the new level, with its range.
+func (f featureScope) excluding(l levelChange) (featureNode, image.FeatureRange, bool) {
+	turnsOff := l.to == 0 && l.name != image.FeatureMetadata
+	for _, node := range f.nodes {
+		if r, listed := image.SupportedRange(node.ranges, l.name); !turnsOff && (!listed || !covers(r, l.to)) {
+			return node, r, true
+		}
+	}
+	return featureNode{}, image.FeatureRange{}, false
 }

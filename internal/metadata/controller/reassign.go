@@ -11,68 +11,74 @@ import (
 	"weir/internal/protocol/records"
 )
 
-// AlterPartitionReassignments begins to move partitions to other brokers (KIP-455), or, with null replicas, returns them to where
-// they were; v1 may refuse another replication factor (KIP-860). The move itself is done by the replicas: those being added copy the
-// partition, and the change by which the last of them joins the ISR drops those being removed.
+// AlterPartitionReassignments starts, redirects and cancels reassignments (KIP-455). Each entry succeeds or fails by itself.
 func (c *Core) AlterPartitionReassignments(s Step, req *kmsg.AlterPartitionAssignmentsRequest) Result {
 	resp := kmsg.NewPtrAlterPartitionAssignmentsResponse()
 	resp.Version, resp.AllowReplicationFactorChange = req.Version, req.AllowReplicationFactorChange
-	var res Result
-	done, all := 0, 0
-	type name struct {
-		topic     string
-		partition int32
-	}
-	seen := map[name]bool{}
-	for _, rt := range req.Topics {
-		out := kmsg.NewAlterPartitionAssignmentsResponseTopic()
-		out.Topic = rt.Topic
-		for _, rp := range rt.Partitions {
-			row := kmsg.NewAlterPartitionAssignmentsResponseTopicPartition()
-			row.Partition = rp.Partition
-			all++
-			if seen[name{rt.Topic, rp.Partition}] { // its change would be computed from the state before the first
-				row.ErrorCode, row.ErrorMessage = kerr.InvalidRequest.Code, new("The request names this partition more than once.")
-			} else if v, ok, err := c.reassign(s.Image, rt.Topic, rp, req.AllowReplicationFactorChange); err != nil {
+	batch := moveBatch{core: c, img: s.Image, factorMayChange: req.AllowReplicationFactorChange, seen: map[partitionName]bool{}}
+	var accepted, rejected int
+	for _, topic := range req.Topics {
+		out := kmsg.AlterPartitionAssignmentsResponseTopic{Topic: topic.Topic}
+		for _, entry := range topic.Partitions {
+			row := kmsg.AlterPartitionAssignmentsResponseTopicPartition{Partition: entry.Partition}
+			if err := batch.add(partitionName{topic.Topic, entry.Partition}, entry.Replicas); err != nil {
 				row.ErrorCode, row.ErrorMessage = err.Code, err.text()
+				rejected++
 			} else {
-				done++
-				if ok {
-					res.Records = append(res.Records, v)
-				}
+				accepted++
 			}
-			seen[name{rt.Topic, rp.Partition}] = true
 			out.Partitions = append(out.Partitions, row)
 		}
 		resp.Topics = append(resp.Topics, out)
 	}
-	res.Notes = append(res.Notes, fmt.Sprintf("reassignment request: %d accepted, %d rejected", done, all-done))
-	res.Response, res.Atomic = resp, true
-	return res
+	note := fmt.Sprintf("reassignment request: %d accepted, %d rejected", accepted, rejected)
+	return Result{Records: batch.recs, Response: resp, Atomic: true, Notes: []string{note}}
 }
 
-// reassign works out the change of one partition; ok is false when there is nothing to change.
-func (c *Core) reassign(img *image.Image, topic string, rp kmsg.AlterPartitionAssignmentsRequestTopicPartition, factorMayChange bool) (v records.Versioned, ok bool, err *Error) {
-	t, known := img.Topic(topic)
-	if !known {
-		return v, false, refuse(kerr.UnknownTopicOrPartition, "Unable to find a topic named %s.", topic)
+// partitionName is a partition as a client names it. It need not exist.
+type partitionName struct {
+	topic string
+	index int32
+}
+
+// moveBatch collects the records of one reassignment request.
+type moveBatch struct {
+	core            *Core
+	img             *image.Image
+	factorMayChange bool
+	seen            map[partitionName]bool
+	recs            []records.Versioned
+}
+
+// add applies the table "Reassignments" in rules/brokers.md to one entry. A nil target cancels.
+func (m *moveBatch) add(name partitionName, target []int32) *Error {
+	if m.seen[name] {
+		return refuse(kerr.InvalidRequest, "The request names this partition more than once.")
 	}
-	p, known := t.Partition(rp.Partition)
-	if !known {
-		return v, false, refuse(kerr.UnknownTopicOrPartition, "Unable to find partition %s:%d.", topic, rp.Partition)
+	m.seen[name] = true
+	t, ok := m.img.Topic(name.topic)
+	if !ok {
+		return refuse(kerr.UnknownTopicOrPartition, "Unable to find a topic named %s.", name.topic)
 	}
-	c.recoverSoon()
+	p, ok := t.Partition(name.index)
+	if !ok {
+		return refuse(kerr.UnknownTopicOrPartition, "Unable to find partition %s:%d.", name.topic, name.index)
+	}
+	m.core.recoverSoon()
 	var e event
-	if rp.Replicas == nil {
-		e, err = moveCancelled{}, c.checkCancel(img, t, rp.Partition, p)
+	var err *Error
+	if target == nil {
+		e, err = moveCancelled{}, m.core.checkCancel(m.img, t, name.index, p)
 	} else {
-		e, err = moveStarted{rp.Replicas}, checkMove(img, p, rp.Replicas, factorMayChange)
+		e, err = moveStarted{target}, checkMove(m.img, p, target, m.factorMayChange)
 	}
 	if err != nil {
-		return v, false, err
+		return err
 	}
-	v, ok = c.change(img, t, rp.Partition, p, e)
-	return v, ok, nil
+	if v, ok := m.core.change(m.img, t, name.index, p, e); ok {
+		m.recs = append(m.recs, v)
+	}
+	return nil
 }
 
 // checkMove returns the reason why a partition cannot be reassigned to target, if there is one.

@@ -29,7 +29,7 @@ func (c *Core) FenceSilent(s Step, silent []SilentBroker) Result {
 		if len(needed) == 0 {
 			c.died(ses, s.NowMs)
 			res.Warnings = append(res.Warnings, fmt.Sprintf("broker %d fenced, epoch %d: silent for %d ms", b.ID, b.Epoch, v.SilenceMs))
-			res.Records = replay(d, res.Records, c.fence(img, b))
+			res.Records = replay(d, res.Records, c.changeStatus(img, b, fencing))
 			continue
 		}
 		ses.presence, ses.returnDueMs = sidelined, 0

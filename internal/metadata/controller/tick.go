@@ -26,7 +26,7 @@ func (c *Core) Tick(s Step) Result {
 			continue
 		}
 		res.Notes = append(res.Notes, fmt.Sprintf("broker %d fenced, epoch %d: heartbeat timeout", b.ID, b.Epoch))
-		res.Records = replay(d, res.Records, c.fence(img, b))
+		res.Records = replay(d, res.Records, c.changeStatus(img, b, fencing))
 	}
 	if due(&c.soft.nextUncleanMs, c.o.UncleanIntervalMs, s.NowMs) {
 		c.recoverLeaderless(s.NowMs, d, &res)
