@@ -173,7 +173,7 @@ var commands = map[string]func(e *env, t *testing.T, d *datadriven.TestData){
 	"isr":      isrCommand,
 	"reassign": reassignCommand,
 	"moving":   movingCommand,
-	// elect preferred|unclean [TOPIC-N]: all partitions without one
+	// elect preferred|unclean [TOPIC-N…]: all partitions without one
 	"elect": func(e *env, t *testing.T, d *datadriven.TestData) {
 		a := args{t, d}
 		r := kmsg.NewPtrElectLeadersRequest()
@@ -181,8 +181,8 @@ var commands = map[string]func(e *env, t *testing.T, d *datadriven.TestData){
 		if a.first() == "unclean" {
 			r.ElectionType = 1
 		}
-		if len(d.CmdArgs) > 1 {
-			topic, n, _ := strings.Cut(d.CmdArgs[1].Key, "-")
+		for _, arg := range d.CmdArgs[1:] {
+			topic, n, _ := strings.Cut(arg.Key, "-")
 			rt := kmsg.NewElectLeadersRequestTopic()
 			rt.Topic, rt.Partitions = topic, []int32{int32(atoi(t, d, n))}
 			r.Topics = append(r.Topics, rt)
@@ -223,7 +223,7 @@ var commands = map[string]func(e *env, t *testing.T, d *datadriven.TestData){
 		r.FeatureUpdates = append(r.FeatureUpdates, u)
 		e.apply(e.core.UpdateFeatures(e.step(), r))
 	},
-	// assign TOPIC-N broker=ID dir=N
+	// assign TOPIC-N broker=ID dir=N [again=N]: again names the partition under a second directory
 	"assign": func(e *env, t *testing.T, d *datadriven.TestData) {
 		a := args{t, d}
 		topic, n := a.partition()
@@ -242,10 +242,15 @@ var commands = map[string]func(e *env, t *testing.T, d *datadriven.TestData){
 		rt.Partitions, rd.Topics = append(rt.Partitions, rp), append(rd.Topics, rt)
 		rd.Topics[0] = rt
 		r.Directories = append(r.Directories, rd)
+		if a.has("again") {
+			rd.ID = dir(id, a.int("again", 1))
+			r.Directories = append(r.Directories, rd)
+		}
 		res := e.core.AssignReplicasToDirs(e.step(), r)
 		e.apply(res)
-		x := res.Response.(*kmsg.AssignReplicasToDirsResponse)
-		e.answer(a.first(), x.Directories[0].Topics[0].Partitions[0].ErrorCode, nil)
+		for _, x := range res.Response.(*kmsg.AssignReplicasToDirsResponse).Directories {
+			e.answer(a.first(), x.Topics[0].Partitions[0].ErrorCode, nil)
+		}
 	},
 	// show: the state of all partitions
 	"show": func(e *env, t *testing.T, d *datadriven.TestData) {

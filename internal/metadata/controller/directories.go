@@ -26,9 +26,8 @@ func (c *Core) AssignReplicasToDirs(s Step, req *kmsg.AssignReplicasToDirsReques
 	}
 
 	b, _ := img.Broker(req.BrokerID)
-	var recs []records.Versioned
-	var lost []image.PartitionID
-	seen := map[image.PartitionID]bool{}
+	var order []image.PartitionID
+	assigned := map[image.PartitionID]uuid.UUID{} // the last entry for a partition counts
 	for _, dir := range req.Directories {
 		outDir := kmsg.AssignReplicasToDirsResponseDirectory{ID: dir.ID}
 		for _, topic := range dir.Topics {
@@ -41,14 +40,23 @@ func (c *Core) AssignReplicasToDirs(s Step, req *kmsg.AssignReplicasToDirsReques
 				if code != 0 {
 					continue
 				}
-				recs = append(recs, c.changeAll(img, dirAssigned{b, dir.ID}, []image.PartitionID{id})...)
-				if !b.HasOnlineDir(dir.ID) && !seen[id] {
-					lost, seen[id] = append(lost, id), true
+				if _, repeated := assigned[id]; !repeated {
+					order = append(order, id)
 				}
+				assigned[id] = dir.ID
 			}
 			outDir.Topics = append(outDir.Topics, outTopic)
 		}
 		resp.Directories = append(resp.Directories, outDir)
+	}
+
+	var recs []records.Versioned
+	var lost []image.PartitionID
+	for _, id := range order {
+		recs = append(recs, c.changeAll(img, dirAssigned{b, assigned[id]}, []image.PartitionID{id})...)
+		if !b.HasOnlineDir(assigned[id]) {
+			lost = append(lost, id)
+		}
 	}
 	return Result{Records: append(recs, c.changeAll(img, brokerLeft{id: b.ID}, lost)...), Response: resp}
 }
@@ -67,18 +75,24 @@ func replicaError(img *image.Image, id image.PartitionID, broker int32) int16 {
 	return 0
 }
 
-// dropDirectories returns the records for the failed directories that a registration still lists.
+// dropDirectories returns the records for the failed directories that a registration still lists. An empty list in a record means
+// "unchanged", so the loss of all of them has no record: such a broker is fenced instead.
 func (c *Core) dropDirectories(img *image.Image, b *image.Broker, failed []uuid.UUID) []records.Versioned {
 	if len(failed) == 0 || !img.Features().Directories() {
 		return nil
 	}
 	remaining := directoriesMinus(b.Dirs, failed)
 	lost := directoriesMinus(b.Dirs, remaining)
-	if len(lost) == 0 {
+	if len(lost) == 0 || len(remaining) == 0 {
 		return nil
 	}
 	stranded := matching(img.PartitionsOn(b.ID), func(p *image.Partition) bool { return slices.Contains(lost, p.Directory(b.ID)) })
 	return append(c.changeAll(img, brokerLeft{id: b.ID}, stranded), amend(b, 2, amendment{LogDirs: remaining}))
+}
+
+// allFailed reports whether a broker has directories, and reports each of them offline.
+func allFailed(dirs []uuid.UUID, offline [][16]byte) bool {
+	return len(dirs) > 0 && !slices.ContainsFunc(dirs, func(dir uuid.UUID) bool { return !slices.Contains(offline, [16]byte(dir)) })
 }
 
 // updateCordons returns the record, if one is needed, that stores which directories take no new replicas (KIP-1066).

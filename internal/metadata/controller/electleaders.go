@@ -20,7 +20,7 @@ const (
 func (c *Core) ElectLeaders(s Step, req *kmsg.ElectLeadersRequest) Result {
 	resp := kmsg.NewPtrElectLeadersResponse()
 	resp.Version = req.Version
-	batch := electionBatch{core: c, step: s, kind: req.ElectionType}
+	batch := electionBatch{core: c, step: s, kind: req.ElectionType, written: map[partitionName]bool{}}
 	topics := req.Topics
 	if batch.kind != electPreferred && batch.kind != electUnclean {
 		batch.refusal = refuse(kerr.InvalidRequest, "Unknown election type %d", batch.kind)
@@ -48,6 +48,7 @@ type electionBatch struct {
 	step    Step
 	kind    int8
 	refusal *Error // of the whole request
+	written map[partitionName]bool
 	recs    []records.Versioned
 }
 
@@ -78,6 +79,9 @@ func (b *electionBatch) add(name partitionName) *Error {
 	if b.refusal != nil {
 		return b.refusal
 	}
+	if b.written[name] {
+		return nil
+	}
 	c, img, nowMs := b.core, b.step.Image, b.step.NowMs
 	t, ok := img.Topic(name.topic)
 	if !ok {
@@ -103,7 +107,7 @@ func (b *electionBatch) add(name partitionName) *Error {
 		c.recoverSoon()
 		return refuse(kerr.RequestTimedOut, "A live replica has not reported its log end yet; retry the election.")
 	case changed:
-		b.recs = append(b.recs, v)
+		b.recs, b.written[name] = append(b.recs, v), true
 		return nil
 	case unclean:
 		return refuse(kerr.EligibleLeadersNotAvailable, textNoEligible)

@@ -38,7 +38,8 @@ func (c *Core) UpdateFeatures(s Step, req *kmsg.UpdateFeaturesRequest) Result {
 	cluster := c.newFeatureScope(s, changes)
 	for _, change := range changes {
 		if reason := cluster.objection(change); reason != "" {
-			err := refuse(kerr.InvalidUpdateVersion, "The update failed for all features since the following feature had an error: %s", reason)
+			err := refuse(kerr.InvalidUpdateVersion,
+				"The update failed for all features since the following feature had an error: %s", reason)
 			resp.ErrorCode, resp.ErrorMessage = err.Code, err.text()
 			return Result{Response: resp, Err: err}
 		}
@@ -150,7 +151,8 @@ func (f featureScope) objection(l levelChange) string {
 	case l.name == image.FeatureKRaft && l.to < l.from:
 		return invalid("Can't downgrade the version of this feature.")
 	case isMetadata && (l.to < image.MetadataMinimum || l.to > image.MetadataUnstable):
-		return fmt.Sprintf("Invalid metadata.version %d. Valid versions are from %d to %d.", l.to, image.MetadataMinimum, image.MetadataUnstable)
+		return fmt.Sprintf("Invalid metadata.version %d. Valid versions are from %d to %d.",
+			l.to, image.MetadataMinimum, image.MetadataUnstable)
 	case isMetadata && slices.ContainsFunc(formatLevels, l.givesUp):
 		why := "Refusing to perform the requested downgrade because it might delete metadata information."
 		if l.direction == downUnsafely {

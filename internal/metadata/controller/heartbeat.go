@@ -28,6 +28,8 @@ const (
 	behind    // it has not applied its own registration yet
 	leading   // it leads a partition
 	unnoticed // a serving broker has not applied the shutdown mark yet
+	diskless  // all its directories have failed, which no record can say
+	retired   // its registration is in controlled shutdown, which no record can undo
 
 	otherwise facts = 0
 	exited          = wantsFence | wantsShutdown // how a new process reports the end of its predecessor
@@ -46,12 +48,15 @@ var heartbeatRules = []heartbeatRule{
 	{fenced, wantsShutdown, stopped, fencing},
 	{fenced, wantsFence, fenced, noChange},
 	{fenced, behind, fenced, noChange},
+	{fenced, diskless, fenced, noChange},
+	{fenced, retired, fenced, noChange},
 	{fenced, otherwise, unfenced, unfencing},
 
 	{unfenced, exited, stopped, fencing},
 	{unfenced, wantsFence, fenced, fencing},
 	{unfenced, wantsShutdown | leading, draining, shuttingDown},
 	{unfenced, wantsShutdown, stopped, fencing},
+	{unfenced, diskless, fenced, fencing},
 	{unfenced, otherwise, unfenced, noChange},
 
 	{draining, exited, stopped, fencing},
@@ -75,9 +80,16 @@ func (c *Core) Heartbeat(s Step, req *kmsg.BrokerHeartbeatRequest) Result {
 	c.noteHeartbeat(ses, s.NowMs)
 	ses.reportedOffset = req.CurrentMetadataOffset
 
-	from, known := c.assess(img, ses, req)
+	from, known := c.assess(img, b, req)
 	rule := heartbeatRules[slices.IndexFunc(heartbeatRules, func(r heartbeatRule) bool { return r.from == from && known.has(r.when) })]
-	res := Result{Response: resp, Records: c.changeStatus(img, b, rule.change)}
+	ses.barred = known.has(diskless) || known.has(retired)
+	res := Result{Response: resp, Records: c.dropDirectories(img, b, directoryIDs(req.OfflineLogDirs))}
+	if len(res.Records) > 0 && rule.change != noChange { // its elections must see the loss
+		d := image.NewDelta(img)
+		replay(d, nil, res.Records)
+		img = d.Image()
+	}
+	res.Records = append(res.Records, c.changeStatus(img, b, rule.change)...)
 
 	ses.fenced = rule.to == fenced || rule.to == stopped
 	switch {
@@ -90,7 +102,6 @@ func (c *Core) Heartbeat(s Step, req *kmsg.BrokerHeartbeatRequest) Result {
 		c.returned(ses, s.NowMs)
 	}
 
-	res.Records = append(res.Records, c.dropDirectories(img, b, directoryIDs(req.OfflineLogDirs))...)
 	if req.Version >= 2 && img.Features().CordonedDirs() {
 		res.Records = append(res.Records, updateCordons(b, req.CordonedLogDirs)...)
 	}
@@ -102,15 +113,18 @@ func (c *Core) Heartbeat(s Step, req *kmsg.BrokerHeartbeatRequest) Result {
 }
 
 // assess returns the sender's phase and the facts. Those that need a scan are established only during a shutdown.
-func (c *Core) assess(img *image.Image, ses *session, req *kmsg.BrokerHeartbeatRequest) (phase, facts) {
-	known := wantsFence.given(req.WantFence) | wantsShutdown.given(req.WantShutdown) | behind.given(ses.reportedOffset < ses.epoch)
+func (c *Core) assess(img *image.Image, b *image.Broker, req *kmsg.BrokerHeartbeatRequest) (phase, facts) {
+	ses := c.soft.brokers[b.ID]
+	known := wantsFence.given(req.WantFence) | wantsShutdown.given(req.WantShutdown) |
+		behind.given(req.CurrentMetadataOffset < b.Epoch) | retired.given(b.InControlledShutdown) |
+		diskless.given(allFailed(b.Dirs, req.OfflineLogDirs))
 	switch {
 	case ses.shutdownMark != noMark:
-		return draining, known | leading.given(isLeader(img, req.BrokerID)) | unnoticed.given(!c.appliedByAll(ses.shutdownMark))
+		return draining, known | leading.given(isLeader(img, b.ID)) | unnoticed.given(!c.appliedByAll(ses.shutdownMark))
 	case ses.fenced:
 		return fenced, known
 	}
-	return unfenced, known | leading.given(req.WantShutdown && isLeader(img, req.BrokerID))
+	return unfenced, known | leading.given(req.WantShutdown && isLeader(img, b.ID))
 }
 
 func (f facts) has(all facts) bool { return f&all == all }

@@ -64,7 +64,7 @@ func (c *Core) recoveryOf(id image.PartitionID, p *image.Partition, nowMs int64)
 func (c *Core) starting(broker int32) bool {
 	ses := c.soft.brokers[broker]
 	_, justRegistered := c.soft.registeredMs[broker]
-	return ses != nil && ses.fenced && (ses.contactMs != noContact || justRegistered && ses.reportedOffset < 0)
+	return ses != nil && ses.fenced && !ses.barred && (ses.contactMs != noContact || justRegistered && ses.reportedOffset < 0)
 }
 
 // recoverLeaderless adds to res the elections that can be decided, and the probes that the others need.

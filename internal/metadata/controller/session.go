@@ -9,6 +9,7 @@ type session struct {
 	reportedOffset int64 // highest metadata offset that the broker says it has applied; -1 unknown
 	shutdownMark   int64 // offset of the records that moved its leaders away; noMark: it is not draining
 	fenced         bool
+	barred         bool // alive, but its heartbeats cannot unfence it
 	presence       presence
 	unfencedMs     int64 // when it was last unfenced by this controller
 	returnDueMs    int64 // when it gets its preferred leaderships back; 0: not waiting
