@@ -46,12 +46,17 @@ type actor struct {
 	backoff   handover.Backoff
 	fenceSent bool
 	resigned  int32                                // the quorum epoch given up because of the current fault; 0: none
-	sent      map[image.PartitionID]bool           // releases that the controller has confirmed
+	releases  map[image.PartitionID]release        // of the replicas in State.Released
 	returned  map[image.PartitionID]handover.Ticks // replicas taken back, and when they were last listed as lost
 }
 
+type release struct {
+	partitionEpoch int32 // in the image from which it was planned
+	confirmed      bool  // by the controller
+}
+
 func newActor(w *Watchdog) *actor {
-	return &actor{Watchdog: w, sent: map[image.PartitionID]bool{}, returned: map[image.PartitionID]handover.Ticks{}}
+	return &actor{Watchdog: w, releases: map[image.PartitionID]release{}, returned: map[image.PartitionID]handover.Ticks{}}
 }
 
 func (a *actor) run(ctx context.Context, trouble <-chan struct{}) {
@@ -86,9 +91,37 @@ func (a *actor) step(ctx context.Context, h *Health) error {
 		return err
 	}
 	img := a.o.Image()
+	a.dropUndoneReleases(h, img)
 	s := a.assess(h, img)
 	a.takeBack(h, s)
 	return errors.Join(err, a.handOver(ctx, h, img, s), a.restore(ctx, h, img))
+}
+
+// dropUndoneReleases forgets releases that a newer image does not show: the replica manager reports a replica's real
+// directory when it reopens or moves the log. Such a replica can be elected, so it must be served or released again.
+func (a *actor) dropUndoneReleases(h *Health, img *image.Image) {
+	var undone []image.PartitionID
+	for id, r := range a.releases {
+		if p := img.Partition(id); p != nil && p.PartitionEpoch != r.partitionEpoch && p.Directory(a.o.NodeID) != uuid.DirLost {
+			undone = append(undone, id)
+		}
+	}
+	if len(undone) > 0 {
+		a.endReleases(h, *a.State(), undone)
+	}
+}
+
+// endReleases publishes a state without the given releases.
+func (a *actor) endReleases(h *Health, next State, ids []image.PartitionID) {
+	next.Released = maps.Clone(next.Released)
+	for _, id := range ids {
+		if _, released := next.Released[id]; released {
+			a.returned[id] = h.now
+			delete(next.Released, id)
+			delete(a.releases, id)
+		}
+	}
+	a.state.Store(&next)
 }
 
 func (a *actor) assess(h *Health, img *image.Image) *handover.Situation {
@@ -133,7 +166,7 @@ func (a *actor) plan(img *image.Image, s *handover.Situation, healthy handover.B
 		return handover.Plan{}
 	}
 	plan, supported := s.Plan(healthy), img.Features().Directories()
-	plan.Release = slices.DeleteFunc(plan.Release, func(id image.PartitionID) bool { return a.sent[id] || !supported })
+	plan.Release = slices.DeleteFunc(plan.Release, func(id image.PartitionID) bool { return a.releases[id].confirmed || !supported })
 	return plan
 }
 
@@ -159,7 +192,7 @@ func (a *actor) handOver(ctx context.Context, h *Health, img *image.Image, s *ha
 	} else {
 		err = a.assign(ctx, controller, uuid.DirLost, plan.Release)
 		for _, id := range plan.Release {
-			a.sent[id] = err == nil
+			a.releases[id] = release{partitionEpoch: img.Partition(id).PartitionEpoch, confirmed: err == nil}
 		}
 	}
 	if err == nil {
@@ -224,15 +257,8 @@ func (a *actor) takeBack(h *Health, s *handover.Situation) {
 	} else if !slices.ContainsFunc(ids, next.Covers) {
 		return
 	}
-	next.Fenced, a.fenceSent, next.Released = false, false, maps.Clone(next.Released)
-	for _, id := range ids {
-		if next.Covers(id) {
-			a.returned[id] = h.now
-			delete(next.Released, id)
-			delete(a.sent, id)
-		}
-	}
-	a.state.Store(&next)
+	next.Fenced, a.fenceSent = false, false
+	a.endReleases(h, next, ids)
 	a.o.OnChange()
 	a.log(slog.LevelInfo, "returning to service", slog.String("cause", cause))
 }

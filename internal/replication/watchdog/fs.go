@@ -23,15 +23,16 @@ type FS struct {
 func Observe(fsys vfs.FS, dirs ...string) *FS {
 	f := &FS{FS: fsys}
 	for _, dir := range dirs {
-		f.dirs = append(f.dirs, &activity{path: filepath.Clean(dir)})
+		// The prefix is empty for ".", since joining drops it.
+		f.dirs = append(f.dirs, &activity{path: filepath.Clean(dir), prefix: strings.TrimSuffix(filepath.Join(dir, "x"), "x")})
 	}
-	slices.SortStableFunc(f.dirs, func(a, b *activity) int { return len(b.path) - len(a.path) })
+	slices.SortStableFunc(f.dirs, func(a, b *activity) int { return len(b.prefix) - len(a.prefix) })
 	return f
 }
 
 func (f *FS) activityOf(name string) *activity {
 	for _, a := range f.dirs {
-		if rest, ok := strings.CutPrefix(name, a.path); ok && (rest == "" || rest[0] == '/') {
+		if name == a.path || strings.HasPrefix(name, a.prefix) {
 			return a
 		}
 	}
@@ -41,6 +42,7 @@ func (f *FS) activityOf(name string) *activity {
 // activity counts running operations in two generations, which tells one long operation from many short ones.
 type activity struct {
 	path       string
+	prefix     string // of the names below path
 	generation atomic.Uint32
 	running    [2]atomic.Int32
 	written    atomic.Int64

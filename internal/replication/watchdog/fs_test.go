@@ -39,6 +39,15 @@ func TestFilesBelongToTheInnermostDirectory(t *testing.T) {
 	}
 }
 
+func TestWorkingAndRootDirectoriesAreObserved(t *testing.T) {
+	f := Observe(vfs.OS(), "./", "/", "m", "../d")
+	for name, want := range map[string]string{"t-0/x": ".", ".": ".", "/t-0/x": "/", "m/x": "m", "../d/x": "../d"} {
+		if got := f.activityOf(name).path; got != want {
+			t.Errorf("%s is in %q, want %q", name, got, want)
+		}
+	}
+}
+
 func TestObservedFileKeepsSendfileAndDoesNotAllocate(t *testing.T) {
 	dir := t.TempDir()
 	f, err := Observe(vfs.OS(), dir).Open(filepath.Join(dir, "f"), os.O_CREATE|os.O_RDWR, 0o644)
