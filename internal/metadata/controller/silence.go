@@ -11,7 +11,8 @@ import (
 type SilentBroker struct {
 	BrokerRef
 	SilenceMs int64
-	AtMs      int64 // the time of the verdict
+	AtMs      int64   // the time of the verdict
+	Failing   []int32 // the brokers that have stopped responding too, with or without a verdict
 }
 
 // FenceSilent fences silent brokers before their sessions end. The verdict may be wrong, so it must not take any partition
@@ -25,7 +26,7 @@ func (c *Core) FenceSilent(s Step, silent []SilentBroker) Result {
 		if !ok || b.Epoch != v.Epoch || b.Fenced || ses == nil || ses.presence == heartbeating && ses.contactMs > v.AtMs {
 			continue
 		}
-		spare, needed := c.splitByNeed(img, b.ID)
+		spare, needed := c.splitByNeed(img, b.ID, v.Failing)
 		if len(needed) == 0 {
 			c.died(ses, s.NowMs)
 			res.Warnings = append(res.Warnings, fmt.Sprintf("broker %d fenced, epoch %d: silent for %d ms", b.ID, b.Epoch, v.SilenceMs))
@@ -43,16 +44,19 @@ func (c *Core) FenceSilent(s Step, silent []SilentBroker) Result {
 }
 
 // splitByNeed divides the partitions in whose ISR a broker is into those that stay writable without it and the rest.
-func (c *Core) splitByNeed(img *image.Image, broker int32) (spare, needed []image.PartitionID) {
+// One responsive member must remain: a failing one may never return, while this broker does.
+func (c *Core) splitByNeed(img *image.Image, broker int32, failing []int32) (spare, needed []image.PartitionID) {
 	for _, id := range inISR(img, broker) {
 		t, _ := img.TopicByID(id.Topic)
-		p, others := img.Partition(id), 0
+		p, others, successor := img.Partition(id), 0, false
 		for _, member := range p.ISR {
 			if member != broker && acceptable(img, p, member) {
 				others++
+				ses := c.soft.brokers[member]
+				successor = successor || !slices.Contains(failing, member) && (ses == nil || ses.presence != sidelined)
 			}
 		}
-		if others >= c.minISR(img, t) {
+		if successor && others >= c.minISR(img, t) {
 			spare = append(spare, id)
 		} else {
 			needed = append(needed, id)

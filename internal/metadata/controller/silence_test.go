@@ -16,7 +16,7 @@ func (e *recoveryEnv) declareSilent(atMs int64, ids ...int32) {
 	var silent []SilentBroker
 	for _, id := range ids {
 		b, _ := e.img.Broker(id)
-		silent = append(silent, SilentBroker{BrokerRef: BrokerRef{id, b.Epoch}, AtMs: atMs})
+		silent = append(silent, SilentBroker{BrokerRef: BrokerRef{id, b.Epoch}, AtMs: atMs, Failing: ids})
 	}
 	e.apply(e.core.FenceSilent(e.step(), silent))
 }
@@ -56,6 +56,17 @@ func TestSilentSoleReplicaLeavesOnlyOtherPartitions(t *testing.T) {
 	e.expectISRSize("single", 1)
 	e.do("wait 8000", "heartbeat brokers=(1,3)", "wait 1000")
 	e.expectFenced(2)
+}
+
+// Whichever of two silent replicas returns must still be electable, as it would be with Kafka's timing.
+func TestSilentBrokerIsNoSuccessor(t *testing.T) {
+	e := newRecoveryEnv(t, "")
+	e.do("create pair assign0=(2,3)", "create triple assign0=(2,3,1)")
+	e.declareSilent(e.nowMs, 2, 3)
+	e.declareSilent(e.nowMs, 3) // a later verdict, when the detector no longer lists broker 2
+	e.expectFenced()
+	e.expectISRSize("pair", 2)
+	e.expectISRSize("triple", 1)
 }
 
 func TestHeartbeatOvertakesVerdict(t *testing.T) {

@@ -59,6 +59,7 @@ type Output struct {
 	Probes    []Probe
 	Leader    *Verdict  // set for as long as the leader is silent
 	Fence     []Verdict // brokers, each once for a silence unless Retry is called
+	Failing   []int32   // on the active controller: brokers that are silent or half-way there, in no order
 	Withheld  []Verdict // brokers that are not fenced because too many are silent, each once
 	Wrong     []Verdict // peers that responded right after their verdict
 	Heartbeat bool      // one is due to the active controller on another node
@@ -263,21 +264,21 @@ func (c *Core) suspect(p *peer, out *Output) {
 
 // report lists the silent brokers, unless more than a third of all are failing: one rack of three may fail as a whole.
 func (c *Core) report(unfenced int, out *Output) {
-	failing, total := 0, unfenced
+	total := unfenced
 	for _, p := range c.peers {
 		switch waited, judged := c.now-p.suspectMs, p.step == c.step; {
 		case p.state == reported:
 			if waited < c.timeout(p)+2*c.outageMs() { // so recently that it is the same incident
-				failing++
+				out.Failing = append(out.Failing, p.ID)
 			}
 			if !judged {
 				total++
 			}
 		case judged && p.state != responsive && waited >= c.timeout(p)/2:
-			failing++
+			out.Failing = append(out.Failing, p.ID)
 		}
 	}
-	tooMany := failing > max(1, total/3)
+	tooMany := len(out.Failing) > max(1, total/3)
 	for _, p := range c.watched {
 		switch {
 		case tooMany && p.state == silent:

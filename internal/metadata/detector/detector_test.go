@@ -183,6 +183,17 @@ func TestAtMostAThirdIsFenced(t *testing.T) {
 	c.run(300, 2)
 }
 
+func TestVerdictNamesBrokersThatAreAboutToFollow(t *testing.T) {
+	c := newCluster(t, 6)
+	c.frozen[2] = true
+	c.run(200)
+	c.frozen[3] = true
+	c.run(700, 2)
+	if got := slices.Sorted(slices.Values(c.seen.Failing)); !slices.Equal(got, []int32{2, 3}) {
+		t.Errorf("failing: %v", got)
+	}
+}
+
 func TestSuccessorFencesTheOldLeaderAtOnce(t *testing.T) {
 	c := newCluster(t, 3)
 	c.view.Active, c.view.Leader = false, &Target{Peer{Leader, 2}, 7}

@@ -139,7 +139,7 @@ func (m *Monitor) Run(ctx context.Context, q Quorum) {
 			m.reportLeader(q, out.Leader)
 		}
 		if len(out.Fence) > 0 {
-			m.fence(q, out.Fence)
+			m.fence(q, out.Fence, out.Failing)
 		}
 		m.logExceptions(out)
 	}
@@ -179,11 +179,11 @@ func (m *Monitor) reportLeader(q Quorum, v *detector.Verdict) {
 	})
 }
 
-func (m *Monitor) fence(q Quorum, verdicts []detector.Verdict) {
+func (m *Monitor) fence(q Quorum, verdicts []detector.Verdict, failing []int32) {
 	var brokers []controller.SilentBroker
 	for _, v := range verdicts {
 		ref := controller.BrokerRef{ID: v.ID, Epoch: v.Epoch}
-		brokers = append(brokers, controller.SilentBroker{BrokerRef: ref, SilenceMs: v.SilenceMs, AtMs: m.nowMs()})
+		brokers = append(brokers, controller.SilentBroker{BrokerRef: ref, SilenceMs: v.SilenceMs, AtMs: m.nowMs(), Failing: failing})
 	}
 	m.Verdicts.Brokers.Add(int64(len(brokers)))
 	q.FenceSilent(brokers, func(err error) {
