@@ -251,6 +251,28 @@ func TestBalancingKeepsOtherReassignments(t *testing.T) {
 	s.requireWeir(t, "reassign-partitions --list", 0, "theirs-0")
 }
 
+func TestBalancingDecommissionsUnregisteredBroker(t *testing.T) {
+	t.Parallel()
+	members := testnode.Nodes(3, testnode.Member{Roles: testnode.BrokerOnly})
+	members[0].Roles = testnode.Both
+	s := hire(t, testnode.ClusterOptions{Members: members, Props: balancingProps()})
+	s.Start(t)
+	s.place(t, "stored", [][]int32{{1, 3}})
+	s.fillUnevenly(t, "stored", 1)
+	s.Node(3).Stop(t)
+	s.requireWeir(t, "cluster unregister --id 3", 0, "")
+	testnode.Until(t, time.Minute, "the unregistration", func() error {
+		if list := s.requireWeir(t, "cluster list-endpoints --include-fenced-brokers", 0, ""); strings.Contains(list, "\n3 ") {
+			return fmt.Errorf("%s", list)
+		}
+		return nil
+	})
+	s.requireWeir(t, "decommission 3 --execute", 0, "broker 3 is empty")
+	s.requireWeir(t, "decommission 3", 1, "there is no broker 3")
+	s.awaitThrottles(t, 0)
+	s.requireStored(t, 1)
+}
+
 func (s *cast) requireFinding(t *testing.T, title string) {
 	t.Helper()
 	if out := testnode.Weir(t, "", "doctor", "--quick", "--bootstrap-server", s.Node(1).Addr); !strings.Contains(out.Stdout, title) {

@@ -19,7 +19,7 @@ func (r *runner) execute(ctx context.Context, s state, plan balance.Plan) error 
 		return err
 	}
 	replan := func() (err error) {
-		_, plan, err = r.plan(ctx, balance.Journal{})
+		_, plan, err = r.plan(ctx, balance.Journal{Leaving: r.o.Leaving})
 		return err
 	}
 	if !s.Empty() {

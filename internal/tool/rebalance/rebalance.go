@@ -98,7 +98,7 @@ func (r *runner) plan(ctx context.Context, j balance.Journal) (*balance.Cluster,
 		goal = balance.Drain
 		if i := slices.IndexFunc(c.Brokers, func(b balance.Broker) bool { return b.ID == id }); i >= 0 {
 			c.Brokers[i].Role = balance.Leaving
-		} else if loads[id].Replicas > 0 {
+		} else if loads[id].Replicas > 0 || slices.Contains(j.Leaving, id) { // unregistered, and perhaps emptied by this run
 			c.Brokers = append(c.Brokers, balance.Broker{ID: id, Role: balance.Leaving})
 		} else {
 			return nil, balance.Plan{}, cli.Failf("there is no broker %d", id)
