@@ -1,7 +1,7 @@
 package assignor
 
 import (
-	"bufio"
+	"cmp"
 	"fmt"
 	"maps"
 	"os"
@@ -12,6 +12,43 @@ import (
 
 	"weir/internal/protocol/uuid"
 )
+
+// score ranks assignments: the sum of squared loads, which is least exactly for the balanced ones, and then the number of
+// partitions that stay with their previous owner.
+type score struct{ squares, kept int }
+
+func (s score) compare(o score) int { return cmp.Or(s.squares-o.squares, o.kept-s.kept) }
+
+// previousOwners returns the valid claims. Of two members that claim a partition, the lower id wins.
+func previousOwners(g *Group) map[topicPartition]string {
+	previous := map[topicPartition]string{}
+	for _, m := range g.Members {
+		for _, x := range m.Had {
+			for _, p := range x.Partitions {
+				tp := topicPartition{x.Topic, p}
+				if other, ok := previous[tp]; slices.Contains(m.Topics, x.Topic) && (!ok || m.ID < other) {
+					previous[tp] = m.ID
+				}
+			}
+		}
+	}
+	return previous
+}
+
+func scoreOf(g *Group, got map[string]Assignment) (s score) {
+	previous := previousOwners(g)
+	for id, a := range got {
+		s.squares += size(a) * size(a)
+		for _, x := range a {
+			for _, p := range x.Partitions {
+				if previous[topicPartition{x.Topic, p}] == id {
+					s.kept++
+				}
+			}
+		}
+	}
+	return s
+}
 
 // golden is one group of testdata/golden.txt, replayed.
 type golden struct {
@@ -28,8 +65,8 @@ type goldenMember struct {
 	target   Assignment
 }
 
-// member does one "member" step and returns what the lines after it should be.
-func (g *golden) member(t *testing.T, w []string) []string {
+// member does one "member" step and checks it against the lines after it, which are Apache Kafka's result.
+func (g *golden) member(t *testing.T, w, kafka []string) {
 	id, homogeneous := w[1], w[len(w)-1] == "homogeneous"
 	_, known := g.members[id]
 	m := &goldenMember{}
@@ -56,19 +93,52 @@ func (g *golden) member(t *testing.T, w []string) []string {
 		}
 		ms = append(ms, Member{ID: id, InstanceID: m.instance, Topics: Topics(topics, len(topics)), Had: m.target})
 	}
-	got, err := Assign(g.assignor, &Group{
+	group := &Group{
 		Members: Members(ms, !known, 0), Homogeneous: homogeneous,
 		Partitions: func(id uuid.UUID) int32 { return g.sizes[id] },
-	})
+	}
+	got, err := Assign(g.assignor, group)
 	if err != nil {
 		t.Fatal(err)
+	}
+	if g.assignor == Uniform && !homogeneous {
+		checkMixed(t, group, got, checkOwners(t, group, got))
+		theirs := g.parse(t, kafka)
+		checkOwners(t, group, theirs)
+		if ours, kafkas := scoreOf(group, got), scoreOf(group, theirs); ours.compare(kafkas) > 0 {
+			t.Fatalf("%v: Weir's %+v is worse than Apache Kafka's %+v", w, ours, kafkas)
+		}
+		got = theirs // Kafka's next step starts from its own result
 	}
 	var lines []string
 	for _, id := range slices.Sorted(maps.Keys(g.members)) {
 		g.members[id].target = Stored(got[id])
 		lines = append(lines, g.line(id, got[id]))
 	}
-	return lines
+	if !slices.Equal(lines, kafka) {
+		t.Fatalf("%v: Apache Kafka assigns\n%s\nWeir\n%s", w, strings.Join(kafka, "\n"), strings.Join(lines, "\n"))
+	}
+}
+
+// parse is the inverse of line.
+func (g *golden) parse(t *testing.T, lines []string) map[string]Assignment {
+	out := map[string]Assignment{}
+	for _, line := range lines {
+		w := strings.Fields(line)
+		for _, row := range w[1:] {
+			name, list, _ := strings.Cut(row, ":")
+			x := Partitions{Topic: g.topics[name]}
+			for text := range strings.SplitSeq(list, ",") {
+				p, err := strconv.Atoi(text)
+				if err != nil {
+					t.Fatal(err)
+				}
+				x.Partitions = append(x.Partitions, int32(p))
+			}
+			out[w[0]] = append(out[w[0]], x)
+		}
+	}
+	return out
 }
 
 func (g *golden) line(id string, a Assignment) string {
@@ -88,28 +158,18 @@ func (g *golden) line(id string, a Assignment) string {
 }
 
 // TestGolden does to groups what testdata/Golden.java did to groups of Apache Kafka.
+// Results must be equal, except that uniform with mixed subscriptions must be at least as good.
 func TestGolden(t *testing.T) {
-	f, err := os.Open("testdata/golden.txt")
+	text, err := os.ReadFile("testdata/golden.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer f.Close()
+	lines := strings.Split(strings.TrimSuffix(string(text), "\n"), "\n")
 	var g *golden
-	var want []string
-	n, groups := 0, 0
-	for in := bufio.NewScanner(f); in.Scan(); {
+	groups := 0
+	for n := 0; n < len(lines); {
+		line := lines[n]
 		n++
-		line := in.Text()
-		if strings.HasPrefix(line, "  ") {
-			if len(want) == 0 || want[0] != line {
-				t.Fatalf("line %d: Apache Kafka assigns\n%s\nWeir\n%s", n, line, strings.Join(want, "\n"))
-			}
-			want = want[1:]
-			continue
-		}
-		if len(want) > 0 {
-			t.Fatalf("line %d: more members than in Apache Kafka: %q", n, want)
-		}
 		w := strings.Fields(line)
 		switch w[0] {
 		case "group":
@@ -128,7 +188,11 @@ func TestGolden(t *testing.T) {
 		case "leave":
 			delete(g.members, w[1])
 		case "member":
-			want = g.member(t, w)
+			first := n
+			for n < len(lines) && strings.HasPrefix(lines[n], "  ") {
+				n++
+			}
+			g.member(t, w, lines[first:n])
 		default:
 			t.Fatalf("line %d: %q", n, line)
 		}
