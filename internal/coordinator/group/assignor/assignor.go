@@ -15,8 +15,8 @@ const (
 )
 
 // Assignment is partitions by topic, in the order in which Kafka's table of it is
-// iterated; each topic once, none without partitions. It is shared, and not
-// written to once it has been handed out.
+// iterated (sorted, from assignMixed); each topic once, none without partitions. It is
+// shared, and not written to once it has been handed out.
 type Assignment []Partitions
 
 // Partitions are partitions of a topic, in the order in which Kafka's set of them is

@@ -170,16 +170,6 @@ func checkEven(t *testing.T, g *Group, got map[string]Assignment) {
 	}
 }
 
-func checkMixed(t *testing.T, g *Group, got map[string]Assignment, owners map[topicPartition]string) {
-	for tp, owner := range owners {
-		for _, m := range g.Members {
-			if slices.Contains(m.Topics, tp.topic) && size(got[owner])-size(got[m.ID]) > 1 {
-				t.Fatalf("%v should move from %s to %s: %v", tp, owner, m.ID, got)
-			}
-		}
-	}
-}
-
 func checkRanges(t *testing.T, g *Group, got map[string]Assignment) {
 	lengths := map[uuid.UUID][]int{}
 	for _, m := range slices.SortedFunc(slices.Values(g.Members), byInstance) {

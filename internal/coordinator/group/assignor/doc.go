@@ -1,21 +1,25 @@
-// Package assignor distributes partitions over the members of a consumer group as
-// Apache Kafka's server-side assignors do (KIP-848): for the same input the result
-// is the same, member by member. That needs the orders in which Kafka iterates its
-// hash tables (package hashorder).
+// Package assignor distributes partitions over the members of a consumer group: the
+// server-side assignors uniform and range of KIP-848.
 //
 // Both give each partition of a topic to exactly one of its subscribers.
 //
 // uniform looks at how many partitions a member has of all topics:
 //   - If all subscribe to the same topics, these numbers differ by at most 1. A member
 //     loses a partition only when it has more than its part (uniform.go).
-//   - Otherwise no owner of a partition has more than one partition more than another
-//     who could have that one, unless 16 visits of each topic do not suffice for that.
-//     Partitions that have no owner are dealt first, and then as many are moved as it
-//     takes (mixed.go).
+//   - Otherwise they are as even as the subscriptions allow: no member can pass a
+//     partition, directly or along a chain of members, to one that has at least two
+//     fewer. Of all such assignments the result is one that takes the fewest partitions
+//     from their previous owners, so a balanced one stays as it is. It depends only on
+//     the ids of members and topics, not on their order in the input. mixed.go states
+//     this as a minimum-cost flow problem and balance.go solves it.
 //
 // range looks at each topic by itself: its subscribers get one range of partitions
 // each, whose lengths differ by at most 1 and the longer of which come first. The
 // order of members is the same for every topic, so that partitions with the same
 // number come together at one member if the topics are equally large and have the
 // same subscribers. What members had before does not matter (ranges.go).
+//
+// range, and uniform with equal subscriptions, give the same result as Apache Kafka,
+// member by member. That needs the orders in which Kafka iterates its hash tables
+// (package hashorder). With mixed subscriptions uniform may choose other owners.
 package assignor

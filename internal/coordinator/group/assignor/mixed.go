@@ -1,170 +1,98 @@
 package assignor
 
 import (
+	"bytes"
 	"cmp"
-	"encoding/binary"
+	"maps"
 	"slices"
 
 	"weir/internal/protocol/uuid"
 )
 
-// visits bounds how often each topic is balanced.
-const visits = 16
-
-// mixed deals topics out to members of which not all subscribe to the same ones.
-// Members are known by index.
-type mixed struct {
-	topics map[uuid.UUID]*shared
-	sizes  []int // partitions of each member
-	hands  []*table
-}
-
-// shared is a topic and who has its partitions.
-type shared struct {
-	id          uuid.UUID
-	subscribers []int           // ascending
-	owners      []int           // by partition
-	owned       map[int][]int32 // by member, ascending
-}
-
+// assignMixed assigns partitions to members whose subscriptions differ. Partitions of one topic are interchangeable, so it
+// first computes how many each subscriber holds (balance.go) and only then which ones.
 func assignMixed(g *Group) map[string]Assignment {
-	m := &mixed{
-		topics: map[uuid.UUID]*shared{},
-		sizes:  make([]int, len(g.Members)), hands: make([]*table, len(g.Members)),
-	}
-	for i := range g.Members {
-		for _, id := range g.Members[i].Topics {
-			t := m.topics[id]
-			if t == nil {
-				t = &shared{id: id, owners: unowned(g.Partitions(id)), owned: map[int][]int32{}}
-				m.topics[id] = t
-			}
-			t.subscribers = append(t.subscribers, i)
+	members := slices.SortedFunc(slices.Values(g.Members), func(a, b Member) int { return cmp.Compare(a.ID, b.ID) })
+	subscribers := map[uuid.UUID][]int32{}
+	for i, m := range members {
+		for _, id := range m.Topics {
+			subscribers[id] = append(subscribers[id], int32(i))
 		}
 	}
-	if len(m.topics) == 0 {
-		return nil
+	topics := slices.SortedFunc(maps.Keys(subscribers), func(a, b uuid.UUID) int { return bytes.Compare(a[:], b[:]) })
+
+	var net network
+	for range members {
+		net = append(net, &node{})
 	}
-	for i := range g.Members {
-		m.keep(i, &g.Members[i])
+	edges := make(map[uuid.UUID][]edge, len(topics))
+	owners := make(map[uuid.UUID][]int, len(topics)) // by partition: an index into the topic's edges
+	for _, id := range topics {
+		es := make([]edge, len(subscribers[id]))
+		for e, member := range subscribers[id] {
+			es[e] = edge{member: member, topic: int32(len(net))}
+		}
+		net, edges[id], owners[id] = append(net, &node{subscribers: es}), es, unowned(g.Partitions(id))
 	}
-	m.dealFree()
-	m.balance()
-	out := make(map[string]Assignment, len(m.hands))
-	for i, t := range m.hands {
-		out[g.Members[i].ID] = t.assignment()
+	for i, m := range members {
+		for _, had := range m.Had {
+			e, subscribed := slices.BinarySearch(subscribers[had.Topic], int32(i))
+			for _, p := range had.Partitions {
+				if subscribed && claim(owners[had.Topic], p, e) {
+					edges[had.Topic][e].had++
+				}
+			}
+		}
+	}
+	// Any start in which members keep what they had will do. Round robin spreads each topic over its subscribers.
+	turn := 0
+	for _, id := range topics {
+		es := edges[id]
+		for _, e := range owners[id] {
+			if e == nobody {
+				e, turn = turn%len(es), turn+1
+			}
+			net.hold(&es[e], 1)
+			net[es[e].member].load++
+		}
+	}
+	net.balance(net)
+
+	out := make(map[string]Assignment, len(members))
+	for _, id := range topics {
+		es := edges[id]
+		for p, e := range reassign(owners[id], es) {
+			member := members[es[e].member].ID
+			a := out[member]
+			if len(a) == 0 || a[len(a)-1].Topic != id {
+				a = append(a, Partitions{Topic: id})
+				out[member] = a
+			}
+			a[len(a)-1].Partitions = append(a[len(a)-1].Partitions, int32(p))
+		}
 	}
 	return out
 }
 
-// keep lets a member have what it had of the topics to which it subscribes.
-func (m *mixed) keep(i int, member *Member) {
-	m.hands[i] = copyOf(member.Had)
-	subscribed := make(map[uuid.UUID]bool, len(member.Topics))
-	for _, id := range member.Topics {
-		subscribed[id] = true
-	}
-	kept := m.hands[i].filter(func(id uuid.UUID, p int32) bool {
-		return subscribed[id] && claim(m.topics[id].owners, p, i)
-	})
-	for _, tp := range kept {
-		t := m.topics[tp.topic]
-		t.owned[i] = append(t.owned[i], tp.partition)
-	}
-	for _, id := range member.Topics {
-		slices.Sort(m.topics[id].owned[i])
-	}
-	m.sizes[i] = len(kept)
-}
-
-// sorted lists the topics that pass a filter: those with the most partitions for
-// each subscriber first.
-func (m *mixed) sorted(filter func(t *shared) bool) []*shared {
-	var ts []*shared
-	for _, t := range m.topics {
-		if filter(t) {
-			ts = append(ts, t)
+// reassign changes the owners of a topic's partitions to match the counts of its edges, which it uses up. A member keeps
+// its lowest partitions; the others go to the first members that have room.
+func reassign(owners []int, edges []edge) []int {
+	for p, e := range owners {
+		if e != nobody && edges[e].held > 0 {
+			edges[e].held--
+		} else {
+			owners[p] = nobody
 		}
 	}
-	slices.SortFunc(ts, func(a, b *shared) int {
-		na, nb := len(a.subscribers), len(b.subscribers)
-		return cmp.Or(
-			cmp.Compare(float64(len(b.owners))/float64(nb), float64(len(a.owners))/float64(na)),
-			cmp.Compare(na, nb), compareSigned(a.id, b.id))
-	})
-	return ts
-}
-
-// compareSigned orders ids as Kafka's Uuid does: as two signed numbers.
-func compareSigned(a, b uuid.UUID) int {
-	half := func(u []byte) int64 { return int64(binary.BigEndian.Uint64(u)) }
-	return cmp.Or(cmp.Compare(half(a[:8]), half(b[:8])), cmp.Compare(half(a[8:]), half(b[8:])))
-}
-
-// dealFree gives each partition that nobody has to the subscriber with the fewest.
-func (m *mixed) dealFree() {
-	for _, t := range m.sorted(func(t *shared) bool { return slices.Contains(t.owners, nobody) }) {
-		s := newSeats(m.sizes, t.subscribers)
-		for p, owner := range t.owners {
-			if owner == nobody {
-				to := s.getter()
-				m.give(t, int32(p), s.members[to])
-				s.resized(to)
+	next := 0
+	for p, e := range owners {
+		if e == nobody {
+			for edges[next].held == 0 {
+				next++
 			}
+			owners[p] = next
+			edges[next].held--
 		}
 	}
-}
-
-// drop leaves a partition without an owner.
-func (m *mixed) drop(t *shared, p int32) {
-	from := t.owners[p]
-	i, _ := slices.BinarySearch(t.owned[from], p)
-	t.owned[from] = slices.Delete(t.owned[from], i, i+1)
-	t.owners[p] = nobody
-	m.hands[from].take(t.id, p)
-	m.sizes[from]--
-}
-
-// give makes a member the owner of a partition that has none.
-func (m *mixed) give(t *shared, p int32, to int) {
-	i, _ := slices.BinarySearch(t.owned[to], p)
-	t.owned[to] = slices.Insert(t.owned[to], i, p)
-	t.owners[p] = to
-	m.hands[to].add(t.id, p)
-	m.sizes[to]++
-}
-
-// balance goes round the topics until all of them have been found level since
-// something was moved.
-func (m *mixed) balance() {
-	topics := m.sorted(func(t *shared) bool { return len(t.subscribers) >= 2 })
-	left := len(topics) // to be visited without a move
-	for visit := 0; left > 0 && visit < visits*len(topics); visit++ {
-		if left--; m.balanceTopic(topics[visit%len(topics)]) {
-			left = len(topics) - 1
-		}
-	}
-}
-
-// balanceTopic moves partitions of a topic from those who have the most of all
-// topics to those who have the fewest, and tells whether any was moved.
-func (m *mixed) balanceTopic(t *shared) (moved bool) {
-	s := newSeats(m.sizes, t.subscribers)
-	for {
-		from, to, ok := s.next()
-		if !ok {
-			return moved
-		}
-		ps := t.owned[s.members[from]]
-		if len(ps) == 0 {
-			s.leave(from)
-			continue
-		}
-		p := ps[len(ps)-1]
-		m.drop(t, p)
-		s.resized(from)
-		m.give(t, p, s.members[to])
-		s.resized(to)
-		moved = true
-	}
+	return owners
 }
