@@ -24,7 +24,7 @@ func consumerCases() []testCase {
 		{name: "consumer-static", run: consumerStatic},
 		{name: "consumer-regex", run: consumerRegex},
 		{name: "consumer-offsets", run: consumerOffsets},
-		{name: "consumer-assignors", run: consumerAssignors},
+		{name: "consumer-assignors", run: consumerAssignors, differs: "uniform also balances along a chain of members"},
 		{name: "consumer-upgrade", run: consumerUpgrade},
 		{name: "consumer-downgrade", run: consumerDowngrade},
 		{name: "consumer-emptied", run: consumerEmptied},
