@@ -106,7 +106,7 @@ func (h *DescribeConfigs) entries(img *image.Image, broker brokerEntries, q *kms
 		if int32(id) != h.NodeID {
 			return nil, refuse(kerr.InvalidRequest, fmt.Sprintf("Unexpected broker id, expected %d or empty string, but received %s", h.NodeID, q.ResourceName))
 		}
-		return h.withTruncations(withDetectionKey(eff, broker.own(), q.ConfigNames), q.ConfigNames)
+		return h.withReports(withDetectionKey(eff, broker.own(), q.ConfigNames), q.ConfigNames)
 	case kmsg.ConfigResourceTypeGroupConfig:
 		if q.ResourceName == "" {
 			return nil, refuse(kerr.InvalidRequest, "Group name must not be empty")

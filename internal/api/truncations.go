@@ -10,32 +10,47 @@ import (
 	"weir/internal/storage/salvage"
 )
 
-// truncationReporter is what the Configs of a node with replicas can do besides.
-type truncationReporter interface {
+// logReporter is what the Configs of a node with replicas can do besides.
+type logReporter interface {
 	Truncations() (salvage.Report, error)
+	Damage() (salvage.DamageReport, error)
 }
 
-// withTruncations adds salvage.ReportKey to a broker's entries if the request names it.
-func (h *DescribeConfigs) withTruncations(entries []config.Entry, names []string) ([]config.Entry, error) {
-	reporter, ok := h.Configs.(truncationReporter)
-	if !ok || !slices.Contains(names, salvage.ReportKey) {
+// withReports adds salvage.ReportKey and salvage.DamageKey to a broker's entries if the request names them.
+func (h *DescribeConfigs) withReports(entries []config.Entry, names []string) ([]config.Entry, error) {
+	reporter, ok := h.Configs.(logReporter)
+	if !ok {
 		return entries, nil
 	}
-	report, err := reporter.Truncations()
-	if err != nil {
-		return nil, err
+	for _, r := range []struct {
+		key, doc string
+		report   func() (any, error)
+	}{
+		{
+			salvage.ReportKey, "Records that this broker truncated as a follower, and where their copies are.",
+			func() (any, error) { return reporter.Truncations() },
+		},
+		{salvage.DamageKey, "Damage that this broker has found in its logs.", func() (any, error) { return reporter.Damage() }},
+	} {
+		if !slices.Contains(names, r.key) {
+			continue
+		}
+		report, err := r.report()
+		if err != nil {
+			return nil, err
+		}
+		raw, err := json.Marshal(report)
+		if err != nil {
+			return nil, err
+		}
+		entries = append(entries, config.Entry{
+			Name:     r.key,
+			Value:    new(string(raw)),
+			Source:   int8(kmsg.ConfigSourceDefaultConfig),
+			Type:     int8(kmsg.ConfigTypeString),
+			ReadOnly: true,
+			Doc:      r.doc,
+		})
 	}
-	raw, err := json.Marshal(report)
-	if err != nil {
-		return nil, err
-	}
-	value := string(raw)
-	return append(entries, config.Entry{
-		Name:     salvage.ReportKey,
-		Value:    &value,
-		Source:   int8(kmsg.ConfigSourceDefaultConfig),
-		Type:     int8(kmsg.ConfigTypeString),
-		ReadOnly: true,
-		Doc:      "Records that this broker truncated as a follower, and where their copies are.",
-	}), nil
+	return entries, nil
 }

@@ -31,6 +31,7 @@ func (b *Broker) openMetrics() error {
 	r.RegisterHandover(b.handoverMetrics)
 	if b.o.Node.Broker {
 		b.cleanerMetrics(r)
+		b.damageMetrics(r)
 		b.groupMetrics(r)
 		b.txnMetrics(r)
 	}

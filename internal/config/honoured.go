@@ -66,7 +66,7 @@ transaction.state.log.num.partitions transaction.state.log.segment.bytes transac
 add.partitions.to.txn.retry.backoff.ms add.partitions.to.txn.retry.backoff.max.ms request.timeout.ms
 offsets.topic.replication.factor transaction.state.log.replication.factor share.coordinator.state.topic.replication.factor offsets.topic.segment.bytes
 weir.auto.balance.bytes.per.second weir.auto.balance.dead.broker.timeout.ms weir.auto.balance.delay.ms weir.auto.balance.enable
-weir.disk.timeout.ms
+weir.disk.timeout.ms weir.scrub.bytes.per.second
 weir.fast.failure.detection.enable
 weir.internal.topics.auto.raise weir.metrics.listener weir.truncated.retention.bytes weir.unclean.recovery.timeout.ms
 `

@@ -304,7 +304,8 @@ func (m *Manager) open(img *image.Image, p *placement, c *config.Topic) (*partit
 	if !log.LostOldestSegments() { // otherwise setAsideIncomplete decides
 		log.ConfirmLocal()
 	}
-	if cause := m.offlineCause(k); known != dir.ID || errors.Is(cause, errTiered) || errors.As(cause, new(*storage.CorruptError)) {
+	if cause := m.offlineCause(k); known != dir.ID || errors.Is(cause, errTiered) || errors.Is(cause, errReopening) ||
+		errors.As(cause, new(*storage.CorruptError)) {
 		// an assignment to LOST may still be in flight
 		m.assign(k, dir.ID)
 	}
@@ -342,7 +343,7 @@ func (m *Manager) offline(k key, topic string, err error) {
 	if retry {
 		m.retryOpen.Store(true)
 	}
-	if repeated := retry && storage.Transient(m.offlineCause(k)); !repeated && !errors.Is(err, ErrRecovering) {
+	if repeated := retry && storage.Transient(m.offlineCause(k)) || errors.Is(err, errReplacing); !repeated && !errors.Is(err, ErrRecovering) {
 		m.o.Logger.Error("replica is offline", "topic", topic, "partition", k.partition, "err", err)
 	}
 	m.mu.Lock()

@@ -1,8 +1,10 @@
 package replication
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 
 	"weir/internal/metadata/image"
@@ -44,6 +46,10 @@ func (m *Manager) onlyCopy(p *image.Partition) bool {
 func (m *Manager) setAsideIncomplete(p *placement) {
 	name, self := checkpoint.TopicPartition{Topic: p.topic.Name, Partition: p.id}, m.o.NodeID
 	log, _ := m.o.Dirs.Log(name)
+	if broken := m.unusable(p.key(), name, log); broken != nil {
+		m.setAsideUnusable(p, log, broken)
+		return
+	}
 	if log == nil || !log.LostOldestSegments() && damage(log, p.part) == nil || tiered(m.image.Load(), name.Topic) {
 		return
 	}
@@ -51,15 +57,94 @@ func (m *Manager) setAsideIncomplete(p *placement) {
 		log.ConfirmLocal()
 		return
 	}
-	if p.part.Leader == partition.None || slices.Contains(p.part.ISR, self) || slices.Contains(p.part.ELR, self) {
+	if !m.dispensable(p.part) {
 		return
 	}
 	if r, err := m.Replica(p.topic.ID, p.id); err == nil {
 		m.fail(r, errors.New("its oldest segments are missing"))
 	}
-	m.o.Logger.Warn("setting aside an incomplete log; fetching it again",
-		"dir", log.Dir(), "leader", p.part.Leader, "damage", damage(log, p.part))
-	if err := errors.Join(m.o.Dirs.MarkStray(name, true), m.o.Dirs.MarkStray(name, false)); err != nil {
+	m.setAside(p, log.Dir(), cmp.Or(damage(log, p.part), errors.New("its oldest segments are missing")))
+}
+
+// dispensable reports whether another broker leads and the controller does not count on this replica.
+func (m *Manager) dispensable(p *image.Partition) bool {
+	return p.Leader != partition.None && !slices.Contains(p.ISR, m.o.NodeID) && !slices.Contains(p.ELR, m.o.NodeID)
+}
+
+// unusable returns the damage that kept a log from being opened, or has interrupted a change of it, or nil.
+func (m *Manager) unusable(k key, name checkpoint.TopicPartition, log *storage.Log) (broken *storage.CorruptError) {
+	if log != nil {
+		if cause := m.offlineCause(k); errors.Is(cause, errWithdrawn) && storage.Unusable(cause) {
+			errors.As(cause, &broken)
+		}
+		return broken
+	}
+	for _, f := range m.o.Dirs.Failures() {
+		if f.Partition == name && filepath.Base(f.Path) == name.String() && errors.As(f.Err, &broken) {
+			break
+		}
+	}
+	return broken
+}
+
+func (m *Manager) setAsideUnusable(p *placement, log *storage.Log, broken *storage.CorruptError) {
+	if !m.dispensable(p.part) || tiered(m.image.Load(), p.topic.Name) {
+		return
+	}
+	if err := m.checkRoom(broken.Dir); err != nil {
+		m.o.Logger.Error("cannot fetch a damaged log again", "dir", broken.Dir, "err", err)
+		return
+	}
+	if log != nil {
+		log.Abandon()
+	}
+	m.setAside(p, broken.Dir, broken)
+}
+
+// checkRoom returns an error unless the volume can hold a second copy of the log in dir, and a tenth more.
+func (m *Manager) checkRoom(dir string) error {
+	files, err := m.o.FS.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	var size uint64
+	for _, f := range files {
+		if info, err := f.Info(); err == nil { // otherwise it was deleted meanwhile
+			size += uint64(info.Size())
+		}
+	}
+	free, _, err := m.o.FS.Free(filepath.Dir(dir))
+	if need := size + size/10; err == nil && free < need {
+		err = fmt.Errorf("keeping the damaged log beside a new one takes %d bytes, and %d are free", need, free)
+	}
+	return err
+}
+
+// setAside renames the log of an offline replica, which is then opened with an empty one. m.applying is held.
+func (m *Manager) setAside(p *placement, dir string, cause error) {
+	name := checkpoint.TopicPartition{Topic: p.topic.Name, Partition: p.id}
+	m.o.Logger.Error("setting aside a damaged log; fetching it again", "dir", dir, "leader", p.part.Leader, "damage", cause)
+	err := m.o.Dirs.MarkStray(name, true)
+	var kept string
+	if err == nil {
+		kept, err = m.o.Dirs.SetAside(name)
+	}
+	if err != nil {
 		m.offline(p.key(), name.Topic, fmt.Errorf("%w; %w", err, errWithdrawn))
+		return
+	}
+	m.release(p.key(), cause)
+	m.repairs.repaired.Add(1)
+	if err := m.repairs.evidence.NoteLog(kept, name.Topic, p.id, cause); err != nil {
+		m.o.Logger.Warn("cannot note why a log was set aside; weir doctor will not list it", "dir", kept, "err", err)
+	}
+}
+
+// release lets the next placement open an offline replica, and makes it report the replica's directory.
+func (m *Manager) release(k key, cause error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if e := m.replicas[k]; e != nil && e.offline != nil {
+		m.replicas[k] = &entry{offline: &OfflineError{Topic: e.offline.Topic, Partition: k.partition, Err: fmt.Errorf("%w: %v", errReopening, cause)}}
 	}
 }

@@ -7,6 +7,7 @@
 //	                       └─▶ fetchers.go: which leader to copy each partition from
 //	leaders ─────▶ fetcher.go ─▶ follower.Core, partition.Replica (append, truncate)
 //	clock ───────▶ upkeep.go ─▶ flush, retention, checkpoints
+//	               scrub.go ─▶ suspect segments ─▶ repair.go ─▶ refetch.go: other replicas
 //	followers ───▶ isr.go ─▶ ISR changes, to the controller
 //	               starts.go ─▶ their waiting fetches, let go of when they have more to ask for
 //
@@ -153,6 +154,7 @@ type Manager struct {
 	isrs     dueSet        // whose ISR may be due for a change
 	fetchers *fetchers
 	salvage  *salvage.Store
+	repairs  repairs
 	starts   starts
 	// proposals belongs to the goroutine that sends ISR changes.
 	proposals proposals
@@ -189,6 +191,8 @@ func New(o Options) *Manager {
 	m := &Manager{o: o, began: o.Clock.Now(), replicas: map[key]*entry{}, moves: make(chan struct{}, 1), assigned: make(chan struct{}, 1)}
 	m.isrs.wake = make(chan struct{}, 1)
 	m.salvage = &salvage.Store{FS: o.FS, Clock: o.Clock, Logger: o.Logger, Limit: o.Static.Long("weir.truncated.retention.bytes")}
+	m.repairs.wake = make(chan struct{}, 1)
+	m.repairs.evidence = &salvage.Store{FS: o.FS, Clock: o.Clock, Logger: o.Logger, Limit: evidenceLimit, Evidence: true}
 	m.fetchers = newFetchers(m)
 	samples, sampleMs := int(o.Static.Int("replication.quota.window.num")), int64(o.Static.Int("replication.quota.window.size.seconds"))*1000
 	m.throttles.leader, m.throttles.follower = newThrottle(o.Clock, samples, sampleMs), newThrottle(o.Clock, samples, sampleMs)

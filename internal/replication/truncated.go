@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -47,7 +48,7 @@ func (m *Manager) Truncations() (salvage.Report, error) {
 
 func (m *Manager) expireTruncated() {
 	for _, d := range m.o.Dirs.Dirs() {
-		if err := m.salvage.Expire(d.Path); err != nil {
+		if err := errors.Join(m.salvage.Expire(d.Path), m.repairs.evidence.Expire(d.Path)); err != nil {
 			m.o.Logger.Error("cannot delete expired copies of truncated records", "dir", d.Path, "err", err)
 		}
 	}

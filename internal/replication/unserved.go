@@ -14,7 +14,11 @@ import (
 // Replicas that are offline although their log directory works. Assigning one to the LOST directory (KIP-858) makes the
 // controller move its leadership and list it as offline.
 
-var errWithdrawn = errors.New("offline until the broker restarts")
+var (
+	errWithdrawn = errors.New("offline until the broker restarts")
+	errReplacing = errors.New("its log is about to be set aside")
+	errReopening = errors.New("it is about to be opened again")
+)
 
 // offlineCause returns why a replica is offline, or nil.
 func (m *Manager) offlineCause(k key) error {
@@ -28,7 +32,7 @@ func (m *Manager) offlineCause(k key) error {
 
 // checkServable returns why a replica must not be opened, or nil.
 func (m *Manager) checkServable(img *image.Image, p *placement) error {
-	if err := m.offlineCause(p.key()); errors.Is(err, errWithdrawn) {
+	if err := m.offlineCause(p.key()); errors.Is(err, errWithdrawn) || errors.Is(err, errReplacing) {
 		return err
 	}
 	if !tiered(img, p.topic.Name) {

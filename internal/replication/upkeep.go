@@ -32,6 +32,8 @@ func (m *Manager) Run(ctx context.Context) error {
 	g.Go(func() error { return m.runProposals(ctx) })
 	g.Go(func() error { return m.runAssignments(ctx) })
 	g.Go(func() error { return m.fetchers.run(ctx) })
+	g.Go(func() error { return m.runRepairs(ctx) })
+	g.Go(func() error { return m.runScrub(ctx) })
 	return g.Wait()
 }
 
@@ -79,7 +81,12 @@ func (m *Manager) duties(now time.Time) []duty {
 // Tick flushes what flush.ms asks for, and removes what was deleted long enough
 // ago.
 func (m *Manager) Tick(now time.Time) {
-	m.Each(func(r *partition.Replica) { m.report(r, r.Log().Tick(now)) })
+	m.Each(func(r *partition.Replica) {
+		m.report(r, r.Log().Tick(now))
+		if r.Log().HasSuspects() {
+			poke(m.repairs.wake)
+		}
+	})
 	m.o.Dirs.Tick(now)
 	m.retryOpens()
 }
@@ -118,7 +125,7 @@ func (m *Manager) full(r *partition.Replica, err error) {
 }
 
 // report takes an error of a log: a shortage of space or descriptors is waited out, a failed disk
-// takes the directory offline, a corrupt or missing file its partition.
+// takes the directory offline, a missing file its partition, and a damaged segment is repaired.
 func (m *Manager) report(r *partition.Replica, err error) {
 	var disk *storage.DiskError
 	var corrupt *storage.CorruptError
@@ -126,7 +133,9 @@ func (m *Manager) report(r *partition.Replica, err error) {
 	case err == nil || errors.Is(err, storage.ErrClosed):
 	case storage.Transient(err):
 		m.full(r, err)
-	case errors.As(err, &corrupt):
+	case errors.As(err, &corrupt) && !storage.Unusable(err) && r.Log().Suspect(corrupt):
+		poke(m.repairs.wake)
+	case corrupt != nil:
 		m.withdraw(r, err)
 	case storage.DiskFailed(err):
 		m.fail(r, err)

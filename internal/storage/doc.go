@@ -22,6 +22,12 @@
 // logStart and the recovery point are checkpointed by storage/dirs, which hands
 // them back to Open. The high watermark is set by the partition.
 //
+// # Damage
+//
+// Reads verify what they return (verify.go) and note the segments in which they met damage. The owner examines those, and
+// scrubs all others, with a Scan (scan.go). It rebuilds indexes (reindex.go) and overwrites damaged batches with another
+// replica's (patch.go).
+//
 // # Locks
 //
 // mu (the append lock) is held for memory work and page-cache writes: append,

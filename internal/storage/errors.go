@@ -22,8 +22,8 @@ var ErrNoSpace = errors.New("no space left on device")
 // ErrClosed is returned by every method once the log is closed or deleted.
 var ErrClosed = errors.New("log is closed")
 
-// CorruptError is data below the recovery point that cannot be read. The
-// partition goes offline; the process and other partitions go on.
+// CorruptError is stored data that cannot be read. Unless it is also Unusable, the
+// rest of the log can still be used; see Log.Examine.
 type CorruptError struct {
 	Dir    string // of the log
 	File   string // name within Dir
@@ -35,6 +35,9 @@ func (e *CorruptError) Error() string {
 	return fmt.Sprintf("log %s: %s is corrupt at offset %d: %v", e.Dir, e.File, e.Offset, e.Err)
 }
 func (e *CorruptError) Unwrap() error { return e.Err }
+
+// Unusable reports whether err has left its log unusable until it is opened again.
+func Unusable(err error) bool { return errors.Is(err, errUnusable) }
 
 // DiskError is a failed file operation. Transient and DiskFailed classify it; one that is neither
 // takes only its log offline.

@@ -48,6 +48,7 @@ type Log struct {
 
 	missing  atomic.Pointer[[]int64] // base offsets; see MissingSegments
 	searched searchedTxns
+	suspects suspects
 	// recoveredEpoch is the highest epoch that recovery found in a batch but not in the epoch file. It is fixed after Open.
 	recoveredEpoch epoch.Entry
 
@@ -96,6 +97,8 @@ type view struct {
 	unstable  int64 // first offset of the oldest undecided transaction, -1 when none
 	activeEnd int64 // bytes of the active segment below logEnd
 	gone      error // ErrClosed, or why the log cannot be used any more
+
+	fresh [2]appendMark // the older one first
 }
 
 func (v *view) active() *segment.Segment { return v.segments[len(v.segments)-1] }
@@ -140,6 +143,7 @@ func (v *view) size() int64 {
 
 // publishLocked makes the working copy what readers see.
 func (l *Log) publishLocked() {
+	l.markAppend(&l.mu.view, l.view.Load())
 	v := l.mu.view
 	if !(v.logStart <= v.hw && v.hw <= v.logEnd && l.recovery.Load() <= v.logEnd && len(v.segments) > 0) {
 		// Apart, so that the numbers are only made into arguments when they are needed.
@@ -275,14 +279,16 @@ func (l *Log) setLogStartLocked(offset int64) (bool, error) {
 // nowMs is the clock in Kafka's unit.
 func (l *Log) nowMs() int64 { return l.clock.Now().UnixMilli() }
 
-// segmentError places an error of a segment's method: damaged bytes take the
-// partition offline (*CorruptError), a failed operation its directory
-// (*DiskError).
+// segmentError places an error of a segment's method: damaged bytes are a
+// *CorruptError and make the file a suspect, a failed operation is a *DiskError.
 func (l *Log) segmentError(dir, op string, seg *segment.Segment, offset int64, err error) error {
 	var inside *batch.CorruptError
 	if file, bad := corruptFile(err); bad {
-		return &CorruptError{Dir: dir, File: file, Offset: offset, Err: err}
+		corrupt := &CorruptError{Dir: dir, File: file, Offset: offset, Err: err}
+		l.Suspect(corrupt)
+		return corrupt
 	} else if errors.As(err, &inside) {
+		l.suspect(seg.BaseOffset())
 		return &CorruptError{Dir: dir, File: filepath.Base(seg.LogPath()), Offset: offset, Err: err}
 	}
 	return diskError(dir, op, err)

@@ -1,6 +1,8 @@
 package storage
 
 import (
+	"cmp"
+
 	"weir/internal/base/vfs"
 	"weir/internal/storage/segment"
 )
@@ -13,7 +15,8 @@ import (
 //
 // An offset at upTo or above, up to the log end, gives an empty result; outside
 // [log start, log end] *OutOfRangeError. A hole that compaction left is passed
-// over. Read takes no lock.
+// over. A read ends before a damaged batch, and one that begins there gets a
+// *CorruptError. Read takes none of the locks that writers hold.
 func (l *Log) Read(from int64, maxBytes int, upTo int64, minOne bool) (ReadResult, error) {
 	return onView(l, func(v *view) (ReadResult, error) { return l.readView(v, from, maxBytes, upTo, minOne) })
 }
@@ -54,9 +57,12 @@ func (l *Log) readView(v *view, from int64, maxBytes int, upTo int64, minOne boo
 		if err != nil {
 			return ReadResult{}, l.readError(seg, from, err)
 		}
+		if seg.IndexBypassed() {
+			l.suspect(seg.BaseOffset())
+		}
 		if !found {
 			r.Region.Release()
-			if err := l.checkEnd(v, i); err != nil {
+			if err := cmp.Or(l.verifySkipped(v, i, from, v.end(i)), l.checkEnd(v, i)); err != nil {
 				return ReadResult{}, l.readError(seg, from, err)
 			}
 			continue
@@ -68,7 +74,7 @@ func (l *Log) readView(v *view, from int64, maxBytes int, upTo int64, minOne boo
 			empty.FirstBatchCut = r.First.Pos < limit
 			return empty, nil
 		}
-		if err := l.verifyRead(v, i, r.First.Pos, r.First.Pos+r.Region.N); err != nil {
+		if r.Region.N, err = l.verifyRead(v, i, from, r.First, r.Region.N); err != nil {
 			r.Region.Release()
 			return ReadResult{}, l.readError(seg, from, err)
 		}

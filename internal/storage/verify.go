@@ -5,50 +5,111 @@ import (
 	"slices"
 	"sync"
 
+	"weir/internal/base/clock"
 	"weir/internal/protocol/batch"
 	"weir/internal/storage/segment"
 )
 
-// verifyRead checks those bytes of a read that this process has neither written nor checked before. Many clients
-// check no CRC, and none can check an offset or a list of aborted transactions.
-func (l *Log) verifyRead(v *view, i int, from, to int64) error {
+// Many clients check no CRC, and none can check an offset or a list of aborted transactions. So a read verifies what it
+// returns, unless that was appended a moment ago and has hardly left the page cache: readers at the log's end copy nothing.
+
+// freshMs is for how long at most appended bytes are served unverified. They are for at least half of it.
+const freshMs = 1000
+
+// appendMark says that the active segment's bytes from a position on were appended at a time or later.
+type appendMark struct{ pos, untilMs int64 }
+
+// markAppend brings v.fresh up to date. before is the view that v replaces, nil for the first.
+func (l *Log) markAppend(v, before *view) {
+	switch {
+	case before == nil || before.active() != v.active() || before.activeEnd > v.activeEnd:
+		v.fresh = [2]appendMark{}
+	case before.activeEnd < v.activeEnd:
+		if now := clock.Millis(l.clock.Now()); v.fresh[1].untilMs-now <= freshMs/2 {
+			v.fresh = [2]appendMark{v.fresh[1], {before.activeEnd, now + freshMs}}
+		}
+	}
+}
+
+func (l *Log) isFresh(v *view, i int, pos int64) bool {
+	if i+1 < len(v.segments) {
+		return false
+	}
+	now := clock.Millis(l.clock.Now())
+	return slices.ContainsFunc(v.fresh[:], func(m appendMark) bool { return now < m.untilMs && pos >= m.pos })
+}
+
+// verifyRead checks the n bytes that a read from an offset found in segment i, and returns how many of them may be served.
+// Damage after the first batch shortens the read; the next one reports it.
+func (l *Log) verifyRead(v *view, i int, offset int64, first segment.Position, n int64) (int64, error) {
+	if l.isFresh(v, i, first.Pos) {
+		return n, nil
+	}
 	seg := v.segments[i]
-	from, needed := seg.Unverified(from, to)
-	if !needed {
-		return nil
+	if first.BaseOffset > offset {
+		if err := l.verifySkipped(v, i, offset, first.Pos); err != nil {
+			return 0, err
+		}
 	}
 	var txns txnScan
-	latest, _ := l.epochs.Latest()
-	previous := int32(-1)
-	end, err := seg.Verify(from, to, v.nextOffset(i), func(e segment.Entry, nextEpoch int32) error {
-		b, ok := e.Batch()
-		if !ok {
-			return nil
+	end, err := l.verifyBatches(v, i, first.Pos, first.Pos+n, func(e segment.Entry) error {
+		if e.Pos == first.Pos && (e.LastOffset() != first.LastOffset || int64(e.Len()) != first.Size) {
+			return &segment.CorruptError{File: seg.LogPath(), Pos: e.Pos, Reason: "its header has changed since it was written"}
 		}
-		// Old logs may have epochs out of order, which the epoch file then omits. Damage changes a single batch.
-		epoch := b.LeaderEpoch()
-		alone := epoch != previous && epoch != nextEpoch
-		previous = epoch
-		if alone && (epoch > latest.Epoch || nextEpoch >= 0 && epoch > nextEpoch) {
-			want, known := l.epochs.At(b.LastOffset())
-			if known && want != epoch && v.epochAt(b.BaseOffset()-1) != epoch && v.epochAt(b.NextOffset()) != epoch {
+		txns.add(e.Entry, seg)
+		return nil
+	})
+	if err != nil {
+		if _, damaged := corruptFile(err); !damaged || end == first.Pos {
+			return 0, err
+		}
+		l.suspect(seg.BaseOffset())
+		n = end - first.Pos
+	}
+	if err := l.checkAborted(v, txns.ended); err != nil {
+		return 0, err
+	}
+	if _, old := seg.Unverified(first.Pos, end); old {
+		if err := l.findMarkers(v, i, end, &txns); err != nil {
+			return 0, err
+		}
+		seg.MarkVerified(first.Pos, end)
+	}
+	return n, nil
+}
+
+// verifySkipped checks the batches that a lookup passed over when it found no batch with its offset before position end.
+// A damaged header looks like a gap that compaction left.
+func (l *Log) verifySkipped(v *view, i int, offset, end int64) error {
+	from, err := v.segments[i].IndexedBefore(offset)
+	if err == nil {
+		_, err = l.verifyBatches(v, i, from, min(end+1, v.end(i)), func(segment.Entry) error { return nil })
+	}
+	return err
+}
+
+// verifyBatches is segment.Verify for segment i, and also checks leader epochs.
+func (l *Log) verifyBatches(v *view, i int, from, to int64, visit func(segment.Entry) error) (int64, error) {
+	seg, previousDiffers := v.segments[i], false
+	differs := func(offset int64, epoch int32) bool {
+		want, known := l.epochs.At(offset)
+		return known && epoch != -1 && epoch != want
+	}
+	return seg.Verify(from, to, v.nextOffset(i), func(e segment.Entry, next segment.Successor) error {
+		// Old logs may have runs of epochs out of order, which the epoch file then omits. Damage changes a single batch.
+		epoch, last := e.LeaderEpoch(), e.LastOffset()
+		wrong := differs(last, epoch)
+		if wrong && !previousDiffers && !differs(next.Offset, next.Epoch) {
+			before := batch.Batch(e.Entry).BaseOffset() - 1
+			if !differs(before, v.epochAt(before)) && !differs(last+1, v.epochAt(last+1)) {
+				want, _ := l.epochs.At(last)
 				reason := fmt.Sprintf("its leader epoch is %d, leader-epoch-checkpoint has %d", epoch, want)
 				return &segment.CorruptError{File: seg.LogPath(), Pos: e.Pos, Reason: reason}
 			}
 		}
-		txns.add(b, seg)
-		return nil
+		previousDiffers = wrong
+		return visit(e)
 	})
-	if err == nil {
-		err = l.findMarkers(v, i, end, &txns)
-	}
-	if err == nil {
-		err = l.checkAborted(v, txns.ended)
-	}
-	if err == nil {
-		seg.MarkVerified(from, end)
-	}
-	return err
 }
 
 // nextOffset returns the offset at which segment i must have ended.
@@ -72,8 +133,9 @@ type txnScan struct {
 	ended []txnSpan
 }
 
-func (t *txnScan) add(b batch.Batch, seg *segment.Segment) {
-	if !b.IsTransactional() || b.Count() == 0 {
+func (t *txnScan) add(e batch.Entry, seg *segment.Segment) {
+	b, ok := e.Batch()
+	if !ok || !b.IsTransactional() || b.Count() == 0 {
 		return
 	}
 	switch first, open := t.open[b.ProducerID()]; {
@@ -111,7 +173,7 @@ func (l *Log) findMarkers(v *view, i int, pos int64, t *txnScan) error {
 		}
 	}
 	c.Unlock()
-	before := len(t.ended)
+	t.ended = nil
 	for ; i < len(v.segments) && len(t.open) > 0; i, pos = i+1, 0 {
 		seg := v.segments[i]
 		for e, err := range seg.Batches(pos, v.end(i)) {
@@ -122,7 +184,7 @@ func (l *Log) findMarkers(v *view, i int, pos int64, t *txnScan) error {
 				return &segment.CorruptError{File: seg.LogPath(), Pos: e.Pos, Reason: "the CRC is wrong"}
 			}
 			if b, ok := e.Batch(); ok && b.IsControl() {
-				t.add(b, seg)
+				t.add(e.Entry, seg)
 			}
 			if pos = e.Pos + int64(e.Len()); len(t.open) == 0 {
 				break
@@ -137,8 +199,7 @@ func (l *Log) findMarkers(v *view, i int, pos int64, t *txnScan) error {
 			}
 		}
 	}
-	found := t.ended[before:]
-	t.ended = t.ended[:before]
+	found := t.ended
 	if err := l.checkAborted(v, found); err != nil {
 		return err
 	}
@@ -188,9 +249,8 @@ func (l *Log) checkAborted(v *view, spans []txnSpan) error {
 			s.segment = v.segments[v.floor(list[0].LastOffset)].BaseOffset()
 		}
 		return &segment.CorruptIndexError{
-			File: segment.Path(l.Dir(), s.segment, segment.ExtTxnIndex, ""),
-			Reason: fmt.Sprintf("it contradicts the marker of producer %d at offset %d; to rebuild it, remove %s and restart",
-				s.producer, s.marker, segment.Name(s.segment, segment.ExtIndex, "")),
+			File:   segment.Path(l.Dir(), s.segment, segment.ExtTxnIndex, ""),
+			Reason: fmt.Sprintf("it contradicts the marker of producer %d at offset %d", s.producer, s.marker),
 		}
 	}
 	return nil

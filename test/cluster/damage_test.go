@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/internal/protocol/batch"
 	"weir/test/testnode"
 )
 
@@ -167,8 +168,8 @@ func TestDamagedSmallFiles(t *testing.T) {
 	}
 }
 
-// TestDamagedRecords: bytes that rot below the recovery point take that partition offline, when they are met, and nothing
-// else. The message names file and offset; what the operator has put right is served again.
+// TestDamagedRecords: bytes that rot below the recovery point cannot be read, and nothing else
+// fails. The message names file and offset; what the operator has put right is served again.
 func TestDamagedRecords(t *testing.T) {
 	d := newDamaged(t, false)
 	first := d.files(t, ".log")[0]
@@ -191,23 +192,27 @@ func TestDamagedRecords(t *testing.T) {
 	if err := readAt(t, d.n, "a", int64(offset)); err == nil {
 		t.Error("the rotten part was read")
 	}
-	testnode.Until(t, 10*time.Second, "the partition is offline", func() error {
-		if err := d.a.produce(t, 10); !errors.Is(err, kerr.KafkaStorageError) {
-			return fmt.Errorf("produce: %w", err)
-		}
-		return nil
-	})
+	if err := d.a.produce(t, 10); err != nil {
+		t.Error("after the rot is met: ", err)
+	}
+	d.a.check(t, offset+10)
 	d.b.check(t, 0)
 	if err := d.b.produce(t, 10); err != nil {
 		t.Error("another partition does not take records: ", err)
 	}
-	told := false
-	for line := range strings.Lines(d.n.LogText(t)) {
-		told = told || strings.Contains(line, "level=ERROR") && strings.Contains(line, strings.TrimSuffix(filepath.Base(first), ".log")) && strings.Contains(line, "a-0") && strings.Contains(line, fmt.Sprint("offset ", offset))
+	pos, damagedOffset := 0, int64(0)
+	for b, _, err := batch.Next(whole); err == nil && pos+b.Len() <= at; b, _, err = batch.Next(whole[pos:]) {
+		pos, damagedOffset = pos+b.Len(), b.NextOffset()
 	}
-	if !told {
-		t.Errorf("the log does not name file and offset %d", offset)
-	}
+	told := fmt.Sprintf("a-0: %s is corrupt at offset %d:", filepath.Base(first), damagedOffset)
+	testnode.Until(t, 20*time.Second, "the damage is logged", func() error {
+		for line := range strings.Lines(d.n.LogText(t)) {
+			if strings.Contains(line, "level=ERROR") && strings.Contains(line, told) {
+				return nil
+			}
+		}
+		return fmt.Errorf("no error says %q", told)
+	})
 
 	write(t, first, string(whole))
 	d.n.Restart(t)

@@ -125,8 +125,8 @@ func TestDamagedDirectory(t *testing.T) {
 	}
 }
 
-// check starts the cluster with one path damaged. Either the victim comes to lead and serves the right data, or it
-// names the path in an error and the others serve. No response on the way may be wrong.
+// check starts the cluster with one path damaged. The victim must come to lead and serve the right data. Only if the path is outside
+// the partition's folder may it instead name the path in an error while the others serve. No response on the way may be wrong.
 func (p *prepared) check(t *testing.T, disks [3]files, name string, harm func(files)) {
 	disks[p.victim] = maps.Clone(disks[p.victim])
 	harm(disks[p.victim])
@@ -143,7 +143,7 @@ func (p *prepared) check(t *testing.T, disks [3]files, name string, harm func(fi
 		if err != nil {
 			return err
 		}
-		if notLeading != nil && (!victim.blames(name) || slices.Contains(s.ISR, p.victim)) {
+		if notLeading != nil && (strings.HasPrefix(name, dataDir+"/t-0/") || !victim.blames(name) || slices.Contains(s.ISR, p.victim)) {
 			return notLeading
 		}
 		if err := p.query(c[s.Leader], func(what, got string) {

@@ -224,6 +224,19 @@ func (s *Set) MarkStray(p checkpoint.TopicPartition, future bool) error {
 	return s.retire(p, future, storage.Stray)
 }
 
+// SetAside is MarkStray for a current log, which need not be open, and returns its new path.
+func (s *Set) SetAside(p checkpoint.TopicPartition) (string, error) {
+	if log, _ := s.Log(p); log != nil {
+		err := s.MarkStray(p, false)
+		return log.Dir(), err
+	}
+	path, err := s.retireFailed(p, false, storage.Stray)
+	if path == "" && err == nil {
+		err = fmt.Errorf("partition %s has no log here", p)
+	}
+	return path, err
+}
+
 func (s *Set) retire(p checkpoint.TopicPartition, future bool, kind storage.Kind) error {
 	from := s.current
 	if future {
@@ -234,7 +247,8 @@ func (s *Set) retire(p checkpoint.TopicPartition, future bool, kind storage.Kind
 	delete(from, p)
 	s.mu.Unlock()
 	if e == nil {
-		return s.retireFailed(p, future, kind)
+		_, err := s.retireFailed(p, future, kind)
+		return err
 	}
 	if err := e.log.Rename(kind, s.o.Rand); err != nil {
 		err = s.judge(e.dir, err)
@@ -259,7 +273,7 @@ func (s *Set) putBack(to map[checkpoint.TopicPartition]*entry, p checkpoint.Topi
 }
 
 // retireFailed does the same for a partition whose log could not be opened: only its directory is renamed.
-func (s *Set) retireFailed(p checkpoint.TopicPartition, future bool, kind storage.Kind) error {
+func (s *Set) retireFailed(p checkpoint.TopicPartition, future bool, kind storage.Kind) (string, error) {
 	s.mu.Lock()
 	i := slices.IndexFunc(s.failures, func(f Failure) bool {
 		_, _, found, err := storage.ParseDirName(filepath.Base(f.Path))
@@ -267,7 +281,7 @@ func (s *Set) retireFailed(p checkpoint.TopicPartition, future bool, kind storag
 	})
 	if i < 0 {
 		s.mu.Unlock()
-		return nil
+		return "", nil
 	}
 	f := s.failures[i]
 	s.failures = slices.Delete(s.failures, i, i+1)
@@ -276,20 +290,20 @@ func (s *Set) retireFailed(p checkpoint.TopicPartition, future bool, kind storag
 }
 
 // renameFailed renames the directory of a log that is not open and not among the failures any more.
-func (s *Set) renameFailed(f Failure, kind storage.Kind) error {
+func (s *Set) renameFailed(f Failure, kind storage.Kind) (string, error) {
 	p := f.Partition
 	s.mu.Lock()
 	f.Dir.forgetKeptLocked(p)
 	s.mu.Unlock()
 	to := filepath.Join(f.Dir.Path, storage.RenamedDirName(p.Topic, p.Partition, kind, s.o.Rand))
 	if err := errors.Join(s.o.FS.Rename(f.Path, to), s.o.FS.SyncDir(f.Dir.Path)); err != nil {
-		return s.judge(f.Dir, &storage.DiskError{Dir: f.Path, Op: "rename", Err: err})
+		return "", s.judge(f.Dir, &storage.DiskError{Dir: f.Path, Op: "rename", Err: err})
 	}
 	if kind == storage.Deleted {
 		s.doom(doomed{path: to, dir: f.Dir, due: s.o.Clock.Now().Add(s.deleteDelay(p))})
 	}
 	s.log.Info("renamed the log of a partition that was offline", "partition", p.String(), "dir", to)
-	return nil
+	return to, nil
 }
 
 // retired sees to a log that has been renamed and is in the registry no more.

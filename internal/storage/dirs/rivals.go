@@ -32,7 +32,8 @@ func (s *Set) Settle(topicID func(p checkpoint.TopicPartition) uuid.UUID) error 
 		if errors.As(f.Err, &rival) && rival.topicID == id && (served == nil || served.TopicID() != id) {
 			errs = append(errs, s.serveRival(f))
 		} else {
-			errs = append(errs, s.renameFailed(f, storage.Stray))
+			_, err := s.renameFailed(f, storage.Stray)
+			errs = append(errs, err)
 		}
 	}
 	return errors.Join(errs...)

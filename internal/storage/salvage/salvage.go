@@ -2,6 +2,7 @@
 //
 // A copy is a folder TOPIC-PARTITION.ID-stray in the replica's log directory. Apache Kafka refuses to start on folders with other
 // names, and neither system serves a stray log. It holds segment files and a note, by which it differs from other stray logs.
+// A second Store keeps the evidence of repairs in the same way (evidence.go).
 package salvage
 
 import (
@@ -44,6 +45,10 @@ type Copy struct {
 	Bytes     int64     `json:"bytes"`
 	Time      time.Time `json:"time"`
 	Path      string    `json:"path"`
+
+	// Only of evidence.
+	Cause    string `json:"cause,omitempty"`
+	WholeLog bool   `json:"wholeLog,omitempty"` // it may be the last copy of some records, so it does not expire
 }
 
 // Store holds the copies of one broker. It is safe for concurrent use.
@@ -52,6 +57,8 @@ type Store struct {
 	Clock  clock.Clock
 	Logger *slog.Logger
 	Limit  int64 // bytes of records in each log directory
+	// Evidence makes it the store of damaged bytes, which has notes of another name.
+	Evidence bool
 
 	mu    sync.Mutex
 	byDir map[string][]Copy // read from disk on first use
@@ -120,11 +127,22 @@ func (s *Store) write(c *Copy, log *storage.Log, room int64) error {
 		}
 		c.KeptEnd, c.Bytes = next, c.Bytes+int64(len(raw))
 	}
+	return s.writeNote(c)
+}
+
+func (s *Store) notePath(dir string) string {
+	if s.Evidence {
+		return filepath.Join(dir, evidenceNoteFile)
+	}
+	return filepath.Join(dir, noteFile)
+}
+
+func (s *Store) writeNote(c *Copy) error {
 	note, err := json.Marshal(c)
 	if err != nil {
 		return err
 	}
-	if err := vfs.WriteFileAtomic(s.FS, filepath.Join(c.Path, noteFile), note); err != nil {
+	if err := vfs.WriteFileAtomic(s.FS, s.notePath(c.Path), note); err != nil {
 		return err
 	}
 	return s.FS.SyncDir(filepath.Dir(c.Path))
@@ -163,7 +181,7 @@ func (s *Store) load(dir string) error {
 		}
 		var c Copy
 		path := filepath.Join(dir, e.Name())
-		note, err := vfs.ReadFile(s.FS, filepath.Join(path, noteFile))
+		note, err := vfs.ReadFile(s.FS, s.notePath(path))
 		if err == nil {
 			err = json.Unmarshal(note, &c)
 		}
@@ -189,7 +207,7 @@ func (s *Store) List(dir string) ([]Copy, error) {
 		return nil, err
 	}
 	s.byDir[dir] = slices.DeleteFunc(s.byDir[dir], func(c Copy) bool {
-		_, err := s.FS.Stat(filepath.Join(c.Path, noteFile))
+		_, err := s.FS.Stat(s.notePath(c.Path))
 		return errors.Is(err, fs.ErrNotExist)
 	})
 	return slices.Clone(s.byDir[dir]), nil
@@ -199,8 +217,8 @@ func (s *Store) List(dir string) ([]Copy, error) {
 func (s *Store) Expire(dir string) error {
 	copies, err := s.List(dir)
 	for _, c := range copies {
-		if s.Clock.Now().Sub(c.Time) > Retention {
-			s.Logger.Info("deleting an expired copy of truncated records", "dir", c.Path)
+		if !c.WholeLog && s.Clock.Now().Sub(c.Time) > Retention {
+			s.Logger.Info("deleting an expired copy of truncated or damaged records", "dir", c.Path)
 			err = errors.Join(err, s.FS.RemoveAll(c.Path))
 		}
 	}

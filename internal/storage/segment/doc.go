@@ -26,7 +26,7 @@
 // and an immutable view of each index. Flush holds the segment's lock only while it hands index entries to the page
 // cache, not while it syncs.
 //
-// Bytes below Size never change, except by TruncateTo and Recover: a reader that runs into those gets an error or
+// Intact bytes below Size never change, except by TruncateTo and Recover: a reader that runs into those gets an error or
 // bytes that are no more, so the owner must not let anyone read above what it may cut (the high watermark).
 //
 // # Files and handles
@@ -45,5 +45,6 @@
 //
 // Files by subject: append.go with the roll conditions; read.go lookups by offset and timestamp; recent.go the batches
 // appended last; recover.go recovery, truncation and checks; lifecycle.go flush, rename, close, delete; index.go and
-// txnindex.go the index files; handle.go opening and closing; dir.go the directory; names.go; errors.go.
+// txnindex.go the index files; handle.go opening and closing; dir.go the directory; names.go; errors.go;
+// verify.go checks of batches; repair.go checks and replacement of indexes, and overwriting of damaged bytes.
 package segment

@@ -389,7 +389,7 @@ func (w *window) bytes(pos int64, n int, end int64) ([]byte, error) {
 	w.n = 0
 	if m, err := w.file.File().ReadAt(b, pos); m < len(b) {
 		if err == nil || err == io.EOF {
-			err = io.ErrUnexpectedEOF
+			return nil, w.seg.corruptLog(pos, errShortFile)
 		}
 		return nil, fmt.Errorf("%s at %d: %w", w.seg.log.pathNow(), pos, err)
 	}

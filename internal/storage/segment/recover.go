@@ -11,6 +11,7 @@ import (
 func (s *Segment) TruncateTo(offset int64) (int64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.cuts.Add(1)
 	p, ok, err := s.Position(offset)
 	if err != nil {
 		return 0, err

@@ -51,6 +51,7 @@ type Segment struct {
 	first   atomic.Pointer[int64]           // largest timestamp of the first batch; nil: not looked at yet
 	created atomic.Int64                    // ms
 	recent  recent
+	cuts    atomic.Int64 // calls of TruncateTo
 
 	unverified unverified
 	badIndex   func(error)
@@ -128,6 +129,9 @@ func (s *Segment) BaseOffset() int64 { return s.base }
 
 // Size is the number of bytes of whole batches in the log file; after Open, and until Recover, that of the file.
 func (s *Segment) Size() int64 { return s.size.Load() }
+
+// Truncations counts the calls of TruncateTo. While it stays the same, so do the batches below Size.
+func (s *Segment) Truncations() int64 { return s.cuts.Load() }
 
 // SetConfig changes index.interval.bytes and segment.index.bytes.
 func (s *Segment) SetConfig(indexIntervalBytes, maxIndexBytes int32) {

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"sort"
 	"sync"
@@ -84,6 +85,9 @@ func (x *txnIndex) eachFrom(offset int64, visit func(t AbortedTxn, pos int64) bo
 		return err
 	}
 	f, err := x.h.acquire(false)
+	if errors.Is(err, fs.ErrNotExist) {
+		return &CorruptIndexError{File: x.h.pathNow(), Reason: "the file is missing"}
+	}
 	if err != nil {
 		return err
 	}
@@ -105,6 +109,9 @@ func (x *txnIndex) eachFrom(offset int64, visit func(t AbortedTxn, pos int64) bo
 		if _, err := (vfs.Region{File: f, Off: pos, N: int64(len(b))}).ReadAt(b, 0); err != nil {
 			if x.size.Load() < pos+int64(len(b)) {
 				return nil // truncated meanwhile: these entries are no more
+			}
+			if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+				return &CorruptIndexError{File: x.h.pathNow(), Reason: "the file is shorter than it was"}
 			}
 			return fmt.Errorf("%s at %d: %w", x.h.pathNow(), pos, err)
 		}

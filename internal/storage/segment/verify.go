@@ -4,13 +4,15 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
 )
 
-// unverified tracks the bytes that were in the log file at Open and that no read has checked since. Bytes that this
-// process appends are checked then, so readers at the log's end pay one atomic load.
+// unverified tracks the bytes that were in the log file at Open and whose transactions no read has compared with the
+// transaction indexes since. That can mean a long search for their markers, so it is done once.
 type unverified struct {
 	end    atomic.Int64 // of the last range
 	mu     sync.Mutex
@@ -62,51 +64,108 @@ func (s *Segment) MarkVerified(from, to int64) {
 // errCutBatch is a batch that reaches beyond the segment's size, which always lies between two batches.
 var errCutBatch = errors.New("the file ends within it")
 
-// Verify checks the batches that begin between two positions, passes each to visit, and returns where the last one
-// ends. The CRC does not cover the base offset, so each batch must also end before its successor begins, and the
-// segment's last one below nextOffset. visit gets the successor's leader epoch too, -1 when there is none.
-func (s *Segment) Verify(from, to, nextOffset int64, visit func(e Entry, nextEpoch int32) error) (int64, error) {
+// errShortFile is a log file that has become shorter than the segment.
+var errShortFile = errors.New("the file has been cut")
+
+// Successor is what the start of the next batch says. Epoch is -1 if there is none or it has no epoch.
+type Successor struct {
+	Offset int64
+	Epoch  int32
+}
+
+// Verify checks the batch at position from and those after it that end by position to, and passes each to visit. It returns the
+// end of the last intact one, also with an error. The CRC does not cover the base offset, so a batch must continue its
+// predecessor or end before its successor begins, and must end below nextOffset.
+func (s *Segment) Verify(from, to, nextOffset int64, visit func(Entry, Successor) error) (int64, error) {
 	f, err := s.log.acquire(false)
 	if err != nil {
-		return 0, err
+		return from, err
 	}
 	defer f.Release()
 	w := newLargeWindow(s, f)
 	defer w.free()
 	w.stop = to + prefixLen
-	size, next := s.size.Load(), s.base
-	for from < to {
-		h, ok, err := w.header(from, size)
+	pos, size, next := from, s.size.Load(), s.base
+	for pos < to {
+		h, ok, err := w.header(pos, size)
 		if err == nil && !ok {
-			err = s.corruptLog(from, errCutBatch)
+			err = s.corruptLog(pos, errCutBatch)
 		}
+		if err != nil || h.End() > to && pos > from {
+			return pos, err
+		}
+		e, after, err := w.checked(h, next, size)
 		if err != nil {
-			return 0, err
+			return pos, err
 		}
-		raw, err := w.bytes(from, int(min(h.Size+prefixLen, size-from)), size)
-		if err != nil {
-			return 0, err
-		}
-		e := Entry{Entry: raw[:h.Size], Pos: from}
-		if err := s.checkRecovered(e, next); err != nil {
-			return 0, err
-		}
-		limit, nextEpoch := nextOffset, int32(-1)
-		if after := raw[h.Size:]; len(after) == prefixLen {
-			limit = min(limit, int64(binary.BigEndian.Uint64(after)))
-			if after[prefixLen-1] == 2 { // the magic, which follows the epoch
-				nextEpoch = int32(binary.BigEndian.Uint32(after[prefixLen-5:]))
-			}
+		limit := nextOffset
+		if continues := h.BaseOffset == next && (pos == 0 || pos > from); !continues {
+			limit = min(limit, after.Offset)
 		}
 		if h.LastOffset >= limit {
-			return 0, s.corruptLog(from, fmt.Errorf("it ends with offset %d, and offset %d follows", h.LastOffset, limit))
+			return pos, s.corruptLog(pos, fmt.Errorf("it ends with offset %d, and offset %d follows", h.LastOffset, limit))
 		}
-		if err := visit(e, nextEpoch); err != nil {
-			return 0, err
+		if err := visit(e, after); err != nil {
+			return pos, err
 		}
-		from, next = h.End(), h.LastOffset+1
+		pos, next = h.End(), h.LastOffset+1
 	}
-	return from, nil
+	return pos, nil
+}
+
+// checked reads the batch whose header was read last, and checks its CRC and that it begins at offset next or later.
+func (w *window) checked(h Position, next, size int64) (Entry, Successor, error) {
+	after := Successor{Offset: math.MaxInt64, Epoch: -1}
+	if b, ok := w.last.Batch(); ok && h.Size > keepBuffer {
+		if err := w.checkInPieces(h, b.CRC()); err != nil {
+			return Entry{}, after, err
+		}
+	}
+	raw, err := w.bytes(h.Pos, int(min(h.Size+prefixLen, size-h.Pos)), size)
+	if err != nil {
+		return Entry{}, after, err
+	}
+	if prefix := raw[h.Size:]; len(prefix) == prefixLen {
+		after.Offset = int64(binary.BigEndian.Uint64(prefix))
+		if prefix[prefixLen-1] == 2 { // the magic, which follows the epoch
+			after.Epoch = int32(binary.BigEndian.Uint32(prefix[prefixLen-5:]))
+		}
+	}
+	e := Entry{Entry: raw[:h.Size], Pos: h.Pos}
+	return e, after, w.seg.checkRecovered(e, next)
+}
+
+// checkInPieces checks the CRC of a large batch v2, so that a damaged length does not decide how much memory a read takes.
+func (w *window) checkInPieces(h Position, want uint32) error {
+	table, sum := crc32.MakeTable(crc32.Castagnoli), uint32(0)
+	for pos := h.Pos + prefixLen + crc32.Size; pos < h.End(); pos += largeBuffer {
+		piece, err := w.bytes(pos, int(min(largeBuffer, h.End()-pos)), h.End())
+		if err != nil {
+			return err
+		}
+		sum = crc32.Update(sum, table, piece)
+	}
+	if sum != want {
+		return w.seg.corruptLog(h.Pos, errors.New("the CRC is wrong"))
+	}
+	return nil
+}
+
+// IndexedBefore returns the position of the last indexed batch that ends below offset, or 0.
+func (s *Segment) IndexedBefore(offset int64) (int64, error) {
+	from, err := s.offsets.floor(offset - 1)
+	if err != nil {
+		return 0, err
+	}
+	f, err := s.log.acquire(false)
+	if err != nil {
+		return 0, err
+	}
+	defer f.Release()
+	w := newWindow(s, f)
+	defer w.free()
+	from, err = w.trusted(from, s.size.Load())
+	return from.value, err
 }
 
 // CheckGap is for a segment that has no record from one offset up to another. Compaction leaves such gaps, but it

@@ -34,6 +34,7 @@ type Broker struct {
 	Seen  time.Time // when it last fetched the metadata; zero when that is not known
 
 	Truncated salvage.Report
+	Damage    salvage.DamageReport
 
 	FencedAddress string // host:port; empty unless it is fenced
 	Responds      bool   // at that address

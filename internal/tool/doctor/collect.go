@@ -63,7 +63,7 @@ func collect(ctx context.Context, e *cli.Env, c *client.Client, o Options) (*Clu
 	read("disks of fenced brokers", r.readFencedDisks)
 	read("offline replicas", r.damage)
 	read("log ends", r.logEnds)
-	read("truncated records", r.truncations)
+	read("truncated and damaged records", r.truncations)
 	read("settings", r.settings)
 	read("reassignments", r.reassignments)
 	read("balancing", r.readBalancing)

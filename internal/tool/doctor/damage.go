@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -76,7 +77,68 @@ func damagedReplicas(c *Cluster) []Finding {
 		add(Broken, unserved, "no other replica leads, so clients cannot read or write",
 			`keep the partition's folder, which may hold the only copy, and follow "Repair" in docs/damage.md`)
 		add(Risk, served, "another replica leads",
-			"if a file is damaged, stop the broker, move the partition's folder out of the log directory and start it: it fetches the log again")
+			"if it stays offline because of a damaged file, stop the broker, move the partition's folder out of the log directory and start it")
+	}
+	return out
+}
+
+// damagedRecords reports damage that a broker has found and could not repair yet.
+func damagedRecords(c *Cluster) []Finding {
+	var out []Finding
+	for _, b := range c.Brokers {
+		if b.Damage.Total == 0 {
+			continue
+		}
+		f := Finding{
+			Severity: Risk,
+			Title:    fmt.Sprintf("broker %d has %s", b.ID, count(b.Damage.Total, "damaged segment")),
+			Why:      "it refuses reads of the damaged records",
+			Cures: []Cure{
+				{What: "start the partition's other brokers, if any are down: the repair is automatic once a replica has the records"},
+				{What: `if no replica has them, follow "Repair" in docs/damage.md`},
+			},
+		}
+		for i, d := range b.Damage.Segments {
+			if i < 3 {
+				f.Why += fmt.Sprintf("; %s-%d from offset %d in %s (%s)", d.Topic, d.Partition, d.Offset, d.File, d.State)
+			}
+			if d.Leads {
+				f.Severity = Broken
+			}
+		}
+		if f.Severity == Broken {
+			f.Title += ": consumers cannot read past the damage"
+		}
+		out = append(out, f)
+	}
+	return out
+}
+
+// recurring is how many repairs on one broker make its hardware suspect.
+const recurring = 3
+
+// repairedRecords reports the repairs whose evidence a broker still keeps.
+func repairedRecords(c *Cluster) []Finding {
+	var out []Finding
+	for _, b := range c.Brokers {
+		repaired := b.Damage.Repaired
+		if len(repaired.Copies) == 0 {
+			continue
+		}
+		last := repaired.Copies[0]
+		f := Finding{
+			Severity: Advice,
+			Title:    fmt.Sprintf("broker %d has fetched damaged records again from other replicas, %s", b.ID, count(repaired.Total, "time")),
+			Why:      fmt.Sprintf("the last time at %s: %s", last.Time.Local().Format(time.DateTime), last.Cause),
+			Cures: []Cure{
+				{What: "check the broker's disk and memory"},
+				{What: fmt.Sprintf("once its replicas are in sync, remove folders such as %s to clear this finding", last.Path)},
+			},
+		}
+		if repaired.Total >= recurring {
+			f.Severity = Risk
+		}
+		out = append(out, f)
 	}
 	return out
 }

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weir/internal/storage/salvage"
 )
 
 func TestDamagedReplicaIsDiscardedOnlyWhenAnotherLeads(t *testing.T) {
@@ -33,5 +35,24 @@ func TestReformattedVoterIsReplacedNotStarted(t *testing.T) {
 	if len(found) != 1 || len(found[0].Cures) != 2 ||
 		!strings.Contains(found[0].Cures[0].Command, "remove-controller") || !strings.Contains(found[0].Cures[1].What, "add-controller") {
 		t.Errorf("%+v", found)
+	}
+}
+
+func TestDamagedAndRepairedRecords(t *testing.T) {
+	for name, x := range map[string]struct {
+		segments []salvage.DamagedSegment
+		repairs  int
+		want     Severity
+	}{
+		"on a follower":  {[]salvage.DamagedSegment{{}}, 0, Risk},
+		"on a leader":    {[]salvage.DamagedSegment{{}, {Leads: true}}, 0, Broken},
+		"repaired":       {nil, 1, Advice},
+		"repaired often": {nil, recurring, Risk},
+	} {
+		c := healthy()
+		c.Brokers[0].Damage = salvage.NewDamageReport(x.segments, make([]salvage.Copy, x.repairs))
+		if found := examine(c); len(found) != 1 || found[0].Severity != x.want {
+			t.Errorf("%s: %+v", name, found)
+		}
 	}
 }

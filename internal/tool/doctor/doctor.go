@@ -36,11 +36,11 @@ type Options struct {
 // checks, the most dangerous causes first: findings of equal severity stay in this order.
 var checks = []func(*Cluster) []Finding{
 	stalledDisks, cutLinks,
-	deadBrokers, silentBrokers, unreachableBrokers, damagedReplicas,
+	deadBrokers, silentBrokers, unreachableBrokers, damagedReplicas, damagedRecords,
 	leaderless, failedDirs, shortOfInSync, lagging, deadControllers, laggingControllers, fullDisks,
 	hangingTransactions, idleGroups, singleReplicas, noSpareReplica, weakAcks, uncleanAllowed, evenControllers, orphanThrottles, strayLeaders,
 	unfinishedBalancing, emptyBrokers,
-	lostRecords,
+	lostRecords, repairedRecords,
 }
 
 // Run examines a cluster and prints what it finds. The exit code is 2 when something is broken, 1 when something is at risk.

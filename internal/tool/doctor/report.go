@@ -14,7 +14,7 @@ func report(e *cli.Env, c *Cluster, found []Finding) {
 	c.partitions(func(Topic, Partition) { partitions++ })
 	e.Printf("cluster %s: %d of %s alive, %s, %s\n", c.ID, len(c.living()), count(len(c.Brokers), "broker"), count(len(c.Topics), "topic"), count(partitions, "partition"))
 	if len(found) == 0 && len(c.Unread) > 0 {
-		e.Printf("\nNothing is wrong in what could be examined.\n")
+		e.Printf("\nThe examination is incomplete, so faults may have been missed: see \"not examined\" on standard error.\n")
 		return
 	}
 	if len(found) == 0 {

@@ -14,11 +14,11 @@ import (
 	"weir/internal/tool/client"
 )
 
-// truncations reads what each broker has truncated. Apache Kafka does not know the key and returns nothing.
+// truncations reads what each broker has truncated or found damaged. Apache Kafka does not know the keys and returns nothing.
 func (r *reader) truncations(ctx context.Context) error {
 	for _, id := range r.living() {
 		req, x := kmsg.NewPtrDescribeConfigsRequest(), kmsg.NewDescribeConfigsRequestResource()
-		x.ResourceType, x.ResourceName, x.ConfigNames = brokerEntity, strconv.Itoa(int(id)), []string{salvage.ReportKey}
+		x.ResourceType, x.ResourceName, x.ConfigNames = brokerEntity, strconv.Itoa(int(id)), []string{salvage.ReportKey, salvage.DamageKey}
 		req.Resources = append(req.Resources, x)
 		resp, err := client.AskNode[*kmsg.DescribeConfigsResponse](ctx, r.Client, "describeConfigs", id, req)
 		if err != nil {
@@ -27,8 +27,12 @@ func (r *reader) truncations(ctx context.Context) error {
 		for _, res := range resp.Resources {
 			err := client.Refused(res.ErrorCode, res.ErrorMessage)
 			for _, c := range res.Configs {
-				if err == nil && c.Name == salvage.ReportKey && c.Value != nil {
+				switch {
+				case err != nil || c.Value == nil:
+				case c.Name == salvage.ReportKey:
 					err = json.Unmarshal([]byte(*c.Value), &r.broker(id).Truncated)
+				case c.Name == salvage.DamageKey:
+					err = json.Unmarshal([]byte(*c.Value), &r.broker(id).Damage)
 				}
 			}
 			if err != nil {

@@ -1,0 +1,12 @@
+package broker
+
+import "weir/internal/metrics"
+
+func (b *Broker) damageMetrics(r *metrics.Registry) {
+	counts := b.replicas.RepairCounts
+	r.Gauge("weir_log_damaged_segments", "Segments with damage that is not repaired yet.", func() float64 { return float64(counts().Damaged) })
+	r.Counter("weir_log_repairs_total", "Damaged places and logs fetched again.", func() float64 { return float64(counts().Repaired) })
+	r.Counter("weir_log_index_rebuilds_total", "Bad indexes rebuilt while the node ran.", func() float64 { return float64(counts().Reindexed) })
+	r.Counter("weir_log_scrub_bytes_total", "Bytes verified in the background.", func() float64 { return float64(counts().ScrubbedBytes) })
+	r.Counter("weir_log_scrub_passes_total", "Completed passes over all logs.", func() float64 { return float64(counts().ScrubPasses) })
+}

@@ -1,0 +1,278 @@
+package replication
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/base/clock"
+	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/errfs"
+	"weir/internal/protocol/batch"
+	"weir/internal/protocol/records"
+	"weir/internal/protocol/uuid"
+	"weir/internal/storage"
+	"weir/internal/storage/producer"
+)
+
+const rotFile = "/a/a-0/00000000000000000000.log"
+
+// rotEnv is a follower of broker 2 whose second batch is damaged. The test plays the controller and the other brokers.
+type rotEnv struct {
+	*env
+	intact []byte
+	state  *records.PartitionRecord
+	others map[int64][]byte // the batches that other brokers serve, by offset; nil: damaged there too
+	dirs   []uuid.UUID      // that the controller was told
+	frozen bool             // the controller changes nothing
+}
+
+func rotBatch(offset int64) []byte {
+	o := batch.NewOptions()
+	o.BaseOffset, o.LeaderEpoch = offset, 0
+	b := batch.NewBuilder(o)
+	b.Append(start.UnixMilli(), nil, fmt.Append(nil, offset), nil)
+	return b.Build()
+}
+
+func (e *rotEnv) must(err error) {
+	e.t.Helper()
+	if err != nil {
+		e.t.Fatal(err)
+	}
+}
+
+// controllerClock lets the controller act whenever a repair waits.
+type controllerClock struct {
+	*clock.Manual
+	e *rotEnv
+}
+
+func (c controllerClock) AfterFunc(d time.Duration, f func()) clock.Timer {
+	timer := c.Manual.AfterFunc(d, f)
+	if d < time.Second { // not the timeout of a request
+		c.e.control()
+		c.Advance(d)
+	}
+	return timer
+}
+
+func newRotEnv(t *testing.T, minISR string, isr ...int32) *rotEnv {
+	e := &rotEnv{env: newEnv(t), others: map[int64][]byte{}}
+	e.o.Stepped, e.o.Clock = true, controllerClock{e.clock, e}
+	e.o.Connect = func(int32, string) Peer { return e }
+	e.state = part(t1, 0, 2, 0, dirA, 1, 2, 3).(*records.PartitionRecord)
+	e.state.ISR = isr
+	for _, id := range []int32{2, 3} {
+		b := records.NewRegisterBrokerRecord()
+		b.BrokerID, b.Fenced = id, false
+		e.replay(&b)
+	}
+	e.replay(topic("a", t1), topicSetting("a", "min.insync.replicas", minISR), e.state)
+	for _, offset := range []int64{0, 2, 4} {
+		e.others[offset] = rotBatch(offset)
+		e.intact = append(e.intact, rotBatch(offset)...)
+	}
+	log := e.get(t1, 0).Log()
+	_, err := log.Append(e.intact, storage.Append{Origin: producer.OriginReplication})
+	e.must(err)
+	log.SetHighWatermark(5)
+	f, err := e.fs.Open(rotFile, os.O_RDWR, 0)
+	e.must(err)
+	_, err = f.WriteAt([]byte{0xff}, int64(len(e.intact)/2))
+	e.must(errors.Join(err, f.Close()))
+	e.clock.Advance(time.Minute)
+	return e
+}
+
+func (e *rotEnv) Closed() bool { return false }
+func (e *rotEnv) Close()       {}
+
+func (e *rotEnv) Do(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
+	var row kmsg.FetchResponseTopicPartition
+	for offset := req.(*kmsg.FetchRequest).Topics[0].Partitions[0].FetchOffset; offset < 5 && row.RecordBatches == nil; offset++ {
+		raw, ok := e.others[offset]
+		if row.RecordBatches = raw; ok && raw == nil {
+			row.ErrorCode = kerr.KafkaStorageError.Code
+			break
+		}
+	}
+	return &kmsg.FetchResponse{Topics: []kmsg.FetchResponseTopic{{Partitions: []kmsg.FetchResponseTopicPartition{row}}}}, nil
+}
+
+// control applies the assignments that the broker has sent.
+func (e *rotEnv) control() {
+	e.ctl.assigned = nil
+	e.sendAssignments(e.t.Context())
+	for _, req := range e.ctl.assigned {
+		dir := uuid.UUID(req.Directories[0].ID)
+		if e.dirs = append(e.dirs, dir); e.frozen {
+			continue
+		}
+		isr := e.state.ISR
+		if dir == uuid.DirLost {
+			isr = slices.DeleteFunc(slices.Clone(isr), func(id int32) bool { return id == self })
+		}
+		e.change(dir, isr...)
+	}
+}
+
+func (e *rotEnv) change(dir uuid.UUID, isr ...int32) {
+	next := *e.state
+	next.ISR, next.Directories, next.PartitionEpoch = isr, []uuid.UUID{dir, dirB, dirB}, next.PartitionEpoch+1
+	e.state = &next
+	e.replay(e.state)
+}
+
+// run scrubs and repairs for some simulated seconds.
+func (e *rotEnv) run(seconds int) {
+	s := scrubber{m: e.Manager, rate: 1 << 20}
+	for range seconds {
+		s.step(e.t.Context())
+		e.Tick(e.clock.Now())
+		e.repairRound(e.t.Context())
+		e.control()
+		e.clock.Advance(time.Second)
+	}
+}
+
+func (e *rotEnv) expect(repaired bool, dirs ...uuid.UUID) {
+	e.t.Helper()
+	raw, err := vfs.ReadFile(e.fs, rotFile)
+	e.must(err)
+	if len(raw) != len(e.intact) || bytes.Equal(raw, e.intact) != repaired || e.RepairCounts().Damaged != int64(one(!repaired)) {
+		e.t.Errorf("want repaired %t: %d of %d bytes, %+v", repaired, len(raw), len(e.intact), e.RepairCounts())
+	}
+	if !slices.Equal(e.dirs, dirs) {
+		e.t.Errorf("the controller was told %v, want %v", e.dirs, dirs)
+	}
+}
+
+func TestDamagedReplicaResignsKeepsEvidenceAndReturns(t *testing.T) {
+	e := newRotEnv(t, "2", 1, 2, 3)
+	e.run(5)
+	e.expect(true, uuid.DirLost, dirA)
+	report, err := e.Damage()
+	if err != nil || report.Repaired.Total != 1 {
+		t.Fatalf("%+v, %v", report, err)
+	}
+	size := len(e.intact) / 3
+	kept, err := vfs.ReadFile(e.fs, fmt.Sprintf("%s/00000000000000000000.log.%d.damaged", report.Repaired.Copies[0].Path, size))
+	if err != nil || len(kept) != size || kept[len(e.intact)/2-size] != 0xff {
+		t.Errorf("evidence %x, %v", kept, err)
+	}
+	if truncated, err := e.Truncations(); err != nil || truncated.Total != 0 {
+		t.Errorf("the evidence counts as truncated records: %+v, %v", truncated, err)
+	}
+}
+
+func TestReplicaThatCannotBeSparedIsRepairedInItsPlace(t *testing.T) {
+	for minISR, isr := range map[string][]int32{"1": {1, 2}, "3": {1, 2, 3}} {
+		e := newRotEnv(t, minISR, isr...)
+		e.run(5)
+		e.expect(true)
+	}
+}
+
+func TestRepairNeedsNoRoomForEvidence(t *testing.T) {
+	e := newRotEnv(t, "2", 1, 2, 3)
+	e.repairs.evidence.FS = errfs.Wrap(e.fs, errfs.Rule{Op: errfs.Write, Err: syscall.ENOSPC})
+	e.run(5)
+	e.expect(true, uuid.DirLost, dirA)
+}
+
+func TestDamageThatNobodyCanRepairIsKept(t *testing.T) {
+	e := newRotEnv(t, "2", 1, 2, 3)
+	e.others[2] = nil
+	e.run(60)
+	e.expect(false, uuid.DirLost)
+	e.change(uuid.DirLost, 2) // now the partition needs it
+	e.run(2)
+	e.expect(false, uuid.DirLost, dirA)
+	e.others[2] = rotBatch(2)
+	e.run(15)
+	e.expect(true, uuid.DirLost, dirA)
+}
+
+type noRoom struct{ vfs.FS }
+
+func (noRoom) Free(string) (free, total uint64, err error) { return 100, 1 << 30, nil }
+
+func TestLogThatCannotBePatchedIsSetAsideOnlyWhenThatIsSafe(t *testing.T) {
+	for why, prepare := range map[string]func(*rotEnv){
+		"":                           func(*rotEnv) {},
+		"cannot serve the whole log": func(e *rotEnv) { e.others[0] = nil },
+		"are free":                   func(e *rotEnv) { e.o.FS = noRoom{e.fs} },
+		"not tried again":            func(e *rotEnv) { e.frozen = true }, // the replica stays in the ISR
+	} {
+		e := newRotEnv(t, "2", 1, 2, 3)
+		e.others[1] = rotBatch(1) // the others have compacted less
+		prepare(e)
+		first := ""
+		for range 5 {
+			e.run(1)
+			if report, err := e.Damage(); err == nil && first == "" && report.Total > 0 {
+				first = report.Segments[0].State
+			}
+		}
+		report, err := e.Damage()
+		e.must(err)
+		end := e.get(t1, 0).Log().LogEnd()
+		if why != "" {
+			if end != 5 || report.Repaired.Total != 0 || !strings.Contains(first, why) {
+				t.Errorf("%s: the log ends at %d, state %q, %+v", why, end, first, report)
+			}
+			continue
+		}
+		if end != 0 || report.Repaired.Total != 1 || e.dirs[len(e.dirs)-1] == uuid.DirLost {
+			t.Fatalf("the log ends at %d, directories %v, %+v", end, e.dirs, report)
+		}
+		e.clock.Advance(30 * 24 * time.Hour)
+		e.expireTruncated()
+		if kept, err := vfs.ReadFile(e.fs, report.Repaired.Copies[0].Path+"/00000000000000000000.log"); len(kept) != len(e.intact) {
+			t.Errorf("the old log has %d bytes left: %v", len(kept), err)
+		}
+	}
+}
+
+func TestScrubKeepsItsRateAndItsPlace(t *testing.T) {
+	e := newEnv(t)
+	recs := []records.Metadata{topic("a", t1)}
+	for p := range int32(20) {
+		recs = append(recs, part(t1, p, 1, 0, dirA, 1))
+	}
+	e.replay(recs...)
+	for p := range int32(20) {
+		e.produce(e.get(t1, p), "x")
+		if err := e.get(t1, p).Log().CloseIdle(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	size := e.get(t1, 0).Log().Size()
+	for range 20 { // a restart after every second
+		s := scrubber{m: e.Manager, rate: scrubOpenCost + size}
+		s.step(t.Context())
+		if len(s.queue) != 19 || s.queue[0].replica.ID() != int32((e.clock.Now().Unix()+1)%20) {
+			t.Fatalf("%d segments are left, the next in %s", len(s.queue), s.queue[0].replica)
+		}
+		e.clock.Advance(time.Second)
+	}
+	for id := range e.img.PartitionsOn(self) {
+		if open := e.get(t1, id.Partition).Log().OpenFiles(); open > 0 {
+			t.Errorf("%d files are left open", open)
+		}
+	}
+	if got := e.RepairCounts().ScrubbedBytes; got != 20*size {
+		t.Errorf("%d bytes were scrubbed, want %d", got, 20*size)
+	}
+}

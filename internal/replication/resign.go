@@ -1,0 +1,131 @@
+package replication
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/internal/base/clock"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/uuid"
+	"weir/internal/replication/partition"
+	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
+)
+
+// A damaged replica resigns: it reports itself in the LOST directory, which ends its leadership and its place in the ISR.
+// The controller does not trust it when it returns. If all did so at once while a broker is down, the partition would wait
+// for that broker. So a replica resigns only from a full ISR that can spare it, unless the partition is stuck otherwise.
+
+const (
+	// controllerWait is how long a repair waits for the image to show what it has asked the controller for.
+	controllerWait = 5 * time.Second
+	// replacePause separates attempts to set a log aside, which read all of another replica. After a success it is
+	// replacedPause, so that damage that recurs does not fill the disk.
+	replacePause, replacedPause = time.Minute, time.Hour
+)
+
+// adjustRole resigns or returns as the job's damage and the partition demand, and reports whether it has resigned just now.
+func (m *Manager) adjustRole(job *repairJob) bool {
+	img, p, self := m.image.Load(), m.partitionOf(job.key()), m.o.NodeID
+	damaged, uncommitted := false, false
+	for _, s := range job.segments {
+		if s.damage != nil {
+			damaged, uncommitted = true, uncommitted || s.damage.Offset >= job.log.HighWatermark()
+		}
+	}
+	if !damaged && !job.resigned || !img.Features().Directories() {
+		return false
+	}
+	others := len(p.ISR) - one(slices.Contains(p.ISR, self))
+	spare := others >= max(1, min(m.MinISR(img, job.replica.Topic()), len(p.Replicas)))
+	if job.resigned {
+		if damaged && spare && p.Leader != partition.None {
+			return false
+		}
+		job.resigned = false
+		if dir, ok := m.DirectoryOf(image.PartitionID{Topic: job.replica.TopicID(), Partition: job.replica.ID()}); ok {
+			m.assign(job.key(), dir)
+		}
+		return false
+	}
+	// No follower can get past uncommitted damage, and a coordinator loads its partition only when it begins to lead.
+	stuck := p.Leader == self && others > 0 && !job.forced && (uncommitted || strings.HasPrefix(job.replica.Topic(), "__"))
+	if p.Directory(self) == uuid.DirLost || !stuck && (!spare || len(p.ISR) < len(p.Replicas)) {
+		return false
+	}
+	job.resigned, job.forced = true, job.forced || stuck
+	m.assign(job.key(), uuid.DirLost)
+	return true
+}
+
+// awaitPartition waits for a condition in the image, at most controllerWait.
+func (m *Manager) awaitPartition(ctx context.Context, k key, holds func(*image.Partition) bool) {
+	deadline := m.o.Clock.Now().Add(controllerWait)
+	for !holds(m.partitionOf(k)) && ctx.Err() == nil && m.o.Clock.Now().Before(deadline) {
+		clock.Sleep(ctx, m.o.Clock, 10*time.Millisecond)
+	}
+}
+
+// replaceLog sets a log aside that cannot be patched, so that all of it is fetched again. A part would not do: another replica may
+// have compacted away the tombstones and markers that belong to the records which would stay. The witness, an in-sync replica,
+// must first show that it can serve everything.
+func (m *Manager) replaceLog(ctx context.Context, job *repairJob, d *storage.Damage, witness int32) error {
+	k, now := job.key(), m.o.Clock.Now()
+	if next := m.repairs.replaced[k]; now.Before(next) {
+		return fmt.Errorf("%w; fetching the whole log is not tried again before %s", storage.ErrNoFit, next.Format(time.RFC3339))
+	}
+	m.repairs.replaced[k] = now.Add(replacePause)
+	if !m.image.Load().Features().Directories() {
+		return errors.New("fetching the whole log again needs metadata.version 3.7-IV2")
+	}
+	if err := m.checkRoom(job.log.Dir()); err != nil {
+		return err
+	}
+	if err := m.readWhole(ctx, job, witness); err != nil {
+		return fmt.Errorf("broker %d cannot serve the whole log: %w", witness, err)
+	}
+	if !slices.Contains(m.partitionOf(k).ISR, witness) {
+		return fmt.Errorf("broker %d is no longer in sync", witness)
+	}
+	_, dir := m.o.Dirs.Log(checkpoint.TopicPartition{Topic: job.replica.Topic(), Partition: k.partition})
+	if dir == nil {
+		return storage.ErrClosed
+	}
+	job.resigned = false // opening the replica again reports its directory
+	m.fail(job.replica, errReplacing)
+	m.assign(k, uuid.DirLost)
+	m.awaitPartition(ctx, k, func(p *image.Partition) bool { return !slices.Contains(p.ISR, m.o.NodeID) })
+	if p := m.partitionOf(k); slices.Contains(p.ELR, m.o.NodeID) && p.Leader != partition.None {
+		m.assign(k, dir.ID) // a replica that returns from the LOST directory loses its place in the ELR
+		m.awaitPartition(ctx, k, m.dispensable)
+	}
+	return m.finishReplace(job, d)
+}
+
+// finishReplace opens the replica again: with an empty log if the partition can do without it by now, else as it was.
+func (m *Manager) finishReplace(job *repairJob, d *storage.Damage) (err error) {
+	m.applying.Lock()
+	defer m.applying.Unlock()
+	k, img := job.key(), m.image.Load()
+	t, ok := img.TopicByID(k.topic)
+	if !ok || !errors.Is(m.offlineCause(k), errReplacing) {
+		return storage.ErrClosed
+	}
+	p := placement{topic: t, id: k.partition, part: m.partitionOf(k)}
+	if m.dispensable(p.part) {
+		m.setAside(&p, job.log.Dir(), d.CorruptError)
+		m.repairs.replaced[k] = m.o.Clock.Now().Add(replacedPause)
+	} else {
+		m.release(k, d.CorruptError)
+		job.log.Suspect(d.CorruptError)
+		err = errors.New("the controller still counts on this replica")
+	}
+	clear(job.segments)
+	m.placeAll(img, []placement{p})
+	m.fetchers.apply()
+	return err
+}

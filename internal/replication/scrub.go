@@ -1,0 +1,119 @@
+package replication
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math/bits"
+	"slices"
+	"time"
+
+	"weir/internal/base/clock"
+	"weir/internal/replication/partition"
+	"weir/internal/storage"
+	"weir/internal/storage/segment"
+)
+
+const (
+	scrubEvery = time.Second
+	// scrubPassEvery is the shortest time between the starts of two passes. It keeps a broker with little data idle.
+	scrubPassEvery = 10 * time.Second
+	// scrubOpenCost is what a segment counts as, in bytes, for opening its files.
+	scrubOpenCost = 128 << 10
+	// scrubStep bounds the bytes between two looks at the context.
+	scrubStep = 8 << 20
+)
+
+// scrubber verifies all segments in turn, and leaves what it finds to the repair as suspects.
+type scrubber struct {
+	m      *Manager
+	rate   int64 // bytes per second
+	credit int64 // bytes
+
+	began time.Time     // of the pass
+	queue []scrubTarget // the rest of the pass
+	scan  *storage.Scan // of queue[0]; nil: not begun
+}
+
+type scrubTarget struct {
+	replica    *partition.Replica
+	base, cost int64
+}
+
+func (m *Manager) runScrub(ctx context.Context) error {
+	s := scrubber{m: m, rate: m.o.Static.Long("weir.scrub.bytes.per.second")}
+	for s.rate > 0 {
+		if clock.Sleep(ctx, m.o.Clock, scrubEvery); ctx.Err() != nil {
+			break
+		}
+		s.step(ctx)
+	}
+	return nil
+}
+
+// step does one second's work.
+func (s *scrubber) step(ctx context.Context) {
+	if now := s.m.o.Clock.Now(); len(s.queue) == 0 && s.m.joined.Load() && now.Sub(s.began) >= scrubPassEvery {
+		s.plan(now)
+	}
+	s.credit = min(s.credit, 0) + s.rate
+	for s.credit > 0 && len(s.queue) > 0 && ctx.Err() == nil {
+		if !s.advance(s.queue[0]) {
+			continue
+		}
+		if s.queue, s.scan = s.queue[1:], nil; len(s.queue) == 0 {
+			s.queue = nil
+			s.m.repairs.scrubPasses.Add(1)
+		}
+	}
+}
+
+// plan lists the segments of a pass. It begins where a scrub would be that had run since 1970, so a restart needs no stored
+// position: it goes on at about the same place if the logs have kept their size, and at an arbitrary one otherwise.
+func (s *scrubber) plan(now time.Time) {
+	replicas := s.m.list()
+	slices.SortFunc(replicas, func(a, b *partition.Replica) int {
+		return cmp.Or(cmp.Compare(a.Topic(), b.Topic()), cmp.Compare(a.ID(), b.ID()))
+	})
+	var all []scrubTarget
+	var total int64
+	for _, r := range replicas {
+		for _, seg := range r.Log().Segments() {
+			if size := seg.Size(); size > 0 {
+				all, total = append(all, scrubTarget{r, seg.BaseOffset(), size + scrubOpenCost}), total+size+scrubOpenCost
+			}
+		}
+	}
+	if s.began = now; total == 0 {
+		return
+	}
+	high, low := bits.Mul64(uint64(now.Unix()), uint64(s.rate))
+	first := 0
+	for at := int64(bits.Rem64(high, low, uint64(total))); at >= all[first].cost; first++ {
+		at -= all[first].cost
+	}
+	s.queue = slices.Concat(all[first:], all[:first])
+}
+
+// advance verifies a part of a segment, and reports whether the segment is done.
+func (s *scrubber) advance(t scrubTarget) bool {
+	if s.scan == nil {
+		if s.scan = t.replica.Log().NewScan(t.base); s.scan == nil {
+			return true
+		}
+		s.credit -= scrubOpenCost
+	}
+	read, done, err := s.scan.Step(min(max(s.credit, 1), scrubStep))
+	s.credit -= read
+	s.m.repairs.scrubbedBytes.Add(read)
+	switch {
+	case err == nil, errors.Is(err, storage.ErrChanged), storage.Transient(err): // the next pass comes back
+	case errors.As(err, new(*storage.CorruptError)):
+		s.m.report(t.replica, err)
+	case errors.Is(err, segment.ErrMissing) && len(s.m.partitionOf(key{t.replica.TopicID(), t.replica.ID()}).ISR) > 1:
+		s.m.report(t.replica, err)
+	default: // a read that nobody has asked for must not take the only replica or a whole directory offline
+		s.m.o.Logger.Error("cannot scrub a segment", "partition", t.replica.String(), "segment", t.base, "err", err)
+	}
+	return done
+}

@@ -1,0 +1,146 @@
+package storage
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"weir/internal/protocol/batch"
+)
+
+// Replicas store the same batches byte for byte, unless compaction has treated them differently. So damaged batches can be
+// overwritten with another replica's. That discards nothing intact, needs no space, and can be repeated after a crash.
+
+// ErrNoFit means that another replica's batches are intact, but are not what was stored in the damaged place.
+var ErrNoFit = errors.New("the other replica's batches do not fit in place of the damaged ones")
+
+// maxPatch bounds the bytes of one patch, which is held in memory.
+const maxPatch = 64 << 20
+
+// Damage is the first damaged place in a segment. Its Offset is the first one that cannot be read.
+type Damage struct {
+	*CorruptError
+	scan *Scan
+}
+
+// Patch is the repair of a damaged place.
+type Patch struct {
+	Pos       int64  // in the segment's log file
+	Damaged   []byte // what is stored there
+	From, End int64  // the offsets that it restores
+
+	right []byte
+	scan  *Scan
+}
+
+// Source returns committed batches of another replica from an offset on. The last one may be cut.
+type Source func(offset int64) ([]byte, error)
+
+// Plan makes a patch from the batches of source. They must have the leader epochs that this log has at their offsets,
+// and fill exactly the space up to the next intact batch or the segment's end. Errors: ErrNoFit, ErrChanged, those of source.
+func (d *Damage) Plan(source Source) (*Patch, error) {
+	s := d.scan
+	v, i, err := s.locate()
+	if err != nil {
+		return nil, err
+	}
+	p := planner{Patch: Patch{Pos: s.pos, scan: s}, size: v.end(i), limit: v.nextOffset(i), committed: v.hw}
+	for next := max(s.next, v.logStart); ; {
+		raw, err := source(next)
+		if err != nil {
+			return nil, err
+		}
+		for first := true; ; first = false {
+			e, rest, err := batch.NextEntry(raw)
+			if errors.Is(err, batch.ErrShort) && !first {
+				break
+			}
+			if err != nil || !e.CheckCRC() || e.LastOffset() < next {
+				return nil, fmt.Errorf("the other replica has no intact batch at offset %d", next)
+			}
+			if done, err := p.take(e); err != nil {
+				return nil, err
+			} else if done {
+				return &p.Patch, nil
+			}
+			raw, next = rest, e.LastOffset()+1
+		}
+	}
+}
+
+// planner lays another replica's batches over the stored bytes.
+type planner struct {
+	Patch
+	size, limit int64 // the position and the offset at which the segment ends
+	committed   int64
+	equal       int // batches before the first difference
+}
+
+// take compares the next batch with what is stored in its place, and reports whether the patch is complete.
+func (p *planner) take(e batch.Entry) (done bool, err error) {
+	const offsetLen, headerLen = 8, 16 // the CRC covers nothing before the magic
+	pos, n, last := p.Pos+int64(len(p.right)), int64(e.Len()), e.LastOffset()
+	if pos == p.size && len(p.right) > 0 && firstOffset(e) >= p.limit {
+		return true, nil
+	}
+	if pos+n > p.size || last >= p.limit || len(p.right) > maxPatch || !p.sameHistory(e) {
+		return false, ErrNoFit
+	}
+	stored, err := p.scan.seg.ReadRaw(pos, min(n+offsetLen, p.size-pos))
+	if err != nil {
+		return false, p.scan.classify("repair", err)
+	}
+	stored, after := stored[:n], stored[n:]
+	if bytes.Equal(stored, e) {
+		if len(p.right) > 0 {
+			return true, nil
+		}
+		// A damaged base offset can put the blame on the batch before it, but on no earlier one.
+		if p.Pos, p.equal = pos+n, p.equal+1; p.equal > 1 {
+			return false, ErrNoFit
+		}
+		return false, nil
+	}
+	if own, _, err := batch.NextEntry(stored); err == nil && own.CheckCRC() && !bytes.Equal(stored[headerLen:], e[headerLen:]) {
+		return false, ErrNoFit // another batch, and an intact one
+	}
+	if len(p.right) == 0 {
+		p.From = firstOffset(e)
+	}
+	p.Damaged, p.right, p.End = append(p.Damaged, stored...), append(p.right, e...), last+1
+	if len(after) == offsetLen {
+		return int64(binary.BigEndian.Uint64(after)) == p.End, nil
+	}
+	return len(after) == 0 && p.End == p.limit, nil
+}
+
+// sameHistory reports whether this log held the same records at the batch's offsets. One leader writes an offset once.
+func (p *planner) sameHistory(e batch.Entry) bool {
+	if epoch, known := p.scan.l.epochs.At(e.LastOffset()); known {
+		return epoch == e.LeaderEpoch()
+	}
+	return e.LastOffset() < p.committed
+}
+
+func firstOffset(e batch.Entry) int64 {
+	if b, ok := e.Batch(); ok {
+		return b.BaseOffset()
+	}
+	return e.LastOffset()
+}
+
+// Apply durably overwrites the damaged bytes. Errors: ErrChanged, *DiskError.
+func (p *Patch) Apply() error {
+	s := p.scan
+	s.l.flushMu.Lock() // keeps truncation and compaction away
+	defer s.l.flushMu.Unlock()
+	if _, _, err := s.locate(); err != nil {
+		return err
+	}
+	err := s.seg.Overwrite(p.Pos, p.right)
+	if err == nil {
+		err = s.seg.Flush()
+	}
+	return diskError(s.l.Dir(), "repair", err)
+}

@@ -1,0 +1,321 @@
+package storage
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"syscall"
+	"testing"
+	"time"
+
+	"weir/internal/base/rng"
+	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/errfs"
+	"weir/internal/base/vfs/memfs"
+	"weir/internal/config"
+	"weir/internal/protocol/batch"
+	"weir/internal/storage/producer"
+	"weir/internal/storage/segment"
+)
+
+func firstFile(ext string) string { return segment.Path(testDir, 0, ext, "") }
+
+func check(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (e *env) content(path string) []byte {
+	raw, err := vfs.ReadFile(e.fs, path)
+	check(e.t, err)
+	return raw
+}
+
+func (e *env) flipBit(path string, bit int) {
+	f, err := e.fs.Open(path, os.O_RDWR, 0)
+	check(e.t, err)
+	_, err = f.WriteAt([]byte{e.content(path)[bit/8] ^ 1<<(bit%8)}, int64(bit/8))
+	check(e.t, errors.Join(err, f.Sync(), f.Close()))
+}
+
+func (e *env) fetch(offset int64) ([]byte, error) {
+	r, err := e.log.Read(offset, 1<<20, e.log.LogEnd(), true)
+	if err != nil {
+		return nil, err
+	}
+	defer r.Release()
+	if r.Size == 0 {
+		return nil, errors.New("no records")
+	}
+	return r.Regions[0].AppendTo(nil)
+}
+
+func (e *env) examine(base int64) (d *Damage, rebuilt []string) {
+	e.t.Helper()
+	d, err := e.log.NewScan(base).Examine(e.t.Context(), func(bad *CorruptError) { rebuilt = append(rebuilt, bad.File) })
+	check(e.t, err)
+	return d, rebuilt
+}
+
+// rotting returns a log of equally long batches of two records in three epochs, which are no longer fresh.
+func rotting(t *testing.T, batches int, indexInterval int32) *env {
+	e := newEnv(t, func(c *config.Topic) { c.IndexIntervalBytes = indexInterval })
+	for i := range batches {
+		e.append(spec{n: 2, size: 26, leader: int32(4 + min(i/2, 2)), ts: start.UnixMilli() + int64(i)})
+	}
+	e.clock.Advance(freshMs * time.Millisecond)
+	return e
+}
+
+func TestEveryFlippedBitIsRefusedAndRepaired(t *testing.T) {
+	const batches = 6
+	for name, prepare := range map[string]func(*env){"active": func(*env) {}, "closed": func(e *env) {
+		check(t, e.log.Roll())
+		e.reopen(true) // forgets where the last batches are
+	}} {
+		for _, interval := range []int32{1, 4096} {
+			t.Run(fmt.Sprint(name, interval), func(t *testing.T) {
+				e, healthy := rotting(t, batches, interval), rotting(t, batches, interval)
+				prepare(e)
+				want := e.content(firstFile(segment.ExtLog))
+				size := len(want) / batches
+				for bit := range 8 * len(want) {
+					damaged := bit / 8 / size
+					if bit/8%size >= batch.HeaderLen && bit%61 != 0 { // a sample of the records' bits
+						continue
+					}
+					e.flipBit(firstFile(segment.ExtLog), bit)
+					for offset := range int64(2 * batches) {
+						got, err := e.fetch(offset)
+						at := int(offset / 2)
+						if err != nil && !errors.As(err, new(*CorruptError)) || err == nil && !bytes.HasPrefix(want[at*size:], wholeBatches(got)) {
+							t.Fatalf("bit %d of batch %d: offset %d returns other bytes, error %v", bit%(8*size), damaged, offset, err)
+						}
+						if err != nil && at < damaged-1 || err == nil && len(wholeBatches(got)) == 0 {
+							t.Fatalf("bit %d of batch %d: offset %d returns nothing, error %v", bit%(8*size), damaged, offset, err)
+						}
+					}
+					d, _ := e.examine(0)
+					if d == nil || !slices.Equal(e.log.TakeSuspects(), []int64{0}) {
+						t.Fatalf("bit %d of batch %d is not found", bit%(8*size), damaged)
+					}
+					p, err := d.Plan(healthy.fetch)
+					check(t, err)
+					check(t, p.Apply())
+					if !bytes.Equal(e.content(firstFile(segment.ExtLog)), want) || p.Pos != int64(damaged*size) || len(p.Damaged) != size {
+						t.Fatalf("bit %d of batch %d: patched %d bytes at %d", bit%(8*size), damaged, len(p.Damaged), p.Pos)
+					}
+				}
+			})
+		}
+	}
+}
+
+// wholeBatches drops a cut last batch, as clients do.
+func wholeBatches(raw []byte) []byte {
+	for rest := raw; ; {
+		_, after, err := batch.NextEntry(rest)
+		if errors.Is(err, batch.ErrShort) {
+			return raw[:len(raw)-len(rest)]
+		} else if err != nil {
+			return raw
+		}
+		rest = after
+	}
+}
+
+func TestOnlyFreshBytesAreServedUnread(t *testing.T) {
+	e := rotting(t, 4, 4096)
+	total := 0
+	e.fs = errfs.Wrap(e.fs, errfs.Rule{Op: errfs.Read, Before: func() { total++ }})
+	e.reopen(true)
+	e.append(spec{leader: 6})
+	reads := func(offset int64) int {
+		counted := total
+		r, err := e.log.Read(offset, 1<<20, e.log.LogEnd(), true)
+		check(t, err)
+		r.Release()
+		return total - counted
+	}
+	if e.clock.Advance(freshMs / 2 * time.Millisecond); reads(8) != 0 {
+		t.Error("a tail read has read the file")
+	}
+	e.append(spec{leader: 6})
+	if e.clock.Advance(freshMs / 2 * time.Millisecond); reads(8) == 0 || reads(8) == 0 || reads(9) != 0 {
+		t.Error("bytes must be verified at every read once they are old, and not before")
+	}
+}
+
+func TestPatchRefusesBatchesThatWereNotThere(t *testing.T) {
+	follower := func(epoch int32, offsets ...int64) *env {
+		e := newEnv(t, nil)
+		for _, at := range offsets {
+			_, err := e.log.Append(build(spec{at: at, leader: epoch, ts: 1 + at}), Append{LeaderEpoch: epoch, Origin: producer.OriginReplication})
+			check(t, err)
+		}
+		return e
+	}
+	for name, x := range map[string]struct {
+		other *env
+		want  error
+	}{
+		"compacted alike":       {follower(1, 0, 4, 8, 12), nil},
+		"compacted less":        {follower(1, 0, 2, 4, 8, 12), ErrNoFit},
+		"compacted more":        {follower(1, 0, 8, 12), ErrNoFit},
+		"compacted differently": {follower(1, 0, 8, 10, 12), ErrNoFit},
+		"another history":       {follower(2, 0, 4, 8, 12), ErrNoFit},
+	} {
+		e := follower(1, 0, 4, 8, 12)
+		e.flipBit(firstFile(segment.ExtLog), 8*(len(build(spec{}))+batch.HeaderLen))
+		d, _ := e.examine(0)
+		if _, err := d.Plan(x.other.fetch); !errors.Is(err, x.want) {
+			t.Errorf("%s: %v, want %v", name, err, x.want)
+		}
+	}
+}
+
+func TestOnlyARealTruncationVoidsAPatch(t *testing.T) {
+	for to, want := range map[int64]error{12: nil, 2: ErrChanged} {
+		e := rotting(t, 6, 4096)
+		e.flipBit(firstFile(segment.ExtLog), 8*500)
+		d, _ := e.examine(0)
+		p, err := d.Plan(rotting(t, 6, 4096).fetch)
+		check(t, err)
+		_, err = e.log.Truncate(to)
+		check(t, err)
+		if err := p.Apply(); !errors.Is(err, want) {
+			t.Errorf("truncated to %d: %v, want %v", to, err, want)
+		}
+	}
+}
+
+func TestPowerCutDuringAPatchLosesNothing(t *testing.T) {
+	healthy := rotting(t, 6, 4096)
+	want := healthy.content(firstFile(segment.ExtLog))
+	for seed := range uint64(20) {
+		e := rotting(t, 6, 4096)
+		check(t, e.log.Roll())
+		disk := e.fs.(*memfs.FS)
+		faults := errfs.Wrap(disk)
+		e.fs = faults
+		e.reopen(true)
+		for _, at := range []int{200, 300, 400} {
+			e.flipBit(firstFile(segment.ExtLog), 8*at)
+		}
+		repair := func() (err error) {
+			for d, _ := e.examine(0); d != nil && err == nil; d, _ = e.examine(0) {
+				var p *Patch
+				if p, err = d.Plan(healthy.fetch); err == nil {
+					err = p.Apply()
+				}
+			}
+			return err
+		}
+		faults.Set(errfs.Rule{Op: errfs.Sync, Path: "*.log", Skip: int(seed % 3), Err: syscall.EIO})
+		if err := repair(); !errors.Is(err, syscall.EIO) {
+			t.Fatalf("seed %d: the repair was not interrupted: %v", seed, err)
+		}
+		e.fs = disk.Crash(rng.New(seed))
+		e.reopen(false)
+		check(t, repair())
+		if !bytes.Equal(e.content(firstFile(segment.ExtLog)), want) || e.log.LogEnd() != 12 {
+			t.Fatalf("seed %d: the log differs, and ends at %d", seed, e.log.LogEnd())
+		}
+	}
+}
+
+func TestDamageBelowTheLogStartIsIgnored(t *testing.T) {
+	e := rotting(t, 6, 1)
+	e.log.SetHighWatermark(12)
+	_, err := e.log.SetLogStart(7)
+	check(t, err)
+	e.flipBit(firstFile(segment.ExtLog), 8*100)
+	if d, _ := e.examine(0); d != nil {
+		t.Fatal(d)
+	}
+	e.flipBit(firstFile(segment.ExtLog), 8*(len(e.content(firstFile(segment.ExtLog)))-1))
+	if d, _ := e.examine(0); d == nil || d.Offset != 10 {
+		t.Fatalf("damage after the log start: %v", d)
+	}
+}
+
+func TestBadIndexesAreRebuiltInUse(t *testing.T) {
+	e := newEnv(t, func(c *config.Topic) { c.IndexIntervalBytes = 100 })
+	for i := range int64(6) {
+		for _, b := range [][]byte{build(spec{id: i + 1, txn: true, ts: start.UnixMilli() + i}), marker(i+1, 0, i%2 == 0, 0)} {
+			_, err := e.log.Append(b, Append{Assign: true, Origin: producer.OriginReplication, TxnVersion: 1})
+			check(t, err)
+		}
+		e.log.SetHighWatermark(e.log.LogEnd())
+	}
+	check(t, e.log.Roll())
+	for ext, bit := range map[string]int{segment.ExtIndex: 8 * 15, segment.ExtTimeIndex: 8 * 19, segment.ExtTxnIndex: 8*43 + 6} {
+		for name, harm := range map[string]func(){
+			"flipped": func() { e.flipBit(firstFile(ext), bit) },
+			"removed": func() { check(t, errors.Join(e.log.CloseIdle(), e.fs.Remove(firstFile(ext)))) },
+		} {
+			want := e.content(firstFile(ext))
+			harm()
+			d, rebuilt := e.examine(0)
+			if d != nil || !slices.Equal(rebuilt, []string{segment.Name(0, ext, "")}) || !bytes.Equal(e.content(firstFile(ext)), want) {
+				t.Errorf("%s %s: damage %v, rebuilt %v", ext, name, d, rebuilt)
+			}
+			if d, rebuilt := e.examine(0); d != nil || rebuilt != nil || len(e.offsets()) != 12 {
+				t.Errorf("%s %s, afterwards: damage %v, rebuilt %v", ext, name, d, rebuilt)
+			}
+		}
+	}
+}
+
+func TestIndexOfATransactionAcrossSegmentsIsRebuilt(t *testing.T) {
+	e := newEnv(t, nil)
+	for _, b := range [][]byte{build(spec{id: 1, txn: true}), marker(1, 0, true, 0)} {
+		_, err := e.log.Append(b, Append{Assign: true, Origin: producer.OriginReplication, TxnVersion: 1})
+		check(t, errors.Join(err, e.log.Roll()))
+	}
+	index := segment.Path(testDir, 1, segment.ExtTxnIndex, "")
+	want := e.content(index)
+	e.reopen(true)
+	e.flipBit(index, 8*9)
+	if _, err := e.fetch(0); !errors.As(err, new(*CorruptError)) || !slices.Equal(e.log.TakeSuspects(), []int64{1}) {
+		t.Fatalf("an aborted record would pass for committed: %v", err)
+	}
+	e.examine(1)
+	if _, err := e.fetch(0); err != nil || !bytes.Equal(e.content(index), want) {
+		t.Errorf("after the examination: %v", err)
+	}
+}
+
+func TestScanKeepsNoIdleFileOpen(t *testing.T) {
+	e := rotting(t, 6, 1)
+	check(t, e.log.CloseIdle())
+	scan, steps := e.log.NewScan(0), 0
+	for done := false; !done; steps++ {
+		var err error
+		_, done, err = scan.Step(1)
+		if err != nil || e.log.OpenFiles() > 0 {
+			t.Fatalf("step %d: %d open files, error %v", steps, e.log.OpenFiles(), err)
+		}
+	}
+	if steps != 6 {
+		t.Errorf("%d steps for 6 batches", steps)
+	}
+}
+
+func TestScanAcceptsApacheKafkasFiles(t *testing.T) {
+	mem, files := load(t, golden+"clean/txn-0")
+	o := goldenOptions(mem, inTheTimeOf(t, files))
+	o.HadCleanShutdown = true
+	l, err := Open(o)
+	check(t, err)
+	e := env{t: t, log: l}
+	for _, seg := range l.Segments() {
+		if d, rebuilt := e.examine(seg.BaseOffset()); d != nil || rebuilt != nil {
+			t.Errorf("segment %d: damage %v, rebuilt %v", seg.BaseOffset(), d, rebuilt)
+		}
+	}
+}

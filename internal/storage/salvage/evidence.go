@@ -1,0 +1,64 @@
+package salvage
+
+import (
+	"errors"
+	"fmt"
+	"hash/crc64"
+	"path/filepath"
+
+	"weir/internal/base/rng"
+	"weir/internal/base/vfs"
+	"weir/internal/storage"
+)
+
+const (
+	evidenceNoteFile = ".weir-damaged"
+	// maxEvidence bounds the folders that a failing disk leaves in its log directory.
+	maxEvidence = 100
+)
+
+// KeepDamaged durably copies the bytes that a patch is about to overwrite, and returns the folder.
+func (s *Store) KeepDamaged(topic string, partition int32, d *storage.Damage, p *storage.Patch) (string, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	dir := filepath.Dir(d.Dir)
+	room, err := s.room(dir)
+	if err != nil {
+		return "", err
+	}
+	c := Copy{Topic: topic, Partition: partition, From: p.From, End: p.End, KeptEnd: p.End, Bytes: int64(len(p.Damaged))}
+	if c.Bytes > room || len(s.byDir[dir]) >= maxEvidence {
+		return "", fmt.Errorf("%s has no room for more evidence", dir)
+	}
+	c.Time, c.Cause = s.Clock.Now(), d.Error()
+	seed := crc64.Checksum(fmt.Append(nil, c, len(s.byDir[dir])), crc64.MakeTable(crc64.ISO))
+	c.Path = filepath.Join(dir, storage.RenamedDirName(topic, partition, storage.Stray, rng.New(seed)))
+	err = s.FS.MkdirAll(c.Path, 0o755)
+	if err == nil {
+		err = vfs.WriteFileAtomic(s.FS, filepath.Join(c.Path, fmt.Sprintf("%s.%d.damaged", d.File, p.Pos)), p.Damaged)
+	}
+	if err == nil {
+		err = s.writeNote(&c)
+	}
+	if err != nil {
+		return "", errors.Join(err, s.FS.RemoveAll(c.Path))
+	}
+	s.byDir[dir] = append(s.byDir[dir], c)
+	return c.Path, nil
+}
+
+// NoteLog records why the log in the stray folder at path was set aside.
+func (s *Store) NoteLog(path, topic string, partition int32, cause error) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	dir := filepath.Dir(path)
+	if err := s.load(dir); err != nil {
+		return err
+	}
+	c := Copy{Topic: topic, Partition: partition, Time: s.Clock.Now(), Path: path, Cause: cause.Error(), WholeLog: true}
+	if err := s.writeNote(&c); err != nil {
+		return err
+	}
+	s.byDir[dir] = append(s.byDir[dir], c)
+	return nil
+}

@@ -1,0 +1,240 @@
+package storage
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"weir/internal/storage/segment"
+)
+
+// ErrChanged means that the segment was truncated, compacted or deleted during a scan or repair, which therefore proves nothing.
+var ErrChanged = errors.New("the segment has changed meanwhile")
+
+// suspects are the base offsets of segments in which something looked damaged. A concurrent truncation can look the same.
+type suspects struct {
+	any   atomic.Bool
+	mu    sync.Mutex
+	bases map[int64]bool
+	// txnIndexes holds what reads have found wrong with transaction indexes. A scan sees only the transactions within its segment.
+	txnIndexes map[int64]*CorruptError
+}
+
+// Suspect notes the file that an error blames, and reports whether it belongs to a segment.
+func (l *Log) Suspect(err *CorruptError) bool {
+	base, ext, _, ok := segment.ParseName(err.File)
+	if ext == segment.ExtTxnIndex {
+		l.suspects.swapTxnIndex(base, err)
+	}
+	if ok {
+		l.suspect(base)
+	}
+	return ok
+}
+
+func (s *suspects) swapTxnIndex(base int64, err *CorruptError) *CorruptError {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	old := s.txnIndexes[base]
+	if delete(s.txnIndexes, base); err != nil {
+		if s.txnIndexes == nil {
+			s.txnIndexes = map[int64]*CorruptError{}
+		}
+		s.txnIndexes[base] = err
+	}
+	return old
+}
+
+func (l *Log) suspect(base int64) {
+	s := &l.suspects
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.bases == nil {
+		s.bases = map[int64]bool{}
+	}
+	s.bases[base] = true
+	s.any.Store(true)
+}
+
+// HasSuspects reports whether TakeSuspects would return any.
+func (l *Log) HasSuspects() bool { return l.suspects.any.Load() }
+
+// TakeSuspects returns and forgets the base offsets of the segments that should be examined.
+func (l *Log) TakeSuspects() []int64 {
+	s := &l.suspects
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	bases := slices.Sorted(maps.Keys(s.bases))
+	s.bases = nil
+	s.any.Store(false)
+	return bases
+}
+
+// Scan verifies one segment and its indexes step by step, up to where it ended at the first step. It blocks neither
+// readers nor writers, and leaves no file open that was closed.
+type Scan struct {
+	l    *Log
+	seg  *segment.Segment
+	cuts int64 // the segment's truncations at the first step
+
+	started  bool
+	pos, end int64
+	next     int64               // the offset after the batches below pos
+	indexes  *segment.IndexCheck // nil if some batches were skipped
+	txns     txnScan
+}
+
+// NewScan returns a scan of the segment with a base offset, or nil if there is none or all its records are deleted.
+func (l *Log) NewScan(base int64) *Scan {
+	v := l.view.Load()
+	if i := v.floor(base); v.gone == nil && v.segments[i].BaseOffset() == base && v.nextOffset(i) > v.logStart {
+		return &Scan{l: l, seg: v.segments[i], next: base}
+	}
+	return nil
+}
+
+// locate returns the current view and the segment's place in it. It waits for a truncation in progress.
+func (s *Scan) locate() (*view, int, error) {
+	s.l.mu.Lock()
+	defer s.l.mu.Unlock()
+	return s.locateLocked()
+}
+
+func (s *Scan) locateLocked() (*view, int, error) {
+	v := s.l.view.Load()
+	i := v.floor(s.seg.BaseOffset())
+	if !s.started {
+		s.started, s.cuts, s.end = true, s.seg.Truncations(), v.end(i)
+	}
+	if v.gone != nil || v.segments[i] != s.seg || s.cuts != s.seg.Truncations() || v.nextOffset(i) <= v.logStart {
+		return nil, 0, ErrChanged
+	}
+	return v, i, nil
+}
+
+// classify returns ErrChanged if that explains err, and otherwise err with its place.
+func (s *Scan) classify(op string, err error) error {
+	if err == nil || errors.Is(err, ErrChanged) || errors.Is(err, context.Canceled) {
+		return err
+	}
+	if _, _, changed := s.locate(); changed != nil {
+		return changed
+	}
+	return s.l.segmentError(s.l.Dir(), op, s.seg, s.next, err)
+}
+
+// Step verifies about maxBytes, at least one batch, and returns how many. Any error ends the scan; a *CorruptError also
+// makes its segment a suspect.
+func (s *Scan) Step(maxBytes int64) (read int64, done bool, err error) {
+	defer s.l.closeAgain([]*segment.Segment{s.seg})()
+	from := s.pos
+	if !s.started {
+		s.indexes, err = s.seg.CheckIndexes()
+	}
+	if err == nil {
+		err = s.advance(maxBytes)
+	}
+	return s.pos - from, err != nil || s.pos >= s.end, s.classify("verify", err)
+}
+
+// closeAgain returns a function that closes the files of those segments that have none open now.
+func (l *Log) closeAgain(segments []*segment.Segment) func() {
+	idle := slices.DeleteFunc(slices.Clone(segments), func(s *segment.Segment) bool { return s.OpenFiles() > 0 })
+	return func() {
+		for _, s := range idle {
+			l.files.closed(s)
+			if err := s.CloseHandles(); err != nil {
+				l.logger.Warn("cannot close the files of a segment", "partition", l.name, "err", err)
+			}
+		}
+	}
+}
+
+func (s *Scan) advance(maxBytes int64) error {
+	v, i, err := s.locate()
+	if err != nil {
+		return err
+	}
+	s.pos, err = s.l.verifyBatches(v, i, s.pos, min(s.pos+maxBytes, s.end), func(e segment.Entry) error {
+		if s.indexes != nil {
+			s.indexes.Add(e)
+		}
+		s.txns.add(e.Entry, s.seg)
+		s.next = e.LastOffset() + 1
+		return nil
+	})
+	if err != nil && !s.skipDeleted(v) {
+		return err
+	}
+	if ended := s.txns.ended; len(ended) > 0 {
+		defer s.l.closeAgain(v.segments[i:])()
+		s.txns.ended = nil
+		if err := s.l.checkAborted(v, ended); err != nil {
+			return err
+		}
+	}
+	if s.pos < s.end {
+		return nil
+	}
+	if s.pos == v.end(i) && i+1 < len(v.segments) && s.next < v.nextOffset(i) {
+		if err := s.seg.CheckGap(s.next, v.nextOffset(i)); err != nil {
+			return err
+		}
+	}
+	if s.indexes != nil {
+		return s.indexes.Result()
+	}
+	return nil
+}
+
+// skipDeleted moves on to the log start if the scan has stopped below it. No replica serves those records any more.
+func (s *Scan) skipDeleted(v *view) bool {
+	if s.next >= v.logStart {
+		return false
+	}
+	p, ok, err := s.seg.Position(v.logStart)
+	if err != nil || !ok || p.Pos <= s.pos {
+		return false // the scan's own error stands
+	}
+	s.pos, s.next, s.indexes, s.txns = p.Pos, min(p.BaseOffset, v.logStart), nil, txnScan{}
+	return true
+}
+
+// examineStep is how many bytes Examine verifies between two looks at its context.
+const examineStep = 8 << 20
+
+// Examine runs the scan to its end or to the first damaged batch, which it returns. It rebuilds a bad index, and
+// tells rebuilt what was wrong with it. After a Patch it goes on from there.
+func (s *Scan) Examine(ctx context.Context, rebuilt func(*CorruptError)) (*Damage, error) {
+	var failed error // a rebuild fails on a damaged batch, which the scan must still find
+	rebuild := func(bad *CorruptError) {
+		if failed == nil {
+			if failed = s.rebuildIndex(ctx, bad.File); failed == nil {
+				rebuilt(bad)
+			}
+		}
+	}
+	if bad := s.l.suspects.swapTxnIndex(s.seg.BaseOffset(), nil); bad != nil {
+		rebuild(bad)
+	}
+	for ctx.Err() == nil {
+		_, done, err := s.Step(examineStep)
+		corrupt, ok := errors.AsType[*CorruptError](err)
+		switch {
+		case !ok && done:
+			return nil, cmp.Or(err, failed)
+		case !ok:
+		case !errors.As(err, new(*segment.CorruptIndexError)):
+			return &Damage{CorruptError: corrupt, scan: s}, nil
+		default:
+			if rebuild(corrupt); s.pos >= s.end {
+				return nil, failed
+			}
+		}
+	}
+	return nil, context.Cause(ctx)
+}
