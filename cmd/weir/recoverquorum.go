@@ -3,7 +3,9 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -26,15 +28,20 @@ Use it only when a majority of the voters will never return: metadata that this 
 has not received is lost.
 
 Stop all nodes and run it on each survivor, brokers too, as the user that runs the node.
-It shows the node's last record and the plan. Add --execute on the node with the highest
-epoch, then offset; that takes a backup first. See docs/quorum.md, "Lost quorum".`,
+It shows the node's last record and the plan. Add --execute on one node only, the one with
+the highest epoch, then offset; that takes a backup first. See docs/quorum.md, "Lost quorum".`,
 		Example: `  weir recover-quorum -c server.properties
   weir recover-quorum -c server.properties --execute
   weir recover-quorum -c server.properties --from /tmp/copy-of-broker-4 --execute`,
-		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if len(args) > 0 {
+				return fmt.Errorf("unexpected argument %q: name the node's server.properties with -c", args[0])
+			}
 			if file == "" {
 				return errors.New("--config is missing: the server.properties of the surviving node")
+			}
+			if _, err := os.Stat(file); err != nil { // readConfig would suggest starting a new node
+				return fmt.Errorf("--config: %w", err)
 			}
 			// Warnings about unrelated keys are for the server's log.
 			if _, o.Node, err = readConfig(server, []string{file}, slog.New(slog.DiscardHandler)); err != nil {
@@ -56,5 +63,7 @@ epoch, then offset; that takes a backup first. See docs/quorum.md, "Lost quorum"
 	f.StringVar(&o.From, "from", "", "take the metadata from this copy of another node's metadata log directory")
 	f.BoolVar(&o.Execute, "execute", false, "run the plan")
 	f.BoolVar(&o.Force, "force", false, "go on although something accepts connections at another node's address")
+	f.BoolVar(&o.Undo, "undo", false, "restore the backup; possible until the recovered node has led")
+	cmd.MarkFlagsMutuallyExclusive("undo", "from")
 	return cmd
 }

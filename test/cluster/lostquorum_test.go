@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -117,12 +116,11 @@ func TestLostQuorumIsRecovered(t *testing.T) {
 		for _, n := range lost {
 			n.Kill(t)
 		}
+		wantWeir(t, 1, []string{"recover-quorum", survivor.Properties()}, "server.properties with -c")
+		wantWeir(t, 1, []string{"recover-quorum", "-c", survivor.Properties() + ".missing"}, "--config: ", "no such file")
 		plan := wantWeir(t, 0, recoverArgs(survivor), "voters [1 2 3]", "last record  epoch", "What may be lost", "nothing was changed")
-		out := wantWeir(t, 0, recoverArgs(survivor, "--execute"), "Recovered.", "tar -xf")
-		_, undo, _ := strings.Cut(out, "before the node is started:\n")
-		if text, err := exec.CommandContext(t.Context(), "sh", "-c", undo).CombinedOutput(); err != nil {
-			t.Fatalf("%s: %v: %s", undo, err, text)
-		}
+		out := wantWeir(t, 0, recoverArgs(survivor, "--execute"), "\nRecovered.\n", "--undo", "min.insync.replicas")
+		wantWeir(t, 0, recoverArgs(survivor, "--undo"), "as before the recovery")
 		wantWeir(t, 0, recoverArgs(survivor), plan)
 		wantWeir(t, 0, recoverArgs(survivor, "--execute"), "Recovered.")
 		wantWeir(t, 0, recoverArgs(survivor, "--execute"), "already recovered")

@@ -182,6 +182,9 @@ func (r *inspection) loadQuorum() error {
 	return nil
 }
 
+// SnapshotName returns the path of a snapshot below the metadata directory.
+func SnapshotName(id kraft.Position) string { return filepath.Join(PartitionDir, fileName(id)) }
+
 // InstallSnapshot atomically adds a snapshot to the metadata directory of a stopped node. If its epoch is newer than the log's,
 // the next start, of Apache Kafka too, replaces the log with it.
 func InstallSnapshot(fsys vfs.FS, dir string, c Content, nowMs int64) error {
@@ -192,5 +195,5 @@ func InstallSnapshot(fsys vfs.FS, dir string, c Content, nowMs int64) error {
 	if err := fsys.SyncDir(dir); err != nil {
 		return err
 	}
-	return writeFile(fsys, filepath.Join(part, fileName(c.ID)), c, nowMs, 8<<20)
+	return writeFile(fsys, filepath.Join(dir, SnapshotName(c.ID)), c, nowMs, 8<<20)
 }

@@ -3,6 +3,7 @@ package recoverquorum
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net"
 	"slices"
 	"strconv"
@@ -14,7 +15,7 @@ const dialTimeout = 2 * time.Second
 
 // listener is an address of another node.
 type listener struct {
-	id      int32
+	node    string
 	address string
 }
 
@@ -23,7 +24,7 @@ func (r *recovery) otherListeners() []listener {
 	var out []listener
 	add := func(id int32, host string, port uint16) {
 		if id != r.Node.NodeID && host != "" {
-			out = append(out, listener{id, net.JoinHostPort(host, strconv.Itoa(int(port)))})
+			out = append(out, listener{fmt.Sprintf("node %d", id), net.JoinHostPort(host, strconv.Itoa(int(port)))})
 		}
 	}
 	for _, v := range r.Node.QuorumVoters {
@@ -44,8 +45,11 @@ func (r *recovery) otherListeners() []listener {
 			add(b.ID, e.Host, e.Port)
 		}
 	}
-	slices.SortFunc(out, func(a, b listener) int { return cmp.Or(cmp.Compare(a.id, b.id), cmp.Compare(a.address, b.address)) })
-	return slices.Compact(out)
+	for _, a := range r.Node.QuorumBootstrap { // after a change of addresses, the metadata may have only the old ones
+		out = append(out, listener{"a bootstrap server", a.String()})
+	}
+	slices.SortStableFunc(out, func(a, b listener) int { return cmp.Compare(a.address, b.address) })
+	return slices.CompactFunc(out, func(a, b listener) bool { return a.address == b.address })
 }
 
 // findRunningNodes returns the listeners that accept a connection. It sends no request: a node that is starting, frozen or behind TLS

@@ -27,9 +27,13 @@ type Options struct {
 	Endpoints []kraft.Endpoint // the node's controller listeners, as other nodes reach them
 	From      string           // another node's metadata directory to recover from; "" for this node's
 	Execute   bool
+	Undo      bool // restore the backup of an earlier run
 	Force     bool // go on although other nodes accept connections
 	NowMs     int64
 }
+
+const whichDirectory = "the metadata directory is the one that contains " + metalog.PartitionDir +
+	": metadata.log.dir, or else the first of log.dirs"
 
 // directory is a locked metadata directory and its content.
 type directory struct {
@@ -42,7 +46,7 @@ type directory struct {
 func openDirectory(fsys vfs.FS, path string) (*directory, error) {
 	meta, err := checkpoint.ReadMetaProperties(fsys, filepath.Join(path, checkpoint.MetaFile))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, cli.Failf("%s is not a formatted log directory: it has no %s", path, checkpoint.MetaFile)
+		return nil, cli.Failf("%s is not a formatted log directory: it has no %s; %s", path, checkpoint.MetaFile, whichDirectory)
 	} else if err != nil {
 		return nil, err
 	}
@@ -85,8 +89,14 @@ func Run(ctx context.Context, e *cli.Env, o Options) error {
 		return cli.Failf("%s belongs to node %d, but node.id is %d", own.path, own.meta.NodeID, o.Node.NodeID)
 	}
 	r := &recovery{Options: o, e: e, own: own, source: own}
-	if done, err := r.finishEarlierRun(); done || err != nil {
+	recovered, err := r.isRecovered()
+	switch {
+	case err != nil:
 		return err
+	case o.Undo && recovered:
+		return r.undo()
+	case o.Undo:
+		return cli.Failf("there is nothing to undo in %s: it was not recovered, its backup is gone, or the node has led since", own.path)
 	}
 	if o.From != "" {
 		if o.From == own.path {
@@ -98,7 +108,11 @@ func Run(ctx context.Context, e *cli.Env, o Options) error {
 		defer r.source.unlock(e)
 	}
 	if r.source.Image.Features().Metadata == 0 {
-		return cli.Failf("%s holds no metadata; recover on a node that has some, or name a copy of its directory with --from", r.source.path)
+		return cli.Failf("%s holds no metadata (%s); recover on a node that has some, or name a copy of its directory with --from",
+			r.source.path, whichDirectory)
+	}
+	if recovered && o.Node.Controller {
+		return r.finishEarlierRun()
 	}
 	r.printState()
 	if !o.Node.Controller && !o.Execute {
@@ -123,11 +137,11 @@ func (r *recovery) recover(ctx context.Context) error {
 		return err
 	}
 	for _, n := range running {
-		r.e.Errorf("warning: node %d may be running: %s accepts connections", n.id, n.address)
+		r.e.Errorf("warning: %s may be running: %s accepts connections", n.node, n.address)
 	}
 	switch {
 	case !r.Execute:
-		r.e.Hint("nothing was changed; stop all nodes, compare \"last record\" on each, and add --execute on the newest")
+		r.e.Hint("nothing was changed; stop all nodes, compare \"last record\" on each, and add --execute on one node only, the newest")
 		return nil
 	case len(running) > 0 && !r.Force:
 		return cli.Failf("stop all other nodes first; if something else listens at these addresses, add --force")
@@ -138,8 +152,8 @@ func (r *recovery) recover(ctx context.Context) error {
 	if err := metalog.InstallSnapshot(r.FS, r.own.path, snapshot, r.NowMs); err != nil {
 		return fmt.Errorf("%w; run the command again", err)
 	}
-	r.e.Println("\nRecovered.")
-	r.printNextSteps(backup)
+	r.e.Printf("\nRecovered.\n")
+	r.printNextSteps()
 	return nil
 }
 
@@ -160,21 +174,33 @@ func (r *recovery) check() error {
 	return nil
 }
 
-// finishEarlierRun reports whether the directory ends with the snapshot of an earlier run, which may have died before its last fsync.
-func (r *recovery) finishEarlierRun() (bool, error) {
-	if !r.Node.Controller || r.own.End != r.own.Snapshot {
+// isRecovered reports whether the directory ends with the snapshot of an earlier run. A leader would have appended a record.
+func (r *recovery) isRecovered() (bool, error) {
+	if r.own.End != r.own.Snapshot {
 		return false, nil
 	}
-	backup := r.backupPath(r.own.End)
-	if exists, err := vfs.Exists(r.FS, backup); err != nil || !exists {
-		return false, err
+	return vfs.Exists(r.FS, r.backupPath(r.own.End))
+}
+
+// finishEarlierRun completes a run that may have died before its last fsync.
+func (r *recovery) finishEarlierRun() error {
+	if s := r.source; s != r.own && (s.End.Offset+1 != r.own.End.Offset || s.TimestampMs != r.own.TimestampMs) {
+		return cli.Failf("this node is already recovered, from other metadata than that in %s; run with --undo first", s.path)
 	}
 	if err := r.FS.SyncDir(filepath.Join(r.own.path, metalog.PartitionDir)); err != nil {
-		return false, err
+		return err
 	}
 	r.e.Println("This node is already recovered and has not led since. Nothing was changed.")
-	r.printNextSteps(backup)
-	return true, nil
+	r.printNextSteps()
+	return nil
+}
+
+func (r *recovery) undo() error {
+	if err := restoreBackup(r.FS, r.own.path, r.backupPath(r.own.End), r.own.End); err != nil {
+		return fmt.Errorf("the undo is incomplete: %w", err)
+	}
+	r.e.Println("The metadata is as before the recovery. If you have changed controller.quorum.voters, change it back before any node starts.")
+	return nil
 }
 
 func (r *recovery) self() kraft.Replica {

@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"maps"
+	"net"
 	"path"
 	"strings"
 	"syscall"
@@ -44,17 +45,28 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// lead opens the log as node 1 with only itself in controller.quorum.voters, and requires that it wins the election.
-func lead(t *testing.T, fsys vfs.FS) *metalog.Log {
+// open opens the log as node 1, with ids in controller.quorum.voters.
+func open(t *testing.T, fsys vfs.FS, ids ...int32) *metalog.Log {
 	t.Helper()
+	var voters []kraft.Voter
+	for _, id := range ids {
+		voters = append(voters, kraft.Voter{Replica: kraft.Replica{ID: id}})
+	}
 	l, err := metalog.Open(metalog.Options{
-		FS: fsys, Dir: dir, Self: self(), Voters: []kraft.Voter{{Replica: kraft.Replica{ID: 1}}},
+		FS: fsys, Dir: dir, Self: self(), Voters: voters,
 		Timeouts: kraft.Timeouts{ElectionMs: 1000, FetchMs: 2000, RetryMs: 20, MaxWaitMs: 500, MaxFetch: 1 << 20, BackoffMaxMs: 1000},
 		Limits:   metalog.Limits{SegmentBytes: 1 << 20, SegmentMs: 1 << 40, RetentionBytes: -1, RetentionMs: -1, MaxBatchBytes: 1 << 20},
 		Clock:    clock.NewManual(time.UnixMilli(1_800_000_000_000)), Rand: rng.New(1), Logger: slog.New(slog.DiscardHandler),
 	})
 	must(t, err)
-	_, err = l.Poll()
+	return l
+}
+
+// lead opens the log with node 1 as the only voter, and requires that it wins the election.
+func lead(t *testing.T, fsys vfs.FS) *metalog.Log {
+	t.Helper()
+	l := open(t, fsys, 1)
+	_, err := l.Poll()
 	must(t, err)
 	if leader := l.Leader(); leader.ID != 1 {
 		t.Fatalf("the leader is %+v", leader)
@@ -258,7 +270,25 @@ func TestChangesNothing(t *testing.T) {
 		"committed batch cut": {func(t *testing.T, o *Options) {
 			edit(t, o.FS, segment, func(raw []byte) []byte { return raw[:len(raw)-1] })
 		}, "unreadable"},
-		"only voter": {func(t *testing.T, o *Options) { must(t, lead(t, o.FS).Close()) }, "already the only voter"},
+		"only voter":          {func(t *testing.T, o *Options) { must(t, lead(t, o.FS).Close()) }, "already the only voter"},
+		"undo, not recovered": {func(_ *testing.T, o *Options) { o.Undo = true }, "nothing to undo"},
+		"undo after leading": {func(t *testing.T, o *Options) {
+			recoverOnce(t, o)
+			must(t, lead(t, o.FS).Close())
+			o.Undo = true
+		}, "nothing to undo"},
+		"recovered, then from newer metadata": {func(t *testing.T, o *Options) {
+			newer := options(o.FS.(*memfs.FS).Crash(nil))
+			must(t, lead(t, newer.FS).Close())
+			recoverOnce(t, o)
+			copyFiles(t, o, "cluster", files(t, newer.FS))
+		}, "run with --undo first"},
+		"running at a new address": {func(t *testing.T, o *Options) {
+			l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+			must(t, err)
+			t.Cleanup(func() { must(t, l.Close()) })
+			o.Node.QuorumBootstrap = []config.HostPort{{Host: "127.0.0.1", Port: l.Addr().(*net.TCPAddr).Port}}
+		}, "stop all other nodes first"},
 		"from another cluster": {func(t *testing.T, o *Options) {
 			copyDirectory(t, o, "other")
 		}, "belongs to cluster other"},
@@ -285,10 +315,15 @@ func TestChangesNothing(t *testing.T) {
 // copyDirectory points --from at a copy of the node's metadata.
 func copyDirectory(t *testing.T, o *Options, cluster string) {
 	t.Helper()
+	copyFiles(t, o, cluster, files(t, o.FS))
+}
+
+func copyFiles(t *testing.T, o *Options, cluster string, contents map[string]string) {
+	t.Helper()
 	o.From = "/copy"
 	format(t, o.FS, o.From, cluster)
 	must(t, o.FS.MkdirAll(path.Join(o.From, metalog.PartitionDir), 0o755))
-	for name, content := range files(t, o.FS) {
+	for name, content := range contents {
 		must(t, vfs.WriteFileAtomic(o.FS, path.Join(o.From, name), []byte(content)))
 	}
 }
@@ -311,8 +346,64 @@ func TestNewControllerRecoversFromACopy(t *testing.T) {
 	copyDirectory(t, &o, "cluster")
 	must(t, o.FS.RemoveAll(partition))
 	must(t, o.FS.Remove(hint))
-	_, err := run(t, o)
-	must(t, err)
+	recoverOnce(t, &o)
+	recoverOnce(t, &o) // as after a crash
 	wantRecovered(t, o.FS, before, nil)
 	must(t, lead(t, o.FS).Close())
+}
+
+func recoverOnce(t *testing.T, o *Options) {
+	t.Helper()
+	_, err := run(t, *o)
+	must(t, err)
+}
+
+func undo(t *testing.T, fsys vfs.FS) error {
+	o := options(fsys)
+	o.Undo = true
+	_, err := run(t, o)
+	return err
+}
+
+// A start with the old controller.quorum.voters replaces the log without leading. The power fails before each operation of the undo.
+func TestUndoAfterAStartWithoutLeading(t *testing.T) {
+	disk := survivor(t, false)
+	before, original, o := inspect(t, disk), files(t, disk), options(disk)
+	recoverOnce(t, &o)
+	must(t, open(t, disk, 1, 2).Close())
+	if _, kept := files(t, disk)[strings.TrimPrefix(segment, dir+"/")]; kept {
+		t.Fatal("the start has not replaced the log")
+	}
+	must(t, disk.SyncVolume(dir))
+	random := rng.New(1)
+	var cuts []*memfs.FS
+	must(t, undo(t, errfs.Wrap(disk, errfs.Rule{Before: func() { cuts = append(cuts, disk.Crash(nil), disk.Crash(random)) }})))
+	if !maps.Equal(files(t, disk.Crash(nil)), original) {
+		t.Fatal("the undo is not durable")
+	}
+	for _, after := range cuts {
+		if !maps.Equal(files(t, after), original) {
+			wantRecovered(t, after, before, original)
+			must(t, undo(t, after))
+		}
+		if !maps.Equal(files(t, after), original) {
+			t.Fatal("the files differ from the original ones")
+		}
+	}
+}
+
+func TestUndoRefusesATruncatedBackup(t *testing.T) {
+	disk := survivor(t, false)
+	o := options(disk)
+	recoverOnce(t, &o)
+	end, recovered := inspect(t, disk).End, files(t, disk)
+	backup := fmt.Sprintf("%s/.weir-quorum-backup-%d-%d.tar", dir, end.Offset, end.Epoch)
+	raw, err := vfs.ReadFile(disk, backup)
+	must(t, err)
+	for size := 0; size < len(raw)-512; size += 256 {
+		must(t, vfs.WriteFileAtomic(disk, backup, raw[:size]))
+		if err := undo(t, disk); err == nil || !strings.Contains(err.Error(), "damaged") || !maps.Equal(files(t, disk), recovered) {
+			t.Fatalf("%d of %d bytes: error %v, or the metadata has changed", size, len(raw), err)
+		}
+	}
 }

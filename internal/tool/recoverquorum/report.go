@@ -3,13 +3,10 @@ package recoverquorum
 import (
 	"fmt"
 	"net"
-	"path/filepath"
 	"strconv"
 	"time"
 
 	"weir/internal/metadata/kraft"
-	"weir/internal/metadata/metalog"
-	"weir/internal/tool/cli"
 )
 
 // printState prints what an operator compares between survivors.
@@ -60,22 +57,22 @@ What may be lost
 `, backup, r.Node.NodeID, snapshot.Epoch, epochGap, producerIDGap)
 }
 
-func (r *recovery) printNextSteps(backup string) {
+func (r *recovery) printNextSteps() {
 	address := net.JoinHostPort(r.Endpoints[0].Host, strconv.Itoa(int(r.Endpoints[0].Port)))
 	setting := fmt.Sprintf("On every node, set controller.quorum.voters=%d@%s.", r.Node.NodeID, address)
 	if r.source.Version > 0 {
 		setting = fmt.Sprintf("On every node, check that controller.quorum.bootstrap.servers lists %s.", address)
 	}
-	dir := r.own.path
 	r.e.Printf(`
 Next steps (docs/quorum.md, "Lost quorum")
   1. %s
-  2. Start this node, then the surviving brokers. Never start the lost voters on their old metadata.
-  3. Partitions wait for all their replicas. For each broker that is permanently lost:
+  2. Start this node, then the surviving brokers. Never start the lost voters on their old metadata,
+     and do not run --execute on another node: either can make a second cluster.
+  3. Partitions wait for all their replicas. For each broker whose records are permanently lost:
        weir cluster unregister --bootstrap-server HOST:PORT --id ID
-  4. Add voters again, and run weir doctor.
+  4. Add voters and brokers again, and run weir doctor. A partition with fewer replicas than
+     min.insync.replicas refuses acks=all and can look empty to consumers; lower the setting meanwhile.
 
-To undo this, only before the node is started:
-  rm -r %s && tar -xf %s -C %s
-`, setting, cli.Quote(filepath.Join(dir, metalog.PartitionDir)), cli.Quote(backup), cli.Quote(dir))
+Until this node has led, --undo restores the backup.
+`, setting)
 }
