@@ -242,6 +242,10 @@ func (m *Manager) cast(r *partition.Replica, p *image.Partition) {
 		return
 	}
 	m.fetchers.stop(r)
+	if k := (key{r.TopicID(), r.ID()}); m.heldLost(k) { // an earlier assignment has overtaken LOST: the others would truncate to this log
+		m.assign(k, uuid.DirLost)
+		return
+	}
 	before := r.Status()
 	if before.LeaderEpoch != p.LeaderEpoch {
 		m.starts.note(p.Replicas)
@@ -379,6 +383,7 @@ func (m *Manager) drop(k key, why string) {
 	if e == nil {
 		return
 	}
+	m.endHold(k)
 	name := checkpoint.TopicPartition{Partition: k.partition}
 	if e.replica != nil {
 		name.Topic = e.replica.Topic()

@@ -26,11 +26,45 @@ const assignTimeout = 5 * time.Second
 func (m *Manager) assign(k key, dir uuid.UUID) {
 	m.assignments.Lock()
 	defer m.assignments.Unlock()
+	if _, held := m.assignments.held[k]; held && dir != uuid.DirLost {
+		m.assignments.held[k] = dir
+		return
+	}
 	if m.assignments.dirs == nil {
 		m.assignments.dirs = map[key]uuid.UUID{}
 	}
 	m.assignments.dirs[k] = dir
 	poke(m.assigned)
+}
+
+// holdLost keeps a replica whose log is set aside in the LOST directory until the new log has caught up. The leader remembers how far
+// the old one had fetched, and would take the empty one into the ISR at once.
+func (m *Manager) holdLost(k key) {
+	m.assign(k, uuid.DirLost)
+	m.assignments.Lock()
+	defer m.assignments.Unlock()
+	if m.assignments.held == nil {
+		m.assignments.held = map[key]uuid.UUID{}
+	}
+	m.assignments.held[k] = uuid.Zero
+}
+
+func (m *Manager) heldLost(k key) bool {
+	m.assignments.Lock()
+	defer m.assignments.Unlock()
+	_, held := m.assignments.held[k]
+	return held
+}
+
+// endHold ends holdLost, and reports the directory that was held back.
+func (m *Manager) endHold(k key) {
+	m.assignments.Lock()
+	dir := m.assignments.held[k]
+	delete(m.assignments.held, k)
+	m.assignments.Unlock()
+	if dir != uuid.Zero {
+		m.assign(k, dir)
+	}
 }
 
 // runAssignments tells the controller of directories until ctx ends. What it

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"weir/internal/metadata/image"
+	"weir/internal/protocol/uuid"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
@@ -88,7 +89,7 @@ func (m *Manager) unusable(k key, name checkpoint.TopicPartition, log *storage.L
 }
 
 func (m *Manager) setAsideUnusable(p *placement, log *storage.Log, broken *storage.CorruptError) {
-	if !m.dispensable(p.part) || tiered(m.image.Load(), p.topic.Name) {
+	if !m.dispensable(p.part) || log != nil && p.part.Directory(m.o.NodeID) != uuid.DirLost || tiered(m.image.Load(), p.topic.Name) {
 		return
 	}
 	if err := m.checkRoom(broken.Dir); err != nil {
@@ -97,6 +98,7 @@ func (m *Manager) setAsideUnusable(p *placement, log *storage.Log, broken *stora
 	}
 	if log != nil {
 		log.Abandon()
+		m.holdLost(p.key())
 	}
 	m.setAside(p, broken.Dir, broken)
 }
@@ -137,6 +139,17 @@ func (m *Manager) setAside(p *placement, dir string, cause error) {
 	m.repairs.repaired.Add(1)
 	if err := m.repairs.evidence.NoteLog(kept, name.Topic, p.id, cause); err != nil {
 		m.o.Logger.Warn("cannot note why a log was set aside; weir doctor will not list it", "dir", kept, "err", err)
+	}
+}
+
+// caughtUp is told when a follower has come to hold all that its leader knows to be committed.
+func (m *Manager) caughtUp(r *partition.Replica) {
+	k := key{r.TopicID(), r.ID()}
+	if !m.heldLost(k) {
+		return
+	}
+	if current, err := m.Replica(k.topic, k.partition); err == nil && current == r {
+		m.endHold(k)
 	}
 }
 

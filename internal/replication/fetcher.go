@@ -274,7 +274,11 @@ func (f *fetcher) do(a follower.Action) {
 		at, err = p.replica.AppendAsFollower(partition.FollowerAppend{
 			Records: a.Records, LeaderEpoch: a.LeaderEpoch, HighWatermark: a.HighWatermark, LogStart: a.LogStart,
 		})
-		p.inSync = err == nil && at.Offset >= a.HighWatermark
+		inSync := err == nil && at.Offset >= a.HighWatermark
+		if inSync && !p.inSync {
+			f.m.caughtUp(p.replica)
+		}
+		p.inSync = inSync
 		if p.replica.ThrottledFollower() {
 			f.m.throttles.follower.Record(int64(len(a.Records)))
 		}

@@ -52,6 +52,7 @@ type repairJob struct {
 	log      *storage.Log
 	segments map[int64]*suspectSegment // by base offset
 	resigned bool                      // the controller was told that the replica is offline
+	unfit    bool                      // another replica's batches did not fit
 	forced   bool                      // it has resigned once although the partition could not spare it
 }
 

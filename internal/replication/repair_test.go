@@ -212,6 +212,7 @@ func TestLogThatCannotBePatchedIsSetAsideOnlyWhenThatIsSafe(t *testing.T) {
 	for why, prepare := range map[string]func(*rotEnv){
 		"":                           func(*rotEnv) {},
 		"cannot serve the whole log": func(e *rotEnv) { e.others[0] = nil },
+		"can spare":                  func(e *rotEnv) { e.change(dirA, 1, 2) },
 		"are free":                   func(e *rotEnv) { e.o.FS = noRoom{e.fs} },
 		"not tried again":            func(e *rotEnv) { e.frozen = true }, // the replica stays in the ISR
 	} {
@@ -234,8 +235,19 @@ func TestLogThatCannotBePatchedIsSetAsideOnlyWhenThatIsSafe(t *testing.T) {
 			}
 			continue
 		}
-		if end != 0 || report.Repaired.Total != 1 || e.dirs[len(e.dirs)-1] == uuid.DirLost {
+		if end != 0 || report.Repaired.Total != 1 || slices.ContainsFunc(e.dirs, func(d uuid.UUID) bool { return d != uuid.DirLost }) {
 			t.Fatalf("the log ends at %d, directories %v, %+v", end, e.dirs, report)
+		}
+		// The leader may remember the old log's end, so the empty one must neither return nor lead before it has caught up.
+		e.state.Leader, e.state.LeaderEpoch = self, 1
+		if e.change(dirA, 1, 2, 3); e.get(t1, 0).Status().Leading {
+			t.Error("the empty log leads")
+		}
+		e.state.Leader, e.state.LeaderEpoch = 2, 2
+		e.control()
+		e.caughtUp(e.get(t1, 0))
+		if e.control(); e.dirs[len(e.dirs)-1] == uuid.DirLost {
+			t.Error("the replica does not return")
 		}
 		e.clock.Advance(30 * 24 * time.Hour)
 		e.expireTruncated()

@@ -147,6 +147,7 @@ type Manager struct {
 	assignments struct { // directories to tell the controller
 		sync.Mutex
 		dirs map[key]uuid.UUID
+		held map[key]uuid.UUID // see holdLost
 	}
 
 	moves    chan struct{} // a copy was begun

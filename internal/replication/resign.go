@@ -13,7 +13,6 @@ import (
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
-	"weir/internal/storage/checkpoint"
 )
 
 // A damaged replica resigns: it reports itself in the LOST directory, which ends its leadership and its place in the ISR.
@@ -40,8 +39,7 @@ func (m *Manager) adjustRole(job *repairJob) bool {
 	if !damaged && !job.resigned || !img.Features().Directories() {
 		return false
 	}
-	others := len(p.ISR) - one(slices.Contains(p.ISR, self))
-	spare := others >= max(1, min(m.MinISR(img, job.replica.Topic()), len(p.Replicas)))
+	spare := m.canSpare(job, p)
 	if job.resigned {
 		if damaged && spare && p.Leader != partition.None {
 			return false
@@ -52,14 +50,21 @@ func (m *Manager) adjustRole(job *repairJob) bool {
 		}
 		return false
 	}
-	// No follower can get past uncommitted damage, and a coordinator loads its partition only when it begins to lead.
-	stuck := p.Leader == self && others > 0 && !job.forced && (uncommitted || strings.HasPrefix(job.replica.Topic(), "__"))
+	// Followers cannot get past damage that is uncommitted or cannot be patched, and a coordinator
+	// loads its partition only when it begins to lead.
+	stuck := p.Leader == self && len(p.ISR) > 1 && !job.forced && (uncommitted || job.unfit || strings.HasPrefix(job.replica.Topic(), "__"))
 	if p.Directory(self) == uuid.DirLost || !stuck && (!spare || len(p.ISR) < len(p.Replicas)) {
 		return false
 	}
 	job.resigned, job.forced = true, job.forced || stuck
 	m.assign(job.key(), uuid.DirLost)
 	return true
+}
+
+// canSpare reports whether min.insync.replicas are in sync without this replica.
+func (m *Manager) canSpare(job *repairJob, p *image.Partition) bool {
+	others := len(p.ISR) - one(slices.Contains(p.ISR, m.o.NodeID))
+	return others >= max(1, min(m.MinISR(m.image.Load(), job.replica.Topic()), len(p.Replicas)))
 }
 
 // awaitPartition waits for a condition in the image, at most controllerWait.
@@ -75,6 +80,10 @@ func (m *Manager) awaitPartition(ctx context.Context, k key, holds func(*image.P
 // must first show that it can serve everything.
 func (m *Manager) replaceLog(ctx context.Context, job *repairJob, d *storage.Damage, witness int32) error {
 	k, now := job.key(), m.o.Clock.Now()
+	job.unfit = true
+	if p := m.partitionOf(k); !m.canSpare(job, p) || !job.resigned && p.Directory(m.o.NodeID) == uuid.DirLost {
+		return fmt.Errorf("%w; the whole log is fetched again once the partition can spare this replica", storage.ErrNoFit)
+	}
 	if next := m.repairs.replaced[k]; now.Before(next) {
 		return fmt.Errorf("%w; fetching the whole log is not tried again before %s", storage.ErrNoFit, next.Format(time.RFC3339))
 	}
@@ -91,19 +100,16 @@ func (m *Manager) replaceLog(ctx context.Context, job *repairJob, d *storage.Dam
 	if !slices.Contains(m.partitionOf(k).ISR, witness) {
 		return fmt.Errorf("broker %d is no longer in sync", witness)
 	}
-	_, dir := m.o.Dirs.Log(checkpoint.TopicPartition{Topic: job.replica.Topic(), Partition: k.partition})
-	if dir == nil {
-		return storage.ErrClosed
-	}
 	job.resigned = false // opening the replica again reports its directory
 	m.fail(job.replica, errReplacing)
 	m.assign(k, uuid.DirLost)
-	m.awaitPartition(ctx, k, func(p *image.Partition) bool { return !slices.Contains(p.ISR, m.o.NodeID) })
-	if p := m.partitionOf(k); slices.Contains(p.ELR, m.o.NodeID) && p.Leader != partition.None {
-		m.assign(k, dir.ID) // a replica that returns from the LOST directory loses its place in the ELR
-		m.awaitPartition(ctx, k, m.dispensable)
-	}
+	m.awaitPartition(ctx, k, m.withdrawn)
 	return m.finishReplace(job, d)
+}
+
+// withdrawn reports whether this replica is dispensable, and no leader can take it into the ISR.
+func (m *Manager) withdrawn(p *image.Partition) bool {
+	return m.dispensable(p) && p.Directory(m.o.NodeID) == uuid.DirLost
 }
 
 // finishReplace opens the replica again: with an empty log if the partition can do without it by now, else as it was.
@@ -116,7 +122,8 @@ func (m *Manager) finishReplace(job *repairJob, d *storage.Damage) (err error) {
 		return storage.ErrClosed
 	}
 	p := placement{topic: t, id: k.partition, part: m.partitionOf(k)}
-	if m.dispensable(p.part) {
+	if m.withdrawn(p.part) {
+		m.holdLost(k)
 		m.setAside(&p, job.log.Dir(), d.CorruptError)
 		m.repairs.replaced[k] = m.o.Clock.Now().Add(replacedPause)
 	} else {

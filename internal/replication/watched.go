@@ -50,7 +50,7 @@ func (m *Manager) MinISR(img *image.Image, topic string) int {
 // DirectoryOf returns the log directory of a replica, if the replica is usable.
 func (m *Manager) DirectoryOf(id image.PartitionID) (uuid.UUID, bool) {
 	r, err := m.Replica(id.Topic, id.Partition)
-	if err != nil {
+	if err != nil || m.heldLost(key{id.Topic, id.Partition}) {
 		return uuid.Zero, false
 	}
 	log, dir := m.o.Dirs.Log(checkpoint.TopicPartition{Topic: r.Topic(), Partition: r.ID()})

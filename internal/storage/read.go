@@ -57,9 +57,6 @@ func (l *Log) readView(v *view, from int64, maxBytes int, upTo int64, minOne boo
 		if err != nil {
 			return ReadResult{}, l.readError(seg, from, err)
 		}
-		if seg.IndexBypassed() {
-			l.suspect(seg.BaseOffset())
-		}
 		if !found {
 			r.Region.Release()
 			if err := cmp.Or(l.verifySkipped(v, i, from, v.end(i)), l.checkEnd(v, i)); err != nil {

@@ -243,6 +243,24 @@ func TestDamageBelowTheLogStartIsIgnored(t *testing.T) {
 	}
 }
 
+func TestDamagedFirstBatchDoesNotStopAppends(t *testing.T) {
+	e := rotting(t, 6, 1)
+	e.reopen(true)
+	e.flipBit(firstFile(segment.ExtLog), 8*16+6) // its magic
+	if got := e.append(spec{leader: 6}); got.FirstOffset != 12 || len(readOffsets(t, e.log, 6)) != 7 {
+		t.Errorf("appended at %d", got.FirstOffset)
+	}
+}
+
+func TestTimeLookupDoesNotSkipADamagedBatch(t *testing.T) {
+	e := rotting(t, 6, 4096)
+	size := len(e.content(firstFile(segment.ExtLog))) / 6
+	e.flipBit(firstFile(segment.ExtLog), 8*(3*size+42)) // its largest timestamp falls by one
+	if got, _, err := e.log.OffsetForTimestamp(start.UnixMilli() + 3); !errors.As(err, new(*CorruptError)) {
+		t.Errorf("offset %d, error %v", got.Offset, err)
+	}
+}
+
 func TestBadIndexesAreRebuiltInUse(t *testing.T) {
 	e := newEnv(t, func(c *config.Topic) { c.IndexIntervalBytes = 100 })
 	for i := range int64(6) {

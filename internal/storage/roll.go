@@ -95,7 +95,8 @@ func (l *Log) segmentOptions(base int64, suffix string) segment.Options {
 		IndexIntervalBytes: cfg.IndexIntervalBytes, MaxIndexBytes: cfg.SegmentIndexBytes,
 		CreatedMs: l.nowMs(), Buffers: l.buffers, Opened: l.files.opened,
 		BadIndex: func(err error) {
-			l.logger.Warn("scanning a segment in place of its index; to rebuild the index, remove it and restart", "partition", l.name, "err", err)
+			l.logger.Warn("scanning a segment in place of its index until that is rebuilt", "partition", l.name, "err", err)
+			l.suspect(base)
 		},
 	}
 }

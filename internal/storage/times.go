@@ -78,7 +78,7 @@ func (l *Log) findTimestamp(v *view, seg *segment.Segment, ts, from int64) (*Tim
 			err = &segment.CorruptError{File: seg.LogPath(), Pos: seg.Size(), Reason: "its offsets are out of order"}
 		}
 		if i := v.floor(seg.BaseOffset()); err == nil && p.Pos < v.end(i) {
-			_, err = l.verifyRead(v, i, f.Offset, p, p.Size)
+			err = l.verifySkipped(v, i, f.Offset, p.Pos) // a damaged timestamp hides its batch
 		}
 		if err != nil {
 			return nil, l.readError(seg, seg.BaseOffset(), err)

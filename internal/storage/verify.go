@@ -78,12 +78,12 @@ func (l *Log) verifyRead(v *view, i int, offset int64, first segment.Position, n
 	return n, nil
 }
 
-// verifySkipped checks the batches that a lookup passed over when it found no batch with its offset before position end.
-// A damaged header looks like a gap that compaction left.
+// verifySkipped checks the batch at position end, if there is one, and those that a lookup of an offset passed over on its
+// way there. A damaged header looks like a gap that compaction left.
 func (l *Log) verifySkipped(v *view, i int, offset, end int64) error {
 	from, err := v.segments[i].IndexedBefore(offset)
-	if err == nil {
-		_, err = l.verifyBatches(v, i, from, min(end+1, v.end(i)), func(segment.Entry) error { return nil })
+	for err == nil && from <= end && from < v.end(i) {
+		from, err = l.verifyBatches(v, i, from, min(end+1, v.end(i)), func(segment.Entry) error { return nil })
 	}
 	return err
 }

@@ -317,7 +317,7 @@ func (s *Set) retired(p checkpoint.TopicPartition, e *entry, kind storage.Kind) 
 		s.doom(doomed{path: e.log.Dir(), dir: e.dir, log: e.log, due: s.o.Clock.Now().Add(s.deleteDelay(p))})
 		return nil
 	}
-	s.log.Warn("log is known to no metadata: kept as stray", "partition", p.String(), "dir", e.log.Dir())
+	s.log.Warn("log is damaged or known to no metadata: kept as stray", "partition", p.String(), "dir", e.log.Dir())
 	return s.judge(e.dir, e.log.Close())
 }
 

@@ -165,7 +165,7 @@ func (s *Segment) ShouldRoll(p RollParams) (bool, error) {
 // waited is how old the segment is in ms: by the batches' own times when they have any, else by its creation.
 func (s *Segment) waited(nowMs, maxTimestamp int64) (int64, error) {
 	first, ok, err := s.FirstTimestamp()
-	if err != nil {
+	if err != nil && !errors.As(err, new(*CorruptError)) { // a damaged first batch must not stop appends; reads report it
 		return 0, err
 	}
 	if ok && first >= 0 {
