@@ -135,7 +135,7 @@ func (m *Manager) setAside(p *placement, dir string, cause error) {
 		m.offline(p.key(), name.Topic, fmt.Errorf("%w; %w", err, errWithdrawn))
 		return
 	}
-	m.release(p.key(), cause)
+	m.release(p.key())
 	m.repairs.repaired.Add(1)
 	if err := m.repairs.evidence.NoteLog(kept, name.Topic, p.id, cause); err != nil {
 		m.o.Logger.Warn("cannot note why a log was set aside; weir doctor will not list it", "dir", kept, "err", err)
@@ -154,10 +154,10 @@ func (m *Manager) caughtUp(r *partition.Replica) {
 }
 
 // release lets the next placement open an offline replica, and makes it report the replica's directory.
-func (m *Manager) release(k key, cause error) {
+func (m *Manager) release(k key) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if e := m.replicas[k]; e != nil && e.offline != nil {
-		m.replicas[k] = &entry{offline: &OfflineError{Topic: e.offline.Topic, Partition: k.partition, Err: fmt.Errorf("%w: %v", errReopening, cause)}}
+		m.replicas[k] = &entry{offline: &OfflineError{Topic: e.offline.Topic, Partition: k.partition, Err: errReopening}}
 	}
 }

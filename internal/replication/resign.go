@@ -127,7 +127,7 @@ func (m *Manager) finishReplace(job *repairJob, d *storage.Damage) (err error) {
 		m.setAside(&p, job.log.Dir(), d.CorruptError)
 		m.repairs.replaced[k] = m.o.Clock.Now().Add(replacedPause)
 	} else {
-		m.release(k, d.CorruptError)
+		m.release(k)
 		job.log.Suspect(d.CorruptError)
 		err = errors.New("the controller still counts on this replica")
 	}

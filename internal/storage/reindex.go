@@ -68,7 +68,7 @@ func (s *Scan) rebuildAborted(ctx context.Context) error {
 		txns.aborted = nil
 	}
 	return s.rebuild(ctx, txns.add, func() error {
-		defer s.l.suspects.swapTxnIndex(s.seg.BaseOffset(), nil)
+		defer s.l.suspects.setTxnIndex(s.seg.BaseOffset(), nil)
 		defer s.l.publishLocked() // reads that failed meanwhile start over
 		return s.seg.ReplaceAborted(txns.aborted)
 	})

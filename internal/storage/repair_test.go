@@ -145,7 +145,8 @@ func TestOnlyFreshBytesAreServedUnread(t *testing.T) {
 		t.Error("a tail read has read the file")
 	}
 	e.append(spec{leader: 6})
-	if e.clock.Advance(freshMs / 2 * time.Millisecond); reads(8) == 0 || reads(8) == 0 || reads(9) != 0 {
+	e.clock.Advance(freshMs / 2 * time.Millisecond)
+	if first, again := reads(8), reads(8); first == 0 || again == 0 || reads(9) != 0 {
 		t.Error("bytes must be verified at every read once they are old, and not before")
 	}
 }

@@ -28,7 +28,7 @@ type suspects struct {
 func (l *Log) Suspect(err *CorruptError) bool {
 	base, ext, _, ok := segment.ParseName(err.File)
 	if ext == segment.ExtTxnIndex {
-		l.suspects.swapTxnIndex(base, err)
+		l.suspects.setTxnIndex(base, err)
 	}
 	if ok {
 		l.suspect(base)
@@ -36,17 +36,22 @@ func (l *Log) Suspect(err *CorruptError) bool {
 	return ok
 }
 
-func (s *suspects) swapTxnIndex(base int64, err *CorruptError) *CorruptError {
+// setTxnIndex notes what is wrong with a transaction index; nil: nothing.
+func (s *suspects) setTxnIndex(base int64, err *CorruptError) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	old := s.txnIndexes[base]
 	if delete(s.txnIndexes, base); err != nil {
 		if s.txnIndexes == nil {
 			s.txnIndexes = map[int64]*CorruptError{}
 		}
 		s.txnIndexes[base] = err
 	}
-	return old
+}
+
+func (s *suspects) txnIndex(base int64) *CorruptError {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.txnIndexes[base]
 }
 
 func (l *Log) suspect(base int64) {
@@ -218,7 +223,7 @@ func (s *Scan) Examine(ctx context.Context, rebuilt func(*CorruptError)) (*Damag
 			}
 		}
 	}
-	if bad := s.l.suspects.swapTxnIndex(s.seg.BaseOffset(), nil); bad != nil {
+	if bad := s.l.suspects.txnIndex(s.seg.BaseOffset()); bad != nil {
 		rebuild(bad)
 	}
 	for ctx.Err() == nil {
