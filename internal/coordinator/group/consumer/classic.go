@@ -84,8 +84,12 @@ func (m *Member) readJoin(q *kmsg.JoinGroupRequest, sub *records.ConsumerProtoco
 		protocols[i] = classic.Protocol{Name: p.Name, Metadata: p.Metadata}
 	}
 	m.ClientID, m.ClientHost, m.Classic = from.ID, from.Host, classicMetadata(q.SessionTimeoutMillis, protocols)
-	m.InstanceID, m.Topics, m.Regex = cmp.Or(q.InstanceID, m.InstanceID), unique(sub.Topics), new(string)
-	m.RebalanceTimeout = classic.RebalanceTimeout(q)
+	m.InstanceID, m.RebalanceTimeout = cmp.Or(q.InstanceID, m.InstanceID), classic.RebalanceTimeout(q)
+	m.readSubscription(sub)
+}
+
+func (m *Member) readSubscription(sub *records.ConsumerProtocolSubscription) {
+	m.Topics, m.Regex = unique(sub.Topics), new(string)
 	if sub.RackID != nil && *sub.RackID != "" {
 		m.RackID = sub.RackID
 	}

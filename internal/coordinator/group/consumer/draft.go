@@ -44,13 +44,13 @@ func (d *draft) raiseEpoch(reason string) bool {
 
 // checkTopics completes a topic check if one is due, or if the request gives a reason for a new epoch.
 func (d *draft) checkTopics(soft *Soft, reason string) {
-	if reason == "" && !soft.outdated(d.s, d.Group) {
+	if reason == "" && soft.checked > 0 && d.Epoch >= soft.checked {
 		return
 	}
 	if d.raiseEpoch(reason) {
 		d.s.Rebalances++
 	}
-	soft.refreshed(d.s, d.Epoch)
+	soft.checked = d.Epoch
 	if d.oldMetadata {
 		d.apply(Record{Kind: KindPartitionMetadata, Group: d.ID})
 	}

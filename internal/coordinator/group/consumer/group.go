@@ -317,9 +317,10 @@ func (g *Group) resolve(regex string, r *Resolved) {
 }
 
 // Tombstones are the records that remove the group.
-func (g *Group) Tombstones() []Record {
+func (g *Group) Tombstones() []Record { return g.tombstones(g.tableOrder()) }
+
+func (g *Group) tombstones(ids []string) []Record {
 	var out []Record
-	ids := g.tableOrder()
 	each := func(kind Kind) {
 		for _, id := range ids {
 			out = append(out, Record{Kind: kind, Group: g.ID, Of: id})

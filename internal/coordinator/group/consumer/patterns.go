@@ -106,6 +106,6 @@ func (g *Group) RegexResolved(s *Step, soft *Soft, found map[string]*Resolved) {
 	}
 	if d.raiseEpoch(reason) {
 		s.Rebalances++
-		soft.refreshed(s, d.Epoch)
+		soft.checked = d.Epoch
 	}
 }

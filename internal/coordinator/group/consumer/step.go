@@ -3,7 +3,6 @@ package consumer
 import (
 	"fmt"
 	"io"
-	"math"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -48,30 +47,16 @@ func refuse(kind *kerr.Error, format string, args ...any) *Error {
 	return &Error{Kind: kind, Text: fmt.Sprintf(format, args...)}
 }
 
-// Soft is what no record says of a group. It is lost when another node takes the
-// group over, as in Kafka.
+// Soft is what the coordinator remembers of a group without storing it. The zero value suits a new or just loaded group.
 type Soft struct {
-	// refreshAt is when the topics of the group are to be looked at again, whatever
-	// happens; refreshEpoch is the group epoch for which that was decided. Should the
-	// group be at a lower one, the decision was not committed.
-	refreshAt    time.Time
-	refreshEpoch int32
-	resolving    bool // regular expressions are being resolved
+	// checked is the group epoch that the last topic check arrived at, or 0 if a check is due. A group below it has lost
+	// that check's append.
+	checked   int32
+	resolving bool // a lookup is running
 }
 
-// refreshEvery is how often the topics are looked at without a reason.
-const refreshEvery = math.MaxInt32 * time.Millisecond
-
-// TopicsChanged has the next heartbeat look at the topics of the group again.
-func (f *Soft) TopicsChanged() { f.refreshAt, f.refreshEpoch = time.Time{}, 0 }
-
-func (f *Soft) refreshed(s *Step, epoch int32) {
-	f.refreshAt, f.refreshEpoch = s.Now.Add(refreshEvery), epoch
-}
-
-func (f *Soft) outdated(s *Step, g *Group) bool {
-	return !s.Now.Before(f.refreshAt) || g.Epoch < f.refreshEpoch
-}
+// TopicsChanged makes a topic check due.
+func (f *Soft) TopicsChanged() { f.checked = 0 }
 
 // Timer is a deadline of a member.
 type Timer struct {
