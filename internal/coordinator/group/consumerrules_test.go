@@ -6,9 +6,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/pattern"
+	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/group/consumer"
 	"weir/internal/protocol/records"
 )
@@ -111,4 +113,24 @@ func (s *sim) expireMembers() error {
 		}
 	}
 	return nil
+}
+
+func TestMemberExpiresAfterLateDowngrade(t *testing.T) {
+	s := newSim()
+	s.runScript(t, "topic t partitions=2; beat n topics=t; join a v=3 topics=t session=10000")
+	q := kmsg.NewPtrConsumerGroupHeartbeatRequest()
+	q.Version, q.Group, q.MemberID, q.MemberEpoch = 1, "g", "n", consumer.LeaveEpoch
+	downgrade := s.core.ConsumerHeartbeat(s.now0(), q, classic.Client{}, s.waiter("n"))
+	s.step(func(Step) Result { return Result{Records: downgrade.Records} })
+	s.runScript(t, "join a v=3 topics=t session=10000")
+	assign := s.core.Sync(s.now0(), &kmsg.SyncGroupRequest{Group: "g", MemberID: s.ids["a"], Generation: s.gens["a"]}, s.waiter("a"))
+	s.after(11 * time.Second) // the session runs out while the sync is held
+	s.step(func(st Step) Result { return downgrade.Then(st, kerr.CoordinatorNotAvailable) })
+	s.step(func(Step) Result { return assign })
+	if got := s.runScript(t, "after 9s; list"); !strings.Contains(got, "Stable") {
+		t.Fatalf("the member got no new session: %s", got)
+	}
+	if got := s.runScript(t, "after 1s; list"); !strings.Contains(got, "Empty") {
+		t.Errorf("the member outlived its session: %s", got)
+	}
 }

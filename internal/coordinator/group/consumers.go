@@ -181,11 +181,13 @@ func (c *Core) downgrade(s Step, st *consumer.Step, g *consumer.Group, out []*co
 		if failed == nil || c.soft.groups[g.ID] != now {
 			return Result{}
 		}
+		cs := c.step(s)
+		now.Abandon(cs, failed)
 		if old := s.State.Consumer(g.ID); old != nil { // else it is only late, and may be committed yet
 			c.drop(s, g.ID)
 			old.Load(c.consumerStep(s, g.ID))
 		}
-		return Result{Answers: now.Waiters(failed)}
+		return Result{Answers: cs.Answers}
 	}
 }
 
