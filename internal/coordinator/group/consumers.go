@@ -163,7 +163,7 @@ func (c *Core) fence(s Step, st *consumer.Step, g *consumer.Group, out []*consum
 		}
 		return
 	}
-	c.downgrade(s, st, g, out, &consumer.Downgrade{Why: "members were removed and only classic ones remain"}, r)
+	c.downgrade(s, st, g, out, &consumer.Downgrade{Why: "a removal turned the consumer group into a classic group"}, r)
 }
 
 // downgrade makes a group a classic one.
