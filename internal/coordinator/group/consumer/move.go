@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/coordinator/group/assignor"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
 )
@@ -38,76 +39,72 @@ func (r report) within(o Owned) bool {
 	return r != nil
 }
 
-// move takes the sender one step towards its target.
+// move takes the sender one step towards its goal: first it gives up what lies outside, then it is granted what is free.
 func (u *update) move(resubscribed bool) *Error {
 	m := &u.next
-	resting := m.reconciled(u.AssignmentEpoch) || m.State == Unrevoked && u.owned.mayUse(m.Revoking)
-	switch {
-	case m.State == Unknown && !u.owned.within(nil):
+	if m.State == Unknown && !u.owned.within(nil) {
 		return fenced("is in a unknown state")
-	case !resting:
-		u.approachTarget()
-	case resubscribed:
-		u.shedUnsubscribed()
+	}
+	source, pending := u.Target(m.ID), Owned(nil)
+	paused := m.reconciled(u.AssignmentEpoch) || m.State == Unrevoked && u.owned.mayUse(m.Revoking)
+	if paused {
+		if !resubscribed {
+			return nil
+		}
+		source, pending = m.Assigned.assignment(), m.Revoking
+	}
+	goal := u.subscribedPart(source)
+	lost := m.Assigned.filter(func(t uuid.UUID, p int32) bool { return !goal.has(t, p) })
+	if paused && len(lost) == 0 && (len(u.subscription(m)) > 0 || len(m.Revoking) > 0) {
+		return nil
+	}
+
+	m.PreviousEpoch = m.Epoch
+	switch pending = union(pending, lost); {
+	case u.owned.mayUse(pending):
+		m.State, m.Assigned, m.Revoking = Unrevoked, m.Assigned.filter(goal.has), pending
+	case paused:
+		m.Assigned = m.Assigned.filter(goal.has)
+	default:
+		m.State = u.trimToFree(goal)
+		m.Epoch, m.Assigned, m.Revoking = u.AssignmentEpoch, goal, nil
 	}
 	return nil
 }
 
-// approachTarget revokes what the member must give up or, once that is done, grants what is free.
-func (u *update) approachTarget() {
-	m, subscribed := &u.next, u.subscribedIDs()
-	wanted := Owned{}
-	for _, t := range u.Target(m.ID) {
-		if subscribed[t.Topic] {
+// subscribedPart returns the partitions whose topics exist and are subscribed by the sender, as granted at the target epoch.
+func (u *update) subscribedPart(a assignor.Assignment) Owned {
+	part, subscribed := Owned{}, map[string]bool{}
+	for _, name := range u.subscription(&u.next) {
+		subscribed[name] = true
+	}
+	for _, t := range a {
+		if topic, ok := u.s.Image.TopicByID(t.Topic); ok && subscribed[topic.Name] {
 			for _, p := range t.Partitions {
-				wanted.add(t.Topic, p, u.AssignmentEpoch)
+				part.add(t.Topic, p, u.AssignmentEpoch)
 			}
 		}
 	}
-	m.PreviousEpoch = m.Epoch
-	if unwanted := m.Assigned.filter(func(t uuid.UUID, p int32) bool { return !wanted.has(t, p) }); u.owned.mayUse(unwanted) {
-		m.State, m.Assigned, m.Revoking = Unrevoked, m.Assigned.filter(wanted.has), unwanted
-		return
-	}
-	m.State = Stable
-	for t, ps := range wanted {
+	return part
+}
+
+// trimToFree removes from goal what other members hold, restores the grant epochs of what the sender has, and returns its state.
+func (u *update) trimToFree(goal Owned) MemberState {
+	state := Stable
+	for t, ps := range goal {
 		for p := range ps {
-			if granted, ok := m.Assigned[t][p]; ok {
+			if granted, ok := u.next.Assigned[t][p]; ok {
 				ps[p] = granted
-			} else if u.held(t, p) && !m.Revoking.has(t, p) {
-				m.State = Unreleased
+			} else if u.held(t, p) && !u.next.Revoking.has(t, p) {
+				state = Unreleased
 				delete(ps, p)
 			}
 		}
 		if len(ps) == 0 {
-			delete(wanted, t)
+			delete(goal, t)
 		}
 	}
-	m.Epoch, m.Assigned, m.Revoking = u.AssignmentEpoch, wanted, nil
-}
-
-// shedUnsubscribed takes away the topics that the member no longer subscribes to, without waiting for a new target.
-func (u *update) shedUnsubscribed() {
-	m, subscribed := &u.next, u.subscribedIDs()
-	lost := m.Assigned.filter(func(t uuid.UUID, _ int32) bool { return !subscribed[t] })
-	if len(lost) == 0 && (len(u.subscription(m)) > 0 || len(m.Revoking) > 0) {
-		return
-	}
-	m.PreviousEpoch, m.Assigned = m.Epoch, m.Assigned.filter(func(t uuid.UUID, _ int32) bool { return subscribed[t] })
-	if u.owned.mayUse(lost) || u.owned.mayUse(m.Revoking) {
-		m.State, m.Revoking = Unrevoked, union(m.Revoking, lost)
-	}
-}
-
-// subscribedIDs returns the existing topics that the sender subscribes to.
-func (u *update) subscribedIDs() map[uuid.UUID]bool {
-	ids := map[uuid.UUID]bool{}
-	for _, name := range u.subscription(&u.next) {
-		if t, ok := u.s.Image.Topic(name); ok {
-			ids[t.ID] = true
-		}
-	}
-	return ids
+	return state
 }
 
 // held reports whether any member holds a partition.

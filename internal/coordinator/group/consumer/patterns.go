@@ -43,18 +43,17 @@ func (g *Group) subscription(m *Member) []string {
 
 // lookupDue reports whether the update starts a lookup. newPattern is set if it brought a pattern that was not in use.
 func (u *update) lookupDue(soft *Soft, newPattern bool) bool {
-	if size(u.patterns) == 0 || soft.resolving {
-		return false
-	}
+	expired := true
 	for _, first := range all(u.before.regexes) {
-		age := u.s.Now.UnixMilli() - first.TimestampMs
-		if age >= 0 && age <= lookupPause.Milliseconds() {
-			return false
+		lifetime := max(lookupPause, u.s.Config.RegexRefresh)
+		if newPattern || size(u.patterns) != size(u.before.regexes) || u.s.NewTopicsAt > first.Version {
+			lifetime = lookupPause
 		}
-		return newPattern || size(u.patterns) != size(u.before.regexes) || u.s.NewTopicsAt > first.Version ||
-			age < 0 || age > u.s.Config.RegexRefresh.Milliseconds()
+		age := u.s.Now.UnixMilli() - first.TimestampMs
+		expired = age < 0 || age > lifetime.Milliseconds()
+		break
 	}
-	return true
+	return expired && size(u.patterns) > 0 && !soft.resolving
 }
 
 // ResolveIn matches patterns against all topics. It can take long, so it runs outside the core.
