@@ -355,6 +355,7 @@ func (l *Lifecycle) heartbeat(ctx context.Context) (time.Duration, error) {
 	for _, d := range l.o.OfflineDirs() {
 		req.OfflineLogDirs = append(req.OfflineLogDirs, d)
 	}
+	req.CordonedLogDirs = [][16]byte{} // to Apache Kafka's controller, null means no change
 	for _, d := range l.o.Cordoned() {
 		req.CordonedLogDirs = append(req.CordonedLogDirs, d)
 	}

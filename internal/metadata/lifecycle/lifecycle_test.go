@@ -209,6 +209,21 @@ func TestRegistersAndIsUnfencedWithoutWaitingForAnInterval(t *testing.T) {
 	})
 }
 
+// Apache Kafka's controller keeps the cordons of a broker that sends null.
+func TestHeartbeatWithoutCordonsHasAnEmptyList(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := &fake{imgs: newImages(30)}
+		l := newLifecycle(f)
+		defer run(t, l)()
+		<-l.Running()
+		f.set(func() {
+			if dirs := f.beats[0].CordonedLogDirs; dirs == nil || len(dirs) > 0 {
+				t.Errorf("cordoned directories: %#v", dirs)
+			}
+		})
+	})
+}
+
 // A broker that has not the logs yet that others could lead stays fenced (C10). Once it was ready it never asks to be fenced
 // again, though another one may become live that could lead what is still recovered.
 func TestFencedUntilReady(t *testing.T) {
