@@ -57,11 +57,7 @@ func applicant(req *kmsg.BrokerRegistrationRequest, f image.Features) *image.Bro
 
 // stoppedCleanly reports whether the previous incarnation, nil if there is none, flushed its logs. Before v3 a broker cannot say.
 func stoppedCleanly(req *kmsg.BrokerRegistrationRequest, previous *image.Broker) bool {
-	epoch := int64(-2) // not -1, which a broker sends after an unclean stop
-	if previous != nil {
-		epoch = previous.Epoch
-	}
-	return req.Version < 3 || req.PreviousBrokerEpoch == epoch
+	return req.Version < 3 || previous != nil && req.PreviousBrokerEpoch == previous.Epoch
 }
 
 // revokeEligibility returns the records that take a broker out of every ELR.
