@@ -10,6 +10,7 @@ import (
 	"weir/internal/coordinator/group"
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/txn"
+	"weir/internal/protocol/batch"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
 	"weir/internal/storage/producer"
@@ -57,7 +58,7 @@ func (g *Groups) verify(ctx context.Context, q *kmsg.TxnOffsetCommitRequest, add
 	if err != nil {
 		return producer.NoGuard, kindOf(err)
 	}
-	guard, err := r.StartVerification(q.ProducerID, producer.NoSequence, q.ProducerEpoch, add)
+	guard, err := r.StartVerification(q.ProducerID, batch.NoSequence, q.ProducerEpoch, add)
 	var moved *partition.NotLeaderError
 	switch {
 	case errors.As(err, &moved):

@@ -179,7 +179,7 @@ func (l *Log) undoAppendLocked(in *incoming, cause error) error {
 		return l.failLocked("append", errors.Join(cause, err))
 	}
 	// Read again, ended transactions are held to be above the high watermark: the last stable offset would fall to them.
-	l.mu.producers.OnHighWatermark(v.hw)
+	l.mu.producers.Release(v.hw)
 	l.updateUnstableLocked()
 	l.publishLocked()
 	return l.diskLocked("append", cause)

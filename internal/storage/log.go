@@ -241,7 +241,7 @@ func (l *Log) SetHighWatermark(hw int64) int64 {
 	hw = min(max(hw, v.logStart), v.logEnd)
 	if v.gone == nil && hw != v.hw {
 		v.hw = hw
-		l.mu.producers.OnHighWatermark(hw)
+		l.mu.producers.Release(hw)
 		l.updateUnstableLocked()
 		l.publishLocked()
 	}
@@ -270,7 +270,7 @@ func (l *Log) setLogStartLocked(offset int64) (bool, error) {
 	}
 	v.logStart = offset
 	l.epochs.TruncateFromStart(offset)
-	l.mu.producers.OnLogStart(offset)
+	l.mu.producers.Release(offset)
 	l.updateUnstableLocked()
 	l.publishLocked()
 	return true, nil

@@ -3,7 +3,6 @@ package storage
 import (
 	"time"
 
-	"weir/internal/protocol/batch"
 	"weir/internal/storage/producer"
 	"weir/internal/storage/segment"
 )
@@ -58,17 +57,6 @@ func (l *Log) abortedIn(v *view, from, upTo int64) ([]AbortedTxn, error) {
 		}
 	}
 	return out, nil
-}
-
-// controlBatch is what the verification of reads needs of a control batch.
-type controlBatch struct {
-	ProducerID, LastOffset int64
-	Marker, Abort          bool
-}
-
-func producerBatch(b batch.Batch) controlBatch {
-	marker, abort := producer.IsMarker(b)
-	return controlBatch{ProducerID: b.ProducerID(), LastOffset: b.LastOffset(), Marker: marker, Abort: abort}
 }
 
 // ActiveProducers lists the known producers in producer id order.

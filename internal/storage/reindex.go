@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"weir/internal/protocol/batch"
+	"weir/internal/storage/producer"
 	"weir/internal/storage/segment"
 )
 
@@ -89,17 +90,17 @@ func (t *abortScan) add(e segment.Entry) {
 	if !b.IsControl() && !open {
 		t.open[b.ProducerID()] = b.BaseOffset()
 	}
-	if pb := producerBatch(b); pb.Marker && open {
-		delete(t.open, pb.ProducerID)
-		if !pb.Abort {
+	if marker, abort := producer.IsMarker(b); marker && open {
+		delete(t.open, b.ProducerID())
+		if !abort {
 			return
 		}
-		stable := pb.LastOffset + 1
+		stable := b.LastOffset() + 1
 		for _, other := range t.open {
 			stable = min(stable, other)
 		}
 		t.aborted = append(t.aborted, segment.AbortedTxn{
-			ProducerID: pb.ProducerID, FirstOffset: first, LastOffset: pb.LastOffset, LastStableOffset: stable,
+			ProducerID: b.ProducerID(), FirstOffset: first, LastOffset: b.LastOffset(), LastStableOffset: stable,
 		})
 	}
 }

@@ -1,6 +1,8 @@
 package storage
 
 import (
+	"iter"
+
 	"weir/internal/protocol/batch"
 	"weir/internal/storage/producer"
 	"weir/internal/storage/segment"
@@ -13,69 +15,93 @@ func (l *Log) restoreProducersLocked(segs []*segment.Segment, logStart, at, end 
 		return err
 	}
 	if at != end {
-		p := l.mu.producers
-		allExpired := at > end && p.Empty()
-		from, producers, err := l.readSnapshotLocked()
-		if err != nil {
+		if err := l.rebuildProducersLocked(segs, end); err != nil {
 			return err
 		}
-		p.Load(producers, l.nowMs())
-		// A replay would only bring expired producers back, unless the snapshot holds some: their transactions may have ended since.
-		if !allExpired || !p.Empty() {
-			if err := l.replayLocked(segs, from, end); err != nil {
-				return err
+	}
+	l.mu.producers.Release(logStart) // recovery replays whole segments, also below the log start
+	l.snapshotLocked(end)
+	return nil
+}
+
+// rebuildProducersLocked loads the newest snapshot and applies the batches between it and end.
+func (l *Log) rebuildProducersLocked(segs []*segment.Segment, end int64) error {
+	from, producers, err := l.readSnapshotLocked()
+	if err != nil {
+		return err
+	}
+	l.mu.producers.Load(producers, l.nowMs())
+	l.mu.snapshots.loaded = from
+	for s, start := range segmentsBetween(segs, from, end) {
+		l.snapshotLocked(start) // as at the roll, so that no later rebuild reads more than one segment
+		for e, err := range batchesBetween(s, start, end) {
+			if err == nil {
+				err = l.replayOne(e, nil)
+			}
+			if err != nil {
+				return l.segmentError(l.Dir(), "load producers", s, start, err)
 			}
 		}
 	}
-	l.mu.producers.OnLogStart(logStart) // recovery replays whole segments, also below the log start
-	l.snapshotLocked(end)
 	return nil
+}
+
+// producersUnchangedLocked reports whether no batch from offset on has a producer id, so that the state there is the current one.
+func (l *Log) producersUnchangedLocked(offset int64) bool {
+	if l.mu.producers.LastOffset() >= offset {
+		return false
+	}
+	// The state has seen every batch after its snapshot. Only earlier ones have to be read.
+	seen := l.mu.snapshots.loaded
+	for s, start := range segmentsBetween(l.mu.view.segments, offset, seen) {
+		for e, err := range batchesBetween(s, start, seen) {
+			if err != nil {
+				l.logger.Warn("cannot read the batches to truncate; rebuilding the producer state", "partition", l.name, "err", err)
+				return false
+			}
+			if b, ok := e.Batch(); ok && b.HasProducerID() {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // resetProducersLocked empties the producer state of a log that restarts at offset start.
 func (l *Log) resetProducersLocked(start int64) error {
 	l.mu.producers.Load(nil, l.nowMs())
-	l.mu.snapshots.floor, l.mu.unsyncedSnapshots = start, nil
+	l.mu.snapshots.floor, l.mu.snapshots.loaded, l.mu.unsyncedSnapshots = start, start, nil
 	return l.removeSnapshotsLocked(func(int64) bool { return true })
 }
 
-// replayLocked applies the batches from offset from that end below end.
-func (l *Log) replayLocked(segs []*segment.Segment, from, end int64) error {
-	v := view{segments: segs}
-	for i := v.floor(from); i < len(segs); i++ {
-		s := segs[i]
-		start := max(s.BaseOffset(), from)
-		if start >= end {
-			break
-		}
-		if i >= len(segs)-2 { // a later truncation most likely ends in one of these
-			l.snapshotLocked(start)
-		}
-		if err := l.replay(s, start, end); err != nil {
-			return l.segmentError(l.Dir(), "load producers", s, start, err)
+// segmentsBetween yields the segments that may hold offsets in [from, end), each with the first such offset.
+func segmentsBetween(segs []*segment.Segment, from, end int64) iter.Seq2[*segment.Segment, int64] {
+	return func(yield func(*segment.Segment, int64) bool) {
+		v := view{segments: segs}
+		for _, s := range segs[v.floor(from):] {
+			if start := max(s.BaseOffset(), from); start >= end || !yield(s, start) {
+				return
+			}
 		}
 	}
-	return nil
 }
 
-// replay is replayLocked within one segment.
-func (l *Log) replay(s *segment.Segment, start, end int64) error {
-	at, ok, err := s.Position(start)
-	if err != nil || !ok {
-		return err
-	}
-	for e, err := range s.Batches(at.Pos, s.Size()) {
+// batchesBetween yields the batches of s whose last offset is in [from, end).
+func batchesBetween(s *segment.Segment, from, end int64) iter.Seq2[batch.Entry, error] {
+	return func(yield func(batch.Entry, error) bool) {
+		at, ok, err := s.Position(from)
 		if err != nil {
-			return err
+			yield(nil, err)
 		}
-		if e.LastOffset() >= end {
-			return nil
+		if err != nil || !ok {
+			return
 		}
-		if err := l.replayOne(e.Entry, nil); err != nil {
-			return err
+		for e, err := range s.Batches(at.Pos, s.Size()) {
+			if err == nil && e.LastOffset() >= end || !yield(e.Entry, err) {
+				return
+			}
 		}
 	}
-	return nil
 }
 
 // replayOne applies one batch that is in the log. With a segment it also adds an aborted transaction to that segment's index.

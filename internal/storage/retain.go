@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/config"
 	"weir/internal/storage/segment"
 )
 
@@ -34,7 +35,11 @@ func (d *doomed) paths(dir string) []string {
 // goes. It returns the number of segments; their files are renamed now and
 // deleted by Tick later.
 func (l *Log) Retain(now time.Time) (int, error) {
-	l.scanExpired(now)
+	// Segments remember their age, so a first pass without the lock keeps appends from waiting for the reads.
+	// A read that fails is repeated, and reported, below.
+	if v := l.view.Load(); v.gone == nil {
+		_, _, _ = v.planRetention(l.cfg.Load(), now.UnixMilli())
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	v := &l.mu.view
@@ -44,22 +49,14 @@ func (l *Log) Retain(now time.Time) (int, error) {
 	if l.mu.retentionDue = l.mu.retentionPaused; l.mu.retentionDue {
 		return 0, nil
 	}
-	n, err := l.retainLocked("below the log start", l.belowStart())
-	cfg := l.cfg.Load()
-	if cfg.CleanupSuspended {
-		return n, err
+	plan, unreadable, err := v.planRetention(l.cfg.Load(), now.UnixMilli())
+	if err != nil {
+		err = l.segmentError(l.Dir(), "retention", unreadable, unreadable.BaseOffset(), err)
 	}
-	if err == nil && cfg.CleanupDelete && cfg.RetentionBytes >= 0 {
-		var more int
-		more, err = l.retainLocked("retention.bytes", l.overSize(cfg.RetentionBytes))
-		n += more
+	if err := l.dropOldestLocked(plan); err != nil {
+		return 0, err
 	}
-	if err == nil && cfg.CleanupDelete && cfg.RetentionMs >= 0 {
-		var more int
-		more, err = l.retainLocked("retention.ms", l.overTime(now.UnixMilli(), cfg.RetentionMs))
-		n += more
-	}
-	return n, err
+	return plan.total(), err
 }
 
 // PauseRetention keeps Retain from deleting the segments that a compaction is reading. The returned function ends the
@@ -80,32 +77,43 @@ func (l *Log) PauseRetention() (resume func(now time.Time) error) {
 	}
 }
 
-// expendable says whether the segment at an index may go, when all before it go.
-type expendable func(i int) (bool, error)
+// retentionPlan counts the oldest segments that go: three consecutive runs, in this order.
+type retentionPlan struct{ belowStart, overSize, expired int }
 
-func (l *Log) belowStart() expendable {
-	v := &l.mu.view
-	return func(i int) (bool, error) {
-		return i+1 < len(v.segments) && v.segments[i+1].BaseOffset() <= v.logStart, nil
+func (p retentionPlan) total() int { return p.belowStart + p.overSize + p.expired }
+
+// planRetention changes nothing. If a segment's age cannot be read, it returns that segment and a plan without expired ones.
+func (v *view) planRetention(cfg *config.Topic, nowMs int64) (retentionPlan, *segment.Segment, error) {
+	p := retentionPlan{belowStart: v.floor(v.logStart)}
+	if !cfg.CleanupDelete || cfg.CleanupSuspended {
+		return p, nil, nil
 	}
-}
-
-func (l *Log) overSize(limit int64) expendable {
-	v := &l.mu.view
-	over := v.size() - limit
-	return func(i int) (bool, error) {
-		size := v.end(i)
-		if over-size < 0 {
-			return false, nil
+	committed := v.floor(v.hw) // how many segments lie wholly below the high watermark
+	if v.hw == v.logEnd && v.activeEnd > 0 {
+		committed++
+	}
+	if cfg.RetentionBytes >= 0 {
+		// Keep the newest segments that it takes to reach retention.bytes.
+		first := len(v.segments)
+		for kept := int64(0); first > p.belowStart && (first > committed || kept < cfg.RetentionBytes); kept += v.end(first) {
+			first--
 		}
-		over -= size
-		return true, nil
+		p.overSize = first - p.belowStart
 	}
-}
-
-func (l *Log) overTime(nowMs, limit int64) expendable {
-	v := &l.mu.view
-	return func(i int) (bool, error) { return segmentExpired(v.segments[i], nowMs, limit) }
+	if cfg.RetentionMs >= 0 {
+		for _, s := range v.segments[p.total():committed] {
+			old, err := segmentExpired(s, nowMs, cfg.RetentionMs)
+			if err != nil {
+				p.expired = 0
+				return p, s, err
+			}
+			if !old {
+				break
+			}
+			p.expired++
+		}
+	}
+	return p, nil, nil
 }
 
 // segmentExpired reports whether all records of a segment are older than limit. The time index alone can only keep it.
@@ -120,64 +128,30 @@ func segmentExpired(s *segment.Segment, nowMs, limit int64) (bool, error) {
 	return err == nil && nowMs-ts > limit, err
 }
 
-// scanExpired does the reads of time retention before the lock is taken, so that appends do not wait for them. Segments keep
-// the results; a read that fails is repeated, and reported, under the lock.
-func (l *Log) scanExpired(now time.Time) {
-	v, cfg := l.view.Load(), l.cfg.Load()
-	if v.gone != nil || !cfg.CleanupDelete || cfg.CleanupSuspended || cfg.RetentionMs < 0 {
-		return
-	}
-	for _, s := range v.segments {
-		if s.Size() == 0 {
-			continue
-		}
-		if old, err := segmentExpired(s, now.UnixMilli(), cfg.RetentionMs); err != nil || !old {
-			return
-		}
-	}
-}
-
-// retainLocked removes the longest expendable run of oldest segments.
-func (l *Log) retainLocked(why string, goes expendable) (int, error) {
-	v := &l.mu.view
-	n := 0
-	for ; n < len(v.segments); n++ {
-		last := n == len(v.segments)-1
-		upper := v.logEnd
-		if !last {
-			upper = v.segments[n+1].BaseOffset()
-		}
-		if v.hw < upper || last && v.activeEnd == 0 {
-			break
-		}
-		ok, err := goes(n)
-		if err != nil {
-			return 0, l.segmentError(l.Dir(), "retention", v.segments[n], v.segments[n].BaseOffset(), err)
-		}
-		if !ok {
-			break
-		}
-	}
+// dropOldestLocked carries out a plan.
+func (l *Log) dropOldestLocked(plan retentionPlan) error {
+	v, n := &l.mu.view, plan.total()
 	if n == 0 {
-		return 0, nil
+		return nil
 	}
 	if n == len(v.segments) { // a log has at least one segment
-		if err := l.rollLocked(v.logEnd); err != nil {
-			return 0, err
+		if err := l.rollLocked(v.logEnd, "retention"); err != nil {
+			return err
 		}
 	}
 	removed := v.segments[:n]
 	v.segments = slices.Clone(v.segments[n:])
 	if _, err := l.setLogStartLocked(v.segments[0].BaseOffset()); err != nil {
-		return 0, err
+		return err
 	}
 	l.publishLocked()
-	l.logger.Info("deleting old segments", "partition", l.name, "segments", n, "reason", why, "logStart", v.logStart)
+	l.logger.Info("deleting old segments", "partition", l.name, "segments", n, "logStart", v.logStart,
+		"belowLogStart", plan.belowStart, "overSize", plan.overSize, "expired", plan.expired)
 	if err := l.doomLocked(removed, noSnapshot); err != nil {
-		return 0, l.failLocked("retention", err)
+		return l.failLocked("retention", err)
 	}
 	l.wakeTickLocked()
-	return n, nil
+	return nil
 }
 
 // noSnapshot is for doomLocked: no snapshot is to be kept.

@@ -8,18 +8,34 @@ import (
 	"weir/internal/storage/segment"
 )
 
+// rollReason names the limit that keeps an append out of the active segment, or returns "" if it may go there.
+func rollReason(cfg *config.Topic, active segment.Usage, in *incoming, jitterMs, nowMs int64) string {
+	ageMs := in.maxTs - active.FirstTimestamp
+	if active.FirstTimestamp < 0 {
+		ageMs = nowMs - active.CreatedMs
+	}
+	switch delta := in.last - active.BaseOffset; {
+	case delta < 0 || delta > math.MaxInt32: // the indexes store it in four bytes
+		return "offset range"
+	case active.Bytes+int64(len(in.bytes)) > int64(cfg.SegmentBytes):
+		return "size"
+	case active.IndexFull:
+		return "index size"
+	case active.Bytes > 0 && ageMs > segmentMs(cfg)-jitterMs:
+		return "age"
+	}
+	return ""
+}
+
 // maybeRollLocked starts a new segment when the active one must not take the
 // append.
 func (l *Log) maybeRollLocked(in *incoming) error {
-	cfg := l.cfg.Load()
-	roll, err := l.mu.view.active().ShouldRoll(segment.RollParams{
-		MaxSegmentMs: segmentMs(cfg), JitterMs: l.mu.jitterMs, MaxSegmentBytes: cfg.SegmentBytes,
-		MaxTimestamp: in.maxTs, MaxOffset: in.last, Bytes: int64(len(in.bytes)), NowMs: l.nowMs(),
-	})
+	active, err := l.mu.view.active().Usage()
 	if err != nil {
 		return l.diskLocked("roll", err)
 	}
-	if !roll {
+	why := rollReason(l.cfg.Load(), active, in, l.mu.jitterMs, l.nowMs())
+	if why == "" {
 		return nil
 	}
 	// A follower may get a first offset above the log end (its leader has holes
@@ -29,7 +45,7 @@ func (l *Log) maybeRollLocked(in *incoming) error {
 	if in.last-base > math.MaxInt32 {
 		base = in.first
 	}
-	return l.rollLocked(base)
+	return l.rollLocked(base, why)
 }
 
 // segmentMs is segment.ms; a compacted log rolls early enough for max.compaction.lag.ms.
@@ -47,13 +63,13 @@ func (l *Log) Roll() error {
 	if err := l.mu.view.gone; err != nil {
 		return err
 	}
-	return l.rollLocked(l.mu.view.logEnd)
+	return l.rollLocked(l.mu.view.logEnd, "requested")
 }
 
 // rollLocked starts a new segment at base (>= logEnd). An empty active segment
 // that already starts there stays; one that starts lower is kept too, as
 // Kafka does. The old one is flushed by the next Tick.
-func (l *Log) rollLocked(base int64) error {
+func (l *Log) rollLocked(base int64, why string) error {
 	v := &l.mu.view
 	old := v.active()
 	if old.BaseOffset() == base && v.activeEnd == 0 {
@@ -75,7 +91,7 @@ func (l *Log) rollLocked(base int64) error {
 	l.mu.jitterMs = l.dice()
 	l.publishLocked()
 	l.wakeTickLocked()
-	l.logger.Info("started the next segment", "partition", l.name, "offset", base)
+	l.logger.Info("started the next segment", "partition", l.name, "offset", base, "reason", why)
 	return nil
 }
 

@@ -15,6 +15,7 @@ import (
 type snapshotFiles struct {
 	offsets []int64 // ascending
 	floor   int64   // the log start at the last restore: the state there is empty and needs no file
+	loaded  int64   // the offset at which the state was last loaded
 }
 
 func snapshotPath(dir string, offset int64, suffix string) string {

@@ -91,6 +91,10 @@ func (l *Log) truncateLocked(to int64) (bool, error) {
 	if v.segments[0].BaseOffset() > to {
 		return true, l.restartLocked(to)
 	}
+	producersAt := v.logEnd
+	if l.producersUnchangedLocked(to) {
+		producersAt = to
+	}
 	keep := v.floor(to) + 1
 	removed := v.segments[keep:]
 	v.segments = slices.Clone(v.segments[:keep])
@@ -104,10 +108,9 @@ func (l *Log) truncateLocked(to int64) (bool, error) {
 		v.active().ResetCreated(l.nowMs())
 	}
 	l.epochs.TruncateFromEnd(to)
-	oldEnd := v.logEnd
 	l.endsAtLocked(to)
 	v.logStart = min(v.logStart, to)
-	if err := l.restoreProducersLocked(v.segments, v.logStart, oldEnd, to); err != nil {
+	if err := l.restoreProducersLocked(v.segments, v.logStart, producersAt, to); err != nil {
 		return true, err
 	}
 	l.afterCutLocked()
@@ -149,7 +152,7 @@ func (l *Log) endsAtLocked(end int64) {
 }
 
 func (l *Log) afterCutLocked() {
-	l.mu.producers.OnHighWatermark(l.mu.view.hw)
+	l.mu.producers.Release(l.mu.view.hw)
 	l.updateUnstableLocked()
 	l.publishLocked()
 	l.wakeTickLocked()

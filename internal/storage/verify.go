@@ -7,6 +7,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/protocol/batch"
+	"weir/internal/storage/producer"
 	"weir/internal/storage/segment"
 )
 
@@ -140,9 +141,9 @@ func (t *txnScan) add(e batch.Entry, seg *segment.Segment) {
 	}
 	switch first, open := t.open[b.ProducerID()]; {
 	case b.IsControl() && open:
-		if pb := producerBatch(b); pb.Marker {
-			t.ended = append(t.ended, txnSpan{pb.ProducerID, first, pb.LastOffset, pb.Abort, seg.BaseOffset()})
-			delete(t.open, pb.ProducerID)
+		if marker, abort := producer.IsMarker(b); marker {
+			t.ended = append(t.ended, txnSpan{b.ProducerID(), first, b.LastOffset(), abort, seg.BaseOffset()})
+			delete(t.open, b.ProducerID())
 		}
 	case !b.IsControl() && !open:
 		if t.open == nil {

@@ -39,7 +39,7 @@ func unknown(id int64) Producer {
 // Last returns the newest data batch of the producer's epoch. Without one, its offset and sequence are -1.
 func (p *Producer) Last() (w Written, ok bool) {
 	if p.count == 0 {
-		return Written{LastOffset: none, TimestampMs: none, LastSequence: NoSequence}, false
+		return Written{LastOffset: none, TimestampMs: none, LastSequence: batch.NoSequence}, false
 	}
 	return p.recent[0], true
 }

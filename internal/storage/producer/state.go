@@ -26,6 +26,7 @@ type State struct {
 	txns      transactions
 	pending   map[int64]verification // by producer id
 	lastGuard Guard
+	last      int64          // see LastOffset
 	scratch   *batch.Buffers // saves an allocation per marker; nil until the first
 }
 
@@ -33,12 +34,12 @@ type State struct {
 func New(cfg Config) *State {
 	cfg.ExpirationMs = cmp.Or(cfg.ExpirationMs, defaultExpirationMs)
 	cfg.MaxTxnTimeoutMs = cmp.Or(cfg.MaxTxnTimeoutMs, defaultMaxTxnTimeoutMs)
-	return &State{cfg: cfg, producers: map[int64]*node{}, pending: map[int64]verification{}}
+	return &State{cfg: cfg, producers: map[int64]*node{}, pending: map[int64]verification{}, last: none}
 }
 
 // Load replaces producers and transactions with those of a snapshot; nil empties the state. Verifications stay.
 func (s *State) Load(snapshot []*Producer, nowMs int64) {
-	s.producers, s.txns = make(map[int64]*node, len(snapshot)), transactions{}
+	s.producers, s.txns, s.last = make(map[int64]*node, len(snapshot)), transactions{}, none
 	for _, p := range snapshot {
 		if !s.expired(p, nowMs) {
 			s.producers[p.ID] = &node{Producer: *p}
@@ -75,7 +76,7 @@ func (s *State) Apply(records []byte, index func(Aborted) error) error {
 			s.producers[id] = n
 		}
 		wasOpen, start := n.InTxn(), n.TxnStart
-		n.Producer = n.after(&e)
+		n.Producer, s.last = n.after(&e), b.LastOffset()
 		s.endVerification(b)
 		switch {
 		case !wasOpen && n.InTxn():
@@ -125,8 +126,8 @@ func (s *State) lookup(id int64) Producer {
 // Len is the number of producers.
 func (s *State) Len() int { return len(s.producers) }
 
-// Empty reports whether there is no producer and no unreleased transaction.
-func (s *State) Empty() bool { return len(s.producers) == 0 && len(s.txns.ended) == 0 }
+// LastOffset is the last offset of the newest batch with a producer id that was applied since Load, or -1.
+func (s *State) LastOffset() int64 { return s.last }
 
 // All yields the producers in any order. They are read-only, and valid until the state changes.
 func (s *State) All() iter.Seq[*Producer] {

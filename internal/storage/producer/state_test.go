@@ -41,7 +41,7 @@ func TestKnownProducerCostsNoAllocation(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		s.OnHighWatermark(next - 1) // the last marker stays unreleased
+		s.Release(next - 1) // the last marker stays unreleased
 	})
 	if allocs != 0 || int64(aborts) != next/3 {
 		t.Errorf("%v allocations per transaction, %d aborts in %d batches", allocs, aborts, next)

@@ -54,13 +54,9 @@ func (t *transactions) end(n *node, start, markerOffset int64) int64 {
 	return t.oldest.TxnStart
 }
 
-// OnHighWatermark releases the transactions whose markers are below the high watermark.
-func (s *State) OnHighWatermark(offset int64) { s.txns.release(offset) }
-
-// OnLogStart releases the transactions whose markers are below the log start.
-func (s *State) OnLogStart(offset int64) { s.txns.release(offset) }
-
-func (t *transactions) release(offset int64) {
+// Release forgets the ended transactions whose markers are below offset, which is the high watermark or the log start.
+func (s *State) Release(offset int64) {
+	t := &s.txns
 	ended := t.ended
 	n := 0
 	for n < len(ended) && ended[n].offset < offset {

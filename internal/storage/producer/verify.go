@@ -8,9 +8,6 @@ type Guard uint64
 // NoGuard matches no verification.
 const NoGuard Guard = 0
 
-// NoSequence is the sequence number of a batch that has none.
-const NoSequence = -1
-
 // verification is a pending question to the coordinator: does the producer's transaction include this partition?
 type verification struct {
 	guard       Guard

@@ -10,7 +10,7 @@ import (
 )
 
 // Append writes b, whole batches with their final offsets, at the end with one write, and returns where they begin.
-// largestOffset is the last offset in b. Index entries are added as Kafka's LogSegment.append does, batch by batch.
+// largestOffset is the last offset in b. Index entries are added batch by batch.
 //
 // When it fails the segment is as before: *OverflowError says that b needs a new segment, *UsageError and *CorruptError
 // that b is not what it should be; everything else comes from the disk. b is not kept.
@@ -133,45 +133,26 @@ func (s *Segment) addTime(v *view, t TimestampOffset) *view {
 	return s.times.add(v, pair{t.Timestamp, t.Offset})
 }
 
-// RollParams is what decides about a new segment before an append.
-type RollParams struct {
-	MaxSegmentMs, JitterMs int64 // segment.ms, and the jitter drawn for this segment
-	MaxSegmentBytes        int32 // segment.bytes
-	MaxTimestamp           int64 // of the batches to append; -1 when they have none
-	MaxOffset              int64 // of the batches to append
-	Bytes                  int64 // to append
-	NowMs                  int64
+// Usage is how much of a segment is used, and since when.
+type Usage struct {
+	BaseOffset, Bytes int64
+	FirstTimestamp    int64 // negative if the segment is empty or its first batch has none
+	CreatedMs         int64
+	IndexFull         bool
 }
 
-// ShouldRoll is Kafka's LogSegment.shouldRoll: the batches would make the segment too large or too old, an index is
-// full, or the offset does not fit. Called by the goroutine that appends.
-func (s *Segment) ShouldRoll(p RollParams) (bool, error) {
-	size := s.size.Load()
-	if size > int64(p.MaxSegmentBytes)-p.Bytes || !s.inRange(p.MaxOffset) {
-		return true, nil
-	}
-	if size > 0 {
-		waited, err := s.waited(p.NowMs, p.MaxTimestamp)
-		if err != nil {
-			return false, err
-		}
-		if waited > p.MaxSegmentMs-p.JitterMs {
-			return true, nil
-		}
-	}
-	return s.IndexFull()
-}
-
-// waited is how old the segment is in ms: by the batches' own times when they have any, else by its creation.
-func (s *Segment) waited(nowMs, maxTimestamp int64) (int64, error) {
+// Usage is for the goroutine that appends.
+func (s *Segment) Usage() (Usage, error) {
+	u := Usage{BaseOffset: s.base, Bytes: s.size.Load(), FirstTimestamp: -1, CreatedMs: s.created.Load()}
 	first, ok, err := s.FirstTimestamp()
 	if err != nil && !errors.As(err, new(*CorruptError)) { // a damaged first batch must not stop appends; reads report it
-		return 0, err
+		return Usage{}, err
 	}
-	if ok && first >= 0 {
-		return maxTimestamp - first, nil
+	if ok {
+		u.FirstTimestamp = first
 	}
-	return nowMs - s.created.Load(), nil
+	u.IndexFull, err = s.IndexFull()
+	return u, err
 }
 
 // IndexFull says that one of the indexes has no room within segment.index.bytes. The time index keeps one entry free

@@ -43,7 +43,7 @@
 //	Create → Append… → Flush (as often as wanted) → Deactivate (rolled) → Read… → Rename(SuffixDeleted) → Delete
 //	Open → SanityCheck → Recover when that fails or the last stop was not clean → Append or Read
 //
-// Files by subject: append.go with the roll conditions; read.go lookups by offset and timestamp; recent.go the batches
+// Files by subject: append.go appends and Usage; read.go lookups by offset and timestamp; recent.go the batches
 // appended last; recover.go recovery, truncation and checks; lifecycle.go flush, rename, close, delete; index.go and
 // txnindex.go the index files; handle.go opening and closing; dir.go the directory; names.go; errors.go;
 // verify.go checks of batches; repair.go checks and replacement of indexes, and overwriting of damaged bytes.

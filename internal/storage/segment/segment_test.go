@@ -449,68 +449,30 @@ func TestIndexGroupFails(t *testing.T) {
 	}
 }
 
-func TestShouldRoll(t *testing.T) {
+func TestUsage(t *testing.T) {
 	f := newFS(t)
 	o := options(f, 0)
 	o.IndexIntervalBytes, o.MaxIndexBytes = 0, 48 // 6 offset entries, 3 of the 4 time entries
 	s := create(t, o)
-	roll := func(change func(*RollParams)) bool {
+	check := func(want Usage) {
 		t.Helper()
-		p := RollParams{MaxSegmentMs: 1000, MaxSegmentBytes: 10000, MaxTimestamp: 500, MaxOffset: 10, Bytes: 100, NowMs: 1500}
-		change(&p)
-		got, err := s.ShouldRoll(p)
-		must(t, err)
-		return got
-	}
-	same := func(*RollParams) {}
-	if roll(same) {
-		t.Error("an empty segment is rolled")
-	}
-	if roll(func(p *RollParams) { p.NowMs = 1 << 40 }) {
-		t.Error("an empty segment is rolled by age")
-	}
-	if !roll(func(p *RollParams) { p.Bytes = 10001 }) || !roll(func(p *RollParams) { p.MaxOffset = math.MaxInt32 + 1 }) {
-		t.Error("an empty segment is not rolled by what does not fit into it")
-	}
-	put(t, s, records(0, 100))
-	for name, c := range map[string]struct {
-		want   bool
-		change func(*RollParams)
-	}{
-		"same":            {false, same},
-		"size":            {true, func(p *RollParams) { p.Bytes = 10000 - s.Size() + 1 }},
-		"just the size":   {false, func(p *RollParams) { p.Bytes = 10000 - s.Size() }},
-		"time":            {true, func(p *RollParams) { p.MaxTimestamp = 1101 }},
-		"just the time":   {false, func(p *RollParams) { p.MaxTimestamp = 1100 }},
-		"jitter":          {true, func(p *RollParams) { p.MaxTimestamp = 1100; p.JitterMs = 1 }},
-		"only the clock":  {false, func(p *RollParams) { p.NowMs = 1 << 40 }},
-		"offset":          {true, func(p *RollParams) { p.MaxOffset = math.MaxInt32 + 1 }},
-		"just the offset": {false, func(p *RollParams) { p.MaxOffset = math.MaxInt32 }},
-	} {
-		if got := roll(c.change); got != c.want {
-			t.Errorf("%s: %v", name, got)
+		want.Bytes = s.Size()
+		if got, err := s.Usage(); got != want || err != nil {
+			t.Errorf("Usage = %+v, %v; want %+v", got, err, want)
 		}
 	}
+	check(Usage{FirstTimestamp: -1, CreatedMs: 1000})
+	put(t, s, records(0, 100))
 	put(t, s, records(1, 101))
 	put(t, s, records(2, 102))
-	if roll(same) {
-		t.Error("rolled with 2 time entries of 3")
-	}
+	check(Usage{FirstTimestamp: 100, CreatedMs: 1000})
 	put(t, s, records(3, 103))
-	if !roll(same) {
-		t.Error("not rolled with a full time index")
-	}
+	check(Usage{FirstTimestamp: 100, CreatedMs: 1000, IndexFull: true})
 
-	// Without timestamps the age is that since creation.
 	s = create(t, options(f, 10))
 	put(t, s, records(10, -1))
-	if roll(func(p *RollParams) { p.NowMs = 2000 }) || !roll(func(p *RollParams) { p.NowMs = 2001 }) {
-		t.Error("not rolled by the time since creation")
-	}
 	s.ResetCreated(1500)
-	if roll(func(p *RollParams) { p.NowMs = 2001 }) {
-		t.Error("rolled by the old time of creation")
-	}
+	check(Usage{BaseOffset: 10, FirstTimestamp: -1, CreatedMs: 1500})
 }
 
 func TestTruncate(t *testing.T) {
