@@ -302,7 +302,7 @@ func copyChunk(from, to *storage.Log, buf *[]byte) (more bool, err error) {
 		return true, cutCopy(to, end)
 	}
 	if at < start {
-		if err := to.TruncateFullyAndStartAt(start); err != nil {
+		if err := to.RestartAt(start); err != nil {
 			return false, err
 		}
 		at = start
@@ -337,7 +337,7 @@ func copyChunk(from, to *storage.Log, buf *[]byte) (more bool, err error) {
 	a, err := appendCopy(to, b)
 	if early := new(storage.UnexpectedOffsetError); errors.As(err, &early) && early.First < at && to.LogStart() == at {
 		// The log starts inside this batch, as it may after DeleteRecords: the copy begins with the whole of it (KAFKA-6975).
-		if err := to.TruncateFullyAndStartAt(early.First); err != nil {
+		if err := to.RestartAt(early.First); err != nil {
 			return false, err
 		}
 		a, err = appendCopy(to, b)

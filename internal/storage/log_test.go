@@ -449,7 +449,7 @@ func TestTruncate(t *testing.T) {
 func TestTruncateFully(t *testing.T) {
 	e := newEnv(t, nil)
 	e.append(spec{n: 3, id: 1, leader: 1})
-	if err := e.log.TruncateFullyAndStartAt(100); err != nil {
+	if err := e.log.RestartAt(100); err != nil {
 		t.Fatal(err)
 	}
 	if o := e.log.Offsets(); o != (Offsets{100, 100, 100, 100, -1}) || len(e.log.Epochs()) != 0 || e.log.ProducerCount() != 0 {

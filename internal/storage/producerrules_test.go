@@ -119,7 +119,7 @@ func (s *producerScript) run(command string) string {
 	case "truncate":
 		_, err = s.log.Truncate(at)
 	case "empty":
-		err = s.log.TruncateFullyAndStartAt(at)
+		err = s.log.RestartAt(at)
 	case "roll":
 		err = s.log.Roll()
 	case "flush":

@@ -19,25 +19,24 @@ func (l *Log) Truncate(to int64) (bool, error) {
 	if to < 0 {
 		return false, fmt.Errorf("%s: truncation offset %d is below 0", l.name, to)
 	}
-	return l.cut(func() (bool, error) { return l.truncateLocked(to) })
+	return l.cut(to, false)
 }
 
-// TruncateFullyAndStartAt removes everything; the next record gets offset at.
-// It holds for Truncate's terms.
-func (l *Log) TruncateFullyAndStartAt(at int64) error {
-	_, err := l.cut(func() (bool, error) { return true, l.restartLocked(at) })
+// RestartAt removes everything, on Truncate's terms; the next record gets offset at.
+func (l *Log) RestartAt(at int64) error {
+	_, err := l.cut(at, true)
 	return err
 }
 
 // cut runs a truncation and makes it durable before anything is appended: new
 // batches must not be able to survive a power cut together with parts of the
 // old ones.
-func (l *Log) cut(truncate func() (bool, error)) (bool, error) {
+func (l *Log) cut(end int64, all bool) (bool, error) {
 	l.flushMu.Lock()
 	defer l.flushMu.Unlock()
 	defer l.beginCritical()()
 	before := l.recovery.Load()
-	active, dir, done, err := l.cutLocked(truncate)
+	active, dir, done, err := l.cutLocked(end, all)
 	if err != nil || !done {
 		return done, err
 	}
@@ -56,18 +55,27 @@ func (l *Log) cut(truncate func() (bool, error)) (bool, error) {
 	return true, l.failLocked("truncate", err)
 }
 
-func (l *Log) cutLocked(truncate func() (bool, error)) (*segment.Segment, string, bool, error) {
+func (l *Log) cutLocked(end int64, all bool) (*segment.Segment, string, bool, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err := l.mu.view.gone; err != nil {
 		return nil, "", false, err
 	}
 	l.mu.aborts++
-	done, err := truncate()
-	if err != nil {
-		err = l.failLocked("truncate", err)
+	v := &l.mu.view
+	l.epochs.TruncateFromEnd(end) // even if no record goes, an epoch may conflict with the leader's
+	keep := 0
+	if !all && end >= v.segments[0].BaseOffset() {
+		keep = v.floor(end) + 1
 	}
-	return l.mu.view.active(), l.Dir(), done, err
+	if keep > 0 && end >= v.logEnd {
+		return nil, "", false, nil
+	}
+	l.logger.Info("truncating", "partition", l.name, "from", v.logEnd, "to", end, "segmentsKept", keep)
+	if err := l.endAtLocked(end, keep); err != nil {
+		return nil, "", true, l.failLocked("truncate", err)
+	}
+	return v.active(), l.Dir(), true, nil
 }
 
 // failLocked makes the log unusable: what is in memory and what is on disk may
@@ -80,80 +88,51 @@ func (l *Log) failLocked(op string, err error) error {
 	return err
 }
 
-func (l *Log) truncateLocked(to int64) (bool, error) {
+// endAtLocked makes end the log end, with the first keep segments or, if that is none, a new one.
+func (l *Log) endAtLocked(end int64, keep int) error {
 	v := &l.mu.view
-	if to >= v.logEnd {
-		// The epochs may still conflict with those of the leader.
-		l.epochs.TruncateFromEnd(to)
-		return false, nil
-	}
-	l.logger.Info("truncating", "partition", l.name, "from", v.logEnd, "to", to)
-	if v.segments[0].BaseOffset() > to {
-		return true, l.restartLocked(to)
-	}
 	producersAt := v.logEnd
-	if l.producersUnchangedLocked(to) {
-		producersAt = to
+	if keep > 0 && l.producersUnchangedLocked(end) {
+		producersAt = end
 	}
-	keep := v.floor(to) + 1
 	removed := v.segments[keep:]
-	v.segments = slices.Clone(v.segments[:keep])
-	if err := l.doomLocked(removed, noSnapshot); err != nil {
-		return true, err
+	if keep > 0 {
+		v.segments = slices.Clone(v.segments[:keep])
 	}
-	if _, err := v.active().TruncateTo(to); err != nil {
-		return true, err
+	if err := l.doomLocked(removed, noSnapshot); err != nil {
+		return err
+	}
+	v.logStart, v.hw, v.logEnd = min(v.logStart, end), min(v.hw, end), end
+	l.recovery.Store(min(l.recovery.Load(), end))
+
+	var err error
+	if keep == 0 {
+		err = l.startEmptyLocked(end)
+	} else if _, err = v.active().TruncateTo(end); err == nil {
+		err = l.restoreProducersLocked(v.segments, v.logStart, producersAt, end)
+	}
+	if err != nil {
+		return err
 	}
 	if v.activeEnd = v.active().Size(); v.activeEnd == 0 {
 		v.active().ResetCreated(l.nowMs())
 	}
-	l.epochs.TruncateFromEnd(to)
-	l.endsAtLocked(to)
-	v.logStart = min(v.logStart, to)
-	if err := l.restoreProducersLocked(v.segments, v.logStart, producersAt, to); err != nil {
-		return true, err
-	}
-	l.afterCutLocked()
-	return true, nil
-}
-
-// restartLocked empties the log.
-func (l *Log) restartLocked(at int64) error {
-	v := &l.mu.view
-	l.logger.Info("truncating fully", "partition", l.name, "start", at)
-	removed := v.segments
-	if err := l.doomLocked(removed, noSnapshot); err != nil {
-		return err
-	}
-	fresh, err := l.createSegment(at)
-	if err != nil {
-		return err
-	}
-	v.segments, v.activeEnd = []*segment.Segment{fresh}, 0
-	l.epochs.Clear()
-	if err := l.resetProducersLocked(at); err != nil {
-		return err
-	}
-	l.endsAtLocked(at)
-	v.logStart, v.hw = at, at
-	l.mu.jitterMs = l.dice()
-	l.afterCutLocked()
-	return nil
-}
-
-// endsAtLocked moves the log end and what must not lie above it.
-func (l *Log) endsAtLocked(end int64) {
-	v := &l.mu.view
-	v.logEnd = end
-	v.hw = min(v.hw, end)
-	if l.recovery.Load() > end {
-		l.recovery.Store(end)
-	}
-}
-
-func (l *Log) afterCutLocked() {
-	l.mu.producers.Release(l.mu.view.hw)
+	l.mu.producers.Release(v.hw)
 	l.updateUnstableLocked()
 	l.publishLocked()
 	l.wakeTickLocked()
+	return nil
+}
+
+// startEmptyLocked gives a log whose segments were all removed a new one, and forgets what described them.
+func (l *Log) startEmptyLocked(start int64) error {
+	fresh, err := l.createSegment(start)
+	if err != nil {
+		return err
+	}
+	v := &l.mu.view
+	v.segments, v.logStart, v.hw = []*segment.Segment{fresh}, start, start
+	l.epochs.Clear()
+	l.mu.jitterMs = l.dice()
+	return l.resetProducersLocked(start)
 }

@@ -16,7 +16,7 @@ func TestEmptyLogContinuesInItsSnapshotsEpoch(t *testing.T) {
 	q.run(500)
 	m.snapshot()
 	self, end := m.o.Self, m.LogEnd()
-	if err := m.store.TruncateFullyAndStartAt(end); err != nil {
+	if err := m.store.RestartAt(end); err != nil {
 		t.Fatal(err)
 	}
 	m.store.AssignEpoch(stale.Epoch, 0)

@@ -147,7 +147,7 @@ func (l *Log) adopt(id kraft.Position, head snapshotHead) error {
 	end := kraft.Position{Offset: l.store.LogEnd(), Epoch: last}
 	if end.Offset < id.Offset || end.Compare(id) < 0 {
 		l.cuts++
-		if err := l.store.TruncateFullyAndStartAt(id.Offset); err != nil {
+		if err := l.store.RestartAt(id.Offset); err != nil {
 			return err
 		}
 	} else {

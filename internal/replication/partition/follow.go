@@ -63,7 +63,7 @@ func (r *Replica) AppendAsFollower(q FollowerAppend) (Place, error) {
 		logStart := max(q.LogStart, log.LogStart())
 		err := r.appendFetched(log, q)
 		if base, ok := startsInsideBatch(err, logStart); ok {
-			if err = log.TruncateFullyAndStartAt(base); err == nil {
+			if err = log.RestartAt(base); err == nil {
 				err = r.appendFetched(log, q)
 			}
 		}
@@ -163,7 +163,7 @@ func (r *Replica) TruncateTo(leaderEpoch int32, offset int64) (at Place, lost in
 // StartAt empties the log and lets it begin at offset, where the leader's does:
 // the leader no longer has what would come next here.
 func (r *Replica) StartAt(leaderEpoch int32, offset int64) (at Place, lost int64, err error) {
-	return r.cut(leaderEpoch, func(log *storage.Log) error { return log.TruncateFullyAndStartAt(offset) })
+	return r.cut(leaderEpoch, func(log *storage.Log) error { return log.RestartAt(offset) })
 }
 
 // truncate cuts the log once the owner has had the chance to copy what is removed.
