@@ -14,7 +14,7 @@ type logFile struct {
 	ext, suffix string
 }
 
-// fate is what opening a log does with a file. Fates are carried out in this order, so that a crash in between changes none.
+// fate is what opening a log does with a file. Fates are carried out in this order, so that the next open can finish after a crash.
 type fate uint8
 
 const (

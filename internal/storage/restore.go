@@ -33,7 +33,8 @@ func (l *Log) rebuildProducersLocked(segs []*segment.Segment, end int64) error {
 	l.mu.producers.Load(producers, l.nowMs())
 	l.mu.snapshots.loaded = from
 	for s, start := range segmentsBetween(segs, from, end) {
-		l.snapshotLocked(start) // as at the roll, so that no later rebuild reads more than one segment
+		l.mu.producers.DropExpired(l.nowMs()) // or each snapshot would hold every producer that the log has had
+		l.snapshotLocked(start)               // as at the roll, so that no later rebuild reads more than one segment
 		for e, err := range batchesBetween(s, start, end) {
 			if err == nil {
 				err = l.replayOne(e, nil)
@@ -53,7 +54,11 @@ func (l *Log) producersUnchangedLocked(offset int64) bool {
 	}
 	// The state has seen every batch after its snapshot. Only earlier ones have to be read.
 	seen := l.mu.snapshots.loaded
-	for s, start := range segmentsBetween(l.mu.view.segments, offset, seen) {
+	v := &l.mu.view
+	if offset < seen && v.floor(seen-1) > v.floor(offset) {
+		return false // a rebuild reads less
+	}
+	for s, start := range segmentsBetween(v.segments, offset, seen) {
 		for e, err := range batchesBetween(s, start, seen) {
 			if err != nil {
 				l.logger.Warn("cannot read the batches to truncate; rebuilding the producer state", "partition", l.name, "err", err)

@@ -98,17 +98,22 @@ func (s *State) Apply(records []byte, index func(Aborted) error) error {
 func (s *State) Expire(nowMs, afterMs int64) int {
 	s.cfg.ExpirationMs = afterMs
 	before := len(s.producers)
-	for id, n := range s.producers {
-		if s.expired(&n.Producer, nowMs) {
-			delete(s.producers, id)
-		}
-	}
+	s.DropExpired(nowMs)
 	for id, v := range s.pending {
 		if v.startMs <= nowMs-afterMs {
 			delete(s.pending, id)
 		}
 	}
 	return before - len(s.producers)
+}
+
+// DropExpired removes the producers that have expired under the current setting.
+func (s *State) DropExpired(nowMs int64) {
+	for id, n := range s.producers {
+		if s.expired(&n.Producer, nowMs) {
+			delete(s.producers, id)
+		}
+	}
 }
 
 func (s *State) expired(p *Producer, nowMs int64) bool {
