@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io/fs"
 
 	"weir/internal/protocol/batch"
 )
@@ -14,6 +15,9 @@ import (
 
 // ErrNoFit means that another replica's batches are intact, but are not what was stored in the damaged place.
 var ErrNoFit = errors.New("the other replica's batches do not fit in place of the damaged ones")
+
+// ErrSourceDamaged means that another replica has served a damaged batch.
+var ErrSourceDamaged = errors.New("the other replica has no intact batch")
 
 // maxPatch bounds the bytes of one patch, which is held in memory.
 const maxPatch = 64 << 20
@@ -38,7 +42,8 @@ type Patch struct {
 type Source func(offset int64) ([]byte, error)
 
 // Plan makes a patch from the batches of source. They must have the leader epochs that this log has at their offsets,
-// and fill exactly the space up to the next intact batch or the segment's end. Errors: ErrNoFit, ErrChanged, those of source.
+// and fill exactly the space up to the next intact batch or the segment's end. No intact batch may lie within it.
+// Errors: ErrNoFit, ErrSourceDamaged, ErrChanged, those of source.
 func (d *Damage) Plan(source Source) (*Patch, error) {
 	s := d.scan
 	v, i, err := s.locate()
@@ -57,11 +62,14 @@ func (d *Damage) Plan(source Source) (*Patch, error) {
 				break
 			}
 			if err != nil || !e.CheckCRC() || e.LastOffset() < next {
-				return nil, fmt.Errorf("the other replica has no intact batch at offset %d", next)
+				return nil, fmt.Errorf("%w at offset %d", ErrSourceDamaged, next)
 			}
-			if done, err := p.take(e); err != nil {
+			switch done, err := p.take(e); {
+			case err != nil:
 				return nil, err
-			} else if done {
+			case done && p.coversIntactBatch():
+				return nil, ErrNoFit
+			case done:
 				return &p.Patch, nil
 			}
 			raw, next = rest, e.LastOffset()+1
@@ -79,7 +87,7 @@ type planner struct {
 
 // take compares the next batch with what is stored in its place, and reports whether the patch is complete.
 func (p *planner) take(e batch.Entry) (done bool, err error) {
-	const offsetLen, headerLen = 8, 16 // the CRC covers nothing before the magic
+	const offsetLen = 8
 	pos, n, last := p.Pos+int64(len(p.right)), int64(e.Len()), e.LastOffset()
 	if pos == p.size && len(p.right) > 0 && firstOffset(e) >= p.limit {
 		return true, nil
@@ -102,8 +110,8 @@ func (p *planner) take(e batch.Entry) (done bool, err error) {
 		}
 		return false, nil
 	}
-	if own, _, err := batch.NextEntry(stored); err == nil && own.CheckCRC() && !bytes.Equal(stored[headerLen:], e[headerLen:]) {
-		return false, ErrNoFit // another batch, and an intact one
+	if isAnotherBatch(stored, e) {
+		return false, ErrNoFit
 	}
 	if len(p.right) == 0 {
 		p.From = firstOffset(e)
@@ -113,6 +121,31 @@ func (p *planner) take(e batch.Entry) (done bool, err error) {
 		return int64(binary.BigEndian.Uint64(after)) == p.End, nil
 	}
 	return len(after) == 0 && p.End == p.limit, nil
+}
+
+// coversIntactBatch reports whether the patch would replace an intact batch with other records. Batches that were compacted
+// differently can add up to the same length. The stored lengths may be damaged, so it tries every position.
+func (p *planner) coversIntactBatch() bool {
+	const crcFrom, crcTo = 12, 21 // these bytes hold the CRC in every format
+	for at := 0; at+crcTo <= len(p.Damaged); at++ {
+		stored, right := p.Damaged[at:], p.right[at:]
+		offset, length := int64(binary.BigEndian.Uint64(stored)), int(binary.BigEndian.Uint32(stored[8:]))
+		if offset < p.scan.seg.BaseOffset() || offset >= p.limit || length == 0 || length > len(stored) {
+			continue
+		}
+		// With equal CRCs it is the same batch, or part of a record's value.
+		if !bytes.Equal(stored[crcFrom:crcTo], right[crcFrom:crcTo]) && isAnotherBatch(stored, right) {
+			return true
+		}
+	}
+	return false
+}
+
+// isAnotherBatch reports whether stored begins with an intact batch whose records right does not begin with.
+func isAnotherBatch(stored, right []byte) bool {
+	const magicAt = 16 // the CRC covers nothing before it
+	own, _, err := batch.NextEntry(stored)
+	return err == nil && own.CheckCRC() && !bytes.HasPrefix(right[magicAt:], own[magicAt:])
 }
 
 // sameHistory reports whether this log held the same records at the batch's offsets. One leader writes an offset once.
@@ -141,6 +174,9 @@ func (p *Patch) Apply() error {
 	err := s.seg.Overwrite(p.Pos, p.right)
 	if err == nil {
 		err = s.seg.Flush()
+	}
+	if errors.Is(err, fs.ErrClosed) { // retention does not wait for flushMu
+		return ErrChanged
 	}
 	return diskError(s.l.Dir(), "repair", err)
 }

@@ -103,6 +103,9 @@ func TestEveryFlippedBitIsRefusedAndRepaired(t *testing.T) {
 					if d == nil || !slices.Equal(e.log.TakeSuspects(), []int64{0}) {
 						t.Fatalf("bit %d of batch %d is not found", bit%(8*size), damaged)
 					}
+					if again, err := d.scan.Examine(t.Context(), func(*CorruptError) {}); again == nil || again.Offset != d.Offset {
+						t.Fatalf("bit %d of batch %d: the scan finds %v the second time, error %v", bit%(8*size), damaged, again, err)
+					}
 					p, err := d.Plan(healthy.fetch)
 					check(t, err)
 					check(t, p.Apply())
@@ -179,6 +182,28 @@ func TestPatchRefusesBatchesThatWereNotThere(t *testing.T) {
 	}
 }
 
+func TestPatchNeverCoversAnIntactBatch(t *testing.T) {
+	follower := func(specs ...spec) *env {
+		e := newEnv(t, nil)
+		for _, s := range specs {
+			_, err := e.log.Append(build(s), Append{Origin: producer.OriginReplication})
+			check(t, err)
+		}
+		return e
+	}
+	// Compaction has kept more of the first batch there and dropped the second, which adds up to the same length.
+	e := follower(spec{at: 0, size: 100}, spec{at: 4}, spec{at: 8})
+	other := follower(spec{at: 0, size: 100 + len(build(spec{}))}, spec{at: 8})
+	if e.log.Size() != other.log.Size() {
+		t.Fatalf("the logs have %d and %d bytes", e.log.Size(), other.log.Size())
+	}
+	e.flipBit(firstFile(segment.ExtLog), 8*100)
+	d, _ := e.examine(0)
+	if _, err := d.Plan(other.fetch); !errors.Is(err, ErrNoFit) {
+		t.Errorf("the batch at offset 4 would be overwritten: %v", err)
+	}
+}
+
 func TestOnlyARealTruncationVoidsAPatch(t *testing.T) {
 	for to, want := range map[int64]error{12: nil, 2: ErrChanged} {
 		e := rotting(t, 6, 4096)
@@ -244,6 +269,25 @@ func TestDamageBelowTheLogStartIsIgnored(t *testing.T) {
 	}
 }
 
+func TestDamageAtTheLogStartIsNotTakenForDeleted(t *testing.T) {
+	e := rotting(t, 6, 4096)
+	want := e.content(firstFile(segment.ExtLog))
+	e.reopen(true)
+	e.log.SetHighWatermark(12)
+	_, err := e.log.SetLogStart(5)
+	check(t, err)
+	e.flipBit(firstFile(segment.ExtLog), 8*(2*len(want)/6+26)) // offsets 4 and 5 now seem to end at 4
+	d, _ := e.examine(0)
+	if d == nil {
+		t.Fatal("no damage is found")
+	}
+	p, err := d.Plan(rotting(t, 6, 4096).fetch)
+	check(t, err)
+	if check(t, p.Apply()); !bytes.Equal(e.content(firstFile(segment.ExtLog)), want) {
+		t.Error("the log differs")
+	}
+}
+
 func TestDamagedFirstBatchDoesNotStopAppends(t *testing.T) {
 	e := rotting(t, 6, 1)
 	e.reopen(true)
@@ -306,6 +350,62 @@ func TestIndexOfATransactionAcrossSegmentsIsRebuilt(t *testing.T) {
 	e.examine(1)
 	if _, err := e.fetch(0); err != nil || !bytes.Equal(e.content(index), want) {
 		t.Errorf("after the examination: %v", err)
+	}
+}
+
+// transactional returns a log that was opened again, with a segment for each list of batches and an empty one.
+func transactional(t *testing.T, segments ...[][]byte) *env {
+	e := newEnv(t, func(c *config.Topic) { c.IndexIntervalBytes = 1 })
+	for _, batches := range segments {
+		for _, b := range batches {
+			_, err := e.log.Append(b, Append{Assign: true, Origin: producer.OriginReplication, TxnVersion: 1})
+			check(t, err)
+			e.log.SetHighWatermark(e.log.LogEnd())
+		}
+		check(t, e.log.Roll())
+	}
+	e.reopen(true)
+	return e
+}
+
+func TestEveryFlippedBitOfATransactionIndexLeavesTheLogReadable(t *testing.T) {
+	data := func(id int64, seq int32) []byte { return build(spec{id: id, seq: seq, txn: true}) }
+	for bit := range 8 * 34 {
+		e := transactional(t,
+			[][]byte{data(1, 0), data(2, 0), marker(1, 0, true, 0), data(1, 1), marker(1, 0, false, 0)},
+			[][]byte{marker(2, 0, true, 0)})
+		e.flipBit(firstFile(segment.ExtTxnIndex), bit)
+		for offset := range e.log.LogEnd() {
+			_, first := e.fetch(offset)
+			for _, base := range e.log.TakeSuspects() {
+				if scan := e.log.NewScan(base); scan != nil {
+					e.examine(base)
+				}
+			}
+			if _, err := e.fetch(offset); err != nil {
+				t.Fatalf("bit %d, offset %d: %v; before the examination: %v", bit, offset, err, first)
+			}
+		}
+	}
+}
+
+func TestDamageWithinATransactionFailsOnlyItsOwnReads(t *testing.T) {
+	data := func(seq int32) []byte { return build(spec{id: 1, seq: seq, txn: true}) }
+	size := len(data(0))
+	for name, at := range map[string]int{"value": size - 2, "length": 9} {
+		e := transactional(t, [][]byte{data(0), data(1), data(2), data(3), marker(1, 0, true, 0)})
+		e.flipBit(firstFile(segment.ExtLog), 8*(2*size+at))
+		if r, err := e.log.Read(0, size, e.log.LogEnd(), true); err != nil || !slices.Equal(e.log.TakeSuspects(), []int64{0}) {
+			t.Errorf("%s: the first batch: %v", name, err)
+		} else {
+			r.Release()
+		}
+		if got, err := e.fetch(0); len(got) != 2*size {
+			t.Errorf("%s: %d bytes before the damage, error %v", name, len(got), err)
+		}
+		if _, err := e.fetch(2); !errors.As(err, new(*CorruptError)) {
+			t.Errorf("%s: the damaged batch: %v", name, err)
+		}
 	}
 }
 

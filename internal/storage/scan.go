@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -165,6 +166,9 @@ func (s *Scan) advance(maxBytes int64) error {
 		return err
 	}
 	s.pos, err = s.l.verifyBatches(v, i, s.pos, min(s.pos+maxBytes, s.end), func(e segment.Entry) error {
+		if first := firstOffset(e.Entry); first < s.next { // verifyBatches does not know the batch before its first
+			return &segment.CorruptError{File: s.seg.LogPath(), Pos: e.Pos, Reason: fmt.Sprintf("offset %d cannot follow %d", first, s.next-1)}
+		}
 		if s.indexes != nil {
 			s.indexes.Add(e)
 		}
@@ -172,7 +176,7 @@ func (s *Scan) advance(maxBytes int64) error {
 		s.next = e.LastOffset() + 1
 		return nil
 	})
-	if err != nil && !s.skipDeleted(v) {
+	if err != nil && !s.skipDeleted(v, i) {
 		return err
 	}
 	if ended := s.txns.ended; len(ended) > 0 {
@@ -197,13 +201,16 @@ func (s *Scan) advance(maxBytes int64) error {
 }
 
 // skipDeleted moves on to the log start if the scan has stopped below it. No replica serves those records any more.
-func (s *Scan) skipDeleted(v *view) bool {
+func (s *Scan) skipDeleted(v *view, i int) bool {
 	if s.next >= v.logStart {
 		return false
 	}
 	p, ok, err := s.seg.Position(v.logStart)
 	if err != nil || !ok || p.Pos <= s.pos {
 		return false // the scan's own error stands
+	}
+	if p.BaseOffset > v.logStart && s.l.verifySkipped(v, i, v.logStart, p.Pos-1) != nil {
+		return false // the damaged batch may hold the log start
 	}
 	s.pos, s.next, s.indexes, s.txns = p.Pos, min(p.BaseOffset, v.logStart), nil, txnScan{}
 	return true

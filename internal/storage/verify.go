@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -161,7 +162,10 @@ type searchedTxns struct {
 
 const maxSearchedTxns = 1024
 
-// findMarkers reads on from a position in segment i until the open transactions have ended.
+var errAllEnded = errors.New("no transaction is open")
+
+// findMarkers reads on from a position in segment i until the open transactions have ended. Damage ends the search: it is
+// no reason to doubt the index, or to refuse the intact records before it.
 func (l *Log) findMarkers(v *view, i int, pos int64, t *txnScan) error {
 	if len(t.open) == 0 {
 		return nil
@@ -175,37 +179,34 @@ func (l *Log) findMarkers(v *view, i int, pos int64, t *txnScan) error {
 	}
 	c.Unlock()
 	t.ended = nil
+	var reached int64 // the offset after the batches that were searched
 	for ; i < len(v.segments) && len(t.open) > 0; i, pos = i+1, 0 {
-		seg := v.segments[i]
-		for e, err := range seg.Batches(pos, v.end(i)) {
-			if err != nil {
-				return err
-			}
-			if !e.CheckCRC() {
-				return &segment.CorruptError{File: seg.LogPath(), Pos: e.Pos, Reason: "the CRC is wrong"}
-			}
+		_, err := l.verifyBatches(v, i, pos, v.end(i), func(e segment.Entry) error {
 			if b, ok := e.Batch(); ok && b.IsControl() {
-				t.add(e.Entry, seg)
+				t.add(e.Entry, v.segments[i])
 			}
-			if pos = e.Pos + int64(e.Len()); len(t.open) == 0 {
-				break
+			if reached = e.LastOffset() + 1; len(t.open) == 0 {
+				return errAllEnded
 			}
+			return nil
+		})
+		if err == nil {
+			err = l.checkEnd(v, i) // a marker that was lost must not be blamed on the index
 		}
-		if len(t.open) > 0 { // a marker that was lost must not be blamed on the index
-			if pos < v.end(i) {
-				return &segment.CorruptError{File: seg.LogPath(), Pos: pos, Reason: "the file ends within it"}
-			}
-			if err := l.checkEnd(v, i); err != nil {
-				return err
-			}
+		if _, damaged := corruptFile(err); damaged {
+			l.suspect(v.segments[i].BaseOffset())
+			break
+		}
+		if err != nil && !errors.Is(err, errAllEnded) {
+			return err
 		}
 	}
 	found := t.ended
 	if err := l.checkAborted(v, found); err != nil {
 		return err
 	}
-	for producer, first := range t.open { // this process will write their index entries
-		found = append(found, txnSpan{producer: producer, first: first, marker: v.logEnd})
+	for producer, first := range t.open { // their markers are beyond damage, or this process will write their index entries
+		found = append(found, txnSpan{producer: producer, first: first, marker: reached})
 	}
 	c.Lock()
 	defer c.Unlock()
@@ -223,14 +224,19 @@ func (l *Log) checkAborted(v *view, spans []txnSpan) error {
 	for _, s := range spans {
 		from, upTo = min(from, s.first), max(upTo, s.first)
 	}
-	byProducer := map[int64][]segment.AbortedTxn{}
+	type indexEntry struct {
+		segment.AbortedTxn
+		segment int64
+	}
+	byProducer, lastRead := map[int64][]indexEntry{}, int64(0)
 	for _, seg := range v.segments[v.floor(from):] {
 		aborted, complete, err := seg.Aborted(from, upTo+1)
 		if err != nil {
 			return err
 		}
+		lastRead = seg.BaseOffset()
 		for _, a := range aborted {
-			byProducer[a.ProducerID] = append(byProducer[a.ProducerID], a)
+			byProducer[a.ProducerID] = append(byProducer[a.ProducerID], indexEntry{a, lastRead})
 		}
 		if complete {
 			break
@@ -246,11 +252,13 @@ func (l *Log) checkAborted(v *view, spans []txnSpan) error {
 		if listed == s.aborted {
 			continue
 		}
-		if listed {
-			s.segment = v.segments[v.floor(list[0].LastOffset)].BaseOffset()
+		// An earlier index is to blame if it has ended the search, or has an entry in front of the marker's.
+		blamed := min(s.segment, lastRead)
+		if listed || len(list) > 0 && list[0].segment < blamed {
+			blamed = list[0].segment
 		}
 		return &segment.CorruptIndexError{
-			File:   segment.Path(l.Dir(), s.segment, segment.ExtTxnIndex, ""),
+			File:   segment.Path(l.Dir(), blamed, segment.ExtTxnIndex, ""),
 			Reason: fmt.Sprintf("it contradicts the marker of producer %d at offset %d", s.producer, s.marker),
 		}
 	}
