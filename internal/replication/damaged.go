@@ -144,11 +144,7 @@ func (m *Manager) setAside(p *placement, dir string, cause error) {
 
 // caughtUp is told when a follower has come to hold all that its leader knows to be committed.
 func (m *Manager) caughtUp(r *partition.Replica) {
-	k := key{r.TopicID(), r.ID()}
-	if !m.heldLost(k) {
-		return
-	}
-	if current, err := m.Replica(k.topic, k.partition); err == nil && current == r {
+	if k := (key{r.TopicID(), r.ID()}); m.heldLost(k) && m.isCurrent(r) {
 		m.endHold(k)
 	}
 }

@@ -26,11 +26,21 @@ const (
 
 var errNoRecords = errors.New("it has no committed records there")
 
-// refetch repairs a damaged place from the first live replica that has it.
-func (m *Manager) refetch(ctx context.Context, job *repairJob, d *storage.Damage) error {
-	p, witness := m.partitionOf(job.key()), partition.None
+// offer is what the other live replicas have for a damaged place.
+type offer struct {
+	patch      *storage.Patch // from the first one whose batches fit
+	source     int32
+	witness    int32 // an in-sync replica whose intact batches do not fit, or partition.None
+	damagedToo bool  // an in-sync replica cannot read that place either
+	refusals   []string
+}
+
+func (o *offer) helps() bool { return o.patch != nil || o.witness != partition.None }
+
+// askReplicas fetches the batches of a damaged place, and changes nothing.
+func (m *Manager) askReplicas(ctx context.Context, job *repairJob, d *storage.Damage) *offer {
+	p, o := m.partitionOf(job.key()), &offer{witness: partition.None}
 	tried := []int32{m.o.NodeID}
-	var refusals []string
 	for _, id := range slices.Concat(p.ISR, p.Replicas) {
 		if b, ok := m.image.Load().Broker(id); !ok || b.Fenced || slices.Contains(tried, id) {
 			continue
@@ -39,21 +49,32 @@ func (m *Manager) refetch(ctx context.Context, job *repairJob, d *storage.Damage
 		peer := m.connectForRepair(id)
 		patch, err := d.Plan(func(offset int64) ([]byte, error) { return m.fetchCommitted(ctx, peer, job.replica, offset) })
 		peer.Close()
-		if err == nil {
-			return m.applyPatch(job, d, patch, id)
+		switch {
+		case err == nil:
+			o.patch, o.source = patch, id
+			return o
+		case !slices.Contains(p.ISR, id):
+		case errors.Is(err, storage.ErrNoFit) && o.witness == partition.None:
+			o.witness = id
+		case errors.Is(err, storage.ErrSourceDamaged), errors.Is(err, kerr.KafkaStorageError), errors.Is(err, kerr.CorruptMessage):
+			o.damagedToo = true
 		}
-		if errors.Is(err, storage.ErrNoFit) && witness == partition.None && slices.Contains(p.ISR, id) {
-			witness = id
-		}
-		refusals = append(refusals, fmt.Sprintf("broker %d: %v", id, err))
+		o.refusals = append(o.refusals, fmt.Sprintf("broker %d: %v", id, err))
 	}
+	return o
+}
+
+// refetch repairs a damaged place with what the other replicas offer.
+func (m *Manager) refetch(ctx context.Context, job *repairJob, d *storage.Damage, o *offer) error {
 	switch {
-	case witness != partition.None:
-		return m.replaceLog(ctx, job, d, witness)
-	case len(refusals) == 0:
+	case o.patch != nil:
+		return m.applyPatch(job, d, o.patch, o.source)
+	case o.witness != partition.None:
+		return m.replaceLog(ctx, job, d, o.witness)
+	case len(o.refusals) == 0:
 		return errors.New("there is no other live replica")
 	}
-	return errors.New(strings.Join(refusals, "; "))
+	return errors.New(strings.Join(o.refusals, "; "))
 }
 
 func (m *Manager) connectForRepair(id int32) Peer {
@@ -113,6 +134,7 @@ func (m *Manager) readWhole(ctx context.Context, job *repairJob, id int32) error
 	peer := m.connectForRepair(id)
 	defer peer.Close()
 	for next, end := job.log.LogStart(), job.log.HighWatermark(); next < end; {
+		m.returnIfNeeded()
 		raw, err := m.fetchCommitted(ctx, peer, job.replica, next)
 		if errors.Is(err, errNoRecords) {
 			return nil // its high watermark is behind, or compaction has left nothing

@@ -64,6 +64,7 @@ type suspectSegment struct {
 	scan   *storage.Scan
 	damage *storage.Damage // nil unless confirmed
 	state  error           // why the damage is not repaired yet
+	shared bool            // the batches are committed, an in-sync replica cannot read them either, and none has offered them
 }
 
 func (m *Manager) runRepairs(ctx context.Context) error {
@@ -84,7 +85,7 @@ func (m *Manager) runRepairs(ctx context.Context) error {
 func (m *Manager) repairRound(ctx context.Context) bool {
 	m.collectSuspects()
 	for r, job := range m.repairs.jobs {
-		if current, err := m.Replica(r.TopicID(), r.ID()); err != nil || current != r {
+		if !m.isCurrent(r) {
 			delete(m.repairs.jobs, r)
 			continue
 		}
@@ -158,13 +159,15 @@ func (m *Manager) repairSegment(ctx context.Context, job *repairJob, base int64,
 	}
 	if known == nil || known.Offset != s.damage.Offset {
 		m.o.Logger.Error("damaged records found; they are not served", "partition", job.replica.String(), "err", s.damage.CorruptError)
-		s.state, s.pause = errors.New("the repair is under way"), 0
+		s.state, s.pause, s.shared = errors.New("the repair is under way"), 0, false
 		m.publishDamage()
 	}
+	offered := m.askReplicas(ctx, job, s.damage)
+	s.shared = !offered.helps() && (s.shared || offered.damagedToo) && s.damage.Offset < job.log.HighWatermark()
 	if m.adjustRole(job) {
 		m.awaitPartition(ctx, job.key(), func(p *image.Partition) bool { return !slices.Contains(p.ISR, m.o.NodeID) })
 	}
-	if err = m.refetch(ctx, job, s.damage); err == nil { // the next round goes on from there
+	if err = m.refetch(ctx, job, s.damage, offered); err == nil { // the next round goes on from there
 		if errors.Is(s.state, errPatched) { // a disk that does not keep what is written must not cause a loop
 			s.due = m.o.Clock.Now().Add(failedExaminePause)
 		}
@@ -190,6 +193,12 @@ func (m *Manager) examine(ctx context.Context, job *repairJob, base int64, s *su
 		m.o.Logger.Warn("rebuilt a bad index", "partition", job.replica.String(), "err", bad.Err)
 	})
 	return err
+}
+
+// isCurrent reports whether a replica is still the one that this broker serves.
+func (m *Manager) isCurrent(r *partition.Replica) bool {
+	current, err := m.Replica(r.TopicID(), r.ID())
+	return err == nil && current == r
 }
 
 func (j *repairJob) key() key { return key{j.replica.TopicID(), j.replica.ID()} }

@@ -35,6 +35,8 @@ type rotEnv struct {
 	others map[int64][]byte // the batches that other brokers serve, by offset; nil: damaged there too
 	dirs   []uuid.UUID      // that the controller was told
 	frozen bool             // the controller changes nothing
+	cut    bool             // the other brokers cannot be reached
+	asked  func(offset int64)
 }
 
 func rotBatch(offset int64) []byte {
@@ -99,6 +101,12 @@ func (e *rotEnv) Closed() bool { return false }
 func (e *rotEnv) Close()       {}
 
 func (e *rotEnv) Do(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
+	if e.cut {
+		return nil, syscall.ECONNREFUSED
+	}
+	if e.asked != nil {
+		e.asked(req.(*kmsg.FetchRequest).Topics[0].Partitions[0].FetchOffset)
+	}
 	var row kmsg.FetchResponseTopicPartition
 	for offset := req.(*kmsg.FetchRequest).Topics[0].Partitions[0].FetchOffset; offset < 5 && row.RecordBatches == nil; offset++ {
 		raw, ok := e.others[offset]
@@ -193,15 +201,41 @@ func TestRepairNeedsNoRoomForEvidence(t *testing.T) {
 
 func TestDamageThatNobodyCanRepairIsKept(t *testing.T) {
 	e := newRotEnv(t, "2", 1, 2, 3)
-	e.others[2] = nil
+	e.cut = true
 	e.run(60)
 	e.expect(false, uuid.DirLost)
 	e.change(uuid.DirLost, 2) // now the partition needs it
 	e.run(2)
 	e.expect(false, uuid.DirLost, dirA)
-	e.others[2] = rotBatch(2)
+	e.cut = false
 	e.run(15)
 	e.expect(true, uuid.DirLost, dirA)
+}
+
+// All replicas may find the same damage in the same second. If each resigned, none would lead.
+func TestNobodyResignsOverDamageThatTheOthersHaveToo(t *testing.T) {
+	flipped := rotBatch(2)
+	flipped[len(flipped)-1] ^= 1
+	for _, served := range [][]byte{nil, flipped} { // Apache Kafka serves damaged bytes
+		e := newRotEnv(t, "2", 1, 2, 3)
+		e.others[2] = served
+		e.run(30)
+		e.cut = true
+		e.run(30)
+		e.expect(false)
+		e.cut, e.others[2] = false, rotBatch(2)
+		e.run(15)
+		e.expect(true, uuid.DirLost, dirA)
+	}
+}
+
+func TestResignedReplicaReturnsIfTheOthersAreNoBetter(t *testing.T) {
+	e := newRotEnv(t, "2", 1, 2, 3)
+	e.cut, e.others[2] = true, nil
+	e.run(5)
+	e.cut = false
+	e.run(15)
+	e.expect(false, uuid.DirLost, dirA)
 }
 
 type noRoom struct{ vfs.FS }
@@ -255,6 +289,34 @@ func TestLogThatCannotBePatchedIsSetAsideOnlyWhenThatIsSafe(t *testing.T) {
 			t.Errorf("the old log has %d bytes left: %v", len(kept), err)
 		}
 	}
+}
+
+// Reading another replica's whole log can take hours.
+func TestReplicaThatIsNeededWhileTheWitnessIsReadReturnsAndKeepsItsLog(t *testing.T) {
+	e := newRotEnv(t, "2", 1, 2, 3)
+	e.others[1] = rotBatch(1)
+	var toldMeanwhile []uuid.UUID
+	e.asked = func(offset int64) {
+		switch e.control(); offset {
+		case 0:
+			e.change(uuid.DirLost, 2)
+		case 3:
+			toldMeanwhile = slices.Clone(e.dirs)
+		}
+	}
+	e.run(5)
+	if e.expect(false, uuid.DirLost, dirA); !slices.Equal(toldMeanwhile, e.dirs) {
+		t.Errorf("before the last fetch the controller was told %v", toldMeanwhile)
+	}
+}
+
+// Followers wait for uncommitted batches, so their errors must not keep the leader in place.
+func TestUncommittedDamageIsNeverShared(t *testing.T) {
+	e := newRotEnv(t, "2", 1, 2, 3)
+	e.get(t1, 0).Log().SetHighWatermark(1)
+	e.others[2] = nil
+	e.run(5)
+	e.expect(false, uuid.DirLost)
 }
 
 func TestScrubKeepsItsRateAndItsPlace(t *testing.T) {

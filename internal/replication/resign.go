@@ -18,6 +18,7 @@ import (
 // A damaged replica resigns: it reports itself in the LOST directory, which ends its leadership and its place in the ISR.
 // The controller does not trust it when it returns. If all did so at once while a broker is down, the partition would wait
 // for that broker. So a replica resigns only from a full ISR that can spare it, unless the partition is stuck otherwise.
+// It never does over damage that the others have too: no leader would serve more, and all might resign at once.
 
 const (
 	// controllerWait is how long a repair waits for the image to show what it has asked the controller for.
@@ -32,7 +33,7 @@ func (m *Manager) adjustRole(job *repairJob) bool {
 	img, p, self := m.image.Load(), m.partitionOf(job.key()), m.o.NodeID
 	damaged, uncommitted := false, false
 	for _, s := range job.segments {
-		if s.damage != nil {
+		if s.damage != nil && !s.shared {
 			damaged, uncommitted = true, uncommitted || s.damage.Offset >= job.log.HighWatermark()
 		}
 	}
@@ -61,6 +62,15 @@ func (m *Manager) adjustRole(job *repairJob) bool {
 	return true
 }
 
+// returnIfNeeded keeps resigned replicas available to their partitions during a long step of a repair.
+func (m *Manager) returnIfNeeded() {
+	for r, job := range m.repairs.jobs {
+		if job.resigned && m.isCurrent(r) {
+			m.adjustRole(job)
+		}
+	}
+}
+
 // canSpare reports whether min.insync.replicas are in sync without this replica.
 func (m *Manager) canSpare(job *repairJob, p *image.Partition) bool {
 	others := len(p.ISR) - one(slices.Contains(p.ISR, m.o.NodeID))
@@ -81,8 +91,8 @@ func (m *Manager) awaitPartition(ctx context.Context, k key, holds func(*image.P
 func (m *Manager) replaceLog(ctx context.Context, job *repairJob, d *storage.Damage, witness int32) error {
 	k, now := job.key(), m.o.Clock.Now()
 	job.unfit = true
-	if p := m.partitionOf(k); !m.canSpare(job, p) || !job.resigned && p.Directory(m.o.NodeID) == uuid.DirLost {
-		return fmt.Errorf("%w; the whole log is fetched again once the partition can spare this replica", storage.ErrNoFit)
+	if err := m.checkReplaceable(job, witness); err != nil {
+		return err
 	}
 	if next := m.repairs.replaced[k]; now.Before(next) {
 		return fmt.Errorf("%w; fetching the whole log is not tried again before %s", storage.ErrNoFit, next.Format(time.RFC3339))
@@ -97,14 +107,27 @@ func (m *Manager) replaceLog(ctx context.Context, job *repairJob, d *storage.Dam
 	if err := m.readWhole(ctx, job, witness); err != nil {
 		return fmt.Errorf("broker %d cannot serve the whole log: %w", witness, err)
 	}
-	if !slices.Contains(m.partitionOf(k).ISR, witness) {
-		return fmt.Errorf("broker %d is no longer in sync", witness)
+	if err := m.checkReplaceable(job, witness); err != nil { // reading may have taken hours
+		return err
 	}
 	job.resigned = false // opening the replica again reports its directory
 	m.fail(job.replica, errReplacing)
 	m.assign(k, uuid.DirLost)
 	m.awaitPartition(ctx, k, m.withdrawn)
 	return m.finishReplace(job, d)
+}
+
+// checkReplaceable returns an error if the partition needs this replica or cannot rely on the witness.
+func (m *Manager) checkReplaceable(job *repairJob, witness int32) error {
+	switch p := m.partitionOf(job.key()); {
+	case !m.isCurrent(job.replica):
+		return storage.ErrClosed
+	case !m.canSpare(job, p) || !job.resigned && p.Directory(m.o.NodeID) == uuid.DirLost:
+		return fmt.Errorf("%w; the whole log is fetched again once the partition can spare this replica", storage.ErrNoFit)
+	case !slices.Contains(p.ISR, witness):
+		return fmt.Errorf("broker %d is no longer in sync", witness)
+	}
+	return nil
 }
 
 // withdrawn reports whether this replica is dispensable, and no leader can take it into the ISR.
