@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -435,6 +437,53 @@ func TestScanAcceptsApacheKafkasFiles(t *testing.T) {
 	for _, seg := range l.Segments() {
 		if d, rebuilt := e.examine(seg.BaseOffset()); d != nil || rebuilt != nil {
 			t.Errorf("segment %d: damage %v, rebuilt %v", seg.BaseOffset(), d, rebuilt)
+		}
+	}
+}
+
+func TestScanFindsNoDamageInALogThatChanges(t *testing.T) {
+	e := newEnv(t, func(c *config.Topic) { c.IndexIntervalBytes, c.SegmentBytes = 100, 2000 })
+	var scans sync.WaitGroup
+	var stop atomic.Bool
+	scans.Go(func() {
+		for !stop.Load() {
+			for _, seg := range e.log.Segments() {
+				scan := e.log.NewScan(seg.BaseOffset())
+				if scan == nil {
+					continue
+				}
+				d, err := scan.Examine(t.Context(), func(*CorruptError) {})
+				if err == nil {
+					err = scan.rebuildIndex(t.Context(), segment.Name(seg.BaseOffset(), segment.ExtIndex, ""))
+				}
+				if d != nil || err != nil && !errors.Is(err, ErrChanged) {
+					t.Errorf("damage %v, error %v", d, err)
+					return
+				}
+			}
+		}
+	})
+	defer scans.Wait()
+	defer stop.Store(true)
+	dice, epoch := rng.New(1), int32(0)
+	for i := range int64(2000) {
+		e.append(spec{leader: epoch, ts: start.UnixMilli() + i})
+		e.clock.Advance(time.Second)
+		end := e.log.LogEnd()
+		switch dice.IntN(20) {
+		case 0:
+			_, err := e.log.Truncate(max(e.log.HighWatermark(), end-5))
+			check(t, err)
+			epoch++
+		case 1:
+			_, err := e.log.SetLogStart(e.log.SetHighWatermark(end) - min(end, 60))
+			check(t, err)
+			_, err = e.log.Retain(e.clock.Now())
+			check(t, errors.Join(err, e.log.Tick(e.clock.Now())))
+		case 2:
+			if got := e.offsets(); int64(len(got)) != end-e.log.LogStart() {
+				t.Fatalf("%d records from %d to %d", len(got), e.log.LogStart(), end)
+			}
 		}
 	}
 }
