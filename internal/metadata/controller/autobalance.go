@@ -29,7 +29,8 @@ type BalancerStatus struct {
 type balancer struct {
 	nextMs  int64
 	brokers map[int32]sighting
-	quietMs int64 // no plan is made before this time
+	quietMs int64 // the cluster is not evened out before this time
+	retryMs int64 // no plan is made before this time
 	uneven  bool  // a broker has become usable since the cluster was last evened out
 	drain   bool  // dead brokers may hold replicas
 	rounds  int   // plans to even out the cluster since brokers last changed
@@ -43,7 +44,17 @@ type balancer struct {
 type sighting struct {
 	state   availability
 	sinceMs int64
+	changes int // in a row, each before the previous one had settled; 0 once the state has lasted for SettleMs
 }
+
+// flapChanges is more than one restart causes, even if the broker is declared dead on the way.
+const flapChanges = 4
+
+// settled reports whether plans may rely on the state. They move nothing to or from other brokers.
+func (s sighting) settled() bool { return s.changes == 0 }
+
+// flapping reports whether waiting for the broker to settle is pointless.
+func (s sighting) flapping() bool { return s.changes >= flapChanges }
 
 type availability int8
 
@@ -106,7 +117,7 @@ func (c *Core) autoBalance(nowMs int64, d *image.Delta, res *Result) {
 	case busy || b.survey != nil:
 	case len(b.batches) > 0:
 		b.startBatch()
-	case b.o.Enabled && nowMs >= b.quietMs && (b.drain || b.uneven && !b.anyDown()):
+	case b.o.Enabled && nowMs >= b.retryMs && (b.drain && b.anyLeaving() || b.mayEvenOut()):
 		b.survey = b.newSurvey()
 		res.Survey = b.survey
 	case !b.o.Enabled || !b.drain:
@@ -114,34 +125,81 @@ func (c *Core) autoBalance(nowMs int64, d *image.Delta, res *Result) {
 	}
 }
 
-// observe tracks brokers. Any change discards the plan. To a new controller all brokers have just joined or failed,
-// except those that the journal has as dead.
+// observe tracks brokers. To a new controller all have just joined or failed, except those that the journal has as dead.
 func (b *balanceStep) observe() {
-	now, ours := map[int32]sighting{}, b.journal.OwnedBy(balance.Controller)
-	for broker := range b.d.Image().Brokers() {
-		p, state := b.brokers[broker.ID], brokerDown
-		recorded := ours && slices.Contains(b.journal.Leaving, broker.ID)
-		switch {
-		case broker.Active() && broker.AllDirsCordoned():
-			state = brokerCordoned
-		case broker.Active():
-			state = brokerUsable
-		case b.o.DeadMs < 0 || !broker.Fenced:
-		case recorded, p.state == brokerDead, p.state == brokerDown && b.nowMs-p.sinceMs >= b.o.DeadMs:
-			state = brokerDead
+	now, changed := map[int32]sighting{}, false
+	for _, id := range b.knownBrokers() {
+		was := b.brokers[id]
+		s := was
+		if s.state = b.judge(id, was); s.state != was.state {
+			s.sinceMs, s.changes = b.nowMs, min(s.changes+1, flapChanges)
+			if was.settled() { // the plan may rely on the old state
+				b.survey, b.batches = nil, nil
+			}
 		}
-		if recorded && state != brokerDead {
-			b.edit([]balance.Edit{balance.Forget(broker.ID)})
+		if b.nowMs-s.sinceMs >= b.o.SettleMs {
+			s.changes = 0
 		}
-		if state != p.state {
-			p, b.uneven = sighting{state, b.nowMs}, b.uneven || state == brokerUsable
+		if s.flapping() && !was.flapping() {
+			b.warn(fmt.Sprintf("automatic balancing leaves out broker %d until it stops leaving and rejoining the cluster", id))
 		}
-		now[broker.ID] = p
+		if s.flapping() != was.flapping() || s.state != was.state && !s.flapping() {
+			changed, b.uneven = true, b.uneven || s.state == brokerUsable
+		}
+		now[id] = s
 	}
-	if !maps.Equal(now, b.brokers) {
-		b.brokers, b.quietMs, b.survey, b.batches = now, b.nowMs+b.o.SettleMs, nil, nil
+	for id := range b.brokers {
+		if _, ok := now[id]; !ok {
+			changed, b.survey, b.batches = true, nil, nil
+		}
+	}
+	if b.brokers = now; changed {
+		b.quietMs = b.nowMs + b.o.SettleMs
 		b.drain, b.status.Stuck, b.rounds = len(b.holders(brokerDead)) > 0, 0, 0
 	}
+}
+
+// knownBrokers lists the registered brokers, and the unregistered ones that still have replicas.
+func (b *balanceStep) knownBrokers() []int32 {
+	img, known := b.d.Image(), map[int32]bool{}
+	for broker := range img.Brokers() {
+		known[broker.ID] = true
+	}
+	for id := range b.brokers {
+		if img.NumReplicasOn(id) > 0 {
+			known[id] = true
+		}
+	}
+	if b.brokers == nil && b.o.Enabled { // only once: replicas are never placed on an unregistered broker
+		for t := range img.Topics() {
+			for _, p := range t.Partitions() {
+				for _, id := range p.Replicas {
+					known[id] = true
+				}
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(known))
+}
+
+// judge returns a broker's state, and removes a broker that is no longer dead from the journal. Unregistered counts as fenced.
+func (b *balanceStep) judge(id int32, was sighting) availability {
+	broker, registered := b.d.Image().Broker(id)
+	recorded := b.journal.OwnedBy(balance.Controller) && slices.Contains(b.journal.Leaving, id)
+	state := brokerDown
+	switch {
+	case registered && broker.Active() && broker.AllDirsCordoned():
+		state = brokerCordoned
+	case registered && broker.Active():
+		state = brokerUsable
+	case b.o.DeadMs < 0 || registered && !broker.Fenced:
+	case recorded, was.state == brokerDead, was.state == brokerDown && b.nowMs-was.sinceMs >= b.o.DeadMs:
+		state = brokerDead
+	}
+	if recorded && state != brokerDead {
+		b.edit([]balance.Edit{balance.Forget(id)})
+	}
+	return state
 }
 
 // holders lists the brokers in a state that have replicas.
@@ -152,8 +210,16 @@ func (b *balanceStep) holders(state availability) []int32 {
 	})
 }
 
-// anyDown reports whether a broker may be restarting, which is no time to even out the others.
-func (b *balanceStep) anyDown() bool { return len(b.holders(brokerDown)) > 0 }
+// anyLeaving reports whether a dead broker's replicas can be replaced now, whatever other brokers do.
+func (b *balanceStep) anyLeaving() bool {
+	return slices.ContainsFunc(b.holders(brokerDead), func(id int32) bool { return b.brokers[id].settled() })
+}
+
+// mayEvenOut reports whether evening out is due. It waits for a broker that may be restarting.
+func (b *balanceStep) mayEvenOut() bool {
+	restarting := func(id int32) bool { return !b.brokers[id].flapping() }
+	return b.uneven && b.nowMs >= b.quietMs && !slices.ContainsFunc(b.holders(brokerDown), restarting)
+}
 
 // finishMoves releases moves that have ended and reverts those whose destination is lost. It reports whether any move
 // was active; one without a leader is not, so that it cannot hold up the repair of other partitions.
@@ -163,8 +229,10 @@ func (b *balanceStep) finishMoves() (busy bool) {
 		img := b.d.Image()
 		t, p, state := findPartition(img, e.ID)
 		lost := func(id int32) bool {
-			settled := !active(img, id) && b.nowMs-b.brokers[id].sinceMs >= b.o.SettleMs
-			return settled || active(img, id) && !acceptable(img, p, id)
+			if active(img, id) {
+				return !acceptable(img, p, id)
+			}
+			return b.brokers[id].settled() || b.brokers[id].flapping()
 		}
 		switch {
 		case !e.Running(state):

@@ -2,6 +2,8 @@ package controller
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -30,21 +32,26 @@ type Schedule struct {
 func (b *balanceStep) newSurvey() *Survey {
 	s := &Survey{image: b.d.Image(), goal: balance.Even, rate: b.o.Rate}
 	// Restoring lost replicas comes first, unless that is known to be stuck.
-	if !b.uneven || b.anyDown() || len(b.holders(brokerDead)) > 0 && b.status.Stuck == 0 {
+	if !b.mayEvenOut() || b.anyLeaving() && b.status.Stuck == 0 {
 		s.goal = balance.Drain
 	}
-	for broker := range s.image.Brokers() {
-		role := balance.Broker{ID: broker.ID, Role: balance.Closed}
-		switch b.brokers[broker.ID].state {
-		case brokerUsable:
+	for _, id := range slices.Sorted(maps.Keys(b.brokers)) {
+		seen, role := b.brokers[id], balance.Broker{ID: id, Role: balance.Closed}
+		switch {
+		case !seen.settled():
+		case seen.state == brokerUsable:
 			role.Role = balance.Open
-		case brokerDead:
+		case seen.state == brokerDead:
 			role.Role = balance.Leaving
 		}
-		if broker.Rack != nil {
+		broker, registered := s.image.Broker(id)
+		if registered && broker.Rack != nil {
 			role.Rack = *broker.Rack
 		}
-		if s.roles = append(s.roles, role); broker.Active() {
+		if registered || role.Role == balance.Leaving { // a reassignment cannot keep an unregistered broker
+			s.roles = append(s.roles, role)
+		}
+		if registered && broker.Active() && seen.settled() {
 			s.Brokers = append(s.Brokers, broker)
 		}
 	}
@@ -78,7 +85,7 @@ func (c *Core) Planned(s Step, survey *Survey, out Schedule, failure error) (res
 	if c.soft.balancer.survey = nil; b == nil || !current {
 		return res
 	}
-	b.quietMs = s.NowMs + b.o.SettleMs
+	b.retryMs = s.NowMs + b.o.SettleMs
 	if failure != nil {
 		b.warn("automatic balancing cannot read replica sizes; retrying: " + failure.Error())
 		return res
