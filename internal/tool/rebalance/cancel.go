@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"weir/internal/metadata/balance"
+	"weir/internal/tool/cli"
 )
 
 // cancel reverts the running moves and removes the run's throttles and cordons. Finished moves stay.
@@ -17,18 +19,42 @@ func (r *runner) cancel(ctx context.Context) error {
 	if err := r.release(ctx); err != nil {
 		return err
 	}
+	var left cordonsLeft
 	err := r.owned(ctx, func(s state) error {
+		left = nil
 		for _, c := range s.Cordons {
 			if err := r.Alter(ctx, brokerResource(c.Broker), change(cordonKey, c.Before)); err != nil {
-				r.e.Errorf("broker %d stays cordoned (%v); reset its %s with weir configs", c.Broker, err, cordonKey)
+				left = append(left, fmt.Sprintf("broker %d stays cordoned (%v); once it runs:\n  %s", c.Broker, err, r.uncordonCommand(c)))
 			}
 		}
 		return r.apply(ctx, s.Close(s.defaults))
 	})
-	if err == nil {
-		r.e.Errorf("cancelled; finished moves stay and the throttles of this run are removed. --execute continues from here")
+	if err != nil {
+		return err
 	}
-	return err
+	r.e.Errorf("cancelled; finished moves stay and the throttles of this run are removed. --execute continues from here")
+	if len(left) > 0 {
+		return left
+	}
+	return nil
+}
+
+// cordonsLeft is the error of a cancellation that has undone everything but these cordons.
+type cordonsLeft []string
+
+func (c cordonsLeft) Error() string { return strings.Join(c, "\n") }
+
+// uncordonCommand returns the command line that undoes a cordon.
+func (r *runner) uncordonCommand(c balance.Cordon) string {
+	line := "weir configs --bootstrap-server " + cli.Quote(r.o.Bootstrap)
+	if r.o.Config != "" {
+		line += " --command-config " + cli.Quote(r.o.Config)
+	}
+	line += fmt.Sprintf(" --alter --entity-type brokers --entity-name %d", c.Broker)
+	if c.Before == "" {
+		return line + " --delete-config " + cordonKey
+	}
+	return line + " --add-config " + cli.Quote(cordonKey+"=["+c.Before+"]")
 }
 
 // revert takes moves one step back, and fails until there is no step left.

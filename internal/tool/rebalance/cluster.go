@@ -53,6 +53,9 @@ func (r *runner) readBrokers(ctx context.Context) (all []balance.Broker, live []
 	req := kmsg.NewPtrDescribeClusterRequest()
 	req.IncludeFencedBrokers = true
 	res, err := client.Ask[*kmsg.DescribeClusterResponse](ctx, r.Client, "describeCluster", req)
+	if err != nil && ctx.Err() == nil {
+		res, err = r.Cluster(ctx, "describeCluster", true) // tries the other bootstrap servers
+	}
 	if err != nil {
 		return nil, nil, err
 	}

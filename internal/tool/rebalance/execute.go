@@ -50,12 +50,19 @@ func (r *runner) execute(ctx context.Context, s state, plan balance.Plan) error 
 			return errors.New("new replicas keep arriving on the leaving brokers")
 		}
 	}
-	if err := r.owned(ctx, func(s state) error { return r.apply(ctx, s.Close(s.defaults)) }); err != nil {
+	var cordons []balance.Cordon
+	if err := r.owned(ctx, func(s state) error {
+		cordons = s.Cordons
+		return r.apply(ctx, s.Close(s.defaults))
+	}); err != nil {
 		return err
 	}
 	r.e.Errorf("done; the throttles of this run are removed")
 	for _, id := range r.o.Leaving {
 		r.e.Hint("broker %d is empty: check weir safe-to-stop %d, stop it, then run weir cluster unregister --id %d", id, id, id)
+	}
+	for _, c := range cordons {
+		r.e.Hint("to keep broker %d instead, lift its cordon and then run weir rebalance: %s", c.Broker, r.uncordonCommand(c))
 	}
 	return nil
 }

@@ -18,7 +18,14 @@ type progress struct {
 	initial int64 // bytes copied at start
 	start   time.Time
 	printed time.Time
+
+	copied   int64     // at the last report
+	running  int       // moves at the last report
+	advanced time.Time // when either last changed
 }
+
+// stallTimeout is how long nothing may be copied before the estimate gives way to a warning.
+const stallTimeout = 30 * time.Second
 
 func newProgress(e *cli.Env, moves []balance.Move) *progress {
 	return &progress{e: e, moves: len(moves), total: balance.Plan{Moves: moves}.Copied()}
@@ -26,19 +33,24 @@ func newProgress(e *cli.Env, moves []balance.Move) *progress {
 
 func (p *progress) complete(m balance.Move) { p.moves, p.done = p.moves-1, p.done+m.Copied() }
 
-func (p *progress) report(copied int64) {
+func (p *progress) report(now time.Time, copied int64, running []balance.Move) {
 	if p.start.IsZero() {
-		p.start, p.initial = time.Now(), copied
+		p.start, p.initial = now, copied
+	}
+	if p.advanced.IsZero() || copied != p.copied || len(running) != p.running {
+		p.advanced, p.copied, p.running = now, copied, len(running)
 	}
 	line := fmt.Sprintf("%s of %s copied, %d partitions left", cli.Size(copied), cli.Size(p.total), p.moves)
-	if copied > p.initial && copied < p.total {
-		rate := float64(copied-p.initial) / time.Since(p.start).Seconds()
+	if idle := now.Sub(p.advanced); idle >= stallTimeout && len(running) > 0 {
+		line += fmt.Sprintf("; %s has made no progress for %v: see weir doctor, or raise --throttle", running[0].ID, idle.Round(time.Second))
+	} else if copied > p.initial && copied < p.total {
+		rate := float64(copied-p.initial) / now.Sub(p.start).Seconds()
 		eta := time.Duration(min(float64(p.total-copied)/rate, 1e9)) * time.Second
 		line += fmt.Sprintf(", %s/s, ETA %v", cli.Size(int64(rate)), eta)
 	}
 	p.e.Status(line)
-	if !p.e.Live && (p.moves == 0 || time.Since(p.printed) > 10*time.Second) {
-		p.printed = time.Now()
+	if !p.e.Live && (p.moves == 0 || now.Sub(p.printed) > 10*time.Second) {
+		p.printed = now
 		p.e.Errorf("%s", line)
 	}
 }
@@ -69,6 +81,6 @@ func (r *runner) measure(ctx context.Context, moves []balance.Move, p *progress)
 			copied += min(size, m.Bytes)
 		}
 	}
-	p.report(copied)
+	p.report(time.Now(), copied, moves)
 	return nil
 }

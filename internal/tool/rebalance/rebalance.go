@@ -40,6 +40,10 @@ func Run(ctx context.Context, e *cli.Env, o Options) error {
 	}
 	defer c.Close()
 	r := &runner{Client: c, e: e, o: o, owner: balance.Owner("command-" + rand.Text()[:8])}
+	// This settles on a bootstrap server that responds. The client would otherwise wait for a frozen one.
+	if _, err := c.Cluster(ctx, "describeCluster", true); err != nil {
+		return err
+	}
 	s, err := r.readState(ctx)
 	switch {
 	case err != nil:
@@ -75,7 +79,9 @@ func Run(ctx context.Context, e *cli.Env, o Options) error {
 	}
 	cleanup, stop := context.WithTimeout(context.WithoutCancel(ctx), retryTimeout)
 	defer stop()
-	if failure := r.cancel(cleanup); failure != nil {
+	if failure := r.cancel(cleanup); errors.As(failure, new(cordonsLeft)) {
+		r.e.Errorf("%v", failure)
+	} else if failure != nil {
 		e.Errorf("moves and throttles may remain (%v); resume with --execute or clean up with --cancel", failure)
 	}
 	return err

@@ -1,0 +1,69 @@
+package rebalance_test
+
+import (
+	"fmt"
+	"strings"
+	"syscall"
+	"testing"
+
+	"weir/internal/metadata/balance"
+	"weir/test/testnode"
+)
+
+func startTwoBrokers(t *testing.T) *testnode.Cluster {
+	c := testnode.NewCluster(t, testnode.ClusterOptions{Members: []testnode.Member{{}, {Roles: testnode.BrokerOnly}}})
+	c.Start(t)
+	return c
+}
+
+// awaitOutput repeats a command until it ends with the exit code and prints the text.
+func awaitOutput(t *testing.T, line string, code int, text string) (printed string) {
+	t.Helper()
+	testnode.Until(t, testnode.Patience, line, func() error {
+		out := testnode.Weir(t, "", strings.Fields(line)...)
+		if printed = out.Stdout + out.Stderr; out.Code != code || !strings.Contains(printed, text) {
+			return fmt.Errorf("%+v", out)
+		}
+		return nil
+	})
+	return printed
+}
+
+func TestCancelFailsIfACordonRemains(t *testing.T) {
+	t.Parallel()
+	c := startTwoBrokers(t)
+	at := " --bootstrap-server " + c.Node(1).Addr
+	// What a killed decommission leaves behind.
+	awaitOutput(t, "configs --alter --entity-type brokers --entity-name 2 --add-config cordoned.log.dirs=*"+at, 0, "")
+	for _, e := range append(balance.Journal{}.Claim("killed", []int32{2}), balance.Cordon{Broker: 2}.Record()) {
+		awaitOutput(t, "configs --alter --entity-type brokers --entity-default --add-config "+e.Key+"=true"+at, 0, "")
+	}
+	awaitOutput(t, "configs --describe --entity-type brokers --entity-default"+at, 0, "weir.balancing.cordon.2")
+	c.Node(2).Stop(t)
+	printed := awaitOutput(t, "decommission 2 --cancel"+at, 1, "broker 2 stays cordoned")
+	c.Node(2).Start(t)
+	awaitOutput(t, "rebalance"+at, 0, "cordoned")
+	_, command, _ := strings.Cut(printed, "\n  weir ")
+	awaitOutput(t, command, 0, "Completed")
+	testnode.Until(t, testnode.Patience, "no cordon", func() error {
+		if plan := awaitOutput(t, "rebalance"+at, 0, "nothing to move"); strings.Contains(plan, "cordoned") {
+			return fmt.Errorf("%s", plan)
+		}
+		return nil
+	})
+}
+
+func TestFrozenBootstrapServerIsSkipped(t *testing.T) {
+	t.Parallel()
+	c := startTwoBrokers(t)
+	frozen, live := c.Node(2), c.Node(1)
+	frozen.Signal(t, syscall.SIGSTOP)
+	defer frozen.Signal(t, syscall.SIGCONT)
+	awaitOutput(t, "cluster list-endpoints --include-fenced-brokers --bootstrap-server "+live.Addr, 0, " fenced")
+	for range 4 { // the client library picks a bootstrap server at random
+		out := testnode.Weir(t, "", "decommission", "2", "--bootstrap-server", frozen.Addr+","+live.Addr)
+		if out.Code != 0 {
+			t.Fatalf("%+v", out)
+		}
+	}
+}
