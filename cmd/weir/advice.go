@@ -47,7 +47,8 @@ func doctorCommand() *cobra.Command {
 		Long: `Reads a cluster, Weir's or Apache Kafka's, and says in order of danger what is wrong
 or fragile, why, what each cure costs or loses, and the exact command.
 
-The exit code is 2 when something is broken, 1 when something is at risk, else 0.`,
+The exit code is 2 when something is broken, 1 when something is at risk or could not
+be examined, else 0.`,
 		Example: "  weir doctor\n  weir doctor --bootstrap-server kafka1:9092 --output json\n  weir doctor partition orders-3",
 		Args:    cobra.NoArgs,
 		Run: func(*cobra.Command, []string) {

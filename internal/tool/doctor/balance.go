@@ -82,3 +82,26 @@ func emptyBrokers(c *Cluster) []Finding {
 		Cures:    []Cure{{What: "review a plan, then add --execute", Command: "weir rebalance " + c.ConnectFlags}},
 	}}
 }
+
+// cordonedBrokers reports brokers that a decommission has emptied and that were then neither removed nor put back to use.
+func cordonedBrokers(c *Cluster) []Finding {
+	var out []Finding
+	for _, b := range c.Brokers {
+		cordoned := len(b.Dirs) > 0 && !slices.ContainsFunc(b.Dirs, func(d Dir) bool { return !d.Cordoned })
+		if !b.Alive || !cordoned || !c.Balancing.Empty() || c.hasReplicas(b.ID) {
+			continue
+		}
+		out = append(out, Finding{
+			Severity: Advice,
+			Title:    fmt.Sprintf("broker %d is cordoned and empty", b.ID),
+			Why:      "it gets no replicas while cordoned.log.dirs covers all its directories, as after weir decommission",
+			Cures: []Cure{
+				{What: "to remove it, stop it and then unregister it",
+					Command: fmt.Sprintf("weir cluster unregister %s --id %d", c.ConnectFlags, b.ID)},
+				{What: "or lift the cordon, also in its file if it is set there, and run weir rebalance",
+					Command: c.unset("brokers", fmt.Sprint(b.ID), []string{"cordoned.log.dirs"})},
+			},
+		})
+	}
+	return out
+}

@@ -1,10 +1,13 @@
 package doctor
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
+	"weir/internal/base/escape"
 	"weir/internal/metadata/balance"
 	"weir/internal/protocol/logend"
 	"weir/internal/storage/salvage"
@@ -16,8 +19,8 @@ type Cluster struct {
 	ID            string
 	Brokers       []Broker // in order of their ids; also those that are known only as replicas
 	Quorum        Quorum
-	Topics        []Topic
-	Reassignments []Reassignment
+	Topics        []Topic        // in order of their names, their partitions in order of their ids
+	Reassignments []Reassignment // in order of topic and partition
 	Balancing     balance.Journal
 	Throttles     []Throttle
 	Hanging       []Hanging
@@ -35,6 +38,8 @@ type Broker struct {
 
 	Truncated salvage.Report
 	Damage    salvage.DamageReport
+
+	Unresponsive bool // it is not fenced, but did not respond
 
 	FencedAddress string // host:port; empty unless it is fenced
 	Responds      bool   // at that address
@@ -101,6 +106,10 @@ type Partition struct {
 
 func (p Partition) String() string { return fmt.Sprintf("%s-%d", p.Topic, p.ID) }
 
+func (p Partition) compare(q Partition) int {
+	return cmp.Or(cmp.Compare(p.Topic, q.Topic), cmp.Compare(p.ID, q.ID))
+}
+
 // need is how many replicas must be in sync for acks=all.
 func (t Topic) need(p Partition) int { return min(t.MinInSync, len(p.Replicas)) }
 
@@ -133,6 +142,48 @@ type Stuck struct {
 func (c *Cluster) alive(id int32) bool {
 	i := slices.IndexFunc(c.Brokers, func(b Broker) bool { return b.ID == id })
 	return i >= 0 && c.Brokers[i].Alive
+}
+
+// topic returns nil for a topic that is not known.
+func (c *Cluster) topic(name string) *Topic {
+	if i, ok := slices.BinarySearchFunc(c.Topics, name, func(t Topic, name string) int { return cmp.Compare(t.Name, name) }); ok {
+		return &c.Topics[i]
+	}
+	return nil
+}
+
+// partition returns nil for a partition that is not known.
+func (c *Cluster) partition(topic string, id int32) *Partition {
+	if t := c.topic(topic); t != nil {
+		if i, ok := slices.BinarySearchFunc(t.Partitions, Partition{Topic: topic, ID: id}, Partition.compare); ok {
+			return &t.Partitions[i]
+		}
+	}
+	return nil
+}
+
+// skip records that something could not be examined. The text becomes one line.
+func (c *Cluster) skip(what string, why error) {
+	c.Unread = append(c.Unread, what+": "+escape.Text(strings.ReplaceAll(why.Error(), "\n", "; ")))
+}
+
+// failures summarizes the errors of many similar things, so that the report stays short.
+type failures struct {
+	n     int
+	first error
+}
+
+func (f *failures) add(what any, err error) {
+	if f.n++; f.n == 1 {
+		f.first = fmt.Errorf("%v: %w", what, err)
+	}
+}
+
+func (f *failures) err() error {
+	if f.n > 1 {
+		return fmt.Errorf("%w (and %d more)", f.first, f.n-1)
+	}
+	return f.first
 }
 
 // partitions calls f with every partition and its topic.

@@ -43,10 +43,11 @@ func collect(ctx context.Context, e *cli.Env, c *client.Client, o Options) (*Clu
 	}
 	read := func(what string, part func(context.Context) error) {
 		e.Status("examining " + what + " …")
-		ctx, cancel := context.WithTimeout(ctx, readTimeout)
-		defer cancel()
-		if err := part(ctx); err != nil {
-			r.Unread = append(r.Unread, what+": "+err.Error())
+		r.read(ctx, what, part)
+	}
+	for _, b := range r.Brokers {
+		if b.Unresponsive {
+			r.skip(fmt.Sprintf("broker %d", b.ID), errUnresponsive)
 		}
 	}
 	read("disks", r.disks)
@@ -74,6 +75,17 @@ func collect(ctx context.Context, e *cli.Env, c *client.Client, o Options) (*Clu
 	return r.Cluster, ctx.Err()
 }
 
+var errUnresponsive = errors.New("it is not fenced, but does not respond")
+
+// read runs one part of the examination, whose failure does not end the others.
+func (r *reader) read(ctx context.Context, what string, part func(context.Context) error) {
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	if err := part(ctx); err != nil {
+		r.skip(what, err)
+	}
+}
+
 // metadata reads what nothing can be said without: brokers, whether they answer, and partitions.
 func (r *reader) metadata(ctx context.Context) error {
 	if err := r.brokers(ctx); err != nil {
@@ -92,7 +104,7 @@ func (r *reader) probe(ctx context.Context) {
 		b := r.broker(id)
 		wg.Go(func() {
 			_, err := r.Broker(int(id)).Request(ctx, kmsg.NewPtrDescribeClusterRequest())
-			b.Alive = err == nil
+			b.Alive, b.Unresponsive = err == nil, err != nil
 		})
 	}
 	wg.Wait()
@@ -135,8 +147,19 @@ func (r *reader) topics(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	r.addTopics(resp)
+	return nil
+}
+
+func (r *reader) addTopics(resp *kmsg.MetadataResponse) {
+	var failed failures
 	for _, t := range resp.Topics {
 		if t.Topic == nil {
+			failed.add(uuid.UUID(t.TopicID), cmp.Or(client.Refused(t.ErrorCode, nil), errors.New("it has no name")))
+			continue
+		}
+		if err := client.Refused(t.ErrorCode, nil); err != nil {
+			failed.add(*t.Topic, err)
 			continue
 		}
 		topic := Topic{Name: *t.Topic, ID: t.TopicID, Internal: t.IsInternal, MinInSync: 1}
@@ -154,11 +177,13 @@ func (r *reader) topics(ctx context.Context) error {
 				r.broker(id)
 			}
 		}
-		slices.SortFunc(topic.Partitions, func(a, b Partition) int { return cmp.Compare(a.ID, b.ID) })
+		slices.SortFunc(topic.Partitions, Partition.compare)
 		r.Topics = append(r.Topics, topic)
 	}
 	slices.SortFunc(r.Topics, func(a, b Topic) int { return cmp.Compare(a.Name, b.Name) })
-	return nil
+	if err := failed.err(); err != nil {
+		r.skip("topics", err)
+	}
 }
 
 // quorum asks what the leader of the controllers knows. That there is none is a result, not an error.
@@ -218,6 +243,7 @@ const (
 
 // settings reads what the checks need of topics, and throttles.
 func (r *reader) settings(ctx context.Context) error {
+	var failed failures
 	for i, id := range r.living() {
 		req := kmsg.NewPtrDescribeConfigsRequest()
 		add := func(kind kmsg.ConfigResourceType, name string, keys ...string) {
@@ -237,7 +263,8 @@ func (r *reader) settings(ctx context.Context) error {
 		}
 		for _, x := range resp.Resources {
 			if err := client.Refused(x.ErrorCode, x.ErrorMessage); err != nil {
-				return err
+				failed.add(x.ResourceName, err)
+				continue
 			}
 			r.setting(x)
 		}
@@ -246,13 +273,13 @@ func (r *reader) settings(ctx context.Context) error {
 		return cmp.Or(strings.Compare(a.Entity, b.Entity), strings.Compare(a.Name, b.Name), strings.Compare(a.Key, b.Key))
 	})
 	r.Throttles = slices.Compact(r.Throttles) // each broker tells of the default
-	return nil
+	return failed.err()
 }
 
 func (r *reader) setting(x kmsg.DescribeConfigsResponseResource) {
-	topic := &Topic{}
-	if i := slices.IndexFunc(r.Topics, func(t Topic) bool { return t.Name == x.ResourceName }); i >= 0 && x.ResourceType == topicEntity {
-		topic = &r.Topics[i]
+	topic := r.topic(x.ResourceName)
+	if topic == nil || x.ResourceType != topicEntity {
+		topic = &Topic{}
 	}
 	for _, c := range x.Configs {
 		value := ""
@@ -292,6 +319,7 @@ func (r *reader) reassignments(ctx context.Context) error {
 			}
 		}
 	}
+	slices.SortFunc(r.Cluster.Reassignments, func(a, b Reassignment) int { return a.compare(b.Partition) })
 	return client.Refused(resp.ErrorCode, resp.ErrorMessage)
 }
 
@@ -306,7 +334,7 @@ func (r *reader) disks(ctx context.Context) error {
 			err = client.Refused(resp.ErrorCode, nil)
 		}
 		if err != nil {
-			r.Unread = append(r.Unread, fmt.Sprintf("disks of broker %d: %v", b.ID, err))
+			r.skip(fmt.Sprintf("disks of broker %d", b.ID), err)
 			continue
 		}
 		b.addDirs(resp)

@@ -86,7 +86,8 @@ func (c *Cluster) acceptFewer(readOnly []Partition) []Cure {
 			continue
 		}
 		out = append(out, Cure{
-			What: "or accept fewer replicas for " + t + " for the time being", Cost: "records that only they have are lost when they fail",
+			What:    "or accept fewer replicas for " + t + " for the time being: writes and reads resume",
+			Cost:    "records that only they have are lost when they fail",
 			Command: c.setTopic(t, fmt.Sprintf("min.insync.replicas=%d", least[t])),
 		})
 	}

@@ -38,13 +38,23 @@ func (r *reader) damage(ctx context.Context) error {
 			continue
 		}
 		q.Handle(res, nil)
-		for i, report := range q.Reports() {
-			if errors.Is(report.Err, kerr.KafkaStorageError) {
-				into[i].Damaged = append(into[i].Damaged, id)
-			}
-		}
+		errs = append(errs, markDamaged(id, into, q.Reports()))
 	}
 	return errors.Join(errs...)
+}
+
+// markDamaged records a broker's offline replicas, and returns the errors that leave a replica's state unknown.
+func markDamaged(broker int32, partitions []*Partition, reports []logend.Report) error {
+	var failed failures
+	for i, report := range reports {
+		switch {
+		case errors.Is(report.Err, kerr.KafkaStorageError):
+			partitions[i].Damaged = append(partitions[i].Damaged, broker)
+		case errors.As(report.Err, new(*kerr.Error)): // other errors only mean that the query was not continued
+			failed.add(fmt.Sprintf("%s on broker %d", partitions[i], broker), report.Err)
+		}
+	}
+	return failed.err()
 }
 
 // damagedReplicas reports replicas that are offline on a live broker. Waiting does not bring them back.

@@ -2,7 +2,7 @@
 // fragile, why, what each cure costs, and the exact command.
 //
 //	cluster.go    what is known of a cluster: plain data
-//	collect.go    reads it, as any client can;  watch.go  transactions, voters and groups
+//	collect.go    reads it, as any client can;  watch.go  transactions and voters;  groups.go  consumer groups
 //	findings.go   Finding and Cure; the order of danger
 //	nodes.go      checks of brokers, controllers and disks
 //	replicas.go   checks of partitions: offline, short of replicas, fragile
@@ -39,11 +39,12 @@ var checks = []func(*Cluster) []Finding{
 	deadBrokers, silentBrokers, unreachableBrokers, damagedReplicas, damagedRecords,
 	leaderless, failedDirs, shortOfInSync, lagging, deadControllers, laggingControllers, fullDisks,
 	hangingTransactions, idleGroups, singleReplicas, noSpareReplica, weakAcks, uncleanAllowed, evenControllers, orphanThrottles, strayLeaders,
-	unfinishedBalancing, emptyBrokers,
+	unfinishedBalancing, emptyBrokers, cordonedBrokers,
 	lostRecords, repairedRecords,
 }
 
-// Run examines a cluster and prints what it finds. The exit code is 2 when something is broken, 1 when something is at risk.
+// Run examines a cluster and prints what it finds. The exit code is 2 when something is broken, 1 when something is at risk
+// or could not be examined.
 func Run(ctx context.Context, e *cli.Env, o Options) error {
 	c, err := client.Connect(o.Options)
 	if err != nil {
@@ -54,9 +55,7 @@ func Run(ctx context.Context, e *cli.Env, o Options) error {
 	if err != nil {
 		return broken(ctx, err)
 	}
-	for _, what := range cluster.Unread {
-		e.Errorf("not examined: %s", what)
-	}
+	cluster.printUnread(e)
 	found := examine(cluster)
 	if o.Output != "" {
 		if err := e.Show(o.Output, table(found, o.Output)); err != nil {

@@ -39,6 +39,28 @@ type Cure struct {
 
 // examine runs all checks; the worst comes first.
 func examine(c *Cluster) []Finding {
+	found := diagnose(c)
+	at := len(found)
+	for at > 0 && found[at-1].Severity < Risk {
+		at--
+	}
+	return slices.Insert(found, at, incomplete(c)...)
+}
+
+// incomplete keeps a cluster from passing for healthy when a part of it could not be read.
+func incomplete(c *Cluster) []Finding {
+	if len(c.Unread) == 0 {
+		return nil
+	}
+	return []Finding{{
+		Severity: Risk,
+		Title:    "the examination is incomplete, so faults may have been missed",
+		Why:      "not examined: " + some(c.Unread),
+		Cures:    []Cure{{What: "fix any other finding, check that this client may describe everything, and run weir doctor again"}},
+	}}
+}
+
+func diagnose(c *Cluster) []Finding {
 	if c.Quorum.Lost { // the state of partitions is out of date, and no command could change it; a disk may be the cause
 		return slices.Concat(noQuorum(c), stalledDisks(c), fullDisks(c), failedDirs(c))
 	}

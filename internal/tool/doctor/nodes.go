@@ -60,7 +60,7 @@ func deadBrokers(c *Cluster) []Finding {
 		}
 		if len(readOnly) > 0 {
 			f.Severity = Broken
-			why = append(why, fmt.Sprintf("%s refuse acks=all, since fewer than min.insync.replicas are in sync: %s", count(len(readOnly), "partition"), some(readOnly)))
+			why = append(why, fmt.Sprintf("%s refuse acks=all, since fewer than min.insync.replicas are in sync: %s", count(len(readOnly), "partition"), some(readOnly)), stalledWatermark)
 		}
 		if len(short) > 0 {
 			why = append(why, fmt.Sprintf("%s have a replica less: %s", count(len(short), "partition"), some(short))+c.atMinInSync(b.ID))
@@ -75,6 +75,9 @@ func deadBrokers(c *Cluster) []Finding {
 		f.Cures = append(f.Cures, Cure{What: fmt.Sprintf("start broker %d: what its disk holds comes back by itself", b.ID)})
 		if b.Responds {
 			f.Title, f.Cures[0] = fmt.Sprintf("broker %d is running but fenced", b.ID), handoverFix(b.ID)
+		}
+		if b.Silent {
+			f.Cures[0] = silenceFix(b.ID)
 		}
 		f.Cures = append(f.Cures, c.cancel(moves)...)
 		f.Cures = append(f.Cures, c.electUnclean(offline)...)
@@ -189,6 +192,9 @@ func deadControllers(c *Cluster) []Finding {
 		}
 		if c.responds(v.ID) {
 			f.Cures[0] = handoverFix(v.ID)
+		}
+		if slices.ContainsFunc(c.Brokers, func(b Broker) bool { return b.ID == v.ID && b.Silent }) {
+			f.Cures[0] = silenceFix(v.ID)
 		}
 		if v.Directory != "" {
 			f.Cures = append(f.Cures, Cure{

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/storage/salvage"
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
 )
@@ -42,32 +44,55 @@ func RunPartition(ctx context.Context, e *cli.Env, o Options, name string) error
 	if err := r.metadata(ctx); err != nil {
 		return broken(ctx, err)
 	}
-	if err := r.eligible(ctx, topic); err != nil {
-		return err
-	}
-	if err := r.damage(ctx); err != nil {
-		e.Errorf("not examined: offline replicas: %v", err)
-	}
-	if err := r.logEnds(ctx); err != nil {
-		e.Errorf("not examined: log ends: %v", err)
-	}
-	p, ok := r.partition(topic, id)
-	if !ok {
+	p := r.partition(topic, id)
+	if p == nil {
+		r.printUnread(e)
 		return cli.Failf("there is no partition %s", name)
 	}
-	if err := r.quorum(ctx); err != nil {
-		e.Errorf("not examined: controllers: %v", err)
+	r.Unread = nil // of other topics
+	if err := r.eligible(ctx, topic, id); err != nil {
+		return err
 	}
-	replicas := r.replicas(ctx, p)
+	r.Topics = []Topic{{Name: topic, ID: r.topic(topic).ID, Partitions: []Partition{*p}}}
+	p = r.partition(topic, id)
+	r.read(ctx, "offline replicas", r.damage)
+	r.read(ctx, "damaged records", r.truncations)
+	r.read(ctx, "log ends", r.logEnds)
+	r.read(ctx, "controllers", r.quorum)
+	replicas := r.replicas(ctx, *p)
+	r.printUnread(e)
 	if o.Output == "" {
-		r.show(e, p, replicas)
+		r.show(e, *p, replicas)
 	} else if err := e.Show(o.Output, replicaTable(replicas)); err != nil {
 		return err
 	}
-	if !r.served(p) {
-		return cli.Exit(int(Broken))
+	if severity := r.partitionSeverity(*p); severity != Advice {
+		return cli.Exit(int(severity))
 	}
 	return nil
+}
+
+// partitionSeverity is the exit code of weir doctor partition.
+func (c *Cluster) partitionSeverity(p Partition) Severity {
+	switch {
+	case !c.served(p) || len(c.damagedSegments(p.Leader, p)) > 0:
+		return Broken
+	case len(c.Unread) > 0:
+		return Risk
+	}
+	return Advice
+}
+
+// damagedSegments returns the unrepaired damage that a broker reports for a partition.
+func (c *Cluster) damagedSegments(broker int32, p Partition) (out []salvage.DamagedSegment) {
+	for _, b := range c.Brokers {
+		for _, d := range b.Damage.Segments {
+			if b.ID == broker && d.Topic == p.Topic && d.Partition == p.ID {
+				out = append(out, d)
+			}
+		}
+	}
+	return out
 }
 
 func parsePartition(name string) (string, int32, error) {
@@ -77,17 +102,6 @@ func parsePartition(name string) (string, int32, error) {
 		return "", 0, cli.Failf("%q is no partition; example: orders-3", name)
 	}
 	return name[:i], int32(id), nil
-}
-
-func (c *Cluster) partition(topic string, id int32) (Partition, bool) {
-	for _, t := range c.Topics {
-		for _, p := range t.Partitions {
-			if p.Topic == topic && p.ID == id {
-				return p, true
-			}
-		}
-	}
-	return Partition{}, false
 }
 
 func (r *reader) replicas(ctx context.Context, p Partition) []replica {
@@ -100,12 +114,17 @@ func (r *reader) replicas(ctx context.Context, p Partition) []replica {
 			Safe: slices.Contains(p.InSync, id) || slices.Contains(p.Eligible, id),
 		}
 		if b.Alive {
-			r.ends(ctx, p, &out[i])
+			err := r.ends(ctx, p, &out[i])
 			if end, ok := p.Ends[id]; ok {
 				out[i].End, out[i].Epoch = end.Offset, end.Epoch
 			}
-			furthest = max(furthest, out[i].End)
+			if err != nil && out[i].End < 0 && !slices.Contains(p.Damaged, id) {
+				r.skip(fmt.Sprintf("the log end on broker %d", id), err)
+			}
+		} else if b.Unresponsive {
+			r.skip(fmt.Sprintf("broker %d", id), errUnresponsive)
 		}
+		furthest = max(furthest, out[i].End)
 	}
 	for i := range out {
 		if out[i].End >= 0 {
@@ -119,7 +138,7 @@ func (r *reader) replicas(ctx context.Context, p Partition) []replica {
 const debugging = -2
 
 // ends asks one replica how far its log goes and when its newest record was made; what it does not tell stays unknown.
-func (r *reader) ends(ctx context.Context, p Partition, c *replica) {
+func (r *reader) ends(ctx context.Context, p Partition, c *replica) error {
 	for _, timestamp := range []int64{-1, -3} { // the end; the newest record
 		req := kmsg.NewPtrListOffsetsRequest()
 		req.ReplicaID = debugging
@@ -130,8 +149,14 @@ func (r *reader) ends(ctx context.Context, p Partition, c *replica) {
 		t.Partitions = append(t.Partitions, q)
 		req.Topics = append(req.Topics, t)
 		resp, err := client.AskNode[*kmsg.ListOffsetsResponse](ctx, r.Client, "listOffsets", c.Broker, req)
-		if err != nil || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 || resp.Topics[0].Partitions[0].ErrorCode != 0 {
-			return
+		if err != nil {
+			return err
+		}
+		if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+			return errors.New("the response lacks the partition")
+		}
+		if err := client.Refused(resp.Topics[0].Partitions[0].ErrorCode, nil); err != nil {
+			return err
 		}
 		if a := resp.Topics[0].Partitions[0]; timestamp == -1 {
 			c.End, c.Epoch = a.Offset, a.LeaderEpoch
@@ -139,6 +164,7 @@ func (r *reader) ends(ctx context.Context, p Partition, c *replica) {
 			c.Newest = stamp(a.Timestamp)
 		}
 	}
+	return nil
 }
 
 func replicaTable(replicas []replica) cli.Table {
@@ -175,6 +201,11 @@ func (r *reader) show(e *cli.Env, p Partition, replicas []replica) {
 	}
 	for _, id := range p.Damaged {
 		e.Printf("\nbroker %d has taken its replica offline: see its log and docs/damage.md\n", id)
+	}
+	for _, id := range p.Replicas {
+		for _, d := range r.damagedSegments(id, p) {
+			e.Printf("\nbroker %d has damaged records from offset %d in %s (%s): see docs/damage.md\n", id, d.Offset, d.File, d.State)
+		}
 	}
 	if p.Leader >= 0 {
 		return

@@ -8,7 +8,15 @@ import (
 
 // comes says whether a reassignment brings a partition to a broker that has no whole copy yet.
 func (c *Cluster) comes(p Partition, id int32) bool {
-	return slices.ContainsFunc(c.Reassignments, func(m Reassignment) bool { return m.Topic == p.Topic && m.ID == p.ID && slices.Contains(m.Adding, id) })
+	m, _ := c.reassignment(p)
+	return slices.Contains(m.Adding, id)
+}
+
+func (c *Cluster) reassignment(p Partition) (Reassignment, bool) {
+	if i, ok := slices.BinarySearchFunc(c.Reassignments, p, Reassignment.compare); ok {
+		return c.Reassignments[i], true
+	}
+	return Reassignment{}, false
 }
 
 // awaited are the partitions whose reassignment cannot end before a broker has a copy.

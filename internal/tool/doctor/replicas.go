@@ -62,7 +62,8 @@ func noSpareReplica(c *Cluster) []Finding {
 		}
 		f := Finding{
 			Severity: Risk, Title: fmt.Sprintf("%s needs all its replicas (min.insync.replicas=%d)", t.Name, t.MinInSync),
-			Why: "when one broker stops, even for a restart, acks=all is refused by " + some(tight),
+			Why: "when one broker stops, even for a restart, acks=all is refused by " + some(tight) +
+				", and consumers see no new records there",
 		}
 		if len(c.living()) > t.MinInSync {
 			f.Cures = append(f.Cures, c.raise(tight, t.MinInSync+1))
@@ -75,6 +76,10 @@ func noSpareReplica(c *Cluster) []Finding {
 	}
 	return out
 }
+
+// stalledWatermark is the effect on consumers of fewer in-sync replicas than min.insync.replicas.
+const stalledWatermark = "the high watermark stands still too, so consumers do not see the latest records, " +
+	"and after a restart or weir recover-quorum they may see none"
 
 // shortOfInSync are partitions that refuse acks=all although all their brokers live.
 func shortOfInSync(c *Cluster) []Finding {
@@ -95,6 +100,7 @@ func shortOfInSync(c *Cluster) []Finding {
 			Why:   fmt.Sprintf("%d replicas must be in sync (min.insync.replicas); %s has %d, and waits for %v", t.need(p), p, len(p.InSync), c.blockers(p)),
 			Cures: []Cure{{What: fmt.Sprintf("look at the logs and disks of brokers %v: they live and do not keep up", c.blockers(p))}},
 		}
+		f.Why += "; " + stalledWatermark
 		f.Cures = append(f.Cures, c.acceptFewer(short)...)
 		out = append(out, f)
 	}
@@ -105,7 +111,7 @@ func shortOfInSync(c *Cluster) []Finding {
 func lagging(c *Cluster) []Finding {
 	behind := map[int32][]Partition{}
 	c.partitions(func(t Topic, p Partition) {
-		if p.Leader < 0 || len(p.InSync) < t.need(p) || slices.ContainsFunc(c.Reassignments, func(m Reassignment) bool { return m.Topic == p.Topic && m.ID == p.ID }) {
+		if _, moving := c.reassignment(p); moving || p.Leader < 0 || len(p.InSync) < t.need(p) {
 			return
 		}
 		for _, id := range c.blockers(p) {

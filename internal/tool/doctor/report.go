@@ -9,14 +9,16 @@ import (
 // colours of a terminal by severity.
 var colours = map[Severity]string{Broken: "\x1b[1;31m", Risk: "\x1b[1;33m", Advice: "\x1b[1;36m"}
 
+func (c *Cluster) printUnread(e *cli.Env) {
+	for _, what := range c.Unread {
+		e.Errorf("not examined: %s", what)
+	}
+}
+
 func report(e *cli.Env, c *Cluster, found []Finding) {
 	partitions := 0
 	c.partitions(func(Topic, Partition) { partitions++ })
 	e.Printf("cluster %s: %d of %s alive, %s, %s\n", c.ID, len(c.living()), count(len(c.Brokers), "broker"), count(len(c.Topics), "topic"), count(partitions, "partition"))
-	if len(found) == 0 && len(c.Unread) > 0 {
-		e.Printf("\nThe examination is incomplete, so faults may have been missed: see \"not examined\" on standard error.\n")
-		return
-	}
 	if len(found) == 0 {
 		e.Printf("\nNothing is wrong that can be seen from outside.\n")
 		return

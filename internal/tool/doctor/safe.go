@@ -65,11 +65,14 @@ func (c *Cluster) without(id int32) []string {
 		}
 	})
 	var out []string
+	for _, what := range c.Unread {
+		out = append(out, "not examined: "+what)
+	}
 	if len(offline) > 0 {
 		out = append(out, fmt.Sprintf("%s would be offline: no other replica is in sync: %s", count(len(offline), "partition"), some(offline)))
 	}
 	if len(readOnly) > 0 {
-		out = append(out, fmt.Sprintf("%s would refuse acks=all (min.insync.replicas): %s", count(len(readOnly), "partition"), some(readOnly)))
+		out = append(out, fmt.Sprintf("%s would refuse acks=all (min.insync.replicas) and show consumers no new records: %s", count(len(readOnly), "partition"), some(readOnly)))
 	}
 	voters := c.Quorum.Voters
 	if slices.ContainsFunc(voters, func(v Voter) bool { return v.ID == id }) {

@@ -19,7 +19,8 @@ func (r *reader) probeFenced(ctx context.Context) error {
 	var wg sync.WaitGroup
 	for i := range r.Brokers {
 		b := &r.Brokers[i]
-		if b.FencedAddress == "" || !r.hasReplicas(b.ID) {
+		votes := slices.ContainsFunc(r.Quorum.Voters, func(v Voter) bool { return v.ID == b.ID })
+		if b.FencedAddress == "" || !votes && !r.hasReplicas(b.ID) {
 			continue
 		}
 		wg.Go(func() {
@@ -44,6 +45,11 @@ func (r *reader) probeFenced(ctx context.Context) error {
 func (c *Cluster) hasReplicas(broker int32) (found bool) {
 	c.partitions(func(_ Topic, p Partition) { found = found || slices.Contains(p.Replicas, broker) })
 	return found
+}
+
+// silenceFix replaces the advice to start a node whose process may still exist.
+func silenceFix(id int32) Cure {
+	return Cure{What: fmt.Sprintf("check the host and network of node %d; resume or restart its process if it is frozen or gone", id)}
 }
 
 func silentBrokers(c *Cluster) []Finding {

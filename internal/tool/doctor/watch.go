@@ -27,7 +27,7 @@ func (r *reader) transactions(ctx context.Context) error {
 	for _, id := range r.living() {
 		found, err := transactions.FindHanging(ctx, r.Client, id, led[id], transactions.DefaultMaxTimeout)
 		if err != nil {
-			r.Unread = append(r.Unread, fmt.Sprintf("transactions on broker %d: %v", id, err))
+			r.skip(fmt.Sprintf("transactions on broker %d", id), err)
 		}
 		for _, h := range found {
 			r.Hanging = append(r.Hanging, Hanging{
@@ -63,72 +63,24 @@ func (r *reader) watchVoters(ctx context.Context) error {
 	}
 }
 
-// watched is how long a group that is behind is looked at: a little more than the five seconds between two automatic
-// commits.
-const watched = 6 * time.Second
-
-// groups finds members that have something to do and make no progress on it.
-func (r *reader) groups(ctx context.Context) error {
-	first, err := r.behind(ctx)
-	if err != nil || len(first) == 0 {
-		return err
-	}
-	select {
-	case <-time.After(watched):
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	later, err := r.behind(ctx)
-	for _, s := range first {
-		same := func(n Stuck) bool {
-			return n.Group == s.Group && n.Topic == s.Topic && n.ID == s.ID && n.Committed == s.Committed && n.Member == s.Member
-		}
-		if i := slices.IndexFunc(later, same); i >= 0 {
-			r.Stuck = append(r.Stuck, later[i])
-		}
-	}
-	return err
-}
-
-// behind lists what members have and have not read to the end.
-func (r *reader) behind(ctx context.Context) ([]Stuck, error) {
-	lags, err := r.Admin.Lag(ctx)
-	if err != nil {
-		return nil, r.Explain("listGroups", err)
-	}
-	var out []Stuck
-	for _, g := range lags.Sorted() {
-		for _, l := range g.Lag.Sorted() {
-			if l.Member == nil || l.Lag <= 0 || l.Err != nil {
-				continue
-			}
-			out = append(out, Stuck{
-				Partition: Partition{Topic: l.Topic, ID: l.Partition}, Group: g.Group, Member: l.Member.ClientID, Host: l.Member.ClientHost,
-				Committed: l.Commit.At, End: l.End.Offset,
-			})
-		}
-	}
-	return out, nil
-}
-
 // eligible asks who may lead a partition without a loss (KIP-966).
-func (r *reader) eligible(ctx context.Context, topic string) error {
+func (r *reader) eligible(ctx context.Context, topic string, id int32) error {
 	req := kmsg.NewPtrDescribeTopicPartitionsRequest()
 	t := kmsg.NewDescribeTopicPartitionsRequestTopic()
 	t.Topic = topic
 	req.Topics = append(req.Topics, t)
+	req.Cursor = &kmsg.DescribeTopicPartitionsRequestCursor{Topic: topic, Partition: id} // a response holds only so many partitions
 	resp, err := askLiving[*kmsg.DescribeTopicPartitionsResponse](ctx, r, "describeTopicPartitions", req)
 	if err != nil {
 		return err
 	}
 	for _, t := range resp.Topics {
+		if err := client.Refused(t.ErrorCode, nil); err != nil {
+			return err
+		}
 		for _, p := range t.Partitions {
-			for i := range r.Topics {
-				for j := range r.Topics[i].Partitions {
-					if q := &r.Topics[i].Partitions[j]; q.Topic == topic && q.ID == p.Partition {
-						q.Eligible, q.LastELR = p.EligibleLeaderReplicas, p.LastKnownELR
-					}
-				}
+			if q := r.partition(topic, p.Partition); q != nil {
+				q.Eligible, q.LastELR = p.EligibleLeaderReplicas, p.LastKnownELR
 			}
 		}
 	}

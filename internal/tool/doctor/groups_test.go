@@ -1,0 +1,65 @@
+package doctor_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/test/testnode"
+)
+
+func TestStuckGroupsOfBothProtocolsAreFound(t *testing.T) {
+	c := testnode.NewCluster(t, testnode.ClusterOptions{Members: testnode.Nodes(1, testnode.Member{}), Props: map[string]string{
+		"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1", "group.initial.rebalance.delay.ms": "0",
+	}})
+	c.Start(t)
+	n := c.Node(1)
+	run := func(line string) testnode.Output {
+		return testnode.Weir(t, "", append(strings.Fields(line), "--bootstrap-server", n.Addr)...)
+	}
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, line := range []string{"doctor", "topics --create --topic plain", "topics --create --topic txn"} {
+		if out := run(line); out.Code != 0 {
+			t.Fatalf("%s: %+v", line, out)
+		}
+	}
+	must(n.Client(t).ProduceSync(t.Context(), &kgo.Record{Topic: "plain"}, &kgo.Record{Topic: "plain"}).FirstErr())
+	p := n.Client(t, kgo.TransactionalID("id"))
+	must(p.BeginTransaction())
+	must(p.ProduceSync(t.Context(), &kgo.Record{Topic: "txn"}).FirstErr())
+	must(p.EndTransaction(t.Context(), kgo.TryCommit))
+	testnode.Until(t, testnode.Patience, "the marker", func() error {
+		if out := run("get-offsets --topic txn"); !strings.Contains(out.Stdout, "txn:0:2") {
+			return fmt.Errorf("%+v", out)
+		}
+		return nil
+	})
+	// Each group commits offset 1 of 2.
+	readOne := func(group, topic string, more ...kgo.Opt) {
+		member := n.Client(t, append(more, kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit())...)
+		ctx, cancel := context.WithTimeout(t.Context(), testnode.Patience)
+		defer cancel()
+		fetches := member.PollRecords(ctx, 1)
+		must(fetches.Err())
+		must(member.CommitRecords(ctx, fetches.Records()...))
+	}
+	readOne("classic", "plain")
+	readOne("modern", "plain", kgo.ServerSideBalancer(), kgo.Balancers(kgo.RangeBalancer()))
+	readOne("finished", "txn")
+	if out := run("groups --list --group-type consumer"); !strings.Contains(out.Stdout, "modern") {
+		t.Fatalf("%+v", out)
+	}
+	out := run("doctor")
+	if out.Code != 1 || out.Stderr != "" || strings.Contains(out.Stdout, "finished") ||
+		!strings.Contains(out.Stdout, "group classic makes no progress") || !strings.Contains(out.Stdout, "group modern makes no progress") {
+		t.Errorf("%+v", out)
+	}
+}

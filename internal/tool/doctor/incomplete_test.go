@@ -1,0 +1,114 @@
+package doctor
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/protocol/logend"
+	"weir/internal/storage/salvage"
+	"weir/internal/tool/cli"
+	"weir/internal/tool/client"
+	"weir/internal/tool/internal/group"
+)
+
+func TestIncompleteExaminationIsARiskInEveryFormat(t *testing.T) {
+	c := healthy()
+	c.Topics[0].Unclean = true // mere advice
+	c.skip("disks", errors.Join(errors.New("one"), errors.New("two")))
+	found := examine(c)
+	if exitCode(found) != 1 || len(found) != 2 || found[0].Severity != Risk {
+		t.Fatalf("%+v", found)
+	}
+	for _, format := range []cli.Format{"", "json", "yaml", "table"} {
+		var out strings.Builder
+		if e := (&cli.Env{Stdout: &out}); format == "" {
+			report(e, c, found)
+		} else if err := e.Show(format, table(found, format)); err != nil {
+			t.Fatal(err)
+		}
+		if !strings.Contains(out.String(), "disks: one; two") {
+			t.Errorf("format %q:\n%s", format, &out)
+		}
+	}
+	if c.partitionSeverity(c.Topics[0].Partitions[0]) != Risk || len(c.without(1)) != 1 {
+		t.Error("weir doctor partition or weir safe-to-stop succeeds")
+	}
+}
+
+func TestTopicErrorsAreNotExamined(t *testing.T) {
+	r := &reader{Cluster: &Cluster{}}
+	r.addTopics(&kmsg.MetadataResponse{Topics: []kmsg.MetadataResponseTopic{
+		{Topic: new("secret"), ErrorCode: kerr.TopicAuthorizationFailed.Code},
+		{Topic: new("z")},
+		{ErrorCode: kerr.UnknownTopicID.Code},
+		{Topic: new("a")},
+	}})
+	if len(r.Topics) != 2 || r.topic("a") == nil || r.topic("z") == nil || r.topic("secret") != nil {
+		t.Errorf("%+v", r.Topics)
+	}
+	if text := fmt.Sprint(r.Unread); !strings.Contains(text, "topics: secret: ") || !strings.Contains(text, "and 1 more") {
+		t.Error(text)
+	}
+}
+
+func TestReplicaErrorsAreNotExamined(t *testing.T) {
+	ps := healthy().Topics[0].Partitions
+	err := markDamaged(2, []*Partition{&ps[0], &ps[1], &ps[2]},
+		[]logend.Report{{Err: errors.New("pending")}, {Err: kerr.KafkaStorageError}, {Err: kerr.NotLeaderForPartition}})
+	if !errors.Is(err, kerr.NotLeaderForPartition) || strings.Contains(err.Error(), "more") || len(ps[1].Damaged) != 1 || ps[2].Damaged != nil {
+		t.Errorf("%v, %+v", err, ps)
+	}
+}
+
+func TestGroupErrorsHideNoOtherPartition(t *testing.T) {
+	c := healthy()
+	c.Topics[0].Partitions[2].Leader = -1
+	members := []group.Member{{Assigned: []client.Partition{{Topic: "t"}, {Topic: "t", Partition: 1}, {Topic: "t", Partition: 2}, {Topic: "gone"}}}}
+	var failed failures
+	got := c.positions([]group.Consumer{{ID: "denied", Members: members}, {ID: "g", Members: members}}, kadm.FetchOffsetsResponses{
+		"denied": {Err: kerr.GroupAuthorizationFailed},
+		"g":      {Fetched: kadm.OffsetResponses{"t": {1: {Err: kerr.UnstableOffsetCommit}}}},
+	}, &failed)
+	if len(got) != 1 || got[0].ID != 0 || got[0].Committed != -1 || failed.n != 4 || !errors.Is(failed.err(), kerr.GroupAuthorizationFailed) {
+		t.Errorf("%+v, %v", got, failed.err())
+	}
+}
+
+func TestBelowMinInSyncNamesTheEffectOnConsumers(t *testing.T) {
+	for _, down := range []bool{false, true} {
+		c := healthy()
+		c.Topics[0].Partitions[0].InSync = []int32{1}
+		if down {
+			kill(c, 3, false)
+		}
+		if f := examine(c)[0]; !strings.Contains(f.Why, "consumers do not see the latest records") {
+			t.Errorf("%+v", f)
+		}
+	}
+}
+
+func TestSilentNodeIsNotSimplyToBeStarted(t *testing.T) {
+	c := healthy()
+	kill(c, 3, false)
+	c.Brokers[2].Silent, c.Quorum.Voters[2].Stalled = true, true
+	if found := examine(c); len(found) != 3 || strings.Contains(fmt.Sprint(found), "{start ") {
+		t.Errorf("%v", found)
+	}
+}
+
+func TestPartitionShowsDamagedRecords(t *testing.T) {
+	c := healthy()
+	c.Brokers[0].Damage = salvage.NewDamageReport([]salvage.DamagedSegment{{Topic: "t", Offset: 380, Leads: true}}, nil)
+	ps := c.Topics[0].Partitions
+	var out strings.Builder
+	(&reader{Cluster: c}).show(&cli.Env{Stdout: &out}, ps[0], nil)
+	if !strings.Contains(out.String(), "damaged records from offset 380") || c.partitionSeverity(ps[0]) != Broken || c.partitionSeverity(ps[1]) != Advice {
+		t.Error(out.String())
+	}
+}
