@@ -109,6 +109,9 @@ func (c *Core) autoBalance(nowMs int64, d *image.Delta, res *Result) {
 		return
 	}
 	busy := b.finishMoves()
+	if len(b.holders(brokerDead)) == 0 {
+		b.drain, b.status.Stuck = false, 0
+	}
 	b.status.Remaining = len(b.journal.Moves)
 	for _, batch := range b.batches {
 		b.status.Remaining += len(batch)

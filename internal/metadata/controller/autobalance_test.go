@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/metadata/image"
 )
 
 const (
@@ -142,5 +144,17 @@ func TestUnregisteredBrokerIsReplacedAfterTheTimeout(t *testing.T) {
 		e.expectMove(nil, nil)
 		e.run(2 * testSettleMs)
 		e.expectMove([]int32{4}, []int32{3})
+	}
+}
+
+func TestRunEndsOnceTheDeadBrokerIsEmpty(t *testing.T) {
+	e := newBalancerEnv(t)
+	e.do("dead brokers=3")
+	e.run(testDeadMs + 4*testSettleMs)
+	e.expectMove([]int32{4}, []int32{3})
+	e.do("delete t")
+	e.run(2 * testSettleMs)
+	if left := e.img.Configs(image.ResourceBroker, ""); strings.Contains(fmt.Sprint(left), "weir.balancing.") {
+		t.Error(left)
 	}
 }
