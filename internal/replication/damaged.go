@@ -142,7 +142,7 @@ func (m *Manager) setAside(p *placement, dir string, cause error) {
 	}
 }
 
-// caughtUp is told when a follower has come to hold all that its leader knows to be committed.
+// caughtUp is called when a follower has come to hold all that its leader knows to be committed.
 func (m *Manager) caughtUp(r *partition.Replica) {
 	if k := (key{r.TopicID(), r.ID()}); m.heldLost(k) && m.isCurrent(r) {
 		m.endHold(k)

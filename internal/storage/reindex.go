@@ -9,7 +9,7 @@ import (
 	"weir/internal/storage/segment"
 )
 
-// rebuildIndex makes an index file anew while the log is in use. A transaction index may be a later segment's.
+// rebuildIndex rewrites an index file while the log is in use. A transaction index may be a later segment's.
 func (s *Scan) rebuildIndex(ctx context.Context, file string) error {
 	base, ext, _, _ := segment.ParseName(file)
 	pass := s.l.NewScan(base)
@@ -52,7 +52,7 @@ func (l *Log) feed(ctx context.Context, v *view, i int, from int64, add func(seg
 	})
 }
 
-// rebuildAborted makes the transaction index anew. It reads the log from its start, where a transaction may have begun.
+// rebuildAborted rewrites the transaction index. It reads the log from its start, where a transaction may have begun.
 func (s *Scan) rebuildAborted(ctx context.Context) error {
 	v, i, err := s.locate()
 	if err != nil {

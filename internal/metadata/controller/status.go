@@ -48,7 +48,7 @@ func amend(b *image.Broker, version int16, r amendment) records.Versioned {
 }
 
 // FenceDead fences brokers that are known to be dead (their process is gone: availability promise C3) in one batch, and lets new
-// incarnations of them register at once. Refs that are not the registered epoch, or fenced already, are passed over.
+// incarnations of them register at once. Refs that are not the registered epoch, or fenced already, are skipped.
 func (c *Core) FenceDead(s Step, dead []BrokerRef) Result {
 	d := image.NewDelta(s.Image)
 	var res Result
