@@ -55,7 +55,7 @@ func (u *update) move(resubscribed bool) *Error {
 	}
 	goal := u.subscribedPart(source)
 	lost := m.Assigned.filter(func(t uuid.UUID, p int32) bool { return !goal.has(t, p) })
-	if paused && len(lost) == 0 {
+	if paused && len(lost) == 0 && (len(u.subscription(m)) > 0 || len(m.Revoking) > 0) {
 		return nil
 	}
 
