@@ -1,5 +1,7 @@
 package storage
 
+import "weir/internal/protocol/uuid"
+
 // Extent is how much a log holds.
 type Extent struct {
 	End      int64
@@ -11,7 +13,7 @@ func (e Extent) Covers(other Extent) bool { return e.End >= other.End && e.Segme
 
 // ExtentRecorder keeps a log's extent outside the log. It is called with the log locked, before a change can be acknowledged.
 type ExtentRecorder interface {
-	Record(Extent)
+	Record(topic uuid.UUID, e Extent)
 	// Forget is the last call, for a log that is deleted or set aside.
 	Forget()
 }
@@ -82,7 +84,7 @@ func (l *Log) recordExtentLocked() {
 		return
 	}
 	s.recorded = now
-	s.recorder.Record(now)
+	s.recorder.Record(l.mu.topicID, now)
 }
 
 func (l *Log) forgetExtentLocked() {

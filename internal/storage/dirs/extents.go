@@ -15,6 +15,7 @@ import (
 	"syscall"
 
 	"weir/internal/base/vfs"
+	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
 )
@@ -31,12 +32,17 @@ const (
 	rowKeyBytes = 16
 )
 
-// rowKey is the hash of a partition's name; zero in a free row.
+// rowKey is a hash of what a row describes; zero in a free row.
 type rowKey [rowKeyBytes]byte
 
 func keyOf(name string) rowKey {
 	sum := sha256.Sum256([]byte(name))
 	return rowKey(sum[:rowKeyBytes])
+}
+
+// keyOfLog covers the topic id, because a log whose id has changed is set aside after the broker has registered.
+func keyOfLog(p checkpoint.TopicPartition, topic uuid.UUID) rowKey {
+	return keyOf(p.String() + " " + topic.String())
 }
 
 type row struct {
@@ -160,16 +166,23 @@ func (x *extents) close() error {
 
 // logRow is the storage.ExtentRecorder of one log.
 type logRow struct {
-	of  *extents
-	key rowKey
-	at  int // in extents.rows; -1 until the first Record
+	of        *extents
+	partition checkpoint.TopicPartition
+	topic     uuid.UUID // that key is of
+	key       rowKey
+	at        int // in extents.rows; -1 until the first Record
 }
 
 func (x *extents) recorder(p checkpoint.TopicPartition) storage.ExtentRecorder {
-	return &logRow{of: x, key: keyOf(p.String()), at: -1}
+	return &logRow{of: x, partition: p, at: -1}
 }
 
-func (r *logRow) Record(e storage.Extent) { r.of.discardOn(r.write(row{r.key, e.End, e.Segments})) }
+func (r *logRow) Record(topic uuid.UUID, e storage.Extent) {
+	if r.at < 0 || topic != r.topic {
+		r.topic, r.key = topic, keyOfLog(r.partition, topic)
+	}
+	r.of.discardOn(r.write(row{r.key, e.End, e.Segments}))
+}
 
 func (r *logRow) write(content row) error {
 	x := r.of
@@ -251,7 +264,9 @@ func (l *loading) checkExtents() (brokerEpoch int64, err error) {
 	}
 	names := map[rowKey]checkpoint.TopicPartition{}
 	for _, f := range l.found {
-		names[keyOf(f.p.String())] = f.p
+		if log, _ := s.Log(f.p); log != nil {
+			names[keyOfLog(f.p, log.TopicID())] = f.p
+		}
 	}
 	var losses []error
 	for _, r := range rows[1:] {
@@ -259,7 +274,7 @@ func (l *loading) checkExtents() (brokerEpoch int64, err error) {
 		switch log, dir := s.Log(p); {
 		case was.End == 0:
 		case log == nil:
-			losses = append(losses, fmt.Errorf("a log that ended at offset %d is missing", was.End))
+			losses = append(losses, fmt.Errorf("a log that ended at offset %d is missing or has another topic id", was.End))
 		case !log.Extent().Covers(was):
 			losses = append(losses, fmt.Errorf("%s has shrunk from %+v to %+v", p, was, log.Extent()))
 			if dir == l.dir { // otherwise the row is that of a copy being moved here

@@ -10,6 +10,7 @@ import (
 	"weir/internal/base/vfs"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
 )
 
 // BenchmarkRecordExtent is what each append to a replicated partition pays.
@@ -22,7 +23,7 @@ func BenchmarkRecordExtent(b *testing.B) {
 	r := (&extents{file: file, fs: vfs.OS(), log: slog.Default()}).recorder(tp("t", 0))
 	b.ReportAllocs()
 	for b.Loop() {
-		r.Record(storage.Extent{End: 1, Segments: 1})
+		r.Record(uuid.Zero, storage.Extent{End: 1, Segments: 1})
 	}
 }
 
@@ -46,9 +47,13 @@ func TestKilledBrokerIsTrustedOnlyWithAllItsRecords(t *testing.T) {
 		"last batch cut":            {halve(segment), -1},
 		"cut and killed again":      {func(n *node) error { return errors.Join(halve(segment)(n), n.start().Crash()) }, -1},
 		"folder removed":            {remove("/a/t-0"), -1},
-		"session unknown":           {remove("/a/" + hintFile), -1},
-		"other directory's hint":    {remove("/b/" + extentsFile), -1},
-		"hint cut between rows":     {halve(hint), -1},
+		"topic id changed": {func(n *node) error {
+			id := checkpoint.PartitionMetadata{TopicID: uuid.UUID{3: 77}}
+			return checkpoint.WritePartitionMetadata(n.disk, "/a/t-0/"+checkpoint.PartitionFile, id)
+		}, -1},
+		"session unknown":        {remove("/a/" + hintFile), -1},
+		"other directory's hint": {remove("/b/" + extentsFile), -1},
+		"hint cut between rows":  {halve(hint), -1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n, dir := newNode(t), uuid.UUID{0: 1, 15: 9}
