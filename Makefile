@@ -70,7 +70,7 @@ interop-full: interop-deps ## their long form, and the third-party suites if WEI
 	WEIR_FULL=1 $(TEST) -timeout 180m -p 1 ./test/wire ./test/interop ./test/clients ./test/suites
 	$(TEST) ./test/cluster -run $(CLUSTER_INTEROP)
 	$(GO) test -count=1 ./test/clients -run '^TestConfluentTransactions$$' -newest-librdkafka || \
-	  echo 'known failure: the newest librdkafka can hang when a coordinator dies (docs/availability.md)'
+	  echo 'known failure: the newest librdkafka can hang when a coordinator dies (docs/clients.md)'
 
 suites: ## third-party suites, from the folder WEIR_SUITES
 	@test -d "$(WEIR_SUITES)" || { echo 'set WEIR_SUITES to the folder of the suites (go doc ./test/suites)'; exit 1; }
@@ -102,9 +102,11 @@ bench: build kafka ## the same load on Weir and on Apache Kafka (all of it: 45 m
 bench-limits: interop-deps ## failover and stop times against their promised values; wants an idle machine
 	WEIR_TIMED=1 $(GO) test -count=1 -v -timeout 60m -p 1 -parallel 1 ./test/cluster ./test/clients \
 	  -run '^TestThreeNodes$$/(C3|C5_unclean)|^Test(QuorumLeader.*|Frozen.*|RestartedContainers.*|SlowFsyncs.*|KilledAndBack|StopUnderLoad|StopDuringLongPoll|Gaps)$$'
+	WEIR_TIMED=1 WEIR_FULL=1 $(GO) test -count=1 -v ./test/damage -run '^TestBitRot$$'
 
-bench-faults: kafka ## write gaps after silent faults, beside Apache Kafka's; needs root, iproute2, nftables and an idle machine
+bench-faults: interop-deps ## write gaps after silent faults, beside Apache Kafka's; needs root, iproute2, nftables and an idle machine
 	$(IN_NAMESPACES) -parallel 4 ./bench -run '^Test(Faults|SlowDisk|IdleCPU)$$'
+	$(IN_NAMESPACES) ./test/clients -run '^TestDeadMachine$$'
 
 soak-detector: build ## no failover under overload, pauses or delays; 90 minutes, and needs the same
 	$(IN_NAMESPACES) ./bench -run '^TestNoFalseAlarms$$'
