@@ -10,19 +10,19 @@ import (
 	"weir/test/testnode"
 )
 
-// TestEveryPromiseHasATest: docs/availability.md names, for each promise from A1 to F6, tests that are there.
+// TestEveryPromiseHasATest: README.md names, for each promise from A1 to F6, tests that are there.
 func TestEveryPromiseHasATest(t *testing.T) {
 	t.Parallel()
 	root, err := testnode.Root()
 	if err != nil {
 		t.Fatal(err)
 	}
-	page, err := os.ReadFile(filepath.Join(root, "docs", "availability.md"))
+	page, err := os.ReadFile("README.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	var files []string
-	for _, dir := range []string{"test/cluster", "internal/replication/isr", "internal/sim"} {
+	for _, dir := range []string{"test/cluster", "test/damage", "internal/replication/isr", "internal/sim"} {
 		found, err := filepath.Glob(filepath.Join(root, dir, "*_test.go"))
 		if err != nil {
 			t.Fatal(err)
@@ -53,7 +53,7 @@ func TestEveryPromiseHasATest(t *testing.T) {
 			}
 		}
 	}
-	for _, promise := range strings.Fields("A1 A2 A3 A4 B1 B2 B3 B4 B5 B6 C1 C2 C3 C4 C5 C6 C7 C8 C9 C10 D1 D2 D3 E1 E2 F3 F5 F6") {
+	for _, promise := range strings.Fields("A1 A2 A3 A4 B1 B2 B3 B4 B5 B6 C1 C2 C3 C4 C5 C6 C7 C8 C9 C10 D1 D2 D3 E1 E2 F1 F2 F3 F4 F5 F6") {
 		if len(rows[promise]) == 0 {
 			t.Errorf("no test of %s is named", promise)
 		}

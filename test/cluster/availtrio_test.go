@@ -23,7 +23,7 @@ import (
 )
 
 // TestThreeNodes runs what three combined nodes promise, each on a cluster of its own: the names are those of
-// docs/availability.md.
+// README.md.
 func TestThreeNodes(t *testing.T) {
 	t.Parallel()
 	for _, x := range []struct {
