@@ -465,12 +465,12 @@ func TestScanFindsNoDamageInALogThatChanges(t *testing.T) {
 	})
 	defer scans.Wait()
 	defer stop.Store(true)
-	dice, epoch := rng.New(1), int32(0)
+	random, epoch := rng.New(1), int32(0)
 	for i := range int64(2000) {
 		e.append(spec{leader: epoch, ts: start.UnixMilli() + i})
 		e.clock.Advance(time.Second)
 		end := e.log.LogEnd()
-		switch dice.IntN(20) {
+		switch random.IntN(20) {
 		case 0:
 			_, err := e.log.Truncate(max(e.log.HighWatermark(), end-5))
 			check(t, err)

@@ -80,7 +80,7 @@ func (l *Log) verifyRead(v *view, i int, offset int64, first segment.Position, n
 	return n, nil
 }
 
-// verifySkipped checks the batch at position end, if there is one, and those that a lookup of an offset passed over on its
+// verifySkipped checks the batch at position end, if there is one, and those that a lookup of an offset skipped on its
 // way there. A damaged header looks like a gap that compaction left.
 func (l *Log) verifySkipped(v *view, i int, offset, end int64) error {
 	from, err := v.segments[i].IndexedBefore(offset)

@@ -91,7 +91,7 @@ func (c *IndexCheck) Result() error {
 	return nil
 }
 
-// Indexes are a segment's offset index and time index, made anew in memory.
+// Indexes are a segment's offset index and time index, rebuilt in memory.
 type Indexes struct {
 	seg            *Segment
 	offsets, times view
