@@ -13,6 +13,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/protocol/wire"
+	"weir/internal/security/principal"
 )
 
 const produceKey = 0
@@ -104,8 +105,8 @@ func (c *Conn) RemoteAddr() net.Addr { return c.nc.RemoteAddr() }
 // LocalAddr is the address the peer connected to.
 func (c *Conn) LocalAddr() net.Addr { return c.nc.LocalAddr() }
 
-// Principal is who the peer is, as Kafka writes it. Nobody proves a name on a PLAINTEXT listener.
-func (c *Conn) Principal() string { return "User:ANONYMOUS" }
+// Principal is who the peer is. Nobody proves a name on a PLAINTEXT listener.
+func (c *Conn) Principal() principal.Principal { return principal.Anonymous() }
 
 // Software is what the client library called itself, zero before ApiVersions v3+ told.
 func (c *Conn) Software() Software {

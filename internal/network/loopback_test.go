@@ -43,7 +43,7 @@ func TestConnTellsHandler(t *testing.T) {
 	seen := make(chan string, 1)
 	s := start(t, options(func(_ context.Context, c *Conn, h wire.Header, _ []byte) wire.Response {
 		c.SetSoftware(Software{"lib", "1.2"})
-		seen <- fmt.Sprint(c.Listener(), c.Principal(), c.Software(), c.RemoteAddr(), c.LocalAddr(), *h.ClientID)
+		seen <- fmt.Sprint(c.Listener(), c.Principal().String(), c.Software(), c.RemoteAddr(), c.LocalAddr(), *h.ClientID)
 		return ok(h)
 	}, &l))
 	nc := dial(t, s)

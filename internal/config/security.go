@@ -1,0 +1,23 @@
+package config
+
+import "strings"
+
+// ForListener returns the settings that were written for this node as one listener sees them: a key with the prefix
+// listener.name.NAME. replaces the key without it. Defaults are left out, as in a client's properties, so that
+// nodes and tools share the code that reads TLS and SASL settings. The result holds passwords.
+func (e *Effective) ForListener(name string) map[string]string {
+	const prefixes = "listener.name."
+	own := prefixes + strings.ToLower(name) + "."
+	settings := make(map[string]string, len(e.current))
+	for key, value := range e.current {
+		if !strings.HasPrefix(key, prefixes) {
+			settings[key] = value
+		}
+	}
+	for key, value := range e.current {
+		if rest, ok := strings.CutPrefix(key, own); ok {
+			settings[rest] = value
+		}
+	}
+	return settings
+}

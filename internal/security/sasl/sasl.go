@@ -1,0 +1,45 @@
+// Package sasl defines the server side of a SASL mechanism. The mechanisms are in its subfolders, and package network
+// carries their messages. The client side is franz-go's sasl.Mechanism.
+package sasl
+
+import (
+	"context"
+	"time"
+
+	"weir/internal/security/principal"
+)
+
+// Mechanism authenticates the connections of one listener. It is safe for concurrent use.
+type Mechanism interface {
+	// Name is the name in SaslHandshake, such as SCRAM-SHA-256.
+	Name() string
+	// Begin starts one authentication.
+	Begin() Exchange
+}
+
+// Exchange is one authentication in progress.
+type Exchange interface {
+	// Step takes the client's next message, which is valid only during the call. Any error ends the exchange.
+	Step(ctx context.Context, message []byte) (Result, error)
+}
+
+// Result is the outcome of a successful Step.
+type Result struct {
+	// Reply goes to the client.
+	Reply []byte
+	// Done is set when the client is authenticated as Principal.
+	Done      bool
+	Principal principal.Principal
+	// Expires is when the credential ends; zero if it does not.
+	Expires time.Time
+}
+
+// Refusal is a failed authentication. Neither text may contain a secret.
+type Refusal struct {
+	// Message goes to the client; empty for Kafka's general text.
+	Message string
+	// Reason goes to the log only, and may say more, such as that the user does not exist.
+	Reason string
+}
+
+func (r *Refusal) Error() string { return r.Reason }
