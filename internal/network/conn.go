@@ -22,6 +22,7 @@ const produceKey = 0
 type Conn struct {
 	srv      *Server
 	listener string
+	security Security
 	nc       net.Conn
 	raw      syscall.RawConn // nil when nc is no TCP connection (tests)
 	software atomic.Pointer[Software]
@@ -107,6 +108,9 @@ func (c *Conn) LocalAddr() net.Addr { return c.nc.LocalAddr() }
 
 // Principal is who the peer is. Nobody proves a name on a PLAINTEXT listener.
 func (c *Conn) Principal() principal.Principal { return principal.Anonymous() }
+
+// Protocol is the security protocol of the listener.
+func (c *Conn) Protocol() Protocol { return c.security.Protocol() }
 
 // Software is what the client library called itself, zero before ApiVersions v3+ told.
 func (c *Conn) Software() Software {

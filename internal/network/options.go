@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
+	"net/netip"
 	"time"
 
 	"weir/internal/base/clock"
@@ -28,6 +29,7 @@ type Listener struct {
 	MaxConnections int
 	// MaxCreationRate is listener.name.NAME.max.connection.creation.rate, per second; 0 means no limit of its own.
 	MaxCreationRate int
+	Security        Security
 }
 
 // Limits are Kafka's limits on connections, which can change while the server runs. Zero means no limit.
@@ -48,6 +50,8 @@ type Options struct {
 	Logger      *slog.Logger
 	Clock       clock.Clock
 	Limits      Limits
+	// ConnectionRate returns the connection_creation_rate quota of an address (KIP-612). Nil means no quotas.
+	ConnectionRate func(netip.Addr) (perSecond float64, limited bool)
 	// IdleTimeout is connections.max.idle.ms; 0 or less: never.
 	IdleTimeout time.Duration
 	// MaxRequestBytes is socket.request.max.bytes.

@@ -118,6 +118,9 @@ func (s *Server) Listen() error {
 }
 
 func (s *Server) bind(l Listener) (*boundListener, error) {
+	if p := l.Security.Protocol(); p != Plaintext {
+		return nil, fmt.Errorf("listener %s: %s is not supported", l.Name, p)
+	}
 	var lc net.ListenConfig
 	ln, err := lc.Listen(s.ctx, "tcp", net.JoinHostPort(strings.Trim(l.Host, "[]"), strconv.Itoa(l.Port)))
 	if err != nil {

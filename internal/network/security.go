@@ -1,0 +1,55 @@
+package network
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"time"
+
+	"weir/internal/security/principal"
+	"weir/internal/security/sasl"
+)
+
+// Security says how the connections of a listener are encrypted and authenticated. The zero value is PLAINTEXT.
+type Security struct {
+	// TLS is called for each new connection, so that certificates can change. Nil means no encryption.
+	TLS func() *tls.Config
+	// CertificatePrincipal maps a verified client certificate to its user. SSL listeners need it; on SASL_SSL it is not called.
+	CertificatePrincipal func(*x509.Certificate) (principal.Principal, error)
+	// Mechanisms are the enabled SASL mechanisms. With at least one, every client must log in.
+	Mechanisms []sasl.Mechanism
+	// MaxSession is connections.max.reauth.ms; 0 means that only the credential limits a session.
+	MaxSession time.Duration
+	// FailureDelay is connection.failed.authentication.delay.ms.
+	FailureDelay time.Duration
+	// MaxSASLBytes is sasl.server.max.receive.size; 0 means Kafka's default.
+	MaxSASLBytes int32
+}
+
+// Protocol is a security protocol, numbered as in Kafka's broker registrations.
+type Protocol int16
+
+// The security protocols.
+const (
+	Plaintext Protocol = iota
+	SSL
+	SASLPlaintext
+	SASLSSL
+)
+
+// String returns the name in listener.security.protocol.map.
+func (p Protocol) String() string {
+	return [...]string{"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}[p]
+}
+
+// Protocol returns the security protocol that these settings make.
+func (s *Security) Protocol() Protocol {
+	switch {
+	case s.TLS != nil && len(s.Mechanisms) > 0:
+		return SASLSSL
+	case len(s.Mechanisms) > 0:
+		return SASLPlaintext
+	case s.TLS != nil:
+		return SSL
+	}
+	return Plaintext
+}
