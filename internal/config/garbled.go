@@ -27,7 +27,11 @@ func checkGarbled(s setting) error {
 		} else if !known && resembles(s.key, k.Name) {
 			value = s.value
 		}
-		if why := k.pluginRefusal(value); why != "" {
+		why := k.pluginRefusal(value)
+		if k.Name == keyAuthorizer && value != "" {
+			why = withoutPlugin(k.Name)
+		}
+		if why != "" {
 			return &Error{
 				File:   s.file,
 				Line:   s.line,

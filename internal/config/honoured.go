@@ -65,10 +65,33 @@ transaction.remove.expired.transaction.cleanup.interval.ms transaction.state.log
 transaction.state.log.num.partitions transaction.state.log.segment.bytes transaction.partition.verification.enable
 add.partitions.to.txn.retry.backoff.ms add.partitions.to.txn.retry.backoff.max.ms request.timeout.ms
 offsets.topic.replication.factor transaction.state.log.replication.factor share.coordinator.state.topic.replication.factor offsets.topic.segment.bytes
+authorizer.class.name early.start.listeners sasl.mechanism.controller.protocol sasl.mechanism.inter.broker.protocol
+delegation.token.expiry.check.interval.ms delegation.token.expiry.time.ms delegation.token.max.lifetime.ms delegation.token.secret.key
+quota.window.num quota.window.size.seconds controller.quota.window.num controller.quota.window.size.seconds
 weir.auto.balance.bytes.per.second weir.auto.balance.dead.broker.timeout.ms weir.auto.balance.delay.ms weir.auto.balance.enable
 weir.disk.timeout.ms weir.scrub.bytes.per.second
 weir.fast.failure.detection.enable
 weir.internal.topics.auto.raise weir.metrics.listener weir.truncated.retention.bytes weir.unclean.recovery.timeout.ms
+`
+
+// honouredSecurity lists the other server.properties keys that Weir acts on, also behind listener.name.NAME.
+const honouredSecurity = `
+principal.builder.class connections.max.reauth.ms connection.failed.authentication.delay.ms
+ssl.allow.dn.changes ssl.allow.san.changes ssl.cipher.suites ssl.client.auth ssl.enabled.protocols ssl.protocol
+ssl.endpoint.identification.algorithm ssl.principal.mapping.rules
+ssl.key.password ssl.keystore.certificate.chain ssl.keystore.key ssl.keystore.location ssl.keystore.password ssl.keystore.type
+ssl.truststore.certificates ssl.truststore.location ssl.truststore.password ssl.truststore.type
+sasl.enabled.mechanisms sasl.jaas.config sasl.server.max.receive.size
+sasl.client.callback.handler.class sasl.login.callback.handler.class sasl.login.class sasl.server.callback.handler.class
+sasl.kerberos.principal.to.local.rules sasl.kerberos.service.name
+sasl.login.connect.timeout.ms sasl.login.read.timeout.ms sasl.login.retry.backoff.max.ms sasl.login.retry.backoff.ms
+sasl.login.refresh.buffer.seconds sasl.login.refresh.min.period.seconds sasl.login.refresh.window.factor sasl.login.refresh.window.jitter
+sasl.oauthbearer.client.credentials.client.id sasl.oauthbearer.client.credentials.client.secret
+sasl.oauthbearer.clock.skew.seconds sasl.oauthbearer.expected.audience sasl.oauthbearer.expected.issuer
+sasl.oauthbearer.jwks.endpoint.refresh.ms sasl.oauthbearer.jwks.endpoint.url
+sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms sasl.oauthbearer.jwks.endpoint.retry.backoff.ms
+sasl.oauthbearer.jwt.retriever.class sasl.oauthbearer.jwt.validator.class
+sasl.oauthbearer.scope sasl.oauthbearer.scope.claim.name sasl.oauthbearer.sub.claim.name sasl.oauthbearer.token.endpoint.url
 `
 
 // honouredTopic lists the topic keys that Weir acts on.
@@ -84,7 +107,7 @@ min.cleanable.dirty.ratio delete.retention.ms min.compaction.lag.ms max.compacti
 `
 
 // honouredListener lists the keys that Weir acts on behind listener.name.NAME.
-const honouredListener = "max.connections max.connection.creation.rate"
+const honouredListener = "max.connections max.connection.creation.rate" + honouredSecurity
 
 // atStartOnly lists the honoured keys that Kafka changes while it runs and Weir reads at start only.
 const atStartOnly = `
@@ -119,7 +142,7 @@ func honouredForListener(k *Key) bool {
 
 func honouredKeys() map[scopedName]bool {
 	m := map[scopedName]bool{}
-	for _, name := range strings.Fields(honouredBroker) {
+	for _, name := range strings.Fields(honouredBroker + honouredSecurity) {
 		m[scopedName{ScopeBroker, name}] = true
 	}
 	for _, name := range strings.Fields(honouredTopic) {

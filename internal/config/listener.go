@@ -13,11 +13,17 @@ type Listener struct {
 	Name     string // in capitals
 	Host     string // without brackets; empty: every local address
 	Port     int    // 0: any free port
-	Protocol string // PLAINTEXT; the others are refused for now
+	Protocol string // PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL
 }
 
 // String writes the listener as in server.properties.
 func (l Listener) String() string { return l.Name + "://" + HostPort{l.Host, l.Port}.String() }
+
+// TLS reports whether the listener is encrypted.
+func (l Listener) TLS() bool { return l.Protocol == "SSL" || l.Protocol == "SASL_SSL" }
+
+// SASL reports whether the listener's clients log in with SASL.
+func (l Listener) SASL() bool { return l.Protocol == "SASL_PLAINTEXT" || l.Protocol == "SASL_SSL" }
 
 // HostPort is an address without a name.
 type HostPort struct {

@@ -170,7 +170,10 @@ func (l *loader) check(s setting) error {
 		l.warn(s, "%s has no effect: %s", s.key, why)
 		return nil
 	}
-	k, listener, ok := BaseKey(s.key)
+	if s.key == keySuperUsers || s.key == keyAllowIfNoACL {
+		return l.checkAuthorizerKey(s)
+	}
+	k, listener, ok := settingKey(s.key)
 	if !ok || k.DynamicOnly {
 		l.unknown(s)
 		return nil

@@ -92,8 +92,9 @@ func TestLoadWarnings(t *testing.T) {
 		{"log.retention.hours=1\nlog.retention.hours=1", ""},
 		{"inter.broker.protocol.version=3.9", "f:1: inter.broker.protocol.version has no effect: the finalized metadata.version rules what nodes speak; raise it with `weir features upgrade`"},
 		{"log.message.format.version=2.0", "f:1: log.message.format.version has no effect: records are always stored in the newest format (message format v2)"},
-		{"sasl.login.class=x.Y", "f:1: sasl.login.class=x.Y: Weir does not honour this key yet; it has no effect"},
-		{"ssl.key.password=secret", "f:1: ssl.key.password=[hidden]: Weir does not honour this key yet; it has no effect"},
+		{"remote.log.reader.threads=3", "f:1: remote.log.reader.threads=3: Weir does not honour this key yet; it has no effect"},
+		{"ssl.key.password=secret\nlistener.name.a.ssl.key.password=secret\nlistener.name.a.plain.sasl.jaas.config=secret", ""},
+		{"listener.name.a.oauthbearer.sasl.oauthbearer.expected.issuer=x", ""},
 		{"log.cleaner.enable=true", ""}, // the default: nothing is lost
 		{"num.io.threads=16", ""},       // nothing to act on, by design
 		{"num.partitions=3", ""},
@@ -144,7 +145,7 @@ func TestOwnKeysAndProtocols(t *testing.T) {
 		{"weir.metrics.listener=:9404", ":9404", ""},
 		{"weir.metrics.listener=9404", "", "f:6: weir.metrics.listener=9404: not of the form host:port; example: weir.metrics.listener=127.0.0.1:9404"},
 		{"listeners=SSL://:9092,CONTROLLER://:9093\nlistener.security.protocol.map=SSL:SSL,CONTROLLER:PLAINTEXT\ninter.broker.listener.name=SSL", "",
-			"f:6: listeners=SSL://:9092,CONTROLLER://:9093: listener SSL uses the security protocol SSL, which Weir does not serve yet; map it to PLAINTEXT in listener.security.protocol.map"},
+			""},
 	} {
 		s, _, err := Load("f", []byte(base+c.add), nil)
 		if err != nil {

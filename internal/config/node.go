@@ -16,6 +16,7 @@ type Node struct {
 	Advertised          []Listener // what brokers tell clients (an empty host: this machine's name); no controller listeners
 	ControllerAddresses []Listener // what controllers tell other nodes: listeners named in controller.listener.names
 	ControllerListeners []string   // controller.listener.names; a broker speaks to controllers as to the first
+	ControllerProtocol  string     // security protocol of the first of them, which a broker does not have in Listeners
 	InterBroker         string     // name of the listener that other brokers use
 	LogDirs             []string
 	MetadataDir         string // one of LogDirs or a directory of its own
@@ -145,6 +146,9 @@ func (s *Static) nodeListeners(n *Node) error {
 			return s.errorAt("controller.listener.names", fmt.Sprintf("Controller listener with name %s defined in controller.listener.names not found in listener.security.protocol.map  (an explicit security mapping for each controller listener is required if listener.security.protocol.map is non-empty, or if there are security protocols other than PLAINTEXT in use)", c))
 		}
 	}
+	if len(n.ControllerListeners) > 0 {
+		n.ControllerProtocol = protocols[n.ControllerListeners[0]]
+	}
 	if n.Listeners, err = parseListeners(s.List("listeners"), protocols, false); err != nil {
 		return s.badListeners("listeners", err)
 	}
@@ -174,9 +178,6 @@ func (s *Static) nodeListeners(n *Node) error {
 		if n.Controller && n.isController(l.Name) && !known {
 			n.ControllerAddresses = append(n.ControllerAddresses, l)
 		}
-		if err := s.onlyPlaintext(l); err != nil {
-			return err
-		}
 	}
 	return nil
 }
@@ -187,13 +188,6 @@ func (s *Static) badListeners(key string, err error) error {
 		e.cause = err
 	}
 	return out
-}
-
-func (s *Static) onlyPlaintext(l Listener) error {
-	if l.Protocol == "PLAINTEXT" {
-		return nil
-	}
-	return s.errorAt("listeners", fmt.Sprintf("listener %s uses the security protocol %s, which Weir does not serve yet; map it to PLAINTEXT in listener.security.protocol.map", l.Name, l.Protocol))
 }
 
 func (s *Static) nodeDirs(n *Node) error {

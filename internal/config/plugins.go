@@ -40,9 +40,20 @@ func (k *Key) pluginRefusal(value string) string {
 			}
 		}
 	}
+	if k.Name == keyAuthorizer {
+		switch strings.TrimSpace(value) {
+		case standardAuthorizer:
+			return ""
+		case "kafka.security.authorizer.AclAuthorizer", "kafka.security.auth.SimpleAclAuthorizer":
+			return "this authorizer kept its ACLs in ZooKeeper; write " + standardAuthorizer + " instead"
+		}
+	}
 	harm := withoutPlugin(k.Name)
 	if harm == "" || strings.TrimSpace(value) == "" || k.isDefault(value) {
 		return ""
+	}
+	if k.Name == keyAuthorizer {
+		return "Weir runs no Java classes, so the rules of this authorizer would not be enforced; for ACLs write " + standardAuthorizer
 	}
 	return "Weir runs no Java classes, so " + harm + "; remove the setting to run without it"
 }

@@ -9,8 +9,9 @@ import (
 
 func TestSettingsThatCannotBeHonouredAreRefused(t *testing.T) {
 	for line, want := range map[string]string{
-		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer": "ACLs",
+		"authorizer.class.name=kafka.security.authorizer.AclAuthorizer": "ZooKeeper; write " + standardAuthorizer,
 
+		"authorizer.class.name=x.Y":                           "ACLs",
 		"create.topic.policy.class.name=x.Y":                  "Java",
 		"alter.config.policy.class.name=x.Y":                  "Java",
 		"client.quota.callback.class=x.Y":                     "Java",
@@ -38,7 +39,7 @@ func TestDefaultsAndHarmlessSettingsLoad(t *testing.T) {
 		"metric.reporters=x.Y", "sasl.login.class=x.Y", "ssl.engine.factory.class=x.Y", "super.users=User:a",
 		"authorizer.class.name=x.Y\nauthorizer.class.name=",
 		"group.consumer.assignors=org.apache.kafka.coordinator.group.assignor.RangeAssignor,uniform",
-		"config.providers=env\nssl.key.password=${env:PASSWORD}\nmy.key=${env:X}",
+		"config.providers=env\nmy.key=${env:X}",
 		"broker.rack=${env:RACK}", // no such provider is declared: Kafka takes it literally too
 	}
 	for _, k := range Keys(ScopeBroker) {

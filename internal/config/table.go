@@ -60,6 +60,20 @@ func BaseKey(name string) (k *Key, listener string, ok bool) {
 	return k, listener, ok
 }
 
+// settingKey is BaseKey, and also knows listener.name.<listener>.<mechanism>.<key> for every SASL key. Kafka acts on those
+// names too, but describes them as unknown.
+func settingKey(name string) (k *Key, listener string, ok bool) {
+	if k, listener, ok = BaseKey(name); ok || listener == "" {
+		return k, listener, ok
+	}
+	_, base, _ := strings.Cut(name[len(listenerPrefix)+len(listener)+1:], ".")
+	if !strings.HasPrefix(base, "sasl.") {
+		return nil, "", false
+	}
+	k, ok = Lookup(ScopeBroker, base)
+	return k, listener, ok
+}
+
 const listenerPrefix = "listener.name."
 
 // listenerMechanismKeys may carry a SASL mechanism between the listener's name and the key.

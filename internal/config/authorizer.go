@@ -1,0 +1,79 @@
+package config
+
+import (
+	"slices"
+	"strings"
+)
+
+// The last two keys belong to the authorizer and are not in the table: DescribeConfigs hides their values, as Kafka does.
+const (
+	keyAuthorizer   = "authorizer.class.name"
+	keySuperUsers   = "super.users"
+	keyAllowIfNoACL = "allow.everyone.if.no.acl.found"
+)
+
+const standardAuthorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+
+// Authorizer reports whether ACLs are enforced.
+func (s *Static) Authorizer() bool { return s.String(keyAuthorizer) != "" }
+
+// SuperUsers returns the principals that may do everything, each as TYPE:NAME.
+func (s *Static) SuperUsers() []string { return splitSuperUsers(s.settings[keySuperUsers].value) }
+
+// AllowIfNoACL reports whether everyone may use a resource that no ACL names.
+func (s *Static) AllowIfNoACL() bool {
+	return strings.EqualFold(strings.TrimSpace(s.settings[keyAllowIfNoACL].value), "true")
+}
+
+// EarlyStartListeners returns the listeners that serve before the ACLs are loaded, in capitals. By default these are the
+// controller listeners.
+func (s *Static) EarlyStartListeners() []string {
+	key := "early.start.listeners"
+	if s.Null(key) {
+		key = "controller.listener.names"
+	}
+	names := slices.Clone(s.List(key))
+	for i, name := range names {
+		names[i] = strings.ToUpper(name)
+	}
+	return names
+}
+
+// splitSuperUsers splits at semicolons, because the name in a certificate contains commas.
+func splitSuperUsers(text string) (users []string) {
+	for user := range strings.SplitSeq(text, ";") {
+		if user = strings.TrimSpace(user); user != "" {
+			users = append(users, user)
+		}
+	}
+	return users
+}
+
+func (l *loader) checkAuthorizerKey(s setting) error {
+	if strings.TrimSpace(l.settings[keyAuthorizer].value) == "" {
+		l.warn(s, "%s has no effect without %s: every client may do everything", s.key, keyAuthorizer)
+		return nil
+	}
+	if s.key == keyAllowIfNoACL {
+		if v := strings.ToLower(strings.TrimSpace(s.value)); v != "true" && v != "false" {
+			l.warn(s, "%s is neither true nor false; it counts as false", s.key)
+		}
+		return nil
+	}
+	for _, user := range splitSuperUsers(s.value) {
+		if !strings.Contains(user, ":") && !l.offline {
+			return &Error{
+				File:    s.file,
+				Line:    s.line,
+				Key:     s.key,
+				Value:   s.value,
+				Reason:  "an entry is not of the form TYPE:NAME",
+				Example: "User:admin;User:CN=node1,O=Example",
+			}
+		}
+		if strings.Contains(user, ",User:") || strings.Contains(user, ", User:") {
+			l.warn(s, "%s separates its entries with semicolons; an entry with commas counts as one name", s.key)
+		}
+	}
+	return nil
+}
