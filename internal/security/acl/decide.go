@@ -1,0 +1,136 @@
+package acl
+
+import (
+	"net/netip"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/security/principal"
+)
+
+// Policy is a node's own settings of authorization.
+type Policy struct {
+	// SuperUsers is super.users. Token is not set in its keys.
+	SuperUsers map[principal.Principal]bool
+	// AllowIfNoACL is allow.everyone.if.no.acl.found.
+	AllowIfNoACL bool
+}
+
+// Decision is the outcome of a check, with its cause.
+type Decision uint8
+
+// A later decision overrides an earlier one when several ACLs apply.
+const (
+	DeniedNoACL Decision = iota
+	DeniedNoMatch
+	Allowed
+	DeniedByACL
+)
+
+// String returns the cause, for the audit log.
+func (d Decision) String() string {
+	return [...]string{"the resource has no ACLs", "no ACL allows it", "allowed", "an ACL denies it"}[d]
+}
+
+// IsSuperUser reports whether a principal may do everything.
+func (p Policy) IsSuperUser(who principal.Principal) bool {
+	who.Token = false
+	return p.SuperUsers[who]
+}
+
+// Decide checks one operation on one resource. It does not allocate, and its cost does not depend on the number of ACLs.
+func (p Policy) Decide(s Set, who Subject, op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) Decision {
+	if who.Principal == (principal.Principal{}) {
+		return DeniedNoMatch
+	}
+	if p.IsSuperUser(who.Principal) {
+		return Allowed
+	}
+	root, decision := s.roots[kind], DeniedNoACL
+	if n := root.find(Wildcard); n != nil {
+		decision = n.literal.decide(who, op)
+	}
+	for n, rest := root, name; n != nil; n, rest = n.descend(rest) {
+		if !n.prefixed.empty() {
+			decision = max(decision, n.prefixed.decide(who, op))
+		}
+		if rest == "" {
+			decision = max(decision, n.literal.decide(who, op))
+			break
+		}
+	}
+	if decision == DeniedNoACL && p.AllowIfNoACL {
+		return Allowed
+	}
+	return decision
+}
+
+// AllowsAny reports whether some resource of a type could be allowed. It takes time linear in the ACLs of that type.
+func (p Policy) AllowsAny(s Set, who Subject, op kmsg.ACLOperation, kind kmsg.ACLResourceType) bool {
+	// Kafka tries this name first, which is how the wildcard and AllowIfNoACL come to count.
+	if p.Decide(s, who, op, kind, "hardcode") == Allowed {
+		return true
+	}
+	root := s.roots[kind]
+	if root == nil || who.Principal == (principal.Principal{}) {
+		return false
+	}
+	if n := root.find(Wildcard); n != nil {
+		if d := n.literal.decide(who, op); d >= Allowed {
+			return d == Allowed
+		}
+	}
+	return root.allowsAny(who, op)
+}
+
+func (n *node) allowsAny(who Subject, op kmsg.ACLOperation) bool {
+	if d := n.prefixed.decide(who, op); d >= Allowed {
+		return d == Allowed
+	}
+	return n.literal.decide(who, op) == Allowed || slices.ContainsFunc(n.children, func(c *node) bool { return c.allowsAny(who, op) })
+}
+
+func (g *grants) decide(who Subject, op kmsg.ACLOperation) Decision {
+	if g.empty() {
+		return DeniedNoACL
+	}
+	decision := DeniedNoMatch
+	for shape := range shapeCount {
+		if g.shapes&(1<<shape) == 0 {
+			continue
+		}
+		p, host := who.Principal, netip.Addr{}
+		if shape&everyUser != 0 {
+			p = principal.User(Wildcard)
+		}
+		if shape&oneHost != 0 {
+			host = who.Host.Unmap().WithZone("")
+		}
+		for _, r := range g.get(newGrantee(p, host)) {
+			decision = max(decision, r.decide(op))
+		}
+	}
+	return decision
+}
+
+func (r rule) decide(op kmsg.ACLOperation) Decision {
+	named := r.operation == op || r.operation == kmsg.ACLOperationAll
+	switch {
+	case r.permission == kmsg.ACLPermissionTypeAllow && (named || includes(r.operation, op)):
+		return Allowed
+	case r.permission != kmsg.ACLPermissionTypeAllow && named:
+		return DeniedByACL
+	}
+	return DeniedNoMatch
+}
+
+func includes(allowed, op kmsg.ACLOperation) bool {
+	switch allowed {
+	case kmsg.ACLOperationRead, kmsg.ACLOperationWrite, kmsg.ACLOperationDelete, kmsg.ACLOperationAlter:
+		return op == kmsg.ACLOperationDescribe
+	case kmsg.ACLOperationAlterConfigs:
+		return op == kmsg.ACLOperationDescribeConfigs
+	}
+	return false
+}

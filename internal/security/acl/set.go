@@ -1,0 +1,96 @@
+package acl
+
+import (
+	"bytes"
+	"iter"
+	"maps"
+	"slices"
+
+	"github.com/benbjohnson/immutable"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/protocol/uuid"
+)
+
+// Set is an immutable set of ACLs. The zero value is empty. A change copies only one path of the index.
+type Set struct {
+	byID  *immutable.SortedMap[uuid.UUID, Entry]
+	roots map[kmsg.ACLResourceType]*node
+}
+
+type idOrder struct{}
+
+func (idOrder) Compare(a, b uuid.UUID) int { return bytes.Compare(a[:], b[:]) }
+
+// Len returns the number of ACLs.
+func (s Set) Len() int {
+	if s.byID == nil {
+		return 0
+	}
+	return s.byID.Len()
+}
+
+// Get returns the ACL with an id.
+func (s Set) Get(id uuid.UUID) (Entry, bool) {
+	if s.byID == nil {
+		return Entry{}, false
+	}
+	return s.byID.Get(id)
+}
+
+// All yields the ACLs in the order of their ids.
+func (s Set) All() iter.Seq[Entry] {
+	return func(yield func(Entry) bool) {
+		if s.byID == nil {
+			return
+		}
+		for it := s.byID.Iterator(); !it.Done(); {
+			if _, e, _ := it.Next(); !yield(e) {
+				return
+			}
+		}
+	}
+}
+
+// Contains reports whether the set has an ACL that equals e in everything but the id.
+func (s Set) Contains(e Entry) bool {
+	n := s.roots[e.ResourceType].find(e.ResourceName)
+	if n == nil {
+		return false
+	}
+	return slices.ContainsFunc(n.grantsOf(e.Pattern).get(granteeOf(e)), func(r rule) bool {
+		return r.operation == e.Operation && r.permission == e.Permission
+	})
+}
+
+// With returns the set with e, which replaces an ACL of the same id.
+func (s Set) With(e Entry) Set {
+	s = s.Without(e.ID)
+	if s.byID == nil {
+		s.byID = immutable.NewSortedMap[uuid.UUID, Entry](idOrder{})
+	}
+	s.byID = s.byID.Set(e.ID, e)
+	return s.changeRules(e, func(rules []rule) []rule { return append(rules, rule{e.ID, e.Operation, e.Permission}) })
+}
+
+// Without returns the set without the ACL of an id.
+func (s Set) Without(id uuid.UUID) Set {
+	e, ok := s.Get(id)
+	if !ok {
+		return s
+	}
+	s.byID = s.byID.Delete(id)
+	return s.changeRules(e, func(rules []rule) []rule { return slices.DeleteFunc(rules, func(r rule) bool { return r.id == id }) })
+}
+
+// changeRules gives change a copy of the rules that share e's pattern, principal and host.
+func (s Set) changeRules(e Entry, change func([]rule) []rule) Set {
+	roots := make(map[kmsg.ACLResourceType]*node, len(s.roots)+1)
+	maps.Copy(roots, s.roots)
+	roots[e.ResourceType] = s.roots[e.ResourceType].update(e.ResourceName, func(n *node) {
+		g, who := n.grantsOf(e.Pattern), granteeOf(e)
+		*g = g.with(who, change(slices.Clone(g.get(who))))
+	})
+	s.roots = roots
+	return s
+}
