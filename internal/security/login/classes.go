@@ -1,0 +1,76 @@
+package login
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+const (
+	serverHandlerKey = "sasl.server.callback.handler.class"
+	loginHandlerKey  = "sasl.login.callback.handler.class"
+	retrieverKey     = "sasl.oauthbearer.jwt.retriever.class"
+	validatorKey     = "sasl.oauthbearer.jwt.validator.class"
+)
+
+const kafkaSecurity = "org.apache.kafka.common.security."
+
+// Kafka's classes that select a behaviour, relative to kafkaSecurity.
+const (
+	signedValidator    = "oauthbearer.OAuthBearerValidatorCallbackHandler"
+	signedValidatorOld = "oauthbearer.secured.OAuthBearerValidatorCallbackHandler" // before Kafka 4.0
+	unsecuredValidator = "oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler"
+	endpointLogin      = "oauthbearer.OAuthBearerLoginCallbackHandler"
+	endpointLoginOld   = "oauthbearer.secured.OAuthBearerLoginCallbackHandler" // before Kafka 4.0
+	unsecuredLogin     = "oauthbearer.internals.unsecured.OAuthBearerUnsecuredLoginCallbackHandler"
+	defaultRetriever   = "oauthbearer.DefaultJwtRetriever"
+	fileRetriever      = "oauthbearer.FileJwtRetriever"
+	secretRetriever    = "oauthbearer.ClientCredentialsJwtRetriever"
+	assertionRetriever = "oauthbearer.JwtBearerJwtRetriever"
+)
+
+// classKey is a key that names a Java class, with the classes whose behaviour Weir has.
+type classKey struct {
+	key     string
+	builtIn []string
+}
+
+func classKeys(mechanism string) []classKey {
+	server := []string{"scram.internals.ScramServerCallbackHandler"}
+	client := "authenticator.SaslClientCallbackHandler"
+	login := "authenticator.DefaultLogin"
+	switch mechanism {
+	case "PLAIN":
+		server = []string{"plain.internals.PlainServerCallbackHandler"}
+	case "GSSAPI":
+		server = []string{"authenticator.SaslServerCallbackHandler"}
+		client, login = "kerberos.KerberosClientCallbackHandler", "kerberos.KerberosLogin"
+	case "OAUTHBEARER":
+		return []classKey{
+			{serverHandlerKey, []string{signedValidator, signedValidatorOld, unsecuredValidator}},
+			{loginHandlerKey, []string{endpointLogin, endpointLoginOld, unsecuredLogin}},
+			{"sasl.client.callback.handler.class", []string{"oauthbearer.internals.OAuthBearerSaslClientCallbackHandler"}},
+			{"sasl.login.class", []string{"oauthbearer.internals.OAuthBearerRefreshingLogin"}},
+			{retrieverKey, []string{defaultRetriever, fileRetriever, secretRetriever, assertionRetriever}},
+			{validatorKey, []string{"oauthbearer.DefaultJwtValidator", "oauthbearer.BrokerJwtValidator", "oauthbearer.ClientJwtValidator"}},
+		}
+	}
+	return []classKey{
+		{serverHandlerKey, server},
+		{loginHandlerKey, []string{"authenticator.AbstractLogin$DefaultLoginCallbackHandler"}},
+		{"sasl.client.callback.handler.class", []string{client}},
+		{"sasl.login.class", []string{login}},
+	}
+}
+
+// checkClasses refuses plugins: ignoring one could admit clients that it would have refused.
+func (s *setup) checkClasses() error {
+	for _, k := range classKeys(s.name) {
+		class := valueOr(s.settings, k.key, "")
+		if name, ok := strings.CutPrefix(class, kafkaSecurity); class != "" && (!ok || !slices.Contains(k.builtIn, name)) {
+			return fmt.Errorf("%s=%s: Weir cannot load Java classes; built in for %s: %s",
+				k.key, class, s.name, kafkaSecurity+strings.Join(k.builtIn, ", "+kafkaSecurity))
+		}
+	}
+	return nil
+}
