@@ -96,7 +96,7 @@ func anyRow[T any](rows []T, is func(T) bool) bool {
 
 // origin is the client of a connection, as an Envelope names it.
 func origin(conn *network.Conn, h wire.Header) quorum.Origin {
-	o := quorum.Origin{Principal: conn.Principal().String(), ClientID: h.ClientID, Host: net.IPv4(127, 0, 0, 1).To4()}
+	o := quorum.Origin{Principal: conn.Principal(), ClientID: h.ClientID, Host: net.IPv4(127, 0, 0, 1).To4()}
 	if a, ok := conn.RemoteAddr().(*net.TCPAddr); ok {
 		if o.Host = a.IP.To4(); o.Host == nil {
 			o.Host = a.IP.To16()

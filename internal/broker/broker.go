@@ -121,7 +121,6 @@ func (b *Broker) start(ctx context.Context) error {
 	if err := b.openQuorum(); err != nil {
 		return err
 	}
-	b.quorum.Subscribe(&unenforced{logger: b.logger})
 	if err := b.openRoles(); err != nil {
 		return err
 	}

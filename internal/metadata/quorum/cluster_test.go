@@ -28,6 +28,7 @@ import (
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 	"weir/internal/protocol/wire"
+	"weir/internal/security/principal"
 )
 
 // netw is the network between the members of a cluster in one synctest bubble:
@@ -315,7 +316,8 @@ func TestEnvelopes(t *testing.T) {
 			t.Errorf("a node that is not active: %v", err)
 		}
 		name := "cli"
-		ctx := OnBehalf(t.Context(), Origin{Principal: "User:alice", Host: []byte{10, 1, 2, 3}, ClientID: &name})
+		alice := principal.Principal{Type: "User", Name: "alice", Token: true}
+		ctx := OnBehalf(t.Context(), Origin{Principal: alice, Host: []byte{10, 1, 2, 3}, ClientID: &name})
 		for _, version := range []int16{7, 2} {
 			req := kmsg.NewPtrCreateTopicsRequest()
 			req.Version = version
@@ -331,7 +333,7 @@ func TestEnvelopes(t *testing.T) {
 				t.Errorf("v%d: answered %+v", version, res)
 			}
 		}
-		if len(active.from) != 2 || active.from[0].Principal != "User:alice" || string(active.from[0].Host) != "\x0a\x01\x02\x03" || *active.from[0].ClientID != "cli" {
+		if len(active.from) != 2 || active.from[0].Principal != alice || string(active.from[0].Host) != "\x0a\x01\x02\x03" || *active.from[0].ClientID != "cli" {
 			t.Errorf("the envelopes name %+v", active.from)
 		}
 		own := kmsg.NewPtrCreateTopicsRequest() // the node's own, without a client
@@ -446,9 +448,9 @@ func TestDoEndsWithItsContext(t *testing.T) {
 func TestEnvelopesThatAreRefused(t *testing.T) {
 	good := func() *kmsg.EnvelopeRequest {
 		req := kmsg.NewPtrCreateTopicsRequest()
-		return wrap(Origin{Principal: "User:ANONYMOUS", Host: []byte{127, 0, 0, 1}}, req, 7)
+		return wrap(Origin{Principal: principal.Anonymous(), Host: []byte{127, 0, 0, 1}}, req, 7)
 	}
-	if _, req, from, refused := OpenEnvelope(good()); refused != nil || req.GetVersion() != 7 || from.Principal != "User:ANONYMOUS" {
+	if _, req, from, refused := OpenEnvelope(good()); refused != nil || req.GetVersion() != 7 || from.Principal != principal.Anonymous() {
 		t.Fatalf("%v %+v %v", req, from, refused)
 	}
 	for name, x := range map[string]struct {

@@ -4,18 +4,18 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/wire"
+	"weir/internal/security/principal"
 )
 
 // Origin is the client on whose behalf a broker asks the controller.
 type Origin struct {
-	Principal string  // as Kafka writes it: User:alice
+	Principal principal.Principal
 	Host      []byte  // IP address, 4 or 16 bytes
 	ClientID  *string // nil for null
 }
@@ -50,19 +50,15 @@ func wrap(from Origin, req kmsg.Request, version int16) *kmsg.EnvelopeRequest {
 	req.SetVersion(own)
 	e := kmsg.NewPtrEnvelopeRequest()
 	e.RequestData = frame[4:] // without the size
-	e.RequestPrincipal = principal(from.Principal)
+	e.RequestPrincipal = encodePrincipal(from.Principal)
 	e.ClientHostAddress = from.Host
 	return e
 }
 
-// principal is Kafka's DefaultKafkaPrincipalBuilder.serialize.
-func principal(text string) []byte {
+// encodePrincipal writes a principal as an Envelope carries it: a version, then DefaultPrincipalData.
+func encodePrincipal(who principal.Principal) []byte {
 	p := records.NewDefaultPrincipalData()
-	kind, name, ok := strings.Cut(text, ":")
-	if !ok {
-		kind, name = "User", text
-	}
-	p.Type, p.Name = kind, name
+	p.Type, p.Name, p.TokenAuthenticated = who.Type, who.Name, who.Token
 	return p.AppendTo([]byte{0, 0}, 0)
 }
 
@@ -117,7 +113,8 @@ func OpenEnvelope(e *kmsg.EnvelopeRequest) (wire.Header, kmsg.Request, Origin, *
 	default:
 		return h, nil, o, kerr.InvalidRequest
 	}
-	return h, req, Origin{Principal: p.Type + ":" + p.Name, Host: e.ClientHostAddress, ClientID: h.ClientID}, nil
+	who := principal.Principal{Type: p.Type, Name: p.Name, Token: p.TokenAuthenticated}
+	return h, req, Origin{Principal: who, Host: e.ClientHostAddress, ClientID: h.ClientID}, nil
 }
 
 // Forwardable tells whether brokers forward an API to the active controller

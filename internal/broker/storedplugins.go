@@ -1,0 +1,19 @@
+package broker
+
+import (
+	"fmt"
+	"strconv"
+
+	"weir/internal/config"
+	"weir/internal/metadata/image"
+)
+
+// checkStoredPlugins refuses to serve clients while this broker's dynamic configuration names a class that Weir cannot run without.
+func (b *Broker) checkStoredPlugins(img *image.Image) error {
+	id := strconv.Itoa(int(b.o.Node.NodeID))
+	if err := config.CheckPlugins(img.Configs(image.ResourceBroker, id)); err != nil {
+		return fmt.Errorf("dynamic configuration of broker %s: %w (start the software that stored it, and run "+
+			"kafka-configs --alter --broker %s --delete-config KEY)", id, err, id)
+	}
+	return nil
+}
