@@ -26,7 +26,7 @@ type changes struct {
 	controllers map[int32]struct{}
 	features    bool
 	producerIDs bool
-	kept        bool
+	stored      storedChanges
 }
 
 func newChanges() changes {
@@ -88,7 +88,7 @@ func (d *Delta) FinishSnapshot() {
 	diff(d.base.controllers, d.next.controllers, func(id int32) { c.controllers[id] = struct{}{} }, (*Controller).Equal)
 	c.features = !d.base.features.Equal(d.next.features)
 	c.producerIDs = d.base.nextProducerID != d.next.nextProducerID
-	c.kept = true
+	c.stored = allStoredChanged
 	d.changed = c
 }
 
@@ -124,7 +124,8 @@ func (d *Delta) Apply(p Provenance) *Image {
 // IsEmpty reports whether nothing changed.
 func (d *Delta) IsEmpty() bool {
 	c := &d.changed
-	return len(c.topics)+len(c.deleted)+len(c.configs)+len(c.brokers)+len(c.controllers) == 0 && !c.features && !c.producerIDs && !c.kept
+	return len(c.topics)+len(c.deleted)+len(c.configs)+len(c.brokers)+len(c.controllers) == 0 &&
+		!c.features && !c.producerIDs && c.stored == 0
 }
 
 // ChangedTopics returns the ids of topics that were created or that have a changed partition, ordered by id.

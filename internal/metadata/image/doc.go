@@ -9,9 +9,9 @@
 // committed batches into published images and keeps a metadata transaction (BeginTransactionRecord … EndTransactionRecord,
 // KIP-868) invisible until it has ended.
 //
-// [Image.Records] writes the whole state as a snapshot, in the order in which Apache Kafka writes its own. Records that
-// Weir does not serve yet (ACLs, quotas, SCRAM credentials, delegation tokens, record types it has never heard of) are kept
-// as they came and are written back, so that no snapshot loses anything.
+// [Image.Records] writes the whole state as a snapshot, in the order in which Apache Kafka writes its own. Records of ACLs,
+// quotas, SCRAM credentials, delegation tokens and unknown types are kept as they came and are written back,
+// so that no snapshot loses anything.
 //
 // The package is pure: no clock, no lock, no I/O.
 package image

@@ -3,8 +3,6 @@ package image
 import (
 	"maps"
 	"slices"
-
-	"weir/internal/protocol/records"
 )
 
 // Equal reports whether two partitions are in the same state.
@@ -43,8 +41,7 @@ func (f Features) Equal(g Features) bool {
 func (i *Image) Equal(j *Image) bool {
 	same := i.features.Equal(j.features) && i.nextProducerID == j.nextProducerID && i.partitions == j.partitions &&
 		i.brokers.Len() == j.brokers.Len() && i.controllers.Len() == j.controllers.Len() && i.topics.Len() == j.topics.Len() &&
-		i.topicNames.Len() == j.topicNames.Len() && i.configs.Len() == j.configs.Len() && i.placed.Len() == j.placed.Len() &&
-		i.kept.records.Len() == j.kept.records.Len()
+		i.topicNames.Len() == j.topicNames.Len() && i.configs.Len() == j.configs.Len() && i.placed.Len() == j.placed.Len()
 	if !same {
 		return false
 	}
@@ -57,7 +54,8 @@ func (i *Image) Equal(j *Image) bool {
 		diff(t.partitions, u.partitions, func(int32) { ok = false }, (*Partition).Equal)
 		return ok
 	})
-	return same && i.equalIndex(j) && equalKept(i, j)
+	return same && i.equalIndex(j) && i.quotas.equal(&j.quotas) && i.aclRecords.equal(&j.aclRecords) &&
+		i.scram.equal(&j.scram) && i.tokens.equal(&j.tokens) && i.unknown.equal(&j.unknown)
 }
 
 func (i *Image) equalIndex(j *Image) bool {
@@ -74,13 +72,6 @@ func (i *Image) equalIndex(j *Image) bool {
 		}
 	}
 	return true
-}
-
-func equalKept(i, j *Image) bool {
-	var a, b [][]byte
-	i.Kept(func(v records.Versioned) bool { a = append(a, records.AppendMetadata(nil, v)); return true })
-	j.Kept(func(v records.Versioned) bool { b = append(b, records.AppendMetadata(nil, v)); return true })
-	return slices.EqualFunc(a, b, func(x, y []byte) bool { return string(x) == string(y) })
 }
 
 func equalPtr[T comparable](a, b *T) bool {

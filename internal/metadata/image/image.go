@@ -4,6 +4,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/benbjohnson/immutable"
 
@@ -51,7 +52,12 @@ type Image struct {
 	partitions  int
 
 	nextProducerID int64 // -1 until a block has been handed out
-	kept           kept
+
+	quotas     stored[quotaKey]
+	aclRecords stored[uuid.UUID]
+	scram      stored[scramKey]
+	tokens     stored[string]
+	unknown    stored[int]
 
 	beforeTxn *Image // non-nil while a metadata transaction is open: the state that readers still see
 }
@@ -67,7 +73,11 @@ func New() *Image {
 		configs:        immutable.NewSortedMap[Resource, map[string]string](resourceOrder{}),
 		placed:         immutable.NewMap[int32, *partitionSet](int32Hash{}),
 		nextProducerID: -1,
-		kept:           newKept(),
+		quotas:         newStored(compareQuotaKeys),
+		aclRecords:     newStored(uuid.UUID.Compare),
+		scram:          newStored(compareScramKeys),
+		tokens:         newStored(strings.Compare),
+		unknown:        newUnknown(),
 	}
 }
 

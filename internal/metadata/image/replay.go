@@ -55,7 +55,7 @@ func (d *Delta) replay(v records.Versioned) error {
 		*records.UnfenceBrokerRecord, *records.UnregisterBrokerRecord, *records.RegisterControllerRecord:
 		return d.registration(v.Record)
 	default:
-		d.keep(v)
+		d.store(v)
 	}
 	return nil
 }
@@ -262,30 +262,36 @@ func (d *Delta) config(r *records.ConfigRecord) {
 	d.changed.configs[res] = struct{}{}
 }
 
-// keep stores a record that is not interpreted, so that snapshots carry it on.
-func (d *Delta) keep(v records.Versioned) {
-	k := &d.next.kept
+// store applies a record about security or quotas, or one of an unknown type.
+func (d *Delta) store(v records.Versioned) {
+	next, changed := d.next, &d.changed.stored
 	switch r := v.Record.(type) {
 	case *records.AccessControlEntryRecord:
-		k.set(aclKey(r.ID), v)
+		next.aclRecords.set(r.ID, v)
+		*changed |= aclsChanged
 	case *records.RemoveAccessControlEntryRecord:
-		k.remove(aclKey(r.ID))
+		next.aclRecords.remove(r.ID)
+		*changed |= aclsChanged
 	case *records.ClientQuotaRecord:
 		if r.Remove {
-			k.remove(quotaKey(r))
+			next.quotas.remove(quotaKeyOf(r))
 		} else {
-			k.set(quotaKey(r), v)
+			next.quotas.set(quotaKeyOf(r), v)
 		}
+		*changed |= quotasChanged
 	case *records.UserScramCredentialRecord:
-		k.set(scramKey(r.Mechanism, r.Name), v)
+		next.scram.set(scramKey{r.Mechanism, r.Name}, v)
+		*changed |= scramChanged
 	case *records.RemoveUserScramCredentialRecord:
-		k.remove(scramKey(r.Mechanism, r.Name))
+		next.scram.remove(scramKey{r.Mechanism, r.Name})
+		*changed |= scramChanged
 	case *records.DelegationTokenRecord:
-		k.set(tokenKey(r.TokenID), v)
+		next.tokens.set(r.TokenID, v)
+		*changed |= tokensChanged
 	case *records.RemoveDelegationTokenRecord:
-		k.remove(tokenKey(r.TokenID))
+		next.tokens.remove(r.TokenID)
+		*changed |= tokensChanged
 	default:
-		k.append(v)
+		d.keepUnknown(v)
 	}
-	d.changed.kept = true
 }

@@ -1,0 +1,59 @@
+package image
+
+import (
+	"cmp"
+	"iter"
+
+	"weir/internal/protocol/records"
+)
+
+// SCRAM mechanisms, as records and requests number them.
+const (
+	ScramSHA256 int8 = 1
+	ScramSHA512 int8 = 2
+)
+
+// ScramCredential is what a server stores to verify one user's password (RFC 5802). The slices are shared: do not write to them.
+type ScramCredential struct {
+	User       string
+	Mechanism  int8
+	Salt       []byte
+	StoredKey  []byte
+	ServerKey  []byte
+	Iterations int32
+}
+
+type scramKey struct {
+	mechanism int8
+	user      string
+}
+
+func compareScramKeys(a, b scramKey) int {
+	return cmp.Or(cmp.Compare(a.mechanism, b.mechanism), cmp.Compare(a.user, b.user))
+}
+
+// ScramCredential returns a user's credential for ScramSHA256 or ScramSHA512.
+func (i *Image) ScramCredential(user string, mechanism int8) (ScramCredential, bool) {
+	v, ok := i.scram.m.Get(scramKey{mechanism, user})
+	if !ok {
+		return ScramCredential{}, false
+	}
+	return scramCredential(v), true
+}
+
+// ScramCredentials yields all credentials, ordered by mechanism and user.
+func (i *Image) ScramCredentials() iter.Seq[ScramCredential] {
+	return func(yield func(ScramCredential) bool) {
+		i.scram.write(func(v records.Versioned) bool { return yield(scramCredential(v)) })
+	}
+}
+
+// ScramCredentialsChanged reports whether a credential may have been set or removed.
+func (d *Delta) ScramCredentialsChanged() bool { return d.changed.stored&scramChanged != 0 }
+
+func scramCredential(v records.Versioned) ScramCredential {
+	r := v.Record.(*records.UserScramCredentialRecord)
+	return ScramCredential{
+		User: r.Name, Mechanism: r.Mechanism, Salt: r.Salt, StoredKey: r.StoredKey, ServerKey: r.ServerKey, Iterations: r.Iterations,
+	}
+}
