@@ -10,6 +10,7 @@ import (
 
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
+	"weir/internal/security/acl"
 )
 
 // Resource types of a ConfigRecord (Kafka's ConfigResource.Type) that Weir meets in metadata.
@@ -55,6 +56,7 @@ type Image struct {
 
 	quotas     stored[quotaKey]
 	aclRecords stored[uuid.UUID]
+	acls       acl.Set // indexes aclRecords
 	scram      stored[scramKey]
 	tokens     stored[string]
 	unknown    stored[int]

@@ -267,10 +267,10 @@ func (d *Delta) store(v records.Versioned) {
 	next, changed := d.next, &d.changed.stored
 	switch r := v.Record.(type) {
 	case *records.AccessControlEntryRecord:
-		next.aclRecords.set(r.ID, v)
+		next.addACL(r, v)
 		*changed |= aclsChanged
 	case *records.RemoveAccessControlEntryRecord:
-		next.aclRecords.remove(r.ID)
+		next.removeACL(r.ID)
 		*changed |= aclsChanged
 	case *records.ClientQuotaRecord:
 		if r.Remove {

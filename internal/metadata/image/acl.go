@@ -1,0 +1,42 @@
+package image
+
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/protocol/records"
+	"weir/internal/protocol/uuid"
+	"weir/internal/security/acl"
+)
+
+// ACLs returns the access control lists.
+func (i *Image) ACLs() acl.Set { return i.acls }
+
+// ACLsChanged reports whether an ACL may have been created or removed.
+func (d *Delta) ACLsChanged() bool { return d.changed.stored&aclsChanged != 0 }
+
+// ACLRecord returns the record that creates an ACL.
+func ACLRecord(e acl.Entry) records.Versioned {
+	r := records.NewAccessControlEntryRecord()
+	r.ID, r.ResourceType, r.ResourceName, r.PatternType = e.ID, int8(e.ResourceType), e.ResourceName, int8(e.Pattern)
+	r.Principal, r.Host, r.Operation, r.PermissionType = e.Principal, e.Host, int8(e.Operation), int8(e.Permission)
+	return records.Versioned{Record: &r}
+}
+
+func (i *Image) addACL(r *records.AccessControlEntryRecord, v records.Versioned) {
+	i.aclRecords.set(r.ID, v)
+	i.acls = i.acls.With(acl.Entry{
+		ID:           r.ID,
+		ResourceType: kmsg.ACLResourceType(r.ResourceType),
+		ResourceName: r.ResourceName,
+		Pattern:      kmsg.ACLResourcePatternType(r.PatternType),
+		Principal:    r.Principal,
+		Host:         r.Host,
+		Operation:    kmsg.ACLOperation(r.Operation),
+		Permission:   kmsg.ACLPermissionType(r.PermissionType),
+	})
+}
+
+func (i *Image) removeACL(id uuid.UUID) {
+	i.aclRecords.remove(id)
+	i.acls = i.acls.Without(id)
+}
