@@ -94,21 +94,25 @@ func (w Window) MaxResponse(q Quota) int {
 // Admit decides whether a response of size bytes is sent, and counts it if so. One that would exceed the quota is withheld, and so
 // is every response of a client that another quota throttles.
 //
-// A response that exceeds the quota of a whole window would be withheld forever. It is sent instead, and the client is throttled
-// for as long as the response takes at its rate.
+// Waiting cannot make room for a response that is too large by itself, so a client without recent usage always gets it. If it exceeds
+// the quota of a whole window, the client is then throttled for as long as the response takes at its rate.
 func (l *Ledger) Admit(q Quota, nowMs int64, size float64, otherwiseThrottled bool) (throttleMs int32, send bool) {
 	r := l.rateOf(q, nowMs)
 	r.Record(nowMs, 0) // a withheld response starts a sample too
-	if takesMs := size / q.Limit * 1000; takesMs >= float64(l.window.ms()) {
-		if throttleMs = r.ThrottleMs(nowMs, 0, q.Limit); throttleMs > 0 || otherwiseThrottled {
-			return throttleMs, false
-		}
-		r.Record(nowMs, size)
-		return roundMs(takesMs), true
+	takesMs := size / q.Limit * 1000
+	oversized := takesMs >= float64(l.window.ms())
+	switch {
+	case oversized:
+		throttleMs = r.ThrottleMs(nowMs, 0, q.Limit)
+	case r.PerSecond(nowMs) > 0:
+		throttleMs = r.ThrottleMs(nowMs, size, q.Limit)
 	}
-	if throttleMs = r.ThrottleMs(nowMs, size, q.Limit); throttleMs > 0 || otherwiseThrottled {
+	if throttleMs > 0 || otherwiseThrottled {
 		return throttleMs, false
 	}
 	r.Record(nowMs, size)
+	if oversized {
+		return roundMs(takesMs), true
+	}
 	return 0, true
 }

@@ -72,7 +72,9 @@ func (q *Quotas) ConnectionRate(addr netip.Addr) (perSecond float64, limited boo
 }
 
 // Enforces reports whether any quota of a kind is configured. It costs one atomic load.
-func (q *Quotas) Enforces(kind quota.Kind) bool { return q != nil && q.kinds[kind].limits.Load() != nil }
+func (q *Quotas) Enforces(kind quota.Kind) bool {
+	return q != nil && q.kinds[kind].limits.Load() != nil
+}
 
 // Account is where one request is charged. The zero value has no limit.
 type Account struct {
