@@ -29,7 +29,7 @@ func openJKS(text []byte, password string) (keystore.KeyStore, error) {
 	case err == nil, password == "" && len(ks.Aliases()) == entries:
 		return ks, nil
 	case len(ks.Aliases()) == entries: // all was read; only the digest, which the password goes into, is another
-		return ks, errors.New("the password is wrong")
+		return ks, errPassword
 	}
 	return ks, err
 }
@@ -64,35 +64,40 @@ func trustedJKS(text []byte, password string) ([]*x509.Certificate, error) {
 	return out, nil
 }
 
-func identityJKS(text []byte, password, keyPassword string) (tls.Certificate, error) {
+func identitiesJKS(text []byte, password, keyPassword string) ([]tls.Certificate, error) {
 	ks, err := openJKS(text, password)
 	if err != nil {
-		return tls.Certificate{}, err
+		return nil, err
 	}
+	var out []tls.Certificate
 	for _, alias := range ks.Aliases() {
 		if !ks.IsPrivateKeyEntry(alias) {
 			continue
 		}
 		entry, err := ks.GetPrivateKeyEntry(alias, []byte(keyPassword))
 		if err != nil {
-			return tls.Certificate{}, errors.New("the password of the key is wrong")
+			return nil, errKeyPassword
 		}
 		key, err := x509.ParsePKCS8PrivateKey(entry.PrivateKey)
 		if err != nil {
-			return tls.Certificate{}, err
+			return nil, err
 		}
 		var chain []*x509.Certificate
 		for _, c := range entry.CertificateChain {
 			cert, err := x509.ParseCertificate(c.Content)
 			if err != nil {
-				return tls.Certificate{}, err
+				return nil, err
 			}
 			chain = append(chain, cert)
 		}
 		if chain == nil {
-			return tls.Certificate{}, errors.New("its key has no certificate")
+			return nil, errors.New("its key has no certificate")
 		}
-		return identity(key, chain)
+		one, err := identity(key, chain)
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, one)
 	}
-	return tls.Certificate{}, errors.New("there is no private key in it")
+	return out, nil
 }

@@ -2,21 +2,22 @@
 // keytool writes them, and PEM. Which of them a file is shows in its first bytes, as Java's own keystores do it: a file of
 // type JKS may well be PKCS12.
 //
-//	keystore.go  Trusted and Identity
+//	keystore.go  Trusted and Identities
 //	jks.go       Java's old format
+//	pkcs12.go    Java's present format
 //	pem.go       PEM, encrypted keys included
 package keystore
 
 import (
 	"bytes"
+	"cmp"
 	"crypto"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
-
-	"software.sslmate.com/src/go-pkcs12"
 )
 
 // File is the content of a keystore.
@@ -50,31 +51,33 @@ func (f File) Trusted() ([]*x509.Certificate, error) {
 	return certs, f.place(err)
 }
 
-// Identity is the private key in a keystore, with its certificates.
-func (f File) Identity() (tls.Certificate, error) {
+// Identities returns the private keys in a keystore, at least one, each with its certificates.
+func (f File) Identities() ([]tls.Certificate, error) {
 	if err := f.readable(); err != nil {
-		return tls.Certificate{}, err
+		return nil, err
 	}
-	password := f.KeyPassword
-	if password == "" {
-		password = f.Password
-	}
-	var out tls.Certificate
+	password := cmp.Or(f.KeyPassword, f.Password)
+	var out []tls.Certificate
 	var err error
 	text := f.Text
 	switch {
 	case isPEM(text):
-		out, err = Pair(text, text, password)
+		out, err = Pairs(text, text, password)
 	case isJKS(text):
-		out, err = identityJKS(text, f.Password, password)
+		out, err = identitiesJKS(text, f.Password, password)
 	default:
-		out, err = identityPKCS12(text, f.Password)
+		out, err = identitiesPKCS12(text, f.Password, password)
+	}
+	if err == nil && len(out) == 0 {
+		err = errNoKey
 	}
 	return out, f.place(err)
 }
 
 func (f File) readable() error {
 	switch kind := strings.ToUpper(f.Type); {
+	case len(f.Text) == 0:
+		return f.place(errors.New("the file is empty"))
 	case kind == "PEM" && !isPEM(f.Text):
 		return f.place(errors.New("its type is to be PEM, but it is not"))
 	case kind != "" && kind != "PEM" && kind != "JKS" && kind != "PKCS12":
@@ -92,42 +95,55 @@ func (f File) place(err error) error {
 
 func isPEM(text []byte) bool { return bytes.Contains(text, []byte("-----BEGIN ")) }
 
-// trustedPKCS12 takes what keytool has marked as trusted, and of a store with a key the certificate of that key, as Java does.
-func trustedPKCS12(text []byte, password string) ([]*x509.Certificate, error) {
-	certs, err := pkcs12.DecodeTrustStore(text, password)
-	if err == nil {
-		return certs, nil
-	}
-	if _, own, _, also := pkcs12.DecodeChain(text, password); also == nil {
-		return []*x509.Certificate{own}, nil
-	}
-	return nil, plain(err)
-}
-
-func identityPKCS12(text []byte, password string) (tls.Certificate, error) {
-	key, own, others, err := pkcs12.DecodeChain(text, password)
-	if err != nil {
-		return tls.Certificate{}, plain(err)
-	}
-	return identity(key, append([]*x509.Certificate{own}, others...))
-}
-
-// plain says what a person can do about it.
-func plain(err error) error {
-	if errors.Is(err, pkcs12.ErrIncorrectPassword) {
-		return errors.New("the password is wrong")
-	}
-	return err
-}
+var (
+	errPassword    = errors.New("the password is wrong")
+	errKeyPassword = errors.New("the password of the key is wrong")
+	errNoKey       = errors.New("there is no private key in it")
+	errMismatch    = errors.New("the private key does not match the certificate")
+)
 
 func identity(key any, chain []*x509.Certificate) (tls.Certificate, error) {
 	signer, ok := key.(crypto.Signer)
 	if !ok {
 		return tls.Certificate{}, fmt.Errorf("a key of type %T cannot be used for TLS", key)
 	}
+	if len(chain) == 0 || !certifies(chain[0], signer) {
+		return tls.Certificate{}, errMismatch
+	}
 	out := tls.Certificate{PrivateKey: signer, Leaf: chain[0]}
 	for _, c := range chain {
 		out.Certificate = append(out.Certificate, c.Raw)
 	}
 	return out, nil
+}
+
+func certifies(cert *x509.Certificate, key any) bool {
+	signer, ok := key.(crypto.Signer)
+	public, known := cert.PublicKey.(interface{ Equal(crypto.PublicKey) bool })
+	return ok && known && public.Equal(signer.Public())
+}
+
+// identities gives each key its certificate and that one's issuers, for stores that keep them in no order.
+func identities(keys []any, certs []*x509.Certificate) ([]tls.Certificate, error) {
+	var out []tls.Certificate
+	for _, key := range keys {
+		var chain []*x509.Certificate
+		i := slices.IndexFunc(certs, func(c *x509.Certificate) bool { return certifies(c, key) })
+		for i >= 0 {
+			last := certs[i]
+			chain = append(chain, last)
+			i = slices.IndexFunc(certs, func(c *x509.Certificate) bool { return issued(c, last) && !slices.ContainsFunc(chain, c.Equal) })
+		}
+		one, err := identity(key, chain)
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, one)
+	}
+	return out, nil
+}
+
+func issued(issuer, cert *x509.Certificate) bool {
+	sameKey := issuer.SubjectKeyId == nil || cert.AuthorityKeyId == nil || bytes.Equal(issuer.SubjectKeyId, cert.AuthorityKeyId)
+	return sameKey && bytes.Equal(issuer.RawSubject, cert.RawIssuer)
 }

@@ -45,8 +45,8 @@ func TestFilesOfJavaAndOpenSSL(t *testing.T) {
 		{Path: "identity.pem", Type: "PEM", KeyPassword: "key-secret"},
 	} {
 		f.Text = content(t, f.Path)
-		got, err := f.Identity()
-		if err != nil || !bytes.Equal(got.Certificate[0], want[0].Raw) {
+		got, err := f.Identities()
+		if err != nil || !bytes.Equal(got[0].Certificate[0], want[0].Raw) {
 			t.Errorf("%s: %v", f.Path, err)
 		}
 	}
@@ -77,7 +77,7 @@ func TestRefusals(t *testing.T) {
 		{File{Path: "cert.pem"}, "there is no private key in it"},
 	} {
 		c.file.Text = content(t, c.file.Path)
-		if _, err := c.file.Identity(); err == nil || !strings.Contains(err.Error(), c.want) {
+		if _, err := c.file.Identities(); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %s", c.file.Path, err, c.want)
 		}
 	}

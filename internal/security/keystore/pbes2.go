@@ -9,7 +9,6 @@ import (
 	"crypto/sha512"
 	"crypto/x509/pkix"
 	"encoding/asn1"
-	"errors"
 	"fmt"
 	"hash"
 )
@@ -46,12 +45,12 @@ var (
 	}
 )
 
+// maxIterations is Java's limit.
+const maxIterations = 5_000_000
+
 // decrypt opens a PKCS8 key.
 func decrypt(der []byte, password string) ([]byte, error) {
-	var scheme struct {
-		Algorithm pkix.AlgorithmIdentifier
-		Data      []byte
-	}
+	var scheme encryptedInfo
 	if _, err := asn1.Unmarshal(der, &scheme); err != nil {
 		return nil, err
 	}
@@ -67,6 +66,9 @@ func decrypt(der []byte, password string) ([]byte, error) {
 	if size == 0 || prf == nil || len(params.Cipher.IV) != aes.BlockSize || len(key.Data) == 0 || len(key.Data)%aes.BlockSize != 0 {
 		return nil, fmt.Errorf("its key is encrypted by %s, which is not read", params.Cipher.ID)
 	}
+	if n := params.Derivation.Params.Iterations; n > maxIterations {
+		return nil, fmt.Errorf("its encryption has %d iterations, more than %d", n, maxIterations)
+	}
 	secret, err := pbkdf2.Key(prf, password, params.Derivation.Params.Salt, params.Derivation.Params.Iterations, size)
 	if err != nil {
 		return nil, err
@@ -79,7 +81,7 @@ func decrypt(der []byte, password string) ([]byte, error) {
 	cipher.NewCBCDecrypter(block, params.Cipher.IV).CryptBlocks(out, key.Data)
 	pad := int(out[len(out)-1])
 	if pad == 0 || pad > aes.BlockSize {
-		return nil, errors.New("the password of the key is wrong")
+		return nil, errKeyPassword
 	}
 	return out[:len(out)-pad], nil
 }

@@ -1,11 +1,11 @@
 package client
 
 import (
+	"context"
 	"crypto/tls"
-	"crypto/x509"
-	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"os"
 	"strconv"
 	"strings"
@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/internal/config"
-	"weir/internal/security/keystore"
+	"weir/internal/security/tlsconfig"
 )
 
 // Properties are settings of a client, under the names that Apache Kafka's clients have for them.
@@ -72,7 +72,7 @@ func (p Properties) security() ([]kgo.Opt, error) {
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, kgo.DialTLSConfig(conf))
+		out = append(out, dialTLS(conf))
 	case "SASL_PLAINTEXT":
 	default:
 		return nil, fmt.Errorf("security.protocol=%s: it can be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", protocol)
@@ -87,82 +87,17 @@ func (p Properties) security() ([]kgo.Opt, error) {
 	return out, nil
 }
 
-func (p Properties) tls() (*tls.Config, error) {
-	conf := &tls.Config{MinVersion: tls.VersionTLS12}
-	trusted, err := p.trusted()
-	if err != nil {
-		return nil, fmt.Errorf("ssl.truststore: %w", err)
-	}
-	if trusted != nil {
-		conf.RootCAs = x509.NewCertPool()
-		for _, c := range trusted {
-			conf.RootCAs.AddCert(c)
-		}
-	}
-	if p.Or("ssl.endpoint.identification.algorithm", "https") == "" {
-		// Only the name is to go unchecked, but crypto/tls has one switch for name and chain.
-		conf.InsecureSkipVerify = true
-		conf.VerifyConnection = func(s tls.ConnectionState) error { return verifyChain(s.PeerCertificates, conf.RootCAs) }
-	}
-	own, err := p.identity()
-	if err != nil {
-		return nil, fmt.Errorf("ssl.keystore: %w", err)
-	}
-	if own != nil {
-		conf.Certificates = []tls.Certificate{*own}
-	}
-	return conf, nil
-}
+func (p Properties) tls() (*tls.Config, error) { return tlsconfig.Client(p) }
 
-// verifyChain checks that a server's certificate comes from one of the roots, whatever host it is for. crypto/tls has refused
-// a server without one.
-func verifyChain(chain []*x509.Certificate, roots *x509.CertPool) error {
-	opts := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool()}
-	for _, c := range chain[1:] {
-		opts.Intermediates.AddCert(c)
-	}
-	if _, err := chain[0].Verify(opts); err != nil {
-		return &tls.CertificateVerificationError{UnverifiedCertificates: chain, Err: err}
-	}
-	return nil
-}
-
-// trusted are the authorities of the settings, nil without: those of the system count then.
-func (p Properties) trusted() ([]*x509.Certificate, error) {
-	if path := p["ssl.truststore.location"]; path != "" {
-		text, err := os.ReadFile(path)
+// dialTLS replaces kgo.DialTLSConfig, which would refuse a certificate that has the host only as its common name.
+func dialTLS(conf *tls.Config) kgo.Opt {
+	const timeout = 10 * time.Second // kgo's default
+	return kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+		host, _, err := net.SplitHostPort(address)
 		if err != nil {
 			return nil, err
 		}
-		return keystore.File{Path: path, Text: text, Type: p["ssl.truststore.type"], Password: p["ssl.truststore.password"]}.Trusted()
-	}
-	if text := p["ssl.truststore.certificates"]; text != "" {
-		certs, err := keystore.Certificates([]byte(text))
-		if err == nil && certs == nil {
-			err = errors.New("there is no certificate in ssl.truststore.certificates")
-		}
-		return certs, err
-	}
-	return nil, nil
-}
-
-// identity is the certificate that the client shows, nil without one.
-func (p Properties) identity() (*tls.Certificate, error) {
-	var own tls.Certificate
-	path := p["ssl.keystore.location"]
-	text, err := []byte(nil), error(nil)
-	switch {
-	case path != "":
-		if text, err = os.ReadFile(path); err != nil {
-			return nil, err
-		}
-		own, err = keystore.File{
-			Path: path, Text: text, Type: p["ssl.keystore.type"], Password: p["ssl.keystore.password"], KeyPassword: p["ssl.key.password"],
-		}.Identity()
-	case p["ssl.keystore.certificate.chain"] != "":
-		own, err = keystore.Pair([]byte(p["ssl.keystore.certificate.chain"]), []byte(p["ssl.keystore.key"]), p["ssl.key.password"])
-	default:
-		return nil, nil
-	}
-	return &own, err
+		dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: timeout}, Config: tlsconfig.ForHost(conf, host)}
+		return dialer.DialContext(ctx, network, address)
+	})
 }

@@ -1,0 +1,108 @@
+// Package tlsconfig builds TLS configurations from Kafka's ssl.* settings, for nodes and tools alike. Settings are a
+// client's properties, or what config.Effective.ForListener returns. Errors name keys and files, never passwords.
+//
+//	tlsconfig.go  Client, and the configurations of both sides
+//	stores.go     keystore and truststore
+//	policy.go     versions, cipher suites, client authentication
+//	verify.go     a server's chain and host name
+//	source.go     Source: a listener's configurations, reloaded when files or settings change
+//	checks.go     whether new stores may replace the present ones
+package tlsconfig
+
+import (
+	"crypto/tls"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Client returns the configuration of a client. Without a truststore the system's authorities are trusted.
+func Client(settings map[string]string) (*tls.Config, error) {
+	s := selectSettings(settings)
+	p, err := parsePolicy(s)
+	if err != nil {
+		return nil, err
+	}
+	st, err := s.loadStores(s.readFiles())
+	if err != nil {
+		return nil, err
+	}
+	return clientConfig(p, st), nil
+}
+
+// settings holds ssl.* keys, with values trimmed as Kafka trims them.
+type settings map[string]string
+
+func selectSettings(all map[string]string) settings {
+	s := settings{}
+	for key, value := range all {
+		if strings.HasPrefix(key, "ssl.") {
+			s[key] = strings.TrimSpace(value)
+		}
+	}
+	return s
+}
+
+func (s settings) list(key string) []string {
+	var items []string
+	for item := range strings.SplitSeq(s[key], ",") {
+		if item = strings.TrimSpace(item); item != "" {
+			items = append(items, item)
+		}
+	}
+	return items
+}
+
+func clientConfig(p policy, st stores) *tls.Config {
+	conf := &tls.Config{
+		MinVersion:       p.minVersion,
+		MaxVersion:       p.maxClientVersion,
+		CipherSuites:     p.suites12,
+		Certificates:     st.keys,
+		RootCAs:          st.pool,
+		VerifyConnection: p.checkSuite,
+	}
+	if !p.checkHost {
+		verifyWith(conf, func(state tls.ConnectionState) error { return verifyChain(state.PeerCertificates, st.pool) })
+	}
+	return conf
+}
+
+// serverConfig returns a configuration with session ticket keys of its own: no session outlives the stores that admitted it.
+func serverConfig(p policy, st stores, now func() time.Time) *tls.Config {
+	return &tls.Config{
+		MinVersion:       p.minVersion,
+		MaxVersion:       p.maxVersion,
+		CipherSuites:     p.suites12,
+		ClientAuth:       p.clientAuth,
+		ClientCAs:        st.pool,
+		VerifyConnection: p.checkSuite,
+		GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+			return chooseKey(st.keys, hello, now()), nil
+		},
+		DynamicRecordSizingDisabled: true, // clients need a whole response, so small first records gain nothing
+	}
+}
+
+// chooseKey prefers, in this order, a key type that the client supports, the name that it asks for, and a valid certificate.
+func chooseKey(keys []tls.Certificate, hello *tls.ClientHelloInfo, now time.Time) *tls.Certificate {
+	if len(keys) == 1 {
+		return &keys[0]
+	}
+	anyName := *hello
+	anyName.ServerName = ""
+	score := func(key tls.Certificate) (n int) {
+		if anyName.SupportsCertificate(&key) == nil {
+			n += 4
+		}
+		if hello.ServerName != "" && verifyHost(key.Leaf, hello.ServerName) == nil {
+			n += 2
+		}
+		if checkValidity(key.Leaf, now) == nil {
+			n++
+		}
+		return n
+	}
+	best := slices.MaxFunc(keys, func(a, b tls.Certificate) int { return score(a) - score(b) })
+	return &best
+}
