@@ -36,6 +36,7 @@ import (
 	"weir/internal/metrics"
 	"weir/internal/network"
 	"weir/internal/protocol/batch"
+	"weir/internal/quota/clients"
 	"weir/internal/replication"
 	"weir/internal/replication/watchdog"
 	"weir/internal/storage/cleaner"
@@ -82,6 +83,7 @@ type Broker struct {
 	clients   *network.Server
 	control   *network.Server
 	metrics   *metrics.Server
+	quotas    *clients.Quotas
 	peers     peers
 
 	cancel context.CancelFunc

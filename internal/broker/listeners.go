@@ -22,7 +22,7 @@ func (b *Broker) listen(list []config.Listener, interBroker string, h network.Ha
 	if err != nil {
 		return nil, err
 	}
-	o.InterBroker = interBroker
+	o.InterBroker, o.ConnectionRate = interBroker, b.quotas.ConnectionRate
 	o.Limits = b.capConnections(o.Limits, slices.Equal(list, controllerListeners(b.o.Node)))
 	s, err := network.New(o)
 	if err != nil {

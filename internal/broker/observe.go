@@ -28,6 +28,7 @@ func (b *Broker) openMetrics() error {
 	b.silence.registerMetrics(r)
 	b.observeBalancer(r)
 	b.observeQuorum(r)
+	b.quotaMetrics(r)
 	r.RegisterHandover(b.handoverMetrics)
 	if b.o.Node.Broker {
 		b.cleanerMetrics(r)

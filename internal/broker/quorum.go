@@ -67,8 +67,10 @@ func (b *Broker) openQuorum() error {
 		o.Activated = b.liveness.Lead
 		o.AskBroker = b.askBroker
 	}
-	o.Contacts = b.silence
+	b.quotas = b.newQuotas()
+	o.Contacts, o.Quotas = b.silence, b.quotas
 	b.quorum = quorum.New(o)
+	b.quorum.Subscribe(quotaUpdater{b.quotas, b.logger})
 	b.quorum.Subscribe(b.silence)
 	if b.liveness != nil {
 		b.quorum.Subscribe(b.liveness)

@@ -149,6 +149,11 @@ func (c *Conn) mute(millis int32) {
 		return
 	}
 	c.srv.stats.Throttled.Add(1)
+	c.Mute(millis)
+}
+
+// Mute delays the connection's next request. Handlers call it for a throttle time that no response reports at once.
+func (c *Conn) Mute(millis int32) {
 	until := clock.Nanos(c.srv.o.Clock.Now().Add(time.Duration(millis) * time.Millisecond))
 	for {
 		old := c.muteUntil.Load()

@@ -10,6 +10,7 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
+	"weir/internal/quota"
 )
 
 // Rand is the dice that a step may throw: new topic ids and the order of equally good brokers.
@@ -115,6 +116,8 @@ type Step struct {
 	NextOffset int64        // the offset that the next record will get
 	Quorum     Quorum
 	Direct     bool // a client sent the request to the controller itself, so no broker has validated it
+	// Mutations is what the client's quota allows it to create or delete; nil: no limit.
+	Mutations *quota.Allowance
 }
 
 // Quorum is what the consensus core says of the controllers at a Step: no record of the metadata does.

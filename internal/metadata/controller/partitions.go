@@ -37,6 +37,9 @@ func (c *Core) CreatePartitions(s Step, req *kmsg.CreatePartitionsRequest) Resul
 		} else if added, err = c.addPartitions(s, d.Image(), rt); err == nil && len(recs)+len(added) > maxRecordsPerRequest {
 			err = refuse(kerr.PolicyViolation, textTooManyRecords)
 		}
+		if err == nil {
+			err = s.takeMutations(len(added))
+		}
 		if err != nil {
 			answer.ErrorCode, answer.ErrorMessage = err.Code, err.text()
 		} else {

@@ -87,6 +87,9 @@ func (c *Core) CreateTopics(s Step, req *kmsg.CreateTopicsRequest) Result {
 		if err == nil && len(recs)+len(created) > maxRecordsPerRequest {
 			err = refuse(kerr.PolicyViolation, textTooManyRecords)
 		}
+		if err == nil {
+			err = s.takeMutations(int(answer.NumPartitions))
+		}
 		if err != nil {
 			resp.Topics = append(resp.Topics, refusedTopic(rt.Topic, err))
 			continue
@@ -382,6 +385,9 @@ func (c *Core) DeleteTopics(s Step, req *kmsg.DeleteTopicsRequest) Result {
 		case err == nil && names[t.Name] > 0 && ids[t.ID] > 0: // nothing of it is done
 			answer.Topic, answer.TopicID = &t.Name, t.ID
 			err = refuse(kerr.InvalidRequest, "The provided topic name maps to an ID that was already supplied.")
+		case err == nil:
+			answer.Topic, answer.TopicID = &t.Name, t.ID
+			err = s.takeMutations(t.NumPartitions())
 		}
 		if err != nil {
 			answer.ErrorCode, answer.ErrorMessage = err.Code, err.text()
@@ -391,7 +397,6 @@ func (c *Core) DeleteTopics(s Step, req *kmsg.DeleteTopicsRequest) Result {
 			}
 			continue
 		}
-		answer.Topic, answer.TopicID = &t.Name, t.ID
 		resp.Topics = append(resp.Topics, answer)
 		r := records.NewRemoveTopicRecord()
 		r.TopicID = t.ID

@@ -43,6 +43,7 @@ func (n *Node) local(ctx context.Context, req kmsg.Request, direct bool) (kmsg.R
 	if err != nil {
 		return nil, err
 	}
+	f, reportThrottle := n.chargeMutations(ctx, req, f)
 	defer n.noteHeartbeat(req)()
 	res, err := n.machine.Do(ctx, kmsg.NameForKey(req.Key()), n.write(func(s controller.Step) controller.Result {
 		s.Direct = direct
@@ -54,6 +55,7 @@ func (n *Node) local(ctx context.Context, req kmsg.Request, direct bool) (kmsg.R
 	if q, ok := req.(*kmsg.ElectLeadersRequest); ok {
 		n.awaitElections(ctx, q, res.(*kmsg.ElectLeadersResponse))
 	}
+	reportThrottle(res.(kmsg.Response))
 	return res.(kmsg.Response), nil
 }
 

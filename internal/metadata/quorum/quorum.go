@@ -49,6 +49,8 @@ type Options struct {
 	Activated func()
 	// Contacts may be nil.
 	Contacts Contacts
+	// Quotas may be nil.
+	Quotas MutationQuotas
 	// AskBroker carries the requests of unclean recovery and balancing. It must not block, and calls done exactly once within a bounded time.
 	// Nil: no broker can be reached.
 	AskBroker func(b *image.Broker, req kmsg.Request, done func(kmsg.Response, error))

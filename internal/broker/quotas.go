@@ -1,0 +1,100 @@
+package broker
+
+import (
+	"log/slog"
+	"net/netip"
+	"strings"
+
+	"weir/internal/base/escape"
+	"weir/internal/config"
+	"weir/internal/metadata/image"
+	"weir/internal/metrics"
+	"weir/internal/quota"
+	"weir/internal/quota/clients"
+)
+
+// newQuotas returns this node's quotas. They have no limits until a quotaUpdater sets them.
+func (b *Broker) newQuotas() *clients.Quotas {
+	return clients.New(b.clock, quotaWindow(b.o.Static, "quota.window"), quotaWindow(b.o.Static, "controller.quota.window"))
+}
+
+func quotaWindow(s *config.Static, prefix string) quota.Window {
+	return quota.Window{Samples: int(s.Int(prefix + ".num")), SampleMs: 1000 * int64(s.Int(prefix+".size.seconds"))}
+}
+
+// quotaUpdater copies the client quotas of the image to the node's runtime.
+type quotaUpdater struct {
+	quotas *clients.Quotas
+	logger *slog.Logger
+}
+
+// Apply implements quorum.Subscriber.
+func (u quotaUpdater) Apply(img *image.Image, d *image.Delta) {
+	if !d.ClientQuotasChanged() {
+		return
+	}
+	c := new(clients.Config)
+	for q := range img.ClientQuotas().All() {
+		if e := q.Entity; e.IP.Present {
+			if !setConnectionRate(&c.Addresses, q) {
+				u.logger.Warn("ip quota is not enforced: it needs an IP address and the key connection_creation_rate",
+					"ip", escape.Text(e.IP.Name), "key", escape.Text(q.Key))
+			}
+		} else if !setClientLimit(c, q) {
+			u.logger.Warn("client quota is not enforced: unknown key",
+				"user", escape.Text(e.User.Name), "client", escape.Text(e.ClientID.Name), "key", escape.Text(q.Key))
+		}
+	}
+	u.quotas.Configure(c)
+}
+
+func setConnectionRate(a *quota.Addresses, q image.ClientQuota) bool {
+	if q.Key != image.QuotaConnectionCreationRate || q.Entity.User.Present || q.Entity.ClientID.Present {
+		return false
+	}
+	if q.Entity.IP.Default {
+		a.SetDefault(q.Value)
+		return true
+	}
+	addr, err := netip.ParseAddr(strings.Trim(q.Entity.IP.Name, "[]"))
+	if err == nil {
+		a.Set(addr, q.Value)
+	}
+	return err == nil
+}
+
+func setClientLimit(c *clients.Config, q image.ClientQuota) bool {
+	for kind := range quota.Kinds {
+		if kind.String() != q.Key {
+			continue
+		}
+		if c.Limits[kind] == nil {
+			c.Limits[kind] = new(quota.Limits)
+		}
+		user, id := q.Entity.User, q.Entity.ClientID
+		c.Limits[kind].Set(quota.Level{User: quotaMatch(user), ID: quotaMatch(id)}, quota.Client{User: user.Name, ID: id.Name}, q.Value)
+		return true
+	}
+	return false
+}
+
+func quotaMatch(n image.QuotaName) quota.Match {
+	switch {
+	case !n.Present:
+		return quota.Absent
+	case n.Default:
+		return quota.Default
+	}
+	return quota.Named
+}
+
+func (b *Broker) quotaMetrics(r *metrics.Registry) {
+	r.RegisterQuotas(func(yield func(metrics.Quota) bool) {
+		for kind := range quota.Kinds {
+			s := b.quotas.Stats(kind)
+			if !yield(metrics.Quota{Key: kind.String(), Throttled: s.Throttled, ThrottleMs: s.ThrottleMs, Groups: int64(s.Groups)}) {
+				return
+			}
+		}
+	})
+}
