@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -172,6 +174,20 @@ func (a *admission) admit(listener string, ip netip.Addr) (full bool, err error)
 	s.connections++
 	a.mu.ips[ip]++
 	return full, nil
+}
+
+// blockers returns the listeners whose connections would keep a new one of this listener waiting; none if there is room.
+func (a *admission) blockers(listener string) []string {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	s := a.mu.listeners[listener]
+	switch {
+	case s != nil && s.limit > 0 && s.connections >= s.limit:
+		return []string{listener}
+	case a.fullLocked() && listener != a.interiorLocked():
+		return slices.Sorted(maps.Keys(a.mu.listeners))
+	}
+	return nil
 }
 
 func (a *admission) fullLocked() bool {

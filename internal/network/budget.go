@@ -104,7 +104,9 @@ func (c *Conn) reclaim() {
 		c.interrupt(fmt.Errorf("%w: %w", errReclaimed, context.DeadlineExceeded))
 		c.mu.Unlock()
 	} else if c.life.Err() == nil {
-		c.report(errReclaimed)
+		if c.Protocol() == Plaintext || c.principal.Load() != nil { // a login reports its own end
+			c.report(errReclaimed)
+		}
 		c.kill(errReclaimed)
 	}
 }

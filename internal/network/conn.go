@@ -2,8 +2,10 @@ package network
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"io"
+	"log/slog"
 	"net"
 	"os"
 	"sync"
@@ -12,6 +14,7 @@ import (
 	"time"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/escape"
 	"weir/internal/protocol/wire"
 	"weir/internal/security/principal"
 )
@@ -22,10 +25,16 @@ const produceKey = 0
 type Conn struct {
 	srv      *Server
 	listener string
-	security Security
-	nc       net.Conn
-	raw      syscall.RawConn // nil when nc is no TCP connection (tests)
+	socket   net.Conn        // a *net.TCPConn, or a pipe in tests
+	nc       net.Conn        // what frames are read from and written to: socket, or tls
+	raw      syscall.RawConn // nil unless bytes may go to the socket as they are
 	software atomic.Pointer[Software]
+
+	security       *Security
+	principal      atomic.Pointer[principal.Principal] // nil until the peer is authenticated, and on PLAINTEXT
+	tls            *tls.Conn                           // nil without TLS
+	transport      *transport                          // below tls
+	handshakeSlots chan struct{}                       // the listener's
 
 	life       context.Context // ends when the connection is cut: owed answers are dropped
 	cut        context.CancelCauseFunc
@@ -53,7 +62,9 @@ type Conn struct {
 	in           inBuffer
 	clientID     *string // of the last request, reused for the next
 	readDeadline time.Time
-	running      charge // of the request inside Handle
+	running      charge   // of the request inside Handle
+	session      *session // nil without SASL
+	loginMemory  loginMemory
 
 	// writing
 	out           []byte
@@ -67,8 +78,20 @@ type Conn struct {
 // Software names a client library: what it said in ApiVersions v3+ (KIP-511).
 type Software struct{ Name, Version string }
 
-func newConn(s *Server, listener string, nc net.Conn) (*Conn, error) {
-	c := &Conn{srv: s, listener: listener, nc: nc}
+func newConn(s *Server, l *boundListener, nc net.Conn) (*Conn, error) {
+	c := &Conn{srv: s, listener: l.name, socket: nc, nc: nc, security: &l.security, handshakeSlots: l.handshakeSlots}
+	if len(l.security.Mechanisms) > 0 {
+		c.session = &session{security: c.security}
+	}
+	if l.security.TLS != nil {
+		config := l.security.TLS()
+		if config == nil {
+			return nil, errors.New("the listener has no TLS configuration")
+		}
+		c.transport = &transport{Conn: nc, c: c, controlTimeout: s.o.WriteTimeout}
+		c.tls = tls.Server(c.transport, config)
+		c.nc = c.tls
+	}
 	c.settled.L = &c.mu
 	c.life, c.cut = context.WithCancelCause(context.Background())
 	c.ctx, c.cancel = context.WithCancelCause(c.life)
@@ -88,6 +111,9 @@ func newConn(s *Server, listener string, nc net.Conn) (*Conn, error) {
 			return nil, err
 		}
 	}
+	if c.tls != nil {
+		return c, nil
+	}
 	var err error
 	if c.raw, err = tcp.SyscallConn(); err != nil {
 		return nil, err
@@ -106,8 +132,17 @@ func (c *Conn) RemoteAddr() net.Addr { return c.nc.RemoteAddr() }
 // LocalAddr is the address the peer connected to.
 func (c *Conn) LocalAddr() net.Addr { return c.nc.LocalAddr() }
 
-// Principal is who the peer is. Nobody proves a name on a PLAINTEXT listener.
-func (c *Conn) Principal() principal.Principal { return principal.Anonymous() }
+// Principal is who the peer is. It is anonymous on a PLAINTEXT listener and on an SSL listener without a client certificate,
+// and the zero Principal for the ApiVersions before a SASL login.
+func (c *Conn) Principal() principal.Principal {
+	if p := c.principal.Load(); p != nil {
+		return *p
+	}
+	if c.Protocol() == Plaintext {
+		return principal.Anonymous()
+	}
+	return principal.Principal{}
+}
 
 // Protocol is the security protocol of the listener.
 func (c *Conn) Protocol() Protocol { return c.security.Protocol() }
@@ -137,9 +172,10 @@ func (c *Conn) serve() {
 		close(c.queue)
 		<-c.written
 	}
-	if c.refused != nil || errors.As(err, new(*frameError)) || errors.As(err, new(*failure)) {
+	if c.refused != nil || errors.As(err, new(*frameError)) || errors.As(err, new(*failure)) || errors.Is(err, errSessionExpired) {
 		c.linger()
 	}
+	c.notifyClose()
 	c.kill(err)
 }
 
@@ -158,6 +194,9 @@ func (c *Conn) serveWatched() error {
 
 // loop reads and executes requests until the connection must close; the error says why.
 func (c *Conn) loop() error {
+	if err := c.authenticate(); err != nil {
+		return err
+	}
 	for {
 		if err := c.awaitOwed(maxPending - 1); err != nil {
 			return err
@@ -188,6 +227,16 @@ func (c *Conn) execute(f frame) error {
 		c.awaitThrottle()
 		if c.draining.Load() {
 			err = errStopping
+		}
+	}
+	if err == nil && c.session != nil {
+		switch c.session.admit(h.Key, started) {
+		case serveRequest:
+		case beginReauth:
+			defer c.srv.releaseFrame(f)
+			return c.reauthenticate(h, body)
+		case refuseExpired:
+			err = errSessionExpired
 		}
 	}
 	if err == nil {
@@ -287,20 +336,22 @@ func (c *Conn) kill(cause error) {
 	c.mu.Lock()
 	c.cut(cause)
 	c.mu.Unlock()
-	c.nc.Close()
+	c.socket.Close() // closing a tls.Conn would write, and could block
 	c.settled.Broadcast()
 }
+
+const lingerTimeout = 200 * time.Millisecond
 
 // linger closes for the peer, then reads on for a moment: closing a socket with unread bytes in it would send a reset,
 // which may overtake answers that are still on their way.
 func (c *Conn) linger() {
-	const patience = 200 * time.Millisecond
 	const enough = 1 << 20
-	tcp, ok := c.nc.(*net.TCPConn)
+	c.notifyClose()
+	tcp, ok := c.socket.(*net.TCPConn)
 	if !ok || tcp.CloseWrite() != nil {
 		return
 	}
-	if tcp.SetReadDeadline(c.srv.o.Clock.Now().Add(patience)) != nil {
+	if tcp.SetReadDeadline(c.srv.o.Clock.Now().Add(lingerTimeout)) != nil {
 		return
 	}
 	_, _ = io.CopyN(io.Discard, tcp, enough)
@@ -320,6 +371,13 @@ func (c *Conn) report(err error) {
 		s.stats.Failed.Add(1)
 		s.warn.warn("Connection closed by a request", "listener", c.listener, "peer", c.RemoteAddr(),
 			"api", wire.Name(fail.header.Key), "version", fail.header.Version, "client", clientID(fail.header), "reason", fail.err)
+	case errors.Is(err, errSessionExpired):
+		s.stats.ExpiredSessions.Add(1)
+		s.loginLog.log(slog.LevelInfo, "Connection closed: the SASL session expired without re-authentication",
+			"listener", c.listener, "peer", c.RemoteAddr(), "principal", escape.Name(c.Principal().String()))
+	case isTLSAlert(err):
+		s.stats.BadFrames.Add(1)
+		s.warn.warn("Connection closed: TLS error", "listener", c.listener, "peer", c.RemoteAddr(), "reason", err)
 	case errors.Is(err, errIdle):
 		s.stats.IdleClosed.Add(1)
 		s.o.Logger.Debug("Connection closed: idle", "listener", c.listener, "peer", c.RemoteAddr())

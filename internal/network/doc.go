@@ -17,7 +17,15 @@
 // A connection closes after the earlier answers have left: on a bad frame, on wire.Fail, at the end of the peer's
 // stream. It closes at once when writing fails or the server's patience at shutdown ends.
 //
+// # Secured listeners
+//
+// Before its first request a connection completes the TLS handshake and the SASL login (login.go). session.go is the SASL state
+// machine: until it reaches authenticated, only ApiVersions gets to the Handler. transport.go batches TLS records, and file regions
+// are copied instead of sent with sendfile. halfopen.go bounds the connections that have not authenticated; their memory comes
+// from a budget of its own.
+//
 // # Lock order
 //
-// Server.mu, then Conn.mu. admission.mu, hangups.mu and memoryPool.mu are leaves. None is held while reading, writing or executing.
+// Server.mu, then Conn.mu. admission.mu, hangups.mu, halfOpen.mu, ipRates.mu and memoryPool.mu are leaves.
+// None is held while reading, writing or executing. transport.mu orders the writes of one TLS connection.
 package network

@@ -53,11 +53,11 @@ func (c *Conn) readFrame() (frame, error) {
 	limit := int64(c.srv.o.MaxRequestBytes)
 	switch {
 	case size < 0:
-		return frame{}, badFrame(first, "negative frame length %d", size)
+		return frame{}, c.badFrame(first, "negative frame length %d", size)
 	case size > limit:
-		return frame{}, badFrame(first, "frame of %d bytes is larger than socket.request.max.bytes=%d", size, limit)
+		return frame{}, c.badFrame(first, "frame of %d bytes is larger than socket.request.max.bytes=%d", size, limit)
 	case size < peekLen:
-		return frame{}, badFrame(first, "frame of %d bytes is too short for a request", size)
+		return frame{}, c.badFrame(first, "frame of %d bytes is too short for a request", size)
 	}
 	if err := c.fill(peekLen); err != nil {
 		return frame{}, err
@@ -65,7 +65,7 @@ func (c *Conn) readFrame() (frame, error) {
 	first = c.in.bytes()
 	key := int16(binary.BigEndian.Uint16(first[sizePrefix:]))
 	if _, known := wire.Supported(key); !known {
-		return frame{}, badFrame(first, "unknown API key %d", key)
+		return frame{}, c.badFrame(first, "unknown API key %d", key)
 	}
 	// Who only claims to send a large frame takes no memory from those who do send.
 	if size > inBufferLen {
@@ -96,6 +96,9 @@ func (c *Conn) readBody(b []byte) error {
 	c.in.r, c.in.w = 0, 0
 	c.transfers.Add(1)
 	defer c.transfers.Add(-1)
+	if c.transport != nil {
+		defer func() { c.transport.expected = 0 }()
+	}
 	whole := c.srv.o.Clock.Now().Add(frameTimeout(int64(len(b))))
 	for n < len(b) {
 		part := b[n:min(n+partLen, len(b))]
@@ -117,6 +120,9 @@ type progressReader struct{ c *Conn }
 
 func (r progressReader) Read(b []byte) (int, error) {
 	r.c.progress.Add(1)
+	if r.c.transport != nil && r.c.principal.Load() != nil {
+		r.c.transport.expected = len(b)
+	}
 	return r.c.nc.Read(b)
 }
 
@@ -167,7 +173,10 @@ func (c *Conn) cutInFrame(err error, have, want int) error {
 	case c.draining.Load():
 		return errStopping
 	case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):
-		return badFrame(c.in.bytes(), "the connection ended after %d of %d bytes of a frame", have, want)
+		if c.session != nil && c.session.state != authenticated {
+			return err
+		}
+		return c.badFrame(c.in.bytes(), "the connection ended after %d of %d bytes of a frame", have, want)
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return fmt.Errorf("%d of %d bytes of a frame came in time: %w", have, want, err)
 	}

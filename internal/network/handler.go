@@ -11,6 +11,8 @@ import (
 // body, and everything decoded from it that is a byte slice, belongs to the handler until the response is written; that of a
 // Produce only until Handle returns. Then the buffer is used again.
 //
+// On a SASL listener, SaslHandshake and SaslAuthenticate get here only if they are out of place after a login.
+//
 // ctx is cancelled when the peer has closed the connection, the server stops or other requests need the memory, so a
 // long poll ends early.
 type Handler interface {

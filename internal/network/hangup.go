@@ -74,7 +74,7 @@ func (h *hangups) run() {
 
 // watch starts watching and returns the token for forget. Connections that are not sockets (in tests) are not watched.
 func (h *hangups) watch(c *Conn) (int32, error) {
-	tcp, ok := c.nc.(*net.TCPConn)
+	tcp, ok := c.socket.(*net.TCPConn)
 	if !ok {
 		return 0, nil
 	}

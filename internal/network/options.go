@@ -8,6 +8,8 @@ import (
 	"net/netip"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"weir/internal/base/clock"
 )
 
@@ -18,6 +20,9 @@ const (
 	sendfileMin = 32 << 10
 	// defaultWriteTimeout is how long a peer may take to accept the next writeChunk bytes of an answer.
 	defaultWriteTimeout = 60 * time.Second
+	// defaultLoginTimeout is the longest that Kafka's clients try to set up a connection (socket.connection.setup.timeout.max.ms).
+	defaultLoginTimeout = 30 * time.Second
+	defaultMaxHalfOpen  = 4096
 )
 
 // Listener says where to accept connections.
@@ -63,6 +68,10 @@ type Options struct {
 	SendBuffer, ReceiveBuffer int
 	// WriteTimeout is how long a peer may take to accept the next part of an answer; 0: 60 s.
 	WriteTimeout time.Duration
+	// LoginTimeout is how long the TLS handshake and the SASL login may take together; 0: 30 s.
+	LoginTimeout time.Duration
+	// MaxHalfOpen is how many connections of one listener may be unauthenticated; 0: 4096, or an eighth of the file limit if that is less.
+	MaxHalfOpen int
 }
 
 func (o *Options) validate() error {
@@ -83,6 +92,16 @@ func (o *Options) validate() error {
 	}
 	if o.WriteTimeout == 0 {
 		o.WriteTimeout = defaultWriteTimeout
+	}
+	if o.LoginTimeout == 0 {
+		o.LoginTimeout = defaultLoginTimeout
+	}
+	if o.MaxHalfOpen == 0 {
+		var files unix.Rlimit
+		if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &files); err != nil {
+			return fmt.Errorf("network: reading the limit on open files: %w", err)
+		}
+		o.MaxHalfOpen = int(min(files.Cur/8, defaultMaxHalfOpen))
 	}
 	return nil
 }

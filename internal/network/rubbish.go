@@ -2,6 +2,7 @@ package network
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -16,9 +17,9 @@ type frameError struct{ reason string }
 func (e *frameError) Error() string { return e.reason }
 
 // guess names the protocol that the first bytes of a connection look like, or "".
-func guess(first []byte) string {
+func guess(first []byte, listener Protocol) string {
 	if len(first) >= 2 && first[0] == 0x16 && first[1] == 3 {
-		return "looks like TLS: this listener is PLAINTEXT"
+		return "looks like TLS: this listener is " + listener.String()
 	}
 	for _, verb := range []string{"GET ", "POST", "PUT ", "HEAD", "OPTI", "DELE", "PATC", "CONN", "PRI "} {
 		if bytes.HasPrefix(first, []byte(verb)) {
@@ -32,8 +33,8 @@ func guess(first []byte) string {
 }
 
 // badFrame makes the error for a frame that starts with these bytes: what they look like, or else the plain reason.
-func badFrame(first []byte, format string, args ...any) error {
-	if g := guess(first); g != "" {
+func (c *Conn) badFrame(first []byte, format string, args ...any) error {
+	if g := guess(first, c.Protocol()); g != "" {
 		return &frameError{g}
 	}
 	return &frameError{fmt.Sprintf(format, args...)}
@@ -60,7 +61,9 @@ func newLogLimiter(logger *slog.Logger, c clock.Clock) *logLimiter {
 	return l
 }
 
-func (l *logLimiter) warn(msg string, args ...any) {
+func (l *logLimiter) warn(msg string, args ...any) { l.log(slog.LevelWarn, msg, args...) }
+
+func (l *logLimiter) log(level slog.Level, msg string, args ...any) {
 	now := l.clock.Now()
 	l.mu.Lock()
 	l.mu.tokens = min(logBurst, l.mu.tokens+now.Sub(l.mu.last).Seconds())
@@ -77,5 +80,5 @@ func (l *logLimiter) warn(msg string, args ...any) {
 	if suppressed > 0 {
 		args = append(args, "similar_lines_left_out", suppressed)
 	}
-	l.logger.Warn(msg, args...)
+	l.logger.Log(context.Background(), level, msg, args...)
 }

@@ -1,8 +1,10 @@
 package network
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"time"
 
 	"weir/internal/security/principal"
@@ -19,10 +21,30 @@ type Security struct {
 	Mechanisms []sasl.Mechanism
 	// MaxSession is connections.max.reauth.ms; 0 means that only the credential limits a session.
 	MaxSession time.Duration
+	// MechanismSessions replaces MaxSession for the named mechanisms: listener.name.NAME.MECHANISM.connections.max.reauth.ms.
+	MechanismSessions map[string]time.Duration
 	// FailureDelay is connection.failed.authentication.delay.ms.
 	FailureDelay time.Duration
 	// MaxSASLBytes is sasl.server.max.receive.size; 0 means Kafka's default.
 	MaxSASLBytes int32
+}
+
+const defaultMaxSASLBytes = 512 << 10
+
+func (s *Security) validate() error {
+	if s.Protocol() == SSL && s.CertificatePrincipal == nil {
+		return errors.New("an SSL listener needs CertificatePrincipal")
+	}
+	return nil
+}
+
+func (s *Security) maxSASLBytes() int32 { return cmp.Or(s.MaxSASLBytes, defaultMaxSASLBytes) }
+
+func (s *Security) maxSession(mechanism string) time.Duration {
+	if limit, ok := s.MechanismSessions[mechanism]; ok {
+		return limit
+	}
+	return s.MaxSession
 }
 
 // Protocol is a security protocol, numbered as in Kafka's broker registrations.
@@ -44,6 +66,8 @@ func (p Protocol) String() string {
 // Protocol returns the security protocol that these settings make.
 func (s *Security) Protocol() Protocol {
 	switch {
+	case s == nil:
+		return Plaintext
 	case s.TLS != nil && len(s.Mechanisms) > 0:
 		return SASLSSL
 	case len(s.Mechanisms) > 0:

@@ -44,6 +44,13 @@ func (c *Conn) armWrite() error {
 
 // send writes bytes that end an answer.
 func (c *Conn) send(b []byte) error {
+	if c.tls != nil {
+		return c.sendEncrypted(b, true)
+	}
+	return c.sendAll(b)
+}
+
+func (c *Conn) sendAll(b []byte) error {
 	for len(b) > 0 {
 		if err := c.armWrite(); err != nil {
 			return err
@@ -60,6 +67,9 @@ func (c *Conn) send(b []byte) error {
 
 // sendMore writes bytes that more will follow at once, so that they share a packet.
 func (c *Conn) sendMore(b []byte) error {
+	if c.tls != nil {
+		return c.sendEncrypted(b, false)
+	}
 	if c.raw == nil {
 		return c.send(b)
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -32,7 +33,11 @@ type Server struct {
 	pool      buffers
 	hangups   *hangups
 	admission *admission
+	ipRates   ipRates
+	halfOpen  *halfOpen
+	loginPool *memoryPool
 	warn      *logLimiter
+	loginLog  *logLimiter // apart from warn, so that strangers cannot suppress other warnings
 
 	ctx       context.Context // ends when Shutdown begins: no more accepting
 	cancel    context.CancelFunc
@@ -54,6 +59,9 @@ type boundListener struct {
 	name string
 	life context.Context // ends when it is removed, or with the server
 	end  context.CancelFunc
+
+	security       Security
+	handshakeSlots chan struct{} // one element for each TLS handshake that is computing
 }
 
 // New makes a server that listens nowhere yet.
@@ -61,7 +69,9 @@ func New(o Options) (*Server, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
-	s := &Server{o: o, warn: newLogLimiter(o.Logger, o.Clock)}
+	s := &Server{o: o, warn: newLogLimiter(o.Logger, o.Clock), loginLog: newLogLimiter(o.Logger, o.Clock)}
+	s.halfOpen = newHalfOpen(o.MaxHalfOpen, o.Clock)
+	s.loginPool = newMemoryPool(loginBudget, o.Clock, new(Stats))
 	total := o.QueuedMaxBytes
 	if total <= 0 {
 		total = shareOfMemory()
@@ -118,15 +128,16 @@ func (s *Server) Listen() error {
 }
 
 func (s *Server) bind(l Listener) (*boundListener, error) {
-	if p := l.Security.Protocol(); p != Plaintext {
-		return nil, fmt.Errorf("listener %s: %s is not supported", l.Name, p)
+	if err := l.Security.validate(); err != nil {
+		return nil, fmt.Errorf("listener %s: %w", l.Name, err)
 	}
 	var lc net.ListenConfig
 	ln, err := lc.Listen(s.ctx, "tcp", net.JoinHostPort(strings.Trim(l.Host, "[]"), strconv.Itoa(l.Port)))
 	if err != nil {
 		return nil, fmt.Errorf("listener %s: %w", l.Name, err)
 	}
-	b := &boundListener{name: l.Name, Listener: ln}
+	b := &boundListener{name: l.Name, Listener: ln, security: l.Security}
+	b.handshakeSlots = make(chan struct{}, max(runtime.GOMAXPROCS(0)/2, 1))
 	b.life, b.end = context.WithCancel(s.ctx)
 	return b, nil
 }
@@ -218,8 +229,12 @@ func (s *Server) accept(l *boundListener) {
 			continue
 		}
 		s.stats.Accepted.Add(1)
-		s.admission.throttle(l.life, l.name)
 		ip := addrOf(nc.RemoteAddr())
+		if s.refuseOverRate(l, nc, ip) {
+			continue
+		}
+		s.admission.throttle(l.life, l.name)
+		s.makeRoom(l)
 		full, err := s.admission.admit(l.name, ip)
 		if err != nil {
 			if errors.Is(err, errPerIP) {
@@ -240,7 +255,7 @@ func (s *Server) accept(l *boundListener) {
 // serve takes over an admitted connection.
 func (s *Server) serve(l *boundListener, nc net.Conn) {
 	listener := l.name
-	c, err := newConn(s, listener, nc)
+	c, err := newConn(s, l, nc)
 	if err == nil {
 		s.mu.Lock()
 		if s.mu.stopping || l.life.Err() != nil {
@@ -259,8 +274,14 @@ func (s *Server) serve(l *boundListener, nc net.Conn) {
 		s.gone(listener, nc)
 		return
 	}
+	if c.Protocol() != Plaintext {
+		if displaced := s.halfOpen.add(c); displaced != nil {
+			displaced.kill(errCrowded)
+		}
+	}
 	go func() {
 		defer s.serving.Done()
+		defer s.halfOpen.remove(c)
 		c.serve()
 		s.mu.Lock()
 		delete(s.mu.conns, c)
@@ -275,7 +296,12 @@ func (s *Server) gone(listener string, nc net.Conn) {
 }
 
 // evict closes the connection that was used longest ago on any listener but the given one ("": on any).
+// A stalled half-open connection goes first, on whichever listener.
 func (s *Server) evict(keep string) {
+	if stalled, _ := s.halfOpen.takeStalled(s.Listeners()); stalled != nil {
+		stalled.kill(errCrowded)
+		return
+	}
 	s.mu.Lock()
 	var oldest *Conn
 	for c := range s.mu.conns {

@@ -29,7 +29,16 @@ type Stats struct {
 	BudgetUsed    atomic.Int64 // gauge: bytes of the budgets in use
 	Pending       atomic.Int64 // gauge: answers owed
 	Throttled     atomic.Int64 // answers after which reading paused
-	apis          [maxKey]APIStats
+	RefusedRate   atomic.Int64 // connections closed for the connection_creation_rate quota of their address
+
+	Authenticated           atomic.Int64 // connections that completed TLS and SASL, as far as their listener has them
+	FailedAuthentications   atomic.Int64
+	Reauthenticated         atomic.Int64
+	FailedReauthentications atomic.Int64
+	ExpiredSessions         atomic.Int64 // connections closed for a request after the end of their SASL session
+	LoginsDropped           atomic.Int64 // connections closed because their login took too long, or to make room
+
+	apis [maxKey]APIStats
 }
 
 // API is the part of one API key; nil for a key that does not exist.
