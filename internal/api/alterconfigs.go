@@ -26,6 +26,8 @@ type AlterConfigs struct {
 	NodeID  int32
 	Configs Configs // nil: values of this broker are not judged here
 	Loggers Loggers
+	// OnController is set on controller listeners.
+	OnController bool
 }
 
 // Handle refuses what is for another broker or not valid for this one, does what is

@@ -36,7 +36,7 @@ func (h *ConsumerGroupDescribe) Handle(ctx context.Context, c *Call, r kmsg.Requ
 		}
 		d.AuthorizedOperations = operationsNotAsked
 		if d.ErrorCode == 0 {
-			d.AuthorizedOperations = authorized(req.IncludeAuthorizedOperations, groupOperations)
+			d.AuthorizedOperations = c.operations(req.IncludeAuthorizedOperations, groupOperations, kmsg.ACLResourceTypeGroup, id)
 		}
 		if err := c.reserveRow(&d); err != nil {
 			return wire.Fail{Err: err}

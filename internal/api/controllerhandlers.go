@@ -19,7 +19,9 @@ func (n *Node) ControllerTable() *Table {
 		handlers = append(handlers, &QuorumRequest{API: k, Raft: n.Raft, ClusterID: n.ClusterID})
 	}
 	for _, k := range []kmsg.Key{kmsg.AlterConfigs, kmsg.IncrementalAlterConfigs} {
-		handlers = append(handlers, &AlterConfigs{Forward: Forward{API: k, Controller: n.Here}, NodeID: n.NodeID, Loggers: n.Loggers})
+		handlers = append(handlers, &AlterConfigs{
+			Forward: Forward{API: k, Controller: n.Here}, NodeID: n.NodeID, Loggers: n.Loggers, OnController: true,
+		})
 	}
 	for _, k := range []kmsg.Key{
 		// What brokers and other controllers ask for themselves.

@@ -39,7 +39,7 @@ func (h *DescribeCluster) Handle(_ context.Context, c *Call, r kmsg.Request) wir
 	req := as[*kmsg.DescribeClusterRequest](r)
 	res := responseTo[*kmsg.DescribeClusterResponse](r)
 	res.ControllerID = -1
-	res.ClusterAuthorizedOperations = authorized(req.IncludeClusterAuthorizedOperations, clusterOperations)
+	res.ClusterAuthorizedOperations = c.operationsOnCluster(req.IncludeClusterAuthorizedOperations)
 	serves := int8(endpointBrokers)
 	if h.Controllers {
 		serves = endpointControllers

@@ -29,7 +29,7 @@ func (h *DescribeGroups) Handle(ctx context.Context, c *Call, r kmsg.Request) wi
 		g := h.Groups.Describe(ctx, id, req.Version)
 		g.AuthorizedOperations = operationsNotAsked
 		if g.ErrorCode == 0 {
-			g.AuthorizedOperations = authorized(req.IncludeAuthorizedOperations, groupOperations)
+			g.AuthorizedOperations = c.operations(req.IncludeAuthorizedOperations, groupOperations, kmsg.ACLResourceTypeGroup, id)
 		}
 		if err := c.reserveRow(&g); err != nil {
 			return wire.Fail{Err: err}

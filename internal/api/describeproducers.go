@@ -6,7 +6,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/config"
 	"weir/internal/protocol/wire"
 )
 
@@ -44,8 +43,8 @@ func (h *DescribeProducers) Handle(_ context.Context, c *Call, r kmsg.Request) w
 
 func (h *DescribeProducers) one(topic string, id int32, rp *kmsg.DescribeProducersResponseTopicPartition) error {
 	img := h.Images.Image()
-	if reason := config.InvalidTopicName(topic); reason != "" {
-		return refuse(kerr.InvalidTopicException, reason)
+	if err := checkTopicName(topic); err != nil {
+		return err
 	}
 	t, ok := img.Topic(topic)
 	if !ok {

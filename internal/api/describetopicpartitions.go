@@ -38,27 +38,29 @@ func (h *DescribeTopicPartitions) Handle(_ context.Context, c *Call, r kmsg.Requ
 		return reply(res)
 	}
 	left := max(min(h.MaxPartitions, req.ResponsePartitionLimit), 1)
-	for _, name := range h.names(req, img) {
+	names, refused := h.names(c, req, img)
+	for _, name := range names {
 		from := int32(0)
-		if req.Cursor != nil {
-			if name < req.Cursor.Topic {
-				continue
-			}
-			if name == req.Cursor.Topic {
-				from = max(req.Cursor.Partition, 0)
-			}
+		if req.Cursor != nil && name == req.Cursor.Topic {
+			from = max(req.Cursor.Partition, 0)
 		}
 		if left <= 0 {
 			res.NextCursor = &kmsg.DescribeTopicPartitionsResponseNextCursor{Topic: name, Partition: from}
 			break
 		}
 		row, next := d.page(name, from, left)
+		row.AuthorizedOperations = c.operations(true, topicOperations, kmsg.ACLResourceTypeTopic, name)
 		left -= int32(len(row.Partitions))
 		res.Topics = append(res.Topics, row)
 		if next >= 0 {
 			res.NextCursor = &kmsg.DescribeTopicPartitionsResponseNextCursor{Topic: name, Partition: next}
 			break
 		}
+	}
+	for _, t := range refused {
+		row := kmsg.NewDescribeTopicPartitionsResponseTopic()
+		row.Topic, row.ErrorCode = &t.row, code(t.err)
+		res.Topics = append(res.Topics, row)
 	}
 	return reply(res)
 }
@@ -69,26 +71,37 @@ func badCursor(req *kmsg.DescribeTopicPartitionsRequest) bool {
 	return c != nil && (c.Partition < 0 || len(req.Topics) > 0 && !slices.ContainsFunc(req.Topics, func(t kmsg.DescribeTopicPartitionsRequestTopic) bool { return t.Topic == c.Topic }))
 }
 
-func (h *DescribeTopicPartitions) names(req *kmsg.DescribeTopicPartitionsRequest, img *image.Image) []string {
+// names returns the topics to describe from the cursor on, in order, and those that the client named but may not describe.
+func (*DescribeTopicPartitions) names(c *Call, req *kmsg.DescribeTopicPartitionsRequest, img *image.Image) ([]string, []denied[string]) {
 	var names []string
+	first := ""
+	if req.Cursor != nil {
+		first = req.Cursor.Topic
+	}
 	if len(req.Topics) == 0 {
 		for t := range img.Topics() {
-			names = append(names, t.Name)
+			if t.Name >= first && c.seesTopic(t.Name) {
+				names = append(names, t.Name)
+			}
 		}
-		return names
+		return names, nil
 	}
 	for _, t := range req.Topics {
-		names = append(names, t.Topic)
+		if t.Topic >= first {
+			names = append(names, t.Topic)
+		}
 	}
 	slices.Sort(names)
-	return slices.Compact(names)
+	names = slices.Compact(names)
+	refused := withhold(&names, func(name *string) error { return c.checkTopic(kmsg.ACLOperationDescribe, *name) })
+	return names, refused
 }
 
 // page describes at most limit partitions of a topic; next is the first that
 // did not fit, -1 when all did.
 func (d *describing) page(name string, from, limit int32) (row kmsg.DescribeTopicPartitionsResponseTopic, next int32) {
 	row = kmsg.NewDescribeTopicPartitionsResponseTopic()
-	row.Topic, row.IsInternal, row.AuthorizedOperations = &name, internal(name), topicOperations
+	row.Topic, row.IsInternal = &name, internal(name)
 	t, ok := d.img.Topic(name)
 	if !ok {
 		row.ErrorCode = kerr.UnknownTopicOrPartition.Code

@@ -2,14 +2,13 @@ package api
 
 import (
 	"context"
-	"net"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/metadata/quorum"
-	"weir/internal/network"
 	"weir/internal/protocol/wire"
+	"weir/internal/security/acl"
 )
 
 // Envelope serves what brokers forward for their clients (API key 58, KIP-590),
@@ -29,18 +28,16 @@ func (*Envelope) Key() kmsg.Key { return kmsg.Envelope }
 func (h *Envelope) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
 	env := as[*kmsg.EnvelopeRequest](r)
 	res := responseTo[*kmsg.EnvelopeResponse](r)
-	header, req, _, refused := quorum.OpenEnvelope(env)
-	var inner Handler
-	if refused == nil {
-		if inner = h.table.handlers[header.Key]; inner == nil {
-			refused = kerr.UnsupportedVersion // the broker tells its client that the cluster does not serve this
-		}
+	header, req, from, refused := quorum.OpenEnvelope(env)
+	if refused == nil && h.table.handlers[header.Key] == nil {
+		refused = kerr.UnsupportedVersion // the broker tells its client that the cluster does not serve this
 	}
 	if refused != nil {
 		res.ErrorCode = refused.Code
 		return reply(res)
 	}
-	answer := inner.Handle(ctx, &Call{Conn: c.Conn, Header: header, Body: env.RequestData}, req)
+	client := &acl.Subject{Principal: from.Principal, Host: hostOf(from.Host)}
+	answer := h.table.serve(ctx, &Call{Conn: c.Conn, Header: header, Body: env.RequestData, authorizer: c.authorizer, client: client}, req)
 	m, ok := answer.(wire.Message)
 	switch {
 	case !ok:
@@ -92,15 +89,4 @@ func anyRow[T any](rows []T, is func(T) bool) bool {
 		}
 	}
 	return false
-}
-
-// origin is the client of a connection, as an Envelope names it.
-func origin(conn *network.Conn, h wire.Header) quorum.Origin {
-	o := quorum.Origin{Principal: conn.Principal(), ClientID: h.ClientID, Host: net.IPv4(127, 0, 0, 1).To4()}
-	if a, ok := conn.RemoteAddr().(*net.TCPAddr); ok {
-		if o.Host = a.IP.To4(); o.Host == nil {
-			o.Host = a.IP.To16()
-		}
-	}
-	return o
 }

@@ -18,7 +18,7 @@ import (
 	"weir/internal/replication"
 	"weir/internal/replication/isr"
 	"weir/internal/replication/partition"
-	"weir/internal/storage"
+	"weir/internal/security/acl"
 )
 
 // Fetch reads record batches (API key 1), versions 0–18.
@@ -71,9 +71,6 @@ type Throttle interface {
 	Record(bytes int64)
 }
 
-// maxConverted limits a response that is converted down, because that one is held in memory.
-const maxConverted = 8 << 20
-
 // Key is Fetch.
 func (*Fetch) Key() kmsg.Key { return kmsg.Fetch }
 
@@ -112,7 +109,11 @@ func (f *Fetch) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Respon
 	if follower >= 0 && f.Followers != nil && !f.Followers.Fetched(follower, epoch, req) {
 		return &wire.FetchResponse{Version: req.Version, ErrorCode: kerr.StaleBrokerEpoch.Code}
 	}
-	s, full, err := f.Sessions.begin(req)
+	var owner acl.Subject
+	if c.authorizer != nil {
+		owner = c.Subject()
+	}
+	s, full, err := f.Sessions.begin(req, owner)
 	if err != nil {
 		return &wire.FetchResponse{Version: req.Version, ErrorCode: code(err)}
 	}
@@ -129,8 +130,11 @@ func (f *Fetch) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Respon
 	d.need = min(int(req.MinBytes), d.left)
 	s.update(req)
 	if !full && len(s.parts) == 0 {
-		f.Sessions.remove(s.id) // as Kafka: a session that has become empty ends
+		f.Sessions.remove(s.id, owner) // as Kafka: a session that has become empty ends
 		return &wire.FetchResponse{Version: req.Version}
+	}
+	if c.authorizer != nil && follower < 0 {
+		s.reauthorize(c, d.img)
 	}
 	d.readNews()
 	d.wait(ctx)
@@ -243,7 +247,7 @@ func (d *fetching) read(p *fetchPart) readOutcome {
 		}
 		d.undo(old) // more has come while we waited for min bytes: read all of it at once
 	}
-	if err := p.resolve(d.img, d.f.Replicas); err != nil {
+	if err := d.resolve(p); err != nil {
 		d.fail(p, err)
 		if p.missing = missing(err); p.missing != 0 && !d.waited {
 			d.results[p].AbortedTransactions = []wire.AbortedTransaction{} // as Kafka, not null
@@ -303,6 +307,17 @@ func (d *fetching) read(p *fetchPart) readOutcome {
 		}
 	}
 	return outcome
+}
+
+// resolve finds the replica of a partition that the client may read.
+func (d *fetching) resolve(p *fetchPart) error {
+	if d.c.authorizer != nil && d.follower < 0 {
+		if err := p.authorize(d.c, d.img); err != nil {
+			p.unwatch()
+			return err
+		}
+	}
+	return p.resolve(d.img, d.f.Replicas)
 }
 
 // undo takes what was read before out of the answer.
@@ -375,7 +390,7 @@ func missing(err error) int8 {
 	switch kind(err) {
 	case kerr.UnknownTopicID:
 		return 1
-	case kerr.UnknownTopicOrPartition:
+	case kerr.UnknownTopicOrPartition, kerr.TopicAuthorizationFailed:
 		return 2
 	}
 	return 0
@@ -476,61 +491,6 @@ func (d *fetching) fail(p *fetchPart, err error) {
 	d.leaders[fp.CurrentLeader.LeaderID] = struct{}{}
 }
 
-// convertDown replaces regions of batches v2 by message sets for old clients.
-func (d *fetching) convertDown(p *fetchPart, fp *wire.FetchPartition, got partition.Read) error {
-	defer func() { got.Release(); fp.Regions = nil }()
-	// What is converted already, the batches, and their messages, which are up to five times as large.
-	if need := d.size + got.Size + min(5*got.Size, got.Size+maxConverted); need > d.reserved {
-		if err := d.c.Conn.Reserve(need - d.reserved); err != nil {
-			return err
-		}
-		d.reserved = need
-	}
-	raw := make([]byte, 0, got.Size)
-	var err error
-	for _, g := range got.Regions {
-		if raw, err = g.AppendTo(raw); err != nil {
-			return &storage.DiskError{Dir: p.replica.Log().Dir(), Op: "read for down-conversion", Err: err}
-		}
-	}
-	magic := int8(0)
-	if d.req.Version >= 2 {
-		magic = 1
-	}
-	p.replica.Stats().FetchConversions.Add(1)
-	buf := d.f.Buffers.Get()
-	defer d.f.Buffers.Put(buf)
-	fp.Bytes, err = d.downConvert(raw, magic, p.offset, buf)
-	return err
-}
-
-// downConvert converts whole entries while they fit the response, whose first entry always does. It drops a cut one at the end.
-func (d *fetching) downConvert(raw []byte, magic int8, from int64, buf *batch.Buffers) ([]byte, error) {
-	dst := make([]byte, 0, len(raw))
-	for len(raw) > 0 {
-		e, rest, err := batch.NextEntry(raw)
-		if errors.Is(err, batch.ErrShort) {
-			break
-		}
-		if err != nil {
-			return nil, err
-		}
-		raw = rest
-		if e.LastOffset() < from {
-			continue
-		}
-		before := len(dst)
-		if dst, err = batch.DownConvertEntry(dst, e, magic, buf); err != nil {
-			return nil, err
-		}
-		if len(dst) > d.left && (before > 0 || d.size > 0) {
-			d.spent, d.left = true, before // nothing is left for the other partitions either
-			return dst[:before], nil
-		}
-	}
-	return dst, nil
-}
-
 // answer lays the rows out: those of partitions that exist in the order in which
 // they were read, then the others. Neighbours of one topic share an entry. An
 // incremental answer leaves out partitions without news (K14).
@@ -545,7 +505,7 @@ func (d *fetching) answer() wire.Response {
 	}
 	r := &wire.FetchResponse{Version: d.req.Version, SessionID: d.s.id}
 	if tooManyUnknown(d.order) {
-		d.f.Sessions.remove(d.s.id)
+		d.f.Sessions.remove(d.s.id, d.s.owner)
 	} else if d.full && d.req.Version >= 7 && d.req.SessionEpoch == sessionEpochNew {
 		r.SessionID = d.f.Sessions.keep(d.s)
 	}

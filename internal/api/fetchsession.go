@@ -14,6 +14,7 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/partition"
+	"weir/internal/security/acl"
 )
 
 // Fetch sessions (KIP-227) let a client name its partitions once; later fetches
@@ -68,12 +69,17 @@ type fetchSession struct {
 	usesIDs  bool
 	follower bool // replicas' sessions outlive consumers' when the cache is full; fixed
 	created  time.Time
+	// owner is the only client that can use or end the session; zero without an authorizer. Errors in a response would show
+	// another client which topics it holds.
+	owner acl.Subject
 
 	// busy is held while a fetch of this session runs. A second one at the same
 	// time is a client's mistake and is refused.
 	busy  sync.Mutex
 	epoch int32                  // the next fetch must carry it; guarded by the cache's mu
 	parts map[partKey]*fetchPart // guarded by busy
+
+	authorizedAt int64 // the image offset of the last reauthorize; guarded by busy
 
 	newsMu sync.Mutex
 	news   []*fetchPart // to be read, in fair order; guarded by newsMu
@@ -282,21 +288,21 @@ func (c *Sessions) Len() int {
 
 // begin finds or makes the session for a request and takes its busy lock. The
 // error is the answer's: nil, or one of the session errors.
-func (c *Sessions) begin(req *kmsg.FetchRequest) (s *fetchSession, full bool, err error) {
+func (c *Sessions) begin(req *kmsg.FetchRequest, owner acl.Subject) (s *fetchSession, full bool, err error) {
 	if req.Version < 7 || req.SessionEpoch == sessionEpochFinal || req.SessionEpoch == sessionEpochNew {
 		if req.Version >= 7 && req.SessionID != 0 {
-			c.remove(req.SessionID)
+			c.remove(req.SessionID, owner)
 		}
 		s = newFetchSession(asksAsFollower(req))
 		s.busy.Lock()
-		s.usesIDs = req.Version >= 13
+		s.usesIDs, s.owner = req.Version >= 13, owner
 		return s, true, nil
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	cached := c.byID[req.SessionID]
 	switch {
-	case cached == nil:
+	case cached == nil, cached.owner != owner:
 		return nil, false, kerr.FetchSessionIDNotFound
 	case cached.usesIDs != (req.Version >= 13):
 		return nil, false, kerr.FetchSessionTopicIDError
@@ -386,10 +392,10 @@ func (c *Sessions) drop(s *cachedSession) {
 	}
 }
 
-func (c *Sessions) remove(id int32) {
+func (c *Sessions) remove(id int32, owner acl.Subject) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if s := c.byID[id]; s != nil {
+	if s := c.byID[id]; s != nil && s.owner == owner {
 		c.drop(s)
 	}
 }

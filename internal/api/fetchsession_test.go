@@ -11,6 +11,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/replication/partition"
+	"weir/internal/security/acl"
 )
 
 func sessionRequest(version int16, id, epoch int32) *kmsg.FetchRequest {
@@ -26,7 +27,7 @@ func begun(t *testing.T, c *Sessions, version int16, follower bool, partitions i
 	if follower {
 		req.ReplicaID, req.ReplicaState.ID = 1, 1
 	}
-	s, full, err := c.begin(req)
+	s, full, err := c.begin(req, acl.Subject{})
 	if err != nil || !full {
 		t.Fatal(full, err)
 	}
@@ -60,7 +61,7 @@ func TestSessionEpochs(t *testing.T) {
 		{"a full fetch without a session ends it", 12, id, -1, true, nil},
 		{"it is gone", 12, id, 4, false, kerr.FetchSessionIDNotFound},
 	} {
-		s, full, err := c.begin(sessionRequest(x.version, x.id, x.epoch))
+		s, full, err := c.begin(sessionRequest(x.version, x.id, x.epoch), acl.Subject{})
 		if x.err != nil {
 			if !errors.Is(err, x.err) {
 				t.Errorf("%s: %v, want %v", x.what, err, x.err)
@@ -86,21 +87,21 @@ func TestSessionEpochWraps(t *testing.T) {
 func TestSessionIsUsedByOneFetchAtATime(t *testing.T) {
 	c := NewSessions(clock.NewManual(time.UnixMilli(1e12)), 10)
 	id := begun(t, c, 13, false, 1)
-	s, _, err := c.begin(sessionRequest(13, id, 1))
+	s, _, err := c.begin(sessionRequest(13, id, 1), acl.Subject{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, epoch := range []int32{1, 2} {
-		if _, _, err := c.begin(sessionRequest(13, id, epoch)); !errors.Is(err, kerr.InvalidFetchSessionEpoch) {
+		if _, _, err := c.begin(sessionRequest(13, id, epoch), acl.Subject{}); !errors.Is(err, kerr.InvalidFetchSessionEpoch) {
 			t.Errorf("epoch %d meanwhile: %v", epoch, err)
 		}
 	}
 	c.end(s)
-	if s, _, err = c.begin(sessionRequest(13, id, 2)); err != nil {
+	if s, _, err = c.begin(sessionRequest(13, id, 2), acl.Subject{}); err != nil {
 		t.Errorf("the next one: %v", err)
 	}
 	// The client starts anew while the fetch still waits: the session goes when it ends.
-	n, _, err := c.begin(sessionRequest(13, id, 0))
+	n, _, err := c.begin(sessionRequest(13, id, 0), acl.Subject{})
 	if err != nil || c.Len() != 0 {
 		t.Fatalf("%v, %d sessions", err, c.Len())
 	}
@@ -141,7 +142,7 @@ func TestSessionEviction(t *testing.T) {
 		for _, o := range x.old {
 			id := begun(t, c, 12, o.follower, o.partitions)
 			m.Advance(o.age - o.idle)
-			s, _, err := c.begin(sessionRequest(12, id, 1))
+			s, _, err := c.begin(sessionRequest(12, id, 1), acl.Subject{})
 			if err != nil {
 				t.Fatal(err)
 			}

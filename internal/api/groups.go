@@ -54,8 +54,6 @@ func member(c *Call) classic.Client {
 	return classic.Client{ID: c.ClientID(), Host: "/" + host} // as Java prints an address without a name
 }
 
-const groupOperations int32 = opRead | opDelete | opDescribe | opDescribeConfigs | opAlterConfigs
-
 // named finds the topic of a request by id (when the version has ids) or by name,
 // and fills in the other. What does not exist gives the error of its rows.
 func named(img *image.Image, byID bool, name *string, id *[16]byte) (*image.Topic, *kerr.Error) {

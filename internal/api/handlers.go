@@ -34,6 +34,11 @@ type Node struct {
 	Logger    *slog.Logger
 	Loggers   Loggers // whose levels clients may change
 
+	// Authorizer is nil if none is configured: then everything is allowed.
+	Authorizer Authorizer
+	// BrokerOnly is set on a node without the controller role, which sends all forwarded requests in Envelopes.
+	BrokerOnly bool
+
 	Groups Groups
 	Txns   Transactions
 	IDs    *ProducerIDs
@@ -135,7 +140,7 @@ func (n *Node) transactions() []Handler {
 
 func (n *Node) table(versions *ApiVersions, handlers []Handler) *Table {
 	t := NewTable(n.Logger, handlers...)
-	t.unstable = n.Unstable
+	t.unstable, t.authorizer, t.brokerOnly = n.Unstable, n.Authorizer, n.BrokerOnly
 	versions.Bind(t)
 	return t
 }

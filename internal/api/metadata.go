@@ -14,6 +14,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/quorum"
 	"weir/internal/protocol/uuid"
 	"weir/internal/protocol/wire"
 	"weir/internal/replication/partition"
@@ -84,13 +85,17 @@ func (m *Metadata) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Res
 	if req.Version < 12 && slices.ContainsFunc(req.Topics, lacksNameOrHasID) {
 		return reply(invalidMetadata(req, res))
 	}
-	missing := m.create(ctx, req, m.Images.Image())
+	missing := m.create(ctx, c, req, m.Images.Image())
 	img := settled(ctx, m.Images, m.Doubted, func(i *image.Image) iter.Seq[*image.Topic] { return topicsOf(i, req) })
 	d := describing{img: img, listener: c.Conn.Listener(), version: req.Version, gone: m.Gone}
-	d.cluster(res, m.ClusterID, req.IncludeClusterAuthorizedOperations)
+	d.cluster(res, m.ClusterID)
+	res.AuthorizedOperations = c.operationsOnCluster(req.IncludeClusterAuthorizedOperations)
 	switch {
 	case wantsAll(req):
 		for t := range img.Topics() {
+			if !c.seesTopic(t.Name) {
+				continue
+			}
 			res.Topics = append(res.Topics, d.topic(t))
 			if err := c.reserveRow(&res.Topics[len(res.Topics)-1]); err != nil {
 				return wire.Fail{Err: err}
@@ -98,14 +103,16 @@ func (m *Metadata) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Res
 		}
 	default:
 		for _, q := range asked(req.Topics) {
-			res.Topics = append(res.Topics, d.asked(q, missing))
+			res.Topics = append(res.Topics, d.asked(c, q, missing))
 			if err := c.reserveRow(&res.Topics[len(res.Topics)-1].Partitions); err != nil {
 				return wire.Fail{Err: err}
 			}
 		}
 	}
 	for i := range res.Topics {
-		res.Topics[i].AuthorizedOperations = authorized(req.IncludeTopicAuthorizedOperations && res.Topics[i].ErrorCode != kerr.UnknownTopicID.Code, topicOperations)
+		if t := &res.Topics[i]; t.Topic != nil && t.ErrorCode != kerr.TopicAuthorizationFailed.Code {
+			t.AuthorizedOperations = c.operations(req.IncludeTopicAuthorizedOperations, topicOperations, kmsg.ACLResourceTypeTopic, *t.Topic)
+		}
 	}
 	return reply(res)
 }
@@ -173,30 +180,34 @@ func asked(topics []kmsg.MetadataRequestTopic) []*kmsg.MetadataRequestTopic {
 	return out
 }
 
-// create creates the missing topics, if it may, and waits for their leaders. It returns the names that were missing.
-func (m *Metadata) create(ctx context.Context, req *kmsg.MetadataRequest, img *image.Image) map[string]bool {
+// create creates the missing topics, if it may, and waits for their leaders. It returns the names that were missing,
+// each with an error if the client may not create it.
+func (m *Metadata) create(ctx context.Context, c *Call, req *kmsg.MetadataRequest, img *image.Image) map[string]error {
 	if !m.AutoCreate || (req.Version >= 4 && !req.AllowAutoTopicCreation) {
 		return nil
 	}
 	want := kmsg.NewPtrCreateTopicsRequest()
 	want.Version = want.MaxVersion()
 	want.TimeoutMillis = int32(createWait.Milliseconds())
-	missing := map[string]bool{}
+	missing := map[string]error{}
 	for _, t := range req.Topics {
 		if lacksNameOrHasID(t) {
 			continue
 		}
-		if _, ok := img.Topic(*t.Topic); !ok && !missing[*t.Topic] && validTopicName(*t.Topic) {
-			missing[*t.Topic] = true
-			if len(want.Topics) <= maxCreated { // one more is enough to be refused
-				want.Topics = append(want.Topics, m.created(*t.Topic, img))
-			}
+		name := *t.Topic
+		_, seen := missing[name]
+		if _, exists := img.Topic(name); exists || seen || !c.seesTopic(name) {
+			continue
+		}
+		missing[name] = c.checkCreate(name)
+		if missing[name] == nil && validTopicName(name) && len(want.Topics) <= maxCreated { // one more is enough to be refused
+			want.Topics = append(want.Topics, m.created(name, img))
 		}
 	}
 	if len(want.Topics) == 0 {
-		return nil
+		return missing
 	}
-	ctx, cancel := context.WithTimeout(ctx, createWait)
+	ctx, cancel := context.WithTimeout(quorum.OnBehalf(ctx, c.origin()), createWait) // with the client's rights, not this broker's
 	defer cancel()
 	res, err := m.Controller.Do(ctx, want)
 	if err != nil {
@@ -261,7 +272,7 @@ type describing struct {
 }
 
 // cluster fills in brokers, controller and cluster id.
-func (d *describing) cluster(res *kmsg.MetadataResponse, clusterID string, operations bool) {
+func (d *describing) cluster(res *kmsg.MetadataResponse, clusterID string) {
 	res.ControllerID = -1
 	for b := range d.img.Brokers() {
 		if e, ok := b.Endpoint(d.listener); ok && !b.Fenced {
@@ -275,32 +286,35 @@ func (d *describing) cluster(res *kmsg.MetadataResponse, clusterID string, opera
 		}
 	}
 	res.ClusterID = &clusterID
-	res.AuthorizedOperations = authorized(operations, clusterOperations)
 }
 
 // asked describes a topic named by the client, or says why not.
-func (d *describing) asked(q *kmsg.MetadataRequestTopic, missing map[string]bool) kmsg.MetadataResponseTopic {
+func (d *describing) asked(c *Call, q *kmsg.MetadataRequestTopic, missing map[string]error) kmsg.MetadataResponseTopic {
+	r := kmsg.NewMetadataResponseTopic()
 	if q.TopicID != uuid.Zero {
-		if t, ok := d.img.TopicByID(uuid.UUID(q.TopicID)); ok {
-			return d.topic(t)
+		r.TopicID = q.TopicID
+		if err := c.checkTopicID(kmsg.ACLOperationDescribe, d.img, q.TopicID); err != nil {
+			r.ErrorCode = code(err)
+			return r
 		}
-		r := kmsg.NewMetadataResponseTopic()
-		r.TopicID, r.ErrorCode = q.TopicID, kerr.UnknownTopicID.Code
-		return r
+		t, _ := d.img.TopicByID(q.TopicID)
+		return d.topic(t)
 	}
 	name := ""
 	if q.Topic != nil {
 		name = *q.Topic
 	}
-	if t, ok := d.img.Topic(name); ok && !missing[name] {
+	r.Topic = &name
+	if err := c.checkTopic(kmsg.ACLOperationDescribe, name); err != nil {
+		r.ErrorCode = code(err)
+		return r
+	}
+	denial, wasMissing := missing[name]
+	if t, ok := d.img.Topic(name); ok && !wasMissing {
 		return d.topic(t)
 	}
-	r := kmsg.NewMetadataResponseTopic()
-	r.Topic, r.IsInternal = &name, internal(name)
-	r.ErrorCode = kerr.UnknownTopicOrPartition.Code
-	if !validTopicName(name) {
-		r.ErrorCode = kerr.InvalidTopicException.Code
-	}
+	r.IsInternal = internal(name)
+	r.ErrorCode = code(cmp.Or(denial, checkTopicName(name), errUnknownPartition))
 	return r
 }
 

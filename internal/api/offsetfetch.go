@@ -31,7 +31,7 @@ func (h *OffsetFetch) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.
 	if req.Version >= 8 {
 		res.Groups = make([]kmsg.OffsetFetchResponseGroup, 0, len(req.Groups))
 		for i := range req.Groups {
-			res.Groups = append(res.Groups, h.group(ctx, &req.Groups[i], req.RequireStable, req.Version))
+			res.Groups = append(res.Groups, h.authorizedGroup(ctx, c, &req.Groups[i], req))
 			if err := c.reserveRow(&res.Groups[i]); err != nil {
 				return wire.Fail{Err: err}
 			}
@@ -48,7 +48,7 @@ func (h *OffsetFetch) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.
 		one.Topic, one.Partitions = t.Topic, t.Partitions
 		q.Topics = append(q.Topics, one)
 	}
-	g := h.group(ctx, &q, req.RequireStable, req.Version)
+	g := h.authorizedGroup(ctx, c, &q, req)
 	res.ErrorCode = g.ErrorCode
 	res.Topics = oldRows(req.Version, &g)
 	return reply(res)

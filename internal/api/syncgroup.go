@@ -22,10 +22,16 @@ func (*SyncGroup) Key() kmsg.Key { return kmsg.SyncGroup }
 // Handle waits for the leader.
 func (h *SyncGroup) Handle(ctx context.Context, _ *Call, r kmsg.Request) wire.Response {
 	req := as[*kmsg.SyncGroupRequest](r)
-	if req.Version >= 5 && (req.ProtocolType == nil || req.Protocol == nil) {
-		res := responseTo[*kmsg.SyncGroupResponse](r)
-		res.ErrorCode, res.MemberAssignment = kerr.InconsistentGroupProtocol.Code, []byte{}
-		return reply(res)
+	if lacksProtocol(req) {
+		return reply(refusedSync(req, kerr.InconsistentGroupProtocol))
 	}
 	return reply(h.Groups.Sync(ctx, req))
+}
+
+func lacksProtocol(req *kmsg.SyncGroupRequest) bool {
+	return req.Version >= 5 && (req.ProtocolType == nil || req.Protocol == nil)
+}
+
+func refusedSync(req *kmsg.SyncGroupRequest, err error) kmsg.Response {
+	return &kmsg.SyncGroupResponse{Version: req.Version, ErrorCode: code(err), MemberAssignment: []byte{}}
 }

@@ -12,6 +12,7 @@ import (
 	"weir/internal/metadata/quorum"
 	"weir/internal/network"
 	"weir/internal/protocol/wire"
+	"weir/internal/security/acl"
 )
 
 // Call is one request and where it came from.
@@ -20,6 +21,10 @@ type Call struct {
 	Header wire.Header
 	// Body is the encoded request; see network.Handler for how long it lives.
 	Body []byte
+
+	authorizer Authorizer   // nil if none is configured
+	client     *acl.Subject // set inside an Envelope; see Subject
+	delegated  bool         // the request can leave this node only in an Envelope, so the controller authorizes it
 }
 
 // ClientID is what the client calls itself, empty for null.
@@ -36,18 +41,24 @@ type Handler interface {
 	// Key is the API key it serves, at every version that wire.Supported names.
 	Key() kmsg.Key
 	Handle(ctx context.Context, c *Call, req kmsg.Request) wire.Response
+	// rule returns how its requests are authorized. It is called once, when the table is made.
+	rule() rule
 }
 
 // Table is the handlers of one kind of listener. It is network's Handler.
 type Table struct {
 	logger   *slog.Logger
 	handlers [maxKey + 1]Handler
+	rules    [maxKey + 1]rule
 	unstable bool // see the interface unstable
+
+	authorizer Authorizer
+	brokerOnly bool // see Node.BrokerOnly
 }
 
 const maxKey = 127
 
-// NewTable makes a table. Two handlers with one key are a bug.
+// NewTable makes a table. Two handlers with one key are a bug, and so is a handler without a rule.
 func NewTable(logger *slog.Logger, handlers ...Handler) *Table {
 	t := &Table{logger: logger}
 	for _, h := range handlers {
@@ -55,7 +66,11 @@ func NewTable(logger *slog.Logger, handlers ...Handler) *Table {
 		if t.handlers[k] != nil {
 			panic(fmt.Sprintf("BUG: two handlers for %s", wire.Name(int16(k))))
 		}
-		t.handlers[k] = h
+		r := h.rule()
+		if r.guard == nil && !r.public {
+			panic(fmt.Sprintf("BUG: no authorization rule for %s", wire.Name(int16(k))))
+		}
+		t.handlers[k], t.rules[k] = h, r
 	}
 	return t
 }
@@ -94,10 +109,10 @@ func (t *Table) Handle(ctx context.Context, conn *network.Conn, h wire.Header, b
 	if handler == nil {
 		return wire.Fail{Err: fmt.Errorf("%s is not served on listener %s", wire.Name(h.Key), conn.Listener())}
 	}
-	call := &Call{Conn: conn, Header: h, Body: body}
+	call := &Call{Conn: conn, Header: h, Body: body, authorizer: t.authorizer}
 	if more, ok := handler.(unstable); ok && t.unstable {
 		if r, _ := t.served(handler); h.Version == r.Max {
-			return more.HandleUnstable(ctx, call)
+			return more.HandleUnstable(ctx, call, &t.rules[h.Key])
 		}
 	}
 	req, err := wire.ReadRequest(h, body)
@@ -115,9 +130,14 @@ func (t *Table) Handle(ctx context.Context, conn *network.Conn, h wire.Header, b
 		}
 	}
 	if quorum.Forwardable(kmsg.Key(h.Key)) {
-		ctx = quorum.OnBehalf(ctx, origin(conn, h))
+		ctx, call.delegated = quorum.OnBehalf(ctx, call.origin()), t.brokerOnly
 	}
-	return handler.Handle(ctx, call, req)
+	return t.serve(ctx, call, req)
+}
+
+// serve authorizes a decoded request, which came by itself or in an Envelope, and runs its handler.
+func (t *Table) serve(ctx context.Context, c *Call, req kmsg.Request) wire.Response {
+	return t.rules[c.Header.Key].enforce(ctx, c, req, t.handlers[c.Header.Key])
 }
 
 // reply makes the answer to req.

@@ -14,7 +14,8 @@ import (
 // unstable is a handler that also knows a version which is not final: the one above the highest of wire.Supported. It is
 // served, and told in ApiVersions, with unstable.api.versions.enable.
 type unstable interface {
-	HandleUnstable(ctx context.Context, c *Call) wire.Response
+	// HandleUnstable decodes the request and runs it under the rule of its API.
+	HandleUnstable(ctx context.Context, c *Call, r *rule) wire.Response
 }
 
 // served is the versions of a handler's API.
@@ -31,26 +32,22 @@ const initProducerIDUnstable = 6
 
 // HandleUnstable answers version 6 as version 5. Nobody may take part in two-phase commits, and no transaction is kept
 // for a producer that begins anew: Apache Kafka 4.3.1 refuses both in the same way at its defaults.
-func (h *InitProducerID) HandleUnstable(ctx context.Context, c *Call) wire.Response {
+func (h *InitProducerID) HandleUnstable(ctx context.Context, c *Call, r *rule) wire.Response {
 	req, err := readInitProducerID6(c.Body)
 	if err != nil {
 		return wire.Fail{Err: &wire.BodyError{Key: c.Header.Key, Version: c.Header.Version, Err: err}}
 	}
-	var refused *kerr.Error
-	switch {
-	case req.TransactionalID == nil, *req.TransactionalID == "":
-	case req.twoPhase:
-		refused = kerr.TransactionalIDAuthorizationFailed
-	case req.keep:
-		refused = kerr.UnsupportedVersion
-	}
-	if refused != nil {
-		res := responseTo[*kmsg.InitProducerIDResponse](req)
-		res.ProducerID, res.ProducerEpoch, res.ErrorCode = -1, -1, refused.Code
-		return reply(initProducerID6{res})
-	}
-	m := h.Handle(ctx, c, req.InitProducerIDRequest).(wire.Message)
-	return reply(initProducerID6{m.Response.(*kmsg.InitProducerIDResponse)})
+	res := r.enforce(ctx, c, req.InitProducerIDRequest, executorFunc(func(ctx context.Context, c *Call, v5 kmsg.Request) wire.Response {
+		switch {
+		case req.TransactionalID == nil, *req.TransactionalID == "":
+		case req.twoPhase:
+			return reply(refusedInit(req.InitProducerIDRequest, errTxnDenied))
+		case req.keep:
+			return reply(refusedInit(req.InitProducerIDRequest, kerr.UnsupportedVersion))
+		}
+		return h.Handle(ctx, c, v5)
+	}))
+	return reply(initProducerID6{res.(wire.Message).Response.(*kmsg.InitProducerIDResponse)})
 }
 
 // initProducerIDRequest6 is a request of version 5 with two flags more.

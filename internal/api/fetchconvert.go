@@ -1,0 +1,68 @@
+package api
+
+import (
+	"errors"
+
+	"weir/internal/protocol/batch"
+	"weir/internal/protocol/wire"
+	"weir/internal/replication/partition"
+	"weir/internal/storage"
+)
+
+// maxConverted limits a response that is converted down, because that one is held in memory.
+const maxConverted = 8 << 20
+
+// convertDown replaces regions of batches v2 by message sets for old clients.
+func (d *fetching) convertDown(p *fetchPart, fp *wire.FetchPartition, got partition.Read) error {
+	defer func() { got.Release(); fp.Regions = nil }()
+	// What is converted already, the batches, and their messages, which are up to five times as large.
+	if need := d.size + got.Size + min(5*got.Size, got.Size+maxConverted); need > d.reserved {
+		if err := d.c.Conn.Reserve(need - d.reserved); err != nil {
+			return err
+		}
+		d.reserved = need
+	}
+	raw := make([]byte, 0, got.Size)
+	var err error
+	for _, g := range got.Regions {
+		if raw, err = g.AppendTo(raw); err != nil {
+			return &storage.DiskError{Dir: p.replica.Log().Dir(), Op: "read for down-conversion", Err: err}
+		}
+	}
+	magic := int8(0)
+	if d.req.Version >= 2 {
+		magic = 1
+	}
+	p.replica.Stats().FetchConversions.Add(1)
+	buf := d.f.Buffers.Get()
+	defer d.f.Buffers.Put(buf)
+	fp.Bytes, err = d.downConvert(raw, magic, p.offset, buf)
+	return err
+}
+
+// downConvert converts whole entries while they fit the response, whose first entry always does. It drops a cut one at the end.
+func (d *fetching) downConvert(raw []byte, magic int8, from int64, buf *batch.Buffers) ([]byte, error) {
+	dst := make([]byte, 0, len(raw))
+	for len(raw) > 0 {
+		e, rest, err := batch.NextEntry(raw)
+		if errors.Is(err, batch.ErrShort) {
+			break
+		}
+		if err != nil {
+			return nil, err
+		}
+		raw = rest
+		if e.LastOffset() < from {
+			continue
+		}
+		before := len(dst)
+		if dst, err = batch.DownConvertEntry(dst, e, magic, buf); err != nil {
+			return nil, err
+		}
+		if len(dst) > d.left && (before > 0 || d.size > 0) {
+			d.spent, d.left = true, before // nothing is left for the other partitions either
+			return dst[:before], nil
+		}
+	}
+	return dst, nil
+}

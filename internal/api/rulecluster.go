@@ -1,0 +1,99 @@
+package api
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/metadata/kraft"
+	"weir/internal/metadata/kraft/rpc"
+	"weir/internal/protocol/wire"
+)
+
+// Rules of the APIs for the cluster as a whole, and of those between nodes.
+
+func (*ApiVersions) rule() rule { return public() }
+
+func (h *DescribeCluster) rule() rule {
+	if !h.Controllers {
+		return listing()
+	}
+	return onCluster(kmsg.ACLOperationAlter, func(req *kmsg.DescribeClusterRequest, err error) kmsg.Response {
+		res := responseTo[*kmsg.DescribeClusterResponse](req)
+		res.ErrorCode, res.ErrorMessage = code(err), messageOf(err)
+		return res
+	})
+}
+
+func (*DescribeLogDirs) rule() rule {
+	return onCluster(kmsg.ACLOperationDescribe, func(req *kmsg.DescribeLogDirsRequest, err error) kmsg.Response {
+		return &kmsg.DescribeLogDirsResponse{Version: req.Version, ErrorCode: code(err)}
+	})
+}
+
+func (*AlterReplicaLogDirs) rule() rule {
+	return onCluster(kmsg.ACLOperationAlter, func(req *kmsg.AlterReplicaLogDirsRequest, err error) kmsg.Response {
+		res := responseTo[*kmsg.AlterReplicaLogDirsResponse](req)
+		for _, d := range req.Dirs {
+			for _, t := range d.Topics {
+				row := kmsg.AlterReplicaLogDirsResponseTopic{Topic: t.Topic}
+				for _, p := range t.Partitions {
+					row.Partitions = append(row.Partitions, kmsg.AlterReplicaLogDirsResponseTopicPartition{Partition: p, ErrorCode: code(err)})
+				}
+				res.Topics = append(res.Topics, row)
+			}
+		}
+		return res
+	})
+}
+
+func (*Envelope) rule() rule {
+	return onCluster(kmsg.ACLOperationClusterAction, func(req *kmsg.EnvelopeRequest, err error) kmsg.Response {
+		return &kmsg.EnvelopeResponse{Version: req.Version, ErrorCode: code(err)}
+	})
+}
+
+func (*QuorumRequest) rule() rule { return onCluster(kmsg.ACLOperationClusterAction, refusedRaft) }
+
+func (*MetadataFetch) rule() rule { return onCluster(kmsg.ACLOperationClusterAction, refusedRaft) }
+
+func refusedRaft(req kmsg.Request, err error) kmsg.Response {
+	return rpc.Refuse(req, kraft.Code(code(err)))
+}
+
+func (*DescribeQuorum) rule() rule { return onCluster(kmsg.ACLOperationDescribe, errorResponse) }
+
+func (f *Forward) rule() rule {
+	switch f.API {
+	case kmsg.CreateTopics:
+		return guarded(guardCreateTopics).refusing(errorResponse).atController()
+	case kmsg.DeleteTopics:
+		return guarded(f.guardDeleteTopics).refusing(errorResponse).atController()
+	case kmsg.CreatePartitions:
+		return guarded(guardCreatePartitions).refusing(errorResponse).atController()
+	case kmsg.DescribeQuorum, kmsg.ListPartitionReassignments:
+		return onCluster(kmsg.ACLOperationDescribe, errorResponse).atController()
+	case kmsg.UpdateFeatures, kmsg.ElectLeaders, kmsg.AlterPartitionAssignments, kmsg.UnregisterBroker, kmsg.AddRaftVoter,
+		kmsg.RemoveRaftVoter, kmsg.CreateACLs, kmsg.DeleteACLs, kmsg.AlterUserSCRAMCredentials:
+		return onCluster(kmsg.ACLOperationAlter, errorResponse).atController()
+	case kmsg.AlterClientQuotas:
+		return onCluster(kmsg.ACLOperationAlterConfigs, errorResponse).atController()
+	case kmsg.BrokerRegistration, kmsg.BrokerHeartbeat, kmsg.AlterPartition, kmsg.AllocateProducerIDs, kmsg.AssignReplicasToDirs,
+		kmsg.ControllerRegistration, kmsg.UpdateRaftVoter:
+		return onCluster(kmsg.ACLOperationClusterAction, errorResponse)
+	}
+	return rule{}
+}
+
+// atController returns the rule for a handler that only forwards. A broker without the controller role leaves the decision to the
+// controller, whose ACLs are newer and whose super users may differ. A combined node decides too: it may be the active controller.
+func (r rule) atController() rule {
+	guard := r.guard
+	r.guard = func(ctx context.Context, c *Call, req kmsg.Request, next executor) wire.Response {
+		if c.delegated {
+			return next.Handle(ctx, c, req)
+		}
+		return guard(ctx, c, req, next)
+	}
+	return r
+}

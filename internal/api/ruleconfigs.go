@@ -1,0 +1,101 @@
+package api
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/protocol/wire"
+)
+
+// Rules of the APIs for configurations.
+
+// checkConfig checks an operation on the resource that owns a configuration.
+func (c *Call) checkConfig(op kmsg.ACLOperation, kind kmsg.ConfigResourceType, name string) error {
+	switch kind {
+	case kmsg.ConfigResourceTypeTopic:
+		return c.checkTopic(op, name)
+	case kmsg.ConfigResourceTypeGroupConfig:
+		return c.checkGroup(op, name)
+	case kmsg.ConfigResourceTypeBroker, kmsg.ConfigResourceTypeBrokerLogger, kmsg.ConfigResourceTypeClientMetrics:
+		return c.checkCluster(op)
+	}
+	return refuse(kerr.InvalidRequest, fmt.Sprintf("Unknown resource type %d", kind))
+}
+
+func (*DescribeConfigs) rule() rule {
+	row := func(q *kmsg.DescribeConfigsRequestResource, err error) kmsg.DescribeConfigsResponseResource {
+		return kmsg.DescribeConfigsResponseResource{
+			ResourceType: q.ResourceType, ResourceName: q.ResourceName, ErrorCode: code(err), ErrorMessage: messageOf(err),
+		}
+	}
+	return guarded(func(ctx context.Context, c *Call, req *kmsg.DescribeConfigsRequest, next executor) wire.Response {
+		refused := withhold(&req.Resources, func(q *kmsg.DescribeConfigsRequestResource) error {
+			return c.checkConfig(kmsg.ACLOperationDescribeConfigs, q.ResourceType, q.ResourceName)
+		})
+		return handleRest(ctx, c, req, len(req.Resources), next, func(res *kmsg.DescribeConfigsResponse) {
+			for _, d := range refused {
+				res.Resources = append(res.Resources, row(&d.row, d.err))
+			}
+		})
+	}).refusing(func(req kmsg.Request, err error) kmsg.Response {
+		res := responseTo[*kmsg.DescribeConfigsResponse](req)
+		for _, q := range as[*kmsg.DescribeConfigsRequest](req).Resources {
+			res.Resources = append(res.Resources, row(&q, err))
+		}
+		return res
+	})
+}
+
+func (*ListConfigResources) rule() rule {
+	return onCluster(kmsg.ACLOperationDescribeConfigs, func(req *kmsg.ListConfigResourcesRequest, err error) kmsg.Response {
+		return &kmsg.ListConfigResourcesResponse{Version: req.Version, ErrorCode: code(err)}
+	})
+}
+
+func (h *AlterConfigs) rule() rule {
+	if h.API == kmsg.AlterConfigs {
+		return guarded(h.guardReplace).refusing(errorResponse)
+	}
+	return guarded(h.guardIncremental).refusing(errorResponse)
+}
+
+// checkChange authorizes the change of one resource. A broker validates its own configuration and sets its loggers before any
+// controller sees the request, so those are checked here on every node.
+func (h *AlterConfigs) checkChange(c *Call, kind kmsg.ConfigResourceType, name string) error {
+	switch own := kind == kmsg.ConfigResourceTypeBroker || kind == kmsg.ConfigResourceTypeBrokerLogger; {
+	case !own && c.delegated:
+		return nil
+	case kind == kmsg.ConfigResourceTypeBrokerLogger && h.OnController:
+		return c.checkCluster(kmsg.ACLOperationClusterAction)
+	}
+	return c.checkConfig(kmsg.ACLOperationAlterConfigs, kind, name)
+}
+
+func (h *AlterConfigs) guardReplace(ctx context.Context, c *Call, req *kmsg.AlterConfigsRequest, next executor) wire.Response {
+	refused := withhold(&req.Resources, func(q *kmsg.AlterConfigsRequestResource) error {
+		return h.checkChange(c, q.ResourceType, q.ResourceName)
+	})
+	return handleRest(ctx, c, req, len(req.Resources), next, func(res *kmsg.AlterConfigsResponse) {
+		for _, d := range refused {
+			res.Resources = append(res.Resources, kmsg.AlterConfigsResponseResource{
+				ResourceType: d.row.ResourceType, ResourceName: d.row.ResourceName, ErrorCode: code(d.err), ErrorMessage: messageOf(d.err),
+			})
+		}
+	})
+}
+
+func (h *AlterConfigs) guardIncremental(ctx context.Context, c *Call, req *kmsg.IncrementalAlterConfigsRequest, next executor) wire.Response {
+	refused := withhold(&req.Resources, func(q *kmsg.IncrementalAlterConfigsRequestResource) error {
+		return h.checkChange(c, q.ResourceType, q.ResourceName)
+	})
+	return handleRest(ctx, c, req, len(req.Resources), next, func(res *kmsg.IncrementalAlterConfigsResponse) {
+		for _, d := range refused {
+			res.Resources = append(res.Resources, kmsg.IncrementalAlterConfigsResponseResource{
+				ResourceType: d.row.ResourceType, ResourceName: d.row.ResourceName, ErrorCode: code(d.err), ErrorMessage: messageOf(d.err),
+			})
+		}
+	})
+}
