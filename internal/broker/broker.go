@@ -86,6 +86,8 @@ type Broker struct {
 	quotas    *clients.Quotas
 	peers     peers
 
+	authorizer *authorizer // nil without authorizer.class.name
+
 	cancel context.CancelFunc
 	parts  *errgroup.Group
 	failed chan struct{} // closed when a part has failed
@@ -123,6 +125,9 @@ func (b *Broker) start(ctx context.Context) error {
 	if err := b.openQuorum(); err != nil {
 		return err
 	}
+	if err := b.openAuthorizer(); err != nil {
+		return err
+	}
 	if err := b.openRoles(); err != nil {
 		return err
 	}
@@ -148,6 +153,9 @@ func (b *Broker) start(ctx context.Context) error {
 		// The registration told the controller that we have caught up: the image holds every topic there is.
 		if err := b.checkStoredPlugins(b.quorum.Images().Image()); err != nil {
 			return err
+		}
+		if b.authorizer != nil {
+			b.authorizer.loaded.Store(true)
 		}
 		b.unserved()
 		b.fragile()

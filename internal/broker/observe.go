@@ -26,6 +26,9 @@ func (b *Broker) openMetrics() error {
 		Logs: b.logs(), Dirs: b.logDirs(), Requests: b.requestCounts(), Listeners: b.connections(), Network: b.networkCounts,
 	})
 	b.silence.registerMetrics(r)
+	if b.authorizer != nil {
+		b.authorizer.registerMetrics(r)
+	}
 	b.observeBalancer(r)
 	b.observeQuorum(r)
 	b.quotaMetrics(r)

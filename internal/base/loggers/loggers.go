@@ -5,6 +5,7 @@
 // These are the parts of the server, and root, whose level counts for every part
 // that has none of its own:
 //
+//	authorizer   denied requests
 //	broker       starts and stops the node; what it is told of its configuration
 //	controller   the metadata quorum, the controller, the cluster's image
 //	coordinator  consumer groups, transactions
@@ -32,6 +33,7 @@ const Root = "root"
 
 // The parts of the server.
 const (
+	Authorizer  = "authorizer"
 	Broker      = "broker"
 	Controller  = "controller"
 	Coordinator = "coordinator"
@@ -43,7 +45,7 @@ const (
 )
 
 func parts() []string {
-	return []string{Broker, Controller, Coordinator, Lifecycle, Network, Peer, Replication, Storage}
+	return []string{Authorizer, Broker, Controller, Coordinator, Lifecycle, Network, Peer, Replication, Storage}
 }
 
 // Everything is a level below all that there are: a handler given to New lets it pass.

@@ -177,6 +177,17 @@ func (c *Core) Log() Outline { return c.log }
 // HighWatermark is the offset below which all is committed, -1 while unknown.
 func (c *Core) HighWatermark() int64 { return c.hw }
 
+// LeaderHighWatermark is the current leader's high watermark, which a follower's log may not reach yet; -1 while unknown.
+func (c *Core) LeaderHighWatermark() int64 {
+	switch c.role {
+	case Leader:
+		return c.hw
+	case Follower:
+		return c.fetch.hw
+	}
+	return -1
+}
+
 // Incomplete reports whether the log lacks records that this replica once saw committed.
 func (c *Core) Incomplete() bool { return c.log.last().Compare(c.committed) < 0 }
 

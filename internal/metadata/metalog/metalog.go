@@ -142,6 +142,8 @@ type Log struct {
 	leader  atomic.Pointer[kraft.LeaderAndEpoch]
 	hw, end atomic.Int64
 	members atomic.Pointer[members]
+	// firstCommit is the first high watermark that was learned from the latest leader, with its epoch.
+	firstCommit atomic.Pointer[kraft.Position]
 
 	// Of the goroutine that polls.
 	started    bool

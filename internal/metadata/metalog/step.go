@@ -63,6 +63,16 @@ func (l *Log) publish() {
 		l.hw.Store(l.core.HighWatermark())
 		l.end.Store(l.core.Log().End)
 	}
+	if hw, old := l.core.LeaderHighWatermark(), l.firstCommit.Load(); hw > 0 && (old == nil || old.Epoch != leader.Epoch) {
+		l.firstCommit.Store(&kraft.Position{Offset: hw, Epoch: leader.Epoch})
+	}
+}
+
+// CaughtUp reports whether a state that ends with a record of this offset and epoch holds all that was committed when this node
+// first heard from the latest leader. The epoch matters because a new leader's high watermark is stale until it commits a record.
+func (l *Log) CaughtUp(offset int64, epoch int32) bool {
+	first := l.firstCommit.Load()
+	return first != nil && offset >= first.Offset-1 && epoch >= first.Epoch
 }
 
 // leaderNow is who leads as far as others may know.
