@@ -159,6 +159,9 @@ func (b *Broker) openNetwork() error {
 		Supported: b.served(), KRaft: b.kraftVersion, Clock: b.clock, Buffers: b.buffers, Logger: b.log(loggers.Network), Loggers: b.o.Loggers,
 		Unstable: s.Bool("unstable.api.versions.enable"),
 	}
+	if b.authorizer != nil {
+		node.Authorizer = b.authorizer
+	}
 	var err error
 	if n.Controller {
 		if b.control, err = b.listen(controllerListeners(n), "", node.ControllerTable()); err != nil {
