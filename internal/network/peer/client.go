@@ -21,6 +21,12 @@ type Options struct {
 	// Addresses lists where the node listens, as host:port, best first. It is asked
 	// at each dial and must not block.
 	Addresses func() []string
+	// Security applies to all of Addresses.
+	Security Security
+	// Routes replaces Addresses and Security for a node that is reached through several listeners; it may be nil.
+	Routes func() []Route
+	// Failures is shared by the clients of this process; nil: failed handshakes are not logged or spaced out.
+	Failures *Failures
 	// ClientID goes into each request's header, as Kafka's brokers do:
 	// "broker-1-fetcher-0", "raft-client-2", ….
 	ClientID string
@@ -30,12 +36,11 @@ type Options struct {
 	// Gone is called when a dial proves that the node's process has ended
 	// ([Error.Gone]); nil: nobody. It is called from the dialing goroutine.
 	Gone func()
-	// Dial opens a connection to an address (ip:port); nil: TCP. TLS and SASL are
-	// wrapped around it: what it returns is ready for requests.
+	// Dial opens a connection to an address (ip:port); nil: TCP. TLS and SASL run over it.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 	// Resolve finds the addresses of a host name; nil: the system's resolver.
 	Resolve func(ctx context.Context, host string) ([]string, error)
-	// DialTimeout bounds the dial of one address and the ApiVersions exchange after
+	// DialTimeout bounds the dial of one address and the handshakes after
 	// it (socket.connection.setup.timeout.ms); 0: 10 s.
 	DialTimeout time.Duration
 	// Lend lets answers share one buffer: the byte slices of an answer are valid until
@@ -114,12 +119,26 @@ func dialTCP(ctx context.Context, address string) (net.Conn, error) {
 // used again. The answer carries its version, and its byte slices are the
 // caller's (but see Options.Lend).
 func (c *Client) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-	n, err := c.connect(ctx)
-	if err != nil {
-		return nil, err
+	for attempt := 1; ; attempt++ {
+		n, err := c.connect(ctx)
+		if err != nil {
+			return nil, err
+		}
+		res, err := n.do(ctx, req)
+		if err == nil {
+			err = n.checkRights(ctx, res)
+		}
+		if err == nil {
+			return res, nil
+		}
+		if !errors.Is(err, errNotRenewed) || ctx.Err() != nil || attempt == maxReconnects {
+			return nil, err
+		}
 	}
-	return n.do(ctx, req)
 }
+
+// maxReconnects bounds the new connections for one request when sessions end as fast as they begin.
+const maxReconnects = 8
 
 // Version is the version at which Do would send a request of this API whose own
 // version is wish (0: no wish). It connects if need be.

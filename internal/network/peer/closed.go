@@ -1,8 +1,9 @@
 package peer
 
 import (
-	"errors"
 	"syscall"
+
+	"golang.org/x/sys/unix"
 )
 
 // Closed tells whether the other side has closed the connection, before the request
@@ -33,9 +34,9 @@ func (c *Client) Closed() bool {
 	return closed
 }
 
-// atEnd looks at what the next read of a socket would give, and leaves it there.
+// atEnd reports whether the peer has hung up, even behind unread bytes such as TLS's closing alert.
 func atEnd(fd int) bool {
-	var b [1]byte
-	n, _, err := syscall.Recvfrom(fd, b[:], syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
-	return err == nil && n == 0 || errors.Is(err, syscall.ECONNRESET)
+	fds := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}
+	n, err := unix.Poll(fds, 0)
+	return err == nil && n > 0 && fds[0].Revents&(unix.POLLRDHUP|unix.POLLHUP) != 0
 }

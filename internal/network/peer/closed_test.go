@@ -29,7 +29,7 @@ func TestClosedBeforeItIsRead(t *testing.T) {
 	if c.Closed() {
 		t.Error("closed without a connection")
 	}
-	c.conn = c.newConn(nc, "")
+	c.conn = c.newConn(nc, nc, "", Route{})
 	other := <-accepted
 	if c.Closed() {
 		t.Error("closed while both sides are there")

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -22,8 +23,16 @@ import (
 // callers, one after another.
 type conn struct {
 	client *Client
-	nc     net.Conn
-	addr   string // ip:port
+	nc     net.Conn // the socket; closing it directly never waits, unlike closing TLS
+	stream net.Conn // nc, or TLS over it
+	addr   string   // ip:port
+	route  Route
+	ended  chan struct{} // closed when err is set
+
+	// probing is set if the connection carries no requests; see Probing.
+	probing bool
+	// unproven is set from the handshake until the first response, if there was no login.
+	unproven atomic.Bool
 
 	// Of the goroutine that reads.
 	in   *bufio.Reader
@@ -36,6 +45,8 @@ type conn struct {
 	// order of pending is that of the wire.
 	turn chan struct{}
 	last int32 // correlation id of the last request; under turn
+
+	session session // under turn
 
 	mu      sync.Mutex
 	pending []*call // written or about to be, the next answer's first
@@ -52,10 +63,19 @@ type call struct {
 	started time.Time
 }
 
-func (c *Client) newConn(nc net.Conn, addr string) *conn {
-	n := &conn{client: c, nc: nc, addr: addr, in: bufio.NewReaderSize(nc, readBuffer), turn: make(chan struct{}, 1)}
-	n.turn <- struct{}{}
-	return n
+// newConn returns a connection whose turn the caller holds.
+func (c *Client) newConn(nc, stream net.Conn, addr string, route Route) *conn {
+	return &conn{
+		client:  c,
+		nc:      nc,
+		stream:  stream,
+		addr:    addr,
+		route:   route,
+		ended:   make(chan struct{}),
+		probing: route.Security.probe != noProbe,
+		in:      bufio.NewReaderSize(stream, readBuffer),
+		turn:    make(chan struct{}, 1),
+	}
 }
 
 func (n *conn) died() error {
@@ -80,6 +100,10 @@ func (n *conn) fail(k Kind, err error) {
 	pending := n.pending
 	n.err, n.pending = why, nil
 	n.mu.Unlock()
+	close(n.ended)
+	if k == Disconnected && len(pending) > 0 && n.unproven.Load() { // as a SASL listener treats a request without a login
+		n.client.o.Failures.record(why, n.client.o.Clock.Now())
+	}
 	if err := n.nc.Close(); err != nil {
 		n.client.o.Logger.Debug("closing a connection", "address", n.addr, "err", err)
 	}
@@ -104,28 +128,61 @@ func (n *conn) version(key, wish int16) (int16, error) {
 
 // do sends one request and waits for its answer.
 func (n *conn) do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-	own := req.GetVersion()
-	v, err := n.version(req.Key(), own)
+	q, frame, err := n.prepare(req)
 	if err != nil {
 		return nil, err
 	}
-	req.SetVersion(v)
-	frame := n.client.format.AppendRequest(nil, req, 0)
-	q := &call{res: req.ResponseKind(), done: make(chan struct{}), started: n.client.o.Clock.Now()}
-	req.SetVersion(own)
-
 	select {
 	case <-n.turn:
 	case <-ctx.Done(): // the connection is whole: nothing of this request was written
 		return nil, n.client.fail(ended(ctx), n.addr, errors.New("while others were sending"))
 	}
-	// From here on the end of ctx is the end of the connection.
+	if n.session.renewAt.IsZero() {
+		return n.exchange(ctx, q, frame, n.passTurn)
+	}
+	// The peer checks the session when it takes up a request, so none may queue there behind a slow one.
+	defer n.passTurn()
+	if err := n.died(); err != nil {
+		return nil, err
+	}
+	if err := n.renew(ctx); err != nil {
+		return nil, err
+	}
+	return n.exchange(ctx, q, frame, func() {})
+}
+
+func (n *conn) passTurn() { n.turn <- struct{}{} }
+
+// roundTrip is do for a caller that holds the turn.
+func (n *conn) roundTrip(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	q, frame, err := n.prepare(req)
+	if err != nil {
+		return nil, err
+	}
+	return n.exchange(ctx, q, frame, func() {})
+}
+
+func (n *conn) prepare(req kmsg.Request) (q *call, frame []byte, err error) {
+	own := req.GetVersion()
+	v, err := n.version(req.Key(), own)
+	if err != nil {
+		return nil, nil, err
+	}
+	req.SetVersion(v)
+	defer req.SetVersion(own)
+	q = &call{res: req.ResponseKind(), done: make(chan struct{}), started: n.client.o.Clock.Now()}
+	return q, n.client.format.AppendRequest(nil, req, 0), nil
+}
+
+// exchange writes a request, calls written and waits for the response. The end of ctx is the end of the connection.
+func (n *conn) exchange(ctx context.Context, q *call, frame []byte, written func()) (kmsg.Response, error) {
+	key, v := q.res.Key(), q.res.GetVersion()
 	stop := context.AfterFunc(ctx, func() {
-		n.fail(ended(ctx), fmt.Errorf("no answer to %s v%d in time", wire.Name(req.Key()), v))
+		n.fail(ended(ctx), fmt.Errorf("no answer to %s v%d in time", wire.Name(key), v))
 	})
 	defer stop()
 	n.write(q, frame)
-	n.turn <- struct{}{}
+	written()
 	if n.client.o.Lend {
 		n.readOne()
 	}
@@ -150,7 +207,7 @@ func (n *conn) write(q *call, frame []byte) {
 	}
 	n.pending = append(n.pending, q)
 	n.mu.Unlock()
-	if _, err := n.nc.Write(frame); err != nil {
+	if _, err := n.stream.Write(frame); err != nil {
 		n.fail(Disconnected, err)
 	}
 }
@@ -172,6 +229,9 @@ func (n *conn) readOne() bool {
 	switch {
 	case errors.As(err, &bad):
 		n.fail(BadAnswer, err)
+		return false
+	case errors.Is(err, errPlaintextAgainstTLS):
+		n.fail(Rejected, err)
 		return false
 	case err != nil:
 		n.fail(Disconnected, err)
@@ -198,6 +258,10 @@ func (n *conn) deliver(frame []byte) error {
 	// Only this goroutine takes from the front, so q stays there while it is decoded.
 	if err := decode(frame, q.id, q.res); err != nil {
 		return err
+	}
+	if n.unproven.Load() {
+		n.unproven.Store(false)
+		n.client.o.Failures.clear(n.addr, true)
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -233,6 +297,9 @@ func readSize(r io.Reader, limit int32) (int32, error) {
 		return 0, err
 	}
 	size := int32(binary.BigEndian.Uint32(prefix[:]))
+	if size > limit && startsTLSAlert(size) {
+		return 0, errPlaintextAgainstTLS
+	}
 	if size < 4 || size > limit {
 		return 0, &answerError{fmt.Sprintf("an answer of %d bytes; the limit is %d", size, limit)}
 	}

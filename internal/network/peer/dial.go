@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"sync"
 	"syscall"
@@ -39,7 +40,8 @@ func (a *Answered) Has(addr string) bool {
 
 // open tries the addresses one after another until one answers ApiVersions.
 func (c *Client) open(ctx context.Context) (*conn, error) {
-	var worst *Error // what proves least: silence rather than refusal
+	var worst *Error   // what proves least: silence rather than refusal
+	var waiting *Error // the last failure at an address that is not tried again yet
 	gone := false
 	note := func(e *Error) {
 		if e.Kind == Refused && c.o.Answered.Has(e.Addr) {
@@ -49,7 +51,8 @@ func (c *Client) open(ctx context.Context) (*conn, error) {
 			worst = e
 		}
 	}
-	for _, address := range c.o.Addresses() {
+	for _, route := range c.routes() {
+		address := route.Address
 		host, port, err := net.SplitHostPort(address)
 		if err != nil {
 			note(c.fail(Unreachable, address, err))
@@ -61,10 +64,20 @@ func (c *Client) open(ctx context.Context) (*conn, error) {
 			continue
 		}
 		for _, ip := range ips {
-			n, e := c.openOne(ctx, net.JoinHostPort(ip, port))
+			addr, failures := net.JoinHostPort(ip, port), c.o.Failures
+			if route.Security.probe != noProbe {
+				failures = nil
+			}
+			if e := failures.admit(addr, c.o.Clock.Now()); e != nil {
+				waiting = e
+				continue
+			}
+			n, e := c.openOne(ctx, route, host, addr)
 			if e == nil {
+				failures.clear(addr, route.Security.SASL != nil)
 				return n, nil
 			}
+			failures.record(e, c.o.Clock.Now())
 			note(e)
 		}
 	}
@@ -73,6 +86,8 @@ func (c *Client) open(ctx context.Context) (*conn, error) {
 		return nil, c.fail(Canceled, "", errAborted)
 	case ctx.Err() != nil:
 		return nil, c.fail(ClientClosed, "", nil)
+	case worst == nil && waiting != nil:
+		return nil, c.fail(waiting.Kind, waiting.Addr, waiting.Err)
 	case worst == nil:
 		return nil, c.fail(Unreachable, "", errors.New("no address is known"))
 	}
@@ -89,28 +104,78 @@ func (c *Client) resolve(ctx context.Context, host string) ([]string, error) {
 	return c.o.Resolve(ctx, host)
 }
 
-func (c *Client) openOne(ctx context.Context, addr string) (*conn, *Error) {
+func (c *Client) openOne(ctx context.Context, route Route, host, addr string) (*conn, *Error) {
 	ctx, cancel := context.WithTimeout(ctx, c.o.DialTimeout)
 	defer cancel()
 	nc, err := c.o.Dial(ctx, addr)
 	if err != nil {
 		return nil, c.fail(dialKind(ctx, err), addr, err)
 	}
-	n := c.newConn(nc, addr)
-	if !c.o.Lend {
-		c.work.Go(n.read)
+	stream := nc
+	switch s := route.Security; {
+	case s.probe == probeTLS:
+		err = greetTLS(ctx, nc, host)
+	case s.TLS != nil:
+		stream, err = c.startTLS(ctx, nc, host, s.TLS())
 	}
-	if err := n.hello(ctx); err != nil {
+	n := c.newConn(nc, stream, addr, route)
+	if err != nil {
+		err = c.tlsError(ctx, addr, err)
+	} else {
+		err = n.begin(ctx)
+	}
+	if err != nil {
 		var e *Error
 		if !errors.As(err, &e) {
 			e = c.fail(BadAnswer, addr, err)
 		}
 		n.fail(e.Kind, e.Err)
+		if e.Kind == Disconnected && isAlert(e) { // TLS 1.3 refuses a client's certificate after the handshake
+			e = c.fail(Rejected, addr, explainTLS(e.Err))
+		}
 		return nil, e
 	}
-	c.o.Answered.add(addr)
+	n.passTurn()
 	c.o.Logger.Debug("connected", "node", c.o.Node, "address", addr, "client", c.o.ClientID)
 	return n, nil
+}
+
+// tlsError tells a failure of TLS from one of the connection below it.
+func (c *Client) tlsError(ctx context.Context, addr string, err error) *Error {
+	var op *net.OpError
+	switch {
+	case ctx.Err() != nil:
+		return c.fail(Timeout, addr, fmt.Errorf("TLS handshake: %w", err))
+	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.ErrClosedPipe),
+		errors.As(err, &op) && (op.Op == "read" || op.Op == "write"):
+		return c.fail(Disconnected, addr, fmt.Errorf("TLS handshake: %w", err))
+	}
+	return c.fail(Rejected, addr, explainTLS(err))
+}
+
+// begin makes a new connection ready for its user.
+func (n *conn) begin(ctx context.Context) error {
+	c, s := n.client, n.route.Security
+	if s.probe == probeTLS {
+		c.work.Go(n.discard)
+	} else {
+		if !c.o.Lend {
+			c.work.Go(n.read)
+		}
+		if err := n.hello(ctx); err != nil {
+			return err
+		}
+	}
+	c.o.Answered.add(n.addr)
+	switch {
+	case n.probing:
+		n.holdProbe()
+	case s.SASL != nil:
+		return n.login(ctx)
+	default:
+		n.unproven.Store(true)
+	}
+	return nil
 }
 
 func dialKind(ctx context.Context, err error) Kind {
@@ -143,7 +208,7 @@ func (n *conn) hello(ctx context.Context) error {
 	req := kmsg.NewPtrApiVersionsRequest()
 	req.ClientSoftwareName, req.ClientSoftwareVersion = softwareName, softwareVersion
 	for {
-		r, err := n.do(ctx, req)
+		r, err := n.roundTrip(ctx, req)
 		if err != nil {
 			return err
 		}

@@ -1,7 +1,7 @@
 // Package peer is how a node speaks to another one: as a client of Kafka's
 // protocol, over one TCP connection.
 //
-//	Client.Do ─▶ dial (client.go, dial.go) ─▶ ApiVersions ─▶ request, answer (conn.go)
+//	Client.Do ─▶ dial (client.go, dial.go) ─▶ TLS (security.go) ─▶ ApiVersions ─▶ SASL (login.go) ─▶ request, answer (conn.go)
 //
 // A [Client] holds one connection to one node. It dials when the first request
 // comes, and again at the first request after the connection has died: how long
@@ -11,6 +11,9 @@
 // Requests leave in the order in which Do was called and are answered in that
 // order, as Kafka promises; several may be under way. What must not wait behind
 // a long poll (a vote, a heartbeat) belongs on a Client of its own.
+//
+// A SASL session that expires is renewed before the next request. [Failures] spaces out and logs failed handshakes, and
+// denials (denied.go). A connection that only looks for a sign of life needs no credentials ([Probing]).
 //
 // Errors are of type *[Error]. Its Kind tells what the failure proves: only
 // Refused can prove that a process is gone, and only when it had answered at that

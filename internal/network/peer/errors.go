@@ -30,11 +30,15 @@ const (
 	BadAnswer
 	// ClientClosed: Close was called.
 	ClientClosed
+	// Rejected: the TLS handshake or the SASL login failed. Nothing was sent.
+	Rejected
+	// Denied: the peer does not authorize this node's principal. The request had no effect.
+	Denied
 )
 
 func (k Kind) String() string {
 	names := [...]string{"no error", "connection refused", "unreachable", "timed out", "canceled", "disconnected",
-		"unsupported version", "bad answer", "client closed"}
+		"unsupported version", "bad answer", "client closed", "authentication failed", "not authorized"}
 	if int(k) < len(names) {
 		return names[k]
 	}
@@ -73,7 +77,7 @@ func (e *Error) Unwrap() error { return e.Err }
 // Sent tells whether the request may have reached the peer and taken effect.
 func (e *Error) Sent() bool {
 	switch e.Kind {
-	case Refused, Unreachable, UnsupportedVersion, ClientClosed:
+	case Refused, Unreachable, UnsupportedVersion, ClientClosed, Rejected, Denied:
 		return false
 	}
 	return true
