@@ -50,6 +50,8 @@ type ClusterOptions struct {
 	Stock   bool     // Apache Kafka runs as its users do, with the heap of its own start script; see Options.Stock
 	Wired   bool     // the network between nodes, and to clients, can be cut: see Wires
 	Hosts   bool     // each node has its own network namespace: see Hosts
+	// Security is nil for plaintext listeners. Props are applied after it.
+	Security *Security
 }
 
 // Nodes is n members of one kind.
@@ -66,12 +68,14 @@ type Cluster struct {
 	Nodes []*Node // Nodes[i] has id i+1
 	Wires *Wires  // nil unless ClusterOptions.Wired
 	Hosts *Hosts  // nil unless ClusterOptions.Hosts
+	// Secured is nil unless ClusterOptions.Security is set; then Client logs in as AdminUser.
+	Secured *Secured
 }
 
 // NewCluster formats the nodes of a cluster. It starts nothing.
 func NewCluster(t testing.TB, o ClusterOptions) *Cluster {
 	t.Helper()
-	c := &Cluster{}
+	c := &Cluster{Secured: newSecured(t, o.Security)}
 	if o.Wired {
 		c.Wires = newWires(t)
 	}
@@ -118,6 +122,7 @@ func NewCluster(t testing.TB, o ClusterOptions) *Cluster {
 		} else {
 			n.props["controller.quorum.voters"] = strings.Join(voters, ",")
 		}
+		args = append(args, n.secure(t, c.Secured)...)
 		maps.Copy(n.props, o.Props)
 		maps.Copy(n.props, m.Props)
 		for _, key := range o.Unset {
@@ -332,7 +337,7 @@ func (n *Node) quorum() (QuorumState, error) {
 
 // askController sends one request to the node's controller listener.
 func (n *Node) askController(req kmsg.Request) (kmsg.Response, error) {
-	client, err := kgo.NewClient(kgo.SeedBrokers(n.Controller), kgo.RequestRetries(0))
+	client, err := kgo.NewClient(append(n.Secured.ControllerOptions(AdminUser), kgo.SeedBrokers(n.Controller), kgo.RequestRetries(0))...)
 	if err != nil {
 		return nil, err
 	}
@@ -358,13 +363,19 @@ func (c *Cluster) WaitLeader(t testing.TB, limit time.Duration, not int32) Quoru
 // Client is a client of all brokers, closed at the end of the test.
 func (c *Cluster) Client(t testing.TB, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
+	return c.ClientAs(t, AdminUser, opts...)
+}
+
+// ClientAs is Client for another user of a secured cluster.
+func (c *Cluster) ClientAs(t testing.TB, user string, opts ...kgo.Opt) *kgo.Client {
+	t.Helper()
 	var seeds []string
 	for _, n := range c.Nodes {
 		if n.roles != ControllerOnly {
 			seeds = append(seeds, n.Addr)
 		}
 	}
-	client, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(seeds...)}, opts...)...)
+	client, err := kgo.NewClient(slices.Concat(c.Secured.ClientOptions(user), []kgo.Opt{kgo.SeedBrokers(seeds...)}, opts)...)
 	if err != nil {
 		t.Fatal(err)
 	}

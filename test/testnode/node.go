@@ -37,6 +37,8 @@ type Options struct {
 	Props      map[string]string // more keys of server.properties, also to replace the ones that New writes
 	// Stock runs Apache Kafka as its users do, to be measured: the oracle's heap, both compilers, no class data archive.
 	Stock bool
+	// Security is nil for plaintext listeners. Props are applied after it.
+	Security *Security
 }
 
 // Node is a node with its directory: a combined broker and controller, or what a Cluster makes of it. It is not goroutine safe.
@@ -46,6 +48,7 @@ type Node struct {
 	LogDirs    []string // log.dirs
 	Addr       string   // host:port of the PLAINTEXT listener; empty for a controller alone
 	Controller string   // host:port of the CONTROLLER listener; empty for a broker alone
+	Secured    *Secured // nil with plaintext listeners; otherwise Client, Admin and Tool log in as AdminUser
 
 	system  System
 	roles   Roles
@@ -97,7 +100,7 @@ func New(t testing.TB, o Options) *Node {
 		"share.coordinator.state.topic.min.isr":            "1",
 		"group.initial.rebalance.delay.ms":                 "0",
 	}
-	args := o.FormatArgs
+	args := append(n.secure(t, newSecured(t, o.Security)), o.FormatArgs...)
 	if o.Dynamic {
 		n.props["controller.quorum.bootstrap.servers"] = n.Controller
 		args = append([]string{"--standalone"}, args...)
@@ -114,6 +117,16 @@ func New(t testing.TB, o Options) *Node {
 // Properties is the path of the node's server.properties.
 func (n *Node) Properties() string { return filepath.Join(n.Dir, "node.properties") }
 
+// Prop returns a key of server.properties.
+func (n *Node) Prop(key string) string { return n.props[key] }
+
+// UnsetProp removes a key of server.properties for the next Start.
+func (n *Node) UnsetProp(t testing.TB, key string) {
+	t.Helper()
+	delete(n.props, key)
+	n.writeProps(t)
+}
+
 // SetProp changes a key of server.properties for the next Start.
 func (n *Node) SetProp(t testing.TB, key, value string) {
 	t.Helper()
@@ -123,11 +136,16 @@ func (n *Node) SetProp(t testing.TB, key, value string) {
 
 func (n *Node) writeProps(t testing.TB) {
 	t.Helper()
+	writeProperties(t, n.Properties(), n.props)
+}
+
+func writeProperties(t testing.TB, path string, props map[string]string) {
+	t.Helper()
 	var b strings.Builder
-	for _, key := range slices.Sorted(maps.Keys(n.props)) {
-		fmt.Fprintf(&b, "%s=%s\n", key, n.props[key])
+	for _, key := range slices.Sorted(maps.Keys(props)) {
+		fmt.Fprintf(&b, "%s=%s\n", key, props[key])
 	}
-	if err := os.WriteFile(n.Properties(), []byte(b.String()), 0o644); err != nil {
+	if err := os.WriteFile(path, []byte(b.String()), 0o644); err != nil {
 		t.Fatal(err)
 	}
 }

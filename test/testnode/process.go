@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -130,7 +131,7 @@ func (n *Node) ready() error {
 	if err := conn.Close(); err != nil || n.roles == ControllerOnly {
 		return err
 	}
-	client, err := kgo.NewClient(kgo.SeedBrokers(n.Addr), kgo.RequestRetries(0))
+	client, err := kgo.NewClient(append(n.Secured.ClientOptions(AdminUser), kgo.SeedBrokers(n.Addr), kgo.RequestRetries(0))...)
 	if err != nil {
 		return err
 	}
@@ -238,7 +239,13 @@ func (n *Node) Restart(t testing.TB) {
 // Client is a client of the node, closed at the end of the test.
 func (n *Node) Client(t testing.TB, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
-	c, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(n.Addr)}, opts...)...)
+	return n.ClientAs(t, AdminUser, opts...)
+}
+
+// ClientAs is Client for another user of a secured node.
+func (n *Node) ClientAs(t testing.TB, user string, opts ...kgo.Opt) *kgo.Client {
+	t.Helper()
+	c, err := kgo.NewClient(slices.Concat(n.Secured.ClientOptions(user), []kgo.Opt{kgo.SeedBrokers(n.Addr)}, opts)...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -255,6 +262,9 @@ func (n *Node) Admin(t testing.TB) *kadm.Client {
 // Tool runs one of Apache Kafka's tools with --bootstrap-server of the node in front of args.
 func (n *Node) Tool(t testing.TB, stdin string, tool string, args ...string) Output {
 	t.Helper()
+	if n.Secured != nil {
+		args = append([]string{"--command-config", n.Secured.ClientProperties(AdminUser)}, args...)
+	}
 	return Tool(t, stdin, tool, append([]string{"--bootstrap-server", n.Addr}, args...)...)
 }
 
