@@ -101,3 +101,11 @@ func (b *Broker) answers(ctx context.Context, r *image.Broker) bool {
 
 // probeTimeout is how long a process that is alive may take to answer.
 const probeTimeout = 500 * time.Millisecond
+
+func livenessRoutes(r *image.Broker) []peer.Route {
+	var routes []peer.Route
+	for _, e := range r.Endpoints {
+		routes = append(routes, peer.Route{Address: net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))), Security: peer.Probing(e.Protocol)})
+	}
+	return routes
+}

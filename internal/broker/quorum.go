@@ -60,7 +60,7 @@ func (b *Broker) openQuorum() error {
 			return err
 		}
 		b.liveness = liveness.New(liveness.Options{
-			NodeID: n.NodeID, Addresses: everyAddress, Active: func() bool { return b.quorum.Active() },
+			NodeID: n.NodeID, Routes: livenessRoutes, Active: func() bool { return b.quorum.Active() },
 			Fence: func(ctx context.Context, dead []controller.BrokerRef) error { return b.quorum.FenceDead(ctx, dead) },
 			Clock: b.clock, Logger: b.log(loggers.Lifecycle),
 		})

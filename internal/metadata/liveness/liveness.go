@@ -23,8 +23,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"weir/internal/base/clock"
 	"weir/internal/metadata/controller"
 	"weir/internal/metadata/image"
@@ -34,8 +32,10 @@ import (
 // Options is what a Watch is made of.
 type Options struct {
 	NodeID int32 // this controller's, whose own broker is not watched
-	// Addresses lists where other brokers reach b, as host:port.
-	Addresses func(b *image.Broker) []string
+	// Routes lists the ways to connect to b, best first. No request is sent, so they may be probing ones.
+	Routes func(b *image.Broker) []peer.Route
+	// Failures may be nil.
+	Failures *peer.Failures
 	// Active tells whether this node is the active controller.
 	Active func() bool
 	// Fence fences brokers as the active controller, and returns when that is
@@ -150,9 +150,10 @@ func (w *Watch) watchLocked(b *image.Broker) {
 		w.o.Logger.Warn("a broker was fenced because it refused connections, and is alive: for now only its session timeout decides", "broker", b.ID, "broker epoch", b.Epoch, "for", trustAgain)
 	}
 	x := &watched{ref: ref}
-	addresses := w.o.Addresses(b)
+	routes := w.o.Routes(b)
 	x.client = peer.New(peer.Options{
-		Node: b.ID, ClientID: "liveness", Addresses: func() []string { return addresses }, Clock: w.o.Clock, Logger: w.o.Logger,
+		Node: b.ID, ClientID: "liveness", Routes: func() []peer.Route { return routes }, Clock: w.o.Clock, Logger: w.o.Logger,
+		Failures: w.o.Failures,
 		Dial: func(ctx context.Context, address string) (net.Conn, error) {
 			c, err := w.o.Dial(ctx, address)
 			if err != nil {
@@ -274,7 +275,7 @@ func (w *Watch) step(ctx context.Context) time.Duration {
 
 // probe connects to a broker, if it can.
 func (w *Watch) probe(ctx context.Context, x *watched) {
-	_, err := x.client.Version(ctx, int16(kmsg.ApiVersions), 0)
+	err := x.client.Connect(ctx)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	defer w.poke()

@@ -17,6 +17,7 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/metadata/controller"
 	"weir/internal/metadata/image"
+	"weir/internal/network/peer"
 	"weir/internal/network/peer/peertest"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/wire"
@@ -52,9 +53,9 @@ func bubble(t *testing.T, test func(t *testing.T, e *env)) {
 		e := &env{Net: peertest.New(t, peertest.Silent()), img: image.New(), active: true}
 		e.Watch = New(Options{
 			NodeID: 1, Dial: e.Dial, Clock: clock.System{}, Logger: slog.New(slog.DiscardHandler),
-			Addresses: func(b *image.Broker) []string { return []string{address(b.ID)} },
-			Active:    func() bool { e.mu.Lock(); defer e.mu.Unlock(); return e.active },
-			Fence:     e.fence,
+			Routes: func(b *image.Broker) []peer.Route { return []peer.Route{{Address: address(b.ID)}} },
+			Active: func() bool { e.mu.Lock(); defer e.mu.Unlock(); return e.active },
+			Fence:  e.fence,
 		})
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error, 1)

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
@@ -25,9 +26,14 @@ func (m *Monitor) probe(ctx context.Context, p detector.Probe) {
 		m.o.Logger.Debug("probe failed", "node", p.ID, "role", p.Role, "err", err)
 		outcome = detector.NoResponse
 	case p.Identify:
-		if outcome = consentIn(res.(*kmsg.DescribeConfigsResponse)); outcome == detector.OptedIn {
+		configs := res.(*kmsg.DescribeConfigsResponse)
+		switch outcome = consentIn(configs); {
+		case outcome == detector.OptedIn:
 			m.o.Logger.Info("watching node for silence", "node", p.ID, "role", p.Role)
-		} else {
+		case len(configs.Resources) > 0 && configs.Resources[0].ErrorCode == kerr.ClusterAuthorizationFailed.Code:
+			m.o.Logger.Warn("node keeps Kafka's timeouts, because this node may not read its settings", "node", p.ID, "role", p.Role,
+				"hint", "list this node's principal in super.users on every node, or allow it DESCRIBE_CONFIGS on the cluster")
+		default:
 			m.o.Logger.Info("node keeps Kafka's timeouts", "node", p.ID, "role", p.Role)
 		}
 	}

@@ -27,6 +27,7 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/kraft"
 	"weir/internal/metadata/metalog"
+	"weir/internal/network/peer"
 	"weir/internal/protocol/records"
 	"weir/internal/statemachine"
 )
@@ -44,6 +45,9 @@ type Options struct {
 	Transport *Transport
 	// Dial opens connections to controllers; nil: TCP.
 	Dial DialFunc
+	// Security is that of the controller listener. Failures may be nil.
+	Security peer.Security
+	Failures *peer.Failures
 	// Activated is told that this node has become the active controller; it must not
 	// block. Nil: nobody is.
 	Activated func()

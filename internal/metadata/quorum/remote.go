@@ -82,6 +82,8 @@ func (n *Node) controllerClient(node int32, l lane) *peer.Client {
 		Node: node, ClientID: strconv.Itoa(int(n.o.NodeID)), Dial: n.o.Dial, DialTimeout: n.o.RequestTimeout,
 		Addresses: func() []string { return n.o.Book.Addresses(node) }, Answered: n.o.Book.Answered(node),
 		Gone: func() { n.o.Log.Refused(node) }, Clock: n.o.Clock, Logger: n.o.Logger,
+		Security: n.o.Security,
+		Failures: n.o.Failures,
 	})
 	if n.peers.m == nil {
 		n.peers.m = map[controllerKey]controllerLink{}

@@ -21,7 +21,7 @@ import (
 	"weir/internal/network/peer"
 )
 
-// DialFunc opens a connection that is ready for requests; see peer.Options.
+// DialFunc opens a connection; see peer.Options.
 type DialFunc func(ctx context.Context, address string) (net.Conn, error)
 
 // TransportOptions is what a Transport is made of.
@@ -40,6 +40,9 @@ type TransportOptions struct {
 	RequestTimeout time.Duration
 	// Contacts may be nil.
 	Contacts Contacts
+	// Security is that of the controller listener. Failures may be nil.
+	Security peer.Security
+	Failures *peer.Failures
 	// Dial and Resolve are peer.Options'; nil: TCP and the system's.
 	Dial   DialFunc
 	Clock  clock.Clock
@@ -212,6 +215,8 @@ func (t *Transport) link(k linkKey) *peer.Client {
 	o := peer.Options{
 		Node: k.node, ClientID: fmt.Sprintf("raft-client-%d", t.o.NodeID), Dial: t.o.Dial, DialTimeout: t.o.RequestTimeout,
 		Addresses: func() []string { return []string{k.address} }, Clock: t.o.Clock, Logger: t.o.Logger,
+		Security: t.o.Security,
+		Failures: t.o.Failures,
 	}
 	if k.node != kraft.None {
 		o.Addresses = func() []string { return t.o.Book.Addresses(k.node) }

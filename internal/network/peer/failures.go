@@ -8,7 +8,6 @@ import (
 
 const (
 	firstBackoff = 50 * time.Millisecond
-	maxBackoff   = 5 * time.Second
 	// A process that exits cuts handshakes too, so they count as a failure only after cutsFor. Their backoff stays short,
 	// because a proxy does the same for as long as its node is down.
 	cutsFor    = time.Second
@@ -20,7 +19,8 @@ const (
 // Failures spaces out the handshakes at addresses where they fail, and logs each cause once. The clients of one process
 // share it. It is safe for concurrent use, and a nil Failures does nothing.
 type Failures struct {
-	logger *slog.Logger
+	logger     *slog.Logger
+	maxBackoff time.Duration
 
 	mu      sync.Mutex
 	failing map[string]*failure  // by ip:port
@@ -36,9 +36,9 @@ type failure struct {
 	logged  string // the cause
 }
 
-// NewFailures returns a Failures that logs to logger.
-func NewFailures(logger *slog.Logger) *Failures {
-	return &Failures{logger: logger, failing: map[string]*failure{}, denied: map[denial]time.Time{}}
+// NewFailures returns a Failures that logs to logger, and whose backoff doubles up to maxBackoff.
+func NewFailures(logger *slog.Logger, maxBackoff time.Duration) *Failures {
+	return &Failures{logger: logger, maxBackoff: maxBackoff, failing: map[string]*failure{}, denied: map[denial]time.Time{}}
 }
 
 // warn does not wait: clients are used while the log's disk hangs.
@@ -83,7 +83,7 @@ func (f *Failures) record(e *Error, now time.Time) {
 		x = &failure{}
 		f.failing[e.Addr] = x
 	}
-	if x.first.IsZero() || now.Sub(x.last) > 2*maxBackoff {
+	if x.first.IsZero() || now.Sub(x.last) > 2*f.maxBackoff {
 		x.first, x.backoff = now, 0
 	}
 	x.last = now
@@ -92,7 +92,7 @@ func (f *Failures) record(e *Error, now time.Time) {
 		if e.Kind == Rejected {
 			x.err = *e
 		}
-		x.backoff = min(max(2*x.backoff, firstBackoff), maxBackoff)
+		x.backoff = min(max(2*x.backoff, firstBackoff), f.maxBackoff)
 		x.retryAt = now.Add(x.backoff)
 		if cause := causeOf(x.err.Err); cause != x.logged {
 			x.logged = cause

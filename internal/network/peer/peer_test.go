@@ -80,6 +80,7 @@ func TestRequestsAreAnsweredInOrder(t *testing.T) {
 		var all sync.WaitGroup
 		for i := range int32(50) {
 			all.Go(func() {
+				i += 1000 // no code that denies the request
 				q := vote(i)
 				q.SetVersion(2)
 				r, err := c.Do(t.Context(), q)

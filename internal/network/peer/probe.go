@@ -7,8 +7,6 @@ import (
 	"net"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"weir/internal/base/clock"
 )
 
@@ -42,20 +40,6 @@ var errProbeEnded = errors.New("the probe has ended")
 // Connect returns nil if there is a connection, or a new one gets a response.
 func (c *Client) Connect(ctx context.Context) error {
 	_, err := c.connect(ctx)
-	return err
-}
-
-// Ping returns nil if the node responds now. It needs neither a disk nor rights there.
-func (c *Client) Ping(ctx context.Context) error {
-	n, err := c.connect(ctx)
-	switch {
-	case err != nil:
-		return err
-	case n.probing: // the dial was the probe, and the listener allows no second one on this connection
-		n.fail(Canceled, errProbeEnded)
-		return nil
-	}
-	_, err = c.Do(ctx, &kmsg.ApiVersionsRequest{Version: 2}) // later versions report features, which takes the metadata log's lock
 	return err
 }
 

@@ -22,6 +22,9 @@ type Security struct {
 	probe probeKind
 }
 
+// Plaintext reports whether s is the zero value.
+func (s Security) Plaintext() bool { return s.TLS == nil && s.SASL == nil && s.probe == noProbe }
+
 // Route is an address, as host:port, with the security of its listener.
 type Route struct {
 	Address  string
