@@ -36,3 +36,8 @@ func (b *Broker) loginSettings(listener string) map[string]string {
 func (b *Broker) loginEnvironment(listener string) login.Environment {
 	return login.Environment{Clock: b.clock, Logger: b.logger.With("listener", listener)}
 }
+
+// logins is the SASL state that the listeners of a node share.
+type logins struct {
+	credentials credentials
+}

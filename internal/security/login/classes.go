@@ -23,6 +23,7 @@ const (
 	endpointLogin      = "oauthbearer.OAuthBearerLoginCallbackHandler"
 	endpointLoginOld   = "oauthbearer.secured.OAuthBearerLoginCallbackHandler" // before Kafka 4.0
 	unsecuredLogin     = "oauthbearer.internals.unsecured.OAuthBearerUnsecuredLoginCallbackHandler"
+	clientValidator    = "oauthbearer.ClientJwtValidator"
 	defaultRetriever   = "oauthbearer.DefaultJwtRetriever"
 	fileRetriever      = "oauthbearer.FileJwtRetriever"
 	secretRetriever    = "oauthbearer.ClientCredentialsJwtRetriever"
@@ -52,7 +53,7 @@ func classKeys(mechanism string) []classKey {
 			{"sasl.client.callback.handler.class", []string{"oauthbearer.internals.OAuthBearerSaslClientCallbackHandler"}},
 			{"sasl.login.class", []string{"oauthbearer.internals.OAuthBearerRefreshingLogin"}},
 			{retrieverKey, []string{defaultRetriever, fileRetriever, secretRetriever, assertionRetriever}},
-			{validatorKey, []string{"oauthbearer.DefaultJwtValidator", "oauthbearer.BrokerJwtValidator", "oauthbearer.ClientJwtValidator"}},
+			{validatorKey, []string{"oauthbearer.DefaultJwtValidator", "oauthbearer.BrokerJwtValidator", clientValidator}},
 		}
 	}
 	return []classKey{
@@ -61,6 +62,11 @@ func classKeys(mechanism string) []classKey {
 		{"sasl.client.callback.handler.class", []string{client}},
 		{"sasl.login.class", []string{login}},
 	}
+}
+
+// class returns the class that a key names, relative to kafkaSecurity.
+func (s *setup) class(key string) string {
+	return strings.TrimPrefix(valueOr(s.settings, key, ""), kafkaSecurity)
 }
 
 // checkClasses refuses plugins: ignoring one could admit clients that it would have refused.

@@ -133,4 +133,13 @@ func (e entry) options(class string) []map[string]string {
 	return all
 }
 
+// only returns the options of the one module of a class.
+func (e entry) only(class string) (map[string]string, error) {
+	all := e.options(class)
+	if len(all) != 1 {
+		return nil, fmt.Errorf("%s: found %d modules of class %s, but exactly one is needed", e.source, len(all), class)
+	}
+	return all[0], nil
+}
+
 func simpleName(class string) string { return class[strings.LastIndexByte(class, '.')+1:] }

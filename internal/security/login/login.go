@@ -14,7 +14,9 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/security/sasl"
+	"weir/internal/security/sasl/oauth"
 	"weir/internal/security/sasl/plain"
+	"weir/internal/security/sasl/scram"
 )
 
 // defaultMechanism is Kafka's default for every key that names a mechanism.
@@ -26,6 +28,8 @@ type Environment struct {
 	Properties map[string]string
 	Clock      clock.Clock
 	Logger     *slog.Logger
+	// Credentials and Replays are used only by Server, and are shared by the listeners of a node.
+	Credentials scram.Store
 }
 
 // setup is the configuration of one mechanism.
@@ -34,6 +38,7 @@ type setup struct {
 	name     string
 	settings map[string]string
 	entry    entry
+	tool     bool // the settings are client properties
 }
 
 // mechanism builds the two sides of a supported mechanism.
@@ -44,7 +49,10 @@ type mechanism struct {
 
 func findMechanism(name string) (mechanism, error) {
 	all := map[string]mechanism{
-		plain.Name: {plainServer, plainClient},
+		plain.Name:   {plainServer, plainClient},
+		scram.SHA256: {scramServer, scramClient},
+		scram.SHA512: {scramServer, scramClient},
+		oauth.Name:   {oauthServer, oauthClient},
 	}
 	m, ok := all[name]
 	if !ok {
@@ -94,7 +102,7 @@ func Peer(listener, name string, settings map[string]string, env Environment) (k
 
 // Client returns the login that a tool's client properties describe.
 func Client(settings map[string]string, env Environment) (kgosasl.Mechanism, error) {
-	s := &setup{Environment: env, name: valueOr(settings, "sasl.mechanism", defaultMechanism), settings: settings}
+	s := &setup{Environment: env, name: valueOr(settings, "sasl.mechanism", defaultMechanism), settings: settings, tool: true}
 	m, err := findMechanism(s.name)
 	if err != nil {
 		return nil, fmt.Errorf("sasl.mechanism: %w", err)
@@ -110,11 +118,7 @@ func Client(settings map[string]string, env Environment) (kgosasl.Mechanism, err
 
 func listenerSetup(listener, name string, settings map[string]string, env Environment) (*setup, error) {
 	s := &setup{Environment: env, name: name, settings: maps.Clone(settings)}
-	for key, value := range settings {
-		if rest, ok := strings.CutPrefix(key, strings.ToLower(name)+"."); ok {
-			s.settings[rest] = value
-		}
-	}
+	maps.Copy(s.settings, withPrefix(settings, strings.ToLower(name)+"."))
 	var err error
 	if s.entry, err = listenerEntry(listener, name, settings, env); err != nil {
 		return nil, err

@@ -1,15 +1,19 @@
 package login
 
 import (
+	"crypto/rand"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	kgosasl "github.com/twmb/franz-go/pkg/sasl"
 	kgoplain "github.com/twmb/franz-go/pkg/sasl/plain"
+	kgoscram "github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"weir/internal/security/sasl"
 	"weir/internal/security/sasl/plain"
+	"weir/internal/security/sasl/scram"
 )
 
 func plainServer(s *setup) (sasl.Mechanism, error) {
@@ -19,11 +23,7 @@ func plainServer(s *setup) (sasl.Mechanism, error) {
 	}
 	passwords := map[string]string{}
 	for _, options := range slices.Backward(modules) { // the first module that names a user wins
-		for option, password := range options {
-			if user, ok := strings.CutPrefix(option, "user_"); ok {
-				passwords[user] = password
-			}
-		}
+		maps.Copy(passwords, withPrefix(options, "user_"))
 	}
 	if len(passwords) == 0 {
 		s.Logger.Warn("no client can log in with PLAIN: the login module has no user_NAME option", "source", s.entry.source)
@@ -37,6 +37,23 @@ func plainClient(s *setup) (kgosasl.Mechanism, error) {
 		return nil, err
 	}
 	return kgoplain.Auth{User: options["username"], Pass: options["password"]}.AsMechanism(), nil
+}
+
+func scramServer(s *setup) (sasl.Mechanism, error) {
+	secret := valueOr(s.settings, "delegation.token.secret.key", "")
+	return scram.New(s.name, scram.Options{Store: s.Credentials, TokenSecret: secret, Clock: s.Clock, Rand: rand.Reader})
+}
+
+func scramClient(s *setup) (kgosasl.Mechanism, error) {
+	options, err := s.passwordOptions(scramModule)
+	if err != nil {
+		return nil, err
+	}
+	auth := kgoscram.Auth{User: options["username"], Pass: options["password"], IsToken: strings.EqualFold(options["tokenauth"], "true")}
+	if s.name == scram.SHA256 {
+		return auth.AsSha256Mechanism(), nil
+	}
+	return auth.AsSha512Mechanism(), nil
 }
 
 // passwordOptions returns the options with the client's user name. Kafka takes them from either password module, whatever

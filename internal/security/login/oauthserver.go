@@ -1,0 +1,118 @@
+package login
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/internal/security/sasl"
+	"weir/internal/security/sasl/oauth"
+	"weir/internal/security/tlsconfig"
+)
+
+const (
+	jwksKey     = "sasl.oauthbearer.jwks.endpoint.url"
+	allowedURLs = "org.apache.kafka.sasl.oauthbearer.allowed.urls"
+)
+
+func oauthServer(s *setup) (sasl.Mechanism, error) {
+	options, err := s.entry.only(oauthModule)
+	if err != nil {
+		return nil, err
+	}
+	handler := s.class(serverHandlerKey)
+	if handler == signedValidator || handler == signedValidatorOld {
+		return s.signedServer(options)
+	}
+	// Kafka ignores the URL here and accepts unsigned tokens, which whoever set it cannot have meant.
+	if handler == "" && valueOr(s.settings, jwksKey, "") != "" {
+		return nil, fmt.Errorf("%s is set, but no validator is: set oauthbearer.%s for this listener to %s, or for unsigned tokens to %s",
+			jwksKey, serverHandlerKey, kafkaSecurity+signedValidator, kafkaSecurity+unsecuredValidator)
+	}
+	v := values{from: options}
+	validator := oauth.Unsecured{
+		SubjectClaim:   v.text("unsecuredValidatorPrincipalClaimName", "sub"),
+		ScopeClaim:     v.text("unsecuredValidatorScopeClaimName", "scope"),
+		RequiredScopes: strings.Fields(options["unsecuredValidatorRequiredScope"]),
+		ClockSkew:      v.duration("unsecuredValidatorAllowableClockSkewMs", 0, time.Millisecond),
+		Clock:          s.Clock,
+	}
+	if v.err != nil {
+		return nil, fmt.Errorf("%s: %w", s.entry.source, v.err)
+	}
+	s.Logger.Warn("OAUTHBEARER accepts unsigned tokens, so any client can log in as any user; do not use this in production",
+		"fix", "set "+jwksKey+" and "+serverHandlerKey+"="+kafkaSecurity+signedValidator)
+	return oauth.NewServer(validator), nil
+}
+
+func (s *setup) signedServer(options map[string]string) (sasl.Mechanism, error) {
+	if s.class(validatorKey) == clientValidator {
+		return nil, fmt.Errorf("%s=%s verifies no signature and cannot be used on a listener", validatorKey, kafkaSecurity+clientValidator)
+	}
+	endpoint, err := s.endpoint(jwksKey, "sasl.oauthbearer.jwks.endpoint.retry", options)
+	if err != nil {
+		return nil, err
+	}
+	v := values{from: s.settings}
+	validator := oauth.Signed{
+		Audiences:    splitList(s.settings["sasl.oauthbearer.expected.audience"]),
+		Issuer:       v.text("sasl.oauthbearer.expected.issuer", ""),
+		SubjectClaim: v.text("sasl.oauthbearer.sub.claim.name", "sub"),
+		ScopeClaim:   v.text("sasl.oauthbearer.scope.claim.name", "scope"),
+		ClockSkew:    v.duration("sasl.oauthbearer.clock.skew.seconds", 30, time.Second),
+		Clock:        s.Clock,
+	}
+	refresh := v.duration("sasl.oauthbearer.jwks.endpoint.refresh.ms", 3_600_000, time.Millisecond)
+	if v.err != nil {
+		return nil, v.err
+	}
+	if validator.Keys, err = oauth.LoadKeySet(context.Background(), endpoint, refresh, s.Logger); err != nil {
+		return nil, fmt.Errorf("%s: %w", jwksKey, err)
+	}
+	if validator.Issuer == "" {
+		s.Logger.Warn("sasl.oauthbearer.expected.issuer is not set: tokens of any issuer that shares the key set are accepted")
+	}
+	if len(validator.Audiences) == 0 {
+		s.Logger.Warn("sasl.oauthbearer.expected.audience is not set: only tokens without an audience are accepted")
+	}
+	return oauth.NewServer(validator), nil
+}
+
+// endpoint reads the URL in key. The ssl.* options among tlsSettings apply to it.
+func (s *setup) endpoint(key, retryPrefix string, tlsSettings map[string]string) (oauth.Endpoint, error) {
+	v := values{from: s.settings}
+	text := v.text(key, "")
+	u, err := url.Parse(text)
+	if err != nil || !slices.Contains([]string{"http", "https", "file"}, u.Scheme) || u.Scheme != "file" && u.Host == "" {
+		return oauth.Endpoint{}, fmt.Errorf("%s must be set to an http, https or file URL", key)
+	}
+	if err := s.checkAllowed(allowedURLs, key); err != nil {
+		return oauth.Endpoint{}, err
+	}
+	e := oauth.Endpoint{
+		URL:            u,
+		ConnectTimeout: v.duration("sasl.login.connect.timeout.ms", 0, time.Millisecond),
+		ReadTimeout:    v.duration("sasl.login.read.timeout.ms", 0, time.Millisecond),
+		Backoff:        v.duration(retryPrefix+".backoff.ms", 100, time.Millisecond),
+		MaxBackoff:     v.duration(retryPrefix+".backoff.max.ms", 10_000, time.Millisecond),
+		Clock:          s.Clock,
+	}
+	if u.Scheme == "https" {
+		if e.TLS, err = tlsconfig.Client(tlsSettings); err != nil {
+			return oauth.Endpoint{}, fmt.Errorf("TLS for %s: %w", key, err)
+		}
+	}
+	return e, v.err
+}
+
+// checkAllowed enforces one of Kafka's allow lists, if it is set. Weir needs none, because no request can change these keys.
+func (s *setup) checkAllowed(property, key string) error {
+	list, restricted := s.Properties[property]
+	if value := valueOr(s.settings, key, ""); restricted && value != "" && !slices.Contains(splitList(list), value) {
+		return fmt.Errorf("%s is not listed in -D%s in KAFKA_OPTS", key, property)
+	}
+	return nil
+}
