@@ -90,7 +90,8 @@ func enveloped(req kmsg.Request) *kmsg.EnvelopeRequest {
 func TestEnvelope(t *testing.T) {
 	o := new(obedient)
 	h := &Envelope{}
-	h.Bind(NewTable(slog.New(slog.DiscardHandler), h, &Forward{API: kmsg.IncrementalAlterConfigs, Controller: o}, &Forward{API: kmsg.CreateTopics, Controller: deaf{}}))
+	h.Bind(NewTable(slog.New(slog.DiscardHandler), h,
+		&AlterConfigs{Forward: Forward{API: kmsg.IncrementalAlterConfigs, Controller: o}}, &Forward{API: kmsg.CreateTopics, Controller: deaf{}}))
 	send := func(req kmsg.Request) *kmsg.EnvelopeResponse {
 		return h.Handle(t.Context(), raftCall(), enveloped(req)).(wire.Message).Response.(*kmsg.EnvelopeResponse)
 	}

@@ -20,6 +20,8 @@ import (
 	"weir/internal/replication"
 	"weir/internal/replication/isr"
 	"weir/internal/replication/partition"
+	"weir/internal/security/acl"
+	"weir/internal/security/principal"
 	"weir/internal/storage"
 	"weir/internal/storage/producer"
 )
@@ -129,7 +131,9 @@ func (r *rig) fetcher() *Fetch {
 	return &Fetch{Images: r.images, Replicas: r.replicas, Sessions: r.sessions, Clock: r.clock, Buffers: new(batch.Pool), MaxBytes: 50 << 20}
 }
 
-func (r *rig) call() *Call { return &Call{Conn: new(network.Conn)} }
+func (r *rig) call() *Call {
+	return &Call{Conn: new(network.Conn), client: &acl.Subject{Principal: principal.Anonymous()}}
+}
 
 // fetch runs one fetch to its end.
 func (r *rig) fetch(ctx context.Context, q fetchQuery) *wire.FetchResponse {
