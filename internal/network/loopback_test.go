@@ -359,20 +359,7 @@ func TestFetchUnderConcurrency(t *testing.T) {
 			}
 			file, content := segmentFile(t, fs, dir, size)
 			var l logs
-			s := start(t, options(func(_ context.Context, _ *Conn, h wire.Header, body []byte) wire.Response {
-				resp := &wire.FetchResponse{Version: h.Version, Topics: []wire.FetchTopic{{Topic: "t"}}}
-				// The body lists offset and length of what is wanted.
-				for ; len(body) >= 8; body = body[8:] {
-					p := wire.NewFetchPartition(0)
-					off, n := int64(binary.BigEndian.Uint32(body)), int64(binary.BigEndian.Uint32(body[4:]))
-					if n > 0 {
-						p.Regions = []vfs.Region{region(t, file, off, n/2), region(t, file, off+n/2, n-n/2)}
-					}
-					p.Bytes = content[off : off+n%1000]
-					resp.Topics[0].Partitions = append(resp.Topics[0].Partitions, p)
-				}
-				return resp
-			}, &l))
+			s := start(t, options(regionHandler(t, file, content), &l))
 			var wg sync.WaitGroup
 			for worker := range 8 {
 				nc := dial(t, s)

@@ -131,12 +131,16 @@ func startPipeServer(t testing.TB, o Options) pipeServer {
 
 func (s pipeServer) connect() net.Conn {
 	client, server := net.Pipe()
+	s.adopt(server)
+	return client
+}
+
+func (s pipeServer) adopt(server net.Conn) {
 	if _, err := s.admission.admit(listenerName, addrOf(server.RemoteAddr())); err != nil {
 		s.t.Fatal(err)
 	}
 	s.stats.Accepted.Add(1)
 	s.serve(s.listener, server)
-	return client
 }
 
 func expect(t testing.TB, nc net.Conn, step, want string) {
