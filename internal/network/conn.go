@@ -371,6 +371,7 @@ func (c *Conn) report(err error) {
 		s.stats.Failed.Add(1)
 		s.warn.warn("Connection closed by a request", "listener", c.listener, "peer", c.RemoteAddr(),
 			"api", wire.Name(fail.header.Key), "version", fail.header.Version, "client", clientID(fail.header), "reason", fail.err)
+	case errors.Is(err, errLoginEnded):
 	case errors.Is(err, errSessionExpired):
 		s.stats.ExpiredSessions.Add(1)
 		s.loginLog.log(slog.LevelInfo, "Connection closed: the SASL session expired without re-authentication",

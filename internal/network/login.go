@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"slices"
 	"syscall"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -225,6 +226,9 @@ func (c *Conn) serveLoginRequest(h wire.Header, body []byte) error {
 }
 
 func (c *Conn) applyOutcome(h wire.Header, out outcome) error {
+	if c.session.state == authenticated {
+		c.srv.halfOpen.remove(c) // before the client learns of it
+	}
 	if out.response != nil {
 		wire.PrepareResponse(out.response)
 	}
@@ -252,30 +256,29 @@ type loginRefusal struct {
 func (r *loginRefusal) Error() string { return r.reason.Error() }
 
 // reportLogin counts and logs a login that did not succeed. It returns true if the peer was refused, and false if it left or was cut off.
-// Probes and health checks, which begin no authentication, are logged at debug level only.
+// Health checks and the probes of other nodes leave at any point before SaslHandshake, so that is logged at debug level only.
 func (c *Conn) reportLogin(err error) (refused bool) {
 	s := c.srv
 	args := []any{"listener", c.listener, "peer", c.RemoteAddr()}
-	started := c.transport != nil && c.transport.handshakeCut
-	if c.session != nil && c.session.started() {
-		started, args = true, append(args, "mechanism", c.session.mechanism)
+	inSASL := c.session != nil && c.session.started()
+	if inSASL {
+		args = append(args, "mechanism", c.session.mechanism)
 	}
 	args = append(args, "reason", escape.Text(fmt.Sprintf("%.500s", err)))
 	switch {
 	case c.draining.Load():
-	case errors.Is(err, errCrowded):
+	case isAny(err, errCrowded, errLoginTimeout, errIdle, errReclaimed, os.ErrDeadlineExceeded):
 		s.stats.LoginsDropped.Add(1)
-		s.loginLog.warn("Connection closed before authentication", args...)
-	case errors.Is(err, errLoginTimeout), errors.Is(err, errIdle), errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, errReclaimed):
-		s.stats.LoginsDropped.Add(1)
-		if started {
+		if inSASL || c.transport != nil && c.transport.midHandshake || errors.Is(err, errCrowded) {
 			s.loginLog.warn("Connection closed before authentication", args...)
+			return false
 		}
 	case c.life.Err() != nil, isDisconnect(err):
-		if started {
+		if inSASL {
 			s.loginLog.log(slog.LevelInfo, "Connection ended during authentication", args...)
+			return false
 		}
-	case c.session != nil && c.session.reauth:
+	case inSASL && c.session.reauth:
 		s.stats.FailedReauthentications.Add(1)
 		s.loginLog.warn("Re-authentication failed", append(args, "principal", escape.Name(c.session.principal.String()))...)
 		return true
@@ -284,14 +287,14 @@ func (c *Conn) reportLogin(err error) (refused bool) {
 		s.loginLog.warn("Authentication failed", args...)
 		return true
 	}
+	s.o.Logger.Debug("Connection ended before authentication", args...)
 	return false
 }
 
 func isDisconnect(err error) bool {
-	for _, cause := range []error{io.EOF, io.ErrUnexpectedEOF, io.ErrClosedPipe, net.ErrClosed, syscall.ECONNRESET, syscall.EPIPE, errPeerClosed} {
-		if errors.Is(err, cause) {
-			return true
-		}
-	}
-	return false
+	return isAny(err, io.EOF, io.ErrUnexpectedEOF, io.ErrClosedPipe, net.ErrClosed, syscall.ECONNRESET, syscall.EPIPE, errPeerClosed)
+}
+
+func isAny(err error, causes ...error) bool {
+	return slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
 }

@@ -142,6 +142,9 @@ func TestProbesAreNotLogged(t *testing.T) {
 			silent := s.connect()
 			nc := s.connect()
 			if security.TLS != nil {
+				abandoned := s.connect()
+				write(t, abandoned, clientHello(t))
+				abandoned.Close()
 				nc = p.client(nc, nil)
 			}
 			expect(t, nc, "versions 2", "NONE")

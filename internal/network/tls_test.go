@@ -226,18 +226,22 @@ func TestTLSRecordsAreBatchedAndIdleConnectionsHoldNoBuffer(t *testing.T) {
 	})
 }
 
+// clientHello returns the first bytes that a TLS client sends.
+func clientHello(t testing.TB) []byte {
+	client, server := net.Pipe()
+	server.Close()
+	held := &heldConn{Conn: client, held: new(bytes.Buffer)}
+	if tls.Client(held, &tls.Config{ServerName: "localhost"}).Handshake() == nil {
+		t.Fatal("a handshake without a server succeeded")
+	}
+	return held.held.Bytes()
+}
+
 func FuzzTLSHandshake(f *testing.F) {
 	p := newPKI(f)
-	hello := &heldConn{held: new(bytes.Buffer)}
-	var other net.Conn
-	hello.Conn, other = net.Pipe()
-	other.Close()
-	if p.client(hello, nil).Handshake() == nil {
-		f.Fatal("a handshake without a server succeeded")
-	}
-	f.Add(hello.held.Bytes())
-	f.Add(hello.held.Bytes()[:100])
-	f.Add(append(bytes.Clone(hello.held.Bytes()), metadata(1)...))
+	f.Add(clientHello(f))
+	f.Add(clientHello(f)[:100])
+	f.Add(append(clientHello(f), metadata(1)...))
 	f.Add(metadata(1))
 	f.Add([]byte("\x15\x03\x03\x00\x02\x02\x28"))
 	o := options(func(_ context.Context, _ *Conn, h wire.Header, _ []byte) wire.Response {

@@ -28,7 +28,7 @@ type transport struct {
 	in           *buffer
 	unread       []byte // of in
 	handshaking  bool
-	handshakeCut bool // a handshake began and did not complete
+	midHandshake bool // the peer has begun a handshake that is not complete
 	holdsSlot    bool
 
 	// The reader writes too: alerts and key updates.
@@ -45,7 +45,7 @@ func (t *transport) handshake(conn *tls.Conn) error {
 	t.releaseSlot()
 	t.handshaking = false
 	if err == nil {
-		t.handshakeCut = false
+		t.midHandshake = false
 	}
 	return err
 }
@@ -63,7 +63,7 @@ func (t *transport) readHandshake(p []byte) (int, error) {
 	if n == 0 {
 		return 0, err
 	}
-	t.handshakeCut = true
+	t.midHandshake = true
 	if err := t.c.chargeLogin(int64(n)); err != nil {
 		return 0, err
 	}
