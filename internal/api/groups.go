@@ -51,7 +51,12 @@ func member(c *Call) classic.Client {
 	if h, _, err := net.SplitHostPort(host); err == nil {
 		host = h
 	}
-	return classic.Client{ID: c.ClientID(), Host: "/" + host} // as Java prints an address without a name
+	from := classic.Client{ID: c.ClientID(), Host: "/" + host} // as Java prints an address without a name
+	if c.authorizer != nil {
+		later := &Call{authorizer: c.authorizer, client: new(c.Subject())} // it outlives the request
+		from.MayDescribe = later.seesTopic
+	}
+	return from
 }
 
 // named finds the topic of a request by id (when the version has ids) or by name,

@@ -50,7 +50,7 @@ func (g *Groups) DescribeConsumer(ctx context.Context, id string) kmsg.ConsumerG
 func (g *Groups) resolve(q *consumer.Resolve) {
 	clock.Go(g.o.Clock, func() {
 		g.resolving <- struct{}{}
-		found := consumer.ResolveIn(g.image(), g.o.Clock.Now(), q.Regexes)
+		found := consumer.ResolveIn(g.image(), g.o.Clock.Now(), q)
 		<-g.resolving
 		g.rt.Submit(g.Partition(q.Group), "regular expressions", func(m *member, v groupView) (groupResult, error) {
 			return g.decide(m, v, func(s group.Step) group.Result { return m.core.RegexResolved(s, q.Group, found) })

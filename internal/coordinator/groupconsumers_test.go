@@ -53,6 +53,10 @@ func (r *rig) consumers() {
 
 // beat is a heartbeat of member a; at epoch 0 it joins by names or by a regular expression.
 func (r *rig) beat(epoch int32, regex string) <-chan *kmsg.ConsumerGroupHeartbeatResponse {
+	return r.beatFrom(classic.Client{ID: "c", Host: "/192.0.2.1"}, epoch, regex)
+}
+
+func (r *rig) beatFrom(from classic.Client, epoch int32, regex string) <-chan *kmsg.ConsumerGroupHeartbeatResponse {
 	q := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 	q.Version, q.Group, q.MemberID, q.MemberEpoch, q.RebalanceTimeoutMillis = 1, "g", "a", epoch, -1
 	if epoch == 0 {
@@ -62,7 +66,7 @@ func (r *rig) beat(epoch int32, regex string) <-chan *kmsg.ConsumerGroupHeartbea
 		}
 	}
 	return later(func() *kmsg.ConsumerGroupHeartbeatResponse {
-		return r.groups.ConsumerHeartbeat(r.ctx, q, classic.Client{ID: "c", Host: "/192.0.2.1"}).(*kmsg.ConsumerGroupHeartbeatResponse)
+		return r.groups.ConsumerHeartbeat(r.ctx, q, from).(*kmsg.ConsumerGroupHeartbeatResponse)
 	})
 }
 
@@ -149,6 +153,20 @@ func TestConsumerGroupRegex(t *testing.T) {
 			r.Errorf("heartbeat after the look: %+v", m)
 		}
 	})
+}
+
+func TestRegexMatchesOnlyTopicsThatTheMemberMayDescribe(t *testing.T) {
+	for visible, want := range map[string]int{"t": 2, "another": 0} {
+		inRig(t, func(r *rig) {
+			r.consumers()
+			r.lead(1)
+			from := classic.Client{MayDescribe: func(topic string) bool { return topic == visible }}
+			answered(r, "join", r.beatFrom(from, 0, "[tu]"))
+			if m := answered(r, "heartbeat", r.beatFrom(from, 1, "")); m.ErrorCode != 0 || assignedOf(m) != want {
+				r.Errorf("a member that may describe %q: %+v, want %d partitions", visible, m, want)
+			}
+		})
+	}
 }
 
 // What a step of a consumer group writes takes effect as a whole: records that do not

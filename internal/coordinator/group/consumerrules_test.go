@@ -88,7 +88,7 @@ func TestPatternLimits(t *testing.T) {
 	}
 	s := newSim()
 	s.topic("t", 1)
-	if r := consumer.ResolveIn(s.image, s.now, []string{long})[long]; r == nil || len(r.Topics) > 0 {
+	if r := consumer.ResolveIn(s.image, s.now, &consumer.Resolve{Regexes: []string{long}})[long]; r == nil || len(r.Topics) > 0 {
 		t.Errorf("an invalid stored pattern resolves to %+v", r)
 	}
 }

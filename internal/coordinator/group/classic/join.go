@@ -13,7 +13,12 @@ import (
 )
 
 // Client is the sender of a request.
-type Client struct{ ID, Host string }
+type Client struct {
+	ID   string
+	Host string
+	// MayDescribe reports whether the sender may describe a topic; nil without an authorizer. Cores only pass it on.
+	MayDescribe func(topic string) bool
+}
 
 type requestProtocol = kmsg.JoinGroupRequestProtocol
 

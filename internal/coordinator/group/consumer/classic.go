@@ -36,7 +36,7 @@ func (g *Group) Join(s *Step, soft *Soft, q *kmsg.JoinGroupRequest, from classic
 	if err != nil {
 		return nil, nil, err
 	}
-	u := g.newUpdate(s, old, ownedIn(s.Image, &sub))
+	u := g.newUpdate(s, old, ownedIn(s.Image, &sub), from)
 	u.last = old.InstanceID != nil && old.Classic == nil && s.Config.mayDowngrade(g.Size(), g.classic+1)
 	if takeover {
 		u.takeOver(who.id)

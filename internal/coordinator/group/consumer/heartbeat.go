@@ -26,7 +26,7 @@ func (g *Group) Heartbeat(
 	if err != nil {
 		return nil, err
 	}
-	u := g.newUpdate(s, old, q.Topics)
+	u := g.newUpdate(s, old, q.Topics, from)
 	if takeover {
 		u.takeOver(who.id)
 	}

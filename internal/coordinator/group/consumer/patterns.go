@@ -58,13 +58,13 @@ func (u *update) lookupDue(soft *Soft, newPattern bool) bool {
 
 // ResolveIn matches patterns against all topics. It can take long, so it runs outside the core.
 // An invalid pattern, which only another version can have stored, matches nothing.
-func ResolveIn(img *image.Image, now time.Time, patterns []string) map[string]*Resolved {
-	found := make(map[string]*Resolved, len(patterns))
-	for _, text := range patterns {
+func ResolveIn(img *image.Image, now time.Time, q *Resolve) map[string]*Resolved {
+	found := make(map[string]*Resolved, len(q.Regexes))
+	for _, text := range q.Regexes {
 		r := &Resolved{Version: img.Offset, TimestampMs: now.UnixMilli()}
 		if re, err := pattern.Compile(text); err == nil {
 			for t := range img.Topics() {
-				if re.MatchString(t.Name) {
+				if re.MatchString(t.Name) && (q.Include == nil || q.Include(t.Name)) {
 					r.Topics = append(r.Topics, t.Name)
 				}
 			}

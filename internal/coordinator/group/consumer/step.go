@@ -102,6 +102,9 @@ type Step struct {
 type Resolve struct {
 	Group   string
 	Regexes []string
+	// Include, if set, limits the results to topics that the member whose request started the lookup may describe. As in Kafka,
+	// they then hold for all members.
+	Include func(topic string) bool
 }
 
 func (s *Step) note(format string, args ...any) {

@@ -3,6 +3,7 @@ package consumer
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"weir/internal/coordinator/group/classic"
 	"weir/internal/protocol/uuid"
 )
 
@@ -14,12 +15,13 @@ type update struct {
 	old    *Member // the sender as stored; blank if it is new
 	next   Member  // the sender as the request leaves it
 	owned  report
+	sender classic.Client
 	// last is set if the group is downgraded after this update, and so needs no new targets.
 	last bool
 }
 
-func (g *Group) newUpdate(s *Step, m *Member, owned report) update {
-	return update{draft: draft{g, s}, before: g, old: m, next: *m, owned: owned}
+func (g *Group) newUpdate(s *Step, m *Member, owned report, sender classic.Client) update {
+	return update{draft: draft{g, s}, before: g, old: m, next: *m, owned: owned, sender: sender}
 }
 
 // takeOver moves the sender's predecessor to the sender's id.
@@ -73,7 +75,7 @@ func (u *update) run(soft *Soft) *Error {
 		u.s.write(m.currentRecord(u.ID)) // no later rule reads it
 	}
 	if u.lookupDue(soft, newPattern) {
-		soft.resolving, u.s.Resolve = true, &Resolve{Group: u.ID, Regexes: keys(u.patterns)}
+		soft.resolving, u.s.Resolve = true, &Resolve{Group: u.ID, Regexes: keys(u.patterns), Include: u.sender.MayDescribe}
 	}
 	return nil
 }
