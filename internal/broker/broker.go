@@ -85,6 +85,7 @@ type Broker struct {
 	metrics   *metrics.Server
 	quotas    *clients.Quotas
 	peers     peers
+	tls       tlsSources
 
 	authorizer *authorizer // nil without authorizer.class.name
 
@@ -196,6 +197,7 @@ func (b *Broker) run() {
 	b.parts.Go(func() error { return b.silence.run(run) })
 	b.parts.Go(func() error { return b.recover(run) })
 	b.parts.Go(func() error { return b.dirs.Watch(run) })
+	b.parts.Go(func() error { return b.tls.watch(run, b.clock) })
 	b.parts.Go(func() error {
 		b.watchdog.Run(run)
 		return nil
