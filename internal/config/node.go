@@ -18,6 +18,7 @@ type Node struct {
 	ControllerListeners []string   // controller.listener.names; a broker speaks to controllers as to the first
 	ControllerProtocol  string     // security protocol of the first of them, which a broker does not have in Listeners
 	InterBroker         string     // name of the listener that other brokers use
+	InterBrokerProtocol string     // its security protocol; may be empty on a controller alone
 	LogDirs             []string
 	MetadataDir         string // one of LogDirs or a directory of its own
 	QuorumVoters        []Voter
@@ -287,6 +288,7 @@ func (s *Static) nodeInterBroker(n *Node) error {
 	if named && protocols[n.InterBroker] == "" {
 		return s.errorAt(key, fmt.Sprintf("Listener with name %s defined in inter.broker.listener.name not found in listener.security.protocol.map.", n.InterBroker))
 	}
+	n.InterBrokerProtocol = protocols[n.InterBroker]
 	if !n.Broker {
 		return nil
 	}
