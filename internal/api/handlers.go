@@ -139,7 +139,7 @@ func (n *Node) transactions() []Handler {
 }
 
 func (n *Node) table(versions *ApiVersions, handlers []Handler) *Table {
-	t := NewTable(n.Logger, handlers...)
+	t := NewTable(n.Logger, append(handlers, &SASLHandshake{}, &SASLAuthenticate{})...)
 	t.unstable, t.authorizer, t.brokerOnly = n.Unstable, n.Authorizer, n.BrokerOnly
 	versions.Bind(t)
 	return t
