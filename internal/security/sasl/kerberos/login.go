@@ -165,7 +165,9 @@ func (l *login) readCache() (tgt credential, err error) {
 			return err
 		}
 		owner := identity{cache.GetClientPrincipalName(), cache.GetClientRealm()}
-		isGranting := func(c *credentials.Credential) bool { return c.Server.PrincipalName.Equal(grantingService(owner.realm)) }
+		isGranting := func(c *credentials.Credential) bool {
+			return c.Server.PrincipalName.Equal(grantingService(owner.realm))
+		}
 		i := slices.IndexFunc(cache.Credentials, isGranting)
 		if i < 0 {
 			return errors.New("no ticket-granting ticket")
