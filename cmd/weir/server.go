@@ -24,6 +24,7 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/storage/dirs"
 	"weir/internal/tool/cli"
+	"weir/internal/tool/client"
 )
 
 // defaultProperties is the node that `weir server` starts without a file.
@@ -60,7 +61,7 @@ a second one at once.`,
   weir server /etc/weir/server.properties --log-level debug`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 1 {
-				return fmt.Errorf("one properties file at most, not %s; a single key is set by --override key=value", strings.Join(args, " "))
+				return fmt.Errorf("one properties file at most, not %d arguments; a single key is set by --override key=value", len(args))
 			}
 			return nil
 		},
@@ -169,12 +170,15 @@ func readConfig(f serverFlags, args []string, logger *slog.Logger) (*config.Stat
 		var err error
 		name = args[0]
 		if text, err = os.ReadFile(name); errors.Is(err, fs.ErrNotExist) {
+			if key, _, ok := strings.Cut(name, "="); ok { // the value may be a password
+				return nil, nil, fmt.Errorf("%s=…: no such file; a single key is set by --override key=value", key)
+			}
 			return nil, nil, fmt.Errorf("%s: no such file; run `weir server` without one for a node with defaults", name)
 		} else if err != nil {
 			return nil, nil, err
 		}
 	}
-	static, warnings, err := config.Load(name, text, f.overrides)
+	static, warnings, err := client.Host().Load(name, text, f.overrides)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -14,6 +14,8 @@ const (
 
 const standardAuthorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
+func isAuthorizerKey(key string) bool { return key == keySuperUsers || key == keyAllowIfNoACL }
+
 // Authorizer reports whether ACLs are enforced.
 func (s *Static) Authorizer() bool { return s.String(keyAuthorizer) != "" }
 
@@ -62,14 +64,9 @@ func (l *loader) checkAuthorizerKey(s setting) error {
 	}
 	for _, user := range splitSuperUsers(s.value) {
 		if !strings.Contains(user, ":") && !l.offline {
-			return &Error{
-				File:    s.file,
-				Line:    s.line,
-				Key:     s.key,
-				Value:   s.value,
-				Reason:  "an entry is not of the form TYPE:NAME",
-				Example: "User:admin;User:CN=node1,O=Example",
-			}
+			e := s.refuse("an entry is not of the form TYPE:NAME")
+			e.Example = "User:admin;User:CN=node1,O=Example"
+			return e
 		}
 		if strings.Contains(user, ",User:") || strings.Contains(user, ", User:") {
 			l.warn(s, "%s separates its entries with semicolons; an entry with commas counts as one name", s.key)

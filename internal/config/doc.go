@@ -13,6 +13,7 @@
 // cluster-wide dynamic default, server.properties, the built-in default. A topic key has broker synonyms
 // (retention.ms ← log.retention.ms ← log.retention.minutes ← log.retention.hours), most specific first.
 //
-// The package does no I/O and starts nothing: callers hand in the text of the file. Static, Effective, Node and Topic
+// The package does no I/O and starts nothing: callers hand in the text of the file, and a Host for config providers.
+// Static, Effective, Node and Topic
 // are immutable once made and may be shared between goroutines.
 package config

@@ -63,8 +63,8 @@ func ValidateBroker(overrides map[string]string, perBroker bool) error {
 		if !ok {
 			continue
 		}
-		if providers := k.providersIn(overrides[name]); len(providers) > 0 {
-			return &Invalid{Message: name + ": " + providerRefusal(providers[0]), Request: true}
+		if err := k.dynamicReferenceRefusal(name, overrides[name]); err != nil {
+			return err
 		}
 		if _, f := k.parse(overrides[name]); f != nil && f.repeated == "" {
 			return &Invalid{Message: f.kafka, Request: true}
@@ -133,6 +133,9 @@ func (e *Effective) validate(overrides map[string]string, perBroker bool) (next 
 func (e *Effective) ValidateOwn(overrides map[string]string, perBroker bool) error {
 	next, err := e.validate(overrides, perBroker)
 	if err != nil {
+		return err
+	}
+	if err := next.CheckReferences(); err != nil && perBroker {
 		return err
 	}
 	if reason := checkCordoned(next.List(keyCordoned), e.logDirs()); reason != "" {

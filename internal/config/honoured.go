@@ -65,7 +65,7 @@ transaction.remove.expired.transaction.cleanup.interval.ms transaction.state.log
 transaction.state.log.num.partitions transaction.state.log.segment.bytes transaction.partition.verification.enable
 add.partitions.to.txn.retry.backoff.ms add.partitions.to.txn.retry.backoff.max.ms request.timeout.ms
 offsets.topic.replication.factor transaction.state.log.replication.factor share.coordinator.state.topic.replication.factor offsets.topic.segment.bytes
-authorizer.class.name early.start.listeners sasl.mechanism.controller.protocol sasl.mechanism.inter.broker.protocol
+config.providers authorizer.class.name early.start.listeners sasl.mechanism.controller.protocol sasl.mechanism.inter.broker.protocol
 delegation.token.expiry.check.interval.ms delegation.token.expiry.time.ms delegation.token.max.lifetime.ms delegation.token.secret.key
 quota.window.num quota.window.size.seconds controller.quota.window.num controller.quota.window.size.seconds
 weir.auto.balance.bytes.per.second weir.auto.balance.dead.broker.timeout.ms weir.auto.balance.delay.ms weir.auto.balance.enable
@@ -111,7 +111,7 @@ const honouredListener = "max.connections max.connection.creation.rate" + honour
 
 // atStartOnly lists the honoured keys that Kafka changes while it runs and Weir reads at start only.
 const atStartOnly = `
-num.recovery.threads.per.data.dir
+num.recovery.threads.per.data.dir config.providers
 `
 
 // NotTaken says why a change of a broker key takes no effect while the node runs; "" when it does, or when the key

@@ -2,6 +2,8 @@ package config
 
 import (
 	"fmt"
+	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -87,52 +89,69 @@ func oneLine(s string) string {
 // Static is what server.properties and the overrides said, checked key by key. It is immutable.
 type Static struct {
 	resolved
-	settings map[string]setting // by key, as written; with node.id and broker.id standing for each other
+	settings  map[string]setting // by key, as written; with node.id and broker.id standing for each other
+	providers *providers
+}
+
+// Load is Host.Load without config providers.
+func Load(name string, text []byte, overrides []string) (*Static, []Warning, error) {
+	return Host{}.Load(name, text, overrides)
 }
 
 // Load reads the text of a properties file called name and the overrides ("key=value"), which win over the file.
-// It checks every value by itself; Node checks how they fit together. The error is always an *Error, the first in
-// order of the lines; the warnings come in that order too.
-func Load(name string, text []byte, overrides []string) (*Static, []Warning, error) {
-	return new(loader).load(name, text, overrides)
+// It checks every value by itself; Node checks how they fit together. The error is always an *Error.
+func (h Host) Load(name string, text []byte, overrides []string) (*Static, []Warning, error) {
+	return new(loader).load(h, name, text, overrides)
 }
 
-// LoadOffline is Load for tools that only work on a node's directories. It accepts plug-in classes: the node may be Apache Kafka.
+// LoadOffline is Host.LoadOffline without config providers.
 func LoadOffline(name string, text []byte) (*Static, []Warning, error) {
-	return (&loader{offline: true}).load(name, text, nil)
+	return Host{}.LoadOffline(name, text)
 }
 
-func (l *loader) load(name string, text []byte, overrides []string) (*Static, []Warning, error) {
-	inFile, err := parseProperties(name, string(text))
+// LoadOffline is Load for tools that only work on a node's directories. It accepts plug-in classes, because the node may be
+// Apache Kafka, and passwords that cannot be resolved.
+func (h Host) LoadOffline(name string, text []byte) (*Static, []Warning, error) {
+	return (&loader{offline: true}).load(h, name, text, nil)
+}
+
+func (l *loader) load(h Host, name string, text []byte, overrides []string) (*Static, []Warning, error) {
+	all, err := parseProperties(name, string(text))
 	if err != nil {
 		return nil, nil, err
 	}
-	all := inFile
 	for i, o := range overrides {
 		key, value, ok := strings.Cut(o, "=")
 		key = strings.TrimSpace(key)
 		if !ok || key == "" {
-			return nil, nil, &Error{File: overridePlace, Line: i + 1, Reason: fmt.Sprintf("%q is not of the form key=value", o)}
+			which := fmt.Sprintf("number %d", i+1) // the text may be a password
+			if _, known := Lookup(ScopeBroker, o); known {
+				which = strconv.Quote(o)
+			}
+			return nil, nil, &Error{File: overridePlace, Line: i + 1, Reason: which + " is not of the form key=value"}
 		}
 		all = append(all, setting{key: key, value: strings.TrimSpace(value), file: overridePlace, line: i + 1})
 	}
-	l.settings = map[string]setting{}
-	for _, s := range all {
-		l.add(s)
+	if all, err = l.collect(all); err != nil {
+		return nil, l.warnings, err
 	}
+	written := map[string]string{}
 	for _, s := range all {
-		if err := checkGarbled(s); err != nil && !l.offline {
+		written[s.key] = s.value
+	}
+	l.providers = newProviders(h, written)
+	for _, s := range all {
+		if l.settings[s.key], err = l.resolve(s); err != nil {
 			return nil, l.warnings, err
 		}
-		if l.settings[s.key] != s { // a later one counts
-			continue
-		}
-		if err := l.check(s); err != nil {
+	}
+	for _, s := range all {
+		if err := l.check(l.settings[s.key]); err != nil {
 			return nil, l.warnings, err
 		}
 	}
 	l.aliasIDs()
-	s := &Static{settings: l.settings}
+	s := &Static{settings: l.settings, providers: l.providers}
 	s.resolved = resolve(func(key string) (string, bool) {
 		set, ok := l.settings[key]
 		return set.value, ok
@@ -140,16 +159,38 @@ func (l *loader) load(name string, text []byte, overrides []string) (*Static, []
 	return s, l.warnings, nil
 }
 
+// collect fills l.settings, and returns the settings that count in their order.
+func (l *loader) collect(all []setting) ([]setting, error) {
+	l.settings = map[string]setting{}
+	afterSecret := false
+	for _, s := range all {
+		if err := checkGarbled(s); err != nil && !l.offline {
+			return nil, err
+		}
+		if isFragment(s, afterSecret) {
+			l.warn(setting{file: s.file, line: s.line},
+				"this line sets no known key and is ignored; it may be part of a secret, so look for a missing backslash or equals sign")
+			afterSecret = true
+			continue
+		}
+		k, _, known := settingKey(s.key)
+		afterSecret = known && k.Sensitive || !known && secretWord.MatchString(s.key)
+		l.add(s)
+	}
+	return slices.DeleteFunc(all, func(s setting) bool { return l.settings[s.key] != s }), nil
+}
+
 type loader struct {
-	offline  bool
-	settings map[string]setting
-	warnings []Warning
+	offline   bool
+	providers *providers
+	settings  map[string]setting
+	warnings  []Warning
 }
 
 func (l *loader) warn(s setting, format string, args ...any) {
 	for i, a := range args { // a file may hold anything, and a log is for people
 		if text, ok := a.(string); ok {
-			args[i] = oneLine(text)
+			args[i] = oneLine(s.redact(text))
 		}
 	}
 	l.warnings = append(l.warnings, Warning{File: s.file, Line: s.line, Key: s.key, Message: printable(fmt.Sprintf(format, args...))})
@@ -164,34 +205,37 @@ func (l *loader) add(s setting) {
 
 func (l *loader) check(s setting) error {
 	if instead, ok := zooKeeperKeys()[s.key]; ok {
-		return &Error{File: s.file, Line: s.line, Key: s.key, Value: s.value, Reason: zooKeeperReason + instead}
+		return s.refuse(zooKeeperReason + instead)
 	}
 	if why, ok := removedKeys()[s.key]; ok {
 		l.warn(s, "%s has no effect: %s", s.key, why)
 		return nil
 	}
-	if s.key == keySuperUsers || s.key == keyAllowIfNoACL {
-		return l.checkAuthorizerKey(s)
+	if err := checkJoinedSecret(s); err != nil {
+		return err
 	}
 	k, listener, ok := settingKey(s.key)
-	if !ok || k.DynamicOnly {
+	switch {
+	case isAuthorizerKey(s.key):
+		return l.checkAuthorizerKey(s)
+	case strings.HasPrefix(s.key, providerPrefix):
+		l.checkProviderKey(s)
+		return nil
+	case !ok || k.DynamicOnly:
 		l.unknown(s)
 		return nil
 	}
-	if err := l.checkProviders(k, s); err != nil {
-		return err
-	}
 	_, f := k.parse(s.value)
 	if f != nil && f.repeated == "" {
-		e := &Error{File: s.file, Line: s.line, Key: s.key, Value: s.value, Reason: f.reason}
-		if k.Sensitive {
-			e.Value = "[hidden]"
+		e := s.refuse(f.reason)
+		if s.source != nil {
+			e.Reason = "the config provider's value is not a valid " + k.Type.String() + " for this key"
 		}
 		e.Allowed, e.Example = k.allowed()
 		return e
 	}
 	if why := k.pluginRefusal(s.value); why != "" && !l.offline {
-		return &Error{File: s.file, Line: s.line, Key: s.key, Value: s.value, Reason: why}
+		return s.refuse(why)
 	}
 	if f != nil {
 		l.warn(s, "%s names %s more than once; it counts once", s.key, f.repeated)
@@ -201,8 +245,10 @@ func (l *loader) check(s setting) error {
 	case s.key == "remote.log.storage.system.enable": // not without effect: the broker refuses to start
 	case listener != "" && !honouredForListener(k):
 		l.warn(s, "%s: Weir does not honour this setting of a single listener yet; it has no effect", s.key)
+	case listener != strings.ToLower(listener):
+		l.warn(s, "%s has no effect: write the listener's name in lower case", s.key)
 	case !k.Honoured && !k.isDefault(s.value):
-		l.warn(s, "%s=%s: Weir does not honour this key yet; it has no effect", s.key, shown(k, s.value))
+		l.warn(s, "%s=%s: Weir does not honour this key yet; it has no effect", s.key, s.shown())
 	}
 	return nil
 }
@@ -225,13 +271,6 @@ func (l *loader) aliasIDs() {
 			}
 		}
 	}
-}
-
-func shown(k *Key, value string) string {
-	if k.Sensitive {
-		return "[hidden]"
-	}
-	return oneLine(value)
 }
 
 // isDefault tells whether the text means the key's default.
@@ -269,6 +308,14 @@ func (k *Key) allowed() (allowed, example string) {
 
 // nearest returns the known broker key with the smallest edit distance, when it is close enough to be meant.
 func nearest(name string) string {
+	if rest, ok := strings.CutPrefix(name, listenerPrefix); ok {
+		return nearestForListener(name, rest)
+	}
+	for _, key := range []string{keySuperUsers, keyAllowIfNoACL} {
+		if resembles(name, key) {
+			return key
+		}
+	}
 	best, bestDistance := "", 1+max(1, min(len(name)/5, 4))
 	for _, k := range Keys(ScopeBroker) {
 		if k.Internal || k.DynamicOnly {
@@ -288,6 +335,20 @@ func nearest(name string) string {
 		}
 	}
 	return best
+}
+
+// nearestForListener corrects the key behind the listener's name, or behind that and a mechanism.
+func nearestForListener(name, rest string) string {
+	for range 2 {
+		if _, rest, _ = strings.Cut(rest, "."); strings.HasPrefix(rest, listenerPrefix) {
+			return ""
+		}
+		near := strings.TrimSuffix(name, rest) + nearest(rest)
+		if _, _, ok := settingKey(near); ok && near != name {
+			return near
+		}
+	}
+	return ""
 }
 
 // editDistance is Levenshtein's, except that it may return any number ≥ limit once the limit is reached.

@@ -64,7 +64,8 @@ func TestLoadErrors(t *testing.T) {
 		{"num.partitions=3", "num.partitions=many", "--override: num.partitions=many: not a number (INT); allowed: 1 or more; example: num.partitions=1"},
 		{"num.partitions=x", "num.partitions=3", ""}, // the override counts
 		{"", "num.partitions", `--override: "num.partitions" is not of the form key=value`},
-		{"a=\\u12", "", `server.properties:1: a=\u12: \u must be followed by four hexadecimal digits`},
+		{"log.dirs=\\u12", "", `server.properties:1: log.dirs=\u12: \u must be followed by four hexadecimal digits`},
+		{"a=\\u12", "", `server.properties:1: \u must be followed by four hexadecimal digits`},
 		{"zookeeper.connect=localhost:2181", "", "server.properties:1: zookeeper.connect=localhost:2181: Weir keeps its metadata in a KRaft quorum and knows no ZooKeeper; write process.roles=broker,controller, node.id=1, listeners=PLAINTEXT://:9092,CONTROLLER://:9093, controller.listener.names=CONTROLLER and controller.quorum.bootstrap.servers=localhost:9093 instead, and format the directories with `weir storage format`"},
 		{"zookeeper.session.timeout.ms=1", "", "server.properties:1: zookeeper.session.timeout.ms=1: Weir keeps its metadata in a KRaft quorum and knows no ZooKeeper; remove the line"},
 	} {
@@ -86,6 +87,12 @@ func TestLoadErrors(t *testing.T) {
 func TestLoadWarnings(t *testing.T) {
 	for _, c := range []struct{ text, want string }{
 		{"num.partitons=3", "f:1: unknown key num.partitons; did you mean num.partitions?"},
+		{"super.user=User:a", "f:1: unknown key super.user; did you mean super.users?"},
+		{"ssl.keystore.pasword=x", "f:1: unknown key ssl.keystore.pasword; did you mean ssl.keystore.password?"},
+		{"listener.name.a.ssl.client.aut=x", "f:1: unknown key listener.name.a.ssl.client.aut; did you mean listener.name.a.ssl.client.auth?"},
+		{"listener.name.a.plain.sasl.jas.config=x",
+			"f:1: unknown key listener.name.a.plain.sasl.jas.config; did you mean listener.name.a.plain.sasl.jaas.config?"},
+		{"listener.name.A.ssl.client.auth=none", "f:1: listener.name.A.ssl.client.auth has no effect: write the listener's name in lower case"},
 		{"retention.ms=3", "f:1: unknown key retention.ms; did you mean log.retention.ms?"},
 		{"my.own.plugin.key=3", "f:1: unknown key my.own.plugin.key; it has no effect"},
 		{"log.retention.hours=1\nlog.retention.hours=2", "f:2: log.retention.hours is set twice, first in line 1; this one counts"},

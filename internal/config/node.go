@@ -56,11 +56,7 @@ func (s *Static) errorAt(key, reason string) error {
 	if !ok {
 		return &Error{Reason: reason}
 	}
-	k, _, known := BaseKey(key)
-	if known && k.Sensitive {
-		set.value = "[hidden]"
-	}
-	return &Error{File: set.file, Line: set.line, Key: set.key, Value: set.value, Reason: reason}
+	return set.refuse(reason)
 }
 
 // Node checks how the values fit together, in the order and largely with the words of Kafka's

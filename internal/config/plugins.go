@@ -3,12 +3,11 @@ package config
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 )
 
-// Weir runs no Java classes and no config providers. Where running without one would allow what the operator has
+// Weir runs no Java classes. Where running without one would allow what the operator has
 // forbidden, or use a wrong value, the setting is refused.
 
 const keyAssignors = "group.consumer.assignors"
@@ -88,36 +87,6 @@ func CheckPlugins(dynamic map[string]string) error {
 				return &Invalid{Message: fmt.Sprintf("%s=%s: %s", oneLine(name), oneLine(dynamic[name]), why), Request: true}
 			}
 		}
-	}
-	return nil
-}
-
-// placeholder matches ${provider:key} and ${provider:path:key}.
-var placeholder = regexp.MustCompile(`\$\{([^}:]*):[^}]*\}`)
-
-// providersIn returns the config providers that a value refers to. A valid value of a key without effect needs none.
-func (k *Key) providersIn(value string) (names []string) {
-	if _, f := k.parse(value); f == nil && !k.Honoured {
-		return nil
-	}
-	for _, m := range placeholder.FindAllStringSubmatch(value, -1) {
-		names = append(names, m[1])
-	}
-	return names
-}
-
-func providerRefusal(provider string) string {
-	return "the value needs the config provider " + oneLine(provider) + ", and Weir has no config providers; write the value itself"
-}
-
-// checkProviders refuses a value that Kafka would have a config provider replace.
-func (l *loader) checkProviders(k *Key, s setting) error {
-	declared := splitList(l.settings["config.providers"].value)
-	for _, name := range k.providersIn(s.value) {
-		if slices.ContainsFunc(declared, func(d string) bool { return strings.TrimSpace(d) == name }) {
-			return &Error{File: s.file, Line: s.line, Key: s.key, Value: shown(k, s.value), Reason: providerRefusal(name)}
-		}
-		l.warn(s, "%s is taken literally: config.providers does not name %s", s.key, name)
 	}
 	return nil
 }

@@ -10,8 +10,9 @@ import (
 // setting is one key=value of a file or of an --override.
 type setting struct {
 	key, value string
-	file       string // name of the file, or "--override"
-	line       int    // of the key, from 1; for an override its number among the overrides
+	file       string  // name of the file, or "--override"
+	line       int     // of the key, from 1; for an override its number among the overrides
+	source     *source // nil unless config providers supplied a part of the value
 }
 
 // Properties reads the text of a Java .properties file that is no server's: of a client or a tool. Of a repeated key the
@@ -66,7 +67,11 @@ func parseProperties(file, text string) ([]setting, error) {
 				continue
 			}
 		}
-		return nil, &Error{File: file, Line: start, Key: rawKey, Value: rawValue, Reason: err.Error()}
+		bad := setting{key: rawKey, value: rawValue, file: file, line: start}
+		if _, _, known := settingKey(rawKey); !known {
+			bad.key = "" // the line may be a part of a secret
+		}
+		return nil, bad.refuse(err.Error())
 	}
 	return out, nil
 }
@@ -133,7 +138,7 @@ func unescape(s string) (string, error) {
 		}
 		n, err := strconv.ParseUint(s[i+1:i+5], 16, 16)
 		if err != nil {
-			return "", fmt.Errorf(`\u%s: \u must be followed by four hexadecimal digits`, s[i+1:i+5])
+			return "", fmt.Errorf(`\u must be followed by four hexadecimal digits`)
 		}
 		i += 4
 		r := rune(n)

@@ -9,15 +9,25 @@ func (e *Effective) ForListener(name string) map[string]string {
 	const prefixes = "listener.name."
 	own := prefixes + strings.ToLower(name) + "."
 	settings := make(map[string]string, len(e.current))
-	for key, value := range e.current {
+	for key := range e.current {
 		if !strings.HasPrefix(key, prefixes) {
-			settings[key] = value
+			settings[key] = e.currentResolved(key)
 		}
 	}
-	for key, value := range e.current {
+	for key := range e.current {
 		if rest, ok := strings.CutPrefix(key, own); ok {
-			settings[rest] = value
+			settings[rest] = e.currentResolved(key)
 		}
 	}
 	return settings
+}
+
+// currentResolved resolves a dynamic secret only when it is used, so a controller never reads for another node's configs.
+func (e *Effective) currentResolved(key string) string {
+	value, dynamic := e.perBroker[key]
+	if !dynamic {
+		return e.current[key]
+	}
+	value, _ = e.dynamicSecret(key, value, e.perBroker) // CheckReferences reports the error; the value is unusable
+	return value
 }
