@@ -14,6 +14,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/security/sasl"
+	"weir/internal/security/sasl/kerberos"
 	"weir/internal/security/sasl/oauth"
 	"weir/internal/security/sasl/plain"
 	"weir/internal/security/sasl/scram"
@@ -30,6 +31,7 @@ type Environment struct {
 	Logger     *slog.Logger
 	// Credentials and Replays are used only by Server, and are shared by the listeners of a node.
 	Credentials scram.Store
+	Replays     *Replays
 }
 
 // setup is the configuration of one mechanism.
@@ -49,10 +51,11 @@ type mechanism struct {
 
 func findMechanism(name string) (mechanism, error) {
 	all := map[string]mechanism{
-		plain.Name:   {plainServer, plainClient},
-		scram.SHA256: {scramServer, scramClient},
-		scram.SHA512: {scramServer, scramClient},
-		oauth.Name:   {oauthServer, oauthClient},
+		plain.Name:    {plainServer, plainClient},
+		scram.SHA256:  {scramServer, scramClient},
+		scram.SHA512:  {scramServer, scramClient},
+		oauth.Name:    {oauthServer, oauthClient},
+		kerberos.Name: {kerberosServer, kerberosClient},
 	}
 	m, ok := all[name]
 	if !ok {

@@ -46,14 +46,14 @@ func TestOAuthBearer(t *testing.T) {
 			t.Errorf("%s %s: %q, %v", c.endpoint, c.jaas, got, err)
 		}
 	}
-	_, err := first(t, Properties{"sasl.mechanism": "OAUTHBEARER", "sasl.oauthbearer.token.endpoint.url": server.URL, "sasl.jaas.config": `clientId="eve"`})
+	_, err := first(t, Properties{"sasl.mechanism": "OAUTHBEARER", "sasl.oauthbearer.token.endpoint.url": server.URL, "sasl.jaas.config": `OAuthBearerLoginModule required clientId="eve"`})
 	if err == nil || !strings.Contains(err.Error(), "who are you?") {
 		t.Errorf("a refused client: %v", err)
 	}
 }
 
 func TestMechanismsThatAreNotThere(t *testing.T) {
-	for mechanism, want := range map[string]string{"": "Kerberos is not supported", "CRAM-MD5": "can be used", "PLAIN": "there is no username"} {
+	for mechanism, want := range map[string]string{"": "GSSAPI, which is the default mechanism", "CRAM-MD5": "can be used", "PLAIN": "there is no username"} {
 		p := Properties{}
 		if mechanism != "" {
 			p["sasl.mechanism"] = mechanism
@@ -66,9 +66,20 @@ func TestMechanismsThatAreNotThere(t *testing.T) {
 
 func TestQuotedLoginOptions(t *testing.T) {
 	for written, want := range map[string]string{`bare`: "bare", `'a "b";'`: `a "b";`, `"a\"b\\"`: `a"b\`, `'it\'s\t\101'`: "it's\tA"} {
-		got := loginOptions("Module required password=" + written + " username='alice';")
-		if got["password"] != want || got["username"] != "alice" {
-			t.Errorf("%s: %q", written, got)
+		jaas := "PlainLoginModule required password=" + written + " username='alice';"
+		if got, err := first(t, Properties{"sasl.mechanism": "PLAIN", "sasl.jaas.config": jaas}); got != "\x00alice\x00"+want {
+			t.Errorf("%s: %q, %v", written, got, err)
 		}
+	}
+}
+
+func TestJAASFileFromKafkaOpts(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "jaas.conf")
+	if err := os.WriteFile(file, []byte(`KafkaClient { PlainLoginModule required username=alice password="${pw}"; };`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("KAFKA_OPTS", "-Xmx1g -Dpw=secret -Djava.security.auth.login.config="+file)
+	if got, err := first(t, Properties{"sasl.mechanism": "PLAIN"}); got != "\x00alice\x00secret" {
+		t.Errorf("%q, %v", got, err)
 	}
 }
