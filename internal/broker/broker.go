@@ -55,6 +55,8 @@ type Options struct {
 	OpenFiles int
 	// Connections bounds the accepted connections of all listeners; 0 leaves it to max.connections.
 	Connections int
+	// JavaProperties are the -D properties in KAFKA_OPTS, which name the JAAS file and krb5.conf.
+	JavaProperties map[string]string
 }
 
 // Broker is one running node. A node that is only a controller has no cleaner,
@@ -86,6 +88,7 @@ type Broker struct {
 	quotas    *clients.Quotas
 	peers     peers
 	tls       tlsSources
+	logins    logins
 
 	authorizer *authorizer // nil without authorizer.class.name
 
