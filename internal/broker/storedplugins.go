@@ -8,12 +8,17 @@ import (
 	"weir/internal/metadata/image"
 )
 
-// checkStoredPlugins refuses to serve clients while this broker's dynamic configuration names a class that Weir cannot run without.
+// checkStoredPlugins refuses to serve clients while this broker's dynamic configuration names a class that Weir cannot run without,
+// or has a secret that its config provider cannot supply.
 func (b *Broker) checkStoredPlugins(img *image.Image) error {
 	id := strconv.Itoa(int(b.o.Node.NodeID))
 	if err := config.CheckPlugins(img.Configs(image.ResourceBroker, id)); err != nil {
 		return fmt.Errorf("dynamic configuration of broker %s: %w (start the software that stored it, and run "+
 			"kafka-configs --alter --broker %s --delete-config KEY)", id, err, id)
+	}
+	own := config.NewEffective(b.o.Static, nil, img.Configs(image.ResourceBroker, id))
+	if err := own.CheckReferences(); err != nil {
+		return fmt.Errorf("dynamic configuration of broker %s: %w", id, err)
 	}
 	return nil
 }

@@ -41,7 +41,7 @@ func Load(file string, more []string) (Properties, error) {
 		}
 		out[key] = value
 	}
-	return out, nil
+	return Host().Resolve(out)
 }
 
 // Or is a setting, or what counts without it.

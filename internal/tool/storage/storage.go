@@ -26,6 +26,7 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
 	"weir/internal/tool/cli"
+	"weir/internal/tool/client"
 	"weir/internal/tool/features"
 )
 
@@ -112,7 +113,7 @@ func (j *job) node() (*config.Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	static, _, err := config.LoadOffline(name, text)
+	static, _, err := client.Host().LoadOffline(name, text)
 	if err != nil {
 		return nil, err
 	}
