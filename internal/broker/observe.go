@@ -32,6 +32,7 @@ func (b *Broker) openMetrics() error {
 	b.observeBalancer(r)
 	b.observeQuorum(r)
 	b.quotaMetrics(r)
+	b.registerLoginMetrics(r)
 	r.RegisterHandover(b.handoverMetrics)
 	if b.o.Node.Broker {
 		b.cleanerMetrics(r)
