@@ -7,6 +7,9 @@ import (
 
 const hidden = "[hidden]"
 
+// maxKeyBytes is far above the length of any real key.
+const maxKeyBytes = 1000
+
 // source records that config providers supplied parts of a value. Messages do not show these parts.
 type source struct {
 	written  string
@@ -83,6 +86,9 @@ func isFragment(s setting, afterSecret bool) bool {
 	_, retired := zooKeeperKeys()[s.key]
 	if known || removed || retired || isAuthorizerKey(s.key) {
 		return false
+	}
+	if len(s.key) > maxKeyBytes {
+		return true
 	}
 	nearSecret := afterSecret || secretWord.MatchString(s.key)
 	if strings.Trim(s.value, "= ") == "" {
