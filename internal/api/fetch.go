@@ -15,6 +15,8 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/wire"
+	"weir/internal/quota"
+	"weir/internal/quota/clients"
 	"weir/internal/replication"
 	"weir/internal/replication/isr"
 	"weir/internal/replication/partition"
@@ -85,6 +87,7 @@ type fetching struct {
 	follower int32 // node id, -1 for a consumer
 	epoch    int64 // the follower's broker epoch
 	img      *image.Image
+	account  clients.Account // a consumer's consumer_byte_rate
 
 	left     int // bytes that may still be read
 	need     int // bytes that are worth an answer: min bytes, as far as max bytes allows
@@ -106,6 +109,7 @@ func (f *Fetch) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Respon
 	if req.Version >= 15 {
 		follower, epoch = req.ReplicaState.ID, req.ReplicaState.Epoch
 	}
+	c.fromFollower = follower >= 0
 	if follower >= 0 && f.Followers != nil && !f.Followers.Fetched(follower, epoch, req) {
 		return &wire.FetchResponse{Version: req.Version, ErrorCode: kerr.StaleBrokerEpoch.Code}
 	}
@@ -126,6 +130,10 @@ func (f *Fetch) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Respon
 	d.left = min(d.left, f.MaxBytes)
 	if req.Version < 4 {
 		d.left = min(d.left, maxConverted)
+	}
+	if follower < 0 {
+		d.account = c.account(quota.Fetch)
+		d.left = d.account.CapResponse(d.left)
 	}
 	d.need = min(int(req.MinBytes), d.left)
 	s.update(req)
@@ -240,11 +248,12 @@ const (
 )
 
 func (d *fetching) read(p *fetchPart) readOutcome {
-	old := d.results[p]
+	old, counted := d.results[p], int64(0)
 	if old != nil {
 		if old.ErrorCode != 0 {
 			return readMore
 		}
+		counted = old.Size()
 		d.undo(old) // more has come while we waited for min bytes: read all of it at once
 	}
 	if err := d.resolve(p); err != nil {
@@ -277,7 +286,7 @@ func (d *fetching) read(p *fetchPart) readOutcome {
 		return readNoBudget
 	}
 	throttled := d.follower >= 0 && d.f.Throttle != nil && p.replica.ThrottledFor(d.follower)
-	if throttled && d.f.Throttle.Exceeded() {
+	if throttled && counted == 0 && d.f.Throttle.Exceeded() { // what is counted is also sent
 		d.note(p, old)
 		return readMore // with the next fetch
 	}
@@ -300,13 +309,21 @@ func (d *fetching) read(p *fetchPart) readOutcome {
 	d.spent = d.spent || got.LaterSegment && !throttled
 	outcome := d.take(p, got)
 	if d.follower >= 0 {
-		n := d.results[p].Size()
-		p.replica.Stats().ReplicationBytesOut.Add(n)
-		if throttled {
-			d.f.Throttle.Record(n)
-		}
+		d.countReplication(p, d.results[p].Size()-counted)
 	}
 	return outcome
+}
+
+// countReplication counts bytes for a follower. Those of in-sync followers are never held back, but they use up the leader's
+// throttle too, which limits the total.
+func (d *fetching) countReplication(p *fetchPart, n int64) {
+	if n <= 0 {
+		return
+	}
+	p.replica.Stats().ReplicationBytesOut.Add(n)
+	if d.f.Throttle != nil && p.replica.ThrottledLeader() {
+		d.f.Throttle.Record(n)
+	}
 }
 
 // resolve finds the replica of a partition that the client may read.
@@ -504,11 +521,6 @@ func (d *fetching) answer() wire.Response {
 		}
 	}
 	r := &wire.FetchResponse{Version: d.req.Version, SessionID: d.s.id}
-	if tooManyUnknown(d.order) {
-		d.f.Sessions.remove(d.s.id, d.s.owner)
-	} else if d.full && d.req.Version >= 7 && d.req.SessionEpoch == sessionEpochNew {
-		r.SessionID = d.f.Sessions.keep(d.s)
-	}
 	for rank := range int8(3) {
 		for _, p := range d.order {
 			fp := d.results[p]
@@ -529,6 +541,15 @@ func (d *fetching) answer() wire.Response {
 	endpoints(d.img, d.c.Conn.Listener(), d.leaders, func(b *image.Broker, e image.Endpoint) {
 		r.Nodes = append(r.Nodes, wire.NodeEndpoint{NodeID: b.ID, Host: e.Host, Port: int32(e.Port), Rack: b.Rack})
 	})
+	admitted := d.admit(r)
+	if !admitted {
+		d.withhold(r)
+	}
+	if tooManyUnknown(d.order) {
+		d.f.Sessions.remove(d.s.id, d.s.owner)
+	} else if admitted && d.full && d.req.Version >= 7 && d.req.SessionEpoch == sessionEpochNew {
+		r.SessionID = d.f.Sessions.keep(d.s)
+	}
 	return r
 }
 

@@ -9,9 +9,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clock"
 	"weir/internal/metadata/quorum"
 	"weir/internal/network"
 	"weir/internal/protocol/wire"
+	"weir/internal/quota/clients"
 	"weir/internal/security/acl"
 )
 
@@ -25,6 +27,10 @@ type Call struct {
 	authorizer Authorizer   // nil if none is configured
 	client     *acl.Subject // set inside an Envelope; see Subject
 	delegated  bool         // the request can leave this node only in an Envelope, so the controller authorizes it
+
+	quotas       *clients.Quotas // nil: none
+	work         *workTimer      // nil unless a request_percentage applies
+	fromFollower bool            // set by Fetch
 }
 
 // ClientID is what the client calls itself, empty for null.
@@ -54,6 +60,9 @@ type Table struct {
 
 	authorizer Authorizer
 	brokerOnly bool // see Node.BrokerOnly
+
+	quotas *clients.Quotas
+	clock  clock.Clock
 }
 
 const maxKey = 127
@@ -109,7 +118,12 @@ func (t *Table) Handle(ctx context.Context, conn *network.Conn, h wire.Header, b
 	if handler == nil {
 		return wire.Fail{Err: fmt.Errorf("%s is not served on listener %s", wire.Name(h.Key), conn.Listener())}
 	}
-	call := &Call{Conn: conn, Header: h, Body: body, authorizer: t.authorizer}
+	call := &Call{Conn: conn, Header: h, Body: body, authorizer: t.authorizer, quotas: t.quotas}
+	return t.dispatchWithQuotas(ctx, call, handler)
+}
+
+func (t *Table) dispatch(ctx context.Context, call *Call, handler Handler) wire.Response {
+	conn, h, body := call.Conn, call.Header, call.Body
 	if more, ok := handler.(unstable); ok && t.unstable {
 		if r, _ := t.served(handler); h.Version == r.Max {
 			return more.HandleUnstable(ctx, call, &t.rules[h.Key])
@@ -137,6 +151,9 @@ func (t *Table) Handle(ctx context.Context, conn *network.Conn, h wire.Header, b
 
 // serve authorizes a decoded request, which came by itself or in an Envelope, and runs its handler.
 func (t *Table) serve(ctx context.Context, c *Call, req kmsg.Request) wire.Response {
+	if c.client != nil {
+		ctx = quorum.InEnvelope(ctx, c.origin())
+	}
 	return t.rules[c.Header.Key].enforce(ctx, c, req, t.handlers[c.Header.Key])
 }
 

@@ -8,5 +8,5 @@ func (s Step) takeMutations(partitions int) *Error {
 	if s.Mutations.Take(partitions) {
 		return nil
 	}
-	return refuse(kerr.ThrottlingQuotaExceeded, "The throttling quota has been exceeded.")
+	return refuseCode(kerr.ThrottlingQuotaExceeded)
 }

@@ -15,6 +15,21 @@ type MutationQuotas interface {
 	Mutate(c quota.Client, strict bool, step func(*quota.Allowance)) (throttleMs int32)
 }
 
+type envelopeKey struct{}
+
+// InEnvelope marks the requests of ctx as forwarded by a broker for the client from.
+func InEnvelope(ctx context.Context, from Origin) context.Context {
+	return context.WithValue(ctx, envelopeKey{}, from)
+}
+
+// clientOf returns the client that made a request, directly or through a broker.
+func clientOf(ctx context.Context) (Origin, bool) {
+	if from, ok := ctx.Value(envelopeKey{}).(Origin); ok {
+		return from, true
+	}
+	return originOf(ctx)
+}
+
 // strictSince returns the first version of an API that knows THROTTLING_QUOTA_EXCEEDED, or false if the API mutates no partitions.
 func strictSince(k kmsg.Key) (version int16, limited bool) {
 	switch k {
@@ -32,7 +47,7 @@ func strictSince(k kmsg.Key) (version int16, limited bool) {
 // report puts what is left of the throttle time into the response.
 func (n *Node) chargeMutations(ctx context.Context, req kmsg.Request, f step) (charged step, report func(kmsg.Response)) {
 	since, limited := strictSince(kmsg.Key(req.Key()))
-	from, ok := originOf(ctx)
+	from, ok := clientOf(ctx)
 	if !limited || !ok || n.o.Quotas == nil {
 		return f, func(kmsg.Response) {}
 	}

@@ -293,6 +293,9 @@ func (r *Replica) SetThrottled(leader, follower bool) {
 // ThrottledFollower tells whether the limit for followers holds for this replica.
 func (r *Replica) ThrottledFollower() bool { return r.throttledFollower.Load() }
 
+// ThrottledLeader reports whether what this replica sends to followers counts against the limit for leaders.
+func (r *Replica) ThrottledLeader() bool { return r.throttledLeader.Load() }
+
 // ThrottledFor tells whether the limit for leaders holds for what a follower gets
 // from this one: it does until the follower is in sync.
 func (r *Replica) ThrottledFor(follower int32) bool {
