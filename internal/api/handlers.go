@@ -9,6 +9,7 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
+	"weir/internal/quota/clients"
 )
 
 // Node is what the handlers of one node are wired to.
@@ -38,6 +39,8 @@ type Node struct {
 	Authorizer Authorizer
 	// BrokerOnly is set on a node without the controller role, which sends all forwarded requests in Envelopes.
 	BrokerOnly bool
+	// Quotas may be nil.
+	Quotas *clients.Quotas
 
 	Groups Groups
 	Txns   Transactions
@@ -141,6 +144,7 @@ func (n *Node) transactions() []Handler {
 func (n *Node) table(versions *ApiVersions, handlers []Handler) *Table {
 	t := NewTable(n.Logger, append(handlers, &SASLHandshake{}, &SASLAuthenticate{})...)
 	t.unstable, t.authorizer, t.brokerOnly = n.Unstable, n.Authorizer, n.BrokerOnly
+	t.quotas, t.clock = n.Quotas, n.Clock
 	versions.Bind(t)
 	return t
 }

@@ -157,7 +157,7 @@ func (b *Broker) openNetwork() error {
 		NodeID: n.NodeID, ClusterID: b.dirs.ClusterID(), Images: b.quorum.Images(), Controller: b.quorum, Here: b.quorum.Here(), Raft: b.quorum,
 		Configs: b.configs, Quorum: b.quorum, Leader: func() int32 { return b.quorum.Leader().ID },
 		Supported: b.served(), KRaft: b.kraftVersion, Clock: b.clock, Buffers: b.buffers, Logger: b.log(loggers.Network), Loggers: b.o.Loggers,
-		Unstable: s.Bool("unstable.api.versions.enable"), BrokerOnly: !n.Controller,
+		Quotas: b.quotas, Unstable: s.Bool("unstable.api.versions.enable"), BrokerOnly: !n.Controller,
 	}
 	if b.authorizer != nil {
 		node.Authorizer = b.authorizer
