@@ -17,7 +17,7 @@ type dynamic struct {
 	told map[string]string // keys without effect that the log was told of, and their values
 }
 
-// Apply takes changed listeners, limits of connections and cordoned directories, lets
+// Apply takes changed TLS settings, listeners, limits of connections and cordoned directories, lets
 // the cleaner look at its keys, and warns of what was changed without effect.
 func (d dynamic) Apply(img *image.Image, delta *image.Delta) {
 	node := strconv.Itoa(int(d.b.o.Node.NodeID))
@@ -27,6 +27,7 @@ func (d dynamic) Apply(img *image.Image, delta *image.Delta) {
 		return
 	}
 	eff := d.b.eff()
+	d.b.updateTLS(eff)
 	d.b.relisten(eff)
 	d.b.limit(eff)
 	d.b.dirs.SetCordoned(eff.List("cordoned.log.dirs"))
@@ -91,20 +92,23 @@ func (b *Broker) relisten(eff *config.Effective) {
 			b.logger.Error("cannot close a listener", "listener", name, "err", err)
 			continue
 		}
+		b.tls.remove(name)
 		b.logger.Info("listener closed", "listener", name)
 	}
 	for _, l := range want {
 		if slices.Contains(have, l.Name) {
 			continue
 		}
-		o, err := listenerOptions(eff, l)
+		o, err := b.listenerOptions(eff, l)
 		if err == nil {
 			err = b.clients.Add(o)
 		}
 		if err != nil {
+			b.tls.remove(l.Name)
 			b.logger.Error("cannot open a listener", "listener", l.String(), "err", err)
 			continue
 		}
 		b.logger.Info("listener opened", "listener", l.Name, "address", b.clients.Addr(l.Name))
+		b.warnIfOpen(o, b.clients.Addr(l.Name))
 	}
 }

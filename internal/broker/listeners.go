@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"fmt"
 	"log/slog"
 	"net"
 	"os"
@@ -18,9 +17,14 @@ import (
 
 // listen binds the listeners that serve a table; they do not accept yet.
 func (b *Broker) listen(list []config.Listener, interBroker string, h network.Handler) (*network.Server, error) {
-	o, err := networkOptions(b.eff(), list, h, b.log(loggers.Network), b.clock)
-	if err != nil {
-		return nil, err
+	eff := b.eff()
+	o := networkOptions(eff, h, b.log(loggers.Network), b.clock)
+	for _, l := range list {
+		one, err := b.listenerOptions(eff, l)
+		if err != nil {
+			return nil, err
+		}
+		o.Listeners = append(o.Listeners, one)
 	}
 	o.InterBroker, o.ConnectionRate = interBroker, b.quotas.ConnectionRate
 	o.Limits = b.capConnections(o.Limits, slices.Equal(list, controllerListeners(b.o.Node)))
@@ -28,7 +32,13 @@ func (b *Broker) listen(list []config.Listener, interBroker string, h network.Ha
 	if err != nil {
 		return nil, err
 	}
-	return s, s.Listen()
+	if err := s.Listen(); err != nil {
+		return s, err
+	}
+	for _, l := range o.Listeners {
+		b.warnIfOpen(l, s.Addr(l.Name))
+	}
+	return s, nil
 }
 
 // socketBuffer is the size that somebody has set for a buffer of sockets, or 0, which leaves it to the kernel. Kafka's default
@@ -41,30 +51,23 @@ func socketBuffer(c *config.Effective, key string) int {
 }
 
 // networkOptions reads the settings of connections and sockets.
-func networkOptions(c *config.Effective, list []config.Listener, h network.Handler, logger *slog.Logger, clk clock.Clock) (network.Options, error) {
-	o := network.Options{
+func networkOptions(c *config.Effective, h network.Handler, logger *slog.Logger, clk clock.Clock) network.Options {
+	return network.Options{
 		Handler: h, Logger: logger, Clock: clk, Limits: limits(c),
 		IdleTimeout:     clock.Duration(c.Long("connections.max.idle.ms"), time.Millisecond),
 		MaxRequestBytes: c.Int("socket.request.max.bytes"), QueuedMaxBytes: c.Long("queued.max.request.bytes"),
 		SendBuffer: socketBuffer(c, "socket.send.buffer.bytes"), ReceiveBuffer: socketBuffer(c, "socket.receive.buffer.bytes"),
 	}
-	for _, l := range list {
-		one, err := listenerOptions(c, l)
-		if err != nil {
-			return o, err
-		}
-		o.Listeners = append(o.Listeners, one)
-	}
-	return o, nil
 }
 
-func listenerOptions(c *config.Effective, l config.Listener) (network.Listener, error) {
-	if l.Protocol != "PLAINTEXT" {
-		return network.Listener{}, fmt.Errorf("listener %s uses %s: only PLAINTEXT is served", l.Name, l.Protocol)
+func (b *Broker) listenerOptions(c *config.Effective, l config.Listener) (network.Listener, error) {
+	security, err := b.listenerSecurity(c, l)
+	if err != nil {
+		return network.Listener{}, err
 	}
 	own := c.Listener(l.Name)
 	return network.Listener{
-		Name: l.Name, Host: l.Host, Port: l.Port,
+		Name: l.Name, Host: l.Host, Port: l.Port, Security: security,
 		MaxConnections: int(own.MaxConnections), MaxCreationRate: int(own.MaxCreationRate),
 	}, nil
 }
@@ -81,7 +84,7 @@ func limits(c *config.Effective) network.Limits {
 func reachable(list []config.Listener, s *network.Server) []image.Endpoint {
 	var out []image.Endpoint
 	for _, l := range list {
-		e := image.Endpoint{Name: l.Name, Host: strings.Trim(l.Host, "[]"), Port: uint16(l.Port)}
+		e := image.Endpoint{Name: l.Name, Host: strings.Trim(l.Host, "[]"), Port: uint16(l.Port), Protocol: int16(protocolOf(l))}
 		if e.Host == "" {
 			e.Host = hostName()
 		}

@@ -2,11 +2,17 @@ package broker
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"maps"
+	"slices"
+	"strings"
 	"sync"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/loggers"
+	"weir/internal/config"
+	"weir/internal/metadata/image"
 	"weir/internal/security/tlsconfig"
 )
 
@@ -51,6 +57,104 @@ func (t *tlsSources) watch(ctx context.Context, c clock.Clock) error {
 		clock.Sleep(ctx, c, tlsconfig.PollInterval)
 		for _, source := range t.all() {
 			source.Poll()
+		}
+	}
+	return nil
+}
+
+// currentConfig is eff, also before the part that follows the dynamic configuration exists.
+func (b *Broker) currentConfig() *config.Effective {
+	if b.configs == nil {
+		return config.NewEffective(b.o.Static, nil, nil)
+	}
+	return b.eff()
+}
+
+// peerTLS returns the source of configurations for connections to a listener of other nodes.
+func (b *Broker) peerTLS(listener string) (func() *tls.Config, error) {
+	l, serves := findListener(b.o.Node.Listeners, listener)
+	source, err := b.tls.open(listener, tlsSettings(b.currentConfig(), l), b.tlsOptions(listener, serves))
+	if err != nil {
+		return nil, err
+	}
+	return source.Client, nil
+}
+
+// findListener returns a listener with only its name if the list does not have it.
+func findListener(list []config.Listener, name string) (config.Listener, bool) {
+	if i := slices.IndexFunc(list, func(l config.Listener) bool { return l.Name == name }); i >= 0 {
+		return list[i], true
+	}
+	return config.Listener{Name: name}, false
+}
+
+func (b *Broker) tlsOptions(listener string, serves bool) tlsconfig.Options {
+	return tlsconfig.Options{
+		Serves:      serves,
+		InterBroker: b.o.Node.Broker && listener == b.o.Node.InterBroker,
+		Clock:       b.clock,
+		Logger:      b.log(loggers.Network).With("listener", listener),
+	}
+}
+
+const keyClientAuth = "ssl.client.auth"
+
+// tlsSettings applies KIP-684: a SASL_SSL listener asks for client certificates only if ssl.client.auth has its prefix.
+func tlsSettings(c *config.Effective, l config.Listener) map[string]string {
+	settings := c.ForListener(l.Name)
+	if _, prefixed := c.Describe("listener.name." + strings.ToLower(l.Name) + "." + keyClientAuth); l.SASL() && !prefixed {
+		delete(settings, keyClientAuth)
+	}
+	return settings
+}
+
+// servedListeners returns the node's listeners under a configuration: those of its file, and those added since.
+func (b *Broker) servedListeners(c *config.Effective) []config.Listener {
+	if now, err := c.Listening(); err == nil { // relisten reports the error
+		return slices.Concat(now.Listeners, b.o.Node.Listeners)
+	}
+	return b.o.Node.Listeners
+}
+
+// updateTLS hands the dynamic configuration to the sources. They log what they cannot take.
+func (b *Broker) updateTLS(c *config.Effective) {
+	served := b.servedListeners(c)
+	for name, source := range b.tls.all() {
+		l, _ := findListener(served, name)
+		source.Update(tlsSettings(c, l))
+	}
+}
+
+// validateTLS refuses dynamic values for this broker with which a TLS listener, running or new, would not work.
+func (b *Broker) validateTLS(values map[string]string) error {
+	next := config.NewEffective(b.o.Static, b.quorum.Images().Image().Configs(image.ResourceBroker, ""), values)
+	served, present, sources := b.servedListeners(next), b.servedListeners(b.eff()), b.tls.all()
+	refuse := func(listener string, err error) error {
+		message := fmt.Sprintf("Validation of dynamic config update of SSLFactory failed: listener %s: %v", listener, err)
+		return &config.Invalid{Message: message, Request: true}
+	}
+	for _, name := range slices.Sorted(maps.Keys(sources)) {
+		l, _ := findListener(slices.Concat(served, present), name)
+		if err := sources[name].Validate(tlsSettings(next, l)); err != nil {
+			return refuse(name, err)
+		}
+	}
+	for _, l := range served {
+		if _, exists := findListener(present, l.Name); exists || !l.TLS() {
+			continue
+		}
+		if err := tlsconfig.Check(tlsSettings(next, l), b.tlsOptions(l.Name, true)); err != nil {
+			return refuse(l.Name, err)
+		}
+	}
+	return nil
+}
+
+// checkStoredTLS refuses to serve clients with the file's TLS settings when stored ones replace them and cannot be loaded.
+func (b *Broker) checkStoredTLS() error {
+	for name, source := range b.tls.all() {
+		if status := source.Status(); status.Outdated {
+			return fmt.Errorf("dynamic configuration of listener %s: %w", name, status.Err)
 		}
 	}
 	return nil

@@ -99,6 +99,8 @@ type Status struct {
 	Failures int64
 	// Err says why the present files or settings are not in use; nil if they are.
 	Err error
+	// Outdated is set with Err if the settings of the last Update are not in use.
+	Outdated bool
 }
 
 // Status returns the present state.
@@ -107,6 +109,7 @@ func (s *Source) Status() Status {
 	status := Status{KeystoreExpires: earliestEnd(st.leaves()), TruststoreExpires: earliestEnd(st.trusted), Failures: s.failures.Load()}
 	if err := s.failure.Load(); err != nil {
 		status.Err = *err
+		status.Outdated = !maps.Equal(*s.wanted.Load(), s.current.Load().settings)
 	}
 	return status
 }

@@ -1,0 +1,123 @@
+package broker
+
+import (
+	"crypto/tls"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+	"time"
+
+	"weir/internal/config"
+	"weir/internal/network"
+	"weir/internal/security/names"
+)
+
+func protocolOf(l config.Listener) network.Protocol {
+	switch {
+	case l.TLS() && l.SASL():
+		return network.SASLSSL
+	case l.SASL():
+		return network.SASLPlaintext
+	case l.TLS():
+		return network.SSL
+	}
+	return network.Plaintext
+}
+
+// listenerSecurity builds the encryption and authentication of a listener.
+func (b *Broker) listenerSecurity(c *config.Effective, l config.Listener) (network.Security, error) {
+	var s network.Security
+	if l.TLS() {
+		if err := b.addTLS(&s, c, l); err != nil {
+			return s, err
+		}
+	}
+	if l.SASL() {
+		if err := b.addSASL(&s, c, l); err != nil {
+			return s, err
+		}
+	}
+	if got := s.Protocol().String(); got != l.Protocol {
+		return s, fmt.Errorf("listener %s: its settings give %s instead of %s", l.Name, got, l.Protocol)
+	}
+	if l.TLS() || l.SASL() {
+		s.FailureDelay = ms(int64(c.Int("connection.failed.authentication.delay.ms")))
+	}
+	return s, nil
+}
+
+func (b *Broker) addTLS(s *network.Security, c *config.Effective, l config.Listener) error {
+	settings := tlsSettings(c, l)
+	source, err := b.tls.open(l.Name, settings, b.tlsOptions(l.Name, true))
+	if err != nil {
+		return err
+	}
+	s.TLS = source.Server
+	if l.SASL() {
+		if _, own := settings[keyClientAuth]; !own && !strings.EqualFold(c.String(keyClientAuth), "none") {
+			b.logger.Warn("ssl.client.auth applies to a SASL_SSL listener only with the prefix listener.name.NAME.", "listener", l.Name)
+		}
+		return nil
+	}
+	const keyRules = "ssl.principal.mapping.rules"
+	text, set := settings[keyRules]
+	if !set {
+		text = c.String(keyRules)
+	}
+	rules, err := names.ParseCertificateRules(text)
+	if err != nil {
+		return fmt.Errorf("listener %s: %s: %w", l.Name, keyRules, err)
+	}
+	s.CertificatePrincipal = rules.Principal
+	return nil
+}
+
+func (b *Broker) addSASL(s *network.Security, c *config.Effective, l config.Listener) (err error) {
+	const keyReceive, keyReauth = "sasl.server.max.receive.size", "connections.max.reauth.ms"
+	if s.Mechanisms, err = b.serverMechanisms(l.Name); err != nil {
+		return err
+	}
+	settings := c.ForListener(l.Name)
+	number := func(key string, bits int, least, otherwise int64) (int64, error) {
+		n, err := otherwise, error(nil)
+		if text, set := settings[key]; set {
+			n, err = strconv.ParseInt(strings.TrimSpace(text), 10, bits)
+		}
+		if err != nil || n < least {
+			return 0, fmt.Errorf("listener %s: %s must be a %d-bit integer of at least %d", l.Name, key, bits, least)
+		}
+		return n, nil
+	}
+	size, err := number(keyReceive, 32, 1, int64(c.Int(keyReceive)))
+	if err != nil {
+		return err
+	}
+	s.MaxSASLBytes = int32(size)
+	common, err := number(keyReauth, 64, 0, c.Long(keyReauth))
+	if err != nil {
+		return err
+	}
+	s.MaxSession, s.MechanismSessions = ms(common), map[string]time.Duration{}
+	for _, m := range s.Mechanisms {
+		limit, err := number(strings.ToLower(m.Name())+"."+keyReauth, 64, 0, common)
+		if err != nil {
+			return err
+		}
+		s.MechanismSessions[m.Name()] = ms(limit)
+	}
+	return nil
+}
+
+// warnIfOpen logs a listener that other machines can use without authenticating.
+func (b *Broker) warnIfOpen(l network.Listener, bound net.Addr) {
+	if a, ok := bound.(*net.TCPAddr); ok && a.IP.IsLoopback() {
+		return
+	}
+	s := l.Security
+	if len(s.Mechanisms) > 0 || s.TLS != nil && s.TLS().ClientAuth == tls.RequireAndVerifyClientCert {
+		return
+	}
+	b.logger.Warn("this listener accepts connections from other machines without authentication; use SASL_SSL, or SSL with "+
+		"ssl.client.auth=required", "listener", l.Name, "address", bound.String(), "protocol", s.Protocol().String())
+}
