@@ -13,6 +13,7 @@ import (
 	"weir/internal/base/loggers"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
+	"weir/internal/metrics"
 	"weir/internal/security/tlsconfig"
 )
 
@@ -60,6 +61,22 @@ func (t *tlsSources) watch(ctx context.Context, c clock.Clock) error {
 		}
 	}
 	return nil
+}
+
+// metrics yields the state of each listener.
+func (t *tlsSources) metrics(yield func(string, metrics.TLS) bool) {
+	for name, source := range t.all() {
+		status := source.Status()
+		state := metrics.TLS{
+			KeystoreExpires:   status.KeystoreExpires,
+			TruststoreExpires: status.TruststoreExpires,
+			ReloadFailures:    status.Failures,
+			ReloadFailing:     status.Err != nil,
+		}
+		if !yield(name, state) {
+			return
+		}
+	}
 }
 
 // currentConfig is eff, also before the part that follows the dynamic configuration exists.
