@@ -6,6 +6,7 @@
 //	jks.go       Java's old format
 //	pkcs12.go    Java's present format
 //	pem.go       PEM, encrypted keys included
+//	pbes2.go     keys encrypted with AES; tripledes.go: with 3DES
 package keystore
 
 import (

@@ -74,7 +74,12 @@ func Pairs(chain, key []byte, password string) ([]tls.Certificate, error) {
 		if !strings.HasSuffix(block.Type, "PRIVATE KEY") {
 			continue
 		}
-		private, err := parseKey(block, password)
+		var private any
+		if usesTripleDES(block.Bytes) {
+			private, err = decryptTripleDES(block.Bytes, password, certs[0])
+		} else {
+			private, err = parseKey(block, password)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -83,7 +88,7 @@ func Pairs(chain, key []byte, password string) ([]tls.Certificate, error) {
 	if keys == nil {
 		return nil, errNoKey
 	}
-	if len(keys) > 1 || !certifies(certs[0], keys[0]) {
+	if len(keys) > 1 {
 		return identities(keys, certs)
 	}
 	one, err := identity(keys[0], certs) // the chain as written, cross-signed certificates included

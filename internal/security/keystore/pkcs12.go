@@ -82,8 +82,6 @@ func (b safeBag) certificate() (*x509.Certificate, error) {
 // readBags checks the password and returns all entries, or errOldCipher.
 func readBags(text []byte, password string) ([]safeBag, error) {
 	var store pfx
-	var content []byte
-	var safes []contentInfo
 	if _, err := asn1.Unmarshal(text, &store); err != nil {
 		return nil, errors.New("it is not a complete JKS, PKCS12 (DER) or PEM file")
 	}
@@ -91,7 +89,13 @@ func readBags(text []byte, password string) ([]safeBag, error) {
 	if _, err := pkcs12.DecodeTrustStore(text, password); errors.Is(err, pkcs12.ErrIncorrectPassword) {
 		return nil, errPassword
 	}
-	if _, err := asn1.Unmarshal(store.Content.Content.Bytes, &content); err != nil {
+	return listBags(store.Content.Content.Bytes, password)
+}
+
+func listBags(der []byte, password string) ([]safeBag, error) {
+	var content []byte
+	var safes []contentInfo
+	if _, err := asn1.Unmarshal(der, &content); err != nil {
 		return nil, err
 	}
 	if _, err := asn1.Unmarshal(content, &safes); err != nil {
