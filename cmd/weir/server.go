@@ -22,7 +22,6 @@ import (
 	"weir/internal/broker"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
-	"weir/internal/security/jaas"
 	"weir/internal/storage/dirs"
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
@@ -96,7 +95,7 @@ func runServer(ctx context.Context, f serverFlags, args []string) error {
 	start := time.Now()
 	b, err := broker.Start(signals, broker.Options{
 		Static: static, Node: node, FS: fsys, Clock: clock.System{}, Loggers: logs, OpenFiles: openFiles(), Connections: connections(),
-		JavaProperties: jaas.SystemProperties(os.Getenv("KAFKA_OPTS")),
+		JavaProperties: client.Host().Properties,
 	})
 	if err != nil {
 		if signals.Err() != nil {

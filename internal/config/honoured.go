@@ -67,7 +67,7 @@ add.partitions.to.txn.retry.backoff.ms add.partitions.to.txn.retry.backoff.max.m
 offsets.topic.replication.factor transaction.state.log.replication.factor share.coordinator.state.topic.replication.factor offsets.topic.segment.bytes
 config.providers authorizer.class.name early.start.listeners sasl.mechanism.controller.protocol sasl.mechanism.inter.broker.protocol
 delegation.token.expiry.check.interval.ms delegation.token.expiry.time.ms delegation.token.max.lifetime.ms delegation.token.secret.key
-quota.window.num quota.window.size.seconds controller.quota.window.num controller.quota.window.size.seconds
+connection.failed.authentication.delay.ms quota.window.num quota.window.size.seconds controller.quota.window.num controller.quota.window.size.seconds
 weir.auto.balance.bytes.per.second weir.auto.balance.dead.broker.timeout.ms weir.auto.balance.delay.ms weir.auto.balance.enable
 weir.disk.timeout.ms weir.scrub.bytes.per.second
 weir.fast.failure.detection.enable
@@ -76,7 +76,7 @@ weir.internal.topics.auto.raise weir.metrics.listener weir.truncated.retention.b
 
 // honouredSecurity lists the other server.properties keys that Weir acts on, also behind listener.name.NAME.
 const honouredSecurity = `
-principal.builder.class connections.max.reauth.ms connection.failed.authentication.delay.ms
+principal.builder.class connections.max.reauth.ms
 ssl.allow.dn.changes ssl.allow.san.changes ssl.cipher.suites ssl.client.auth ssl.enabled.protocols ssl.protocol
 ssl.endpoint.identification.algorithm ssl.principal.mapping.rules
 ssl.key.password ssl.keystore.certificate.chain ssl.keystore.key ssl.keystore.location ssl.keystore.password ssl.keystore.type
@@ -86,6 +86,10 @@ sasl.client.callback.handler.class sasl.login.callback.handler.class sasl.login.
 sasl.kerberos.principal.to.local.rules sasl.kerberos.service.name
 sasl.login.connect.timeout.ms sasl.login.read.timeout.ms sasl.login.retry.backoff.max.ms sasl.login.retry.backoff.ms
 sasl.login.refresh.buffer.seconds sasl.login.refresh.min.period.seconds sasl.login.refresh.window.factor sasl.login.refresh.window.jitter
+sasl.oauthbearer.assertion.algorithm sasl.oauthbearer.assertion.file sasl.oauthbearer.assertion.template.file
+sasl.oauthbearer.assertion.claim.aud sasl.oauthbearer.assertion.claim.iss sasl.oauthbearer.assertion.claim.sub
+sasl.oauthbearer.assertion.claim.exp.seconds sasl.oauthbearer.assertion.claim.nbf.seconds sasl.oauthbearer.assertion.claim.jti.include
+sasl.oauthbearer.assertion.private.key.file sasl.oauthbearer.assertion.private.key.passphrase
 sasl.oauthbearer.client.credentials.client.id sasl.oauthbearer.client.credentials.client.secret
 sasl.oauthbearer.clock.skew.seconds sasl.oauthbearer.expected.audience sasl.oauthbearer.expected.issuer
 sasl.oauthbearer.jwks.endpoint.refresh.ms sasl.oauthbearer.jwks.endpoint.url

@@ -17,7 +17,7 @@ func (e *Effective) listening() (*Node, error) {
 		s.settings[key] = setting{key: key, value: v}
 	}
 	n := &Node{}
-	for _, step := range []func(*Node) error{s.nodeIdentity, s.nodeListeners, s.nodeRoleRules, s.nodeInterBroker} {
+	for _, step := range []func(*Node) error{s.nodeIdentity, s.nodeListeners, s.nodeRoleRules, s.nodeInterBroker, s.nodeSecurityPlugins} {
 		if err := step(n); err != nil {
 			return nil, err
 		}

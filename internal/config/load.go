@@ -91,6 +91,7 @@ type Static struct {
 	resolved
 	settings  map[string]setting // by key, as written; with node.id and broker.id standing for each other
 	providers *providers
+	offline   bool
 }
 
 // Load is Host.Load without config providers.
@@ -151,7 +152,7 @@ func (l *loader) load(h Host, name string, text []byte, overrides []string) (*St
 		}
 	}
 	l.aliasIDs()
-	s := &Static{settings: l.settings, providers: l.providers}
+	s := &Static{settings: l.settings, providers: l.providers, offline: l.offline}
 	s.resolved = resolve(func(key string) (string, bool) {
 		set, ok := l.settings[key]
 		return set.value, ok

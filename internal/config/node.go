@@ -65,6 +65,7 @@ func (s *Static) Node() (*Node, error) {
 	n := &Node{}
 	for _, step := range []func(*Node) error{
 		s.nodeIdentity, s.nodeQuorum, s.nodeListeners, s.nodeDirs, s.nodeMisc, s.nodeRoleRules, s.nodeInterBroker,
+		s.nodeSecurityPlugins, s.nodeMechanisms,
 	} {
 		if err := step(n); err != nil {
 			return nil, err

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -13,7 +14,8 @@ import (
 const keyAssignors = "group.consumer.assignors"
 
 // withoutPlugin returns what would go wrong if the class that a key names were ignored. It returns "" for other keys, and for
-// classes that only report or that belong to a feature which is refused or off as a whole (TLS, SASL, tiered storage, share groups).
+// classes that only report or whose feature is off (tiered storage, share groups). The classes of TLS and SASL matter only
+// on a listener that uses them: see nodeSecurityPlugins.
 func withoutPlugin(key string) string {
 	switch key {
 	case "authorizer.class.name":
@@ -83,7 +85,7 @@ func (s *Static) ConsumerAssignors() (names []string) {
 func CheckPlugins(dynamic map[string]string) error {
 	for _, name := range slices.Sorted(maps.Keys(dynamic)) {
 		if k, _, ok := BaseKey(name); ok && k.Dynamic { // Kafka ignores stored values of other keys
-			if why := k.pluginRefusal(dynamic[name]); why != "" {
+			if why := cmp.Or(k.pluginRefusal(dynamic[name]), tlsPluginRefusal(k.Name, dynamic[name])); why != "" {
 				return &Invalid{Message: fmt.Sprintf("%s=%s: %s", oneLine(name), oneLine(dynamic[name]), why), Request: true}
 			}
 		}

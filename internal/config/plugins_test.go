@@ -62,6 +62,7 @@ func TestDynamicSettingsThatCannotBeHonouredAreRefused(t *testing.T) {
 	for name, value := range map[string]string{
 		"principal.builder.class":                         "x.Y",
 		"listener.name.plaintext.principal.builder.class": "x.Y",
+		"listener.name.a.ssl.engine.factory.class":        "x.Y",
 		"max.connections.per.ip.overrides":                "${env:HOST}:5",
 	} {
 		err := NewEffective(static, nil, nil).ValidateBroker(map[string]string{name: value}, true)
@@ -74,10 +75,10 @@ func TestDynamicSettingsThatCannotBeHonouredAreRefused(t *testing.T) {
 // A class key that a later Kafka version adds needs a decision.
 func TestEveryClassKeyIsRefusedOrHarmless(t *testing.T) {
 	for _, k := range Keys(ScopeBroker) {
-		featureOff := slices.ContainsFunc([]string{"ssl.", "sasl.", "remote.log.", "group.share."}, func(prefix string) bool {
+		featureOff := slices.ContainsFunc([]string{"remote.log.", "group.share."}, func(prefix string) bool {
 			return strings.HasPrefix(k.Name, prefix)
 		})
-		if strings.Contains(k.Name, ".class") && !k.Honoured && !featureOff && withoutPlugin(k.Name) == "" {
+		if strings.Contains(k.Name, ".class") && !k.Honoured && !featureOff && withoutPlugin(k.Name)+tlsPluginRefusal(k.Name, "x.Y") == "" {
 			t.Errorf("%s would be ignored", k.Name)
 		}
 	}

@@ -34,9 +34,6 @@ type Host struct {
 	Properties map[string]string
 }
 
-// SystemProperties returns the -D properties of KAFKA_OPTS. The caller must not modify them.
-func (s *Static) SystemProperties() map[string]string { return s.providers.host.Properties }
-
 // reference is ${provider:key} or ${provider:path:key} in a value.
 type reference struct {
 	provider string
