@@ -26,6 +26,8 @@ type AlterConfigs struct {
 	NodeID  int32
 	Configs Configs // nil: values of this broker are not judged here
 	Loggers Loggers
+	// ValidateTLS checks this broker's dynamic values against its key and trust stores; it may be nil.
+	ValidateTLS func(values map[string]string) error
 	// OnController is set on controller listeners.
 	OnController bool
 }
@@ -142,6 +144,9 @@ func (h *AlterConfigs) check(kind kmsg.ConfigResourceType, name string, after fu
 	values, err := after(h.Images.Image().Configs(image.ResourceBroker, name))
 	if err == nil && values != nil {
 		err = h.Configs.Effective().ValidateOwn(values, name != "")
+		if err == nil && name != "" && h.ValidateTLS != nil {
+			err = h.ValidateTLS(values)
+		}
 	}
 	var invalid *config.Invalid
 	switch {

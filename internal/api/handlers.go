@@ -39,6 +39,8 @@ type Node struct {
 	Authorizer Authorizer
 	// BrokerOnly is set on a node without the controller role, which sends all forwarded requests in Envelopes.
 	BrokerOnly bool
+	// ValidateTLS, see AlterConfigs.
+	ValidateTLS func(values map[string]string) error
 	// Quotas may be nil.
 	Quotas *clients.Quotas
 
@@ -98,6 +100,7 @@ func (n *Node) BrokerTable() *Table {
 	for _, k := range []kmsg.Key{kmsg.AlterConfigs, kmsg.IncrementalAlterConfigs} {
 		handlers = append(handlers, &AlterConfigs{
 			Forward: Forward{API: k, Controller: n.Controller, Images: n.Images}, NodeID: n.NodeID, Configs: n.Configs, Loggers: n.Loggers,
+			ValidateTLS: n.ValidateTLS,
 		})
 	}
 	handlers = append(handlers, n.groups()...)

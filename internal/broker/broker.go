@@ -161,6 +161,9 @@ func (b *Broker) start(ctx context.Context) error {
 		if b.authorizer != nil {
 			b.authorizer.loaded.Store(true)
 		}
+		if err := b.checkStoredTLS(); err != nil {
+			return err
+		}
 		b.unserved()
 		b.fragile()
 	}

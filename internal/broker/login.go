@@ -5,7 +5,6 @@ import (
 
 	kgosasl "github.com/twmb/franz-go/pkg/sasl"
 
-	"weir/internal/config"
 	"weir/internal/security/login"
 	"weir/internal/security/sasl"
 )
@@ -28,9 +27,9 @@ func (b *Broker) peerLogin(listener, mechanism string) (kgosasl.Mechanism, error
 	return m, nil
 }
 
-// loginSettings returns the static settings: logins are built before the metadata log is read.
+// loginSettings returns the file's settings at start, and also the dynamic ones for a listener that is added later.
 func (b *Broker) loginSettings(listener string) map[string]string {
-	return config.NewEffective(b.o.Static, nil, nil).ForListener(listener)
+	return b.currentConfig().ForListener(listener)
 }
 
 func (b *Broker) loginEnvironment(listener string) login.Environment {

@@ -33,6 +33,7 @@ func (b *Broker) openMetrics() error {
 	b.observeQuorum(r)
 	b.quotaMetrics(r)
 	b.registerLoginMetrics(r)
+	r.RegisterTLS(b.tls.metrics)
 	r.RegisterHandover(b.handoverMetrics)
 	if b.o.Node.Broker {
 		b.cleanerMetrics(r)
