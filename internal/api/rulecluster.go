@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/metadata/kraft"
@@ -61,7 +62,7 @@ func refusedRaft(req kmsg.Request, err error) kmsg.Response {
 	return rpc.Refuse(req, kraft.Code(code(err)))
 }
 
-func (*DescribeQuorum) rule() rule { return onCluster(kmsg.ACLOperationDescribe, errorResponse) }
+func (*DescribeQuorum) rule() rule { return onCluster(kmsg.ACLOperationDescribe, refusedByController) }
 
 func (f *Forward) rule() rule {
 	switch f.API {
@@ -72,17 +73,57 @@ func (f *Forward) rule() rule {
 	case kmsg.CreatePartitions:
 		return guarded(guardCreatePartitions).refusing(errorResponse).atController()
 	case kmsg.DescribeQuorum, kmsg.ListPartitionReassignments:
-		return onCluster(kmsg.ACLOperationDescribe, errorResponse).atController()
+		return onCluster(kmsg.ACLOperationDescribe, refusedByController).atController()
 	case kmsg.UpdateFeatures, kmsg.ElectLeaders, kmsg.AlterPartitionAssignments, kmsg.UnregisterBroker, kmsg.AddRaftVoter,
 		kmsg.RemoveRaftVoter, kmsg.CreateACLs, kmsg.DeleteACLs, kmsg.AlterUserSCRAMCredentials:
-		return onCluster(kmsg.ACLOperationAlter, errorResponse).atController()
+		return onCluster(kmsg.ACLOperationAlter, refusedByController).atController()
 	case kmsg.AlterClientQuotas:
-		return onCluster(kmsg.ACLOperationAlterConfigs, errorResponse).atController()
+		return onCluster(kmsg.ACLOperationAlterConfigs, refusedByController).atController()
 	case kmsg.BrokerRegistration, kmsg.BrokerHeartbeat, kmsg.AlterPartition, kmsg.AllocateProducerIDs, kmsg.AssignReplicasToDirs,
 		kmsg.ControllerRegistration, kmsg.UpdateRaftVoter:
-		return onCluster(kmsg.ACLOperationClusterAction, errorResponse)
+		return onCluster(kmsg.ACLOperationClusterAction, refusedByController)
 	}
 	return rule{}
+}
+
+// refusedByController is errorResponse with the rows and texts that Kafka gives a refusal.
+func refusedByController(req kmsg.Request, err error) kmsg.Response {
+	switch kmsg.Key(req.Key()) {
+	case kmsg.DescribeQuorum, kmsg.AddRaftVoter, kmsg.RemoveRaftVoter, kmsg.ControllerRegistration, kmsg.AlterClientQuotas:
+		if kind(err) == kerr.ClusterAuthorizationFailed {
+			err = errClusterDenied
+		}
+	}
+	res, message := errorResponse(req, err), messageOf(err)
+	switch r := res.(type) {
+	case *kmsg.ElectLeadersResponse: // v0 has no other place for an error
+		for _, t := range as[*kmsg.ElectLeadersRequest](req).Topics {
+			row := kmsg.ElectLeadersResponseTopic{Topic: t.Topic}
+			for _, p := range t.Partitions {
+				row.Partitions = append(row.Partitions,
+					kmsg.ElectLeadersResponseTopicPartition{Partition: p, ErrorCode: code(err), ErrorMessage: message})
+			}
+			r.Topics = append(r.Topics, row)
+		}
+	case *kmsg.AlterPartitionAssignmentsResponse:
+		for _, t := range as[*kmsg.AlterPartitionAssignmentsRequest](req).Topics {
+			row := kmsg.AlterPartitionAssignmentsResponseTopic{Topic: t.Topic}
+			for _, p := range t.Partitions {
+				row.Partitions = append(row.Partitions,
+					kmsg.AlterPartitionAssignmentsResponseTopicPartition{Partition: p.Partition, ErrorCode: code(err), ErrorMessage: message})
+			}
+			r.Topics = append(r.Topics, row)
+		}
+	case *kmsg.ListPartitionReassignmentsResponse:
+		for _, t := range as[*kmsg.ListPartitionReassignmentsRequest](req).Topics {
+			row := kmsg.ListPartitionReassignmentsResponseTopic{Topic: t.Topic}
+			for _, p := range t.Partitions {
+				row.Partitions = append(row.Partitions, kmsg.ListPartitionReassignmentsResponseTopicPartition{Partition: p})
+			}
+			r.Topics = append(r.Topics, row)
+		}
+	}
+	return res
 }
 
 // atController returns the rule for a handler that only forwards. A broker without the controller role leaves the decision to the

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -22,8 +23,10 @@ func (c *Call) checkConfig(op kmsg.ACLOperation, kind kmsg.ConfigResourceType, n
 	case kmsg.ConfigResourceTypeBroker, kmsg.ConfigResourceTypeBrokerLogger, kmsg.ConfigResourceTypeClientMetrics:
 		return c.checkCluster(op)
 	}
-	return refuse(kerr.InvalidRequest, fmt.Sprintf("Unknown resource type %d", kind))
+	return errUnknownConfigType
 }
+
+var errUnknownConfigType = refuse(kerr.InvalidRequest, textMalformed)
 
 func (*DescribeConfigs) rule() rule {
 	row := func(q *kmsg.DescribeConfigsRequestResource, err error) kmsg.DescribeConfigsResponseResource {
@@ -65,13 +68,32 @@ func (h *AlterConfigs) rule() rule {
 // checkChange authorizes the change of one resource. A broker validates its own configuration and sets its loggers before any
 // controller sees the request, so those are checked here on every node.
 func (h *AlterConfigs) checkChange(c *Call, kind kmsg.ConfigResourceType, name string) error {
-	switch own := kind == kmsg.ConfigResourceTypeBroker || kind == kmsg.ConfigResourceTypeBrokerLogger; {
-	case !own && c.delegated:
+	logger := kind == kmsg.ConfigResourceTypeBrokerLogger
+	switch {
+	case c.delegated && !logger && kind != kmsg.ConfigResourceTypeBroker:
 		return nil
-	case kind == kmsg.ConfigResourceTypeBrokerLogger && h.OnController:
+	case logger && h.API == kmsg.AlterConfigs && h.OnController:
+		return refuse(kerr.InvalidRequest, "Unexpected resource type BROKER_LOGGER.")
+	case logger && h.API == kmsg.AlterConfigs:
+		return h.unknownType(kind)
+	case logger && h.OnController:
 		return c.checkCluster(kmsg.ACLOperationClusterAction)
 	}
-	return c.checkConfig(kmsg.ACLOperationAlterConfigs, kind, name)
+	err := c.checkConfig(kmsg.ACLOperationAlterConfigs, kind, name)
+	switch {
+	case errors.Is(err, errUnknownConfigType):
+		return h.unknownType(kind)
+	case err != nil && logger:
+		return kerr.ClusterAuthorizationFailed // without a text
+	}
+	return err
+}
+
+func (h *AlterConfigs) unknownType(kind kmsg.ConfigResourceType) error {
+	if h.OnController {
+		return refuse(kerr.UnsupportedVersion, fmt.Sprintf("Unknown resource type %d.", kind))
+	}
+	return refuse(kerr.InvalidRequest, fmt.Sprintf("Unknown resource type %d", kind))
 }
 
 func (h *AlterConfigs) guardReplace(ctx context.Context, c *Call, req *kmsg.AlterConfigsRequest, next executor) wire.Response {
@@ -81,7 +103,7 @@ func (h *AlterConfigs) guardReplace(ctx context.Context, c *Call, req *kmsg.Alte
 	return handleRest(ctx, c, req, len(req.Resources), next, func(res *kmsg.AlterConfigsResponse) {
 		for _, d := range refused {
 			res.Resources = append(res.Resources, kmsg.AlterConfigsResponseResource{
-				ResourceType: d.row.ResourceType, ResourceName: d.row.ResourceName, ErrorCode: code(d.err), ErrorMessage: messageOf(d.err),
+				ResourceType: d.row.ResourceType, ResourceName: d.row.ResourceName, ErrorCode: code(d.err), ErrorMessage: ownText(d.err),
 			})
 		}
 	})
@@ -94,7 +116,7 @@ func (h *AlterConfigs) guardIncremental(ctx context.Context, c *Call, req *kmsg.
 	return handleRest(ctx, c, req, len(req.Resources), next, func(res *kmsg.IncrementalAlterConfigsResponse) {
 		for _, d := range refused {
 			res.Resources = append(res.Resources, kmsg.IncrementalAlterConfigsResponseResource{
-				ResourceType: d.row.ResourceType, ResourceName: d.row.ResourceName, ErrorCode: code(d.err), ErrorMessage: messageOf(d.err),
+				ResourceType: d.row.ResourceType, ResourceName: d.row.ResourceName, ErrorCode: code(d.err), ErrorMessage: ownText(d.err),
 			})
 		}
 	})
