@@ -27,8 +27,8 @@ func (d dynamic) Apply(img *image.Image, delta *image.Delta) {
 		return
 	}
 	eff := d.b.eff()
-	d.b.updateTLS(eff)
 	d.b.relisten(eff)
+	d.b.updateTLS(eff)
 	d.b.limit(eff)
 	d.b.dirs.SetCordoned(eff.List("cordoned.log.dirs"))
 	if d.b.cleaner != nil {

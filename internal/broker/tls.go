@@ -151,7 +151,10 @@ func (b *Broker) validateTLS(values map[string]string) error {
 		return &config.Invalid{Message: message, Request: true}
 	}
 	for _, name := range slices.Sorted(maps.Keys(sources)) {
-		l, _ := findListener(slices.Concat(served, present), name)
+		l, stays := findListener(served, name)
+		if _, exists := findListener(present, name); exists && !stays {
+			continue
+		}
 		if err := sources[name].Validate(tlsSettings(next, l)); err != nil {
 			return refuse(name, err)
 		}
