@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -27,14 +28,25 @@ type conn struct {
 	in   []byte // the last answer
 	// limit is how long an answer may take.
 	limit time.Duration
+	// scheme goes before the addresses that this connection learns.
+	scheme string
 }
 
+// dial connects to host:port, which securedScheme may precede.
 func dial(addr string) (*conn, error) {
-	nc, err := net.DialTimeout("tcp", addr, patience)
+	hostPort, secured := strings.CutPrefix(addr, securedScheme)
+	nc, err := net.DialTimeout("tcp", hostPort, patience)
 	if err != nil {
 		return nil, err
 	}
-	return &conn{nc: nc, r: bufio.NewReaderSize(nc, 64<<10), fmt: kmsg.NewRequestFormatter(kmsg.FormatterClientID("bench")), limit: patience}, nil
+	if secured {
+		return logIn(nc)
+	}
+	return newConn(nc), nil
+}
+
+func newConn(nc net.Conn) *conn {
+	return &conn{nc: nc, r: bufio.NewReaderSize(nc, 64<<10), fmt: kmsg.NewRequestFormatter(kmsg.FormatterClientID("bench")), limit: patience}
 }
 
 func (c *conn) close() { _ = c.nc.Close() } // what was asked has been answered
@@ -184,7 +196,7 @@ func (c *conn) leaders(name string) (topic, error) {
 	}
 	brokers := map[int32]string{}
 	for _, b := range m.Brokers {
-		brokers[b.NodeID] = address(b)
+		brokers[b.NodeID] = c.scheme + address(b)
 	}
 	n := len(mt.Partitions)
 	tp := topic{name: name, id: mt.TopicID, partitions: int32(n), leaders: make([]string, n), isr: make([]int, n), preferred: make([]bool, n)}

@@ -8,6 +8,7 @@
 //	trio.go        three nodes that form a cluster;  probe.go  how long writing stands still when one goes
 //	proc.go        CPU time and resident memory of those processes, from /proc
 //	conn.go        one connection that speaks the protocol; topics, leaders, offsets
+//	secured.go     a node with SASL_SSL and an authorizer, and connections to it
 //	batches.go     the record batches that are sent, made once
 //	produce.go     producers;  fetch.go  consumers
 //	coordinator.go  what groups and transactions ask of their coordinators

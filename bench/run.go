@@ -28,6 +28,8 @@ func Scenarios() []Scenario {
 		{"produce", produceScenario},
 		{"consume", consumeScenario},
 		{"latency", latencyScenario},
+		{"tls", tlsScenario},
+		{"handshakes", handshakesScenario},
 		{"partitions", partitionsScenario},
 		{"cluster", clusterScenario},
 		{"many", manyScenario},

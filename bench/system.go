@@ -52,8 +52,14 @@ func NewOneNode(t testing.TB, s testnode.System, props map[string]string) System
 
 func (n oneNode) Name() testnode.System { return n.Node.System() }
 func (n oneNode) Launch(t testing.TB)   { n.Node.Launch(t) }
-func (n oneNode) Bootstrap() []string   { return []string{n.Addr} }
 func (n oneNode) Pids() []int           { return []int{n.PID()} }
+
+func (n oneNode) Bootstrap() []string {
+	if n.Secured != nil {
+		return []string{securedScheme + n.Addr}
+	}
+	return []string{n.Addr}
+}
 
 func (n oneNode) Holds(topic string) error { return holds(n.Node, topic) }
 
@@ -76,5 +82,5 @@ const readyLimit = 3 * time.Minute
 
 func (n oneNode) Ready(t testing.TB) {
 	t.Helper()
-	poll(t, readyLimit, "the node answers", func() error { return answers(n.Addr, n.ID) })
+	poll(t, readyLimit, "the node answers", func() error { return answers(n.Bootstrap()[0], n.ID) })
 }

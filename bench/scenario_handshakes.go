@@ -1,0 +1,111 @@
+package bench
+
+import (
+	"bytes"
+	"errors"
+	"net"
+	"strings"
+	"sync"
+	"time"
+
+	"weir/test/testnode"
+)
+
+// maxSlowdown is how much unfinished handshakes may raise the p99 of an established producer.
+const maxSlowdown = 2
+
+// handshakesScenario: the latency of producers at a fixed rate on a quiet node, while connections that never finish their TLS or
+// SASL handshake arrive, and while those wait. It tests a promise of Weir's, so Apache Kafka is not measured.
+func handshakesScenario(b *Bench) {
+	if b.Kind != testnode.Ours {
+		return
+	}
+	b.startSecured()
+	count, length := amount(b, 5000, 60), amount(b, 10*time.Second, 100*time.Millisecond)
+	tp := b.topic(clients, 1)
+	ps := newProducers(b.T, tp, load{valueBytes: 1 << 10, batchBytes: pacedBatch, acks: 1}, clients)
+	defer ps.close()
+	measure := func() float64 {
+		acked, _ := b.paced(ps, tp, interval, length)
+		return quantile(acked, 0.99)
+	}
+	measure() // warms up
+	quiet := measure()
+
+	var opening sync.WaitGroup
+	var stalled []net.Conn
+	var err error
+	b.Cleanup(func() {
+		opening.Wait()
+		for _, nc := range stalled {
+			_ = nc.Close() // the node may have closed it already
+		}
+	})
+	opening.Go(func() { stalled, err = openStalled(b.System.Bootstrap()[0], count, length) })
+	arriving := measure()
+	if opening.Wait(); err != nil {
+		b.Fatal(err)
+	}
+	waiting := measure()
+	begin := time.Now()
+	mustDial(b.T, b.System).close()
+	login := time.Since(begin)
+
+	b.put(Figure{Name: "produce p99, quiet", Unit: "ms"}, single(quiet))
+	b.put(Figure{Name: "produce p99, 5,000 unfinished handshakes arriving", Unit: "ms"}, single(arriving))
+	b.put(Figure{Name: "produce p99, 5,000 unfinished handshakes waiting", Unit: "ms"}, single(waiting))
+	b.put(Figure{Name: "a new client's login among them", Unit: "ms"}, single(login.Seconds()*1000))
+	if worst := max(arriving, waiting); !b.Short && worst > maxSlowdown*quiet {
+		b.Errorf("unfinished handshakes raised the p99 from %.2f to %.2f ms, more than %d times", quiet, worst, maxSlowdown)
+	}
+}
+
+// openStalled opens connections evenly over a period. They stop in turn before the first byte, in the middle of the ClientHello,
+// after it, and after SaslHandshake. The connections are returned even with an error.
+func openStalled(addr string, count int, period time.Duration) ([]net.Conn, error) {
+	hello, err := clientHello()
+	if err != nil {
+		return nil, err
+	}
+	var stalled []net.Conn
+	begin := time.Now()
+	for i := range count {
+		sleepUntil(begin.Add(period * time.Duration(i) / time.Duration(count)))
+		nc, err := net.Dial("tcp", strings.TrimPrefix(addr, securedScheme))
+		if err != nil {
+			return stalled, err
+		}
+		stalled = append(stalled, nc)
+		switch i % 4 {
+		case 1:
+			_, err = nc.Write(hello[:len(hello)/2])
+		case 2:
+			_, err = nc.Write(hello)
+		case 3:
+			_, err = beginLogin(nc)
+		}
+		if err != nil {
+			return stalled, err
+		}
+	}
+	return stalled, nil
+}
+
+// recorder is a connection that keeps what is written and has nothing to read.
+type recorder struct {
+	net.Conn
+	written bytes.Buffer
+}
+
+var errRecorded = errors.New("there is no server")
+
+func (r *recorder) Write(b []byte) (int, error) { return r.written.Write(b) }
+func (r *recorder) Read([]byte) (int, error)    { return 0, errRecorded }
+
+func clientHello() ([]byte, error) {
+	var r recorder
+	if err := startTLS(&r).Handshake(); !errors.Is(err, errRecorded) {
+		return nil, errors.Join(errors.New("recording a ClientHello failed"), err)
+	}
+	return r.written.Bytes(), nil
+}
