@@ -2,13 +2,10 @@ package broker
 
 import (
 	"context"
-	"net"
 	"slices"
 	"strconv"
 	"sync"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/loggers"
 	"weir/internal/metadata/image"
@@ -22,6 +19,8 @@ type peers struct {
 	mu       sync.Mutex
 	answered map[int32]*peer.Answered
 	tracked  openPeers
+
+	peerSecurity
 }
 
 // connect makes a connection to the listener that brokers use among themselves.
@@ -52,6 +51,8 @@ func (b *Broker) peerOptions(node int32, who string) peer.Options {
 		Node: node, ClientID: who, Answered: seen, Clock: b.clock, Logger: b.log(loggers.Peer),
 		Addresses: func() []string { return b.addresses(node) },
 		Gone:      func() { b.metalog.Refused(node) }, // it may be a voter as well
+		Security:  b.peers.brokers.security,
+		Failures:  b.peers.brokers.failures,
 	}
 }
 
@@ -62,7 +63,7 @@ func (b *Broker) addresses(node int32) []string {
 	}
 	for _, e := range r.Endpoints {
 		if e.Name == b.o.Node.InterBroker {
-			return []string{net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))}
+			return []string{addressOf(e)}
 		}
 	}
 	return nil
@@ -72,7 +73,7 @@ func (b *Broker) addresses(node int32) []string {
 func everyAddress(r *image.Broker) []string {
 	var out []string
 	for _, e := range r.Endpoints {
-		out = append(out, net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))))
+		out = append(out, addressOf(e))
 	}
 	return out
 }
@@ -83,14 +84,15 @@ func everyAddress(r *image.Broker) []string {
 func (b *Broker) answers(ctx context.Context, r *image.Broker) bool {
 	own := reachable(b.o.Node.Advertised, b.clients)
 	for _, e := range r.Endpoints {
-		if e.Protocol != 0 || slices.ContainsFunc(own, func(o image.Endpoint) bool { return o.Host == e.Host && o.Port == e.Port }) {
+		if slices.ContainsFunc(own, func(o image.Endpoint) bool { return o.Host == e.Host && o.Port == e.Port }) {
 			continue
 		}
 		c := peer.New(peer.Options{
 			Node: r.ID, ClientID: "broker-" + strconv.Itoa(int(r.ID)) + "-probe", DialTimeout: probeTimeout, Clock: b.clock, Logger: b.log(loggers.Peer),
-			Addresses: func() []string { return []string{net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))} },
+			Addresses: func() []string { return []string{addressOf(e)} },
+			Security:  peer.Probing(e.Protocol),
 		})
-		_, err := c.Version(ctx, int16(kmsg.ApiVersions), 0)
+		err := c.Connect(ctx)
 		c.Close()
 		if err == nil {
 			return true
@@ -101,11 +103,3 @@ func (b *Broker) answers(ctx context.Context, r *image.Broker) bool {
 
 // probeTimeout is how long a process that is alive may take to answer.
 const probeTimeout = 500 * time.Millisecond
-
-func livenessRoutes(r *image.Broker) []peer.Route {
-	var routes []peer.Route
-	for _, e := range r.Endpoints {
-		routes = append(routes, peer.Route{Address: net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))), Security: peer.Probing(e.Protocol)})
-	}
-	return routes
-}

@@ -25,6 +25,9 @@ import (
 // openQuorum opens the metadata log, which a broker alone only follows, and joins
 // the controller to it where there is one.
 func (b *Broker) openQuorum() error {
+	if err := b.openPeerSecurity(); err != nil {
+		return err
+	}
 	s, n := b.o.Static, b.o.Node
 	meta := b.dirs.MetadataDir()
 	voters := staticVoters(n)
@@ -34,6 +37,8 @@ func (b *Broker) openQuorum() error {
 		Contacts: b.silence,
 		NodeID:   n.NodeID, ClusterID: b.dirs.ClusterID(), Book: book, Static: ids(voters), Bootstrap: bootstrapServers(n),
 		Endpoints:      ControllerEndpoints(n),
+		Security:       b.peers.controllers.security,
+		Failures:       b.peers.controllers.failures,
 		RequestTimeout: ms(s.Long("controller.quorum.request.timeout.ms")), Clock: b.clock, Logger: b.log(loggers.Controller),
 	})
 	var err error
@@ -50,6 +55,8 @@ func (b *Broker) openQuorum() error {
 		NodeID: n.NodeID, ClusterID: b.dirs.ClusterID(), Log: b.metalog, Book: book, Transport: b.transport, RequestTimeout: ms(s.Long("controller.quorum.request.timeout.ms")),
 		Rand: rng.System(), Clock: b.clock, Logger: b.log(loggers.Controller),
 		SnapshotBytes: s.Long("metadata.log.max.record.bytes.between.snapshots"), SnapshotInterval: ms(s.Long("metadata.log.max.snapshot.interval.ms")),
+		Security: b.peers.controllers.security,
+		Failures: b.peers.controllers.failures,
 	}
 	if n.Controller {
 		o.Join = &quorum.JoinOptions{
@@ -60,9 +67,10 @@ func (b *Broker) openQuorum() error {
 			return err
 		}
 		b.liveness = liveness.New(liveness.Options{
-			NodeID: n.NodeID, Routes: livenessRoutes, Active: func() bool { return b.quorum.Active() },
+			NodeID: n.NodeID, Routes: b.livenessRoutes, Active: func() bool { return b.quorum.Active() },
 			Fence: func(ctx context.Context, dead []controller.BrokerRef) error { return b.quorum.FenceDead(ctx, dead) },
 			Clock: b.clock, Logger: b.log(loggers.Lifecycle),
+			Failures: b.peers.brokers.failures,
 		})
 		o.Activated = b.liveness.Lead
 		o.AskBroker = b.askBroker

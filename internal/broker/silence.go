@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -24,12 +25,17 @@ type silenceMonitor struct {
 	book *quorum.Book
 
 	mu      sync.Mutex
-	clients map[detector.Peer]*peer.Client // nil after run
+	clients map[silenceLink]*peer.Client // nil after run
+}
+
+type silenceLink struct {
+	to      detector.Peer
+	probing bool
 }
 
 func (b *Broker) newSilenceMonitor(book *quorum.Book) *silenceMonitor {
 	s, n := b.o.Static, b.o.Node
-	m := &silenceMonitor{b: b, book: book, clients: map[detector.Peer]*peer.Client{}}
+	m := &silenceMonitor{b: b, book: book, clients: map[silenceLink]*peer.Client{}}
 	o := liveness.MonitorOptions{
 		NodeID:       n.NodeID,
 		Timing:       detector.DefaultTiming(),
@@ -61,36 +67,70 @@ func (m *silenceMonitor) run(ctx context.Context) error {
 	return nil
 }
 
+// ask sends the probes of a secured listener without credentials: a login that is refused, or waits for a token or a ticket,
+// must not pass for silence.
 func (m *silenceMonitor) ask(ctx context.Context, to detector.Peer, req kmsg.Request) (kmsg.Response, error) {
-	m.mu.Lock()
-	c := m.clients[to]
-	if c == nil && m.clients != nil {
-		c = peer.New(peer.Options{
-			Node:        to.ID,
-			ClientID:    "node-" + strconv.Itoa(int(m.b.o.Node.NodeID)) + "-detector",
-			Addresses:   func() []string { return m.addresses(to) },
-			DialTimeout: liveness.ProbeTimeout,
-			Clock:       m.b.clock,
-			Logger:      m.b.log(loggers.Peer),
-		})
-		m.clients[to] = c
-	}
-	m.mu.Unlock()
-	if c == nil {
+	link := silenceLink{to: to, probing: req.Key() == int16(kmsg.ApiVersions) && m.secured(to)}
+	c := m.client(link)
+	switch {
+	case c == nil:
 		return nil, context.Canceled
+	case link.probing:
+		return req.ResponseKind(), c.Probe(ctx)
 	}
 	return c.Do(ctx, req)
 }
 
-func (m *silenceMonitor) addresses(of detector.Peer) []string {
-	if of.Role == detector.Leader {
-		return m.book.Addresses(of.ID)
+// secured reports whether a peer is reached through a secured listener. It takes no lock of the metadata log.
+func (m *silenceMonitor) secured(to detector.Peer) bool {
+	if to.Role == detector.Leader {
+		return !m.b.peers.controllers.security.Plaintext()
 	}
+	r, ok := m.b.quorum.Images().Image().Broker(to.ID)
+	return ok && slices.ContainsFunc(r.Endpoints, m.b.canLogIn)
+}
+
+// client returns nil after run.
+func (m *silenceMonitor) client(link silenceLink) *peer.Client {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if c := m.clients[link]; c != nil || m.clients == nil {
+		return c
+	}
+	o := peer.Options{
+		Node:        link.to.ID,
+		ClientID:    "node-" + strconv.Itoa(int(m.b.o.Node.NodeID)) + "-detector",
+		Routes:      func() []peer.Route { return m.routes(link) },
+		DialTimeout: liveness.ProbeTimeout,
+		Clock:       m.b.clock,
+		Logger:      m.b.log(loggers.Peer),
+	}
+	switch {
+	case link.probing || !m.secured(link.to): // a backoff would pass for silence too
+	case link.to.Role == detector.Leader:
+		o.Failures = m.b.peers.controllers.failures
+	default:
+		o.Failures = m.b.peers.brokers.failures
+	}
+	m.clients[link] = peer.New(o)
+	return m.clients[link]
+}
+
+func (m *silenceMonitor) routes(link silenceLink) (routes []peer.Route) {
 	img := m.b.quorum.Images().Image()
-	if r, ok := img.Broker(of.ID); ok {
-		return ownAddresses(img, r, m.b.o.Node.InterBroker)
+	if link.to.Role == detector.Leader {
+		for _, address := range m.book.Addresses(link.to.ID) {
+			routes = append(routes, peer.Route{Address: address, Security: m.b.peers.controllers.security})
+		}
+	} else if r, ok := img.Broker(link.to.ID); ok {
+		routes = m.b.requestRoutes(img, r)
 	}
-	return nil
+	if link.probing {
+		for i := range routes {
+			routes[i].Security = peer.Probing(routes[i].Security.Protocol())
+		}
+	}
+	return routes
 }
 
 func (m *silenceMonitor) registerMetrics(r *metrics.Registry) {

@@ -39,8 +39,8 @@ func (b *Broker) openWatchdog(fsys *watchdog.FS) {
 		Log:               b.metalog,
 		Clock:             b.clock,
 		Logger:            b.log(loggers.Replication),
-		ConnectBroker:     b.watchdogDialer(b.addresses),
-		ConnectController: b.watchdogDialer(b.quorum.ControllerAddresses),
+		ConnectBroker:     b.watchdogDialer(b.addresses, b.peers.brokers),
+		ConnectController: b.watchdogDialer(b.quorum.ControllerAddresses, b.peers.controllers),
 	}
 	data, meta := b.dirs.Dirs(), b.dirs.MetadataDir()
 	for _, d := range data {
@@ -71,12 +71,14 @@ func diskTimeout(s *config.Static) time.Duration {
 }
 
 // watchdogDialer makes connections that call neither the metadata log nor the logger, since both may be blocked.
-func (b *Broker) watchdogDialer(addresses func(int32) []string) func(int32) watchdog.Conn {
+func (b *Broker) watchdogDialer(addresses func(int32) []string, via peerListener) func(int32) watchdog.Conn {
 	return func(node int32) watchdog.Conn {
 		return peer.New(peer.Options{
 			Node:      node,
 			ClientID:  fmt.Sprintf("broker-%d-watchdog", b.o.Node.NodeID),
 			Addresses: func() []string { return addresses(node) },
+			Security:  via.security,
+			Failures:  via.failures,
 			Clock:     b.clock,
 			Logger:    slog.New(slog.DiscardHandler),
 		})

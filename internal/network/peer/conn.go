@@ -29,8 +29,6 @@ type conn struct {
 	route  Route
 	ended  chan struct{} // closed when err is set
 
-	// probing is set if the connection carries no requests; see Probing.
-	probing bool
 	// unproven is set from the handshake until the first response, if there was no login.
 	unproven atomic.Bool
 
@@ -66,15 +64,14 @@ type call struct {
 // newConn returns a connection whose turn the caller holds.
 func (c *Client) newConn(nc, stream net.Conn, addr string, route Route) *conn {
 	return &conn{
-		client:  c,
-		nc:      nc,
-		stream:  stream,
-		addr:    addr,
-		route:   route,
-		ended:   make(chan struct{}),
-		probing: route.Security.probe != noProbe,
-		in:      bufio.NewReaderSize(stream, readBuffer),
-		turn:    make(chan struct{}, 1),
+		client: c,
+		nc:     nc,
+		stream: stream,
+		addr:   addr,
+		route:  route,
+		ended:  make(chan struct{}),
+		in:     bufio.NewReaderSize(stream, readBuffer),
+		turn:   make(chan struct{}, 1),
 	}
 }
 

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -65,7 +66,7 @@ func (c *Client) open(ctx context.Context) (*conn, error) {
 		}
 		for _, ip := range ips {
 			addr, failures := net.JoinHostPort(ip, port), c.o.Failures
-			if route.Security.probe != noProbe {
+			if route.Security.probing() {
 				failures = nil
 			}
 			if e := failures.admit(addr, c.o.Clock.Now()); e != nil {
@@ -113,16 +114,16 @@ func (c *Client) openOne(ctx context.Context, route Route, host, addr string) (*
 	}
 	stream := nc
 	switch s := route.Security; {
-	case s.probe == probeTLS:
-		err = greetTLS(ctx, nc, host)
+	case s.probed == ProtocolSSL || s.probed == ProtocolSASLSSL:
+		stream, err = greetTLS(ctx, nc, host)
 	case s.TLS != nil:
-		stream, err = c.startTLS(ctx, nc, host, s.TLS())
+		stream, err = c.startTLS(ctx, nc, s.TLS(host))
 	}
-	n := c.newConn(nc, stream, addr, route)
+	n := c.newConn(nc, cmp.Or(stream, nc), addr, route)
 	if err != nil {
 		err = c.tlsError(ctx, addr, err)
 	} else {
-		err = n.begin(ctx)
+		err = n.begin(ctx, stream == nil)
 	}
 	if err != nil {
 		var e *Error
@@ -153,10 +154,10 @@ func (c *Client) tlsError(ctx context.Context, addr string, err error) *Error {
 	return c.fail(Rejected, addr, explainTLS(err))
 }
 
-// begin makes a new connection ready for its user.
-func (n *conn) begin(ctx context.Context) error {
+// begin makes a new connection ready for its user. With an abandoned TLS handshake it can only be watched.
+func (n *conn) begin(ctx context.Context, abandoned bool) error {
 	c, s := n.client, n.route.Security
-	if s.probe == probeTLS {
+	if abandoned {
 		c.work.Go(n.discard)
 	} else {
 		if !c.o.Lend {
@@ -168,7 +169,7 @@ func (n *conn) begin(ctx context.Context) error {
 	}
 	c.o.Answered.add(n.addr)
 	switch {
-	case n.probing:
+	case s.probing():
 		n.holdProbe()
 	case s.SASL != nil:
 		return n.login(ctx)

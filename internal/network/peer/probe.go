@@ -10,27 +10,12 @@ import (
 	"weir/internal/base/clock"
 )
 
-type probeKind uint8
+// Probing returns the Security for connections that only look for a sign of life at a listener with the given protocol.
+// They stop before the first step of authentication, so they need no settings, disclose nothing and cause no failed
+// authentication. Unless the protocol is PLAINTEXT they carry no requests, since the peer is not verified.
+func Probing(protocol int16) Security { return Security{probed: protocol} }
 
-const (
-	noProbe probeKind = iota
-	probeSASL
-	probeTLS
-)
-
-// Probing returns the Security for connections that only look for a sign of life at a listener with one of Kafka's
-// security protocol ids. They stop before the first step of authentication, so they need no settings, disclose nothing
-// and leave no failed authentication in the peer's log. Unless the protocol is PLAINTEXT they carry no requests.
-func Probing(protocol int16) Security {
-	const plaintext, saslPlaintext = 0, 2
-	switch protocol {
-	case plaintext:
-		return Security{}
-	case saslPlaintext:
-		return Security{probe: probeSASL}
-	}
-	return Security{probe: probeTLS}
-}
+func (s Security) probing() bool { return s.probed != ProtocolPlaintext }
 
 // probeLifetime ends a probing connection before the listener would time out its unfinished handshake.
 const probeLifetime = 5 * time.Second
@@ -40,6 +25,15 @@ var errProbeEnded = errors.New("the probe has ended")
 // Connect returns nil if there is a connection, or a new one gets a response.
 func (c *Client) Connect(ctx context.Context) error {
 	_, err := c.connect(ctx)
+	return err
+}
+
+// Probe returns nil if a new connection gets a response, and drops it: before a login, a listener allows only one ApiVersions.
+func (c *Client) Probe(ctx context.Context) error {
+	n, err := c.connect(ctx)
+	if err == nil {
+		n.fail(Canceled, errProbeEnded)
+	}
 	return err
 }
 
@@ -57,22 +51,23 @@ func (n *conn) holdProbe() {
 	})
 }
 
-// greetTLS sends a ClientHello and returns nil if the peer responds with TLS, be it an alert. Nothing else is sent.
-func greetTLS(ctx context.Context, raw net.Conn, host string) error {
-	greeted := errors.New("the server has sent its certificate")
+// greetTLS returns an unverified stream over raw. If the listener asks for a certificate or sends an alert, which shows life too,
+// it abandons the handshake and returns nil.
+func greetTLS(ctx context.Context, raw net.Conn, host string) (net.Conn, error) {
 	out := &mutedConn{Conn: raw}
-	err := tls.Client(out, &tls.Config{
+	stream := tls.Client(out, &tls.Config{
 		ServerName:         host,
-		InsecureSkipVerify: true, // the handshake is abandoned, so nothing is trusted
-		VerifyConnection: func(tls.ConnectionState) error {
+		InsecureSkipVerify: true, // only ApiVersions is sent, and its response is not used
+		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 			out.muted = true
-			return greeted
+			return nil, errProbeEnded
 		},
-	}).HandshakeContext(ctx)
-	if errors.Is(err, greeted) || isAlert(err) {
-		return nil
+	})
+	err := stream.HandshakeContext(ctx)
+	if errors.Is(err, errProbeEnded) || isAlert(err) {
+		return nil, nil
 	}
-	return err
+	return stream, err
 }
 
 // mutedConn drops the alert with which crypto/tls abandons a handshake.

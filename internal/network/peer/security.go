@@ -14,16 +14,38 @@ import (
 
 // Security is how connections to one listener are protected. The zero value is PLAINTEXT.
 type Security struct {
-	// TLS returns the configuration for one connection; nil: no TLS. The server name is the host as it was advertised.
-	TLS func() *tls.Config
+	// TLS returns the configuration for one connection to a host, named as it was advertised; nil: no TLS.
+	TLS func(host string) *tls.Config
 	// SASL logs in, after TLS has verified the peer; nil: no login.
 	SASL sasl.Mechanism
 
-	probe probeKind
+	// probed is the listener's protocol if the connection is only a probe; see Probing.
+	probed int16
+}
+
+// Kafka's ids of the security protocols.
+const (
+	ProtocolPlaintext int16 = iota
+	ProtocolSSL
+	ProtocolSASLPlaintext
+	ProtocolSASLSSL
+)
+
+// Protocol returns the id of the listener's security protocol.
+func (s Security) Protocol() int16 {
+	switch {
+	case s.TLS != nil && s.SASL != nil:
+		return ProtocolSASLSSL
+	case s.SASL != nil:
+		return ProtocolSASLPlaintext
+	case s.TLS != nil:
+		return ProtocolSSL
+	}
+	return s.probed
 }
 
 // Plaintext reports whether s is the zero value.
-func (s Security) Plaintext() bool { return s.TLS == nil && s.SASL == nil && s.probe == noProbe }
+func (s Security) Plaintext() bool { return s.Protocol() == ProtocolPlaintext }
 
 // Route is an address, as host:port, with the security of its listener.
 type Route struct {
@@ -43,9 +65,7 @@ func (c *Client) routes() []Route {
 }
 
 // startTLS returns the verified stream over raw.
-func (c *Client) startTLS(ctx context.Context, raw net.Conn, host string, config *tls.Config) (net.Conn, error) {
-	config = config.Clone()
-	config.ServerName = host
+func (c *Client) startTLS(ctx context.Context, raw net.Conn, config *tls.Config) (net.Conn, error) {
 	if c.o.Lend { // crypto/tls would make a system call for each record of a fetch response
 		raw = bufferedConn{raw, bufio.NewReaderSize(raw, tlsReadBuffer)}
 	}
