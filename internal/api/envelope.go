@@ -79,7 +79,7 @@ func tellsNotController(res kmsg.Response) bool {
 	case *kmsg.ListPartitionReassignmentsResponse:
 		return r.ErrorCode == is
 	}
-	return false
+	return securityNotController(res)
 }
 
 func anyRow[T any](rows []T, is func(T) bool) bool {

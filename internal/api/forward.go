@@ -22,6 +22,8 @@ import (
 //	AlterPartitionReassignments  v1 may forbid another replication factor (KIP-860)
 //	ListPartitionReassignments   v0 all of them, or those of some partitions
 //	ElectLeaders             v1 unclean elections (KIP-460); v2 flexible
+//	AlterClientQuotas        v1 flexible
+//	AlterUserScramCredentials  v0 sets and deletes SCRAM credentials (KIP-554)
 //	DescribeQuorum           v1 times of the last fetch (KIP-836); v2 directory ids and the voters' addresses (KIP-853)
 //	AddRaftVoter             v1 may be answered before the commit (KIP-853)
 //	RemoveRaftVoter          v0 a voter becomes an observer (KIP-853)

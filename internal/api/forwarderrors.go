@@ -53,6 +53,9 @@ func errorResponse(req kmsg.Request, err error) kmsg.Response {
 		}
 		return r
 	}
+	if res := securityErrorResponse(req, c, text); res != nil {
+		return res
+	}
 	return flatErrorResponse(req, c, text)
 }
 

@@ -43,6 +43,8 @@ type Node struct {
 	ValidateTLS func(values map[string]string) error
 	// Quotas may be nil.
 	Quotas *clients.Quotas
+	// TokenSecret is delegation.token.secret.key, empty if tokens are disabled.
+	TokenSecret string
 
 	Groups Groups
 	Txns   Transactions
@@ -93,6 +95,7 @@ func (n *Node) BrokerTable() *Table {
 		&DescribeProducers{Images: n.Images, Replicas: n.Replicas},
 		&DescribeConfigs{Images: n.Images, Configs: n.Configs, NodeID: n.NodeID, Loggers: n.Loggers},
 		&ListConfigResources{Images: n.Images},
+		&DescribeClientQuotas{Images: n.Images},
 		&DescribeCluster{FencedItself: n.FencedItself, Images: n.Images, ClusterID: n.ClusterID, Leader: n.Leader},
 		&DescribeLogDirs{Images: n.Images, Dirs: n.LogDirs},
 		&AlterReplicaLogDirs{Images: n.Images, Dirs: n.LogDirs},
@@ -155,7 +158,7 @@ func (n *Node) table(versions *ApiVersions, handlers []Handler) *Table {
 // administration is what both kinds of listener serve, of the given controller.
 func (n *Node) administration(c Controller) []Handler {
 	forward := func(k kmsg.Key) Handler { return &Forward{API: k, Controller: c} }
-	return []Handler{
+	return append([]Handler{
 		&Forward{API: kmsg.CreateTopics, Controller: c, Images: n.Images, Settled: topicsCreated},
 		&Forward{API: kmsg.DeleteTopics, Controller: c, Images: n.Images, Settled: topicsDeleted},
 		&Forward{API: kmsg.CreatePartitions, Controller: c, Images: n.Images, Settled: partitionsCreated},
@@ -166,8 +169,5 @@ func (n *Node) administration(c Controller) []Handler {
 		forward(kmsg.UnregisterBroker),
 		forward(kmsg.AddRaftVoter),
 		forward(kmsg.RemoveRaftVoter),
-		&ACLs{API: kmsg.DescribeACLs},
-		&ACLs{API: kmsg.CreateACLs},
-		&ACLs{API: kmsg.DeleteACLs},
-	}
+	}, n.security(c)...)
 }

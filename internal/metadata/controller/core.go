@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"crypto/sha256"
 	"io"
 	"strconv"
 
@@ -11,6 +12,7 @@ import (
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 	"weir/internal/quota"
+	"weir/internal/security/principal"
 )
 
 // Rand is the dice that a step may throw: new topic ids and the order of equally good brokers.
@@ -68,6 +70,7 @@ type Options struct {
 	Raise []RaisedTopic // internal topics whose replication factor grows with the cluster
 
 	Balancer BalancerOptions
+	Tokens   TokenOptions
 
 	Config ConfigRules
 	Policy CreateTopicPolicy // nil: none
@@ -88,6 +91,9 @@ type soft struct {
 	nextBalanceMs int64
 	balancer      balancer
 	nextRaiseMs   int64
+
+	nextTokenCheckMs int64
+	tokenIDs         map[[sha256.Size]byte]string // by the digest of their HMAC; nil until needed
 
 	recoveries         map[image.PartitionID]*recovery
 	probers            map[BrokerRef]*prober
@@ -111,6 +117,8 @@ func New(o Options) *Core { return &Core{o: o, soft: newSoft(false)} }
 // Step is the moment at which a method is called.
 type Step struct {
 	NowMs      int64
+	WallMs     int64               // since 1970, for times that are stored
+	Principal  principal.Principal // the sender of a delegation token request
 	Rand       Rand
 	Image      *image.Image // all that has been appended, committed or not
 	NextOffset int64        // the offset that the next record will get

@@ -24,3 +24,8 @@ const (
 	textTooManyRecords   = "Unable to perform operation because it would create too many records."
 	maxRecordsPerRequest = 10000 // Kafka's MAX_RECORDS_PER_USER_OP
 )
+
+// errBatchTooLarge refuses a security or quota request that needs more than maxRecordsPerRequest records.
+func errBatchTooLarge() *Error {
+	return refuse(kerr.PolicyViolation, "Unable to perform excessively large batch operation.")
+}

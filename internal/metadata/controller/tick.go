@@ -46,6 +46,9 @@ func (c *Core) Tick(s Step) Result {
 	if due(&c.soft.balancer.nextMs, c.o.Balancer.IntervalMs, s.NowMs) {
 		c.autoBalance(s.NowMs, d, &res)
 	}
+	if due(&c.soft.nextTokenCheckMs, c.tokenCheckIntervalMs(), s.NowMs) {
+		c.removeExpiredTokens(s, &res)
+	}
 	if due(&c.soft.nextNoOpMs, c.o.NoOpIntervalMs, s.NowMs) {
 		r := records.NewNoOpRecord()
 		res.Records = append(res.Records, records.Versioned{Record: &r})
@@ -70,7 +73,7 @@ func (c *Core) NextTick() int64 {
 	}
 	for _, duty := range []struct{ at, interval int64 }{
 		{c.soft.nextNoOpMs, c.o.NoOpIntervalMs}, {c.soft.nextUncleanMs, c.o.UncleanIntervalMs}, {c.soft.nextBalanceMs, c.o.RebalanceIntervalMs},
-		{c.soft.balancer.nextMs, c.o.Balancer.IntervalMs},
+		{c.soft.balancer.nextMs, c.o.Balancer.IntervalMs}, {c.soft.nextTokenCheckMs, c.tokenCheckIntervalMs()},
 	} {
 		if duty.interval > 0 {
 			next = min(next, duty.at)

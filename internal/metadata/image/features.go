@@ -21,8 +21,10 @@ const (
 const (
 	MetadataMinimum         int16 = 7  // 3.3-IV3, the oldest that 4.x knows
 	MetadataMigration       int16 = 8  // 3.4-IV0: RegisterBrokerRecord v2
+	metadataScram           int16 = 11 // 3.5-IV2: SCRAM credentials
 	metadataNoShrinkBump    int16 = 12 // 3.6-IV0: shrinking an ISR no longer raises the leader epoch
 	MetadataTransactions    int16 = 13 // 3.6-IV1: BeginTransactionRecord and its kin
+	metadataTokens          int16 = 14 // 3.6-IV2: delegation tokens
 	MetadataControllers     int16 = 15 // 3.7-IV0: RegisterControllerRecord
 	MetadataDirectories     int16 = 17 // 3.7-IV2: log directories of replicas (KIP-858)
 	MetadataELR             int16 = 23 // 4.0-IV1: eligible leader replicas (KIP-966)
@@ -94,6 +96,12 @@ func (f Features) CordonedDirs() bool { return f.atLeast(MetadataCordonedDirs) }
 
 // Transactions reports whether metadata transactions may be written.
 func (f Features) Transactions() bool { return f.atLeast(MetadataTransactions) }
+
+// Scram reports whether SCRAM credentials may be written.
+func (f Features) Scram() bool { return f.atLeast(metadataScram) }
+
+// DelegationTokens reports whether delegation tokens may be written.
+func (f Features) DelegationTokens() bool { return f.atLeast(metadataTokens) }
 
 // ControllerRegistrations reports whether controllers register themselves.
 func (f Features) ControllerRegistrations() bool { return f.atLeast(MetadataControllers) }

@@ -89,6 +89,15 @@ func (e *QuotaEntity) Part(entityType string) *QuotaName {
 	return nil
 }
 
+// SetPart sets a part as records and requests write it. It returns false if the type is unknown.
+func (e *QuotaEntity) SetPart(entityType string, name *string) bool {
+	part := e.Part(entityType)
+	if part != nil {
+		*part = QuotaNameOf(name)
+	}
+	return part != nil
+}
+
 // Parts yields the type and name of each part that is present.
 func (e QuotaEntity) Parts(yield func(string, QuotaName) bool) {
 	for _, entityType := range [...]string{QuotaClientID, QuotaIP, QuotaUser} {
@@ -103,6 +112,15 @@ type ClientQuota struct {
 	Entity QuotaEntity
 	Key    string
 	Value  float64
+}
+
+// Record returns the record that sets or removes the quota.
+func (q ClientQuota) Record(remove bool) records.Versioned {
+	r := &records.ClientQuotaRecord{Key: q.Key, Value: q.Value, Remove: remove}
+	for entityType, name := range q.Entity.Parts {
+		r.Entity = append(r.Entity, records.ClientQuotaRecordEntity{EntityType: entityType, EntityName: name.Nullable()})
+	}
+	return records.Versioned{Record: r}
 }
 
 // ClientQuotas is the immutable set of all client quotas.
@@ -149,9 +167,8 @@ func quotaKeyOf(r *records.ClientQuotaRecord) quotaKey {
 	k := quotaKey{key: r.Key}
 	var unknown []string
 	for _, e := range r.Entity {
-		switch part := k.entity.Part(e.EntityType); {
-		case part != nil:
-			*part = QuotaNameOf(e.EntityName)
+		switch {
+		case k.entity.SetPart(e.EntityType, e.EntityName):
 		case e.EntityName == nil:
 			unknown = append(unknown, strconv.Quote(e.EntityType))
 		default:

@@ -1,7 +1,10 @@
 package image
 
 import (
+	"crypto/hmac"
+	"crypto/sha512"
 	"iter"
+	"slices"
 
 	"weir/internal/protocol/records"
 	"weir/internal/security/principal"
@@ -19,17 +22,19 @@ type DelegationToken struct {
 	MaxMs     int64 // no renewal reaches beyond it
 }
 
-// Involves reports whether p is the token's owner, its requester or one of its renewers.
-func (t DelegationToken) Involves(p principal.Principal) bool {
-	if t.Owner.Same(p) || t.Requester.Same(p) {
-		return true
-	}
-	for _, renewer := range t.Renewers {
-		if renewer.Same(p) {
-			return true
-		}
-	}
-	return false
+// RenewableBy reports whether p may renew and expire the token.
+func (t DelegationToken) RenewableBy(p principal.Principal) bool {
+	return t.Owner.Same(p) || slices.ContainsFunc(t.Renewers, p.Same)
+}
+
+// Expired reports whether the token's last valid millisecond has passed.
+func (t DelegationToken) Expired(nowMs int64) bool { return min(t.ExpiresMs, t.MaxMs) < nowMs }
+
+// HMAC returns the token's secret. In base64 it is the password of a SCRAM login.
+func (t DelegationToken) HMAC(secretKey string) []byte {
+	mac := hmac.New(sha512.New, []byte(secretKey))
+	mac.Write([]byte(t.ID))
+	return mac.Sum(nil)
 }
 
 // Record returns the record that stores the token.

@@ -46,7 +46,7 @@ func (n *Node) local(ctx context.Context, req kmsg.Request, direct bool) (kmsg.R
 	f, reportThrottle := n.chargeMutations(ctx, req, f)
 	defer n.noteHeartbeat(req)()
 	res, err := n.machine.Do(ctx, kmsg.NameForKey(req.Key()), n.write(func(s controller.Step) controller.Result {
-		s.Direct = direct
+		s.Direct, s.Principal = direct, principalOf(ctx)
 		return f(s)
 	}))
 	if err != nil {
@@ -118,6 +118,20 @@ func (n *Node) route(req kmsg.Request) (step, error) {
 		return func(s controller.Step) controller.Result { return c.AssignReplicasToDirs(s, q) }, nil
 	case *kmsg.ControllerRegistrationRequest:
 		return func(s controller.Step) controller.Result { return c.RegisterController(s, q) }, nil
+	case *kmsg.CreateACLsRequest:
+		return func(s controller.Step) controller.Result { return c.CreateACLs(s, q) }, nil
+	case *kmsg.DeleteACLsRequest:
+		return func(s controller.Step) controller.Result { return c.DeleteACLs(s, q) }, nil
+	case *kmsg.AlterUserSCRAMCredentialsRequest:
+		return func(s controller.Step) controller.Result { return c.AlterUserScramCredentials(s, q) }, nil
+	case *kmsg.AlterClientQuotasRequest:
+		return func(s controller.Step) controller.Result { return c.AlterClientQuotas(s, q) }, nil
+	case *kmsg.CreateDelegationTokenRequest:
+		return func(s controller.Step) controller.Result { return c.CreateDelegationToken(s, q) }, nil
+	case *kmsg.RenewDelegationTokenRequest:
+		return func(s controller.Step) controller.Result { return c.RenewDelegationToken(s, q) }, nil
+	case *kmsg.ExpireDelegationTokenRequest:
+		return func(s controller.Step) controller.Result { return c.ExpireDelegationToken(s, q) }, nil
 	}
 	return nil, fmt.Errorf("BUG: the controller has no method for %s", kmsg.NameForKey(req.Key()))
 }
@@ -135,7 +149,9 @@ func (n *Node) write(f step) statemachine.Write[*image.Image, records.Versioned]
 			q.Voters = append(q.Voters, voter.ID)
 		}
 		n.o.Core.DiscountPause(n.tickDueMs, clock.Millis(v.Now))
-		r := f(controller.Step{NowMs: clock.Millis(v.Now), Rand: n.o.Rand, Image: v.State, NextOffset: v.NextOffset, Quorum: q})
+		r := f(controller.Step{
+			NowMs: clock.Millis(v.Now), WallMs: v.Now.UnixMilli(), Rand: n.o.Rand, Image: v.State, NextOffset: v.NextOffset, Quorum: q,
+		})
 		size, err := encodedSize(r.Records)
 		if err == nil && r.Response != nil {
 			err = checkReplay(v.State, r.Records)

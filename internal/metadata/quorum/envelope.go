@@ -33,6 +33,19 @@ func originOf(ctx context.Context) (Origin, bool) {
 	return o, ok
 }
 
+type principalKey struct{}
+
+// WithPrincipal tells this node's controller who sent a request, whether or not it came in an Envelope.
+func WithPrincipal(ctx context.Context, who principal.Principal) context.Context {
+	return context.WithValue(ctx, principalKey{}, who)
+}
+
+// principalOf returns the zero principal, which is nobody, if ctx names none.
+func principalOf(ctx context.Context) principal.Principal {
+	who, _ := ctx.Value(principalKey{}).(principal.Principal)
+	return who
+}
+
 // innerID is the correlation id inside envelopes. The outer one tells answers
 // apart, so this one need not differ.
 const innerID = 1

@@ -1,0 +1,143 @@
+package api
+
+import (
+	"context"
+	"crypto/hmac"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/metadata/controller"
+	"weir/internal/metadata/image"
+	"weir/internal/metadata/quorum"
+	"weir/internal/protocol/wire"
+	"weir/internal/security/principal"
+)
+
+// AlterDelegationTokens serves CreateDelegationToken (API key 38), RenewDelegationToken (39) and ExpireDelegationToken (40) of
+// KIP-48. The active controller decides. The client must have logged in, and not with a token.
+//
+//	CreateDelegationToken  v2 flexible; v3 for another owner (KIP-373)
+//	RenewDelegationToken   v2 flexible
+//	ExpireDelegationToken  v2 flexible
+type AlterDelegationTokens struct{ Forward }
+
+// rule: only a token for another owner needs an ACL. The controller lets owners and renewers renew and expire.
+func (*AlterDelegationTokens) rule() rule {
+	return guarded(func(ctx context.Context, c *Call, r kmsg.Request, next executor) wire.Response {
+		who := c.Subject().Principal
+		if req, ok := r.(*kmsg.CreateDelegationTokenRequest); ok && controller.MayUseTokens(who) {
+			owner := controller.TokenOwner(req, who)
+			if !owner.Same(who) && !c.allows(kmsg.ACLOperationCreateTokens, kmsg.ACLResourceTypeUser, owner.String()) {
+				return reply(controller.RefuseToken(req, who, kerr.DelegationTokenAuthorizationFailed.Code))
+			}
+		}
+		return next.Handle(ctx, c, r)
+	}).refusing(errorResponse).atController()
+}
+
+// Handle forwards the request with the client's principal.
+func (h *AlterDelegationTokens) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
+	who := c.Subject().Principal
+	if controller.MayUseTokens(who) {
+		return h.Forward.Handle(quorum.WithPrincipal(ctx, who), c, r)
+	}
+	if req, ok := r.(*kmsg.CreateDelegationTokenRequest); ok {
+		return reply(controller.RefuseToken(req, who, kerr.DelegationTokenRequestNotAllowed.Code))
+	}
+	return reply(errorResponse(r, kerr.DelegationTokenRequestNotAllowed))
+}
+
+// tokenAltered returns the Forward.Settled of the three APIs.
+func tokenAltered(secret string) func(kmsg.Request, kmsg.Response, *image.Image) bool {
+	// exists computes an HMAC only for the tokens that pass the cheaper test.
+	exists := func(img *image.Image, mac []byte, test func(image.DelegationToken) bool) bool {
+		for t := range img.DelegationTokens() {
+			if test(t) && hmac.Equal(t.HMAC(secret), mac) {
+				return true
+			}
+		}
+		return false
+	}
+	expiresAt := func(img *image.Image, mac []byte, ms int64) bool {
+		return exists(img, mac, func(t image.DelegationToken) bool { return t.ExpiresMs == ms })
+	}
+	return func(q kmsg.Request, r kmsg.Response, img *image.Image) bool {
+		switch res := r.(type) {
+		case *kmsg.CreateDelegationTokenResponse:
+			_, ok := img.DelegationToken(res.TokenID)
+			return res.ErrorCode != 0 || ok
+		case *kmsg.RenewDelegationTokenResponse:
+			return res.ErrorCode != 0 || expiresAt(img, q.(*kmsg.RenewDelegationTokenRequest).HMAC, res.ExpiryTimestamp)
+		}
+		req, res := q.(*kmsg.ExpireDelegationTokenRequest), r.(*kmsg.ExpireDelegationTokenResponse)
+		if req.ExpiryPeriodMillis < 0 {
+			return res.ErrorCode != 0 || !exists(img, req.HMAC, func(image.DelegationToken) bool { return true })
+		}
+		return res.ErrorCode != 0 || expiresAt(img, req.HMAC, res.ExpiryTimestamp)
+	}
+}
+
+// DescribeDelegationToken serves API key 41, versions 0–3, from this node's image. A client sees the tokens that it owns, requested
+// or may renew, and those that ACLs let it describe. The response includes each token's HMAC, which is its password.
+//
+//	v2  flexible
+//	v3  the requester (KIP-373)
+type DescribeDelegationToken struct {
+	Images Images
+	Secret string // delegation.token.secret.key
+}
+
+// Key is DescribeDelegationToken.
+func (*DescribeDelegationToken) Key() kmsg.Key { return kmsg.DescribeDelegationToken }
+
+func (*DescribeDelegationToken) rule() rule { return listing() }
+
+// Handle lists the tokens that involve one of the named principals; a null list selects all.
+func (h *DescribeDelegationToken) Handle(_ context.Context, c *Call, r kmsg.Request) wire.Response {
+	req, res := as[*kmsg.DescribeDelegationTokenRequest](r), responseTo[*kmsg.DescribeDelegationTokenResponse](r)
+	who := c.Subject().Principal
+	switch {
+	case !controller.MayUseTokens(who):
+		res.ErrorCode = kerr.DelegationTokenRequestNotAllowed.Code
+		return reply(res)
+	case h.Secret == "":
+		res.ErrorCode = kerr.DelegationTokenAuthDisabled.Code
+		return reply(res)
+	}
+	named := map[principal.Principal]bool{}
+	for _, o := range req.Owners {
+		named[principal.Principal{Type: o.PrincipalType, Name: o.PrincipalName}] = true
+	}
+	for t := range h.Images.Image().DelegationTokens() {
+		selected := req.Owners == nil || named[t.Owner] || named[t.Requester] ||
+			slices.ContainsFunc(t.Renewers, func(p principal.Principal) bool { return named[p] })
+		if !selected || !t.Requester.Same(who) && !t.RenewableBy(who) && !c.seesToken(t) {
+			continue
+		}
+		row := h.describe(t)
+		if err := c.reserveRow(&row); err != nil {
+			return wire.Fail{Err: err}
+		}
+		res.TokenDetails = append(res.TokenDetails, row)
+	}
+	return reply(res)
+}
+
+func (c *Call) seesToken(t image.DelegationToken) bool {
+	return c.permits(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeDelegationToken, t.ID) ||
+		c.permits(kmsg.ACLOperationDescribeTokens, kmsg.ACLResourceTypeUser, t.Owner.String())
+}
+
+func (h *DescribeDelegationToken) describe(t image.DelegationToken) kmsg.DescribeDelegationTokenResponseTokenDetail {
+	row := kmsg.DescribeDelegationTokenResponseTokenDetail{
+		PrincipalType: t.Owner.Type, PrincipalName: t.Owner.Name,
+		TokenRequesterPrincipalType: t.Requester.Type, TokenRequesterPrincipalName: t.Requester.Name,
+		IssueTimestamp: t.IssuedMs, ExpiryTimestamp: t.ExpiresMs, MaxTimestamp: t.MaxMs, TokenID: t.ID, HMAC: t.HMAC(h.Secret),
+	}
+	for _, p := range t.Renewers {
+		row.Renewers = append(row.Renewers, kmsg.DescribeDelegationTokenResponseTokenDetailRenewer{PrincipalType: p.Type, PrincipalName: p.Name})
+	}
+	return row
+}
