@@ -158,6 +158,7 @@ func (b *Broker) openNetwork() error {
 		Configs: b.configs, Quorum: b.quorum, Leader: func() int32 { return b.quorum.Leader().ID },
 		Supported: b.served(), KRaft: b.kraftVersion, Clock: b.clock, Buffers: b.buffers, Logger: b.log(loggers.Network), Loggers: b.o.Loggers,
 		Quotas: b.quotas, Unstable: s.Bool("unstable.api.versions.enable"), BrokerOnly: !n.Controller,
+		TokenSecret: s.String("delegation.token.secret.key"),
 	}
 	if b.authorizer != nil {
 		node.Authorizer = b.authorizer

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -111,8 +112,13 @@ func (b *Broker) controllerCore() (*controller.Core, error) {
 		FastDetection:     s.FastDetection("broker.session.timeout.ms"),
 		RecoveryTimeoutMs: s.Long("weir.unclean.recovery.timeout.ms"),
 		Balancer:          balancerOptions(s),
-		Raise:             raised(s),
-		Config:            quorum.NewConfigRules(s),
+		Tokens: controller.TokenOptions{
+			Secret: s.String("delegation.token.secret.key"), MaxLifetimeMs: s.Long("delegation.token.max.lifetime.ms"),
+			ExpiryMs: s.Long("delegation.token.expiry.time.ms"), CheckIntervalMs: s.Long("delegation.token.expiry.check.interval.ms"),
+			Random: rand.Reader,
+		},
+		Raise:  raised(s),
+		Config: quorum.NewConfigRules(s),
 	}), nil
 }
 
