@@ -62,12 +62,12 @@ interop-short: kafka ## the part of interop that does not depend on other projec
 
 interop: interop-deps ## comparisons with the real Apache Kafka, its tools and real clients
 	$(TEST) -tags interop -run Interop ./internal/protocol/records ./internal/tool/storage
-	$(TEST) -timeout 40m -p 1 ./test/testnode ./test/wire ./test/interop ./test/clients
+	$(TEST) -timeout 40m -p 1 ./test/testnode ./test/wire ./test/interop ./test/clients ./test/quota
 	$(TEST) ./test/cluster -run $(CLUSTER_INTEROP)
 
 interop-full: interop-deps ## their long form, and the third-party suites if WEIR_SUITES is set
 	$(TEST) -tags interop -run Interop ./internal/protocol/records ./internal/tool/storage ./internal/tool/dumplog
-	WEIR_FULL=1 $(TEST) -timeout 180m -p 1 ./test/wire ./test/interop ./test/clients ./test/suites
+	WEIR_FULL=1 $(TEST) -timeout 180m -p 1 ./test/wire ./test/interop ./test/clients ./test/quota ./test/suites
 	$(TEST) ./test/cluster -run $(CLUSTER_INTEROP)
 	$(GO) test -count=1 ./test/clients -run '^TestConfluentTransactions$$' -newest-librdkafka || \
 	  echo 'known failure: the newest librdkafka can hang when a coordinator dies (docs/clients.md)'

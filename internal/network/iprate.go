@@ -9,51 +9,47 @@ import (
 	"time"
 
 	"weir/internal/base/clock"
+	"weir/internal/quota"
 )
 
-const (
-	// rateWindow is the time whose quota an address may use at once; Kafka measures the rate over as long by default.
-	rateWindow = 10 * time.Second
-	// maxRateDelay is the longest that a connection beyond the quota is held before it is closed.
-	maxRateDelay = time.Second
-	// maxHeld is how many such connections are held at a time; more are closed at once.
-	maxHeld = 1024
-)
+// maxHeld is how many connections beyond their quota are held at a time; more are closed at once.
+const maxHeld = 1024
 
-// ipRates enforces the connection_creation_rate quota of each address (KIP-612) with a token bucket.
+// ipRates enforces the connection_creation_rate quota of each address (KIP-612).
 type ipRates struct {
-	held atomic.Int32
+	window quota.Window
+	held   atomic.Int32
 
 	mu      sync.Mutex
-	buckets map[netip.Addr]ipBucket
-	swept   time.Time
+	rates   map[netip.Addr]*quota.Rate
+	sweptMs int64
 }
 
-type ipBucket struct {
-	used float64 // connections that count against the quota
-	at   time.Time
-}
-
-// take counts a connection. If it is beyond the quota, it is not counted, and delay is the throttle time.
+// take counts a connection. If it is beyond the quota, it is not counted, and delay is the throttle time: at most one sample.
 func (r *ipRates) take(ip netip.Addr, perSecond float64, now time.Time) (delay time.Duration, ok bool) {
+	longest, nowMs := clock.Duration(r.window.SampleMs, time.Millisecond), clock.Millis(now)
 	if !(perSecond > 0) {
-		return maxRateDelay, false
+		return longest, false
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.buckets == nil {
-		r.buckets = map[netip.Addr]ipBucket{}
+	if r.rates == nil {
+		r.rates = map[netip.Addr]*quota.Rate{}
 	}
-	if now.Sub(r.swept) >= rateWindow {
-		r.swept = now
-		maps.DeleteFunc(r.buckets, func(_ netip.Addr, b ipBucket) bool { return now.Sub(b.at) >= rateWindow })
+	if nowMs-r.sweptMs >= r.window.SampleMs*int64(r.window.Samples) {
+		r.sweptMs = nowMs
+		maps.DeleteFunc(r.rates, func(_ netip.Addr, rate *quota.Rate) bool { return rate.PerSecond(nowMs) == 0 })
 	}
-	b, burst := r.buckets[ip], max(perSecond*rateWindow.Seconds(), 1)
-	used := max(min(b.used, burst)-now.Sub(b.at).Seconds()*perSecond, 0) + 1
-	if used > burst {
-		return time.Duration(min((used-burst)/perSecond, maxRateDelay.Seconds()) * float64(time.Second)), false
+	rate := r.rates[ip]
+	if rate == nil {
+		rate = quota.NewRate(r.window.Samples, r.window.SampleMs)
+		r.rates[ip] = rate
 	}
-	r.buckets[ip] = ipBucket{used: used, at: now}
+	rate.Record(nowMs, 0) // a refused connection starts a sample too
+	if ms := rate.ThrottleMs(nowMs, 1, perSecond); ms > 0 && rate.PerSecond(nowMs) > 0 {
+		return min(time.Duration(ms)*time.Millisecond, longest), false
+	}
+	rate.Record(nowMs, 1)
 	return 0, true
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/protocol/wire"
+	"weir/internal/quota"
 	"weir/internal/security/principal"
 	"weir/internal/security/sasl"
 )
@@ -271,7 +272,7 @@ func TestHalfOpenConnectionsYieldUnderMaxConnections(t *testing.T) {
 
 // Apache Kafka, at a quota of 2, accepts 20 connections at once, holds the next for half a second and closes it.
 func TestIPRateAsKafka(t *testing.T) {
-	var r ipRates
+	r := ipRates{window: quota.Window{Samples: 11, SampleMs: 1000}}
 	now, ip := time.Unix(1e9, 0), netip.MustParseAddr("192.0.2.1")
 	for i := range 20 {
 		if _, ok := r.take(ip, 2, now); !ok {
@@ -284,10 +285,10 @@ func TestIPRateAsKafka(t *testing.T) {
 	if _, ok := r.take(ip, 2, now.Add(time.Second/2)); !ok {
 		t.Error("refused after the throttle time")
 	}
-	if _, ok := r.take(ip.Next(), 2, now.Add(time.Minute)); !ok || len(r.buckets) != 1 {
-		t.Errorf("another address: %v, with %d addresses remembered", ok, len(r.buckets))
+	if _, ok := r.take(ip.Next(), 2, now.Add(time.Minute)); !ok || len(r.rates) != 1 {
+		t.Errorf("another address: %v, with %d addresses remembered", ok, len(r.rates))
 	}
-	if delay, ok := r.take(ip, 0, now); ok || delay != maxRateDelay {
+	if delay, ok := r.take(ip, 0, now); ok || delay != time.Second {
 		t.Errorf("at a quota of 0: %v, %v", delay, ok)
 	}
 }

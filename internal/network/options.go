@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"weir/internal/base/clock"
+	"weir/internal/quota"
 )
 
 const (
@@ -57,6 +58,8 @@ type Options struct {
 	Limits      Limits
 	// ConnectionRate returns the connection_creation_rate quota of an address (KIP-612). Nil means no quotas.
 	ConnectionRate func(netip.Addr) (perSecond float64, limited bool)
+	// QuotaWindow is the time over which that rate is measured; zero: 11 samples of a second.
+	QuotaWindow quota.Window
 	// IdleTimeout is connections.max.idle.ms; 0 or less: never.
 	IdleTimeout time.Duration
 	// MaxRequestBytes is socket.request.max.bytes.
@@ -92,6 +95,9 @@ func (o *Options) validate() error {
 	}
 	if o.WriteTimeout == 0 {
 		o.WriteTimeout = defaultWriteTimeout
+	}
+	if o.QuotaWindow == (quota.Window{}) {
+		o.QuotaWindow = quota.Window{Samples: 11, SampleMs: 1000}
 	}
 	if o.LoginTimeout == 0 {
 		o.LoginTimeout = defaultLoginTimeout

@@ -71,6 +71,7 @@ func New(o Options) (*Server, error) {
 	}
 	s := &Server{o: o, warn: newLogLimiter(o.Logger, o.Clock), loginLog: newLogLimiter(o.Logger, o.Clock)}
 	s.halfOpen = newHalfOpen(o.MaxHalfOpen, o.Clock)
+	s.ipRates.window = o.QuotaWindow
 	s.loginPool = newMemoryPool(loginBudget, o.Clock, new(Stats))
 	total := o.QueuedMaxBytes
 	if total <= 0 {
