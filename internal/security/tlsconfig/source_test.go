@@ -2,6 +2,7 @@ package tlsconfig
 
 import (
 	"crypto/tls"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -201,6 +202,45 @@ func TestExpiryIsLoggedDaily(t *testing.T) {
 		l.settle()
 		if strings.Count(l.log.String(), "expires soon") != step.soon || strings.Count(l.log.String(), "has expired") != step.expired {
 			t.Errorf("%+v:\n%s", step, l.log)
+		}
+	}
+}
+
+func TestEveryDynamicKeyTakesEffect(t *testing.T) {
+	ca := testcert.NewCA(t, "ca")
+	cert := ca.Issue(testcert.Spec{})
+	stores, pem := merge(cert.Keystore(testcert.JKS), ca.Truststore(testcert.JKS)), inline(cert, ca, " ")
+	other := inline(ca.Issue(testcert.Spec{}), testcert.NewCA(t, "other"), " ")
+	refused := func(l listener) bool { return l.Status().Outdated }
+	for _, c := range []struct {
+		base   props
+		change props
+		effect func(listener) bool
+	}{
+		{stores, props{"ssl.cipher.suites": "TLS_AES_128_GCM_SHA256"}, func(l listener) bool { return l.Server().MinVersion == tls.VersionTLS13 }},
+		{stores, props{"ssl.enabled.protocols": "TLSv1.2"}, func(l listener) bool { return l.Server().MaxVersion == tls.VersionTLS12 }},
+		{stores, props{"ssl.protocol": "TLSv1.2"}, func(l listener) bool { return l.Client().MaxVersion == tls.VersionTLS12 }},
+		{stores, props{"ssl.client.auth": "required"}, func(l listener) bool { return l.Server().ClientAuth != tls.NoClientCert }},
+		{stores, props{"ssl.endpoint.identification.algorithm": ""}, func(l listener) bool { return l.Client().InsecureSkipVerify }},
+		{stores, props{"ssl.keystore.location": "/missing"}, refused},
+		{stores, props{"ssl.keystore.type": "PEM"}, refused},
+		{stores, props{"ssl.keystore.password": "wrong"}, refused},
+		{stores, props{"ssl.key.password": "wrong"}, refused},
+		{stores, props{"ssl.truststore.location": "/missing"}, refused},
+		{stores, props{"ssl.truststore.type": "PEM"}, refused},
+		{stores, props{"ssl.truststore.password": "wrong"}, refused},
+		{
+			pem, props{"ssl.keystore.key": other[keyInlineKey], "ssl.keystore.certificate.chain": other[keyInlineChain]},
+			func(l listener) bool { return !l.Client().Certificates[0].Leaf.Equal(cert.Leaf) },
+		},
+		{pem, props{"ssl.truststore.certificates": other[keyInlineTrust]}, func(l listener) bool { return !l.Server().ClientCAs.Equal(ca.Pool()) }},
+	} {
+		l := newListener(t, false, c.base)
+		l.Update(merge(c.base, c.change))
+		changed := c.effect(l)
+		l.Update(c.base)
+		if !changed || c.effect(l) {
+			t.Errorf("%v: effect %v, and %v after its removal", slices.Collect(maps.Keys(c.change)), changed, c.effect(l))
 		}
 	}
 }
