@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"weir/test/testnode"
@@ -72,6 +73,7 @@ func Start(t testing.TB) *KDC {
 	}
 	k.run(t, "kdb5_util", "create", "-s", "-r", Realm, "-P", "master-password")
 	server := k.command(t, "krb5kdc", "-n")
+	server.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} // also ends with a test that times out
 	if err := server.Start(); err != nil {
 		t.Fatal(err)
 	}
