@@ -7,13 +7,12 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 
 	"weir/internal/base/clock"
-	"weir/internal/security/jaas"
 	"weir/internal/security/login"
 )
 
 func (p Properties) sasl() (sasl.Mechanism, error) {
 	return login.Client(p, login.Environment{
-		Properties: jaas.SystemProperties(os.Getenv("KAFKA_OPTS")),
+		Properties: Host().Properties,
 		Clock:      clock.System{},
 		Logger:     slog.New(slog.NewTextHandler(os.Stderr, nil)),
 	})
