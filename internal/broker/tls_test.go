@@ -190,7 +190,8 @@ func TestDynamicKeystore(t *testing.T) {
 		"SubjectAltNames do not match":     ca.Issue(testcert.Spec{Hosts: []string{"localhost"}}).Keystore(testcert.JKS),
 		"could not connect to each other":  testcert.NewCA(t, "other").Settings(testcert.JKS, testcert.Spec{}),
 	} {
-		if err := alterTLSNode(t.Context(), c, prefix, values); !errors.Is(err, kerr.InvalidRequest) || !strings.Contains(err.Error(), want) {
+		err := alterTLSNode(t.Context(), c, prefix, values)
+		if !errors.Is(err, kerr.InvalidRequest) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %s", err, want)
 		}
 	}

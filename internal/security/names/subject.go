@@ -78,7 +78,9 @@ func (a attribute) write(out *strings.Builder) error {
 }
 
 func isString(v asn1.RawValue) bool {
-	tags := []int{asn1.TagUTF8String, asn1.TagPrintableString, asn1.TagT61String, asn1.TagIA5String, asn1.TagGeneralString, asn1.TagBMPString}
+	tags := []int{
+		asn1.TagUTF8String, asn1.TagPrintableString, asn1.TagT61String, asn1.TagIA5String, asn1.TagGeneralString, asn1.TagBMPString,
+	}
 	return v.Class == asn1.ClassUniversal && !v.IsCompound && slices.Contains(tags, v.Tag)
 }
 

@@ -126,7 +126,8 @@ func (c *Cert) TruststoreBytes(format Format, others ...*Cert) []byte {
 	case JKS:
 		store := keystore.New(keystore.WithOrderedAliases())
 		for i, cert := range certs {
-			entry := keystore.TrustedCertificateEntry{CreationTime: time.Now(), Certificate: keystore.Certificate{Type: "X.509", Content: cert.Raw}}
+			content := keystore.Certificate{Type: "X.509", Content: cert.Raw}
+			entry := keystore.TrustedCertificateEntry{CreationTime: time.Now(), Certificate: content}
 			check(c.t, store.SetTrustedCertificateEntry("ca"+strconv.Itoa(i), entry))
 		}
 		return c.encodeJKS(store)

@@ -90,13 +90,13 @@ func checkReplacement(s settings, old, next []tls.Certificate, now time.Time) er
 		if !strings.EqualFold(s["ssl.allow.dn.changes"], "true") {
 			candidates = slices.DeleteFunc(candidates, func(c tls.Certificate) bool { return subject(c.Leaf) != subject(was.Leaf) })
 			if len(candidates) == 0 {
-				return fmt.Errorf("Keystore DistinguishedName does not match: no new certificate has the subject %q (see ssl.allow.dn.changes)", //nolint:staticcheck // Kafka's words
+				return fmt.Errorf("Keystore DistinguishedName does not match: no new certificate has the subject %q (see ssl.allow.dn.changes)",
 					subject(was.Leaf))
 			}
 		}
 		covers := func(c tls.Certificate) bool { return containsAll(altNames(c.Leaf), altNames(was.Leaf)) }
 		if !strings.EqualFold(s["ssl.allow.san.changes"], "true") && !slices.ContainsFunc(candidates, covers) {
-			return fmt.Errorf("Keystore SubjectAltNames do not match: no new certificate has all of %q (see ssl.allow.san.changes)", //nolint:staticcheck // Kafka's words
+			return fmt.Errorf("Keystore SubjectAltNames do not match: no new certificate has all of %q (see ssl.allow.san.changes)",
 				altNames(was.Leaf))
 		}
 	}

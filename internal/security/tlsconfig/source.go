@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"log/slog"
 	"maps"
 	"slices"
@@ -229,7 +228,7 @@ func (s *Source) partialReload(old *state, f files) *state {
 		next.trusted, next.pool = st.trusted, st.pool
 	case st.keys != nil && !slices.EqualFunc(st.leaves(), next.leaves(), (*x509.Certificate).Equal):
 		next.keys = st.keys
-		if errors.Join(s.o.checkUsable(old.policy, next), checkReplacement(old.settings, old.stores.keys, st.keys, s.o.Clock.Now())) != nil {
+		if s.o.checkUsable(old.policy, next) != nil || checkReplacement(old.settings, old.stores.keys, st.keys, s.o.Clock.Now()) != nil {
 			return nil
 		}
 	default:
@@ -266,7 +265,8 @@ func (s *Source) install(next *state) {
 func (s *Source) warnOfExpiry() {
 	now := s.o.Clock.Now()
 	for _, cert := range s.current.Load().stores.leaves() {
-		level, message := slog.LevelError, ""
+		var message string
+		level := slog.LevelError
 		switch left := cert.NotAfter.Sub(now); {
 		case left < 0:
 			message = "a TLS certificate has expired"
