@@ -53,7 +53,7 @@ func TestReplicationThrottles(t *testing.T) {
 				})
 			}
 			await(1)
-			time.Sleep(300 * time.Millisecond)
+			time.Sleep(300 * time.Millisecond) // a real process gives no event for a copy that does not advance
 			if got := copied(); got > original.Size/2 {
 				t.Errorf("%d of %d bytes were copied", got, original.Size)
 			}
