@@ -67,7 +67,8 @@ add.partitions.to.txn.retry.backoff.ms add.partitions.to.txn.retry.backoff.max.m
 offsets.topic.replication.factor transaction.state.log.replication.factor share.coordinator.state.topic.replication.factor offsets.topic.segment.bytes
 config.providers authorizer.class.name early.start.listeners sasl.mechanism.controller.protocol sasl.mechanism.inter.broker.protocol
 delegation.token.expiry.check.interval.ms delegation.token.expiry.time.ms delegation.token.max.lifetime.ms delegation.token.secret.key
-connection.failed.authentication.delay.ms quota.window.num quota.window.size.seconds controller.quota.window.num controller.quota.window.size.seconds
+connection.failed.authentication.delay.ms
+quota.window.num quota.window.size.seconds controller.quota.window.num controller.quota.window.size.seconds
 weir.auto.balance.bytes.per.second weir.auto.balance.dead.broker.timeout.ms weir.auto.balance.delay.ms weir.auto.balance.enable
 weir.disk.timeout.ms weir.scrub.bytes.per.second
 weir.fast.failure.detection.enable

@@ -15,7 +15,8 @@ func TestWithKDC(t *testing.T) {
 	kdc := testkdc.Start(t)
 	now := clock.NewManual(time.Now())
 	options := func(pairs ...string) Options {
-		o := Options{Module: map[string]string{"serviceName": "kafka"}, Properties: map[string]string{"java.security.krb5.conf": kdc.Config}, Clock: now}
+		o := Options{Module: map[string]string{"serviceName": "kafka"}, Clock: now}
+		o.Properties = map[string]string{"java.security.krb5.conf": kdc.Config}
 		for i := 0; i < len(pairs); i += 2 {
 			o.Module[pairs[i]] = pairs[i+1]
 		}

@@ -51,10 +51,11 @@ func newRealm(t testing.TB) *realm {
 			t.Fatal(err)
 		}
 	}
-	dir := t.TempDir()
+	keys := writeFile(t, t.TempDir(), "keytab", must(r.keys.Marshal()))
+	conf := writeFile(t, t.TempDir(), "conf", []byte("[libdefaults]\ndefault_realm=A.TEST\ndns_lookup_kdc=no"))
 	r.options = Options{
-		Module:     map[string]string{"useKeyTab": "true", "principal": "kafka/host", "keyTab": writeFile(t, dir, "keytab", must(r.keys.Marshal()))},
-		Properties: map[string]string{"java.security.krb5.conf": writeFile(t, dir, "conf", []byte("[libdefaults]\ndefault_realm=A.TEST\ndns_lookup_kdc=no"))},
+		Module:     map[string]string{"useKeyTab": "true", "principal": "kafka/host", "keyTab": keys},
+		Properties: map[string]string{"java.security.krb5.conf": conf},
 		Clock:      r.clock,
 		Replays:    new(ReplayCache),
 	}
@@ -186,7 +187,10 @@ func TestRotatedWrapToken(t *testing.T) {
 func TestBadKeytabsStopTheStart(t *testing.T) {
 	r := newRealm(t)
 	data := must(r.keys.Marshal())
-	for want, content := range map[string][]byte{"damaged": data[:len(data)-3], "no permitted AES key": bytes.ReplaceAll(data, []byte("kafka"), []byte("other"))} {
+	for want, content := range map[string][]byte{
+		"damaged":              data[:len(data)-3],
+		"no permitted AES key": bytes.ReplaceAll(data, []byte("kafka"), []byte("other")),
+	} {
 		r.options.Module["keyTab"] = writeFile(t, t.TempDir(), "keytab", content)
 		_, err := NewServer(r.options)
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), string(r.keys.Entries[0].Key.KeyValue)) {
