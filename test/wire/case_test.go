@@ -38,6 +38,7 @@ func allCases() []testCase {
 	return slices.Concat(
 		produceCases(), fetchCases(), sessionCases(), oldVersionCases(), offsetCases(), metadataCases(),
 		topicCases(), configCases(), clusterCases(), rubbishCases(), restartCases(), groupCases(), txnCases(),
+		quotaCases(), scramCases(),
 	)
 }
 
@@ -64,7 +65,7 @@ func TestKafka(t *testing.T) {
 // TestTranscripts finds transcripts that belong to no case, and cases without one.
 func TestTranscripts(t *testing.T) {
 	want := map[string]bool{}
-	for _, c := range allCases() {
+	for _, c := range slices.Concat(allCases(), securedCases()) {
 		if want[c.name+".txt"] {
 			t.Errorf("two cases are named %s", c.name)
 		}
@@ -321,6 +322,8 @@ func order(res kmsg.Response) {
 		for _, t := range r.Topics {
 			slices.SortStableFunc(t.Partitions, func(a, b kmsg.ListOffsetsResponseTopicPartition) int { return cmp.Compare(a.Partition, b.Partition) })
 		}
+	case *kmsg.AlterUserSCRAMCredentialsResponse:
+		slices.SortStableFunc(r.Results, func(a, b kmsg.AlterUserSCRAMCredentialsResponseResult) int { return cmp.Compare(a.User, b.User) })
 	case *kmsg.AddPartitionsToTxnResponse:
 		orderAdded(r)
 	case *kmsg.DescribeTransactionsResponse:

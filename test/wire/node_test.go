@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -43,7 +44,7 @@ func secondHost() string {
 }
 
 // newNode writes a configuration that both servers take.
-func newNode(t *testing.T, kafka bool) (*node, error) {
+func newNode(t *testing.T, kafka bool, settings ...string) (*node, error) {
 	dir := testnode.TempDir(t)
 	ports := []int{testnode.FreePort(t), testnode.FreePort(t), testnode.FreePort(t), testnode.FreePort(t)}
 	n := &node{
@@ -77,6 +78,7 @@ share.coordinator.state.topic.min.isr=1
 	if !kafka {
 		text += "weir.metrics.listener=" + n.http + "\n"
 	}
+	text += strings.Join(settings, "\n")
 	return n, os.WriteFile(n.properties(), []byte(text), 0o644)
 }
 
@@ -142,13 +144,13 @@ func oracleEnv() []string {
 }
 
 // startNode runs a node until the test ends.
-func startNode(t *testing.T, kafka bool) *node {
+func startNode(t *testing.T, kafka bool, settings ...string) *node {
 	t.Helper()
 	program, storage, server := testnode.Binary(t), "storage", "server"
 	if kafka {
 		program, storage, server = testnode.Oracle(t), "kafka-storage", "kafka-server-start"
 	}
-	n, err := newNode(t, kafka)
+	n, err := newNode(t, kafka, settings...)
 	if err != nil {
 		t.Fatal(err)
 	}
