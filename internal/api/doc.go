@@ -6,6 +6,9 @@
 // Each handler's comment says which versions it serves, what each version
 // changed where that matters to the code, and what is not implemented.
 //
+// Every handler has an authorization rule, which the table runs before it (rule.go).
+// The rules are in the files rule*.go; access.go has the checks that they use.
+//
 // errors.go maps what lower packages report to Kafka's error codes; no other
 // file does.
 package api

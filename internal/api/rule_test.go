@@ -145,8 +145,7 @@ func TestEveryAPIRefusesAUserWithoutRights(t *testing.T) {
 		case s.table.rules[s.key].public:
 			t.Errorf("%v is public", s)
 		case s.key == kmsg.ListGroups, s.key == kmsg.ListTransactions, s.key == kmsg.DescribeCluster && !s.onController,
-			// These versions have no field for the error.
-			s.key == kmsg.DescribeLogDirs && s.version < 3, s.key == kmsg.Fetch && s.onController && s.version < 7:
+			s.key == kmsg.DescribeLogDirs && s.version < 3: // it has no field for the error
 			want = nil
 		case s.key >= kmsg.CreateDelegationToken && s.key <= kmsg.DescribeDelegationToken:
 			want = []int16{kerr.DelegationTokenRequestNotAllowed.Code} // the connection is not authenticated
@@ -205,7 +204,7 @@ func TestRequestsBeforeTheACLsAreLoaded(t *testing.T) {
 	r := newSecuredRig(t)
 	r.grants.loading, r.grants.policy.AllowIfNoACL = true, true
 	for s := range r.everyAPI() {
-		if s.table.rules[s.key].public || s.key == kmsg.Fetch && s.version < 7 || s.key == kmsg.DescribeLogDirs && s.version < 3 {
+		if s.table.rules[s.key].public || s.key == kmsg.DescribeLogDirs && s.version < 3 {
 			continue
 		}
 		req := sample(s.key, s.version)

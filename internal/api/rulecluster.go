@@ -39,7 +39,8 @@ func (*AlterReplicaLogDirs) rule() rule {
 			for _, t := range d.Topics {
 				row := kmsg.AlterReplicaLogDirsResponseTopic{Topic: t.Topic}
 				for _, p := range t.Partitions {
-					row.Partitions = append(row.Partitions, kmsg.AlterReplicaLogDirsResponseTopicPartition{Partition: p, ErrorCode: code(err)})
+					row.Partitions = append(row.Partitions,
+						kmsg.AlterReplicaLogDirsResponseTopicPartition{Partition: p, ErrorCode: code(err)})
 				}
 				res.Topics = append(res.Topics, row)
 			}
@@ -54,12 +55,29 @@ func (*Envelope) rule() rule {
 	})
 }
 
-func (*QuorumRequest) rule() rule { return onCluster(kmsg.ACLOperationClusterAction, refusedRaft) }
+func (*QuorumRequest) rule() rule {
+	return onCluster(kmsg.ACLOperationClusterAction, func(req kmsg.Request, err error) kmsg.Response {
+		return rpc.Refuse(req, kraft.Code(code(err)))
+	})
+}
 
-func (*MetadataFetch) rule() rule { return onCluster(kmsg.ACLOperationClusterAction, refusedRaft) }
-
-func refusedRaft(req kmsg.Request, err error) kmsg.Response {
-	return rpc.Refuse(req, kraft.Code(code(err)))
+func (*MetadataFetch) rule() rule {
+	return onCluster(kmsg.ACLOperationClusterAction, func(req *kmsg.FetchRequest, err error) kmsg.Response {
+		res := &kmsg.FetchResponse{Version: req.Version, ErrorCode: code(err)}
+		if req.Version >= 13 {
+			return res
+		}
+		for _, t := range req.Topics {
+			row := kmsg.FetchResponseTopic{Topic: t.Topic}
+			for _, q := range t.Partitions {
+				p := kmsg.NewFetchResponseTopicPartition()
+				p.Partition, p.ErrorCode, p.HighWatermark, p.RecordBatches = q.Partition, res.ErrorCode, -1, []byte{}
+				row.Partitions = append(row.Partitions, p)
+			}
+			res.Topics = append(res.Topics, row)
+		}
+		return res
+	})
 }
 
 func (*DescribeQuorum) rule() rule { return onCluster(kmsg.ACLOperationDescribe, refusedByController) }
@@ -89,7 +107,7 @@ func (f *Forward) rule() rule {
 // refusedByController is errorResponse with the rows and texts that Kafka gives a refusal.
 func refusedByController(req kmsg.Request, err error) kmsg.Response {
 	switch kmsg.Key(req.Key()) {
-	case kmsg.DescribeQuorum, kmsg.AddRaftVoter, kmsg.RemoveRaftVoter, kmsg.ControllerRegistration, kmsg.AlterClientQuotas:
+	case kmsg.DescribeQuorum, kmsg.AddRaftVoter, kmsg.RemoveRaftVoter, kmsg.ControllerRegistration:
 		if kind(err) == kerr.ClusterAuthorizationFailed {
 			err = errClusterDenied
 		}

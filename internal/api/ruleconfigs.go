@@ -96,28 +96,48 @@ func (h *AlterConfigs) unknownType(kind kmsg.ConfigResourceType) error {
 	return refuse(kerr.InvalidRequest, fmt.Sprintf("Unknown resource type %d", kind))
 }
 
+// configResource identifies a row of AlterConfigs or IncrementalAlterConfigs.
+type configResource struct {
+	kind kmsg.ConfigResourceType
+	name string
+}
+
+// withholdChanges removes the denied resources from a request, and returns their rows of the response.
+func withholdChanges[T any](h *AlterConfigs, c *Call, rows *[]T, key func(*T) configResource) []kmsg.AlterConfigsResponseResource {
+	refused := withhold(rows, func(q *T) error { return h.checkChange(c, key(q).kind, key(q).name) })
+	var out []kmsg.AlterConfigsResponseResource
+	for d, repeated := range distinct(refused, key) {
+		switch {
+		case repeated && h.OnController:
+			d.err = refuse(kerr.InvalidRequest, "Duplicate resource.")
+		case repeated:
+			d.err = refuse(kerr.InvalidRequest, "Each resource must appear at most once.")
+		}
+		out = append(out, kmsg.AlterConfigsResponseResource{
+			ResourceType: key(&d.row).kind, ResourceName: key(&d.row).name, ErrorCode: code(d.err), ErrorMessage: ownText(d.err),
+		})
+	}
+	return out
+}
+
 func (h *AlterConfigs) guardReplace(ctx context.Context, c *Call, req *kmsg.AlterConfigsRequest, next executor) wire.Response {
-	refused := withhold(&req.Resources, func(q *kmsg.AlterConfigsRequestResource) error {
-		return h.checkChange(c, q.ResourceType, q.ResourceName)
+	rows := withholdChanges(h, c, &req.Resources, func(q *kmsg.AlterConfigsRequestResource) configResource {
+		return configResource{q.ResourceType, q.ResourceName}
 	})
 	return handleRest(ctx, c, req, len(req.Resources), next, func(res *kmsg.AlterConfigsResponse) {
-		for _, d := range refused {
-			res.Resources = append(res.Resources, kmsg.AlterConfigsResponseResource{
-				ResourceType: d.row.ResourceType, ResourceName: d.row.ResourceName, ErrorCode: code(d.err), ErrorMessage: ownText(d.err),
-			})
-		}
+		res.Resources = append(res.Resources, rows...)
 	})
 }
 
-func (h *AlterConfigs) guardIncremental(ctx context.Context, c *Call, req *kmsg.IncrementalAlterConfigsRequest, next executor) wire.Response {
-	refused := withhold(&req.Resources, func(q *kmsg.IncrementalAlterConfigsRequestResource) error {
-		return h.checkChange(c, q.ResourceType, q.ResourceName)
+func (h *AlterConfigs) guardIncremental(
+	ctx context.Context, c *Call, req *kmsg.IncrementalAlterConfigsRequest, next executor,
+) wire.Response {
+	rows := withholdChanges(h, c, &req.Resources, func(q *kmsg.IncrementalAlterConfigsRequestResource) configResource {
+		return configResource{q.ResourceType, q.ResourceName}
 	})
 	return handleRest(ctx, c, req, len(req.Resources), next, func(res *kmsg.IncrementalAlterConfigsResponse) {
-		for _, d := range refused {
-			res.Resources = append(res.Resources, kmsg.IncrementalAlterConfigsResponseResource{
-				ResourceType: d.row.ResourceType, ResourceName: d.row.ResourceName, ErrorCode: code(d.err), ErrorMessage: ownText(d.err),
-			})
+		for _, row := range rows {
+			res.Resources = append(res.Resources, kmsg.IncrementalAlterConfigsResponseResource(row))
 		}
 	})
 }

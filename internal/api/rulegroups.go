@@ -28,7 +28,9 @@ func (*FindCoordinator) rule() rule {
 		}
 		if req.Version < 4 {
 			if err := check(&req.CoordinatorKey); err != nil {
-				return reply(&kmsg.FindCoordinatorResponse{Version: req.Version, ErrorCode: code(err), ErrorMessage: messageOf(err), NodeID: -1, Port: -1})
+				return reply(&kmsg.FindCoordinatorResponse{
+					Version: req.Version, ErrorCode: code(err), ErrorMessage: messageOf(err), NodeID: -1, Port: -1,
+				})
 			}
 			return next.Handle(ctx, c, req)
 		}
@@ -83,7 +85,8 @@ func (*DescribeGroups) rule() rule {
 		return handleRest(ctx, c, req, len(req.Groups), next, func(res *kmsg.DescribeGroupsResponse) {
 			var rows []kmsg.DescribeGroupsResponseGroup
 			for _, d := range refused {
-				rows = append(rows, kmsg.DescribeGroupsResponseGroup{Group: d.row, ErrorCode: code(d.err), AuthorizedOperations: operationsNotAsked})
+				rows = append(rows,
+					kmsg.DescribeGroupsResponseGroup{Group: d.row, ErrorCode: code(d.err), AuthorizedOperations: operationsNotAsked})
 			}
 			res.Groups = slices.Insert(res.Groups, 0, rows...)
 		})
@@ -134,7 +137,8 @@ func (h *ConsumerGroupHeartbeat) rule() rule {
 	})
 }
 
-var errAssignmentDenied = refuse(kerr.TopicAuthorizationFailed, "The group has described topic(s) that the client is not authorized to describe.")
+var errAssignmentDenied = refuse(kerr.TopicAuthorizationFailed,
+	"The group has described topic(s) that the client is not authorized to describe.")
 
 func (h *ConsumerGroupDescribe) rule() rule {
 	return guarded(func(ctx context.Context, c *Call, req *kmsg.ConsumerGroupDescribeRequest, next executor) wire.Response {
@@ -145,7 +149,9 @@ func (h *ConsumerGroupDescribe) rule() rule {
 			return c.checkGroup(kmsg.ACLOperationDescribe, *id)
 		})
 		row := func(id string, err error, message *string) kmsg.ConsumerGroupDescribeResponseGroup {
-			return kmsg.ConsumerGroupDescribeResponseGroup{Group: id, ErrorCode: code(err), ErrorMessage: message, AuthorizedOperations: operationsNotAsked}
+			return kmsg.ConsumerGroupDescribeResponseGroup{
+				Group: id, ErrorCode: code(err), ErrorMessage: message, AuthorizedOperations: operationsNotAsked,
+			}
 		}
 		return handleRest(ctx, c, req, len(req.Groups), next, func(res *kmsg.ConsumerGroupDescribeResponse) {
 			var rows []kmsg.ConsumerGroupDescribeResponseGroup

@@ -28,7 +28,8 @@ func (h *OffsetCommit) rule() rule {
 			for _, d := range refused {
 				row := kmsg.OffsetCommitResponseTopic{Topic: d.row.Topic, TopicID: d.row.TopicID}
 				for _, q := range d.row.Partitions {
-					row.Partitions = append(row.Partitions, kmsg.OffsetCommitResponseTopicPartition{Partition: q.Partition, ErrorCode: code(d.err)})
+					row.Partitions = append(row.Partitions,
+						kmsg.OffsetCommitResponseTopicPartition{Partition: q.Partition, ErrorCode: code(d.err)})
 				}
 				rows = append(rows, row)
 			}
@@ -51,7 +52,8 @@ func (*TxnOffsetCommit) rule() rule {
 			for _, d := range refused {
 				row := kmsg.TxnOffsetCommitResponseTopic{Topic: d.row.Topic}
 				for _, q := range d.row.Partitions {
-					row.Partitions = append(row.Partitions, kmsg.TxnOffsetCommitResponseTopicPartition{Partition: q.Partition, ErrorCode: code(d.err)})
+					row.Partitions = append(row.Partitions,
+						kmsg.TxnOffsetCommitResponseTopicPartition{Partition: q.Partition, ErrorCode: code(d.err)})
 				}
 				rows = append(rows, row)
 			}
@@ -65,7 +67,9 @@ func (*OffsetDelete) rule() rule {
 		if err := c.checkGroup(kmsg.ACLOperationDelete, req.Group); err != nil {
 			return reply(&kmsg.OffsetDeleteResponse{Version: req.Version, ErrorCode: code(err)})
 		}
-		refused := withhold(&req.Topics, func(t *kmsg.OffsetDeleteRequestTopic) error { return c.checkTopic(kmsg.ACLOperationRead, t.Topic) })
+		refused := withhold(&req.Topics, func(t *kmsg.OffsetDeleteRequestTopic) error {
+			return c.checkTopic(kmsg.ACLOperationRead, t.Topic)
+		})
 		// The handler runs even if no topic is left: an error of the group comes first.
 		return amend(next.Handle(ctx, c, req), func(res *kmsg.OffsetDeleteResponse) {
 			if res.ErrorCode != 0 {
@@ -75,7 +79,8 @@ func (*OffsetDelete) rule() rule {
 			for _, d := range refused {
 				row := kmsg.OffsetDeleteResponseTopic{Topic: d.row.Topic}
 				for _, q := range d.row.Partitions {
-					row.Partitions = append(row.Partitions, kmsg.OffsetDeleteResponseTopicPartition{Partition: q.Partition, ErrorCode: code(d.err)})
+					row.Partitions = append(row.Partitions,
+						kmsg.OffsetDeleteResponseTopicPartition{Partition: q.Partition, ErrorCode: code(d.err)})
 				}
 				rows = append(rows, row)
 			}

@@ -105,7 +105,9 @@ func (s *fetchSession) reauthorize(c *Call, img *image.Image) {
 
 func (*ListOffsets) rule() rule {
 	return guarded(func(ctx context.Context, c *Call, req *kmsg.ListOffsetsRequest, next executor) wire.Response {
-		refused := withhold(&req.Topics, func(t *kmsg.ListOffsetsRequestTopic) error { return c.checkTopic(kmsg.ACLOperationDescribe, t.Topic) })
+		refused := withhold(&req.Topics, func(t *kmsg.ListOffsetsRequestTopic) error {
+			return c.checkTopic(kmsg.ACLOperationDescribe, t.Topic)
+		})
 		return handleRest(ctx, c, req, len(req.Topics), next, func(res *kmsg.ListOffsetsResponse) {
 			for _, d := range refused {
 				row := kmsg.ListOffsetsResponseTopic{Topic: d.row.Topic}
@@ -144,7 +146,9 @@ func (*OffsetForLeaderEpoch) rule() rule {
 
 func (*DeleteRecords) rule() rule {
 	return guarded(func(ctx context.Context, c *Call, req *kmsg.DeleteRecordsRequest, next executor) wire.Response {
-		refused := withhold(&req.Topics, func(t *kmsg.DeleteRecordsRequestTopic) error { return c.checkTopic(kmsg.ACLOperationDelete, t.Topic) })
+		refused := withhold(&req.Topics, func(t *kmsg.DeleteRecordsRequestTopic) error {
+			return c.checkTopic(kmsg.ACLOperationDelete, t.Topic)
+		})
 		return handleRest(ctx, c, req, len(req.Topics), next, func(res *kmsg.DeleteRecordsResponse) {
 			for _, d := range refused {
 				row := kmsg.DeleteRecordsResponseTopic{Topic: d.row.Topic}

@@ -59,7 +59,9 @@ func guardCreateTopics(ctx context.Context, c *Call, req *kmsg.CreateTopicsReque
 }
 
 func guardCreatePartitions(ctx context.Context, c *Call, req *kmsg.CreatePartitionsRequest, next executor) wire.Response {
-	refused := withhold(&req.Topics, func(t *kmsg.CreatePartitionsRequestTopic) error { return c.checkTopic(kmsg.ACLOperationAlter, t.Topic) })
+	refused := withhold(&req.Topics, func(t *kmsg.CreatePartitionsRequestTopic) error {
+		return c.checkTopic(kmsg.ACLOperationAlter, t.Topic)
+	})
 	return handleRest(ctx, c, req, len(req.Topics), next, func(res *kmsg.CreatePartitionsResponse) {
 		for d, repeated := range distinct(refused, func(t *kmsg.CreatePartitionsRequestTopic) string { return t.Topic }) {
 			row := kmsg.CreatePartitionsResponseTopic{Topic: d.row.Topic, ErrorCode: code(d.err)}

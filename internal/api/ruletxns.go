@@ -114,7 +114,8 @@ func (*WriteTxnMarkers) rule() rule {
 			for _, t := range m.Topics {
 				row := kmsg.WriteTxnMarkersResponseMarkerTopic{Topic: t.Topic}
 				for _, p := range t.Partitions {
-					row.Partitions = append(row.Partitions, kmsg.WriteTxnMarkersResponseMarkerTopicPartition{Partition: p, ErrorCode: code(err)})
+					row.Partitions = append(row.Partitions,
+						kmsg.WriteTxnMarkersResponseMarkerTopicPartition{Partition: p, ErrorCode: code(err)})
 				}
 				marker.Topics = append(marker.Topics, row)
 			}
