@@ -150,7 +150,8 @@ func TestTopicsAreHiddenFromThoseWhoMayNotDescribeThem(t *testing.T) {
 		}
 	}
 	for _, name := range []string{hiddenName, "missing"} {
-		res := r.ask("alice", &kmsg.MetadataRequest{Version: 12, Topics: []kmsg.MetadataRequestTopic{{Topic: &name}}}).(*kmsg.MetadataResponse)
+		req := &kmsg.MetadataRequest{Version: 12, Topics: []kmsg.MetadataRequestTopic{{Topic: &name}}}
+		res := r.ask("alice", req).(*kmsg.MetadataResponse)
 		if r.expect(name, res, 29); res.Topics[0].TopicID != uuid.Zero {
 			t.Errorf("Metadata shows the id of %s", name)
 		}

@@ -127,8 +127,9 @@ func refusedByController(req kmsg.Request, err error) kmsg.Response {
 		for _, t := range as[*kmsg.AlterPartitionAssignmentsRequest](req).Topics {
 			row := kmsg.AlterPartitionAssignmentsResponseTopic{Topic: t.Topic}
 			for _, p := range t.Partitions {
-				row.Partitions = append(row.Partitions,
-					kmsg.AlterPartitionAssignmentsResponseTopicPartition{Partition: p.Partition, ErrorCode: code(err), ErrorMessage: message})
+				row.Partitions = append(row.Partitions, kmsg.AlterPartitionAssignmentsResponseTopicPartition{
+					Partition: p.Partition, ErrorCode: code(err), ErrorMessage: message,
+				})
 			}
 			r.Topics = append(r.Topics, row)
 		}

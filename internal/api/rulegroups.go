@@ -37,7 +37,8 @@ func (*FindCoordinator) rule() rule {
 		refused := withhold(&req.CoordinatorKeys, check)
 		return handleRest(ctx, c, req, len(req.CoordinatorKeys), next, func(res *kmsg.FindCoordinatorResponse) {
 			for _, d := range refused {
-				row := kmsg.FindCoordinatorResponseCoordinator{Key: d.row, NodeID: -1, Port: -1, ErrorCode: code(d.err), ErrorMessage: new("")}
+				row := kmsg.FindCoordinatorResponseCoordinator{Key: d.row, NodeID: -1, Port: -1, ErrorCode: code(d.err)}
+				row.ErrorMessage = new("")
 				if req.CoordinatorType == shareCoordinator {
 					row.ErrorMessage = messageOf(d.err)
 				}
