@@ -148,12 +148,12 @@ func TestEveryAPIRefusesAUserWithoutRights(t *testing.T) {
 			s.key == kmsg.DescribeLogDirs && s.version < 3: // it has no field for the error
 			want = nil
 		case s.key >= kmsg.CreateDelegationToken && s.key <= kmsg.DescribeDelegationToken:
-			want = []int16{kerr.DelegationTokenRequestNotAllowed.Code} // the connection is not authenticated
+			want = []int16{kerr.DelegationTokenRequestNotAllowed.Code} // a user who has logged in needs no ACL for own tokens
 		case !known:
 			t.Fatalf("%v is missing in needOf", s)
 		}
 		req, logged := sample(s.key, s.version), r.grants.denials
-		res := r.serve(s.table, "nobody", req)
+		res := r.serve(s.table, "ANONYMOUS", req)
 		if got := r.codes(req, res); !slices.Equal(got, want) {
 			t.Errorf("%v: codes %v, want %v", s, got, want)
 		}

@@ -70,7 +70,8 @@ func (h *AlterConfigs) rule() rule {
 func (h *AlterConfigs) checkChange(c *Call, kind kmsg.ConfigResourceType, name string) error {
 	logger := kind == kmsg.ConfigResourceTypeBrokerLogger
 	switch {
-	case c.delegated && !logger && kind != kmsg.ConfigResourceTypeBroker:
+	case c.delegated && (kind == kmsg.ConfigResourceTypeTopic || kind == kmsg.ConfigResourceTypeGroupConfig ||
+		kind == kmsg.ConfigResourceTypeClientMetrics):
 		return nil
 	case logger && h.API == kmsg.AlterConfigs && h.OnController:
 		return refuse(kerr.InvalidRequest, "Unexpected resource type BROKER_LOGGER.")
