@@ -26,7 +26,10 @@ func (b *Broker) listen(list []config.Listener, interBroker string, h network.Ha
 		}
 		o.Listeners = append(o.Listeners, one)
 	}
-	o.InterBroker, o.ConnectionRate = interBroker, b.quotas.ConnectionRate
+	o.InterBroker = interBroker
+	if b.quotas != nil {
+		o.ConnectionRate = b.quotas.ConnectionRate
+	}
 	o.QuotaWindow = quotaWindow(b.o.Static, "quota.window")
 	o.Limits = b.capConnections(o.Limits, slices.Equal(list, controllerListeners(b.o.Node)))
 	s, err := network.New(o)
