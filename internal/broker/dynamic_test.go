@@ -43,6 +43,7 @@ type effect struct {
 
 // elsewhere names the file that proves the effect of a key which is not one of these parts.
 func elsewhere() map[string]string {
+	const tls = "../security/tlsconfig/source_test.go"
 	return map[string]string{
 		"unclean.leader.election.enable":                 "../metadata/controller/testdata/unclean_dynamic.txt",
 		"replica.alter.log.dirs.io.max.bytes.per.second": "../replication/throttle_test.go",
@@ -52,6 +53,21 @@ func elsewhere() map[string]string {
 		"group.consumer.assignment.interval.ms":          "../config/groups_test.go",
 		"listeners":                                      "listeners_test.go",
 		"listener.security.protocol.map":                 "listeners_test.go",
+		"ssl.cipher.suites":                              tls,
+		"ssl.client.auth":                                tls,
+		"ssl.enabled.protocols":                          tls,
+		"ssl.endpoint.identification.algorithm":          tls,
+		"ssl.key.password":                               tls,
+		"ssl.keystore.certificate.chain":                 tls,
+		"ssl.keystore.key":                               tls,
+		"ssl.keystore.location":                          tls,
+		"ssl.keystore.password":                          tls,
+		"ssl.keystore.type":                              tls,
+		"ssl.protocol":                                   tls,
+		"ssl.truststore.certificates":                    tls,
+		"ssl.truststore.location":                        tls,
+		"ssl.truststore.password":                        tls,
+		"ssl.truststore.type":                            tls,
 	}
 }
 

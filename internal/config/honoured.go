@@ -116,7 +116,10 @@ const honouredListener = "max.connections max.connection.creation.rate" + honour
 
 // atStartOnly lists the honoured keys that Kafka changes while it runs and Weir reads at start only.
 const atStartOnly = `
-num.recovery.threads.per.data.dir config.providers
+num.recovery.threads.per.data.dir config.providers principal.builder.class
+sasl.enabled.mechanisms sasl.jaas.config sasl.mechanism.inter.broker.protocol
+sasl.kerberos.principal.to.local.rules sasl.kerberos.service.name
+sasl.login.refresh.buffer.seconds sasl.login.refresh.min.period.seconds sasl.login.refresh.window.factor sasl.login.refresh.window.jitter
 `
 
 // NotTaken says why a change of a broker key takes no effect while the node runs; "" when it does, or when the key
