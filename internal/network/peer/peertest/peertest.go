@@ -130,13 +130,13 @@ func (n *Net) Dial(ctx context.Context, address string) (net.Conn, error) {
 	n.conns[address] = append(n.conns[address], theirs)
 	n.mu.Unlock()
 	if h.answer != nil {
-		go n.serve(theirs, h.answer)
+		go n.Serve(theirs, h.answer)
 	}
 	return ours, nil
 }
 
-// serve answers the requests of a connection until it ends.
-func (n *Net) serve(c net.Conn, answer Answer) {
+// Serve answers the requests of a connection until it ends.
+func (n *Net) Serve(c net.Conn, answer Answer) {
 	for {
 		var size [4]byte
 		if _, err := io.ReadFull(c, size[:]); err != nil {
