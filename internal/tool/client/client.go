@@ -3,6 +3,7 @@
 //	client.go      Connect, and requests to a broker, to the controller, to all brokers
 //	seeds.go       requests to whichever bootstrap server answers
 //	topics.go      topics, patterns of names, reassignments; partition.go: the name of a partition
+//	hidden.go      whether ACLs hide topics from this client
 //	configs.go     settings of topics, brokers and others
 //	properties.go  --command-config: the keys of Apache Kafka's clients, as settings of ours
 //	settings.go    reads such settings one by one, checks them, and knows those that mean nothing to us

@@ -2,15 +2,19 @@ package doctor
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"weir/internal/base/escape"
 	"weir/internal/metadata/balance"
 	"weir/internal/protocol/logend"
 	"weir/internal/storage/salvage"
+	"weir/internal/tool/client"
 )
 
 // Cluster is what a client can learn of a cluster.
@@ -27,6 +31,7 @@ type Cluster struct {
 	Stuck         []Stuck
 	Disputes      []Dispute
 	Unread        []string // what could not be read, and why
+	Unauthorized  bool     // some of Unread is for lack of rights
 }
 
 // Broker is a node that keeps replicas.
@@ -164,6 +169,8 @@ func (c *Cluster) partition(topic string, id int32) *Partition {
 
 // skip records that something could not be examined. The text becomes one line.
 func (c *Cluster) skip(what string, why error) {
+	c.Unauthorized = c.Unauthorized || client.IsUnauthorized(why) ||
+		errors.Is(why, kerr.GroupAuthorizationFailed) || errors.Is(why, kerr.TransactionalIDAuthorizationFailed)
 	c.Unread = append(c.Unread, what+": "+escape.Text(strings.ReplaceAll(why.Error(), "\n", "; ")))
 }
 

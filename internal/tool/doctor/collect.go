@@ -92,6 +92,9 @@ func (r *reader) metadata(ctx context.Context) error {
 		return err
 	}
 	r.probe(ctx)
+	if ids := r.living(); len(ids) > 0 {
+		r.read(ctx, "hidden topics", func(ctx context.Context) error { return r.CheckTopicsVisible(ctx, ids[0]) })
+	}
 	return r.topics(ctx)
 }
 

@@ -52,11 +52,16 @@ func incomplete(c *Cluster) []Finding {
 	if len(c.Unread) == 0 {
 		return nil
 	}
+	cure := "fix any other finding, check that this client may describe everything, and run weir doctor again"
+	if c.Unauthorized {
+		cure = "run weir doctor as a super user, or with DESCRIBE and DESCRIBE_CONFIGS on the cluster and all topics, " +
+			"READ on all topics, and DESCRIBE on all groups and transactional ids"
+	}
 	return []Finding{{
 		Severity: Risk,
 		Title:    "the examination is incomplete, so faults may have been missed",
 		Why:      "not examined: " + some(c.Unread),
-		Cures:    []Cure{{What: "fix any other finding, check that this client may describe everything, and run weir doctor again"}},
+		Cures:    []Cure{{What: cure}},
 	}}
 }
 

@@ -5,9 +5,8 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
 	"weir/internal/network/peer"
@@ -28,18 +27,28 @@ func (r *reader) probeFenced(ctx context.Context) error {
 				Node:        b.ID,
 				ClientID:    "weir-doctor",
 				Addresses:   func() []string { return []string{b.FencedAddress} },
+				Security:    peer.Probing(r.protocol()),
 				DialTimeout: probeTimeout,
 				Clock:       clock.System{},
 				Logger:      slog.New(slog.DiscardHandler),
 			})
 			defer c.Close()
-			_, err := c.Version(ctx, int16(kmsg.ApiVersions), 0)
+			err := c.Connect(ctx)
 			b.Responds = err == nil
 			b.Silent = peer.KindOf(err) == peer.Timeout || peer.KindOf(err) == peer.Unreachable
 		})
 	}
 	wg.Wait()
 	return ctx.Err()
+}
+
+// protocol returns the id of the client's security protocol.
+func (r *reader) protocol() int16 {
+	return map[string]int16{
+		"SSL":            peer.ProtocolSSL,
+		"SASL_PLAINTEXT": peer.ProtocolSASLPlaintext,
+		"SASL_SSL":       peer.ProtocolSASLSSL,
+	}[strings.ToUpper(r.Props["security.protocol"])]
 }
 
 func (c *Cluster) hasReplicas(broker int32) (found bool) {

@@ -85,6 +85,9 @@ func (r *runner) readCluster(ctx context.Context) (*balance.Cluster, []int32, er
 	if err != nil {
 		return nil, nil, err
 	}
+	if err := r.CheckTopicsVisible(ctx, live[0]); err != nil { // a broker would pass for empty
+		return nil, nil, err
+	}
 	partitions, err := r.readPartitions(ctx, nil)
 	if err != nil {
 		return nil, nil, err

@@ -24,6 +24,7 @@ func flags() *cli.Jopt {
 		About: "Reads all replicas of topics and says where they differ, until Ctrl-C.",
 		Options: []cli.Option{
 			{Name: "broker-list", Arg: "host:port,…", Help: "brokers to connect to"},
+			{Name: "command-config", Arg: "file", Help: "client properties, such as those for TLS and SASL"},
 			{Name: "topics-include", Arg: "pattern", Help: "the topics to verify; all without this flag"},
 			{Name: "time", Arg: "ms", Help: "begin at the records of this time; -2 for the earliest, -1 (the default) for the latest"},
 			{Name: "report-interval-ms", Arg: "ms", Help: "how often the largest lag is told; 30000 without this flag"},
@@ -69,7 +70,7 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 	if err := cmp.Or(client.CheckAddresses(g.Value("broker-list")), badTime, badSize, badWait, badReport); err != nil {
 		return err
 	}
-	c, err := client.Connect(client.Options{Bootstrap: g.Value("broker-list"), Name: e.ClientID()})
+	c, err := client.Connect(client.Options{Bootstrap: g.Value("broker-list"), Config: g.Value("command-config"), Name: e.ClientID()})
 	if err != nil {
 		return err
 	}
