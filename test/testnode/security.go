@@ -96,7 +96,11 @@ func (n *Node) secure(t testing.TB, s *Secured) (formatArgs []string) {
 	n.props["listener.security.protocol.map"] = fmt.Sprintf("CONTROLLER:%s,%s:%s", s.ControllerProtocol, BrokerListener, s.Protocol)
 	if usesTLS(s.Protocol) || usesTLS(s.ControllerProtocol) {
 		maps.Copy(n.props, s.CA.Settings(s.Format, n.certificateSpec()))
-		n.props["ssl.client.auth"] = "required" // applies to SSL listeners only
+		for listener, protocol := range map[string]string{BrokerListener: s.Protocol, "CONTROLLER": s.ControllerProtocol} {
+			if protocol == "SSL" {
+				n.props["listener.name."+strings.ToLower(listener)+".ssl.client.auth"] = "required"
+			}
+		}
 		n.props["ssl.principal.mapping.rules"] = "RULE:^CN=(.*)$/$1/"
 	}
 	if usesSASL(s.Protocol) {
