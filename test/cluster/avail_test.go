@@ -185,7 +185,7 @@ func (s *cast) metric(t *testing.T, node int32, name string) float64 {
 // send produces one record to partition 0 with a client's own acks, and returns its offset.
 func (s *cast) send(t *testing.T, topic, value string, opts ...kgo.Opt) (int64, error) {
 	t.Helper()
-	client, err := kgo.NewClient(slices.Concat([]kgo.Opt{kgo.SeedBrokers(s.seeds()...), kgo.RecordPartitioner(kgo.ManualPartitioner())}, prompt, opts)...)
+	client, err := kgo.NewClient(slices.Concat([]kgo.Opt{kgo.SeedBrokers(s.seeds()...), kgo.RecordPartitioner(kgo.ManualPartitioner())}, prompt, s.login(), opts)...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -207,6 +207,9 @@ func (s *cast) must(t *testing.T, topic, value string, opts ...kgo.Opt) int64 {
 	}
 	return offset
 }
+
+// login returns the options that a client of a secured cluster needs.
+func (s *cast) login() []kgo.Opt { return s.Secured.ClientOptions(testnode.AdminUser) }
 
 // seeds are the addresses of the brokers.
 func (s *cast) seeds() []string {

@@ -79,7 +79,7 @@ func (s *cast) burdenOn(t *testing.T, name string, partitions int32) *pressure {
 
 func (l *pressure) start(t *testing.T) {
 	t.Helper()
-	client, err := kgo.NewClient(slices.Concat(prompt, []kgo.Opt{
+	client, err := kgo.NewClient(slices.Concat(prompt, l.s.login(), []kgo.Opt{
 		kgo.SeedBrokers(l.s.seeds()...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MaxBufferedRecords(1000),
 		kgo.ProducerLinger(time.Millisecond), kgo.StopProducerOnDataLossDetected(),
 	})...)
@@ -229,7 +229,7 @@ func (s *cast) watch(t *testing.T, topic string, partitions int32) *probe {
 	var work sync.WaitGroup
 	var clients []*kgo.Client
 	for i := range partitions {
-		client, err := kgo.NewClient(slices.Concat(prompt, []kgo.Opt{
+		client, err := kgo.NewClient(slices.Concat(prompt, s.Secured.ClientOptionsTimeout(testnode.AdminUser, probeTimeout), []kgo.Opt{
 			kgo.SeedBrokers(s.seeds()...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0),
 			kgo.MetadataMinAge(10 * time.Millisecond), kgo.RetryBackoffFn(func(int) time.Duration { return 10 * time.Millisecond }),
 			// A client asks a node that is silent several times in a row, and waits each time: the gap shall be the cluster's.

@@ -94,7 +94,7 @@ func number(value string) (int, error) {
 
 // check reads the whole topic and holds it against what producers were told before.
 func (l *ledger) check(ctx context.Context, n *testnode.Node, promised map[spot]string) error {
-	got, err := readTopic(ctx, n.Addr, l.topic)
+	got, err := readTopic(ctx, n.Addr, l.topic, n.Secured.ClientOptions(testnode.AdminUser)...)
 	if err != nil {
 		return err
 	}
@@ -141,8 +141,8 @@ func (l *ledger) checkPartition(p int32, values []string) error {
 }
 
 // readTopic reads every partition from its start to its present end. Offsets must be without holes.
-func readTopic(ctx context.Context, addr, topic string) (map[int32][]string, error) {
-	c, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.ConsumeTopics(topic), kgo.FetchMaxWait(100*time.Millisecond))
+func readTopic(ctx context.Context, addr, topic string, opts ...kgo.Opt) (map[int32][]string, error) {
+	c, err := kgo.NewClient(append(opts, kgo.SeedBrokers(addr), kgo.ConsumeTopics(topic), kgo.FetchMaxWait(100*time.Millisecond))...)
 	if err != nil {
 		return nil, err
 	}

@@ -196,10 +196,17 @@ func (s *Secured) Trust(authorities ...*testcert.Cert) {
 
 // ClientOptions returns the options with which a client logs in at the broker listener; none if s is nil.
 func (s *Secured) ClientOptions(user string) []kgo.Opt {
+	return s.ClientOptionsTimeout(user, dialTimeout)
+}
+
+const dialTimeout = 5 * time.Second
+
+// ClientOptionsTimeout is ClientOptions with a timeout for the TLS dialer, which ignores kgo.DialTimeout.
+func (s *Secured) ClientOptionsTimeout(user string, dial time.Duration) []kgo.Opt {
 	if s == nil {
 		return nil
 	}
-	return s.options(s.Protocol, s.Mechanisms[0], user)
+	return s.options(s.Protocol, s.Mechanisms[0], user, dial)
 }
 
 // ControllerOptions is ClientOptions for the controller listener.
@@ -207,17 +214,17 @@ func (s *Secured) ControllerOptions(user string) []kgo.Opt {
 	if s == nil {
 		return nil
 	}
-	return s.options(s.ControllerProtocol, s.ControllerMechanism, user)
+	return s.options(s.ControllerProtocol, s.ControllerMechanism, user, dialTimeout)
 }
 
-func (s *Secured) options(protocol, mechanism, user string) (opts []kgo.Opt) {
+func (s *Secured) options(protocol, mechanism, user string, dial time.Duration) (opts []kgo.Opt) {
 	if usesTLS(protocol) {
 		var own []tls.Certificate
 		if !usesSASL(protocol) {
 			own = append(own, s.certificate(user).TLS())
 		}
 		opts = append(opts, kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
-			d := tls.Dialer{NetDialer: &net.Dialer{Timeout: 2 * time.Second}, Config: &tls.Config{RootCAs: s.trusted.Load(), Certificates: own}}
+			d := tls.Dialer{NetDialer: &net.Dialer{Timeout: dial}, Config: &tls.Config{RootCAs: s.trusted.Load(), Certificates: own}}
 			return d.DialContext(ctx, network, address)
 		}))
 	}
