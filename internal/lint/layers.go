@@ -51,7 +51,7 @@ const toolTier = 4
 // layerOf finds the layer of a package below internal/.
 func layerOf(layers map[string]layer, pkg string) (layer, bool) {
 	if isTool(pkg) {
-		return layer{tier: toolTier}, true
+		return layer{tier: toolTier, arrows: layers["tool"].arrows, testsOnly: layers["tool"].testsOnly}, true
 	}
 	l, ok := layers[pkg]
 	return l, ok
