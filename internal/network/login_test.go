@@ -40,6 +40,7 @@ func TestOnlyApiVersionsPassesBeforeLogin(t *testing.T) {
 }
 
 func TestSessionLifetime(t *testing.T) {
+	perMechanism := map[string]time.Duration{"X": time.Minute}
 	for _, tc := range []struct {
 		name     string
 		security Security
@@ -49,7 +50,7 @@ func TestSessionLifetime(t *testing.T) {
 		{"credential only", Security{}, time.Minute, "60000"},
 		{"credential ends first", Security{MaxSession: time.Hour}, time.Minute, "60000"},
 		{"setting ends first", Security{MaxSession: time.Second}, time.Minute, "1000"},
-		{"setting of the mechanism", Security{MaxSession: time.Second, MechanismSessions: map[string]time.Duration{"X": time.Minute}}, time.Hour, "60000"},
+		{"setting of the mechanism", Security{MaxSession: time.Second, MechanismSessions: perMechanism}, time.Hour, "60000"},
 		{"credential has ended", Security{}, -time.Second, "0"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -197,7 +198,8 @@ func TestLargeLoginsHaveTheirOwnBudget(t *testing.T) {
 			write(t, s.connect(), append(binary.BigEndian.AppendUint32(nil, defaultMaxSASLBytes), make([]byte, inBufferLen-sizePrefix)...))
 		}
 		synctest.Wait()
-		if shared, own := s.stats.BudgetUsed.Load(), s.loginPool.stats.BudgetUsed.Load(); shared != 0 || own == 0 || own > loginBudget+defaultMaxSASLBytes {
+		shared, own := s.stats.BudgetUsed.Load(), s.loginPool.stats.BudgetUsed.Load()
+		if shared != 0 || own == 0 || own > loginBudget+defaultMaxSASLBytes {
 			t.Errorf("%d bytes of the shared budget and %d of the logins' are used", shared, own)
 		}
 		begin := time.Now()
@@ -316,7 +318,8 @@ func (s pipeServer) feed(t *testing.T, sent []byte) {
 		t.Fatal(err)
 	}
 	s.serving.Wait()
-	if s.stats.BudgetUsed.Load() != 0 || s.loginPool.stats.BudgetUsed.Load() != 0 || s.HalfOpen() != 0 || len(s.listener.handshakeSlots) != 0 {
+	memory := s.stats.BudgetUsed.Load() + s.loginPool.stats.BudgetUsed.Load()
+	if memory != 0 || s.HalfOpen() != 0 || len(s.listener.handshakeSlots) != 0 {
 		t.Fatal("the connection left memory or a slot taken")
 	}
 }

@@ -117,7 +117,8 @@ func (s *session) reject(response kmsg.Response, err error) outcome {
 
 func (s *session) rejectUnexpected(h wire.Header) outcome {
 	if s.state != awaitAuthenticate {
-		return s.reject(nil, fmt.Errorf("%s where SaslHandshake was expected: this listener is %s", wire.Name(h.Key), s.security.Protocol()))
+		err := fmt.Errorf("%s where SaslHandshake was expected: this listener is %s", wire.Name(h.Key), s.security.Protocol())
+		return s.reject(nil, err)
 	}
 	err := fmt.Errorf("%s where SaslAuthenticate was expected", wire.Name(h.Key))
 	if versions, _ := wire.Supported(h.Key); h.Version < versions.Min || h.Version > versions.Max {
