@@ -128,7 +128,7 @@ func aclFilters(s *session) {
 func aclInvalid(s *session) {
 	defer s.clearACLs()
 	for _, text := range []string{
-		"0 3 t User:a * 3 3", "8 3 t User:a * 3 3", "2 0 t User:a * 3 3", 
+		"0 3 t User:a * 3 3", "8 3 t User:a * 3 3", "2 0 t User:a * 3 3",
 		"2 9 t User:a * 3 3", "2 3 t User:a * 0 3", "2 3 t User:a * 15 3", "2 3 t User:a * 16 3", "2 3 t User:a * 3 0",
 		"2 3 t User:a * 3 4", "2 3 '' User:a * 3 3", "2 4 '' User:a * 3 3", "4 3 other User:a * 3 3", "4 3 '' User:a * 3 3",
 		"4 4 kafka-cluster User:a * 3 3", "2 3 t a * 3 3", "2 3 t '' * 3 3", "2 3 t : '' 3 3", "2 4 * User:a no-host 3 3", "2 3 '' a * 3 3",
@@ -144,7 +144,8 @@ func aclInvalid(s *session) {
 		s.try(text, deleteACLs(text, "5 1 - - - 1 1"), 3)
 	}
 	s.hiding("ErrorMessage") // Kafka has none
-	for _, text := range []string{"1 3 t User:a * 3 3", "2 1 t User:a * 3 3", "2 2 t User:a * 3 3", "2 3 t User:a * 1 3", "2 3 t User:a * 3 1"} {
+	for _, text := range []string{"1 3 t User:a * 3 3", "2 1 t User:a * 3 3", "2 2 t User:a * 3 3", "2 3 t User:a * 1 3",
+		"2 3 t User:a * 3 1"} {
 		s.do(text, createACLs(text, "3 3 never User:a * 3 3"), 3)
 	}
 	s.awaitApplied()
