@@ -3,6 +3,7 @@ package kerberos
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"errors"
 	"os"
 	"path/filepath"
@@ -47,7 +48,7 @@ type realm struct {
 func newRealm(t testing.TB) *realm {
 	r := &realm{keys: keytab.New(), clock: clock.NewManual(time.Unix(1_800_000_000, 0))}
 	for _, service := range []string{"kafka/host", "other/host"} {
-		if err := r.keys.AddEntry(service, "A.TEST", service, r.clock.Now(), 1, etypeID.AES128_CTS_HMAC_SHA1_96); err != nil {
+		if err := r.keys.AddEntry(service, "A.TEST", rand.Text(), r.clock.Now(), 1, etypeID.AES128_CTS_HMAC_SHA1_96); err != nil {
 			t.Fatal(err)
 		}
 	}
