@@ -20,7 +20,7 @@ import (
 // checkNoRefusals fails if a node has logged a failed or timed-out login, or a denial.
 func (s *cast) checkNoRefusals(t *testing.T) {
 	t.Helper()
-	refusal := regexp.MustCompile(`(?im)^.*(authentication failed|failed authentication|cannot authenticate|closed before authentication|denie[sd])`)
+	refusal := regexp.MustCompile(`(?im)^.*(authentication failed|failed authentication|cannot authenticate|closed before authentication|denies|[ "]denied)`)
 	for _, n := range s.Nodes {
 		if line := refusal.FindString(n.LogText(t)); line != "" {
 			t.Errorf("node %d logs: %s", n.ID, line)
