@@ -10,7 +10,8 @@ import (
 type Options struct {
 	Backend Backend
 	Log     *slog.Logger
-	Version string // of Weir, for the srvr and stat commands
+	Version string        // of Weir, for the srvr and stat commands
+	Mode    func() string // "leader", "follower" or "observer" for those commands; nil means "standalone"
 
 	MinSessionTimeout time.Duration // default 4 s; a client's timeout is raised to it
 	MaxSessionTimeout time.Duration // default 40 s

@@ -26,28 +26,26 @@ type Opcode int32
 
 // The request types that are decoded.
 const (
-	OpCreate               Opcode = 1
-	OpDelete               Opcode = 2
-	OpExists               Opcode = 3
-	OpGetData              Opcode = 4
-	OpSetData              Opcode = 5
-	OpGetACL               Opcode = 6
-	OpGetChildren          Opcode = 8
-	OpSync                 Opcode = 9
-	OpPing                 Opcode = 11
-	OpGetChildren2         Opcode = 12
-	OpCheck                Opcode = 13
-	OpMulti                Opcode = 14
-	OpCreate2              Opcode = 15
-	OpCheckWatches         Opcode = 17
-	OpRemoveWatches        Opcode = 18
-	OpAuth                 Opcode = 100
-	OpSetWatches           Opcode = 101
-	OpSASL                 Opcode = 102
-	OpGetEphemerals        Opcode = 103
-	OpGetAllChildrenNumber Opcode = 104
-	OpSetWatches2          Opcode = 105
-	OpClose                Opcode = -11
+	OpCreate        Opcode = 1
+	OpDelete        Opcode = 2
+	OpExists        Opcode = 3
+	OpGetData       Opcode = 4
+	OpSetData       Opcode = 5
+	OpGetACL        Opcode = 6
+	OpGetChildren   Opcode = 8
+	OpSync          Opcode = 9
+	OpPing          Opcode = 11
+	OpGetChildren2  Opcode = 12
+	OpCheck         Opcode = 13
+	OpMulti         Opcode = 14
+	OpCreate2       Opcode = 15
+	OpCheckWatches  Opcode = 17
+	OpRemoveWatches Opcode = 18
+	OpAuth          Opcode = 100
+	OpSetWatches    Opcode = 101
+	OpSASL          Opcode = 102
+	OpSetWatches2   Opcode = 105
+	OpClose         Opcode = -11
 )
 
 // AnyVersion makes a write unconditional.
