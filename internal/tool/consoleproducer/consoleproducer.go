@@ -1,6 +1,7 @@
 // Package consoleproducer is the command kafka-console-producer: each line of standard input becomes a record.
 //
-//	reader.go  what a line means
+//	reader.go    what a line means
+//	replicas.go  the warning about too few in-sync replicas
 package consoleproducer
 
 import (
@@ -84,15 +85,17 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 	if e.Dialogue {
 		lines.ask = func() { e.Printf(">") }
 	}
-	p, err := client.NewProducer(e, client.Options{Bootstrap: g.Value("bootstrap-server"), Name: "console-producer"}, props)
+	warning := &replicaWarning{env: e, refused: map[string]bool{}}
+	options := client.Options{Bootstrap: g.Value("bootstrap-server"), Name: "console-producer"}
+	p, err := client.NewProducer(e, options, props, kgo.WithLogger(warning))
 	if err != nil {
 		return err
 	}
 	defer func() { p.Close() }()
 	if g.Has("sync") {
-		return inTurn(ctx, lines, p)
+		return warning.explain(inTurn(ctx, lines, p))
 	}
-	return send(ctx, e, lines, p)
+	return send(ctx, e, lines, p, warning)
 }
 
 func checkFlags(e *cli.Env, g *cli.Given) error {
@@ -162,11 +165,12 @@ func settings(g *cli.Given) (client.Properties, error) {
 }
 
 // send writes lines as fast as they come. What fails is told and does not stop the others.
-func send(ctx context.Context, e *cli.Env, lines *reader, p *client.Producer) error {
+func send(ctx context.Context, e *cli.Env, lines *reader, p *client.Producer, warning *replicaWarning) error {
 	told := func(r *kgo.Record, err error) {
 		if err == nil || errors.Is(err, context.Canceled) || errors.Is(err, kgo.ErrClientClosed) { // Drain tells of these at once
 			return
 		}
+		err = warning.explain(err)
 		e.Errorf("ERROR Error when sending message to topic %s with key: %s, value: %s with error:\n%v", r.Topic, size(r.Key), size(r.Value), err)
 	}
 	sending, cancel := client.WithGrace(ctx)
