@@ -5,10 +5,9 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"sync"
-	"time"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/loggers"
 )
 
 // frameError tells why what a peer sent is no request. The connection is closed and one line logged.
@@ -42,43 +41,26 @@ func (c *Conn) badFrame(first []byte, format string, args ...any) error {
 
 // logLimiter lets a burst of lines through and then one a second, each saying how many were left out.
 type logLimiter struct {
-	logger *slog.Logger
-	clock  clock.Clock
-
-	mu struct {
-		sync.Mutex
-		tokens     float64
-		last       time.Time
-		suppressed int
-	}
+	logger  *slog.Logger
+	clock   clock.Clock
+	limiter *loggers.Limiter
 }
 
 const logBurst = 10
 
 func newLogLimiter(logger *slog.Logger, c clock.Clock) *logLimiter {
-	l := &logLimiter{logger: logger, clock: c}
-	l.mu.tokens, l.mu.last = logBurst, c.Now()
-	return l
+	return &logLimiter{logger: logger, clock: c, limiter: loggers.NewLimiter(logBurst, 1)}
 }
 
 func (l *logLimiter) warn(msg string, args ...any) { l.log(slog.LevelWarn, msg, args...) }
 
 func (l *logLimiter) log(level slog.Level, msg string, args ...any) {
-	now := l.clock.Now()
-	l.mu.Lock()
-	l.mu.tokens = min(logBurst, l.mu.tokens+now.Sub(l.mu.last).Seconds())
-	l.mu.last = now
-	if l.mu.tokens < 1 {
-		l.mu.suppressed++
-		l.mu.Unlock()
+	dropped, ok := l.limiter.Admit(l.clock.Now())
+	if !ok {
 		return
 	}
-	l.mu.tokens--
-	suppressed := l.mu.suppressed
-	l.mu.suppressed = 0
-	l.mu.Unlock()
-	if suppressed > 0 {
-		args = append(args, "similar_lines_left_out", suppressed)
+	if dropped > 0 {
+		args = append(args, "similar_lines_left_out", dropped)
 	}
 	l.logger.Log(context.Background(), level, msg, args...)
 }
