@@ -11,9 +11,6 @@ import (
 // ACLs returns the access control lists.
 func (i *Image) ACLs() acl.Set { return i.acls }
 
-// ACLsChanged reports whether an ACL may have been created or removed.
-func (d *Delta) ACLsChanged() bool { return d.changed.stored&aclsChanged != 0 }
-
 // ACLRecord returns the record that creates an ACL.
 func ACLRecord(e acl.Entry) records.Versioned {
 	r := records.NewAccessControlEntryRecord()

@@ -26,7 +26,8 @@ type changes struct {
 	controllers map[int32]struct{}
 	features    bool
 	producerIDs bool
-	stored      storedChanges
+	stored      bool // any record that Delta.store takes
+	quotas      bool
 }
 
 func newChanges() changes {
@@ -88,7 +89,7 @@ func (d *Delta) FinishSnapshot() {
 	diff(d.base.controllers, d.next.controllers, func(id int32) { c.controllers[id] = struct{}{} }, (*Controller).Equal)
 	c.features = !d.base.features.Equal(d.next.features)
 	c.producerIDs = d.base.nextProducerID != d.next.nextProducerID
-	c.stored = allStoredChanged
+	c.stored, c.quotas = true, true
 	d.changed = c
 }
 
@@ -125,7 +126,7 @@ func (d *Delta) Apply(p Provenance) *Image {
 func (d *Delta) IsEmpty() bool {
 	c := &d.changed
 	return len(c.topics)+len(c.deleted)+len(c.configs)+len(c.brokers)+len(c.controllers) == 0 &&
-		!c.features && !c.producerIDs && c.stored == 0
+		!c.features && !c.producerIDs && !c.stored
 }
 
 // ChangedTopics returns the ids of topics that were created or that have a changed partition, ordered by id.

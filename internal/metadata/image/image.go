@@ -1,6 +1,7 @@
 package image
 
 import (
+	"cmp"
 	"iter"
 	"maps"
 	"slices"
@@ -59,7 +60,7 @@ type Image struct {
 	acls       acl.Set // indexes aclRecords
 	scram      stored[scramKey]
 	tokens     stored[string]
-	unknown    stored[int]
+	unknown    stored[int] // records of types that Weir does not know, in order of arrival, for snapshots to carry on
 
 	beforeTxn *Image // non-nil while a metadata transaction is open: the state that readers still see
 }
@@ -79,7 +80,7 @@ func New() *Image {
 		aclRecords:     newStored(uuid.UUID.Compare),
 		scram:          newStored(compareScramKeys),
 		tokens:         newStored(strings.Compare),
-		unknown:        newUnknown(),
+		unknown:        newStored(cmp.Compare[int]),
 	}
 }
 

@@ -33,18 +33,12 @@ type QuotaName struct {
 	Name    string
 }
 
-// QuotaNamed returns the part that has a name.
-func QuotaNamed(name string) QuotaName { return QuotaName{Present: true, Name: name} }
-
-// QuotaDefault returns the part that stands for every name without a quota of its own.
-func QuotaDefault() QuotaName { return QuotaName{Present: true, Default: true} }
-
 // QuotaNameOf reads a name as records and requests write it: null is the default.
 func QuotaNameOf(name *string) QuotaName {
 	if name == nil {
-		return QuotaDefault()
+		return QuotaName{Present: true, Default: true}
 	}
-	return QuotaNamed(*name)
+	return QuotaName{Present: true, Name: *name}
 }
 
 // Nullable returns the name as records and requests write it.
@@ -130,7 +124,7 @@ type ClientQuotas struct{ stored stored[quotaKey] }
 func (i *Image) ClientQuotas() ClientQuotas { return ClientQuotas{i.quotas} }
 
 // ClientQuotasChanged reports whether a quota may have been set or removed.
-func (d *Delta) ClientQuotasChanged() bool { return d.changed.stored&quotasChanged != 0 }
+func (d *Delta) ClientQuotasChanged() bool { return d.changed.quotas }
 
 // Value returns the limit that is set for exactly this entity. It does not fall back to a default.
 func (q ClientQuotas) Value(entity QuotaEntity, key string) (float64, bool) {

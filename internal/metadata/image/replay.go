@@ -264,34 +264,29 @@ func (d *Delta) config(r *records.ConfigRecord) {
 
 // store applies a record about security or quotas, or one of an unknown type.
 func (d *Delta) store(v records.Versioned) {
-	next, changed := d.next, &d.changed.stored
+	next := d.next
+	d.changed.stored = true
 	switch r := v.Record.(type) {
 	case *records.AccessControlEntryRecord:
 		next.addACL(r, v)
-		*changed |= aclsChanged
 	case *records.RemoveAccessControlEntryRecord:
 		next.removeACL(r.ID)
-		*changed |= aclsChanged
 	case *records.ClientQuotaRecord:
 		if r.Remove {
 			next.quotas.remove(quotaKeyOf(r))
 		} else {
 			next.quotas.set(quotaKeyOf(r), v)
 		}
-		*changed |= quotasChanged
+		d.changed.quotas = true
 	case *records.UserScramCredentialRecord:
 		next.scram.set(scramKey{r.Mechanism, r.Name}, v)
-		*changed |= scramChanged
 	case *records.RemoveUserScramCredentialRecord:
 		next.scram.remove(scramKey{r.Mechanism, r.Name})
-		*changed |= scramChanged
 	case *records.DelegationTokenRecord:
 		next.tokens.set(r.TokenID, v)
-		*changed |= tokensChanged
 	case *records.RemoveDelegationTokenRecord:
 		next.tokens.remove(r.TokenID)
-		*changed |= tokensChanged
 	default:
-		d.keepUnknown(v)
+		next.unknown.set(next.unknown.m.Len(), v)
 	}
 }

@@ -48,9 +48,6 @@ func (i *Image) ScramCredentials() iter.Seq[ScramCredential] {
 	}
 }
 
-// ScramCredentialsChanged reports whether a credential may have been set or removed.
-func (d *Delta) ScramCredentialsChanged() bool { return d.changed.stored&scramChanged != 0 }
-
 func scramCredential(v records.Versioned) ScramCredential {
 	r := v.Record.(*records.UserScramCredentialRecord)
 	return ScramCredential{

@@ -2,7 +2,6 @@ package image
 
 import (
 	"bytes"
-	"cmp"
 	"iter"
 
 	"github.com/benbjohnson/immutable"
@@ -54,24 +53,3 @@ func (s *stored[K]) equal(other *stored[K]) bool {
 	})
 	return same
 }
-
-func newUnknown() stored[int] { return newStored(cmp.Compare[int]) }
-
-// keepUnknown stores a record of a type that Weir does not know, in order of arrival, so that snapshots carry it on.
-func (d *Delta) keepUnknown(v records.Versioned) {
-	d.next.unknown.set(d.next.unknown.m.Len(), v)
-	d.changed.stored |= unknownChanged
-}
-
-// storedChanges has one bit for each kind of stored record.
-type storedChanges uint8
-
-const (
-	quotasChanged storedChanges = 1 << iota
-	aclsChanged
-	scramChanged
-	tokensChanged
-	unknownChanged
-
-	allStoredChanged = unknownChanged<<1 - 1
-)

@@ -64,9 +64,6 @@ func (i *Image) DelegationTokens() iter.Seq[DelegationToken] {
 	}
 }
 
-// DelegationTokensChanged reports whether a token may have been created, renewed or removed.
-func (d *Delta) DelegationTokensChanged() bool { return d.changed.stored&tokensChanged != 0 }
-
 // delegationToken reads a malformed principal as the zero principal, which is nobody.
 func delegationToken(v records.Versioned) DelegationToken {
 	r := v.Record.(*records.DelegationTokenRecord)
