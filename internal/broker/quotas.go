@@ -2,8 +2,6 @@ package broker
 
 import (
 	"log/slog"
-	"net/netip"
-	"strings"
 
 	"weir/internal/base/escape"
 	"weir/internal/config"
@@ -56,11 +54,11 @@ func setConnectionRate(a *quota.Addresses, q image.ClientQuota) bool {
 		a.SetDefault(q.Value)
 		return true
 	}
-	addr, err := netip.ParseAddr(strings.Trim(q.Entity.IP.Name, "[]"))
-	if err == nil {
+	addr, ok := q.Entity.IP.Addr()
+	if ok {
 		a.Set(addr, q.Value)
 	}
-	return err == nil
+	return ok
 }
 
 func setClientLimit(c *clients.Config, q image.ClientQuota) bool {

@@ -3,7 +3,6 @@ package controller
 import (
 	"maps"
 	"math"
-	"net/netip"
 	"slices"
 	"strings"
 
@@ -104,15 +103,12 @@ func alterQuotas(quotas image.ClientQuotas, parts []entityPart, ops []kmsg.Alter
 		return nil, err
 	}
 	// The quota of a host name that Kafka resolved and stored can be removed, but not set: Weir enforces addresses only.
-	named, usable := entity.IP.Present && !entity.IP.Default, false
-	if named {
-		_, bad := netip.ParseAddr(strings.Trim(entity.IP.Name, "[]"))
-		usable = bad == nil
-	}
+	_, isAddr := entity.IP.Addr()
+	isHostName := entity.IP.Present && !entity.IP.Default && !isAddr
 	var recs []records.Versioned
 	for _, op := range ops {
 		value, exists := quotas.Value(entity, op.Key)
-		if named && !usable && (!op.Remove || !exists) {
+		if isHostName && (!op.Remove || !exists) {
 			return nil, refuse(kerr.InvalidRequest, "%s is not a valid IP or resolvable host.", entity.IP.Name)
 		}
 		if op.Remove {

@@ -3,6 +3,7 @@ package image
 import (
 	"cmp"
 	"iter"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -47,6 +48,12 @@ func (n QuotaName) Nullable() *string {
 		return nil
 	}
 	return &n.Name
+}
+
+// Addr returns the address that an ip part names. It returns false for a host name.
+func (n QuotaName) Addr() (netip.Addr, bool) {
+	addr, err := netip.ParseAddr(strings.Trim(n.Name, "[]"))
+	return addr, err == nil
 }
 
 func (n QuotaName) rank() int {
