@@ -30,7 +30,7 @@ func (b *Broker) listen(list []config.Listener, interBroker string, h network.Ha
 	if b.quotas != nil {
 		o.ConnectionRate = b.quotas.ConnectionRate
 	}
-	o.QuotaWindow = quotaWindow(b.o.Static, "quota.window")
+	o.QuotaWindow = clientQuotaWindow(b.o.Static)
 	o.Limits = b.capConnections(o.Limits, slices.Equal(list, controllerListeners(b.o.Node)))
 	s, err := network.New(o)
 	if err != nil {

@@ -13,11 +13,16 @@ import (
 
 // newQuotas returns this node's quotas. They have no limits until a quotaUpdater sets them.
 func (b *Broker) newQuotas() *clients.Quotas {
-	return clients.New(b.clock, quotaWindow(b.o.Static, "quota.window"), quotaWindow(b.o.Static, "controller.quota.window"))
+	mutations := quotaWindow(b.o.Static, "controller.quota.window.num", "controller.quota.window.size.seconds")
+	return clients.New(b.clock, clientQuotaWindow(b.o.Static), mutations)
 }
 
-func quotaWindow(s *config.Static, prefix string) quota.Window {
-	return quota.Window{Samples: int(s.Int(prefix + ".num")), SampleMs: 1000 * int64(s.Int(prefix+".size.seconds"))}
+func clientQuotaWindow(s *config.Static) quota.Window {
+	return quotaWindow(s, "quota.window.num", "quota.window.size.seconds")
+}
+
+func quotaWindow(s *config.Static, samplesKey, secondsKey string) quota.Window {
+	return quota.Window{Samples: int(s.Int(samplesKey)), SampleMs: 1000 * int64(s.Int(secondsKey))}
 }
 
 // quotaUpdater copies the client quotas of the image to the node's runtime.
