@@ -1,9 +1,6 @@
 package config
 
-import (
-	"slices"
-	"strings"
-)
+import "strings"
 
 // The last two keys belong to the authorizer and are not in the table: DescribeConfigs hides their values, as Kafka does.
 const (
@@ -25,20 +22,6 @@ func (s *Static) SuperUsers() []string { return splitSuperUsers(s.settings[keySu
 // AllowIfNoACL reports whether everyone may use a resource that no ACL names.
 func (s *Static) AllowIfNoACL() bool {
 	return strings.EqualFold(strings.TrimSpace(s.settings[keyAllowIfNoACL].value), "true")
-}
-
-// EarlyStartListeners returns the listeners that serve before the ACLs are loaded, in capitals. By default these are the
-// controller listeners.
-func (s *Static) EarlyStartListeners() []string {
-	key := "early.start.listeners"
-	if s.Null(key) {
-		key = "controller.listener.names"
-	}
-	names := slices.Clone(s.List(key))
-	for i, name := range names {
-		names[i] = strings.ToUpper(name)
-	}
-	return names
 }
 
 // splitSuperUsers splits at semicolons, because the name in a certificate contains commas.

@@ -14,9 +14,8 @@ func TestAuthorizerSettings(t *testing.T) {
 	if err != nil || len(warnings) > 0 {
 		t.Fatal(err, warnings)
 	}
-	if !s.Authorizer() || !s.AllowIfNoACL() || !slices.Equal(s.SuperUsers(), []string{"User:a", "User:CN=b,O=c"}) ||
-		!slices.Equal(s.EarlyStartListeners(), []string{"A", "B"}) {
-		t.Error(s.Authorizer(), s.AllowIfNoACL(), s.SuperUsers(), s.EarlyStartListeners())
+	if !s.Authorizer() || !s.AllowIfNoACL() || !slices.Equal(s.SuperUsers(), []string{"User:a", "User:CN=b,O=c"}) {
+		t.Error(s.Authorizer(), s.AllowIfNoACL(), s.SuperUsers())
 	}
 	if entry, _ := NewEffective(s, nil, nil).Describe(keySuperUsers); entry.Value != nil || !entry.Sensitive {
 		t.Errorf("described as %+v", entry)
@@ -25,8 +24,8 @@ func TestAuthorizerSettings(t *testing.T) {
 	if s, _, err = Load("f", []byte("controller.listener.names=c"), nil); err != nil {
 		t.Fatal(err)
 	}
-	if s.Authorizer() || s.AllowIfNoACL() || s.SuperUsers() != nil || !slices.Equal(s.EarlyStartListeners(), []string{"C"}) {
-		t.Error("defaults:", s.Authorizer(), s.AllowIfNoACL(), s.SuperUsers(), s.EarlyStartListeners())
+	if s.Authorizer() || s.AllowIfNoACL() || s.SuperUsers() != nil {
+		t.Error("defaults:", s.Authorizer(), s.AllowIfNoACL(), s.SuperUsers())
 	}
 }
 
