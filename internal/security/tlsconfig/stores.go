@@ -6,9 +6,8 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 
+	"weir/internal/security/bounded"
 	"weir/internal/security/keystore"
 )
 
@@ -61,15 +60,8 @@ func readFile(path string) file {
 	if path == "" {
 		return file{}
 	}
-	f, err := os.Open(path)
-	if err != nil {
-		return file{err: err}
-	}
-	content, err := io.ReadAll(io.LimitReader(f, maxStoreBytes+1))
-	if len(content) > maxStoreBytes {
-		err = fmt.Errorf("%s: the file is larger than %d bytes", path, maxStoreBytes)
-	}
-	return file{content: content, err: errors.Join(err, f.Close())}
+	content, err := bounded.ReadFile(path, maxStoreBytes)
+	return file{content: content, err: err}
 }
 
 // loadStores also returns the store that could be loaded when the other could not.

@@ -2,10 +2,10 @@ package client
 
 import (
 	"fmt"
-	"io"
 	"os"
 
 	"weir/internal/config"
+	"weir/internal/security/bounded"
 	"weir/internal/security/jaas"
 )
 
@@ -21,14 +21,5 @@ func readProvided(path string) ([]byte, error) {
 	} else if !info.Mode().IsRegular() {
 		return nil, fmt.Errorf("%s is not a regular file", path)
 	}
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, config.MaxProvidedBytes+1))
-	if len(data) > config.MaxProvidedBytes {
-		return nil, fmt.Errorf("%s is larger than %d bytes", path, config.MaxProvidedBytes)
-	}
-	return data, err
+	return bounded.ReadFile(path, config.MaxProvidedBytes)
 }
