@@ -78,8 +78,22 @@ func tellsNotController(res kmsg.Response) bool {
 		return r.ErrorCode == is
 	case *kmsg.ListPartitionReassignmentsResponse:
 		return r.ErrorCode == is
+	case *kmsg.CreateACLsResponse:
+		return anyRow(r.Results, func(x kmsg.CreateACLsResponseResult) bool { return x.ErrorCode == is })
+	case *kmsg.DeleteACLsResponse:
+		return anyRow(r.Results, func(x kmsg.DeleteACLsResponseResult) bool { return x.ErrorCode == is })
+	case *kmsg.AlterUserSCRAMCredentialsResponse:
+		return anyRow(r.Results, func(x kmsg.AlterUserSCRAMCredentialsResponseResult) bool { return x.ErrorCode == is })
+	case *kmsg.AlterClientQuotasResponse:
+		return anyRow(r.Entries, func(x kmsg.AlterClientQuotasResponseEntry) bool { return x.ErrorCode == is })
+	case *kmsg.CreateDelegationTokenResponse:
+		return r.ErrorCode == is
+	case *kmsg.RenewDelegationTokenResponse:
+		return r.ErrorCode == is
+	case *kmsg.ExpireDelegationTokenResponse:
+		return r.ErrorCode == is
 	}
-	return securityNotController(res)
+	return false
 }
 
 func anyRow[T any](rows []T, is func(T) bool) bool {

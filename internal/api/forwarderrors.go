@@ -1,6 +1,9 @@
 package api
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
 
 // errorResponse answers a request that the controller did not answer: every row
 // gets the error (AbstractRequest.getErrorResponse).
@@ -57,6 +60,59 @@ func errorResponse(req kmsg.Request, err error) kmsg.Response {
 		return res
 	}
 	return flatErrorResponse(req, c, text)
+}
+
+// securityErrorResponse is errorResponse for ACLs, SCRAM credentials, quotas and tokens. It returns nil for other APIs.
+func securityErrorResponse(req kmsg.Request, c int16, text *string) kmsg.Response {
+	switch q := req.(type) {
+	case *kmsg.CreateACLsRequest:
+		r := responseTo[*kmsg.CreateACLsResponse](req)
+		for range q.Creations {
+			r.Results = append(r.Results, kmsg.CreateACLsResponseResult{ErrorCode: c, ErrorMessage: text})
+		}
+		return r
+	case *kmsg.DeleteACLsRequest:
+		r := responseTo[*kmsg.DeleteACLsResponse](req)
+		for range q.Filters {
+			r.Results = append(r.Results, kmsg.DeleteACLsResponseResult{ErrorCode: c, ErrorMessage: text})
+		}
+		return r
+	case *kmsg.AlterUserSCRAMCredentialsRequest:
+		r, seen := responseTo[*kmsg.AlterUserSCRAMCredentialsResponse](req), map[string]bool{}
+		add := func(user string) {
+			if !seen[user] {
+				seen[user] = true
+				r.Results = append(r.Results, kmsg.AlterUserSCRAMCredentialsResponseResult{User: user, ErrorCode: c, ErrorMessage: text})
+			}
+		}
+		for _, d := range q.Deletions {
+			add(d.Name)
+		}
+		for _, u := range q.Upsertions {
+			add(u.Name)
+		}
+		return r
+	case *kmsg.AlterClientQuotasRequest:
+		r := responseTo[*kmsg.AlterClientQuotasResponse](req)
+		if c == kerr.ClusterAuthorizationFailed.Code {
+			text = messageOf(errClusterDenied)
+		}
+		for _, entry := range q.Entries {
+			row := kmsg.AlterClientQuotasResponseEntry{ErrorCode: c, ErrorMessage: text}
+			for _, p := range entry.Entity {
+				row.Entity = append(row.Entity, kmsg.AlterClientQuotasResponseEntryEntity{Type: p.Type, Name: p.Name})
+			}
+			r.Entries = append(r.Entries, row)
+		}
+		return r
+	case *kmsg.CreateDelegationTokenRequest:
+		return &kmsg.CreateDelegationTokenResponse{Version: q.Version, ErrorCode: c, IssueTimestamp: -1, ExpiryTimestamp: -1, MaxTimestamp: -1}
+	case *kmsg.RenewDelegationTokenRequest:
+		return &kmsg.RenewDelegationTokenResponse{Version: q.Version, ErrorCode: c, ExpiryTimestamp: -1}
+	case *kmsg.ExpireDelegationTokenRequest:
+		return &kmsg.ExpireDelegationTokenResponse{Version: q.Version, ErrorCode: c, ExpiryTimestamp: -1}
+	}
+	return nil
 }
 
 // flatErrorResponse is for answers with one error for all.
