@@ -86,9 +86,9 @@ func TestLoginThroughProvider(t *testing.T) {
 	servers, err := Server("L", base, newEnvironment(nil))
 	check(t, err)
 	assertion := settings{
-		assertionPrefix + "algorithm": "es256", assertionPrefix + "claim.sub": "svc",
-		assertionPrefix + "private.key.file": writeFile(t, string(p.client.KeyPEM())),
-		assertionPrefix + "template.file":    writeFile(t, `{"header":{"kid":"k7"},"payload":{"iss":"template"}}`),
+		"sasl.oauthbearer.assertion.algorithm": "es256", "sasl.oauthbearer.assertion.claim.sub": "svc",
+		"sasl.oauthbearer.assertion.private.key.file": writeFile(t, string(p.client.KeyPEM())),
+		"sasl.oauthbearer.assertion.template.file":    writeFile(t, `{"header":{"kid":"k7"},"payload":{"iss":"template"}}`),
 	}
 	for want, changes := range map[string][]settings{
 		"client_credentials id a+b":                          nil,
