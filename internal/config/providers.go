@@ -179,20 +179,23 @@ func (p *providers) allowedPath(pathsKey, name string) (string, error) {
 	return "", fmt.Errorf("%s does not allow the path", pathsKey)
 }
 
-// Resolve replaces the references in a client's properties, with the providers that these declare.
+// Resolve replaces the references in a client's properties, with the providers that these declare. A value that cannot be resolved
+// keeps its text, and the error names it.
 func (h Host) Resolve(properties map[string]string) (map[string]string, error) {
 	p := newProviders(h, properties)
 	out := maps.Clone(properties)
+	var errs []error
 	for _, key := range slices.Sorted(maps.Keys(properties)) {
 		if strings.HasPrefix(key, keyProviders) {
 			continue
 		}
-		var err error
-		if out[key], _, err = p.expand(properties[key]); err != nil {
-			return nil, fmt.Errorf("%s: %w", oneLine(key), err)
+		if value, _, err := p.expand(properties[key]); err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", oneLine(key), err))
+		} else {
+			out[key] = value
 		}
 	}
-	return out, nil
+	return out, errors.Join(errs...)
 }
 
 // resolve replaces the references in a setting. One that cannot be resolved is an error, unless nothing needs the value.

@@ -69,13 +69,19 @@ func (s *setup) class(key string) string {
 	return strings.TrimPrefix(valueOr(s.settings, key, ""), kafkaSecurity)
 }
 
-// checkClasses refuses plugins: ignoring one could admit clients that it would have refused.
+// accepts reports whether the key is unset or names a built-in class.
+func (k classKey) accepts(settings map[string]string) bool {
+	class := valueOr(settings, k.key, "")
+	name, ok := strings.CutPrefix(class, kafkaSecurity)
+	return class == "" || ok && slices.Contains(k.builtIn, name)
+}
+
+// checkClasses refuses plugins on a node: ignoring one could admit clients that it would have refused.
 func (s *setup) checkClasses() error {
 	for _, k := range classKeys(s.name) {
-		class := valueOr(s.settings, k.key, "")
-		if name, ok := strings.CutPrefix(class, kafkaSecurity); class != "" && (!ok || !slices.Contains(k.builtIn, name)) {
+		if !k.accepts(s.settings) {
 			return fmt.Errorf("%s=%s: Weir cannot load Java classes; built in for %s: %s",
-				k.key, class, s.name, kafkaSecurity+strings.Join(k.builtIn, ", "+kafkaSecurity))
+				k.key, valueOr(s.settings, k.key, ""), s.name, kafkaSecurity+strings.Join(k.builtIn, ", "+kafkaSecurity))
 		}
 	}
 	return nil

@@ -52,21 +52,6 @@ func listenerEntry(listener, mechanism string, settings map[string]string, env E
 	return readEntry(env, listener+".KafkaServer", "KafkaServer")
 }
 
-// clientEntry takes sasl.jaas.config, or else the file's section KafkaClient. Without either the entry is empty.
-func clientEntry(settings map[string]string, env Environment) (entry, error) {
-	if text := strings.TrimSpace(settings[jaasKey]); text != "" {
-		// Unlike Kafka's, Weir's tools do not need the final semicolon.
-		if e, err := parseEntry(jaasKey, text+";"); err == nil {
-			return e, nil
-		}
-		return parseEntry(jaasKey, text)
-	}
-	if env.Properties[jaas.FileProperty] == "" {
-		return entry{source: jaasKey}, nil
-	}
-	return readEntry(env, "KafkaClient")
-}
-
 func parseEntry(key, text string) (entry, error) {
 	modules, err := jaas.Parse(text)
 	if err != nil {

@@ -29,8 +29,9 @@ type Environment struct {
 	Properties map[string]string
 	Clock      clock.Clock
 	Logger     *slog.Logger
-	// Credentials and Replays are used only by Server, and are shared by the listeners of a node.
+	// Credentials, SaltKey and Replays are used only by Server, and are shared by the listeners of a node.
 	Credentials scram.Store
+	SaltKey     []byte
 	Replays     *Replays
 }
 
@@ -45,17 +46,18 @@ type setup struct {
 
 // mechanism builds the two sides of a supported mechanism.
 type mechanism struct {
+	module string // the class of its login module
 	server func(*setup) (sasl.Mechanism, error)
 	client func(*setup) (kgosasl.Mechanism, error)
 }
 
 func findMechanism(name string) (mechanism, error) {
 	all := map[string]mechanism{
-		plain.Name:    {plainServer, plainClient},
-		scram.SHA256:  {scramServer, scramClient},
-		scram.SHA512:  {scramServer, scramClient},
-		oauth.Name:    {oauthServer, oauthClient},
-		kerberos.Name: {kerberosServer, kerberosClient},
+		plain.Name:    {plainModule, plainServer, plainClient},
+		scram.SHA256:  {scramModule, scramServer, scramClient},
+		scram.SHA512:  {scramModule, scramServer, scramClient},
+		oauth.Name:    {oauthModule, oauthServer, oauthClient},
+		kerberos.Name: {kerberosModule, kerberosServer, kerberosClient},
 	}
 	m, ok := all[name]
 	if !ok {
@@ -98,22 +100,6 @@ func Peer(listener, name string, settings map[string]string, env Environment) (k
 	}
 	s, err := listenerSetup(listener, name, settings, env)
 	if err != nil {
-		return nil, err
-	}
-	return m.client(s)
-}
-
-// Client returns the login that a tool's client properties describe.
-func Client(settings map[string]string, env Environment) (kgosasl.Mechanism, error) {
-	s := &setup{Environment: env, name: valueOr(settings, "sasl.mechanism", defaultMechanism), settings: settings, tool: true}
-	m, err := findMechanism(s.name)
-	if err != nil {
-		return nil, fmt.Errorf("sasl.mechanism: %w", err)
-	}
-	if s.entry, err = clientEntry(settings, env); err != nil {
-		return nil, err
-	}
-	if err := s.checkClasses(); err != nil {
 		return nil, err
 	}
 	return m.client(s)

@@ -34,7 +34,7 @@ func oauthClient(s *setup) (kgosasl.Mechanism, error) {
 	}
 	extensions := withPrefix(options, "extension_")
 	var source oauth.Source
-	if handler := s.class(loginHandlerKey); handler == unsecuredLogin || handler == "" && len(withPrefix(options, "unsecuredLogin")) > 0 {
+	if s.logsInUnsecured(options) {
 		maps.Copy(extensions, withPrefix(options, "unsecuredLoginExtension_"))
 		if source, err = s.unsecuredSource(options); err != nil {
 			return nil, fmt.Errorf("%s: %w", s.entry.source, err)
@@ -47,6 +47,14 @@ func oauthClient(s *setup) (kgosasl.Mechanism, error) {
 		return nil, fmt.Errorf("%s: %w", s.entry.source, err)
 	}
 	return m, nil
+}
+
+func (s *setup) logsInUnsecured(options map[string]string) bool {
+	handler, hasClaims := s.class(loginHandlerKey), len(withPrefix(options, "unsecuredLogin")) > 0
+	if s.tool { // an endpoint wins, whatever class is named
+		return valueOr(s.settings, endpointKey, "") == "" && (hasClaims || handler == unsecuredLogin)
+	}
+	return handler == unsecuredLogin || handler == "" && hasClaims
 }
 
 func (s *setup) unsecuredSource(options map[string]string) (oauth.Source, error) {
@@ -125,6 +133,9 @@ func (s *setup) grant(options map[string]string) (g oauth.Grant, err error) {
 	}
 	g.Assertion, err = s.assertion()
 	switch {
+	case err == nil && g.Assertion != nil && s.tool && g.ClientID != "" && g.ClientSecret != "":
+		s.Logger.Warn("ignoring " + assertionPrefix + "*, because a client secret is set")
+		g.Assertion, g.JWTBearer = nil, false
 	case err != nil, g.Assertion != nil:
 	case g.JWTBearer:
 		err = fmt.Errorf("%s=%s needs %[3]sfile or %[3]sprivate.key.file", retrieverKey, kafkaSecurity+assertionRetriever, assertionPrefix)

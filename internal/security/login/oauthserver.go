@@ -100,15 +100,38 @@ func (s *setup) endpoint(key, retryPrefix string, tlsSettings map[string]string)
 		MaxBackoff:     v.duration(retryPrefix+".backoff.max.ms", 10_000, time.Millisecond),
 		Clock:          s.Clock,
 	}
-	if u.Scheme == "https" {
-		if e.TLS, err = tlsconfig.Client(tlsSettings); err != nil {
-			return oauth.Endpoint{}, fmt.Errorf("TLS for %s: %w", key, err)
-		}
+	e.RedirectPost = s.tool
+	switch {
+	case u.Scheme != "https":
+	case s.tool:
+		e.TLS, err = tlsconfig.Tool(tlsSettings, s.Logger)
+	default:
+		e.TLS, err = tlsconfig.Client(tlsSettings)
+	}
+	if err != nil {
+		return oauth.Endpoint{}, fmt.Errorf("TLS for %s: %w", key, err)
 	}
 	return e, v.err
 }
 
-// checkAllowed enforces one of Kafka's allow lists, if it is set. Weir needs none, because no request can change these keys.
+// CheckDynamicURLs refuses a key set URL that is neither in a listener's settings from the file nor in Kafka's allow list.
+// Otherwise AlterConfigs could make a node fetch any URL.
+func CheckDynamicURLs(settings, fromFile map[string]string, env Environment) error {
+	allowed := splitList(env.Properties[allowedURLs])
+	for key, value := range fromFile {
+		if strings.HasSuffix(key, jwksKey) {
+			allowed = append(allowed, strings.TrimSpace(value))
+		}
+	}
+	for key := range settings {
+		if value := valueOr(settings, key, ""); strings.HasSuffix(key, jwksKey) && value != "" && !slices.Contains(allowed, value) {
+			return fmt.Errorf("a dynamic %s must be listed in -D%s in KAFKA_OPTS", jwksKey, allowedURLs)
+		}
+	}
+	return nil
+}
+
+// checkAllowed enforces one of Kafka's allow lists, if it is set.
 func (s *setup) checkAllowed(property, key string) error {
 	list, restricted := s.Properties[property]
 	if value := valueOr(s.settings, key, ""); restricted && value != "" && !slices.Contains(splitList(list), value) {

@@ -2,6 +2,7 @@
 // client's properties, or what config.Effective.ForListener returns. Errors name keys and files, never passwords.
 //
 //	tlsconfig.go  Client, and the configurations of both sides
+//	tool.go       Tool: Client for files that were written for Java
 //	stores.go     keystore and truststore
 //	policy.go     versions, cipher suites, client authentication
 //	verify.go     a server's chain and host name

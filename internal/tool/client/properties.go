@@ -41,7 +41,11 @@ func Load(file string, more []string) (Properties, error) {
 		}
 		out[key] = value
 	}
-	return Host().Resolve(out)
+	resolved, err := Host().Resolve(out)
+	if err != nil { // the key may be one that only other programs read
+		stderrLogger().Warn("taking a reference to a config provider literally", "cause", err)
+	}
+	return resolved, nil
 }
 
 // Or is a setting, or what counts without it.
@@ -87,7 +91,7 @@ func (p Properties) security() ([]kgo.Opt, error) {
 	return out, nil
 }
 
-func (p Properties) tls() (*tls.Config, error) { return tlsconfig.Client(p) }
+func (p Properties) tls() (*tls.Config, error) { return tlsconfig.Tool(p, stderrLogger()) }
 
 // dialTLS replaces kgo.DialTLSConfig, which would refuse a certificate that has the host only as its common name.
 func dialTLS(conf *tls.Config) kgo.Opt {

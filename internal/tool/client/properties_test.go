@@ -7,6 +7,17 @@ import (
 	"testing"
 )
 
+func TestUnresolvedReferenceKeepsItsText(t *testing.T) {
+	t.Setenv("WEIR_TEST_ID", "resolved")
+	p, err := Load("", []string{
+		"config.providers=env,vault", "config.providers.vault.class=com.example.Vault", "registry.password=${vault:key}",
+		"config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider", "client.id=${env:WEIR_TEST_ID}",
+	})
+	if err != nil || p["registry.password"] != "${vault:key}" || p["client.id"] != "resolved" {
+		t.Error(p, err)
+	}
+}
+
 func TestChainIsVerifiedWithoutHostName(t *testing.T) {
 	server := httptest.NewTLSServer(nil)
 	defer server.Close()

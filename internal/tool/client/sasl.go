@@ -14,6 +14,8 @@ func (p Properties) sasl() (sasl.Mechanism, error) {
 	return login.Client(p, login.Environment{
 		Properties: Host().Properties,
 		Clock:      clock.System{},
-		Logger:     slog.New(slog.NewTextHandler(os.Stderr, nil)),
+		Logger:     stderrLogger(),
 	})
 }
+
+func stderrLogger() *slog.Logger { return slog.New(slog.NewTextHandler(os.Stderr, nil)) }

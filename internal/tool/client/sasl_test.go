@@ -46,7 +46,7 @@ func TestOAuthBearer(t *testing.T) {
 			t.Errorf("%s %s: %q, %v", c.endpoint, c.jaas, got, err)
 		}
 	}
-	_, err := first(t, Properties{"sasl.mechanism": "OAUTHBEARER", "sasl.oauthbearer.token.endpoint.url": server.URL, "sasl.jaas.config": `OAuthBearerLoginModule required clientId="eve"`})
+	_, err := first(t, Properties{"sasl.mechanism": "OAUTHBEARER", "sasl.oauthbearer.token.endpoint.url": server.URL, "sasl.jaas.config": `clientId="eve"`})
 	if err == nil || !strings.Contains(err.Error(), "who are you?") {
 		t.Errorf("a refused client: %v", err)
 	}
@@ -66,7 +66,7 @@ func TestMechanismsThatAreNotThere(t *testing.T) {
 
 func TestQuotedLoginOptions(t *testing.T) {
 	for written, want := range map[string]string{`bare`: "bare", `'a "b";'`: `a "b";`, `"a\"b\\"`: `a"b\`, `'it\'s\t\101'`: "it's\tA"} {
-		jaas := "PlainLoginModule required password=" + written + " username='alice';"
+		jaas := "Module required password=" + written + " username='alice';"
 		if got, err := first(t, Properties{"sasl.mechanism": "PLAIN", "sasl.jaas.config": jaas}); got != "\x00alice\x00"+want {
 			t.Errorf("%s: %q, %v", written, got, err)
 		}

@@ -35,6 +35,8 @@ type Endpoint struct {
 	Backoff    time.Duration
 	MaxBackoff time.Duration
 	Clock      clock.Clock
+	// RedirectPost lets a token request follow a redirect to the same host and port.
+	RedirectPost bool
 }
 
 // IsFile reports whether the URL names a local file.
@@ -135,7 +137,8 @@ func (e Endpoint) client() *http.Client {
 		// Credentials must not be sent elsewhere, and keys must not arrive without TLS.
 		CheckRedirect: func(next *http.Request, via []*http.Request) error {
 			downgrade := via[len(via)-1].URL.Scheme == "https" && next.URL.Scheme != "https"
-			if via[0].Method != http.MethodGet || downgrade || len(via) > maxRedirects {
+			allowed := via[0].Method == http.MethodGet || e.RedirectPost && next.URL.Host == e.URL.Host
+			if !allowed || downgrade || len(via) > maxRedirects {
 				return http.ErrUseLastResponse
 			}
 			return nil
