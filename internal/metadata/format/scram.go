@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"weir/internal/protocol/records"
+	"weir/internal/security/sasl/scram"
 )
 
 // scramMechanism is one of the mechanisms of UserScramCredentialRecord.
@@ -103,11 +104,8 @@ func (m scramMechanism) salted(r *records.UserScramCredentialRecord, args map[st
 		if r.Salt, err = base64.StdEncoding.DecodeString(salt); err != nil {
 			return nil, refuse("The 'salt' of add-scram is not base64: %v", err)
 		}
-	} else {
-		r.Salt = make([]byte, 26)
-		if _, err := io.ReadFull(rand, r.Salt); err != nil {
-			return nil, err
-		}
+	} else if r.Salt, err = scram.NewSalt(rand); err != nil {
+		return nil, err
 	}
 	if done {
 		salted, err := base64.StdEncoding.DecodeString(ready)

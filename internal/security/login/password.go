@@ -41,7 +41,7 @@ func plainClient(s *setup) (kgosasl.Mechanism, error) {
 
 func scramServer(s *setup) (sasl.Mechanism, error) {
 	secret := valueOr(s.settings, "delegation.token.secret.key", "")
-	return scram.New(s.name, scram.Options{Store: s.Credentials, TokenSecret: secret, Clock: s.Clock, Rand: rand.Reader})
+	return scram.New(s.name, scram.Options{Store: s.Credentials, TokenSecret: secret, SaltKey: s.SaltKey, Clock: s.Clock, Rand: rand.Reader})
 }
 
 func scramClient(s *setup) (kgosasl.Mechanism, error) {

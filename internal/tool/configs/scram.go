@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/hashorder"
+	"weir/internal/security/sasl/scram"
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
 )
@@ -125,8 +126,10 @@ func upsertion(user string, s setting) (kmsg.AlterUserSCRAMCredentialsRequestUps
 		algorithm, size = func() hash.Hash { return sha512.New() }, sha512.Size
 	}
 	u.Name, u.Mechanism, u.Iterations = user, int8(slices.Index(mechanisms, s.name)+1), int32(iterations)
-	u.Salt = []byte(rand.Text()) // as good as any bytes, and never empty
 	var err error
+	if u.Salt, err = scram.NewSalt(rand.Reader); err != nil {
+		return u, err
+	}
 	u.SaltedPassword, err = pbkdf2.Key(algorithm, m[2], u.Salt, iterations, size)
 	return u, err
 }

@@ -8,8 +8,8 @@ import (
 )
 
 // verifyRepeatedNonce checks the final message of older librdkafka versions, such as the one in Debian 12's kcat, which sends
-// the client's nonce twice. The library cannot, since the proof covers that text. No other nonce is accepted here, and the
-// proof still covers the server's nonce, so the message cannot be replayed.
+// the client's nonce twice. The library cannot: its transcript has one nonce for both messages, and this proof covers two different
+// ones. The steps are the library's. The proof still covers the server's nonce, so the message cannot be replayed.
 func (e *exchange) verifyRepeatedNonce(message string) (reply string, valid bool) {
 	unproven := "c=" + base64.StdEncoding.EncodeToString([]byte(e.header)) + ",r=" + e.clientNonce + e.clientNonce + e.serverNonce
 	encoded, repeated := strings.CutPrefix(message, unproven+",p=")

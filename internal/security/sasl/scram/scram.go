@@ -4,11 +4,13 @@ package scram
 
 import (
 	"crypto/hmac"
+	"crypto/pbkdf2"
 	"crypto/sha256"
 	"crypto/sha512"
 	"encoding/base64"
 	"fmt"
 	"io"
+	"math/big"
 	"time"
 
 	xdg "github.com/xdg-go/scram"
@@ -27,8 +29,38 @@ const (
 // Kafka's defaults, used for tokens and unknown users.
 const (
 	defaultIterations = 4096
-	saltBytes         = 26
+	saltBits          = 130
 )
+
+// saltKeyIterations slows down guessing the token secret from the salts that any client can ask for.
+const saltKeyIterations = 100_000
+
+// NewSalt returns a random salt in the form that Kafka's tools use. Made-up salts have it too, so the form reveals no name.
+func NewSalt(random io.Reader) ([]byte, error) {
+	var seed [sha256.Size]byte
+	if _, err := io.ReadFull(random, seed[:]); err != nil {
+		return nil, fmt.Errorf("reading random bytes: %w", err)
+	}
+	return []byte(formatSalt(seed[:])), nil
+}
+
+func formatSalt(seed []byte) string {
+	n := new(big.Int).SetBytes(seed)
+	return n.Rsh(n, uint(8*len(seed)-saltBits)).Text(36)
+}
+
+// NewSaltKey returns the key from which a node derives the salts of tokens and unknown names. It is the same on all nodes and after
+// a restart if there is a token secret; otherwise it is random.
+func NewSaltKey(tokenSecret, clusterID string, random io.Reader) ([]byte, error) {
+	if tokenSecret != "" {
+		return pbkdf2.Key(sha256.New, tokenSecret, []byte("SCRAM salts of cluster "+clusterID), saltKeyIterations, sha256.Size)
+	}
+	key := make([]byte, sha256.Size)
+	if _, err := io.ReadFull(random, key); err != nil {
+		return nil, fmt.Errorf("reading random bytes: %w", err)
+	}
+	return key, nil
+}
 
 // Credential verifies one user's password.
 type Credential struct {
@@ -56,17 +88,18 @@ type Options struct {
 	Store Store
 	// TokenSecret is delegation.token.secret.key. Without it no token is accepted.
 	TokenSecret string
-	Clock       clock.Clock
+	// SaltKey is from NewSaltKey; nil means a random one.
+	SaltKey []byte
+	Clock   clock.Clock
 	// Rand is a secure source that is safe for concurrent use.
 	Rand io.Reader
 }
 
 type server struct {
 	Options
-	name    string
-	number  int8
-	hash    xdg.HashGeneratorFcn
-	saltKey [32]byte
+	name   string
+	number int8
+	hash   xdg.HashGeneratorFcn
 }
 
 // New returns the mechanism of the given name.
@@ -80,10 +113,12 @@ func New(name string, o Options) (sasl.Mechanism, error) {
 	default:
 		return nil, fmt.Errorf("%q is not a SCRAM mechanism", name)
 	}
-	if _, err := io.ReadFull(o.Rand, s.saltKey[:]); err != nil {
-		return nil, fmt.Errorf("reading random bytes: %w", err)
+	if s.SaltKey != nil {
+		return s, nil
 	}
-	return s, nil
+	var err error
+	s.SaltKey, err = NewSaltKey("", "", o.Rand)
+	return s, err
 }
 
 func (s *server) Name() string { return s.name }
@@ -102,7 +137,7 @@ type account struct {
 func (s *server) findUser(name string) account {
 	c, ok := s.Store.Credential(name, s.number)
 	if !ok {
-		return s.decoy(name, "unknown user")
+		return decoy(s.deriveFactors("user", name), s.hash, "unknown user")
 	}
 	factors := xdg.KeyFactors{Salt: string(c.Salt), Iters: int(c.Iterations)}
 	return account{
@@ -113,13 +148,14 @@ func (s *server) findUser(name string) account {
 
 func (s *server) findToken(id string) (account, error) {
 	token, ok := s.Store.Token(id)
+	factors := s.deriveFactors("token", id)
 	switch {
 	case s.TokenSecret == "":
-		return s.decoy(id, "delegation tokens are disabled: delegation.token.secret.key is not set"), nil
+		return decoy(factors, s.hash, "delegation tokens are disabled: delegation.token.secret.key is not set"), nil
 	case !ok:
-		return s.decoy(id, "unknown delegation token"), nil
+		return decoy(factors, s.hash, "unknown delegation token"), nil
 	case !s.Clock.Now().Before(token.Expires):
-		return s.decoy(id, fmt.Sprintf("delegation token %q has expired", id)), nil
+		return decoy(factors, s.hash, fmt.Sprintf("delegation token %q has expired", id)), nil
 	}
 	mac := hmac.New(sha512.New, []byte(s.TokenSecret))
 	mac.Write([]byte(id))
@@ -129,18 +165,19 @@ func (s *server) findToken(id string) (account, error) {
 	}
 	a := account{principal: token.Owner, expires: token.Expires}
 	a.principal.Token = true
-	a.credential, err = client.GetStoredCredentialsWithError(s.deriveFactors(id))
+	a.credential, err = client.GetStoredCredentialsWithError(factors)
 	return a, err
 }
 
-func (s *server) decoy(name, reason string) account {
-	key := make([]byte, s.hash().Size())
-	return account{credential: xdg.StoredCredentials{KeyFactors: s.deriveFactors(name), StoredKey: key, ServerKey: key}, unusable: reason}
+func decoy(factors xdg.KeyFactors, hash xdg.HashGeneratorFcn, reason string) account {
+	key := make([]byte, hash().Size())
+	return account{credential: xdg.StoredCredentials{KeyFactors: factors, StoredKey: key, ServerKey: key}, unusable: reason}
 }
 
-// deriveFactors returns the same salt for the same name, as a stored credential would.
-func (s *server) deriveFactors(name string) xdg.KeyFactors {
-	mac := hmac.New(sha256.New, s.saltKey[:])
-	mac.Write([]byte(name))
-	return xdg.KeyFactors{Salt: string(mac.Sum(nil)[:saltBytes]), Iters: defaultIterations}
+// deriveFactors returns the same salt for the same name, as a stored credential would. It differs by mechanism and between users
+// and tokens, since two equal salts would show that neither is stored.
+func (s *server) deriveFactors(kind, name string) xdg.KeyFactors {
+	mac := hmac.New(sha256.New, s.SaltKey)
+	mac.Write([]byte(s.name + "," + kind + "," + name))
+	return xdg.KeyFactors{Salt: formatSalt(mac.Sum(nil)), Iters: defaultIterations}
 }

@@ -9,6 +9,7 @@ import (
 	"crypto/subtle"
 	"encoding/base64"
 	"errors"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -142,6 +143,42 @@ func TestUnknownUserKeepsItsSalt(t *testing.T) {
 	}
 	if first, again, other := factors("eve"), factors("eve"), factors("mallory"); first != again || first == other {
 		t.Errorf("%s, again %s, another name %s", first, again, other)
+	}
+}
+
+func TestMadeUpSaltsRevealNoName(t *testing.T) {
+	salt := func(mechanism, secret, extension string) string {
+		key, err := NewSaltKey(secret, "cluster", rand.Reader)
+		if err != nil {
+			t.Fatal(err)
+		}
+		m, err := New(mechanism, Options{Store: testStore{}, SaltKey: key, Clock: clock.System{}, Rand: rand.Reader})
+		if err != nil {
+			t.Fatal(err)
+		}
+		result, err := m.Begin().Step(t.Context(), []byte("n,,n=eve,r=abc"+extension))
+		if err != nil {
+			t.Fatal(err)
+		}
+		decoded, err := base64.StdEncoding.DecodeString(strings.Split(string(result.Reply), ",")[1][len("s="):])
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(decoded)
+	}
+	madeUp := salt(SHA256, tokenSecret, "")
+	if other := salt(SHA256, tokenSecret, ""); other != madeUp {
+		t.Errorf("%q on one node, %q on another", madeUp, other)
+	}
+	if salt(SHA256, tokenSecret, ",tokenauth=true") == madeUp || salt(SHA512, tokenSecret, "") == madeUp {
+		t.Error("an unknown name has the same salt as a token, or with another mechanism")
+	}
+	if first := salt(SHA256, "", ""); first == salt(SHA256, "", "") {
+		t.Error("anyone can compute the salt without a token secret")
+	}
+	stored, err := NewSalt(rand.Reader)
+	if form := regexp.MustCompile(`^[0-9a-z]{16,26}$`); err != nil || !form.Match(stored) || !form.MatchString(madeUp) {
+		t.Errorf("stored %q, made up %q, %v", stored, madeUp, err)
 	}
 }
 
