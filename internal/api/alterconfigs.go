@@ -26,8 +26,8 @@ type AlterConfigs struct {
 	NodeID  int32
 	Configs Configs // nil: values of this broker are not judged here
 	Loggers Loggers
-	// ValidateTLS checks this broker's dynamic values against its key and trust stores; it may be nil.
-	ValidateTLS func(values map[string]string) error
+	// ValidateSecurity checks dynamic values, this broker's or the defaults, against its secured listeners; it may be nil.
+	ValidateSecurity func(values map[string]string, perBroker bool) error
 	// OnController is set on controller listeners.
 	OnController bool
 }
@@ -144,8 +144,8 @@ func (h *AlterConfigs) check(kind kmsg.ConfigResourceType, name string, after fu
 	values, err := after(h.Images.Image().Configs(image.ResourceBroker, name))
 	if err == nil && values != nil {
 		err = h.Configs.Effective().ValidateOwn(values, name != "")
-		if err == nil && name != "" && h.ValidateTLS != nil {
-			err = h.ValidateTLS(values)
+		if err == nil && h.ValidateSecurity != nil {
+			err = h.ValidateSecurity(values, name != "")
 		}
 	}
 	var invalid *config.Invalid

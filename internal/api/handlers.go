@@ -39,8 +39,8 @@ type Node struct {
 	Authorizer Authorizer
 	// BrokerOnly is set on a node without the controller role, which sends all forwarded requests in Envelopes.
 	BrokerOnly bool
-	// ValidateTLS, see AlterConfigs.
-	ValidateTLS func(values map[string]string) error
+	// ValidateSecurity, see AlterConfigs.
+	ValidateSecurity func(values map[string]string, perBroker bool) error
 	// Quotas may be nil.
 	Quotas *clients.Quotas
 	// TokenSecret is delegation.token.secret.key, empty if tokens are disabled.
@@ -103,7 +103,7 @@ func (n *Node) BrokerTable() *Table {
 	for _, k := range []kmsg.Key{kmsg.AlterConfigs, kmsg.IncrementalAlterConfigs} {
 		handlers = append(handlers, &AlterConfigs{
 			Forward: Forward{API: k, Controller: n.Controller, Images: n.Images}, NodeID: n.NodeID, Configs: n.Configs, Loggers: n.Loggers,
-			ValidateTLS: n.ValidateTLS,
+			ValidateSecurity: n.ValidateSecurity,
 		})
 	}
 	handlers = append(handlers, n.groups()...)

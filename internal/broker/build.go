@@ -181,7 +181,7 @@ func (b *Broker) openNetwork() error {
 	if node.NearRacks, err = nearRacks(s); err != nil {
 		return err
 	}
-	node.ValidateTLS = b.validateTLS
+	node.ValidateSecurity = b.validateSecurity
 	node.CreatedTopics = createdTopics(s)
 	node.AutoCreateTopics, node.FetchMaxBytes = s.Bool("auto.create.topics.enable"), int(s.Int("fetch.max.bytes"))
 	node.SessionSlots, node.MaxPartitions = int(s.Int("max.incremental.fetch.session.cache.slots")), s.Int("max.request.partition.size.limit")

@@ -27,7 +27,10 @@ func (d dynamic) Apply(img *image.Image, delta *image.Delta) {
 		return
 	}
 	eff := d.b.eff()
+	d.b.logins.mu.Lock()
 	d.b.relisten(eff)
+	d.warnOfLoginChanges(eff)
+	d.b.logins.mu.Unlock()
 	d.b.updateTLS(eff)
 	d.b.limit(eff)
 	d.b.dirs.SetCordoned(eff.List("cordoned.log.dirs"))
@@ -43,13 +46,16 @@ func (d dynamic) Apply(img *image.Image, delta *image.Delta) {
 
 func (d dynamic) warn(values map[string]string) {
 	for name, value := range values {
-		why := config.NotTaken(name)
-		if told, ok := d.told[name]; why == "" || ok && told == value {
-			continue
-		}
-		d.told[name] = value
-		d.b.logger.Warn("a dynamic configuration has no effect", "key", name, "reason", why)
+		d.warnOnce(name, value, config.NotTaken(name))
 	}
+}
+
+func (d dynamic) warnOnce(name, value, why string) {
+	if told, ok := d.told[name]; why == "" || ok && told == value {
+		return
+	}
+	d.told[name] = value
+	d.b.logger.Warn("a dynamic configuration has no effect", "key", name, "reason", why)
 }
 
 // limit gives the listeners of clients, if any, their limits. A value that does not

@@ -13,6 +13,11 @@ import (
 	"weir/internal/security/names"
 )
 
+const (
+	keyMappingRules = "ssl.principal.mapping.rules"
+	keyReauth       = "connections.max.reauth.ms"
+)
+
 func protocolOf(l config.Listener) network.Protocol {
 	switch {
 	case l.TLS() && l.SASL():
@@ -33,10 +38,8 @@ func (b *Broker) listenerSecurity(c *config.Effective, l config.Listener) (netwo
 			return s, err
 		}
 	}
-	if l.SASL() {
-		if err := b.addSASL(&s, c, l); err != nil {
-			return s, err
-		}
+	if err := b.addLogin(&s, c, l); err != nil {
+		return s, err
 	}
 	if got := s.Protocol().String(); got != l.Protocol {
 		return s, fmt.Errorf("listener %s: its settings give %s instead of %s", l.Name, got, l.Protocol)
@@ -44,6 +47,10 @@ func (b *Broker) listenerSecurity(c *config.Effective, l config.Listener) (netwo
 	if l.TLS() || l.SASL() {
 		s.FailureDelay = ms(int64(c.Int("connection.failed.authentication.delay.ms")))
 	}
+	if b.logins.inUse == nil {
+		b.logins.inUse = map[string]map[string]string{}
+	}
+	b.logins.inUse[l.Name] = loginSettings(c, l)
 	return s, nil
 }
 
@@ -54,28 +61,35 @@ func (b *Broker) addTLS(s *network.Security, c *config.Effective, l config.Liste
 		return err
 	}
 	s.TLS = source.Server
+	if _, own := settings[keyClientAuth]; l.SASL() && !own && !strings.EqualFold(c.String(keyClientAuth), "none") {
+		b.logger.Warn("ssl.client.auth applies to a SASL_SSL listener only with the prefix listener.name.NAME.", "listener", l.Name)
+	}
+	return nil
+}
+
+// addLogin adds what gives a connection its principal: SASL, or else the rules for certificates.
+func (b *Broker) addLogin(s *network.Security, c *config.Effective, l config.Listener) error {
 	if l.SASL() {
-		if _, own := settings[keyClientAuth]; !own && !strings.EqualFold(c.String(keyClientAuth), "none") {
-			b.logger.Warn("ssl.client.auth applies to a SASL_SSL listener only with the prefix listener.name.NAME.", "listener", l.Name)
-		}
+		return b.addSASL(s, c, l)
+	}
+	if !l.TLS() {
 		return nil
 	}
-	const keyRules = "ssl.principal.mapping.rules"
-	text, set := settings[keyRules]
+	text, set := c.ForListener(l.Name)[keyMappingRules]
 	if !set {
-		text = c.String(keyRules)
+		text = c.String(keyMappingRules)
 	}
 	rules, err := names.ParseCertificateRules(text)
 	if err != nil {
-		return fmt.Errorf("listener %s: %s: %w", l.Name, keyRules, err)
+		return fmt.Errorf("listener %s: %s: %w", l.Name, keyMappingRules, err)
 	}
 	s.CertificatePrincipal = rules.Principal
 	return nil
 }
 
 func (b *Broker) addSASL(s *network.Security, c *config.Effective, l config.Listener) (err error) {
-	const keyReceive, keyReauth = "sasl.server.max.receive.size", "connections.max.reauth.ms"
-	if s.Mechanisms, err = b.serverMechanisms(l.Name); err != nil {
+	const keyReceive = "sasl.server.max.receive.size"
+	if s.Mechanisms, err = b.serverMechanisms(c, l.Name); err != nil {
 		return err
 	}
 	settings := c.ForListener(l.Name)

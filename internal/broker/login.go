@@ -1,31 +1,50 @@
 package broker
 
 import (
+	"cmp"
+	"crypto/rand"
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	kgosasl "github.com/twmb/franz-go/pkg/sasl"
 
+	"weir/internal/config"
 	"weir/internal/security/login"
 	"weir/internal/security/sasl"
+	"weir/internal/security/sasl/scram"
 )
 
 // logins is the SASL state that the listeners of a node share.
 type logins struct {
 	credentials credentials
 	replays     login.Replays
+
+	prepare sync.Once
+	saltKey []byte
+	saltErr error
+
+	mu    sync.Mutex                   // held while listeners change, once the node runs
+	inUse map[string]map[string]string // by listener: its loginSettings when it was built
+	final bool                         // stored settings are no longer taken
 }
 
 // serverMechanisms returns the SASL mechanisms that a listener accepts.
-func (b *Broker) serverMechanisms(listener string) ([]sasl.Mechanism, error) {
-	store := &b.logins.credentials
-	if store.images == nil { // otherwise the logins of another listener may be reading it
+func (b *Broker) serverMechanisms(c *config.Effective, listener string) ([]sasl.Mechanism, error) {
+	shared, store := &b.logins, &b.logins.credentials
+	shared.prepare.Do(func() {
 		store.images = b.quorum.Images()
+		secret := config.NewEffective(b.o.Static, nil, nil).ForListener("")["delegation.token.secret.key"]
+		shared.saltKey, shared.saltErr = scram.NewSaltKey(strings.TrimSpace(secret), b.dirs.ClusterID(), rand.Reader)
+	})
+	env, settings := b.loginEnvironment(listener), c.ForListener(listener)
+	env.Credentials, env.SaltKey, env.Replays = store, shared.saltKey, &shared.replays
+	fromFile := config.NewEffective(b.o.Static, nil, nil).ForListener(listener)
+	if err := cmp.Or(shared.saltErr, login.CheckDynamicURLs(settings, fromFile, env)); err != nil {
+		return nil, fmt.Errorf("listener %s: %w", listener, err)
 	}
-	env := b.loginEnvironment(listener)
-	env.Credentials, env.Replays = store, &b.logins.replays
-	mechanisms, err := login.Server(listener, b.loginSettings(listener), env)
+	mechanisms, err := login.Server(listener, settings, env)
 	if err != nil {
 		return nil, fmt.Errorf("listener %s: %w", listener, err)
 	}
@@ -41,16 +60,11 @@ func (b *Broker) serverMechanisms(listener string) ([]sasl.Mechanism, error) {
 
 // peerLogin returns this node's login at a listener of other nodes. It caches tokens and tickets, so connections should share it.
 func (b *Broker) peerLogin(listener, mechanism string) (kgosasl.Mechanism, error) {
-	m, err := login.Peer(listener, mechanism, b.loginSettings(listener), b.loginEnvironment(listener))
+	m, err := login.Peer(listener, mechanism, b.currentConfig().ForListener(listener), b.loginEnvironment(listener))
 	if err != nil {
 		return nil, fmt.Errorf("login at listener %s of other nodes: %w", listener, err)
 	}
 	return m, nil
-}
-
-// loginSettings returns the file's settings at start, and also the dynamic ones for a listener that is added later.
-func (b *Broker) loginSettings(listener string) map[string]string {
-	return b.currentConfig().ForListener(listener)
 }
 
 func (b *Broker) loginEnvironment(listener string) login.Environment {

@@ -12,7 +12,6 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/base/loggers"
 	"weir/internal/config"
-	"weir/internal/metadata/image"
 	"weir/internal/metrics"
 	"weir/internal/security/tlsconfig"
 )
@@ -142,13 +141,11 @@ func (b *Broker) updateTLS(c *config.Effective) {
 	}
 }
 
-// validateTLS refuses dynamic values for this broker with which a TLS listener, running or new, would not work.
-func (b *Broker) validateTLS(values map[string]string) error {
-	next := config.NewEffective(b.o.Static, b.quorum.Images().Image().Configs(image.ResourceBroker, ""), values)
+// validateTLS refuses a configuration with which a TLS listener, running or new, would not work.
+func (b *Broker) validateTLS(next *config.Effective) error {
 	served, present, sources := b.servedListeners(next), b.servedListeners(b.eff()), b.tls.all()
 	refuse := func(listener string, err error) error {
-		message := fmt.Sprintf("Validation of dynamic config update of SSLFactory failed: listener %s: %v", listener, err)
-		return &config.Invalid{Message: message, Request: true}
+		return refuseReconfiguration(fmt.Sprintf("Validation of dynamic config update of SSLFactory failed: listener %s: %v", listener, err))
 	}
 	for _, name := range slices.Sorted(maps.Keys(sources)) {
 		l, stays := findListener(served, name)

@@ -165,6 +165,21 @@ func (s *Server) Listeners() []string {
 	return slices.Sorted(maps.Keys(s.mu.listeners))
 }
 
+// SetSecurity replaces the settings of a bound listener, which keeps its protocol. That is possible only before Start.
+func (s *Server) SetSecurity(name string, security Security) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	b := s.mu.listeners[name]
+	if b == nil || s.mu.accepts || b.security.Protocol() != security.Protocol() {
+		return fmt.Errorf("listener %s: it is not a %s listener that has yet to start", name, security.Protocol())
+	}
+	if err := security.validate(); err != nil {
+		return fmt.Errorf("listener %s: %w", name, err)
+	}
+	b.security = security
+	return nil
+}
+
 // Start begins to accept on all bound listeners.
 func (s *Server) Start() {
 	s.mu.Lock()

@@ -13,6 +13,8 @@ import (
 	"github.com/jcmturner/gokrb5/v8/types"
 )
 
+const maxKeytabBytes = 16 << 20
+
 // identity is a Kerberos principal.
 type identity struct {
 	name  types.PrincipalName
@@ -66,6 +68,10 @@ func filePath(name string) string {
 
 // read returns the owner's keys of permitted types.
 func (f *keytabFile) read() (*keytab.Keytab, error) {
+	// A dynamic config can name the file, and a pipe or a device would block the node or fill its memory.
+	if info, err := os.Stat(f.path); err == nil && (!info.Mode().IsRegular() || info.Size() > maxKeytabBytes) {
+		return nil, fmt.Errorf("keyTab: %s is not a regular file of at most %d bytes", f.path, maxKeytabBytes)
+	}
 	data, err := os.ReadFile(f.path)
 	if err != nil {
 		return nil, fmt.Errorf("keyTab: %w", err)
