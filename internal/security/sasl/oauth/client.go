@@ -68,7 +68,7 @@ type Refresh struct {
 }
 
 func (r Refresh) delay(lifetime time.Duration) time.Duration {
-	delay := time.Duration(float64(lifetime) * min(r.Factor+r.Jitter*rand.Float64(), 1)) //nolint:gosec // jitter needs no secrecy
+	delay := time.Duration(float64(lifetime) * min(r.Factor+r.Jitter*rand.Float64(), 1)) // jitter needs no secrecy
 	if r.MinPeriod+r.Buffer > lifetime {
 		return delay
 	}

@@ -20,7 +20,7 @@ const Name = "OAUTHBEARER"
 const (
 	separator       = "\x01"
 	maxMessageBytes = 128 << 10
-	invalidToken    = `{"status":"invalid_token"}` //nolint:gosec // an error response, not a credential
+	invalidToken    = `{"status":"invalid_token"}`
 )
 
 // Identity is what a valid token proves.

@@ -134,7 +134,7 @@ func TestClaims(t *testing.T) {
 func TestSignatures(t *testing.T) {
 	private, err := rsa.GenerateKey(rand.Reader, minRSABits)
 	check(t, err)
-	weakPrivate, err := rsa.GenerateKey(rand.Reader, 1024) //nolint:gosec // must be refused
+	weakPrivate, err := rsa.GenerateKey(rand.Reader, 1024)
 	check(t, err)
 	ec, encryption := newKey(t, "ec"), newKey(t, "enc")
 	encryption.Use = "enc"
