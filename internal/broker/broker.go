@@ -161,7 +161,7 @@ func (b *Broker) start(ctx context.Context) error {
 		if b.authorizer != nil {
 			b.authorizer.loaded.Store(true)
 		}
-		if err := b.checkStoredTLS(); err != nil {
+		if err := b.applyStoredSecurity(); err != nil {
 			return err
 		}
 		b.unserved()

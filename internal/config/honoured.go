@@ -117,8 +117,7 @@ const honouredListener = "max.connections max.connection.creation.rate" + honour
 // atStartOnly lists the honoured keys that Kafka changes while it runs and Weir reads at start only.
 const atStartOnly = `
 num.recovery.threads.per.data.dir config.providers principal.builder.class
-sasl.enabled.mechanisms sasl.jaas.config sasl.mechanism.inter.broker.protocol
-sasl.kerberos.principal.to.local.rules sasl.kerberos.service.name
+sasl.jaas.config sasl.mechanism.inter.broker.protocol sasl.kerberos.service.name
 sasl.login.refresh.buffer.seconds sasl.login.refresh.min.period.seconds sasl.login.refresh.window.factor sasl.login.refresh.window.jitter
 `
 
@@ -137,6 +136,8 @@ func NotTaken(name string) string {
 		return k.ByDesign
 	case !k.Honoured:
 		return "Weir does not honour this key yet"
+	case name == "sasl.enabled.mechanisms", name == "sasl.kerberos.principal.to.local.rules":
+		return "a running listener keeps its login settings"
 	case slices.Contains(strings.Fields(atStartOnly), name):
 		return "it is read at start only, from the configuration file"
 	}
