@@ -65,7 +65,7 @@ transaction.remove.expired.transaction.cleanup.interval.ms transaction.state.log
 transaction.state.log.num.partitions transaction.state.log.segment.bytes transaction.partition.verification.enable
 add.partitions.to.txn.retry.backoff.ms add.partitions.to.txn.retry.backoff.max.ms request.timeout.ms
 offsets.topic.replication.factor transaction.state.log.replication.factor share.coordinator.state.topic.replication.factor offsets.topic.segment.bytes
-config.providers authorizer.class.name early.start.listeners sasl.mechanism.controller.protocol sasl.mechanism.inter.broker.protocol
+config.providers authorizer.class.name sasl.mechanism.controller.protocol sasl.mechanism.inter.broker.protocol
 delegation.token.expiry.check.interval.ms delegation.token.expiry.time.ms delegation.token.max.lifetime.ms delegation.token.secret.key
 connection.failed.authentication.delay.ms
 quota.window.num quota.window.size.seconds controller.quota.window.num controller.quota.window.size.seconds
@@ -188,6 +188,7 @@ func noEffectKeys() map[string]string {
 		"log.preallocate":                 preallocate,
 		"preallocate":                     preallocate,
 		"log.flush.scheduler.interval.ms": "each log is asked twice a second whether flush.ms has passed",
+		"early.start.listeners":           "the controller listeners open before the ACLs are loaded, and all others after",
 		"socket.listen.backlog.size":      "the backlog is as long as the kernel allows: set net.core.somaxconn",
 
 		"metric.reporters":                    jvm,

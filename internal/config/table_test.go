@@ -227,7 +227,7 @@ func FuzzValue(f *testing.F) {
 
 // A key that is called honoured is read somewhere: by its own name, or as the default of a topic's key that is.
 func TestHonouredKeysAreRead(t *testing.T) {
-	var source, prefixed strings.Builder
+	var source strings.Builder
 	err := filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {
 		switch path {
 		case "../config/honoured.go", "../config/synonyms.go", "../config/retired.go", "../config/check.go":
@@ -238,17 +238,12 @@ func TestHonouredKeysAreRead(t *testing.T) {
 		}
 		text, err := os.ReadFile(path)
 		source.Write(text)
-		if filepath.Dir(path) == "../security/login" || path == "../broker/quotas.go" { // these build keys from prefixes
-			prefixed.Write(text)
-		}
 		return err
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	read := func(name string) bool {
-		return strings.Contains(source.String(), `"`+name+`"`) || joinedIn(prefixed.String(), name)
-	}
+	read := func(name string) bool { return strings.Contains(source.String(), `"`+name+`"`) }
 	byTopic := map[string]bool{}
 	for _, k := range Keys(ScopeTopic) {
 		for _, s := range k.Synonyms {
@@ -260,16 +255,6 @@ func TestHonouredKeysAreRead(t *testing.T) {
 			t.Errorf("honoured.go lists %s, which nothing reads", n.name)
 		}
 	}
-}
-
-// joinedIn reports whether string literals of the source add up to name.
-func joinedIn(source, name string) bool {
-	for i := 1; i < len(name); i++ {
-		if strings.Contains(source, `"`+name[:i]+`"`) && joinedIn(source, name[i:]) {
-			return true
-		}
-	}
-	return strings.Contains(source, `"`+name+`"`)
 }
 
 func TestNotTaken(t *testing.T) {

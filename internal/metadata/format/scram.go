@@ -1,7 +1,6 @@
 package format
 
 import (
-	"crypto/hmac"
 	"crypto/pbkdf2"
 	"crypto/sha256"
 	"crypto/sha512"
@@ -11,6 +10,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/metadata/controller"
 	"weir/internal/protocol/records"
 	"weir/internal/security/sasl/scram"
 )
@@ -79,11 +81,9 @@ func ParseScram(arg string, rand io.Reader) (records.UserScramCredentialRecord, 
 	if err != nil {
 		return r, err
 	}
-	client, server := m.mac(salted, "Client Key"), m.mac(salted, "Server Key")
-	h := m.hash()
-	h.Write(client)
-	r.StoredKey, r.ServerKey = h.Sum(nil), server
-	return r, nil
+	return *controller.ScramRecord(kmsg.AlterUserSCRAMCredentialsRequestUpsertion{
+		Name: r.Name, Mechanism: r.Mechanism, Iterations: r.Iterations, Salt: r.Salt, SaltedPassword: salted,
+	}), nil
 }
 
 // salted sets the salt of r and returns the salted password (RFC 5802, SaltedPassword).
@@ -115,12 +115,6 @@ func (m scramMechanism) salted(r *records.UserScramCredentialRecord, args map[st
 		return salted, nil
 	}
 	return pbkdf2.Key(m.hash, password, r.Salt, int(r.Iterations), m.hash().Size())
-}
-
-func (m scramMechanism) mac(key []byte, text string) []byte {
-	h := hmac.New(m.hash, key)
-	h.Write([]byte(text))
-	return h.Sum(nil)
 }
 
 // scramArguments reads key=value pairs parted by commas; values may stand in double quotes.

@@ -2,11 +2,10 @@ package login
 
 import (
 	"fmt"
-	"io"
-	"os"
 	"slices"
 	"strings"
 
+	"weir/internal/security/bounded"
 	"weir/internal/security/jaas"
 )
 
@@ -67,11 +66,11 @@ func parseEntry(key, text string) (entry, error) {
 func readEntry(env Environment, names ...string) (entry, error) {
 	// Java also takes a URL, and a second equals sign to exclude other files.
 	path := strings.TrimPrefix(strings.TrimPrefix(env.Properties[jaas.FileProperty], "="), "file:")
-	text, err := readJAASFile(path)
+	text, err := bounded.ReadFile(path, maxJAASFile)
 	if err != nil {
 		return entry{}, fmt.Errorf("%s: %w", jaas.FileProperty, err)
 	}
-	sections, err := jaas.ParseFile(text, env.Properties)
+	sections, err := jaas.ParseFile(string(text), env.Properties)
 	if err != nil {
 		return entry{}, fmt.Errorf("JAAS file %s: %w", path, err)
 	}
@@ -81,19 +80,6 @@ func readEntry(env Environment, names ...string) (entry, error) {
 		}
 	}
 	return entry{}, fmt.Errorf("JAAS file %s has no section %s", path, strings.Join(names, " or "))
-}
-
-func readJAASFile(path string) (string, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer func() { _ = f.Close() }()
-	text, err := io.ReadAll(io.LimitReader(f, maxJAASFile+1))
-	if len(text) > maxJAASFile {
-		return "", fmt.Errorf("%s is larger than %d bytes", path, maxJAASFile)
-	}
-	return string(text), err
 }
 
 func newEntry(source string, modules []jaas.Module) (entry, error) {

@@ -17,11 +17,13 @@ import (
 )
 
 const (
-	endpointKey     = "sasl.oauthbearer.token.endpoint.url" //nolint:gosec // a key name
-	clientIDKey     = "sasl.oauthbearer.client.credentials.client.id"
-	clientSecretKey = "sasl.oauthbearer.client.credentials.client.secret" //nolint:gosec // a key name
-	assertionPrefix = "sasl.oauthbearer.assertion."
-	allowedFiles    = "org.apache.kafka.sasl.oauthbearer.allowed.files"
+	endpointKey       = "sasl.oauthbearer.token.endpoint.url"
+	clientIDKey       = "sasl.oauthbearer.client.credentials.client.id"
+	clientSecretKey   = "sasl.oauthbearer.client.credentials.client.secret"
+	assertionFileKey  = "sasl.oauthbearer.assertion.file"
+	privateKeyFileKey = "sasl.oauthbearer.assertion.private.key.file"
+	templateFileKey   = "sasl.oauthbearer.assertion.template.file"
+	allowedFiles      = "org.apache.kafka.sasl.oauthbearer.allowed.files"
 )
 
 func oauthClient(s *setup) (kgosasl.Mechanism, error) {
@@ -94,7 +96,7 @@ func (s *setup) endpointSource(options map[string]string) (oauth.Source, error) 
 	if s.tool && len(withPrefix(options, "ssl.")) == 0 {
 		tlsSettings = s.settings
 	}
-	endpoint, err := s.endpoint(endpointKey, "sasl.login.retry", tlsSettings)
+	endpoint, err := s.endpoint(endpointKey, "sasl.login.retry.backoff.ms", "sasl.login.retry.backoff.max.ms", tlsSettings)
 	if err != nil {
 		return nil, err
 	}
@@ -134,11 +136,11 @@ func (s *setup) grant(options map[string]string) (g oauth.Grant, err error) {
 	g.Assertion, err = s.assertion()
 	switch {
 	case err == nil && g.Assertion != nil && s.tool && g.ClientID != "" && g.ClientSecret != "":
-		s.Logger.Warn("ignoring " + assertionPrefix + "*, because a client secret is set")
+		s.Logger.Warn("ignoring sasl.oauthbearer.assertion.*, because a client secret is set")
 		g.Assertion, g.JWTBearer = nil, false
 	case err != nil, g.Assertion != nil:
 	case g.JWTBearer:
-		err = fmt.Errorf("%s=%s needs %[3]sfile or %[3]sprivate.key.file", retrieverKey, kafkaSecurity+assertionRetriever, assertionPrefix)
+		err = fmt.Errorf("%s=%s needs %s or %s", retrieverKey, kafkaSecurity+assertionRetriever, assertionFileKey, privateKeyFileKey)
 	case g.ClientID == "":
 		err = fmt.Errorf("%s needs %s and %s, or clientId and clientSecret in %s", endpointKey, clientIDKey, clientSecretKey, s.entry.source)
 	}
@@ -147,31 +149,33 @@ func (s *setup) grant(options map[string]string) (g oauth.Grant, err error) {
 
 // assertion returns nil if none is configured.
 func (s *setup) assertion() (oauth.Source, error) {
-	for _, key := range []string{"file", "private.key.file", "template.file"} {
-		if err := s.checkAllowed(allowedFiles, assertionPrefix+key); err != nil {
+	for _, key := range []string{assertionFileKey, privateKeyFileKey, templateFileKey} {
+		if err := s.checkAllowed(allowedFiles, key); err != nil {
 			return nil, err
 		}
 	}
 	v := values{from: s.settings}
 	a := oauth.Assertion{
-		Algorithm:    strings.ToUpper(v.text(assertionPrefix+"algorithm", "RS256")),
-		KeyFile:      v.text(assertionPrefix+"private.key.file", ""),
-		Passphrase:   v.text(assertionPrefix+"private.key.passphrase", ""),
-		TemplateFile: v.text(assertionPrefix+"template.file", ""),
+		Algorithm:    strings.ToUpper(v.text("sasl.oauthbearer.assertion.algorithm", "RS256")),
+		KeyFile:      v.text(privateKeyFileKey, ""),
+		Passphrase:   v.text("sasl.oauthbearer.assertion.private.key.passphrase", ""),
+		TemplateFile: v.text(templateFileKey, ""),
 		Claims:       map[string]any{},
-		Lifetime:     v.duration(assertionPrefix+"claim.exp.seconds", 300, time.Second),
-		Backdate:     v.duration(assertionPrefix+"claim.nbf.seconds", 60, time.Second),
-		IncludeID:    v.flag(assertionPrefix + "claim.jti.include"),
+		Lifetime:     v.duration("sasl.oauthbearer.assertion.claim.exp.seconds", 300, time.Second),
+		Backdate:     v.duration("sasl.oauthbearer.assertion.claim.nbf.seconds", 60, time.Second),
+		IncludeID:    v.flag("sasl.oauthbearer.assertion.claim.jti.include"),
 		Clock:        s.Clock,
 	}
-	for _, claim := range []string{"aud", "iss", "sub"} {
-		if value := v.text(assertionPrefix+"claim."+claim, ""); value != "" {
-			a.Claims[claim] = value
+	for _, key := range []string{
+		"sasl.oauthbearer.assertion.claim.aud", "sasl.oauthbearer.assertion.claim.iss", "sasl.oauthbearer.assertion.claim.sub",
+	} {
+		if value := v.text(key, ""); value != "" {
+			a.Claims[simpleName(key)] = value
 		}
 	}
-	source, key := a.Sign, assertionPrefix+"private.key.file"
-	if path := v.text(assertionPrefix+"file", ""); path != "" {
-		source, key = oauth.FileSource(path), assertionPrefix+"file"
+	source, key := a.Sign, privateKeyFileKey
+	if path := v.text(assertionFileKey, ""); path != "" {
+		source, key = oauth.FileSource(path), assertionFileKey
 	} else if a.KeyFile == "" {
 		return nil, v.err
 	}

@@ -52,7 +52,8 @@ func (s *setup) signedServer(options map[string]string) (sasl.Mechanism, error) 
 	if s.class(validatorKey) == clientValidator {
 		return nil, fmt.Errorf("%s=%s verifies no signature and cannot be used on a listener", validatorKey, kafkaSecurity+clientValidator)
 	}
-	endpoint, err := s.endpoint(jwksKey, "sasl.oauthbearer.jwks.endpoint.retry", options)
+	endpoint, err := s.endpoint(jwksKey,
+		"sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", options)
 	if err != nil {
 		return nil, err
 	}
@@ -82,7 +83,7 @@ func (s *setup) signedServer(options map[string]string) (sasl.Mechanism, error) 
 }
 
 // endpoint reads the URL in key. The ssl.* options among tlsSettings apply to it.
-func (s *setup) endpoint(key, retryPrefix string, tlsSettings map[string]string) (oauth.Endpoint, error) {
+func (s *setup) endpoint(key, backoffKey, maxBackoffKey string, tlsSettings map[string]string) (oauth.Endpoint, error) {
 	v := values{from: s.settings}
 	text := v.text(key, "")
 	u, err := url.Parse(text)
@@ -96,8 +97,8 @@ func (s *setup) endpoint(key, retryPrefix string, tlsSettings map[string]string)
 		URL:            u,
 		ConnectTimeout: v.duration("sasl.login.connect.timeout.ms", 0, time.Millisecond),
 		ReadTimeout:    v.duration("sasl.login.read.timeout.ms", 0, time.Millisecond),
-		Backoff:        v.duration(retryPrefix+".backoff.ms", 100, time.Millisecond),
-		MaxBackoff:     v.duration(retryPrefix+".backoff.max.ms", 10_000, time.Millisecond),
+		Backoff:        v.duration(backoffKey, 100, time.Millisecond),
+		MaxBackoff:     v.duration(maxBackoffKey, 10_000, time.Millisecond),
 		Clock:          s.Clock,
 	}
 	e.RedirectPost = s.tool

@@ -6,15 +6,14 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 	"time"
 
 	"weir/internal/base/clock"
+	"weir/internal/security/bounded"
 )
 
 const (
@@ -105,7 +104,7 @@ func (e Endpoint) send(ctx context.Context, r request) ([]byte, error) {
 		return nil, temporaryError{err}
 	}
 	defer func() { _ = resp.Body.Close() }()
-	body, err := readBounded(resp.Body)
+	body, err := bounded.Read(resp.Body, maxDocumentBytes)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", e, err)
 	}
@@ -153,23 +152,4 @@ func withoutURL(err error) error {
 	return err
 }
 
-func readBounded(r io.Reader) ([]byte, error) {
-	document, err := io.ReadAll(io.LimitReader(r, maxDocumentBytes+1))
-	if len(document) > maxDocumentBytes {
-		return nil, fmt.Errorf("larger than the limit of %d bytes", maxDocumentBytes)
-	}
-	return document, err
-}
-
-func readFile(path string) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = f.Close() }()
-	document, err := readBounded(f)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	return document, nil
-}
+func readFile(path string) ([]byte, error) { return bounded.ReadFile(path, maxDocumentBytes) }
