@@ -140,6 +140,7 @@ func readEntity(parts []entityPart) (entity image.QuotaEntity, _ *Error) {
 		}
 	}
 	if entity.IP.Present && len(parts) > 1 {
+		//nolint:misspell // Kafka's text, which clients see
 		return entity, refuse(kerr.InvalidRequest, "Invalid quota entity combination, IP entity shouldnot be combined with User or ClientId")
 	}
 	return entity, nil
