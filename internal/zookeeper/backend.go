@@ -27,8 +27,9 @@ type Backend interface {
 
 // Client describes a connection.
 type Client struct {
-	Remote netip.AddrPort
-	Local  netip.AddrPort // where the client reached the listener
+	Remote  netip.AddrPort
+	Local   netip.AddrPort // where the client reached the listener
+	Resumed bool           // the client had another connection before, perhaps to another node
 }
 
 // Session is the backend as one connection sees it. One goroutine calls it. A client that reconnects gets a new one.

@@ -63,8 +63,6 @@ func addrPort(a net.Addr) netip.AddrPort {
 func (c *conn) run() {
 	defer c.socket.Close()
 	defer context.AfterFunc(c.server.ctx, func() { c.socket.Close() })()
-	c.session = c.server.opts.Backend.Open(c.client)
-	defer c.session.Close()
 	defer c.watches.clear()
 
 	switch err := c.serve(); {
@@ -92,14 +90,6 @@ func (c *conn) serve() error {
 	case isWord(start):
 		return c.runWord(string(start))
 	}
-	if err := c.connect(); err != nil {
-		return err
-	}
-	return c.serveRequests()
-}
-
-// connect opens or resumes a session. The password is not checked: a session owns nothing that another client could take.
-func (c *conn) connect() error {
 	frame, err := c.readFrame(maxConnectBytes)
 	if err != nil {
 		return err
@@ -111,6 +101,18 @@ func (c *conn) connect() error {
 	if err != nil {
 		return err
 	}
+	client := c.client
+	client.Resumed = request.SessionID != 0
+	c.session = c.server.opts.Backend.Open(client)
+	defer c.session.Close()
+	if err := c.connect(request); err != nil {
+		return err
+	}
+	return c.serveRequests()
+}
+
+// connect opens or resumes a session. The password is not checked: a session owns nothing that another client could take.
+func (c *conn) connect(request jute.Connect) error {
 	if err := c.catchUp(request.LastZxid); err != nil {
 		return err
 	}

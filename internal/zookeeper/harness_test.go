@@ -18,10 +18,18 @@ const testTimeout = 30 * time.Second
 
 type fixture struct {
 	*zookeeper.Server
-	t    *testing.T
-	tree *zktest.Tree
-	log  logLines
+	t      *testing.T
+	tree   *zktest.Tree
+	log    logLines
+	opened chan zookeeper.Client
 }
+
+func (f *fixture) Open(client zookeeper.Client) zookeeper.Session {
+	f.opened <- client
+	return f.tree
+}
+
+func (f *fixture) Changed() <-chan struct{} { return f.tree.Changed() }
 
 type logLines chan string
 
@@ -36,8 +44,8 @@ func start(t *testing.T, opts zookeeper.Options) *fixture {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f := &fixture{t: t, tree: zktest.New(), log: make(logLines, 1000)}
-	opts.Backend, opts.Log, opts.Version = f.tree, slog.New(slog.NewTextHandler(f.log, nil)), "1.2"
+	f := &fixture{t: t, tree: zktest.New(), log: make(logLines, 1000), opened: make(chan zookeeper.Client, 1000)}
+	opts.Backend, opts.Log, opts.Version = f, slog.New(slog.NewTextHandler(f.log, nil)), "1.2"
 	f.Server = zookeeper.Serve(listener, opts)
 	t.Cleanup(f.Close)
 	return f

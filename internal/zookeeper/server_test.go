@@ -142,6 +142,9 @@ func TestSessionResumesOnANodeThatCatchesUp(t *testing.T) {
 	if got, want := c.receive(), encode(0, 40_000, int64(77), "0123456789abcdef", false); !bytes.Equal(got, want) {
 		t.Fatalf("response %x, want %x", got, want)
 	}
+	if client := <-f.opened; !client.Resumed || client.Local.String() != f.Addr().String() {
+		t.Fatalf("the backend sees %+v", client)
+	}
 	f.tree.Put("/changed", "again")
 	f.tree.Put("/new", "")
 	none := []string{}

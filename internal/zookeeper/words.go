@@ -23,7 +23,9 @@ func (c *conn) runWord(word string) error {
 	case "ruok":
 		text = "imok"
 	case "srvr", "stat":
-		text = c.server.status(c.session.Snapshot(), word == "stat")
+		session := c.server.opts.Backend.Open(c.client)
+		text = c.server.status(session.Snapshot(), word == "stat")
+		session.Close()
 	default:
 		text = word + " is not executed because it is not in the whitelist.\n"
 	}
