@@ -309,7 +309,7 @@ func (f Flag) name() string {
 
 // findFlag finds the flag that arg names, and the value attached to it; why says what is wrong.
 func findFlag(flags []Flag, arg string) (f Flag, value string, attached bool, why string) {
-	unknown := fmt.Sprintf("unrecognized arguments: '%s'", arg)
+	unknown := fmt.Sprintf("unrecognized arguments: '%s'", HideSecret(arg))
 	if long, ok := strings.CutPrefix(arg, "--"); ok {
 		long, value, attached = strings.Cut(long, "=")
 		var hits []Flag

@@ -1,6 +1,7 @@
 package configs
 
 import (
+	"fmt"
 	"maps"
 	"os"
 	"slices"
@@ -19,9 +20,12 @@ func additions(text string, given bool) ([]setting, error) {
 		return nil, nil
 	}
 	var out []setting
-	for _, part := range outside(text, ',') {
+	for i, part := range outside(text, ',') {
 		sides := outside(part, '=')
 		if len(sides) != 2 {
+			if cli.HasSecret(text) {
+				part = fmt.Sprintf("number %d", i+1)
+			}
 			return nil, &cli.Failure{
 				Text: `requirement failed: Invalid entity config: all configs to be added must be in the format "key=val" or  "key=[val1,val2]" to group values which contain commas.`,
 				Hint: "this part is not: " + part, Code: 1,
