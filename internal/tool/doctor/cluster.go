@@ -30,6 +30,7 @@ type Cluster struct {
 	Hanging       []Hanging
 	Stuck         []Stuck
 	Disputes      []Dispute
+	Access        Access
 	Unread        []string // what could not be read, and why
 	Unauthorized  bool     // some of Unread is for lack of rights
 }
@@ -44,7 +45,8 @@ type Broker struct {
 	Truncated salvage.Report
 	Damage    salvage.DamageReport
 
-	Unresponsive bool // it is not fenced, but did not respond
+	Unresponsive bool   // it is not fenced, but did not respond
+	Rejection    string // why the TLS handshake or login with it failed
 
 	FencedAddress string // host:port; empty unless it is fenced
 	Responds      bool   // at that address

@@ -56,6 +56,7 @@ func collect(ctx context.Context, e *cli.Env, c *client.Client, o Options) (*Clu
 		r.Unread = append(r.Unread, "partitions, settings, transactions and groups: without a quorum, what brokers know is out of date")
 		return r.Cluster, ctx.Err()
 	}
+	read("authorizers", r.access)
 	read("the metadata of each broker", r.views)
 	if len(r.Disputes) > 0 {
 		return r.Cluster, ctx.Err()
@@ -108,6 +109,9 @@ func (r *reader) probe(ctx context.Context) {
 		wg.Go(func() {
 			_, err := r.Broker(int(id)).Request(ctx, kmsg.NewPtrDescribeClusterRequest())
 			b.Alive, b.Unresponsive = err == nil, err != nil
+			if client.IsRejection(err) {
+				b.Rejection = err.Error()
+			}
 		})
 	}
 	wg.Wait()

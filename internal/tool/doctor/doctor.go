@@ -35,7 +35,7 @@ type Options struct {
 
 // checks, the most dangerous causes first: findings of equal severity stay in this order.
 var checks = []func(*Cluster) []Finding{
-	stalledDisks, cutLinks,
+	stalledDisks, cutLinks, unequalAccess,
 	deadBrokers, silentBrokers, unreachableBrokers, damagedReplicas, damagedRecords,
 	leaderless, failedDirs, shortOfInSync, lagging, deadControllers, laggingControllers, fullDisks,
 	hangingTransactions, idleGroups, singleReplicas, noSpareReplica, weakAcks, uncleanAllowed, evenControllers, orphanThrottles, strayLeaders,

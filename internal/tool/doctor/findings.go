@@ -70,7 +70,12 @@ func diagnose(c *Cluster) []Finding {
 		return slices.Concat(noQuorum(c), stalledDisks(c), fullDisks(c), failedDirs(c))
 	}
 	if len(c.Disputes) > 0 { // advice drawn from one broker's view could destroy the other's data
-		return slices.Concat(disputedMetadata(c), stalledDisks(c), fullDisks(c), failedDirs(c))
+		cause := unequalAccess(c) // then some brokers hide topics from this client
+		if len(cause) == 0 {
+			cause = disputedMetadata(c)
+		}
+		cause[0].Severity = Broken
+		return slices.Concat(cause, stalledDisks(c), fullDisks(c), failedDirs(c))
 	}
 	var out []Finding
 	for _, check := range checks {

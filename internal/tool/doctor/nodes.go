@@ -102,6 +102,13 @@ func unreachableBrokers(c *Cluster) []Finding {
 	})
 	var out []Finding
 	for _, id := range slices.Sorted(maps.Keys(inSync)) {
+		if i := slices.IndexFunc(c.Brokers, func(b Broker) bool { return b.ID == id && b.Rejection != "" }); i >= 0 {
+			out = append(out, Finding{
+				Severity: Broken, Title: fmt.Sprintf("the TLS handshake or login with broker %d fails", id), Why: c.Brokers[i].Rejection,
+				Cures: []Cure{{What: "compare its certificate and its ssl.* and sasl.* settings with those of the other brokers"}},
+			})
+			continue
+		}
 		out = append(out, Finding{
 			Severity: Broken, Title: fmt.Sprintf("broker %d does not answer", id),
 			Why:   "it has just died, or cannot be reached from here; it still counts as in sync for " + some(inSync[id]),
