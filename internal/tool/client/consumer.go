@@ -30,18 +30,19 @@ type Subscription struct {
 // Consumer reads with the settings, and without them the defaults, of Apache Kafka's consumers.
 type Consumer struct {
 	*Client
-	Classic bool // a member of a classic group
-	MaxPoll int  // max.poll.records
-	env     *cli.Env
-	marked  bool                       // see Subscription
-	stopped atomic.Bool                // read by the goroutine that manages the group
-	commits bool                       // what was polled is committed, at the end as well
-	ends    map[string]map[int32]int64 // where partitions ended when they were read last
+	Classic  bool // a member of a classic group
+	MaxPoll  int  // max.poll.records
+	env      *cli.Env
+	connects *connectWarning
+	marked   bool                       // see Subscription
+	stopped  atomic.Bool                // read by the goroutine that manages the group
+	commits  bool                       // what was polled is committed, at the end as well
+	ends     map[string]map[int32]int64 // where partitions ended when they were read last
 }
 
 // PollRecords is that of the client; it notes where partitions end, and tells of errors that heal by themselves.
 func (c *Consumer) PollRecords(ctx context.Context, most int) kgo.Fetches {
-	f := c.Client.PollRecords(ctx, most)
+	f := c.connects.poll(ctx, func(ctx context.Context) kgo.Fetches { return c.Client.PollRecords(ctx, most) })
 	f.EachPartition(func(p kgo.FetchTopicPartition) {
 		if p.Err != nil && recoverable(p.Err) {
 			c.env.Hint("%v; going on", p.Err)
@@ -64,7 +65,8 @@ func NewConsumer(e *cli.Env, o Options, props Properties, what Subscription, mor
 	c := &Consumer{env: e, marked: what.Marked, MaxPoll: int(s.int("max.poll.records", 500, 1))}
 	opts := s.fetching()
 	opts = append(opts, s.connections()...)
-	opts = append(opts, unreachable(e)...)
+	c.connects = newConnectWarning(e, props)
+	opts = append(opts, kgo.WithHooks(c.connects))
 	topics, err := what.topics()
 	if err != nil {
 		return nil, err

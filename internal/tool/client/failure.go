@@ -65,12 +65,20 @@ func (c *Client) Explain(call string, err error) error {
 	switch {
 	case err == nil:
 		return nil
+	case IsRejection(err):
+		text := err.Error()
+		if errors.As(err, &refused) {
+			text = refused.Description
+		}
+		return &cli.Failure{Text: text, Hint: c.Props.handshakeHint(err), Code: 1, Cause: err}
 	case errors.As(err, &refused): // the client library has asked for metadata on the way
 		return &Error{refused.Code, refused.Description}
 	case errors.Is(err, syscall.ECONNREFUSED):
 		hint = fmt.Sprintf("nothing listens on %s (connection refused): is the node running, and is this its address?", address)
-	case errors.As(err, new(*kgo.ErrFirstReadEOF)) && !c.controllers:
-		hint = fmt.Sprintf("a controller does the same: is %s the port of a controller instead of a broker's?", address)
+	case errors.As(err, new(*kgo.ErrFirstReadEOF)):
+		if hint = c.Props.protocolHint(); !c.controllers {
+			hint += fmt.Sprintf(". Or is %s the port of a controller instead of a broker's?", address)
+		}
 		return &cli.Failure{Text: err.Error(), Hint: hint, Code: 1, Cause: err}
 	case errors.As(err, &network), errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, context.DeadlineExceeded):
 		hint = fmt.Sprintf("%s: %v", address, err)

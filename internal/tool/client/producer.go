@@ -39,7 +39,8 @@ func NewProducer(e *cli.Env, o Options, props Properties, more ...kgo.Opt) (*Pro
 	p.MaxBlock = s.millis("max.block.ms", time.Minute)
 	p.maxRequest = int(s.int("max.request.size", 1<<20, 0))
 	p.batch = int(s.int("batch.size", 16384, 0))
-	p.opts = slices.Concat(s.delivery(), s.pace(), s.partitioner(p.batch), s.connections(), unreachable(e), more)
+	p.opts = slices.Concat(s.delivery(), s.pace(), s.partitioner(p.batch), s.connections(), more)
+	p.opts = append(p.opts, kgo.WithHooks(newConnectWarning(e, props)))
 	s.classes("interceptor.classes", nil)
 	s.known = append(s.known, "key.serializer", "value.serializer") // bytes are bytes
 	if s.err != nil {
@@ -154,6 +155,12 @@ func (p *Producer) Find(ctx context.Context, topic string) error {
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
+		case IsRejection(err):
+			if hint := p.props.handshakeHint(err); hint != "" {
+				p.env.Hint("%s", hint)
+			}
+			p.topics[topic] = err
+			return err
 		case err == nil && len(resp.Topics) == 1 && resp.Topics[0].ErrorCode == 0:
 			p.topics[topic] = nil
 			return nil
