@@ -3,12 +3,14 @@
 //	command.go    flags, and which of them go together
 //	rules.go      the rules that a command line means, resource by resource
 //	names.go      operations and resources by their names
+//	mistakes.go   hints about rules that match no request
 //	requests.go   list, add and remove
 package acls
 
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -96,6 +98,14 @@ func act(ctx context.Context, e *cli.Env, g *cli.Given) error {
 	case g.Has("list"):
 		return list(ctx, e, c, g, resources)
 	case g.Has("add"):
+		var hints []string
+		for _, r := range rules {
+			hints = append(hints, likelyMistakes(r)...)
+		}
+		slices.Sort(hints)
+		for _, hint := range slices.Compact(hints) {
+			e.Hint("%s", hint)
+		}
 		return add(ctx, e, c, rules)
 	}
 	return remove(ctx, e, c, g, rules)
