@@ -2,6 +2,7 @@ package peer
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -113,13 +114,17 @@ func (f *Failures) deny(e *Error, key int16, now time.Time) {
 	if last, seen := f.denied[d]; !seen || now.Sub(last) > forgetAfter {
 		f.forgetLocked(now)
 		f.warn("another node denies this node's requests", "node", e.Node, "address", e.Addr, "err", e.Err, "hint",
-			"list this node's principal in super.users on every node, or allow it "+rightsFor(kmsg.Key(key)))
+			"list this node's principal in super.users on every node, or allow it "+rightsFor(kmsg.Key(key), e.Err))
 	}
 	f.denied[d] = now
 }
 
-func rightsFor(key kmsg.Key) string {
+func rightsFor(key kmsg.Key, err error) string {
 	switch key {
+	case kmsg.Fetch:
+		if errors.Is(err, kerr.TopicAuthorizationFailed) { // a repair fetches as a consumer
+			return "CLUSTER_ACTION on the cluster and READ on all topics"
+		}
 	case kmsg.ListOffsets:
 		return "DESCRIBE on all topics"
 	case kmsg.DescribeLogDirs, kmsg.DescribeQuorum:

@@ -47,6 +47,8 @@ func TestErrorsGiveLineAndCauseWithoutSecrets(t *testing.T) {
 		"S {\nM required p=\"${hunter2}\";\n};": "line 2: a value refers to a ${property}",
 		"S { M required; }":                     "line 1: expected ';' after '}', but the text ends",
 		"S { M required; };\nS { };":            "line 2: an earlier section",
+		"S {\nM required p=“hunter2”;\n};":      "line 2: a value is in typographic quotes",
+		"S {\nM\u00a0required p=hunter2;\n};":   "line 2: there is a no-break space",
 		"\n/* hunter2":                          "line 2: a comment is not closed",
 		"M required p=hunter2;":                 "line 1: expected '{'",
 	} {

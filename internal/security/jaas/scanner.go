@@ -31,6 +31,8 @@ func (s *scanner) advance() {
 		s.kind, s.rest = tokenKind(s.rest[0]), s.rest[1:]
 	case s.rest[0] == '"' || s.rest[0] == '\'':
 		s.scanQuoted()
+	case strings.IndexAny(s.rest[:min(len(s.rest), len("“"))], "“”„‘’") == 0: // they would become part of a name or password
+		s.kind, s.text = tokenInvalid, `a value is in typographic quotes; use "`
 	default:
 		s.scanWord()
 	}
@@ -71,6 +73,9 @@ func (s *scanner) scanWord() {
 		}
 	}
 	s.kind, s.text, s.rest = tokenText, s.rest[:n], s.rest[n:]
+	if strings.ContainsRune(s.text, '\u00a0') { // from text copied off a web page
+		s.kind, s.text = tokenInvalid, "there is a no-break space outside quotes; use a plain space"
+	}
 }
 
 func (s *scanner) scanQuoted() {

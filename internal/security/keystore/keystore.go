@@ -91,6 +91,9 @@ func (f File) place(err error) error {
 	if err == nil {
 		return nil
 	}
+	if f.Password == "" && (errors.Is(err, errPassword) || errors.Is(err, errKeyPassword) && f.KeyPassword == "") {
+		err = errors.New("it needs a password, and none is set")
+	}
 	return fmt.Errorf("%s: %w", f.Path, err)
 }
 

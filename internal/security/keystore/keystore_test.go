@@ -74,6 +74,7 @@ func TestRefusals(t *testing.T) {
 		{File{Path: "trust.jks", Password: "store-secret"}, "there is no private key in it"},
 		{File{Path: "identity.jks", Password: "store-secret", KeyPassword: "wrong"}, "the password of the key is wrong"},
 		{File{Path: "identity.p12", Password: "wrong"}, "the password is wrong"},
+		{File{Path: "identity.p12"}, "it needs a password, and none is set"},
 		{File{Path: "cert.pem"}, "there is no private key in it"},
 	} {
 		c.file.Text = content(t, c.file.Path)

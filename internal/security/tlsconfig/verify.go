@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"net"
+	"strconv"
 )
 
 // ForHost returns a copy of a client's configuration for a connection to host. Beyond what setting ServerName does, it
@@ -48,7 +49,11 @@ func verifyChain(chain []*x509.Certificate, roots *x509.CertPool) error {
 func verifyHost(cert *x509.Certificate, host string) error {
 	if len(cert.DNSNames) == 0 && net.ParseIP(host) == nil && cert.Subject.CommonName != "" {
 		if (&x509.Certificate{DNSNames: []string{cert.Subject.CommonName}}).VerifyHostname(host) != nil {
-			return fmt.Errorf("certificate is valid for %q, not %s", cert.Subject.CommonName, host)
+			names := strconv.Quote(cert.Subject.CommonName)
+			for _, ip := range cert.IPAddresses {
+				names += ", " + ip.String()
+			}
+			return fmt.Errorf("certificate is valid for %s, not %s", names, host)
 		}
 		return nil
 	}
