@@ -54,6 +54,9 @@ func (l *loader) checkAuthorizerKey(s setting) error {
 		if strings.Contains(user, ",User:") || strings.Contains(user, ", User:") {
 			l.warn(s, "%s separates its entries with semicolons; an entry with commas counts as one name", s.key)
 		}
+		if !strings.HasPrefix(user, "User:") || strings.HasPrefix(user, "User: ") {
+			l.warn(s, "%s: the entry %s matches no client; write User:NAME, without quotes or a space", s.key, user)
+		}
 	}
 	return nil
 }

@@ -248,6 +248,8 @@ func (l *loader) check(s setting) error {
 		l.warn(s, "%s: Weir does not honour this setting of a single listener yet; it has no effect", s.key)
 	case listener != strings.ToLower(listener):
 		l.warn(s, "%s has no effect: write the listener's name in lower case", s.key)
+	case l.isUnknownListener(listener):
+		l.warn(s, "%s has no effect: no listener is named %s", s.key, listener)
 	case !k.Honoured && !k.isDefault(s.value):
 		l.warn(s, "%s=%s: Weir does not honour this key yet; it has no effect", s.key, s.shown())
 	}

@@ -103,7 +103,8 @@ func upsertion(user string, s setting) (kmsg.AlterUserSCRAMCredentialsRequestUps
 	u := kmsg.NewAlterUserSCRAMCredentialsRequestUpsertion()
 	m := credential.FindStringSubmatch(s.value)
 	if m == nil {
-		return u, cli.Misusef("Invalid credential property %s=%s", strings.ReplaceAll(s.name, "-", "_"), s.value)
+		return u, cli.Misusef("Invalid credential property %s: write [password=…] or [iterations=N,password=…]",
+			strings.ReplaceAll(s.name, "-", "_"))
 	}
 	iterations := fewestIterations
 	if m[1] != "" {
