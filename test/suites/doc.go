@@ -1,5 +1,5 @@
 // Package suites runs test suites that others wrote against Weir: franz-go's own tests, and Apache Kafka's integration
-// tests of requests, of its Java clients and of partition reassignment. Their scripts are not part of this repository;
+// tests of requests, Java clients, tools, reassignment, quorum and quotas. Their scripts are not part of this repository;
 // the tests run when WEIR_SUITES names their folder.
 //
 // For each suite a list NAME.pass is kept of what passes on Weir. It only grows: a listed test that fails is a failure

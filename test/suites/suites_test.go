@@ -172,7 +172,7 @@ func TestKafka(t *testing.T) {
 	folder(t)
 	testnode.Oracle(t) // the formatter and the jars
 	binary := testnode.Binary(t)
-	for _, suite := range []string{"kafka-it-requests", "kafka-it-clients", "kafka-it-reassign"} {
+	for _, suite := range []string{"kafka-it-requests", "kafka-it-clients", "kafka-it-reassign", "kafka-it-tools", "kafka-it-quorum"} {
 		t.Run(suite, func(t *testing.T) {
 			judge(t, suite, reference(t, suite), runScript(t, suite, suite, "KAFKA_SERVER_START="+binary+" server"))
 		})
