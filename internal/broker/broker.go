@@ -57,6 +57,8 @@ type Options struct {
 	Connections int
 	// JavaProperties are the -D properties in KAFKA_OPTS, which name the JAAS file and krb5.conf.
 	JavaProperties map[string]string
+	// Version is the program's, which the ZooKeeper listener reports.
+	Version string
 }
 
 // Broker is one running node. A node that is only a controller has no cleaner,
@@ -90,7 +92,8 @@ type Broker struct {
 	tls       tlsSources
 	logins    logins
 
-	authorizer *authorizer // nil without authorizer.class.name
+	authorizer *authorizer        // nil without authorizer.class.name
+	zooKeeper  *zooKeeperListener // nil without weir.zookeeper.listener
 
 	cancel context.CancelFunc
 	parts  *errgroup.Group
@@ -141,6 +144,9 @@ func (b *Broker) start(ctx context.Context) error {
 	}
 	if b.o.Node.Broker {
 		b.openLifecycle(previousEpoch)
+	}
+	if err := b.openZooKeeper(); err != nil {
+		return err
 	}
 	if err := b.openMetrics(); err != nil {
 		return err
@@ -242,6 +248,7 @@ func (b *Broker) ClusterID() string { return b.dirs.ClusterID() }
 func (b *Broker) Shutdown(ctx context.Context) error {
 	epoch := int64(-1)
 	var errs []error
+	b.closeZooKeeper()
 	if b.o.Node.Broker {
 		if b.o.Static.Bool("controlled.shutdown.enable") {
 			b.leave(ctx)
@@ -325,6 +332,7 @@ func (b *Broker) abandon() error {
 	ctx, cancel := context.WithTimeout(context.Background(), abandonTimeout)
 	defer cancel()
 	var errs []error
+	b.closeZooKeeper()
 	if b.cancel != nil {
 		b.cancel()
 		if err := b.parts.Wait(); err != nil {

@@ -29,6 +29,9 @@ func (b *Broker) openMetrics() error {
 	if b.authorizer != nil {
 		b.authorizer.registerMetrics(r)
 	}
+	if b.zooKeeper != nil {
+		b.zooKeeper.registerMetrics(r)
+	}
 	b.observeBalancer(r)
 	b.observeQuorum(r)
 	b.quotaMetrics(r)

@@ -70,6 +70,9 @@ func ValidateBroker(overrides map[string]string, perBroker bool) error {
 			return &Invalid{Message: f.kafka, Request: true}
 		}
 	}
+	if err := validateStoredChroot(overrides, perBroker); err != nil {
+		return err
+	}
 	if !perBroker && len(oneBroker) > 0 {
 		return refuse("Cannot update these configs at default cluster level, broker id must be specified", oneBroker)
 	}

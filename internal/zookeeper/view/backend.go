@@ -1,0 +1,185 @@
+// Package view serves a node's metadata to the ZooKeeper listener. It follows the image with a znodes.Tree, and sends what
+// package znodes makes of a write to the active controller.
+//
+// backend.go follows the metadata, session.go reads and writes for one connection, and responses.go interprets Kafka's responses.
+package view
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/base/clock"
+	"weir/internal/base/loggers"
+	"weir/internal/metadata/image"
+	"weir/internal/metadata/kraft/rpc"
+	"weir/internal/security/acl"
+	"weir/internal/security/principal"
+	"weir/internal/zookeeper"
+	"weir/internal/zookeeper/znodes"
+)
+
+const (
+	// requestTimeout bounds a sync or a write.
+	requestTimeout = 15 * time.Second
+	// maxIsolation is how long a node without a quorum leader keeps serving. After that, clients should try another node.
+	maxIsolation = 10 * time.Second
+	retryBackoff = 50 * time.Millisecond
+
+	logBurst     = 50
+	logPerSecond = 2
+)
+
+// Options connects a Backend to its node.
+type Options struct {
+	ClusterID string
+	Chroot    string // of the file, or empty
+	Clock     clock.Clock
+	Logger    *slog.Logger
+	Policy    *acl.Policy // nil without an authorizer
+
+	Voters    func(*image.Image) []znodes.Voter
+	CaughtUp  func(offset int64, epoch int32) bool
+	HasLeader func() bool
+	// ReadOnly returns why clients may not write, or "".
+	ReadOnly func(*image.Image) string
+	// Controller sends a request to the active controller in the node's own name.
+	Controller func(context.Context, kmsg.Request) (kmsg.Response, error)
+	// Admin authorizes a client's request and executes it.
+	Admin func(context.Context, acl.Subject, kmsg.Request) (kmsg.Response, error)
+}
+
+// Backend implements zookeeper.Backend and quorum.Subscriber.
+type Backend struct {
+	o        Options
+	limiter  *loggers.Limiter
+	state    atomic.Pointer[state]
+	caughtUp atomic.Bool
+
+	writes  atomic.Int64
+	refused atomic.Int64
+}
+
+type state struct {
+	tree    *znodes.Tree
+	applied time.Time
+	changed chan struct{} // closed when the state is replaced
+}
+
+// New returns a Backend. It must be subscribed before the node applies its first image.
+func New(o Options) *Backend {
+	b := &Backend{o: o, limiter: loggers.NewLimiter(logBurst, logPerSecond)}
+	b.state.Store(&state{tree: znodes.NewTree(o.ClusterID, o.Chroot), changed: make(chan struct{})})
+	return b
+}
+
+// Apply advances the tree.
+func (b *Backend) Apply(img *image.Image, delta *image.Delta) {
+	old := b.state.Load()
+	tree := old.tree.Next(img, delta, b.o.Voters(img), !b.checkCaughtUp(old.tree))
+	b.state.Store(&state{tree: tree, applied: b.o.Clock.Now(), changed: make(chan struct{})})
+	b.checkCaughtUp(tree)
+	close(old.changed)
+}
+
+func (b *Backend) checkCaughtUp(tree *znodes.Tree) bool {
+	if at := tree.Image().Provenance; !b.caughtUp.Load() && b.o.CaughtUp(at.Offset, at.Epoch) {
+		b.caughtUp.Store(true)
+	}
+	return b.caughtUp.Load()
+}
+
+// current returns the tree, or nil if it is too old to serve.
+func (b *Backend) current() *znodes.Tree {
+	if !b.checkCaughtUp(b.state.Load().tree) {
+		return nil
+	}
+	s := b.state.Load() // the first may be older than the tree that caught up
+	if !b.o.HasLeader() && b.o.Clock.Now().Sub(s.applied) > maxIsolation {
+		return nil
+	}
+	return s.tree
+}
+
+// Serving reports whether clients are served.
+func (b *Backend) Serving() bool { return b.current() != nil }
+
+// Writes counts the changes that clients have made, and the writes that were refused with a reason.
+func (b *Backend) Writes() (committed, refused int64) { return b.writes.Load(), b.refused.Load() }
+
+// Changed implements zookeeper.Backend.
+func (b *Backend) Changed() <-chan struct{} { return b.state.Load().changed }
+
+// Open implements zookeeper.Backend.
+func (b *Backend) Open(client zookeeper.Client) zookeeper.Session {
+	return &session{
+		b:      b,
+		remote: client.Remote,
+		who:    acl.Subject{Principal: principal.Anonymous(), Host: client.Remote.Addr().Unmap().WithZone("")},
+	}
+}
+
+// sync waits until the tree contains everything that was committed before the call.
+func (b *Backend) sync(ctx context.Context) error {
+	leader, err := b.describeQuorum(ctx)
+	if err != nil {
+		return err
+	}
+	for {
+		// A new leader's high watermark may be stale, but the first record of its epoch follows all that was committed before.
+		s := b.state.Load()
+		if s.tree.Zxid() >= leader.HighWatermark && s.tree.Image().Epoch >= leader.LeaderEpoch {
+			return nil
+		}
+		select {
+		case <-s.changed:
+		case <-ctx.Done():
+			return fmt.Errorf("wait for metadata offset %d: %w", leader.HighWatermark, context.Cause(ctx))
+		}
+	}
+}
+
+func (b *Backend) describeQuorum(ctx context.Context) (*kmsg.DescribeQuorumResponseTopicPartition, error) {
+	for {
+		req := kmsg.NewPtrDescribeQuorumRequest()
+		req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: rpc.Topic, Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
+		response, err := b.o.Controller(ctx, req)
+		if err != nil {
+			return nil, fmt.Errorf("describe the metadata quorum: %w", err)
+		}
+		res := response.(*kmsg.DescribeQuorumResponse)
+		err = kerr.ErrorForCode(res.ErrorCode)
+		if res.ErrorCode == kerr.ClusterAuthorizationFailed.Code {
+			return nil, fmt.Errorf("this node's principal needs DESCRIBE on the cluster: %w", err)
+		}
+		if err == nil {
+			if len(res.Topics) != 1 || len(res.Topics[0].Partitions) != 1 {
+				return nil, fmt.Errorf("describe the metadata quorum: the response lacks %s", rpc.Topic)
+			}
+			p := &res.Topics[0].Partitions[0]
+			if err = kerr.ErrorForCode(p.ErrorCode); err == nil {
+				return p, nil
+			}
+		}
+		if clock.Sleep(ctx, b.o.Clock, retryBackoff); ctx.Err() != nil || !kerr.IsRetriable(err) {
+			return nil, fmt.Errorf("describe the metadata quorum: %w", err)
+		}
+	}
+}
+
+func (b *Backend) warn(message string, client netip.AddrPort, args ...any) {
+	dropped, ok := b.limiter.Admit(b.o.Clock.Now())
+	if !ok {
+		return
+	}
+	if dropped > 0 {
+		args = append(args, "similar_lines_left_out", dropped)
+	}
+	b.o.Logger.Warn(message, append([]any{"client", client.String()}, args...)...)
+}

@@ -1,0 +1,179 @@
+package view
+
+import (
+	"context"
+	"errors"
+	"hash/maphash"
+	"net/netip"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/base/escape"
+	"weir/internal/security/acl"
+	"weir/internal/zookeeper"
+	"weir/internal/zookeeper/jute"
+	"weir/internal/zookeeper/znodes"
+)
+
+// session is one connection. Its client is User:ANONYMOUS.
+type session struct {
+	b        *Backend
+	remote   netip.AddrPort
+	who      acl.Subject
+	state    znodes.Session
+	listings map[string]listing // of Kafka's fixed directories, with an authorizer
+}
+
+// listing keeps a change among hidden children from firing the watches on a directory.
+type listing struct {
+	checked int64  // the directory's Pzxid when its children were last compared
+	shown   int64  // the Pzxid that the client sees
+	digest  uint64 // of the visible children
+	seed    maphash.Seed
+}
+
+// access decides by the ACLs of the tree's own image, which keeps a snapshot immutable.
+type access struct {
+	policy *acl.Policy
+	acls   acl.Set
+	who    acl.Subject
+}
+
+func (a *access) Topic(op kmsg.ACLOperation, name string) bool {
+	return a.policy.Decide(a.acls, a.who, op, kmsg.ACLResourceTypeTopic, name) == acl.Allowed
+}
+
+func (a *access) Cluster(op kmsg.ACLOperation) bool {
+	return a.policy.Decide(a.acls, a.who, op, kmsg.ACLResourceTypeCluster, acl.ClusterName) == acl.Allowed
+}
+
+func (s *session) view(tree *znodes.Tree) znodes.View {
+	if s.b.o.Policy == nil {
+		return znodes.View{Tree: tree}
+	}
+	return znodes.View{Tree: tree, Access: &access{s.b.o.Policy, tree.Image().ACLs(), s.who}}
+}
+
+type snapshot struct {
+	znodes.View
+	s *session
+}
+
+func (s *session) Snapshot() zookeeper.Snapshot {
+	tree := s.b.current()
+	if tree == nil {
+		return nil
+	}
+	return snapshot{s.view(tree), s}
+}
+
+func (v snapshot) Data(path string) []byte {
+	v.s.state.NoteRead(v.View, path)
+	return v.View.Data(path)
+}
+
+func (v snapshot) Stat(path string) (jute.Stat, bool) {
+	stat, ok := v.View.Stat(path)
+	if !ok || !v.Filtered(path) {
+		return stat, ok
+	}
+	l, known := v.s.listings[path]
+	if !known || stat.Pzxid > l.checked {
+		if !known {
+			l.seed = maphash.MakeSeed()
+		}
+		digest := maphash.String(l.seed, strings.Join(v.Children(path), "/"))
+		if !known || digest != l.digest {
+			l.shown = stat.Pzxid
+		}
+		l.checked, l.digest = stat.Pzxid, digest
+		if v.s.listings == nil {
+			v.s.listings = map[string]listing{}
+		}
+		v.s.listings[path] = l
+	}
+	stat.Pzxid, stat.Cversion = l.shown, znodes.Version(l.shown)
+	return stat, true
+}
+
+func (s *session) Sync(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	return s.b.sync(ctx)
+}
+
+// Write catches up before it translates, because a write is compared with the current state, and again before it returns.
+func (s *session) Write(ctx context.Context, writes []jute.Write) ([]jute.Result, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	if err := s.b.sync(ctx); err != nil {
+		return nil, err
+	}
+	tree := s.b.state.Load().tree
+	plan, err := s.state.Plan(s.view(tree), writes, s.b.o.ReadOnly(tree.Image()))
+	if err == nil && plan.Request != nil {
+		err = s.execute(ctx, plan.Request)
+	}
+	if err != nil {
+		if refusal, ok := errors.AsType[*znodes.Refusal](err); ok {
+			s.b.refused.Add(1)
+			w := writes[plan.Index]
+			s.b.warn("refused a ZooKeeper write", s.remote, "operation", operationName(w), "path", logText(w.Path), "reason", logText(refusal.Reason))
+		}
+		return nil, &zookeeper.WriteError{Index: plan.Index, Err: err}
+	}
+	s.state = plan.Session
+	view := s.view(s.b.state.Load().tree)
+	results := make([]jute.Result, len(writes))
+	for i, path := range plan.Paths {
+		stat, ok := view.Stat(path)
+		if !ok { // a command, such as a topic's deletion, leaves no znode
+			stat = jute.Stat{Czxid: view.Zxid(), Mzxid: view.Zxid(), Pzxid: view.Zxid()}
+		}
+		results[i] = jute.Result{Path: path, Stat: stat}
+	}
+	return results, nil
+}
+
+func (s *session) execute(ctx context.Context, req kmsg.Request) error {
+	res, err := s.b.o.Admin(ctx, s.who, req)
+	if err != nil {
+		return err
+	}
+	if err := checkResponse(res); err != nil {
+		return err
+	}
+	if skipped := unelected(res); len(skipped) > 0 {
+		s.b.warn("some preferred replicas were not elected, because they are down or not in sync", s.remote,
+			"count", len(skipped), "partitions", logText(strings.Join(skipped, ",")))
+	}
+	s.b.writes.Add(1)
+	return s.b.sync(ctx)
+}
+
+func (s *session) Close() {
+	if topics := s.state.Unused(); len(topics) > 0 {
+		s.b.warn("dropped the configuration of topics that their ZooKeeper client did not create on the same connection", s.remote,
+			"topics", logText(strings.Join(topics, ",")))
+	}
+}
+
+func operationName(w jute.Write) string {
+	switch {
+	case w.IsCreate():
+		return "create"
+	case w.Op == jute.OpDelete:
+		return "delete"
+	}
+	return "setData"
+}
+
+const maxLogText = 500
+
+func logText(s string) string {
+	if len(s) > maxLogText {
+		s = s[:maxLogText] + "..."
+	}
+	return escape.Text(s)
+}
