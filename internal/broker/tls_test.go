@@ -191,7 +191,8 @@ func TestDynamicKeystore(t *testing.T) {
 		"could not connect to each other":  testcert.NewCA(t, "other").Settings(testcert.JKS, testcert.Spec{}),
 	} {
 		err := alterTLSNode(t.Context(), c, prefix, values)
-		if !errors.Is(err, kerr.InvalidRequest) || !strings.Contains(err.Error(), want) {
+		const kafkaText = "Invalid value org.apache.kafka.common.config.ConfigException: Validation of dynamic config update of SSLFactory failed"
+		if !errors.Is(err, kerr.InvalidRequest) || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), kafkaText) {
 			t.Errorf("%v, want %s", err, want)
 		}
 	}
@@ -220,6 +221,10 @@ func TestDynamicKeystore(t *testing.T) {
 	} else if !strings.Contains(err.Error(), "dynamic configuration of listener SSL") {
 		t.Error(err)
 	}
+	if b, err = startNode(t, properties+"weir.dynamic.security.enable=false", disk, new(logBuffer)); err != nil {
+		t.Fatalf("with the file's keystore: %v", err)
+	}
+	stopNode(t, b)
 }
 
 func TestAddedListenerAndClientAuthPrefix(t *testing.T) {

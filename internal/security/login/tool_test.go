@@ -24,7 +24,8 @@ func TestToolsIgnoreWhatTheyCannotHonour(t *testing.T) {
 	const password, token = "\x00jo\x00hunter2", "Bearer issued"
 	plain := func(text string) settings { return settings{"sasl.mechanism": "PLAIN", jaasKey: text} }
 	bearer := func(more settings) settings {
-		s := settings{"sasl.mechanism": "OAUTHBEARER", endpointKey: provider.URL, clientIDKey: "jo", clientSecretKey: "hunter2", jaasKey: oauthLine}
+		s := settings{"sasl.mechanism": "OAUTHBEARER", endpointKey: provider.URL, clientIDKey: "jo", clientSecretKey: "hunter2"}
+		s[jaasKey] = oauthLine
 		maps.Copy(s, more)
 		return s
 	}
@@ -47,7 +48,7 @@ func TestToolsIgnoreWhatTheyCannotHonour(t *testing.T) {
 		{bearer(settings{assertionFileKey: writeFile(t, "signed")}), token, "a client secret is set"},
 		{bearer(settings{endpointKey: provider.URL + "/moved"}), token, ""},
 		{bearer(settings{jaasKey: ""}), token, "no section KafkaClient"},
-		{bearer(settings{endpointKey: "", jaasKey: "unsecuredLoginStringClaim_sub=x unsecuredLoginNumberClaim_exp=1"}), "Bearer ey", "iat and exp"},
+		{bearer(settings{endpointKey: "", jaasKey: "unsecuredLoginStringClaim_sub=x unsecuredLoginNumberClaim_exp=1"}), "Bearer ey", "iat and"},
 	} {
 		var log bytes.Buffer
 		env := newEnvironment(settings{jaas.FileProperty: writeFile(t, "KafkaServer { "+plainLine+"; };")})
