@@ -39,7 +39,7 @@ func (h *DescribeCluster) Handle(_ context.Context, c *Call, r kmsg.Request) wir
 	req := as[*kmsg.DescribeClusterRequest](r)
 	res := responseTo[*kmsg.DescribeClusterResponse](r)
 	res.ControllerID = -1
-	res.ClusterAuthorizedOperations = c.operationsOnCluster(req.IncludeClusterAuthorizedOperations)
+	res.ClusterAuthorizedOperations = operationsNotAsked
 	serves := int8(endpointBrokers)
 	if h.Controllers {
 		serves = endpointControllers
@@ -54,10 +54,14 @@ func (h *DescribeCluster) Handle(_ context.Context, c *Call, r kmsg.Request) wir
 		return reply(res)
 	case asked != serves:
 		res.ErrorCode = kerr.MismatchedEndpointType.Code
+		if req.Version == 0 { // older than that error code
+			res.ErrorCode = kerr.InvalidRequest.Code
+		}
 		res.ErrorMessage = kmsg.StringPtr(fmt.Sprintf("The request was sent to an endpoint of type %s, but we wanted an endpoint of type %s", endpointName(serves), endpointName(asked)))
 		return reply(res)
 	}
 	res.ClusterID, res.EndpointType = h.ClusterID, serves
+	res.ClusterAuthorizedOperations = c.operationsOnCluster(req.IncludeClusterAuthorizedOperations)
 	if h.Controllers {
 		h.listControllers(c, res)
 	} else {
