@@ -242,7 +242,7 @@ func (p *fetchPart) resolve(img *image.Image, rs Replicas) error {
 }
 
 func (p *fetchPart) lookup(img *image.Image) (*image.Topic, error) {
-	if p.key.topic == "" {
+	if p.s.usesIDs {
 		if t, ok := img.TopicByID(p.key.id); ok {
 			return t, nil
 		}

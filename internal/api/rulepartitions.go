@@ -83,7 +83,7 @@ func refusedFollower(req *kmsg.FetchRequest) *wire.FetchResponse {
 
 // authorize checks a consumer's right to read a partition, which must then be resolved in the same image.
 func (p *fetchPart) authorize(c *Call, img *image.Image) error {
-	if p.key.topic == "" {
+	if p.s.usesIDs {
 		return c.checkTopicID(kmsg.ACLOperationRead, img, p.key.id)
 	}
 	return c.checkTopic(kmsg.ACLOperationRead, p.key.topic)
