@@ -21,6 +21,9 @@ type commandGroup struct {
 func commandGroups() []commandGroup {
 	return []commandGroup{
 		{"Run a node or a cluster:", []string{"server", "demo", "server-start", "server-stop"}},
+		{"Commands of the ZooKeeper era:", []string{
+			"zookeeper-server", "zookeeper-server-start", "zookeeper-server-stop", "zookeeper-shell", "preferred-replica-election",
+		}},
 		{"Look after a cluster:", []string{"doctor", "safe-to-stop", "rebalance", "decommission", "plan"}},
 		{"Topics and records:", []string{"topics", "configs", "console-producer", "console-consumer", "console-share-consumer", "get-offsets", "delete-records"}},
 		{"Groups and transactions:", []string{"groups", "consumer-groups", "share-groups", "streams-groups", "streams-application-reset", "transactions"}},

@@ -46,17 +46,17 @@ func main() {
 	if name, ok := cli.ToolName(os.Args[0]); ok {
 		i := slices.IndexFunc(tools(), func(c cli.Command) bool { return c.Name == name })
 		if i < 0 {
-			fmt.Fprintf(os.Stderr, "weir: there is no tool kafka-%s; weir --help lists them\n", name)
+			fmt.Fprintf(os.Stderr, "weir: there is no tool %s; weir --help lists them\n", cli.ProgramName(name))
 			os.Exit(noSuchTool)
 		}
 		if len(os.Args) < 2 || !asksForCompletion(os.Args[1]) {
-			os.Exit(runTool(tools()[i], "kafka-"+name, os.Args[1:]))
+			os.Exit(runTool(tools()[i], cli.ProgramName(name), os.Args[1:]))
 		}
 		root.SetArgs(slices.Concat(os.Args[1:2], []string{name}, os.Args[2:]))
 	}
 	root.AddCommand(toolCommands()...)
 	root.AddCommand(serverCommand(), demoCommand(), doctorCommand(), safeCommand(), planCommand(), installCommand(), completionCommand())
-	root.AddCommand(rebalanceCommand(), decommissionCommand(), recoverQuorumCommand())
+	root.AddCommand(rebalanceCommand(), decommissionCommand(), recoverQuorumCommand(), zooKeeperServerCommand())
 	arrange(root)
 	root.SetFlagErrorFunc(hintAtFlag)
 	if err := root.ExecuteContext(context.Background()); err != nil {

@@ -19,6 +19,7 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/base/escape"
 	"weir/internal/base/loggers"
+	"weir/internal/base/vfs"
 	"weir/internal/broker"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
@@ -52,7 +53,8 @@ func serverCommand() *cobra.Command {
 Without a file the node listens on 127.0.0.1:9092 (controller: 9093) and keeps
 its data in ./weir-data, which it formats by itself. With a file, a
 server.properties as Apache Kafka's, the log directories must have been
-formatted: weir storage format --help.
+formatted: weir storage format --help. A file with zookeeper.connect and no
+process.roles is a broker that joins that cluster and formats them itself.
 
 The log goes to standard error. SIGINT and SIGTERM stop the node in good order,
 a second one at once.`,
@@ -67,31 +69,53 @@ a second one at once.`,
 		},
 		RunE: func(cmd *cobra.Command, args []string) error { return runServer(cmd.Context(), f, args) },
 	}
-	c.Flags().StringArrayVar(&f.overrides, "override", nil, "set one key of server.properties: key=value (repeatable)")
-	c.Flags().StringVar(&f.logLevel, "log-level", "info", "debug, info, warn or error; of single parts, while the node runs: kafka-configs --entity-type broker-loggers")
-	c.Flags().StringVar(&f.logFormat, "log-format", "text", "text or json")
+	f.addTo(c)
 	return c
 }
 
+func (f *serverFlags) addTo(c *cobra.Command) {
+	c.Flags().StringArrayVar(&f.overrides, "override", nil, "set one key of server.properties: key=value (repeatable)")
+	c.Flags().StringVar(&f.logLevel, "log-level", "info", "debug, info, warn or error; of single parts, while the node runs: kafka-configs --entity-type broker-loggers")
+	c.Flags().StringVar(&f.logFormat, "log-format", "text", "text or json")
+}
+
+// prepareFunc reads a node's settings, and formats its directories where the node does that itself.
+type prepareFunc func(ctx context.Context, fsys vfs.FS, logger *slog.Logger) (*config.Static, *config.Node, error)
+
 func runServer(ctx context.Context, f serverFlags, args []string) error {
+	return runNode(ctx, f, args, func(ctx context.Context, fsys vfs.FS, logger *slog.Logger) (*config.Static, *config.Node, error) {
+		static, node, err := readConfig(f, args, logger)
+		switch {
+		case err != nil:
+			return nil, nil, err
+		case static.JoinsByZooKeeper():
+			return newBootstrap(fsys, logger).Broker(ctx, static)
+		case len(args) == 0:
+			err = formatFresh(fsys, node, logger)
+		}
+		return static, node, err
+	})
+}
+
+func runNode(ctx context.Context, f serverFlags, args []string, prepare prepareFunc) error {
 	defer keepSpareHeap()()
 	logs, err := newLoggers(f.logLevel, f.logFormat)
 	if err != nil {
 		return err
 	}
 	logger := logs.Logger(loggers.Root)
-	static, node, err := readConfig(f, args, logger)
-	if err != nil {
-		return err
-	}
 	fsys := openDisk()
-	if len(args) == 0 {
-		if err := formatFresh(fsys, node, logger); err != nil {
-			return err
-		}
-	}
 	signals, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
+	static, node, err := prepare(signals, fsys, logger)
+	if err == nil {
+		err = absolute(node)
+	}
+	if signals.Err() != nil {
+		return nil // asked to stop while it waited for its cluster
+	} else if err != nil {
+		return err
+	}
 	start := time.Now()
 	b, err := broker.Start(signals, broker.Options{
 		Static: static, Node: node, FS: fsys, Clock: clock.System{}, Loggers: logs, OpenFiles: openFiles(), Connections: connections(),
@@ -186,7 +210,11 @@ func readConfig(f serverFlags, args []string, logger *slog.Logger) (*config.Stat
 	for _, w := range warnings {
 		logger.Warn(w.String())
 	}
-	node, err := static.Node()
+	view := static.Node
+	if static.JoinsByZooKeeper() {
+		view = static.NodeBeforeJoining
+	}
+	node, err := view()
 	if err == nil {
 		err = absolute(node)
 	}

@@ -35,17 +35,18 @@ func runStart(ctx context.Context, e *cli.Env, args []string) error {
 		return &cli.Failure{Text: fmt.Sprintf("usage: %s [-daemon] server.properties [--override property=value]*", e.Name), Code: 1,
 			Hint: "weir server runs a node without any file"}
 	}
-	if g.Has("daemon") {
-		return startDaemon(e, g)
+	f := serverFlags{overrides: g.Values("override"), logLevel: "info", logFormat: "text"}
+	if !g.Has("daemon") {
+		return runServer(ctx, f, g.Args)
 	}
-	return runServer(ctx, serverFlags{overrides: g.Values("override"), logLevel: "info", logFormat: "text"}, g.Args)
+	if _, _, err := readConfig(f, g.Args, slog.New(slog.DiscardHandler)); err != nil {
+		return err
+	}
+	return startDaemon(e, g, "server", "kafkaServer.out")
 }
 
 // startDaemon starts the node as a process of its own, which outlives the terminal.
-func startDaemon(e *cli.Env, g *cli.Given) error {
-	if _, _, err := readConfig(serverFlags{overrides: g.Values("override")}, g.Args, slog.New(slog.DiscardHandler)); err != nil {
-		return err
-	}
+func startDaemon(e *cli.Env, g *cli.Given, command, logFile string) error {
 	exe, err := os.Executable()
 	if err != nil {
 		return err
@@ -57,13 +58,13 @@ func startDaemon(e *cli.Env, g *cli.Given) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	name := filepath.Join(dir, "kafkaServer.out")
+	name := filepath.Join(dir, logFile)
 	log, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o666) // a node that runs may be writing to it
 	if err != nil {
 		return err
 	}
 	defer log.Close()
-	args := []string{"server", g.Args[0]}
+	args := []string{command, g.Args[0]}
 	for _, o := range g.Values("override") {
 		args = append(args, "--override", o)
 	}
@@ -73,6 +74,6 @@ func startDaemon(e *cli.Env, g *cli.Given) error {
 	if err := cmd.Start(); err != nil {
 		return err
 	}
-	e.Hint("process %d, log in %s; kafka-server-stop ends it", cmd.Process.Pid, name)
+	e.Hint("process %d, log in %s; %s-stop ends it", cmd.Process.Pid, name, cli.ProgramName(command))
 	return cmd.Process.Release()
 }

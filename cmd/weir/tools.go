@@ -25,6 +25,7 @@ import (
 	"weir/internal/tool/election"
 	"weir/internal/tool/features"
 	"weir/internal/tool/groups"
+	"weir/internal/tool/legacy"
 	"weir/internal/tool/logdirs"
 	"weir/internal/tool/offsets"
 	"weir/internal/tool/producerperf"
@@ -66,6 +67,7 @@ func tools() []cli.Command {
 		jmxCommand(),
 		logdirs.Command(),
 		offsets.Command(),
+		legacy.PreferredElectionCommand(),
 		producerperf.Command(),
 		quorum.Command(),
 		reassign.Command(),
@@ -81,6 +83,8 @@ func tools() []cli.Command {
 		transactions.Command(),
 		verifiable.ConsumerCommand(),
 		verifiable.ProducerCommand(),
+		zooKeeperStartCommand(),
+		stop.ZooKeeperCommand(),
 	}
 }
 
@@ -89,7 +93,7 @@ func runTool(c cli.Command, name string, args []string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
-	return cli.Main(ctx, cli.System(name, buildVersion()), c, args)
+	return cli.Main(ctx, cli.System(name, buildVersion()), legacy.Wrap(c), args)
 }
 
 // toolCommands make tools sub-commands of weir. Their flags are Kafka's: cobra leaves them alone, but completes them.

@@ -92,6 +92,7 @@ type Static struct {
 	settings  map[string]setting // by key, as written; with node.id and broker.id standing for each other
 	providers *providers
 	offline   bool
+	joined    bool // completed by Joined
 }
 
 // Load is Host.Load without config providers.
@@ -117,9 +118,18 @@ func (h Host) LoadOffline(name string, text []byte) (*Static, []Warning, error) 
 }
 
 func (l *loader) load(h Host, name string, text []byte, overrides []string) (*Static, []Warning, error) {
-	all, err := parseProperties(name, string(text))
+	all, err := parseSettings(name, text, overrides)
 	if err != nil {
 		return nil, nil, err
+	}
+	return l.build(h, all)
+}
+
+// parseSettings returns the settings of a file, followed by the overrides.
+func parseSettings(name string, text []byte, overrides []string) ([]setting, error) {
+	all, err := parseProperties(name, string(text))
+	if err != nil {
+		return nil, err
 	}
 	for i, o := range overrides {
 		key, value, ok := strings.Cut(o, "=")
@@ -129,11 +139,16 @@ func (l *loader) load(h Host, name string, text []byte, overrides []string) (*St
 			if _, known := Lookup(ScopeBroker, o); known {
 				which = strconv.Quote(o)
 			}
-			return nil, nil, &Error{File: overridePlace, Line: i + 1, Reason: which + " is not of the form key=value"}
+			return nil, &Error{File: overridePlace, Line: i + 1, Reason: which + " is not of the form key=value"}
 		}
 		all = append(all, setting{key: key, value: strings.TrimSpace(value), file: overridePlace, line: i + 1})
 	}
-	if all, err = l.collect(all); err != nil {
+	return all, nil
+}
+
+func (l *loader) build(h Host, all []setting) (*Static, []Warning, error) {
+	all, err := l.collect(all)
+	if err != nil {
 		return nil, l.warnings, err
 	}
 	written := map[string]string{}
@@ -146,18 +161,29 @@ func (l *loader) load(h Host, name string, text []byte, overrides []string) (*St
 			return nil, l.warnings, err
 		}
 	}
+	translated, err := l.translateAddressKeys()
+	if err != nil {
+		return nil, l.warnings, err
+	}
 	for _, s := range all {
+		if slices.Contains(translated, s.key) {
+			continue
+		}
 		if err := l.check(l.settings[s.key]); err != nil {
 			return nil, l.warnings, err
 		}
 	}
 	l.aliasIDs()
 	s := &Static{settings: l.settings, providers: l.providers, offline: l.offline}
+	s.resolveSettings()
+	return s, l.warnings, nil
+}
+
+func (s *Static) resolveSettings() {
 	s.resolved = resolve(func(key string) (string, bool) {
-		set, ok := l.settings[key]
+		set, ok := s.settings[key]
 		return set.value, ok
 	})
-	return s, l.warnings, nil
 }
 
 // collect fills l.settings, and returns the settings that count in their order.
@@ -205,8 +231,8 @@ func (l *loader) add(s setting) {
 }
 
 func (l *loader) check(s setting) error {
-	if instead, ok := zooKeeperKeys()[s.key]; ok {
-		return s.refuse(zooKeeperReason + instead)
+	if _, ok := zooKeeperKeys()[s.key]; ok {
+		return l.checkZooKeeperKey(s)
 	}
 	if why, ok := removedKeys()[s.key]; ok {
 		l.warn(s, "%s has no effect: %s", s.key, why)

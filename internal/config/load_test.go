@@ -66,8 +66,6 @@ func TestLoadErrors(t *testing.T) {
 		{"", "num.partitions", `--override: "num.partitions" is not of the form key=value`},
 		{"log.dirs=\\u12", "", `server.properties:1: log.dirs=\u12: \u must be followed by four hexadecimal digits`},
 		{"a=\\u12", "", `server.properties:1: \u must be followed by four hexadecimal digits`},
-		{"zookeeper.connect=localhost:2181", "", "server.properties:1: zookeeper.connect=localhost:2181: Weir keeps its metadata in a KRaft quorum and knows no ZooKeeper; write process.roles=broker,controller, node.id=1, listeners=PLAINTEXT://:9092,CONTROLLER://:9093, controller.listener.names=CONTROLLER and controller.quorum.bootstrap.servers=localhost:9093 instead, and format the directories with `weir storage format`"},
-		{"zookeeper.session.timeout.ms=1", "", "server.properties:1: zookeeper.session.timeout.ms=1: Weir keeps its metadata in a KRaft quorum and knows no ZooKeeper; remove the line"},
 	} {
 		var overrides []string
 		if c.override != "" {

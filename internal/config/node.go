@@ -78,6 +78,10 @@ func (s *Static) Node() (*Node, error) {
 }
 
 func (s *Static) nodeIdentity(n *Node) error {
+	if joins(s.settings) {
+		return s.errorAt(keyConnect, "a broker without process.roles learns its cluster there and formats its directories when it starts; "+
+			"this command needs process.roles, controller.listener.names and the controllers' addresses")
+	}
 	for _, key := range []string{"process.roles", "node.id", "controller.listener.names"} {
 		if _, ok := s.Raw(key); !ok {
 			k, _ := Lookup(ScopeBroker, key)

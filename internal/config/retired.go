@@ -1,31 +1,29 @@
 package config
 
-const zooKeeperReason = "Weir keeps its metadata in a KRaft quorum and knows no ZooKeeper; "
+// MigrationAdvice is the way from a cluster that runs on ZooKeeper to Weir.
+const MigrationAdvice = "To keep that cluster, upgrade it to Apache Kafka 3.9 and migrate it to KRaft; " +
+	"Weir can then take over its nodes one by one (docs/zookeeper.md). " +
+	"For a new cluster, run Weir's zookeeper-server-start.sh and brokers on empty directories"
 
-// zooKeeperKeys lists the keys of ZooKeeper times that would leave a node without a cluster, with what to write instead.
+// zooKeeperKeys lists a ZooKeeper-mode broker's own keys. The value is why a broker that joins through zookeeper.connect
+// cannot start with the key set to true, or "".
 func zooKeeperKeys() map[string]string {
-	const quorum = "write process.roles=broker,controller, node.id=1, listeners=PLAINTEXT://:9092,CONTROLLER://:9093, " +
-		"controller.listener.names=CONTROLLER and controller.quorum.bootstrap.servers=localhost:9093 instead, " +
-		"and format the directories with `weir storage format`"
-	const remove = "remove the line"
 	m := map[string]string{
-		"zookeeper.connect":                   quorum,
-		"zookeeper.metadata.migration.enable": remove + "; a cluster is migrated to KRaft with Apache Kafka 3.9 before Weir takes over",
-		"broker.id.generation.enable":         "ids are not generated: write node.id with a number of its own for each node",
-		"reserved.broker.max.id":              "ids are not generated: write node.id with a number of its own for each node",
+		keyConnect:                            "",
+		keyGenerateID:                         "",
+		keyReservedID:                         "",
+		"zookeeper.metadata.migration.enable": "Weir does not migrate from ZooKeeper. " + MigrationAdvice,
+		"zookeeper.set.acl":                   "znodes have no ACLs of their own in Weir; use Kafka's ACLs (docs/security.md)",
+		"zookeeper.ssl.client.enable":         "Weir's ZooKeeper listener has no TLS; set process.roles and secure the controller listener instead",
 	}
 	for _, k := range []string{
-		"connection.timeout.ms", "session.timeout.ms", "max.in.flight.requests", "set.acl", "ssl.client.enable",
+		"connection.timeout.ms", "session.timeout.ms", "max.in.flight.requests",
 		"clientCnxnSocket", "ssl.keystore.location", "ssl.keystore.password", "ssl.keystore.type",
 		"ssl.truststore.location", "ssl.truststore.password", "ssl.truststore.type", "ssl.protocol",
 		"ssl.enabled.protocols", "ssl.cipher.suites", "ssl.endpoint.identification.algorithm", "ssl.crl.enable",
 		"ssl.ocsp.enable", "sync.time.ms",
 	} {
-		name := "zookeeper." + k
-		if k == "clientCnxnSocket" {
-			name = "zookeeper.clientCnxnSocket"
-		}
-		m[name] = remove
+		m["zookeeper."+k] = ""
 	}
 	return m
 }

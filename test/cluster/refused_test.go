@@ -69,8 +69,7 @@ controller.quorum.voters=1@127.0.0.1:19193
 		{"not among the voters", strings.Replace(good, "voters=1@", "voters=2@", 1), []string{"controller.quorum.voters"}},
 		{"a bad voter", strings.Replace(good, "1@127.0.0.1:19193", "127.0.0.1", 1), []string{":5", "controller.quorum.voters"}},
 		{"a bad escape", good + "log.dirs=\\u12\n", []string{":6"}},
-		{"ZooKeeper", good + "zookeeper.connect=localhost:2181\n", []string{":6", "zookeeper.connect", "process.roles"}},
-		{"ZooKeeper alone", "broker.id=1\nzookeeper.connect=localhost:2181\nlisteners=PLAINTEXT://:9092\n", []string{":2", "zookeeper.connect", "process.roles"}},
+		{"a bad ZooKeeper address", "broker.id=1\nzookeeper.connect=localhost:port\n", []string{":2", "zookeeper.connect", "host:port"}},
 		{"a protocol that is not served", strings.Replace(good, "PLAINTEXT://", "SSL://", 1) + "listener.security.protocol.map=SSL:SSL,CONTROLLER:PLAINTEXT\nsecurity.inter.broker.protocol=SSL\n", []string{"SSL"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

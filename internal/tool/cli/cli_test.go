@@ -21,7 +21,7 @@ func TestModern(t *testing.T) {
 		words := strings.Fields(line)
 		at := strings.Index(line, " --")
 		name := line[:at]
-		if got := modern(name, words[len(strings.Fields(name)):]); got != want {
+		if got := Modern(name, words[len(strings.Fields(name)):]); got != want {
 			t.Errorf("%s\n got %s\nwant %s", line, got, want)
 		}
 	}

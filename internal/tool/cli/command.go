@@ -104,7 +104,19 @@ func (e *Env) Hint(format string, args ...any) {
 
 // ToolName is the command that a program name stands for: kafka-topics and kafka-topics.sh are "topics".
 func ToolName(argv0 string) (string, bool) {
-	return strings.CutPrefix(strings.TrimSuffix(filepath.Base(argv0), ".sh"), "kafka-")
+	program := strings.TrimSuffix(filepath.Base(argv0), ".sh")
+	if strings.HasPrefix(program, "zookeeper-") {
+		return program, true
+	}
+	return strings.CutPrefix(program, "kafka-")
+}
+
+// ProgramName is the reverse of ToolName, without ".sh".
+func ProgramName(tool string) string {
+	if strings.HasPrefix(tool, "zookeeper-") {
+		return tool
+	}
+	return "kafka-" + tool
 }
 
 // Main runs a command and returns the exit code of the process. A command whose output was lost has failed.

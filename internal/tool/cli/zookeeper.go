@@ -11,7 +11,7 @@ import (
 // cluster of today, ready to be pasted.
 func withoutZooKeeper(err error, name string, args []string) error {
 	f, ok := err.(*Failure)
-	if line := modern(name, args); ok && line != "" {
+	if line := Modern(name, args); ok && line != "" {
 		f.Hint = "there is no ZooKeeper any more, brokers answer themselves: " + line
 	}
 	return err
@@ -22,9 +22,9 @@ var gone = []string{"--force", "--disable-rack-aware", "--new-consumer", "--auth
 
 const brokerPort = "9092"
 
-// modern rewrites a command line with --zookeeper (or, of kafka-acls, --authorizer-properties zookeeper.connect=…); "" for
+// Modern rewrites a command line with --zookeeper (or, of kafka-acls, --authorizer-properties zookeeper.connect=…); "" for
 // others. Brokers are taken to run where ZooKeeper ran, at the usual port.
-func modern(name string, args []string) string {
+func Modern(name string, args []string) string {
 	var servers string
 	var out, configs []string
 	direct := slices.ContainsFunc(args, func(a string) bool { return strings.HasPrefix(a, "--bootstrap-server") })

@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"weir/internal/tool/cli"
 )
 
 // Taken are names in the folder that belong to something else. Nothing was changed.
@@ -23,7 +25,7 @@ func Links(dir, exe string, tools []string) (made int, err error) {
 	var missing, old []string
 	taken := &Taken{}
 	for _, tool := range tools {
-		for _, name := range []string{"kafka-" + tool, "kafka-" + tool + ".sh"} {
+		for _, name := range []string{cli.ProgramName(tool), cli.ProgramName(tool) + ".sh"} {
 			path := filepath.Join(dir, name)
 			target, err := os.Readlink(path)
 			switch {

@@ -28,7 +28,7 @@ func (n node) String() string {
 }
 
 // nodes finds them by their command lines.
-func nodes(proc string) ([]node, error) {
+func nodes(proc string, match func(dir string, args []string) (node, bool)) ([]node, error) {
 	dirs, err := os.ReadDir(proc)
 	if err != nil {
 		return nil, err
@@ -45,13 +45,20 @@ func nodes(proc string) ([]node, error) {
 			continue
 		}
 		args := strings.Split(string(bytes.TrimSuffix(line, []byte{0})), "\x00")
-		if rest, ok := served(args); ok {
-			n := node{pid: pid}
-			n.read(dir, rest)
+		if n, ok := match(dir, args); ok {
+			n.pid = pid
 			out = append(out, n)
 		}
 	}
 	return out, nil
+}
+
+func matchKafkaNode(dir string, args []string) (n node, ok bool) {
+	rest, ok := served(args)
+	if ok {
+		n.read(dir, rest)
+	}
+	return n, ok
 }
 
 // served returns the arguments of a node, and whether args start one.
@@ -101,4 +108,7 @@ func (n *node) read(dir string, args []string) {
 	maps.Copy(settings, overrides)
 	n.id = strings.TrimSpace(cmp.Or(settings["node.id"], settings["broker.id"]))
 	n.roles = strings.ReplaceAll(settings["process.roles"], " ", "")
+	if n.roles == "" && settings["zookeeper.connect"] != "" {
+		n.roles = "broker"
+	}
 }

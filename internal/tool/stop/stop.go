@@ -49,7 +49,7 @@ func run(e *cli.Env, args []string, proc string, kill func(pid int, s syscall.Si
 	if err != nil {
 		return err
 	}
-	all, err := nodes(proc)
+	all, err := nodes(proc, matchKafkaNode)
 	if err != nil {
 		return err
 	}
@@ -66,6 +66,10 @@ func run(e *cli.Env, args []string, proc string, kill func(pid int, s syscall.Si
 		}
 		return f
 	}
+	return signalAll(e, chosen, kill)
+}
+
+func signalAll(e *cli.Env, chosen []node, kill func(pid int, s syscall.Signal) error) error {
 	signal := syscall.SIGTERM
 	if name := os.Getenv("SIGNAL"); name != "" { // for a node that hangs: SIGNAL=KILL
 		if signal = unix.SignalNum("SIG" + strings.TrimPrefix(name, "SIG")); signal == 0 {

@@ -1,0 +1,262 @@
+package config
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// This file translates zookeeper.properties into the settings of a controller.
+
+const (
+	// EnsembleBaseID plus myid is the node id of a controller started from zookeeper.properties. Brokers' ids lie below it.
+	EnsembleBaseID = 2_000_000_000
+	// EnsembleListener is the name of its controller listener. ZooKeeper-mode brokers often had a listener named CONTROLLER.
+	EnsembleListener = "QUORUM"
+
+	maxMyID           = 99_999_999
+	defaultClientPort = 2181
+	// controllerPortOffset makes 2888, ZooKeeper's usual quorum port, of 2181.
+	controllerPortOffset = 707
+	maxPort              = 65535
+	keyControllerPort    = "weir.controller.port"
+)
+
+// Ensemble is a controller described by zookeeper.properties.
+type Ensemble struct {
+	Static     *Static
+	Members    []Voter // by id; nil for a standalone controller
+	DataLogDir string  // where ZooKeeper kept its transaction log; "" if not set
+}
+
+// member is a server.N line.
+type member struct {
+	Voter
+	clientHost string
+	clientPort int // 0 if the line has none
+}
+
+// ensembleLoader consumes ZooKeeper's keys.
+type ensembleLoader struct {
+	loader
+	file     string
+	own      map[string]setting // ZooKeeper's keys that are translated
+	members  map[int32]member
+	rest     []setting // Kafka's keys
+	noEffect []string
+}
+
+// LoadEnsemble reads zookeeper.properties. It may also hold Kafka's keys for the controller, which win over the translation.
+// readMyID returns the text of the file myid in a directory.
+func (h Host) LoadEnsemble(name string, text []byte, overrides []string, readMyID func(dataDir string) (string, error)) (*Ensemble, []Warning, error) {
+	all, err := parseSettings(name, text, overrides)
+	if err != nil {
+		return nil, nil, err
+	}
+	l := &ensembleLoader{file: name, own: map[string]setting{}, members: map[int32]member{}}
+	for _, s := range all {
+		if err := l.classify(s); err != nil {
+			return nil, nil, err
+		}
+	}
+	if l.noEffect != nil {
+		l.warn(setting{file: name}, "these ZooKeeper settings have no effect on a controller: %s", strings.Join(l.noEffect, ", "))
+	}
+	e := &Ensemble{DataLogDir: l.own["dataLogDir"].value}
+	values, err := l.translate(e, readMyID)
+	if err != nil {
+		return nil, l.warnings, err
+	}
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		if !slices.ContainsFunc(l.rest, func(s setting) bool { return s.key == key }) {
+			l.rest = append(l.rest, setting{key: key, value: values[key], file: name})
+		}
+	}
+	e.Static, _, err = l.build(h, l.rest)
+	return e, l.warnings, err
+}
+
+var (
+	zooKeeperSecurityKey = regexp.MustCompile(`(?i)^(secureClientPort.*|authProvider\..*|requireClientAuthScheme|sessionRequireClientSASLAuth|` +
+		`enforce\.auth\..*|sslQuorum|quorum\.auth\..*|(client\.)?portUnification|DigestAuthenticationProvider\.superDigest|superUser)$`)
+	zooKeeperTuningKey = regexp.MustCompile(`^([a-z]+[A-Z]\w*|(admin|autopurge|4lw|metricsProvider|audit|snapshot|jute|fsync|quorum|kerberos|` +
+		`digest)\.[\w.]+|ssl\.(quorum\..*|[a-z]+[A-Z][\w.]*)|(group|weight)\.\d+)$`)
+	serverLine = regexp.MustCompile(`^(\[[^]]+]|[^:;|\[\]]+):(\d{1,5})(?::\d+)?(?::(participant|observer))?(?:;(?:(.+):)?(\d{1,5}))?$`)
+)
+
+func (l *ensembleLoader) classify(s setting) error {
+	s.value = strings.TrimSpace(s.value)
+	key := strings.TrimPrefix(s.key, "zookeeper.")
+	switch {
+	case slices.Contains([]string{"dataDir", "dataLogDir", "clientPort", "clientPortAddress", "quorumListenOnAllIPs", keyControllerPort}, s.key):
+		l.own[s.key] = s
+		if s.key == "dataLogDir" {
+			l.noEffect = append(l.noEffect, s.key)
+		}
+	case strings.HasPrefix(s.key, "server.") && digits(s.key[len("server."):]):
+		return l.addMember(s)
+	case zooKeeperSecurityKey.MatchString(key):
+		if !strings.EqualFold(s.value, "false") {
+			return refuseKey(s, "Weir's ZooKeeper listener has no TLS or authentication; to secure a cluster, see docs/security.md")
+		}
+	case s.key == "dynamicConfigFile":
+		return refuseKey(s, "write its server.N lines into this file")
+	case s.key == "peerType" && s.value == "observer":
+		return refuseKey(s, "every member votes; observers are not supported")
+	case slices.Contains([]string{"process.roles", "node.id", "broker.id", "log.dirs", "log.dir", "controller.quorum.voters",
+		"controller.quorum.bootstrap.servers", "controller.listener.names", keyConnect}, s.key):
+		return refuseKey(s, "it follows from ZooKeeper's keys here; a Kafka node's file is started by kafka-server-start.sh")
+	case zooKeeperTuningKey.MatchString(key):
+		l.noEffect = append(l.noEffect, s.key)
+	default:
+		l.rest = append(l.rest, s)
+	}
+	return nil
+}
+
+// refuseKey leaves out the value, which may be a secret.
+func refuseKey(s setting, reason string) error {
+	return &Error{File: s.file, Line: s.line, Reason: oneLine(s.key) + ": " + reason}
+}
+
+func (l *ensembleLoader) addMember(s setting) error {
+	myID, err := strconv.Atoi(strings.TrimPrefix(s.key, "server."))
+	if err != nil || myID > maxMyID {
+		return refuseKey(s, fmt.Sprintf("the number is above %d", maxMyID))
+	}
+	parts := serverLine.FindStringSubmatch(s.value)
+	if parts == nil {
+		return refuseKey(s, "not of the form host:2888:3888 or host:2888:3888;2181")
+	}
+	port, portOK := parsePort(parts[2])
+	clientPort, clientOK := parsePort(parts[5])
+	switch {
+	case !portOK || parts[5] != "" && !clientOK:
+		return refuseKey(s, "a port is not in the range 1 to 65535")
+	case parts[3] == "observer":
+		return refuseKey(s, "every member votes; observers are not supported")
+	}
+	voter := Voter{ID: int32(EnsembleBaseID + myID), HostPort: HostPort{strings.Trim(parts[1], "[]"), port}}
+	for _, other := range l.members {
+		if other.ID != voter.ID && other.HostPort == voter.HostPort {
+			return refuseKey(s, fmt.Sprintf("server.%d has the same host and first port", other.ID-EnsembleBaseID))
+		}
+	}
+	l.members[voter.ID] = member{Voter: voter, clientHost: strings.Trim(parts[4], "[]"), clientPort: clientPort}
+	return nil
+}
+
+func parsePort(text string) (int, bool) {
+	n, err := strconv.ParseUint(text, 10, 16)
+	return int(n), err == nil && n > 0
+}
+
+// port returns the value of a key, or fallback if it is not set.
+func (l *ensembleLoader) port(key string, fallback int) (int, error) {
+	s, set := l.own[key]
+	if !set {
+		return fallback, nil
+	}
+	port, ok := parsePort(s.value)
+	if !ok {
+		return 0, refuseKey(s, "not a port number from 1 to 65535")
+	}
+	return port, nil
+}
+
+// findSelf returns this controller's server.N line, or the zero value if there are none.
+func (l *ensembleLoader) findSelf(dataDir string, readMyID func(string) (string, error)) (member, error) {
+	if len(l.members) <= 1 {
+		for _, m := range l.members {
+			return m, nil
+		}
+		return member{}, nil
+	}
+	text, err := readMyID(dataDir)
+	if err != nil {
+		return member{}, &Error{File: l.file, Reason: "server.N lines need this member's N in the file myid in dataDir: " + err.Error()}
+	}
+	myID, err := strconv.Atoi(strings.TrimSpace(text))
+	if err == nil && myID >= 0 && myID <= maxMyID {
+		if m, ok := l.members[int32(EnsembleBaseID+myID)]; ok {
+			return m, nil
+		}
+	}
+	return member{}, &Error{File: l.file, Reason: fmt.Sprintf("%s/myid holds %q, and no server.N line has that number", dataDir, oneLine(text))}
+}
+
+// translate returns the controller's settings.
+func (l *ensembleLoader) translate(e *Ensemble, readMyID func(string) (string, error)) (map[string]string, error) {
+	dataDir := l.own["dataDir"].value
+	switch {
+	case dataDir == "":
+		return nil, &Error{File: l.file, Reason: "dataDir is not set; example: dataDir=/var/lib/zookeeper"}
+	case strings.Contains(dataDir, ","):
+		return nil, refuseKey(l.own["dataDir"], "the path must not contain a comma")
+	}
+	self, err := l.findSelf(dataDir, readMyID)
+	if err != nil {
+		return nil, err
+	}
+	client := HostPort{Host: cmp.Or(strings.Trim(l.own["clientPortAddress"].value, "[]"), self.clientHost)}
+	if client.Port, err = l.port("clientPort", cmp.Or(self.clientPort, defaultClientPort)); err != nil {
+		return nil, err
+	}
+	values := map[string]string{
+		"process.roles": "controller", "log.dirs": dataDir, "controller.listener.names": EnsembleListener,
+		"listener.security.protocol.map": EnsembleListener + ":PLAINTEXT", "weir.zookeeper.listener": client.String(),
+	}
+	voters := []Voter{self.Voter}
+	if len(l.members) > 1 {
+		if e.Members, err = l.voters(); err != nil {
+			return nil, err
+		}
+		voters = e.Members
+		values["controller.quorum.auto.join.enable"] = "true"
+	} else {
+		if self.Voter, err = l.standalone(self.Voter, client); err != nil {
+			return nil, err
+		}
+		voters[0] = Voter{self.ID, HostPort{cmp.Or(self.Host, "0.0.0.0"), self.Port}}
+	}
+	key, value := quorumSetting(voters, e.Members != nil)
+	values[key], values["node.id"] = value, strconv.Itoa(int(self.ID))
+	listener := Listener{Name: EnsembleListener, Host: self.Host, Port: self.Port}
+	if wildcard(listener.Host) {
+		listener.Host = ""
+	}
+	values["advertised.listeners"] = listener.String()
+	if strings.EqualFold(l.own["quorumListenOnAllIPs"].value, "true") {
+		listener.Host = ""
+	}
+	values["listeners"] = listener.String()
+	return values, nil
+}
+
+func (l *ensembleLoader) voters() ([]Voter, error) {
+	if s, set := l.own[keyControllerPort]; set {
+		return nil, refuseKey(s, "with server.N lines the controller port is the first port of this member's line")
+	}
+	var out []Voter
+	for _, id := range slices.Sorted(maps.Keys(l.members)) {
+		out = append(out, l.members[id].Voter)
+	}
+	return out, nil
+}
+
+// standalone completes the id and address of a controller without other members. It listens where its clients' listener does.
+func (l *ensembleLoader) standalone(line Voter, client HostPort) (Voter, error) {
+	derived := client.Port + controllerPortOffset
+	if derived > maxPort {
+		derived = client.Port - controllerPortOffset
+	}
+	port, err := l.port(keyControllerPort, cmp.Or(line.Port, derived))
+	if err == nil && port == client.Port {
+		err = &Error{File: l.file, Reason: fmt.Sprintf("clientPort and the controller port are both %d", port)}
+	}
+	return Voter{cmp.Or(line.ID, EnsembleBaseID+1), HostPort{client.Host, port}}, err
+}
