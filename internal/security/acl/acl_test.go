@@ -120,6 +120,10 @@ func TestAllowsAny(t *testing.T) {
 			t.Errorf("case %d: %v", i, got)
 		}
 	}
+	open, who := Policy{AllowIfNoACL: true}, subject("b", "10.0.0.1")
+	if !open.AllowsAny(setOf(allowed(prefixed, "t")), who, write, topic) || open.AllowsAny(setOf(allowed(literal, "*")), who, write, topic) {
+		t.Error("AllowIfNoACL must count exactly when some name has no ACL")
+	}
 }
 
 func TestFilter(t *testing.T) {

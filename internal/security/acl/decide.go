@@ -68,18 +68,18 @@ func (p Policy) Decide(s Set, who Subject, op kmsg.ACLOperation, kind kmsg.ACLRe
 
 // AllowsAny reports whether some resource of a type could be allowed. It takes time linear in the ACLs of that type.
 func (p Policy) AllowsAny(s Set, who Subject, op kmsg.ACLOperation, kind kmsg.ACLResourceType) bool {
-	// Kafka tries this name first, which is how the wildcard and AllowIfNoACL come to count.
-	if p.Decide(s, who, op, kind, "hardcode") == Allowed {
-		return true
-	}
-	root := s.roots[kind]
-	if root == nil || who.Principal == (principal.Principal{}) {
+	if who.Principal == (principal.Principal{}) {
 		return false
 	}
+	root, everyName := s.roots[kind], DeniedNoACL
 	if n := root.find(Wildcard); n != nil {
-		if d := n.literal.decide(who, op); d >= Allowed {
-			return d == Allowed
-		}
+		everyName = n.literal.decide(who, op)
+	}
+	switch {
+	case p.IsSuperUser(who.Principal), everyName == Allowed, everyName == DeniedNoACL && p.AllowIfNoACL:
+		return true
+	case root == nil, everyName == DeniedByACL:
+		return false
 	}
 	return root.allowsAny(who, op)
 }
