@@ -41,5 +41,7 @@ func (s *setup) kerberosOptions() (kerberos.Options, error) {
 	if err != nil {
 		return kerberos.Options{}, fmt.Errorf("%w for GSSAPI, which is the default mechanism", err)
 	}
-	return kerberos.Options{Module: module, Settings: s.settings, Properties: s.Properties, Clock: s.Clock, Replays: s.Replays}, nil
+	return kerberos.Options{
+		Module: module, Settings: s.settings, Properties: s.Properties, Clock: s.Clock, Logger: s.Logger, Replays: s.Replays,
+	}, nil
 }

@@ -88,7 +88,13 @@ func (c *Client) ticketFor(ctx context.Context, host string) (*hostTicket, error
 	if accepted && now.Before(old.refreshAt()) {
 		return old, nil
 	}
-	fetched := c.fetching.DoChan(host, func() (any, error) { return c.fetch(host) })
+	fetched := c.fetching.DoChan(host, func() (any, error) {
+		ticket, err := c.fetch(host)
+		if err != nil && old != nil && now.Before(old.end) {
+			c.login.logger.Warn("cannot refresh a Kerberos ticket; using the old one", "host", host, "expires", old.end, "err", err)
+		}
+		return ticket, err
+	})
 	if accepted { // a slow KDC must not delay a connection that has a valid ticket
 		return old, nil
 	}

@@ -6,6 +6,7 @@ package kerberos
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 
 	"weir/internal/base/clock"
@@ -23,6 +24,8 @@ type Options struct {
 	// Properties are the -D properties of KAFKA_OPTS; the java.security.krb5.* keys are read.
 	Properties map[string]string
 	Clock      clock.Clock
+	// Logger gets the failures of background renewals; it may be nil.
+	Logger *slog.Logger
 	// Replays should be shared by the servers of one node, so that a login on one listener cannot be repeated on another.
 	// A server has its own if this is nil.
 	Replays *ReplayCache

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"slices"
 	"strconv"
@@ -43,6 +44,7 @@ func (c credential) refreshAt() time.Time { return c.end.Add(-c.end.Sub(c.start)
 type login struct {
 	conf      *config.Config
 	clock     clock.Clock
+	logger    *slog.Logger
 	cache     string      // "" without useTicketCache
 	principal string      // "" accepts whoever owns the cache
 	keytab    *keytabFile // nil without useKeyTab
@@ -55,6 +57,7 @@ type login struct {
 
 func newLogin(o Options) (l *login, err error) {
 	l = &login{clock: o.Clock, principal: o.Module["principal"], renew: o.enabled("renewTGT")}
+	l.logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	if o.enabled("useTicketCache") {
 		l.cache = filePath(cmp.Or(o.Module["ticketCache"], os.Getenv("KRB5CCNAME"), "/tmp/krb5cc_"+strconv.Itoa(os.Getuid())))
 	}
@@ -206,7 +209,8 @@ func (l *login) scheduleRenewal(tgt credential, wait time.Duration) {
 		defer l.mu.Unlock()
 		switch {
 		case l.timer != timer:
-		case err != nil: // if every retry fails, the next login reports the expired cache
+		case err != nil:
+			l.logger.Warn("cannot renew the Kerberos ticket-granting ticket; retrying", "expires", tgt.end, "err", err)
 			l.scheduleRenewal(tgt, retryInterval)
 		default:
 			l.renewed = next
