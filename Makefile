@@ -13,7 +13,7 @@ PROCESSES := -p 2 -parallel 4
 # Links, routes and mounts of these tests end with the test process.
 IN_NAMESPACES := WEIR_NAMESPACES=1 $(GO) test -exec 'unshare --net --mount' -count=1 -v -timeout 180m
 # The tests of test/cluster that use Apache Kafka or its tools.
-CLUSTER_INTEROP := '^Test(Growing|BalancingApacheKafka|VotersChange|CompactedTopics|RecoveryComparesApacheKafkaReplicas)$$'
+CLUSTER_INTEROP := '^Test(Growing|BalancingApacheKafka|VotersChange|CompactedTopics|RecoveryComparesApacheKafkaReplicas|SecuredClusterWithApacheKafka)$$'
 
 # Tests are compiled like the binary that ships, and share its build cache.
 export CGO_ENABLED := 0
@@ -59,15 +59,17 @@ interop-short: kafka ## the part of interop that does not depend on other projec
 	$(TEST) -tags interop -run Interop ./internal/protocol/records
 	$(TEST) ./test/interop ./test/clients \
 	  -run '^TestToolsOfStaticVoters$$/kafka-on-weir|^Test(DataDirectory|JavaProducer|KcatLines|KcatKeysAndHeaders)$$'
+	$(TEST) ./test/security -run '^Test(ClientLoginsShort|TenSteps)$$'
 
 interop: interop-deps ## comparisons with the real Apache Kafka, its tools and real clients
 	$(TEST) -tags interop -run Interop ./internal/protocol/records ./internal/tool/storage
-	$(TEST) -timeout 40m -p 1 ./test/testnode ./test/wire ./test/interop ./test/clients ./test/quota
+	$(TEST) ./internal/security/...
+	$(TEST) -timeout 40m -p 1 ./test/testnode ./test/wire ./test/interop ./test/clients ./test/quota ./test/security ./test/zookeeper
 	$(TEST) ./test/cluster -run $(CLUSTER_INTEROP)
 
 interop-full: interop-deps ## their long form, and the third-party suites if WEIR_SUITES is set
 	$(TEST) -tags interop -run Interop ./internal/protocol/records ./internal/tool/storage ./internal/tool/dumplog
-	WEIR_FULL=1 $(TEST) -timeout 180m -p 1 ./test/wire ./test/interop ./test/clients ./test/quota ./test/suites
+	WEIR_FULL=1 $(TEST) -timeout 180m -p 1 ./test/wire ./test/interop ./test/clients ./test/quota ./test/security ./test/zookeeper ./test/suites
 	$(TEST) ./test/cluster -run $(CLUSTER_INTEROP)
 	$(GO) test -count=1 ./test/clients -run '^TestConfluentTransactions$$' -newest-librdkafka || \
 	  echo 'known failure: the newest librdkafka can hang when a coordinator dies (docs/clients.md)'
@@ -101,7 +103,7 @@ bench: build kafka ## the same load on Weir and on Apache Kafka (all of it: 45 m
 
 bench-limits: interop-deps ## failover and stop times against their promised values; wants an idle machine
 	WEIR_TIMED=1 $(GO) test -count=1 -v -timeout 60m -p 1 -parallel 1 ./test/cluster ./test/clients \
-	  -run '^TestThreeNodes$$/(C3|C5_unclean)|^Test(QuorumLeader.*|Frozen.*|RestartedContainers.*|SlowFsyncs.*|KilledAndBack|StopUnderLoad|StopDuringLongPoll|Gaps)$$'
+	  -run '^TestThreeNodes$$/(C3|C5_unclean)|^Test(QuorumLeader.*|SecuredClusterFailsOver|Frozen.*|RestartedContainers.*|SlowFsyncs.*|KilledAndBack|StopUnderLoad|StopDuringLongPoll|Gaps)$$'
 	WEIR_TIMED=1 WEIR_FULL=1 $(GO) test -count=1 -v ./test/damage -run '^TestBitRot$$'
 
 bench-faults: interop-deps ## write gaps after silent faults, beside Apache Kafka's; needs root, iproute2, nftables and an idle machine
