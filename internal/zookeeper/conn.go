@@ -96,7 +96,7 @@ func (c *conn) serve() error {
 	}
 	request, err := jute.ParseConnect(frame)
 	if err != nil && isKafkaRequest(frame) {
-		return errors.New("this is a Kafka client, and this port speaks ZooKeeper's protocol: give it a broker's address as its bootstrap server")
+		return errors.New("this is a Kafka client, and this port speaks ZooKeeper's protocol: its bootstrap server must be a broker")
 	}
 	if err != nil {
 		return err

@@ -41,7 +41,8 @@ func (c *conn) execute(r jute.Request) (body []byte, code jute.Code, err error) 
 	case jute.OpPing, jute.OpClose, jute.OpAuth: // credentials grant nothing, but clients that send them keep working
 		return nil, jute.OK, nil
 	case jute.OpSASL:
-		c.server.warn("Refused SASL on the ZooKeeper listener: remove the Client section from the client's JAAS file", "client", c.client.Remote)
+		c.server.warn("Refused SASL on the ZooKeeper listener: remove the Client section from the client's JAAS file",
+			"client", c.client.Remote)
 		return nil, jute.ErrAuthFailed, nil
 	case jute.OpSetWatches, jute.OpSetWatches2:
 		// Clients ignore an error code here and would wait forever, so a failure closes the connection.

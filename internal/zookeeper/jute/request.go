@@ -99,7 +99,8 @@ func (r *Request) addWrite(d *decoder, op Opcode) {
 	case OpCreate, OpCreate2:
 		w.Path, w.Data, w.Restricted = d.string(), d.bytes(), true
 		for range d.count(12) {
-			if permissions, scheme, id := d.int32(), d.string(), d.string(); permissions == allPermissions && scheme == "world" && id == "anyone" {
+			permissions, scheme, id := d.int32(), d.string(), d.string()
+			if permissions == allPermissions && scheme == "world" && id == "anyone" {
 				w.Restricted = false
 			}
 		}
@@ -125,7 +126,10 @@ func ValidPath(path string) bool {
 	if path == "/" {
 		return true
 	}
-	if len(path) > MaxPathBytes || !strings.HasPrefix(path, "/") || !utf8.ValidString(path) || strings.ContainsFunc(path, unicode.IsControl) {
+	if len(path) > MaxPathBytes || !strings.HasPrefix(path, "/") {
+		return false
+	}
+	if !utf8.ValidString(path) || strings.ContainsFunc(path, unicode.IsControl) {
 		return false
 	}
 	for name := range strings.SplitSeq(path[1:], "/") {
