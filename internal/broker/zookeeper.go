@@ -9,6 +9,7 @@ import (
 	"weir/internal/base/loggers"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/kraft"
 	"weir/internal/metrics"
 	"weir/internal/network"
 	"weir/internal/zookeeper"
@@ -46,7 +47,8 @@ func (b *Broker) openZooKeeper() error {
 	o.Admin = node.Admin("zookeeper-listener").Do
 	backend := view.New(o)
 	b.quorum.Subscribe(backend)
-	b.zooKeeper = &zooKeeperListener{backend, zookeeper.Serve(socket, zookeeper.Options{Backend: backend, Log: logger, Version: b.o.Version})}
+	server := zookeeper.Serve(socket, zookeeper.Options{Backend: backend, Log: logger, Version: b.o.Version, Mode: b.zooKeeperMode})
+	b.zooKeeper = &zooKeeperListener{backend, server}
 
 	b.logger.Info("listening for ZooKeeper clients", "address", socket.Addr().String())
 	if a, ok := socket.Addr().(*net.TCPAddr); !ok || !a.IP.IsLoopback() {
@@ -54,6 +56,21 @@ func (b *Broker) openZooKeeper() error {
 			"or limit User:ANONYMOUS with ACLs", "listener", config.KeyZooKeeperListener, "address", socket.Addr().String())
 	}
 	return nil
+}
+
+// zooKeeperMode returns this node's part in the quorum, in the words that scripts look for in the output of srvr.
+func (b *Broker) zooKeeperMode() string {
+	set, _ := b.metalog.Voters()
+	voters := set.Voters()
+	switch {
+	case !slices.ContainsFunc(voters, func(v kraft.Voter) bool { return v.ID == b.o.Node.NodeID }):
+		return "observer"
+	case len(voters) == 1:
+		return "standalone"
+	case b.metalog.Leader().ID == b.o.Node.NodeID:
+		return "leader"
+	}
+	return "follower"
 }
 
 // ZooKeeperAddress returns the address of the listener for ZooKeeper clients, or nil.
