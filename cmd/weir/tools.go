@@ -41,6 +41,7 @@ import (
 	"weir/internal/tool/topics"
 	"weir/internal/tool/transactions"
 	"weir/internal/tool/verifiable"
+	"weir/internal/tool/zkshell"
 )
 
 // tools are Apache Kafka's command-line tools: "weir NAME", kafka-NAME and kafka-NAME.sh.
@@ -85,6 +86,7 @@ func tools() []cli.Command {
 		verifiable.ProducerCommand(),
 		zooKeeperStartCommand(),
 		stop.ZooKeeperCommand(),
+		zkshell.Command(),
 	}
 }
 
