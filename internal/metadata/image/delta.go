@@ -15,6 +15,8 @@ type Delta struct {
 	next    *Image // the working copy; only its own struct is written to, what it points to is shared
 	changed changes
 	atBegin *changes // what had changed when the open metadata transaction began in this delta
+
+	snapshot bool
 }
 
 // changes says what differs between a delta's base and its working copy.
@@ -58,8 +60,11 @@ func NewDelta(base *Image) *Delta {
 // NewSnapshotDelta starts a delta that builds the state of a snapshot from nothing, with what differs from base reported as changed
 // when FinishSnapshot has been called.
 func NewSnapshotDelta(base *Image) *Delta {
-	return &Delta{base: base, next: New(), changed: newChanges()}
+	return &Delta{base: base, next: New(), changed: newChanges(), snapshot: true}
 }
+
+// IsSnapshot reports whether the delta skips a part of the log, whose changes it knows only by their result.
+func (d *Delta) IsSnapshot() bool { return d.snapshot }
 
 // FinishSnapshot works out what differs from the base after all records of a snapshot have been replayed. What the snapshot
 // does not mention is gone.

@@ -121,6 +121,7 @@ func (b *Backend) Open(client zookeeper.Client) zookeeper.Session {
 	return &session{
 		b:      b,
 		remote: client.Remote,
+		state:  znodes.Session{Resumed: client.Resumed},
 		who:    acl.Subject{Principal: principal.Anonymous(), Host: client.Remote.Addr().Unmap().WithZone("")},
 	}
 }

@@ -75,6 +75,9 @@ func (v snapshot) Data(path string) []byte {
 
 func (v snapshot) Stat(path string) (jute.Stat, bool) {
 	stat, ok := v.View.Stat(path)
+	if !ok {
+		v.s.state.NoteRead(v.View, path)
+	}
 	if !ok || !v.Filtered(path) {
 		return stat, ok
 	}

@@ -79,12 +79,16 @@ func (p *Plan) writeConfig(n node, data []byte) (kmsg.Request, error) {
 	return alterConfigs(kmsg.ConfigResourceTypeBroker, n.name, edits), nil
 }
 
+func (v View) visibleConfigs(n node) map[string]string {
+	if !v.exists(n) {
+		return nil
+	}
+	return v.configs(n)
+}
+
 // editsTo returns the edits that give a znode these values. They remove only what the client could see.
 func (p *Plan) editsTo(n node, values map[string]string) []configEdit {
-	var current map[string]string
-	if p.view.exists(n) {
-		current = p.view.configs(n)
-	}
+	current := p.view.visibleConfigs(n)
 	var edits []configEdit
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		if old, ok := current[key]; !ok || old != values[key] {

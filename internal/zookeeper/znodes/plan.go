@@ -48,10 +48,10 @@ type pendingConfig struct {
 	bytes  int
 }
 
-// NoteRead records that the client read a znode, so that writing it back removes only values that it showed.
+// NoteRead records that the client read a znode or found none, so that writing it back removes only values that it showed.
 func (s *Session) NoteRead(v View, path string) {
-	if n := v.parse(path); n.isConfig() && v.exists(n) {
-		s.readPath, s.readValues = n.path, v.configs(n)
+	if n := v.parse(path); n.isConfig() {
+		s.readPath, s.readValues = n.path, v.visibleConfigs(n)
 	}
 }
 

@@ -110,7 +110,7 @@ func (t *Tree) resolveChroot() {
 }
 
 // Next returns the tree of the image that delta leads to. While the node is catching up, a delta spans states that clients
-// may have seen on other nodes, so every znode counts as changed.
+// may have seen on other nodes, so every znode counts as changed. The same holds for a snapshot.
 func (t *Tree) Next(img *image.Image, delta *image.Delta, voters []Voter, catchingUp bool) *Tree {
 	next := *t
 	next.img, next.voters = img, voters
@@ -119,7 +119,7 @@ func (t *Tree) Next(img *image.Image, delta *image.Delta, voters []Voter, catchi
 		next.quotas = indexQuotas(img)
 	}
 	at := mark{next.Zxid(), img.TimestampMs}
-	if catchingUp {
+	if catchingUp || delta.IsSnapshot() {
 		next.floor = at
 	}
 	if !reflect.DeepEqual(t.img.ACLs(), img.ACLs()) { // constant time while both share their structure
