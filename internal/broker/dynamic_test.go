@@ -52,6 +52,7 @@ func elsewhere() map[string]string {
 		"transaction.partition.verification.enable":      "../../test/interop/testdata/tools-txn/hanging",
 		"group.consumer.assignment.interval.ms":          "../config/groups_test.go",
 		"listeners":                                      "listeners_test.go",
+		"weir.zookeeper.chroot":                          "zookeeper_test.go",
 		"listener.security.protocol.map":                 "listeners_test.go",
 		"ssl.cipher.suites":                              tls,
 		"ssl.client.auth":                                tls,
