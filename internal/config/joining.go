@@ -28,9 +28,6 @@ func joins(settings map[string]setting) bool {
 // JoinsByZooKeeper reports whether the file has zookeeper.connect and no process.roles. Joined completes such settings.
 func (s *Static) JoinsByZooKeeper() bool { return joins(s.settings) }
 
-// JoinedByZooKeeper reports whether these settings were returned by Joined.
-func (s *Static) JoinedByZooKeeper() bool { return s.joined }
-
 // Refuse returns an *Error that shows where and how the key is set.
 func (s *Static) Refuse(key, reason string) error { return s.errorAt(key, reason) }
 
@@ -122,6 +119,7 @@ type Controllers struct {
 	Protocol string
 	Voters   []Voter
 	Dynamic  bool
+	Others   []string // addresses of members that may become voters of a dynamic quorum
 }
 
 // NodeBeforeJoining checks a joining broker's settings and returns its directories and listeners. The id and quorum are placeholders.
@@ -137,7 +135,7 @@ func (s *Static) NodeBeforeJoining() (*Node, error) {
 // Joined returns a joining broker's settings with its role, id and quorum. A security protocol that the file gives
 // the controller listener wins over c's, because c was learned without authentication.
 func (s *Static) Joined(id int32, c Controllers) *Static {
-	out := &Static{settings: maps.Clone(s.settings), providers: s.providers, offline: s.offline, joined: true}
+	out := &Static{settings: maps.Clone(s.settings), providers: s.providers, offline: s.offline}
 	set := func(key, value string) {
 		entry := out.settings[key]
 		entry.key, entry.value = key, value
@@ -156,7 +154,13 @@ func (s *Static) Joined(id int32, c Controllers) *Static {
 	}
 	delete(out.settings, "controller.quorum.voters")
 	delete(out.settings, "controller.quorum.bootstrap.servers")
-	set(quorumSetting(c.Voters, c.Dynamic))
+	key, value := quorumSetting(c.Voters, c.Dynamic)
+	for _, other := range c.Others {
+		if c.Dynamic && !slices.Contains(splitList(value), other) {
+			value += "," + other
+		}
+	}
+	set(key, value)
 	out.resolveSettings()
 	return out
 }

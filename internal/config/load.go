@@ -92,7 +92,6 @@ type Static struct {
 	settings  map[string]setting // by key, as written; with node.id and broker.id standing for each other
 	providers *providers
 	offline   bool
-	joined    bool // completed by Joined
 }
 
 // Load is Host.Load without config providers.

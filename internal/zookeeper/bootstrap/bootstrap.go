@@ -3,6 +3,7 @@
 //
 //	bootstrap.go  inspecting and formatting directories; retries
 //	broker.go     a broker with zookeeper.connect
+//	settings.go   the settings in a broker's file that controllers decide today
 //	ensemble.go   a controller from zookeeper.properties, and how the members of a new quorum get one cluster id
 //	members.go    the requests between those members
 package bootstrap

@@ -45,6 +45,9 @@ func (b Bootstrap) Broker(ctx context.Context, static *config.Static) (*config.S
 	if err != nil {
 		return nil, nil, err
 	}
+	if controllers.Others, err = b.reconcile(ctx, static, controllers); err != nil {
+		return nil, nil, err
+	}
 	static = static.Joined(id, controllers)
 	if node, err = static.Node(); err != nil {
 		return nil, nil, err

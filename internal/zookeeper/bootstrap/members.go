@@ -91,29 +91,12 @@ var errNoController = errors.New("it does not respond as a controller")
 
 // describeCluster returns the cluster id of a running controller.
 func describeCluster(ctx context.Context, address string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
-	defer cancel()
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
-	if err != nil {
-		return "", err
-	}
-	defer conn.Close()
-	context.AfterFunc(ctx, func() { conn.Close() })
 	const controllerEndpoints = 2
 	req := kmsg.NewPtrDescribeClusterRequest()
 	req.Version, req.EndpointType = 1, controllerEndpoints
-	if _, err := conn.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("weir")).AppendRequest(nil, req, 0)); err != nil {
-		return "", errNoController
-	}
-	const headerBytes = 5 // correlation id and no tagged fields
-	var size uint32
-	if err := binary.Read(conn, binary.BigEndian, &size); err != nil || size < headerBytes || size > maxResponseBytes {
-		return "", errNoController
-	}
-	frame := make([]byte, size)
-	resp := kmsg.DescribeClusterResponse{Version: req.Version}
-	if _, err := io.ReadFull(conn, frame); err != nil || resp.ReadFrom(frame[headerBytes:]) != nil {
-		return "", errNoController
+	resp := &kmsg.DescribeClusterResponse{Version: req.Version}
+	if err := request(ctx, address, req, resp); err != nil {
+		return "", err
 	}
 	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
 		return "", err
@@ -122,4 +105,29 @@ func describeCluster(ctx context.Context, address string) (string, error) {
 		return "", errors.New("it reports no cluster id")
 	}
 	return resp.ClusterID, nil
+}
+
+// request sends one request of a flexible version to a PLAINTEXT controller listener.
+func request(ctx context.Context, address string, req kmsg.Request, resp kmsg.Response) error {
+	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
+	defer cancel()
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	context.AfterFunc(ctx, func() { conn.Close() })
+	if _, err := conn.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("weir")).AppendRequest(nil, req, 0)); err != nil {
+		return errNoController
+	}
+	const headerBytes = 5 // correlation id and no tagged fields
+	var size uint32
+	if err := binary.Read(conn, binary.BigEndian, &size); err != nil || size < headerBytes || size > maxResponseBytes {
+		return errNoController
+	}
+	frame := make([]byte, size)
+	if _, err := io.ReadFull(conn, frame); err != nil || resp.ReadFrom(frame[headerBytes:]) != nil {
+		return errNoController
+	}
+	return nil
 }

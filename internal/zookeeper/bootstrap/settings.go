@@ -1,0 +1,182 @@
+package bootstrap
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/config"
+)
+
+const (
+	keyMinISR     = "min.insync.replicas"
+	keyAuthorizer = "authorizer.class.name"
+	keyDeletion   = "delete.topic.enable"
+	keyAutoRaise  = "weir.internal.topics.auto.raise"
+)
+
+// controllerKey is a broker setting of the ZooKeeper era that the controller decides today.
+type controllerKey struct {
+	name   string
+	effect string // what the controller's value decides
+}
+
+func controllerKeys() []controllerKey {
+	const created = "topics that a client creates without a number; automatic creation uses this broker's value"
+	return []controllerKey{
+		{keyAuthorizer, "who may change topics, settings and ACLs"},
+		{keyDeletion, "whether topics can be deleted"},
+		{keyMinISR, "all topics without a value of their own"},
+		{"unclean.leader.election.enable", "all topics without a value of their own"},
+		{"num.partitions", created},
+		{"default.replication.factor", created},
+		{"auto.leader.rebalance.enable", "whether preferred leaders return by themselves"},
+		{"leader.imbalance.check.interval.seconds", "when preferred leaders return"},
+	}
+}
+
+// controllerSettings is a controller's configuration.
+type controllerSettings struct {
+	values   map[string]string
+	explicit map[string]bool // not a default
+}
+
+// differences is what follows from comparing a broker's file with the controller's settings.
+type differences struct {
+	warnings    []string
+	raiseMinISR bool
+}
+
+// compareSettings refuses a broker whose protection of data or access would be lost, and reports every other difference.
+func compareSettings(static *config.Static, c controllerSettings) (differences, error) {
+	var d differences
+	own := config.NewEffective(static, nil, nil)
+	for _, k := range controllerKeys() {
+		value, _ := own.Value(k.name)
+		theirs := c.values[k.name]
+		if _, set := static.Raw(k.name); !set || value == theirs {
+			continue
+		}
+		text := fmt.Sprintf("the controllers have %s=%s, which decides %s", k.name, theirs, k.effect)
+		cure := fmt.Sprintf("add %s=%s to the controllers' file (zookeeper.properties) and restart them", k.name, value)
+		if k.name == keyMinISR || k.name == "unclean.leader.election.enable" {
+			cure = fmt.Sprintf("run kafka-configs.sh --zookeeper ADDRESS --alter --broker-defaults --add-config %s=%s", k.name, value)
+		}
+		current, _ := strconv.Atoi(theirs)
+		switch {
+		case k.name == keyAuthorizer && theirs == "", k.name == keyDeletion && value == "false":
+			return d, static.Refuse(k.name, text+"; "+cure)
+		case k.name == keyMinISR && int(static.Int(keyMinISR)) > current:
+			d.raiseMinISR = true
+		default:
+			d.warnings = append(d.warnings, fmt.Sprintf("this broker's file has %s=%s, but %s; to change that, %s", k.name, value, text, cure))
+		}
+	}
+	const raisedTo = 3
+	for _, key := range []string{"offsets.topic.replication.factor", "transaction.state.log.replication.factor"} {
+		if value, set := static.Raw(key); set && static.Int(key) < raisedTo && c.values[keyAutoRaise] == "true" && !c.explicit[key] {
+			d.warnings = append(d.warnings, fmt.Sprintf("%s=%s applies when the topic is created; the controllers raise it to %d "+
+				"as brokers join, unless their file (zookeeper.properties) has that line too", key, value, raisedTo))
+		}
+	}
+	return d, nil
+}
+
+// reconcile compares the broker's file with the controllers' settings, and raises the cluster's min.insync.replicas to the file's.
+// It returns the members that the controllers know, which in a new quorum may not vote yet.
+func (b Bootstrap) reconcile(ctx context.Context, static *config.Static, c config.Controllers) (members []string, err error) {
+	if c.Protocol != "PLAINTEXT" {
+		for _, k := range controllerKeys() {
+			if _, set := static.Raw(k.name); set {
+				b.Logger.Warn("set this key on the controllers too; it is not compared over a secured listener", "key", k.name, "decides", k.effect)
+			}
+		}
+		return nil, nil
+	}
+	var settings controllerSettings
+	err = b.askAny(ctx, c, "waiting for a controller's port, which brokers need besides zookeeper.connect", func(v config.Voter) (err error) {
+		settings, err = describeSettings(ctx, v)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	d, err := compareSettings(static, settings)
+	if err != nil {
+		return nil, err
+	}
+	for _, w := range d.warnings {
+		b.Logger.Warn(w)
+	}
+	if d.raiseMinISR {
+		value := strconv.Itoa(int(static.Int(keyMinISR)))
+		err := b.askAny(ctx, c, "waiting for the active controller to store "+keyMinISR, func(v config.Voter) error {
+			return storeMinISR(ctx, v, value)
+		})
+		if err != nil {
+			return nil, err
+		}
+		b.Logger.Info("raised the cluster's "+keyMinISR+" to the value in this broker's file", "from", settings.values[keyMinISR], "to", value)
+	}
+	members = strings.Split(settings.values["controller.quorum.bootstrap.servers"], ",")
+	return slices.DeleteFunc(members, func(m string) bool { return m == "" || strings.HasPrefix(m, "0.0.0.0:") }), nil
+}
+
+// askAny retries until ask succeeds with one of the voters.
+func (b Bootstrap) askAny(ctx context.Context, c config.Controllers, waiting string, ask func(config.Voter) error) error {
+	return b.retry(ctx, waiting, func() error {
+		var failures []string
+		for _, v := range c.Voters {
+			err := ask(v)
+			if err == nil {
+				return nil
+			}
+			if errors.Is(err, kerr.ClusterAuthorizationFailed) {
+				return fmt.Errorf("controller %d at %s: %w; on a PLAINTEXT controller listener brokers are User:ANONYMOUS", v.ID, v.HostPort, err)
+			}
+			failures = append(failures, v.String()+": "+err.Error())
+		}
+		return temporary{errors.New(strings.Join(failures, "; "))}
+	})
+}
+
+func describeSettings(ctx context.Context, v config.Voter) (controllerSettings, error) {
+	req := &kmsg.DescribeConfigsRequest{Version: 4, Resources: []kmsg.DescribeConfigsRequestResource{
+		{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(v.ID))},
+	}}
+	resp := &kmsg.DescribeConfigsResponse{Version: req.Version}
+	c := controllerSettings{values: map[string]string{}, explicit: map[string]bool{}}
+	if err := request(ctx, v.String(), req, resp); err != nil {
+		return c, err
+	}
+	if len(resp.Resources) != 1 {
+		return c, errNoController
+	}
+	for _, entry := range resp.Resources[0].Configs {
+		if entry.Value != nil {
+			c.values[entry.Name], c.explicit[entry.Name] = *entry.Value, entry.Source != kmsg.ConfigSourceDefaultConfig
+		}
+	}
+	return c, kerr.ErrorForCode(resp.Resources[0].ErrorCode)
+}
+
+func storeMinISR(ctx context.Context, v config.Voter, value string) error {
+	req := &kmsg.IncrementalAlterConfigsRequest{Version: 1, Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeBroker,
+		Configs:      []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: keyMinISR, Op: kmsg.IncrementalAlterConfigOpSet, Value: &value}},
+	}}}
+	resp := &kmsg.IncrementalAlterConfigsResponse{Version: req.Version}
+	if err := request(ctx, v.String(), req, resp); err != nil {
+		return err
+	}
+	if len(resp.Resources) != 1 {
+		return errNoController
+	}
+	return kerr.ErrorForCode(resp.Resources[0].ErrorCode)
+}
