@@ -52,7 +52,7 @@ type ensembleLoader struct {
 
 // LoadEnsemble reads zookeeper.properties. It may also hold Kafka's keys for the controller, which win over the translation.
 // readMyID returns the text of the file myid in a directory.
-func (h Host) LoadEnsemble(name string, text []byte, overrides []string, readMyID func(dataDir string) (string, error)) (*Ensemble, []Warning, error) {
+func (h Host) LoadEnsemble(name string, text []byte, overrides []string, readMyID func(string) (string, error)) (*Ensemble, []Warning, error) {
 	all, err := parseSettings(name, text, overrides)
 	if err != nil {
 		return nil, nil, err

@@ -29,7 +29,8 @@ func findBrokers(ctx context.Context, address string, l line, modern string) (st
 	case errors.As(err, &chroot):
 		return "", &cli.Failure{Text: err.Error(), Hint: "use " + strings.Join(connect.Servers, ",") + chroot.Served, Code: 1}
 	case err != nil:
-		return "", &cli.Failure{Text: "Cannot find the brokers at " + address + ": " + err.Error(), Hint: "ask the brokers directly: " + modern, Code: 1}
+		text := "Cannot find the brokers at " + address + ": " + err.Error()
+		return "", &cli.Failure{Text: text, Hint: "ask the brokers directly: " + modern, Code: 1}
 	case len(cluster.Brokers) == 0:
 		return "", &cli.Failure{Text: "No broker is running in the cluster at " + address, Hint: "kafka-server-start.sh starts one", Code: 1}
 	}

@@ -23,7 +23,9 @@ func runRewritten(ctx context.Context, e *cli.Env, c cli.Command, l line) error 
 
 // alterTopicConfigs is topics --alter with --config or --delete-config, for every topic that matches.
 func alterTopicConfigs(ctx context.Context, e *cli.Env, topics cli.Command, l line) error {
-	known := []string{"bootstrap-server", "command-config", "alter", "topic", "config", "delete-config", "if-exists", "partitions", "replica-assignment"}
+	known := []string{
+		"bootstrap-server", "command-config", "alter", "topic", "config", "delete-config", "if-exists", "partitions", "replica-assignment",
+	}
 	if rest := l.without(known...); len(rest) > 0 {
 		return cli.Failf("%s can't be used with --alter and --config or --delete-config", rest[0].words[0])
 	}

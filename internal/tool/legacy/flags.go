@@ -20,7 +20,7 @@ func oldFlags() map[string][]oldFlag {
 	brokerList := oldFlag{name: "broker-list", arg: arg, renamed: "bootstrap-server"}
 	newConsumer, force := oldFlag{name: "new-consumer"}, oldFlag{name: "force"}
 	return map[string][]oldFlag{
-		"topics":                     {zookeeper, force, {name: "disable-rack-aware", noEffect: "the controller places replicas; --replica-assignment overrides it"}},
+		"topics":                     {zookeeper, force, {name: "disable-rack-aware", noEffect: "the controller places the replicas"}},
 		"configs":                    {zookeeper, force},
 		"reassign-partitions":        {zookeeper},
 		"leader-election":            {zookeeper},

@@ -31,7 +31,8 @@ func (b Bootstrap) Broker(ctx context.Context, static *config.Static) (*config.S
 		return nil, nil, err
 	}
 	if id, given := static.BrokerID(); given && stored.dir != "" && id != stored.nodeID {
-		return nil, nil, static.Refuse("broker.id", fmt.Sprintf("%s belongs to broker %d; give each broker its own log.dirs", stored.dir, stored.nodeID))
+		reason := fmt.Sprintf("%s belongs to broker %d; give each broker its own log.dirs", stored.dir, stored.nodeID)
+		return nil, nil, static.Refuse("broker.id", reason)
 	}
 	cluster, err := b.findCluster(ctx, connect, stored)
 	if err != nil {

@@ -80,7 +80,7 @@ func compareSettings(static *config.Static, c controllerSettings) (differences, 
 	}
 	const raisedTo = 3
 	for _, key := range []string{"offsets.topic.replication.factor", "transaction.state.log.replication.factor"} {
-		if value, set := static.Raw(key); set && static.Int(key) < raisedTo && c.values[keyAutoRaise] == "true" && !c.explicit[key] {
+		if value, set := static.Raw(key); set && static.Int(key) < raisedTo && c.values[keyAutoRaise] != "false" && !c.explicit[key] {
 			d.warnings = append(d.warnings, fmt.Sprintf("%s=%s applies when the topic is created; the controllers raise it to %d "+
 				"as brokers join, unless their file (zookeeper.properties) has that line too", key, value, raisedTo))
 		}

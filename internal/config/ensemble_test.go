@@ -1,0 +1,96 @@
+package config
+
+import (
+	"strings"
+	"testing"
+)
+
+const threeMembers = "dataDir=/d\nserver.1=a:2888:3888\nserver.2=b:2889:3889;2182\nserver.3=c:2888:3888\n"
+
+// translated returns the settings and warnings as lines, or the error.
+func translated(s *Static, warnings []Warning, err error) string {
+	if err == nil {
+		_, err = s.Node()
+	}
+	if err != nil {
+		return "error " + err.Error()
+	}
+	var b strings.Builder
+	for _, key := range s.Names() {
+		value, _ := s.Raw(key)
+		b.WriteString(key + "=" + value + "\n")
+	}
+	for _, w := range warnings {
+		b.WriteString(w.String() + "\n")
+	}
+	return b.String()
+}
+
+func translateEnsemble(text string) string {
+	e, warnings, err := Host{}.LoadEnsemble("zk", []byte(text), nil, func(string) (string, error) { return "2\n", nil })
+	if err != nil {
+		return translated(nil, nil, err)
+	}
+	return translated(e.Static, warnings, nil)
+}
+
+func translateBroker(text string) string {
+	s, warnings, err := Load("b", []byte(text), nil)
+	if err == nil && s.JoinsByZooKeeper() {
+		s = s.Joined(7, Controllers{Listener: "QUORUM", Protocol: "PLAINTEXT", Voters: []Voter{{9, HostPort{"z", 2888}}}})
+	}
+	return translated(s, warnings, err)
+}
+
+func TestZooKeeperProperties(t *testing.T) {
+	for _, c := range [][2]string{
+		{"dataDir=/d\nclientPort=2181", "\nlisteners=QUORUM://:2888\n"},
+		{"dataDir=/d\nmaxClientCnxns=0", "no effect on a controller: maxClientCnxns"},
+		{"dataDir=/d\nweir.controller.port=5\nclientPortAddress=::1", "voters=2000000001@[::1]:5\n"},
+		{"dataDir=/d\ndelete.topic.enable=false", "delete.topic.enable=false\n"},
+		{threeMembers, "bootstrap.servers=a:2888,b:2889,c:2888\n"},
+		{threeMembers, "node.id=2000000002\n"},
+		{threeMembers, "weir.zookeeper.listener=:2182\n"},
+		{"dataDir=/d\nserver.1=a:1:2\nserver.3=b:1:2", `error zk: /d/myid holds "2?", and no server.N`},
+		{threeMembers + "server.4=a:2888:1", "error zk:5: server.4: server.1 has the same host"},
+		{"dataDir=/d\nsecureClientPort=2281", "error zk:2: secureClientPort: "},
+		{"dataDir=/d\nauthProvider.1=x", "error zk:2: authProvider.1: "},
+		{"dataDir=/d\nclientPort=x", "error zk:2: clientPort: not a port"},
+		{"clientPort=2181", "error zk: dataDir is not set"},
+	} {
+		if got := translateEnsemble(c[0]); !strings.Contains(got, c[1]) {
+			t.Errorf("%q: want %q in\n%s", c[0], c[1], got)
+		}
+	}
+}
+
+func TestJoiningBrokerProperties(t *testing.T) {
+	const connect = "zookeeper.connect=z:2181\n"
+	const kraft = "process.roles=broker\nnode.id=1\ncontroller.listener.names=C\ncontroller.quorum.voters=2@c:1\n"
+	for _, c := range [][2]string{
+		{connect + "broker.id=0", "node.id=0\n"},
+		{connect + "broker.id=-1", "node.id=7\n"},
+		{connect, "controller.quorum.voters=9@z:2888\n"},
+		{connect + "port=9093\nhost.name=h", "listeners=PLAINTEXT://h:9093\n"},
+		{connect + "port=9093\nadvertised.host.name=a", "advertised.listeners=PLAINTEXT://a:9093\n"},
+		{connect + "port=1\nlisteners=PLAINTEXT://:2", "b:2: port has no effect"},
+		{connect + "port=x", "error b:2: port is not a port number"},
+		{connect + "zookeeper.set.acl=true", "error b:2: zookeeper.set.acl=true: "},
+		{connect + "zookeeper.ssl.client.enable=true", "error b:2: zookeeper.ssl.client.enable=true: "},
+		{connect + kraft, "b:1: zookeeper.connect has no effect"},
+	} {
+		if got := translateBroker(c[0]); !strings.Contains(got, c[1]) {
+			t.Errorf("%q: want %q in\n%s", c[0], c[1], got)
+		}
+	}
+}
+
+func FuzzZooKeeperEraFiles(f *testing.F) {
+	f.Add(threeMembers)
+	f.Add("zookeeper.connect=z\nport=1\nadvertised.host.name=a")
+	f.Fuzz(func(t *testing.T, text string) {
+		if translateEnsemble(text) == "" || translateBroker(text) == "" {
+			t.Error("neither settings nor an error")
+		}
+	})
+}

@@ -1,0 +1,70 @@
+package bootstrap
+
+import (
+	"errors"
+	"os"
+	"strings"
+	"testing"
+
+	"weir/internal/config"
+)
+
+func TestOnlyTheFirstMemberOfAnAllEmptyQuorumFounds(t *testing.T) {
+	empty, down, a, b := report{}, report{err: os.ErrDeadlineExceeded}, report{clusterID: "a"}, report{clusterID: "b"}
+	for i, c := range []struct {
+		founder bool
+		reports []report
+		want    string
+	}{
+		{true, []report{empty, empty}, "found"},
+		{false, []report{empty, empty}, "wait"},
+		{true, []report{empty, down}, "wait"},
+		{true, []report{empty, a}, "a"},
+		{false, []report{down, a}, "a"},
+		{true, []report{a, b}, "refuse"},
+	} {
+		got, err := decide(c.founder, c.reports)
+		switch {
+		case errors.As(err, new(temporary)):
+			got = "wait"
+		case err != nil:
+			got = "refuse"
+		case got == "":
+			got = "found"
+		}
+		if got != c.want {
+			t.Errorf("case %d: got %s, want %s", i, got, c.want)
+		}
+	}
+}
+
+func TestBrokerSettingsAreComparedWithTheControllers(t *testing.T) {
+	controller := controllerSettings{values: map[string]string{keyDeletion: "true", keyMinISR: "2", "num.partitions": "1"}}
+	for line, want := range map[string]string{
+		"num.partitions=1":                    "same",
+		"num.partitions=3":                    "warn",
+		"unclean.leader.election.enable=true": "warn",
+		"offsets.topic.replication.factor=1":  "warn",
+		"min.insync.replicas=1":               "warn",
+		"min.insync.replicas=3":               "raise",
+		"delete.topic.enable=false":           "refuse",
+		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer": "refuse",
+	} {
+		static, _, err := config.Load("b", []byte("zookeeper.connect=z\n"+line), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := "same"
+		switch d, err := compareSettings(static, controller); {
+		case err != nil:
+			got = "refuse"
+		case d.raiseMinISR:
+			got = "raise"
+		case strings.Contains(strings.Join(d.warnings, ""), line):
+			got = "warn"
+		}
+		if got != want {
+			t.Errorf("%s: got %s, want %s", line, got, want)
+		}
+	}
+}
