@@ -221,12 +221,12 @@ func (l *ensembleLoader) translate(e *Ensemble, readMyID func(string) (string, e
 		if self.Voter, err = l.standalone(self.Voter, client); err != nil {
 			return nil, err
 		}
-		voters[0] = Voter{self.ID, HostPort{cmp.Or(self.Host, "0.0.0.0"), self.Port}}
+		voters[0] = dialable(self.Voter)
 	}
 	key, value := quorumSetting(voters, e.Members != nil)
 	values[key], values["node.id"] = value, strconv.Itoa(int(self.ID))
 	listener := Listener{Name: EnsembleListener, Host: self.Host, Port: self.Port}
-	if wildcard(listener.Host) {
+	if wildcard(listener.Host) || listener.Host == "::" {
 		listener.Host = ""
 	}
 	values["advertised.listeners"] = listener.String()
@@ -243,9 +243,17 @@ func (l *ensembleLoader) voters() ([]Voter, error) {
 	}
 	var out []Voter
 	for _, id := range slices.Sorted(maps.Keys(l.members)) {
-		out = append(out, l.members[id].Voter)
+		out = append(out, dialable(l.members[id].Voter))
 	}
 	return out, nil
+}
+
+// dialable replaces the address of all interfaces, which a list of voters must not hold.
+func dialable(v Voter) Voter {
+	if v.Host == "" || v.Host == "::" || wildcard(v.Host) {
+		v.Host = "localhost"
+	}
+	return v
 }
 
 // standalone completes the id and address of a controller without other members. It listens where its clients' listener does.

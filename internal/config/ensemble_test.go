@@ -49,6 +49,7 @@ func TestZooKeeperProperties(t *testing.T) {
 		{"dataDir=/d\nweir.controller.port=5\nclientPortAddress=::1", "voters=2000000001@[::1]:5\n"},
 		{"dataDir=/d\ndelete.topic.enable=false", "delete.topic.enable=false\n"},
 		{threeMembers, "bootstrap.servers=a:2888,b:2889,c:2888\n"},
+		{threeMembers + "server.2=0.0.0.0:2888:3888", "\nlisteners=QUORUM://:2888\n"},
 		{threeMembers, "node.id=2000000002\n"},
 		{threeMembers, "weir.zookeeper.listener=:2182\n"},
 		{"dataDir=/d\nserver.1=a:1:2\nserver.3=b:1:2", `error zk: /d/myid holds "2?", and no server.N`},

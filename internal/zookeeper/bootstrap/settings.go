@@ -125,7 +125,7 @@ func (b Bootstrap) reconcile(ctx context.Context, static *config.Static, c confi
 		b.Logger.Info("raised the cluster's "+keyMinISR+" to the value in this broker's file", "from", settings.values[keyMinISR], "to", value)
 	}
 	members = strings.Split(settings.values["controller.quorum.bootstrap.servers"], ",")
-	return slices.DeleteFunc(members, func(m string) bool { return m == "" || strings.HasPrefix(m, "0.0.0.0:") }), nil
+	return slices.DeleteFunc(members, func(m string) bool { return m == "" }), nil
 }
 
 // askAny retries until ask succeeds with one of the voters.

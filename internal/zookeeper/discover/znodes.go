@@ -54,7 +54,9 @@ func parseNode(name string, data []byte, reachedHost string) (Node, error) {
 		if err != nil || portErr != nil || v.Protocols[listener] == "" {
 			return Node{}, fmt.Errorf("the endpoint %q is malformed or has no security protocol", endpoint)
 		}
-		if host == "" || net.ParseIP(host).IsUnspecified() {
+		// A standalone controller from zookeeper.properties listens on the same interfaces for both protocols.
+		standalone := id >= config.EnsembleBaseID && v.KRaftVersion == 0
+		if host == "" || net.ParseIP(host).IsUnspecified() || standalone {
 			host = reachedHost
 		}
 		n.Listeners = append(n.Listeners, config.Listener{Name: listener, Host: host, Port: int(port), Protocol: v.Protocols[listener]})
