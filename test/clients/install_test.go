@@ -26,6 +26,7 @@ func TestDownload(t *testing.T) {
 	}
 	for program, pkg := range map[string]string{
 		"kcat": "kcat", "javac": "default-jdk-headless", "mvn": "maven", "npm": "npm", "python3": "python3-venv", "gcc": "gcc",
+		"/usr/share/zookeeper/bin/zkCli.sh": "zookeeper",
 	} {
 		if _, err := exec.LookPath(program); err != nil {
 			t.Errorf("%s is missing: install it (Debian and Ubuntu: apt-get install %s)", program, pkg)
@@ -37,6 +38,7 @@ func TestDownload(t *testing.T) {
 	for _, packages := range [][]string{kafkaPython, pykafka, {confluentKafka}, {confluentKafkaTxn}} {
 		python(t, packages...)
 	}
+	python(t, "kazoo==2.10.0") // for test/zookeeper
 	node(t, "kafkajs.js", "kafkajs", "2.2.4")
 	javaLibrary(t, "kafka-clients", javaOld)
 	for _, artifact := range []string{"kafka-clients", "kafka-streams", "connect-file"} {
