@@ -53,7 +53,10 @@ func (w *replicaWarning) explain(err error) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	expired := errors.Is(err, kgo.ErrRecordTimeout) || errors.Is(err, kgo.ErrRecordRetries)
-	if errors.Is(err, kerr.NotEnoughReplicas) || expired && len(w.refused) > 0 {
+	switch {
+	case errors.Is(err, kerr.NotEnoughReplicas):
+		return &cli.Failure{Text: notEnoughReplicas, Code: 1, Cause: err}
+	case expired && len(w.refused) > 0:
 		return fmt.Errorf("%s (%w)", notEnoughReplicas, err)
 	}
 	return err
