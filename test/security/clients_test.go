@@ -99,26 +99,21 @@ var (
 // TestClientLoginsShort needs only Java and kcat.
 func TestClientLoginsShort(t *testing.T) {
 	testnode.Oracle(t)
-	n := startLoginNode(t, testnode.Ours, nil)
+	n := startLoginNode(t, nil)
 	n.check(t, javaLogins, goalWorks, goalRefused, goalRenews)
 	n.check(t, kcatLogins, goalWorks, goalRefused)
 	n.checkLog(t)
 }
 
-// TestClientLogins also needs a KDC and Python. With WEIR_FULL=1 Apache Kafka must pass the same cases.
+// TestClientLogins also needs a KDC and Python.
 func TestClientLogins(t *testing.T) {
 	testnode.Oracle(t)
-	realm := startLoginRealm(t)
-	for _, system := range []testnode.System{testnode.Ours, testnode.Apache}[:testnode.Rounds(1, 2)] {
-		t.Run(string(system), func(t *testing.T) {
-			n := startLoginNode(t, system, realm)
-			for _, client := range []loginClient{franzLogins, kcatLogins, pythonLogins, javaLogins} {
-				n.check(t, client, goalWorks, goalRefused, goalRenews)
-			}
-			n.check(t, toolLogins, goalWorks, goalRefused)
-			n.checkLog(t)
-		})
+	n := startLoginNode(t, startLoginRealm(t))
+	for _, client := range []loginClient{franzLogins, kcatLogins, pythonLogins, javaLogins} {
+		n.check(t, client, goalWorks, goalRefused, goalRenews)
 	}
+	n.check(t, toolLogins, goalWorks, goalRefused)
+	n.checkLog(t)
 }
 
 // cases lists the combinations that exist: a certificate needs TLS, and has no session to renew.

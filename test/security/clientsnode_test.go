@@ -85,7 +85,7 @@ func (c loginCase) listener() string {
 	return "L_" + name
 }
 
-func startLoginNode(t *testing.T, system testnode.System, realm *loginRealm) *loginNode {
+func startLoginNode(t *testing.T, realm *loginRealm) *loginNode {
 	n := &loginNode{realm: realm, issuer: startTokenIssuer(t), addresses: map[string]string{}}
 	options := "-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=" + n.issuer.URL + "/keys," + n.issuer.URL + "/token"
 	if realm != nil {
@@ -94,7 +94,6 @@ func startLoginNode(t *testing.T, system testnode.System, realm *loginRealm) *lo
 	t.Setenv("KAFKA_OPTS", options)
 	t.Setenv("KAFKA_JVM", options)
 	n.Node = testnode.New(t, testnode.Options{
-		System:   system,
 		Security: &testnode.Security{Mechanisms: []string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"}, Users: []string{loginUser}},
 		Props: map[string]string{
 			"delegation.token.secret.key":  "token-key",
