@@ -91,6 +91,7 @@ func (n *loginNode) franzRoundTrips(ctx context.Context, c loginCase) (records i
 				records++
 			}
 		}
+		// lint: paces the load while sessions of a real node run out
 		time.Sleep(20 * time.Millisecond)
 	}
 	return records, nil

@@ -174,6 +174,7 @@ func (r *replacement) awaitInSync(t *testing.T) {
 		})
 		if err != nil {
 			_, electErr := admin.ElectLeaders(t.Context(), kadm.ElectPreferredReplica, nil)
+			// lint: spaces the election requests to a real controller
 			time.Sleep(200 * time.Millisecond)
 			return fmt.Errorf("%w (election: %v)", err, electErr)
 		}

@@ -46,6 +46,7 @@ func (r *replacement) startLoad(t *testing.T) *replaceLoad {
 	ctx, cancel := context.WithCancel(t.Context())
 	l := &replaceLoad{stopProducing: cancel, acknowledged: map[recordPosition]string{}, consumed: map[recordPosition]string{}}
 	l.producing.Go(func() {
+		// lint: paces the load on real nodes
 		for next := 0; ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
 			var records []*kgo.Record
 			for range 30 {
