@@ -180,7 +180,8 @@ func (l *ensembleLoader) findSelf(dataDir string, readMyID func(string) (string,
 	if err != nil {
 		return member{}, &Error{File: l.file, Reason: "server.N lines need this member's N in the file myid in dataDir: " + err.Error()}
 	}
-	myID, err := strconv.Atoi(strings.TrimSpace(text))
+	text = strings.TrimSpace(strings.TrimPrefix(text, "\ufeff"))
+	myID, err := strconv.Atoi(text)
 	if err == nil && myID >= 0 && myID <= maxMyID {
 		if m, ok := l.members[int32(EnsembleBaseID+myID)]; ok {
 			return m, nil

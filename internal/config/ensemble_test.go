@@ -27,7 +27,7 @@ func translated(s *Static, warnings []Warning, err error) string {
 }
 
 func translateEnsemble(text string) string {
-	e, warnings, err := Host{}.LoadEnsemble("zk", []byte(text), nil, func(string) (string, error) { return "2\n", nil })
+	e, warnings, err := Host{}.LoadEnsemble("zk", []byte(text), nil, func(string) (string, error) { return "\ufeff2\r\n", nil })
 	if err != nil {
 		return translated(nil, nil, err)
 	}
@@ -52,7 +52,7 @@ func TestZooKeeperProperties(t *testing.T) {
 		{threeMembers + "server.2=0.0.0.0:2888:3888", "\nlisteners=QUORUM://:2888\n"},
 		{threeMembers, "node.id=2000000002\n"},
 		{threeMembers, "weir.zookeeper.listener=:2182\n"},
-		{"dataDir=/d\nserver.1=a:1:2\nserver.3=b:1:2", `error zk: /d/myid holds "2?", and no server.N`},
+		{"dataDir=/d\nserver.1=a:1:2\nserver.3=b:1:2", `error zk: /d/myid holds "2", and no server.N`},
 		{threeMembers + "server.4=a:2888:1", "error zk:5: server.4: server.1 has the same host"},
 		{"dataDir=/d\nsecureClientPort=2281", "error zk:2: secureClientPort: "},
 		{"dataDir=/d\nauthProvider.1=x", "error zk:2: authProvider.1: "},

@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -35,6 +36,9 @@ type Connect struct {
 // Parse reads host[:port],…[/chroot].
 func Parse(text string) (Connect, error) {
 	var c Connect
+	if strings.Contains(text, "://") {
+		return c, errors.New("write it without a scheme; example: localhost:2181")
+	}
 	servers, chroot, _ := strings.Cut(strings.TrimSpace(text), "/")
 	if chroot != "" {
 		c.Chroot = "/" + chroot
@@ -55,8 +59,8 @@ func Parse(text string) (Connect, error) {
 		if err != nil {
 			host, port = strings.Trim(server, "[]"), defaultPort
 		}
-		if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
-			return c, fmt.Errorf("%q is not of the form host:port", server)
+		if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 || !isHost(host) {
+			return c, fmt.Errorf("%q is not of the form host:port; separate several with commas", server)
 		}
 		c.Servers = append(c.Servers, net.JoinHostPort(cmp.Or(host, "localhost"), port))
 	}
@@ -64,6 +68,12 @@ func Parse(text string) (Connect, error) {
 		return c, errors.New("it names no server; example: localhost:2181")
 	}
 	return c, nil
+}
+
+// isHost rejects a flag, or a list with another separator, which no retry would resolve.
+func isHost(host string) bool {
+	_, err := netip.ParseAddr(host)
+	return err == nil || !strings.HasPrefix(host, "-") && !strings.ContainsAny(host, ":; \t\"'#")
 }
 
 // Cluster is what the znodes say.

@@ -47,7 +47,7 @@ func Status(ctx context.Context, server string) (string, error) {
 	return "", errors.Join(errNotZooKeeper, err)
 }
 
-var errNotZooKeeper = errors.New("it does not respond as a ZooKeeper server")
+var errNotZooKeeper = errors.New("it does not respond as a ZooKeeper server; use clientPort (usually 2181), not a broker's port")
 
 // identify returns nil if the server is Weir's listener.
 func identify(ctx context.Context, server string) error {
@@ -59,7 +59,7 @@ func identify(ctx context.Context, server string) error {
 	case err != nil:
 		return err
 	case strings.Contains(first, "weir") && strings.Contains(status, "not currently serving"):
-		return errors.New("it is not serving requests yet")
+		return errors.New("it is not serving requests yet: a majority of the controllers must be up, and all of them in a new quorum")
 	case strings.Contains(first, "weir"):
 		return nil
 	case strings.Contains(first, "zookeeper"), strings.Contains(first, "whitelist"):
