@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"weir/internal/broker"
+	"weir/internal/config"
 	"weir/internal/tool/cli"
 	"weir/internal/tool/recoverquorum"
 )
@@ -43,8 +44,7 @@ the highest epoch, then offset; that takes a backup first. See docs/quorum.md, "
 			if _, err := os.Stat(file); err != nil { // readConfig would suggest starting a new node
 				return fmt.Errorf("--config: %w", err)
 			}
-			// Warnings about unrelated keys are for the server's log.
-			if _, o.Node, err = readConfig(server, []string{file}, slog.New(slog.DiscardHandler)); err != nil {
+			if o.Node, err = readSurvivor(server, file); err != nil {
 				return err
 			}
 			if o.From != "" {
@@ -58,7 +58,7 @@ the highest epoch, then offset; that takes a backup first. See docs/quorum.md, "
 		},
 	}
 	f := cmd.Flags()
-	f.StringVarP(&file, "config", "c", "", "the node's server.properties")
+	f.StringVarP(&file, "config", "c", "", "the node's server.properties or zookeeper.properties")
 	f.StringArrayVar(&server.overrides, "override", nil, "set one key, as for weir server: key=value (repeatable)")
 	f.StringVar(&o.From, "from", "", "take the metadata from this copy of another node's metadata log directory")
 	f.BoolVar(&o.Execute, "execute", false, "run the plan")
@@ -66,4 +66,17 @@ the highest epoch, then offset; that takes a backup first. See docs/quorum.md, "
 	f.BoolVar(&o.Undo, "undo", false, "restore the backup; possible until the recovered node has led")
 	cmd.MarkFlagsMutuallyExclusive("undo", "from")
 	return cmd
+}
+
+func readSurvivor(f serverFlags, file string) (*config.Node, error) {
+	quiet := slog.New(slog.DiscardHandler) // warnings about unrelated keys are for the server's log
+	if text, err := os.ReadFile(file); err != nil || !isEnsemble(text) {
+		_, node, err := readConfig(f, []string{file}, quiet)
+		return node, err
+	}
+	_, node, err := readEnsemble(file, f.overrides, quiet)
+	if err != nil {
+		return nil, err
+	}
+	return node, absolute(node)
 }

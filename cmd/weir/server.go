@@ -201,6 +201,8 @@ func readConfig(f serverFlags, args []string, logger *slog.Logger) (*config.Stat
 			return nil, nil, fmt.Errorf("%s: no such file; run `weir server` without one for a node with defaults", name)
 		} else if err != nil {
 			return nil, nil, err
+		} else if isEnsemble(text) && len(f.overrides) == 0 {
+			return nil, nil, fmt.Errorf("%s has dataDir and no process.roles: ZooKeeper's file is started by zookeeper-server-start.sh", name)
 		}
 	}
 	static, warnings, err := client.Host().Load(name, text, f.overrides)

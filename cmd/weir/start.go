@@ -1,13 +1,17 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"syscall"
+	"time"
 
 	"weir/internal/tool/cli"
 )
@@ -39,14 +43,16 @@ func runStart(ctx context.Context, e *cli.Env, args []string) error {
 	if !g.Has("daemon") {
 		return runServer(ctx, f, g.Args)
 	}
-	if _, _, err := readConfig(f, g.Args, slog.New(slog.DiscardHandler)); err != nil {
+	static, _, err := readConfig(f, g.Args, slog.New(slog.DiscardHandler))
+	if err != nil {
 		return err
 	}
-	return startDaemon(e, g, "server", "kafkaServer.out")
+	return startDaemon(e, g, "server", "kafkaServer.out", static.JoinsByZooKeeper())
 }
 
-// startDaemon starts the node as a process of its own, which outlives the terminal.
-func startDaemon(e *cli.Env, g *cli.Given, command, logFile string) error {
+// startDaemon starts the node as a process of its own, which outlives the terminal. With watch, it reports a start that
+// fails at once: the mistakes in ZooKeeper-era files show only when the node has looked at its directories and its cluster.
+func startDaemon(e *cli.Env, g *cli.Given, command, logFile string, watch bool) error {
 	exe, err := os.Executable()
 	if err != nil {
 		return err
@@ -64,6 +70,10 @@ func startDaemon(e *cli.Env, g *cli.Given, command, logFile string) error {
 		return err
 	}
 	defer log.Close()
+	logged, err := log.Seek(0, io.SeekEnd)
+	if err != nil { // a pipe or terminal cannot be read back
+		watch = false
+	}
 	args := []string{command, g.Args[0]}
 	for _, o := range g.Values("override") {
 		args = append(args, "--override", o)
@@ -74,6 +84,38 @@ func startDaemon(e *cli.Env, g *cli.Given, command, logFile string) error {
 	if err := cmd.Start(); err != nil {
 		return err
 	}
+	if watch && failsWithin(cmd, time.Second) {
+		text := "The node did not start (" + cmd.ProcessState.String() + ")" + errorsIn(name, logged)
+		return &cli.Failure{Text: text, Hint: "log in " + name, Code: 1}
+	}
 	e.Hint("process %d, log in %s; %s-stop ends it", cmd.Process.Pid, name, cli.ProgramName(command))
-	return cmd.Process.Release()
+	return nil
+}
+
+func failsWithin(cmd *exec.Cmd, limit time.Duration) bool {
+	exited := make(chan error, 1)
+	go func() { exited <- cmd.Wait() }()
+	select {
+	case err := <-exited:
+		return err != nil
+	case <-time.After(limit):
+		return false
+	}
+}
+
+// errorsIn returns the lines after an offset that are not log records, each after a line break. Other nodes may write there too.
+func errorsIn(name string, offset int64) string {
+	const maxBytes = 1 << 20
+	file, err := os.Open(name)
+	if err != nil {
+		return "\n" + err.Error()
+	}
+	defer file.Close()
+	var out strings.Builder
+	for lines := bufio.NewScanner(io.NewSectionReader(file, offset, maxBytes)); lines.Scan(); {
+		if !strings.HasPrefix(lines.Text(), "time=") {
+			out.WriteString("\n" + lines.Text())
+		}
+	}
+	return out.String()
 }

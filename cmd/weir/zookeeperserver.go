@@ -54,6 +54,12 @@ func runZooKeeperServer(ctx context.Context, f serverFlags, args []string) error
 	})
 }
 
+// isEnsemble reports whether the text is a zookeeper.properties.
+func isEnsemble(text []byte) bool {
+	keys, err := config.Properties("", string(text))
+	return err == nil && keys["dataDir"] != "" && keys["process.roles"] == "" && keys["zookeeper.connect"] == ""
+}
+
 func readEnsemble(file string, overrides []string, logger *slog.Logger) (*config.Ensemble, *config.Node, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -106,5 +112,5 @@ func runZooKeeperStart(ctx context.Context, e *cli.Env, args []string) error {
 	if _, _, err := readEnsemble(g.Args[0], f.overrides, slog.New(slog.DiscardHandler)); err != nil {
 		return err
 	}
-	return startDaemon(e, g, "zookeeper-server", "zookeeper.out")
+	return startDaemon(e, g, "zookeeper-server", "zookeeper.out", true)
 }
