@@ -30,6 +30,9 @@ func (b *Broker) openZooKeeper() error {
 	if settings == nil {
 		return err
 	}
+	if err := b.checkEnsemble(); err != nil {
+		return err
+	}
 	socket, err := net.Listen("tcp", settings.Address.String())
 	if err != nil {
 		return fmt.Errorf("%s: %w", config.KeyZooKeeperListener, err)
@@ -38,7 +41,7 @@ func (b *Broker) openZooKeeper() error {
 	node := &api.Node{NodeID: b.o.Node.NodeID, Images: b.quorum.Images(), Controller: b.quorum, Logger: logger}
 	o := view.Options{
 		ClusterID: b.dirs.ClusterID(), Chroot: settings.Chroot, Clock: b.clock, Logger: logger,
-		Voters: b.zooKeeperVoters, CaughtUp: b.metalog.CaughtUp, HasLeader: b.transport.HasLeader, Controller: b.quorum.Do,
+		Voters: b.zooKeeperVoters, CaughtUp: b.zooKeeperReady(), HasLeader: b.transport.HasLeader, Controller: b.quorum.Do,
 		ReadOnly: func(img *image.Image) string { return zooKeeperReadOnly(settings.Writes, b.o.Node, b.eff(), img) },
 	}
 	if b.authorizer != nil {

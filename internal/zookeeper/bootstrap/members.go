@@ -36,7 +36,7 @@ func emptyStatus(id int32, members []config.Voter) string {
 func serveStatus(ctx context.Context, at config.Listener, status string) (stop func(), err error) {
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", config.HostPort{Host: at.Host, Port: at.Port}.String())
 	if err != nil {
-		return nil, fmt.Errorf("the controller port: %w", err)
+		return nil, fmt.Errorf("the port of this member's server.N line: %w; check myid, and that this member is not running already", err)
 	}
 	stopped, cancel := context.WithCancel(ctx)
 	done := make(chan struct{})

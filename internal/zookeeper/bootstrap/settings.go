@@ -111,6 +111,9 @@ func (b Bootstrap) reconcile(ctx context.Context, static *config.Static, c confi
 	if err != nil {
 		return nil, err
 	}
+	if err := compareWithAll(ctx, static, c.Voters); err != nil {
+		return nil, err
+	}
 	for _, w := range d.warnings {
 		b.Logger.Warn(w)
 	}
@@ -126,6 +129,24 @@ func (b Bootstrap) reconcile(ctx context.Context, static *config.Static, c confi
 	}
 	members = strings.Split(settings.values["controller.quorum.bootstrap.servers"], ",")
 	return slices.DeleteFunc(members, func(m string) bool { return m == "" }), nil
+}
+
+// compareWithAll returns the first refusal among the voters that respond. Each has its own file, and any may become the leader.
+func compareWithAll(ctx context.Context, static *config.Static, voters []config.Voter) error {
+	_, setsDeletion := static.Raw(keyDeletion)
+	if _, setsAuthorizer := static.Raw(keyAuthorizer); !setsDeletion && !setsAuthorizer {
+		return nil
+	}
+	for _, v := range voters {
+		settings, err := describeSettings(ctx, v)
+		if err != nil {
+			continue // a broker must be able to start while a minority is down
+		}
+		if _, err := compareSettings(static, settings); err != nil {
+			return fmt.Errorf("controller %d at %s: %w", v.ID, v.HostPort, err)
+		}
+	}
+	return nil
 }
 
 // askAny retries until ask succeeds with one of the voters.
