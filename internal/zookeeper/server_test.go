@@ -243,6 +243,17 @@ func TestWatchLimits(t *testing.T) {
 	b.call(jute.ErrNoNode, jute.OpExists, "/2", true)
 }
 
+// Watches that fire as they are restored take memory until the client has read their events.
+func TestRestoredWatchesAreLimitedWhenTheyFire(t *testing.T) {
+	c := start(t, zookeeper.Options{MaxWatchBytes: 300}).connect()
+	for range 2 {
+		wantEvents(t, c.call(jute.OK, jute.OpSetWatches, int64(0), []string{"/1", "/2", "/2"}, []string{}, []string{}),
+			jute.Event{Type: jute.NodeDeleted, Path: "/1"}, jute.Event{Type: jute.NodeDeleted, Path: "/2"})
+	}
+	c.send(1, jute.OpSetWatches, int64(0), []string{"/1", "/2", "/3"}, []string{}, []string{})
+	c.wantClosed()
+}
+
 func TestClientThatDoesNotReadBlocksNobody(t *testing.T) {
 	f := start(t, zookeeper.Options{})
 	f.tree.Put("/big", strings.Repeat("x", 1<<20))

@@ -3,6 +3,7 @@ package zookeeper
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"weir/internal/zookeeper/jute"
@@ -99,24 +100,18 @@ func (ws *watchSet) find(path string, kind jute.WatchType) []watch {
 
 // fire removes the watches whose nodes differ in s, and passes their events to emit.
 func (ws *watchSet) fire(s Snapshot, emit func(jute.Event) error) error {
-	var fired []watch
-	var events []jute.Event
+	fired := map[watch]jute.Event{}
 	for w, before := range ws.seen {
 		if now := w.version(s); now != before {
-			fired, events = append(fired, w), append(events, w.event(before.exists, now.exists))
+			fired[w] = w.event(before.exists, now.exists)
 		}
 	}
-	// The events stay charged to the budget while a slow client reads them.
-	err := emitAll(events, emit)
-	for _, w := range fired {
-		ws.remove(w)
-	}
-	return err
+	return ws.emitAll(fired, emit)
 }
 
 // restore sets the watches that a client had before it reconnected, and fires those whose nodes changed meanwhile.
 func (ws *watchSet) restore(old jute.Watches, s Snapshot, emit func(jute.Event) error) error {
-	var events []jute.Event
+	fired := map[watch]jute.Event{}
 	for _, list := range []struct {
 		paths    []string
 		children bool
@@ -127,18 +122,26 @@ func (ws *watchSet) restore(old jute.Watches, s Snapshot, emit func(jute.Event) 
 				return fmt.Errorf("a watch has the invalid path %.200q", path)
 			}
 			w := watch{path: path, children: list.children}
-			if now := w.version(s); now.exists != list.existed || now.exists && max(now.created, now.modified) > old.Zxid {
-				events = append(events, w.event(list.existed, now.exists))
-			} else if err := ws.add(w, s); err != nil {
+			if err := ws.add(w, s); err != nil {
 				return err
+			}
+			if now := ws.seen[w]; now.exists != list.existed || now.exists && max(now.created, now.modified) > old.Zxid {
+				fired[w] = w.event(list.existed, now.exists)
 			}
 		}
 	}
-	return emitAll(events, emit)
+	return ws.emitAll(fired, emit)
 }
 
 // emitAll emits each event once: one deletion fires both watches of a node in the client.
-func emitAll(events []jute.Event, emit func(jute.Event) error) error {
+// It removes the watches last, so that their events stay charged to the budget while a slow client reads them.
+func (ws *watchSet) emitAll(fired map[watch]jute.Event, emit func(jute.Event) error) error {
+	defer func() {
+		for w := range fired {
+			ws.remove(w)
+		}
+	}()
+	events := slices.Collect(maps.Values(fired))
 	slices.SortFunc(events, func(a, b jute.Event) int { return cmp.Or(cmp.Compare(a.Type, b.Type), cmp.Compare(a.Path, b.Path)) })
 	for _, e := range slices.Compact(events) {
 		if err := emit(e); err != nil {

@@ -32,6 +32,16 @@ func TestParseMulti(t *testing.T) {
 	}
 }
 
+func TestMultiLimit(t *testing.T) {
+	frame := header(OpMulti)
+	for n := 1; n <= MaxMultiOperations+1; n++ {
+		frame = appendInt32(AppendString(appendMultiHeader(frame, OpCheck, false, -1), "/"), int32(0))
+		if _, err := ParseRequest(appendMultiHeader(frame, noOp, true, -1)); (err != nil) != (n > MaxMultiOperations) {
+			t.Fatalf("%d operations: %v", n, err)
+		}
+	}
+}
+
 func TestValidPath(t *testing.T) {
 	for _, path := range []string{"/", "/a", "/a/b.c/..d", "/ü x"} {
 		if !ValidPath(path) {

@@ -56,6 +56,9 @@ type Request struct {
 	Watches     Watches
 }
 
+// MaxMultiOperations limits a multi, whose operations take many times more memory than their encoding.
+const MaxMultiOperations = 1000
+
 // ParseRequest decodes a request. The data of its writes are parts of frame. Paths are not validated.
 func ParseRequest(frame []byte) (Request, error) {
 	d := decoder{rest: frame}
@@ -78,6 +81,9 @@ func ParseRequest(frame []byte) (Request, error) {
 			op, done, _ := Opcode(d.int32()), d.bool(), d.int32()
 			if done {
 				break
+			}
+			if len(r.Writes) == MaxMultiOperations {
+				d.fail("a multi exceeds the limit of %d operations", MaxMultiOperations)
 			}
 			r.addWrite(&d, op)
 		}
