@@ -27,9 +27,10 @@ type Backend interface {
 
 // Client describes a connection.
 type Client struct {
-	Remote  netip.AddrPort
-	Local   netip.AddrPort // where the client reached the listener
-	Resumed bool           // the client had another connection before, perhaps to another node
+	Remote   netip.AddrPort
+	Local    netip.AddrPort // where the client reached the listener
+	Resumed  bool           // the client had another connection before, perhaps to another node
+	LastZxid int64          // the latest that the client has seen; it is served only snapshots from there on
 }
 
 // Session is the backend as one connection sees it. One goroutine calls it. A client that reconnects gets a new one.

@@ -102,7 +102,7 @@ func (c *conn) serve() error {
 		return err
 	}
 	client := c.client
-	client.Resumed = request.SessionID != 0
+	client.Resumed, client.LastZxid = request.SessionID != 0, request.LastZxid
 	c.session = c.server.opts.Backend.Open(client)
 	defer c.session.Close()
 	if err := c.connect(request); err != nil {

@@ -31,6 +31,8 @@ const (
 	// maxIsolation is how long a node without a quorum leader keeps serving. After that, clients should try another node.
 	maxIsolation = 10 * time.Second
 	retryBackoff = 50 * time.Millisecond
+	// maxHistory is how many zxids of past trees are kept: about half an hour of an idle cluster.
+	maxHistory = 4096
 
 	logBurst     = 50
 	logPerSecond = 2
@@ -61,6 +63,7 @@ type Backend struct {
 	limiter  *loggers.Limiter
 	state    atomic.Pointer[state]
 	caughtUp atomic.Bool
+	writing  chan struct{} // held from the translation of a write until the tree shows it
 
 	writes  atomic.Int64
 	refused atomic.Int64
@@ -68,13 +71,14 @@ type Backend struct {
 
 type state struct {
 	tree    *znodes.Tree
+	history []int64 // the zxids of the latest trees, ending with this one. Later states append to the same array.
 	applied time.Time
 	changed chan struct{} // closed when the state is replaced
 }
 
 // New returns a Backend. It must be subscribed before the node applies its first image.
 func New(o Options) *Backend {
-	b := &Backend{o: o, limiter: loggers.NewLimiter(logBurst, logPerSecond)}
+	b := &Backend{o: o, limiter: loggers.NewLimiter(logBurst, logPerSecond), writing: make(chan struct{}, 1)}
 	b.state.Store(&state{tree: znodes.NewTree(o.ClusterID, o.Chroot), changed: make(chan struct{})})
 	return b
 }
@@ -83,7 +87,8 @@ func New(o Options) *Backend {
 func (b *Backend) Apply(img *image.Image, delta *image.Delta) {
 	old := b.state.Load()
 	tree := old.tree.Next(img, delta, b.o.Voters(img), !b.checkCaughtUp(old.tree))
-	b.state.Store(&state{tree: tree, applied: b.o.Clock.Now(), changed: make(chan struct{})})
+	history := append(old.history[max(0, len(old.history)-maxHistory):], tree.Zxid())
+	b.state.Store(&state{tree: tree, history: history, applied: b.o.Clock.Now(), changed: make(chan struct{})})
 	b.checkCaughtUp(tree)
 	close(old.changed)
 }
@@ -95,8 +100,8 @@ func (b *Backend) checkCaughtUp(tree *znodes.Tree) bool {
 	return b.caughtUp.Load()
 }
 
-// current returns the tree, or nil if it is too old to serve.
-func (b *Backend) current() *znodes.Tree {
+// current returns the state, or nil if it is too old to serve.
+func (b *Backend) current() *state {
 	if !b.checkCaughtUp(b.state.Load().tree) {
 		return nil
 	}
@@ -104,7 +109,7 @@ func (b *Backend) current() *znodes.Tree {
 	if !b.o.HasLeader() && b.o.Clock.Now().Sub(s.applied) > maxIsolation {
 		return nil
 	}
-	return s.tree
+	return s
 }
 
 // Serving reports whether clients are served.
@@ -119,10 +124,11 @@ func (b *Backend) Changed() <-chan struct{} { return b.state.Load().changed }
 // Open implements zookeeper.Backend.
 func (b *Backend) Open(client zookeeper.Client) zookeeper.Session {
 	return &session{
-		b:      b,
-		remote: client.Remote,
-		state:  znodes.Session{Resumed: client.Resumed},
-		who:    acl.Subject{Principal: principal.Anonymous(), Host: client.Remote.Addr().Unmap().WithZone("")},
+		b:        b,
+		remote:   client.Remote,
+		lastZxid: client.LastZxid,
+		state:    znodes.Session{Resumed: client.Resumed},
+		who:      acl.Subject{Principal: principal.Anonymous(), Host: client.Remote.Addr().Unmap().WithZone("")},
 	}
 }
 

@@ -3,8 +3,10 @@ package view
 import (
 	"context"
 	"errors"
+	"fmt"
 	"hash/maphash"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -21,6 +23,8 @@ type session struct {
 	b        *Backend
 	remote   netip.AddrPort
 	who      acl.Subject
+	lastZxid int64 // that the client saw before it connected
+	floor    int64 // see znodes.View; 0 until this node has reached lastZxid
 	state    znodes.Session
 	listings map[string]listing // of Kafka's fixed directories, with an authorizer
 }
@@ -49,10 +53,11 @@ func (a *access) Cluster(op kmsg.ACLOperation) bool {
 }
 
 func (s *session) view(tree *znodes.Tree) znodes.View {
-	if s.b.o.Policy == nil {
-		return znodes.View{Tree: tree}
+	v := znodes.View{Tree: tree, Floor: s.floor}
+	if s.b.o.Policy != nil {
+		v.Access = &access{s.b.o.Policy, tree.Image().ACLs(), s.who}
 	}
-	return znodes.View{Tree: tree, Access: &access{s.b.o.Policy, tree.Image().ACLs(), s.who}}
+	return v
 }
 
 type snapshot struct {
@@ -61,11 +66,18 @@ type snapshot struct {
 }
 
 func (s *session) Snapshot() zookeeper.Snapshot {
-	tree := s.b.current()
-	if tree == nil {
+	now := s.b.current()
+	if now == nil {
 		return nil
 	}
-	return snapshot{s.view(tree), s}
+	// If this node skipped the tree that the client saw last, that tree may have had a change which was undone within the same
+	// step, and so left no stamp here. The floor is then above the client's zxid, which fires all its watches.
+	if s.floor < s.lastZxid {
+		if i, _ := slices.BinarySearch(now.history, s.lastZxid); i < len(now.history) {
+			s.floor = now.history[i]
+		}
+	}
+	return snapshot{s.view(now.tree), s}
 }
 
 func (v snapshot) Data(path string) []byte {
@@ -107,18 +119,25 @@ func (s *session) Sync(ctx context.Context) error {
 }
 
 // Write catches up before it translates, because a write is compared with the current state, and again before it returns.
+// The controller does not repeat that comparison, so this node's clients write one at a time.
 func (s *session) Write(ctx context.Context, writes []jute.Write) ([]jute.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	if err := s.b.sync(ctx); err != nil {
 		return nil, err
 	}
-	tree := s.b.state.Load().tree
-	plan, err := s.state.Plan(s.view(tree), writes, s.b.o.ReadOnly(tree.Image()))
+	select {
+	case s.b.writing <- struct{}{}:
+		defer func() { <-s.b.writing }()
+	case <-ctx.Done():
+		return nil, fmt.Errorf("wait for the writes of other clients: %w", context.Cause(ctx))
+	}
+	plan, err := s.plan(writes)
 	if err == nil && plan.Request != nil {
-		err = s.execute(ctx, plan.Request)
+		err = s.execute(ctx, plan.Request, writes[plan.Index])
 	}
 	if err != nil {
+		s.state.DropStale(s.view(s.b.state.Load().tree))
 		if refusal, ok := errors.AsType[*znodes.Refusal](err); ok {
 			s.b.refused.Add(1)
 			w := writes[plan.Index]
@@ -139,20 +158,43 @@ func (s *session) Write(ctx context.Context, writes []jute.Write) ([]jute.Result
 	return results, nil
 }
 
-func (s *session) execute(ctx context.Context, req kmsg.Request) error {
+func (s *session) plan(writes []jute.Write) (znodes.Plan, error) {
+	tree := s.b.state.Load().tree
+	return s.state.Plan(s.view(tree), writes, s.b.o.ReadOnly(tree.Image()))
+}
+
+func (s *session) execute(ctx context.Context, req kmsg.Request, w jute.Write) error {
 	res, err := s.b.o.Admin(ctx, s.who, req)
 	if err != nil {
 		return err
 	}
-	if err := checkResponse(res); err != nil {
+	failure := checkResponse(res)
+	if failure != nil && !errors.As(failure, new(*znodes.Refusal)) {
+		return failure
+	}
+	if err := s.b.sync(ctx); err != nil {
 		return err
+	}
+	if failure != nil && !s.alreadyGrown(req, w) {
+		return failure
 	}
 	if skipped := unelected(res); len(skipped) > 0 {
 		s.b.warn("some preferred replicas were not elected, because they are down or not in sync", s.remote,
 			"count", len(skipped), "partitions", logText(strings.Join(skipped, ",")))
 	}
 	s.b.writes.Add(1)
-	return s.b.sync(ctx)
+	return nil
+}
+
+// alreadyGrown reports whether a refused request for more partitions has taken effect. When the controller fails before it
+// responds, the request is repeated, and the next controller refuses to add partitions that exist.
+func (s *session) alreadyGrown(req kmsg.Request, w jute.Write) bool {
+	if _, ok := req.(*kmsg.CreatePartitionsRequest); !ok {
+		return false
+	}
+	w.Version = jute.AnyVersion
+	again, err := s.plan([]jute.Write{w})
+	return err == nil && again.Request == nil
 }
 
 func (s *session) Close() {

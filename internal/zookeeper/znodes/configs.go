@@ -179,6 +179,8 @@ func (p *Plan) checkNotification(_ node, data []byte) (kmsg.Request, error) {
 		return nil, invalid("the notification names no topic, broker, client or user")
 	case n.kind == topicConfig && !p.view.seesTopic(n.name):
 		return nil, invalid("topic %s does not exist, or the client may not describe it, so its configuration was not changed", n.name)
+	case n.kind == topicConfig && len(p.Session.pending[n.name].values) > 0:
+		return nil, invalid("topic %s was created by another client meanwhile, so its configuration was not changed", n.name)
 	}
 	return nil, nil
 }

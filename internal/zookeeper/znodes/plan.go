@@ -55,6 +55,12 @@ func (s *Session) NoteRead(v View, path string) {
 	}
 }
 
+// DropStale forgets the configurations that wait for a topic which exists, so that no later topic of that name inherits them.
+func (s *Session) DropStale(v View) {
+	s.pending = maps.Clone(s.pending)
+	maps.DeleteFunc(s.pending, func(name string, _ pendingConfig) bool { return v.seesTopic(name) })
+}
+
 // Unused returns the topics whose configuration is still waiting for their creation.
 func (s *Session) Unused() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.pending)), func(name string) bool { return len(s.pending[name].values) == 0 })
@@ -80,10 +86,12 @@ func (s Session) Plan(v View, writes []jute.Write, readOnly string) (Plan, error
 		if w.Sequential {
 			w.Path += fmt.Sprintf("%010d", Version(v.Zxid()))
 		}
-		req, err := p.translate(w)
-		if err == nil && req != nil && p.Request != nil {
-			err = invalid("a multi may contain only one change of the cluster, because several are not atomic; send them one by one")
+		// The view does not show the change, so an operation that follows it would be judged by the wrong state.
+		if p.Request != nil && v.parse(w.Path).kind != configChange {
+			return Plan{Index: i}, invalid("a multi may change the cluster once, and only notifications may follow that change; " +
+				"send the operations one by one")
 		}
+		req, err := p.translate(w)
 		if err != nil {
 			return Plan{Index: i}, err
 		}
@@ -96,14 +104,14 @@ func (s Session) Plan(v View, writes []jute.Write, readOnly string) (Plan, error
 }
 
 func (p *Plan) translate(w jute.Write) (kmsg.Request, error) {
-	stat, exists := p.view.Stat(w.Path)
+	_, exists := p.view.Stat(w.Path)
 	switch {
 	case w.IsCreate() && exists:
 		return nil, jute.ErrNodeExists
 	case w.IsCreate():
 	case !exists:
 		return nil, jute.ErrNoNode
-	case w.Version != jute.AnyVersion && w.Version != stat.Version:
+	case w.Version != jute.AnyVersion && !p.view.hasVersion(w.Path, w.Version):
 		return nil, jute.ErrBadVersion
 	case w.Op == jute.OpCheck:
 		return nil, nil
@@ -147,7 +155,7 @@ func (p *Plan) writer(n node, w jute.Write) func(node, []byte) (kmsg.Request, er
 	case userClientList: // created as the parent of a quota, and visible with it
 		return func(node, []byte) (kmsg.Request, error) { return nil, nil }
 	}
-	if !p.view.chrootSet && p.view.img.NumBrokers() == 0 && !reservedPath(w.Path) && len(w.Data) == 0 {
+	if !p.view.chrootSet && p.view.img.NumBrokers() == 0 && !reservedPath(w.Path) && !belowChroot(w.Path) && len(w.Data) == 0 {
 		return storeChroot
 	}
 	return nil
@@ -159,6 +167,17 @@ func reservedPath(path string) bool {
 	own, _ := fixedChildren("")
 	return slices.Contains(own, first) || strings.HasPrefix(first, "kafka-acl") ||
 		slices.Contains([]string{"zookeeper", "delegation_token", "feature", "migration"}, first)
+}
+
+// belowChroot reports whether a path ends like one of Kafka's, as /kafka/config/topics does. Its client already has a chroot.
+// A single name proves nothing: /kafka/cluster is a plausible chroot.
+func belowChroot(path string) bool {
+	for i := range strings.LastIndexByte(path, '/') {
+		if path[i] == '/' && (parseBelow(path[i:]).kind != unknown || strings.HasPrefix(path[i:], "/consumers/")) {
+			return true
+		}
+	}
+	return false
 }
 
 // advise returns what to do instead of a write that has no translation.

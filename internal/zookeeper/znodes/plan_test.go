@@ -105,6 +105,25 @@ func TestTopicCreationKeepsItsConfig(t *testing.T) {
 	}
 }
 
+func TestMultiDoesNotHalfApply(t *testing.T) {
+	v := View{Tree: sampleTree(t)}
+	change := setData("/k/config/topics/t", `{"config":{"retention.ms":"1"}}`)
+	for name, writes := range map[string][]jute.Write{
+		"config after its topic": {create("/k/brokers/topics/x", assignment), create("/k/config/topics/x", `{"config":{"retention.ms":"-1"}}`)},
+		"changed back":           {change, setData("/k/config/topics/t", `{"config":{"retention.ms":"5"}}`)},
+		"check of a deletion":    {create("/k/admin/delete_topics/t", ""), {Op: jute.OpCheck, Path: "/k/brokers/topics/t", Version: -1}},
+	} {
+		if plan, err := (Session{}).Plan(v, writes, ""); !errors.Is(err, jute.ErrBadArguments) || plan.Index != 1 {
+			t.Errorf("%s: operation %d, %v", name, plan.Index, err)
+		}
+	}
+	notification := create("/k/config/changes/config_change_", `{"version":2,"entity_path":"topics/t"}`)
+	notification.Sequential = true
+	if plan, err := (Session{}).Plan(v, []jute.Write{change, notification}, ""); err != nil || plan.Request == nil {
+		t.Errorf("a change with its notification: %v", err)
+	}
+}
+
 func TestChrootIsStoredOnlyInAnEmptyCluster(t *testing.T) {
 	empty := NewTree("cid", "")
 	for _, c := range []struct {
@@ -115,6 +134,10 @@ func TestChrootIsStoredOnlyInAnEmptyCluster(t *testing.T) {
 		{empty, "/k", true},
 		{empty, "/consumers/g", false},
 		{empty, "/a b", false},
+		{empty, "/kafka/cluster", true},
+		{empty, "/k/config/clients", false},
+		{empty, "/k/brokers/topics/t", false},
+		{empty, "/k/consumers/g", false},
 		{NewTree("cid", "/"), "/k", false},
 		{apply(t, empty, register(0, 1, true)), "/k", false},
 	} {

@@ -134,7 +134,7 @@ func TestClientWithoutRights(t *testing.T) {
 	if got := (View{Tree: tree}).Data("/k/admin/reassign_partitions"); string(got) != want {
 		t.Errorf("the reassignment is %s", got)
 	}
-	v := View{tree, denyAll{}}
+	v := View{Tree: tree, Access: denyAll{}}
 	public := []string{"/k/brokers/ids/1", "/k/brokers/ids/2", "/k/cluster/id", "/k/controller", "/k/controller_epoch"}
 	for p := range walk(t, View{Tree: tree}) {
 		_, fixed := fixedChildren(strings.TrimPrefix(p, "/k"))

@@ -21,6 +21,9 @@ type Access interface {
 type View struct {
 	*Tree
 	Access Access // nil: everything
+	// Floor is the lowest zxid in any stat. Nodes stamp the same change differently, so a client that has reconnected may have
+	// seen any zxid up to its last one on any znode.
+	Floor int64
 }
 
 func (v View) permitsTopic(op kmsg.ACLOperation, name string) bool {
@@ -82,7 +85,9 @@ func (v View) Stat(path string) (jute.Stat, bool) {
 		changed = v.floor
 	}
 	stat := jute.Stat{
-		Czxid: s.created.zxid, Ctime: s.created.timeMs, Mzxid: changed.zxid, Mtime: changed.timeMs, Pzxid: max(s.listed, v.floor.zxid),
+		Czxid: max(s.created.zxid, v.Floor), Ctime: s.created.timeMs,
+		Mzxid: max(changed.zxid, v.Floor), Mtime: changed.timeMs,
+		Pzxid: max(s.listed, v.floor.zxid, v.Floor),
 	}
 	if v.Access != nil && n.kind == directory {
 		stat.Pzxid = max(stat.Pzxid, v.aclZxid)
@@ -101,6 +106,14 @@ func (v View) Stat(path string) (jute.Stat, bool) {
 
 // Version returns the version of data or children that changed at zxid. It wraps after 2^31 metadata records.
 func Version(zxid int64) int32 { return int32(zxid & math.MaxInt32) }
+
+// hasVersion reports whether a znode that exists is unchanged since a client read that version. One that was read before a
+// reconnect lies between this node's stamp of the last change and the floor.
+func (v View) hasVersion(path string, version int32) bool {
+	shown, _ := v.Stat(path)
+	own, _ := View{Tree: v.Tree, Access: v.Access}.Stat(path)
+	return version == shown.Version || own.Version <= version && version < shown.Version
+}
 
 // Filtered reports whether ACLs decide which children of a znode a client sees.
 func (v View) Filtered(path string) bool { return v.Access != nil && v.parse(path).kind == directory }
