@@ -53,12 +53,16 @@ func (b *Broker) openZooKeeper() error {
 	server := zookeeper.Serve(socket, zookeeper.Options{Backend: backend, Log: logger, Version: b.o.Version, Mode: b.zooKeeperMode})
 	b.zooKeeper = &zooKeeperListener{backend, server}
 
-	b.logger.Info("listening for ZooKeeper clients", "address", socket.Addr().String())
-	if a, ok := socket.Addr().(*net.TCPAddr); !ok || !a.IP.IsLoopback() {
-		b.logger.Warn("this listener accepts connections from other machines without authentication; bind it to a loopback address, "+
-			"or limit User:ANONYMOUS with ACLs", "listener", config.KeyZooKeeperListener, "address", socket.Addr().String())
-	}
+	b.logZooKeeperAddress(socket.Addr())
 	return nil
+}
+
+func (b *Broker) logZooKeeperAddress(address net.Addr) {
+	b.logger.Info("listening for ZooKeeper clients", "address", address.String())
+	if a, ok := address.(*net.TCPAddr); !ok || !a.IP.IsLoopback() {
+		b.logger.Warn("this listener accepts connections from other machines without authentication; bind it to a loopback address, "+
+			"or limit User:ANONYMOUS with ACLs", "listener", config.KeyZooKeeperListener, "address", address.String())
+	}
 }
 
 // zooKeeperMode returns this node's part in the quorum, in the words that scripts look for in the output of srvr.

@@ -1,0 +1,19 @@
+package broker
+
+import (
+	"log/slog"
+	"net"
+	"strings"
+	"testing"
+)
+
+func TestOpenZooKeeperListenerIsLogged(t *testing.T) {
+	for ip, want := range map[string]bool{"127.0.0.1": false, "::1": false, "0.0.0.0": true, "::": true, "192.0.2.1": true} {
+		var log strings.Builder
+		b := &Broker{logger: slog.New(slog.NewTextHandler(&log, nil))}
+		b.logZooKeeperAddress(&net.TCPAddr{IP: net.ParseIP(ip), Port: 2181})
+		if got := strings.Contains(log.String(), "without authentication"); got != want {
+			t.Errorf("%s: %s", ip, &log)
+		}
+	}
+}
