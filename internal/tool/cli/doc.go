@@ -7,7 +7,8 @@
 //	failure.go   how a tool ends when something is wrong
 //	jopt.go      the flags of most of Apache Kafka's tools (they use jopt-simple)
 //	rules.go     what is demanded of flags, and how lists are split
-//	zookeeper.go a command of the days of ZooKeeper is answered with that of today
+//	zookeeper.go today's form of a ZooKeeper-era command, for hints; package legacy runs such commands
+//	quote.go     quoting words for a shell
 //	argparse.go  the flags of those with sub-commands (argparse4j)
 //	decimal.go   numbers as Java writes them; duration.go: durations as it reads them
 //	help.go      --help

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"net"
-	"regexp"
 	"slices"
 	"strings"
 )
@@ -101,14 +100,4 @@ func brokersAt(connect string) string {
 		return "HOST:" + brokerPort
 	}
 	return strings.Join(out, ",")
-}
-
-var plainWord = regexp.MustCompile(`^[\w@%+=:,./\[\]-]+$`)
-
-// Quote writes a word as a shell reads it back.
-func Quote(word string) string {
-	if plainWord.MatchString(word) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }
