@@ -22,6 +22,7 @@ const (
 	// smallFrameBytes is the size up to which a frame is not charged to the shared budget, so that pings always get through.
 	smallFrameBytes  = 16 << 10
 	maxConnectBytes  = 1 << 10
+	maxRequestBytes  = 1 << 20 // like ZooKeeper's jute.maxbuffer
 	handshakeTimeout = 10 * time.Second
 	passwordBytes    = 16
 )
@@ -197,7 +198,7 @@ func (c *conn) readFrames(frames chan<- []byte) error {
 		if err := c.socket.SetReadDeadline(time.Now().Add(c.timeout)); err != nil {
 			return err
 		}
-		frame, err := c.readFrame(c.server.opts.MaxFrameBytes)
+		frame, err := c.readFrame(maxRequestBytes)
 		if err != nil {
 			return err
 		}

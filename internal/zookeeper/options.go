@@ -17,12 +17,10 @@ type Options struct {
 	MaxSessionTimeout time.Duration // default 40 s
 	CatchUpTimeout    time.Duration // default 2 s: how long a client that has seen a later zxid is kept waiting
 
-	MaxConnections      int // default 1,000
-	MaxConnectionsPerIP int // default MaxConnections
-	MaxFrameBytes       int // of a request; default 1 MiB, like ZooKeeper's jute.maxbuffer
-	MaxWatchBytes       int // of one connection; default 16 MiB. A watch counts as its path plus 128 bytes.
-	MaxTotalWatchBytes  int // default 64 MiB
-	MaxBufferedBytes    int // of all large requests being read and responses being sent; default 64 MiB
+	MaxConnections     int // default 1,000
+	MaxWatchBytes      int // of one connection; default 16 MiB. A watch counts as its path plus 128 bytes.
+	MaxTotalWatchBytes int // default 64 MiB
+	MaxBufferedBytes   int // of all large requests being read and responses being sent; default 64 MiB
 }
 
 func (o Options) withDefaults() Options {
@@ -30,8 +28,6 @@ func (o Options) withDefaults() Options {
 	o.MaxSessionTimeout = max(cmp.Or(o.MaxSessionTimeout, 40*time.Second), o.MinSessionTimeout)
 	o.CatchUpTimeout = cmp.Or(o.CatchUpTimeout, 2*time.Second)
 	o.MaxConnections = cmp.Or(o.MaxConnections, 1000)
-	o.MaxConnectionsPerIP = cmp.Or(o.MaxConnectionsPerIP, o.MaxConnections)
-	o.MaxFrameBytes = cmp.Or(o.MaxFrameBytes, 1<<20)
 	o.MaxWatchBytes = cmp.Or(o.MaxWatchBytes, 16<<20)
 	o.MaxTotalWatchBytes = cmp.Or(o.MaxTotalWatchBytes, 64<<20)
 	o.MaxBufferedBytes = cmp.Or(o.MaxBufferedBytes, 64<<20)

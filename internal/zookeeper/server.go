@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -29,7 +28,6 @@ type Server struct {
 
 	mu    sync.Mutex
 	conns map[*conn]struct{}
-	perIP map[netip.Addr]int
 }
 
 // Serve accepts clients on a TCP listener until Close is called.
@@ -39,7 +37,6 @@ func Serve(listener net.Listener, opts Options) *Server {
 		listener: listener,
 		warnings: loggers.NewLimiter(20, 1),
 		conns:    map[*conn]struct{}{},
-		perIP:    map[netip.Addr]int{},
 	}
 	s.watched.limit, s.buffered.limit = int64(s.opts.MaxTotalWatchBytes), int64(s.opts.MaxBufferedBytes)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
@@ -91,26 +88,17 @@ func (s *Server) accept() {
 func (s *Server) add(c *conn) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	ip := c.client.Remote.Addr()
 	if len(s.conns) >= s.opts.MaxConnections {
 		return fmt.Errorf("the listener has its limit of %d connections", s.opts.MaxConnections)
 	}
-	if s.perIP[ip] >= s.opts.MaxConnectionsPerIP {
-		return fmt.Errorf("that address has its limit of %d connections", s.opts.MaxConnectionsPerIP)
-	}
 	s.conns[c] = struct{}{}
-	s.perIP[ip]++
 	return nil
 }
 
 func (s *Server) remove(c *conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	ip := c.client.Remote.Addr()
 	delete(s.conns, c)
-	if s.perIP[ip]--; s.perIP[ip] == 0 {
-		delete(s.perIP, ip)
-	}
 }
 
 // warn logs at a limited rate, because clients can cause every warning.

@@ -136,12 +136,10 @@ func (cmd command) parse(words []string) (call, error) {
 // checkServer keeps writes away from a real ZooKeeper.
 func (s *shell) checkServer(ctx context.Context) error {
 	server := s.conn.Server()
-	status, err := discover.Status(ctx, server)
-	if err != nil {
+	if err := discover.Identify(ctx, server); errors.As(err, new(*discover.ForeignError)) {
+		return cli.Failf("%v", err)
+	} else if err != nil {
 		return cli.Failf("Nothing was changed, because %s could not be identified: %v", server, err)
-	}
-	if first, _, _ := strings.Cut(status, "\n"); !strings.Contains(first, "Weir") {
-		return cli.Failf("%v", &discover.ForeignError{Server: server})
 	}
 	return nil
 }

@@ -140,12 +140,8 @@ func (b Bootstrap) retry(ctx context.Context, waiting string, try func() error) 
 			logged = now
 			b.Logger.Warn(waiting, "reason", err)
 		}
-		elapsed, stop := clock.After(b.Clock, retryInterval)
-		select {
-		case <-ctx.Done():
-			stop()
+		if clock.Sleep(ctx, b.Clock, retryInterval); ctx.Err() != nil {
 			return context.Cause(ctx)
-		case <-elapsed:
 		}
 	}
 }

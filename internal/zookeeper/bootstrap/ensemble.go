@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 
@@ -57,16 +58,12 @@ func (b Bootstrap) awaitMembers(ctx context.Context, members []config.Voter, nod
 		return "", err
 	}
 	defer stop()
+	others := slices.DeleteFunc(slices.Clone(members), func(m config.Voter) bool { return m.ID == node.NodeID })
 	err = b.retry(ctx, "dataDir is empty: waiting for a running member, or for all members of a new quorum", func() error {
-		var reports []report
-		for _, m := range members {
-			if m.ID != node.NodeID {
-				reports = append(reports, report{member: m})
-			}
-		}
+		reports := make([]report, len(others))
 		var wg sync.WaitGroup
-		for i := range reports {
-			wg.Go(func() { reports[i] = askMember(ctx, reports[i].member, members) })
+		for i, m := range others {
+			wg.Go(func() { reports[i] = askMember(ctx, m, members) })
 		}
 		wg.Wait()
 		clusterID, err = decide(node.NodeID == members[0].ID, reports)

@@ -133,7 +133,7 @@ func withSession(ctx context.Context, c Connect, use func(*session) error) error
 	}
 	results := make(chan result, len(c.Servers))
 	for _, server := range c.Servers {
-		go func() { results <- result{server, identify(ctx, server)} }()
+		go func() { results <- result{server, Identify(ctx, server)} }()
 	}
 	var failures []string
 	for range c.Servers {

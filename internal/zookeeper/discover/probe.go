@@ -49,8 +49,8 @@ func Status(ctx context.Context, server string) (string, error) {
 
 var errNotZooKeeper = errors.New("it does not respond as a ZooKeeper server; use clientPort (usually 2181), not a broker's port")
 
-// identify returns nil if the server is Weir's listener.
-func identify(ctx context.Context, server string) error {
+// Identify returns nil if the server is Weir's listener.
+func Identify(ctx context.Context, server string) error {
 	status, err := Status(ctx, server)
 	first, _, _ := strings.Cut(strings.ToLower(status), "\n")
 	switch {

@@ -79,10 +79,7 @@ const (
 	OK                      Code = 0
 	ErrSystem               Code = -1
 	ErrRuntimeInconsistency Code = -2
-	ErrConnectionLoss       Code = -4
-	ErrMarshalling          Code = -5
 	ErrUnimplemented        Code = -6
-	ErrOperationTimeout     Code = -7
 	ErrBadArguments         Code = -8
 	ErrNoNode               Code = -101
 	ErrNoAuth               Code = -102
@@ -91,7 +88,6 @@ const (
 	ErrNotEmpty             Code = -111
 	ErrInvalidACL           Code = -114
 	ErrAuthFailed           Code = -115
-	ErrNotReadOnly          Code = -119
 	ErrNoWatcher            Code = -121
 )
 

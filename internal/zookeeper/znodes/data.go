@@ -92,11 +92,7 @@ func protocolName(id int16) string {
 func encodeEndpoints(endpoints []image.Endpoint) (addresses, protocols []byte) {
 	list, byName := []string{}, map[string]string{}
 	for _, e := range endpoints {
-		host := strings.Trim(e.Host, "[]")
-		if strings.Contains(host, ":") {
-			host = "[" + host + "]"
-		}
-		list = append(list, fmt.Sprintf("%s://%s:%d", e.Name, host, e.Port))
+		list = append(list, config.Listener{Name: e.Name, Host: strings.Trim(e.Host, "[]"), Port: int(e.Port)}.String())
 		byName[e.Name] = protocolName(e.Protocol)
 	}
 	return encode(list), encode(byName)

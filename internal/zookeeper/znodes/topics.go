@@ -5,8 +5,6 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"weir/internal/zookeeper/jute"
 )
 
 // replicaList is a JSON array of broker ids. Pointers keep a null from being read as broker 0.
@@ -143,7 +141,7 @@ func (p *Plan) decodePartitions(data []byte) (map[string][]partitionEntry, error
 // reassign checks the whole plan first, because the controller would start the valid part of it.
 func (p *Plan) reassign(_ node, data []byte) (kmsg.Request, error) {
 	if !p.view.permitsCluster(kmsg.ACLOperationDescribe) {
-		return nil, &Refusal{jute.ErrNoAuth, "without DESCRIBE on the cluster, --verify would miss the reassignment in progress"}
+		return nil, forbidden("without DESCRIBE on the cluster, --verify would miss the reassignment in progress")
 	}
 	byTopic, err := p.decodePartitions(data)
 	if err != nil || len(byTopic) == 0 {

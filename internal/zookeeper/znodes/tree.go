@@ -141,9 +141,6 @@ func (t *Tree) Zxid() int64 { return t.img.Offset + 1 }
 // Image returns the image that the tree shows.
 func (t *Tree) Image() *image.Image { return t.img }
 
-// Chroot returns the path of the cluster's znodes, empty for the root.
-func (t *Tree) Chroot() string { return t.chroot }
-
 func (t *Tree) parse(path string) node {
 	path = strings.TrimSuffix(path, "/")
 	if rest, ok := strings.CutPrefix(path, t.chroot); ok && (rest == "" || rest[0] == '/') {
