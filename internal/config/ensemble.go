@@ -2,7 +2,9 @@ package config
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"regexp"
 	"slices"
@@ -170,13 +172,13 @@ func (l *ensembleLoader) port(key string, fallback int) (int, error) {
 
 // findSelf returns this controller's server.N line, or the zero value if there are none.
 func (l *ensembleLoader) findSelf(dataDir string, readMyID func(string) (string, error)) (member, error) {
-	if len(l.members) <= 1 {
-		for _, m := range l.members {
-			return m, nil
-		}
+	if len(l.members) == 0 {
 		return member{}, nil
 	}
 	text, err := readMyID(dataDir)
+	if len(l.members) == 1 && errors.Is(err, fs.ErrNotExist) { // a single line needs no myid, but must not contradict one
+		return slices.Collect(maps.Values(l.members))[0], nil
+	}
 	if err != nil {
 		return member{}, &Error{File: l.file, Reason: "server.N lines need this member's N in the file myid in dataDir: " + err.Error()}
 	}

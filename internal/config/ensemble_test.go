@@ -1,6 +1,7 @@
 package config
 
 import (
+	"io/fs"
 	"strings"
 	"testing"
 )
@@ -27,7 +28,12 @@ func translated(s *Static, warnings []Warning, err error) string {
 }
 
 func translateEnsemble(text string) string {
-	e, warnings, err := Host{}.LoadEnsemble("zk", []byte(text), nil, func(string) (string, error) { return "\ufeff2\r\n", nil })
+	e, warnings, err := Host{}.LoadEnsemble("zk", []byte(text), nil, func(dir string) (string, error) {
+		if dir == "/new" {
+			return "", fs.ErrNotExist
+		}
+		return "\ufeff2\r\n", nil
+	})
 	if err != nil {
 		return translated(nil, nil, err)
 	}
@@ -53,6 +59,8 @@ func TestZooKeeperProperties(t *testing.T) {
 		{threeMembers, "node.id=2000000002\n"},
 		{threeMembers, "weir.zookeeper.listener=:2182\n"},
 		{"dataDir=/d\nserver.1=a:1:2\nserver.3=b:1:2", `error zk: /d/myid holds "2", and no server.N`},
+		{"dataDir=/d\nserver.1=a:1:2", `error zk: /d/myid holds "2", and no server.N`},
+		{"dataDir=/new\nserver.7=a:1:2", "node.id=2000000007\n"},
 		{threeMembers + "server.4=a:2888:1", "error zk:5: server.4: server.1 has the same host"},
 		{"dataDir=/d\nsecureClientPort=2281", "error zk:2: secureClientPort: "},
 		{"dataDir=/d\nauthProvider.1=x", "error zk:2: authProvider.1: "},
