@@ -140,6 +140,11 @@ func (c *cluster) startControllers(count int) {
 	}
 	for _, server := range c.servers {
 		testnode.Until(c.t, timeout, "a controller serves", func() error { return c.checkStatus(server, "Mode: ") })
+		for _, early := range []string{"Mode: standalone", "Mode: observer"} {
+			if count > 1 && c.checkStatus(server, early) == nil {
+				c.t.Fatalf("%s serves before all members vote: %s", server, early)
+			}
+		}
 	}
 	var err error
 	if c.observer, _, err = zk.Connect(c.servers, 10*time.Second, zk.WithLogger(log.New(io.Discard, "", 0))); err != nil {

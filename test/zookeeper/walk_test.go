@@ -65,13 +65,6 @@ func (c *cluster) addBroker() {
 
 // loseActiveController also checks that a watch set on the lost controller fires on another.
 func (c *cluster) loseActiveController() {
-	testnode.Until(c.t, timeout, "all controllers vote", func() error {
-		voters, _, err := c.observer.Children(chroot + "/controllers")
-		if err == nil && len(voters) < len(c.controllers) {
-			return fmt.Errorf("the voters are %v", voters)
-		}
-		return err
-	})
 	_, _, changed, err := c.observer.GetW(chroot + "/controller_epoch")
 	if err != nil {
 		c.t.Fatal(err)
