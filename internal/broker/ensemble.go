@@ -29,6 +29,7 @@ func (b *Broker) checkEnsemble() error {
 func (b *Broker) zooKeeperReady() func(offset int64, epoch int32) bool {
 	members := ensembleSize(b.o.Node)
 	var logged atomic.Int64
+	logged.Store(-1) // the follower of a standalone controller knows 0 voters
 	return func(offset int64, epoch int32) bool {
 		if !b.metalog.CaughtUp(offset, epoch) {
 			return false

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -32,6 +33,12 @@ func TestStandaloneControllerRefusesServerLines(t *testing.T) {
 	c := newCluster(t, false)
 	c.startControllers(1)
 	c.script("kafka-server-start", "zookeeper-1.properties").fail("is started by zookeeper-server-start.sh")
+	address := regexp.MustCompile(`controller=QUORUM://(\S+)`).FindStringSubmatch(c.controllers[0].output())
+	c.write("zookeeper-2/myid", "2")
+	c.script("zookeeper-server-start", c.write("second.properties", fmt.Sprintf(
+		"dataDir=zookeeper-2\nclientPortAddress=127.0.0.1\nclientPort=%d\nserver.1=%s:1\nserver.2=%s:1\n",
+		testnode.FreePort(t), address[1], freeAddress(t)))).waitFor("a member runs standalone")
+
 	c.controllers[0].kill()
 	c.write("zookeeper-1/myid", "1")
 	c.script("zookeeper-server-start", c.write("quorum.properties", fmt.Sprintf(
