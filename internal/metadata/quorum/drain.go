@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/internal/base/clock"
+	"weir/internal/metadata/image"
 	"weir/internal/metadata/kraft"
 )
 
@@ -17,7 +18,9 @@ const drainPollInterval = 5 * time.Millisecond
 func (n *Node) drain(ctx context.Context) error {
 	q, leads := n.Quorum()
 	for committed := q.HighWatermark; leads; q, leads = n.Quorum() {
-		img, replicas := n.Images().Image(), slices.Concat(q.Voters, q.Observers)
+		// The image follows the commit, and an older one may still show a broker as fenced.
+		img := n.Images().WaitFor(ctx, func(img *image.Image) bool { return img.Provenance.Offset >= committed-1 })
+		replicas := slices.Concat(q.Voters, q.Observers)
 		lagging := slices.IndexFunc(replicas, func(r kraft.ReplicaState) bool {
 			b, ok := img.Broker(r.Replica.ID)
 			known := r.HighWatermark

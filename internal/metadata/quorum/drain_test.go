@@ -52,6 +52,7 @@ func TestOnlyVoterDeliversItsLastCommitBeforeItStops(t *testing.T) {
 			t.Error(err)
 		}
 		w.stop(voter)
+		synctest.Wait() // the observer applies what it has fetched in another goroutine
 		if _, ok := observer.Images().Image().Broker(9); !ok {
 			t.Error("the observer lacks the last committed change")
 		}
