@@ -110,7 +110,7 @@ func errorsIn(name string, offset int64) string {
 	if err != nil {
 		return "\n" + err.Error()
 	}
-	defer file.Close()
+	defer file.Close() //nolint:errcheck // only read
 	var out strings.Builder
 	for lines := bufio.NewScanner(io.NewSectionReader(file, offset, maxBytes)); lines.Scan(); {
 		if !strings.HasPrefix(lines.Text(), "time=") {

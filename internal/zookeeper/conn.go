@@ -123,7 +123,7 @@ func (c *conn) connect(request jute.Connect) error {
 	response.TimeoutMs = int32(c.timeout.Milliseconds())
 	if request.SessionID == 0 {
 		var random [8 + passwordBytes]byte
-		rand.Read(random[:]) //nolint:errcheck // documented never to fail
+		rand.Read(random[:]) // documented never to fail
 		response.SessionID, response.Password = int64(binary.BigEndian.Uint64(random[:])>>1|1), random[8:]
 	}
 	return c.send(jute.AppendConnect(nil, response))
