@@ -110,6 +110,9 @@ func (b *Broker) validateSecurity(values map[string]string, perBroker bool) erro
 	if err := b.validateTLS(next); err != nil {
 		return err
 	}
+	if err := next.CheckSecurityPlugins(); err != nil {
+		return refuseReconfiguration(err.Error())
+	}
 	listening, err := next.Listening()
 	if err != nil {
 		return nil //nolint:nilerr // ValidateOwn has refused a change that causes this

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 
@@ -17,7 +18,7 @@ func (b *Broker) checkStoredPlugins(img *image.Image) error {
 			"kafka-configs --alter --broker %s --delete-config KEY)", id, err, id)
 	}
 	own := config.NewEffective(b.o.Static, nil, img.Configs(image.ResourceBroker, id))
-	if err := own.CheckReferences(); err != nil && b.o.Static.Bool(config.KeyDynamicSecurity) {
+	if err := errors.Join(own.CheckReferences(), own.CheckSecurityPlugins()); err != nil && b.o.Static.Bool(config.KeyDynamicSecurity) {
 		return withRepairHint(fmt.Errorf("dynamic configuration of broker %s: %w", id, err))
 	}
 	return nil

@@ -11,12 +11,26 @@ import (
 // The error says which of them does not fit the others.
 func (e *Effective) Listening() (*Node, error) { return e.listening() }
 
-func (e *Effective) listening() (*Node, error) {
+// CheckSecurityPlugins refuses the Java plugins that a secured listener would use. On other listeners they are harmless.
+// Listeners that cannot be read are left to Listening.
+func (e *Effective) CheckSecurityPlugins() error {
+	s, n := e.asStatic(), &Node{}
+	if s.nodeIdentity(n) != nil || s.nodeListeners(n) != nil {
+		return nil
+	}
+	return s.nodeSecurityPlugins(n)
+}
+
+func (e *Effective) asStatic() *Static {
 	s := &Static{resolved: e.resolved, settings: make(map[string]setting, len(e.current))}
 	for key, v := range e.current {
 		s.settings[key] = setting{key: key, value: v}
 	}
-	n := &Node{}
+	return s
+}
+
+func (e *Effective) listening() (*Node, error) {
+	s, n := e.asStatic(), &Node{}
 	for _, step := range []func(*Node) error{s.nodeIdentity, s.nodeListeners, s.nodeRoleRules, s.nodeInterBroker, s.nodeSecurityPlugins} {
 		if err := step(n); err != nil {
 			return nil, err

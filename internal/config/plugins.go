@@ -1,7 +1,6 @@
 package config
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -85,7 +84,7 @@ func (s *Static) ConsumerAssignors() (names []string) {
 func CheckPlugins(dynamic map[string]string) error {
 	for _, name := range slices.Sorted(maps.Keys(dynamic)) {
 		if k, _, ok := BaseKey(name); ok && k.Dynamic { // Kafka ignores stored values of other keys
-			if why := cmp.Or(k.pluginRefusal(dynamic[name]), tlsPluginRefusal(k.Name, dynamic[name])); why != "" {
+			if why := k.pluginRefusal(dynamic[name]); why != "" {
 				return &Invalid{Message: fmt.Sprintf("%s=%s: %s", oneLine(name), oneLine(dynamic[name]), why), Request: true}
 			}
 		}

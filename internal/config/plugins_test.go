@@ -62,7 +62,6 @@ func TestDynamicSettingsThatCannotBeHonouredAreRefused(t *testing.T) {
 	for name, value := range map[string]string{
 		"principal.builder.class":                         "x.Y",
 		"listener.name.plaintext.principal.builder.class": "x.Y",
-		"listener.name.a.ssl.engine.factory.class":        "x.Y",
 		"max.connections.per.ip.overrides":                "${env:HOST}:5",
 	} {
 		err := NewEffective(static, nil, nil).ValidateBroker(map[string]string{name: value}, true)

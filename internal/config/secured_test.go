@@ -43,3 +43,23 @@ func TestSecuredListenersAreCheckedAgainstOtherKeys(t *testing.T) {
 		}
 	}
 }
+
+// A release without TLS stored such values without complaint, and its data must still open.
+func TestStoredTLSPluginMattersOnlyOnTLSListeners(t *testing.T) {
+	for protocol, refused := range map[string]bool{"PLAINTEXT": false, "SSL": true} {
+		s, _, err := Load("f", []byte("process.roles=broker\nnode.id=1\nlisteners=A://:9092\ninter.broker.listener.name=A\n"+
+			"controller.listener.names=C\ncontroller.quorum.voters=2@h:9093\nlistener.security.protocol.map=C:PLAINTEXT,A:"+protocol), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, key := range []string{"ssl.provider", "listener.name.a.ssl.engine.factory.class"} {
+			stored := map[string]string{key: "x.Y"}
+			if err := CheckPlugins(stored); err != nil {
+				t.Fatal(err)
+			}
+			if err := NewEffective(s, nil, stored).CheckSecurityPlugins(); (err != nil) != refused {
+				t.Errorf("%s on %s: %v", key, protocol, err)
+			}
+		}
+	}
+}
