@@ -230,6 +230,13 @@ func cutOff(t *testing.T, s *cast) {
 		t.Errorf("the leader cut off shows up to offset %d", at)
 	}
 	s.Wires.HealAll()
+	// Until then node 4 tells clients that it leads with a full ISR.
+	testnode.Until(t, testnode.Patience, "node 4 knows of the new leader", func() error {
+		if four, err := s.told(t.Context(), 4, "split"); err != nil || four.LeaderEpoch < five.LeaderEpoch {
+			return fmt.Errorf("it has epoch %d, %w", four.LeaderEpoch, err)
+		}
+		return nil
+	})
 	s.full(t, "split")
 	if got := s.read(t, "split"); !slices.Equal(got, []string{"a", "b"}) {
 		t.Errorf("the topic holds %q", got)
