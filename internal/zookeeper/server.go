@@ -108,7 +108,7 @@ func (s *Server) warn(message string, args ...any) {
 		return
 	}
 	if dropped > 0 {
-		args = append(args, "suppressed", dropped)
+		args = append(args, "similar_lines_left_out", dropped)
 	}
 	s.opts.Log.Warn(message, args...)
 }

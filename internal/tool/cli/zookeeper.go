@@ -11,7 +11,7 @@ import (
 func withoutZooKeeper(err error, name string, args []string) error {
 	f, ok := err.(*Failure)
 	if line := Modern(name, args); ok && line != "" {
-		f.Hint = "there is no ZooKeeper any more, brokers answer themselves: " + line
+		f.Hint = "ask the brokers directly: " + line
 	}
 	return err
 }
