@@ -70,7 +70,7 @@ controller.quorum.voters=1@127.0.0.1:19193
 		{"a bad voter", strings.Replace(good, "1@127.0.0.1:19193", "127.0.0.1", 1), []string{":5", "controller.quorum.voters"}},
 		{"a bad escape", good + "log.dirs=\\u12\n", []string{":6"}},
 		{"a bad ZooKeeper address", "broker.id=1\nzookeeper.connect=localhost:port\n", []string{":2", "zookeeper.connect", "host:port"}},
-		{"a protocol that is not served", strings.Replace(good, "PLAINTEXT://", "SSL://", 1) + "listener.security.protocol.map=SSL:SSL,CONTROLLER:PLAINTEXT\nsecurity.inter.broker.protocol=SSL\n", []string{"SSL"}},
+		{"an unknown protocol", good + "listener.security.protocol.map=PLAINTEXT:TLS,CONTROLLER:PLAINTEXT\n", []string{":6", "TLS"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()

@@ -302,7 +302,7 @@ func (c *configurer) sweep(scope string) string {
 	switch scope {
 	case "broker":
 		for _, k := range config.Keys(config.ScopeBroker) {
-			if k.Dynamic && !unswept[k.Name] {
+			if k.Dynamic && !unswept[k.Name] && !strings.HasPrefix(k.Name, "weir.") { // Apache Kafka recorded the sweep
 				c.sweepKey(&out, k, kmsg.ConfigResourceTypeBroker, "", "1")
 			}
 		}

@@ -51,6 +51,8 @@ func TestEveryToolIsCompared(t *testing.T) {
 		switch name {
 		case "kafka-server-start", "kafka-server-stop", "kafka-jmx", "kafka-storage", "kafka-metadata-shell": // see their own tests
 			continue
+		case "zookeeper-server-start", "zookeeper-server-stop", "zookeeper-shell", "kafka-preferred-replica-election":
+			continue // Apache Kafka 4 has none of them; see test/zookeeper
 		}
 		if runs[name] < 6 || help[name] > 1 {
 			t.Errorf("%s is run %d times (6 or more are wanted), %d of them for its help (one at most)", name, runs[name], help[name])

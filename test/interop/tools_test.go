@@ -49,7 +49,7 @@ import (
 // member and leave join a classic consumer to a group, with NAME as its client id, and take it out again; streams and
 // streams-end do so with the one instance of a Kafka Streams application, for Apache Kafka; the last ones are for
 // the nodes with these ids. Apache Kafka's tools run the scenarios of testdata/tools-long and of testdata/tools-cluster in
-// long runs only. Those of testdata/tools-apache need what Weir does not serve yet and run on one Apache Kafka alone.
+// long runs only. Those of testdata/tools-apache run on one Apache Kafka alone, and those about security also in TestSecurityTools.
 //
 // sort sorts the lines of the output, only keeps the lines that match, find keeps what matches (its groups, if it has
 // some) and sorts it, on is for the cluster of one system and by for the tools of one, until repeats the tool until its output matches: brokers hear of changes a little later than the
