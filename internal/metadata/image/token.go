@@ -1,13 +1,12 @@
 package image
 
 import (
-	"crypto/hmac"
-	"crypto/sha512"
 	"iter"
 	"slices"
 
 	"weir/internal/protocol/records"
 	"weir/internal/security/principal"
+	"weir/internal/security/sasl"
 )
 
 // DelegationToken describes a token (KIP-48). Its password is not stored: it is derived from ID and delegation.token.secret.key.
@@ -30,12 +29,8 @@ func (t DelegationToken) RenewableBy(p principal.Principal) bool {
 // Expired reports whether the token's last valid millisecond has passed.
 func (t DelegationToken) Expired(nowMs int64) bool { return min(t.ExpiresMs, t.MaxMs) < nowMs }
 
-// HMAC returns the token's secret. In base64 it is the password of a SCRAM login.
-func (t DelegationToken) HMAC(secretKey string) []byte {
-	mac := hmac.New(sha512.New, []byte(secretKey))
-	mac.Write([]byte(t.ID))
-	return mac.Sum(nil)
-}
+// HMAC returns the token's secret.
+func (t DelegationToken) HMAC(secretKey string) []byte { return sasl.TokenHMAC(secretKey, t.ID) }
 
 // Record returns the record that stores the token.
 func (t DelegationToken) Record() records.Versioned {

@@ -157,9 +157,7 @@ func (s *server) findToken(id string) (account, error) {
 	case !s.Clock.Now().Before(token.Expires):
 		return decoy(factors, s.hash, fmt.Sprintf("delegation token %q has expired", id)), nil
 	}
-	mac := hmac.New(sha512.New, []byte(s.TokenSecret))
-	mac.Write([]byte(id))
-	client, err := s.hash.NewClientUnprepped(id, base64.StdEncoding.EncodeToString(mac.Sum(nil)), "")
+	client, err := s.hash.NewClientUnprepped(id, base64.StdEncoding.EncodeToString(sasl.TokenHMAC(s.TokenSecret, id)), "")
 	if err != nil {
 		return account{}, err
 	}
