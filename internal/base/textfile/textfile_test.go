@@ -1,0 +1,66 @@
+package textfile
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestDecode(t *testing.T) {
+	for name, c := range map[string]struct{ data, want string }{
+		"empty":            {"", ""},
+		"line endings":     {"a\r\nb\rc\nd", "a\nb\nc\nd"},
+		"marks":            {BOM + BOM + "a\r\n" + BOM + "b" + BOM, "a\nb" + BOM},
+		"Ctrl-Z":           {"a\r\n\x1a", "a\n"},
+		"Latin-1":          {"caf\xe9", "caf\xe9"},
+		"UTF-16LE":         {"\xff\xfea\x00\xe9\x00\r\x00\n\x00=\xd8\x00\xde", "aé\n😀"},
+		"UTF-16BE":         {"\xfe\xff\x00a\x00\xe9", "aé"},
+		"UTF-16LE no mark": {"a\x00=\x00\xe9\x00", "a=é"},
+		"UTF-16BE no mark": {"\x00a\x00=", "a="},
+		"UTF-32LE":         {"\xff\xfe\x00\x00a\x00\x00\x00", "a"},
+		"UTF-32BE":         {"\x00\x00\xfe\xff\x00\x00\x00a", "a"},
+		"UTF-32LE no mark": {"a\x00\x00\x00b\x00\x00\x00", "ab"},
+	} {
+		if got, err := Decode([]byte(c.data)); err != nil || got != c.want {
+			t.Errorf("%s: got %q, %v; want %q", name, got, err, c.want)
+		}
+	}
+}
+
+func TestDecodeNamesTheCause(t *testing.T) {
+	for data, want := range map[string]string{
+		"\xff\xfea\x00b":     "middle of a character",
+		"\xff\xfe=\xd8a\x00": "contains other data",
+		"PK\x03\x04":         "office document",
+		`{\rtf1\ansi a=1}`:   "Rich Text",
+		"\x1f\x8b\x08\x00":   "gzip",
+	} {
+		if _, err := Decode([]byte(data)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %q", data, err, want)
+		}
+	}
+}
+
+func TestLookalike(t *testing.T) {
+	for _, c := range []struct{ text, found, plain string }{
+		{"--café", "", "--café"},
+		{"\u2013topic", "a typographic dash (U+2013)", "-topic"},
+		{"\u201ca\u201d", "a typographic quote (U+201C)", `"a"`},
+		{"a\u00a0b\u200b", "a non-ASCII space (U+00A0)", "a b"},
+	} {
+		if found, plain := Lookalike(c.text), Plain(c.text); found != c.found || plain != c.plain {
+			t.Errorf("%q: got %q and %q", c.text, found, plain)
+		}
+	}
+}
+
+func FuzzDecode(f *testing.F) {
+	for _, seed := range []string{"a\r\nb", BOM + "a", "\xff\xfea\x00\r\x00", "\x00\x00\xfe\xff\x00\x00\x00a"} {
+		f.Add([]byte(seed))
+	}
+	f.Fuzz(func(t *testing.T, data []byte) {
+		text, err := Decode(data)
+		if err == nil && (strings.Contains(text, "\r") || strings.Contains("\n"+text, "\n"+BOM)) {
+			t.Errorf("%q became %q", data, text)
+		}
+	})
+}
