@@ -1,18 +1,14 @@
 package network
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"math"
-	"os"
 	"runtime/debug"
-	"strconv"
-
-	"golang.org/x/sys/unix"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/platform"
 )
 
 const (
@@ -122,18 +118,8 @@ func shareOfMemory() int64 {
 	if limit := debug.SetMemoryLimit(-1); limit != math.MaxInt64 {
 		return limit / 4
 	}
-	total := int64(math.MaxInt64)
-	var info unix.Sysinfo_t
-	if err := unix.Sysinfo(&info); err == nil {
-		total = int64(info.Totalram) * int64(info.Unit)
-	}
-	// Absent outside of cgroup v2, "max" without a limit: then the machine's memory counts.
-	if text, err := os.ReadFile("/sys/fs/cgroup/memory.max"); err == nil {
-		if limit, err := strconv.ParseInt(string(bytes.TrimSpace(text)), 10, 64); err == nil && limit > 0 {
-			total = min(total, limit)
-		}
-	}
-	if total == math.MaxInt64 {
+	total, ok := platform.Memory()
+	if !ok {
 		total = 1 << 30
 	}
 	return total / 8

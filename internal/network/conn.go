@@ -114,11 +114,9 @@ func newConn(s *Server, l *boundListener, nc net.Conn) (*Conn, error) {
 	if c.tls != nil {
 		return c, nil
 	}
-	var err error
-	if c.raw, err = tcp.SyscallConn(); err != nil {
+	if err := c.enableRawSends(tcp); err != nil {
 		return nil, err
 	}
-	c.sendfileFn, c.sendMoreFn = c.sendfileStep, c.sendMoreStep
 	return c, nil
 }
 

@@ -18,6 +18,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/platform"
 	"weir/internal/base/vfs"
 	"weir/internal/base/vfs/memfs"
 	"weir/internal/protocol/wire"
@@ -366,7 +367,7 @@ func TestFetchUnderConcurrency(t *testing.T) {
 				wg.Go(func() { fetchRandomly(t, nc, content, uint64(worker)) })
 			}
 			wg.Wait()
-			if sent := s.stats.SendfileBytes.Load(); (sent > 0) != (place == "disk") {
+			if sent := s.stats.SendfileBytes.Load(); (sent > 0) != (place == "disk" && !platform.Portable) {
 				t.Errorf("%d bytes by sendfile", sent)
 			}
 			stop(t, s)

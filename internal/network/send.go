@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"io"
 
-	"golang.org/x/sys/unix"
-
 	"weir/internal/base/vfs"
 	"weir/internal/protocol/wire"
 )
@@ -92,24 +90,6 @@ func (c *Conn) sendMore(b []byte) error {
 		b = b[n:]
 	}
 	return nil
-}
-
-// sendMoreStep sends c.op.data; false means that the socket is full.
-func (c *Conn) sendMoreStep(fd uintptr) bool {
-	for len(c.op.data) > 0 {
-		n, err := unix.SendmsgN(int(fd), c.op.data, nil, nil, unix.MSG_MORE|unix.MSG_NOSIGNAL)
-		switch {
-		case err == nil:
-			c.op.data = c.op.data[n:]
-		case errors.Is(err, unix.EINTR):
-		case errors.Is(err, unix.EAGAIN):
-			return false
-		default:
-			c.op.err = err
-			return true
-		}
-	}
-	return true
 }
 
 // writeFetch writes an answer around regions: large ones from the page cache by sendfile, everything else collected in
@@ -275,32 +255,4 @@ func (c *Conn) sendfile(file int, off, n int64) (int64, error) {
 		}
 	}
 	return off - start, nil
-}
-
-// sendfileStep sends c.op.left bytes; false means that the socket is full.
-func (c *Conn) sendfileStep(fd uintptr) bool {
-	op := &c.op
-	for op.left > 0 {
-		before := op.off
-		_, err := unix.Sendfile(int(fd), op.in, &op.off, op.left)
-		if sent := op.off - before; sent > 0 {
-			op.left -= int(sent)
-			continue
-		}
-		switch {
-		case err == nil:
-			op.err = io.ErrUnexpectedEOF
-			return true
-		case errors.Is(err, unix.EINTR):
-		case errors.Is(err, unix.EAGAIN):
-			return false
-		case errors.Is(err, unix.EINVAL) || errors.Is(err, unix.ENOSYS) || errors.Is(err, unix.EOPNOTSUPP):
-			op.err = errNoSendfile
-			return true
-		default:
-			op.err = err
-			return true
-		}
-	}
-	return true
 }

@@ -1,10 +1,6 @@
 package peer
 
-import (
-	"syscall"
-
-	"golang.org/x/sys/unix"
-)
+import "weir/internal/base/platform"
 
 // Closed tells whether the other side has closed the connection, before the request
 // on it has failed and until a dial has shown what is there now: on a busy machine the
@@ -19,24 +15,5 @@ func (c *Client) Closed() bool {
 	if err := n.died(); err != nil {
 		return KindOf(err) == Disconnected
 	}
-	s, ok := n.nc.(syscall.Conn)
-	if !ok {
-		return false
-	}
-	raw, err := s.SyscallConn()
-	if err != nil {
-		return false
-	}
-	closed := false
-	if err := raw.Control(func(fd uintptr) { closed = atEnd(int(fd)) }); err != nil {
-		return false
-	}
-	return closed
-}
-
-// atEnd reports whether the peer has hung up, even behind unread bytes such as TLS's closing alert.
-func atEnd(fd int) bool {
-	fds := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}
-	n, err := unix.Poll(fds, 0)
-	return err == nil && n > 0 && fds[0].Revents&(unix.POLLRDHUP|unix.POLLHUP) != 0
+	return platform.PeerClosed(n.nc)
 }
