@@ -17,7 +17,11 @@ import (
 // openMetrics serves /metrics, /livez and /readyz when weir.metrics.listener is set.
 func (b *Broker) openMetrics() error {
 	l := b.o.Node.MetricsListener
+	pprof := b.o.Static.Bool("weir.metrics.pprof.enable")
 	if l == nil {
+		if pprof {
+			b.logger.Warn("weir.metrics.pprof.enable has no effect without weir.metrics.listener")
+		}
 		return nil
 	}
 	r := metrics.New()
@@ -45,7 +49,7 @@ func (b *Broker) openMetrics() error {
 		b.txnMetrics(r)
 	}
 	var err error
-	b.metrics, err = metrics.Serve(l.String(), r, b.live, b.ready)
+	b.metrics, err = metrics.Serve(l.String(), r, metrics.Routes{Live: b.live, Ready: b.ready, Pprof: pprof})
 	return err
 }
 

@@ -73,6 +73,7 @@ weir.auto.balance.bytes.per.second weir.auto.balance.dead.broker.timeout.ms weir
 weir.disk.timeout.ms weir.dynamic.security.enable weir.scrub.bytes.per.second
 weir.fast.failure.detection.enable
 weir.internal.topics.auto.raise weir.metrics.listener weir.truncated.retention.bytes weir.unclean.recovery.timeout.ms
+weir.metrics.offsets.limit weir.metrics.pprof.enable
 weir.zookeeper.chroot weir.zookeeper.listener weir.zookeeper.writes.enable
 `
 

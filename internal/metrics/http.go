@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/pprof"
 	"time"
 )
 
@@ -20,17 +21,29 @@ type Server struct {
 	served chan error
 }
 
-// Serve binds addr (host:port) and answers until Shutdown. live fails when the process should be restarted, ready when
-// it should get no traffic (still recovering, fenced, draining).
-func Serve(addr string, r *Registry, live, ready Check) (*Server, error) {
+// Routes is what a Server serves besides /metrics.
+type Routes struct {
+	Live  Check // fails when the process should be restarted
+	Ready Check // fails when it should get no traffic (still recovering, fenced, draining)
+	Pprof bool  // serve /debug/pprof/
+}
+
+// Serve binds addr (host:port) and serves until Shutdown.
+func Serve(addr string, r *Registry, routes Routes) (*Server, error) {
 	ln, err := net.Listen("tcp", addr)
 	if err != nil {
 		return nil, fmt.Errorf("metrics listener: %w", err)
 	}
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", r.Handler())
-	mux.HandleFunc("GET /livez", health(live))
-	mux.HandleFunc("GET /readyz", health(ready))
+	mux.HandleFunc("GET /livez", health(routes.Live))
+	mux.HandleFunc("GET /readyz", health(routes.Ready))
+	if routes.Pprof {
+		// Not pprof.Cmdline: an --override on the command line can hold a password.
+		mux.HandleFunc("GET /debug/pprof/", pprof.Index)
+		mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
+		mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
+	}
 	s := &Server{ln: ln, served: make(chan error, 1), http: http.Server{
 		Handler:           mux,
 		ReadHeaderTimeout: 10 * time.Second,

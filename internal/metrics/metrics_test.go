@@ -38,7 +38,7 @@ func get(t *testing.T, s *Server, path string) (int, string) {
 
 func serve(t *testing.T, r *Registry, ready Check) *Server {
 	t.Helper()
-	s, err := Serve("127.0.0.1:0", r, func() error { return nil }, ready)
+	s, err := Serve("127.0.0.1:0", r, Routes{Live: func() error { return nil }, Ready: ready})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -176,7 +176,7 @@ func TestHealth(t *testing.T) {
 	if code, _ := get(t, s, "/other"); code != 404 {
 		t.Errorf("/other: %d", code)
 	}
-	if _, err := Serve(s.Addr().String(), New(), nil, nil); err == nil || !strings.Contains(err.Error(), "metrics listener") {
+	if _, err := Serve(s.Addr().String(), New(), Routes{}); err == nil || !strings.Contains(err.Error(), "metrics listener") {
 		t.Errorf("second listener: %v", err)
 	}
 }
