@@ -15,6 +15,8 @@ type Jopt struct {
 	About    string   // first line of the help
 	Options  []Option // --help and --version are always there
 	Examples []string // command lines without the tool's name
+	// TakesArgs says that the tool reads Given.Args. Otherwise Parse reports them as ignored.
+	TakesArgs bool
 }
 
 // Option is one flag.
