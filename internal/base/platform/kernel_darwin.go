@@ -1,6 +1,10 @@
 package platform
 
-import "golang.org/x/sys/unix"
+import (
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
 
 // pollPeerClosed is POLLHUP, which macOS sets as soon as the peer's FIN arrives.
 const pollPeerClosed = unix.POLLHUP
@@ -10,3 +14,6 @@ func Memory() (size int64, ok bool) {
 	n, err := unix.SysctlUint64("hw.memsize")
 	return int64(n), err == nil && n > 0
 }
+
+// ChangeTime returns when a file's inode last changed.
+func ChangeTime(st *syscall.Stat_t) syscall.Timespec { return st.Ctimespec }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"os"
 	"strconv"
+	"syscall"
 
 	"golang.org/x/sys/unix"
 )
@@ -25,3 +26,6 @@ func Memory() (size int64, ok bool) {
 	}
 	return size, size > 0
 }
+
+// ChangeTime returns when a file's inode last changed.
+func ChangeTime(st *syscall.Stat_t) syscall.Timespec { return st.Ctim }

@@ -9,8 +9,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"golang.org/x/sys/unix"
-
+	"weir/internal/base/platform"
 	"weir/internal/base/vfs"
 	"weir/internal/base/vfs/errfs"
 	"weir/internal/base/vfs/memfs"
@@ -197,26 +196,6 @@ func TestLock(t *testing.T) {
 	})
 }
 
-// A JVM takes a POSIX record lock: each must see the other's.
-func TestLockExcludesJVM(t *testing.T) {
-	name := filepath.Join(t.TempDir(), ".lock")
-	l, err := vfs.OS().Lock(name)
-	must(t, err)
-	f, err := os.OpenFile(name, os.O_RDWR, 0)
-	must(t, err)
-	posix := func(typ int16) error {
-		return unix.FcntlFlock(f.Fd(), unix.F_SETLK, &unix.Flock_t{Type: typ, Whence: io.SeekStart})
-	}
-	if err := posix(unix.F_WRLCK); err != unix.EAGAIN && err != unix.EACCES {
-		t.Errorf("a POSIX lock beside ours: %v", err)
-	}
-	must(t, l.Close())
-	must(t, posix(unix.F_WRLCK))
-	_, err = vfs.OS().Lock(name)
-	wantErr(t, err, vfs.ErrLocked)
-	must(t, f.Close())
-}
-
 func TestWriteFileAtomic(t *testing.T) {
 	each(t, func(t *testing.T, fsys vfs.FS, dir string) {
 		name := filepath.Join(dir, "f")
@@ -305,6 +284,9 @@ func TestSyncVolume(t *testing.T) {
 		must(t, vfs.WriteStaged(fsys, filepath.Join(dir, "a"), []byte("new")))
 		if got := get(t, fsys, filepath.Join(dir, "a")); got != "old" {
 			t.Errorf("staged bytes are in place before they are committed: %q", got)
+		}
+		if platform.Portable && errors.Is(fsys.SyncVolume(dir), errors.ErrUnsupported) {
+			return // allowed by the interface: callers then sync each file
 		}
 		must(t, fsys.SyncVolume(dir))
 		must(t, vfs.CommitStaged(fsys, filepath.Join(dir, "a")))

@@ -66,24 +66,28 @@ func (osFS) SyncDir(name string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// Lock uses an open-file-description lock (F_OFD_SETLK): it conflicts with the POSIX record lock that a JVM takes, and
-// unlike one it belongs to this open file, so a second Lock in the same process fails too and closing some other
-// descriptor of the file does not drop it.
-func (osFS) Lock(name string) (io.Closer, error) {
+// lockFile opens name and write-locks all of it with the given fcntl command.
+func lockFile(name string, command int) (io.Closer, error) {
 	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o644)
 	if err != nil {
 		return nil, err
 	}
 	lock := unix.Flock_t{Type: unix.F_WRLCK, Whence: io.SeekStart}
-	err = unix.FcntlFlock(f.Fd(), unix.F_OFD_SETLK, &lock)
-	if err == nil {
-		return f, nil
+	if err := unix.FcntlFlock(f.Fd(), command, &lock); err != nil {
+		return nil, errors.Join(lockError(name, err), f.Close())
 	}
+	return f, nil
+}
+
+func lockError(name string, err error) error {
 	if errors.Is(err, unix.EAGAIN) || errors.Is(err, unix.EACCES) {
 		err = ErrLocked
 	}
-	return nil, errors.Join(&fs.PathError{Op: "lock", Path: name, Err: err}, f.Close())
+	return &fs.PathError{Op: "lock", Path: name, Err: err}
 }
+
+// Transferred is how many bytes a block device has read and written, for all its users.
+type Transferred struct{ Read, Written int64 }
 
 func (osFS) Free(dir string) (free, total uint64, err error) {
 	var s unix.Statfs_t

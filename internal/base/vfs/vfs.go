@@ -51,7 +51,7 @@ type FS interface {
 	// write of that process was lost. "" where that cannot be told, as on a volume of another machine.
 	Session(dir string) (string, error)
 	// Lock creates the file when needed and takes a write lock on it that also excludes a JVM's FileChannel.lock.
-	// It does not wait: ErrLocked. Closing lets go; the file stays.
+	// It does not wait: ErrLocked. Closing lets go; the file stays. A directory has at most one such file.
 	Lock(name string) (io.Closer, error)
 	// Free says how many bytes the volume of dir has left for us and in all.
 	Free(dir string) (free, total uint64, err error)

@@ -14,6 +14,7 @@ import (
 	"sync"
 	"syscall"
 
+	"weir/internal/base/platform"
 	"weir/internal/base/vfs"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
@@ -85,7 +86,7 @@ func extentsIdentity(fsys vfs.FS, dir string) (rowKey, error) {
 		return rowKey{}, err
 	}
 	if st, ok := info.Sys().(*syscall.Stat_t); ok {
-		id += fmt.Sprint(st.Ctim)
+		id += fmt.Sprint(platform.ChangeTime(st))
 	}
 	return keyOf(id), nil
 }

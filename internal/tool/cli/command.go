@@ -13,7 +13,7 @@ import (
 	"cmp"
 	"sync"
 
-	"golang.org/x/sys/unix"
+	"golang.org/x/term"
 
 	"weir/internal/base/escape"
 )
@@ -66,10 +66,7 @@ func sameFile(a, b *os.File) bool {
 	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
 }
 
-func isTerminal(f *os.File) bool {
-	_, err := unix.IoctlGetTermios(int(f.Fd()), unix.TCGETS)
-	return err == nil
-}
+func isTerminal(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }
 
 // ClientID is how a tool calls itself towards brokers.
 func (e *Env) ClientID() string { return strings.ReplaceAll(e.Name, " ", "-") }

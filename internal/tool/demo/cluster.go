@@ -12,6 +12,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"weir/internal/base/platform"
 )
 
 // firstPort is where node 1 listens if that is free, as a Kafka client expects.
@@ -137,14 +139,14 @@ func (c *cluster) start(id int) error {
 	cmd := exec.Command(c.exe, "server", x.settings())
 	cmd.Stdout, cmd.Stderr = log, log
 	// Ctrl-C is for the demo, which stops the nodes; if the demo is killed they go with it.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
-	if err := errors.Join(cmd.Start(), log.Close()); err != nil {
+	wait, err := platform.StartChild(cmd)
+	if err := errors.Join(err, log.Close()); err != nil {
 		return fmt.Errorf("starting node %d: %w", id, err)
 	}
 	x.process, x.gone, x.state = cmd.Process, make(chan struct{}), "running"
 	gone := x.gone
 	go func() {
-		err := cmd.Wait()
+		err := wait()
 		c.mu.Lock()
 		x.process = nil
 		switch {
@@ -220,26 +222,9 @@ func (c *cluster) look() []nodeView {
 		v := nodeView{id: x.id, port: x.port, state: x.state}
 		if x.process != nil {
 			v.pid = x.process.Pid
-			v.memory = resident(v.pid)
+			v.memory = platform.ResidentBytes(v.pid)
 		}
 		out = append(out, v)
 	}
 	return out
-}
-
-// resident is a process's resident memory in bytes, 0 when it has ended.
-func resident(pid int) int64 {
-	raw, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid))
-	if err != nil {
-		return 0
-	}
-	f := strings.Fields(string(raw))
-	if len(f) < 2 {
-		return 0
-	}
-	pages, err := strconv.ParseInt(f[1], 10, 64)
-	if err != nil {
-		return 0
-	}
-	return pages * int64(os.Getpagesize())
 }

@@ -1,14 +1,12 @@
 package stop
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 
 	"weir/internal/config"
@@ -27,36 +25,33 @@ func (n node) String() string {
 	return fmt.Sprintf("node %s (%s, process %d)", n.id, n.roles, n.pid)
 }
 
+// process is a running program of this machine.
+type process struct {
+	pid  int
+	args []string               // never empty
+	cwd  func() (string, error) // a path that leads to its working directory
+}
+
 // nodes finds them by their command lines.
-func nodes(proc string, match func(dir string, args []string) (node, bool)) ([]node, error) {
-	dirs, err := os.ReadDir(proc)
+func nodes(processes func() ([]process, error), match func(process) (node, bool)) ([]node, error) {
+	all, err := processes()
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("listing processes: %w", err)
 	}
 	var out []node
-	for _, d := range dirs {
-		pid, err := strconv.Atoi(d.Name())
-		if err != nil {
-			continue
-		}
-		dir := filepath.Join(proc, d.Name())
-		line, err := os.ReadFile(filepath.Join(dir, "cmdline"))
-		if err != nil || len(line) == 0 { // it has ended since, or is the kernel's
-			continue
-		}
-		args := strings.Split(string(bytes.TrimSuffix(line, []byte{0})), "\x00")
-		if n, ok := match(dir, args); ok {
-			n.pid = pid
+	for _, p := range all {
+		if n, ok := match(p); ok {
+			n.pid = p.pid
 			out = append(out, n)
 		}
 	}
 	return out, nil
 }
 
-func matchKafkaNode(dir string, args []string) (n node, ok bool) {
-	rest, ok := served(args)
+func matchKafkaNode(p process) (n node, ok bool) {
+	rest, ok := served(p.args)
 	if ok {
-		n.read(dir, rest)
+		n.read(p.cwd, rest)
 	}
 	return n, ok
 }
@@ -78,14 +73,18 @@ func served(args []string) ([]string, bool) {
 
 // read takes id and roles from the node's file and what the command line sets beside it. A Weir without a file has both roles
 // and the id 1.
-func (n *node) read(dir string, args []string) {
+func (n *node) read(cwd func() (string, error), args []string) {
 	settings := map[string]string{"node.id": "1", "process.roles": "broker,controller"}
 	overrides := map[string]string{}
 	for i := 0; i < len(args); i++ {
 		arg := args[i]
 		if !strings.HasPrefix(arg, "-") {
 			if !filepath.IsAbs(arg) {
-				arg = dir + "/cwd/" + arg // not Join: it would resolve ".." before the link is followed
+				dir, err := cwd()
+				if err != nil {
+					return
+				}
+				arg = dir + "/" + arg // not Join: it would resolve ".." before a link is followed
 			}
 			text, err := os.ReadFile(arg)
 			if err == nil {
@@ -97,6 +96,9 @@ func (n *node) read(dir string, args []string) {
 			continue
 		}
 		flag, value, attached := strings.Cut(strings.TrimLeft(arg, "-"), "=")
+		if flag == "from-env" { // its id is in its environment
+			return
+		}
 		if !attached && flag != "daemon" && flag != "" && i+1 < len(args) { // all other flags of a node take a value
 			i++
 			value = args[i]

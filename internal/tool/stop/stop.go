@@ -27,11 +27,12 @@ var syntax = cli.Jopt{
 // Command is kafka-server-stop.
 func Command() cli.Command {
 	return cli.Command{Name: "server-stop", About: "Ask the nodes on this machine to stop", Syntax: &syntax,
-		Run: func(_ context.Context, e *cli.Env, args []string) error { return run(e, args, "/proc", syscall.Kill) }}
+		Run: func(_ context.Context, e *cli.Env, args []string) error {
+			return run(e, args, systemProcesses, syscall.Kill)
+		}}
 }
 
-// run looks for nodes in proc, the folder of the system's processes.
-func run(e *cli.Env, args []string, proc string, kill func(pid int, s syscall.Signal) error) error {
+func run(e *cli.Env, args []string, processes func() ([]process, error), kill func(pid int, s syscall.Signal) error) error {
 	g := &cli.Given{}
 	if len(args) > 0 { // no flags are fine here
 		var err error
@@ -49,7 +50,7 @@ func run(e *cli.Env, args []string, proc string, kill func(pid int, s syscall.Si
 	if err != nil {
 		return err
 	}
-	all, err := nodes(proc, matchKafkaNode)
+	all, err := nodes(processes, matchKafkaNode)
 	if err != nil {
 		return err
 	}

@@ -12,26 +12,29 @@ import (
 	"weir/internal/tool/cli"
 )
 
-func TestStop(t *testing.T) {
-	proc := t.TempDir()
-	for pid, args := range map[string][]string{
-		"10": {"java", "-Xmx1G", "-cp", "libs/*", "kafka.Kafka", "a.properties"},
-		"11": {"/opt/weir", "server", "a.properties", "--override", "node.id=5", "--override=process.roles=controller"},
-		"12": {"weir", "server"},
-		"13": {"/usr/bin/kafka-server-start.sh", "missing.properties"},
-		"14": {"weir", "topics", "--list"},
-		"15": {"java", "-cp", "libs/*", "org.apache.kafka.tools.TopicCommand"},
-		"16": {"vi", "kafka.Kafka"},
-	} {
-		if err := os.MkdirAll(filepath.Join(proc, pid, "cwd"), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		for name, text := range map[string]string{"cmdline": strings.Join(args, "\x00") + "\x00", "cwd/a.properties": "process.roles=broker\n node.id = 3\n"} {
-			if err := os.WriteFile(filepath.Join(proc, pid, name), []byte(text), 0o644); err != nil {
-				t.Fatal(err)
-			}
-		}
+// fakeProcesses numbers the command lines from 10.
+func fakeProcesses(dir string, lines ...[]string) func() ([]process, error) {
+	var all []process
+	for i, args := range lines {
+		all = append(all, process{pid: 10 + i, args: args, cwd: func() (string, error) { return dir, nil }})
 	}
+	return func() ([]process, error) { return all, nil }
+}
+
+func TestStop(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "a.properties"), []byte("process.roles=broker\n node.id = 3\n"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	proc := fakeProcesses(dir,
+		[]string{"java", "-Xmx1G", "-cp", "libs/*", "kafka.Kafka", "a.properties"},
+		[]string{"/opt/weir", "server", "a.properties", "--override", "node.id=5", "--override=process.roles=controller"},
+		[]string{"weir", "server"},
+		[]string{"/usr/bin/kafka-server-start.sh", "missing.properties"},
+		[]string{"weir", "topics", "--list"},
+		[]string{"java", "-cp", "libs/*", "org.apache.kafka.tools.TopicCommand"},
+		[]string{"vi", "kafka.Kafka"},
+	)
 	for _, c := range []struct{ args, stopped, says string }{
 		{"", "[10 11 12 13]", ""},
 		{"--node-id=5", "[11]", ""},
@@ -60,15 +63,7 @@ func TestStop(t *testing.T) {
 
 // A node of somebody else does not keep the others from being stopped.
 func TestNotPermitted(t *testing.T) {
-	proc := t.TempDir()
-	for _, pid := range []string{"10", "11"} {
-		if err := os.Mkdir(filepath.Join(proc, pid), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(filepath.Join(proc, pid, "cmdline"), []byte("weir\x00server\x00"), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
+	proc := fakeProcesses("", []string{"weir", "server"}, []string{"weir", "server"})
 	var says bytes.Buffer
 	err := run(&cli.Env{Stderr: &says}, nil, proc, func(pid int, _ syscall.Signal) error {
 		if pid == 10 {
@@ -87,6 +82,7 @@ func TestNodeID(t *testing.T) {
 		{"--log-level debug FILE", "broker.id=4", "4"},
 		{"--override node.id=5 FILE", "node.id=3", "5"},
 		{"FILE", "", ""},
+		{"--from-env FILE", "node.id=3", ""},
 		{"--log-level debug", "", "1"},
 	} {
 		path := filepath.Join(t.TempDir(), "node.conf")
@@ -94,7 +90,7 @@ func TestNodeID(t *testing.T) {
 			t.Fatal(err)
 		}
 		var n node
-		if n.read("", strings.Fields(strings.ReplaceAll(c.args, "FILE", path))); n.id != c.id {
+		if n.read(os.Getwd, strings.Fields(strings.ReplaceAll(c.args, "FILE", path))); n.id != c.id {
 			t.Errorf("%+v: id %q", c, n.id)
 		}
 	}

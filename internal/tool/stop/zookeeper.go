@@ -17,17 +17,17 @@ func zooKeeperSyntax() *cli.Jopt {
 func ZooKeeperCommand() cli.Command {
 	return cli.Command{Name: "zookeeper-server-stop", About: "Stop what zookeeper-server-start has started", Syntax: zooKeeperSyntax(),
 		Run: func(_ context.Context, e *cli.Env, args []string) error {
-			return stopZooKeepers(e, args, "/proc", syscall.Kill)
+			return stopZooKeepers(e, args, systemProcesses, syscall.Kill)
 		}}
 }
 
-func stopZooKeepers(e *cli.Env, args []string, proc string, kill func(pid int, s syscall.Signal) error) error {
+func stopZooKeepers(e *cli.Env, args []string, processes func() ([]process, error), kill func(pid int, s syscall.Signal) error) error {
 	if len(args) > 0 { // scripts often pass the properties file, which Kafka's script ignores too
 		if _, err := zooKeeperSyntax().Parse(e, args); err != nil {
 			return err
 		}
 	}
-	all, err := nodes(proc, matchZooKeeperNode)
+	all, err := nodes(processes, matchZooKeeperNode)
 	if err != nil {
 		return err
 	}
@@ -37,7 +37,8 @@ func stopZooKeepers(e *cli.Env, args []string, proc string, kill func(pid int, s
 	return signalAll(e, all, kill)
 }
 
-func matchZooKeeperNode(_ string, args []string) (node, bool) {
+func matchZooKeeperNode(p process) (node, bool) {
+	args := p.args
 	program := strings.TrimSuffix(filepath.Base(args[0]), ".sh")
 	if strings.HasPrefix(program, "weir") && len(args) > 1 {
 		program = args[1]

@@ -14,7 +14,7 @@ func TestEachStopCommandMatchesOnlyItsNodes(t *testing.T) {
 		"java org.apache.zookeeper.server.quorum.QuorumPeerMain zk.cfg": {false, false},
 	} {
 		_, kafka := served(strings.Fields(line))
-		_, zookeeper := matchZooKeeperNode("", strings.Fields(line))
+		_, zookeeper := matchZooKeeperNode(process{args: strings.Fields(line)})
 		if got := [2]bool{kafka, zookeeper}; got != want {
 			t.Errorf("%s: got %v, want %v", line, got, want)
 		}

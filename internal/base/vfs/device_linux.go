@@ -1,3 +1,5 @@
+//go:build linux && !portable
+
 package vfs
 
 import (
@@ -6,9 +8,6 @@ import (
 
 	"golang.org/x/sys/unix"
 )
-
-// Transferred is how many bytes a block device has read and written, for all its users.
-type Transferred struct{ Read, Written int64 }
 
 // DeviceCounters returns a function that reads the counters of the block device that holds dir, without touching
 // the device. It returns zeros where the kernel has none, as for NFS, or if fsys is not the machine's.

@@ -1,0 +1,22 @@
+//go:build !linux || portable
+
+package vfs
+
+import (
+	"errors"
+	"os"
+)
+
+// SyncVolume is unsupported, because sync(2) neither waits for the device nor reports errors. Callers sync each file instead.
+func (osFS) SyncVolume(string) error { return errors.ErrUnsupported }
+
+// Session is always unknown, so every unclean stop is recovered like a power cut.
+func (osFS) Session(dir string) (string, error) {
+	_, err := os.Stat(dir)
+	return "", err
+}
+
+// DeviceCounters returns a function that returns zeros, as it does on Linux for a volume without a block device.
+func DeviceCounters(FS, string) func() Transferred {
+	return func() Transferred { return Transferred{} }
+}
