@@ -17,10 +17,11 @@ import (
 // openMetrics serves /metrics, /livez and /readyz when weir.metrics.listener is set.
 func (b *Broker) openMetrics() error {
 	l := b.o.Node.MetricsListener
-	pprof := b.o.Static.Bool("weir.metrics.pprof.enable")
 	if l == nil {
-		if pprof {
-			b.logger.Warn("weir.metrics.pprof.enable has no effect without weir.metrics.listener")
+		for _, key := range []string{"weir.metrics.offsets.limit", "weir.metrics.pprof.enable"} {
+			if _, set := b.o.Static.Raw(key); set {
+				b.logger.Warn("this setting has no effect without weir.metrics.listener", "key", key)
+			}
 		}
 		return nil
 	}
@@ -48,6 +49,7 @@ func (b *Broker) openMetrics() error {
 		b.groupMetrics(r)
 		b.txnMetrics(r)
 	}
+	pprof := b.o.Static.Bool("weir.metrics.pprof.enable")
 	var err error
 	b.metrics, err = metrics.Serve(l.String(), r, metrics.Routes{Live: b.live, Ready: b.ready, Pprof: pprof})
 	return err
