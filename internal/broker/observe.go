@@ -51,7 +51,7 @@ func (b *Broker) openMetrics() error {
 	}
 	pprof := b.o.Static.Bool("weir.metrics.pprof.enable")
 	var err error
-	b.metrics, err = metrics.Serve(l.String(), r, metrics.Routes{Live: b.live, Ready: b.ready, Pprof: pprof})
+	b.metrics, err = metrics.Serve(l.String(), r, metrics.Routes{Live: b.live, Ready: b.ready, InSync: b.checkInSync, Pprof: pprof})
 	return err
 }
 

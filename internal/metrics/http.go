@@ -23,9 +23,10 @@ type Server struct {
 
 // Routes is what a Server serves besides /metrics.
 type Routes struct {
-	Live  Check // fails when the process should be restarted
-	Ready Check // fails when it should get no traffic (still recovering, fenced, draining)
-	Pprof bool  // serve /debug/pprof/
+	Live   Check // fails when the process should be restarted
+	Ready  Check // fails when it should get no traffic (still recovering, fenced, draining)
+	InSync Check // fails while a rolling restart should not go on to the next node
+	Pprof  bool  // serve /debug/pprof/
 }
 
 // Serve binds addr (host:port) and serves until Shutdown.
@@ -38,6 +39,7 @@ func Serve(addr string, r *Registry, routes Routes) (*Server, error) {
 	mux.Handle("GET /metrics", r.Handler())
 	mux.HandleFunc("GET /livez", health(routes.Live))
 	mux.HandleFunc("GET /readyz", health(routes.Ready))
+	mux.HandleFunc("GET /insyncz", health(routes.InSync))
 	if routes.Pprof {
 		// Not pprof.Cmdline: an --override on the command line can hold a password.
 		mux.HandleFunc("GET /debug/pprof/", pprof.Index)
