@@ -26,23 +26,6 @@ const javaBatch = 16 << 10
 
 func (l load) records() int { return max(1, l.batchBytes/l.valueBytes) }
 
-// String names the load in the table.
-func (l load) String() string {
-	size := fmt.Sprintf("%d B", l.valueBytes)
-	if l.valueBytes%1024 == 0 {
-		size = fmt.Sprintf("%d KiB", l.valueBytes/1024)
-	}
-	acks := "all"
-	if l.acks >= 0 {
-		acks = fmt.Sprint(l.acks)
-	}
-	codec := "plain"
-	if l.codec == batch.Lz4 {
-		codec = "lz4"
-	}
-	return fmt.Sprintf("%s acks=%s %s", size, acks, codec)
-}
-
 // variants is how many different requests a producer takes turns with.
 const variants = 4
 
@@ -54,14 +37,19 @@ func (l load) buildBatch(dice *rand.Rand, producerID int64, epoch int16) []byte 
 	now := time.Now().UnixMilli()
 	value := make([]byte, 0, l.valueBytes+128)
 	for range l.records() {
-		value = value[:0]
-		for len(value) < l.valueBytes {
-			value = fmt.Appendf(value, `{"time":%d,"user":"%016x","path":"/shop/item/%d","status":200,"bytes":%d} `,
-				now, dice.Uint64(), dice.IntN(100000), dice.IntN(1<<20))
-		}
-		b.Append(now, nil, value[:l.valueBytes], nil)
+		b.Append(now, nil, logLine(value, l.valueBytes, dice), nil)
 	}
 	return bytes.Clone(b.Build())
+}
+
+// logLine overwrites buf with a value of the given size.
+func logLine(buf []byte, size int, random *rand.Rand) []byte {
+	buf = buf[:0]
+	for now := time.Now().UnixMilli(); len(buf) < size; {
+		buf = fmt.Appendf(buf, `{"time":%d,"user":"%016x","path":"/shop/item/%d","status":200,"bytes":%d} `,
+			now, random.Uint64(), random.IntN(100000), random.IntN(1<<20))
+	}
+	return buf[:size]
 }
 
 // Offsets in a batch of what is patched before each send.

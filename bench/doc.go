@@ -1,31 +1,15 @@
-// Package bench puts the same load on Weir and on the real Apache Kafka, one after the other on one machine, and compares
-// what it costs them. `make bench` runs it; bench_test.go holds its flags, and the small form that keeps it from rotting.
+// Package bench compares Weir with Apache Kafka, or with another Weir binary, under the same loads on one machine.
+// `make bench` runs it, and docs/performance.md describes the method.
 //
-//	run.go         the scenarios of a run, system by system
-//	report.go      rows, ratios, goals; the table and test/results/bench.json
-//	page.go        the same results as docs/performance.md
-//	system.go      a System under test: start, stop, kill, where it listens, its processes
-//	trio.go        three nodes that form a cluster;  probe.go  how long writing stands still when one goes
-//	proc.go        CPU time and resident memory of those processes, from /proc
-//	conn.go        one connection that speaks the protocol; topics, leaders, offsets
-//	secured.go     a node with SASL_SSL and an authorizer, and connections to it
-//	batches.go     the record batches that are sent, made once
-//	produce.go     producers;  fetch.go  consumers
-//	coordinator.go  what groups and transactions ask of their coordinators
-//	warm.go        rounds of one load until it costs the same twice
-//	scenario_*.go  what is measured, one file a scenario
+//	workloads.go    the groups and workloads, with their descriptions and time budgets
+//	scenario_*.go   the rounds of the workloads
+//	run.go          starting a group's nodes and alternating the rounds
+//	warm.go         warming up, and keeping one round from affecting the next
+//	meter.go        what a round costs; proc.go reads it from the kernel
+//	floor.go        a server that only copies, as a lower bound
+//	report.go       results, and the table for the terminal
+//	system.go       one node; trio.go three nodes; secured.go SASL_SSL
+//	conn.go         the built-in client, with produce.go, fetch.go, coordinator.go, batches.go and probe.go
 //
-// The load generator is lean: batches are made (and compressed) before the clock runs, and a connection only patches
-// sequence numbers and CRCs into them, so that on a small machine the client does not take the CPU that is to be measured.
-// It behaves as clients do: idempotent producers with five requests in flight, consumers with fetch sessions.
-//
-// What a broker costs is user and system CPU time of its processes per GB (1e9 bytes of keys and values as the
-// application sees them, before compression). It hardly depends on how fast the client or the disk is.
-//
-// Both systems run with the same server.properties (see Properties) and their own defaults otherwise; neither fsyncs what
-// it appends. Apache Kafka runs with the oracle's heap (three nodes: with that of its start script), the C2 compiler and no
-// class data archive.
-//
-// Another scenario is a file with a Scenario in it, entered in Scenarios. It gets its System from Bench.Start, or from
-// startTrio when it wants three nodes.
+// To add a workload, enter it in workloads.go. Its round calls Bench.throughput or Bench.put, and deletes what it wrote.
 package bench

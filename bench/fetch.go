@@ -1,9 +1,9 @@
 package bench
 
 import (
+	"errors"
 	"fmt"
 	"sync"
-	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -28,6 +28,8 @@ type consumer struct {
 	session int32
 	epoch   int32
 	records int64
+	// progressed is when records last arrived.
+	progressed time.Time
 }
 
 func newConsumer(tp topic, partitions []int32) (*consumer, error) {
@@ -35,7 +37,7 @@ func newConsumer(tp topic, partitions []int32) (*consumer, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &consumer{conn: c, topic: tp, offsets: map[int32]int64{}, changed: partitions}
+	f := &consumer{conn: c, topic: tp, offsets: map[int32]int64{}, changed: partitions, progressed: time.Now()}
 	for _, p := range partitions {
 		f.offsets[p] = 0
 	}
@@ -79,6 +81,11 @@ func (f *consumer) fetch() (int64, error) {
 		}
 	}
 	f.records += got
+	if got > 0 {
+		f.progressed = time.Now()
+	} else if time.Since(f.progressed) > patience {
+		return 0, fmt.Errorf("no records of %s for %v", f.topic.name, patience)
+	}
 	return got, nil
 }
 
@@ -98,37 +105,22 @@ func walk(b []byte, from int64) (records, next int64) {
 	}
 }
 
-// received is what consumers did.
-type received struct {
-	records int64
-	took    time.Duration
-}
-
-// consume reads a topic from the beginning until so many records have come, with n consumers that share the partitions.
-func consume(t testing.TB, s System, tp topic, n int, records int64) received {
-	t.Helper()
-	ends, err := endsOf(s, tp)
-	if err != nil {
-		t.Fatal(err)
-	}
+// consume reads a topic from the beginning up to ends, with n consumers that share the partitions.
+func consume(tp topic, n int, ends []int64) (records int64, err error) {
 	errs, counts := make([]error, n), make([]int64, n)
 	var wg sync.WaitGroup
-	start := time.Now()
 	for i := range n {
 		wg.Go(func() { counts[i], errs[i] = consumeShare(tp, i, n, ends) })
 	}
 	wg.Wait()
-	out := received{took: time.Since(start)}
-	for i := range n {
-		if errs[i] != nil {
-			t.Fatal(errs[i])
-		}
-		out.records += counts[i]
+	return sum(counts), errors.Join(errs...)
+}
+
+func sum(values []int64) (total int64) {
+	for _, v := range values {
+		total += v
 	}
-	if out.records != records {
-		t.Fatalf("%s: %d records came of %d", tp.name, out.records, records)
-	}
-	return out
+	return total
 }
 
 // consumeShare reads every n-th partition up to its end.

@@ -1,65 +1,113 @@
 package bench
 
 import (
-	"bytes"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
 )
 
-// ticksPerSecond is the unit of /proc/PID/stat: USER_HZ, which is 100 on every Linux that Go runs on.
+// ticksPerSecond is the unit of /proc/stat: USER_HZ, which is 100 on every Linux that Go runs on.
 const ticksPerSecond = 100
 
-// cpuSeconds is user and system time of the processes so far.
+// cpuSeconds returns the user and system time of the processes so far, from the scheduler's nanosecond clocks.
 func cpuSeconds(pids []int) (float64, error) {
-	var ticks int64
-	for _, pid := range pids {
-		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-		if err != nil {
-			return 0, err
-		}
-		// The second field is the name in parentheses, which may hold anything; utime and stime are fields 14 and 15.
-		fields := strings.Fields(string(text[bytes.LastIndexByte(text, ')')+1:]))
-		if len(fields) < 13 {
-			return 0, fmt.Errorf("/proc/%d/stat: %q", pid, text)
-		}
-		for _, f := range fields[11:13] {
-			n, err := strconv.ParseInt(f, 10, 64)
-			if err != nil {
-				return 0, fmt.Errorf("/proc/%d/stat: %w", pid, err)
-			}
-			ticks += n
-		}
-	}
-	return float64(ticks) / ticksPerSecond, nil
-}
-
-// residentBytes is the resident memory of the processes (VmRSS).
-func residentBytes(pids []int) (int64, error) {
 	var sum int64
 	for _, pid := range pids {
-		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+		var ts unix.Timespec
+		if err := unix.ClockGettime(int32(^pid<<3|2), &ts); err != nil { // the id that clock_getcpuclockid(3) returns
+			return 0, fmt.Errorf("CPU clock of process %d: %w", pid, err)
+		}
+		sum += ts.Nano()
+	}
+	return float64(sum) / 1e9, nil
+}
+
+// sumFields adds up the named numbers of a file with "name: number" lines.
+func sumFields(path string, names ...string) (int64, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return 0, err
+	}
+	var sum int64
+	for _, name := range names {
+		_, rest, _ := strings.Cut(string(text), "\n"+name+":")
+		var n int64
+		if _, err := fmt.Sscan(rest, &n); err != nil {
+			return 0, fmt.Errorf("%s of %s: %w", name, path, err)
+		}
+		sum += n
+	}
+	return sum, nil
+}
+
+// sumStatus adds up a field of /proc/PID/status.
+func sumStatus(pids []int, name string) (int64, error) {
+	var sum int64
+	for _, pid := range pids {
+		n, err := sumFields(fmt.Sprintf("/proc/%d/status", pid), name)
 		if err != nil {
 			return 0, err
 		}
-		_, rest, found := strings.Cut(string(text), "VmRSS:")
-		fields := strings.Fields(rest)
-		if !found || len(fields) == 0 {
-			return 0, fmt.Errorf("/proc/%d/status has no VmRSS", pid)
-		}
-		kib, err := strconv.ParseInt(fields[0], 10, 64)
-		if err != nil {
-			return 0, fmt.Errorf("/proc/%d/status: %w", pid, err)
-		}
-		sum += kib << 10
+		sum += n
 	}
 	return sum, nil
+}
+
+// resetPeaks restarts the measurement of VmHWM.
+func resetPeaks(pids []int) error {
+	for _, pid := range pids {
+		if err := os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", pid), []byte("5"), 0); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readCounters returns the context switches and the read and write calls of the processes so far.
+func readCounters(pids []int) (cost, error) {
+	var c cost
+	for _, pid := range pids {
+		reads, readErr := sumFields(fmt.Sprintf("/proc/%d/io", pid), "syscr")
+		writes, writeErr := sumFields(fmt.Sprintf("/proc/%d/io", pid), "syscw")
+		threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid))
+		if err := errors.Join(readErr, writeErr, err); err != nil {
+			return cost{}, err
+		}
+		c.reads, c.writes = c.reads+reads, c.writes+writes
+		for _, path := range threads {
+			n, err := sumFields(path, "voluntary_ctxt_switches", "nonvoluntary_ctxt_switches")
+			if ended := errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ESRCH); err != nil && !ended {
+				return cost{}, err
+			}
+			c.switches += n
+		}
+	}
+	return c, nil
+}
+
+// holdsOpen returns an error while a process has a file of the topic open, which keeps its pages in memory.
+func holdsOpen(pids []int, topic string) error {
+	for _, pid := range pids {
+		fds, err := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid))
+		if err != nil {
+			return err
+		}
+		for _, fd := range fds {
+			// A descriptor that cannot be read has been closed.
+			if target, err := os.Readlink(fd); err == nil && strings.Contains(target, "/"+topic+"-") {
+				return fmt.Errorf("process %d has %s open", pid, target)
+			}
+		}
+	}
+	return nil
 }
 
 // cpu is cpuSeconds of a system.
@@ -70,46 +118,6 @@ func cpu(t testing.TB, s System) float64 {
 		t.Fatal(err)
 	}
 	return c
-}
-
-// resident is residentBytes of a system.
-func resident(t testing.TB, s System) float64 {
-	t.Helper()
-	n, err := residentBytes(s.Pids())
-	if err != nil {
-		t.Fatal(err)
-	}
-	return float64(n)
-}
-
-// peak is the largest resident memory of a system while work runs.
-func peak(t testing.TB, s System, work func()) float64 {
-	t.Helper()
-	stop := make(chan struct{})
-	var most int64
-	var failed error
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		tick := time.NewTicker(20 * time.Millisecond)
-		defer tick.Stop()
-		for failed == nil {
-			var n int64
-			n, failed = residentBytes(s.Pids())
-			most = max(most, n)
-			select {
-			case <-tick.C:
-			case <-stop:
-				return
-			}
-		}
-	})
-	work()
-	close(stop)
-	wg.Wait()
-	if failed != nil {
-		t.Fatal(failed)
-	}
-	return float64(most)
 }
 
 // poll asks again and again, with hardly a pause, until ask returns nil.
@@ -136,52 +144,32 @@ func pollEvery(t testing.TB, every, limit time.Duration, what string, ask func()
 	}
 }
 
-// claimMemory touches memory and gives it back. On a virtual machine the first use of a page makes the host find one,
-// which costs more than everything a broker does with it: that must not fall to whoever runs first.
-func claimMemory() error {
-	var info unix.Sysinfo_t
-	if err := unix.Sysinfo(&info); err != nil {
-		return err
-	}
-	const most = 5 << 30
-	n := min(most, int(info.Freeram)*int(info.Unit)/4*3)
-	b, err := unix.Mmap(-1, 0, n, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE)
-	if err != nil {
-		return err
-	}
-	for i := 0; i < n; i += os.Getpagesize() {
-		b[i] = 1
-	}
-	return unix.Munmap(b)
+// watch finds the share of the machine's CPU time that went to processes outside the benchmark.
+type watch struct {
+	all  float64
+	ours float64
 }
 
-// watch tells what share of the machine's CPU time was used by processes that have nothing to do with the measurement.
-type watch struct{ all, ours float64 }
-
-func startWatch(t testing.TB) watch {
+func watchOthers(t testing.TB, sides []*Bench) watch {
 	t.Helper()
 	all, err := machineSeconds()
 	if err != nil {
 		t.Fatal(err)
 	}
-	return watch{all, ownSeconds()}
+	w := watch{all, ownSeconds()}
+	for _, b := range sides {
+		w.ours += b.cpu()
+	}
+	return w
 }
 
-// share is that of the time since startWatch.
-func (w watch) share(b *Bench) float64 {
-	b.Helper()
-	now := startWatch(b.T)
-	ours := now.ours - w.ours
-	if b.System != nil {
-		// A process that runs still is not among the children that have been waited for.
-		if live, err := cpuSeconds(b.System.Pids()); err == nil {
-			ours += live
-		}
-	}
+func (w watch) share(t testing.TB, sides []*Bench) float64 {
+	t.Helper()
+	now := watchOthers(t, sides)
 	if now.all <= w.all {
 		return 0
 	}
-	return max(0, 1-ours/(now.all-w.all))
+	return max(0, 1-(now.ours-w.ours)/(now.all-w.all))
 }
 
 // ownSeconds is the CPU time of this process and of its children that have ended.

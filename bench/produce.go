@@ -176,9 +176,8 @@ func (ps producers) close() {
 
 // sent is what a run did.
 type sent struct {
-	bytes, records int64
-	took           time.Duration
-	delays         []time.Duration // ascending
+	work
+	delays []time.Duration // ascending
 }
 
 // run sends about so many bytes.
@@ -193,7 +192,7 @@ func (ps producers) run(t testing.TB, bytes int64, depth int, due pace) sent {
 		wg.Go(func() { errs[i] = p.run(each, depth, due) })
 	}
 	wg.Wait()
-	out := sent{took: time.Since(start)}
+	out := sent{work: work{took: time.Since(start), requests: int64(each * len(ps))}}
 	for i, p := range ps {
 		if errs[i] != nil {
 			t.Fatal(errs[i])

@@ -1,125 +1,133 @@
 package bench
 
 import (
-	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"math"
 	"slices"
 	"strings"
-	"sync"
-	"testing"
-	"time"
-
-	"weir/test/testnode"
 )
 
-// Figure is what a scenario measures: a row of the table.
-type Figure struct {
-	Name string
-	Unit string
-	// Goal is the largest ratio (Weir to Apache Kafka) that is good enough, with More the smallest; 0 when there is none.
-	Goal float64
-	// More says that a larger value is better.
-	More bool
+// figure names a row of a table.
+type figure struct {
+	Name string `json:"name"`
+	Unit string `json:"unit"`
+	More bool   `json:"more_is_better,omitempty"`
+	// goal is the ratio of Weir to Apache Kafka to reach; 0 means none. Only the terminal shows it.
+	goal float64
+	// limit is the largest value of Weir's that is good enough; 0 means none.
+	limit float64
 }
 
-// Value is a figure of one system. Cold is that of the first round, NaN where there is no such thing.
-type Value struct{ Cold, Warm float64 }
-
-// Row is a figure with what was measured.
-type Row struct {
-	Figure
-	Scenario string
-	Values   map[testnode.System]Value
+// row is a figure with the value of each round.
+type row struct {
+	figure
+	Samples map[side][]float64 `json:"samples"`
 }
 
-// Ratio is Weir's warm value to that of Apache Kafka.
-func (r *Row) Ratio() (float64, bool) {
-	ours, a := r.Values[testnode.Ours]
-	theirs, b := r.Values[testnode.Apache]
-	if !a || !b || theirs.Warm == 0 {
+// result is what one workload measured.
+type result struct {
+	Name    string `json:"name"`
+	Commit  string `json:"commit"`
+	Product string `json:"product"` // see productHash
+	Date    string `json:"date"`
+	Rounds  int    `json:"rounds"`
+	// WarmUpRounds are those of Apache Kafka. Steady is false if the time limit ended them.
+	WarmUpRounds  int     `json:"warm_up_rounds"`
+	Steady        bool    `json:"steady"`
+	Seconds       float64 `json:"seconds"`
+	OthersPercent float64 `json:"other_processes_cpu_percent"`
+	Rows          []*row  `json:"rows"`
+}
+
+func (r *result) row(name string) *row {
+	if i := slices.IndexFunc(r.Rows, func(w *row) bool { return w.Name == name }); i >= 0 {
+		return r.Rows[i]
+	}
+	return nil
+}
+
+// put records one round's value, unless the side is warming up.
+func (b *Bench) put(f figure, v float64) {
+	b.Helper()
+	if math.IsNaN(v) || math.IsInf(v, 0) {
+		b.Fatalf("%s of %s is %v", f.Name, b.side, v)
+	}
+	if b.result == nil {
+		return
+	}
+	r := b.result.row(f.Name)
+	if r == nil {
+		r = &row{f, map[side][]float64{}}
+		b.result.Rows = append(b.result.Rows, r)
+	}
+	r.Samples[b.side] = append(r.Samples[b.side], rounded(v))
+	if f.Unit != perRequest {
+		b.progress("%s: %s %s", f.Name, number(v), f.Unit)
+	}
+}
+
+func median(values []float64) float64 {
+	s := slices.Sorted(slices.Values(values))
+	return (s[(len(s)-1)/2] + s[len(s)/2]) / 2
+}
+
+// ratio divides Weir's median by that of another side.
+func (r *row) ratio(other side) (float64, bool) {
+	ours, theirs := r.Samples[weirSide], r.Samples[other]
+	if len(ours) == 0 || len(theirs) == 0 || median(theirs) == 0 {
 		return 0, false
 	}
-	return ours.Warm / theirs.Warm, true
+	return median(ours) / median(theirs), true
 }
 
-// Verdict is "met" or "missed" for a row with a goal and both values, else "".
-func (r *Row) Verdict() string {
-	ratio, ok := r.Ratio()
-	switch {
-	case !ok || r.Goal == 0:
+// cell formats a side's median and the range of its rounds.
+func (r *row) cell(s side, format func(float64) string) string {
+	switch v := r.Samples[s]; len(v) {
+	case 0:
 		return ""
-	case r.More && ratio >= r.Goal, !r.More && ratio <= r.Goal:
-		return "met"
+	case 1:
+		return format(v[0])
+	default:
+		return fmt.Sprintf("%s (%s–%s)", format(median(v)), format(slices.Min(v)), format(slices.Max(v)))
 	}
-	return "missed"
 }
 
-// bound is the sign before the goal.
-func (f Figure) bound() string {
-	if f.More {
-		return "≥"
+// verdict returns the row's goal and whether it is met.
+func (r *row) verdict() (goal, outcome string) {
+	value, ok := r.ratio(kafkaSide)
+	bound := r.goal
+	if r.limit > 0 && len(r.Samples[weirSide]) > 0 {
+		value, bound, ok = median(r.Samples[weirSide]), r.limit, true
 	}
-	return "≤"
-}
-
-// Report collects the rows of a run.
-type Report struct {
-	Short   bool
-	Systems []testnode.System
-	started time.Time
-
-	mu   sync.Mutex
-	rows []*Row
-}
-
-// Rows are what was measured, in order.
-func (r *Report) Rows() []*Row { return r.rows }
-
-// put enters a warm value; cold is NaN when there is none.
-func (b *Bench) put(f Figure, v Value) {
-	r := b.report
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	i := slices.IndexFunc(r.rows, func(row *Row) bool { return row.Scenario == b.scenario && row.Name == f.Name })
-	if i < 0 {
-		i = len(r.rows)
-		r.rows = append(r.rows, &Row{Figure: f, Scenario: b.scenario, Values: map[testnode.System]Value{}})
+	if !ok || bound == 0 {
+		return "", ""
 	}
-	r.rows[i].Values[b.Kind] = v
-	b.progress("%s: %s %s", f.Name, number(v.Warm), f.Unit)
+	goal, met := "≤ "+number(bound), value <= bound
+	if r.More {
+		goal, met = "≥ "+number(bound), value >= bound
+	}
+	if met {
+		return goal, "met"
+	}
+	return goal, "missed"
 }
 
-// single is a value that is only measured once.
-func single(v float64) Value { return Value{Cold: math.NaN(), Warm: v} }
-
-// Print writes the table.
-func (r *Report) Print(w io.Writer) error {
-	lines := [][]string{{"", "unit", "weir", "kafka", "ratio", "goal", "", "cold weir", "cold kafka"}}
-	scenario := ""
-	for _, row := range r.rows {
-		if row.Scenario != scenario {
-			scenario = row.Scenario
-			lines = append(lines, []string{strings.ToUpper(scenario)})
-		}
-		line := []string{"  " + row.Name, row.Unit, "", "", "", "", row.Verdict(), "", ""}
-		for i, s := range []testnode.System{testnode.Ours, testnode.Apache} {
-			if v, ok := row.Values[s]; ok {
-				line[2+i] = number(v.Warm)
-				if !math.IsNaN(v.Cold) {
-					line[7+i] = number(v.Cold)
-				}
+// printTable compares Weir with the other side.
+func printTable(w io.Writer, results []*result, other side) error {
+	lines := [][]string{{"", "unit", "weir", string(other), "ratio", "goal", "", "floor"}}
+	for _, res := range results {
+		lines = append(lines, []string{res.Name})
+		for _, r := range res.Rows {
+			ratio := ""
+			if v, ok := r.ratio(other); ok {
+				ratio = number(v)
 			}
+			goal, outcome := r.verdict()
+			lines = append(lines, []string{
+				"  " + r.Name, r.Unit, r.cell(weirSide, number), r.cell(other, number), ratio, goal, outcome, r.cell(floorSide, number),
+			})
 		}
-		if ratio, ok := row.Ratio(); ok {
-			line[4] = fmt.Sprintf("%.3f", ratio)
-		}
-		if row.Goal > 0 {
-			line[5] = fmt.Sprintf("%s %.3f", row.bound(), row.Goal)
-		}
-		lines = append(lines, line)
 	}
 	return writeColumns(w, lines)
 }
@@ -160,82 +168,6 @@ func number(v float64) string {
 		return fmt.Sprintf("%.2f", v)
 	}
 	return fmt.Sprintf("%.3f", v)
-}
-
-// scenarioResult is a scenario in test/results/bench.json: what was measured, of which commit and when.
-type scenarioResult struct {
-	Name   string           `json:"name"`
-	Commit string           `json:"commit"`
-	Date   string           `json:"date"`
-	Rows   []map[string]any `json:"rows"`
-}
-
-// resultFile is the part of test/results/bench.json that is read again.
-type resultFile struct {
-	Figures struct {
-		Scenarios []scenarioResult `json:"scenarios"`
-	} `json:"figures"`
-}
-
-const resultName = "bench"
-
-// Save writes test/results/bench.json and docs/performance.md. Scenarios that were not run now stay in it as they were.
-func (r *Report) Save(t testing.TB) {
-	t.Helper()
-	var old resultFile
-	if err := testnode.ReadResult(resultName, &old); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		t.Fatal(err)
-	}
-	commit, err := testnode.Commit()
-	if err != nil {
-		t.Fatal(err)
-	}
-	out := r.merge(old.Figures.Scenarios, commit, time.Now())
-	testnode.PublishResult(t, resultName, time.Since(r.started), map[string]any{"scenarios": out})
-	if err := writePage(); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// merge puts what was measured now in the place of what was before.
-func (r *Report) merge(old []scenarioResult, commit string, now time.Time) []scenarioResult {
-	all := map[string]scenarioResult{}
-	for _, s := range old {
-		all[s.Name] = s
-	}
-	for i, row := range r.rows {
-		s := all[row.Scenario]
-		if i == 0 || r.rows[i-1].Scenario != row.Scenario {
-			s = scenarioResult{Name: row.Scenario, Commit: commit, Date: now.UTC().Format(time.RFC3339)}
-		}
-		s.Rows = append(s.Rows, row.fields())
-		all[row.Scenario] = s
-	}
-	out := make([]scenarioResult, 0, len(all))
-	for _, s := range Scenarios() {
-		if f, ok := all[s.Name]; ok {
-			out = append(out, f)
-		}
-	}
-	return out
-}
-
-// fields is the row as JSON.
-func (r *Row) fields() map[string]any {
-	m := map[string]any{"name": r.Name, "unit": r.Unit}
-	for s, v := range r.Values {
-		m[string(s)] = rounded(v.Warm)
-		if !math.IsNaN(v.Cold) {
-			m[string(s)+" cold"] = rounded(v.Cold)
-		}
-	}
-	if ratio, ok := r.Ratio(); ok {
-		m["ratio"] = rounded(ratio)
-	}
-	if r.Goal > 0 {
-		m["goal"], m["verdict"] = rounded(r.Goal), r.Verdict()
-	}
-	return m
 }
 
 // rounded keeps four significant digits, so that a file of results shows what changed and not noise.

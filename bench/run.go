@@ -2,9 +2,9 @@ package bench
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -13,163 +13,293 @@ import (
 	"weir/test/testnode"
 )
 
-// Scenario measures one thing. Run is called once for each system, with its own nodes.
-type Scenario struct {
-	Name string
-	Run  func(b *Bench)
+// side is one party of a comparison.
+type side string
+
+const (
+	weirSide     side = "weir"
+	kafkaSide    side = "kafka"
+	baselineSide side = "baseline" // another Weir binary
+	floorSide    side = "floor"
+)
+
+// options select what to run.
+type options struct {
+	only     []string // names of groups and workloads; all when empty
+	sides    []side
+	baseline string            // the binary of baselineSide
+	props    map[string]string // added to every server.properties
+	rounds   int               // replaces each workload's number, unless 0
+	quick    bool              // the headline workloads, in three rounds of half the size
+	short    bool              // one tiny round: shows that a workload runs, measures nothing
+	goOnly   bool              // leaves out workloads that need Java or kcat
+	lock     string            // a file that is held exclusively while a group runs
 }
 
-// Scenarios are all that there are, in the order of the table.
-func Scenarios() []Scenario {
-	return []Scenario{
-		{"start", startScenario},
-		{"tools", toolsScenario},
-		{"memory", memoryScenario},
-		{"produce", produceScenario},
-		{"consume", consumeScenario},
-		{"latency", latencyScenario},
-		{"tls", tlsScenario},
-		{"handshakes", handshakesScenario},
-		{"partitions", partitionsScenario},
-		{"cluster", clusterScenario},
-		{"many", manyScenario},
-		{"groups", groupsScenario},
-		{"load", loadScenario},
-		{"txns", txnsScenario},
-		{"java", javaScenario},
-	}
-}
-
-// Options say what to run.
-type Options struct {
-	Only    []string          // names of scenarios; all when empty
-	Systems []testnode.System // both when empty
-	Short   bool              // a little of everything: shows that it works, measures nothing
-	// Lock is a file that is held exclusively (flock) while one scenario measures one system, so that other work on the
-	// machine can wait for its turn between them. "" locks nothing.
-	Lock string
-}
-
-// Bench is one scenario on one system.
+// Bench is one side of a group. T is the test of the workload that is running.
 type Bench struct {
 	*testing.T
-	Kind  testnode.System
-	Short bool
-	// System is what Start made.
+	options
+	side   side
 	System System
+	floor  *floor // only on floorSide, which has no System
 
-	scenario string
-	report   *Report
-	topics   int // made so far
+	workload string
+	result   *result // nil while warming up
+	topics   int     // created so far
 }
 
-// Run measures what is asked for. A scenario that fails on one system leaves its rows half empty and fails the test; the
-// others go on.
-func Run(t *testing.T, o Options) *Report {
-	t.Helper()
-	if len(o.Systems) == 0 {
-		o.Systems = []testnode.System{testnode.Ours, testnode.Apache}
+// runner runs groups and passes each finished workload to save.
+type runner struct {
+	options
+	save func(*testing.T, *result)
+}
+
+// run measures the selected workloads. One that fails loses only its own rows, and fails the test.
+func (r runner) run(t *testing.T) {
+	selected, err := r.selectGroups()
+	if err != nil {
+		t.Fatal(err)
 	}
-	report := &Report{Short: o.Short, Systems: o.Systems, started: time.Now()}
-	known := Scenarios()
-	for _, name := range o.Only {
-		if !slices.ContainsFunc(known, func(s Scenario) bool { return s.Name == name }) {
-			t.Fatalf("no scenario %q; there are %s", name, names(known))
+	if !r.short {
+		reserveMemory(t)
+	}
+	for _, g := range selected {
+		start := time.Now()
+		for pending := g.workloads; len(pending) > 0; {
+			rest := []workload{} // stays empty if the nodes do not start, or -run excludes the group
+			t.Run(g.name, func(t *testing.T) { r.runGroup(t, g, pending, &rest) })
+			pending = rest
 		}
+		logf("group %s took %.0f s; its budget in a full run is %.0f s", g.name, time.Since(start).Seconds(), g.budget.Seconds())
 	}
-	for _, s := range known {
-		if len(o.Only) > 0 && !slices.Contains(o.Only, s.Name) {
+}
+
+// runGroup starts the nodes and runs workloads until one fails. It leaves those after that one in rest, for fresh nodes.
+func (r runner) runGroup(t *testing.T, g group, pending []workload, rest *[]workload) {
+	lock(t, r.lock)
+	var all []*Bench
+	for _, s := range r.sides {
+		if s == kafkaSide && !slices.ContainsFunc(pending, func(w workload) bool { return !w.weirOnly }) {
 			continue
 		}
-		for _, kind := range o.Systems {
-			t.Run(s.Name+"/"+string(kind), func(t *testing.T) {
-				unlock := lock(t, o.Lock)
-				t.Cleanup(unlock) // after the nodes have gone
-				b := &Bench{T: t, Kind: kind, Short: o.Short, scenario: s.Name, report: report}
-				if !b.Short {
-					if err := claimMemory(); err != nil {
-						t.Fatal(err)
-					}
+		b := &Bench{T: t, options: r.options, side: s, workload: g.name}
+		if g.start != nil {
+			g.start(b)
+			b.progress("started: pids %v, %v", b.pids(), b.System.Bootstrap())
+		}
+		all = append(all, b)
+	}
+	warm := r.short
+	for i, w := range pending {
+		*rest = pending[i+1:]
+		ok := t.Run(w.name, func(t *testing.T) {
+			for _, b := range all {
+				b.T, b.workload = t, w.name
+			}
+			if !warm && !w.noWarmUp && g.warmUp != nil {
+				for _, b := range all {
+					b.warmUp(func() { g.warmUp(b) }, 2, g.warmLimit)
 				}
-				b.progress("begins")
-				others := startWatch(t)
-				start := time.Now()
-				s.Run(b)
-				b.progress("done after %.0f s; %.0f %% of the CPU time was used by others", time.Since(start).Seconds(), 100*others.share(b))
-			})
+				warm = true
+			}
+			if res := r.measure(t, w, all, g.start == nil); len(res.Rows) > 0 {
+				r.save(t, res)
+			}
+		})
+		if !ok {
+			return
 		}
 	}
-	return report
 }
 
-func names(all []Scenario) string {
-	var out []string
-	for _, s := range all {
-		out = append(out, s.Name)
+// measure runs a workload's rounds on each side in turn, and reverses the order every round.
+func (r runner) measure(t *testing.T, w workload, all []*Bench, ownNodes bool) *result {
+	res, start := &result{Name: w.name, Rounds: r.roundsOf(w)}, time.Now()
+	others := watchOthers(t, all)
+	var turns []func()
+	for _, b := range all {
+		if w.weirOnly && b.side == kafkaSide {
+			continue
+		}
+		round := b.prepare(w, ownNodes)
+		switch {
+		case r.short || w.noWarmUp:
+		case b.side == kafkaSide:
+			res.WarmUpRounds, res.Steady = b.warmUp(round, 1, workloadWarmLimit)
+		case !w.external: // these rounds are long, and the group has warmed Weir up
+			b.warmUp(round, 1, 0)
+		}
+		turns = append(turns, func() { b.record(res, round) })
 	}
-	return strings.Join(out, ", ")
+	if w.floor != nil && r.baseline == "" {
+		b := &Bench{T: t, options: r.options, side: floorSide, workload: w.name}
+		round := w.floor(b)
+		if !r.short {
+			b.warmUp(round, 1, 0)
+		}
+		turns, all = append(turns, func() { b.record(res, round) }), append(slices.Clone(all), b)
+	}
+	for range res.Rounds {
+		for _, turn := range turns {
+			turn()
+		}
+		slices.Reverse(turns)
+	}
+	res.Seconds, res.OthersPercent = rounded(time.Since(start).Seconds()), rounded(100*others.share(t, all))
+	logf("%s took %.0f s; other processes used %.0f %% of the CPU time", w.name, res.Seconds, res.OthersPercent)
+	return res
 }
 
-// lock waits for the file and holds it until the returned function is called.
-func lock(t testing.TB, path string) func() {
+// prepare returns the function that runs one round. With ownNodes each round starts its nodes, and they end with it.
+func (b *Bench) prepare(w workload, ownNodes bool) func() {
+	if !ownNodes {
+		return w.prepare(b)
+	}
+	return func() {
+		parent := b.T
+		ok := parent.Run(string(b.side), func(t *testing.T) {
+			b.T = t
+			w.prepare(b)()
+		})
+		b.T, b.System = parent, nil
+		if !ok {
+			parent.FailNow()
+		}
+	}
+}
+
+func (b *Bench) record(res *result, round func()) {
+	b.result = res
+	defer func() { b.result = nil }()
+	round()
+	b.quiesce()
+}
+
+func (o options) roundsOf(w workload) int {
+	switch {
+	case o.rounds > 0:
+		return o.rounds
+	case o.short:
+		return 1
+	case w.rounds > 0:
+		return w.rounds
+	case o.quick:
+		return 3
+	}
+	return 5
+}
+
+// lock holds a file until the test and its nodes have ended.
+func lock(t testing.TB, path string) {
 	t.Helper()
 	if path == "" {
-		return func() {}
+		return
 	}
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o666)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX); err != nil {
-		t.Fatal(err)
-	}
-	return func() {
+	t.Cleanup(func() {
 		if err := f.Close(); err != nil {
 			t.Error(err)
 		}
+	})
+	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX); err != nil {
+		t.Fatal(err)
 	}
 }
 
-// progress tells on stderr where the run is.
+func logf(format string, args ...any) {
+	fmt.Fprintf(os.Stderr, "%s %s\n", time.Now().Format("15:04:05"), fmt.Sprintf(format, args...))
+}
+
 func (b *Bench) progress(format string, args ...any) {
-	fmt.Fprintf(os.Stderr, "%s %-10s %-5s %s\n", time.Now().Format("15:04:05"), b.scenario, b.Kind, fmt.Sprintf(format, args...))
+	logf("%-16s %-8s %s", b.workload, b.side, fmt.Sprintf(format, args...))
 }
 
-// New formats a node of the system under test, which Launch or Start starts.
-func (b *Bench) New() {
-	b.Helper()
-	b.System = NewOneNode(b.T, b.Kind, nil)
+func (b *Bench) kind() testnode.System {
+	if b.side == kafkaSide {
+		return testnode.Apache
+	}
+	return testnode.Ours
 }
 
-// Start formats and starts a node.
-func (b *Bench) Start() {
+// binary returns the weir of this side. On Apache Kafka's side it is not run.
+func (b *Bench) binary() string {
+	if b.side == baselineSide {
+		return b.baseline
+	}
+	return testnode.Binary(b.T)
+}
+
+func (b *Bench) pids() []int {
+	switch {
+	case b.floor != nil:
+		return b.floor.pids
+	case b.System != nil:
+		return b.System.Pids()
+	}
+	return nil
+}
+
+func (b *Bench) properties(extra map[string]string) map[string]string {
+	all := Properties()
+	maps.Copy(all, extra)
+	maps.Copy(all, b.props)
+	return all
+}
+
+// startNode formats and starts one combined node.
+func (b *Bench) startNode(extra map[string]string, security *testnode.Security) {
 	b.Helper()
-	b.New()
+	b.System = oneNode{testnode.New(b.T, testnode.Options{
+		System: b.kind(), Binary: b.binary(), Props: b.properties(extra), Stock: true, Security: security,
+	})}
 	b.start()
 }
 
-// startTrio formats and starts three nodes.
-func (b *Bench) startTrio() trio {
+// startTrio formats and starts three combined nodes.
+func (b *Bench) startTrio(extra map[string]string) trio {
 	b.Helper()
-	c := newTrio(b.T, b.Kind, nil)
+	c := trio{testnode.NewCluster(b.T, testnode.ClusterOptions{
+		Members: testnode.Nodes(members, testnode.Member{System: b.kind()}), Props: b.properties(extra), Stock: true,
+	})}
+	for _, n := range c.Nodes {
+		n.SetBinary(b.binary())
+	}
 	b.System = c
 	b.start()
 	return c
 }
 
-// start starts the node and returns how long it took to its first answer, in s.
+// start returns the seconds until the first response.
 func (b *Bench) start() float64 {
 	b.Helper()
-	begin := time.Now()
-	b.System.Launch(b.T)
-	b.System.Ready(b.T)
-	return time.Since(begin).Seconds()
+	return timed(func() {
+		b.System.Launch(b.T)
+		b.System.Ready(b.T)
+	})
 }
 
-// amount is full, or in the short form short.
-func amount[N ~int | ~int64 | ~float64](b *Bench, full, short N) N {
-	if b.Short {
+func timed(work func()) float64 {
+	start := time.Now()
+	work()
+	return time.Since(start).Seconds()
+}
+
+// amount returns a workload's parameter.
+func amount[N ~int | ~int64](b *Bench, full, short N) N {
+	if b.short {
 		return short
 	}
 	return full
+}
+
+// volume is amount for the length of a round, which the quick form halves.
+func volume[N ~int | ~int64](b *Bench, full, short N) N {
+	if b.quick {
+		full /= 2
+	}
+	return amount(b, full, short)
 }

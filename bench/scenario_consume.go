@@ -1,40 +1,30 @@
 package bench
 
-import (
-	"fmt"
-)
+import "time"
 
-// consumeScenario: consumers read what stands in the page cache, as fast as they can.
-func consumeScenario(b *Bench) {
-	b.Start()
-	least := kafkaWarm
-	bytes := amount[int64](b, gb/2, 20<<20)
-	for _, l := range loads() {
-		if l.acks != 1 {
-			continue // makes no difference to who reads
+// consumption reads half a GB from the page cache, several times per round, as fast as it can.
+func consumption(l load, passes int, g goals) func(*Bench) func() {
+	return func(b *Bench) func() {
+		tp := b.keptTopic(partitions, 1)
+		written := b.fill(tp, l, amount[int64](b, gb/2, 10<<20))
+		ends, n := b.ends(tp, written.records), int64(volume(b, passes, 1))
+		return func() {
+			b.throughput(g, func() work {
+				start := time.Now()
+				for range n {
+					b.consumeAll(tp, ends)
+				}
+				return work{bytes: n * written.bytes, records: n * written.records, took: time.Since(start)}
+			})
 		}
-		tp := b.topic(partitions, 1)
-		ps := newProducers(b.T, tp, l, clients)
-		s := ps.run(b.T, bytes, inFlight, nil)
-		ps.close()
-		cold, warm := b.warmUp(bytes, least, func() round { return b.consumeRound(tp, l, s) })
-		b.drop(tp)
-		least = 0
-		name := fmt.Sprintf("%d B %s", l.valueBytes, l.codec)
-		b.put(Figure{Name: name + ": CPU", Unit: "s/GB", Goal: 3.0 / 4}, Value{cold.cpuPerGB, warm.cpuPerGB})
-		b.put(Figure{Name: name + ": rate", Unit: "records/s", More: true}, Value{cold.perSec, warm.perSec})
 	}
 }
 
-func (b *Bench) consumeRound(tp topic, l load, s sent) round {
-	const passes = 4 // the kernel counts CPU time in 1/100 s
-	before := cpu(b.T, b.System)
-	var all received
-	for range passes {
-		r := consume(b.T, b.System, tp, clients, s.records)
-		all.records, all.took = all.records+r.records, all.took+r.took
+func (b *Bench) consumeAll(tp topic, ends []int64) {
+	b.Helper()
+	records, err := consume(tp, clients, ends)
+	b.check(err)
+	if records != sum(ends) {
+		b.Fatalf("read %d records of %s, want %d", records, tp.name, sum(ends))
 	}
-	out := round{cpuPerGB: (cpu(b.T, b.System) - before) / (passes * float64(s.bytes) / gb), perSec: float64(all.records) / all.took.Seconds()}
-	b.progress("%s: %.2f CPU s/GB, %.0f records/s", l, out.cpuPerGB, out.perSec)
-	return out
 }

@@ -11,42 +11,37 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// groupsScenario: one node that coordinates groups whose members all come at the same time, and then commits of many groups.
-func groupsScenario(b *Bench) {
-	b.Start()
-	tp := b.topic(1, 1)
+// joinGroups has all members of many groups join at the same time.
+func joinGroups(b *Bench) func() {
+	groups, size, round := amount(b, 100, 3), amount(b, 10, 3), 0
 	b.coordinator(ofGroups, "any")
-	groups, size := amount(b, 100, 3), amount(b, 10, 3)
-	var times, costs []float64
-	for i := range amount(b, 5, 1) {
-		before := cpu(b.T, b.System)
-		times = append(times, b.timed(func() { b.gather(fmt.Sprint("round-", i), groups, size) }))
-		costs = append(costs, cpu(b.T, b.System)-before)
+	return func() {
+		round++
+		before := b.cpu()
+		took := timed(func() { b.gather(fmt.Sprint("round-", round), groups, size) })
+		b.put(figure{Name: "Time until all are stable", Unit: "s", goal: 1}, took)
+		b.put(figure{Name: cpuRow, Unit: "s"}, b.cpu()-before)
 	}
-	name := fmt.Sprintf("%d groups × %d members join at once", groups, size)
-	b.put(Figure{Name: name, Unit: "s", Goal: 1}, Value{times[0], median(times[len(times)/2:])})
-	b.put(Figure{Name: name + ": CPU", Unit: "s"}, Value{costs[0], median(costs[len(costs)/2:])})
-
-	commits := amount(b, 100_000, 200)
-	cold := b.commits(tp.name, commits)
-	warm := cold
-	for range amount(b, 3, 0) {
-		warm = b.commits(tp.name, commits)
-	}
-	b.put(Figure{Name: "CPU per 100,000 offset commits", Unit: "s", Goal: 0.5}, Value{cold.cpu, warm.cpu})
-	b.put(Figure{Name: "offset commits", Unit: "/s"}, Value{cold.perSec, warm.perSec})
 }
 
-// committing is what a run of commits took.
-type committing struct{ cpu, perSec float64 }
-
-// committers is how many clients commit at the same time, each waiting for its answer.
+// committers is how many clients commit at the same time, each waiting for its response.
 const committers = 50
 
-// commits has n offsets committed, each by a request of its own. cpu is that of 100,000.
-func (b *Bench) commits(topic string, n int) committing {
+func commitOffsets(b *Bench) func() {
+	tp, n := b.keptTopic(1, 1), volume(b, 60_000, 200)
+	b.coordinator(ofGroups, "any")
+	return func() {
+		var took float64
+		c := b.meter(func() { took = timed(func() { b.commitAll(tp.name, n) }) })
+		b.put(figure{Name: rateRow, Unit: "commits/s", More: true}, float64(n)/took)
+		b.put(figure{Name: cpuRow, Unit: "s per 100,000", goal: 0.4}, c.seconds*100_000/float64(n))
+		b.putPerRequest(c, int64(n))
+	}
+}
+
+// commitAll commits n offsets, each in its own request.
+func (b *Bench) commitAll(topic string, n int) {
 	b.Helper()
-	before, start := cpu(b.T, b.System), time.Now()
 	b.spread(committers, func(client int, c *conn) error {
 		for i := range n / committers {
 			if err := c.commit(fmt.Sprint("committer-", client), topic, int64(i)); err != nil {
@@ -55,7 +50,6 @@ func (b *Bench) commits(topic string, n int) committing {
 		}
 		return nil
 	})
-	return committing{(cpu(b.T, b.System) - before) * 100_000 / float64(n), float64(n) / time.Since(start).Seconds()}
 }
 
 // spread runs work for so many clients at the same time, each with a connection to the coordinator of "any", which is the

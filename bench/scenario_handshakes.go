@@ -7,56 +7,38 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"weir/test/testnode"
 )
 
-// maxSlowdown is how much unfinished handshakes may raise the p99 of an established producer.
-const maxSlowdown = 2
-
-// handshakesScenario: the latency of producers at a fixed rate on a quiet node, while connections that never finish their TLS or
-// SASL handshake arrive, and while those wait. It tests a promise of Weir's, so Apache Kafka is not measured.
-func handshakesScenario(b *Bench) {
-	if b.Kind != testnode.Ours {
-		return
-	}
-	b.startSecured()
-	count, length := amount(b, 5000, 60), amount(b, 10*time.Second, 100*time.Millisecond)
-	tp := b.topic(clients, 1)
-	ps := newProducers(b.T, tp, load{valueBytes: 1 << 10, batchBytes: pacedBatch, acks: 1}, clients)
-	defer ps.close()
-	measure := func() float64 {
-		acked, _ := b.paced(ps, tp, interval, length)
-		return quantile(acked, 0.99)
-	}
-	measure() // warms up
-	quiet := measure()
-
-	var opening sync.WaitGroup
-	var stalled []net.Conn
-	var err error
-	b.Cleanup(func() {
-		opening.Wait()
-		for _, nc := range stalled {
-			_ = nc.Close() // the node may have closed it already
+// handshakes measures producers at a fixed rate on a quiet node, while connections arrive that never finish their TLS or SASL
+// handshake, and while those wait.
+func handshakes(b *Bench) func() {
+	count, length := amount(b, 1000, 60), amount(b, 2*time.Second, 100*time.Millisecond)
+	return func() {
+		tp := b.topic(clients, 1)
+		ps := newProducers(b.T, tp, load{valueBytes: 1 << 10, batchBytes: pacedBatch, acks: 1}, clients)
+		measure := func(name string) {
+			acked, _ := b.paced(ps, tp, interval, length)
+			b.put(figure{Name: name, Unit: "ms"}, quantile(acked, 0.99))
 		}
-	})
-	opening.Go(func() { stalled, err = openStalled(b.System.Bootstrap()[0], count, length) })
-	arriving := measure()
-	if opening.Wait(); err != nil {
-		b.Fatal(err)
-	}
-	waiting := measure()
-	begin := time.Now()
-	mustDial(b.T, b.System).close()
-	login := time.Since(begin)
+		measure("Produce p99, quiet")
 
-	b.put(Figure{Name: "produce p99, quiet", Unit: "ms"}, single(quiet))
-	b.put(Figure{Name: "produce p99, 5,000 unfinished handshakes arriving", Unit: "ms"}, single(arriving))
-	b.put(Figure{Name: "produce p99, 5,000 unfinished handshakes waiting", Unit: "ms"}, single(waiting))
-	b.put(Figure{Name: "a new client's login among them", Unit: "ms"}, single(login.Seconds()*1000))
-	if worst := max(arriving, waiting); !b.Short && worst > maxSlowdown*quiet {
-		b.Errorf("unfinished handshakes raised the p99 from %.2f to %.2f ms, more than %d times", quiet, worst, maxSlowdown)
+		var opening sync.WaitGroup
+		var stalled []net.Conn
+		var err error
+		defer func() {
+			opening.Wait()
+			for _, nc := range stalled {
+				_ = nc.Close() // the node may have closed it already
+			}
+		}()
+		opening.Go(func() { stalled, err = openStalled(b.System.Bootstrap()[0], count, length) })
+		measure("Produce p99, handshakes arriving")
+		opening.Wait()
+		b.check(err)
+		measure("Produce p99, handshakes waiting")
+		b.put(figure{Name: "Login of a new client", Unit: "ms"}, 1000*timed(func() { mustDial(b.T, b.System).close() }))
+		ps.close()
+		b.drop(tp)
 	}
 }
 

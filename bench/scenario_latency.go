@@ -1,45 +1,41 @@
 package bench
 
 import (
-	"fmt"
 	"slices"
 	"sync"
 	"time"
 )
 
-// The fixed rate: each of the clients sends a batch of ten records of 1 KiB every 2 ms, 20 MB/s in all.
 const (
-	interval    = 2 * time.Millisecond
-	pacedBatch  = 10 << 10
-	pacedDepth  = 4096 // unanswered requests; a system that stalls does not slow the schedule down
-	pacedWarmup = 5 * time.Second
+	// Each producer sends a batch of ten records of 1 KiB per interval: 20 MB/s to one node, and 5 MB/s to three. Three Apache
+	// Kafka nodes on two cores do not keep up with the rate of one.
+	interval        = 2 * time.Millisecond
+	clusterInterval = 12 * time.Millisecond
+	pacedBatch      = 10 << 10
+	pacedDepth      = 4096 // requests in flight; a system that stalls does not slow the schedule down
+	// pacedLeadIn is not measured: the first requests to a new topic open connections and files.
+	pacedLeadIn = 400 * time.Millisecond
 )
 
-// latencyScenario: from when a request is due until it is acknowledged, and until a consumer has its records, at a fixed
-// rate. A late answer does not delay later requests, and counts from when they were due.
-func latencyScenario(b *Bench) {
-	b.Start()
-	least := kafkaWarm
-	for _, acks := range []int16{1, -1} {
-		l := load{valueBytes: 1 << 10, batchBytes: pacedBatch, acks: acks}
-		bytes := amount[int64](b, gb/2, 10<<20)
-		b.warmUp(bytes, least, func() round { return b.produceRound(oneBroker, l, bytes) })
-		least = 0
-		tp := b.topic(clients, 1)
-		ps := newProducers(b.T, tp, l, clients)
-		b.paced(ps, tp, interval, amount(b, pacedWarmup, 100*time.Millisecond))
-		acked, seen := b.paced(ps, tp, interval, amount(b, 20*time.Second, 200*time.Millisecond))
+// latency measures from when a request is due until it is acknowledged, and until a consumer has its records.
+func latency(sh shape, every, length time.Duration, goal float64) func(*Bench) func() {
+	return eachRound(func(b *Bench) {
+		tp := b.topic(sh.partitions, sh.replicas)
+		ps := newProducers(b.T, tp, load{valueBytes: 1 << 10, batchBytes: pacedBatch, acks: -1}, sh.clients)
+		b.paced(ps, tp, every, amount(b, pacedLeadIn, every))
+		b.putCPUShare(cpuRow, func() {
+			acked, seen := b.paced(ps, tp, every, volume(b, length, 100*time.Millisecond))
+			b.putLatency("Acknowledged", acked, goal)
+			b.putLatency("Consumed", seen, goal)
+		})
 		ps.close()
 		b.drop(tp)
-		b.putLatency(fmt.Sprintf("acks=%d acknowledged", acks), acked)
-		b.putLatency(fmt.Sprintf("acks=%d consumed", acks), seen)
-	}
+	})
 }
 
-func (b *Bench) putLatency(name string, sorted []time.Duration) {
-	b.put(Figure{Name: name + ": p50", Unit: "ms"}, single(quantile(sorted, 0.50)))
-	b.put(Figure{Name: name + ": p99", Unit: "ms", Goal: 1.0 / 2}, single(quantile(sorted, 0.99)))
-	b.put(Figure{Name: name + ": p99.9", Unit: "ms"}, single(quantile(sorted, 0.999)))
+func (b *Bench) putLatency(name string, sorted []time.Duration, goal float64) {
+	b.put(figure{Name: name + ", p50", Unit: "ms"}, quantile(sorted, 0.50))
+	b.put(figure{Name: name + ", p99", Unit: "ms", goal: goal}, quantile(sorted, 0.99))
 }
 
 // paced runs producers, and a consumer for each partition, at the fixed rate of a request every so often, and returns both

@@ -6,16 +6,12 @@ import (
 	"weir/test/testnode"
 )
 
-// loadScenario: a broker that runs becomes the coordinator of 100,000 groups, all in one partition, and reads them. The time
-// is that from the election until their offsets are told.
-func loadScenario(b *Bench) {
-	c := newTrio(b.T, b.Kind, map[string]string{
-		"offsets.topic.num.partitions": "1", "offsets.topic.replication.factor": "3", "auto.leader.rebalance.enable": "false",
-	})
-	b.System = c
-	b.start()
-	tp := b.topic(1, members)
-	groups := amount(b, 100_000, 200)
+// loadGroups makes a running broker the coordinator of 100,000 groups, all in one partition. It measures from the election
+// until the broker returns their offsets.
+func loadGroups(b *Bench) func() {
+	sys := b.System.(trio)
+	tp, groups := b.keptTopic(1, members), amount(b, 100_000, 200)
+	const offsets = "__consumer_offsets"
 	first := b.coordinator(ofGroups, "any")
 	b.spread(committers, func(client int, c *conn) error {
 		for i := client; i < groups; i += committers {
@@ -25,24 +21,17 @@ func loadScenario(b *Bench) {
 		}
 		return nil
 	})
-	offsets := []string{"__consumer_offsets"}
-	var times []float64
-	for range amount(b, 3, 1) {
-		n := c.at(first)
+	return func() {
+		n := sys.at(first)
 		n.Stop(b.T)
-		b.goesOn(c, offsets[0], n)
-		n.Launch(b.T)
-		c.ready(b.T, n)
-		b.whole(c, offsets)
-		settle(b)
-		times = append(times, b.timed(func() {
-			if err := c.electPreferred(); err != nil {
-				b.Fatal(err)
-			}
+		b.goesOn(sys, offsets, n)
+		b.rejoin(sys, n, offsets)
+		b.quiesce()
+		b.put(figure{Name: "Time until offsets are served", Unit: "s", goal: 0.25}, timed(func() {
+			b.preferred(sys, []string{offsets})
 			b.tells(first, fmt.Sprint("group-", groups-1))
 		}))
 	}
-	b.put(Figure{Name: fmt.Sprintf("coordinator of %d groups loads", groups), Unit: "s", Goal: 0.25}, Value{times[0], median(times)})
 }
 
 // at is the node that listens on an address.

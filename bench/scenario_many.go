@@ -1,56 +1,47 @@
 package bench
 
-import (
-	"fmt"
-	"time"
-)
+import "fmt"
 
-// manyScenario: three nodes with 10,000 partitions of three replicas each: what their creation takes, one node's death and
-// return, and the way back to the preferred leaders; and memory at each step.
-func manyScenario(b *Bench) {
-	sys := b.startTrio()
+// manyTopics share the partitions of manyPartitions.
+const manyTopics = 5
+
+// manyPartitions takes three nodes with 10,000 partitions through creation, one node's death and return, and the election of
+// the preferred leaders.
+func manyPartitions(b *Bench) {
+	sys := b.startTrio(nil)
 	count := amount(b, 10_000, 60)
 	var names []string
-	for i := range manyTopics {
-		names = append(names, fmt.Sprintf("many-%d", i))
-	}
-	memory := func(when string) {
-		settle(b)
-		b.put(Figure{Name: "resident " + when, Unit: "MB", Goal: 1.0 / 8}, single(resident(b.T, sys)/1e6))
-	}
 	var topics []topic
-	b.put(Figure{Name: fmt.Sprintf("create %d partitions", count), Unit: "s"}, single(b.timed(func() {
-		for _, name := range names {
-			topics = append(topics, createTopic(b.T, sys, name, int32(count/manyTopics), members))
+	step := func(name string, run func()) { b.put(figure{Name: name, Unit: "s"}, timed(run)) }
+	step("Create them", func() {
+		for i := range manyTopics {
+			names = append(names, fmt.Sprint("many", i))
+			topics = append(topics, createTopic(b.T, sys, names[i], int32(count/manyTopics), members))
 		}
-	})))
-	b.put(Figure{Name: "a batch to each, acks=all", Unit: "s"}, single(b.timed(func() {
+	})
+	step("Write a batch to each", func() {
 		for _, tp := range topics {
 			b.batchToEach(tp)
 		}
-	})))
-	memory("after that")
-	before, start := cpu(b.T, sys), time.Now()
-	settle(b)
-	b.put(Figure{Name: "idle CPU", Unit: "% of a core"}, single(100*(cpu(b.T, sys)-before)/time.Since(start).Seconds()))
+	})
+	b.settle()
+	b.putCPUShare("Idle CPU", b.settle)
+	b.putMemory("Memory after the writes", 0.1)
 
 	n := sys.victim(b.T, false)
-	b.put(Figure{Name: "kill -9 of a node until others lead", Unit: "s"}, single(b.timed(func() {
+	step("kill -9 of a node, until others lead", func() {
 		n.Kill(b.T)
 		for _, name := range names {
 			b.goesOn(sys, name, n)
 		}
-		pollEvery(b.T, askEvery, clusterLimit, "others answer", func() error { return sys.lead(names) })
-	})))
-	memory("of the other two")
-	b.put(Figure{Name: "restart until all are in sync", Unit: "s"}, single(b.timed(func() {
-		n.Launch(b.T)
-		sys.ready(b.T, n)
-		b.whole(sys, names)
-	})))
-	memory("after the restart")
-	b.put(Figure{Name: "preferred leaders back", Unit: "s"}, single(b.timed(func() { b.preferred(sys, names) })))
-	memory("in the end")
+		pollEvery(b.T, askEvery, clusterLimit, "the new leaders respond", func() error { return sys.lead(names) })
+	})
+	b.settle()
+	step("Restart it, until all are in sync", func() { b.rejoin(sys, n, names...) })
+	b.settle()
+	step("Elect the preferred leaders", func() { b.preferred(sys, names) })
+	b.settle()
+	b.putMemory("Memory at the end", 0.1)
 }
 
 // batchToEach writes one batch to every partition of a topic and waits until all replicas have it.

@@ -1,86 +1,90 @@
 package bench
 
-import (
-	"fmt"
+import "fmt"
 
-	"weir/internal/protocol/batch"
-)
-
-// The shape of the topics of one node that are produced to and consumed from: each client has three partitions.
+// On one node each client has three partitions.
 const (
 	clients    = 4
 	partitions = 12
 )
 
-// shape is that of a topic and of those who produce to it.
+// shape describes a topic and its producers.
 type shape struct {
 	partitions int
 	replicas   int16
 	clients    int // for each broker
 }
 
-var oneBroker = shape{partitions, 1, clients}
+var (
+	oneBroker   = shape{partitions, 1, clients}
+	defaultLoad = load{valueBytes: 1 << 10, batchBytes: javaBatch, acks: -1}
+	largeLoad   = load{valueBytes: 1 << 10, batchBytes: 512 << 10, acks: -1}
+)
 
-// loads are all kinds of produced records.
-func loads() []load {
-	var out []load
-	for _, size := range []int{1 << 10, 100} {
-		for _, codec := range []batch.Codec{batch.None, batch.Lz4} {
-			for _, acks := range []int16{1, -1} {
-				out = append(out, load{valueBytes: size, batchBytes: javaBatch, codec: codec, acks: acks})
-			}
-		}
-	}
-	return out
+// production is a round of producers that send as fast as they are acknowledged.
+type production struct {
+	shape shape
+	load  load
+	bytes int64 // all replicas of it stay below the kernel's threshold for writing back
+	goals goals
 }
 
-// produceScenario: producers send as fast as they are answered.
-func produceScenario(b *Bench) {
-	b.Start()
-	least := kafkaWarm
-	bytes := amount[int64](b, gb/2, 20<<20)
-	for _, l := range loads() {
-		cold, warm := b.warmUp(bytes, least, func() round { return b.produceRound(oneBroker, l, bytes) })
-		least = 0
-		b.putProduce(l.String(), cold, warm)
-	}
-	// The same with large batches, as busy clients with a linger send them.
-	l := load{valueBytes: 1 << 10, batchBytes: 256 << 10, acks: 1}
-	cold, warm := b.warmUp(bytes, 0, func() round { return b.produceRound(oneBroker, l, bytes) })
-	b.putProduce(l.String()+", batches of 256 KiB", cold, warm)
-}
-
-func (b *Bench) putProduce(name string, cold, warm round) {
-	b.put(Figure{Name: name + ": CPU", Unit: "s/GB", Goal: 1.0 / 2}, Value{cold.cpuPerGB, warm.cpuPerGB})
-	b.put(Figure{Name: name + ": rate", Unit: "records/s", More: true}, Value{cold.perSec, warm.perSec})
-}
-
-// produceRound sends so many bytes to a topic of its own, which goes before the disk has to take what was sent: what the
-// disk does when the page cache is full is not what is measured.
-func (b *Bench) produceRound(sh shape, l load, bytes int64) round {
-	b.Helper()
-	tp := b.topic(sh.partitions, sh.replicas)
-	ps := newProducers(b.T, tp, l, sh.clients)
-	before := cpu(b.T, b.System)
-	s := ps.run(b.T, bytes, inFlight, nil)
-	used := cpu(b.T, b.System) - before
+func (p production) round(b *Bench) {
+	tp := b.topic(p.shape.partitions, p.shape.replicas)
+	ps := newProducers(b.T, tp, p.load, p.shape.clients)
+	ps.run(b.T, 1, 1, nil) // returns when the followers fetch the new topic, which can take half a second
+	b.throughput(p.goals, func() work { return ps.run(b.T, volume(b, p.bytes, 10<<20), inFlight, nil).work })
 	ps.close()
 	b.drop(tp)
-	r := round{cpuPerGB: used / (float64(s.bytes) / gb), perSec: float64(s.records) / s.took.Seconds()}
-	b.progress("%s: %.2f CPU s/GB, %.0f records/s", l, r.cpuPerGB, r.perSec)
-	return r
 }
 
-// topic makes a topic with a new name.
+// topic creates a topic with a new name.
 func (b *Bench) topic(partitions int, replicas int16) topic {
 	b.Helper()
 	b.topics++
-	return createTopic(b.T, b.System, fmt.Sprintf("bench-%d", b.topics), int32(partitions), replicas)
+	return createTopic(b.T, b.System, fmt.Sprint("bench", b.topics), int32(partitions), replicas)
 }
 
-// drop deletes a topic and waits until its files have gone.
+// keptTopic creates a topic that lasts for all rounds of the workload.
+func (b *Bench) keptTopic(partitions int, replicas int16) topic {
+	b.Helper()
+	tp := b.topic(partitions, replicas)
+	b.Cleanup(func() {
+		if !b.Failed() { // a failure ends the nodes anyway
+			b.drop(tp)
+			b.quiesce()
+		}
+	})
+	return tp
+}
+
+// fill writes to a topic without measuring.
+func (b *Bench) fill(tp topic, l load, bytes int64) work {
+	b.Helper()
+	ps := newProducers(b.T, tp, l, clients)
+	defer ps.close()
+	return ps.run(b.T, bytes, inFlight, nil).work
+}
+
+// ends returns the log end offsets of a topic, which must hold the given number of records.
+func (b *Bench) ends(tp topic, records int64) []int64 {
+	b.Helper()
+	ends, err := endsOf(b.System, tp)
+	b.check(err)
+	if sum(ends) != records {
+		b.Fatalf("%s has %d records, want %d", tp.name, sum(ends), records)
+	}
+	return ends
+}
+
+// drop deletes a topic and waits until its files have left the disk and the page cache.
 func (b *Bench) drop(tp topic) {
 	b.Helper()
 	deleteTopic(b.T, b.System, tp)
-	poll(b.T, patience, "the files of "+tp.name+" go", func() error { return b.System.Holds(tp.name) })
+	pollEvery(b.T, askEvery/4, patience, "deletion of "+tp.name, func() error {
+		if err := b.System.Holds(tp.name); err != nil {
+			return err
+		}
+		return holdsOpen(b.pids(), tp.name)
+	})
 }

@@ -17,34 +17,30 @@ const (
 	txnValue   = 1 << 10
 )
 
-// txnsScenario: producers that write one transaction after the other, each of 100 records, to three replicas.
-func txnsScenario(b *Bench) {
-	b.startTrio()
-	tp := b.topic(6, members)
-	ps := make([]*txnProducer, tp.partitions)
-	for i := range ps {
-		ps[i] = b.txnProducer(tp, int32(i))
-		defer ps[i].close()
+// transactions has six producers write one transaction after the other to three replicas.
+func transactions(b *Bench) func() {
+	count := volume(b, 100, 3)
+	return func() {
+		tp := b.topic(6, members)
+		ps := make([]*txnProducer, tp.partitions)
+		for i := range ps {
+			ps[i] = b.txnProducer(tp, int32(i))
+			defer ps[i].close()
+			b.check(ps[i].write(1)) // the first one waits for connections between the brokers
+		}
+		b.throughput(goals{rate: 2}, func() work {
+			start, errs := time.Now(), make([]error, len(ps))
+			var wg sync.WaitGroup
+			for i, p := range ps {
+				wg.Go(func() { errs[i] = p.write(count) })
+			}
+			wg.Wait()
+			b.check(errors.Join(errs...))
+			records := int64(count * len(ps) * txnRecords)
+			return work{bytes: records * txnValue, records: records, took: time.Since(start)}
+		})
+		b.drop(tp)
 	}
-	each := amount(b, 400, 3)
-	var cold, warm round
-	cold, warm = b.warmUp(int64(each*len(ps)*txnRecords*txnValue), kafkaWarm/3, func() round {
-		before, start := cpu(b.T, b.System), time.Now()
-		errs := make([]error, len(ps))
-		var wg sync.WaitGroup
-		for i, p := range ps {
-			wg.Go(func() { errs[i] = p.write(each) })
-		}
-		wg.Wait()
-		if err := errors.Join(errs...); err != nil {
-			b.Fatal(err)
-		}
-		n := float64(each * len(ps) * txnRecords)
-		return round{cpuPerGB: (cpu(b.T, b.System) - before) / (n * txnValue / gb), perSec: n / time.Since(start).Seconds()}
-	})
-	name := fmt.Sprintf("transactions of %d records of 1 KiB", txnRecords)
-	b.put(Figure{Name: name + ": rate", Unit: "records/s", Goal: 2, More: true}, Value{cold.perSec, warm.perSec})
-	b.put(Figure{Name: name + ": CPU", Unit: "s/GB"}, Value{cold.cpuPerGB, warm.cpuPerGB})
 }
 
 // txnProducer writes transactions to one partition. As clients of Apache Kafka 4 do, it tells the coordinator nothing of the
@@ -62,7 +58,7 @@ type txnProducer struct {
 
 func (b *Bench) txnProducer(tp topic, partition int32) *txnProducer {
 	b.Helper()
-	p := &txnProducer{id: fmt.Sprint("producer-", partition), tp: tp, partition: partition, value: make([]byte, txnValue)}
+	p := &txnProducer{id: fmt.Sprint(tp.name, "-", partition), tp: tp, partition: partition, value: make([]byte, txnValue)}
 	for i := range p.value {
 		p.value[i] = byte('a' + i%26)
 	}

@@ -15,19 +15,6 @@ import (
 // securedScheme precedes the address of a SASL_SSL listener.
 const securedScheme = "sasl_ssl://"
 
-// startSecured formats and starts a node with SASL_SSL, PLAIN and the standard authorizer.
-func (b *Bench) startSecured() {
-	b.Helper()
-	b.System = oneNode{testnode.New(b.T, testnode.Options{
-		System:    b.Kind,
-		Formatter: b.Kind,
-		Props:     Properties(),
-		Stock:     true,
-		Security:  &testnode.Security{},
-	})}
-	b.start()
-}
-
 func startTLS(nc net.Conn) *tls.Conn {
 	return tls.Client(nc, &tls.Config{InsecureSkipVerify: true}) // the node is this benchmark's own, on loopback
 }

@@ -2,8 +2,9 @@ package bench
 
 import (
 	"fmt"
-	"maps"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -43,13 +44,6 @@ func Properties() map[string]string {
 // oneNode is a combined broker and controller.
 type oneNode struct{ *testnode.Node }
 
-// NewOneNode formats one combined node of a system, with props beyond Properties.
-func NewOneNode(t testing.TB, s testnode.System, props map[string]string) System {
-	all := Properties()
-	maps.Copy(all, props)
-	return oneNode{testnode.New(t, testnode.Options{System: s, Formatter: s, Props: all, Stock: true})}
-}
-
 func (n oneNode) Name() testnode.System { return n.Node.System() }
 func (n oneNode) Launch(t testing.TB)   { n.Node.Launch(t) }
 func (n oneNode) Pids() []int           { return []int{n.PID()} }
@@ -70,6 +64,8 @@ func holds(n *testnode.Node, topic string) error {
 		if err != nil {
 			return err
 		}
+		// A stray directory is a copy of truncated records, which Weir keeps on purpose.
+		left = slices.DeleteFunc(left, func(path string) bool { return strings.HasSuffix(path, "-stray") })
 		if len(left) > 0 {
 			return fmt.Errorf("%s holds %d partitions of it", dir, len(left))
 		}

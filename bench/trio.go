@@ -1,7 +1,6 @@
 package bench
 
 import (
-	"maps"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -15,15 +14,6 @@ type trio struct{ *testnode.Cluster }
 
 // members is how many nodes a trio has: each partition may have a replica on every one.
 const members = 3
-
-// newTrio formats three nodes of a system, with props beyond Properties.
-func newTrio(t testing.TB, s testnode.System, props map[string]string) trio {
-	all := Properties()
-	maps.Copy(all, props)
-	return trio{testnode.NewCluster(t, testnode.ClusterOptions{
-		Members: testnode.Nodes(members, testnode.Member{System: s}), Props: all, Stock: true,
-	})}
-}
 
 func (c trio) Name() testnode.System { return c.Nodes[0].System() }
 

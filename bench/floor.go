@@ -1,0 +1,242 @@
+package bench
+
+import (
+	"bufio"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// The floor is a server that only copies. It reads requests of a fixed size, appends each batch to a file, passes it to the
+// followers with sendfile, and responds with one byte when they have done the same. It parses, checks and indexes nothing.
+
+// floorVariable makes the benchmark's binary a floor server.
+const floorVariable = "WEIR_BENCH_FLOOR"
+
+// floorSetup is the first line on a connection.
+type floorSetup struct {
+	Batches    int // per request
+	BatchBytes int
+	Followers  []string
+}
+
+// serveFloor prints its address and serves until it is killed.
+func serveFloor() error {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return err
+	}
+	fmt.Println(l.Addr())
+	for {
+		nc, err := l.Accept()
+		if err != nil {
+			return err
+		}
+		go func() {
+			if err := copyRequests(nc); !errors.Is(err, io.EOF) {
+				fmt.Fprintln(os.Stderr, "floor:", err) // the client fails on the closed connection
+			}
+		}()
+	}
+}
+
+// dialFloor returns when the server has its files and followers.
+func dialFloor(addr string, setup floorSetup) (net.Conn, error) {
+	nc, err := net.Dial("tcp", addr)
+	if err != nil {
+		return nil, err
+	}
+	if err = errors.Join(nc.SetDeadline(time.Now().Add(patience)), json.NewEncoder(nc).Encode(setup)); err == nil {
+		_, err = nc.Read(make([]byte, 1))
+	}
+	if err != nil {
+		nc.Close()
+	}
+	return nc, err
+}
+
+func copyRequests(client net.Conn) (err error) {
+	defer client.Close()
+	var setup floorSetup
+	line, err := bufio.NewReader(client).ReadBytes('\n') // nothing follows until the first response
+	if err := errors.Join(err, json.Unmarshal(line, &setup)); err != nil {
+		return err
+	}
+	var files []*os.File
+	for range setup.Batches {
+		f, createErr := os.CreateTemp("", "weir-floor-")
+		if createErr != nil {
+			return createErr
+		}
+		defer func() { err = errors.Join(err, f.Close()) }()
+		if err := os.Remove(f.Name()); err != nil {
+			return err
+		}
+		files = append(files, f)
+	}
+	var followers []net.Conn
+	for _, addr := range setup.Followers {
+		nc, err := dialFloor(addr, floorSetup{Batches: setup.Batches, BatchBytes: setup.BatchBytes})
+		if err != nil {
+			return err
+		}
+		defer nc.Close()
+		followers = append(followers, nc)
+	}
+	if _, err := client.Write([]byte{0}); err != nil {
+		return err
+	}
+	if len(followers) > 0 {
+		go relayResponses(client, followers)
+	}
+	return appendRequests(client, files, followers, setup.BatchBytes)
+}
+
+func appendRequests(client net.Conn, files []*os.File, followers []net.Conn, batchBytes int) error {
+	request := make([]byte, len(files)*batchBytes)
+	for offset := int64(0); ; offset += int64(batchBytes) {
+		if _, err := io.ReadFull(client, request); err != nil {
+			return err
+		}
+		for i, f := range files {
+			if _, err := f.Write(request[i*batchBytes:][:batchBytes]); err != nil {
+				return err
+			}
+		}
+		for _, nc := range followers {
+			for _, f := range files {
+				if err := sendFile(nc, f, offset, batchBytes); err != nil {
+					return err
+				}
+			}
+		}
+		if len(followers) == 0 {
+			if _, err := client.Write(request[:1]); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+func sendFile(to net.Conn, f *os.File, offset int64, size int) error {
+	raw, err := to.(*net.TCPConn).SyscallConn()
+	if err != nil {
+		return err
+	}
+	var sendErr error
+	err = raw.Write(func(fd uintptr) bool {
+		for end := offset + int64(size); offset < end; {
+			_, sendErr = syscall.Sendfile(int(fd), int(f.Fd()), &offset, int(end-offset))
+			if sendErr != nil && sendErr != syscall.EINTR {
+				return sendErr != syscall.EAGAIN
+			}
+		}
+		return true
+	})
+	return errors.Join(err, sendErr)
+}
+
+// relayResponses acknowledges the requests that all followers have. A failure closes the client's connection.
+func relayResponses(client net.Conn, followers []net.Conn) {
+	defer client.Close()
+	buf := make([]byte, inFlight)
+	for {
+		n, err := followers[0].Read(buf)
+		for _, nc := range followers[1:] {
+			if err == nil {
+				_, err = io.ReadFull(nc, buf[:n])
+			}
+		}
+		if err == nil {
+			_, err = client.Write(buf[:n])
+		}
+		if err != nil {
+			return
+		}
+	}
+}
+
+// floor is a set of floor servers.
+type floor struct {
+	pids  []int
+	addrs []string
+}
+
+func (b *Bench) startFloor(count int) {
+	b.floor = &floor{}
+	self, err := os.Executable()
+	b.check(err)
+	for range count {
+		cmd := exec.Command(self)
+		cmd.Env, cmd.Stderr = append(os.Environ(), floorVariable+"=1"), os.Stderr
+		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+		stdout, err := cmd.StdoutPipe()
+		b.check(err)
+		b.check(cmd.Start())
+		b.Cleanup(func() {
+			b.check(cmd.Process.Kill())
+			_ = cmd.Wait() // reports the kill
+		})
+		addr, err := bufio.NewReader(stdout).ReadString('\n')
+		b.check(err)
+		b.floor.pids, b.floor.addrs = append(b.floor.pids, cmd.Process.Pid), append(b.floor.addrs, strings.TrimSpace(addr))
+	}
+}
+
+// onFloor prepares the rounds of a production for the floor: the same connections, request size and requests in flight.
+func (p production) onFloor(b *Bench) func() {
+	b.startFloor(int(p.shape.replicas))
+	connections := p.shape.clients * len(b.floor.addrs)
+	setup := floorSetup{Batches: p.shape.partitions / connections, BatchBytes: p.load.batchBytes}
+	request := make([]byte, setup.Batches*setup.BatchBytes)
+	each := max(1, int(volume(b, p.bytes, 10<<20))/connections/len(request))
+	return func() {
+		var conns []net.Conn
+		for i := range connections {
+			leader := i % len(b.floor.addrs)
+			setup.Followers = slices.Delete(slices.Clone(b.floor.addrs), leader, leader+1)
+			nc, err := dialFloor(b.floor.addrs[leader], setup)
+			b.check(err)
+			defer nc.Close()
+			conns = append(conns, nc)
+		}
+		b.throughput(goals{}, func() work {
+			start := time.Now()
+			var senders errgroup.Group
+			for _, nc := range conns {
+				senders.Go(func() error { return sendToFloor(nc, request, each) })
+			}
+			b.check(senders.Wait())
+			requests := int64(each * connections)
+			bytes := requests * int64(len(request))
+			return work{bytes: bytes, records: bytes / int64(p.load.valueBytes), requests: requests, took: time.Since(start)}
+		})
+	}
+}
+
+func sendToFloor(nc net.Conn, request []byte, count int) error {
+	responses := make([]byte, inFlight)
+	for sent, acked := 0, 0; acked < count; {
+		for ; sent < min(count, acked+inFlight); sent++ {
+			if _, err := nc.Write(request); err != nil {
+				return err
+			}
+		}
+		n, err := nc.Read(responses)
+		if err != nil {
+			return err
+		}
+		acked += n
+	}
+	return nil
+}
