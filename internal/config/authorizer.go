@@ -36,7 +36,7 @@ func splitSuperUsers(text string) (users []string) {
 
 func (l *loader) checkAuthorizerKey(s setting) error {
 	if strings.TrimSpace(l.settings[keyAuthorizer].value) == "" {
-		l.warn(s, "%s has no effect without %s: every client may do everything", s.key, keyAuthorizer)
+		l.ignore(s, "%s has no effect without %s: every client may do everything", s.key, keyAuthorizer)
 		return nil
 	}
 	if s.key == keyAllowIfNoACL {

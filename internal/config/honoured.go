@@ -162,8 +162,19 @@ func honouredKeys() map[scopedName]bool {
 	return m
 }
 
+// whatIsLost returns what an operator loses by a key of noEffectKeys, or "" if it is nothing.
+func whatIsLost(key string) string {
+	switch key {
+	case "metric.reporters", "kafka.metrics.reporters":
+		return "Weir runs no Java classes, so this reporter sends nothing; metrics are served by weir.metrics.listener"
+	case "security.providers":
+		return "Weir runs no Java classes, and uses Go's cryptography"
+	}
+	return ""
+}
+
 // noEffectKeys lists the broker keys, and topic keys of other names, that are accepted and have nothing to act on, each
-// with the reason. They are no reason for a warning.
+// with the reason. Only those of whatIsLost get a warning.
 func noEffectKeys() map[string]string {
 	const (
 		threads   = "work runs on goroutines, not on thread pools of a set size"

@@ -38,7 +38,7 @@ func (l *loader) checkZooKeeperKey(s setting) error {
 	value, refusal := strings.ToLower(strings.TrimSpace(s.value)), zooKeeperKeys()[s.key]
 	switch {
 	case !joins(l.settings):
-		l.warn(s, "%s has no effect: it belongs to a broker with zookeeper.connect and without process.roles", s.key)
+		l.ignore(s, "%s has no effect: it belongs to a broker with zookeeper.connect and without process.roles", s.key)
 	case s.key == keyConnect:
 	case s.key == keyGenerateID:
 		if value != "true" && value != "false" {
@@ -49,7 +49,7 @@ func (l *loader) checkZooKeeperKey(s setting) error {
 			return s.refuse(fmt.Sprintf("not a number from 0 to %d", EnsembleBaseID-1))
 		}
 	case refusal == "":
-		l.warn(s, "%s has no effect: the broker uses zookeeper.connect only to find the controllers", s.key)
+		l.ignore(s, "%s has no effect: the broker uses zookeeper.connect only to find the controllers", s.key)
 	case value != "false":
 		return s.refuse(refusal)
 	}
@@ -135,7 +135,7 @@ func (s *Static) NodeBeforeJoining() (*Node, error) {
 // Joined returns a joining broker's settings with its role, id and quorum. A security protocol that the file gives
 // the controller listener wins over c's, because c was learned without authentication.
 func (s *Static) Joined(id int32, c Controllers) *Static {
-	out := &Static{settings: maps.Clone(s.settings), providers: s.providers, offline: s.offline}
+	out := &Static{settings: maps.Clone(s.settings), providers: s.providers, offline: s.offline, refused: s.refused}
 	set := func(key, value string) {
 		entry := out.settings[key]
 		entry.key, entry.value = key, value

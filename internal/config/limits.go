@@ -75,8 +75,9 @@ func limitRules() []rule {
 	}
 }
 
-// checkLimits applies limitRules to the static values. The error is an *Error at the key that was set.
+// checkLimits applies limitRules to the static values. Each error is at the key that was set.
 func (s *Static) checkLimits() error {
+	var found problems
 	for _, rule := range limitRules() {
 		reason := rule.check(s.resolved)
 		if reason == "" {
@@ -90,9 +91,9 @@ func (s *Static) checkLimits() error {
 				break
 			}
 		}
-		return s.errorAt(key, reason)
+		found.add(s.errorAt(key, reason))
 	}
-	return nil
+	return found.err()
 }
 
 func atLeast(key string, n, least int64) string {

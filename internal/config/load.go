@@ -51,6 +51,7 @@ type Warning struct {
 	Line    int
 	Key     string
 	Message string
+	Ignored bool // the key has no effect
 }
 
 // String returns the line for the log.
@@ -92,6 +93,7 @@ type Static struct {
 	settings  map[string]setting // by key, as written; with node.id and broker.id standing for each other
 	providers *providers
 	offline   bool
+	refused   map[string]bool // keys with a bad value; empty in every Static that leaves the package
 }
 
 // Load is Host.Load without config providers.
@@ -100,7 +102,7 @@ func Load(name string, text []byte, overrides []string) (*Static, []Warning, err
 }
 
 // Load reads the text of a properties file called name and the overrides ("key=value"), which win over the file.
-// It checks every value by itself; Node checks how they fit together. The error is always an *Error.
+// It checks every value by itself; Node checks how they fit together. The error is an *Error or Errors.
 func (h Host) Load(name string, text []byte, overrides []string) (*Static, []Warning, error) {
 	return new(loader).load(h, name, text, overrides)
 }
@@ -124,12 +126,24 @@ func (l *loader) load(h Host, name string, text []byte, overrides []string) (*St
 	return l.build(h, all)
 }
 
-// parseSettings returns the settings of a file, followed by the overrides.
-func parseSettings(name string, text []byte, overrides []string) ([]setting, error) {
-	all, err := parseProperties(name, string(text))
+// read returns the settings of all sources in rising precedence.
+func (l *loader) read(h Host, in Input) ([]setting, error) {
+	all, err := parseProperties(in.Name, string(in.Text))
 	if err != nil {
 		return nil, err
 	}
+	if in.Environ != nil {
+		all = l.withEnvironment(h, all, in.Environ)
+	}
+	return appendOverrides(all, in.Overrides)
+}
+
+// parseSettings returns the settings of a file, followed by the overrides.
+func parseSettings(name string, text []byte, overrides []string) ([]setting, error) {
+	return new(loader).read(Host{}, Input{Name: name, Text: text, Overrides: overrides})
+}
+
+func appendOverrides(all []setting, overrides []string) ([]setting, error) {
 	for i, o := range overrides {
 		key, value, ok := strings.Cut(o, "=")
 		key = strings.TrimSpace(key)
@@ -146,36 +160,42 @@ func parseSettings(name string, text []byte, overrides []string) ([]setting, err
 }
 
 func (l *loader) build(h Host, all []setting) (*Static, []Warning, error) {
-	all, err := l.collect(all)
-	if err != nil {
+	s := l.assemble(h, all)
+	if err := l.problems.err(); err != nil {
 		return nil, l.warnings, err
 	}
+	return s, l.warnings, nil
+}
+
+// assemble checks every setting and adds the errors to l.problems. In the result a refused key has its default.
+func (l *loader) assemble(h Host, all []setting) *Static {
+	all = l.collect(all)
 	written := map[string]string{}
 	for _, s := range all {
 		written[s.key] = s.value
 	}
 	l.providers = newProviders(h, written)
+	refused := map[string]bool{}
 	for _, s := range all {
-		if l.settings[s.key], err = l.resolve(s); err != nil {
-			return nil, l.warnings, err
+		var err error
+		if l.settings[s.key], err = l.resolve(s); !l.problems.add(err) {
+			refused[s.key] = true
 		}
 	}
 	translated, err := l.translateAddressKeys()
-	if err != nil {
-		return nil, l.warnings, err
-	}
+	l.problems.add(err)
 	for _, s := range all {
-		if slices.Contains(translated, s.key) {
-			continue
+		if !refused[s.key] && !slices.Contains(translated, s.key) && !l.problems.add(l.check(l.settings[s.key])) {
+			refused[s.key] = true
 		}
-		if err := l.check(l.settings[s.key]); err != nil {
-			return nil, l.warnings, err
-		}
+	}
+	if s, ok := l.settings["log.dir"]; ok && Trim(l.settings["log.dirs"].value) != "" {
+		l.ignore(s, "log.dir has no effect, because log.dirs is set")
 	}
 	l.aliasIDs()
-	s := &Static{settings: l.settings, providers: l.providers, offline: l.offline}
+	s := &Static{settings: l.settings, providers: l.providers, offline: l.offline, refused: refused}
 	s.resolveSettings()
-	return s, l.warnings, nil
+	return s
 }
 
 func (s *Static) resolveSettings() {
@@ -186,12 +206,13 @@ func (s *Static) resolveSettings() {
 }
 
 // collect fills l.settings, and returns the settings that count in their order.
-func (l *loader) collect(all []setting) ([]setting, error) {
+func (l *loader) collect(all []setting) []setting {
 	l.settings = map[string]setting{}
 	afterSecret := false
 	for _, s := range all {
 		if err := checkGarbled(s); err != nil && !l.offline {
-			return nil, err
+			l.problems.add(err)
+			continue
 		}
 		if isFragment(s, afterSecret) {
 			l.warn(setting{file: s.file, line: s.line},
@@ -203,7 +224,7 @@ func (l *loader) collect(all []setting) ([]setting, error) {
 		afterSecret = known && k.Sensitive || !known && secretWord.MatchString(s.key)
 		l.add(s)
 	}
-	return slices.DeleteFunc(all, func(s setting) bool { return l.settings[s.key] != s }), nil
+	return slices.DeleteFunc(all, func(s setting) bool { return l.settings[s.key] != s })
 }
 
 type loader struct {
@@ -211,6 +232,14 @@ type loader struct {
 	providers *providers
 	settings  map[string]setting
 	warnings  []Warning
+	harmless  []Warning
+	problems  problems
+}
+
+// ignore warns of a key without effect.
+func (l *loader) ignore(s setting, format string, args ...any) {
+	l.warn(s, format, args...)
+	l.warnings[len(l.warnings)-1].Ignored = true
 }
 
 func (l *loader) warn(s setting, format string, args ...any) {
@@ -234,7 +263,7 @@ func (l *loader) check(s setting) error {
 		return l.checkZooKeeperKey(s)
 	}
 	if why, ok := removedKeys()[s.key]; ok {
-		l.warn(s, "%s has no effect: %s", s.key, why)
+		l.ignore(s, "%s has no effect: %s", s.key, why)
 		return nil
 	}
 	if err := checkJoinedSecret(s); err != nil {
@@ -267,26 +296,30 @@ func (l *loader) check(s setting) error {
 		l.warn(s, "%s names %s more than once; it counts once", s.key, f.repeated)
 	}
 	switch {
+	case k.ByDesign != "" && whatIsLost(k.Name) != "" && Trim(s.value) != "" && !k.isDefault(s.value):
+		l.ignore(s, "%s=%s has no effect: %s", s.key, s.shown(), whatIsLost(k.Name))
 	case k.ByDesign != "":
+		message := oneLine(s.key) + " has no effect: " + k.ByDesign
+		l.harmless = append(l.harmless, Warning{File: s.file, Line: s.line, Key: s.key, Message: message, Ignored: true})
 	case s.key == "remote.log.storage.system.enable": // not without effect: the broker refuses to start
 	case listener != "" && !honouredForListener(k):
-		l.warn(s, "%s: Weir does not honour this setting of a single listener yet; it has no effect", s.key)
+		l.ignore(s, "%s: Weir does not honour this setting of a single listener yet; it has no effect", s.key)
 	case listener != strings.ToLower(listener):
-		l.warn(s, "%s has no effect: write the listener's name in lower case", s.key)
+		l.ignore(s, "%s has no effect: write the listener's name in lower case", s.key)
 	case l.isUnknownListener(listener):
-		l.warn(s, "%s has no effect: no listener is named %s", s.key, listener)
+		l.ignore(s, "%s has no effect: no listener is named %s", s.key, listener)
 	case !k.Honoured && !k.isDefault(s.value):
-		l.warn(s, "%s=%s: Weir does not honour this key yet; it has no effect", s.key, s.shown())
+		l.ignore(s, "%s=%s: Weir does not honour this key yet; it has no effect", s.key, s.shown())
 	}
 	return nil
 }
 
 func (l *loader) unknown(s setting) {
 	if near := nearest(s.key); near != "" {
-		l.warn(s, "unknown key %s; did you mean %s?", s.key, near)
+		l.ignore(s, "unknown key %s; did you mean %s?", s.key, near)
 		return
 	}
-	l.warn(s, "unknown key %s; it has no effect", s.key)
+	l.ignore(s, "unknown key %s; it has no effect", s.key)
 }
 
 // aliasIDs lets broker.id and node.id stand for each other, as Kafka does.
@@ -342,6 +375,16 @@ func nearest(name string) string {
 	for _, key := range []string{keySuperUsers, keyAllowIfNoACL} {
 		if resembles(name, key) {
 			return key
+		}
+	}
+	if rest, ok := strings.CutPrefix(name, "cfg."); ok { // KAFKA_CFG_* of other container images
+		if _, _, known := settingKey(rest); known {
+			return rest
+		}
+	}
+	for _, suffix := range []string{".enable", ".ms", ".bytes", ".class", ".class.name"} {
+		if _, ok := Lookup(ScopeBroker, name+suffix); ok {
+			return name + suffix
 		}
 	}
 	best, bestDistance := "", 1+max(1, min(len(name)/5, 4))

@@ -60,35 +60,61 @@ func (s *Static) errorAt(key, reason string) error {
 }
 
 // Node checks how the values fit together, in the order and largely with the words of Kafka's
-// KafkaConfig.validateValues, and returns the typed view. The error is always an *Error.
+// KafkaConfig.validateValues, and returns the typed view. The error is an *Error or Errors.
 func (s *Static) Node() (*Node, error) {
 	n := &Node{}
-	for _, step := range []func(*Node) error{
-		s.nodeIdentity, s.nodeQuorum, s.nodeListeners, s.nodeDirs, s.nodeMisc, s.nodeRoleRules, s.nodeInterBroker,
-		s.nodeSecurityPlugins, s.nodeMechanisms,
-	} {
-		if err := step(n); err != nil {
-			return nil, err
-		}
+	var found problems
+	// A step runs only if those that it builds on have passed, so that one mistake gives one error.
+	identified := found.add(s.nodeRequired()) && !s.anyRefused("process.roles", "node.id", "broker.id", "controller.listener.names") &&
+		found.add(s.nodeIdentity(n))
+	if identified {
+		found.add(s.nodeQuorum(n))
 	}
-	if err := s.checkLimits(); err != nil {
-		return nil, err
+	listening := identified && !s.anyRefused("listeners", "advertised.listeners", "listener.security.protocol.map") &&
+		found.add(s.nodeListeners(n))
+	found.add(s.nodeDirs(n))
+	if listening {
+		found.add(s.nodeEarlyStart(n))
+	}
+	found.add(s.nodeMetrics(n))
+	if listening && found.add(s.nodeRoleRules(n)) && !s.anyRefused("security.inter.broker.protocol") && found.add(s.nodeInterBroker(n)) {
+		found.add(s.nodeSecurityPlugins(n))
+		found.add(s.nodeMechanisms(n))
+	}
+	found.add(s.checkLimits())
+	if len(found) > 0 {
+		return nil, found.err()
 	}
 	return n, nil
 }
 
-func (s *Static) nodeIdentity(n *Node) error {
+func (s *Static) nodeRequired() error {
 	if joins(s.settings) {
 		return s.errorAt(keyConnect, "a broker without process.roles learns its cluster there and formats its directories when it starts; "+
 			"this command needs process.roles, controller.listener.names and the controllers' addresses")
 	}
+	var missing problems
 	for _, key := range []string{"process.roles", "node.id", "controller.listener.names"} {
 		if _, ok := s.Raw(key); !ok {
 			k, _ := Lookup(ScopeBroker, key)
 			_, example := k.allowed()
-			return &Error{Reason: fmt.Sprintf("Missing required configuration %q which has no default value; example: %s=%s", key, key, example)}
+			if key == "process.roles" {
+				example += " (broker alone to join a running cluster)"
+			}
+			reason := fmt.Sprintf("Missing required configuration %q which has no default value; example: %s=%s", key, key, example)
+			missing.add(&Error{Reason: reason})
 		}
 	}
+	if len(missing) > 0 && len(s.List("controller.quorum.voters"))+len(s.List("controller.quorum.bootstrap.servers")) == 0 {
+		missing.add(&Error{Reason: noQuorum})
+	}
+	return missing.err()
+}
+
+const noQuorum = "If using process.roles, either controller.quorum.bootstrap.servers must contain the set of bootstrap controllers " +
+	"or controller.quorum.voters must contain a parseable set of controllers."
+
+func (s *Static) nodeIdentity(n *Node) error {
 	n.NodeID = s.Int("node.id")
 	if n.NodeID < 0 {
 		return s.errorAt("node.id", "Value must be at least 0")
@@ -117,7 +143,7 @@ func (s *Static) nodeQuorum(n *Node) error {
 		return s.errorAt(bootstrapKey, err.Error())
 	}
 	if len(n.QuorumVoters) == 0 && len(n.QuorumBootstrap) == 0 {
-		return &Error{Reason: "If using process.roles, either controller.quorum.bootstrap.servers must contain the set of bootstrap controllers or controller.quorum.voters must contain a parseable set of controllers."}
+		return &Error{Reason: noQuorum}
 	}
 	ids := make([]string, 0, len(n.QuorumVoters))
 	voter := false
@@ -213,13 +239,17 @@ func (s *Static) nodeDirs(n *Node) error {
 	return nil
 }
 
-func (s *Static) nodeMisc(n *Node) error {
+func (s *Static) nodeEarlyStart(n *Node) error {
 	for _, e := range s.List("early.start.listeners") {
 		e = strings.ToUpper(e)
 		if !n.isController(e) && !slices.ContainsFunc(n.Listeners, func(l Listener) bool { return l.Name == e }) {
 			return s.errorAt("early.start.listeners", fmt.Sprintf("early.start.listeners contains listener %s, but this is not contained in listeners or controller.listener.names", e))
 		}
 	}
+	return nil
+}
+
+func (s *Static) nodeMetrics(n *Node) error {
 	const key = "weir.metrics.listener"
 	if text := s.String(key); text != "" {
 		rest, everywhere := strings.CutPrefix(text, ":")

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"weir/internal/base/textfile"
 )
 
 // setting is one key=value of a file or of an --override.
@@ -30,14 +32,17 @@ func Properties(file, text string) (map[string]string, error) {
 }
 
 // parseProperties reads the text of a Java .properties file: Properties.load over UTF-8 (a byte sequence that is no
-// UTF-8 is read as ISO 8859-1, which is what Java assumes; a byte order mark is skipped). It returns every setting in order, also repeated keys.
+// UTF-8 is read as ISO 8859-1, which is what Java assumes), after textfile.Decode. It returns every setting in order, also repeated keys.
 func parseProperties(file, text string) ([]setting, error) {
-	text = strings.TrimPrefix(text, "\ufeff")
+	text, err := textfile.Decode([]byte(text))
+	if err != nil {
+		return nil, &Error{File: file, Reason: err.Error()}
+	}
 	if !utf8.ValidString(text) {
 		text = fromLatin1(text)
 	}
 	var out []setting
-	lines := splitLines(text)
+	lines := strings.Split(text, "\n")
 	for i := 0; i < len(lines); i++ {
 		start := i + 1
 		line := strings.TrimLeft(lines[i], " \t\f")
@@ -74,11 +79,6 @@ func parseProperties(file, text string) ([]setting, error) {
 		return nil, bad.refuse(err.Error())
 	}
 	return out, nil
-}
-
-// splitLines cuts at \n, \r\n and \r, the three line ends of a properties file.
-func splitLines(text string) []string {
-	return strings.Split(strings.ReplaceAll(strings.ReplaceAll(text, "\r\n", "\n"), "\r", "\n"), "\n")
 }
 
 // endsInBackslash tells whether the line goes on: it ends in an odd number of backslashes.

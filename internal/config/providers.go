@@ -129,7 +129,9 @@ func (p *providers) lookup(r reference) (string, error) {
 		return "", err
 	}
 	entries, err := Properties(name, string(data))
-	if e, ok := AsError(err); ok { // any part of the line may be secret
+	if e, ok := AsError(err); ok && e.Line == 0 {
+		return "", errors.New(e.Reason)
+	} else if ok { // any part of the line may be secret
 		return "", fmt.Errorf("line %d of the file: %s", e.Line, e.Reason)
 	}
 	value, ok := entries[r.key]
@@ -241,12 +243,12 @@ func (l *loader) checkProviderKey(s setting) {
 		}
 		if rest, ok := strings.CutPrefix(s.key, prefix); ok {
 			if rest != "class" && rest != param {
-				l.warn(s, "unknown key %s; did you mean %s?", s.key, prefix+param)
+				l.ignore(s, "unknown key %s; did you mean %s?", s.key, prefix+param)
 			}
 			return
 		}
 	}
-	l.warn(s, "%s has no effect: config.providers does not name this provider", s.key)
+	l.ignore(s, "%s has no effect: config.providers does not name this provider", s.key)
 }
 
 // unresolved replaces a dynamic secret whose reference fails. It is no valid PEM or JAAS text, whereas an empty value would

@@ -1,0 +1,63 @@
+package config
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+const combinedNode = "process.roles=broker,controller\nnode.id=1\nlisteners=PLAINTEXT://:9092,CONTROLLER://:9093\n" +
+	"controller.listener.names=CONTROLLER\ncontroller.quorum.voters=1@localhost:9093\n"
+
+func TestCheckReportsEachMistakeOnce(t *testing.T) {
+	for _, c := range []struct {
+		add  string
+		want []string
+	}{
+		{"", nil},
+		{"num.partitions=x\nlog.retention.hours=y\nlisteners=PLAINTEXT:9092\nweir.metrics.listener=9\nweir.zookeeper.listener=9",
+			[]string{"num.partitions", "log.retention.hours", "listeners", "weir.metrics.listener", "weir.zookeeper.listener"}},
+		{"node.id=one", []string{"node.id"}},
+		{"process.roles=both", []string{"process.roles"}},
+		{"controller.quorum.voters=localhost:9093", []string{"controller.quorum.voters"}},
+		{"replica.fetch.wait.max.ms=40000\nreplica.socket.timeout.ms=1m\nreplica.lag.time.max.ms=1m",
+			[]string{"replica.socket.timeout.ms", "replica.lag.time.max.ms"}},
+		{"log.roll.ms=0\nqueued.max.request.bytes=1", []string{"log.roll.ms", "queued.max.request.bytes"}},
+		{"zookeeper.connect=127.0.0.1:2181", nil},
+		{"zookeeper.connect=", nil},
+	} {
+		r := Host{}.Check(Input{Name: "f", Text: []byte(combinedNode + c.add)})
+		var keys []string
+		for _, p := range r.Problems {
+			keys = append(keys, p.Key)
+		}
+		if !slices.Equal(keys, c.want) || (r.Node == nil) != (len(c.want) > 0) {
+			t.Errorf("%q:\n%v", c.add, r.Err())
+		}
+	}
+	if r := (Host{}).Check(Input{Name: "f"}); len(r.Problems) != 4 {
+		t.Errorf("an empty file lacks roles, id, controller listener and quorum:\n%v", r.Err())
+	}
+}
+
+func TestCheckNamesIgnoredKeys(t *testing.T) {
+	add := "num.io.threads=9\nmetric.reporters=com.example.Reporter\nunclean.leader.election=true\nlog.dir=a\nlog.dirs=b"
+	r := Host{}.Check(Input{Name: "f", Text: []byte(combinedNode + add)})
+	want := []string{"reporter sends nothing", "did you mean unclean.leader.election.enable?", "log.dirs is set"}
+	if !slices.EqualFunc(r.Warnings, want, func(w Warning, text string) bool { return w.Ignored && strings.Contains(w.Message, text) }) {
+		t.Errorf("warnings: %v", r.Warnings)
+	}
+	if len(r.Harmless) != 1 || r.Harmless[0].Key != "num.io.threads" {
+		t.Errorf("harmless: %v", r.Harmless)
+	}
+}
+
+func TestCheckReadsUTF16(t *testing.T) {
+	text := []byte{0xff, 0xfe}
+	for _, b := range []byte(combinedNode + "broker.rack=\xe9") {
+		text = append(text, b, 0)
+	}
+	if r := (Host{}).Check(Input{Name: "f", Text: text}); r.Err() != nil || len(r.Warnings) > 0 || *r.Node.Rack != "é" {
+		t.Errorf("%+v", r)
+	}
+}
