@@ -21,7 +21,7 @@ func advice(name string, run func(context.Context, *cli.Env) error) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	c := cli.Command{Run: func(ctx context.Context, e *cli.Env, _ []string) error { return run(ctx, e) }}
-	os.Exit(cli.Main(ctx, cli.System("weir "+name, version), c, nil))
+	os.Exit(cli.Main(ctx, cli.System("weir "+name, buildVersion()), c, nil))
 }
 
 // clusterFlags are those of all commands that read a cluster.
@@ -114,7 +114,7 @@ func planCommand() *cobra.Command {
 			case l.Replicas < 1 || l.Failures < 0 || l.Consumers < 0:
 				return errors.New("--replication-factor is 1 or more, --failures and --consumers are 0 or more")
 			}
-			return l.Print(cli.System("weir plan", version), format)
+			return l.Print(cli.System("weir plan", buildVersion()), format)
 		},
 	}
 	f := cmd.Flags()

@@ -1,10 +1,15 @@
 package main
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"io/fs"
 	"log/slog"
+	"net/netip"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"weir/internal/base/rng"
@@ -25,15 +30,77 @@ func formatFresh(fsys vfs.FS, node *config.Node, logger *slog.Logger) error {
 			return err
 		}
 	}
-	quorum, err := format.QuorumFor(node, format.Choice{Standalone: len(node.QuorumVoters) == 0})
+	return formatNode(fsys, node, uuid.Random(rng.System()).String(), format.Choice{Standalone: len(node.QuorumVoters) == 0}, logger)
+}
+
+const clusterIDVariable = "CLUSTER_ID"
+
+// formatEmpty formats the directories of a node that is configured by its environment, if all of them are empty.
+// An empty directory beside a formatted one may be a volume that failed to mount, so the start refuses it.
+func formatEmpty(fsys vfs.FS, static *config.Static, node *config.Node, clusterID string, logger *slog.Logger) error {
+	clusterID = strings.TrimSpace(clusterID)
+	all := append([]string{node.MetadataDir}, node.LogDirs...)
+	for _, dir := range all {
+		meta, err := checkpoint.ReadMetaProperties(fsys, filepath.Join(dir, checkpoint.MetaFile))
+		switch {
+		case errors.Is(err, fs.ErrNotExist):
+		case err == nil && clusterID != "" && meta.ClusterID != "" && meta.ClusterID != clusterID:
+			return fmt.Errorf("%s is %q, but %s belongs to cluster %q; correct the variable or use another volume",
+				clusterIDVariable, clusterID, dir, meta.ClusterID)
+		default: // the start reports a directory that cannot be read
+			return nil
+		}
+	}
+	for _, dir := range all {
+		if err := checkEmpty(fsys, dir); err != nil {
+			return err
+		}
+	}
+	choice := format.Choice{Standalone: isOwnQuorum(node)}
+	if node.Controller && len(node.QuorumVoters) == 0 && !choice.Standalone {
+		if choice.None = static.Bool("controller.quorum.auto.join.enable"); !choice.None {
+			return errors.New("cannot tell whether this controller starts a new cluster or joins one: set KAFKA_CONTROLLER_QUORUM_VOTERS, " +
+				"or KAFKA_CONTROLLER_QUORUM_AUTO_JOIN_ENABLE=true to join, or run weir storage format first")
+		}
+	}
+	return formatNode(fsys, node, cmp.Or(clusterID, config.ImageClusterID), choice, logger)
+}
+
+// checkEmpty refuses a directory that may hold logs.
+func checkEmpty(fsys vfs.FS, dir string) error {
+	entries, err := fsys.ReadDir(dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	for _, e := range entries {
+		if !e.Type().IsRegular() && e.Name() != "lost+found" && e.Name() != ".snapshot" {
+			return fmt.Errorf("%s has no %s but contains %q, so it is not formatted; restore that file or use an empty directory",
+				dir, checkpoint.MetaFile, e.Name())
+		}
+	}
+	return nil
+}
+
+// isOwnQuorum reports whether the only bootstrap server is this controller itself, on the loopback interface.
+func isOwnQuorum(node *config.Node) bool {
+	if !node.Controller || len(node.QuorumVoters) > 0 || len(node.QuorumBootstrap) != 1 {
+		return false
+	}
+	server := node.QuorumBootstrap[0]
+	ip, err := netip.ParseAddr(server.Host)
+	return (server.Host == "localhost" || err == nil && ip.IsLoopback()) && slices.ContainsFunc(node.Listeners, func(l config.Listener) bool {
+		return l.Port == server.Port && slices.Contains([]string{server.Host, "", "0.0.0.0", "::"}, l.Host)
+	})
+}
+
+func formatNode(fsys vfs.FS, node *config.Node, clusterID string, choice format.Choice, logger *slog.Logger) error {
+	quorum, err := format.QuorumFor(node, choice)
 	if err != nil {
 		return err
 	}
-	rand := rng.System()
-	cluster := uuid.Random(rand).String()
-	logger.Info("formatting a new data directory", "dirs", node.LogDirs, "cluster", cluster)
+	logger.Info("formatting a new data directory", "dirs", node.LogDirs, "cluster", clusterID)
 	return format.Format(format.Options{
-		FS: fsys, NowMs: time.Now().UnixMilli(), Rand: rand, ClusterID: cluster, NodeID: node.NodeID,
+		FS: fsys, NowMs: time.Now().UnixMilli(), Rand: rng.System(), ClusterID: clusterID, NodeID: node.NodeID,
 		LogDirs: node.LogDirs, MetadataDir: node.MetadataDir, Quorum: quorum,
 	})
 }

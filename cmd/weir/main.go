@@ -12,25 +12,12 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"runtime/debug"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"weir/internal/tool/cli"
 )
-
-// version is set by the linker.
-var version = "dev" // lint: the linker can set nothing but a package variable
-
-// buildVersion is the version, or after a plain go build the one that Go has made of the commit.
-func buildVersion() string {
-	if info, ok := debug.ReadBuildInfo(); ok && version == "dev" && strings.HasPrefix(info.Main.Version, "v") {
-		return info.Main.Version
-	}
-	return version
-}
 
 // noSuchTool is the exit code of shells for a command that does not exist.
 const noSuchTool = 127
@@ -56,7 +43,7 @@ func main() {
 	}
 	root.AddCommand(toolCommands()...)
 	root.AddCommand(serverCommand(), demoCommand(), doctorCommand(), safeCommand(), planCommand(), installCommand(), completionCommand())
-	root.AddCommand(rebalanceCommand(), decommissionCommand(), recoverQuorumCommand(), zooKeeperServerCommand())
+	root.AddCommand(rebalanceCommand(), decommissionCommand(), recoverQuorumCommand(), zooKeeperServerCommand(), versionCommand())
 	arrange(root)
 	root.SetFlagErrorFunc(hintAtFlag)
 	if err := root.ExecuteContext(context.Background()); err != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"os"
 	"os/signal"
@@ -28,19 +27,12 @@ import (
 	"weir/internal/tool/client"
 )
 
-// defaultProperties is the node that `weir server` starts without a file.
-const defaultProperties = `process.roles=broker,controller
-node.id=1
-listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093
-controller.listener.names=CONTROLLER
-controller.quorum.bootstrap.servers=127.0.0.1:9093
-log.dirs=weir-data
-`
-
 type serverFlags struct {
 	overrides []string
 	logLevel  string
 	logFormat string
+	fromEnv   bool
+	port      int
 }
 
 func serverCommand() *cobra.Command {
@@ -56,10 +48,14 @@ server.properties as Apache Kafka's, the log directories must have been
 formatted: weir storage format --help. A file with zookeeper.connect and no
 process.roles is a broker that joins that cluster and formats them itself.
 
-The log goes to standard error. SIGINT and SIGTERM stop the node in good order,
-a second one at once.`,
+With --from-env, KAFKA_* variables set keys as in Apache Kafka's container image
+(KAFKA_LOG_DIRS is log.dirs), and empty directories are formatted with
+CLUSTER_ID.
+
+The log goes to standard error. SIGINT and SIGTERM start a controlled shutdown;
+a second signal ends the process at once.`,
 		Example: `  weir server
-  weir server --override log.dirs=/var/lib/weir
+  weir server --port 19092 --override log.dirs=/var/lib/weir
   weir server /etc/weir/server.properties --log-level debug`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 1 {
@@ -67,9 +63,21 @@ a second one at once.`,
 			}
 			return nil
 		},
-		RunE: func(cmd *cobra.Command, args []string) error { return runServer(cmd.Context(), f, args) },
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if cmd.Flags().Changed("port") && !f.usesDefaults(args) {
+				return errors.New("--port is for a node without a file and without --from-env; set listeners instead")
+			}
+			if level := os.Getenv("KAFKA_LOG4J_ROOT_LOGLEVEL"); f.fromEnv && level != "" && !cmd.Flags().Changed("log-level") {
+				if f.logLevel, err = levelOfLog4j(level); err != nil {
+					return err
+				}
+			}
+			return runServer(cmd.Context(), f, args)
+		},
 	}
 	f.addTo(c)
+	c.Flags().BoolVar(&f.fromEnv, "from-env", false, "read KAFKA_* and CLUSTER_ID, and format empty directories")
+	c.Flags().IntVar(&f.port, "port", defaultPort, "the clients' port of a node without a file; its controller takes the next one")
 	return c
 }
 
@@ -90,6 +98,8 @@ func runServer(ctx context.Context, f serverFlags, args []string) error {
 			return nil, nil, err
 		case static.JoinsByZooKeeper():
 			return newBootstrap(fsys, logger).Broker(ctx, static)
+		case f.fromEnv:
+			err = formatEmpty(fsys, static, node, os.Getenv(clusterIDVariable), logger)
 		case len(args) == 0:
 			err = formatFresh(fsys, node, logger)
 		}
@@ -104,6 +114,8 @@ func runNode(ctx context.Context, f serverFlags, args []string, prepare prepareF
 		return err
 	}
 	logger := logs.Logger(loggers.Root)
+	service := notifier{socket: os.Getenv("NOTIFY_SOCKET"), logger: logger}
+	service.status("starting")
 	fsys := openDisk()
 	signals, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -127,8 +139,10 @@ func runNode(ctx context.Context, f serverFlags, args []string, prepare prepareF
 		}
 		return advise(err, node, args)
 	}
-	logger.Info("serving", "node", node.NodeID, "cluster", b.ClusterID(), "listeners", addresses(b.Addresses()), "took", time.Since(start).Round(time.Millisecond))
-	if len(args) == 0 {
+	logger.Info("serving", "node", node.NodeID, "cluster", b.ClusterID(), "listeners", addresses(b.Addresses()),
+		"pid", os.Getpid(), "took", time.Since(start).Round(time.Millisecond))
+	service.ready(fmt.Sprintf("serving as node %d of cluster %s", node.NodeID, b.ClusterID()))
+	if f.usesDefaults(args) {
 		greet(b.Addresses())
 	}
 	select {
@@ -136,6 +150,7 @@ func runNode(ctx context.Context, f serverFlags, args []string, prepare prepareF
 		logger.Info("stopping")
 	case <-b.Failed():
 	}
+	service.stopping()
 	stop() // a second signal ends the process at once
 	leave, cancel := context.WithTimeout(context.Background(), stopTimeout)
 	defer cancel()
@@ -149,10 +164,14 @@ func runNode(ctx context.Context, f serverFlags, args []string, prepare prepareF
 // advise adds the command that helps, where there is one.
 func advise(err error, node *config.Node, args []string) error {
 	var unformatted *dirs.NotFormattedError
-	if errors.As(err, &unformatted) && len(args) == 1 {
+	switch {
+	case !errors.As(err, &unformatted):
+		return err
+	case len(args) == 1:
 		return fmt.Errorf("%w\n%s", err, formatAdvice(node, args[0]))
 	}
-	return err
+	return fmt.Errorf("%w\nhint: the node formats its directories only while all are empty. Check that every volume is mounted; "+
+		"to add a directory, run weir storage format --ignore-formatted", err)
 }
 
 // formatAdvice returns the format commands that suit the node's kind of quorum. An empty directory may be a replaced disk.
@@ -160,7 +179,7 @@ func formatAdvice(node *config.Node, file string) string {
 	format := "weir storage format -c " + cli.Quote(file) + " -t "
 	join := "to join a cluster, with the cluster.id from another node's meta.properties: " + format + "CLUSTER_ID"
 	if !node.Controller {
-		return join
+		return join + "\nweir cluster cluster-id --bootstrap-server HOST:PORT prints the id of a running cluster"
 	}
 	create := "for the first node of a new cluster: " + format + "$(weir storage random-uuid)"
 	if len(node.QuorumVoters) == 0 {
@@ -186,41 +205,6 @@ func newLoggers(level, format string) (*loggers.Set, error) {
 		return loggers.New(slog.NewJSONHandler(escape.JSONWriter{To: os.Stderr}, o), l), nil
 	}
 	return nil, fmt.Errorf("--log-format %q: use text or json", format)
-}
-
-// readConfig reads the file, or the defaults, and says what is odd about it.
-func readConfig(f serverFlags, args []string, logger *slog.Logger) (*config.Static, *config.Node, error) {
-	name, text := "defaults", []byte(defaultProperties)
-	if len(args) == 1 {
-		var err error
-		name = args[0]
-		if text, err = os.ReadFile(name); errors.Is(err, fs.ErrNotExist) {
-			if key, _, ok := strings.Cut(name, "="); ok { // the value may be a password
-				return nil, nil, fmt.Errorf("%s=…: no such file; a single key is set by --override key=value", key)
-			}
-			return nil, nil, fmt.Errorf("%s: no such file; run `weir server` without one for a node with defaults", name)
-		} else if err != nil {
-			return nil, nil, err
-		} else if isEnsemble(text) && len(f.overrides) == 0 {
-			return nil, nil, fmt.Errorf("%s has dataDir and no process.roles: ZooKeeper's file is started by zookeeper-server-start.sh", name)
-		}
-	}
-	static, warnings, err := client.Host().Load(name, text, f.overrides)
-	if err != nil {
-		return nil, nil, err
-	}
-	for _, w := range warnings {
-		logger.Warn(w.String())
-	}
-	view := static.Node
-	if static.JoinsByZooKeeper() {
-		view = static.NodeBeforeJoining
-	}
-	node, err := view()
-	if err == nil {
-		err = absolute(node)
-	}
-	return static, node, err
 }
 
 // absolute makes the paths of the directories absolute: clients are told where
@@ -275,10 +259,10 @@ func greet(list []image.Endpoint) {
 	fmt.Printf(`
 Weir is ready on %[1]s. Try:
 
-  echo hello | kcat -b %[1]s -t greetings -P
-  kcat -b %[1]s -t greetings -C -e
+  echo hello | %[2]s console-producer --bootstrap-server %[1]s --topic greetings
+  %[2]s console-consumer --bootstrap-server %[1]s --topic greetings --from-beginning
 
 Any Kafka client works: bootstrap.servers=%[1]s. Ctrl-C stops it; the data stays.
 
-`, at)
+`, at, cli.Quote(os.Args[0]))
 }

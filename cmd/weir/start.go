@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -43,16 +44,17 @@ func runStart(ctx context.Context, e *cli.Env, args []string) error {
 	if !g.Has("daemon") {
 		return runServer(ctx, f, g.Args)
 	}
-	static, _, err := readConfig(f, g.Args, slog.New(slog.DiscardHandler))
-	if err != nil {
+	if _, _, err := readConfig(f, g.Args, slog.New(slog.DiscardHandler)); err != nil {
 		return err
 	}
-	return startDaemon(e, g, "server", "kafkaServer.out", static.JoinsByZooKeeper())
+	return startDaemon(e, g, "server", "kafkaServer.out")
 }
 
-// startDaemon starts the node as a process of its own, which outlives the terminal. With watch, it reports a start that
-// fails at once: the mistakes in ZooKeeper-era files show only when the node has looked at its directories and its cluster.
-func startDaemon(e *cli.Env, g *cli.Given, command, logFile string, watch bool) error {
+// daemonWait is short because scripts start the nodes of a quorum one by one, and the first cannot serve alone.
+const daemonWait = 2 * time.Second
+
+// startDaemon starts the node as a process of its own, which outlives the terminal, and waits briefly until it serves or fails.
+func startDaemon(e *cli.Env, g *cli.Given, command, logFile string) error {
 	exe, err := os.Executable()
 	if err != nil {
 		return err
@@ -71,8 +73,12 @@ func startDaemon(e *cli.Env, g *cli.Given, command, logFile string, watch bool) 
 	}
 	defer log.Close()
 	logged, err := log.Seek(0, io.SeekEnd)
-	if err != nil { // a pipe or terminal cannot be read back
-		watch = false
+	readable := err == nil // a pipe or terminal cannot be read back
+	newLines := func() []string {
+		if !readable {
+			return nil
+		}
+		return linesAfter(name, logged)
 	}
 	args := []string{command, g.Args[0]}
 	for _, o := range g.Values("override") {
@@ -84,38 +90,54 @@ func startDaemon(e *cli.Env, g *cli.Given, command, logFile string, watch bool) 
 	if err := cmd.Start(); err != nil {
 		return err
 	}
-	if watch && failsWithin(cmd, time.Second) {
-		text := "The node did not start (" + cmd.ProcessState.String() + ")" + errorsIn(name, logged)
+	serving := func() bool {
+		return slices.ContainsFunc(newLines(), func(line string) bool { // other nodes may write to the same file
+			return strings.Contains(line, " msg=serving ") && strings.Contains(line, fmt.Sprintf(" pid=%d ", cmd.Process.Pid))
+		})
+	}
+	state := watchDaemon(cmd, serving, daemonWait)
+	if state == daemonExited {
+		causes := slices.DeleteFunc(newLines(), func(line string) bool { return strings.HasPrefix(line, "time=") })
+		text := strings.Join(append([]string{"The node did not start (" + cmd.ProcessState.String() + ")"}, causes...), "\n")
 		return &cli.Failure{Text: text, Hint: "log in " + name, Code: 1}
 	}
-	e.Hint("process %d, log in %s; %s-stop ends it", cmd.Process.Pid, name, cli.ProgramName(command))
+	e.Hint("process %d is %s, log in %s; %s-stop ends it", cmd.Process.Pid, state, name, cli.ProgramName(command))
 	return nil
 }
 
-func failsWithin(cmd *exec.Cmd, limit time.Duration) bool {
+type daemonState string
+
+const (
+	daemonServing  daemonState = "serving"
+	daemonStarting daemonState = "still starting"
+	daemonExited   daemonState = "exited"
+)
+
+func watchDaemon(cmd *exec.Cmd, serving func() bool, limit time.Duration) daemonState {
 	exited := make(chan error, 1)
 	go func() { exited <- cmd.Wait() }()
-	select {
-	case err := <-exited:
-		return err != nil
-	case <-time.After(limit):
-		return false
+	for timeout := time.After(limit); !serving(); {
+		select {
+		case <-exited:
+			return daemonExited
+		case <-timeout:
+			return daemonStarting
+		case <-time.After(20 * time.Millisecond):
+		}
 	}
+	return daemonServing
 }
 
-// errorsIn returns the lines after an offset that are not log records, each after a line break. Other nodes may write there too.
-func errorsIn(name string, offset int64) string {
+// linesAfter returns the lines of a file after an offset, or the reason why it cannot be read.
+func linesAfter(name string, offset int64) (lines []string) {
 	const maxBytes = 1 << 20
 	file, err := os.Open(name)
 	if err != nil {
-		return "\n" + err.Error()
+		return []string{err.Error()}
 	}
 	defer file.Close() //nolint:errcheck // only read
-	var out strings.Builder
-	for lines := bufio.NewScanner(io.NewSectionReader(file, offset, maxBytes)); lines.Scan(); {
-		if !strings.HasPrefix(lines.Text(), "time=") {
-			out.WriteString("\n" + lines.Text())
-		}
+	for scanner := bufio.NewScanner(io.NewSectionReader(file, offset, maxBytes)); scanner.Scan(); {
+		lines = append(lines, scanner.Text())
 	}
-	return out.String()
+	return lines
 }

@@ -13,7 +13,7 @@ func TestFailedDaemonIsReported(t *testing.T) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	if !failsWithin(cmd, time.Minute) {
+	if watchDaemon(cmd, func() bool { return false }, time.Minute) != daemonExited {
 		t.Error("the failure was not seen")
 	}
 	const earlier = "an earlier error\n"
@@ -21,7 +21,7 @@ func TestFailedDaemonIsReported(t *testing.T) {
 	if err := os.WriteFile(log, []byte(earlier+"time=now level=INFO\nthe cause\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if got := errorsIn(log, int64(len(earlier))); got != "\nthe cause" {
+	if got := linesAfter(log, int64(len(earlier))); len(got) != 2 || got[1] != "the cause" {
 		t.Errorf("got %q", got)
 	}
 }

@@ -112,5 +112,5 @@ func runZooKeeperStart(ctx context.Context, e *cli.Env, args []string) error {
 	if _, _, err := readEnsemble(g.Args[0], f.overrides, slog.New(slog.DiscardHandler)); err != nil {
 		return err
 	}
-	return startDaemon(e, g, "zookeeper-server", "zookeeper.out", true)
+	return startDaemon(e, g, "zookeeper-server", "zookeeper.out")
 }

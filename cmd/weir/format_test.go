@@ -1,0 +1,55 @@
+package main
+
+import (
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"weir/internal/config"
+	"weir/internal/storage/checkpoint"
+)
+
+func TestFormatEmpty(t *testing.T) {
+	const id = "4L6g3nShT-eMCtK--X86sw"
+	root := t.TempDir()
+	for _, dir := range []string{"new/lost+found", "used/orders-0"} {
+		if err := os.MkdirAll(filepath.Join(root, dir), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	const dynamic = "KAFKA_PROCESS_ROLES=controller KAFKA_NODE_ID=1 KAFKA_LISTENERS=C://:9093 KAFKA_CONTROLLER_LISTENER_NAMES=C " +
+		"KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS="
+	for _, c := range []struct {
+		dirs      string
+		variables string
+		clusterID string
+		wantErr   string
+		wantID    string // of the first directory afterwards
+	}{
+		{dirs: "new", clusterID: id, wantID: id},
+		{dirs: "new", wantID: id},
+		{dirs: "new", clusterID: "other", wantErr: "belongs to cluster", wantID: id},
+		{dirs: "unmounted,new", clusterID: id},
+		{dirs: "second,used", clusterID: id, wantErr: `contains "orders-0"`},
+		{dirs: "default", wantID: config.ImageClusterID},
+		{dirs: "alone", variables: dynamic + "localhost:9093", clusterID: id, wantID: id},
+		{dirs: "joins", variables: dynamic + "other:9093", clusterID: id, wantErr: "starts a new cluster or joins"},
+		{dirs: "joins", variables: dynamic + "other:9093 KAFKA_CONTROLLER_QUORUM_AUTO_JOIN_ENABLE=true", clusterID: id, wantID: id},
+	} {
+		dirs := root + "/" + strings.ReplaceAll(c.dirs, ",", ","+root+"/")
+		r := config.Host{}.Check(config.Input{Environ: append(strings.Fields(c.variables), "KAFKA_LOG_DIRS="+dirs)})
+		if r.Err() != nil {
+			t.Fatal(r.Err())
+		}
+		err := formatEmpty(openDisk(), r.Static, r.Node, c.clusterID, slog.New(slog.DiscardHandler))
+		if (err == nil) != (c.wantErr == "") || err != nil && !strings.Contains(err.Error(), c.wantErr) {
+			t.Errorf("%+v: %v", c, err)
+		}
+		meta, err := checkpoint.ReadMetaProperties(openDisk(), filepath.Join(r.Node.LogDirs[0], checkpoint.MetaFile))
+		if meta.ClusterID != c.wantID {
+			t.Errorf("%+v: cluster %q, %v", c, meta.ClusterID, err)
+		}
+	}
+}
