@@ -33,8 +33,9 @@ type conn struct {
 	unproven atomic.Bool
 
 	// Of the goroutine that reads.
-	in   *bufio.Reader
-	lent []byte // with Options.Lend: the last answer
+	in        *bufio.Reader
+	lent      []byte // with Options.Lend: the last answer
+	underused int    // responses in a row that needed little of lent
 
 	// versions is what the peer serves. It is set before others get the connection.
 	versions map[int16]wire.Range
@@ -276,10 +277,20 @@ func (n *conn) frame() ([]byte, error) {
 		return nil, err
 	}
 	frame, err := readFrame(n.in, size, n.lent)
-	if n.client.o.Lend && cap(frame) <= keepFrame {
-		n.lent = frame
+	if n.client.o.Lend {
+		n.keep(frame)
 	}
 	return frame, err
+}
+
+// keep saves a frame's buffer for the next response. A large one is dropped once the responses have been much smaller for a while.
+func (n *conn) keep(frame []byte) {
+	n.lent = frame
+	if cap(frame) <= firstPiece || len(frame) > cap(frame)/8 {
+		n.underused = 0
+	} else if n.underused++; n.underused >= maxUnderused {
+		n.lent, n.underused = nil, 0
+	}
 }
 
 // answerError says what is wrong with the bytes of an answer.
@@ -319,7 +330,8 @@ func readFrame(r io.Reader, size int32, lent []byte) ([]byte, error) {
 		if at = len(frame); at == int(size) {
 			return frame, nil
 		}
-		more := make([]byte, min(int(size), 4*at))
+		n := min(int(size), 4*at)
+		more := make([]byte, n, n+n/4) // so that a lent buffer also holds a slightly larger response
 		copy(more, frame)
 		frame = more
 	}
@@ -328,8 +340,8 @@ func readFrame(r io.Reader, size int32, lent []byte) ([]byte, error) {
 const (
 	// firstPiece is how much of a frame is allocated before anything has arrived.
 	firstPiece = 256 << 10
-	// keepFrame is the largest frame that is kept for the next answer.
-	keepFrame = 2 << 20
+	// maxUnderused is after how many small responses a large buffer is dropped: half a minute of an idle follower's fetches.
+	maxUnderused = 64
 )
 
 // decode reads an answer into res, whose version is that of the request.

@@ -76,3 +76,21 @@ func TestLentClientGivesUp(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+func TestLargeLentBufferIsDroppedWhenResponsesStaySmall(t *testing.T) {
+	var n conn
+	large := make([]byte, 8*firstPiece)
+	for range 2 * maxUnderused {
+		n.keep(large[:10])
+		n.keep(large)
+	}
+	for range maxUnderused - 1 {
+		n.keep(large[:10])
+	}
+	if cap(n.lent) != cap(large) {
+		t.Fatal("the buffer was dropped while large responses still came")
+	}
+	if n.keep(large[:10]); n.lent != nil {
+		t.Error("the buffer is kept although the responses stay small")
+	}
+}
