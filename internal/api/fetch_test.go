@@ -135,7 +135,7 @@ func TestOneProduceIsOneFetch(t *testing.T) {
 			pt.Partitions = append(pt.Partitions, pp)
 		}
 		req.Topics = append(req.Topics, pt)
-		d := &produced{p: &Produce{Images: r.images, Replicas: r.replicas, Clock: r.clock}, c: r.call(), req: req, res: responseTo[*kmsg.ProduceResponse](req), img: r.images.Image(), acks: 1, quiet: several(req)}
+		d := &produced{p: &Produce{Images: r.images, Replicas: r.replicas, Clock: r.clock}, c: r.call(), req: req, res: responseTo[*kmsg.ProduceResponse](req), img: r.images.Image(), acks: 1}
 		d.appendOne(t.Context(), mustTopic(t, r), &pt.Partitions[0], new(kmsg.ProduceResponseTopicPartition))
 		synctest.Wait()
 		select {

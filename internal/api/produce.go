@@ -56,9 +56,9 @@ type produced struct {
 	verified   map[*kmsg.ProduceRequestTopicPartition]*verified
 	unverified bool
 
-	quiet   bool // see several
 	failed  bool // some partition has an error
 	leaders map[int32]struct{}
+	commits partition.CommitGroup
 	waits   []produceWait
 	untold  []*partition.Replica // whose watchers are told when all is appended
 }
@@ -73,7 +73,7 @@ type produceWait struct {
 // Handle appends each partition's batch in turn.
 func (p *Produce) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
 	req := as[*kmsg.ProduceRequest](r)
-	d := &produced{p: p, c: c, req: req, res: responseTo[*kmsg.ProduceResponse](r), img: p.Images.Image(), acks: partition.Acks(req.Acks), quiet: several(req)}
+	d := &produced{p: p, c: c, req: req, res: responseTo[*kmsg.ProduceResponse](r), img: p.Images.Image(), acks: partition.Acks(req.Acks)}
 	var whole error
 	switch {
 	case req.TransactionID != nil:
@@ -92,11 +92,10 @@ func (p *Produce) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Resp
 		return d.answer()
 	}
 	// The records are no longer charged to the memory budget, so nothing may keep them while the commit is awaited.
-	d.req = &kmsg.ProduceRequest{Version: req.Version, TimeoutMillis: req.TimeoutMillis}
-	d.c, d.verified = &Call{Conn: c.Conn, Header: c.Header}, nil
-	done := make(chan struct{})
-	clock.Go(p.Clock, func() { d.wait(ctx, done) })
-	return wire.Pending{Done: done, Finish: d.answer}
+	d.req, d.verified = nil, nil
+	d.c = &Call{Conn: c.Conn, Header: c.Header}
+	deadline := p.Clock.Now().Add(time.Duration(req.TimeoutMillis) * time.Millisecond)
+	return wire.Pending{Done: d.commits.Seal(), Canceled: ctx.Done(), Deadline: deadline, Finish: d.answer}
 }
 
 // appendAll appends every partition's batch, or refuses them all when whole is an
@@ -133,7 +132,11 @@ func (d *produced) appendAll(ctx context.Context, whole error) {
 			d.res.Topics = append(d.res.Topics, rt)
 		}
 	}
-	d.tell()
+	if len(d.waits) > 0 {
+		d.c.Conn.NotifyAfterBurst(d.tell)
+	} else {
+		d.tell()
+	}
 }
 
 // tell wakes those who wait for what was appended quietly.
@@ -141,12 +144,6 @@ func (d *produced) tell() {
 	for _, r := range d.untold {
 		r.Tell()
 	}
-}
-
-// several tells whether the request has more than one batch: then those who wait for
-// records are woken after the last.
-func several(req *kmsg.ProduceRequest) bool {
-	return len(req.Topics) > 1 || len(req.Topics) == 1 && len(req.Topics[0].Partitions) > 1
 }
 
 // transactional tells whether some batch belongs to a transaction.
@@ -256,7 +253,7 @@ func (d *produced) appendOne(ctx context.Context, t *image.Topic, q *kmsg.Produc
 		guard = v.guard
 	}
 	r := partition.AppendRequest{
-		Records: q.Records, Version: d.req.Version, Acks: d.acks, Quiet: d.quiet, Guard: guard, Unverified: d.unverified,
+		Records: q.Records, Version: d.req.Version, Acks: d.acks, Quiet: true, Guard: guard, Unverified: d.unverified,
 	}
 	a, err := replica.AppendAsLeader(r)
 	if d.early(ctx, t, err) {
@@ -270,7 +267,7 @@ func (d *produced) appendOne(ctx context.Context, t *image.Topic, q *kmsg.Produc
 		}
 		return
 	}
-	if d.quiet && !a.Duplicate {
+	if !a.Duplicate {
 		d.untold = append(d.untold, replica)
 	}
 	rp.BaseOffset, rp.LogAppendTime, rp.LogStartOffset = a.FirstOffset, a.LogAppendTimeMs, a.LogStart
@@ -281,7 +278,7 @@ func (d *produced) appendOne(ctx context.Context, t *image.Topic, q *kmsg.Produc
 	if d.acks != partition.AcksAll {
 		return
 	}
-	commit, err := replica.WaitCommitted(a)
+	commit, err := d.commits.Add(replica, a)
 	if err != nil {
 		d.fail(rp, err)
 		return
@@ -377,31 +374,15 @@ func (d *produced) firstError() string {
 	return "unknown"
 }
 
-// wait ends when every partition is decided, the request's timeout has passed,
-// or the connection has gone; then it closes done.
-func (d *produced) wait(ctx context.Context, done chan<- struct{}) {
-	defer close(done)
-	late, stop := clock.After(d.p.Clock, time.Duration(d.req.TimeoutMillis)*time.Millisecond)
-	defer stop()
-	for i := range d.waits {
-		if _, err := clock.Receive(ctx, d.p.Clock, d.waits[i].commit.Done(), late); err != nil {
-			return
-		}
-	}
-}
-
 // answer completes the partitions that waited. Those not decided in time get
 // REQUEST_TIMED_OUT: their records are in the log all the same.
 func (d *produced) answer() wire.Response {
 	for _, w := range d.waits {
-		select {
-		case <-w.commit.Done():
-			if err := w.commit.Err(); err != nil {
-				d.fail(w.row, err)
-			}
-		default:
+		if !w.commit.Decided() {
 			w.replica.Forget(w.commit)
 			d.fail(w.row, kerr.RequestTimedOut)
+		} else if err := w.commit.Err(); err != nil {
+			d.fail(w.row, err)
 		}
 	}
 	endpoints(d.img, d.c.Conn.Listener(), d.leaders, func(b *image.Broker, e image.Endpoint) {

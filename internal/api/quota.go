@@ -82,7 +82,7 @@ func throttle(conn *network.Conn, res wire.Response, ms int32) wire.Response {
 			return res
 		}
 	case wire.Pending: // further produces would otherwise run while this one waits for its commit
-		res = wire.Pending{Done: r.Done, Finish: func() wire.Response { return throttle(conn, r.Finish(), ms) }}
+		res = r.Then(func(res wire.Response) wire.Response { return throttle(conn, res, ms) })
 	}
 	conn.Mute(ms)
 	return res

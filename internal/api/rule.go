@@ -124,7 +124,7 @@ func amend[R kmsg.Response](res wire.Response, edit func(res R)) wire.Response {
 	case wire.Message:
 		edit(r.Response.(R))
 	case wire.Pending:
-		return wire.Pending{Done: r.Done, Finish: func() wire.Response { return amend(r.Finish(), edit) }}
+		return r.Then(func(res wire.Response) wire.Response { return amend(res, edit) })
 	}
 	return res
 }

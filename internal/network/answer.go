@@ -1,7 +1,6 @@
 package network
 
 import (
-	"errors"
 	"fmt"
 	"time"
 
@@ -17,59 +16,6 @@ type answer struct {
 	resp    wire.Response
 	frame   frame // kept until the answer is complete
 	started time.Time
-}
-
-// owe hands an answer to the writer goroutine, which is started with the first.
-func (c *Conn) owe(a answer) {
-	if c.queue == nil {
-		c.queue = make(chan answer, maxPending)
-		c.written = make(chan struct{})
-		go c.writeOwed()
-	}
-	c.owed.Add(1)
-	c.srv.stats.Pending.Add(1)
-	c.queue <- a
-}
-
-// writeOwed is the writer goroutine. Answers leave in the order of their requests. After a wire.Fail, or when the
-// connection is cut, the rest is completed and dropped.
-func (c *Conn) writeOwed() {
-	defer close(c.written)
-	for a := range c.queue {
-		resp := a.resp
-		if p, ok := resp.(wire.Pending); ok {
-			select {
-			case <-p.Done:
-			case <-c.life.Done():
-			}
-			resp = p.Finish()
-		}
-		c.settleError(a, c.complete(a, resp))
-		c.srv.stats.Pending.Add(-1)
-		c.mu.Lock()
-		c.owed.Add(-1)
-		c.mu.Unlock()
-		c.settled.Broadcast()
-	}
-}
-
-// settleError deals with an error of writing an owed answer. The reader has already stopped for an answer that was a
-// wire.Fail from the start; for one that became it, it is stopped here and closes the connection.
-func (c *Conn) settleError(a answer, err error) {
-	if err == nil || c.life.Err() != nil || c.refused != nil {
-		return
-	}
-	var fail *failure
-	if !errors.As(err, &fail) {
-		c.report(err)
-		c.kill(err)
-		return
-	}
-	c.refused = fail
-	if _, known := a.resp.(wire.Fail); !known {
-		c.report(err)
-		c.drain()
-	}
 }
 
 // complete writes the answer and gives back all memory of the request. The caller owns the socket's writing side. After
@@ -166,12 +112,24 @@ func (c *Conn) Mute(millis int32) {
 // keepOut is the largest encoding buffer a connection keeps between answers.
 const keepOut = 64 << 10
 
+// writeMessage encodes a response and sends it, unless it may wait for the next one.
 func (c *Conn) writeMessage(h wire.Header, r kmsg.Response) error {
-	out := wire.AppendResponse(c.out[:0], h, r)
-	err := c.send(out)
-	if cap(out) <= keepOut {
-		c.out = out
-	} else {
+	c.out = wire.AppendResponse(c.out, h, r)
+	if c.more && len(c.out) < keepOut/2 {
+		return nil
+	}
+	return c.flush()
+}
+
+// flush sends the encoded responses.
+func (c *Conn) flush() error {
+	if len(c.out) == 0 {
+		return nil
+	}
+	c.transfers.Add(1)
+	err := c.send(c.out)
+	c.transfers.Add(-1)
+	if c.out = c.out[:0]; cap(c.out) > keepOut {
 		c.out = nil
 	}
 	return err

@@ -58,6 +58,8 @@ type Conn struct {
 	written chan struct{} // closed when the writer goroutine has ended
 	refused *failure      // the writer's: an owed answer that turned out to be a wire.Fail; read after written
 
+	burst burst
+
 	// reading: the reader goroutine only
 	in           inBuffer
 	clientID     *string // of the last request, reused for the next
@@ -67,7 +69,8 @@ type Conn struct {
 	loginMemory  loginMemory
 
 	// writing
-	out           []byte
+	out           []byte // encoded responses that are not sent yet
+	more          bool   // another response is owed, so out need not be sent now
 	gather        wire.Gather
 	op            sendOp
 	sendfileFn    func(fd uintptr) bool
@@ -273,7 +276,7 @@ func (c *Conn) handle(f *frame, h wire.Header, body []byte) wire.Response {
 		c.handlerCtx, c.interrupt = context.WithCancelCause(c.ctx)
 		c.mu.Unlock()
 	}
-	c.running = f.charge
+	c.running, c.burst.requestSize = f.charge, len(body)
 	resp := c.srv.o.Handler.Handle(c.handlerCtx, c, h, body)
 	f.charge, c.running = c.running, charge{}
 	if c.handlerCtx.Err() != nil {

@@ -143,7 +143,9 @@ func (n *node) handle(req kmsg.Request) kmsg.Response {
 	}
 	res := n.handlers[kmsg.Key(req.Key())].Handle(ctx, &api.Call{Conn: &n.w.conn}, req)
 	if p, ok := res.(wire.Pending); ok {
-		clock.Select(ctx, n.clock, p.Done, nil, nil)
+		late, stop := clock.After(n.clock, p.Deadline.Sub(n.clock.Now()))
+		clock.Select(ctx, n.clock, p.Done, late, nil)
+		stop()
 		res = p.Finish()
 	}
 	switch r := res.(type) {

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -24,11 +25,20 @@ type Fail struct{ Err error }
 
 // Pending is the answer of a Produce that has appended everything and waits for the commit. The connection may execute
 // a following Produce meanwhile, and nothing else. Finish is called exactly once, by the connection's writer, after Done
-// is closed or the connection has died (then ctx of the request is done too); it must not block and must not return
+// or Canceled is closed, the deadline has passed or the connection has died; it must not block and must not return
 // another Pending.
 type Pending struct {
-	Done   <-chan struct{}
-	Finish func() Response
+	Done     <-chan struct{}
+	Canceled <-chan struct{} // nil: never
+	Deadline time.Time       // zero: none
+	Finish   func() Response
+}
+
+// Then returns p with edit applied to its finished response.
+func (p Pending) Then(edit func(Response) Response) Pending {
+	finish := p.Finish
+	p.Finish = func() Response { return edit(finish()) }
+	return p
 }
 
 func (Message) isResponse()        {}

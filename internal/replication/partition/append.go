@@ -1,8 +1,6 @@
 package partition
 
 import (
-	"container/heap"
-
 	"weir/internal/config"
 	"weir/internal/protocol/batch"
 	"weir/internal/storage"
@@ -184,75 +182,3 @@ func (r *Replica) appended() {
 	r.mu.Unlock()
 }
 
-// Commit is the wait of one acks=all append.
-type Commit struct {
-	until int64 // high watermark at which it is committed
-	index int
-	done  chan struct{}
-	err   error
-}
-
-// Done is closed when the outcome is known.
-func (c *Commit) Done() <-chan struct{} { return c.done }
-
-// Err is the outcome, valid after Done is closed: nil, *NotLeaderError or
-// *NotEnoughReplicasError.
-func (c *Commit) Err() error { return c.err }
-
-// WaitCommitted returns nil when the records of a are committed already, else
-// what to wait for. The caller gives up with Forget.
-func (r *Replica) WaitCommitted(a Appended) (*Commit, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	l := r.mu.leader
-	if s := r.status.Load(); l == nil || s.LeaderEpoch != a.LeaderEpoch {
-		return nil, r.notLeader(s)
-	}
-	if l.HighWatermark() > a.LastOffset {
-		if !l.Enough() {
-			return nil, r.notEnoughLocked(true)
-		}
-		return nil, nil
-	}
-	c := &Commit{until: a.LastOffset + 1, done: make(chan struct{})}
-	heap.Push(&r.mu.waits, c)
-	return c, nil
-}
-
-// Forget ends a wait early (the producer's timeout has passed).
-func (r *Replica) Forget(c *Commit) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if c.index >= 0 && c.index < len(r.mu.waits) && r.mu.waits[c.index] == c {
-		heap.Remove(&r.mu.waits, c.index)
-	}
-}
-
-// commitQueue is a heap by offset.
-type commitQueue []*Commit
-
-func (q commitQueue) Len() int           { return len(q) }
-func (q commitQueue) Less(i, j int) bool { return q[i].until < q[j].until }
-func (q commitQueue) Swap(i, j int) {
-	q[i], q[j] = q[j], q[i]
-	q[i].index, q[j].index = i, j
-}
-
-// Push is heap.Interface's.
-func (q *commitQueue) Push(x any) {
-	c := x.(*Commit)
-	c.index = len(*q)
-	*q = append(*q, c)
-}
-
-// Pop is heap.Interface's.
-func (q *commitQueue) Pop() any {
-	old := *q
-	c := old[len(old)-1]
-	old[len(old)-1] = nil
-	*q = old[:len(old)-1]
-	c.index = -1
-	return c
-}
-
-func (q *commitQueue) pop() *Commit { return heap.Pop(q).(*Commit) }

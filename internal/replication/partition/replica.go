@@ -419,18 +419,17 @@ func (r *Replica) publishLocked() {
 	hw := r.mu.leader.HighWatermark()
 	r.Log().SetHighWatermark(hw)
 	for r.mu.waits.Len() > 0 && r.mu.waits[0].until <= hw {
-		w := r.mu.waits.pop()
+		var err error
 		if !r.mu.leader.Enough() {
-			w.err = r.notEnoughLocked(true)
+			err = r.notEnoughLocked(true)
 		}
-		close(w.done)
+		r.mu.waits.pop().decide(err)
 	}
 }
 
 func (r *Replica) failWaitsLocked(err error) {
 	for _, w := range r.mu.waits {
-		w.err = err
-		close(w.done)
+		w.decide(err)
 	}
 	r.mu.waits = nil
 }
