@@ -1,0 +1,30 @@
+package broker
+
+import (
+	"context"
+	"errors"
+
+	"weir/internal/metadata/quorum"
+)
+
+// Quorum returns the node's view of the cluster and its way to the active controller, for a program that embeds the node.
+func (b *Broker) Quorum() *quorum.Node { return b.quorum }
+
+// Kill ends the node as the death of its process would: connections are cut, no leadership is handed over, and no
+// checkpoint or clean-shutdown marker is written. It replaces Shutdown. The error includes that of a part that had failed.
+func (b *Broker) Kill() error {
+	expired, cancel := context.WithCancel(context.Background())
+	cancel()
+	b.closeZooKeeper()
+	for _, s := range b.servers() {
+		_ = s.Shutdown(expired) // its only error says that connections were cut
+	}
+	if b.o.Node.Broker {
+		b.txns.Stop()
+		b.groups.Stop()
+	}
+	b.cancel()
+	err := b.parts.Wait()
+	b.closeNetwork(expired) // as above
+	return errors.Join(err, b.metalog.Close(), b.dirs.Crash())
+}
