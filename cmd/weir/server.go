@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"syscall"
 	"time"
@@ -127,6 +128,9 @@ func runNode(ctx context.Context, f serverFlags, args []string, prepare prepareF
 		return nil // asked to stop while it waited for its cluster
 	} else if err != nil {
 		return err
+	}
+	if !static.Bool("weir.metrics.pprof.enable") {
+		runtime.MemProfileRate = 0 // linking pprof turns on the sampling of allocations
 	}
 	start := time.Now()
 	b, err := broker.Start(signals, broker.Options{

@@ -91,6 +91,7 @@ type Broker struct {
 	peers     peers
 	tls       tlsSources
 	logins    logins
+	counters  counters
 
 	authorizer *authorizer        // nil without authorizer.class.name
 	zooKeeper  *zooKeeperListener // nil without weir.zookeeper.listener

@@ -36,6 +36,7 @@ func (b *Broker) openQuorum() error {
 	b.silence = b.newSilenceMonitor(book)
 	b.transport = quorum.NewTransport(quorum.TransportOptions{
 		Contacts: b.silence,
+		Dial:     b.quorumDialer(),
 		NodeID:   n.NodeID, ClusterID: b.dirs.ClusterID(), Book: book, Static: ids(voters), Bootstrap: bootstrapServers(n),
 		Endpoints:      ControllerEndpoints(n),
 		Security:       b.peers.controllers.security,

@@ -74,6 +74,7 @@ func (c *Conn) write(h wire.Header, resp wire.Response) error {
 		}
 		return err
 	case *wire.FetchResponse:
+		c.srv.stats.Errors.countFetch(r)
 		err := c.writeFetch(h, r)
 		if err == nil {
 			c.mute(r.ThrottleMillis)
@@ -114,6 +115,7 @@ const keepOut = 64 << 10
 
 // writeMessage encodes a response and sends it, unless it may wait for the next one.
 func (c *Conn) writeMessage(h wire.Header, r kmsg.Response) error {
+	c.srv.stats.Errors.countMessage(h.Key, r)
 	c.out = wire.AppendResponse(c.out, h, r)
 	if c.more && len(c.out) < keepOut/2 {
 		return nil

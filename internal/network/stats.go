@@ -38,6 +38,8 @@ type Stats struct {
 	ExpiredSessions         atomic.Int64 // connections closed for a request after the end of their SASL session
 	LoginsDropped           atomic.Int64 // connections closed because their login took too long, or to make room
 
+	Errors ErrorStats
+
 	apis [maxKey]APIStats
 }
 

@@ -1,0 +1,118 @@
+package network
+
+import (
+	"iter"
+	"reflect"
+	"sync"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/protocol/wire"
+)
+
+// The error codes that are counted: -1 is UNKNOWN_SERVER_ERROR, and Kafka's highest is far below the maximum.
+const (
+	minErrorCode = -1
+	maxErrorCode = 254
+)
+
+type codeCounts [maxErrorCode - minErrorCode + 1]atomic.Int64
+
+// ErrorStats counts the error codes in responses by API, at every level: a response with three failed partitions counts three times.
+// It allocates only for the first response of a type and the first error of an API.
+type ErrorStats struct {
+	enabled atomic.Bool
+	layouts sync.Map // reflect.Type to *errorLayout
+	apis    [maxKey]atomic.Pointer[codeCounts]
+}
+
+// Enable starts counting. Before that no response is inspected.
+func (s *ErrorStats) Enable() { s.enabled.Store(true) }
+
+// Counts yields each code that responses of an API have had, and how often.
+func (s *ErrorStats) Counts(key int16) iter.Seq2[int16, int64] {
+	return func(yield func(int16, int64) bool) {
+		counts := s.apis[key].Load()
+		for i := 0; counts != nil && i < len(counts); i++ {
+			if n := counts[i].Load(); n > 0 && !yield(int16(i+minErrorCode), n) {
+				return
+			}
+		}
+	}
+}
+
+func (s *ErrorStats) add(key, code int16) {
+	if code == 0 {
+		return
+	}
+	if code < minErrorCode || code > maxErrorCode {
+		code = minErrorCode
+	}
+	if s.apis[key].Load() == nil {
+		s.apis[key].CompareAndSwap(nil, new(codeCounts))
+	}
+	s.apis[key].Load()[code-minErrorCode].Add(1)
+}
+
+func (s *ErrorStats) countFetch(r *wire.FetchResponse) {
+	if !s.enabled.Load() {
+		return
+	}
+	s.add(int16(kmsg.Fetch), r.ErrorCode)
+	for i := range r.Topics {
+		for j := range r.Topics[i].Partitions {
+			s.add(int16(kmsg.Fetch), r.Topics[i].Partitions[j].ErrorCode)
+		}
+	}
+}
+
+func (s *ErrorStats) countMessage(key int16, r kmsg.Response) {
+	if !s.enabled.Load() {
+		return
+	}
+	v := reflect.Indirect(reflect.ValueOf(r))
+	layout, ok := s.layouts.Load(v.Type())
+	if !ok {
+		layout, _ = s.layouts.LoadOrStore(v.Type(), findErrorCodes(v.Type()))
+	}
+	s.walk(key, layout.(*errorLayout), v)
+}
+
+// errorLayout lists the fields of a struct that are error codes, and those that are arrays of structs with error codes.
+type errorLayout struct {
+	codes  []int
+	arrays []errorArray
+}
+
+type errorArray struct {
+	field   int
+	element *errorLayout
+}
+
+func findErrorCodes(t reflect.Type) *errorLayout {
+	l := new(errorLayout)
+	for i := 0; t.Kind() == reflect.Struct && i < t.NumField(); i++ {
+		switch f := t.Field(i); {
+		case f.Name == "ErrorCode" && f.Type.Kind() == reflect.Int16:
+			l.codes = append(l.codes, i)
+		case f.Type.Kind() == reflect.Slice:
+			if e := findErrorCodes(f.Type.Elem()); len(e.codes)+len(e.arrays) > 0 {
+				l.arrays = append(l.arrays, errorArray{i, e})
+			}
+		}
+	}
+	return l
+}
+
+func (s *ErrorStats) walk(key int16, l *errorLayout, v reflect.Value) {
+	for _, i := range l.codes {
+		s.add(key, int16(v.Field(i).Int()))
+	}
+	for _, a := range l.arrays {
+		array := v.Field(a.field)
+		for i := range array.Len() {
+			s.walk(key, a.element, array.Index(i))
+		}
+	}
+}
