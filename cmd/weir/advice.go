@@ -41,6 +41,7 @@ func outputFlag(cmd *cobra.Command, format *cli.Format) {
 
 func doctorCommand() *cobra.Command {
 	var o doctor.Options
+	var controllers string
 	cmd := &cobra.Command{
 		Use:   "doctor",
 		Short: "What is wrong or fragile in a cluster, why, and the command that cures it",
@@ -48,15 +49,26 @@ func doctorCommand() *cobra.Command {
 or fragile, why, what each cure costs or loses, and the exact command.
 
 The exit code is 2 when something is broken, 1 when something is at risk or could not
-be examined, else 0.`,
+be examined, 64 for an unknown flag, else 0.`,
 		Example: "  weir doctor\n  weir doctor --bootstrap-server kafka1:9092 --output json\n  weir doctor partition orders-3",
 		Args:    cobra.NoArgs,
 		Run: func(*cobra.Command, []string) {
+			if controllers != "" {
+				o.Bootstrap, o.Controllers = controllers, true
+			}
 			advice("doctor", func(ctx context.Context, e *cli.Env) error { return doctor.Run(ctx, e, o) })
 		},
 	}
 	cmd.Flags().BoolVar(&o.Quick, "quick", false, "do not watch for six seconds whether groups make progress")
+	cmd.Flags().StringVar(&controllers, "bootstrap-controller", "", "controllers to connect to, to examine only the quorum")
 	clusterFlags(cmd, &o)
+	cmd.MarkFlagsMutuallyExclusive("bootstrap-server", "bootstrap-controller")
+	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
+		const usageError = 64 // 1 would mean that the cluster is at risk
+		fmt.Fprintln(os.Stderr, "weir:", hintAtFlag(cmd, err))
+		os.Exit(usageError)
+		return nil
+	})
 	cmd.AddCommand(&cobra.Command{
 		Use:   "partition TOPIC-N",
 		Short: "The replicas of one partition, and the records that each would lose as its leader",

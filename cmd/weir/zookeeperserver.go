@@ -81,7 +81,8 @@ func readEnsemble(file string, overrides []string, logger *slog.Logger) (*config
 
 func zooKeeperStartSyntax() *cli.Jopt {
 	return &cli.Jopt{
-		About: "Runs a controller in ZooKeeper's place: weir zookeeper-server, under the name of Apache Kafka's script.",
+		About:     "Runs a controller in ZooKeeper's place: weir zookeeper-server, under the name of Apache Kafka's script.",
+		TakesArgs: true,
 		Options: []cli.Option{
 			{Name: "daemon", Help: "in the background, with its log in $LOG_DIR/zookeeper.out (./logs without LOG_DIR)"},
 			{Name: "override", Arg: "key=value", Many: true, Help: "set one key of zookeeper.properties; may be repeated"},

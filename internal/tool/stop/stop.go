@@ -16,7 +16,8 @@ import (
 )
 
 var syntax = cli.Jopt{
-	About: "Asks the nodes on this machine to stop in good order: Weir's and Apache Kafka's. Without flags, all of them.",
+	About:     "Asks the nodes on this machine to stop in good order: Weir's and Apache Kafka's. Without flags, all of them.",
+	TakesArgs: true,
 	Options: []cli.Option{
 		{Name: "process-role", Arg: "roles", Help: "only nodes with just these process.roles: broker, controller or broker,controller"},
 		{Name: "node-id", Arg: "id", Help: "only the node with this node.id; --process-role does not count then"},
