@@ -95,11 +95,13 @@ fuzz: ## each fuzz target for FUZZTIME
 	  list=$$($(GO) test -list '^Fuzz' $$p) || exit 1; \
 	  for f in $$(echo "$$list" | grep '^Fuzz'); do echo "== $$p $$f"; $(GO) test -run '^$$' -fuzz "^$$f\$$" -fuzztime $(FUZZTIME) $$p || exit 1; done; done
 
-# make bench ONLY=produce,consume SYSTEM=weir SMALL=1 LOCK=FILE
-bench: build kafka ## the same load on Weir and on Apache Kafka (all of it: 45 minutes); what both have run goes to test/results/bench.json
+# make bench QUICK=1 ONLY=franz,commits REPLACE=1 BASELINE=FILE SYSTEM=weir ROUNDS=9 SET=KEY=VALUE SMALL=1 LOCK=FILE
+bench: build $(if $(BASELINE)$(filter weir,$(SYSTEM)),,kafka) ## the same loads on Weir and Apache Kafka (30 minutes, QUICK=1 five); needs kcat; writes docs/performance.md
 	@mkdir -p bin && $(GO) test -c -o bin/weir-bench ./bench
 	@cd bench && WEIR_BIN=$(abspath $(BIN)) ../bin/weir-bench -test.run '^TestBench$$' -test.timeout 60m -full \
-	  $(if $(ONLY),-only $(ONLY)) $(if $(SYSTEM),-system $(SYSTEM)) $(if $(SMALL),-small) $(if $(LOCK),-lock $(LOCK))
+	  $(if $(ONLY),-only $(ONLY)) $(if $(SYSTEM),-system $(SYSTEM)) $(if $(SMALL),-small) $(if $(LOCK),-lock $(LOCK)) \
+	  $(if $(QUICK),-quick) $(if $(REPLACE),-replace) $(if $(BASELINE),-baseline $(abspath $(BASELINE))) \
+	  $(if $(ROUNDS),-rounds $(ROUNDS)) $(if $(SET),-set $(SET))
 
 bench-limits: interop-deps ## failover and stop times against their promised values; wants an idle machine
 	WEIR_TIMED=1 $(GO) test -count=1 -v -timeout 60m -p 1 -parallel 1 ./test/cluster ./test/clients \
