@@ -181,4 +181,3 @@ func (r *Replica) appended() {
 	}
 	r.mu.Unlock()
 }
-
