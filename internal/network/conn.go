@@ -74,7 +74,7 @@ type Conn struct {
 	gather        wire.Gather
 	op            sendOp
 	sendfileFn    func(fd uintptr) bool
-	sendMoreFn    func(fd uintptr) bool
+	corkFn        func(fd uintptr)
 	writeDeadline time.Time
 }
 

@@ -21,10 +21,10 @@ var errShortRegion = errors.New("a file ended inside a region")
 
 // sendOp is one system call in progress, kept in the connection so that the callbacks of RawConn need no closure.
 type sendOp struct {
-	in   int    // sendfile: the file
-	off  int64  // sendfile: its offset, advanced
-	left int    // sendfile: how much
-	data []byte // send with MSG_MORE: what is left
+	in   int   // sendfile: the file
+	off  int64 // sendfile: its offset, advanced
+	left int   // sendfile: how much
+	cork bool  // TCP_CORK: the value
 	err  error
 }
 
@@ -63,33 +63,12 @@ func (c *Conn) sendAll(b []byte) error {
 	return nil
 }
 
-// sendMore writes bytes that more will follow at once, so that they share a packet.
+// sendMore writes bytes that do not end a response.
 func (c *Conn) sendMore(b []byte) error {
 	if c.tls != nil {
 		return c.sendEncrypted(b, false)
 	}
-	if c.raw == nil {
-		return c.send(b)
-	}
-	for len(b) > 0 {
-		if err := c.armWrite(); err != nil {
-			return err
-		}
-		n := min(len(b), writeChunk)
-		c.op = sendOp{data: b[:n]}
-		err := c.raw.Write(c.sendMoreFn)
-		sent := n - len(c.op.data)
-		c.srv.stats.BytesOut.Add(int64(sent))
-		if err == nil {
-			err = c.op.err
-		}
-		c.op.data = nil
-		if err != nil {
-			return fmt.Errorf("writing: %w", err)
-		}
-		b = b[n:]
-	}
-	return nil
+	return c.sendAll(b)
 }
 
 // writeFetch writes an answer around regions: large ones from the page cache by sendfile, everything else collected in
@@ -108,7 +87,21 @@ func (c *Conn) writeFetch(h wire.Header, r *wire.FetchResponse) error {
 	if len(g.Parts) == 0 {
 		return c.send(g.Buf)
 	}
-	stage := c.srv.pool.get(int(min(c.staged(g), stageLen)))
+	staged := c.staged(g)
+	if staged == g.Size {
+		return c.writeParts(g, staged)
+	}
+	if err := c.setCork(true); err != nil {
+		return fmt.Errorf("writing: %w", err)
+	}
+	if err := c.writeParts(g, staged); err != nil {
+		return err
+	}
+	return c.setCork(false)
+}
+
+func (c *Conn) writeParts(g *wire.Gather, staged int64) error {
+	stage := c.srv.pool.get(int(min(staged, stageLen)))
 	defer c.srv.pool.put(stage)
 	w := stager{c: c, stage: stage.b[:0]}
 	meta := 0

@@ -10,29 +10,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// enableRawSends lets a plaintext connection use sendfile(2) and MSG_MORE.
+// enableRawSends lets a plaintext connection use sendfile(2) and TCP_CORK.
 func (c *Conn) enableRawSends(tcp *net.TCPConn) (err error) {
-	c.sendfileFn, c.sendMoreFn = c.sendfileStep, c.sendMoreStep
+	c.sendfileFn, c.corkFn = c.sendfileStep, c.corkStep
 	c.raw, err = tcp.SyscallConn()
 	return err
-}
-
-// sendMoreStep sends c.op.data; false means that the socket is full.
-func (c *Conn) sendMoreStep(fd uintptr) bool {
-	for len(c.op.data) > 0 {
-		n, err := unix.SendmsgN(int(fd), c.op.data, nil, nil, unix.MSG_MORE|unix.MSG_NOSIGNAL)
-		switch {
-		case err == nil:
-			c.op.data = c.op.data[n:]
-		case errors.Is(err, unix.EINTR):
-		case errors.Is(err, unix.EAGAIN):
-			return false
-		default:
-			c.op.err = err
-			return true
-		}
-	}
-	return true
 }
 
 // sendfileStep sends c.op.left bytes; false means that the socket is full.
@@ -61,4 +43,22 @@ func (c *Conn) sendfileStep(fd uintptr) bool {
 		}
 	}
 	return true
+}
+
+// setCork holds partial packets back until it is called with false. Each sendfile(2) ends with a packet of its own otherwise,
+// which wakes the receiver before the response is whole.
+func (c *Conn) setCork(on bool) error {
+	c.op = sendOp{cork: on}
+	if err := c.raw.Control(c.corkFn); err != nil {
+		return err
+	}
+	return c.op.err
+}
+
+func (c *Conn) corkStep(fd uintptr) {
+	value := 0
+	if c.op.cork {
+		value = 1
+	}
+	c.op.err = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_CORK, value)
 }

@@ -2,7 +2,13 @@
 
 package network
 
-import "net"
+import (
+	"errors"
+	"net"
+)
 
 // enableRawSends leaves c.raw nil, so file regions are copied through a buffer and sent with ordinary writes.
 func (*Conn) enableRawSends(*net.TCPConn) error { return nil }
+
+// setCork is never called, as c.raw is nil.
+func (*Conn) setCork(bool) error { return errors.ErrUnsupported }
