@@ -129,6 +129,9 @@ func runNode(ctx context.Context, f serverFlags, args []string, prepare prepareF
 	} else if err != nil {
 		return err
 	}
+	if err := widenTimerSlack(); err != nil {
+		logger.Debug("the timer slack stays at the system's default", "err", err)
+	}
 	if !static.Bool("weir.metrics.pprof.enable") {
 		runtime.MemProfileRate = 0 // linking pprof turns on the sampling of allocations
 	}

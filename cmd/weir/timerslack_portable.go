@@ -1,0 +1,7 @@
+//go:build !linux || portable
+
+package main
+
+import "errors"
+
+func widenTimerSlack() error { return errors.ErrUnsupported }
