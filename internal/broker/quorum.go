@@ -123,16 +123,15 @@ func (b *Broker) controllerCore() (*controller.Core, error) {
 	}), nil
 }
 
-// raised lists the internal topics whose replication factor is not set in the
-// file: they raise it themselves as brokers join.
+// raised lists the internal topics with the replication factor that they rise to as brokers join.
 func raised(s *config.Static) []controller.RaisedTopic {
 	if !s.Bool("weir.internal.topics.auto.raise") {
 		return nil
 	}
 	var out []controller.RaisedTopic
 	for _, t := range internalTopics {
-		if _, set := s.Raw(t.factor); !set {
-			out = append(out, controller.RaisedTopic{Name: t.name, Target: 3})
+		if factor := int(s.Int(t.factor)); factor > 1 {
+			out = append(out, controller.RaisedTopic{Name: t.name, Target: factor})
 		}
 	}
 	return out
