@@ -11,7 +11,8 @@
 //
 //	socket → frame.go   size check, memory budget, pooled buffer
 //	       → conn.go    header, order, Handler.Handle
-//	       → answer.go  encode; owed answers in order; throttle
+//	       → owed.go    responses that wait for a commit, in order; burst.go wakes followers once for several requests
+//	       → answer.go  encode; throttle
 //	       → send.go    sendfile(2) for large regions, one write for the rest → socket
 //
 // A connection closes after the earlier answers have left: on a bad frame, on wire.Fail, at the end of the peer's
