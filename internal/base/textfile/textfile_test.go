@@ -1,8 +1,10 @@
 package textfile
 
 import (
+	"io"
 	"strings"
 	"testing"
+	"testing/iotest"
 )
 
 func TestDecode(t *testing.T) {
@@ -63,4 +65,23 @@ func FuzzDecode(f *testing.F) {
 			t.Errorf("%q became %q", data, text)
 		}
 	})
+}
+
+func TestScanner(t *testing.T) {
+	for data, want := range map[string]string{
+		"a\r\nb\rc\n\n\r\rd":             "a|b|c||||d|",
+		"a\r\n":                          "a|",
+		BOM + "a\n\xe9":                  "a|\xe9|",
+		"\xff\xfea\x00\r\x00\n\x00b\x00": "a|b|",
+	} {
+		for _, in := range []io.Reader{strings.NewReader(data), iotest.OneByteReader(strings.NewReader(data))} {
+			got := ""
+			for s := NewScanner(in); s.Scan(); {
+				got += s.Text() + "|"
+			}
+			if got != want {
+				t.Errorf("%q: got %q, want %q", data, got, want)
+			}
+		}
+	}
 }

@@ -19,6 +19,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"weir/internal/base/textfile"
 )
 
 // File is the content of a keystore.
@@ -97,7 +99,10 @@ func (f File) place(err error) error {
 	return fmt.Errorf("%s: %w", f.Path, err)
 }
 
-func isPEM(text []byte) bool { return bytes.Contains(text, []byte("-----BEGIN ")) }
+func isPEM(data []byte) bool {
+	text, err := textfile.Decode(data)
+	return err == nil && strings.Contains(text, "-----BEGIN ")
+}
 
 var (
 	errPassword    = errors.New("the password is wrong")

@@ -9,13 +9,19 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"weir/internal/base/textfile"
 )
 
 // decodePEM accepts any white space between the markers, because a properties file joins continued lines. Unlike
 // encoding/pem it refuses a damaged or unfinished block instead of skipping it.
-func decodePEM(text []byte) ([]pem.Block, error) {
+func decodePEM(data []byte) ([]pem.Block, error) {
+	text, err := textfile.Decode(data)
+	if err != nil {
+		return nil, err
+	}
 	var blocks []pem.Block
-	for i, part := range strings.Split(string(text), "-----BEGIN ")[1:] {
+	for i, part := range strings.Split(text, "-----BEGIN ")[1:] {
 		kind, rest, _ := strings.Cut(part, "-----")
 		body, _, complete := strings.Cut(rest, "-----END "+kind+"-----")
 		if !complete {

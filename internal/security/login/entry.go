@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"weir/internal/base/textfile"
 	"weir/internal/security/bounded"
 	"weir/internal/security/jaas"
 )
@@ -66,11 +67,15 @@ func parseEntry(key, text string) (entry, error) {
 func readEntry(env Environment, names ...string) (entry, error) {
 	// Java also takes a URL, and a second equals sign to exclude other files.
 	path := strings.TrimPrefix(strings.TrimPrefix(env.Properties[jaas.FileProperty], "="), "file:")
-	text, err := bounded.ReadFile(path, maxJAASFile)
+	data, err := bounded.ReadFile(path, maxJAASFile)
 	if err != nil {
 		return entry{}, fmt.Errorf("%s: %w", jaas.FileProperty, err)
 	}
-	sections, err := jaas.ParseFile(string(text), env.Properties)
+	text, err := textfile.Decode(data)
+	if err != nil {
+		return entry{}, fmt.Errorf("JAAS file %s: %w", path, err)
+	}
+	sections, err := jaas.ParseFile(text, env.Properties)
 	if err != nil {
 		return entry{}, fmt.Errorf("JAAS file %s: %w", path, err)
 	}

@@ -15,6 +15,8 @@ import (
 
 	"github.com/jcmturner/gokrb5/v8/config"
 	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
+
+	"weir/internal/base/textfile"
 )
 
 // maxIncludes bounds the files of one configuration, which ends a cycle of includes.
@@ -56,11 +58,15 @@ func (p *profile) readFile(path string) error {
 	if p.files++; p.files > maxIncludes {
 		return fmt.Errorf("%s: more than %d included files", path, maxIncludes)
 	}
-	text, err := os.ReadFile(path)
+	data, err := os.ReadFile(path)
 	if err != nil {
 		return err
 	}
-	return p.parse(path, string(text), p.include)
+	text, err := textfile.Decode(data)
+	if err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	return p.parse(path, text, p.include)
 }
 
 // includedName matches the files that includedir reads.

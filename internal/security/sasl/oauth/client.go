@@ -50,7 +50,7 @@ func FileSource(path string) Source {
 		if err != nil {
 			return Token{}, err
 		}
-		value := strings.TrimSpace(strings.TrimPrefix(string(text), "\ufeff"))
+		value := strings.TrimSpace(string(text))
 		if value == "" || strings.ContainsFunc(value, notInToken) {
 			return Token{}, fmt.Errorf("%s does not hold exactly one token", path)
 		}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/textfile"
 	"weir/internal/security/bounded"
 )
 
@@ -152,4 +153,14 @@ func withoutURL(err error) error {
 	return err
 }
 
-func readFile(path string) ([]byte, error) { return bounded.ReadFile(path, maxDocumentBytes) }
+func readFile(path string) ([]byte, error) {
+	data, err := bounded.ReadFile(path, maxDocumentBytes)
+	if err != nil {
+		return nil, err
+	}
+	text, err := textfile.Decode(data)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return []byte(text), nil
+}
