@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/escape"
+	"weir/internal/base/textfile"
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
 )
@@ -142,7 +143,7 @@ func lines(entries []entry) escape.Lines {
 
 // remove asks before it deletes, unless it is told not to.
 func remove(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, rules []resourceACL) error {
-	answers := bufio.NewScanner(e.Stdin)
+	answers := textfile.NewScanner(e.Stdin)
 	for _, r := range rules {
 		question := escape.Sprintf("Are you sure you want to delete all ACLs for resource filter `%s`? (y/n)", r.resource)
 		if r.entries != nil {

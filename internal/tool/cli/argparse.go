@@ -1,7 +1,10 @@
 package cli
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -138,7 +141,18 @@ func (a *Argparse) Parse(e *Env, args []string) (*Parsed, error) {
 		a.Prog = "kafka-" + name
 	}
 	if err := a.read(e, p, args); err != nil {
+		var refusal *Failure
+		if errors.As(err, &refusal) && refusal.Text != "" {
+			for _, arg := range args {
+				if _, ok := pastedFlag(arg); ok {
+					refusal.Hint = cmp.Or(refusal.Hint, lookalikeHint(arg))
+				}
+			}
+		}
 		return nil, err
+	}
+	for _, name := range slices.Sorted(maps.Keys(p.values)) {
+		hintLookalike(e, name, p.values[name])
 	}
 	p.Output = Format(p.Value("output"))
 	e.structured = p.Output != ""

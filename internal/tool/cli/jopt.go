@@ -74,6 +74,12 @@ func (j *Jopt) Parse(e *Env, args []string) (*Given, error) {
 		e.Println(e.Version)
 		return nil, Exit(0)
 	}
+	if len(g.Args) > 0 && !j.TakesArgs {
+		j.hintStray(e, g.Args, line)
+	}
+	for _, o := range j.Options {
+		hintLookalike(e, o.Name, g.values[o.Name])
+	}
 	if err := cmp.Or(j.missing(g), j.stray(g), j.repeated(g)); err != nil {
 		return nil, err
 	}
@@ -87,7 +93,7 @@ func (j *Jopt) read(g *Given, arg string, rest []string) ([]string, error) {
 	name, value, attached := strings.Cut(strings.TrimLeft(arg, "-"), "=")
 	o, ok := j.find(name)
 	if !ok {
-		return nil, &Failure{Text: name + " is not a recognized option", Hint: j.suggest(name), Code: 1}
+		return nil, &Failure{Text: name + " is not a recognized option", Hint: cmp.Or(lookalikeHint(name), j.suggest(name)), Code: 1}
 	}
 	if _, ok := g.values[o.Name]; !ok {
 		g.values[o.Name] = nil

@@ -27,12 +27,16 @@ func (g *Given) Alone(flag string, others ...string) error {
 	return nil
 }
 
-// Items are the parts of a list with commas, without empty ones at its end: that is how Apache Kafka's tools split.
+// Items are the parts of a list with commas, without spaces around them and without empty ones at its end.
 func Items(list string) []string {
-	if list = strings.TrimRight(list, ","); list == "" {
+	if list = strings.TrimRight(list, ", \t\r\n"); list == "" {
 		return nil
 	}
-	return strings.Split(list, ",")
+	items := strings.Split(list, ",")
+	for i, item := range items {
+		items[i] = strings.TrimSpace(item)
+	}
+	return items
 }
 
 // First is the first item of a list with commas.

@@ -1,6 +1,10 @@
 // Package client connects command-line tools to a cluster, Weir's or Apache Kafka's: they are plain Kafka clients.
 //
 //	client.go      Connect, and requests to a broker, to the controller, to all brokers
+//	address.go     the spellings of host:port
+//	dial.go        connections, which avoid bootstrap servers that do not respond
+//	waiting.go     hints that say what a tool is waiting for
+//	keys.go        hints about unknown settings
 //	seeds.go       requests to whichever bootstrap server answers
 //	topics.go      topics, patterns of names, reassignments; partition.go: the name of a partition
 //	hidden.go      whether ACLs hide topics from this client
@@ -23,7 +27,6 @@ import (
 	"os"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -42,6 +45,7 @@ type Options struct {
 	// Properties are settings from flags; they win over those of the file.
 	Properties []string // key=value
 	Name       string   // client.id, unless the settings have one
+	Env        *cli.Env // for hints about unknown settings and long waits; nil for none
 }
 
 // Client is a connection to a cluster. Close it.
@@ -50,6 +54,7 @@ type Client struct {
 	Admin *kadm.Client
 	Props Properties
 
+	waits       *waitReporter
 	name        string
 	bootstrap   string
 	controllers bool
@@ -72,6 +77,12 @@ func Connect(o Options, more ...kgo.Opt) (*Client, error) {
 	if s.checkTimeouts(); s.err != nil {
 		return nil, s.err
 	}
+	if o.Env != nil && o.Config != "" && len(props) == 0 {
+		o.Env.Hint("%s has no settings", o.Config)
+	}
+	if o.Env != nil && props["process.roles"] == "" { // add-controller takes a node's file
+		props.hintUnknown(o.Env, clientKeys())
+	}
 	return Open(o, props, more...)
 }
 
@@ -88,15 +99,20 @@ func Open(o Options, props Properties, more ...kgo.Opt) (*Client, error) {
 		kgo.MetadataMinAge(10 * time.Millisecond),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 50*time.Millisecond + rand.N(50*time.Millisecond) }),
 	}
-	secure, err := props.security()
+	conf, secure, err := props.security()
 	if err != nil {
 		return nil, err
 	}
-	kc, err := kgo.NewClient(append(append(opts, secure...), more...)...)
+	waits := newWaitReporter(o.Env, props)
+	d := newDialer(conf, seeds, waits)
+	kc, err := kgo.NewClient(slices.Concat(opts, secure, []kgo.Opt{kgo.Dialer(d.dial), kgo.WithHooks(d, waits)}, more)...)
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{Client: kc, Admin: kadm.NewClient(kc), Props: props, name: o.Name, bootstrap: o.Bootstrap, controllers: o.Controllers, seeds: seeds}
+	c := &Client{
+		Client: kc, Admin: kadm.NewClient(kc), Props: props, waits: waits,
+		name: o.Name, bootstrap: o.Bootstrap, controllers: o.Controllers, seeds: seeds,
+	}
 	c.Admin.SetTimeoutMillis(c.TimeoutMs())
 	return c, nil
 }
@@ -105,7 +121,7 @@ func Open(o Options, props Properties, more ...kgo.Opt) (*Client, error) {
 func ConnectTo(e *cli.Env, p *cli.Parsed) (*Client, error) {
 	return Connect(Options{
 		Bootstrap: p.Value("bootstrap-server") + p.Value("bootstrap-controller"), Controllers: p.Has("bootstrap-controller"),
-		Config: p.Or("command-config", p.Value("config")), Name: e.ClientID(),
+		Config: p.Or("command-config", p.Value("config")), Name: e.ClientID(), Env: e,
 	})
 }
 
@@ -114,7 +130,7 @@ func ConnectTo(e *cli.Env, p *cli.Parsed) (*Client, error) {
 func ConnectWith(e *cli.Env, g *cli.Given, settings ...string) (*Client, error) {
 	o := Options{
 		Bootstrap: g.Or("bootstrap-controller", g.Value("bootstrap-server")), Controllers: g.Has("bootstrap-controller"),
-		Config: g.Or("admin.config", g.Value("command-config")), Properties: settings, Name: e.ClientID(),
+		Config: g.Or("admin.config", g.Value("command-config")), Properties: settings, Name: e.ClientID(), Env: e,
 	}
 	if o.Config != "" {
 		if _, err := os.Stat(o.Config); err != nil {
@@ -131,36 +147,6 @@ func ConnectWith(e *cli.Env, g *cli.Given, settings ...string) (*Client, error) 
 // TimeoutMs is how long a cluster may work on a request.
 func (c *Client) TimeoutMs() int32 {
 	return int32(c.Props.Duration("request.timeout.ms", 30*time.Second).Milliseconds())
-}
-
-// CheckAddresses refuses a list that is not host:port,… in the words of the tools that look at it before they connect.
-func CheckAddresses(list string) error {
-	if _, err := addresses(list); err != nil {
-		return cli.Failf("Please provide valid host:port like host1:9091,host2:9092\n")
-	}
-	return nil
-}
-
-// addresses checks a list of host:port as Apache Kafka's clients do.
-func addresses(list string) ([]string, error) {
-	if list == "" {
-		return nil, fmt.Errorf("You must set either bootstrap.servers or bootstrap.controllers") //nolint:staticcheck // Apache Kafka's words
-	}
-	var out []string
-	for _, a := range strings.Split(list, ",") {
-		if a = strings.TrimSpace(a); a == "" {
-			continue
-		}
-		i := strings.LastIndexByte(a, ':')
-		if port, err := strconv.ParseUint(a[i+1:], 10, 16); i <= 0 || err != nil || port == 0 {
-			return nil, &cli.Failure{Text: "Invalid url in bootstrap.servers: " + a, Hint: "an address is host:port, such as localhost:9092", Code: 1}
-		}
-		out = append(out, a)
-	}
-	if out == nil {
-		return nil, fmt.Errorf("No resolvable bootstrap urls given in bootstrap.servers") //nolint:staticcheck // Apache Kafka's words
-	}
-	return out, nil
 }
 
 // Ask sends a request to where it belongs: the controller, a coordinator, any broker. Of controllers it is the active one
@@ -224,7 +210,7 @@ func (c *Client) askController(ctx context.Context, call string, id int32, req k
 		return nil, &cli.Failure{Text: unassigned + call, Hint: fmt.Sprintf("there is no controller %d", id), Code: 1}
 	}
 	node := cluster.Brokers[i]
-	direct, err := Open(Options{Bootstrap: hostPort(node.Host, node.Port), Name: c.name}, c.Props)
+	direct, err := Open(Options{Bootstrap: hostPort(node.Host, node.Port), Name: c.name, Env: c.waits.env}, c.Props)
 	if err != nil {
 		return nil, err
 	}

@@ -68,6 +68,7 @@ func newConnectWarning(e *cli.Env, props Properties) *connectWarning {
 func (w *connectWarning) OnBrokerConnect(b kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
 	switch {
 	case err == nil || errors.Is(err, context.Canceled) || errors.Is(err, net.ErrClosed):
+	case errors.As(err, new(*silentError)): // the dialer has reported it
 	case IsRejection(err) && !w.served.Load():
 		w.reject(err)
 	default:

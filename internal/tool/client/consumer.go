@@ -36,6 +36,7 @@ type Consumer struct {
 	connects *connectWarning
 	marked   bool                       // see Subscription
 	stopped  atomic.Bool                // read by the goroutine that manages the group
+	received atomic.Int64               // records
 	commits  bool                       // what was polled is committed, at the end as well
 	ends     map[string]map[int32]int64 // where partitions ended when they were read last
 }
@@ -43,9 +44,14 @@ type Consumer struct {
 // PollRecords is that of the client; it notes where partitions end, and tells of errors that heal by themselves.
 func (c *Consumer) PollRecords(ctx context.Context, most int) kgo.Fetches {
 	f := c.connects.poll(ctx, func(ctx context.Context) kgo.Fetches { return c.Client.PollRecords(ctx, most) })
+	c.received.Add(int64(f.NumRecords()))
 	f.EachPartition(func(p kgo.FetchTopicPartition) {
-		if p.Err != nil && recoverable(p.Err) {
-			c.env.Hint("%v; going on", p.Err)
+		switch {
+		case p.Err == nil || !recoverable(p.Err):
+		case lacksCoordinator(p.Err):
+			c.waits.hint("waiting for the group's coordinator, which is not available; weir doctor shows why")
+		default:
+			c.waits.hint("%v; going on", p.Err)
 		}
 		if c.ends == nil {
 			c.ends = map[string]map[int32]int64{}
@@ -87,8 +93,26 @@ func NewConsumer(e *cli.Env, o Options, props Properties, what Subscription, mor
 		return nil, s.err
 	}
 	s.hint(e)
-	c.Client, err = Open(o, props, append(opts, more...)...)
-	return c, err
+	o.Env = e
+	if c.Client, err = Open(o, props, append(opts, more...)...); err != nil {
+		return nil, err
+	}
+	for topic := range what.Partitions {
+		c.watch(topic)
+	}
+	if what.Topic != "" {
+		c.watch(what.Topic)
+	}
+	return c, nil
+}
+
+func (c *Consumer) watch(topic string) {
+	var before int64
+	go c.watchTopic(topic, func() bool {
+		last := before
+		before = c.received.Load()
+		return before == last
+	})
 }
 
 func (w Subscription) topics() ([]kgo.Opt, error) {

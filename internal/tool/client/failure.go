@@ -57,6 +57,7 @@ func (c *Client) Explain(call string, err error) error {
 	var network net.Error
 	var refused *kerr.Error
 	var dial *net.OpError
+	var silent *silentError
 	var hint string
 	address := c.bootstrap
 	if errors.As(err, &dial) && dial.Addr != nil { // it may be another node than the one that was named
@@ -73,6 +74,11 @@ func (c *Client) Explain(call string, err error) error {
 		return &cli.Failure{Text: text, Hint: c.Props.handshakeHint(err), Code: 1, Cause: err}
 	case errors.As(err, &refused): // the client library has asked for metadata on the way
 		return &Error{refused.Code, refused.Description}
+	case errors.As(err, &silent):
+		hint = silent.Error() + ": the node may be starting, frozen or unreachable"
+	case errors.Is(err, syscall.ECONNREFUSED) && c.waits.served.Load():
+		hint = fmt.Sprintf("nothing listens on %s (connection refused), where the cluster sent this request: "+
+			"that node is down or its advertised.listeners is wrong; weir doctor shows more", address)
 	case errors.Is(err, syscall.ECONNREFUSED):
 		hint = fmt.Sprintf("nothing listens on %s (connection refused): is the node running, and is this its address?", address)
 	case errors.As(err, new(*kgo.ErrFirstReadEOF)):

@@ -35,6 +35,7 @@ type Producer struct {
 // NewProducer prepares a producer. Settings that have no effect are told about in one hint.
 func NewProducer(e *cli.Env, o Options, props Properties, more ...kgo.Opt) (*Producer, error) {
 	s := &settings{props: props}
+	o.Env = e
 	p := &Producer{env: e, o: o, props: props, topics: map[string]error{}}
 	p.MaxBlock = s.millis("max.block.ms", time.Minute)
 	p.maxRequest = int(s.int("max.request.size", 1<<20, 0))
@@ -56,10 +57,21 @@ const smallestBatch = 512
 func (p *Producer) open() error {
 	limit := int32(min(max(p.batch, smallestBatch), math.MaxInt32/4))
 	c, err := Open(p.o, p.props, slices.Concat(p.opts, []kgo.Opt{kgo.ProducerBatchMaxBytes(limit)})...)
-	if err == nil {
-		p.Client = c
+	if err != nil {
+		return err
 	}
-	return err
+	p.Client = c
+	for topic, err := range p.topics {
+		if err == nil {
+			p.watch(topic)
+		}
+	}
+	return nil
+}
+
+func (p *Producer) watch(topic string) {
+	c := p.Client
+	go c.watchTopic(topic, func() bool { return c.BufferedProduceRecords() > 0 })
 }
 
 // delivery are the settings that say when a record counts as written.
@@ -150,6 +162,9 @@ func (p *Producer) Find(ctx context.Context, topic string) error {
 	t := kmsg.NewMetadataRequestTopic()
 	t.Topic = &topic
 	req.Topics, req.AllowAutoTopicCreation = append(req.Topics, t), true
+	c := p.Client
+	slow := time.AfterFunc(hintDelay, func() { c.hintTopic(limit, topic) })
+	defer slow.Stop()
 	for {
 		resp, err := req.RequestWith(limit, p.Client)
 		switch {
@@ -163,6 +178,7 @@ func (p *Producer) Find(ctx context.Context, topic string) error {
 			return err
 		case err == nil && len(resp.Topics) == 1 && resp.Topics[0].ErrorCode == 0:
 			p.topics[topic] = nil
+			p.watch(topic)
 			return nil
 		case err == nil && len(resp.Topics) == 1 && !kerr.IsRetriable(kerr.ErrorForCode(resp.Topics[0].ErrorCode)):
 			err := &Error{resp.Topics[0].ErrorCode, Meaning(resp.Topics[0].ErrorCode)}

@@ -1,11 +1,8 @@
 package client
 
 import (
-	"context"
 	"crypto/tls"
 	"fmt"
-	"maps"
-	"net"
 	"os"
 	"strconv"
 	"strings"
@@ -13,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/internal/base/textfile"
 	"weir/internal/config"
 	"weir/internal/security/tlsconfig"
 )
@@ -20,19 +18,27 @@ import (
 // Properties are settings of a client, under the names that Apache Kafka's clients have for them.
 type Properties map[string]string
 
-// Load reads a properties file ("" for none) and puts key=value settings over it.
+// ReadProperties reads a properties file as it is, without config providers.
+func ReadProperties(file string) (Properties, error) {
+	data, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	text, err := textfile.Decode(data)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+	return config.Properties(file, text)
+}
+
+// Load reads a properties file ("" for none), puts key=value settings over it, and resolves references to config providers.
 func Load(file string, more []string) (Properties, error) {
 	out := Properties{}
 	if file != "" {
-		text, err := os.ReadFile(file)
-		if err != nil {
+		var err error
+		if out, err = ReadProperties(file); err != nil {
 			return nil, err
 		}
-		entries, err := config.Properties(file, string(text))
-		if err != nil {
-			return nil, err
-		}
-		maps.Copy(out, entries)
 	}
 	for _, s := range more {
 		key, value, ok := strings.Cut(s, "=")
@@ -58,50 +64,37 @@ func (p Properties) Or(key, without string) string {
 
 // Duration is a setting in milliseconds, or what counts without it.
 func (p Properties) Duration(key string, without time.Duration) time.Duration {
-	if ms, err := strconv.ParseInt(p[key], 10, 64); err == nil && ms > 0 {
+	if ms, err := strconv.ParseInt(config.Trim(p[key]), 10, 64); err == nil && ms > 0 {
 		return time.Duration(ms) * time.Millisecond
 	}
 	return without
 }
 
-// security are the options for TLS and SASL.
-func (p Properties) security() ([]kgo.Opt, error) {
-	protocol := strings.ToUpper(p.Or("security.protocol", "PLAINTEXT"))
-	var out []kgo.Opt
+// security returns the TLS configuration, nil for none, and the options for SASL.
+func (p Properties) security() (conf *tls.Config, opts []kgo.Opt, err error) {
+	protocol := p.Protocol()
 	switch protocol {
-	case "PLAINTEXT":
-		return nil, nil
+	case "PLAINTEXT", "SASL_PLAINTEXT":
 	case "SSL", "SASL_SSL":
-		conf, err := p.tls()
-		if err != nil {
-			return nil, err
+		if conf, err = p.tls(); err != nil {
+			return nil, nil, err
 		}
-		out = append(out, dialTLS(conf))
-	case "SASL_PLAINTEXT":
 	default:
-		return nil, fmt.Errorf("security.protocol=%s: it can be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", protocol)
+		return nil, nil, fmt.Errorf("security.protocol=%s: it can be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", protocol)
 	}
 	if strings.HasPrefix(protocol, "SASL") {
 		m, err := p.sasl()
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
-		out = append(out, kgo.SASL(m))
+		opts = append(opts, kgo.SASL(m))
 	}
-	return out, nil
+	return conf, opts, nil
+}
+
+// Protocol returns security.protocol in upper case.
+func (p Properties) Protocol() string {
+	return strings.ToUpper(config.Trim(p.Or("security.protocol", "PLAINTEXT")))
 }
 
 func (p Properties) tls() (*tls.Config, error) { return tlsconfig.Tool(p, stderrLogger()) }
-
-// dialTLS replaces kgo.DialTLSConfig, which would refuse a certificate that has the host only as its common name.
-func dialTLS(conf *tls.Config) kgo.Opt {
-	const timeout = 10 * time.Second // kgo's default
-	return kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
-		host, _, err := net.SplitHostPort(address)
-		if err != nil {
-			return nil, err
-		}
-		dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: timeout}, Config: tlsconfig.ForHost(conf, host)}
-		return dialer.DialContext(ctx, network, address)
-	})
-}

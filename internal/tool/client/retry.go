@@ -17,11 +17,15 @@ const retryBackoff = 100 * time.Millisecond
 // Retry does something again for as long as it is refused for a reason that passes by itself, such as a coordinator that is
 // still being chosen.
 func Retry[T any](ctx context.Context, c *Client, do func() (T, error)) (T, error) {
-	end := time.Now().Add(c.Props.Duration("default.api.timeout.ms", coordinatorTimeout))
+	start := time.Now()
+	end := start.Add(c.Props.Duration("default.api.timeout.ms", coordinatorTimeout))
 	for {
 		out, err := do()
 		if !passes(err) || time.Now().After(end) {
 			return out, err
+		}
+		if time.Since(start) >= hintDelay {
+			c.waits.hint("waiting for a coordinator (%v); weir doctor shows why", err)
 		}
 		select {
 		case <-ctx.Done():

@@ -163,7 +163,10 @@ func (s *settings) hint(e *cli.Env) {
 	if s.clamped != nil {
 		e.Hint("the nearest possible values are used: %s", strings.Join(s.clamped, ", "))
 	}
-	if idle := s.idle(); len(idle) > 0 {
+	known := clientKeys()
+	s.props.hintUnknown(e, known)
+	idle := slices.DeleteFunc(s.idle(), func(key string) bool { return !slices.Contains(known, key) || key == "config.providers" })
+	if len(idle) > 0 {
 		e.Hint("without effect here: %s", strings.Join(idle, ", "))
 	}
 }

@@ -1,14 +1,15 @@
 package configs
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
-	"weir/internal/config"
 	"weir/internal/tool/cli"
+	"weir/internal/tool/client"
 )
 
 // setting is one of --add-config.
@@ -66,11 +67,10 @@ func set(list []setting, name, value string) []setting {
 }
 
 func fileAdditions(path string) ([]setting, error) {
-	text, err := os.ReadFile(path)
-	if err != nil {
+	entries, err := client.ReadProperties(path)
+	if errors.As(err, new(*fs.PathError)) {
 		return nil, &cli.Failure{Text: path, Hint: err.Error(), Code: 1}
 	}
-	entries, err := config.Properties(path, string(text))
 	if err != nil {
 		return nil, err
 	}

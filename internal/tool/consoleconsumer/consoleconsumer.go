@@ -12,6 +12,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -99,7 +100,7 @@ func check(g *cli.Given) error {
 
 // subscription says what is read and from where on, and completes the settings for it.
 func subscription(g *cli.Given, props client.Properties) (client.Subscription, error) {
-	if reset, ok := props["auto.offset.reset"]; g.Has("from-beginning") && ok && reset != "earliest" {
+	if reset, ok := props["auto.offset.reset"]; g.Has("from-beginning") && ok && strings.TrimSpace(reset) != "earliest" {
 		return client.Subscription{}, cli.Failf("Can't simultaneously specify --from-beginning and 'auto.offset.reset=%s', please remove one option", reset)
 	}
 	if g.Has("from-beginning") {
@@ -122,7 +123,7 @@ func subscription(g *cli.Given, props client.Properties) (client.Subscription, e
 		return client.Subscription{}, err
 	}
 	var offset kgo.Offset
-	switch text := g.Or("offset", "latest"); {
+	switch text := strings.ToLower(g.Or("offset", "latest")); {
 	case text == "earliest" || g.Has("from-beginning"):
 		offset = kgo.NewOffset().AtStart()
 	case text == "latest":

@@ -65,11 +65,14 @@ func settings(e *cli.Env, g *cli.Given, oldConfig string) (client.Properties, er
 	return props, nil
 }
 
-func formatter(g *cli.Given) (message.Formatter, error) {
+func formatter(e *cli.Env, g *cli.Given) (message.Formatter, error) {
 	props, err := client.Load(g.Value("formatter-config"), g.Properties("formatter-property", "property"))
 	if err != nil {
 		return nil, err
 	}
+	props.HintUnused(e, []string{
+		"print.timestamp", "print.partition", "print.offset", "print.delivery", "print.epoch", "print.headers", "print.key", "print.value",
+	}, "key.separator", "line.separator", "headers.separator", "null.literal", "key.deserializer", "value.deserializer", "headers.deserializer")
 	for _, d := range []string{"key", "value"} {
 		if g.Has(d + "-deserializer") {
 			props[d+".deserializer"] = g.Value(d + "-deserializer")

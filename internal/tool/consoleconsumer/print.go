@@ -30,7 +30,7 @@ type printer struct {
 }
 
 func newPrinter(e *cli.Env, g *cli.Given) (*printer, error) {
-	f, err := formatter(g)
+	f, err := formatter(e, g)
 	if err != nil {
 		return nil, err
 	}

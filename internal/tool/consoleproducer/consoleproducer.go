@@ -78,7 +78,7 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 	if err != nil {
 		return err
 	}
-	lines, err := newReader(e.Stdin, g.Value("topic"), reading)
+	lines, err := newReader(e, g.Value("topic"), reading)
 	if err != nil {
 		return err
 	}

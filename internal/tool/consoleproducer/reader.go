@@ -3,20 +3,23 @@ package consoleproducer
 import (
 	"bufio"
 	"bytes"
-	"errors"
+	"cmp"
 	"fmt"
 	"io"
+	"math"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/internal/base/textfile"
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
 )
 
 // reader makes a record of each line of standard input.
 type reader struct {
-	in    *bufio.Reader
+	env   *cli.Env
+	in    *bufio.Scanner
 	ask   func() // before each line; nil unless somebody types them
 	topic string
 	line  int
@@ -29,10 +32,15 @@ type reader struct {
 
 const readAhead = 1 << 16
 
-func newReader(in io.Reader, topic string, props client.Properties) (*reader, error) {
+func newReader(e *cli.Env, topic string, props client.Properties) (*reader, error) {
+	props.HintUnused(e, []string{"parse.key", "parse.headers", "ignore.error"},
+		"key.separator", "headers.delimiter", "headers.separator", "headers.key.separator", "null.marker")
+	in := bufio.NewScanner(e.Stdin)
+	in.Buffer(make([]byte, readAhead), math.MaxInt)
+	in.Split(textfile.SplitLines())
 	yes := func(key string) bool { return strings.EqualFold(strings.TrimSpace(props[key]), "true") }
 	r := &reader{
-		in: bufio.NewReaderSize(in, readAhead), topic: topic,
+		env: e, in: in, topic: topic,
 		key: yes("parse.key"), headers: yes("parse.headers"), lenient: yes("ignore.error"),
 		keyEnd: []byte(props.Or("key.separator", "\t")), headersEnd: []byte(props.Or("headers.delimiter", "\t")),
 		headerEnd: []byte(props.Or("headers.separator", ",")), headerColon: []byte(props.Or("headers.key.separator", ":")),
@@ -68,15 +76,14 @@ func (r *reader) next() (*kgo.Record, error) {
 	if r.ask != nil {
 		r.ask()
 	}
-	line, err := r.in.ReadBytes('\n')
-	if len(line) == 0 {
-		return nil, err
+	if !r.in.Scan() {
+		return nil, cmp.Or(r.in.Err(), io.EOF)
 	}
-	if err != nil && !errors.Is(err, io.EOF) {
-		return nil, err
+	line := bytes.Clone(r.in.Bytes())
+	if r.line++; r.line == 1 {
+		r.env.HintEncoding("the input", line)
 	}
-	r.line++
-	line = bytes.TrimSuffix(bytes.TrimSuffix(line, []byte("\n")), []byte("\r"))
+	var err error
 	rec := &kgo.Record{Topic: r.topic}
 	rest := line
 	if r.headers {

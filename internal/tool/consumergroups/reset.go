@@ -36,7 +36,7 @@ func reset(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) erro
 	if err != nil {
 		return err
 	}
-	target, topics, err := what(g, ids)
+	target, topics, err := what(e, g, ids)
 	if err != nil {
 		return err
 	}
@@ -71,8 +71,8 @@ func reset(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) erro
 }
 
 // what reads the flags that say where to and for which topics.
-func what(g *cli.Given, ids []string) (*group.Target, []group.Topic, error) {
-	target, err := group.ParseTarget(g, ids, time.Now())
+func what(e *cli.Env, g *cli.Given, ids []string) (*group.Target, []group.Topic, error) {
+	target, err := group.ParseTarget(e, g, ids, time.Now())
 	if err != nil {
 		return nil, nil, err
 	}

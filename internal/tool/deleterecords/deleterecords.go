@@ -41,7 +41,7 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 	if err := g.Need("bootstrap-server", "offset-json-file"); err != nil {
 		return err
 	}
-	offsets, err := read(g.Value("offset-json-file"))
+	offsets, err := read(e, g.Value("offset-json-file"))
 	if err != nil {
 		return err
 	}
@@ -72,8 +72,8 @@ type limit struct {
 	offset int64
 }
 
-func read(path string) ([]limit, error) {
-	file, err := partitionfile.Read(path)
+func read(e *cli.Env, path string) ([]limit, error) {
+	file, err := partitionfile.Read(e, path, "partitions", "topic", "partition", "offset")
 	if errors.Is(err, partitionfile.ErrJSON) {
 		return nil, &cli.Failure{Text: "The input string is not a valid JSON", Hint: err.Error(), Code: 1}
 	}

@@ -10,7 +10,6 @@
 package demo
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -20,6 +19,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"weir/internal/base/textfile"
 )
 
 // Options is what a demo is made of.
@@ -91,7 +92,7 @@ func loop(ctx context.Context, o Options, c *cluster, l *load) error {
 	typed := make(chan string)
 	go func() {
 		defer close(typed)
-		for s := bufio.NewScanner(o.In); s.Scan(); {
+		for s := textfile.NewScanner(o.In); s.Scan(); {
 			select {
 			case typed <- s.Text():
 			case <-ctx.Done():

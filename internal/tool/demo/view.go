@@ -3,6 +3,7 @@ package demo
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -49,7 +50,7 @@ func show(o Options, v view) {
 
 // write shows the nodes, the partitions and the load.
 func (v view) write(out io.Writer) {
-	fmt.Fprintf(out, "%s\nbootstrap.servers=%s\ndata: %s\n\n", v.said, strings.Join(v.bootstrap, ","), v.dir)
+	fmt.Fprintf(out, "%s\nbootstrap.servers=%s\ndata: %s\n\n", v.said, v.bootstrapLines(), v.dir)
 	t := tabwriter.NewWriter(out, 0, 0, 3, ' ', 0)
 	fmt.Fprintln(t, "NODE\tADDRESS\tPID\tSTATE\tMEMORY\tLEADS\t")
 	for _, n := range v.nodes {
@@ -74,9 +75,27 @@ func (v view) write(out io.Writer) {
 	w := v.topic
 	fmt.Fprintf(out, "\n%.0f records/s written (acks=all), %.0f/s read by group %s\n%d acknowledged, %d failed; longest write gap since the last command: %s\n",
 		w.writes, w.reads, group, w.acked, w.failed, w.gap.Round(time.Millisecond))
+	running := 0
+	for _, n := range v.nodes {
+		if n.state == "running" {
+			running++
+		}
+	}
+	if running <= len(v.nodes)/2 {
+		fmt.Fprintf(out, "no majority of controllers (%d of %d run): leaders and ISRs cannot change\n", running, len(v.nodes))
+	}
 	if w.err != "" {
 		fmt.Fprintln(out, "last error:", w.err)
 	}
+}
+
+// bootstrapLines fits the addresses into 80 columns, continued as in a properties file.
+func (v view) bootstrapLines() string {
+	var lines []string
+	for addresses := range slices.Chunk(v.bootstrap, 3) {
+		lines = append(lines, strings.Join(addresses, ","))
+	}
+	return strings.Join(lines, ",\\\n")
 }
 
 func (v view) leads(id int) int {

@@ -19,6 +19,8 @@ import (
 
 // Cluster is what a client can learn of a cluster.
 type Cluster struct {
+	ControllersOnly bool // it was read through a controller's listener
+
 	ConnectFlags  string // how it was reached, for the commands
 	ID            string
 	Brokers       []Broker // in order of their ids; also those that are known only as replicas

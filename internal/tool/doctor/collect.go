@@ -37,6 +37,9 @@ const (
 func collect(ctx context.Context, e *cli.Env, c *client.Client, o Options) (*Cluster, error) {
 	r := &reader{c, &Cluster{ConnectFlags: o.connectFlags()}}
 	defer e.Status("")
+	if o.Controllers {
+		return r.Cluster, r.controllersOnly(ctx)
+	}
 	e.Status("examining brokers …")
 	if err := r.metadata(ctx); err != nil {
 		return nil, err
@@ -74,6 +77,18 @@ func collect(ctx context.Context, e *cli.Env, c *client.Client, o Options) (*Clu
 		read("the progress of groups", r.groups)
 	}
 	return r.Cluster, ctx.Err()
+}
+
+// controllersOnly examines the quorum, which is all that a controller's listener describes.
+func (r *reader) controllersOnly(ctx context.Context) error {
+	resp, err := r.Client.Cluster(ctx, "describeCluster", false)
+	if err != nil {
+		return err
+	}
+	r.ID, r.ControllersOnly = resp.ClusterID, true
+	r.read(ctx, "controllers", r.quorum)
+	r.Unread = append(r.Unread, "brokers, partitions and groups, which need --bootstrap-server")
+	return ctx.Err()
 }
 
 var errUnresponsive = errors.New("it is not fenced, but does not respond")
@@ -121,6 +136,9 @@ func (r *reader) probe(ctx context.Context) {
 func askLiving[R kmsg.Response](ctx context.Context, r *reader, call string, req kmsg.Request) (R, error) {
 	if ids := r.living(); len(ids) > 0 {
 		return client.AskNode[R](ctx, r.Client, call, ids[0], req)
+	}
+	if r.ControllersOnly {
+		return client.Ask[R](ctx, r.Client, call, req)
 	}
 	return client.AskSeed[R](ctx, r.Client, call, req)
 }

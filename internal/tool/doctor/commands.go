@@ -12,6 +12,9 @@ import (
 // connectFlags let a cure reach the cluster as the doctor did.
 func (o Options) connectFlags() string {
 	flags := "--bootstrap-server " + cli.Quote(o.Bootstrap)
+	if o.Controllers {
+		flags = "--bootstrap-controller " + cli.Quote(o.Bootstrap)
+	}
 	if o.Config != "" {
 		flags += " --command-config " + cli.Quote(o.Config)
 	}

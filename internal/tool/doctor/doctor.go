@@ -38,7 +38,8 @@ var checks = []func(*Cluster) []Finding{
 	stalledDisks, cutLinks, unequalAccess,
 	deadBrokers, silentBrokers, unreachableBrokers, damagedReplicas, damagedRecords,
 	leaderless, failedDirs, shortOfInSync, lagging, deadControllers, laggingControllers, fullDisks,
-	hangingTransactions, idleGroups, singleReplicas, noSpareReplica, weakAcks, uncleanAllowed, evenControllers, orphanThrottles, strayLeaders,
+	hangingTransactions, idleGroups, singleReplicas, noSpareReplica, weakAcks, uncleanAllowed,
+	singleController, evenControllers, orphanThrottles, strayLeaders,
 	unfinishedBalancing, emptyBrokers, cordonedBrokers,
 	lostRecords, repairedRecords,
 }
@@ -46,6 +47,7 @@ var checks = []func(*Cluster) []Finding{
 // Run examines a cluster and prints what it finds. The exit code is 2 when something is broken, 1 when something is at risk
 // or could not be examined.
 func Run(ctx context.Context, e *cli.Env, o Options) error {
+	o.Env = e
 	c, err := client.Connect(o.Options)
 	if err != nil {
 		return err

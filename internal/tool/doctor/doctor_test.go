@@ -51,6 +51,7 @@ func TestFindings(t *testing.T) {
 		{func(c *Cluster) { c.Brokers[0].Dirs[0].Error = "input/output error" }, "risk: broker 1 has lost the log directory /data"},
 		{func(c *Cluster) { c.Brokers[0].Dirs[0].Free = 100 }, "risk: the disk below /data of broker 1 is 90 % full"},
 		{func(c *Cluster) { c.Brokers[0].Dirs[0].Free = 10 }, "broken: the disk below /data of broker 1 is 99 % full"},
+		{func(c *Cluster) { c.Quorum.Voters = c.Quorum.Voters[:1] }, "risk: 3 brokers depend on one controller, node 1"},
 		{func(c *Cluster) { c.Quorum.Voters = c.Quorum.Voters[:2] }, "advice: there are 2 controllers, an even number"},
 		{func(c *Cluster) { c.Quorum.Voters[1].Seen = time.Now().Add(-time.Hour) }, "risk: controller 2 does not follow the quorum"},
 		{func(c *Cluster) { c.Topics[0].Partitions[0].InSync = []int32{1, 2} }, "risk: broker 3 does not keep up with 1 partition"},

@@ -53,7 +53,9 @@ func incomplete(c *Cluster) []Finding {
 		return nil
 	}
 	cure := "fix any other finding, check that this client may describe everything, and run weir doctor again"
-	if c.Unauthorized {
+	if c.ControllersOnly {
+		cure = "run weir doctor with --bootstrap-server"
+	} else if c.Unauthorized {
 		cure = "run weir doctor as a super user, or with DESCRIBE and DESCRIBE_CONFIGS on the cluster and all topics, " +
 			"READ on all topics, and DESCRIBE on all groups and transactional ids"
 	}

@@ -262,3 +262,14 @@ func evenControllers(c *Cluster) []Finding {
 		Cures: []Cure{{What: "add one (weir metadata-quorum add-controller) or take one out (remove-controller)"}},
 	}}
 }
+
+func singleController(c *Cluster) []Finding {
+	if len(c.Quorum.Voters) != 1 || len(c.Brokers) < 3 {
+		return nil
+	}
+	return []Finding{{
+		Severity: Risk, Title: fmt.Sprintf("%d brokers depend on one controller, node %d", len(c.Brokers), c.Quorum.Voters[0].ID),
+		Why:   "while it is down no partition gets a new leader, and its disk holds the only voter's metadata",
+		Cures: []Cure{{What: "add two controllers (weir metadata-quorum add-controller; see docs/quorum.md)"}},
+	}}
+}

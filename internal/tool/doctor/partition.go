@@ -35,6 +35,7 @@ func RunPartition(ctx context.Context, e *cli.Env, o Options, name string) error
 	if err != nil {
 		return err
 	}
+	o.Env = e
 	c, err := client.Connect(o.Options)
 	if err != nil {
 		return err
@@ -126,8 +127,10 @@ func (r *reader) replicas(ctx context.Context, p Partition) []replica {
 		}
 		furthest = max(furthest, out[i].End)
 	}
+	// Without the end of a replica that has every committed record, the furthest one may itself lack records.
+	complete := slices.ContainsFunc(out, func(c replica) bool { return c.Safe && c.End >= 0 })
 	for i := range out {
-		if out[i].End >= 0 {
+		if out[i].End >= 0 && (complete || out[i].End < furthest) {
 			out[i].Missing = furthest - out[i].End
 		}
 	}

@@ -18,7 +18,12 @@ func (c *Cluster) printUnread(e *cli.Env) {
 func report(e *cli.Env, c *Cluster, found []Finding) {
 	partitions := 0
 	c.partitions(func(Topic, Partition) { partitions++ })
-	e.Printf("cluster %s: %d of %s alive, %s, %s\n", c.ID, len(c.living()), count(len(c.Brokers), "broker"), count(len(c.Topics), "topic"), count(partitions, "partition"))
+	if c.ControllersOnly {
+		e.Printf("cluster %s: controllers only\n", c.ID)
+	} else {
+		e.Printf("cluster %s: %d of %s alive, %s, %s\n", c.ID, len(c.living()), count(len(c.Brokers), "broker"),
+			count(len(c.Topics), "topic"), count(partitions, "partition"))
+	}
 	if len(found) == 0 {
 		e.Printf("\nNothing is wrong that can be seen from outside.\n")
 		return

@@ -11,6 +11,7 @@ import (
 
 // RunSafeToStop says whether clients would notice that a node is stopped. The exit code is 0 when they would not.
 func RunSafeToStop(ctx context.Context, e *cli.Env, o Options, id int32) error {
+	o.Env = e
 	c, err := client.Connect(o.Options)
 	if err != nil {
 		return err

@@ -54,7 +54,7 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 	if g.Has("admin.config") {
 		e.Println("Option --admin.config has been deprecated and will be removed in a future version. Use --command-config instead.")
 	}
-	meant, err := partitions(g)
+	meant, err := partitions(e, g)
 	if err != nil {
 		return err
 	}
@@ -95,7 +95,7 @@ func check(g *cli.Given) (unclean bool, err error) {
 }
 
 // partitions are those that the flags mean, nil for all.
-func partitions(g *cli.Given) ([]client.Partition, error) {
+func partitions(e *cli.Env, g *cli.Given) ([]client.Partition, error) {
 	if g.Has("all-topic-partitions") {
 		return nil, nil
 	}
@@ -103,7 +103,7 @@ func partitions(g *cli.Given) ([]client.Partition, error) {
 		n, err := g.Int("partition", 0)
 		return []client.Partition{{Topic: g.Value("topic"), Partition: int32(n)}}, err
 	}
-	file, err := partitionfile.Read(g.Value("path-to-json-file"))
+	file, err := partitionfile.Read(e, g.Value("path-to-json-file"), "partitions", "topic", "partition")
 	if errors.Is(err, partitionfile.ErrJSON) {
 		return nil, &cli.Failure{Text: "Replica election data is empty", Hint: err.Error(), Code: 1}
 	}

@@ -61,5 +61,5 @@ func securityProtocol(l line) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return strings.ToUpper(props.Or("security.protocol", "PLAINTEXT")), nil
+	return props.Protocol(), nil
 }

@@ -73,6 +73,15 @@ func (l Load) Disks() int { return ceil(l.Capacity / l.DiskSize) }
 
 // Print shows the plan: with its arithmetic, or the result alone in a format.
 func (l Load) Print(e *cli.Env, format cli.Format) error {
+	if l.Data > 0 && l.Retention > 0 {
+		e.Hint("--retention is ignored because --data is given; --rate × --retention would be %s", bytes(l.Rate*l.Retention))
+	}
+	if l.Network > 0 && l.Rate == 0 {
+		e.Hint("--broker-network is ignored without --rate")
+	}
+	if l.Data > 0 && l.Rate > 0 && l.Retention == 0 && l.Network == 0 {
+		e.Hint("--rate is ignored because --data is given and --broker-network is not")
+	}
 	if format != "" {
 		n := l.Brokers(io.Discard)
 		var each, all any

@@ -1,6 +1,7 @@
 package producerperf
 
 import (
+	"bytes"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -70,6 +71,10 @@ func fromFile(e *cli.Env, name, delimiter string) (payload, int, error) {
 		return nil, 0, cli.Failf("File does not exist or empty file provided.")
 	}
 	delimiter = strings.NewReplacer(`\n`, "\n", `\t`, "\t", `\r`, "\r").Replace(delimiter)
+	e.HintEncoding(name, text)
+	if delimiter == "\n" && bytes.Contains(text, []byte("\r")) {
+		e.Hint(`%s has carriage returns, which become part of the records; --payload-delimiter '\r\n' splits at Windows line ends`, name)
+	}
 	parts := strings.Split(strings.TrimSuffix(string(text), delimiter), delimiter)
 	var out lines
 	longest := 0

@@ -117,7 +117,7 @@ func readVoter(path string) (voter, error) {
 	if !ok {
 		return v, cli.Failf("node.id not found in configuration file." + notAController)
 	}
-	id, err := strconv.ParseInt(text, 10, 32)
+	id, err := strconv.ParseInt(config.Trim(text), 10, 32)
 	if err != nil {
 		return v, cli.Failf("For input string: %q", text)
 	}

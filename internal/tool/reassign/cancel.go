@@ -11,7 +11,7 @@ import (
 
 // cancel sends the moving partitions of the file back to where they were.
 func (t *tool) cancel(ctx context.Context) error {
-	wanted, err := readAssignments(t.Value("reassignment-json-file"))
+	wanted, err := readAssignments(t.Env, t.Value("reassignment-json-file"))
 	if err != nil {
 		return err
 	}

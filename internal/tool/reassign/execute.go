@@ -31,7 +31,7 @@ func (t *tool) execute(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	wanted, err := readAssignments(t.Value("reassignment-json-file"))
+	wanted, err := readAssignments(t.Env, t.Value("reassignment-json-file"))
 	if err != nil {
 		return err
 	}

@@ -23,10 +23,10 @@ type assignment struct {
 }
 
 // readAssignments reads a reassignment file, and refuses what cannot be meant.
-func readAssignments(path string) ([]assignment, error) {
-	file, err := partitionfile.Read(path)
+func readAssignments(e *cli.Env, path string) ([]assignment, error) {
+	file, err := partitionfile.Read(e, path, "partitions", "topic", "partition", "replicas", "log_dirs")
 	if errors.Is(err, partitionfile.ErrJSON) {
-		return nil, &cli.Failure{Text: err.Error(), Hint: "--generate prints files of the right form", Code: 1}
+		return nil, &cli.Failure{Text: err.Error(), Hint: "--generate --output json prints a file of the right form", Code: 1}
 	}
 	if err != nil {
 		return nil, err
@@ -98,8 +98,8 @@ func checkAssignments(assignments []assignment) error {
 }
 
 // readTopics reads a file of topics to move.
-func readTopics(path string) ([]string, error) {
-	file, err := partitionfile.Read(path)
+func readTopics(e *cli.Env, path string) ([]string, error) {
+	file, err := partitionfile.Read(e, path, "topics", "topic")
 	if errors.Is(err, partitionfile.ErrJSON) {
 		return nil, &cli.Failure{Text: "The input string is not a valid JSON", Hint: err.Error(), Code: 1}
 	}

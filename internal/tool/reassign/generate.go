@@ -17,7 +17,7 @@ import (
 
 // generate spreads each topic evenly over the brokers.
 func (t *tool) generate(ctx context.Context) error {
-	topics, err := readTopics(t.Value("topics-to-move-json-file"))
+	topics, err := readTopics(t.Env, t.Value("topics-to-move-json-file"))
 	if err != nil {
 		return err
 	}
@@ -45,7 +45,19 @@ func (t *tool) generate(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	t.Printf("Current partition replica assignment\n%s\n\nProposed partition reassignment configuration\n%s\n", text(current), text(proposed))
+	switch t.Output {
+	case "":
+		t.Printf("Current partition replica assignment\n%s\n\n", text(current))
+		t.Printf("Proposed partition reassignment configuration\n%s\n", text(proposed))
+	case "json": // a file for --execute
+		t.Println(text(proposed))
+	default:
+		rows := cli.Table{Columns: []string{"topic", "partition", "replicas"}}
+		for _, p := range proposed {
+			rows.Add(p.Topic, p.Partition.Partition, p.replicas)
+		}
+		return t.Show(t.Output, rows)
+	}
 	return nil
 }
 
@@ -67,8 +79,10 @@ func brokerList(list string) ([]int32, error) {
 // targets are the live brokers of the list, with their racks: either all have one or none counts.
 func (t *tool) targets(live []kmsg.DescribeClusterResponseBroker, wanted []int32) ([]placement.Broker, error) {
 	var out []placement.Broker
+	var ids []int32
 	racks := 0
 	for _, b := range live {
+		ids = append(ids, b.NodeID)
 		if !slices.Contains(wanted, b.NodeID) {
 			continue
 		}
@@ -78,6 +92,12 @@ func (t *tool) targets(live []kmsg.DescribeClusterResponseBroker, wanted []int32
 			racks++
 		}
 		out = append(out, one)
+	}
+	slices.Sort(ids)
+	for _, id := range wanted {
+		if !slices.Contains(ids, id) {
+			t.Hint("there is no running broker %d, so it gets no replicas; brokers: %s", id, cli.Join(ids, ","))
+		}
 	}
 	if racks != 0 && racks != len(out) {
 		return nil, cli.Failf("Not all brokers have rack information. Add --disable-rack-aware in command line to make replica assignment without rack information.")

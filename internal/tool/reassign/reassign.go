@@ -26,7 +26,7 @@ func syntax() *cli.Jopt {
 			{Name: "bootstrap-server", Arg: "host:port,…", Help: "brokers to connect to"},
 			{Name: "bootstrap-controller", Arg: "host:port,…", Help: "controllers to connect to; for --list and --cancel"},
 			{Name: "command-config", Arg: "file", Help: "settings of the client, for example for TLS and SASL"},
-			{Name: "generate", Help: "propose how to spread topics over brokers; nothing is changed. The proposal is a file for --execute"},
+			{Name: "generate", Help: "propose how to spread topics over brokers; nothing is changed. With --output json it prints a file for --execute"},
 			{Name: "execute", Help: "begin to move what the file says; the old assignments are printed, to go back"},
 			{Name: "verify", Help: "tell how far the moves of the file have come; when all are done, take the throttles away"},
 			{Name: "cancel", Help: "go back to where the partitions of the file were before"},
@@ -74,7 +74,7 @@ type action struct {
 func actions() []action {
 	const file, server, controller = "reassignment-json-file", "bootstrap-server", "bootstrap-controller"
 	return []action{
-		{"generate", []string{"topics-to-move-json-file", "broker-list"}, []string{server, "disable-rack-aware"}, (*tool).generate},
+		{"generate", []string{"topics-to-move-json-file", "broker-list"}, []string{server, "disable-rack-aware", "output"}, (*tool).generate},
 		{"execute", []string{file}, []string{server, "throttle", "replica-alter-log-dirs-throttle", "timeout", "additional", "disallow-replication-factor-change"}, (*tool).execute},
 		{"verify", []string{file}, []string{server, "preserve-throttles", "wait", "output"}, (*tool).verify},
 		{"cancel", []string{file}, []string{server, controller, "preserve-throttles", "timeout"}, (*tool).cancel},

@@ -15,7 +15,7 @@ import (
 const every = 500 * time.Millisecond
 
 func (t *tool) verify(ctx context.Context) error {
-	wanted, err := readAssignments(t.Value("reassignment-json-file"))
+	wanted, err := readAssignments(t.Env, t.Value("reassignment-json-file"))
 	if err != nil {
 		return err
 	}

@@ -34,6 +34,7 @@ type runner struct {
 
 // Run shows, executes or cancels a plan.
 func Run(ctx context.Context, e *cli.Env, o Options) error {
+	o.Env = e
 	c, err := client.Connect(o.Options)
 	if err != nil {
 		return err

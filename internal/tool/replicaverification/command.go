@@ -70,7 +70,7 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 	if err := cmp.Or(client.CheckAddresses(g.Value("broker-list")), badTime, badSize, badWait, badReport); err != nil {
 		return err
 	}
-	c, err := client.Connect(client.Options{Bootstrap: g.Value("broker-list"), Config: g.Value("command-config"), Name: e.ClientID()})
+	c, err := client.Connect(client.Options{Bootstrap: g.Value("broker-list"), Config: g.Value("command-config"), Name: e.ClientID(), Env: e})
 	if err != nil {
 		return err
 	}

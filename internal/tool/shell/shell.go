@@ -1,13 +1,13 @@
 package shell
 
 import (
-	"bufio"
 	"context"
 	"io"
 	"os"
 	"runtime/debug"
 	"strings"
 
+	"weir/internal/base/textfile"
 	"weir/internal/tool/cli"
 )
 
@@ -56,7 +56,7 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 		feed.CloseWithError(err)
 	}()
 	defer context.AfterFunc(ctx, func() { feed.CloseWithError(ctx.Err()) })()
-	lines := bufio.NewScanner(in)
+	lines := textfile.NewScanner(in)
 	for !s.over && ctx.Err() == nil && lines.Scan() {
 		s.line(lines.Text())
 	}

@@ -1,6 +1,7 @@
 package streamsgroups
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -111,7 +112,7 @@ func removeOffsets(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Giv
 
 // reset moves offsets, or shows where they would go. Everything is read, checked and asked for before the first change.
 func reset(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids []string) error {
-	target, err := group.ParseTarget(g, ids, time.Now())
+	target, err := group.ParseTarget(e, g, ids, time.Now())
 	if err != nil {
 		return err
 	}
@@ -173,14 +174,53 @@ func scope(ctx context.Context, c *client.Client, g *cli.Given, app *application
 
 // deleteInternalTopics deletes what the flags of a reset name. A failure is told and the reset stands.
 func deleteInternalTopics(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, app *application) {
-	topics := g.Values("delete-internal-topic")
+	var topics []string
+	var err error
 	if g.Has("delete-all-internal-topics") {
 		topics = internalTopics(e, app)
+	} else {
+		topics, err = namedInternalTopics(ctx, e, c, app, g.Values("delete-internal-topic"))
 	}
-	switch err := c.DeleteTopics(ctx, topics); {
+	switch err := cmp.Or(c.DeleteTopics(ctx, topics), err); {
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
 		e.Noticef("\nError: Deleting internal topics for group '%s' failed because the topics do not exist.\n", app.Group)
 	case err != nil:
 		e.Noticef("\nError: Deleting internal topics for group '%s' failed due to %v\n", app.Group, err)
 	}
+}
+
+// namedInternalTopics returns those of the named topics that may be deleted. The error is about the others.
+func namedInternalTopics(ctx context.Context, e *cli.Env, c *client.Client, app *application, named []string) ([]string, error) {
+	var own []string
+	var foreign []group.Topic
+	for _, topic := range named {
+		if ownsTopic(app, topic) {
+			own = append(own, topic)
+		} else {
+			foreign = append(foreign, group.Topic{Name: topic})
+		}
+	}
+	existing, err := group.Counts(ctx, c, foreign)
+	for _, t := range foreign {
+		if _, ok := existing[t.Name]; ok {
+			e.Errorf("Error: The topic '%s' is not an internal topic of the group '%s' and was not deleted.", t.Name, app.Group)
+			e.Hint("weir topics --delete deletes any topic")
+		} else if err == nil {
+			err = kerr.UnknownTopicOrPartition
+		}
+	}
+	return own, err
+}
+
+// ownsTopic requires the topology, not only the name: application "a" must not delete "a-b-store-changelog" of application "a-b".
+func ownsTopic(app *application, topic string) bool {
+	if isSource(app, topic) || !group.IsInternalTopic(app.Group, topic) {
+		return false
+	}
+	for _, s := range app.Topology.Subtopologies {
+		if slices.Contains(names(slices.Concat(s.StateChangelogTopics, s.RepartitionSourceTopics)), topic) {
+			return true
+		}
+	}
+	return false
 }

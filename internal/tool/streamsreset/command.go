@@ -64,7 +64,7 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 		e.Println("Option --config-file has been deprecated and will be removed in a future version. Use --command-config instead.")
 	}
 	c, err := client.Connect(client.Options{
-		Bootstrap: g.Or("bootstrap-server", "localhost:9092"), Config: g.Or("command-config", g.Value("config-file")), Name: e.ClientID(),
+		Bootstrap: g.Or("bootstrap-server", "localhost:9092"), Config: g.Or("command-config", g.Value("config-file")), Name: e.ClientID(), Env: e,
 	})
 	if err != nil {
 		return err
@@ -76,7 +76,7 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 // work does everything in the order of Apache Kafka's tool, but looks at all input before it changes anything.
 func work(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error {
 	id := g.Value("application-id")
-	target, err := group.ParseTarget(g, []string{id}, time.Now())
+	target, err := group.ParseTarget(e, g, []string{id}, time.Now())
 	if err != nil {
 		return err
 	}

@@ -183,7 +183,25 @@ func (t *tool) delete(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	for _, r := range resp.Topics {
+		if r.ErrorCode == 0 && r.Topic != nil && internalContent(*r.Topic) != "" {
+			t.Hint("%s was an internal topic: %s", *r.Topic, internalContent(*r.Topic))
+		}
+	}
 	return deletionError(resp.Topics)
+}
+
+// internalContent says what is lost with an internal topic, and returns "" for other topics.
+func internalContent(topic string) string {
+	switch topic {
+	case "__consumer_offsets":
+		return "all groups have lost their committed offsets, and will start where auto.offset.reset says"
+	case "__transaction_state":
+		return "all transactional ids are lost, and transactions that were open must be aborted with weir transactions"
+	case "__share_group_state":
+		return "all share groups have lost their delivery state"
+	}
+	return ""
 }
 
 // deletionError names topics as the results do: they come in any order.

@@ -78,6 +78,7 @@ func parse(e *cli.Env, s *cli.Argparse, args []string, oldConfig string) (*cli.P
 	file := p.Value("command-config") + p.Value(oldConfig)
 	props, err := client.Load(file, nil)
 	if err != nil {
+		e.Hint("%v", err)
 		return nil, nil, s.Refuse(p, file)
 	}
 	return p, props, nil

@@ -6,7 +6,6 @@
 package zkshell
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -19,6 +18,7 @@ import (
 	"github.com/go-zookeeper/zk"
 
 	"weir/internal/base/escape"
+	"weir/internal/base/textfile"
 	"weir/internal/tool/cli"
 	"weir/internal/zookeeper/discover"
 )
@@ -168,7 +168,7 @@ func (s *shell) showEvent(e zk.Event) {
 
 // runLines runs the commands on standard input. Like ZooKeeper's shell, it exits with the status of the last one.
 func (s *shell) runLines(ctx context.Context) error {
-	scanner := bufio.NewScanner(s.env.Stdin)
+	scanner := textfile.NewScanner(s.env.Stdin)
 	scanner.Buffer(nil, maxLineBytes)
 	var status error
 	for {

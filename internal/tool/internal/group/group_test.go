@@ -33,7 +33,7 @@ func TestReadPlan(t *testing.T) {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		return ReadPlan(file, groups)
+		return ReadPlan(&cli.Env{Stderr: io.Discard}, file, groups)
 	}
 	plan, err := read("t,0,5\nt,1,7\n", "g")
 	if err != nil || plan["g"][client.Partition{Topic: "t", Partition: 1}] != 7 || len(plan["g"]) != 2 {

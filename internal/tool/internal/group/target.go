@@ -41,7 +41,7 @@ type Target struct {
 }
 
 // ParseTarget reads the flag that is given of Targets, --to-earliest without one; groups are those that a file may name.
-func ParseTarget(g *cli.Given, groups []string, now time.Time) (*Target, error) {
+func ParseTarget(e *cli.Env, g *cli.Given, groups []string, now time.Time) (*Target, error) {
 	t := &Target{name: "to-earliest"}
 	if given := g.Given(Targets...); len(given) > 0 {
 		t.name = given[0]
@@ -59,7 +59,10 @@ func ParseTarget(g *cli.Given, groups []string, now time.Time) (*Target, error) 
 		d, err = cli.Duration(g.Value(t.name))
 		t.n = now.Add(-d).UnixMilli()
 	case "from-file":
-		t.plan, err = ReadPlan(g.Value(t.name), groups)
+		if g.Has("topic") {
+			e.Hint("--topic is ignored: with --from-file, the file names the partitions")
+		}
+		t.plan, err = ReadPlan(e, g.Value(t.name), groups)
 	}
 	return t, err
 }

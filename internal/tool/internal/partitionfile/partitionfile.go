@@ -2,16 +2,17 @@
 package partitionfile
 
 import (
-	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
+	"weir/internal/base/textfile"
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
 )
@@ -22,37 +23,127 @@ var ErrJSON = errors.New("not JSON")
 // Object is a JSON object.
 type Object map[string]any
 
-// Read reads a file. Its content may be no JSON: an error that is ErrJSON.
-func Read(path string) (Object, error) {
-	text, err := os.ReadFile(path)
+// Read reads a file whose field list holds entries with these fields; it hints at all others. Content that is no JSON gives an
+// error that is ErrJSON.
+func Read(e *cli.Env, path, list string, fields ...string) (Object, error) {
+	data, err := os.ReadFile(path)
 	if err != nil {
 		return nil, &cli.Failure{Text: "Unable to read file " + path, Hint: err.Error(), Code: 1}
 	}
-	var out Object
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.UseNumber() // a float64 would round large offsets
-	// Unmarshal also refuses what stands behind the object.
-	if err := cmp.Or(json.Unmarshal(text, new(json.RawMessage)), d.Decode(&out)); err != nil {
-		return nil, fmt.Errorf("%w: %s, %w", ErrJSON, path, place(text, err))
+	out, repeated, err := parse(data)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %s, %w", ErrJSON, path, err)
+	}
+	for _, name := range repeated {
+		e.Hint("%s: \"%s\" appears twice in one object; only the last counts", path, name)
+	}
+	unknown := map[string]string{} // the suggestion for each field
+	note := func(o Object, known []string) {
+		for name := range o {
+			if _, noted := unknown[name]; !noted && !slices.Contains(known, name) {
+				unknown[name] = cli.Suggest(name, known)
+			}
+		}
+	}
+	note(out, []string{"version", list})
+	entries, _ := out[list].([]any)
+	for _, entry := range entries {
+		o, _ := entry.(map[string]any)
+		note(o, fields)
+	}
+	for _, name := range slices.Sorted(maps.Keys(unknown)) {
+		e.Hint("%s: unknown field \"%s\" is ignored%s", path, name, unknown[name])
+	}
+	if _, ok := out[list]; !ok {
+		e.Hint("%s has no \"%s\"", path, list)
 	}
 	return out, nil
 }
 
-// place says in which line something is wrong.
-func place(text []byte, err error) error {
-	var syntax *json.SyntaxError
-	if errors.As(err, &syntax) {
-		return fmt.Errorf("line %d: %w", 1+strings.Count(string(text[:min(int(syntax.Offset), len(text))]), "\n"), err)
+func parse(data []byte) (out Object, repeated []string, err error) {
+	text, err := textfile.Decode(data)
+	if err != nil {
+		return nil, nil, err
 	}
-	return err
+	// Unlike a decoder, Unmarshal refuses what stands behind the object.
+	if err := json.Unmarshal([]byte(text), new(json.RawMessage)); err != nil {
+		return nil, nil, place(text, err)
+	}
+	d := json.NewDecoder(strings.NewReader(text))
+	d.UseNumber() // a float64 would round large offsets
+	twice := map[string]bool{}
+	value, err := decode(d, twice)
+	if err != nil {
+		return nil, nil, err
+	}
+	out, ok := value.(map[string]any)
+	if !ok && value != nil {
+		return nil, nil, errors.New("the file must hold one object, in braces")
+	}
+	return out, slices.Sorted(maps.Keys(twice)), nil
+}
+
+// decode reads one value, and notes the fields that an object has twice.
+func decode(d *json.Decoder, twice map[string]bool) (any, error) {
+	open, err := d.Token()
+	if _, nested := open.(json.Delim); err != nil || !nested {
+		return open, err
+	}
+	var values []any // of an object: names and values in turn
+	for d.More() {
+		value, err := decode(d, twice)
+		if err != nil {
+			return nil, err
+		}
+		values = append(values, value)
+	}
+	if _, err := d.Token(); err != nil || open == json.Delim('[') {
+		return append([]any{}, values...), err
+	}
+	object := map[string]any{}
+	for pair := range slices.Chunk(values, 2) {
+		name, _ := pair[0].(string)
+		if _, ok := object[name]; ok {
+			twice[name] = true
+		}
+		object[name] = pair[1]
+	}
+	return object, nil
+}
+
+// place says in which line something is wrong.
+func place(text string, err error) error {
+	var syntax *json.SyntaxError
+	if strings.TrimSpace(text) == "" {
+		return errors.New("the file is empty")
+	}
+	if !errors.As(err, &syntax) {
+		return err
+	}
+	at := max(0, min(int(syntax.Offset), len(text))-1)
+	for at > 0 && !utf8.RuneStart(text[at]) {
+		at--
+	}
+	line := 1 + strings.Count(text[:at], "\n")
+	r, _ := utf8.DecodeRuneInString(text[at:])
+	switch found := textfile.Lookalike(string(r)); {
+	case found != "":
+		return fmt.Errorf("line %d has %s; replace it with plain ASCII", line, found)
+	case r == '/' || r == '#':
+		return fmt.Errorf("line %d: JSON has no comments (%w)", line, err)
+	case (r == ']' || r == '}') && strings.HasSuffix(strings.TrimSpace(text[:at]), ","):
+		return fmt.Errorf("line %d: JSON allows no comma before '%c'", line, r)
+	}
+	return fmt.Errorf("line %d: %w", line, err)
 }
 
 // Version refuses files of a form that came later.
 func (o Object) Version() error {
-	if v, ok := o["version"]; ok && v != json.Number("1") {
-		return cli.Failf("Not supported version field value %v", v)
+	v, ok := o["version"]
+	if !ok || v == json.Number("1") {
+		return nil
 	}
-	return nil
+	return &cli.Failure{Text: fmt.Sprintf("Not supported version field value %v", v), Hint: `"version" must be the number 1, without quotes`, Code: 1}
 }
 
 // Objects is a list of objects; ok is false when the field is missing.
@@ -61,37 +152,46 @@ func (o Object) Objects(field string) (list []Object, ok bool, err error) {
 	if !ok {
 		return nil, false, nil
 	}
-	items, err := items(value)
+	items, err := o.items(field, value)
 	for _, item := range items {
 		one, is := item.(map[string]any)
 		if !is {
-			return nil, true, unlike("JSON object", item)
+			return nil, true, o.unlike(field, "JSON object", item)
 		}
 		list = append(list, one)
 	}
 	return list, true, err
 }
 
-func items(value any) ([]any, error) {
+func (o Object) items(field string, value any) ([]any, error) {
 	list, ok := value.([]any)
 	if !ok {
-		return nil, unlike("JSON array", value)
+		return nil, o.unlike(field, "JSON array", value)
 	}
 	return list, nil
 }
 
-func unlike(wanted string, value any) error {
+func (o Object) unlike(field, wanted string, value any) error {
 	text, err := json.Marshal(value)
 	if err != nil {
 		return err
 	}
-	return cli.Failf("Expected `%s` value, received %s", wanted, text)
+	return o.refuse(field, fmt.Sprintf("Expected `%s` value, received %s", wanted, text))
+}
+
+// refuse adds the field and the entry to Apache Kafka's message, which names neither.
+func (o Object) refuse(field, message string) error {
+	entry, err := json.Marshal(o)
+	if err != nil {
+		return err
+	}
+	return &cli.Failure{Text: message, Hint: fmt.Sprintf("see \"%s\" in %.200s", field, entry), Code: 1}
 }
 
 func (o Object) field(name string) (any, error) {
 	value, ok := o[name]
 	if !ok {
-		return nil, cli.Failf("No such field exists: `%s`", name)
+		return nil, o.refuse(name, "No such field exists: `"+name+"`")
 	}
 	return value, nil
 }
@@ -104,7 +204,7 @@ func (o Object) Text(name string) (string, error) {
 	}
 	text, ok := value.(string)
 	if !ok {
-		return "", unlike("String", value)
+		return "", o.unlike(name, "String", value)
 	}
 	return text, nil
 }
@@ -117,14 +217,14 @@ func (o Object) integer(name string, bits int) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return whole(value, bits)
+	return o.whole(name, value, bits)
 }
 
-func whole(value any, bits int) (int64, error) {
+func (o Object) whole(field string, value any, bits int) (int64, error) {
 	text, _ := value.(json.Number)
 	n, err := strconv.ParseInt(string(text), 10, bits)
 	if err != nil {
-		return 0, unlike("Integer", value)
+		return 0, o.unlike(field, "Integer", value)
 	}
 	return n, nil
 }
@@ -135,10 +235,10 @@ func (o Object) Ints(name string) ([]int32, error) {
 	if err != nil {
 		return nil, err
 	}
-	list, err := items(value)
+	list, err := o.items(name, value)
 	out := []int32{}
 	for _, item := range list {
-		n, err := whole(item, 32)
+		n, err := o.whole(name, item, 32)
 		if err != nil {
 			return nil, err
 		}
@@ -153,12 +253,12 @@ func (o Object) Texts(name string) ([]string, error) {
 	if !ok {
 		return nil, nil
 	}
-	list, err := items(value)
+	list, err := o.items(name, value)
 	var out []string
 	for _, item := range list {
 		text, ok := item.(string)
 		if !ok {
-			return nil, unlike("String", item)
+			return nil, o.unlike(name, "String", item)
 		}
 		out = append(out, text)
 	}
@@ -178,8 +278,9 @@ func (o Object) Partition() (client.Partition, error) {
 // Duplicates are the partitions that a list has more than once.
 func Duplicates(list []client.Partition) []string {
 	var out []string
-	for i, p := range list {
-		if slices.Contains(list[:i], p) && !slices.Contains(out, p.String()) {
+	seen := map[client.Partition]int{}
+	for _, p := range list {
+		if seen[p]++; seen[p] == 2 {
 			out = append(out, p.String())
 		}
 	}

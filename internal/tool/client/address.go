@@ -1,0 +1,69 @@
+package client
+
+import (
+	"errors"
+	"net"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"weir/internal/base/textfile"
+	"weir/internal/tool/cli"
+)
+
+// CheckAddresses refuses a list that is not host:port,… in the words of the tools that look at it before they connect.
+func CheckAddresses(list string) error {
+	_, err := addresses(list)
+	if err == nil {
+		return nil
+	}
+	out := &cli.Failure{Text: "Please provide valid host:port like host1:9091,host2:9092\n", Code: 1}
+	if invalid := (*cli.Failure)(nil); errors.As(err, &invalid) {
+		out.Hint = invalid.Hint
+	}
+	return out
+}
+
+// addressForm is an optional listener name, which has no effect, a host with or without brackets, and a port.
+var addressForm = regexp.MustCompile(`^(?:[\w.%+-]*://)?(?:\[([\w.%:-]*)\]|([\w.%:-]*)):(\d+)$`)
+
+// addresses turns a list in any spelling that Apache Kafka's clients accept into addresses that can be dialed.
+func addresses(list string) ([]string, error) {
+	if list == "" {
+		return nil, cli.Failf("You must set either bootstrap.servers or bootstrap.controllers")
+	}
+	var out []string
+	for _, a := range cli.Items(list) {
+		if a == "" {
+			continue
+		}
+		parts := addressForm.FindStringSubmatch(a)
+		if parts == nil {
+			return nil, invalidAddress(a)
+		}
+		port, err := strconv.ParseUint(parts[3], 10, 16)
+		if err != nil || port == 0 {
+			return nil, invalidAddress(a)
+		}
+		host := parts[1] + parts[2]
+		if host == "" {
+			host = "localhost"
+		}
+		out = append(out, net.JoinHostPort(host, strconv.FormatUint(port, 10)))
+	}
+	if out == nil {
+		return nil, cli.Failf("No resolvable bootstrap urls given in bootstrap.servers")
+	}
+	return out, nil
+}
+
+func invalidAddress(address string) error {
+	hint := "an address is host:port, such as localhost:9092"
+	switch found := textfile.Lookalike(address); {
+	case found != "":
+		hint = "the address has " + found
+	case strings.ContainsAny(address, " ;\n") && strings.Count(address, ":") > 1:
+		hint = "separate addresses with commas"
+	}
+	return &cli.Failure{Text: "Invalid url in bootstrap.servers: " + address, Hint: hint, Code: 1}
+}

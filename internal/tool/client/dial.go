@@ -1,0 +1,140 @@
+package client
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/security/tlsconfig"
+)
+
+const dialTimeout = 10 * time.Second
+
+// dialer opens a client's connections. The client library picks a random bootstrap server and would wait for a frozen one until
+// its request fails. So all are probed first, and while one has responded, a dial to a silent one fails with an error that makes
+// the library try the next.
+type dialer struct {
+	open  func(ctx context.Context, address string) (net.Conn, error)
+	waits *waitReporter
+
+	probed    map[string]chan struct{} // by bootstrap address; closed when it is no longer silent
+	responded chan struct{}            // closed when any of them has responded
+	start     func()
+	stop      context.CancelFunc
+}
+
+func newDialer(conf *tls.Config, seeds []string, waits *waitReporter) *dialer {
+	d := &dialer{waits: waits, probed: map[string]chan struct{}{}, responded: make(chan struct{})}
+	d.open = func(ctx context.Context, address string) (net.Conn, error) { return openConn(ctx, conf, address) }
+	if len(seeds) > 1 {
+		for _, address := range seeds {
+			d.probed[address] = make(chan struct{})
+		}
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	announce := sync.OnceFunc(func() { close(d.responded) })
+	d.stop = cancel
+	d.start = sync.OnceFunc(func() {
+		for address, done := range d.probed {
+			go func() {
+				defer close(done)
+				if d.probe(ctx, address) == nil {
+					announce()
+				}
+			}()
+		}
+	})
+	return d
+}
+
+// OnClientClosed implements kgo.HookClientClosed.
+func (d *dialer) OnClientClosed(*kgo.Client) { d.stop() }
+
+func (d *dialer) dial(ctx context.Context, _, address string) (net.Conn, error) {
+	d.start()
+	slow := time.AfterFunc(hintDelay, func() { d.waits.hintSilence(address) })
+	defer slow.Stop()
+	if done, ok := d.probed[address]; ok {
+		if err := d.awaitProbe(ctx, address, done); err != nil {
+			return nil, err
+		}
+	}
+	return d.open(ctx, address)
+}
+
+func (d *dialer) awaitProbe(ctx context.Context, address string, done <-chan struct{}) error {
+	responded, limit := d.responded, time.After(dialTimeout)
+	for {
+		select {
+		case <-done:
+			return nil
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-responded:
+			responded, limit = nil, time.After(seedHeadStart)
+		case <-limit:
+			if responded == nil {
+				d.waits.hint("%s does not respond; using the other bootstrap servers", address)
+			}
+			return &silentError{address}
+		}
+	}
+}
+
+// silentError is the failure of a dial to a bootstrap server that has not responded yet. As a temporary error it is retried.
+type silentError struct{ address string }
+
+func (e *silentError) Error() string { return fmt.Sprintf("%s does not respond", e.address) }
+func (e *silentError) Unwrap() error { return os.ErrDeadlineExceeded }
+
+// probe returns when the server has responded or failed, however long that takes.
+func (d *dialer) probe(ctx context.Context, address string) error {
+	conn, err := d.open(ctx, address)
+	for timeout := net.Error(nil); errors.As(err, &timeout) && timeout.Timeout() && ctx.Err() == nil; {
+		conn, err = d.open(ctx, address)
+	}
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // only ends the read
+	// Version 0 of ApiVersions needs no login.
+	request := kmsg.NewRequestFormatter(kmsg.FormatterClientID("weir")).AppendRequest(nil, kmsg.NewPtrApiVersionsRequest(), 0)
+	if _, err := conn.Write(request); err != nil {
+		return err
+	}
+	var size uint32
+	if err := binary.Read(conn, binary.BigEndian, &size); err != nil {
+		return err
+	}
+	const maxResponse = 1 << 16
+	if size > maxResponse {
+		return errors.New("the response is not Kafka's")
+	}
+	_, err = io.CopyN(io.Discard, conn, int64(size))
+	return err
+}
+
+// openConn replaces kgo.DialTLSConfig, which would refuse a certificate that has the host only as its common name.
+func openConn(ctx context.Context, conf *tls.Config, address string) (net.Conn, error) {
+	plain := &net.Dialer{Timeout: dialTimeout}
+	if conf == nil {
+		return plain.DialContext(ctx, "tcp", address)
+	}
+	host, _, err := net.SplitHostPort(address)
+	if err != nil {
+		return nil, err
+	}
+	secure := tls.Dialer{NetDialer: plain, Config: tlsconfig.ForHost(conf, host)}
+	return secure.DialContext(ctx, "tcp", address)
+}

@@ -1,0 +1,60 @@
+package client
+
+import (
+	_ "embed"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"weir/internal/base/textfile"
+	"weir/internal/tool/cli"
+)
+
+// keyList names the settings of Apache Kafka's admin client, producer and consumer, one a line.
+//
+//go:embed keys.txt
+var keyList string
+
+func clientKeys() []string { return strings.Fields(keyList) }
+
+// keyForm tells a key from a line of a password or a private key that lost its continuation backslash.
+var keyForm = regexp.MustCompile(`^[a-z][a-z0-9_.-]*$`)
+
+// hintUnknown names the keys that are not among the known ones, and values with characters that only look like ASCII.
+func (p Properties) hintUnknown(e *cli.Env, known []string) {
+	hidden := 0
+	for _, key := range slices.Sorted(maps.Keys(p)) {
+		if key == "config.providers" || strings.HasPrefix(key, "config.providers.") {
+			continue
+		}
+		if slices.Contains(known, key) {
+			if found := textfile.Lookalike(p[key]); found != "" && !cli.HasSecret(key+"=") {
+				e.Hint("the value of %s has %s, which is taken literally", key, found)
+			}
+			continue
+		}
+		switch suggestion := cli.Suggest(key, known); {
+		case suggestion != "" && textfile.Lookalike(key) != "":
+			e.Hint("unknown setting %s is ignored: it has %s%s", key, textfile.Lookalike(key), suggestion)
+		case suggestion != "", keyForm.MatchString(key) && p[key] != "":
+			e.Hint("unknown setting %s is ignored%s", key, suggestion)
+		default:
+			hidden++
+		}
+	}
+	if hidden > 0 {
+		e.Hint("lines that are no known setting are ignored: %d (not shown, since they may be parts of a secret); "+
+			"a value that continues on the next line needs a backslash", hidden)
+	}
+}
+
+// HintUnused names what a reader or formatter ignores: unknown keys, and switches whose value counts as false without saying so.
+func (p Properties) HintUnused(e *cli.Env, switches []string, others ...string) {
+	p.hintUnknown(e, slices.Concat(switches, others))
+	for _, key := range switches {
+		if value := strings.ToLower(strings.TrimSpace(p.Or(key, "false"))); value != "true" && value != "false" {
+			e.Hint("%s=%s counts as false; only true turns it on", key, p[key])
+		}
+	}
+}

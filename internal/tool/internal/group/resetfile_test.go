@@ -1,0 +1,48 @@
+package group
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"weir/internal/tool/cli"
+	"weir/internal/tool/client"
+)
+
+func TestResetFileForms(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "offsets.csv")
+	for text, hint := range map[string]string{
+		"\ufeffg,t,0,5\r":                      "",
+		"  \n,,\n t , 0 , 5 ,\n":               "",
+		"sep=;\nTopic;Partition;Offset\nt;0;5": "",
+		"t\t0.0\t5.0\n":                        "",
+		"t,0,5\n\nh,t,0,6\n":                   "line 3: not used, because group 'h'",
+		"t,0,5\nt,0,1,200\n":                   "thousands separator",
+		"t,0,4\nt,0,5\n":                       "replaces offset 4",
+	} {
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		var stderr strings.Builder
+		plan, err := ReadPlan(&cli.Env{Stderr: &stderr}, file, []string{"g"})
+		if err != nil || len(plan["g"]) != 1 || plan["g"][client.Partition{Topic: "t"}] != 5 {
+			t.Errorf("%q: %v, %v", text, plan, err)
+		}
+		if got := stderr.String(); !strings.Contains(got, hint) || (got == "") != (hint == "") {
+			t.Errorf("%q: hint %q", text, got)
+		}
+	}
+}
+
+func FuzzParseRows(f *testing.F) {
+	f.Add([]byte("sep=;\ng;\"t\";0;5;\n"))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		rows, err := parseRows(data)
+		for _, r := range rows {
+			if err != nil || r.line < 1 || r.partition.Partition < 0 || r.partition.Topic == "" {
+				t.Errorf("%q: %+v, %v", data, r, err)
+			}
+		}
+	})
+}
