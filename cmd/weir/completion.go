@@ -5,6 +5,8 @@ import (
 	"io"
 
 	"github.com/spf13/cobra"
+
+	"weir/internal/tool/cli"
 )
 
 // completionCommand prints what a shell needs to complete commands, flags and files: for weir, and for its tools by the names
@@ -46,7 +48,7 @@ func complete(w io.Writer, root *cobra.Command, shell string) error {
 		return err
 	}
 	for _, c := range tools() {
-		for _, name := range []string{"kafka-" + c.Name, "kafka-" + c.Name + ".sh"} {
+		for _, name := range []string{cli.ProgramName(c.Name), cli.ProgramName(c.Name) + ".sh"} {
 			if _, err := fmt.Fprintf(w, bind, name); err != nil {
 				return err
 			}

@@ -31,7 +31,7 @@ func commandGroups() []commandGroup {
 		{"Who may do what:", []string{"acls", "delegation-tokens", "client-metrics"}},
 		{"Files of a node:", []string{"storage", "dump-log", "metadata-shell", "recover-quorum"}},
 		{"Measure and test:", []string{"producer-perf-test", "consumer-perf-test", "share-consumer-perf-test", "e2e-latency", "verifiable-producer", "verifiable-consumer", "jmx"}},
-		{"This program:", []string{"install-tools", "completion", "help"}},
+		{"This program:", []string{"install-tools", "run-class", "completion", "help"}},
 	}
 }
 

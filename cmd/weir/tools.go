@@ -73,6 +73,7 @@ func tools() []cli.Command {
 		quorum.Command(),
 		reassign.Command(),
 		replicaverification.Command(),
+		runClassCommand(),
 		sharegroups.Command(),
 		shell.Command(),
 		startCommand(),
