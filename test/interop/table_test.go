@@ -49,7 +49,7 @@ func TestEveryToolIsCompared(t *testing.T) {
 	for _, path := range tools {
 		name := strings.TrimSuffix(filepath.Base(path), ".sh")
 		switch name {
-		case "kafka-server-start", "kafka-server-stop", "kafka-jmx", "kafka-storage", "kafka-metadata-shell": // see their own tests
+		case "kafka-server-start", "kafka-server-stop", "kafka-jmx", "kafka-storage", "kafka-metadata-shell", "kafka-run-class": // see their own tests
 			continue
 		case "zookeeper-server-start", "zookeeper-server-stop", "zookeeper-shell", "kafka-preferred-replica-election":
 			continue // Apache Kafka 4 has none of them; see test/zookeeper
