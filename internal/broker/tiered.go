@@ -5,22 +5,16 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"weir/internal/config"
-	"weir/internal/metadata/image"
-	"weir/internal/metadata/metalog"
-	"weir/internal/protocol/records"
-	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
 )
 
-// refuseTieredStorage fails the start of a node that uses tiered storage. It only reads. A tiered topic that the local
+// checkTieredStorage fails the start of a node that uses tiered storage. It only reads. A tiered topic that the local
 // metadata does not show is caught later, replica by replica, in package replication.
-func (b *Broker) refuseTieredStorage() error {
+func (b *Broker) checkTieredStorage(topics map[string]bool) error {
 	if b.o.Static.Bool("remote.log.storage.system.enable") {
 		return errors.New("remote.log.storage.system.enable=true: Weir does not serve tiered storage and has changed no file; " +
 			"keep this node on Apache Kafka, or remove the setting if no topic has remote.storage.enable=true")
 	}
-	topics := b.tieredTopics()
 	if len(topics) == 0 {
 		return nil
 	}
@@ -38,25 +32,4 @@ func (b *Broker) refuseTieredStorage() error {
 		}
 	}
 	return nil
-}
-
-// tieredTopics returns the topics that use tiered storage according to this node's copy of the metadata log.
-func (b *Broker) tieredTopics() map[string]bool {
-	tiered, names := map[string]bool{}, map[uuid.UUID]string{}
-	err := metalog.Peek(b.o.FS, b.o.Node.MetadataDir, func(v records.Versioned) {
-		switch r := v.Record.(type) {
-		case *records.TopicRecord:
-			names[r.TopicID] = r.Name
-		case *records.RemoveTopicRecord:
-			delete(tiered, names[r.TopicID])
-		case *records.ConfigRecord:
-			if r.ResourceType == image.ResourceTopic && r.Name == config.TieredKey {
-				tiered[r.ResourceName] = r.Value != nil && config.Tiered(map[string]string{r.Name: *r.Value})
-			}
-		}
-	})
-	if err != nil { // opening the metadata log repairs or refuses it
-		b.logger.Info("checked only the readable part of the metadata log for tiered topics", "err", err)
-	}
-	return tiered
 }
