@@ -79,6 +79,7 @@ type Set struct {
 	dirs      []*Dir // log.dirs in their order, then a metadata directory of its own; fixed after Open
 	metadata  *Dir
 	fatal     chan error // holds the first failure that the node cannot survive
+	readOnly  bool       // see Check
 
 	// writeMu serializes the writers of checkpoint files and is held over their writes. Order: the locks of a log (a
 	// truncation lowers the recovery point), writeMu, mu. With writeMu or mu held only lock-free methods of logs are used.
@@ -119,10 +120,18 @@ type entry struct {
 // Open locks the directories and checks their meta.properties. A directory whose disk fails is offline from the start;
 // the error is for what must stop the node: a directory in use, of another cluster or node, not formatted, or a
 // metadata directory that cannot be read.
-func Open(o Options) (*Set, error) {
+func Open(o Options) (*Set, error) { return open(o, false) }
+
+// Check returns the error that Open would, except for a directory in use. It takes no lock and writes nothing.
+func Check(o Options) error {
+	_, err := open(o, true)
+	return err
+}
+
+func open(o Options, readOnly bool) (*Set, error) {
 	o.Rand = &oneAtATime{r: o.Rand}
 	s := &Set{
-		o: o, log: o.Logger, clusterID: o.ClusterID, cordoned: o.Cordoned,
+		o: o, log: o.Logger, clusterID: o.ClusterID, cordoned: o.Cordoned, readOnly: readOnly,
 		current: map[checkpoint.TopicPartition]*entry{}, future: map[checkpoint.TopicPartition]*entry{},
 		creating: map[slot]*Dir{}, loading: map[checkpoint.TopicPartition]int{},
 	}
@@ -195,11 +204,13 @@ func (s *Set) take(d *Dir) error {
 	if _, err := fsys.Stat(file); err != nil {
 		return err
 	}
-	lock, err := fsys.Lock(filepath.Join(d.Path, ".lock"))
-	if err != nil {
-		return lockError(d.Path, err)
+	if !s.readOnly {
+		lock, err := fsys.Lock(filepath.Join(d.Path, ".lock"))
+		if err != nil {
+			return lockError(d.Path, err)
+		}
+		d.lock = lock
 	}
-	d.lock = lock
 	meta, err := checkpoint.ReadMetaProperties(fsys, file)
 	if err != nil {
 		return err
@@ -214,6 +225,9 @@ func (s *Set) take(d *Dir) error {
 		return &IdentityError{file, "node.id", strconv.Itoa(int(s.o.NodeID)), strconv.Itoa(int(meta.NodeID))}
 	}
 	if meta.DirectoryID.IsZero() { // formatted before 3.7
+		if s.readOnly {
+			return nil
+		}
 		meta.DirectoryID = uuid.Random(s.o.Rand)
 		if err := checkpoint.WriteMetaProperties(fsys, file, meta); err != nil {
 			return err

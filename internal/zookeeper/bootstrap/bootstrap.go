@@ -48,6 +48,12 @@ type identity struct {
 	nodeID    int32
 }
 
+// CheckDirectories returns the error with which a start would refuse the node's directories. It only reads.
+func (b Bootstrap) CheckDirectories(n *config.Node) error {
+	_, err := b.inspect(directories(n))
+	return err
+}
+
 // inspect returns the identity in the directories. It refuses any that hold data which Weir must not adopt.
 func (b Bootstrap) inspect(dirs []string) (identity, error) {
 	var found identity

@@ -1,0 +1,63 @@
+// Package adopt is weir adopt: it reports whether Weir can take over a node of Apache Kafka, and what would stop working.
+// It takes no lock and writes nothing, so Kafka may be running on the directories.
+//
+//	report.go    findings, the verdict and their output
+//	metadata.go  features, plug-ins and stored configurations
+//	logs.go      share and streams groups, old message formats
+//	owner.go     file ownership and permissions
+//
+// What makes a start fail is decided by the server's own checks, which the caller passes in.
+package adopt
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+
+	"weir/internal/base/vfs"
+	"weir/internal/config"
+	"weir/internal/metadata/image"
+	"weir/internal/metadata/metalog"
+	"weir/internal/protocol/uuid"
+)
+
+// Node is a node to examine.
+type Node struct {
+	FS     vfs.FS
+	Static *config.Static
+	Config *config.Node
+	User   User
+	// CheckStart returns the server's reasons not to start on the stored metadata.
+	CheckStart func(*image.Image) []error
+}
+
+// Examine adds the findings about a node's directories. It returns an error only when ctx ends.
+func (r *Report) Examine(ctx context.Context, n Node) error {
+	img := image.New()
+	if stored, err := readMetadata(n); err != nil {
+		r.add(Broken, "the metadata log cannot be read", "%v", err)
+	} else {
+		img = stored.Image
+	}
+	for _, err := range n.CheckStart(img) {
+		r.Refuse(err)
+	}
+	r.describe(n, img)
+	r.checkFeatures(img)
+	r.checkBrokerConfigs(n, img)
+	r.checkTopicConfigs(n, img)
+	r.checkOwnership(ctx, n)
+	r.checkLogs(ctx, n, img)
+	return ctx.Err()
+}
+
+// readMetadata retries when a file disappears, because a running node deletes old snapshots and segments.
+func readMetadata(n Node) (stored *metalog.Stored, err error) {
+	const attempts = 3
+	for range attempts {
+		if stored, err = metalog.Inspect(n.FS, n.Config.MetadataDir, uuid.Zero); !errors.Is(err, fs.ErrNotExist) {
+			break
+		}
+	}
+	return stored, err
+}

@@ -1,0 +1,105 @@
+package adopt
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"weir/internal/config"
+	"weir/internal/metadata/format"
+	"weir/internal/metadata/image"
+)
+
+func (r *Report) describe(n Node, img *image.Image) {
+	level := img.Features().Metadata
+	if level == 0 {
+		r.add(Advice, "this node has no metadata yet", "stored settings were not checked: also examine a node that has run in the cluster")
+		return
+	}
+	version := strconv.Itoa(int(level))
+	if release, known := format.ReleaseOf(level); known {
+		version = release.Name
+	}
+	r.summary = fmt.Sprintf("node %d (%s): metadata.version %s, topics %d, partitions %d", n.Config.NodeID,
+		strings.Join(n.Static.List("process.roles"), ","), version, img.NumTopics(), img.NumPartitions())
+}
+
+// checkFeatures reports the finalized features that Weir does not serve. checkLogs finds out whether groups use them.
+func (r *Report) checkFeatures(img *image.Image) {
+	for name, level := range img.Features().All() {
+		switch f, known := format.FeatureNamed(name); {
+		case !known || level > f.Max:
+			r.add(Risk, "features that Weir does not know", "%s=%d: clients that need it would fail", name, level)
+		case level > f.Served:
+			r.add(Advice, "features that are enabled but not served", "%s=%d: its records are kept for Apache Kafka", name, level)
+		}
+	}
+}
+
+func storedBrokerConfigs(n Node, img *image.Image) (defaults, own map[string]string) {
+	return img.Configs(image.ResourceBroker, ""), img.Configs(image.ResourceBroker, strconv.Itoa(int(n.Config.NodeID)))
+}
+
+func (r *Report) checkBrokerConfigs(n Node, img *image.Image) {
+	defaults, own := storedBrokerConfigs(n, img)
+	effective := config.NewEffective(n.Static, defaults, own)
+	for _, key := range []string{"metric.reporters", "kafka.metrics.reporters", "security.providers"} {
+		value, _ := effective.Value(key)
+		for class := range strings.SplitSeq(value, ",") {
+			if class = strings.TrimSpace(class); class != "" && class != "org.apache.kafka.common.metrics.JmxReporter" {
+				r.add(Risk, "Java plug-ins that would not run", "%s: %s", key, class)
+			}
+		}
+	}
+	for _, key := range n.Static.Names() {
+		if value, _ := n.Static.Raw(key); strings.HasSuffix(key, "interceptor.classes") && strings.TrimSpace(value) != "" {
+			r.add(Risk, "Java plug-ins that would not run", "%s", key)
+		}
+	}
+	for _, w := range effective.Ignored() {
+		r.add(Risk, "stored broker settings that are invalid", "%s: %s", w.Key, w.Message)
+	}
+	for _, values := range []map[string]string{defaults, own} {
+		for _, key := range slices.Sorted(maps.Keys(values)) {
+			why := config.NotTaken(key)
+			if _, _, known := config.BaseKey(key); !known && !strings.HasPrefix(key, "weir.") {
+				why = "unknown or retired key"
+			}
+			if why != "" {
+				r.add(Advice, "stored broker settings without effect", "%s: %s", key, why)
+			}
+		}
+	}
+}
+
+func (r *Report) checkTopicConfigs(n Node, img *image.Image) {
+	defaults, own := storedBrokerConfigs(n, img)
+	effective := config.NewEffective(n.Static, defaults, own)
+	var tiered, suspended []string
+	skipped := map[string][]string{} // topics by setting
+	for topic := range img.Topics() {
+		overrides := img.Configs(image.ResourceTopic, topic.Name)
+		resolved, warnings := effective.StoredTopic(overrides)
+		for _, w := range warnings {
+			setting := w.Key + ": " + w.Message
+			skipped[setting] = append(skipped[setting], topic.Name)
+		}
+		if resolved.CleanupSuspended {
+			suspended = append(suspended, topic.Name)
+		}
+		if config.Tiered(overrides) {
+			tiered = append(tiered, topic.Name)
+		}
+	}
+	if len(tiered) > 0 {
+		r.add(Risk, "topics with tiered storage", "%s: their replicas must stay on Apache Kafka brokers", abbreviate(tiered))
+	}
+	if len(suspended) > 0 {
+		r.add(Risk, "retention and compaction would be suspended", "%s: correct the invalid setting", abbreviate(suspended))
+	}
+	for _, setting := range slices.Sorted(maps.Keys(skipped)) {
+		r.add(Advice, "stored topic settings without effect", "%s (%s)", setting, abbreviate(skipped[setting]))
+	}
+}
