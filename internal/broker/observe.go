@@ -6,6 +6,8 @@ import (
 	"iter"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"weir/internal/metadata/kraft"
 	"weir/internal/metadata/lifecycle"
 	"weir/internal/metrics"
@@ -39,6 +41,11 @@ func (b *Broker) openMetrics() error {
 	}
 	b.observeBalancer(r)
 	b.observeQuorum(r)
+	r.RegisterRaft(b.raftMetrics)
+	r.RegisterProcess()
+	for _, s := range b.servers() {
+		s.Stats().Errors.Enable()
+	}
 	b.quotaMetrics(r)
 	b.registerLoginMetrics(r)
 	r.RegisterTLS(b.tls.metrics)
@@ -48,6 +55,8 @@ func (b *Broker) openMetrics() error {
 		b.damageMetrics(r)
 		b.groupMetrics(r)
 		b.txnMetrics(r)
+		r.RegisterFlushes(func() metrics.Distribution { return distribution([]*network.Latency{&b.counters.flushes}) })
+		r.RegisterOffsets((&offsetMetrics{b: b, limit: int(b.o.Static.Int("weir.metrics.offsets.limit"))}).read)
 	}
 	pprof := b.o.Static.Bool("weir.metrics.pprof.enable")
 	var err error
@@ -180,8 +189,10 @@ func (b *Broker) logs() iter.Seq[metrics.Log] {
 		more := true
 		b.replicas.Each(func(r *partition.Replica) {
 			l := r.Log()
+			h, leads := r.Health()
 			more = more && yield(metrics.Log{
 				Topic: r.Topic(), Partition: r.ID(), Size: l.Size(), StartOffset: l.LogStart(), EndOffset: l.LogEnd(), Num: int64(l.NumSegments()),
+				Leads: leads, Replicas: int32(h.Replicas), InSync: int32(h.InSync), MinISR: int32(h.Need),
 			})
 		})
 	}
@@ -218,13 +229,16 @@ func (b *Broker) logDirs() iter.Seq2[string, bool] {
 func (b *Broker) requestCounts() iter.Seq[metrics.Request] {
 	return func(yield func(metrics.Request) bool) {
 		for key := int16(0); key < 127; key++ {
-			r := metrics.Request{API: wire.Name(key)}
+			r := metrics.Request{API: wire.Name(key), Errors: map[string]int64{}}
 			var total, local []*network.Latency
 			for _, s := range b.servers() {
 				if a := s.Stats().API(key); a != nil {
 					r.Count += a.Requests.Load()
 					r.Bytes += a.InBytes.Load()
 					total, local = append(total, &a.Total), append(local, &a.Local)
+					for code, n := range s.Stats().Errors.Counts(key) {
+						r.Errors[kerr.TypedErrorForCode(code).Message] += n
+					}
 				}
 			}
 			r.Total, r.Local = distribution(total), distribution(local)

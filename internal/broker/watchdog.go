@@ -24,6 +24,7 @@ import (
 // observeDisks must be called before any file is opened.
 func (b *Broker) observeDisks() *watchdog.FS {
 	fsys := watchdog.Observe(b.o.FS, append([]string{b.o.Node.MetadataDir}, b.o.Node.LogDirs...)...)
+	b.timeFlushes(fsys)
 	b.o.FS = fsys
 	return fsys
 }

@@ -1,6 +1,6 @@
 package metrics
 
-import "github.com/prometheus/client_golang/prometheus"
+import "weir/internal/base/escape"
 
 // Handover is what a node has found wrong with its disks and links, and what it has done about it.
 type Handover struct {
@@ -26,13 +26,13 @@ func (r *Registry) RegisterHandover(f func() Handover) {
 	lockFree := New()
 	lockFree.showHandover(f)
 	r.showHandover(f)
-	r.choose = func() prometheus.Gatherer {
+	r.choose = func() *Registry {
 		for _, d := range f().Disks {
 			if d.Hung {
-				return lockFree.reg
+				return lockFree
 			}
 		}
-		return r.reg
+		return r
 	}
 }
 
@@ -41,6 +41,7 @@ func (r *Registry) showHandover(f func() Handover) {
 	r.show(handoverTable[:], func(e emitter) {
 		h := f()
 		for dir, d := range h.Disks {
+			dir = escape.Name(dir)
 			e.gauge("weir_disk_fault", number[d.Slow], dir, "slow")
 			e.gauge("weir_disk_fault", number[d.Hung], dir, "hung")
 			e.gauge("weir_disk_fault", number[d.Full], dir, "full")

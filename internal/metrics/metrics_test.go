@@ -67,7 +67,7 @@ func allSources() Sources {
 			yield(Log{Topic: "a", Partition: 1, Size: 4096, StartOffset: 5, EndOffset: 99, Num: 2})
 		},
 		Dirs:     maps.All(map[string]bool{"/d1": false, "/d2": true}),
-		Requests: func(yield func(Request) bool) { yield(Request{"Produce", 100, 5000, times, times}) },
+		Requests: func(yield func(Request) bool) { yield(Request{"Produce", 100, 5000, times, times, nil}) },
 		Listeners: maps.All(map[string]int{
 			"PLAINTEXT": 6,
 		}),

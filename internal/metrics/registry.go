@@ -6,41 +6,72 @@
 //
 //	registry.go  what can be registered
 //	kafka.go     the names, and what the broker must be able to tell for each
-//	http.go      the listener: /metrics /livez /readyz
+//	stream.go    writes the many series of partitions.go and offsets.go without holding them
+//	window.go    recent values from totals, for latency.go, raft.go and process.go
+//	http.go      the listener: /metrics /livez /readyz /debug/pprof/
 package metrics
 
 import (
+	"bufio"
+	"context"
 	"iter"
 	"net/http"
 	"time"
 
+	"github.com/klauspost/compress/gzhttp"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"github.com/prometheus/common/expfmt"
 )
 
 // Registry holds what one node shows. Nodes in one process (in tests) have one each.
 type Registry struct {
-	reg    *prometheus.Registry
-	choose func() prometheus.Gatherer // see RegisterHandover; may be nil
+	reg     *prometheus.Registry
+	streams []stream
+	choose  func() *Registry // see RegisterHandover; may be nil
+	now     func() time.Time
 }
+
+// stream writes metrics that do not pass through the Prometheus registry.
+type stream func(context.Context, *textWriter)
 
 // New returns a registry with the Go runtime's and the process's own metrics.
 func New() *Registry {
-	r := &Registry{reg: prometheus.NewRegistry()}
+	r := &Registry{reg: prometheus.NewRegistry(), now: time.Now}
 	r.reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return r
 }
 
 // Handler serves the registry in Prometheus' text format.
 func (r *Registry) Handler() http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
-		var from prometheus.Gatherer = r.reg
+	return gzhttp.GzipHandler(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		from := r
 		if r.choose != nil {
 			from = r.choose()
 		}
-		promhttp.HandlerFor(from, promhttp.HandlerOpts{ErrorHandling: promhttp.HTTPErrorOnError}).ServeHTTP(w, req)
-	})
+		from.scrape(req.Context(), w)
+	}))
+}
+
+func (r *Registry) scrape(ctx context.Context, w http.ResponseWriter) {
+	families, err := r.reg.Gather()
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+		return
+	}
+	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
+	text := textWriter{out: bufio.NewWriterSize(w, 32<<10)}
+	for _, f := range families {
+		if _, err := expfmt.MetricFamilyToText(text.out, f); err != nil {
+			panic(http.ErrAbortHandler) // a partial scrape must not look complete
+		}
+	}
+	for _, write := range r.streams {
+		write(ctx, &text)
+	}
+	if err := text.out.Flush(); err != nil {
+		panic(http.ErrAbortHandler)
+	}
 }
 
 // Gauge registers a number that goes up and down. Registering a name twice is a bug and panics.

@@ -137,6 +137,8 @@ type Log struct {
 	retryAt   time.Time // when the leader is asked again for what found no space; zero: all did
 	// retryInstall: it is a snapshot that found none.
 	retryInstall bool
+	stats        Stats
+	timed        timedAppend
 
 	// What readers see without mu.
 	leader  atomic.Pointer[kraft.LeaderAndEpoch]

@@ -53,6 +53,7 @@ func (l *Log) poke() {
 }
 
 func (l *Log) publish() {
+	l.countCommit()
 	voters, version := l.core.Voters()
 	l.members.Store(&members{voters, version})
 	leader := l.leaderNow()
@@ -192,6 +193,7 @@ func (l *Log) send(s kraft.Send) {
 		l.outbox = append(l.outbox, func() { l.Response(kraft.Response{From: s.To, ID: s.ID}) })
 		return
 	}
+	l.stats.Requests++
 	l.o.Transport.Send(s)
 }
 
@@ -269,6 +271,7 @@ func (l *Log) appendFetched(raw []byte) error {
 		case err != nil:
 			return err
 		}
+		l.stats.Fetched += next - ev.Base
 	}
 	return l.step(ev)
 }
@@ -350,6 +353,7 @@ func (l *Log) Append(epoch int32, recs []records.Versioned, atomic bool) (last i
 		l.err = fmt.Errorf("metadata log %s: batches for offsets %d to %d were written at %d to %d", l.dir, ev.Base, next-1, a.FirstOffset, a.LastOffset)
 		return 0, l.err
 	}
+	l.countAppend(ev.Base, kraft.Position{Offset: next, Epoch: epoch})
 	return next - 1, l.step(ev)
 }
 
@@ -440,6 +444,9 @@ func (l *Log) Response(r kraft.Response) {
 	defer l.unlock()
 	if l.err != nil {
 		return
+	}
+	if r.Body != nil {
+		l.stats.Responses++
 	}
 	if r.ID&installBit != 0 {
 		_ = l.installed(r) // kept in l.err: Poll returns it

@@ -8,16 +8,30 @@ import (
 	"strings"
 	"sync/atomic"
 	"syscall"
+	"time"
 
+	"weir/internal/base/clock"
 	"weir/internal/base/vfs"
 )
 
-// FS is a file system that counts the modifying operations below some directories. It takes no lock and reads no clock.
+// FS is a file system that counts the modifying operations below some directories. It takes no lock,
+// and reads a clock only for a SyncTimer.
 type FS struct {
 	vfs.FS
 	dirs      []*activity // longest path first, since directories may be nested
 	elsewhere activity
+	timer     *SyncTimer
 }
+
+// SyncTimer measures the fsyncs of some files.
+type SyncTimer struct {
+	Applies func(name string) bool
+	Clock   clock.Clock
+	Observe func(time.Duration)
+}
+
+// TimeSyncs must be called before any file is opened.
+func (f *FS) TimeSyncs(t *SyncTimer) { f.timer = t }
 
 // Observe returns fsys with the given directories observed.
 func Observe(fsys vfs.FS, dirs ...string) *FS {
@@ -76,6 +90,9 @@ func isNoSpace(err error) bool {
 // Open implements vfs.FS.
 func (f *FS) Open(name string, flag int, perm os.FileMode) (vfs.File, error) {
 	out := &file{activity: f.activityOf(name)}
+	if f.timer != nil && f.timer.Applies(name) {
+		out.timer = f.timer
+	}
 	err := out.activity.track(func() (err error) {
 		out.File, err = f.FS.Open(name, flag, perm)
 		return err
@@ -112,6 +129,7 @@ func (f *FS) SyncDir(name string) error {
 type file struct {
 	vfs.File
 	activity *activity
+	timer    *SyncTimer // may be nil
 }
 
 type descriptor interface{ Fd() uintptr }
@@ -138,4 +156,10 @@ func (f *file) Truncate(size int64) error {
 }
 
 // Sync implements vfs.File.
-func (f *file) Sync() error { return f.activity.track(f.File.Sync) }
+func (f *file) Sync() error {
+	if t := f.timer; t != nil {
+		start := t.Clock.Now()
+		defer func() { t.Observe(t.Clock.Now().Sub(start)) }()
+	}
+	return f.activity.track(f.File.Sync)
+}
