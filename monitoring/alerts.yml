@@ -1,0 +1,141 @@
+# Prometheus alert rules for Weir; see docs/metrics.md. They take one scrape job to be one cluster.
+groups:
+  - name: weir
+    rules:
+      - alert: WeirNodeDown
+        expr: up == 0 and on (job) last_over_time(weir_quorum_has_leader[1d])
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} does not respond to scrapes."
+          action: "Check the process and its host, read the last lines of its log, and start it again."
+      - alert: WeirNoQuorumLeader
+        expr: weir_quorum_has_leader == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} has no contact with a leader of the metadata quorum."
+          action: "Bring back a majority of the controllers, or repair the network between them and this node."
+      - alert: WeirPartitionsOffline
+        expr: max by (job) (kafka_controller_kafkacontroller_offlinepartitionscount) > 0
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value }} partitions have no leader."
+          action: "Run weir doctor to see which brokers hold their replicas, and start those brokers."
+      - alert: WeirUnderMinISR
+        expr: sum by (job, topic) (kafka_cluster_partition_underminisr) > 0
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value }} partitions of {{ $labels.topic }} are below min.insync.replicas and refuse writes with acks=all."
+          action: "Bring back the brokers that kafka-topics --describe --under-min-isr-partitions shows outside the ISR."
+      - alert: WeirUnderReplicated
+        expr: sum by (job) (kafka_server_replicamanager_underreplicatedpartitions) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} partitions have a replica out of sync."
+          action: "Stop no further broker, and check the disk and network of the brokers that are behind."
+      - alert: WeirBrokerFenced
+        expr: max by (job) (kafka_controller_kafkacontroller_fencedbrokercount) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} brokers are fenced."
+          action: "Run weir doctor for the cause, and unregister a broker that is gone for good."
+      - alert: WeirUncleanElection
+        expr: increase(kafka_controller_controllerstats_uncleanleaderelections_total[15m]) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "A leader was elected that may lack acknowledged records."
+          action: "Find the partition in the log of the controller, and save its truncated records within seven days (docs/unclean-recovery.md)."
+      - alert: WeirLogDirectoryOffline
+        expr: kafka_log_logmanager_logdirectoryoffline == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.logDirectory }} on {{ $labels.instance }} is offline."
+          action: "Repair or replace the disk, then restart the node."
+      - alert: WeirDiskFault
+        expr: weir_disk_fault == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The disk of {{ $labels.dir }} on {{ $labels.instance }} is {{ $labels.fault }}."
+          action: "Free space or repair the disk; the broker returns to service by itself (docs/handover.md)."
+      - alert: WeirDamagedSegments
+        expr: weir_log_damaged_segments > 0
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value }} damaged segments that it has not repaired."
+          action: "Check that another replica is in sync, or else repair the segment by hand (docs/damage.md)."
+      - alert: WeirCompactionStopped
+        expr: kafka_log_logcleanermanager_uncleanable_partitions_count > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has given up compacting {{ $value }} partitions."
+          action: "Find the partition and the cause in the log of the broker before its disk fills up."
+      - alert: WeirHangingTransaction
+        expr: kafka_server_replicamanager_partitionswithlatetransactionscount > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A hanging transaction blocks read_committed consumers of {{ $value }} partitions on {{ $labels.instance }}."
+          action: "Find it with kafka-transactions find-hanging, and end it with kafka-transactions abort."
+      - alert: WeirCertificateExpiring
+        expr: weir_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A certificate in the {{ $labels.store }} of {{ $labels.listener }} on {{ $labels.instance }} expires within 14 days."
+          action: "Replace the file of the store; the node reloads it without a restart."
+      - alert: WeirFileDescriptorsLow
+        expr: process_open_fds / process_max_fds > 0.9 and on (job, instance) weir_quorum_has_leader
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} uses over 90 % of its file descriptors."
+          action: "Look for a client that leaks connections, or raise the limit and restart the node."
+      - alert: WeirConsumerStalled
+        expr: >-
+          kafka_consumergroup_lag > 100
+          and changes(kafka_consumergroup_current_offset[10m]) == 0
+          and on (job, consumergroup) kafka_consumergroup_members > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Group {{ $labels.consumergroup }} has members but makes no progress in {{ $labels.topic }}-{{ $labels.partition }}."
+          action: "Find the member that owns the partition with kafka-consumer-groups --describe, and read its log."
+      - alert: WeirConsumerLagUnknown
+        expr: sum by (job, instance) (weir_consumergroup_lag_unknown_partitions) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot compute the lag of {{ $value }} committed offsets."
+          action: "Check that the partitions have leaders, that this broker reaches them, and that its principal may describe the topics."
+      - alert: WeirMetricsOmitted
+        expr: weir_metrics_omitted > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} leaves {{ $value }} {{ $labels.kind }} out of its metrics."
+          action: "Raise weir.metrics.offsets.limit, or delete unused groups and topics."
