@@ -65,6 +65,7 @@ interop: interop-deps ## comparisons with the real Apache Kafka, its tools and r
 	$(TEST) -tags interop -run Interop ./internal/protocol/records ./internal/tool/storage
 	$(TEST) ./internal/security/...
 	$(TEST) -timeout 40m -p 1 ./test/testnode ./test/wire ./test/interop ./test/clients ./test/quota ./test/security ./test/zookeeper
+	$(TEST) -timeout 40m ./test/migration
 	$(TEST) ./test/cluster -run $(CLUSTER_INTEROP)
 
 interop-full: interop-deps ## their long form, and the third-party suites if WEIR_SUITES is set

@@ -29,7 +29,7 @@ func commandGroups() []commandGroup {
 		{"Groups and transactions:", []string{"groups", "consumer-groups", "share-groups", "streams-groups", "streams-application-reset", "transactions"}},
 		{"Nodes and replicas:", []string{"cluster", "log-dirs", "reassign-partitions", "leader-election", "metadata-quorum", "features", "broker-api-versions", "replica-verification"}},
 		{"Who may do what:", []string{"acls", "delegation-tokens", "client-metrics"}},
-		{"Files of a node:", []string{"storage", "dump-log", "metadata-shell", "recover-quorum"}},
+		{"Files of a node:", []string{"storage", "dump-log", "metadata-shell", "recover-quorum", "adopt"}},
 		{"Measure and test:", []string{"producer-perf-test", "consumer-perf-test", "share-consumer-perf-test", "e2e-latency", "verifiable-producer", "verifiable-consumer", "jmx"}},
 		{"This program:", []string{"install-tools", "run-class", "completion", "version", "help"}},
 	}

@@ -119,7 +119,7 @@ func Start(ctx context.Context, o Options) (*Broker, error) {
 }
 
 func (b *Broker) start(ctx context.Context) error {
-	if err := b.refuseTieredStorage(); err != nil {
+	if err := b.refuseUnsupportedData(); err != nil {
 		return err
 	}
 	disks := b.observeDisks()

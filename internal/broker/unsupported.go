@@ -28,8 +28,8 @@ type localMetadata struct {
 	migration int8
 }
 
-// refuseTieredStorage fails the start of a node whose data Weir would damage. It only reads.
-func (b *Broker) refuseTieredStorage() error {
+// refuseUnsupportedData fails the start of a node whose data Weir would damage. It only reads.
+func (b *Broker) refuseUnsupportedData() error {
 	local := b.peekMetadata()
 	err := b.checkTieredStorage(local.tiered)
 	if b.o.Node.Controller { // a broker's copy may be outdated, and the controller decides whether it may join
