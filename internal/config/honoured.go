@@ -19,7 +19,7 @@ controller.listener.names controller.quorum.voters controller.quorum.bootstrap.s
 controller.quorum.election.timeout.ms controller.quorum.election.backoff.max.ms controller.quorum.fetch.timeout.ms
 controller.quorum.retry.backoff.ms controller.quorum.fetch.max.bytes controller.quorum.request.timeout.ms
 controller.quorum.auto.join.enable
-broker.heartbeat.interval.ms broker.session.timeout.ms controlled.shutdown.enable
+broker.heartbeat.interval.ms broker.session.timeout.ms initial.broker.registration.timeout.ms controlled.shutdown.enable
 auto.leader.rebalance.enable leader.imbalance.check.interval.seconds
 log.dir log.dirs metadata.log.dir
 metadata.log.max.record.bytes.between.snapshots metadata.log.max.snapshot.interval.ms
@@ -124,10 +124,15 @@ sasl.login.refresh.buffer.seconds sasl.login.refresh.min.period.seconds sasl.log
 `
 
 // NotTaken says why a change of a broker key takes no effect while the node runs; "" when it does, or when the key
-// is unknown. It is for the log: the value is stored and described all the same, as in Kafka.
+// is unknown and not ours. It is for the log: the value is stored and described all the same, as in Kafka.
 func NotTaken(name string) string {
 	k, listener, ok := BaseKey(name)
 	switch {
+	case !ok && strings.HasPrefix(name, "weir."):
+		if near := nearest(name); near != "" {
+			return "unknown key; did you mean " + near + "?"
+		}
+		return "unknown key"
 	case !ok:
 		return ""
 	case listener != "" && honouredForListener(k):

@@ -148,7 +148,7 @@ func (s *Static) Joined(id int32, c Controllers) *Static {
 	}
 	set("controller.listener.names", c.Listener)
 	const mapKey = "listener.security.protocol.map"
-	protocols := splitList(s.String(mapKey))
+	protocols := splitMap(s.String(mapKey))
 	if !slices.ContainsFunc(protocols, func(p string) bool { return strings.HasPrefix(strings.ToUpper(p), c.Listener+":") }) {
 		set(mapKey, strings.Join(append(protocols, c.Listener+":"+c.Protocol), ","))
 	}

@@ -156,7 +156,7 @@ func (r resolved) ConnectionOverrides() map[string]int {
 func parseConnectionOverrides(text string) (map[string]int, *fault) {
 	const what = "Error parsing configuration property 'max.connections.per.ip.overrides': "
 	m := map[string]int{}
-	for _, e := range splitList(text) {
+	for _, e := range splitMap(text) {
 		i := strings.LastIndexByte(e, ':')
 		if i < 0 {
 			return nil, &fault{

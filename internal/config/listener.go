@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/netip"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -114,18 +115,18 @@ func wildcard(host string) bool { return host == "0.0.0.0" }
 func parseProtocolMap(s *Static) (map[string]string, error) {
 	const key = "listener.security.protocol.map"
 	m := map[string]string{}
-	for _, e := range splitList(s.String(key)) {
+	for _, e := range splitMap(s.String(key)) {
 		name, protocol, ok := strings.Cut(e, ":")
 		name, protocol = strings.ToUpper(strings.TrimSpace(name)), strings.TrimSpace(protocol)
 		if !ok || name == "" {
 			return nil, s.errorAt(key, fmt.Sprintf("Error parsing configuration property '%s': %q is not of the form LISTENER:PROTOCOL", key, e))
 		}
-		switch protocol {
+		switch strings.ToUpper(protocol) {
 		case "PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL":
 		default:
 			return nil, s.errorAt(key, fmt.Sprintf("Invalid security protocol `%s` defined in %s", protocol, key))
 		}
-		m[name] = protocol
+		m[name] = strings.ToUpper(protocol)
 	}
 	if _, set := s.Raw(key); !set && !s.secured() {
 		for _, c := range s.List("controller.listener.names") {
@@ -162,12 +163,15 @@ func parseVoters(entries []string) ([]Voter, error) {
 		if err != nil {
 			return nil, fmt.Errorf("Failed to parse voter ID as an integer from %s", idText)
 		}
-		a, ok := parseHostPort(address)
+		a, ok := parseQuorumAddress(address)
 		if !ok {
 			return nil, fmt.Errorf("Failed to parse host name from entry %s %s", e, form)
 		}
 		if wildcard(a.Host) && a.Port != 0 {
 			return nil, fmt.Errorf("Host string (%s) is not routeable", a.Host)
+		}
+		if slices.Contains(out, Voter{ID: int32(id), HostPort: a}) {
+			continue
 		}
 		for _, v := range out {
 			if v.ID == int32(id) {
@@ -183,13 +187,24 @@ func parseVoters(entries []string) ([]Voter, error) {
 func parseBootstrap(entries []string) ([]HostPort, error) {
 	var out []HostPort
 	for _, e := range entries {
-		a, ok := parseHostPort(e)
+		a, ok := parseQuorumAddress(e)
 		if !ok {
 			return nil, fmt.Errorf(`Failed to parse host name from %s for the configuration controller.quorum.bootstrap.servers. Each entry should be in the form "{host}:{port}"`, e)
 		}
 		out = append(out, a)
 	}
 	return out, nil
+}
+
+// parseQuorumAddress is parseHostPort with what Kafka also accepts for a controller: a leading NAME:// and an empty host.
+func parseQuorumAddress(s string) (HostPort, bool) {
+	if _, address, ok := strings.Cut(s, "://"); ok {
+		s = address
+	}
+	if strings.LastIndexByte(s, ':') == 0 {
+		s = "localhost" + s
+	}
+	return parseHostPort(s)
 }
 
 // parseHostPort reads host:port and [ipv6]:port. The host may be an unbracketed IPv6 address, as in Kafka.

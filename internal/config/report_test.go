@@ -52,6 +52,32 @@ func TestCheckNamesIgnoredKeys(t *testing.T) {
 	}
 }
 
+// Apache Kafka 4.3.1 accepts each of these spellings.
+func TestSpellings(t *testing.T) {
+	const voters, protocols = "controller.quorum.voters=", "listener.security.protocol.map="
+	for _, line := range []string{
+		voters + "1@CONTROLLER://localhost:9093", voters + "1@:9093", voters + "+1@localhost:09093", voters + "1@localhost:9093,1@localhost:9093",
+		"controller.quorum.bootstrap.servers=CONTROLLER://localhost:9093,:9093,::1:9093",
+		protocols + "controller:plaintext,plaintext:Plaintext", protocols + "CONTROLLER : PLAINTEXT , PLAINTEXT:PLAINTEXT,",
+		"max.connections.per.ip.overrides=127.0.0.1:5,", "inter.broker.listener.name=plaintext",
+		"num.partitions=\uff11", "num.partitions=+01", "log.cleaner.min.cleanable.ratio=0x1p-1", "log.cleaner.min.cleanable.ratio=.5f",
+	} {
+		r := Host{}.Check(Input{Name: "f", Text: []byte(combinedNode + line)})
+		if r.Err() != nil {
+			t.Errorf("%s: %v", line, r.Err())
+		} else if !slices.Equal(r.Node.QuorumVoters, []Voter{{1, HostPort{"localhost", 9093}}}) || r.Node.ControllerProtocol != "PLAINTEXT" ||
+			r.Static.Int("num.partitions") != 1 || r.Static.Double("log.cleaner.min.cleanable.ratio") != 0.5 {
+			t.Errorf("%s: %+v", line, r.Node)
+		}
+	}
+}
+
+func TestMistypedDynamicKeyIsNamed(t *testing.T) {
+	if got := NotTaken("weir.zookeeper.chrot"); got != "unknown key; did you mean weir.zookeeper.chroot?" {
+		t.Error(got)
+	}
+}
+
 func TestCheckReadsUTF16(t *testing.T) {
 	text := []byte{0xff, 0xfe}
 	for _, b := range []byte(combinedNode + "broker.rack=\xe9") {

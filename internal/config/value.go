@@ -5,6 +5,8 @@ import (
 	"math"
 	"strconv"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 )
 
 // value is a parsed and checked value of one key. Which field counts follows from the type of the key; null counts for all.
@@ -55,7 +57,7 @@ func (k *Key) parseType(raw string) (value, *fault) {
 		}
 		v.text = strconv.FormatBool(v.b)
 	case TypeInt, TypeShort, TypeLong:
-		n, err := strconv.ParseInt(trimmed, 10, k.Type.bits())
+		n, err := strconv.ParseInt(strings.Map(asciiDigit, trimmed), 10, k.Type.bits())
 		if err != nil {
 			return v, notANumber(k, raw)
 		}
@@ -79,6 +81,19 @@ func (k *Key) parseType(raw string) (value, *fault) {
 	case TypeString, TypeClass, TypePassword:
 	}
 	return v, nil
+}
+
+// asciiDigit maps the decimal digits of other scripts, which Java reads as numbers, to 0-9.
+func asciiDigit(r rune) rune {
+	if r < utf8.RuneSelf {
+		return r
+	}
+	for _, digits := range unicode.Nd.R16 {
+		if r >= rune(digits.Lo) && r <= rune(digits.Hi) {
+			return '0' + (r-rune(digits.Lo))%10
+		}
+	}
+	return r
 }
 
 func notANumber(k *Key, raw string) *fault {
@@ -108,6 +123,9 @@ func splitList(s string) []string {
 	return items
 }
 
+// splitMap splits name:value pairs. Unlike in a list, Kafka allows trailing commas there.
+func splitMap(s string) []string { return splitList(strings.TrimRight(s, ", \t")) }
+
 // distinct drops later repetitions in place and returns one of the repeated items.
 func distinct(items []string) (kept []string, repeated string) {
 	kept = items[:0]
@@ -123,7 +141,7 @@ func distinct(items []string) (kept []string, repeated string) {
 	return kept, repeated
 }
 
-// parseJavaDouble accepts what Double.parseDouble accepts, hexadecimal floats aside.
+// parseJavaDouble accepts what Double.parseDouble accepts.
 func parseJavaDouble(s string) (float64, bool) {
 	switch s {
 	case "NaN", "+NaN", "-NaN":
@@ -136,8 +154,8 @@ func parseJavaDouble(s string) (float64, bool) {
 	if n := len(s); n > 1 && strings.ContainsRune("fFdD", rune(s[n-1])) {
 		s = s[:n-1]
 	}
-	if strings.Trim(s, "0123456789+-.eE") != "" {
-		return 0, false // ParseFloat also takes "inf", "nan", "1_0" and hexadecimal
+	if strings.Trim(s, "0123456789+-.abcdefABCDEFxXpP") != "" {
+		return 0, false // ParseFloat also takes "inf", "nan" and "1_0"
 	}
 	f, err := strconv.ParseFloat(s, 64)
 	if err != nil && !math.IsInf(f, 0) { // too large is infinity for Java, not an error
