@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -425,6 +426,47 @@ func TestWrongClusterEnds(t *testing.T) {
 		}
 		for _, m := range all {
 			w.stop(m)
+		}
+	})
+}
+
+// A new broker ends if its bootstrap server is a broker's listener, or is the leader and has the same id.
+func TestMisconfiguredBrokerEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newNet(t)
+		w.voters = 1
+		active := leader(t, w.start(1, cluster, newDisk(t)))
+		defer w.stop(active)
+		const brokerPort = "10.0.0.1:9092"
+		w.Set(brokerPort, peertest.Serves(func(h wire.Header, req kmsg.Request) []byte {
+			res, ok := active.answer(t.Context(), req).(*kmsg.ApiVersionsResponse)
+			if !ok {
+				return nil
+			}
+			res.ApiKeys = slices.DeleteFunc(res.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == int16(kmsg.Vote) })
+			return wire.AppendResponse(nil, h, res)
+		}))
+		for address, want := range map[string]string{brokerPort: "a broker's listener", active.addr: "node.id 1 is that of the active"} {
+			tr := NewTransport(TransportOptions{
+				NodeID: 1, ClusterID: cluster, Book: NewBook("CONTROLLER", nil), Bootstrap: []string{address}, RequestTimeout: 2 * time.Second,
+				Dial: w.Dial, Clock: clock.System{}, Logger: slog.New(slog.DiscardHandler),
+			})
+			empty := w.start(9, "AAAAAAAAAAAAAAAAAAAABA", newDisk(t)) // supplies a log without records
+			tr.Bind(empty.log)
+			fetch := kraft.FetchRequest{Replica: kraft.Replica{ID: 1}, Epoch: active.log.Leader().Epoch, MaxBytes: 1}
+			tr.ask(kraft.Send{To: kraft.None, Body: fetch})
+			select {
+			case err := <-tr.Wrong():
+				if !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), address) {
+					t.Error(err)
+				}
+			default:
+				t.Errorf("%s: the node keeps waiting", address)
+			}
+			tr.Close()
+			<-empty.done // it belongs to another cluster
+			empty.done <- nil
+			w.stop(empty)
 		}
 	})
 }

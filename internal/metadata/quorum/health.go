@@ -2,6 +2,7 @@ package quorum
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -17,6 +18,8 @@ import (
 type health struct {
 	errs    map[string]string // by node or address: why the last request failed
 	foreign map[string]string // by node or address: the id of its cluster
+	refused map[string]string // by node or address: why it responded to the last fetch without data
+	brokers map[string]bool   // nodes or addresses that turned out to be a broker's listener
 	heard   bool              // a node of this cluster has answered
 	since   time.Time         // when the leader was lost; zero while there is one
 	told    time.Time
@@ -25,6 +28,7 @@ type health struct {
 
 func (h *health) init(now time.Time) {
 	h.errs, h.foreign, h.since, h.wrong = map[string]string{}, map[string]string{}, now, make(chan error, 1)
+	h.refused, h.brokers = map[string]string{}, map[string]bool{}
 }
 
 func (k linkKey) String() string {
@@ -53,6 +57,7 @@ func (t *Transport) heard(k linkKey) {
 	defer t.mu.Unlock()
 	t.health.heard = true
 	delete(t.health.errs, k.String())
+	delete(t.health.brokers, k.String())
 	t.reportLeaderLocked()
 }
 
@@ -77,18 +82,24 @@ func (t *Transport) reportLeaderLocked() {
 			t.o.Logger.Info("the metadata quorum has a leader again", "leader", t.log.Leader().ID)
 		}
 		h.told, h.since = time.Time{}, time.Time{}
+		clear(h.refused)
 	case h.since.IsZero():
 		h.since = now
 	case now.Sub(h.since) >= sayAfter && now.Sub(h.told) >= sayEvery:
 		h.told = now
+		reasons := maps.Clone(h.refused)
+		maps.Copy(reasons, h.errs)
 		t.o.Logger.Warn("waiting for a leader of the metadata quorum",
-			"for", now.Sub(h.since).Round(time.Second), "tried", tried(h.errs), "hint", t.explainLocked())
+			"for", now.Sub(h.since).Round(time.Second), "tried", tried(reasons), "hint", t.explainLocked())
 	}
 }
 
 // explainLocked names the likely reason why there is no leader, and what to do.
 func (t *Transport) explainLocked() string {
 	const lost = "if a majority of the voters is permanently lost, see weir recover-quorum --help"
+	if len(t.health.brokers) > 0 {
+		return useControllerPort
+	}
 	set, version := t.log.Voters()
 	if version == 0 && set.Len() == 0 && len(t.o.Endpoints) > 0 && t.log.LogEnd() > 0 {
 		return "this node's metadata belongs to a static quorum, whose controllers need controller.quorum.voters"
@@ -138,19 +149,64 @@ func (t *Transport) foreign(ctx context.Context, k linkKey, c *peer.Client) {
 	defer t.mu.Unlock()
 	h := &t.health
 	h.foreign[k.String()] = id
-	others := len(t.o.Bootstrap)
-	if others == 0 {
-		others = len(slices.DeleteFunc(slices.Clone(t.o.Static), func(id int32) bool { return id == t.o.NodeID }))
+	if !h.heard && len(h.foreign) >= t.configuredPeers() {
+		t.giveUp(fmt.Errorf("wrong cluster: this node belongs to cluster %s (meta.properties), %s to cluster %s; "+
+			"correct the controllers' addresses, or to join that cluster format empty directories with its id", t.o.ClusterID, k, id))
 	}
-	if h.heard || len(h.foreign) < others {
-		return
+}
+
+// configuredPeers returns how many other controllers the settings name.
+func (t *Transport) configuredPeers() int {
+	if len(t.o.Bootstrap) > 0 {
+		return len(t.o.Bootstrap)
 	}
+	return len(slices.DeleteFunc(slices.Clone(t.o.Static), func(id int32) bool { return id == t.o.NodeID }))
+}
+
+func (t *Transport) giveUp(err error) {
 	select {
-	case h.wrong <- fmt.Errorf("wrong cluster: this node belongs to cluster %s (meta.properties), %s to cluster %s", t.o.ClusterID, k, id):
+	case t.health.wrong <- err:
 	default:
 	}
 }
 
-// Wrong gets an error when this node turns out to belong to another cluster than
-// those it is to work with.
+var errBrokerListener = errors.New("this is a broker's listener, not a controller's")
+
+const useControllerPort = "controller.quorum.bootstrap.servers and controller.quorum.voters need the port of the listener " +
+	"that the controllers name in controller.listener.names"
+
+// brokerListener notes that an address is not a controller's. A new broker that knows only such addresses gives up;
+// any other node may still find the quorum through its metadata, or be found by it.
+func (t *Transport) brokerListener(k linkKey) {
+	isNew := len(t.o.Endpoints) == 0 && t.log.LogEnd() == 0
+	t.mu.Lock()
+	t.health.brokers[k.String()] = true
+	if isNew && !t.health.heard && len(t.health.brokers) >= t.configuredPeers() {
+		t.giveUp(fmt.Errorf("%s: %w; %s", k, errBrokerListener, useControllerPort))
+	}
+	t.mu.Unlock()
+	t.failed(k, errBrokerListener)
+}
+
+// noteFetchResponse keeps the reason why a fetch led to no leader, and ends a broker that has the leader's id.
+func (t *Transport) noteFetchResponse(k linkKey, r kraft.FetchResponse) {
+	var reason string
+	switch {
+	case r.Leader.ID == t.o.NodeID && r.Code == kraft.OK && len(t.o.Endpoints) == 0: // only the leader itself responds with OK
+		t.giveUp(fmt.Errorf("node.id %d is that of the active controller at %s; give this node an id of its own and format it again",
+			t.o.NodeID, k))
+		return
+	case r.Leader.ID == t.o.NodeID:
+		reason = fmt.Sprintf("its leader has this node's id %d; is that node.id used twice?", t.o.NodeID)
+	case r.Leader.ID == kraft.None:
+		reason = "it responds, but knows no leader"
+	default:
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.health.refused[k.String()] = reason
+}
+
+// Wrong gets an error when this node can never join the quorum that its settings name.
 func (t *Transport) Wrong() <-chan error { return t.health.wrong }

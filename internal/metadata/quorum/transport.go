@@ -142,6 +142,9 @@ func (t *Transport) ask(s kraft.Send) kraft.ResponseBody {
 	if _, ok := s.Body.(kraft.FetchRequest); ok {
 		r, ok := body.(kraft.FetchResponse)
 		t.following.Store(ok && r.Code == kraft.OK)
+		if ok {
+			t.noteFetchResponse(k, r)
+		}
 	}
 	var refused *rpc.ResponseError
 	switch {
@@ -152,6 +155,8 @@ func (t *Transport) ask(s kraft.Send) kraft.ResponseBody {
 		}
 	case errors.As(err, &refused) && refused.Code == kerr.InconsistentClusterID.Code:
 		t.foreign(ctx, k, c)
+	case errors.Is(err, errBrokerListener):
+		t.brokerListener(k)
 	default:
 		t.failed(k, err)
 	}
@@ -159,6 +164,12 @@ func (t *Transport) ask(s kraft.Send) kraft.ResponseBody {
 }
 
 func (t *Transport) exchange(ctx context.Context, c *peer.Client, body kraft.RequestBody) (kraft.ResponseBody, []rpc.Node, error) {
+	// A broker's listener serves Fetch too, but never Vote.
+	if _, err := c.Version(ctx, int16(kmsg.Vote), 0); err != nil && peer.KindOf(err) == peer.UnsupportedVersion && c.Connected() {
+		return nil, nil, errBrokerListener
+	} else if err != nil {
+		return nil, nil, err
+	}
 	v, err := c.Version(ctx, int16(rpc.KeyOf(body)), 0)
 	if err != nil {
 		return nil, nil, err
