@@ -138,7 +138,7 @@ func runNode(ctx context.Context, f serverFlags, args []string, prepare prepareF
 	start := time.Now()
 	b, err := broker.Start(signals, broker.Options{
 		Static: static, Node: node, FS: fsys, Clock: clock.System{}, Loggers: logs, OpenFiles: openFiles(), Connections: connections(),
-		JavaProperties: client.Host().Properties, Version: buildVersion(),
+		JavaProperties: client.Host().Properties, Version: buildVersion(), Waiting: service.status,
 	})
 	if err != nil {
 		if signals.Err() != nil {

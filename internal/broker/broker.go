@@ -59,6 +59,8 @@ type Options struct {
 	JavaProperties map[string]string
 	// Version is the program's, which the ZooKeeper listener reports.
 	Version string
+	// Waiting, if set, is called every few seconds with the reason why Start has not returned yet.
+	Waiting func(reason string)
 }
 
 // Broker is one running node. A node that is only a controller has no cleaner,
@@ -154,12 +156,8 @@ func (b *Broker) start(ctx context.Context) error {
 	}
 	b.run()
 	if b.o.Node.Broker {
-		select {
-		case <-b.lifecycle.Running():
-		case <-b.failed:
-			return b.parts.Wait()
-		case <-ctx.Done():
-			return context.Cause(ctx)
+		if err := b.awaitUnfenced(ctx); err != nil {
+			return err
 		}
 		// The registration told the controller that we have caught up: the image holds every topic there is.
 		if err := b.checkStoredPlugins(b.quorum.Images().Image()); err != nil {
@@ -219,6 +217,10 @@ func (b *Broker) run() {
 		b.parts.Go(func() error { return b.replicas.Run(run) })
 		b.parts.Go(func() error { return b.runCleaner(run) })
 		b.parts.Go(func() error { return b.lifecycle.Run(run) })
+		b.parts.Go(func() error {
+			b.watchStalls(run)
+			return nil
+		})
 	}
 	if b.o.Node.Controller {
 		b.parts.Go(func() error { return lifecycle.RegisterController(run, b.controllerRegistration()) })

@@ -106,6 +106,7 @@ func (b *Broker) openReplicas() {
 	b.openMarkers()
 	b.quorum.Subscribe(b.groups)
 	b.quorum.Subscribe(dynamic{b, map[string]string{}})
+	b.quorum.Subscribe(fragileOnCreation{b, map[string]bool{}})
 }
 
 func (b *Broker) replicaOptions() replication.Options {

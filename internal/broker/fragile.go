@@ -5,30 +5,53 @@ import (
 	"slices"
 
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/lifecycle"
 )
 
-// fragile warns of internal topics that one dead broker takes away, in a cluster where that need not be, and says what
-// cures it (availability D3).
+// fragile warns of internal topics that one dead broker takes away, in a cluster where that need not be.
 func (b *Broker) fragile() {
 	img := b.quorum.Images().Image()
-	brokers := available(img)
 	for _, x := range internalTopics {
-		t, ok := img.Topic(x.name)
-		if !ok || len(brokers) < 2 {
-			continue
+		if t, ok := img.Topic(x.name); ok {
+			b.warnIfFragile(img, t, x.factor)
 		}
-		plan := cure(t, brokers)
-		if len(plan.Partitions) == 0 {
-			continue
-		}
-		file, err := json.Marshal(plan)
-		if err != nil {
-			panic("BUG: " + err.Error()) // numbers and strings
-		}
-		b.logger.Warn("an internal topic has partitions with one replica: when its broker is down, those who need it stop; it raises the number by itself "+
-			"unless its replication factor is set in the file or weir.internal.topics.auto.raise=false; by hand: kafka-reassign-partitions.sh --execute with this file",
-			"topic", x.name, "partitions", len(plan.Partitions), "file", string(file))
 	}
+}
+
+// fragileOnCreation warns as soon as an internal topic is created with one replica.
+type fragileOnCreation struct {
+	b       *Broker
+	existed map[string]bool
+}
+
+// Apply implements the quorum's subscriber.
+func (f fragileOnCreation) Apply(img *image.Image, _ *image.Delta) {
+	for _, x := range internalTopics {
+		t, exists := img.Topic(x.name)
+		if exists && !f.existed[x.name] && f.b.lifecycle.Phase() == lifecycle.Running {
+			f.b.warnIfFragile(img, t, x.factor)
+		}
+		f.existed[x.name] = exists
+	}
+}
+
+func (b *Broker) warnIfFragile(img *image.Image, t *image.Topic, factorKey string) {
+	brokers := available(img)
+	if len(brokers) < 2 {
+		return
+	}
+	plan := cure(t, brokers)
+	if len(plan.Partitions) == 0 {
+		return
+	}
+	file, err := json.Marshal(plan)
+	if err != nil {
+		panic("BUG: " + err.Error()) // numbers and strings
+	}
+	b.logger.Warn("an internal topic has partitions with one replica: when its broker is down, those who need it stop; "+
+		"replicas are added automatically unless the controllers have "+factorKey+"=1 or weir.internal.topics.auto.raise=false; "+
+		"by hand: kafka-reassign-partitions.sh --execute with this file",
+		"topic", t.Name, "partitions", len(plan.Partitions), "file", string(file))
 }
 
 // available lists the brokers that replicas may be put on: those that run first.

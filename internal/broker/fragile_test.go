@@ -2,8 +2,11 @@ package broker
 
 import (
 	"encoding/json"
+	"slices"
 	"testing"
 
+	"weir/internal/config"
+	"weir/internal/metadata/controller"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
@@ -41,5 +44,16 @@ func TestCure(t *testing.T) {
 		if err != nil || string(got) != `{"version":1,"partitions":`+c.want+`}` {
 			t.Errorf("%v: %s, %v", c.brokers, got, err)
 		}
+	}
+}
+
+func TestInternalTopicsRiseToTheConfiguredFactor(t *testing.T) {
+	s, _, err := config.Load("f", []byte("offsets.topic.replication.factor=2\nshare.coordinator.state.topic.replication.factor=1"), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := []controller.RaisedTopic{{Name: "__consumer_offsets", Target: 2}, {Name: "__transaction_state", Target: 3}}
+	if got := raised(s); !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }

@@ -260,7 +260,7 @@ func (m *Manager) settle(p proposed, row *kmsg.AlterPartitionResponseTopicPartit
 // uncleanly.
 func (m *Manager) tell(p proposed, row *kmsg.AlterPartitionResponseTopicPartition) {
 	if len(p.proposal.Changes) == 0 {
-		m.o.Logger.Info("the controller knows that this leader, elected uncleanly, has recovered", "partition", p.replica.String(), "leader epoch", row.LeaderEpoch)
+		m.o.Logger.Debug("the controller knows that this leader, elected uncleanly, has recovered", "partition", p.replica.String(), "leader epoch", row.LeaderEpoch)
 		return
 	}
 	var why []string

@@ -122,6 +122,7 @@ type Lifecycle struct {
 	// used by Run alone.
 	reported int64
 	ready    bool // Options.Ready has said yes; used by Run alone
+	waiting  atomic.Pointer[string]
 
 	mu       sync.Mutex
 	running  chan struct{} // closed when first unfenced
@@ -134,6 +135,7 @@ func New(o Options) *Lifecycle {
 	l := &Lifecycle{o: o, wake: make(chan struct{}, 1), running: make(chan struct{}), stopped: make(chan struct{})}
 	l.epoch.Store(-1)
 	l.reported = -1
+	l.waitFor(catchingUp)
 	return l
 }
 
@@ -145,6 +147,13 @@ func (l *Lifecycle) Phase() Phase { return Phase(l.phase.Load()) }
 
 // Running is closed when the broker is unfenced for the first time.
 func (l *Lifecycle) Running() <-chan struct{} { return l.running }
+
+// Waiting returns what keeps a broker that is not running yet from being unfenced.
+func (l *Lifecycle) Waiting() string { return *l.waiting.Load() }
+
+func (l *Lifecycle) waitFor(reason string) { l.waiting.Store(&reason) }
+
+const catchingUp = "this node is catching up with the metadata log"
 
 // Wake sends a heartbeat at once: something that it tells has changed.
 func (l *Lifecycle) Wake() {
@@ -258,6 +267,7 @@ func (l *Lifecycle) register(ctx context.Context) (time.Duration, error) {
 	}
 	r, err := l.o.Controller.Do(ctx, req)
 	if err != nil {
+		l.waitFor("the active controller does not respond to the registration: " + err.Error())
 		return retryAfter, nil // no controller yet
 	}
 	res := r.(*kmsg.BrokerRegistrationResponse)
@@ -266,14 +276,17 @@ func (l *Lifecycle) register(ctx context.Context) (time.Duration, error) {
 	case res.ErrorCode == kerr.InconsistentClusterID.Code:
 		return 0, fmt.Errorf("registration refused: this node belongs to cluster %s, the controller to another one", l.o.ClusterID)
 	case res.ErrorCode == kerr.DuplicateBrokerRegistration.Code:
+		l.waitFor("another broker with this node.id is still registered")
 		return l.duplicate(ctx)
 	case kerr.IsRetriable(err):
+		l.waitFor("the controller refuses the registration for now: " + err.Error())
 		return retryAfter, nil
 	default:
 		return 0, fmt.Errorf("registration of node %d refused: %w", l.o.NodeID, err)
 	}
 	l.epoch.Store(res.BrokerEpoch)
 	l.phase.Store(int32(Fenced))
+	l.waitFor(catchingUp)
 	l.o.Logger.Info("registered with the controller", "node", l.o.NodeID, "broker epoch", res.BrokerEpoch)
 	// Kafka unfences a broker that has applied its own registration: wait for it rather than for the next interval.
 	l.o.Images.WaitFor(ctx, func(i *image.Image) bool { return i.Provenance.Offset >= res.BrokerEpoch })
@@ -365,6 +378,7 @@ func (l *Lifecycle) heartbeat(ctx context.Context) (time.Duration, error) {
 		l.leave()
 	}
 	if err != nil {
+		l.waitFor("the active controller does not respond to heartbeats: " + err.Error())
 		return retryAfter, nil
 	}
 	res := r.(*kmsg.BrokerHeartbeatResponse)
@@ -375,7 +389,16 @@ func (l *Lifecycle) heartbeat(ctx context.Context) (time.Duration, error) {
 		l.phase.Store(int32(Registering))
 		return 0, nil
 	default:
+		l.waitFor("the controller refuses heartbeats: " + err.Error())
 		return retryAfter, nil
+	}
+	switch {
+	case !l.ready:
+		l.waitFor("logs are still being loaded or recovered")
+	case handedOver:
+		l.waitFor("this broker has handed over its partitions because of a slow disk or link")
+	default:
+		l.waitFor(catchingUp)
 	}
 	return l.heard(ctx, res, req.CurrentMetadataOffset), nil
 }

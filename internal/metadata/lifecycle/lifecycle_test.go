@@ -255,6 +255,9 @@ func TestWaitsForAController(t *testing.T) {
 		if l.Phase() != Registering {
 			t.Fatal(l.Phase())
 		}
+		if !strings.Contains(l.Waiting(), "does not respond to the registration") {
+			t.Error(l.Waiting())
+		}
 		f.set(func() { f.down = false })
 		<-l.Running()
 	})

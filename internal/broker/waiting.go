@@ -1,0 +1,91 @@
+package broker
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/internal/base/clock"
+	"weir/internal/base/loggers"
+	"weir/internal/replication/partition"
+	"weir/internal/storage"
+)
+
+// reportInterval is how often a start that waits is logged, and how often logs are checked for stalled cleanup.
+const reportInterval = 5 * time.Second
+
+// awaitUnfenced waits until the broker may serve, and logs why it may not yet. After initial.broker.registration.timeout.ms
+// Kafka exits; this node logs errors and keeps trying, so that it serves as soon as the controllers are back.
+func (b *Broker) awaitUnfenced(ctx context.Context) error {
+	began, timeout := b.clock.Now(), ms(b.o.Static.Long("initial.broker.registration.timeout.ms"))
+	alarm := clock.NewAlarm(b.clock, reportInterval)
+	defer alarm.Stop()
+	for {
+		select {
+		case <-b.lifecycle.Running():
+			return nil
+		case <-b.failed:
+			return b.parts.Wait()
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-alarm.C:
+			alarm.Set(reportInterval)
+		}
+		waited, level, reason := b.clock.Now().Sub(began), slog.LevelInfo, b.lifecycle.Waiting()
+		if !b.transport.HasLeader() {
+			reason = "this node has not reached a leader of the metadata quorum"
+		}
+		if waited >= timeout && b.lifecycle.Epoch() < 0 {
+			level = slog.LevelError
+		}
+		b.logger.Log(ctx, level, "not serving yet", "for", waited.Round(time.Second), "reason", reason)
+		if b.o.Waiting != nil {
+			b.o.Waiting("not serving yet: " + reason)
+		}
+	}
+}
+
+// watchStalls logs the partitions whose retention or compaction cannot make progress, until ctx ends.
+func (b *Broker) watchStalls(ctx context.Context) {
+	alarm := clock.NewAlarm(b.clock, reportInterval)
+	defer alarm.Stop()
+	stalls := stallReporter{logger: b.log(loggers.Storage)}
+	for clock.Select(ctx, b.clock, alarm.C, nil, nil) != nil {
+		current := map[string]storage.Stall{}
+		now := b.clock.Now()
+		b.replicas.Each(func(r *partition.Replica) {
+			if stall, ok := r.Log().CleanupStall(now); ok {
+				current[r.String()] = stall
+			}
+		})
+		stalls.report(current)
+		alarm.Set(reportInterval)
+	}
+}
+
+// stallReporter logs a stall once, when it is seen for the second time in a row at the same offset.
+type stallReporter struct {
+	logger   *slog.Logger
+	previous map[string]storage.Stall // by partition
+	reported map[string]bool
+}
+
+// report writes one line for each reason, so that a cause that affects many partitions does not flood the log.
+func (s *stallReporter) report(current map[string]storage.Stall) {
+	const maxNamed = 10
+	reported, byReason := map[string]bool{}, map[string][]string{}
+	for _, name := range slices.Sorted(maps.Keys(current)) {
+		stall := current[name]
+		if reported[name] = s.previous[name] == stall; reported[name] && !s.reported[name] {
+			byReason[stall.Reason] = append(byReason[stall.Reason], fmt.Sprintf("%s at offset %d", name, stall.Offset))
+		}
+	}
+	for reason, names := range byReason {
+		s.logger.Warn(reason, "count", len(names), "partitions", strings.Join(names[:min(len(names), maxNamed)], ", "))
+	}
+	s.previous, s.reported = current, reported
+}
