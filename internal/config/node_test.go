@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write our answers into testdata/node.txt where they differ from Kafka's")
+var rewrite = flag.Bool("rewrite", false, "update testdata/node.txt and docs/configuration.md")
 
 // Every combination in testdata/node.txt is accepted or refused as Kafka does, with the same text unless the file says otherwise.
 func TestNode(t *testing.T) {

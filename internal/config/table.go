@@ -8,6 +8,8 @@ import (
 	"sync"
 )
 
+//go:generate go test -run TestReference -rewrite
+
 //go:embed keys.tsv
 var keysText string
 
