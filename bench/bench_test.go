@@ -17,8 +17,9 @@ var (
 	baselineFlag = flag.String("baseline", "", "absolute path of a weir binary to compare with, instead of Apache Kafka")
 	setFlag      = flag.String("set", "", "KEY=VALUE pairs for every server.properties, separated by commas")
 	roundsFlag   = flag.Int("rounds", 0, "rounds of every workload, instead of its own number")
-	quickFlag    = flag.Bool("quick", false, "the headline workloads, in three rounds of half the size")
+	quickFlag    = flag.Bool("quick", false, "the headline workloads, in three rounds of a third of the size")
 	smallFlag    = flag.Bool("small", false, "one tiny round of each workload")
+	replaceFlag  = flag.Bool("replace", false, "with -only: discard the published results instead of adding to them")
 	lockFlag     = flag.String("lock", "", "file to hold exclusively while a group runs")
 )
 
@@ -64,9 +65,12 @@ func TestBench(t *testing.T) {
 		other = baselineSide
 	}
 	var results []*result
-	runner{o, func(t *testing.T, r *result) {
+	store := openStore(t, o, *replaceFlag)
+	r := runner{options: o, save: func(t *testing.T, r *result) {
 		results = append(results, r)
-	}}.run(t)
+		store.save(t, r)
+	}}
+	r.run(t)
 	if err := printTable(os.Stdout, results, other); err != nil {
 		t.Fatal(err)
 	}
@@ -78,7 +82,7 @@ func TestSmoke(t *testing.T) {
 		t.Skip("the benchmark itself is running")
 	}
 	measured := map[string]bool{}
-	runner{options{sides: []side{weirSide}, short: true, goOnly: true}, func(t *testing.T, res *result) {
+	r := runner{options: options{sides: []side{weirSide}, short: true, goOnly: true}, save: func(t *testing.T, res *result) {
 		measured[res.Name] = true
 		for _, r := range res.Rows {
 			// An idle node may not run at all in so short a time.
@@ -86,7 +90,8 @@ func TestSmoke(t *testing.T) {
 				t.Errorf("%s is %v", r.Name, v)
 			}
 		}
-	}}.run(t)
+	}}
+	r.run(t)
 	for _, g := range groups() {
 		for _, w := range g.workloads {
 			if !w.external && !measured[w.name] {

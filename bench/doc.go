@@ -8,6 +8,7 @@
 //	meter.go        what a round costs; proc.go reads it from the kernel
 //	floor.go        a server that only copies, as a lower bound
 //	report.go       results, and the table for the terminal
+//	results.go      saving them; page.go and chart.go generate docs/performance.md
 //	system.go       one node; trio.go three nodes; secured.go SASL_SSL
 //	conn.go         the built-in client, with produce.go, fetch.go, coordinator.go, batches.go and probe.go
 //

@@ -197,9 +197,9 @@ func (b *Bench) startFloor(count int) {
 func (p production) onFloor(b *Bench) func() {
 	b.startFloor(int(p.shape.replicas))
 	connections := p.shape.clients * len(b.floor.addrs)
-	setup := floorSetup{Batches: p.shape.partitions / connections, BatchBytes: p.load.batchBytes}
+	setup := floorSetup{Batches: p.shape.partitions / connections, BatchBytes: p.sized(b).batchBytes}
 	request := make([]byte, setup.Batches*setup.BatchBytes)
-	each := max(1, int(volume(b, p.bytes, 10<<20))/connections/len(request))
+	each := max(1, int(volume(b, p.bytes, 2<<20))/connections/len(request))
 	return func() {
 		var conns []net.Conn
 		for i := range connections {

@@ -28,6 +28,8 @@ type cost struct {
 	switches int64
 	reads    int64
 	writes   int64
+	// diskBytes were read from the disk and not from the page cache.
+	diskBytes int64
 }
 
 // goals are the ratios to Apache Kafka that a workload should reach; 0 means none.
@@ -50,6 +52,7 @@ func (b *Bench) meter(run func()) cost {
 	after, err := readCounters(pids)
 	b.check(err)
 	c.switches, c.reads, c.writes = after.switches-before.switches, after.reads-before.reads, after.writes-before.writes
+	c.diskBytes = after.diskBytes - before.diskBytes
 	peak, err := sumStatus(pids, "VmHWM")
 	b.check(err)
 	c.peak = float64(peak << 10)
@@ -57,7 +60,7 @@ func (b *Bench) meter(run func()) cost {
 }
 
 // throughput runs clients and records their rate and what it cost.
-func (b *Bench) throughput(g goals, run func() work) {
+func (b *Bench) throughput(g goals, run func() work) cost {
 	b.Helper()
 	var w work
 	c := b.meter(func() { w = run() })
@@ -67,6 +70,7 @@ func (b *Bench) throughput(g goals, run func() work) {
 		b.put(figure{Name: memoryRow, Unit: "MB", goal: g.memory}, c.peak/1e6)
 	}
 	b.putPerRequest(c, w.requests)
+	return c
 }
 
 // putPerRequest leaves out Apache Kafka, whose threads come and go and take their counters with them.

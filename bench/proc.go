@@ -71,17 +71,18 @@ func resetPeaks(pids []int) error {
 	return nil
 }
 
-// readCounters returns the context switches and the read and write calls of the processes so far.
+// readCounters returns the context switches and the input and output of the processes so far.
 func readCounters(pids []int) (cost, error) {
 	var c cost
 	for _, pid := range pids {
 		reads, readErr := sumFields(fmt.Sprintf("/proc/%d/io", pid), "syscr")
 		writes, writeErr := sumFields(fmt.Sprintf("/proc/%d/io", pid), "syscw")
+		disk, diskErr := sumFields(fmt.Sprintf("/proc/%d/io", pid), "read_bytes")
 		threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid))
-		if err := errors.Join(readErr, writeErr, err); err != nil {
+		if err := errors.Join(readErr, writeErr, diskErr, err); err != nil {
 			return cost{}, err
 		}
-		c.reads, c.writes = c.reads+reads, c.writes+writes
+		c.reads, c.writes, c.diskBytes = c.reads+reads, c.writes+writes, c.diskBytes+disk
 		for _, path := range threads {
 			n, err := sumFields(path, "voluntary_ctxt_switches", "nonvoluntary_ctxt_switches")
 			if ended := errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ESRCH); err != nil && !ended {

@@ -13,6 +13,8 @@ type figure struct {
 	Name string `json:"name"`
 	Unit string `json:"unit"`
 	More bool   `json:"more_is_better,omitempty"`
+	// Neutral marks a figure that describes the load, so that neither more nor less is better.
+	Neutral bool `json:"neutral,omitempty"`
 	// goal is the ratio of Weir to Apache Kafka to reach; 0 means none. Only the terminal shows it.
 	goal float64
 	// limit is the largest value of Weir's that is good enough; 0 means none.

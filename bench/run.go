@@ -30,7 +30,7 @@ type options struct {
 	baseline string            // the binary of baselineSide
 	props    map[string]string // added to every server.properties
 	rounds   int               // replaces each workload's number, unless 0
-	quick    bool              // the headline workloads, in three rounds of half the size
+	quick    bool              // the headline workloads, in three rounds of a third of the size
 	short    bool              // one tiny round: shows that a workload runs, measures nothing
 	goOnly   bool              // leaves out workloads that need Java or kcat
 	lock     string            // a file that is held exclusively while a group runs
@@ -53,30 +53,33 @@ type Bench struct {
 type runner struct {
 	options
 	save func(*testing.T, *result)
+	due  time.Time // when the current workload should end
 }
 
 // run measures the selected workloads. One that fails loses only its own rows, and fails the test.
-func (r runner) run(t *testing.T) {
+func (r *runner) run(t *testing.T) {
 	selected, err := r.selectGroups()
 	if err != nil {
 		t.Fatal(err)
 	}
+	r.due = time.Now()
 	if !r.short {
 		reserveMemory(t)
 	}
 	for _, g := range selected {
 		start := time.Now()
+		r.due = r.due.Add(time.Duration(g.setupBudget) * time.Second)
 		for pending := g.workloads; len(pending) > 0; {
 			rest := []workload{} // stays empty if the nodes do not start, or -run excludes the group
 			t.Run(g.name, func(t *testing.T) { r.runGroup(t, g, pending, &rest) })
 			pending = rest
 		}
-		logf("group %s took %.0f s; its budget in a full run is %.0f s", g.name, time.Since(start).Seconds(), g.budget.Seconds())
+		logf("group %s took %.0f s; its budget in a full run is %d s", g.name, time.Since(start).Seconds(), g.budget())
 	}
 }
 
 // runGroup starts the nodes and runs workloads until one fails. It leaves those after that one in rest, for fresh nodes.
-func (r runner) runGroup(t *testing.T, g group, pending []workload, rest *[]workload) {
+func (r *runner) runGroup(t *testing.T, g group, pending []workload, rest *[]workload) {
 	lock(t, r.lock)
 	var all []*Bench
 	for _, s := range r.sides {
@@ -92,7 +95,7 @@ func (r runner) runGroup(t *testing.T, g group, pending []workload, rest *[]work
 	}
 	warm := r.short
 	for i, w := range pending {
-		*rest = pending[i+1:]
+		*rest, r.due = pending[i+1:], r.due.Add(time.Duration(w.budget)*time.Second)
 		ok := t.Run(w.name, func(t *testing.T) {
 			for _, b := range all {
 				b.T, b.workload = t, w.name
@@ -114,8 +117,8 @@ func (r runner) runGroup(t *testing.T, g group, pending []workload, rest *[]work
 }
 
 // measure runs a workload's rounds on each side in turn, and reverses the order every round.
-func (r runner) measure(t *testing.T, w workload, all []*Bench, ownNodes bool) *result {
-	res, start := &result{Name: w.name, Rounds: r.roundsOf(w)}, time.Now()
+func (r *runner) measure(t *testing.T, w workload, all []*Bench, ownNodes bool) *result {
+	res, start := &result{Name: w.name}, time.Now()
 	others := watchOthers(t, all)
 	var turns []func()
 	for _, b := range all {
@@ -123,32 +126,38 @@ func (r runner) measure(t *testing.T, w workload, all []*Bench, ownNodes bool) *
 			continue
 		}
 		round := b.prepare(w, ownNodes)
-		switch {
-		case r.short || w.noWarmUp:
-		case b.side == kafkaSide:
+		b.quiesce()
+		if b.side == kafkaSide && !r.short && !w.noWarmUp {
 			res.WarmUpRounds, res.Steady = b.warmUp(round, 1, workloadWarmLimit)
-		case !w.external: // these rounds are long, and the group has warmed Weir up
-			b.warmUp(round, 1, 0)
 		}
 		turns = append(turns, func() { b.record(res, round) })
 	}
 	if w.floor != nil && r.baseline == "" {
 		b := &Bench{T: t, options: r.options, side: floorSide, workload: w.name}
 		round := w.floor(b)
-		if !r.short {
-			b.warmUp(round, 1, 0)
-		}
 		turns, all = append(turns, func() { b.record(res, round) }), append(slices.Clone(all), b)
 	}
-	for range res.Rounds {
+	for want, first := r.roundsOf(w), time.Now(); res.Rounds < want; {
 		for _, turn := range turns {
 			turn()
 		}
 		slices.Reverse(turns)
+		res.Rounds++
+		if res.Rounds < want && r.outOfTime(w, res.Rounds, time.Since(first)/time.Duration(res.Rounds)) {
+			logf("%s ends after %d of %d rounds, because the run is behind its budget", w.name, res.Rounds, want)
+			break
+		}
 	}
 	res.Seconds, res.OthersPercent = rounded(time.Since(start).Seconds()), rounded(100*others.share(t, all))
-	logf("%s took %.0f s; other processes used %.0f %% of the CPU time", w.name, res.Seconds, res.OthersPercent)
+	logf("%s took %.0f s of a budget of %d; other processes used %.0f %% of the CPU time", w.name, res.Seconds, w.budget, res.OthersPercent)
 	return res
+}
+
+// outOfTime reports whether a full run should skip a workload's remaining rounds. Headline workloads always get all of theirs,
+// and the others more than half.
+func (r *runner) outOfTime(w workload, done int, perRound time.Duration) bool {
+	full := len(r.only) == 0 && r.rounds == 0 && !r.quick
+	return full && !w.headline && 2*done > r.roundsOf(w) && time.Now().Add(perRound).After(r.due)
 }
 
 // prepare returns the function that runs one round. With ownNodes each round starts its nodes, and they end with it.
@@ -254,7 +263,7 @@ func (b *Bench) properties(extra map[string]string) map[string]string {
 func (b *Bench) startNode(extra map[string]string, security *testnode.Security) {
 	b.Helper()
 	b.System = oneNode{testnode.New(b.T, testnode.Options{
-		System: b.kind(), Binary: b.binary(), Props: b.properties(extra), Stock: true, Security: security,
+		System: b.kind(), Binary: b.binary(), Props: b.properties(extra), Stock: !b.short, Security: security,
 	})}
 	b.start()
 }
@@ -263,7 +272,7 @@ func (b *Bench) startNode(extra map[string]string, security *testnode.Security) 
 func (b *Bench) startTrio(extra map[string]string) trio {
 	b.Helper()
 	c := trio{testnode.NewCluster(b.T, testnode.ClusterOptions{
-		Members: testnode.Nodes(members, testnode.Member{System: b.kind()}), Props: b.properties(extra), Stock: true,
+		Members: testnode.Nodes(members, testnode.Member{System: b.kind()}), Props: b.properties(extra), Stock: !b.short,
 	})}
 	for _, n := range c.Nodes {
 		n.SetBinary(b.binary())
@@ -296,10 +305,10 @@ func amount[N ~int | ~int64](b *Bench, full, short N) N {
 	return full
 }
 
-// volume is amount for the length of a round, which the quick form halves.
+// volume is amount for the length of a round, which the quick form cuts to a third.
 func volume[N ~int | ~int64](b *Bench, full, short N) N {
 	if b.quick {
-		full /= 2
+		full /= 3
 	}
 	return amount(b, full, short)
 }

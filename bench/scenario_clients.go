@@ -3,7 +3,6 @@ package bench
 import (
 	"bufio"
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -13,16 +12,18 @@ import (
 	"regexp"
 	"strconv"
 	"syscall"
-	"testing"
 	"time"
 
 	"weir/test/testnode"
 )
 
 // javaTool returns one of Apache Kafka's tools, with the JVM settings that its users have.
-func javaTool(ctx context.Context, t testing.TB, name string, args ...string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, testnode.Oracle(t), append([]string{name}, args...)...)
+func (b *Bench) javaTool(name string, args ...string) *exec.Cmd {
+	cmd := exec.Command(testnode.Oracle(b.T), append([]string{name}, args...)...)
 	cmd.Env = append(os.Environ(), "KAFKA_FAST=")
+	if b.short {
+		cmd.Env = append(cmd.Env, "KAFKA_FAST=1")
+	}
 	return cmd
 }
 
@@ -82,7 +83,7 @@ func atRate(records, size int64, perSecond float64) work {
 // javaProduce runs kafka-producer-perf-test with its defaults against a new topic.
 func (b *Bench) javaProduce(replicas int16, records, size int64, g goals, payload ...string) {
 	tp := b.topic(partitions, replicas)
-	cmd := javaTool(b.Context(), b.T, "kafka-producer-perf-test", append(payload,
+	cmd := b.javaTool("kafka-producer-perf-test", append(payload,
 		"--topic", tp.name, "--num-records", fmt.Sprint(records), "--throughput", "-1", "--print-metrics",
 		"--producer-props", "bootstrap.servers="+b.System.Bootstrap()[0])...)
 	b.throughput(g, func() work {
@@ -102,18 +103,18 @@ func javaProducer(b *Bench) {
 func javaClusterProducer(b *Bench) func() {
 	path := b.payloadFile(1000)
 	return func() {
-		b.javaProduce(members, volume[int64](b, 400_000, 2000), 1<<10, goals{rate: 3, cpu: 0.2}, "--payload-file", path)
+		b.javaProduce(members, volume[int64](b, 300_000, 2000), 1<<10, goals{rate: 3, cpu: 0.2}, "--payload-file", path)
 	}
 }
 
 func javaConsumer(b *Bench) func() {
 	tp := b.keptTopic(partitions, 1)
-	written := b.fill(tp, load{valueBytes: 1000, batchBytes: javaBatch, acks: -1}, volume[int64](b, 1.5*gb, 2<<20))
+	written := b.fill(tp, load{valueBytes: 1000, batchBytes: javaBatch, acks: -1}, volume[int64](b, gb, 2<<20))
 	b.coordinator(ofGroups, "any")
 	round := 0
 	return func() {
 		round++
-		cmd := javaTool(b.Context(), b.T, "kafka-consumer-perf-test", "--topic", tp.name, "--group", fmt.Sprint(tp.name, "-", round),
+		cmd := b.javaTool("kafka-consumer-perf-test", "--topic", tp.name, "--group", fmt.Sprint(tp.name, "-", round),
 			"--num-records", fmt.Sprint(written.records), "--bootstrap-server", b.System.Bootstrap()[0])
 		b.throughput(goals{rate: 1, cpu: 0.75}, func() work {
 			const columns = `(?m)^[^,]+, [^,]+, [\d.]+, [\d.]+, ` // start, end, MB, MB/s; then records and records/s
@@ -138,7 +139,7 @@ func (b *Bench) kcat(tp topic, records int64, args ...string) (out []byte) {
 }
 
 func kcatProducer(b *Bench) func() {
-	records := volume[int64](b, 400_000, 2000)
+	records := volume[int64](b, 300_000, 2000)
 	path := b.payloadFile(records)
 	return func() {
 		tp := b.topic(partitions, members)

@@ -24,9 +24,8 @@ func failover(b *Bench) func() {
 			end         func(*testnode.Node, testing.TB)
 			leadsQuorum bool
 		}{
-			{"kill -9 of a node", (*testnode.Node).Kill, false},
 			{"kill -9 of the active controller", (*testnode.Node).Kill, true},
-			{"SIGTERM of a node", (*testnode.Node).Stop, false},
+			{"SIGTERM of another node", (*testnode.Node).Stop, false},
 		} {
 			n := sys.victim(b.T, f.leadsQuorum)
 			b.put(figure{Name: f.name, Unit: "ms"}, p.during(b.T, func() {

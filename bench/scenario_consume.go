@@ -6,7 +6,7 @@ import "time"
 func consumption(l load, passes int, g goals) func(*Bench) func() {
 	return func(b *Bench) func() {
 		tp := b.keptTopic(partitions, 1)
-		written := b.fill(tp, l, amount[int64](b, gb/2, 10<<20))
+		written := b.fill(tp, l, amount[int64](b, gb/2, 2<<20))
 		ends, n := b.ends(tp, written.records), int64(volume(b, passes, 1))
 		return func() {
 			b.throughput(g, func() work {

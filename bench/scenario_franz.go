@@ -68,14 +68,14 @@ func franzProducer(b *Bench) {
 			b.check(c.Flush(ctx))
 			return work{bytes: records << 10, records: records, requests: c.requests.Load(), took: time.Since(start)}
 		})
-		b.put(figure{Name: "Mean batch", Unit: "KiB"}, float64(records)/float64(c.batches.Load()))
+		b.put(figure{Name: "Mean batch", Unit: "KiB", Neutral: true}, float64(records)/float64(c.batches.Load()))
 	}, kgo.ProducerBatchMaxBytes(512<<10), kgo.MaxBufferedRecords(32<<10)) // the default buffer is too small to fill such batches
 }
 
 // franzLatency sends 1,000 records per second without lingering, and measures from when each was due.
 func franzLatency(b *Bench) {
 	leadIn := amount(b, int(pacedLeadIn/time.Millisecond), 1)
-	delays := make([]time.Duration, leadIn+volume(b, 2500, 50))
+	delays := make([]time.Duration, leadIn+amount(b, 2000, 50))
 	b.withFranz(func(ctx context.Context, c *franzClient) {
 		b.putCPUShare(cpuRow, func() {
 			start := time.Now()

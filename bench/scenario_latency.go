@@ -24,7 +24,7 @@ func latency(sh shape, every, length time.Duration, goal float64) func(*Bench) f
 		ps := newProducers(b.T, tp, load{valueBytes: 1 << 10, batchBytes: pacedBatch, acks: -1}, sh.clients)
 		b.paced(ps, tp, every, amount(b, pacedLeadIn, every))
 		b.putCPUShare(cpuRow, func() {
-			acked, seen := b.paced(ps, tp, every, volume(b, length, 100*time.Millisecond))
+			acked, seen := b.paced(ps, tp, every, amount(b, length, 100*time.Millisecond))
 			b.putLatency("Acknowledged", acked, goal)
 			b.putLatency("Consumed", seen, goal)
 		})

@@ -29,11 +29,17 @@ type production struct {
 	goals goals
 }
 
+// sized returns the load, in the short form with batches that are quick to build.
+func (p production) sized(b *Bench) load {
+	p.load.batchBytes = amount(b, p.load.batchBytes, javaBatch)
+	return p.load
+}
+
 func (p production) round(b *Bench) {
 	tp := b.topic(p.shape.partitions, p.shape.replicas)
-	ps := newProducers(b.T, tp, p.load, p.shape.clients)
+	ps := newProducers(b.T, tp, p.sized(b), p.shape.clients)
 	ps.run(b.T, 1, 1, nil) // returns when the followers fetch the new topic, which can take half a second
-	b.throughput(p.goals, func() work { return ps.run(b.T, volume(b, p.bytes, 10<<20), inFlight, nil).work })
+	b.throughput(p.goals, func() work { return ps.run(b.T, volume(b, p.bytes, 2<<20), inFlight, nil).work })
 	ps.close()
 	b.drop(tp)
 }

@@ -22,7 +22,7 @@ func listTopics(b *Bench) func() {
 	return func() {
 		cmd := exec.Command(b.binary(), "topics")
 		if b.side == kafkaSide {
-			cmd = javaTool(b.Context(), b.T, "kafka-topics")
+			cmd = b.javaTool("kafka-topics")
 		}
 		cmd.Args = append(cmd.Args, "--bootstrap-server", b.System.Bootstrap()[0], "--list")
 		b.put(figure{Name: "Time", Unit: "s", goal: 1.0 / 40}, timed(func() { b.output(cmd) }))

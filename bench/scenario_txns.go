@@ -19,7 +19,7 @@ const (
 
 // transactions has six producers write one transaction after the other to three replicas.
 func transactions(b *Bench) func() {
-	count := volume(b, 100, 3)
+	count := volume(b, 75, 3)
 	return func() {
 		tp := b.topic(6, members)
 		ps := make([]*txnProducer, tp.partitions)

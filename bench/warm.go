@@ -14,11 +14,11 @@ const gb = 1e9
 const (
 	// A round improves on the earlier ones if it takes less than this share of the least CPU time so far.
 	improvement       = 0.95
-	workloadWarmLimit = 10 * time.Second
+	workloadWarmLimit = 7 * time.Second
 )
 
 // warmUp runs rounds until flat of them in a row bring no improvement, or until the limit has passed. Weir compiles nothing
-// at run time, and gets one round.
+// at run time, and gets one round of each group's warm-up.
 func (b *Bench) warmUp(round func(), flat int, limit time.Duration) (rounds int, steady bool) {
 	best, streak := math.Inf(1), 0
 	for deadline := time.Now().Add(volume(b, limit, 0)); ; {

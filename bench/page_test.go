@@ -1,0 +1,125 @@
+package bench
+
+import (
+	"flag"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"weir/test/testnode"
+)
+
+var pageFlag = flag.Bool("page", false, "regenerate docs/performance.md from test/results/bench.json")
+
+// TestPage compares the page and its chart with the results that they show.
+func TestPage(t *testing.T) {
+	var f resultFile
+	if err := testnode.ReadResult(resultName, &f); err != nil {
+		t.Fatal(err)
+	}
+	if len(f.Figures.Workloads) == 0 {
+		t.Skip("the published results have no rounds to generate the page from; make bench replaces them")
+	}
+	root, err := testnode.Root()
+	if err == nil && *pageFlag {
+		err = writeDocs(root, f)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	files, err := renderDocs(f)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range files {
+		if got, err := os.ReadFile(filepath.Join(root, "docs", name)); err != nil || string(got) != want {
+			t.Errorf("docs/%s does not match test/results/bench.json (%v); run: go test ./bench -run TestPage -page", name, err)
+		}
+	}
+}
+
+func exampleResults() resultFile {
+	var f resultFile
+	f.Figures.Workloads = []*result{{Name: "java", Product: "a", Rounds: 3, WarmUpRounds: 2, Steady: true, Rows: []*row{
+		{figure{Name: rateRow, Unit: "records/s", More: true, goal: 1.1}, map[side][]float64{weirSide: {9000, 1000, 2000}, kafkaSide: {4000}}},
+		{figure{Name: cpuRow, Unit: "s/GB", goal: 0.5}, map[side][]float64{weirSide: {1, 2}, kafkaSide: {6, 6}}},
+	}}}
+	return f
+}
+
+func TestRenderDocs(t *testing.T) {
+	f := exampleResults()
+	files, err := renderDocs(f)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{
+		"| Rate | records/s | 2,000 (1,000–9,000) | 4,000 | 0.50 |\n",
+		"| CPU | s/GB | 1.50 (1.00–2.00) | 6.00 (6.00–6.00) | 0.25 |\n",
+		"- Java producer, one node: Rate (ratio 0.50)\n",
+		"3 rounds; Apache Kafka stopped improving after 2 rounds of warm-up (`ONLY=java`).",
+		"Not measured in this run.",
+	} {
+		if !strings.Contains(files["performance.md"], want) {
+			t.Errorf("the page lacks %q", want)
+		}
+	}
+	if !strings.Contains(files["performance.svg"], ">0.25×<") {
+		t.Error("the chart lacks the CPU ratio")
+	}
+	f.Figures.Workloads = append(f.Figures.Workloads, &result{Name: "franz", Product: "b"})
+	if _, err := renderDocs(f); err == nil {
+		t.Error("the page mixes results of different product code")
+	}
+}
+
+func TestTable(t *testing.T) {
+	var out strings.Builder
+	if err := printTable(&out, exampleResults().Figures.Workloads, kafkaSide); err != nil {
+		t.Fatal(err)
+	}
+	const want = `
+             unit              weir             kafka  ratio     goal          floor
+java
+  Rate  records/s  2000 (1000–9000)              4000  0.500   ≥ 1.10  missed
+  CPU        s/GB  1.50 (1.00–2.00)  6.00 (6.00–6.00)  0.250  ≤ 0.500     met
+`
+	if got := "\n" + out.String(); got != want {
+		t.Errorf("got%s\nwant%s", got, want)
+	}
+}
+
+func TestProductHash(t *testing.T) {
+	const tree = "100644 blob 01\tcmd/weir/main.go"
+	if productHash(tree) != productHash(tree+"\n100644 blob 02\tcmd/weir/main_test.go") {
+		t.Error("a test changes the hash")
+	}
+	if productHash(tree) == productHash(strings.Replace(tree, "01", "03", 1)) {
+		t.Error("a changed source file keeps the hash")
+	}
+}
+
+func TestOutOfTime(t *testing.T) {
+	late, early := runner{due: time.Now().Add(-time.Hour)}, runner{due: time.Now().Add(time.Hour)}
+	if !late.outOfTime(workload{}, 3, time.Second) {
+		t.Error("a late run does not stop after three of five rounds")
+	}
+	if late.outOfTime(workload{}, 2, time.Second) || late.outOfTime(workload{headline: true}, 4, time.Second) {
+		t.Error("a late run skips rounds that it must keep")
+	}
+	if early.outOfTime(workload{}, 3, time.Second) {
+		t.Error("a run within its budget skips rounds")
+	}
+}
+
+func TestBudgets(t *testing.T) {
+	var total time.Duration
+	for _, g := range groups() {
+		total += time.Duration(g.budget()) * time.Second
+	}
+	if total > 30*time.Minute {
+		t.Errorf("the groups' budgets add up to %v", total)
+	}
+}
