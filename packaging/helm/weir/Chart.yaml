@@ -1,0 +1,5 @@
+apiVersion: v2
+name: weir
+description: Event streaming server compatible with Apache Kafka
+type: application
+version: 0.1.0

@@ -1,0 +1,14 @@
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "weir.name" . }}
+  labels: {{- include "weir.labels" . | nindent 4 }}
+spec:
+  clusterIP: None
+  # Nodes must find each other before any of them can be ready.
+  publishNotReadyAddresses: true
+  selector: {{- include "weir.labels" . | nindent 4 }}
+  ports:
+    - {name: kafka, port: 9092}
+    - {name: controller, port: 9093}
+    - {name: metrics, port: 9404}
