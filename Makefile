@@ -1,10 +1,17 @@
 # docs/HACKING.md describes the targets. `make test` needs only Go; .ci/run calls it and `make lint race interop-short`.
 GO      ?= go
 BIN     := bin/weir
-VERSION := $(shell git describe --always --dirty 2>/dev/null || echo unknown)
+VERSION := $(shell sh packaging/version)
 LDFLAGS := -s -w -X main.version=$(VERSION)
 FUZZTIME ?= 10s
 GOLANGCI_LINT ?= golangci-lint
+PREFIX  ?= /usr/local
+TARGETS ?= linux/amd64 linux/arm64 darwin/arm64
+
+# Not every shell expands the tilde in PREFIX=~/.local.
+prefix  := $(patsubst ~/%,$(HOME)/%,$(PREFIX))
+DEST    := $(DESTDIR)$(prefix)
+SAMPLES := $(notdir $(wildcard packaging/config/*.properties))
 
 # go test, ending with every skipped test and its reason. `make vet` does the vetting.
 TEST := $(GO) tool -modfile=test/tools.mod gotestsum --format standard-quiet -- -count=1 -vet=off
@@ -21,15 +28,36 @@ export GOFLAGS += -trimpath
 override WEIR_ORACLE := $(abspath $(or $(WEIR_ORACLE),test/kafka/run))
 export WEIR_ORACLE
 
-.PHONY: build vet check test race lint kafka interop-deps interop-short interop interop-full suites soak \
+.PHONY: build install uninstall dist test-packaging vet check test race lint kafka interop-deps interop-short interop interop-full suites soak \
 	sim sim-mutations fuzz bench bench-limits bench-faults soak-detector bench-go generate clean
 .NOTPARALLEL:
 
 build: ## one static binary in bin/
 	$(GO) build -ldflags '$(LDFLAGS)' -o $(BIN) ./cmd/weir
 
+# Under sudo, Go is often not in PATH. The binary of an earlier `make` is installed then.
+install: $(if $(shell command -v $(GO)),build) ## the binary, sample configurations and systemd unit, below DESTDIR and PREFIX
+	@test -x $(BIN) || { echo 'there is no $(BIN), and $(GO) is not in PATH: run make first'; exit 1; }
+	umask 022 && mkdir -p "$(DEST)/bin" "$(DEST)/share/weir/config" "$(DEST)/lib/systemd/system"
+	install -m 755 $(BIN) "$(DEST)/bin/weir"
+	install -m 644 LICENSE NOTICE "$(DEST)/share/weir"
+	install -m 644 $(SAMPLES:%=packaging/config/%) "$(DEST)/share/weir/config"
+	umask 022 && sed 's|=/usr/bin/weir |="$(prefix)/bin/weir" |' packaging/systemd/weir.service > "$(DEST)/lib/systemd/system/weir.service"
+
+uninstall: ## removes only what install wrote
+	rm -f "$(DEST)/bin/weir" "$(DEST)/lib/systemd/system/weir.service" $(foreach f,LICENSE NOTICE $(SAMPLES:%=config/%),"$(DEST)/share/weir/$(f)")
+	@for d in "$(DEST)/share/weir/config" "$(DEST)/share/weir"; do test ! -d "$$d" || test -n "$$(ls -A "$$d")" || rmdir "$$d"; done
+
+dist: build ## archives, deb, rpm, container images and checksums for TARGETS, in dist/
+	rm -rf dist
+	$(GO) -C packaging run . -version '$(VERSION)' -weir '$(abspath $(BIN))' $(if $(MAINTAINER),-maintainer '$(MAINTAINER)') $(TARGETS)
+
+test-packaging: build ## installs and runs the packages, image, samples, compose file and chart; needs root (go doc ./test/packaging)
+	$(GO) -C packaging vet ./...
+	WEIR_PACKAGING=1 WEIR_BIN=$(abspath $(BIN)) $(IN_NAMESPACES) ./test/packaging
+
 vet: ## formatting and go vet
-	@files=$$($$($(GO) env GOROOT)/bin/gofmt -l cmd internal test bench) && test -z "$$files" || { echo run: gofmt -w $$files; exit 1; }
+	@files=$$($$($(GO) env GOROOT)/bin/gofmt -l cmd internal test bench packaging) && test -z "$$files" || { echo run: gofmt -w $$files; exit 1; }
 	$(GO) vet -tags interop ./...
 
 check: ## the quick one: architecture rules, unit, scenario and simulation tests
@@ -123,4 +151,4 @@ generate: ## code generated from our schema text
 	$(GO) generate ./internal/...
 
 clean:
-	rm -rf bin test/out
+	rm -rf bin dist test/out
