@@ -79,6 +79,9 @@ func (s *offsetScrape) addTopics(offsets func(id image.PartitionID, epoch int32)
 	for other := range s.img.Brokers() {
 		first = first && (other.Fenced || other.ID >= s.self)
 	}
+	if registered && !self.Fenced && len(self.Endpoints) > 0 {
+		s.Brokers = []metrics.Broker{{ID: s.self, Address: addressOf(self.Endpoints[0])}}
+	}
 	for t := range s.img.Topics() {
 		if first && len(s.Topics) < s.limit {
 			s.Topics = append(s.Topics, metrics.TopicSize{Topic: t.Name, Partitions: int64(t.NumPartitions())})

@@ -1,15 +1,25 @@
 package metrics
 
-import "context"
+import (
+	"context"
+	"strconv"
+)
 
 // Offsets is one broker's share of what kafka_exporter shows of a cluster, and the lag of its own replicas.
 type Offsets struct {
+	Brokers     []Broker
 	Topics      []TopicSize
 	Partitions  []Partition
 	Groups      []GroupSize
 	Commits     []Commit // those of one group and topic are adjacent
 	Omitted     Omitted
 	FollowerLag int64 // the largest; may be Unknown
+}
+
+// Broker is an unfenced broker.
+type Broker struct {
+	ID      int32
+	Address string // of its first listener
 }
 
 // TopicSize is a topic's number of partitions.
@@ -61,6 +71,9 @@ type Omitted struct {
 }
 
 var (
+	brokerColumns = []column[Broker]{
+		{"kafka_broker_info", "1 for each unfenced broker, with the address of its first listener.", func(*Broker) int64 { return 1 }},
+	}
 	topicSizeColumns = []column[TopicSize]{
 		{"kafka_topic_partitions", "Partitions of a topic.", func(t *TopicSize) int64 { return t.Partitions }},
 	}
@@ -122,6 +135,9 @@ func sumCommits(commits []Commit) (sums []commitSum) {
 func (r *Registry) RegisterOffsets(read func(context.Context) Offsets) {
 	r.streams = append(r.streams, func(ctx context.Context, w *textWriter) {
 		o := read(ctx)
+		writeColumns(w, o.Brokers, func(l []byte, b *Broker) []byte {
+			return appendLabel(appendLabel(l, "address", b.Address), "id", strconv.Itoa(int(b.ID)))
+		}, brokerColumns)
 		writeColumns(w, o.Topics, func(l []byte, t *TopicSize) []byte { return appendLabel(l, "topic", t.Topic) }, topicSizeColumns)
 		writeColumns(w, o.Partitions, func(l []byte, p *Partition) []byte { return appendPartition(l, p.Topic, p.Partition) }, partitionColumns)
 		writeColumns(w, o.Groups, func(l []byte, g *GroupSize) []byte { return appendLabel(l, "consumergroup", g.Group) }, groupSizeColumns)

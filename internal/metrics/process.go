@@ -18,7 +18,7 @@ const (
 
 var processTable = [...]desc{
 	{handlerIdle, "Share, from 0 to 1, of GOMAXPROCS cores that the process did not use; recent.", noLabels},
-	{networkIdle, "The same share: network and requests run on the same threads.", noLabels},
+	{networkIdle, "Equals the idle share of request handlers: both run on the same threads.", noLabels},
 	{diskRead, "Bytes that the process read from storage; only where /proc/self/io exists.", noLabels},
 	{diskWritten, "Bytes that the process wrote to storage; only where /proc/self/io exists.", noLabels},
 }

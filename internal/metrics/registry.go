@@ -13,12 +13,16 @@ package metrics
 
 import (
 	"bufio"
+	"compress/gzip"
 	"context"
+	"errors"
+	"io"
 	"iter"
 	"net/http"
+	"strconv"
+	"strings"
 	"time"
 
-	"github.com/klauspost/compress/gzhttp"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/common/expfmt"
@@ -44,34 +48,61 @@ func New() *Registry {
 
 // Handler serves the registry in Prometheus' text format.
 func (r *Registry) Handler() http.Handler {
-	return gzhttp.GzipHandler(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		from := r
 		if r.choose != nil {
 			from = r.choose()
 		}
-		from.scrape(req.Context(), w)
-	}))
+		from.scrape(w, req)
+	})
 }
 
-func (r *Registry) scrape(ctx context.Context, w http.ResponseWriter) {
+func (r *Registry) scrape(w http.ResponseWriter, req *http.Request) {
 	families, err := r.reg.Gather()
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}
+	write := func(to io.Writer) error {
+		text := textWriter{out: bufio.NewWriterSize(to, 32<<10)}
+		for _, f := range families {
+			if _, err := expfmt.MetricFamilyToText(text.out, f); err != nil {
+				return err
+			}
+		}
+		for _, s := range r.streams {
+			s(req.Context(), &text)
+		}
+		return text.out.Flush()
+	}
 	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
-	text := textWriter{out: bufio.NewWriterSize(w, 32<<10)}
-	for _, f := range families {
-		if _, err := expfmt.MetricFamilyToText(text.out, f); err != nil {
-			panic(http.ErrAbortHandler) // a partial scrape must not look complete
+	if acceptsGzip(req.Header.Get("Accept-Encoding")) {
+		w.Header().Set("Content-Encoding", "gzip")
+		err = compress(w, write)
+	} else {
+		err = write(w)
+	}
+	if err != nil {
+		panic(http.ErrAbortHandler) // a partial scrape must not look complete
+	}
+}
+
+func acceptsGzip(header string) bool {
+	for coding := range strings.SplitSeq(strings.ReplaceAll(header, " ", ""), ",") {
+		if name, weight, weighted := strings.Cut(coding, ";q="); name == "gzip" {
+			q, err := strconv.ParseFloat(weight, 64)
+			return !weighted || err == nil && q > 0
 		}
 	}
-	for _, write := range r.streams {
-		write(ctx, &text)
+	return false
+}
+
+func compress(to io.Writer, write func(io.Writer) error) error {
+	z, err := gzip.NewWriterLevel(to, gzip.BestSpeed)
+	if err != nil {
+		return err
 	}
-	if err := text.out.Flush(); err != nil {
-		panic(http.ErrAbortHandler)
-	}
+	return errors.Join(write(z), z.Close())
 }
 
 // Gauge registers a number that goes up and down. Registering a name twice is a bug and panics.

@@ -55,3 +55,17 @@ func TestDirectoryThatIsNotUTF8(t *testing.T) {
 		t.Errorf("got:\n%s", text)
 	}
 }
+
+func FuzzAcceptsGzip(f *testing.F) {
+	for header, want := range map[string]bool{"": false, "gzip": true, "br, gzip; q=0.5": true, "gzip;q=0": false, "identity": false} {
+		if acceptsGzip(header) != want {
+			f.Errorf("%q: want %v", header, want)
+		}
+		f.Add(header)
+	}
+	f.Fuzz(func(t *testing.T, header string) {
+		if acceptsGzip(header) && !strings.Contains(strings.ReplaceAll(header, " ", ""), "gzip") {
+			t.Errorf("%q does not ask for gzip", header)
+		}
+	})
+}

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
@@ -41,7 +42,7 @@ func startCluster(t *testing.T, o testnode.ClusterOptions) *cluster {
 	}
 	c.Start(t)
 	c.client = c.Client(t, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()),
-		kgo.UnknownTopicRetries(-1))
+		kgo.UnknownTopicRetries(-1), kgo.MetadataMinAge(50*time.Millisecond))
 	c.admin = kadm.NewClient(c.client)
 	return c
 }

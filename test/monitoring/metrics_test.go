@@ -42,6 +42,7 @@ func (c *cluster) testValues(t *testing.T) {
 	c.commit(t, "caf\xe9\n\"\\", "orders", 1, 7)
 	c.until(t, "each value on one node", c.Nodes, func(all scraped) []error {
 		errs := []error{
+			all.one(1, "kafka_broker_info", "id", "2"),
 			all.one(3, "kafka_topic_partitions", "topic", "orders"),
 			all.one(6+7+8, "kafka_consumergroup_lag_sum", "consumergroup", "billing"),
 			all.one(3, "kafka_consumergroup_lag", "consumergroup", `"caf\xe9\n\"\\"`),
