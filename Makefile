@@ -29,7 +29,7 @@ override WEIR_ORACLE := $(abspath $(or $(WEIR_ORACLE),test/kafka/run))
 export WEIR_ORACLE
 
 .PHONY: build install uninstall dist test-packaging vet check test race lint kafka interop-deps interop-short interop interop-full suites soak \
-	sim sim-mutations fuzz bench bench-limits bench-faults soak-detector bench-go generate clean
+	sim sim-mutations fuzz bench bench-limits bench-faults soak-detector bench-go generate clean portable
 .NOTPARALLEL:
 
 build: ## one static binary in bin/
@@ -57,11 +57,11 @@ test-packaging: build ## installs and runs the packages, image, samples, compose
 	WEIR_PACKAGING=1 WEIR_BIN=$(abspath $(BIN)) $(IN_NAMESPACES) ./test/packaging
 
 vet: ## formatting and go vet
-	@files=$$($$($(GO) env GOROOT)/bin/gofmt -l cmd internal test bench packaging) && test -z "$$files" || { echo run: gofmt -w $$files; exit 1; }
+	@files=$$($$($(GO) env GOROOT)/bin/gofmt -l cmd internal weirtest test bench packaging) && test -z "$$files" || { echo run: gofmt -w $$files; exit 1; }
 	$(GO) vet -tags interop ./...
 
 check: ## the quick one: architecture rules, unit, scenario and simulation tests
-	$(TEST) -short ./cmd/... ./internal/...
+	$(TEST) -short ./cmd/... ./internal/... ./weirtest
 
 test: build check ## and recorded transcripts, and clusters of real processes
 	$(TEST) -short -timeout 20m $(PROCESSES) ./test/... ./bench
@@ -69,7 +69,10 @@ test: build check ## and recorded transcripts, and clusters of real processes
 # The tests of large records take minutes under the race detector; `make test` runs them.
 race: ## every package that starts goroutines, under the race detector; needs a C compiler
 	CGO_ENABLED=1 WEIR_SEEDS=5 $(TEST) -short -race -skip '^TestLargeRecord' ./test/damage \
-	  $$(grep -rlE --include='*.go' '^\s*go \w|\.(Go|AfterFunc)\(' ./cmd ./internal | xargs dirname | sort -u)
+	  $$(grep -rlE --include='*.go' '^\s*go \w|\.(Go|AfterFunc)\(' ./cmd ./internal ./weirtest | xargs dirname | sort -u)
+
+portable: ## the code that macOS uses instead of Linux's fast paths, with real nodes; needs ps
+	$(TEST) -short -tags portable ./internal/base/platform ./internal/base/vfs ./internal/network ./weirtest
 
 lint: ## golangci-lint on the code that is newer than the folder internal/base
 	@command -v $(GOLANGCI_LINT) >/dev/null || { echo "install golangci-lint $$(sed -n 's/^lint_version=//p' .ci/run)"; exit 1; }
@@ -91,7 +94,7 @@ interop-short: kafka ## the part of interop that does not depend on other projec
 
 interop: interop-deps ## comparisons with the real Apache Kafka, its tools and real clients
 	$(TEST) -tags interop -run Interop ./internal/protocol/records ./internal/tool/storage
-	$(TEST) ./internal/security/...
+	$(TEST) ./internal/security/... ./weirtest
 	$(TEST) -timeout 40m -p 1 ./test/testnode ./test/wire ./test/interop ./test/clients ./test/quota ./test/security ./test/zookeeper ./test/monitoring
 	$(TEST) -timeout 40m ./test/migration
 	$(TEST) ./test/cluster -run $(CLUSTER_INTEROP)
@@ -145,7 +148,7 @@ soak-detector: build ## no failover under overload, pauses or delays; 90 minutes
 	$(IN_NAMESPACES) ./bench -run '^TestNoFalseAlarms$$'
 
 bench-go: ## benchmarks beside the code
-	$(GO) test -run '^$$' -bench . -benchmem ./internal/...
+	$(GO) test -run '^$$' -bench . -benchmem ./internal/... ./weirtest
 
 generate: ## code generated from our schema text
 	$(GO) generate ./internal/...
