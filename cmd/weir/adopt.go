@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,9 +31,13 @@ would stop working on Weir. It takes no lock and writes nothing, so Kafka may be
 Run it on every node, with the user, working directory and KAFKA_OPTS of the node.
 
 The exit code is 0 for go, 1 when something in use would stop working or could not be
-examined, and 2 when Weir cannot take over the node. See docs/migration.md.`,
+examined, 2 when Weir cannot take over the node, and 64 for a wrong command line.
+See docs/migration.md.`,
 		Example: "  weir adopt /etc/kafka/server.properties\n  weir adopt server.properties --output json",
-		Args:    oneArg,
+		Args: func(cmd *cobra.Command, args []string) error {
+			exitOnMisuse(cmp.Or(oneArg(cmd, args), format.Valid()))
+			return nil
+		},
 		Run: func(cmd *cobra.Command, args []string) {
 			advice(cmd.Name(), func(ctx context.Context, e *cli.Env) error {
 				var report adopt.Report
@@ -45,7 +50,20 @@ examined, and 2 when Weir cannot take over the node. See docs/migration.md.`,
 	}
 	cmd.Flags().StringArrayVar(&server.overrides, "override", nil, "set one key, as for weir server: key=value (repeatable)")
 	outputFlag(cmd, &format)
+	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
+		exitOnMisuse(hintAtFlag(cmd, err))
+		return nil
+	})
 	return cmd
+}
+
+// exitOnMisuse avoids exit code 1, which would mean that Weir can start on the node.
+func exitOnMisuse(err error) {
+	const usageError = 64
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "weir:", err)
+		os.Exit(usageError)
+	}
 }
 
 // examineNode returns an error only when ctx ends.

@@ -191,6 +191,19 @@ func TestVerdictMatchesStart(t *testing.T) {
 	}
 }
 
+func TestAdoptPassesASecuredNode(t *testing.T) {
+	security := &testnode.Security{Mechanisms: []string{"SCRAM-SHA-256"}, ControllerMechanism: "SCRAM-SHA-256"}
+	checkVerdict(t, testnode.New(t, testnode.Options{Security: security}), 0)
+}
+
+func TestAdoptMisuseIsNoVerdict(t *testing.T) {
+	for _, args := range [][]string{{"adopt"}, {"adopt", "file", "--force"}, {"adopt", "file", "--output", "xml"}} {
+		if out := testnode.Weir(t, "", args...); out.Code != 64 || out.Stderr == "" {
+			t.Errorf("%v: %+v", args, out)
+		}
+	}
+}
+
 func checkVerdict(t *testing.T, n *testnode.Node, code int, causes ...string) {
 	t.Helper()
 	out := testnode.Weir(t, "", "adopt", n.Properties(), "--output", "json")
