@@ -46,7 +46,7 @@ func retry(t *testing.T, what string, request func(context.Context) error) {
 		defer cancel()
 		err := request(ctx)
 		if err != nil {
-			time.Sleep(200 * time.Millisecond)
+			time.Sleep(200 * time.Millisecond) // backs off from a node that is starting
 		}
 		return err
 	})
@@ -104,7 +104,7 @@ func (w *workload) start(t *testing.T) {
 				w.produced <- err
 				return
 			}
-			time.Sleep(100 * time.Millisecond)
+			time.Sleep(100 * time.Millisecond) // paces the load on real processes
 		}
 		w.produced <- nil
 	}()
