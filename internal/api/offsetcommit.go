@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/metadata/image"
 	"weir/internal/protocol/wire"
 )
 
@@ -27,6 +28,10 @@ func (*OffsetCommit) Key() kmsg.Key { return kmsg.OffsetCommit }
 // Handle refuses what does not exist and passes the rest on.
 func (h *OffsetCommit) Handle(ctx context.Context, _ *Call, r kmsg.Request) wire.Response {
 	req := as[*kmsg.OffsetCommitRequest](r)
+	img := h.Images.Image()
+	if len(req.Topics) == 1 && resolveCommitTopic(img, req.Version, &req.Topics[0]) {
+		return reply(h.Groups.Commit(ctx, req)) // there are no rows to refuse or merge
+	}
 	res := responseTo[*kmsg.OffsetCommitResponse](r)
 	res.Topics = []kmsg.OffsetCommitResponseTopic{}
 	rows := topicRows[kmsg.OffsetCommitResponseTopic]{}
@@ -35,7 +40,6 @@ func (h *OffsetCommit) Handle(ctx context.Context, _ *Call, r kmsg.Request) wire
 			t.Partitions = append(t.Partitions, row.Partitions...)
 		}
 	}
-	img := h.Images.Image()
 	known := req.Topics[:0:0]
 	for i := range req.Topics {
 		t := req.Topics[i]
@@ -67,4 +71,15 @@ func (h *OffsetCommit) Handle(ctx context.Context, _ *Call, r kmsg.Request) wire
 		}
 	}
 	return reply(res)
+}
+
+// resolveCommitTopic fills in the topic's name or id, and reports whether t lists partitions and all of them exist.
+func resolveCommitTopic(img *image.Image, version int16, t *kmsg.OffsetCommitRequestTopic) bool {
+	topic, err := named(img, version >= 10, &t.Topic, &t.TopicID)
+	for i := range t.Partitions {
+		if partitionError(topic, err, t.Partitions[i].Partition) != nil {
+			return false
+		}
+	}
+	return len(t.Partitions) > 0
 }

@@ -11,12 +11,12 @@ import (
 type groupCodec struct{}
 
 // Encode is Codec's.
-func (groupCodec) Encode(r *group.Record) (key, value []byte) {
+func (groupCodec) Encode(buf []byte, r *group.Record) (key, value []byte) {
 	if m := r.Marker; m != nil {
 		e := records.EndTxn{Commit: m.Commit, CoordinatorEpoch: m.CoordinatorEpoch}
 		return e.ControlKey(), e.ControlValue()
 	}
-	return r.Append(nil)
+	return r.Append(buf)
 }
 
 // Envelope is Codec's.

@@ -110,11 +110,9 @@ func (g *Groups) await(m *member, v groupView, fate func(err error)) func(error)
 // next is when the oldest write will have waited for too long, zero when none waits.
 func (m *member) next() time.Time {
 	for len(m.waiting) > 0 && m.waiting[0].told {
-		m.waiting[0] = nil
-		m.waiting = m.waiting[1:]
+		m.waiting = statemachine.DropFirst(m.waiting)
 	}
 	if len(m.waiting) == 0 {
-		m.waiting = nil
 		return time.Time{}
 	}
 	return m.waiting[0].until
@@ -137,6 +135,8 @@ type (
 )
 
 func (g *Groups) program(m *member) Program[*member, *group.State, group.Record] {
+	timeout := func(v groupView) (groupResult, error) { m.giveUp(v.Now); return groupResult{}, nil }
+	deadline := func(v groupView) (groupResult, error) { return g.decide(m, v, m.core.Due) }
 	return Program[*member, *group.State, group.Record]{
 		Core: m, Initial: group.NewState(),
 		Apply: func(s *group.State, b statemachine.Batch[group.Record]) (*group.State, error) {
@@ -147,9 +147,9 @@ func (g *Groups) program(m *member) Program[*member, *group.State, group.Record]
 		Due: func() (time.Time, string, groupWrite) {
 			at := m.core.Next()
 			if w := m.next(); !w.IsZero() && (at.IsZero() || w.Before(at)) {
-				return w, "commit timeout", func(v groupView) (groupResult, error) { m.giveUp(v.Now); return groupResult{}, nil }
+				return w, "commit timeout", timeout
 			}
-			return at, "deadline", func(v groupView) (groupResult, error) { return g.decide(m, v, m.core.Due) }
+			return at, "deadline", deadline
 		},
 	}
 }
@@ -171,20 +171,21 @@ func (g *Groups) decide(m *member, v groupView, step func(group.Step) group.Resu
 	for i := range r.Records {
 		r.Records[i].Delta = int32(i)
 	}
+	answers, then := r.Answers, r.Then
 	return groupResult{Records: r.Records, Atomic: r.Atomic, Done: g.await(m, v, func(err error) {
 		refused := kindOf(err)
-		for _, a := range r.Answers {
+		for _, a := range answers {
 			if refused != nil {
 				a = group.Refuse(a, refused)
 			}
 			a.To(a.Response)
 		}
-		if r.Then == nil {
+		if then == nil {
 			return
 		}
 		m.post("follow-up", func(v groupView) (groupResult, error) {
 			return g.decide(m, v, func(s group.Step) group.Result {
-				out := r.Then(s, refused)
+				out := then(s, refused)
 				if refused != nil {
 					// What tells of a failure has nothing to wait for.
 					give(out.Answers)
@@ -230,6 +231,9 @@ func give(answers []classic.Answer) {
 // kindOf is what a group's member is told of an error of the log, as Kafka's
 // coordinator translates them; nil for none.
 func kindOf(err error) *kerr.Error {
+	if err == nil {
+		return nil // before the variables below, which are allocated
+	}
 	var (
 		known   *kerr.Error
 		few     *partition.NotEnoughReplicasError
@@ -237,8 +241,6 @@ func kindOf(err error) *kerr.Error {
 		damaged *storage.CorruptError
 	)
 	switch {
-	case err == nil:
-		return nil
 	case errors.As(err, &known):
 		return known
 	case errors.Is(err, ErrLoading):

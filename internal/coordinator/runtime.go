@@ -37,8 +37,8 @@ type Program[C, S, R any] struct {
 
 // Codec turns records into bytes and back.
 type Codec[R any] interface {
-	// Encode gives a record's key and value; a nil value is a tombstone.
-	Encode(r *R) (key, value []byte)
+	// Encode gives a record's key, which may use buf, and its value; a nil value is a tombstone.
+	Encode(buf []byte, r *R) (key, value []byte)
 	// Decode reads one record of a batch, control records included. With ok false
 	// there is nothing to apply. It keeps no reference to the record.
 	Decode(e batch.Entry, r *batch.Record, base int64) (out R, ok bool, err error)

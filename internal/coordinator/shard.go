@@ -38,7 +38,9 @@ type shard[C, S, R any] struct {
 	spans  []span // what was appended and is not known to be committed
 	resign bool   // the machine has given up the epoch
 	timer  clock.Timer
+	wakes  time.Time // when timer was last set to fire
 	build  *batch.Builder
+	key    []byte // buffer for a record's key
 }
 
 // span is one batch of ours.
@@ -176,7 +178,7 @@ func (s *shard[C, S, R]) step() {
 			continue // committed while it was appended
 		}
 		if !next.IsZero() {
-			s.wakeAt(next.Sub(s.rt.o.Clock.Now()))
+			s.wakeAt(next)
 		}
 		return
 	}
@@ -192,11 +194,8 @@ func (s *shard[C, S, R]) commit() (progress bool) {
 	}
 	for len(s.spans) > 0 && s.spans[0].last < hw {
 		p := s.spans[0]
-		s.spans, progress = s.spans[1:], true
+		s.spans, progress = statemachine.DropFirst(s.spans), true
 		s.machine.Commit(statemachine.Batch[R]{Base: p.base, Last: p.last, Epoch: s.epoch})
-	}
-	if len(s.spans) == 0 {
-		s.spans = nil
 	}
 	return progress
 }
@@ -273,9 +272,10 @@ func (s *shard[C, S, R]) pack(recs []R, e Envelope, limit int, atomic bool) (bat
 			return nil, 0, fmt.Errorf("%d records do not fit into one batch (max.message.bytes=%d)", len(recs), limit)
 		}
 		var key, value []byte
-		if err := records.TryEncode(func() { key, value = s.rt.o.Codec.Encode(&recs[i]) }); err != nil {
+		if err := records.TryEncode(func() { key, value = s.rt.o.Codec.Encode(s.key[:0], &recs[i]) }); err != nil {
 			return nil, 0, err
 		}
+		s.key = key
 		if n > 0 && !atomic && s.build.RawLen()+len(key)+len(value)+recordOverhead > limit {
 			break
 		}
@@ -294,9 +294,9 @@ func (s *shard[C, S, R]) append(b batch.Batch, e Envelope, first bool) error {
 		Records: b, Version: produceVersion, Acks: partition.AcksAll, Origin: producer.OriginCoordinator,
 		Guard: e.Guard, Unverified: e.Unverified, TxnVersion: e.TxnVersion, InEpoch: &s.epoch,
 	})
-	var moved *partition.NotLeaderError
+	_, moved := errors.AsType[*partition.NotLeaderError](err)
 	switch {
-	case errors.As(err, &moved), errors.Is(err, storage.ErrClosed), err != nil && !first:
+	case moved, errors.Is(err, storage.ErrClosed), err != nil && !first:
 		return err
 	case err != nil:
 		return fmt.Errorf("%w: %w", statemachine.ErrRefused, err)
@@ -313,7 +313,13 @@ func (s *shard[C, S, R]) append(b batch.Batch, e Envelope, first bool) error {
 const produceVersion = 12
 
 // wakeAt has the shard run when its next deadline comes.
-func (s *shard[C, S, R]) wakeAt(d time.Duration) {
+func (s *shard[C, S, R]) wakeAt(at time.Time) {
+	now := s.rt.o.Clock.Now()
+	if s.wakes.After(now) && !s.wakes.After(at) {
+		return // the timer fires early enough, and that run sets it again
+	}
+	s.wakes = at
+	d := at.Sub(now)
 	if s.timer == nil {
 		s.timer = s.rt.o.Clock.AfterFunc(d, func() { s.kick(true) })
 		return

@@ -102,7 +102,7 @@ type Machine[S, R any] struct {
 
 	inbox struct { // a leaf lock: nothing is taken or called under it
 		sync.Mutex
-		events  []event
+		events  []event[S, R]
 		stopped bool
 	}
 
@@ -119,6 +119,7 @@ type Machine[S, R any] struct {
 	pending     []entry[S]
 	tail        []Batch[R] // committed parts of pending[0], which has several batches
 	timers      map[string]timer[S, R]
+	spare       []event[S, R] // an empty buffer for the inbox
 }
 
 // Committed is a committed state and the offset of the last record in it, -1
@@ -127,19 +128,6 @@ type Committed[S any] struct {
 	State  S
 	Offset int64
 	Epoch  int32
-}
-
-type event struct {
-	run func(now time.Time) error
-	// stop answers an event that will not be run.
-	stop func()
-}
-
-// entry is one appended write, and whoever waits for it.
-type entry[S any] struct {
-	last    int64
-	state   S
-	answers []func(error)
 }
 
 type timer[S, R any] struct {
@@ -165,11 +153,11 @@ func (m *Machine[S, R]) Epoch() int32 { return m.epoch.Load() }
 
 // Submit queues a write; done is called once, in the loop, and must not block.
 func (m *Machine[S, R]) Submit(name string, w Write[S, R], done func(response any, err error)) {
-	queued := m.o.Clock.Now()
-	m.post(event{
-		run:  func(now time.Time) error { return m.write(now, name, queued, w, done) },
-		stop: func() { done(nil, ErrStopped) },
-	})
+	q := request[S, R]{name: name, write: w, done: done}
+	if m.o.Observe != nil {
+		q.queued = m.o.Clock.Now()
+	}
+	m.post(event[S, R]{request: q})
 }
 
 // Do queues a write and waits for its answer or the end of ctx; in the latter
@@ -192,7 +180,7 @@ func (m *Machine[S, R]) Do(ctx context.Context, name string, w Write[S, R]) (any
 // After runs a write in d, if this node then still leads the epoch it leads now.
 // A later After of the same name replaces it. Errors of the write are logged.
 func (m *Machine[S, R]) After(name string, d time.Duration, w Write[S, R]) {
-	m.post(event{run: func(now time.Time) error {
+	m.post(event[S, R]{run: func(now time.Time) error {
 		if m.Epoch() >= 0 {
 			m.timers[name] = timer[S, R]{at: now.Add(d), name: name, write: w}
 		}
@@ -202,17 +190,17 @@ func (m *Machine[S, R]) After(name string, d time.Duration, w Write[S, R]) {
 
 // Cancel forgets a timer.
 func (m *Machine[S, R]) Cancel(name string) {
-	m.post(event{run: func(time.Time) error { delete(m.timers, name); return nil }})
+	m.post(event[S, R]{run: func(time.Time) error { delete(m.timers, name); return nil }})
 }
 
 // Commit tells of a committed batch. Batches come in offset order without holes.
 func (m *Machine[S, R]) Commit(b Batch[R]) {
-	m.post(event{run: func(time.Time) error { return m.commit(b) }})
+	m.post(event[S, R]{batch: b})
 }
 
 // Load replaces the state by one that was committed at offset last.
 func (m *Machine[S, R]) Load(s S, last int64, epoch int32) {
-	m.post(event{run: func(time.Time) error {
+	m.post(event[S, R]{run: func(time.Time) error {
 		if err := m.drop(ErrNotLeader); err != nil {
 			return err
 		}
@@ -225,7 +213,7 @@ func (m *Machine[S, R]) Load(s S, last int64, epoch int32) {
 // Lead tells that this node leads epoch, and that everything below it was
 // committed and told before.
 func (m *Machine[S, R]) Lead(epoch int32) {
-	m.post(event{run: func(now time.Time) error {
+	m.post(event[S, R]{run: func(now time.Time) error {
 		if err := m.drop(ErrNotLeader); err != nil {
 			return err
 		}
@@ -233,22 +221,22 @@ func (m *Machine[S, R]) Lead(epoch int32) {
 		if m.o.Activate == nil {
 			return nil
 		}
-		return m.write(now, "activate", now, m.o.Activate, func(_ any, err error) {
+		return m.write(now, request[S, R]{name: "activate", queued: now, write: m.o.Activate, done: func(_ any, err error) {
 			if err != nil && !errors.Is(err, ErrNotLeader) && !errors.Is(err, ErrStopped) {
 				m.o.Logger.Error("cannot take over", "log", m.o.Name, "epoch", epoch, "err", err)
 				m.o.Log.Resign(epoch)
 			}
-		})
+		}})
 	}})
 }
 
 // Follow tells that this node does not lead, or no longer.
 func (m *Machine[S, R]) Follow() {
-	m.post(event{run: func(time.Time) error { return m.drop(ErrNotLeader) }})
+	m.post(event[S, R]{run: func(time.Time) error { return m.drop(ErrNotLeader) }})
 }
 
 // post queues an event. It never blocks: requests are bounded by who sends them.
-func (m *Machine[S, R]) post(e event) {
+func (m *Machine[S, R]) post(e event[S, R]) {
 	m.inbox.Lock()
 	stopped := m.inbox.stopped
 	if !stopped {
@@ -256,9 +244,7 @@ func (m *Machine[S, R]) post(e event) {
 	}
 	m.inbox.Unlock()
 	if stopped {
-		if e.stop != nil {
-			e.stop()
-		}
+		e.stop()
 		return
 	}
 	select {
@@ -300,65 +286,75 @@ func (m *Machine[S, R]) Poll() (next time.Time, err error) {
 	for range pollRounds {
 		m.inbox.Lock()
 		events := m.inbox.events
-		m.inbox.events = nil
+		m.inbox.events, m.spare = m.spare, nil
 		m.inbox.Unlock()
-		for i, e := range events {
-			if err := e.run(m.o.Clock.Now()); err != nil {
+		for i := range events {
+			if err := m.handle(&events[i]); err != nil {
 				m.requeue(events[i+1:])
 				return time.Time{}, fmt.Errorf("%s: %w", m.o.Name, err)
 			}
 		}
+		if cap(events) <= spareEvents {
+			clear(events)
+			m.spare = events[:0]
+		}
 		if len(events) > 0 {
 			continue
 		}
-		due, t := m.due()
-		if due == nil {
-			return t, nil
+		first := m.firstTimer()
+		if first.at.IsZero() || first.at.After(m.o.Clock.Now()) {
+			return first.at, nil
 		}
-		if err := m.fire(*due); err != nil {
+		if err := m.fire(first); err != nil {
 			return time.Time{}, fmt.Errorf("%s: %w", m.o.Name, err)
 		}
 	}
 	return m.o.Clock.Now(), nil
 }
 
+// spareEvents bounds the inbox buffers that are reused, so that a burst leaves no memory behind.
+const spareEvents = 16
+
+func (m *Machine[S, R]) handle(e *event[S, R]) error {
+	switch {
+	case e.request.write != nil:
+		return m.write(m.o.Clock.Now(), e.request)
+	case e.run != nil:
+		return e.run(m.o.Clock.Now())
+	}
+	return m.commit(e.batch)
+}
+
 // requeue puts back what a failed Poll did not reach, so that Stop answers it.
-func (m *Machine[S, R]) requeue(events []event) {
+func (m *Machine[S, R]) requeue(events []event[S, R]) {
 	m.inbox.Lock()
 	m.inbox.events = append(events, m.inbox.events...)
 	m.inbox.Unlock()
 }
 
-// due returns the first timer, if its time has come, or else that time.
-func (m *Machine[S, R]) due() (*timer[S, R], time.Time) {
-	var first *timer[S, R]
+// firstTimer returns the earliest timer. Its time is zero if there is none.
+func (m *Machine[S, R]) firstTimer() (first timer[S, R]) {
 	for _, t := range m.timers {
-		if first == nil || t.at.Before(first.at) || t.at.Equal(first.at) && t.name < first.name {
-			first = &t
+		if first.at.IsZero() || t.at.Before(first.at) || t.at.Equal(first.at) && t.name < first.name {
+			first = t
 		}
 	}
 	if m.o.Due != nil && m.Epoch() >= 0 {
-		if at, name, w := m.o.Due(); !at.IsZero() && (first == nil || at.Before(first.at)) {
-			first = &timer[S, R]{at: at, name: name, write: w}
+		if at, name, w := m.o.Due(); !at.IsZero() && (first.at.IsZero() || at.Before(first.at)) {
+			first = timer[S, R]{at: at, name: name, write: w}
 		}
 	}
-	if first == nil {
-		return nil, time.Time{}
-	}
-	if first.at.After(m.o.Clock.Now()) {
-		return nil, first.at
-	}
-	return first, time.Time{}
+	return first
 }
 
 func (m *Machine[S, R]) fire(t timer[S, R]) error {
 	delete(m.timers, t.name)
 	now := m.o.Clock.Now()
-	return m.write(now, t.name, t.at, t.write, func(_ any, err error) {
+	return m.write(now, request[S, R]{name: t.name, queued: t.at, write: t.write, done: func(_ any, err error) {
 		if err != nil && !errors.Is(err, ErrNotLeader) && !errors.Is(err, ErrStopped) {
 			m.o.Logger.Error("timed write failed", "log", m.o.Name, "write", t.name, "err", err)
 		}
-	})
+	}})
 }
 
 // Stop ends the machine: whatever waits, and whatever comes, is answered with
@@ -369,82 +365,65 @@ func (m *Machine[S, R]) Stop() {
 	events := m.inbox.events
 	m.inbox.events = nil
 	m.inbox.Unlock()
-	for _, e := range events {
-		if e.stop != nil {
-			e.stop()
-		}
+	for i := range events {
+		events[i].stop()
 	}
 	m.epoch.Store(-1)
 	m.fail(ErrStopped)
 }
 
 // write runs w, appends and applies its records, and lets the answer wait.
-func (m *Machine[S, R]) write(now time.Time, name string, queued time.Time, w Write[S, R], done func(any, error)) error {
+func (m *Machine[S, R]) write(now time.Time, q request[S, R]) error {
 	epoch := m.Epoch()
 	if epoch < 0 {
-		done(nil, ErrNotLeader)
+		q.done(nil, ErrNotLeader)
 		return nil
 	}
 	if m.o.Observe != nil {
-		defer func() { m.o.Observe(name, now.Sub(queued), m.o.Clock.Now().Sub(now)) }()
+		defer func() { m.o.Observe(q.name, now.Sub(q.queued), m.o.Clock.Now().Sub(now)) }()
 	}
 	view := View[S]{Now: now, State: m.appended, Epoch: epoch, NextOffset: m.o.Log.LogEnd()}
-	r, err := w(view)
-	if told := r.Done; told != nil && err == nil {
-		answer := done
-		done = func(response any, err error) { told(err); answer(response, err) }
+	r, err := q.write(view)
+	out := reply{done: q.done, response: r.Response}
+	if err == nil {
+		out.notify = r.Done
 	}
 	if err == nil && len(r.Records) > 0 {
 		var last int64
 		last, err = m.o.Log.Append(epoch, r.Records, r.Atomic)
 		switch {
 		case err == nil:
-			return m.wrote(view, r, last, done)
+			return m.wrote(view, r.Records, last, out)
 		case !errors.Is(err, ErrRefused):
-			m.o.Logger.Warn("append failed: giving up leadership", "log", m.o.Name, "epoch", epoch, "write", name, "err", err)
+			m.o.Logger.Warn("append failed: giving up leadership", "log", m.o.Name, "epoch", epoch, "write", q.name, "err", err)
 			m.o.Log.Resign(epoch)
-			done(nil, errors.Join(ErrNotLeader, err))
+			out.send(errors.Join(ErrNotLeader, err))
 			return m.drop(ErrNotLeader)
 		}
 	}
-	answer := func(fate error) {
-		switch {
-		case fate != nil:
-			done(nil, fate)
-		case err != nil:
-			done(nil, err)
-		default:
-			done(r.Response, nil)
-		}
-	}
+	out.err = err
 	if len(m.pending) == 0 {
-		answer(nil)
+		out.send(nil)
 		return nil
 	}
 	p := &m.pending[len(m.pending)-1]
-	p.answers = append(p.answers, answer)
+	p.others = append(p.others, out)
 	return nil
 }
 
 // wrote applies what was appended.
-func (m *Machine[S, R]) wrote(v View[S], r Result[R], last int64, done func(any, error)) error {
-	if last != v.NextOffset+int64(len(r.Records))-1 {
-		done(nil, ErrNotLeader)
-		return fmt.Errorf("%d records appended at %d end at %d", len(r.Records), v.NextOffset, last)
+func (m *Machine[S, R]) wrote(v View[S], recs []R, last int64, out reply) error {
+	if last != v.NextOffset+int64(len(recs))-1 {
+		out.send(ErrNotLeader)
+		return fmt.Errorf("%d records appended at %d end at %d", len(recs), v.NextOffset, last)
 	}
-	s, err := m.o.Apply(m.appended, Batch[R]{Base: v.NextOffset, Last: last, Epoch: v.Epoch, TimestampMs: v.Now.UnixMilli(), Records: r.Records})
+	s, err := m.o.Apply(m.appended, Batch[R]{Base: v.NextOffset, Last: last, Epoch: v.Epoch, TimestampMs: v.Now.UnixMilli(), Records: recs})
 	if err != nil {
-		done(nil, err)
+		out.send(err)
 		return fmt.Errorf("applying our own records at %d: %w", v.NextOffset, err)
 	}
 	m.appended = s
-	m.pending = append(m.pending, entry[S]{last: last, state: s, answers: []func(error){func(fate error) {
-		if fate != nil {
-			done(nil, fate)
-			return
-		}
-		done(r.Response, nil)
-	}}})
+	m.pending = append(m.pending, entry[S]{last: last, state: s, own: out})
 	return nil
 }
 
@@ -462,19 +441,16 @@ func (m *Machine[S, R]) commit(b Batch[R]) error {
 	if len(m.pending) == 0 {
 		return m.apply(b)
 	}
-	m.tail = append(m.tail, b)
 	if b.Last < m.pending[0].last {
+		m.tail = append(m.tail, b)
 		return nil
 	}
 	e := m.pending[0]
 	invariant.Check(b.Last == e.last, "%s: committed to %d, appended to %d", m.o.Name, b.Last, e.last)
-	m.pending[0] = entry[S]{}
-	m.pending, m.tail = m.pending[1:], nil
+	m.pending, m.tail = DropFirst(m.pending), nil
 	m.committed, m.committedAt = e.state, e.last
 	m.publish(b.Epoch)
-	for _, answer := range e.answers {
-		answer(nil)
-	}
+	e.send(nil)
 	return nil
 }
 
@@ -513,10 +489,8 @@ func (m *Machine[S, R]) drop(why error) error {
 func (m *Machine[S, R]) fail(why error) {
 	pending := m.pending
 	m.pending = nil
-	for _, e := range pending {
-		for _, answer := range e.answers {
-			answer(why)
-		}
+	for i := range pending {
+		pending[i].send(why)
 	}
 }
 

@@ -23,6 +23,9 @@ const (
 	offsetVersionExpires = 1
 )
 
+// offsetValueLen is room for an offset's value without its metadata.
+const offsetValueLen = 48
+
 // noProducer is the producer id of batches without one.
 const noProducer int64 = -1
 
@@ -116,7 +119,8 @@ func (r *Record) Append(k []byte) (key, value []byte) {
 		if v.ExpireMs >= 0 {
 			version = offsetVersionExpires
 		}
-		value = v.message(version).AppendTo(binary.BigEndian.AppendUint16(nil, uint16(version)), version)
+		value = make([]byte, 0, offsetValueLen+len(v.Metadata))
+		value = v.message(version).AppendTo(binary.BigEndian.AppendUint16(value, uint16(version)), version)
 	}
 	return key, value
 }

@@ -113,15 +113,32 @@ func (s *State) unstableIn(group string) []TopicPartition {
 	return out
 }
 
-// Apply returns the state after the records of a batch that begins at offset base. Only one goroutine at a time may
-// call it on a state.
+// Apply returns the state after the records of a batch that begins at offset base. States share trees, so only one
+// goroutine at a time may call it on a state and those derived from it.
 func (s *State) Apply(base int64, recs []Record) *State {
-	n := State{s.groups.Copy(), s.consumers.Copy(), s.offsets.Copy(), s.open.Copy(), s.foreign.Copy()}
+	n := *s
+	n.offsets = s.offsets.Copy()
+	if !s.changesOnlyOffsets(recs) {
+		n.groups, n.consumers, n.open, n.foreign = s.groups.Copy(), s.consumers.Copy(), s.open.Copy(), s.foreign.Copy()
+	}
 	for i := range recs {
 		n.apply(&recs[i], base+int64(recs[i].Delta))
 	}
 	return &n
 }
+
+// changesOnlyOffsets reports whether recs are commits of one existing group outside of a transaction, as most batches are.
+func (s *State) changesOnlyOffsets(recs []Record) bool {
+	for i := range recs {
+		r := &recs[i]
+		if r.Offset == nil || r.Offset.Value == nil || r.Producer != noProducer || r.Offset.Key.Group != recs[0].Offset.Key.Group {
+			return false
+		}
+	}
+	return len(recs) == 0 || s.hasGroup(recs[0].Offset.Key.Group)
+}
+
+func (s *State) hasGroup(id string) bool { return s.Group(id) != nil || s.Consumer(id) != nil }
 
 func (s *State) apply(r *Record, at int64) {
 	if id, ok := r.groupID(); ok {
@@ -140,7 +157,7 @@ func (s *State) apply(r *Record, at int64) {
 		s.forget(r.Offset.Key)
 	case r.Offset != nil:
 		r.Offset.Value.at = at
-		if s.Group(r.Offset.Key.Group) == nil && s.Consumer(r.Offset.Key.Group) == nil {
+		if !s.hasGroup(r.Offset.Key.Group) {
 			v := records.NewGroupMetadataValue()
 			s.groups.Set(r.Offset.Key.Group, &v)
 		}

@@ -10,7 +10,7 @@ import (
 type codec struct{}
 
 // Encode is coordinator.Codec's.
-func (codec) Encode(r *txn.Record) (key, value []byte) { return r.Append(nil) }
+func (codec) Encode(buf []byte, r *txn.Record) (key, value []byte) { return r.Append(buf) }
 
 // Envelope is coordinator.Codec's.
 func (codec) Envelope(*txn.Record) coordinator.Envelope { return coordinator.Plain() }
