@@ -17,6 +17,7 @@ type Delta struct {
 	atBegin *changes // what had changed when the open metadata transaction began in this delta
 
 	snapshot bool
+	shared   map[uint64]*Partition // see share
 }
 
 // changes says what differs between a delta's base and its working copy.
@@ -179,6 +180,7 @@ func (c *changes) touch(id uuid.UUID, partition int32) { c.touchTopic(id)[partit
 
 // setPartition puts a partition's new state into the working copy.
 func (d *Delta) setPartition(t *Topic, i int32, p *Partition) {
+	p = d.share(p)
 	before, existed := t.Partition(i)
 	if !existed {
 		d.next.partitions++
@@ -211,4 +213,26 @@ func (d *Delta) abort() {
 		d.changed = newChanges()
 	}
 	d.atBegin = nil
+}
+
+// maxShared bounds the states that a delta remembers for share.
+const maxShared = 4096
+
+// share returns an equal state that this delta has stored before, or else p. Partitions that are created or changed together
+// have few different states, and are then held in memory once.
+func (d *Delta) share(p *Partition) *Partition {
+	hash := uint64(p.PartitionEpoch)
+	for _, ids := range [...][]int32{{p.Leader, p.LeaderEpoch}, p.Replicas, p.ISR} {
+		for _, id := range ids {
+			hash = (hash ^ uint64(id)) * 0x9e3779b97f4a7c15
+		}
+	}
+	if q := d.shared[hash]; p.Equal(q) {
+		return q
+	}
+	if d.shared == nil || len(d.shared) >= maxShared {
+		d.shared = map[uint64]*Partition{}
+	}
+	d.shared[hash] = p
+	return p
 }

@@ -62,11 +62,11 @@ func (i *Image) equalIndex(j *Image) bool {
 	for it := i.placed.Iterator(); !it.Done(); {
 		set, s, _ := it.Next()
 		t, ok := j.placed.Get(set)
-		if !ok || s.Len() != t.Len() {
+		if !ok || s.size != t.size {
 			return false
 		}
 		same := true
-		diff(s, t, func(PartitionID) { same = false }, func(struct{}, struct{}) bool { return true })
+		diff(s.words, t.words, func(PartitionID) { same = false }, func(a, b uint64) bool { return a == b })
 		if !same {
 			return false
 		}
@@ -113,11 +113,11 @@ func (i *Image) checkIndex() string {
 	}
 	for set, ids := range want {
 		s, ok := i.placed.Get(set)
-		if !ok || s.Len() != len(ids) {
+		if !ok || s.size != len(ids) {
 			return "a set has the wrong size"
 		}
 		for id := range ids {
-			if _, ok := s.Get(id); !ok {
+			if !s.has(id) {
 				return "a set lacks a partition"
 			}
 		}

@@ -50,7 +50,7 @@ type Image struct {
 	topics      *immutable.SortedMap[string, *Topic]
 	topicNames  *immutable.Map[uuid.UUID, string]
 	configs     *immutable.SortedMap[Resource, map[string]string]
-	placed      *immutable.Map[int32, *partitionSet]
+	placed      *immutable.Map[int32, partitionSet] // the partitions of each broker, and the sets of index.go
 	partitions  int
 
 	nextProducerID int64 // -1 until a block has been handed out
@@ -74,7 +74,7 @@ func New() *Image {
 		topics:         immutable.NewSortedMap[string, *Topic](stringOrder{}),
 		topicNames:     immutable.NewMap[uuid.UUID, string](uuidHash{}),
 		configs:        immutable.NewSortedMap[Resource, map[string]string](resourceOrder{}),
-		placed:         immutable.NewMap[int32, *partitionSet](int32Hash{}),
+		placed:         immutable.NewMap[int32, partitionSet](int32Hash{}),
 		nextProducerID: -1,
 		quotas:         newStored(compareQuotaKeys),
 		aclRecords:     newStored(uuid.UUID.Compare),
@@ -201,23 +201,14 @@ func (i *Image) Reassigning() iter.Seq2[PartitionID, *Partition] {
 
 // NumReplicasOn counts the replicas placed on a broker. O(1).
 func (i *Image) NumReplicasOn(broker int32) int {
-	if s, ok := i.placed.Get(broker); ok {
-		return s.Len()
-	}
-	return 0
+	s, _ := i.placed.Get(broker)
+	return s.size
 }
 
 func (i *Image) partitionsOf(set int32) iter.Seq2[PartitionID, *Partition] {
 	return func(yield func(PartitionID, *Partition) bool) {
-		s, ok := i.placed.Get(set)
-		if !ok {
-			return
-		}
-		for it := s.Iterator(); !it.Done(); {
-			id, _, ok := it.Next()
-			if !ok {
-				return
-			}
+		s, _ := i.placed.Get(set)
+		for id := range s.all {
 			if p := i.Partition(id); p != nil && !yield(id, p) {
 				return
 			}

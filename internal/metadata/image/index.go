@@ -5,13 +5,8 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/benbjohnson/immutable"
-
 	"weir/internal/protocol/uuid"
 )
-
-// partitionSet is one entry of the index Image.placed: the partitions of a broker, or of one of the sets below.
-type partitionSet = immutable.SortedMap[PartitionID, struct{}]
 
 // Keys of Image.placed that are no broker id.
 const (
@@ -65,16 +60,8 @@ func (i *Image) reindex(id PartitionID, before, after *Partition) {
 }
 
 func (i *Image) put(set int32, id PartitionID, in bool) {
-	s, ok := i.placed.Get(set)
-	if !ok {
-		s = immutable.NewSortedMap[PartitionID, struct{}](partitionOrder{})
-	}
-	if in {
-		s = s.Set(id, struct{}{})
-	} else {
-		s = s.Delete(id)
-	}
-	if s.Len() == 0 {
+	s, _ := i.placed.Get(set)
+	if s = s.with(id, in); s.size == 0 {
 		i.placed = i.placed.Delete(set)
 		return
 	}
