@@ -103,7 +103,7 @@ func (m *Manager) configure(img *image.Image, d *image.Delta) {
 		}
 	}
 	if all {
-		m.effective.Store(config.NewEffective(m.o.Static, img.Configs(image.ResourceBroker, ""), img.Configs(image.ResourceBroker, node)))
+		m.setEffective(config.NewEffective(m.o.Static, img.Configs(image.ResourceBroker, ""), img.Configs(image.ResourceBroker, node)))
 		m.limit()
 		m.fetchers.resize(int(m.effective.Load().Int("num.replica.fetchers")))
 	}
@@ -313,10 +313,9 @@ func (m *Manager) open(img *image.Image, p *placement, c *config.Topic) (*partit
 		// an assignment to LOST may still be in flight
 		m.assign(k, dir.ID)
 	}
-	r := partition.New(partition.Options{
-		Topic: t.Name, TopicID: t.ID, ID: id, Self: m.o.NodeID, Log: log,
-		Clock: m.o.Clock, Buffers: m.o.Buffers, Failed: m.report, Due: m.isrs.add, Truncating: m.keepTruncated,
-	})
+	o := m.common
+	o.Topic, o.TopicID, o.ID, o.Log = t.Name, t.ID, id, log
+	r := partition.New(o)
 	m.throttle(img, r)
 	m.mu.Lock()
 	m.replicas[k] = &entry{replica: r}

@@ -138,6 +138,8 @@ type Leaderships interface {
 type Manager struct {
 	o     Options
 	began time.Time
+	// common are the options that all replicas share, so that their method values are allocated once.
+	common partition.Options
 
 	mu       sync.RWMutex
 	replicas map[key]*entry
@@ -169,7 +171,8 @@ type Manager struct {
 	}
 
 	effective atomic.Pointer[config.Effective]
-	fullAt    atomic.Int64 // ms: when a full disk was told of last
+	defaults  atomic.Pointer[config.Topic] // by effective
+	fullAt    atomic.Int64                 // ms: when a full disk was told of last
 
 	applying  sync.Mutex  // held while replicas are made what the image says
 	retryOpen atomic.Bool // a log could not be created for lack of space or descriptors
@@ -200,8 +203,17 @@ func New(o Options) *Manager {
 	m.throttles.logDirs = newThrottle(o.Clock, int(o.Static.Int("alter.log.dirs.replication.quota.window.num")),
 		1000*int64(o.Static.Int("alter.log.dirs.replication.quota.window.size.seconds")))
 	m.image.Store(image.New())
-	m.effective.Store(config.NewEffective(o.Static, nil, nil))
+	m.setEffective(config.NewEffective(o.Static, nil, nil))
+	m.common = partition.Options{
+		Self: o.NodeID, Clock: o.Clock, Buffers: o.Buffers, Failed: m.report, Due: m.isrs.add, Truncating: m.keepTruncated,
+	}
 	return m
+}
+
+func (m *Manager) setEffective(e *config.Effective) {
+	defaults, _ := e.StoredTopic(nil) // topicConfig logs what is skipped
+	m.defaults.Store(defaults)
+	m.effective.Store(e)
 }
 
 // Effective is the broker's configuration with its dynamic values.
@@ -287,10 +299,7 @@ func one(b bool) int {
 
 // TopicDefaults is the configuration of a topic without its own, for logs whose
 // topic is not known, as the broker's dynamic values make it.
-func (m *Manager) TopicDefaults() *config.Topic {
-	c, _ := m.effective.Load().StoredTopic(nil) // topicConfig logs what is skipped
-	return c
-}
+func (m *Manager) TopicDefaults() *config.Topic { return m.defaults.Load() }
 
 // topicConfig resolves a topic's stored configuration and logs what had to be skipped.
 func (m *Manager) topicConfig(img *image.Image, topic string) *config.Topic {

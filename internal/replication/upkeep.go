@@ -127,10 +127,13 @@ func (m *Manager) full(r *partition.Replica, err error) {
 // report takes an error of a log: a shortage of space or descriptors is waited out, a failed disk
 // takes the directory offline, a missing file its partition, and a damaged segment is repaired.
 func (m *Manager) report(r *partition.Replica, err error) {
+	if err == nil {
+		return // before the variables below, which are allocated
+	}
 	var disk *storage.DiskError
 	var corrupt *storage.CorruptError
 	switch {
-	case err == nil || errors.Is(err, storage.ErrClosed):
+	case errors.Is(err, storage.ErrClosed):
 	case storage.Transient(err):
 		m.full(r, err)
 	case errors.As(err, &corrupt) && !storage.Unusable(err) && r.Log().Suspect(corrupt):

@@ -3,7 +3,6 @@ package checkpoint
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 
@@ -17,7 +16,7 @@ type TopicPartition struct {
 }
 
 // String is Kafka's form, which is also the name of the partition's directory.
-func (p TopicPartition) String() string { return fmt.Sprintf("%s-%d", p.Topic, p.Partition) }
+func (p TopicPartition) String() string { return p.Topic + "-" + strconv.Itoa(int(p.Partition)) }
 
 // Compare orders by topic, then by number.
 func (p TopicPartition) Compare(q TopicPartition) int {
@@ -56,13 +55,16 @@ func WriteOffsets(fsys vfs.FS, path string, o Offsets) error {
 // EncodeOffsets returns what WriteOffsets writes.
 func EncodeOffsets(o Offsets) []byte {
 	keys := make([]TopicPartition, 0, len(o))
+	size := 0
 	for p := range o {
-		keys = append(keys, p)
+		keys, size = append(keys, p), size+len(p.Topic)+len(" 999 999999999\n")
 	}
 	slices.SortFunc(keys, TopicPartition.Compare)
-	var b []byte
+	b := make([]byte, 0, size)
 	for _, p := range keys {
-		b = fmt.Appendf(b, "%s %d %d\n", p.Topic, p.Partition, o[p])
+		b = append(append(b, p.Topic...), ' ')
+		b = append(strconv.AppendInt(b, int64(p.Partition), 10), ' ')
+		b = append(strconv.AppendInt(b, o[p], 10), '\n')
 	}
 	return encodeTable(len(o), b)
 }

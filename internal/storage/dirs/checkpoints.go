@@ -70,7 +70,7 @@ func (s *Set) writeHeld(d *Dir, name string, change func(checkpoint.Offsets)) er
 	if name == checkpoint.RecoveryPointFile && d.pointsLost {
 		return nil // see restorePoints
 	}
-	offsets := checkpoint.Offsets{}
+	offsets := make(checkpoint.Offsets, len(d.onDisk[name]))
 	s.mu.Lock()
 	maps.Copy(offsets, d.kept[name])
 	for _, m := range []map[checkpoint.TopicPartition]*entry{s.current, s.future} {

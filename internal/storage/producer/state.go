@@ -22,9 +22,9 @@ const (
 // State is the producers of one log, after the batches that were applied.
 type State struct {
 	cfg       Config
-	producers map[int64]*node
+	producers table
 	txns      transactions
-	pending   map[int64]verification // by producer id
+	pending   map[int64]verification // by producer id; nil until the first
 	lastGuard Guard
 	last      int64          // see LastOffset
 	scratch   *batch.Buffers // saves an allocation per marker; nil until the first
@@ -34,19 +34,19 @@ type State struct {
 func New(cfg Config) *State {
 	cfg.ExpirationMs = cmp.Or(cfg.ExpirationMs, defaultExpirationMs)
 	cfg.MaxTxnTimeoutMs = cmp.Or(cfg.MaxTxnTimeoutMs, defaultMaxTxnTimeoutMs)
-	return &State{cfg: cfg, producers: map[int64]*node{}, pending: map[int64]verification{}, last: none}
+	return &State{cfg: cfg, last: none}
 }
 
 // Load replaces producers and transactions with those of a snapshot; nil empties the state. Verifications stay.
 func (s *State) Load(snapshot []*Producer, nowMs int64) {
-	s.producers, s.txns, s.last = make(map[int64]*node, len(snapshot)), transactions{}, none
+	s.producers, s.txns, s.last = table{}, transactions{}, none
 	for _, p := range snapshot {
 		if !s.expired(p, nowMs) {
-			s.producers[p.ID] = &node{Producer: *p}
+			s.producers.put(&node{Producer: *p})
 		}
 	}
 	var open []*node
-	for _, n := range s.producers {
+	for n := range s.producers.all {
 		if n.InTxn() {
 			open = append(open, n)
 		}
@@ -70,10 +70,10 @@ type Aborted struct {
 func (s *State) Apply(records []byte, index func(Aborted) error) error {
 	for b := range batches(records) {
 		e, id := s.classify(b), b.ProducerID()
-		n := s.producers[id]
+		n := s.producers.get(id)
 		if n == nil {
 			n = &node{Producer: unknown(id)}
-			s.producers[id] = n
+			s.producers.put(n)
 		}
 		wasOpen, start := n.InTxn(), n.TxnStart
 		n.Producer, s.last = n.after(&e), b.LastOffset()
@@ -97,21 +97,21 @@ func (s *State) Apply(records []byte, index func(Aborted) error) error {
 // Later calls of Load use afterMs too.
 func (s *State) Expire(nowMs, afterMs int64) int {
 	s.cfg.ExpirationMs = afterMs
-	before := len(s.producers)
+	before := s.producers.len()
 	s.DropExpired(nowMs)
 	for id, v := range s.pending {
 		if v.startMs <= nowMs-afterMs {
 			delete(s.pending, id)
 		}
 	}
-	return before - len(s.producers)
+	return before - s.producers.len()
 }
 
 // DropExpired removes the producers that have expired under the current setting.
 func (s *State) DropExpired(nowMs int64) {
-	for id, n := range s.producers {
+	for n := range s.producers.all {
 		if s.expired(&n.Producer, nowMs) {
-			delete(s.producers, id)
+			s.producers.remove(n.ID)
 		}
 	}
 }
@@ -122,14 +122,14 @@ func (s *State) expired(p *Producer, nowMs int64) bool {
 
 // lookup returns a copy of a producer, with initial values if it is unknown.
 func (s *State) lookup(id int64) Producer {
-	if n := s.producers[id]; n != nil {
+	if n := s.producers.get(id); n != nil {
 		return n.Producer
 	}
 	return unknown(id)
 }
 
 // Len is the number of producers.
-func (s *State) Len() int { return len(s.producers) }
+func (s *State) Len() int { return s.producers.len() }
 
 // LastOffset is the last offset of the newest batch with a producer id that was applied since Load, or -1.
 func (s *State) LastOffset() int64 { return s.last }
@@ -137,7 +137,7 @@ func (s *State) LastOffset() int64 { return s.last }
 // All yields the producers in any order. They are read-only, and valid until the state changes.
 func (s *State) All() iter.Seq[*Producer] {
 	return func(yield func(*Producer) bool) {
-		for _, n := range s.producers {
+		for n := range s.producers.all {
 			if !yield(&n.Producer) {
 				return
 			}

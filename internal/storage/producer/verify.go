@@ -36,6 +36,9 @@ func (s *State) Verify(id int64, sequence int32, epoch int16, version2 bool, now
 	case epoch == v.epoch:
 		v.maxSequence = min(v.maxSequence, sequence)
 	}
+	if s.pending == nil {
+		s.pending = map[int64]verification{}
+	}
 	s.pending[id] = v
 	return v.guard, nil
 }

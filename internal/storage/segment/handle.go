@@ -14,33 +14,41 @@ import (
 
 // handle is one file of a segment, opened when it is needed.
 type handle struct {
-	seg  *Segment
-	name string // of the file, without suffix
+	seg *Segment
 
 	// shared is the open file, of which the handle owns one reference; nil when it is not open.
 	shared atomic.Pointer[vfs.Shared]
 	// dirty: written to since the last sync. Kept while the file is closed.
 	// It is set after the write: a concurrent sync could otherwise clear it without covering that write.
 	dirty atomic.Bool
+	role  role
+	gone  bool // closed for good; guarded by mu
 	// syncErr is the first failed fsync, which every later sync returns.
 	syncErr atomic.Pointer[error]
 
-	dir *Dir
-
-	// mu is held for opening, closing and renaming. Taken after every other lock of the segment, and before dir's.
+	// mu is held for opening, closing and renaming. Taken after every other lock of the segment, and before the directory's.
 	mu     sync.Mutex
 	suffix string
-	gone   bool // closed for good
 }
 
-func (h *handle) init(s *Segment, o Options, ext string) {
-	h.seg = s
-	h.name = Name(o.BaseOffset, ext, "")
-	h.dir, h.suffix = o.Dir, o.Suffix
+// role is which of a segment's files a handle is. It takes less memory than a name.
+type role uint8
+
+const (
+	logFile role = iota
+	offsetIndexFile
+	timeIndexFile
+	txnIndexFile
+)
+
+func (h *handle) init(s *Segment, o Options, r role) { h.seg, h.role, h.suffix = s, r, o.Suffix }
+
+func (h *handle) name(suffix string) string {
+	return Name(h.seg.base, [...]string{ExtLog, ExtIndex, ExtTimeIndex, ExtTxnIndex}[h.role], suffix)
 }
 
 // pathNow is the present path, for messages.
-func (h *handle) pathNow() string { return filepath.Join(h.dir.Path(), h.name+h.suffixNow()) }
+func (h *handle) pathNow() string { return filepath.Join(h.seg.dir.Path(), h.name(h.suffixNow())) }
 
 // at calls f with the path, which stays right until f returns.
 func (h *handle) at(f func(path string) error) error {
@@ -50,9 +58,10 @@ func (h *handle) at(f func(path string) error) error {
 }
 
 func (h *handle) atLocked(f func(path string) error) error {
-	h.dir.mu.RLock()
-	defer h.dir.mu.RUnlock()
-	err := f(filepath.Join(h.dir.path, h.name+h.suffix))
+	dir := h.seg.dir
+	dir.mu.RLock()
+	defer dir.mu.RUnlock()
+	err := f(filepath.Join(dir.path, h.name(h.suffix)))
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%w: %w", ErrMissing, err)
 	}
@@ -171,7 +180,7 @@ func (h *handle) rename(suffix string, optional bool) error {
 		return nil
 	}
 	err := h.atLocked(func(path string) error {
-		return h.seg.fs.Rename(path, filepath.Join(filepath.Dir(path), h.name+suffix))
+		return h.seg.fs.Rename(path, filepath.Join(filepath.Dir(path), h.name(suffix)))
 	})
 	if err != nil && !(optional && errors.Is(err, fs.ErrNotExist)) {
 		return err

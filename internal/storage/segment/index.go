@@ -74,9 +74,9 @@ type view struct {
 	last   pair   // none when there are no entries
 }
 
-func (x *sparse) init(s *Segment, o Options, ext string, k kind) {
+func (x *sparse) init(s *Segment, o Options, r role, k kind) {
 	x.kind, x.base = k, o.BaseOffset
-	x.h.init(s, o, ext)
+	x.h.init(s, o, r)
 }
 
 func (x *sparse) create() error {

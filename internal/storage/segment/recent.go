@@ -1,6 +1,7 @@
 package segment
 
 import (
+	"math"
 	"sync"
 
 	"weir/internal/protocol/batch"
@@ -10,18 +11,27 @@ import (
 // each header between an index entry and theirs read from the file. Its lock is held for a few loads and stores only.
 type recent struct {
 	mu   sync.Mutex
-	ring [8]Position // Size 0: none
+	ring [8]recentBatch
 	next int
+	base int64 // of the segment
+}
+
+// recentBatch is a Position in half the memory: positions, and offsets relative to the segment's base, fit into 31 bits.
+type recentBatch struct {
+	pos   int32
+	size  int32 // 0: none
+	first int32
+	last  int32
 }
 
 // add notes a batch that stands at pos. Message sets v0/v1 are not noted: they do not tell their first offset.
 func (r *recent) add(e batch.Entry, pos int64) {
 	b, ok := e.Batch()
-	if !ok {
+	if !ok || b.BaseOffset() < r.base || b.LastOffset()-r.base > math.MaxInt32 || pos > math.MaxInt32 {
 		return
 	}
 	r.mu.Lock()
-	r.ring[r.next] = Position{Pos: pos, Size: int64(e.Len()), BaseOffset: b.BaseOffset(), LastOffset: b.LastOffset()}
+	r.ring[r.next] = recentBatch{pos: int32(pos), size: int32(e.Len()), first: int32(b.BaseOffset() - r.base), last: int32(b.LastOffset() - r.base)}
 	r.next = (r.next + 1) % len(r.ring)
 	r.mu.Unlock()
 }
@@ -30,7 +40,8 @@ func (r *recent) add(e batch.Entry, pos int64) {
 func (r *recent) find(offset int64) (Position, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, p := range r.ring {
+	for _, b := range r.ring {
+		p := Position{Pos: int64(b.pos), Size: int64(b.size), BaseOffset: r.base + int64(b.first), LastOffset: r.base + int64(b.last)}
 		if p.Size > 0 && p.BaseOffset <= offset && offset <= p.LastOffset {
 			return p, true
 		}
@@ -41,6 +52,6 @@ func (r *recent) find(offset int64) (Position, bool) {
 // forget empties it, before batches go away.
 func (r *recent) forget() {
 	r.mu.Lock()
-	r.ring = [len(r.ring)]Position{}
+	clear(r.ring[:])
 	r.mu.Unlock()
 }

@@ -33,6 +33,7 @@ type Options struct {
 // Segment is one segment. See the package documentation for who may call what.
 type Segment struct {
 	fs      vfs.FS
+	dir     *Dir
 	base    int64
 	buffers *Buffers
 	opened  func(*Segment)
@@ -71,17 +72,17 @@ type Segment struct {
 }
 
 func newSegment(o Options) *Segment {
-	s := &Segment{fs: o.FS, base: o.BaseOffset, buffers: o.Buffers, opened: o.Opened, badIndex: o.BadIndex}
+	s := &Segment{fs: o.FS, dir: o.Dir, base: o.BaseOffset, buffers: o.Buffers, opened: o.Opened, badIndex: o.BadIndex}
 	if s.buffers == nil {
 		s.buffers = NewBuffers()
 	}
 	s.SetConfig(o.IndexIntervalBytes, o.MaxIndexBytes)
 	s.created.Store(o.CreatedMs)
-	s.mu.last = s.base - 1
-	s.log.init(s, o, ExtLog)
-	s.offsets.init(s, o, ExtIndex, offsetEntry)
-	s.times.init(s, o, ExtTimeIndex, timeEntry)
-	s.txns.h.init(s, o, ExtTxnIndex)
+	s.mu.last, s.recent.base = s.base-1, s.base
+	s.log.init(s, o, logFile)
+	s.offsets.init(s, o, offsetIndexFile, offsetEntry)
+	s.times.init(s, o, timeIndexFile, timeEntry)
+	s.txns.h.init(s, o, txnIndexFile)
 	s.txns.size.Store(-1)
 	return s
 }
