@@ -1,14 +1,105 @@
 package main
 
-import "runtime"
+import (
+	"os"
+	"runtime"
+	"runtime/debug"
+	"runtime/metrics"
+	"sync"
+	"time"
+)
 
-// spareHeap is how much memory is allocated and never touched, so that it is not resident. The garbage collector runs
-// whenever the heap has doubled: with a few MB of live data, as most nodes have, that is many times a second under load,
-// and costs a third of the CPU time. With this it runs when that much garbage has come together.
-const spareHeap = 24 << 20
+const (
+	// spareHeap is allocated and never touched, so it is not resident. The garbage collector lets the heap grow by a share
+	// of what is live. Most nodes have a few MB of live data, and would collect many times a second under load.
+	spareHeap = 24 << 20
+	// minHeadroom is the least growth between two collections.
+	minHeadroom = 4 << 20
+	// collectorShare is the share of one core that collections may take before the heap gets more headroom.
+	collectorShare = 0.01
+	paceInterval   = 500 * time.Millisecond
+)
 
-// keepSpareHeap allocates it; the returned function lets it go.
-func keepSpareHeap() (free func()) {
+// keepSpareHeap allocates the spare heap and adapts the collector to the load, until stop is called. A GOGC in the
+// environment is left as it is.
+func keepSpareHeap() (stop func()) {
 	spare := make([]byte, spareHeap)
-	return func() { runtime.KeepAlive(spare) }
+	done := make(chan struct{})
+	var wg sync.WaitGroup
+	wg.Go(func() { paceHeap(done, os.Getenv("GOGC") == "") })
+	return func() {
+		close(done)
+		wg.Wait()
+		runtime.KeepAlive(spare)
+	}
+}
+
+func paceHeap(done <-chan struct{}, setPercent bool) {
+	ticker := time.NewTicker(paceInterval)
+	defer ticker.Stop()
+	pacer, percent := heapPacer{last: readHeap()}, 100
+	for {
+		select {
+		case <-done:
+			return
+		case <-ticker.C:
+		}
+		next, release := pacer.step(readHeap())
+		if setPercent && next != percent { // a change stops the world for a moment
+			percent = next
+			debug.SetGCPercent(percent)
+		}
+		if release {
+			runtime.GC() // pooled buffers survive one collection
+			debug.FreeOSMemory()
+		}
+	}
+}
+
+// heapSample is the runtime's counters at one time.
+type heapSample struct {
+	at         time.Time
+	live       float64 // bytes after the last collection, without the spare heap
+	allocated  float64 // bytes since the start
+	cycles     float64
+	cpuSeconds float64 // of the collector
+}
+
+func readHeap() heapSample {
+	s := []metrics.Sample{
+		{Name: "/gc/heap/live:bytes"}, {Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/cycles/total:gc-cycles"},
+		{Name: "/cpu/classes/gc/total:cpu-seconds"},
+	}
+	metrics.Read(s)
+	return heapSample{
+		at: time.Now(), live: max(float64(s[0].Value.Uint64())-spareHeap, 0), allocated: float64(s[1].Value.Uint64()),
+		cycles: float64(s[2].Value.Uint64()), cpuSeconds: s[3].Value.Float64(),
+	}
+}
+
+// heapPacer gives the heap as much headroom as keeps the collector within collectorShare, and never more than GOGC=100 would.
+type heapPacer struct {
+	last      heapSample
+	cycleCost float64 // CPU seconds of a recent collection
+	rate      float64 // bytes allocated per second; follows a rise at once and a fall slowly
+	burst     float64 // bytes allocated under load since memory was last released
+}
+
+// step returns the value for GOGC, and whether a burst of work has ended and its memory should return to the system.
+func (p *heapPacer) step(now heapSample) (percent int, release bool) {
+	allocated := now.allocated - p.last.allocated
+	if cycles := now.cycles - p.last.cycles; cycles > 0 {
+		p.cycleCost = (now.cpuSeconds - p.last.cpuSeconds) / cycles
+	}
+	p.rate = max(allocated/max(now.at.Sub(p.last.at), paceInterval).Seconds(), p.rate/2)
+	p.last = now
+
+	if allocated > max(minHeadroom, now.live)/16 {
+		p.burst += allocated
+	} else if p.burst > max(minHeadroom, now.live/8) {
+		p.burst, release = 0, true
+	}
+	headroom := max(minHeadroom, now.live/4, p.rate*p.cycleCost/collectorShare)
+	const step = 5 // percent; so that a steady load does not change the setting all the time
+	return step * int(min(headroom/(now.live+spareHeap)*100/step+1, 100/step)), release
 }
