@@ -1,6 +1,8 @@
 package dirs
 
 import (
+	"iter"
+	"maps"
 	"slices"
 
 	"weir/internal/storage"
@@ -39,21 +41,40 @@ func (c committedEpochs) confirm(log *storage.Log, high int64) int64 {
 
 // saveCommittedEpochs follows each write of the high watermarks, and writes only if the epochs have changed; writeMu is held.
 func (s *Set) saveCommittedEpochs(d *Dir, highs checkpoint.Offsets) error {
-	inv := d.saved
-	inv.Committed = map[string]committedEpochs{}
-	s.mu.Lock()
-	for p, high := range highs {
-		name := p.String()
-		if e := s.current[p]; e != nil && e.dir == d {
-			if c := epochsBelow(e.log, high); len(c) > 0 || high > 0 && high == e.log.LogStart() {
-				inv.Committed[name] = c
-			}
-		} else if c, ok := d.saved.Committed[name]; ok { // the log is not open
-			inv.Committed[name] = c
+	// Comparing first avoids building a map of all logs every few seconds.
+	count, same := 0, true
+	for name, c := range s.committedIn(d, highs) {
+		saved, ok := d.saved.Committed[name]
+		if count, same = count+1, ok && slices.Equal(c, saved); !same {
+			break
 		}
 	}
-	s.mu.Unlock()
+	if same && count == len(d.saved.Committed) {
+		return nil
+	}
+	inv := d.saved
+	inv.Committed = make(map[string]committedEpochs, len(highs))
+	maps.Insert(inv.Committed, s.committedIn(d, highs))
 	return s.updateInventory(d, inv)
+}
+
+// committedIn yields the inventory's entries for these high watermarks, by partition name. It holds mu meanwhile.
+func (s *Set) committedIn(d *Dir, highs checkpoint.Offsets) iter.Seq2[string, committedEpochs] {
+	return func(yield func(string, committedEpochs) bool) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		for p, high := range highs {
+			name := p.String()
+			c, listed := d.saved.Committed[name] // for a log that is not open
+			if e := s.current[p]; e != nil && e.dir == d {
+				c = epochsBelow(e.log, high)
+				listed = len(c) > 0 || high > 0 && high == e.log.LogStart()
+			}
+			if listed && !yield(name, c) {
+				return
+			}
+		}
+	}
 }
 
 // restoreHighWatermark applies the checkpoint as far as it describes this log.
