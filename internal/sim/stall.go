@@ -34,7 +34,7 @@ func calledByMachine() bool {
 	runtime.Callers(3, pc[:])
 	frame, _ := runtime.CallersFrames(pc[:]).Next()
 	_, method, _ := strings.Cut(frame.Function, "statemachine.(*Machine[...]).")
-	return method == "due"
+	return method == "Poll"
 }
 
 func (c stallingClock) stall() {
