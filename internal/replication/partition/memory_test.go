@@ -12,7 +12,6 @@ import (
 	"weir/internal/protocol/batch"
 	"weir/internal/replication/isr"
 	"weir/internal/storage"
-	"weir/internal/storage/segment"
 )
 
 // BenchmarkReplicaMemory reports the live heap of a leader of three replicas, with its log, after one idempotent batch.
@@ -24,14 +23,14 @@ func BenchmarkReplicaMemory(b *testing.B) {
 	}
 	idempotent := batch.NewOptions()
 	idempotent.ProducerID, idempotent.ProducerEpoch, idempotent.BaseSequence = 1, 0, 0
-	members, buffers, pool := []int32{1, 2, 3}, segment.NewBuffers(), new(batch.Pool)
+	members, pool := []int32{1, 2, 3}, new(batch.Pool)
 	for b.Loop() {
 		dir, before := b.TempDir(), liveHeap()
 		var replicas []*Replica
 		for id := range int32(count) {
 			log, err := storage.Open(storage.Options{
 				FS: vfs.OS(), Dir: filepath.Join(dir, storage.DirName("t", id)), Topic: "t", Partition: id, HadCleanShutdown: true,
-				Clock: clock.System{}, Config: topic, Buffers: buffers,
+				Clock: clock.System{}, Config: topic,
 			})
 			if err != nil {
 				b.Fatal(err)
