@@ -14,7 +14,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -26,8 +28,13 @@ import (
 
 	"weir/internal/base/platform"
 	"weir/internal/base/rng"
+	"weir/internal/base/vfs"
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/kraft"
+	"weir/internal/metadata/metalog"
+	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
+	"weir/internal/storage/checkpoint"
 )
 
 // timeout bounds every wait for the cluster. It is generous, since test machines are often overloaded.
@@ -114,7 +121,10 @@ func (c *Cluster) start(o *options, voters string) error {
 			return fmt.Errorf("formatting node %d: %w", n.id, err)
 		}
 	}
-	for _, n := range c.nodes {
+	if err := c.nominateFirst(); err != nil {
+		return fmt.Errorf("preparing the first election: %w", err)
+	}
+	for _, n := range slices.Backward(c.nodes) { // the candidate last, so that its voters are likely to be listening
 		n.launch()
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
@@ -123,6 +133,24 @@ func (c *Cluster) start(o *options, voters string) error {
 		return err
 	}
 	return c.createTopics(ctx, o.topics)
+}
+
+// nominateFirst makes node 1 start as a candidate that has voted for itself in epoch 1. Otherwise every voter would listen
+// for a leader for one to two seconds first. A shorter election timeout would save that too, but never elect on a slow disk.
+func (c *Cluster) nominateFirst() error {
+	if len(c.nodes) == 1 {
+		return nil // a sole voter does not wait
+	}
+	state := records.NewQuorumStateData()
+	state.LeaderEpoch, state.LeaderID, state.VotedID = 1, kraft.None, c.nodes[0].id
+	for _, n := range c.nodes {
+		state.CurrentVoters = append(state.CurrentVoters, records.QuorumStateDataCurrentVoter{VoterID: n.id})
+	}
+	dir := filepath.Join(c.nodes[0].dir, metalog.PartitionDir)
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	return checkpoint.WriteQuorumState(vfs.OS(), filepath.Join(dir, "quorum-state"), &state, 0)
 }
 
 // running returns the nodes that serve clients or are starting.

@@ -109,6 +109,12 @@ func TestEveryNodeIsReadyAfterStart(t *testing.T) {
 	}
 }
 
+func TestFirstElectionNeedsNoTimeout(t *testing.T) {
+	t.Parallel()
+	c := weirtest.Start(t, weirtest.Nodes(3), weirtest.Topic(topic, 3), weirtest.Setting("controller.quorum.election.timeout.ms", "600000"))
+	produce(t, connect(t, c.Addrs()), "a")
+}
+
 func TestTransactionsAndGroups(t *testing.T) {
 	t.Parallel()
 	for nodes := 1; nodes <= 3; nodes++ {

@@ -92,10 +92,6 @@ func (n *Node) configure(o *options, voters string) error {
 		"offsets.topic.num.partitions":         "3",
 		"transaction.state.log.num.partitions": "3",
 	}
-	if n.id == 1 {
-		// A voter waits one to two election timeouts before it first asks for votes. A short timeout on all would split the vote.
-		settings["controller.quorum.election.timeout.ms"] = "20"
-	}
 	maps.Copy(settings, o.settings)
 	var overrides []string
 	for _, key := range slices.Sorted(maps.Keys(settings)) {
@@ -105,8 +101,13 @@ func (n *Node) configure(o *options, voters string) error {
 	if err != nil {
 		return err
 	}
-	if len(warnings) > 0 {
-		return errors.New(warnings[0].Message)
+	for _, w := range warnings {
+		if w.Ignored {
+			return errors.New(w.Message)
+		}
+		if n.id == 1 {
+			n.cluster.t.Logf("weirtest: %s", w.Message)
+		}
 	}
 	n.static = static
 	n.config, err = static.Node()
