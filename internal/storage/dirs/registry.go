@@ -137,6 +137,9 @@ func (s *Set) reserve(p checkpoint.TopicPartition, dirID uuid.UUID, future bool)
 
 // createIn makes the log in the first candidate whose disk works.
 func (s *Set) createIn(candidates []*Dir, p checkpoint.TopicPartition, topicID uuid.UUID, future bool) (*entry, error) {
+	if err := s.checkCaseCollision(candidates, p); err != nil {
+		return nil, err
+	}
 	name := storage.DirName(p.Topic, p.Partition)
 	if future {
 		name = storage.RenamedDirName(p.Topic, p.Partition, storage.Future, s.o.Rand)
