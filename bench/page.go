@@ -95,7 +95,8 @@ const (
   before the run, because the first use of a page is slow on a virtual machine.
 - **Settings.** Both have the same ´server.properties´ and otherwise their defaults; neither syncs each write to the disk. Apache Kafka
   uses G1 with a heap of 1 GiB per node on three nodes and 512 MiB on one. Unless a table says otherwise, records have 1 KiB, are not
-  compressed and are written with ´acks=all´, and on three nodes they have three replicas.
+  compressed and are written with ´acks=all´, and on three nodes they have three replicas. The shared settings shorten the delays of
+  deletion and of a group's first rebalance, give the group coordinator one thread and the transaction log one replica.
 - **CPU** is the user and system time of all brokers, per 10⁹ bytes of values before compression. **Memory** is their resident size,
   without the page cache.
 - **Clients.** Stock clients take much of a small machine, which limits the rate of both systems. The benchmark's built-in client takes

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"runtime/debug"
 	"slices"
 	"testing"
 	"time"
@@ -97,6 +98,7 @@ func (r *runner) runGroup(t *testing.T, g group, pending []workload, rest *[]wor
 	for i, w := range pending {
 		*rest, r.due = pending[i+1:], r.due.Add(time.Duration(w.budget)*time.Second)
 		ok := t.Run(w.name, func(t *testing.T) {
+			defer failOnPanic(t)
 			for _, b := range all {
 				b.T, b.workload = t, w.name
 			}
@@ -168,6 +170,7 @@ func (b *Bench) prepare(w workload, ownNodes bool) func() {
 	return func() {
 		parent := b.T
 		ok := parent.Run(string(b.side), func(t *testing.T) {
+			defer failOnPanic(t)
 			b.T = t
 			w.prepare(b)()
 		})
@@ -182,7 +185,19 @@ func (b *Bench) record(res *result, round func()) {
 	b.result = res
 	defer func() { b.result = nil }()
 	round()
+	if c, ok := b.System.(trio); ok {
+		for _, n := range c.Nodes {
+			mustRun(b.T, n) // two nodes would cost less
+		}
+	}
 	b.quiesce()
+}
+
+// failOnPanic keeps a panic in one workload from ending the whole run.
+func failOnPanic(t *testing.T) {
+	if p := recover(); p != nil {
+		t.Errorf("panic: %v\n%s", p, debug.Stack())
+	}
 }
 
 func (o options) roundsOf(w workload) int {

@@ -115,7 +115,7 @@ func javaConsumer(b *Bench) func() {
 	return func() {
 		round++
 		cmd := b.javaTool("kafka-consumer-perf-test", "--topic", tp.name, "--group", fmt.Sprint(tp.name, "-", round),
-			"--num-records", fmt.Sprint(written.records), "--bootstrap-server", b.System.Bootstrap()[0])
+			"--num-records", fmt.Sprint(written.records), "--timeout", "60000", "--bootstrap-server", b.System.Bootstrap()[0])
 		b.throughput(goals{rate: 1, cpu: 0.75}, func() work {
 			const columns = `(?m)^[^,]+, [^,]+, [\d.]+, [\d.]+, ` // start, end, MB, MB/s; then records and records/s
 			out := b.output(cmd)

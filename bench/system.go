@@ -78,5 +78,15 @@ const readyLimit = 3 * time.Minute
 
 func (n oneNode) Ready(t testing.TB) {
 	t.Helper()
-	poll(t, readyLimit, "the node answers", func() error { return answers(n.Bootstrap()[0], n.ID) })
+	poll(t, readyLimit, "the node answers", func() error {
+		mustRun(t, n.Node)
+		return answers(n.Bootstrap()[0], n.ID)
+	})
+}
+
+func mustRun(t testing.TB, n *testnode.Node) {
+	t.Helper()
+	if !n.Running() {
+		t.Fatalf("%s node %d has exited with code %d", n.System(), n.ID, n.ExitCode())
+	}
 }

@@ -34,6 +34,7 @@ func (c trio) Ready(t testing.TB) {
 func (c trio) ready(t testing.TB, n *testnode.Node) {
 	t.Helper()
 	poll(t, readyLimit, "a node knows the others", func() error {
+		mustRun(t, n)
 		for _, other := range c.Nodes {
 			if other.Running() {
 				if err := answers(n.Addr, other.ID); err != nil {
