@@ -44,9 +44,9 @@ func doctorCommand() *cobra.Command {
 	var controllers string
 	cmd := &cobra.Command{
 		Use:   "doctor",
-		Short: "What is wrong or fragile in a cluster, why, and the command that cures it",
+		Short: "Diagnose a cluster: each problem, its cause, and the command that fixes it",
 		Long: `Reads a cluster, Weir's or Apache Kafka's, and says in order of danger what is wrong
-or fragile, why, what each cure costs or loses, and the exact command.
+or fragile, why, what each fix costs or loses, and the exact command.
 
 The exit code is 2 when something is broken, 1 when something is at risk or could not
 be examined, 64 for an unknown flag, else 0.`,

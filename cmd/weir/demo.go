@@ -16,7 +16,7 @@ func demoCommand() *cobra.Command {
 		Use:   "demo",
 		Short: "A replicated cluster on this machine, to play with: kill a node and watch",
 		Long: `Starts a cluster of nodes on 127.0.0.1, each a process of its own, creates a topic
-that all of them replicate, writes to it and reads it, and shows who leads what.
+that all of them replicate, writes to it and reads it, and shows each partition's leader.
 
 Type k 2 to kill node 2 (really), s 2 to start it again, q to end. The data is in
 a temporary directory, removed at the end, unless --data says otherwise.`,

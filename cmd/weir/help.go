@@ -24,11 +24,11 @@ func commandGroups() []commandGroup {
 		{"Commands of the ZooKeeper era:", []string{
 			"zookeeper-server", "zookeeper-server-start", "zookeeper-server-stop", "zookeeper-shell", "preferred-replica-election",
 		}},
-		{"Look after a cluster:", []string{"doctor", "safe-to-stop", "rebalance", "decommission", "plan", "adopt"}},
+		{"Operate a cluster:", []string{"doctor", "safe-to-stop", "rebalance", "decommission", "plan", "adopt"}},
 		{"Topics and records:", []string{"topics", "configs", "console-producer", "console-consumer", "console-share-consumer", "get-offsets", "delete-records"}},
 		{"Groups and transactions:", []string{"groups", "consumer-groups", "share-groups", "streams-groups", "streams-application-reset", "transactions"}},
 		{"Nodes and replicas:", []string{"cluster", "log-dirs", "reassign-partitions", "leader-election", "metadata-quorum", "features", "broker-api-versions", "replica-verification"}},
-		{"Who may do what:", []string{"acls", "delegation-tokens", "client-metrics"}},
+		{"Access and clients:", []string{"acls", "delegation-tokens", "client-metrics"}},
 		{"Files of a node:", []string{"storage", "dump-log", "metadata-shell", "recover-quorum", "adopt"}},
 		{"Measure and test:", []string{"producer-perf-test", "consumer-perf-test", "share-consumer-perf-test", "e2e-latency", "verifiable-producer", "verifiable-consumer", "jmx"}},
 		{"This program:", []string{"install-tools", "run-class", "completion", "version", "help"}},

@@ -42,7 +42,7 @@ that call Apache Kafka's tools then call these. What is not Weir's is not touche
 			}
 			fmt.Printf("%s: %d tools by two names each, %d new links to %s\n", dir, len(names), made, exe)
 			if !install.OnPath(dir) {
-				fmt.Printf("Your shell does not look there yet: export PATH=%s:$PATH\n", dir)
+				fmt.Printf("That folder is not in PATH yet: export PATH=%s:$PATH\n", dir)
 			}
 			return nil
 		},

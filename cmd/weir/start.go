@@ -18,7 +18,7 @@ import (
 )
 
 var startSyntax = cli.Jopt{
-	About:     "Runs a node until it is told to stop: weir server, under the name that Apache Kafka's scripts give it.",
+	About:     "Runs a node until it is stopped: weir server, under the name that Apache Kafka's scripts give it.",
 	TakesArgs: true,
 	Options: []cli.Option{
 		{Name: "daemon", Help: "in the background, with its log in $LOG_DIR/kafkaServer.out (./logs without LOG_DIR)"},

@@ -170,7 +170,7 @@ func (h *FindCoordinator) create(of Coordinated, img *image.Image) {
 		defer cancel()
 		res, err := h.Controller.Do(ctx, of.Topic.request(img))
 		if err != nil {
-			h.Logger.Warn("an internal topic could not be created: it is tried again when a client asks", "topic", of.Topic.Name, "err", err)
+			h.Logger.Warn("an internal topic could not be created: retrying on the next request", "topic", of.Topic.Name, "err", err)
 			return
 		}
 		for _, t := range res.(*kmsg.CreateTopicsResponse).Topics {
@@ -179,7 +179,7 @@ func (h *FindCoordinator) create(of Coordinated, img *image.Image) {
 				if t.ErrorMessage != nil {
 					text = *t.ErrorMessage
 				}
-				h.Logger.Warn("an internal topic could not be created: it is tried again when a client asks", "topic", of.Topic.Name, "err", kerr.ErrorForCode(t.ErrorCode), "message", text)
+				h.Logger.Warn("an internal topic could not be created: retrying on the next request", "topic", of.Topic.Name, "err", kerr.ErrorForCode(t.ErrorCode), "message", text)
 			}
 		}
 		h.Images.WaitFor(ctx, func(i *image.Image) bool { _, ok := i.Topic(of.Topic.Name); return ok })

@@ -41,7 +41,7 @@ type QuorumRequest struct {
 // Key is the API it was made for.
 func (h *QuorumRequest) Key() kmsg.Key { return h.API }
 
-var errLogClosed = errors.New("the metadata log is closed, or waits for room on its disk")
+var errLogClosed = errors.New("the metadata log is closed, or its disk is full")
 
 // unanswered closes the connection of a request that the replica has not answered, and says why.
 func unanswered(ctx context.Context) wire.Fail {

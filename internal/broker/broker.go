@@ -297,7 +297,7 @@ func (b *Broker) leave(ctx context.Context) {
 	defer cancel(nil)
 	go b.watchLeaving(ctx, cancel)
 	if err := b.lifecycle.Shutdown(ctx); err != nil {
-		b.logger.Warn("leaving without the controller's consent", "err", err)
+		b.logger.Warn("controlled shutdown failed; stopping anyway", "err", err)
 	}
 }
 

@@ -41,9 +41,9 @@ func (b *Broker) cleanerMetrics(r *metrics.Registry) {
 	const manager, runs = "kafka_log_logcleanermanager_", "kafka_log_logcleaner_"
 	s := &b.cleaner.Stats
 	r.Gauge(manager+"max_dirty_percent", "The largest dirty share of a compacted log.", func() float64 { return 100 * s.MaxDirtyRatio() })
-	r.Gauge(manager+"uncleanable_partitions_count", "Logs that the cleaner has given up.", func() float64 { return float64(s.UncleanablePartitions.Load()) })
+	r.Gauge(manager+"uncleanable_partitions_count", "Logs that the cleaner skips after an error.", func() float64 { return float64(s.UncleanablePartitions.Load()) })
 	r.Gauge(manager+"uncleanable_bytes", "What could be cleaned of those.", func() float64 { return float64(s.UncleanableBytes.Load()) })
-	r.Gauge(manager+"time_since_last_run_ms", "Since the cleaner last looked for work.", func() float64 {
+	r.Gauge(manager+"time_since_last_run_ms", "Time since the cleaner last checked for work.", func() float64 {
 		return float64(clock.Millis(b.clock.Now()) - s.LastLookMs.Load())
 	})
 	r.Gauge(runs+"max_compaction_delay_secs", "By how much max.compaction.lag.ms is exceeded.", func() float64 {

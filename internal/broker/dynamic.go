@@ -65,12 +65,12 @@ func (b *Broker) limit(eff *config.Effective) {
 		return
 	}
 	if err := b.clients.SetLimits(b.capConnections(limits(eff), false)); err != nil {
-		b.logger.Error("limits of connections stay as they were", "err", err)
+		b.logger.Error("cannot update connection limits; keeping the previous ones", "err", err)
 	}
 	for _, name := range b.clients.Listeners() {
 		own := eff.Listener(name)
 		if err := b.clients.SetListenerLimits(name, int(own.MaxConnections), int(own.MaxCreationRate)); err != nil {
-			b.logger.Error("limits of a listener's connections stay as they were", "listener", name, "err", err)
+			b.logger.Error("cannot update a listener's connection limits; keeping the previous ones", "listener", name, "err", err)
 		}
 	}
 }
@@ -85,7 +85,7 @@ func (b *Broker) relisten(eff *config.Effective) {
 	}
 	now, err := eff.Listening()
 	if err != nil {
-		b.logger.Error("listeners stay as they were", "err", err)
+		b.logger.Error("cannot update listeners; keeping the previous ones", "err", err)
 		return
 	}
 	want := now.DataListeners()

@@ -48,7 +48,7 @@ func (b *Broker) warnIfFragile(img *image.Image, t *image.Topic, factorKey strin
 	if err != nil {
 		panic("BUG: " + err.Error()) // numbers and strings
 	}
-	b.logger.Warn("an internal topic has partitions with one replica: when its broker is down, those who need it stop; "+
+	b.logger.Warn("an internal topic has partitions with one replica: when its broker is down, the groups or transactions in them stop; "+
 		"replicas are added automatically unless the controllers have "+factorKey+"=1 or weir.internal.topics.auto.raise=false; "+
 		"by hand: kafka-reassign-partitions.sh --execute with this file",
 		"topic", t.Name, "partitions", len(plan.Partitions), "file", string(file))

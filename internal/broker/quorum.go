@@ -194,7 +194,7 @@ func (b *Broker) resign(ctx context.Context) {
 		}
 	}()
 	if err := b.quorum.Resign(ctx); err != nil && !errors.Is(err, context.Canceled) {
-		b.logger.Warn("leaving the quorum without a successor", "err", err)
+		b.logger.Warn("stopping before the quorum has elected a new leader", "err", err)
 	}
 }
 

@@ -35,7 +35,7 @@ func (b *Broker) useReserve() error {
 // use it.
 func (b *Broker) keepReserve() {
 	if err := writeReserve(b.o.FS, b.reservePath()); err != nil {
-		b.logger.Warn("cannot keep room for a start on a full disk", "err", err)
+		b.logger.Warn("cannot reserve disk space for starting on a full disk", "err", err)
 	}
 }
 

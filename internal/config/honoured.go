@@ -217,7 +217,7 @@ func noEffectKeys() map[string]string {
 		"metrics.sample.window.ms":            "rates are computed by the metrics system that scrapes the node",
 		"metrics.recording.level":             "every metric is cheap enough to be always on",
 
-		"controller.performance.sample.period.ms":        "the metrics tell how long controller events take",
-		"controller.performance.always.log.threshold.ms": "the metrics tell how long controller events take",
+		"controller.performance.sample.period.ms":        "the metrics show how long controller events take",
+		"controller.performance.always.log.threshold.ms": "the metrics show how long controller events take",
 	}
 }

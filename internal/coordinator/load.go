@@ -43,7 +43,7 @@ func (s *shard[C, S, R]) load() {
 		}
 	}
 	if err != nil && !s.closing.Swap(true) {
-		s.rt.o.Logger.Error("coordinator: cannot load a partition: what belongs to it is not served",
+		s.rt.o.Logger.Error("coordinator: cannot load a partition: its groups or transactions are unavailable",
 			"partition", s.replica.String(), "epoch", s.epoch, "err", err)
 	}
 }

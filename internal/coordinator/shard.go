@@ -210,7 +210,7 @@ func (s *shard[C, S, R]) finish() {
 	}
 	s.machine.Follow()
 	if _, err := s.machine.Poll(); err != nil {
-		s.rt.o.Logger.Debug("coordinator: a machine that is given up", "partition", s.replica.String(), "err", err)
+		s.rt.o.Logger.Debug("coordinator: error from a discarded state machine", "partition", s.replica.String(), "err", err)
 	}
 	s.machine.Stop()
 	if s.resign && !s.closing.Load() {
@@ -229,7 +229,7 @@ func (s *shard[C, S, R]) Resign(int32) { s.resign = true }
 func (s *shard[C, S, R]) Append(_ int32, recs []R, atomic bool) (int64, error) {
 	if end := s.replica.Log().LogEnd(); end != s.end {
 		// What was decided without the records of somebody else must not reach the log.
-		return 0, fmt.Errorf("the log ends at offset %d instead of %d: somebody else has written to it", end, s.end)
+		return 0, fmt.Errorf("the log ends at offset %d instead of %d: another writer has appended to it", end, s.end)
 	}
 	limit := int(s.replica.Log().Config().MaxMessageBytes)
 	for first := true; len(recs) > 0; first = false {

@@ -251,7 +251,7 @@ func (m *Manager) cast(r *partition.Replica, p *image.Partition) {
 		m.starts.note(p.Replicas)
 	}
 	if p.Recovering && len(p.Replicas) > 1 && before.LeaderEpoch != p.LeaderEpoch {
-		m.o.Logger.Info("this replica leads, elected uncleanly; the active controller's log says which replicas were compared",
+		m.o.Logger.Info("this replica is leader after an unclean leader election; the active controller's log says which replicas were compared",
 			"partition", r.String(), "leader epoch", p.LeaderEpoch, "log end", r.Log().LogEnd(), "high watermark", r.Log().HighWatermark())
 	}
 	r.Lead(isr.Assignment{

@@ -109,13 +109,13 @@ func (m *Manager) sendAssignments(ctx context.Context) bool {
 	defer cancel()
 	r, err := m.o.Controller.Do(ctx, assignRequest(m.o.NodeID, epoch, pending))
 	if err != nil {
-		m.o.Logger.Warn("cannot tell the controller the directories of replicas: trying again", "replicas", len(pending), "err", err)
+		m.o.Logger.Warn("cannot report the directories of replicas to the controller; retrying", "replicas", len(pending), "err", err)
 		m.assignAgain(pending)
 		return false
 	}
 	res := r.(*kmsg.AssignReplicasToDirsResponse)
 	if res.ErrorCode != 0 {
-		m.o.Logger.Warn("the controller refused the directories of replicas: trying again", "replicas", len(pending), "err", kerr.ErrorForCode(res.ErrorCode))
+		m.o.Logger.Warn("the controller refused the directories of replicas; retrying", "replicas", len(pending), "err", kerr.ErrorForCode(res.ErrorCode))
 		m.assignAgain(pending)
 		return false
 	}

@@ -246,7 +246,7 @@ func (f *fetcher) lost(err error) {
 	f.all.see(f.key.leader, err)
 	if !f.quiet {
 		f.quiet = true
-		f.m.o.Logger.Info("cannot fetch from a leader, trying on", "leader", f.key.leader, "partitions", len(f.parts), "err", err)
+		f.m.o.Logger.Info("fetch from leader failed; retrying", "leader", f.key.leader, "partitions", len(f.parts), "err", err)
 	}
 }
 
@@ -307,7 +307,7 @@ func (f *fetcher) done(a follower.Action, p *copied, at partition.Place, err err
 		f.m.stats.Truncated.Add(c.end - at.Offset)
 	}
 	if c.lost > 0 {
-		f.m.o.Logger.Warn("records that were committed as far as this replica knew are gone: the new leader, elected uncleanly, does not have them",
+		f.m.o.Logger.Warn("committed records are lost after an unclean leader election: the new leader does not have them",
 			"partition", p.replica.String(), "leader", f.key.leader, "leader epoch", a.LeaderEpoch, "from", at.Offset, "to", c.end-1, "committed", c.lost)
 		// A process that dies now must not come back with a high watermark of the history that was given up.
 		if werr := f.m.o.Dirs.WriteHighWatermarks(); werr != nil {
@@ -325,10 +325,10 @@ func (f *fetcher) done(a follower.Action, p *copied, at partition.Place, err err
 	case errors.As(err, &moved), errors.Is(err, storage.ErrClosed):
 		out.Stop = true
 	case errors.As(err, &bad):
-		f.m.o.Logger.Error("the leader sent what is not a record batch, asking again", "partition", p.replica.String(), "leader", f.key.leader, "err", err)
+		f.m.o.Logger.Error("the leader sent an invalid record batch; retrying", "partition", p.replica.String(), "leader", f.key.leader, "err", err)
 		out.Failed = true
 	default:
-		f.m.o.Logger.Error("cannot copy a partition, trying again", "partition", p.replica.String(), "leader", f.key.leader, "err", err)
+		f.m.o.Logger.Error("cannot replicate a partition; retrying", "partition", p.replica.String(), "leader", f.key.leader, "err", err)
 		out.Failed = true
 	}
 	f.core.Done(f.nowMs(), out)

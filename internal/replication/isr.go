@@ -211,7 +211,7 @@ func (m *Manager) alter(ctx context.Context, list []proposed) {
 // controller has not decided about.
 func (m *Manager) altered(list []proposed, res *kmsg.AlterPartitionResponse) {
 	if res.ErrorCode != 0 { // this broker's registration is older than the controller's image, or the controller than this broker's
-		m.o.Logger.Warn("the controller refused an ISR change, sending it again", "partitions", len(list), "err", kerr.ErrorForCode(res.ErrorCode))
+		m.o.Logger.Warn("the controller refused an ISR change; retrying", "partitions", len(list), "err", kerr.ErrorForCode(res.ErrorCode))
 		return
 	}
 	m.proposals.open = nil
@@ -260,7 +260,7 @@ func (m *Manager) settle(p proposed, row *kmsg.AlterPartitionResponseTopicPartit
 // uncleanly.
 func (m *Manager) tell(p proposed, row *kmsg.AlterPartitionResponseTopicPartition) {
 	if len(p.proposal.Changes) == 0 {
-		m.o.Logger.Debug("the controller knows that this leader, elected uncleanly, has recovered", "partition", p.replica.String(), "leader epoch", row.LeaderEpoch)
+		m.o.Logger.Debug("leader has recovered from an unclean leader election", "partition", p.replica.String(), "leader epoch", row.LeaderEpoch)
 		return
 	}
 	var why []string
@@ -274,7 +274,7 @@ func (m *Manager) tell(p proposed, row *kmsg.AlterPartitionResponseTopicPartitio
 		} else if c.LogEnd < 0 {
 			why = append(why, fmt.Sprintf("%d has not fetched from this leader, for %s", c.ID, c.Lacking.Round(time.Millisecond)))
 		} else {
-			why = append(why, fmt.Sprintf("%d stands at %d and has lacked records for %s", c.ID, c.LogEnd, c.Lacking.Round(time.Millisecond)))
+			why = append(why, fmt.Sprintf("%d is at offset %d and has lagged for %s", c.ID, c.LogEnd, c.Lacking.Round(time.Millisecond)))
 		}
 	}
 	m.stats.Shrinks.Add(shrinks)

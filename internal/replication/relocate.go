@@ -79,7 +79,7 @@ func (f *fetcher) place(x *relocation, told int64) (at partition.Place, lost int
 	case told <= ours:
 		at, lost, err = r.TruncateTo(epoch, ours) // nothing to cut: fetch on
 	default:
-		f.m.o.Logger.Info("the leader's log begins after the end of this replica's: starting anew there", "partition", r.String(), "leader", f.key.leader, "log end", ours, "start", told)
+		f.m.o.Logger.Info("the leader's log begins after the end of this replica's: truncating fully and starting there", "partition", r.String(), "leader", f.key.leader, "log end", ours, "start", told)
 		at, lost, err = r.StartAt(epoch, told)
 	}
 	return at, lost, false, err
@@ -87,7 +87,7 @@ func (f *fetcher) place(x *relocation, told int64) (at partition.Place, lost int
 
 func offsetIn(res *kmsg.ListOffsetsResponse) (int64, error) {
 	if len(res.Topics) != 1 || len(res.Topics[0].Partitions) != 1 {
-		return 0, errors.New("the leader's answer to ListOffsets names another partition")
+		return 0, errors.New("the leader's response to ListOffsets names another partition")
 	}
 	got := res.Topics[0].Partitions[0]
 	return got.Offset, kerr.ErrorForCode(got.ErrorCode)

@@ -116,7 +116,7 @@ const fullEvery = 10 * time.Second
 func (m *Manager) full(r *partition.Replica, err error) {
 	now, last := clock.Millis(m.o.Clock.Now()), m.fullAt.Load()
 	if now-last >= fullEvery.Milliseconds() && m.fullAt.CompareAndSwap(last, now) {
-		msg := "disk is full: produce is refused until there is room, reads and deletions go on"
+		msg := "disk is full: produce requests are refused until space is freed; reads and deletions continue"
 		if !errors.Is(err, storage.ErrNoSpace) {
 			msg = "out of file descriptors: requests that open a file fail; raise the limit (ulimit -n)"
 		}
@@ -146,6 +146,6 @@ func (m *Manager) report(r *partition.Replica, err error) {
 	case errors.As(err, &disk):
 		m.withdraw(r, err)
 	default:
-		m.o.Logger.Error("log upkeep failed", "topic", r.Topic(), "partition", r.ID(), "err", err)
+		m.o.Logger.Error("log maintenance failed", "topic", r.Topic(), "partition", r.ID(), "err", err)
 	}
 }

@@ -43,7 +43,7 @@ type call struct {
 
 var (
 	errCut     = errors.New("the connection was cut")
-	errTimeout = errors.New("no answer in time")
+	errTimeout = errors.New("no response in time")
 	errRefused = errors.New("connection refused")
 )
 

@@ -197,7 +197,7 @@ func (ld *loader) loadEpochs() (rebuild bool, err error) {
 	case errors.Is(err, fs.ErrNotExist):
 		rebuild = true
 	case errors.As(err, &bad):
-		ld.l.logger.Warn("the leader epoch file is damaged and made anew", "partition", ld.l.name, "err", err)
+		ld.l.logger.Warn("the leader epoch file is damaged; rebuilding it", "partition", ld.l.name, "err", err)
 		rebuild = true
 	case err != nil:
 		return false, err
@@ -233,7 +233,7 @@ func (ld *loader) findEnd() (int64, error) {
 			ld.o.LogStart = 0
 			return end, nil
 		}
-		l.logger.Warn("the log start lies beyond the log end: all segments go", "partition", l.name, "logStart", start, "logEnd", end)
+		l.logger.Warn("the log start offset is beyond the log end; deleting all segments", "partition", l.name, "logStart", start, "logEnd", end)
 		if err := l.doomLocked(ld.segments, noSnapshot); err != nil {
 			return 0, err
 		}

@@ -183,7 +183,7 @@ func (ld *loader) dropFrom(i int) error {
 	ld.changed = true
 	removed := ld.segments[i:]
 	ld.segments = slices.Clone(ld.segments[:i])
-	ld.l.logger.Warn("removing segments behind missing records", "partition", ld.l.name, "segments", len(removed))
+	ld.l.logger.Warn("removing segments after missing records", "partition", ld.l.name, "segments", len(removed))
 	return ld.l.doomLocked(removed, noSnapshot)
 }
 

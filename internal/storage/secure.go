@@ -28,7 +28,7 @@ func (l *Log) stageTopicID(id uuid.UUID) error {
 	l.mu.topicID, l.mu.topicIDUnsaved = id, true
 	err := checkpoint.StagePartitionMetadata(l.fs, filepath.Join(l.Dir(), checkpoint.PartitionFile), checkpoint.PartitionMetadata{TopicID: id})
 	if err = l.diskLocked("create", err); errors.Is(err, ErrNoSpace) {
-		l.logger.Warn("no room for partition.metadata; it is written later", "partition", l.name, "err", err)
+		l.logger.Warn("no disk space for partition.metadata; it is written later", "partition", l.name, "err", err)
 		return nil
 	}
 	return err

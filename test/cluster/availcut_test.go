@@ -145,7 +145,7 @@ func laggard(t *testing.T, s *cast) {
 	if s.fenced(t)[6] {
 		t.Error("the laggard, which the controllers reach, is fenced")
 	}
-	says(t, s.Node(4), since, "ISR changed", "laggard-0", "6 stands at 1")
+	says(t, s.Node(4), since, "ISR changed", "laggard-0", "6 is at offset 1")
 	if now := s.metric(t, 4, shrinks); now <= before {
 		t.Errorf("the metric of shrinks stays at %v", now)
 	}

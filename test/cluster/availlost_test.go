@@ -82,8 +82,8 @@ func unclean(t *testing.T, s *cast) {
 	if after <= before {
 		t.Errorf("unclean elections counted: %v, before %v", after, before)
 	}
-	says(t, s.Node(old), sinceOld, "elected uncleanly", "astray-0")
-	says(t, s.Node(active), since, "uncleanly", "astray-0")
+	says(t, s.Node(old), sinceOld, "unclean leader election", "astray-0")
+	says(t, s.Node(active), since, "unclean leader election", "astray-0")
 	s.must(t, "astray", "instead")
 	sinceLast := mark(t, s.Node(last))
 	s.back(t, last, "astray") // a new process: it counts from zero

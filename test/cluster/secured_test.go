@@ -289,7 +289,7 @@ func TestSecuredClusterWithApacheKafka(t *testing.T) {
 			for end := time.Now().Add(9 * time.Second); time.Now().Before(end); {
 				load.flows(t, testnode.Patience)
 			}
-			if text := s.Node(2).LogText(t)[since:]; strings.Contains(text, "cannot fetch from a leader") {
+			if text := s.Node(2).LogText(t)[since:]; strings.Contains(text, "fetch from leader failed") {
 				t.Errorf("a fetch failed while sessions were renewed:\n%s", text)
 			}
 			s.Node(3).Kill(t)

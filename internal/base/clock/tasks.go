@@ -27,7 +27,7 @@ func Go(c Clock, f func()) {
 }
 
 // ErrLate ends a Receive whose time is over.
-var ErrLate = errors.New("no answer in time")
+var ErrLate = errors.New("no response in time")
 
 // Receive waits for an element of from, or until it is closed. It gives up with ErrLate
 // when late is closed (nil: never), and with the cause when ctx ends.

@@ -88,7 +88,7 @@ func (c *Coordinator) inquire(n Node, waiting []*question) (later []*question) {
 	defer cancel()
 	r, err := n.Do(ctx, req)
 	if err != nil {
-		c.o.Logger.Warn("a transaction's coordinator cannot be asked", "err", err)
+		c.o.Logger.Warn("cannot reach a transaction's coordinator", "err", err)
 		for _, q := range qs {
 			q.answer <- all(q.partitions, kerr.NetworkException)
 		}

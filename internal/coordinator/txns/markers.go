@@ -236,13 +236,13 @@ func (k *markers) outcome(m marker, told map[txn.TopicPartition]int16) {
 		case nil, kerr.UnsupportedForMessageFormat, kerr.UnsupportedVersion:
 			done = append(done, p)
 		case kerr.InvalidProducerEpoch, kerr.TransactionCoordinatorFenced:
-			k.c.o.Logger.Warn("transaction coordinator: a marker is refused for good: a newer coordinator or producer has been there", "id", m.e.ID, "partition", p, "error", kerr.ErrorForCode(code))
+			k.c.o.Logger.Warn("transaction coordinator: marker fenced by a newer coordinator or producer epoch", "id", m.e.ID, "partition", p, "error", kerr.ErrorForCode(code))
 			k.giveUp(m)
 			return
 		case kerr.UnknownTopicOrPartition, kerr.NotLeaderForPartition, kerr.NotEnoughReplicas, kerr.NotEnoughReplicasAfterAppend, kerr.RequestTimedOut, kerr.KafkaStorageError:
 			again = append(again, p)
 		default:
-			k.c.o.Logger.Error("transaction coordinator: a marker is refused: it is sent again", "id", m.e.ID, "partition", p, "error", kerr.ErrorForCode(code))
+			k.c.o.Logger.Error("transaction coordinator: marker rejected; retrying", "id", m.e.ID, "partition", p, "error", kerr.ErrorForCode(code))
 			again = append(again, p)
 		}
 	}

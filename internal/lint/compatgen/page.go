@@ -15,8 +15,8 @@ const intro = `# Compatibility
 <!-- Written by go generate ./internal/lint/compatgen from the comments in internal/api. Do not edit. -->
 
 What a Weir node serves of the Kafka protocol, measured against Apache Kafka 4.3.1. Every API below is served in every
-version from the oldest ever published (Apache Kafka 4.x has dropped some) to the newest that 4.3.1 serves. A node
-advertises in ApiVersions exactly what stands in the first table: a client sees what is missing before it asks for it.
+version that 4.3.1 serves and, except for AlterPartition, in the older ones that Apache Kafka 4.x has dropped. A node
+advertises in ApiVersions exactly what is in the first table: a client sees what is missing before it asks for it.
 
 `
 

@@ -40,9 +40,9 @@ func (d *Delta) because(img *Image, old, now *Partition) string {
 	case now.Recovering && !old.Recovering:
 		return "unclean election: " + why
 	case now.Leader == NoLeader && why == "":
-		return fmt.Sprintf("broker %d may not lead, and nobody else is in sync", old.Leader)
+		return fmt.Sprintf("broker %d may not lead, and no other replica is in sync", old.Leader)
 	case now.Leader == NoLeader:
-		return why + ", and nobody else is in sync"
+		return why + ", and no other replica is in sync"
 	case why != "":
 		return why
 	case now.Leader == now.Replicas[0]:
@@ -63,7 +63,7 @@ func (d *Delta) leaderLost(img *Image, old, now *Partition) string {
 	case !still:
 		return fmt.Sprintf("broker %d was unregistered", id)
 	case ok && b.Epoch != before.Epoch:
-		return fmt.Sprintf("broker %d was started anew", id)
+		return fmt.Sprintf("broker %d was restarted", id)
 	case b.Fenced:
 		return fmt.Sprintf("broker %d was fenced", id)
 	case b.InControlledShutdown:

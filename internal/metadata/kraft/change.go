@@ -244,7 +244,7 @@ func (c *Core) unwritten() {
 	c.log.truncate(ch.base)
 	c.members.truncate(ch.base)
 	c.refreshMembers()
-	c.refuseChange(ch.ref, RequestTimedOut, "There is no room on the disk of the leader's metadata log.")
+	c.refuseChange(ch.ref, RequestTimedOut, "There is no space on the disk of the leader's metadata log.")
 }
 
 // settleChange answers a change that is committed; a leader that it has removed

@@ -328,16 +328,16 @@ func (l *Lifecycle) reportGone(ctx context.Context, dead *image.Broker) time.Dur
 	}
 	r, err := l.o.Controller.Do(ctx, req)
 	if err != nil {
-		l.o.Logger.Debug("the end of an earlier process could not be told", "err", err)
+		l.o.Logger.Debug("cannot report the shutdown of the previous incarnation", "err", err)
 		return retryAfter
 	}
 	code := r.(*kmsg.BrokerHeartbeatResponse).ErrorCode
 	if code != 0 && code != kerr.StaleBrokerEpoch.Code { // with that, its session has ended meanwhile
-		l.o.Logger.Debug("the end of an earlier process was not taken note of", "err", kerr.ErrorForCode(code))
+		l.o.Logger.Debug("controller rejected the shutdown report for the previous incarnation", "err", kerr.ErrorForCode(code))
 		return retryAfter
 	}
 	l.reported = dead.Epoch
-	l.o.Logger.Info("told the controller that the process before this one has ended", "incarnation", dead.Incarnation, "broker epoch", dead.Epoch, "answer", code)
+	l.o.Logger.Info("reported the shutdown of the previous incarnation", "incarnation", dead.Incarnation, "broker epoch", dead.Epoch, "answer", code)
 	return 0
 }
 
@@ -374,7 +374,7 @@ func (l *Lifecycle) heartbeat(ctx context.Context) (time.Duration, error) {
 	}
 	r, err := l.o.Controller.Do(ctx, req)
 	if err != nil && stopping && l.Phase() != Stopped && l.o.GiveUp != nil && l.o.GiveUp(err) {
-		l.o.Logger.Warn("leaving without the controller's consent", "err", err)
+		l.o.Logger.Warn("controlled shutdown failed; stopping anyway", "err", err)
 		l.leave()
 	}
 	if err != nil {

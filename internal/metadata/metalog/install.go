@@ -183,14 +183,14 @@ func (l *Log) readSnapshot(q kraft.SnapshotRequest) (piece []byte, size int64, c
 	f, err := l.o.FS.Open(l.path(q.ID), os.O_RDONLY, 0)
 	if err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
-			l.o.Logger.Warn("snapshot asked for cannot be read", "err", err)
+			l.o.Logger.Warn("cannot read the requested snapshot", "err", err)
 		}
 		return nil, 0, kraft.SnapshotNotFound
 	}
 	defer f.Close()
 	info, err := f.Stat()
 	if err != nil {
-		l.o.Logger.Warn("snapshot asked for cannot be read", "err", err)
+		l.o.Logger.Warn("cannot read the requested snapshot", "err", err)
 		return nil, 0, kraft.SnapshotNotFound
 	}
 	if q.Offset < 0 || q.Offset >= info.Size() {
@@ -198,7 +198,7 @@ func (l *Log) readSnapshot(q kraft.SnapshotRequest) (piece []byte, size int64, c
 	}
 	piece = make([]byte, min(info.Size()-q.Offset, int64(max(q.MaxBytes, 1)), int64(l.o.Timeouts.MaxFetch)))
 	if n, err := f.ReadAt(piece, q.Offset); n < len(piece) && err != io.EOF {
-		l.o.Logger.Warn("snapshot asked for cannot be read", "err", err)
+		l.o.Logger.Warn("cannot read the requested snapshot", "err", err)
 		return nil, 0, kraft.SnapshotNotFound
 	}
 	return piece, info.Size(), kraft.OK

@@ -56,7 +56,7 @@ func (l *Log) resume() (bool, error) {
 	l.stall = nil
 	err := l.carryOut(s.ready)
 	if l.stall == nil && err == nil {
-		l.o.Logger.Info("there is room for the metadata log again", "dir", l.dir)
+		l.o.Logger.Info("disk space for the metadata log is available again", "dir", l.dir)
 		if s.ready.Leader == nil {
 			le := l.leaderNow()
 			l.news = &le

@@ -196,7 +196,7 @@ func (n *Node) tellUnclean(res controller.Result, img *image.Image) {
 		if t, ok := img.TopicByID(r.TopicID); ok {
 			name = t.Name
 		}
-		n.o.Logger.Warn("a leader is elected uncleanly: records that were acknowledged may be lost",
+		n.o.Logger.Warn("unclean leader election: acknowledged records may be lost",
 			"partition", fmt.Sprintf("%s-%d", name, r.PartitionID), "leader", r.Leader, "last known leader", p.LastKnownELR)
 	}
 }

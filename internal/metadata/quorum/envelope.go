@@ -90,7 +90,7 @@ func unwrap(req kmsg.Request, version int16, env *kmsg.EnvelopeResponse) (kmsg.R
 		err = readSafely(res, body)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the controller's answer to %s v%d: %w", wire.Name(req.Key()), version, err)
+		return nil, fmt.Errorf("the controller's response to %s v%d: %w", wire.Name(req.Key()), version, err)
 	}
 	res.SetVersion(own)
 	return res, nil

@@ -66,7 +66,7 @@ func (t *Transport) failed(k linkKey, err error) {
 	if t.life.Err() != nil {
 		return
 	}
-	t.o.Logger.Debug("no answer from the metadata quorum", "node", k.String(), "err", err)
+	t.o.Logger.Debug("no response from the metadata quorum", "node", k.String(), "err", err)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.health.errs[k.String()] = err.Error()

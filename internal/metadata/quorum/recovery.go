@@ -29,7 +29,7 @@ func (n *Node) probe(p controller.Probe, q *logend.Query) {
 	report := func(s controller.Step) controller.Result { return n.o.Core.Probed(s, p, q.Reports()) }
 	n.machine.Submit("Probed", n.write(report), func(_ any, err error) {
 		if err != nil {
-			n.o.Logger.Debug("log ends discarded; the next controller asks again", "broker", p.Broker.ID, "err", err)
+			n.o.Logger.Debug("log ends discarded; the next controller requests them again", "broker", p.Broker.ID, "err", err)
 		}
 	})
 }

@@ -87,7 +87,7 @@ func (n *Node) candidate(ctx context.Context, v kraft.Voter, early bool) (kraft.
 	req.ClientSoftwareName, req.ClientSoftwareVersion = "weir", "4.3.1"
 	r, err := c.Do(ctx, req)
 	if err != nil {
-		return nil, timedOut(fmt.Sprintf("Aborted add voter operation since the voter did not answer: %v", err))
+		return nil, timedOut(fmt.Sprintf("Aborted add voter operation since the voter did not respond: %v", err))
 	}
 	for _, f := range r.(*kmsg.ApiVersionsResponse).SupportedFeatures {
 		if f.Name == image.FeatureKRaft {
@@ -190,7 +190,7 @@ func (n *Node) tellVoter(ctx context.Context, epoch int32, o JoinOptions) bool {
 	}
 	r, err := n.Do(ctx, req)
 	if err != nil {
-		n.o.Logger.Debug("the leader was not told about this voter", "err", err)
+		n.o.Logger.Debug("cannot notify the leader of this voter", "err", err)
 		return peer.KindOf(err) == peer.UnsupportedVersion
 	}
 	return r.(*kmsg.UpdateRaftVoterResponse).ErrorCode == 0

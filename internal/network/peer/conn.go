@@ -176,7 +176,7 @@ func (n *conn) prepare(req kmsg.Request) (q *call, frame []byte, err error) {
 func (n *conn) exchange(ctx context.Context, q *call, frame []byte, written func()) (kmsg.Response, error) {
 	key, v := q.res.Key(), q.res.GetVersion()
 	stop := context.AfterFunc(ctx, func() {
-		n.fail(ended(ctx), fmt.Errorf("no answer to %s v%d in time", wire.Name(key), v))
+		n.fail(ended(ctx), fmt.Errorf("no response to %s v%d in time", wire.Name(key), v))
 	})
 	defer stop()
 	n.write(q, frame)
@@ -309,7 +309,7 @@ func readSize(r io.Reader, limit int32) (int32, error) {
 		return 0, errPlaintextAgainstTLS
 	}
 	if size < 4 || size > limit {
-		return 0, &answerError{fmt.Sprintf("an answer of %d bytes; the limit is %d", size, limit)}
+		return 0, &answerError{fmt.Sprintf("a response of %d bytes; the limit is %d", size, limit)}
 	}
 	return size, nil
 }

@@ -38,7 +38,7 @@ const (
 
 func (k Kind) String() string {
 	names := [...]string{"no error", "connection refused", "unreachable", "timed out", "canceled", "disconnected",
-		"unsupported version", "bad answer", "client closed", "authentication failed", "not authorized"}
+		"unsupported version", "bad response", "client closed", "authentication failed", "not authorized"}
 	if int(k) < len(names) {
 		return names[k]
 	}

@@ -79,7 +79,7 @@ func (m Message) fields() (key, value []byte, err error) {
 		return nil, nil, errLegacy(m, "value reaches beyond the message")
 	}
 	if len(b) > 0 {
-		return nil, nil, errLegacy(m, "bytes behind the value")
+		return nil, nil, errLegacy(m, "trailing bytes after the value")
 	}
 	return key, value, nil
 }

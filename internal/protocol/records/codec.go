@@ -202,7 +202,7 @@ type reader struct {
 
 var (
 	errCut     = errors.New("cut short")
-	errNull    = errors.New("null where a value must stand")
+	errNull    = errors.New("null where a value is required")
 	errVarint  = errors.New("bad variable-length number")
 	errTags    = errors.New("tagged fields out of order")
 	errTagSize = errors.New("a tagged field does not fill its size")
@@ -420,7 +420,7 @@ func versionError(name string, version, lowest, highest int16) error {
 // noRest refuses bytes behind a message that must fill its record.
 func noRest(name string, version int16, rest []byte, err error) error {
 	if err == nil && len(rest) > 0 {
-		return fmt.Errorf("%s version %d: %d bytes behind its end", name, version, len(rest))
+		return fmt.Errorf("%s version %d: %d trailing bytes", name, version, len(rest))
 	}
 	return err
 }

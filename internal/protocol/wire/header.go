@@ -78,7 +78,7 @@ func ParseHeaderReusing(frame []byte, last *string) (Header, []byte, error) {
 // version are those of the request. The body aliases the frame.
 func ParseResponseHeader(frame []byte, key, version int16) (correlationID int32, body []byte, err error) {
 	if len(frame) < 4 {
-		return 0, nil, &HeaderError{fmt.Sprintf("%d bytes are too few for an answer", len(frame))}
+		return 0, nil, &HeaderError{fmt.Sprintf("%d bytes are too few for a response", len(frame))}
 	}
 	correlationID, body = int32(binary.BigEndian.Uint32(frame)), frame[4:]
 	if ResponseHeaderFlexible(key, version) {

@@ -108,4 +108,4 @@ func ReadRequest(h Header, body []byte) (req kmsg.Request, err error) {
 }
 
 // ErrTooLarge is returned for an answer whose size does not fit the frame's int32 size prefix.
-var ErrTooLarge = errors.New("answer does not fit a frame")
+var ErrTooLarge = errors.New("response does not fit a frame")

@@ -362,7 +362,7 @@ func (c *Cleaner) do(ctx context.Context, cfg Config, j job) bool {
 func (c *Cleaner) failed(j job, err error) {
 	switch {
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded), errors.Is(err, storage.ErrClosed):
-		c.o.Logger.Debug("a compaction was given up", "partition", j.p.String(), "reason", err)
+		c.o.Logger.Debug("compaction abandoned", "partition", j.p.String(), "reason", err)
 		return
 	case errors.Is(err, storage.ErrCompactionAborted):
 		c.Stats.Aborts.Add(1)
@@ -378,7 +378,7 @@ func (c *Cleaner) failed(j job, err error) {
 		return
 	}
 	c.Stats.Failures.Add(1)
-	c.o.Logger.Error("a log cannot be compacted: it is passed over until the next start, the others go on",
+	c.o.Logger.Error("a log cannot be compacted; skipping it until the next start",
 		"partition", j.p.String(), "dir", j.log.Dir(), "err", err)
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -172,7 +172,7 @@ func (l *loading) scan() error {
 		path := filepath.Join(l.dir.Path, e.Name())
 		topic, partition, kind, err := storage.ParseDirName(e.Name())
 		if err != nil {
-			s.log.Warn("leaving alone a directory that is no log", "dir", path, "reason", err)
+			s.log.Warn("ignoring a directory that is not a log", "dir", path, "reason", err)
 			continue
 		}
 		p := checkpoint.TopicPartition{Topic: topic, Partition: partition}

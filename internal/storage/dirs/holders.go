@@ -25,13 +25,13 @@ func (s *Set) TakeOver(incarnation uuid.UUID) []uuid.UUID {
 	d := s.metadata
 	session, err := s.o.FS.Session(d.Path)
 	if err != nil || session == "" {
-		s.log.Debug("not known who has held the metadata directory: no session", "dir", d.Path, "err", err)
+		s.log.Debug("previous holder of the metadata directory is unknown: no session", "dir", d.Path, "err", err)
 		return nil
 	}
 	path := filepath.Join(d.Path, holdersFile)
 	before, err := s.readHolders(path, session)
 	if err != nil {
-		s.log.Warn("not known who has held the metadata directory", "file", path, "err", err)
+		s.log.Warn("previous holder of the metadata directory is unknown", "file", path, "err", err)
 	}
 	lines := []string{session, incarnation.String()}
 	for _, id := range before {

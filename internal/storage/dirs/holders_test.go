@@ -84,7 +84,7 @@ func TestTakeOverDamaged(t *testing.T) {
 	n.write("/a/"+holdersFile, string(text)+"rubbish\n")
 	n.start()
 	n.takeOver(2)
-	if !strings.Contains(n.log.String(), "not known who has held") {
+	if !strings.Contains(n.log.String(), "previous holder of the metadata directory is unknown") {
 		t.Errorf("nothing is said of a damaged file:\n%s", n.log.String())
 	}
 	n.fs.Set(errfs.Rule{Op: errfs.Write, Path: holdersFile + "*", Err: syscall.EIO})

@@ -263,14 +263,14 @@ func (s *Set) enter(f found, log *storage.Log, d *Dir) error {
 		return &rivalError{log.TopicID(), other.log.Dir()}
 	case other.log.TopicID() != log.TopicID() || log.TopicID() == uuid.Zero || f.kind == storage.Future:
 		s.mu.Unlock()
-		return fmt.Errorf("a log of it stands in %s too: remove one of the two directories by hand", other.log.Dir())
+		return fmt.Errorf("duplicate log for this partition in %s: remove one of the two directories by hand", other.log.Dir())
 	}
 	if more := cmp.Or(cmp.Compare(log.LogEnd(), other.log.LogEnd()), cmp.Compare(other.dir.Path, d.Path)); more > 0 {
 		into[f.p], e, other = e, other, e // e is the one that goes
 	}
 	d.forgetKeptLocked(f.p)
 	s.mu.Unlock()
-	s.log.Warn("a partition stands in two directories: the log that holds more is used", "partition", f.p.String(),
+	s.log.Warn("duplicate log for a partition in two directories; using the one that holds more", "partition", f.p.String(),
 		"dir", other.log.Dir(), "end", other.log.LogEnd(), "other", e.log.Dir(), "other end", e.log.LogEnd())
 	if err := e.log.Rename(storage.Stray, s.o.Rand); err != nil {
 		e.log.Abandon()

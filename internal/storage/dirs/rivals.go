@@ -17,7 +17,7 @@ type rivalError struct {
 }
 
 func (e *rivalError) Error() string {
-	return fmt.Sprintf("a log of another topic of that name stands in %s; this one is of topic %s", e.other, e.topicID)
+	return fmt.Sprintf("a log of another topic of that name is in %s; this one is of topic %s", e.other, e.topicID)
 }
 
 // Settle decides between logs of several topics that had one name, of which Load serves the first that it has found. The

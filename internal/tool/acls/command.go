@@ -20,7 +20,7 @@ import (
 
 func flags() *cli.Jopt {
 	return &cli.Jopt{
-		About: "Lists, adds and removes access control lists: who may do what with topics, groups and the cluster.",
+		About: "Lists, adds and removes access control lists (ACLs) of topics, groups and the cluster.",
 		Options: []cli.Option{
 			{Name: "bootstrap-server", Arg: "host:port,…", Help: "brokers to connect to"},
 			{Name: "bootstrap-controller", Arg: "host:port,…", Help: "controllers to connect to, instead of brokers"},
@@ -35,8 +35,8 @@ func flags() *cli.Jopt {
 			{Name: "delegation-token", Arg: "id", Many: true, Help: "a delegation token, '*' for all"},
 			{Name: "user-principal", Arg: "User:name", Many: true, Help: "a user as a resource: whose tokens may be created or described"},
 			{Name: "resource-pattern-type", Arg: "type", Help: "literal (the default) or prefixed: names are beginnings of names. To list and remove also any: both, and match: whatever concerns the name"},
-			{Name: "allow-principal", Arg: "User:name", Many: true, Help: "who may"},
-			{Name: "deny-principal", Arg: "User:name", Many: true, Help: "who may not; this wins over what is allowed"},
+			{Name: "allow-principal", Arg: "User:name", Many: true, Help: "a principal to allow"},
+			{Name: "deny-principal", Arg: "User:name", Many: true, Help: "a principal to deny; deny takes precedence over allow"},
 			{Name: "allow-host", Arg: "address", Many: true, Help: "only from this address; all without this flag"},
 			{Name: "deny-host", Arg: "address", Many: true, Help: "not from this address"},
 			{Name: "principal", Arg: "User:name", Optional: true, Many: true, Help: "with --list: only rules for this one"},
@@ -58,7 +58,7 @@ func flags() *cli.Jopt {
 
 // Command is kafka-acls.
 func Command() cli.Command {
-	return cli.Command{Name: "acls", About: "Who may do what: list, add and remove rules", Syntax: flags(), Run: run}
+	return cli.Command{Name: "acls", About: "List, add and remove ACLs", Syntax: flags(), Run: run}
 }
 
 func run(ctx context.Context, e *cli.Env, args []string) error {

@@ -122,7 +122,7 @@ func add(ctx context.Context, e *cli.Env, c *client.Client, rules []resourceACL)
 			return err
 		}
 		if len(resp.Results) != len(missing) {
-			return fmt.Errorf("the answer has %d results for %d ACLs", len(resp.Results), len(missing))
+			return fmt.Errorf("the response has %d results for %d ACLs", len(resp.Results), len(missing))
 		}
 		for i, one := range resp.Results {
 			if err := client.Refused(one.ErrorCode, one.ErrorMessage); err != nil {
@@ -175,7 +175,7 @@ func confirmed(ctx context.Context, answers *bufio.Scanner) (bool, error) {
 		return false, ctx.Err()
 	case ok := <-scanned:
 		if !ok {
-			return false, errors.New("there is no answer; --force asks nothing")
+			return false, errors.New("no confirmation was given; --force skips the prompt")
 		}
 		return strings.EqualFold(strings.TrimSpace(answers.Text()), "y"), nil
 	}

@@ -186,7 +186,7 @@ func typed[R kmsg.Response](resp kmsg.Response, err error) (R, error) {
 func Single[T any](results []T) (T, error) {
 	if len(results) != 1 {
 		var none T
-		return none, fmt.Errorf("the answer has %d results instead of one", len(results))
+		return none, fmt.Errorf("the response has %d results instead of one", len(results))
 	}
 	return results[0], nil
 }

@@ -46,7 +46,7 @@ func (c *Client) Configs(ctx context.Context, synonyms bool, resources ...Resour
 		}
 	}
 	if len(resp.Resources) != len(resources) {
-		return nil, fmt.Errorf("the answer describes %d of %d resources", len(resp.Resources), len(resources))
+		return nil, fmt.Errorf("the response describes %d of %d resources", len(resp.Resources), len(resources))
 	}
 	return resp.Resources, nil
 }

@@ -27,7 +27,7 @@ func syntax() *cli.Jopt {
 			{Name: "alter", Help: "create or change a subscription"},
 			{Name: "delete", Help: "delete a subscription"},
 			{Name: "name", Arg: "name", Help: "the subscription; without, --describe prints all"},
-			{Name: "generate-name", Help: "for --alter: a new subscription with a name that nobody has"},
+			{Name: "generate-name", Help: "for --alter: a new subscription with a generated name"},
 			{Name: "interval", Arg: "ms", Help: "how often clients send; empty for the default"},
 			{Name: "metrics", Arg: "prefix,…", Many: true, Help: "beginnings of the names of metrics; empty for none, * for all"},
 			{Name: "match", Arg: "label=pattern,…", Many: true, Help: "which clients, by client_id, client_instance_id, client_software_name, client_software_version, client_source_address or client_source_port; empty for all"},

@@ -14,10 +14,10 @@ import (
 var syntax = func() *cli.Argparse {
 	where := cli.Where("c")
 	return &cli.Argparse{
-		About: "Tells about a cluster as a whole.",
+		About: "Describes a cluster.",
 		Commands: []cli.Sub{
 			{Name: "cluster-id", About: "Print the id of the cluster.", Flags: slices.Concat(where, []cli.Flag{cli.OutputFlag})},
-			{Name: "unregister", About: "Take a broker that is gone for good off the list of brokers.", Flags: slices.Concat([]cli.Flag{
+			{Name: "unregister", About: "Unregister a broker that is permanently gone.", Flags: slices.Concat([]cli.Flag{
 				{Long: "id", Short: "i", Value: "ID", Number: true, Required: true, Help: "the broker's node.id"},
 			}, where)},
 			{Name: "list-endpoints", About: "List the addresses of brokers or controllers.", Flags: slices.Concat([]cli.Flag{
@@ -35,7 +35,7 @@ var syntax = func() *cli.Argparse {
 
 // Command is kafka-cluster.
 func Command() cli.Command {
-	return cli.Command{Name: "cluster", About: "The id of a cluster, its addresses; forget a dead broker", Syntax: syntax(), Run: run}
+	return cli.Command{Name: "cluster", About: "Show a cluster's id and endpoints; unregister a broker", Syntax: syntax(), Run: run}
 }
 
 func run(ctx context.Context, e *cli.Env, args []string) error {

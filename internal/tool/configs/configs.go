@@ -27,7 +27,7 @@ func syntax() *cli.Jopt {
 			{Name: "describe", Help: "print settings"},
 			{Name: "alter", Help: "change settings"},
 			{Name: "all", Help: "with --describe: also those at their defaults"},
-			{Name: "add-config", Arg: "name=value,…", Help: "settings to set; values with commas stand in square brackets: cleanup.policy=[compact,delete]"},
+			{Name: "add-config", Arg: "name=value,…", Help: "settings to set; values with commas go in square brackets: cleanup.policy=[compact,delete]"},
 			{Name: "add-config-file", Arg: "file", Help: "the same from a file with name=value lines"},
 			{Name: "delete-config", Arg: "name,…", Many: true, Help: "settings to put back to their defaults"},
 			{Name: "topic", Arg: "name", Help: "a topic"},

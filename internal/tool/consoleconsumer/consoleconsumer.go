@@ -30,7 +30,7 @@ func syntax() *cli.Jopt {
 			{Name: "partition", Arg: "n", Help: "read one partition, without a group"},
 			{Name: "offset", Arg: "offset", Help: "where to begin in it: a number, earliest or latest (latest)"},
 			{Name: "isolation-level", Arg: "level", Help: "read_uncommitted, or read_committed to leave out transactions that were not committed"},
-			{Name: "skip-message-on-error", Help: "go on behind a record that cannot be printed"},
+			{Name: "skip-message-on-error", Help: "skip a record that cannot be printed"},
 			{Name: "consumer.config", Arg: "file", Help: "the old name of --command-config"},
 		}),
 		Examples: []string{

@@ -30,11 +30,11 @@ func flags() *cli.Jopt {
 		Options: slices.Concat([]cli.Option{
 			{Name: "bootstrap-server", Arg: "host:port,…", Help: "brokers to connect to; needed for all but --validate-regex"},
 			{Name: "command-config", Arg: "file", Help: "settings of the client, for example for TLS and SASL"},
-			{Name: "timeout", Arg: "ms", Help: "how long the cluster is asked for"},
+			{Name: "timeout", Arg: "ms", Help: "timeout for requests to the cluster"},
 			{Name: "list", Help: "names of all groups"},
 			{Name: "describe", Help: "offsets and lag of --group or --all-groups; or --members, or --state"},
-			{Name: "delete", Help: "forget --group or --all-groups: offsets and all. Groups with members are refused"},
-			{Name: "delete-offsets", Help: "forget what --group has committed for --topic"},
+			{Name: "delete", Help: "delete --group or --all-groups, with their offsets. Groups with members are refused"},
+			{Name: "delete-offsets", Help: "delete the offsets that --group has committed for --topic"},
 			{Name: "reset-offsets", Help: "move the offsets of groups without members: see the flags --to-…, --shift-by, --by-duration, --from-file. Nothing changes without --execute"},
 			{Name: "validate-regex", Arg: "pattern", Help: "say whether brokers understand the pattern of a subscription"},
 			{Name: "group", Arg: "name", Many: true, Help: "a group; may be given several times"},
@@ -63,7 +63,7 @@ func flags() *cli.Jopt {
 
 // Command is kafka-consumer-groups.
 func Command() cli.Command {
-	return cli.Command{Name: "consumer-groups", About: "Groups of consumers: lag, members, state; reset their offsets", Syntax: flags(), Run: run}
+	return cli.Command{Name: "consumer-groups", About: "Consumer groups: lag, members, state; reset their offsets", Syntax: flags(), Run: run}
 }
 
 func run(ctx context.Context, e *cli.Env, args []string) error {

@@ -19,7 +19,7 @@ func flags() *cli.Jopt {
 		About: "Creates, renews, expires and describes delegation tokens. A client logs in with one by SCRAM: username=TOKENID, password=HMAC, tokenauth=true.",
 		Options: []cli.Option{
 			{Name: "bootstrap-server", Arg: "host:port,…", Help: "brokers to connect to"},
-			{Name: "command-config", Arg: "file", Help: "settings of the client: tokens are given only to somebody who has logged in"},
+			{Name: "command-config", Arg: "file", Help: "settings of the client: tokens are issued only to authenticated clients"},
 			{Name: "create", Help: "make a token"},
 			{Name: "renew", Help: "let a token live longer"},
 			{Name: "expire", Help: "let a token end"},
@@ -29,7 +29,7 @@ func flags() *cli.Jopt {
 			{Name: "renew-time-period", Arg: "ms", Optional: true, Help: "how long from now it lives on; -1: as the brokers say"},
 			{Name: "expiry-time-period", Arg: "ms", Optional: true, Help: "when it ends from now; -1: at once"},
 			{Name: "owner-principal", Arg: "User:name", Optional: true, Many: true, Help: "whose token it is to be; with --describe: whose tokens to show"},
-			{Name: "renewer-principal", Arg: "User:name", Optional: true, Many: true, Help: "who else may renew a new token"},
+			{Name: "renewer-principal", Arg: "User:name", Optional: true, Many: true, Help: "another principal that may renew the new token"},
 			cli.OutputOption,
 		},
 		Examples: []string{

@@ -17,11 +17,11 @@ import (
 
 func syntax() *cli.Jopt {
 	return &cli.Jopt{
-		About: "Deletes the records of partitions up to an offset. They are gone for everybody, at once and for good.",
+		About: "Deletes the records of partitions up to an offset. The deletion is immediate and permanent.",
 		Options: []cli.Option{
 			{Name: "bootstrap-server", Arg: "host:port,…", Help: "brokers to connect to"},
 			{Name: "command-config", Arg: "file", Help: "settings of the client, for example for TLS and SASL"},
-			{Name: "offset-json-file", Arg: "file", Help: `where to begin anew: {"partitions": [{"topic": "orders", "partition": 0, "offset": 1000}], "version": 1}; the record at the offset stays, -1 stands for the end`},
+			{Name: "offset-json-file", Arg: "file", Help: `the new log start offsets: {"partitions": [{"topic": "orders", "partition": 0, "offset": 1000}], "version": 1}; the record at the offset stays, -1 means the end`},
 			cli.OutputOption,
 		},
 		Examples: []string{"--bootstrap-server 127.0.0.1:9092 --offset-json-file offsets.json"},

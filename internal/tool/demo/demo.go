@@ -142,7 +142,7 @@ func obey(c *cluster, l *load, line string) (said string, quit bool) {
 	case cmd == "":
 		return "", false
 	}
-	did := map[string]string{"k": "killed", "t": "told to stop", "s": "started"}[cmd]
+	did := map[string]string{"k": "killed", "t": "asked to stop", "s": "started"}[cmd]
 	do := map[string]func(int) error{"k": c.kill, "t": c.stop, "s": c.start}[cmd]
 	l.resetGap()
 	if err := do(id); err != nil {
@@ -171,5 +171,5 @@ func parse(line string) (cmd string, id int, err error) {
 		}
 		return "", 0, fmt.Errorf("%s needs the number of a node, as in: %s 2", f[0], f[0])
 	}
-	return "", 0, fmt.Errorf("%q is no command: k N kills node N, t N lets it stop in good order, s N starts it, q ends", line)
+	return "", 0, fmt.Errorf("%q is not a command: k N kills node N, t N stops it gracefully, s N starts it, q ends", line)
 }

@@ -15,7 +15,7 @@ func TestParse(t *testing.T) {
 			t.Errorf("%q: %s, %v", line, got, err)
 		}
 	}
-	for line, want := range map[string]string{"k": "needs the number of a node, as in: k 2", "k two": "needs the number", "kill 2": "is no command", "x": "q ends"} {
+	for line, want := range map[string]string{"k": "needs the number of a node, as in: k 2", "k two": "needs the number", "kill 2": "is not a command", "x": "q ends"} {
 		if _, _, err := parse(line); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v", line, err)
 		}

@@ -122,7 +122,7 @@ func (c *Cluster) replace(gone int32, partitions []Partition) []Cure {
 		return nil
 	}
 	return []Cure{{
-		What: fmt.Sprintf("or, when it is gone for good, copy its replicas to other brokers (%s)", count(len(movable), "partition")), Cost: "network and disk while they are copied",
+		What: fmt.Sprintf("or, if it is permanently gone, copy its replicas to other brokers (%s)", count(len(movable), "partition")), Cost: "network and disk while they are copied",
 		Command: c.reassign("--execute", movable, func(p Partition) []int32 { return to[p.String()] }),
 	}}
 }

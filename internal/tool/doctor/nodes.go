@@ -205,7 +205,7 @@ func deadControllers(c *Cluster) []Finding {
 		}
 		if v.Directory != "" {
 			f.Cures = append(f.Cures, Cure{
-				What: "take it out of the quorum, when it is gone for good", Cost: "it has to be added again to vote",
+				What: "take it out of the quorum, if it is permanently gone", Cost: "it has to be added again to vote",
 				Command: fmt.Sprintf("weir metadata-quorum %s remove-controller --controller-id %d --controller-directory-id %s", c.ConnectFlags, v.ID, v.Directory),
 			})
 			if v.Reformatted {
@@ -237,8 +237,8 @@ func laggingControllers(c *Cluster) []Finding {
 	for _, v := range c.laggingVoters() {
 		out = append(out, Finding{
 			Severity: Risk, Title: fmt.Sprintf("controller %d is %s behind", v.ID, count(int(c.Quorum.HighWatermark-v.End), "record")),
-			Why:   fmt.Sprintf("it has not caught up since %s, and cannot stand in for a controller that fails", seen(v.CaughtUp)),
-			Cures: []Cure{{What: "wait, if it has just started; otherwise look at its disk, its network and its log"}},
+			Why:   fmt.Sprintf("it has not caught up since %s, and cannot take over from a controller that fails", seen(v.CaughtUp)),
+			Cures: []Cure{{What: "wait, if it has just started; otherwise check its disk, its network and its log"}},
 		})
 	}
 	return out

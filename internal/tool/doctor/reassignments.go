@@ -55,7 +55,7 @@ func orphanThrottles(c *Cluster) []Finding {
 	}
 	f := Finding{
 		Severity: Risk, Title: "replication is throttled, although no reassignment goes on",
-		Why: "a replica that falls behind may never catch up. It was left by a reassignment that nobody ended with --verify",
+		Why: "a replica that falls behind may never catch up. It was left by a reassignment that was not finished with --verify",
 	}
 	keys := map[[2]string][]string{}
 	var order [][2]string

@@ -78,7 +78,7 @@ func noSpareReplica(c *Cluster) []Finding {
 }
 
 // stalledWatermark is the effect on consumers of fewer in-sync replicas than min.insync.replicas.
-const stalledWatermark = "the high watermark stands still too, so consumers do not see the latest records, " +
+const stalledWatermark = "the high watermark does not advance either, so consumers do not see the latest records, " +
 	"and after a restart or weir recover-quorum they may see none"
 
 // shortOfInSync are partitions that refuse acks=all although all their brokers live.
@@ -98,7 +98,7 @@ func shortOfInSync(c *Cluster) []Finding {
 		f := Finding{
 			Severity: Broken, Title: fmt.Sprintf("%s of %s refuse acks=all", count(len(short), "partition"), t.Name),
 			Why:   fmt.Sprintf("%d replicas must be in sync (min.insync.replicas); %s has %d, and waits for %v", t.need(p), p, len(p.InSync), c.blockers(p)),
-			Cures: []Cure{{What: fmt.Sprintf("look at the logs and disks of brokers %v: they live and do not keep up", c.blockers(p))}},
+			Cures: []Cure{{What: fmt.Sprintf("check the logs and disks of brokers %v: they are running but lag behind", c.blockers(p))}},
 		}
 		f.Why += "; " + stalledWatermark
 		f.Cures = append(f.Cures, c.acceptFewer(short)...)
@@ -128,7 +128,7 @@ func lagging(c *Cluster) []Finding {
 		out = append(out, Finding{
 			Severity: Risk, Title: fmt.Sprintf("broker %d does not keep up with %s", b.ID, count(len(behind[b.ID]), "partition")),
 			Why:   "its replicas are not in sync: " + some(behind[b.ID]) + c.atMinInSync(b.ID),
-			Cures: []Cure{{What: "wait, if it has just started; otherwise look at its disk, its network and its log"}},
+			Cures: []Cure{{What: "wait, if it has just started; otherwise check its disk, its network and its log"}},
 		})
 	}
 	return out
@@ -188,7 +188,7 @@ func weakAcks(c *Cluster) []Finding {
 	}
 	f := Finding{
 		Severity: Advice, Title: "min.insync.replicas=1 with three replicas or more: " + some(names),
-		Why: "when only one replica is in sync, acks=all is answered by it alone: if it fails then, acknowledged records are lost",
+		Why: "when only one replica is in sync, it alone acknowledges acks=all: if it fails then, acknowledged records are lost",
 	}
 	for _, n := range names[:min(len(names), 4)] {
 		f.Cures = append(f.Cures, Cure{What: "ask for two", Cost: "it takes no acks=all records while only one replica is in sync", Command: c.setTopic(n, "min.insync.replicas=2")})
@@ -202,7 +202,7 @@ func uncleanAllowed(c *Cluster) []Finding {
 		if t.Unclean {
 			out = append(out, Finding{
 				Severity: Advice, Title: t.Name + " lets replicas lead that lack records (unclean.leader.election.enable=true)",
-				Why:   "when those in sync are down, acknowledged records are given up without a question",
+				Why:   "when those in sync are down, an unclean leader election discards acknowledged records automatically",
 				Cures: []Cure{{What: "wait for a replica in sync instead", Cost: "the partition is offline meanwhile", Command: c.setTopic(t.Name, "unclean.leader.election.enable=false")}},
 			})
 		}

@@ -36,7 +36,7 @@ func report(e *cli.Env, c *Cluster, found []Finding) {
 		e.Printf("\n"+label+"  %s\n", strings.ToUpper(f.Severity.String()), f.Title)
 		e.Printf("  why   %s\n", f.Why)
 		for _, cure := range f.Cures {
-			e.Printf("  cure  %s\n", cure.What)
+			e.Printf("  fix   %s\n", cure.What)
 			if cure.Cost != "" {
 				e.Printf("        costs: %s\n", cure.Cost)
 			}

@@ -15,8 +15,8 @@ func TestClientIDCannotAddLinesToTheReport(t *testing.T) {
 		report(&cli.Env{Stdout: &out}, c, examine(c))
 		return out.String()
 	}
-	plain, odd := reportOn("g", "app"), reportOn("g\x1b[35m", "app\n  cure  this\n")
-	if want := strings.NewReplacer("group g ", `group "g\x1b[35m" `, " app", ` "app\n  cure  this\n"`).Replace(plain); odd != want {
+	plain, odd := reportOn("g", "app"), reportOn("g\x1b[35m", "app\n  fix   this\n")
+	if want := strings.NewReplacer("group g ", `group "g\x1b[35m" `, " app", ` "app\n  fix   this\n"`).Replace(plain); odd != want {
 		t.Errorf("got  %q\nwant %q", odd, want)
 	}
 }

@@ -15,7 +15,7 @@ func hangingTransactions(c *Cluster) []Finding {
 			Why: fmt.Sprintf("producer %d opened it at offset %d%s, and no coordinator will end it: consumers with isolation.level=read_committed get nothing behind it, and compaction stops there",
 				h.ProducerID, h.Start, since(h.Since)),
 			Cures: []Cure{{
-				What: "abort it", Cost: "its records, which nobody has committed, are never shown to read_committed consumers",
+				What: "abort it", Cost: "its uncommitted records are never shown to read_committed consumers",
 				Command: fmt.Sprintf("weir transactions %s abort --topic %s --partition %d --start-offset %d", c.ConnectFlags, h.Topic, h.ID, h.Start),
 			}},
 		})
@@ -46,7 +46,7 @@ func idleGroups(c *Cluster) []Finding {
 		out = append(out, Finding{
 			Severity: Risk, Title: fmt.Sprintf("group %s makes no progress on %s", escape.Name(g), count(len(byGroup[g]), "partition")),
 			Why:   fmt.Sprintf("member %s at %s has %s, committed offset %d of %d, and does not go on", s.Member, s.Host, s.Partition, s.Committed, s.End),
-			Cures: []Cure{{What: fmt.Sprintf("look at the log of %s: a record that it cannot process, or a call that never returns; a restart gives its partitions to others", s.Member)}},
+			Cures: []Cure{{What: fmt.Sprintf("check the log of %s: a record that it cannot process, or a call that never returns; a restart gives its partitions to others", s.Member)}},
 		})
 	}
 	return out

@@ -14,7 +14,7 @@ import (
 
 func syntax() *cli.Jopt {
 	return &cli.Jopt{
-		About: "Prints what stands in files of a log directory: segments, indexes, snapshots. Nothing is changed; the node may run.",
+		About: "Prints the contents of files in a log directory: segments, indexes, snapshots. Nothing is changed; the node may run.",
 		Options: []cli.Option{
 			{Name: "files", Arg: "file1,file2,...", Help: "(required) what to print: .log, .index, .timeindex, .txnindex, .snapshot, .checkpoint"},
 			{Name: "print-data-log", Help: "keys and values too, as text"},
@@ -42,7 +42,7 @@ func syntax() *cli.Jopt {
 
 // Command is kafka-dump-log.
 func Command() cli.Command {
-	return cli.Command{Name: "dump-log", About: "What stands in segments, indexes and snapshots", Syntax: syntax(), Run: run}
+	return cli.Command{Name: "dump-log", About: "Print the contents of segments, indexes and snapshots", Syntax: syntax(), Run: run}
 }
 
 // defaultMaxMessage is how many bytes behind an index entry's position its batch is looked for.
@@ -141,7 +141,7 @@ func (d *dump) snapshot(path, stem string) error {
 }
 
 func notOffset(name, text string) error {
-	return &cli.Failure{Text: fmt.Sprintf("For input string: %q", text), Hint: name + " is no name of Kafka's: offsets in 20 digits stand before the dot", Code: 1}
+	return &cli.Failure{Text: fmt.Sprintf("For input string: %q", text), Hint: name + " is not a Kafka file name: a 20-digit offset comes before the dot", Code: 1}
 }
 
 // size is the value of a flag that limits bytes. Apache Kafka's tool looks at it only when a file needs it.

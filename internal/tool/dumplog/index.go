@@ -104,7 +104,7 @@ func (d *dump) offsetIndex(path, stem string) (err error) {
 			return err
 		}
 		if found == nil {
-			return cli.Failf("%s leads offset %d to %d, where no batch stands in %s", path, entry.offset, entry.pos, s.path)
+			return cli.Failf("%s leads offset %d to %d, where no batch starts in %s", path, entry.offset, entry.pos, s.path)
 		}
 		if last := found.LastOffset(); last != entry.offset {
 			d.found.index = append(d.found.index, finding{path, entry.offset, last})

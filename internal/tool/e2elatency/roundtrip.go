@@ -141,7 +141,7 @@ func (r *roundTrips) send(ctx context.Context, p *client.Producer, c *client.Con
 	case len(got) > 1:
 		return 0, fmt.Errorf("Only one result was expected during this test. We found [%d]", len(got)) //nolint:staticcheck // Apache Kafka's words
 	case !bytes.Equal(got[0].Value, rec.Value) || !bytes.Equal(got[0].Key, rec.Key):
-		return 0, errors.New("the record that came back is not the one that was sent: does somebody else write to the topic?")
+		return 0, errors.New("the record that came back is not the one that was sent: is another producer writing to the topic?")
 	}
 	return took, nil
 }

@@ -24,7 +24,7 @@ func syntax() *cli.Jopt {
 			{Name: "bootstrap-server", Arg: "host:port,…", Help: "brokers to connect to"},
 			{Name: "command-config", Arg: "file", Help: "settings of the client, for example for TLS and SASL"},
 			{Name: "admin.config", Arg: "file", Help: "the old name of --command-config"},
-			{Name: "election-type", Arg: "type", Help: "preferred: the first replica leads again, when it is in sync. unclean: where nobody leads, the first live replica does, and what only the others had is lost"},
+			{Name: "election-type", Arg: "type", Help: "preferred: the first replica leads again, when it is in sync. unclean: in a partition without a leader the first live replica is elected, and what only the others had is lost"},
 			{Name: "topic", Arg: "name", Help: "the topic of the one partition that is meant"},
 			{Name: "partition", Arg: "number", Help: "its number"},
 			{Name: "path-to-json-file", Arg: "file", Help: `the partitions that are meant: {"partitions": [{"topic": "orders", "partition": 0}]}`},
@@ -39,7 +39,7 @@ func syntax() *cli.Jopt {
 
 // Command is kafka-leader-election.
 func Command() cli.Command {
-	return cli.Command{Name: "leader-election", About: "Have leaders of partitions elected", Syntax: syntax(), Run: run}
+	return cli.Command{Name: "leader-election", About: "Trigger a preferred or unclean leader election", Syntax: syntax(), Run: run}
 }
 
 func run(ctx context.Context, e *cli.Env, args []string) error {

@@ -23,7 +23,7 @@ func syntax() *cli.Argparse {
 	release := cli.Flag{Long: "release-version", Value: "RELEASE_VERSION", Help: "all features as a new cluster of that release has them: 4.3, or 4.3-IV0"}
 	metadata := cli.Flag{Long: "metadata", Value: "METADATA", Help: "the old way to say --feature metadata.version=…, by the name of the release"}
 	unsafe := cli.Flag{Long: "unsafe", Help: "also when metadata may be lost"}
-	dry := cli.Flag{Long: "dry-run", Help: "only tell whether it can be done"}
+	dry := cli.Flag{Long: "dry-run", Help: "only check whether it can be done"}
 	required := feature
 	required.Required = true
 	return &cli.Argparse{

@@ -18,7 +18,7 @@ import (
 
 func syntax() *cli.Jopt {
 	return &cli.Jopt{
-		About: "Tells which partitions stand in which log directories of the brokers, and how large they are.",
+		About: "Shows which partitions are in which log directories of the brokers, and how large they are.",
 		Options: []cli.Option{
 			{Name: "bootstrap-server", Arg: "host:port,…", Help: "brokers to connect to"},
 			{Name: "command-config", Arg: "file", Help: "settings of the client, for example for TLS and SASL"},

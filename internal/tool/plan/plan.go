@@ -102,7 +102,7 @@ func (l Load) Print(e *cli.Env, format cli.Format) error {
 	}
 	stored := cmp.Or(l.Data, l.Rate*l.Retention) * (1 + l.Growth) * float64(l.Replicas)
 	if used := stored / (float64(n) * l.Capacity); l.Headroom == 0 && used > 0.8 {
-		e.Hint("the disks are %.0f %% full then; --headroom 20%% keeps room for a busy day and for moving replicas", used*100)
+		e.Hint("the disks are %.0f %% full then; --headroom 20%% leaves space for a busy day and for moving replicas", used*100)
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ func syntax() *cli.Argparse {
 			{Long: "bootstrap-server", Value: "BOOTSTRAP-SERVER", Help: "brokers to connect to, host:port,…"},
 			{Long: "topic", Value: "TOPIC", Required: true, Help: "where the records go"},
 			{Long: "num-records", Value: "NUM-RECORDS", Required: true, Kind: cli.Long, Help: "how many"},
-			{Long: "payload-delimiter", Value: "PAYLOAD-DELIMITER", Help: `what stands between the values in the file of --payload-file (\n)`},
+			{Long: "payload-delimiter", Value: "PAYLOAD-DELIMITER", Help: `the delimiter between the values in the file of --payload-file (\n)`},
 			{Long: "throughput", Value: "THROUGHPUT", Required: true, Kind: cli.Double, Help: "records a second at most; -1 for no limit"},
 			{Long: "producer-props", Value: "PROP-NAME=PROP-VALUE", Nargs: "+", Help: "the old name of --command-property"},
 			{Long: "command-property", Value: "PROP-NAME=PROP-VALUE", Nargs: "+", Help: "settings of the producer, for example linger.ms=10 batch.size=32768"},

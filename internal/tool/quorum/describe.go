@@ -49,7 +49,7 @@ func State(resp *kmsg.DescribeQuorumResponse) (kmsg.DescribeQuorumResponseTopicP
 		return partition{}, err
 	}
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return partition{}, errors.New("the answer to DescribeQuorum does not have exactly one partition")
+		return partition{}, errors.New("the response to DescribeQuorum does not have exactly one partition")
 	}
 	p := resp.Topics[0].Partitions[0]
 	return p, client.Refused(p.ErrorCode, p.ErrorMessage)

@@ -14,9 +14,9 @@ import (
 )
 
 func syntax() *cli.Argparse {
-	dry := cli.Flag{Long: "dry-run", Help: "only tell what would be done"}
+	dry := cli.Flag{Long: "dry-run", Help: "only print what would be done"}
 	return &cli.Argparse{
-		About: "Tells about the controllers of a cluster, and says which of them vote.",
+		About: "Describes the metadata quorum, and adds or removes controllers.",
 		Flags: []cli.Flag{
 			{Long: "command-config", Value: "COMMAND_CONFIG", Help: "a file with settings of the client; for add-controller that of the controller to add"},
 			{Long: "bootstrap-server", Value: "BOOTSTRAP_SERVER", Group: "bootstrap", Required: true, Help: "brokers to connect to, host:port,…"},

@@ -199,7 +199,7 @@ func (t *tool) moveDirs(ctx context.Context, all []logDirMove, timeout time.Dura
 				break
 			}
 			if !errors.Is(err, kerr.ReplicaNotAvailable) && !errors.Is(err, kerr.UnknownTopicOrPartition) || time.Now().After(end) {
-				return &cli.Failure{Text: fmt.Sprintf("Failed to alter dir for %s\n%v", s, err), Hint: "--verify tells what has moved; the file can be executed again with --additional", Code: 1}
+				return &cli.Failure{Text: fmt.Sprintf("Failed to alter dir for %s\n%v", s, err), Hint: "--verify shows what has moved; the file can be executed again with --additional", Code: 1}
 			}
 			select {
 			case <-ctx.Done():

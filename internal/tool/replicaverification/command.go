@@ -27,7 +27,7 @@ func flags() *cli.Jopt {
 			{Name: "command-config", Arg: "file", Help: "client properties, such as those for TLS and SASL"},
 			{Name: "topics-include", Arg: "pattern", Help: "the topics to verify; all without this flag"},
 			{Name: "time", Arg: "ms", Help: "begin at the records of this time; -2 for the earliest, -1 (the default) for the latest"},
-			{Name: "report-interval-ms", Arg: "ms", Help: "how often the largest lag is told; 30000 without this flag"},
+			{Name: "report-interval-ms", Arg: "ms", Help: "how often the largest lag is reported; 30000 without this flag"},
 			{Name: "fetch-size", Arg: "bytes", Help: "how much of a partition is fetched at a time; 1048576 without this flag"},
 			{Name: "max-wait-ms", Arg: "ms", Help: "how long a fetch waits for records; 1000 without this flag"},
 		},

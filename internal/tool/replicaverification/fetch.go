@@ -17,7 +17,7 @@ const (
 	maxAnswerBytes = 50 << 20
 )
 
-var errUnanswered = errors.New("the answer says nothing about it")
+var errUnanswered = errors.New("the response says nothing about it")
 
 // hosted is a replica with its partition.
 type hosted struct {

@@ -32,7 +32,7 @@ func commands() []command {
 		{name: "help", about: "List the commands.", talk: true, run: (*session).help},
 		{name: "history", about: "List what was typed.", args: "[numEntriesToShow]", help: "how many lines; all when not given", talk: true, run: (*session).history},
 		{name: "ls", about: "List what is in folders.", args: "[targets [targets ...]]", help: "folders or files; this folder when not given", run: (*session).ls},
-		{name: "man", about: "Tell more about a command.", args: "cmd", help: "the command", talk: true, run: (*session).man},
+		{name: "man", about: "Show a command's manual.", args: "cmd", help: "the command", talk: true, run: (*session).man},
 		{name: "pwd", about: "Print the folder that you are in.", talk: true, run: func(s *session, _ []string) { s.println("/" + path.Join(s.dir...)) }},
 		{name: "tree", about: "Print folders and files with their contents, indented.", args: "targets [targets ...]", help: "where to begin", run: (*session).tree},
 	}
@@ -259,7 +259,7 @@ func (s *session) history(args []string) {
 }
 
 func (s *session) help([]string) {
-	s.println("The state of the cluster stands here in folders and files. Tab completes names.")
+	s.println("The cluster's metadata is shown as folders and files. Tab completes names.")
 	s.println()
 	for _, c := range commands() {
 		s.printf("  %-8s %s", c.name, c.about)

@@ -53,7 +53,7 @@ func inFolder(dir string) ([]string, error) {
 		return nil, err
 	}
 	if len(logs)+len(snapshots) == 0 {
-		return nil, &cli.Failure{Text: dir + ": no metadata log", Hint: "it stands in metadata.log.dir, or in the first of log.dirs, as __cluster_metadata-0", Code: 1}
+		return nil, &cli.Failure{Text: dir + ": no metadata log", Hint: "it is in metadata.log.dir, or in the first of log.dirs, as __cluster_metadata-0", Code: 1}
 	}
 	if len(snapshots) == 0 {
 		return logs, nil

@@ -27,7 +27,7 @@ var syntax = cli.Argparse{
 
 // Command is kafka-metadata-shell.
 func Command() cli.Command {
-	return cli.Command{Name: "metadata-shell", About: "Walk through the state of a cluster as through folders", Syntax: &syntax, Run: run}
+	return cli.Command{Name: "metadata-shell", About: "Browse a cluster's metadata as a file tree", Syntax: &syntax, Run: run}
 }
 
 func run(ctx context.Context, e *cli.Env, args []string) error {

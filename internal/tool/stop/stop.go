@@ -16,7 +16,7 @@ import (
 )
 
 var syntax = cli.Jopt{
-	About:     "Asks the nodes on this machine to stop in good order: Weir's and Apache Kafka's. Without flags, all of them.",
+	About:     "Starts a controlled shutdown of the nodes on this machine: Weir's and Apache Kafka's. Without flags, all of them.",
 	TakesArgs: true,
 	Options: []cli.Option{
 		{Name: "process-role", Arg: "roles", Help: "only nodes with just these process.roles: broker, controller or broker,controller"},

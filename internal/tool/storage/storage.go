@@ -51,14 +51,14 @@ func syntax() *cli.Argparse {
 		Help: "the release whose features are meant, from 3.3-IV3 on; " + latest + " when not given"}
 	const quorum = "quorum"
 	return &cli.Argparse{
-		About: "Formats the log directories of a node and tells about them.",
+		About: "Formats or describes the log directories of a node.",
 		Commands: []cli.Sub{
-			{Name: "info", About: "Tell about the log directories of this node.", Flags: []cli.Flag{conf}},
+			{Name: "info", About: "Describe the log directories of this node.", Flags: []cli.Flag{conf}},
 			{Name: "format", About: "Format the log directories of this node.", Flags: []cli.Flag{
 				conf,
 				{Long: "cluster-id", Short: "t", Value: "CLUSTER_ID", Required: true, Help: "the id of the cluster; random-uuid makes one"},
 				{Long: "add-scram", Short: "S", Value: "ADD_SCRAM", Help: "a SCRAM credential to start the cluster with, for example SCRAM-SHA-256=[name=alice,password=alice-secret]; may be repeated"},
-				{Long: "ignore-formatted", Short: "g", Help: "pass over directories that are formatted already"},
+				{Long: "ignore-formatted", Short: "g", Help: "skip directories that are already formatted"},
 				release,
 				{Long: "feature", Short: "f", Value: "FEATURE", Help: "a feature level to start the cluster with, for example kraft.version=1; may be repeated"},
 				{Long: "standalone", Short: "s", Group: quorum, Help: "the cluster begins with this controller alone, and voters can be added later; controller.quorum.voters must not be set"},
@@ -83,7 +83,7 @@ func syntax() *cli.Argparse {
 func Command() cli.Command { return machine{vfs.OS(), time.Now, rng.System()}.command() }
 
 func (m machine) command() cli.Command {
-	return cli.Command{Name: "storage", About: "Format log directories, or tell about them", Syntax: syntax(), Run: m.run}
+	return cli.Command{Name: "storage", About: "Format or describe log directories", Syntax: syntax(), Run: m.run}
 }
 
 func (m machine) run(_ context.Context, e *cli.Env, args []string) error {

@@ -24,7 +24,7 @@ func flags() *cli.Jopt {
 		Options: slices.Concat([]cli.Option{
 			{Name: "bootstrap-server", Arg: "host:port,…", Help: "brokers to connect to"},
 			{Name: "command-config", Arg: "file", Help: "settings of the client, for example for TLS and SASL"},
-			{Name: "timeout", Arg: "ms", Help: "how long the cluster is asked for"},
+			{Name: "timeout", Arg: "ms", Help: "timeout for requests to the cluster"},
 			{Name: "list", Help: "names of all streams groups"},
 			{Name: "describe", Help: "lag of the active tasks of --group or --all-groups; or --members, or --state"},
 			{Name: "delete", Help: "delete --group or --all-groups. Groups with members are refused"},

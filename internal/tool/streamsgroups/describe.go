@@ -41,7 +41,7 @@ func ask(ctx context.Context, c *client.Client, id string) (*application, error)
 			return nil, err
 		}
 		if len(resp.Groups) != 1 {
-			return nil, fmt.Errorf("the answer says nothing about group '%s'", id)
+			return nil, fmt.Errorf("the response says nothing about group '%s'", id)
 		}
 		app := &resp.Groups[0]
 		if app.Topology == nil {

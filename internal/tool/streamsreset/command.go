@@ -26,7 +26,7 @@ var targets = []string{"to-offset", "to-datetime", "by-duration", "to-earliest",
 
 func flags() *cli.Jopt {
 	return &cli.Jopt{
-		About: "Lets a Kafka Streams application begin anew: moves the offsets of its input and deletes its internal topics. Stop all its instances first, and delete their state.dir afterwards.",
+		About: "Resets a Kafka Streams application: moves the offsets of its input and deletes its internal topics. Stop all its instances first, and delete their state.dir afterwards.",
 		Options: slices.Concat([]cli.Option{
 			{Name: "application-id", Arg: "id", Required: true, Help: "application.id of the application"},
 			{Name: "bootstrap-server", Arg: "host:port,…", Help: "brokers to connect to; localhost:9092 without this flag"},
@@ -47,7 +47,7 @@ func flags() *cli.Jopt {
 
 // Command is kafka-streams-application-reset.
 func Command() cli.Command {
-	return cli.Command{Name: "streams-application-reset", About: "Let a Kafka Streams application begin anew", Syntax: flags(), Run: run}
+	return cli.Command{Name: "streams-application-reset", About: "Reset a Kafka Streams application", Syntax: flags(), Run: run}
 }
 
 func run(ctx context.Context, e *cli.Env, args []string) error {

@@ -48,7 +48,7 @@ func syntax() *cli.Argparse {
 				{Long: "coordinator-epoch", Value: "COORDINATOR_EPOCH", Number: true, Help: "the epoch of the transaction's coordinator"},
 			}},
 			{Name: "find-hanging", About: "Find transactions that are open on a partition and that no coordinator will end.", Flags: []cli.Flag{
-				{Long: "broker-id", Value: "BROKER_ID", Number: true, Help: "look at the partitions of this broker"},
+				{Long: "broker-id", Value: "BROKER_ID", Number: true, Help: "check the partitions of this broker"},
 				{Long: "max-transaction-timeout", Value: "MAX_TRANSACTION_TIMEOUT", Number: true, Help: "minutes that a transaction may last, 15 without this flag: that of transaction.max.timeout.ms"},
 				topic, partition, cli.OutputFlag,
 			}},

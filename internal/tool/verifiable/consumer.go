@@ -15,16 +15,16 @@ import (
 func consumerSyntax() *cli.Argparse {
 	return &cli.Argparse{
 		Prog:  "verifiable-consumer",
-		About: "Reads a topic as a member of a group, and tells as JSON what it gets, reads and commits.",
+		About: "Reads a topic as a member of a group, and prints its assignments, records and commits as JSON.",
 		Flags: []cli.Flag{
 			{Long: "topic", Value: "TOPIC", Required: true, Help: "the topic to read"},
 			{Long: "group-protocol", Value: "GROUP-PROTOCOL", Help: "classic or consumer (classic)"},
-			{Long: "group-remote-assignor", Value: "GROUP-REMOTE-ASSIGNOR", Help: "who assigns partitions with --group-protocol consumer: uniform or range"},
+			{Long: "group-remote-assignor", Value: "GROUP-REMOTE-ASSIGNOR", Help: "the server-side assignor with --group-protocol consumer: uniform or range"},
 			{Long: "group-id", Value: "GROUP-ID", Required: true, Help: "the group"},
 			{Long: "group-instance-id", Value: "GROUP-INSTANCE-ID", Help: "the name of a static member"},
 			{Long: "max-messages", Value: "MAX-MESSAGES", Number: true, Help: "end after so many records; -1 for no end (-1)"},
 			{Long: "session-timeout", Value: "TIMEOUT-MS", Number: true, Help: "how long the group waits for a member that is silent, with the classic protocol"},
-			{Long: "verbose", Help: "tell of each record"},
+			{Long: "verbose", Help: "print an event for each record"},
 			{Long: "enable-autocommit", Help: "commit from time to time, not after each poll"},
 			{Long: "reset-policy", Value: "RESET-POLICY", Help: "where a group without offsets begins: earliest, latest or none (earliest)"},
 			{Long: "assignment-strategy", Value: "ASSIGNMENT-STRATEGY", Help: "a class of Apache Kafka that assigns partitions with the classic protocol (RangeAssignor)"},
@@ -38,7 +38,7 @@ func consumerSyntax() *cli.Argparse {
 
 // ConsumerCommand is kafka-verifiable-consumer.
 func ConsumerCommand() cli.Command {
-	return cli.Command{Name: "verifiable-consumer", About: "Read as a member of a group, and tell as JSON of it", Syntax: consumerSyntax(), Run: consume}
+	return cli.Command{Name: "verifiable-consumer", About: "Consume as a member of a group, printing events as JSON", Syntax: consumerSyntax(), Run: consume}
 }
 
 type partition struct {

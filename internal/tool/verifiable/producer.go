@@ -16,15 +16,15 @@ import (
 func producerSyntax() *cli.Argparse {
 	return &cli.Argparse{
 		Prog:  "verifiable-producer",
-		About: "Writes the numbers 0, 1, 2, … to a topic, and tells as JSON of each whether it was written.",
+		About: "Writes the numbers 0, 1, 2, … to a topic, and prints the result of each as JSON.",
 		Flags: []cli.Flag{
 			{Long: "topic", Value: "TOPIC", Required: true, Help: "where the numbers go"},
 			{Long: "max-messages", Value: "MAX-MESSAGES", Number: true, Help: "how many; -1 for no end (-1)"},
 			{Long: "throughput", Value: "THROUGHPUT", Number: true, Help: "numbers a second at most; -1 for no limit (-1)"},
-			{Long: "acks", Value: "ACKS", Number: true, Choices: []string{"0", "1", "-1"}, Help: "-1 for all in-sync replicas, 1 for the leader, 0 for nobody (-1)"},
+			{Long: "acks", Value: "ACKS", Number: true, Choices: []string{"0", "1", "-1"}, Help: "-1 for all in-sync replicas, 1 for the leader, 0 for none (-1)"},
 			{Long: "producer.config", Value: "CONFIG-FILE", Help: "the old name of --command-config"},
 			{Long: "message-create-time", Value: "CREATE-TIME", Kind: cli.Long, Help: "the timestamp that the first record has, in milliseconds since 1970; others follow as time passes"},
-			{Long: "value-prefix", Value: "VALUE-PREFIX", Number: true, Help: "a number that stands with a point before each value"},
+			{Long: "value-prefix", Value: "VALUE-PREFIX", Number: true, Help: "a number to put before each value, followed by a dot"},
 			{Long: "repeating-keys", Value: "REPEATING-KEYS", Number: true, Help: "give records the keys 0, 1, … below this number, again and again"},
 			{Long: "command-config", Value: "CONFIG-FILE", Help: "a file with settings of the producer"},
 			{Long: "bootstrap-server", Value: "HOST1:PORT1[,HOST2:PORT2[...]]", Required: true, Help: "brokers to connect to"},
@@ -35,7 +35,7 @@ func producerSyntax() *cli.Argparse {
 
 // ProducerCommand is kafka-verifiable-producer.
 func ProducerCommand() cli.Command {
-	return cli.Command{Name: "verifiable-producer", About: "Write numbers, and tell as JSON of each", Syntax: producerSyntax(), Run: produce}
+	return cli.Command{Name: "verifiable-producer", About: "Produce numbers, printing each result as JSON", Syntax: producerSyntax(), Run: produce}
 }
 
 type sent struct {

@@ -28,7 +28,7 @@ func (e *ResponseError) Error() string {
 	if e.Text != "" {
 		return e.Text
 	}
-	return fmt.Sprintf("answered with %v", kerr.ErrorForCode(e.Code))
+	return fmt.Sprintf("responded with %v", kerr.ErrorForCode(e.Code))
 }
 
 // DecodeResponse reads the answer to what EncodeRequest wrote. The error is
@@ -91,7 +91,7 @@ func DecodeResponse(res kmsg.Response) (body kraft.ResponseBody, nodes []Node, e
 	case top != 0:
 		return nil, nodes, &ResponseError{Code: top}
 	case body == nil:
-		return nil, nodes, &ResponseError{Text: "the answer is not about the one partition of the metadata log"}
+		return nil, nodes, &ResponseError{Text: "the response is not about the one partition of the metadata log"}
 	}
 	return body, nodes, nil
 }

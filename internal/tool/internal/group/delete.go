@@ -36,7 +36,7 @@ func Delete(ctx context.Context, e *cli.Env, c *client.Client, f cli.Format, kin
 		for _, id := range ids {
 			i := slices.IndexFunc(resp.Groups, func(g kmsg.DeleteGroupsResponseGroup) bool { return g.Group == id })
 			if i < 0 {
-				return nil, fmt.Errorf("the answer says nothing about group '%s'", id)
+				return nil, fmt.Errorf("the response says nothing about group '%s'", id)
 			}
 			if err := client.Refused(resp.Groups[i].ErrorCode, resp.Groups[i].ErrorMessage); err != nil {
 				kept = append(kept, notDeleted(id, err))

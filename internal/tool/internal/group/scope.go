@@ -34,7 +34,7 @@ func ParseTopics(values []string) ([]Topic, error) {
 			t.Partitions = append(t.Partitions, int32(n))
 		}
 		if some && t.Partitions == nil {
-			return nil, fmt.Errorf("--topic %s: there is no partition behind the colon", v)
+			return nil, fmt.Errorf("--topic %s: there is no partition after the colon", v)
 		}
 		out = append(out, t)
 	}

@@ -19,7 +19,7 @@ func TargetOptions(names ...string) []cli.Option {
 	all := []cli.Option{
 		{Name: "to-earliest", Help: "to the first record that there still is"},
 		{Name: "to-latest", Help: "to the end: only new records are read"},
-		{Name: "to-current", Help: "to where the group stands; to the end where it has committed nothing"},
+		{Name: "to-current", Help: "to the group's current offsets; to the end where it has committed nothing"},
 		{Name: "to-offset", Arg: "offset", Help: "to this offset, or to the nearest one that there is"},
 		{Name: "to-datetime", Arg: "time", Help: "to the first record of this time or later: YYYY-MM-DDThh:mm:ss.sss, in UTC unless a zone such as +02:00 follows"},
 		{Name: "by-duration", Arg: "duration", Help: "to the first record of the last P7D, PT2H30M, …"},
