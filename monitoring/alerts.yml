@@ -49,7 +49,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $value }} brokers are fenced."
-          action: "Run weir doctor for the cause, and unregister a broker that is gone for good."
+          action: "Run weir doctor for the cause, and unregister a broker that is permanently gone."
       - alert: WeirUncleanElection
         expr: increase(kafka_controller_controllerstats_uncleanleaderelections_total[15m]) > 0
         labels:

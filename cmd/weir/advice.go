@@ -91,7 +91,7 @@ func safeCommand() *cobra.Command {
 		RunE: func(_ *cobra.Command, args []string) error {
 			id, err := strconv.ParseInt(args[0], 10, 32)
 			if err != nil || id < 0 {
-				return fmt.Errorf("%q is no node.id", args[0])
+				return fmt.Errorf("%q is not a node.id", args[0])
 			}
 			advice("safe-to-stop", func(ctx context.Context, e *cli.Env) error { return doctor.RunSafeToStop(ctx, e, o, int32(id)) })
 			return nil

@@ -62,7 +62,7 @@ the highest epoch, then offset; that takes a backup first. See docs/quorum.md, "
 	f.StringArrayVar(&server.overrides, "override", nil, "set one key, as for weir server: key=value (repeatable)")
 	f.StringVar(&o.From, "from", "", "take the metadata from this copy of another node's metadata log directory")
 	f.BoolVar(&o.Execute, "execute", false, "run the plan")
-	f.BoolVar(&o.Force, "force", false, "go on although something accepts connections at another node's address")
+	f.BoolVar(&o.Force, "force", false, "continue although something accepts connections at another node's address")
 	f.BoolVar(&o.Undo, "undo", false, "restore the backup; possible until the recovered node has led")
 	cmd.MarkFlagsMutuallyExclusive("undo", "from")
 	return cmd

@@ -84,7 +84,7 @@ func (l *Log) applyHint(h committedHint) error {
 	if l.core.Incomplete() {
 		if set, _ := l.core.Voters(); h.Alone && set.Len() <= 1 {
 			return fmt.Errorf("%s: the metadata log ends at offset %d, but it was committed up to %d and there is no other voter. "+
-				"Restore the directory, or remove %s to go on without the lost metadata",
+				"Restore the directory, or remove %s to continue without the lost metadata",
 				filepath.Join(l.dir, l.segmentOf(end)), end, h.End.Offset, l.hintPath())
 		}
 		l.o.Logger.Warn("metadata log lacks committed records; waiting for a leader that has them (if no voter does, remove the hint file)",

@@ -30,7 +30,7 @@ func TestLikelyMistakes(t *testing.T) {
 		{"*", "User:*", "*"}:                      "",
 		{"t", "User:CN=a,O=b", "0:0:0:0:0:0:0:1"}: "",
 		{"t", "User:a", "10.0.0.1"}:               "",
-		{"t*", "User:a", "*"}:                     "no wildcard",
+		{"t*", "User:a", "*"}:                     "not a wildcard",
 		{"t", "user:a", "*"}:                      "begin with User:",
 		{"t", "User:a,User:b", "*"}:               "one principal",
 		{"t", "User:a", "localhost"}:              "matches no client",

@@ -44,7 +44,7 @@ func flags() *cli.Jopt {
 			{Name: "producer", Help: "all that a producer needs for --topic, and --transactional-id if given"},
 			{Name: "consumer", Help: "all that a consumer needs for --topic and --group"},
 			{Name: "idempotent", Help: "with --producer: allow idempotence, which brokers before 2.8 want to have allowed"},
-			{Name: "force", Help: "ask nothing"},
+			{Name: "force", Help: "do not prompt for confirmation"},
 			cli.OutputOption,
 		},
 		Examples: []string{

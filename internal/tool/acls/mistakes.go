@@ -10,7 +10,7 @@ import (
 func likelyMistakes(r resourceACL) []string {
 	var out []string
 	if r.name != "*" && strings.Contains(r.name, "*") {
-		out = append(out, fmt.Sprintf("the * in %q is no wildcard; for a prefix, leave it out and add --resource-pattern-type prefixed", r.name))
+		out = append(out, fmt.Sprintf("the * in %q is not a wildcard; for a prefix, leave it out and add --resource-pattern-type prefixed", r.name))
 	}
 	for _, a := range r.entries {
 		kind, user, _ := strings.Cut(a.principal, ":")

@@ -26,7 +26,7 @@ func syntax() *cli.Jopt {
 			{Name: "describe", Help: "print subscriptions"},
 			{Name: "alter", Help: "create or change a subscription"},
 			{Name: "delete", Help: "delete a subscription"},
-			{Name: "name", Arg: "name", Help: "the subscription; without, --describe prints all"},
+			{Name: "name", Arg: "name", Help: "the subscription; by default --describe prints all"},
 			{Name: "generate-name", Help: "for --alter: a new subscription with a generated name"},
 			{Name: "interval", Arg: "ms", Help: "how often clients send; empty for the default"},
 			{Name: "metrics", Arg: "prefix,…", Many: true, Help: "beginnings of the names of metrics; empty for none, * for all"},

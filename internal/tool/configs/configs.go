@@ -43,7 +43,7 @@ func syntax() *cli.Jopt {
 			{Name: "ip", Arg: "address", Help: "an address that clients come from"},
 			{Name: "ip-defaults", Help: "quotas of addresses without quotas of their own"},
 			{Name: "entity-type", Arg: "type", Many: true, Suggestions: kinds, Help: "the long way to say whose settings: " + strings.Join(kinds, ", ")},
-			{Name: "entity-name", Arg: "name", Many: true, Help: "the name that belongs to --entity-type; without, all are described"},
+			{Name: "entity-name", Arg: "name", Many: true, Help: "the name that belongs to --entity-type; by default all are described"},
 			{Name: "entity-default", Help: "instead of a name: the defaults"},
 			cli.OutputOption,
 		},

@@ -17,7 +17,7 @@ func shareSyntax() *cli.Jopt {
 			{Name: "topic", Arg: "topic", Help: "(required) the topic to read"},
 			{Name: "release", Help: "give records back after printing, so that they are delivered again"},
 			{Name: "reject", Help: "reject records after printing: they are not delivered again"},
-			{Name: "reject-message-on-error", Help: "reject a record that cannot be printed, and go on"},
+			{Name: "reject-message-on-error", Help: "reject a record that cannot be printed, and continue"},
 			{Name: "consumer-config", Arg: "file", Help: "the old name of --command-config"},
 		}),
 		Examples: []string{

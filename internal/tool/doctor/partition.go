@@ -100,7 +100,7 @@ func parsePartition(name string) (string, int32, error) {
 	i := strings.LastIndexByte(name, '-')
 	id, err := strconv.ParseInt(name[i+1:], 10, 32)
 	if i <= 0 || err != nil || id < 0 {
-		return "", 0, cli.Failf("%q is no partition; example: orders-3", name)
+		return "", 0, cli.Failf("%q is not a partition; example: orders-3", name)
 	}
 	return name[:i], int32(id), nil
 }

@@ -69,7 +69,7 @@ func noSpareReplica(c *Cluster) []Finding {
 			f.Cures = append(f.Cures, c.raise(tight, t.MinInSync+1))
 		}
 		f.Cures = append(f.Cures, Cure{
-			What: "ask for fewer in sync", Cost: "an acknowledged record may have a copy less",
+			What: "lower min.insync.replicas", Cost: "an acknowledged record may have a copy less",
 			Command: c.setTopic(t.Name, fmt.Sprintf("min.insync.replicas=%d", len(tight[0].Replicas)-1)),
 		})
 		out = append(out, f)
@@ -191,7 +191,7 @@ func weakAcks(c *Cluster) []Finding {
 		Why: "when only one replica is in sync, it alone acknowledges acks=all: if it fails then, acknowledged records are lost",
 	}
 	for _, n := range names[:min(len(names), 4)] {
-		f.Cures = append(f.Cures, Cure{What: "ask for two", Cost: "it takes no acks=all records while only one replica is in sync", Command: c.setTopic(n, "min.insync.replicas=2")})
+		f.Cures = append(f.Cures, Cure{What: "raise min.insync.replicas to 2", Cost: "it takes no acks=all records while only one replica is in sync", Command: c.setTopic(n, "min.insync.replicas=2")})
 	}
 	return []Finding{f}
 }

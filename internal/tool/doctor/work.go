@@ -12,7 +12,7 @@ func hangingTransactions(c *Cluster) []Finding {
 	for _, h := range c.Hanging {
 		out = append(out, Finding{
 			Severity: Broken, Title: fmt.Sprintf("%s has a hanging transaction", h.Partition),
-			Why: fmt.Sprintf("producer %d opened it at offset %d%s, and no coordinator will end it: consumers with isolation.level=read_committed get nothing behind it, and compaction stops there",
+			Why: fmt.Sprintf("producer %d opened it at offset %d%s, and no coordinator will end it: consumers with isolation.level=read_committed get nothing after it, and compaction stops there",
 				h.ProducerID, h.Start, since(h.Since)),
 			Cures: []Cure{{
 				What: "abort it", Cost: "its uncommitted records are never shown to read_committed consumers",
@@ -45,7 +45,7 @@ func idleGroups(c *Cluster) []Finding {
 		s.Member = escape.Name(s.Member)
 		out = append(out, Finding{
 			Severity: Risk, Title: fmt.Sprintf("group %s makes no progress on %s", escape.Name(g), count(len(byGroup[g]), "partition")),
-			Why:   fmt.Sprintf("member %s at %s has %s, committed offset %d of %d, and does not go on", s.Member, s.Host, s.Partition, s.Committed, s.End),
+			Why:   fmt.Sprintf("member %s at %s has %s, committed offset %d of %d, and makes no progress", s.Member, s.Host, s.Partition, s.Committed, s.End),
 			Cures: []Cure{{What: fmt.Sprintf("check the log of %s: a record that it cannot process, or a call that never returns; a restart gives its partitions to others", s.Member)}},
 		})
 	}

@@ -37,7 +37,7 @@ func syntax() *cli.Argparse {
 			{Long: "bootstrap-controller", Value: "BOOTSTRAP_CONTROLLER", Group: "bootstrap", Help: "controllers to connect to, host:port,…"},
 		},
 		Commands: []cli.Sub{
-			{Name: "describe", About: "Print the features.", Flags: []cli.Flag{{Long: "node-id", Value: "NODE_ID", Number: true, Help: "ask this node; without, any"}, cli.OutputFlag}},
+			{Name: "describe", About: "Print the features.", Flags: []cli.Flag{{Long: "node-id", Value: "NODE_ID", Number: true, Help: "the node to query (default: any)"}, cli.OutputFlag}},
 			{Name: "upgrade", About: "Raise features, after all nodes run the new release.", Flags: []cli.Flag{metadata, release, feature, dry}},
 			{Name: "downgrade", About: "Lower features.", Flags: []cli.Flag{metadata, release, feature, unsafe, dry}},
 			{Name: "disable", About: "Lower features to 0.", Flags: []cli.Flag{{Long: "feature", Value: "FEATURE", Help: "its name; can be given several times"}, unsafe, dry}},

@@ -27,7 +27,7 @@ func syntax() *cli.Jopt {
 		Options: []cli.Option{
 			{Name: "bootstrap-server", Arg: "host:port,…", Help: "brokers to connect to"},
 			{Name: "command-config", Arg: "file", Help: "settings of the client, for example for TLS and SASL"},
-			{Name: "topic", Arg: "name", Help: "the topic, or a regular expression that matches whole names; without, all topics"},
+			{Name: "topic", Arg: "name", Help: "the topic, or a regular expression that matches whole names (default: all topics)"},
 			{Name: "partitions", Arg: "number,…", Help: "only these partitions"},
 			{Name: "topic-partitions", Arg: "pattern,…", Help: "instead of the two: topic:partition, where the topic is a regular expression or missing, and the partition a number, 2-5 (without 5), 2- or -5"},
 			{Name: "time", Arg: "time", Help: "latest (the default), earliest, max-timestamp, earliest-local, latest-tiered, earliest-pending-upload, or milliseconds since 1970: the first record at that time or later"},

@@ -104,7 +104,7 @@ func (*Part) Type() string { return "part" }
 func positive(text string) (float64, error) {
 	n, err := strconv.ParseFloat(text, 64)
 	if err != nil || !(n > 0 && n <= 1e12) {
-		return 0, fmt.Errorf("%q is no positive number", text)
+		return 0, fmt.Errorf("%q is not a positive number", text)
 	}
 	return n, nil
 }

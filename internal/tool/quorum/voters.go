@@ -169,7 +169,7 @@ func listeners(props client.Properties) ([]kmsg.AddRaftVoterRequestListener, err
 			}
 			port, err := strconv.ParseUint(text, 10, 16)
 			if err != nil {
-				return nil, cli.Failf("%s: %s is no port", item, text)
+				return nil, cli.Failf("%s: %s is not a port", item, text)
 			}
 			if host == "" {
 				if host, err = os.Hostname(); err != nil {

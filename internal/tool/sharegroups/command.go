@@ -32,7 +32,7 @@ func flags() *cli.Jopt {
 			{Name: "list", Help: "names of all share groups"},
 			{Name: "describe", Help: "start offsets and lag of --group or --all-groups; or --members, or --state"},
 			{Name: "delete", Help: "delete --group or --all-groups. Groups with members are refused"},
-			{Name: "delete-offsets", Help: "forget what --group has read of --topic"},
+			{Name: "delete-offsets", Help: "delete the offsets of --group for --topic"},
 			{Name: "reset-offsets", Help: "move the start offsets of a group without members; needs --dry-run or --execute"},
 			{Name: "group", Arg: "name", Many: true, Help: "a group; may be given several times"},
 			{Name: "all-groups", Help: "all share groups"},

@@ -28,7 +28,7 @@ func flags() *cli.Jopt {
 			{Name: "list", Help: "names of all streams groups"},
 			{Name: "describe", Help: "lag of the active tasks of --group or --all-groups; or --members, or --state"},
 			{Name: "delete", Help: "delete --group or --all-groups. Groups with members are refused"},
-			{Name: "delete-offsets", Help: "forget what --group has committed for --input-topic or --all-input-topics"},
+			{Name: "delete-offsets", Help: "delete the offsets that --group has committed for --input-topic or --all-input-topics"},
 			{Name: "reset-offsets", Help: "move the offsets of groups without members; needs --dry-run or --execute"},
 			{Name: "group", Arg: "name", Many: true, Help: "a group; may be given several times"},
 			{Name: "all-groups", Help: "all streams groups"},

@@ -40,7 +40,7 @@ func syntax() *cli.Argparse {
 				{Long: "broker-id", Value: "BROKER_ID", Number: true, Help: "ask this replica instead of the leader"},
 				needed(topic), needed(partition), cli.OutputFlag,
 			}},
-			{Name: "abort", About: "End a transaction that hangs on a partition: readers of committed records go on. What find-hanging shows is given here.", Flags: []cli.Flag{
+			{Name: "abort", About: "Abort a hanging transaction, so that read_committed consumers can continue. Takes the values that find-hanging shows.", Flags: []cli.Flag{
 				needed(topic), needed(partition),
 				{Long: "start-offset", Value: "START_OFFSET", Kind: cli.Long, Help: "where the transaction begins on the partition"},
 				{Long: "producer-id", Value: "PRODUCER_ID", Kind: cli.Long, Help: "instead of --start-offset, with the two below"},
