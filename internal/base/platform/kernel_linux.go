@@ -19,6 +19,7 @@ func Memory() (size int64, ok bool) {
 		size = int64(info.Totalram) * int64(info.Unit)
 	}
 	// The file is absent outside of cgroup v2, and holds "max" without a limit.
+	// lint: a kernel setting, which no simulated disk holds
 	if text, err := os.ReadFile("/sys/fs/cgroup/memory.max"); err == nil {
 		if limit, err := strconv.ParseInt(string(bytes.TrimSpace(text)), 10, 64); err == nil && limit > 0 && (size == 0 || limit < size) {
 			size = limit

@@ -3,12 +3,10 @@
 package platform
 
 import (
-	"fmt"
-	"os"
 	"os/exec"
-	"strconv"
-	"strings"
 	"syscall"
+
+	"github.com/prometheus/procfs"
 )
 
 // StartChild starts cmd in its own process group, and has it killed when this process ends for any reason.
@@ -20,17 +18,13 @@ func StartChild(cmd *exec.Cmd) (wait func() error, err error) {
 
 // ResidentBytes returns a process's resident memory, or 0 when it has ended.
 func ResidentBytes(pid int) int64 {
-	raw, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid))
+	p, err := procfs.NewProc(pid)
 	if err != nil {
 		return 0
 	}
-	f := strings.Fields(string(raw))
-	if len(f) < 2 {
-		return 0
-	}
-	pages, err := strconv.ParseInt(f[1], 10, 64)
+	stat, err := p.Stat()
 	if err != nil {
 		return 0
 	}
-	return pages * int64(os.Getpagesize())
+	return int64(stat.ResidentMemory())
 }
