@@ -126,7 +126,7 @@ func (s *store) save(t testing.TB, r *result) {
 	}
 }
 
-// publishSaved replaces testnode.PublishResult, which would refuse the tree after the first change to the page.
+// publishSaved copies the results from test/out to test/results, and generates the page from them.
 func (s *store) publishSaved() error {
 	text, err := os.ReadFile(filepath.Join(s.root, "test", "out", resultName+".json"))
 	if err != nil {

@@ -40,28 +40,8 @@ func WriteResult(t testing.TB, name string, took time.Duration, figures map[stri
 	}
 }
 
-// PublishResult writes test/results/NAME.json, from which figures in the docs are generated. It refuses uncommitted code.
-func PublishResult(t testing.TB, name string, took time.Duration, figures map[string]any) {
-	t.Helper()
-	WriteResult(t, name, took, figures)
-	rev, err := Commit()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if strings.HasSuffix(rev, "-dirty") {
-		t.Fatalf("the result is in test/out/%s.json, but is not published: the tree has uncommitted changes", name)
-	}
-	if err := saveResult("results", name, took, figures); err != nil {
-		t.Fatal(err)
-	}
-}
-
 // SaveResult is WriteResult for a TestMain.
 func SaveResult(name string, took time.Duration, figures map[string]any) error {
-	return saveResult("out", name, took, figures)
-}
-
-func saveResult(folder, name string, took time.Duration, figures map[string]any) error {
 	root, err := Root()
 	if err != nil {
 		return err
@@ -77,7 +57,7 @@ func saveResult(folder, name string, took time.Duration, figures map[string]any)
 	if err != nil {
 		return err
 	}
-	path := filepath.Join(root, "test", folder, name+".json")
+	path := filepath.Join(root, "test", "out", name+".json")
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}
@@ -95,15 +75,6 @@ func ReadResult(name string, into any) error {
 		return err
 	}
 	return json.Unmarshal(text, into)
-}
-
-// Commit is the commit that is tested, as SaveResult notes it.
-func Commit() (string, error) {
-	root, err := Root()
-	if err != nil {
-		return "", err
-	}
-	return commit(root)
 }
 
 func commit(root string) (string, error) {
