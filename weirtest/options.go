@@ -78,11 +78,12 @@ func newOptions(opts []Option) (*options, error) {
 }
 
 func (n *Node) configure(o *options, voters string) error {
+	listeners := "CLIENT://" + n.clientAddr + ",INTERNAL://" + n.internalAddr + ",CONTROLLER://" + n.controllerAddr
 	settings := map[string]string{
 		"node.id":                              strconv.Itoa(int(n.id)),
 		"process.roles":                        "broker,controller",
 		"log.dirs":                             n.dir,
-		"listeners":                            "CLIENT://" + n.clientAddr + ",INTERNAL://" + n.internalAddr + ",CONTROLLER://" + n.controllerAddr,
+		"listeners":                            listeners,
 		"listener.security.protocol.map":       "CLIENT:PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT",
 		"inter.broker.listener.name":           "INTERNAL",
 		"controller.listener.names":            "CONTROLLER",

@@ -43,7 +43,8 @@ func main() {
 	}
 	root.AddCommand(toolCommands()...)
 	root.AddCommand(serverCommand(), demoCommand(), doctorCommand(), safeCommand(), planCommand(), installCommand(), completionCommand())
-	root.AddCommand(rebalanceCommand(), decommissionCommand(), recoverQuorumCommand(), zooKeeperServerCommand(), versionCommand(), adoptCommand())
+	root.AddCommand(rebalanceCommand(), decommissionCommand(), recoverQuorumCommand(), zooKeeperServerCommand())
+	root.AddCommand(versionCommand(), adoptCommand())
 	arrange(root)
 	root.SetFlagErrorFunc(hintAtFlag)
 	if err := root.ExecuteContext(context.Background()); err != nil {

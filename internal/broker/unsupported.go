@@ -59,7 +59,7 @@ func (b *Broker) peekMetadata() localMetadata {
 		}
 	})
 	if err != nil { // opening the metadata log repairs or refuses it
-		b.logger.Info("checked only the readable part of the metadata log for tiered topics", "err", err)
+		b.logger.Info("checked only the readable part of the metadata log for what Weir cannot serve", "err", err)
 		local.version, local.migration = 0, migrationNone // later records may have changed them
 	}
 	return local

@@ -37,17 +37,16 @@ func (r *Registry) RegisterHandover(f func() Handover) {
 }
 
 func (r *Registry) showHandover(f func() Handover) {
-	number := map[bool]int64{true: 1}
 	r.show(handoverTable[:], func(e emitter) {
 		h := f()
 		for dir, d := range h.Disks {
 			dir = escape.Name(dir)
-			e.gauge("weir_disk_fault", number[d.Slow], dir, "slow")
-			e.gauge("weir_disk_fault", number[d.Hung], dir, "hung")
-			e.gauge("weir_disk_fault", number[d.Full], dir, "full")
+			e.gauge("weir_disk_fault", oneIf(d.Slow), dir, "slow")
+			e.gauge("weir_disk_fault", oneIf(d.Hung), dir, "hung")
+			e.gauge("weir_disk_fault", oneIf(d.Full), dir, "full")
 		}
 		e.gauge("weir_silent_followers", int64(h.SilentBrokers))
-		e.gauge("weir_handover_active", number[h.Active])
+		e.gauge("weir_handover_active", oneIf(h.Active))
 		e.counter("weir_handovers_total", h.Count)
 	})
 }

@@ -26,7 +26,8 @@ const (
 var requestTable = [...]desc{
 	{requestPrefix + "requests_total", "Requests.", perRequest},
 	{requestPrefix + "requestbytes_total", "Bytes of requests.", perRequest},
-	{requestPrefix + "errors_total", "Error codes in responses, one for each partition or other entry; NONE is not counted.", []string{"request", "error"}},
+	{requestPrefix + "errors_total", "Error codes in responses, one for each partition or other entry; NONE is not counted.",
+		[]string{"request", "error"}},
 	{requestPrefix + "totaltimems", "Time from the whole request read to the whole response written, in ms; recent quantiles.", perRequest},
 	{requestPrefix + "localtimems", "Time inside the handler, in ms; recent quantiles.", perRequest},
 	{"weir_network_request_seconds", "Time from the whole request read to the whole response written.", perRequest},

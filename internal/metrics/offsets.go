@@ -95,7 +95,8 @@ var (
 		{"kafka_consumergroup_lag", "High watermark minus committed offset; absent while the former is unknown.", (*Commit).lag},
 	}
 	commitSumColumns = []column[commitSum]{
-		{"kafka_consumergroup_current_offset_sum", "Sum of a group's committed offsets in a topic.", func(s *commitSum) int64 { return s.offset }},
+		{"kafka_consumergroup_current_offset_sum", "Sum of a group's committed offsets in a topic.",
+			func(s *commitSum) int64 { return s.offset }},
 		{"kafka_consumergroup_lag_sum", "Sum of a group's lag in a topic; absent unless all parts are known.",
 			func(s *commitSum) int64 { return s.lag }},
 		{"weir_consumergroup_lag_unknown_partitions", "Partitions whose lag is unknown because no leader reported a high watermark.",

@@ -8,7 +8,7 @@
 //	kafka.go     the names, and what the broker must be able to tell for each
 //	stream.go    writes the many series of partitions.go and offsets.go without holding them
 //	window.go    recent values from totals, for latency.go, raft.go and process.go
-//	http.go      the listener: /metrics /livez /readyz /debug/pprof/
+//	http.go      the listener: /metrics /livez /readyz /insyncz /debug/pprof/
 package metrics
 
 import (

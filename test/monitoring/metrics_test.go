@@ -121,7 +121,8 @@ func (c *cluster) testLimit(t *testing.T) {
 			return []error{fmt.Errorf("commits and partitions, shown and omitted: got %s, want %s", got, want)}
 		}
 		return []error{
-			all.none("kafka_consumergroup_lag_sum", "consumergroup", "wide"), all.positive("kafka_consumergroup_lag_sum", "consumergroup", "billing"),
+			all.none("kafka_consumergroup_lag_sum", "consumergroup", "wide"),
+			all.positive("kafka_consumergroup_lag_sum", "consumergroup", "billing"),
 		}
 	})
 	scrape(t, c.Nodes...)

@@ -114,7 +114,8 @@ func startPrometheus(t *testing.T, c *cluster) prometheus {
 		t.Fatalf("promtool, of the Debian package prometheus: %v\n%s", err, out)
 	}
 	var log strings.Builder
-	cmd := exec.Command("prometheus", "--config.file="+file, "--storage.tsdb.path="+filepath.Join(dir, "data"), "--web.listen-address="+string(p))
+	cmd := exec.Command("prometheus", "--config.file="+file, "--storage.tsdb.path="+filepath.Join(dir, "data"),
+		"--web.listen-address="+string(p))
 	cmd.Stderr = &log
 	check(t, cmd.Start())
 	t.Cleanup(func() {

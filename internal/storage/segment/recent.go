@@ -30,8 +30,9 @@ func (r *recent) add(e batch.Entry, pos int64) {
 	if !ok || b.BaseOffset() < r.base || b.LastOffset()-r.base > math.MaxInt32 || pos > math.MaxInt32 {
 		return
 	}
+	first, last := int32(b.BaseOffset()-r.base), int32(b.LastOffset()-r.base)
 	r.mu.Lock()
-	r.ring[r.next] = recentBatch{pos: int32(pos), size: int32(e.Len()), first: int32(b.BaseOffset() - r.base), last: int32(b.LastOffset() - r.base)}
+	r.ring[r.next] = recentBatch{pos: int32(pos), size: int32(e.Len()), first: first, last: last}
 	r.next = (r.next + 1) % len(r.ring)
 	r.mu.Unlock()
 }

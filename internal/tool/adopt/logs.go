@@ -98,7 +98,7 @@ func (s *logScan) scanSegment(path, topic string) error {
 	if err != nil {
 		return err
 	}
-	defer f.Close() //nolint:errcheck // only read
+	defer f.Close()
 	return s.scan(io.NewSectionReader(f, 0, math.MaxInt64), topic)
 }
 

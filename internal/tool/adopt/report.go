@@ -10,26 +10,23 @@ import (
 
 	"weir/internal/config"
 	"weir/internal/tool/cli"
+	"weir/internal/tool/doctor"
 )
 
-// Severity is how much a finding matters. Names and exit codes are those of weir doctor.
-type Severity int
-
+// The severities, and with them the exit codes, are those of weir doctor.
 const (
 	// Advice is a difference that needs no action.
-	Advice Severity = iota
+	Advice = doctor.Advice
 	// Risk is something in use that would stop working.
-	Risk
+	Risk = doctor.Risk
 	// Broken means that Weir cannot take over the node.
-	Broken
+	Broken = doctor.Broken
 )
-
-func (s Severity) String() string { return [...]string{"advice", "risk", "broken"}[s] }
 
 const titleWarnings = "the start would log warnings"
 
 type finding struct {
-	severity Severity
+	severity doctor.Severity
 	title    string
 	why      string
 }
@@ -40,7 +37,7 @@ type Report struct {
 	findings []finding
 }
 
-func (r *Report) add(s Severity, title, format string, args ...any) {
+func (r *Report) add(s doctor.Severity, title, format string, args ...any) {
 	r.findings = append(r.findings, finding{s, title, fmt.Sprintf(format, args...)})
 }
 
@@ -123,7 +120,7 @@ func (r *Report) Print(e *cli.Env, format cli.Format) error {
 	return cli.Exit(int(worst))
 }
 
-func (r *Report) printText(e *cli.Env, found []finding, worst Severity) {
+func (r *Report) printText(e *cli.Env, found []finding, worst doctor.Severity) {
 	if r.summary != "" {
 		e.Printf("%s\n\n", r.summary)
 	}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/base/textfile"
 	"weir/internal/config"
 	"weir/internal/security/tlsconfig"
 )
@@ -24,11 +23,7 @@ func ReadProperties(file string) (Properties, error) {
 	if err != nil {
 		return nil, err
 	}
-	text, err := textfile.Decode(data)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", file, err)
-	}
-	return config.Properties(file, text)
+	return config.Properties(file, string(data))
 }
 
 // Load reads a properties file ("" for none), puts key=value settings over it, and resolves references to config providers.

@@ -72,7 +72,8 @@ func formatter(e *cli.Env, g *cli.Given) (message.Formatter, error) {
 	}
 	props.HintUnused(e, []string{
 		"print.timestamp", "print.partition", "print.offset", "print.delivery", "print.epoch", "print.headers", "print.key", "print.value",
-	}, "key.separator", "line.separator", "headers.separator", "null.literal", "key.deserializer", "value.deserializer", "headers.deserializer")
+	}, "key.separator", "line.separator", "headers.separator", "null.literal",
+		"key.deserializer", "value.deserializer", "headers.deserializer")
 	for _, d := range []string{"key", "value"} {
 		if g.Has(d + "-deserializer") {
 			props[d+".deserializer"] = g.Value(d + "-deserializer")

@@ -143,7 +143,8 @@ func (o Object) Version() error {
 	if !ok || v == json.Number("1") {
 		return nil
 	}
-	return &cli.Failure{Text: fmt.Sprintf("Not supported version field value %v", v), Hint: `"version" must be the number 1, without quotes`, Code: 1}
+	const hint = `"version" must be the number 1, without quotes`
+	return &cli.Failure{Text: fmt.Sprintf("Not supported version field value %v", v), Hint: hint, Code: 1}
 }
 
 // Objects is a list of objects; ok is false when the field is missing.
