@@ -18,6 +18,10 @@ const (
 	// collectorShare is the share of one core that collections may take before the heap gets more headroom.
 	collectorShare = 0.01
 	paceInterval   = 500 * time.Millisecond
+	// A release of memory costs two collections, and at least minReleaseCost CPU seconds with the page faults that follow.
+	// Releases may be maxReleaseDebt CPU seconds ahead of collectorShare.
+	minReleaseCost = 0.05
+	maxReleaseDebt = 0.5
 )
 
 // keepSpareHeap allocates the spare heap and adapts the collector to the load, until stop is called. A GOGC in the
@@ -83,6 +87,7 @@ type heapPacer struct {
 	cycleCost float64 // CPU seconds of a recent collection
 	rate      float64 // bytes allocated per second; follows a rise at once and a fall slowly
 	burst     float64 // bytes allocated under load since memory was last released
+	debt      float64 // CPU seconds of releases that collectorShare has not paid for yet
 }
 
 // step returns the value for GOGC, and whether a burst of work has ended and its memory should return to the system.
@@ -92,12 +97,14 @@ func (p *heapPacer) step(now heapSample) (percent int, release bool) {
 		p.cycleCost = (now.cpuSeconds - p.last.cpuSeconds) / cycles
 	}
 	p.rate = max(allocated/max(now.at.Sub(p.last.at), paceInterval).Seconds(), p.rate/2)
+	p.debt = max(0, p.debt-now.at.Sub(p.last.at).Seconds()*collectorShare)
 	p.last = now
 
 	if allocated > max(minHeadroom, now.live)/16 {
 		p.burst += allocated
-	} else if p.burst > max(minHeadroom, now.live/8) {
+	} else if p.burst > max(minHeadroom, now.live/8) && p.debt <= maxReleaseDebt {
 		p.burst, release = 0, true
+		p.debt += max(2*p.cycleCost, minReleaseCost)
 	}
 	headroom := max(minHeadroom, now.live/4, p.rate*p.cycleCost/collectorShare)
 	const step = 5 // percent; so that a steady load does not change the setting all the time

@@ -65,3 +65,23 @@ func TestMemoryIsReleasedOnceAfterABurst(t *testing.T) {
 		}
 	}
 }
+
+func TestReleasesOnABurstyNodeStayWithinTheCollectorShare(t *testing.T) {
+	const bursts, seconds = 1000, 2000 * float64(paceInterval/time.Millisecond) / 1000
+	for _, c := range []struct {
+		live         float64
+		cycleSeconds float64
+	}{{4 << 20, 0.002}, {1 << 30, 1}} {
+		h := newPacedHeap(c.live, c.cycleSeconds)
+		cost, spent := max(2*c.cycleSeconds, minReleaseCost), 0.0
+		for range bursts {
+			h.allocate(2 * c.live)
+			if _, release := h.allocate(0); release {
+				spent += cost
+			}
+		}
+		if share := collectorShare * seconds; spent < share/2 || spent > share+maxReleaseDebt+cost {
+			t.Errorf("%.0f bytes live: releases took %.1f CPU s, and the share is %.1f", c.live, spent, share)
+		}
+	}
+}
