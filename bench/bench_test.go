@@ -45,9 +45,15 @@ func parseOptions(t *testing.T) options {
 	case s != "":
 		t.Fatalf("-system must be weir or kafka, and excludes -baseline; got %q", s)
 	}
+	if o.rounds < 0 {
+		t.Fatalf("-rounds must be positive; got %d", o.rounds)
+	}
+	if *replaceFlag && (o.quick || o.short || o.rounds > 0 || *setFlag+*systemFlag+o.baseline != "") {
+		t.Fatal("-replace excludes -quick, -small, -rounds, -set, -system and -baseline: such runs are not published")
+	}
 	for _, pair := range list(*setFlag) {
 		key, value, ok := strings.Cut(pair, "=")
-		if !ok {
+		if !ok || key == "" {
 			t.Fatalf("-set needs KEY=VALUE; got %q", pair)
 		}
 		o.props[key] = value
@@ -94,7 +100,7 @@ func TestSmoke(t *testing.T) {
 	r.run(t)
 	for _, g := range groups() {
 		for _, w := range g.workloads {
-			if !w.external && !measured[w.name] {
+			if w.needs == "" && !measured[w.name] {
 				t.Errorf("workload %s measured nothing", w.name)
 			}
 		}

@@ -30,7 +30,8 @@ var otherHighlights = []highlight{
 	{"Latency (p99) of franz-go at 1,000 records/s", "franz-latency", "Acknowledged, p99"},
 	{"Peak memory of three nodes under load", "franz", memoryRow},
 	{"Memory of three idle nodes", "cluster-idle", "Memory"},
-	{"Memory with 10,000 partitions", "many", "Memory at the end"},
+	{"Memory with 10,000 partitions, after a write to each", "many", "Memory after the writes"},
+	{"Memory with 10,000 partitions, after a node's restart", "many", "Memory at the end"},
 	{"Start to first response", "start", "Start to first response"},
 	{"No writes after kill -9 of the active controller", "failover", "kill -9 of the active controller"},
 }
@@ -89,32 +90,35 @@ const (
 - **Rounds.** Both systems stay up while they take turns, and the order is reversed every round. A cell shows the median, with the
   lowest and highest round in parentheses. A ratio is Weir's median divided by Apache Kafka's: for rates more is better, for the rest
   less.
-- **Warm-up.** Apache Kafka first runs a write load, and then each table's own load, until its CPU time stops falling by 5 % or a time
-  limit is reached. Each table says how that ended. Weir gets one round of the write load.
+- **Warm-up.** Apache Kafka first runs a write load of 3 GB or more, and then each table's own load. Each ends when its CPU time stops
+  falling by 5 % and its compilers take less than a tenth of it, or at a time limit. Each table says how the second ended, and whether
+  the compilers were still busy afterwards. Weir gets one round of the write load.
 - **Between rounds** the topic is deleted, its files leave the disk and the page cache, and the system comes to rest. Memory is touched
   before the run, because the first use of a page is slow on a virtual machine.
 - **Settings.** Both have the same ´server.properties´ and otherwise their defaults; neither syncs each write to the disk. Apache Kafka
-  uses G1 with a heap of 1 GiB per node on three nodes and 512 MiB on one. Unless a table says otherwise, records have 1 KiB, are not
+  has the heap (1 GiB) and the JVM options of its start script. Unless a table says otherwise, records have 1 KiB, are not
   compressed and are written with ´acks=all´, and on three nodes they have three replicas. The shared settings shorten the delays of
-  deletion and of a group's first rebalance, give the group coordinator one thread and the transaction log one replica.
+  deletion and of a group's first rebalance, and give the transaction log one replica. Except under "Large sizes", three nodes have
+  one partition of offsets and no automatic leader balancing.
 - **CPU** is the user and system time of all brokers, per 10⁹ bytes of values before compression. **Memory** is their resident size,
   without the page cache.
 - **Clients.** Stock clients take much of a small machine, which limits the rate of both systems. The benchmark's built-in client takes
   little: it sends batches that were encoded in advance, as an idempotent producer with up to five requests in flight.
 - **Latency** at a fixed rate counts from when a record was due, so a stall counts for every record that it delays.
 - **The floor** is a small Go server without a protocol. It reads requests of the same size from sockets, appends them to files and
-  passes them to its replicas with ´sendfile´. It shows what the copies alone cost.
+  passes them to its replicas with ´sendfile´. It shows what the copies alone cost. It handles each request on its own, so a broker
+  that replicates several at once can cost less.
 `
 	instructions = `
 ## Running the benchmark
 
-´make bench´ needs Linux, Java 17, Maven, kcat, 15 GB of free disk and an idle machine. It is budgeted at 30 minutes on two cores; when it
+´make bench´ needs Linux, Java 17, Maven, kcat, 15 GB of free disk and an idle machine. It is budgeted at 35 minutes on two cores; when it
 falls behind, the less important loads get three rounds instead of five. It writes this page, and the value of every round to
 ´test/results/bench.json´. The loads ´join´, ´latency´ and ´produce-lz4´ run only when they are named.
 
 | option | effect |
 |---|---|
-| ´QUICK=1´ | the main loads in three shorter rounds, budgeted at 5 minutes |
+| ´QUICK=1´ | the main loads in three shorter rounds, about 6 minutes; too short to warm Apache Kafka up |
 | ´ONLY=franz,commits´ | only these loads or groups (´three´, ´one´, ´tls´, ´large´); updates this page if the code is the same |
 | ´ONLY=… REPLACE=1´ | starts a new page with only these |
 | ´BASELINE=path/to/weir´ | compares with another Weir binary instead of Apache Kafka |
@@ -216,6 +220,9 @@ func describeRounds(w workload, res *result) string {
 		text += "; Apache Kafka stopped improving after " + rounds(res.WarmUpRounds) + " of warm-up"
 	default:
 		text += "; the time limit ended Apache Kafka's warm-up after " + rounds(res.WarmUpRounds)
+	}
+	if note := res.compilerNote(); note != "" {
+		text += "; " + note
 	}
 	if res.OthersPercent > disturbedPercent {
 		text += fmt.Sprintf("; the kernel and other processes took %.0f %% of the CPU time", res.OthersPercent)

@@ -119,7 +119,18 @@ func TestBudgets(t *testing.T) {
 	for _, g := range groups() {
 		total += time.Duration(g.budget()) * time.Second
 	}
-	if total > 30*time.Minute {
+	if total > 35*time.Minute {
 		t.Errorf("the groups' budgets add up to %v", total)
+	}
+}
+
+func TestOptionsThatSelectNothingAreRefused(t *testing.T) {
+	for _, o := range []options{
+		{sides: []side{weirSide}, only: []string{"large"}, quick: true},
+		{sides: []side{kafkaSide}, only: []string{"scaling"}},
+	} {
+		if _, err := o.selectGroups(); err == nil {
+			t.Errorf("%+v is accepted", o)
+		}
 	}
 }

@@ -30,6 +30,42 @@ func cpuSeconds(pids []int) (float64, error) {
 	return float64(sum) / 1e9, nil
 }
 
+// compilerSeconds returns the CPU time so far of the just-in-time compiler threads of JVMs.
+func compilerSeconds(pids []int) (float64, error) {
+	var ticks int64
+	for _, pid := range pids {
+		threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", pid))
+		if err != nil {
+			return 0, err
+		}
+		for _, path := range threads {
+			stat, err := os.ReadFile(path)
+			if errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ESRCH) {
+				continue // the thread has ended
+			}
+			n, parseErr := compilerTicks(string(stat))
+			if err := errors.Join(err, parseErr); err != nil {
+				return 0, fmt.Errorf("%s: %w", path, err)
+			}
+			ticks += n
+		}
+	}
+	return float64(ticks) / ticksPerSecond, nil
+}
+
+// compilerTicks returns the user and system time in a thread's stat file, or 0 if it is not a compiler thread.
+func compilerTicks(stat string) (int64, error) {
+	_, rest, found := strings.Cut(stat, " CompilerThre) ") // Linux cuts names to 15 bytes
+	if !found {
+		return 0, nil
+	}
+	const userTime = 11 // fields after the name
+	fields := strings.Fields(rest)
+	var user, system int64
+	_, err := fmt.Sscan(strings.Join(fields[min(userTime, len(fields)):], " "), &user, &system)
+	return user + system, err
+}
+
 // sumFields adds up the named numbers of a file with "name: number" lines.
 func sumFields(path string, names ...string) (int64, error) {
 	text, err := os.ReadFile(path)

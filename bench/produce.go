@@ -75,35 +75,38 @@ type pace func(i int) time.Time
 
 // run sends n requests with at most depth unanswered and waits for all answers.
 func (p *producer) run(n, depth int, due pace) error {
-	sent := make(chan time.Time, depth)
+	slots, sent := make(chan struct{}, depth), make(chan time.Time, depth)
 	failed := make(chan error, 1)
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		// The token is taken after the answer: a full channel is what holds the sender.
 		for range n {
 			err := p.acknowledged()
 			at, more := <-sent
 			if !more {
 				return
 			}
+			delay := time.Since(at)
+			<-slots
 			if err != nil {
 				failed <- err
 				p.close()
 				for range sent { // let the sender run into the closed connection
+					<-slots
 				}
 				return
 			}
-			p.delays = append(p.delays, time.Since(at))
+			p.delays = append(p.delays, delay)
 		}
 	})
 	var err error
 	for i := range n {
-		at := time.Now()
+		frame := p.next()
+		slots <- struct{}{}
+		at := time.Now() // after the wait for a slot, which is the latency of an earlier request
 		if due != nil {
 			at = due(i)
 			sleepUntil(at)
 		}
-		frame := p.next()
 		sent <- at
 		if _, err = p.nc.Write(frame); err != nil {
 			p.close()

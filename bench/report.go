@@ -39,7 +39,9 @@ type result struct {
 	Steady        bool    `json:"steady"`
 	Seconds       float64 `json:"seconds"`
 	OthersPercent float64 `json:"other_processes_cpu_percent"`
-	Rows          []*row  `json:"rows"`
+	// CompilerPercent is the part of Apache Kafka's CPU time that its compilers took after the warm-up.
+	CompilerPercent float64 `json:"compiler_cpu_percent"`
+	Rows            []*row  `json:"rows"`
 }
 
 func (r *result) row(name string) *row {
@@ -131,7 +133,25 @@ func printTable(w io.Writer, results []*result, other side) error {
 			})
 		}
 	}
-	return writeColumns(w, lines)
+	if err := writeColumns(w, lines); err != nil {
+		return err
+	}
+	for _, res := range results {
+		if note := res.compilerNote(); note != "" {
+			if _, err := fmt.Fprintf(w, "%s: %s.\n", res.Name, note); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// compilerNote warns if Apache Kafka was measured before it was warm.
+func (r *result) compilerNote() string {
+	if r.CompilerPercent <= 100*compilingShare {
+		return ""
+	}
+	return fmt.Sprintf("compiling still took %.0f %% of Apache Kafka's CPU time, so the ratios favour Weir", r.CompilerPercent)
 }
 
 // writeColumns pads each column to its widest cell; the first one is set flush left, the others flush right.

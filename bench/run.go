@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"os/exec"
 	"runtime/debug"
 	"slices"
 	"testing"
@@ -60,6 +61,9 @@ type runner struct {
 // run measures the selected workloads. One that fails loses only its own rows, and fails the test.
 func (r *runner) run(t *testing.T) {
 	selected, err := r.selectGroups()
+	if err == nil {
+		err = checkPrograms(selected, r.baseline)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,6 +81,27 @@ func (r *runner) run(t *testing.T) {
 		}
 		logf("group %s took %.0f s; its budget in a full run is %d s", g.name, time.Since(start).Seconds(), g.budget())
 	}
+}
+
+// checkPrograms finds a missing program before the first measurement.
+func checkPrograms(selected []group, baseline string) error {
+	var programs []string
+	if baseline != "" {
+		programs = append(programs, baseline)
+	}
+	for _, g := range selected {
+		for _, w := range g.workloads {
+			if w.needs != "" {
+				programs = append(programs, w.needs)
+			}
+		}
+	}
+	for _, name := range programs {
+		if _, err := exec.LookPath(name); err != nil {
+			return fmt.Errorf("this run needs %s: %w", name, err)
+		}
+	}
+	return nil
 }
 
 // runGroup starts the nodes and runs workloads until one fails. It leaves those after that one in rest, for fresh nodes.
@@ -102,9 +127,9 @@ func (r *runner) runGroup(t *testing.T, g group, pending []workload, rest *[]wor
 			for _, b := range all {
 				b.T, b.workload = t, w.name
 			}
-			if !warm && !w.noWarmUp && g.warmUp != nil {
+			if !warm && !w.noWarmUp && g.warmUp.bytes > 0 {
 				for _, b := range all {
-					b.warmUp(func() { g.warmUp(b) }, 2, g.warmLimit)
+					b.warmUp(func() { g.warmUp.round(b) }, g.warming())
 				}
 				warm = true
 			}
@@ -123,6 +148,7 @@ func (r *runner) measure(t *testing.T, w workload, all []*Bench, ownNodes bool) 
 	res, start := &result{Name: w.name}, time.Now()
 	others := watchOthers(t, all)
 	var turns []func()
+	compilerPercent := func() float64 { return 0 }
 	for _, b := range all {
 		if w.weirOnly && b.side == kafkaSide {
 			continue
@@ -130,7 +156,8 @@ func (r *runner) measure(t *testing.T, w workload, all []*Bench, ownNodes bool) 
 		round := b.prepare(w, ownNodes)
 		b.quiesce()
 		if b.side == kafkaSide && !r.short && !w.noWarmUp {
-			res.WarmUpRounds, res.Steady = b.warmUp(round, 1, workloadWarmLimit)
+			res.WarmUpRounds, res.Steady = b.warmUp(round, w.warming())
+			compilerPercent = b.watchCompilers()
 		}
 		turns = append(turns, func() { b.record(res, round) })
 	}
@@ -151,6 +178,7 @@ func (r *runner) measure(t *testing.T, w workload, all []*Bench, ownNodes bool) 
 		}
 	}
 	res.Seconds, res.OthersPercent = rounded(time.Since(start).Seconds()), rounded(100*others.share(t, all))
+	res.CompilerPercent = compilerPercent()
 	logf("%s took %.0f s of a budget of %d; other processes used %.0f %% of the CPU time", w.name, res.Seconds, w.budget, res.OthersPercent)
 	return res
 }

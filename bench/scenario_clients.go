@@ -20,7 +20,7 @@ import (
 // javaTool returns one of Apache Kafka's tools, with the JVM settings that its users have.
 func (b *Bench) javaTool(name string, args ...string) *exec.Cmd {
 	cmd := exec.Command(testnode.Oracle(b.T), append([]string{name}, args...)...)
-	cmd.Env = append(os.Environ(), "KAFKA_FAST=")
+	cmd.Env = append(os.Environ(), "KAFKA_FAST=", "KAFKA_JVM="+testnode.ScriptJVMOptions)
 	if b.short {
 		cmd.Env = append(cmd.Env, "KAFKA_FAST=1")
 	}
@@ -83,6 +83,7 @@ func atRate(records, size int64, perSecond float64) work {
 // javaProduce runs kafka-producer-perf-test with its defaults against a new topic.
 func (b *Bench) javaProduce(replicas int16, records, size int64, g goals, payload ...string) {
 	tp := b.topic(partitions, replicas)
+	written := b.fill(tp, defaultLoad, 1) // returns when the followers fetch the new topic
 	cmd := b.javaTool("kafka-producer-perf-test", append(payload,
 		"--topic", tp.name, "--num-records", fmt.Sprint(records), "--throughput", "-1", "--print-metrics",
 		"--producer-props", "bootstrap.servers="+b.System.Bootstrap()[0])...)
@@ -92,7 +93,7 @@ func (b *Bench) javaProduce(replicas int16, records, size int64, g goals, payloa
 		w.requests = int64(b.find(out, `producer-metrics:request-total:\S+\s*: ([\d.]+)`))
 		return w
 	})
-	b.ends(tp, records)
+	b.ends(tp, written.records+records)
 	b.drop(tp)
 }
 

@@ -36,7 +36,6 @@ func Properties() map[string]string {
 		"log.initial.task.delay.ms":       "500", // Apache Kafka deletes nothing in its first 30 s otherwise
 		"num.partitions":                  "1",
 		"auto.create.topics.enable":       "false",
-		"group.coordinator.threads":       "1",
 		"log.retention.check.interval.ms": "300000",
 	}
 }

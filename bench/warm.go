@@ -13,29 +13,77 @@ const gb = 1e9
 
 const (
 	// A round improves on the earlier ones if it takes less than this share of the least CPU time so far.
-	improvement       = 0.95
+	improvement = 0.95
+	// compilingShare is the share of a JVM's CPU time in its compilers above which it is not warm. CPU time alone does not show
+	// that: it stays flat while the compilers are saturated.
+	compilingShare = 0.10
+	// warmBytes is the least that a group's warm-up writes. Code that runs once per request is compiled only after many requests.
+	warmBytes = 3 * gb
+
 	workloadWarmLimit = 7 * time.Second
+	headlineWarmLimit = 20 * time.Second
 )
 
-// warmUp runs rounds until flat of them in a row bring no improvement, or until the limit has passed. Weir compiles nothing
-// at run time, and gets one round of each group's warm-up.
-func (b *Bench) warmUp(round func(), flat int, limit time.Duration) (rounds int, steady bool) {
-	best, streak := math.Inf(1), 0
-	for deadline := time.Now().Add(volume(b, limit, 0)); ; {
-		before := b.cpu()
+// warming decides when a JVM is warm.
+type warming struct {
+	minRounds int
+	flat      int // rounds in a row without improvement
+	limit     time.Duration
+
+	rounds int
+	streak int
+	best   float64
+}
+
+// add takes a round's CPU seconds and the compilers' part of them, and reports whether the JVM is warm.
+func (w *warming) add(used, compiling float64) bool {
+	w.rounds, w.streak = w.rounds+1, w.streak+1
+	if w.rounds == 1 || used < improvement*w.best {
+		w.streak = 0
+	}
+	if w.rounds == 1 || used < w.best {
+		w.best = used
+	}
+	return w.rounds >= w.minRounds && w.streak >= w.flat && compiling <= compilingShare*used
+}
+
+func (g group) warming() warming {
+	return warming{minRounds: int(math.Ceil(warmBytes / float64(g.warmUp.bytes))), flat: 2, limit: g.warmLimit}
+}
+
+func (w workload) warming() warming {
+	if w.headline {
+		return warming{flat: 1, limit: headlineWarmLimit}
+	}
+	return warming{flat: 1, limit: workloadWarmLimit}
+}
+
+// warmUp runs rounds until Apache Kafka is warm or the limit has passed. Weir compiles nothing at run time, and gets one round of
+// each group's warm-up.
+func (b *Bench) warmUp(round func(), w warming) (rounds int, steady bool) {
+	for deadline := time.Now().Add(volume(b, w.limit, 0)); ; {
+		before, compiledBefore := b.cpu(), b.compilerCPU()
 		round()
-		used := b.cpu() - before
+		used, compiling := b.cpu()-before, b.compilerCPU()-compiledBefore
 		b.quiesce()
-		b.progress("warming up: %.2f CPU s", used)
-		rounds, streak = rounds+1, streak+1
-		if used < improvement*best {
-			streak = 0
-		}
-		best = min(best, used)
-		if steady = streak >= flat; steady || b.side != kafkaSide || time.Now().After(deadline) {
-			return rounds, steady
+		b.progress("warming up: %.2f CPU s, %.2f of them in compilers", used, compiling)
+		if steady = w.add(used, compiling); steady || b.side != kafkaSide || time.Now().After(deadline) {
+			return w.rounds, steady
 		}
 	}
+}
+
+func (b *Bench) compilerCPU() float64 {
+	b.Helper()
+	seconds, err := compilerSeconds(b.pids())
+	b.check(err)
+	return seconds
+}
+
+// watchCompilers returns a function that returns the compilers' percentage of the side's CPU time since this call.
+func (b *Bench) watchCompilers() func() float64 {
+	before, compiledBefore := b.cpu(), b.compilerCPU()
+	return func() float64 { return rounded(100 * max(0, b.compilerCPU()-compiledBefore) / (b.cpu() - before)) }
 }
 
 // quiesce waits for the work that a round leaves behind (the file system's journal, compilers, garbage collection), so that

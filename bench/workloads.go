@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -18,7 +19,7 @@ type group struct {
 	setupBudget int
 	// start starts a side's nodes. If it is nil, every round starts its own, and only one side runs at a time.
 	start     func(*Bench)
-	warmUp    func(*Bench) // one round
+	warmUp    production // one round
 	warmLimit time.Duration
 	workloads []workload
 }
@@ -28,15 +29,15 @@ type workload struct {
 	name  string
 	title string
 	about string // the load and the client
-	// budget is the workload's seconds in a full run of 30 minutes on two idle cores. Without one it runs only when it is named.
+	// budget is the workload's seconds in a full run of 35 minutes on two idle cores. Without one it runs only when it is named.
 	budget int
 	// prepare does what all rounds share, and returns the function that runs one.
 	prepare func(*Bench) func()
 	floor   func(*Bench) func()
 
-	rounds   int  // five if 0
-	headline bool // part of the quick form
-	external bool // needs Java or kcat
+	rounds   int    // five if 0
+	headline bool   // part of the quick form
+	needs    string // a client program outside Go
 	weirOnly bool
 	noWarmUp bool
 }
@@ -69,23 +70,23 @@ var (
 // groups returns everything in the order of a run. Within a group, workloads that restart nodes come before the warm-up or last.
 func groups() []group {
 	return []group{{
-		name: "three", title: "Three nodes", setupBudget: 85,
+		name: "three", title: "Three nodes", setupBudget: 190,
 		start: func(b *Bench) {
 			b.startTrio(map[string]string{
 				"offsets.topic.num.partitions": "1", "offsets.topic.replication.factor": "3", "auto.leader.rebalance.enable": "false",
 			})
 		},
-		warmUp: clusterSmall.round, warmLimit: 40 * time.Second,
+		warmUp: clusterSmall, warmLimit: 160 * time.Second,
 		workloads: slices.Concat(clusterWorkloads(), recoveryWorkloads()),
 	}, {
-		name: "one", title: "One node", setupBudget: 28,
+		name: "one", title: "One node", setupBudget: 45,
 		start:  func(b *Bench) { b.startNode(nil, nil) },
-		warmUp: singleSmall.round, warmLimit: 15 * time.Second,
+		warmUp: singleSmall, warmLimit: 35 * time.Second,
 		workloads: slices.Concat(startWorkloads(), singleWorkloads(), sharedWorkloads()),
 	}, {
-		name: "tls", title: "TLS", setupBudget: 24,
+		name: "tls", title: "TLS", setupBudget: 40,
 		start:  func(b *Bench) { b.startNode(nil, &testnode.Security{}) },
-		warmUp: securedSmall.round, warmLimit: 12 * time.Second,
+		warmUp: securedSmall, warmLimit: 30 * time.Second,
 		workloads: securedWorkloads(),
 	}, {
 		name: "large", title: "Large sizes",
@@ -99,33 +100,33 @@ func clusterWorkloads() []workload {
 		prepare: eachRound(idle), rounds: 1, noWarmUp: true,
 		about: "Resident memory a few seconds after the first start, without topics.",
 	}, {
-		name: "cluster", title: "Replicating 16 KiB batches", budget: 50,
+		name: "cluster", title: "Replicating 16 KiB batches", budget: 60,
 		prepare: eachRound(clusterSmall.round), floor: clusterSmall.onFloor, headline: true,
 		about: "Six built-in producers write 0.25 GB to 18 partitions, three batches per request.",
 	}, {
-		name: "franz", title: "franz-go producer", budget: 42,
+		name: "franz", title: "franz-go producer", budget: 55,
 		prepare: eachRound(franzProducer), headline: true,
 		about: "One franz-go client writes 600,000 records to 12 partitions, with batches of up to 512 KiB, a buffer of 32,768 records " +
 			"and no compression.",
 	}, {
-		name: "cluster-java", title: "Java producer, three nodes", budget: 92,
-		prepare: javaClusterProducer, headline: true, external: true,
+		name: "cluster-java", title: "Java producer, three nodes", budget: 105,
+		prepare: javaClusterProducer, headline: true, needs: "java",
 		about: "`kafka-producer-perf-test` with its defaults writes 300,000 records from a payload file to 12 partitions. " +
 			"Each round starts a new JVM.",
 	}, {
-		name: "kcat", title: "librdkafka producer", budget: 38,
-		prepare: kcatProducer, headline: true, external: true,
+		name: "kcat", title: "librdkafka producer", budget: 50,
+		prepare: kcatProducer, headline: true, needs: "kcat",
 		about: "`kcat` with its defaults writes 300,000 lines of a file to 12 partitions.",
 	}, {
 		name: "cluster-large", title: "Replicating 512 KiB batches", budget: 40,
 		prepare: eachRound(clusterLarge.round), floor: clusterLarge.onFloor,
 		about: "Six built-in producers write 0.5 GB to 18 partitions, three batches per request.",
 	}, {
-		name: "franz-latency", title: "franz-go latency", budget: 45,
+		name: "franz-latency", title: "franz-go latency", budget: 58,
 		prepare: eachRound(franzLatency), headline: true,
 		about: "One franz-go client writes 1,000 records per second to 12 partitions for 2 s, without linger or compression.",
 	}, {
-		name: "cluster-latency", title: "Latency at 5 MB/s", budget: 45,
+		name: "cluster-latency", title: "Latency at 5 MB/s", budget: 58,
 		headline: true,
 		prepare:  latency(shape{2 * members, members, 2}, clusterInterval, 2*time.Second, 0.25),
 		about:    "Six built-in producers each send 10 records every 12 ms for 2 s, and a consumer waits on each of the six partitions.",
@@ -149,7 +150,7 @@ func recoveryWorkloads() []workload {
 	}, {
 		name: "group-load", title: "Loading 100,000 groups", budget: 36,
 		prepare: loadGroups, rounds: 1, noWarmUp: true,
-		about: "A broker that has just restarted is elected coordinator of 100,000 groups with one offset each.",
+		about: "A broker that has just restarted is elected coordinator of 100,000 groups with one offset each, all in one partition.",
 	}}
 }
 
@@ -183,8 +184,8 @@ func singleWorkloads() []workload {
 		prepare: eachRound(singleLz4.round),
 		about:   "Four built-in producers write 0.75 GB in 16 KiB batches, which lz4 shrinks to about a third.",
 	}, {
-		name: "java", title: "Java producer, one node", budget: 165,
-		prepare: eachRound(javaProducer), headline: true, external: true,
+		name: "java", title: "Java producer, one node", budget: 180,
+		prepare: eachRound(javaProducer), headline: true, needs: "java",
 		about: "`kafka-producer-perf-test` with its defaults generates 1,000,000 random records of 1,000 bytes for 12 partitions. " +
 			"Each round starts a new JVM. Generating the records takes much of the client's time.",
 	}, {
@@ -197,12 +198,12 @@ func singleWorkloads() []workload {
 		about:   "Four built-in consumers read 0.5 GB of 100-byte records in lz4 batches eight times, without decompressing them.",
 	}, {
 		name: "java-consumer", title: "Java consumer", budget: 46,
-		prepare: javaConsumer, external: true,
+		prepare: javaConsumer, needs: "java",
 		about: "`kafka-consumer-perf-test` with its defaults reads 1 GB of 1,000-byte records from the page cache. " +
 			"Each round starts a new JVM and joins a new group.",
 	}, {
 		name: "kcat-consumer", title: "librdkafka consumer", budget: 38,
-		prepare: kcatConsumer, external: true,
+		prepare: kcatConsumer, needs: "kcat",
 		about: "`kcat` with its defaults reads 0.5 GB in 12 partitions from the page cache.",
 	}, {
 		name: "latency", title: "Latency at 20 MB/s",
@@ -213,7 +214,7 @@ func singleWorkloads() []workload {
 
 func sharedWorkloads() []workload {
 	return []workload{{
-		name: "commits", title: "Offset commits", budget: 34,
+		name: "commits", title: "Offset commits", budget: 47,
 		prepare: commitOffsets, headline: true,
 		about: "50 built-in clients commit 60,000 offsets, one per request, and each waits for its response.",
 	}, {
@@ -282,7 +283,8 @@ func (o options) selectGroups() ([]group, error) {
 		for _, w := range g.workloads {
 			known = append(known, w.name)
 			byGroup := (len(o.only) == 0 || slices.Contains(o.only, g.name)) && (w.headline || !o.quick) && (w.budget > 0 || o.short)
-			if (byGroup || slices.Contains(o.only, w.name)) && !(o.goOnly && w.external) {
+			runnable := (!o.goOnly || w.needs == "") && (!w.weirOnly || slices.Contains(o.sides, weirSide))
+			if (byGroup || slices.Contains(o.only, w.name)) && runnable {
 				kept = append(kept, w)
 			}
 		}
@@ -294,6 +296,9 @@ func (o options) selectGroups() ([]group, error) {
 		if !slices.Contains(known, name) {
 			return nil, fmt.Errorf("no group or workload is named %q; there are %s", name, strings.Join(known, ", "))
 		}
+	}
+	if len(selected) == 0 {
+		return nil, errors.New("the options select no workload: the quick form has only the main loads, and some loads run only on Weir")
 	}
 	return selected, nil
 }

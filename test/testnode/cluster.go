@@ -86,9 +86,7 @@ func NewCluster(t testing.TB, o ClusterOptions) *Cluster {
 	alone := slices.ContainsFunc(o.Members, func(m Member) bool { return m.First })
 	for i, m := range o.Members {
 		n := newMember(t, int32(i+1), m)
-		if o.Stock {
-			n.stock, n.heap = true, scriptHeap
-		}
+		n.stock = o.Stock
 		c.Nodes = append(c.Nodes, n)
 		if o.Wired {
 			n.wire(t, c.Wires)
@@ -137,6 +135,9 @@ func NewCluster(t testing.TB, o ClusterOptions) *Cluster {
 
 // scriptHeap is what kafka-server-start.sh gives a broker.
 const scriptHeap = "-Xmx1G -Xms1G"
+
+// ScriptJVMOptions are those that Apache Kafka's scripts add to G1, for brokers and tools.
+const ScriptJVMOptions = "-XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 -XX:+ExplicitGCInvokesConcurrent -XX:MaxInlineLevel=15"
 
 // wire puts the node's listeners behind proxies: what others are told are the proxies' addresses.
 func (n *Node) wire(t testing.TB, w *Wires) {

@@ -35,7 +35,7 @@ type Options struct {
 	FormatArgs []string          // more arguments for `storage format`
 	Binary     string            // the weir to run; that of Binary when empty
 	Props      map[string]string // more keys of server.properties, also to replace the ones that New writes
-	// Stock runs Apache Kafka as its users do, to be measured: the oracle's heap, both compilers, no class data archive.
+	// Stock runs Apache Kafka as its users do, to be measured: its scripts' heap and JVM options, both compilers, no class data archive.
 	Stock bool
 	// Security is nil for plaintext listeners. Props are applied after it.
 	Security *Security
@@ -54,7 +54,6 @@ type Node struct {
 	roles   Roles
 	binary  string
 	stock   bool
-	heap    string // of a stock Apache Kafka; the oracle's when empty
 	props   map[string]string
 	started int // how many processes have been started
 	proc    *process
