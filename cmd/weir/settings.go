@@ -33,6 +33,9 @@ func readConfig(f serverFlags, args []string, logger *slog.Logger) (*config.Stat
 		return nil, nil, err
 	}
 	report := client.Host().Check(in)
+	if f.fromEnv {
+		client.Host().CheckVariables(report, in.Environ)
+	}
 	for _, w := range report.Warnings {
 		logger.Warn(w.String())
 	}

@@ -1,0 +1,73 @@
+package config
+
+import (
+	"maps"
+	"slices"
+	"strings"
+)
+
+// CheckVariables adds to r, which Check made from environ, the mistakes of compose files that are valid as settings.
+func (h Host) CheckVariables(r *Report, environ []string) {
+	vars := settingVariables(environ)
+	names := slices.Sorted(maps.Keys(vars))
+	for _, name := range names {
+		r.checkQuotes(name, vars[name])
+		if name == "KAFKA_CLUSTER_ID" || name == "KAFKA_KRAFT_CLUSTER_ID" {
+			r.Warnings = slices.DeleteFunc(r.Warnings, func(w Warning) bool { return w.File == name })
+			r.Warnings = append(r.Warnings, Warning{Key: name, Message: name + " has no effect; did you mean CLUSTER_ID?", Ignored: true})
+		}
+	}
+	if r.Static == nil {
+		return
+	}
+	isBitnami := func(name string) bool { return strings.HasPrefix(name, variablePrefix+"CFG_") }
+	if r.Static.settings["process.roles"].file == defaultsPlace && slices.ContainsFunc(names, isBitnami) {
+		r.Problems = append(r.Problems, &Error{Reason: "KAFKA_CFG_* variables belong to Bitnami's image and are not read, so this node " +
+			"would run alone on default settings; rename them to KAFKA_*, and set KAFKA_LOG_DIRS and CLUSTER_ID"})
+	}
+	h.checkDefaultLogDir(r)
+	if len(r.Problems) > 0 {
+		r.Static, r.Node = nil, nil
+	}
+}
+
+// checkQuotes reports quotes around a value, which a compose file's list form and docker run --env-file pass on.
+func (r *Report) checkQuotes(name, value string) {
+	const reason = "the quotes are part of the value; remove them"
+	key, value := keyOfVariable(name), Trim(value)
+	if len(value) < 2 || value[0] != value[len(value)-1] || value[0] != '"' && value[0] != '\'' {
+		return
+	}
+	switch k, _, known := settingKey(key); {
+	case key == "log.dirs" || key == "log.dir" || key == "metadata.log.dir": // a relative path, outside the volume
+		r.Problems = append(r.Problems, &Error{File: name, Reason: reason})
+	case known && !k.Sensitive || key == keySuperUsers || key == keyConnect:
+		r.Warnings = append(r.Warnings, Warning{File: name, Key: key, Message: reason})
+	}
+}
+
+// checkDefaultLogDir keeps a node from starting empty in /tmp while its data lies where another image stores it by default.
+func (h Host) checkDefaultLogDir(r *Report) {
+	for _, key := range []string{"log.dirs", "log.dir"} {
+		if s := r.Static.settings[key]; Trim(s.value) != "" && s.file != defaultsPlace {
+			return
+		}
+	}
+	isFormatted := func(dir string) bool {
+		if h.ReadFile == nil {
+			return false
+		}
+		_, err := h.ReadFile(dir + "/meta.properties")
+		return err == nil
+	}
+	dir := r.Node.LogDirs[0]
+	for _, other := range []string{"/var/lib/kafka/data", "/bitnami/kafka/data"} {
+		if isFormatted(other) && !isFormatted(dir) {
+			r.Problems = append(r.Problems, &Error{Reason: other + " holds a node's data, but KAFKA_LOG_DIRS is not set; set it to " +
+				"that directory, or to " + dir + " to start without that data"})
+			return
+		}
+	}
+	r.Warnings = append(r.Warnings, Warning{Key: "log.dirs", Message: "KAFKA_LOG_DIRS is not set, so the data is stored in " + dir +
+		"; unless that is a volume, it is lost with the container"})
+}
