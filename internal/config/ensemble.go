@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"weir/internal/base/textfile"
 )
 
 // This file translates zookeeper.properties into the settings of a controller.
@@ -179,10 +181,13 @@ func (l *ensembleLoader) findSelf(dataDir string, readMyID func(string) (string,
 	if len(l.members) == 1 && errors.Is(err, fs.ErrNotExist) { // a single line needs no myid, but must not contradict one
 		return slices.Collect(maps.Values(l.members))[0], nil
 	}
+	if err == nil {
+		text, err = textfile.Decode([]byte(text))
+	}
 	if err != nil {
 		return member{}, &Error{File: l.file, Reason: "server.N lines need this member's N in the file myid in dataDir: " + err.Error()}
 	}
-	text = strings.TrimSpace(strings.TrimPrefix(text, "\ufeff"))
+	text = strings.TrimSpace(text)
 	myID, err := strconv.Atoi(text)
 	if err == nil && myID >= 0 && myID <= maxMyID {
 		if m, ok := l.members[int32(EnsembleBaseID+myID)]; ok {

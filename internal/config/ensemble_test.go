@@ -32,6 +32,9 @@ func translateEnsemble(text string) string {
 		if dir == "/new" {
 			return "", fs.ErrNotExist
 		}
+		if dir == "/utf16" {
+			return "\xff\xfe2\x00\r\x00\n\x00", nil
+		}
 		return "\ufeff2\r\n", nil
 	})
 	if err != nil {
@@ -60,6 +63,7 @@ func TestZooKeeperProperties(t *testing.T) {
 		{threeMembers, "weir.zookeeper.listener=:2182\n"},
 		{"dataDir=/d\nserver.1=a:1:2\nserver.3=b:1:2", `error zk: /d/myid holds "2", and no server.N`},
 		{"dataDir=/d\nserver.1=a:1:2", `error zk: /d/myid holds "2", and no server.N`},
+		{"dataDir=/utf16\nserver.2=a:1:2", "node.id=2000000002\n"},
 		{"dataDir=/new\nserver.7=a:1:2", "node.id=2000000007\n"},
 		{threeMembers + "server.4=a:2888:1", "error zk:5: server.4: server.1 has the same host"},
 		{"dataDir=/d\nsecureClientPort=2281", "error zk:2: secureClientPort: "},
