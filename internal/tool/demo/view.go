@@ -25,7 +25,7 @@ const (
 	clearScreen  = "\x1b[H\x1b[2J"
 	leavePrompt  = "\x1b7\x1b[?7l\x1b[3H\x1b[J" // save the cursor, cut long lines off, clear from the third line on
 	backToPrompt = "\x1b[?7h\x1b8"
-	nextLine     = "\x1b[E" // unlike a line feed, it never scrolls
+	nextLine     = "\x1b[E\x1b[K" // never scrolls, so lines past the bottom replace the last one
 	belowAll     = "\x1b[999H\n"
 )
 
@@ -45,12 +45,12 @@ func show(o Options, v view) {
 	}
 	var b strings.Builder
 	v.write(&b)
-	fmt.Fprint(o.Out, leavePrompt, strings.ReplaceAll(b.String(), "\n", nextLine), backToPrompt)
+	fmt.Fprint(o.Out, leavePrompt, strings.ReplaceAll(strings.TrimSuffix(b.String(), "\n"), "\n", nextLine), backToPrompt)
 }
 
 // write shows the nodes, the partitions and the load.
 func (v view) write(out io.Writer) {
-	fmt.Fprintf(out, "%s\nbootstrap.servers=%s\ndata: %s\n\n", v.said, v.bootstrapLines(), v.dir)
+	fmt.Fprintf(out, "%s\nbootstrap.servers=%s\ndata: %s\n%s\n", v.said, v.bootstrapLines(), v.dir, v.majorityWarning())
 	t := tabwriter.NewWriter(out, 0, 0, 3, ' ', 0)
 	fmt.Fprintln(t, "NODE\tADDRESS\tPID\tSTATE\tMEMORY\tLEADS\t")
 	for _, n := range v.nodes {
@@ -75,15 +75,6 @@ func (v view) write(out io.Writer) {
 	w := v.topic
 	fmt.Fprintf(out, "\n%.0f records/s written (acks=all), %.0f/s read by group %s\n%d acknowledged, %d failed; longest write gap since the last command: %s\n",
 		w.writes, w.reads, group, w.acked, w.failed, w.gap.Round(time.Millisecond))
-	running := 0
-	for _, n := range v.nodes {
-		if n.state == "running" {
-			running++
-		}
-	}
-	if running <= len(v.nodes)/2 {
-		fmt.Fprintf(out, "no majority of controllers (%d of %d run): leaders and ISRs cannot change\n", running, len(v.nodes))
-	}
 	if w.err != "" {
 		fmt.Fprintln(out, "last error:", w.err)
 	}
@@ -96,6 +87,20 @@ func (v view) bootstrapLines() string {
 		lines = append(lines, strings.Join(addresses, ","))
 	}
 	return strings.Join(lines, ",\\\n")
+}
+
+// majorityWarning stands above the tables, where a short terminal still shows it.
+func (v view) majorityWarning() string {
+	running := 0
+	for _, n := range v.nodes {
+		if n.state == "running" {
+			running++
+		}
+	}
+	if running > len(v.nodes)/2 {
+		return ""
+	}
+	return fmt.Sprintf("no majority of controllers (%d of %d run): leaders and ISRs cannot change", running, len(v.nodes))
 }
 
 func (v view) leads(id int) int {
