@@ -49,11 +49,12 @@ func (b *Broker) awaitUnfenced(ctx context.Context) error {
 	}
 }
 
-// watchStalls logs the partitions whose retention or compaction cannot make progress, until ctx ends.
+// watchStalls logs the partitions whose retention or compaction cannot make progress, and unreachable brokers, until ctx ends.
 func (b *Broker) watchStalls(ctx context.Context) {
 	alarm := clock.NewAlarm(b.clock, reportInterval)
 	defer alarm.Stop()
 	stalls := stallReporter{logger: b.log(loggers.Storage)}
+	addresses := addressReporter{logger: b.logger, interBroker: b.o.Node.InterBroker}
 	for clock.Select(ctx, b.clock, alarm.C, nil, nil) != nil {
 		current := map[string]storage.Stall{}
 		now := b.clock.Now()
@@ -63,6 +64,10 @@ func (b *Broker) watchStalls(ctx context.Context) {
 			}
 		})
 		stalls.report(current)
+		img := b.quorum.Images().Image()
+		if self, ok := img.Broker(b.o.Node.NodeID); ok {
+			addresses.report(self, img.Brokers())
+		}
 		alarm.Set(reportInterval)
 	}
 }

@@ -1,0 +1,49 @@
+package broker
+
+import (
+	"fmt"
+	"iter"
+	"log/slog"
+	"net"
+	"strconv"
+	"strings"
+
+	"weir/internal/metadata/image"
+)
+
+// addressReporter warns of registrations that the controller accepts although no connection can reach the broker.
+type addressReporter struct {
+	logger      *slog.Logger
+	interBroker string // this broker's inter-broker listener
+	previous    map[string]bool
+}
+
+// report logs each conflict between self and another unfenced broker once, for as long as it lasts.
+func (a *addressReporter) report(self *image.Broker, brokers iter.Seq[*image.Broker]) {
+	current := map[string]bool{}
+	for other := range brokers {
+		if other.ID == self.ID || other.Fenced || self.Fenced {
+			continue
+		}
+		if conflict := a.findConflict(self, other); conflict != "" {
+			if current[conflict] = true; !a.previous[conflict] {
+				a.logger.Warn(conflict)
+			}
+		}
+	}
+	a.previous = current
+}
+
+func (a *addressReporter) findConflict(self, other *image.Broker) string {
+	if _, ok := other.Endpoint(a.interBroker); !ok {
+		return fmt.Sprintf("broker %d does not advertise the inter-broker listener %s, so this broker cannot replicate from it; "+
+			"use the same listener names on all brokers", other.ID, a.interBroker)
+	}
+	for _, own := range self.Endpoints {
+		if e, ok := other.Endpoint(own.Name); ok && e.Port == own.Port && strings.EqualFold(e.Host, own.Host) {
+			return fmt.Sprintf("broker %d advertises the same address as this broker, %s://%s, so connections reach only one of them; "+
+				"give each its own in advertised.listeners", other.ID, e.Name, net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))))
+		}
+	}
+	return ""
+}
