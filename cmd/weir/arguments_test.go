@@ -1,0 +1,30 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+)
+
+func TestCheckArguments(t *testing.T) {
+	for _, c := range [][2]string{
+		{"server –from-env", `misuse: "–from-env" has a typographic dash (U+2013)`},
+		{"server —override=ssl.key.password=secret", `misuse: "—override" has a typographic dash (U+2014)`},
+		{"decommission 3 –-execute", `misuse: "–-execute" has a typographic dash`},
+		{"rebalance execute", `misuse: unknown command "execute"`},
+	} {
+		root := &cobra.Command{Use: "weir", SilenceUsage: true, SilenceErrors: true}
+		root.AddCommand(serverCommand(), rebalanceCommand(), decommissionCommand())
+		for _, cmd := range root.Commands() {
+			cmd.Run, cmd.RunE = func(*cobra.Command, []string) {}, nil
+		}
+		root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return fmt.Errorf("misuse: %w", err) })
+		checkArguments(root)
+		root.SetArgs(strings.Fields(c[0]))
+		if err := root.Execute(); err == nil || !strings.HasPrefix(err.Error(), c[1]) {
+			t.Errorf("%s: %v, want %s", c[0], err, c[1])
+		}
+	}
+}
