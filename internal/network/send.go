@@ -14,6 +14,9 @@ const (
 	writeChunk = 1 << 20
 	// stageLen is how much of small regions and bytes between them is collected for one write.
 	stageLen = 256 << 10
+	// minCorkBuffer is the largest TCP segment. A smaller send buffer can be full of a partial segment that the cork holds back,
+	// until a kernel timer sends it 200 ms later.
+	minCorkBuffer = 64 << 10
 )
 
 // errShortRegion means that a file ended inside a region. The frame's size has been announced, so only closing is left.
@@ -88,7 +91,7 @@ func (c *Conn) writeFetch(h wire.Header, r *wire.FetchResponse) error {
 		return c.send(g.Buf)
 	}
 	staged := c.staged(g)
-	if staged == g.Size {
+	if buffer := c.srv.o.SendBuffer; staged == g.Size || 0 < buffer && buffer < minCorkBuffer {
 		return c.writeParts(g, staged)
 	}
 	if err := c.setCork(true); err != nil {
