@@ -50,20 +50,8 @@ See docs/migration.md.`,
 	}
 	cmd.Flags().StringArrayVar(&server.overrides, "override", nil, "set one key, as for weir server: key=value (repeatable)")
 	outputFlag(cmd, &format)
-	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		exitOnMisuse(hintAtFlag(cmd, err))
-		return nil
-	})
+	cmd.SetFlagErrorFunc(exitOnBadFlag)
 	return cmd
-}
-
-// exitOnMisuse avoids exit code 1, which would mean that Weir can start on the node.
-func exitOnMisuse(err error) {
-	const usageError = 64
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "weir:", err)
-		os.Exit(usageError)
-	}
 }
 
 // examineNode returns an error only when ctx ends.

@@ -39,6 +39,20 @@ func outputFlag(cmd *cobra.Command, format *cli.Format) {
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions([]string{"json", "yaml", "table"}, cobra.ShellCompDirectiveNoFileComp)))
 }
 
+// exitOnMisuse avoids exit code 1, which doctor and adopt use for a verdict.
+func exitOnMisuse(err error) {
+	const usageError = 64
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "weir:", err)
+		os.Exit(usageError)
+	}
+}
+
+func exitOnBadFlag(cmd *cobra.Command, err error) error {
+	exitOnMisuse(hintAtFlag(cmd, err))
+	return nil
+}
+
 func doctorCommand() *cobra.Command {
 	var o doctor.Options
 	var controllers string
@@ -63,12 +77,7 @@ be examined, 64 for an unknown flag, else 0.`,
 	cmd.Flags().StringVar(&controllers, "bootstrap-controller", "", "controllers to connect to, to examine only the quorum")
 	clusterFlags(cmd, &o)
 	cmd.MarkFlagsMutuallyExclusive("bootstrap-server", "bootstrap-controller")
-	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		const usageError = 64 // 1 would mean that the cluster is at risk
-		fmt.Fprintln(os.Stderr, "weir:", hintAtFlag(cmd, err))
-		os.Exit(usageError)
-		return nil
-	})
+	cmd.SetFlagErrorFunc(exitOnBadFlag)
 	cmd.AddCommand(&cobra.Command{
 		Use:   "partition TOPIC-N",
 		Short: "The replicas of one partition, and the records that each would lose as its leader",

@@ -196,8 +196,8 @@ func TestAdoptPassesASecuredNode(t *testing.T) {
 	checkVerdict(t, testnode.New(t, testnode.Options{Security: security}), 0)
 }
 
-func TestAdoptMisuseIsNoVerdict(t *testing.T) {
-	for _, args := range [][]string{{"adopt"}, {"adopt", "file", "--force"}, {"adopt", "file", "--output", "xml"}} {
+func TestMisuseIsNoVerdict(t *testing.T) {
+	for _, args := range [][]string{{"adopt"}, {"adopt", "file", "--force"}, {"adopt", "file", "--output", "xml"}, {"doctor", "--force"}} {
 		if out := testnode.Weir(t, "", args...); out.Code != 64 || out.Stderr == "" {
 			t.Errorf("%v: %+v", args, out)
 		}
