@@ -9,7 +9,7 @@ import (
 )
 
 func Example() {
-	var t *testing.T // the argument of your test function
+	t := new(testing.T) // stands for the argument of your test function
 
 	cluster := weirtest.Start(t, weirtest.Nodes(3), weirtest.Topic("orders", 6))
 	client, err := kgo.NewClient(kgo.SeedBrokers(cluster.Addrs()...), kgo.DefaultProduceTopic("orders"))
