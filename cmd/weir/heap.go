@@ -54,7 +54,7 @@ func paceHeap(done <-chan struct{}, setPercent bool) {
 			debug.SetGCPercent(percent)
 		}
 		if release {
-			runtime.GC() // pooled buffers survive one collection
+			runtime.GC() //nolint:forbidigo // orders nothing: pooled buffers survive one collection
 			debug.FreeOSMemory()
 		}
 	}
