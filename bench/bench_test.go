@@ -17,7 +17,7 @@ var (
 	baselineFlag = flag.String("baseline", "", "absolute path of a weir binary to compare with, instead of Apache Kafka")
 	setFlag      = flag.String("set", "", "KEY=VALUE pairs for every server.properties, separated by commas")
 	roundsFlag   = flag.Int("rounds", 0, "rounds of every workload, instead of its own number")
-	quickFlag    = flag.Bool("quick", false, "the headline workloads, in three rounds of a third of the size")
+	quickFlag    = flag.Bool("quick", false, "the stock clients on three nodes, in three rounds of a third of the size")
 	smallFlag    = flag.Bool("small", false, "one tiny round of each workload")
 	replaceFlag  = flag.Bool("replace", false, "with -only: discard the published results instead of adding to them")
 	lockFlag     = flag.String("lock", "", "file to hold exclusively while a group runs")

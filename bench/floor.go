@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
@@ -197,7 +198,9 @@ func (b *Bench) startFloor(count int) {
 func (p production) onFloor(b *Bench) func() {
 	b.startFloor(int(p.shape.replicas))
 	connections := p.shape.clients * len(b.floor.addrs)
-	setup := floorSetup{Batches: p.shape.partitions / connections, BatchBytes: p.sized(b).batchBytes}
+	// The length of a real batch: appends that are aligned to pages cost the kernel about half as much.
+	batchBytes := len(p.sized(b).buildBatch(rand.New(rand.NewPCG(1, 1)), 0, 0))
+	setup := floorSetup{Batches: p.shape.partitions / connections, BatchBytes: batchBytes}
 	request := make([]byte, setup.Batches*setup.BatchBytes)
 	each := max(1, int(volume(b, p.bytes, 2<<20))/connections/len(request))
 	return func() {

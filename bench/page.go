@@ -118,7 +118,7 @@ falls behind, the less important loads get three rounds instead of five. It writ
 
 | option | effect |
 |---|---|
-| ´QUICK=1´ | the main loads in three shorter rounds, about 6 minutes; too short to warm Apache Kafka up |
+| ´QUICK=1´ | the stock clients on three nodes in three shorter rounds, about 5 minutes; too short to warm Apache Kafka up |
 | ´ONLY=franz,commits´ | only these loads or groups (´three´, ´one´, ´tls´, ´large´); updates this page if the code is the same |
 | ´ONLY=… REPLACE=1´ | starts a new page with only these |
 | ´BASELINE=path/to/weir´ | compares with another Weir binary instead of Apache Kafka |

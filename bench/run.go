@@ -32,7 +32,7 @@ type options struct {
 	baseline string            // the binary of baselineSide
 	props    map[string]string // added to every server.properties
 	rounds   int               // replaces each workload's number, unless 0
-	quick    bool              // the headline workloads, in three rounds of a third of the size
+	quick    bool              // the stock clients on three nodes, in three rounds of a third of the size
 	short    bool              // one tiny round: shows that a workload runs, measures nothing
 	goOnly   bool              // leaves out workloads that need Java or kcat
 	lock     string            // a file that is held exclusively while a group runs

@@ -9,18 +9,23 @@ import (
 	"time"
 )
 
+// maxSlowdown is how many times the quiet p99 the unfinished handshakes may cause.
+const maxSlowdown = 2
+
 // handshakes measures producers at a fixed rate on a quiet node, while connections arrive that never finish their TLS or SASL
 // handshake, and while those wait.
 func handshakes(b *Bench) func() {
-	count, length := amount(b, 1000, 60), amount(b, 2*time.Second, 100*time.Millisecond)
+	count, length := amount(b, 5000, 60), amount(b, 10*time.Second, 100*time.Millisecond)
 	return func() {
 		tp := b.topic(clients, 1)
 		ps := newProducers(b.T, tp, load{valueBytes: 1 << 10, batchBytes: pacedBatch, acks: 1}, clients)
-		measure := func(name string) {
+		measure := func(name string) float64 {
 			acked, _ := b.paced(ps, tp, interval, length)
-			b.put(figure{Name: name, Unit: "ms"}, quantile(acked, 0.99))
+			p99 := quantile(acked, 0.99)
+			b.put(figure{Name: name, Unit: "ms"}, p99)
+			return p99
 		}
-		measure("Produce p99, quiet")
+		quiet := measure("Produce p99, quiet")
 
 		var opening sync.WaitGroup
 		var stalled []net.Conn
@@ -32,10 +37,12 @@ func handshakes(b *Bench) func() {
 			}
 		}()
 		opening.Go(func() { stalled, err = openStalled(b.System.Bootstrap()[0], count, length) })
-		measure("Produce p99, handshakes arriving")
+		arriving := measure("Produce p99, handshakes arriving")
 		opening.Wait()
 		b.check(err)
-		measure("Produce p99, handshakes waiting")
+		if worst := max(arriving, measure("Produce p99, handshakes waiting")); !b.short && worst > maxSlowdown*quiet {
+			b.Errorf("unfinished handshakes raised the p99 from %.2f to %.2f ms, more than %d times", quiet, worst, maxSlowdown)
+		}
 		b.put(figure{Name: "Login of a new client", Unit: "ms"}, 1000*timed(func() { mustDial(b.T, b.System).close() }))
 		ps.close()
 		b.drop(tp)

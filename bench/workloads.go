@@ -36,7 +36,8 @@ type workload struct {
 	floor   func(*Bench) func()
 
 	rounds   int    // five if 0
-	headline bool   // part of the quick form
+	headline bool   // gets all its rounds and a longer warm-up
+	quick    bool   // part of the quick form
 	needs    string // a client program outside Go
 	weirOnly bool
 	noWarmUp bool
@@ -105,17 +106,17 @@ func clusterWorkloads() []workload {
 		about: "Six built-in producers write 0.25 GB to 18 partitions, three batches per request.",
 	}, {
 		name: "franz", title: "franz-go producer", budget: 55,
-		prepare: eachRound(franzProducer), headline: true,
+		prepare: eachRound(franzProducer), headline: true, quick: true,
 		about: "One franz-go client writes 600,000 records to 12 partitions, with batches of up to 512 KiB, a buffer of 32,768 records " +
 			"and no compression.",
 	}, {
 		name: "cluster-java", title: "Java producer, three nodes", budget: 105,
-		prepare: javaClusterProducer, headline: true, needs: "java",
+		prepare: javaClusterProducer, headline: true, quick: true, needs: "java",
 		about: "`kafka-producer-perf-test` with its defaults writes 300,000 records from a payload file to 12 partitions. " +
 			"Each round starts a new JVM.",
 	}, {
 		name: "kcat", title: "librdkafka producer", budget: 50,
-		prepare: kcatProducer, headline: true, needs: "kcat",
+		prepare: kcatProducer, headline: true, quick: true, needs: "kcat",
 		about: "`kcat` with its defaults writes 300,000 lines of a file to 12 partitions.",
 	}, {
 		name: "cluster-large", title: "Replicating 512 KiB batches", budget: 40,
@@ -123,7 +124,7 @@ func clusterWorkloads() []workload {
 		about: "Six built-in producers write 0.5 GB to 18 partitions, three batches per request.",
 	}, {
 		name: "franz-latency", title: "franz-go latency", budget: 58,
-		prepare: eachRound(franzLatency), headline: true,
+		prepare: eachRound(franzLatency), headline: true, quick: true,
 		about: "One franz-go client writes 1,000 records per second to 12 partitions for 2 s, without linger or compression.",
 	}, {
 		name: "cluster-latency", title: "Latency at 5 MB/s", budget: 58,
@@ -248,7 +249,7 @@ func securedWorkloads() []workload {
 		prepare: consumption(securedSmall.load, 3, goals{rate: 1, cpu: 0.5}),
 		about:   "Four built-in consumers read 0.5 GB from that node's page cache three times.",
 	}, {
-		name: "handshakes", title: "Unfinished handshakes", budget: 21,
+		name: "handshakes", title: "Unfinished handshakes", budget: 33,
 		prepare: handshakes, rounds: 3, weirOnly: true, noWarmUp: true,
 		about: "Four built-in producers write 20 MB/s to that node while 1,000 connections arrive within 2 s and never finish their " +
 			"TLS or SASL handshake. Opening them takes CPU time on the same machine.",
@@ -282,7 +283,7 @@ func (o options) selectGroups() ([]group, error) {
 		var kept []workload
 		for _, w := range g.workloads {
 			known = append(known, w.name)
-			byGroup := (len(o.only) == 0 || slices.Contains(o.only, g.name)) && (w.headline || !o.quick) && (w.budget > 0 || o.short)
+			byGroup := (len(o.only) == 0 || slices.Contains(o.only, g.name)) && (w.quick || !o.quick) && (w.budget > 0 || o.short)
 			runnable := (!o.goOnly || w.needs == "") && (!w.weirOnly || slices.Contains(o.sides, weirSide))
 			if (byGroup || slices.Contains(o.only, w.name)) && runnable {
 				kept = append(kept, w)
@@ -298,7 +299,7 @@ func (o options) selectGroups() ([]group, error) {
 		}
 	}
 	if len(selected) == 0 {
-		return nil, errors.New("the options select no workload: the quick form has only the main loads, and some loads run only on Weir")
+		return nil, errors.New("the options select no workload: the quick form has only the stock clients on three nodes, and some loads run only on Weir")
 	}
 	return selected, nil
 }
