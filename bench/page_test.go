@@ -134,3 +134,11 @@ func TestOptionsThatSelectNothingAreRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestARerunReplacesOnlyItsOwnResult(t *testing.T) {
+	kept, rerun := &result{Name: "start"}, &result{Name: "produce", Rounds: 5}
+	got := mergeResult([]*result{{Name: "produce", Rounds: 3}, kept}, rerun)
+	if len(got) != 2 || got[0] != kept || got[1] != rerun {
+		t.Errorf("got %+v", got)
+	}
+}

@@ -116,7 +116,7 @@ func openStore(t testing.TB, o options, replace bool) *store {
 func (s *store) save(t testing.TB, r *result) {
 	t.Helper()
 	r.Commit, r.Product, r.Date = s.version.commit, s.version.product, time.Now().UTC().Format(time.DateOnly)
-	s.all = append(slices.DeleteFunc(s.all, func(old *result) bool { return old.Name == r.Name }), r)
+	s.all = mergeResult(s.all, r)
 	testnode.WriteResult(t, resultName, time.Since(s.started), map[string]any{"workloads": s.all})
 	if !s.publish {
 		return
@@ -124,6 +124,11 @@ func (s *store) save(t testing.TB, r *result) {
 	if err := s.publishSaved(); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// mergeResult replaces the result of r's workload and keeps the others.
+func mergeResult(all []*result, r *result) []*result {
+	return append(slices.DeleteFunc(all, func(old *result) bool { return old.Name == r.Name }), r)
 }
 
 // publishSaved copies the results from test/out to test/results, and generates the page from them.

@@ -185,7 +185,7 @@ func singleWorkloads() []workload {
 		prepare: eachRound(singleLz4.round),
 		about:   "Four built-in producers write 0.75 GB in 16 KiB batches, which lz4 shrinks to about a third.",
 	}, {
-		name: "java", title: "Java producer, one node", budget: 180,
+		name: "java", title: "Java producer, one node", budget: 168,
 		prepare: eachRound(javaProducer), headline: true, needs: "java",
 		about: "`kafka-producer-perf-test` with its defaults generates 1,000,000 random records of 1,000 bytes for 12 partitions. " +
 			"Each round starts a new JVM. Generating the records takes much of the client's time.",
@@ -250,8 +250,8 @@ func securedWorkloads() []workload {
 		about:   "Four built-in consumers read 0.5 GB from that node's page cache three times.",
 	}, {
 		name: "handshakes", title: "Unfinished handshakes", budget: 33,
-		prepare: handshakes, rounds: 3, weirOnly: true, noWarmUp: true,
-		about: "Four built-in producers write 20 MB/s to that node while 1,000 connections arrive within 2 s and never finish their " +
+		prepare: handshakes, rounds: 1, weirOnly: true, noWarmUp: true,
+		about: "Four built-in producers write 20 MB/s to that node while 5,000 connections arrive within 10 s and never finish their " +
 			"TLS or SASL handshake. Opening them takes CPU time on the same machine.",
 	}}
 }
