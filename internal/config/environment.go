@@ -15,10 +15,13 @@ const (
 	// ImageClusterID is the cluster id without CLUSTER_ID. It is fixed, so that the nodes of a compose file agree on it.
 	ImageClusterID = "5L6g3nShT-eMCtK--X86sw"
 
-	imageSecrets   = "/etc/kafka/secrets/"
-	imageLogDir    = "/tmp/kraft-combined-logs"
-	variablePrefix = "KAFKA_"
-	defaultsPlace  = "defaults"
+	imageSecrets = "/etc/kafka/secrets/"
+	imageLogDir  = "/tmp/kraft-combined-logs"
+	// localController is the controller listener that a single node gets unasked. It has no authentication, even if the clients'
+	// listeners have, and no other node needs it.
+	localController = "127.0.0.1:9093"
+	variablePrefix  = "KAFKA_"
+	defaultsPlace   = "defaults"
 )
 
 var (
@@ -104,7 +107,7 @@ func (l *loader) withEnvironment(h Host, file []setting, environ []string) []set
 		vars["KAFKA_PROCESS_ROLES"] != "controller" && lastValue(file, "listeners") == "" {
 		listeners := listenerHost.ReplaceAllString(advertised, "://0.0.0.0:")
 		if isSingleNode(all) {
-			listeners += ",CONTROLLER://:9093"
+			listeners += ",CONTROLLER://" + localController
 		}
 		all = append(all, l.parseVariable("KAFKA_ADVERTISED_LISTENERS", "listeners", listeners)...)
 	}
@@ -174,7 +177,7 @@ func singleNodeDefaults(given []setting) (defaults []setting) {
 		defaults = append(defaults, setting{key: key, value: value, file: defaultsPlace})
 	}
 	id := cmp.Or(lastValue(given, "node.id"), lastValue(given, "broker.id"), "1")
-	controller := "localhost:9093"
+	controller := localController
 	for _, entry := range splitList(lastValue(given, "listeners")) {
 		if address, ok := strings.CutPrefix(entry, "CONTROLLER://"); ok {
 			controller = strings.TrimPrefix(address, "0.0.0.0")
@@ -188,7 +191,7 @@ func singleNodeDefaults(given []setting) (defaults []setting) {
 	add("controller.listener.names", "CONTROLLER")
 	add("controller.quorum.voters", id+"@"+controller)
 	if lastValue(given, "listeners") == "" {
-		add("listeners", "PLAINTEXT://:9092,CONTROLLER://:9093")
+		add("listeners", "PLAINTEXT://:9092,CONTROLLER://"+localController)
 		add("advertised.listeners", "PLAINTEXT://localhost:9092")
 	}
 	if lastValue(given, "log.dir") == "" {

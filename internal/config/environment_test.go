@@ -24,9 +24,10 @@ func TestEnvironment(t *testing.T) {
 		want    string // key=value, separated by |
 	}{
 		{"", "PATH=/bin", "node.id=1|log.dirs=/tmp/kraft-combined-logs|advertised.listeners=PLAINTEXT://localhost:9092"},
-		{"", "KAFKA_NODE_ID=5|KAFKA_LOG_DIRS=data", "controller.quorum.voters=5@localhost:9093|log.dirs=data"},
+		{"", "KAFKA_NODE_ID=5|KAFKA_LOG_DIRS=data", "controller.quorum.voters=5@127.0.0.1:9093|log.dirs=data"},
+		{"", "KAFKA_NODE_ID=5", "listeners=PLAINTEXT://:9092,CONTROLLER://127.0.0.1:9093"},
 		{"", "KAFKA_LISTENERS=PLAINTEXT://:1,CONTROLLER://:2", "controller.quorum.voters=1@localhost:2|advertised.listeners="},
-		{"", "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://k:1", "listeners=PLAINTEXT://0.0.0.0:1,CONTROLLER://:9093"},
+		{"", "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://k:1", "listeners=PLAINTEXT://0.0.0.0:1,CONTROLLER://127.0.0.1:9093"},
 		{"", broker + "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://[::1]:1", "listeners=PLAINTEXT://0.0.0.0:1|log.dirs="},
 		{"", "KAFKA_A_B__C___D=1", "a.b_c-d=1"},
 		{"", "KAFKA_SASL_JAAS_CONFIG=M required \\\n  a=\"b\";\n", `sasl.jaas.config=M required a="b";`},
