@@ -471,6 +471,30 @@ func TestMisconfiguredBrokerEnds(t *testing.T) {
 	})
 }
 
+func TestBrokerWithMetadataSurvivesALeaderWithItsID(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newNet(t)
+		w.voters = 1
+		active := leader(t, w.start(1, cluster, newDisk(t)))
+		defer w.stop(active)
+		tr := NewTransport(TransportOptions{
+			NodeID: 1, ClusterID: cluster, Book: NewBook("CONTROLLER", nil), Bootstrap: []string{active.addr}, RequestTimeout: 2 * time.Second,
+			Dial: w.Dial, Clock: clock.System{}, Logger: slog.New(slog.DiscardHandler),
+		})
+		defer tr.Close()
+		tr.Bind(active.log) // supplies a log with records
+		fetch := kraft.FetchRequest{Replica: kraft.Replica{ID: 1}, Epoch: active.log.Leader().Epoch, MaxBytes: 1}
+		if r, ok := tr.ask(kraft.Send{To: kraft.None, Body: fetch}).(kraft.FetchResponse); !ok || r.Code != kraft.OK {
+			t.Fatalf("response %+v", r)
+		}
+		select {
+		case err := <-tr.Wrong():
+			t.Error(err)
+		default:
+		}
+	})
+}
+
 // Without a controller a request ends with its context.
 func TestDoEndsWithItsContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

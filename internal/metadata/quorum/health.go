@@ -178,7 +178,7 @@ const useControllerPort = "controller.quorum.bootstrap.servers and controller.qu
 // brokerListener notes that an address is not a controller's. A new broker that knows only such addresses gives up;
 // any other node may still find the quorum through its metadata, or be found by it.
 func (t *Transport) brokerListener(k linkKey) {
-	isNew := len(t.o.Endpoints) == 0 && t.log.LogEnd() == 0
+	isNew := t.isNewBroker()
 	t.mu.Lock()
 	t.health.brokers[k.String()] = true
 	if isNew && !t.health.heard && len(t.health.brokers) >= t.configuredPeers() {
@@ -188,11 +188,14 @@ func (t *Transport) brokerListener(k linkKey) {
 	t.failed(k, errBrokerListener)
 }
 
-// noteFetchResponse keeps the reason why a fetch led to no leader, and ends a broker that has the leader's id.
+func (t *Transport) isNewBroker() bool { return len(t.o.Endpoints) == 0 && t.log.LogEnd() == 0 }
+
+// noteFetchResponse keeps the reason why a fetch led to no leader, and ends a new broker that has the leader's id.
+// One with metadata may hold records, and works again under the next leader.
 func (t *Transport) noteFetchResponse(k linkKey, r kraft.FetchResponse) {
 	var reason string
 	switch {
-	case r.Leader.ID == t.o.NodeID && r.Code == kraft.OK && len(t.o.Endpoints) == 0: // only the leader itself responds with OK
+	case r.Leader.ID == t.o.NodeID && r.Code == kraft.OK && t.isNewBroker(): // only the leader itself responds with OK
 		t.giveUp(fmt.Errorf("node.id %d is that of the active controller at %s; give this node an id of its own and format it again",
 			t.o.NodeID, k))
 		return
