@@ -56,7 +56,8 @@ func (b *Broker) openMetrics() error {
 		b.groupMetrics(r)
 		b.txnMetrics(r)
 		r.RegisterFlushes(func() metrics.Distribution { return distribution([]*network.Latency{&b.counters.flushes}) })
-		r.RegisterOffsets((&offsetMetrics{b: b, limit: int(b.o.Static.Int("weir.metrics.offsets.limit"))}).read)
+		offsets := &offsetMetrics{b: b, limit: int(b.o.Static.Int("weir.metrics.offsets.limit"))}
+		r.RegisterOffsets(metrics.ShareRead(offsets.read))
 	}
 	pprof := b.o.Static.Bool("weir.metrics.pprof.enable")
 	var err error
