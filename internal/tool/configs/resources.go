@@ -204,6 +204,11 @@ func (t *tool) alterResource(ctx context.Context) error {
 			changes = append(changes, client.Unset(name))
 		}
 	}
+	for _, c := range changes {
+		if hint := keyHint(e.kind, c.Name); hint != "" {
+			t.Hint("%s", hint)
+		}
+	}
 	if err := t.Alter(ctx, resource, changes...); err != nil {
 		return err
 	}
