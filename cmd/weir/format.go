@@ -63,6 +63,10 @@ func formatEmpty(fsys vfs.FS, static *config.Static, node *config.Node, clusterI
 				"or KAFKA_CONTROLLER_QUORUM_AUTO_JOIN_ENABLE=true to join, or run weir storage format first")
 		}
 	}
+	if node.Controller && len(node.QuorumVoters) > 1 {
+		logger.Warn("this voter has no metadata and is formatted, which is right for a new cluster or for one replaced volume. " +
+			"If the cluster exists, check that the volume is mounted: a majority of empty voters starts an empty cluster (docs/quorum.md)")
+	}
 	return formatNode(fsys, node, cmp.Or(clusterID, config.ImageClusterID), choice, logger)
 }
 

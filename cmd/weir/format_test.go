@@ -27,6 +27,7 @@ func TestFormatEmpty(t *testing.T) {
 		clusterID string
 		wantErr   string
 		wantID    string // of the first directory afterwards
+		warns     bool
 	}{
 		{dirs: "new", clusterID: id, wantID: id},
 		{dirs: "new", wantID: id},
@@ -34,6 +35,8 @@ func TestFormatEmpty(t *testing.T) {
 		{dirs: "unmounted,new", clusterID: id},
 		{dirs: "second,used", clusterID: id, wantErr: `contains "orders-0"`},
 		{dirs: "default", wantID: config.ImageClusterID},
+		{dirs: "voter", variables: dynamic + " KAFKA_CONTROLLER_QUORUM_VOTERS=1@a:1,2@b:1,3@c:1", clusterID: id, wantID: id, warns: true},
+		{dirs: "voter", variables: dynamic + " KAFKA_CONTROLLER_QUORUM_VOTERS=1@a:1,2@b:1,3@c:1", clusterID: id, wantID: id},
 		{dirs: "alone", variables: dynamic + "localhost:9093", clusterID: id, wantID: id},
 		{dirs: "joins", variables: dynamic + "other:9093", clusterID: id, wantErr: "starts a new cluster or joins"},
 		{dirs: "joins", variables: dynamic + "other:9093 KAFKA_CONTROLLER_QUORUM_AUTO_JOIN_ENABLE=true", clusterID: id, wantID: id},
@@ -43,7 +46,11 @@ func TestFormatEmpty(t *testing.T) {
 		if r.Err() != nil {
 			t.Fatal(r.Err())
 		}
-		err := formatEmpty(openDisk(), r.Static, r.Node, c.clusterID, slog.New(slog.DiscardHandler))
+		var log strings.Builder
+		err := formatEmpty(openDisk(), r.Static, r.Node, c.clusterID, slog.New(slog.NewTextHandler(&log, nil)))
+		if strings.Contains(log.String(), "majority of empty voters") != c.warns {
+			t.Errorf("%+v: logged %q", c, &log)
+		}
 		if (err == nil) != (c.wantErr == "") || err != nil && !strings.Contains(err.Error(), c.wantErr) {
 			t.Errorf("%+v: %v", c, err)
 		}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -136,15 +137,16 @@ func runNode(ctx context.Context, f serverFlags, args []string, prepare prepareF
 		runtime.MemProfileRate = 0 // linking pprof turns on the sampling of allocations
 	}
 	start := time.Now()
-	b, err := broker.Start(signals, broker.Options{
+	options := broker.Options{
 		Static: static, Node: node, FS: fsys, Clock: clock.System{}, Loggers: logs, OpenFiles: openFiles(), Connections: connections(),
 		JavaProperties: client.Host().Properties, Version: buildVersion(), Waiting: service.status,
-	})
+	}
+	b, err := broker.Start(signals, options)
 	if err != nil {
 		if signals.Err() != nil {
 			return nil // asked to stop before it was up
 		}
-		return advise(err, node, args)
+		return withOtherErrors(advise(err, node, args), options)
 	}
 	logger.Info("serving", "node", node.NodeID, "cluster", b.ClusterID(), "listeners", addresses(b.Addresses()),
 		"pid", os.Getpid(), "took", time.Since(start).Round(time.Millisecond))
@@ -168,10 +170,24 @@ func runNode(ctx context.Context, f serverFlags, args []string, prepare prepareF
 	return nil
 }
 
+// withOtherErrors adds the errors in key stores, login settings and directories that the next starts would report one by one.
+func withOtherErrors(err error, o broker.Options) error {
+	o.Loggers = loggers.New(slog.DiscardHandler, slog.LevelError)
+	for _, other := range broker.CheckFiles(o) {
+		cause := cmp.Or(errors.Unwrap(other), other) // without the listener's name, because listeners share files
+		if !strings.Contains(err.Error(), cause.Error()) {
+			err = fmt.Errorf("%w\nalso: %w", err, other)
+		}
+	}
+	return err
+}
+
 // advise adds the command that helps, where there is one.
 func advise(err error, node *config.Node, args []string) error {
 	var unformatted *dirs.NotFormattedError
 	switch {
+	case errors.Is(err, syscall.EROFS) && os.Getenv("INVOCATION_ID") != "":
+		return fmt.Errorf("%w\nhint: Weir's systemd unit can write only to /var/lib/weir; add ReadWritePaths= with systemctl edit", err)
 	case !errors.As(err, &unformatted):
 		return err
 	case len(args) == 1:

@@ -17,13 +17,13 @@ import (
 // Preflight returns the reasons why a node could not start or join its cluster, given its stored metadata. It runs the checks
 // of Start that need no lock, write or listener, and logs the same warnings.
 func Preflight(o Options, img *image.Image) []error {
-	b := &Broker{o: o, clock: o.Clock, logger: o.Loggers.Logger(loggers.Broker)}
+	b := newUnstarted(o)
 	s, n := o.Static, o.Node
 	local := b.peekMetadata()
 	errs := []error{
 		b.checkTieredStorage(local.tiered),
 		b.checkClusterState(local),
-		dirs.Check(dirs.Options{FS: o.FS, LogDirs: n.LogDirs, MetadataDir: n.MetadataDir, NodeID: n.NodeID, Logger: b.logger}),
+		b.checkDirs(),
 		errorOf(config.NewEffective(s, nil, nil).Topic(nil)),
 	}
 	if s.Authorizer() {
@@ -36,10 +36,25 @@ func Preflight(o Options, img *image.Image) []error {
 	return slices.DeleteFunc(errs, func(err error) bool { return err == nil })
 }
 
+// CheckFiles returns the errors in a node's directories and in the key stores and login settings of each listener. It only reads.
+func CheckFiles(o Options) []error {
+	b := newUnstarted(o)
+	return slices.DeleteFunc(append([]error{b.checkDirs()}, b.checkListeners()...), func(err error) bool { return err == nil })
+}
+
+func newUnstarted(o Options) *Broker {
+	return &Broker{o: o, clock: o.Clock, logger: o.Loggers.Logger(loggers.Broker)}
+}
+
+func (b *Broker) checkDirs() error {
+	n := b.o.Node
+	return dirs.Check(dirs.Options{FS: b.o.FS, LogDirs: n.LogDirs, MetadataDir: n.MetadataDir, NodeID: n.NodeID, Logger: b.logger})
+}
+
 func errorOf[T any](_ T, err error) error { return err }
 
-// checkSecurity loads the keys and login settings of every listener: first the file's, then the stored ones.
-func (b *Broker) checkSecurity(img *image.Image) []error {
+// checkListeners loads the keys and login settings that the file gives each listener.
+func (b *Broker) checkListeners() []error {
 	b.logins.prepare.Do(func() { b.logins.saltKey, b.logins.saltErr = scram.NewSaltKey("", "", rand.Reader) })
 	b.logins.credentials.local.Store(new(localCredentials)) // no client logs in
 	file := b.currentConfig()
@@ -49,6 +64,12 @@ func (b *Broker) checkSecurity(img *image.Image) []error {
 			errs = append(errs, err)
 		}
 	}
+	return errs
+}
+
+// checkSecurity loads the keys and login settings of every listener: first the file's, then the stored ones.
+func (b *Broker) checkSecurity(img *image.Image) []error {
+	errs := b.checkListeners()
 	if len(errs) > 0 {
 		return errs
 	}
