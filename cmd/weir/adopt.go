@@ -90,6 +90,7 @@ func examineSettings(report *adopt.Report, f serverFlags, file string) (*config.
 	}
 	checked := client.Host().Check(in)
 	report.AddSettings(checked)
+	report.CheckEncoding(in)
 	static, node := checked.Static, checked.Node
 	if node == nil && len(f.overrides) == 0 {
 		static, node = readDespitePlugins(in)
