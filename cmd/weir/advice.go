@@ -63,7 +63,7 @@ func doctorCommand() *cobra.Command {
 or fragile, why, what each fix costs or loses, and the exact command.
 
 The exit code is 2 when something is broken, 1 when something is at risk or could not
-be examined, 64 for an unknown flag, else 0.`,
+be examined, 64 for a wrong command line, else 0.`,
 		Example: "  weir doctor\n  weir doctor --bootstrap-server kafka1:9092 --output json\n  weir doctor partition orders-3",
 		Args:    cobra.NoArgs,
 		Run: func(*cobra.Command, []string) {

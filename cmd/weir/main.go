@@ -46,6 +46,7 @@ func main() {
 	root.AddCommand(rebalanceCommand(), decommissionCommand(), recoverQuorumCommand(), zooKeeperServerCommand())
 	root.AddCommand(versionCommand(), adoptCommand())
 	arrange(root)
+	checkArguments(root)
 	root.SetFlagErrorFunc(hintAtFlag)
 	if err := root.ExecuteContext(context.Background()); err != nil {
 		fmt.Fprintln(os.Stderr, "weir:", err)
