@@ -19,9 +19,6 @@ func TestPage(t *testing.T) {
 	if err := testnode.ReadResult(resultName, &f); err != nil {
 		t.Fatal(err)
 	}
-	if len(f.Figures.Workloads) == 0 {
-		t.Skip("the published results have no rounds to generate the page from; make bench replaces them")
-	}
 	root, err := testnode.Root()
 	if err == nil && *pageFlag {
 		err = writeDocs(root, f)
