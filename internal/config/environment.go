@@ -121,10 +121,19 @@ func (l *loader) withEnvironment(h Host, file []setting, environ []string) []set
 func (l *loader) parseVariable(name, key, value string) []setting {
 	settings, err := parseProperties(name, key+"="+value)
 	l.problems.add(err)
-	if len(settings) > 0 {
-		settings[0].line = 0 // the variable's name is the whole place
+	if len(settings) == 0 {
+		return nil
 	}
-	return settings
+	settings[0].line = 0 // the variable's name is the whole place
+	// A further line is a setting of its own. If its key is unknown, it is more likely the rest of a secret, so it is not shown.
+	further := slices.DeleteFunc(slices.Clone(settings[1:]), func(s setting) bool {
+		_, _, known := settingKey(s.key)
+		return !known && !isAuthorizerKey(s.key) && !strings.HasPrefix(s.key, providerPrefix)
+	})
+	if dropped := len(settings) - 1 - len(further); dropped > 0 {
+		l.ignore(setting{key: name}, "%s has %d more lines without effect; end a line with \\ to continue the value", name, dropped)
+	}
+	return append(settings[:1], further...)
 }
 
 // readSecret returns the setting for a variable of secretKeys. Apache Kafka's image reads these only if an advertised listener

@@ -82,3 +82,20 @@ func FuzzEnvironment(f *testing.F) {
 		}
 	})
 }
+
+func TestFurtherLinesOfAVariableAreNotShown(t *testing.T) {
+	r := secretsHost().Check(Input{Environ: []string{"KAFKA_MY_KEY=first\nhunter2\nnum.partitions=3"}})
+	if r.Err() != nil {
+		t.Fatal(r.Err())
+	}
+	var text string
+	for _, w := range r.Warnings {
+		text += w.Key + " " + w.Message + "\n"
+	}
+	if strings.Contains(text, "hunter2") || !strings.Contains(text, "KAFKA_MY_KEY has 1 more lines without effect") {
+		t.Errorf("warnings:\n%s", text)
+	}
+	if got, _ := r.Static.Raw("num.partitions"); got != "3" {
+		t.Errorf("num.partitions=%q", got)
+	}
+}
