@@ -124,7 +124,7 @@ falls behind, the less important loads get three rounds instead of five. It writ
 | ´BASELINE=path/to/weir´ | compares with another Weir binary instead of Apache Kafka |
 | ´SYSTEM=weir´, ´ROUNDS=9´, ´SET=key=value´ | one system; a number of rounds; more broker settings |
 
-Other runs print their results and save them in ´test/out/bench.json´.
+Other runs print their results and save them in the ignored folder test/out.
 `
 )
 
