@@ -1,0 +1,71 @@
+package sharestate
+
+import (
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/internal/protocol/uuid"
+)
+
+// Key identifies a share partition: one partition of a topic, as one share group consumes it.
+type Key struct {
+	Group     string
+	Topic     uuid.UUID
+	Partition int32
+}
+
+// String returns the key as FindCoordinator names it. Its hash selects the partition of __share_group_state.
+func (k Key) String() string {
+	return k.Group + ":" + k.Topic.String() + ":" + strconv.Itoa(int(k.Partition))
+}
+
+// DeliveryState is the stored state of a record. The numbers are those of the protocol.
+type DeliveryState int8
+
+// The states that are stored. An acquired record is stored as available.
+const (
+	Available    DeliveryState = 0
+	Acknowledged DeliveryState = 2
+	Archived     DeliveryState = 4
+)
+
+// Unset is the value of a start offset, leader epoch, state epoch or delivery-complete count that is not known.
+const Unset = -1
+
+// Batch is a range of offsets with the same state. Where batches overlap, the higher delivery count wins, and
+// then the higher state, whichever was written first.
+type Batch struct {
+	First int64
+	Last  int64
+	State DeliveryState
+	Count int16 // deliveries
+}
+
+// Init creates the state of a share partition, or resets it to a start offset.
+type Init struct {
+	Key         Key
+	StateEpoch  int32
+	StartOffset int64 // Unset: the partition's leader chooses by share.auto.offset.reset
+}
+
+// Update is a change that the leader of a share partition stores.
+type Update struct {
+	Key                   Key
+	StateEpoch            int32 // as read
+	LeaderEpoch           int32
+	StartOffset           int64 // Unset: unchanged
+	DeliveryCompleteCount int32 // acknowledged and archived records at or above the start offset (KIP-1226)
+	Batches               []Batch
+}
+
+// Result is the outcome of a request for one share partition. Initialize, Write and Delete set only Err and Message.
+type Result struct {
+	Err                   *kerr.Error
+	Message               string
+	StateEpoch            int32
+	StartOffset           int64
+	LeaderEpoch           int32   // Summary only
+	DeliveryCompleteCount int32   // Summary only
+	Batches               []Batch // Read only: sorted, disjoint and not to be modified
+}
