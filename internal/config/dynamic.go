@@ -291,15 +291,11 @@ func (e *Effective) ValidateGroup(overrides map[string]string) error {
 
 // groupBounds compares a group key with the minimum and maximum that the broker sets for it.
 func (e *Effective) groupBounds(name string, n int64) string {
-	kind, what, _ := strings.Cut(name, ".")
-	low, high := "group."+kind+".min."+what, "group."+kind+".max."+what
-	if what == "num.standby.replicas" {
-		high = "group.streams.max.standby.replicas"
-	}
-	if _, ok := Lookup(ScopeBroker, low); ok && n < e.Long(low) {
+	low, high := groupBoundKeys(name)
+	if low != "" && n < e.Long(low) {
 		return name + " must be greater than or equal to " + low
 	}
-	if _, ok := Lookup(ScopeBroker, high); ok && n > e.Long(high) {
+	if high != "" && n > e.Long(high) {
 		return name + " must be less than or equal to " + high
 	}
 	return ""

@@ -1,31 +1,53 @@
 package config
 
-import "time"
+import (
+	"strings"
+	"time"
+)
 
-// groupKeys are the broker's keys behind a key of consumer groups: its default, and
-// the least and the most that a group may have.
-func groupKeys(name string) (def, low, high string) {
-	switch name {
-	case "consumer.session.timeout.ms":
-		return "group.consumer.session.timeout.ms", "group.consumer.min.session.timeout.ms", "group.consumer.max.session.timeout.ms"
-	case "consumer.heartbeat.interval.ms":
-		return "group.consumer.heartbeat.interval.ms", "group.consumer.min.heartbeat.interval.ms", "group.consumer.max.heartbeat.interval.ms"
-	case "consumer.assignment.interval.ms":
-		return "group.consumer.assignment.interval.ms", "group.consumer.min.assignment.interval.ms", "group.consumer.max.assignment.interval.ms"
+// groupBoundKeys returns the broker keys that bound a group key from below and from above; "" where there is none.
+func groupBoundKeys(name string) (low, high string) {
+	if name == "streams.num.standby.replicas" {
+		return "", "group.streams.max.standby.replicas"
 	}
-	panic("BUG: no milliseconds of a group: " + name)
+	kind, what, _ := strings.Cut(name, ".")
+	low, high = "group."+kind+".min."+what, "group."+kind+".max."+what
+	if _, ok := Lookup(ScopeBroker, low); !ok {
+		return "", ""
+	}
+	return low, high
 }
 
-// GroupMs is the value of a consumer group's key that counts milliseconds: the
-// group's own, or else the broker's. What the group was given is kept between the
-// broker's minimum and maximum, which may have changed since (GroupConfig.evaluate).
-func (e *Effective) GroupMs(name string, overrides map[string]string) time.Duration {
-	def, low, high := groupKeys(name)
-	k, _ := Lookup(ScopeGroup, name)
-	raw, own := overrides[name]
-	n := e.Long(def)
-	if v, bad := k.parse(raw); own && bad == nil {
-		n = min(max(v.n, e.Long(low)), e.Long(high))
+// groupSetting resolves a group key: the group's own value, or else the broker's. An own value is clamped to the broker's
+// minimum and maximum, which may have changed since it was stored. One that does not parse counts as not set.
+func (e *Effective) groupSetting(name string, overrides map[string]string) value {
+	k, ok := Lookup(ScopeGroup, name)
+	if !ok {
+		panic("BUG: no group key " + name)
 	}
-	return time.Duration(n) * time.Millisecond
+	if raw, own := overrides[name]; own {
+		if v, bad := k.parse(raw); bad == nil {
+			low, high := groupBoundKeys(name)
+			if low != "" {
+				v.n = max(v.n, e.Long(low))
+			}
+			if high != "" {
+				v.n = min(v.n, e.Long(high))
+			}
+			return v
+		}
+	}
+	if len(k.Synonyms) > 0 {
+		return e.values[k.Synonyms[0]]
+	}
+	return k.defaultValue()
+}
+
+// GroupMs resolves a group key that counts milliseconds.
+func (e *Effective) GroupMs(name string, overrides map[string]string) time.Duration {
+	return time.Duration(e.groupSetting(name, overrides).n) * time.Millisecond
+}
+
+func (r resolved) millis(key string) time.Duration {
+	return time.Duration(r.Long(key)) * time.Millisecond
 }
