@@ -30,7 +30,7 @@ func (d *draft) deleteIfUnused(pattern string) {
 // raiseEpoch starts the next group epoch if the event gives a reason for one or the subscribed topics have changed.
 // It reports whether it did.
 func (d *draft) raiseEpoch(reason string) bool {
-	hash := metadataHash(d.s.Image, keys(d.names))
+	hash := MetadataHash(d.s.Image, keys(d.names))
 	if reason == "" {
 		if hash == d.MetadataHash {
 			return false

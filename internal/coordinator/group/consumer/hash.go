@@ -10,14 +10,14 @@ import (
 	"weir/internal/metadata/image"
 )
 
-// metadataHash is the hash of all topics that a group subscribes to and that exist
+// MetadataHash is the hash of all topics that a group subscribes to and that exist
 // (Kafka's Utils.computeGroupHash): it changes when one of them comes, goes, or
 // changes its partitions or their racks. topics are the names, ascending.
 //
 //	8 bytes for each topic by name: its hash          XXH3, 64 bits, seed 0
 //
 // All numbers are little-endian.
-func metadataHash(img *image.Image, topics []string) int64 {
+func MetadataHash(img *image.Image, topics []string) int64 {
 	var buf []byte
 	for _, name := range topics {
 		if t, ok := img.Topic(name); ok {

@@ -62,10 +62,10 @@ func TestMetadataHash(t *testing.T) {
 			t.Errorf("%s: %d, Apache Kafka %d", name, got, want)
 		}
 	}
-	if got := metadataHash(img, []string{"big", "bär", "foo", "gone"}); got != -6315536634754973307 {
+	if got := MetadataHash(img, []string{"big", "bär", "foo", "gone"}); got != -6315536634754973307 {
 		t.Errorf("of all: %d", got)
 	}
-	if got := metadataHash(img, []string{"gone"}); got != 0 {
+	if got := MetadataHash(img, []string{"gone"}); got != 0 {
 		t.Errorf("of none: %d", got)
 	}
 }
