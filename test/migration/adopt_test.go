@@ -127,7 +127,7 @@ func verdictCases() []verdictCase {
 	return []verdictCase{
 		{"retired keys", all(inFile("log.message.format.version", "2.8"), onTopic("message.format.version", "2.8"),
 			onBroker("log.message.timestamp.difference.max.ms", "9"), feature("share.version", 1)),
-			0, []string{"log.message.format.version", "retired key (orders)", "difference.max.ms", "share.version=1"}},
+			0, []string{"log.message.format.version", "retired key (orders)", "difference.max.ms"}},
 		{"finished migration", all(withMeta("version=0\nbroker.id=1"), migration(1), migration(3)), 0, nil},
 		{"reporter and invalid retention", all(inFile("metric.reporters", "example.Reporter"), onTopic("retention.ms", "soon")),
 			1, []string{"example.Reporter", "suspended"}},

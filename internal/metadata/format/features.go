@@ -64,14 +64,11 @@ func ParseRelease(text string, unstable bool) (Release, error) {
 	return found, nil
 }
 
-// Feature is a feature besides metadata.version: what Kafka 4.3.1 knows of it, and what Weir serves.
+// Feature is a feature besides metadata.version.
 type Feature struct {
 	Name string
-	// Max is the highest level that Kafka 4.3.1 knows.
+	// Max is the highest level that Kafka 4.3.1 knows and Weir serves.
 	Max int16
-	// Served is the highest level that Weir serves in full. A new cluster is never given more unless asked; what a
-	// directory has beyond it is kept and said at start.
-	Served int16
 	// since: from this level of metadata.version on, Kafka starts a new cluster with Max.
 	since int16
 	// needs: levels above 0 need this level of metadata.version; 0 when they need nothing.
@@ -81,12 +78,12 @@ type Feature struct {
 // Features is the one table of features, in the order in which version-mapping lists them.
 func Features() []Feature {
 	return []Feature{
-		{Name: image.FeatureKRaft, Max: 1, Served: 1, since: 21},
-		{Name: image.FeatureTransaction, Max: 2, Served: 2, since: 24},
-		{Name: image.FeatureGroup, Max: 1, Served: 1, since: 22},
-		{Name: image.FeatureELR, Max: 1, Served: 1, since: 26, needs: image.MetadataELR},
-		{Name: image.FeatureShare, Max: 1, Served: 0, since: 28},
-		{Name: image.FeatureStreams, Max: 1, Served: 0, since: 29},
+		{Name: image.FeatureKRaft, Max: 1, since: 21},
+		{Name: image.FeatureTransaction, Max: 2, since: 24},
+		{Name: image.FeatureGroup, Max: 1, since: 22},
+		{Name: image.FeatureELR, Max: 1, since: 26, needs: image.MetadataELR},
+		{Name: image.FeatureShare, Max: 1, since: 28},
+		{Name: image.FeatureStreams, Max: 1, since: 29},
 	}
 }
 
@@ -124,9 +121,7 @@ func Served(unstable bool) []image.FeatureRange {
 		out[0].Max = image.MetadataUnstable
 	}
 	for _, f := range Features() {
-		if f.Served > 0 {
-			out = append(out, image.FeatureRange{Name: f.Name, Min: 0, Max: f.Served})
-		}
+		out = append(out, image.FeatureRange{Name: f.Name, Min: 0, Max: f.Max})
 	}
 	return out
 }

@@ -145,7 +145,7 @@ func (o *Options) levels() (Release, map[string]int16, error) {
 	levels := map[string]int16{}
 	for _, f := range Features() {
 		if f.Name != image.FeatureKRaft {
-			levels[f.Name] = min(f.Default(release), f.Served)
+			levels[f.Name] = f.Default(release)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(o.Features)) {
@@ -188,9 +188,6 @@ func (o *Options) checkFeature(name string, release Release) error {
 	}
 	switch {
 	case name != image.FeatureKRaft:
-		if level > f.Served {
-			o.Warn(fmt.Sprintf("Weir does not serve %s=%d yet: its records are kept, and Apache Kafka nodes of the cluster may use it.", name, level))
-		}
 	case level == 0 && o.Quorum.Dynamic:
 		return refuse("Cannot set kraft.version to 0 if controller.quorum.voters is empty and one of the flags --standalone, --initial-controllers, or --no-initial-controllers is used. For dynamic controllers support, try removing the --feature flag for kraft.version.")
 	case level > 0 && !o.Quorum.Dynamic:

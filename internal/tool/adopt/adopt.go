@@ -3,7 +3,7 @@
 //
 //	report.go    findings, the verdict and their output
 //	metadata.go  features, plug-ins and stored configurations
-//	logs.go      share and streams groups, old message formats
+//	logs.go      old message formats
 //	owner.go     file ownership and permissions
 //
 // What makes a start fail is decided by the server's own checks, which the caller passes in.
@@ -47,7 +47,7 @@ func (r *Report) Examine(ctx context.Context, n Node) error {
 	r.checkBrokerConfigs(n, img)
 	r.checkTopicConfigs(n, img)
 	r.checkOwnership(ctx, n)
-	r.checkLogs(ctx, n, img)
+	r.checkLogs(ctx, n)
 	return ctx.Err()
 }
 

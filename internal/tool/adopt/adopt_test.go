@@ -1,8 +1,6 @@
 package adopt
 
 import (
-	"bytes"
-	"encoding/binary"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -13,9 +11,7 @@ import (
 
 	"weir/internal/base/vfs"
 	"weir/internal/config"
-	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
-	"weir/internal/protocol/records"
 )
 
 // newNode returns a node whose log directory holds the given files.
@@ -31,12 +27,6 @@ func newNode(t *testing.T, files map[string][]byte) Node {
 		}
 	}
 	return Node{FS: vfs.OS(), Config: &config.Node{LogDirs: []string{dir}, MetadataDir: dir}, User: CurrentUser()}
-}
-
-func groupRecord(kind uint16, id string, value []byte) []byte {
-	b := batch.NewBuilder(batch.NewOptions())
-	b.Append(1, (&records.StreamsGroupMetadataKey{GroupID: id}).AppendTo(binary.BigEndian.AppendUint16(nil, kind), 0), value, nil)
-	return b.Build()
 }
 
 func requireFindings(t *testing.T, r *Report, want ...string) {
@@ -56,30 +46,21 @@ func TestLogs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	value := []byte{0, 0}
-	damaged := groupRecord(typeShareGroup, "unreadable", value)
-	damaged[len(damaged)-1]++
+	b := batch.NewBuilder(batch.NewOptions())
+	b.Append(1, nil, []byte("value"), nil)
+	current := b.Build()
 	n := newNode(t, map[string][]byte{
-		"__consumer_offsets-0/00000000000000000000.log": slices.Concat(
-			groupRecord(typeShareGroup, "workers", value), groupRecord(typeShareGroup, "deleted", value), groupRecord(3, "consumers", value)),
-		"__consumer_offsets-0/00000000000000000003.log": slices.Concat(groupRecord(typeShareGroup, "deleted", nil),
-			groupRecord(typeStreamsGroup, "counts", value), groupRecord(typeShareGroup, "half-written", value)[:40]),
-		"__consumer_offsets-1/00000000000000000000.log": damaged,
-		"archive-0/00000000000000000000.log":            old,
-		"orders-0/00000000000000000000.log":             groupRecord(typeShareGroup, "user-data", value),
-		"preallocated-0/00000000000000000000.log":       make([]byte, 100),
-		"empty-0/00000000000000000000.log":              nil,
+		"damaged-0/00000000000000000000.log":      slices.Repeat([]byte{0xff}, 100),
+		"archive-0/00000000000000000000.log":      old,
+		"orders-0/00000000000000000000.log":       current,
+		"half-written-0/00000000000000000000.log": current[:10],
+		"preallocated-0/00000000000000000000.log": make([]byte, 100),
+		"empty-0/00000000000000000000.log":        nil,
 	})
-	d := image.NewDelta(image.New())
-	if err := d.Replay(records.Versioned{Record: &records.FeatureLevelRecord{Name: image.FeatureShare, FeatureLevel: 1}}); err != nil {
-		t.Fatal(err)
-	}
 	var r Report
-	r.checkLogs(t.Context(), n, d.Image())
+	r.checkLogs(t.Context(), n)
 	requireFindings(t, &r,
-		"risk: not examined: "+filepath.Join(n.Config.MetadataDir, "__consumer_offsets-1"),
-		"risk: share groups would stop: workers:",
-		"risk: streams groups would stop: counts:",
+		"risk: not examined: "+filepath.Join(n.Config.MetadataDir, "damaged-0"),
 		"advice: records in message format v0 or v1: archive:")
 }
 
@@ -108,15 +89,4 @@ func TestOwnership(t *testing.T) {
 		r.checkOwnership(t.Context(), n)
 		requireFindings(t, &r, c.want...)
 	}
-}
-
-func FuzzScan(f *testing.F) {
-	f.Add(groupRecord(typeShareGroup, "workers", []byte{0}))
-	f.Fuzz(func(t *testing.T, data []byte) {
-		s := newLogScan(nil, true)
-		err := s.scan(bytes.NewReader(data), offsetsTopic)
-		if len(data) < batch.HeaderLen && len(s.groups[typeShareGroup]) > 0 {
-			t.Errorf("a group without a batch: %v", err)
-		}
-	})
 }

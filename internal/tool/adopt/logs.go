@@ -1,53 +1,33 @@
 package adopt
 
 import (
-	"bufio"
-	"bytes"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"maps"
-	"math"
 	"os"
 	"path/filepath"
 	"slices"
 
 	"weir/internal/base/vfs"
-	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
-	"weir/internal/protocol/records"
 	"weir/internal/storage"
 	"weir/internal/storage/segment"
 )
 
-const (
-	offsetsTopic = "__consumer_offsets"
-	// entryPrefix is the start of a batch or old message, up to its magic byte.
-	entryPrefix = 17
-	// The record types that exist as long as their group does.
-	typeShareGroup   = 11
-	typeStreamsGroup = 17
-)
+// entryPrefix is the start of a batch or old message, up to its magic byte.
+const entryPrefix = 17
 
 // logScan is what the partition logs of a node hold.
 type logScan struct {
-	fs         vfs.FS
-	findGroups bool
-	oldFormat  map[string]bool            // by topic
-	groups     map[uint16]map[string]bool // by record type and id
-	buffers    batch.Buffers
+	fs        vfs.FS
+	oldFormat map[string]bool // by topic
 }
 
-func newLogScan(fsys vfs.FS, findGroups bool) *logScan {
-	groups := map[uint16]map[string]bool{typeShareGroup: {}, typeStreamsGroup: {}}
-	return &logScan{fs: fsys, findGroups: findGroups, oldFormat: map[string]bool{}, groups: groups}
-}
-
-func (r *Report) checkLogs(ctx context.Context, n Node, img *image.Image) {
-	s := newLogScan(n.FS, img.Features().Level(image.FeatureShare) > 0 || img.Features().Level(image.FeatureStreams) > 0)
+func (r *Report) checkLogs(ctx context.Context, n Node) {
+	s := &logScan{fs: n.FS, oldFormat: map[string]bool{}}
 	for _, dir := range n.Config.LogDirs {
 		entries, err := n.FS.ReadDir(dir)
 		r.noteUnread(err)
@@ -57,12 +37,6 @@ func (r *Report) checkLogs(ctx context.Context, n Node, img *image.Image) {
 				r.noteUnread(s.scanPartition(ctx, filepath.Join(dir, e.Name()), topic))
 			}
 		}
-	}
-	if ids := slices.Collect(maps.Keys(s.groups[typeShareGroup])); len(ids) > 0 {
-		r.add(Risk, "share groups would stop", "%s: their state is kept for Apache Kafka", abbreviate(ids))
-	}
-	if ids := slices.Collect(maps.Keys(s.groups[typeStreamsGroup])); len(ids) > 0 {
-		r.add(Risk, "streams groups would stop", "%s: restart the applications with group.protocol=classic; offsets are kept", abbreviate(ids))
 	}
 	if topics := slices.Collect(maps.Keys(s.oldFormat)); len(topics) > 0 {
 		r.add(Advice, "records in message format v0 or v1", "%s: they stay readable; new records are stored as v2", abbreviate(topics))
@@ -93,85 +67,24 @@ func (s *logScan) scanPartition(ctx context.Context, dir, topic string) error {
 	return nil
 }
 
+// scanSegment reads the format of a segment's first entry.
 func (s *logScan) scanSegment(path, topic string) error {
 	f, err := s.fs.Open(path, os.O_RDONLY, 0)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	return s.scan(io.NewSectionReader(f, 0, math.MaxInt64), topic)
-}
-
-// scan reads the format of a segment's first entry, and all entries only where it looks for groups.
-// A segment may end in a batch that is being written, or in preallocated zeros.
-func (s *logScan) scan(from io.Reader, topic string) error {
-	whole := s.findGroups && topic == offsetsTopic
-	in := bufio.NewReader(from)
-	var entry bytes.Buffer
-	for {
-		head, err := in.Peek(entryPrefix)
-		if err != nil || bytes.Equal(head, make([]byte, entryPrefix)) {
-			return ignoreEOF(err)
-		}
-		size, magic, err := batch.EntryLen(head)
-		if err != nil {
-			return err
-		}
-		if magic < 2 {
-			s.oldFormat[topic] = true
-		}
-		if !whole {
-			return nil
-		}
-		entry.Reset()
-		if _, err := io.CopyN(&entry, in, int64(size)); err != nil {
-			return ignoreEOF(err)
-		}
-		if err := s.collectGroups(entry.Bytes()); err != nil {
-			return err
-		}
-	}
-}
-
-func ignoreEOF(err error) error {
-	if errors.Is(err, io.EOF) {
+	// A segment may be empty, or hold only preallocated zeros.
+	var head [entryPrefix]byte
+	switch n, err := f.ReadAt(head[:], 0); {
+	case n < len(head) && !errors.Is(err, io.EOF):
+		return err
+	case n < len(head) || head == [entryPrefix]byte{}:
 		return nil
+	}
+	_, magic, err := batch.EntryLen(head[:])
+	if err == nil && magic < 2 {
+		s.oldFormat[topic] = true
 	}
 	return err
-}
-
-func (s *logScan) collectGroups(raw []byte) error {
-	entry, _, err := batch.NextEntry(raw)
-	if err != nil {
-		return err
-	}
-	b, current := entry.Batch()
-	if !current || b.IsControl() {
-		return nil
-	}
-	if !b.CheckCRC() {
-		return fmt.Errorf("the batch at offset %d has a wrong CRC", b.BaseOffset())
-	}
-	for record, err := range b.Records(&s.buffers) {
-		if err != nil {
-			return err
-		}
-		if len(record.Key) < 2 {
-			continue
-		}
-		ids, wanted := s.groups[binary.BigEndian.Uint16(record.Key)]
-		if !wanted {
-			continue
-		}
-		var key records.ShareGroupMetadataKey // a streams group's key has the same fields
-		if err := key.ReadFrom(record.Key[2:], 0); err != nil {
-			return fmt.Errorf("offset %d: %w", record.Offset, err)
-		}
-		if record.Value == nil {
-			delete(ids, key.GroupID)
-		} else {
-			ids[key.GroupID] = true
-		}
-	}
-	return nil
 }

@@ -26,14 +26,11 @@ func (r *Report) describe(n Node, img *image.Image) {
 		strings.Join(n.Static.List("process.roles"), ","), version, img.NumTopics(), img.NumPartitions())
 }
 
-// checkFeatures reports the finalized features that Weir does not serve. checkLogs finds out whether groups use them.
+// checkFeatures reports the finalized features that Weir does not serve.
 func (r *Report) checkFeatures(img *image.Image) {
 	for name, level := range img.Features().All() {
-		switch f, known := format.FeatureNamed(name); {
-		case !known || level > f.Max:
+		if f, known := format.FeatureNamed(name); !known || level > f.Max {
 			r.add(Risk, "features that Weir does not know", "%s=%d: clients that need it would fail", name, level)
-		case level > f.Served:
-			r.add(Advice, "features that are enabled but not served", "%s=%d: its records are kept for Apache Kafka", name, level)
 		}
 	}
 }

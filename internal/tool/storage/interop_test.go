@@ -188,14 +188,13 @@ func sortLines(lines []string) {
 
 var changing = regexp.MustCompile(`CreateTime: \d+|crc: \d+|lastContainedLogTimestamp":\d+|voterDirectoryId":"[\w-]+"|Dumping \S+|"port":\d+`)
 
-// kafka-dump-log reads our files as it reads Apache Kafka's, and sees the same in them when the same features are asked for.
+// kafka-dump-log reads our files as it reads Apache Kafka's, and sees the same in them.
 func TestInteropFiles(t *testing.T) {
 	k := findKafka(t)
-	features := []string{"-f", "group.version=1", "-f", "share.version=1", "-f", "streams.version=1", "-f", "transaction.version=2"}
 	var dumps [2]string
 	for side := range dumps {
 		dir := t.TempDir()
-		args := append([]string{"format", "-s", "-t", cluster, "-c", nodeConfig(t, dir, dynamicQuorum)}, features...)
+		args := []string{"format", "-s", "-t", cluster, "-c", nodeConfig(t, dir, dynamicQuorum)}
 		code, out, errs := 0, "", ""
 		if side == 0 {
 			code, out, errs = k.run("kafka.tools.StorageTool", args...)

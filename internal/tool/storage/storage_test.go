@@ -10,7 +10,6 @@ import (
 	"weir/internal/base/rng"
 	"weir/internal/base/vfs"
 	"weir/internal/base/vfs/memfs"
-	"weir/internal/metadata/metalog"
 	"weir/internal/protocol/uuid"
 	"weir/internal/tool/cli"
 )
@@ -203,13 +202,6 @@ func TestFormatChoices(t *testing.T) {
 		if there, err := vfs.Exists(h.fs, voters); err != nil || there != c.file {
 			t.Errorf("%s: voters %t, %v", c.args, there, err)
 		}
-	}
-	// A level that Weir does not serve is written when it is asked for, with a word about it.
-	h := newHost(t)
-	code, _, errs := h.run(line("format -c /s.properties -t # -f share.version=1")...)
-	recs, err := metalog.ReadBootstrap(h.fs, "/x/a")
-	if code != 0 || !strings.Contains(errs, "does not serve share.version=1 yet") || err != nil || len(recs) < 4 {
-		t.Errorf("exit %d, %s, %d records, %v", code, errs, len(recs), err)
 	}
 }
 
