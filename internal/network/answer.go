@@ -28,7 +28,7 @@ func (c *Conn) complete(a answer, resp wire.Response) error {
 		err = c.write(a.header, resp)
 		c.transfers.Add(-1)
 	}
-	if f, ok := resp.(*wire.FetchResponse); ok {
+	if f, ok := resp.(wire.RegionResponse); ok {
 		f.Release()
 	}
 	c.srv.releaseFrame(a.frame)
@@ -47,7 +47,7 @@ func (c *Conn) chargeResponse(a *answer, resp wire.Response) error {
 			return nil
 		}
 		size = wire.PrepareResponse(r.Response)
-	case *wire.FetchResponse:
+	case wire.RegionResponse:
 		size = r.HeapSize()
 	default:
 		return nil
@@ -78,6 +78,13 @@ func (c *Conn) write(h wire.Header, resp wire.Response) error {
 		err := c.writeFetch(h, r)
 		if err == nil {
 			c.mute(r.ThrottleMillis)
+		}
+		return err
+	case *wire.ShareFetchResponse:
+		c.srv.stats.Errors.countMessage(h.Key, r.Body)
+		err := c.writeFetch(h, r)
+		if err == nil {
+			c.mute(r.Body.ThrottleMillis)
 		}
 		return err
 	case wire.NoAnswer:

@@ -76,7 +76,7 @@ func (c *Conn) sendMore(b []byte) error {
 
 // writeFetch writes an answer around regions: large ones from the page cache by sendfile, everything else collected in
 // one buffer and written together.
-func (c *Conn) writeFetch(h wire.Header, r *wire.FetchResponse) error {
+func (c *Conn) writeFetch(h wire.Header, r wire.RegionResponse) error {
 	g := &c.gather
 	if err := r.Encode(g, h); err != nil {
 		return err

@@ -18,7 +18,7 @@ import (
 // over. A read ends before a damaged batch, and one that begins there gets a
 // *CorruptError. Read takes none of the locks that writers hold.
 func (l *Log) Read(from int64, maxBytes int, upTo int64, minOne bool) (ReadResult, error) {
-	return onView(l, func(v *view) (ReadResult, error) { return l.readView(v, from, maxBytes, upTo, minOne) })
+	return onView(l, func(v *view) (ReadResult, error) { return l.readView(v, from, maxBytes, upTo, minOne, nil) })
 }
 
 // onView reads from the latest view. Retention, a truncation or the log's end
@@ -38,7 +38,7 @@ func onView[T any](l *Log, read func(v *view) (T, error)) (T, error) {
 	}
 }
 
-func (l *Log) readView(v *view, from int64, maxBytes int, upTo int64, minOne bool) (ReadResult, error) {
+func (l *Log) readView(v *view, from int64, maxBytes int, upTo int64, minOne bool, walk *batchWalk) (ReadResult, error) {
 	if from < v.logStart || from > v.logEnd {
 		return ReadResult{}, &OutOfRangeError{Name: l.name, Offset: from, Start: v.logStart, End: v.logEnd}
 	}
@@ -52,6 +52,9 @@ func (l *Log) readView(v *view, from int64, maxBytes int, upTo int64, minOne boo
 		limit, err := l.limit(v, i, upTo)
 		if err != nil {
 			return ReadResult{}, err
+		}
+		if limit, err = walk.shorten(seg, limit); err != nil {
+			return ReadResult{}, l.readError(seg, from, err)
 		}
 		r, found, err := seg.Read(from, int64(max(maxBytes, 0)), limit, minOne)
 		if err != nil {
@@ -71,7 +74,7 @@ func (l *Log) readView(v *view, from int64, maxBytes int, upTo int64, minOne boo
 			empty.FirstBatchCut = r.First.Pos < limit
 			return empty, nil
 		}
-		if r.Region.N, err = l.verifyRead(v, i, from, r.First, r.Region.N); err != nil {
+		if r.Region.N, err = l.verifyRead(v, i, from, r.First, r.Region.N, walk); err != nil {
 			r.Region.Release()
 			return ReadResult{}, l.readError(seg, from, err)
 		}

@@ -125,7 +125,7 @@ func TestReadersMeetADeletion(t *testing.T) {
 	calls := 0
 	if _, err := onView(e.log, func(v *view) (ReadResult, error) {
 		if calls++; calls == 1 {
-			return e.log.readView(old, 0, 100, 30, true) // as if the view had been loaded before the deletion
+			return e.log.readView(old, 0, 100, 30, true, nil) // as if the view had been loaded before the deletion
 		}
 		return ReadResult{}, nil
 	}); calls != 1 || err == nil {

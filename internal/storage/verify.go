@@ -43,9 +43,9 @@ func (l *Log) isFresh(v *view, i int, pos int64) bool {
 
 // verifyRead checks the n bytes that a read from an offset found in segment i, and returns how many of them may be served.
 // Damage after the first batch shortens the read; the next one reports it.
-func (l *Log) verifyRead(v *view, i int, offset int64, first segment.Position, n int64) (int64, error) {
+func (l *Log) verifyRead(v *view, i int, offset int64, first segment.Position, n int64, walk *batchWalk) (int64, error) {
 	if l.isFresh(v, i, first.Pos) {
-		return n, nil
+		return n, walk.scan(v.segments[i], first.Pos, first.Pos+n)
 	}
 	seg := v.segments[i]
 	if first.BaseOffset > offset {
@@ -59,6 +59,9 @@ func (l *Log) verifyRead(v *view, i int, offset int64, first segment.Position, n
 			return &segment.CorruptError{File: seg.LogPath(), Pos: e.Pos, Reason: "its header has changed since it was written"}
 		}
 		txns.add(e.Entry, seg)
+		if e.Pos+int64(e.Len()) <= first.Pos+n {
+			walk.add(e.Entry, e.Pos, int64(e.Len()))
+		}
 		return nil
 	})
 	if err != nil {

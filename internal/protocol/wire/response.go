@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Response is what a handler returns: exactly one of Message, NoAnswer, Fail, Pending and *FetchResponse.
+// Response is what a handler returns: exactly one of Message, NoAnswer, Fail, Pending and RegionResponse.
 type Response interface{ isResponse() }
 
 // Message is an answer that network encodes and writes. The embedded response must carry the version it is to be
