@@ -43,9 +43,8 @@ func TestShareGroupKeepsItsID(t *testing.T) {
 	inRig(t, func(r *rig) {
 		r.consumers()
 		key := []byte{0, 11, 0, 1, 'g'}
-		r.storeRaw(key, []byte{0, 0})
+		r.storeRaw(key, []byte{0, 0, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, 0, 0})
 		r.lead(1)
-		r.wantLogged("share group")
 		if m := <-r.beat(0, ""); m.ErrorCode != kerr.GroupIDNotFound.Code {
 			r.Errorf("consumer heartbeat: %+v", m)
 		}

@@ -223,6 +223,9 @@ func (g *Groups) Delete(ctx context.Context, id string) *kerr.Error {
 		r.Done = func(err error) { follow(err); tell(err) }
 		return r, err
 	})
+	if err == kerr.GroupIDNotFound {
+		return g.deleteShareGroup(ctx, id)
+	}
 	return err
 }
 

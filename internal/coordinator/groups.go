@@ -35,6 +35,7 @@ type GroupsOptions struct {
 	Compression batch.Codec // offsets.topic.compression.codec
 	Image       func() *image.Image
 	Txns        Verifier
+	ShareState  ShareState
 	Buffers     *batch.Pool
 	Clock       clock.Clock
 	Rand        *rng.Source

@@ -325,5 +325,6 @@ func (c *Core) TopicsDeleted(s Step, topics []DeletedTopic) Result {
 		}
 	}
 	c.stats.Deletions += int64(len(r.Records))
+	c.forgetShareTopics(s, topics, &r)
 	return r
 }

@@ -11,6 +11,7 @@ import (
 	"weir/internal/coordinator/deadline"
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/group/consumer"
+	"weir/internal/coordinator/group/share"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
 )
@@ -26,6 +27,7 @@ type Config struct {
 	// MaxMetadata is offset.metadata.max.bytes: characters of a commit's metadata.
 	MaxMetadata int
 	Consumer    consumer.Config
+	Share       share.Config
 	// Settings are those of a consumer group, by an image of the cluster.
 	Settings func(img *image.Image, group string) consumer.Settings
 }
@@ -46,6 +48,7 @@ type soft struct {
 	groups map[string]*classic.Group
 	// consumers has what is not stored of consumer groups that have been used.
 	consumers map[string]*consumer.Soft
+	shares    softShares
 	timers    deadline.Queue[classic.Timer]
 	members   deadline.Queue[consumer.Timer]
 	expiry    time.Time // when offsets and groups are to be checked for their age, zero for never
@@ -110,6 +113,7 @@ func (c *Core) Activate(s Step) Result {
 		r.take(c, id, st)
 	}
 	c.activateConsumers(s, &r)
+	c.activateShares(s)
 	if s.State.NumGroups() > 0 {
 		c.scheduleExpiry(s.Now)
 	}
@@ -128,7 +132,8 @@ func (c *Core) Lost() []classic.Answer {
 
 // Next is when Due has something to do; zero for never.
 func (c *Core) Next() time.Time {
-	return earliest(c.soft.expiry, earliest(c.soft.timers.Next(), c.soft.members.Next()))
+	at := earliest(c.soft.expiry, earliest(c.soft.timers.Next(), c.soft.members.Next()))
+	return earliest(at, c.soft.shares.sessions.Next())
 }
 
 // earliest of two times, of which zero is never.
@@ -150,6 +155,8 @@ func (c *Core) Due(s Step) Result {
 		}
 		c.scheduleExpiry(s.Now)
 		return c.expire(s)
+	case at.Equal(c.soft.shares.sessions.Next()):
+		return c.shareSessionDue(s)
 	case at.Equal(c.soft.members.Next()):
 		t, _ := c.soft.members.Pop(s.Now)
 		return c.memberDue(s, t)
@@ -386,7 +393,7 @@ func (c *Core) Describe(s Step, id string, version int16) (kmsg.DescribeGroupsRe
 		d.State = "Dead"
 		if version >= 6 {
 			text := "Group " + id + " not found."
-			if s.State.Consumer(id) != nil {
+			if s.State.Consumer(id) != nil || s.State.isShareGroup(id) {
 				text = "Group " + id + " is not a classic group."
 			}
 			d.ErrorCode, d.ErrorMessage = kerr.GroupIDNotFound.Code, &text
@@ -433,6 +440,7 @@ func (c *Core) stateOf(id string, v *records.GroupMetadataValue) classic.State {
 func (c *Core) List(s Step, states, types []string) []kmsg.ListGroupsResponseGroup {
 	const kind = "classic"
 	out := c.listConsumers(s, states, types)
+	out = append(out, s.State.listShares(states, types)...)
 	if !matches(types, kind) {
 		return out
 	}

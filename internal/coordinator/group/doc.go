@@ -17,7 +17,8 @@
 //	0, 1  OffsetCommitKey    OffsetCommitValue v4, or v1 with an expiry of its own; null: no offset any more
 //	2     GroupMetadataKey   GroupMetadataValue v3; null: no such group any more
 //	3–8, 16  consumer groups of KIP-848: see package group/consumer
-//	9 …   share and streams groups, which are not served yet: their records stay as they are
+//	10–15    share groups of KIP-932: see package group/share
+//	17 …  streams groups, which are not served yet: their records stay as they are
 //
 // A group is of one kind at a time: it becomes the other one by tombstones of what
 // it was, and records of what it is now, in one step.

@@ -8,15 +8,11 @@ import (
 	"weir/internal/protocol/records"
 )
 
-// Share and streams groups are not served, but a log that Apache Kafka wrote may hold some, and Kafka cannot load a
-// partition in which two kinds of group have one id. So a share group, whose progress is stored in another topic, keeps
-// its id. A streams group, whose progress is ordinary offsets, is deleted when another group takes its id.
+// Streams groups are not served, but a log that Apache Kafka wrote may hold some, and Kafka cannot load a partition in
+// which two kinds of group have one id. So a streams group is deleted when another group takes its id.
 
-// Record types of share and streams groups.
+// Record types of streams groups.
 const (
-	typeShareMember         int16 = 10
-	typeShareGroup          int16 = 11
-	typeSharePartitions     int16 = 15
 	typeStreamsGroup        int16 = 17
 	typeStreamsMember       int16 = 19
 	typeStreamsTarget       int16 = 20
@@ -28,12 +24,10 @@ const (
 // Foreign is a record of a kind that is not served. Its value is not read.
 type Foreign struct {
 	Type      int16
-	Group     string // for share and streams groups
+	Group     string // for streams groups
 	Member    string // for members of streams groups
 	Tombstone bool
 }
-
-func (f *Foreign) isShare() bool { return f.Type >= typeShareMember && f.Type <= typeSharePartitions }
 
 func (f *Foreign) isStreams() bool {
 	return f.Type == typeStreamsGroup || f.Type >= typeStreamsMember && f.Type <= typeStreamsTopology
@@ -52,7 +46,7 @@ func parseForeign(kind int16, key, value []byte) (*Foreign, error) {
 		var k records.StreamsGroupMemberMetadataKey
 		err = k.ReadFrom(key, 0)
 		f.Group, f.Member = k.GroupID, k.MemberID
-	case f.isShare() || f.isStreams():
+	case f.isStreams():
 		var k records.StreamsGroupMetadataKey
 		_, err = k.ReadPrefix(key, 0)
 		f.Group = k.GroupID
@@ -69,26 +63,24 @@ func (f *Foreign) appendKey(dst []byte) []byte {
 	return (&records.StreamsGroupMetadataKey{GroupID: f.Group}).AppendTo(dst, 0)
 }
 
-// foreignGroup is a share or streams group.
+// foreignGroup is a streams group.
 type foreignGroup struct {
-	share   bool
 	members []string // of a streams group; sorted, and shared between states
 }
 
 func (s *State) applyForeign(f *Foreign) {
-	if !f.isShare() && !f.isStreams() {
+	if !f.isStreams() {
 		return
 	}
 	g, _ := s.foreign.Get(f.Group)
 	i, known := slices.BinarySearch(g.members, f.Member)
 	switch {
 	case !f.Tombstone:
-		g.share = f.isShare()
 		if f.hasMember() && !known {
 			g.members = slices.Concat(g.members[:i], []string{f.Member}, g.members[i:])
 		}
 		s.foreign.Set(f.Group, g)
-	case f.Type == typeShareGroup || f.Type == typeStreamsGroup:
+	case f.Type == typeStreamsGroup:
 		s.foreign.Delete(f.Group)
 	case f.Type == typeStreamsMember && known:
 		g.members = slices.Concat(g.members[:i], g.members[i+1:])
@@ -96,19 +88,10 @@ func (s *State) applyForeign(f *Foreign) {
 	}
 }
 
-func (s *State) isShareGroup(id string) bool {
-	g, _ := s.foreign.Get(id)
-	return g.share
-}
-
-// foreignNotes returns a log line for each share and streams group.
+// foreignNotes returns a log line for each streams group.
 func (s *State) foreignNotes() (notes []string) {
-	for id, g := range s.foreign.Scan {
-		if g.share {
-			notes = append(notes, fmt.Sprintf("share group %s is not served; it is kept, and no other group can use its id", id))
-		} else {
-			notes = append(notes, fmt.Sprintf("streams group %s is not served; a group with its id replaces it and keeps its offsets", id))
-		}
+	for id := range s.foreign.Scan {
+		notes = append(notes, fmt.Sprintf("streams group %s is not served; a group with its id replaces it and keeps its offsets", id))
 	}
 	return notes
 }
@@ -122,7 +105,7 @@ func (s *State) ReplaceStreamsGroups(recs []Record) []Record {
 	seen := map[string]bool{}
 	for i := range recs {
 		id, ok := recs[i].groupID()
-		if g, found := s.foreign.Get(id); ok && found && !g.share && !seen[id] {
+		if g, found := s.foreign.Get(id); ok && found && !seen[id] {
 			seen[id] = true
 			out = append(out, g.tombstones(id)...)
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"weir/internal/coordinator/group/consumer"
+	"weir/internal/coordinator/group/share"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 )
@@ -30,7 +31,7 @@ const offsetValueLen = 48
 const noProducer int64 = -1
 
 // Record is one record of the partition, or the marker that ends a transaction.
-// Exactly one of Group, Consumer, Offset, Foreign and Marker says which.
+// Exactly one of Group, Consumer, Share, Offset, Foreign and Marker says which.
 type Record struct {
 	// Producer is the producer id of the batch: an offset then belongs to its
 	// open transaction. -1 for none.
@@ -44,6 +45,7 @@ type Record struct {
 
 	Group    *GroupRecord
 	Consumer *consumer.Record
+	Share    *share.Record
 	Offset   *OffsetRecord
 	Marker   *Marker
 	Foreign  *Foreign
@@ -98,6 +100,9 @@ func (r *Record) Append(k []byte) (key, value []byte) {
 	if r.Consumer != nil {
 		return r.Consumer.Append(k)
 	}
+	if r.Share != nil {
+		return r.Share.Append(k)
+	}
 	if r.Foreign != nil {
 		return r.Foreign.appendKey(k), nil
 	}
@@ -151,6 +156,10 @@ func ParseRecord(producer int64, key, value []byte) (Record, error) {
 	case typeGroup:
 		r.Group, err = parseGroup(key[2:], value)
 	default:
+		if share.IsKind(kind) {
+			r.Share, err = share.Parse(share.Kind(kind), key[2:], value)
+			break
+		}
 		if !consumer.IsKind(kind) {
 			r.Foreign, err = parseForeign(kind, key[2:], value)
 			break

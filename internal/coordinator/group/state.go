@@ -8,6 +8,7 @@ import (
 	"github.com/tidwall/btree"
 
 	"weir/internal/coordinator/group/consumer"
+	"weir/internal/coordinator/group/share"
 	"weir/internal/protocol/records"
 )
 
@@ -19,6 +20,7 @@ type State struct {
 	// groups are the classic groups, consumers those of KIP-848; no id is in both.
 	groups    *btree.Map[string, *records.GroupMetadataValue]
 	consumers *btree.Map[string, *consumer.Group]
+	shares    *btree.Map[string, *share.Group]
 	offsets   *btree.BTreeG[OffsetRecord]
 	open      *btree.BTreeG[pendingOffset]
 	foreign   *btree.Map[string, foreignGroup]
@@ -39,6 +41,7 @@ func NewState() *State {
 	return &State{
 		groups:    btree.NewMap[string, *records.GroupMetadataValue](treeDegree),
 		consumers: btree.NewMap[string, *consumer.Group](treeDegree),
+		shares:    btree.NewMap[string, *share.Group](treeDegree),
 		foreign:   btree.NewMap[string, foreignGroup](treeDegree),
 		offsets:   btree.NewBTreeGOptions(func(a, b OffsetRecord) bool { return a.Key.before(&b.Key) }, o),
 		open: btree.NewBTreeGOptions(func(a, b pendingOffset) bool {
@@ -120,6 +123,7 @@ func (s *State) Apply(base int64, recs []Record) *State {
 	n.offsets = s.offsets.Copy()
 	if !s.changesOnlyOffsets(recs) {
 		n.groups, n.consumers, n.open, n.foreign = s.groups.Copy(), s.consumers.Copy(), s.open.Copy(), s.foreign.Copy()
+		n.shares = s.shares.Copy()
 	}
 	for i := range recs {
 		n.apply(&recs[i], base+int64(recs[i].Delta))
@@ -143,6 +147,7 @@ func (s *State) hasGroup(id string) bool { return s.Group(id) != nil || s.Consum
 func (s *State) apply(r *Record, at int64) {
 	if id, ok := r.groupID(); ok {
 		s.foreign.Delete(id) // a log in which the id was reused without tombstones: the later group counts
+		s.shares.Delete(id)
 	}
 	switch {
 	case r.Group != nil && r.Group.Value != nil:
@@ -153,6 +158,8 @@ func (s *State) apply(r *Record, at int64) {
 		s.consumers.Delete(r.Group.ID)
 	case r.Consumer != nil:
 		s.applyConsumer(r.Consumer)
+	case r.Share != nil:
+		s.applyShare(r.Share)
 	case r.Offset != nil && r.Offset.Value == nil:
 		s.forget(r.Offset.Key)
 	case r.Offset != nil:
