@@ -1,0 +1,230 @@
+package streams
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/tidwall/btree"
+
+	"weir/internal/coordinator/group/streams/topology"
+	"weir/internal/protocol/records"
+)
+
+// Protocol is the type and the protocol type with which a streams group is listed.
+const Protocol = "streams"
+
+// Group is one streams group. It is never changed, and any goroutine may read it. Groups share trees, so only one goroutine
+// at a time may apply records to a group and to those derived from it.
+type Group struct {
+	ID string
+
+	meta            *records.StreamsGroupMetadataValue
+	topology        *topology.Topology // nil only in a log that has lost the record
+	assignmentEpoch int32
+	assignedAtMs    int64 // 0 if unknown
+	members         *btree.Map[string, *member]
+	targets         *btree.Map[string, tasks]
+	// Derived from the members:
+	holdings  *btree.BTreeG[holding]
+	endpoints uint32 // the sum of their endpoint digests
+}
+
+// member is a stream thread. It is immutable once it is in a Group.
+type member struct {
+	id            string
+	meta          *records.StreamsGroupMemberMetadataValue
+	epoch         int32
+	previousEpoch int32
+	phase         phase
+	assigned      tasks
+	revoking      tasks
+}
+
+// phase is a member's progress towards its target, as it is stored. Other values come from a newer version.
+type phase int8
+
+const (
+	stable     phase = 1
+	unrevoked  phase = 2 // it has yet to give up tasks
+	unreleased phase = 3 // it waits for tasks that others hold
+)
+
+// holding says that a member holds a copy of a task.
+type holding struct {
+	subtopology string
+	partition   int32
+	role        role
+	member      string
+}
+
+func (a holding) before(b holding) bool {
+	return cmp.Or(cmp.Compare(a.partition, b.partition), cmp.Compare(a.subtopology, b.subtopology),
+		cmp.Compare(a.role, b.role), cmp.Compare(a.member, b.member)) < 0
+}
+
+// State is the state of a group, which is derived from it.
+type State uint8
+
+// The states.
+const (
+	Empty State = iota
+	NotReady
+	Assigning
+	Reconciling
+	Stable
+)
+
+// String returns Kafka's name of the state.
+func (s State) String() string {
+	return [...]string{"Empty", "NotReady", "Assigning", "Reconciling", "Stable"}[s]
+}
+
+// treeDegree keeps nodes small: a record copies one on each level.
+const treeDegree = 8
+
+// New returns a group of which there is no record.
+func New(id string) *Group {
+	meta := records.NewStreamsGroupMetadataValue()
+	meta.Epoch = 1
+	return &Group{
+		ID: id, meta: &meta, assignmentEpoch: 1,
+		members: btree.NewMap[string, *member](treeDegree), targets: btree.NewMap[string, tasks](treeDegree),
+		holdings: btree.NewBTreeGOptions(holding.before, btree.Options{Degree: treeDegree, NoLocks: true}),
+	}
+}
+
+// Size returns the number of members.
+func (g *Group) Size() int { return g.members.Len() }
+
+// State looks at all members.
+func (g *Group) State() State {
+	switch {
+	case g.Size() == 0:
+		return Empty
+	case g.topology == nil || g.topology.Epoch != g.meta.ValidatedTopologyEpoch:
+		return NotReady
+	case g.meta.Epoch > g.assignmentEpoch:
+		return Assigning
+	}
+	for _, m := range g.members.Scan {
+		if m.phase != stable || m.epoch != g.assignmentEpoch {
+			return Reconciling
+		}
+	}
+	return Stable
+}
+
+// Subscribed reports whether the group has members and its topology reads a topic.
+func (g *Group) Subscribed(topic string) bool {
+	_, ok := g.reader(topic)
+	return ok && g.Size() > 0
+}
+
+func (g *Group) reader(topic string) (subtopology string, ok bool) {
+	if g.topology == nil {
+		return "", false
+	}
+	return g.topology.Reader(topic)
+}
+
+func (g *Group) member(id string) *member {
+	m, _ := g.members.Get(id)
+	return m
+}
+
+func (g *Group) target(id string) tasks {
+	t, _ := g.targets.Get(id)
+	return t
+}
+
+// memberOrNew returns a copy of a member, or a blank one.
+func (g *Group) memberOrNew(id string) *member {
+	if m := g.member(id); m != nil {
+		return new(*m)
+	}
+	return &member{id: id, phase: stable, meta: &records.StreamsGroupMemberMetadataValue{RebalanceTimeoutMs: -1, TopologyEpoch: -1}}
+}
+
+// Apply returns the group after a record, or nil if it is gone. g is nil if there was no such group. It keeps the record's value.
+func Apply(g *Group, r *Record) *Group {
+	if r.Value == nil && (g == nil || r.Kind == KindGroup) {
+		return nil
+	}
+	if g == nil {
+		g = New(r.Group)
+	}
+	n := *g
+	switch v := r.Value.(type) {
+	case *records.StreamsGroupMetadataValue:
+		n.meta = v
+	case *records.StreamsGroupTopologyValue:
+		n.topology = topology.New(v)
+	case *records.StreamsGroupMemberMetadataValue:
+		m := n.memberOrNew(r.Member)
+		m.meta = v
+		n.replace(r.Member, m)
+	case *records.StreamsGroupCurrentMemberAssignmentValue:
+		m := n.memberOrNew(r.Member)
+		m.readCurrent(v)
+		n.replace(r.Member, m)
+	case *records.StreamsGroupTargetAssignmentMetadataValue:
+		n.assignmentEpoch, n.assignedAtMs = v.AssignmentEpoch, v.AssignmentTimestamp
+	case *records.StreamsGroupTargetAssignmentMemberValue:
+		n.targets = n.targets.Copy()
+		n.targets.Set(r.Member, readTarget(v))
+	case nil:
+		n.deletePart(r)
+	default:
+		panic(fmt.Sprintf("BUG: no meaning of %T", v))
+	}
+	return &n
+}
+
+// deletePart applies a tombstone to Apply's working copy.
+func (g *Group) deletePart(r *Record) {
+	switch r.Kind {
+	case KindTopology:
+		g.topology = nil
+	case KindTarget:
+		g.assignmentEpoch, g.assignedAtMs = 1, 0
+	case KindTargetMember:
+		g.targets = g.targets.Copy()
+		g.targets.Delete(r.Member)
+	case KindMember:
+		g.replace(r.Member, nil)
+	case KindCurrent:
+		if m := g.member(r.Member); m != nil {
+			g.replace(m.id, &member{id: m.id, meta: m.meta, epoch: leaveEpoch, previousEpoch: leaveEpoch, phase: stable})
+		}
+	}
+}
+
+// replace sets a member of Apply's working copy, or removes it if m is nil.
+func (g *Group) replace(id string, m *member) {
+	g.members, g.holdings = g.members.Copy(), g.holdings.Copy()
+	if old, ok := g.members.Delete(id); ok {
+		g.endpoints -= old.endpointDigest()
+		for _, t := range slices.Concat(old.assigned, old.revoking) {
+			g.holdings.Delete(holding{t.subtopology, t.partition, t.role, id})
+		}
+	}
+	if m != nil {
+		g.members.Set(id, m)
+		g.endpoints += m.endpointDigest()
+		for _, t := range slices.Concat(m.assigned, m.revoking) {
+			g.holdings.Set(holding{t.subtopology, t.partition, t.role, id})
+		}
+	}
+}
+
+// Tombstones returns the records that delete a group without members. Kafka checks their order when it loads them.
+func (g *Group) Tombstones() (out []Record) {
+	for id := range g.targets.Scan {
+		out = append(out, Record{Kind: KindTargetMember, Group: g.ID, Member: id})
+	}
+	for _, kind := range []Kind{KindTarget, KindGroup, KindTopology} {
+		out = append(out, Record{Kind: kind, Group: g.ID})
+	}
+	return out
+}

@@ -1,0 +1,49 @@
+package streams
+
+// Load starts the timers of a group that this node has begun to coordinate.
+func (g *Group) Load(s *Step) {
+	d := draft{g, s}
+	for id, m := range g.members.Scan {
+		d.setTimer(Session, id, s.Settings.Session)
+		if m.phase == unrevoked {
+			d.startRevocationTimer(m)
+		}
+	}
+}
+
+// Leave handles a valid StreamsGroupHeartbeat with a negative epoch.
+func (g *Group) Leave(s *Step, q *request) (*response, *Error) {
+	if g.member(q.MemberID) == nil {
+		return nil, g.unknownMember(q.MemberID)
+	}
+	d := draft{g, s}
+	d.noteShutdown(q)
+	d.remove(q.MemberID, "left")
+	return newResponse(q, q.MemberEpoch), nil
+}
+
+// Due handles an expired timer.
+func (g *Group) Due(s *Step, t Timer) {
+	d := draft{g, s}
+	switch m := g.member(t.Member); {
+	case t.Kind == InitialDelay && g.Size() > 0 && g.topology != nil:
+		if layout := s.resolve(g.topology); layout.err == nil { // heartbeats report the error
+			d.updateEpoch(layout, "")
+			d.updateTargets(layout)
+		}
+	case m == nil:
+	case t.Kind == Session:
+		d.remove(m.id, "did not send a heartbeat in time")
+	case t.Kind == Revocation && m.phase == unrevoked:
+		d.remove(m.id, "did not revoke its tasks in time")
+	}
+}
+
+func (d *draft) remove(id, why string) {
+	for _, kind := range []Kind{KindCurrent, KindTargetMember, KindMember} {
+		d.write(kind, id, nil)
+	}
+	d.raiseEpoch(*d.meta, "member "+id+" "+why)
+	d.s.Timers.Cancel(Timer{Session, d.ID, id})
+	d.s.Timers.Cancel(Timer{Revocation, d.ID, id})
+}
