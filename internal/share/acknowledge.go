@@ -1,0 +1,176 @@
+package share
+
+import (
+	"math"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// The types of acknowledgement, numbered as in the protocol.
+const (
+	Gap int8 = iota
+	Accept
+	Release
+	Reject
+	Renew // KIP-1222
+)
+
+// Ack acknowledges a range of offsets. Types has one element for the whole range, or one for each offset.
+type Ack struct {
+	First int64
+	Last  int64
+	Types []int8
+}
+
+// Error is a refusal with the text that the client sees.
+type Error struct {
+	Kind *kerr.Error
+	Text string
+}
+
+func (e *Error) Error() string { return e.Text }
+
+// Unwrap returns the protocol's error.
+func (e *Error) Unwrap() error { return e.Kind }
+
+func invalidState(text string) error { return &Error{kerr.InvalidRecordState, text} }
+
+// ErrNotInFlight refuses an acknowledgement for a partition that has no records in flight.
+var ErrNotInFlight = invalidState("Batch record not found. The request batch offsets are not found in the cache.")
+
+var (
+	errPastEnd     = &Error{kerr.InvalidRequest, "Batch record not found. The last offset in request is past acquired records."}
+	errNotAcquired = invalidState("The offset cannot be acknowledged. The offset is not acquired.")
+	errNotOwner    = invalidState("Member is not the owner of batch record")
+	errNoRenewal   = invalidState("Renewing acquisition locks is not enabled for the group.")
+)
+
+// Validate checks the form of a partition's acknowledgements. renewal says whether the request may contain Renew.
+func Validate(acks []Ack, renewal bool) error {
+	highest, previous := Reject, int64(-1)
+	if renewal {
+		highest = Renew
+	}
+	for _, a := range acks {
+		if a.First > a.Last || a.First < previous || len(a.Types) == 0 || len(a.Types) > 1 && a.Last-a.First != int64(len(a.Types)-1) {
+			return kerr.InvalidRequest
+		}
+		for _, t := range a.Types {
+			if t < Gap || t > highest {
+				return kerr.InvalidRequest
+			}
+		}
+		previous = a.Last
+	}
+	return nil
+}
+
+// Acknowledge applies all of a member's acknowledgements, which have passed Validate, or none. With wait, they must not be
+// confirmed to the member before a write that begins after this call is. Offsets below the start offset are ignored.
+func (p *Partition) Acknowledge(member string, acks []Ack, l Limits, now int64) (wait bool, err error) {
+	changes, previous := p.changes, int64(math.MinInt64)
+	for _, a := range acks {
+		switch {
+		case a.Last < p.start:
+		case len(p.spans) == 0:
+			return false, ErrNotInFlight
+		case a.Last >= p.end():
+			return false, errPastEnd
+		case a.First == previous && a.First >= p.start:
+			return false, errNotAcquired
+		}
+		previous = a.Last
+		for i := 0; i < len(a.Types); {
+			kind, first, last := a.Types[i], a.First+int64(i), a.Last
+			for i < len(a.Types) && a.Types[i] == kind {
+				i++
+			}
+			if i < len(a.Types) {
+				last = a.First + int64(i) - 1
+			}
+			for k := p.find(first); k < len(p.spans) && p.spans[k].first <= last; k++ {
+				s := p.spans[k].within(first, last)
+				if s.status, err = p.acknowledged(s.status, member, kind, l, now); err != nil {
+					return false, err
+				}
+				changes = join(changes, s)
+			}
+			wait = wait || kind != Renew
+		}
+	}
+	for i := range changes {
+		if changes[i].state == acquired {
+			p.expiry = min(p.expiry, changes[i].deadline) // the lock duration may have been lowered
+		}
+	}
+	p.overlay(changes)
+	p.dirty = p.dirty || wait
+	return wait, nil
+}
+
+// acknowledged returns the status that an acknowledgement leads to.
+func (p *Partition) acknowledged(s status, member string, kind int8, l Limits, now int64) (status, error) {
+	next := status{state: archived, count: s.count}
+	switch kind {
+	case Accept:
+		next.state = accepted
+	case Release:
+		next = released(s, l)
+	}
+	switch {
+	case s.pending != 0 && s.member == member && s.state == next.state && kind != Renew:
+		return s, nil // the member retries after a write has failed
+	case s.state != acquired || s.deadline <= now:
+		return s, errNotAcquired
+	case s.member != member:
+		return s, errNotOwner
+	case kind == Renew && !l.Renew:
+		return s, errNoRenewal
+	case kind == Renew:
+		s.deadline = now + l.LockMs
+		return s, nil
+	}
+	next.member, next.pending = member, p.sent+1
+	return next, nil
+}
+
+func released(s status, l Limits) status {
+	if s.count >= l.Deliveries {
+		return status{state: archived, count: s.count}
+	}
+	return status{state: available, count: s.count, unit: s.unit}
+}
+
+// ReleaseMember releases all records that a member holds.
+func (p *Partition) ReleaseMember(member string, l Limits) {
+	p.releaseWhere(l, func(s *span) bool { return s.member == member })
+}
+
+// Expire releases the records whose locks have ended, and returns their number.
+func (p *Partition) Expire(l Limits, now int64) int64 {
+	if now < p.expiry {
+		return 0
+	}
+	return p.releaseWhere(l, func(s *span) bool { return s.deadline <= now })
+}
+
+// Expiry returns when Expire should be called next, or Never.
+func (p *Partition) Expiry() int64 { return p.expiry }
+
+func (p *Partition) releaseWhere(l Limits, ended func(*span) bool) (records int64) {
+	changes := p.changes
+	p.expiry = Never
+	for i := range p.spans {
+		switch s := &p.spans[i]; {
+		case s.state != acquired:
+		case ended(s):
+			next := span{s.first, s.last, released(s.status, l)}
+			next.pending = p.markDirty()
+			changes, records = append(changes, next), records+s.size()
+		default:
+			p.expiry = min(p.expiry, s.deadline)
+		}
+	}
+	p.overlay(changes)
+	return records
+}

@@ -1,0 +1,238 @@
+// Package delivery runs the share partitions that this broker leads (KIP-932), and the share sessions that read them.
+//
+//	delivery.go  the manager: sessions and share partitions by key
+//	session.go   one member's partitions, epoch and acknowledgements
+//	fetch.go     a fetch: turns among partitions, and waiting
+//	queue.go     one share partition: package share joined with a replica
+//	read.go      from the log to acquired records
+//	store.go     the goroutine that loads, stores and expires
+//
+// A share partition is loaded when a session first asks for it, and dropped when leadership ends or when it has no session, lock
+// or pending write. It has one goroutine and one timer, and only while it has locks or work.
+//
+// # Locks
+//
+// In order: Session.mu, queue.reader, Manager.mu, the replica's watchers, queue.mu. The first two are held while the log is read.
+package delivery
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"math"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/internal/base/clock"
+	"weir/internal/base/loggers"
+	"weir/internal/config"
+	"weir/internal/coordinator/sharestate"
+	"weir/internal/metadata/image"
+	"weir/internal/replication/partition"
+	"weir/internal/share"
+)
+
+// Store is the share coordinator. Its calls end within a timeout of its own.
+type Store interface {
+	Read(ctx context.Context, key sharestate.Key, leaderEpoch int32) sharestate.Result
+	Write(ctx context.Context, u sharestate.Update) sharestate.Result
+}
+
+// Options are the parts of a Manager.
+type Options struct {
+	Store       Store
+	Image       func() *image.Image
+	Config      func() *config.Effective
+	MaxSessions int
+	Clock       clock.Clock
+	Logger      *slog.Logger
+}
+
+// Manager holds the share sessions and share partitions of a broker.
+type Manager struct {
+	o        Options
+	ctx      context.Context
+	stop     context.CancelFunc
+	warnings *loggers.Limiter
+	counters counters
+
+	mu       sync.Mutex
+	sessions map[sessionKey]*Session
+	queues   map[sharestate.Key]*queue
+}
+
+type sessionKey struct {
+	group  string
+	member string
+}
+
+type counters struct {
+	acknowledged      [share.Renew + 1]atomic.Int64
+	sessionPartitions atomic.Int64
+	disconnects       atomic.Int64
+	failedWrites      atomic.Int64
+	failedLoads       atomic.Int64
+}
+
+// New returns a manager. It starts nothing.
+func New(o Options) *Manager {
+	m := &Manager{o: o, warnings: loggers.NewLimiter(10, 0.2), sessions: map[sessionKey]*Session{}, queues: map[sharestate.Key]*queue{}}
+	m.ctx, m.stop = context.WithCancel(context.Background())
+	return m
+}
+
+// Stop drops all share partitions. Acknowledgements that are not stored yet fail.
+func (m *Manager) Stop() { m.stop() }
+
+// Connection is where a session was opened.
+type Connection interface {
+	OnClose(f func()) (stop func() bool)
+}
+
+// Open starts a member's session, which ends with its connection. It replaces an earlier one, and the member keeps its records.
+func (m *Manager) Open(group, member string, conn Connection) (*Session, error) {
+	s := &Session{m: m, key: sessionKey{group, member}, epoch: 1, wake: make(chan struct{}, 1), byID: map[image.PartitionID]*slot{}}
+	s.mu.Lock()
+	m.mu.Lock()
+	old := m.sessions[s.key]
+	full := old == nil && len(m.sessions) >= m.o.MaxSessions
+	if !full {
+		m.sessions[s.key] = s
+	}
+	m.mu.Unlock()
+	if full {
+		s.mu.Unlock()
+		return nil, kerr.ShareSessionLimitReached
+	}
+	s.unwatch = conn.OnClose(func() {
+		m.counters.disconnects.Add(1)
+		s.Close()
+	})
+	s.mu.Unlock()
+	if old != nil {
+		old.end(false)
+	}
+	return s, nil
+}
+
+// FinalEpoch is the session epoch of the request that closes a session.
+const FinalEpoch = -1
+
+// Resume returns a member's session for a request with the given epoch, and advances the epoch.
+func (m *Manager) Resume(group, member string, epoch int32) (*Session, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	s := m.sessions[sessionKey{group, member}]
+	switch {
+	case s == nil:
+		return nil, kerr.ShareSessionNotFound
+	case epoch == FinalEpoch:
+	case epoch != s.epoch:
+		return nil, kerr.InvalidShareSessionEpoch
+	default:
+		s.epoch = s.epoch%math.MaxInt32 + 1
+	}
+	return s, nil
+}
+
+// attach connects a session's slot with the share partition of a replica that leads.
+func (m *Manager) attach(sl *slot, key sharestate.Key, r *partition.Replica) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	epoch := r.Status().LeaderEpoch
+	if r.CheckEpoch(epoch) != nil || m.ctx.Err() != nil {
+		return kerr.NotLeaderForPartition
+	}
+	q := m.queues[key]
+	if q == nil || q.replica != r || q.epoch != epoch || !q.attach(sl) {
+		q = newQueue(m, key, r, epoch)
+		m.queues[key] = q
+		r.Watch(q)
+		q.attach(sl)
+	}
+	sl.queue = q
+	return nil
+}
+
+func (m *Manager) lookup(key sharestate.Key) *queue {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.queues[key]
+}
+
+func (m *Manager) remove(q *queue) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	q.replica.Unwatch(q)
+	if m.queues[q.key] == q {
+		delete(m.queues, q.key)
+	}
+}
+
+// settings caches a group's settings until their sources change.
+type settings struct {
+	config.ShareGroup
+	broker    *config.Effective
+	overrides map[string]string
+}
+
+func (s *settings) refresh(m *Manager, group string) {
+	broker, overrides := m.o.Config(), m.o.Image().Configs(image.ResourceGroup, group)
+	if broker != s.broker || !maps.Equal(overrides, s.overrides) {
+		*s = settings{broker.ShareGroup(overrides), broker, overrides}
+	}
+}
+
+func (s *settings) limits() share.Limits {
+	return share.Limits{LockMs: s.LockDuration.Milliseconds(), Deliveries: s.DeliveryLimit, Locks: int64(s.MaxLocks), Renew: s.RenewEnabled}
+}
+
+// Stats are a manager's gauges and counters.
+type Stats struct {
+	Sessions          int
+	SessionPartitions int64
+	Disconnects       int64                  // sessions that ended with their connection
+	Acknowledged      [share.Renew + 1]int64 // offsets, by type
+	FailedWrites      int64
+	FailedLoads       int64
+	Partitions        []PartitionStats
+}
+
+// PartitionStats describes a share partition that is loaded.
+type PartitionStats struct {
+	Group     string
+	Topic     string
+	Partition int32
+	InFlight  int64 // offsets
+	Ranges    int
+	Expired   int64 // records whose lock timed out
+}
+
+// Stats returns the current values.
+func (m *Manager) Stats() Stats {
+	c := &m.counters
+	s := Stats{
+		SessionPartitions: c.sessionPartitions.Load(), Disconnects: c.disconnects.Load(),
+		FailedWrites: c.failedWrites.Load(), FailedLoads: c.failedLoads.Load(),
+	}
+	for i := range s.Acknowledged {
+		s.Acknowledged[i] = c.acknowledged[i].Load()
+	}
+	m.mu.Lock()
+	s.Sessions = len(m.sessions)
+	queues := slices.Collect(maps.Values(m.queues))
+	m.mu.Unlock()
+	for _, q := range queues {
+		q.mu.Lock()
+		if q.core != nil && q.leads() {
+			p := PartitionStats{Group: q.key.Group, Topic: q.replica.Topic(), Partition: q.key.Partition, Expired: q.expired}
+			p.InFlight, p.Ranges = q.core.InFlight()
+			s.Partitions = append(s.Partitions, p)
+		}
+		q.mu.Unlock()
+	}
+	return s
+}

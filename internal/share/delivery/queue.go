@@ -1,0 +1,188 @@
+package delivery
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/internal/base/clock"
+	"weir/internal/coordinator/sharestate"
+	"weir/internal/replication/partition"
+	"weir/internal/share"
+	"weir/internal/storage"
+)
+
+// queue is a share partition during one leader epoch.
+type queue struct {
+	m        *Manager
+	key      sharestate.Key
+	replica  *partition.Replica
+	epoch    int32
+	ctx      context.Context // ends with the leadership
+	cancel   context.CancelFunc
+	work     chan struct{} // wakes the goroutine
+	settings settings      // the goroutine's
+
+	// reader lets one fetch at a time read and acquire, so that two do not read the same batches.
+	reader  sync.Mutex
+	infos   []storage.BatchInfo
+	batches []share.Batch
+
+	mu         sync.Mutex
+	core       *share.Partition // nil until it is loaded
+	slots      []*slot
+	next       *write // the one that begins next, if anybody waits for it
+	wantsLoad  bool
+	loading    bool
+	loadsBegun uint64
+	loaded     uint64 // the latest load that succeeded
+	running    bool   // the goroutine
+	alarmAt    int64  // when the goroutine looks at the locks next
+	retired    bool
+	expired    int64
+}
+
+// write is the outcome of one write to the store.
+type write struct {
+	done chan struct{}
+	err  error
+}
+
+func (w *write) finish(err error) {
+	if w != nil {
+		w.err = err
+		close(w.done)
+	}
+}
+
+func newQueue(m *Manager, key sharestate.Key, r *partition.Replica, epoch int32) *queue {
+	q := &queue{m: m, key: key, replica: r, epoch: epoch, work: make(chan struct{}, 1), alarmAt: share.Never}
+	q.ctx, q.cancel = context.WithCancel(m.ctx)
+	return q
+}
+
+func (q *queue) leads() bool {
+	s := q.replica.Status()
+	return s.Leading && s.LeaderEpoch == q.epoch && q.ctx.Err() == nil
+}
+
+func (q *queue) now() int64 { return clock.Millis(q.m.o.Clock.Now()) }
+
+// Changed implements partition.Watcher.
+func (q *queue) Changed(*partition.Replica, partition.News) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if !q.leads() {
+		q.cancel()
+		q.kickLocked()
+	}
+	q.notifyLocked()
+}
+
+func (q *queue) notifyLocked() {
+	for _, sl := range q.slots {
+		sl.notify()
+	}
+}
+
+// kickLocked makes the goroutine look for work.
+func (q *queue) kickLocked() {
+	switch {
+	case q.retired:
+	case q.running:
+		select {
+		case q.work <- struct{}{}:
+		default:
+		}
+	default:
+		q.running = true
+		clock.Go(q.m.o.Clock, q.run)
+	}
+}
+
+// scheduleLocked is called after the core has changed.
+func (q *queue) scheduleLocked() {
+	if q.core.NeedsWrite() || q.core.Expiry() < q.alarmAt {
+		q.kickLocked()
+	}
+}
+
+// attach adds a slot, unless the queue has ended. The stored state is read again before the slot gets records: the group's
+// offsets may have been altered while it had no members, and nothing tells the leader of that.
+func (q *queue) attach(sl *slot) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.retired {
+		return false
+	}
+	q.slots = append(q.slots, sl)
+	sl.needsLoad, sl.loadErr, q.wantsLoad = q.loadsBegun+1, nil, true
+	q.kickLocked()
+	return true
+}
+
+func (q *queue) detach(sl *slot) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.slots = slices.DeleteFunc(q.slots, func(other *slot) bool { return other == sl }); len(q.slots) == 0 {
+		q.kickLocked()
+	}
+}
+
+func (q *queue) release(member string, l share.Limits) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.core != nil {
+		q.core.ReleaseMember(member, l)
+		q.scheduleLocked()
+	}
+}
+
+// acknowledge returns the write that the acknowledgements wait for, or nil if they need none.
+func (q *queue) acknowledge(member string, acks []share.Ack, l share.Limits) (*write, error) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	switch {
+	case !q.retired && !q.leads():
+		return nil, kerr.NotLeaderForPartition
+	case q.core == nil:
+		return nil, share.ErrNotInFlight
+	}
+	start := q.core.Start()
+	wait, err := q.core.Acknowledge(member, acks, l, q.now())
+	if err != nil {
+		return nil, err
+	}
+	q.m.counters.count(acks, start)
+	q.scheduleLocked()
+	if !wait {
+		return nil, nil
+	}
+	if q.next == nil {
+		q.next = &write{done: make(chan struct{})}
+	}
+	return q.next, nil
+}
+
+// count counts the acknowledged offsets from the start offset on.
+func (c *counters) count(acks []share.Ack, start int64) {
+	var n [share.Renew + 1]int64
+	for _, a := range acks {
+		switch {
+		case a.Last < start:
+		case len(a.Types) == 1:
+			n[a.Types[0]] += a.Last - max(a.First, start) + 1
+		default:
+			for _, t := range a.Types[max(start-a.First, 0):] {
+				n[t]++
+			}
+		}
+	}
+	for t := range n {
+		if n[t] > 0 {
+			c.acknowledged[t].Add(n[t])
+		}
+	}
+}

@@ -1,0 +1,110 @@
+package delivery
+
+import (
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/internal/base/vfs"
+	"weir/internal/share"
+	"weir/internal/storage"
+)
+
+// maxReads bounds the time that one partition takes of a fetch when its records are scattered or aborted.
+const maxReads = 128
+
+// acquire adds to a row what the fetch may have of the queue. more says that it has stopped although there may be more.
+func (q *queue) acquire(f *fetch, sl *slot, row *Row) (more bool, err error) {
+	q.reader.Lock()
+	defer q.reader.Unlock()
+	for range maxReads {
+		query, core, err := q.plan(f, sl, &row.claim)
+		if core == nil {
+			return false, err
+		}
+		var read storage.ReadResult
+		read, q.infos, err = q.replica.ReadBatches(q.epoch, query, q.infos)
+		if _, overtaken := errors.AsType[*storage.OutOfRangeError](err); overtaken {
+			continue // the log start has moved
+		}
+		if err != nil {
+			return false, err
+		}
+		if len(q.infos) == 0 {
+			f.full = f.full || read.FirstBatchCut
+			read.Release()
+			return f.full, nil
+		}
+		q.batches = q.batches[:0]
+		for _, b := range q.infos {
+			q.batches = append(q.batches, share.Batch{First: b.First, Last: b.Last, Skip: b.NoData || b.Aborted})
+		}
+		q.mu.Lock()
+		if q.core == core {
+			core.Acquire(&row.claim, query.First, q.batches, f.limits, q.now())
+			q.scheduleLocked()
+		}
+		q.mu.Unlock()
+		f.size += q.addRegions(row, read.Regions[0].File)
+		read.Release()
+		if f.full = f.size > 0 && f.size >= int64(f.MaxBytes); f.full || row.claim.Satisfied() {
+			break
+		}
+	}
+	return true, nil
+}
+
+// plan returns what to read next and the core that it is for, which is nil if there is nothing.
+func (q *queue) plan(f *fetch, sl *slot, claim *share.Claim) (storage.BatchQuery, *share.Partition, error) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	o := q.replica.Log().Offsets()
+	if !q.leads() {
+		return storage.BatchQuery{}, nil, kerr.NotLeaderForPartition
+	}
+	if q.core == nil || sl.needsLoad > q.loaded {
+		err := sl.loadErr
+		if sl.loadErr = nil; err == nil {
+			q.wantsLoad = q.wantsLoad || !q.loading
+			q.kickLocked()
+		}
+		return storage.BatchQuery{}, nil, err
+	}
+	sl.loadErr = nil
+	q.core.SkipTo(o.LogStart)
+	if o.HighWatermark > 0 { // as in Kafka, a group has no offset in a partition that has never had a record
+		q.core.Anchor()
+	}
+	if q.core.NeedsWrite() {
+		q.kickLocked()
+	}
+	query := storage.BatchQuery{UpTo: o.HighWatermark, MaxBytes: f.MaxBytes - int(f.size), MinOne: f.size == 0, FindAborted: f.readCommitted}
+	if f.readCommitted {
+		query.UpTo = o.LastStable
+	}
+	var ok bool
+	if query.First, query.Last, ok = q.core.Next(claim, f.limits); !ok || query.First >= query.UpTo {
+		return query, nil, nil
+	}
+	return query, q.core, nil
+}
+
+// addRegions adds the batches that were taken to a row and returns their size. Batches without data between two of them are
+// sent too, because one region is cheaper than two.
+func (q *queue) addRegions(row *Row, file *vfs.Shared) (size int64) {
+	open := false
+	for i, b := range q.infos {
+		if !q.batches[i].Taken {
+			open = open && b.NoData
+			continue
+		}
+		if !open {
+			file.Acquire() // succeeds, since the caller holds a reference
+			row.Regions, open = append(row.Regions, vfs.Region{File: file, Off: b.Pos}), true
+		}
+		r := &row.Regions[len(row.Regions)-1]
+		grown := b.Pos + b.Size - r.Off
+		size, r.N = size+grown-r.N, grown
+	}
+	return size
+}

@@ -1,0 +1,247 @@
+package delivery
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/internal/base/clock"
+	"weir/internal/base/escape"
+	"weir/internal/config"
+	"weir/internal/coordinator/sharestate"
+	"weir/internal/replication/partition"
+	"weir/internal/share"
+)
+
+const (
+	minBackoff = 50 * time.Millisecond
+	maxBackoff = time.Second
+)
+
+// run is the queue's goroutine. It ends when the queue has neither locks nor work.
+func (q *queue) run() {
+	c := q.m.o.Clock
+	var alarm *clock.Alarm
+	var due <-chan struct{}
+	for backoff := minBackoff; ; {
+		q.settings.refresh(q.m, q.key.Group)
+		if loaded, stored := q.load(), q.store(); q.leads() && (!loaded || !stored) {
+			clock.Sleep(q.ctx, c, backoff)
+			backoff = min(2*backoff, maxBackoff)
+			continue
+		}
+		backoff = minBackoff
+		at, moved, end := q.rest()
+		if end {
+			break
+		}
+		if wait := time.Duration(at-q.now()) * time.Millisecond; moved && alarm == nil {
+			alarm = clock.NewAlarm(c, wait)
+			due = alarm.C
+		} else if moved {
+			alarm.Set(wait)
+		}
+		clock.Select(q.ctx, c, q.work, due, nil)
+	}
+	if alarm != nil {
+		alarm.Stop()
+	}
+}
+
+// rest decides what the goroutine does after its work: it ends, or waits for more and for a time, which may have moved.
+func (q *queue) rest() (at int64, moved, end bool) {
+	q.mu.Lock()
+	at = share.Never
+	busy := q.wantsLoad
+	if q.core != nil {
+		at, busy = q.core.Expiry(), busy || q.core.NeedsWrite()
+	}
+	if !q.leads() || len(q.slots) == 0 && (q.core == nil || q.core.Idle()) {
+		q.retired = true
+		q.dropLocked(kerr.NotLeaderForPartition)
+		q.mu.Unlock()
+		q.cancel()
+		q.m.remove(q)
+		return 0, false, true
+	}
+	defer q.mu.Unlock()
+	if busy {
+		q.kickLocked()
+	}
+	// A time that has come is set again, because the alarm for it may have been used.
+	moved = at != share.Never && (at != q.alarmAt || at <= q.now())
+	q.alarmAt, q.running = at, busy || at != share.Never
+	return at, moved, !q.running
+}
+
+// dropLocked forgets the state in memory, and fails those who wait for a write.
+func (q *queue) dropLocked(err error) {
+	q.next.finish(err)
+	q.core, q.next = nil, nil
+	q.notifyLocked()
+}
+
+// load reads the stored state if a slot waits for that, and reports false after a failure.
+func (q *queue) load() bool {
+	q.mu.Lock()
+	wanted := q.wantsLoad && q.leads()
+	if wanted {
+		q.wantsLoad, q.loading = false, true
+		q.loadsBegun++
+	}
+	q.mu.Unlock()
+	if !wanted {
+		return true
+	}
+	stored := q.m.o.Store.Read(q.ctx, q.key, q.epoch)
+	core, err := q.makeCore(stored)
+	if err != nil {
+		q.m.counters.failedLoads.Add(1)
+		q.warn("Cannot load a share partition", err)
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	defer q.notifyLocked()
+	q.loading = false
+	if err != nil {
+		// Clients treat a coordinator's errors as fatal in a fetch. They get an empty response, and the next fetch tries again.
+		if visible := clientError(err); !errors.Is(visible, kerr.CoordinatorNotAvailable) {
+			for _, sl := range q.slots {
+				if q.core == nil || sl.needsLoad > q.loaded {
+					sl.loadErr = visible
+				}
+			}
+		}
+		return false
+	}
+	if q.core == nil || !q.core.Continues(stored) {
+		q.dropLocked(kerr.NotLeaderForPartition)
+		q.core = core
+	}
+	q.loaded = q.loadsBegun
+	return true
+}
+
+func (q *queue) makeCore(stored sharestate.Result) (*share.Partition, error) {
+	if err := failure(stored); err != nil {
+		return nil, err
+	}
+	if stored.StartOffset >= 0 {
+		return share.Load(stored, 0)
+	}
+	reset, err := q.resetOffset()
+	if err != nil {
+		return nil, err
+	}
+	return share.Load(stored, reset)
+}
+
+// resetOffset applies share.auto.offset.reset.
+func (q *queue) resetOffset() (int64, error) {
+	if q.settings.Reset == config.ResetEarliest {
+		return q.replica.Log().LogStart(), nil
+	}
+	latest, err := q.replica.Latest(q.epoch, partition.ReadUncommitted)
+	if err != nil || q.settings.Reset == config.ResetLatest {
+		return latest, err
+	}
+	since := max(q.m.o.Clock.Now().UnixMilli()-q.settings.ResetAge.Milliseconds(), 0)
+	t, found, err := q.replica.OffsetForTimestamp(since, q.epoch, partition.ReadUncommitted)
+	if found {
+		return t.Offset, nil
+	}
+	return latest, err
+}
+
+// store expires locks and writes what is pending, and reports false after a failure.
+func (q *queue) store() bool {
+	q.mu.Lock()
+	if q.core != nil {
+		q.expired += q.core.Expire(q.settings.limits(), q.now())
+	}
+	if q.core == nil || !q.core.NeedsWrite() || !q.leads() {
+		q.mu.Unlock()
+		return true
+	}
+	u, waiting := q.core.BeginWrite(), q.next
+	q.next = nil
+	q.mu.Unlock()
+
+	u.Key, u.LeaderEpoch = q.key, q.epoch
+	err := failure(q.m.o.Store.Write(q.ctx, u))
+	var visible error
+	if err != nil {
+		q.m.counters.failedWrites.Add(1)
+		q.warn("Cannot store the state of a share partition", err)
+		if visible = clientError(err); !q.leads() {
+			visible = kerr.NotLeaderForPartition
+		}
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	waiting.finish(visible)
+	switch {
+	case err == nil:
+		q.core.ConfirmWrite()
+		q.notifyLocked()
+	case superseded(err):
+		q.dropLocked(visible)
+	}
+	return err == nil
+}
+
+// storeError is a failure of the store.
+type storeError struct {
+	kind    *kerr.Error
+	message string
+}
+
+func (e *storeError) Error() string {
+	return fmt.Sprintf("%s: %s", e.kind.Message, escape.Text(e.message))
+}
+
+func (e *storeError) Unwrap() error { return e.kind }
+
+func failure(r sharestate.Result) error {
+	if r.Err == nil {
+		return nil
+	}
+	return &storeError{r.Err, r.Message}
+}
+
+// superseded reports whether a write was refused because the stored state is no longer the one that was loaded. After any other
+// error the state in memory is kept, since a write may still be on its way that a new load would not see.
+func superseded(err error) bool {
+	kind, _ := errors.AsType[*kerr.Error](err)
+	return kind == kerr.FencedStateEpoch || kind == kerr.FencedLeaderEpoch || kind == kerr.InvalidRequest || kind == kerr.GroupIDNotFound
+}
+
+// clientError returns what a member is told of a failed load or write.
+func clientError(err error) error {
+	if _, early := errors.AsType[*partition.OffsetNotAvailableError](err); early {
+		return kerr.CoordinatorNotAvailable
+	}
+	e, ok := errors.AsType[*storeError](err)
+	switch {
+	case !ok:
+		return err
+	case e.kind == kerr.FencedStateEpoch, e.kind == kerr.FencedLeaderEpoch:
+		return kerr.NotLeaderForPartition
+	case e.kind == kerr.UnknownTopicOrPartition, e.kind == kerr.GroupIDNotFound:
+		return e.kind
+	case e.kind.Retriable:
+		return kerr.CoordinatorNotAvailable
+	}
+	return kerr.UnknownServerError
+}
+
+func (q *queue) warn(message string, err error) {
+	if !q.leads() {
+		return
+	}
+	if dropped, ok := q.m.warnings.Admit(q.m.o.Clock.Now()); ok {
+		q.m.o.Logger.Warn(message, "group", escape.Name(q.key.Group), "partition", q.replica.String(), "err", err, "suppressed", dropped)
+	}
+}

@@ -1,0 +1,15 @@
+// Package share is the pure core of one share partition (KIP-932) at the partition's leader: which records are in flight, who
+// holds them, and what has to be stored. Package delivery runs it.
+//
+//	partition.go    the state, and its only mutation
+//	acquire.go      which batches to read, and which of their records a member gets
+//	acknowledge.go  accept, release, reject and renew; lock expiry
+//	store.go        what the share coordinator stores
+//
+// # Durability
+//
+// Acquisitions and renewals are not stored. Every other change is pending until a write that contains it is confirmed, and a
+// pending record is neither delivered nor passed by the start offset. Nothing is rolled back: a write that failed may still have
+// been applied, so the next write repeats it. The coordinator merges by delivery count and state, which only rise, so a repeated
+// or late write does no harm.
+package share
