@@ -38,6 +38,7 @@ type Registry interface {
 type Groups interface {
 	Members
 	Consumers
+	StreamsGroups
 	Offsets
 	Registry
 	TxnCommit(ctx context.Context, q *kmsg.TxnOffsetCommitRequest, verify bool) *kmsg.TxnOffsetCommitResponse

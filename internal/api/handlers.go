@@ -109,6 +109,7 @@ func (n *Node) BrokerTable() *Table {
 	handlers = append(handlers, n.groups()...)
 	handlers = append(handlers, n.transactions()...)
 	handlers = append(handlers, n.consumers()...)
+	handlers = append(handlers, n.streamsGroups()...)
 	handlers = append(handlers, &Forward{API: kmsg.DescribeQuorum, Controller: n.Controller})
 	return n.table(versions, append(handlers, n.administration(n.Controller)...))
 }

@@ -50,7 +50,9 @@ func needOf(key kmsg.Key, version int16, onController bool) (need, bool) {
 		return needs(30, "READ GROUP t")
 	case kmsg.FindCoordinator, kmsg.DescribeGroups, kmsg.ConsumerGroupDescribe, kmsg.OffsetFetch:
 		return needs(30, "DESCRIBE GROUP t")
-	case kmsg.ConsumerGroupHeartbeat:
+	case kmsg.StreamsGroupDescribe:
+		return needs(30, "DESCRIBE GROUP t")
+	case kmsg.ConsumerGroupHeartbeat, kmsg.StreamsGroupHeartbeat:
 		return needs(30, "READ GROUP t", "DESCRIBE TOPIC t")
 	case kmsg.OffsetCommit:
 		return needs(30, "READ GROUP t", "READ TOPIC t")

@@ -36,7 +36,7 @@ func (b *Broker) openGroups() error {
 			MinSession: ms(int64(s.Int("group.min.session.timeout.ms"))), MaxSession: ms(int64(s.Int("group.max.session.timeout.ms"))),
 			Retention:  clock.Duration(int64(s.Int("offsets.retention.minutes")), time.Minute),
 			CheckEvery: ms(s.Long("offsets.retention.check.interval.ms")), MaxMetadata: int(s.Int("offset.metadata.max.bytes")),
-			Consumer: consumerConfig(s), Settings: b.consumerSettings,
+			Consumer: consumerConfig(s), Settings: b.consumerSettings, Streams: b.streamsSettings,
 		},
 		Partitions: s.Int("offsets.topic.num.partitions"), Timeout: ms(int64(s.Int("offsets.commit.timeout.ms"))),
 		LoadBuffer: int(s.Int("offsets.load.buffer.size")), Compression: codec,
@@ -101,6 +101,7 @@ func (b *Broker) groupMetrics(r *metrics.Registry) {
 			ConsumerReconciling: s.Consumers[consumer.Reconciling], ConsumerStable: s.Consumers[consumer.StableGroup], Bumps: s.Bumps,
 			Commits: s.Commits, Expirations: s.Expirations, Deletions: s.Deletions, Rebalances: s.Rebalances,
 		}
+		g.Streams = b.streamsMetrics()
 		for _, w := range s.Waiting {
 			g.Waiting = append(g.Waiting, metrics.WaitingRebalance{Group: w.Group, Members: len(w.Members), For: w.For})
 		}

@@ -110,6 +110,9 @@ func (s *offsetScrape) addGroups(states []*group.State) {
 		for id, g := range state.Groups() {
 			s.addGroup(id, len(g.Members), state.Offsets(id))
 		}
+		for id, g := range state.StreamsGroups() {
+			s.addGroup(id, g.Size(), state.Offsets(id))
+		}
 		for id, g := range state.Consumers() {
 			s.addGroup(id, g.Size(), state.Offsets(id))
 		}

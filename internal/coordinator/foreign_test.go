@@ -2,7 +2,6 @@ package coordinator
 
 import (
 	"errors"
-	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -63,30 +62,4 @@ func TestShareGroupKeepsItsID(t *testing.T) {
 			r.Errorf("consumer heartbeat after the share group's deletion: %+v", m)
 		}
 	})
-}
-
-func TestStreamsGroupIsDeletedBeforeItsIDIsReused(t *testing.T) {
-	for name, join := range map[string]func(*rig) int16{
-		"consumer": func(r *rig) int16 { return (<-r.beat(0, "")).ErrorCode },
-		"classic":  func(r *rig) int16 { return (<-r.sync(<-r.join(""))).ErrorCode },
-	} {
-		t.Run(name, func(t *testing.T) {
-			inRig(t, func(r *rig) {
-				r.consumers()
-				r.storeRaw([]byte{0, 19, 0, 1, 'g', 0, 1, 'm'}, []byte{0, 0})
-				r.storeRaw([]byte{0, 17, 0, 1, 'g'}, []byte{0, 0})
-				r.stored(batch.NewOptions(), offsetOf("g", "t", 0, 5))
-				r.lead(1)
-				if code := join(r); code != 0 {
-					r.Fatalf("join: error %d", code)
-				}
-				want, got := []int{-22, -21, -19, -20, -23, -17}, r.keyTypes(3)
-				if len(got) <= len(want) || !slices.Equal(got[:len(want)], want) || slices.Contains(got[len(want):], -17) {
-					r.Errorf("written %v, want %v first and once", got, want)
-				}
-				r.lead(1)
-				r.wantOffset(0, 5)
-			})
-		})
-	}
 }

@@ -168,7 +168,6 @@ func (g *Groups) decide(m *member, v groupView, step func(group.Step) group.Resu
 	for _, w := range r.Waits {
 		g.logWaiting(w)
 	}
-	r.Records = v.State.ReplaceStreamsGroups(r.Records)
 	for i := range r.Records {
 		r.Records[i].Delta = int32(i)
 	}

@@ -21,6 +21,7 @@ type Groups struct {
 	Commits, Expirations, Deletions, Rebalances, Bumps int64
 	// Waiting are the rebalances that wait for members, the oldest first.
 	Waiting []WaitingRebalance
+	Streams StreamsGroups
 }
 
 // WaitingRebalance is a rebalance that waits for members.
@@ -56,6 +57,8 @@ var groupTable = [...]desc{
 	{groupServer + "group_count", "Groups by protocol.", []string{"protocol"}},
 	{groupServer + "consumer_group_count", "Consumer groups (KIP-848) by state.", []string{"state"}},
 	{groupServer + "consumer_group_rebalance_count", "Rebalances of consumer groups (KIP-848) begun.", noLabels},
+	{groupServer + "streams_group_count", "Streams groups by state.", []string{"state"}},
+	{groupServer + "streams_group_rebalance_count", "Rebalances of streams groups begun.", noLabels},
 	{groupServer + "offset_commit_count", "Offsets committed.", noLabels},
 	{groupServer + "offset_expiration_count", "Offsets expired.", noLabels},
 	{groupServer + "offset_deletion_count", "Offsets deleted.", noLabels},
@@ -93,6 +96,7 @@ func collectGroups(e emitter, g Groups) {
 	e.counter(groupServer+"offset_expiration_count", g.Expirations)
 	e.counter(groupServer+"offset_deletion_count", g.Deletions)
 	e.counter(groupServer+"group_completed_rebalance_count", g.Rebalances)
+	e.streamsGroups(g.Streams)
 	e.waiting(g.Waiting)
 }
 

@@ -61,6 +61,9 @@ func (c *Core) mayCommit(s Step, q *kmsg.OffsetCommitRequest) (check consumer.Pa
 	if g := s.State.Consumer(q.Group); g != nil {
 		return g.CheckCommit(q.MemberID, q.InstanceID, q.Generation, false, q.Version)
 	}
+	if g := s.State.Streams(q.Group); g != nil {
+		return checkStreamsCommit(s, g, q.MemberID, q.InstanceID, q.Generation, false, q.Version)
+	}
 	g := c.find(s, q.Group)
 	switch {
 	case g != nil:
@@ -133,6 +136,10 @@ func (c *Core) DeleteOffsets(s Step, q *kmsg.OffsetDeleteRequest, to classic.Wai
 		for _, t := range q.Topics {
 			m.Topics = append(m.Topics, c.deleteOffsets(s, q.Group, consumers, t, &r))
 		}
+	case s.State.Streams(q.Group) != nil:
+		for _, t := range q.Topics {
+			m.Topics = append(m.Topics, c.deleteOffsets(s, q.Group, s.State.Streams(q.Group), t, &r))
+		}
 	case g == nil:
 		m.ErrorCode = kerr.GroupIDNotFound.Code
 	case g.State() != classic.Empty && g.ProtocolType() != classic.Consumer:
@@ -147,7 +154,7 @@ func (c *Core) DeleteOffsets(s Step, q *kmsg.OffsetDeleteRequest, to classic.Wai
 	return r
 }
 
-// reader is a group of either kind.
+// reader is a group that has offsets.
 type reader interface{ Subscribed(topic string) bool }
 
 func (c *Core) deleteOffsets(s Step, id string, g reader, t kmsg.OffsetDeleteRequestTopic, r *Result) kmsg.OffsetDeleteResponseTopic {
@@ -182,6 +189,9 @@ func (r *Result) tombstoneGroup(id string) {
 func (c *Core) DeleteGroup(s Step, id string) (Result, *kerr.Error) {
 	if g := s.State.Consumer(id); g != nil {
 		return c.deleteConsumer(s, g)
+	}
+	if g := s.State.Streams(id); g != nil {
+		return c.deleteStreams(s, g)
 	}
 	g := c.peek(s, id)
 	switch {
@@ -219,7 +229,7 @@ func (r *Result) deleteOffsets(s Step, id string) {
 func (c *Core) expire(s Step) Result {
 	var r Result
 	var gone []string
-	more := c.expireConsumers(s, &r)
+	more := c.expireConsumers(s, &r) || c.expireStreams(s, &r)
 	for id, v := range s.State.Groups() {
 		if more = more || len(r.Records) >= expireAtOnce; more {
 			break

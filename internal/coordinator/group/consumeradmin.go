@@ -25,7 +25,7 @@ func (s *State) consumerOf(id string) (*consumer.Group, *consumer.Error) {
 	if g := s.Consumer(id); g != nil {
 		return g, nil
 	}
-	if s.Group(id) != nil || s.isShareGroup(id) {
+	if s.hasGroup(id) || s.isShareGroup(id) {
 		return nil, notConsumer(id)
 	}
 	return nil, &consumer.Error{Kind: kerr.GroupIDNotFound, Text: "Group " + id + " not found."}
@@ -54,22 +54,8 @@ func (c *Core) deleteConsumer(s Step, g *consumer.Group) (Result, *kerr.Error) {
 // topics that nobody reads, and the groups without members that are left with none.
 // more tells that it has not looked at all groups.
 func (c *Core) expireConsumers(s Step, r *Result) (more bool) {
-	now := s.Now.UnixMilli()
 	for id, g := range s.State.Consumers() {
-		left := len(s.State.unstableIn(id)) > 0
-		for tp, o := range s.State.Offsets(id) {
-			old := now-o.CommitMs >= c.config.Retention.Milliseconds()
-			if o.ExpireMs >= 0 {
-				old = now >= o.ExpireMs
-			}
-			if old && !g.Subscribed(tp.Topic) && !s.State.Unstable(id, tp) {
-				r.tombstone(id, tp)
-				c.stats.Expirations++
-			} else {
-				left = true
-			}
-		}
-		if !left && g.Size() == 0 {
+		if left := c.expireUnread(s, id, g, r); !left && g.Size() == 0 {
 			r.Records = append(r.Records, wrap(g.Tombstones())...)
 			delete(c.soft.consumers, id)
 		}
@@ -78,6 +64,25 @@ func (c *Core) expireConsumers(s Step, r *Result) (more bool) {
 		}
 	}
 	return false
+}
+
+// expireUnread deletes a group's old offsets of topics that it does not read, and reports whether any offsets are left.
+func (c *Core) expireUnread(s Step, id string, g reader, r *Result) (left bool) {
+	now := s.Now.UnixMilli()
+	left = len(s.State.unstableIn(id)) > 0
+	for tp, o := range s.State.Offsets(id) {
+		old := now-o.CommitMs >= c.config.Retention.Milliseconds()
+		if o.ExpireMs >= 0 {
+			old = now >= o.ExpireMs
+		}
+		if old && !g.Subscribed(tp.Topic) && !s.State.Unstable(id, tp) {
+			r.tombstone(id, tp)
+			c.stats.Expirations++
+		} else {
+			left = true
+		}
+	}
+	return left
 }
 
 // DescribeConsumer tells of one consumer group.
@@ -119,6 +124,9 @@ func (c *Core) ConsumerStates(s Step) map[consumer.State]int {
 // MayFetch is whether a member may read the group's offsets.
 func (s *State) MayFetch(q *kmsg.OffsetFetchRequestGroup) *kerr.Error {
 	if g := s.Consumer(q.Group); g != nil {
+		return g.CheckFetch(q.MemberID, q.MemberEpoch)
+	}
+	if g := s.Streams(q.Group); g != nil {
 		return g.CheckFetch(q.MemberID, q.MemberEpoch)
 	}
 	return nil

@@ -110,7 +110,7 @@ func (c *Core) consumerFor(s Step, st *consumer.Step, id string, create bool, r 
 	}
 	old := c.find(s, id)
 	switch {
-	case s.State.isShareGroup(id):
+	case s.State.isShareGroup(id), s.State.Streams(id) != nil:
 		return nil, notConsumer(id)
 	case old == nil && !create:
 		return nil, &consumer.Error{Kind: kerr.GroupIDNotFound, Text: "Consumer group " + id + " not found."}

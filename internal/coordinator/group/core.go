@@ -12,6 +12,7 @@ import (
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/group/consumer"
 	"weir/internal/coordinator/group/share"
+	"weir/internal/coordinator/group/streams"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
 )
@@ -30,6 +31,8 @@ type Config struct {
 	Share       share.Config
 	// Settings are those of a consumer group, by an image of the cluster.
 	Settings func(img *image.Image, group string) consumer.Settings
+	// Streams returns the settings of a streams group.
+	Streams func(img *image.Image, group string) streams.Settings
 }
 
 // Core is the requests of one partition, with its soft state. One goroutine uses it.
@@ -49,6 +52,7 @@ type soft struct {
 	// consumers has what is not stored of consumer groups that have been used.
 	consumers map[string]*consumer.Soft
 	shares    softShares
+	streams   softStreams
 	timers    deadline.Queue[classic.Timer]
 	members   deadline.Queue[consumer.Timer]
 	expiry    time.Time // when offsets and groups are to be checked for their age, zero for never
@@ -58,6 +62,7 @@ type soft struct {
 type Stats struct {
 	Commits, Deletions, Expirations, Rebalances int64 // offsets committed, deleted, expired; rebalances of classic groups completed
 	Bumps                                       int64 // rebalances of consumer groups begun
+	StreamsRebalances                           int64
 }
 
 // New makes a core without any group. The configuration is shared and not
@@ -103,7 +108,7 @@ func (c *Core) Stats() Stats { return c.stats }
 
 // Activate begins to lead: sessions of all members start anew.
 func (c *Core) Activate(s Step) Result {
-	r := Result{Notes: s.State.foreignNotes()}
+	var r Result
 	for id, v := range s.State.Groups() {
 		if len(v.Members) == 0 {
 			continue
@@ -114,6 +119,7 @@ func (c *Core) Activate(s Step) Result {
 	}
 	c.activateConsumers(s, &r)
 	c.activateShares(s)
+	c.activateStreams(s)
 	if s.State.NumGroups() > 0 {
 		c.scheduleExpiry(s.Now)
 	}
@@ -133,7 +139,7 @@ func (c *Core) Lost() []classic.Answer {
 // Next is when Due has something to do; zero for never.
 func (c *Core) Next() time.Time {
 	at := earliest(c.soft.expiry, earliest(c.soft.timers.Next(), c.soft.members.Next()))
-	return earliest(at, c.soft.shares.sessions.Next())
+	return earliest(at, earliest(c.soft.shares.sessions.Next(), c.soft.streams.timers.Next()))
 }
 
 // earliest of two times, of which zero is never.
@@ -157,6 +163,8 @@ func (c *Core) Due(s Step) Result {
 		return c.expire(s)
 	case at.Equal(c.soft.shares.sessions.Next()):
 		return c.shareSessionDue(s)
+	case at.Equal(c.soft.streams.timers.Next()):
+		return c.streamsTimerDue(s)
 	case at.Equal(c.soft.members.Next()):
 		t, _ := c.soft.members.Pop(s.Now)
 		return c.memberDue(s, t)
@@ -256,6 +264,10 @@ func (c *Core) Join(s Step, q *kmsg.JoinGroupRequest, from classic.Client, to cl
 	if s.State.isShareGroup(q.Group) {
 		return refuse(q.MemberID, kerr.InconsistentGroupProtocol)
 	}
+	application := s.State.Streams(q.Group)
+	if application != nil && application.Size() > 0 {
+		return refuse("", kerr.InconsistentGroupProtocol)
+	}
 	old := s.State.Consumer(q.Group)
 	if old != nil && old.Size() > 0 {
 		return c.joinConsumer(s, old, q, from, to)
@@ -279,6 +291,9 @@ func (c *Core) Join(s Step, q *kmsg.JoinGroupRequest, from classic.Client, to cl
 	}
 	if old != nil { // without members: it makes room
 		c.bury(s, old, &r)
+	}
+	if application != nil {
+		r.Records, r.Atomic = append(c.streamsTombstones(application), r.Records...), true
 	}
 	return r
 }
@@ -393,7 +408,7 @@ func (c *Core) Describe(s Step, id string, version int16) (kmsg.DescribeGroupsRe
 		d.State = "Dead"
 		if version >= 6 {
 			text := "Group " + id + " not found."
-			if s.State.Consumer(id) != nil || s.State.isShareGroup(id) {
+			if s.State.hasGroup(id) || s.State.isShareGroup(id) {
 				text = "Group " + id + " is not a classic group."
 			}
 			d.ErrorCode, d.ErrorMessage = kerr.GroupIDNotFound.Code, &text
@@ -441,6 +456,7 @@ func (c *Core) List(s Step, states, types []string) []kmsg.ListGroupsResponseGro
 	const kind = "classic"
 	out := c.listConsumers(s, states, types)
 	out = append(out, s.State.listShares(states, types)...)
+	out = append(out, s.State.listStreams(states, types)...)
 	if !matches(types, kind) {
 		return out
 	}

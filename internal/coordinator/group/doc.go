@@ -18,7 +18,7 @@
 //	2     GroupMetadataKey   GroupMetadataValue v3; null: no such group any more
 //	3–8, 16  consumer groups of KIP-848: see package group/consumer
 //	10–15    share groups of KIP-932: see package group/share
-//	17 …  streams groups, which are not served yet: their records stay as they are
+//	17, 19–23  streams groups of KIP-1071: see package group/streams
 //
 // A group is of one kind at a time: it becomes the other one by tombstones of what
 // it was, and records of what it is now, in one step.

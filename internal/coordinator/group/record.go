@@ -6,6 +6,7 @@ import (
 
 	"weir/internal/coordinator/group/consumer"
 	"weir/internal/coordinator/group/share"
+	"weir/internal/coordinator/group/streams"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 )
@@ -31,7 +32,7 @@ const offsetValueLen = 48
 const noProducer int64 = -1
 
 // Record is one record of the partition, or the marker that ends a transaction.
-// Exactly one of Group, Consumer, Share, Offset, Foreign and Marker says which.
+// At most one of Group, Consumer, Share, Streams, Offset and Marker is set: none for a type that this version does not know.
 type Record struct {
 	// Producer is the producer id of the batch: an offset then belongs to its
 	// open transaction. -1 for none.
@@ -46,9 +47,20 @@ type Record struct {
 	Group    *GroupRecord
 	Consumer *consumer.Record
 	Share    *share.Record
+	Streams  *streams.Record
 	Offset   *OffsetRecord
 	Marker   *Marker
-	Foreign  *Foreign
+}
+
+// groupID returns the id in a record of a classic or consumer group.
+func (r *Record) groupID() (id string, ok bool) {
+	switch {
+	case r.Group != nil:
+		return r.Group.ID, true
+	case r.Consumer != nil:
+		return r.Consumer.Group, true
+	}
+	return "", false
 }
 
 // GroupRecord is a classic group's stored state.
@@ -95,7 +107,7 @@ type Offset struct {
 }
 
 // Append adds the record's key and value to two buffers; value is nil for a
-// tombstone. Of foreign records only tombstones are written.
+// tombstone.
 func (r *Record) Append(k []byte) (key, value []byte) {
 	if r.Consumer != nil {
 		return r.Consumer.Append(k)
@@ -103,8 +115,8 @@ func (r *Record) Append(k []byte) (key, value []byte) {
 	if r.Share != nil {
 		return r.Share.Append(k)
 	}
-	if r.Foreign != nil {
-		return r.Foreign.appendKey(k), nil
+	if r.Streams != nil {
+		return r.Streams.Append(k)
 	}
 	if g := r.Group; g != nil {
 		m := records.NewGroupMetadataKey()
@@ -142,7 +154,7 @@ func (o *Offset) message(version int16) *records.OffsetCommitValue {
 }
 
 // ParseRecord reads a record. It keeps no reference to its arguments. Types that
-// this version does not know come back as Foreign.
+// this version does not know come back empty.
 func ParseRecord(producer int64, key, value []byte) (Record, error) {
 	if len(key) < 2 {
 		return Record{}, fmt.Errorf("record key of %d bytes", len(key))
@@ -160,13 +172,16 @@ func ParseRecord(producer int64, key, value []byte) (Record, error) {
 			r.Share, err = share.Parse(share.Kind(kind), key[2:], value)
 			break
 		}
-		if !consumer.IsKind(kind) {
-			r.Foreign, err = parseForeign(kind, key[2:], value)
+		if !consumer.IsKind(kind) && !streams.IsKind(kind) {
 			break
 		}
 		var body []byte
 		var version int16
-		if body, version, err = split(value); err == nil {
+		switch body, version, err = split(value); {
+		case err != nil:
+		case streams.IsKind(kind):
+			r.Streams, err = streams.Parse(streams.Kind(kind), key[2:], body, version)
+		default:
 			r.Consumer, err = consumer.Parse(consumer.Kind(kind), key[2:], body, version)
 		}
 	}

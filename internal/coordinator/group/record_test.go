@@ -40,13 +40,13 @@ func TestRecordBytes(t *testing.T) {
 	}
 }
 
-func TestForeignRecords(t *testing.T) {
-	r, err := ParseRecord(noProducer, []byte{0, 17, 0, 1, 'g'}, nil)
-	if err != nil || r.Foreign == nil || r.Foreign.Type != 17 {
+func TestUnknownRecordTypesAreSkipped(t *testing.T) {
+	r, err := ParseRecord(noProducer, []byte{0, 99, 0, 1, 'g'}, []byte{1})
+	if err != nil || r != (Record{Producer: noProducer}) {
 		t.Fatalf("%+v %v", r, err)
 	}
-	if s := NewState().Apply(0, []Record{r}); s.NumGroups() != 0 || s.foreign.Len() != 0 {
-		t.Fatalf("after a tombstone: %d groups, %v", s.NumGroups(), s.foreignNotes())
+	if s := NewState().Apply(0, []Record{r}); s.NumGroups() != 0 {
+		t.Fatalf("%d groups", s.NumGroups())
 	}
 }
 
@@ -54,10 +54,12 @@ func FuzzParseRecord(f *testing.F) {
 	f.Add([]byte{0, 2, 0, 1, 'g'}, []byte{0, 3, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 0xff, 0xff, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0})
 	f.Add([]byte{0, 1, 0, 1, 'g', 0, 1, 't', 0, 0, 0, 1}, []byte{0, 1, 0, 0, 0, 0, 0, 0, 0, 3, 0, 0, 0, 0, 0, 0, 0, 0, 0, 9, 0, 0, 0, 0, 0, 0, 0, 10})
 	f.Add([]byte{0, 11, 0, 1, 'g'}, []byte{0, 0, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, 0, 0})
+	f.Add([]byte{0, 23, 0, 1, 'g'}, []byte{0, 0, 0, 0, 0, 1, 2, 2, '0', 2, 2, 't', 1, 1, 1, 1, 1, 0, 0})
+	f.Add([]byte{0, 22, 0, 1, 'g', 0, 1, 'm'}, []byte{0, 0, 0, 0, 0, 2, 0, 0, 0, 1, 1, 2, 2, '0', 2, 0, 0, 0, 1, 0, 1, 1, 1, 1, 1, 0})
 	f.Add([]byte{0, 9}, []byte{})
 	f.Fuzz(func(t *testing.T, key, value []byte) {
 		r, err := ParseRecord(noProducer, key, value)
-		if err != nil || r.Foreign != nil {
+		if err != nil || r == (Record{Producer: noProducer}) {
 			return
 		}
 		k, v := r.Append(nil)

@@ -8,6 +8,7 @@ import (
 
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/group/consumer"
+	"weir/internal/coordinator/group/streams"
 )
 
 // Refuse turns an answer into one that says that the request failed.
@@ -21,6 +22,8 @@ func Refuse(a classic.Answer, err *kerr.Error) classic.Answer {
 		a.Response = &kmsg.HeartbeatResponse{Version: m.Version, ErrorCode: err.Code}
 	case *kmsg.ConsumerGroupHeartbeatResponse:
 		a.Response = consumer.Refused(m.Version, &consumer.Error{Kind: err})
+	case *kmsg.StreamsGroupHeartbeatResponse:
+		a.Response = streams.Refused(m.Version, &streams.Error{Kind: err})
 	case *kmsg.LeaveGroupResponse:
 		a.Response = &kmsg.LeaveGroupResponse{Version: m.Version, ErrorCode: err.Code}
 	case *kmsg.OffsetDeleteResponse:

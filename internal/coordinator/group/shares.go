@@ -29,6 +29,7 @@ func (s *State) applyShare(r *share.Record) {
 		s.shares.Set(r.Group, g)
 		s.groups.Delete(r.Group) // a log in which the id was reused without tombstones: the later group counts
 		s.consumers.Delete(r.Group)
+		s.streams.Delete(r.Group)
 	} else {
 		s.shares.Delete(r.Group)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"weir/internal/coordinator/group/consumer"
 	"weir/internal/coordinator/group/share"
+	"weir/internal/coordinator/group/streams"
 	"weir/internal/protocol/records"
 )
 
@@ -21,9 +22,9 @@ type State struct {
 	groups    *btree.Map[string, *records.GroupMetadataValue]
 	consumers *btree.Map[string, *consumer.Group]
 	shares    *btree.Map[string, *share.Group]
+	streams   *btree.Map[string, *streams.Group]
 	offsets   *btree.BTreeG[OffsetRecord]
 	open      *btree.BTreeG[pendingOffset]
-	foreign   *btree.Map[string, foreignGroup]
 }
 
 // pendingOffset is an offset of a transaction that has not ended.
@@ -42,7 +43,7 @@ func NewState() *State {
 		groups:    btree.NewMap[string, *records.GroupMetadataValue](treeDegree),
 		consumers: btree.NewMap[string, *consumer.Group](treeDegree),
 		shares:    btree.NewMap[string, *share.Group](treeDegree),
-		foreign:   btree.NewMap[string, foreignGroup](treeDegree),
+		streams:   btree.NewMap[string, *streams.Group](treeDegree),
 		offsets:   btree.NewBTreeGOptions(func(a, b OffsetRecord) bool { return a.Key.before(&b.Key) }, o),
 		open: btree.NewBTreeGOptions(func(a, b pendingOffset) bool {
 			return a.Key.before(&b.Key) || a.Key == b.Key && a.producer < b.producer
@@ -69,8 +70,8 @@ func (s *State) Consumers() iter.Seq2[string, *consumer.Group] { return s.consum
 // Groups yields all classic groups by id.
 func (s *State) Groups() iter.Seq2[string, *records.GroupMetadataValue] { return s.groups.Scan }
 
-// NumGroups counts the groups of either kind.
-func (s *State) NumGroups() int { return s.groups.Len() + s.consumers.Len() }
+// NumGroups counts the groups that can have offsets.
+func (s *State) NumGroups() int { return s.groups.Len() + s.consumers.Len() + s.streams.Len() }
 
 // NumOffsets counts the committed offsets.
 func (s *State) NumOffsets() int { return s.offsets.Len() }
@@ -122,7 +123,7 @@ func (s *State) Apply(base int64, recs []Record) *State {
 	n := *s
 	n.offsets = s.offsets.Copy()
 	if !s.changesOnlyOffsets(recs) {
-		n.groups, n.consumers, n.open, n.foreign = s.groups.Copy(), s.consumers.Copy(), s.open.Copy(), s.foreign.Copy()
+		n.groups, n.consumers, n.open, n.streams = s.groups.Copy(), s.consumers.Copy(), s.open.Copy(), s.streams.Copy()
 		n.shares = s.shares.Copy()
 	}
 	for i := range recs {
@@ -142,11 +143,13 @@ func (s *State) changesOnlyOffsets(recs []Record) bool {
 	return len(recs) == 0 || s.hasGroup(recs[0].Offset.Key.Group)
 }
 
-func (s *State) hasGroup(id string) bool { return s.Group(id) != nil || s.Consumer(id) != nil }
+func (s *State) hasGroup(id string) bool {
+	return s.Group(id) != nil || s.Consumer(id) != nil || s.Streams(id) != nil
+}
 
 func (s *State) apply(r *Record, at int64) {
 	if id, ok := r.groupID(); ok {
-		s.foreign.Delete(id) // a log in which the id was reused without tombstones: the later group counts
+		s.streams.Delete(id) // a log in which the id was reused without tombstones: the later group counts
 		s.shares.Delete(id)
 	}
 	switch {
@@ -175,8 +178,8 @@ func (s *State) apply(r *Record, at int64) {
 		}
 	case r.Marker != nil:
 		s.end(r.Producer, r.Marker.Commit)
-	case r.Foreign != nil:
-		s.applyForeign(r.Foreign)
+	case r.Streams != nil:
+		s.applyStreams(r.Streams)
 	}
 }
 

@@ -64,6 +64,9 @@ func (c *Core) mayTxnCommit(s Step, q *kmsg.TxnOffsetCommitRequest) (check consu
 		}
 		return check, err
 	}
+	if g := s.State.Streams(q.Group); g != nil {
+		return checkStreamsCommit(s, g, q.MemberID, q.InstanceID, q.Generation, true, q.Version)
+	}
 	g := c.find(s, q.Group)
 	switch {
 	case g != nil:

@@ -1,0 +1,237 @@
+package group
+
+import (
+	"iter"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/coordinator/deadline"
+	"weir/internal/coordinator/group/classic"
+	"weir/internal/coordinator/group/consumer"
+	"weir/internal/coordinator/group/streams"
+	"weir/internal/coordinator/group/streams/topology"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/uuid"
+)
+
+// Streams returns a streams group, or nil if there is no such group.
+func (s *State) Streams(id string) *streams.Group {
+	g, _ := s.streams.Get(id)
+	return g
+}
+
+// StreamsGroups yields all streams groups by id.
+func (s *State) StreamsGroups() iter.Seq2[string, *streams.Group] { return s.streams.Scan }
+
+// applyStreams applies a record of a streams group. The group's offsets may precede it in the log and have made a classic group.
+func (s *State) applyStreams(r *streams.Record) {
+	g := streams.Apply(s.Streams(r.Group), r)
+	if g == nil {
+		s.streams.Delete(r.Group)
+		return
+	}
+	s.streams.Set(r.Group, g)
+	s.groups.Delete(r.Group)
+	s.consumers.Delete(r.Group)
+	s.shares.Delete(r.Group)
+}
+
+// streamsOf returns a streams group that has to exist. missing begins the error text if the id is unused.
+func (s *State) streamsOf(id, missing string) (*streams.Group, *streams.Error) {
+	switch g := s.Streams(id); {
+	case g != nil:
+		return g, nil
+	case s.hasGroup(id) || s.isShareGroup(id):
+		return nil, &streams.Error{Kind: kerr.GroupIDNotFound, Text: "Group " + id + " is not a streams group."}
+	}
+	return nil, &streams.Error{Kind: kerr.GroupIDNotFound, Text: missing + " " + id + " not found."}
+}
+
+func wrapStreams(recs []streams.Record) []Record {
+	out := make([]Record, len(recs))
+	for i := range recs {
+		out[i] = Record{Producer: noProducer, Streams: &recs[i]}
+	}
+	return out
+}
+
+// softStreams is what is not stored of streams groups.
+type softStreams struct {
+	groups map[string]*streams.Soft // of those with members
+	timers deadline.Queue[streams.Timer]
+}
+
+func (c *Core) streamsStep(s Step, id string) *streams.Step {
+	st := &streams.Step{
+		Now: s.Now, Settings: c.config.Streams(s.Image, id), Image: s.Image, Timers: &c.soft.streams.timers, Soft: c.soft.streams.groups[id],
+	}
+	if st.Soft == nil {
+		st.Soft = &streams.Soft{}
+	}
+	return st
+}
+
+// takeStreams makes a successful step of a streams group part of the result. member is whom the step is about.
+func (r *Result) takeStreams(c *Core, st *streams.Step, id, member string) {
+	if c.soft.streams.groups == nil {
+		c.soft.streams.groups = map[string]*streams.Soft{}
+	}
+	c.soft.streams.groups[id] = st.Soft
+	r.Records, r.Notes = append(r.Records, wrapStreams(st.Records)...), append(r.Notes, st.Notes...)
+	c.stats.StreamsRebalances += int64(st.Rebalances)
+	if r.Atomic = len(r.Records) > 0; !r.Atomic {
+		return
+	}
+	removes := len(st.Records) > 0 && st.Records[0].Value == nil
+	r.Then = func(s Step, failed *kerr.Error) Result {
+		switch g := s.State.Streams(id); {
+		case g == nil || g.Size() == 0:
+			delete(c.soft.streams.groups, id)
+		case failed != nil && removes:
+			// A heartbeat renews the session, but must not excuse an overdue revocation.
+			for _, kind := range []streams.TimerKind{streams.Session, streams.Revocation} {
+				c.soft.streams.timers.Set(streams.Timer{Kind: kind, Group: id, Member: member}, s.Now.Add(fenceAgain))
+			}
+		}
+		return Result{}
+	}
+}
+
+// StreamsHeartbeat handles a valid StreamsGroupHeartbeat. It also returns the internal topics that the sender should create.
+func (c *Core) StreamsHeartbeat(
+	s Step, q *kmsg.StreamsGroupHeartbeatRequest, from classic.Client, to classic.Waiter,
+) (Result, []topology.InternalTopic) {
+	var r Result
+	st := c.streamsStep(s, q.Group)
+	m, err := c.streamsBeat(s, st, q, from, &r)
+	if err != nil {
+		return Result{Answers: []classic.Answer{{To: to, Response: streams.Refused(q.Version, err)}}}, nil
+	}
+	r.takeStreams(c, st, q.Group, q.MemberID)
+	r.Answers = append(r.Answers, classic.Answer{To: to, Response: m})
+	c.scheduleExpiry(s.Now)
+	return r, st.Missing
+}
+
+func (c *Core) streamsBeat(
+	s Step, st *streams.Step, q *kmsg.StreamsGroupHeartbeatRequest, from classic.Client, r *Result,
+) (*kmsg.StreamsGroupHeartbeatResponse, *streams.Error) {
+	if q.MemberEpoch < 0 {
+		g, err := s.State.streamsOf(q.Group, "Group")
+		if err != nil {
+			return nil, err
+		}
+		return g.Leave(st, q)
+	}
+	g, err := s.State.streamsOf(q.Group, "Streams group")
+	old := c.peek(s, q.Group)
+	vacant := !s.State.hasGroup(q.Group) && !s.State.isShareGroup(q.Group) || old != nil && old.State() == classic.Empty
+	if q.MemberEpoch == 0 && vacant {
+		g = streams.New(q.Group)
+	} else if err != nil {
+		return nil, err
+	}
+	m, err := g.Heartbeat(st, q, from)
+	if err == nil && old != nil {
+		r.tombstoneGroup(q.Group)
+		r.Notes = append(r.Notes, "streams group "+q.Group+": it was an empty classic group")
+		c.drop(s, q.Group)
+	}
+	return m, err
+}
+
+// activateStreams starts the timers of the members of all streams groups.
+func (c *Core) activateStreams(s Step) {
+	for id, g := range s.State.StreamsGroups() {
+		if g.Size() > 0 {
+			g.Load(c.streamsStep(s, id))
+		}
+	}
+}
+
+func (c *Core) streamsTimerDue(s Step) (r Result) {
+	t, _ := c.soft.streams.timers.Pop(s.Now)
+	if g := s.State.Streams(t.Group); g != nil && g.Size() > 0 {
+		st := c.streamsStep(s, t.Group)
+		g.Due(st, t)
+		r.takeStreams(c, st, t.Group, t.Member)
+	}
+	return r
+}
+
+// streamsTombstones returns the records that delete a streams group without members.
+func (c *Core) streamsTombstones(g *streams.Group) []Record {
+	c.soft.streams.timers.Cancel(streams.Timer{Kind: streams.InitialDelay, Group: g.ID})
+	delete(c.soft.streams.groups, g.ID)
+	return wrapStreams(g.Tombstones())
+}
+
+// deleteStreams deletes a streams group with its offsets.
+func (c *Core) deleteStreams(s Step, g *streams.Group) (Result, *kerr.Error) {
+	if g.Size() > 0 {
+		return Result{}, kerr.NonEmptyGroup
+	}
+	var r Result
+	r.deleteOffsets(s, g.ID)
+	r.Records = append(r.Records, c.streamsTombstones(g)...)
+	return r, nil
+}
+
+// expireStreams is expireConsumers for streams groups.
+func (c *Core) expireStreams(s Step, r *Result) (more bool) {
+	for id, g := range s.State.StreamsGroups() {
+		if left := c.expireUnread(s, id, g, r); !left && g.Size() == 0 {
+			r.Records = append(r.Records, c.streamsTombstones(g)...)
+		}
+		if len(r.Records) >= expireAtOnce {
+			return true
+		}
+	}
+	return false
+}
+
+// checkStreamsCommit is mayCommit for a streams group, whose topology names topics.
+func checkStreamsCommit(
+	s Step, g *streams.Group, member string, instance *string, epoch int32, transactional bool, version int16,
+) (consumer.PartitionCheck, *kerr.Error) {
+	owned, err := g.CheckCommit(member, instance, epoch, transactional, version)
+	if transactional && err == kerr.StaleMemberEpoch {
+		err = kerr.IllegalGeneration // which TxnOffsetCommit knows
+	}
+	if owned == nil {
+		return consumer.Any, err
+	}
+	return func(id uuid.UUID, p int32) *kerr.Error {
+		if t, ok := s.Image.TopicByID(id); !ok || !owned(t.Name, p) {
+			return kerr.StaleMemberEpoch
+		}
+		return nil
+	}, nil
+}
+
+// DescribeStreams returns one row of a StreamsGroupDescribe response.
+func (s *State) DescribeStreams(img *image.Image, id string) kmsg.StreamsGroupDescribeResponseGroup {
+	g, err := s.streamsOf(id, "Group")
+	if err != nil {
+		d := kmsg.NewStreamsGroupDescribeResponseGroup()
+		d.Group, d.ErrorCode, d.ErrorMessage = id, err.Kind.Code, &err.Text
+		return d
+	}
+	return g.Describe(img)
+}
+
+// listStreams is List of the streams groups.
+func (s *State) listStreams(states, types []string) (out []kmsg.ListGroupsResponseGroup) {
+	if !matches(types, streams.Protocol) {
+		return nil
+	}
+	for id, g := range s.StreamsGroups() {
+		e := kmsg.NewListGroupsResponseGroup()
+		e.Group, e.ProtocolType, e.GroupType, e.GroupState = id, streams.Protocol, streams.Protocol, g.State().String()
+		if matches(states, e.GroupState) {
+			out = append(out, e)
+		}
+	}
+	return out
+}

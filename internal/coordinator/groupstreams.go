@@ -1,0 +1,77 @@
+package coordinator
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/coordinator/group"
+	"weir/internal/coordinator/group/classic"
+	"weir/internal/coordinator/group/streams"
+	"weir/internal/coordinator/group/streams/topology"
+)
+
+// StreamsHeartbeat handles the heartbeat with which a member of a streams group joins, stays and leaves. It also returns the
+// internal topics that are missing, which the caller must not change.
+func (g *Groups) StreamsHeartbeat(
+	ctx context.Context, q *kmsg.StreamsGroupHeartbeatRequest, from classic.Client,
+) (*kmsg.StreamsGroupHeartbeatResponse, []topology.InternalTopic) {
+	if err := streams.Validate(q); err != nil {
+		return streams.Refused(q.Version, err), nil
+	}
+	var missing []topology.InternalTopic // read only after the step's response
+	r, err := g.ask(ctx, q.Group, "streams heartbeat", func(c *group.Core, s group.Step, to classic.Waiter) (out group.Result) {
+		out, missing = c.StreamsHeartbeat(s, q, from, to)
+		return out
+	})
+	if err != nil {
+		return streams.Refused(q.Version, &streams.Error{Kind: err, Text: err.Description}), nil
+	}
+	res := r.(*kmsg.StreamsGroupHeartbeatResponse)
+	if res.ErrorCode != 0 {
+		return res, nil
+	}
+	return res, missing
+}
+
+// DescribeStreams returns one row of a StreamsGroupDescribe response.
+func (g *Groups) DescribeStreams(ctx context.Context, id string) kmsg.StreamsGroupDescribeResponseGroup {
+	err := kerr.InvalidGroupID
+	if id != "" {
+		var at group.Step
+		if at, err = read(ctx, g, g.Partition(id), func(_ *group.Core, s group.Step) group.Step { return s }); err == nil {
+			return at.State.DescribeStreams(at.Image, id)
+		}
+	}
+	d := kmsg.NewStreamsGroupDescribeResponseGroup()
+	d.Group, d.ErrorCode = id, err.Code
+	return d
+}
+
+// StreamsSummary is the streams groups of this broker, for metrics.
+type StreamsSummary struct {
+	States     map[streams.State]int
+	Rebalances int64
+}
+
+// StreamsSummary asks every partition; it waits for no commit.
+func (g *Groups) StreamsSummary(ctx context.Context) StreamsSummary {
+	out := StreamsSummary{States: map[streams.State]int{}}
+	ids, _ := g.rt.Active()
+	for _, id := range ids {
+		type partition struct {
+			state      *group.State
+			rebalances int64
+		}
+		p, err := read(ctx, g, id, func(c *group.Core, s group.Step) partition { return partition{s.State, c.Stats().StreamsRebalances} })
+		if err != nil {
+			continue // not ours any more
+		}
+		out.Rebalances += p.rebalances
+		for _, one := range p.state.StreamsGroups() {
+			out.States[one.State()]++
+		}
+	}
+	return out
+}
