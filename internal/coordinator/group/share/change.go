@@ -169,7 +169,7 @@ func (s *Step) DeleteOffsets(q *kmsg.DeleteShareGroupOffsetsRequest) (*kmsg.Dele
 		case !exists:
 			row.ErrorCode, row.ErrorMessage = kerr.UnknownTopicOrPartition.Code, &kerr.UnknownTopicOrPartition.Description
 		case !s.Group.ledger.lists(t.ID):
-			row.TopicID, row.ErrorCode, row.ErrorMessage = t.ID, kerr.UnknownTopicOrPartition.Code, new("There is no offset information to delete.")
+			row.ErrorCode, row.ErrorMessage = kerr.UnknownTopicOrPartition.Code, new("There is no offset information to delete.")
 		default:
 			row.TopicID, topics[t.ID] = t.ID, true
 		}
