@@ -69,3 +69,36 @@ type Result struct {
 	DeliveryCompleteCount int32   // Summary only
 	Batches               []Batch // Read only: sorted, disjoint and not to be modified
 }
+
+// Op is one of the coordinator's five operations.
+type Op int8
+
+// The operations, one for each API.
+const (
+	OpInitialize Op = iota
+	OpRead
+	OpWrite
+	OpDelete
+	OpSummary
+)
+
+// Request is one operation on one share partition. It uses those fields of Update that its API has.
+type Request struct {
+	Op Op
+	Update
+}
+
+// Failure returns the result of a request that failed with err.
+func Failure(err *kerr.Error) Result {
+	switch err { // Apache Kafka's texts, where the library's differ
+	case kerr.FencedLeaderEpoch:
+		return refusal(err, "The leader epoch in the request is older than the epoch on the broker.")
+	case kerr.FencedStateEpoch:
+		return refusal(err, "The share coordinator rejected the request because the share-group state epoch did not match.")
+	}
+	return refusal(err, err.Description)
+}
+
+func refusal(err *kerr.Error, message string) Result {
+	return Result{Err: err, Message: message, DeliveryCompleteCount: Unset}
+}

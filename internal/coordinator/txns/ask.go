@@ -50,7 +50,7 @@ func (c *Coordinator) Ask(ctx context.Context, id string, producerID int64, epoc
 		}
 		q.t.Topics[i].Partitions = append(q.t.Topics[i].Partitions, p.Partition)
 	}
-	if !c.asks.put(leader, q) {
+	if !c.asks.Put(leader, q) {
 		return all(partitions, kerr.CoordinatorNotAvailable)
 	}
 	rows, err := clock.Receive(ctx, c.o.Clock, q.answer, nil)

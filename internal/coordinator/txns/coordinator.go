@@ -24,10 +24,7 @@ import (
 const Topic = "__transaction_state"
 
 // Node is another broker.
-type Node interface {
-	Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
-	Close()
-}
+type Node = coordinator.Node
 
 // Options is what a Coordinator is made of.
 type Options struct {
@@ -56,7 +53,7 @@ type Coordinator struct {
 	life    context.Context // ends with Stop
 	end     context.CancelFunc
 	markers *markers
-	asks    *outbox[*question]
+	asks    *coordinator.Outbox[*question]
 }
 
 // member is the core of one partition.
@@ -81,7 +78,7 @@ func New(o Options) *Coordinator {
 	c := &Coordinator{o: o}
 	c.life, c.end = context.WithCancel(context.Background())
 	c.markers = newMarkers(c)
-	c.asks = newOutbox(o.Clock, func(node int32) Node { return c.connect(node, "-txn-partitions") }, c.inquire)
+	c.asks = coordinator.NewOutbox(o.Clock, func(node int32) Node { return c.connect(node, "-txn-partitions") }, c.inquire)
 	c.rt = coordinator.New(coordinator.Options[*member, *txn.State, txn.Record]{
 		Topic: Topic, Codec: codec{}, LoadBuffer: o.LoadBuffer, Compression: batch.None, BaseSequence: batch.NoSequence,
 		Buffers: o.Buffers, Clock: o.Clock, Logger: o.Logger,
@@ -198,8 +195,8 @@ func (c *Coordinator) LeadsNot(r *partition.Replica) { c.rt.LeadsNot(r) }
 func (c *Coordinator) Stop() {
 	c.end()
 	c.rt.Stop()
-	c.markers.out.stop()
-	c.asks.stop()
+	c.markers.out.Stop()
+	c.asks.Stop()
 }
 
 // Partition is the partition of __transaction_state that a transactional id belongs to.

@@ -26,12 +26,12 @@ type marker struct {
 // markers brings markers to the leaders of partitions.
 type markers struct {
 	c   *Coordinator
-	out *outbox[marker]
+	out *coordinator.Outbox[marker]
 }
 
 func newMarkers(c *Coordinator) *markers {
 	k := &markers{c: c}
-	k.out = newOutbox(c.o.Clock, func(node int32) Node {
+	k.out = coordinator.NewOutbox(c.o.Clock, func(node int32) Node {
 		if node == c.o.NodeID {
 			return nil
 		}
@@ -75,7 +75,7 @@ func (k *markers) send(m marker) {
 		k.again(m.of(nobody))
 	}
 	for _, leader := range slices.Sorted(maps.Keys(leaders)) { // in order, for simulations
-		k.out.put(leader, m.of(leaders[leader]))
+		k.out.Put(leader, m.of(leaders[leader]))
 	}
 }
 

@@ -1,14 +1,23 @@
-package txns
+package coordinator
 
 import (
+	"context"
 	"sync"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
 )
 
-// outbox brings items to brokers. Requests to one broker go one at a time, and each
+// Node is another broker.
+type Node interface {
+	Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
+	Close()
+}
+
+// Outbox brings items to brokers. Requests to one broker go one at a time, and each
 // carries all that has come meanwhile.
-type outbox[T any] struct {
+type Outbox[T any] struct {
 	clock   clock.Clock
 	connect func(node int32) Node // nil for this broker
 	// deliver sends items and waits for the answer. It returns those that have to go with
@@ -28,12 +37,13 @@ type box[T any] struct {
 	busy    bool // somebody delivers, and goes on until nothing waits
 }
 
-func newOutbox[T any](c clock.Clock, connect func(int32) Node, deliver func(Node, []T) []T) *outbox[T] {
-	return &outbox[T]{clock: c, connect: connect, deliver: deliver, boxes: map[int32]*box[T]{}}
+// NewOutbox returns an outbox that connects to a broker when the first item for it arrives.
+func NewOutbox[T any](c clock.Clock, connect func(int32) Node, deliver func(Node, []T) []T) *Outbox[T] {
+	return &Outbox[T]{clock: c, connect: connect, deliver: deliver, boxes: map[int32]*box[T]{}}
 }
 
-// put adds an item; false: the outbox has been stopped.
-func (o *outbox[T]) put(to int32, item T) bool {
+// Put adds an item; false: the outbox has been stopped.
+func (o *Outbox[T]) Put(to int32, item T) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.ended {
@@ -56,7 +66,7 @@ func (o *outbox[T]) put(to int32, item T) bool {
 	return true
 }
 
-func (o *outbox[T]) run(b *box[T]) {
+func (o *Outbox[T]) run(b *box[T]) {
 	var items []T
 	for {
 		o.mu.Lock()
@@ -71,9 +81,9 @@ func (o *outbox[T]) run(b *box[T]) {
 	}
 }
 
-// stop closes the connections and waits until what was put before has been delivered,
+// Stop closes the connections and waits until what was put before has been delivered,
 // which then fails.
-func (o *outbox[T]) stop() {
+func (o *Outbox[T]) Stop() {
 	o.mu.Lock()
 	o.ended = true
 	boxes := o.boxes

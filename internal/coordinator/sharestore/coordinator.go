@@ -1,0 +1,283 @@
+package sharestore
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/internal/base/clock"
+	"weir/internal/config"
+	"weir/internal/coordinator"
+	"weir/internal/coordinator/sharestate"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/batch"
+	"weir/internal/protocol/uuid"
+	"weir/internal/replication/partition"
+	"weir/internal/statemachine"
+)
+
+// Topic holds the state of all share partitions.
+const Topic = "__share_group_state"
+
+// Options configures a Coordinator and its Client.
+type Options struct {
+	Config      config.ShareCoordinator
+	Compression batch.Codec
+	NodeID      int32
+	RetryFor    time.Duration // request.timeout.ms: how long the client retries a call
+	Image       func() *image.Image
+	// CreateTopic asks the controller for the topic. It does not block, and is called until the topic exists.
+	CreateTopic func()
+	// Connect returns a connection to another broker.
+	Connect func(node int32, clientID string) coordinator.Node
+	Buffers *batch.Pool
+	Clock   clock.Clock
+	Logger  *slog.Logger
+}
+
+// Coordinator serves the share partitions whose partition of the topic this broker leads. It is safe for concurrent use.
+type Coordinator struct {
+	// Client reaches the coordinator of any share partition.
+	Client *Client
+
+	o       Options
+	rt      *coordinator.Runtime[stateless, *sharestate.State, sharestate.Record]
+	applied atomic.Pointer[image.Image]
+	exists  func(topic uuid.UUID, partition int32) bool // partitionExists, bound once
+	jobs    jobs
+
+	writes    atomic.Int64
+	writeTime atomic.Int64 // nanoseconds
+}
+
+type (
+	// stateless is the core of a partition: all state is in the records.
+	stateless struct{}
+
+	write  = statemachine.Write[*sharestate.State, sharestate.Record]
+	view   = statemachine.View[*sharestate.State]
+	result = statemachine.Result[sharestate.Record]
+)
+
+// New returns a coordinator that leads nothing yet.
+func New(o Options) *Coordinator {
+	c := &Coordinator{o: o}
+	c.Client, c.exists = newClient(c), c.partitionExists
+	c.rt = coordinator.New(coordinator.Options[stateless, *sharestate.State, sharestate.Record]{
+		Topic: Topic, Program: program, Codec: codec{}, LoadBuffer: o.Config.LoadBuffer, Compression: o.Compression,
+		Buffers: o.Buffers, Clock: o.Clock, Logger: o.Logger,
+	})
+	return c
+}
+
+func program(func(string, write)) coordinator.Program[stateless, *sharestate.State, sharestate.Record] {
+	return coordinator.Program[stateless, *sharestate.State, sharestate.Record]{
+		Initial: sharestate.NewState(),
+		Apply: func(s *sharestate.State, b statemachine.Batch[sharestate.Record]) (*sharestate.State, error) {
+			return s.Apply(b.Records), nil
+		},
+		Activate: func(view) (result, error) { return result{}, nil },
+	}
+}
+
+// Leads starts to load a partition of the topic. Other topics are ignored.
+func (c *Coordinator) Leads(r *partition.Replica, epoch int32) {
+	if r.Topic() == Topic {
+		c.startJobs()
+		c.rt.Leads(r, epoch)
+	}
+}
+
+// LeadsNot ends what Leads began.
+func (c *Coordinator) LeadsNot(r *partition.Replica) { c.rt.LeadsNot(r) }
+
+// Stop fails all requests and calls that are in progress, and all later ones.
+func (c *Coordinator) Stop() {
+	c.jobs.stop()
+	c.Client.stop()
+	c.rt.Stop()
+}
+
+// Partition returns the partition of the topic for a key in the form of sharestate.Key.String.
+func (c *Coordinator) Partition(key string) int32 {
+	n := c.o.Config.Partitions
+	if t, ok := c.o.Image().Topic(Topic); ok {
+		n = int32(t.NumPartitions())
+	}
+	return coordinator.PartitionOf(key, n)
+}
+
+// Apply deletes the state of deleted topics. It implements quorum.Subscriber.
+func (c *Coordinator) Apply(img *image.Image, d *image.Delta) {
+	c.applied.Store(img)
+	deleted := map[uuid.UUID]bool{}
+	for _, t := range d.DeletedTopics() {
+		deleted[t.ID] = true
+	}
+	if len(deleted) > 0 {
+		remove := func(_ stateless, v view) (result, error) {
+			return result{Records: c.step(v).DeleteTopics(deleted)}, nil
+		}
+		c.rt.SubmitAll("delete the share state of deleted topics", remove, remove)
+	}
+}
+
+// partitionExists prefers the image of Apply, which readers see only later: otherwise a deleted topic could get new state
+// after its tombstones.
+func (c *Coordinator) partitionExists(topic uuid.UUID, partition int32) bool {
+	img := c.applied.Load()
+	if img == nil {
+		img = c.o.Image()
+	}
+	t, ok := img.TopicByID(topic)
+	return ok && partition >= 0 && int(partition) < t.NumPartitions()
+}
+
+func (c *Coordinator) step(v view) sharestate.Step {
+	return sharestate.Step{
+		State: v.State, NowMs: v.Now.UnixMilli(), NextOffset: v.NextOffset, UpdatesPerSnapshot: c.o.Config.UpdatesPerSnapshot, Exists: c.exists,
+	}
+}
+
+// Serve runs requests from another broker, in their order, and returns their results.
+func (c *Coordinator) Serve(ctx context.Context, reqs []sharestate.Request) []sharestate.Result {
+	return gather(ctx, c.o.Clock, len(reqs), func(i int, done func(sharestate.Result)) {
+		c.submit(c.Partition(reqs[i].Key.String()), &reqs[i], done)
+	})
+}
+
+// submit runs a request on a partition of the topic. It calls done once: after the commit, on an error, or after
+// share.coordinator.write.timeout.ms. In the last case the records may still be committed.
+func (c *Coordinator) submit(id int32, r *sharestate.Request, done func(sharestate.Result)) {
+	w := &waiter{c: c, request: r, done: done, began: c.o.Clock.Now()}
+	c.rt.Submit(id, "share state", w.decide, w.complete)
+	// Without other replicas the request is complete by now, and needs no timer.
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !w.finished {
+		w.timer = c.o.Clock.AfterFunc(c.o.Config.WriteTimeout, func() { w.finish(sharestate.Failure(kerr.CoordinatorNotAvailable)) })
+	}
+}
+
+// waiter is a request that waits for its commit.
+type waiter struct {
+	c       *Coordinator
+	request *sharestate.Request
+	began   time.Time
+	done    func(sharestate.Result)
+	result  sharestate.Result // used in the partition's loop only
+
+	mu       sync.Mutex
+	finished bool
+	timer    clock.Timer
+}
+
+func (w *waiter) decide(_ stateless, v view) (r result, _ error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !w.finished { // after a timeout the request belongs to the caller again
+		r.Records, w.result = w.c.step(v).Decide(w.request)
+	}
+	return r, nil
+}
+
+func (w *waiter) complete(_ any, err error) {
+	if err == nil {
+		w.finish(w.result)
+		return
+	}
+	failure := sharestate.Failure(coordinator.KindOf(err))
+	if failure.Err == kerr.UnknownServerError {
+		failure.Message = err.Error()
+	}
+	w.finish(failure)
+}
+
+func (w *waiter) finish(r sharestate.Result) {
+	w.mu.Lock()
+	again, timer := w.finished, w.timer
+	w.finished = true
+	w.mu.Unlock()
+	if again {
+		return
+	}
+	if timer != nil {
+		timer.Stop()
+	}
+	if w.request.Op == sharestate.OpWrite && r.Err == nil {
+		w.c.writes.Add(1)
+		w.c.writeTime.Add(int64(w.c.o.Clock.Now().Sub(w.began)))
+	}
+	w.done(r)
+}
+
+// gather starts n operations and waits for their results. If ctx ends first, all of them count as failed.
+func gather(ctx context.Context, c clock.Clock, n int, start func(i int, done func(sharestate.Result))) []sharestate.Result {
+	if n == 0 {
+		return nil
+	}
+	results, finished := make([]sharestate.Result, n), make(chan struct{})
+	var count atomic.Int64
+	for i := range n {
+		start(i, func(r sharestate.Result) {
+			results[i] = r
+			if count.Add(1) == int64(n) {
+				close(finished)
+			}
+		})
+	}
+	if _, err := clock.Receive(ctx, c, finished, nil); err != nil {
+		failed := make([]sharestate.Result, n) // results is still being written
+		for i := range failed {
+			failed[i] = sharestate.Failure(kerr.CoordinatorNotAvailable)
+		}
+		return failed
+	}
+	return results
+}
+
+// Stats holds the coordinator's metrics.
+type Stats struct {
+	Active          int // partitions of the topic that this broker leads and has loaded
+	Loading         int
+	SharePartitions int
+	Writes          int64           // committed
+	WriteTime       time.Duration   // their total latency
+	LogStarts       map[int32]int64 // of the active partitions that have been pruned
+}
+
+// Stats returns the current metrics.
+func (c *Coordinator) Stats() Stats {
+	ids, loading := c.rt.Active()
+	s := Stats{
+		Active: len(ids), Loading: loading, Writes: c.writes.Load(), WriteTime: time.Duration(c.writeTime.Load()), LogStarts: map[int32]int64{},
+	}
+	for _, id := range ids {
+		// An error means that the partition has just moved to another broker.
+		if state, err := c.rt.Committed(id); err == nil {
+			s.SharePartitions += state.Len()
+		}
+		if r, err := c.rt.Replica(id); err == nil && r.Log().LogStart() > 0 {
+			s.LogStarts[id] = r.Log().LogStart()
+		}
+	}
+	return s
+}
+
+// codec implements coordinator.Codec.
+type codec struct{}
+
+func (codec) Encode(buf []byte, r *sharestate.Record) (key, value []byte) { return r.Append(buf) }
+
+func (codec) Envelope(*sharestate.Record) coordinator.Envelope { return coordinator.Plain() }
+
+func (codec) Decode(e batch.Entry, r *batch.Record, _ int64) (sharestate.Record, bool, error) {
+	if b, ok := e.Batch(); ok && b.IsControl() {
+		return sharestate.Record{}, false, nil // the marker of a transaction that named this partition
+	}
+	return sharestate.ParseRecord(r.Offset, r.Key, r.Value)
+}
