@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/coordinator/sharestate"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
 	"weir/internal/protocol/wire"
@@ -31,12 +32,11 @@ const (
 //
 // The topic that a coordinator keeps its state in is created by the first request;
 // until it has leaders the answer is COORDINATOR_NOT_AVAILABLE.
-//
-// Not implemented: share coordinators are refused with INVALID_REQUEST.
 type FindCoordinator struct {
 	Images       Images
 	Controller   Controller
 	Groups, Txns Coordinated
+	Shares       Coordinated
 	Logger       *slog.Logger
 }
 
@@ -108,17 +108,19 @@ func (h *FindCoordinator) find(key string, req *kmsg.FindCoordinatorRequest, lis
 	case kind == groupCoordinator:
 	case kind == txnCoordinator:
 		of = h.Txns
-	case kind == shareCoordinator && req.Version >= 6 && sharePartition(key):
-		return fail(kerr.InvalidRequest, "This server does not serve share groups yet.")
 	case kind == shareCoordinator:
-		return fail(kerr.InvalidRequest, share)
+		k, ok := parseShareKey(key)
+		if !ok || req.Version < 6 {
+			return fail(kerr.InvalidRequest, share)
+		}
+		of, key = h.Shares, k.String()
 	default:
 		return fail(kerr.InvalidRequest, kerr.InvalidRequest.Description)
 	}
 	img := h.Images.Image()
 	t, ok := img.Topic(of.Topic.Name)
 	if !ok {
-		h.create(of, img)
+		of.CreateTopic(h.Images, h.Controller, h.Logger)
 		return fail(kerr.CoordinatorNotAvailable, notAvailable)
 	}
 	p, ok := t.Partition(of.Keys.Partition(key))
@@ -137,16 +139,13 @@ func (h *FindCoordinator) find(key string, req *kmsg.FindCoordinatorRequest, lis
 	return f
 }
 
-// sharePartition tells a share coordinator's key, "group:topic id:partition": a
-// group's id may have colons itself.
-func sharePartition(key string) bool {
-	rest, partition, ok := cutLast(key, ":")
-	group, topic, more := cutLast(rest, ":")
-	if _, err := strconv.ParseInt(partition, 10, 32); !ok || !more || group == "" || err != nil {
-		return false
-	}
-	_, err := uuid.Parse(topic)
-	return err == nil
+// parseShareKey parses "group:topic id:partition". The group id may contain colons.
+func parseShareKey(key string) (sharestate.Key, bool) {
+	rest, number, ok := cutLast(key, ":")
+	group, id, more := cutLast(rest, ":")
+	partition, numberErr := strconv.ParseInt(number, 10, 32)
+	topic, idErr := uuid.Parse(id)
+	return sharestate.Key{Group: group, Topic: topic, Partition: int32(partition)}, ok && more && group != "" && numberErr == nil && idErr == nil
 }
 
 // cutLast cuts s around the last sep.
@@ -158,9 +157,9 @@ func cutLast(s, sep string) (before, after string, found bool) {
 	return s[:i], s[i+len(sep):], true
 }
 
-// create asks the controller for the topic. The client asks again, and is not
+// CreateTopic asks the controller for the topic. The client asks again, and is not
 // made to wait here: it may name several keys.
-func (h *FindCoordinator) create(of Coordinated, img *image.Image) {
+func (of Coordinated) CreateTopic(images Images, controller Controller, logger *slog.Logger) {
 	if !of.creating.CompareAndSwap(false, true) {
 		return
 	}
@@ -168,9 +167,9 @@ func (h *FindCoordinator) create(of Coordinated, img *image.Image) {
 		defer of.creating.Store(false)
 		ctx, cancel := context.WithTimeout(context.Background(), internalTopicWait)
 		defer cancel()
-		res, err := h.Controller.Do(ctx, of.Topic.request(img))
+		res, err := controller.Do(ctx, of.Topic.request(images.Image()))
 		if err != nil {
-			h.Logger.Warn("an internal topic could not be created: retrying on the next request", "topic", of.Topic.Name, "err", err)
+			logger.Warn("an internal topic could not be created: retrying on the next request", "topic", of.Topic.Name, "err", err)
 			return
 		}
 		for _, t := range res.(*kmsg.CreateTopicsResponse).Topics {
@@ -179,10 +178,10 @@ func (h *FindCoordinator) create(of Coordinated, img *image.Image) {
 				if t.ErrorMessage != nil {
 					text = *t.ErrorMessage
 				}
-				h.Logger.Warn("an internal topic could not be created: retrying on the next request", "topic", of.Topic.Name, "err", kerr.ErrorForCode(t.ErrorCode), "message", text)
+				logger.Warn("an internal topic could not be created: retrying on the next request", "topic", of.Topic.Name, "err", kerr.ErrorForCode(t.ErrorCode), "message", text)
 			}
 		}
-		h.Images.WaitFor(ctx, func(i *image.Image) bool { _, ok := i.Topic(of.Topic.Name); return ok })
+		images.WaitFor(ctx, func(i *image.Image) bool { _, ok := i.Topic(of.Topic.Name); return ok })
 	}()
 }
 

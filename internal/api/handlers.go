@@ -55,6 +55,9 @@ type Node struct {
 	// TxnBackoff and TxnBackoffMax, see Verification.
 	TxnBackoff, TxnBackoffMax time.Duration
 
+	ShareState      ShareCoordinator
+	ShareStateTopic InternalTopic
+
 	Gone, Doubted    func(*image.Broker) bool // see Metadata
 	Throttle         Throttle                 // of leaders, see Fetch
 	Followers        Followers                // see Fetch
@@ -86,7 +89,7 @@ func (n *Node) BrokerTable() *Table {
 		&ListOffsets{Images: n.Images, Replicas: n.Replicas},
 		&Metadata{
 			Images: n.Images, Controller: n.Controller, ClusterID: n.ClusterID, Gone: n.Gone, Doubted: n.Doubted,
-			AutoCreate: n.AutoCreateTopics, Created: n.CreatedTopics, Internal: []InternalTopic{n.GroupTopic, n.TxnTopic},
+			AutoCreate: n.AutoCreateTopics, Created: n.CreatedTopics, Internal: []InternalTopic{n.GroupTopic, n.TxnTopic, n.ShareStateTopic},
 			Clock: n.Clock, Logger: n.Logger,
 		},
 		&DescribeTopicPartitions{Images: n.Images, MaxPartitions: n.MaxPartitions},
@@ -108,6 +111,7 @@ func (n *Node) BrokerTable() *Table {
 	}
 	handlers = append(handlers, n.groups()...)
 	handlers = append(handlers, n.transactions()...)
+	handlers = append(handlers, n.shareStateHandlers()...)
 	handlers = append(handlers, n.consumers()...)
 	handlers = append(handlers, n.streamsGroups()...)
 	handlers = append(handlers, &Forward{API: kmsg.DescribeQuorum, Controller: n.Controller})
@@ -120,6 +124,7 @@ func (n *Node) groups() []Handler {
 		&FindCoordinator{
 			Images: n.Images, Controller: n.Controller, Logger: n.Logger,
 			Groups: NewCoordinated(n.Groups, n.GroupTopic), Txns: NewCoordinated(n.Txns, n.TxnTopic),
+			Shares: NewCoordinated(n.ShareState, n.ShareStateTopic),
 		},
 		&JoinGroup{n.Groups},
 		&SyncGroup{n.Groups},

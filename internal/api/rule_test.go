@@ -89,7 +89,8 @@ func clusterNeedOf(key kmsg.Key, onController bool) permission {
 		return "ALTER CLUSTER"
 	case kmsg.WriteTxnMarkers, kmsg.Envelope, kmsg.Vote, kmsg.BeginQuorumEpoch, kmsg.EndQuorumEpoch, kmsg.FetchSnapshot,
 		kmsg.BrokerRegistration, kmsg.BrokerHeartbeat, kmsg.AlterPartition, kmsg.AllocateProducerIDs, kmsg.AssignReplicasToDirs,
-		kmsg.ControllerRegistration, kmsg.UpdateRaftVoter:
+		kmsg.ControllerRegistration, kmsg.UpdateRaftVoter, kmsg.InitializeShareGroupState, kmsg.ReadShareGroupState,
+		kmsg.WriteShareGroupState, kmsg.DeleteShareGroupState, kmsg.ReadShareGroupStateSummary:
 		return "CLUSTER_ACTION CLUSTER"
 	case kmsg.DescribeCluster:
 		if onController {

@@ -26,6 +26,7 @@ import (
 	"weir/internal/base/vfs"
 	"weir/internal/config"
 	"weir/internal/coordinator"
+	"weir/internal/coordinator/sharestore"
 	"weir/internal/coordinator/txns"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/kraft"
@@ -82,6 +83,9 @@ type Broker struct {
 	txns      *txns.Coordinator
 	ids       *api.ProducerIDs
 	markers   *api.Markers
+
+	shareState *sharestore.Coordinator
+
 	lifecycle *lifecycle.Lifecycle
 	liveness  *liveness.Watch
 	silence   *silenceMonitor
@@ -189,6 +193,7 @@ func (b *Broker) openRoles() error {
 		return nil
 	}
 	b.openTxns()
+	b.openShareState()
 	if err := b.openGroups(); err != nil {
 		return err
 	}
@@ -257,6 +262,7 @@ func (b *Broker) Shutdown(ctx context.Context) error {
 			b.leave(ctx)
 		}
 		errs = append(errs, b.clients.Shutdown(ctx))
+		b.shareState.Stop()
 		b.txns.Stop()
 		b.groups.Stop()
 		epoch = b.lifecycle.Epoch()
@@ -344,6 +350,7 @@ func (b *Broker) abandon() error {
 	}
 	errs = append(errs, b.closeNetwork(ctx)...)
 	if b.txns != nil {
+		b.shareState.Stop()
 		b.txns.Stop()
 	}
 	if b.groups != nil {

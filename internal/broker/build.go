@@ -104,6 +104,7 @@ func (b *Broker) openReplicas() {
 	b.configs = b.replicas
 	b.quorum.Subscribe(b.replicas)
 	b.openMarkers()
+	b.quorum.Subscribe(b.shareState)
 	b.quorum.Subscribe(b.groups)
 	b.quorum.Subscribe(dynamic{b, map[string]string{}})
 	b.quorum.Subscribe(fragileOnCreation{b, map[string]bool{}})
@@ -113,7 +114,7 @@ func (b *Broker) replicaOptions() replication.Options {
 	s := b.o.Static
 	return replication.Options{
 		NodeID: b.o.Node.NodeID, FS: b.o.FS, Dirs: b.dirs, Clock: b.clock, Logger: b.log(loggers.Replication), Buffers: b.buffers, Static: s,
-		Controller: b.quorum, Epoch: func() int64 { return b.lifecycle.Epoch() }, Leaderships: leaderships{b.groups, b.txns},
+		Controller: b.quorum, Epoch: func() int64 { return b.lifecycle.Epoch() }, Leaderships: leaderships{b.groups, b.txns, b.shareState},
 		Connect: b.connectToLeader, Fetch: fetchSettings(s), MaxLag: ms(s.Long("replica.lag.time.max.ms")),
 		Contact: func(id int32) isr.Contact { return b.watchdog.Contact(id) },
 		Intervals: replication.Intervals{
@@ -177,6 +178,7 @@ func (b *Broker) openNetwork() error {
 	node.Replicas, node.LogDirs, node.Epoch = served, served, func() int64 { return b.lifecycle.Epoch() }
 	node.Groups, node.GroupTopic = b.groups, b.groupTopic()
 	b.wireTxns(node)
+	node.ShareState, node.ShareStateTopic = b.shareState, shareStateTopic(s)
 	node.Gone, node.Doubted, node.Throttle = served.Gone, b.replicas.Doubted, b.replicas.LeaderThrottle()
 	node.Starts, node.Followers, node.FencedItself = b.replicas, b.watchdog, served.fencedItself
 	if node.NearRacks, err = nearRacks(s); err != nil {
