@@ -1,6 +1,14 @@
 package share
 
-import "math"
+import (
+	"math"
+
+	"weir/internal/coordinator/sharestate"
+)
+
+// maxInFlight bounds how far taking a batch to its end may exceed Limits.Locks. Each record, and a gap after each, can become a
+// stored range, and a state that cannot be stored would stop the partition.
+const maxInFlight = sharestate.MaxBatches/2 - 1
 
 // Claim is one fetch's progress through a partition. It only moves to higher offsets, so no batch is sent twice in a response.
 type Claim struct {
@@ -78,7 +86,8 @@ type acquisition struct {
 	p       *Partition
 	limits  Limits
 	now     int64
-	room    int64
+	room    int64 // for new records
+	excess  int64 // by which the end of a batch may exceed room
 	changes []span
 }
 
@@ -86,13 +95,16 @@ type acquisition struct {
 // offsets between them do not exist.
 func (p *Partition) Acquire(c *Claim, first int64, batches []Batch, l Limits, now int64) {
 	a := acquisition{Claim: c, p: p, limits: l, now: now, room: p.room(l), changes: p.changes}
+	if !c.Exact {
+		a.excess = max(maxInFlight-(p.end()-p.start)-a.room, 0)
+	}
 	c.next = max(c.next, first, p.start)
 	for i := range batches {
 		b := &batches[i]
 		if a.next > b.Last {
 			continue
 		}
-		if !b.Skip && (c.Satisfied() || a.room <= 0 && a.next >= p.end()) {
+		if c.Satisfied() || a.room <= 0 && a.next >= p.end() {
 			break
 		}
 		a.visit(b.First-1, a.skip)
@@ -140,7 +152,7 @@ func (a *acquisition) skip(s span) {
 // take locks as much of s as the claim may have. boundary says that s is the first part of its batch.
 func (a *acquisition) take(s span, boundary bool) {
 	n := a.allowed(&s)
-	if n <= 0 {
+	if a.finished = a.finished || n < s.size(); n <= 0 {
 		return
 	}
 	if s.last = s.first + n - 1; s.first >= a.p.end() {
@@ -179,9 +191,10 @@ func (a *acquisition) allowed(s *span) int64 {
 	}
 	n := s.size()
 	if a.Exact {
-		if n = min(n, a.Records); s.first >= a.p.end() {
-			n = min(n, a.room)
-		}
+		n = min(n, a.Records)
+	}
+	if s.first >= a.p.end() {
+		n = min(n, a.room+a.excess)
 	}
 	threshold := max(2, (a.limits.Deliveries+1)/2)
 	lastChance := a.limits.Deliveries > 2 && s.count >= a.limits.Deliveries-1

@@ -35,10 +35,10 @@ import (
 	"weir/internal/share"
 )
 
-// Store is the share coordinator. Its calls end within a timeout of its own.
+// Store is the share coordinator. Each call ends with one call of done, within a timeout of the store's own.
 type Store interface {
-	Read(ctx context.Context, key sharestate.Key, leaderEpoch int32) sharestate.Result
-	Write(ctx context.Context, u sharestate.Update) sharestate.Result
+	Read(key sharestate.Key, leaderEpoch int32, done func(sharestate.Result))
+	Write(u sharestate.Update, done func(sharestate.Result))
 }
 
 // Options are the parts of a Manager.

@@ -22,8 +22,9 @@ type queue struct {
 	epoch    int32
 	ctx      context.Context // ends with the leadership
 	cancel   context.CancelFunc
-	work     chan struct{} // wakes the goroutine
-	settings settings      // the goroutine's
+	work     chan struct{}          // wakes the goroutine
+	settings settings               // the goroutine's
+	results  chan sharestate.Result // of the call to the store that the goroutine waits for
 
 	// reader lets one fetch at a time read and acquire, so that two do not read the same batches.
 	reader  sync.Mutex
@@ -59,6 +60,7 @@ func (w *write) finish(err error) {
 
 func newQueue(m *Manager, key sharestate.Key, r *partition.Replica, epoch int32) *queue {
 	q := &queue{m: m, key: key, replica: r, epoch: epoch, work: make(chan struct{}, 1), alarmAt: share.Never}
+	q.results = make(chan sharestate.Result, 1)
 	q.ctx, q.cancel = context.WithCancel(m.ctx)
 	return q
 }

@@ -95,7 +95,8 @@ func (q *queue) load() bool {
 	if !wanted {
 		return true
 	}
-	stored := q.m.o.Store.Read(q.ctx, q.key, q.epoch)
+	q.m.o.Store.Read(q.key, q.epoch, q.putResult)
+	stored := q.awaitResult()
 	core, err := q.makeCore(stored)
 	if err != nil {
 		q.m.counters.failedLoads.Add(1)
@@ -170,7 +171,8 @@ func (q *queue) store() bool {
 	q.mu.Unlock()
 
 	u.Key, u.LeaderEpoch = q.key, q.epoch
-	err := failure(q.m.o.Store.Write(q.ctx, u))
+	q.m.o.Store.Write(u, q.putResult)
+	err := failure(q.awaitResult())
 	var visible error
 	if err != nil {
 		q.m.counters.failedWrites.Add(1)
@@ -190,6 +192,17 @@ func (q *queue) store() bool {
 		q.dropLocked(visible)
 	}
 	return err == nil
+}
+
+func (q *queue) putResult(r sharestate.Result) { q.results <- r }
+
+// awaitResult gives up only when the leadership ends, after which the store is not called again.
+func (q *queue) awaitResult() sharestate.Result {
+	r, err := clock.Receive(q.ctx, q.m.o.Clock, q.results, nil)
+	if err != nil {
+		return sharestate.Result{Err: kerr.FencedLeaderEpoch}
+	}
+	return r
 }
 
 // storeError is a failure of the store.
