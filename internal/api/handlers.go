@@ -10,6 +10,7 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
 	"weir/internal/quota/clients"
+	"weir/internal/share/delivery"
 )
 
 // Node is what the handlers of one node are wired to.
@@ -57,6 +58,7 @@ type Node struct {
 
 	ShareState      ShareCoordinator
 	ShareStateTopic InternalTopic
+	Delivery        *delivery.Manager
 
 	Gone, Doubted    func(*image.Broker) bool // see Metadata
 	Throttle         Throttle                 // of leaders, see Fetch
@@ -112,6 +114,7 @@ func (n *Node) BrokerTable() *Table {
 	handlers = append(handlers, n.groups()...)
 	handlers = append(handlers, n.transactions()...)
 	handlers = append(handlers, n.shareStateHandlers()...)
+	handlers = append(handlers, n.shareDelivery()...)
 	handlers = append(handlers, n.consumers()...)
 	handlers = append(handlers, n.streamsGroups()...)
 	handlers = append(handlers, &Forward{API: kmsg.DescribeQuorum, Controller: n.Controller})

@@ -46,7 +46,7 @@ func needOf(key kmsg.Key, version int16, onController bool) (need, bool) {
 		return needs(29, "DESCRIBE_CONFIGS TOPIC t")
 	case kmsg.AlterConfigs, kmsg.IncrementalAlterConfigs:
 		return needs(29, "ALTER_CONFIGS TOPIC t")
-	case kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat, kmsg.LeaveGroup:
+	case kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat, kmsg.LeaveGroup, kmsg.ShareFetch, kmsg.ShareAcknowledge:
 		return needs(30, "READ GROUP t")
 	case kmsg.FindCoordinator, kmsg.DescribeGroups, kmsg.ConsumerGroupDescribe, kmsg.OffsetFetch:
 		return needs(30, "DESCRIBE GROUP t")

@@ -40,6 +40,7 @@ import (
 	"weir/internal/quota/clients"
 	"weir/internal/replication"
 	"weir/internal/replication/watchdog"
+	"weir/internal/share/delivery"
 	"weir/internal/storage/cleaner"
 	"weir/internal/storage/dirs"
 )
@@ -85,6 +86,7 @@ type Broker struct {
 	markers   *api.Markers
 
 	shareState *sharestore.Coordinator
+	delivery   *delivery.Manager
 
 	lifecycle *lifecycle.Lifecycle
 	liveness  *liveness.Watch
@@ -194,6 +196,7 @@ func (b *Broker) openRoles() error {
 	}
 	b.openTxns()
 	b.openShareState()
+	b.openDelivery()
 	if err := b.openGroups(); err != nil {
 		return err
 	}
@@ -262,6 +265,7 @@ func (b *Broker) Shutdown(ctx context.Context) error {
 			b.leave(ctx)
 		}
 		errs = append(errs, b.clients.Shutdown(ctx))
+		b.delivery.Stop()
 		b.shareState.Stop()
 		b.txns.Stop()
 		b.groups.Stop()
@@ -350,6 +354,7 @@ func (b *Broker) abandon() error {
 	}
 	errs = append(errs, b.closeNetwork(ctx)...)
 	if b.txns != nil {
+		b.delivery.Stop()
 		b.shareState.Stop()
 		b.txns.Stop()
 	}

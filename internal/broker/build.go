@@ -178,7 +178,7 @@ func (b *Broker) openNetwork() error {
 	node.Replicas, node.LogDirs, node.Epoch = served, served, func() int64 { return b.lifecycle.Epoch() }
 	node.Groups, node.GroupTopic = b.groups, b.groupTopic()
 	b.wireTxns(node)
-	node.ShareState, node.ShareStateTopic = b.shareState, shareStateTopic(s)
+	node.ShareState, node.ShareStateTopic, node.Delivery = b.shareState, shareStateTopic(s), b.delivery
 	node.Gone, node.Doubted, node.Throttle = served.Gone, b.replicas.Doubted, b.replicas.LeaderThrottle()
 	node.Starts, node.Followers, node.FencedItself = b.replicas, b.watchdog, served.fencedItself
 	if node.NearRacks, err = nearRacks(s); err != nil {

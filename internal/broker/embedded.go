@@ -20,6 +20,7 @@ func (b *Broker) Kill() error {
 		_ = s.Shutdown(expired) // its only error says that connections were cut
 	}
 	if b.o.Node.Broker {
+		b.delivery.Stop()
 		b.shareState.Stop()
 		b.txns.Stop()
 		b.groups.Stop()

@@ -47,6 +47,9 @@ func TestTableIsApacheKafkas(t *testing.T) {
 		if api.Name == "AlterPartition" {
 			lowest = 2
 		}
+		if api.Name == "ShareFetch" || api.Name == "ShareAcknowledge" {
+			lowest = 1
+		}
 		if api.Versions.Min != lowest {
 			t.Errorf("%s starts at v%d", api.Name, api.Versions.Min)
 		}

@@ -1,0 +1,170 @@
+package api
+
+import (
+	"log/slog"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/coordinator/sharestate"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/records"
+	"weir/internal/protocol/wire"
+	"weir/internal/share/delivery"
+)
+
+// shareStore stands in for the share coordinator. It keeps start offsets, and the updates as they came.
+type shareStore struct {
+	mu      sync.Mutex
+	epoch   int32
+	starts  map[int32]int64
+	updates []sharestate.Update
+	failure *kerr.Error
+	held    chan struct{} // writes wait until it is closed
+}
+
+func (s *shareStore) change(f func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f()
+}
+
+func (s *shareStore) start(partition int32) int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.starts[partition]
+}
+
+func (s *shareStore) Read(key sharestate.Key, _ int32, done func(sharestate.Result)) {
+	s.change(func() { done(sharestate.Result{Err: s.failure, StateEpoch: s.epoch, StartOffset: s.starts[key.Partition]}) })
+}
+
+func (s *shareStore) Write(u sharestate.Update, done func(sharestate.Result)) {
+	var held chan struct{}
+	s.change(func() { held = s.held })
+	go func() {
+		if held != nil {
+			<-held
+		}
+		s.change(func() {
+			r := sharestate.Result{Err: s.failure}
+			if u.StateEpoch < s.epoch {
+				r.Err = kerr.FencedStateEpoch
+			}
+			if r.Err == nil {
+				s.starts[u.Key.Partition], s.updates = u.StartOffset, append(s.updates, u)
+			}
+			done(r)
+		})
+	}()
+}
+
+// shareRig is a rig that serves the share group "g". It must be made in a synctest bubble.
+type shareRig struct {
+	*rig
+	store  *shareStore
+	node   *Node
+	table  *Table
+	grants *grants // nil: no authorizer
+}
+
+func newShareRig(t *testing.T, partitions int32) *shareRig {
+	r := &shareRig{rig: newRig(t, partitions, 1), store: &shareStore{starts: map[int32]int64{}}}
+	level := records.NewFeatureLevelRecord()
+	level.Name, level.FeatureLevel = image.FeatureShare, 1
+	r.change(records.Versioned{Record: &level})
+	logger := slog.New(slog.DiscardHandler)
+	r.node = &Node{Images: r.images, Replicas: r.replicas, Clock: r.clock, FetchMaxBytes: 1 << 20, Delivery: delivery.New(delivery.Options{
+		Store: r.store, Image: r.images.Image, Config: brokerConfigs(t, nil).Effective, MaxSessions: 3, Clock: r.clock, Logger: logger,
+	})}
+	t.Cleanup(r.node.Delivery.Stop)
+	r.table = NewTable(logger, r.node.shareDelivery()...)
+	return r
+}
+
+func (r *shareRig) configure(name, value string) {
+	c := records.NewConfigRecord()
+	c.ResourceType, c.ResourceName, c.Name, c.Value = image.ResourceGroup, "g", name, &value
+	r.change(records.Versioned{Record: &c})
+}
+
+// send returns the response as a client decodes it.
+func (r *shareRig) send(req kmsg.Request) kmsg.Response {
+	const headerLen = 9
+	c := r.call()
+	if c.Header = (wire.Header{Key: req.Key(), Version: req.GetVersion()}); r.grants != nil {
+		c.authorizer = r.grants
+	}
+	var raw []byte
+	switch res := r.table.serve(r.Context(), c, req).(type) {
+	case wire.Message:
+		raw = res.AppendTo(nil)
+	case *wire.ShareFetchResponse:
+		defer res.Release()
+		var g wire.Gather
+		err, at := res.Encode(&g, c.Header), headerLen
+		for _, p := range g.Parts {
+			if raw, at = append(raw, g.Buf[at:p.Meta]...), p.Meta; err == nil {
+				raw, err = p.Region.AppendTo(raw)
+			}
+		}
+		if raw = append(raw, g.Buf[at:]...); err != nil || int64(headerLen+len(raw)) != g.Size {
+			r.Errorf("a frame of %d bytes says %d: %v", headerLen+len(raw), g.Size, err)
+		}
+	}
+	out := req.ResponseKind()
+	if err := out.ReadFrom(raw); err != nil {
+		r.Error(err)
+	}
+	return out
+}
+
+type shareMember struct {
+	r     *shareRig
+	id    string
+	epoch int32
+}
+
+func (r *shareRig) member(id string) *shareMember { return &shareMember{r: r, id: id} }
+
+// request returns the member's next fetch, which adds the given partitions to its session.
+func (m *shareMember) request(maxRecords int32, partitions ...int32) *kmsg.ShareFetchRequest {
+	req := &kmsg.ShareFetchRequest{
+		Version: 2, GroupID: new("g"), MemberID: &m.id, ShareSessionEpoch: m.epoch,
+		MaxWaitMillis: ms(time.Second), MinBytes: 1, MaxBytes: 1 << 20, MaxRecords: maxRecords,
+	}
+	m.epoch++
+	for _, p := range partitions {
+		req.Topics = append(req.Topics,
+			kmsg.ShareFetchRequestTopic{TopicID: rigTopic, Partitions: []kmsg.ShareFetchRequestTopicPartition{{Partition: p}}})
+	}
+	return req
+}
+
+func (m *shareMember) fetch(maxRecords int32, partitions ...int32) *kmsg.ShareFetchResponse {
+	return m.r.send(m.request(maxRecords, partitions...)).(*kmsg.ShareFetchResponse)
+}
+
+// acknowledge returns the error of an acknowledgement in partition 0.
+func (m *shareMember) acknowledge(first, last int64, kind int8) error {
+	batches := []kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch{{FirstOffset: first, LastOffset: last, AcknowledgeTypes: []int8{kind}}}
+	res := m.r.send(&kmsg.ShareAcknowledgeRequest{
+		Version: 2, GroupID: new("g"), MemberID: &m.id, ShareSessionEpoch: m.epoch, IsRenewAck: true,
+		Topics: []kmsg.ShareAcknowledgeRequestTopic{
+			{TopicID: rigTopic, Partitions: []kmsg.ShareAcknowledgeRequestTopicPartition{{AcknowledgementBatches: batches}}},
+		},
+	}).(*kmsg.ShareAcknowledgeResponse)
+	if m.epoch++; res.ErrorCode != 0 {
+		return kerr.ErrorForCode(res.ErrorCode)
+	}
+	return kerr.ErrorForCode(res.Topics[0].Partitions[0].ErrorCode)
+}
+
+func (m *shareMember) close() {
+	m.epoch = delivery.FinalEpoch
+	m.fetch(0)
+	m.epoch = 0
+}
