@@ -135,8 +135,9 @@ func sendFile(to net.Conn, f *os.File, offset int64, size int) error {
 		return err
 	}
 	var sendErr error
-	err = raw.Write(func(fd uintptr) bool {
-		for end := offset + int64(size); offset < end; {
+	end := offset + int64(size)
+	err = raw.Write(func(fd uintptr) bool { // called again after EAGAIN
+		for offset < end {
 			_, sendErr = syscall.Sendfile(int(fd), int(f.Fd()), &offset, int(end-offset))
 			if sendErr != nil && sendErr != syscall.EINTR {
 				return sendErr != syscall.EAGAIN
