@@ -60,6 +60,8 @@ type Node struct {
 	ShareStateTopic InternalTopic
 	Delivery        *delivery.Manager
 
+	ShareGroups ShareGroups
+
 	Gone, Doubted    func(*image.Broker) bool // see Metadata
 	Throttle         Throttle                 // of leaders, see Fetch
 	Followers        Followers                // see Fetch
@@ -116,6 +118,7 @@ func (n *Node) BrokerTable() *Table {
 	handlers = append(handlers, n.shareStateHandlers()...)
 	handlers = append(handlers, n.shareDelivery()...)
 	handlers = append(handlers, n.consumers()...)
+	handlers = append(handlers, n.shareGroups()...)
 	handlers = append(handlers, n.streamsGroups()...)
 	handlers = append(handlers, &Forward{API: kmsg.DescribeQuorum, Controller: n.Controller})
 	return n.table(versions, append(handlers, n.administration(n.Controller)...))

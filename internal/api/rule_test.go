@@ -46,17 +46,17 @@ func needOf(key kmsg.Key, version int16, onController bool) (need, bool) {
 		return needs(29, "DESCRIBE_CONFIGS TOPIC t")
 	case kmsg.AlterConfigs, kmsg.IncrementalAlterConfigs:
 		return needs(29, "ALTER_CONFIGS TOPIC t")
-	case kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat, kmsg.LeaveGroup, kmsg.ShareFetch, kmsg.ShareAcknowledge:
+	case kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat, kmsg.LeaveGroup, kmsg.ShareFetch, kmsg.ShareAcknowledge, kmsg.AlterShareGroupOffsets:
 		return needs(30, "READ GROUP t")
 	case kmsg.FindCoordinator, kmsg.DescribeGroups, kmsg.ConsumerGroupDescribe, kmsg.OffsetFetch:
 		return needs(30, "DESCRIBE GROUP t")
-	case kmsg.StreamsGroupDescribe:
+	case kmsg.StreamsGroupDescribe, kmsg.ShareGroupDescribe, kmsg.DescribeShareGroupOffsets:
 		return needs(30, "DESCRIBE GROUP t")
-	case kmsg.ConsumerGroupHeartbeat, kmsg.StreamsGroupHeartbeat:
+	case kmsg.ConsumerGroupHeartbeat, kmsg.StreamsGroupHeartbeat, kmsg.ShareGroupHeartbeat:
 		return needs(30, "READ GROUP t", "DESCRIBE TOPIC t")
 	case kmsg.OffsetCommit:
 		return needs(30, "READ GROUP t", "READ TOPIC t")
-	case kmsg.DeleteGroups, kmsg.OffsetDelete:
+	case kmsg.DeleteGroups, kmsg.OffsetDelete, kmsg.DeleteShareGroupOffsets:
 		return needs(30, "DELETE GROUP t")
 	case kmsg.InitProducerID, kmsg.EndTxn:
 		return needs(53, "WRITE TRANSACTIONAL_ID t")

@@ -85,6 +85,7 @@ func newSecuredRig(t *testing.T) *securedRig {
 	level.Name, level.FeatureLevel = image.FeatureGroup, 1
 	r.change(records.Versioned{Record: &level})
 	r.change(records.Versioned{Record: &records.FeatureLevelRecord{Name: image.FeatureStreams, FeatureLevel: 1}})
+	r.change(records.Versioned{Record: &records.FeatureLevelRecord{Name: image.FeatureShare, FeatureLevel: 1}})
 	r.node = &Node{
 		NodeID: 1, Images: r.images, Clock: r.clock, Buffers: new(batch.Pool), Logger: slog.New(slog.DiscardHandler), Authorizer: r.grants,
 		Configs: brokerConfigs(t, nil), Groups: hiddenGroups{}, Txns: hiddenTxns{},

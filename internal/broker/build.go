@@ -176,7 +176,7 @@ func (b *Broker) openNetwork() error {
 	}
 	served := b.servedReplicas()
 	node.Replicas, node.LogDirs, node.Epoch = served, served, func() int64 { return b.lifecycle.Epoch() }
-	node.Groups, node.GroupTopic = b.groups, b.groupTopic()
+	node.Groups, node.GroupTopic, node.ShareGroups = b.groups, b.groupTopic(), b.shareGroupAPIs()
 	b.wireTxns(node)
 	node.ShareState, node.ShareStateTopic, node.Delivery = b.shareState, shareStateTopic(s), b.delivery
 	node.Gone, node.Doubted, node.Throttle = served.Gone, b.replicas.Doubted, b.replicas.LeaderThrottle()

@@ -36,11 +36,11 @@ func (b *Broker) openGroups() error {
 			MinSession: ms(int64(s.Int("group.min.session.timeout.ms"))), MaxSession: ms(int64(s.Int("group.max.session.timeout.ms"))),
 			Retention:  clock.Duration(int64(s.Int("offsets.retention.minutes")), time.Minute),
 			CheckEvery: ms(s.Long("offsets.retention.check.interval.ms")), MaxMetadata: int(s.Int("offset.metadata.max.bytes")),
-			Consumer: consumerConfig(s), Settings: b.consumerSettings, Streams: b.streamsSettings,
+			Consumer: consumerConfig(s), Settings: b.consumerSettings, Streams: b.streamsSettings, Share: b.shareGroupConfig(),
 		},
 		Partitions: s.Int("offsets.topic.num.partitions"), Timeout: ms(int64(s.Int("offsets.commit.timeout.ms"))),
 		LoadBuffer: int(s.Int("offsets.load.buffer.size")), Compression: codec,
-		Image: func() *image.Image { return b.quorum.Images().Image() }, Txns: b.txns,
+		Image: func() *image.Image { return b.quorum.Images().Image() }, Txns: b.txns, ShareState: b.shareState.Client,
 		Buffers: b.buffers, Clock: b.clock, Rand: rng.System(), Logger: b.log(loggers.Coordinator),
 	})
 	return nil
@@ -102,6 +102,7 @@ func (b *Broker) groupMetrics(r *metrics.Registry) {
 			Commits: s.Commits, Expirations: s.Expirations, Deletions: s.Deletions, Rebalances: s.Rebalances,
 		}
 		g.Streams = b.streamsMetrics()
+		g.Share = metrics.ShareGroups(b.groups.ShareStats(context.Background()))
 		for _, w := range s.Waiting {
 			g.Waiting = append(g.Waiting, metrics.WaitingRebalance{Group: w.Group, Members: len(w.Members), For: w.For})
 		}

@@ -22,6 +22,7 @@ type Groups struct {
 	// Waiting are the rebalances that wait for members, the oldest first.
 	Waiting []WaitingRebalance
 	Streams StreamsGroups
+	Share   ShareGroups
 }
 
 // WaitingRebalance is a rebalance that waits for members.
@@ -59,6 +60,8 @@ var groupTable = [...]desc{
 	{groupServer + "consumer_group_rebalance_count", "Rebalances of consumer groups (KIP-848) begun.", noLabels},
 	{groupServer + "streams_group_count", "Streams groups by state.", []string{"state"}},
 	{groupServer + "streams_group_rebalance_count", "Rebalances of streams groups begun.", noLabels},
+	{groupServer + "share_group_count", "Share groups by state.", []string{"state"}},
+	{groupServer + "share_group_rebalance_count", "Rebalances of share groups begun.", noLabels},
 	{groupServer + "offset_commit_count", "Offsets committed.", noLabels},
 	{groupServer + "offset_expiration_count", "Offsets expired.", noLabels},
 	{groupServer + "offset_deletion_count", "Offsets deleted.", noLabels},
@@ -97,6 +100,7 @@ func collectGroups(e emitter, g Groups) {
 	e.counter(groupServer+"offset_deletion_count", g.Deletions)
 	e.counter(groupServer+"group_completed_rebalance_count", g.Rebalances)
 	e.streamsGroups(g.Streams)
+	e.shareGroups(g.Share)
 	e.waiting(g.Waiting)
 }
 
