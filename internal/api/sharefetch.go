@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -67,7 +68,7 @@ func (h *ShareFetch) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.R
 			RangeSize: int64(req.BatchSize), Exact: req.ShareAcquireMode == acquireExactly, All: req.ShareSessionEpoch == 0,
 			Resolve: x.resolve,
 		}) {
-			x.row(fetched.ID).fetched = fetched
+			x.row(fetched.ID).fetched = &fetched
 		}
 	}
 	res, size := x.fetchResponse(req.Version)
@@ -119,12 +120,13 @@ func (h *ShareFetch) session(
 // fetchResponse returns the response and about how many bytes it has.
 func (x *shareExchange) fetchResponse(version int16) (*wire.ShareFetchResponse, int64) {
 	const fixedSize, partitionSize, rangeSize = 20, 40, 19
+	var nothing delivery.Row
 	body := &kmsg.ShareFetchResponse{Version: version}
 	res, size := &wire.ShareFetchResponse{Body: body, Records: make([][]vfs.Region, 0, len(x.rows))}, int64(fixedSize)
 	for _, rows := range x.byTopic() {
 		t := kmsg.ShareFetchResponseTopic{TopicID: rows[0].id.Topic, Partitions: make([]kmsg.ShareFetchResponseTopicPartition, len(rows))}
 		for i, row := range rows {
-			p, fetched := &t.Partitions[i], &row.fetched
+			p, fetched := &t.Partitions[i], cmp.Or(row.fetched, &nothing)
 			p.Partition, p.Records = row.id.Partition, []byte{}
 			p.ErrorCode, p.ErrorMessage = shareError(fetched.Err)
 			p.AcknowledgeErrorCode, p.AcknowledgeErrorMessage = shareError(row.ackErr)

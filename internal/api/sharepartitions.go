@@ -62,7 +62,7 @@ type shareRow struct {
 	acks    []share.Ack
 	receipt delivery.Receipt
 	ackErr  error
-	fetched delivery.Row
+	fetched *delivery.Row // nil if the row is only for acknowledgements
 }
 
 func (h *SharePartitions) begin(c *Call) *shareExchange {

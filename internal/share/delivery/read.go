@@ -83,7 +83,10 @@ func (q *queue) plan(f *fetch, sl *slot, claim *share.Claim) (storage.BatchQuery
 		query.UpTo = o.LastStable
 	}
 	var ok bool
-	if query.First, query.Last, ok = q.core.Next(claim, f.limits); !ok || query.First >= query.UpTo {
+	if query.First, query.Last, ok = q.core.Next(claim, f.limits); !ok && len(claim.Acquired) > 0 {
+		f.urgent = true // at the lock limit, waiting for more would only hold up these records
+	}
+	if !ok || query.First >= query.UpTo {
 		return query, nil, nil
 	}
 	return query, q.core, nil
