@@ -15,6 +15,8 @@ import (
 // It is UNSUPPORTED_VERSION when share.version is 0.
 type AlterShareGroupOffsets struct{ shareGroupAPI }
 
+var errEmptyShareGroupID = refuse(kerr.InvalidGroupID, "The group id is invalid.")
+
 // Key is AlterShareGroupOffsets.
 func (*AlterShareGroupOffsets) Key() kmsg.Key { return kmsg.AlterShareGroupOffsets }
 
@@ -25,7 +27,7 @@ func (h *AlterShareGroupOffsets) Handle(ctx context.Context, _ *Call, r kmsg.Req
 	case !h.enabled():
 		return reply(refusedShareAlter(req, kerr.UnsupportedVersion))
 	case req.GroupID == "":
-		return reply(refusedShareAlter(req, kerr.InvalidGroupID))
+		return reply(refusedShareAlter(req, errEmptyShareGroupID))
 	}
 	res, err := h.Offsets.AlterShareOffsets(ctx, req)
 	if err != nil {

@@ -25,7 +25,7 @@ func (h *DeleteShareGroupOffsets) Handle(ctx context.Context, _ *Call, r kmsg.Re
 	case !h.enabled():
 		return reply(refusedShareDelete(req, kerr.UnsupportedVersion))
 	case req.GroupID == "":
-		return reply(refusedShareDelete(req, kerr.InvalidGroupID))
+		return reply(refusedShareDelete(req, errEmptyShareGroupID))
 	}
 	res, err := h.Offsets.DeleteShareOffsets(ctx, req)
 	if err != nil {
