@@ -50,6 +50,8 @@ func elsewhere() map[string]string {
 		"follower.replication.throttled.rate":            "../replication/throttle_test.go",
 		"num.replica.fetchers":                           "../replication/fetcher_test.go",
 		"transaction.partition.verification.enable":      "../../test/interop/testdata/tools-txn/hanging",
+		"group.share.assignment.interval.ms":             "../config/groups_test.go",
+		"group.streams.assignment.interval.ms":           "../config/groups_test.go",
 		"group.consumer.assignment.interval.ms":          "../config/groups_test.go",
 		"listeners":                                      "listeners_test.go",
 		"weir.zookeeper.chroot":                          "zookeeper_test.go",

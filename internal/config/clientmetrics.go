@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"weir/internal/base/pattern"
 )
@@ -68,6 +69,36 @@ func ValidateClientMetrics(overrides map[string]string) error {
 		}
 	}
 	return nil
+}
+
+// ClientMetrics is a client metrics subscription.
+type ClientMetrics struct {
+	Metrics  []string // prefixes of names, or *
+	Interval time.Duration
+	Match    map[string]string // regular expressions by selector; as in Kafka, the last for a selector counts
+}
+
+// ParseClientMetrics reads a stored subscription. The error is an *Invalid.
+func ParseClientMetrics(overrides map[string]string) (ClientMetrics, error) {
+	if err := ValidateClientMetrics(overrides); err != nil {
+		return ClientMetrics{}, err
+	}
+	get := func(name string) value {
+		k, _ := Lookup(ScopeClientMetrics, name)
+		raw, set := overrides[name]
+		if !set {
+			return k.defaultValue()
+		}
+		v, _ := k.parse(raw) // validated above
+		return v
+	}
+	c := ClientMetrics{Metrics: get("metrics").list, Interval: time.Duration(get("interval.ms").n) * time.Millisecond}
+	c.Match = map[string]string{}
+	for _, entry := range get("match").list {
+		selector, text, _ := strings.Cut(strings.TrimRight(entry, "="), "=")
+		c.Match[strings.TrimSpace(selector)] = strings.TrimSpace(text)
+	}
+	return c, nil
 }
 
 // validSelector checks one entry of match: what to select by, an equals sign, and a regular expression. Java's

@@ -276,7 +276,8 @@ func (e *Effective) ValidateGroup(overrides map[string]string) error {
 		values[k.Name] = v
 	}
 	for _, k := range Keys(ScopeGroup) {
-		if reason := e.groupBounds(k.Name, values[k.Name].n); reason != "" {
+		_, own := overrides[k.Name]
+		if reason := e.groupBounds(k.Name, values[k.Name].n); own && reason != "" {
 			return &Invalid{Message: reason}
 		}
 	}

@@ -18,29 +18,32 @@ func groupBoundKeys(name string) (low, high string) {
 	return low, high
 }
 
-// groupSetting resolves a group key: the group's own value, or else the broker's. An own value is clamped to the broker's
-// minimum and maximum, which may have changed since it was stored. One that does not parse counts as not set.
+// groupSetting resolves a group key: the group's own value, or else the broker's, clamped to the broker's minimum and maximum,
+// which may have changed since the value was stored. An own value that does not parse counts as not set.
 func (e *Effective) groupSetting(name string, overrides map[string]string) value {
 	k, ok := Lookup(ScopeGroup, name)
 	if !ok {
 		panic("BUG: no group key " + name)
 	}
-	if raw, own := overrides[name]; own {
-		if v, bad := k.parse(raw); bad == nil {
-			low, high := groupBoundKeys(name)
-			if low != "" {
-				v.n = max(v.n, e.Long(low))
-			}
-			if high != "" {
-				v.n = min(v.n, e.Long(high))
-			}
-			return v
+	var v value
+	if len(k.Synonyms) > 0 {
+		v = e.values[k.Synonyms[0]]
+	} else {
+		v = k.defaultValue()
+	}
+	if raw, set := overrides[name]; set {
+		if own, bad := k.parse(raw); bad == nil {
+			v = own
 		}
 	}
-	if len(k.Synonyms) > 0 {
-		return e.values[k.Synonyms[0]]
+	low, high := groupBoundKeys(name)
+	if low != "" {
+		v.n = max(v.n, e.Long(low))
 	}
-	return k.defaultValue()
+	if high != "" {
+		v.n = min(v.n, e.Long(high))
+	}
+	return v
 }
 
 // GroupMs resolves a group key that counts milliseconds.
@@ -50,4 +53,29 @@ func (e *Effective) GroupMs(name string, overrides map[string]string) time.Durat
 
 func (r resolved) millis(key string) time.Duration {
 	return time.Duration(r.Long(key)) * time.Millisecond
+}
+
+// warnOfGroupSettings reports what Apache Kafka refuses to start with. Earlier releases of Weir accepted it, so it is no error.
+func (l *loader) warnOfGroupSettings(s *Static) {
+	warn := func(message string, keys ...string) {
+		for _, key := range keys {
+			if set, ok := l.settings[key]; ok {
+				l.warn(set, "%s; Apache Kafka does not start with this setting", message)
+				return
+			}
+		}
+	}
+	if own, most := "group.streams.num.standby.replicas", "group.streams.max.standby.replicas"; s.Int(own) > s.Int(most) {
+		warn(own+" exceeds "+most+", which counts", own, most)
+	}
+	if sessions, members := "group.share.max.share.sessions", "group.share.max.size"; s.Int(sessions) < s.Int(members) {
+		warn(sessions+" is less than "+members, sessions, members)
+	}
+	if s.Int(keyShareCodec) != s.ShareCoordinator().Codec {
+		warn(keyShareCodec+" names no codec, so none is used", keyShareCodec)
+	}
+	const assignors = "group.share.assignors"
+	if list := s.List(assignors); len(list) != 1 || list[0] != "simple" && list[0] != assignorClasses+"SimpleAssignor" {
+		l.ignore(l.settings[assignors], "%s has no effect: Weir runs no Java classes, and uses the assignor simple", assignors)
+	}
 }

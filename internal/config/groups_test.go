@@ -1,6 +1,7 @@
 package config
 
 import (
+	"strings"
 	"testing"
 	"time"
 )
@@ -43,7 +44,7 @@ func TestShareAndStreamsGroupSettings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	e := NewEffective(s, map[string]string{"group.share.assignment.interval.ms": "70"}, nil)
+	e := NewEffective(s, map[string]string{"group.share.assignment.interval.ms": "70", "group.streams.assignment.interval.ms": "2000"}, nil)
 	share := ShareGroup{
 		Session: 45 * time.Second, Heartbeat: 5 * time.Second, AssignmentInterval: 70 * time.Millisecond,
 		LockDuration: 30 * time.Second, DeliveryLimit: 7, MaxLocks: 2000, RenewEnabled: true,
@@ -63,7 +64,7 @@ func TestShareAndStreamsGroupSettings(t *testing.T) {
 		t.Errorf("earliest resolves to %d", got)
 	}
 	streams := StreamsGroup{
-		Session: 45 * time.Second, Heartbeat: 5 * time.Second, AssignmentInterval: time.Second, InitialDelay: 3 * time.Second, Standbys: 1,
+		Session: 45 * time.Second, Heartbeat: 5 * time.Second, AssignmentInterval: 2 * time.Second, InitialDelay: 3 * time.Second, Standbys: 1,
 	}
 	if got := e.StreamsGroup(nil); got != streams {
 		t.Errorf("the broker's settings: got %+v, want %+v", got, streams)
@@ -72,5 +73,25 @@ func TestShareAndStreamsGroupSettings(t *testing.T) {
 	got := e.StreamsGroup(map[string]string{"streams.initial.rebalance.delay.ms": "0", "streams.num.standby.replicas": "9"})
 	if got != streams {
 		t.Errorf("the group's settings: got %+v, want %+v", got, streams)
+	}
+}
+
+func TestGroupSettingsThatKafkaRefusesOnlyWarn(t *testing.T) {
+	for line, want := range map[string]string{
+		"group.streams.num.standby.replicas=3":                        "exceeds group.streams.max.standby.replicas, which counts",
+		"group.share.max.share.sessions=10":                           "is less than group.share.max.size",
+		keyShareCodec + "=9":                                          "names no codec",
+		"group.share.assignors=example.Assignor":                      "uses the assignor simple",
+		"group.share.assignors=" + assignorClasses + "SimpleAssignor": "",
+		"group.share.max.size=10":                                     "",
+	} {
+		s, warnings, err := Load("f", []byte(line), nil)
+		if err != nil || len(warnings) != min(len(want), 1) || want != "" && !strings.Contains(warnings[0].Message, want) {
+			t.Fatalf("%s: %v, %v", line, warnings, err)
+		}
+		e := NewEffective(s, nil, nil)
+		if err := e.ValidateGroup(nil); err != nil || e.StreamsGroup(nil).Standbys > 2 || s.ShareCoordinator().Codec != 0 {
+			t.Errorf("%s: %v, %+v, %+v", line, err, e.StreamsGroup(nil), s.ShareCoordinator())
+		}
 	}
 }

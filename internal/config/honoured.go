@@ -58,6 +58,21 @@ group.consumer.session.timeout.ms group.consumer.min.session.timeout.ms group.co
 group.consumer.heartbeat.interval.ms group.consumer.min.heartbeat.interval.ms group.consumer.max.heartbeat.interval.ms
 group.consumer.assignment.interval.ms group.consumer.min.assignment.interval.ms group.consumer.max.assignment.interval.ms
 group.consumer.regex.refresh.interval.ms
+group.share.max.size group.share.max.share.sessions group.share.assignors group.share.initialize.retry.interval.ms
+group.share.session.timeout.ms group.share.min.session.timeout.ms group.share.max.session.timeout.ms
+group.share.heartbeat.interval.ms group.share.min.heartbeat.interval.ms group.share.max.heartbeat.interval.ms
+group.share.assignment.interval.ms group.share.min.assignment.interval.ms group.share.max.assignment.interval.ms
+group.share.record.lock.duration.ms group.share.min.record.lock.duration.ms group.share.max.record.lock.duration.ms
+group.share.delivery.count.limit group.share.min.delivery.count.limit group.share.max.delivery.count.limit
+group.share.partition.max.record.locks group.share.min.partition.max.record.locks group.share.max.partition.max.record.locks
+share.coordinator.state.topic.num.partitions share.coordinator.state.topic.min.isr share.coordinator.state.topic.segment.bytes
+share.coordinator.state.topic.compression.codec share.coordinator.state.topic.prune.interval.ms
+share.coordinator.snapshot.update.records.per.snapshot share.coordinator.cold.partition.snapshot.interval.ms
+share.coordinator.load.buffer.size share.coordinator.write.timeout.ms
+group.streams.max.size group.streams.initial.rebalance.delay.ms group.streams.num.standby.replicas group.streams.max.standby.replicas
+group.streams.session.timeout.ms group.streams.min.session.timeout.ms group.streams.max.session.timeout.ms
+group.streams.heartbeat.interval.ms group.streams.min.heartbeat.interval.ms group.streams.max.heartbeat.interval.ms
+group.streams.assignment.interval.ms group.streams.min.assignment.interval.ms group.streams.max.assignment.interval.ms
 offsets.retention.minutes offsets.retention.check.interval.ms offset.metadata.max.bytes offsets.commit.timeout.ms
 offsets.load.buffer.size offsets.topic.compression.codec offsets.topic.num.partitions
 transaction.max.timeout.ms transactional.id.expiration.ms transaction.abort.timed.out.transaction.cleanup.interval.ms
@@ -74,6 +89,8 @@ weir.disk.timeout.ms weir.dynamic.security.enable weir.scrub.bytes.per.second
 weir.fast.failure.detection.enable
 weir.internal.topics.auto.raise weir.metrics.listener weir.truncated.retention.bytes weir.unclean.recovery.timeout.ms
 weir.metrics.offsets.limit weir.metrics.pprof.enable
+telemetry.max.bytes weir.telemetry.queue.bytes weir.telemetry.otlp.endpoint weir.telemetry.otlp.headers weir.telemetry.otlp.timeout.ms
+weir.telemetry.otlp.ssl.keystore.location weir.telemetry.otlp.ssl.truststore.location
 weir.zookeeper.chroot weir.zookeeper.listener weir.zookeeper.writes.enable
 `
 
@@ -171,7 +188,8 @@ func honouredKeys() map[scopedName]bool {
 func whatIsLost(key string) string {
 	switch key {
 	case "metric.reporters", "kafka.metrics.reporters":
-		return "Weir runs no Java classes, so this reporter sends nothing; metrics are served by weir.metrics.listener"
+		return "Weir runs no Java classes, so this reporter sends nothing; metrics are served by weir.metrics.listener, " +
+			"and those of clients go to weir.telemetry.otlp.endpoint"
 	case "security.providers":
 		return "Weir runs no Java classes, and uses Go's cryptography"
 	}

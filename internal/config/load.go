@@ -195,6 +195,7 @@ func (l *loader) assemble(h Host, all []setting) *Static {
 	l.aliasIDs()
 	s := &Static{settings: l.settings, providers: l.providers, offline: l.offline, refused: refused}
 	s.resolveSettings()
+	l.warnOfGroupSettings(s)
 	return s
 }
 

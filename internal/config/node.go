@@ -77,6 +77,8 @@ func (s *Static) Node() (*Node, error) {
 		found.add(s.nodeEarlyStart(n))
 	}
 	found.add(s.nodeMetrics(n))
+	_, err := s.OTLP()
+	found.add(err)
 	if listening && found.add(s.nodeRoleRules(n)) && !s.anyRefused("security.inter.broker.protocol") && found.add(s.nodeInterBroker(n)) {
 		found.add(s.nodeSecurityPlugins(n))
 		found.add(s.nodeMechanisms(n))

@@ -10,11 +10,14 @@ import (
 // Weir runs no Java classes. Where running without one would allow what the operator has
 // forbidden, or use a wrong value, the setting is refused.
 
-const keyAssignors = "group.consumer.assignors"
+const (
+	keyAssignors    = "group.consumer.assignors"
+	assignorClasses = "org.apache.kafka.coordinator.group.assignor."
+)
 
 // withoutPlugin returns what would go wrong if the class that a key names were ignored. It returns "" for other keys, and for
-// classes that only report or whose feature is off (tiered storage, share groups). The classes of TLS and SASL matter only
-// on a listener that uses them: see nodeSecurityPlugins.
+// classes that only report, whose feature is off (tiered storage) or that store share state. The classes of TLS and SASL
+// matter only on a listener that uses them: see nodeSecurityPlugins.
 func withoutPlugin(key string) string {
 	switch key {
 	case "authorizer.class.name":
@@ -60,11 +63,10 @@ func (k *Key) pluginRefusal(value string) string {
 
 // builtinAssignor returns the short name of an assignor given by name or by Kafka's class, "" if Weir lacks it.
 func builtinAssignor(name string) string {
-	const classes = "org.apache.kafka.coordinator.group.assignor."
 	switch strings.TrimSpace(name) {
-	case "uniform", classes + "UniformAssignor":
+	case "uniform", assignorClasses + "UniformAssignor":
 		return "uniform"
-	case "range", classes + "RangeAssignor":
+	case "range", assignorClasses + "RangeAssignor":
 		return "range"
 	}
 	return ""

@@ -75,7 +75,7 @@ func checkJoinedSecret(s setting) error {
 
 var (
 	dottedName = regexp.MustCompile(`^[\w-]+(\.[\w-]+)+$`)
-	secretWord = regexp.MustCompile(`(?i)pass(word|phrase)|secret|jaas|keystore\.key|store\.certificate`)
+	secretWord = regexp.MustCompile(`(?i)pass(word|phrase)|secret|jaas|keystore\.key|store\.certificate|otlp\.headers`)
 )
 
 // isFragment reports whether a setting's key may be a piece of a secret: a line of a PEM key or JAAS entry whose

@@ -5,11 +5,16 @@ import (
 	"time"
 )
 
+const (
+	keyShareCodec = "share.coordinator.state.topic.compression.codec"
+	lastCodec     = 4 // zstd
+)
+
 // ShareGroups holds the broker's settings that apply to all share groups.
 type ShareGroups struct {
 	MaxSize         int           // group.share.max.size
 	MaxSessions     int           // group.share.max.share.sessions
-	InitializeRetry time.Duration // group.share.initialize.retry.interval.ms
+	InitializeRetry time.Duration // group.share.initialize.retry.interval.ms, but at least offsets.commit.timeout.ms
 }
 
 // ShareGroups returns the settings that apply to all share groups.
@@ -17,7 +22,7 @@ func (s *Static) ShareGroups() ShareGroups {
 	return ShareGroups{
 		MaxSize:         int(s.Int("group.share.max.size")),
 		MaxSessions:     int(s.Int("group.share.max.share.sessions")),
-		InitializeRetry: s.millis("group.share.initialize.retry.interval.ms"),
+		InitializeRetry: max(s.millis("group.share.initialize.retry.interval.ms"), s.millis("offsets.commit.timeout.ms")),
 	}
 }
 
@@ -27,7 +32,7 @@ type ShareCoordinator struct {
 	Replicas             int16         // state.topic.replication.factor; 0 unless the operator set it
 	MinISR               int16         // state.topic.min.isr
 	SegmentBytes         int32         // state.topic.segment.bytes
-	Codec                int32         // state.topic.compression.codec, a batch codec's number; the caller checks the range
+	Codec                int32         // state.topic.compression.codec, a batch codec's number; 0 if it names none
 	PruneInterval        time.Duration // state.topic.prune.interval.ms
 	UpdatesPerSnapshot   int           // snapshot.update.records.per.snapshot
 	ColdSnapshotInterval time.Duration // cold.partition.snapshot.interval.ms
@@ -41,12 +46,15 @@ func (s *Static) ShareCoordinator() ShareCoordinator {
 		Partitions:           s.Int("share.coordinator.state.topic.num.partitions"),
 		MinISR:               int16(s.Int("share.coordinator.state.topic.min.isr")),
 		SegmentBytes:         s.Int("share.coordinator.state.topic.segment.bytes"),
-		Codec:                s.Int("share.coordinator.state.topic.compression.codec"),
+		Codec:                s.Int(keyShareCodec),
 		PruneInterval:        s.millis("share.coordinator.state.topic.prune.interval.ms"),
 		UpdatesPerSnapshot:   int(s.Int("share.coordinator.snapshot.update.records.per.snapshot")),
 		ColdSnapshotInterval: s.millis("share.coordinator.cold.partition.snapshot.interval.ms"),
 		LoadBuffer:           int(s.Int("share.coordinator.load.buffer.size")),
 		WriteTimeout:         s.millis("share.coordinator.write.timeout.ms"),
+	}
+	if c.Codec < 0 || c.Codec > lastCodec {
+		c.Codec = 0
 	}
 	if _, set := s.Raw("share.coordinator.state.topic.replication.factor"); set {
 		c.Replicas = int16(s.Int("share.coordinator.state.topic.replication.factor"))

@@ -225,7 +225,7 @@ func FuzzValue(f *testing.F) {
 	})
 }
 
-// A key that is called honoured is read somewhere: by its own name, or as the default of a topic's key that is.
+// A key that is called honoured is read somewhere: by its own name, or as the default of a topic's or group's key that is.
 func TestHonouredKeysAreRead(t *testing.T) {
 	var source strings.Builder
 	err := filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {
@@ -250,8 +250,15 @@ func TestHonouredKeysAreRead(t *testing.T) {
 			byTopic[s] = k.Honoured
 		}
 	}
+	byGroup := map[string]bool{} // the defaults and bounds of group keys
+	for _, k := range Keys(ScopeGroup) {
+		low, high := groupBoundKeys(k.Name)
+		for _, name := range append([]string{low, high}, k.Synonyms...) {
+			byGroup[name] = read(k.Name)
+		}
+	}
 	for n := range honouredKeys() {
-		if n.scope == ScopeBroker && !read(n.name) && !byTopic[n.name] {
+		if n.scope == ScopeBroker && !read(n.name) && !byTopic[n.name] && !byGroup[n.name] {
 			t.Errorf("honoured.go lists %s, which nothing reads", n.name)
 		}
 	}
