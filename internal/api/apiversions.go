@@ -83,6 +83,9 @@ func (a *ApiVersions) finalized(res *kmsg.ApiVersionsResponse) {
 func (t *Table) versions() []kmsg.ApiVersionsResponseApiKey {
 	var out []kmsg.ApiVersionsResponseApiKey
 	for _, h := range t.Handlers() {
+		if optional, ok := h.(hideable); ok && optional.hidden() {
+			continue
+		}
 		if r, ok := t.served(h); ok {
 			k := kmsg.NewApiVersionsResponseApiKey()
 			k.ApiKey, k.MinVersion, k.MaxVersion = int16(h.Key()), r.Min, r.Max
