@@ -11,7 +11,9 @@ import (
 
 	"weir/internal/base/vfs"
 	"weir/internal/config"
+	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
+	"weir/internal/protocol/records"
 )
 
 // newNode returns a node whose log directory holds the given files.
@@ -88,5 +90,26 @@ func TestOwnership(t *testing.T) {
 		n.User = c.user
 		r.checkOwnership(t.Context(), n)
 		requireFindings(t, &r, c.want...)
+	}
+}
+
+func TestTelemetry(t *testing.T) {
+	d := image.NewDelta(image.New())
+	subscription := &records.ConfigRecord{ResourceType: image.ResourceClientMetrics, ResourceName: "all", Name: "metrics", Value: new("*")}
+	if err := d.Replay(records.Versioned{Record: subscription}); err != nil {
+		t.Fatal(err)
+	}
+	for text, want := range map[string][]string{
+		"":                     nil,
+		"metric.reporters=x.Y": {"risk: client telemetry would stop: subscriptions all: set weir.telemetry.otlp.endpoint"},
+		"metric.reporters=x.Y\nweir.telemetry.otlp.endpoint=http://127.0.0.1:4318": nil,
+	} {
+		s, _, err := config.Load("f", []byte(text), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var r Report
+		r.checkTelemetry(config.NewEffective(s, nil, nil), d.Image())
+		requireFindings(t, &r, want...)
 	}
 }

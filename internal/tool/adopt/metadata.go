@@ -12,6 +12,8 @@ import (
 	"weir/internal/metadata/image"
 )
 
+const jmxReporter = "org.apache.kafka.common.metrics.JmxReporter"
+
 func (r *Report) describe(n Node, img *image.Image) {
 	level := img.Features().Metadata
 	if level == 0 {
@@ -45,11 +47,12 @@ func (r *Report) checkBrokerConfigs(n Node, img *image.Image) {
 	for _, key := range []string{"metric.reporters", "kafka.metrics.reporters", "security.providers"} {
 		value, _ := effective.Value(key)
 		for class := range strings.SplitSeq(value, ",") {
-			if class = strings.TrimSpace(class); class != "" && class != "org.apache.kafka.common.metrics.JmxReporter" {
+			if class = strings.TrimSpace(class); class != "" && class != jmxReporter {
 				r.add(Risk, "Java plug-ins that would not run", "%s: %s", key, class)
 			}
 		}
 	}
+	r.checkTelemetry(effective, img)
 	for _, key := range n.Static.Names() {
 		if value, _ := n.Static.Raw(key); strings.HasSuffix(key, "interceptor.classes") && strings.TrimSpace(value) != "" {
 			r.add(Risk, "Java plug-ins that would not run", "%s", key)
@@ -68,6 +71,24 @@ func (r *Report) checkBrokerConfigs(n Node, img *image.Image) {
 				r.add(Advice, "stored broker settings without effect", "%s: %s", key, why)
 			}
 		}
+	}
+}
+
+// checkTelemetry warns if a reporter may be receiving clients' metrics, and Weir has no collector to send them to.
+func (r *Report) checkTelemetry(effective *config.Effective, img *image.Image) {
+	const endpoint = "weir.telemetry.otlp.endpoint"
+	custom := slices.ContainsFunc(effective.List("metric.reporters"), func(class string) bool { return class != jmxReporter })
+	if !custom || effective.String(endpoint) != "" {
+		return
+	}
+	var names []string
+	for resource := range img.ConfigResources() {
+		if resource.Type == image.ResourceClientMetrics {
+			names = append(names, resource.Name)
+		}
+	}
+	if len(names) > 0 {
+		r.add(Risk, "client telemetry would stop", "subscriptions %s: set %s to forward the metrics to a collector", abbreviate(names), endpoint)
 	}
 }
 

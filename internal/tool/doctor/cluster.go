@@ -31,6 +31,9 @@ type Cluster struct {
 	Throttles     []Throttle
 	Hanging       []Hanging
 	Stuck         []Stuck
+	ShareTroubles []ShareTrouble
+	Unready       []Unready
+	Disabled      []string // features that are off although every live broker supports them
 	Disputes      []Dispute
 	Access        Access
 	Unread        []string // what could not be read, and why

@@ -70,6 +70,7 @@ func collect(ctx context.Context, e *cli.Env, c *client.Client, o Options) (*Clu
 	read("log ends", r.logEnds)
 	read("truncated and damaged records", r.truncations)
 	read("settings", r.settings)
+	read("features", r.features)
 	read("reassignments", r.reassignments)
 	read("balancing", r.readBalancing)
 	read("transactions", r.transactions)

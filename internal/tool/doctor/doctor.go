@@ -3,6 +3,7 @@
 //
 //	cluster.go    what is known of a cluster: plain data
 //	collect.go    reads it, as any client can;  watch.go  transactions and voters;  groups.go  consumer groups
+//	share.go      share groups;  streams.go  streams groups;  features.go  features that are off
 //	findings.go   Finding and Cure; the order of danger
 //	nodes.go      checks of brokers, controllers and disks
 //	replicas.go   checks of partitions: offline, short of replicas, fragile
@@ -38,10 +39,11 @@ var checks = []func(*Cluster) []Finding{
 	stalledDisks, cutLinks, unequalAccess,
 	deadBrokers, silentBrokers, unreachableBrokers, damagedReplicas, damagedRecords,
 	leaderless, failedDirs, shortOfInSync, lagging, deadControllers, laggingControllers, fullDisks,
-	hangingTransactions, idleGroups, singleReplicas, noSpareReplica, weakAcks, uncleanAllowed,
+	hangingTransactions, idleGroups, troubledShareGroups, unreadyStreamsGroups,
+	singleReplicas, noSpareReplica, weakAcks, uncleanAllowed,
 	singleController, evenControllers, orphanThrottles, strayLeaders,
 	unfinishedBalancing, emptyBrokers, cordonedBrokers,
-	lostRecords, repairedRecords,
+	lostRecords, repairedRecords, disabledFeatures,
 }
 
 // Run examines a cluster and prints what it finds. The exit code is 2 when something is broken, 1 when something is at risk

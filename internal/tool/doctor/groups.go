@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -19,24 +20,47 @@ import (
 // watched is how long a group that is behind is observed: a little more than the five seconds between two automatic commits.
 const watched = 6 * time.Second
 
-// groups finds members of classic and KIP-848 consumer groups that have records to read and make no progress.
+// groups looks twice at the groups that seem to be in trouble, and keeps what has not changed.
 func (r *reader) groups(ctx context.Context) error {
 	if t := r.topic("__consumer_offsets"); t != nil && slices.ContainsFunc(t.Partitions, func(p Partition) bool { return !r.served(p) }) {
 		r.skip("some groups", errors.New("their coordinator is down"))
 	}
-	first, firstErr := r.behind(ctx)
-	if len(first) == 0 {
-		return firstErr
+	listed, err := group.List(ctx, r.Client, group.Filter{})
+	if err != nil {
+		return err
 	}
-	select {
-	case <-time.After(watched):
-	case <-ctx.Done():
-		return ctx.Err()
+	listed = slices.DeleteFunc(listed, func(g group.Listed) bool { return g.State == "Empty" || g.State == "Dead" })
+	consumers, consumersErr := r.behind(ctx)
+	shares, sharesErr := r.sharePositions(ctx, listed)
+	streams := slices.DeleteFunc(slices.Clone(listed), func(g group.Listed) bool { return g.State != notReady })
+	if len(consumers)+len(shares)+len(streams) > 0 {
+		select {
+		case <-time.After(watched):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
 	}
+	if len(consumers) > 0 {
+		consumersErr = cmp.Or(r.findStuck(ctx, consumers), consumersErr)
+	}
+	if len(shares)+len(streams) == 0 {
+		return errors.Join(consumersErr, sharesErr)
+	}
+	// Both kinds of group create topics, so what was read before the wait may be out of date.
+	now := &reader{r.Client, &Cluster{Brokers: r.Brokers}}
+	if err := now.topics(ctx); err != nil {
+		return errors.Join(consumersErr, sharesErr, err)
+	}
+	if len(shares) > 0 {
+		later, err := r.sharePositions(ctx, listed)
+		r.ShareTroubles, sharesErr = now.compareShares(shares, later), cmp.Or(err, sharesErr)
+	}
+	return errors.Join(consumersErr, sharesErr, r.findUnready(ctx, streams, now.Cluster))
+}
+
+// findStuck finds members of classic and KIP-848 consumer groups that have records to read and make no progress.
+func (r *reader) findStuck(ctx context.Context, first []Stuck) error {
 	later, err := r.behind(ctx)
-	if err == nil {
-		err = firstErr
-	}
 	var failed failures
 	for _, s := range unmoved(first, later) {
 		// Some clients commit the offset after the last record, and so stay before the marker that ends a transaction.

@@ -168,7 +168,7 @@ func singleReplicas(c *Cluster) []Finding {
 			Cures: []Cure{c.raise(alone, min(3, len(targets)))},
 		}
 		if internal {
-			f.Why = "every consumer group, or every transaction, stops when one broker does"
+			f.Why = "consumer groups, share groups or transactions stop when one broker does"
 		}
 		out = append(out, f)
 	}

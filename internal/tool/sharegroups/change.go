@@ -97,7 +97,7 @@ func reset(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) erro
 	if err != nil {
 		return err
 	}
-	groups, err := ask(ctx, c, []string{id})
+	groups, err := group.DescribeShared(ctx, c, []string{id})
 	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
 		return err
 	}
@@ -127,7 +127,7 @@ func scope(ctx context.Context, c *client.Client, g *cli.Given, id string, topic
 	if !g.Has("all-topics") {
 		return group.Scope(ctx, c, topics)
 	}
-	starts, err := startOffsets(ctx, c, id)
+	starts, err := group.ShareOffsets(ctx, c, id)
 	return group.Sorted(starts), err
 }
 

@@ -2,9 +2,6 @@ package sharegroups
 
 import (
 	"context"
-	"fmt"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
@@ -24,35 +21,6 @@ func list(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error
 	return group.PrintStates(e, g, all)
 }
 
-// shared is a share group as its coordinator describes it.
-type shared = kmsg.ShareGroupDescribeResponseGroup
-
-// ask describes groups in the given order. The first one that cannot be described is the error.
-func ask(ctx context.Context, c *client.Client, ids []string) ([]shared, error) {
-	return client.Retry(ctx, c, func() ([]shared, error) { return askOnce(ctx, c, ids) })
-}
-
-func askOnce(ctx context.Context, c *client.Client, ids []string) ([]shared, error) {
-	req := kmsg.NewPtrShareGroupDescribeRequest()
-	req.GroupIDs = ids
-	resp, err := client.Ask[*kmsg.ShareGroupDescribeResponse](ctx, c, "describeShareGroups", req)
-	if err != nil {
-		return nil, err
-	}
-	found := map[string]shared{}
-	for _, g := range resp.Groups {
-		found[g.GroupID] = g
-	}
-	var out []shared
-	for _, id := range ids {
-		if err := client.Refused(found[id].ErrorCode, found[id].ErrorMessage); err != nil {
-			return nil, err
-		}
-		out = append(out, found[id])
-	}
-	return out, nil
-}
-
 func describe(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error {
 	ids, err := chosen(ctx, c, g)
 	if err != nil {
@@ -61,7 +29,7 @@ func describe(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) e
 	if len(ids) == 0 {
 		return group.Show(e, g.Output, "Share", nil)
 	}
-	groups, err := ask(ctx, c, ids)
+	groups, err := group.DescribeShared(ctx, c, ids)
 	if err != nil {
 		return err
 	}
@@ -95,7 +63,7 @@ func offsets(ctx context.Context, c *client.Client, id string, verbose bool) (gr
 		},
 		Data: cli.Table{Columns: []string{"group", "topic", "partition", "leaderEpoch", "startOffset", "lag"}},
 	}
-	starts, err := startOffsets(ctx, c, id)
+	starts, err := group.ShareOffsets(ctx, c, id)
 	if err != nil {
 		return v, err
 	}
@@ -109,34 +77,7 @@ func offsets(ctx context.Context, c *client.Client, id string, verbose bool) (gr
 	return v, nil
 }
 
-// startOffsets says from where a group reads partitions.
-func startOffsets(ctx context.Context, c *client.Client, id string) (map[client.Partition]kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition, error) {
-	req := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
-	one := kmsg.NewDescribeShareGroupOffsetsRequestGroup()
-	one.GroupID = id // without topics: all
-	req.Groups = append(req.Groups, one)
-	resp, err := client.Ask[*kmsg.DescribeShareGroupOffsetsResponse](ctx, c, "listShareGroupOffsets", req)
-	if err != nil {
-		return nil, err
-	}
-	out := map[client.Partition]kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition{}
-	for _, g := range resp.Groups {
-		if err := client.Refused(g.ErrorCode, g.ErrorMessage); err != nil {
-			return nil, err
-		}
-		for _, t := range g.Topics {
-			for _, p := range t.Partitions {
-				if err := client.Refused(p.ErrorCode, p.ErrorMessage); err != nil {
-					return nil, fmt.Errorf("%s-%d: %w", t.Topic, p.Partition, err)
-				}
-				out[client.Partition{Topic: t.Topic, Partition: p.Partition}] = p
-			}
-		}
-	}
-	return out, nil
-}
-
-func members(g shared, verbose bool) group.View {
+func members(g group.Shared, verbose bool) group.View {
 	v := group.View{
 		Columns: []group.Column{
 			{Title: "GROUP", Width: 15}, {Title: "CONSUMER-ID", Width: 15}, {Title: "HOST", Width: 15}, {Title: "CLIENT-ID", Width: 15},
@@ -159,7 +100,7 @@ func members(g shared, verbose bool) group.View {
 	return v
 }
 
-func state(ctx context.Context, c *client.Client, g shared, verbose bool) (group.View, error) {
+func state(ctx context.Context, c *client.Client, g group.Shared, verbose bool) (group.View, error) {
 	v := group.View{
 		Columns: []group.Column{
 			{Title: "GROUP", Width: 15}, {Title: "COORDINATOR (ID)", Width: 25}, {Title: "STATE", Width: 15}, {Title: "GROUP-EPOCH", Width: 12},

@@ -21,7 +21,7 @@ import (
 func remove(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids []string) error {
 	apps, kept := map[string]*application{}, map[string]error{}
 	for _, id := range ids {
-		switch app, err := ask(ctx, c, id); {
+		switch app, err := group.DescribeStreams(ctx, c, id); {
 		case errors.Is(err, kerr.GroupIDNotFound):
 			kept[id] = fmt.Errorf("Group '%s' does not exist or is not a streams group.", id) //nolint:staticcheck // Apache Kafka's words
 		case err != nil:
@@ -90,7 +90,7 @@ func removeOffsets(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Giv
 		return err
 	}
 	if g.Has("all-input-topics") {
-		app, err := ask(ctx, c, id)
+		app, err := group.DescribeStreams(ctx, c, id)
 		if err != nil {
 			return err
 		}
@@ -119,7 +119,7 @@ func reset(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids 
 	plan := group.Plan{}
 	var planned []*application
 	for _, id := range ids {
-		app, err := ask(ctx, c, id)
+		app, err := group.DescribeStreams(ctx, c, id)
 		if app == nil || err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
 			return err
 		}

@@ -28,33 +28,10 @@ func list(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error
 // application is a streams group as its coordinator describes it. Its Topology is never nil.
 type application = kmsg.StreamsGroupDescribeResponseGroup
 
-func ask(ctx context.Context, c *client.Client, id string) (*application, error) {
-	return client.Retry(ctx, c, func() (*application, error) {
-		at, err := group.Coordinators(ctx, c, []string{id}) // the client library does not route this request
-		if err != nil {
-			return nil, err
-		}
-		req := kmsg.NewPtrStreamsGroupDescribeRequest()
-		req.Groups = []string{id}
-		resp, err := client.AskNode[*kmsg.StreamsGroupDescribeResponse](ctx, c, "describeStreamsGroups", at[id].ID, req)
-		if err != nil {
-			return nil, err
-		}
-		if len(resp.Groups) != 1 {
-			return nil, fmt.Errorf("the response says nothing about group '%s'", id)
-		}
-		app := &resp.Groups[0]
-		if app.Topology == nil {
-			app.Topology = new(kmsg.StreamsGroupDescribeResponseGroupTopology)
-		}
-		return app, client.Refused(app.ErrorCode, app.ErrorMessage)
-	})
-}
-
 func describe(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids []string) error {
 	var views []group.View
 	for _, id := range ids {
-		app, err := ask(ctx, c, id)
+		app, err := group.DescribeStreams(ctx, c, id)
 		if err != nil {
 			return err
 		}

@@ -10,7 +10,8 @@
 //	when.go       dates in Java's forms
 //	list.go       --list; connecting
 //	flags.go      which flags go together, which groups they mean
-//	streams.go    internal topics of Kafka Streams applications
+//	share.go      share groups: members, start offsets and lag
+//	streams.go    streams groups, and internal topics of Kafka Streams applications
 //	delete.go     --delete; deleteoffsets.go: --delete-offsets
 //	view.go       tables of --describe, and their data for --output; columns.go prints them
 //	failure.go    how these tools fail
