@@ -11,6 +11,7 @@ import (
 	"weir/internal/protocol/batch"
 	"weir/internal/quota/clients"
 	"weir/internal/share/delivery"
+	"weir/internal/telemetry"
 )
 
 // Node is what the handlers of one node are wired to.
@@ -46,6 +47,8 @@ type Node struct {
 	Quotas *clients.Quotas
 	// TokenSecret is delegation.token.secret.key, empty if tokens are disabled.
 	TokenSecret string
+	// Telemetry serves clients' metrics (KIP-714).
+	Telemetry *telemetry.Service
 
 	Groups Groups
 	Txns   Transactions
@@ -102,6 +105,8 @@ func (n *Node) BrokerTable() *Table {
 		&DescribeProducers{Images: n.Images, Replicas: n.Replicas},
 		&DescribeConfigs{Images: n.Images, Configs: n.Configs, NodeID: n.NodeID, Loggers: n.Loggers},
 		&ListConfigResources{Images: n.Images},
+		&GetTelemetrySubscriptions{n.Telemetry},
+		&PushTelemetry{n.Telemetry},
 		&DescribeClientQuotas{Images: n.Images},
 		&DescribeCluster{FencedItself: n.FencedItself, Images: n.Images, ClusterID: n.ClusterID, Leader: n.Leader},
 		&DescribeLogDirs{Images: n.Images, Dirs: n.LogDirs},

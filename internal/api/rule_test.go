@@ -143,7 +143,8 @@ func TestEveryAPIRefusesAUserWithoutRights(t *testing.T) {
 		n, known := needOf(s.key, s.version, s.onController)
 		want := []int16{n.code}
 		switch {
-		case s.key == kmsg.ApiVersions, s.key == kmsg.SASLHandshake, s.key == kmsg.SASLAuthenticate:
+		case s.key == kmsg.ApiVersions, s.key == kmsg.SASLHandshake, s.key == kmsg.SASLAuthenticate,
+			s.key == kmsg.GetTelemetrySubscriptions, s.key == kmsg.PushTelemetry:
 			continue
 		case s.table.rules[s.key].public:
 			t.Errorf("%v is public", s)

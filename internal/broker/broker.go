@@ -100,6 +100,7 @@ type Broker struct {
 	tls       tlsSources
 	logins    logins
 	counters  counters
+	telemetry clientTelemetry
 
 	authorizer *authorizer        // nil without authorizer.class.name
 	zooKeeper  *zooKeeperListener // nil without weir.zookeeper.listener
@@ -288,6 +289,7 @@ func (b *Broker) closeNetwork(ctx context.Context) []error {
 	for _, s := range b.servers() {
 		errs = append(errs, s.Shutdown(ctx))
 	}
+	b.telemetry.close(ctx)
 	if b.metrics != nil {
 		errs = append(errs, b.metrics.Shutdown(ctx))
 	}

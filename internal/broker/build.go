@@ -184,6 +184,9 @@ func (b *Broker) openNetwork() error {
 	if node.NearRacks, err = nearRacks(s); err != nil {
 		return err
 	}
+	if err := b.openTelemetry(node); err != nil {
+		return err
+	}
 	node.ValidateSecurity = b.validateSecurity
 	node.CreatedTopics = createdTopics(s)
 	node.AutoCreateTopics, node.FetchMaxBytes = s.Bool("auto.create.topics.enable"), int(s.Int("fetch.max.bytes"))

@@ -57,6 +57,7 @@ func (b *Broker) openMetrics() error {
 		b.txnMetrics(r)
 		b.shareStateMetrics(r)
 		r.RegisterShareDelivery(b.deliveryMetrics)
+		b.telemetry.registerMetrics(r)
 		r.RegisterFlushes(func() metrics.Distribution { return distribution([]*network.Latency{&b.counters.flushes}) })
 		offsets := &offsetMetrics{b: b, limit: int(b.o.Static.Int("weir.metrics.offsets.limit"))}
 		r.RegisterOffsets(metrics.ShareRead(offsets.read))

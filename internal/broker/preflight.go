@@ -31,6 +31,7 @@ func Preflight(o Options, img *image.Image) []error {
 	}
 	if n.Broker {
 		errs = append(errs, errorOf(offsetsCodec(s.Int("offsets.topic.compression.codec"))), errorOf(nearRacks(s)), b.checkStoredPlugins(img))
+		errs = append(errs, errorOf(b.exporterOptions()))
 	}
 	errs = append(errs, b.checkSecurity(img)...)
 	return slices.DeleteFunc(errs, func(err error) bool { return err == nil })

@@ -1,0 +1,70 @@
+package broker
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+
+	"weir/internal/api"
+	"weir/internal/base/loggers"
+	"weir/internal/metrics"
+	"weir/internal/security/tlsconfig"
+	"weir/internal/telemetry"
+	"weir/internal/telemetry/otlp"
+)
+
+// clientTelemetry holds the parts of KIP-714.
+type clientTelemetry struct {
+	service  *telemetry.Service
+	exporter *otlp.Exporter // nil without weir.telemetry.otlp.endpoint
+}
+
+// exporterOptions loads the settings and TLS files for the collector.
+func (b *Broker) exporterOptions() (o otlp.Options, err error) {
+	o = otlp.Options{NodeID: b.o.Node.NodeID, Clock: b.clock, Logger: b.logger}
+	if o.OTLP, err = b.o.Static.OTLP(); err != nil || o.Endpoint == nil || o.Endpoint.Scheme != "https" {
+		return o, err
+	}
+	if o.TLS, err = tlsconfig.Client(o.SSL); err != nil {
+		return o, fmt.Errorf("weir.telemetry.otlp.ssl.*: %w", err)
+	}
+	return o, nil
+}
+
+func (b *Broker) openTelemetry(node *api.Node) error {
+	collector, err := b.exporterOptions()
+	if err != nil {
+		return err
+	}
+	o := telemetry.Options{
+		MaxBytes: int(b.o.Static.Int("telemetry.max.bytes")), Random: rand.Reader, Clock: b.clock, Logger: b.log(loggers.Network),
+	}
+	if collector.Endpoint != nil {
+		b.telemetry.exporter = otlp.New(collector)
+		o.Exporter = b.telemetry.exporter
+	}
+	b.telemetry.service = telemetry.New(o)
+	b.quorum.Subscribe(b.telemetry.service)
+	node.Telemetry = b.telemetry.service
+	return nil
+}
+
+func (t clientTelemetry) close(ctx context.Context) {
+	if t.exporter != nil {
+		t.exporter.Close(ctx)
+	}
+}
+
+func (t clientTelemetry) registerMetrics(r *metrics.Registry) {
+	if t.exporter == nil {
+		return
+	}
+	r.RegisterTelemetry(func() metrics.Telemetry {
+		s, e := t.service.Stats(), t.exporter.Stats()
+		return metrics.Telemetry{
+			Instances: s.Instances, Throttled: s.Throttled, UnknownSubscriptions: s.UnknownSubscriptions,
+			Exported: s.Exported, Invalid: s.Invalid,
+			Forwarded: e.Forwarded, Overflowed: e.Overflowed, Failed: e.Failed, RejectedPoints: e.RejectedPoints, QueuedBytes: e.QueuedBytes,
+		}
+	})
+}
