@@ -1,0 +1,40 @@
+package web
+
+import (
+	"fmt"
+	"strings"
+
+	"weir/internal/base/escape"
+	"weir/internal/tool/cli"
+)
+
+// Command returns a line for a shell that runs "weir TOOL" with the arguments against this cluster.
+// Pass "[hidden]" in place of a secret.
+func (r *Request) Command(tool string, args ...string) string {
+	a := r.Identity.access
+	words := []string{"weir", tool, "--bootstrap-server", Quote(a.Bootstrap)}
+	if a.ConfigFile != "" {
+		words = append(words, "--command-config", Quote(a.ConfigFile))
+	}
+	for _, arg := range args {
+		words = append(words, Quote(arg))
+	}
+	return strings.Join(words, " ")
+}
+
+// Quote returns a word as a shell reads it back. A word with characters that a page cannot show or that a terminal would
+// act on is written as $'…', which bash and zsh read.
+func Quote(word string) string {
+	if escape.Text(word) == word && !strings.ContainsAny(word, "\t\r\n") {
+		return cli.Quote(word)
+	}
+	var b strings.Builder
+	for _, c := range []byte(word) {
+		if c < ' ' || c > '~' || c == '\'' || c == '\\' || c == '!' {
+			fmt.Fprintf(&b, `\x%02x`, c)
+		} else {
+			b.WriteByte(c)
+		}
+	}
+	return "$'" + b.String() + "'"
+}

@@ -1,0 +1,159 @@
+package web
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/internal/tool/client"
+)
+
+// clientIdleTimeout is how long an unused Kafka client stays open. Once it is closed, the identity causes no load.
+const clientIdleTimeout = 15 * time.Second
+
+// clientID is how the console appears in brokers' logs and quotas.
+const clientID = "weir-console"
+
+// ErrClosed is returned for work that begins after sign-out or shutdown.
+var ErrClosed = errors.New("the session has ended")
+
+// Access says how an identity reaches the cluster.
+type Access struct {
+	Principal  string // for the page header and the audit log
+	Bootstrap  string
+	ConfigFile string // what equivalent commands pass as --command-config; "" for none
+	Properties client.Properties
+	CanSignOut bool
+}
+
+// Identity holds everything that was obtained with one set of credentials. Identities share nothing.
+type Identity struct {
+	access Access
+	ctx    context.Context
+	cancel context.CancelFunc
+	active sync.WaitGroup // requests and background work
+
+	mu      sync.Mutex
+	client  *client.Client // nil while idle
+	users   int
+	idle    *time.Timer
+	state   map[any]any
+	cache   map[string]*cacheEntry
+	changes []*pendingChange // oldest first
+}
+
+// NewIdentity returns an identity that connects on first use. Close it.
+func NewIdentity(a Access) *Identity {
+	id := &Identity{access: a, state: map[any]any{}, cache: map[string]*cacheEntry{}}
+	id.ctx, id.cancel = context.WithCancel(context.Background())
+	return id
+}
+
+// Principal returns who the viewer is.
+func (id *Identity) Principal() string { return id.access.Principal }
+
+// Bootstrap returns the cluster's address.
+func (id *Identity) Bootstrap() string { return id.access.Bootstrap }
+
+// Open returns a separate client with the same rights, to consume or produce with. The caller closes it.
+func (id *Identity) Open(more ...kgo.Opt) (*client.Client, error) {
+	o := client.Options{Bootstrap: id.access.Bootstrap, Name: clientID}
+	return client.Open(o, maps.Clone(id.access.Properties), slices.Concat([]kgo.Opt{kgo.DisableClientMetrics()}, more)...)
+}
+
+// Go runs work that outlives a request. The context ends on sign-out and shutdown. Work that polls must return
+// by itself soon after the last page has asked for its results.
+func (id *Identity) Go(work func(ctx context.Context, c *client.Client)) error {
+	c, release, err := id.acquire()
+	if err != nil {
+		return err
+	}
+	go func() {
+		defer release()
+		work(id.ctx, c)
+	}()
+	return nil
+}
+
+type stateKey[T any] struct{}
+
+// State returns the identity's one value of type T, such as a history for a chart, and creates it on first use.
+// Requests use it concurrently, so T needs its own lock.
+func State[T any](id *Identity, create func() *T) *T {
+	id.mu.Lock()
+	found, ok := id.state[stateKey[T]{}]
+	id.mu.Unlock()
+	if ok {
+		return found.(*T)
+	}
+	created := create()
+	id.mu.Lock()
+	defer id.mu.Unlock()
+	if found, ok := id.state[stateKey[T]{}]; ok {
+		return found.(*T)
+	}
+	id.state[stateKey[T]{}] = created
+	return created
+}
+
+func (id *Identity) acquire() (c *client.Client, release func(), err error) {
+	id.mu.Lock()
+	defer id.mu.Unlock()
+	if id.ctx.Err() != nil {
+		return nil, nil, ErrClosed
+	}
+	if id.client == nil {
+		if id.client, err = id.Open(); err != nil {
+			return nil, nil, err
+		}
+	}
+	if id.idle != nil {
+		id.idle.Stop()
+	}
+	id.users++
+	id.active.Add(1)
+	return id.client, id.release, nil
+}
+
+func (id *Identity) release() {
+	defer id.active.Done()
+	id.mu.Lock()
+	defer id.mu.Unlock()
+	if id.users--; id.users == 0 && id.ctx.Err() == nil {
+		id.idle = time.AfterFunc(clientIdleTimeout, id.closeIdleClient)
+	}
+}
+
+func (id *Identity) closeIdleClient() {
+	id.mu.Lock()
+	c := id.client
+	if id.users > 0 || c == nil {
+		id.mu.Unlock()
+		return
+	}
+	id.client = nil
+	clear(id.cache)
+	id.mu.Unlock()
+	c.Close()
+}
+
+// Close ends the identity's requests and background work, waits for them, and closes its connections.
+func (id *Identity) Close() {
+	id.mu.Lock()
+	id.cancel()
+	if id.idle != nil {
+		id.idle.Stop()
+	}
+	c := id.client
+	id.client = nil
+	id.mu.Unlock()
+	if c != nil {
+		c.Close() // first, because it also fails requests that wait for a frozen broker
+	}
+	id.active.Wait()
+}

@@ -1,0 +1,82 @@
+package web
+
+import (
+	"context"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"weir/internal/tool/client"
+)
+
+// Request is one request of a viewer.
+type Request struct {
+	Ctx      context.Context // ends on a timeout, when the browser leaves, and on sign-out
+	Client   *client.Client  // has the viewer's rights; shared, so do not close it, consume with it or keep it
+	Identity *Identity
+	URL      *url.URL
+	Form     url.Values // the query parameters, and the fields of a posted form
+	ReadOnly bool       // leave out the controls for changes; the change path refuses them anyway
+	Demo     Demo       // nil outside weir demo
+
+	remote string
+}
+
+// Value returns a query parameter or form field, or "".
+func (r *Request) Value(name string) string { return r.Form.Get(name) }
+
+// Int returns a parameter that is a whole number from least to most, or fallback if it is empty.
+func (r *Request) Int(name string, fallback, least, most int64) (int64, error) {
+	text := strings.TrimSpace(r.Value(name))
+	if text == "" {
+		return fallback, nil
+	}
+	n, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || n < least || n > most {
+		return 0, Invalid("%s must be a whole number from %d to %d, not %q.", name, least, most, text)
+	}
+	return n, nil
+}
+
+// Link returns a path with query parameters, given as name, value, name, value. Empty values are left out.
+func Link(path string, pairs ...string) string { return link(path, url.Values{}, pairs) }
+
+// LinkWith returns the request's own address with some parameters replaced, or removed by an empty value.
+func (r *Request) LinkWith(pairs ...string) string { return link(r.URL.Path, r.URL.Query(), pairs) }
+
+func link(path string, query url.Values, pairs []string) string {
+	for i := 0; i < len(pairs); i += 2 {
+		if query.Del(pairs[i]); pairs[i+1] != "" {
+			query.Set(pairs[i], pairs[i+1])
+		}
+	}
+	if len(query) == 0 {
+		return path
+	}
+	return path + "?" + query.Encode()
+}
+
+// Demo controls the processes of weir demo.
+type Demo interface {
+	Nodes() []DemoNode
+	Control(node int32, action DemoAction) error
+}
+
+// DemoAction is something that can be done to a node of the demo.
+type DemoAction string
+
+// The actions of the demo.
+const (
+	Kill    DemoAction = "kill"
+	Freeze  DemoAction = "freeze"
+	Thaw    DemoAction = "thaw"
+	Restart DemoAction = "restart" // starts a node, after a controlled shutdown if it is running
+)
+
+// DemoNode is a process of the demo.
+type DemoNode struct {
+	ID     int32
+	PID    int // 0 if it is not running
+	Frozen bool
+	State  string // for display: running, frozen, killed, stopping, stopped, …
+}
