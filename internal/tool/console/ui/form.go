@@ -64,7 +64,9 @@ func (f Field) wrap(control func(...g.Node) g.Node, children ...g.Node) g.Node {
 }
 
 // verbatim keeps browsers from correcting what is typed.
-func verbatim() g.Node { return g.Group{g.Attr("spellcheck", "false"), g.Attr("autocapitalize", "off")} }
+func verbatim() g.Node {
+	return g.Group{g.Attr("spellcheck", "false"), g.Attr("autocapitalize", "off")}
+}
 
 // Input returns a field of one line.
 func Input(f Field, attrs ...g.Node) g.Node {
@@ -132,7 +134,7 @@ func ButtonLink(style Style, label, href string) g.Node {
 }
 
 // InPlace is an attribute for a POST form: the script sends it without leaving the page, then refreshes the live regions.
-// The text of an error response is shown in a banner.
+// The text of an error response is shown in a banner. On a link to another view of the same page, it keeps scroll position and focus.
 func InPlace() g.Node { return h.Data("in-place", "") }
 
 // ConfirmField is the name of the field in which a destructive change is confirmed.

@@ -165,7 +165,7 @@ func (t Table[T]) heading(c Column[T]) g.Node {
 		next = "-" + next
 	}
 	return h.Th(g.Attr("scope", "col"), c.class(), sorted,
-		h.A(h.Href(With(t.URL, t.Prefix+"sort", next, t.Prefix+"page", "")), Text(c.Title)))
+		h.A(h.Href(With(t.URL, t.Prefix+"sort", next, t.Prefix+"page", "")), InPlace(), Text(c.Title)))
 }
 
 func (t Table[T]) filterForm(v View[T], noun string) g.Node {
@@ -212,7 +212,7 @@ func Pager(position, previous, next string) g.Node {
 		if href == "" {
 			return h.Span(h.Class(string(Small)), h.Aria("disabled", "true"), g.Text(label))
 		}
-		return h.A(h.Class(string(Small)), h.Rel(rel), h.Href(href), g.Text(label))
+		return h.A(h.Class(string(Small)), h.Rel(rel), h.Href(href), InPlace(), g.Text(label))
 	}
 	return h.Nav(h.Class("pager"), h.Aria("label", "Pages"), Muted(position), link("Previous", "prev", previous), link("Next", "next", next))
 }
