@@ -1,0 +1,169 @@
+package sharestate
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/test/testnode"
+)
+
+// randomScript returns requests for which the two systems do not differ on purpose: start offsets never fall.
+func randomScript(seed uint64, lines int, starts map[string]int) string {
+	random := rand.New(rand.NewPCG(seed, 0))
+	var out strings.Builder
+	for i := range lines {
+		key := fmt.Sprintf("r%d | %s %d", random.IntN(2), []string{"t", "u"}[random.IntN(2)], random.IntN(2))
+		epoch := int(seed)*100 + i/40
+		leader, state := epoch+random.IntN(2), epoch+random.IntN(2)
+		switch n := random.IntN(100); {
+		case n < 2:
+			fmt.Fprintf(&out, "delete %s\n", key)
+		case n < 10:
+			starts[key] += random.IntN(5)
+			fmt.Fprintf(&out, "init %s state=%d start=%d\n", key, state, starts[key])
+		case n < 30:
+			fmt.Fprintf(&out, "read %s leader=%d\n", key, leader)
+		case n < 40:
+			fmt.Fprintf(&out, "summary %s\n", key)
+		default:
+			starts[key] += random.IntN(3)
+			fmt.Fprintf(&out, "write %s state=%d leader=%d start=%d complete=%d", key, state, leader, starts[key], random.IntN(9))
+			for range random.IntN(4) {
+				first := starts[key] + random.IntN(30)
+				fmt.Fprintf(&out, " %d-%d:%d:%d", first, first+random.IntN(6), 2*random.IntN(3), 1+random.IntN(2))
+			}
+			out.WriteString("\n")
+		}
+	}
+	return out.String()
+}
+
+// everything reads all share partitions of randomScript and changes none.
+const everything = `read r0 | t 0 leader=-1 | t 1 leader=-1 | u 0 leader=-1 | u 1 leader=-1
+read r1 | t 0 leader=-1 | t 1 leader=-1 | u 0 leader=-1 | u 1 leader=-1
+summary r0 | t 0 | t 1 | u 0 | u 1
+summary r1 | t 0 | t 1 | u 0 | u 1
+`
+
+// joinBatches joins adjacent batches of the same state in responses. Weir always does that, and Kafka not always.
+func joinBatches(transcript string) string {
+	lines := strings.Split(transcript, "\n")
+	for i, line := range lines {
+		if !strings.HasPrefix(line, ">") {
+			continue
+		}
+		var words []string
+		for _, word := range strings.Fields(line) {
+			b, ok := parseBatch(word)
+			if n := len(words) - 1; ok {
+				if a, ok := parseBatch(words[n]); ok && a.last+1 == b.first && a.state == b.state {
+					words[n] = fmt.Sprintf("%d-%d:%s", a.first, b.last, b.state)
+					continue
+				}
+			}
+			words = append(words, word)
+		}
+		lines[i] = strings.Join(words, " ")
+	}
+	return strings.Join(lines, "\n")
+}
+
+type printedBatch struct {
+	first int64
+	last  int64
+	state string // with the delivery count
+}
+
+func parseBatch(word string) (b printedBatch, ok bool) {
+	_, err := fmt.Sscanf(word, "%d-%d:%s", &b.first, &b.last, &b.state)
+	return b, err == nil
+}
+
+const stateTopic = "__share_group_state"
+
+// awaitPruning waits until the state topic has been pruned to at most a number of records.
+func awaitPruning(t *testing.T, admin *kadm.Client, records int64) {
+	testnode.Until(t, testnode.Patience, "pruning", func() error {
+		starts, err := admin.ListStartOffsets(t.Context(), stateTopic)
+		if err != nil {
+			return err
+		}
+		ends, err := admin.ListEndOffsets(t.Context(), stateTopic)
+		if err != nil {
+			return err
+		}
+		if start, end := starts[stateTopic][0].Offset, ends[stateTopic][0].Offset; start <= 0 || end-start > records {
+			return fmt.Errorf("the log holds offsets %d to %d", start, end)
+		}
+		return nil
+	})
+}
+
+func restartAs(t *testing.T, n *testnode.Node, s *session, system testnode.System) *session {
+	n.Stop(t)
+	n.Become(t, system)
+	n.Start(t)
+	s = connect(t, n, s.topics)
+	s.awaitCoordinator()
+	return s
+}
+
+func TestStateSurvivesPruningAndAKill(t *testing.T) {
+	n, s := start(t, testnode.Ours, map[string]string{
+		"share.coordinator.cold.partition.snapshot.interval.ms": "50", "share.coordinator.state.topic.prune.interval.ms": "20",
+	})
+	s.run(randomScript(1, 400, map[string]int{}))
+	want := s.run(everything)
+	awaitPruning(t, n.Admin(t), 8)
+	n.Kill(t)
+	n.Start(t)
+	s = connect(t, n, s.topics)
+	s.awaitCoordinator()
+	compare(t, "after the restart", s.run(everything), want)
+}
+
+func TestKafkaAndWeirLoadEachOthersDirectory(t *testing.T) {
+	testnode.NeedsInterop(t)
+	ours, onOurs := start(t, testnode.Ours, nil)
+	theirs, onTheirs := start(t, testnode.Apache, nil)
+	starts := map[string]int{}
+	script := randomScript(1, 600, starts) + everything
+	compare(t, "random requests", onOurs.run(script), joinBatches(onTheirs.run(script)))
+	compare(t, "topic configuration", topicConfig(t, ours), topicConfig(t, theirs))
+	want := joinBatches(onTheirs.run(everything))
+
+	// Weir continues Kafka's log and prunes it, and Kafka continues Weir's.
+	theirs.SetProp(t, "share.coordinator.state.topic.prune.interval.ms", "20")
+	weirOnTheirs := restartAs(t, theirs, onTheirs, testnode.Ours)
+	compare(t, "Weir on Kafka's directory", weirOnTheirs.run(everything), want)
+	kafkaOnOurs := restartAs(t, ours, onOurs, testnode.Apache)
+	compare(t, "Kafka on Weir's directory", joinBatches(kafkaOnOurs.run(everything)), want)
+	script = randomScript(2, 300, starts) + everything
+	compare(t, "random requests after the exchange", weirOnTheirs.run(script), joinBatches(kafkaOnOurs.run(script)))
+	want = joinBatches(kafkaOnOurs.run(everything))
+	ours.Stop(t)
+
+	awaitPruning(t, theirs.Admin(t), 300)
+	kafkaAgain := restartAs(t, theirs, weirOnTheirs, testnode.Apache)
+	compare(t, "Kafka on a log that Weir pruned", joinBatches(kafkaAgain.run(everything)), want)
+}
+
+// topicConfig returns the configs that are set on the state topic.
+func topicConfig(t *testing.T, n *testnode.Node) string {
+	configs, err := n.Admin(t).DescribeTopicConfigs(t.Context(), stateTopic)
+	if err != nil {
+		t.Fatal(err)
+	}
+	set := map[string]string{}
+	for _, c := range configs[0].Configs {
+		if c.Source == kmsg.ConfigSourceDynamicTopicConfig {
+			set[c.Key] = c.MaybeValue()
+		}
+	}
+	return fmt.Sprint(set)
+}
