@@ -171,7 +171,8 @@ func TestShareGroupIsDeletedAfterItsState(t *testing.T) {
 			r.Errorf("deleted %v", deletion.deletes)
 		}
 		deletion.end(nil)
-		if err, d := answered(r, "DeleteGroups", deleted), r.groups.DescribeShare(r.ctx, "g"); err != nil || d.ErrorCode != kerr.GroupIDNotFound.Code {
+		err, d := answered(r, "DeleteGroups", deleted), r.groups.DescribeShare(r.ctx, "g")
+		if err != nil || d.ErrorCode != kerr.GroupIDNotFound.Code {
 			r.Errorf("%v, %+v", err, d)
 		}
 	})

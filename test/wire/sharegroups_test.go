@@ -59,6 +59,18 @@ func (s *session) shareBeat(what, group, member string, epoch int32, topics ...s
 	return r.MemberEpoch
 }
 
+// shareNews repeats a heartbeat until its epoch or assignment changes: the coordinator learns of topics with a delay.
+func (s *session) shareNews(what, group, member string, epoch int32) int32 {
+	s.Helper()
+	var r *kmsg.ShareGroupHeartbeatResponse
+	s.eventually(what, func() bool {
+		r = s.ask(shareHeartbeat(group, member, epoch), 1).(*kmsg.ShareGroupHeartbeatResponse)
+		return r.MemberEpoch != epoch || r.Assignment != nil
+	})
+	s.show(what, r)
+	return r.MemberEpoch
+}
+
 func (s *session) shareDescribed(what string, groups ...string) {
 	s.Helper()
 	r := s.ask(&kmsg.ShareGroupDescribeRequest{GroupIDs: groups, IncludeAuthorizedOperations: true}, 1).(*kmsg.ShareGroupDescribeResponse)
@@ -207,13 +219,12 @@ func shareGroupLife(s *session) {
 	b = s.shareBeat("b gets the topic", g, "b", b)
 
 	s.ask(morePartitions(u, 3), 3)
-	s.eventually("the topic has grown", func() bool { return s.leads(u, 3) })
-	b = s.shareBeat("the topic has grown", g, "b", b)
+	b = s.shareNews("the topic has grown", g, "b", b)
 	s.awaitShareState(g, 4)
 	b = s.shareBeat("b gets the new partition", g, "b", b)
 	s.deleteTopic(u)
 	s.awaitShareState(g, 1)
-	s.shareBeat("the topic is deleted", g, "b", b)
+	s.shareNews("the topic is deleted", g, "b", b)
 
 	s.shareBeat("b leaves", g, "b", -1)
 	s.shareBeat("a is alone", g, "a", a)
@@ -235,6 +246,13 @@ func shareGroupInterval(s *session) {
 	s.shareBeat("b joins", g, "b", 0, t)
 	s.shareDescribed("two members", g)
 	s.shareRecordTypes(g)
+
+	g = s.shareGroupWith("deleted", "15000")
+	s.ask(alterShareOffsets(g, t, 0, 0), 0)
+	a = s.shareBeat("a joins another group", g, "a", 0, t)
+	s.deleteTopic(t)
+	s.awaitShareState(g, 0)
+	s.shareNews("a deleted topic is taken away at once", g, "a", a)
 }
 
 func shareGroupTypes(s *session) {

@@ -66,12 +66,11 @@ func (s *Step) Heartbeat(q *kmsg.ShareGroupHeartbeatRequest, from classic.Client
 		old = &member{}
 	}
 	settings := s.settings()
-	resubscribed := s.updateMember(old, q, from)
-	missing := s.checkTopics(resubscribed)
+	missing := s.checkTopics(s.updateMember(old, q, from))
 	if s.targetsDue(settings.AssignmentInterval) {
 		s.computeTargets()
 	}
-	s.moveToTarget(q.MemberID, resubscribed)
+	s.moveToTarget(q.MemberID)
 	if len(missing) > 0 {
 		s.beginInitialization(missing)
 	}
@@ -210,12 +209,9 @@ func (s *Step) computeTargets() {
 	s.write(KindTarget, "", &records.ShareGroupTargetAssignmentMetadataValue{AssignmentEpoch: g.Epoch, AssignmentTimestamp: s.Now.UnixMilli()})
 }
 
-// moveToTarget gives a member its target, less the topics that it has dropped since the target was computed.
-func (s *Step) moveToTarget(id string, resubscribed bool) {
+// moveToTarget gives a member its target, less the topics that were deleted or unsubscribed since it was computed.
+func (s *Step) moveToTarget(id string) {
 	m, epoch := s.Group.member(id), s.Group.assignmentEpoch
-	if m.epoch == epoch && !resubscribed {
-		return
-	}
 	assigned := maps.Clone(s.Group.target(id))
 	maps.DeleteFunc(assigned, func(topic uuid.UUID, _ []int32) bool {
 		t, ok := s.Image.TopicByID(topic)

@@ -105,7 +105,14 @@ func (w *world) heartbeat(id string, epoch int32, topics []string) {
 	switch {
 	case err != nil && err != ErrBusy, ok && epoch == leaveEpoch:
 		delete(w.epochs, id)
-	case !ok, topics == nil && w.chance(8): // the response is lost
+	case !ok:
+	case topics == nil && w.chance(8):
+		// The response is lost. If the epoch cannot reveal that, only the full request that clients send after a timeout does.
+		if res.MemberEpoch == epoch {
+			w.faults = false
+			w.heartbeat(id, epoch, w.group.member(id).topics)
+			w.faults = true
+		}
 	default:
 		w.epochs[id] = res.MemberEpoch
 		if res.Assignment != nil {
