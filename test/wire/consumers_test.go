@@ -28,7 +28,7 @@ func consumerCases() []testCase {
 		{name: "consumer-upgrade", run: consumerUpgrade},
 		{name: "consumer-downgrade", run: consumerDowngrade},
 		{name: "consumer-emptied", run: consumerEmptied},
-	}, consumerRuleCases()...)
+	}, append(consumerRuleCases(), streamsGroupCases()...)...)
 }
 
 // beat is a heartbeat that tells nothing but who sends it.

@@ -227,9 +227,9 @@ func (s *State) listStreams(states, types []string) (out []kmsg.ListGroupsRespon
 		return nil
 	}
 	for id, g := range s.StreamsGroups() {
-		e := kmsg.NewListGroupsResponseGroup()
-		e.Group, e.ProtocolType, e.GroupType, e.GroupState = id, streams.Protocol, streams.Protocol, g.State().String()
-		if matches(states, e.GroupState) {
+		e, state := kmsg.NewListGroupsResponseGroup(), g.State()
+		e.Group, e.ProtocolType, e.GroupType, e.GroupState = id, streams.Protocol, streams.Protocol, state.String()
+		if matches(states, e.GroupState) || state == streams.NotReady && matches(states, "not_ready") { // Kafka's spelling
 			out = append(out, e)
 		}
 	}

@@ -55,7 +55,8 @@ func (g *Group) Heartbeat(s *Step, q *request, from classic.Client) (*response, 
 	r := newResponse(q, m.epoch)
 	r.HeartbeatIntervalMillis = int32(s.Settings.Heartbeat.Milliseconds())
 	r.Status, s.Missing = d.statuses(m, delay, layout), layout.Missing
-	if q.MemberEpoch != m.epoch && q.MemberEpoch == before.previousEpoch || q.MemberEpoch == 0 || !slices.Equal(m.assigned, before.assigned) {
+	missedResponse := q.MemberEpoch < before.epoch
+	if q.MemberEpoch == 0 || missedResponse || !slices.Equal(m.assigned, before.assigned) {
 		r.ActiveTasks, r.StandbyTasks, r.WarmupTasks = m.assigned.rows(active), m.assigned.rows(standby), m.assigned.rows(warmup)
 	}
 	if r.EndpointInformationEpoch = d.endpointEpoch(); r.EndpointInformationEpoch != q.EndpointInformationEpoch {

@@ -120,7 +120,7 @@ func readTarget(v *records.StreamsGroupTargetAssignmentMemberValue) tasks {
 func (m *member) currentValue() *records.StreamsGroupCurrentMemberAssignmentValue {
 	rows := func(s tasks, r role) (out []currentRow) {
 		for id, run := range s.bySubtopology(r) {
-			row := currentRow{SubtopologyID: id, Partitions: run.partitions()}
+			row := currentRow{SubtopologyID: id, Partitions: run.partitions(), AssignmentEpochs: []int32{}}
 			for i := 0; r == active && i < len(run); i++ {
 				row.AssignmentEpochs = append(row.AssignmentEpochs, run[i].granted)
 			}

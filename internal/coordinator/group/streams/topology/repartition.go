@@ -37,15 +37,17 @@ func (r *resolver) sizeRepartitionTopics() error {
 				continue
 			}
 			r.wanted[sink], orderMatters[sink] = widest, inherits || writers[sink] > 1
-			if orderMatters[sink] {
-				r.wanted[sink] = r.count(sink)
-			}
 			for _, reader := range r.readers[sink] {
 				if !scheduled[reader] {
 					scheduled[reader] = true
 					turns.Insert(turn + (reader-turn%n+n)%n)
 				}
 			}
+		}
+	}
+	for topic, matters := range orderMatters { // afterwards, so that no count depends on which topics were created first
+		if matters {
+			r.wanted[topic] = r.count(topic)
 		}
 	}
 	return r.checkSized()
