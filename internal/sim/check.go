@@ -19,7 +19,8 @@ type checker struct {
 
 	outcomes *outcomes // of the workers' transactions
 	offsets  offsets
-	void     bool // of what workers rely on, something committed may be lost: nothing is promised to them any more
+	shares   *deliveries // nil without a share group
+	void     bool        // of what workers rely on, something committed may be lost: nothing is promised to them any more
 	meta     metaTruth
 	fork     *fork           // nil while there is one metadata history
 	leaders  map[int32]int32 // of the quorum, by epoch
@@ -42,6 +43,7 @@ type truth struct {
 	uncleanRun int     // unclean elections since all checks last applied
 	deleted    int64   // the highest offset of any DeleteRecords
 	forgot     bool    // a leader did not know a producer, because all its batches were deleted
+	pruned     bool    // its coordinator deletes records
 	isrChanges int
 }
 
@@ -151,6 +153,12 @@ func (c *checker) node(n *node) {
 // replica compares what is new on one replica.
 func (c *checker) replica(n *node, t *truth, r *partition.Replica) {
 	v, s, o, log := &t.views[n.id-1], r.Status(), r.Log().Offsets(), r.Log()
+	if t.pruned && o.LogStart > t.deleted {
+		c.w.count.SharePruned++
+		if t.deleted = o.LogStart; t.deleted > t.end() { // committed and deleted within one step
+			t.committed, t.floor = nil, t.deleted
+		}
+	}
 	if o.LogStart > t.deleted {
 		c.w.fail("node %d: %s starts at %d, but only records below %d were to be deleted", n.id, t.name, o.LogStart, t.deleted)
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/coordinator"
+	"weir/internal/coordinator/sharestore"
 	"weir/internal/coordinator/txns"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/kraft"
@@ -27,6 +28,9 @@ const (
 func (w *World) topics() []string {
 	if w.set.Workers {
 		return []string{safeTopic, outTopic, coordinator.OffsetsTopic, txns.Topic}
+	}
+	if w.set.Shares {
+		return []string{safeTopic, coordinator.OffsetsTopic, sharestore.Topic}
 	}
 	return []string{safeTopic, wildTopic}
 }
@@ -68,6 +72,8 @@ func (a *admin) step() {
 		req = a.change()
 	case active < 3:
 		return
+	case w.set.Shares && len(img.Configs(image.ResourceGroup, shareGroup)) == 0:
+		req = w.configureShareGroup()
 	default:
 		if _, ok := img.Topic(safeTopic); ok {
 			return
@@ -106,6 +112,10 @@ func (a *admin) lookAt(img *image.Image) {
 	if a.w.set.Workers {
 		written = parts[:2]
 		a.w.startWorkers(parts)
+	}
+	if a.w.set.Shares {
+		written = parts[:2]
+		a.w.startSharers(parts)
 	}
 	for _, p := range a.w.producers {
 		p.begin(written)
@@ -211,8 +221,8 @@ func (w *World) startClients() {
 		w.producers = append(w.producers, &producer{w: w, index: i, acks: acks, pid: int64(1000 * (i + 1)), to: -1})
 	}
 	consumers := 2
-	if w.set.Workers {
-		consumers = 1 // another one reads what the workers write
+	if w.set.coordinated() {
+		consumers = 1 // others read what the workers write, or in the share group
 	}
 	for i := range consumers {
 		w.consumers = append(w.consumers, &consumer{w: w, index: i})

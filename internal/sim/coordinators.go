@@ -11,17 +11,23 @@ import (
 	"weir/internal/coordinator/group"
 	"weir/internal/coordinator/group/classic"
 	kip848 "weir/internal/coordinator/group/consumer"
+	"weir/internal/coordinator/group/share"
+	"weir/internal/coordinator/sharestore"
 	"weir/internal/coordinator/txn"
 	"weir/internal/coordinator/txns"
 	"weir/internal/metadata/image"
 	"weir/internal/replication/partition"
+	"weir/internal/share/delivery"
 )
 
-// coordinators are those of groups and transactions on one broker.
+// coordinators are those of groups, transactions and share state on one broker, with its share partitions.
 type coordinators struct {
 	groups  *coordinator.Groups
 	txns    *txns.Coordinator
 	markers *api.Markers
+
+	shareState *sharestore.Coordinator
+	delivery   *delivery.Manager
 }
 
 // openCoordinators makes what package broker makes in groups.go and txns.go.
@@ -44,16 +50,19 @@ func (n *node) openCoordinators() *coordinators {
 		Write:   c.markers.Write,
 		Buffers: w.batches, Clock: stallingClock{n.clock, &w.states}, Logger: n.logger,
 	})
+	n.openShares(c)
+	members := func(*image.Image, string) kip848.Settings {
+		return kip848.Settings{Session: memberMs * time.Millisecond, Heartbeat: memberMs / 5 * time.Millisecond}
+	}
 	c.groups = coordinator.NewGroups(coordinator.GroupsOptions{
 		Config: &group.Config{
 			Classic:    classic.Config{MaxSize: 100, InitialDelay: 20 * time.Millisecond},
 			MinSession: time.Millisecond, MaxSession: time.Minute, Retention: time.Hour, CheckEvery: time.Hour, MaxMetadata: 4096,
 			Consumer: kip848.Config{MaxSize: 100, ClassicMaxSize: 100, Assignors: []string{"uniform", "range"}, Upgrade: true, Downgrade: true, RegexRefresh: time.Hour},
-			Settings: func(*image.Image, string) kip848.Settings {
-				return kip848.Settings{Session: memberMs * time.Millisecond, Heartbeat: memberMs / 5 * time.Millisecond}
-			},
+			Settings: members,
+			Share:    share.Config{MaxSize: 100, InitializeRetry: memberMs * time.Millisecond, Settings: members},
 		},
-		Partitions: 1, Timeout: timeout, LoadBuffer: 300, Image: images.Image, Txns: c.txns,
+		Partitions: 1, Timeout: timeout, LoadBuffer: 300, Image: images.Image, Txns: c.txns, ShareState: c.shareState.Client,
 		Buffers: w.batches, Clock: stallingClock{n.clock, &w.offsets}, Rand: w.dice.Split(), Logger: n.logger,
 	})
 	c.markers.Groups = c.groups
@@ -64,12 +73,14 @@ func (n *node) openCoordinators() *coordinators {
 func (c *coordinators) Leads(r *partition.Replica, epoch int32) {
 	c.groups.Leads(r, epoch)
 	c.txns.Leads(r, epoch)
+	c.shareState.Leads(r, epoch)
 }
 
 // LeadsNot ends what Leads began.
 func (c *coordinators) LeadsNot(r *partition.Replica) {
 	c.groups.LeadsNot(r)
 	c.txns.LeadsNot(r)
+	c.shareState.LeadsNot(r)
 }
 
 // overWire is a request as it will arrive: a copy, with what its version has.

@@ -178,12 +178,12 @@ func endsInTransaction(raw []byte) (open bool) {
 // crash ends a process; with power the machine goes with it, and what it did not sync. With workers it must not be the
 // last in-sync replica of anything: an unclean election would end all that is promised to them.
 func (w *World) crash(n *node, power bool) {
-	if !n.up || w.stalled > 0 || w.set.Workers && !w.mayLosePower(n) {
+	if !n.up || w.stalled > 0 || w.set.coordinated() && !w.mayLosePower(n) {
 		return
 	}
 	n.kill(power)
 	n.restartIn(n.downtime())
-	if !w.set.Workers && w.dice.IntN(12) == 0 { // all of them, as in a rack
+	if !w.set.coordinated() && w.dice.IntN(12) == 0 { // all of them, as in a rack
 		for _, o := range w.nodes {
 			if o.up {
 				o.kill(false)
@@ -406,7 +406,7 @@ func (w *World) well() bool {
 			}
 		}
 	}
-	return !w.set.Workers || w.settled()
+	return (!w.set.Workers || w.settled()) && (!w.set.Shares || w.check.shares.drained())
 }
 
 // finish compares all of every log once the cluster is well.

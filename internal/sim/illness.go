@@ -49,5 +49,8 @@ func (w *World) illness() string {
 	if w.set.Workers && w.check.outcomes != nil {
 		out = append(out, fmt.Sprintf("the output is read to %d and has the input to %v", w.check.outcomes.read, w.check.outcomes.next))
 	}
+	if w.check.shares != nil {
+		out = append(out, w.check.shares.String())
+	}
 	return strings.Join(out, "\n  ")
 }

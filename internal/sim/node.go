@@ -73,7 +73,7 @@ type node struct {
 	q            *quorum.Node
 	replicas     *replication.Manager
 	tasks        tasks
-	coordinators *coordinators // nil without workers
+	coordinators *coordinators // nil without workers or a share group
 	member       *lifecycle.Lifecycle
 	watchdog     *watchdog.Watchdog
 	observed     *watchdog.FS
@@ -172,14 +172,15 @@ func (n *node) open() (err error) {
 		Contact:    func(id int32) isr.Contact { return n.watchdog.Contact(id) },
 		Fetch:      replication.FetchSettings{Fetchers: 1, MaxWait: fetchWaitMs * time.Millisecond, MinBytes: 1, MaxBytes: 1 << 20, PartitionMax: 1 << 20, Backoff: 40 * time.Millisecond},
 	}
-	if w.set.Workers {
+	if w.set.coordinated() {
 		n.coordinators = n.openCoordinators()
 		o.Leaderships = n.coordinators
 	}
 	n.replicas = replication.New(o)
 	n.q.Subscribe(watcher{n})
 	n.q.Subscribe(n.replicas)
-	if w.set.Workers {
+	if w.set.coordinated() {
+		n.q.Subscribe(n.coordinators.shareState)
 		n.q.Subscribe(n.coordinators.groups)
 	}
 	n.openWatchdog()
@@ -236,7 +237,10 @@ func bootstrap(txnVersion int16) []records.Versioned {
 	level := func(name string, l int16) records.Versioned {
 		return records.Versioned{Record: &records.FeatureLevelRecord{Name: name, FeatureLevel: l}}
 	}
-	return []records.Versioned{level(image.FeatureMetadata, image.MetadataLatest), level(image.FeatureELR, 1), level(image.FeatureGroup, 1), level(image.FeatureTransaction, txnVersion)}
+	return []records.Versioned{
+		level(image.FeatureMetadata, image.MetadataLatest), level(image.FeatureELR, 1), level(image.FeatureGroup, 1),
+		level(image.FeatureTransaction, txnVersion), level(image.FeatureShare, 1),
+	}
 }
 
 // wakeAt sees to it that the node is polled at t.

@@ -85,6 +85,7 @@ func (n *node) openHandlers() {
 	if c := n.coordinators; c != nil {
 		c.markers.Replicas = n.replicas
 		wiring.Groups, wiring.Txns, wiring.Markers = c.groups, c.txns, c.markers
+		wiring.ShareState, wiring.Delivery = c.shareState, c.delivery
 	}
 	n.handlers = map[kmsg.Key]api.Handler{}
 	for _, h := range wiring.BrokerTable().Handlers() {
@@ -116,6 +117,9 @@ func (n *node) serve(req kmsg.Request) answer {
 	if n.coordinators == nil {
 		return answer{res: n.handle(req)}
 	}
+	if n.w.check.shares != nil {
+		return answer{res: n.w.check.shares.serve(n, req)}
+	}
 	var from int64
 	written := n.w.check.writtenBy(req)
 	if written != nil {
@@ -140,6 +144,12 @@ func (n *node) handle(req kmsg.Request) kmsg.Response {
 		return n.coordinators.groups.Join(ctx, q, from)
 	case *kmsg.ConsumerGroupHeartbeatRequest:
 		return n.coordinators.groups.ConsumerHeartbeat(ctx, q, from)
+	case *kmsg.ShareGroupHeartbeatRequest:
+		res, refused := n.coordinators.groups.ShareHeartbeat(ctx, q, from)
+		if refused != nil {
+			return &kmsg.ShareGroupHeartbeatResponse{ErrorCode: refused.Kind.Code}
+		}
+		return res
 	}
 	res := n.handlers[kmsg.Key(req.Key())].Handle(ctx, &api.Call{Conn: &n.w.conn}, req)
 	if p, ok := res.(wire.Pending); ok {
@@ -152,18 +162,20 @@ func (n *node) handle(req kmsg.Request) kmsg.Response {
 	case wire.Message:
 		return r.Response
 	case *wire.FetchResponse:
-		return n.transmit(r)
+		return n.transmit(r, &kmsg.FetchResponse{Version: r.Version})
+	case *wire.ShareFetchResponse:
+		return n.transmit(r, &kmsg.ShareFetchResponse{Version: r.Body.Version})
 	}
 	return nil
 }
 
 // transmit encodes a fetch response and decodes it as its receiver does. It returns nil if the records cannot be read
 // any more, because the log was truncated meanwhile.
-func (n *node) transmit(r *wire.FetchResponse) kmsg.Response {
+func (n *node) transmit(r wire.RegionResponse, res kmsg.Response) kmsg.Response {
 	const headerLen = 9 // size, correlation id and no tagged fields
 	defer r.Release()
 	g := &n.w.frame
-	n.w.must(r.Encode(g, wire.Header{Key: int16(kmsg.Fetch), Version: r.Version}))
+	n.w.must(r.Encode(g, wire.Header{Key: res.Key(), Version: res.GetVersion()}))
 	raw, at := make([]byte, 0, g.Size), headerLen
 	for _, p := range g.Parts {
 		raw, at = append(append(raw, g.Buf[at:p.Meta]...), p.Bytes...), p.Meta
@@ -174,7 +186,6 @@ func (n *node) transmit(r *wire.FetchResponse) kmsg.Response {
 			}
 		}
 	}
-	res := &kmsg.FetchResponse{Version: r.Version}
 	n.w.must(res.ReadFrom(append(raw, g.Buf[at:]...)))
 	return res
 }

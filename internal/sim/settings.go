@@ -41,6 +41,10 @@ type Settings struct {
 	Ending       ending
 	Detection    detection
 	Balance      bool // the controller moves replicas by itself
+
+	Shares        bool // a share group reads, too
+	Deliveries    int  // its delivery limit
+	SnapshotEvery int  // updates between two snapshots of a share partition
 }
 
 // ending is what happens to the cluster once it has recovered.
@@ -76,6 +80,7 @@ func draw(d *rng.Source) Settings {
 	s.AtomicBytes = min(s.AtomicBytes, int(s.BatchBytes)-250) // what is atomic must fit into a batch
 	s.drawDetection(d)
 	s.drawBalance(d)
+	s.drawShares(d)
 	return s
 }
 
@@ -147,7 +152,7 @@ type Counters struct {
 	Committed      int // transactions of workers, as they know
 	Zombies        int // workers that died or hung
 	Shown          int // batches read with read_committed
-	Runs, Void     int // with workers; those of them in which a partition that they use had an unclean election
+	Runs, Void     int // with workers; those with workers or a share group in which a partition had an unclean election
 	Blackouts      int
 	Wipes          int
 	Rollbacks      int
@@ -165,6 +170,11 @@ type Counters struct {
 	PartialFaults  int
 	Replaced       int
 	Hiccups        int
+	ShareRuns      int
+	ShareConfirmed int
+	ShareExhausted int
+	ShareMoved     int
+	SharePruned    int
 }
 
 // counts are the counters with their names, in the order in which they are told.
@@ -176,7 +186,7 @@ func (c *Counters) counts() []named {
 		{"failed disks", &c.Disks}, {"full disks", &c.Full}, {"nodes parted", &c.Parted}, {"elections of the quorum", &c.Elections},
 		{"batches acked with acks=all", &c.Acked}, {"batches read", &c.Read}, {"steps", &c.Steps},
 		{"transactions committed", &c.Committed}, {"workers that died or hung", &c.Zombies}, {"batches read with read_committed", &c.Shown},
-		{"runs with workers", &c.Runs}, {"of them with an unclean election", &c.Void},
+		{"runs with workers", &c.Runs}, {"runs voided by an unclean election", &c.Void},
 		{"power cuts of the whole cluster", &c.Blackouts},
 		{"wiped disks", &c.Wipes},
 		{"rolled-back disks", &c.Rollbacks},
@@ -194,6 +204,11 @@ func (c *Counters) counts() []named {
 		{"handovers", &c.Handovers},
 		{"partial cuts and full disks survived in time", &c.PartialFaults},
 		{"runs of hiccups without a verdict", &c.Hiccups},
+		{"runs with a share group", &c.ShareRuns},
+		{"confirmed accepts and rejects", &c.ShareConfirmed},
+		{"records at their delivery limit", &c.ShareExhausted},
+		{"redeliveries by a new leader", &c.ShareMoved},
+		{"prunings of share state", &c.SharePruned},
 	}
 }
 

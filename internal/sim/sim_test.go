@@ -138,9 +138,13 @@ func byName(c Counters) map[string]int {
 	return out
 }
 
-// TestSameSeedSameRun: a seed replays exactly, down to the log.
+// TestSameSeedSameRun: a seed replays exactly, down to the log. The seeds include one with a share group.
 func TestSameSeedSameRun(t *testing.T) {
-	for seed := uint64(1); seed <= uint64(max(*seedsFlag, 6)); seed++ {
+	shares := false
+	for seed := uint64(1); seed <= uint64(max(*seedsFlag, 6)) || !shares; seed++ {
+		if shares = shares || draw(rng.New(seed)).Shares; !shares && seed > uint64(max(*seedsFlag, 6)) {
+			continue
+		}
 		var logs [2]bytes.Buffer
 		for i := range logs {
 			if _, err := Run(seed, slog.New(slog.NewTextHandler(&logs[i], nil))); err != nil {

@@ -20,18 +20,19 @@ import (
 
 // World is one cluster, its network, its clients and its time.
 type World struct {
-	seed    uint64
-	set     Settings
-	dice    *rng.Source
-	clock   *clock.Manual
-	static  *config.Static
-	topic   *config.Topic
-	rules   *quorum.ConfigRules
-	logger  *slog.Logger
-	buffers *segment.Buffers
-	batches *batch.Pool
-	frame   wire.Gather
-	conn    network.Conn // stands for every connection
+	seed      uint64
+	set       Settings
+	dice      *rng.Source
+	clock     *clock.Manual
+	static    *config.Static
+	effective *config.Effective
+	topic     *config.Topic
+	rules     *quorum.ConfigRules
+	logger    *slog.Logger
+	buffers   *segment.Buffers
+	batches   *batch.Pool
+	frame     wire.Gather
+	conn      network.Conn // stands for every connection
 
 	queue   events
 	seq     uint64
@@ -44,7 +45,7 @@ type World struct {
 	idle                    []*task // coroutines that nobody uses
 	clients                 tasks   // that are not on a node
 	slots                   []slot  // workers
-	members                 int     // of groups, by KIP-848, so far
+	members                 int     // of consumer and share groups, so far
 	producerID              int64   // that was given out last
 	inputs                  []part
 	output, offsets, states image.PartitionID // that workers use
@@ -290,11 +291,13 @@ func (w *World) newest() *node {
 }
 
 func (w *World) configure() (err error) {
-	text := "process.roles=broker,controller\nnode.id=1\ncontroller.listener.names=C\nreplication.quota.window.num=2\n"
+	text := "process.roles=broker,controller\nnode.id=1\ncontroller.listener.names=C\nreplication.quota.window.num=2\n" +
+		fmt.Sprintf("group.share.record.lock.duration.ms=%d\ngroup.share.min.record.lock.duration.ms=%[1]d\n", shareLockMs)
 	if w.static, _, err = config.Load("sim", []byte(text), nil); err != nil {
 		return err
 	}
 	w.rules = quorum.NewConfigRules(w.static)
-	w.topic, err = config.NewEffective(w.static, nil, nil).Topic(nil)
+	w.effective = config.NewEffective(w.static, nil, nil)
+	w.topic, err = w.effective.Topic(nil)
 	return err
 }

@@ -1,0 +1,251 @@
+package sim
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/protocol/batch"
+	"weir/internal/share"
+	"weir/internal/share/delivery"
+)
+
+// deliveries checks the promises of a share group. It looks at requests and responses at the brokers, since either can be lost.
+//
+//   - The start offset passes a record only after a member has accepted or rejected it, or its last delivery.
+//   - A delivery count is never above the limit or the number of real deliveries, and rises within a leader epoch.
+//   - A locked record goes to nobody else within a leader epoch.
+//   - A record whose accept or reject was confirmed is not delivered again. As in Kafka, an earlier leader that has not yet
+//     learned of its successor may still do so.
+type deliveries struct {
+	w       *World
+	state   part // of __share_group_state
+	members []*sharer
+	records []map[int64]*shared // by partition and offset
+	starts  []int64             // by partition: the highest stored start offset seen
+}
+
+// shared is the history of one record.
+type shared struct {
+	times     int
+	exhausted bool  // it was delivered with the highest count
+	verdicts  int   // accepts and rejects that a leader has received and not refused
+	confirmed int32 // the leader epoch of the first confirmed one; -1 for none
+
+	// Of the delivery by the newest leader.
+	epoch       int32
+	count       int16
+	holder      string
+	lockedUntil time.Time
+}
+
+// acknowledgement is of one offset.
+type acknowledgement struct {
+	partition int32
+	offset    int64
+	record    *shared
+	epoch     int32
+}
+
+func (d *deliveries) record(partition int32, offset int64) *shared {
+	r := d.records[partition][offset]
+	if r == nil {
+		r = &shared{confirmed: -1, epoch: -1}
+		d.records[partition][offset] = r
+	}
+	return r
+}
+
+func (d *deliveries) leaderEpoch(n *node, partition int32) int32 {
+	r, err := n.replicas.Replica(d.w.inputs[partition].id.Topic, partition)
+	if err != nil {
+		return -1
+	}
+	return r.Status().LeaderEpoch
+}
+
+// serve handles a request, and checks it if it is one of a share session.
+func (d *deliveries) serve(n *node, req kmsg.Request) kmsg.Response {
+	verdicts := d.arrive(n, req)
+	res := n.handle(req)
+	switch r := res.(type) {
+	case *kmsg.ShareAcknowledgeResponse:
+		d.refuse(verdicts, r.ErrorCode)
+		for _, t := range r.Topics {
+			for _, p := range t.Partitions {
+				d.conclude(verdicts, p.Partition, p.ErrorCode)
+			}
+		}
+	case *kmsg.ShareFetchResponse:
+		d.refuse(verdicts, r.ErrorCode)
+		for _, t := range r.Topics {
+			for _, p := range t.Partitions {
+				d.conclude(verdicts, p.Partition, p.AcknowledgeErrorCode)
+				d.deliver(n, *req.(*kmsg.ShareFetchRequest).MemberID, &p)
+			}
+		}
+	}
+	return res
+}
+
+// arrive ends the locks that a request may end, and returns its accepts and rejects.
+func (d *deliveries) arrive(n *node, req kmsg.Request) (verdicts []acknowledgement) {
+	note := func(member string, partition int32, first int64, types []int8) {
+		for i, kind := range types {
+			offset := first + int64(i)
+			r := d.record(partition, offset)
+			if r.holder == member && kind != share.Renew {
+				r.holder = ""
+			}
+			if kind == share.Accept || kind == share.Reject {
+				r.verdicts++
+				verdicts = append(verdicts, acknowledgement{partition, offset, r, d.leaderEpoch(n, partition)})
+			}
+		}
+	}
+	switch q := req.(type) {
+	case *kmsg.ShareFetchRequest:
+		for _, p := range q.Topics[0].Partitions {
+			for _, b := range p.AcknowledgementBatches {
+				note(*q.MemberID, p.Partition, b.FirstOffset, b.AcknowledgeTypes)
+			}
+		}
+	case *kmsg.ShareAcknowledgeRequest:
+		for _, p := range q.Topics[0].Partitions {
+			for _, b := range p.AcknowledgementBatches {
+				note(*q.MemberID, p.Partition, b.FirstOffset, b.AcknowledgeTypes)
+			}
+		}
+		if q.ShareSessionEpoch == delivery.FinalEpoch {
+			d.unlock(*q.MemberID)
+		}
+	}
+	return verdicts
+}
+
+func (d *deliveries) unlock(member string) {
+	for _, records := range d.records {
+		for _, r := range records {
+			if r.holder == member {
+				r.holder = ""
+			}
+		}
+	}
+}
+
+// refuse takes back the verdicts of a request that has failed as a whole.
+func (d *deliveries) refuse(verdicts []acknowledgement, code int16) {
+	for _, a := range verdicts {
+		if code != 0 {
+			a.record.verdicts--
+		}
+	}
+}
+
+// conclude notes the outcome of a partition's verdicts. After most errors they may have been stored or not.
+func (d *deliveries) conclude(verdicts []acknowledgement, partition int32, code int16) {
+	for _, a := range verdicts {
+		switch r := a.record; {
+		case a.partition != partition:
+		case code == kerr.InvalidRecordState.Code, code == kerr.InvalidRequest.Code:
+			r.verdicts--
+		case code == 0 && r.confirmed < 0:
+			r.confirmed = a.epoch
+			d.w.count.ShareConfirmed++
+			if r.epoch > a.epoch {
+				d.broken(partition, a.offset, "is confirmed in leader epoch %d, but was delivered in epoch %d", a.epoch, r.epoch)
+			}
+		}
+	}
+}
+
+func (d *deliveries) deliver(n *node, member string, p *kmsg.ShareFetchResponseTopicPartition) {
+	epoch, now, sent := d.leaderEpoch(n, p.Partition), d.w.clock.Now(), d.sentOffsets(n, p)
+	for _, a := range p.AcquiredRecords {
+		for offset := a.FirstOffset; offset <= a.LastOffset; offset++ {
+			r := d.record(p.Partition, offset)
+			r.times++
+			switch count := a.DeliveryCount; {
+			case !sent[offset]:
+				d.broken(p.Partition, offset, "is acquired, but is not in the response")
+			case r.confirmed >= 0 && r.confirmed <= epoch:
+				d.broken(p.Partition, offset, "returns in leader epoch %d after a confirmed accept or reject in epoch %d", epoch, r.confirmed)
+			case int(count) > min(r.times, d.w.set.Deliveries), count < 1, r.epoch == epoch && count <= r.count:
+				d.broken(p.Partition, offset, "has the count %d at delivery %d in leader epoch %d, after %d in epoch %d",
+					count, r.times, epoch, r.count, r.epoch)
+			case r.epoch == epoch && r.holder != "" && now.Before(r.lockedUntil):
+				d.broken(p.Partition, offset, "goes to %s while %s holds it", member, r.holder)
+			}
+			if r.epoch >= 0 && r.epoch < epoch {
+				d.w.count.ShareMoved++
+			}
+			if !r.exhausted && int(a.DeliveryCount) == d.w.set.Deliveries {
+				r.exhausted = true
+				d.w.count.ShareExhausted++
+			}
+			if r.epoch <= epoch { // the product counts whole milliseconds
+				r.epoch, r.count, r.holder, r.lockedUntil = epoch, a.DeliveryCount, member, now.Add((shareLockMs-1)*time.Millisecond)
+			}
+		}
+	}
+}
+
+// sentOffsets returns the offsets of a response's batches, which must be committed.
+func (d *deliveries) sentOffsets(n *node, p *kmsg.ShareFetchResponseTopicPartition) map[int64]bool {
+	sent, t := map[int64]bool{}, d.w.check.byID[d.w.inputs[p.Partition].id]
+	for raw := p.Records; len(raw) > 0; {
+		b, rest, err := batch.Next(raw)
+		if err != nil {
+			d.w.broken("%s: a share fetch returns a broken batch: %v", t.name, err)
+			break
+		}
+		d.w.check.node(n) // the high watermark may have moved within this step
+		e := entryOf(b)
+		if at := t.at(e.base); at != any(e) {
+			d.w.broken("%s: a share fetch returns %s; committed is %v", t.name, e, at)
+		}
+		for offset := e.base; offset <= e.last; offset++ {
+			sent[offset] = true
+		}
+		raw = rest
+	}
+	return sent
+}
+
+// passed checks the records below a stored start offset.
+func (d *deliveries) passed(partition int32, start int64) {
+	for ; d.starts[partition] < start; d.starts[partition]++ {
+		if r := d.record(partition, d.starts[partition]); r.times == 0 || r.verdicts == 0 && !r.exhausted {
+			d.broken(partition, d.starts[partition], "is lost: the start offset is %d, and nobody has accepted or rejected it in %d deliveries",
+				start, r.times)
+		}
+	}
+}
+
+// drained reports whether the start offsets have passed every record.
+func (d *deliveries) drained() bool {
+	for p, in := range d.w.inputs {
+		if d.starts[p] != d.w.check.byID[in.id].end() {
+			return d.w.check.void
+		}
+	}
+	return true
+}
+
+func (d *deliveries) broken(partition int32, offset int64, format string, args ...any) {
+	d.w.broken("share group: offset %d of %s %s", offset, d.w.inputs[partition].name, fmt.Sprintf(format, args...))
+}
+
+// String describes what the group waits for.
+func (d *deliveries) String() string {
+	text := fmt.Sprintf("share group: start offsets %v", d.starts)
+	for p, start := range d.starts {
+		text += fmt.Sprintf("; %+v", *d.record(int32(p), start))
+	}
+	for _, c := range d.members {
+		text += fmt.Sprintf("; %s in epoch %d has %v and sends %s", c.member, c.epoch, c.assigned, c.doing)
+	}
+	return text
+}

@@ -1,0 +1,76 @@
+package sim
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/base/rng"
+	"weir/internal/config"
+	"weir/internal/coordinator"
+	"weir/internal/coordinator/sharestore"
+	"weir/internal/metadata/image"
+	"weir/internal/share/delivery"
+)
+
+const (
+	shareGroup  = "sharers"
+	shareLockMs = 1000 // the lowest that the key allows
+)
+
+// drawShares gives some runs a share group. Like workers, it goes without the hazards that lose committed records.
+func (s *Settings) drawShares(d *rng.Source) {
+	if s.Workers || s.Detection.scripted() || d.IntN(8) > 0 {
+		return
+	}
+	s.Shares, s.Deliveries, s.SnapshotEvery = true, 2+d.IntN(4), []int{0, 3, 500}[d.IntN(3)]
+	s.Nodes, s.Producers, s.MinISR, s.Length = 3, 1, 2, 2500*time.Millisecond
+	s.FaultEvery, s.DelayMs = time.Duration(200+100*d.IntN(3))*time.Millisecond, min(s.DelayMs, 5)
+	s.Deletes, s.Damage, s.Standing, s.Balance, s.Distant, s.Blackouts, s.Ending = false, false, false, false, 0, 0, ""
+}
+
+// coordinated reports whether the run has clients of coordinators.
+func (s Settings) coordinated() bool { return s.Workers || s.Shares }
+
+// configureShareGroup comes before the topics in the metadata log, so that every leader knows it.
+func (w *World) configureShareGroup() kmsg.Request {
+	r := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceType(image.ResourceGroup), ResourceName: shareGroup}
+	for _, c := range [][2]string{{"share.auto.offset.reset", "earliest"}, {"share.delivery.count.limit", fmt.Sprint(w.set.Deliveries)}} {
+		r.Configs = append(r.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: c[0], Value: &c[1]})
+	}
+	return &kmsg.IncrementalAlterConfigsRequest{Version: 1, Resources: []kmsg.IncrementalAlterConfigsRequestResource{r}}
+}
+
+func (w *World) startSharers(parts []part) {
+	w.count.ShareRuns++
+	w.inputs, w.offsets = parts[:2], parts[2].id
+	d := &deliveries{w: w, state: parts[3], records: []map[int64]*shared{{}, {}}, starts: make([]int64, len(w.inputs))}
+	w.check.shares = d
+	w.check.byID[d.state.id].pruned = true
+	for i := range int32(3) {
+		c := &sharer{client: client{w: w, lanes: -200 - i}}
+		d.members = append(d.members, c)
+		w.clients.Go(c.run)
+	}
+	w.clients.Go(w.watchStartOffsets)
+}
+
+// openShares makes the share coordinator and the share partitions, as package broker does.
+func (n *node) openShares(c *coordinators) {
+	w, images := n.w, steppedImages{n}
+	c.shareState = sharestore.New(sharestore.Options{
+		Config: config.ShareCoordinator{
+			Partitions: 1, LoadBuffer: 300, UpdatesPerSnapshot: w.set.SnapshotEvery, WriteTimeout: requestMs * time.Millisecond,
+			PruneInterval: 400 * time.Millisecond, ColdSnapshotInterval: 300 * time.Millisecond,
+		},
+		NodeID: n.id, RetryFor: 2 * requestMs * time.Millisecond, Image: images.Image,
+		CreateTopic: func() {}, // the simulation's admin creates it
+		Connect:     func(to int32, who string) coordinator.Node { return link{n, to, who} },
+		Buffers:     w.batches, Clock: n.clock, Logger: n.logger,
+	})
+	c.delivery = delivery.New(delivery.Options{
+		Store: c.shareState.Client, Image: images.Image, Config: func() *config.Effective { return w.effective },
+		MaxSessions: 1000, Clock: n.clock, Logger: n.logger,
+	})
+}
