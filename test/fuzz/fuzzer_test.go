@@ -98,10 +98,12 @@ type round struct {
 func (r *round) run(sinkPort uint16) {
 	t := r.t
 	r.node = startTarget(t, testnode.Options{LogDirs: 2, Dynamic: r.seed%2 == 0, Props: map[string]string{
-		"group.min.session.timeout.ms":    "100",
-		"log.cleaner.backoff.ms":          "500",
-		"log.retention.check.interval.ms": "1000",
-		"log.initial.task.delay.ms":       "1000",
+		"group.min.session.timeout.ms":                 "100",
+		"group.streams.initial.rebalance.delay.ms":     "0",
+		"share.coordinator.state.topic.num.partitions": "2",
+		"log.cleaner.backoff.ms":                       "500",
+		"log.retention.check.interval.ms":              "1000",
+		"log.initial.task.delay.ms":                    "1000",
 	}})
 	defer r.checkLog()
 	w := newWorld(t, r.node, sinkPort, r.long)

@@ -24,6 +24,7 @@ type generator struct {
 	learned     map[string]any // by field name
 	sequence    int32
 	quorumEpoch int64
+	groupState
 
 	// Of the current request.
 	api     endpoint
@@ -42,6 +43,7 @@ func (g *generator) request(api endpoint) kmsg.Request {
 	g.fill(v, "")
 	req.SetVersion(api.version)
 	g.refine(req)
+	g.refineMember(req)
 	if g.chance(0.02) {
 		g.lengthen(req, v)
 	}
@@ -151,13 +153,13 @@ func (g *generator) extremeString() string {
 func (g *generator) plausibleString(name string) string {
 	own := strconv.Itoa(pick(g, g.self, g.self, g.self, g.self, 0))
 	switch name {
-	case "Topic", "TopicNames", "SubscribedTopicNames", "ResourceName":
+	case "Topic", "TopicNames", "SourceTopics", "SubscribedTopicNames", "ResourceName":
 		if g.api.isQuorum() {
 			return "__cluster_metadata"
 		}
 		return pick(g, "t0", "t0", "t1", "t2", "new.0", "new_0", "new1")
-	case "Group", "Groups", "CoordinatorKey", "CoordinatorKeys":
-		return "group" + own
+	case "Group", "Groups", "GroupID", "GroupIDs", "CoordinatorKey", "CoordinatorKeys":
+		return g.groupPrefix() + own
 	case "TransactionID", "TransactionalID", "TransactionalIDs":
 		return "txn" + own
 	case "MemberID":
@@ -178,7 +180,7 @@ func (g *generator) plausibleString(name string) string {
 	case "SubscribedTopicRegex", "TransactionalIDPattern":
 		return pick(g, "t.*", "new.*", "")
 	case "StatesFilter", "StateFilters", "TypesFilter":
-		return pick(g, "Stable", "Empty", "Ongoing", "classic", "consumer")
+		return pick(g, "Stable", "Empty", "Ongoing", "classic", "consumer", "share", "streams")
 	}
 	return "x" + own
 }
@@ -203,6 +205,8 @@ func (g *generator) plausibleInt(name string) int64 {
 		return g.Int64N(6)
 	case "CurrentLeaderEpoch", "LastFetchedEpoch", "SessionEpoch", "ProducerID", "Generation":
 		return pick[int64](g, -1, -1, -1, 0, 1)
+	case "MaxRecords", "BatchSize":
+		return pick[int64](g, 1, 5, 500)
 	case "Timestamp":
 		return g.Int64N(9) - 6
 	case "MaxBytes", "PartitionMaxBytes", "CurrentMetadataOffset":
@@ -301,6 +305,7 @@ func walk(v reflect.Value, name string, visit func(v reflect.Value, name string)
 // learn keeps the ids and epochs that a response assigns, and reports whether it has no error code.
 func (g *generator) learn(res kmsg.Response) (accepted bool) {
 	accepted = true
+	g.learnMember(res)
 	assigns := slices.Contains(list(kmsg.JoinGroup, kmsg.ConsumerGroupHeartbeat, kmsg.InitProducerID, kmsg.EndTxn, kmsg.Fetch,
 		kmsg.BrokerRegistration), kmsg.Key(res.Key()))
 	walk(reflect.ValueOf(res), "", func(v reflect.Value, name string) {

@@ -120,6 +120,13 @@ func (g *generator) restrain(req kmsg.Request) {
 		large = large || slices.ContainsFunc(r.Topics, func(t kmsg.CreateTopicsRequestTopic) bool { return many(t.NumPartitions) })
 	case *kmsg.CreatePartitionsRequest:
 		large = large || slices.ContainsFunc(r.Topics, func(t kmsg.CreatePartitionsRequestTopic) bool { return many(t.Count) })
+	case *kmsg.StreamsGroupHeartbeatRequest:
+		if r.Topology != nil && (large || slices.ContainsFunc(r.Topology.Subtopologies, func(s kmsg.StreamsGroupHeartbeatRequestTopologySubtopology) bool {
+			return slices.ContainsFunc(s.RepartitionSourceTopics, func(t kmsg.TopicInfo) bool { return many(t.NumPartitions) })
+		})) { // internal topics are not created while a source topic is missing
+			r.Topology.Subtopologies = append(r.Topology.Subtopologies,
+				kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{SubtopologyID: "blocked", SourceTopics: list("never-created")})
+		}
 	case *kmsg.MetadataRequest:
 		if many(int32(len(r.Topics))) {
 			r.Topics = r.Topics[:20]

@@ -67,6 +67,9 @@ func newWorld(t *testing.T, n *target, sinkPort uint16, long bool) *world {
 		n.createTopic(t, "t1", 3, map[string]*string{"cleanup.policy": new("compact"), "segment.ms": new("500")}),
 		n.createTopic(t, "t2", 1, nil),
 	)
+	for range 30 { // for share groups
+		must(t, n.produce("t0", oneRecord(10)))
+	}
 	described := call[*kmsg.DescribeConfigsResponse](t, n.Addr, &kmsg.DescribeConfigsRequest{
 		Version: 4,
 		Resources: []kmsg.DescribeConfigsRequestResource{
@@ -119,6 +122,10 @@ var conversations = [][]kmsg.Key{
 	{kmsg.BrokerRegistration, kmsg.BrokerHeartbeat, kmsg.CreateTopics, kmsg.AlterPartitionAssignments, kmsg.AlterPartition,
 		kmsg.AssignReplicasToDirs, kmsg.BrokerHeartbeat},
 	{kmsg.IncrementalAlterConfigs, kmsg.Produce, kmsg.Produce, kmsg.Produce, kmsg.ListOffsets, kmsg.Fetch, kmsg.Envelope},
+	{kmsg.AlterShareGroupOffsets, kmsg.ShareGroupHeartbeat, kmsg.ShareFetch, kmsg.ShareFetch, kmsg.ShareAcknowledge, kmsg.ShareFetch,
+		kmsg.ShareFetch, kmsg.DescribeShareGroupOffsets, kmsg.ShareGroupHeartbeat, kmsg.DeleteShareGroupOffsets},
+	{kmsg.InitializeShareGroupState, kmsg.WriteShareGroupState, kmsg.WriteShareGroupState, kmsg.ReadShareGroupState, kmsg.ShareFetch},
+	{kmsg.StreamsGroupHeartbeat, kmsg.StreamsGroupHeartbeat, kmsg.StreamsGroupHeartbeat, kmsg.StreamsGroupDescribe},
 }
 
 // planPass returns every version of every API once, in random order, with conversations in between.
