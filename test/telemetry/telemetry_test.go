@@ -67,7 +67,7 @@ func TestPushesReachACollectorOverMutualTLS(t *testing.T) {
 		}
 		return out.Stdout
 	}
-	run("client-metrics --alter --name all --metrics * --interval 100 --match client_id=pusher")
+	run("client-metrics --alter --name all --metrics org.apache.kafka. --interval 100 --match client_id=pusher")
 	run("topics --create --topic t")
 	client, err := kgo.NewClient(kgo.SeedBrokers(n.Addr), kgo.ClientID("pusher"))
 	if err != nil {
