@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -70,4 +71,11 @@ func firstToAnswer(ctx context.Context, n int, probe func(context.Context, int) 
 		}
 	}
 	return 0, errs[n-1]
+}
+
+// Seeds returns the addresses of the bootstrap servers.
+func (c *Client) Seeds() []string {
+	c.seedsMu.Lock()
+	defer c.seedsMu.Unlock()
+	return slices.Clone(c.seeds)
 }

@@ -1,7 +1,153 @@
-// Package overview is the console's Overview area.
+// Package overview is the console's first page: the state of the cluster as it changes.
+//
+//	overview.go  the page and its figures
+//	replicas.go  the map of brokers and partitions
+//	timeline.go  leader and ISR changes
+//	quorum.go    the controllers;  throughput.go  the charts
+//	findings.go  what weir doctor finds;  demo.go  the demo's buttons
 package overview
 
-import "weir/internal/tool/console/web"
+import (
+	"cmp"
+	_ "embed"
+	"net/url"
+	"time"
+
+	g "maragu.dev/gomponents"
+	h "maragu.dev/gomponents/html"
+
+	"weir/internal/tool/console/ui"
+	"weir/internal/tool/console/watch"
+	"weir/internal/tool/console/web"
+)
+
+//go:embed overview.css
+var stylesheet []byte
+
+const (
+	livePath        = "/overview/live"
+	refreshInterval = 400 * time.Millisecond
+)
 
 // Register adds the area's pages.
-func Register(*web.Router) {}
+func Register(r *web.Router) {
+	r.Asset(ui.AssetPath+"overview.css", stylesheet)
+	r.Page("/", page)
+	r.Region(livePath, content)
+	r.Change(demoPath, nil, planDemoAction)
+}
+
+func page(r *web.Request) (web.Page, error) {
+	body, err := content(r)
+	src := url.URL{Path: livePath, RawQuery: r.URL.RawQuery}
+	return web.Page{Title: "Overview", Body: ui.Live("overview", src.String(), refreshInterval, body)}, err
+}
+
+func content(r *web.Request) (g.Node, error) {
+	s, err := watch.Current(r.Ctx, r.Identity)
+	if err != nil {
+		return nil, err
+	}
+	if s.At.IsZero() {
+		state := ui.Card("", ui.Loading("Connecting to "+r.Identity.Bootstrap()+"…"))
+		if s.Err != nil {
+			state = web.ErrorNode(s.Err)
+		}
+		return g.Group{ui.PageHeader(ui.Header{Title: "Overview"}), state, demoCard(r)}, nil
+	}
+	c := newCluster(s)
+	found := web.State(r.Identity, func() *examiner { return &examiner{} }).report(r, c)
+	return g.Group{
+		ui.PageHeader(ui.Header{Title: "Overview", Badges: []g.Node{c.status()}, Subtitle: g.Group{g.Text("Cluster "), ui.Code(s.ClusterID)}}),
+		g.If(s.Err != nil, ui.Notice(ui.Bad, "No broker responds",
+			h.Span(g.Text("This is the cluster as of "), ui.Clock(s.At), g.Text(" UTC. The console keeps trying.")))),
+		c.stats(found),
+		h.Div(h.Class("overview"),
+			ui.Stack(c.replicaMap(r), findingsCard(found), quorumCard(s)),
+			ui.Stack(timelineCard(s), throughputCards(s)),
+		),
+	}, nil
+}
+
+// cluster is a snapshot with the counts that several parts of the page need.
+type cluster struct {
+	*watch.Snapshot
+	rows    []row // in the snapshot's order
+	health  [watch.Leaderless + 1]int
+	roles   map[int32]*roleCounts // by broker
+	brokers [watch.Down + 1]int
+}
+
+type roleCounts [watch.Offline + 1]int
+
+type row struct {
+	*watch.Partition
+	health watch.Health
+}
+
+func newCluster(s *watch.Snapshot) *cluster {
+	c := &cluster{Snapshot: s, rows: make([]row, len(s.Partitions)), roles: map[int32]*roleCounts{}}
+	for _, b := range s.Brokers {
+		c.brokers[b.State]++
+		c.roles[b.ID] = &roleCounts{}
+	}
+	for i := range s.Partitions {
+		p := &s.Partitions[i]
+		c.rows[i] = row{p, s.Health(p)}
+		c.health[c.rows[i].health]++
+		for _, id := range p.Replicas {
+			if counts := c.roles[id]; counts != nil {
+				counts[s.Role(p, id)]++
+			}
+		}
+	}
+	return c
+}
+
+func (c *cluster) unavailable() int { return c.health[watch.Leaderless] + c.health[watch.LeaderSilent] }
+
+func (c *cluster) status() g.Node {
+	switch {
+	case c.Err != nil:
+		return ui.Badge(ui.Bad, "Unreachable")
+	case c.unavailable() > 0:
+		return ui.Badge(ui.Bad, "Partitions unavailable")
+	case quorumLost(c.Snapshot):
+		return ui.Badge(ui.Bad, "No active controller")
+	case c.health[watch.Degraded] > 0 || c.brokers[watch.Up] < len(c.Brokers):
+		return ui.Badge(ui.Warn, "Degraded")
+	default:
+		return ui.Badge(ui.Good, "All replicas in sync")
+	}
+}
+
+func toneIf(n int, tone ui.Tone) ui.Tone {
+	if n == 0 {
+		return ui.Neutral
+	}
+	return tone
+}
+
+func (c *cluster) stats(found report) g.Node {
+	missing := len(c.Brokers) - c.brokers[watch.Up]
+	brokers := ui.Stat{
+		Label: "Brokers up", Value: ui.Number(c.brokers[watch.Up]) + " of " + ui.Number(len(c.Brokers)), Tone: toneIf(missing, ui.Warn), URL: "/brokers",
+	}
+	if !c.Quorum.At.IsZero() && !quorumLost(c.Snapshot) {
+		brokers.Note = "Active controller: " + ui.ID(c.Quorum.LeaderID)
+	}
+	return ui.Stats(
+		brokers,
+		ui.Stat{Label: "Partitions", Value: ui.Number(len(c.rows)), Note: "in " + ui.Count(c.Topics, "topic"), URL: "/topics"},
+		ui.Stat{Label: "Under-replicated", Value: ui.Number(c.health[watch.Degraded]), Note: "short of a replica", Tone: toneIf(c.health[watch.Degraded], ui.Warn)},
+		ui.Stat{Label: "Unavailable", Value: ui.Number(c.unavailable()), Note: "no working leader", Tone: toneIf(c.unavailable(), ui.Bad)},
+		recordsStat(c.Snapshot),
+		found.stat(),
+	)
+}
+
+func partitionURL(topic string, id int32) string {
+	return ui.URL("/topic", "name", topic) + "#partition-" + ui.ID(id)
+}
+
+func byHealth(a, b row) int { return cmp.Compare(b.health, a.health) }

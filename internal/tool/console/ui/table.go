@@ -103,14 +103,17 @@ func (t Table[T]) Select(rows []T) View[T] {
 
 // Show returns the table for the rows that Select chose.
 func (t Table[T]) Show(v View[T]) g.Node {
+	return t.Wrap(v, h.Div(h.Class("table-scroll"), h.Table(h.Class("rows"), h.Aria("label", cmp.Or(t.Noun, "rows")),
+		h.THead(h.Tr(g.Map(t.Columns, t.heading))),
+		h.TBody(g.If(t.BodyID != "", h.ID(t.BodyID)), g.Map(v.Rows, t.Row)),
+	)))
+}
+
+// Wrap returns the filter, the pager and the empty states around the caller's own rendering of the rows.
+func (t Table[T]) Wrap(v View[T], body g.Node) g.Node {
 	noun := cmp.Or(t.Noun, "rows")
-	var body g.Node
 	switch {
 	case v.matched > 0 || t.BodyID != "":
-		body = h.Div(h.Class("table-scroll"), h.Table(h.Aria("label", noun),
-			h.THead(h.Tr(g.Map(t.Columns, t.heading))),
-			h.TBody(g.If(t.BodyID != "", h.ID(t.BodyID)), g.Map(v.Rows, t.Row)),
-		))
 	case v.total > 0:
 		body = state(Neutral, IconSearch, "No "+noun+" match the filter", "",
 			[]g.Node{ButtonLink(Plain, "Clear the filter", With(t.URL, t.Prefix+"q", "", t.Prefix+"page", ""))})

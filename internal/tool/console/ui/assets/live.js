@@ -99,10 +99,10 @@ export function wakeRegions() {
 async function runRegion(element, src) {
   const region = { src, abort: new AbortController(), wake() {} };
   regions.set(element, region);
-  const pause = (/** @type {number=} */ ms) =>
+  const pause = (ms = Infinity) =>
     new Promise((resolve) => {
       region.wake = () => resolve(undefined);
-      if (ms !== undefined) setTimeout(resolve, ms);
+      if (ms < Infinity) setTimeout(resolve, ms);
     });
   for (let failed = false; ; ) {
     const every = Number(element.dataset.every ?? 0);

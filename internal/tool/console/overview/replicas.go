@@ -1,0 +1,186 @@
+package overview
+
+import (
+	"net/url"
+	"slices"
+
+	g "maragu.dev/gomponents"
+	h "maragu.dev/gomponents/html"
+
+	"weir/internal/tool/console/ui"
+	"weir/internal/tool/console/watch"
+	"weir/internal/tool/console/web"
+)
+
+const (
+	mapRows      = 12
+	maxTiles     = 300
+	roomyBrokers = 5 // up to so many columns have room for words beside the marks
+)
+
+// look is how a state is drawn: each has its own shape and word, not only its colour.
+type look struct {
+	class string
+	word  string
+	icon  ui.IconName
+	help  string
+}
+
+var roleLooks = [...]look{
+	watch.Leader:       {"leader", "Leader", "M3 12.5h10l1-7.5l-3.5 2.5l-2.5-4.5l-2.5 4.5l-3.5-2.5z", "takes the writes"},
+	watch.InSync:       {"in-sync", "In sync", ui.IconCheck, "has every committed record"},
+	watch.Lagging:      {"lagging", "Lagging", "M8 3.5v4.5l3 2", "its broker is up, but it is not in the ISR"},
+	watch.Unresponsive: {"silent", "No response", "M5.5 6a2.5 2.5 0 1 1 3.5 2.3q-1 .5-1 1.5M8 12.5v.1", "its broker is silent, but not fenced yet"},
+	watch.Offline:      {"offline", "Offline", "M4.5 4.5l7 7M11.5 4.5l-7 7", "its broker or its disk is down"},
+}
+
+var healthLooks = [...]look{
+	watch.Healthy:      {class: "healthy", word: "healthy"},
+	watch.Degraded:     {class: "degraded", word: "under-replicated"},
+	watch.LeaderSilent: {class: "unavailable", word: "leader does not respond"},
+	watch.Leaderless:   {class: "unavailable", word: "no leader"},
+}
+
+func (c *cluster) replicaMap(r *web.Request) g.Node {
+	table := ui.Table[row]{
+		URL: &url.URL{Path: "/", RawQuery: r.URL.RawQuery}, Noun: "partitions", PageSize: mapRows,
+		Search: func(p row) string { return p.Name().String() },
+	}
+	sorted := slices.Clone(c.rows)
+	slices.SortStableFunc(sorted, byHealth)
+	view := table.Select(sorted)
+	class := "map"
+	if len(c.Brokers) > roomyBrokers {
+		class += " dense"
+	}
+	body := h.Div(h.Class("table-scroll"), h.Table(h.ID("map"), h.Class(class), h.Aria("label", "Replicas by broker"),
+		h.THead(h.Tr(
+			h.Th(g.Attr("scope", "col"), g.Text("Partition"), h.Span(h.Class("map-note"), g.Text("unhealthy first"))),
+			g.Map(c.Brokers, func(b watch.Broker) g.Node { return c.brokerHeading(r, b) }),
+		)),
+		h.TBody(g.Map(view.Rows, c.partitionRow)),
+	))
+	if len(c.rows) == 0 {
+		return ui.Card("Replicas", body, ui.Empty("No partitions", "The replicas of the topics that you may describe appear here.",
+			g.If(!r.ReadOnly, ui.ButtonLink(ui.Plain, "Go to topics", "/topics"))))
+	}
+	return ui.CardWith("Replicas", legend(), g.If(len(c.rows) > mapRows, c.tiles()), table.Wrap(view, body))
+}
+
+func legend() g.Node {
+	return h.Ul(h.Class("map-legend"), g.Map(roleLooks[watch.Leader:], func(l look) g.Node {
+		return h.Li(ui.Tooltip(l.word+": "+l.help), h.Span(h.Class("mark "+l.class), ui.Icon(l.icon)), g.Text(l.word))
+	}))
+}
+
+func (c *cluster) brokerHeading(r *web.Request, b watch.Broker) g.Node {
+	counts := c.roles[b.ID]
+	state, summary := "up", "leads "+ui.Number(counts[watch.Leader])
+	switch {
+	case b.State == watch.Down:
+		state, summary = "down", "down"
+	case b.State == watch.Silent:
+		state, summary = "silent", "no response"
+	case b.Bytes >= 0:
+		summary += " · " + ui.Size(b.Bytes)
+	}
+	where := b.Address
+	if b.Rack != "" {
+		where += ", rack " + b.Rack
+	}
+	return h.Th(h.ID("broker-"+ui.ID(b.ID)), g.Attr("scope", "col"), h.Class("map-broker"), h.Data("state", state),
+		h.A(h.Href(ui.URL("/broker", "id", ui.ID(b.ID))), ui.Tooltip(where), h.Span(g.Text("Broker ")), g.Text(ui.ID(b.ID))),
+		h.Span(h.Class("map-note"), g.Text(summary)),
+		counts.bar(),
+		demoButtons(r, b.ID),
+	)
+}
+
+// bar shows the states of all of a broker's replicas, of which the map lists only a page.
+func (counts *roleCounts) bar() g.Node {
+	total, label := 0, "Replicas:"
+	var parts g.Group
+	for role, n := range counts {
+		if n > 0 {
+			parts = append(parts, g.El("rect", h.Class(roleLooks[role].class), g.Attr("x", ui.ID(total)), h.Width(ui.ID(n)), h.Height("1")))
+			label += " " + roleLooks[role].word + " " + ui.Number(n) + "."
+			total += n
+		}
+	}
+	if total == 0 {
+		label += " none"
+	}
+	return h.SVG(h.Class("map-share"), h.Role("img"), g.Attr("viewBox", "0 0 "+ui.ID(max(total, 1))+" 1"), g.Attr("preserveAspectRatio", "none"),
+		h.TitleEl(g.Text(label)), parts)
+}
+
+// partitionRow draws the replicas as marks, with a line from the leader to each follower that it can reach.
+func (c *cluster) partitionRow(p row) g.Node {
+	roles := make([]watch.Role, len(c.Brokers))
+	for i, b := range c.Brokers {
+		roles[i] = c.Role(p.Partition, b.ID)
+	}
+	leader := slices.Index(roles, watch.Leader)
+	first, last := leader, leader
+	for i, role := range roles {
+		if leader >= 0 && (role == watch.InSync || role == watch.Lagging) {
+			first, last = min(first, i), max(last, i)
+		}
+	}
+	cells := make(g.Group, len(roles))
+	for i, role := range roles {
+		class := "map-cell"
+		if i > first && i <= last {
+			class += " from-left"
+		}
+		if i >= first && i < last {
+			class += " to-right"
+		}
+		l := roleLooks[role]
+		cells[i] = h.Td(h.Class(class), g.If(role != watch.NoReplica,
+			h.Span(h.Class(l.class+" mark"), ui.Tooltip(l.word+": "+l.help), ui.Icon(l.icon), h.Span(g.Text(l.word)))))
+	}
+	note := ""
+	if p.health >= watch.LeaderSilent {
+		note = healthLooks[p.health].word
+	} else if p.Rate > 0 {
+		note = ui.Compact(p.Rate) + "/s"
+	}
+	name := p.Name().String()
+	return h.Tr(h.ID("map-"+url.QueryEscape(name)), h.Class(healthLooks[p.health].class), h.Data("leader", ui.ID(p.Leader)),
+		g.If(p.Rate > 0, h.Data("flowing", "")),
+		h.Th(g.Attr("scope", "row"), h.Div(
+			h.A(h.Href(partitionURL(p.Topic, p.ID)), ui.Tooltip(name), ui.Name(p.Topic), h.Span(g.Text("-"+ui.ID(p.ID)))),
+			h.Span(h.Class("map-note"), g.Text(note)),
+		)),
+		cells,
+	)
+}
+
+// tiles shows all partitions at once, in order of name. A tile stands for the worst of its partitions, and links to it.
+// The map holds the same links, so the keyboard skips the tiles.
+func (c *cluster) tiles() g.Node {
+	each := (len(c.rows) + maxTiles - 1) / maxTiles
+	var tiles g.Group
+	for rows := range slices.Chunk(c.rows, each) {
+		worst := slices.MinFunc(rows, byHealth)
+		label := worst.Name().String() + ": " + healthLooks[worst.health].word
+		if len(rows) > 1 {
+			label = rows[0].Name().String() + " to " + rows[len(rows)-1].Name().String() + "; " + label
+		}
+		tiles = append(tiles,
+			h.A(h.Class(healthLooks[worst.health].class), h.Href(partitionURL(worst.Topic, worst.ID)), h.TabIndex("-1"), ui.Tooltip(label)))
+	}
+	key := func(health watch.Health, n int, word string) g.Node {
+		return g.If(n > 0, h.Span(h.Span(h.Class("tile "+healthLooks[health].class)), g.Text(ui.Number(n)+" "+word)))
+	}
+	return h.Div(h.Class("tiles"),
+		h.Div(h.Aria("hidden", "true"), tiles),
+		h.P(
+			key(watch.Leaderless, c.unavailable(), "unavailable"),
+			key(watch.Degraded, c.health[watch.Degraded], "under-replicated"),
+			key(watch.Healthy, c.health[watch.Healthy], "healthy"),
+			h.Span(g.Text("One tile: "+ui.Count(each, "partition"))),
+		),
+	)
+}

@@ -1,0 +1,44 @@
+package overview
+
+import (
+	"time"
+
+	g "maragu.dev/gomponents"
+
+	"weir/internal/tool/console/ui"
+	"weir/internal/tool/console/watch"
+	"weir/internal/tool/console/web"
+)
+
+func recordsStat(s *watch.Snapshot) ui.Stat {
+	stat := ui.Stat{Label: "Records written", Value: "–", Note: "per second"}
+	if n := len(s.Samples); n > 0 && time.Since(s.Samples[n-1].At) < 2*watch.MaxSampleInterval {
+		stat.Value = ui.Compact(s.Samples[n-1].Records)
+	}
+	return stat
+}
+
+func throughputCards(s *watch.Snapshot) g.Node {
+	var records, bytes []ui.Point
+	for _, sample := range s.Samples {
+		records = append(records, ui.Point{At: sample.At, Value: sample.Records})
+		if sample.Bytes >= 0 {
+			bytes = append(bytes, ui.Point{At: sample.At, Value: sample.Bytes})
+		}
+	}
+	chart := func(label string, points []ui.Point, format func(float64) string) g.Node {
+		return ui.LineChart(ui.Chart{
+			Label: label, Series: []ui.Series{{Label: "per second", Points: points}}, Format: format,
+			Span: time.Minute, Gap: watch.MaxSampleInterval + time.Second,
+		})
+	}
+	growth := chart("Bytes written per second", bytes, func(v float64) string { return ui.Size(int64(v)) })
+	if web.IsDenied(s.SizesErr) {
+		growth = ui.Denied("DESCRIBE on the cluster")
+	}
+	return g.Group{
+		ui.CardWith("Records written", ui.Muted("from end offsets"), chart("Records written per second", records, nil)),
+		ui.CardWith("Bytes written", ui.Muted("from the leaders' log sizes"), growth,
+			g.Iff(s.SizesErr != nil && !web.IsDenied(s.SizesErr), func() g.Node { return ui.Muted("Log sizes are unavailable: " + s.SizesErr.Error()) })),
+	}
+}

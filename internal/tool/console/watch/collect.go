@@ -1,0 +1,368 @@
+package watch
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/tool/client"
+	"weir/internal/tool/console/web"
+	"weir/internal/tool/quorum"
+)
+
+const (
+	// Linger is how long collecting continues after the last page has asked.
+	Linger = 4 * time.Second
+	// MaxSampleInterval is the time between two samples of throughput on the largest clusters.
+	MaxSampleInterval = 4 * time.Second
+
+	pollInterval   = 400 * time.Millisecond // of metadata and of probes
+	quorumInterval = time.Second
+	sourceLifetime = 5 * time.Second // then another broker is asked: this one may be cut off from the controllers
+	requestTimeout = 5 * time.Second
+	firstWait      = 800 * time.Millisecond
+)
+
+// watcher is an identity's collection.
+type watcher struct {
+	mu        sync.Mutex
+	model     model
+	asked     time.Time
+	ready     chan struct{} // closed after the first attempt; nil while nothing is collected
+	addresses []string      // of the brokers last seen, for when the bootstrap servers are down
+}
+
+// Current returns the cluster's state, and keeps the collection running for Linger. When it has to start the collection
+// and no broker responds quickly, it returns a snapshot whose At is zero.
+func Current(ctx context.Context, id *web.Identity) (*Snapshot, error) {
+	w := web.State(id, func() *watcher { return &watcher{} })
+	ready, err := w.start(id)
+	if err != nil {
+		return nil, err
+	}
+	select {
+	case <-ready:
+	case <-time.After(firstWait):
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.model.snapshot(time.Now()), nil
+}
+
+func (w *watcher) start(id *web.Identity) (ready <-chan struct{}, err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.asked = time.Now(); w.ready != nil {
+		return w.ready, nil
+	}
+	r := &run{watcher: w, announce: make(chan struct{}), probing: map[int32]bool{}}
+	for _, p := range []*pool{&r.metadata, &r.probes, &r.quorum} {
+		if p.client, err = id.Open(); err != nil {
+			r.close()
+			return nil, err
+		}
+	}
+	if err := id.Go(func(ctx context.Context, _ *client.Client) { r.collect(ctx) }); err != nil {
+		r.close()
+		return nil, err
+	}
+	w.model.resume(w.asked)
+	w.ready = r.announce
+	return w.ready, nil
+}
+
+// run is one period of collecting.
+type run struct {
+	*watcher
+	metadata pool
+	probes   pool
+	quorum   pool
+	announce chan struct{}
+	loops    sync.WaitGroup
+
+	// Guarded by the watcher's lock.
+	ended   bool
+	probing map[int32]bool
+	source  string // the broker whose metadata is used
+}
+
+func (r *run) close() {
+	for _, p := range []*pool{&r.metadata, &r.probes, &r.quorum} {
+		if p.client != nil {
+			p.client.Close()
+		}
+	}
+}
+
+// update calls f with the lock held and returns true, unless the run has ended: the model may belong to the next one by then.
+func (r *run) update(f func(m *model, now time.Time)) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.ended {
+		f(&r.model, time.Now())
+	}
+	return !r.ended
+}
+
+func (r *run) collect(ctx context.Context) {
+	ctx, cancel := context.WithCancel(ctx)
+	r.loops.Go(func() { r.watchMetadata(ctx) })
+	r.loops.Go(func() { r.watchQuorum(ctx) })
+	var sampled time.Time
+	for r.update(func(m *model, now time.Time) {
+		if ctx.Err() != nil || now.Sub(r.asked) > Linger {
+			r.ended, r.ready = true, nil
+			return
+		}
+		m.updateStates(now)
+		if !m.at.IsZero() && now.Sub(sampled) >= m.measureInterval() {
+			m.sample(now)
+			sampled = now
+		}
+	}) && !r.ended { // only this goroutine writes it
+		sleep(ctx, pollInterval/2)
+	}
+	cancel()
+	r.close()
+	r.loops.Wait()
+}
+
+// measureInterval grows with the cluster, because offsets and sizes cost a broker more than metadata does.
+func (m *model) measureInterval() time.Duration {
+	return min(MaxSampleInterval, time.Second+time.Duration(len(m.partitions))*time.Second/5000)
+}
+
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// candidates returns the addresses to ask, beginning with the working broker at or after first.
+func (r *run) candidates(first string, skipFirst bool) []string {
+	var up, others []string
+	r.update(func(m *model, _ time.Time) {
+		for _, id := range slices.Sorted(maps.Keys(m.brokers)) {
+			if b := m.brokers[id]; b.State == Up {
+				up = append(up, b.Address)
+			}
+		}
+		others = r.addresses
+	})
+	at := max(0, slices.Index(up, first))
+	if skipFirst && len(up) > 0 {
+		at++
+	}
+	all := slices.Concat(up[at:], up[:at])
+	for _, a := range slices.Concat(others, r.metadata.client.Seeds()) {
+		if !slices.Contains(all, a) {
+			all = append(all, a)
+		}
+	}
+	return all
+}
+
+type description struct {
+	cluster  *kmsg.DescribeClusterResponse
+	metadata *kmsg.MetadataResponse
+}
+
+func (r *run) describe(ctx context.Context, address string) (d description, err error) {
+	if d.metadata, err = send[*kmsg.MetadataResponse](ctx, &r.metadata, address, kmsg.NewPtrMetadataRequest()); err != nil {
+		return d, err
+	}
+	req := kmsg.NewPtrDescribeClusterRequest()
+	req.IncludeFencedBrokers = true
+	if d.cluster, err = send[*kmsg.DescribeClusterResponse](ctx, &r.metadata, address, req); err != nil {
+		return d, err
+	}
+	return d, client.Refused(d.cluster.ErrorCode, d.cluster.ErrorMessage)
+}
+
+func (r *run) watchMetadata(ctx context.Context) {
+	announce := sync.OnceFunc(func() { close(r.announce) })
+	var source string
+	var took time.Duration
+	for chosen := time.Now(); ; {
+		began, rotate := time.Now(), time.Since(chosen) > sourceLifetime
+		if rotate {
+			chosen = began
+		}
+		d, address, err := askWithin(ctx, &r.metadata, r.candidates(source, rotate), max(pollInterval, 2*took), r.describe)
+		pause := time.Second
+		if err == nil {
+			source, took = address, min(time.Since(began), pollInterval)
+			pause = pollInterval + took
+		}
+		r.update(func(m *model, now time.Time) {
+			if m.err = r.metadata.client.Explain("describeCluster", err); err == nil {
+				m.applyMetadata(now, d.cluster, d.metadata)
+				r.source = source
+				r.startProbes(ctx)
+			}
+		})
+		if announce(); !sleep(ctx, pause) {
+			return
+		}
+	}
+}
+
+func askWithin[T any](ctx context.Context, p *pool, addresses []string, headStart time.Duration,
+	ask func(context.Context, string) (T, error),
+) (value T, address string, err error) {
+	if err := p.add(addresses); err != nil {
+		return value, "", err
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	return askAny(ctx, addresses, headStart, ask)
+}
+
+// startProbes gives every unfenced broker a loop. The lock is held.
+func (r *run) startProbes(ctx context.Context) {
+	r.addresses = nil
+	for _, id := range slices.Sorted(maps.Keys(r.model.brokers)) {
+		if b := r.model.brokers[id]; b.Address != "" {
+			r.addresses = append(r.addresses, b.Address)
+		}
+	}
+	addresses := r.addresses
+	for id, b := range r.model.brokers {
+		if !b.fenced && !r.probing[id] {
+			r.probing[id] = true
+			r.loops.Go(func() { r.watchBroker(ctx, id, addresses) })
+		}
+	}
+}
+
+// watchBroker probes and measures one broker until it is fenced.
+func (r *run) watchBroker(ctx context.Context, id int32, all []string) {
+	var measured time.Time
+	for {
+		var b *brokerModel
+		var address string
+		var interval time.Duration
+		r.update(func(m *model, now time.Time) {
+			if b = m.brokers[id]; b == nil || b.fenced {
+				b = nil
+				delete(r.probing, id)
+				return
+			}
+			b.probed, address, interval = now, b.Address, m.measureInterval()
+		})
+		if b == nil {
+			return
+		}
+		err := r.probe(ctx, address, all)
+		r.update(func(_ *model, _ time.Time) {
+			if !b.probed.IsZero() { // otherwise it has been fenced and unfenced since
+				b.failed, b.probed = err != nil, time.Time{}
+			}
+		})
+		if err == nil && time.Since(measured) >= interval {
+			measured = time.Now()
+			r.measure(ctx, b, address)
+		}
+		if !sleep(ctx, pollInterval) {
+			return
+		}
+	}
+}
+
+func (r *run) probe(ctx context.Context, address string, all []string) error {
+	if err := r.probes.add(all); err != nil { // all at once, so that the loops do not interrupt each other
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	ping := func() error {
+		req := kmsg.NewPtrMetadataRequest()
+		req.Topics = []kmsg.MetadataRequestTopic{}
+		_, err := send[*kmsg.MetadataResponse](ctx, &r.probes, address, req)
+		return err
+	}
+	if ping() == nil {
+		return nil
+	}
+	return ping() // the first may only have found that an old connection is closed
+}
+
+// measure reads end offsets and log sizes. A broker that freezes meanwhile is noticed as during a probe.
+func (r *run) measure(ctx context.Context, b *brokerModel, address string) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	var req *kmsg.ListOffsetsRequest
+	var denied bool
+	if !r.update(func(m *model, now time.Time) {
+		req, denied, b.probed = m.endsRequest(b.ID), web.IsDenied(b.sizesErr), now
+	}) {
+		return
+	}
+	defer r.update(func(*model, time.Time) { b.probed = time.Time{} })
+	if len(req.Topics) > 0 {
+		ends, err := send[*kmsg.ListOffsetsResponse](ctx, &r.probes, address, req)
+		if !r.update(func(m *model, now time.Time) {
+			if b.failed, b.probed = err != nil, now; err == nil {
+				m.applyEnds(now, ends)
+			}
+		}) || err != nil {
+			return
+		}
+	}
+	if denied { // every refusal is a line in the broker's audit log
+		return
+	}
+	sizes, err := send[*kmsg.DescribeLogDirsResponse](ctx, &r.probes, address, kmsg.NewPtrDescribeLogDirsRequest())
+	if err == nil {
+		err = client.Refused(sizes.ErrorCode, nil)
+	}
+	r.update(func(m *model, now time.Time) { m.applySizes(now, b, sizes, err) })
+}
+
+func (r *run) watchQuorum(ctx context.Context) {
+	select {
+	case <-r.announce:
+	case <-ctx.Done():
+		return
+	}
+	for {
+		var source string
+		r.update(func(*model, time.Time) { source = r.source })
+		resp, _, err := askWithin(ctx, &r.quorum, r.candidates(source, false), quorumInterval,
+			func(ctx context.Context, address string) (*kmsg.DescribeQuorumResponse, error) {
+				return send[*kmsg.DescribeQuorumResponse](ctx, &r.quorum, address, quorum.DescribeRequest())
+			})
+		var state kmsg.DescribeQuorumResponseTopicPartition
+		if err == nil {
+			state, err = quorum.State(resp)
+		}
+		r.update(func(m *model, now time.Time) { m.applyQuorum(now, state, err) })
+		if web.IsDenied(err) || !sleep(ctx, quorumInterval) {
+			return
+		}
+	}
+}
+
+// Seed returns a client option that replaces the bootstrap servers with the brokers that respond, if there are any.
+func (s *Snapshot) Seed() []kgo.Opt {
+	var up []string
+	for _, b := range s.Brokers {
+		if b.State == Up {
+			up = append(up, b.Address)
+		}
+	}
+	if len(up) == 0 {
+		return nil
+	}
+	return []kgo.Opt{kgo.SeedBrokers(up...)}
+}

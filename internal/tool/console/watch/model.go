@@ -1,0 +1,286 @@
+package watch
+
+import (
+	"cmp"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/tool/client"
+)
+
+const (
+	// History is how far back the samples of throughput reach.
+	History = 5 * time.Minute
+
+	silenceLimit = 1200 * time.Millisecond // a broker whose response takes longer is Silent
+)
+
+// model is not safe for concurrent use.
+type model struct {
+	at        time.Time
+	err       error
+	clusterID string
+	topics    int
+	quorum    Quorum
+	since     time.Time
+	samples   []Sample
+	timeline
+
+	brokers    map[int32]*brokerModel
+	partitions []partitionModel
+	index      map[client.Partition]int
+}
+
+type brokerModel struct {
+	Broker
+	fenced bool
+	failed bool      // the last probe
+	probed time.Time // when the probe in flight was sent
+
+	sizes    map[client.Partition]int64
+	sized    time.Time
+	growth   float64 // bytes a second; -1 if unknown
+	sizesErr error
+}
+
+type partitionModel struct {
+	Partition
+	end      int64
+	measured time.Time // zero if end is unknown
+	hasRate  bool
+}
+
+// resume forgets the state, but not the history: what changed during a pause has no known time.
+func (m *model) resume(now time.Time) {
+	if m.since.IsZero() {
+		m.since = now
+	} else if !m.at.IsZero() {
+		m.add(Event{Change: Change{Kind: Resumed}, At: now, Pause: now.Sub(m.at)})
+	}
+	*m = model{since: m.since, samples: m.samples, timeline: m.timeline, brokers: map[int32]*brokerModel{}}
+}
+
+// applyMetadata takes one broker's description of the cluster.
+func (m *model) applyMetadata(now time.Time, cluster *kmsg.DescribeClusterResponse, metadata *kmsg.MetadataResponse) {
+	partitions, topics := listPartitions(metadata)
+	m.applyBrokers(now, cluster, partitions)
+	index := make(map[client.Partition]int, len(partitions))
+	for i := range partitions {
+		p := &partitions[i]
+		index[p.Name()] = i
+		old := m.partition(p.Name())
+		switch {
+		case old == nil || old.TopicID != p.TopicID:
+		case p.Epoch < old.Epoch: // this broker's metadata is behind
+			*p = *old
+		default:
+			m.comparePartition(now, &old.Partition, &p.Partition)
+			p.end, p.measured, p.hasRate, p.Rate = old.end, old.measured, old.hasRate, old.Rate
+		}
+	}
+	m.at, m.err, m.clusterID, m.topics, m.partitions, m.index = now, nil, cluster.ClusterID, topics, partitions, index
+}
+
+func (m *model) partition(name client.Partition) *partitionModel {
+	if i, ok := m.index[name]; ok {
+		return &m.partitions[i]
+	}
+	return nil
+}
+
+func listPartitions(metadata *kmsg.MetadataResponse) (partitions []partitionModel, topics int) {
+	named := slices.DeleteFunc(metadata.Topics, func(t kmsg.MetadataResponseTopic) bool { return t.Topic == nil || len(t.Partitions) == 0 })
+	slices.SortFunc(named, func(a, b kmsg.MetadataResponseTopic) int {
+		switch {
+		case a.IsInternal == b.IsInternal:
+			return cmp.Compare(*a.Topic, *b.Topic)
+		case a.IsInternal:
+			return 1
+		}
+		return -1
+	})
+	for _, t := range named {
+		slices.SortFunc(t.Partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return cmp.Compare(a.Partition, b.Partition) })
+		for _, p := range t.Partitions {
+			partitions = append(partitions, partitionModel{Partition: Partition{
+				Topic: *t.Topic, ID: p.Partition, TopicID: t.TopicID, Internal: t.IsInternal,
+				Leader: p.Leader, Epoch: p.LeaderEpoch, Replicas: p.Replicas, ISR: p.ISR, Offline: p.OfflineReplicas,
+			}})
+		}
+	}
+	return partitions, len(named)
+}
+
+func (m *model) applyBrokers(now time.Time, cluster *kmsg.DescribeClusterResponse, partitions []partitionModel) {
+	brokers := map[int32]*brokerModel{}
+	keep := func(id int32) *brokerModel {
+		brokers[id] = cmp.Or(m.brokers[id], &brokerModel{Broker: Broker{ID: id, Bytes: -1}, growth: -1})
+		return brokers[id]
+	}
+	for _, described := range cluster.Brokers {
+		b := keep(described.NodeID)
+		if b.fenced && !described.IsFenced {
+			b.failed, b.probed = false, time.Time{} // those were about its previous run
+		}
+		b.Address, b.fenced = net.JoinHostPort(described.Host, strconv.Itoa(int(described.Port))), described.IsFenced
+		if described.Rack != nil {
+			b.Rack = *described.Rack
+		}
+	}
+	for i := range partitions {
+		for _, id := range partitions[i].Replicas {
+			if brokers[id] == nil {
+				keep(id).fenced = true
+			}
+		}
+	}
+	m.brokers = brokers
+	m.updateStates(now)
+}
+
+// updateStates also notices probes that are overdue.
+func (m *model) updateStates(now time.Time) {
+	for _, id := range slices.Sorted(maps.Keys(m.brokers)) {
+		b, state := m.brokers[id], Up
+		if b.fenced {
+			state = Down
+		} else if b.failed || !b.probed.IsZero() && now.Sub(b.probed) > silenceLimit {
+			state = Silent
+		}
+		if state != b.State {
+			if b.State = state; !m.at.IsZero() {
+				m.addBroker(now, b.Broker)
+			}
+		}
+	}
+}
+
+func (m *model) applyQuorum(now time.Time, state kmsg.DescribeQuorumResponseTopicPartition, err error) {
+	if m.quorum.Err = err; err != nil {
+		return
+	}
+	if !m.quorum.At.IsZero() && m.quorum.LeaderID != state.LeaderID {
+		m.add(Event{Change: Change{Kind: ControllerMoved, From: m.quorum.LeaderID, To: state.LeaderID}, At: now})
+	}
+	m.quorum = Quorum{DescribeQuorumResponseTopicPartition: state, At: now}
+}
+
+// endsRequest asks for the end offsets of the partitions that a broker leads.
+func (m *model) endsRequest(broker int32) *kmsg.ListOffsetsRequest {
+	req := kmsg.NewPtrListOffsetsRequest()
+	for i := range m.partitions {
+		p := &m.partitions[i]
+		if p.Leader != broker {
+			continue
+		}
+		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != p.Topic {
+			req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: p.Topic})
+		}
+		asked, topic := kmsg.NewListOffsetsRequestTopicPartition(), &req.Topics[len(req.Topics)-1]
+		asked.Partition, asked.Timestamp = p.ID, -1
+		topic.Partitions = append(topic.Partitions, asked)
+	}
+	return req
+}
+
+func (m *model) applyEnds(now time.Time, resp *kmsg.ListOffsetsResponse) {
+	for _, t := range resp.Topics {
+		for _, listed := range t.Partitions {
+			p := m.partition(client.Partition{Topic: t.Topic, Partition: listed.Partition})
+			if p == nil || listed.ErrorCode != 0 || !now.After(p.measured) { // an error means that the leader is changing
+				continue
+			}
+			if p.hasRate = !p.measured.IsZero(); p.hasRate {
+				p.Rate = float64(max(0, listed.Offset-p.end)) / now.Sub(p.measured).Seconds()
+			}
+			p.end, p.measured = listed.Offset, now
+		}
+	}
+}
+
+// applySizes counts only logs that have grown, because retention and compaction shrink them.
+func (m *model) applySizes(now time.Time, b *brokerModel, resp *kmsg.DescribeLogDirsResponse, err error) {
+	old := b.sizes
+	b.sizes, b.Bytes, b.growth, b.sizesErr = nil, -1, -1, err
+	if err != nil {
+		return
+	}
+	b.sizes, b.Bytes = make(map[client.Partition]int64, len(old)), 0
+	var grown int64
+	for _, dir := range resp.Dirs {
+		for _, t := range dir.Topics {
+			for _, log := range t.Partitions {
+				if b.Bytes += log.Size; log.IsFuture {
+					continue
+				}
+				name := client.Partition{Topic: t.Topic, Partition: log.Partition}
+				b.sizes[name] = log.Size
+				if before, ok := old[name]; ok && log.Size > before {
+					if p := m.partition(name); p != nil && p.Leader == b.ID {
+						grown += log.Size - before
+					}
+				}
+			}
+		}
+	}
+	if old != nil && now.After(b.sized) {
+		b.growth = float64(grown) / now.Sub(b.sized).Seconds()
+	}
+	b.sized = now
+}
+
+// rate returns what is known of p now: nothing is written through a leader that is gone.
+func (m *model) rate(p *partitionModel) float64 {
+	if b := m.brokers[p.Leader]; b == nil || b.State != Up {
+		return 0
+	}
+	return p.Rate
+}
+
+// sample adds the current throughput to the history, once there are two measurements.
+func (m *model) sample(now time.Time) {
+	s, known := Sample{At: now, Bytes: -1}, len(m.partitions) == 0
+	for i := range m.partitions {
+		s.Records += m.rate(&m.partitions[i])
+		known = known || m.partitions[i].hasRate
+	}
+	if !known || m.err != nil {
+		return
+	}
+	for _, b := range m.brokers {
+		if b.State == Up && b.growth >= 0 {
+			s.Bytes = max(0, s.Bytes) + b.growth
+		}
+	}
+	for len(m.samples) > 0 && now.Sub(m.samples[0].At) > History {
+		m.samples = m.samples[1:]
+	}
+	m.samples = append(m.samples, s)
+}
+
+func (m *model) snapshot(now time.Time) *Snapshot {
+	m.updateStates(now)
+	s := &Snapshot{
+		At: m.at, Err: m.err, ClusterID: m.clusterID, Topics: m.topics, Quorum: m.quorum, Since: m.since,
+		Events: slices.Clone(m.events), Samples: slices.Clip(m.samples), Partitions: make([]Partition, len(m.partitions)),
+	}
+	for i := range m.partitions {
+		s.Partitions[i] = m.partitions[i].Partition
+		s.Partitions[i].Rate = m.rate(&m.partitions[i])
+	}
+	sized := false
+	for _, id := range slices.Sorted(maps.Keys(m.brokers)) {
+		b := m.brokers[id]
+		s.Brokers = append(s.Brokers, b.Broker)
+		s.SizesErr, sized = cmp.Or(s.SizesErr, b.sizesErr), sized || b.sizes != nil
+	}
+	if sized {
+		s.SizesErr = nil
+	}
+	return s
+}
