@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"weir/internal/tool/console"
 	"weir/internal/tool/demo"
 )
 
@@ -18,8 +19,9 @@ func demoCommand() *cobra.Command {
 		Long: `Starts a cluster of nodes on 127.0.0.1, each a process of its own, creates a topic
 that all of them replicate, writes to it and reads it, and shows each partition's leader.
 
-Type k 2 to kill node 2 (really), s 2 to start it again, q to end. The data is in
-a temporary directory, removed at the end, unless --data says otherwise.`,
+Type k 2 to kill node 2 (really), s 2 to start it again, q to end. The web console,
+whose address is shown, draws the cluster live and can also freeze a node. The data
+is in a temporary directory, removed at the end, unless --data says otherwise.`,
 		Example: "  weir demo\n  weir demo --nodes 5 --data ./demo-data",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -38,5 +40,6 @@ a temporary directory, removed at the end, unless --data says otherwise.`,
 	cmd.Flags().IntVar(&o.Nodes, "nodes", 3, "how many nodes")
 	cmd.Flags().StringVar(&o.Dir, "data", "", "where the data goes (default: a temporary directory, removed at the end)")
 	cmd.Flags().IntVar(&o.Rate, "rate", 1000, "records per second")
+	cmd.Flags().StringVar(&o.Console, "console-listen", "", "the console's loopback address (default: "+console.DefaultAddress+", or a free port)")
 	return cmd
 }

@@ -44,7 +44,7 @@ func main() {
 	root.AddCommand(toolCommands()...)
 	root.AddCommand(serverCommand(), demoCommand(), doctorCommand(), safeCommand(), planCommand(), installCommand(), completionCommand())
 	root.AddCommand(rebalanceCommand(), decommissionCommand(), recoverQuorumCommand(), zooKeeperServerCommand())
-	root.AddCommand(versionCommand(), adoptCommand())
+	root.AddCommand(versionCommand(), adoptCommand(), consoleCommand())
 	arrange(root)
 	checkArguments(root)
 	root.SetFlagErrorFunc(hintAtFlag)

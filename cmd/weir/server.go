@@ -35,6 +35,7 @@ type serverFlags struct {
 	logFormat string
 	fromEnv   bool
 	port      int
+	console   consoleFlags
 }
 
 func serverCommand() *cobra.Command {
@@ -57,6 +58,7 @@ CLUSTER_ID.
 The log goes to standard error. SIGINT and SIGTERM start a controlled shutdown;
 a second signal ends the process at once.`,
 		Example: `  weir server
+  weir server --console
   weir server --port 19092 --override log.dirs=/var/lib/weir
   weir server /etc/weir/server.properties --log-level debug`,
 		Args: func(_ *cobra.Command, args []string) error {
@@ -69,6 +71,9 @@ a second signal ends the process at once.`,
 			if cmd.Flags().Changed("port") && !f.usesDefaults(args) {
 				return errors.New("--port is for a node without a file and without --from-env; set listeners instead")
 			}
+			if err := f.console.check(cmd); err != nil {
+				return err
+			}
 			if level := os.Getenv("KAFKA_LOG4J_ROOT_LOGLEVEL"); f.fromEnv && level != "" && !cmd.Flags().Changed("log-level") {
 				if f.logLevel, err = levelOfLog4j(level); err != nil {
 					return err
@@ -78,6 +83,7 @@ a second signal ends the process at once.`,
 		},
 	}
 	f.addTo(c)
+	f.console.addTo(c)
 	c.Flags().BoolVar(&f.fromEnv, "from-env", false, "read KAFKA_* and CLUSTER_ID, and format empty directories")
 	c.Flags().IntVar(&f.port, "port", defaultPort, "the clients' port of a node without a file; its controller takes the next one")
 	return c
@@ -130,12 +136,12 @@ func runNode(ctx context.Context, f serverFlags, args []string, prepare prepareF
 	} else if err != nil {
 		return err
 	}
-	if err := widenTimerSlack(); err != nil {
-		logger.Debug("the timer slack stays at the system's default", "err", err)
+	web, err := f.console.listen(static, node, logger)
+	if err != nil {
+		return err
 	}
-	if !static.Bool("weir.metrics.pprof.enable") {
-		runtime.MemProfileRate = 0 // linking pprof turns on the sampling of allocations
-	}
+	defer web.close()
+	tuneProcess(static, logger)
 	start := time.Now()
 	options := broker.Options{
 		Static: static, Node: node, FS: fsys, Clock: clock.System{}, Loggers: logs, OpenFiles: openFiles(), Connections: connections(),
@@ -154,6 +160,7 @@ func runNode(ctx context.Context, f serverFlags, args []string, prepare prepareF
 	if f.usesDefaults(args) {
 		greet(b.Addresses())
 	}
+	web.start(b.Addresses())
 	select {
 	case <-signals.Done():
 		logger.Info("stopping")
@@ -161,6 +168,7 @@ func runNode(ctx context.Context, f serverFlags, args []string, prepare prepareF
 	}
 	service.stopping()
 	stop() // a second signal ends the process at once
+	web.close()
 	leave, cancel := context.WithTimeout(context.Background(), stopTimeout)
 	defer cancel()
 	if err := b.Shutdown(leave); err != nil {
@@ -168,6 +176,15 @@ func runNode(ctx context.Context, f serverFlags, args []string, prepare prepareF
 	}
 	logger.Info("stopped")
 	return nil
+}
+
+func tuneProcess(static *config.Static, logger *slog.Logger) {
+	if err := widenTimerSlack(); err != nil {
+		logger.Debug("the timer slack stays at the system's default", "err", err)
+	}
+	if !static.Bool("weir.metrics.pprof.enable") {
+		runtime.MemProfileRate = 0 // linking pprof turns on the sampling of allocations
+	}
 }
 
 // withOtherErrors adds the errors in key stores, login settings and directories that the next starts would report one by one.

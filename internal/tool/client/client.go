@@ -33,6 +33,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl"
 
 	"weir/internal/tool/cli"
 )
@@ -46,6 +47,8 @@ type Options struct {
 	Properties []string // key=value
 	Name       string   // client.id, unless the settings have one
 	Env        *cli.Env // for hints about unknown settings and long waits; nil for none
+	// Login replaces the SASL credentials of the settings; nil for theirs.
+	Login sasl.Mechanism
 }
 
 // Client is a connection to a cluster. Close it.
@@ -58,6 +61,7 @@ type Client struct {
 	name        string
 	bootstrap   string
 	controllers bool
+	login       sasl.Mechanism
 
 	seedsMu sync.Mutex // guards seeds, and those of the client library
 	seeds   []string   // the bootstrap servers, first the one that answered last
@@ -99,7 +103,7 @@ func Open(o Options, props Properties, more ...kgo.Opt) (*Client, error) {
 		kgo.MetadataMinAge(10 * time.Millisecond),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 50*time.Millisecond + rand.N(50*time.Millisecond) }),
 	}
-	conf, secure, err := props.security()
+	conf, secure, err := props.security(o.Login)
 	if err != nil {
 		return nil, err
 	}
@@ -111,10 +115,15 @@ func Open(o Options, props Properties, more ...kgo.Opt) (*Client, error) {
 	}
 	c := &Client{
 		Client: kc, Admin: kadm.NewClient(kc), Props: props, waits: waits,
-		name: o.Name, bootstrap: o.Bootstrap, controllers: o.Controllers, seeds: seeds,
+		name: o.Name, bootstrap: o.Bootstrap, controllers: o.Controllers, login: o.Login, seeds: seeds,
 	}
 	c.Admin.SetTimeoutMillis(c.TimeoutMs())
 	return c, nil
+}
+
+// OpenAt returns a client of another address, with the same settings and credentials.
+func (c *Client) OpenAt(address string) (*Client, error) {
+	return Open(Options{Bootstrap: address, Name: c.name, Login: c.login}, c.Props)
 }
 
 // ConnectTo is Connect for a tool whose flags include cli.Where.
@@ -210,7 +219,7 @@ func (c *Client) askController(ctx context.Context, call string, id int32, req k
 		return nil, &cli.Failure{Text: unassigned + call, Hint: fmt.Sprintf("there is no controller %d", id), Code: 1}
 	}
 	node := cluster.Brokers[i]
-	direct, err := Open(Options{Bootstrap: hostPort(node.Host, node.Port), Name: c.name, Env: c.waits.env}, c.Props)
+	direct, err := Open(Options{Bootstrap: hostPort(node.Host, node.Port), Name: c.name, Env: c.waits.env, Login: c.login}, c.Props)
 	if err != nil {
 		return nil, err
 	}

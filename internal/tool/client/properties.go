@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl"
 
 	"weir/internal/config"
 	"weir/internal/security/tlsconfig"
@@ -66,7 +67,7 @@ func (p Properties) Duration(key string, without time.Duration) time.Duration {
 }
 
 // security returns the TLS configuration, nil for none, and the options for SASL.
-func (p Properties) security() (conf *tls.Config, opts []kgo.Opt, err error) {
+func (p Properties) security(login sasl.Mechanism) (conf *tls.Config, opts []kgo.Opt, err error) {
 	protocol := p.Protocol()
 	switch protocol {
 	case "PLAINTEXT", "SASL_PLAINTEXT":
@@ -78,11 +79,12 @@ func (p Properties) security() (conf *tls.Config, opts []kgo.Opt, err error) {
 		return nil, nil, fmt.Errorf("security.protocol=%s: it can be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", protocol)
 	}
 	if strings.HasPrefix(protocol, "SASL") {
-		m, err := p.sasl()
-		if err != nil {
-			return nil, nil, err
+		if login == nil {
+			if login, err = p.sasl(); err != nil {
+				return nil, nil, err
+			}
 		}
-		opts = append(opts, kgo.SASL(m))
+		opts = append(opts, kgo.SASL(login))
 	}
 	return conf, opts, nil
 }

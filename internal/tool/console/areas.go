@@ -1,4 +1,13 @@
 // Package console is the web console: an HTTP server that is an ordinary client of a Kafka cluster.
+//
+//	server.go    the listener, and the way of a request to its identity
+//	cluster.go   whose rights viewers get: nobody's, the operator's or their own
+//	exposure.go  which addresses may be served, and under which host names
+//	guard.go     headers, origin checks and limits
+//	signin.go    the sign-in form; session.go: sessions; throttle.go: slows down password guessing
+//	areas.go     the list of areas
+//
+// Package web is what the areas' pages build on, and package ui has their components.
 package console
 
 import (

@@ -152,7 +152,7 @@ func (c *cluster) start(id int) error {
 		switch {
 		case err == nil:
 			x.state = "stopped"
-		case x.state == "running":
+		case x.state == "running", x.state == "frozen":
 			x.state = "failed, see its log"
 		}
 		c.mu.Unlock()
@@ -176,6 +176,13 @@ func (c *cluster) signal(id int, s syscall.Signal, state string) error {
 	defer c.mu.Unlock()
 	if x.process == nil {
 		return fmt.Errorf("node %d does not run", id)
+	}
+	if frozen := x.state == "frozen"; frozen && s == syscall.SIGTERM { // it could not act on the signal
+		if err := x.process.Signal(syscall.SIGCONT); err != nil {
+			return err
+		}
+	} else if s == syscall.SIGCONT && !frozen || s == syscall.SIGSTOP && x.state != "running" {
+		return fmt.Errorf("node %d is %s", id, x.state)
 	}
 	x.state = state
 	return x.process.Signal(s)

@@ -5,6 +5,7 @@
 //	cluster.go  the nodes, each a process of its own: weir server FILE
 //	load.go     a producer and a consumer group, and what they see
 //	view.go     the table
+//	console.go  the web console, and its controls for the nodes
 //
 // The nodes are real: what is typed kills, stops and starts processes.
 package demo
@@ -28,11 +29,13 @@ type Options struct {
 	Exe   string // the binary of the nodes
 	Nodes int
 	// Dir is where the data goes; empty: a temporary directory, removed at the end.
-	Dir    string
-	Rate   int // records per second
-	In     io.Reader
-	Out    io.Writer
-	Screen bool // Out is a terminal: the table is redrawn in place
+	Dir  string
+	Rate int // records per second
+	In   io.Reader
+	Out  io.Writer
+	// Console is the address of the web console; empty: the default, or a free port if that is taken.
+	Console string
+	Screen  bool // Out is a terminal: the table is redrawn in place
 }
 
 // maxNodes keeps a slip of the finger from starting a thousand processes.
@@ -63,6 +66,11 @@ func Run(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	defer c.close(temporary)
+	web, err := listenConsole(o, c)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, web.Close()) }()
 	for _, n := range c.nodes {
 		if err := c.start(n.id); err != nil {
 			return err
@@ -84,11 +92,12 @@ func Run(ctx context.Context, o Options) (err error) {
 	}
 	go l.produce(ctx)
 	go l.consume(ctx)
-	return loop(ctx, o, c, l)
+	web.Start(strings.Join(c.bootstrap(), ","))
+	return loop(ctx, o, c, l, web.URL())
 }
 
 // loop shows the table and does what is typed.
-func loop(ctx context.Context, o Options, c *cluster, l *load) error {
+func loop(ctx context.Context, o Options, c *cluster, l *load, consoleURL string) error {
 	typed := make(chan string)
 	go func() {
 		defer close(typed)
@@ -112,7 +121,7 @@ func loop(ctx context.Context, o Options, c *cluster, l *load) error {
 		defer fmt.Fprint(o.Out, belowAll)
 	}
 	for {
-		show(o, view{bootstrap: c.bootstrap(), dir: o.Dir, nodes: c.look(), topic: l.look(ctx), said: said})
+		show(o, view{bootstrap: c.bootstrap(), dir: o.Dir, console: consoleURL, nodes: c.look(), topic: l.look(ctx), said: said})
 		select {
 		case <-ctx.Done():
 			return nil

@@ -13,6 +13,7 @@ import (
 type view struct {
 	bootstrap []string
 	dir       string
+	console   string // its URL
 	nodes     []nodeView
 	topic     topicView
 	said      string // what came of the last command
@@ -50,7 +51,7 @@ func show(o Options, v view) {
 
 // write shows the nodes, the partitions and the load.
 func (v view) write(out io.Writer) {
-	fmt.Fprintf(out, "%s\nbootstrap.servers=%s\ndata: %s\n%s\n", v.said, v.bootstrapLines(), v.dir, v.majorityWarning())
+	fmt.Fprintf(out, "%s\nConsole: %s\nbootstrap.servers=%s\ndata: %s\n%s\n", v.said, v.console, v.bootstrapLines(), v.dir, v.majorityWarning())
 	t := tabwriter.NewWriter(out, 0, 0, 3, ' ', 0)
 	fmt.Fprintln(t, "NODE\tADDRESS\tPID\tSTATE\tMEMORY\tLEADS\t")
 	for _, n := range v.nodes {

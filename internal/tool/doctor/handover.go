@@ -25,7 +25,7 @@ func (r *reader) readFencedDisks(ctx context.Context) error {
 }
 
 func (r *reader) readDisksDirectly(ctx context.Context, b *Broker) error {
-	c, err := client.Open(client.Options{Bootstrap: b.FencedAddress, Name: "weir-doctor"}, r.Props)
+	c, err := r.OpenAt(b.FencedAddress)
 	if err != nil {
 		return err
 	}

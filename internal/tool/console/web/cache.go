@@ -2,6 +2,7 @@ package web
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"weir/internal/tool/client"
@@ -33,17 +34,17 @@ func Cached[T any](r *Request, key string, maxAge time.Duration, load func(conte
 	var none T
 	e, isNew := r.Identity.cacheEntry(key, maxAge)
 	if isNew {
-		finish := func(value T, err error) {
-			e.value, e.err, e.loaded = value, err, time.Now()
-			close(e.done)
-		}
 		err := r.Identity.Go(func(ctx context.Context, c *client.Client) {
 			ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 			defer cancel()
-			finish(load(ctx, c))
+			defer close(e.done)
+			e.err = errors.New("an internal error occurred; the console's log has the cause") // stays if load panics
+			e.value, e.err = load(ctx, c)
+			e.loaded = time.Now()
 		})
 		if err != nil {
-			finish(none, err)
+			e.err = err
+			close(e.done)
 		}
 	}
 	select {

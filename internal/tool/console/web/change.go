@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"net/http"
@@ -11,6 +12,7 @@ import (
 	g "maragu.dev/gomponents"
 
 	"weir/internal/base/escape"
+	"weir/internal/tool/console/ui"
 )
 
 const (
@@ -46,7 +48,6 @@ type Result struct {
 type pendingChange struct {
 	*Change
 	id      string
-	section string
 	planned time.Time
 
 	mu     sync.Mutex // held while the change runs
@@ -85,7 +86,7 @@ func (rt *Router) Change(path string, form PageFunc, plan func(*Request) (*Chang
 			}
 			redirect(w, change.Back)
 		default:
-			p := &pendingChange{Change: change, id: rand.Text(), section: sectionOf(path), planned: time.Now()}
+			p := &pendingChange{Change: change, id: rand.Text(), planned: time.Now()}
 			r.Identity.addChange(p)
 			redirect(w, Link(changePath, "id", p.id))
 		}
@@ -132,7 +133,7 @@ func showChange(r *Request) (Page, error) {
 	if p.ran {
 		return resultPage(p), nil
 	}
-	return previewPage(p), nil
+	return previewPage(p, ""), nil
 }
 
 func (rt *Router) confirmChange(w http.ResponseWriter, r *Request) {
@@ -144,8 +145,8 @@ func (rt *Router) confirmChange(w http.ResponseWriter, r *Request) {
 		rt.writeErrorPage(w, r, err)
 		return
 	}
-	if name := escape.Text(p.Confirm); name != "" && r.Value("confirm") != name {
-		rt.servePage(w, r, showChange, Invalid("The name does not match, so nothing was changed."))
+	if name := escape.Text(p.Confirm); name != "" && r.Value(ui.ConfirmField) != name {
+		rt.writePage(w, r, http.StatusBadRequest, previewPage(p, "The name does not match, so nothing was changed."))
 		return
 	}
 	p.mu.Lock()
@@ -165,7 +166,7 @@ func (rt *Router) run(r *Request, change *Change) (Result, error) {
 	detached.Ctx = ctx
 	result, err := change.Run(&detached)
 	r.Identity.clearCache()
-	logger := rt.options.Logger.With("principal", r.Identity.Principal(), "remote", r.remote, "change", change.Title)
+	logger := rt.options.Logger.With("principal", cmp.Or(r.Identity.Principal(), "ANONYMOUS"), "remote", r.remote, "change", change.Title)
 	if err != nil {
 		// The error's text may repeat a value that the viewer entered, which can be a secret.
 		logger.Warn("console change failed", "reason", describeError(err).title)

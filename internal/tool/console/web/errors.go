@@ -21,6 +21,7 @@ type problem struct {
 	title  string
 	text   string
 	hint   string
+	right  string // the missing one, if known
 }
 
 func (p *problem) Error() string { return p.text }
@@ -82,7 +83,7 @@ func describeError(err error) problem {
 	var right *rightError
 	switch {
 	case errors.As(err, &right):
-		p.status, p.title, p.text, p.hint = http.StatusForbidden, "Not authorized", "This needs "+right.right+".", p.text
+		p = problem{status: http.StatusForbidden, title: "Not authorized", text: "This needs the right " + right.right + ".", right: right.right}
 	case IsDenied(err):
 		p.status, p.title = http.StatusForbidden, "Not authorized"
 	case errors.Is(err, ErrClosed):

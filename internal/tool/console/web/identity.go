@@ -3,12 +3,15 @@ package web
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"maps"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl"
 
 	"weir/internal/tool/client"
 )
@@ -28,12 +31,13 @@ type Access struct {
 	Bootstrap  string
 	ConfigFile string // what equivalent commands pass as --command-config; "" for none
 	Properties client.Properties
-	CanSignOut bool
+	Login      sasl.Mechanism // of a user who signed in; otherwise nil
 }
 
 // Identity holds everything that was obtained with one set of credentials. Identities share nothing.
 type Identity struct {
 	access Access
+	logger *slog.Logger
 	ctx    context.Context
 	cancel context.CancelFunc
 	active sync.WaitGroup // requests and background work
@@ -48,8 +52,8 @@ type Identity struct {
 }
 
 // NewIdentity returns an identity that connects on first use. Close it.
-func NewIdentity(a Access) *Identity {
-	id := &Identity{access: a, state: map[any]any{}, cache: map[string]*cacheEntry{}}
+func NewIdentity(a Access, logger *slog.Logger) *Identity {
+	id := &Identity{access: a, logger: logger, state: map[any]any{}, cache: map[string]*cacheEntry{}}
 	id.ctx, id.cancel = context.WithCancel(context.Background())
 	return id
 }
@@ -62,7 +66,7 @@ func (id *Identity) Bootstrap() string { return id.access.Bootstrap }
 
 // Open returns a separate client with the same rights, to consume or produce with. The caller closes it.
 func (id *Identity) Open(more ...kgo.Opt) (*client.Client, error) {
-	o := client.Options{Bootstrap: id.access.Bootstrap, Name: clientID}
+	o := client.Options{Bootstrap: id.access.Bootstrap, Name: clientID, Login: id.access.Login}
 	return client.Open(o, maps.Clone(id.access.Properties), slices.Concat([]kgo.Opt{kgo.DisableClientMetrics()}, more)...)
 }
 
@@ -75,6 +79,11 @@ func (id *Identity) Go(work func(ctx context.Context, c *client.Client)) error {
 	}
 	go func() {
 		defer release()
+		defer func() { // as net/http does for handlers: the console may share its process with a broker
+			if v := recover(); v != nil {
+				id.logger.Error("background work of the console panicked", "panic", v, "stack", string(debug.Stack()))
+			}
+		}()
 		work(id.ctx, c)
 	}()
 	return nil

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"weir/internal/tool/client"
+	"weir/internal/tool/console/ui"
 )
 
 // Request is one request of a viewer.
@@ -20,6 +21,7 @@ type Request struct {
 	Demo     Demo       // nil outside weir demo
 
 	remote string
+	posted bool
 }
 
 // Value returns a query parameter or form field, or "".
@@ -39,22 +41,10 @@ func (r *Request) Int(name string, fallback, least, most int64) (int64, error) {
 }
 
 // Link returns a path with query parameters, given as name, value, name, value. Empty values are left out.
-func Link(path string, pairs ...string) string { return link(path, url.Values{}, pairs) }
+func Link(path string, pairs ...string) string { return ui.URL(path, pairs...) }
 
 // LinkWith returns the request's own address with some parameters replaced, or removed by an empty value.
-func (r *Request) LinkWith(pairs ...string) string { return link(r.URL.Path, r.URL.Query(), pairs) }
-
-func link(path string, query url.Values, pairs []string) string {
-	for i := 0; i < len(pairs); i += 2 {
-		if query.Del(pairs[i]); pairs[i+1] != "" {
-			query.Set(pairs[i], pairs[i+1])
-		}
-	}
-	if len(query) == 0 {
-		return path
-	}
-	return path + "?" + query.Encode()
-}
+func (r *Request) LinkWith(pairs ...string) string { return ui.With(r.URL, pairs...) }
 
 // Demo controls the processes of weir demo.
 type Demo interface {

@@ -53,10 +53,16 @@ type asset struct {
 	etag string
 }
 
+func newAsset(data []byte) asset {
+	return asset{data: data, etag: fmt.Sprintf(`"%x"`, sha256.Sum256(data))}
+}
+
 // NewRouter returns a router without areas.
 func NewRouter(o Options) *Router {
 	rt := &Router{options: o, mux: http.NewServeMux(), assets: map[string]asset{}}
-	rt.addBaseAssets()
+	if err := rt.addBaseAssets(); err != nil {
+		panic(err) // the files are embedded
+	}
 	rt.Page(changePath, showChange)
 	rt.handle("POST", changePath, requestTimeout, rt.confirmChange)
 	rt.mux.HandleFunc("/", rt.adapt(requestTimeout, func(w http.ResponseWriter, r *Request) {
@@ -102,7 +108,7 @@ func (rt *Router) Download(path string, file func(*Request) (name string, data [
 
 // Asset serves an embedded file as /assets/NAME, without sign-in. Every page links every stylesheet.
 func (rt *Router) Asset(urlPath string, data []byte) {
-	rt.assets[urlPath] = asset{data: data, etag: fmt.Sprintf(`"%x"`, sha256.Sum256(data))}
+	rt.assets[urlPath] = newAsset(data)
 	if path.Ext(urlPath) == ".css" {
 		rt.stylesheets = append(rt.stylesheets, urlPath)
 	}
@@ -145,7 +151,10 @@ func (rt *Router) adapt(timeout time.Duration, h func(http.ResponseWriter, *Requ
 		ctx, cancel := context.WithTimeout(req.Context(), timeout)
 		defer cancel()
 		defer context.AfterFunc(id.ctx, cancel)()
-		r := &Request{Ctx: ctx, Identity: id, URL: req.URL, ReadOnly: rt.options.ReadOnly, Demo: rt.options.Demo, remote: req.RemoteAddr}
+		r := &Request{
+			Ctx: ctx, Identity: id, URL: req.URL, ReadOnly: rt.options.ReadOnly, Demo: rt.options.Demo,
+			remote: req.RemoteAddr, posted: req.Method == http.MethodPost,
+		}
 		if err := req.ParseForm(); err != nil {
 			rt.writeErrorPage(w, r, formError(err))
 			return

@@ -1,0 +1,108 @@
+package console
+
+import (
+	"crypto/rand"
+	"crypto/sha256"
+	"errors"
+	"sync"
+	"time"
+
+	"weir/internal/tool/console/web"
+)
+
+const (
+	maxSessions        = 128
+	maxSessionsPerUser = 8 // so that one user cannot lock the others out
+	sessionIdleTimeout = 30 * time.Minute
+	sessionLifetime    = 12 * time.Hour
+)
+
+var errTooManySessions = errors.New("too many users are signed in; retry later")
+
+// sessionKey is the hash of a cookie, so that the time of a lookup says nothing about the cookie.
+type sessionKey [sha256.Size]byte
+
+type session struct {
+	identity *web.Identity
+	started  time.Time
+	used     time.Time
+	expiry   *time.Timer
+}
+
+// sessions are the users who have signed in. Their credentials exist only in memory.
+type sessions struct {
+	mu     sync.Mutex
+	byKey  map[sessionKey]*session
+	closed bool
+	ending sync.WaitGroup
+}
+
+func newSessions() *sessions { return &sessions{byKey: map[sessionKey]*session{}} }
+
+func keyOf(cookie string) sessionKey { return sha256.Sum256([]byte(cookie)) }
+
+// add takes over an identity and returns its cookie. After an error the caller still owns the identity.
+func (all *sessions) add(id *web.Identity) (cookie string, err error) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if all.closed {
+		return "", web.ErrClosed
+	}
+	var stalest sessionKey
+	count := 0
+	for key, s := range all.byKey {
+		if s.identity.Principal() != id.Principal() {
+			continue
+		}
+		if count++; count == 1 || s.used.Before(all.byKey[stalest].used) {
+			stalest = key
+		}
+	}
+	if count >= maxSessionsPerUser {
+		all.endLocked(stalest)
+	}
+	if len(all.byKey) >= maxSessions {
+		return "", errTooManySessions
+	}
+	cookie = rand.Text()
+	now := time.Now()
+	all.byKey[keyOf(cookie)] = &session{identity: id, started: now, used: now, expiry: time.AfterFunc(sessionIdleTimeout, func() { all.end(cookie) })}
+	return cookie, nil
+}
+
+// use returns the identity of a cookie, or nil, and postpones its idle expiry.
+func (all *sessions) use(cookie string) *web.Identity {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	s := all.byKey[keyOf(cookie)]
+	if s == nil {
+		return nil
+	}
+	s.used = time.Now()
+	s.expiry.Reset(min(sessionIdleTimeout, sessionLifetime-time.Since(s.started)))
+	return s.identity
+}
+
+func (all *sessions) end(cookie string) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	all.endLocked(keyOf(cookie))
+}
+
+func (all *sessions) endLocked(key sessionKey) {
+	if s := all.byKey[key]; s != nil {
+		delete(all.byKey, key)
+		s.expiry.Stop()
+		all.ending.Go(s.identity.Close)
+	}
+}
+
+func (all *sessions) close() {
+	all.mu.Lock()
+	all.closed = true
+	for key := range all.byKey {
+		all.endLocked(key)
+	}
+	all.mu.Unlock()
+	all.ending.Wait()
+}

@@ -1,0 +1,237 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl"
+	"github.com/twmb/franz-go/pkg/sasl/oauth"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+	g "maragu.dev/gomponents"
+	h "maragu.dev/gomponents/html"
+
+	"weir/internal/security/jaas"
+	"weir/internal/tool/cli"
+	"weir/internal/tool/client"
+	"weir/internal/tool/console/ui"
+	"weir/internal/tool/console/web"
+)
+
+const (
+	plainMechanism = "PLAIN"
+	scramSHA256    = "SCRAM-SHA-256"
+	scramSHA512    = "SCRAM-SHA-512"
+	oauthBearer    = "OAUTHBEARER"
+
+	signInPath     = "/sign-in"
+	maxSignInBytes = 256 << 10 // the address to return to may be long
+	maxUserBytes   = 1024
+	signInTimeout  = 10 * time.Second
+)
+
+// signInForm is what a user has entered.
+type signInForm struct {
+	mechanism string
+	user      string
+	secret    string // a password or a token
+	next      string
+}
+
+// refusal is why a sign-in failed, in words for somebody who has not signed in.
+type refusal struct {
+	status int
+	text   string
+}
+
+func (s *Server) identifySession(w http.ResponseWriter, r *http.Request) *web.Identity {
+	id := s.sessions.use(s.cookie(r))
+	switch post := r.Method == http.MethodPost; {
+	case post && r.URL.Path == signInPath:
+		s.signIn(w, r)
+	case post && r.URL.Path == web.SignOutPath:
+		if id != nil {
+			s.options.Logger.Info("console sign-out", "principal", id.Principal(), "remote", r.RemoteAddr)
+		}
+		s.sessions.end(s.cookie(r))
+		s.setCookie(w, "")
+		redirect(w, "/")
+	case r.URL.Path == signInPath:
+		redirect(w, "/")
+	case id != nil:
+		return id
+	case post:
+		s.showSignIn(w, signInForm{}, refusal{http.StatusUnauthorized, "Your session has ended, so nothing was changed."})
+	default:
+		s.showSignIn(w, signInForm{next: r.URL.RequestURI()}, refusal{status: http.StatusUnauthorized})
+	}
+	return nil
+}
+
+func (s *Server) signIn(w http.ResponseWriter, r *http.Request) {
+	r.Body = http.MaxBytesReader(w, r.Body, maxSignInBytes)
+	if err := r.ParseForm(); err != nil {
+		s.showSignIn(w, signInForm{}, refusal{http.StatusBadRequest, "The form is too large or malformed."})
+		return
+	}
+	field := r.PostForm.Get // never the query, which ends up in histories and logs
+	form := signInForm{mechanism: field("mechanism"), user: field("user"), secret: field("secret"), next: field("next")}
+	login, principal, problem := form.login(s.cluster.mechanisms)
+	if problem != "" {
+		s.showSignIn(w, form, refusal{http.StatusBadRequest, problem})
+		return
+	}
+	if !s.signIns.acquire(w, r) {
+		return
+	}
+	defer s.signIns.release()
+	address, _, _ := net.SplitHostPort(r.RemoteAddr) // net/http sets it to host:port
+	key := newAttemptKey(address, principal)
+	if wait := s.throttle.begin(key, time.Now()); wait > 0 {
+		seconds := fmt.Sprint(math.Ceil(wait.Seconds()))
+		w.Header().Set("Retry-After", seconds)
+		s.showSignIn(w, form, refusal{http.StatusTooManyRequests, "Too many failed attempts. Retry in " + seconds + " s."})
+		return
+	}
+	cookie, err := s.startSession(r.Context(), login, principal)
+	if err != nil {
+		// The name is left out: a failed attempt may have the password in its place.
+		s.options.Logger.Warn("console sign-in failed", "remote", r.RemoteAddr, "mechanism", form.mechanism, "reason", refusalOf(err).text)
+		time.Sleep(failureDelay) // also if the client has left, which must not free the slot
+		s.showSignIn(w, form, refusalOf(err))
+		return
+	}
+	s.throttle.succeed(key)
+	s.options.Logger.Info("console sign-in", "principal", principal, "remote", r.RemoteAddr, "mechanism", form.mechanism)
+	s.sessions.end(s.cookie(r))
+	s.setCookie(w, cookie)
+	redirect(w, form.next)
+}
+
+// login returns the form's credentials and the name that they claim, or what is wrong with the form.
+func (f signInForm) login(offered []string) (m sasl.Mechanism, principal, problem string) {
+	switch {
+	case !slices.Contains(offered, f.mechanism):
+		return nil, "", "Choose one of the offered mechanisms."
+	case strings.ContainsAny(f.user+f.secret, "\x00\x01") || len(f.user) > maxUserBytes: // SASL's separators
+		return nil, "", "The credentials are too long or contain control characters."
+	case f.mechanism == oauthBearer && strings.TrimSpace(f.secret) == "":
+		return nil, "", "Enter a token."
+	case f.mechanism == oauthBearer:
+		token := strings.TrimSpace(f.secret)
+		return oauth.Auth{Token: token}.AsMechanism(), tokenSubject(token), ""
+	case f.user == "" || f.secret == "":
+		return nil, "", "Enter a user name and a password."
+	case f.mechanism == scramSHA256:
+		return scram.Auth{User: f.user, Pass: f.secret}.AsSha256Mechanism(), f.user, ""
+	case f.mechanism == scramSHA512:
+		return scram.Auth{User: f.user, Pass: f.secret}.AsSha512Mechanism(), f.user, ""
+	}
+	return plain.Auth{User: f.user, Pass: f.secret}.AsMechanism(), f.user, ""
+}
+
+// tokenSubject returns a JWT's claim "sub", as a name to show and log. The brokers check the token and decide its rights.
+func tokenSubject(token string) string {
+	const unknown = "(OAuth token)"
+	_, rest, _ := strings.Cut(token, ".")
+	payload, _, _ := strings.Cut(rest, ".")
+	data, err := base64.RawURLEncoding.DecodeString(payload)
+	var claims map[string]any // a struct would also match "SUB"
+	if err != nil || json.Unmarshal(data, &claims) != nil {
+		return unknown
+	}
+	if subject, _ := claims["sub"].(string); subject != "" && len(subject) <= maxUserBytes {
+		return subject
+	}
+	return unknown
+}
+
+// ownPrincipal names the operator's credentials.
+func ownPrincipal(c Cluster) string {
+	if user := jaas.FindOptions(c.props["sasl.jaas.config"])["username"]; user != "" && c.props.Protocol() != "SSL" {
+		return user
+	}
+	return c.configFile
+}
+
+// startSession lets the cluster check the credentials.
+func (s *Server) startSession(ctx context.Context, login sasl.Mechanism, principal string) (cookie string, err error) {
+	id := web.NewIdentity(web.Access{
+		Principal: principal, Bootstrap: s.cluster.Bootstrap, ConfigFile: s.cluster.configFile, Properties: s.cluster.props, Login: login,
+	}, s.options.Logger)
+	if err = checkLogin(ctx, id); err == nil {
+		cookie, err = s.sessions.add(id)
+	}
+	if err != nil {
+		id.Close()
+	}
+	return cookie, err
+}
+
+// checkLogin sends a request that needs a login but no right.
+func checkLogin(ctx context.Context, id *web.Identity) error {
+	ctx, cancel := context.WithTimeout(ctx, signInTimeout)
+	defer cancel()
+	c, err := id.Open()
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics = []kmsg.MetadataRequestTopic{}
+	_, err = client.AskSeed[*kmsg.MetadataResponse](ctx, c, "describeCluster", req)
+	return err
+}
+
+func refusalOf(err error) refusal {
+	var failure *cli.Failure
+	switch {
+	case errors.Is(err, kerr.SaslAuthenticationFailed):
+		return refusal{http.StatusUnauthorized, "The cluster did not accept these credentials."}
+	case errors.Is(err, kerr.UnsupportedSaslMechanism):
+		return refusal{http.StatusUnauthorized, "The cluster does not offer this mechanism. Choose another one."}
+	case errors.Is(err, errTooManySessions):
+		return refusal{http.StatusServiceUnavailable, "Too many users are signed in. Retry later."}
+	case errors.As(err, &failure):
+		return refusal{http.StatusBadGateway, "The console cannot connect to the cluster: " + cmp.Or(failure.Hint, failure.Text)}
+	}
+	return refusal{http.StatusBadGateway, "The sign-in failed: " + err.Error()}
+}
+
+func (s *Server) showSignIn(w http.ResponseWriter, f signInForm, why refusal) {
+	offered := s.cluster.mechanisms
+	mechanism := ui.Hidden("mechanism", offered[0])
+	if len(offered) > 1 {
+		var options []ui.Option
+		for _, name := range offered {
+			options = append(options, ui.Option{Value: name, Label: name})
+		}
+		mechanism = ui.Select(ui.Field{Label: "Mechanism", Name: "mechanism", Value: f.mechanism}, options...)
+	}
+	secret := ui.Field{Label: "Password", Name: "secret", Type: "password", Required: true}
+	user := ui.Input(ui.Field{Label: "User name", Name: "user", Value: f.user}, h.AutoComplete("username"), h.AutoFocus())
+	switch {
+	case slices.Equal(offered, []string{oauthBearer}):
+		secret.Label, user = "OAuth token", nil
+	case slices.Contains(offered, oauthBearer):
+		secret.Hint = "For OAUTHBEARER, paste the token here and leave the name empty."
+	}
+	s.router.ServeBare(w, why.status, "Sign in", ui.Card("",
+		ui.PageHeader(ui.Header{Title: "Sign in", Subtitle: g.Text("Use your Kafka credentials. You will have exactly their rights.")}),
+		g.If(why.text != "", ui.Notice(ui.Bad, why.text, h.Role("alert"))),
+		ui.Form("post", signInPath, ui.Hidden("next", f.next), user, ui.Input(secret, h.AutoComplete("current-password")), mechanism,
+			ui.Button(ui.Primary, "Sign in")),
+	))
+}
