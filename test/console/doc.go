@@ -1,0 +1,9 @@
+// Package console tests the web console in headless Chromium, against real nodes and a real weir console process.
+// It needs chromium in PATH and is part of make interop; -short skips it.
+//
+//	console_test.go  starts nodes and consoles
+//	browser_test.go  drives a page; any script error, CSP violation, dialog or request to another origin fails the test
+//	bench_test.go    make bench-console
+//
+// With WEIR_SCREENSHOTS=FOLDER the tests save their pages there, at desktop and phone width, light and dark.
+package console
