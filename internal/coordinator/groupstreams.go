@@ -26,7 +26,7 @@ func (g *Groups) StreamsHeartbeat(
 		return out
 	})
 	if err != nil {
-		return streams.Refused(q.Version, &streams.Error{Kind: err, Text: err.Description}), nil
+		return streams.Refused(q.Version, &streams.Error{Kind: err}), nil
 	}
 	res := r.(*kmsg.StreamsGroupHeartbeatResponse)
 	if res.ErrorCode != 0 {
