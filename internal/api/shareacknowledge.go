@@ -35,8 +35,8 @@ func (h *ShareAcknowledge) Handle(ctx context.Context, c *Call, r kmsg.Request) 
 	x := h.begin(c)
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
-			row := x.row(image.PartitionID{Topic: t.TopicID, Partition: p.Partition})
 			for _, b := range p.AcknowledgementBatches {
+				row := x.row(image.PartitionID{Topic: t.TopicID, Partition: p.Partition})
 				row.acks = append(row.acks, share.Ack{First: b.FirstOffset, Last: b.LastOffset, Types: b.AcknowledgeTypes})
 			}
 		}

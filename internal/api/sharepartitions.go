@@ -135,9 +135,7 @@ func (x *shareExchange) acknowledge(ctx context.Context, s *delivery.Session, re
 		if row.ackErr = share.Validate(row.acks, renewal); row.ackErr != nil {
 			continue
 		}
-		if len(row.acks) == 0 {
-			_, row.ackErr = x.topic(row.id)
-		} else if _, row.ackErr = x.resolve(row.id); row.ackErr == nil {
+		if _, row.ackErr = x.resolve(row.id); row.ackErr == nil {
 			row.receipt, row.ackErr = s.Acknowledge(row.id, row.acks)
 		}
 	}

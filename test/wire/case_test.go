@@ -38,7 +38,7 @@ func allCases() []testCase {
 	return slices.Concat(
 		produceCases(), fetchCases(), sessionCases(), oldVersionCases(), offsetCases(), metadataCases(),
 		topicCases(), configCases(), clusterCases(), rubbishCases(), restartCases(), groupCases(), txnCases(),
-		quotaCases(), scramCases(), shareGroupCases(),
+		quotaCases(), scramCases(), shareGroupCases(), shareFetchCases(),
 	)
 }
 
