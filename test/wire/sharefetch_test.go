@@ -103,16 +103,23 @@ func shareFetchSessions(s *session) {
 		{FirstOffset: 0, LastOffset: 3, AcknowledgeTypes: []int8{1}},
 	}
 	a.fetch("accepts the first batch and closes", closing)
-	d := a.other("d")
+	a.other("d").awaitRecords("closing has released the second")
+	s.c.Close()
+	s.c = s.dial()
+	a.other("e").awaitRecords("so has the end of the connection")
+}
+
+// awaitRecords fetches until there are records: nothing waits for the release at the end of a session.
+func (m *sharer) awaitRecords(what string) {
 	var res *kmsg.ShareFetchResponse
-	s.eventually("the release has taken effect", func() bool { // it is not awaited by the request that closes
-		req := d.request(100)
+	m.s.eventually("records are released", func() bool {
+		req := m.request(100)
 		req.MaxWaitMillis = 500
-		d.epoch++
-		res = s.ask(req, 2).(*kmsg.ShareFetchResponse)
+		m.epoch++
+		res = m.s.ask(req, 2).(*kmsg.ShareFetchResponse)
 		return len(res.Topics) > 0 && len(res.Topics[0].Partitions[0].AcquiredRecords) > 0
 	})
-	s.show("closing has released the second", res)
+	m.s.show(what, res)
 }
 
 func shareFetchUnknown(s *session) {
