@@ -33,9 +33,9 @@ func list(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, resou
 	if g.Output != "" {
 		t := cli.Table{Columns: []string{"resourceType", "name", "patternType", "principal", "host", "operation", "permissionType"}}
 		for _, r := range found {
-			for _, a := range r.entries {
-				if who == nil || slices.Contains(who, a.principal) {
-					t.Add(name(kinds, int(r.kind)), r.name, name(patterns, int(r.pattern)), a.principal, a.host, name(operations, int(a.operation)), name(permissionTypes, int(a.permissionType)))
+			for _, b := range r.bindings() {
+				if who == nil || slices.Contains(who, b.Principal) {
+					t.Add(b.ResourceType, b.Name, b.PatternType, b.Principal, b.Host, b.Operation, b.PermissionType)
 				}
 			}
 		}
@@ -57,6 +57,38 @@ func list(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, resou
 		}
 	}
 	return nil
+}
+
+// Binding is one ACL, with Apache Kafka's names for its enumerations.
+type Binding struct {
+	ResourceType   string
+	Name           string
+	PatternType    string
+	Principal      string
+	Host           string
+	Operation      string
+	PermissionType string
+}
+
+func (r resourceACL) bindings() []Binding {
+	var out []Binding
+	for _, a := range r.entries {
+		out = append(out, Binding{
+			ResourceType: name(kinds, int(r.kind)), Name: r.name, PatternType: name(patterns, int(r.pattern)), Principal: a.principal,
+			Host: a.host, Operation: operationName(a.operation), PermissionType: name(permissionTypes, int(a.permissionType)),
+		})
+	}
+	return out
+}
+
+// All returns every ACL of the cluster.
+func All(ctx context.Context, c *client.Client) ([]Binding, error) {
+	found, err := matching(ctx, c, resource{kind: kmsg.ACLResourceTypeAny, pattern: kmsg.ACLResourcePatternTypeAny})
+	var out []Binding
+	for _, r := range found {
+		out = append(out, r.bindings()...)
+	}
+	return out, err
 }
 
 func tell(e *cli.Env, r resourceACL) {

@@ -100,18 +100,24 @@ func (t *tool) quotas(ctx context.Context) ([]limited, error) {
 		}
 		req.Components = append(req.Components, c)
 	}
-	resp, err := client.Ask[*kmsg.DescribeClientQuotasResponse](ctx, t.Client, "describeClientQuotas", req)
+	entries, err := Quotas(ctx, t.Client, req)
 	if err != nil {
 		return nil, err
 	}
-	if err := client.Refused(resp.ErrorCode, resp.ErrorMessage); err != nil {
-		return nil, err
-	}
 	var out []limited
-	for _, r := range resp.Entries {
+	for _, r := range entries {
 		out = append(out, limited{r.Entity, sized(r.Values, func(v kmsg.DescribeClientQuotasResponseEntryValue) int32 { return hashorder.String(v.Key) })})
 	}
 	return sized(out, limited.hash), nil
+}
+
+// Quotas returns the quotas that a request matches. One without components matches all.
+func Quotas(ctx context.Context, c *client.Client, req *kmsg.DescribeClientQuotasRequest) ([]kmsg.DescribeClientQuotasResponseEntry, error) {
+	resp, err := client.Ask[*kmsg.DescribeClientQuotasResponse](ctx, c, "describeClientQuotas", req)
+	if err != nil {
+		return nil, err
+	}
+	return resp.Entries, client.Refused(resp.ErrorCode, resp.ErrorMessage)
 }
 
 // sized sorts as a table does that was made for just so many.

@@ -29,38 +29,67 @@ const (
 	mostIterations   = 16384
 )
 
-// describeSCRAM tells which passwords users have: the mechanisms, never the passwords.
-func (t *tool) describeSCRAM(ctx context.Context) error {
+// SCRAMUser is a user who has SCRAM credentials.
+type SCRAMUser struct {
+	Name        string
+	Credentials []SCRAMCredential
+}
+
+// SCRAMCredential is what brokers reveal about a password.
+type SCRAMCredential struct {
+	Mechanism  string
+	Iterations int32
+}
+
+// SCRAMUsers returns those of the named users who have credentials; without names, all.
+func SCRAMUsers(ctx context.Context, c *client.Client, names ...string) ([]SCRAMUser, error) {
 	req := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()
-	if t.who[0].named {
-		one := kmsg.NewDescribeUserSCRAMCredentialsRequestUser()
-		one.Name = t.who[0].name
-		req.Users = append(req.Users, one)
+	for _, name := range names {
+		req.Users = append(req.Users, kmsg.DescribeUserSCRAMCredentialsRequestUser{Name: name})
 	}
-	resp, err := client.Ask[*kmsg.DescribeUserSCRAMCredentialsResponse](ctx, t.Client, "describeUserScramCredentials", req)
+	resp, err := client.Ask[*kmsg.DescribeUserSCRAMCredentialsResponse](ctx, c, "describeUserScramCredentials", req)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if err := client.Refused(resp.ErrorCode, resp.ErrorMessage); err != nil {
-		return err
+		return nil, err
 	}
-	users := hashorder.Map(resp.Results, 0, func(r kmsg.DescribeUserSCRAMCredentialsResponseResult) int32 { return hashorder.String(r.User) })
-	for _, u := range users {
-		err := client.Refused(u.ErrorCode, u.ErrorMessage)
+	var users []SCRAMUser
+	for _, r := range resp.Results {
+		err := client.Refused(r.ErrorCode, r.ErrorMessage)
 		if errors.Is(err, kerr.ResourceNotFound) {
 			continue
 		}
 		if err != nil {
-			return err
+			return nil, err
 		}
+		u := SCRAMUser{Name: r.User}
+		for _, info := range r.CredentialInfos {
+			u.Credentials = append(u.Credentials, SCRAMCredential{Mechanism: mechanisms[(info.Mechanism-1)&1], Iterations: info.Iterations})
+		}
+		users = append(users, u)
+	}
+	return users, nil
+}
+
+// describeSCRAM tells which passwords users have: the mechanisms, never the passwords.
+func (t *tool) describeSCRAM(ctx context.Context) error {
+	var names []string
+	if t.who[0].named {
+		names = append(names, t.who[0].name)
+	}
+	users, err := SCRAMUsers(ctx, t.Client, names...)
+	if err != nil {
+		return err
+	}
+	for _, u := range hashorder.Map(users, 0, func(u SCRAMUser) int32 { return hashorder.String(u.Name) }) {
 		var values []string
-		for _, c := range u.CredentialInfos {
-			mechanism := mechanisms[(c.Mechanism-1)&1]
-			values = append(values, fmt.Sprintf("%s=iterations=%d", mechanism, c.Iterations))
-			t.table.Add("user-principal '"+u.User+"'", mechanism, fmt.Sprintf("iterations=%d", c.Iterations), "SCRAM", true)
+		for _, c := range u.Credentials {
+			values = append(values, fmt.Sprintf("%s=iterations=%d", c.Mechanism, c.Iterations))
+			t.table.Add("user-principal '"+u.Name+"'", c.Mechanism, fmt.Sprintf("iterations=%d", c.Iterations), "SCRAM", true)
 		}
 		if t.Output == "" {
-			t.Printf("SCRAM credential configs for user-principal '%s' are %s\n", u.User, strings.Join(values, ", "))
+			t.Printf("SCRAM credential configs for user-principal '%s' are %s\n", u.Name, strings.Join(values, ", "))
 		}
 	}
 	return nil
