@@ -8,12 +8,14 @@ import (
 )
 
 const (
-	maxConnections = 512
-	maxRequests    = 128 // in progress, streams included
-	maxPosts       = 8   // of those, the ones with a body
-	maxFormBytes   = 4 << 20
-	maxHeaderBytes = 128 << 10 // a group id of 32 KiB triples in a URL
-	queueTimeout   = 5 * time.Second
+	maxConnections  = 512
+	maxRequests     = 128 // in progress, streams included
+	maxPosts        = 8   // of those, the ones with a body
+	maxVisitors     = 64  // sign-in forms in progress
+	maxHTTP2Streams = 32  // of one connection
+	maxFormBytes    = 4 << 20
+	maxHeaderBytes  = 128 << 10 // a group id of 32 KiB triples in a URL
+	queueTimeout    = 5 * time.Second
 )
 
 const contentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +

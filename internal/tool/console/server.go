@@ -47,6 +47,7 @@ type Server struct {
 	origins  *http.CrossOriginProtection
 	requests slots
 	posts    slots
+	visitors slots // sign-in forms that are being read or wait for signIns
 	signIns  slots
 
 	token    string        // what viewers must present; "" if none is needed
@@ -64,7 +65,8 @@ func Listen(o Options, c Cluster) (*Server, error) {
 	s := &Server{
 		options: o, cluster: c, exposure: e, origins: http.NewCrossOriginProtection(),
 		router:   newRouter(web.Options{ReadOnly: o.ReadOnly, Demo: o.Demo, Logger: o.Logger}),
-		requests: make(slots, maxRequests), posts: make(slots, maxPosts), signIns: make(slots, maxSignIns),
+		requests: make(slots, maxRequests), posts: make(slots, maxPosts),
+		visitors: make(slots, maxVisitors), signIns: make(slots, maxSignIns),
 		sessions: newSessions(), throttle: newThrottle(),
 	}
 	if e.proxy != nil { // it may replace the Host header
@@ -81,6 +83,7 @@ func Listen(o Options, c Cluster) (*Server, error) {
 	s.http = &http.Server{
 		Handler: http.HandlerFunc(s.serve), TLSConfig: e.tls, MaxHeaderBytes: maxHeaderBytes,
 		ReadHeaderTimeout: 10 * time.Second, ReadTimeout: 30 * time.Second, WriteTimeout: 90 * time.Second, IdleTimeout: time.Minute,
+		HTTP2:    &http.HTTP2Config{MaxConcurrentStreams: maxHTTP2Streams},
 		ErrorLog: slog.NewLogLogger(o.Logger.Handler(), slog.LevelWarn),
 	}
 	return s, nil

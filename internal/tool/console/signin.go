@@ -81,6 +81,10 @@ func (s *Server) identifySession(w http.ResponseWriter, r *http.Request) *web.Id
 }
 
 func (s *Server) signIn(w http.ResponseWriter, r *http.Request) {
+	if !s.visitors.acquire(w, r) {
+		return
+	}
+	defer s.visitors.release()
 	r.Body = http.MaxBytesReader(w, r.Body, maxSignInBytes)
 	if err := r.ParseForm(); err != nil {
 		s.showSignIn(w, signInForm{}, refusal{http.StatusBadRequest, "The form is too large or malformed."})

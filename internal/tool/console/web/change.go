@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"net/http"
+	"net/url"
 	"slices"
 	"sync"
 	"time"
@@ -18,6 +19,7 @@ import (
 const (
 	changePath        = "/change"
 	maxPendingChanges = 8                // for each identity; the oldest is dropped
+	maxPendingBytes   = 4 << 20          // of the forms that they were planned from
 	previewLifetime   = 10 * time.Minute // after that, the cluster may differ too much from what was previewed
 )
 
@@ -49,6 +51,7 @@ type pendingChange struct {
 	*Change
 	id      string
 	planned time.Time
+	size    int // of its form
 
 	mu     sync.Mutex // held while the change runs
 	ran    bool
@@ -86,7 +89,7 @@ func (rt *Router) Change(path string, form PageFunc, plan func(*Request) (*Chang
 			}
 			redirect(w, change.Back)
 		default:
-			p := &pendingChange{Change: change, id: rand.Text(), planned: time.Now()}
+			p := &pendingChange{Change: change, id: rand.Text(), planned: time.Now(), size: formSize(r.Form)}
 			r.Identity.addChange(p)
 			redirect(w, Link(changePath, "id", p.id))
 		}
@@ -102,10 +105,24 @@ func redirect(w http.ResponseWriter, to string) {
 	w.WriteHeader(http.StatusSeeOther)
 }
 
+func formSize(form url.Values) (size int) {
+	for name, values := range form {
+		for _, value := range values {
+			size += len(name) + len(value)
+		}
+	}
+	return size
+}
+
 func (id *Identity) addChange(p *pendingChange) {
 	id.mu.Lock()
 	defer id.mu.Unlock()
-	if len(id.changes) == maxPendingChanges {
+	total := p.size
+	for _, earlier := range id.changes {
+		total += earlier.size
+	}
+	for len(id.changes) >= maxPendingChanges || len(id.changes) > 0 && total > maxPendingBytes {
+		total -= id.changes[0].size
 		id.changes = slices.Delete(id.changes, 0, 1)
 	}
 	id.changes = append(id.changes, p)
