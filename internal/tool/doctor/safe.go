@@ -17,16 +17,10 @@ func RunSafeToStop(ctx context.Context, e *cli.Env, o Options, id int32) error {
 		return err
 	}
 	defer c.Close()
-	r := &reader{c, &Cluster{ConnectFlags: o.connectFlags()}}
-	for _, read := range []func(context.Context) error{r.metadata, r.settings, r.watchVoters} {
-		if err := read(ctx); err != nil {
-			return err
-		}
+	reasons, err := StopRisks(ctx, c, id)
+	if err != nil {
+		return err
 	}
-	if !r.Quorum.Lost && !slices.ContainsFunc(r.Brokers, func(b Broker) bool { return b.ID == id }) && !slices.ContainsFunc(r.Quorum.Voters, func(v Voter) bool { return v.ID == id }) {
-		return cli.Failf("there is no node %d", id)
-	}
-	reasons := r.without(id)
 	if o.Output != "" {
 		t := cli.Table{Columns: []string{"node", "safe", "reasons"}}
 		t.Add(id, len(reasons) == 0, append([]string{}, reasons...))
@@ -45,6 +39,20 @@ func RunSafeToStop(ctx context.Context, e *cli.Env, o Options, id int32) error {
 		return cli.Exit(1)
 	}
 	return nil
+}
+
+// StopRisks returns the reasons not to stop a node now. There are none if clients would not notice.
+func StopRisks(ctx context.Context, c *client.Client, id int32) ([]string, error) {
+	r := &reader{c, &Cluster{}}
+	for _, read := range []func(context.Context) error{r.metadata, r.settings, r.watchVoters} {
+		if err := read(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if !r.Quorum.Lost && !slices.ContainsFunc(r.Brokers, func(b Broker) bool { return b.ID == id }) && !slices.ContainsFunc(r.Quorum.Voters, func(v Voter) bool { return v.ID == id }) {
+		return nil, cli.Failf("there is no node %d", id)
+	}
+	return r.without(id), nil
 }
 
 // without says what would stop when a node does.

@@ -9,7 +9,24 @@ import (
 
 	"weir/internal/metadata/balance"
 	"weir/internal/tool/cli"
+	"weir/internal/tool/client"
 )
+
+// Cancel ends the cluster's unfinished run, whichever process drives it.
+func Cancel(ctx context.Context, e *cli.Env, c *client.Client, o Options) error {
+	r, s, err := newRunner(ctx, e, c, o)
+	if err != nil {
+		return err
+	}
+	if s.Empty() {
+		e.Errorf("nothing to cancel")
+		return nil
+	}
+	if err := r.apply(ctx, s.Claim(r.owner, s.Leaving)); err != nil {
+		return err
+	}
+	return r.cancel(ctx)
+}
 
 // cancel reverts the running moves and removes the run's throttles and cordons. Finished moves stay.
 func (r *runner) cancel(ctx context.Context) error {

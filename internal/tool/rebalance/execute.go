@@ -31,7 +31,7 @@ func (r *runner) execute(ctx context.Context, s state, plan balance.Plan) error 
 		}
 	}
 	for round := 1; ; round++ {
-		p := newProgress(r.e, plan.Moves)
+		p := r.beginProgress(plan.Moves)
 		for _, batch := range balance.Batches(plan.Moves, r.o.Rate) {
 			if err := r.runBatch(ctx, batch, p); err != nil {
 				return err
@@ -111,7 +111,7 @@ func (r *runner) resume(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return r.finish(ctx, moves, newProgress(r.e, moves))
+	return r.finish(ctx, moves, r.beginProgress(moves))
 }
 
 func (r *runner) runBatch(ctx context.Context, batch []balance.Move, p *progress) error {

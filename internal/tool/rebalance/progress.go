@@ -9,9 +9,18 @@ import (
 	"weir/internal/tool/cli"
 )
 
+// Progress is how far a run has come.
+type Progress struct {
+	Copied int64
+	Total  int64
+	Left   int    // partitions
+	Text   string // the above, with the rate and an estimate
+}
+
 // progress reports on a terminal continuously, and elsewhere in a line now and then.
 type progress struct {
 	e       *cli.Env
+	observe func(Progress)
 	moves   int // not finished
 	total   int64
 	done    int64 // bytes of finished moves
@@ -31,6 +40,14 @@ func newProgress(e *cli.Env, moves []balance.Move) *progress {
 	return &progress{e: e, moves: len(moves), total: balance.Plan{Moves: moves}.Copied()}
 }
 
+func (r *runner) beginProgress(moves []balance.Move) *progress {
+	p := newProgress(r.e, moves)
+	if p.observe = r.o.Observe; p.observe != nil {
+		p.observe(Progress{Total: p.total, Left: p.moves, Text: "starting"})
+	}
+	return p
+}
+
 func (p *progress) complete(m balance.Move) { p.moves, p.done = p.moves-1, p.done+m.Copied() }
 
 func (p *progress) report(now time.Time, copied int64, running []balance.Move) {
@@ -47,6 +64,10 @@ func (p *progress) report(now time.Time, copied int64, running []balance.Move) {
 		rate := float64(copied-p.initial) / now.Sub(p.start).Seconds()
 		eta := time.Duration(min(float64(p.total-copied)/rate, 1e9)) * time.Second
 		line += fmt.Sprintf(", %s/s, ETA %v", cli.Size(int64(rate)), eta)
+	}
+	if p.observe != nil {
+		p.observe(Progress{Copied: copied, Total: p.total, Left: p.moves, Text: line})
+		return
 	}
 	p.e.Status(line)
 	if !p.e.Live && (p.moves == 0 || now.Sub(p.printed) > 10*time.Second) {

@@ -23,6 +23,7 @@ type Options struct {
 	Tolerance float64
 	Execute   bool
 	Cancel    bool
+	Observe   func(Progress) // receives the progress in place of the terminal, first when the run is claimed; may be nil
 }
 
 type runner struct {
@@ -40,23 +41,12 @@ func Run(ctx context.Context, e *cli.Env, o Options) error {
 		return err
 	}
 	defer c.Close()
-	r := &runner{Client: c, e: e, o: o, owner: balance.Owner("command-" + rand.Text()[:8])}
-	// This settles on a bootstrap server that responds. The client would otherwise wait for a frozen one.
-	if _, err := c.Cluster(ctx, "describeCluster", true); err != nil {
-		return err
+	if o.Cancel {
+		return Cancel(ctx, e, c, o)
 	}
-	s, err := r.readState(ctx)
-	switch {
-	case err != nil:
+	r, s, err := newRunner(ctx, e, c, o)
+	if err != nil {
 		return err
-	case o.Cancel && s.Empty():
-		e.Errorf("nothing to cancel")
-		return nil
-	case o.Cancel:
-		if err := r.apply(ctx, s.Claim(r.owner, s.Leaving)); err != nil {
-			return err
-		}
-		return r.cancel(ctx)
 	}
 	cluster, plan, err := r.plan(ctx, s.Journal)
 	if err != nil {
@@ -75,7 +65,23 @@ func Run(ctx context.Context, e *cli.Env, o Options) error {
 		e.Hint("nothing was changed; add --execute to run this plan")
 		return nil
 	}
-	if err = r.execute(ctx, s, plan); err == nil || errors.Is(err, errTakenOver) {
+	return r.executeOrCancel(ctx, s, plan)
+}
+
+func newRunner(ctx context.Context, e *cli.Env, c *client.Client, o Options) (*runner, state, error) {
+	r := &runner{Client: c, e: e, o: o, owner: balance.Owner("command-" + rand.Text()[:8])}
+	// This settles on a bootstrap server that responds. The client would otherwise wait for a frozen one.
+	if _, err := c.Cluster(ctx, "describeCluster", true); err != nil {
+		return nil, state{}, err
+	}
+	s, err := r.readState(ctx)
+	return r, s, err
+}
+
+// executeOrCancel cancels the run if it fails or ctx ends.
+func (r *runner) executeOrCancel(ctx context.Context, s state, plan balance.Plan) error {
+	err := r.execute(ctx, s, plan)
+	if err == nil || errors.Is(err, errTakenOver) {
 		return err
 	}
 	cleanup, stop := context.WithTimeout(context.WithoutCancel(ctx), retryTimeout)
@@ -83,7 +89,7 @@ func Run(ctx context.Context, e *cli.Env, o Options) error {
 	if failure := r.cancel(cleanup); errors.As(failure, new(cordonsLeft)) {
 		r.e.Errorf("%v", failure)
 	} else if failure != nil {
-		e.Errorf("moves and throttles may remain (%v); resume with --execute or clean up with --cancel", failure)
+		r.e.Errorf("moves and throttles may remain (%v); resume with --execute or clean up with --cancel", failure)
 	}
 	return err
 }

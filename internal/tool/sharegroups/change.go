@@ -116,7 +116,7 @@ func reset(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) erro
 		e.Noticef("\n%s\n", text)
 	}
 	if g.Has("execute") {
-		if err := alter(ctx, c, id, offsets); err != nil {
+		if err := group.StoreShared(ctx, c, id, offsets); err != nil {
 			return err
 		}
 	}
@@ -129,35 +129,4 @@ func scope(ctx context.Context, c *client.Client, g *cli.Given, id string, topic
 	}
 	starts, err := group.ShareOffsets(ctx, c, id)
 	return group.Sorted(starts), err
-}
-
-func alter(ctx context.Context, c *client.Client, id string, offsets group.Offsets) error {
-	req := kmsg.NewPtrAlterShareGroupOffsetsRequest()
-	req.GroupID = id
-	for _, p := range group.Sorted(offsets) {
-		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != p.Topic {
-			t := kmsg.NewAlterShareGroupOffsetsRequestTopic()
-			t.Topic = p.Topic
-			req.Topics = append(req.Topics, t)
-		}
-		one := kmsg.NewAlterShareGroupOffsetsRequestTopicPartition()
-		one.Partition, one.StartOffset = p.Partition, offsets[p]
-		t := &req.Topics[len(req.Topics)-1]
-		t.Partitions = append(t.Partitions, one)
-	}
-	resp, err := client.Ask[*kmsg.AlterShareGroupOffsetsResponse](ctx, c, "alterShareGroupOffsets", req)
-	if err != nil {
-		return err
-	}
-	if err := client.Refused(resp.ErrorCode, resp.ErrorMessage); err != nil {
-		return err
-	}
-	for _, t := range resp.Topics {
-		for _, p := range t.Partitions {
-			if err := client.Refused(p.ErrorCode, p.ErrorMessage); err != nil {
-				return fmt.Errorf("%s-%d: %w", t.Topic, p.Partition, err)
-			}
-		}
-	}
-	return nil
 }

@@ -86,12 +86,7 @@ func members(g group.Shared, verbose bool) group.View {
 		Data: cli.Table{Columns: []string{"group", "consumerId", "host", "clientId", "partitions", "memberEpoch", "assignment"}},
 	}
 	for _, m := range g.Members {
-		var ps []client.Partition
-		for _, t := range m.Assignment.TopicPartitions {
-			for _, n := range t.Partitions {
-				ps = append(ps, client.Partition{Topic: t.Topic, Partition: n})
-			}
-		}
+		ps := group.SharedPartitions(m)
 		v.Add(g.GroupID, m.MemberID, m.ClientHost, m.ClientID, len(ps), m.MemberEpoch, group.Assignment(ps))
 	}
 	if !verbose {

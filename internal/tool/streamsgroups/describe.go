@@ -3,7 +3,6 @@ package streamsgroups
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -68,7 +67,7 @@ func lags(ctx context.Context, e *cli.Env, c *client.Client, app *application, v
 		},
 		Data: cli.Table{Columns: []string{"group", "topic", "partition", "currentOffset", "leaderEpoch", "logEndOffset", "lag"}},
 	}
-	ps := activePartitions(app)
+	ps := group.ActivePartitions(app.Topology, app.Members...)
 	committed, err := group.Committed(ctx, c, app.Group)
 	if err != nil {
 		return v, err
@@ -97,25 +96,6 @@ func lags(ctx context.Context, e *cli.Env, c *client.Client, app *application, v
 		v.Drop("CURRENT-OFFSET", "LEADER-EPOCH", "LOG-END-OFFSET")
 	}
 	return v, nil
-}
-
-// activePartitions are what the active tasks of all members read.
-func activePartitions(app *application) []client.Partition {
-	sources := map[string][]string{}
-	for _, s := range app.Topology.Subtopologies {
-		sources[s.SubtopologyID] = slices.Concat(s.SourceTopics, names(s.RepartitionSourceTopics))
-	}
-	read := map[client.Partition]bool{}
-	for _, m := range app.Members {
-		for _, tasks := range m.Assignment.ActiveTasks {
-			for _, topic := range sources[tasks.SubtopologyID] {
-				for _, n := range tasks.Partitions {
-					read[client.Partition{Topic: topic, Partition: n}] = true
-				}
-			}
-		}
-	}
-	return group.Sorted(read)
 }
 
 func names(topics []kmsg.TopicInfo) []string {

@@ -50,10 +50,20 @@ func abort(ctx context.Context, c *client.Client, p *cli.Parsed) error {
 		if i < 0 {
 			return cli.Failf("Could not find any open transactions starting at offset %d on partition %s", p.Long("start-offset"), at)
 		}
-		one := found[at][i]
-		// A producer that has seen no marker yet knows of no coordinator: -1.
-		marker.ProducerID, marker.ProducerEpoch, marker.CoordinatorEpoch = one.ProducerID, int16(one.ProducerEpoch), max(one.CoordinatorEpoch, 0)
+		return Hanging{at, found[at][i]}.Abort(ctx, c)
 	}
+	return writeMarker(ctx, c, at, marker)
+}
+
+// Abort writes an abort marker to the transaction's partition. Its coordinator and its other partitions do not learn of it.
+func (h Hanging) Abort(ctx context.Context, c *client.Client) error {
+	marker := kmsg.NewWriteTxnMarkersRequestMarker()
+	// A producer that has seen no marker yet knows of no coordinator: -1.
+	marker.ProducerID, marker.ProducerEpoch, marker.CoordinatorEpoch = h.ProducerID, int16(h.ProducerEpoch), max(h.CoordinatorEpoch, 0)
+	return writeMarker(ctx, c, h.Partition, marker)
+}
+
+func writeMarker(ctx context.Context, c *client.Client, at client.Partition, marker kmsg.WriteTxnMarkersRequestMarker) error {
 	topic := kmsg.NewWriteTxnMarkersRequestMarkerTopic()
 	topic.Topic, topic.Partitions = at.Topic, []int32{at.Partition}
 	marker.Topics = append(marker.Topics, topic)
@@ -75,8 +85,8 @@ func abort(ctx context.Context, c *client.Client, p *cli.Parsed) error {
 	return nil
 }
 
-// terminate takes a transactional id over, as a new producer would: its coordinator aborts what is open and fences the old one.
-func terminate(ctx context.Context, c *client.Client, id string) error {
+// Terminate takes a transactional id over, as a new producer would: its coordinator aborts what is open and fences the old one.
+func Terminate(ctx context.Context, c *client.Client, id string) error {
 	req := kmsg.NewPtrInitProducerIDRequest()
 	req.TransactionalID = kmsg.StringPtr(id)
 	req.TransactionTimeoutMillis = 1

@@ -4,6 +4,7 @@
 //	list.go       list and describe: what coordinators know
 //	producers.go  describe-producers: what the leader of a partition knows
 //	hanging.go    find-hanging: what is open on a partition and unknown to its coordinator
+//	survey.go     the open and the hanging transactions of a whole cluster
 //	abort.go      abort and forceTerminateTransaction
 package transactions
 
@@ -95,5 +96,5 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 	case "find-hanging":
 		return findHanging(ctx, e, c, p)
 	}
-	return terminate(ctx, c, p.Value("transactionalId"))
+	return Terminate(ctx, c, p.Value("transactionalId"))
 }

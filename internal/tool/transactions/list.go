@@ -22,23 +22,23 @@ type listed struct {
 	coordinator int32
 }
 
-// all asks every broker for the transactions that it coordinates.
+// all asks every broker for the transactions that it coordinates. With an error it returns those of the other brokers.
 func all(ctx context.Context, c *client.Client, req *kmsg.ListTransactionsRequest) ([]listed, error) {
 	var out []listed
+	var failure error
 	for _, shard := range c.RequestSharded(ctx, req) {
 		if shard.Err != nil {
-			return nil, c.Explain("listTransactions", shard.Err)
+			failure = cmp.Or(failure, c.Explain("listTransactions", shard.Err))
+			continue
 		}
 		resp := shard.Resp.(*kmsg.ListTransactionsResponse)
-		if err := client.Refused(resp.ErrorCode, nil); err != nil {
-			return nil, err
-		}
+		failure = cmp.Or(failure, client.Refused(resp.ErrorCode, nil))
 		for _, t := range resp.TransactionStates {
 			out = append(out, listed{t, shard.Meta.NodeID})
 		}
 	}
 	slices.SortFunc(out, func(a, b listed) int { return cmp.Compare(a.TransactionalID, b.TransactionalID) })
-	return out, nil
+	return out, failure
 }
 
 // failed says what could not be done, and why.

@@ -32,6 +32,7 @@ type Member struct {
 	Assigned         []client.Partition
 	Target           []client.Partition // what it is to have, in a Modern group
 	Epoch            int32
+	Tasks            kmsg.StreamsAssignment // in a streams group
 }
 
 // Node is a broker.

@@ -12,6 +12,7 @@
 //	flags.go      which flags go together, which groups they mean
 //	share.go      share groups: members, start offsets and lag
 //	streams.go    streams groups, and internal topics of Kafka Streams applications
+//	survey.go     members, offsets and lag of many groups of any type
 //	delete.go     --delete; deleteoffsets.go: --delete-offsets
 //	view.go       tables of --describe, and their data for --output; columns.go prints them
 //	failure.go    how these tools fail

@@ -45,11 +45,26 @@ func List(ctx context.Context, c *client.Client, f Filter) ([]Listed, error) {
 	if err := client.Refused(resp.ErrorCode, nil); err != nil {
 		return nil, err
 	}
+	return f.apply(resp.Groups), nil
+}
+
+// ListAvailable returns the groups of the brokers that respond, and an error if any does not.
+func ListAvailable(ctx context.Context, c *client.Client) ([]Listed, error) {
+	var all []kmsg.ListGroupsResponseGroup
+	var refusal error
+	err := eachShard(ctx, c, "listGroups", kmsg.NewPtrListGroupsRequest(), func(resp *kmsg.ListGroupsResponse) {
+		all, refusal = append(all, resp.Groups...), cmp.Or(refusal, client.Refused(resp.ErrorCode, nil))
+	})
+	// While a coordinator moves, two brokers may list a group.
+	return slices.CompactFunc(Filter{}.apply(all), func(a, b Listed) bool { return a.ID == b.ID }), cmp.Or(err, refusal)
+}
+
+func (f Filter) apply(groups []kmsg.ListGroupsResponseGroup) []Listed {
 	wanted := func(list []string, value string) bool {
 		return len(list) == 0 || slices.ContainsFunc(list, func(w string) bool { return strings.EqualFold(w, value) })
 	}
 	var out []Listed
-	for _, g := range resp.Groups {
+	for _, g := range groups {
 		l := Listed{ID: g.Group, Type: g.GroupType, Protocol: g.ProtocolType, State: g.GroupState}
 		if l.Type == "" {
 			l.Type = "classic"
@@ -59,7 +74,7 @@ func List(ctx context.Context, c *client.Client, f Filter) ([]Listed, error) {
 		}
 	}
 	slices.SortFunc(out, func(a, b Listed) int { return cmp.Compare(a.ID, b.ID) })
-	return out, nil
+	return out
 }
 
 // Title writes a type of groups as listings do: "Classic".

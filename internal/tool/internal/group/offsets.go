@@ -103,6 +103,10 @@ func Committed(ctx context.Context, c *client.Client, group string) (map[client.
 	if err != nil {
 		return nil, c.Explain("listConsumerGroupOffsets", err)
 	}
+	return commitsOf(all)
+}
+
+func commitsOf(all kadm.OffsetResponses) (map[client.Partition]Commit, error) {
 	out := map[client.Partition]Commit{}
 	for topic, ps := range all {
 		for n, o := range ps {
@@ -135,7 +139,7 @@ func Store(ctx context.Context, c *client.Client, group string, offsets Offsets)
 		failed = append(failed, fmt.Sprintf("%s-%d: %v", o.Topic, o.Partition, o.Err))
 	})
 	if failed != nil {
-		return fmt.Errorf("not committed: %s", strings.Join(failed, "; "))
+		return &cli.Failure{Text: "not committed: " + strings.Join(failed, "; "), Code: 1, Cause: done.Error()}
 	}
 	return nil
 }

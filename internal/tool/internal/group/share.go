@@ -67,3 +67,46 @@ func ShareOffsets(ctx context.Context, c *client.Client, id string) (map[client.
 	}
 	return out, nil
 }
+
+// StoreShared sets the start offsets of a share group that has no members.
+func StoreShared(ctx context.Context, c *client.Client, id string, offsets Offsets) error {
+	req := kmsg.NewPtrAlterShareGroupOffsetsRequest()
+	req.GroupID = id
+	for _, p := range Sorted(offsets) {
+		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != p.Topic {
+			t := kmsg.NewAlterShareGroupOffsetsRequestTopic()
+			t.Topic = p.Topic
+			req.Topics = append(req.Topics, t)
+		}
+		one := kmsg.NewAlterShareGroupOffsetsRequestTopicPartition()
+		one.Partition, one.StartOffset = p.Partition, offsets[p]
+		t := &req.Topics[len(req.Topics)-1]
+		t.Partitions = append(t.Partitions, one)
+	}
+	resp, err := client.Ask[*kmsg.AlterShareGroupOffsetsResponse](ctx, c, "alterShareGroupOffsets", req)
+	if err != nil {
+		return err
+	}
+	if err := client.Refused(resp.ErrorCode, resp.ErrorMessage); err != nil {
+		return err
+	}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			if err := client.Refused(p.ErrorCode, p.ErrorMessage); err != nil {
+				return fmt.Errorf("%s-%d: %w", t.Topic, p.Partition, err)
+			}
+		}
+	}
+	return nil
+}
+
+// SharedPartitions returns what a member of a share group is assigned.
+func SharedPartitions(m kmsg.ShareGroupDescribeResponseGroupMember) []client.Partition {
+	var out []client.Partition
+	for _, t := range m.Assignment.TopicPartitions {
+		for _, n := range t.Partitions {
+			out = append(out, client.Partition{Topic: t.Topic, Partition: n})
+		}
+	}
+	return out
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -41,4 +42,28 @@ func DescribeStreams(ctx context.Context, c *client.Client, id string) (*kmsg.St
 		}
 		return app, client.Refused(app.ErrorCode, app.ErrorMessage)
 	})
+}
+
+// ActivePartitions returns what the active tasks of members read.
+func ActivePartitions(
+	topology *kmsg.StreamsGroupDescribeResponseGroupTopology, members ...kmsg.StreamsGroupDescribeResponseGroupMember,
+) []client.Partition {
+	sources := map[string][]string{}
+	for _, s := range topology.Subtopologies {
+		sources[s.SubtopologyID] = slices.Clone(s.SourceTopics)
+		for _, t := range s.RepartitionSourceTopics {
+			sources[s.SubtopologyID] = append(sources[s.SubtopologyID], t.Topic)
+		}
+	}
+	read := map[client.Partition]bool{}
+	for _, m := range members {
+		for _, tasks := range m.Assignment.ActiveTasks {
+			for _, topic := range sources[tasks.SubtopologyID] {
+				for _, n := range tasks.Partitions {
+					read[client.Partition{Topic: topic, Partition: n}] = true
+				}
+			}
+		}
+	}
+	return Sorted(read)
 }

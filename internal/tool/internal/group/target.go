@@ -40,6 +40,9 @@ type Target struct {
 	FromStart bool
 }
 
+// NewTarget returns the target of one of Targets other than from-file. n is its offset, distance or time in milliseconds.
+func NewTarget(name string, n int64) *Target { return &Target{name: name, n: n} }
+
 // ParseTarget reads the flag that is given of Targets, --to-earliest without one; groups are those that a file may name.
 func ParseTarget(e *cli.Env, g *cli.Given, groups []string, now time.Time) (*Target, error) {
 	t := &Target{name: "to-earliest"}

@@ -1,0 +1,293 @@
+package group
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/tool/client"
+)
+
+// Kind is a type of group.
+type Kind string
+
+// The kinds.
+const (
+	ClassicKind  Kind = "classic"
+	ConsumerKind Kind = "consumer"
+	ShareKind    Kind = "share"
+	StreamsKind  Kind = "streams"
+)
+
+// Kind returns the group's type, which brokers spell in either case.
+func (l Listed) Kind() Kind { return Kind(strings.ToLower(l.Type)) }
+
+// Consumes reports whether the group reads topics, unlike Kafka Connect's, for example.
+func (l Listed) Consumes() bool {
+	return l.Kind() != ClassicKind || l.Protocol == "" || l.Protocol == "consumer"
+}
+
+// Status is a group of any kind with its members and positions.
+type Status struct {
+	Listed
+	Assignor   string
+	Members    []Member
+	Inputs     []string // a streams group's source topics
+	MembersErr error    // why the above is unknown
+
+	Positions  map[client.Partition]Position // of the partitions that have an offset or are assigned
+	OffsetsErr error                         // why the offsets are unknown
+	LagErr     error                         // why the lag of a partition with an offset is unknown
+}
+
+// Position is how far a group has read a partition. What is unknown is -1.
+type Position struct {
+	Offset int64 // committed, or a share group's start offset
+	End    int64
+	Lag    int64
+}
+
+// Lag returns the sum of the known lags, or -1 if none is known.
+func (s *Status) Lag() int64 {
+	sum := int64(-1)
+	for _, p := range s.Positions {
+		if p.Lag >= 0 {
+			sum = max(sum, 0) + p.Lag
+		}
+	}
+	return sum
+}
+
+var errNoResponse = errors.New("the coordinator has not described the group")
+
+type survey struct {
+	c      *client.Client
+	groups map[string]*Status
+	ids    map[Kind][]string
+}
+
+// Survey reads groups with a few requests to each broker. It waits up to timeout for the coordinators and again for the
+// partition leaders; a group or broker that fails does not affect the others.
+func Survey(ctx context.Context, c *client.Client, listed []Listed, timeout time.Duration) map[string]*Status {
+	s := survey{c: c, groups: map[string]*Status{}, ids: map[Kind][]string{}}
+	for _, l := range listed {
+		s.groups[l.ID] = &Status{Listed: l, Positions: map[client.Partition]Position{}, MembersErr: errNoResponse, OffsetsErr: errNoResponse}
+		s.ids[l.Kind()] = append(s.ids[l.Kind()], l.ID)
+	}
+	coordinators, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	var wg sync.WaitGroup
+	// The readers run concurrently and write different fields or groups.
+	run := func(ids []string, read func(context.Context, []string) error, field func(*Status) *error) {
+		if len(ids) == 0 {
+			return
+		}
+		wg.Go(func() {
+			err := read(coordinators, ids)
+			for _, id := range ids {
+				if f := field(s.groups[id]); err != nil && errors.Is(*f, errNoResponse) {
+					*f = err
+				}
+			}
+		})
+	}
+	members, offsets := func(g *Status) *error { return &g.MembersErr }, func(g *Status) *error { return &g.OffsetsErr }
+	run(s.ids[ClassicKind], s.readClassic, members)
+	run(s.ids[ConsumerKind], s.readConsumer, members)
+	run(s.ids[ShareKind], s.readShare, members)
+	run(s.ids[StreamsKind], s.readStreams, members)
+	run(slices.Concat(s.ids[ClassicKind], s.ids[ConsumerKind], s.ids[StreamsKind]), s.readCommits, offsets)
+	run(s.ids[ShareKind], s.readStarts, offsets)
+	wg.Wait()
+	leaders, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	s.readEnds(leaders)
+	return s.groups
+}
+
+// eachShard passes on the responses of the brokers that a request concerns, and returns the first failure.
+func eachShard[R kmsg.Response](ctx context.Context, c *client.Client, call string, req kmsg.Request, use func(R)) (err error) {
+	for _, shard := range c.RequestSharded(ctx, req) {
+		if shard.Err == nil {
+			use(shard.Resp.(R))
+		}
+		err = cmp.Or(err, shard.Err)
+	}
+	return c.Explain(call, err)
+}
+
+// get returns a throwaway for a group that was not asked for.
+func (s survey) get(id string) *Status {
+	if g := s.groups[id]; g != nil {
+		return g
+	}
+	return &Status{Positions: map[client.Partition]Position{}}
+}
+
+func (s survey) describe(c Consumer, err error) {
+	g := s.get(c.ID)
+	if g.MembersErr = err; err == nil {
+		g.State, g.Assignor, g.Members = c.State, c.Assignor, c.Members
+	}
+}
+
+func (s survey) readClassic(ctx context.Context, ids []string) error {
+	req := kmsg.NewPtrDescribeGroupsRequest()
+	req.Groups = ids
+	return eachShard(ctx, s.c, "describeGroups", req, func(resp *kmsg.DescribeGroupsResponse) {
+		for _, g := range resp.Groups {
+			if g.ProtocolType != "consumer" { // its assignments have a format of their own
+				g.ProtocolType = ""
+				for i := range g.Members {
+					g.Members[i].MemberAssignment = nil
+				}
+			}
+			c, err := fromClassic(g)
+			c.ID = g.Group
+			s.describe(c, err)
+		}
+	})
+}
+
+func (s survey) readConsumer(ctx context.Context, ids []string) error {
+	req := kmsg.NewPtrConsumerGroupDescribeRequest()
+	req.Groups = ids
+	return eachShard(ctx, s.c, "describeConsumerGroups", req, func(resp *kmsg.ConsumerGroupDescribeResponse) {
+		for _, g := range resp.Groups {
+			s.describe(fromModern(&g), client.Refused(g.ErrorCode, g.ErrorMessage))
+		}
+	})
+}
+
+func (s survey) readShare(ctx context.Context, ids []string) error {
+	req := kmsg.NewPtrShareGroupDescribeRequest()
+	req.GroupIDs = ids
+	return eachShard(ctx, s.c, "describeShareGroups", req, func(resp *kmsg.ShareGroupDescribeResponse) {
+		for _, g := range resp.Groups {
+			c := Consumer{ID: g.GroupID, State: g.GroupState, Assignor: g.Assignor}
+			for _, m := range g.Members {
+				c.Members = append(c.Members, Member{ID: m.MemberID, Client: m.ClientID, Host: m.ClientHost, Assigned: SharedPartitions(m)})
+			}
+			s.describe(c, client.Refused(g.ErrorCode, g.ErrorMessage))
+		}
+	})
+}
+
+func (s survey) readStreams(ctx context.Context, ids []string) (failure error) {
+	coordinated := map[int32][]string{} // the client library does not route this request
+	for id, at := range s.c.Admin.FindGroupCoordinators(ctx, ids...) {
+		if at.Err != nil {
+			s.get(id).MembersErr = s.c.Explain("findCoordinator", at.Err)
+			continue
+		}
+		coordinated[at.NodeID] = append(coordinated[at.NodeID], id)
+	}
+	var mu sync.Mutex
+	var wg sync.WaitGroup
+	for broker, ids := range coordinated {
+		wg.Go(func() {
+			req := kmsg.NewPtrStreamsGroupDescribeRequest()
+			req.Groups = ids
+			resp, err := client.AskNode[*kmsg.StreamsGroupDescribeResponse](ctx, s.c, "describeStreamsGroups", broker, req)
+			mu.Lock()
+			defer mu.Unlock()
+			if failure = cmp.Or(failure, err); err == nil {
+				for _, app := range resp.Groups {
+					s.describeStreams(app)
+				}
+			}
+		})
+	}
+	wg.Wait()
+	return failure
+}
+
+func (s survey) describeStreams(app kmsg.StreamsGroupDescribeResponseGroup) {
+	topology := cmp.Or(app.Topology, new(kmsg.StreamsGroupDescribeResponseGroupTopology))
+	c, g := Consumer{ID: app.Group, State: app.State}, s.get(app.Group)
+	for _, m := range app.Members {
+		c.Members = append(c.Members, Member{
+			ID: m.MemberID, Client: m.ClientID, Host: m.ClientHost, Instance: m.InstanceID,
+			Assigned: ActivePartitions(topology, m), Tasks: m.Assignment,
+		})
+	}
+	for _, sub := range topology.Subtopologies {
+		g.Inputs = append(g.Inputs, sub.SourceTopics...)
+	}
+	s.describe(c, client.Refused(app.ErrorCode, app.ErrorMessage))
+}
+
+func (s survey) readCommits(ctx context.Context, ids []string) error {
+	for id, fetched := range s.c.Admin.FetchManyOffsets(ctx, ids...) {
+		commits, err := commitsOf(fetched.Fetched)
+		g := s.get(id)
+		g.OffsetsErr = cmp.Or(s.c.Explain("listConsumerGroupOffsets", fetched.Err), err)
+		for p, commit := range commits {
+			g.Positions[p] = Position{Offset: commit.Offset, End: -1, Lag: -1}
+		}
+	}
+	return ctx.Err()
+}
+
+func (s survey) readStarts(ctx context.Context, ids []string) error {
+	req := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
+	for _, id := range ids {
+		req.Groups = append(req.Groups, kmsg.DescribeShareGroupOffsetsRequestGroup{GroupID: id})
+	}
+	return eachShard(ctx, s.c, "listShareGroupOffsets", req, func(resp *kmsg.DescribeShareGroupOffsetsResponse) {
+		for _, described := range resp.Groups {
+			g := s.get(described.GroupID)
+			g.OffsetsErr = client.Refused(described.ErrorCode, described.ErrorMessage)
+			for _, t := range described.Topics {
+				for _, p := range t.Partitions {
+					at := Position{Offset: p.StartOffset, End: -1, Lag: p.Lag}
+					if err := client.Refused(p.ErrorCode, p.ErrorMessage); err != nil {
+						at.Offset, at.Lag, g.LagErr = -1, -1, err
+					}
+					g.Positions[client.Partition{Topic: t.Topic, Partition: p.Partition}] = at
+				}
+			}
+		}
+	})
+}
+
+// readEnds comes last, so that a group that keeps up is not seen ahead of the log.
+func (s survey) readEnds(ctx context.Context) {
+	wanted := map[client.Partition]bool{}
+	for _, g := range s.groups {
+		for _, m := range g.Members {
+			for _, p := range m.Assigned {
+				if _, ok := g.Positions[p]; !ok {
+					g.Positions[p] = Position{Offset: -1, End: -1, Lag: -1}
+				}
+			}
+		}
+		for p := range g.Positions {
+			wanted[p] = true
+		}
+	}
+	ends, failed, err := ListOffsets(ctx, s.c, slices.Collect(maps.Keys(wanted)), Latest)
+	for _, g := range s.groups {
+		for p, at := range g.Positions {
+			end, known := ends[p]
+			if known {
+				at.End = end
+			}
+			switch {
+			case at.Offset < 0 || g.Kind() == ShareKind: // its broker leaves out the records that are acknowledged
+			case known:
+				at.Lag = max(0, end-at.Offset)
+			default:
+				g.LagErr = cmp.Or(failed[p], err, ErrNoPartition)
+			}
+			g.Positions[p] = at
+		}
+	}
+}
