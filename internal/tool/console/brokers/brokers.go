@@ -1,7 +1,235 @@
-// Package brokers is the console's Brokers area.
+// Package brokers is the console's pages about brokers, and about moving replicas between them.
+//
+//	brokers.go  all brokers
+//	broker.go   one broker: whether it is safe to stop, its disks and replicas
+//	plan.go     the forms and previews of rebalance and decommission
+//	job.go      a run, which outlives the request that starts it
+//	moves.go    its progress and cancellation
 package brokers
 
-import "weir/internal/tool/console/web"
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
 
-// Register adds the area's pages.
-func Register(*web.Router) {}
+	"github.com/twmb/franz-go/pkg/kmsg"
+	g "maragu.dev/gomponents"
+
+	"weir/internal/tool/client"
+	"weir/internal/tool/console/ui"
+	"weir/internal/tool/console/watch"
+	"weir/internal/tool/console/web"
+)
+
+const (
+	listPath         = "/brokers"
+	brokerPath       = "/brokers/broker"
+	safePath         = "/brokers/safe-to-stop"
+	rebalancePath    = "/brokers/rebalance"
+	decommissionPath = "/brokers/decommission"
+	movesPath        = "/brokers/moves"
+	cancelPath       = "/brokers/cancel"
+
+	refresh       = 2 * time.Second
+	brokerTimeout = 3 * time.Second
+)
+
+// Register adds the pages.
+func Register(r *web.Router) {
+	r.Page(listPath, listPage)
+	r.Page(brokerPath, brokerPage)
+	r.Region(safePath, safeRegion)
+	r.Page(movesPath, movesPage)
+	r.Change(rebalancePath, rebalanceForm, planRebalance)
+	r.Change(decommissionPath, decommissionForm, planDecommission)
+	r.Change(cancelPath, nil, planCancel)
+}
+
+func crumbs() []ui.Link { return []ui.Link{{Label: "Brokers", URL: listPath}} }
+
+func brokerLink(id int32) g.Node {
+	return ui.NameLink(web.Link(brokerPath, "id", ui.ID(id)), "Broker "+ui.ID(id))
+}
+
+// snapshot waits until a broker has described the cluster or an attempt has failed.
+func snapshot(r *web.Request) (*watch.Snapshot, error) {
+	for {
+		s, err := watch.Current(r.Ctx, r.Identity)
+		switch {
+		case err != nil:
+			return nil, err
+		case !s.At.IsZero():
+			return s, nil
+		case s.Err != nil:
+			return nil, r.Client.Explain("describeCluster", s.Err)
+		}
+		time.Sleep(50 * time.Millisecond)
+	}
+}
+
+func stateBadge(state watch.BrokerState) g.Node {
+	switch state {
+	case watch.Up:
+		return ui.Badge(ui.Good, "Up")
+	case watch.Silent:
+		return ui.Badge(ui.Warn, "Not responding")
+	default:
+		return ui.Badge(ui.Bad, "Down")
+	}
+}
+
+type load struct {
+	replicas  int
+	leaders   int
+	preferred int
+	outOfSync int
+}
+
+func loads(s *watch.Snapshot) map[int32]load {
+	all := map[int32]load{}
+	for i := range s.Partitions {
+		p := &s.Partitions[i]
+		for position, id := range p.Replicas {
+			l := all[id]
+			l.replicas++
+			if role := s.Role(p, id); role == watch.Leader {
+				l.leaders++
+			} else if role != watch.InSync {
+				l.outOfSync++
+			}
+			if position == 0 {
+				l.preferred++
+			}
+			all[id] = l
+		}
+	}
+	return all
+}
+
+type dir = kmsg.DescribeLogDirsResponseDir
+
+// readDirs describes a broker's log directories with the given replicas, or with all for nil.
+func readDirs(ctx context.Context, c *client.Client, id int32, replicas []kmsg.DescribeLogDirsRequestTopic) ([]dir, error) {
+	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
+	defer cancel()
+	req := kmsg.NewPtrDescribeLogDirsRequest()
+	req.Topics = replicas
+	resp, err := client.AskNode[*kmsg.DescribeLogDirsResponse](ctx, c, "describeLogDirs", id, req)
+	if err != nil {
+		return nil, err
+	}
+	return resp.Dirs, web.Needs(client.Refused(resp.ErrorCode, nil), "DESCRIBE on the cluster")
+}
+
+type disks struct {
+	dirs []dir
+	err  error
+}
+
+func readAllDisks(r *web.Request, s *watch.Snapshot) (map[int32]*disks, error) {
+	return web.Cached(r, "brokers.disks", 2*refresh, func(ctx context.Context, c *client.Client) (map[int32]*disks, error) {
+		all := map[int32]*disks{}
+		var wg sync.WaitGroup
+		for _, b := range s.Brokers {
+			if b.State == watch.Up {
+				d := &disks{}
+				all[b.ID] = d
+				wg.Go(func() { d.dirs, d.err = readDirs(ctx, c, b.ID, []kmsg.DescribeLogDirsRequestTopic{}) })
+			}
+		}
+		wg.Wait()
+		return all, nil
+	})
+}
+
+func usedShare(d dir) float64 {
+	if d.TotalBytes <= 0 {
+		return 0
+	}
+	return 1 - float64(d.UsableBytes)/float64(d.TotalBytes)
+}
+
+func usage(d dir) g.Node {
+	if d.ErrorCode != 0 || d.TotalBytes <= 0 {
+		return ui.None()
+	}
+	tone := ui.Info
+	if usedShare(d) >= 0.9 {
+		tone = ui.Bad
+	}
+	return ui.Meter(usedShare(d), 1, tone, ui.Percent(d.TotalBytes-d.UsableBytes, d.TotalBytes)+" of "+ui.Size(d.TotalBytes))
+}
+
+func (d *disks) fullest() g.Node {
+	switch {
+	case d == nil || d.err == nil && len(d.dirs) == 0:
+		return ui.None()
+	case d.err != nil:
+		return ui.Muted("unknown")
+	case slices.ContainsFunc(d.dirs, func(d dir) bool { return d.ErrorCode != 0 }):
+		return ui.Badge(ui.Bad, "A disk is offline")
+	}
+	return ui.Row(usage(slices.MaxFunc(d.dirs, ui.By(usedShare))),
+		g.If(slices.ContainsFunc(d.dirs, func(d dir) bool { return d.IsCordoned }), ui.Badge(ui.Neutral, "Cordoned")))
+}
+
+func size(bytes int64) string {
+	if bytes < 0 {
+		return "–"
+	}
+	return ui.Size(bytes)
+}
+
+func listPage(r *web.Request) (web.Page, error) {
+	page := web.Page{Title: "Brokers"}
+	s, err := snapshot(r)
+	if err != nil {
+		return page, err
+	}
+	// The list is useful without these two, and the next refresh has them.
+	brief, cancel := r.Briefly()
+	defer cancel()
+	all, _ := readAllDisks(brief, s)
+	journal, _ := readJournal(brief)
+
+	var actions []g.Node
+	if !r.ReadOnly {
+		actions = []g.Node{ui.ButtonLink(ui.Plain, "Rebalance", rebalancePath), ui.ButtonLink(ui.Plain, "Decommission", decommissionPath)}
+	}
+	page.Body = g.Group{ui.PageHeader(ui.Header{Title: page.Title, Actions: actions}), ui.Live("brokers", r.LinkWith(), refresh,
+		web.Incomplete("This is the last known state", s.Err),
+		web.Incomplete("Sizes and disks are not available", web.Needs(s.SizesErr, "DESCRIBE on the cluster")),
+		g.If(!journal.Empty(), ui.Notice(ui.Info, describeRun(journal.Leaving)+" is unfinished", ui.NameLink(movesPath, "Show its progress"))),
+		ui.Card("", listTable(r, loads(s), all).Render(s.Brokers)),
+	)}
+	return page, nil
+}
+
+func listTable(r *web.Request, loads map[int32]load, all map[int32]*disks) ui.Table[watch.Broker] {
+	count := func(title string, value func(load) int) ui.Column[watch.Broker] {
+		of := func(b watch.Broker) int { return value(loads[b.ID]) }
+		return ui.Column[watch.Broker]{
+			Title: title, Numeric: true, Compare: ui.By(of), Cell: func(b watch.Broker) g.Node { return ui.Text(ui.Number(of(b))) },
+		}
+	}
+	id := func(b watch.Broker) int32 { return b.ID }
+	return ui.Table[watch.Broker]{
+		URL: r.URL, Noun: "brokers", Sort: "broker", RowID: func(b watch.Broker) string { return ui.ID(b.ID) },
+		Columns: []ui.Column[watch.Broker]{
+			{Title: "Broker", Compare: ui.By(id), Cell: func(b watch.Broker) g.Node { return brokerLink(b.ID) }},
+			{Title: "State", Cell: func(b watch.Broker) g.Node { return stateBadge(b.State) }},
+			{Title: "Address", Cell: func(b watch.Broker) g.Node { return ui.Name(cmp.Or(b.Address, "not registered")) }},
+			{Title: "Rack", Cell: func(b watch.Broker) g.Node { return ui.Name(cmp.Or(b.Rack, "–")) }},
+			count("Leaders", func(l load) int { return l.leaders }),
+			count("Replicas", func(l load) int { return l.replicas }),
+			count("Out of sync", func(l load) int { return l.outOfSync }),
+			{
+				Title: "Logs", Numeric: true, Compare: ui.By(func(b watch.Broker) int64 { return b.Bytes }),
+				Cell: func(b watch.Broker) g.Node { return ui.Text(size(b.Bytes)) },
+			},
+			{Title: "Fullest disk", Wide: true, Cell: func(b watch.Broker) g.Node { return all[b.ID].fullest() }},
+		},
+	}
+}

@@ -1,7 +1,169 @@
-// Package groups is the console's Groups area.
+// Package groups is the console's pages about groups of every type.
+//
+//	list.go     all groups
+//	group.go    one group: members, offsets and lag
+//	history.go  lag over time
+//	reset.go    the offset reset;  resetform.go  its form
+//	delete.go   the deletion
 package groups
 
-import "weir/internal/tool/console/web"
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
 
-// Register adds the area's pages.
-func Register(*web.Router) {}
+	g "maragu.dev/gomponents"
+
+	"weir/internal/base/escape"
+	"weir/internal/tool/client"
+	"weir/internal/tool/console/ui"
+	"weir/internal/tool/console/web"
+	"weir/internal/tool/internal/group"
+)
+
+const (
+	listPath   = "/groups"
+	tablePath  = "/groups/table"
+	groupPath  = "/groups/group"
+	resetPath  = "/groups/reset"
+	deletePath = "/groups/delete"
+
+	refresh       = 2 * time.Second
+	maxAge        = refresh * 3 / 4
+	brokerTimeout = 3 * time.Second // then a page shows what the other brokers have returned
+)
+
+// Register adds the pages.
+func Register(r *web.Router) {
+	r.Asset("/assets/groups.css", stylesheet)
+	r.Page(listPath, listPage)
+	r.Region(tablePath, listRegion)
+	r.Page(groupPath, groupPage)
+	r.Change(resetPath, resetForm, planReset)
+	r.Change(deletePath, nil, planDelete)
+}
+
+// link puts the id into the query, also for posts: a browser would alter line breaks and invalid bytes in a form's field.
+func link(path, id string) string { return web.Link(path, "id", id) }
+
+type listing struct {
+	groups     []group.Listed // by id
+	incomplete error
+}
+
+func listGroups(r *web.Request) (listing, error) {
+	return web.Cached(r, "groups.list", maxAge, func(ctx context.Context, c *client.Client) (listing, error) {
+		ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
+		defer cancel()
+		groups, err := group.ListAvailable(ctx, c)
+		if len(groups) == 0 {
+			return listing{}, err
+		}
+		return listing{groups, err}, nil
+	})
+}
+
+// findGroup returns the type of a group, which decides how it is described.
+func findGroup(r *web.Request, id string) (group.Listed, error) {
+	l, err := listGroups(r)
+	if i, ok := slices.BinarySearchFunc(l.groups, id, func(l group.Listed, id string) int { return cmp.Compare(l.ID, id) }); ok {
+		return l.groups[i], nil
+	}
+	return group.Listed{}, cmp.Or(err, l.incomplete, web.NotFound("The group %s does not exist, or you lack DESCRIBE on it.", escape.Name(id)))
+}
+
+// readIdle reads a group that is about to be changed, without the cache, and fails if it has members.
+func readIdle(r *web.Request, l group.Listed) (*group.Status, error) {
+	s := group.Survey(r.Ctx, r.Client, []group.Listed{l}, 2*brokerTimeout)[l.ID]
+	if err := cmp.Or(s.MembersErr, s.OffsetsErr); err != nil {
+		return nil, web.Needs(err, "DESCRIBE on group %s", l.ID)
+	}
+	if len(s.Members) > 0 {
+		return nil, web.Invalid("The group has %s. Stop them first: only a group without members can be changed.", ui.Count(len(s.Members), "member"))
+	}
+	return s, nil
+}
+
+// tool returns the command for a group's type.
+func tool(l group.Listed) string {
+	if kind := l.Kind(); kind == group.ShareKind || kind == group.StreamsKind {
+		return string(kind) + "-groups"
+	}
+	return "consumer-groups"
+}
+
+// confirmation returns what must be typed for a group, whose id may be empty.
+func confirmation(id string) string { return cmp.Or(id, "(empty)") }
+
+func typeLabel(l group.Listed) string {
+	if !l.Consumes() {
+		return group.Title(l.Type) + " (" + l.Protocol + ")"
+	}
+	return group.Title(l.Type)
+}
+
+func stateBadge(state string) g.Node {
+	switch state {
+	case "":
+		return ui.None()
+	case "Stable":
+		return ui.Badge(ui.Good, state)
+	case "Empty", "Dead":
+		return ui.Badge(ui.Neutral, state)
+	case "NotReady":
+		return ui.Badge(ui.Warn, state)
+	}
+	return ui.Badge(ui.Info, state)
+}
+
+func lagText(s *group.Status) string {
+	switch lag := s.Lag(); {
+	case s.OffsetsErr != nil || lag < 0 && s.LagErr != nil:
+		return "unknown"
+	case lag < 0:
+		return "–"
+	case s.LagErr != nil:
+		return "≥ " + ui.Number(lag)
+	default:
+		return ui.Number(lag)
+	}
+}
+
+// number shows an offset or a lag, which is negative if it is unknown.
+func number(n int64) g.Node {
+	if n < 0 {
+		return ui.None()
+	}
+	return ui.Text(ui.Number(n))
+}
+
+// topicsOf returns the topics of sorted partitions, each with its partitions.
+func topicsOf(ps []client.Partition) []group.Topic {
+	var out []group.Topic
+	for _, p := range ps {
+		if len(out) == 0 || out[len(out)-1].Name != p.Topic {
+			out = append(out, group.Topic{Name: p.Topic})
+		}
+		t := &out[len(out)-1]
+		t.Partitions = append(t.Partitions, p.Partition)
+	}
+	return out
+}
+
+func topicLink(name string) g.Node { return ui.NameLink(web.Link("/topics/topic", "name", name), name) }
+
+// firstFew shows the beginning of a list that may be long.
+func firstFew[T any](all []T, limit int, show func(T) g.Node) g.Node {
+	var out g.Group
+	for i, item := range all[:min(len(all), limit)] {
+		out = append(out, g.If(i > 0, g.Text(", ")), show(item))
+	}
+	if more := len(all) - limit; more > 0 {
+		out = append(out, ui.Muted(" and "+ui.Number(more)+" more"))
+	}
+	if len(all) == 0 {
+		return ui.None()
+	}
+	return out
+}

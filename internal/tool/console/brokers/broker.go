@@ -1,0 +1,191 @@
+package brokers
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"time"
+
+	g "maragu.dev/gomponents"
+	h "maragu.dev/gomponents/html"
+
+	"weir/internal/tool/cli"
+	"weir/internal/tool/client"
+	"weir/internal/tool/console/ui"
+	"weir/internal/tool/console/watch"
+	"weir/internal/tool/console/web"
+	"weir/internal/tool/doctor"
+)
+
+const safeRefresh = 5 * time.Second
+
+func brokerID(r *web.Request) (int32, error) {
+	id, err := r.Int("id", -1, 0, math.MaxInt32)
+	if err == nil && id < 0 {
+		err = web.Invalid("The address lacks the id of a broker.")
+	}
+	return int32(id), err
+}
+
+func brokerPage(r *web.Request) (web.Page, error) {
+	id, err := brokerID(r)
+	if err != nil {
+		return web.Page{}, err
+	}
+	page := web.Page{Title: "Broker " + ui.ID(id)}
+	s, err := snapshot(r)
+	if err != nil {
+		return page, err
+	}
+	i := slices.IndexFunc(s.Brokers, func(b watch.Broker) bool { return b.ID == id })
+	if i < 0 {
+		return page, web.NotFound("The cluster has no broker %d.", id)
+	}
+	b, l := s.Brokers[i], loads(s)[id]
+	where := cmp.Or(b.Address, "Not registered")
+	if b.Rack != "" {
+		where += ", rack " + b.Rack
+	}
+	outOfSync := ui.Stat{Label: "Out of sync", Value: ui.Number(l.outOfSync)}
+	if l.outOfSync > 0 {
+		outOfSync.Tone = ui.Warn
+	}
+	dirs, disks := disksCard(r, b)
+	page.Body = g.Group{
+		ui.Live("summary", r.LinkWith(), refresh,
+			ui.PageHeader(ui.Header{
+				Crumbs: crumbs(), Title: page.Title, Badges: []g.Node{stateBadge(b.State)}, Subtitle: ui.Text(where),
+				Actions: []g.Node{g.If(!r.ReadOnly, ui.ButtonLink(ui.Plain, "Decommission", web.Link(decommissionPath, "broker", ui.ID(id))))},
+			}),
+			web.Incomplete("This is the last known state", s.Err),
+			ui.Stats(
+				ui.Stat{Label: "Leaders", Value: ui.Number(l.leaders), Note: "preferred for " + ui.Number(l.preferred)},
+				ui.Stat{Label: "Replicas", Value: ui.Number(l.replicas)}, outOfSync, ui.Stat{Label: "Logs", Value: size(b.Bytes)},
+			)),
+		ui.Card("Safe to stop?", ui.Live("safe", web.Link(safePath, "id", ui.ID(id)), safeRefresh), ui.Command(r.Command("safe-to-stop", ui.ID(id)))),
+		ui.Live("storage", r.LinkWith(), refresh, disks, ui.Card("Replicas", replicasTable(r, s, id, dirs))),
+	}
+	return page, nil
+}
+
+func safeRegion(r *web.Request) (g.Node, error) {
+	id, err := brokerID(r)
+	if err != nil {
+		return nil, err
+	}
+	identity := r.Identity
+	return web.Cached(r, "brokers.safe "+ui.ID(id), time.Second, func(ctx context.Context, _ *client.Client) (g.Node, error) {
+		c, err := identity.Open() // doctor changes its client's bootstrap servers
+		if err != nil {
+			return nil, err
+		}
+		defer c.Close()
+		risks, err := doctor.StopRisks(ctx, c, id)
+		if err != nil {
+			return nil, web.Needs(err, "DESCRIBE and DESCRIBE_CONFIGS on the cluster and on all topics")
+		}
+		checked := h.P(h.Class("muted small"), g.Text("Checked at "), ui.Clock(time.Now()), g.Text(" UTC"))
+		if len(risks) == 0 {
+			return ui.Notice(ui.Good, "It can be stopped",
+				h.P(g.Text("Every partition stays readable and writable, and the controllers keep a majority.")), checked), nil
+		}
+		return ui.Notice(ui.Warn, "It should not be stopped now", g.Map(risks, func(risk string) g.Node { return h.P(ui.Text(risk)) }), checked), nil
+	})
+}
+
+func disksCard(r *web.Request, b watch.Broker) ([]dir, g.Node) {
+	if b.State != watch.Up {
+		return nil, ui.Card("Disks", ui.Empty("Not available", "Only the broker itself can describe its disks."))
+	}
+	brief, cancel := r.Briefly()
+	defer cancel()
+	dirs, err := web.Cached(brief, "brokers.dirs "+ui.ID(b.ID), 2*refresh, func(ctx context.Context, c *client.Client) ([]dir, error) {
+		return readDirs(ctx, c, b.ID, nil)
+	})
+	if err != nil && brief.Ctx.Err() != nil {
+		return nil, ui.Card("Disks", ui.Loading("Loading…"))
+	} else if err != nil {
+		return nil, ui.Card("Disks", web.ErrorNode(err))
+	}
+	sum := func(d dir) (replicas int, bytes int64) {
+		for _, t := range d.Topics {
+			for _, p := range t.Partitions {
+				replicas, bytes = replicas+1, bytes+p.Size
+			}
+		}
+		return replicas, bytes
+	}
+	return dirs, ui.Card("Disks", ui.Table[dir]{Noun: "log directories", Columns: []ui.Column[dir]{
+		{Title: "Directory", Cell: func(d dir) g.Node { return h.Span(h.Class("mono"), ui.Name(d.Dir)) }},
+		{Title: "State", Cell: dirBadge},
+		{Title: "Replicas", Numeric: true, Cell: func(d dir) g.Node { n, _ := sum(d); return ui.Text(ui.Number(n)) }},
+		{Title: "Logs", Numeric: true, Cell: func(d dir) g.Node { _, bytes := sum(d); return ui.Text(ui.Size(bytes)) }},
+		{Title: "Free", Numeric: true, Cell: func(d dir) g.Node { return ui.Text(size(d.UsableBytes)) }},
+		{Title: "Disk used", Wide: true, Cell: usage},
+	}}.Render(dirs))
+}
+
+func dirBadge(d dir) g.Node {
+	switch {
+	case d.ErrorCode != 0:
+		return h.Span(ui.Tooltip(client.Meaning(d.ErrorCode)), ui.Badge(ui.Bad, "Offline"))
+	case d.IsCordoned:
+		return ui.Badge(ui.Neutral, "Cordoned")
+	}
+	return ui.Badge(ui.Good, "Online")
+}
+
+func roleBadge(role watch.Role) g.Node {
+	switch role {
+	case watch.Leader:
+		return ui.Badge(ui.Info, "Leader")
+	case watch.InSync:
+		return ui.Badge(ui.Neutral, "In sync")
+	case watch.Lagging:
+		return ui.Badge(ui.Warn, "Lagging")
+	case watch.Unresponsive:
+		return ui.Badge(ui.Warn, "Not responding")
+	default:
+		return ui.Badge(ui.Bad, "Offline")
+	}
+}
+
+func replicasTable(r *web.Request, s *watch.Snapshot, id int32, dirs []dir) g.Node {
+	type replica = *watch.Partition
+	sizes := map[client.Partition]int64{}
+	for _, d := range dirs {
+		for _, t := range d.Topics {
+			for _, p := range t.Partitions {
+				if !p.IsFuture {
+					sizes[client.Partition{Topic: t.Topic, Partition: p.Partition}] = p.Size
+				}
+			}
+		}
+	}
+	var rows []replica
+	for i := range s.Partitions {
+		if slices.Contains(s.Partitions[i].Replicas, id) {
+			rows = append(rows, &s.Partitions[i])
+		}
+	}
+	name, role := func(p replica) string { return p.Name().String() }, func(p replica) watch.Role { return s.Role(p, id) }
+	return ui.Table[replica]{
+		URL: r.URL, Noun: "replicas", PageSize: 25, Search: name, RowID: name,
+		Empty: ui.Empty("No replicas", "The broker has none of the topics that you may describe."),
+		Columns: []ui.Column[replica]{
+			{Title: "Partition", Cell: func(p replica) g.Node {
+				return ui.NameLink(web.Link("/topics/topic", "name", p.Topic)+"#partition-"+ui.ID(p.ID), name(p))
+			}},
+			{Title: "Role", Compare: ui.By(role), Cell: func(p replica) g.Node { return roleBadge(role(p)) }},
+			{Title: "Replicas", Cell: func(p replica) g.Node { return ui.Text(cli.Join(p.Replicas, ", ")) }},
+			{Title: "In sync", Cell: func(p replica) g.Node { return ui.Text(cli.Join(p.ISR, ", ")) }},
+			{Title: "Size", Numeric: true, Compare: ui.By(func(p replica) int64 { return sizes[p.Name()] }), Cell: func(p replica) g.Node {
+				if bytes, ok := sizes[p.Name()]; ok {
+					return ui.Text(ui.Size(bytes))
+				}
+				return ui.None()
+			}},
+		},
+	}.Render(rows)
+}

@@ -1,0 +1,145 @@
+package brokers
+
+import (
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+	"sync"
+
+	"weir/internal/tool/cli"
+	"weir/internal/tool/client"
+	"weir/internal/tool/console/web"
+	"weir/internal/tool/rebalance"
+)
+
+const maxMessages = 50
+
+var errRunning = errors.New("a rebalance or decommission is running: wait for it or cancel it")
+
+// jobs holds an identity's latest run.
+type jobs struct {
+	mu   sync.Mutex
+	last *job
+}
+
+func jobsOf(r *web.Request) *jobs { return web.State(r.Identity, func() *jobs { return &jobs{} }) }
+
+// job is a rebalance or decommission that this process drives.
+type job struct {
+	messages
+	leaving []int32
+	cancel  context.CancelFunc
+	claimed chan struct{} // closed once the cluster has accepted the run
+	done    chan struct{} // closed after the throttles are removed, or that has failed
+
+	progress  rebalance.Progress // guarded by the lock of messages
+	err       error              // set before done is closed
+	cancelled bool               // likewise
+}
+
+// messages keeps the last lines that the tool has printed.
+type messages struct {
+	mu    sync.Mutex
+	lines []string
+}
+
+func (m *messages) Write(p []byte) (int, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.lines = append(m.lines, string(p))
+	m.lines = slices.Delete(m.lines, 0, max(0, len(m.lines)-maxMessages))
+	return len(p), nil
+}
+
+func (m *messages) text() string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return strings.TrimSpace(strings.Join(m.lines, ""))
+}
+
+func (m *messages) env() *cli.Env { return &cli.Env{Stdout: io.Discard, Stderr: m} }
+
+func closed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+func (j *job) observe(p rebalance.Progress) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.progress = p; !closed(j.claimed) {
+		close(j.claimed)
+	}
+}
+
+func (j *job) currentProgress() rebalance.Progress {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.progress
+}
+
+func (all *jobs) latest() *job {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	return all.last
+}
+
+func (all *jobs) running() *job {
+	if j := all.latest(); j != nil && !closed(j.done) {
+		return j
+	}
+	return nil
+}
+
+// start returns when the cluster has accepted or refused the run.
+func (all *jobs) start(r *web.Request, p rebalance.Proposal, o rebalance.Options) error {
+	j, err := all.launch(r.Identity, p, o)
+	if err != nil {
+		return err
+	}
+	select {
+	case <-j.done:
+		return j.err
+	case <-j.claimed:
+	case <-r.Ctx.Done(): // the progress page shows what becomes of it
+	}
+	return nil
+}
+
+func (all *jobs) launch(id *web.Identity, p rebalance.Proposal, o rebalance.Options) (*job, error) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if all.last != nil && !closed(all.last.done) {
+		return nil, errRunning
+	}
+	// On sign-out and shutdown the identity closes its shared client, and then waits for this one to remove the throttles.
+	c, err := id.Open()
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	j := &job{leaving: o.Leaving, cancel: cancel, claimed: make(chan struct{}), done: make(chan struct{})}
+	o.Observe = j.observe
+	err = id.Go(func(session context.Context, _ *client.Client) {
+		defer close(j.done)
+		defer c.Close()
+		defer cancel()
+		defer context.AfterFunc(session, cancel)()
+		j.err = errors.New("an internal error occurred; the console's log has the cause") // stays after a panic
+		j.err = p.Execute(ctx, j.env(), c, o)
+		j.cancelled = j.err != nil && ctx.Err() != nil
+	})
+	if err != nil {
+		cancel()
+		c.Close()
+		return nil, err
+	}
+	all.last = j
+	return j, nil
+}

@@ -1,0 +1,153 @@
+package brokers
+
+import (
+	"context"
+	"errors"
+	"net/url"
+	"slices"
+	"time"
+
+	g "maragu.dev/gomponents"
+	h "maragu.dev/gomponents/html"
+
+	"weir/internal/metadata/balance"
+	"weir/internal/tool/client"
+	"weir/internal/tool/console/ui"
+	"weir/internal/tool/console/web"
+	"weir/internal/tool/rebalance"
+)
+
+func readJournal(r *web.Request) (balance.Journal, error) {
+	j, err := web.Cached(r, "brokers.journal", time.Second/2, func(ctx context.Context, c *client.Client) (balance.Journal, error) {
+		ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
+		defer cancel()
+		return rebalance.ReadJournal(ctx, c)
+	})
+	return j, web.Needs(err, "DESCRIBE_CONFIGS on the cluster")
+}
+
+func movesPage(r *web.Request) (web.Page, error) {
+	j := jobsOf(r).latest()
+	running := j != nil && !closed(j.done)
+	journal, err := readJournal(r)
+	if err == nil && j != nil && !running && !journal.Empty() { // the cached one may be from before the end
+		journal, err = rebalance.ReadJournal(r.Ctx, r.Client)
+	}
+	var content g.Group
+	switch {
+	case running:
+		p := j.currentProgress()
+		content = g.Group{ui.CardWith(describeRun(j.leaving)+" is running", cancelButton(r), ui.Progress(p.Text, p.Copied, p.Total))}
+	case !journal.Empty():
+		content = g.Group{unfinished(r, journal)}
+	case j == nil && err == nil:
+		content = g.Group{ui.Card("", ui.Empty("Nothing is being moved", "No rebalance or decommission is unfinished."))}
+	}
+	if j != nil && !running {
+		content = append(content, outcome(j, err == nil && journal.Empty()))
+	}
+	if err != nil {
+		content = append(content, ui.Card("", web.ErrorNode(err)))
+	}
+	if len(journal.Moves) > 0 {
+		var moves []balance.Move
+		for _, e := range journal.Moves {
+			moves = append(moves, e.Move)
+		}
+		content = append(content, ui.Card("Current batch", movesTable(moves)))
+	}
+	if j != nil && j.text() != "" {
+		content = append(content, ui.Card("Messages", ui.Pre(j.text())))
+	}
+	const title = "Replica moves"
+	return web.Page{Title: title, Body: g.Group{
+		ui.PageHeader(ui.Header{Crumbs: crumbs(), Title: title}), ui.Live("moves", movesPath, time.Second, content),
+	}}, nil
+}
+
+func cancelButton(r *web.Request) g.Node {
+	return g.If(!r.ReadOnly, h.Form(h.Method("post"), h.Action(cancelPath), ui.Button(ui.Plain, "Cancel the run")))
+}
+
+func outcome(j *job, clean bool) g.Node {
+	run, throttles := describeRun(j.leaving), g.If(clean, h.P(g.Text("Its throttles are removed.")))
+	switch {
+	case j.err == nil:
+		return ui.Notice(ui.Good, run+" has finished", throttles)
+	case j.cancelled:
+		return ui.Notice(ui.Info, run+" was cancelled", throttles)
+	}
+	return ui.Notice(ui.Bad, run+" has stopped", h.P(ui.Text(j.err.Error())), throttles)
+}
+
+// unfinished describes a run that this identity does not drive. The journal does not say whether its process is alive.
+func unfinished(r *web.Request, j balance.Journal) g.Node {
+	if slices.Contains(j.Owners, balance.Controller) {
+		return ui.Notice(ui.Info, "The controller is balancing the cluster", h.P(g.Text("It removes its throttles itself.")))
+	}
+	resume, query := rebalancePath, url.Values{}
+	for _, id := range j.Leaving {
+		query.Add("broker", ui.ID(id))
+		resume = decommissionPath + "?" + query.Encode()
+	}
+	return ui.Notice(ui.Warn, describeRun(j.Leaving)+" is unfinished",
+		h.P(g.Text("A command or another console session may be driving it. If that process was killed, "+
+			"the throttles stay until the run is resumed or cancelled.")),
+		g.If(!r.ReadOnly, ui.Row(ui.ButtonLink(ui.Plain, "Resume here", resume), cancelButton(r))))
+}
+
+func planCancel(r *web.Request) (*web.Change, error) {
+	journal, err := rebalance.ReadJournal(r.Ctx, r.Client)
+	if err != nil {
+		return nil, web.Needs(err, moveRights)
+	}
+	own := jobsOf(r).running()
+	if journal.Empty() && own == nil {
+		return nil, web.NotFound("No rebalance or decommission is unfinished.")
+	}
+	return &web.Change{
+		Title: "Cancel the replica moves", Action: "Cancel the run", Back: movesPath, Command: r.Command("rebalance", "--cancel"),
+		Preview: ui.Notice(ui.Info, describeRun(journal.Leaving)+" is cancelled",
+			g.Text("Moves in progress are reverted and finished ones stay. The run's throttles and cordons are removed.")),
+		Run: func(r *web.Request) (web.Result, error) {
+			if own != nil {
+				return cancelOwn(r, own)
+			}
+			return cancelOther(r, journal)
+		},
+	}, nil
+}
+
+func cancelOwn(r *web.Request, j *job) (web.Result, error) {
+	j.cancel()
+	select {
+	case <-j.done:
+	case <-r.Ctx.Done():
+		return web.Result{Text: "The cancellation has begun and is still reverting moves."}, nil
+	}
+	journal, err := rebalance.ReadJournal(r.Ctx, r.Client)
+	switch {
+	case !j.cancelled:
+		return web.Result{}, errors.New("the run had already ended")
+	case err == nil && !journal.Empty():
+		err = errors.New("the run has stopped, but is not cleaned up:\n" + j.text())
+	}
+	return web.Result{Text: "The run was cancelled.", Details: ui.Pre(j.text())}, err
+}
+
+func cancelOther(r *web.Request, previewed balance.Journal) (web.Result, error) {
+	c, err := r.Identity.Open()
+	if err != nil {
+		return web.Result{}, err
+	}
+	defer c.Close()
+	journal, err := rebalance.ReadJournal(r.Ctx, c)
+	if err == nil && !slices.Equal(journal.Owners, previewed.Owners) {
+		err = errors.New("the previewed run has ended or was taken over, so nothing was cancelled")
+	}
+	var log messages
+	if err == nil {
+		err = rebalance.Cancel(r.Ctx, log.env(), c, rebalance.Options{Options: r.Identity.CommandOptions()})
+	}
+	return web.Result{Text: "The run was cancelled.", Details: ui.Pre(log.text())}, web.Needs(err, moveRights)
+}

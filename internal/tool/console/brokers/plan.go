@@ -1,0 +1,197 @@
+package brokers
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	g "maragu.dev/gomponents"
+	h "maragu.dev/gomponents/html"
+
+	"weir/internal/metadata/balance"
+	"weir/internal/tool/cli"
+	"weir/internal/tool/console/ui"
+	"weir/internal/tool/console/web"
+	"weir/internal/tool/plan"
+	"weir/internal/tool/rebalance"
+)
+
+const (
+	maxListedMoves = 200
+	moveRights     = "DESCRIBE, DESCRIBE_CONFIGS and ALTER_CONFIGS on the cluster and on all topics, and ALTER on the cluster"
+)
+
+func throttleText(r *web.Request) string {
+	return cmp.Or(strings.TrimSpace(r.Value("throttle")), strings.ReplaceAll(ui.Size(balance.DefaultRate), " ", "")+"/s")
+}
+
+func toleranceText(r *web.Request) string {
+	return cmp.Or(strings.TrimSpace(r.Value("tolerance")), new(plan.Part(balance.DefaultTolerance)).String())
+}
+
+func movesForm(r *web.Request, title, about, action string, field g.Node) web.Page {
+	return web.Page{Title: title, Body: g.Group{
+		ui.PageHeader(ui.Header{Crumbs: crumbs(), Title: title, Subtitle: g.Text(about)}),
+		ui.Card("", ui.Form("post", action, field,
+			ui.Input(ui.Field{
+				Label: "Throttle", Name: "throttle", Value: throttleText(r), Hint: "What each broker may send, and receive, for moving partitions.",
+			}),
+			ui.Row(ui.Button(ui.Primary, "Preview"), ui.ButtonLink(ui.Plain, "Cancel", listPath)),
+		)),
+	}}
+}
+
+func rebalanceForm(r *web.Request) (web.Page, error) {
+	return movesForm(r, "Rebalance", "Evens out bytes and leaders across brokers and racks.", rebalancePath, ui.Input(ui.Field{
+		Label: "Tolerance", Name: "tolerance", Value: toleranceText(r), Hint: "How far from the mean a broker may be.",
+	})), nil
+}
+
+func decommissionForm(r *web.Request) (web.Page, error) {
+	s, err := snapshot(r)
+	if err != nil {
+		return web.Page{Title: "Decommission"}, err
+	}
+	all, chosen := loads(s), slices.Clone(r.Form["broker"])
+	choices := g.Group{h.Legend(h.Class("field-label"), g.Text("Brokers to empty"))}
+	for _, b := range s.Brokers {
+		id := ui.ID(b.ID)
+		choices = append(choices, ui.Checkbox("Broker "+id+", "+ui.Count(all[b.ID].replicas, "replica"), "broker", id, slices.Contains(chosen, id)))
+		chosen = slices.DeleteFunc(chosen, func(other string) bool { return other == id })
+	}
+	for _, id := range chosen { // an unfinished run may have emptied a broker that is not registered
+		choices = append(choices, ui.Checkbox("Broker "+id+", not registered", "broker", id, true))
+	}
+	about := "Moves all replicas off brokers, so that they can be removed."
+	return movesForm(r, "Decommission", about, decommissionPath, h.FieldSet(h.Class("field"), choices)), nil
+}
+
+func planRebalance(r *web.Request) (*web.Change, error) {
+	return planMoves(r, nil, "rebalance", "--tolerance", toleranceText(r))
+}
+
+func planDecommission(r *web.Request) (*web.Change, error) {
+	var leaving []int32
+	for _, text := range r.Form["broker"] {
+		id, err := strconv.ParseInt(text, 10, 32)
+		if err != nil || id < 0 {
+			return nil, web.Invalid("%q is not a broker id.", text)
+		}
+		leaving = append(leaving, int32(id))
+	}
+	if len(leaving) == 0 {
+		return nil, web.Invalid("Choose at least one broker.")
+	}
+	leaving = slices.Compact(slices.Sorted(slices.Values(leaving)))
+	return planMoves(r, leaving, "decommission", strings.Fields(cli.Join(leaving, " "))...)
+}
+
+func parseOptions(r *web.Request, leaving []int32) (rebalance.Options, error) {
+	var rate plan.Bytes
+	var tolerance plan.Part
+	if err := rate.Set(throttleText(r)); err != nil || rate < 1 || rate > 1e15 {
+		return rebalance.Options{}, web.Invalid("The throttle must be a rate from 1B/s to 1PB/s, such as 50MB/s, not %q.", throttleText(r))
+	}
+	if err := tolerance.Set(toleranceText(r)); err != nil || tolerance < 0.01 || tolerance > 1 {
+		return rebalance.Options{}, web.Invalid("The tolerance must be from 1%% to 100%%, not %q.", toleranceText(r))
+	}
+	return rebalance.Options{Options: r.Identity.CommandOptions(), Leaving: leaving, Rate: int64(rate), Tolerance: float64(tolerance)}, nil
+}
+
+func planMoves(r *web.Request, leaving []int32, tool string, args ...string) (*web.Change, error) {
+	o, err := parseOptions(r, leaving)
+	if err != nil {
+		return nil, err
+	}
+	if jobsOf(r).running() != nil {
+		return nil, errRunning
+	}
+	c, err := r.Identity.Open() // planning changes the client's bootstrap servers
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	p, err := rebalance.Propose(r.Ctx, c, o)
+	if err != nil {
+		return nil, web.Needs(err, moveRights)
+	}
+	if len(p.Plan.Moves)+len(leaving) == 0 && p.Unfinished.Empty() {
+		return nil, web.Invalid("There is nothing to move: no move would bring the brokers closer together at a tolerance of %s.", toleranceText(r))
+	}
+	change := &web.Change{
+		Title: "Rebalance the cluster", Action: "Start moving", Confirm: cli.Join(leaving, ","), Back: listPath, Preview: preview(p, o),
+		Command: r.Command(tool, append(args, "--throttle", throttleText(r), "--execute")...),
+		Run: func(r *web.Request) (web.Result, error) {
+			err := jobsOf(r).start(r, p, o)
+			return web.Result{Text: describeRun(leaving) + " has started.", Next: movesPath, NextLabel: "Show progress"}, web.Needs(err, moveRights)
+		},
+	}
+	if len(leaving) > 0 {
+		change.Title = "Decommission " + nameBrokers(leaving)
+	}
+	return change, nil
+}
+
+func nameBrokers(ids []int32) string {
+	if len(ids) == 1 {
+		return "broker " + ui.ID(ids[0])
+	}
+	return "brokers " + cli.Join(ids, ", ")
+}
+
+func describeRun(leaving []int32) string {
+	if len(leaving) == 0 {
+		return "A rebalance"
+	}
+	return "The decommission of " + nameBrokers(leaving)
+}
+
+func preview(p rebalance.Proposal, o rebalance.Options) g.Node {
+	return g.Group{
+		ui.Stats(
+			ui.Stat{Label: "Partitions that change", Value: ui.Number(len(p.Plan.Moves))},
+			ui.Stat{Label: "To copy", Value: ui.Size(p.Plan.Copied())},
+			ui.Stat{Label: "Throttle per broker", Value: ui.Size(o.Rate) + "/s"},
+		),
+		g.If(!p.Unfinished.Empty(), ui.Notice(ui.Warn, "This takes over an unfinished run",
+			ui.Textf("Its %s will be finished first, and the rest is then planned again.", ui.Count(len(p.Unfinished.Moves), "move")))),
+		g.If(len(o.Leaving) > 0, ui.Notice(ui.Warn, "Nothing is stopped or unregistered",
+			ui.Textf("The run empties %s and sets a cordon, which keeps new partitions away until you lift it.", nameBrokers(o.Leaving)))),
+		loadsTable(p),
+		g.If(len(p.Plan.Moves) > 0, ui.Details(g.Text("Moves"), movesTable(p.Plan.Moves))),
+		ui.Notice(ui.Info, "The console drives this run, and removes the throttles at its end",
+			g.Text("You can close the page. Stopping the console cancels the run, and so does the end of your session if you have signed in; "+
+				"a session ends when no page has been open for a while. For a long run, use the command.")),
+	}
+}
+
+func loadsTable(p rebalance.Proposal) g.Node {
+	before, after := p.Cluster.Loads(nil), p.Cluster.Loads(p.Plan.Moves)
+	column := func(title string, show func(balance.Load) string) ui.Column[balance.Broker] {
+		return ui.Column[balance.Broker]{Title: title, Numeric: true, Cell: func(b balance.Broker) g.Node {
+			return g.Group{ui.Muted(show(before[b.ID]) + " → "), h.Strong(ui.Text(show(after[b.ID])))}
+		}}
+	}
+	notes := map[balance.Role]string{balance.Closed: "Cordoned or down", balance.Leaving: "Leaving"}
+	return ui.Table[balance.Broker]{Noun: "brokers", Columns: []ui.Column[balance.Broker]{
+		{Title: "Broker", Cell: func(b balance.Broker) g.Node {
+			return ui.Row(brokerLink(b.ID), g.If(notes[b.Role] != "", ui.Badge(ui.Neutral, notes[b.Role])))
+		}},
+		column("Logs", func(l balance.Load) string { return ui.Size(l.Bytes) }),
+		column("Replicas", func(l balance.Load) string { return ui.Number(l.Replicas) }),
+		column("Leaders", func(l balance.Load) string { return ui.Number(l.Leaders) }),
+	}}.Render(p.Cluster.Brokers)
+}
+
+func movesTable(moves []balance.Move) g.Node {
+	more := len(moves) - maxListedMoves
+	return g.Group{
+		ui.Table[balance.Move]{Noun: "moves", Columns: []ui.Column[balance.Move]{
+			{Title: "Partition", Cell: func(m balance.Move) g.Node { return ui.Name(m.ID.String()) }},
+			{Title: "From", Cell: func(m balance.Move) g.Node { return ui.Text(cli.Join(m.From, ", ")) }},
+			{Title: "To", Cell: func(m balance.Move) g.Node { return ui.Text(cli.Join(m.To, ", ")) }},
+		}}.Render(moves[:min(len(moves), maxListedMoves)]),
+		g.If(more > 0, h.P(ui.Muted("and "+ui.Number(more)+" more"))),
+	}
+}

@@ -1,0 +1,45 @@
+package groups
+
+import (
+	"cmp"
+
+	g "maragu.dev/gomponents"
+	h "maragu.dev/gomponents/html"
+
+	"weir/internal/tool/console/ui"
+	"weir/internal/tool/console/web"
+	"weir/internal/tool/internal/group"
+)
+
+func planDelete(r *web.Request) (*web.Change, error) {
+	l, err := findGroup(r, r.Value("id"))
+	if err != nil {
+		return nil, err
+	}
+	s, err := readIdle(r, l)
+	if err != nil {
+		return nil, err
+	}
+	restart := "auto.offset.reset"
+	if l.Kind() == group.ShareKind {
+		restart = "share.auto.offset.reset"
+	}
+	return &web.Change{
+		Title: "Delete group " + l.ID, Action: "Delete group", Confirm: confirmation(l.ID), Back: link(groupPath, l.ID),
+		Command: r.Command(tool(l), "--delete", "--group", l.ID),
+		Preview: g.Group{
+			ui.Notice(ui.Warn, "The group and its offsets for "+ui.Count(len(s.Positions), "partition")+" are deleted",
+				h.P(g.Text("This cannot be undone. A consumer that joins later starts where "), ui.Code(restart),
+					g.Text(" says, so it may skip records or read them again. No topic is deleted."))),
+			ui.Facts(ui.Fact{Label: "Type", Value: ui.Name(typeLabel(l))}, ui.Fact{Label: "Topics", Value: topicsCell(s)},
+				ui.Fact{Label: "Lag", Value: lagCell(s)}),
+		},
+		Run: func(r *web.Request) (web.Result, error) {
+			resp, err := r.Client.Admin.DeleteGroup(r.Ctx, l.ID)
+			if err := r.Client.Explain("deleteGroups", cmp.Or(err, resp.Err)); err != nil {
+				return web.Result{}, web.Needs(err, "DELETE on group %s", l.ID)
+			}
+			return web.Result{Text: "The group was deleted.", Next: listPath, NextLabel: "Go to the groups"}, nil
+		},
+	}, nil
+}

@@ -1,0 +1,186 @@
+package groups
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+	g "maragu.dev/gomponents"
+	h "maragu.dev/gomponents/html"
+
+	"weir/internal/tool/client"
+	"weir/internal/tool/console/ui"
+	"weir/internal/tool/console/web"
+	"weir/internal/tool/internal/group"
+)
+
+type watched struct {
+	*group.Status
+	lag []ui.Point
+}
+
+func watchGroup(r *web.Request, id string) (watched, error) {
+	l, err := findGroup(r, id)
+	if err != nil {
+		return watched{}, err
+	}
+	lags := web.State(r.Identity, func() *history { return &history{} })
+	return web.Cached(r, "groups.group "+id, maxAge, func(ctx context.Context, c *client.Client) (watched, error) {
+		s := group.Survey(ctx, c, []group.Listed{l}, brokerTimeout)[id]
+		if s.MembersErr != nil {
+			return watched{}, web.Needs(s.MembersErr, "DESCRIBE on group %s", id)
+		}
+		if s.Lag() < 0 || s.LagErr != nil { // a partial sum would look like progress
+			return watched{s, lags.add(id)}, nil
+		}
+		return watched{s, lags.add(id, ui.Point{At: time.Now(), Value: float64(s.Lag())})}, nil
+	})
+}
+
+func groupPage(r *web.Request) (web.Page, error) {
+	id := r.Value("id")
+	page := web.Page{Title: id}
+	w, err := watchGroup(r, id)
+	if err != nil {
+		return page, err
+	}
+	content := g.Group{
+		ui.PageHeader(ui.Header{
+			Crumbs: []ui.Link{{Label: "Groups", URL: listPath}}, Title: id,
+			Badges: []g.Node{ui.Badge(ui.Neutral, typeLabel(w.Listed)), stateBadge(w.State)}, Actions: actions(r, w.Status),
+		}),
+	}
+	if w.Consumes() {
+		content = append(content, stats(w.Status), web.Incomplete("The lag is incomplete", w.LagErr), lagChart(w), offsetsCard(r, w.Status))
+	}
+	page.Body = ui.Live("group", r.LinkWith(), refresh, content, ui.Card("Members", membersTable(r, w.Status).Render(w.Members)))
+	return page, nil
+}
+
+func actions(r *web.Request, s *group.Status) []g.Node {
+	if r.ReadOnly {
+		return nil
+	}
+	return []g.Node{
+		g.If(s.Consumes(), ui.ButtonLink(ui.Plain, "Reset offsets", link(resetPath, s.ID))),
+		h.Form(h.Method("post"), h.Action(link(deletePath, s.ID)), ui.Button(ui.Plain, "Delete")),
+	}
+}
+
+func stats(s *group.Status) g.Node {
+	lag := ui.Stat{Label: "Lag", Value: lagText(s), Note: "records after the committed offsets"}
+	if s.Kind() == group.ShareKind {
+		lag.Note = "records not yet acknowledged"
+	}
+	members := ui.Stat{Label: "Members", Value: ui.Number(len(s.Members))}
+	if s.Assignor != "" {
+		members.Note = s.Assignor + " assignor"
+	}
+	topics := topicsOf(group.Sorted(s.Positions))
+	return ui.Stats(lag, members, ui.Stat{Label: "Partitions", Value: ui.Number(len(s.Positions)), Note: "of " + ui.Count(len(topics), "topic")})
+}
+
+func lagChart(w watched) g.Node {
+	if len(w.lag) == 0 {
+		return nil
+	}
+	return ui.CardWith("Lag over time", ui.Muted("Sampled while this page is open"), ui.LineChart(ui.Chart{
+		Label: "Lag over time", Series: []ui.Series{{Label: "records", Points: w.lag}}, Span: time.Minute, Gap: 5 * refresh,
+	}))
+}
+
+func offsetsCard(r *web.Request, s *group.Status) g.Node {
+	if s.OffsetsErr != nil {
+		return ui.Card("Offsets", web.ErrorNode(web.Needs(s.OffsetsErr, "DESCRIBE on group %s", s.ID)))
+	}
+	owners := map[client.Partition][]group.Member{}
+	for _, m := range s.Members {
+		for _, p := range m.Assigned {
+			owners[p] = append(owners[p], m)
+		}
+	}
+	column := func(title string, value func(group.Position) int64) ui.Column[client.Partition] {
+		of := func(p client.Partition) int64 { return value(s.Positions[p]) }
+		return ui.Column[client.Partition]{
+			Title: title, Numeric: true, Compare: ui.By(of), Cell: func(p client.Partition) g.Node { return number(of(p)) },
+		}
+	}
+	offset := "Committed"
+	if s.Kind() == group.ShareKind {
+		offset = "Start offset"
+	}
+	return ui.Card("Offsets", ui.Table[client.Partition]{
+		URL: r.URL, Noun: "partitions", Sort: "topic", PageSize: 25, Search: client.Partition.String, RowID: client.Partition.String,
+		Empty: ui.Empty("No offsets", "The group has none for the topics that you may describe."),
+		Columns: []ui.Column[client.Partition]{
+			{Title: "Topic", Compare: client.Partition.Compare, Cell: func(p client.Partition) g.Node { return topicLink(p.Topic) }},
+			{Title: "Partition", Numeric: true, Cell: func(p client.Partition) g.Node { return ui.Text(ui.ID(p.Partition)) }},
+			column(offset, func(p group.Position) int64 { return p.Offset }),
+			column("Log end", func(p group.Position) int64 { return p.End }),
+			column("Lag", func(p group.Position) int64 { return p.Lag }),
+			{Title: "Assigned to", Wide: true, Cell: func(p client.Partition) g.Node {
+				return firstFew(owners[p], 2, func(m group.Member) g.Node { return h.Span(ui.Tooltip(m.ID), ui.Name(m.Client)) })
+			}},
+		},
+	}.Render(group.Sorted(s.Positions)))
+}
+
+func membersTable(r *web.Request, s *group.Status) ui.Table[group.Member] {
+	t := ui.Table[group.Member]{
+		URL: r.URL, Prefix: "m-", Noun: "members", Sort: "client", PageSize: 25,
+		Search: func(m group.Member) string { return m.ID + " " + m.Client + " " + m.Host },
+		RowID:  func(m group.Member) string { return m.ID },
+		Empty:  ui.Empty("No members", "Nothing reads with this group now."),
+		Columns: []ui.Column[group.Member]{
+			{
+				Title: "Client", Cell: func(m group.Member) g.Node { return ui.Name(m.Client) },
+				Compare: func(a, b group.Member) int { return cmp.Or(cmp.Compare(a.Client, b.Client), cmp.Compare(a.ID, b.ID)) },
+			},
+			{Title: "Member", Wide: true, Cell: memberCell},
+			{
+				Title: "Host", Compare: ui.By(func(m group.Member) string { return m.Host }),
+				Cell: func(m group.Member) g.Node { return ui.Name(strings.TrimPrefix(m.Host, "/")) },
+			},
+		},
+	}
+	if s.Kind() == group.StreamsKind {
+		t.Columns = append(t.Columns, ui.Column[group.Member]{Title: "Tasks", Wide: true, Cell: tasksCell})
+	}
+	if s.Consumes() {
+		t.Columns = append(t.Columns, ui.Column[group.Member]{Title: "Assignment", Wide: true, Cell: assignmentCell})
+	}
+	return t
+}
+
+func memberCell(m group.Member) g.Node {
+	id := h.Span(h.Class("mono small"), ui.Name(m.ID))
+	if m.Instance == nil {
+		return id
+	}
+	return g.Group{id, h.Div(ui.Muted("static: "), ui.Name(*m.Instance))}
+}
+
+const maxListed = 16 // partitions or tasks in a cell
+
+func assignmentCell(m group.Member) g.Node {
+	topics := topicsOf(slices.SortedFunc(slices.Values(m.Assigned), client.Partition.Compare))
+	return firstFew(topics, 4, func(t group.Topic) g.Node {
+		return g.Group{topicLink(t.Name), g.Text(" ["), firstFew(t.Partitions, maxListed, func(n int32) g.Node { return g.Text(ui.ID(n)) }), g.Text("]")}
+	})
+}
+
+func tasksCell(m group.Member) g.Node {
+	line := func(role string, all []kmsg.TaskIDs) g.Node {
+		var tasks []string
+		for _, t := range all {
+			for _, n := range t.Partitions {
+				tasks = append(tasks, t.SubtopologyID+"_"+ui.ID(n))
+			}
+		}
+		return g.If(len(tasks) > 0, h.Div(ui.Muted(role+": "), firstFew(tasks, maxListed, ui.Name)))
+	}
+	return g.Group{line("active", m.Tasks.ActiveTasks), line("standby", m.Tasks.StandbyTasks), line("warm-up", m.Tasks.WarmupTasks)}
+}

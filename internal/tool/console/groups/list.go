@@ -1,0 +1,122 @@
+package groups
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	g "maragu.dev/gomponents"
+	h "maragu.dev/gomponents/html"
+
+	"weir/internal/tool/client"
+	"weir/internal/tool/console/ui"
+	"weir/internal/tool/console/web"
+	"weir/internal/tool/internal/group"
+)
+
+type statuses map[string]*group.Status
+
+func listPage(r *web.Request) (web.Page, error) {
+	var placeholder []g.Node
+	brief, cancel := r.Briefly()
+	defer cancel()
+	if l, err := listGroups(brief); err == nil { // otherwise the region reports the error
+		placeholder = append(placeholder, ui.Card("", listTable(r, nil).Render(ofType(r, l))))
+	}
+	return web.Page{Title: "Groups", Body: g.Group{
+		ui.PageHeader(ui.Header{Title: "Groups"}),
+		brief.Live("groups", tablePath+"?"+r.URL.Query().Encode(), refresh, listRegion, placeholder...),
+	}}, nil
+}
+
+// listRegion reads members and lag for the visible groups only, unless the order depends on them.
+func listRegion(r *web.Request) (g.Node, error) {
+	l, err := listGroups(r)
+	if err != nil {
+		return nil, err
+	}
+	rows := ofType(r, l)
+	wanted := rows
+	if order := strings.TrimPrefix(r.Value("sort"), "-"); order != "members" && order != "lag" {
+		wanted = listTable(r, nil).Select(rows).Rows
+	}
+	key := fmt.Sprintf("groups.survey %x", sha256.Sum256(fmt.Appendf(nil, "%q", wanted)))
+	all, err := web.Cached(r, key, maxAge, func(ctx context.Context, c *client.Client) (statuses, error) {
+		return group.Survey(ctx, c, wanted, brokerTimeout), nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return g.Group{web.Incomplete("Some groups may be missing", l.incomplete), ui.Card("", listTable(r, all).Render(rows))}, nil
+}
+
+func ofType(r *web.Request, l listing) []group.Listed {
+	kind := group.Kind(r.Value("type"))
+	return slices.DeleteFunc(slices.Clone(l.groups), func(l group.Listed) bool { return kind != "" && l.Kind() != kind })
+}
+
+func listTable(r *web.Request, all statuses) ui.Table[group.Listed] {
+	cell := func(show func(*group.Status) g.Node) func(group.Listed) g.Node {
+		return func(l group.Listed) g.Node {
+			if s := all[l.ID]; s != nil {
+				return show(s)
+			}
+			return ui.Muted("…")
+		}
+	}
+	members, lags := map[string]int{}, map[string]int64{}
+	for id, s := range all {
+		members[id], lags[id] = len(s.Members), s.Lag()
+	}
+	types := []ui.Option{{Label: "All types"}}
+	for _, kind := range []group.Kind{group.ClassicKind, group.ConsumerKind, group.ShareKind, group.StreamsKind} {
+		types = append(types, ui.Option{Value: string(kind), Label: group.Title(string(kind))})
+	}
+	return ui.Table[group.Listed]{
+		URL: &url.URL{Path: listPath, RawQuery: r.URL.RawQuery}, Noun: "groups", Sort: "group",
+		Search: func(l group.Listed) string { return l.ID + " " + l.State },
+		RowID:  func(l group.Listed) string { return l.ID },
+		Params: []string{"type"},
+		Filters: h.Select(h.Name("type"), h.Aria("label", "Type"), g.Map(types, func(o ui.Option) g.Node {
+			return h.Option(h.Value(o.Value), g.If(o.Value == r.Value("type"), h.Selected()), ui.Text(o.Label))
+		})),
+		Empty: ui.Empty("No groups", "A group appears when a consumer joins it or commits an offset. Only those that you may describe are listed."),
+		Columns: []ui.Column[group.Listed]{
+			{
+				Title: "Group", Compare: ui.By(func(l group.Listed) string { return l.ID }),
+				Cell: func(l group.Listed) g.Node { return ui.NameLink(link(groupPath, l.ID), l.ID) },
+			},
+			{Title: "Type", Compare: ui.By(typeLabel), Cell: func(l group.Listed) g.Node { return ui.Name(typeLabel(l)) }},
+			{
+				Title: "State", Compare: ui.By(func(l group.Listed) string { return l.State }),
+				Cell: func(l group.Listed) g.Node { return stateBadge(l.State) },
+			},
+			{Title: "Topics", Wide: true, Cell: cell(topicsCell)},
+			{Title: "Members", Numeric: true, Compare: ui.By(func(l group.Listed) int { return members[l.ID] }), Cell: cell(membersCell)},
+			{Title: "Lag", Numeric: true, Compare: ui.By(func(l group.Listed) int64 { return lags[l.ID] }), Cell: cell(lagCell)},
+		},
+	}
+}
+
+func topicsCell(s *group.Status) g.Node {
+	return firstFew(topicsOf(group.Sorted(s.Positions)), 2, func(t group.Topic) g.Node { return ui.Name(t.Name) })
+}
+
+func membersCell(s *group.Status) g.Node {
+	if s.MembersErr != nil {
+		return h.Span(ui.Tooltip(s.MembersErr.Error()), ui.Muted("unknown"))
+	}
+	return ui.Text(ui.Number(len(s.Members)))
+}
+
+func lagCell(s *group.Status) g.Node {
+	for _, err := range []error{s.OffsetsErr, s.LagErr} {
+		if err != nil {
+			return h.Span(ui.Tooltip(err.Error()), ui.Muted(lagText(s)))
+		}
+	}
+	return ui.Text(lagText(s))
+}
