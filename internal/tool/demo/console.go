@@ -13,7 +13,13 @@ import (
 	"weir/internal/tool/console/web"
 )
 
-func listenConsole(o Options, c *cluster) (*console.Server, error) {
+// controls are the console's buttons for the nodes.
+type controls struct {
+	*cluster
+	load *load // set before the console starts
+}
+
+func listenConsole(o Options, c *controls) (*console.Server, error) {
 	logger := slog.New(slog.DiscardHandler) // a log would overwrite the table
 	if !o.Screen {
 		logger = slog.New(slog.NewTextHandler(o.Out, nil))
@@ -32,7 +38,7 @@ func listenConsole(o Options, c *cluster) (*console.Server, error) {
 }
 
 // Nodes implements web.Demo.
-func (c *cluster) Nodes() []web.DemoNode {
+func (c *controls) Nodes() []web.DemoNode {
 	var nodes []web.DemoNode
 	for _, n := range c.look() {
 		nodes = append(nodes, web.DemoNode{ID: int32(n.id), PID: n.pid, Frozen: n.state == "frozen", State: n.state})
@@ -41,7 +47,8 @@ func (c *cluster) Nodes() []web.DemoNode {
 }
 
 // Control implements web.Demo.
-func (c *cluster) Control(node int32, action web.DemoAction) error {
+func (c *controls) Control(node int32, action web.DemoAction) error {
+	c.load.resetGap()
 	switch id := int(node); action {
 	case web.Kill:
 		return c.kill(id)

@@ -66,7 +66,8 @@ func Run(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	defer c.close(temporary)
-	web, err := listenConsole(o, c)
+	buttons := &controls{cluster: c}
+	web, err := listenConsole(o, buttons)
 	if err != nil {
 		return err
 	}
@@ -92,6 +93,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	}
 	go l.produce(ctx)
 	go l.consume(ctx)
+	buttons.load = l
 	web.Start(strings.Join(c.bootstrap(), ","))
 	return loop(ctx, o, c, l, web.URL())
 }
@@ -116,12 +118,12 @@ func loop(ctx context.Context, o Options, c *cluster, l *load, consoleURL string
 	tick := time.NewTicker(every)
 	defer tick.Stop()
 	said := ""
-	prompt(o)
+	prompt(o, consoleURL)
 	if o.Screen {
 		defer fmt.Fprint(o.Out, belowAll)
 	}
 	for {
-		show(o, view{bootstrap: c.bootstrap(), dir: o.Dir, console: consoleURL, nodes: c.look(), topic: l.look(ctx), said: said})
+		show(o, view{bootstrap: c.bootstrap(), dir: o.Dir, nodes: c.look(), topic: l.look(ctx), said: said})
 		select {
 		case <-ctx.Done():
 			return nil
@@ -135,7 +137,7 @@ func loop(ctx context.Context, o Options, c *cluster, l *load, consoleURL string
 			if said, quit = obey(c, l, line); quit {
 				return nil
 			}
-			prompt(o)
+			prompt(o, consoleURL)
 		}
 	}
 }

@@ -13,7 +13,6 @@ import (
 type view struct {
 	bootstrap []string
 	dir       string
-	console   string // its URL
 	nodes     []nodeView
 	topic     topicView
 	said      string // what came of the last command
@@ -24,18 +23,19 @@ const usage = "Type, then Enter: k N kills node N, t N stops it, s N starts it, 
 // Control sequences of terminals.
 const (
 	clearScreen  = "\x1b[H\x1b[2J"
-	leavePrompt  = "\x1b7\x1b[?7l\x1b[3H\x1b[J" // save the cursor, cut long lines off, clear from the third line on
+	leavePrompt  = "\x1b7\x1b[?7l\x1b[4H\x1b[J" // save the cursor, cut long lines off, clear from the fourth line on
 	backToPrompt = "\x1b[?7h\x1b8"
 	nextLine     = "\x1b[E\x1b[K" // never scrolls, so lines past the bottom replace the last one
 	belowAll     = "\x1b[999H\n"
 )
 
-// prompt asks for a command. On a screen it stands above the table, where redrawing does not touch what is being typed.
-func prompt(o Options) {
+// prompt asks for a command. On a screen it stands above the table, where redrawing does not touch what is being typed,
+// nor a selection of the console's address.
+func prompt(o Options, consoleURL string) {
 	if o.Screen {
-		fmt.Fprint(o.Out, clearScreen, usage, "\n> ")
+		fmt.Fprint(o.Out, clearScreen, "Console: ", consoleURL, "\n", usage, "\n> ")
 	} else {
-		fmt.Fprintln(o.Out, usage)
+		fmt.Fprint(o.Out, "Console: ", consoleURL, "\n", usage, "\n")
 	}
 }
 
@@ -51,7 +51,7 @@ func show(o Options, v view) {
 
 // write shows the nodes, the partitions and the load.
 func (v view) write(out io.Writer) {
-	fmt.Fprintf(out, "%s\nConsole: %s\nbootstrap.servers=%s\ndata: %s\n%s\n", v.said, v.console, v.bootstrapLines(), v.dir, v.majorityWarning())
+	fmt.Fprintf(out, "%s\nbootstrap.servers=%s\ndata: %s\n%s\n", v.said, v.bootstrapLines(), v.dir, v.majorityWarning())
 	t := tabwriter.NewWriter(out, 0, 0, 3, ' ', 0)
 	fmt.Fprintln(t, "NODE\tADDRESS\tPID\tSTATE\tMEMORY\tLEADS\t")
 	for _, n := range v.nodes {
