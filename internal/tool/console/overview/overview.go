@@ -140,14 +140,14 @@ func (c *cluster) stats(found report) g.Node {
 		brokers,
 		ui.Stat{Label: "Partitions", Value: ui.Number(len(c.rows)), Note: "in " + ui.Count(c.Topics, "topic"), URL: "/topics"},
 		ui.Stat{Label: "Under-replicated", Value: ui.Number(c.health[watch.Degraded]), Note: "short of a replica", Tone: toneIf(c.health[watch.Degraded], ui.Warn)},
-		ui.Stat{Label: "Unavailable", Value: ui.Number(c.unavailable()), Note: "no working leader", Tone: toneIf(c.unavailable(), ui.Bad)},
+		ui.Stat{Label: "Unavailable", Value: ui.Number(c.unavailable()), Note: "without a leader", Tone: toneIf(c.unavailable(), ui.Bad)},
 		recordsStat(c.Snapshot),
 		found.stat(),
 	)
 }
 
 func partitionURL(topic string, id int32) string {
-	return ui.URL("/topic", "name", topic) + "#partition-" + ui.ID(id)
+	return ui.URL("/topics/partition", "name", topic, "partition", ui.ID(id))
 }
 
 func byHealth(a, b row) int { return cmp.Compare(b.health, a.health) }

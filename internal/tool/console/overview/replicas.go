@@ -75,22 +75,22 @@ func legend() g.Node {
 
 func (c *cluster) brokerHeading(r *web.Request, b watch.Broker) g.Node {
 	counts := c.roles[b.ID]
-	state, summary := "up", "leads "+ui.Number(counts[watch.Leader])
+	state, summary, size := "up", "leads "+ui.Number(counts[watch.Leader]), ""
 	switch {
 	case b.State == watch.Down:
 		state, summary = "down", "down"
 	case b.State == watch.Silent:
 		state, summary = "silent", "no response"
 	case b.Bytes >= 0:
-		summary += " · " + ui.Size(b.Bytes)
+		size = " · " + ui.Size(b.Bytes)
 	}
 	where := b.Address
 	if b.Rack != "" {
 		where += ", rack " + b.Rack
 	}
 	return h.Th(h.ID("broker-"+ui.ID(b.ID)), g.Attr("scope", "col"), h.Class("map-broker"), h.Data("state", state),
-		h.A(h.Href(ui.URL("/broker", "id", ui.ID(b.ID))), ui.Tooltip(where), h.Span(g.Text("Broker ")), g.Text(ui.ID(b.ID))),
-		h.Span(h.Class("map-note"), g.Text(summary)),
+		h.A(h.Href(ui.URL("/brokers/broker", "id", ui.ID(b.ID))), ui.Tooltip(where), h.Span(g.Text("Broker ")), g.Text(ui.ID(b.ID))),
+		h.Span(h.Class("map-note"), g.Text(summary), h.Span(h.Class("map-size"), g.Text(size))),
 		counts.bar(),
 		demoButtons(r, b.ID),
 	)

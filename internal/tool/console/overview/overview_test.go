@@ -1,0 +1,119 @@
+package overview
+
+import (
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+
+	"weir/internal/tool/console/watch"
+	"weir/internal/tool/console/web"
+	"weir/weirtest"
+)
+
+type fakeDemo struct{ done []string }
+
+func (*fakeDemo) Nodes() []web.DemoNode { return []web.DemoNode{{ID: 1, PID: 77}} }
+
+func (d *fakeDemo) Control(node int32, action web.DemoAction) error {
+	d.done = append(d.done, fmt.Sprint(action, node))
+	return nil
+}
+
+func serve(t *testing.T, bootstrap string, o web.Options) func(method, target string) (int, string) {
+	t.Helper()
+	o.Logger = slog.New(slog.DiscardHandler)
+	router := web.NewRouter(o)
+	Register(router)
+	id := web.NewIdentity(web.Access{Bootstrap: bootstrap}, o.Logger)
+	t.Cleanup(id.Close)
+	return func(method, target string) (int, string) {
+		w := httptest.NewRecorder()
+		router.Serve(w, httptest.NewRequest(method, target, nil), id)
+		return w.Code, w.Body.String()
+	}
+}
+
+func eventually(t *testing.T, what string, check func() (bool, string)) {
+	t.Helper()
+	for end := time.Now().Add(time.Minute); ; <-time.After(50 * time.Millisecond) {
+		if ok, seen := check(); ok {
+			return
+		} else if time.Now().After(end) {
+			t.Fatalf("timeout waiting for %s:\n%s", what, seen)
+		}
+	}
+}
+
+func TestFailoverOfTheBootstrapBrokerThenIdle(t *testing.T) {
+	cluster := weirtest.Start(t, weirtest.Nodes(3), weirtest.Topic("orders", 3))
+	request := serve(t, cluster.Node(1).Addr(), web.Options{})
+	await := func(text string) {
+		t.Helper()
+		eventually(t, text, func() (bool, string) {
+			_, html := request(http.MethodGet, "/")
+			return strings.Contains(html, text), html
+		})
+	}
+	await("All replicas in sync")
+	cluster.Node(1).Kill()
+	await("Leader moved from 1 to")
+	await("<strong>broker 1 ")
+
+	eventually(t, "the collection to end", func() (bool, string) {
+		stacks := make([]byte, 1<<22)
+		stacks = stacks[:runtime.Stack(stacks, true)]
+		return !strings.Contains(string(stacks), "console/watch.") && !strings.Contains(string(stacks), "tool/doctor."), string(stacks)
+	})
+	await("Not watched for") // and it starts again, although the bootstrap server is down
+	await("2 of 3")
+}
+
+func TestDemoActions(t *testing.T) {
+	cluster := weirtest.Start(t)
+	for _, c := range []struct {
+		query    string
+		noDemo   bool
+		readOnly bool
+		status   int
+	}{
+		{query: "node=1&do=freeze", status: http.StatusSeeOther},
+		{query: "node=1&do=freeze", readOnly: true, status: http.StatusForbidden},
+		{query: "node=1&do=freeze", noDemo: true, status: http.StatusNotFound},
+		{query: "node=2&do=freeze", status: http.StatusNotFound},
+		{query: "node=4294967297&do=freeze", status: http.StatusBadRequest},
+		{query: "node=1&do=wipe", status: http.StatusBadRequest},
+	} {
+		demo := &fakeDemo{}
+		o := web.Options{Demo: demo, ReadOnly: c.readOnly}
+		if c.noDemo {
+			o.Demo = nil
+		}
+		status, _ := serve(t, cluster.Bootstrap(), o)(http.MethodPost, demoPath+"?"+c.query)
+		if status != c.status || (len(demo.done) == 1) != (status == http.StatusSeeOther) {
+			t.Errorf("%+v: status %d, actions %v", c, status, demo.done)
+		}
+	}
+}
+
+func TestMapOfALargeClusterIsSmallAndBeginsWithTheWorst(t *testing.T) {
+	s := &watch.Snapshot{Brokers: []watch.Broker{{ID: 1}, {ID: 2}}}
+	for i := range int32(10_000) {
+		s.Partitions = append(s.Partitions, watch.Partition{Topic: "t", ID: i, Leader: 1, Replicas: []int32{1, 2}, ISR: []int32{1, 2}})
+	}
+	s.Partitions[5000].ISR, s.Partitions[9000].Leader = []int32{1}, -1
+	var b strings.Builder
+	if err := newCluster(s).replicaMap(&web.Request{URL: &url.URL{Path: "/"}}).Render(&b); err != nil {
+		t.Fatal(err)
+	}
+	html := b.String()
+	offline, lagging, healthy := strings.Index(html, `"map-t-9000"`), strings.Index(html, `"map-t-5000"`), strings.Index(html, `"map-t-0"`)
+	if offline < 0 || offline > lagging || lagging > healthy || len(html) > 100_000 {
+		t.Errorf("rows at %d, %d and %d of %d bytes", offline, lagging, healthy, len(html))
+	}
+}

@@ -1,0 +1,113 @@
+package watch
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+type described = kmsg.MetadataResponseTopicPartition
+
+func at(seconds float64) time.Time { return time.Unix(1000, int64(seconds*1e9)) }
+
+// describe applies metadata of brokers 1 to 3 and of one topic, whose partitions are on all of them.
+func describe(m *model, now time.Time, fenced int32, partitions ...described) {
+	cluster := &kmsg.DescribeClusterResponse{}
+	for id := int32(1); id <= 3; id++ {
+		cluster.Brokers = append(cluster.Brokers, kmsg.DescribeClusterResponseBroker{NodeID: id, IsFenced: id == fenced})
+	}
+	for i := range partitions {
+		partitions[i].Partition, partitions[i].Replicas = int32(i), []int32{1, 2, 3}
+	}
+	m.applyMetadata(now, cluster, &kmsg.MetadataResponse{Topics: []kmsg.MetadataResponseTopic{{Topic: new("t"), Partitions: partitions}}})
+}
+
+func led(leader, epoch int32, isr ...int32) described {
+	return described{Leader: leader, LeaderEpoch: epoch, ISR: isr}
+}
+
+func checkRoles(t *testing.T, s *Snapshot, health Health, want ...Role) {
+	t.Helper()
+	p := &s.Partitions[0]
+	if got := []Role{s.Role(p, 1), s.Role(p, 2), s.Role(p, 3)}; !slices.Equal(got, want) || s.Health(p) != health {
+		t.Errorf("roles %v and health %v, want %v and %v", got, s.Health(p), want, health)
+	}
+}
+
+func TestFailover(t *testing.T) {
+	var m model
+	m.resume(at(0))
+	describe(&m, at(0), 0, led(1, 0, 1, 2, 3), led(1, 0, 1, 2, 3))
+	m.brokers[1].probed = at(0)
+	checkRoles(t, m.snapshot(at(1)), Healthy, Leader, InSync, InSync)
+	checkRoles(t, m.snapshot(at(2)), LeaderSilent, Unresponsive, InSync, InSync)
+	describe(&m, at(3), 1, led(2, 1, 2, 3), led(1, 0, 1, 2, 3))
+	describe(&m, at(3.4), 1, led(1, 0, 1, 2, 3), led(2, 1, 2, 3)) // the first partition is out of date
+	checkRoles(t, m.snapshot(at(4)), Degraded, Offline, Leader, InSync)
+	describe(&m, at(5), 0, led(2, 1, 2, 3), led(2, 1, 2, 3))
+	checkRoles(t, m.snapshot(at(5)), Degraded, Lagging, Leader, InSync)
+	m.resume(at(65))
+	describe(&m, at(65), 0, led(-1, 2), led(3, 2, 3))
+
+	s := m.snapshot(at(65))
+	checkRoles(t, s, Leaderless, Lagging, Lagging, Lagging)
+	var got [][4]int
+	for _, e := range s.Events {
+		got = append(got, [4]int{int(e.Kind), int(e.From), int(e.To), e.Count})
+	}
+	want := [][4]int{
+		{int(BrokerSilent), 0, 1, 0}, {int(BrokerDown), 0, 1, 0}, {int(LeftISR), 0, 1, 2}, {int(LeaderMoved), 1, 2, 2},
+		{int(BrokerUp), 0, 1, 0}, {int(Resumed), 0, 0, 0},
+	}
+	if !slices.Equal(got, want) || s.Since != at(0) {
+		t.Errorf("events %v since %v, want %v", got, s.Since, want)
+	}
+}
+
+func TestThroughput(t *testing.T) {
+	var m model
+	m.resume(at(0))
+	describe(&m, at(0), 0, led(1, 0, 1, 2, 3), led(1, 0, 1, 2, 3), led(2, 0, 1, 2, 3))
+	measure := func(now time.Time, end int64, sizes ...int64) {
+		m.applyEnds(now, &kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{{
+			Topic: "t", Partitions: []kmsg.ListOffsetsResponseTopicPartition{{Offset: end}, {Partition: 1, ErrorCode: 6, Offset: -1}},
+		}}})
+		logs := kmsg.DescribeLogDirsResponseDirTopic{Topic: "t"}
+		for i, size := range sizes {
+			logs.Partitions = append(logs.Partitions, kmsg.DescribeLogDirsResponseDirTopicPartition{Partition: int32(i), Size: size})
+		}
+		dirs := []kmsg.DescribeLogDirsResponseDir{{Topics: []kmsg.DescribeLogDirsResponseDirTopic{logs}}}
+		m.applySizes(now, m.brokers[1], &kmsg.DescribeLogDirsResponse{Dirs: dirs}, nil)
+		m.sample(now)
+	}
+	measure(at(0), 5000, 1000, 9000, 1000)
+	measure(at(2), 5100, 1600, 0, 7000) // retention has emptied the second log, and the third is a follower's
+	if got, want := m.snapshot(at(2)).Samples, []Sample{{at(2), 50, 300}}; !slices.Equal(got, want) {
+		t.Errorf("samples %v, want %v", got, want)
+	}
+}
+
+func TestAskAnyPassesFrozenAndDeadBrokers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		_, address, err := askAny(t.Context(), []string{"frozen", "dead", "up", "spare"}, time.Second,
+			func(ctx context.Context, address string) (int, error) {
+				switch address {
+				case "frozen":
+					<-ctx.Done()
+					return 0, ctx.Err()
+				case "dead":
+					return 0, errors.New("refused")
+				}
+				return 1, nil
+			})
+		if address != "up" || err != nil || time.Since(began) != time.Second {
+			t.Errorf("%q, %v after %v", address, err, time.Since(began))
+		}
+	})
+}
