@@ -27,6 +27,8 @@ func syntax() *cli.Jopt {
 		Options: []cli.Option{
 			{Name: "bootstrap-server", Arg: "host:port,…", Help: "(required) brokers to connect to"},
 			{Name: "topic", Arg: "topic", Help: "(required) where the records go"},
+			{Name: "partition", Arg: "number", Help: "write to this partition, whatever the key"},
+			{Name: "whole-input", Help: "read all of standard input as one line, line breaks included"},
 			{Name: "reader-property", Arg: "key=value", Many: true, Help: "how a line is read: parse.key and parse.headers (false), key.separator and headers.delimiter (tab), " +
 				"headers.separator (,), headers.key.separator (:), null.marker (a text that stands for null), ignore.error (false)"},
 			{Name: "reader-config", Arg: "file", Help: "a file with such properties"},
@@ -82,12 +84,23 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 	if err != nil {
 		return err
 	}
+	if g.Has("whole-input") {
+		lines.in.Split(splitAtEnd)
+	}
 	if e.Dialogue {
 		lines.ask = func() { e.Printf(">") }
 	}
 	warning := &replicaWarning{env: e, refused: map[string]bool{}}
 	options := client.Options{Bootstrap: g.Value("bootstrap-server"), Name: "console-producer"}
-	p, err := client.NewProducer(e, options, props, kgo.WithLogger(warning))
+	more := []kgo.Opt{kgo.WithLogger(warning)}
+	if g.Has("partition") {
+		partition, err := g.Int("partition", 0)
+		if err != nil || partition < 0 {
+			return cli.Failf("--partition takes a number from 0, not %q", g.Value("partition"))
+		}
+		lines.partition, more = int32(partition), append(more, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	}
+	p, err := client.NewProducer(e, options, props, more...)
 	if err != nil {
 		return err
 	}

@@ -24,6 +24,8 @@ type reader struct {
 	topic string
 	line  int
 
+	partition int32 // of --partition
+
 	key, headers, lenient  bool   // parse.key, parse.headers, ignore.error
 	keyEnd, headersEnd     []byte // key.separator, headers.delimiter
 	headerEnd, headerColon []byte // headers.separator, headers.key.separator
@@ -49,6 +51,14 @@ func newReader(e *cli.Env, topic string, props client.Properties) (*reader, erro
 		r.null = []byte(marker)
 	}
 	return r, r.check()
+}
+
+// splitAtEnd makes one token of all the input.
+func splitAtEnd(data []byte, atEOF bool) (int, []byte, error) {
+	if !atEOF || len(data) == 0 {
+		return 0, nil, nil
+	}
+	return len(data), data, nil
 }
 
 // check refuses marks that could not be told apart.
@@ -84,7 +94,7 @@ func (r *reader) next() (*kgo.Record, error) {
 		r.env.HintEncoding("the input", line)
 	}
 	var err error
-	rec := &kgo.Record{Topic: r.topic}
+	rec := &kgo.Record{Topic: r.topic, Partition: r.partition}
 	rest := line
 	if r.headers {
 		var text []byte

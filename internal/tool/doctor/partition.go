@@ -45,23 +45,11 @@ func RunPartition(ctx context.Context, e *cli.Env, o Options, name string) error
 	if err := r.metadata(ctx); err != nil {
 		return broken(ctx, err)
 	}
-	p := r.partition(topic, id)
-	if p == nil {
-		r.printUnread(e)
-		return cli.Failf("there is no partition %s", name)
-	}
-	r.Unread = nil // of other topics
-	if err := r.eligible(ctx, topic, id); err != nil {
+	p, replicas, err := r.readPartition(ctx, topic, id)
+	r.printUnread(e)
+	if err != nil {
 		return err
 	}
-	r.Topics = []Topic{{Name: topic, ID: r.topic(topic).ID, Partitions: []Partition{*p}}}
-	p = r.partition(topic, id)
-	r.read(ctx, "offline replicas", r.damage)
-	r.read(ctx, "damaged records", r.truncations)
-	r.read(ctx, "log ends", r.logEnds)
-	r.read(ctx, "controllers", r.quorum)
-	replicas := r.replicas(ctx, *p)
-	r.printUnread(e)
 	if o.Output == "" {
 		r.show(e, *p, replicas)
 	} else if err := e.Show(o.Output, replicaTable(replicas)); err != nil {
@@ -71,6 +59,66 @@ func RunPartition(ctx context.Context, e *cli.Env, o Options, name string) error
 		return cli.Exit(int(severity))
 	}
 	return nil
+}
+
+// readPartition narrows the metadata to one partition, and reads the state of its replicas.
+func (r *reader) readPartition(ctx context.Context, topic string, id int32) (*Partition, []replica, error) {
+	p := r.partition(topic, id)
+	if p == nil {
+		return nil, nil, cli.Failf("there is no partition %s-%d", topic, id)
+	}
+	r.Unread = nil // of other topics
+	if err := r.eligible(ctx, topic, id); err != nil {
+		return nil, nil, err
+	}
+	r.Topics = []Topic{{Name: topic, ID: r.topic(topic).ID, MinInSync: 1, Partitions: []Partition{*p}}}
+	p = r.partition(topic, id)
+	r.read(ctx, "offline replicas", r.damage)
+	r.read(ctx, "damaged records", r.truncations)
+	r.read(ctx, "log ends", r.logEnds)
+	r.read(ctx, "controllers", r.quorum)
+	return p, r.replicas(ctx, *p), nil
+}
+
+// PartitionReport says what is wrong with one partition.
+type PartitionReport struct {
+	Findings []Finding
+	Choices  []Cure // the ways to a leader, if it has none
+	Unread   []string
+}
+
+// ExplainPartition examines one partition. Commands in the report reach the cluster with connectFlags.
+func ExplainPartition(ctx context.Context, c *client.Client, connectFlags, topic string, id int32) (PartitionReport, error) {
+	r := &reader{Client: c, Cluster: &Cluster{ConnectFlags: connectFlags}}
+	if err := r.metadata(ctx); err != nil {
+		return PartitionReport{}, err
+	}
+	p, replicas, err := r.readPartition(ctx, topic, id)
+	if err != nil {
+		return PartitionReport{}, err
+	}
+	if r.Quorum.Lost {
+		return PartitionReport{Findings: noQuorum(r.Cluster), Unread: r.Unread}, nil
+	}
+	r.read(ctx, "settings", r.settings)
+	r.read(ctx, "reassignments", r.reassignments)
+	r.Cluster.Reassignments = slices.DeleteFunc(r.Cluster.Reassignments, func(m Reassignment) bool { return m.compare(*p) != 0 })
+	r.Brokers = slices.DeleteFunc(r.Brokers, func(b Broker) bool { return !b.Alive && !slices.Contains(p.Replicas, b.ID) })
+	for i := range r.Brokers {
+		damage := &r.Brokers[i].Damage
+		damage.Segments = r.damagedSegments(r.Brokers[i].ID, *p)
+		damage.Total = len(damage.Segments)
+	}
+	report := PartitionReport{Unread: r.Unread}
+	for _, check := range []func(*Cluster) []Finding{
+		deadBrokers, unreachableBrokers, damagedReplicas, damagedRecords, leaderless, shortOfInSync, lagging,
+	} {
+		report.Findings = append(report.Findings, check(r.Cluster)...)
+	}
+	if p.Leader < 0 {
+		report.Choices = r.leaderChoices(*p, replicas)
+	}
+	return report, nil
 }
 
 // partitionSeverity is the exit code of weir doctor partition.
@@ -218,20 +266,31 @@ func (r *reader) show(e *cli.Env, p Partition, replicas []replica) {
 		e.Println("start the controllers that are down: no leader can be elected without a quorum")
 		return
 	}
+	for _, choice := range r.leaderChoices(p, replicas) {
+		e.Printf("%s\n", choice.What)
+		if choice.Command != "" {
+			e.Printf("  $ %s\n", choice.Command)
+		}
+	}
+}
+
+func (r *reader) leaderChoices(p Partition, replicas []replica) (choices []Cure) {
+	add := func(format string, args ...any) { choices = append(choices, Cure{What: fmt.Sprintf(format, args...)}) }
 	best, compared := r.mostComplete(p)
 	for _, c := range replicas {
 		switch {
 		case !c.Alive && c.Safe:
-			e.Printf("start broker %d: it had every committed record, so nothing is lost if its disk is intact\n", c.Broker)
+			add("start broker %d: it had every committed record, so nothing is lost if its disk is intact", c.Broker)
 		case !c.Alive:
-			e.Printf("start broker %d: it may hold records that the others lack\n", c.Broker)
+			add("start broker %d: it may hold records that the others lack", c.Broker)
 		case compared && c.Broker == best:
-			caveats := r.reachCaveat(p, best) + r.apacheCaveat(p, best)
-			e.Printf("let broker %d lead: %s%s\n  $ %s\n", best, loss(c), caveats, r.electUnclean([]Partition{p})[0].Command)
+			add("let broker %d lead: %s%s", best, loss(c), r.reachCaveat(p, best)+r.apacheCaveat(p, best))
+			choices[len(choices)-1].Command = r.electUnclean([]Partition{p})[0].Command
 		case c.End < 0:
-			e.Printf("see the log of broker %d: it does not report how far its replica reaches\n", c.Broker)
+			add("see the log of broker %d: it does not report how far its replica reaches", c.Broker)
 		}
 	}
+	return choices
 }
 
 // loss says what is given up when a replica leads that is not known to have everything.

@@ -184,15 +184,15 @@ func (t *tool) delete(ctx context.Context) error {
 		return err
 	}
 	for _, r := range resp.Topics {
-		if r.ErrorCode == 0 && r.Topic != nil && internalContent(*r.Topic) != "" {
-			t.Hint("%s was an internal topic: %s", *r.Topic, internalContent(*r.Topic))
+		if r.ErrorCode == 0 && r.Topic != nil && InternalContent(*r.Topic) != "" {
+			t.Hint("%s was an internal topic: %s", *r.Topic, InternalContent(*r.Topic))
 		}
 	}
 	return deletionError(resp.Topics)
 }
 
-// internalContent says what is lost with an internal topic, and returns "" for other topics.
-func internalContent(topic string) string {
+// InternalContent says what is lost with an internal topic, and returns "" for other topics.
+func InternalContent(topic string) string {
 	switch topic {
 	case "__consumer_offsets":
 		return "all groups have lost their committed offsets, and will start where auto.offset.reset says"

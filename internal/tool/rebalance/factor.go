@@ -1,0 +1,43 @@
+package rebalance
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"weir/internal/metadata/balance"
+	"weir/internal/tool/client"
+)
+
+// PlanFactor plans a new replication factor for a topic, or returns an error if any partition cannot reach it.
+func PlanFactor(ctx context.Context, c *client.Client, topic string, factor int) (*balance.Cluster, balance.Plan, error) {
+	cluster, live, err := (&runner{Client: c}).readCluster(ctx)
+	if err != nil {
+		return nil, balance.Plan{}, err
+	}
+	plan := balance.Resize(cluster, topic, factor)
+	if len(plan.Stuck) > 0 {
+		return nil, balance.Plan{}, fmt.Errorf("%s cannot change: %s", plan.Stuck[0].ID, plan.Stuck[0].Obstacle)
+	}
+	for _, m := range plan.Moves {
+		if i := slices.IndexFunc(m.To, func(id int32) bool { return !slices.Contains(live, id) }); i >= 0 {
+			return nil, balance.Plan{}, fmt.Errorf("%s has a replica on broker %d, which is down: start or decommission it first", m.ID, m.To[i])
+		}
+	}
+	return cluster, plan, nil
+}
+
+// StartMoves starts moves without a throttle and does not wait. It starts none if a partition has changed since they were planned.
+func StartMoves(ctx context.Context, c *client.Client, moves []balance.Move) error {
+	r := &runner{Client: c}
+	now, err := r.readPartitions(ctx, moves)
+	if err != nil {
+		return err
+	}
+	for _, m := range moves {
+		if p := now[m.ID]; !m.CanStart(p) || !slices.Contains(m.To, p.Leader) {
+			return fmt.Errorf("%s has changed since the plan was made", m.ID)
+		}
+	}
+	return r.reassign(ctx, moves)
+}
