@@ -1,7 +1,77 @@
-// Package records is the console's Records area.
+// Package records is the console's view of a topic's records. It reads with plain Fetch requests, so it joins no group,
+// commits nothing and creates no topic.
+//
+//	reader.go     fetches ranges of offsets
+//	decode.go     batches and transactions
+//	selection.go  the partitions and the position that an address selects
+//	paging.go     one page of records, merged from partitions
+//	rows.go       records as table rows
+//	browse.go     the Records page
+//	follow.go     the live view
+//	search.go     the search;  match.go  its patterns
+//	record.go     one record, and downloads;  format.go  JSON, text and hex
+//	produce.go    writes one record;  command.go  the same with weir console-producer
 package records
 
-import "weir/internal/tool/console/web"
+import (
+	"context"
+	_ "embed"
+
+	"weir/internal/tool/console/web"
+)
+
+//go:embed records.css
+var stylesheet []byte
+
+// Limits for all viewers together. They bound memory, because each fetch holds one response and one inflated record.
+const (
+	maxFetches   = 4
+	maxSearches  = maxFetches - 1 // leaves a fetch for browsing
+	maxDownloads = 2
+)
+
+type area struct {
+	fetches   semaphore
+	searches  semaphore
+	downloads semaphore
+}
+
+func newArea() *area {
+	return &area{fetches: make(semaphore, maxFetches), searches: make(semaphore, maxSearches), downloads: make(semaphore, maxDownloads)}
+}
 
 // Register adds the area's pages.
-func Register(*web.Router) {}
+func Register(r *web.Router) {
+	a := newArea()
+	r.Asset("/assets/records.css", stylesheet)
+	r.Page("/records", a.browsePage)
+	r.Page("/records/record", a.recordPage)
+	r.Download("/records/download", a.download)
+	r.Page("/records/follow", followPage)
+	r.Stream("/records/follow/events", a.follow)
+	r.Page("/records/search", searchPage)
+	r.Stream("/records/search/events", a.search)
+	r.Change("/records/produce", produceForm, planProduce)
+}
+
+type semaphore chan struct{}
+
+func (s semaphore) acquire(ctx context.Context) error {
+	select {
+	case s <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (s semaphore) tryAcquire() bool {
+	select {
+	case s <- struct{}{}:
+		return true
+	default:
+		return false
+	}
+}
+
+func (s semaphore) release() { <-s }

@@ -1,7 +1,37 @@
-// Package topics is the console's Topics area.
+// Package topics is the console's list of topics, their partitions and configuration, and the changes to them.
+//
+//	topic.go        a topic's metadata, health and page header
+//	offsets.go      offsets from leaders and followers
+//	storage.go      sizes and running reassignments
+//	list.go         the list of topics
+//	partitions.go   a topic's partitions
+//	partition.go    one partition, and why it is unhealthy
+//	config.go       the configuration and changes to it
+//	risk.go         which configuration changes can delete records
+//	changes.go      create, add partitions, delete
+//	replication.go  change the replication factor
 package topics
 
-import "weir/internal/tool/console/web"
+import (
+	_ "embed"
+
+	"weir/internal/tool/console/web"
+)
+
+//go:embed topics.css
+var stylesheet []byte
 
 // Register adds the area's pages.
-func Register(*web.Router) {}
+func Register(r *web.Router) {
+	r.Asset("/assets/topics.css", stylesheet)
+	r.Page("/topics", listPage)
+	r.Page("/topics/topic", partitionsPage)
+	r.Page("/topics/partition", partitionPage)
+	r.Region("/topics/diagnosis", diagnosisRegion)
+	r.Page("/topics/config", configPage)
+	r.Change("/topics/create", createForm, planCreate)
+	r.Change("/topics/configure", configureForm, planConfigure)
+	r.Change("/topics/add-partitions", addPartitionsForm, planAddPartitions)
+	r.Change("/topics/replication", replicationForm, planReplication)
+	r.Change("/topics/delete", nil, planDelete)
+}

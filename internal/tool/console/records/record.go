@@ -1,0 +1,184 @@
+package records
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"math"
+
+	g "maragu.dev/gomponents"
+	h "maragu.dev/gomponents/html"
+
+	"weir/internal/protocol/batch"
+	"weir/internal/tool/console/topics"
+	"weir/internal/tool/console/ui"
+	"weir/internal/tool/console/web"
+)
+
+const (
+	maxShownHeaders     = 200
+	maxShownHeaderBytes = 2 << 10
+)
+
+// address names one record.
+type address struct {
+	topic     *topics.Topic
+	partition topics.Partition
+	offset    int64
+}
+
+func parseAddress(r *web.Request) (address, error) {
+	t, err := loadTopic(r)
+	if err != nil {
+		return address{}, err
+	}
+	p, err := t.Partition(r.Value("partition"))
+	if err != nil {
+		return address{}, err
+	}
+	offset, err := r.Int("offset", -1, 0, math.MaxInt64-1)
+	if err == nil && offset < 0 {
+		err = web.Invalid("The address lacks an offset.")
+	}
+	return address{t, p, offset}, err
+}
+
+// readRecord calls use with the record, or returns an error that says why there is none.
+func (a *area) readRecord(r *web.Request, at address, use func(*record)) error {
+	rd := a.newReader(r, at.topic, pageRetryTime)
+	rd.committed = false
+	e := rd.locate(r.Ctx, []topics.Partition{at.partition}, position{})[0]
+	switch {
+	case e.err != nil:
+		return e.err
+	case at.offset < e.low:
+		return web.NotFound("Offset %d has been deleted: the partition now begins at %d.", at.offset, e.low)
+	case at.offset >= e.high:
+		return web.NotFound("Offset %d cannot be read yet: the high watermark is %d.", at.offset, e.high)
+	}
+	s := &span{partition: e.partition, next: at.offset, end: at.offset + 1}
+	found := false
+	err := rd.readAll(r.Ctx, []*span{s}, func(_ *span, rec *record) bool {
+		use(rec)
+		found = true
+		return true
+	})
+	switch {
+	case err != nil:
+		return err
+	case s.err != nil:
+		return s.err
+	case !found:
+		return web.NotFound("Offset %d holds no record any more: compaction or retention has removed it.", at.offset)
+	}
+	return nil
+}
+
+func (a *area) recordPage(r *web.Request) (web.Page, error) {
+	at, err := parseAddress(r)
+	if err != nil {
+		return web.Page{}, err
+	}
+	var body, badge g.Node
+	if err := a.readRecord(r, at, func(rec *record) { body, badge = renderRecord(r, rec), rec.kind.badge() }); err != nil {
+		body = web.ErrorNode(err)
+	}
+	name, partition := at.topic.Name, ui.ID(at.partition.Partition)
+	header := ui.Header{
+		Crumbs: append(at.topic.Crumbs(), ui.Link{Label: "Records", URL: ui.URL("/records", "topic", name)}),
+		Title:  "Partition " + partition + ", offset " + ui.ID(at.offset), Badges: []g.Node{badge},
+		Actions: []g.Node{ui.ButtonLink(ui.Plain, "Browse from here",
+			ui.URL("/records", "topic", name, "partition", partition, "start", "offset", "at", ui.ID(at.offset)))},
+	}
+	title := fmt.Sprintf("%s-%s at %d", name, partition, at.offset)
+	return web.Page{Title: title, Section: "/topics", Body: g.Group{ui.PageHeader(header), body}}, nil
+}
+
+// renderRecord copies what it shows.
+func renderRecord(r *web.Request, rec *record) g.Node {
+	source := "set by the producer"
+	if rec.entry.TimestampType() == batch.LogAppendTime {
+		source = "set by the broker"
+	}
+	facts := []ui.Fact{
+		{Label: "Time (UTC)", Value: g.Group{renderTimestamp(rec.Timestamp), g.Text(" "), ui.Muted(ui.ID(rec.Timestamp) + ", " + source)}},
+		{Label: "Batch", Value: ui.Text(ui.Size(rec.entry.Len()) + ", compression " + rec.entry.Codec().String())},
+	}
+	if b, ok := rec.entry.Batch(); ok && b.HasProducerID() {
+		facts = append(facts, ui.Fact{Label: "Producer", Value: ui.Textf("id %d, epoch %d", b.ProducerID(), b.ProducerEpoch())})
+	}
+	if text, ok := map[kind]string{
+		committed: "Committed",
+		aborted:   "Aborted: consumers with read_committed skip this record",
+		pending:   "This or an earlier transaction is open: consumers with read_committed do not get this record yet",
+	}[rec.kind]; ok {
+		facts = append(facts, ui.Fact{Label: "Transaction", Value: g.Text(text)})
+	}
+	return g.Group{
+		ui.Card("", ui.Facts(facts...)),
+		renderPart(r, "Key", "key", rec.Key), renderPart(r, "Value", "value", rec.Value), renderHeaders(rec.Headers),
+	}
+}
+
+func renderPart(r *web.Request, title, part string, data []byte) g.Node {
+	if len(data) == 0 {
+		return ui.Card(title, h.ID(part), h.P(renderAbsent(data == nil), g.If(data == nil && part == "value", ui.Muted(" (a tombstone)"))))
+	}
+	view, content := renderPayload(newSnippet(data, maxShownBytes), r.Value(part))
+	choice := func(label, name string) ui.Link {
+		return ui.Link{Label: label, URL: r.LinkWith(part, name), Current: view == name}
+	}
+	download := ui.URL("/records/download", "topic", r.Value("topic"), "partition", r.Value("partition"), "offset", r.Value("offset"), "part", part)
+	tools := g.Group{ui.Muted(ui.Size(len(data))),
+		ui.Segments(title+" format", choice("JSON", "json"), choice("Text", "text"), choice("Hex", "hex")),
+		ui.ButtonLink(ui.Small, "Download", download)}
+	return ui.CardWith(title, tools, h.ID(part), content)
+}
+
+func renderHeaders(headers batch.Headers) g.Node {
+	if headers.Len() == 0 {
+		return ui.Card("Headers", h.ID("headers"), h.P(h.Class("record-null"), g.Text("none")))
+	}
+	var rows [][2]snippet
+	for header := range headers.All {
+		rows = append(rows, [2]snippet{newSnippet(header.Key, valueSnippetBytes), newSnippet(header.Value, maxShownHeaderBytes)})
+		if len(rows) == maxShownHeaders {
+			break
+		}
+	}
+	table := ui.Table[[2]snippet]{Noun: "headers", Columns: []ui.Column[[2]snippet]{
+		{Title: "Name", Cell: func(header [2]snippet) g.Node { return header[0].render() }},
+		{Title: "Value", Wide: true, Cell: func(header [2]snippet) g.Node { return header[1].render() }},
+	}}
+	count := ui.Number(headers.Len())
+	if len(rows) < headers.Len() {
+		count = "The first " + ui.Number(len(rows)) + " of " + count
+	}
+	return ui.CardWith("Headers", ui.Muted(count), h.ID("headers"), table.Render(rows))
+}
+
+func (a *area) download(r *web.Request) (name string, data []byte, err error) {
+	at, err := parseAddress(r)
+	if err != nil {
+		return "", nil, err
+	}
+	part := r.Value("part")
+	if part != "key" && part != "value" {
+		return "", nil, web.Invalid("A download is of the key or the value, not of %.40q.", part)
+	}
+	if err := a.downloads.acquire(r.Ctx); err != nil {
+		return "", nil, err
+	}
+	context.AfterFunc(r.Ctx, a.downloads.release) // the copy lives until the response is written
+	err = a.readRecord(r, at, func(rec *record) {
+		if part == "key" {
+			data = bytes.Clone(rec.Key)
+		} else {
+			data = bytes.Clone(rec.Value)
+		}
+	})
+	if err == nil && data == nil {
+		err = web.NotFound("The record's %s is null.", part)
+	}
+	return fmt.Sprintf("%s-%d-%d.%s", at.topic.Name, at.partition.Partition, at.offset, part), data, err
+}

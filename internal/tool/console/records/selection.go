@@ -1,0 +1,185 @@
+package records
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	g "maragu.dev/gomponents"
+	h "maragu.dev/gomponents/html"
+
+	"weir/internal/tool/console/topics"
+	"weir/internal/tool/console/ui"
+	"weir/internal/tool/console/web"
+)
+
+// maxPagedPartitions bounds a page that merges partitions, whose address holds an offset for each.
+const maxPagedPartitions = 200
+
+func loadTopic(r *web.Request) (*topics.Topic, error) {
+	return topics.Load(r.Ctx, r.Client, r.Value("topic"))
+}
+
+// selectPartitions understands "" for all, "3" and "200-399".
+func selectPartitions(t *topics.Topic, text string) ([]topics.Partition, error) {
+	if text = strings.TrimSpace(text); text == "" {
+		return t.Partitions, nil
+	}
+	from, to, _ := strings.Cut(text, "-")
+	first, firstErr := strconv.Atoi(from)
+	last, lastErr := strconv.Atoi(cmp.Or(to, from))
+	if firstErr != nil || lastErr != nil || first > last || last >= len(t.Partitions) {
+		return nil, web.Invalid("Choose a partition, or a range of partitions, within 0-%d, not %.40q.", len(t.Partitions)-1, text)
+	}
+	return t.Partitions[first : last+1], nil
+}
+
+func partitionField(r *web.Request, t *topics.Topic, all string) g.Node {
+	field := ui.Field{Label: "Partition", Name: "partition", Value: r.Value("partition")}
+	if len(t.Partitions) > maxPagedPartitions || strings.Contains(field.Value, "-") {
+		field.Placeholder = all
+		return ui.Input(field)
+	}
+	options := []ui.Option{{Label: all}}
+	for _, p := range t.Partitions {
+		options = append(options, ui.Option{Value: ui.ID(p.Partition), Label: ui.ID(p.Partition)})
+	}
+	return ui.Select(field, options...)
+}
+
+func committedField(r *web.Request) g.Node {
+	return ui.Checkbox("Committed only", "committed", "1", r.Value("committed") != "")
+}
+
+// startFields lets the viewer choose among the given starts, an offset and a time.
+func startFields(r *web.Request, options ...ui.Option) g.Node {
+	options = append(options, ui.Option{Value: "offset", Label: "Offset"}, ui.Option{Value: "time", Label: "Time"})
+	return g.Group{
+		ui.Select(ui.Field{Label: "Start at", Name: "start", Value: r.Value("start")}, options...),
+		ui.Input(ui.Field{Label: "Offset, or time in UTC", Name: "at", Value: r.Value("at"), Placeholder: "42, 2026-01-31 14:00, 15m"},
+			h.AutoComplete("off")),
+	}
+}
+
+// parseTime understands a date with an optional time, milliseconds since 1970, and an age such as 15m.
+func parseTime(text string, now time.Time) (time.Time, error) {
+	text = strings.TrimSpace(text)
+	if ms, err := strconv.ParseInt(text, 10, 64); err == nil && ms >= 0 {
+		return time.UnixMilli(ms), nil
+	}
+	if age, err := time.ParseDuration(text); err == nil {
+		return now.Add(-age.Abs()), nil
+	}
+	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly} {
+		if t, err := time.Parse(layout, strings.Replace(text, " ", "T", 1)); err == nil {
+			return t, nil
+		}
+	}
+	return time.Time{}, web.Invalid("Write the time as 2026-01-31 14:00:00 (UTC), in milliseconds or as an age such as 15m, not as %.40q.", text)
+}
+
+// position says where to begin in each partition.
+type position struct {
+	offsets []int64 // one for each selected partition; the others begin at offset
+	offset  int64
+	time    *time.Time
+}
+
+// parseStart reads the fields of startFields, or the cursor that overrides them.
+func parseStart(r *web.Request, cursor string, fallback int64) (position, error) {
+	if cursor != "" {
+		var p position
+		for text := range strings.SplitSeq(cursor, ".") {
+			offset, err := strconv.ParseInt(text, 10, 64)
+			if err != nil || len(p.offsets) == maxPagedPartitions {
+				return p, web.Invalid("The position in the address is not valid.")
+			}
+			p.offsets = append(p.offsets, offset)
+		}
+		return p, nil
+	}
+	switch start := r.Value("start"); start {
+	case "":
+		return position{offset: fallback}, nil
+	case "oldest":
+		return position{}, nil
+	case "offset":
+		offset, err := strconv.ParseInt(strings.ReplaceAll(strings.TrimSpace(r.Value("at")), ",", ""), 10, 64)
+		if err != nil || offset < 0 {
+			return position{}, web.Invalid("An offset is a whole number from 0, not %.40q.", r.Value("at"))
+		}
+		return position{offset: offset}, nil
+	case "time":
+		t, err := parseTime(r.Value("at"), time.Now())
+		return position{time: &t}, err
+	default:
+		return position{}, web.Invalid("The start is oldest, offset or time, not %.40q.", start)
+	}
+}
+
+func formatCursor(offsets []int64) string {
+	texts := make([]string, len(offsets))
+	for i, offset := range offsets {
+		texts[i] = ui.ID(offset)
+	}
+	return strings.Join(texts, ".")
+}
+
+// extent is a partition's range of offsets, and a position within it.
+type extent struct {
+	partition int32
+	low       int64
+	high      int64
+	at        int64
+	err       error
+}
+
+func (rd *reader) locate(ctx context.Context, partitions []topics.Partition, pos position) []extent {
+	var lows, highs, found map[int32]topics.Offset
+	var wg sync.WaitGroup
+	wg.Go(func() { lows = rd.offsets(ctx, partitions, topics.LogStart) })
+	wg.Go(func() { highs = rd.offsets(ctx, partitions, topics.HighWatermark) })
+	if pos.time != nil {
+		wg.Go(func() { found = rd.offsets(ctx, partitions, topics.Query(max(0, pos.time.UnixMilli()))) })
+	}
+	wg.Wait()
+	extents := make([]extent, len(partitions))
+	for i, p := range partitions {
+		low, high, byTime := lows[p.Partition], highs[p.Partition], found[p.Partition]
+		e := extent{partition: p.Partition, low: low.At, high: max(low.At, high.At), at: pos.offset, err: cmp.Or(low.Err, high.Err, byTime.Err)}
+		switch {
+		case i < len(pos.offsets):
+			e.at = pos.offsets[i]
+		case pos.time != nil && byTime.At < 0:
+			e.at = math.MaxInt64
+		case pos.time != nil:
+			e.at = byTime.At
+		}
+		if e.err == nil {
+			e.at = min(max(e.at, e.low), e.high)
+		}
+		extents[i] = e
+	}
+	return extents
+}
+
+// renderFailures names the partitions that could not be read, if there are any.
+func renderFailures(t *topics.Topic, spans []*span) g.Node {
+	const shown = 3
+	var items g.Group
+	var count int
+	for _, s := range spans {
+		if s.err == nil {
+			continue
+		}
+		if count++; count <= shown {
+			href := ui.URL("/topics/partition", "name", t.Name, "partition", ui.ID(s.partition))
+			items = append(items, h.P(h.A(h.Href(href), ui.Textf("Partition %d", s.partition)), ui.Textf(": %v", s.err)))
+		}
+	}
+	return g.If(count > 0, ui.Notice(ui.Warn, ui.Count(count, "partition")+" could not be read", h.Role("alert"), items))
+}

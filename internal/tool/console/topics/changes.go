@@ -1,0 +1,258 @@
+package topics
+
+import (
+	"context"
+	"errors"
+	"math"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	g "maragu.dev/gomponents"
+	h "maragu.dev/gomponents/html"
+
+	"weir/internal/tool/client"
+	"weir/internal/tool/console/ui"
+	"weir/internal/tool/console/web"
+	topicstool "weir/internal/tool/topics"
+)
+
+const maxConfigLines = 100
+
+// FormButtons returns the buttons that end the form of a change.
+func FormButtons(cancel string) g.Node {
+	return ui.Row(ui.Button(ui.Primary, "Preview"), ui.ButtonLink(ui.Plain, "Cancel", cancel))
+}
+
+// refusal returns the error in a response: as the right that is missing, or as a problem with the input.
+func refusal(code int16, message *string, right string) error {
+	err := client.Refused(code, message)
+	for _, input := range []error{
+		kerr.InvalidConfig, kerr.InvalidPartitions, kerr.InvalidReplicationFactor, kerr.InvalidTopicException, kerr.TopicAlreadyExists,
+	} {
+		if errors.Is(err, input) {
+			return web.Invalid("%v", err)
+		}
+	}
+	return web.Needs(err, "%s", right)
+}
+
+// command returns a weir topics command for this topic alone: --topic takes a regular expression.
+func (t *Topic) command(r *web.Request, action string, more ...string) string {
+	return r.Command("topics", slices.Concat([]string{action}, Flag("--topic", regexp.QuoteMeta(t.Name)), more)...)
+}
+
+func createForm(r *web.Request) (web.Page, error) {
+	number := func(label, name string) g.Node {
+		return ui.Input(ui.Field{Label: label, Name: name, Value: r.Value(name), Type: "number", Placeholder: "Broker default"}, h.Min("1"))
+	}
+	name := ui.Field{Label: "Name", Name: "name", Value: r.Value("name"), Required: true, Hint: "Letters, digits, dots, dashes and underscores."}
+	return web.Page{Title: "Create topic", Body: g.Group{
+		ui.PageHeader(ui.Header{Crumbs: []ui.Link{{Label: "Topics", URL: "/topics"}}, Title: "Create topic"}),
+		ui.Card("", ui.Form("post", "/topics/create",
+			ui.Input(name, h.AutoFocus(), h.AutoComplete("off")),
+			ui.Fields(number("Partitions", "partitions"), number("Replication factor", "replicas")),
+			ui.TextArea(ui.Field{
+				Label: "Configuration", Name: "config", Value: r.Value("config"), Placeholder: "retention.ms=86400000",
+				Hint: "Optional. One key=value per line.",
+			}, 4),
+			FormButtons("/topics"))),
+	}}, nil
+}
+
+// parseNewTopic returns the topic that the form describes, and the same as flags of weir topics.
+func parseNewTopic(r *web.Request) (topic kmsg.CreateTopicsRequestTopic, args []string, err error) {
+	if topic.Topic = strings.TrimSpace(r.Value("name")); topic.Topic == "" || len(topic.Topic) > maxNameLength {
+		return topic, nil, web.Invalid("A topic's name has 1 to %d characters.", maxNameLength)
+	}
+	partitions, err := r.Int("partitions", -1, 1, math.MaxInt32)
+	if err != nil {
+		return topic, nil, err
+	}
+	replicas, err := r.Int("replicas", -1, 1, math.MaxInt16)
+	if err != nil {
+		return topic, nil, err
+	}
+	topic.NumPartitions, topic.ReplicationFactor = int32(partitions), int16(replicas)
+	args = append([]string{"--create"}, Flag("--topic", topic.Topic)...)
+	if partitions > 0 {
+		args = append(args, "--partitions", ui.ID(partitions))
+	}
+	if replicas > 0 {
+		args = append(args, "--replication-factor", ui.ID(replicas))
+	}
+	for line := range strings.Lines(r.Value("config")) {
+		if line = strings.TrimSpace(line); line == "" {
+			continue
+		}
+		key, value, _ := strings.Cut(line, "=")
+		key, value = strings.TrimSpace(key), strings.TrimSpace(value)
+		switch {
+		case key == "" || value == "" || !isPlainValue(key+value) || len(line) > math.MaxInt16:
+			return topic, nil, web.Invalid("Write the configuration as one key=value per line, not as %.100q.", line)
+		case len(topic.Configs) == maxConfigLines:
+			return topic, nil, web.Invalid("The configuration has more than %d lines.", maxConfigLines)
+		case slices.ContainsFunc(topic.Configs, func(c kmsg.CreateTopicsRequestTopicConfig) bool { return c.Name == key }):
+			return topic, nil, web.Invalid("The configuration sets %s twice.", key)
+		}
+		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
+		args = append(args, "--config", key+"="+value)
+	}
+	return topic, args, nil
+}
+
+func createTopic(r *web.Request, topic kmsg.CreateTopicsRequestTopic, validateOnly bool) (kmsg.CreateTopicsResponseTopic, error) {
+	req := &kmsg.CreateTopicsRequest{TimeoutMillis: r.Client.TimeoutMs(), ValidateOnly: validateOnly}
+	req.Topics = append(req.Topics, topic)
+	resp, err := client.Ask[*kmsg.CreateTopicsResponse](r.Ctx, r.Client, "createTopics", req)
+	if err != nil {
+		return kmsg.CreateTopicsResponseTopic{}, err
+	}
+	result, err := client.Single(resp.Topics)
+	if err != nil {
+		return result, err
+	}
+	return result, refusal(result.ErrorCode, result.ErrorMessage, "CREATE on topic "+topic.Topic)
+}
+
+func planCreate(r *web.Request) (*web.Change, error) {
+	topic, args, err := parseNewTopic(r)
+	if err != nil {
+		return nil, err
+	}
+	checked, err := createTopic(r, topic, true)
+	if err != nil {
+		return nil, err
+	}
+	number := func(n int64) g.Node {
+		if n <= 0 { // brokers report their defaults only to those who may describe the configuration
+			return ui.Muted("Broker default")
+		}
+		return ui.Text(ui.Number(n))
+	}
+	facts := []ui.Fact{
+		{Label: "Name", Value: ui.Name(topic.Topic)},
+		{Label: "Partitions", Value: number(int64(max(topic.NumPartitions, checked.NumPartitions)))},
+		{Label: "Replication factor", Value: number(int64(max(topic.ReplicationFactor, checked.ReplicationFactor)))},
+	}
+	for _, c := range topic.Configs {
+		facts = append(facts, ui.Fact{Label: c.Name, Value: renderValue(c.Name, c.Value)})
+	}
+	return &web.Change{
+		Title: "Create topic " + topic.Topic, Action: "Create topic", Back: "/topics",
+		Preview: ui.Facts(facts...), Command: r.Command("topics", args...),
+		Run: func(r *web.Request) (web.Result, error) {
+			_, err := createTopic(r, topic, false)
+			next := ui.URL("/topics/topic", "name", topic.Topic)
+			return web.Result{Text: "Topic " + topic.Topic + " was created.", Next: next, NextLabel: "Open the topic"}, err
+		},
+	}, nil
+}
+
+func addPartitionsForm(r *web.Request) (web.Page, error) {
+	t, err := Load(r.Ctx, r.Client, r.Value("name"))
+	if err != nil {
+		return web.Page{}, err
+	}
+	field := ui.Field{
+		Label: "Partitions in total", Name: "partitions", Value: r.Value("partitions"), Type: "number", Required: true,
+		Hint: "The topic has " + ui.Count(len(t.Partitions), "partition") + " now.",
+	}
+	return t.SubPage("Add partitions", ui.Card("", ui.Form("post", "/topics/add-partitions", ui.Hidden("name", t.Name),
+		ui.Input(field, h.Min(ui.ID(len(t.Partitions)+1)), h.AutoFocus()), FormButtons(t.URL())))), nil
+}
+
+func (t *Topic) addPartitions(r *web.Request, total int32, validateOnly bool) error {
+	req := &kmsg.CreatePartitionsRequest{TimeoutMillis: r.Client.TimeoutMs(), ValidateOnly: validateOnly}
+	req.Topics = append(req.Topics, kmsg.CreatePartitionsRequestTopic{Topic: t.Name, Count: total})
+	resp, err := client.Ask[*kmsg.CreatePartitionsResponse](r.Ctx, r.Client, "createPartitions", req)
+	if err != nil {
+		return err
+	}
+	result, err := client.Single(resp.Topics)
+	if err != nil {
+		return err
+	}
+	return refusal(result.ErrorCode, result.ErrorMessage, "ALTER on topic "+t.Name)
+}
+
+func planAddPartitions(r *web.Request) (*web.Change, error) {
+	t, err := Load(r.Ctx, r.Client, r.Value("name"))
+	if err != nil {
+		return nil, err
+	}
+	if t.Internal {
+		return nil, web.Invalid("Coordinators find their state by the number of partitions of %s, so it must not change.", t.Name)
+	}
+	total, err := r.Int("partitions", 0, 1, math.MaxInt32)
+	if err != nil {
+		return nil, err
+	}
+	if total <= int64(len(t.Partitions)) {
+		return nil, web.Invalid("The total must be more than %d: partitions cannot be removed.", len(t.Partitions))
+	}
+	if err := t.addPartitions(r, int32(total), true); err != nil {
+		return nil, err
+	}
+	return &web.Change{
+		Title: "Add partitions to " + t.Name, Action: "Add partitions", Back: t.URL(),
+		Command: t.command(r, "--alter", "--partitions", ui.ID(total)),
+		Preview: g.Group{
+			ui.Facts(ui.Fact{Label: "Partitions", Value: ui.Text(ui.Number(len(t.Partitions)) + " → " + ui.Number(total))}),
+			ui.Notice(ui.Warn, "This cannot be undone",
+				h.P(g.Text("Keys will map to other partitions, so a key's new records can be read before its old ones."))),
+		},
+		Run: func(r *web.Request) (web.Result, error) {
+			if _, err := t.Reload(r.Ctx, r.Client); err != nil {
+				return web.Result{}, err
+			}
+			return web.Result{Text: "Topic " + t.Name + " has " + ui.Count(total, "partition") + " now."}, t.addPartitions(r, int32(total), false)
+		},
+	}, nil
+}
+
+func planDelete(r *web.Request) (*web.Change, error) {
+	t, err := Load(r.Ctx, r.Client, r.Value("name"))
+	if err != nil {
+		return nil, err
+	}
+	if t.ID.IsZero() {
+		return nil, errors.New("this cluster has no topic ids, without which the console does not delete topics")
+	}
+	ctx, cancel := context.WithTimeout(r.Ctx, refreshWait)
+	defer cancel()
+	records := offsetSpan(t.Offsets(ctx, r.Client, t.Partitions, LogStart), t.Offsets(ctx, r.Client, t.Partitions, HighWatermark))
+	internal := topicstool.InternalContent(t.Name)
+	return &web.Change{
+		Title: "Delete topic " + t.Name, Action: "Delete topic", Back: t.URL(), Confirm: t.Name, Command: t.command(r, "--delete"),
+		Preview: g.Group{
+			ui.Notice(ui.Bad, "The topic and all its records will be deleted for good",
+				g.If(internal != "", h.P(ui.Text("This is an internal topic. Afterwards, "+internal+".")))),
+			ui.Facts(ui.Fact{Label: "Topic id", Value: ui.Code(t.ID.String())},
+				ui.Fact{Label: "Partitions", Value: ui.Text(ui.Number(len(t.Partitions)))},
+				ui.Fact{Label: "Records, at most", Value: ui.Text(numberText(records))}),
+		},
+		Run: func(r *web.Request) (web.Result, error) {
+			return web.Result{Text: "Topic " + t.Name + " was deleted.", Next: "/topics", NextLabel: "Go to topics"}, t.deleteByID(r)
+		},
+	}, nil
+}
+
+// deleteByID cannot hit a later topic of the same name.
+func (t *Topic) deleteByID(r *web.Request) error {
+	req := &kmsg.DeleteTopicsRequest{TimeoutMillis: r.Client.TimeoutMs(), Topics: []kmsg.DeleteTopicsRequestTopic{{TopicID: t.ID}}}
+	resp, err := client.Ask[*kmsg.DeleteTopicsResponse](r.Ctx, r.Client, "deleteTopics", req)
+	if err != nil {
+		return err
+	}
+	result, err := client.Single(resp.Topics)
+	if err != nil {
+		return err
+	}
+	if result.ErrorCode == kerr.UnknownTopicID.Code {
+		return web.NotFound("The topic with id %s no longer exists. A topic that has the name %s now was left alone.", t.ID, t.Name)
+	}
+	return refusal(result.ErrorCode, result.ErrorMessage, "DELETE on topic "+t.Name)
+}

@@ -1,0 +1,122 @@
+package topics
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	g "maragu.dev/gomponents"
+
+	"weir/internal/tool/client"
+	"weir/internal/tool/console/ui"
+	"weir/internal/tool/console/web"
+)
+
+type topicRow struct {
+	*Topic
+	size     int64
+	worst    health
+	affected int // partitions in the worst state
+}
+
+func loadAll(ctx context.Context, c *client.Client) ([]*Topic, error) {
+	resp, err := c.QuickMetadata(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var all []*Topic
+	brokers := liveBrokers(resp)
+	for _, t := range resp.Topics {
+		if t.Topic != nil {
+			all = append(all, newTopic(*t.Topic, t, brokers))
+		}
+	}
+	slices.SortFunc(all, ui.By(func(t *Topic) string { return t.Name }))
+	return all, nil
+}
+
+func newTopicRow(t *Topic, s storage, minISR int) topicRow {
+	row := topicRow{Topic: t, size: s.topicSize(t)}
+	for _, p := range t.Partitions {
+		if state := s.health(t.Name, p, minISR); state > row.worst {
+			row.worst, row.affected = state, 1
+		} else if state == row.worst {
+			row.affected++
+		}
+	}
+	return row
+}
+
+func listPage(r *web.Request) (web.Page, error) {
+	page := web.Page{Title: "Topics"}
+	all, err := web.Cached(r, "topics/all", time.Second, loadAll)
+	if err != nil {
+		return page, err
+	}
+	r, cancel := withWait(r)
+	defer cancel()
+	var s storage
+	if len(all) > 0 {
+		s = loadStorage(r, all[0].Live, nil)
+	}
+	var rows []topicRow
+	var partitions, unhealthy int
+	size := int64(-1)
+	for _, t := range all {
+		row := newTopicRow(t, s, 0)
+		if partitions += len(t.Partitions); row.size >= 0 {
+			size = max(size, 0) + row.size
+		}
+		if row.worst >= underReplicated {
+			unhealthy++
+		}
+		if show := r.Value("show"); show == "all" || show == "unhealthy" && row.worst >= underReplicated || show == "" && !t.Internal {
+			rows = append(rows, row)
+		}
+	}
+	problems := ui.Stat{Label: "Unhealthy topics", Value: ui.Number(unhealthy)}
+	if unhealthy > 0 {
+		problems.Tone, problems.URL = ui.Warn, ui.URL("/topics", "show", "unhealthy")
+	}
+	create := g.If(!r.ReadOnly, ui.ButtonLink(ui.Primary, "Create topic", "/topics/create"))
+	page.Body = g.Group{
+		ui.PageHeader(ui.Header{Title: "Topics", Actions: []g.Node{create}}),
+		live(r, "topics", 3*time.Second,
+			ui.Stats(ui.Stat{Label: "Topics", Value: ui.Number(len(all)), Note: "including internal ones"},
+				ui.Stat{Label: "Partitions", Value: ui.Number(partitions)},
+				ui.Stat{Label: "Size", Value: sizeText(size), Note: "of one replica each"}, problems),
+			ui.Card("", topicTable(r).Render(rows)), s.note()),
+	}
+	return page, nil
+}
+
+func topicTable(r *web.Request) ui.Table[topicRow] {
+	empty := ui.Empty("No topics", "Topics appear here once they exist and you may describe them.")
+	if r.Value("show") == "unhealthy" {
+		empty = ui.Empty("No unhealthy topics", "Every partition has a leader and all its replicas in sync.")
+	}
+	return ui.Table[topicRow]{
+		URL: pageURL(r), Noun: "topics", Sort: "name", Empty: empty, Params: []string{"show"},
+		Search: func(t topicRow) string { return t.Name },
+		RowID:  func(t topicRow) string { return t.Name },
+		Filters: ui.Select(ui.Field{Label: "Show", Name: "show", Value: r.Value("show")},
+			ui.Option{Label: "Without internal"}, ui.Option{Value: "all", Label: "All"}, ui.Option{Value: "unhealthy", Label: "Unhealthy"}),
+		Columns: []ui.Column[topicRow]{
+			{Title: "Name", Compare: ui.By(func(t topicRow) string { return t.Name }), Cell: func(t topicRow) g.Node {
+				return ui.Row(ui.NameLink(t.URL(), t.Name), g.If(t.Internal, ui.Badge(ui.Neutral, "Internal")))
+			}},
+			{Title: "Health", Wide: true, Compare: ui.By(func(t topicRow) health { return -t.worst }), Cell: func(t topicRow) g.Node {
+				return ui.Row(t.worst.badge(), g.If(t.worst != healthy, ui.Muted(ui.Number(t.affected)+" of "+ui.Number(len(t.Partitions)))))
+			}},
+			{Title: "Partitions", Numeric: true, Compare: ui.By(func(t topicRow) int { return len(t.Partitions) }),
+				Cell: func(t topicRow) g.Node { return ui.Text(ui.Number(len(t.Partitions))) }},
+			{Title: "Replicas", Numeric: true, Compare: ui.By(func(t topicRow) int { least, _ := t.factors(); return least }),
+				Cell: func(t topicRow) g.Node { return ui.Text(t.factorText()) }},
+			{Title: "Size", Numeric: true, Compare: ui.By(func(t topicRow) int64 { return t.size }),
+				Cell: func(t topicRow) g.Node { return ui.Text(sizeText(t.size)) }},
+			{Cell: func(t topicRow) g.Node {
+				return ui.ButtonLink(ui.Small, "Records", ui.URL("/records", "topic", t.Name))
+			}},
+		},
+	}
+}

@@ -1,0 +1,97 @@
+package topics
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	g "maragu.dev/gomponents"
+	h "maragu.dev/gomponents/html"
+
+	"weir/internal/tool/client"
+	"weir/internal/tool/console/ui"
+	"weir/internal/tool/console/web"
+	"weir/internal/tool/doctor"
+)
+
+const diagnosisInterval = 4 * time.Second
+
+func loadPartition(r *web.Request) (*Topic, Partition, error) {
+	t, err := Load(r.Ctx, r.Client, r.Value("name"))
+	if err != nil {
+		return nil, Partition{}, err
+	}
+	p, err := t.Partition(r.Value("partition"))
+	return t, p, err
+}
+
+func partitionPage(r *web.Request) (web.Page, error) {
+	t, p, err := loadPartition(r)
+	if err != nil {
+		return web.Page{}, err
+	}
+	r, cancel := withWait(r)
+	defer cancel()
+	s := loadState(r, t, []Partition{p})
+	number, status := ui.ID(p.Partition), s.health(p)
+	leader := ui.Stat{Label: "Leader", Value: "None", Note: "epoch " + ui.ID(p.LeaderEpoch)}
+	if p.Leader >= 0 {
+		leader.Value, leader.URL = "Broker "+ui.ID(p.Leader), ui.URL("/brokers/broker", "id", ui.ID(p.Leader))
+	}
+	inSync := ui.Stat{Label: "In sync", Value: ui.ID(len(p.ISR)) + " of " + ui.ID(len(p.Replicas))}
+	if s.minISR > 0 {
+		inSync.Note = "min.insync.replicas=" + ui.ID(s.minISR)
+	}
+	records := ui.ButtonLink(ui.Plain, "Browse records", ui.URL("/records", "topic", t.Name, "partition", number))
+	return web.Page{Title: t.Name + "-" + number, Body: g.Group{
+		ui.PageHeader(ui.Header{Crumbs: t.Crumbs(), Title: "Partition " + number, Actions: []g.Node{records}}),
+		live(r, "partition", refreshInterval,
+			ui.Stats(ui.Stat{Label: "Health", Value: status.String(), Tone: status.tone()}, leader, inSync,
+				ui.Stat{Label: "Log start", Value: numberText(s.starts[p.Partition].At)},
+				ui.Stat{Label: "Size", Value: sizeText(s.storage.size(t.Name, p))}),
+			ui.Card("Log ends of the replicas", s.bars(p)), s.storage.note()),
+		ui.Card("Diagnosis", ui.Live("diagnosis", t.link("/topics/diagnosis", "partition", number), diagnosisInterval)),
+	}}, nil
+}
+
+func diagnosisRegion(r *web.Request) (g.Node, error) {
+	t, p, err := loadPartition(r)
+	if err != nil {
+		return nil, err
+	}
+	flags := strings.TrimPrefix(r.Command("doctor"), "weir doctor ")
+	key := "topics/diagnosis/" + t.Name + "/" + ui.ID(p.Partition)
+	report, err := web.Cached(r, key, diagnosisInterval/2, func(ctx context.Context, c *client.Client) (doctor.PartitionReport, error) {
+		return doctor.ExplainPartition(ctx, c, flags, t.Name, p.Partition)
+	})
+	if err != nil {
+		return nil, err
+	}
+	nodes := g.Map(report.Findings, func(f doctor.Finding) g.Node {
+		tone := map[doctor.Severity]ui.Tone{doctor.Advice: ui.Info, doctor.Risk: ui.Warn, doctor.Broken: ui.Bad}[f.Severity]
+		return ui.Notice(tone, capitalize(f.Title), h.P(ui.Text(f.Why)), g.Map(f.Cures, renderFix))
+	})
+	if len(report.Choices) > 0 {
+		nodes = append(nodes, ui.Notice(ui.Info, "How it can get a leader, and what is lost", g.Map(report.Choices, renderFix)))
+	}
+	if len(report.Unread) > 0 {
+		nodes = append(nodes, ui.Notice(ui.Warn, "Not everything could be examined",
+			h.Ul(g.Map(report.Unread, func(what string) g.Node { return h.Li(ui.Text(what)) }))))
+	}
+	if len(nodes) == 0 {
+		return ui.Notice(ui.Good, "No problem found"), nil
+	}
+	return nodes, nil
+}
+
+func renderFix(fix doctor.Cure) g.Node {
+	return h.Div(h.Class("topic-fix"), h.P(ui.Text(capitalize(fix.What))),
+		g.If(fix.Cost != "", h.P(ui.Muted("Cost: "+fix.Cost))), g.If(fix.Command != "", ui.Command(fix.Command)))
+}
+
+func capitalize(s string) string {
+	if s == "" || s[0] < 'a' || s[0] > 'z' {
+		return s
+	}
+	return strings.ToUpper(s[:1]) + s[1:]
+}

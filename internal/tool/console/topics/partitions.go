@@ -1,0 +1,154 @@
+package topics
+
+import (
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	g "maragu.dev/gomponents"
+	h "maragu.dev/gomponents/html"
+
+	"weir/internal/tool/console/ui"
+	"weir/internal/tool/console/web"
+)
+
+const refreshInterval = 2 * time.Second
+
+// state is what is known about some partitions of a topic beyond their metadata.
+type state struct {
+	*Topic
+	storage    storage
+	minISR     int // 0 if unknown
+	starts     map[int32]Offset
+	watermarks map[int32]Offset
+	ends       map[int32]map[int32]Offset // by broker
+}
+
+func loadState(r *web.Request, t *Topic, partitions []Partition) *state {
+	s := &state{Topic: t}
+	var wg sync.WaitGroup
+	wg.Go(func() { s.storage = loadStorage(r, t.Live, t) })
+	wg.Go(func() { s.starts = t.Offsets(r.Ctx, r.Client, partitions, LogStart) })
+	wg.Go(func() { s.watermarks = t.Offsets(r.Ctx, r.Client, partitions, HighWatermark) })
+	wg.Go(func() { s.ends = t.logEnds(r.Ctx, r.Client, partitions) })
+	wg.Go(func() { s.minISR = loadMinISR(r, t) })
+	wg.Wait()
+	return s
+}
+
+// loadMinISR returns 0 if the viewer may not read the configuration, or it is not available in time.
+func loadMinISR(r *web.Request, t *Topic) int {
+	value, err := t.Setting(r, "min.insync.replicas")
+	if err != nil {
+		return 0
+	}
+	n, err := strconv.Atoi(value)
+	if err != nil {
+		return 0
+	}
+	return n
+}
+
+func (s *state) health(p Partition) health { return s.storage.health(s.Name, p, s.minISR) }
+
+// offsetSpan returns how many offsets the partitions hold, or -1 if that is unknown for any.
+func offsetSpan(starts, watermarks map[int32]Offset) (total int64) {
+	for partition, end := range watermarks {
+		if end.Err != nil || starts[partition].Err != nil {
+			return -1
+		}
+		total += max(0, end.At-starts[partition].At)
+	}
+	return total
+}
+
+func partitionsPage(r *web.Request) (web.Page, error) {
+	t, err := Load(r.Ctx, r.Client, r.Value("name"))
+	if err != nil {
+		return web.Page{}, err
+	}
+	r, cancel := withWait(r)
+	defer cancel()
+	s := loadState(r, t, t.Partitions)
+	summary := newTopicRow(t, s.storage, s.minISR)
+	status := ui.Stat{Label: "Health", Value: summary.worst.String(), Tone: summary.worst.tone()}
+	if summary.worst != healthy {
+		status.Note = ui.Number(summary.affected) + " of " + ui.Count(len(t.Partitions), "partition")
+	}
+	factor := ui.Stat{Label: "Replication factor", Value: t.factorText()}
+	if s.minISR > 0 {
+		factor.Note = "min.insync.replicas=" + ui.ID(s.minISR)
+	}
+	return t.Page(r, live(r, "partitions", refreshInterval,
+		ui.Stats(status, ui.Stat{Label: "Partitions", Value: ui.Number(len(t.Partitions))}, factor,
+			ui.Stat{Label: "Records", Value: numberText(offsetSpan(s.starts, s.watermarks)), Note: "at most, counted by offsets"},
+			ui.Stat{Label: "Size", Value: sizeText(summary.size), Note: "of one replica each"}),
+		s.storage.progress(t),
+		ui.CardWith("Partitions", h.Span(h.Class("muted watermark-key"), g.Text("High watermark")), s.table(r).Render(t.Partitions)),
+		s.storage.note(),
+		h.P(h.Class("muted small"), g.Text("Topic id "), ui.Code(t.ID.String())),
+	)), nil
+}
+
+func (s *state) table(r *web.Request) ui.Table[Partition] {
+	offset := func(title string, of map[int32]Offset) ui.Column[Partition] {
+		return ui.Column[Partition]{Title: title, Numeric: true, Compare: ui.By(func(p Partition) int64 { return of[p.Partition].At }),
+			Cell: func(p Partition) g.Node { return ui.Text(numberText(of[p.Partition].At)) }}
+	}
+	return ui.Table[Partition]{
+		URL: pageURL(r), Noun: "partitions", Sort: "partition",
+		RowID: func(p Partition) string { return ui.ID(p.Partition) },
+		Columns: []ui.Column[Partition]{
+			{Title: "Partition", Compare: ui.By(func(p Partition) int32 { return p.Partition }), Cell: func(p Partition) g.Node {
+				number := ui.ID(p.Partition)
+				return h.A(h.ID("partition-"+number), h.Href(s.link("/topics/partition", "partition", number)), g.Text(number))
+			}},
+			{Title: "Health", Wide: true, Compare: ui.By(func(p Partition) health { return -s.health(p) }), Cell: func(p Partition) g.Node {
+				return h.A(h.Href(s.link("/topics/partition", "partition", ui.ID(p.Partition))), s.health(p).badge())
+			}},
+			{Title: "Log ends of the replicas", Cell: s.bars},
+			offset("Log start", s.starts),
+			offset("High watermark", s.watermarks),
+			{Title: "Size", Numeric: true, Compare: ui.By(func(p Partition) int64 { return s.storage.size(s.Name, p) }),
+				Cell: func(p Partition) g.Node { return ui.Text(sizeText(s.storage.size(s.Name, p))) }},
+		},
+	}
+}
+
+// bars draws each replica's log end against the high watermark.
+func (s *state) bars(p Partition) g.Node {
+	watermark := s.watermarks[p.Partition].At
+	scale := ui.Scale{Min: float64(max(0, s.starts[p.Partition].At))}
+	if watermark >= 0 {
+		scale.Mark, scale.MarkLabel = float64(watermark), "High watermark "+ui.Number(watermark)
+	}
+	var bars []ui.Bar
+	for _, id := range p.Replicas {
+		end := int64(-1)
+		if o, ok := s.ends[id][p.Partition]; ok {
+			end = o.At
+		}
+		role, tone := s.role(p, id)
+		text := numberText(end)
+		// The offsets are read at slightly different times, so a replica that is in sync can seem to be behind.
+		if end >= 0 && end < watermark && !slices.Contains(p.ISR, id) {
+			text = ui.Number(watermark-end) + " behind"
+		}
+		label := g.Group{h.A(h.Href(ui.URL("/brokers/broker", "id", ui.ID(id))), ui.Textf("Broker %d", id)), g.Text(" "), ui.Muted(role)}
+		bars = append(bars, ui.Bar{Label: label, Value: float64(end), Text: text, Tone: tone})
+	}
+	return h.Div(h.Class("replica-bars"), ui.Bars(scale, bars...))
+}
+
+func (s *state) role(p Partition, broker int32) (string, ui.Tone) {
+	switch {
+	case broker == p.Leader:
+		return "leader", ui.Info
+	case !s.isOnline(p, broker):
+		return "offline", ui.Bad
+	case slices.Contains(p.ISR, broker):
+		return "in sync", ui.Neutral
+	}
+	return "out of sync", ui.Warn
+}

@@ -1,0 +1,220 @@
+package topics
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	g "maragu.dev/gomponents"
+
+	"weir/internal/protocol/uuid"
+	"weir/internal/tool/client"
+	"weir/internal/tool/console/ui"
+	"weir/internal/tool/console/web"
+)
+
+const maxNameLength = 249
+
+// Partition is a partition's metadata.
+type Partition = kmsg.MetadataResponseTopicPartition
+
+// Topic is a topic's metadata.
+type Topic struct {
+	Name       string
+	ID         uuid.UUID
+	Internal   bool
+	Partitions []Partition // in order of their numbers
+	Live       []int32     // the cluster's brokers that are not fenced
+}
+
+// Load describes one topic.
+func Load(ctx context.Context, c *client.Client, name string) (*Topic, error) {
+	if name == "" || len(name) > maxNameLength {
+		return nil, web.NotFound("The address does not name a topic.")
+	}
+	resp, err := c.QuickMetadata(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	t, err := client.Single(resp.Topics)
+	if err != nil {
+		return nil, err
+	}
+	switch err := client.Refused(t.ErrorCode, nil); {
+	case errors.Is(err, kerr.UnknownTopicOrPartition), errors.Is(err, kerr.InvalidTopicException):
+		return nil, web.NotFound("There is no topic %s.", name)
+	case err != nil:
+		return nil, web.Needs(err, "DESCRIBE on topic %s", name)
+	}
+	return newTopic(name, t, liveBrokers(resp)), nil
+}
+
+func newTopic(name string, t kmsg.MetadataResponseTopic, live []int32) *Topic {
+	slices.SortFunc(t.Partitions, func(a, b Partition) int { return cmp.Compare(a.Partition, b.Partition) })
+	return &Topic{Name: name, ID: t.TopicID, Internal: t.IsInternal, Partitions: t.Partitions, Live: live}
+}
+
+func liveBrokers(resp *kmsg.MetadataResponse) (ids []int32) {
+	for _, b := range resp.Brokers {
+		ids = append(ids, b.NodeID)
+	}
+	return ids
+}
+
+// ErrRecreated means that a topic's name now belongs to another topic.
+var ErrRecreated = errors.New("the topic was deleted and created again in the meantime")
+
+// Reload describes the topic again. It fails if the name now belongs to another topic.
+func (t *Topic) Reload(ctx context.Context, c *client.Client) (*Topic, error) {
+	now, err := Load(ctx, c, t.Name)
+	if err == nil && now.ID != t.ID {
+		return nil, ErrRecreated
+	}
+	return now, err
+}
+
+// Partition returns the partition with the number in text.
+func (t *Topic) Partition(text string) (Partition, error) {
+	if i := slices.IndexFunc(t.Partitions, func(p Partition) bool { return ui.ID(p.Partition) == text }); i >= 0 {
+		return t.Partitions[i], nil
+	}
+	return Partition{}, web.NotFound("Topic %s has no partition %q: it has 0 to %d.", t.Name, text, len(t.Partitions)-1)
+}
+
+// URL returns the address of the topic's page.
+func (t *Topic) URL() string { return t.link("/topics/topic") }
+
+func (t *Topic) link(path string, pairs ...string) string {
+	return ui.URL(path, append(pairs, "name", t.Name)...)
+}
+
+// Crumbs returns the breadcrumbs of a page below the topic's.
+func (t *Topic) Crumbs() []ui.Link {
+	return []ui.Link{{Label: "Topics", URL: "/topics"}, {Label: t.Name, URL: t.URL()}}
+}
+
+// factors returns the least and the most replicas of any partition.
+func (t *Topic) factors() (least, most int) {
+	for i, p := range t.Partitions {
+		if i == 0 || len(p.Replicas) < least {
+			least = len(p.Replicas)
+		}
+		most = max(most, len(p.Replicas))
+	}
+	return least, most
+}
+
+func (t *Topic) factorText() string {
+	least, most := t.factors()
+	if least == most {
+		return ui.ID(most)
+	}
+	return ui.ID(least) + "–" + ui.ID(most)
+}
+
+// Page returns a page with the topic's header and tabs.
+func (t *Topic) Page(r *web.Request, content ...g.Node) web.Page {
+	header := ui.Header{Crumbs: t.Crumbs()[:1], Title: t.Name}
+	if t.Internal {
+		header.Badges = []g.Node{ui.Badge(ui.Neutral, "Internal")}
+	}
+	if !r.ReadOnly {
+		header.Actions = []g.Node{
+			g.If(!t.Internal, ui.ButtonLink(ui.Plain, "Produce", ui.URL("/records/produce", "topic", t.Name))),
+			ui.ButtonLink(ui.Plain, "Add partitions", t.link("/topics/add-partitions")),
+			ui.ButtonLink(ui.Plain, "Change replication", t.link("/topics/replication")),
+			ui.Form("post", "/topics/delete", ui.Hidden("name", t.Name), ui.Button(ui.Plain+" topic-delete", "Delete")),
+		}
+	}
+	tab := func(label, path, param string) ui.Link {
+		return ui.Link{Label: label, URL: ui.URL(path, param, t.Name), Current: r.URL.Path == path}
+	}
+	tabs := ui.Tabs(tab("Partitions", "/topics/topic", "name"), tab("Records", "/records", "topic"), tab("Live", "/records/follow", "topic"),
+		tab("Search", "/records/search", "topic"), tab("Configuration", "/topics/config", "name"))
+	return web.Page{Title: t.Name, Section: "/topics", Body: g.Group{ui.PageHeader(header), tabs, g.Group(content)}}
+}
+
+// SubPage returns a page below the topic's, such as a form.
+func (t *Topic) SubPage(title string, content ...g.Node) web.Page {
+	header := ui.PageHeader(ui.Header{Crumbs: t.Crumbs(), Title: title})
+	return web.Page{Title: title + " · " + t.Name, Section: "/topics", Body: g.Group{header, g.Group(content)}}
+}
+
+// Flag returns a flag and its value as arguments. A value that begins with a dash would be read as another flag.
+func Flag(name, value string) []string {
+	if strings.HasPrefix(value, "-") {
+		return []string{name + "=" + value}
+	}
+	return []string{name, value}
+}
+
+// health is the state of a partition, or the worst state among a topic's.
+type health int
+
+const (
+	healthy health = iota
+	reassigning
+	underReplicated
+	belowMinISR
+	offline
+)
+
+// healthOf takes 0 for an unknown minISR.
+func healthOf(p Partition, minISR int, adding []int32, moving bool) health {
+	lacks := func(id int32) bool { return !slices.Contains(p.ISR, id) && !slices.Contains(adding, id) }
+	switch {
+	case p.Leader < 0:
+		return offline
+	case len(p.ISR) < min(minISR, len(p.Replicas)-len(adding)):
+		return belowMinISR
+	case slices.ContainsFunc(p.Replicas, lacks):
+		return underReplicated
+	case moving:
+		return reassigning
+	}
+	return healthy
+}
+
+func (s health) String() string {
+	return [...]string{"Healthy", "Reassigning", "Under-replicated", "Below min ISR", "Offline"}[s]
+}
+
+func (s health) tone() ui.Tone { return [...]ui.Tone{ui.Good, ui.Info, ui.Warn, ui.Bad, ui.Bad}[s] }
+
+func (s health) badge() g.Node { return ui.Badge(s.tone(), s.String()) }
+
+// A page waits only briefly for what single brokers report, so that a frozen one cannot hold it up. Its refreshes wait longer.
+const (
+	pageWait     = 500 * time.Millisecond
+	refreshWait  = 2 * time.Second
+	refreshParam = "refresh"
+)
+
+// withWait returns a copy of the request for the optional parts of a page.
+func withWait(r *web.Request) (*web.Request, context.CancelFunc) {
+	wait := pageWait
+	if r.Value(refreshParam) != "" {
+		wait = refreshWait
+	}
+	limited := *r
+	var cancel context.CancelFunc
+	limited.Ctx, cancel = context.WithTimeout(r.Ctx, wait)
+	return &limited, cancel
+}
+
+// live returns a region that refreshes from the page's own address: at once if the time of r, from withWait, ran out.
+func live(r *web.Request, id string, every time.Duration, content ...g.Node) g.Node {
+	return ui.Live(id, r.LinkWith(refreshParam, "1"), every, g.If(r.Ctx.Err() != nil, ui.Pending()), g.Group(content))
+}
+
+func pageURL(r *web.Request) *url.URL {
+	query := r.URL.Query()
+	query.Del(refreshParam)
+	return &url.URL{Path: r.URL.Path, RawQuery: query.Encode()}
+}
