@@ -17,6 +17,9 @@ func (r *Request) Command(tool string, args ...string) string {
 		words = append(words, "--command-config", Quote(a.ConfigFile))
 	}
 	for _, arg := range args {
+		if strings.ContainsRune(arg, 0) { // a shell would cut the name there, and the command would act on another object
+			return "# No command can do this: the name contains a NUL byte."
+		}
 		words = append(words, Quote(arg))
 	}
 	return strings.Join(words, " ")
