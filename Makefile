@@ -29,7 +29,7 @@ override WEIR_ORACLE := $(abspath $(or $(WEIR_ORACLE),test/kafka/run))
 export WEIR_ORACLE
 
 .PHONY: build install uninstall dist test-packaging vet check test race lint kafka interop-deps interop-short interop interop-full suites soak \
-	sim sim-mutations fuzz bench bench-limits bench-faults soak-detector bench-go generate clean portable
+	sim sim-mutations fuzz bench bench-console bench-limits bench-faults soak-detector bench-go generate clean portable
 .NOTPARALLEL:
 
 build: ## one static binary in bin/
@@ -97,6 +97,7 @@ interop: interop-deps ## comparisons with the real Apache Kafka, its tools and r
 	$(TEST) ./internal/security/... ./weirtest
 	$(TEST) -timeout 40m -p 1 ./test/testnode ./test/wire ./test/interop ./test/clients ./test/quota ./test/security ./test/zookeeper ./test/monitoring ./test/sharestate
 	$(TEST) -timeout 40m ./test/migration
+	$(TEST) -timeout 30m ./test/console
 	$(TEST) ./test/cluster -run $(CLUSTER_INTEROP)
 
 interop-full: interop-deps ## their long form, and the third-party suites if WEIR_SUITES is set
@@ -139,6 +140,9 @@ bench-limits: interop-deps ## failover and stop times against their promised val
 	WEIR_TIMED=1 $(GO) test -count=1 -v -timeout 60m -p 1 -parallel 1 ./test/cluster ./test/clients \
 	  -run '^TestThreeNodes$$/(C3|C5_unclean)|^Test(QuorumLeader.*|SecuredClusterFailsOver|Frozen.*|RestartedContainers.*|SlowFsyncs.*|KilledAndBack|StopUnderLoad|StopDuringLongPoll|Gaps)$$'
 	WEIR_TIMED=1 WEIR_FULL=1 $(GO) test -count=1 -v ./test/damage -run '^TestBitRot$$'
+
+bench-console: build ## the web console's pages with 10,000 partitions and 1,000 groups, and its idle load; needs Chromium and an idle machine
+	WEIR_TIMED=1 WEIR_BIN=$(abspath $(BIN)) $(GO) test -count=1 -v -timeout 30m ./test/console -run '^TestPagesAndIdleLoad$$' -partitions 10000 -groups 1000
 
 bench-faults: interop-deps ## write gaps after silent faults, beside Apache Kafka's; needs root, iproute2, nftables and an idle machine
 	$(IN_NAMESPACES) -parallel 4 ./bench -run '^Test(Faults|SlowDisk|IdleCPU)$$'
