@@ -129,7 +129,7 @@ func summarize(res kmsg.Response, topics map[[16]byte]string) summary {
 }
 
 var (
-	nameFields = []string{"Topic", "Group", "Key", "TransactionalID", "ResourceName", "User", "PrincipalName"}
+	nameFields = []string{"Topic", "Group", "GroupID", "Key", "TransactionalID", "ResourceName", "User", "PrincipalName"}
 	// These lists depend on the system or on timing, and not on the user.
 	ignoredLists = []string{"ApiKeys", "SupportedFeatures", "FinalizedFeatures", "Observers", "ConfigSynonyms", "AbortedTransactions"}
 )

@@ -41,13 +41,22 @@ func startFixture(t *testing.T, users []user, open bool, members ...testnode.Mem
 		}
 	}
 	cluster := testnode.NewCluster(t, testnode.ClusterOptions{Members: members, Security: security, Props: map[string]string{
-		"allow.everyone.if.no.acl.found":        strconv.FormatBool(open),
-		"delegation.token.secret.key":           "table-secret",
-		"offsets.topic.num.partitions":          "1",
-		"transaction.state.log.num.partitions":  "1",
-		"group.consumer.session.timeout.ms":     "900000",
-		"group.consumer.max.session.timeout.ms": "900000",
-		"log.retention.ms":                      "-1",
+		"allow.everyone.if.no.acl.found":                   strconv.FormatBool(open),
+		"delegation.token.secret.key":                      "table-secret",
+		"offsets.topic.num.partitions":                     "1",
+		"transaction.state.log.num.partitions":             "1",
+		"group.consumer.session.timeout.ms":                "900000",
+		"group.consumer.max.session.timeout.ms":            "900000",
+		"group.share.session.timeout.ms":                   "900000",
+		"group.share.max.session.timeout.ms":               "900000",
+		"group.streams.session.timeout.ms":                 "900000",
+		"group.streams.max.session.timeout.ms":             "900000",
+		"group.streams.initial.rebalance.delay.ms":         "0",
+		"group.share.assignment.interval.ms":               "0",
+		"share.coordinator.state.topic.replication.factor": "1",
+		"share.coordinator.state.topic.min.isr":            "1",
+		"share.coordinator.state.topic.num.partitions":     "1",
+		"log.retention.ms":                                 "-1",
 	}})
 	cluster.Start(t)
 	f := &fixture{
@@ -58,6 +67,7 @@ func startFixture(t *testing.T, users []user, open bool, members ...testnode.Mem
 			"batch":           encodeBatch(-1, -1, false),
 			"idempotentBatch": encodeBatch(888888, 0, false),
 			"fetchPartition":  fetchPartition,
+			"streamsMember":   `"MemberID":"m","ProcessID":"p","RebalanceTimeoutMillis":30000,"ActiveTasks":[],"StandbyTasks":[],"WarmupTasks":[]`,
 		},
 	}
 	for _, u := range append([]user{{name: testnode.NodeUser}}, users...) {
@@ -69,6 +79,7 @@ func startFixture(t *testing.T, users []user, open bool, members ...testnode.Mem
 	}
 	f.createACLs()
 	f.createData()
+	f.createShareAndStreamsGroups()
 	return f
 }
 
@@ -140,6 +151,7 @@ func (f *fixture) createData() {
 	}
 	f.prepare(kmsg.FindCoordinator, 3, `{"CoordinatorKey":"foo"}`)
 	f.prepare(kmsg.FindCoordinator, 3, `{"CoordinatorKey":"foo","CoordinatorType":1}`)
+	f.prepare(kmsg.FindCoordinator, 6, `{"CoordinatorKeys":["foo:AAAAAAAAAAAAAAAAAAAAAg:0"],"CoordinatorType":2}`)
 	for _, topic := range f.prepare(kmsg.Metadata, 12, `{}`).(*kmsg.MetadataResponse).Topics {
 		f.ids[*topic.Topic], f.topics[topic.TopicID] = topic.TopicID, *topic.Topic
 	}
@@ -160,6 +172,32 @@ func (f *fixture) createData() {
 	f.prepare(kmsg.AddOffsetsToTxn, 3, `{"TransactionalID":"foo",$producer,"Group":"foo"}`)
 	f.prepare(kmsg.Produce, 9,
 		`{"TransactionID":"foo","Acks":-1,"Topics":[<foo bar: {"Topic":"@","Partitions":[{"Records":$txnBatch}]}>]}`)
+}
+
+func (f *fixture) createShareAndStreamsGroups() {
+	f.prepare(kmsg.AlterShareGroupOffsets, 0, `{"GroupID":"foo-offsets","Topics":[<foo bar: {"Topic":"@","Partitions":[{}]}>]}`)
+	// This group starts at the latest offsets, so that ShareFetch returns no records.
+	f.prepare(kmsg.AlterShareGroupOffsets, 0,
+		`{"GroupID":"foo-share-foo","Topics":[<foo shared: {"Topic":"@","Partitions":[{"StartOffset":-1}]}>]}`)
+	testnode.Until(f.t, tableTimeout, "loaded share partitions", func() error { // Kafka omits those that are loading
+		res := f.prepare(kmsg.ShareFetch, 2, `{"GroupID":"foo-share-foo","MemberID":"member","MaxRecords":1,"BatchSize":1,"MaxBytes":100,
+			"MaxWaitMillis":100,"Topics":[<foo shared: {"TopicID":#@,"Partitions":[{}]}>]}`)
+		if len(res.(*kmsg.ShareFetchResponse).Topics) < 2 {
+			return fmt.Errorf("response: %+v", res)
+		}
+		return nil
+	})
+	for _, name := range []string{"foo", "bar"} {
+		testnode.Until(f.t, tableTimeout, "an assignment in a share group", func() error {
+			res := f.prepare(kmsg.ShareGroupHeartbeat, 1, `{"GroupID":"foo-share-`+name+`","MemberID":"member","SubscribedTopicNames":["`+name+`"]}`)
+			if a := res.(*kmsg.ShareGroupHeartbeatResponse).Assignment; a == nil || len(a.TopicPartitions) == 0 {
+				return fmt.Errorf("response: %+v", res)
+			}
+			return nil
+		})
+		f.prepare(kmsg.StreamsGroupHeartbeat, 0, `{"Group":"foo-streams-`+name+`",`+strings.Replace(f.values["streamsMember"], `"m"`, `"member"`, 1)+`,
+			"Topology":{"Subtopologies":[{"SubtopologyID":"0","SourceTopics":["`+name+`"]}]}}`)
+	}
 }
 
 func assignsPartitions(res kmsg.Response) bool {
