@@ -11,7 +11,7 @@ import (
 
 // Versions of the requests to coordinators: what clients of Apache Kafka 4 send.
 const (
-	findCoordinatorVersion = 4
+	findCoordinatorVersion = 6
 	joinGroupVersion       = 9
 	syncGroupVersion       = 5
 	heartbeatVersion       = 4
@@ -24,6 +24,7 @@ const (
 const (
 	ofGroups       int8 = 0
 	ofTransactions int8 = 1
+	ofShareState   int8 = 2
 )
 
 // coordinator finds the address of a coordinator; it waits until there is one.

@@ -203,6 +203,11 @@ func singleWorkloads() []workload {
 		about: "`kafka-consumer-perf-test` with its defaults reads 1 GB of 1,000-byte records from the page cache. " +
 			"Each round starts a new JVM and joins a new group.",
 	}, {
+		name: "share", title: "Java share consumer", budget: 75,
+		prepare: javaShareConsumer, rounds: 3, needs: "java",
+		about: "`kafka-share-consumer-perf-test` with its defaults reads and accepts 1 GB of 1,000-byte records from the page cache. " +
+			"Each round starts a new JVM and joins a new group. The rate includes the wait for its first assignment, one heartbeat interval of 5 s.",
+	}, {
 		name: "kcat-consumer", title: "librdkafka consumer", budget: 38,
 		prepare: kcatConsumer, needs: "kcat",
 		about: "`kcat` with its defaults reads 0.5 GB in 12 partitions from the page cache.",
