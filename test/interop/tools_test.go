@@ -47,9 +47,9 @@ import (
 //	kill|stop|start ID…
 //
 // member and leave join a classic consumer to a group, with NAME as its client id, and take it out again; streams and
-// streams-end do so with the one instance of a Kafka Streams application, for Apache Kafka; the last ones are for
+// streams-end do so with the one instance of a Kafka Streams application; the last ones are for
 // the nodes with these ids. Apache Kafka's tools run the scenarios of testdata/tools-long and of testdata/tools-cluster in
-// long runs only. Those of testdata/tools-apache run on one Apache Kafka alone, and those about security also in TestSecurityTools.
+// long runs only. Those of testdata/tools-apache run one after the other on one node, in TestToolsOnApache and TestToolsOnWeir.
 //
 // sort sorts the lines of the output, only keeps the lines that match, find keeps what matches (its groups, if it has
 // some) and sorts it, on is for the cluster of one system and by for the tools of one, until repeats the tool until its output matches: brokers hear of changes a little later than the
@@ -81,7 +81,7 @@ func TestTools(t *testing.T) {
 	}
 }
 
-// TestToolsOnApache is the part of TestTools for which Weir lacks the server's side.
+// TestToolsOnApache is the part of TestTools whose scenarios share a node with an authorizer.
 func TestToolsOnApache(t *testing.T) {
 	for _, tools := range []testnode.System{testnode.Ours, testnode.Apache} {
 		p := pair{tools, testnode.Apache}

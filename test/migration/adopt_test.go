@@ -221,7 +221,7 @@ func checkVerdict(t *testing.T, n *testnode.Node, code int, causes ...string) {
 	}
 }
 
-func TestAdoptFindsAShareGroup(t *testing.T) {
+func TestAdoptPassesAShareGroup(t *testing.T) {
 	testnode.NeedsInterop(t)
 	n := testnode.New(t, testnode.Options{System: testnode.Apache, Props: map[string]string{"offsets.topic.num.partitions": "1"}})
 	n.Start(t)
@@ -235,6 +235,5 @@ func TestAdoptFindsAShareGroup(t *testing.T) {
 		}
 		return kerr.ErrorForCode(response.ErrorCode)
 	})
-	checkVerdict(t, n, 1, "share groups would stop workers")
-	t.Log(testnode.Weir(t, "", "adopt", n.Properties()).Stdout)
+	checkVerdict(t, n, 0)
 }

@@ -9,8 +9,8 @@ import (
 	"weir/test/testnode"
 )
 
-// TestSecurityTools runs the scenarios for ACLs, quotas, SCRAM and tokens on Weir. TestToolsOnApache records them.
-func TestSecurityTools(t *testing.T) {
+// TestToolsOnWeir runs the scenarios for security, share groups and streams groups on Weir. TestToolsOnApache records them.
+func TestToolsOnWeir(t *testing.T) {
 	for _, tools := range []testnode.System{testnode.Ours, testnode.Apache} {
 		p := pair{tools, testnode.Ours}
 		if p.short() || recording() {
@@ -24,12 +24,9 @@ func TestSecurityTools(t *testing.T) {
 			n.Start(t)
 			s := newStage(p, n)
 			s.name("", n)
-			for _, name := range []string{"acls", "acls-exact", "delegation-tokens", "quotas"} {
-				t.Run(name, func(t *testing.T) {
-					path := filepath.Join("testdata", "tools-apache", name)
-					datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string { return s.run(t, d) })
-				})
-			}
+			datadriven.Walk(t, filepath.Join("testdata", "tools-apache"), func(t *testing.T, path string) {
+				datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string { return s.run(t, d) })
+			})
 			n.Stop(t)
 		})
 	}
