@@ -101,6 +101,7 @@ func (r *round) run(sinkPort uint16) {
 		"group.min.session.timeout.ms":                 "100",
 		"group.streams.initial.rebalance.delay.ms":     "0",
 		"share.coordinator.state.topic.num.partitions": "2",
+		"weir.telemetry.otlp.endpoint":                 fmt.Sprint("http://127.0.0.1:", sinkPort),
 		"log.cleaner.backoff.ms":                       "500",
 		"log.retention.check.interval.ms":              "1000",
 		"log.initial.task.delay.ms":                    "1000",

@@ -28,12 +28,13 @@ func (g *generator) groupPrefix() string {
 	return "group"
 }
 
-// groupState is what a client needs to continue as a member of its share group and its streams group.
+// groupState is what a client needs to continue as a member of its share group and its streams group, and to push telemetry.
 type groupState struct {
 	shareEpoch   int32
 	streamsEpoch int32
 	tasks        []kmsg.TaskIDs
 	sessionEpoch int32
+	subscription kmsg.GetTelemetrySubscriptionsResponse
 	held         []kmsg.ShareFetchResponseTopicPartitionAcquiredRecord // in the first partition of the first topic
 }
 
@@ -67,6 +68,11 @@ func (g *generator) refineMember(req kmsg.Request) {
 	case *kmsg.StreamsGroupHeartbeatRequest:
 		r.Group, r.MemberID = "streams"+own, member
 		g.refineStreams(r)
+	case *kmsg.GetTelemetrySubscriptionsRequest:
+		r.ClientInstanceID = [16]byte{}
+	case *kmsg.PushTelemetryRequest:
+		r.ClientInstanceID, r.SubscriptionID = g.subscription.ClientInstanceID, g.subscription.SubscriptionID
+		r.CompressionType = pick(g, 0, 0, r.CompressionType)
 	default:
 		return
 	}
@@ -127,6 +133,8 @@ func (g *generator) learnMember(res kmsg.Response) {
 		if g.streamsEpoch = max(r.MemberEpoch, 0); r.ActiveTasks != nil {
 			g.tasks = r.ActiveTasks
 		}
+	case *kmsg.GetTelemetrySubscriptionsResponse:
+		g.subscription = *r
 	case *kmsg.ShareAcknowledgeResponse:
 		g.continueSession(r.ErrorCode)
 	case *kmsg.ShareFetchResponse:

@@ -121,9 +121,11 @@ func (g *generator) restrain(req kmsg.Request) {
 	case *kmsg.CreatePartitionsRequest:
 		large = large || slices.ContainsFunc(r.Topics, func(t kmsg.CreatePartitionsRequestTopic) bool { return many(t.Count) })
 	case *kmsg.StreamsGroupHeartbeatRequest:
-		if r.Topology != nil && (large || slices.ContainsFunc(r.Topology.Subtopologies, func(s kmsg.StreamsGroupHeartbeatRequestTopologySubtopology) bool {
+		wide := func(s kmsg.StreamsGroupHeartbeatRequestTopologySubtopology) bool {
 			return slices.ContainsFunc(s.RepartitionSourceTopics, func(t kmsg.TopicInfo) bool { return many(t.NumPartitions) })
-		})) { // internal topics are not created while a source topic is missing
+		}
+		if r.Topology != nil && (large || slices.ContainsFunc(r.Topology.Subtopologies, wide)) {
+			// Internal topics are not created while a source topic is missing.
 			r.Topology.Subtopologies = append(r.Topology.Subtopologies,
 				kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{SubtopologyID: "blocked", SourceTopics: list("never-created")})
 		}
@@ -160,6 +162,8 @@ func (g *generator) bytes(name string, extreme bool) []byte {
 		return slices.Repeat(list(pick[byte](g, 0, 0x7f, 0xff)), pick(g, 0, 0, 1, 13, 61, 70_000, 70_000, 2<<20))
 	case name == "Records":
 		return g.records()
+	case name == "Metrics": // OTLP: resources that each have one empty scope
+		return slices.Repeat([]byte("\x0a\x04\x0a\x00\x12\x00"), pick(g, 1, 1, 2, 100_000))
 	case name == "RequestPrincipal":
 		return []byte("\x00\x00\x05User\x02u\x00\x00")
 	case name == "Metadata":

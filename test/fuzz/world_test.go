@@ -126,6 +126,7 @@ var conversations = [][]kmsg.Key{
 		kmsg.ShareFetch, kmsg.DescribeShareGroupOffsets, kmsg.ShareGroupHeartbeat, kmsg.DeleteShareGroupOffsets},
 	{kmsg.InitializeShareGroupState, kmsg.WriteShareGroupState, kmsg.WriteShareGroupState, kmsg.ReadShareGroupState, kmsg.ShareFetch},
 	{kmsg.StreamsGroupHeartbeat, kmsg.StreamsGroupHeartbeat, kmsg.StreamsGroupHeartbeat, kmsg.StreamsGroupDescribe},
+	{kmsg.GetTelemetrySubscriptions, kmsg.PushTelemetry, kmsg.PushTelemetry},
 }
 
 // planPass returns every version of every API once, in random order, with conversations in between.
@@ -142,7 +143,8 @@ func (w *world) planPass(r *rand.Rand) (plan []endpoint) {
 	return plan
 }
 
-// startSink returns a loopback port that closes every connection: the address of all brokers and voters that the fuzzer invents.
+// startSink returns a loopback port that closes every connection: the address of the telemetry collector, and of all brokers
+// and voters that the fuzzer invents.
 func startSink(t *testing.T) uint16 {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
