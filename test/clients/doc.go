@@ -6,7 +6,8 @@
 // Kafka: 4.3.1 where that serves the client, 3.9.2 otherwise.
 //
 // On a cluster of three, programs go on while the coordinators of their group and of their transactions are killed (trio, in
-// failover_test.go): groups of both protocols, exactly-once copies, Kafka Streams, Kafka Connect.
+// failover_test.go): groups of both protocols, exactly-once copies, Kafka Streams, Kafka Connect. A share group and a streams
+// group also run while Apache Kafka is replaced in place, and back (replace_test.go).
 //
 // kcat, Node.js, Maven, a C compiler and Python come with the system's packages; the libraries are installed by make interop-deps,
 // pinned to a version, below SUITES_HOME or the user's cache folder. A test whose client is missing fails and says how

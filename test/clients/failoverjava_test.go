@@ -197,7 +197,8 @@ func TestStreams(t *testing.T) {
 	}
 	x := startTrio(t, "lines", "counts")
 	out := x.shelf("counts")
-	cmd := javaProgram(t, javaLibrary(t, "kafka-streams", javaNow), "WordCount", []string{"testdata/java/WordCount.java"}, x.seeds(), "lines", "counts", t.TempDir())
+	cmd := javaProgram(t, javaLibrary(t, "kafka-streams", javaNow), "WordCount", []string{"testdata/java/WordCount.java"},
+		x.seeds(), "lines", "counts", t.TempDir(), "classic")
 	w := startWorker(t, cmd, func(string) {})
 	const words, numbers = 30, 30_000
 	p := x.c.Client(t, kgo.DefaultProduceTopic("lines"), kgo.MetadataMinAge(200*time.Millisecond))
@@ -220,8 +221,14 @@ func TestStreams(t *testing.T) {
 		return len(out.values(t))
 	}, victim{group: "word-count"}, victim{group: "word-count"})
 	w.stop(nil)
+	checkCounts(t, out.all(t), words, numbers/words)
+}
+
+// checkCounts requires the counts of each word to be 1, 2, 3 and so on, up to times.
+func checkCounts(t *testing.T, counts []*kgo.Record, words, times int) {
+	t.Helper()
 	last := map[string]int{}
-	for _, r := range out.all(t) {
+	for _, r := range counts {
 		n, err := strconv.Atoi(string(r.Value))
 		if err != nil || n != last[string(r.Key)]+1 {
 			t.Errorf("%s: %s after %d", r.Key, r.Value, last[string(r.Key)])
@@ -229,7 +236,7 @@ func TestStreams(t *testing.T) {
 		last[string(r.Key)] = n
 	}
 	for i := range words {
-		if n := last[fmt.Sprint("word-", i)]; n != numbers/words {
+		if n := last[fmt.Sprint("word-", i)]; n != times {
 			t.Errorf("word-%d: %d times", i, n)
 		}
 	}

@@ -127,7 +127,7 @@ func (l *ledger) confirmedSince(from int) error {
 	return nil
 }
 
-// audit checks the records once the group has passed all of them.
+// audit checks the records once the group has no lag.
 func (l *ledger) audit() (Figures, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -145,7 +145,7 @@ func (l *Load) Depose(t *testing.T, n *testnode.Node) (end func()) {
 	return func() { l.ledger.depose([Partitions]bool{}) }
 }
 
-// Finish stops the producer, waits until the group's start offsets have passed every record, and checks the history of each.
+// Finish stops the producer, waits until the group has no lag, and checks the history of each.
 func (l *Load) Finish(t *testing.T) Figures {
 	t.Helper()
 	l.stopProducer()
@@ -177,8 +177,8 @@ func (l *Load) drained(ctx context.Context, end int64) error {
 		return fmt.Errorf("the group's offsets are %+v", g)
 	}
 	for _, p := range g.Topics[0].Partitions {
-		if p.ErrorCode != 0 || p.StartOffset != end {
-			return fmt.Errorf("partition %d starts at %d of %d (error code %d)", p.Partition, p.StartOffset, end, p.ErrorCode)
+		if p.ErrorCode != 0 || p.Lag != 0 { // Kafka stores a start offset only with the write after the one that moves it
+			return fmt.Errorf("partition %d starts at %d of %d with a lag of %d (error code %d)", p.Partition, p.StartOffset, end, p.Lag, p.ErrorCode)
 		}
 	}
 	return nil

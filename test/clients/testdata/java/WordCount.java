@@ -8,13 +8,14 @@ import org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler.StreamThr
 import org.apache.kafka.streams.kstream.Materialized;
 import org.apache.kafka.streams.state.Stores;
 
-/** Counts words exactly once until its input ends: WordCount ADDR SOURCE TARGET DIRECTORY. */
+/** Counts words exactly once until its input ends: WordCount ADDR SOURCE TARGET DIRECTORY PROTOCOL. */
 public final class WordCount {
     public static void main(String[] args) throws Exception {
         Properties conf = new Properties();
         conf.put(StreamsConfig.APPLICATION_ID_CONFIG, "word-count");
         conf.put(StreamsConfig.BOOTSTRAP_SERVERS_CONFIG, args[0]);
         conf.put(StreamsConfig.STATE_DIR_CONFIG, args[3]);
+        conf.put(StreamsConfig.GROUP_PROTOCOL_CONFIG, args[4]);
         conf.put(StreamsConfig.PROCESSING_GUARANTEE_CONFIG, StreamsConfig.EXACTLY_ONCE_V2);
         conf.put(StreamsConfig.NUM_STREAM_THREADS_CONFIG, 2);
         conf.put(StreamsConfig.REPLICATION_FACTOR_CONFIG, 3);
