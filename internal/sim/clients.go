@@ -139,7 +139,7 @@ func (w *World) createTopics() *kmsg.CreateTopicsRequest {
 			c.Name, c.Value = key, &value
 			t.Configs = append(t.Configs, c)
 		}
-		if w.set.SegmentBytes < 1<<20 {
+		if w.set.SegmentBytes < 1<<20 && name != sharestore.Topic { // a snapshot of share state can exceed a small segment
 			set("internal.segment.bytes", fmt.Sprint(w.set.SegmentBytes))
 		}
 		set("min.insync.replicas", fmt.Sprint(w.set.MinISR))
