@@ -31,7 +31,7 @@ func (h *AlterShareGroupOffsets) Handle(ctx context.Context, _ *Call, r kmsg.Req
 	}
 	res, err := h.Offsets.AlterShareOffsets(ctx, req)
 	if err != nil {
-		res = &kmsg.AlterShareGroupOffsetsResponse{Version: req.Version, ErrorCode: err.Kind.Code, ErrorMessage: shareMessage(err)}
+		res = &kmsg.AlterShareGroupOffsetsResponse{Version: req.Version, ErrorCode: err.Kind.Code, ErrorMessage: err.Message()}
 	}
 	return reply(res)
 }

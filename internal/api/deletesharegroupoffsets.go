@@ -29,7 +29,7 @@ func (h *DeleteShareGroupOffsets) Handle(ctx context.Context, _ *Call, r kmsg.Re
 	}
 	res, err := h.Offsets.DeleteShareOffsets(ctx, req)
 	if err != nil {
-		res = &kmsg.DeleteShareGroupOffsetsResponse{Version: req.Version, ErrorCode: err.Kind.Code, ErrorMessage: shareMessage(err)}
+		res = &kmsg.DeleteShareGroupOffsetsResponse{Version: req.Version, ErrorCode: err.Kind.Code, ErrorMessage: err.Message()}
 	}
 	return reply(res)
 }

@@ -61,14 +61,6 @@ func (n *Node) shareGroups() []Handler {
 	}
 }
 
-// shareMessage returns the text of a refusal for the client. Internal errors are not explained.
-func shareMessage(err *share.Error) *string {
-	if err.Text == "" || err.Kind == kerr.UnknownServerError {
-		return nil
-	}
-	return &err.Text
-}
-
 // ShareGroupHeartbeat is how members join a share group, get their assignments and leave (API key 76, KIP-932),
 // versions 0–1, which have the same fields.
 //
@@ -86,7 +78,7 @@ func (h *ShareGroupHeartbeat) Handle(ctx context.Context, c *Call, r kmsg.Reques
 	}
 	res, err := h.Members.ShareHeartbeat(ctx, req, member(c))
 	if err != nil {
-		res = &kmsg.ShareGroupHeartbeatResponse{Version: req.Version, ErrorCode: err.Kind.Code, ErrorMessage: shareMessage(err)}
+		res = &kmsg.ShareGroupHeartbeatResponse{Version: req.Version, ErrorCode: err.Kind.Code, ErrorMessage: err.Message()}
 	}
 	return reply(res)
 }

@@ -101,7 +101,7 @@ func (b *Broker) groupMetrics(r *metrics.Registry) {
 			ConsumerReconciling: s.Consumers[consumer.Reconciling], ConsumerStable: s.Consumers[consumer.StableGroup], Bumps: s.Bumps,
 			Commits: s.Commits, Expirations: s.Expirations, Deletions: s.Deletions, Rebalances: s.Rebalances,
 		}
-		g.Streams = b.streamsMetrics()
+		g.Streams = streamsMetrics(&s)
 		g.Share = metrics.ShareGroups(b.groups.ShareStats(context.Background()))
 		for _, w := range s.Waiting {
 			g.Waiting = append(g.Waiting, metrics.WaitingRebalance{Group: w.Group, Members: len(w.Members), For: w.For})

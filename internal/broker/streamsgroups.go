@@ -1,8 +1,7 @@
 package broker
 
 import (
-	"context"
-
+	"weir/internal/coordinator"
 	"weir/internal/coordinator/group/streams"
 	"weir/internal/metadata/image"
 	"weir/internal/metrics"
@@ -17,11 +16,9 @@ func (b *Broker) streamsSettings(img *image.Image, group string) streams.Setting
 	}
 }
 
-// streamsMetrics counts the streams groups that this broker coordinates.
-func (b *Broker) streamsMetrics() metrics.StreamsGroups {
-	s := b.groups.StreamsSummary(context.Background())
+func streamsMetrics(s *coordinator.Summary) metrics.StreamsGroups {
 	return metrics.StreamsGroups{
-		Empty: s.States[streams.Empty], NotReady: s.States[streams.NotReady], Assigning: s.States[streams.Assigning],
-		Reconciling: s.States[streams.Reconciling], Stable: s.States[streams.Stable], Rebalances: s.Rebalances,
+		Empty: s.Streams[streams.Empty], NotReady: s.Streams[streams.NotReady], Assigning: s.Streams[streams.Assigning],
+		Reconciling: s.Streams[streams.Reconciling], Stable: s.Streams[streams.Stable], Rebalances: s.StreamsRebalances,
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"weir/internal/coordinator/group"
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/group/consumer"
+	"weir/internal/coordinator/group/streams"
 	"weir/internal/metadata/image"
 )
 
@@ -262,19 +263,21 @@ type Summary struct {
 	Offsets             int
 	States              map[classic.State]int  // classic groups in each state
 	Consumers           map[consumer.State]int // consumer groups in each state
+	Streams             map[streams.State]int  // streams groups in each state
 	Waiting             []*classic.Missing     // rebalances that wait for somebody, the oldest first
 	group.Stats
 }
 
 // Summary asks every partition; it waits for no commit.
 func (g *Groups) Summary(ctx context.Context) Summary {
-	out := Summary{States: map[classic.State]int{}, Consumers: map[consumer.State]int{}}
+	out := Summary{States: map[classic.State]int{}, Consumers: map[consumer.State]int{}, Streams: map[streams.State]int{}}
 	ids, loading := g.rt.Active()
 	out.Partitions, out.Loading = len(ids)+loading, loading
 	for _, id := range ids {
 		one, err := read(ctx, g, id, func(c *group.Core, s group.Step) Summary {
 			return Summary{
-				Offsets: s.State.NumOffsets(), States: c.States(s), Consumers: c.ConsumerStates(s), Waiting: c.Missing(s.Now), Stats: c.Stats(),
+				Offsets: s.State.NumOffsets(), States: c.States(s), Consumers: c.ConsumerStates(s), Streams: s.State.StreamsStates(),
+				Waiting: c.Missing(s.Now), Stats: c.Stats(),
 			}
 		})
 		if err != nil {
@@ -287,10 +290,13 @@ func (g *Groups) Summary(ctx context.Context) Summary {
 		for state, n := range one.Consumers {
 			out.Consumers[state] += n
 		}
+		for state, n := range one.Streams {
+			out.Streams[state] += n
+		}
 		out.Waiting = append(out.Waiting, one.Waiting...)
 		out.Commits, out.Deletions = out.Commits+one.Commits, out.Deletions+one.Deletions
 		out.Expirations, out.Rebalances = out.Expirations+one.Expirations, out.Rebalances+one.Rebalances
-		out.Bumps += one.Bumps
+		out.Bumps, out.StreamsRebalances = out.Bumps+one.Bumps, out.StreamsRebalances+one.StreamsRebalances
 	}
 	slices.SortFunc(out.Waiting, func(a, b *classic.Missing) int {
 		return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Group, b.Group))

@@ -48,30 +48,3 @@ func (g *Groups) DescribeStreams(ctx context.Context, id string) kmsg.StreamsGro
 	d.Group, d.ErrorCode = id, err.Code
 	return d
 }
-
-// StreamsSummary is the streams groups of this broker, for metrics.
-type StreamsSummary struct {
-	States     map[streams.State]int
-	Rebalances int64
-}
-
-// StreamsSummary asks every partition; it waits for no commit.
-func (g *Groups) StreamsSummary(ctx context.Context) StreamsSummary {
-	out := StreamsSummary{States: map[streams.State]int{}}
-	ids, _ := g.rt.Active()
-	for _, id := range ids {
-		type partition struct {
-			state      *group.State
-			rebalances int64
-		}
-		p, err := read(ctx, g, id, func(c *group.Core, s group.Step) partition { return partition{s.State, c.Stats().StreamsRebalances} })
-		if err != nil {
-			continue // not ours any more
-		}
-		out.Rebalances += p.rebalances
-		for _, one := range p.state.StreamsGroups() {
-			out.States[one.State()]++
-		}
-	}
-	return out
-}

@@ -114,3 +114,34 @@ func TestTopologyLargerThanABatchChangesNothing(t *testing.T) {
 		}
 	})
 }
+
+func TestStreamsGroupIsDeletedBeforeItsIDIsReused(t *testing.T) {
+	inStreamsRig(t, func(r *rig) {
+		r.lead(1)
+		if err := r.commit(5); err != nil {
+			r.Fatal(err)
+		}
+		r.streamsBeat(0, "t")
+		if m := <-r.join(""); m.ErrorCode != kerr.InconsistentGroupProtocol.Code {
+			r.Errorf("classic join while the group has a member: %+v", m)
+		}
+		r.streamsBeat(-1)
+		if m := <-r.beat(0, ""); m.ErrorCode != kerr.GroupIDNotFound.Code {
+			r.Errorf("consumer heartbeat: %+v", m)
+		}
+		if s := r.groups.Summary(r.ctx); s.Streams[streams.Empty] != 1 || s.StreamsRebalances != 1 {
+			r.Errorf("summary: %+v", s)
+		}
+		end := r.replica(0).Log().LogEnd()
+		if m := <-r.sync(<-r.join("")); m.ErrorCode != 0 {
+			r.Fatalf("classic join: %+v", m)
+		}
+		want, got := []int{-20, -17, -23}, r.keyTypes(end)
+		if len(got) <= len(want) || !slices.Equal(got[:len(want)], want) || slices.Contains(got[len(want):], -17) {
+			r.Errorf("written %v, want %v first and once", got, want)
+		}
+		r.lead(1)
+		r.wantListed("classic Stable")
+		r.wantOffset(0, 5)
+	})
+}

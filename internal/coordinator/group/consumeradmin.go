@@ -16,19 +16,14 @@ func wrap(recs []consumer.Record) []Record {
 	return out
 }
 
-func notConsumer(id string) *consumer.Error {
-	return &consumer.Error{Kind: kerr.GroupIDNotFound, Text: "Group " + id + " is not a consumer group."}
-}
+func notConsumer(id string) *consumer.Error { return wrongType(id, classic.Consumer) }
 
 // consumerOf finds a consumer group that has to be there.
 func (s *State) consumerOf(id string) (*consumer.Group, *consumer.Error) {
 	if g := s.Consumer(id); g != nil {
 		return g, nil
 	}
-	if s.hasGroup(id) || s.isShareGroup(id) {
-		return nil, notConsumer(id)
-	}
-	return nil, &consumer.Error{Kind: kerr.GroupIDNotFound, Text: "Group " + id + " not found."}
+	return nil, s.notFound(id, classic.Consumer)
 }
 
 // bury puts the tombstones of a consumer group without members before the records

@@ -162,9 +162,9 @@ func (c *Core) Due(s Step) Result {
 		c.scheduleExpiry(s.Now)
 		return c.expire(s)
 	case at.Equal(c.soft.shares.sessions.Next()):
-		return c.shareSessionDue(s)
+		return c.expireShareSession(s)
 	case at.Equal(c.soft.streams.timers.Next()):
-		return c.streamsTimerDue(s)
+		return c.fireStreamsTimer(s)
 	case at.Equal(c.soft.members.Next()):
 		t, _ := c.soft.members.Pop(s.Now)
 		return c.memberDue(s, t)
@@ -293,7 +293,7 @@ func (c *Core) Join(s Step, q *kmsg.JoinGroupRequest, from classic.Client, to cl
 		c.bury(s, old, &r)
 	}
 	if application != nil {
-		r.Records, r.Atomic = append(c.streamsTombstones(application), r.Records...), true
+		r.Records, r.Atomic = append(c.dropStreams(application), r.Records...), true
 	}
 	return r
 }
@@ -407,11 +407,7 @@ func (c *Core) Describe(s Step, id string, version int16) (kmsg.DescribeGroupsRe
 	if g == nil {
 		d.State = "Dead"
 		if version >= 6 {
-			text := "Group " + id + " not found."
-			if s.State.hasGroup(id) || s.State.isShareGroup(id) {
-				text = "Group " + id + " is not a classic group."
-			}
-			d.ErrorCode, d.ErrorMessage = kerr.GroupIDNotFound.Code, &text
+			d.ErrorCode, d.ErrorMessage = kerr.GroupIDNotFound.Code, s.State.notFound(id, "classic").Message()
 		}
 		return d, nil
 	}

@@ -52,17 +52,6 @@ type Record struct {
 	Marker   *Marker
 }
 
-// groupID returns the id in a record of a classic or consumer group.
-func (r *Record) groupID() (id string, ok bool) {
-	switch {
-	case r.Group != nil:
-		return r.Group.ID, true
-	case r.Consumer != nil:
-		return r.Consumer.Group, true
-	}
-	return "", false
-}
-
 // GroupRecord is a classic group's stored state.
 type GroupRecord struct {
 	ID    string
@@ -161,29 +150,21 @@ func ParseRecord(producer int64, key, value []byte) (Record, error) {
 	}
 	r := Record{Producer: producer}
 	kind := int16(binary.BigEndian.Uint16(key))
-	var err error
-	switch kind {
-	case typeOldOffset, typeOffset:
-		r.Offset, err = parseOffset(key[2:], value)
-	case typeGroup:
-		r.Group, err = parseGroup(key[2:], value)
+	body, version, err := split(value)
+	switch key = key[2:]; {
+	case !isKnown(kind):
+		return r, nil
+	case err != nil:
+	case kind == typeOldOffset, kind == typeOffset:
+		r.Offset, err = parseOffset(key, body, version)
+	case kind == typeGroup:
+		r.Group, err = parseGroup(key, body, version)
+	case consumer.IsKind(kind):
+		r.Consumer, err = consumer.Parse(consumer.Kind(kind), key, body, version)
+	case share.IsKind(kind):
+		r.Share, err = share.Parse(share.Kind(kind), key, body, version)
 	default:
-		if share.IsKind(kind) {
-			r.Share, err = share.Parse(share.Kind(kind), key[2:], value)
-			break
-		}
-		if !consumer.IsKind(kind) && !streams.IsKind(kind) {
-			break
-		}
-		var body []byte
-		var version int16
-		switch body, version, err = split(value); {
-		case err != nil:
-		case streams.IsKind(kind):
-			r.Streams, err = streams.Parse(streams.Kind(kind), key[2:], body, version)
-		default:
-			r.Consumer, err = consumer.Parse(consumer.Kind(kind), key[2:], body, version)
-		}
+		r.Streams, err = streams.Parse(streams.Kind(kind), key, body, version)
 	}
 	if err != nil {
 		return Record{}, fmt.Errorf("record of type %d: %w", kind, err)
@@ -191,15 +172,18 @@ func ParseRecord(producer int64, key, value []byte) (Record, error) {
 	return r, nil
 }
 
-func parseOffset(key, value []byte) (*OffsetRecord, error) {
+func isKnown(kind int16) bool {
+	return kind >= typeOldOffset && kind <= typeGroup || consumer.IsKind(kind) || share.IsKind(kind) || streams.IsKind(kind)
+}
+
+func parseOffset(key, body []byte, version int16) (*OffsetRecord, error) {
 	k := records.NewOffsetCommitKey()
 	if err := k.ReadFrom(key, 0); err != nil {
 		return nil, err
 	}
 	r := &OffsetRecord{Key: OffsetKey{Group: k.Group, TopicPartition: TopicPartition{k.Topic, k.Partition}}}
-	body, version, err := split(value)
-	if body == nil || err != nil {
-		return r, err
+	if body == nil {
+		return r, nil
 	}
 	v := records.NewOffsetCommitValue()
 	if err := v.ReadFrom(body, version); err != nil {
@@ -212,15 +196,14 @@ func parseOffset(key, value []byte) (*OffsetRecord, error) {
 	return r, nil
 }
 
-func parseGroup(key, value []byte) (*GroupRecord, error) {
+func parseGroup(key, body []byte, version int16) (*GroupRecord, error) {
 	k := records.NewGroupMetadataKey()
 	if err := k.ReadFrom(key, 0); err != nil {
 		return nil, err
 	}
 	r := &GroupRecord{ID: k.Group}
-	body, version, err := split(value)
-	if body == nil || err != nil {
-		return r, err
+	if body == nil {
+		return r, nil
 	}
 	v := records.NewGroupMetadataValue()
 	if err := v.ReadFrom(body, version); err != nil {

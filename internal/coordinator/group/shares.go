@@ -26,24 +26,11 @@ func (s *State) isShareGroup(id string) bool { return s.Share(id) != nil }
 
 func (s *State) applyShare(r *share.Record) {
 	if g := share.Apply(s.Share(r.Group), r); g != nil {
+		s.freeID(r.Group)
 		s.shares.Set(r.Group, g)
-		s.groups.Delete(r.Group) // a log in which the id was reused without tombstones: the later group counts
-		s.consumers.Delete(r.Group)
-		s.streams.Delete(r.Group)
 	} else {
 		s.shares.Delete(r.Group)
 	}
-}
-
-// findShare returns a share group that has to exist.
-func (s *State) findShare(id string) (*share.Group, *share.Error) {
-	if g := s.Share(id); g != nil {
-		return g, nil
-	}
-	if s.hasGroup(id) {
-		return nil, &share.Error{Kind: kerr.GroupIDNotFound, Text: "Group " + id + " is not a share group."}
-	}
-	return nil, &share.Error{Kind: kerr.GroupIDNotFound, Text: "Group " + id + " not found."}
 }
 
 // ShareLookup says what a request does when no group has its id.
@@ -58,11 +45,11 @@ const (
 
 // StepShare runs decide on a share group. The Change, if any, is as share.Step describes it.
 func (c *Core) StepShare(s Step, id string, lookup ShareLookup, decide func(*share.Step) *share.Error) (Result, *share.Change, *share.Error) {
-	g, err := s.State.findShare(id)
+	g := s.State.Share(id)
 	switch {
-	case err == nil:
-	case s.State.hasGroup(id), lookup == ShareExisting:
-		return Result{}, nil, err
+	case g != nil:
+	case s.State.inUse(id), lookup == ShareExisting:
+		return Result{}, nil, s.State.notFound(id, share.Type)
 	case lookup == ShareMember:
 		return Result{}, nil, &share.Error{Kind: kerr.GroupIDNotFound, Text: "Share group " + id + " not found."}
 	default:
@@ -70,7 +57,7 @@ func (c *Core) StepShare(s Step, id string, lookup ShareLookup, decide func(*sha
 	}
 	var r Result
 	st := c.shareStep(s, g)
-	err = decide(st)
+	err := decide(st)
 	r.takeShare(c, id, st)
 	r.Atomic = len(r.Records) > 0
 	if len(r.Records) == 0 {
@@ -124,8 +111,8 @@ func (c *Core) activateShares(s Step) {
 	}
 }
 
-// shareSessionDue handles the earliest session timer, which is due.
-func (c *Core) shareSessionDue(s Step) Result {
+// expireShareSession handles the earliest session timer, which is due.
+func (c *Core) expireShareSession(s Step) Result {
 	t, _ := c.soft.shares.sessions.Pop(s.Now)
 	c.pruneShare(s, t.Group)
 	var r Result
@@ -153,13 +140,12 @@ func (c *Core) forgetShareTopics(s Step, topics []DeletedTopic, r *Result) {
 
 // DescribeShare describes one share group.
 func (s Step) DescribeShare(id string) kmsg.ShareGroupDescribeResponseGroup {
-	g, err := s.State.findShare(id)
-	if err != nil {
-		d := kmsg.NewShareGroupDescribeResponseGroup()
-		d.GroupID, d.ErrorCode, d.ErrorMessage = id, err.Kind.Code, &err.Text
-		return d
+	if g := s.State.Share(id); g != nil {
+		return g.Describe(s.Image)
 	}
-	return g.Describe(s.Image)
+	d, err := kmsg.NewShareGroupDescribeResponseGroup(), s.State.notFound(id, share.Type)
+	d.GroupID, d.ErrorCode, d.ErrorMessage = id, err.Kind.Code, err.Message()
+	return d
 }
 
 func (s *State) listShares(states, types []string) (out []kmsg.ListGroupsResponseGroup) {

@@ -18,7 +18,7 @@ import (
 // Its trees are copied on write: one Apply copies a node once, however many of its records touch it. That makes a load,
 // which applies thousands at a time, several times cheaper than a path copied for each record.
 type State struct {
-	// groups are the classic groups, consumers those of KIP-848; no id is in both.
+	// groups are the classic groups, consumers those of KIP-848. An id is in at most one of the four maps.
 	groups    *btree.Map[string, *records.GroupMetadataValue]
 	consumers *btree.Map[string, *consumer.Group]
 	shares    *btree.Map[string, *share.Group]
@@ -123,8 +123,8 @@ func (s *State) Apply(base int64, recs []Record) *State {
 	n := *s
 	n.offsets = s.offsets.Copy()
 	if !s.changesOnlyOffsets(recs) {
-		n.groups, n.consumers, n.open, n.streams = s.groups.Copy(), s.consumers.Copy(), s.open.Copy(), s.streams.Copy()
-		n.shares = s.shares.Copy()
+		n.groups, n.consumers, n.shares, n.streams = s.groups.Copy(), s.consumers.Copy(), s.shares.Copy(), s.streams.Copy()
+		n.open = s.open.Copy()
 	}
 	for i := range recs {
 		n.apply(&recs[i], base+int64(recs[i].Delta))
@@ -140,34 +140,27 @@ func (s *State) changesOnlyOffsets(recs []Record) bool {
 			return false
 		}
 	}
-	return len(recs) == 0 || s.hasGroup(recs[0].Offset.Key.Group)
-}
-
-func (s *State) hasGroup(id string) bool {
-	return s.Group(id) != nil || s.Consumer(id) != nil || s.Streams(id) != nil
+	return len(recs) == 0 || s.canHaveOffsets(recs[0].Offset.Key.Group)
 }
 
 func (s *State) apply(r *Record, at int64) {
-	if id, ok := r.groupID(); ok {
-		s.streams.Delete(id) // a log in which the id was reused without tombstones: the later group counts
-		s.shares.Delete(id)
-	}
 	switch {
-	case r.Group != nil && r.Group.Value != nil:
-		s.groups.Set(r.Group.ID, r.Group.Value)
-		s.consumers.Delete(r.Group.ID)
 	case r.Group != nil:
-		s.groups.Delete(r.Group.ID)
-		s.consumers.Delete(r.Group.ID)
+		s.freeID(r.Group.ID)
+		if r.Group.Value != nil {
+			s.groups.Set(r.Group.ID, r.Group.Value)
+		}
 	case r.Consumer != nil:
 		s.applyConsumer(r.Consumer)
 	case r.Share != nil:
 		s.applyShare(r.Share)
+	case r.Streams != nil:
+		s.applyStreams(r.Streams)
 	case r.Offset != nil && r.Offset.Value == nil:
 		s.forget(r.Offset.Key)
 	case r.Offset != nil:
 		r.Offset.Value.at = at
-		if !s.hasGroup(r.Offset.Key.Group) {
+		if !s.canHaveOffsets(r.Offset.Key.Group) {
 			v := records.NewGroupMetadataValue()
 			s.groups.Set(r.Offset.Key.Group, &v)
 		}
@@ -178,14 +171,14 @@ func (s *State) apply(r *Record, at int64) {
 		}
 	case r.Marker != nil:
 		s.end(r.Producer, r.Marker.Commit)
-	case r.Streams != nil:
-		s.applyStreams(r.Streams)
 	}
 }
 
 // applyConsumer applies a record of a consumer group. The offsets of such a group may
 // stand before it in the log: then they have made a classic one, whose place it takes.
 func (s *State) applyConsumer(r *consumer.Record) {
+	s.shares.Delete(r.Group) // as in freeID
+	s.streams.Delete(r.Group)
 	old := s.Consumer(r.Group)
 	g := consumer.Apply(old, r)
 	switch {

@@ -26,26 +26,12 @@ func (s *State) StreamsGroups() iter.Seq2[string, *streams.Group] { return s.str
 
 // applyStreams applies a record of a streams group. The group's offsets may precede it in the log and have made a classic group.
 func (s *State) applyStreams(r *streams.Record) {
-	g := streams.Apply(s.Streams(r.Group), r)
-	if g == nil {
+	if g := streams.Apply(s.Streams(r.Group), r); g != nil {
+		s.freeID(r.Group)
+		s.streams.Set(r.Group, g)
+	} else {
 		s.streams.Delete(r.Group)
-		return
 	}
-	s.streams.Set(r.Group, g)
-	s.groups.Delete(r.Group)
-	s.consumers.Delete(r.Group)
-	s.shares.Delete(r.Group)
-}
-
-// streamsOf returns a streams group that has to exist. missing begins the error text if the id is unused.
-func (s *State) streamsOf(id, missing string) (*streams.Group, *streams.Error) {
-	switch g := s.Streams(id); {
-	case g != nil:
-		return g, nil
-	case s.hasGroup(id) || s.isShareGroup(id):
-		return nil, &streams.Error{Kind: kerr.GroupIDNotFound, Text: "Group " + id + " is not a streams group."}
-	}
-	return nil, &streams.Error{Kind: kerr.GroupIDNotFound, Text: missing + " " + id + " not found."}
 }
 
 func wrapStreams(recs []streams.Record) []Record {
@@ -83,7 +69,7 @@ func (r *Result) takeStreams(c *Core, st *streams.Step, id, member string) {
 	if r.Atomic = len(r.Records) > 0; !r.Atomic {
 		return
 	}
-	removes := len(st.Records) > 0 && st.Records[0].Value == nil
+	removes := st.Records[0].Value == nil
 	r.Then = func(s Step, failed *kerr.Error) Result {
 		switch g := s.State.Streams(id); {
 		case g == nil || g.Size() == 0:
@@ -104,7 +90,7 @@ func (c *Core) StreamsHeartbeat(
 ) (Result, []topology.InternalTopic) {
 	var r Result
 	st := c.streamsStep(s, q.Group)
-	m, err := c.streamsBeat(s, st, q, from, &r)
+	m, err := c.runStreamsHeartbeat(s, st, q, from, &r)
 	if err != nil {
 		return Result{Answers: []classic.Answer{{To: to, Response: streams.Refused(q.Version, err)}}}, nil
 	}
@@ -114,23 +100,24 @@ func (c *Core) StreamsHeartbeat(
 	return r, st.Missing
 }
 
-func (c *Core) streamsBeat(
+func (c *Core) runStreamsHeartbeat(
 	s Step, st *streams.Step, q *kmsg.StreamsGroupHeartbeatRequest, from classic.Client, r *Result,
 ) (*kmsg.StreamsGroupHeartbeatResponse, *streams.Error) {
+	g := s.State.Streams(q.Group)
 	if q.MemberEpoch < 0 {
-		g, err := s.State.streamsOf(q.Group, "Group")
-		if err != nil {
-			return nil, err
+		if g == nil {
+			return nil, s.State.notFound(q.Group, streams.Protocol)
 		}
 		return g.Leave(st, q)
 	}
-	g, err := s.State.streamsOf(q.Group, "Streams group")
-	old := c.peek(s, q.Group)
-	vacant := !s.State.hasGroup(q.Group) && !s.State.isShareGroup(q.Group) || old != nil && old.State() == classic.Empty
-	if q.MemberEpoch == 0 && vacant {
+	old, inUse := c.peek(s, q.Group), s.State.inUse(q.Group)
+	switch {
+	case q.MemberEpoch == 0 && (!inUse || old != nil && old.State() == classic.Empty):
 		g = streams.New(q.Group)
-	} else if err != nil {
-		return nil, err
+	case !inUse: // Kafka has another text for this case
+		return nil, &streams.Error{Kind: kerr.GroupIDNotFound, Text: "Streams group " + q.Group + " not found."}
+	case g == nil:
+		return nil, s.State.notFound(q.Group, streams.Protocol)
 	}
 	m, err := g.Heartbeat(st, q, from)
 	if err == nil && old != nil {
@@ -150,7 +137,7 @@ func (c *Core) activateStreams(s Step) {
 	}
 }
 
-func (c *Core) streamsTimerDue(s Step) (r Result) {
+func (c *Core) fireStreamsTimer(s Step) (r Result) {
 	t, _ := c.soft.streams.timers.Pop(s.Now)
 	if g := s.State.Streams(t.Group); g != nil && g.Size() > 0 {
 		st := c.streamsStep(s, t.Group)
@@ -160,8 +147,8 @@ func (c *Core) streamsTimerDue(s Step) (r Result) {
 	return r
 }
 
-// streamsTombstones returns the records that delete a streams group without members.
-func (c *Core) streamsTombstones(g *streams.Group) []Record {
+// dropStreams discards the soft state of a streams group without members, and returns the records that delete it.
+func (c *Core) dropStreams(g *streams.Group) []Record {
 	c.soft.streams.timers.Cancel(streams.Timer{Kind: streams.InitialDelay, Group: g.ID})
 	delete(c.soft.streams.groups, g.ID)
 	return wrapStreams(g.Tombstones())
@@ -174,7 +161,7 @@ func (c *Core) deleteStreams(s Step, g *streams.Group) (Result, *kerr.Error) {
 	}
 	var r Result
 	r.deleteOffsets(s, g.ID)
-	r.Records = append(r.Records, c.streamsTombstones(g)...)
+	r.Records = append(r.Records, c.dropStreams(g)...)
 	return r, nil
 }
 
@@ -182,7 +169,7 @@ func (c *Core) deleteStreams(s Step, g *streams.Group) (Result, *kerr.Error) {
 func (c *Core) expireStreams(s Step, r *Result) (more bool) {
 	for id, g := range s.State.StreamsGroups() {
 		if left := c.expireUnread(s, id, g, r); !left && g.Size() == 0 {
-			r.Records = append(r.Records, c.streamsTombstones(g)...)
+			r.Records = append(r.Records, c.dropStreams(g)...)
 		}
 		if len(r.Records) >= expireAtOnce {
 			return true
@@ -212,13 +199,12 @@ func checkStreamsCommit(
 
 // DescribeStreams returns one row of a StreamsGroupDescribe response.
 func (s *State) DescribeStreams(img *image.Image, id string) kmsg.StreamsGroupDescribeResponseGroup {
-	g, err := s.streamsOf(id, "Group")
-	if err != nil {
-		d := kmsg.NewStreamsGroupDescribeResponseGroup()
-		d.Group, d.ErrorCode, d.ErrorMessage = id, err.Kind.Code, &err.Text
-		return d
+	if g := s.Streams(id); g != nil {
+		return g.Describe(img)
 	}
-	return g.Describe(img)
+	d, err := kmsg.NewStreamsGroupDescribeResponseGroup(), s.notFound(id, streams.Protocol)
+	d.Group, d.ErrorCode, d.ErrorMessage = id, err.Kind.Code, err.Message()
+	return d
 }
 
 // listStreams is List of the streams groups.
@@ -232,6 +218,15 @@ func (s *State) listStreams(states, types []string) (out []kmsg.ListGroupsRespon
 		if matches(states, e.GroupState) || state == streams.NotReady && matches(states, "not_ready") { // Kafka's spelling
 			out = append(out, e)
 		}
+	}
+	return out
+}
+
+// StreamsStates counts the streams groups in each state.
+func (s *State) StreamsStates() map[streams.State]int {
+	out := map[streams.State]int{}
+	for _, g := range s.StreamsGroups() {
+		out[g.State()]++
 	}
 	return out
 }

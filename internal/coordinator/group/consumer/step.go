@@ -43,6 +43,14 @@ type Error struct {
 // Error is its text.
 func (e *Error) Error() string { return e.Kind.Message + ": " + e.Text }
 
+// Message returns the text for a response, or nil. Internal errors are not explained to clients.
+func (e *Error) Message() *string {
+	if e.Text == "" || e.Kind == kerr.UnknownServerError {
+		return nil
+	}
+	return &e.Text
+}
+
 func refuse(kind *kerr.Error, format string, args ...any) *Error {
 	return &Error{Kind: kind, Text: fmt.Sprintf(format, args...)}
 }

@@ -48,12 +48,10 @@ func Validate(q *kmsg.ConsumerGroupHeartbeatRequest, assignors []string) *Error 
 // blank reports whether a string is present and has only white space.
 func blank(s *string) bool { return s != nil && strings.TrimSpace(*s) == "" }
 
-// Refused returns the response to a ConsumerGroupHeartbeat that failed. Internal errors are not explained to clients.
+// Refused returns the response to a ConsumerGroupHeartbeat that failed.
 func Refused(version int16, err *Error) *kmsg.ConsumerGroupHeartbeatResponse {
 	r := kmsg.NewPtrConsumerGroupHeartbeatResponse()
 	r.Version, r.ErrorCode = version, err.Kind.Code
-	if err.Text != "" && err.Kind != kerr.UnknownServerError {
-		r.ErrorMessage = &err.Text
-	}
+	r.ErrorMessage = err.Message()
 	return r
 }

@@ -202,7 +202,12 @@ func (w *world) failOver() {
 		if i < cleaned && (latest[r.key] != i || r.value == nil && w.chance(2)) {
 			continue
 		}
-		parsed, err := Parse(Kind(binary.BigEndian.Uint16([]byte(r.key))), []byte(r.key[2:]), r.value)
+		var body []byte
+		var version int16
+		if r.value != nil {
+			body, version = r.value[2:], int16(binary.BigEndian.Uint16(r.value))
+		}
+		parsed, err := Parse(Kind(binary.BigEndian.Uint16([]byte(r.key))), []byte(r.key[2:]), body, version)
 		if err != nil {
 			w.Fatal(err)
 		}

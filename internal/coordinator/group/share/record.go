@@ -48,9 +48,9 @@ func (r *Record) Append(k []byte) (key, value []byte) {
 	return key, value
 }
 
-// Parse reads a record from its key without the type and its value, which is nil for a tombstone. It keeps no
-// reference to either.
-func Parse(kind Kind, key, value []byte) (*Record, error) {
+// Parse reads a record from its key without the type and its value without the version, which is nil for a tombstone.
+// It keeps no reference to either.
+func Parse(kind Kind, key, body []byte, version int16) (*Record, error) {
 	r := &Record{Kind: kind}
 	var err error
 	if kind.hasMember() {
@@ -62,14 +62,11 @@ func Parse(kind Kind, key, value []byte) (*Record, error) {
 		err = k.ReadFrom(key, 0)
 		r.Group = k.GroupID
 	}
-	if err != nil || value == nil {
+	if err != nil || body == nil {
 		return r, err
 	}
-	if len(value) < 2 {
-		return nil, fmt.Errorf("value of %d bytes", len(value))
-	}
 	r.Value = newValue(kind)
-	return r, r.Value.ReadFrom(value[2:], int16(binary.BigEndian.Uint16(value)))
+	return r, r.Value.ReadFrom(body, version)
 }
 
 func newValue(kind Kind) records.Message {

@@ -103,12 +103,10 @@ func duplicateTag(tags []kmsg.StreamsGroupHeartbeatRequestClientTag) string {
 	return ""
 }
 
-// Refused returns the response to a StreamsGroupHeartbeat that failed. Internal errors are not explained to clients.
+// Refused returns the response to a StreamsGroupHeartbeat that failed.
 func Refused(version int16, err *Error) *kmsg.StreamsGroupHeartbeatResponse {
 	r := kmsg.NewPtrStreamsGroupHeartbeatResponse()
 	r.Version, r.ErrorCode, r.Status = version, err.Kind.Code, []kmsg.StreamsGroupHeartbeatResponseStatus{}
-	if err.Text != "" && err.Kind != kerr.UnknownServerError {
-		r.ErrorMessage = &err.Text
-	}
+	r.ErrorMessage = err.Message()
 	return r
 }
