@@ -20,11 +20,14 @@ type Consumers interface {
 
 // consumers is what consumer groups of KIP-848 use.
 func (n *Node) consumers() []Handler {
-	enabled := func() bool {
-		return n.Images.Image().Features().Level(image.FeatureGroup) > 0 &&
-			slices.Contains(n.Configs.Effective().List("group.coordinator.rebalance.protocols"), classic.Consumer)
-	}
+	enabled := func() bool { return n.servesProtocol(image.FeatureGroup, classic.Consumer) }
 	return []Handler{&ConsumerGroupHeartbeat{n.Groups, enabled}, &ConsumerGroupDescribe{n.Groups, enabled}}
+}
+
+// servesProtocol reports whether both its feature level and the broker's settings enable a group protocol.
+func (n *Node) servesProtocol(feature, protocol string) bool {
+	return n.Images.Image().Features().Level(feature) > 0 &&
+		slices.Contains(n.Configs.Effective().List("group.coordinator.rebalance.protocols"), protocol)
 }
 
 // ConsumerGroupHeartbeat is what members of consumer groups send (API key 68, KIP-848),

@@ -127,15 +127,20 @@ func (h *ConsumerGroupHeartbeat) rule() rule {
 		if err := c.checkGroup(kmsg.ACLOperationRead, req.Group); err != nil {
 			return err
 		}
-		for _, topic := range req.SubscribedTopicNames {
-			if err := c.checkTopic(kmsg.ACLOperationDescribe, topic); err != nil {
-				return err
-			}
-		}
-		return nil
+		return c.checkDescribeAll(req.SubscribedTopicNames)
 	}, func(req *kmsg.ConsumerGroupHeartbeatRequest, err error) kmsg.Response {
 		return &kmsg.ConsumerGroupHeartbeatResponse{Version: req.Version, ErrorCode: code(err)}
 	})
+}
+
+// checkDescribeAll returns the first denial of DESCRIBE on the topics.
+func (c *Call) checkDescribeAll(topics []string) error {
+	for _, topic := range topics {
+		if err := c.checkTopic(kmsg.ACLOperationDescribe, topic); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 var errAssignmentDenied = refuse(kerr.TopicAuthorizationFailed,

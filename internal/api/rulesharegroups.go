@@ -15,12 +15,7 @@ func (h *ShareGroupHeartbeat) rule() rule {
 		if err := h.authorize(c, kmsg.ACLOperationRead, req.GroupID); err != nil {
 			return err
 		}
-		for _, topic := range req.SubscribedTopicNames {
-			if err := c.checkTopic(kmsg.ACLOperationDescribe, topic); err != nil {
-				return err
-			}
-		}
-		return nil
+		return c.checkDescribeAll(req.SubscribedTopicNames)
 	}, refusedShareHeartbeat)
 }
 

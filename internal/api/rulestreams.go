@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -25,12 +24,8 @@ func (h *StreamsGroupHeartbeat) rule() rule {
 		if err := checkTopologyNames(topics); err != nil {
 			return err
 		}
-		return unless(c.mayDescribeAll(topics), errTopicDenied)
+		return c.checkDescribeAll(topics)
 	}, refusedStreamsHeartbeat)
-}
-
-func (c *Call) mayDescribeAll(topics []string) bool {
-	return !slices.ContainsFunc(topics, func(name string) bool { return c.checkTopic(kmsg.ACLOperationDescribe, name) != nil })
 }
 
 var errTopologyDenied = refuse(kerr.TopicAuthorizationFailed,
@@ -50,7 +45,7 @@ func (h *StreamsGroupDescribe) rule() rule {
 				rows = append(rows, refusedStreamsGroup(d.row, d.err, nil))
 			}
 			for _, g := range res.Groups {
-				if g.Topology != nil && !c.mayDescribeAll(describedTopics(g.Topology)) {
+				if g.Topology != nil && c.checkDescribeAll(describedTopics(g.Topology)) != nil {
 					g = refusedStreamsGroup(g.Group, errTopologyDenied, messageOf(errTopologyDenied))
 				}
 				rows = append(rows, g)

@@ -93,33 +93,32 @@ func (x *shareExchange) byTopic() (topics [][]*shareRow) {
 	return topics
 }
 
-// topic returns the topic of a partition that exists and that the client may read.
-func (x *shareExchange) topic(id image.PartitionID) (*image.Topic, error) {
+// checkAccess refuses a partition that does not exist or that the client may not read.
+func (x *shareExchange) checkAccess(id image.PartitionID) error {
 	t, ok := x.h.Images.Image().TopicByID(id.Topic)
 	if !ok {
-		return nil, kerr.UnknownTopicID
+		return kerr.UnknownTopicID
 	}
 	if x.c.authorizer != nil {
-		err, checked := x.access[t.ID]
-		if !checked {
-			if err = x.c.checkTopic(kmsg.ACLOperationRead, t.Name); x.access == nil {
-				x.access = map[uuid.UUID]error{}
-			}
-			x.access[t.ID] = err
+		if x.access == nil {
+			x.access = map[uuid.UUID]error{}
 		}
-		if err != nil {
-			return nil, err
+		if _, checked := x.access[t.ID]; !checked {
+			x.access[t.ID] = x.c.checkTopic(kmsg.ACLOperationRead, t.Name)
+		}
+		if err := x.access[t.ID]; err != nil {
+			return err
 		}
 	}
 	if _, ok := t.Partition(id.Partition); !ok {
-		return nil, errUnknownPartition
+		return errUnknownPartition
 	}
-	return t, nil
+	return nil
 }
 
 // resolve returns the replica of a partition that the client may read and that this broker leads.
 func (x *shareExchange) resolve(id image.PartitionID) (*partition.Replica, error) {
-	if _, err := x.topic(id); err != nil {
+	if err := x.checkAccess(id); err != nil {
 		return nil, err
 	}
 	r, err := x.h.Replicas.Replica(id.Topic, id.Partition)
@@ -155,10 +154,8 @@ func (x *shareExchange) leaderHint(id image.PartitionID, codes ...int16) (leader
 		return 0, 0
 	}
 	leader, epoch = partition.None, partition.None
-	if t, ok := x.h.Images.Image().TopicByID(id.Topic); ok {
-		if p, ok := t.Partition(id.Partition); ok {
-			leader, epoch = p.Leader, p.LeaderEpoch
-		}
+	if p := x.h.Images.Image().Partition(id); p != nil {
+		leader, epoch = p.Leader, p.LeaderEpoch
 	}
 	// A replica takes its role just before the image is published.
 	if r, err := x.h.Replicas.Replica(id.Topic, id.Partition); err == nil {

@@ -20,7 +20,7 @@ type StreamsGroupDescribe struct {
 // Key is StreamsGroupDescribe.
 func (*StreamsGroupDescribe) Key() kmsg.Key { return kmsg.StreamsGroupDescribe }
 
-// Handle asks the coordinator.
+// Handle calls the coordinator for each group.
 func (h *StreamsGroupDescribe) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
 	req := as[*kmsg.StreamsGroupDescribeRequest](r)
 	res := responseTo[*kmsg.StreamsGroupDescribeResponse](r)

@@ -1,12 +1,8 @@
 package api
 
 import (
-	"cmp"
 	"context"
-	"fmt"
-	"slices"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -15,7 +11,6 @@ import (
 	"weir/internal/coordinator/group/streams"
 	"weir/internal/coordinator/group/streams/topology"
 	"weir/internal/metadata/image"
-	"weir/internal/metadata/quorum"
 	"weir/internal/protocol/wire"
 )
 
@@ -29,10 +24,7 @@ type StreamsGroups interface {
 
 // streamsGroups returns the handlers of streams groups.
 func (n *Node) streamsGroups() []Handler {
-	enabled := func() bool {
-		return n.Images.Image().Features().Level(image.FeatureStreams) > 0 &&
-			slices.Contains(n.Configs.Effective().List("group.coordinator.rebalance.protocols"), streams.Protocol)
-	}
+	enabled := func() bool { return n.servesProtocol(image.FeatureStreams, streams.Protocol) }
 	return []Handler{&StreamsGroupHeartbeat{n.Groups, n.Controller, enabled}, &StreamsGroupDescribe{n.Groups, enabled}}
 }
 
@@ -50,7 +42,7 @@ type StreamsGroupHeartbeat struct {
 // Key is StreamsGroupHeartbeat.
 func (*StreamsGroupHeartbeat) Key() kmsg.Key { return kmsg.StreamsGroupHeartbeat }
 
-// Handle asks the coordinator, and then the controller if topics are missing.
+// Handle calls the coordinator, and then the controller if topics are missing.
 func (h *StreamsGroupHeartbeat) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
 	req := as[*kmsg.StreamsGroupHeartbeatRequest](r)
 	if !h.Enabled() {
@@ -63,7 +55,7 @@ func (h *StreamsGroupHeartbeat) Handle(ctx context.Context, c *Call, r kmsg.Requ
 	for i := range res.Status {
 		s := &res.Status[i]
 		if s.StatusCode == int8(topology.MissingInternalTopics) {
-			s.StatusDetail += h.create(ctx, c, missing)
+			s.StatusDetail += h.createTopics(ctx, c, missing)
 		}
 		if len(s.StatusDetail) > wire.MaxString {
 			s.StatusDetail = strings.ToValidUTF8(s.StatusDetail[:wire.MaxString], "")
@@ -78,108 +70,4 @@ func refusedStreamsHeartbeat(req *kmsg.StreamsGroupHeartbeatRequest, err error) 
 		res.ErrorMessage = messageOf(err)
 	}
 	return res
-}
-
-// topologyTopics returns the distinct topics that a topology names, in their order.
-func topologyTopics(t *kmsg.StreamsGroupHeartbeatRequestTopology) (names []string) {
-	if t == nil {
-		return nil
-	}
-	for i := range t.Subtopologies {
-		s := &t.Subtopologies[i]
-		names = append(append(names, s.SourceTopics...), s.RepartitionSinkTopics...)
-		names = appendTopicNames(appendTopicNames(names, s.RepartitionSourceTopics), s.StateChangelogTopics)
-	}
-	seen := map[string]bool{}
-	return slices.DeleteFunc(names, func(name string) (repeated bool) {
-		repeated, seen[name] = seen[name], true
-		return repeated
-	})
-}
-
-func appendTopicNames(names []string, topics []kmsg.TopicInfo) []string {
-	for i := range topics {
-		names = append(names, topics[i].Topic)
-	}
-	return names
-}
-
-func checkTopologyNames(names []string) error {
-	var reserved, invalid []string
-	for _, name := range names {
-		if internal(name) {
-			reserved = append(reserved, name)
-		} else if !validTopicName(name) {
-			invalid = append(invalid, name)
-		}
-	}
-	switch {
-	case len(reserved) > 0:
-		return refuse(kerr.StreamsInvalidTopology,
-			"Use of Kafka internal topics "+strings.Join(reserved, ",")+" in a Kafka Streams topology is prohibited.")
-	case len(invalid) > 0:
-		return refuse(kerr.StreamsInvalidTopology, "Topic names "+strings.Join(invalid, ",")+" are not valid topic names.")
-	}
-	return nil
-}
-
-// internalTopicsWait bounds how long the creation of topics delays a heartbeat. The next heartbeat tries again.
-const internalTopicsWait = 2 * time.Second
-
-// create creates missing internal topics. It returns the text to add to their status, which is empty if nothing failed.
-func (h *StreamsGroupHeartbeat) create(ctx context.Context, c *Call, missing []topology.InternalTopic) string {
-	var forbidden []string
-	for i := range missing {
-		if c.checkCreate(missing[i].Name) != nil {
-			forbidden = append(forbidden, missing[i].Name)
-		}
-	}
-	if len(forbidden) > 0 {
-		return "; Unauthorized to CREATE on topics " + strings.Join(forbidden, ", ") + "."
-	}
-	req := internalTopicsRequest(missing)
-	ctx, cancel := context.WithTimeout(quorum.OnBehalf(ctx, c.origin()), internalTopicsWait)
-	defer cancel()
-	res, err := h.Controller.Do(ctx, req)
-	if err != nil {
-		res = errorResponse(req, err)
-	}
-	var failures []string
-	for _, t := range res.(*kmsg.CreateTopicsResponse).Topics {
-		if t.ErrorCode == 0 || t.ErrorCode == kerr.TopicAlreadyExists.Code {
-			continue
-		}
-		cause := kerr.TypedErrorForCode(t.ErrorCode).Description
-		if t.ErrorMessage != nil && *t.ErrorMessage != "" {
-			cause = *t.ErrorMessage
-		}
-		failures = append(failures, t.Topic+" ("+cause+")")
-	}
-	const shown = 3
-	switch {
-	case len(failures) == 0:
-		return ""
-	case len(failures) > shown:
-		return fmt.Sprintf("; Creation failed: %s and %d more.", strings.Join(failures[:shown], ", "), len(failures)-shown)
-	}
-	return "; Creation failed: " + strings.Join(failures, ", ") + "."
-}
-
-// internalTopicsRequest asks for as many of the topics as a controller creates at once, but at least one.
-func internalTopicsRequest(missing []topology.InternalTopic) *kmsg.CreateTopicsRequest {
-	req := kmsg.NewPtrCreateTopicsRequest()
-	req.Version, req.TimeoutMillis = req.MaxVersion(), int32(internalTopicsWait.Milliseconds())
-	partitions := 0
-	for i, topic := range missing {
-		if partitions += int(topic.Partitions); partitions > maxCreated && i > 0 {
-			break
-		}
-		t := kmsg.NewCreateTopicsRequestTopic()
-		t.Topic, t.NumPartitions, t.ReplicationFactor = topic.Name, topic.Partitions, cmp.Or(topic.ReplicationFactor, -1)
-		for _, c := range topic.TopicConfigs {
-			t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: c.Key, Value: new(c.Value)})
-		}
-		req.Topics = append(req.Topics, t)
-	}
-	return req
 }

@@ -40,7 +40,7 @@ func TestInternalTopicsNeedTheClientsRights(t *testing.T) {
 	r := newSecuredRig(t)
 	h := &StreamsGroupHeartbeat{}
 	detail := func() string {
-		return h.create(t.Context(), r.callAs("alice", h.Key().Request()), []topology.InternalTopic{{Name: "a"}, {Name: "b"}})
+		return h.createTopics(t.Context(), r.callAs("alice", h.Key().Request()), []topology.InternalTopic{{Name: "a"}, {Name: "b"}})
 	}
 	r.grants.allow("alice", "CREATE TOPIC a")
 	if got := detail(); got != "; Unauthorized to CREATE on topics b." { // there is no controller to ask

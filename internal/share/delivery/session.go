@@ -110,9 +110,7 @@ func (s *Session) Update(add, forget []image.PartitionID) error {
 func (s *Session) countUnknown() (n int) {
 	img := s.m.o.Image()
 	for _, sl := range s.slots {
-		if t, ok := img.TopicByID(sl.id.Topic); !ok {
-			n++
-		} else if _, ok := t.Partition(sl.id.Partition); !ok {
+		if img.Partition(sl.id) == nil {
 			n++
 		}
 	}
