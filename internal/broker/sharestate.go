@@ -17,14 +17,9 @@ import (
 func (b *Broker) openShareState() {
 	s, logger := b.o.Static, b.log(loggers.Coordinator)
 	settings := s.ShareCoordinator()
-	codec, err := offsetsCodec(settings.Codec)
-	if err != nil { // earlier releases started with any value
-		logger.Warn("share.coordinator.state.topic.compression.codec is not 0 (none) to 4 (zstd); using none", "value", settings.Codec)
-		codec = batch.None
-	}
 	topic := api.NewCoordinated(nil, shareStateTopic(s))
 	b.shareState = sharestore.New(sharestore.Options{
-		Config: settings, Compression: codec, NodeID: b.o.Node.NodeID, RetryFor: ms(int64(s.Int("request.timeout.ms"))),
+		Config: settings, Compression: batch.Codec(settings.Codec), NodeID: b.o.Node.NodeID, RetryFor: ms(int64(s.Int("request.timeout.ms"))),
 		Image:       func() *image.Image { return b.quorum.Images().Image() },
 		CreateTopic: func() { topic.CreateTopic(b.quorum.Images(), b.quorum, logger) },
 		Connect:     func(node int32, clientID string) coordinator.Node { return b.connect(node, clientID) },

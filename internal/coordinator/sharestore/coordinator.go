@@ -1,13 +1,9 @@
 package sharestore
 
 import (
-	"context"
 	"log/slog"
-	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/internal/base/clock"
 	"weir/internal/config"
@@ -133,111 +129,13 @@ func (c *Coordinator) partitionExists(topic uuid.UUID, partition int32) bool {
 	if img == nil {
 		img = c.o.Image()
 	}
-	t, ok := img.TopicByID(topic)
-	return ok && partition >= 0 && int(partition) < t.NumPartitions()
+	return img.Partition(image.PartitionID{Topic: topic, Partition: partition}) != nil
 }
 
 func (c *Coordinator) step(v view) sharestate.Step {
 	return sharestate.Step{
 		State: v.State, NowMs: v.Now.UnixMilli(), NextOffset: v.NextOffset, UpdatesPerSnapshot: c.o.Config.UpdatesPerSnapshot, Exists: c.exists,
 	}
-}
-
-// Serve runs requests from another broker, in their order, and returns their results.
-func (c *Coordinator) Serve(ctx context.Context, reqs []sharestate.Request) []sharestate.Result {
-	return gather(ctx, c.o.Clock, len(reqs), func(i int, done func(sharestate.Result)) {
-		c.submit(c.Partition(reqs[i].Key.String()), &reqs[i], done)
-	})
-}
-
-// submit runs a request on a partition of the topic. It calls done once: after the commit, on an error, or after
-// share.coordinator.write.timeout.ms. In the last case the records may still be committed.
-func (c *Coordinator) submit(id int32, r *sharestate.Request, done func(sharestate.Result)) {
-	w := &waiter{c: c, request: r, done: done, began: c.o.Clock.Now()}
-	c.rt.Submit(id, "share state", w.decide, w.complete)
-	// Without other replicas the request is complete by now, and needs no timer.
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if !w.finished {
-		w.timer = c.o.Clock.AfterFunc(c.o.Config.WriteTimeout, func() { w.finish(sharestate.Failure(kerr.CoordinatorNotAvailable)) })
-	}
-}
-
-// waiter is a request that waits for its commit.
-type waiter struct {
-	c       *Coordinator
-	request *sharestate.Request
-	began   time.Time
-	done    func(sharestate.Result)
-	result  sharestate.Result // used in the partition's loop only
-
-	mu       sync.Mutex
-	finished bool
-	timer    clock.Timer
-}
-
-func (w *waiter) decide(_ stateless, v view) (r result, _ error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if !w.finished { // after a timeout the request belongs to the caller again
-		r.Records, w.result = w.c.step(v).Decide(w.request)
-	}
-	return r, nil
-}
-
-func (w *waiter) complete(_ any, err error) {
-	if err == nil {
-		w.finish(w.result)
-		return
-	}
-	failure := sharestate.Failure(coordinator.KindOf(err))
-	if failure.Err == kerr.UnknownServerError {
-		failure.Message = err.Error()
-	}
-	w.finish(failure)
-}
-
-func (w *waiter) finish(r sharestate.Result) {
-	w.mu.Lock()
-	again, timer := w.finished, w.timer
-	w.finished = true
-	w.mu.Unlock()
-	if again {
-		return
-	}
-	if timer != nil {
-		timer.Stop()
-	}
-	if w.request.Op == sharestate.OpWrite && r.Err == nil {
-		w.c.writes.Add(1)
-		w.c.writeTime.Add(int64(w.c.o.Clock.Now().Sub(w.began)))
-	}
-	w.done(r)
-}
-
-// gather starts n operations and waits for their results. If ctx ends first, all of them count as failed.
-func gather(ctx context.Context, c clock.Clock, n int, start func(i int, done func(sharestate.Result))) []sharestate.Result {
-	if n == 0 {
-		return nil
-	}
-	results, finished := make([]sharestate.Result, n), make(chan struct{})
-	var count atomic.Int64
-	for i := range n {
-		start(i, func(r sharestate.Result) {
-			results[i] = r
-			if count.Add(1) == int64(n) {
-				close(finished)
-			}
-		})
-	}
-	if _, err := clock.Receive(ctx, c, finished, nil); err != nil {
-		failed := make([]sharestate.Result, n) // results is still being written
-		for i := range failed {
-			failed[i] = sharestate.Failure(kerr.CoordinatorNotAvailable)
-		}
-		return failed
-	}
-	return results
 }
 
 // Stats holds the coordinator's metrics.

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// StatusCode is the protocol's code of a condition that a member is told of.
+// StatusCode is the protocol's code of a condition in a heartbeat response.
 type StatusCode int8
 
 // The status codes.
@@ -50,7 +50,6 @@ type resolver struct {
 }
 
 // Resolve derives the layout. partitions returns a topic's partition count, or 0 if it does not exist.
-// An error is of type [Invalid].
 func (t *Topology) Resolve(partitions func(topic string) int32) (Layout, error) {
 	if t.defect != nil {
 		return Layout{}, t.defect
@@ -164,7 +163,7 @@ func (r *resolver) countTasks() ([]int32, error) {
 		s := &r.Subtopologies[i]
 		names := Inputs(s)
 		if len(names) == 0 {
-			return nil, invalid("No source topics found for subtopology %s", s.SubtopologyID)
+			return nil, fmt.Errorf("No source topics found for subtopology %s", s.SubtopologyID)
 		}
 		for _, name := range names {
 			tasks[i] = max(tasks[i], r.count(name))
@@ -173,9 +172,9 @@ func (r *resolver) countTasks() ([]int32, error) {
 	}
 	switch {
 	case total > MaxTasks:
-		return nil, invalid("The topology has %d tasks, which exceeds the limit of %d.", total, MaxTasks)
+		return nil, fmt.Errorf("The topology has %d tasks, which exceeds the limit of %d.", total, MaxTasks)
 	case inputs > MaxInputs:
-		return nil, invalid("The tasks of the topology have %d inputs, which exceeds the limit of %d.", inputs, MaxInputs)
+		return nil, fmt.Errorf("The tasks of the topology have %d inputs, which exceeds the limit of %d.", inputs, MaxInputs)
 	}
 	for i := range r.Subtopologies {
 		for _, topic := range r.Subtopologies[i].StateChangelogTopics {

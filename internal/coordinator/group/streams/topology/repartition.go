@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"errors"
 	"maps"
 	"slices"
 
@@ -68,12 +69,12 @@ func (r *resolver) checkSized() error {
 	const failed = "Failed to compute number of partitions for all repartition topics"
 	for i := range r.Subtopologies {
 		if slices.ContainsFunc(r.Subtopologies[i].RepartitionSinkTopics, func(name string) bool { return r.wanted[name] == 0 }) {
-			return invalid(failed + ". There may be loops in the topology that cannot be resolved.")
+			return errors.New(failed + ". There may be loops in the topology that cannot be resolved.")
 		}
 	}
 	for i := range r.Subtopologies {
 		if slices.ContainsFunc(r.Subtopologies[i].RepartitionSourceTopics, func(t InternalTopic) bool { return r.wanted[t.Name] == 0 }) {
-			return invalid(failed + ", because a repartition source topic is never used as a sink topic.")
+			return errors.New(failed + ", because a repartition source topic is never used as a sink topic.")
 		}
 	}
 	return nil

@@ -2,11 +2,13 @@
 // topics that exist.
 //
 // A [Topology] is immutable. [Topology.Resolve] returns its [Layout] in O(n log n) for n entries, also if it has cycles.
+// Clients see the texts of its errors.
 package topology
 
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -92,31 +94,23 @@ func (t *Topology) encode() []byte {
 	return (&records.StreamsGroupTopologyValue{Epoch: t.Epoch, Subtopologies: t.Subtopologies}).AppendTo(nil, 0)
 }
 
-// Invalid is the text with which a topology is refused.
-type Invalid string
-
-// Error returns the text.
-func (e Invalid) Error() string { return string(e) }
-
-func invalid(format string, args ...any) error { return Invalid(fmt.Sprintf(format, args...)) }
-
 func (t *Topology) check() error {
 	if t.Epoch < 0 {
-		return invalid("Topology epoch must be non-negative.")
+		return errors.New("Topology epoch must be non-negative.")
 	}
 	for i := range t.Subtopologies {
 		s := &t.Subtopologies[i]
 		if i > 0 && s.SubtopologyID == t.Subtopologies[i-1].SubtopologyID {
-			return invalid("Subtopology %s is defined twice.", s.SubtopologyID)
+			return fmt.Errorf("Subtopology %s is defined twice.", s.SubtopologyID)
 		}
 		for _, topic := range s.RepartitionSourceTopics {
 			if topic.Partitions < 0 {
-				return invalid("Repartition topic %s has a negative partition count.", topic.Name)
+				return fmt.Errorf("Repartition topic %s has a negative partition count.", topic.Name)
 			}
 		}
 		for _, g := range s.CopartitionGroups {
 			if outside(g.SourceTopics, len(s.SourceTopics)) || outside(g.RepartitionSourceTopics, len(s.RepartitionSourceTopics)) {
-				return invalid("A copartition group of subtopology %s refers to a topic that is not in its lists.", s.SubtopologyID)
+				return fmt.Errorf("A copartition group of subtopology %s refers to a topic that is not in its lists.", s.SubtopologyID)
 			}
 		}
 	}
@@ -133,12 +127,12 @@ func CheckRequest(q *kmsg.StreamsGroupHeartbeatRequestTopology) error {
 	for i := range q.Subtopologies {
 		s := &q.Subtopologies[i]
 		if len(s.SubtopologyID) > MaxIDBytes {
-			return invalid("A subtopology id exceeds the limit of %d bytes.", MaxIDBytes)
+			return fmt.Errorf("A subtopology id exceeds the limit of %d bytes.", MaxIDBytes)
 		}
 		entries += len(s.SourceTopics) + len(s.RepartitionSinkTopics)
 		for _, topic := range s.StateChangelogTopics {
 			if topic.NumPartitions != 0 {
-				return invalid("Changelog topic %s must have an undefined partition count, but it is set to %d.", topic.Topic, topic.NumPartitions)
+				return fmt.Errorf("Changelog topic %s must have an undefined partition count, but it is set to %d.", topic.Topic, topic.NumPartitions)
 			}
 			entries += 1 + len(topic.Configs)
 		}
@@ -150,7 +144,7 @@ func CheckRequest(q *kmsg.StreamsGroupHeartbeatRequestTopology) error {
 		}
 	}
 	if entries > MaxEntries {
-		return invalid("The topology has %d entries, which exceeds the limit of %d.", entries, MaxEntries)
+		return fmt.Errorf("The topology has %d entries, which exceeds the limit of %d.", entries, MaxEntries)
 	}
 	return nil
 }
