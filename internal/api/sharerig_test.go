@@ -39,7 +39,9 @@ func (s *shareStore) start(partition int32) int64 {
 }
 
 func (s *shareStore) Read(key sharestate.Key, _ int32, done func(sharestate.Result)) {
-	s.change(func() { done(sharestate.Result{Err: s.failure, StateEpoch: s.epoch, StartOffset: s.starts[key.Partition]}) })
+	s.change(func() {
+		done(sharestate.Result{Err: s.failure, StateEpoch: s.epoch, StartOffset: s.starts[key.Partition]})
+	})
 }
 
 func (s *shareStore) Write(u sharestate.Update, done func(sharestate.Result)) {
