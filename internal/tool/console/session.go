@@ -27,6 +27,7 @@ type session struct {
 	started  time.Time
 	used     time.Time
 	expiry   *time.Timer
+	expired  bool // its cookie is refused, but its background work may finish
 }
 
 // sessions are the users who have signed in. Their credentials exist only in memory.
@@ -65,8 +66,8 @@ func (all *sessions) add(id *web.Identity) (cookie string, err error) {
 		return "", errTooManySessions
 	}
 	cookie = rand.Text()
-	now := time.Now()
-	all.byKey[keyOf(cookie)] = &session{identity: id, started: now, used: now, expiry: time.AfterFunc(sessionIdleTimeout, func() { all.end(cookie) })}
+	now, key := time.Now(), keyOf(cookie)
+	all.byKey[key] = &session{identity: id, started: now, used: now, expiry: time.AfterFunc(sessionIdleTimeout, func() { all.expire(key) })}
 	return cookie, nil
 }
 
@@ -75,12 +76,24 @@ func (all *sessions) use(cookie string) *web.Identity {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	s := all.byKey[keyOf(cookie)]
-	if s == nil {
+	if s == nil || s.expired {
 		return nil
 	}
 	s.used = time.Now()
 	s.expiry.Reset(min(sessionIdleTimeout, sessionLifetime-time.Since(s.started)))
 	return s.identity
+}
+
+// expire ends a session. A rebalance that it has started may continue up to the session's lifetime.
+func (all *sessions) expire(key sessionKey) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if s := all.byKey[key]; s != nil && s.identity.Working() && time.Since(s.started) < sessionLifetime {
+		s.expired = true
+		s.expiry.Reset(time.Minute)
+		return
+	}
+	all.endLocked(key)
 }
 
 func (all *sessions) end(cookie string) {

@@ -119,7 +119,9 @@ func (s *Server) signIn(w http.ResponseWriter, r *http.Request) {
 	}
 	s.throttle.succeed(key)
 	s.options.Logger.Info("console sign-in", "principal", principal, "remote", r.RemoteAddr, "mechanism", form.mechanism)
-	s.sessions.end(s.cookie(r))
+	if earlier := s.cookie(r); s.sessions.use(earlier) != nil { // an expired one may still be finishing its work
+		s.sessions.end(earlier)
+	}
 	s.setCookie(w, cookie)
 	redirect(w, form.next)
 }

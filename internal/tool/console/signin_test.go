@@ -163,6 +163,28 @@ func TestSessionsExpire(t *testing.T) {
 	})
 }
 
+func TestExpiredSessionFinishesItsWork(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		all, id := newSessions(), newTestIdentity("alice")
+		defer all.close()
+		cookie, err := all.add(id)
+		check(t, err)
+		finish := make(chan struct{})
+		check(t, id.Go(func(_ context.Context, c *client.Client) {
+			c.Close() // or it would dial to refresh its metadata
+			<-finish
+		}))
+		time.Sleep(sessionIdleTimeout + time.Minute)
+		if all.use(cookie) != nil || isClosed(id) {
+			t.Error("the cookie still works, or the work was cancelled")
+		}
+		close(finish)
+		if time.Sleep(2 * time.Minute); !isClosed(id) {
+			t.Error("the session has outlived its work")
+		}
+	})
+}
+
 func TestSessionsAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all := newSessions()

@@ -8,6 +8,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -41,6 +42,8 @@ type Identity struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	active sync.WaitGroup // requests and background work
+
+	background atomic.Int32 // calls of Go in progress
 
 	mu      sync.Mutex
 	client  *client.Client // nil while idle
@@ -77,8 +80,10 @@ func (id *Identity) Go(work func(ctx context.Context, c *client.Client)) error {
 	if err != nil {
 		return err
 	}
+	id.background.Add(1)
 	go func() {
 		defer release()
+		defer id.background.Add(-1)
 		defer func() { // as net/http does for handlers: the console may share its process with a broker
 			if v := recover(); v != nil {
 				id.logger.Error("background work of the console panicked", "panic", v, "stack", string(debug.Stack()))
@@ -88,6 +93,9 @@ func (id *Identity) Go(work func(ctx context.Context, c *client.Client)) error {
 	}()
 	return nil
 }
+
+// Working reports whether work that Go has started is still running.
+func (id *Identity) Working() bool { return id.background.Load() > 0 }
 
 type stateKey[T any] struct{}
 
