@@ -23,6 +23,8 @@ type ShareCoordinator interface {
 type InitializeShareGroupState struct{ shareStateAPI }
 
 // ReadShareGroupState returns the state of share partitions to their leader and fences earlier leaders (API key 84), version 0.
+//
+// Unlike in Apache Kafka, an unchanged leader epoch is stored again after an initialization.
 type ReadShareGroupState struct{ shareStateAPI }
 
 // WriteShareGroupState stores changes to the state of share partitions (API key 85), versions 0–1.

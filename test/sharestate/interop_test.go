@@ -12,10 +12,12 @@ import (
 	"weir/test/testnode"
 )
 
-// randomScript returns requests for which the two systems do not differ on purpose: start offsets never fall.
+// randomScript returns requests for which the two systems do not differ on purpose: start offsets never fall, and no leader
+// epoch reads a share partition both before and after an initialization.
 func randomScript(seed uint64, lines int, starts map[string]int) string {
 	random := rand.New(rand.NewPCG(seed, 0))
 	var out strings.Builder
+	inits, firstRead := map[string]int{}, map[string]int{} // firstRead: by key and leader epoch, the initializations before it
 	for i := range lines {
 		key := fmt.Sprintf("r%d | %s %d", random.IntN(2), []string{"t", "u"}[random.IntN(2)], random.IntN(2))
 		epoch := int(seed)*100 + i/40
@@ -25,8 +27,15 @@ func randomScript(seed uint64, lines int, starts map[string]int) string {
 			fmt.Fprintf(&out, "delete %s\n", key)
 		case n < 10:
 			starts[key] += random.IntN(5)
+			inits[key]++
 			fmt.Fprintf(&out, "init %s state=%d start=%d\n", key, state, starts[key])
 		case n < 30:
+			reader := fmt.Sprint(key, " ", leader)
+			if before, ok := firstRead[reader]; !ok {
+				firstRead[reader] = inits[key]
+			} else if before < inits[key] {
+				leader = -1
+			}
 			fmt.Fprintf(&out, "read %s leader=%d\n", key, leader)
 		case n < 40:
 			fmt.Fprintf(&out, "summary %s\n", key)

@@ -80,8 +80,9 @@ func (s Step) initialize(r *Request, e *entry) []Record {
 }
 
 // read stores a new leader's epoch, which fences the writes of earlier leaders. A write never raises that epoch.
+// After an initialization it is stored again, because the records that held it can then be pruned.
 func (s Step) read(r *Request, e *entry) (recs []Record, _ Result) {
-	if r.LeaderEpoch != Unset && r.LeaderEpoch > e.leaderFence {
+	if r.LeaderEpoch != Unset && r.LeaderEpoch > e.LeaderEpoch {
 		recs = s.change(r.Key, e, Value{LeaderEpoch: r.LeaderEpoch, StartOffset: e.StartOffset, DeliveryCompleteCount: e.DeliveryCompleteCount})
 	}
 	return recs, Result{StateEpoch: e.StateEpoch, StartOffset: e.StartOffset, Batches: e.Batches}
@@ -139,9 +140,19 @@ func (s Step) SnapshotCold(age time.Duration) (recs []Record) {
 }
 
 // DeleteTopics returns tombstones for all share partitions of the topics.
-func (s Step) DeleteTopics(deleted map[uuid.UUID]bool) (recs []Record) {
+func (s Step) DeleteTopics(deleted map[uuid.UUID]bool) []Record {
+	return s.deleteWhere(func(k Key) bool { return deleted[k.Topic] })
+}
+
+// DeleteOrphans returns tombstones for the share partitions whose partition does not exist. Exists must be at least as
+// recent as all records.
+func (s Step) DeleteOrphans() []Record {
+	return s.deleteWhere(func(k Key) bool { return !s.Exists(k.Topic, k.Partition) })
+}
+
+func (s Step) deleteWhere(gone func(Key) bool) (recs []Record) {
 	for k := range s.State.all() {
-		if deleted[k.Topic] {
+		if gone(k) {
 			recs = s.add(recs, KindTombstone, k, Value{})
 		}
 	}

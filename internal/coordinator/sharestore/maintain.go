@@ -66,7 +66,34 @@ func (c *Coordinator) snapshotCold(id int32) {
 	}, func(_ any, err error) { c.logJobFailure("cannot snapshot cold share partitions", id, err) })
 }
 
+// deleteOrphans catches up on topics that were deleted while the partition had no leader or too few replicas.
+func (c *Coordinator) deleteOrphans(id int32) {
+	c.rt.Submit(id, "delete orphaned share state", func(_ stateless, v view) (result, error) {
+		if !c.appliedCovers(id) {
+			return result{}, nil
+		}
+		return result{Records: c.step(v).DeleteOrphans()}, nil
+	}, func(_ any, err error) { c.logJobFailure("cannot delete the share state of deleted topics", id, err) })
+}
+
+// appliedCovers reports whether the image of Apply includes this broker's election for a partition. It then includes the
+// creation of every topic that an earlier leader stored state for, so a missing topic has been deleted.
+func (c *Coordinator) appliedCovers(id int32) bool {
+	img := c.applied.Load()
+	epoch, err := c.rt.Epoch(id)
+	if img == nil || err != nil {
+		return false
+	}
+	t, ok := img.Topic(Topic)
+	if !ok {
+		return false
+	}
+	p, ok := t.Partition(id)
+	return ok && p.LeaderEpoch >= epoch
+}
+
 func (c *Coordinator) prune(id int32) {
+	c.deleteOrphans(id)
 	c.logJobFailure("cannot delete redundant records", id, c.deleteRedundant(id))
 }
 

@@ -1,6 +1,7 @@
 package sharestore
 
 import (
+	"slices"
 	"strconv"
 
 	"weir/internal/base/clock"
@@ -22,6 +23,9 @@ func (c *Client) connect(node int32) coordinator.Node {
 
 // deliver sends one request, for the oldest waiting call and all that fit in with it, and returns the other calls.
 func (c *Client) deliver(n coordinator.Node, waiting []*call) (later []*call) {
+	if waiting = c.dropEnded(waiting); len(waiting) == 0 {
+		return nil
+	}
 	reqs, sent, later := nextRequest(waiting)
 	// The coordinator responds within its own write timeout unless it is gone.
 	ctx, cancel := clock.WithTimeout(c.life, c.o.Clock, min(2*c.o.Config.WriteTimeout, c.o.RetryFor))
@@ -42,6 +46,18 @@ func (c *Client) deliver(n coordinator.Node, waiting []*call) (later []*call) {
 		k.settle(r)
 	}
 	return later
+}
+
+// dropEnded fails the calls that were canceled or have run out of time behind other requests, and returns the rest.
+func (c *Client) dropEnded(waiting []*call) []*call {
+	now := c.o.Clock.Now()
+	return slices.DeleteFunc(waiting, func(k *call) bool {
+		ended := k.abandoned() || now.After(k.deadline)
+		if ended {
+			k.done(unavailable("The call ended while it waited for earlier requests to the share coordinator."))
+		}
+		return ended
+	})
 }
 
 // nextRequest selects the calls with the operation and group of the first. A response has one row for each

@@ -1,8 +1,10 @@
 package sharestore
 
 import (
+	"context"
 	"reflect"
 	"slices"
+	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -172,5 +174,68 @@ func TestStopEndsWaitingCalls(t *testing.T) {
 			r.Fatal("the call still waits")
 		}
 		r.expect(kerr.CoordinatorNotAvailable, <-result, <-writeAsync(r.local.Client, accept(key0, 1)))
+	})
+}
+
+func TestLeaderFenceSurvivesAResetAndPruning(t *testing.T) {
+	inRig(t, func(r *rig) {
+		r.ready()
+		r.expect(nil, read(r.remote, key0, 7))
+		r.expect(nil, r.remote.Initialize(r.Context(), []sharestate.Init{{Key: key0}, {Key: key1}})...)
+		r.expect(nil, read(r.remote, key0, 7))
+		if time.Sleep(2 * time.Minute); r.replica.Log().LogStart() != 3 {
+			r.Fatalf("the log starts at %d, not at the reset", r.replica.Log().LogStart())
+		}
+		r.lead(1)
+		r.expect(kerr.FencedLeaderEpoch, read(r.remote, key0, 6))
+	})
+}
+
+func TestMissedTopicDeletionIsCaughtUp(t *testing.T) {
+	inRig(t, func(r *rig) {
+		r.ready()
+		kept := sharestate.Key{Group: "g", Topic: uuid.UUID{15: 96}}
+		r.createTopic("kept", kept.Topic, 1)
+		r.expect(nil, r.remote.Initialize(r.Context(), []sharestate.Init{{Key: kept}})...)
+		r.local.LeadsNot(r.replica)
+		r.change(&records.RemoveTopicRecord{TopicID: topicID})
+		r.lead(1)
+		if time.Sleep(2 * time.Minute); r.local.Stats().SharePartitions != 3 {
+			r.Fatal("state was deleted by an image that is older than the leadership")
+		}
+		election := records.NewPartitionChangeRecord()
+		election.TopicID, election.PartitionID, election.Leader = stateID, 0, 1
+		for range r.epoch + 1 { // the image begins at -1
+			r.change(&election)
+		}
+		if time.Sleep(2 * time.Minute); r.local.Stats().SharePartitions != 1 {
+			r.Errorf("%d share partitions are left", r.local.Stats().SharePartitions)
+		}
+		r.expect(nil, read(r.remote, kept, 0))
+	})
+}
+
+// Requests to one broker go one at a time, and each of these waits for the write timeout.
+func TestQueuedCallsEndWhenCanceledOrOverdue(t *testing.T) {
+	inRig(t, func(r *rig) {
+		r.ready()
+		r.lead(1, 2)
+		var inits []sharestate.Init
+		for i := range 100 {
+			inits = append(inits, sharestate.Init{Key: sharestate.Key{Group: strconv.Itoa(i), Topic: topicID}})
+		}
+		began := time.Now()
+		r.expect(kerr.CoordinatorNotAvailable, r.remote.Initialize(r.Context(), inits)...)
+		if took := time.Since(began); took > 41*time.Second {
+			r.Errorf("gave up after %v on the test's clock", took)
+		}
+
+		ctx, cancel := context.WithTimeout(r.Context(), time.Second)
+		defer cancel()
+		before := r.requests.Load()
+		r.expect(kerr.CoordinatorNotAvailable, r.remote.Initialize(ctx, inits)...)
+		if time.Sleep(time.Hour); r.requests.Load() > before+lanes {
+			r.Errorf("%d requests for canceled calls", r.requests.Load()-before)
+		}
 	})
 }
