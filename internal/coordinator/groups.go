@@ -69,7 +69,9 @@ func NewGroups(o GroupsOptions) *Groups {
 			source := <-dice
 			own := source.Split()
 			dice <- source
-			return g.program(&member{core: group.New(o.Config, own), post: post})
+			m := &member{core: group.New(o.Config, own), post: post}
+			m.leading, m.resign = context.WithCancel(context.Background())
+			return g.program(m)
 		},
 	})
 	return g
@@ -82,6 +84,9 @@ type member struct {
 	// waiting are the writes that are not known to be committed, oldest first.
 	// Those that have been told of their fate may stand in it, too.
 	waiting []*awaited
+	// leading ends when the partition is lost.
+	leading context.Context
+	resign  context.CancelFunc
 }
 
 // awaited is a write that waits for its commit, for offsets.commit.timeout.ms at
@@ -144,7 +149,7 @@ func (g *Groups) program(m *member) Program[*member, *group.State, group.Record]
 			return s.Apply(b.Base, b.Records), nil
 		},
 		Activate: func(v groupView) (groupResult, error) { return g.decide(m, v, m.core.Activate) },
-		Lost:     func() { give(m.core.Lost()) },
+		Lost:     func() { m.resign(); give(m.core.Lost()) },
 		Due: func() (time.Time, string, groupWrite) {
 			at := m.core.Next()
 			if w := m.next(); !w.IsZero() && (at.IsZero() || w.Before(at)) {

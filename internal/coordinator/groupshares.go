@@ -41,7 +41,7 @@ func (g *Groups) ShareHeartbeat(
 	g.stepShare(q.GroupID, lookup, func(s *share.Step) (err *share.Error) {
 		res, err = s.Heartbeat(q, from)
 		return err
-	}, func(change *share.Change, err *share.Error) {
+	}, func(change *committedChange, err *share.Error) {
 		if change != nil {
 			g.carryOut(q.GroupID, change, func(err *share.Error) {
 				if err != nil && err.Kind != kerr.NotCoordinator {
@@ -108,12 +108,12 @@ func (g *Groups) changeShareState(
 ) (*share.Change, *share.Error) {
 	for until := g.o.Clock.Now().Add(g.o.Timeout); ; {
 		done, change := make(shareOutcome, 1), &share.Change{}
-		g.stepShare(id, lookup, decide, func(c *share.Change, err *share.Error) {
+		g.stepShare(id, lookup, decide, func(c *committedChange, err *share.Error) {
 			if c == nil {
 				done <- err
 				return
 			}
-			change = c
+			change = c.Change
 			g.carryOut(id, c, func(err *share.Error) { done <- err })
 		})
 		err := done.wait(ctx, g.o.Clock)
@@ -127,26 +127,34 @@ func (g *Groups) changeShareState(
 	}
 }
 
+// committedChange is a Change that may be carried out.
+type committedChange struct {
+	*share.Change
+	// leading ends its retries with the leadership. Deletions have no epoch, so a late one would remove the state that the
+	// next coordinator has initialized.
+	leading context.Context
+}
+
 // carryOut sends a committed Change to the share coordinators in the background, and records the results. It outlives
 // the request, as the group takes no other Change until then. done must not block.
-func (g *Groups) carryOut(id string, c *share.Change, done func(*share.Error)) {
+func (g *Groups) carryOut(id string, c *committedChange, done func(*share.Error)) {
 	clock.Go(g.o.Clock, func() {
 		if len(c.Initialize) > 0 {
-			c.Results = g.o.ShareState.Initialize(context.Background(), c.Initialize)
+			c.Results = g.o.ShareState.Initialize(c.leading, c.Initialize)
 		} else if len(c.Delete) > 0 {
-			c.Results = g.o.ShareState.Delete(context.Background(), c.Delete)
+			c.Results = g.o.ShareState.Delete(c.leading, c.Delete)
 		}
-		finish := func(s *share.Step) *share.Error { return s.Finish(c) }
-		g.stepShare(id, group.ShareExisting, finish, func(_ *share.Change, err *share.Error) { done(err) })
+		finish := func(s *share.Step) *share.Error { return s.Finish(c.Change) }
+		g.stepShare(id, group.ShareExisting, finish, func(_ *committedChange, err *share.Error) { done(err) })
 	})
 }
 
 // stepShare has a share group take a step. done is called once, when the step is committed or has failed, and must not
 // block. It gets a Change only without an error, and must then pass it to carryOut.
 func (g *Groups) stepShare(
-	id string, lookup group.ShareLookup, decide func(*share.Step) *share.Error, done func(*share.Change, *share.Error),
+	id string, lookup group.ShareLookup, decide func(*share.Step) *share.Error, done func(*committedChange, *share.Error),
 ) {
-	var change *share.Change
+	var change *committedChange
 	var refused *share.Error
 	ended := false
 	end := func(err error) {
@@ -160,11 +168,15 @@ func (g *Groups) stepShare(
 		done(change, refused)
 	}
 	g.rt.Submit(g.Partition(id), "share group", func(m *member, v groupView) (groupResult, error) {
+		var begun *share.Change
 		r, err := g.decide(m, v, func(s group.Step) (r group.Result) {
-			r, change, refused = m.core.StepShare(s, id, lookup, decide)
+			r, begun, refused = m.core.StepShare(s, id, lookup, decide)
 			return r
 		})
-		begun, follow := change, r.Done
+		if begun != nil {
+			change = &committedChange{begun, m.leading}
+		}
+		follow := r.Done
 		tell := g.await(m, v, func(err error) {
 			if err != nil && begun != nil {
 				m.post("abort a share state change", func(v groupView) (groupResult, error) {

@@ -20,17 +20,18 @@ import (
 type heldState chan heldCall
 
 type heldCall struct {
+	ctx     context.Context
 	inits   []sharestate.Init
 	deletes []sharestate.Key
 	outcome chan *kerr.Error
 }
 
-func (h heldState) Initialize(_ context.Context, inits []sharestate.Init) []sharestate.Result {
-	return h.hold(heldCall{inits: inits})
+func (h heldState) Initialize(ctx context.Context, inits []sharestate.Init) []sharestate.Result {
+	return h.hold(heldCall{ctx: ctx, inits: inits})
 }
 
-func (h heldState) Delete(_ context.Context, keys []sharestate.Key) []sharestate.Result {
-	return h.hold(heldCall{deletes: keys})
+func (h heldState) Delete(ctx context.Context, keys []sharestate.Key) []sharestate.Result {
+	return h.hold(heldCall{ctx: ctx, deletes: keys})
 }
 
 func (h heldState) hold(c heldCall) []sharestate.Result {
@@ -174,6 +175,29 @@ func TestShareGroupIsDeletedAfterItsState(t *testing.T) {
 		err, d := answered(r, "DeleteGroups", deleted), r.groups.DescribeShare(r.ctx, "g")
 		if err != nil || d.ErrorCode != kerr.GroupIDNotFound.Code {
 			r.Errorf("%v, %+v", err, d)
+		}
+	})
+}
+
+// A deletion that is still retried would remove the state that the next coordinator initializes.
+func TestShareStateChangeEndsWithTheLeadership(t *testing.T) {
+	inRig(t, func(r *rig) {
+		state := r.shareGroups()
+		r.wantShareBeat("a", 0, 0, nil)
+		answered(r, "initialization", state).end(nil)
+		r.wantShareBeat("a", -1, 0, nil)
+		deleted := later(func() *kerr.Error { return r.groups.Delete(r.ctx, "g") })
+		deletion := answered(r, "deletion", state)
+		r.lead(1)
+		r.wantShareBeat("a", 0, 0, nil)
+		initialization := answered(r, "second initialization", state)
+		if deletion.ctx.Err() == nil || initialization.ctx.Err() != nil {
+			r.Errorf("the old coordinator's call: %v; the new one's: %v", deletion.ctx.Err(), initialization.ctx.Err())
+		}
+		deletion.end(kerr.CoordinatorNotAvailable)
+		initialization.end(nil)
+		if err := answered(r, "DeleteGroups", deleted); err != kerr.NotCoordinator {
+			r.Errorf("DeleteGroups: %v", err)
 		}
 	})
 }
