@@ -308,3 +308,55 @@ func TestShareSessionIsAuthorizedWithEveryRequest(t *testing.T) {
 		r.expect(a.fetch(1), "p0 1-1x1 [1]")
 	})
 }
+
+func TestFirstRecordsSurviveAHandoverBetweenMembers(t *testing.T) {
+	for _, forget := range []bool{true, false} {
+		shareTest(t, 1, 0, func(r *shareRig, a, b *shareMember) {
+			r.store.starts[0] = -1
+			if r.expect(a.fetch(1, 0), ""); r.store.start(0) != -1 {
+				r.Errorf("the empty partition has the start offset %d", r.store.start(0))
+			}
+			if forget {
+				req := a.request(1)
+				req.ForgottenTopicsData = []kmsg.ShareFetchRequestForgottenTopicsData{{TopicID: rigTopic, Partitions: []int32{0}}}
+				r.send(req)
+			} else {
+				a.close()
+			}
+			synctest.Wait()
+			r.append(0)
+			r.expect(b.fetch(1, 0), "p0 0-0x1 [0]")
+		})
+	}
+}
+
+// The state epochs of a group that is deleted and created again start anew, so they do not fence its earlier life.
+func TestLeftoverLocksDoNotMoveARecreatedGroup(t *testing.T) {
+	for _, expire := range []bool{true, false} {
+		shareTest(t, 1, 4, func(r *shareRig, a, b *shareMember) {
+			r.store.epoch = 2
+			r.expect(a.fetch(4, 0), "p0 0-3x1 [0 1 2 3]")
+			r.expectError(a.acknowledge(0, 2, share.Accept), nil)
+			time.Sleep(5 * time.Second)
+			r.store.change(func() { r.store.epoch, r.store.starts[0] = 1, 0 })
+			if expire {
+				time.Sleep(time.Minute)
+			} else {
+				a.close()
+				synctest.Wait()
+			}
+			r.expect(b.fetch(4, 0), "p0 0-3x1 [0 1 2 3]")
+		})
+	}
+}
+
+func TestLeaderDropsLocksOfADeletedGroup(t *testing.T) {
+	shareTest(t, 1, 1, func(r *shareRig, a, _ *shareMember) {
+		r.expect(a.fetch(1, 0), "p0 0-0x1 [0]")
+		r.store.change(func() { r.store.failure = kerr.InvalidRequest })
+		time.Sleep(time.Minute)
+		if s := r.node.Delivery.Stats(); len(s.Partitions) != 0 || s.FailedLoads+s.FailedWrites != 1 {
+			r.Errorf("%+v", s)
+		}
+	})
+}

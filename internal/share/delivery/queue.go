@@ -39,6 +39,7 @@ type queue struct {
 	loading    bool
 	loadsBegun uint64
 	loaded     uint64 // the latest load that succeeded
+	verifiedAt int64  // when the latest load or write succeeded
 	running    bool   // the goroutine
 	alarmAt    int64  // when the goroutine looks at the locks next
 	retired    bool
@@ -125,10 +126,15 @@ func (q *queue) attach(sl *slot) bool {
 	return true
 }
 
+// detach removes a slot. The last one has the start offset stored even in an empty partition: otherwise the next member would
+// choose it again, and pass the records that arrive in between.
 func (q *queue) detach(sl *slot) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.slots = slices.DeleteFunc(q.slots, func(other *slot) bool { return other == sl }); len(q.slots) == 0 {
+		if q.core != nil {
+			q.core.Anchor()
+		}
 		q.kickLocked()
 	}
 }

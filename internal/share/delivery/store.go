@@ -18,6 +18,9 @@ import (
 const (
 	minBackoff = 50 * time.Millisecond
 	maxBackoff = time.Second
+	// verifyAfterMs is the pause after which the stored state is read again before a write that no member waits for. Locks can
+	// outlast their group, and a group that is created again reuses state epochs, so it would accept the old start offset.
+	verifyAfterMs = 1000
 )
 
 // run is the queue's goroutine. It ends when the queue has neither locks nor work.
@@ -107,6 +110,9 @@ func (q *queue) load() bool {
 	defer q.notifyLocked()
 	q.loading = false
 	if err != nil {
+		if superseded(err) {
+			q.dropLocked(clientError(err))
+		}
 		// Clients treat a coordinator's errors as fatal in a fetch. They get an empty response, and the next fetch tries again.
 		if visible := clientError(err); !errors.Is(visible, kerr.CoordinatorNotAvailable) {
 			for _, sl := range q.slots {
@@ -121,7 +127,7 @@ func (q *queue) load() bool {
 		q.dropLocked(kerr.NotLeaderForPartition)
 		q.core = core
 	}
-	q.loaded = q.loadsBegun
+	q.loaded, q.verifiedAt = q.loadsBegun, q.now()
 	return true
 }
 
@@ -166,6 +172,11 @@ func (q *queue) store() bool {
 		q.mu.Unlock()
 		return true
 	}
+	if q.next == nil && q.now()-q.verifiedAt > verifyAfterMs {
+		q.wantsLoad = true
+		q.mu.Unlock()
+		return true
+	}
 	u, waiting := q.core.BeginWrite(), q.next
 	q.next = nil
 	q.mu.Unlock()
@@ -187,6 +198,7 @@ func (q *queue) store() bool {
 	switch {
 	case err == nil:
 		q.core.ConfirmWrite()
+		q.verifiedAt = q.now()
 		q.notifyLocked()
 	case superseded(err):
 		q.dropLocked(visible)
@@ -224,7 +236,7 @@ func failure(r sharestate.Result) error {
 	return &storeError{r.Err, r.Message}
 }
 
-// superseded reports whether a write was refused because the stored state is no longer the one that was loaded. After any other
+// superseded reports whether a call was refused because the stored state is no longer the one that was loaded. After any other
 // error the state in memory is kept, since a write may still be on its way that a new load would not see.
 func superseded(err error) bool {
 	kind, _ := errors.AsType[*kerr.Error](err)
