@@ -6,7 +6,7 @@ import "github.com/twmb/franz-go/pkg/kmsg"
 // controller decides; the others answer NOT_CONTROLLER and forward nothing, as in
 // Kafka.
 func (n *Node) ControllerTable() *Table {
-	versions, envelope := &ApiVersions{Images: n.Images, Supported: n.Supported, KRaft: n.KRaft}, &Envelope{}
+	versions, envelope := &ApiVersions{Images: n.Images, Supported: n.controllerFeatures(), KRaft: n.KRaft}, &Envelope{}
 	handlers := []Handler{
 		versions,
 		envelope,

@@ -4,10 +4,12 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/metadata/image"
 	"weir/internal/protocol/wire"
 )
 
@@ -25,6 +27,18 @@ func (t *Table) served(h Handler) (wire.Range, bool) {
 		r.Max++
 	}
 	return r, ok
+}
+
+// controllerFeatures returns the feature ranges that controller listeners report. As in Apache Kafka, they include the
+// unstable metadata version only if unstable API versions are enabled too.
+func (n *Node) controllerFeatures() []image.FeatureRange {
+	features := slices.Clone(n.Supported)
+	for i, f := range features {
+		if f.Name == image.FeatureMetadata && !n.Unstable {
+			features[i].Max = min(f.Max, image.MetadataLatest)
+		}
+	}
+	return features
 }
 
 // initProducerIDUnstable is the version of InitProducerId that knows of two-phase commits (KIP-939).

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/coordinator/txn"
+	"weir/internal/metadata/image"
 	"weir/internal/protocol/wire"
 )
 
@@ -72,6 +73,16 @@ func TestInitProducerID6(t *testing.T) {
 		table.unstable = on
 		if got := table.versions()[0].MaxVersion; got != want {
 			t.Errorf("unstable %t: version %d is told", on, got)
+		}
+	}
+}
+
+func TestControllerReportsUnstableMetadataVersionOnlyWithUnstableAPIs(t *testing.T) {
+	supported := []image.FeatureRange{{Name: image.FeatureMetadata, Min: image.MetadataMinimum, Max: image.MetadataUnstable}}
+	for unstable, want := range map[bool]int16{false: image.MetadataLatest, true: image.MetadataUnstable} {
+		n := Node{Supported: supported, Unstable: unstable}
+		if got := n.controllerFeatures()[0].Max; got != want || supported[0].Max != image.MetadataUnstable {
+			t.Errorf("unstable APIs %t: reports %d, want %d; the node's own range is %v", unstable, got, want, supported[0])
 		}
 	}
 }
