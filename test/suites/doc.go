@@ -1,12 +1,12 @@
 // Package suites runs test suites that others wrote against Weir: franz-go's own tests, and Apache Kafka's integration
-// tests of requests, Java clients, tools, reassignment, quorum and quotas. Their scripts are not part of this repository;
-// the tests run when WEIR_SUITES names their folder.
+// tests of requests, Java clients, tools, reassignment, quorum, quotas, share consumers and Kafka Streams. Their scripts are
+// not part of this repository; the tests run when WEIR_SUITES names their folder.
 //
 // For each suite a list NAME.pass is kept of what passes on Weir. It only grows: a listed test that fails is a failure
 // here, and a test that passes and is not listed is reported. WEIR_SUITES_ADD=1 writes such names into the list (after
 // a look: only what passes reliably belongs there, and only what passes on Apache Kafka is ever added).
 //
-// A run takes half an hour and writes test/out/suites-NAME.json.
+// A run takes about an hour and writes test/out/suites-NAME.json.
 //
 // Environment:
 // WEIR_SUITES_LOGS (a folder that keeps logs and results), SUITES_HOME (where the scripts keep what they download;

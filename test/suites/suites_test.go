@@ -172,7 +172,8 @@ func TestKafka(t *testing.T) {
 	folder(t)
 	testnode.Oracle(t) // the formatter and the jars
 	binary := testnode.Binary(t)
-	for _, suite := range []string{"kafka-it-requests", "kafka-it-clients", "kafka-it-reassign", "kafka-it-tools", "kafka-it-quorum"} {
+	for _, name := range []string{"requests", "clients", "reassign", "tools", "quorum", "share", "streams"} {
+		suite := "kafka-it-" + name
 		t.Run(suite, func(t *testing.T) {
 			judge(t, suite, reference(t, suite), runScript(t, suite, suite, "KAFKA_SERVER_START="+binary+" server"))
 		})
