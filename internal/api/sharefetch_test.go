@@ -187,7 +187,9 @@ func TestShareAcknowledgementWaitsForTheStore(t *testing.T) {
 
 func TestShareLeaderNoticesAlteredOffsets(t *testing.T) {
 	shareTest(t, 1, 4, func(r *shareRig, a, b *shareMember) {
-		alter := func(start int64) { r.store.change(func() { r.store.epoch, r.store.starts[0] = r.store.epoch+1, start }) }
+		alter := func(start int64) {
+			r.store.change(func() { r.store.epoch, r.store.starts[0] = r.store.epoch+1, start })
+		}
 		r.expect(a.fetch(2, 0), "p0 0-1x1 [0 1]")
 		alter(3)
 		r.expectError(a.acknowledge(0, 1, share.Accept), kerr.NotLeaderForPartition)
