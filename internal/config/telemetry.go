@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/textproto"
 	"net/url"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -38,6 +39,8 @@ func (s *Static) OTLP() (OTLP, error) {
 		return o, &Error{Reason: keyOTLP + " must not hold credentials, because clients can read it; put them in " + keyOTLPHeaders}
 	case err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https":
 		return o, s.errorAt(keyOTLP, "not an http or https URL; example: "+keyOTLP+"=http://127.0.0.1:4318")
+	case u.Port() != "" && !isPort(u.Port()):
+		return o, s.errorAt(keyOTLP, "the port must be between 1 and 65535")
 	case u.Path == "":
 		u.Path = "/v1/metrics"
 	}
@@ -83,4 +86,9 @@ func parseHeaders(text string) (map[string][]string, error) {
 		headers[name] = append(headers[name], value)
 	}
 	return headers, nil
+}
+
+func isPort(text string) bool {
+	port, err := strconv.ParseUint(text, 10, 16)
+	return err == nil && port > 0
 }

@@ -13,6 +13,7 @@ func TestOTLP(t *testing.T) {
 		https + keyOTLPHeaders + "=authorization=Basic%20YQ==, x-a = b%2Cc": "https://h/otlp map[Authorization:[Basic YQ==] X-A:[b,c]]",
 		https + keyOTLPTrust + "=/ca":                                       "map[ssl.truststore.location:/ca ssl.truststore.type:PEM]",
 		keyOTLP + "=http://h\n" + keyOTLPKeys + "=/k":                       "would be sent without TLS",
+		keyOTLP + "=http://h:99999":                                         "between 1 and 65535",
 		keyOTLP + "=h:4318":                                                 "not an http or https URL",
 		keyOTLP + "=https://u:hunter2@h":                                    "must not hold credentials",
 		keyOTLP + "=https://u:hunter2%@h":                                   "must not hold credentials",
