@@ -168,6 +168,12 @@ func (b *browser) open(path string) {
 	b.do(chromedp.Navigate(b.origin + path))
 }
 
+// leave closes the page.
+func (b *browser) leave() {
+	b.t.Helper()
+	b.do(chromedp.Navigate("about:blank"))
+}
+
 // text returns the visible text of the page.
 func (b *browser) text() string {
 	b.t.Helper()

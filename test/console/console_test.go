@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -74,6 +75,7 @@ type process struct {
 	url     string // as printed, with its token if there is one
 	pid     int
 	logFile string // its standard error
+	stop    func()
 }
 
 // startProcess runs weir until the test ends, and waits for it to print a console's address.
@@ -96,7 +98,8 @@ func startProcess(t *testing.T, args ...string) *process {
 		t.Fatal(err)
 	}
 	p := &process{pid: cmd.Process.Pid, logFile: log.Name()}
-	t.Cleanup(func() { p.stop(t, cmd, wait) })
+	p.stop = sync.OnceFunc(func() { p.terminate(t, cmd, wait) })
+	t.Cleanup(p.stop)
 	printed := make(chan string, 1)
 	go func() {
 		defer output.Close()
@@ -116,7 +119,7 @@ func startProcess(t *testing.T, args ...string) *process {
 	return p
 }
 
-func (p *process) stop(t *testing.T, cmd *exec.Cmd, wait func() error) {
+func (p *process) terminate(t *testing.T, cmd *exec.Cmd, wait func() error) {
 	if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Errorf("stopping the console: %v", err)
 	}
@@ -125,8 +128,10 @@ func (p *process) stop(t *testing.T, cmd *exec.Cmd, wait func() error) {
 	if err := wait(); err != nil {
 		t.Errorf("the console ended with %v", err)
 	}
-	if log := p.log(t); t.Failed() || strings.Contains(log, "panic") {
-		t.Errorf("the console's log:\n%s", log)
+	if log := p.log(t); strings.Contains(log, "panic") {
+		t.Errorf("the console has panicked:\n%s", log)
+	} else if t.Failed() && log != "" {
+		t.Logf("the console's log:\n%s", log)
 	}
 }
 
