@@ -118,7 +118,9 @@ func TestOverviewKeyboardAndThemes(t *testing.T) {
 	f.waitText("13–24 of 33")
 	eval[bool](f.browser, "!history.back()")
 	f.waitText("1–12 of 33")
-	f.press("/payments")
+	f.press("/")
+	focusIs("input[type=search]")
+	f.fill("q", "payments")
 	f.waitFor("#map-payments-0")
 	focusIs("input[type=search]")
 	if got := f.location(); got != "/?q=payments" || f.count("#map tbody tr") != 2 {
@@ -222,6 +224,6 @@ func TestOverviewOfApacheKafka(t *testing.T) {
 	})
 	f.screenshot("overview-kafka")
 	f.cluster.Node(1).Kill(t)
-	f.waitText("No broker responds", "leader does not respond")
+	f.waitText("No broker responds", "leader silent")
 	f.screenshot("overview-unreachable")
 }

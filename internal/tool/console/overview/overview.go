@@ -116,6 +116,8 @@ func (c *cluster) status() g.Node {
 		return ui.Badge(ui.Bad, "No active controller")
 	case c.health[watch.Degraded] > 0 || c.brokers[watch.Up] < len(c.Brokers):
 		return ui.Badge(ui.Warn, "Degraded")
+	case len(c.rows) == 0: // or none that this user may see
+		return ui.Badge(ui.Good, "All brokers up")
 	default:
 		return ui.Badge(ui.Good, "All replicas in sync")
 	}

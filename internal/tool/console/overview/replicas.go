@@ -37,7 +37,7 @@ var roleLooks = [...]look{
 var healthLooks = [...]look{
 	watch.Healthy:      {class: "healthy", word: "healthy"},
 	watch.Degraded:     {class: "degraded", word: "under-replicated"},
-	watch.LeaderSilent: {class: "unavailable", word: "leader does not respond"},
+	watch.LeaderSilent: {class: "unavailable", word: "leader silent"},
 	watch.Leaderless:   {class: "unavailable", word: "no leader"},
 }
 
@@ -61,7 +61,7 @@ func (c *cluster) replicaMap(r *web.Request) g.Node {
 		h.TBody(g.Map(view.Rows, c.partitionRow)),
 	))
 	if len(c.rows) == 0 {
-		return ui.Card("Replicas", body, ui.Empty("No partitions", "The replicas of the topics that you may describe appear here.",
+		return ui.Card("Replicas", h.Div(h.Class("table"), body), ui.Empty("No partitions", "The replicas of the topics that you may describe appear here.",
 			g.If(!r.ReadOnly, ui.ButtonLink(ui.Plain, "Go to topics", "/topics"))))
 	}
 	return ui.CardWith("Replicas", legend(), g.If(len(c.rows) > mapRows, c.tiles()), table.Wrap(view, body))
@@ -75,7 +75,7 @@ func legend() g.Node {
 
 func (c *cluster) brokerHeading(r *web.Request, b watch.Broker) g.Node {
 	counts := c.roles[b.ID]
-	state, summary, size := "up", "leads "+ui.Number(counts[watch.Leader]), ""
+	state, summary, size := "up", ui.Number(counts[watch.Leader]), ""
 	switch {
 	case b.State == watch.Down:
 		state, summary = "down", "down"
@@ -90,7 +90,8 @@ func (c *cluster) brokerHeading(r *web.Request, b watch.Broker) g.Node {
 	}
 	return h.Th(h.ID("broker-"+ui.ID(b.ID)), g.Attr("scope", "col"), h.Class("map-broker"), h.Data("state", state),
 		h.A(h.Href(ui.URL("/brokers/broker", "id", ui.ID(b.ID))), ui.Tooltip(where), h.Span(g.Text("Broker ")), g.Text(ui.ID(b.ID))),
-		h.Span(h.Class("map-note"), g.Text(summary), h.Span(h.Class("map-size"), g.Text(size))),
+		h.Span(h.Class("map-note"), g.If(b.State == watch.Up, h.Span(h.Class("map-leads"), g.Text("leads "))),
+			g.Text(summary), h.Span(h.Class("map-size"), g.Text(size))),
 		counts.bar(),
 		demoButtons(r, b.ID),
 	)
@@ -150,7 +151,7 @@ func (c *cluster) partitionRow(p row) g.Node {
 	return h.Tr(h.ID("map-"+url.QueryEscape(name)), h.Class(healthLooks[p.health].class), h.Data("leader", ui.ID(p.Leader)),
 		g.If(p.Rate > 0, h.Data("flowing", "")),
 		h.Th(g.Attr("scope", "row"), h.Div(
-			h.A(h.Href(partitionURL(p.Topic, p.ID)), ui.Tooltip(name), ui.Name(p.Topic), h.Span(g.Text("-"+ui.ID(p.ID)))),
+			h.A(h.Href(partitionURL(p.Topic, p.ID)), ui.Tooltip(name), ui.Name(name)),
 			h.Span(h.Class("map-note"), g.Text(note)),
 		)),
 		cells,
