@@ -39,7 +39,7 @@ func TestOverviewShowsKilledLeader(t *testing.T) {
 	f.screenshot("overview-empty")
 	f.createTopic("orders", 12)
 	f.waitFor(`#map tr[data-leader="1"] .leader`)
-	f.waitText("All replicas in sync", "Nothing is wrong that can be seen from outside", "high watermark")
+	f.waitText("All replicas in sync", "weir doctor at", "high watermark")
 
 	killed := time.Now()
 	victim.Kill(t)
@@ -50,7 +50,7 @@ func TestOverviewShowsKilledLeader(t *testing.T) {
 	if got := f.count("#map .offline.mark"); got != 12 {
 		t.Errorf("%d offline replicas, want 12", got)
 	}
-	f.until("a finding about the broker", `() => document.querySelector("#findings summary")?.innerText.includes("broker 1")`)
+	f.until("a finding about the broker", `() => document.querySelector("#findings").innerText.includes("broker 1 is down")`)
 	f.screenshot("overview-killed")
 
 	victim.Start(t)

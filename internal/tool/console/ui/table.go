@@ -175,9 +175,9 @@ func (t Table[T]) filterForm(v View[T], noun string) g.Node {
 	if t.URL == nil || t.Filters == nil && (t.Search == nil || v.total == 0) {
 		return nil
 	}
-	count := Number(v.total)
+	count := Number(v.total) + " in total"
 	if v.matched != v.total {
-		count = Number(v.matched) + " of " + count
+		count = Number(v.matched) + " of " + Number(v.total)
 	}
 	return Toolbar(t.URL.Path, AutoSubmit(),
 		g.If(t.Search != nil, FilterField(t.Prefix+"q", t.param("q"), "Filter "+noun)),

@@ -3,7 +3,6 @@
 import { navigate, post, scan, stopStreams, wakeRegions } from "./live.js";
 
 const typingPauseMs = 200;
-const chordMs = 1500;
 
 function toggleTheme() {
   const root = document.documentElement;
@@ -86,7 +85,7 @@ const shortcuts = {
   Escape: () => stopStreams(),
 };
 
-let chordUntil = 0;
+let afterG = false;
 
 document.addEventListener("keydown", (event) => {
   const altGraph = event.getModifierState("AltGraph"); // some layouts need it for brackets
@@ -98,8 +97,8 @@ document.addEventListener("keydown", (event) => {
     event.target.blur();
     return;
   }
-  const inChord = event.timeStamp < chordUntil;
-  chordUntil = event.key === "g" && !inChord ? event.timeStamp + chordMs : 0;
+  const inChord = afterG;
+  afterG = event.key === "g" && !inChord;
   if (inChord) {
     visible("a[data-go]").find((link) => link.dataset.go === event.key)?.click();
   } else if (Object.hasOwn(shortcuts, event.key)) {
