@@ -133,15 +133,17 @@ func toneIf(n int, tone ui.Tone) ui.Tone {
 func (c *cluster) stats(found report) g.Node {
 	missing := len(c.Brokers) - c.brokers[watch.Up]
 	brokers := ui.Stat{
-		Label: "Brokers up", Value: ui.Number(c.brokers[watch.Up]) + " of " + ui.Number(len(c.Brokers)), Tone: toneIf(missing, ui.Warn), URL: "/brokers",
+		Label: "Brokers up", Value: ui.Number(c.brokers[watch.Up]) + " of " + ui.Number(len(c.Brokers)),
+		Tone: toneIf(missing, ui.Warn), URL: "/brokers",
 	}
 	if !c.Quorum.At.IsZero() && !quorumLost(c.Snapshot) {
 		brokers.Note = "Active controller: " + ui.ID(c.Quorum.LeaderID)
 	}
+	degraded := c.health[watch.Degraded]
 	return ui.Stats(
 		brokers,
 		ui.Stat{Label: "Partitions", Value: ui.Number(len(c.rows)), Note: "in " + ui.Count(c.Topics, "topic"), URL: "/topics"},
-		ui.Stat{Label: "Under-replicated", Value: ui.Number(c.health[watch.Degraded]), Note: "short of a replica", Tone: toneIf(c.health[watch.Degraded], ui.Warn)},
+		ui.Stat{Label: "Under-replicated", Value: ui.Number(degraded), Note: "short of a replica", Tone: toneIf(degraded, ui.Warn)},
 		ui.Stat{Label: "Unavailable", Value: ui.Number(c.unavailable()), Note: "without a leader", Tone: toneIf(c.unavailable(), ui.Bad)},
 		recordsStat(c.Snapshot),
 		found.stat(),

@@ -30,7 +30,7 @@ var roleLooks = [...]look{
 	watch.Leader:       {"leader", "Leader", "M3 12.5h10l1-7.5l-3.5 2.5l-2.5-4.5l-2.5 4.5l-3.5-2.5z", "takes the writes"},
 	watch.InSync:       {"in-sync", "In sync", ui.IconCheck, "has every committed record"},
 	watch.Lagging:      {"lagging", "Lagging", "M8 3.5v4.5l3 2", "its broker is up, but it is not in the ISR"},
-	watch.Unresponsive: {"silent", "No response", "M5.5 6a2.5 2.5 0 1 1 3.5 2.3q-1 .5-1 1.5M8 12.5v.1", "its broker is silent, but not fenced yet"},
+	watch.Unresponsive: {"silent", "No response", "M5.5 6a2.5 2.5 0 1 1 3.5 2.3q-1 .5-1 1.5M8 12.5v.1", "its broker is not fenced yet"},
 	watch.Offline:      {"offline", "Offline", "M4.5 4.5l7 7M11.5 4.5l-7 7", "its broker or its disk is down"},
 }
 
@@ -61,8 +61,9 @@ func (c *cluster) replicaMap(r *web.Request) g.Node {
 		h.TBody(g.Map(view.Rows, c.partitionRow)),
 	))
 	if len(c.rows) == 0 {
-		return ui.Card("Replicas", h.Div(h.Class("table"), body), ui.Empty("No partitions", "The replicas of the topics that you may describe appear here.",
-			g.If(!r.ReadOnly, ui.ButtonLink(ui.Plain, "Go to topics", "/topics"))))
+		return ui.Card("Replicas", h.Div(h.Class("table"), body),
+			ui.Empty("No partitions", "The replicas of the topics that you may describe appear here.",
+				g.If(!r.ReadOnly, ui.ButtonLink(ui.Plain, "Go to topics", "/topics"))))
 	}
 	return ui.CardWith("Replicas", legend(), g.If(len(c.rows) > mapRows, c.tiles()), table.Wrap(view, body))
 }
@@ -111,8 +112,8 @@ func (counts *roleCounts) bar() g.Node {
 	if total == 0 {
 		label += " none"
 	}
-	return h.SVG(h.Class("map-share"), h.Role("img"), g.Attr("viewBox", "0 0 "+ui.ID(max(total, 1))+" 1"), g.Attr("preserveAspectRatio", "none"),
-		h.TitleEl(g.Text(label)), parts)
+	return h.SVG(h.Class("map-share"), h.Role("img"), g.Attr("viewBox", "0 0 "+ui.ID(max(total, 1))+" 1"),
+		g.Attr("preserveAspectRatio", "none"), h.TitleEl(g.Text(label)), parts)
 }
 
 // partitionRow draws the replicas as marks, with a line from the leader to each follower that it can reach.

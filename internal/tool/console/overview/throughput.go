@@ -39,6 +39,8 @@ func throughputCards(s *watch.Snapshot) g.Node {
 	return g.Group{
 		ui.CardWith("Records written", ui.Muted("from end offsets"), chart("Records written per second", records, nil)),
 		ui.CardWith("Bytes written", ui.Muted("from the leaders' log sizes"), growth,
-			g.Iff(s.SizesErr != nil && !web.IsDenied(s.SizesErr), func() g.Node { return ui.Muted("Log sizes are unavailable: " + s.SizesErr.Error()) })),
+			g.Iff(s.SizesErr != nil && !web.IsDenied(s.SizesErr), func() g.Node {
+				return ui.Muted("Log sizes are unavailable: " + s.SizesErr.Error())
+			})),
 	}
 }

@@ -22,7 +22,8 @@ func timelineCard(s *watch.Snapshot) g.Node {
 		items = append(items, h.Li(h.ID("event-"+ui.ID(e.Seq)), h.Class("tone-"+string(tone)),
 			ui.Clock(e.At), h.Div(h.Span(g.Text(text)), examples(e))))
 	}
-	return ui.CardWith("Timeline", since, h.Ol(h.ID("timeline"), h.Class("timeline"), h.TabIndex("0"), h.Aria("label", "Changes, newest first"), items))
+	return ui.CardWith("Timeline", since,
+		h.Ol(h.ID("timeline"), h.Class("timeline"), h.TabIndex("0"), h.Aria("label", "Changes, newest first"), items))
 }
 
 func describeEvent(e watch.Event) (ui.Tone, string) {
