@@ -2,14 +2,22 @@ package transactions
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
+)
+
+const (
+	terminateTimeout = 25 * time.Second
+	terminateBackoff = 50 * time.Millisecond
 )
 
 // together refuses flags that do not go together, before anything is connected.
@@ -90,9 +98,21 @@ func Terminate(ctx context.Context, c *client.Client, id string) error {
 	req := kmsg.NewPtrInitProducerIDRequest()
 	req.TransactionalID = kmsg.StringPtr(id)
 	req.TransactionTimeoutMillis = 1
-	resp, err := client.Ask[*kmsg.InitProducerIDResponse](ctx, c, "fenceProducer", req)
-	if err != nil {
-		return err
+	ctx, cancel := context.WithTimeout(ctx, terminateTimeout)
+	defer cancel()
+	for {
+		resp, err := client.Ask[*kmsg.InitProducerIDResponse](ctx, c, "fenceProducer", req)
+		if err != nil {
+			return err
+		}
+		// This is the response until the markers of the abort are written.
+		if err = client.Refused(resp.ErrorCode, nil); !errors.Is(err, kerr.ConcurrentTransactions) {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("the coordinator has not finished ending the transaction: %w", err)
+		case <-time.After(terminateBackoff):
+		}
 	}
-	return client.Refused(resp.ErrorCode, nil)
 }
