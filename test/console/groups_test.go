@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"syscall"
 	"testing"
 	"time"
 
@@ -17,10 +18,14 @@ import (
 	"weir/test/testnode"
 )
 
+// markupID does not begin with a quotation mark, for which a page would quote it.
+const markupID = "id" + markup
+
 // quickGroups spares the tests the waits and the many internal partitions of the defaults.
 func quickGroups() map[string]string {
 	return map[string]string{
 		"group.initial.rebalance.delay.ms": "0", "group.streams.initial.rebalance.delay.ms": "0",
+		"group.streams.session.timeout.ms": "600000", "group.streams.max.session.timeout.ms": "600000", // its member does not heartbeat
 		"offsets.topic.num.partitions": "3", "transaction.state.log.num.partitions": "3", "share.coordinator.state.topic.num.partitions": "3",
 	}
 }
@@ -87,10 +92,10 @@ func (f *fixture) joinEveryKind() (leave func()) {
 		if kind != "Share" {
 			f.commitOrders(groupID(kind), 4)
 		}
-		members = append(members, f.cluster.Client(f.t, append(options, kgo.ConsumeTopics("orders"), kgo.ClientID(markup))...))
+		members = append(members, f.cluster.Client(f.t, append(options, kgo.ConsumeTopics("orders"), kgo.ClientID(markupID))...))
 	}
 	f.commitOrders(groupID("Streams"), 4)
-	app := f.cluster.Client(f.t, kgo.ClientID(markup))
+	app := f.cluster.Client(f.t, kgo.ClientID(markupID))
 	req := kmsg.NewPtrStreamsGroupHeartbeatRequest()
 	req.Group, req.MemberID, req.ProcessID, req.RebalanceTimeoutMillis = groupID("Streams"), "member", new("process"), 60000
 	req.ActiveTasks, req.StandbyTasks, req.WarmupTasks = []kmsg.TaskIDs{}, []kmsg.TaskIDs{}, []kmsg.TaskIDs{}
@@ -130,8 +135,8 @@ func (f *fixture) checkGroupPages() {
 	f.screenshot("groups")
 	for _, kind := range []string{"Classic", "Consumer", "Share", "Streams"} {
 		f.openGroup(groupID(kind))
-		f.waitRow(markup, "orders [0, 1]")
-		f.waitRow("orders", "1", "10", markup)
+		f.waitRow(markupID, "orders [0, 1]")
+		f.waitRow("orders", "1", "10", markupID)
 	}
 	f.waitText("0_0, 0_1")
 }
@@ -215,6 +220,33 @@ func (f *fixture) checkOtherResetTargets(id string) {
 	}
 }
 
+func TestGroupsWithFrozenBroker(t *testing.T) {
+	props := quickGroups()
+	props["offsets.topic.replication.factor"] = "3"
+	f := start(t, testnode.ClusterOptions{Props: props})
+	f.createTopic("orders", 2)
+	f.appendRecords("orders", 2, 10, 1)
+	for i := range 6 {
+		f.commitOrders(fmt.Sprint("group-", i), 4)
+	}
+	allShown := func() {
+		for i := range 6 {
+			f.waitRow(fmt.Sprint("group-", i), "12")
+		}
+	}
+	f.open("/groups")
+	allShown()
+	f.cluster.Node(2).Pause(t)
+	defer f.cluster.Node(2).Signal(t, syscall.SIGCONT)
+	f.open("/brokers")
+	f.waitRow("Broker 2", "Down")
+	f.open("/groups")
+	allShown()
+	f.waitNoText("may be missing")
+	f.open("/brokers/broker?id=1")
+	f.waitText("should not be stopped", "no majority")
+}
+
 func TestGroupsTransactionsAndBrokersOfApacheKafka(t *testing.T) {
 	props := quickGroups()
 	for _, key := range []string{"share.coordinator.state.topic.replication.factor", "share.coordinator.state.topic.min.isr"} {
@@ -226,9 +258,9 @@ func TestGroupsTransactionsAndBrokersOfApacheKafka(t *testing.T) {
 	f.appendRecords("orders", 2, 10, 1)
 	f.joinEveryKind()
 	f.checkGroupPages()
-	f.beginTransaction(markup)
+	f.beginTransaction(markupID)
 	f.open("/transactions")
-	f.waitRow(markup, "Ongoing", "orders-0")
+	f.waitRow(markupID, "Ongoing", "orders-0")
 	f.waitText("No hanging transactions")
 	f.open("/brokers")
 	f.waitText("% of ")

@@ -76,11 +76,11 @@ func unverifiedTransactions() map[string]string {
 func TestOpenAndHangingTransactions(t *testing.T) {
 	f := start(t, testnode.ClusterOptions{Props: unverifiedTransactions()})
 	f.createTopic("orders", 3)
-	producers := []*kgo.Client{f.beginTransaction(markup), f.beginTransaction("--" + markup)}
+	producers := []*kgo.Client{f.beginTransaction(markupID), f.beginTransaction("--" + markup)}
 	f.hangTransaction(1)
 	f.hangTransaction(2)
 	f.open("/transactions")
-	f.waitRow(markup, "Ongoing", "orders-0")
+	f.waitRow(markupID, "Ongoing", "orders-0")
 	f.waitRow("orders-2", "1000000")
 	if n := f.count("#hanging tbody tr"); n != 2 {
 		t.Errorf("%d hanging transactions, want 2", n)
@@ -90,7 +90,7 @@ func TestOpenAndHangingTransactions(t *testing.T) {
 	f.clickOn("#open tbody button") // the oldest
 	f.waitText("The producer is fenced")
 	f.screenshot("transaction-abort")
-	f.confirm(markup)
+	f.confirm(markupID)
 	f.waitText("The transaction was aborted")
 	f.click("Continue")
 	f.until("one open transaction", `() => document.querySelectorAll("#open tbody tr").length === 1`)

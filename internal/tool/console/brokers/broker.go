@@ -63,7 +63,8 @@ func brokerPage(r *web.Request) (web.Page, error) {
 				ui.Stat{Label: "Leaders", Value: ui.Number(l.leaders), Note: "preferred for " + ui.Number(l.preferred)},
 				ui.Stat{Label: "Replicas", Value: ui.Number(l.replicas)}, outOfSync, ui.Stat{Label: "Logs", Value: size(b.Bytes)},
 			)),
-		ui.Card("Safe to stop?", ui.Live("safe", web.Link(safePath, "id", ui.ID(id)), safeRefresh), ui.Command(r.Command("safe-to-stop", ui.ID(id)))),
+		ui.Card("Safe to stop?", ui.Live("safe", web.Link(safePath, "id", ui.ID(id)), safeRefresh),
+			ui.Command(r.Command("safe-to-stop", ui.ID(id)))),
 		ui.Live("storage", r.LinkWith(), refresh, disks, ui.Card("Replicas", replicasTable(r, s, id, dirs))),
 	}
 	return page, nil
@@ -90,7 +91,8 @@ func safeRegion(r *web.Request) (g.Node, error) {
 			return ui.Notice(ui.Good, "It can be stopped",
 				h.P(g.Text("Every partition stays readable and writable, and the controllers keep a majority.")), checked), nil
 		}
-		return ui.Notice(ui.Warn, "It should not be stopped now", g.Map(risks, func(risk string) g.Node { return h.P(ui.Text(risk)) }), checked), nil
+		return ui.Notice(ui.Warn, "It should not be stopped now",
+			g.Map(risks, func(risk string) g.Node { return h.P(ui.Text(risk)) }), checked), nil
 	})
 }
 
@@ -178,7 +180,7 @@ func replicasTable(r *web.Request, s *watch.Snapshot, id int32, dirs []dir) g.No
 				return ui.NameLink(web.Link("/topics/topic", "name", p.Topic)+"#partition-"+ui.ID(p.ID), name(p))
 			}},
 			{Title: "Role", Compare: ui.By(role), Cell: func(p replica) g.Node { return roleBadge(role(p)) }},
-			{Title: "Replicas", Cell: func(p replica) g.Node { return ui.Text(cli.Join(p.Replicas, ", ")) }},
+			{Title: "On brokers", Cell: func(p replica) g.Node { return ui.Text(cli.Join(p.Replicas, ", ")) }},
 			{Title: "In sync", Cell: func(p replica) g.Node { return ui.Text(cli.Join(p.ISR, ", ")) }},
 			{Title: "Size", Numeric: true, Compare: ui.By(func(p replica) int64 { return sizes[p.Name()] }), Cell: func(p replica) g.Node {
 				if bytes, ok := sizes[p.Name()]; ok {

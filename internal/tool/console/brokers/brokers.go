@@ -195,8 +195,11 @@ func listPage(r *web.Request) (web.Page, error) {
 	journal, _ := readJournal(brief)
 
 	var actions []g.Node
+	if jobsOf(r).latest() != nil { // it may have ended while no page was open
+		actions = append(actions, ui.ButtonLink(ui.Plain, "Latest run", movesPath))
+	}
 	if !r.ReadOnly {
-		actions = []g.Node{ui.ButtonLink(ui.Plain, "Rebalance", rebalancePath), ui.ButtonLink(ui.Plain, "Decommission", decommissionPath)}
+		actions = append(actions, ui.ButtonLink(ui.Plain, "Rebalance", rebalancePath), ui.ButtonLink(ui.Plain, "Decommission", decommissionPath))
 	}
 	page.Body = g.Group{ui.PageHeader(ui.Header{Title: page.Title, Actions: actions}), ui.Live("brokers", r.LinkWith(), refresh,
 		web.Incomplete("This is the last known state", s.Err),

@@ -57,7 +57,8 @@ func decommissionForm(r *web.Request) (web.Page, error) {
 	choices := g.Group{h.Legend(h.Class("field-label"), g.Text("Brokers to empty"))}
 	for _, b := range s.Brokers {
 		id := ui.ID(b.ID)
-		choices = append(choices, ui.Checkbox("Broker "+id+", "+ui.Count(all[b.ID].replicas, "replica"), "broker", id, slices.Contains(chosen, id)))
+		label := "Broker " + id + ", " + ui.Count(all[b.ID].replicas, "replica")
+		choices = append(choices, ui.Checkbox(label, "broker", id, slices.Contains(chosen, id)))
 		chosen = slices.DeleteFunc(chosen, func(other string) bool { return other == id })
 	}
 	for _, id := range chosen { // an unfinished run may have emptied a broker that is not registered
@@ -117,7 +118,7 @@ func planMoves(r *web.Request, leaving []int32, tool string, args ...string) (*w
 		return nil, web.Needs(err, moveRights)
 	}
 	if len(p.Plan.Moves)+len(leaving) == 0 && p.Unfinished.Empty() {
-		return nil, web.Invalid("There is nothing to move: no move would bring the brokers closer together at a tolerance of %s.", toleranceText(r))
+		return nil, web.Invalid("There is nothing to move at a tolerance of %s.", toleranceText(r))
 	}
 	change := &web.Change{
 		Title: "Rebalance the cluster", Action: "Start moving", Confirm: cli.Join(leaving, ","), Back: listPath, Preview: preview(p, o),

@@ -80,7 +80,8 @@ func stats(s *group.Status) g.Node {
 		members.Note = s.Assignor + " assignor"
 	}
 	topics := topicsOf(group.Sorted(s.Positions))
-	return ui.Stats(lag, members, ui.Stat{Label: "Partitions", Value: ui.Number(len(s.Positions)), Note: "of " + ui.Count(len(topics), "topic")})
+	return ui.Stats(lag, members,
+		ui.Stat{Label: "Partitions", Value: ui.Number(len(s.Positions)), Note: "of " + ui.Count(len(topics), "topic")})
 }
 
 func lagChart(w watched) g.Node {
@@ -168,7 +169,8 @@ const maxListed = 16 // partitions or tasks in a cell
 func assignmentCell(m group.Member) g.Node {
 	topics := topicsOf(slices.SortedFunc(slices.Values(m.Assigned), client.Partition.Compare))
 	return firstFew(topics, 4, func(t group.Topic) g.Node {
-		return g.Group{topicLink(t.Name), g.Text(" ["), firstFew(t.Partitions, maxListed, func(n int32) g.Node { return g.Text(ui.ID(n)) }), g.Text("]")}
+		numbers := firstFew(t.Partitions, maxListed, func(n int32) g.Node { return g.Text(ui.ID(n)) })
+		return g.Group{topicLink(t.Name), g.Text(" ["), numbers, g.Text("]")}
 	})
 }
 

@@ -80,7 +80,8 @@ func readIdle(r *web.Request, l group.Listed) (*group.Status, error) {
 		return nil, web.Needs(err, "DESCRIBE on group %s", l.ID)
 	}
 	if len(s.Members) > 0 {
-		return nil, web.Invalid("The group has %s. Stop them first: only a group without members can be changed.", ui.Count(len(s.Members), "member"))
+		return nil, web.Invalid("The group has %s. Stop them first: only a group without members can be changed.",
+			ui.Count(len(s.Members), "member"))
 	}
 	return s, nil
 }

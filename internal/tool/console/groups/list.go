@@ -80,10 +80,11 @@ func listTable(r *web.Request, all statuses) ui.Table[group.Listed] {
 		Search: func(l group.Listed) string { return l.ID + " " + l.State },
 		RowID:  func(l group.Listed) string { return l.ID },
 		Params: []string{"type"},
-		Filters: h.Select(h.Name("type"), h.Aria("label", "Type"), g.Map(types, func(o ui.Option) g.Node {
+		Filters: h.Select(h.Class("group-type"), h.Name("type"), h.Aria("label", "Type"), g.Map(types, func(o ui.Option) g.Node {
 			return h.Option(h.Value(o.Value), g.If(o.Value == r.Value("type"), h.Selected()), ui.Text(o.Label))
 		})),
-		Empty: ui.Empty("No groups", "A group appears when a consumer joins it or commits an offset. Only those that you may describe are listed."),
+		Empty: ui.Empty("No groups",
+			"A group appears when a consumer joins it or commits an offset. Only those that you may describe are listed."),
 		Columns: []ui.Column[group.Listed]{
 			{
 				Title: "Group", Compare: ui.By(func(l group.Listed) string { return l.ID }),

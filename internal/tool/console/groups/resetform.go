@@ -51,7 +51,8 @@ func resetForm(r *web.Request) (web.Page, error) {
 		return page, err
 	}
 	field := func(target, label, name, placeholder, hint string) g.Node {
-		return h.Div(h.Class("reset-"+target), ui.Input(ui.Field{Label: label, Name: name, Value: r.Value(name), Placeholder: placeholder, Hint: hint}))
+		return h.Div(h.Class("reset-"+target),
+			ui.Input(ui.Field{Label: label, Name: name, Value: r.Value(name), Placeholder: placeholder, Hint: hint}))
 	}
 	example := time.Now().UTC().Add(-time.Hour).Format("2006-01-02T15:04:05")
 	page.Body = g.Group{
