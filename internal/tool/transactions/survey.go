@@ -87,7 +87,9 @@ func ScanHanging(ctx context.Context, c *client.Client) ([]Hanging, error) {
 		wg.Go(func() { found[i], errs[i] = FindHanging(ctx, c, id, led[id], DefaultMaxTimeout) })
 	}
 	wg.Wait()
-	return slices.Concat(found...), cmp.Or(errs...)
+	hanging := slices.Concat(found...)
+	slices.SortStableFunc(hanging, func(a, b Hanging) int { return a.Compare(b.Partition) })
+	return hanging, cmp.Or(errs...)
 }
 
 // VerifyHanging returns the hanging transaction that starts at an offset, or nil. It fails if a coordinator is down or ACLs
