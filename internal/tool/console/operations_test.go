@@ -82,7 +82,7 @@ func (o *operator) confirm(preview, name, result string) {
 
 func (o *operator) await(path, text string) {
 	o.t.Helper()
-	for end := time.Now().Add(30 * time.Second); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+	for end := time.Now().Add(30 * time.Second); time.Now().Before(end); time.Sleep(50 * time.Millisecond) { // pages of real nodes can only be polled
 		if strings.Contains(o.send(path, nil).body, text) {
 			return
 		}
