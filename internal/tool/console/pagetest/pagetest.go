@@ -47,11 +47,16 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	c.router.Serve(w, req, c.identity)
 }
 
+// recorder accepts the write deadlines that streams set. It never blocks, so none can pass.
+type recorder struct{ *httptest.ResponseRecorder }
+
+func (recorder) SetWriteDeadline(time.Time) error { return nil }
+
 // Get returns the body of a page or a whole stream.
 func (c *Console) Get(address string) string {
 	ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
 	defer cancel()
-	w := httptest.NewRecorder()
+	w := recorder{httptest.NewRecorder()}
 	c.ServeHTTP(w, httptest.NewRequestWithContext(ctx, http.MethodGet, address, nil))
 	return w.Body.String()
 }

@@ -23,7 +23,8 @@ const (
 
 // isText reports whether data is UTF-8 without control characters other than line breaks and tabs.
 func isText(data []byte) bool {
-	return utf8.Valid(data) && !bytes.ContainsFunc(data, func(c rune) bool { return unicode.IsControl(c) && !strings.ContainsRune("\t\r\n", c) })
+	isControl := func(c rune) bool { return unicode.IsControl(c) && !strings.ContainsRune("\t\r\n", c) }
+	return utf8.Valid(data) && !bytes.ContainsFunc(data, isControl)
 }
 
 func isJSON(data []byte) bool { return utf8.Valid(data) && json.Valid(data) }

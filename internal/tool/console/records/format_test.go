@@ -13,7 +13,8 @@ import (
 )
 
 func FuzzLayOutJSON(f *testing.F) {
-	for _, seed := range []string{`1`, ` "a\\" `, `{"a":[1e400,{ },[ ],"\":"],"a":null}`, "\"\u202e\"", strings.Repeat("[", 999) + strings.Repeat("]", 999)} {
+	deep := strings.Repeat("[", 999) + strings.Repeat("]", 999)
+	for _, seed := range []string{`1`, ` "a\\" `, `{"a":[1e400,{ },[ ],"\":"],"a":null}`, "\"\u202e\"", deep} {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {

@@ -1,6 +1,7 @@
 package records
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -172,9 +173,13 @@ func (rd *reader) fill(ctx context.Context, cursors []*cursor) error {
 	}
 }
 
+func (r row) precedes(other row) bool {
+	return cmp.Or(cmp.Compare(r.timestamp, other.timestamp), cmp.Compare(r.offset, other.offset)) < 0
+}
+
 func pickNext(cursors []*cursor, backward bool) (best *cursor) {
 	for _, c := range cursors {
-		if len(c.rows) > 0 && (best == nil || c.head().timestamp < best.head().timestamp != backward) {
+		if len(c.rows) > 0 && (best == nil || c.head().precedes(best.head()) != backward) {
 			best = c
 		}
 	}

@@ -157,7 +157,7 @@ func produce(r *web.Request, t *topics.Topic, rec *kgo.Record) (web.Result, erro
 	ctx, cancel := context.WithTimeout(r.Ctx, produceTimeout)
 	defer cancel()
 	if err := c.ProduceSync(ctx, rec).FirstErr(); err != nil && ctx.Err() != nil {
-		return web.Result{}, fmt.Errorf("the record was not acknowledged within %s and may or may not be written; check the health of partition %d",
+		return web.Result{}, fmt.Errorf("the record was not acknowledged within %s but may still be written; check partition %d",
 			ui.Duration(produceTimeout), rec.Partition)
 	} else if err != nil {
 		return web.Result{}, web.Needs(err, "WRITE on topic %s", t.Name)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"net/url"
 
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
@@ -100,8 +101,9 @@ func renderRecord(r *web.Request, rec *record) g.Node {
 	if rec.entry.TimestampType() == batch.LogAppendTime {
 		source = "set by the broker"
 	}
+	source = "(" + ui.ID(rec.Timestamp) + ", " + source + ")"
 	facts := []ui.Fact{
-		{Label: "Time (UTC)", Value: g.Group{renderTimestamp(rec.Timestamp), g.Text(" "), ui.Muted(ui.ID(rec.Timestamp) + ", " + source)}},
+		{Label: "Time (UTC)", Value: g.Group{renderTimestamp(rec.Timestamp), g.Text(" "), ui.Muted(source)}},
 		{Label: "Batch", Value: ui.Text(ui.Size(rec.entry.Len()) + ", compression " + rec.entry.Codec().String())},
 	}
 	if b, ok := rec.entry.Batch(); ok && b.HasProducerID() {
@@ -128,7 +130,7 @@ func renderPart(r *web.Request, title, part string, data []byte) g.Node {
 	choice := func(label, name string) ui.Link {
 		return ui.Link{Label: label, URL: r.LinkWith(part, name), Current: view == name}
 	}
-	download := ui.URL("/records/download", "topic", r.Value("topic"), "partition", r.Value("partition"), "offset", r.Value("offset"), "part", part)
+	download := ui.With(&url.URL{Path: "/records/download", RawQuery: r.URL.RawQuery}, "key", "", "value", "", "part", part)
 	tools := g.Group{ui.Muted(ui.Size(len(data))),
 		ui.Segments(title+" format", choice("JSON", "json"), choice("Text", "text"), choice("Hex", "hex")),
 		ui.ButtonLink(ui.Small, "Download", download)}

@@ -44,8 +44,9 @@ func searchPage(r *web.Request) (web.Page, error) {
 	if err != nil {
 		return web.Page{}, err
 	}
+	query := ui.Field{Label: "Find", Name: "q", Type: "search", Value: r.Value("q"), Required: true}
 	form := toolbar("/records/search", t.Name,
-		ui.Input(ui.Field{Label: "Find", Name: "q", Type: "search", Value: r.Value("q"), Required: true}, g.If(r.Value("q") == "", h.AutoFocus())),
+		ui.Input(query, g.If(query.Value == "", h.AutoFocus())),
 		ui.Select(ui.Field{Label: "As", Name: "match", Value: r.Value("match")}, ui.Option{Label: "Exact text"},
 			ui.Option{Value: "fold", Label: "Text, in any case"}, ui.Option{Value: "regex", Label: "Regular expression"}),
 		ui.Select(ui.Field{Label: "In", Name: "in", Value: r.Value("in")}, ui.Option{Label: "Everything"},

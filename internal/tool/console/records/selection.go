@@ -79,7 +79,7 @@ func parseTime(text string, now time.Time) (time.Time, error) {
 			return t, nil
 		}
 	}
-	return time.Time{}, web.Invalid("Write the time as 2026-01-31 14:00:00 (UTC), in milliseconds or as an age such as 15m, not as %.40q.", text)
+	return time.Time{}, web.Invalid("Write the time as 2026-01-31 14:00 (UTC), in milliseconds or as an age such as 15m, not %.40q.", text)
 }
 
 // position says where to begin in each partition.

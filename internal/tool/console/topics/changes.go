@@ -48,7 +48,7 @@ func createForm(r *web.Request) (web.Page, error) {
 	number := func(label, name string) g.Node {
 		return ui.Input(ui.Field{Label: label, Name: name, Value: r.Value(name), Type: "number", Placeholder: "Broker default"}, h.Min("1"))
 	}
-	name := ui.Field{Label: "Name", Name: "name", Value: r.Value("name"), Required: true, Hint: "Letters, digits, dots, dashes and underscores."}
+	name := ui.Field{Label: "Name", Name: "name", Value: r.Value("name"), Required: true, Hint: "Letters, digits, dots, dashes, underscores."}
 	return web.Page{Title: "Create topic", Body: g.Group{
 		ui.PageHeader(ui.Header{Crumbs: []ui.Link{{Label: "Topics", URL: "/topics"}}, Title: "Create topic"}),
 		ui.Card("", ui.Form("post", "/topics/create",

@@ -85,7 +85,7 @@ func renderValue(key string, value *string) g.Node {
 	case n >= 1000 && strings.HasSuffix(key, ".bytes"):
 		meaning = ui.Size(n)
 	}
-	return g.Group{ui.Code(*value), g.If(meaning != "", g.Group{g.Text(" "), h.Span(h.Class("muted nowrap"), ui.Text(meaning))})}
+	return g.Group{ui.Code(*value), g.If(meaning != "", g.Group{g.Text(" "), h.Span(h.Class("muted nowrap"), ui.Text("("+meaning+")"))})}
 }
 
 // renderDefault shows what applies without the topic's own value.
@@ -193,9 +193,10 @@ func planConfigure(r *web.Request) (*web.Change, error) {
 		return nil, err
 	}
 	risk := dataLossRisk(e.Name, valueOf(e), edit.Value)
+	args := append([]string{"--alter", "--entity-type", "topics"}, Flag("--entity-name", t.Name)...)
 	change := &web.Change{
 		Title: action + " " + e.Name + " of " + t.Name, Action: action + " " + e.Name, Back: t.link("/topics/config"),
-		Command: r.Command("configs", slices.Concat([]string{"--alter", "--entity-type", "topics"}, Flag("--entity-name", t.Name))...) + " " + flag,
+		Command: r.Command("configs", args...) + " " + flag,
 		Preview: g.Group{
 			ui.Facts(ui.Fact{Label: "Now", Value: renderValue(e.Name, e.Value)}, ui.Fact{Label: "Afterwards", Value: after}),
 			g.If(risk != "", ui.Notice(ui.Warn, "This can delete records for good", h.P(g.Text(risk)))),

@@ -54,8 +54,8 @@ func (t *Topic) Offsets(ctx context.Context, c *client.Client, partitions []Part
 	return result
 }
 
-// logEnds returns the log ends of the replicas on live brokers, by broker and partition.
-func (t *Topic) logEnds(ctx context.Context, c *client.Client, partitions []Partition) map[int32]map[int32]Offset {
+// logEnds returns the log ends of the replicas on live brokers.
+func (t *Topic) logEnds(ctx context.Context, c *client.Client, partitions []Partition) brokerOffsets {
 	byBroker := map[int32][]int32{}
 	for _, p := range partitions {
 		for _, id := range p.Replicas {
@@ -67,8 +67,11 @@ func (t *Topic) logEnds(ctx context.Context, c *client.Client, partitions []Part
 	return t.listOffsets(ctx, c, byBroker, debuggingID, HighWatermark)
 }
 
-func (t *Topic) listOffsets(ctx context.Context, c *client.Client, byBroker map[int32][]int32, as int32, q Query) map[int32]map[int32]Offset {
-	results := map[int32]map[int32]Offset{}
+// brokerOffsets are offsets by broker and partition.
+type brokerOffsets map[int32]map[int32]Offset
+
+func (t *Topic) listOffsets(ctx context.Context, c *client.Client, byBroker map[int32][]int32, as int32, q Query) brokerOffsets {
+	results := brokerOffsets{}
 	var wg sync.WaitGroup
 	for broker, partitions := range byBroker {
 		result := make(map[int32]Offset, len(partitions))

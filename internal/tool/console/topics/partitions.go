@@ -22,7 +22,7 @@ type state struct {
 	minISR     int // 0 if unknown
 	starts     map[int32]Offset
 	watermarks map[int32]Offset
-	ends       map[int32]map[int32]Offset // by broker
+	ends       brokerOffsets
 }
 
 func loadState(r *web.Request, t *Topic, partitions []Partition) *state {
@@ -135,7 +135,8 @@ func (s *state) bars(p Partition) g.Node {
 		if end >= 0 && end < watermark && !slices.Contains(p.ISR, id) {
 			text = ui.Number(watermark-end) + " behind"
 		}
-		label := g.Group{h.A(h.Href(ui.URL("/brokers/broker", "id", ui.ID(id))), ui.Textf("Broker %d", id)), g.Text(" "), ui.Muted(role)}
+		roleText := h.Span(h.Class("replica-role tone-"+string(tone)), g.Text(role))
+		label := g.Group{h.A(h.Href(ui.URL("/brokers/broker", "id", ui.ID(id))), ui.Textf("Broker %d", id)), g.Text(" "), roleText}
 		bars = append(bars, ui.Bar{Label: label, Value: float64(end), Text: text, Tone: tone})
 	}
 	return h.Div(h.Class("replica-bars"), ui.Bars(scale, bars...))

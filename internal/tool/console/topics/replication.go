@@ -75,7 +75,7 @@ func planReplication(r *web.Request) (*web.Change, error) {
 		g.If(factor <= int64(minISR), ui.Notice(ui.Warn, "No replica to spare",
 			h.P(ui.Textf("With min.insync.replicas=%d, writes with acks=all fail while any one replica is down.", minISR)))),
 		g.If(plan.Copied() > 0, ui.Notice(ui.Info, "Copying is not throttled",
-			h.P(g.Text("To limit its rate, run the command below with --throttle instead.")))),
+			h.P(g.Text("To limit its rate, run the command below with --throttle instead, and later with --verify.")))),
 		renderMoves(cluster, plan.Moves),
 	}
 	return change, nil

@@ -22,7 +22,7 @@ func dataLossRisk(key, old string, value *string) string {
 	case "cleanup.policy":
 		return policyRisk(old, value)
 	case "unclean.leader.election.enable":
-		return riskIf(old != "true" && mayBe(value, "true"), "A replica that lacks acknowledged records can become the leader. They are then lost.")
+		return riskIf(old != "true" && mayBe(value, "true"), "A replica that lacks acknowledged records can lead. They are then lost.")
 	case "remote.storage.enable":
 		return riskIf(old == "true" && mayBe(value, "false"), "Records in remote storage can be deleted.")
 	}
