@@ -89,7 +89,7 @@ func lagChart(w watched) g.Node {
 		return nil
 	}
 	return ui.CardWith("Lag over time", ui.Muted("Sampled while this page is open"), ui.LineChart(ui.Chart{
-		Label: "Lag over time", Series: []ui.Series{{Label: "records", Points: w.lag}}, Span: time.Minute, Gap: 5 * refresh,
+		Label: "Lag over time", Unit: "records", Points: w.lag, Span: time.Minute, Gap: 5 * refresh,
 	}))
 }
 

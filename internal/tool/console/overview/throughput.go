@@ -28,7 +28,7 @@ func throughputCards(s *watch.Snapshot) g.Node {
 	}
 	chart := func(label string, points []ui.Point, format func(float64) string) g.Node {
 		return ui.LineChart(ui.Chart{
-			Label: label, Series: []ui.Series{{Label: "per second", Points: points}}, Format: format,
+			Label: label, Unit: "per second", Points: points, Format: format,
 			Span: time.Minute, Gap: watch.MaxSampleInterval + time.Second,
 		})
 	}

@@ -16,16 +16,11 @@ type Point struct {
 	Value float64
 }
 
-// Series is a line of a chart. Its points are in order of time.
-type Series struct {
-	Label  string
-	Points []Point
-}
-
 // Chart is a line chart over time whose value axis starts at zero.
 type Chart struct {
-	Label  string // what it shows, for screen readers
-	Series []Series
+	Label  string               // what it shows, for screen readers
+	Unit   string               // follows the latest value
+	Points []Point              // in order of time
 	Format func(float64) string // of values; Compact by default
 	Span   time.Duration        // the least time that the axis covers
 	Gap    time.Duration        // if positive, points further apart are not joined
@@ -35,51 +30,34 @@ type Chart struct {
 const (
 	plotWidth  = 1000
 	plotHeight = 100
-	lineStyles = 4
 )
 
-// LineChart draws c, with the latest value of each series in its legend.
+// LineChart draws c, with its latest value as the caption.
 func LineChart(c Chart) g.Node {
 	if c.Format == nil {
 		c.Format = Compact
 	}
-	from, to, top := c.bounds()
-	if to.IsZero() {
+	if len(c.Points) == 0 {
 		return h.Div(h.Class("chart-empty"), Loading("Collecting samples…"))
 	}
-	var lines, legend g.Group
-	for i, s := range c.Series {
-		if len(s.Points) == 0 {
-			continue
-		}
-		class := "series-" + ID(i%lineStyles)
-		line, area := c.paths(s.Points, from, to, top)
-		lines = append(lines, g.El("g", h.Class(class),
-			g.If(len(c.Series) == 1, g.El("path", h.Class("chart-area"), g.Attr("d", area))),
-			g.El("path", h.Class("chart-line"), g.Attr("d", line))))
-		legend = append(legend, h.Span(h.Class(class), h.Strong(Text(c.Format(s.Points[len(s.Points)-1].Value))), Name(s.Label)))
-	}
+	from, to, top := c.bounds()
+	line, area := c.paths(from, to, top)
 	return h.Figure(h.Class("chart"),
-		h.FigCaption(legend),
+		h.FigCaption(h.Strong(Text(c.Format(c.Points[len(c.Points)-1].Value))), Text(c.Unit)),
 		h.Div(h.Class("chart-y"), h.Span(Text(c.Format(top))), h.Span(Text(c.Format(top/2))), h.Span(g.Text("0"))),
 		h.SVG(h.Role("img"), h.Aria("label", c.Label), g.Attr("viewBox", "0 0 1000 100"), g.Attr("preserveAspectRatio", "none"),
-			g.El("path", h.Class("chart-grid"), g.Attr("d", "M0 0H1000M0 50H1000M0 100H1000")), lines),
+			g.El("path", h.Class("chart-grid"), g.Attr("d", "M0 0H1000M0 50H1000M0 100H1000")),
+			g.El("path", h.Class("chart-area"), g.Attr("d", area)),
+			g.El("path", h.Class("chart-line"), g.Attr("d", line))),
 		h.Div(h.Class("chart-x"), Clock(from), h.Span(Clock(to), g.Text(" UTC"))),
 	)
 }
 
-// bounds returns the ends of the axes; to is zero if there are no points.
+// bounds returns the ends of the axes.
 func (c Chart) bounds() (from, to time.Time, top float64) {
-	for _, s := range c.Series {
-		for _, p := range s.Points {
-			if from.IsZero() || p.At.Before(from) {
-				from = p.At
-			}
-			if p.At.After(to) {
-				to = p.At
-			}
-			top = max(top, p.Value)
-		}
+	from, to = c.Points[0].At, c.Points[len(c.Points)-1].At
+	for _, p := range c.Points {
+		top = max(top, p.Value)
 	}
 	if earliest := to.Add(-max(c.Span, time.Second)); earliest.Before(from) {
 		from = earliest
@@ -101,9 +79,9 @@ func roundUp(v float64) float64 {
 	return 10 * magnitude
 }
 
-func (c Chart) paths(points []Point, from, to time.Time, top float64) (line, area string) {
+func (c Chart) paths(from, to time.Time, top float64) (line, area string) {
 	var lines, areas strings.Builder
-	for len(points) > 0 {
+	for points := c.Points; len(points) > 0; {
 		n := 1
 		for n < len(points) && (c.Gap <= 0 || points[n].At.Sub(points[n-1].At) <= c.Gap) {
 			n++

@@ -49,16 +49,13 @@ type Field struct {
 	Type        string // of an Input: "text" by default
 	Placeholder string
 	Hint        string
-	Error       string
 	Required    bool
 }
 
 func (f Field) wrap(control func(...g.Node) g.Node, children ...g.Node) g.Node {
 	return h.Label(h.Class("field"),
 		h.Span(h.Class("field-label"), Text(f.Label)),
-		control(h.Name(f.Name), g.If(f.Required, h.Required()), g.If(f.Error != "", h.Aria("invalid", "true")),
-			g.If(f.Placeholder != "", h.Placeholder(f.Placeholder)), g.Group(children)),
-		g.If(f.Error != "", h.Span(h.Class("field-error"), Icon(IconError), Text(f.Error))),
+		control(h.Name(f.Name), g.If(f.Required, h.Required()), g.If(f.Placeholder != "", h.Placeholder(f.Placeholder)), g.Group(children)),
 		g.If(f.Hint != "", h.Span(h.Class("field-hint"), Text(f.Hint))),
 	)
 }

@@ -26,7 +26,6 @@ const (
 	IconLock         IconName = "M3.5 7h9v7h-9zM5.5 7v-2.25a2.5 2.5 0 0 1 5 0v2.25"
 	IconEmpty        IconName = "M2 9l2-6h8l2 6v4h-12zM2 9h3.5l1 1.5h3l1-1.5h3.5"
 	IconSearch       IconName = "M7 2.5a4.5 4.5 0 1 0 0 9a4.5 4.5 0 0 0 0-9zM10.5 10.5l3.5 3.5"
-	IconPlus         IconName = "M8 3v10M3 8h10"
 
 	iconWeir     IconName = "M1.5 4.5h5.5c3.5 0 2.5 7 7.5 7M1.5 8h4.5v5.5M1.5 11.5h1.75"
 	iconCopy     IconName = "M5.5 5.5h8v8h-8zM10.5 3v-.5h-8v8h.5"

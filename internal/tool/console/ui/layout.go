@@ -157,9 +157,6 @@ func CardWith(title string, aside g.Node, content ...g.Node) g.Node {
 	)
 }
 
-// Grid sets its children in columns of equal width, and below each other on a phone.
-func Grid(children ...g.Node) g.Node { return h.Div(h.Class("grid"), g.Group(children)) }
-
 // Stack sets its children below each other, evenly spaced. Pages, cards, forms and regions do that themselves.
 func Stack(children ...g.Node) g.Node { return h.Div(h.Class("stack"), g.Group(children)) }
 

@@ -17,19 +17,8 @@ func Live(id, src string, every time.Duration, content ...g.Node) g.Node {
 		g.If(len(content) == 0, g.Group{Pending(), Loading("Loading…")}), g.Group(content))
 }
 
-// Lazy returns a region that loads from src once, after the page. Until then it shows the placeholder, or a spinner.
-func Lazy(id, src string, placeholder ...g.Node) g.Node {
-	if len(placeholder) == 0 {
-		return Live(id, src, 0)
-	}
-	return Live(id, src, 0, Pending(), g.Group(placeholder))
-}
-
 // Pending is an attribute for a Live region whose content is a placeholder: it loads at once.
 func Pending() g.Node { return h.Aria("busy", "true") }
-
-// Finished, anywhere in the content of a Live region, ends its refreshes.
-func Finished() g.Node { return h.Span(g.Attr("hidden"), h.Data("finished", "")) }
 
 // Stream returns an element that reads server-sent events from src once the page has loaded, and never reconnects.
 // [Replace], [Append] and [Prepend] name the events. Its data-state is "running", then "done", "stopped" (by [StopButton] or Esc,

@@ -107,7 +107,7 @@ async function runRegion(element, src) {
   for (let failed = false; ; ) {
     const every = Number(element.dataset.every ?? 0);
     const pending = element.hasAttribute("aria-busy");
-    if (!pending && (!every || element.querySelector("[data-finished]"))) return;
+    if (!pending && !every) return;
     if (failed || !pending) await pause(failed ? retryMs : every);
     while (document.hidden && !region.abort.signal.aborted) await pause();
     if (sessionEnded || region.abort.signal.aborted) return;
