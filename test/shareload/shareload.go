@@ -61,11 +61,12 @@ type Load struct {
 // The clients end with the test.
 func Start(t *testing.T, c *testnode.Cluster, pace time.Duration, opts ...kgo.Opt) *Load {
 	t.Helper()
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait) // runs after the clients are closed: only that ends a produce that is in flight
 	with := func(more ...kgo.Opt) []kgo.Opt { return append(more, opts...) }
 	l := &Load{client: c.Client(t, with(kgo.RecordPartitioner(kgo.ManualPartitioner()))...), produced: make(chan error, 1)}
 	testnode.Until(t, timeout, "the topic and the group's settings", func() error { return l.prepare(t.Context()) })
 
-	var running sync.WaitGroup
 	for range members {
 		m := &member{ledger: &l.ledger}
 		m.client = c.Client(t, with(kgo.ShareGroup(Group), kgo.ConsumeTopics(Topic), kgo.ShareMaxRecords(50),
@@ -75,7 +76,6 @@ func Start(t *testing.T, c *testnode.Cluster, pace time.Duration, opts ...kgo.Op
 	var producing context.Context
 	producing, l.stopProducer = context.WithCancel(t.Context())
 	running.Go(func() { l.produced <- l.produce(t.Context(), producing.Done(), pace) })
-	t.Cleanup(running.Wait)
 	l.AwaitProgress(t)
 	return l
 }
