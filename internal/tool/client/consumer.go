@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -32,6 +33,8 @@ type Consumer struct {
 	*Client
 	Classic  bool // a member of a classic group
 	MaxPoll  int  // max.poll.records
+	group    string // "" with given partitions
+	share    bool
 	env      *cli.Env
 	connects *connectWarning
 	marked   bool                       // see Subscription
@@ -39,6 +42,8 @@ type Consumer struct {
 	received atomic.Int64               // records
 	commits  bool                       // what was polled is committed, at the end as well
 	ends     map[string]map[int32]int64 // where partitions ended when they were read last
+
+	checkType sync.Once
 }
 
 // PollRecords is that of the client; it notes where partitions end, and tells of errors that heal by themselves.
@@ -47,6 +52,10 @@ func (c *Consumer) PollRecords(ctx context.Context, most int) kgo.Fetches {
 	c.received.Add(int64(f.NumRecords()))
 	f.EachPartition(func(p kgo.FetchTopicPartition) {
 		switch {
+		case c.share && errors.Is(p.Err, kerr.UnsupportedVersion):
+			c.waits.hint("%s", FeatureHint("share"))
+		case errors.Is(p.Err, kerr.GroupIDNotFound), errors.Is(p.Err, kerr.InconsistentGroupProtocol):
+			c.hintGroupType()
 		case p.Err == nil || !recoverable(p.Err):
 		case lacksCoordinator(p.Err):
 			c.waits.hint("waiting for the group's coordinator, which is not available; weir doctor shows why")
@@ -80,8 +89,7 @@ func NewConsumer(e *cli.Env, o Options, props Properties, what Subscription, mor
 	opts = append(opts, topics...)
 	switch group, _ := s.get("group.id"); {
 	case what.Share:
-		opts = append(opts, kgo.ShareGroup(group), kgo.ShareMaxRecords(int32(c.MaxPoll)))
-		s.word("share.acknowledgement.mode", "implicit", "implicit", "explicit")
+		opts = append(opts, s.shareMember(c, group)...)
 	case what.Partitions == nil:
 		opts = append(opts, s.member(c, group)...)
 	default:
@@ -111,6 +119,9 @@ func (c *Consumer) watch(topic string) {
 	go c.watchTopic(topic, func() bool {
 		last := before
 		before = c.received.Load()
+		if c.share && before == 0 { // the client library retries a refused join in silence
+			c.checkType.Do(c.hintGroupType)
+		}
 		return before == last
 	})
 }
@@ -180,7 +191,7 @@ func (s *settings) member(c *Consumer, group string) []kgo.Opt {
 	if protocol != "" && protocol != "classic" && protocol != "consumer" {
 		s.refuse("group.protocol", text, "String must be one of (case insensitive): CONSUMER, CLASSIC")
 	}
-	c.Classic = protocol != "consumer"
+	c.group, c.Classic = group, protocol != "consumer"
 	c.commits = s.bool("enable.auto.commit", true)
 	every := s.millisWithin("auto.commit.interval.ms", 5*time.Second, 100*time.Millisecond, unlimited)
 	out := []kgo.Opt{
