@@ -2,10 +2,13 @@ package doctor
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/internal/base/escape"
 	"weir/internal/tool/client"
@@ -52,7 +55,7 @@ func (r *reader) sharePositions(ctx context.Context, listed []group.Listed) (out
 			continue
 		}
 		positions, err := r.sharePositionsOf(ctx, g.ID)
-		if err != nil {
+		if err != nil && !errors.Is(err, kerr.UnsupportedVersion) { // a feature that is off has its own finding
 			failed.add("share group "+escape.Name(g.ID), err)
 		}
 		out = append(out, positions...)

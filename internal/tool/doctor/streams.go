@@ -3,9 +3,11 @@ package doctor
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/escape"
@@ -27,6 +29,9 @@ func (r *reader) findUnready(ctx context.Context, listed []group.Listed, now *Cl
 	var failed failures
 	for _, g := range listed {
 		described, err := group.DescribeStreams(ctx, r.Client, g.ID)
+		if errors.Is(err, kerr.UnsupportedVersion) { // a feature that is off has its own finding
+			continue
+		}
 		if err != nil {
 			failed.add("streams group "+escape.Name(g.ID), err)
 		} else if described.State == notReady {
