@@ -22,7 +22,7 @@ func (b *Broker) deliveryMetrics() metrics.ShareDelivery {
 		Sessions: int64(s.Sessions), SessionPartitions: s.SessionPartitions, Evictions: s.Disconnects,
 		Accepted: s.Acknowledged[share.Accept], Released: s.Acknowledged[share.Release],
 		Rejected: s.Acknowledged[share.Reject], Renewed: s.Acknowledged[share.Renew],
-		FailedLoads: s.FailedLoads, FailedWrites: s.FailedWrites,
+		FailedLoads: s.FailedLoads, FailedWrites: s.FailedWrites, Exhausted: s.Exhausted,
 	}
 	for _, p := range s.Partitions {
 		m.Partitions = append(m.Partitions, metrics.SharePartition{

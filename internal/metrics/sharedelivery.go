@@ -13,6 +13,7 @@ type ShareDelivery struct {
 	Renewed           int64
 	FailedLoads       int64
 	FailedWrites      int64
+	Exhausted         int64
 	Partitions        []SharePartition
 }
 
@@ -31,6 +32,7 @@ const (
 	sharePartitionPrefix  = "kafka_server_sharepartitionmetrics_"
 	shareAcknowledgements = "kafka_server_sharegroupmetrics_recordacknowledgements_total"
 	shareStateFailures    = "weir_share_partition_state_failures_total"
+	shareExhausted        = "weir_share_delivery_limit_records_total"
 )
 
 var shareDeliveryTable = [...]desc{
@@ -39,6 +41,7 @@ var shareDeliveryTable = [...]desc{
 	{shareSessionPrefix + "sharesessionevictions_total", "Share sessions that ended with their connection.", noLabels},
 	{shareAcknowledgements, "Records that members of share groups acknowledged.", []string{"ackType"}},
 	{shareStateFailures, "Reads and writes of a share partition's state that failed.", []string{"operation"}},
+	{shareExhausted, "Records that share groups gave up at their delivery limit.", noLabels},
 }
 
 var sharePartitionColumns = []column[SharePartition]{
@@ -63,6 +66,7 @@ func (r *Registry) RegisterShareDelivery(f func() ShareDelivery) {
 		e.counter(shareAcknowledgements, s.Renewed, "renew")
 		e.counter(shareStateFailures, s.FailedLoads, "read")
 		e.counter(shareStateFailures, s.FailedWrites, "write")
+		e.counter(shareExhausted, s.Exhausted)
 	})
 	r.streams = append(r.streams, func(_ context.Context, w *textWriter) {
 		writeColumns(w, f().Partitions, func(l []byte, p *SharePartition) []byte {

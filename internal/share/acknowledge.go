@@ -68,7 +68,7 @@ func Validate(acks []Ack, renewal bool) error {
 // Acknowledge applies all of a member's acknowledgements, which have passed Validate, or none. With wait, they must not be
 // confirmed to the member before a write that begins after this call is. Offsets below the start offset are ignored.
 func (p *Partition) Acknowledge(member string, acks []Ack, l Limits, now int64) (wait bool, err error) {
-	changes, previous := p.changes, int64(math.MinInt64)
+	changes, previous, exhausted := p.changes, int64(math.MinInt64), p.exhausted
 	for _, a := range acks {
 		switch {
 		case a.Last < p.start:
@@ -93,6 +93,9 @@ func (p *Partition) Acknowledge(member string, acks []Ack, l Limits, now int64) 
 				if s.status, err = p.acknowledged(s.status, member, kind, l, now); err != nil {
 					return false, err
 				}
+				if kind == Release && p.spans[k].state == acquired {
+					exhausted.note(s)
+				}
 				changes = join(changes, s)
 			}
 			wait = wait || kind != Renew
@@ -104,7 +107,7 @@ func (p *Partition) Acknowledge(member string, acks []Ack, l Limits, now int64) 
 		}
 	}
 	p.overlay(changes)
-	p.dirty = p.dirty || wait
+	p.dirty, p.exhausted = p.dirty || wait, exhausted
 	return wait, nil
 }
 
@@ -141,6 +144,29 @@ func released(s status, l Limits) status {
 	return status{state: available, count: s.count, unit: s.unit}
 }
 
+// Exhausted describes records that were given up at the delivery limit.
+type Exhausted struct {
+	Records int64
+	First   int64 // the offset of the first one that was given up
+}
+
+// note counts a span that has just been released, if that was its last delivery.
+func (e *Exhausted) note(s span) {
+	if s.state != archived {
+		return
+	}
+	if e.Records == 0 {
+		e.First = s.first
+	}
+	e.Records += s.size()
+}
+
+// TakeExhausted returns the records that were given up since the previous call.
+func (p *Partition) TakeExhausted() (e Exhausted) {
+	e, p.exhausted = p.exhausted, Exhausted{}
+	return e
+}
+
 // ReleaseMember releases all records that a member holds.
 func (p *Partition) ReleaseMember(member string, l Limits) {
 	p.releaseWhere(l, func(s *span) bool { return s.member == member })
@@ -166,6 +192,7 @@ func (p *Partition) releaseWhere(l Limits, ended func(*span) bool) (records int6
 		case ended(s):
 			next := span{s.first, s.last, released(s.status, l)}
 			next.pending = p.markDirty()
+			p.exhausted.note(next)
 			changes, records = append(changes, next), records+s.size()
 		default:
 			p.expiry = min(p.expiry, s.deadline)

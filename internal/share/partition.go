@@ -74,6 +74,8 @@ type Partition struct {
 	dirty       bool   // something has changed since the latest write began
 	unconfirmed bool   // the latest write has not been confirmed
 
+	exhausted Exhausted
+
 	changes []span // scratch
 	merged  []span // scratch
 }

@@ -6,6 +6,7 @@
 //	queue.go     one share partition: package share joined with a replica
 //	read.go      from the log to acquired records
 //	store.go     the goroutine that loads, stores and expires
+//	exhausted.go reports records that reached the delivery limit
 //
 // A share partition is loaded when a session first asks for it, and dropped when leadership ends or when it has no session, lock
 // or pending write. It has one goroutine and one timer, and only while it has locks or work.
@@ -75,6 +76,7 @@ type counters struct {
 	disconnects       atomic.Int64
 	failedWrites      atomic.Int64
 	failedLoads       atomic.Int64
+	exhausted         atomic.Int64
 }
 
 // New returns a manager. It starts nothing.
@@ -198,6 +200,7 @@ type Stats struct {
 	Acknowledged      [share.Renew + 1]int64 // offsets, by type
 	FailedWrites      int64
 	FailedLoads       int64
+	Exhausted         int64 // records given up at the delivery limit
 	Partitions        []PartitionStats
 }
 
@@ -216,7 +219,7 @@ func (m *Manager) Stats() Stats {
 	c := &m.counters
 	s := Stats{
 		SessionPartitions: c.sessionPartitions.Load(), Disconnects: c.disconnects.Load(),
-		FailedWrites: c.failedWrites.Load(), FailedLoads: c.failedLoads.Load(),
+		FailedWrites: c.failedWrites.Load(), FailedLoads: c.failedLoads.Load(), Exhausted: c.exhausted.Load(),
 	}
 	for i := range s.Acknowledged {
 		s.Acknowledged[i] = c.acknowledged[i].Load()

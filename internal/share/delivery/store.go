@@ -177,9 +177,10 @@ func (q *queue) store() bool {
 		q.mu.Unlock()
 		return true
 	}
-	u, waiting := q.core.BeginWrite(), q.next
+	u, waiting, exhausted := q.core.BeginWrite(), q.next, q.core.TakeExhausted()
 	q.next = nil
 	q.mu.Unlock()
+	q.reportExhausted(exhausted)
 
 	u.Key, u.LeaderEpoch = q.key, q.epoch
 	q.m.o.Store.Write(u, q.putResult)
