@@ -113,7 +113,8 @@ func (s *Service) Push(ctx context.Context, c Client, req *kmsg.PushTelemetryReq
 	}
 	if err = s.export(c, compress.Codec(req.CompressionType), req.Metrics); err != nil {
 		if skipped, ok := s.lines.Admit(s.o.Clock.Now()); ok {
-			s.o.Logger.Warn("refused a client's metrics", "client", c.Source, "instance", c.Instance, "err", err, "not_logged", skipped)
+			s.o.Logger.Warn("refused a client's metrics", "client", c.Source, "instance", c.Instance, "err", err,
+				"similar_lines_left_out", skipped)
 		}
 	}
 	s.mu.Lock()

@@ -35,7 +35,8 @@ func TestMergeAtTheHighestOffset(t *testing.T) {
 func FuzzParseRecord(f *testing.F) {
 	for _, kind := range []Kind{KindSnapshot, KindUpdate, KindTombstone} {
 		r := Record{Kind: kind, Key: Key{Group: "g"}, Value: Value{StartOffset: 2, Batches: []Batch{{1, 9, Available, 1}, {3, 4, Archived, 1}}}}
-		f.Add(r.Append(nil))
+		key, value := r.Append(nil)
+		f.Add(key, value)
 	}
 	f.Fuzz(func(t *testing.T, key, value []byte) {
 		r, ok, _ := ParseRecord(0, key, value)

@@ -13,6 +13,6 @@ func (q *queue) reportExhausted(e share.Exhausted) {
 	q.m.counters.exhausted.Add(e.Records)
 	if dropped, ok := q.m.warnings.Admit(q.m.o.Clock.Now()); ok {
 		q.m.o.Logger.Warn("Records reached the delivery limit and are given up", "group", escape.Name(q.key.Group),
-			"partition", q.replica.String(), "offset", e.First, "records", e.Records, "suppressed", dropped)
+			"partition", q.replica.String(), "offset", e.First, "records", e.Records, "similar_lines_left_out", dropped)
 	}
 }

@@ -268,6 +268,7 @@ func (q *queue) warn(message string, err error) {
 		return
 	}
 	if dropped, ok := q.m.warnings.Admit(q.m.o.Clock.Now()); ok {
-		q.m.o.Logger.Warn(message, "group", escape.Name(q.key.Group), "partition", q.replica.String(), "err", err, "suppressed", dropped)
+		q.m.o.Logger.Warn(message, "group", escape.Name(q.key.Group), "partition", q.replica.String(), "err", err,
+			"similar_lines_left_out", dropped)
 	}
 }

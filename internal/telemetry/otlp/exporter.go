@@ -168,7 +168,7 @@ func (e *Exporter) deliver(pushes [][]byte) {
 
 func (e *Exporter) warn(message string, args ...any) {
 	if skipped, ok := e.lines.Admit(e.o.Clock.Now()); ok {
-		e.o.Logger.Warn(message, append(args, "collector", e.o.Endpoint.Host, "not_logged", skipped)...)
+		e.o.Logger.Warn(message, append(args, "collector", e.o.Endpoint.Host, "similar_lines_left_out", skipped)...)
 	}
 }
 

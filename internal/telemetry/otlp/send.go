@@ -74,7 +74,7 @@ func (e *Exporter) post(body []byte) (rejected int64, err error) {
 	} else if err != nil {
 		return 0, withoutURL(err)
 	}
-	defer res.Body.Close()
+	defer func() { _ = res.Body.Close() }() // the status has decided the outcome
 	response, err := io.ReadAll(io.LimitReader(res.Body, maxResponse))
 	if res.StatusCode/100 != 2 {
 		seconds, _ := strconv.ParseUint(res.Header.Get("Retry-After"), 10, 16) // 0 if it is absent or a date
