@@ -62,4 +62,12 @@ func TestShareGroupsStreamsGroupsAndFeaturesAreExamined(t *testing.T) {
 			t.Errorf("want %q in %+v", want, out)
 		}
 	}
+
+	disable := []string{"features", "--bootstrap-server", n.Addr, "disable", "--feature", "share.version", "--feature", "streams.version"}
+	if out := testnode.Weir(t, "", disable...); out.Code != 0 {
+		t.Fatalf("%+v", out)
+	}
+	if out := run("doctor"); !strings.Contains(out.Stdout, "share.version=1") || strings.Contains(out.Stdout, "incomplete") {
+		t.Errorf("groups of disabled features: %+v", out)
+	}
 }
