@@ -49,6 +49,8 @@ type Options struct {
 	Env        *cli.Env // for hints about unknown settings and long waits; nil for none
 	// Login replaces the SASL credentials of the settings; nil for theirs.
 	Login sasl.Mechanism
+	// AvoidSilent makes Ask look for a broker that responds, at the cost of a round trip, for requests that any can serve.
+	AvoidSilent bool
 }
 
 // Client is a connection to a cluster. Close it.
@@ -61,6 +63,7 @@ type Client struct {
 	name        string
 	bootstrap   string
 	controllers bool
+	avoidSilent bool
 	login       sasl.Mechanism
 
 	seedsMu sync.Mutex // guards seeds, and those of the client library
@@ -115,7 +118,7 @@ func Open(o Options, props Properties, more ...kgo.Opt) (*Client, error) {
 	}
 	c := &Client{
 		Client: kc, Admin: kadm.NewClient(kc), Props: props, waits: waits,
-		name: o.Name, bootstrap: o.Bootstrap, controllers: o.Controllers, login: o.Login, seeds: seeds,
+		name: o.Name, bootstrap: o.Bootstrap, controllers: o.Controllers, avoidSilent: o.AvoidSilent, login: o.Login, seeds: seeds,
 	}
 	c.Admin.SetTimeoutMillis(c.TimeoutMs())
 	return c, nil
@@ -163,9 +166,12 @@ func (c *Client) TimeoutMs() int32 {
 func Ask[R kmsg.Response](ctx context.Context, c *Client, call string, req kmsg.Request) (R, error) {
 	var resp kmsg.Response
 	var err error
-	if c.controllers {
+	switch {
+	case c.controllers:
 		resp, err = c.askController(ctx, call, active, req)
-	} else {
+	case c.avoidSilent && anyBrokerServes(req):
+		resp, err = c.askResponsive(ctx, req)
+	default:
 		resp, err = c.Request(ctx, req)
 	}
 	return typed[R](resp, c.Explain(call, err))

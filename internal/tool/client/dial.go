@@ -27,10 +27,13 @@ type dialer struct {
 	open  func(ctx context.Context, address string) (net.Conn, error)
 	waits *waitReporter
 
-	probed    map[string]chan struct{} // by bootstrap address; closed when it is no longer silent
-	responded chan struct{}            // closed when any of them has responded
-	start     func()
-	stop      context.CancelFunc
+	mu     sync.Mutex
+	probed map[string]chan struct{} // by bootstrap address; closed when it is no longer silent
+
+	responded  chan struct{} // closed when any of them has responded
+	start      func()
+	startProbe func(address string, done chan struct{})
+	stop       context.CancelFunc
 }
 
 func newDialer(conf *tls.Config, seeds []string, waits *waitReporter) *dialer {
@@ -44,17 +47,39 @@ func newDialer(conf *tls.Config, seeds []string, waits *waitReporter) *dialer {
 	ctx, cancel := context.WithCancel(context.Background())
 	announce := sync.OnceFunc(func() { close(d.responded) })
 	d.stop = cancel
+	d.startProbe = func(address string, done chan struct{}) {
+		go func() {
+			defer close(done)
+			if d.probe(ctx, address) == nil {
+				announce()
+			}
+		}()
+	}
 	d.start = sync.OnceFunc(func() {
+		d.mu.Lock()
+		defer d.mu.Unlock()
 		for address, done := range d.probed {
-			go func() {
-				defer close(done)
-				if d.probe(ctx, address) == nil {
-					announce()
-				}
-			}()
+			d.startProbe(address, done)
 		}
 	})
 	return d
+}
+
+// OnBrokerConnect implements kgo.HookBrokerConnect. It probes a bootstrap server again that has frozen since its last probe:
+// the library keeps using bootstrap servers, even one that the cluster has fenced.
+func (d *dialer) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+	if failure, ok := errors.AsType[net.Error](err); !ok || !failure.Timeout() {
+		return
+	}
+	address := hostPort(broker.Host, broker.Port)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	select {
+	case <-d.probed[address]:
+		d.probed[address] = make(chan struct{})
+		d.startProbe(address, d.probed[address])
+	default: // being probed, or not a bootstrap server
+	}
 }
 
 // OnClientClosed implements kgo.HookClientClosed.
@@ -64,7 +89,10 @@ func (d *dialer) dial(ctx context.Context, _, address string) (net.Conn, error) 
 	d.start()
 	slow := time.AfterFunc(hintDelay, func() { d.waits.hintSilence(address) })
 	defer slow.Stop()
-	if done, ok := d.probed[address]; ok {
+	d.mu.Lock()
+	done, ok := d.probed[address]
+	d.mu.Unlock()
+	if ok {
 		if err := d.awaitProbe(ctx, address, done); err != nil {
 			return nil, err
 		}

@@ -30,3 +30,41 @@ func AskFirst[R kmsg.Response](ctx context.Context, c *Client, call string, buil
 	})
 	return typed[R](responses[first], c.Explain(call, err))
 }
+
+// anyBrokerServes reports whether every broker of a KRaft cluster handles the request or forwards it to the controller.
+func anyBrokerServes(req kmsg.Request) bool {
+	switch req := req.(type) {
+	case *kmsg.DescribeACLsRequest, *kmsg.DescribeClientQuotasRequest, *kmsg.DescribeUserSCRAMCredentialsRequest,
+		*kmsg.ListPartitionReassignmentsRequest, *kmsg.CreateTopicsRequest, *kmsg.CreatePartitionsRequest, *kmsg.DeleteTopicsRequest:
+		return true
+	case *kmsg.IncrementalAlterConfigsRequest:
+		return !slices.ContainsFunc(req.Resources, func(r kmsg.IncrementalAlterConfigsRequestResource) bool {
+			return r.ResourceType != kmsg.ConfigResourceTypeTopic
+		})
+	}
+	return false
+}
+
+func newProbe() *kmsg.ApiVersionsRequest {
+	req := kmsg.NewPtrApiVersionsRequest()
+	req.ClientSoftwareName, req.ClientSoftwareVersion = "weir", "1"
+	return req
+}
+
+// askResponsive sends a request to the first broker that responds to a probe, and to no other, so it also suits changes.
+func (c *Client) askResponsive(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	brokers := slices.Concat(c.SeedBrokers(), c.DiscoveredBrokers())
+	versions := make([]*kmsg.ApiVersionsResponse, len(brokers))
+	first, err := firstToAnswer(ctx, len(brokers), func(ctx context.Context, i int) (err error) {
+		versions[i], err = typed[*kmsg.ApiVersionsResponse](brokers[i].RetriableRequest(ctx, newProbe()))
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	isQuorum := func(api kmsg.ApiVersionsResponseApiKey) bool { return api.ApiKey == kmsg.DescribeQuorum.Int16() }
+	if !slices.ContainsFunc(versions[first].ApiKeys, isQuorum) { // with ZooKeeper, brokers do not forward
+		return c.Request(ctx, req)
+	}
+	return brokers[first].RetriableRequest(ctx, req)
+}

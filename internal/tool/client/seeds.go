@@ -35,9 +35,7 @@ func (c *Client) chooseSeedLocked(ctx context.Context) error {
 	}
 	brokers := c.SeedBrokers()
 	first, err := firstToAnswer(ctx, len(brokers), func(ctx context.Context, i int) error {
-		req := kmsg.NewPtrApiVersionsRequest()
-		req.ClientSoftwareName, req.ClientSoftwareVersion = "weir", "1"
-		_, err := brokers[i].RetriableRequest(ctx, req)
+		_, err := brokers[i].RetriableRequest(ctx, newProbe())
 		return err
 	})
 	if err != nil {
