@@ -30,6 +30,14 @@ type session struct {
 	expired  bool // its cookie is refused, but its background work may finish
 }
 
+// evictsBefore spares a session with background work, because ending it would cancel its rebalance.
+func (s *session) evictsBefore(other *session) bool {
+	if working := other.identity.Working(); s.identity.Working() != working {
+		return working
+	}
+	return s.used.Before(other.used)
+}
+
 // sessions are the users who have signed in. Their credentials exist only in memory.
 type sessions struct {
 	mu     sync.Mutex
@@ -55,7 +63,7 @@ func (all *sessions) add(id *web.Identity) (cookie string, err error) {
 		if s.identity.Principal() != id.Principal() {
 			continue
 		}
-		if count++; count == 1 || s.used.Before(all.byKey[stalest].used) {
+		if count++; count == 1 || s.evictsBefore(all.byKey[stalest]) {
 			stalest = key
 		}
 	}

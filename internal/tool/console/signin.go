@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -150,7 +151,9 @@ func (f signInForm) login(offered []string) (m sasl.Mechanism, principal, proble
 
 // tokenSubject returns a JWT's claim "sub", as a name to show and log. The brokers check the token and decide its rights.
 func tokenSubject(token string) string {
-	const unknown = "(OAuth token)"
+	// With one name for all tokens that lack it, their users would end each other's sessions and look alike in the log.
+	hash := sha256.Sum256([]byte(token))
+	unknown := fmt.Sprintf("(OAuth token %x)", hash[:4])
 	_, rest, _ := strings.Cut(token, ".")
 	payload, _, _ := strings.Cut(rest, ".")
 	data, err := base64.RawURLEncoding.DecodeString(payload)

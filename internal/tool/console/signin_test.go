@@ -214,6 +214,33 @@ func TestSessionsAreBounded(t *testing.T) {
 	})
 }
 
+func TestEvictionSparesWorkingSession(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		all := newSessions()
+		defer all.close()
+		var cookies []string
+		for i := range maxSessionsPerUser + 1 {
+			id := web.NewIdentity(web.Access{Principal: "alice", Bootstrap: "unused.invalid:9092"}, slog.New(slog.DiscardHandler))
+			if i == 0 {
+				check(t, id.Go(func(ctx context.Context, _ *client.Client) { <-ctx.Done() }))
+			}
+			cookie, err := all.add(id)
+			check(t, err)
+			cookies = append(cookies, cookie)
+			time.Sleep(time.Second)
+		}
+		if all.use(cookies[0]) == nil || all.use(cookies[1]) != nil {
+			t.Error("the oldest session without work was not the one that ended")
+		}
+	})
+}
+
+func TestOpaqueTokensHaveDistinctNames(t *testing.T) {
+	if a, b := tokenSubject("first"), tokenSubject("second"); a == b || strings.Contains(a, "first") {
+		t.Errorf("names %q and %q", a, b)
+	}
+}
+
 func FuzzTokenSubject(f *testing.F) {
 	f.Add(unsignedToken("alice"))
 	f.Fuzz(func(t *testing.T, token string) {
