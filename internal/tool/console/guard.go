@@ -43,8 +43,11 @@ func (s *Server) guard(w http.ResponseWriter, r *http.Request) bool {
 	}
 	// Other sites may link to a page, but not load one in the background, which could start searches.
 	site := r.Header.Get("Sec-Fetch-Site")
-	embedded := (site == "cross-site" || site == "same-site") && r.Header.Get("Sec-Fetch-Dest") != "document"
-	if embedded || s.origins.Check(r) != nil {
+	isLink := r.Header.Get("Sec-Fetch-Dest") == "document" && r.Header.Get("Sec-Purpose") == "" // not a prefetch
+	embedded := (site == "cross-site" || site == "same-site") && !isLink
+	// Over plain HTTP beyond loopback, browsers omit those headers. Another site cannot send the one that our script adds.
+	foreignStream := s.router.IsStream(r.URL.Path) && site != "same-origin" && r.Header.Get("Weir-Region") == ""
+	if embedded || foreignStream || s.origins.Check(r) != nil {
 		http.Error(w, "The console refuses requests from other sites.", http.StatusForbidden)
 		return false
 	}

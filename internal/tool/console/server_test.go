@@ -148,6 +148,12 @@ func TestForeignHostsAndOriginsAreRefused(t *testing.T) {
 		v.send("/change", form, "Sec-Fetch-Site", site, "Sec-Fetch-Dest", "document").want(http.StatusForbidden)
 		v.send("/nowhere", nil, "Sec-Fetch-Site", site, "Sec-Fetch-Dest", "image").want(http.StatusForbidden)
 		v.send("/nowhere", nil, "Sec-Fetch-Site", site, "Sec-Fetch-Dest", "document").want(http.StatusNotFound)
+		v.send("/nowhere", nil, "Sec-Fetch-Site", site, "Sec-Fetch-Dest", "document", "Sec-Purpose", "prefetch").want(http.StatusForbidden)
+	}
+	for _, stream := range []string{"/records/search/events", "/records/follow/events"} {
+		v.send(stream, nil).want(http.StatusForbidden)
+		v.send(stream, nil, "Sec-Fetch-Site", "cross-site", "Sec-Fetch-Dest", "document").want(http.StatusForbidden)
+		v.send(stream, nil, "Weir-Region", "1").want(http.StatusOK)
 	}
 	v.send("/change", url.Values{"id": {strings.Repeat("x", maxFormBytes)}}).want(http.StatusRequestEntityTooLarge)
 }

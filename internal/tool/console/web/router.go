@@ -45,6 +45,7 @@ type Router struct {
 	mux         *http.ServeMux
 	assets      map[string]asset
 	stylesheets []string
+	streamPaths []string
 	streams     atomic.Int32
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -32,6 +33,7 @@ type Stream struct {
 
 // Stream serves server-sent events until the handler returns. The request's context ends when the browser closes the stream.
 func (rt *Router) Stream(path string, stream func(*Request, *Stream) error) {
+	rt.streamPaths = append(rt.streamPaths, path)
 	rt.handle("GET", path, streamTimeout, func(w http.ResponseWriter, r *Request) {
 		w.Header().Set("Content-Type", "text/event-stream")
 		w.Header().Set("X-Accel-Buffering", "no")
@@ -52,6 +54,9 @@ func (rt *Router) Stream(path string, stream func(*Request, *Stream) error) {
 		}
 	})
 }
+
+// IsStream reports whether a path serves a stream.
+func (rt *Router) IsStream(path string) bool { return slices.Contains(rt.streamPaths, path) }
 
 func (rt *Router) runStream(r *Request, s *Stream, stream func(*Request, *Stream) error) error {
 	defer rt.streams.Add(-1)
