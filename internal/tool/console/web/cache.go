@@ -2,7 +2,6 @@ package web
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"weir/internal/tool/client"
@@ -38,7 +37,7 @@ func Cached[T any](r *Request, key string, maxAge time.Duration, load func(conte
 			ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 			defer cancel()
 			defer close(e.done)
-			e.err = errors.New("an internal error occurred; the console's log has the cause") // stays if load panics
+			e.err = errInternal // stays if load panics
 			e.value, e.err = load(ctx, c)
 			e.loaded = time.Now()
 		})

@@ -169,7 +169,7 @@ func (rt *Router) confirmChange(w http.ResponseWriter, r *Request) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.ran {
-		p.ran = true
+		p.ran, p.err = true, errInternal // stays if Run panics
 		p.result, p.err = rt.run(r, p.Change)
 	}
 	redirect(w, Link(changePath, "id", p.id))

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 
@@ -14,6 +15,8 @@ import (
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
 )
+
+var errInternal = errors.New("an internal error occurred; the console's log has the cause")
 
 // problem is an error as a page shows it.
 type problem struct {
@@ -67,6 +70,15 @@ func Needs(err error, format string, args ...any) error {
 func IsDenied(err error) bool {
 	return client.IsUnauthorized(err) || errors.Is(err, kerr.GroupAuthorizationFailed) ||
 		errors.Is(err, kerr.TransactionalIDAuthorizationFailed) || errors.Is(err, kerr.DelegationTokenAuthorizationFailed)
+}
+
+// describeFailedChange is describeError with a warning if it is unknown whether the change was made.
+func describeFailedChange(err error) problem {
+	p := describeError(err)
+	if p.status == http.StatusGatewayTimeout || errors.Is(err, kerr.RequestTimedOut) || errors.Is(err, io.EOF) || errors.Is(err, errInternal) {
+		p.hint = "The change may have been made, or may still take effect. Check before you retry."
+	}
+	return p
 }
 
 // ErrorNode renders an error in place of one part of a page.

@@ -134,7 +134,7 @@ func resultPage(p *pendingChange) Page {
 	outcome := ui.Notice(ui.Good, p.result.Text, h.Role("status"))
 	next := ui.ButtonLink(ui.Primary, cmp.Or(p.result.NextLabel, "Continue"), cmp.Or(p.result.Next, p.Back, "/"))
 	if p.err != nil {
-		outcome, next = errorNotice(describeError(p.err)), ui.ButtonLink(ui.Plain, "Back", cmp.Or(p.Back, "/"))
+		outcome, next = errorNotice(describeFailedChange(p.err)), ui.ButtonLink(ui.Plain, "Back", cmp.Or(p.Back, "/"))
 	}
 	command := h.Div(h.Class("field"), h.Span(h.Class("field-label"), g.Text("Equivalent command")), ui.Command(p.Command))
 	return Page{Title: p.Title, Section: p.Back, Body: g.Group{

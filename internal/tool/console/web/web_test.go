@@ -234,10 +234,37 @@ func TestPanicInBackgroundIsAnError(t *testing.T) {
 
 func TestQuote(t *testing.T) {
 	for word, want := range map[string]string{
+		"g[12]": "'g[12]'", "=ls": "'=ls'", "a=b": "a=b", "[ ": "'[ '",
 		"orders": "orders", "": "''", "a b'$(c)": `'a b'\''$(c)'`, "a\n'\\\xff\u202e": `$'a\x0a\x27\x5c\xff\xe2\x80\xae'`,
 	} {
 		if got := Quote(word); got != want {
 			t.Errorf("Quote(%q) = %s, want %s", word, got, want)
+		}
+	}
+}
+
+func TestChangeWithUnknownOutcomeSaysSo(t *testing.T) {
+	s := newSite(t, false)
+	for name, c := range map[string]struct {
+		run     func() error
+		unknown bool
+	}{
+		"timeout": {func() error { return context.DeadlineExceeded }, true},
+		"slow":    {func() error { return client.Refused(kerr.RequestTimedOut.Code, nil) }, true},
+		"panic":   {func() error { panic("bug") }, true},
+		"refused": {func() error { return kerr.PolicyViolation }, false},
+	} {
+		s.Change("/"+name, nil, func(*Request) (*Change, error) {
+			return &Change{Run: func(*Request) (Result, error) { return Result{}, c.run() }}, nil
+		})
+		preview := s.request("POST", "/"+name, nil, http.StatusSeeOther).Header().Get("Location")
+		func() {
+			defer func() { _ = recover() }() // as net/http does
+			s.request("POST", preview, nil, http.StatusSeeOther)
+		}()
+		result := s.request("GET", preview, nil, http.StatusOK, "tone-bad").Body.String()
+		if strings.Contains(result, "may have been made") != c.unknown {
+			t.Errorf("%s: %s", name, result)
 		}
 	}
 }
