@@ -122,6 +122,9 @@ func planCreate(r *web.Request) (*web.Change, error) {
 	if err != nil {
 		return nil, err
 	}
+	if topicstool.InternalContent(topic.Topic) != "" {
+		return nil, web.Invalid("The brokers create %s themselves, with the partitions and configuration that it needs.", topic.Topic)
+	}
 	checked, err := createTopic(r, topic, true)
 	if err != nil {
 		return nil, err
@@ -194,6 +197,9 @@ func planAddPartitions(r *web.Request) (*web.Change, error) {
 		return nil, web.Invalid("The total must be more than %d: partitions cannot be removed.", len(t.Partitions))
 	}
 	if err := t.addPartitions(r, int32(total), true); err != nil {
+		if errors.Is(err, kerr.PolicyViolation) {
+			return nil, web.Invalid("The cluster refuses to add %s at once: %v", ui.Count(total-int64(len(t.Partitions)), "partition"), err)
+		}
 		return nil, err
 	}
 	return &web.Change{
@@ -252,7 +258,7 @@ func (t *Topic) deleteByID(r *web.Request) error {
 		return err
 	}
 	if result.ErrorCode == kerr.UnknownTopicID.Code {
-		return web.NotFound("The topic with id %s no longer exists. A topic that has the name %s now was left alone.", t.ID, t.Name)
+		return web.NotFound("The topic with id %s no longer exists. If another topic has the name %s now, it was left alone.", t.ID, t.Name)
 	}
 	return refusal(result.ErrorCode, result.ErrorMessage, "DELETE on topic "+t.Name)
 }

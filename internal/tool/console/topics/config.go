@@ -192,6 +192,11 @@ func planConfigure(r *web.Request) (*web.Change, error) {
 	if err := t.alterConfig(r, edit, true); err != nil {
 		return nil, err
 	}
+	var noSpare g.Node
+	if minISR, err := strconv.Atoi(value); err == nil && e.Name == "min.insync.replicas" {
+		factor, _ := t.factors()
+		noSpare = renderNoSpare(factor, minISR)
+	}
 	risk := dataLossRisk(e.Name, valueOf(e), edit.Value)
 	args := append([]string{"--alter", "--entity-type", "topics"}, Flag("--entity-name", t.Name)...)
 	change := &web.Change{
@@ -200,6 +205,7 @@ func planConfigure(r *web.Request) (*web.Change, error) {
 		Preview: g.Group{
 			ui.Facts(ui.Fact{Label: "Now", Value: renderValue(e.Name, e.Value)}, ui.Fact{Label: "Afterwards", Value: after}),
 			g.If(risk != "", ui.Notice(ui.Warn, "This can delete records for good", h.P(g.Text(risk)))),
+			noSpare,
 		},
 		Run: func(r *web.Request) (web.Result, error) {
 			if _, err := t.Reload(r.Ctx, r.Client); err != nil {

@@ -72,13 +72,18 @@ func planReplication(r *web.Request) (*web.Change, error) {
 			ui.Fact{Label: "Partitions that change", Value: ui.Text(ui.Number(len(plan.Moves)))},
 			ui.Fact{Label: "To copy", Value: ui.Text(ui.Size(plan.Copied()))}),
 		g.If(shrinks, ui.Notice(ui.Warn, "Replicas will be deleted", h.P(g.Text("The topic will survive fewer failures.")))),
-		g.If(factor <= int64(minISR), ui.Notice(ui.Warn, "No replica to spare",
-			h.P(ui.Textf("With min.insync.replicas=%d, writes with acks=all fail while any one replica is down.", minISR)))),
+		renderNoSpare(int(factor), minISR),
 		g.If(plan.Copied() > 0, ui.Notice(ui.Info, "Copying is not throttled",
 			h.P(g.Text("To limit its rate, run the command below with --throttle instead, and later with --verify.")))),
 		renderMoves(cluster, plan.Moves),
 	}
 	return change, nil
+}
+
+// renderNoSpare warns if writes need every replica.
+func renderNoSpare(factor, minISR int) g.Node {
+	return g.If(factor <= minISR, ui.Notice(ui.Warn, "No replica to spare", h.P(ui.Textf(
+		"With %s and min.insync.replicas=%d, writes with acks=all fail while any one replica is down.", ui.Count(factor, "replica"), minISR))))
 }
 
 func renderMoves(c *balance.Cluster, moves []balance.Move) g.Node {

@@ -117,7 +117,8 @@ func errorNode(p problem, actions ...g.Node) g.Node {
 }
 
 func errorNotice(p problem) g.Node {
-	return ui.Notice(ui.Bad, p.title, h.Role("alert"), h.P(ui.Text(p.text)), g.If(p.hint != "", h.P(ui.Muted(p.hint))))
+	lines := g.Map(strings.Split(p.text, "\n"), func(line string) g.Node { return h.P(ui.Text(line)) })
+	return ui.Notice(ui.Bad, p.title, h.Role("alert"), lines, g.If(p.hint != "", h.P(ui.Muted(p.hint))))
 }
 
 func previewPage(p *pendingChange, refusal string) Page {

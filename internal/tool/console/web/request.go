@@ -2,6 +2,7 @@ package web
 
 import (
 	"context"
+	"errors"
 	"net/url"
 	"strconv"
 	"strings"
@@ -34,10 +35,17 @@ func (r *Request) Int(name string, fallback, least, most int64) (int64, error) {
 		return fallback, nil
 	}
 	n, err := strconv.ParseInt(text, 10, 64)
-	if err != nil || n < least || n > most {
-		return 0, Invalid("%s must be a whole number from %d to %d, not %q.", name, least, most, text)
+	var bound string
+	switch {
+	case errors.Is(err, strconv.ErrSyntax):
+	case n < least:
+		bound = " of at least " + ui.Number(least)
+	case n > most, err != nil:
+		bound = " of at most " + ui.Number(most)
+	default:
+		return n, nil
 	}
-	return n, nil
+	return 0, Invalid("%s must be a whole number%s, not %.40q.", strings.ToUpper(name[:1])+name[1:], bound, text)
 }
 
 // Link returns a path with query parameters, given as name, value, name, value. Empty values are left out.
