@@ -61,7 +61,7 @@ func brokerPage(r *web.Request) (web.Page, error) {
 			web.Incomplete("This is the last known state", s.Err),
 			ui.Stats(
 				ui.Stat{Label: "Leaders", Value: ui.Number(l.leaders), Note: "preferred for " + ui.Number(l.preferred)},
-				ui.Stat{Label: "Replicas", Value: ui.Number(l.replicas)}, outOfSync, ui.Stat{Label: "Logs", Value: size(b.Bytes)},
+				ui.Stat{Label: "Replicas", Value: ui.Number(l.replicas)}, outOfSync, ui.Stat{Label: "Logs", Value: ui.SizeOrDash(b.Bytes)},
 			)),
 		ui.Card("Safe to stop?", ui.Live("safe", web.Link(safePath, "id", ui.ID(id)), safeRefresh),
 			ui.Command(r.Command("safe-to-stop", ui.ID(id)))),
@@ -123,7 +123,7 @@ func disksCard(r *web.Request, b watch.Broker) ([]dir, g.Node) {
 		{Title: "State", Cell: dirBadge},
 		{Title: "Replicas", Numeric: true, Cell: func(d dir) g.Node { n, _ := sum(d); return ui.Text(ui.Number(n)) }},
 		{Title: "Logs", Numeric: true, Cell: func(d dir) g.Node { _, bytes := sum(d); return ui.Text(ui.Size(bytes)) }},
-		{Title: "Free", Numeric: true, Cell: func(d dir) g.Node { return ui.Text(size(d.UsableBytes)) }},
+		{Title: "Free", Numeric: true, Cell: func(d dir) g.Node { return ui.Text(ui.SizeOrDash(d.UsableBytes)) }},
 		{Title: "Disk used", Wide: true, Cell: usage},
 	}}.Render(dirs))
 }
@@ -177,7 +177,7 @@ func replicasTable(r *web.Request, s *watch.Snapshot, id int32, dirs []dir) g.No
 		Empty: ui.Empty("No replicas", "The broker has none of the topics that you may describe."),
 		Columns: []ui.Column[replica]{
 			{Title: "Partition", Cell: func(p replica) g.Node {
-				return ui.NameLink(web.Link("/topics/topic", "name", p.Topic)+"#partition-"+ui.ID(p.ID), name(p))
+				return ui.NameLink(web.TopicURL(p.Topic)+"#partition-"+ui.ID(p.ID), name(p))
 			}},
 			{Title: "Role", Compare: ui.By(role), Cell: func(p replica) g.Node { return roleBadge(role(p)) }},
 			{Title: "On brokers", Cell: func(p replica) g.Node { return ui.Text(cli.Join(p.Replicas, ", ")) }},

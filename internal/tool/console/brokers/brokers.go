@@ -25,7 +25,6 @@ import (
 
 const (
 	listPath         = "/brokers"
-	brokerPath       = "/brokers/broker"
 	safePath         = "/brokers/safe-to-stop"
 	rebalancePath    = "/brokers/rebalance"
 	decommissionPath = "/brokers/decommission"
@@ -39,7 +38,7 @@ const (
 // Register adds the pages.
 func Register(r *web.Router) {
 	r.Page(listPath, listPage)
-	r.Page(brokerPath, brokerPage)
+	r.Page(web.BrokerPath, brokerPage)
 	r.Region(safePath, safeRegion)
 	r.Page(movesPath, movesPage)
 	r.Change(rebalancePath, rebalanceForm, planRebalance)
@@ -50,7 +49,7 @@ func Register(r *web.Router) {
 func crumbs() []ui.Link { return []ui.Link{{Label: "Brokers", URL: listPath}} }
 
 func brokerLink(id int32) g.Node {
-	return ui.NameLink(web.Link(brokerPath, "id", ui.ID(id)), "Broker "+ui.ID(id))
+	return ui.NameLink(web.BrokerURL(id), "Broker "+ui.ID(id))
 }
 
 // snapshot waits until a broker has described the cluster or an attempt has failed.
@@ -175,13 +174,6 @@ func (d *disks) fullest() g.Node {
 		g.If(slices.ContainsFunc(d.dirs, func(d dir) bool { return d.IsCordoned }), ui.Badge(ui.Neutral, "Cordoned")))
 }
 
-func size(bytes int64) string {
-	if bytes < 0 {
-		return "–"
-	}
-	return ui.Size(bytes)
-}
-
 func listPage(r *web.Request) (web.Page, error) {
 	page := web.Page{Title: "Brokers"}
 	s, err := snapshot(r)
@@ -230,7 +222,7 @@ func listTable(r *web.Request, loads map[int32]load, all map[int32]*disks) ui.Ta
 			count("Out of sync", func(l load) int { return l.outOfSync }),
 			{
 				Title: "Logs", Numeric: true, Compare: ui.By(func(b watch.Broker) int64 { return b.Bytes }),
-				Cell: func(b watch.Broker) g.Node { return ui.Text(size(b.Bytes)) },
+				Cell: func(b watch.Broker) g.Node { return ui.Text(ui.SizeOrDash(b.Bytes)) },
 			},
 			{Title: "Fullest disk", Wide: true, Cell: func(b watch.Broker) g.Node { return all[b.ID].fullest() }},
 		},

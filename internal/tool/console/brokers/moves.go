@@ -66,7 +66,7 @@ func movesPage(r *web.Request) (web.Page, error) {
 }
 
 func cancelButton(r *web.Request) g.Node {
-	return g.If(!r.ReadOnly, h.Form(h.Method("post"), h.Action(cancelPath), ui.Button(ui.Plain, "Cancel the run")))
+	return g.If(!r.ReadOnly, ui.PostButton(ui.Plain, "Cancel the run", cancelPath))
 }
 
 func outcome(j *job, clean bool) g.Node {

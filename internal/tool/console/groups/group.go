@@ -66,7 +66,7 @@ func actions(r *web.Request, s *group.Status) []g.Node {
 	}
 	return []g.Node{
 		g.If(s.Consumes(), ui.ButtonLink(ui.Plain, "Reset offsets", link(resetPath, s.ID))),
-		h.Form(h.Method("post"), h.Action(link(deletePath, s.ID)), ui.Button(ui.Plain, "Delete")),
+		ui.PostButton(ui.Plain, "Delete", link(deletePath, s.ID)),
 	}
 }
 

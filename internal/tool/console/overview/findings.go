@@ -3,7 +3,6 @@ package overview
 import (
 	"context"
 	"fmt"
-	"strings"
 	"sync"
 	"time"
 
@@ -82,7 +81,7 @@ func (e *examiner) report(r *web.Request, c *cluster) report {
 
 // start is called with the lock held.
 func (e *examiner) start(r *web.Request, s *watch.Snapshot, quick bool) {
-	id, flags := r.Identity, strings.TrimPrefix(r.Command("doctor"), "weir doctor ")
+	id, flags := r.Identity, r.ConnectFlags()
 	result := report{quick: quick, symptoms: e.current}
 	wanted, cancel := context.WithCancel(context.Background())
 	unasked := time.AfterFunc(watch.Linger, cancel)

@@ -150,8 +150,4 @@ func (c *cluster) stats(found report) g.Node {
 	)
 }
 
-func partitionURL(topic string, id int32) string {
-	return ui.URL("/topics/partition", "name", topic, "partition", ui.ID(id))
-}
-
 func byHealth(a, b row) int { return cmp.Compare(b.health, a.health) }

@@ -90,7 +90,7 @@ func (c *cluster) brokerHeading(r *web.Request, b watch.Broker) g.Node {
 		where += ", rack " + b.Rack
 	}
 	return h.Th(h.ID("broker-"+ui.ID(b.ID)), g.Attr("scope", "col"), h.Class("map-broker"), h.Data("state", state),
-		h.A(h.Href(ui.URL("/brokers/broker", "id", ui.ID(b.ID))), ui.Tooltip(where), h.Span(g.Text("Broker ")), g.Text(ui.ID(b.ID))),
+		h.A(h.Href(web.BrokerURL(b.ID)), ui.Tooltip(where), h.Span(g.Text("Broker ")), g.Text(ui.ID(b.ID))),
 		h.Span(h.Class("map-note"), g.If(b.State == watch.Up, h.Span(h.Class("map-leads"), g.Text("leads "))),
 			g.Text(summary), h.Span(h.Class("map-size"), g.Text(size))),
 		counts.bar(),
@@ -152,7 +152,7 @@ func (c *cluster) partitionRow(p row) g.Node {
 	return h.Tr(h.ID("map-"+url.QueryEscape(name)), h.Class(healthLooks[p.health].class), h.Data("leader", ui.ID(p.Leader)),
 		g.If(p.Rate > 0, h.Data("flowing", "")),
 		h.Th(g.Attr("scope", "row"), h.Div(
-			h.A(h.Href(partitionURL(p.Topic, p.ID)), ui.Tooltip(name), ui.Name(name)),
+			h.A(h.Href(web.PartitionURL(p.Topic, p.ID)), ui.Tooltip(name), ui.Name(name)),
 			h.Span(h.Class("map-note"), g.Text(note)),
 		)),
 		cells,
@@ -171,7 +171,7 @@ func (c *cluster) tiles() g.Node {
 			label = rows[0].Name().String() + " to " + rows[len(rows)-1].Name().String() + "; " + label
 		}
 		tiles = append(tiles,
-			h.A(h.Class(healthLooks[worst.health].class), h.Href(partitionURL(worst.Topic, worst.ID)), h.TabIndex("-1"), ui.Tooltip(label)))
+			h.A(h.Class(healthLooks[worst.health].class), h.Href(web.PartitionURL(worst.Topic, worst.ID)), h.TabIndex("-1"), ui.Tooltip(label)))
 	}
 	key := func(health watch.Health, n int, word string) g.Node {
 		return g.If(n > 0, h.Span(h.Span(h.Class("tile "+healthLooks[health].class)), g.Text(ui.Number(n)+" "+word)))

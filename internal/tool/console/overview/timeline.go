@@ -8,6 +8,7 @@ import (
 
 	"weir/internal/tool/console/ui"
 	"weir/internal/tool/console/watch"
+	"weir/internal/tool/console/web"
 )
 
 func timelineCard(s *watch.Snapshot) g.Node {
@@ -60,7 +61,7 @@ func examples(e watch.Event) g.Node {
 	}
 	var names g.Group
 	for i, p := range e.Examples {
-		names = append(names, g.If(i > 0, g.Text(", ")), ui.NameLink(partitionURL(p.Topic, p.Partition), p.String()))
+		names = append(names, g.If(i > 0, g.Text(", ")), ui.NameLink(web.PartitionURL(p.Topic, p.Partition), p.String()))
 	}
 	more := e.Count - len(e.Examples)
 	return h.Div(h.Class("muted small"), names, g.If(more > 0, g.Text(" and "+ui.Number(more)+" more")))

@@ -9,7 +9,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/tool/console/topics"
 	"weir/internal/tool/console/ui"
 	"weir/internal/tool/console/web"
 )
@@ -17,7 +16,7 @@ import (
 // produceCommand returns a pipeline that writes exactly the record.
 func produceCommand(r *web.Request, rec *kgo.Record) string {
 	input, args := producerInput(rec)
-	args = slices.Concat(topics.Flag("--topic", rec.Topic), []string{"--partition", ui.ID(rec.Partition), "--sync"}, args)
+	args = slices.Concat(web.Flag("--topic", rec.Topic), []string{"--partition", ui.ID(rec.Partition), "--sync"}, args)
 	return "printf " + printfFormat(input) + " | " + r.Command("console-producer", args...)
 }
 
@@ -70,7 +69,7 @@ func producerInput(rec *kgo.Record) (input []byte, args []string) {
 // unusedTag returns the text to put before the ">" of markers so that data holds none of them.
 func unusedTag(data []byte) string {
 	taken := map[string]bool{}
-	for _, m := range markerPattern().FindAllSubmatch(data, -1) {
+	for _, m := range regexp.MustCompile(`<(?:null|is|and|key|value)(\d*)>`).FindAllSubmatch(data, -1) {
 		taken[string(m[1])] = true
 	}
 	tag := ""
@@ -79,8 +78,6 @@ func unusedTag(data []byte) string {
 	}
 	return tag
 }
-
-func markerPattern() *regexp.Regexp { return regexp.MustCompile(`<(?:null|is|and|key|value)(\d*)>`) }
 
 // printfFormat returns a quoted format with which printf writes data. Unlike an argument, a format can hold NUL.
 func printfFormat(data []byte) string {

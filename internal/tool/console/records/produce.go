@@ -41,7 +41,7 @@ func produceForm(r *web.Request) (web.Page, error) {
 			ui.Select(field("Key format", "key-format", ""), text, asHex, ui.Option{Value: "empty", Label: "Empty, not null"}),
 			ui.Select(field("Value format", "value-format", ""), text, asHex, ui.Option{Value: "null", Label: "Null (tombstone)"}),
 			partitionField(r, t, "By key")),
-		topics.FormButtons(ui.URL("/records", "topic", t.Name))))), nil
+		ui.FormButtons(ui.URL("/records", "topic", t.Name))))), nil
 }
 
 // parsePayload returns the bytes of a form field, which are nil only for the format "null".

@@ -177,7 +177,7 @@ func renderFailures(t *topics.Topic, spans []*span) g.Node {
 			continue
 		}
 		if count++; count <= shown {
-			href := ui.URL("/topics/partition", "name", t.Name, "partition", ui.ID(s.partition))
+			href := web.PartitionURL(t.Name, s.partition)
 			items = append(items, h.P(h.A(h.Href(href), ui.Textf("Partition %d", s.partition)), ui.Textf(": %v", s.err)))
 		}
 	}

@@ -21,11 +21,6 @@ import (
 
 const maxConfigLines = 100
 
-// FormButtons returns the buttons that end the form of a change.
-func FormButtons(cancel string) g.Node {
-	return ui.Row(ui.Button(ui.Primary, "Preview"), ui.ButtonLink(ui.Plain, "Cancel", cancel))
-}
-
 // refusal returns the error in a response: as the right that is missing, or as a problem with the input.
 func refusal(code int16, message *string, right string) error {
 	err := client.Refused(code, message)
@@ -41,7 +36,7 @@ func refusal(code int16, message *string, right string) error {
 
 // command returns a weir topics command for this topic alone: --topic takes a regular expression.
 func (t *Topic) command(r *web.Request, action string, more ...string) string {
-	return r.Command("topics", slices.Concat([]string{action}, Flag("--topic", regexp.QuoteMeta(t.Name)), more)...)
+	return r.Command("topics", slices.Concat([]string{action}, web.Flag("--topic", regexp.QuoteMeta(t.Name)), more)...)
 }
 
 func createForm(r *web.Request) (web.Page, error) {
@@ -58,7 +53,7 @@ func createForm(r *web.Request) (web.Page, error) {
 				Label: "Configuration", Name: "config", Value: r.Value("config"), Placeholder: "retention.ms=86400000",
 				Hint: "Optional. One key=value per line.",
 			}, 4),
-			FormButtons("/topics"))),
+			ui.FormButtons("/topics"))),
 	}}, nil
 }
 
@@ -76,7 +71,7 @@ func parseNewTopic(r *web.Request) (topic kmsg.CreateTopicsRequestTopic, args []
 		return topic, nil, err
 	}
 	topic.NumPartitions, topic.ReplicationFactor = int32(partitions), int16(replicas)
-	args = append([]string{"--create"}, Flag("--topic", topic.Topic)...)
+	args = append([]string{"--create"}, web.Flag("--topic", topic.Topic)...)
 	if partitions > 0 {
 		args = append(args, "--partitions", ui.ID(partitions))
 	}
@@ -148,7 +143,7 @@ func planCreate(r *web.Request) (*web.Change, error) {
 		Preview: ui.Facts(facts...), Command: r.Command("topics", args...),
 		Run: func(r *web.Request) (web.Result, error) {
 			_, err := createTopic(r, topic, false)
-			next := ui.URL("/topics/topic", "name", topic.Topic)
+			next := web.TopicURL(topic.Topic)
 			return web.Result{Text: "Topic " + topic.Topic + " was created.", Next: next, NextLabel: "Open the topic"}, err
 		},
 	}, nil
@@ -164,7 +159,7 @@ func addPartitionsForm(r *web.Request) (web.Page, error) {
 		Hint: "The topic has " + ui.Count(len(t.Partitions), "partition") + " now.",
 	}
 	return t.SubPage("Add partitions", ui.Card("", ui.Form("post", "/topics/add-partitions", ui.Hidden("name", t.Name),
-		ui.Input(field, h.Min(ui.ID(len(t.Partitions)+1)), h.AutoFocus()), FormButtons(t.URL())))), nil
+		ui.Input(field, h.Min(ui.ID(len(t.Partitions)+1)), h.AutoFocus()), ui.FormButtons(t.URL())))), nil
 }
 
 func (t *Topic) addPartitions(r *web.Request, total int32, validateOnly bool) error {
@@ -238,7 +233,7 @@ func planDelete(r *web.Request) (*web.Change, error) {
 				g.If(internal != "", h.P(ui.Text("This is an internal topic. Afterwards, "+internal+".")))),
 			ui.Facts(ui.Fact{Label: "Topic id", Value: ui.Code(t.ID.String())},
 				ui.Fact{Label: "Partitions", Value: ui.Text(ui.Number(len(t.Partitions)))},
-				ui.Fact{Label: "Records, at most", Value: ui.Text(numberText(records))}),
+				ui.Fact{Label: "Records, at most", Value: ui.Text(ui.NumberOrDash(records))}),
 		},
 		Run: func(r *web.Request) (web.Result, error) {
 			return web.Result{Text: "Topic " + t.Name + " was deleted.", Next: "/topics", NextLabel: "Go to topics"}, t.deleteByID(r)

@@ -167,7 +167,7 @@ func configureForm(r *web.Request) (web.Page, error) {
 		ui.Facts(ui.Fact{Label: "Value", Value: renderValue(e.Name, e.Value)}, ui.Fact{Label: "Source", Value: ui.Text(sourceName(e.Source))},
 			ui.Fact{Label: "Default", Value: renderDefault(e)}),
 		ui.Form("post", "/topics/configure", ui.Hidden("name", t.Name), ui.Hidden("key", e.Name), ui.Input(field, h.AutoFocus()),
-			FormButtons(t.link("/topics/config"))),
+			ui.FormButtons(t.link("/topics/config"))),
 	)), nil
 }
 
@@ -198,7 +198,7 @@ func planConfigure(r *web.Request) (*web.Change, error) {
 		noSpare = renderNoSpare(factor, minISR)
 	}
 	risk := dataLossRisk(e.Name, valueOf(e), edit.Value)
-	args := append([]string{"--alter", "--entity-type", "topics"}, Flag("--entity-name", t.Name)...)
+	args := append([]string{"--alter", "--entity-type", "topics"}, web.Flag("--entity-name", t.Name)...)
 	change := &web.Change{
 		Title: action + " " + e.Name + " of " + t.Name, Action: action + " " + e.Name, Back: t.link("/topics/config"),
 		Command: r.Command("configs", args...) + " " + flag,

@@ -84,7 +84,7 @@ func listPage(r *web.Request) (web.Page, error) {
 		live(r, "topics", 3*time.Second,
 			ui.Stats(ui.Stat{Label: "Topics", Value: ui.Number(len(all)), Note: "including internal ones"},
 				ui.Stat{Label: "Partitions", Value: ui.Number(partitions)},
-				ui.Stat{Label: "Size", Value: sizeText(size), Note: "of one replica each"}, problems),
+				ui.Stat{Label: "Size", Value: ui.SizeOrDash(size), Note: "of one replica each"}, problems),
 			ui.Card("", topicTable(r).Render(rows)), s.note()),
 	}
 	return page, nil
@@ -113,7 +113,7 @@ func topicTable(r *web.Request) ui.Table[topicRow] {
 			{Title: "Replicas", Numeric: true, Compare: ui.By(func(t topicRow) int { least, _ := t.factors(); return least }),
 				Cell: func(t topicRow) g.Node { return ui.Text(t.factorText()) }},
 			{Title: "Size", Numeric: true, Compare: ui.By(func(t topicRow) int64 { return t.size }),
-				Cell: func(t topicRow) g.Node { return ui.Text(sizeText(t.size)) }},
+				Cell: func(t topicRow) g.Node { return ui.Text(ui.SizeOrDash(t.size)) }},
 			{Cell: func(t topicRow) g.Node {
 				return ui.ButtonLink(ui.Small, "Records", ui.URL("/records", "topic", t.Name))
 			}},

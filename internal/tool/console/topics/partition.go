@@ -36,7 +36,7 @@ func partitionPage(r *web.Request) (web.Page, error) {
 	number, status := ui.ID(p.Partition), s.health(p)
 	leader := ui.Stat{Label: "Leader", Value: "None", Note: "epoch " + ui.ID(p.LeaderEpoch)}
 	if p.Leader >= 0 {
-		leader.Value, leader.URL = "Broker "+ui.ID(p.Leader), ui.URL("/brokers/broker", "id", ui.ID(p.Leader))
+		leader.Value, leader.URL = "Broker "+ui.ID(p.Leader), web.BrokerURL(p.Leader)
 	}
 	inSync := ui.Stat{Label: "In sync", Value: ui.ID(len(p.ISR)) + " of " + ui.ID(len(p.Replicas))}
 	if s.minISR > 0 {
@@ -47,8 +47,8 @@ func partitionPage(r *web.Request) (web.Page, error) {
 		ui.PageHeader(ui.Header{Crumbs: t.Crumbs(), Title: "Partition " + number, Actions: []g.Node{records}}),
 		live(r, "partition", refreshInterval,
 			ui.Stats(ui.Stat{Label: "Health", Value: status.String(), Tone: status.tone()}, leader, inSync,
-				ui.Stat{Label: "Log start", Value: numberText(s.starts[p.Partition].At)},
-				ui.Stat{Label: "Size", Value: sizeText(s.storage.size(t.Name, p))}),
+				ui.Stat{Label: "Log start", Value: ui.NumberOrDash(s.starts[p.Partition].At)},
+				ui.Stat{Label: "Size", Value: ui.SizeOrDash(s.storage.size(t.Name, p))}),
 			ui.Card("Log ends of the replicas", s.bars(p)), s.storage.note()),
 		ui.Card("Diagnosis", ui.Live("diagnosis", t.link("/topics/diagnosis", "partition", number), diagnosisInterval)),
 	}}, nil
@@ -59,7 +59,7 @@ func diagnosisRegion(r *web.Request) (g.Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	flags := strings.TrimPrefix(r.Command("doctor"), "weir doctor ")
+	flags := r.ConnectFlags()
 	key := "topics/diagnosis/" + t.Name + "/" + ui.ID(p.Partition)
 	report, err := web.Cached(r, key, diagnosisInterval/2, func(ctx context.Context, c *client.Client) (doctor.PartitionReport, error) {
 		return doctor.ExplainPartition(ctx, c, flags, t.Name, p.Partition)

@@ -82,8 +82,8 @@ func partitionsPage(r *web.Request) (web.Page, error) {
 	}
 	return t.Page(r, live(r, "partitions", refreshInterval,
 		ui.Stats(status, ui.Stat{Label: "Partitions", Value: ui.Number(len(t.Partitions))}, factor,
-			ui.Stat{Label: "Records", Value: numberText(offsetSpan(s.starts, s.watermarks)), Note: "at most, counted by offsets"},
-			ui.Stat{Label: "Size", Value: sizeText(summary.size), Note: "of one replica each"}),
+			ui.Stat{Label: "Records", Value: ui.NumberOrDash(offsetSpan(s.starts, s.watermarks)), Note: "at most, counted by offsets"},
+			ui.Stat{Label: "Size", Value: ui.SizeOrDash(summary.size), Note: "of one replica each"}),
 		s.storage.progress(t),
 		ui.CardWith("Partitions", h.Span(h.Class("muted watermark-key"), g.Text("High watermark")), s.table(r).Render(t.Partitions)),
 		s.storage.note(),
@@ -94,7 +94,7 @@ func partitionsPage(r *web.Request) (web.Page, error) {
 func (s *state) table(r *web.Request) ui.Table[Partition] {
 	offset := func(title string, of map[int32]Offset) ui.Column[Partition] {
 		return ui.Column[Partition]{Title: title, Numeric: true, Compare: ui.By(func(p Partition) int64 { return of[p.Partition].At }),
-			Cell: func(p Partition) g.Node { return ui.Text(numberText(of[p.Partition].At)) }}
+			Cell: func(p Partition) g.Node { return ui.Text(ui.NumberOrDash(of[p.Partition].At)) }}
 	}
 	return ui.Table[Partition]{
 		URL: pageURL(r), Noun: "partitions", Sort: "partition",
@@ -102,16 +102,16 @@ func (s *state) table(r *web.Request) ui.Table[Partition] {
 		Columns: []ui.Column[Partition]{
 			{Title: "Partition", Compare: ui.By(func(p Partition) int32 { return p.Partition }), Cell: func(p Partition) g.Node {
 				number := ui.ID(p.Partition)
-				return h.A(h.ID("partition-"+number), h.Href(s.link("/topics/partition", "partition", number)), g.Text(number))
+				return h.A(h.ID("partition-"+number), h.Href(web.PartitionURL(s.Name, p.Partition)), g.Text(number))
 			}},
 			{Title: "Health", Wide: true, Compare: ui.By(func(p Partition) health { return -s.health(p) }), Cell: func(p Partition) g.Node {
-				return h.A(h.Href(s.link("/topics/partition", "partition", ui.ID(p.Partition))), s.health(p).badge())
+				return h.A(h.Href(web.PartitionURL(s.Name, p.Partition)), s.health(p).badge())
 			}},
 			{Title: "Log ends of the replicas", Cell: s.bars},
 			offset("Log start", s.starts),
 			offset("High watermark", s.watermarks),
 			{Title: "Size", Numeric: true, Compare: ui.By(func(p Partition) int64 { return s.storage.size(s.Name, p) }),
-				Cell: func(p Partition) g.Node { return ui.Text(sizeText(s.storage.size(s.Name, p))) }},
+				Cell: func(p Partition) g.Node { return ui.Text(ui.SizeOrDash(s.storage.size(s.Name, p))) }},
 		},
 	}
 }
@@ -130,13 +130,13 @@ func (s *state) bars(p Partition) g.Node {
 			end = o.At
 		}
 		role, tone := s.role(p, id)
-		text := numberText(end)
+		text := ui.NumberOrDash(end)
 		// The offsets are read at slightly different times, so a replica that is in sync can seem to be behind.
 		if end >= 0 && end < watermark && !slices.Contains(p.ISR, id) {
 			text = ui.Number(watermark-end) + " behind"
 		}
 		roleText := h.Span(h.Class("replica-role tone-"+string(tone)), g.Text(role))
-		label := g.Group{h.A(h.Href(ui.URL("/brokers/broker", "id", ui.ID(id))), ui.Textf("Broker %d", id)), g.Text(" "), roleText}
+		label := g.Group{h.A(h.Href(web.BrokerURL(id)), ui.Textf("Broker %d", id)), g.Text(" "), roleText}
 		bars = append(bars, ui.Bar{Label: label, Value: float64(end), Text: text, Tone: tone})
 	}
 	return h.Div(h.Class("replica-bars"), ui.Bars(scale, bars...))

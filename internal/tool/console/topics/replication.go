@@ -27,7 +27,7 @@ func replicationForm(r *web.Request) (web.Page, error) {
 		Hint: "It is " + t.factorText() + " now, and the cluster has " + ui.Count(len(t.Live), "live broker") + ".",
 	}
 	return t.SubPage("Change the replication factor", ui.Card("", ui.Form("post", "/topics/replication", ui.Hidden("name", t.Name),
-		ui.Input(field, h.Min("1"), h.AutoFocus()), FormButtons(t.URL())))), nil
+		ui.Input(field, h.Min("1"), h.AutoFocus()), ui.FormButtons(t.URL())))), nil
 }
 
 func planReplication(r *web.Request) (*web.Change, error) {

@@ -140,17 +140,3 @@ func (s storage) note() g.Node {
 func (t *Topic) isOnline(p Partition, broker int32) bool {
 	return slices.Contains(t.Live, broker) && !slices.Contains(p.OfflineReplicas, broker)
 }
-
-func sizeText(bytes int64) string {
-	if bytes < 0 {
-		return "–"
-	}
-	return ui.Size(bytes)
-}
-
-func numberText(n int64) string {
-	if n < 0 {
-		return "–"
-	}
-	return ui.Number(n)
-}

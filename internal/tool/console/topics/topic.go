@@ -6,7 +6,6 @@ import (
 	"errors"
 	"net/url"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -88,7 +87,7 @@ func (t *Topic) Partition(text string) (Partition, error) {
 }
 
 // URL returns the address of the topic's page.
-func (t *Topic) URL() string { return t.link("/topics/topic") }
+func (t *Topic) URL() string { return web.TopicURL(t.Name) }
 
 func (t *Topic) link(path string, pairs ...string) string {
 	return ui.URL(path, append(pairs, "name", t.Name)...)
@@ -135,7 +134,7 @@ func (t *Topic) Page(r *web.Request, content ...g.Node) web.Page {
 	tab := func(label, path, param string) ui.Link {
 		return ui.Link{Label: label, URL: ui.URL(path, param, t.Name), Current: r.URL.Path == path}
 	}
-	tabs := ui.Tabs(tab("Partitions", "/topics/topic", "name"), tab("Records", "/records", "topic"), tab("Live", "/records/follow", "topic"),
+	tabs := ui.Tabs(tab("Partitions", web.TopicPath, "name"), tab("Records", "/records", "topic"), tab("Live", "/records/follow", "topic"),
 		tab("Search", "/records/search", "topic"), tab("Configuration", "/topics/config", "name"))
 	return web.Page{Title: t.Name, Section: "/topics", Body: g.Group{ui.PageHeader(header), tabs, g.Group(content)}}
 }
@@ -144,14 +143,6 @@ func (t *Topic) Page(r *web.Request, content ...g.Node) web.Page {
 func (t *Topic) SubPage(title string, content ...g.Node) web.Page {
 	header := ui.PageHeader(ui.Header{Crumbs: t.Crumbs(), Title: title})
 	return web.Page{Title: title + " · " + t.Name, Section: "/topics", Body: g.Group{header, g.Group(content)}}
-}
-
-// Flag returns a flag and its value as arguments. A value that begins with a dash would be read as another flag.
-func Flag(name, value string) []string {
-	if strings.HasPrefix(value, "-") {
-		return []string{name + "=" + value}
-	}
-	return []string{name, value}
 }
 
 // health is the state of a partition, or the worst state among a topic's.

@@ -25,8 +25,8 @@ var stylesheet []byte
 func Register(r *web.Router) {
 	r.Asset("/assets/topics.css", stylesheet)
 	r.Page("/topics", listPage)
-	r.Page("/topics/topic", partitionsPage)
-	r.Page("/topics/partition", partitionPage)
+	r.Page(web.TopicPath, partitionsPage)
+	r.Page(web.PartitionPath, partitionPage)
 	r.Region("/topics/diagnosis", diagnosisRegion)
 	r.Page("/topics/config", configPage)
 	r.Change("/topics/create", createForm, planCreate)

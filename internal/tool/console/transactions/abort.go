@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"math"
-	"strings"
 	"time"
 
 	g "maragu.dev/gomponents"
@@ -16,14 +15,6 @@ import (
 	"weir/internal/tool/console/web"
 	txns "weir/internal/tool/transactions"
 )
-
-// flag attaches a value that the tool would otherwise take for a flag.
-func flag(name, value string) []string {
-	if strings.HasPrefix(value, "-") {
-		return []string{name + "=" + value}
-	}
-	return []string{name, value}
-}
 
 func readOngoing(r *web.Request, id string) (txns.Open, error) {
 	open, err := txns.DescribeOpen(r.Ctx, r.Client, id)
@@ -44,7 +35,7 @@ func planAbort(r *web.Request) (*web.Change, error) {
 	}
 	return &web.Change{
 		Title: "Abort the transaction of " + o.ID, Action: "Abort and fence", Confirm: o.ID, Back: pagePath,
-		Command: r.Command("transactions", append([]string{"forceTerminateTransaction"}, flag("--transactionalId", o.ID)...)...),
+		Command: r.Command("transactions", append([]string{"forceTerminateTransaction"}, web.Flag("--transactionalId", o.ID)...)...),
 		Preview: g.Group{
 			ui.Notice(ui.Warn, "The producer is fenced and has to be restarted",
 				h.P(g.Text("Its next send or commit fails. The transaction is aborted on all its partitions: consumers that read only "+
@@ -91,7 +82,8 @@ func planAbortHanging(r *web.Request) (*web.Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	args := append(append([]string{"abort"}, flag("--topic", at.Topic)...), "--partition", ui.ID(partition), "--start-offset", ui.ID(start))
+	args := append([]string{"abort"}, web.Flag("--topic", at.Topic)...)
+	args = append(args, "--partition", ui.ID(partition), "--start-offset", ui.ID(start))
 	return &web.Change{
 		Title: "Abort the hanging transaction on " + at.String(), Action: "Abort", Confirm: at.String(), Back: pagePath,
 		Command: r.Command("transactions", args...),

@@ -68,7 +68,7 @@ func partial[T any](rows []T, err error) (found[T], error) {
 func pageURL(r *web.Request) *url.URL { return &url.URL{Path: pagePath, RawQuery: r.URL.RawQuery} }
 
 func abortButton(r *web.Request, action string) g.Node {
-	return g.If(!r.ReadOnly, h.Form(h.Method("post"), h.Action(action), ui.Button(ui.Small, "Abort")))
+	return g.If(!r.ReadOnly, ui.PostButton(ui.Small, "Abort", action))
 }
 
 func openRegion(r *web.Request) (g.Node, error) {
@@ -123,7 +123,7 @@ func hangingRegion(r *web.Request) (g.Node, error) {
 		Empty: ui.Empty("No hanging transactions", "Checked: those whose last record is older than "+ui.Duration(txns.DefaultMaxTimeout)+"."),
 		Columns: []ui.Column[txns.Hanging]{
 			{Title: "Partition", Cell: func(t txns.Hanging) g.Node {
-				return ui.NameLink(web.Link("/topics/topic", "name", t.Topic), t.Partition.String())
+				return ui.NameLink(web.TopicURL(t.Topic), t.Partition.String())
 			}},
 			{Title: "Last record", Cell: func(t txns.Hanging) g.Node { return ui.Ago(time.UnixMilli(t.LastTimestamp), now) }},
 			{Title: "Producer", Numeric: true, Cell: func(t txns.Hanging) g.Node { return ui.Text(ui.ID(t.ProducerID)) }},

@@ -130,6 +130,16 @@ func ButtonLink(style Style, label, href string) g.Node {
 	return h.A(h.Class(string(style)), h.Href(href), Text(label))
 }
 
+// PostButton returns a button that posts to action, without fields.
+func PostButton(style Style, label, action string) g.Node {
+	return h.Form(h.Method("post"), h.Action(action), Button(style, label))
+}
+
+// FormButtons returns the buttons that end the form of a change.
+func FormButtons(cancelURL string) g.Node {
+	return Row(Button(Primary, "Preview"), ButtonLink(Plain, "Cancel", cancelURL))
+}
+
 // InPlace is an attribute for a POST form: the script sends it without leaving the page, then refreshes the live regions.
 // The text of an error response is shown in a banner. On a link to another view of the same page, it keeps scroll position and focus.
 func InPlace() g.Node { return h.Data("in-place", "") }

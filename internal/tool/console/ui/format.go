@@ -53,6 +53,22 @@ func Compact(v float64) string {
 // Size returns a number of bytes as the tools print it: 1.5 MB.
 func Size[N Integer](bytes N) string { return cli.Size(int64(bytes)) }
 
+// SizeOrDash is Size for a value that is negative if it is unknown.
+func SizeOrDash(bytes int64) string {
+	if bytes < 0 {
+		return "–"
+	}
+	return Size(bytes)
+}
+
+// NumberOrDash is Number for a value that is negative if it is unknown.
+func NumberOrDash(n int64) string {
+	if n < 0 {
+		return "–"
+	}
+	return Number(n)
+}
+
 // Percent returns part of total, rounded down so that 100% means all.
 func Percent(part, total int64) string {
 	if total <= 0 {

@@ -1,4 +1,4 @@
-// Package watch keeps a live model of a cluster for the console's pages, from requests that any Kafka answers.
+// Package watch keeps a live model of a cluster for the console's pages, from requests that any Kafka supports.
 // Each identity has one collection, which runs only while pages ask for it. No broker can hold up what is known of the others.
 //
 //	snapshot.go  what pages see: plain, immutable data
