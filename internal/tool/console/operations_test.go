@@ -106,6 +106,7 @@ func TestResetStoresWhatWasPreviewed(t *testing.T) {
 	}{
 		{form("shift-by", "shift", "-3"), 1},
 		{form("to-datetime", "time", "2020-01-01 02:00:07+02:00"), 7},
+		{form("to-datetime", "time", "2020-01-01 00:00"), 0},
 		{form("to-offset", "offset", "99"), 10},
 		{form("to-earliest", "partitions-orders", "1"), 10},
 		{form("to-earliest", "partitions-orders", "0, 1"), 0},
@@ -175,6 +176,7 @@ func TestStoppingTheConsoleRemovesTheThrottlesOfItsRun(t *testing.T) {
 	o.send("/brokers/safe-to-stop?id=2", nil).want(http.StatusOK, "should not be stopped", "1 partition would be offline")
 	o.send("/brokers/broker?id=7", nil).want(http.StatusNotFound)
 	o.send("/brokers/decommission", url.Values{"broker": {"2"}, "throttle": {"fast"}}).want(http.StatusBadRequest, "such as 50MB/s")
+	o.send("/brokers/decommission", url.Values{"broker": {"1", "2"}}).want(http.StatusBadGateway, "among them</p><p>")
 
 	slow := url.Values{"broker": {"2"}, "throttle": {"1kB/s"}}
 	stale := o.plan("/brokers/decommission", slow)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
@@ -71,7 +72,7 @@ func planReset(r *web.Request) (*web.Change, error) {
 func resolveTopics(r *web.Request, s *group.Status, values []string) ([]client.Partition, error) {
 	topics, err := group.ParseTopics(values)
 	if err != nil {
-		return nil, web.Invalid("Partitions are numbers with commas between them. %v", err)
+		return nil, web.Invalid("Write partitions as numbers with commas, such as 0,2, not as in %.100q.", strings.Join(values, " "))
 	}
 	ps, err := group.Scope(r.Ctx, r.Client, topics)
 	if errors.Is(err, group.ErrNoPartition) {

@@ -54,14 +54,14 @@ func resetForm(r *web.Request) (web.Page, error) {
 		return h.Div(h.Class("reset-"+target),
 			ui.Input(ui.Field{Label: label, Name: name, Value: r.Value(name), Placeholder: placeholder, Hint: hint}))
 	}
-	example := time.Now().UTC().Add(-time.Hour).Format("2006-01-02T15:04:05")
+	example := time.Now().UTC().Add(-time.Hour).Format(time.DateTime)
 	page.Body = g.Group{
 		ui.PageHeader(ui.Header{Title: page.Title, Crumbs: []ui.Link{{Label: "Groups", URL: listPath}, {Label: id, URL: link(groupPath, id)}}}),
 		g.If(len(w.Members) > 0 && !r.Form.Has("to"), ui.Notice(ui.Warn, "The group has "+ui.Count(len(w.Members), "member"),
 			g.Text("Stop them first: offsets can be reset only while the group is empty."))),
 		ui.Card("", ui.Form("post", link(resetPath, id),
 			ui.Radios(ui.Field{Label: "Move to", Name: "to", Value: cmp.Or(r.Value("to"), "to-earliest")}, targets(w.Listed)...),
-			field("to-datetime", "Time", "time", example, "In UTC, unless a zone such as +02:00 follows."),
+			field("to-datetime", "Time", "time", example, "In UTC, unless a zone such as +02:00 follows; or an age such as 15m or 7d."),
 			field("shift-by", "Records", "shift", "-100", "Negative to read records again, positive to skip them."),
 			field("to-offset", "Offset", "offset", "0", "The same offset for every chosen partition."),
 			topicFields(r, w.Status),
@@ -106,9 +106,9 @@ func parseTarget(r *web.Request, l group.Listed) (*group.Target, []string, error
 	case "to-earliest", "to-latest":
 		return group.NewTarget(name, 0), []string{"--" + name}, nil
 	case "to-datetime":
-		at, err := group.Time(strings.Replace(strings.TrimSpace(r.Value("time")), " ", "T", 1))
-		if err != nil || at.UnixMilli() < 0 { // negative times are codes in ListOffsets
-			return nil, nil, web.Invalid("The time must be after 1970 and look like 2026-01-31T14:30:00, not %q.", r.Value("time"))
+		at, err := web.ParseTime(r.Value("time"), time.Now())
+		if err != nil {
+			return nil, nil, err
 		}
 		return group.NewTarget(name, at.UnixMilli()), []string{"--" + name, at.UTC().Format("2006-01-02T15:04:05.000")}, nil
 	case "shift-by":

@@ -67,6 +67,9 @@ func (a *area) renderPage(r *web.Request, t *topics.Topic) (g.Node, error) {
 	failures := renderFailures(t, p.spans)
 	table := recordTable(t.Name, "")
 	table.Empty = ui.Empty("No records here", "")
+	if p.older != nil && p.newer == nil && failures == nil {
+		table.Empty = ui.Empty("No records here", "This position is at or beyond the end of the log. Older shows the last records.")
+	}
 	if p.older == nil && p.newer == nil && failures == nil {
 		table.Empty = ui.Empty("No records", "Nothing has been written here, or it has been deleted.",
 			ui.ButtonLink(ui.Plain, "Wait for new records", ui.URL("/records/follow", "topic", t.Name, "partition", r.Value("partition"))))

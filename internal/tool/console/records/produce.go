@@ -124,6 +124,12 @@ func planProduce(r *web.Request) (*web.Change, error) {
 	if err != nil {
 		return nil, err
 	}
+	// The brokers check this too, but their error does not name the cause. So a viewer who cannot read the policy may go on.
+	if rec.Key == nil {
+		if policy, err := t.Setting(r, "cleanup.policy"); err == nil && strings.Contains(policy, "compact") {
+			return nil, web.Invalid("Topic %s is compacted, so every record needs a key.", t.Name)
+		}
+	}
 	show := func(data []byte) g.Node { return newSnippet(data, valueSnippetBytes).render() }
 	facts := []ui.Fact{
 		{Label: "Partition", Value: g.Text(ui.ID(rec.Partition))}, {Label: "Key", Value: show(rec.Key)}, {Label: "Value", Value: show(rec.Value)},

@@ -71,6 +71,13 @@ func (r rig) expectListed(address string, want ...string) {
 	}
 }
 
+func TestProduceToCompactedTopicNeedsKey(t *testing.T) {
+	cluster := weirtest.Start(t, weirtest.Topic("t", 1), weirtest.Setting("log.cleanup.policy", "compact"))
+	c := pagetest.New(t, cluster.Bootstrap(), Register)
+	c.Expect(c.Post("/records/produce", "topic", "t", "value", "v"), "every record needs a key")
+	c.Expect(c.Post("/records/produce", "topic", "t", "key", "k", "value", "v"), "Review the change")
+}
+
 func TestBrowseAndSearch(t *testing.T) {
 	r := newRig(t, 3)
 	const count = 640
@@ -106,6 +113,7 @@ func TestBrowseAndSearch(t *testing.T) {
 	r.expectListed(fmt.Sprintf("/records?topic=t&partition=0&start=time&at=%d", start+count-1), "0/479")
 	r.expectListed("/records?topic=t&start=time&at=2200-01-01")
 	r.Expect(r.Get("/records?topic=t&start=time&at=soon"), "Write the time as")
+	r.Expect(r.Get("/records?topic=t&start=offset&at=9999"), "beyond the end of the log")
 	r.Expect(r.Get("/records?topic=t&partition=3"), "within 0-2")
 	r.Expect(r.Get("/records?topic=other"), "There is no topic other.")
 

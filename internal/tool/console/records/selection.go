@@ -65,23 +65,6 @@ func startFields(r *web.Request, options ...ui.Option) g.Node {
 	}
 }
 
-// parseTime understands a date with an optional time, milliseconds since 1970, and an age such as 15m.
-func parseTime(text string, now time.Time) (time.Time, error) {
-	text = strings.TrimSpace(text)
-	if ms, err := strconv.ParseInt(text, 10, 64); err == nil && ms >= 0 {
-		return time.UnixMilli(ms), nil
-	}
-	if age, err := time.ParseDuration(text); err == nil {
-		return now.Add(-age.Abs()), nil
-	}
-	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly} {
-		if t, err := time.Parse(layout, strings.Replace(text, " ", "T", 1)); err == nil {
-			return t, nil
-		}
-	}
-	return time.Time{}, web.Invalid("Write the time as 2026-01-31 14:00 (UTC), in milliseconds or as an age such as 15m, not %.40q.", text)
-}
-
 // position says where to begin in each partition.
 type position struct {
 	offsets []int64 // one for each selected partition; the others begin at offset
@@ -114,7 +97,7 @@ func parseStart(r *web.Request, cursor string, fallback int64) (position, error)
 		}
 		return position{offset: offset}, nil
 	case "time":
-		t, err := parseTime(r.Value("at"), time.Now())
+		t, err := web.ParseTime(r.Value("at"), time.Now())
 		return position{time: &t}, err
 	default:
 		return position{}, web.Invalid("The start is oldest, offset or time, not %.40q.", start)
@@ -144,7 +127,7 @@ func (rd *reader) locate(ctx context.Context, partitions []topics.Partition, pos
 	wg.Go(func() { lows = rd.offsets(ctx, partitions, topics.LogStart) })
 	wg.Go(func() { highs = rd.offsets(ctx, partitions, topics.HighWatermark) })
 	if pos.time != nil {
-		wg.Go(func() { found = rd.offsets(ctx, partitions, topics.Query(max(0, pos.time.UnixMilli()))) })
+		wg.Go(func() { found = rd.offsets(ctx, partitions, topics.Query(pos.time.UnixMilli())) })
 	}
 	wg.Wait()
 	extents := make([]extent, len(partitions))
