@@ -26,7 +26,7 @@ func planDelete(r *web.Request) (*web.Change, error) {
 	}
 	return &web.Change{
 		Title: "Delete group " + l.ID, Action: "Delete group", Confirm: confirmation(l.ID), Back: link(groupPath, l.ID),
-		Command: r.Command(tool(l), "--delete", "--group", l.ID),
+		Command: r.Command(tool(l), append([]string{"--delete"}, web.Flag("--group", l.ID)...)...),
 		Preview: g.Group{
 			ui.Notice(ui.Warn, "The group and its offsets for "+ui.Count(len(s.Positions), "partition")+" are deleted",
 				h.P(g.Text("This cannot be undone. A consumer that joins later starts where "), ui.Code(restart),

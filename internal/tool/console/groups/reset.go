@@ -55,7 +55,7 @@ func planReset(r *web.Request) (*web.Change, error) {
 	for _, p := range ps {
 		change.before[p] = offsetOf(s, p)
 	}
-	args, flag := []string{"--reset-offsets", "--group", l.ID}, "--topic"
+	args, flag := append([]string{"--reset-offsets"}, web.Flag("--group", l.ID)...), "--topic"
 	if l.Kind() == group.StreamsKind {
 		flag = "--input-topic"
 	}
