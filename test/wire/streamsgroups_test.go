@@ -284,7 +284,7 @@ func streamsLife(s *session) {
 	s.streams("b knows the endpoints", q)
 	s.hiding("PartitionsByUserEndpoint")
 	s.streamsDescribed("a is behind", g)
-	a = s.streams("a follows", streamsBeat(g, "a", a))
+	s.streams("a follows", streamsBeat(g, "a", a))
 	s.list("stable", listGroups([]string{"stable"}, []string{"Streams"}), 5)
 
 	s.configureGroup(g, "streams.num.standby.replicas", "0")
@@ -296,7 +296,7 @@ func streamsLife(s *session) {
 	q.ShutdownApplication = true
 	s.streams("a leaves and asks for a shutdown", q)
 	s.list("assigning", listGroups(nil, nil), 5)
-	b = s.streams("b takes over", streamsBeat(g, "b", b))
+	s.streams("b takes over", streamsBeat(g, "b", b))
 	s.do("not empty", deleteGroups(g), 2)
 	s.streams("b leaves", streamsBeat(g, "b", -1))
 	s.streamsDescribed("empty", g)

@@ -31,8 +31,8 @@ type Subscription struct {
 // Consumer reads with the settings, and without them the defaults, of Apache Kafka's consumers.
 type Consumer struct {
 	*Client
-	Classic  bool // a member of a classic group
-	MaxPoll  int  // max.poll.records
+	Classic  bool   // a member of a classic group
+	MaxPoll  int    // max.poll.records
 	group    string // "" with given partitions
 	share    bool
 	env      *cli.Env

@@ -161,7 +161,7 @@ func TestForeignHostsAndOriginsAreRefused(t *testing.T) {
 func TestBusyConsoleRefuses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := make(slots, 1)
-		w, r := httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil)
+		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/", nil)
 		if !s.acquire(w, r) || s.acquire(w, r) || w.Code != http.StatusServiceUnavailable {
 			t.Errorf("one slot served two requests, or the status is %d", w.Code)
 		}

@@ -139,8 +139,8 @@ func (r report) stat() ui.Stat {
 }
 
 func findingsCard(r report) g.Node {
-	note := g.Node(h.Span(h.Class("muted"), ui.Code("weir doctor"), g.Text(" at "), ui.Clock(r.at), g.Text(" UTC"),
-		g.If(r.quick, g.Text(", groups not yet"))))
+	note := h.Span(h.Class("muted"), ui.Code("weir doctor"), g.Text(" at "), ui.Clock(r.at), g.Text(" UTC"),
+		g.If(r.quick, g.Text(", groups not yet")))
 	var body g.Node
 	switch {
 	case r.at.IsZero() || r.outdated:
