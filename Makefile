@@ -66,11 +66,11 @@ check: ## the quick one: architecture rules, unit, scenario and simulation tests
 test: build check ## and recorded transcripts, and clusters of real processes
 	$(TEST) -short -timeout 20m $(PROCESSES) ./test/... ./bench
 
-# The tests of large records take minutes under the race detector; `make test` runs them.
+# Large records, the simulation and test/damage take minutes under the race detector; `make soak` races the last two.
 # Child processes use the ordinary binary: another build with cgo would find no more races.
 race: build ## every package that starts goroutines, under the race detector; needs a C compiler
-	CGO_ENABLED=1 WEIR_BIN=$(abspath $(BIN)) WEIR_SEEDS=5 $(TEST) -short -race -skip '^TestLargeRecord' ./test/damage \
-	  $$(grep -rlE --include='*.go' '^\s*go \w|\.(Go|AfterFunc)\(' ./cmd ./internal ./weirtest | xargs dirname | sort -u)
+	CGO_ENABLED=1 WEIR_BIN=$(abspath $(BIN)) WEIR_SEEDS=5 $(TEST) -short -race -skip '^TestLargeRecord' \
+	  $$(grep -rlE --include='*.go' '^\s*go \w|\.(Go|AfterFunc)\(' ./cmd ./internal ./weirtest | xargs dirname | sort -u | grep -vx ./internal/sim)
 
 portable: ## the code that macOS uses instead of Linux's fast paths, with real nodes; needs ps
 	$(TEST) -short -tags portable ./internal/base/platform ./internal/base/vfs ./internal/network ./weirtest
@@ -114,6 +114,7 @@ suites: ## third-party suites, from the folder WEIR_SUITES
 	WEIR_SUITES=$(abspath $(WEIR_SUITES)) $(TEST) -timeout 120m ./test/suites
 
 soak: kafka ## the long fault runs
+	CGO_ENABLED=1 WEIR_SEEDS=5 $(TEST) -short -race -timeout 30m ./internal/sim ./test/damage
 	WEIR_FULL=1 CGO_ENABLED=1 $(TEST) -timeout 240m -p 1 ./test/cluster ./test/compat ./test/damage ./test/fuzz
 	WEIR_FULL=1 $(TEST) -timeout 60m -run 'PowerCut|Crash' ./internal/...
 
