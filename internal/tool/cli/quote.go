@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-var plainWord = regexp.MustCompile(`^[\w@%+=:,./\[\]-]+$`)
+// A shell may replace a[bc] with a file's name, and zsh =a with a program's path.
+var plainWord = regexp.MustCompile(`^[\w@%+:,./-][\w@%+=:,./-]*$`)
 
 // Quote writes a word as a shell reads it back.
 func Quote(word string) string {

@@ -29,10 +29,6 @@ func (r *Request) Command(tool string, args ...string) string {
 // act on is written as $'…', which bash and zsh read.
 func Quote(word string) string {
 	if escape.Text(word) == word && !strings.ContainsAny(word, "\t\r\n") {
-		// cli.Quote leaves these bare, but a shell may replace a[bc] with a file's name, and zsh =a with a program's path.
-		if cli.Quote(word) == word && (strings.Contains(word, "[") || strings.HasPrefix(word, "=")) {
-			return "'" + word + "'"
-		}
 		return cli.Quote(word)
 	}
 	var b strings.Builder
