@@ -55,7 +55,7 @@ func TestFindings(t *testing.T) {
 		{func(c *Cluster) { c.Quorum.Voters = c.Quorum.Voters[:2] }, "advice: there are 2 controllers, an even number"},
 		{func(c *Cluster) { c.Quorum.Voters[1].Seen = time.Now().Add(-time.Hour) }, "risk: controller 2 does not follow the quorum"},
 		{func(c *Cluster) { c.Topics[0].Partitions[0].InSync = []int32{1, 2} }, "risk: broker 3 does not keep up with 1 partition"},
-		{func(c *Cluster) { c.Topics[0].Partitions[0].InSync = []int32{1} }, "broken: 1 partition of t refuse acks=all"},
+		{func(c *Cluster) { c.Topics[0].Partitions[0].InSync = []int32{1} }, "broken: 1 partition of t refuses acks=all"},
 		{func(c *Cluster) {
 			c.Brokers[0].Dirs[0].Cordoned = true
 			c.Brokers = append(c.Brokers, Broker{ID: 4, Alive: true, Dirs: []Dir{{Cordoned: true}}})

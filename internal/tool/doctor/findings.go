@@ -137,3 +137,10 @@ func count(n int, what string) string {
 	}
 	return fmt.Sprintf("%d %ss", n, what)
 }
+
+func verbFor(n int, singular, plural string) string {
+	if n == 1 {
+		return singular
+	}
+	return plural
+}

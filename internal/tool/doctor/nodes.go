@@ -60,10 +60,12 @@ func deadBrokers(c *Cluster) []Finding {
 		}
 		if len(readOnly) > 0 {
 			f.Severity = Broken
-			why = append(why, fmt.Sprintf("%s refuse acks=all, since fewer than min.insync.replicas are in sync: %s", count(len(readOnly), "partition"), some(readOnly)), stalledWatermark)
+			why = append(why, fmt.Sprintf("%s %s acks=all, since fewer than min.insync.replicas are in sync: %s",
+				count(len(readOnly), "partition"), verbFor(len(readOnly), "refuses", "refuse"), some(readOnly)), stalledWatermark)
 		}
 		if len(short) > 0 {
-			why = append(why, fmt.Sprintf("%s have a replica less: %s", count(len(short), "partition"), some(short))+c.atMinInSync(b.ID))
+			why = append(why, fmt.Sprintf("%s %s a replica less: %s",
+				count(len(short), "partition"), verbFor(len(short), "has", "have"), some(short))+c.atMinInSync(b.ID))
 		}
 		if len(moves) > 0 {
 			why = append(why, fmt.Sprintf("the reassignment of %s waits for it: %s", count(len(moves), "partition"), some(moves)))

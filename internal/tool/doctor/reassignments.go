@@ -100,7 +100,8 @@ func strayLeaders(c *Cluster) []Finding {
 		}
 		return []Finding{{
 			Severity: Advice, Title: fmt.Sprintf("broker %d leads %d of %d partitions, its share is %.0f", b.ID, leads[b.ID], partitions, share),
-			Why: fmt.Sprintf("%s are not led by their first replica, which is in sync: %s", count(len(stray), "partition"), some(stray)),
+			Why: fmt.Sprintf("%s %s first replica, which is in sync: %s",
+				count(len(stray), "partition"), verbFor(len(stray), "is not led by its", "are not led by their"), some(stray)),
 			Cures: []Cure{{
 				What: "let the first replicas lead", Cost: "clients look for the new leaders, a few milliseconds",
 				Command: fmt.Sprintf("weir leader-election %s --election-type preferred --all-topic-partitions", c.ConnectFlags),

@@ -96,9 +96,10 @@ func shortOfInSync(c *Cluster) []Finding {
 		}
 		p := short[0]
 		f := Finding{
-			Severity: Broken, Title: fmt.Sprintf("%s of %s refuse acks=all", count(len(short), "partition"), t.Name),
-			Why:   fmt.Sprintf("%d replicas must be in sync (min.insync.replicas); %s has %d, and waits for %v", t.need(p), p, len(p.InSync), c.blockers(p)),
-			Cures: []Cure{{What: fmt.Sprintf("check the logs and disks of brokers %v: they are running but lag behind", c.blockers(p))}},
+			Severity: Broken,
+			Title:    fmt.Sprintf("%s of %s %s acks=all", count(len(short), "partition"), t.Name, verbFor(len(short), "refuses", "refuse")),
+			Why:      fmt.Sprintf("%d replicas must be in sync (min.insync.replicas); %s has %d, and waits for %v", t.need(p), p, len(p.InSync), c.blockers(p)),
+			Cures:    []Cure{{What: fmt.Sprintf("check the logs and disks of brokers %v: they are running but lag behind", c.blockers(p))}},
 		}
 		f.Why += "; " + stalledWatermark
 		f.Cures = append(f.Cures, c.acceptFewer(short)...)
