@@ -10,6 +10,7 @@ package brokers
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -183,8 +184,16 @@ func listPage(r *web.Request) (web.Page, error) {
 	// The list is useful without these two, and the next refresh has them.
 	brief, cancel := r.Briefly()
 	defer cancel()
-	all, _ := readAllDisks(brief, s)
-	journal, _ := readJournal(brief)
+	all, disksErr := readAllDisks(brief, s)
+	journal, journalErr := readJournal(brief)
+	if brief.Ctx.Err() != nil {
+		disksErr, journalErr = nil, nil
+	}
+	for _, b := range s.Brokers {
+		if d := all[b.ID]; d != nil && d.err != nil {
+			disksErr = cmp.Or(disksErr, fmt.Errorf("broker %d: %w", b.ID, d.err))
+		}
+	}
 
 	var actions []g.Node
 	if jobsOf(r).latest() != nil { // it may have ended while no page was open
@@ -195,7 +204,8 @@ func listPage(r *web.Request) (web.Page, error) {
 	}
 	page.Body = g.Group{ui.PageHeader(ui.Header{Title: page.Title, Actions: actions}), ui.Live("brokers", r.LinkWith(), refresh,
 		web.Incomplete("This is the last known state", s.Err),
-		web.Incomplete("Sizes and disks are not available", web.Needs(s.SizesErr, "DESCRIBE on the cluster")),
+		web.Incomplete("Sizes and disks are not available", cmp.Or(web.Needs(s.SizesErr, "DESCRIBE on the cluster"), disksErr)),
+		web.Incomplete("An unfinished rebalance would not be shown", journalErr),
 		g.If(!journal.Empty(), ui.Notice(ui.Info, describeRun(journal.Leaving)+" is unfinished", ui.NameLink(movesPath, "Show its progress"))),
 		ui.Card("", listTable(r, loads(s), all).Render(s.Brokers)),
 	)}
