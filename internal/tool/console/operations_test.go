@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/escape"
-	"weir/internal/tool/console/web"
+	"weir/internal/tool/console/ui"
 	"weir/weirtest"
 )
 
@@ -94,7 +94,7 @@ func TestResetStoresWhatWasPreviewed(t *testing.T) {
 	o := newOperator(t)
 	o.fillOrders(o.client, 10)
 	o.commit(4)
-	page, reset := web.Link("/groups/group", "id", awkwardID), web.Link("/groups/reset", "id", awkwardID)
+	page, reset := ui.URL("/groups/group", "id", awkwardID), ui.URL("/groups/reset", "id", awkwardID)
 	o.send("/groups/table?sort=-lag", nil).want(http.StatusOK, "&lt;b&gt;", `data-label="Lag">6<`)
 	o.send(page, nil).want(http.StatusOK, "Lag over time")
 	form := func(to, field, value string) url.Values {
@@ -135,7 +135,7 @@ func TestResetStoresWhatWasPreviewed(t *testing.T) {
 	o.confirm(stale, awkwardID, "has changed since the preview")
 	o.wantCommitted(12)
 
-	o.confirm(o.plan(web.Link("/groups/delete", "id", awkwardID), url.Values{}), awkwardID, "was deleted")
+	o.confirm(o.plan(ui.URL("/groups/delete", "id", awkwardID), url.Values{}), awkwardID, "was deleted")
 	o.send(page, nil).want(http.StatusNotFound)
 }
 
@@ -152,7 +152,7 @@ func TestAbortEndsOnlyThePreviewedTransaction(t *testing.T) {
 	o.send("/transactions/hanging", nil).want(http.StatusOK, "No hanging transactions")
 	o.send("/transactions/abort-hanging?topic=orders&partition=0&offset=0", url.Values{}).want(http.StatusNotFound, "No transaction hangs")
 
-	abort := web.Link("/transactions/abort", "id", awkwardID)
+	abort := ui.URL("/transactions/abort", "id", awkwardID)
 	stale := o.plan(abort, url.Values{})
 	check(t, producer.EndTransaction(t.Context(), kgo.TryCommit))
 	begin()

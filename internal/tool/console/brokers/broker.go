@@ -56,14 +56,14 @@ func brokerPage(r *web.Request) (web.Page, error) {
 		ui.Live("summary", r.LinkWith(), refresh,
 			ui.PageHeader(ui.Header{
 				Crumbs: crumbs(), Title: page.Title, Badges: []g.Node{stateBadge(b.State)}, Subtitle: ui.Text(where),
-				Actions: []g.Node{g.If(!r.ReadOnly, ui.ButtonLink(ui.Plain, "Decommission", web.Link(decommissionPath, "broker", ui.ID(id))))},
+				Actions: []g.Node{g.If(!r.ReadOnly, ui.ButtonLink(ui.Plain, "Decommission", ui.URL(decommissionPath, "broker", ui.ID(id))))},
 			}),
 			web.Incomplete("This is the last known state", s.Err),
 			ui.Stats(
 				ui.Stat{Label: "Leaders", Value: ui.Number(l.leaders), Note: "preferred for " + ui.Number(l.preferred)},
 				ui.Stat{Label: "Replicas", Value: ui.Number(l.replicas)}, outOfSync, ui.Stat{Label: "Logs", Value: ui.SizeOrDash(b.Bytes)},
 			)),
-		ui.Card("Safe to stop?", ui.Live("safe", web.Link(safePath, "id", ui.ID(id)), safeRefresh),
+		ui.Card("Safe to stop?", ui.Live("safe", ui.URL(safePath, "id", ui.ID(id)), safeRefresh),
 			ui.Command(r.Command("safe-to-stop", ui.ID(id)))),
 		ui.Live("storage", r.LinkWith(), refresh, disks, ui.Card("Replicas", replicasTable(r, s, id, dirs))),
 	}

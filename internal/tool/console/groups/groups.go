@@ -45,7 +45,7 @@ func Register(r *web.Router) {
 }
 
 // link puts the id into the query, also for posts: a browser would alter line breaks and invalid bytes in a form's field.
-func link(path, id string) string { return web.Link(path, "id", id) }
+func link(path, id string) string { return ui.URL(path, "id", id) }
 
 type listing struct {
 	groups     []group.Listed // by id
@@ -152,7 +152,7 @@ func topicsOf(ps []client.Partition) []group.Topic {
 	return out
 }
 
-func topicLink(name string) g.Node { return ui.NameLink(web.Link("/topics/topic", "name", name), name) }
+func topicLink(name string) g.Node { return ui.NameLink(ui.URL("/topics/topic", "name", name), name) }
 
 // firstFew shows the beginning of a list that may be long.
 func firstFew[T any](all []T, limit int, show func(T) g.Node) g.Node {

@@ -182,21 +182,16 @@ func (s health) badge() g.Node { return ui.Badge(s.tone(), s.String()) }
 
 // A page waits only briefly for what single brokers report, so that a frozen one cannot hold it up. Its refreshes wait longer.
 const (
-	pageWait     = 500 * time.Millisecond
 	refreshWait  = 2 * time.Second
 	refreshParam = "refresh"
 )
 
 // withWait returns a copy of the request for the optional parts of a page.
 func withWait(r *web.Request) (*web.Request, context.CancelFunc) {
-	wait := pageWait
 	if r.Value(refreshParam) != "" {
-		wait = refreshWait
+		return r.Within(refreshWait)
 	}
-	limited := *r
-	var cancel context.CancelFunc
-	limited.Ctx, cancel = context.WithTimeout(r.Ctx, wait)
-	return &limited, cancel
+	return r.Briefly()
 }
 
 // live returns a region that refreshes from the page's own address: at once if the time of r, from withWait, ran out.

@@ -92,7 +92,7 @@ func openRegion(r *web.Request) (g.Node, error) {
 			{Title: "Open for", Numeric: true, Compare: ui.By(age), Cell: func(o txns.Open) g.Node { return ui.Text(ui.Duration(age(o))) }},
 			{Title: "Timeout", Numeric: true, Cell: func(o txns.Open) g.Node { return ui.Text(ui.Duration(o.Timeout)) }},
 			{Cell: func(o txns.Open) g.Node {
-				return g.If(o.State == txns.Ongoing, abortButton(r, web.Link(abortPath, "id", o.ID)))
+				return g.If(o.State == txns.Ongoing, abortButton(r, ui.URL(abortPath, "id", o.ID)))
 			}},
 		},
 	}.Render(open.rows)}, nil
@@ -129,7 +129,7 @@ func hangingRegion(r *web.Request) (g.Node, error) {
 			{Title: "Producer", Numeric: true, Cell: func(t txns.Hanging) g.Node { return ui.Text(ui.ID(t.ProducerID)) }},
 			{Title: "Start offset", Numeric: true, Cell: func(t txns.Hanging) g.Node { return ui.Text(ui.Number(t.CurrentTxnStartOffset)) }},
 			{Cell: func(t txns.Hanging) g.Node {
-				return abortButton(r, web.Link(abortHangingPath,
+				return abortButton(r, ui.URL(abortHangingPath,
 					"topic", t.Topic, "partition", ui.ID(t.Partition.Partition), "offset", ui.ID(t.CurrentTxnStartOffset)))
 			}},
 		},

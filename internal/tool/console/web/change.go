@@ -91,7 +91,7 @@ func (rt *Router) Change(path string, form PageFunc, plan func(*Request) (*Chang
 		default:
 			p := &pendingChange{Change: change, id: rand.Text(), planned: time.Now(), size: formSize(r.Form)}
 			r.Identity.addChange(p)
-			redirect(w, Link(changePath, "id", p.id))
+			redirect(w, ui.URL(changePath, "id", p.id))
 		}
 	})
 }
@@ -172,7 +172,7 @@ func (rt *Router) confirmChange(w http.ResponseWriter, r *Request) {
 		p.ran, p.err = true, errInternal // stays if Run panics
 		p.result, p.err = rt.run(r, p.Change)
 	}
-	redirect(w, Link(changePath, "id", p.id))
+	redirect(w, ui.URL(changePath, "id", p.id))
 }
 
 func (rt *Router) run(r *Request, change *Change) (Result, error) {

@@ -13,11 +13,14 @@ import (
 const pageWait = 400 * time.Millisecond
 
 // Briefly returns a copy of the request that does not wait long for Cached, whose load continues. Call the function afterwards.
-func (r *Request) Briefly() (*Request, context.CancelFunc) {
-	brief := *r
-	ctx, cancel := context.WithTimeout(r.Ctx, pageWait)
-	brief.Ctx = ctx
-	return &brief, cancel
+func (r *Request) Briefly() (*Request, context.CancelFunc) { return r.Within(pageWait) }
+
+// Within is Briefly with another timeout.
+func (r *Request) Within(timeout time.Duration) (*Request, context.CancelFunc) {
+	limited := *r
+	ctx, cancel := context.WithTimeout(r.Ctx, timeout)
+	limited.Ctx = ctx
+	return &limited, cancel
 }
 
 // Live returns a ui.Live region for the handler that serves src. Content that is ready soon is part of the page.

@@ -48,9 +48,6 @@ func (r *Request) Int(name string, fallback, least, most int64) (int64, error) {
 	return 0, Invalid("%s must be a whole number%s, not %.40q.", strings.ToUpper(name[:1])+name[1:], bound, text)
 }
 
-// Link returns a path with query parameters, given as name, value, name, value. Empty values are left out.
-func Link(path string, pairs ...string) string { return ui.URL(path, pairs...) }
-
 // LinkWith returns the request's own address with some parameters replaced, or removed by an empty value.
 func (r *Request) LinkWith(pairs ...string) string { return ui.With(r.URL, pairs...) }
 
