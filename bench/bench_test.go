@@ -28,6 +28,10 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, "floor:", serveFloor())
 		os.Exit(1)
 	}
+	if spec := os.Getenv(floodVariable); spec != "" {
+		fmt.Fprintln(os.Stderr, "flood:", runFlood(spec))
+		os.Exit(1)
+	}
 	m.Run()
 }
 

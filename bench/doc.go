@@ -1,12 +1,13 @@
 // Package bench compares Weir with Apache Kafka, or with another Weir binary, under the same loads on one machine.
 // `make bench` runs it, and docs/performance.md describes the method.
 //
-//	workloads.go    the groups and workloads, with their descriptions and time budgets
+//	workloads.go    the groups and workloads, with their descriptions
 //	scenario_*.go   the rounds of the workloads
 //	run.go          starting a group's nodes and alternating the rounds
 //	warm.go         warming up, and keeping one round from affecting the next
 //	meter.go        what a round costs; proc.go reads it from the kernel
 //	floor.go        a server that only copies, as a lower bound
+//	flood.go        connections that never log in; child.go runs it and the floor as processes
 //	report.go       results, and the table for the terminal
 //	results.go      saving them; page.go and chart.go generate docs/performance.md
 //	system.go       one node; trio.go three nodes; secured.go SASL_SSL

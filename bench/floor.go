@@ -9,9 +9,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
-	"os/exec"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
 
@@ -176,22 +174,9 @@ type floor struct {
 
 func (b *Bench) startFloor(count int) {
 	b.floor = &floor{}
-	self, err := os.Executable()
-	b.check(err)
 	for range count {
-		cmd := exec.Command(self)
-		cmd.Env, cmd.Stderr = append(os.Environ(), floorVariable+"=1"), os.Stderr
-		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-		stdout, err := cmd.StdoutPipe()
-		b.check(err)
-		b.check(cmd.Start())
-		b.Cleanup(func() {
-			b.check(cmd.Process.Kill())
-			_ = cmd.Wait() // reports the kill
-		})
-		addr, err := bufio.NewReader(stdout).ReadString('\n')
-		b.check(err)
-		b.floor.pids, b.floor.addrs = append(b.floor.pids, cmd.Process.Pid), append(b.floor.addrs, strings.TrimSpace(addr))
+		server := b.startChild(floorVariable, "1")
+		b.floor.pids, b.floor.addrs = append(b.floor.pids, server.pid), append(b.floor.addrs, b.readLine(server))
 	}
 }
 

@@ -62,7 +62,7 @@ func renderDocs(f resultFile) (map[string]string, error) {
 	for _, g := range groups() {
 		fmt.Fprintf(&b, "\n## %s\n", g.title)
 		for _, w := range g.workloads {
-			if res := f.find(w.name); res != nil || w.budget > 0 {
+			if res := f.find(w.name); res != nil || !w.optional {
 				writeWorkload(&b, w, res)
 			}
 		}
@@ -112,9 +112,8 @@ const (
 	instructions = `
 ## Running the benchmark
 
-´make bench´ needs Linux, Java 17, Maven, kcat, 15 GB of free disk and an idle machine. It is budgeted at 35 minutes on two cores; when it
-falls behind, the less important loads get three rounds instead of five. It writes this page, and the value of every round to
-´test/results/bench.json´. The loads ´join´, ´latency´ and ´produce-lz4´ run only when they are named.
+´make bench´ needs Linux, Java 17, Maven, kcat, 15 GB of free disk and an idle machine. It takes about an hour on two cores.
+It writes this page, and the value of every round to ´test/results/bench.json´. The loads ´join´, ´latency´ and ´produce-lz4´ run only when they are named.
 
 | option | effect |
 |---|---|

@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"weir/test/testnode"
 )
@@ -95,29 +94,6 @@ func TestProductHash(t *testing.T) {
 	}
 	if productHash(tree) == productHash(strings.Replace(tree, "01", "03", 1)) {
 		t.Error("a changed source file keeps the hash")
-	}
-}
-
-func TestOutOfTime(t *testing.T) {
-	late, early := runner{due: time.Now().Add(-time.Hour)}, runner{due: time.Now().Add(time.Hour)}
-	if !late.outOfTime(workload{}, 3, time.Second) {
-		t.Error("a late run does not stop after three of five rounds")
-	}
-	if late.outOfTime(workload{}, 2, time.Second) || late.outOfTime(workload{headline: true}, 4, time.Second) {
-		t.Error("a late run skips rounds that it must keep")
-	}
-	if early.outOfTime(workload{}, 3, time.Second) {
-		t.Error("a run within its budget skips rounds")
-	}
-}
-
-func TestBudgets(t *testing.T) {
-	var total time.Duration
-	for _, g := range groups() {
-		total += time.Duration(g.budget()) * time.Second
-	}
-	if total > 35*time.Minute {
-		t.Errorf("the groups' budgets add up to %v", total)
 	}
 }
 

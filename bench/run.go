@@ -55,7 +55,6 @@ type Bench struct {
 type runner struct {
 	options
 	save func(*testing.T, *result)
-	due  time.Time // when the current workload should end
 }
 
 // run measures the selected workloads. One that fails loses only its own rows, and fails the test.
@@ -67,19 +66,17 @@ func (r *runner) run(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.due = time.Now()
 	if !r.short {
 		reserveMemory(t)
 	}
 	for _, g := range selected {
 		start := time.Now()
-		r.due = r.due.Add(time.Duration(g.setupBudget) * time.Second)
 		for pending := g.workloads; len(pending) > 0; {
 			rest := []workload{} // stays empty if the nodes do not start, or -run excludes the group
 			t.Run(g.name, func(t *testing.T) { r.runGroup(t, g, pending, &rest) })
 			pending = rest
 		}
-		logf("group %s took %.0f s; its budget in a full run is %d s", g.name, time.Since(start).Seconds(), g.budget())
+		logf("group %s took %.0f s", g.name, time.Since(start).Seconds())
 	}
 }
 
@@ -121,7 +118,7 @@ func (r *runner) runGroup(t *testing.T, g group, pending []workload, rest *[]wor
 	}
 	warm := r.short
 	for i, w := range pending {
-		*rest, r.due = pending[i+1:], r.due.Add(time.Duration(w.budget)*time.Second)
+		*rest = pending[i+1:]
 		ok := t.Run(w.name, func(t *testing.T) {
 			defer failOnPanic(t)
 			for _, b := range all {
@@ -166,28 +163,16 @@ func (r *runner) measure(t *testing.T, w workload, all []*Bench, ownNodes bool) 
 		round := w.floor(b)
 		turns, all = append(turns, func() { b.record(res, round) }), append(slices.Clone(all), b)
 	}
-	for want, first := r.roundsOf(w), time.Now(); res.Rounds < want; {
+	for ; res.Rounds < r.roundsOf(w); res.Rounds++ {
 		for _, turn := range turns {
 			turn()
 		}
 		slices.Reverse(turns)
-		res.Rounds++
-		if res.Rounds < want && r.outOfTime(w, res.Rounds, time.Since(first)/time.Duration(res.Rounds)) {
-			logf("%s ends after %d of %d rounds, because the run is behind its budget", w.name, res.Rounds, want)
-			break
-		}
 	}
 	res.Seconds, res.OthersPercent = rounded(time.Since(start).Seconds()), rounded(100*others.share(t, all))
 	res.CompilerPercent = compilerPercent()
-	logf("%s took %.0f s of a budget of %d; other processes used %.0f %% of the CPU time", w.name, res.Seconds, w.budget, res.OthersPercent)
+	logf("%s took %.0f s; other processes used %.0f %% of the CPU time", w.name, res.Seconds, res.OthersPercent)
 	return res
-}
-
-// outOfTime reports whether a full run should skip a workload's remaining rounds. Headline workloads always get all of theirs,
-// and the others more than half.
-func (r *runner) outOfTime(w workload, done int, perRound time.Duration) bool {
-	full := len(r.only) == 0 && r.rounds == 0 && !r.quick
-	return full && !w.headline && 2*done > r.roundsOf(w) && time.Now().Add(perRound).After(r.due)
 }
 
 // prepare returns the function that runs one round. With ownNodes each round starts its nodes, and they end with it.

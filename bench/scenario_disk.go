@@ -78,7 +78,7 @@ func refill(b *Bench) func() {
 	}
 }
 
-// sustainedLimit ends the writes early on a slow disk, to keep the run within its budget.
+// sustainedLimit ends the writes early on a slow disk.
 const sustainedLimit = 70 * time.Second
 
 // sustained writes far more than retention keeps, so that segments roll, reach the disk and are deleted meanwhile.
