@@ -12,7 +12,7 @@ func TestModern(t *testing.T) {
 		"kafka-topics --create --zookeeper=localhost --topic t --config a=b --disable-rack-aware": "kafka-topics --bootstrap-server localhost:9092 --create --topic t --config a=b",
 		"kafka-topics --zookeeper z:1 --alter --topic t --config a=b --config c=d":                "kafka-configs --bootstrap-server z:9092 --alter --topic t --add-config a=b,c=d",
 		"weir topics --zookeeper z:1 --alter --topic t --partitions 4 --delete-config a":          "weir topics --bootstrap-server z:9092 --alter --topic t --partitions 4 && weir configs --bootstrap-server z:9092 --alter --topic t --delete-config a",
-		"kafka-configs --zookeeper [::1]:2181 --describe --entity-type topics":                    "kafka-configs --bootstrap-server [::1]:9092 --describe --entity-type topics",
+		"kafka-configs --zookeeper [::1]:2181 --describe --entity-type topics":                    "kafka-configs --bootstrap-server '[::1]:9092' --describe --entity-type topics",
 		"kafka-acls --authorizer-properties zookeeper.connect=z:2181 --list":                      "kafka-acls --bootstrap-server z:9092 --list",
 		"kafka-reassign-partitions --bootstrap-server b:1 --zookeeper z:2 --verify --x (it's)":    `kafka-reassign-partitions --bootstrap-server b:1 --verify --x '(it'\''s)'`,
 		"kafka-topics --bootstrap-server b:1 --list":                                              "",

@@ -53,6 +53,7 @@ func Modern(name string, args []string) string {
 	if servers == "" {
 		return ""
 	}
+	servers = Quote(servers)
 	if !direct {
 		out = append([]string{"--bootstrap-server", servers}, out...)
 	}
