@@ -80,14 +80,14 @@ func (o *operator) confirm(preview, name, result string) {
 	o.send(preview, nil).want(http.StatusOK, result)
 }
 
-func (o *operator) await(path, text string) {
-	o.t.Helper()
+func (v *visitor) await(path, text string) {
+	v.t.Helper()
 	for end := time.Now().Add(30 * time.Second); time.Now().Before(end); time.Sleep(50 * time.Millisecond) { // pages of real nodes can only be polled
-		if strings.Contains(o.send(path, nil).body, text) {
+		if strings.Contains(v.send(path, nil).body, text) {
 			return
 		}
 	}
-	o.send(path, nil).want(http.StatusOK, text)
+	v.send(path, nil).want(http.StatusOK, text)
 }
 
 func TestResetStoresWhatWasPreviewed(t *testing.T) {

@@ -82,6 +82,7 @@ func TestUsersHaveTheirOwnRights(t *testing.T) {
 		alice.signIn(mechanism, "alice", secret).want(http.StatusSeeOther)
 		alice.send("/security/users", nil).want(http.StatusOK, "needs the right DESCRIBE on the cluster", ">alice<")
 	}
+	alice.await("/brokers", "This needs the right DESCRIBE_CONFIGS on the cluster")
 	admin.send(web.SignOutPath, url.Values{}).want(http.StatusSeeOther)
 	oldCookie, _, _ := strings.Cut(cookie, ";")
 	admin.send("/security/users", nil, "Cookie", oldCookie).want(http.StatusUnauthorized)

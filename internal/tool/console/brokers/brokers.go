@@ -10,7 +10,6 @@ package brokers
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -181,17 +180,17 @@ func listPage(r *web.Request) (web.Page, error) {
 	if err != nil {
 		return page, err
 	}
-	// The list is useful without these two, and the next refresh has them.
 	brief, cancel := r.Briefly()
 	defer cancel()
 	all, disksErr := readAllDisks(brief, s)
-	journal, journalErr := readJournal(brief)
-	if brief.Ctx.Err() != nil {
+	journal, journalErr := readJournal(brief, 2*refresh)
+	if brief.Ctx.Err() != nil { // still loading: the list is useful without them, and a later refresh has them
 		disksErr, journalErr = nil, nil
 	}
+	var diskWarnings g.Group
 	for _, b := range s.Brokers {
-		if d := all[b.ID]; d != nil && d.err != nil {
-			disksErr = cmp.Or(disksErr, fmt.Errorf("broker %d: %w", b.ID, d.err))
+		if d := all[b.ID]; d != nil && d.err != nil && s.SizesErr == nil {
+			diskWarnings = append(diskWarnings, web.Incomplete("The disks of broker "+ui.ID(b.ID)+" are not available", d.err))
 		}
 	}
 
@@ -205,6 +204,7 @@ func listPage(r *web.Request) (web.Page, error) {
 	page.Body = g.Group{ui.PageHeader(ui.Header{Title: page.Title, Actions: actions}), ui.Live("brokers", r.LinkWith(), refresh,
 		web.Incomplete("This is the last known state", s.Err),
 		web.Incomplete("Sizes and disks are not available", cmp.Or(web.Needs(s.SizesErr, "DESCRIBE on the cluster"), disksErr)),
+		diskWarnings,
 		web.Incomplete("An unfinished rebalance would not be shown", journalErr),
 		g.If(!journal.Empty(), ui.Notice(ui.Info, describeRun(journal.Leaving)+" is unfinished", ui.NameLink(movesPath, "Show its progress"))),
 		ui.Card("", listTable(r, loads(s), all).Render(s.Brokers)),

@@ -17,8 +17,8 @@ import (
 	"weir/internal/tool/rebalance"
 )
 
-func readJournal(r *web.Request) (balance.Journal, error) {
-	j, err := web.Cached(r, "brokers.journal", time.Second/2, func(ctx context.Context, c *client.Client) (balance.Journal, error) {
+func readJournal(r *web.Request, maxAge time.Duration) (balance.Journal, error) {
+	j, err := web.Cached(r, "brokers.journal", maxAge, func(ctx context.Context, c *client.Client) (balance.Journal, error) {
 		ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 		defer cancel()
 		return rebalance.ReadJournal(ctx, c)
@@ -29,7 +29,7 @@ func readJournal(r *web.Request) (balance.Journal, error) {
 func movesPage(r *web.Request) (web.Page, error) {
 	j := jobsOf(r).latest()
 	running := j != nil && !closed(j.done)
-	journal, err := readJournal(r)
+	journal, err := readJournal(r, time.Second/2)
 	if err == nil && j != nil && !running && !journal.Empty() { // the cached one may be from before the end
 		journal, err = rebalance.ReadJournal(r.Ctx, r.Client)
 	}

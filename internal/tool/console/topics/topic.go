@@ -189,7 +189,7 @@ const (
 // withWait returns a copy of the request for the optional parts of a page.
 func withWait(r *web.Request) (*web.Request, context.CancelFunc) {
 	if r.Value(refreshParam) != "" {
-		return r.Within(refreshWait)
+		return r.WithTimeout(refreshWait)
 	}
 	return r.Briefly()
 }

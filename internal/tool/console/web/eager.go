@@ -12,11 +12,11 @@ import (
 // pageWait is how long a page waits for a part that it can also load afterwards.
 const pageWait = 400 * time.Millisecond
 
-// Briefly returns a copy of the request that does not wait long for Cached, whose load continues. Call the function afterwards.
-func (r *Request) Briefly() (*Request, context.CancelFunc) { return r.Within(pageWait) }
+// Briefly is WithTimeout for the optional parts of a page.
+func (r *Request) Briefly() (*Request, context.CancelFunc) { return r.WithTimeout(pageWait) }
 
-// Within is Briefly with another timeout.
-func (r *Request) Within(timeout time.Duration) (*Request, context.CancelFunc) {
+// WithTimeout returns a copy of the request that stops waiting for Cached, whose load continues. Call the function afterwards.
+func (r *Request) WithTimeout(timeout time.Duration) (*Request, context.CancelFunc) {
 	limited := *r
 	ctx, cancel := context.WithTimeout(r.Ctx, timeout)
 	limited.Ctx = ctx
