@@ -36,6 +36,9 @@ func TestMain(m *testing.M) {
 }
 
 func parseOptions(t *testing.T) options {
+	if flag.NArg() > 0 { // the flags after it were not read
+		t.Fatalf("unexpected argument %q; separate the items of a list with commas", flag.Arg(0))
+	}
 	list := func(s string) []string { return strings.FieldsFunc(s, func(r rune) bool { return r == ',' }) }
 	o := options{
 		only: list(*onlyFlag), sides: []side{weirSide, kafkaSide}, baseline: *baselineFlag, props: map[string]string{},

@@ -24,6 +24,7 @@ func chart(f resultFile) string {
 	width, bottom := labelWidth+2*panelWidth, chartTop+rowHeight*len(stockClients)
 	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %[1]d %[2]d" `+
 		`font-family="Helvetica, Arial, sans-serif" font-size="14" fill="%s">`+"\n", width, bottom+28, chartText)
+	b.WriteString("<title>Weir's rate and CPU time with stock clients, relative to Apache Kafka</title>\n")
 	text := func(x, y int, attributes, s string) {
 		fmt.Fprintf(&b, `<text x="%d" y="%d"%s>%s</text>`+"\n", x, y, attributes, html.EscapeString(s))
 	}

@@ -28,7 +28,9 @@ func (b *Bench) startChild(variable, value string) *child {
 	b.check(cmd.Start())
 	stop := sync.OnceFunc(func() {
 		b.check(cmd.Process.Kill())
-		_ = cmd.Wait() // reports the kill
+		if err := cmd.Wait(); cmd.ProcessState.Exited() {
+			b.Errorf("the process with %s ended early: %v", variable, err)
+		}
 	})
 	b.Cleanup(stop)
 	return &child{pid: cmd.Process.Pid, stdout: bufio.NewReader(stdout), stop: stop}

@@ -14,27 +14,29 @@ import (
 // floodVariable makes the benchmark's binary open connections that never log in. Its value is a flood as JSON.
 const floodVariable = "WEIR_BENCH_FLOOD"
 
-// flood runs in a process of its own. In the producers' process its garbage collections would delay them, and count as the node's.
+// flood runs in a process of its own. In the producers' process its garbage collections would delay them, and the delay
+// would be attributed to the node.
 type flood struct {
 	Address string
 	Count   int
 	Period  time.Duration
 }
 
-// runFlood prints a line before the first connection and one after the last, and holds them until it is killed.
+// runFlood prints a line, opens the connections, prints how long that took, and holds them until it is killed.
 func runFlood(spec string) error {
 	var f flood
 	if err := json.Unmarshal([]byte(spec), &f); err != nil {
 		return err
 	}
 	fmt.Println("started")
+	start := time.Now()
 	stalled, err := openStalled(f.Address, f.Count, f.Period)
 	if err != nil {
 		return err
 	}
-	fmt.Println("opened")
+	fmt.Println(time.Since(start))
 	time.Sleep(patience)
-	runtime.KeepAlive(stalled)
+	runtime.KeepAlive(stalled) // the garbage collector would close them
 	return errors.New("the benchmark did not end this process")
 }
 

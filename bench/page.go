@@ -75,9 +75,11 @@ const introduction = `# Performance
 
 Weir at commit %s and Apache Kafka 4.3.1 under the same loads, measured on %s.
 The machine had %d cores (%s), %d GB of memory and Linux %s.
-Brokers and clients all ran on it and talked over loopback, so compare the ratios and not the absolute figures.
+Brokers and clients all ran on it and talked over loopback, so the ratios say more than the absolute figures.
 
 ## Summary
+
+A ratio is Weir's median divided by Apache Kafka's. For rates higher is better, and for the rest lower.
 
 ![Weir's rate and CPU time with stock clients, relative to Apache Kafka](performance.svg)
 `
@@ -85,16 +87,25 @@ Brokers and clients all ran on it and talked over loopback, so compare the ratio
 // In these texts ´ stands for a backquote.
 const (
 	method = `
+Reading costs Weir more when the records are older than a second: it [verifies their checksums](damage.md#detection) before it sends
+them, which takes one more copy. Apache Kafka sends them unchecked.
+
+Keep these limits in mind:
+
+- Up to three JVMs and the clients share the cores. The ratios may differ on larger machines, which were not measured.
+- In some loads the JVM was still compiling, which favours Weir. Their tables say so, and show how far the rounds differ.
+- Apache Kafka's memory is mostly its heap of 1 GiB per node, which can be set lower.
+- A killed process is the fastest failure to detect. [Availability](availability.md) has the pauses for frozen and dead machines.
+
 ## Method
 
 - **Rounds.** Both systems stay up while they take turns, and the order is reversed every round. A cell shows the median, with the
-  lowest and highest round in parentheses. A ratio is Weir's median divided by Apache Kafka's: for rates more is better, for the rest
-  less.
+  lowest and highest round in parentheses.
 - **Warm-up.** Apache Kafka first runs a write load of 3 GB or more, and then each table's own load. Each ends when its CPU time stops
-  falling by 5 % and its compilers take less than a tenth of it, or at a time limit. Each table says how the second ended, and whether
-  the compilers were still busy afterwards. Weir gets one round of the write load.
-- **Between rounds** the topic is deleted, its files leave the disk and the page cache, and the system comes to rest. Memory is touched
-  before the run, because the first use of a page is slow on a virtual machine.
+  falling by 5 % and the JIT compilers take less than a tenth of it. A table's warm-up also ends after the round that passes 7 s, or
+  20 s for the stock producers, offset commits, and the 16 KiB and latency loads on three nodes. Weir gets one round of the write load.
+- **Between rounds** the topic is deleted, its files leave the disk and the page cache, and the system comes to rest. Up to 8 GiB of
+  memory are written once before the run, because the first use of a page is slow on a virtual machine.
 - **Settings.** Both have the same ´server.properties´ and otherwise their defaults; neither syncs each write to the disk. Apache Kafka
   has the heap (1 GiB) and the JVM options of its start script. Unless a table says otherwise, records have 1 KiB, are not
   compressed and are written with ´acks=all´, and on three nodes they have three replicas. The shared settings shorten the delays of
@@ -102,8 +113,9 @@ const (
   one partition of offsets and no automatic leader balancing.
 - **CPU** is the user and system time of all brokers, per 10⁹ bytes of values before compression. **Memory** is their resident size,
   without the page cache.
-- **Clients.** Stock clients take much of a small machine, which limits the rate of both systems. The benchmark's built-in client takes
-  little: it sends batches that were encoded in advance, as an idempotent producer with up to five requests in flight.
+- **Clients.** Stock clients (Java, librdkafka and franz-go) take much of a small machine, which limits the rate of both systems.
+  The benchmark's built-in client takes little: it sends batches that were encoded in advance, as an idempotent producer with up to
+  five requests in flight.
 - **Latency** at a fixed rate counts from when a record was due, so a stall counts for every record that it delays.
 - **The floor** is a small Go server without a protocol. It reads requests of the same size from sockets, appends them to files and
   passes them to its replicas with ´sendfile´. It shows what the copies alone cost. It handles each request on its own, so a broker
@@ -121,7 +133,9 @@ It writes this page, and the value of every round to ´test/results/bench.json´
 | ´ONLY=franz,commits´ | only these loads or groups (´three´, ´one´, ´tls´, ´large´); updates this page if the code is the same |
 | ´ONLY=… REPLACE=1´ | starts a new page with only these |
 | ´BASELINE=path/to/weir´ | compares with another Weir binary instead of Apache Kafka |
-| ´SYSTEM=weir´, ´ROUNDS=9´, ´SET=key=value´ | one system; a number of rounds; more broker settings |
+| ´SYSTEM=weir´, ´ROUNDS=9´, ´SET=key=value,key=value´ | one system; a number of rounds; more broker settings, whose values cannot contain commas |
+| ´SMALL=1´ | one tiny round of each load, to check that it runs |
+| ´LOCK=file´ | holds a ´flock´ on the file while a group runs, so that other jobs can wait for it |
 
 Other runs print their results and save them in the ignored folder test/out.
 `
@@ -167,7 +181,7 @@ func rowsBehind(res *result) (names []string) {
 func writeWorkload(b *strings.Builder, w workload, res *result) {
 	fmt.Fprintf(b, "\n### %s\n\n%s\n", w.title, w.about)
 	if res == nil {
-		b.WriteString("Not measured in this run.\n")
+		fmt.Fprintf(b, "Not measured in this run (`ONLY=%s`).\n", w.name)
 		return
 	}
 	fmt.Fprintf(b, "%s (`ONLY=%s`).\n\n", describeRounds(w, res), w.name)

@@ -56,7 +56,7 @@ func TestRenderDocs(t *testing.T) {
 		"| CPU | s/GB | 1.50 (1.00–2.00) | 6.00 (6.00–6.00) | 0.25 |\n",
 		"- Java producer, one node: Rate (ratio 0.50)\n",
 		"3 rounds; Apache Kafka stopped improving after 2 rounds of warm-up (`ONLY=java`).",
-		"Not measured in this run.",
+		"Not measured in this run (`ONLY=franz`).",
 	} {
 		if !strings.Contains(files["performance.md"], want) {
 			t.Errorf("the page lacks %q", want)

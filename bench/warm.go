@@ -21,7 +21,7 @@ const (
 	warmBytes = 3 * gb
 
 	workloadWarmLimit = 7 * time.Second
-	headlineWarmLimit = 20 * time.Second
+	longWarmLimit     = 20 * time.Second
 )
 
 // warming decides when a JVM is warm.
@@ -52,8 +52,8 @@ func (g group) warming() warming {
 }
 
 func (w workload) warming() warming {
-	if w.headline {
-		return warming{flat: 1, limit: headlineWarmLimit}
+	if w.longWarmUp {
+		return warming{flat: 1, limit: longWarmLimit}
 	}
 	return warming{flat: 1, limit: workloadWarmLimit}
 }

@@ -31,13 +31,13 @@ type workload struct {
 	prepare func(*Bench) func()
 	floor   func(*Bench) func()
 
-	rounds   int    // five if 0
-	headline bool   // gets a longer warm-up
-	optional bool   // runs only when it is named
-	quick    bool   // part of the quick form
-	needs    string // a client program outside Go
-	weirOnly bool
-	noWarmUp bool
+	rounds     int // five if 0
+	longWarmUp bool
+	optional   bool   // runs only when it is named
+	quick      bool   // part of the quick form
+	needs      string // a client program outside Go
+	weirOnly   bool
+	noWarmUp   bool
 }
 
 func eachRound(round func(*Bench)) func(*Bench) func() {
@@ -90,21 +90,21 @@ func clusterWorkloads() []workload {
 		about: "Resident memory a few seconds after the first start, without topics.",
 	}, {
 		name: "cluster", title: "Replicating 16 KiB batches",
-		prepare: eachRound(clusterSmall.round), floor: clusterSmall.onFloor, headline: true,
+		prepare: eachRound(clusterSmall.round), floor: clusterSmall.onFloor, longWarmUp: true,
 		about: "Six built-in producers write 0.25 GB to 18 partitions, three batches per request.",
 	}, {
 		name: "franz", title: "franz-go producer",
-		prepare: eachRound(franzProducer), headline: true, quick: true,
+		prepare: eachRound(franzProducer), longWarmUp: true, quick: true,
 		about: "One franz-go client writes 600,000 records to 12 partitions, with batches of up to 512 KiB, a buffer of 32,768 records " +
 			"and no compression.",
 	}, {
 		name: "cluster-java", title: "Java producer, three nodes",
-		prepare: javaClusterProducer, headline: true, quick: true, needs: "java",
+		prepare: javaClusterProducer, longWarmUp: true, quick: true, needs: "java",
 		about: "`kafka-producer-perf-test` with its defaults writes 300,000 records from a payload file to 12 partitions. " +
 			"Each round starts a new JVM.",
 	}, {
 		name: "kcat", title: "librdkafka producer",
-		prepare: kcatProducer, headline: true, quick: true, needs: "kcat",
+		prepare: kcatProducer, longWarmUp: true, quick: true, needs: "kcat",
 		about: "`kcat` with its defaults writes 300,000 lines of a file to 12 partitions.",
 	}, {
 		name: "cluster-large", title: "Replicating 512 KiB batches",
@@ -112,13 +112,13 @@ func clusterWorkloads() []workload {
 		about: "Six built-in producers write 0.5 GB to 18 partitions, three batches per request.",
 	}, {
 		name: "franz-latency", title: "franz-go latency",
-		prepare: eachRound(franzLatency), headline: true, quick: true,
+		prepare: eachRound(franzLatency), longWarmUp: true, quick: true,
 		about: "One franz-go client writes 1,000 records per second to 12 partitions for 2 s, without linger or compression.",
 	}, {
 		name: "cluster-latency", title: "Latency at 5 MB/s",
-		headline: true,
-		prepare:  latency(shape{2 * members, members, 2}, clusterInterval, 2*time.Second, 0.25),
-		about:    "Six built-in producers each send 10 records every 12 ms for 2 s, and a consumer waits on each of the six partitions.",
+		longWarmUp: true,
+		prepare:    latency(shape{2 * members, members, 2}, clusterInterval, 2*time.Second, 0.25),
+		about:      "Six built-in producers each send 10 records every 12 ms for 2 s, and a consumer waits on each of the six partitions.",
 	}, {
 		name: "transactions", title: "Transactions",
 		prepare: transactions,
@@ -174,7 +174,7 @@ func singleWorkloads() []workload {
 		about:   "Four built-in producers write 0.75 GB in 16 KiB batches, which lz4 shrinks to about a third.",
 	}, {
 		name: "java", title: "Java producer, one node",
-		prepare: eachRound(javaProducer), headline: true, needs: "java",
+		prepare: eachRound(javaProducer), longWarmUp: true, needs: "java",
 		about: "`kafka-producer-perf-test` with its defaults generates 1,000,000 random records of 1,000 bytes for 12 partitions. " +
 			"Each round starts a new JVM. Generating the records takes much of the client's time.",
 	}, {
@@ -209,7 +209,7 @@ func singleWorkloads() []workload {
 func sharedWorkloads() []workload {
 	return []workload{{
 		name: "commits", title: "Offset commits",
-		prepare: commitOffsets, headline: true,
+		prepare: commitOffsets, longWarmUp: true,
 		about: "50 built-in clients commit 60,000 offsets, one per request, and each waits for its response.",
 	}, {
 		name: "join", title: "Joining groups", optional: true,
