@@ -48,7 +48,11 @@ func (c *checker) electedUncleanly(n *node, t *truth, log *storage.Log, epoch in
 		if o == n || o.logOf(t) == nil {
 			continue
 		}
-		if rival := c.holding(o, t, o.logOf(t)); rival.committed > max(winner.committed, log.LogStart()) {
+		rival := c.holding(o, t, o.logOf(t))
+		// An earlier unclean leader discarded the winner's epoch and wrote nothing to the rival, so the logs cannot show that.
+		// docs/unclean-recovery.md lists this limit.
+		superseded := rival.lastEpoch < winner.lastEpoch && winner.lastEpoch < t.cut
+		if !superseded && rival.committed > max(winner.committed, log.LogStart()) {
 			c.w.fail("%s: node %d leads in epoch %d with committed records below %d (last epoch %d); node %d holds them below %d (%d)",
 				t.name, n.id, epoch, winner.committed, winner.lastEpoch, id, rival.committed, rival.lastEpoch)
 		}

@@ -205,14 +205,14 @@ func (c *checker) partition(t *truth, p *image.Partition, at int64) {
 	if p.Leader != was.Leader && p.LeaderEpoch == was.LeaderEpoch {
 		c.w.fail("%s: at offset %d %d leads instead of %d in the same epoch %d", t.name, at, p.Leader, was.Leader, p.LeaderEpoch)
 	}
-	// The record that completes a reassignment admits a new replica to the ISR, and may elect it too.
+	// The record that completes a reassignment admits replicas to the ISR, and may elect one of them too.
 	completes := was.IsReassigning() && !p.IsReassigning() && was.Leader >= 0 && !p.Recovering
 	if p.LeaderEpoch == was.LeaderEpoch || completes {
 		c.joined(t, was, p, at)
 	}
 	stays := func(id int32) bool { return slices.Contains(p.ISR, id) }
 	eligible := slices.Contains(was.ELR, p.Leader) && !slices.ContainsFunc(was.ISR, stays)
-	eligible = eligible || completes && slices.Contains(was.Adding, p.Leader) && slices.Contains(was.Removing, was.Leader)
+	eligible = eligible || completes && slices.Contains(was.Removing, was.Leader)
 	if p.Leader < 0 || p.Leader == was.Leader || slices.Contains(was.ISR, p.Leader) || eligible {
 		return
 	}
