@@ -295,14 +295,22 @@ func (s *session) hiding(fields ...string) *session {
 
 // show writes an answer down.
 func (s *session) show(what string, res kmsg.Response) {
-	order(res)
+	order(res, s.names)
 	s.note("> %s · %s v%d", what, kmsg.NameForKey(res.Key()), res.GetVersion())
 	p := printer{out: &s.out, names: s.names, hide: s.hide, since: s.since}
 	p.message(res)
 }
 
+// dropOthers removes the rows of cases that run at the same time. If none is left it returns nil, as if there had been none.
+func dropOthers[T any](rows []T, isOther func(T) bool) []T {
+	if rows = slices.DeleteFunc(rows, isOther); len(rows) == 0 {
+		return nil
+	}
+	return rows
+}
+
 // order sorts rows whose order in Kafka's answers is that of a hash table.
-func order(res kmsg.Response) {
+func order(res kmsg.Response, names *names) {
 	switch r := res.(type) {
 	case *kmsg.ProduceResponse:
 		slices.SortStableFunc(r.Topics, func(a, b kmsg.ProduceResponseTopic) int { return cmp.Compare(a.Topic, b.Topic) })
@@ -351,7 +359,8 @@ func order(res kmsg.Response) {
 		slices.SortStableFunc(r.Groups, func(a, b kmsg.DescribeGroupsResponseGroup) int { return cmp.Compare(a.Group, b.Group) })
 		for _, g := range r.Groups {
 			slices.SortStableFunc(g.Members, func(a, b kmsg.DescribeGroupsResponseGroupMember) int {
-				return cmp.Or(cmp.Compare(str(a.InstanceID), str(b.InstanceID)), bytes.Compare(a.ProtocolMetadata, b.ProtocolMetadata), bytes.Compare(a.MemberAssignment, b.MemberAssignment))
+				return cmp.Or(cmp.Compare(str(a.InstanceID), str(b.InstanceID)), bytes.Compare(a.ProtocolMetadata, b.ProtocolMetadata),
+					bytes.Compare(a.MemberAssignment, b.MemberAssignment), cmp.Compare(names.text(a.MemberID), names.text(b.MemberID)))
 			})
 		}
 	case *kmsg.DescribeConfigsResponse:

@@ -58,7 +58,7 @@ func listGroups(states, types []string) *kmsg.ListGroupsRequest {
 func (s *session) list(what string, req *kmsg.ListGroupsRequest, version int16) {
 	s.Helper()
 	res := s.ask(req, version).(*kmsg.ListGroupsResponse)
-	res.Groups = slices.DeleteFunc(res.Groups, func(g kmsg.ListGroupsResponseGroup) bool { return !strings.HasPrefix(g.Group, s.topic("")) })
+	res.Groups = dropOthers(res.Groups, func(g kmsg.ListGroupsResponseGroup) bool { return !strings.HasPrefix(g.Group, s.topic("")) })
 	slices.SortFunc(res.Groups, func(a, b kmsg.ListGroupsResponseGroup) int { return cmp.Compare(a.Group, b.Group) })
 	s.show(what, res)
 }

@@ -373,7 +373,7 @@ func listTxns(states []string, ids []int64, longer int64, pattern *string) *kmsg
 func (s *session) listed(what string, req *kmsg.ListTransactionsRequest, v int16) {
 	s.Helper()
 	res := s.ask(req, v).(*kmsg.ListTransactionsResponse)
-	res.TransactionStates = slices.DeleteFunc(res.TransactionStates, func(t kmsg.ListTransactionsResponseTransactionState) bool {
+	res.TransactionStates = dropOthers(res.TransactionStates, func(t kmsg.ListTransactionsResponseTransactionState) bool {
 		return len(t.TransactionalID) < len(s.name) || t.TransactionalID[:len(s.name)] != s.topic("")[:len(s.name)]
 	})
 	slices.SortFunc(res.TransactionStates, func(a, b kmsg.ListTransactionsResponseTransactionState) int {
