@@ -290,6 +290,14 @@ func cutCopy(to *storage.Log, offset int64) error {
 	return err
 }
 
+// holdsOtherEpoch reports whether the copy has records and its last epoch is not the log's. If the log starts at the copy's end,
+// agree cannot tell whether those records are from another history.
+func holdsOtherEpoch(from, to *storage.Log) bool {
+	theirs, known := from.LatestEpoch()
+	ours, _ := to.LatestEpoch()
+	return to.LogStart() < to.LogEnd() && (!known || ours != theirs)
+}
+
 // copyChunk copies what follows the end of the copy. more is false when the copy
 // has caught up.
 func copyChunk(from, to *storage.Log, buf *[]byte) (more bool, err error) {
@@ -301,7 +309,7 @@ func copyChunk(from, to *storage.Log, buf *[]byte) (more bool, err error) {
 	if at > end { // it was truncated, and knows no leader epochs
 		return true, cutCopy(to, end)
 	}
-	if at < start {
+	if at < start || at == start && holdsOtherEpoch(from, to) {
 		if err := to.RestartAt(start); err != nil {
 			return false, err
 		}

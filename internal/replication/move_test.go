@@ -360,6 +360,37 @@ func TestCopyFollowsATruncation(t *testing.T) {
 	}
 }
 
+// The log restarts at the copy's end, so no epoch shows that the copy's records were never committed.
+func TestCopyFollowsARestartAtItsEnd(t *testing.T) {
+	e := newEnv(t)
+	e.replay(topic("a", t1), part(t1, 0, 1, 0, dirA, 1))
+	log := e.get(t1, 0).Log()
+	copyBatch(t, log, 1, 0, 4)
+	if err := e.Move("a", 0, "/b"); err != nil {
+		t.Fatal(err)
+	}
+	future, _ := e.dirs.FutureLog(checkpoint.TopicPartition{Topic: "a", Partition: 0})
+	var buf []byte
+	if done, err := finishCopy(log, future, &buf); !done || err != nil {
+		t.Fatal(done, err)
+	}
+	if err := log.RestartAt(4); err != nil {
+		t.Fatal(err)
+	}
+	copyBatch(t, log, 2, 4, 2)
+	if done, err := finishCopy(log, future, &buf); !done || err != nil {
+		t.Fatal(done, err)
+	}
+	got, err := future.Read(4, 1, future.LogEnd(), true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer got.Release()
+	if got.SegmentBase != 4 || future.NumSegments() != 1 {
+		t.Fatalf("the copy has %d segments, and offset 4 is in the one from %d", future.NumSegments(), got.SegmentBase)
+	}
+}
+
 func content(t *testing.T, l *storage.Log) string {
 	t.Helper()
 	var raw []byte

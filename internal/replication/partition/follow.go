@@ -60,6 +60,11 @@ func (r *Replica) following(leaderEpoch int32, f func(*storage.Log) error) (at P
 // role has changed since; storage errors.
 func (r *Replica) AppendAsFollower(q FollowerAppend) (Place, error) {
 	return r.following(q.LeaderEpoch, func(log *storage.Log) error {
+		if mayHaveDiverged(log, q) {
+			if err := log.RestartAt(q.LogStart); err != nil {
+				return err
+			}
+		}
 		logStart := max(q.LogStart, log.LogStart())
 		err := r.appendFetched(log, q)
 		if base, ok := startsInsideBatch(err, logStart); ok {
@@ -82,6 +87,16 @@ func (r *Replica) AppendAsFollower(q FollowerAppend) (Place, error) {
 		r.notify(Readable)
 		return nil
 	})
+}
+
+// mayHaveDiverged reports whether the log ends where the leader's starts, with records of an earlier leader that may never have been
+// committed. The leader has deleted the epochs that would tell. Raising the log start would hide these records only until a crash.
+func mayHaveDiverged(log *storage.Log, q FollowerAppend) bool {
+	if o := log.Offsets(); o.LogEnd != q.LogStart || o.HighWatermark == o.LogEnd {
+		return false
+	}
+	epoch, known := log.LatestEpoch()
+	return !known || epoch < q.LeaderEpoch
 }
 
 // startsInsideBatch reports whether an append failed because the log ends inside the batch and holds nothing at or above

@@ -1,0 +1,44 @@
+package partition
+
+import (
+	"testing"
+
+	"weir/internal/replication/isr"
+)
+
+// A leader that has deleted the point of divergence cannot report it. The follower's records must not stay on disk below its
+// log start, which a crash can move back.
+func TestFollowerDropsDivergedRecordsBelowTheLeadersStart(t *testing.T) {
+	for _, tail := range []string{"cd", "cde"} {
+		leader, f := newReplica(t, nil), newReplica(t, nil)
+		write := func(e *env, epoch int32, values string) {
+			e.Lead(isr.Assignment{Replicas: []int32{1, 2}, ISR: []int32{1, 2}, LeaderEpoch: epoch, PartitionEpoch: epoch}, e.clock.Now())
+			for _, v := range values {
+				e.produce(t, AcksLeader, string(v))
+			}
+		}
+		write(f, 1, "ab"+tail)
+		write(leader, 1, "ab")
+		write(leader, 2, "wxyz")
+		leader.Lead(isr.Assignment{Replicas: []int32{1, 2}, ISR: []int32{1}, LeaderEpoch: 2, PartitionEpoch: 3}, leader.clock.Now())
+		if _, err := leader.DeleteRecords(4); err != nil {
+			t.Fatal(err)
+		}
+		f.Follow(1, 2, 3)
+		at, err := f.StartFollowing(2)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for range 3 {
+			at, _ = f.copyOnce(t, leader, 2, at)
+		}
+		read, err := f.Log().Read(4, 1, at.Offset, true)
+		if err != nil {
+			t.Fatal(err)
+		}
+		read.Release()
+		if got := f.values(t); got != "yz" || read.SegmentBase != 4 || f.Log().NumSegments() != 1 {
+			t.Errorf("tail %s: the follower has %q in %d segments, the last from offset %d", tail, got, f.Log().NumSegments(), read.SegmentBase)
+		}
+	}
+}
