@@ -283,7 +283,7 @@ func (f *fetcher) do(a follower.Action) {
 			f.m.throttles.follower.Record(int64(len(a.Records)))
 		}
 	case follower.Truncate:
-		at, lost, err = p.replica.TruncateToLeader(a.LeaderEpoch, storage.EpochEnd{Epoch: a.Epoch, EndOffset: a.Offset})
+		at, lost, err = p.replica.TruncateToLeader(a.LeaderEpoch, storage.EpochEnd{Epoch: a.Epoch, EndOffset: a.Offset}, a.LogStart)
 		if err == nil {
 			f.m.o.Logger.Info("truncated to the leader's log", "partition", p.replica.String(), "leader", f.key.leader, "epoch", a.Epoch, "its end", a.Offset,
 				"from", at.Offset, "to", end-1)

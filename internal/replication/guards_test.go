@@ -178,7 +178,7 @@ func TestFollowerDoesNotTruncateToAnUnknownOffset(t *testing.T) {
 		t.Errorf("without epochs and high watermark: %+v, %v", at, err)
 	}
 	add()
-	if _, _, err := r.TruncateToLeader(0, storage.EpochEnd{EndOffset: -1}); err == nil || r.Log().LogEnd() == 0 {
+	if _, _, err := r.TruncateToLeader(0, storage.EpochEnd{EndOffset: -1}, 0); err == nil || r.Log().LogEnd() == 0 {
 		t.Errorf("without the leader's end offset: log end %d, %v", r.Log().LogEnd(), err)
 	}
 }

@@ -155,7 +155,7 @@ func fit(raw []byte, limit int) int {
 // A reply about an epoch that this log does not know leaves a guess, which the
 // next fetch corrects. lost is how many committed records, as far as this replica
 // knew, went with it: not zero only after an unclean election.
-func (r *Replica) TruncateToLeader(leaderEpoch int32, end storage.EpochEnd) (at Place, lost int64, err error) {
+func (r *Replica) TruncateToLeader(leaderEpoch int32, end storage.EpochEnd, leaderStart int64) (at Place, lost int64, err error) {
 	return r.cut(leaderEpoch, func(log *storage.Log) error {
 		to := min(end.EndOffset, log.LogEnd())
 		if ours := log.EndOffsetForEpoch(end.Epoch); end.Epoch != None && ours.EndOffset >= 0 {
@@ -164,7 +164,13 @@ func (r *Replica) TruncateToLeader(leaderEpoch int32, end storage.EpochEnd) (at 
 				to = min(to, end.EndOffset)
 			}
 		}
-		return r.truncate(log, to)
+		if err := r.truncate(log, to); err != nil {
+			return err
+		}
+		if log.LogEnd() == leaderStart && log.LogStart() < leaderStart { // the logs may have diverged earlier; see mayHaveDiverged
+			return log.RestartAt(leaderStart)
+		}
+		return nil
 	})
 }
 

@@ -22,7 +22,7 @@ func (e *env) copyOnce(t *testing.T, leader *env, epoch int32, at Place) (Place,
 	}
 	defer read.Release()
 	if read.Diverging != nil {
-		at, _, err := e.TruncateToLeader(epoch, *read.Diverging)
+		at, _, err := e.TruncateToLeader(epoch, *read.Diverging, read.LogStart)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -188,7 +188,7 @@ func TestLossIsCounted(t *testing.T) {
 		f.produce(t, AcksAll, v)
 	}
 	f.Follow(2, 2, 5)
-	at, lost, err := f.TruncateToLeader(2, storage.EpochEnd{Epoch: 1, EndOffset: 1})
+	at, lost, err := f.TruncateToLeader(2, storage.EpochEnd{Epoch: 1, EndOffset: 1}, 0)
 	if err != nil || lost != 2 || at.Offset != 1 {
 		t.Fatalf("%+v, lost %d, %v", at, lost, err)
 	}

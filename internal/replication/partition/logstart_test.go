@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"weir/internal/replication/isr"
+	"weir/internal/storage"
 )
 
 // A leader that has deleted the point of divergence cannot report it. The follower's records must not stay on disk below its
@@ -40,5 +41,30 @@ func TestFollowerDropsDivergedRecordsBelowTheLeadersStart(t *testing.T) {
 		if got := f.values(t); got != "yz" || read.SegmentBase != 4 || f.Log().NumSegments() != 1 {
 			t.Errorf("tail %s: the follower has %q in %d segments, the last from offset %d", tail, got, f.Log().NumSegments(), read.SegmentBase)
 		}
+	}
+}
+
+// After an unclean election the follower's high watermark proves nothing, and an idle Kafka leader sends no further response.
+func TestTruncationToTheLeadersStartEmptiesTheLog(t *testing.T) {
+	f := newReplica(t, nil)
+	f.lead(1, 1)
+	for _, v := range "abcde" {
+		f.produce(t, AcksAll, string(v))
+	}
+	f.Follow(2, 2, 5)
+	at, lost, err := f.TruncateToLeader(2, storage.EpochEnd{Epoch: 1, EndOffset: 4}, 4)
+	if err != nil || lost != 1 || at != (Place{Offset: 4, LastEpoch: None, LogStart: 4}) {
+		t.Fatalf("%+v, lost %d, %v", at, lost, err)
+	}
+}
+
+func TestCommittedLogSurvivesDeletionToItsEnd(t *testing.T) {
+	f := newReplica(t, nil)
+	f.lead(1, 1)
+	f.produce(t, AcksAll, "a")
+	f.Follow(2, 2, 5)
+	at, err := f.AppendAsFollower(FollowerAppend{LeaderEpoch: 2, HighWatermark: 1, LogStart: 1})
+	if err != nil || at != (Place{Offset: 1, LastEpoch: 1, LogStart: 1}) {
+		t.Fatalf("%+v, %v", at, err)
 	}
 }
