@@ -131,7 +131,7 @@ fuzz: ## each fuzz target for FUZZTIME
 	  for f in $$(echo "$$list" | grep '^Fuzz'); do echo "== $$p $$f"; $(GO) test -run '^$$' -fuzz "^$$f\$$" -fuzztime $(FUZZTIME) $$p || exit 1; done; done
 
 # make bench QUICK=1 ONLY=franz,commits REPLACE=1 BASELINE=FILE SYSTEM=weir ROUNDS=9 SET=KEY=VALUE SMALL=1 LOCK=FILE
-bench: build $(if $(BASELINE)$(filter weir,$(SYSTEM)),,kafka) ## the same loads on Weir and Apache Kafka (an hour; QUICK=1 five minutes); needs kcat; writes docs/performance.md
+bench: build $(if $(BASELINE)$(filter weir,$(SYSTEM)),,kafka) ## the same loads on Weir and Apache Kafka (45 minutes, QUICK=1 five); needs kcat; writes docs/performance.md
 	@mkdir -p bin && $(GO) test -c -o bin/weir-bench ./bench
 	@data=$$(mktemp -d) && trap 'rm -rf "$$data"' EXIT && trap 'exit 130' INT TERM HUP && cd bench && \
 	  TMPDIR=$$data WEIR_BIN=$(abspath $(BIN)) ../bin/weir-bench -test.run '^TestBench$$' -test.timeout 120m -full \

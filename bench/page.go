@@ -124,7 +124,7 @@ Keep these limits in mind:
 	instructions = `
 ## Running the benchmark
 
-´make bench´ needs Linux, Java 17, Maven, kcat, 15 GB of free disk and an idle machine. It takes about an hour on two cores.
+´make bench´ needs Linux, Java 17, Maven, kcat, 15 GB of free disk and an idle machine. It takes about 45 minutes on two cores.
 It writes this page, and the value of every round to ´test/results/bench.json´. The loads ´join´, ´latency´ and ´produce-lz4´ run only when they are named.
 
 | option | effect |
