@@ -152,7 +152,7 @@ func topicsOf(ps []client.Partition) []group.Topic {
 	return out
 }
 
-func topicLink(name string) g.Node { return ui.NameLink(ui.URL("/topics/topic", "name", name), name) }
+func topicLink(name string) g.Node { return ui.NameLink(web.TopicURL(name), name) }
 
 // firstFew shows the beginning of a list that may be long.
 func firstFew[T any](all []T, limit int, show func(T) g.Node) g.Node {

@@ -11,11 +11,6 @@ func (id *Identity) CommandOptions() client.Options {
 	return client.Options{Bootstrap: id.access.Bootstrap, Config: id.access.ConfigFile}
 }
 
-// ConnectFlags returns the quoted flags with which a command reaches this cluster.
-func (r *Request) ConnectFlags() string {
-	return strings.TrimPrefix(r.Command("doctor"), "weir doctor ")
-}
-
 // Flag returns a flag and its value as arguments. A value that begins with a dash would be read as another flag.
 func Flag(name, value string) []string {
 	if strings.HasPrefix(value, "-") {
