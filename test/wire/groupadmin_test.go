@@ -349,7 +349,7 @@ func listConfigResources(s *session) {
 		req := kmsg.NewPtrListConfigResourcesRequest()
 		req.ResourceTypes = types
 		res := s.ask(req, version).(*kmsg.ListConfigResourcesResponse)
-		res.ConfigResources = slices.DeleteFunc(res.ConfigResources, func(r kmsg.ListConfigResourcesResponseConfigResource) bool {
+		res.ConfigResources = dropOthers(res.ConfigResources, func(r kmsg.ListConfigResourcesResponseConfigResource) bool {
 			return !strings.HasPrefix(r.Name, s.topic("")) && (version == 0 || r.Type != 4 && r.Type != 8)
 		})
 		slices.SortFunc(res.ConfigResources, func(a, b kmsg.ListConfigResourcesResponseConfigResource) int {
