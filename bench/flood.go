@@ -14,6 +14,9 @@ import (
 // floodVariable makes the benchmark's binary open connections that never log in. Its value is a flood as JSON.
 const floodVariable = "WEIR_BENCH_FLOOD"
 
+// floodLifetime is far longer than a round, which ends the process itself.
+const floodLifetime = 2 * time.Minute
+
 // flood runs in a process of its own. In the producers' process its garbage collections would delay them, and the delay
 // would be attributed to the node.
 type flood struct {
@@ -35,7 +38,7 @@ func runFlood(spec string) error {
 		return err
 	}
 	fmt.Println(time.Since(start))
-	time.Sleep(patience)
+	time.Sleep(floodLifetime)
 	runtime.KeepAlive(stalled) // the garbage collector would close them
 	return errors.New("the benchmark did not end this process")
 }
