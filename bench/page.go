@@ -102,8 +102,9 @@ Keep these limits in mind:
 - **Rounds.** Both systems stay up while they take turns, and the order is reversed every round. A cell shows the median, with the
   lowest and highest round in parentheses.
 - **Warm-up.** Apache Kafka first runs a write load of 3 GB or more, and then each table's own load. Each ends when its CPU time stops
-  falling by 5 % and the JIT compilers take less than a tenth of it. A table's warm-up also ends after the round that passes 7 s, or
-  20 s for the stock producers, offset commits, and the 16 KiB and latency loads on three nodes. Weir gets one round of the write load.
+  falling by 5 % and the JIT compilers take less than a tenth of it, or after the round that passes a time limit. That is 30–160 s for
+  the write load. For a table it is 7 s, or 20 s for the stock producers, offset commits, and the 16 KiB and latency loads on three nodes.
+  Weir gets one round of the write load.
 - **Between rounds** the topic is deleted, its files leave the disk and the page cache, and the system comes to rest. Up to 8 GiB of
   memory are written once before the run, because the first use of a page is slow on a virtual machine.
 - **Settings.** Both have the same ´server.properties´ and otherwise their defaults; neither syncs each write to the disk. Apache Kafka
