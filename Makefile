@@ -1,4 +1,4 @@
-# docs/HACKING.md describes the targets. `make test` needs only Go; .ci/run calls it and `make lint race interop-short`.
+# docs/internals/hacking.md describes the targets. `make test` needs only Go; .ci/run calls it and `make lint race interop-short`.
 GO      ?= go
 BIN     := bin/weir
 VERSION := $(shell sh packaging/version)
@@ -106,7 +106,7 @@ interop-full: interop-deps ## their long form, and the third-party suites if WEI
 	WEIR_FULL=1 $(TEST) -timeout 180m -p 1 ./test/wire ./test/interop ./test/clients ./test/quota ./test/security ./test/zookeeper ./test/suites
 	$(TEST) ./test/cluster -run $(CLUSTER_INTEROP)
 	$(GO) test -count=1 ./test/clients -run '^TestConfluentTransactions$$' -newest-librdkafka || \
-	  echo 'known failure: the newest librdkafka can hang when a coordinator dies (docs/clients.md)'
+	  echo 'known failure: the newest librdkafka can hang when a coordinator dies (docs/use/clients.md)'
 
 suites: ## third-party suites, from the folder WEIR_SUITES
 	@test -d "$(WEIR_SUITES)" || { echo 'set WEIR_SUITES to the folder of the suites (go doc ./test/suites)'; exit 1; }
@@ -131,7 +131,7 @@ fuzz: ## each fuzz target for FUZZTIME
 	  for f in $$(echo "$$list" | grep '^Fuzz'); do echo "== $$p $$f"; $(GO) test -run '^$$' -fuzz "^$$f\$$" -fuzztime $(FUZZTIME) $$p || exit 1; done; done
 
 # make bench QUICK=1 ONLY=franz,commits REPLACE=1 BASELINE=FILE SYSTEM=weir ROUNDS=9 SET=KEY=VALUE SMALL=1 LOCK=FILE
-bench: build $(if $(BASELINE)$(filter weir,$(SYSTEM)),,kafka) ## the same loads on Weir and Apache Kafka (45 minutes, QUICK=1 five); needs kcat; writes docs/performance.md
+bench: build $(if $(BASELINE)$(filter weir,$(SYSTEM)),,kafka) ## the same loads on Weir and Apache Kafka (45 minutes, QUICK=1 five); needs kcat; writes docs/reference/performance.md
 	@mkdir -p bin && $(GO) test -c -o bin/weir-bench ./bench
 	@data=$$(mktemp -d) && trap 'rm -rf "$$data"' EXIT && trap 'exit 130' INT TERM HUP && cd bench && \
 	  TMPDIR=$$data WEIR_BIN=$(abspath $(BIN)) ../bin/weir-bench -test.run '^TestBench$$' -test.timeout 120m -full \

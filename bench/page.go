@@ -87,7 +87,7 @@ A ratio is Weir's median divided by Apache Kafka's. For rates higher is better, 
 // In these texts ´ stands for a backquote.
 const (
 	method = `
-Reading costs Weir more when the records are older than a second: it [verifies their checksums](damage.md#detection) before it sends
+Reading costs Weir more when the records are older than a second: it [verifies their checksums](../internals/damage.md#detection) before it sends
 them, which takes one more copy. Apache Kafka sends them unchecked.
 
 Keep these limits in mind:
@@ -95,7 +95,7 @@ Keep these limits in mind:
 - Up to three JVMs and the clients share the cores. The ratios may differ on larger machines, which were not measured.
 - In some loads the JVM was still compiling, which favours Weir. Their tables say so, and show how far the rounds differ.
 - Apache Kafka's memory is mostly its heap of 1 GiB per node, which can be set lower.
-- A killed process is the fastest failure to detect. [Availability](availability.md) has the pauses for frozen and dead machines.
+- A killed process is the fastest failure to detect. [Availability](../operate/failures.md) has the pauses for frozen and dead machines.
 
 ## Method
 

@@ -10,7 +10,7 @@ import (
 	"weir/test/testnode"
 )
 
-var pageFlag = flag.Bool("page", false, "regenerate docs/performance.md from test/results/bench.json")
+var pageFlag = flag.Bool("page", false, "regenerate docs/reference/performance.md from test/results/bench.json")
 
 // TestPage compares the page and its chart with the results that they show.
 func TestPage(t *testing.T) {
@@ -30,7 +30,7 @@ func TestPage(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, want := range files {
-		if got, err := os.ReadFile(filepath.Join(root, "docs", name)); err != nil || string(got) != want {
+		if got, err := os.ReadFile(filepath.Join(root, "docs", "reference", name)); err != nil || string(got) != want {
 			t.Errorf("docs/%s does not match test/results/bench.json (%v); run: go test ./bench -run TestPage -page", name, err)
 		}
 	}

@@ -96,7 +96,7 @@ func openStore(t testing.TB, o options, replace bool) *store {
 	}
 	if replace || len(o.only) == 0 {
 		if s.version.product == uncommitted {
-			t.Fatal("this run replaces docs/performance.md, so cmd, internal and go.mod must be committed first")
+			t.Fatal("this run replaces docs/reference/performance.md, so cmd, internal and go.mod must be committed first")
 		}
 		s.publish = true
 		return s
@@ -108,7 +108,7 @@ func openStore(t testing.TB, o options, replace bool) *store {
 	if old := published.Figures.Workloads; len(old) > 0 && old[0].Product == s.version.product {
 		s.publish, s.all = true, old
 	} else {
-		logf("docs/performance.md shows other product code and stays as it is; the results go to test/out/%s.json", resultName)
+		logf("docs/reference/performance.md shows other product code and stays as it is; the results go to test/out/%s.json", resultName)
 	}
 	return s
 }
@@ -153,7 +153,7 @@ func writeDocs(root string, f resultFile) error {
 		return err
 	}
 	for name, text := range files {
-		if err := os.WriteFile(filepath.Join(root, "docs", name), []byte(text), 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(root, "docs", "reference", name), []byte(text), 0o644); err != nil {
 			return err
 		}
 	}

@@ -1,4 +1,4 @@
-# Prometheus alert rules for Weir; see docs/metrics.md. They take one scrape job to be one cluster.
+# Prometheus alert rules for Weir; see docs/operate/monitoring.md. They take one scrape job to be one cluster.
 groups:
   - name: weir
     rules:
@@ -56,7 +56,7 @@ groups:
           severity: critical
         annotations:
           summary: "A leader was elected that may lack acknowledged records."
-          action: "Find the partition in the log of the controller, and save its truncated records within seven days (docs/unclean-recovery.md)."
+          action: "Find the partition in the log of the controller, and save its truncated records within seven days (docs/operate/recovery.md)."
       - alert: WeirLogDirectoryOffline
         expr: kafka_log_logmanager_logdirectoryoffline == 1
         labels:
@@ -71,7 +71,7 @@ groups:
           severity: critical
         annotations:
           summary: "The disk of {{ $labels.dir }} on {{ $labels.instance }} is {{ $labels.fault }}."
-          action: "Free space or repair the disk; the broker returns to service by itself (docs/handover.md)."
+          action: "Free space or repair the disk; the broker returns to service by itself (docs/operate/failures.md)."
       - alert: WeirDamagedSegments
         expr: weir_log_damaged_segments > 0
         for: 10m
@@ -79,7 +79,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} has {{ $value }} damaged segments that it has not repaired."
-          action: "Check that another replica is in sync, or else repair the segment by hand (docs/damage.md)."
+          action: "Check that another replica is in sync, or else repair the segment by hand (docs/operate/recovery.md)."
       - alert: WeirCompactionStopped
         expr: kafka_log_logcleanermanager_uncleanable_partitions_count > 0
         for: 10m

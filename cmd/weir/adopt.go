@@ -32,7 +32,7 @@ Run it on every node, with the user, working directory and KAFKA_OPTS of the nod
 
 The exit code is 0 for go, 1 when something in use would stop working or could not be
 examined, 2 when Weir cannot take over the node, and 64 for a wrong command line.
-See docs/migration.md.`,
+See docs/operate/migration.md.`,
 		Example: "  weir adopt /etc/kafka/server.properties\n  weir adopt server.properties --output json",
 		Args: func(cmd *cobra.Command, args []string) error {
 			exitOnMisuse(cmp.Or(oneArg(cmd, args), format.Valid()))
@@ -66,7 +66,7 @@ func examineNode(ctx context.Context, report *adopt.Report, f serverFlags, file 
 		if err := newBootstrap(fsys, logs.Logger(loggers.Root)).CheckDirectories(node); err != nil {
 			report.Refuse(err)
 		} else {
-			report.Skip("the cluster at zookeeper.connect, which must be served by Weir (docs/zookeeper.md)")
+			report.Skip("the cluster at zookeeper.connect, which must be served by Weir (docs/operate/zookeeper.md)")
 		}
 		return ctx.Err()
 	}

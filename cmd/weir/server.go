@@ -226,7 +226,7 @@ func formatAdvice(node *config.Node, file string) string {
 		join += " --no-initial-controllers"
 		create += " --standalone"
 	}
-	return create + "\n" + join + "\nif a disk was lost, read docs/quorum.md before formatting"
+	return create + "\n" + join + "\nif a disk was lost, read docs/operate/recovery.md before formatting"
 }
 
 // stopTimeout is how long a node tries to leave in good order.

@@ -73,7 +73,7 @@ func (b *Broker) checkClusterState(local localMetadata) error {
 	case b.writtenInZooKeeperMode():
 		return fmt.Errorf("%s was written by a broker in ZooKeeper mode; nothing was changed there. %s", dir, config.MigrationAdvice)
 	case local.migration != migrationNone && local.migration != migrationFinished:
-		return fmt.Errorf("%s: the migration from ZooKeeper is not finished; finish it with Apache Kafka 3.9 (docs/migration.md)", dir)
+		return fmt.Errorf("%s: the migration from ZooKeeper is not finished; finish it with Apache Kafka 3.9 (docs/operate/migration.md)", dir)
 	case local.version != 0 && local.version < served.Min:
 		oldest, _ := format.ReleaseOf(served.Min)
 		return fmt.Errorf("%s: metadata.version %d is older than %s (%d), the oldest that Weir serves; "+

@@ -105,7 +105,7 @@ func (l *ensembleLoader) classify(s setting) error {
 		return l.addMember(s)
 	case zooKeeperSecurityKey.MatchString(key):
 		if !strings.EqualFold(s.value, "false") {
-			return refuseKey(s, "Weir's ZooKeeper listener has no TLS or authentication; to secure a cluster, see docs/security.md")
+			return refuseKey(s, "Weir's ZooKeeper listener has no TLS or authentication; to secure a cluster, see docs/operate/security.md")
 		}
 	case s.key == "dynamicConfigFile":
 		return refuseKey(s, "write its server.N lines into this file")

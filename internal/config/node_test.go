@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-var rewrite = flag.Bool("rewrite", false, "update testdata/node.txt and docs/configuration.md")
+var rewrite = flag.Bool("rewrite", false, "update testdata/node.txt and docs/reference/configuration.md")
 
 // Every combination in testdata/node.txt is accepted or refused as Kafka does, with the same text unless the file says otherwise.
 func TestNode(t *testing.T) {

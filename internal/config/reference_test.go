@@ -12,7 +12,7 @@ const referenceIntro = `# Configuration reference
 
 <!-- Generated from internal/config/keys.tsv by "go generate ./internal/config". -->
 
-Weir knows every key of Apache Kafka 4.3.1, with the same type, default and meaning. [Running nodes](running.md) explains how to set them.
+Weir knows every key of Apache Kafka 4.3.1, with the same type, default and meaning. [Running nodes](settings.md) explains how to set them.
 
 **Update** says how a key can be changed: ~read-only~ needs a restart; ~per-broker~ and ~cluster-wide~ keys can be changed with
 ~weir configs~, for one broker or also as the default of all. **In Weir** says whether Weir acts on the key. A start warns about each
@@ -20,7 +20,7 @@ key marked "no" that is not at its default.
 `
 
 func TestReference(t *testing.T) {
-	const file = "../../docs/configuration.md"
+	const file = "../../docs/reference/configuration.md"
 	want := referencePage()
 	if *rewrite {
 		if err := os.WriteFile(file, []byte(want), 0o644); err != nil {
@@ -28,7 +28,7 @@ func TestReference(t *testing.T) {
 		}
 	}
 	if got, err := os.ReadFile(file); err != nil || string(got) != want {
-		t.Errorf("docs/configuration.md is out of date; run go generate ./internal/config (%v)", err)
+		t.Errorf("docs/reference/configuration.md is out of date; run go generate ./internal/config (%v)", err)
 	}
 }
 

@@ -2,7 +2,7 @@ package config
 
 // MigrationAdvice is the way from a cluster that runs on ZooKeeper to Weir.
 const MigrationAdvice = "To keep that cluster, upgrade it to Apache Kafka 3.9 and migrate it to KRaft; " +
-	"Weir can then take over its nodes one by one (docs/zookeeper.md). " +
+	"Weir can then take over its nodes one by one (docs/operate/zookeeper.md). " +
 	"For a new cluster, run Weir's zookeeper-server-start.sh and brokers on empty directories"
 
 // zooKeeperKeys lists a ZooKeeper-mode broker's own keys. The value is why a broker that joins through zookeeper.connect
@@ -13,7 +13,7 @@ func zooKeeperKeys() map[string]string {
 		keyGenerateID:                         "",
 		keyReservedID:                         "",
 		"zookeeper.metadata.migration.enable": "Weir does not migrate from ZooKeeper. " + MigrationAdvice,
-		"zookeeper.set.acl":                   "znodes have no ACLs of their own in Weir; use Kafka's ACLs (docs/security.md)",
+		"zookeeper.set.acl":                   "znodes have no ACLs of their own in Weir; use Kafka's ACLs (docs/operate/security.md)",
 		"zookeeper.ssl.client.enable":         "Weir's ZooKeeper listener has no TLS; set process.roles and secure the controller listener instead",
 	}
 	for _, k := range []string{

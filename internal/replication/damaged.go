@@ -28,7 +28,7 @@ func (m *Manager) checkDamage(p *placement) error {
 		m.o.Logger.Error("the only usable replica is damaged; serving what is left", "err", err)
 		return log.AcceptMissingSegments()
 	}
-	return fmt.Errorf("%w; the partition is fetched again once another replica leads (see docs/damage.md)", err)
+	return fmt.Errorf("%w; the partition is fetched again once another replica leads (see docs/operate/recovery.md)", err)
 }
 
 // damage returns what was found wrong with a log that could still be opened, or nil.

@@ -175,7 +175,7 @@ func (m *Manager) repairSegment(ctx context.Context, job *repairJob, base int64,
 		return
 	}
 	if s.pause < lastRepairPause && 2*s.pause >= lastRepairPause || len(m.partitionOf(job.key()).Replicas) == 1 && s.pause == 0 {
-		m.o.Logger.Warn("cannot repair damaged records; see docs/damage.md", "partition", job.replica.String(), "offset", s.damage.Offset, "err", err)
+		m.o.Logger.Warn("cannot repair damaged records; see docs/operate/recovery.md", "partition", job.replica.String(), "offset", s.damage.Offset, "err", err)
 	}
 	s.state, s.pause = err, min(max(2*s.pause, firstRepairPause), lastRepairPause)
 	s.due = m.o.Clock.Now().Add(s.pause)

@@ -50,7 +50,7 @@ func (c *checker) electedUncleanly(n *node, t *truth, log *storage.Log, epoch in
 		}
 		rival := c.holding(o, t, o.logOf(t))
 		// An earlier unclean leader discarded the winner's epoch and wrote nothing to the rival, so the logs cannot show that.
-		// docs/unclean-recovery.md lists this limit.
+		// docs/internals/unclean-recovery.md lists this limit.
 		superseded := rival.lastEpoch < winner.lastEpoch && winner.lastEpoch < t.cut
 		if !superseded && rival.committed > max(winner.committed, log.LogStart()) {
 			c.w.fail("%s: node %d leads in epoch %d with committed records below %d (last epoch %d); node %d holds them below %d (%d)",

@@ -15,7 +15,7 @@ import (
 
 var deadMachineRuns = flag.Int("runs", 10, "how often TestDeadMachine disconnects a node under clients with short timeouts")
 
-// The settings that docs/clients.md recommends.
+// The settings that docs/use/clients.md recommends.
 var (
 	javaTimeouts = []string{
 		"request.timeout.ms=1000", "socket.connection.setup.timeout.ms=500", "socket.connection.setup.timeout.max.ms=1000",

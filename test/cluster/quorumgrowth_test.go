@@ -10,14 +10,14 @@ import (
 	"weir/test/testnode"
 )
 
-// documentedCommand returns the arguments of the command in docs/quorum.md that ends with suffix, for node n of c.
+// documentedCommand returns the arguments of the command in docs/operate/recovery.md that ends with suffix, for node n of c.
 func documentedCommand(t *testing.T, c *testnode.Cluster, n *testnode.Node, suffix string) []string {
 	t.Helper()
 	root, err := testnode.Root()
 	if err != nil {
 		t.Fatal(err)
 	}
-	page, err := os.ReadFile(filepath.Join(root, "docs", "quorum.md"))
+	page, err := os.ReadFile(filepath.Join(root, "docs", "operate", "recovery.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -27,11 +27,11 @@ func documentedCommand(t *testing.T, c *testnode.Cluster, n *testnode.Node, suff
 			return strings.Fields(fill.Replace(args))
 		}
 	}
-	t.Fatalf("docs/quorum.md has no command that ends with %q", suffix)
+	t.Fatalf("docs/operate/recovery.md has no command that ends with %q", suffix)
 	return nil
 }
 
-// growToThree follows "From one node to three" in docs/quorum.md. Node 1 runs as the only voter; nodes 2 and 3 get empty disks.
+// growToThree follows "From one node to three" in docs/operate/recovery.md. Node 1 runs as the only voter; nodes 2 and 3 get empty disks.
 func growToThree(t *testing.T, c *testnode.Cluster, dynamic bool) {
 	t.Helper()
 	first, added := c.Node(1), c.Nodes[1:]

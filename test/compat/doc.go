@@ -1,4 +1,4 @@
-// Package compat checks the promises of docs/upgrading.md against the released commit: its data directories open whole, its
+// Package compat checks the promises of docs/operate/upgrading.md against the released commit: its data directories open whole, its
 // interfaces remain, and its clusters can be upgraded under load.
 //
 //	go test ./test/compat                                   the fixtures in testdata; needs only Go

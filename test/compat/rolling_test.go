@@ -24,7 +24,7 @@ const (
 
 var loadWriters = [...]string{"idempotent", "transactional"}
 
-// The procedure is that of docs/upgrading.md.
+// The procedure is that of docs/operate/upgrading.md.
 func TestRollingUpgradeUnderLoad(t *testing.T) {
 	if !testnode.Full() {
 		t.Skip("needs the released binary: set WEIR_FULL=1")

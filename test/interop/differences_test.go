@@ -13,14 +13,14 @@ import (
 	"weir/test/testnode"
 )
 
-// The differences that scenarios allow are those of docs/differences.md, which gives reasons, and few.
+// The differences that scenarios allow are those of docs/reference/differences.md, which gives reasons, and few.
 func TestDifferences(t *testing.T) {
 	t.Parallel()
 	root, err := testnode.Root()
 	if err != nil {
 		t.Fatal(err)
 	}
-	doc, err := os.ReadFile(filepath.Join(root, "docs", "differences.md"))
+	doc, err := os.ReadFile(filepath.Join(root, "docs", "reference", "differences.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,7 +50,7 @@ func TestDifferences(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !maps.Equal(reasons, used) {
-		t.Errorf("docs/differences.md explains %v, scenarios name %v", slices.Sorted(maps.Keys(reasons)), slices.Sorted(maps.Keys(used)))
+		t.Errorf("docs/reference/differences.md explains %v, scenarios name %v", slices.Sorted(maps.Keys(reasons)), slices.Sorted(maps.Keys(used)))
 	}
 	if len(used) > 10 {
 		t.Errorf("%d differences, at most 10 are intended", len(used))

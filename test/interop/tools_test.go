@@ -55,7 +55,7 @@ import (
 // some) and sorts it, on is for the cluster of one system and by for the tools of one, until repeats the tool until its output matches: brokers hear of changes a little later than the
 // controller answers. seconds ends a tool that never ends by itself. What differs between two runs is taken out by package
 // normal and by nothing else. Where the systems are meant to differ, there is a block for each with the name of the
-// difference, which docs/differences.md explains.
+// difference, which docs/reference/differences.md explains.
 func TestTools(t *testing.T) {
 	for _, p := range pairs() {
 		t.Run(p.String(), func(t *testing.T) {
@@ -299,7 +299,7 @@ func (s *stage) settled(t *testing.T, d *datadriven.TestData, once func() string
 }
 
 // Our tools print a failure as one message, Apache Kafka's also as exceptions with their class and logger, and with a usage; and
-// argparse4j breaks lines. See "exceptions" in docs/differences.md.
+// argparse4j breaks lines. See "exceptions" in docs/reference/differences.md.
 var (
 	javaClass  = regexp.MustCompile(`(?m)^(?:ERROR |Caused by: |Exception in thread "\w+" )*(?:(?:java|org\.apache|joptsimple|com\.\w+|net\.source\w+)[\w.$]*\.\w+(?:Exception|Error)(?:: |$))+`)
 	javaParser = regexp.MustCompile(`(?m)^(?:Caused by: (?:joptsimple\.|java\.lang\.NumberFormat|java\.nio\.file\.)|\s*Suppressed: ).*\n?`)

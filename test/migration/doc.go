@@ -1,5 +1,5 @@
-// Package migration tests weir adopt, the replacement of Apache Kafka in place, and the commands of docs/migration.md and
-// docs/operations.md.
+// Package migration tests weir adopt, the replacement of Apache Kafka in place, and the commands of docs/operate/migration.md and
+// docs/operate/routine.md.
 //
 // Tests that need Kafka or a shell belong to make interop; they download the releases that they need.
 package migration

@@ -29,7 +29,7 @@ func check(t *testing.T, err error) {
 func readBlocks(t *testing.T, name string) (blocks []string) {
 	root, err := testnode.Root()
 	check(t, err)
-	page, err := os.ReadFile(filepath.Join(root, "docs", name))
+	page, err := os.ReadFile(filepath.Join(root, "docs", "operate", name))
 	check(t, err)
 	for _, m := range regexp.MustCompile("(?s)( *)```sh(\n.*?)```").FindAllStringSubmatch(string(page), -1) {
 		blocks = append(blocks, strings.ReplaceAll(m[2], "\n"+m[1], "\n"))
@@ -78,7 +78,7 @@ func TestOperationsPage(t *testing.T) {
 	for _, port := range []string{":9092", ":9093"} {
 		ports = append(ports, port, ":"+strconv.Itoa(testnode.FreePort(t)))
 	}
-	output := runShell(t, strings.NewReplacer(ports...).Replace(strings.Join(readBlocks(t, "operations.md"), "")))
+	output := runShell(t, strings.NewReplacer(ports...).Replace(strings.Join(readBlocks(t, "routine.md"), "")))
 	t.Log(output)
 	for _, want := range []string{
 		`Topic: __consumer_offsets.*ReplicationFactor: 3`,

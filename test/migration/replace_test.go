@@ -114,7 +114,7 @@ func (r replacement) run(t *testing.T) {
 	}
 }
 
-// The shell blocks of docs/migration.md.
+// The shell blocks of docs/operate/migration.md.
 const (
 	stepPreflight = iota
 	stepSafe

@@ -14,10 +14,10 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write the tables of docs/metrics.md again")
+var rewrite = flag.Bool("rewrite", false, "write the tables of docs/reference/metrics.md again")
 
 const (
-	manualFile    = "../../docs/metrics.md"
+	manualFile    = "../../docs/reference/metrics.md"
 	alertsFile    = "../../monitoring/alerts.yml"
 	dashboardFile = "../../monitoring/dashboard.json"
 	generatedMark = "<!-- The rest is generated: go test ./test/monitoring -short -rewrite -->\n"
@@ -63,6 +63,6 @@ func (c *cluster) testManual(t *testing.T) {
 	if *rewrite {
 		check(t, os.WriteFile(manualFile, []byte(prose+generatedMark+tables.String()), 0o644))
 	} else if diff := gocmp.Diff(old, tables.String()); diff != "" {
-		t.Errorf("docs/metrics.md is out of date; run go test ./test/monitoring -short -rewrite:\n%s", diff)
+		t.Errorf("docs/reference/metrics.md is out of date; run go test ./test/monitoring -short -rewrite:\n%s", diff)
 	}
 }

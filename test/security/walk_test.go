@@ -15,13 +15,13 @@ import (
 	"weir/test/testnode"
 )
 
-// readSteps returns the shell blocks of docs/security.md.
+// readSteps returns the shell blocks of docs/operate/security.md.
 func readSteps(t *testing.T) (steps []string) {
 	root, err := testnode.Root()
 	if err != nil {
 		t.Fatal(err)
 	}
-	page, err := os.ReadFile(filepath.Join(root, "docs", "security.md"))
+	page, err := os.ReadFile(filepath.Join(root, "docs", "operate", "security.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,5 +6,5 @@
 // tests move one directory between Weir and Apache Kafka. Nothing sleeps: Start returns when the node answers as an
 // unfenced broker, Stop and Kill when the process has gone.
 //
-// docs/HACKING.md lists the environment variables.
+// docs/internals/hacking.md lists the environment variables.
 package testnode

@@ -1,4 +1,4 @@
-// Package zookeeper runs the walk of docs/zookeeper.md on real processes, started by their ZooKeeper-era script names.
+// Package zookeeper runs the walk of docs/operate/zookeeper.md on real processes, started by their ZooKeeper-era script names.
 //
 // TestWalk uses Weir's tools and needs only Go. TestWalkWithOldTools uses the tools of Kafka 1.0.2, Debian's zkCli and
 // Python's kazoo, which make interop-deps installs or checks. Each runs with one controller, and with three of which one is killed.

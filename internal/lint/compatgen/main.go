@@ -1,4 +1,4 @@
-// Command compatgen writes docs/compat.md, the page that says which APIs a node serves: keys and versions from the
+// Command compatgen writes docs/reference/protocol.md, the page that says which APIs a node serves: keys and versions from the
 // tables of package api, what the versions changed and what is not implemented from the comments above its handlers.
 //
 // Run it with go generate ./internal/lint/compatgen after a handler or its comment has changed; a test fails until then.
@@ -29,5 +29,5 @@ func generate(root string) error {
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(root, "docs", "compat.md"), text, 0o644)
+	return os.WriteFile(filepath.Join(root, "docs", "reference", "protocol.md"), text, 0o644)
 }

@@ -27,7 +27,7 @@ type served struct {
 	broker, controller bool
 }
 
-// page is the text of docs/compat.md; dir is the folder of package api.
+// page is the text of docs/reference/protocol.md; dir is the folder of package api.
 func page(dir string) ([]byte, error) {
 	docs, err := readDocs(dir)
 	if err != nil {

@@ -14,12 +14,12 @@ func TestPageIsUpToDate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	have, err := os.ReadFile(filepath.Join("..", "..", "..", "docs", "compat.md"))
+	have, err := os.ReadFile(filepath.Join("..", "..", "..", "docs", "reference", "protocol.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if string(have) != string(want) {
-		t.Error("docs/compat.md is not what the comments in internal/api say: run go generate ./internal/lint/compatgen")
+		t.Error("docs/reference/protocol.md is not what the comments in internal/api say: run go generate ./internal/lint/compatgen")
 	}
 	for _, part := range []string{"| 0 | [Produce](#produce) | 0–13 | broker |", "| 11 | [JoinGroup](#joingroup) | 0–9 | broker |", "### Fetch"} {
 		if !strings.Contains(string(want), part) {

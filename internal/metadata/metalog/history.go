@@ -22,11 +22,11 @@ type HistoryError struct {
 func (e *HistoryError) Error() string {
 	return fmt.Sprintf("the quorum leader (node %d, epoch %d) has another metadata history than %s: %s. "+
 		"This happens when voters that were newly formatted or restored from a backup elect a leader among themselves, "+
-		"or when weir recover-quorum ran on older metadata than this node's (see \"Lost quorum\" in docs/quorum.md). "+
+		"or when weir recover-quorum ran on older metadata than this node's (see \"Lost quorum\" in docs/operate/recovery.md). "+
 		"This node's metadata and records are unchanged. "+
 		"To keep this node's history, stop the nodes of the other one and move their directories away. "+
 		"To give it up, move this node's log directories away, format it and start it again. "+
-		`The steps are in docs/quorum.md, "Two metadata histories"`, e.Leader.ID, e.Leader.Epoch, e.Dir, e.Evidence)
+		`The steps are in docs/operate/recovery.md, "Two metadata histories"`, e.Leader.ID, e.Leader.Epoch, e.Dir, e.Evidence)
 }
 
 // probeBit marks the ids of probes among those of the core's requests.

@@ -10,5 +10,5 @@
 //	check.go     which batches are written
 //	verify.go    pending verifications
 //	txns.go      open and unreleased transactions
-//	snapshot.go  the bytes of a snapshot (docs/format/producer-snapshot.md)
+//	snapshot.go  the bytes of a snapshot (docs/internals/format/partition.md)
 package producer

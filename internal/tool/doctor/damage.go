@@ -85,7 +85,7 @@ func damagedReplicas(c *Cluster) []Finding {
 			}
 		}
 		add(Broken, unserved, "no other replica leads, so clients cannot read or write",
-			`keep the partition's folder, which may hold the only copy, and follow "Repair" in docs/damage.md`)
+			`keep the partition's folder, which may hold the only copy, and follow "Repair" in docs/operate/recovery.md`)
 		add(Risk, served, "another replica leads",
 			"if it stays offline because of a damaged file, stop the broker, move the partition's folder out of the log directory and start it")
 	}
@@ -105,7 +105,7 @@ func damagedRecords(c *Cluster) []Finding {
 			Why:      "it refuses reads of the damaged records",
 			Cures: []Cure{
 				{What: "start the partition's other brokers, if any are down: the repair is automatic once a replica has the records"},
-				{What: `if no replica has them, follow "Repair" in docs/damage.md`},
+				{What: `if no replica has them, follow "Repair" in docs/operate/recovery.md`},
 			},
 		}
 		for i, d := range b.Damage.Segments {

@@ -20,7 +20,7 @@ func noQuorum(c *Cluster) []Finding {
 	return []Finding{{
 		Severity: Broken, Title: "the controllers have no leader", Why: why,
 		Cures: []Cure{{What: "start the controllers that are down: more than half of the voters must run; " +
-			"if their disks are lost, read docs/quorum.md before formatting any"}, {
+			"if their disks are lost, read docs/operate/recovery.md before formatting any"}, {
 			What: "or, if a majority is permanently lost, stop all nodes and make a survivor the only voter (this shows the plan)",
 			Cost: "metadata that the survivor had not received is lost, and lost voters that return with their old disks " +
 				"could form a second cluster",
@@ -272,6 +272,6 @@ func singleController(c *Cluster) []Finding {
 	return []Finding{{
 		Severity: Risk, Title: fmt.Sprintf("%d brokers depend on one controller, node %d", len(c.Brokers), c.Quorum.Voters[0].ID),
 		Why:   "while it is down no partition gets a new leader, and its disk holds the only voter's metadata",
-		Cures: []Cure{{What: "add two controllers (weir metadata-quorum add-controller; see docs/quorum.md)"}},
+		Cures: []Cure{{What: "add two controllers (weir metadata-quorum add-controller; see docs/operate/routine.md)"}},
 	}}
 }

@@ -251,11 +251,11 @@ func (r *reader) show(e *cli.Env, p Partition, replicas []replica) {
 		e.Errorf("%v", err)
 	}
 	for _, id := range p.Damaged {
-		e.Printf("\nbroker %d has taken its replica offline: see its log and docs/damage.md\n", id)
+		e.Printf("\nbroker %d has taken its replica offline: see its log and docs/operate/recovery.md\n", id)
 	}
 	for _, id := range p.Replicas {
 		for _, d := range r.damagedSegments(id, p) {
-			e.Printf("\nbroker %d has damaged records from offset %d in %s (%s): see docs/damage.md\n", id, d.Offset, d.File, d.State)
+			e.Printf("\nbroker %d has damaged records from offset %d in %s (%s): see docs/operate/recovery.md\n", id, d.Offset, d.File, d.State)
 		}
 	}
 	if p.Leader >= 0 {

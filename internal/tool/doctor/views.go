@@ -86,7 +86,7 @@ func disputedMetadata(c *Cluster) []Finding {
 			"Partitions were not examined; elect and delete nothing until the brokers agree",
 		Cures: []Cure{
 			{What: "check that each broker reaches the controllers and has disk space for the metadata log"},
-			{What: `if controllers were formatted or restored, stop the nodes of the unwanted history: docs/quorum.md, "Two metadata histories"`},
+			{What: `if controllers were formatted or restored, stop the nodes of the unwanted history: docs/operate/recovery.md, "Two metadata histories"`},
 		},
 	}}
 }

@@ -64,7 +64,7 @@ func (r *recovery) printNextSteps() {
 		setting = fmt.Sprintf("On every node, check that controller.quorum.bootstrap.servers lists %s.", address)
 	}
 	r.e.Printf(`
-Next steps (docs/quorum.md, "Lost quorum")
+Next steps (docs/operate/recovery.md, "Lost quorum")
   1. %s
   2. Start this node, then the surviving brokers. Never start the lost voters on their old metadata,
      and do not run --execute on another node: either can make a second cluster.

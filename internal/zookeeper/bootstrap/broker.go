@@ -68,7 +68,7 @@ func (b Bootstrap) findCluster(ctx context.Context, connect discover.Connect, st
 		cluster, err = discover.Read(ctx, connect)
 		if err == nil && stored.dir != "" && stored.clusterID != cluster.ID {
 			return fmt.Errorf("the cluster there is %s, but %s belongs to cluster %s; nothing was changed. "+
-				"Check the address, and see docs/zookeeper.md if the controllers' dataDir was lost", cluster.ID, stored.dir, stored.clusterID)
+				"Check the address, and see docs/operate/zookeeper.md if the controllers' dataDir was lost", cluster.ID, stored.dir, stored.clusterID)
 		}
 		if err == nil && cluster.Unrooted {
 			if err = discover.CreateChroot(ctx, connect); err == nil {

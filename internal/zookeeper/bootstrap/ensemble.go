@@ -37,7 +37,7 @@ func (b Bootstrap) Controller(ctx context.Context, e *config.Ensemble, node *con
 		return b.format(node, uuid.Random(b.Rand).String(), format.Choice{})
 	case node.ControllerProtocol != "PLAINTEXT":
 		return errors.New("members cannot agree on a cluster id over a secured controller listener; " +
-			"run the controllers from server.properties files with weir.zookeeper.listener, and format them as docs/quorum.md describes")
+			"run the controllers from server.properties files with weir.zookeeper.listener, and format them as docs/operate/cluster.md describes")
 	}
 	clusterID, err := b.awaitMembers(ctx, e.Members, node)
 	if err != nil {
