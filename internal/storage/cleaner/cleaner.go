@@ -1,11 +1,13 @@
 package cleaner
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
 	"maps"
 	"math"
+	"slices"
 	"sync"
 	"time"
 
@@ -66,6 +68,9 @@ type Options struct {
 	Clock  clock.Clock
 	Logger *slog.Logger
 	Config func() Config
+	// DeletionTime returns the wall time for decisions that remove something: whether a delete horizon has passed, the
+	// compaction lags, and the retention that a run has delayed. nil means Clock.Now.
+	DeletionTime func() time.Time
 	// Each lists the logs whose configuration is known; those that are not compacted are passed over.
 	Each        func(visit func(p checkpoint.TopicPartition, log *storage.Log))
 	Checkpoints Checkpoints
@@ -102,6 +107,9 @@ type Cleaner struct {
 
 // New makes a Cleaner; Run or Step does the work.
 func New(o Options) *Cleaner {
+	if o.DeletionTime == nil {
+		o.DeletionTime = o.Clock.Now
+	}
 	c := &Cleaner{o: o, throttle: throttle{clock: o.Clock}, wake: make(chan struct{}, 1)}
 	c.mu.setbacks = map[*storage.Log]int{}
 	c.mu.busy, c.mu.bad = map[*storage.Log]bool{}, map[*storage.Log]Uncleanable{}
@@ -169,7 +177,8 @@ func (c *Cleaner) await(ctx context.Context, backoff time.Duration, ended <-chan
 	}
 }
 
-// Step cleans the log that needs it most; false: none does, or the run failed.
+// Step cleans the log that needs it most; false: none does, or the run failed. It starts no goroutine, waits only through
+// package clock, and does not depend on the order of Options.Each when it chooses, so a simulation can call it from a task.
 func (c *Cleaner) Step(ctx context.Context) bool {
 	j, ok := c.next()
 	if !ok {
@@ -190,7 +199,7 @@ type job struct {
 
 // next finds the log with the largest dirty share among those that are due, and takes it.
 func (c *Cleaner) next() (job, bool) {
-	now := c.o.Clock.Now().UnixMilli()
+	now := c.o.DeletionTime().UnixMilli()
 	c.Stats.LastLookMs.Store(clock.Millis(c.o.Clock.Now()))
 	var best job
 	var seen struct {
@@ -233,10 +242,15 @@ func (c *Cleaner) next() (job, bool) {
 func (c *Cleaner) precedes(a, b job) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if x, y := c.mu.setbacks[a.log], c.mu.setbacks[b.log]; x != y {
-		return x < y
-	}
-	return a.plan.ratio() > b.plan.ratio()
+	return cmp.Or(
+		cmp.Compare(c.mu.setbacks[a.log], c.mu.setbacks[b.log]),
+		cmp.Compare(b.plan.ratio(), a.plan.ratio()),
+		comparePartitions(a.p, b.p),
+	) < 0
+}
+
+func comparePartitions(a, b checkpoint.TopicPartition) int {
+	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 }
 
 func (c *Cleaner) recordOutcome(log *storage.Log, err error) {
@@ -340,7 +354,7 @@ func (c *Cleaner) do(ctx context.Context, cfg Config, j job) bool {
 		err = c.o.Checkpoints.SetCleaned(j.p, j.log, r.end)
 	}
 	c.recordOutcome(j.log, err)
-	if err := resumeRetention(c.o.Clock.Now()); err != nil {
+	if err := resumeRetention(c.o.DeletionTime()); err != nil {
 		c.failed(j, err)
 	}
 	if err != nil {
@@ -386,15 +400,11 @@ func (c *Cleaner) failed(j job, err error) {
 	c.Stats.UncleanablePartitions.Store(int64(len(c.mu.bad)))
 }
 
-// Uncleanable lists the logs that the cleaner has given up, in no order.
+// Uncleanable lists the logs that the cleaner has given up, ordered by partition.
 func (c *Cleaner) Uncleanable() []Uncleanable {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	out := make([]Uncleanable, 0, len(c.mu.bad))
-	for _, u := range c.mu.bad {
-		out = append(out, u)
-	}
-	return out
+	return slices.SortedFunc(maps.Values(c.mu.bad), func(a, b Uncleanable) int { return comparePartitions(a.Partition, b.Partition) })
 }
 
 func (c *Cleaner) isBad(log *storage.Log) bool {
