@@ -52,21 +52,16 @@ func (b *Broker) openDirs(ctx context.Context) (previousEpoch int64, err error) 
 	if err != nil {
 		return -1, err
 	}
-	previousEpoch = b.dirs.PreviousBrokerEpoch()
-	if b.recovers = b.dirs.Find(); b.recovers {
-		return -1, nil
+	if b.recovers = b.dirs.Find(); !b.recovers {
+		if err := b.dirs.Load(ctx); err != nil {
+			return -1, err
+		}
 	}
-	if err := b.dirs.Load(ctx); err != nil {
-		return -1, err
+	verdict := b.dirs.Verdict()
+	if verdict.Clean {
+		b.cleanEpoch = &verdict.PreviousEpoch
 	}
-	if previousEpoch < 0 {
-		return b.dirs.IntactEpoch(), nil
-	}
-	if !b.dirs.Complete() {
-		return -1, nil
-	}
-	b.cleanEpoch = &previousEpoch
-	return previousEpoch, nil
+	return verdict.PreviousEpoch, nil
 }
 
 // recover opens the logs after a power cut, while the node takes part in the cluster already.

@@ -152,13 +152,10 @@ func (n *node) open() (err error) {
 	if err != nil {
 		return err
 	}
-	previous := n.dirs.PreviousBrokerEpoch()
 	if err := n.dirs.Load(context.Background()); err != nil {
 		return err
 	}
-	if !n.dirs.Complete() {
-		previous = n.dirs.IntactEpoch()
-	}
+	previous := n.dirs.Verdict().PreviousEpoch
 	if f := n.dirs.Failures(); len(f) > 0 {
 		return fmt.Errorf("%s: %w", f[0].Path, f[0].Err)
 	}

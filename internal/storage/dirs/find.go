@@ -49,6 +49,7 @@ type found struct {
 // tells that Load will not be, because logs have to be recovered: it may run beside the users of the Set then, to whom a log
 // that is not open yet is Loading.
 func (s *Set) Find() (slow bool) {
+	cleanEpoch := s.PreviousBrokerEpoch()
 	var g errgroup.Group
 	all := make([]*loading, len(s.Dirs()))
 	for i, d := range s.Dirs() {
@@ -65,7 +66,7 @@ func (s *Set) Find() (slow bool) {
 	_ = g.Wait() // errors have been judged
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.loads = []*loading{}
+	s.loads, s.cleanEpoch = []*loading{}, cleanEpoch
 	for _, l := range all {
 		if l == nil {
 			continue

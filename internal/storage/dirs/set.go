@@ -98,6 +98,8 @@ type Set struct {
 	doomed   []doomed
 	cordoned []string
 	closed   bool
+	// cleanEpoch is the broker epoch in the clean-shutdown markers that Find consumed, or -1.
+	cleanEpoch int64
 }
 
 // oneAtATime lets goroutines share a reader.

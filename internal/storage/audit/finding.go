@@ -1,0 +1,55 @@
+// Package audit compares what a log holds with what it is known to have held. It is a pure core.
+package audit
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Kind is a way in which a log differs from its past.
+type Kind string
+
+// The kinds of findings.
+const (
+	// ShortTail means that the log ends earlier than it did.
+	ShortTail Kind = "short tail"
+	// Diverged means that the log has other records below its high watermark than were committed.
+	Diverged Kind = "diverged"
+	// MissingHead means that the oldest segments are gone, although no deletion explains it. In a tiered topic that is normal.
+	MissingHead Kind = "missing head"
+	// Gap means that records are missing between two segments, although compaction does not explain it.
+	Gap Kind = "gap"
+	// Surplus means that the log holds more than it can have held: files of two different times were mixed.
+	Surplus Kind = "more than expected"
+	// FutureEpoch means that a batch has a leader epoch that the partition has not reached.
+	FutureEpoch Kind = "future leader epoch"
+)
+
+// Finding is one difference between a log and its past.
+type Finding struct {
+	Kind   Kind
+	Offset int64 // where the difference begins
+	Detail string
+}
+
+// Findings are the results of an audit.
+type Findings []Finding
+
+// Has reports whether there is a finding of this kind.
+func (f Findings) Has(kind Kind) bool {
+	return slices.ContainsFunc(f, func(one Finding) bool { return one.Kind == kind })
+}
+
+// Permanent returns the findings that following a leader does not resolve. Fetching only changes the end of a log.
+func (f Findings) Permanent() Findings {
+	return slices.DeleteFunc(slices.Clone(f), func(one Finding) bool { return one.Kind == ShortTail || one.Kind == Diverged })
+}
+
+func (f Findings) String() string {
+	parts := make([]string, len(f))
+	for i, one := range f {
+		parts[i] = fmt.Sprintf("%s: %s", one.Kind, one.Detail)
+	}
+	return strings.Join(parts, "; ")
+}
