@@ -604,9 +604,10 @@ func TestSilentProducersAreForgotten(t *testing.T) {
 	every := time.Minute
 	e.o.Intervals.Producers = every
 	expire := func(now time.Time) {
+		e.o.DeletionTime = func() time.Time { return now }
 		for _, d := range e.duties(start) {
 			if d.every == every && !now.Before(d.next) {
-				d.do(now)
+				d.do(start.Add(aYear)) // the clock's time does not count
 			}
 		}
 	}

@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -119,7 +120,7 @@ func (m *Manager) preference(p checkpoint.TopicPartition) (uuid.UUID, bool) {
 }
 
 // runMoves copies, one partition after another, until ctx ends.
-func (m *Manager) runMoves(ctx context.Context) error {
+func (m *Manager) runMoves(ctx context.Context) {
 	for {
 		for _, p := range m.futures() {
 			copied, _ := m.o.Dirs.FutureLog(p)
@@ -127,10 +128,8 @@ func (m *Manager) runMoves(ctx context.Context) error {
 				m.moveFailed(p, copied, err)
 			}
 		}
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-m.moves:
+		if clock.Select(ctx, m.o.Clock, m.moves, nil, nil) == nil || ctx.Err() != nil {
+			return
 		}
 	}
 }
@@ -181,7 +180,7 @@ func (m *Manager) move(ctx context.Context, p checkpoint.TopicPartition) error {
 		return fmt.Errorf("the copy is of topic %s, the log of topic %s", id, r.Log().TopicID())
 	}
 	r.Log().AbortCompaction() // see Moving
-	buf := make([]byte, 0, moveChunk)
+	buf := make([]byte, 0, cmp.Or(m.o.Pace.MoveChunk, moveChunk))
 	for ctx.Err() == nil {
 		if now, _ := m.o.Dirs.FutureLog(p); now != future {
 			return nil // cancelled, or the topic was deleted; a new copy of this name has its own turn
@@ -196,6 +195,7 @@ func (m *Manager) move(ctx context.Context, p checkpoint.TopicPartition) error {
 			return err
 		}
 		m.throttles.logDirs.Record(int64(len(buf)))
+		clock.Sleep(ctx, m.o.Clock, m.o.Pace.MovePause)
 		if more {
 			continue
 		}
@@ -319,7 +319,7 @@ func copyChunk(from, to *storage.Log, buf *[]byte) (more bool, err error) {
 		return false, nil
 	}
 	cfg := from.Config()
-	got, err := from.Read(at, min(moveChunk, int(cfg.SegmentBytes)), end, true)
+	got, err := from.Read(at, min(cmp.Or(cap(*buf), moveChunk), int(cfg.SegmentBytes)), end, true)
 	if gone := new(storage.OutOfRangeError); errors.As(err, &gone) && from.LogStart() > at {
 		return true, nil // retention or DeleteRecords was faster
 	}

@@ -67,24 +67,21 @@ type suspectSegment struct {
 	shared bool            // the batches are committed, an in-sync replica cannot read them either, and none has offered them
 }
 
-func (m *Manager) runRepairs(ctx context.Context) error {
+func (m *Manager) runRepairs(ctx context.Context) {
 	for ctx.Err() == nil {
 		if m.repairRound(ctx) {
-			clock.Sleep(ctx, m.o.Clock, repairPoll)
+			clock.Sleep(ctx, m.o.Clock, m.paced(repairPoll))
 			continue
 		}
-		select {
-		case <-m.repairs.wake:
-		case <-ctx.Done():
-		}
+		clock.Select(ctx, m.o.Clock, m.repairs.wake, nil, nil)
 	}
-	return nil
 }
 
 // repairRound does what is due, and reports whether work is left.
 func (m *Manager) repairRound(ctx context.Context) bool {
 	m.collectSuspects()
-	for r, job := range m.repairs.jobs {
+	for _, r := range m.ordered(slices.Collect(maps.Keys(m.repairs.jobs))) {
+		job := m.repairs.jobs[r]
 		if !m.isCurrent(r) {
 			delete(m.repairs.jobs, r)
 			continue
@@ -150,10 +147,10 @@ func (m *Manager) repairSegment(ctx context.Context, job *repairJob, base int64,
 		err = m.examine(ctx, job, base, s)
 	}
 	if s.damage == nil {
-		*s = suspectSegment{due: m.o.Clock.Now().Add(examinePause), suspected: errors.Is(err, storage.ErrChanged)}
+		*s = suspectSegment{due: m.o.Clock.Now().Add(m.paced(examinePause)), suspected: errors.Is(err, storage.ErrChanged)}
 		if err != nil && !s.suspected && ctx.Err() == nil {
 			m.o.Logger.Error("cannot examine a segment or rebuild its index", "partition", job.replica.String(), "segment", base, "err", err)
-			s.due = m.o.Clock.Now().Add(failedExaminePause)
+			s.due = m.o.Clock.Now().Add(m.paced(failedExaminePause))
 		}
 		return
 	}
@@ -169,7 +166,7 @@ func (m *Manager) repairSegment(ctx context.Context, job *repairJob, base int64,
 	}
 	if err = m.refetch(ctx, job, s.damage, offered); err == nil { // the next round goes on from there
 		if errors.Is(s.state, errPatched) { // a disk that does not keep what is written must not cause a loop
-			s.due = m.o.Clock.Now().Add(failedExaminePause)
+			s.due = m.o.Clock.Now().Add(m.paced(failedExaminePause))
 		}
 		s.state = errPatched
 		return
@@ -178,7 +175,7 @@ func (m *Manager) repairSegment(ctx context.Context, job *repairJob, base int64,
 		m.o.Logger.Warn("cannot repair damaged records; see docs/operate/recovery.md", "partition", job.replica.String(), "offset", s.damage.Offset, "err", err)
 	}
 	s.state, s.pause = err, min(max(2*s.pause, firstRepairPause), lastRepairPause)
-	s.due = m.o.Clock.Now().Add(s.pause)
+	s.due = m.o.Clock.Now().Add(m.paced(s.pause))
 }
 
 // examine sets s.damage. Known damage costs one batch, since its scan stands there.

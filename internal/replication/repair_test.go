@@ -284,7 +284,7 @@ func TestLogThatCannotBePatchedIsSetAsideOnlyWhenThatIsSafe(t *testing.T) {
 			t.Error("the replica does not return")
 		}
 		e.clock.Advance(30 * 24 * time.Hour)
-		e.expireTruncated()
+		e.ExpireCopies()
 		if kept, err := vfs.ReadFile(e.fs, report.Repaired.Copies[0].Path+"/00000000000000000000.log"); len(kept) != len(e.intact) {
 			t.Errorf("the old log has %d bytes left: %v", len(kept), err)
 		}

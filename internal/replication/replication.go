@@ -90,6 +90,16 @@ type Options struct {
 	// Stepped starts no goroutine for what copies from leaders: the owner steps
 	// Fetchers itself, from the goroutine that calls Apply. Run is not called.
 	Stepped bool
+	// DeletionTime returns the wall time by which records, producers and kept copies expire; nil: the Clock's.
+	DeletionTime func() time.Time
+	Pace         Pace
+}
+
+// Pace fits background work into the short runs of a simulation. A broker uses the zero value.
+type Pace struct {
+	Speedup   int           // divides the pauses and timeouts of the repair and the scrub; 0 counts as 1
+	MoveChunk int           // bytes that a move copies at a time; 0: 1 MiB
+	MovePause time.Duration // after each chunk, and before the copy replaces its log
 }
 
 // Peer is a connection to another broker; *peer.Client. A request whose ctx ends
@@ -192,6 +202,9 @@ type entry struct {
 
 // New makes a Manager that has seen no image.
 func New(o Options) *Manager {
+	if o.DeletionTime == nil {
+		o.DeletionTime = o.Clock.Now
+	}
 	m := &Manager{o: o, began: o.Clock.Now(), replicas: map[key]*entry{}, moves: make(chan struct{}, 1), assigned: make(chan struct{}, 1)}
 	m.isrs.wake = make(chan struct{}, 1)
 	m.salvage = &salvage.Store{FS: o.FS, Clock: o.Clock, Logger: o.Logger, Limit: o.Static.Long("weir.truncated.retention.bytes")}

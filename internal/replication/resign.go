@@ -97,7 +97,7 @@ func (m *Manager) replaceLog(ctx context.Context, job *repairJob, d *storage.Dam
 	if next := m.repairs.replaced[k]; now.Before(next) {
 		return fmt.Errorf("%w; fetching the whole log is not tried again before %s", storage.ErrNoFit, next.Format(time.RFC3339))
 	}
-	m.repairs.replaced[k] = now.Add(replacePause)
+	m.repairs.replaced[k] = now.Add(m.paced(replacePause))
 	if !m.image.Load().Features().Directories() {
 		return errors.New("fetching the whole log again needs metadata.version 3.7-IV2")
 	}
@@ -148,7 +148,7 @@ func (m *Manager) finishReplace(job *repairJob, d *storage.Damage) (err error) {
 	if m.withdrawn(p.part) {
 		m.holdLost(k)
 		m.setAside(&p, job.log.Dir(), d.CorruptError)
-		m.repairs.replaced[k] = m.o.Clock.Now().Add(replacedPause)
+		m.repairs.replaced[k] = m.o.Clock.Now().Add(m.paced(replacedPause))
 	} else {
 		m.release(k)
 		job.log.Suspect(d.CorruptError)

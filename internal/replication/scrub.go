@@ -40,20 +40,19 @@ type scrubTarget struct {
 	base, cost int64
 }
 
-func (m *Manager) runScrub(ctx context.Context) error {
+func (m *Manager) runScrub(ctx context.Context) {
 	s := scrubber{m: m, rate: m.o.Static.Long("weir.scrub.bytes.per.second")}
 	for s.rate > 0 {
-		if clock.Sleep(ctx, m.o.Clock, scrubEvery); ctx.Err() != nil {
+		if clock.Sleep(ctx, m.o.Clock, m.paced(scrubEvery)); ctx.Err() != nil {
 			break
 		}
 		s.step(ctx)
 	}
-	return nil
 }
 
 // step does one second's work.
 func (s *scrubber) step(ctx context.Context) {
-	if now := s.m.o.Clock.Now(); len(s.queue) == 0 && s.m.joined.Load() && now.Sub(s.began) >= scrubPassEvery {
+	if now := s.m.o.Clock.Now(); len(s.queue) == 0 && s.m.joined.Load() && now.Sub(s.began) >= s.m.paced(scrubPassEvery) {
 		s.plan(now)
 	}
 	s.credit = min(s.credit, 0) + s.rate

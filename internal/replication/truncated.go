@@ -46,9 +46,11 @@ func (m *Manager) Truncations() (salvage.Report, error) {
 	return salvage.NewReport(all), nil
 }
 
-func (m *Manager) expireTruncated() {
+// ExpireCopies deletes the copies of truncated and damaged records that have been kept long enough.
+func (m *Manager) ExpireCopies() {
+	now := m.DeletionTime()
 	for _, d := range m.o.Dirs.Dirs() {
-		if err := errors.Join(m.salvage.Expire(d.Path), m.repairs.evidence.Expire(d.Path)); err != nil {
+		if err := errors.Join(m.salvage.Expire(d.Path, now), m.repairs.evidence.Expire(d.Path, now)); err != nil {
 			m.o.Logger.Error("cannot delete expired copies of truncated records", "dir", d.Path, "err", err)
 		}
 	}

@@ -27,13 +27,13 @@ type duty struct {
 // and proposes ISR changes, until ctx ends.
 func (m *Manager) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return m.runMoves(ctx) })
+	for _, task := range m.Tasks() {
+		g.Go(func() error { task(ctx); return nil })
+	}
 	g.Go(func() error { return m.runDuties(ctx) })
 	g.Go(func() error { return m.runProposals(ctx) })
 	g.Go(func() error { return m.runAssignments(ctx) })
 	g.Go(func() error { return m.fetchers.run(ctx) })
-	g.Go(func() error { return m.runRepairs(ctx) })
-	g.Go(func() error { return m.runScrub(ctx) })
 	return g.Wait()
 }
 
@@ -69,12 +69,12 @@ func (m *Manager) duties(now time.Time) []duty {
 	i := m.o.Intervals
 	return []duty{
 		{every: upkeepEvery, do: m.Tick},
-		{every: i.Retention, next: now.Add(i.InitialDelay), do: m.Retain},
-		{every: i.Retention, next: now.Add(i.InitialDelay), do: func(time.Time) { m.expireTruncated() }},
+		{every: i.Retention, next: now.Add(i.InitialDelay), do: func(time.Time) { m.Retain(m.DeletionTime()) }},
+		{every: i.Retention, next: now.Add(i.InitialDelay), do: func(time.Time) { m.ExpireCopies() }},
 		{every: i.HighWatermarks, next: now.Add(i.HighWatermarks), do: write(m.o.Dirs.WriteHighWatermarks)},
 		{every: i.RecoveryPoints, next: now.Add(i.RecoveryPoints), do: write(m.o.Dirs.WriteRecoveryPoints)},
 		{every: i.LogStarts, next: now.Add(i.LogStarts), do: write(m.o.Dirs.WriteLogStarts)},
-		{every: i.Producers, next: now.Add(i.Producers), do: m.ExpireProducers},
+		{every: i.Producers, next: now.Add(i.Producers), do: func(time.Time) { m.ExpireProducers(m.DeletionTime()) }},
 	}
 }
 
@@ -90,6 +90,9 @@ func (m *Manager) Tick(now time.Time) {
 	m.o.Dirs.Tick(now)
 	m.retryOpens()
 }
+
+// DeletionTime returns the time to pass to Retain and ExpireProducers.
+func (m *Manager) DeletionTime() time.Time { return m.o.DeletionTime() }
 
 // Retain deletes segments by age, size and log start offset.
 func (m *Manager) Retain(now time.Time) {

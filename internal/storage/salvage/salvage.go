@@ -214,10 +214,10 @@ func (s *Store) List(dir string) ([]Copy, error) {
 }
 
 // Expire deletes the copies in a log directory that are older than Retention.
-func (s *Store) Expire(dir string) error {
+func (s *Store) Expire(dir string, now time.Time) error {
 	copies, err := s.List(dir)
 	for _, c := range copies {
-		if !c.WholeLog && s.Clock.Now().Sub(c.Time) > Retention {
+		if !c.WholeLog && now.Sub(c.Time) > Retention {
 			s.Logger.Info("deleting an expired copy of truncated or damaged records", "dir", c.Path)
 			err = errors.Join(err, s.FS.RemoveAll(c.Path))
 		}

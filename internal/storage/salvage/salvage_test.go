@@ -62,11 +62,11 @@ func TestCopiesAreExactBoundedAndExpire(t *testing.T) {
 	}
 	keep(2, 10)
 	now.Advance(Retention)
-	check(t, restart().Expire("/d"))
+	check(t, restart().Expire("/d", restart().Clock.Now()))
 	keep(3, 5)
 	keep(4, 4)
 	now.Advance(time.Second)
-	check(t, restart().Expire("/d"))
+	check(t, restart().Expire("/d", restart().Clock.Now()))
 	keep(5, 10)
 	if copies, err := restart().List("/d"); err != nil || len(copies) != 3 {
 		t.Errorf("copies: %+v, %v", copies, err)
