@@ -156,7 +156,7 @@ func (l *Log) writeLocked(in *incoming) error {
 	if err := l.applyLocked(in.bytes, seg); err != nil {
 		return l.undoAppendLocked(in, err)
 	}
-	l.assignEpochs(in.bytes)
+	l.assignEpochs(in.bytes, v.logEnd)
 	v.logEnd = in.last + 1
 	v.activeEnd = seg.Size()
 	l.updateUnstableLocked()
@@ -185,14 +185,14 @@ func (l *Log) undoAppendLocked(in *incoming, cause error) error {
 	return l.diskLocked("append", cause)
 }
 
-// assignEpochs notes the leader epochs of the batches.
-func (l *Log) assignEpochs(b []byte) {
+// assignEpochs notes the leader epochs of the batches, which follow offset next-1.
+func (l *Log) assignEpochs(b []byte, next int64) {
 	for len(b) > 0 {
 		e, rest, err := batch.NextEntry(b)
 		if err != nil {
 			invariant.Check(false, "%s: batches that were scanned cannot be split: %v", l.name, err)
 		}
-		l.noteEpoch(e)
-		b = rest
+		l.noteEpoch(e, next)
+		b, next = rest, e.LastOffset()+1
 	}
 }

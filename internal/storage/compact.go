@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"weir/internal/storage/epoch"
 	"weir/internal/storage/segment"
 )
 
@@ -92,6 +93,12 @@ func (c *Compaction) LastRecords() map[int64]LastRecord {
 	}
 	return out
 }
+
+// Fetched returns the offset from which tombstones and markers must stay; see Replica.
+func (c *Compaction) Fetched() int64 { return c.l.currentReplica().Fetched() }
+
+// Epochs returns the log's leader epochs.
+func (c *Compaction) Epochs() []epoch.Entry { return c.l.Epochs() }
 
 // Aborted lists the aborted transactions that overlap the offsets from (inclusive) to upTo (exclusive).
 func (c *Compaction) Aborted(from, upTo int64) ([]segment.AbortedTxn, error) {

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"weir/internal/protocol/batch"
 	"weir/internal/storage/epoch"
 )
 
@@ -24,5 +25,21 @@ func (l *Log) EndOffsetForEpoch(epoch int32) EpochEnd {
 // EpochAt is the leader epoch of the record at offset.
 func (l *Log) EpochAt(offset int64) (int32, bool) { return l.epochs.At(offset) }
 
-// Epochs are the known leader epochs, in order.
-func (l *Log) Epochs() []epoch.Entry { return l.epochs.Entries() }
+// Epochs are the known leader epochs from the log start on, in order.
+func (l *Log) Epochs() []epoch.Entry { return l.epochs.From(l.LogStart()) }
+
+// trimEpochs forgets the epochs of deleted records, except the last record's. A follower that ends at the log start shares
+// no other record with this log, so only that epoch shows whether it has diverged.
+func (l *Log) trimEpochs(logStart int64) { l.epochs.TruncateFromStart(logStart - 1) }
+
+// noteEpoch notes the leader epoch of a batch. from is the offset after the previous batch. A new epoch may have begun anywhere
+// in a gap before the batch, so it gets the whole gap: a follower may then truncate too much, but never too little.
+func (l *Log) noteEpoch(e batch.Entry, from int64) {
+	b, ok := e.Batch()
+	if !ok || b.LeaderEpoch() < 0 {
+		return
+	}
+	if last, known := l.epochs.Latest(); !known || last.Epoch != b.LeaderEpoch() {
+		l.epochs.Assign(b.LeaderEpoch(), min(from, b.BaseOffset()))
+	}
+}

@@ -47,7 +47,7 @@ func (l *Log) FindRemovedSegments(recorded Extent, cleaned int64) error {
 		return nil
 	}
 	var missing []int64
-	if _, hadEarlier := l.epochs.At(v.logStart - 1); hadEarlier && l.StoredLogStart() < v.logStart {
+	if _, hadEarlier := l.epochs.At(v.logStart - 2); hadEarlier && l.StoredLogStart() < v.logStart {
 		missing = append(missing, l.StoredLogStart())
 	}
 	for i, s := range v.segments[:len(v.segments)-1] {

@@ -58,5 +58,5 @@ func (ld *loader) listedButAbsent() []int64 {
 // epochsBeginBelow reports whether the epoch file, which retention shortens, reaches below offset.
 func (ld *loader) epochsBeginBelow(offset int64) bool {
 	entries, err := checkpoint.ReadEpochs(ld.l.fs, filepath.Join(ld.o.Dir, checkpoint.LeaderEpochFile))
-	return err == nil && len(entries) > 0 && entries[0].StartOffset < offset // loadEpochs reports the error
+	return err == nil && len(entries) > 0 && entries[0].StartOffset < offset-1 // loadEpochs reports the error
 }

@@ -70,6 +70,7 @@ type Log struct {
 		view           view // the working copy; publish makes it visible
 
 		producers *producer.State
+		replica   Replica // nil until SetReplica
 		snapshots snapshotFiles
 		jitterMs  int64  // taken off segment.ms of the active segment
 		aborts    uint64 // truncations and calls of AbortCompaction so far, see Compaction
@@ -269,10 +270,10 @@ func (l *Log) setLogStartLocked(offset int64) (bool, error) {
 		return false, nil
 	}
 	v.logStart = offset
-	l.epochs.TruncateFromStart(offset)
 	l.mu.producers.Release(offset)
 	l.updateUnstableLocked()
 	l.publishLocked()
+	l.trimEpochs(offset) // afterwards, so that a reader of the trimmed epochs also sees the new log start
 	return true, nil
 }
 

@@ -32,6 +32,6 @@ func (l *Log) ConfirmLocal() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.inferred.Swap(nil) != nil {
-		l.epochs.TruncateFromStart(l.mu.view.logStart)
+		l.trimEpochs(l.mu.view.logStart)
 	}
 }

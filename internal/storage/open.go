@@ -274,10 +274,10 @@ func (ld *loader) finish(end int64, rebuildEpochs bool) error {
 	}
 	l.epochs.TruncateFromEnd(end)
 	if ld.o.MaybeTiered && v.logStart > ld.o.LogStart {
-		_, hadEarlier := l.epochs.At(v.logStart - 1)
+		_, hadEarlier := l.epochs.At(v.logStart - 2) // trimEpochs keeps one offset
 		l.inferred.Store(&inferredStart{offset: v.logStart, checkpointed: ld.o.LogStart, lost: hadEarlier && ld.o.HadCleanShutdown})
 	} else {
-		l.epochs.TruncateFromStart(v.logStart)
+		l.trimEpochs(v.logStart)
 	}
 	if err := ld.finishProducers(end); err != nil {
 		return err
@@ -306,12 +306,14 @@ func (ld *loader) finishProducers(end int64) error {
 // scanEpochs makes the epochs anew from every batch.
 func (ld *loader) scanEpochs() error {
 	ld.l.epochs.Clear()
+	next := ld.segments[0].BaseOffset()
 	for _, s := range ld.segments {
 		for e, err := range s.Batches(0, s.Size()) {
 			if err != nil {
 				return ld.l.segmentError(ld.o.Dir, "open", s, s.BaseOffset(), err)
 			}
-			ld.l.noteEpoch(e.Entry)
+			ld.l.noteEpoch(e.Entry, next)
+			next = e.LastOffset() + 1
 		}
 	}
 	ld.l.epochs.Touch()

@@ -83,10 +83,10 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 		if err := ld.checkBaseOffset(e, next); err != nil {
 			return err
 		}
-		next = e.LastOffset() + 1
 		if unsafe {
-			l.agreeOnEpoch(e.Entry)
+			l.agreeOnEpoch(e.Entry, next)
 		}
+		next = e.LastOffset() + 1
 		return l.replayOne(e.Entry, s)
 	}
 	size := s.Size()
@@ -190,7 +190,7 @@ func (ld *loader) dropFrom(i int) error {
 // agreeOnEpoch makes the epochs agree with one batch of a log that an unclean
 // stop has left. What the file tells stays where it is not refuted: compaction
 // may have removed the record that an epoch begins with.
-func (l *Log) agreeOnEpoch(e batch.Entry) {
+func (l *Log) agreeOnEpoch(e batch.Entry, from int64) {
 	b, ok := e.Batch()
 	if !ok || b.LeaderEpoch() < 0 {
 		return
@@ -199,20 +199,9 @@ func (l *Log) agreeOnEpoch(e batch.Entry) {
 	last, _ := l.epochs.At(b.LastOffset())
 	if !known || first != b.LeaderEpoch() || last != b.LeaderEpoch() {
 		l.epochs.TruncateFromEnd(b.BaseOffset())
-		l.noteEpoch(e)
+		l.noteEpoch(e, from)
 		if b.LeaderEpoch() > l.recoveredEpoch.Epoch {
 			l.recoveredEpoch.Epoch, l.recoveredEpoch.StartOffset = b.LeaderEpoch(), b.BaseOffset()
 		}
-	}
-}
-
-// noteEpoch notes the leader epoch of one batch.
-func (l *Log) noteEpoch(e batch.Entry) {
-	b, ok := e.Batch()
-	if !ok || b.LeaderEpoch() < 0 {
-		return
-	}
-	if last, known := l.epochs.Latest(); !known || last.Epoch != b.LeaderEpoch() {
-		l.epochs.Assign(b.LeaderEpoch(), b.BaseOffset())
 	}
 }

@@ -39,8 +39,9 @@ func (ld *loader) resume() (bool, error) {
 			if err := ld.checkBaseOffset(e, expected); err != nil {
 				return err
 			}
+			from := expected
 			expected = e.LastOffset() + 1
-			return ld.visitResumed(e)
+			return ld.visitResumed(e, from)
 		}
 		if next, err = s.Resume(visit); err != nil {
 			return ld.notResumed(err)
@@ -55,11 +56,11 @@ func (ld *loader) resume() (bool, error) {
 	return true, nil
 }
 
-func (ld *loader) visitResumed(e segment.Entry) error {
+func (ld *loader) visitResumed(e segment.Entry, from int64) error {
 	if b, ok := e.Batch(); ok && (b.IsControl() || b.IsTransactional()) {
 		return errControl
 	}
-	ld.l.agreeOnEpoch(e.Entry)
+	ld.l.agreeOnEpoch(e.Entry, from)
 	return ld.l.replayOne(e.Entry, nil)
 }
 

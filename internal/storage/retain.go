@@ -35,10 +35,11 @@ func (d *doomed) paths(dir string) []string {
 // goes. It returns the number of segments; their files are renamed now and
 // deleted by Tick later.
 func (l *Log) Retain(now time.Time) (int, error) {
+	follows := l.currentReplica().Follows()
 	// Segments remember their age, so a first pass without the lock keeps appends from waiting for the reads.
 	// A read that fails is repeated, and reported, below.
 	if v := l.view.Load(); v.gone == nil {
-		_, _, _ = v.planRetention(l.cfg.Load(), now.UnixMilli())
+		_, _, _ = v.planRetention(l.cfg.Load(), now.UnixMilli(), follows)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -49,7 +50,7 @@ func (l *Log) Retain(now time.Time) (int, error) {
 	if l.mu.retentionDue = l.mu.retentionPaused; l.mu.retentionDue {
 		return 0, nil
 	}
-	plan, unreadable, err := v.planRetention(l.cfg.Load(), now.UnixMilli())
+	plan, unreadable, err := v.planRetention(l.cfg.Load(), now.UnixMilli(), follows)
 	if err != nil {
 		err = l.segmentError(l.Dir(), "retention", unreadable, unreadable.BaseOffset(), err)
 	}
@@ -83,7 +84,7 @@ type retentionPlan struct{ belowStart, overSize, expired int }
 func (p retentionPlan) total() int { return p.belowStart + p.overSize + p.expired }
 
 // planRetention changes nothing. If a segment's age cannot be read, it returns that segment and a plan without expired ones.
-func (v *view) planRetention(cfg *config.Topic, nowMs int64) (retentionPlan, *segment.Segment, error) {
+func (v *view) planRetention(cfg *config.Topic, nowMs int64, follows bool) (retentionPlan, *segment.Segment, error) {
 	p := retentionPlan{belowStart: v.floor(v.logStart)}
 	if !cfg.CleanupDelete || cfg.CleanupSuspended {
 		return p, nil, nil
@@ -100,7 +101,8 @@ func (v *view) planRetention(cfg *config.Topic, nowMs int64) (retentionPlan, *se
 		}
 		p.overSize = first - p.belowStart
 	}
-	if cfg.RetentionMs >= 0 {
+	// A follower leaves age to its leader, whose log start it takes over. Its own clock then cannot cost it a record.
+	if cfg.RetentionMs >= 0 && (!follows || v.logStart == v.logEnd) {
 		for _, s := range v.segments[p.total():committed] {
 			old, err := segmentExpired(s, nowMs, cfg.RetentionMs)
 			if err != nil {

@@ -247,6 +247,17 @@ func (l *Leader) LowWatermark(brokers Brokers) int64 {
 	return low
 }
 
+// SlowestFetch returns the lowest log end among the leader and the followers that have fetched in this epoch, alive or not.
+func (l *Leader) SlowestFetch() int64 {
+	slowest := l.logEnd
+	for _, p := range l.followers {
+		if p.end >= 0 {
+			slowest = min(slowest, p.end)
+		}
+	}
+	return slowest
+}
+
 // advance moves the high watermark to the smallest log end of the maximal ISR
 // and the candidates, as far as the ISR is large enough. It never moves back.
 func (l *Leader) advance() bool {

@@ -60,10 +60,8 @@ func (r *Replica) following(leaderEpoch int32, f func(*storage.Log) error) (at P
 // role has changed since; storage errors.
 func (r *Replica) AppendAsFollower(q FollowerAppend) (Place, error) {
 	return r.following(q.LeaderEpoch, func(log *storage.Log) error {
-		if mayHaveDiverged(log, q) {
-			if err := log.RestartAt(q.LogStart); err != nil {
-				return err
-			}
+		if r.mayLackDeletions(log, q) {
+			return r.refetch(log, q.LogStart)
 		}
 		logStart := max(q.LogStart, log.LogStart())
 		err := r.appendFetched(log, q)
@@ -75,6 +73,7 @@ func (r *Replica) AppendAsFollower(q FollowerAppend) (Place, error) {
 		if err != nil {
 			return err
 		}
+		r.noteCaughtUp(log, q)
 		before := log.Offsets()
 		if hw := min(q.HighWatermark, before.LogEnd); hw > before.HighWatermark {
 			log.SetHighWatermark(hw)
@@ -87,16 +86,6 @@ func (r *Replica) AppendAsFollower(q FollowerAppend) (Place, error) {
 		r.notify(Readable)
 		return nil
 	})
-}
-
-// mayHaveDiverged reports whether the log ends where the leader's starts, with records of an earlier leader that may never have been
-// committed. The leader has deleted the epochs that would tell. Raising the log start would hide these records only until a crash.
-func mayHaveDiverged(log *storage.Log, q FollowerAppend) bool {
-	if o := log.Offsets(); o.LogEnd != q.LogStart || o.HighWatermark == o.LogEnd {
-		return false
-	}
-	epoch, known := log.LatestEpoch()
-	return !known || epoch < q.LeaderEpoch
 }
 
 // startsInsideBatch reports whether an append failed because the log ends inside the batch and holds nothing at or above
@@ -164,13 +153,14 @@ func (r *Replica) TruncateToLeader(leaderEpoch int32, end storage.EpochEnd, lead
 				to = min(to, end.EndOffset)
 			}
 		}
-		if err := r.truncate(log, to); err != nil {
-			return err
-		}
-		if log.LogEnd() == leaderStart && log.LogStart() < leaderStart { // the logs may have diverged earlier; see mayHaveDiverged
+		// Apache Kafka forgets the epochs below its log start, so logs that differ there may have diverged earlier.
+		if to < leaderStart || to == leaderStart && to < log.LogEnd() && log.LogStart() < to {
+			if err := r.keep(log, to); err != nil {
+				return err
+			}
 			return log.RestartAt(leaderStart)
 		}
-		return nil
+		return r.truncate(log, to)
 	})
 }
 
@@ -187,12 +177,18 @@ func (r *Replica) StartAt(leaderEpoch int32, offset int64) (at Place, lost int64
 	return r.cut(leaderEpoch, func(log *storage.Log) error { return log.RestartAt(offset) })
 }
 
+// keep gives the owner the chance to copy the records from an offset on, which are about to be removed.
+func (r *Replica) keep(log *storage.Log, from int64) error {
+	if r.truncating == nil || max(from, log.LogStart()) >= log.LogEnd() {
+		return nil
+	}
+	return r.truncating(r, from)
+}
+
 // truncate cuts the log once the owner has had the chance to copy what is removed.
 func (r *Replica) truncate(log *storage.Log, to int64) error {
-	if r.truncating != nil && max(to, log.LogStart()) < log.LogEnd() {
-		if err := r.truncating(r, to); err != nil {
-			return err
-		}
+	if err := r.keep(log, to); err != nil {
+		return err
 	}
 	_, err := log.Truncate(to)
 	return err
@@ -206,7 +202,10 @@ func (r *Replica) cut(leaderEpoch int32, f func(*storage.Log) error) (at Place, 
 			return err
 		}
 		lost = max(hw-log.LogEnd(), 0)
-		r.notify(Readable)
+		defer r.notify(Readable)
+		if lost > 0 && log.Config().CleanupCompact { // the lost records may have replaced values that the leader still has
+			return r.refetch(log, log.LogStart())
+		}
 		return nil
 	})
 	return at, lost, err

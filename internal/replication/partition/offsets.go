@@ -107,7 +107,8 @@ func (r *Replica) EndOffsetForEpoch(currentEpoch, epoch int32) (storage.EpochEnd
 	if err := r.CheckEpoch(currentEpoch); err != nil {
 		return storage.EpochEnd{Epoch: None, EndOffset: -1}, err
 	}
-	return r.Log().EndOffsetForEpoch(epoch), nil
+	log := r.Log()
+	return hideDeleted(log.EndOffsetForEpoch(epoch), epoch, log.LogStart()), nil
 }
 
 // DeleteRecords moves the log start offset to before, and returns what it is

@@ -93,10 +93,12 @@ func (r *Replica) Read(q ReadRequest) (Read, error) {
 }
 
 func (r *Replica) readLog(log *storage.Log, q ReadRequest) (Read, error) {
+	// The epochs come first: if a deletion has trimmed them, the offsets then show its log start.
+	end := log.EndOffsetForEpoch(q.LastFetchedEpoch)
 	o := log.Offsets()
 	out := Read{HighWatermark: o.HighWatermark, LastStable: o.LastStable, LogStart: o.LogStart, LogEnd: o.LogEnd}
 	if q.LastFetchedEpoch != None {
-		end, diverged, err := r.diverges(log, q, o)
+		end, diverged, err := r.diverges(log, q, end, o)
 		if err != nil {
 			return Read{}, err
 		}
@@ -131,14 +133,33 @@ func (r *Replica) readLog(log *storage.Log, q ReadRequest) (Read, error) {
 	return out, nil
 }
 
-// diverges compares the reader's last epoch with this log.
-func (r *Replica) diverges(log *storage.Log, q ReadRequest, o storage.Offsets) (storage.EpochEnd, bool, error) {
-	end := log.EndOffsetForEpoch(q.LastFetchedEpoch)
+// diverges compares the reader's last epoch with this log, in which it has the given end.
+func (r *Replica) diverges(log *storage.Log, q ReadRequest, end storage.EpochEnd, o storage.Offsets) (storage.EpochEnd, bool, error) {
 	if end.Epoch == None || end.EndOffset < 0 {
 		// Kafka answers OFFSET_OUT_OF_RANGE: the log was truncated below what the reader knows.
 		return end, false, &storage.OutOfRangeError{Name: r.String(), Offset: q.Offset, Start: o.LogStart, End: o.LogEnd}
 	}
+	if q.Isolation != ReadLogEnd {
+		end = hideDeleted(end, q.LastFetchedEpoch, o.LogStart)
+	} else if end.EndOffset == o.LogStart && o.LogStart > 0 && !knowsEpoch(log, end.Epoch) {
+		end.EndOffset-- // this log was emptied, and cannot confirm the follower's last record
+	}
 	return end, end.Epoch < q.LastFetchedEpoch || end.EndOffset < q.Offset, nil
+}
+
+// knowsEpoch reports whether an epoch that ends at the log start is one that the log has had.
+func knowsEpoch(log *storage.Log, epoch int32) bool {
+	latest, _ := log.LatestEpoch()
+	_, known := log.EpochAt(log.LogStart() - 1)
+	return known || epoch == latest
+}
+
+// hideDeleted returns the end of an epoch as clients expect it: every epoch without records ends at the log start.
+func hideDeleted(end storage.EpochEnd, asked int32, logStart int64) storage.EpochEnd {
+	if end.EndOffset >= 0 && end.EndOffset <= logStart && logStart > 0 {
+		return storage.EpochEnd{Epoch: asked, EndOffset: logStart}
+	}
+	return end
 }
 
 // Fetched notes a follower's fetch; see isr.Leader.Fetched. It is called after

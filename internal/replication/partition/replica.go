@@ -91,6 +91,8 @@ type Replica struct {
 
 	truncating func(*Replica, int64) error
 	announced  atomic.Pointer[announced] // see checkHole
+	// protectedIn is the leader epoch whose leader keeps every tombstone and marker that this follower lacks; see stale.go.
+	protectedIn atomic.Int32
 
 	// Whether replication throttles hold for this replica, as leader and as follower.
 	throttledLeader, throttledFollower atomic.Bool
@@ -147,7 +149,9 @@ func New(o Options) *Replica {
 		clock: o.Clock, buffers: o.Buffers, failed: o.Failed, due: o.Due, truncating: o.Truncating,
 	}
 	r.log.Store(o.Log)
+	r.protectedIn.Store(None)
 	r.status.Store(&Status{Leader: None, LeaderEpoch: None, PartitionEpoch: None})
+	o.Log.SetReplica(logOwner{r})
 	return r
 }
 
@@ -260,6 +264,7 @@ func (r *Replica) SwapLog(promote func(old *storage.Log) (*storage.Log, error)) 
 	invariant.Check(next.LogEnd() == r.Log().LogEnd(), "%s: swapping a log that ends at %d for one that ends at %d", r, r.Log().LogEnd(), next.LogEnd())
 	next.SetHighWatermark(r.Log().HighWatermark())
 	next.SetConfig(r.Log().Config())
+	next.SetReplica(logOwner{r})
 	if s := r.status.Load(); s.Leading { // no batch may have told the copy of this epoch yet
 		next.AssignEpoch(s.LeaderEpoch, s.EpochStart)
 	}

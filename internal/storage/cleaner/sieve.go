@@ -1,10 +1,13 @@
 package cleaner
 
 import (
+	"cmp"
 	"math"
+	"slices"
 
 	"weir/internal/protocol/batch"
 	"weir/internal/storage"
+	"weir/internal/storage/epoch"
 )
 
 // sieve decides what stays. Its fields are fixed once a run has learned its keys, and its methods are README.md's tables.
@@ -13,6 +16,8 @@ type sieve struct {
 	frontier, limit    int64
 	newest             *offsetMap
 	producers          map[int64]storage.LastRecord
+	fetched            int64 // no delete horizon passes from this offset on
+	epochs             []epoch.Entry
 }
 
 // traits is what the rules for a record need to know about its batch.
@@ -32,10 +37,11 @@ const (
 )
 
 func (s *sieve) traits(e batch.Entry, r role, oldSegment bool) traits {
+	fetched := e.LastOffset() < s.fetched
 	if b, v2 := e.Batch(); v2 {
-		return traits{role: r, horizonPassed: b.HasDeleteHorizon() && b.BaseTimestamp() <= s.nowMs}
+		return traits{role: r, horizonPassed: fetched && b.HasDeleteHorizon() && b.BaseTimestamp() <= s.nowMs}
 	}
-	return traits{role: r, messageSet: true, horizonPassed: oldSegment}
+	return traits{role: r, messageSet: true, horizonPassed: fetched && oldSegment}
 }
 
 // fate decides about a record. The first matching case wins.
@@ -69,7 +75,7 @@ func (s *sieve) keepsHeader(e batch.Entry) bool {
 	}
 	p, known := s.producers[b.ProducerID()]
 	switch {
-	case b.LastOffset() == s.limit-1:
+	case b.LastOffset() == s.limit-1, s.changesEpochAt(b.BaseOffset()), s.changesEpochAt(b.LastOffset() + 1):
 		return true
 	case !known:
 		return false
@@ -77,6 +83,13 @@ func (s *sieve) keepsHeader(e batch.Entry) bool {
 		return b.LastOffset() == p.LastDataOffset
 	}
 	return b.IsControl() && b.ProducerEpoch() == p.Epoch
+}
+
+// changesEpochAt reports whether one leader epoch ends and the next begins at an offset. A replica that copies the log learns
+// such places only from the batches on both sides.
+func (s *sieve) changesEpochAt(offset int64) bool {
+	i, found := slices.BinarySearchFunc(s.epochs, offset, func(e epoch.Entry, o int64) int { return cmp.Compare(e.StartOffset, o) })
+	return found && i > 0
 }
 
 // horizon returns the delete horizon for batches that get one in this run.

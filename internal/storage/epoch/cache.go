@@ -135,17 +135,25 @@ func (c *Cache) TruncateFromEnd(end int64) {
 func (c *Cache) TruncateFromStart(start int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	e := c.mu.entries
-	n := 0
-	for n < len(e) && e[n].StartOffset <= start {
-		n++
+	if e := c.mu.entries; len(e) > 0 && e[0].StartOffset < start {
+		c.mu.entries = from(e, start)
+		c.mu.version++
 	}
-	if n == 0 || n == 1 && e[0].StartOffset == start {
-		return
+}
+
+// From returns a copy of the entries as TruncateFromStart would leave them.
+func (c *Cache) From(start int64) []Entry {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return from(c.mu.entries, start)
+}
+
+func from(entries []Entry, start int64) []Entry {
+	i, found := slices.BinarySearchFunc(entries, start, byStart)
+	if found || i == 0 {
+		return slices.Clone(entries[i:])
 	}
-	kept := append([]Entry{{e[n-1].Epoch, start}}, e[n:]...)
-	c.mu.entries = kept
-	c.mu.version++
+	return append([]Entry{{entries[i-1].Epoch, start}}, entries[i:]...)
 }
 
 // Clear forgets everything.
