@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
-
-	"golang.org/x/sync/errgroup"
+	"slices"
+	"strings"
 
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
@@ -156,9 +156,10 @@ func (s *Set) Close(brokerEpoch int64) error {
 	doomed := s.doomed
 	s.mu.Unlock()
 
-	var g errgroup.Group
+	g := s.dirGroup()
 	results := make([]error, len(live))
 	for i, d := range live {
+		slices.SortFunc(byDir[d], func(a, b *storage.Log) int { return strings.Compare(a.Dir(), b.Dir()) })
 		g.Go(func() error {
 			results[i] = s.closeDir(d, byDir[d], brokerEpoch, broken[d])
 			return nil

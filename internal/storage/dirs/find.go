@@ -8,8 +8,6 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"golang.org/x/sync/errgroup"
-
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
 )
@@ -50,7 +48,7 @@ type found struct {
 // that is not open yet is Loading.
 func (s *Set) Find() (slow bool) {
 	cleanEpoch := s.PreviousBrokerEpoch()
-	var g errgroup.Group
+	g := s.dirGroup()
 	all := make([]*loading, len(s.Dirs()))
 	for i, d := range s.Dirs() {
 		g.Go(func() error {

@@ -38,7 +38,7 @@ func (s *Set) Load(ctx context.Context) error {
 	s.mu.Lock()
 	loads := s.loads
 	s.mu.Unlock()
-	var g errgroup.Group
+	g := s.dirGroup()
 	for _, l := range loads {
 		g.Go(func() error {
 			err := l.openAll(ctx)

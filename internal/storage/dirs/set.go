@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"sync"
 
+	"golang.org/x/sync/errgroup"
+
 	"weir/internal/base/clock"
 	"weir/internal/base/vfs"
 	"weir/internal/protocol/uuid"
@@ -27,10 +29,12 @@ type Options struct {
 	NodeID      int32
 	// RecoveryThreads is num.recovery.threads.per.data.dir; less than 1 is 1.
 	RecoveryThreads int
-	Cordoned        []string // cordoned.log.dirs
-	Clock           clock.Clock
-	Rand            io.Reader // for ids and unique names; the Set calls it from one goroutine at a time
-	Logger          *slog.Logger
+	// Sequential loads and closes one directory after another, so that a simulation replays exactly.
+	Sequential bool
+	Cordoned   []string // cordoned.log.dirs
+	Clock      clock.Clock
+	Rand       io.Reader // for ids and unique names; the Set calls it from one goroutine at a time
+	Logger     *slog.Logger
 	// Log gives the options that a partition's log is opened with. The Set itself fills in FS, Dir, Topic, Partition,
 	// RecoveryPoint, LogStart, HadCleanShutdown, Clock, Logger, Lowered and Progress.
 	Log func(p checkpoint.TopicPartition) storage.Options
@@ -100,6 +104,15 @@ type Set struct {
 	closed   bool
 	// cleanEpoch is the broker epoch in the clean-shutdown markers that Find consumed, or -1.
 	cleanEpoch int64
+}
+
+// dirGroup returns a group that runs one function for each directory.
+func (s *Set) dirGroup() *errgroup.Group {
+	g := new(errgroup.Group)
+	if s.o.Sequential {
+		g.SetLimit(1)
+	}
+	return g
 }
 
 // oneAtATime lets goroutines share a reader.
