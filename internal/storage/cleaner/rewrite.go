@@ -26,7 +26,7 @@ func newRewriter(r *run, sources []source, aborts abortList) *rewriter {
 		run: r, roles: newRoles(aborts), oldUntilMs: oldUntilMs(sources, r.plan.dirty, r.topic.DeleteRetentionMs),
 		sieve: sieve{
 			nowMs: r.nowMs, retentionMs: r.topic.DeleteRetentionMs, frontier: r.end, limit: r.plan.upper,
-			newest: r.offsets, producers: r.c.LastRecords(), fetched: r.c.Fetched(), epochs: r.c.Epochs(),
+			newest: r.offsets, producers: r.c.LastRecords(), dirty: r.plan.dirty, fetched: r.c.Fetched(), epochs: r.c.Epochs(),
 		},
 		pending: make([]byte, 0, min(int64(max(r.cfg.IOBufferBytes, 0))+paceBytes, r.plan.cleanBytes+r.plan.cleanableBytes)),
 	}

@@ -12,12 +12,12 @@ import (
 
 // sieve decides what stays. Its fields are fixed once a run has learned its keys, and its methods are README.md's tables.
 type sieve struct {
-	nowMs, retentionMs int64 // retentionMs is delete.retention.ms
-	frontier, limit    int64
-	newest             *offsetMap
-	producers          map[int64]storage.LastRecord
-	fetched            int64 // no delete horizon passes from this offset on
-	epochs             []epoch.Entry
+	nowMs, retentionMs     int64 // retentionMs is delete.retention.ms
+	dirty, frontier, limit int64
+	newest                 *offsetMap
+	producers              map[int64]storage.LastRecord
+	fetched                int64 // no delete horizon passes from this offset on
+	epochs                 []epoch.Entry
 }
 
 // traits is what the rules for a record need to know about its batch.
@@ -39,7 +39,9 @@ const (
 func (s *sieve) traits(e batch.Entry, r role, oldSegment bool) traits {
 	fetched := e.LastOffset() < s.fetched
 	if b, v2 := e.Batch(); v2 {
-		return traits{role: r, horizonPassed: fetched && b.HasDeleteHorizon() && b.BaseTimestamp() <= s.nowMs}
+		// In the dirty range, a follower that begins during this run may still read the values that a tombstone deletes.
+		settled := fetched && e.LastOffset() < s.dirty
+		return traits{role: r, horizonPassed: settled && b.HasDeleteHorizon() && b.BaseTimestamp() <= s.nowMs}
 	}
 	return traits{role: r, messageSet: true, horizonPassed: fetched && oldSegment}
 }
