@@ -274,6 +274,10 @@ func (f *fetcher) do(a follower.Action) {
 		at, err = p.replica.AppendAsFollower(partition.FollowerAppend{
 			Records: a.Records, LeaderEpoch: a.LeaderEpoch, HighWatermark: a.HighWatermark, LogStart: a.LogStart,
 		})
+		if err == nil && at.Offset < end {
+			f.m.o.Logger.Warn("fetching the whole log again: compaction on the leader may have removed deletions that this replica lacks",
+				"partition", p.replica.String(), "leader", f.key.leader, "log end", end, "from", at.Offset)
+		}
 		inSync := err == nil && at.Offset >= a.HighWatermark
 		if inSync && !p.inSync {
 			f.m.caughtUp(p.replica)
