@@ -22,6 +22,7 @@ import (
 
 	"weir/internal/api"
 	"weir/internal/base/clock"
+	"weir/internal/base/clockguard"
 	"weir/internal/base/loggers"
 	"weir/internal/base/vfs"
 	"weir/internal/config"
@@ -88,19 +89,21 @@ type Broker struct {
 	shareState *sharestore.Coordinator
 	delivery   *delivery.Manager
 
-	lifecycle *lifecycle.Lifecycle
-	liveness  *liveness.Watch
-	silence   *silenceMonitor
-	watchdog  *watchdog.Watchdog
-	clients   *network.Server
-	control   *network.Server
-	metrics   *metrics.Server
-	quotas    *clients.Quotas
-	peers     peers
-	tls       tlsSources
-	logins    logins
-	counters  counters
-	telemetry clientTelemetry
+	lifecycle  *lifecycle.Lifecycle
+	liveness   *liveness.Watch
+	silence    *silenceMonitor
+	watchdog   *watchdog.Watchdog
+	clockGuard *clockguard.Guard
+	maxSkew    maxSkew
+	clients    *network.Server
+	control    *network.Server
+	metrics    *metrics.Server
+	quotas     *clients.Quotas
+	peers      peers
+	tls        tlsSources
+	logins     logins
+	counters   counters
+	telemetry  clientTelemetry
 
 	authorizer *authorizer        // nil without authorizer.class.name
 	zooKeeper  *zooKeeperListener // nil without weir.zookeeper.listener
@@ -131,6 +134,7 @@ func (b *Broker) start(ctx context.Context) error {
 	if err := b.refuseUnsupportedData(); err != nil {
 		return err
 	}
+	b.openClockGuard()
 	disks := b.observeDisks()
 	previousEpoch, err := b.openDirs(ctx)
 	if err != nil {
@@ -216,6 +220,7 @@ func (b *Broker) run() {
 	b.parts.Go(func() error { return b.quorum.Run(run) })
 	b.parts.Go(func() error { return b.silence.run(run) })
 	b.parts.Go(func() error { return b.recover(run) })
+	b.parts.Go(func() error { return b.watchClock(run) })
 	b.parts.Go(func() error { return b.dirs.Watch(run) })
 	b.parts.Go(func() error { return b.tls.watch(run, b.clock) })
 	b.parts.Go(func() error {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 
+	"weir/internal/base/clockguard"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 )
@@ -33,6 +34,7 @@ func (d dynamic) Apply(img *image.Image, delta *image.Delta) {
 	d.b.logins.mu.Unlock()
 	d.b.updateTLS(eff)
 	d.b.limit(eff)
+	d.b.maxSkew.set(eff.Long(clockguard.MaxSkewKey))
 	d.b.dirs.SetCordoned(eff.List("cordoned.log.dirs"))
 	if d.b.cleaner != nil {
 		d.b.cleaner.Wake()

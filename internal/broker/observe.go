@@ -41,6 +41,7 @@ func (b *Broker) openMetrics() error {
 	}
 	b.observeBalancer(r)
 	b.observeQuorum(r)
+	b.observeClock(r)
 	r.RegisterRaft(b.raftMetrics)
 	r.RegisterProcess()
 	for _, s := range b.servers() {

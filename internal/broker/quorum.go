@@ -47,7 +47,7 @@ func (b *Broker) openQuorum() error {
 	b.metalog, err = metalog.Open(metalog.Options{
 		FS: b.o.FS, Dir: meta.Path, Self: kraft.Replica{ID: n.NodeID, Dir: meta.ID},
 		Endpoints: ControllerEndpoints(n), Voters: voters, Timeouts: timeouts(s), Limits: metadataLimits(s),
-		Clock: b.clock, Rand: rng.System(), Logger: b.log(loggers.Controller), Transport: b.transport,
+		Clock: b.clock, Rand: rng.System(), Logger: b.log(loggers.Controller), Transport: b.transport, DeletionTime: b.clockGuard.DeletionTime,
 	})
 	if err != nil {
 		return fmt.Errorf("metadata log in %s: %w", filepath.Join(meta.Path, metalog.PartitionDir), err)
@@ -78,7 +78,7 @@ func (b *Broker) openQuorum() error {
 		o.AskBroker = b.askBroker
 	}
 	b.quotas = b.newQuotas()
-	o.Contacts, o.Quotas = b.silence, b.quotas
+	o.Contacts, o.Quotas, o.ClockGuard = b.silence, b.quotas, b.clockGuard
 	b.quorum = quorum.New(o)
 	b.quorum.Subscribe(quotaUpdater{b.quotas, b.logger})
 	b.quorum.Subscribe(b.silence)

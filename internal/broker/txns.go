@@ -36,7 +36,7 @@ func (b *Broker) openTxns() {
 		Write: func(ctx context.Context, q *kmsg.WriteTxnMarkersRequest) *kmsg.WriteTxnMarkersResponse {
 			return b.markers.Write(ctx, q)
 		},
-		Buffers: b.buffers, Clock: b.clock, Logger: b.logger,
+		Buffers: b.buffers, Clock: b.clock, ClockGuard: b.clockGuard, Logger: b.logger,
 	})
 }
 

@@ -85,7 +85,7 @@ delegation.token.expiry.check.interval.ms delegation.token.expiry.time.ms delega
 connection.failed.authentication.delay.ms
 quota.window.num quota.window.size.seconds controller.quota.window.num controller.quota.window.size.seconds
 weir.auto.balance.bytes.per.second weir.auto.balance.dead.broker.timeout.ms weir.auto.balance.delay.ms weir.auto.balance.enable
-weir.disk.timeout.ms weir.dynamic.security.enable weir.scrub.bytes.per.second
+weir.clock.max.skew.ms weir.disk.timeout.ms weir.dynamic.security.enable weir.scrub.bytes.per.second
 weir.fast.failure.detection.enable
 weir.internal.topics.auto.raise weir.metrics.listener weir.truncated.retention.bytes weir.unclean.recovery.timeout.ms
 weir.metrics.offsets.limit weir.metrics.pprof.enable

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/clockguard"
 	"weir/internal/base/hashorder"
 	"weir/internal/base/rng"
 	"weir/internal/coordinator/group"
@@ -40,6 +41,8 @@ type GroupsOptions struct {
 	Clock       clock.Clock
 	Rand        *rng.Source
 	Logger      *slog.Logger
+	// ClockGuard bounds the times by which offsets and groups expire; nil trusts Clock.
+	ClockGuard *clockguard.Guard
 }
 
 // Groups is the group coordinator of this broker: the groups whose partition of
@@ -204,7 +207,7 @@ func (g *Groups) decide(m *member, v groupView, step func(group.Step) group.Resu
 
 // step is the moment of a view.
 func (g *Groups) step(v groupView) group.Step {
-	return group.Step{Now: v.Now, State: v.State, Image: g.image(), NewTopicsAt: g.newTopics.Load()}
+	return group.Step{Now: v.Now, Wall: g.o.ClockGuard.Bounds(), State: v.State, Image: g.image(), NewTopicsAt: g.newTopics.Load()}
 }
 
 // image is the cluster as consumer groups see it.

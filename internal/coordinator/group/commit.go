@@ -36,7 +36,7 @@ func (c *Core) Commit(s Step, q *kmsg.OffsetCommitRequest, to classic.Waiter) Re
 			} else {
 				r.Records = append(r.Records, Record{
 					Producer: noProducer, Delta: int32(len(r.Records)),
-					Offset: &OffsetRecord{Key: OffsetKey{q.Group, TopicPartition{t.Topic, p.Partition}}, Value: commitOf(s.Now, q, t, p)},
+					Offset: &OffsetRecord{Key: OffsetKey{q.Group, TopicPartition{t.Topic, p.Partition}}, Value: commitOf(s.stampTime(), q, t, p)},
 				})
 			}
 			row.Partitions = append(row.Partitions, e)
@@ -281,7 +281,7 @@ func (c *Core) expireOffsets(s Step, g *classic.Group, r *Result) (left bool) {
 	default:
 		return true
 	}
-	now := s.Now.UnixMilli()
+	now := s.Wall.DeletionMs(s.Now)
 	for tp, o := range s.State.Offsets(g.ID) {
 		base := o.CommitMs
 		if fromState {

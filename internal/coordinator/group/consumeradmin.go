@@ -63,7 +63,7 @@ func (c *Core) expireConsumers(s Step, r *Result) (more bool) {
 
 // expireUnread deletes a group's old offsets of topics that it does not read, and reports whether any offsets are left.
 func (c *Core) expireUnread(s Step, id string, g reader, r *Result) (left bool) {
-	now := s.Now.UnixMilli()
+	now := s.Wall.DeletionMs(s.Now)
 	left = len(s.State.unstableIn(id)) > 0
 	for tp, o := range s.State.Offsets(id) {
 		old := now-o.CommitMs >= c.config.Retention.Milliseconds()

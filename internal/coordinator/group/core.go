@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clockguard"
 	"weir/internal/coordinator/deadline"
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/group/consumer"
@@ -78,11 +79,15 @@ func noSoft() soft {
 // Step is the moment at which a method is called.
 type Step struct {
 	Now   time.Time
-	State *State // all that has been appended, committed or not
+	Wall  clockguard.Bounds // for timestamps and expiry
+	State *State            // all that has been appended, committed or not
 	Image *image.Image
 	// NewTopicsAt is the offset of the newest image in which a topic was created.
 	NewTopicsAt int64
 }
+
+// stampTime is the time to store with what expires.
+func (s Step) stampTime() time.Time { return time.UnixMilli(s.Wall.StampMs(s.Now)) }
 
 // Result is what a method decided.
 type Result struct {
@@ -189,7 +194,7 @@ func (c *Core) scheduleExpiry(now time.Time) {
 }
 
 func (c *Core) step(s Step) *classic.Step {
-	return &classic.Step{Now: s.Now, Rand: c.rand, Config: &c.config.Classic, Timers: &c.soft.timers}
+	return &classic.Step{Now: s.Now, Wall: s.Wall, Rand: c.rand, Config: &c.config.Classic, Timers: &c.soft.timers}
 }
 
 // take makes a group's step part of the result.
@@ -278,7 +283,7 @@ func (c *Core) Join(s Step, q *kmsg.JoinGroupRequest, from classic.Client, to cl
 		if q.MemberID != "" {
 			return refuse(q.MemberID, kerr.UnknownMemberID)
 		}
-		g = classic.New(q.Group, s.Now)
+		g = classic.New(q.Group, s.stampTime())
 		c.drop(s, q.Group) // what a deletion that is not committed yet has left
 		c.soft.groups[q.Group] = g
 	}

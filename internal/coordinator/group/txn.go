@@ -33,7 +33,7 @@ func (c *Core) TxnCommit(s Step, q *kmsg.TxnOffsetCommitRequest, guard uint64, t
 			} else if check != nil && check(topicID(s.Image, t.Topic), p.Partition) != nil {
 				return Result{Answers: []classic.Answer{{To: to, Response: TxnCommitRefused(q, kerr.IllegalGeneration)}}}
 			} else {
-				o := &Offset{Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, CommitMs: s.Now.UnixMilli(), ExpireMs: -1}
+				o := &Offset{Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, CommitMs: s.Wall.StampMs(s.Now), ExpireMs: -1}
 				if p.Metadata != nil {
 					o.Metadata = *p.Metadata
 				}

@@ -13,7 +13,7 @@ type start struct {
 func (c *Core) startOf(s Step, t *Txn) time.Time {
 	st, ok := c.soft.starts[t.ID]
 	if !ok || st.ms != t.StartMs {
-		st = start{ms: t.StartMs, at: s.Now.Add(-time.Duration(max(s.ms()-t.StartMs, 0)) * time.Millisecond)}
+		st = start{ms: t.StartMs, at: s.Now.Add(-time.Duration(max(s.Wall.DeletionMs(s.Now)-t.StartMs, 0)) * time.Millisecond)}
 		c.soft.starts[t.ID] = st
 	}
 	return st.at

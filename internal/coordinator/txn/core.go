@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"weir/internal/base/clockguard"
 	"weir/internal/coordinator/deadline"
 )
 
@@ -83,14 +84,15 @@ func (c *Core) Stats() Stats { return c.stats }
 // Step is the moment at which a method is called.
 type Step struct {
 	Now   time.Time
-	State *State // all that has been appended, committed or not
+	Wall  clockguard.Bounds // for timestamps and expiry
+	State *State            // all that has been appended, committed or not
 	// Level is the finalized transaction.version.
 	Level int16
 	// NewID is a producer id that nobody has, -1 when none is at hand.
 	NewID int64
 }
 
-func (s Step) ms() int64 { return s.Now.UnixMilli() }
+func (s Step) ms() int64 { return s.Wall.StampMs(s.Now) }
 
 // Result is what a method decided.
 type Result struct {
@@ -247,7 +249,7 @@ const sweepAtOnce = 1000
 // expire forgets ids that nobody has used for long and that have no open transaction.
 func (c *Core) expire(s Step, r *Result) {
 	for t := range s.State.All() {
-		if !t.Status.complete() || t.UpdateMs > s.ms()-c.config.Expiration.Milliseconds() {
+		if !t.Status.complete() || t.UpdateMs > s.Wall.DeletionMs(s.Now)-c.config.Expiration.Milliseconds() {
 			continue
 		}
 		r.Records = append(r.Records, Record{ID: t.ID})
@@ -419,7 +421,7 @@ func (c *Core) Add(s Step, id string, producerID int64, epoch int16, partitions 
 	}
 	n := *t
 	if t.Status != Ongoing {
-		n.StartMs = s.ms()
+		n.StartMs = s.Now.UnixMilli()
 		c.soft.starts[id] = start{ms: n.StartMs, at: s.Now}
 	}
 	n.Status, n.Partitions, n.UpdateMs, n.Version, n.Previous = Ongoing, t.with(partitions), s.ms(), version, t.ProducerID

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/clockguard"
 	"weir/internal/coordinator"
 	"weir/internal/coordinator/txn"
 	"weir/internal/metadata/image"
@@ -43,6 +44,8 @@ type Options struct {
 	Buffers *batch.Pool
 	Clock   clock.Clock
 	Logger  *slog.Logger
+	// ClockGuard bounds the times by which transactional ids expire; nil trusts Clock.
+	ClockGuard *clockguard.Guard
 }
 
 // Coordinator is the transactional ids whose partition of __transaction_state this
@@ -138,7 +141,9 @@ func (c *Coordinator) decide(m *member, v view, id int64, take func(txn.Step) tx
 }
 
 func (c *Coordinator) step(v view, id int64) txn.Step {
-	return txn.Step{Now: c.o.Clock.Now(), State: v.State, Level: c.o.Image().Features().Level(image.FeatureTransaction), NewID: id}
+	return txn.Step{
+		Now: c.o.Clock.Now(), Wall: c.o.ClockGuard.Bounds(), State: v.State, Level: c.o.Image().Features().Level(image.FeatureTransaction), NewID: id,
+	}
 }
 
 // unused tells that a step had a producer id and did not take it.

@@ -118,6 +118,7 @@ func New(o Options) *Core { return &Core{o: o, soft: newSoft(false)} }
 type Step struct {
 	NowMs      int64
 	WallMs     int64               // since 1970, for times that are stored
+	ClockLagMs int64               // by how much the time for deletions is behind WallMs
 	Principal  principal.Principal // the sender of a delegation token request
 	Rand       Rand
 	Image      *image.Image // all that has been appended, committed or not

@@ -171,7 +171,7 @@ func (c *Core) removeExpiredTokens(s Step, res *Result) {
 			c.soft.nextTokenCheckMs = s.NowMs + nextRoundMs
 			break
 		}
-		if t.Expired(s.WallMs) {
+		if t.Expired(s.WallMs - s.ClockLagMs) {
 			res.Records = append(res.Records, removeToken(t.ID))
 			removed++
 		}

@@ -31,6 +31,8 @@ type Options struct {
 	Rand      *rng.Source // owned by the Log from now on
 	Logger    *slog.Logger
 	Transport Transport // reaches the other replicas; may be nil when there are none
+	// DeletionTime is the time by which snapshots age; nil: that of Clock.
+	DeletionTime func() time.Time
 }
 
 // Limits is the metadata log's share of the settings.

@@ -108,6 +108,9 @@ func (l *Log) expired(ids []kraft.Position, now time.Time) string {
 			l.o.Logger.Warn("old metadata snapshot is unreadable; a newer one replaces it", "err", err)
 			return "it is unreadable"
 		}
+		if l.o.DeletionTime != nil {
+			now = l.o.DeletionTime()
+		}
 		if age := now.UnixMilli() - head.timestampMs; age > lim.RetentionMs {
 			return fmt.Sprintf("its records are %d ms old, metadata.max.retention.ms is %d", age, lim.RetentionMs)
 		}

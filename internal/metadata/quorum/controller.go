@@ -151,6 +151,7 @@ func (n *Node) write(f step) statemachine.Write[*image.Image, records.Versioned]
 		n.o.Core.DiscountPause(n.tickDueMs, clock.Millis(v.Now))
 		r := f(controller.Step{
 			NowMs: clock.Millis(v.Now), WallMs: v.Now.UnixMilli(), Rand: n.o.Rand, Image: v.State, NextOffset: v.NextOffset, Quorum: q,
+			ClockLagMs: v.Now.UnixMilli() - n.o.ClockGuard.Bounds().DeletionMs(v.Now),
 		})
 		size, err := encodedSize(r.Records)
 		if err == nil && r.Response != nil {

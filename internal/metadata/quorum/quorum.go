@@ -22,6 +22,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/clockguard"
 	"weir/internal/base/rng"
 	"weir/internal/metadata/controller"
 	"weir/internal/metadata/image"
@@ -53,6 +54,8 @@ type Options struct {
 	Activated func()
 	// Contacts may be nil.
 	Contacts Contacts
+	// ClockGuard is given the timestamps of committed batches; it may be nil.
+	ClockGuard *clockguard.Guard
 	// Quotas may be nil.
 	Quotas MutationQuotas
 	// AskBroker carries the requests of unclean recovery and balancing. It must not block, and calls done exactly once within a bounded time.
@@ -93,6 +96,8 @@ type Node struct {
 		c chan struct{}
 	}
 
+	endAtStart int64 // of the log: this process wrote nothing below it
+
 	tickDueMs int64 // used in the machine's loop alone
 
 	unclean atomic.Int64 // elections that may have lost records, decided here
@@ -113,6 +118,7 @@ func New(o Options) *Node {
 		o.AtomicBytes = 1 << 20
 	}
 	n := &Node{o: o, images: newImages(o.Log.HighWatermark), loader: image.NewLoader(image.New())}
+	n.endAtStart = o.Log.LogEnd()
 	n.feed.wake = make(chan struct{}, 1)
 	n.snapshot.due = make(chan *image.Image, 1)
 	n.changes.c = make(chan struct{})
@@ -234,6 +240,7 @@ type listener struct{ n *Node }
 
 // Committed passes a batch to the controller and to the feed.
 func (l listener) Committed(b metalog.Batch) error {
+	l.n.observeTimestamp(b.Last, b.Epoch, b.TimestampMs)
 	if l.n.machine != nil {
 		l.n.machine.Commit(statemachine.Batch[records.Versioned]{Base: b.Base, Last: b.Last, Epoch: b.Epoch, TimestampMs: b.TimestampMs, Records: b.Records})
 	}
@@ -251,6 +258,7 @@ func (l listener) LoadSnapshot(s metalog.Snapshot) error {
 		recs = append(recs, v)
 	}
 	prov := image.Provenance{Offset: s.ID.Offset - 1, Epoch: s.ID.Epoch, TimestampMs: s.TimestampMs}
+	l.n.observeTimestamp(prov.Offset, prov.Epoch, prov.TimestampMs)
 	loader := image.NewLoader(image.New())
 	if err := loader.LoadSnapshot(each(recs), prov); err != nil {
 		return err

@@ -121,7 +121,7 @@ func (g *Group) complete() bool { return g.members.joined == g.members.size() &&
 func (g *Group) enter(s *Step, p phase) {
 	before := g.State()
 	if g.phase = p; g.State() != before {
-		g.sinceMs = s.Now.UnixMilli()
+		g.sinceMs = s.Wall.StampMs(s.Now)
 	}
 	g.watch(s)
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clockguard"
 	"weir/internal/coordinator/deadline"
 	"weir/internal/protocol/records"
 )
@@ -54,6 +55,7 @@ type Answer struct {
 // Step is the moment at which a method is called, and what came of it.
 type Step struct {
 	Now    time.Time
+	Wall   clockguard.Bounds // for timestamps and expiry
 	Rand   io.Reader
 	Config *Config
 	Timers *deadline.Queue[Timer]

@@ -1,0 +1,45 @@
+package broker
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"weir/internal/base/clock"
+	"weir/internal/base/clockguard"
+	"weir/internal/metrics"
+)
+
+// maxSkew holds weir.clock.max.skew.ms, which the guard needs before the dynamic configuration is known.
+type maxSkew struct{ ms atomic.Int64 }
+
+func (m *maxSkew) set(ms int64)       { m.ms.Store(ms) }
+func (m *maxSkew) get() time.Duration { return ms(m.ms.Load()) }
+
+func (b *Broker) openClockGuard() {
+	b.maxSkew.set(b.o.Static.Long(clockguard.MaxSkewKey))
+	b.clockGuard = clockguard.New(clockguard.Options{NodeID: b.o.Node.NodeID, Clock: b.clock, Logger: b.logger, MaxSkew: b.maxSkew.get})
+}
+
+// watchClock checks the wall clock until ctx ends.
+func (b *Broker) watchClock(ctx context.Context) error {
+	for ctx.Err() == nil {
+		b.quorum.CheckClock()
+		clock.Sleep(ctx, b.clock, time.Second)
+	}
+	return nil
+}
+
+func (b *Broker) observeClock(r *metrics.Registry) {
+	r.Gauge("weir_clock_deletion_suspended", "1 while deletion by time is suspended because the wall clock has jumped or differs from a controller's, else 0.",
+		func() float64 {
+			if b.clockGuard.Verdict().State.Suspended() {
+				return 1
+			}
+			return 0
+		})
+	r.Gauge("weir_clock_deletion_lag_seconds", "How far the time that decides deletions is behind the wall clock.", func() float64 {
+		v := b.clockGuard.Verdict()
+		return float64(v.WallMs-v.DeletionMs) / 1000
+	})
+}

@@ -1,0 +1,29 @@
+package quorum
+
+import "weir/internal/base/clockguard"
+
+// observeTimestamp gives the clock guard the timestamp of a committed batch.
+func (n *Node) observeTimestamp(last int64, epoch int32, timestampMs int64) {
+	if n.o.ClockGuard == nil {
+		return
+	}
+	author := clockguard.NoAuthor
+	if l := n.o.Log.Leader(); l.Epoch == epoch && l.ID >= 0 && (l.ID != n.o.NodeID || last >= n.endAtStart) {
+		author = l.ID
+	}
+	n.o.ClockGuard.ObserveBatch(author, timestampMs)
+}
+
+// CheckClock lets the clock guard log its verdict, and resigns if only another controller's clock can settle it.
+// Call it about once a second.
+func (n *Node) CheckClock() {
+	if n.o.ClockGuard == nil {
+		return
+	}
+	l := n.o.Log.Leader()
+	voters, _ := n.o.Log.Voters()
+	if n.o.ClockGuard.Check(l.ID == n.o.NodeID && voters.Len() > 1) {
+		n.o.Logger.Info("resigning as the active controller to compare the wall clock with another controller's", "epoch", l.Epoch)
+		n.o.Log.Resign(l.Epoch)
+	}
+}
