@@ -71,6 +71,8 @@ type Options struct {
 	// DeletionTime returns the wall time for decisions that remove something: whether a delete horizon has passed, the
 	// compaction lags, and the retention that a run has delayed. nil means Clock.Now.
 	DeletionTime func() time.Time
+	// StampTime returns the wall time from which new delete horizons count. nil means Clock.Now.
+	StampTime func() time.Time
 	// Each lists the logs whose configuration is known; those that are not compacted are passed over.
 	Each        func(visit func(p checkpoint.TopicPartition, log *storage.Log))
 	Checkpoints Checkpoints
@@ -109,6 +111,9 @@ type Cleaner struct {
 func New(o Options) *Cleaner {
 	if o.DeletionTime == nil {
 		o.DeletionTime = o.Clock.Now
+	}
+	if o.StampTime == nil {
+		o.StampTime = o.Clock.Now
 	}
 	c := &Cleaner{o: o, throttle: throttle{clock: o.Clock}, wake: make(chan struct{}, 1)}
 	c.mu.setbacks = map[*storage.Log]int{}
@@ -343,6 +348,7 @@ func (c *Cleaner) do(ctx context.Context, cfg Config, j job) bool {
 	defer c.giveMap(m)
 	r := run{
 		ctx: ctx, c: j.c, topic: j.log.Config(), cfg: cfg, throttle: &c.throttle, offsets: m, plan: j.plan, nowMs: j.now,
+		stampMs: c.o.StampTime().UnixMilli(),
 		rate:    func() float64 { return c.o.Config().sane().MaxBytesPerSecond },
 		durable: func(upTo int64) error { return c.o.Checkpoints.SaveRecoveryPoint(j.p, upTo) },
 	}

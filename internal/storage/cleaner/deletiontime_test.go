@@ -25,3 +25,12 @@ func TestDeleteHorizonPassesByDeletionTime(t *testing.T) {
 	e.clean()
 	e.expect("4-4[4:b=3]")
 }
+
+func TestSuspendedDeletionDoesNotShortenAHorizon(t *testing.T) {
+	e := newEnv(t, nil)
+	e.cleaner.o.DeletionTime = func() time.Time { return start.Add(-time.Hour) }
+	e.puts("a=1", "a=")
+	e.roll()
+	e.clean()
+	e.expect("1-1(horizon+10000)[1:a=null]")
+}

@@ -30,7 +30,7 @@ func newRewriter(r *run, sources []source, aborts abortList) *rewriter {
 		},
 		pending: make([]byte, 0, min(int64(max(r.cfg.IOBufferBytes, 0))+paceBytes, r.plan.cleanBytes+r.plan.cleanableBytes)),
 	}
-	w.filter = batch.Filter{Keep: w.keep, HorizonMs: w.sieve.horizon()}
+	w.filter = batch.Filter{Keep: w.keep, HorizonMs: w.sieve.horizon(r.stampMs)}
 	return w
 }
 

@@ -25,6 +25,7 @@ type run struct {
 	cfg      Config
 	plan     plan
 	nowMs    int64
+	stampMs  int64 // new delete horizons count from it
 	offsets  *offsetMap
 	throttle *throttle
 	rate     func() float64

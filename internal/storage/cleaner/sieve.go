@@ -95,6 +95,6 @@ func (s *sieve) changesEpochAt(offset int64) bool {
 }
 
 // horizon returns the delete horizon for batches that get one in this run.
-func (s *sieve) horizon() int64 {
-	return s.nowMs + min(s.retentionMs, math.MaxInt64-max(s.nowMs, 0))
+func (s *sieve) horizon(stampMs int64) int64 {
+	return stampMs + min(s.retentionMs, math.MaxInt64-max(stampMs, 0))
 }
