@@ -143,6 +143,10 @@ func (c *checker) node(n *node) {
 			c.w.count.Elections++
 		}
 	}
+	if c.w.set.Storage {
+		n.observeLogs()
+		return
+	}
 	for _, t := range c.parts {
 		if r, err := n.replicas.Replica(t.id.Topic, t.id.Partition); err == nil {
 			c.replica(n, t, r)

@@ -26,6 +26,13 @@ const (
 
 // topics are those of a run, safeTopic first.
 func (w *World) topics() []string {
+	if w.set.Storage {
+		var names []string
+		for _, kind := range w.set.Logs.Topics {
+			names = append(names, string(kind))
+		}
+		return names
+	}
 	if w.set.Workers {
 		return []string{safeTopic, outTopic, coordinator.OffsetsTopic, txns.Topic}
 	}
@@ -53,6 +60,9 @@ type admin struct {
 
 func (a *admin) step() {
 	w := a.w
+	if a.ready && w.set.Storage {
+		return
+	}
 	defer func() { w.after(w.between(20, 80), a.step) }()
 	n := w.newest()
 	if n == nil || a.waiting || a.ready && w.healed {
@@ -63,7 +73,7 @@ func (a *admin) step() {
 		a.lookAt(img)
 	}
 	leader := n.q.Leader().ID
-	if leader == kraft.None || a.ready && w.dice.IntN(2) == 0 {
+	if leader == kraft.None || a.ready && (w.set.Storage || w.dice.IntN(2) == 0) {
 		return
 	}
 	var req kmsg.Request
@@ -75,7 +85,7 @@ func (a *admin) step() {
 	case w.set.Shares && len(img.Configs(image.ResourceGroup, shareGroup)) == 0:
 		req = w.configureShareGroup()
 	default:
-		if _, ok := img.Topic(safeTopic); ok {
+		if _, ok := img.Topic(w.topics()[0]); ok {
 			return
 		}
 		req = w.createTopics()
@@ -108,6 +118,9 @@ func (a *admin) lookAt(img *image.Image) {
 	}
 	a.ready = true
 	a.w.check.follow(parts)
+	if a.w.set.Storage {
+		a.w.startWriters()
+	}
 	written := parts
 	if a.w.set.Workers {
 		written = parts[:2]
@@ -142,7 +155,14 @@ func (w *World) createTopics() *kmsg.CreateTopicsRequest {
 		if w.set.SegmentBytes < 1<<20 && name != sharestore.Topic { // a snapshot of share state can exceed a small segment
 			set("internal.segment.bytes", fmt.Sprint(w.set.SegmentBytes))
 		}
-		set("min.insync.replicas", fmt.Sprint(w.set.MinISR))
+		if w.set.Storage && name == wildTopic {
+			set("min.insync.replicas", "1")
+		} else {
+			set("min.insync.replicas", fmt.Sprint(w.set.MinISR))
+		}
+		if w.set.Storage {
+			w.configureStorageTopic(&t)
+		}
 		if name == wildTopic {
 			set("unclean.leader.election.enable", "true")
 		}

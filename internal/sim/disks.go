@@ -10,21 +10,32 @@ import (
 	"weir/internal/base/vfs"
 	"weir/internal/base/vfs/errfs"
 	"weir/internal/base/vfs/memfs"
+	"weir/internal/protocol/uuid"
 	"weir/internal/storage/checkpoint"
 )
 
 // mount gives the stopped node another disk.
-func (n *node) mount(disk *memfs.FS) { n.disk, n.errfs = disk, errfs.Wrap(unlocked{disk}) }
+func (n *node) mount(disk *memfs.FS) {
+	n.disk, n.errfs = disk, errfs.Wrap(unlocked{disk})
+	if n.w.set.Storage {
+		n.errfs.FS, n.errfs.Intercept = tap{unlocked{disk}, n}, n.intercept
+	}
+}
 
 // format gives the stopped node an empty disk. The directory id stays, as it does with a provisioning script.
 func (n *node) format() error {
 	n.mount(memfs.New())
-	meta := checkpoint.MetaProperties{Version: 1, ClusterID: clusterID, NodeID: n.id, DirectoryID: dirOf(n.id)}
-	return errors.Join(
-		n.disk.MkdirAll(logDir, 0o755),
-		checkpoint.WriteMetaProperties(n.disk, path.Join(logDir, checkpoint.MetaFile), meta),
-		n.disk.SyncVolume(logDir),
-	)
+	n.volumes = []*volume{{path: logDir, id: dirOf(n.id)}}
+	err := n.formatDir(logDir, dirOf(n.id))
+	if n.w.set.Storage {
+		n.disk.SetNow(n.wall.Now)
+		n.volumes = nil
+		for _, dir := range []string{"/a", "/b"}[:n.w.set.Logs.Dirs] {
+			v := &volume{path: dir, id: uuid.Random(n.w.dice)}
+			n.volumes, err = append(n.volumes, v), errors.Join(err, n.formatDir(dir, v.id))
+		}
+	}
+	return errors.Join(err, n.disk.SyncVolume(logDir))
 }
 
 // blackout cuts the power of all nodes at once. Some disks have written everything back, the others lose a random part.
@@ -101,7 +112,7 @@ func copyFile(to, from *memfs.FS, name string) error {
 	if err != nil {
 		return err
 	}
-	f, err := to.Open(name, os.O_CREATE|os.O_WRONLY, 0o644)
+	f, err := to.Open(name, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o644)
 	if err != nil {
 		return err
 	}

@@ -230,21 +230,28 @@ func (w *World) mayLosePower(n *node) bool {
 func (n *node) kill(power bool) {
 	w := n.w
 	n.logger.Info("- killed", "power", power)
+	n.cut = w.set.Storage // nothing that unwinds may touch the disk
+	n.observeLogs()
+	n.countUpkeep()
 	n.up = false
 	n.run++
 	clear(n.lost)
 	w.count.Crashes++
 	if power {
 		w.count.Cuts++
-		n.remember()
 	}
-	if err := n.dirs.Crash(); err != nil && !n.faulty {
-		w.fail("node %d: letting go of its directories: %v", n.id, err)
+	if n.dirs != nil { // nil after an early end of the start
+		if power {
+			n.remember()
+		}
+		if err := n.dirs.Crash(); err != nil && !n.faulty && !n.hasDeadVolume() {
+			w.fail("node %d: letting go of its directories: %v", n.id, err)
+		}
 	}
 	if power {
 		n.disk = n.disk.Crash(w.dice)
 	}
-	n.errfs = errfs.Wrap(unlocked{n.disk})
+	n.mount(n.disk)
 	n.faulty = false
 	n.tasks.kill()
 	w.disconnect(n.id)
@@ -278,15 +285,22 @@ func (n *node) restartIn(d time.Duration) {
 // leave is the end of a controlled shutdown.
 func (n *node) leave() {
 	w := n.w
+	n.observeLogs()
+	n.countUpkeep()
 	n.up = false
 	n.run++
 	w.count.Stopped++
-	if err := n.dirs.Close(n.member.Epoch()); err != nil && !n.faulty {
+	if err := n.dirs.Close(n.member.Epoch()); err != nil && !n.faulty && !n.diskTrouble() {
 		w.fail("node %d: clean stop: %v", n.id, err)
 	}
 	if err := n.log.Close(); err != nil && !n.faulty {
 		w.fail("node %d: closing the metadata log: %v", n.id, err)
 	}
+	if n.cut { // killed during the shutdown
+		n.halt(n.dark, n.downtime())
+		return
+	}
+	n.cut = w.set.Storage
 	n.tasks.kill()
 	w.disconnect(n.id)
 	n.restartIn(n.downtime())

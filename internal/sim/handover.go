@@ -19,10 +19,17 @@ import (
 const eagerTickMs = 15
 
 func (n *node) openWatchdog() {
+	var watched []watchdog.Dir
+	for _, d := range n.dirs.Dirs() {
+		watched = append(watched, watchdog.Dir{Path: d.Path, ID: d.ID, Data: true, Metadata: d.Path == logDir})
+	}
+	if n.w.set.Storage {
+		watched = append(watched, watchdog.Dir{Path: logDir, ID: dirOf(n.id), Metadata: true})
+	}
 	n.watchdog = watchdog.New(watchdog.Options{
 		NodeID:            n.id,
 		FS:                n.observed,
-		Dirs:              []watchdog.Dir{{Path: logDir, ID: dirOf(n.id), Data: true, Metadata: true}},
+		Dirs:              watched,
 		Interval:          n.w.timeout(eagerTickMs, handover.Interval.Milliseconds()),
 		Image:             n.q.Images().Image,
 		Log:               n.log,
@@ -42,6 +49,8 @@ func (n *node) openWatchdog() {
 	})
 	if n.w.set.Detection != "" {
 		n.tasks.Go(func() { n.watchdog.Run(context.Background()) })
+	}
+	if n.w.set.Detection != "" && !n.w.set.Storage {
 		n.tasks.Go(func() { // after a restart, this brings released replicas back
 			for {
 				clock.Sleep(context.Background(), n.clock, upkeepMs*time.Millisecond)

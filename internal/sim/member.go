@@ -12,6 +12,7 @@ import (
 	"weir/internal/metadata/kraft"
 	"weir/internal/metadata/lifecycle"
 	"weir/internal/protocol/uuid"
+	"weir/internal/storage/dirs"
 )
 
 // join starts the broker's registration and heartbeats.
@@ -24,7 +25,7 @@ func (n *node) join(previousEpoch int64) {
 		Before:        n.dirs.TakeOver(incarnation),
 		Endpoints:     []image.Endpoint{{Name: "P", Host: "sim", Port: uint16(9000 + n.id)}},
 		Features:      func() []image.FeatureRange { return format.Served(false) },
-		Dirs:          []uuid.UUID{dirOf(n.id)},
+		Dirs:          idsOf(n.dirs.Dirs()),
 		Cordoned:      n.dirs.Cordoned,
 		PreviousEpoch: previousEpoch,
 		Controller:    controllerLink{n},
@@ -34,9 +35,18 @@ func (n *node) join(previousEpoch int64) {
 		Logger:        n.logger,
 		WantFence:     n.watchdog.WantFence,
 		Ready:         n.replicas.Ready,
-		OfflineDirs:   func() []uuid.UUID { return nil }, // the process stops with its only directory
+		OfflineDirs:   func() []uuid.UUID { return idsOf(n.dirs.OfflineDirs()) },
 	})
 	n.tasks.Go(func() { n.failed = n.member.Run(context.Background()) })
+}
+
+func idsOf(list []*dirs.Dir) (ids []uuid.UUID) {
+	for _, d := range list {
+		if d.ID != uuid.Zero { // offline from the start
+			ids = append(ids, d.ID)
+		}
+	}
+	return ids
 }
 
 // shutDown begins a controlled shutdown.
@@ -49,6 +59,7 @@ func (n *node) shutDown() {
 		ctx, cancel := clock.WithTimeout(context.Background(), n.clock, 3*sessionMs*time.Millisecond)
 		defer cancel()
 		n.logger.Info("- stopping", "err", n.member.Shutdown(ctx))
+		n.stopBackground()
 		run := n.run
 		n.w.after(0, func() { // a task cannot end its own process
 			if n.run == run {

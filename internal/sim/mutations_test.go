@@ -12,8 +12,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"weir/internal/base/rng"
 )
 
 // mutation is one planted bug: the text old of a file becomes another.
@@ -111,7 +109,7 @@ func (m mutation) lastSeed(t *testing.T) int {
 	t.Helper()
 	only, matches := regexp.MustCompile(m.only), 0
 	for seed := 1; seed <= 100*huntSeeds; seed++ {
-		if only.MatchString(draw(rng.New(uint64(seed))).String()) {
+		if only.MatchString(settingsOf(uint64(seed)).String()) {
 			if matches++; matches == huntSeeds {
 				return seed
 			}

@@ -77,6 +77,9 @@ func (w *World) ask(key laneKey, deliver func(dst *node, reply func(any)), then 
 		c.run = w.node(key.from).run
 	}
 	l.open = append(l.open, c)
+	if key.from > 0 && w.node(key.from).cut {
+		return c
+	}
 	patience := requestMs * time.Millisecond
 	if key.kind == copyKind && (w.set.Late || w.set.Distant > 0) {
 		patience = patientMs * time.Millisecond
@@ -152,7 +155,9 @@ func (c *call) arrive(deliver func(*node, func(any))) {
 		if answered {
 			w.fail("BUG: a request was answered twice")
 		}
-		answered = true
+		if answered = true; n.cut {
+			return
+		}
 		l := w.lanes[key]
 		l.aft = w.arrival(l.aft, laneKey{key.to, key.from, key.kind})
 		w.at(l.aft, func() { c.back(res, run) })

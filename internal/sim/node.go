@@ -12,6 +12,7 @@ import (
 
 	"weir/internal/api"
 	"weir/internal/base/clock"
+	"weir/internal/base/clockguard"
 	"weir/internal/base/vfs"
 	"weir/internal/base/vfs/errfs"
 	"weir/internal/base/vfs/memfs"
@@ -61,6 +62,16 @@ type node struct {
 	wall   *clock.Skewed
 	errfs  *errfs.FS
 	logger *slog.Logger
+
+	volumes []*volume
+	// Of a storage run.
+	saved                            *backup
+	tripwire                         *tripwire
+	beforeStart                      []func()
+	identityFlipped, metadataFlipped bool // see mendRefusal
+	cut                              bool // the process is dead, although its step may go on: see intercept
+	guard                            *clockguard.Guard
+	background                       *background
 
 	up, starting bool
 	run          int // counts processes
@@ -123,14 +134,16 @@ func (n *node) start() {
 	if w.set.Damage && w.admin.ready && !w.healed && w.dice.IntN(3) == 0 {
 		n.damage()
 	}
+	n.prepareStart()
 	n.run++
+	n.cut, n.dirs = false, nil
 	n.clock = &processClock{tasks: &n.tasks, n: n, run: n.run}
 	n.errfs.Set()
 	n.faulty = false
 	n.copying, n.stopping, n.altering, n.failed = map[int32]*copying{}, false, nil, nil
 	n.alterAt, n.upkeepAt, n.wake = w.clock.Now(), w.clock.Now(), time.Time{}
-	if err := n.open(); err != nil {
-		w.fail("node %d does not start: %v", n.id, err)
+	if err := n.open(); err != nil || n.cut {
+		n.failStart(err)
 		return
 	}
 	n.up = true
@@ -139,35 +152,60 @@ func (n *node) start() {
 	w.touch(n)
 }
 
-func (n *node) open() (err error) {
+// openDirs opens the logs. In a storage run it leaves those that need recovery to a task, as package broker does.
+func (n *node) openDirs() (recovering bool, err error) {
 	w := n.w
-	n.observed = watchdog.Observe(n.fs(), logDir)
+	n.observed = watchdog.Observe(n.fs(), append([]string{logDir}, n.logDirs()...)...)
 	n.dirs, err = dirs.Open(dirs.Options{
-		FS: n.observed, LogDirs: []string{logDir}, NodeID: n.id, RecoveryThreads: 1, Clock: n.wall, Rand: w.dice.Split(), Logger: n.logger,
+		FS: n.observed, LogDirs: n.logDirs(), MetadataDir: logDir, NodeID: n.id, RecoveryThreads: 1, Sequential: true,
+		Clock: n.wall, Rand: w.dice.Split(), Logger: n.logger,
 		Log: func(checkpoint.TopicPartition) storage.Options {
 			return storage.Options{Config: w.topic, Buffers: w.buffers, Rand: w.dice.Split(), Producer: sequences.Config{ExpirationMs: 1 << 40, MaxTxnTimeoutMs: 900_000}}
 		},
-		Offline: func(_ *dirs.Dir, _ []*storage.Log, err error) { n.failed = err },
+		Offline: n.dirOffline,
+		Loaded: func(p checkpoint.TopicPartition) {
+			if n.up {
+				n.replicas.Loaded(p)
+			}
+		},
 	})
+	if err != nil {
+		return false, err
+	}
+	if n.dirs.Find() && w.set.Storage {
+		return true, nil
+	}
+	if err := n.dirs.Load(context.Background()); err != nil {
+		return false, err
+	}
+	if f := n.dirs.Failures(); len(f) > 0 && !w.set.Storage {
+		return false, fmt.Errorf("%s: %w", f[0].Path, f[0].Err)
+	}
+	return false, nil
+}
+
+func (n *node) open() error {
+	w := n.w
+	n.guard = clockguard.New(clockguard.Options{NodeID: n.id, Clock: n.wall, Logger: n.logger})
+	recovering, err := n.openDirs()
 	if err != nil {
 		return err
 	}
-	if err := n.dirs.Load(context.Background()); err != nil {
-		return err
-	}
 	previous := n.dirs.Verdict().PreviousEpoch
-	if f := n.dirs.Failures(); len(f) > 0 {
-		return fmt.Errorf("%s: %w", f[0].Path, f[0].Err)
-	}
 	if err := n.openQuorum(); err != nil {
 		return err
 	}
 	o := replication.Options{
 		NodeID: n.id, FS: n.fs(), Dirs: n.dirs, Clock: n.wall, Logger: n.logger, Buffers: w.batches, Static: w.static,
-		MaxLag: w.timeout(lagMs, 30_000), Epoch: func() int64 { return n.member.Epoch() }, Stepped: true,
+		MaxLag: w.timeout(lagMs, 30_000), Epoch: func() int64 { return n.member.Epoch() }, Stepped: true, DeletionTime: n.guard.DeletionTime,
 		Controller: controllerLink{n},
 		Contact:    func(id int32) isr.Contact { return n.watchdog.Contact(id) },
 		Fetch:      replication.FetchSettings{Fetchers: 1, MaxWait: fetchWaitMs * time.Millisecond, MinBytes: 1, MaxBytes: 1 << 20, PartitionMax: 1 << 20, Backoff: 40 * time.Millisecond},
+	}
+	if w.set.Storage {
+		o.Clock, o.Connect = n.clock, n.connectForRepair
+		o.Pace = replication.Pace{Speedup: speedup, MoveChunk: 300, MovePause: 20 * time.Millisecond}
+		o.Fetch.PartitionMax = oneOf[int32](w.dice, 400, 1<<20)
 	}
 	if w.set.coordinated() {
 		n.coordinators = n.openCoordinators()
@@ -184,6 +222,9 @@ func (n *node) open() (err error) {
 	n.openHandlers()
 	n.join(previous)
 	n.startMonitor()
+	if w.set.Storage {
+		n.startBackground(recovering)
+	}
 	return nil
 }
 
@@ -204,14 +245,14 @@ func (n *node) openQuorum() (err error) {
 			BackoffMaxMs: 100,
 		},
 		Limits: metalog.Limits{SegmentBytes: 1 << 12, SegmentMs: 1 << 40, RetentionBytes: 1, RetentionMs: -1, MaxBatchBytes: set.BatchBytes, DeleteDelayMs: 50, CleanIntervalMs: 200},
-		Clock:  n.wall, Rand: w.dice.Split(), Logger: n.logger, Transport: transport{n},
+		Clock:  n.wall, Rand: w.dice.Split(), Logger: n.logger, Transport: transport{n}, DeletionTime: n.guard.DeletionTime,
 	})
 	if err != nil {
 		return err
 	}
 	o := quorum.Options{
 		NodeID: n.id, Log: n.log, Rand: w.dice.Split(), Clock: n.wall, Logger: n.logger,
-		AskBroker: n.askBroker, SnapshotBytes: set.Snapshot, AtomicBytes: set.AtomicBytes,
+		ClockGuard: n.guard, AskBroker: n.askBroker, SnapshotBytes: set.Snapshot, AtomicBytes: set.AtomicBytes,
 	}
 	if n.id <= voters {
 		o.Core = controller.New(controller.Options{
@@ -265,6 +306,10 @@ func (n *node) poll() {
 	if !n.up {
 		return
 	}
+	if n.cut {
+		n.die(errPowerOff)
+		return
+	}
 	if n.pausedUntil.After(w.clock.Now()) {
 		n.wakeAt(n.pausedUntil)
 		return
@@ -299,6 +344,10 @@ func (n *node) die(err error) {
 	if w.check.fork.explains(err) {
 		n.logger.Info("- stops", "err", err)
 		n.kill(false)
+		return
+	}
+	if w.set.Storage && (n.cut || n.hasDeadVolume() || n.mendRefusal()) {
+		n.halt(n.cut && n.dark, n.downtime())
 		return
 	}
 	if !n.faulty {
@@ -449,13 +498,17 @@ func (n *node) upkeep() {
 	n.upkeepAt = now.Add(upkeepMs * time.Millisecond)
 	n.wakeAt(n.upkeepAt)
 	n.replicas.Tick(now)
-	n.chores++
+	n.q.CheckClock()
+	if n.chores++; n.w.set.Storage {
+		n.keepLogs()
+		return
+	}
 	err := n.dirs.WriteHighWatermarks()
 	if n.chores%4 == 0 && err == nil {
 		err = n.dirs.WriteRecoveryPoints()
 	}
 	if n.chores%3 == 0 && err == nil && n.w.set.Deletes {
-		n.replicas.Retain(n.wall.Now())
+		n.replicas.Retain(n.replicas.DeletionTime())
 		err = n.dirs.WriteLogStarts()
 	}
 	if err != nil && n.failed == nil && !n.faulty {

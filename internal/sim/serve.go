@@ -21,7 +21,7 @@ import (
 func (n *node) bytesOf(regions []vfs.Region) (raw []byte) {
 	for _, r := range regions {
 		var err error
-		if raw, err = r.AppendTo(raw); err != nil && !n.faulty {
+		if raw, err = r.AppendTo(raw); err != nil && !n.faulty && !n.metadataFlipped {
 			n.w.fail("node %d: reading a region: %v", n.id, err)
 		}
 		r.Release()
@@ -81,6 +81,9 @@ func (n *node) openHandlers() {
 		SessionSlots:  n.w.set.SessionSlots,
 		TxnBackoff:    10 * time.Millisecond,
 		TxnBackoffMax: 50 * time.Millisecond,
+	}
+	if n.w.set.Storage {
+		wiring.Markers = &api.Markers{Images: wiring.Images, Replicas: n.replicas, Timeout: requestMs * 2 / 3 * time.Millisecond, Clock: n.clock}
 	}
 	if c := n.coordinators; c != nil {
 		c.markers.Replicas = n.replicas

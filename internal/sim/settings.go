@@ -10,6 +10,7 @@ import (
 
 // Settings is what a seed decides before anything happens.
 type Settings struct {
+	Storage      bool          // a run of the logs' upkeep under overlapping faults, as Logs describes
 	Nodes        int           // the first three are voters and brokers, a fourth is a broker alone
 	Length       time.Duration // of the time of faults
 	DelayMs      int           // a message takes up to this long
@@ -45,6 +46,8 @@ type Settings struct {
 	Shares        bool // a share group reads, too
 	Deliveries    int  // its delivery limit
 	SnapshotEvery int  // updates between two snapshots of a share partition
+
+	Logs LogSettings
 }
 
 // ending is what happens to the cluster once it has recovered.
@@ -56,7 +59,16 @@ const (
 	endFork     ending = "fork"
 )
 
-func draw(d *rng.Source) Settings {
+// draw returns a seed's settings and the dice for the rest of its run. Even seeds are storage runs.
+func draw(seed uint64) (Settings, *rng.Source) {
+	d := rng.New(seed)
+	if seed%2 == 0 {
+		return drawStorage(d), d
+	}
+	return drawCluster(d), d
+}
+
+func drawCluster(d *rng.Source) Settings {
 	pick := func(of ...int) int { return of[d.IntN(len(of))] }
 	s := Settings{
 		Nodes: pick(3, 3, 4), Length: time.Duration(pick(1500, 2500)) * time.Millisecond,
@@ -175,6 +187,10 @@ type Counters struct {
 	ShareExhausted int
 	ShareMoved     int
 	SharePruned    int
+
+	Compactions, Repairs, Reindexed, ScrubPasses, Moves int
+	Flips, LostDisks, Restores, Tripped                 int
+	Absences, WrongClocks, StartsLowered                int
 }
 
 // counts are the counters with their names, in the order in which they are told.
@@ -209,6 +225,18 @@ func (c *Counters) counts() []named {
 		{"records at their delivery limit", &c.ShareExhausted},
 		{"redeliveries by a new leader", &c.ShareMoved},
 		{"prunings of share state", &c.SharePruned},
+		{"compactions", &c.Compactions},
+		{"repairs of records", &c.Repairs},
+		{"rebuilt indexes", &c.Reindexed},
+		{"passes of the scrub", &c.ScrubPasses},
+		{"requests to move a log", &c.Moves},
+		{"flipped bits", &c.Flips},
+		{"lost disks", &c.LostDisks},
+		{"restored backups", &c.Restores},
+		{"kills between two file operations", &c.Tripped},
+		{"long absences", &c.Absences},
+		{"wall clocks wrong by hours or weeks", &c.WrongClocks},
+		{"elections below another log's start", &c.StartsLowered},
 	}
 }
 

@@ -17,7 +17,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"weir/internal/base/rng"
 	"weir/test/testnode"
 )
 
@@ -25,7 +24,7 @@ var (
 	seedFlag  = flag.Uint64("seed", 0, "the seed that TestSeed runs")
 	seedsFlag = flag.Int("seeds", 0, "how many seeds TestSeeds runs, from -from on; 0: WEIR_SEEDS, or a few")
 	stopFlag  = flag.Bool("stop", false, "TestSeeds ends at the first seed that fails")
-	onlyFlag  = flag.String("only", "", "TestSeeds runs only seeds whose settings match this pattern, such as Workers:true")
+	onlyFlag  = flag.String("only", "Storage:false", "TestSeeds runs only seeds whose settings match this pattern, such as Workers:true")
 	fromFlag  = flag.Uint64("from", 1, "the first seed of TestSeeds")
 )
 
@@ -58,7 +57,7 @@ func TestSeeds(t *testing.T) {
 	var seeds []uint64
 	only := regexp.MustCompile(*onlyFlag)
 	for i := range n {
-		if seed := *fromFlag + uint64(i); only.MatchString(draw(rng.New(seed)).String()) {
+		if seed := *fromFlag + uint64(i); only.MatchString(settingsOf(seed).String()) {
 			seeds = append(seeds, seed)
 		}
 	}
@@ -142,7 +141,7 @@ func byName(c Counters) map[string]int {
 func TestSameSeedSameRun(t *testing.T) {
 	shares := false
 	for seed := uint64(1); seed <= uint64(max(*seedsFlag, 6)) || !shares; seed++ {
-		if shares = shares || draw(rng.New(seed)).Shares; !shares && seed > uint64(max(*seedsFlag, 6)) {
+		if shares = shares || settingsOf(seed).Shares; !shares && seed > uint64(max(*seedsFlag, 6)) {
 			continue
 		}
 		var logs [2]bytes.Buffer
@@ -159,4 +158,9 @@ func TestSameSeedSameRun(t *testing.T) {
 			}
 		}
 	}
+}
+
+func settingsOf(seed uint64) Settings {
+	s, _ := draw(seed)
+	return s
 }

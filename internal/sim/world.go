@@ -52,6 +52,13 @@ type World struct {
 	stalled                 int32             // the node whose coordinator stalls, while other faults pause; 0: none
 	deposing                bool              // the next coordinator that writes for a request stalls
 
+	// Of a storage run.
+	ledgers                   []*ledger
+	writers                   []*writer
+	victim                    *node // of the last hazard
+	absentUntil               time.Time
+	wrongClock, clockWasWrong bool
+
 	producers []*producer
 	consumers []*consumer
 	admin     *admin
@@ -181,6 +188,7 @@ func Run(seed uint64, logger *slog.Logger) (c Counters, err error) {
 func (w *World) end() {
 	w.clients.kill()
 	for _, n := range w.nodes {
+		n.cut = true
 		n.tasks.kill()
 	}
 	for _, t := range w.idle {
@@ -189,9 +197,9 @@ func (w *World) end() {
 }
 
 func newWorld(seed uint64, logger *slog.Logger) (*World, error) {
-	dice := rng.New(seed)
+	set, dice := draw(seed)
 	w := &World{
-		seed: seed, set: draw(dice), dice: dice, clock: clock.NewManual(begin), buffers: segment.NewBuffers(),
+		seed: seed, set: set, dice: dice, clock: clock.NewManual(begin), buffers: segment.NewBuffers(),
 		lanes: map[laneKey]*lane{}, blocked: map[route]bool{}, slow: map[route]time.Duration{}, batches: new(batch.Pool),
 	}
 	w.clients.idle = &w.idle
@@ -220,10 +228,16 @@ func (w *World) live() {
 	}
 	w.admin = &admin{w: w}
 	w.after(20*time.Millisecond, w.admin.step)
-	w.startClients()
+	if !w.set.Storage {
+		w.startClients()
+	}
 	w.run(begin.Add(5*time.Second), func() bool { return w.admin.ready })
 	if w.err != nil || !w.admin.ready {
 		w.fail("no topics after 5 s")
+		return
+	}
+	if w.set.Storage {
+		w.runStorage()
 		return
 	}
 	if w.set.Detection.scripted() {
@@ -293,6 +307,9 @@ func (w *World) newest() *node {
 func (w *World) configure() (err error) {
 	text := "process.roles=broker,controller\nnode.id=1\ncontroller.listener.names=C\nreplication.quota.window.num=2\n" +
 		fmt.Sprintf("group.share.record.lock.duration.ms=%d\ngroup.share.min.record.lock.duration.ms=%[1]d\n", shareLockMs)
+	if w.set.Storage { // a segment counts as 128 KiB, and the scrub's second is shortened by speedup
+		text += fmt.Sprintf("transaction.partition.verification.enable=false\nweir.scrub.bytes.per.second=%d\n", (128<<10)*time.Second/speedup/w.set.Logs.ScrubEvery)
+	}
 	if w.static, _, err = config.Load("sim", []byte(text), nil); err != nil {
 		return err
 	}

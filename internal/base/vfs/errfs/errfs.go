@@ -44,6 +44,15 @@ const (
 	Close    Op = "close" // the file is closed in any case
 )
 
+// Changes reports whether the operation changes what a file system holds, or what survives a power cut.
+func (op Op) Changes() bool {
+	switch op {
+	case Create, Remove, Rename, Mkdir, ModTime, SyncDir, SyncAll, Write, Truncate, Sync:
+		return true
+	}
+	return false
+}
+
 // Rule says which calls fail, and how.
 type Rule struct {
 	Op Op
@@ -65,6 +74,10 @@ type Rule struct {
 // FS is a file system with faults.
 type FS struct {
 	vfs.FS
+	// Intercept, if set before the first use, is asked about every call that no rule applies to, and fails it with a
+	// non-nil error. Of a rename it gets the old name.
+	Intercept func(op Op, name string) error
+
 	mu    sync.Mutex
 	rules []*ruleState
 }
@@ -108,6 +121,11 @@ func (f *FS) hit(op Op, names ...string) *Rule {
 	f.mu.Unlock()
 	if hit != nil && hit.Before != nil {
 		hit.Before()
+	}
+	if hit == nil && f.Intercept != nil {
+		if err := f.Intercept(op, names[0]); err != nil {
+			return &Rule{Op: op, Err: err}
+		}
 	}
 	return hit
 }

@@ -1,0 +1,93 @@
+package sim
+
+import (
+	"io/fs"
+	"maps"
+	"path"
+	"slices"
+
+	"weir/internal/base/vfs/memfs"
+	"weir/internal/protocol/uuid"
+)
+
+// backup is a copy of a node's log directories.
+type backup struct {
+	files *memfs.FS
+	ids   map[string]uuid.UUID // by directory
+	notes []replicaNotes       // by ledger
+}
+
+func (w *World) backUpOrRestore(n *node) {
+	if n.saved == nil || w.oneIn(4) {
+		w.nowOrStopped(n, n.saveVolumes, n.saveVolumes)
+		return
+	}
+	n.beforeStart = append(n.beforeStart, n.restoreVolumes)
+	w.stop(n)
+}
+
+func (n *node) saveVolumes() {
+	if n.hasDeadVolume() || n.identityFlipped {
+		return
+	}
+	n.logger.Info("- backup taken")
+	b := &backup{files: memfs.New(), ids: map[string]uuid.UUID{}}
+	for _, v := range n.volumes {
+		b.ids[v.path] = v.id
+		n.w.must(copyFiles(b.files, n.disk, v.path, true))
+	}
+	for _, l := range n.w.ledgers {
+		notes := *l.notes(n)
+		notes.written = maps.Clone(notes.written)
+		b.notes = append(b.notes, notes)
+	}
+	n.saved = b
+}
+
+// restoreVolumes copies the backup of one or all directories back, into an empty directory or over what is there, and
+// reboots the machine.
+func (n *node) restoreVolumes() {
+	w, b := n.w, n.saved
+	if !w.mayDestroy(n) {
+		return
+	}
+	volumes, over, keepTimes := n.volumes, w.oneIn(2), w.oneIn(2)
+	if w.oneIn(3) {
+		volumes = []*volume{oneOf(w.dice, volumes...)}
+	}
+	n.logger.Info("- backup restored", "directories", len(volumes), "first", volumes[0].path, "over", over, "times", keepTimes)
+	w.count.Restores++
+	for _, v := range volumes {
+		if !over {
+			w.must(n.disk.RemoveAll(v.path))
+		}
+		w.must(copyFiles(n.disk, b.files, v.path, keepTimes))
+		v.id = b.ids[v.path]
+	}
+	for i, l := range w.ledgers {
+		notes, then := l.notes(n), b.notes[i]
+		notes.flipped, notes.corrupt = notes.flipped || then.flipped, notes.corrupt || then.corrupt
+		if slices.ContainsFunc(volumes, func(v *volume) bool { _, err := b.files.Stat(path.Join(v.path, l.t.name)); return err == nil }) {
+			maps.Copy(notes.written, then.written)
+		}
+	}
+	w.must(n.disk.SyncVolume(logDir))
+	n.mount(n.disk.Crash(nil))
+}
+
+// copyFiles copies a tree as cp -r does, with or without the times of the files.
+func copyFiles(to, from *memfs.FS, dir string, keepTimes bool) (err error) {
+	note := func(e error) {
+		if err == nil {
+			err = e
+		}
+	}
+	note(walk(from, dir, func(name string, info fs.FileInfo) {
+		note(to.MkdirAll(path.Dir(name), 0o755))
+		note(copyFile(to, from, name))
+		if keepTimes {
+			note(to.SetModTime(name, info.ModTime()))
+		}
+	}))
+	return err
+}

@@ -1,0 +1,156 @@
+package sim
+
+import (
+	"io/fs"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/memfs"
+	"weir/internal/metadata/metalog"
+	"weir/internal/protocol/batch"
+	"weir/internal/storage/checkpoint"
+)
+
+// unverifiedFor is how long appends to the active segment are served without verification.
+const unverifiedFor = time.Second
+
+// walk lists the files below a directory, in the order of their names.
+func walk(disk *memfs.FS, dir string, visit func(name string, info fs.FileInfo)) error {
+	entries, err := disk.ReadDir(dir)
+	for _, e := range entries {
+		if err != nil {
+			break
+		}
+		var info fs.FileInfo
+		if name := path.Join(dir, e.Name()); e.IsDir() {
+			err = walk(disk, name, visit)
+		} else if info, err = e.Info(); err == nil {
+			visit(name, info)
+		}
+	}
+	return err
+}
+
+// flipBit damages any file. Each type of file is about as likely, however many there are of it.
+func (n *node) flipBit() {
+	w, dirs := n.w, n.logDirs()
+	if n.id > voters { // a voter that forgets its votes and log amid other faults is beyond Raft
+		dirs = append(dirs, logDir)
+	}
+	byType := map[string][]string{}
+	for _, dir := range dirs {
+		w.must(walk(n.disk, dir, func(name string, info fs.FileInfo) {
+			if info.Size() > 0 && !strings.Contains(name, "-stray/") && !strings.Contains(name, "-delete/") && path.Ext(name) != ".deleted" {
+				kind := strings.TrimLeft(info.Name(), "0123456789-")
+				byType[kind] = append(byType[kind], name)
+			}
+		}))
+	}
+	types := slices.Sorted(maps.Keys(byType))
+	for _, often := range []string{".log", ".log", ".log", ".log", ".log", ".log", ".txnindex", ".txnindex"} {
+		if byType[often] != nil {
+			types = append(types, often)
+		}
+	}
+	files := byType[oneOf(w.dice, types...)]
+	name := oneOf(w.dice, files...)
+	if w.oneIn(3) { // the newest file is the one that starts and truncations read
+		name = files[len(files)-1]
+	}
+	raw, err := vfs.ReadFile(n.disk, name)
+	w.must(err)
+	pos, bit := w.dice.IntN(len(raw)), uint(w.dice.IntN(1+w.dice.IntN(8)))
+	l, records := w.ledgerOf(name), path.Ext(name) == ".log"
+	if l != nil && records {
+		pos = l.pickByte(n, name, raw, bit)
+	}
+	if pos < 0 || !n.spendFlip(name, l, records) {
+		return
+	}
+	n.logger.Info("- bit flipped", "file", name, "position", pos, "bit", bit)
+	w.count.Flips++
+	w.must(n.disk.FlipBit(name, int64(pos), bit))
+}
+
+// spendFlip reports whether the fault budget allows damage to a file, and notes it. l is nil for a file outside a log.
+func (n *node) spendFlip(name string, l *ledger, records bool) bool {
+	if n.volumeOf(name) == nil {
+		n.metadataFlipped = true
+		return true
+	}
+	affected := n.w.ledgers
+	if l != nil {
+		affected = []*ledger{l}
+		// Replicas that have compacted differently cannot patch each other, so one has to be whole to replace the others.
+		rival := func(o *node) bool { return o != n && l.notes(o).corrupt }
+		if l.t.wild || records && l.compacted && slices.ContainsFunc(n.w.nodes, rival) {
+			return false
+		}
+	}
+	if slices.ContainsFunc(affected, func(l *ledger) bool { return !l.canSpare(n) }) {
+		return false
+	}
+	for _, l := range affected {
+		l.notes(n).flipped = true
+		l.notes(n).corrupt = l.notes(n).corrupt || records
+	}
+	n.identityFlipped = n.identityFlipped || path.Base(name) == checkpoint.MetaFile
+	return true
+}
+
+// pickByte chooses a byte of a segment, often the lowest of a field in a batch header. It returns -1 for damage that
+// the manual lists as undetected.
+func (l *ledger) pickByte(n *node, name string, raw []byte, bit uint) int {
+	w := l.w
+	var batches []batch.Batch
+	var starts []int
+	for b, rest, err := batch.Next(raw); err == nil; b, rest, err = batch.Next(rest) {
+		batches, starts = append(batches, b), append(starts, len(raw)-len(rest)-len(b))
+	}
+	if len(batches) == 0 {
+		return -1
+	}
+	i := w.dice.IntN(len(batches))
+	b, at := batches[i], w.dice.IntN(len(batches[i]))
+	if w.oneIn(2) { // offset, length, leader epoch, magic, attributes, last offset, timestamp, producer, its epoch, sequence, count
+		at = oneOf(w.dice, 7, 11, 15, 16, 22, 26, 42, 50, 52, 56, 60)
+	}
+	if r := l.replicaOn(n); r != nil && b.BaseOffset() >= r.Log().ActiveBase() || strings.Contains(name, "-future/") && n.up {
+		if written := l.notes(n).written[b.BaseOffset()]; written.run == n.run && w.clock.Now().Sub(written.at) <= unverifiedFor {
+			return -1
+		}
+	}
+	if at < 8 && l.compacted && l.staysInGap(batches, i, b.BaseOffset()^int64(1)<<(uint(7-at)*8+bit)) {
+		return -1
+	}
+	return starts[i] + at
+}
+
+// staysInGap reports whether a batch would still lie between its neighbours with another base offset.
+func (l *ledger) staysInGap(batches []batch.Batch, i int, base int64) bool {
+	last := base + int64(batches[i].LastOffsetDelta())
+	return base >= 0 && (i == 0 || base > batches[i-1].LastOffset()) && (i == len(batches)-1 && last < l.end() || i+1 < len(batches) && last < batches[i+1].BaseOffset())
+}
+
+// mendRefusal does what the manual asks of an operator whose node refuses to run on a damaged meta.properties or metadata
+// log. It reports whether the node had such damage.
+func (n *node) mendRefusal() bool {
+	switch {
+	case n.identityFlipped:
+		n.identityFlipped = false
+		for _, v := range n.volumes {
+			n.w.must(n.writeIdentity(v.path, v.id))
+		}
+	case n.metadataFlipped:
+		n.metadataFlipped = false
+		n.w.must(n.disk.RemoveAll(path.Join(logDir, metalog.PartitionDir)))
+		n.w.must(n.writeIdentity(logDir, dirOf(n.id)))
+	default:
+		return false
+	}
+	return true
+}

@@ -1,0 +1,297 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"weir/internal/base/vfs/errfs"
+	"weir/internal/protocol/uuid"
+)
+
+// hazard is a kind of fault, or of an operator's action, in a storage run.
+type hazard string
+
+const (
+	killHazard     hazard = "kill"     // at once, or a clean shutdown
+	tripHazard     hazard = "trip"     // a kill between two file operations, also of a start
+	powerHazard    hazard = "power"    // kills may be power cuts, also of all nodes
+	absenceHazard  hazard = "absence"  // for longer than delete.retention.ms
+	networkHazard  hazard = "network"  // leaves records that are never committed
+	flipHazard     hazard = "flip"     // of a bit
+	lostDiskHazard hazard = "lostdisk" // while the node runs or is stopped
+	restoreHazard  hazard = "restore"  // of a backup
+	fullHazard     hazard = "full"     // disk
+	clockHazard    hazard = "clock"    // a wall clock is wrong by hours or weeks
+	moveHazard     hazard = "move"     // to another log directory
+	deleteHazard   hazard = "delete"   // DeleteRecords
+)
+
+func allHazards() []hazard {
+	return []hazard{
+		killHazard, tripHazard, powerHazard, absenceHazard, networkHazard, flipHazard, lostDiskHazard, restoreHazard,
+		fullHazard, clockHazard, moveHazard, deleteHazard,
+	}
+}
+
+func (w *World) oneIn(n int) bool { return w.dice.IntN(n) == 0 }
+
+func (w *World) around(d time.Duration) time.Duration {
+	ms := int(d.Milliseconds())
+	return w.between(ms/4, ms*7/4)
+}
+
+// strike lets one hazard happen and plans the next. It often stays with its victim, so that faults overlap.
+func (w *World) strike() {
+	if w.healed {
+		return
+	}
+	w.after(w.gap(), w.strike)
+	if leader := w.anyLedger().t.newest.Leader; w.oneIn(4) && leader > 0 {
+		w.victim = w.node(leader)
+	} else if w.victim == nil || w.oneIn(2) {
+		w.victim = w.anyNode()
+	}
+	n := w.victim
+	switch oneOf(w.dice, w.set.Logs.Hazards...) {
+	case killHazard:
+		w.stop(n)
+	case tripHazard:
+		n.armTripwire(func() { n.cutOff(w.losesPower()) })
+	case powerHazard:
+		w.cutPower(n)
+	case absenceHazard:
+		w.sendAway(n)
+	case networkHazard:
+		w.disturbNetwork(n)
+	case flipHazard:
+		w.nowOrStopped(n, n.flipBit, n.flipBit)
+	case lostDiskHazard:
+		w.loseDisk(n)
+	case restoreHazard:
+		w.backUpOrRestore(n)
+	case fullHazard:
+		w.fillVolume(n)
+	case clockHazard:
+		w.misleadClock(n)
+	case moveHazard:
+		w.move(n)
+	case deleteHazard:
+		w.anyLedger().deleteSome()
+	}
+}
+
+func (w *World) losesPower() bool {
+	return slices.Contains(w.set.Logs.Hazards, powerHazard) && w.oneIn(2)
+}
+
+// mayDestroy is the fault budget: a node's data may be harmed only while another in-sync replica of each partition holds
+// all that is committed, on a healthy disk. The topic with unclean elections has no such promise.
+func (w *World) mayDestroy(n *node) bool {
+	return !slices.ContainsFunc(w.ledgers, func(l *ledger) bool { return !l.canSpare(n) })
+}
+
+func (l *ledger) canSpare(n *node) bool {
+	return l.t.wild || !slices.Contains(l.t.newest.Replicas, n.id) || slices.ContainsFunc(l.w.nodes, func(o *node) bool {
+		if o == n || l.notes(o).flipped || o.hasDeadVolume() {
+			return false
+		}
+		r := l.inSync(o)
+		return r != nil && r.Log().LogEnd() >= l.end()
+	})
+}
+
+// stop ends a process in any way, mostly while the others run: a cluster that is always down meets few faults.
+func (w *World) stop(n *node) {
+	if !n.up || slices.ContainsFunc(w.nodes, func(o *node) bool { return !o.up }) && w.oneIn(2) {
+		return
+	}
+	if w.oneIn(3) {
+		n.shutDown()
+		return
+	}
+	n.halt(w.losesPower(), n.downtime())
+}
+
+// halt kills the process. Beyond the fault budget a power cut finds everything written back.
+func (n *node) halt(power bool, downtime time.Duration) {
+	if power && !n.w.mayDestroy(n) {
+		n.w.must(n.disk.SyncVolume(logDir))
+	}
+	n.kill(power)
+	n.restartIn(downtime)
+}
+
+func (w *World) cutPower(n *node) {
+	if n.up && !w.oneIn(6) {
+		n.halt(true, n.downtime())
+		return
+	}
+	for i := range w.nodes {
+		if o := w.nodes[(int(n.id)+i)%len(w.nodes)]; o.up {
+			o.halt(true, o.downtime())
+		}
+	}
+}
+
+// armTripwire plans something for one of the next file operations of this process, or of the next start.
+func (n *node) armTripwire(fire func()) {
+	w := n.w
+	t := &tripwire{op: oneOf(w.dice, errfs.Any, errfs.Any, errfs.Rename, errfs.Rename, errfs.Remove, errfs.Truncate, errfs.SyncDir), fire: fire}
+	if t.left = w.dice.IntN(8); t.op == errfs.Any {
+		t.left = w.dice.IntN(60)
+	}
+	arm := func() { n.tripwire = t }
+	w.nowOrStopped(n, arm, arm)
+}
+
+// nowOrStopped does one thing to a running node, or another before its next start.
+func (w *World) nowOrStopped(n *node, running, stopped func()) {
+	if n.up && !w.oneIn(3) {
+		running()
+		return
+	}
+	n.beforeStart = append(n.beforeStart, stopped)
+	w.stop(n)
+}
+
+func (w *World) sendAway(n *node) {
+	if !n.up || w.absentUntil.After(w.clock.Now()) {
+		return
+	}
+	d := w.between(700, 1800)
+	w.absentUntil = w.clock.Now().Add(d)
+	w.count.Absences++
+	if w.oneIn(3) {
+		w.isolate(n, d)
+		return
+	}
+	n.halt(w.losesPower(), d)
+}
+
+func (w *World) disturbNetwork(n *node) {
+	switch d := w.between(50, 700); w.dice.IntN(4) {
+	case 0:
+		w.part(n)
+	case 1:
+		w.isolate(n, d)
+	case 2:
+		w.freeze(n, d/2)
+	default:
+		for _, o := range w.nodes {
+			w.cutBrokers(o, n, d)
+		}
+	}
+}
+
+// loseDisk lets one of a node's disks fail for good. The operator restarts the node until it is replaced.
+func (w *World) loseDisk(n *node) {
+	fail := func() {
+		if v := oneOf(w.dice, n.volumes...); !v.dead && w.mayDestroy(n) {
+			n.logger.Info("- disk lost", "dir", v.path)
+			w.count.LostDisks++
+			v.dead = true
+			w.restartUntilReplaced(n, v)
+		}
+	}
+	if w.oneIn(3) {
+		n.armTripwire(fail)
+		return
+	}
+	w.nowOrStopped(n, fail, fail)
+}
+
+func (w *World) restartUntilReplaced(n *node, v *volume) {
+	w.after(w.between(20, 400), func() {
+		if v.dead {
+			w.stop(n)
+			w.restartUntilReplaced(n, v)
+		}
+	})
+}
+
+// replaceDisks takes each dead disk of a stopped node out of log.dirs, or puts an empty one in its place.
+func (n *node) replaceDisks() {
+	w := n.w
+	for _, v := range slices.Clone(n.volumes) {
+		others := slices.ContainsFunc(n.volumes, func(o *volume) bool { return !o.dead })
+		if !v.dead || others && !w.healed && w.oneIn(4) {
+			continue
+		}
+		v.dead, v.full = false, false
+		if others && w.oneIn(3) {
+			n.logger.Info("- disk removed", "dir", v.path)
+			n.volumes = slices.DeleteFunc(n.volumes, func(o *volume) bool { return o == v })
+			continue
+		}
+		if !w.oneIn(3) { // a provisioning script keeps the id
+			v.id = uuid.Random(w.dice)
+		}
+		n.logger.Info("- disk replaced", "dir", v.path, "id", v.id)
+		w.must(n.formatDir(v.path, v.id))
+	}
+}
+
+func (w *World) fillVolume(n *node) {
+	v := oneOf(w.dice, n.volumes...)
+	n.logger.Info("- disk full", "dir", v.path)
+	w.count.Full++
+	v.full = true
+	w.after(w.between(20, 600), func() {
+		v.full = false
+		n.logger.Info("- disk has room", "dir", v.path)
+	})
+}
+
+// misleadClock makes one node's wall clock wrong for a while. The other clocks stay right.
+func (w *World) misleadClock(n *node) {
+	if w.wrongClock {
+		return
+	}
+	d := oneOf(w.dice, 30*24*time.Hour, 30*24*time.Hour, 2*time.Hour, -2*time.Hour, -30*24*time.Hour)
+	w.wrongClock, w.clockWasWrong = true, true
+	w.count.WrongClocks++
+	n.logger.Info("- wall clock stepped", "by", d)
+	n.wall.StepWall(d)
+	w.after(w.between(100, 1200), func() {
+		n.logger.Info("- wall clock corrected")
+		n.wall.StepWall(-d)
+		w.wrongClock = false
+	})
+}
+
+func (w *World) move(n *node) {
+	l, to := w.anyLedger(), oneOf(w.dice, n.volumes...)
+	if !n.serving() || n.pausedUntil.After(w.clock.Now()) || l.replicaOn(n) == nil {
+		return
+	}
+	w.count.Moves++
+	n.logger.Info("- move requested", "partition", l.t.name, "to", to.path, "err", n.replicas.Move(l.t.topic, 0, to.path))
+	w.touch(n)
+}
+
+// endHazards cancels what has not happened yet. Full disks, wrong clocks and absences end by their own timers.
+func (w *World) endHazards() {
+	for _, n := range w.nodes {
+		n.tripwire, n.beforeStart = nil, nil
+	}
+}
+
+// prepareStart does what was planned for a stopped node.
+func (n *node) prepareStart() {
+	planned := n.beforeStart
+	n.beforeStart = nil
+	for _, f := range planned {
+		f()
+	}
+	n.replaceDisks()
+}
+
+// failStart handles a start that was killed or refused.
+func (n *node) failStart(err error) {
+	w := n.w
+	n.logger.Info("- does not start", "err", err)
+	if !n.cut && !n.diskTrouble() && !n.mendRefusal() {
+		w.fail("node %d does not start: %v", n.id, err)
+	}
+	n.halt(n.cut && n.dark, w.between(20, 100))
+}

@@ -1,0 +1,187 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/internal/protocol/batch"
+	"weir/internal/replication/partition"
+	"weir/internal/storage"
+)
+
+// ledger keeps a partition's model up to date, and compares the replicas' offsets with it after every step.
+type ledger struct {
+	*model
+	w     *World
+	t     *truth
+	kind  topicKind
+	nodes []replicaNotes // by index of node
+}
+
+// replicaNotes is what the ledger knows about one node's replica.
+type replicaNotes struct {
+	written map[int64]writtenBatch // by base offset
+	ledIn   int                    // the process that led at the last look, as node.run counts
+	inSync  bool                   // at the last look
+	flipped bool                   // a bit, in a file that the replica depends on
+	corrupt bool                   // that file holds records
+}
+
+// writtenBatch is what a node wrote last at an offset. The model learns from these, because a log may have been damaged
+// or compacted by the time its high watermark is seen.
+type writtenBatch struct {
+	batch.Batch
+	at  time.Time
+	run int
+}
+
+func newLedger(w *World, t *truth, kind topicKind) *ledger {
+	l := &ledger{model: newModel(w.set.Logs.policy(kind), 0), w: w, t: t, kind: kind, nodes: make([]replicaNotes, len(w.nodes))}
+	for i := range l.nodes {
+		l.nodes[i].written = map[int64]writtenBatch{}
+	}
+	return l
+}
+
+func (l *ledger) notes(n *node) *replicaNotes { return &l.nodes[n.id-1] }
+
+// noteWrite takes the bytes of a write to a segment.
+func (l *ledger) noteWrite(n *node, raw []byte) {
+	for b, rest, err := batch.Next(slices.Clone(raw)); err == nil && b.CheckCRC(); b, rest, err = batch.Next(rest) {
+		l.notes(n).written[b.BaseOffset()] = writtenBatch{b, l.w.clock.Now(), n.run}
+	}
+}
+
+// replicaOn returns the node's replica if it is usable and belongs to the partition's present history.
+func (l *ledger) replicaOn(n *node) *partition.Replica {
+	if !n.up {
+		return nil
+	}
+	r, err := n.replicas.Replica(l.t.id.Topic, l.t.id.Partition)
+	if err != nil || r.Status().LeaderEpoch < l.t.unclean {
+		return nil
+	}
+	return r
+}
+
+// inSync returns the node's replica if the controller counts on it and it takes requests.
+func (l *ledger) inSync(n *node) *partition.Replica {
+	if n.cut || l.t.cut < l.t.unclean || !slices.Contains(l.t.newest.ISR, n.id) {
+		return nil
+	}
+	r := l.replicaOn(n)
+	if b, ok := l.w.check.meta.image.Broker(n.id); r == nil || !ok || b.Epoch != n.member.Epoch() {
+		return nil
+	}
+	return r
+}
+
+// observe looks at a node's replica.
+func (l *ledger) observe(n *node) {
+	w, notes, r := l.w, l.notes(n), l.replicaOn(n)
+	if r == nil {
+		notes.inSync = false
+		return
+	}
+	s, log := r.Status(), r.Log()
+	if s.Leading {
+		w.check.leads(n, l.t, s.LeaderEpoch)
+		if l.t.cut < l.t.unclean {
+			l.electedUncleanly(n, log, s.LeaderEpoch)
+		}
+	}
+	if l.t.cut < l.t.unclean {
+		return
+	}
+	o := log.Offsets()
+	if s.Leading || notes.ledIn == n.run {
+		l.learn(n, o.HighWatermark)
+	}
+	if notes.ledIn = 0; s.Leading {
+		notes.ledIn = n.run
+	}
+	justified := l.allowStart(o.LogStart, log.Size(), w.clock.Now())
+	joined := !notes.inSync
+	if notes.inSync = l.inSync(n) != nil; !notes.inSync {
+		return
+	}
+	switch {
+	case !justified:
+		w.fail("node %d: %s starts at %d, but only records below %d were allowed to go", n.id, l.t.name, o.LogStart, l.mayStart)
+	case o.LogEnd < l.end():
+		w.fail("node %d is in sync, but %s ends at %d; committed is all below %d", n.id, l.t.name, o.LogEnd, l.end())
+	case s.Leading && s.LeaderEpoch == l.t.newest.LeaderEpoch && o.LogStart < l.mustStart:
+		w.fail("node %d leads %s from offset %d; deleting below %d was acknowledged", n.id, l.t.name, o.LogStart, l.mustStart)
+	case joined && w.set.Logs.ReadEvery > 0:
+		w.after(w.between(0, 40), func() { l.sample(n, true) })
+	}
+}
+
+// learn commits what a leader holds below its high watermark.
+func (l *ledger) learn(n *node, highWatermark int64) {
+	for l.end() < highWatermark && l.w.err == nil {
+		b, ok := l.notes(n).written[l.end()]
+		if !ok {
+			l.w.fail("node %d: %s has the high watermark %d, but no batch was written at %d", n.id, l.t.name, highWatermark, l.end())
+		} else if b.LastOffset() >= highWatermark {
+			break // a restarted replica's high watermark may be its log start
+		} else if err := l.commit(b.Batch, l.w.clock.Now()); err != nil {
+			l.w.fail("node %d: %s: %v", n.id, l.t.name, err)
+		}
+	}
+	l.t.floor = l.end()
+}
+
+// electedUncleanly begins the model again with the winner's log if the topic allows losses. For other topics the fault
+// budget has kept a complete replica, so every promise stands.
+func (l *ledger) electedUncleanly(n *node, log *storage.Log, epoch int32) {
+	l.t.cut = epoch
+	if !l.t.wild {
+		return
+	}
+	o, first := log.Offsets(), log.LogStart()
+	if r, err := log.Read(first, 1, o.LogEnd, true); err == nil && r.Size > 0 { // the log may start inside a batch
+		first = min(first, r.FirstBatchOffset)
+		r.Release()
+	}
+	if o.LogEnd < l.mayStart {
+		l.w.count.StartsLowered++
+	}
+	mayStart := max(o.LogStart, min(l.mayStart, o.LogEnd))
+	l.model = newModel(l.policy, first)
+	l.rewound, l.mayStart = true, mayStart
+	for i := range l.nodes {
+		l.nodes[i].ledIn = 0
+	}
+	n.logger.Info("- model rewound", "partition", l.t.name, "start", o.LogStart, "end", o.LogEnd)
+}
+
+// checkAck requires that a batch whose producer is told that it is stored is committed, and at the offset given.
+func (l *ledger) checkAck(n *node, sent sentBatch, code int16, offset int64) {
+	duplicate := code == kerr.DuplicateSequenceNumber.Code
+	if code != 0 && !duplicate || n.cut || l.replicaOn(n) == nil || l.t.cut < l.t.unclean {
+		return
+	}
+	l.observe(n)
+	l.w.count.Acked++
+	if duplicate {
+		if _, ok := l.sent[sent]; !ok && !l.mayForget(sent.pid) {
+			l.w.fail("node %d: %s: %+v is called a duplicate, but is not committed", n.id, l.t.name, sent)
+		}
+		return
+	}
+	if l.rewound && offset < l.first {
+		return
+	}
+	if r, ok := l.at(offset); !ok || r.batch.sentBatch != sent || r.batch.base != offset {
+		l.w.fail("node %d: %s: %+v was acknowledged at offset %d, where it is not committed; the end is %d", n.id, l.t.name, sent, offset, l.end())
+	}
+}
+
+func (n *node) observeLogs() {
+	for _, l := range n.w.ledgers {
+		l.observe(n)
+	}
+}

@@ -1,0 +1,199 @@
+package sim
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"weir/internal/protocol/batch"
+	"weir/internal/protocol/records"
+)
+
+// model is what clients were promised about one partition: its committed records as they were written, whatever
+// compaction, retention and repair have made of the replicas since. It knows nothing of nodes or files.
+type model struct {
+	policy
+
+	first   int64 // offset of records[0]
+	records []record
+	byKey   map[string][]int64         // offsets, ascending
+	open    map[int64][]*committedData // batches of undecided transactions, by producer
+	last    map[int64]*committedData   // each producer's last data batch
+	sent    map[sentBatch]int64        // base offsets
+	// forgotten are the producers that a leader did not know, with reason. As in Kafka, their sequences may begin anywhere.
+	forgotten map[int64]bool
+	rewound   bool // by an unclean election
+
+	mayStart  int64 // the highest log start that retention or DeleteRecords has justified
+	mustStart int64 // of the highest acknowledged DeleteRecords
+}
+
+// policy is the configuration of a topic as far as it allows records to go. Zero is no limit.
+type policy struct {
+	compacted       bool
+	deleteRetention time.Duration
+	retention       time.Duration
+	retentionBytes  int64
+}
+
+type record struct {
+	key, value string
+	tombstone  bool
+	batch      *committedData
+}
+
+// visibility is what a batch means to a read_committed consumer.
+type visibility uint8
+
+const (
+	shown visibility = iota
+	pending
+	aborted
+	marker
+)
+
+// committedData is a batch below the high watermark.
+type committedData struct {
+	sentBatch
+	base, last  int64
+	timestampMs int64
+	committedAt time.Time
+	visibility  visibility
+}
+
+func (r record) String() string {
+	state := [...]string{"committed", "undecided", "aborted", "a marker"}[r.batch.visibility]
+	return fmt.Sprintf("%q=%q (%s, producer %d)", r.key, r.value, state, r.batch.pid)
+}
+
+func newModel(p policy, first int64) *model {
+	return &model{
+		policy: p, first: first, byKey: map[string][]int64{}, open: map[int64][]*committedData{},
+		last: map[int64]*committedData{}, sent: map[sentBatch]int64{}, forgotten: map[int64]bool{},
+	}
+}
+
+func (m *model) end() int64 { return m.first + int64(len(m.records)) }
+
+func (m *model) at(offset int64) (record, bool) {
+	if offset < m.first || offset >= m.end() {
+		return record{}, false
+	}
+	return m.records[offset-m.first], true
+}
+
+func (m *model) lastStable() int64 {
+	stable := m.end()
+	for _, batches := range m.open {
+		stable = min(stable, batches[0].base)
+	}
+	return stable
+}
+
+func identify(b batch.Batch) sentBatch {
+	return sentBatch{pid: b.ProducerID(), epoch: b.ProducerEpoch(), seq: b.BaseSequence()}
+}
+
+// commit appends the batch that begins at the model's end.
+func (m *model) commit(b batch.Batch, now time.Time) error {
+	d := &committedData{sentBatch: identify(b), base: b.BaseOffset(), last: b.LastOffset(), timestampMs: b.MaxTimestamp(), committedAt: now}
+	if b.IsControl() {
+		d.visibility = marker
+	} else if err := m.checkSequence(d); err != nil {
+		return err
+	}
+	for r, err := range b.Records(nil) {
+		if err != nil {
+			return err
+		}
+		m.records = append(m.records, record{key: string(r.Key), value: string(r.Value), tombstone: r.Value == nil, batch: d})
+		if !b.IsControl() {
+			m.byKey[string(r.Key)] = append(m.byKey[string(r.Key)], r.Offset)
+			continue
+		}
+		outcome := aborted
+		if slices.Equal(r.Key, records.EndTxn{Commit: true}.ControlKey()) {
+			outcome = shown
+		}
+		for _, data := range m.open[d.pid] {
+			data.visibility = outcome
+		}
+		delete(m.open, d.pid)
+	}
+	if m.end() != d.last+1 {
+		return fmt.Errorf("the batch at offset %d was compacted before it was committed", d.base)
+	}
+	if b.IsTransactional() && !b.IsControl() {
+		d.visibility, m.open[d.pid] = pending, append(m.open[d.pid], d)
+	}
+	return nil
+}
+
+// checkSequence requires a producer's batches to be stored once each and in order.
+func (m *model) checkSequence(d *committedData) error {
+	var want int32
+	if last := m.last[d.pid]; last != nil && last.epoch == d.epoch {
+		want = last.seq + int32(last.last-last.base+1)
+	}
+	if d.seq != want {
+		if !m.mayForget(d.pid) {
+			return fmt.Errorf("producer %d has sequence %d at offset %d, expected %d: a batch is lost, doubled or out of order", d.pid, d.seq, d.base, want)
+		}
+		m.forgotten[d.pid] = true
+	}
+	m.last[d.pid], m.sent[d.sentBatch] = d, d.base
+	return nil
+}
+
+// mayForget reports whether a replica may lack all batches of a producer.
+func (m *model) mayForget(pid int64) bool {
+	last := m.last[pid]
+	return m.rewound || m.forgotten[pid] || last != nil && last.last < m.mayStart
+}
+
+// newest returns the offset of a key's final value or tombstone, or -1.
+func (m *model) newest(key string) int64 {
+	for _, offset := range slices.Backward(m.byKey[key]) {
+		if m.records[offset-m.first].batch.visibility == shown {
+			return offset
+		}
+	}
+	return -1
+}
+
+// mayLack reports whether compaction may have removed the record at an offset.
+func (m *model) mayLack(offset int64, now time.Time) bool {
+	r, _ := m.at(offset)
+	expired := now.Sub(r.batch.committedAt) >= m.deleteRetention-time.Millisecond // horizons are whole milliseconds
+	switch {
+	case !m.compacted || r.batch.visibility == pending:
+		return false
+	case r.batch.visibility == marker:
+		return expired
+	}
+	return r.batch.visibility == aborted || m.newest(r.key) > offset || r.tombstone && expired
+}
+
+// allowStart reports whether retention justifies a log that starts at an offset and has size bytes left, and notes it.
+func (m *model) allowStart(start, size int64, now time.Time) bool {
+	if start <= m.mayStart {
+		return true
+	}
+	if start > m.end() {
+		return false
+	}
+	if m.retentionBytes == 0 || size < m.retentionBytes {
+		limit := int64(math.MinInt64)
+		if m.retention > 0 {
+			limit = now.Add(-m.retention).UnixMilli()
+		}
+		for offset := max(m.mayStart, m.first); offset < start; offset++ {
+			if r, _ := m.at(offset); r.batch.timestampMs > limit && r.batch.visibility != marker && !m.mayLack(offset, now) {
+				return false
+			}
+		}
+	}
+	m.mayStart = start
+	return true
+}

@@ -1,0 +1,135 @@
+package sim
+
+import (
+	"context"
+	"time"
+
+	"weir/internal/base/clock"
+	"weir/internal/replication"
+	"weir/internal/replication/partition"
+	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
+	"weir/internal/storage/cleaner"
+	"weir/internal/storage/dirs"
+)
+
+// speedup divides the pauses of repair and scrub.
+const speedup = 20
+
+// background is the cleaner, scrub, repair and moves of one process in a storage run.
+type background struct {
+	cleaner *cleaner.Cleaner
+	cancel  context.CancelFunc
+	running int
+}
+
+// startBackground starts what package broker runs beside the requests.
+func (n *node) startBackground(recovering bool) {
+	s := n.w.set.Logs
+	ctx, cancel := context.WithCancel(context.Background())
+	b := &background{cancel: cancel}
+	n.background = b
+	b.cleaner = cleaner.New(cleaner.Options{
+		Clock: n.clock, Logger: n.logger, Checkpoints: n.dirs, Paused: n.replicas.Moving,
+		DeletionTime: n.guard.DeletionTime, StampTime: n.guard.StampTime,
+		Config: func() cleaner.Config {
+			return cleaner.Config{Threads: 1, DedupeBytes: int64(24 * s.CleanerKeys), LoadFactor: 0.9, IOBufferBytes: 1024, MaxBytesPerSecond: float64(s.CleanerRate)}
+		},
+		Each: func(visit func(checkpoint.TopicPartition, *storage.Log)) {
+			n.replicas.Each(func(r *partition.Replica) {
+				visit(checkpoint.TopicPartition{Topic: r.Topic(), Partition: r.ID()}, r.Log())
+			})
+		},
+		Failed: func(_ checkpoint.TopicPartition, _ *storage.Log, err error) { n.dirs.Report(err) },
+	})
+	start := func(task func(context.Context)) {
+		b.running++
+		n.tasks.Go(func() {
+			task(ctx)
+			b.running--
+		})
+	}
+	for _, task := range n.replicas.Tasks() {
+		start(task)
+	}
+	start(func(ctx context.Context) {
+		for ctx.Err() == nil {
+			if !b.cleaner.Step(ctx) {
+				clock.Sleep(ctx, n.clock, s.CleanerBackoff)
+			}
+		}
+	})
+	start(func(ctx context.Context) {
+		for ; ctx.Err() == nil; clock.Sleep(ctx, n.clock, heartbeatMs*time.Millisecond) {
+			n.replicas.SendAssignments(ctx)
+		}
+	})
+	if recovering {
+		start(func(ctx context.Context) {
+			clock.Sleep(ctx, n.clock, n.w.between(0, 150))
+			if err := n.dirs.Load(ctx); err != nil && ctx.Err() == nil {
+				n.failed = err
+			}
+			n.w.touch(n)
+		})
+	}
+}
+
+// stopBackground waits for the tasks to end, as a clean shutdown does before it closes the logs.
+func (n *node) stopBackground() {
+	if b := n.background; b != nil {
+		b.cancel()
+		n.tasks.Until(func() bool { return b.running == 0 })
+	}
+}
+
+// keepLogs runs retention and writes checkpoints. The product only logs a failed write, and tries again.
+func (n *node) keepLogs() {
+	err := n.dirs.WriteHighWatermarks()
+	if n.chores%2 == 0 {
+		n.replicas.Retain(n.replicas.DeletionTime())
+	}
+	if every := n.w.set.Logs.CheckpointEvery; err == nil && n.chores%every == 0 {
+		err = n.dirs.WriteLogStarts()
+	} else if err == nil && n.chores%every == 1 {
+		err = n.dirs.WriteRecoveryPoints()
+	}
+	if err != nil && !n.diskTrouble() {
+		n.w.fail("node %d: checkpoint: %v", n.id, err)
+	}
+}
+
+// countUpkeep adds what the process has done to the run's counters.
+func (n *node) countUpkeep() {
+	if b := n.background; b != nil {
+		c, repairs := &n.w.count, n.replicas.RepairCounts()
+		c.Compactions += int(b.cleaner.Stats.Runs.Load())
+		c.Repairs += int(repairs.Repaired)
+		c.Reindexed += int(repairs.Reindexed)
+		c.ScrubPasses += int(repairs.ScrubPasses)
+		n.background = nil
+	}
+}
+
+// dirOffline handles a failed log directory as package broker does, and requires that its disk has failed.
+func (n *node) dirOffline(d *dirs.Dir, logs []*storage.Log, err error) {
+	if v := n.volumeOf(d.Path); !n.cut && n.w.set.Storage && (v == nil || !v.dead) {
+		n.w.fail("node %d takes the healthy directory %s offline: %v", n.id, d.Path, err)
+	}
+	if len(n.dirs.Dirs()) == 0 || d.Path == logDir {
+		n.failed = err
+	} else if n.up {
+		n.replicas.DirOffline(d, logs, err)
+		n.member.Wake()
+	}
+}
+
+// repairPeer is a connection on which a repair fetches.
+type repairPeer struct{ link }
+
+func (n *node) connectForRepair(to int32, _ string) replication.Peer {
+	return repairPeer{link{n, to, "repair"}}
+}
+
+// Closed implements replication.Peer.
+func (repairPeer) Closed() bool { return false }
