@@ -2,6 +2,10 @@ package compat
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -13,28 +17,39 @@ import (
 )
 
 func TestReleasedDirectoriesOpenWhole(t *testing.T) {
-	if *generate {
-		binary := releaseBinary(t)
-		for _, f := range fixtures {
-			f.generate(t, binary)
+	for _, r := range releases {
+		if r.generating() {
+			t.Run("generate", func(t *testing.T) {
+				binary := r.binary(t)
+				for _, f := range r.fixtures() {
+					t.Run(f.name(), func(t *testing.T) { f.generate(t, binary) })
+				}
+			})
 		}
-	}
-	for _, f := range fixtures {
-		t.Run(f.name, func(t *testing.T) {
-			n := f.restore(t, testnode.Binary(t))
-			adoptHints(t, n)
-			f.openAndContinue(t, n)
-		})
-		if f.killed {
-			t.Run(f.name+"-rebooted", func(t *testing.T) { f.openAndContinue(t, f.restore(t, testnode.Binary(t))) })
+		for _, f := range r.fixtures() {
+			t.Run(r.commit+"/"+f.name(), func(t *testing.T) {
+				t.Parallel()
+				c := f.restore(t, testnode.Binary(t))
+				sameBoot := c.adoptHints(t)
+				c.openAndContinue(t, !f.killed || sameBoot && r.extended())
+			})
+			// After a reboot, a separate controller waits for the end of the broker's session.
+			if f.killed && (f.layout != zooKeeperEra || testnode.Full()) {
+				t.Run(r.commit+"/"+f.name()+"-rebooted", func(t *testing.T) {
+					t.Parallel()
+					f.restore(t, testnode.Binary(t)).openAndContinue(t, false)
+				})
+			}
 		}
 	}
 }
 
-func (f fixture) openAndContinue(t *testing.T, n *testnode.Node) {
-	n.Start(t)
-	s := connect(t, n)
-	s.expectState(readLines(t, f.name+".txt"))
+// openAndContinue starts the cluster and goes on with its work. trusted says whether the directories prove that no record was lost.
+func (c *cluster) openAndContinue(t *testing.T, trusted bool) {
+	released := c.folders(t)
+	s := c.start(t)
+	s.expectState(c.readLines(t, c.name()+".txt"))
+	c.expectRegistration(t, trusted)
 
 	s.resumeGroups()
 	s.resumeProducer()
@@ -42,14 +57,66 @@ func (f fixture) openAndContinue(t *testing.T, n *testnode.Node) {
 	s.produce(s.client, "compacted", "s2-replaced", []byte("v"))
 	s.produce(s.client, "compacted", "roll-2", filler(segmentFiller))
 	s.awaitKeys("compacted", "b", "c", "a", "s2-kept", "roll-1", "s2-replaced", "roll-2")
+	if c.extended() {
+		s.expectAccess()
+		s.resumeShareGroup()
+		s.resumeStreamsGroup()
+	}
 
 	// The directories now hold files of both versions.
 	upgraded := s.state()
-	n.Restart(t)
-	connect(t, n).expectState(upgraded)
-	for line := range strings.Lines(n.LogText(t)) {
-		if strings.Contains(line, "ERROR") {
-			t.Errorf("the node logged: %s", line)
+	c.stop(t)
+	c.start(t).expectState(upgraded)
+	c.expectRegistration(t, true)
+	for _, folder := range c.folders(t) {
+		if !slices.Contains(released, folder) {
+			t.Errorf("something was set aside in %s", folder)
+		}
+	}
+	for _, n := range c.nodes {
+		expectNoDamage(t, n.LogText(t))
+	}
+}
+
+func (c *cluster) folders(t *testing.T) (folders []string) {
+	for _, dir := range c.dirs() {
+		entries, err := os.ReadDir(dir)
+		check(t, err)
+		for _, entry := range entries {
+			if entry.IsDir() {
+				folders = append(folders, filepath.Join(dir, entry.Name()))
+			}
+		}
+	}
+	return folders
+}
+
+// expectRegistration checks whether the controller trusted the broker's logs. Each partition has one replica, so the election
+// is unclean exactly if it did not.
+func (c *cluster) expectRegistration(t *testing.T, trusted bool) {
+	t.Helper()
+	_, metrics := get(t, c.controller.Prop("weir.metrics.listener"), "/metrics")
+	m := uncleanElections.FindStringSubmatch(metrics)
+	if m == nil {
+		t.Fatalf("no %s in:\n%s", uncleanElections, metrics)
+	}
+	if got := m[1] == "0"; got != trusted {
+		t.Errorf("registered as clean or intact: %t, want %t (%s)", got, trusted, m[0])
+	}
+}
+
+var (
+	uncleanElections = regexp.MustCompile(`(?m)^kafka_controller_controllerstats_uncleanleaderelections_total (\S+)$`)
+	// Other warnings can come from a busy machine.
+	damageWarning = regexp.MustCompile(`level=WARN .*(logger=storage|` +
+		`(?i:damage|corrupt|lost (record|segment|its)|missing|aside|stray|truncat|diverg|unreadable|cannot be read|registers as))`)
+)
+
+func expectNoDamage(t *testing.T, log string) {
+	t.Helper()
+	for line := range strings.Lines(log) {
+		if strings.Contains(line, "ERROR") || damageWarning.MatchString(line) {
+			t.Errorf("a node logged: %s", line)
 		}
 	}
 }

@@ -3,27 +3,48 @@ package compat
 import (
 	"archive/zip"
 	"bytes"
+	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
-	"weir/internal/base/vfs"
 	"weir/test/testnode"
 )
 
-// A fixture is one node's log directories as the release left them (NAME.zip) and what the release served from them (NAME.txt).
+// A fixture is a cluster's directories as a release left them (NAME.zip) and what the release served from them (NAME.txt).
 type fixture struct {
-	name    string
-	dynamic bool // the voter set is in the metadata log
-	killed  bool
+	release
+	layout layout
+	killed bool
 }
 
-var fixtures = []fixture{
-	{name: "static-clean"},
-	{name: "static-killed", killed: true},
-	{name: "dynamic-clean", dynamic: true},
-	{name: "dynamic-killed", dynamic: true, killed: true},
+type layout string
+
+const (
+	staticVoter  layout = "static"
+	dynamicVoter layout = "dynamic"   // the voter set is in the metadata log
+	zooKeeperEra layout = "zookeeper" // a controller with a zookeeper.properties, and a broker with zookeeper.connect
+)
+
+func (r release) fixtures() (all []fixture) {
+	layouts := []layout{staticVoter, dynamicVoter}
+	if r.extended() {
+		layouts = append(layouts, zooKeeperEra)
+	}
+	for _, l := range layouts {
+		all = append(all, fixture{r, l, false}, fixture{r, l, true})
+	}
+	return all
+}
+
+func (f fixture) name() string {
+	if f.killed {
+		return string(f.layout) + "-killed"
+	}
+	return string(f.layout) + "-clean"
 }
 
 const (
@@ -32,9 +53,9 @@ const (
 	centuryMs      = "3153600000000"
 )
 
-// newNode formats a node on which nothing expires, however old the fixture is.
-func (f fixture) newNode(t *testing.T, binary string) *testnode.Node {
-	return testnode.New(t, testnode.Options{Binary: binary, Dynamic: f.dynamic, LogDirs: 2, Props: map[string]string{
+// props configures a broker on which nothing expires, however old the fixture is.
+func (f fixture) props() map[string]string {
+	props := map[string]string{
 		"log.retention.ms":                      "-1",
 		"log.roll.ms":                           centuryMs,
 		"log.cleaner.delete.retention.ms":       centuryMs,
@@ -51,49 +72,106 @@ func (f fixture) newNode(t *testing.T, binary string) *testnode.Node {
 		"log.index.size.max.bytes":             "4096",
 		"offsets.topic.num.partitions":         "2",
 		"transaction.state.log.num.partitions": "2",
-	}})
-}
-
-// restore returns a stopped node with a copy of the fixture's directories.
-func (f fixture) restore(t *testing.T, binary string) *testnode.Node {
-	n := f.newNode(t, binary)
-	for _, dir := range n.LogDirs {
-		check(t, os.RemoveAll(dir))
 	}
-	archive, err := zip.OpenReader(testdata(f.name + ".zip"))
-	check(t, err)
-	check(t, os.CopyFS(n.Dir, archive), archive.Close())
-	return n
+	if f.extended() {
+		maps.Copy(props, map[string]string{
+			"group.share.session.timeout.ms":               "1800000",
+			"group.share.max.session.timeout.ms":           "1800000",
+			"group.share.assignment.interval.ms":           "0",
+			"share.coordinator.state.topic.num.partitions": "1",
+			"group.streams.session.timeout.ms":             "1800000",
+			"group.streams.max.session.timeout.ms":         "1800000",
+			"group.streams.assignment.interval.ms":         "0",
+			"group.streams.initial.rebalance.delay.ms":     "0",
+		})
+	}
+	return props
 }
 
-// earlierBoot replaces the boot id and inode in a fixture's hint files. A restored node therefore recovers as after a power cut.
-const earlierBoot = "an earlier boot"
-
-func bootSession(t *testing.T, dir string) []byte {
-	id, err := vfs.OS().Session(dir)
-	check(t, err)
-	return []byte(id)
+// A cluster is a fixture's broker and its controller, which are the same node except in a ZooKeeper-era cluster.
+type cluster struct {
+	fixture
+	binary             string
+	broker, controller *testnode.Node
+	nodes              []*testnode.Node // the controller first
+	saslAddr           string           // the broker's second listener; empty unless the release is extended
 }
 
-// adoptHints makes restored directories look as if they had been written in place since the machine booted.
-func adoptHints(t *testing.T, n *testnode.Node) {
-	for _, dir := range n.LogDirs {
-		hints, err := filepath.Glob(filepath.Join(dir, ".weir-*"))
-		check(t, err)
-		for _, path := range hints {
-			data, err := os.ReadFile(path)
-			check(t, err)
-			check(t, os.WriteFile(path, bytes.ReplaceAll(data, []byte(earlierBoot), bootSession(t, dir)), 0o644))
+const chroot = "/kafka"
+
+func freeAddress(t *testing.T) string { return fmt.Sprintf("127.0.0.1:%d", testnode.FreePort(t)) }
+
+func (f fixture) newCluster(t *testing.T, binary string) *cluster {
+	c := &cluster{fixture: f, binary: binary}
+	if f.layout == zooKeeperEra {
+		o := testnode.ZooKeeperEraOptions{Binary: binary, LogDirs: 2, Chroot: chroot, Props: f.props(), FirstPort: 21810}
+		if f.killed {
+			o.FirstPort += 10
 		}
+		c.controller, c.broker = testnode.NewZooKeeperEra(t, o)
+	} else {
+		c.broker = testnode.New(t, testnode.Options{Binary: binary, Dynamic: f.layout == dynamicVoter, LogDirs: 2, Props: f.props()})
+		c.controller = c.broker
+	}
+	c.nodes = slices.Compact([]*testnode.Node{c.controller, c.broker})
+	c.controller.SetProp(t, "weir.metrics.listener", freeAddress(t))
+	if f.extended() {
+		c.secure(t)
+	}
+	return c
+}
+
+// start passes args to the broker.
+func (c *cluster) start(t *testing.T, args ...string) *session {
+	if c.controller != c.broker {
+		c.controller.Start(t)
+	}
+	c.broker.Start(t, args...)
+	s := connect(t, c.broker)
+	s.cluster = c
+	return s
+}
+
+func (c *cluster) stop(t *testing.T) {
+	for _, n := range slices.Backward(c.nodes) {
+		n.Stop(t)
 	}
 }
 
-// save archives the directories of a stopped node.
-func (f fixture) save(t *testing.T, n *testnode.Node) {
+// kill begins with the controller, which would otherwise fence the broker.
+func (c *cluster) kill(t *testing.T) {
+	for _, n := range c.nodes {
+		n.Kill(t)
+	}
+}
+
+// restore returns a stopped cluster with a copy of the fixture's directories.
+func (f fixture) restore(t *testing.T, binary string) *cluster {
+	c := f.newCluster(t, binary)
+	archive, err := zip.OpenReader(f.testdata(f.name() + ".zip"))
+	check(t, err)
+	for _, dir := range c.dirs() {
+		files, err := fs.Sub(archive, filepath.Base(dir))
+		check(t, err, os.RemoveAll(dir))
+		check(t, os.CopyFS(dir, files))
+	}
+	check(t, archive.Close())
+	return c
+}
+
+func (c *cluster) dirs() (dirs []string) {
+	for _, n := range c.nodes {
+		dirs = append(dirs, n.LogDirs...)
+	}
+	return dirs
+}
+
+// save archives the directories of a stopped cluster.
+func (c *cluster) save(t *testing.T) {
 	var out bytes.Buffer
-	archive, files := zip.NewWriter(&out), os.DirFS(n.Dir)
-	for _, dir := range n.LogDirs {
-		boot := bootSession(t, dir)
+	archive := zip.NewWriter(&out)
+	for _, dir := range c.dirs() {
+		boot, files := bootSession(t, dir), os.DirFS(filepath.Dir(dir))
 		check(t, fs.WalkDir(files, filepath.Base(dir), func(path string, entry fs.DirEntry, err error) error {
 			if err != nil {
 				return err
@@ -104,7 +182,7 @@ func (f fixture) save(t *testing.T, n *testnode.Node) {
 			}
 			data, err := fs.ReadFile(files, path)
 			check(t, err)
-			if bytes.Contains(data, []byte(filepath.Base(n.Dir))) {
+			if bytes.Contains(data, []byte(filepath.Base(filepath.Dir(dir)))) {
 				t.Fatalf("%s holds a path of this machine", path)
 			}
 			if len(boot) > 0 {
@@ -117,5 +195,5 @@ func (f fixture) save(t *testing.T, n *testnode.Node) {
 		}))
 	}
 	check(t, archive.Close())
-	check(t, os.WriteFile(testdata(f.name+".zip"), out.Bytes(), 0o644))
+	check(t, os.WriteFile(c.testdata(c.name()+".zip"), out.Bytes(), 0o644))
 }

@@ -5,8 +5,10 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -23,22 +25,33 @@ import (
 // generate writes the fixture. The release runs twice, so that one part of the state is in snapshots and checkpoints and the
 // other part only in the logs after them.
 func (f fixture) generate(t *testing.T, binary string) {
-	n := f.newNode(t, binary)
-	n.Start(t, "--override", "metadata.log.max.record.bytes.between.snapshots=1024")
-	s := connect(t, n)
+	const snapshotBytes = "metadata.log.max.record.bytes.between.snapshots"
+	c := f.newCluster(t, binary)
+	c.broker.SetProp(t, "log.initial.task.delay.ms", "0")
+	c.broker.SetProp(t, "log.retention.check.interval.ms", "50")
+	c.broker.SetProp(t, "log.flush.start.offset.checkpoint.interval.ms", "50")
+	c.controller.SetProp(t, snapshotBytes, "1024")
+	s := c.start(t)
 	s.writeEvents()
 	s.writeCompacted()
+	s.fillTrimmed(true)
+	if f.extended() {
+		s.writeUser(users[0])
+	}
 	testnode.Until(t, testnode.Patience, "a metadata snapshot", func() error {
-		snapshots, err := filepath.Glob(filepath.Join(n.LogDirs[0], "__cluster_metadata-0", "*[1-9]*-*.checkpoint"))
+		snapshots, err := filepath.Glob(filepath.Join(c.controller.LogDirs[0], "__cluster_metadata-0", "*[1-9]*-*.checkpoint"))
 		check(t, err)
 		if len(snapshots) == 0 {
 			return errors.New("none beyond offset 0")
 		}
 		return nil
 	})
-	n.Restart(t)
+	c.stop(t)
 
-	s = connect(t, n)
+	c.controller.UnsetProp(t, snapshotBytes)
+	s = c.start(t)
+	s.fillTrimmed(false)
+	s.trim()
 	s.produce(s.client, "events", "after-restart", []byte("v"))
 	s.createTopic("deleted", 1, nil)
 	_, err := s.admin.DeleteTopic(t.Context(), "deleted")
@@ -51,14 +64,19 @@ func (f fixture) generate(t *testing.T, binary string) {
 	s.produceBatch("idempotent", idempotentBatch(id, 0))
 	s.writeGroups()
 	s.writeTransactions()
-
-	writeLines(t, f.name+".txt", s.state())
-	if f.killed {
-		n.Kill(t)
-	} else {
-		n.Stop(t)
+	if f.extended() {
+		s.writeUser(users[1])
+		s.writeShareGroup()
+		s.writeStreamsGroup()
 	}
-	f.save(t, n)
+
+	f.writeLines(t, f.name()+".txt", s.state())
+	if f.killed {
+		c.kill(t)
+	} else {
+		c.stop(t)
+	}
+	c.save(t)
 }
 
 func (s *session) createTopic(name string, partitions int32, configs map[string]*string) {
@@ -94,6 +112,42 @@ func eventsOffset(at int64) kadm.Offsets {
 	return kadm.OffsetsList{{Topic: "events", At: at, LeaderEpoch: -1, Metadata: "note"}}.Offsets()
 }
 
+// trimmedStarts are the log start offsets of topics that have two segments of two records from each of two leader epochs.
+var trimmedStarts = map[string]int64{"trimmed-in-segment": 3, "trimmed-at-epoch": 4, "trimmed-past-epoch": 7, "emptied": 8, "retained": 6}
+
+func (s *session) fillTrimmed(create bool) {
+	for _, topic := range slices.Sorted(maps.Keys(trimmedStarts)) {
+		if create {
+			s.createTopic(topic, 1, map[string]*string{"internal.segment.bytes": new(segmentBytes), "file.delete.delay.ms": new("0")})
+		}
+		for range 4 {
+			s.produce(s.client, topic, "k", filler(400))
+		}
+	}
+}
+
+// trim removes the oldest records by DeleteRecords and by retention, which a start must not mistake for lost segments.
+func (s *session) trim() {
+	t, ctx := s.t, s.t.Context()
+	for topic, start := range trimmedStarts {
+		if topic == "retained" {
+			_, err := s.admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: "retention.bytes", Value: new("500")}}, topic)
+			check(t, err)
+		} else {
+			deleted, err := s.admin.DeleteRecords(ctx, kadm.OffsetsList{{Topic: topic, At: start}}.Offsets())
+			check(t, err, deleted.Error())
+		}
+		testnode.Until(t, testnode.Patience, "the old segments of "+topic+" are deleted", func() error {
+			segments, err := filepath.Glob(filepath.Join(s.node.Dir, "*", topic+"-0", "*.log"))
+			check(t, err)
+			if len(segments) == 0 || filepath.Base(segments[0]) != fmt.Sprintf("%020d.log", min(start-start%2, 6)) { // the active segment stays
+				return fmt.Errorf("segments: %v", segments)
+			}
+			return nil
+		})
+	}
+}
+
 // writeCompacted leaves a cleaned log with gaps, a tombstone and a batch in S2.
 func (s *session) writeCompacted() {
 	s.createTopic("compacted", 1, map[string]*string{
@@ -105,20 +159,25 @@ func (s *session) writeCompacted() {
 		s.produce(s.client, "compacted", string(rune('a'+i%3)), filler(100+4*i))
 	}
 	s.produce(s.client, "compacted", "a", nil)
-	s.produceBatch("compacted", s2Batch("s2-kept", "s2-replaced"))
+	s.produceBatch("compacted", s.cluster.s2Batch("s2-kept", "s2-replaced"))
 	s.produce(s.client, "compacted", "roll-1", filler(segmentFiller))
 	s.awaitKeys("compacted", "b", "c", "a", "s2-kept", "s2-replaced", "roll-1")
 }
 
-// s2Batch returns a batch that is marked as snappy and compressed with S2, which the release accepted.
-func s2Batch(keys ...string) batch.Batch {
+// s2Batch returns a batch that is marked as snappy and compressed with S2, which format version 1 may hold.
+// Later releases refuse it and get plain snappy.
+func (r release) s2Batch(keys ...string) batch.Batch {
+	encode := s2.Encode
+	if r.extended() {
+		encode = s2.EncodeSnappy
+	}
 	builder := batch.NewBuilder(batch.NewOptions())
 	for _, key := range keys {
 		builder.Append(time.Now().UnixMilli(), []byte(key), filler(400), nil)
 	}
 	const lengthAt, crcAt, attributesAt = 8, 17, 21
 	b := builder.Build()
-	b = append(b[:batch.HeaderLen], s2.Encode(nil, b.RecordBytes())...)
+	b = append(b[:batch.HeaderLen], encode(nil, b.RecordBytes())...)
 	binary.BigEndian.PutUint32(b[lengthAt:], uint32(len(b)-batch.OverheadLen))
 	binary.BigEndian.PutUint16(b[attributesAt:], uint16(batch.Snappy))
 	binary.BigEndian.PutUint32(b[crcAt:], b.ComputeCRC())

@@ -2,7 +2,6 @@ package compat
 
 import (
 	"bytes"
-	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -20,14 +19,27 @@ import (
 
 // Each file lists what the release offered. The current binary may offer more, never less.
 func TestReleasedInterfacesRemain(t *testing.T) {
-	if *generate {
-		for name, lines := range interfacesOf(t, releaseBinary(t)) {
-			slices.Sort(lines)
-			writeLines(t, name, slices.Compact(lines))
-		}
+	for _, r := range releases {
+		t.Run(r.commit, func(t *testing.T) {
+			if r.generating() {
+				r.record(t, r.interfacesOf(t, r.binary(t)))
+			}
+			t.Parallel()
+			r.expectOffered(t, r.interfacesOf(t, testnode.Binary(t)))
+		})
 	}
-	for name, got := range interfacesOf(t, testnode.Binary(t)) {
-		for _, line := range readLines(t, name) {
+}
+
+func (r release) record(t *testing.T, files map[string]facts) {
+	for name, lines := range files {
+		slices.Sort(lines)
+		r.writeLines(t, name, slices.Compact(lines))
+	}
+}
+
+func (r release) expectOffered(t *testing.T, files map[string]facts) {
+	for name, got := range files {
+		for _, line := range r.readLines(t, name) {
 			if !slices.Contains(got, line) {
 				t.Errorf("%s: no longer offered: %s", name, line)
 			}
@@ -36,13 +48,12 @@ func TestReleasedInterfacesRemain(t *testing.T) {
 }
 
 // interfacesOf observes a binary from the outside and returns the lines of each file.
-func interfacesOf(t *testing.T, binary string) map[string]facts {
-	n := fixtures[0].restore(t, binary)
-	httpAddr := fmt.Sprintf("127.0.0.1:%d", testnode.FreePort(t))
-	n.SetProp(t, "weir.metrics.listener", httpAddr)
+func (r release) interfacesOf(t *testing.T, binary string) map[string]facts {
+	c := fixture{release: r, layout: staticVoter}.restore(t, binary)
+	n := c.broker
+	httpAddr := n.Prop("weir.metrics.listener")
 	n.SetProp(t, "weir.internal.topics.auto.raise", "false")
-	n.Start(t, "--log-format", "json")
-	s := connect(t, n)
+	s := c.start(t, "--log-format", "json")
 	s.state() // waits for the coordinators to load
 	return map[string]facts{
 		"commands.txt": append(commands(t, binary), toolNames(t, binary)...),
@@ -145,14 +156,20 @@ func (s *session) weirKeys() (f facts) {
 
 var metricLabel = regexp.MustCompile(`(\w+)="`)
 
+func get(t *testing.T, addr, path string) (status int, body string) {
+	t.Helper()
+	res, err := http.Get("http://" + addr + path)
+	check(t, err)
+	raw, err := io.ReadAll(res.Body)
+	check(t, err, res.Body.Close())
+	return res.StatusCode, string(raw)
+}
+
 func routesAndMetrics(t *testing.T, addr string) (f facts) {
 	get := func(path string) string {
-		res, err := http.Get("http://" + addr + path)
-		check(t, err)
-		body, err := io.ReadAll(res.Body)
-		check(t, err, res.Body.Close())
-		f.addf("GET %s %d", path, res.StatusCode)
-		return string(body)
+		status, body := get(t, addr, path)
+		f.addf("GET %s %d", path, status)
+		return body
 	}
 	get("/livez")
 	get("/readyz")

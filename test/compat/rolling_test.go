@@ -29,7 +29,13 @@ func TestRollingUpgradeUnderLoad(t *testing.T) {
 	if !testnode.Full() {
 		t.Skip("needs the released binary: set WEIR_FULL=1")
 	}
-	released := releaseBinary(t)
+	for _, r := range releases {
+		t.Run(r.commit, r.upgradeUnderLoad)
+	}
+}
+
+func (r release) upgradeUnderLoad(t *testing.T) {
+	released := r.binary(t)
 	for _, dynamic := range []bool{false, true} {
 		t.Run(fmt.Sprintf("dynamic=%t", dynamic), func(t *testing.T) {
 			c := testnode.NewCluster(t, testnode.ClusterOptions{

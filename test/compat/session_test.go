@@ -17,10 +17,11 @@ import (
 
 // session is a client of one running node. Its methods fail the test on any error.
 type session struct {
-	t      *testing.T
-	node   *testnode.Node
-	client *kgo.Client
-	admin  *kadm.Client
+	t       *testing.T
+	node    *testnode.Node
+	cluster *cluster // nil for a node that is not a fixture's
+	client  *kgo.Client
+	admin   *kadm.Client
 }
 
 func connect(t *testing.T, n *testnode.Node) *session {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -17,6 +18,12 @@ func (f *facts) addf(format string, args ...any) { *f = append(*f, fmt.Sprintf(f
 // state returns what clients can see of the node's durable state.
 func (s *session) state() []string {
 	lines := slices.Concat(s.topicState(), s.groupState(), s.transactionState())
+	if s.cluster.extended() {
+		lines = slices.Concat(lines, s.securityState(), s.shareState(), s.streamsState())
+	}
+	if s.cluster.layout == zooKeeperEra {
+		lines = append(lines, s.znodeState()...)
+	}
 	slices.Sort(lines)
 	return lines
 }
@@ -89,6 +96,16 @@ func (s *session) groupState() (f facts) {
 		for _, m := range g.Members {
 			f.addf("member %s %s epoch=%d topics=%v assigned=%v", name, m.MemberID, m.MemberEpoch, m.SubscribedTopics, m.Assignment.Sorted())
 		}
+	}
+	return f
+}
+
+// znodeState reads the tree through the stored chroot.
+func (s *session) znodeState() (f facts) {
+	for _, command := range []string{"ls /", "ls " + chroot + "/brokers/topics", "get " + chroot + "/cluster/id", "get " + chroot + "/config/topics/events"} {
+		args := append([]string{"zookeeper-shell", "127.0.0.1:" + s.cluster.controller.Prop("clientPort")}, strings.Fields(command)...)
+		out := strings.TrimSpace(run(s.t, s.cluster.binary, args...))
+		f.addf("znode %s: %s", command, out[strings.LastIndex(out, "\n")+1:])
 	}
 	return f
 }

@@ -53,6 +53,7 @@ type Node struct {
 	system  System
 	roles   Roles
 	binary  string
+	command string // the subcommand that runs a Weir node; "server" when empty
 	stock   bool
 	props   map[string]string
 	started int // how many processes have been started

@@ -1,6 +1,7 @@
 package testnode
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -60,7 +61,7 @@ func (n *Node) Launch(t testing.TB, args ...string) {
 	var cmd *exec.Cmd
 	switch n.system {
 	case Ours:
-		cmd = exec.Command(n.binary, append([]string{"server", n.Properties()}, args...)...)
+		cmd = exec.Command(n.binary, append([]string{cmp.Or(n.command, "server"), n.Properties()}, args...)...)
 		if n.faulty {
 			cmd.Env = append(os.Environ(), "WEIR_FAULTS="+n.faultsFile())
 		}
