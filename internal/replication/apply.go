@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -11,9 +12,11 @@ import (
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
+	"weir/internal/replication/fitness"
 	"weir/internal/replication/isr"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
+	"weir/internal/storage/audit"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/dirs"
 )
@@ -38,18 +41,53 @@ func (m *Manager) Apply(img *image.Image, d *image.Delta) {
 			m.drop(key{t.ID, p}, "its topic was deleted")
 		}
 	}
-	m.applyTiering(img, d)
-	var changed []placement
+	m.placeKeys(img, m.listAffected(img, d))
+}
+
+// listAffected returns the partitions whose role or verdict a delta may have changed.
+func (m *Manager) listAffected(img *image.Image, d *image.Delta) (keys []key) {
 	for _, id := range d.ChangedTopics() {
-		if t, ok := img.TopicByID(id); ok {
-			for _, p := range d.ChangedPartitions(id) {
-				if part, ok := t.Partition(p); ok {
-					changed = append(changed, placement{topic: t, id: p, part: part})
-				}
+		for _, p := range d.ChangedPartitions(id) {
+			keys = append(keys, key{id, p})
+		}
+	}
+	configs := d.ChangedConfigs()
+	for _, res := range configs {
+		if t, ok := img.Topic(res.Name); ok && res.Type == image.ResourceTopic && tiered(img, t.Name) {
+			for p := range t.Partitions() {
+				keys = append(keys, key{t.ID, p})
 			}
 		}
 	}
-	m.placeAll(img, changed)
+	if len(configs) > 0 || d.FeaturesChanged() {
+		keys = append(keys, m.ledger.listTroubled()...)
+	}
+	return keys
+}
+
+// placeKeys is placeAll for those of the partitions that exist.
+func (m *Manager) placeKeys(img *image.Image, keys []key) {
+	slices.SortFunc(keys, key.compare)
+	var list []placement
+	for _, k := range slices.Compact(keys) {
+		if t, ok := img.TopicByID(k.topic); ok {
+			if part, ok := t.Partition(k.partition); ok {
+				list = append(list, placement{topic: t, id: k.partition, part: part})
+			}
+		}
+	}
+	m.placeAll(img, list)
+}
+
+// placeAgain places partitions although the image has not changed.
+func (m *Manager) placeAgain(keys []key) {
+	if len(keys) == 0 {
+		return
+	}
+	m.applying.Lock()
+	defer m.applying.Unlock()
+	m.placeKeys(m.image.Load(), keys)
+	m.fetchers.apply()
 }
 
 // join opens every replica that the image gives this broker, once it holds the
@@ -173,6 +211,10 @@ type placement struct {
 
 func (p *placement) key() key { return key{p.topic.ID, p.id} }
 
+func (p *placement) name() checkpoint.TopicPartition {
+	return checkpoint.TopicPartition{Topic: p.topic.Name, Partition: p.id}
+}
+
 // placeAll makes this broker's parts of partitions what the image says. Those that are
 // here already come first: a leader that is awaited does not wait for logs to be made.
 func (m *Manager) placeAll(img *image.Image, list []placement) {
@@ -183,23 +225,25 @@ func (m *Manager) placeAll(img *image.Image, list []placement) {
 			m.drop(p.key(), "the partition moved to other brokers")
 			continue
 		}
-		m.setAsideIncomplete(p)
-		m.mu.RLock()
-		e := m.replicas[p.key()]
-		m.mu.RUnlock()
-		if e == nil || e.replica == nil {
+		err := m.enforce(img, p)
+		r, _ := m.Replica(p.topic.ID, p.id)
+		switch {
+		case err != nil && r != nil:
+			m.fail(r, err, 0)
+			r.Log().AbortCompaction()
+		case err != nil:
+			m.offline(p.key(), p.topic.Name, err)
+		case r == nil:
 			fresh = append(fresh, p)
-			continue
+		default:
+			m.cast(r, p.part)
 		}
-		m.cast(e.replica, p.part)
 	}
 	m.openAll(img, fresh)
 	for _, p := range fresh {
 		if p.err != nil {
+			m.update(p.key(), func(s *state) { s.reasons |= fitness.Unavailable })
 			m.offline(p.key(), p.topic.Name, p.err)
-			if errors.As(p.err, new(*storage.CorruptError)) {
-				m.reportLost(p.key(), p.part)
-			}
 			continue
 		}
 		m.cast(p.replica, p.part)
@@ -235,6 +279,7 @@ func (m *Manager) openAll(img *image.Image, list []*placement) {
 // cast gives a replica the role that the image says.
 func (m *Manager) cast(r *partition.Replica, p *image.Partition) {
 	r.Log().SetSoleReplica(len(p.Replicas) == 1)
+	s := m.updateOpen(r, func(s *state) { s.active = s.active || p.Leader != partition.None })
 	if p.Leader != m.o.NodeID {
 		r.Follow(p.Leader, p.LeaderEpoch, p.PartitionEpoch)
 		m.leadsNot(r)
@@ -242,8 +287,7 @@ func (m *Manager) cast(r *partition.Replica, p *image.Partition) {
 		return
 	}
 	m.fetchers.stop(r)
-	if k := (key{r.TopicID(), r.ID()}); m.heldLost(k) { // an earlier assignment has overtaken LOST: the others would truncate to this log
-		m.assign(k, uuid.DirLost)
+	if s.verdict.Action == fitness.Refill { // an earlier assignment has overtaken LOST, which is sent again
 		return
 	}
 	before := r.Status()
@@ -276,14 +320,8 @@ func (m *Manager) open(img *image.Image, p *placement, c *config.Topic) (*partit
 	m.mu.RLock()
 	_, wasHere := m.replicas[k]
 	m.mu.RUnlock()
-	name := checkpoint.TopicPartition{Topic: t.Name, Partition: id}
-	if m.o.Dirs.Loading(name) {
-		return nil, ErrRecovering
-	}
-	if err := m.checkServable(img, p); err != nil {
-		return nil, err
-	}
-	known := p.part.Directory(m.o.NodeID)
+	name := p.name()
+	known := cmp.Or(m.ledger.get(k).home, p.part.Directory(m.o.NodeID)) // the image may say LOST, or not show a move yet
 	there := m.hasDir(known)
 	want := known
 	if !there { // its disk has been replaced
@@ -305,18 +343,14 @@ func (m *Manager) open(img *image.Image, p *placement, c *config.Topic) (*partit
 		return nil, err
 	}
 	log.SetConfig(c)
-	if !log.LostOldestSegments() { // otherwise setAsideIncomplete decides
+	if !log.Audit(p.part.LeaderEpoch).Findings.Has(audit.MissingHead) { // otherwise the verdict decides
 		log.ConfirmLocal()
-	}
-	if cause := m.offlineCause(k); known != dir.ID || errors.Is(cause, errTiered) || errors.Is(cause, errReopening) ||
-		errors.As(cause, new(*storage.CorruptError)) {
-		// an assignment to LOST may still be in flight
-		m.assign(k, dir.ID)
 	}
 	o := m.common
 	o.Topic, o.TopicID, o.ID, o.Log = t.Name, t.ID, id, log
 	r := partition.New(o)
 	m.throttle(img, r)
+	m.update(k, func(s *state) { s.replica, s.home, s.reasons = r, dir.ID, s.reasons&^fitness.Unavailable })
 	m.mu.Lock()
 	m.replicas[k] = &entry{replica: r}
 	m.mu.Unlock()
@@ -340,23 +374,28 @@ func (m *Manager) hasDir(id uuid.UUID) bool {
 	return id != uuid.Zero && !id.Reserved() && (slices.ContainsFunc(m.o.Dirs.Dirs(), is) || slices.ContainsFunc(m.o.Dirs.OfflineDirs(), is))
 }
 
-// offline records why there is no replica to use.
+// offline records why there is no replica to use, and logs that unless it is no news.
 func (m *Manager) offline(k key, topic string, err error) {
-	retry := storage.Transient(err)
-	if retry {
-		m.retryOpen.Store(true)
-	}
-	if repeated := retry && storage.Transient(m.offlineCause(k)) || errors.Is(err, errReplacing); !repeated && !errors.Is(err, ErrRecovering) {
-		m.o.Logger.Error("replica is offline", "topic", topic, "partition", k.partition, "err", err)
+	if storage.Transient(err) {
+		m.ledger.retryLater(k)
 	}
 	m.mu.Lock()
-	defer m.mu.Unlock()
+	old := m.replicas[k]
 	m.replicas[k] = &entry{offline: &OfflineError{Topic: topic, Partition: k.partition, Err: err}}
+	m.mu.Unlock()
+	repeated := old != nil && old.offline != nil && (old.offline.Err.Error() == err.Error() || storage.Transient(old.offline) && storage.Transient(err))
+	if !repeated && !errors.Is(err, ErrRecovering) {
+		m.o.Logger.Error("replica is offline", "topic", topic, "partition", k.partition, "err", err)
+	}
 }
 
-// fail takes a replica that cannot be used any more offline, unless it went meanwhile.
-func (m *Manager) fail(r *partition.Replica, err error) {
-	k := key{r.TopicID(), r.ID()}
+// fail closes a replica and adds reasons to its state, unless it went meanwhile.
+func (m *Manager) fail(r *partition.Replica, err error, reasons fitness.Reasons) {
+	m.updateOpen(r, func(s *state) {
+		s.replica = nil
+		s.reasons = s.reasons&^(fitness.Damaged|fitness.Blocking|fitness.Unpatchable) | reasons
+	})
+	k := replicaKey(r)
 	e := &OfflineError{Topic: r.Topic(), Partition: r.ID(), Err: err}
 	m.mu.Lock()
 	present := m.replicas[k] != nil && m.replicas[k].replica == r
@@ -382,7 +421,7 @@ func (m *Manager) drop(k key, why string) {
 	if e == nil {
 		return
 	}
-	m.endHold(k)
+	m.ledger.remove(k)
 	name := checkpoint.TopicPartition{Partition: k.partition}
 	if e.replica != nil {
 		name.Topic = e.replica.Topic()

@@ -1,7 +1,6 @@
 package replication
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -13,6 +12,7 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/protocol/uuid"
 	"weir/internal/protocol/wire"
+	"weir/internal/replication/fitness"
 	"weir/internal/storage"
 	"weir/internal/storage/dirs"
 )
@@ -21,51 +21,8 @@ import (
 // again.
 const assignTimeout = 5 * time.Second
 
-// assign notes that a replica stands in a directory which the controller does
-// not know it to be in (KIP-858).
-func (m *Manager) assign(k key, dir uuid.UUID) {
-	m.assignments.Lock()
-	defer m.assignments.Unlock()
-	if _, held := m.assignments.held[k]; held && dir != uuid.DirLost {
-		m.assignments.held[k] = dir
-		return
-	}
-	if m.assignments.dirs == nil {
-		m.assignments.dirs = map[key]uuid.UUID{}
-	}
-	m.assignments.dirs[k] = dir
-	poke(m.assigned)
-}
-
-// holdLost keeps a replica whose log is set aside in the LOST directory until the new log has caught up. The leader remembers how far
-// the old one had fetched, and would take the empty one into the ISR at once.
-func (m *Manager) holdLost(k key) {
-	m.assign(k, uuid.DirLost)
-	m.assignments.Lock()
-	defer m.assignments.Unlock()
-	if m.assignments.held == nil {
-		m.assignments.held = map[key]uuid.UUID{}
-	}
-	m.assignments.held[k] = uuid.Zero
-}
-
-func (m *Manager) heldLost(k key) bool {
-	m.assignments.Lock()
-	defer m.assignments.Unlock()
-	_, held := m.assignments.held[k]
-	return held
-}
-
-// endHold ends holdLost, and reports the directory that was held back.
-func (m *Manager) endHold(k key) {
-	m.assignments.Lock()
-	dir := m.assignments.held[k]
-	delete(m.assignments.held, k)
-	m.assignments.Unlock()
-	if dir != uuid.Zero {
-		m.assign(k, dir)
-	}
-}
+// maxAssignments bounds a request, since a controller limits the records of one operation.
+const maxAssignments = 1000
 
 // runAssignments tells the controller of directories until ctx ends. What it
 // does not take is sent again, after pauses that grow.
@@ -76,7 +33,7 @@ func (m *Manager) runAssignments(ctx context.Context) error {
 		if m.sendAssignments(ctx) {
 			pause = first
 			select {
-			case <-m.assigned:
+			case <-m.ledger.assigned:
 			case <-ctx.Done():
 				return nil
 			}
@@ -90,33 +47,37 @@ func (m *Manager) runAssignments(ctx context.Context) error {
 	}
 }
 
-// sendAssignments tells the controller, and forgets what it has taken; false
+// sendAssignments reports the directories in which the verdicts differ from the image (KIP-858); false
 // when something is left to be sent again.
 func (m *Manager) sendAssignments(ctx context.Context) bool {
-	m.assignments.Lock()
-	pending := m.assignments.dirs
-	m.assignments.dirs = nil
-	m.assignments.Unlock()
-	if len(pending) == 0 {
-		return true
+	for {
+		pending := m.takeUnsent(maxAssignments)
+		if len(pending) > 0 && !m.assign(ctx, pending) {
+			m.ledger.markUnsent(pending)
+			return false
+		}
+		if len(pending) < maxAssignments {
+			return true
+		}
 	}
+}
+
+// assign sends one request, and reports whether the controller has taken it.
+func (m *Manager) assign(ctx context.Context, pending map[key]uuid.UUID) bool {
 	epoch := m.o.Epoch()
 	if epoch < 0 || !m.image.Load().Features().Directories() {
-		m.assignAgain(pending) // not registered, or the cluster does not keep directories yet
-		return false
+		return false // not registered, or the cluster does not keep directories yet
 	}
 	ctx, cancel := clock.WithTimeout(ctx, m.o.Clock, assignTimeout)
 	defer cancel()
 	r, err := m.o.Controller.Do(ctx, assignRequest(m.o.NodeID, epoch, pending))
 	if err != nil {
 		m.o.Logger.Warn("cannot report the directories of replicas to the controller; retrying", "replicas", len(pending), "err", err)
-		m.assignAgain(pending)
 		return false
 	}
 	res := r.(*kmsg.AssignReplicasToDirsResponse)
 	if res.ErrorCode != 0 {
 		m.o.Logger.Warn("the controller refused the directories of replicas; retrying", "replicas", len(pending), "err", kerr.ErrorForCode(res.ErrorCode))
-		m.assignAgain(pending)
 		return false
 	}
 	for _, d := range res.Directories {
@@ -132,14 +93,6 @@ func (m *Manager) sendAssignments(ctx context.Context) bool {
 	return true
 }
 
-// assignAgain gives back what was not taken, unless a replica has moved on meanwhile.
-func (m *Manager) assignAgain(pending map[key]uuid.UUID) {
-	m.assignments.Lock()
-	defer m.assignments.Unlock()
-	maps.Copy(pending, m.assignments.dirs)
-	m.assignments.dirs = pending
-}
-
 func assignRequest(node int32, epoch int64, pending map[key]uuid.UUID) *kmsg.AssignReplicasToDirsRequest {
 	byDir := map[uuid.UUID][]key{}
 	for k, d := range pending {
@@ -148,7 +101,7 @@ func assignRequest(node int32, epoch int64, pending map[key]uuid.UUID) *kmsg.Ass
 	req := kmsg.NewPtrAssignReplicasToDirsRequest()
 	req.BrokerID, req.BrokerEpoch = node, epoch
 	for _, d := range slices.SortedFunc(maps.Keys(byDir), uuid.UUID.Compare) { // sorted, so that a simulation replays exactly
-		slices.SortFunc(byDir[d], func(a, b key) int { return cmp.Or(a.topic.Compare(b.topic), cmp.Compare(a.partition, b.partition)) })
+		slices.SortFunc(byDir[d], key.compare)
 		var rows wire.ByTopic[kmsg.AssignReplicasToDirsRequestDirectoryTopic]
 		for _, k := range byDir[d] {
 			t := rows.Of(k.topic, kmsg.NewAssignReplicasToDirsRequestDirectoryTopic)
@@ -169,7 +122,7 @@ func (m *Manager) DirOffline(d *dirs.Dir, logs []*storage.Log, err error) {
 	}
 	for _, r := range m.list() {
 		if gone[r.Log()] {
-			m.fail(r, &dirs.OfflineError{Dir: d.Path, Err: err})
+			m.fail(r, &dirs.OfflineError{Dir: d.Path, Err: err}, fitness.Unavailable)
 		}
 	}
 }

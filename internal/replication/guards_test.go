@@ -28,6 +28,23 @@ func (e *env) noError(errs ...error) {
 	}
 }
 
+// reported sends what is due, and returns the directory that the controller was told last for a replica.
+func (e *env) reported(topic uuid.UUID, partition int32) (dir uuid.UUID) {
+	e.sendAssignments(e.t.Context())
+	for _, req := range e.ctl.assigned {
+		for _, d := range req.Directories {
+			for _, t := range d.Topics {
+				for _, p := range t.Partitions {
+					if t.TopicID == topic && p.Partition == partition {
+						dir = d.ID
+					}
+				}
+			}
+		}
+	}
+	return dir
+}
+
 const aYear = 365 * 24 * time.Hour
 
 func TestRetentionNeverRunsOnAFallbackValue(t *testing.T) {
@@ -65,7 +82,7 @@ func TestTieredReplicaIsLeftUntouched(t *testing.T) {
 		if _, err := e.Replica(t1, p); err == nil || !strings.Contains(err.Error(), "tiered storage") {
 			t.Errorf("partition %d: %v", p, err)
 		}
-		if dir := e.assignments.dirs[key{t1, p}]; dir != uuid.DirLost {
+		if dir := e.reported(t1, p); dir != uuid.DirLost {
 			t.Errorf("partition %d is reported in directory %s", p, dir)
 		}
 	}
@@ -73,8 +90,8 @@ func TestTieredReplicaIsLeftUntouched(t *testing.T) {
 		t.Error("a log was created for a tiered partition")
 	}
 	e.replay(topicSetting("a", "remote.storage.enable", "false"))
-	if o := e.get(t1, 0).Log().Offsets(); o.LogStart != 0 || o.LogEnd != 1 || e.assignments.dirs[key{t1, 0}] != dirA {
-		t.Errorf("with tiering off again: %+v, reported in %s", o, e.assignments.dirs[key{t1, 0}])
+	if o := e.get(t1, 0).Log().Offsets(); o.LogStart != 0 || o.LogEnd != 1 || e.reported(t1, 0) != dirA {
+		t.Errorf("with tiering off again: %+v, reported in %s", o, e.reported(t1, 0))
 	}
 }
 
@@ -100,7 +117,7 @@ func TestRemovedSegmentFailsOnlyItsReplica(t *testing.T) {
 		t.Errorf("read: %v", err)
 	}
 	e.produce(e.get(t2, 0), "y")
-	if dir := e.assignments.dirs[key{t1, 0}]; dir != uuid.DirLost {
+	if dir := e.reported(t1, 0); dir != uuid.DirLost {
 		t.Errorf("the replica is reported in directory %s: its leadership would not move", dir)
 	}
 	e.replay(part(t1, 0, 2, 1, uuid.DirLost, 1, 2))

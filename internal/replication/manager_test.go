@@ -558,7 +558,7 @@ func TestLateAssignmentDoesNotUndoANewerOne(t *testing.T) {
 	e := newEnv(t)
 	e.replay(topic("a", t1), part(t1, 0, 1, 0, uuid.DirUnassigned, 1))
 	e.ctl.answer = func(kmsg.Request) (kmsg.Response, error) {
-		e.assign(key{t1, 0}, dirB)
+		e.noError(e.Move("a", 0, "/b"), e.move(t.Context(), checkpoint.TopicPartition{Topic: "a"}))
 		return nil, errors.New("no controller")
 	}
 	e.sendAssignments(t.Context())

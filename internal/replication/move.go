@@ -14,6 +14,7 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/config"
 	"weir/internal/protocol/uuid"
+	"weir/internal/replication/fitness"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
@@ -213,7 +214,7 @@ func (m *Manager) move(ctx context.Context, p checkpoint.TopicPartition) error {
 			return err
 		}
 		if swapped {
-			m.assign(key{r.TopicID(), r.ID()}, d.ID)
+			m.updateOpen(r, func(s *state) { s.home, s.reasons = d.ID, s.reasons&^fitness.HandedOver }) // that was about the old disk
 			return nil
 		}
 	}

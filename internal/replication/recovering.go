@@ -2,10 +2,10 @@ package replication
 
 import (
 	"errors"
-	"slices"
 	"time"
 
 	"weir/internal/metadata/image"
+	"weir/internal/replication/fitness"
 	"weir/internal/storage/checkpoint"
 )
 
@@ -64,8 +64,9 @@ func (m *Manager) Ready() bool {
 // shared tells whether a live broker other than this one could lead the partition.
 func (m *Manager) shared(img *image.Image, t *image.Topic, id int32) bool {
 	p, ok := t.Partition(id)
-	return ok && slices.ContainsFunc(slices.Concat(p.ISR, p.ELR), func(other int32) bool {
+	unfenced := func(other int32) bool {
 		b, ok := img.Broker(other)
-		return ok && other != m.o.NodeID && !b.Fenced
-	})
+		return ok && !b.Fenced
+	}
+	return ok && fitness.CountOthers(p, m.o.NodeID, 1, unfenced).Complete > 0
 }

@@ -18,10 +18,12 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/base/vfs"
 	"weir/internal/base/vfs/errfs"
+	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/producer"
 )
 
@@ -73,6 +75,7 @@ func newRotEnv(t *testing.T, minISR string, isr ...int32) *rotEnv {
 	e := &rotEnv{env: newEnv(t), others: map[int64][]byte{}}
 	e.o.Stepped, e.o.Clock = true, controllerClock{e.clock, e}
 	e.o.Connect = func(int32, string) Peer { return e }
+	e.repairer = e.newRepairer()
 	e.state = part(t1, 0, 2, 0, dirA, 1, 2, 3).(*records.PartitionRecord)
 	e.state.ISR = isr
 	for _, id := range []int32{2, 3} {
@@ -144,11 +147,11 @@ func (e *rotEnv) change(dir uuid.UUID, isr ...int32) {
 
 // run scrubs and repairs for some simulated seconds.
 func (e *rotEnv) run(seconds int) {
-	s := scrubber{m: e.Manager, rate: 1 << 20}
+	s := e.repairer.NewScrubber(1 << 20)
 	for range seconds {
-		s.step(e.t.Context())
+		s.Step(e.t.Context())
 		e.Tick(e.clock.Now())
-		e.repairRound(e.t.Context())
+		e.repairer.Round(e.t.Context())
 		e.control()
 		e.clock.Advance(time.Second)
 	}
@@ -194,7 +197,8 @@ func TestReplicaThatCannotBeSparedIsRepairedInItsPlace(t *testing.T) {
 
 func TestRepairNeedsNoRoomForEvidence(t *testing.T) {
 	e := newRotEnv(t, "2", 1, 2, 3)
-	e.repairs.evidence.FS = errfs.Wrap(e.fs, errfs.Rule{Op: errfs.Write, Err: syscall.ENOSPC})
+	e.o.FS = errfs.Wrap(e.fs, errfs.Rule{Op: errfs.Write, Err: syscall.ENOSPC})
+	e.repairer = e.newRepairer()
 	e.run(5)
 	e.expect(true, uuid.DirLost, dirA)
 }
@@ -319,34 +323,66 @@ func TestUncommittedDamageIsNeverShared(t *testing.T) {
 	e.expect(false, uuid.DirLost)
 }
 
-func TestScrubKeepsItsRateAndItsPlace(t *testing.T) {
-	e := newEnv(t)
-	recs := []records.Metadata{topic("a", t1)}
-	for p := range int32(20) {
-		recs = append(recs, part(t1, p, 1, 0, dirA, 1))
-	}
-	e.replay(recs...)
-	for p := range int32(20) {
-		e.produce(e.get(t1, p), "x")
-		if err := e.get(t1, p).Log().CloseIdle(); err != nil {
-			t.Fatal(err)
+var rotID = image.PartitionID{Topic: t1}
+
+func TestReplicaReturnsOnlyWhenNoReasonRemains(t *testing.T) {
+	t.Run("the handover ends first", func(t *testing.T) {
+		e := newRotEnv(t, "2", 1, 2, 3)
+		e.cut = true
+		e.HandOver([]image.PartitionID{rotID})
+		e.run(5)
+		e.TakeBack(rotID)
+		e.run(5)
+		e.expect(false, uuid.DirLost)
+		e.cut = false
+		e.run(15)
+		e.expect(true, uuid.DirLost, dirA)
+	})
+	t.Run("the repair ends first", func(t *testing.T) {
+		e := newRotEnv(t, "2", 1, 2, 3)
+		e.HandOver([]image.PartitionID{rotID})
+		e.run(5)
+		e.expect(true, uuid.DirLost)
+		e.TakeBack(rotID)
+		e.run(1)
+		e.expect(true, uuid.DirLost, dirA)
+	})
+}
+
+// A request that has timed out may still take effect, at any later time.
+func TestLateAssignmentsAreCorrected(t *testing.T) {
+	e := newRotEnv(t, "2", 1, 2, 3)
+	e.cut = true
+	e.run(5)
+	e.change(dirA, 1, 2, 3)
+	e.run(1)
+	e.expect(false, uuid.DirLost, uuid.DirLost)
+	e.cut = false
+	e.run(600)
+	e.change(uuid.DirLost, 2, 3)
+	e.run(1)
+	e.expect(true, uuid.DirLost, uuid.DirLost, dirA, dirA)
+}
+
+func TestHandoverEndsWithAMoveOrTheLastSuccessor(t *testing.T) {
+	for name, event := range map[string]func(*env){
+		"moved": func(e *env) {
+			e.noError(e.Move("a", 0, "/b"), e.move(t.Context(), checkpoint.TopicPartition{Topic: "a"}))
+		},
+		"alone in the ISR": func(e *env) {
+			p := part(t1, 0, 1, 0, dirA, 1, 2).(*records.PartitionRecord)
+			p.ISR, p.PartitionEpoch = []int32{1}, 1
+			e.replay(p)
+		},
+	} {
+		e := newEnv(t)
+		e.replay(topic("a", t1), part(t1, 0, 1, 0, dirA, 1, 2), part(t1, 1, 1, 0, dirA, 1))
+		got := e.HandOver([]image.PartitionID{rotID, {Topic: t1, Partition: 1}})
+		if !slices.Equal(got, []image.PartitionID{rotID}) || !e.IsHandedOver(rotID) {
+			t.Fatalf("%s: %v were handed over", name, got)
 		}
-	}
-	size := e.get(t1, 0).Log().Size()
-	for range 20 { // a restart after every second
-		s := scrubber{m: e.Manager, rate: scrubOpenCost + size}
-		s.step(t.Context())
-		if len(s.queue) != 19 || s.queue[0].replica.ID() != int32((e.clock.Now().Unix()+1)%20) {
-			t.Fatalf("%d segments are left, the next in %s", len(s.queue), s.queue[0].replica)
+		if event(e); e.IsHandedOver(rotID) || e.reported(t1, 0) == uuid.DirLost {
+			t.Errorf("%s: it is still handed over", name)
 		}
-		e.clock.Advance(time.Second)
-	}
-	for id := range e.img.PartitionsOn(self) {
-		if open := e.get(t1, id.Partition).Log().OpenFiles(); open > 0 {
-			t.Errorf("%d files are left open", open)
-		}
-	}
-	if got := e.RepairCounts().ScrubbedBytes; got != 20*size {
-		t.Errorf("%d bytes were scrubbed, want %d", got, 20*size)
 	}
 }

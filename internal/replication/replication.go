@@ -3,11 +3,12 @@
 // followers, deleted topics go away, configurations take effect.
 //
 //	image delta ─▶ apply.go ─▶ storage/dirs (create, delete)
+//	                       ├─▶ verdicts.go, ledger.go ─▶ fitness: may it serve? ─▶ assign.go: to the controller
 //	                       ├─▶ partition.Replica (Lead, Follow, Retire, SetConfig)
 //	                       └─▶ fetchers.go: which leader to copy each partition from
 //	leaders ─────▶ fetcher.go ─▶ follower.Core, partition.Replica (append, truncate)
 //	clock ───────▶ upkeep.go ─▶ flush, retention, checkpoints
-//	               scrub.go ─▶ suspect segments ─▶ repair.go ─▶ refetch.go: other replicas
+//	               package repair ─▶ repairhost.go ─▶ ledger.go
 //	followers ───▶ isr.go ─▶ ISR changes, to the controller
 //	               starts.go ─▶ their waiting fetches, let go of when they have more to ask for
 //
@@ -34,6 +35,7 @@ import (
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/isr"
 	"weir/internal/replication/partition"
+	"weir/internal/replication/repair"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/dirs"
 	"weir/internal/storage/salvage"
@@ -156,18 +158,12 @@ type Manager struct {
 	// preferred is where AlterReplicaLogDirs wants partitions to be created.
 	preferred map[checkpoint.TopicPartition]uuid.UUID
 
-	assignments struct { // directories to tell the controller
-		sync.Mutex
-		dirs map[key]uuid.UUID
-		held map[key]uuid.UUID // see holdLost
-	}
-
+	ledger   ledger
 	moves    chan struct{} // a copy was begun
-	assigned chan struct{} // there are directories to tell
 	isrs     dueSet        // whose ISR may be due for a change
 	fetchers *fetchers
 	salvage  *salvage.Store
-	repairs  repairs
+	repairer *repair.Repairer
 	starts   starts
 	// proposals belongs to the goroutine that sends ISR changes.
 	proposals proposals
@@ -184,9 +180,8 @@ type Manager struct {
 	defaults  atomic.Pointer[config.Topic] // by effective
 	fullAt    atomic.Int64                 // ms: when a full disk was told of last
 
-	applying  sync.Mutex  // held while replicas are made what the image says
-	retryOpen atomic.Bool // a log could not be created for lack of space or descriptors
-	joined    atomic.Bool // the replicas follow the image, see join
+	applying sync.Mutex  // held while replicas are made what the image says
+	joined   atomic.Bool // the replicas follow the image, see join
 }
 
 type key struct {
@@ -205,11 +200,11 @@ func New(o Options) *Manager {
 	if o.DeletionTime == nil {
 		o.DeletionTime = o.Clock.Now
 	}
-	m := &Manager{o: o, began: o.Clock.Now(), replicas: map[key]*entry{}, moves: make(chan struct{}, 1), assigned: make(chan struct{}, 1)}
+	m := &Manager{o: o, began: o.Clock.Now(), replicas: map[key]*entry{}, moves: make(chan struct{}, 1)}
+	m.ledger = ledger{states: map[key]*state{}, unsent: map[key]struct{}{}, retry: map[key]struct{}{}, assigned: make(chan struct{}, 1)}
 	m.isrs.wake = make(chan struct{}, 1)
 	m.salvage = &salvage.Store{FS: o.FS, Clock: o.Clock, Logger: o.Logger, Limit: o.Static.Long("weir.truncated.retention.bytes")}
-	m.repairs.wake = make(chan struct{}, 1)
-	m.repairs.evidence = &salvage.Store{FS: o.FS, Clock: o.Clock, Logger: o.Logger, Limit: evidenceLimit, Evidence: true}
+	m.repairer = m.newRepairer()
 	m.fetchers = newFetchers(m)
 	samples, sampleMs := int(o.Static.Int("replication.quota.window.num")), int64(o.Static.Int("replication.quota.window.size.seconds"))*1000
 	m.throttles.leader, m.throttles.follower = newThrottle(o.Clock, samples, sampleMs), newThrottle(o.Clock, samples, sampleMs)
@@ -244,6 +239,12 @@ func (m *Manager) Replica(topic uuid.UUID, p int32) (*partition.Replica, error) 
 		return nil, e.offline
 	}
 	return e.replica, nil
+}
+
+// isOpen reports whether a replica is still the one that this broker serves.
+func (m *Manager) isOpen(r *partition.Replica) bool {
+	current, err := m.Replica(r.TopicID(), r.ID())
+	return err == nil && current == r
 }
 
 // Each calls f for every usable replica, in no order.

@@ -47,11 +47,13 @@ func (x Fetcher) Lost(err error) { x.f.lost(err) }
 // Tasks returns the loops that move replicas between directories, repair and scrub. Each runs until its context ends, waits
 // only through Options.Clock and holds no lock while it waits. The owner of a stepped Manager starts each with clock.Go.
 func (m *Manager) Tasks() []func(context.Context) {
-	return []func(context.Context){m.runMoves, m.runRepairs, m.runScrub}
+	return []func(context.Context){m.runMoves, m.repairer.Run, m.repairer.RunScrub}
 }
 
-// paced shortens a pause of the repair or the scrub as Options.Pace asks.
-func (m *Manager) paced(d time.Duration) time.Duration { return d / time.Duration(max(m.o.Pace.Speedup, 1)) }
+// paced shortens a pause as Options.Pace asks.
+func (m *Manager) paced(d time.Duration) time.Duration {
+	return d / time.Duration(max(m.o.Pace.Speedup, 1))
+}
 
 // SendAssignments reports the directories of replicas to the controller. The next call repeats what was not accepted.
 func (m *Manager) SendAssignments(ctx context.Context) { m.sendAssignments(ctx) }

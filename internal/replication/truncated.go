@@ -50,7 +50,7 @@ func (m *Manager) Truncations() (salvage.Report, error) {
 func (m *Manager) ExpireCopies() {
 	now := m.DeletionTime()
 	for _, d := range m.o.Dirs.Dirs() {
-		if err := errors.Join(m.salvage.Expire(d.Path, now), m.repairs.evidence.Expire(d.Path, now)); err != nil {
+		if err := errors.Join(m.salvage.Expire(d.Path, now), m.repairer.ExpireEvidence(d.Path, now)); err != nil {
 			m.o.Logger.Error("cannot delete expired copies of truncated records", "dir", d.Path, "err", err)
 		}
 	}

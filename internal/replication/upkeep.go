@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"weir/internal/base/clock"
+	"weir/internal/replication/fitness"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
 )
@@ -84,11 +85,11 @@ func (m *Manager) Tick(now time.Time) {
 	m.Each(func(r *partition.Replica) {
 		m.report(r, r.Log().Tick(now))
 		if r.Log().HasSuspects() {
-			poke(m.repairs.wake)
+			m.repairer.Wake()
 		}
 	})
 	m.o.Dirs.Tick(now)
-	m.retryOpens()
+	m.placeAgain(m.ledger.takeRetries())
 }
 
 // DeletionTime returns the time to pass to Retain and ExpireProducers.
@@ -140,11 +141,11 @@ func (m *Manager) report(r *partition.Replica, err error) {
 	case storage.Transient(err):
 		m.full(r, err)
 	case errors.As(err, &corrupt) && !storage.Unusable(err) && r.Log().Suspect(corrupt):
-		poke(m.repairs.wake)
+		m.repairer.Wake()
 	case corrupt != nil:
 		m.withdraw(r, err)
 	case storage.DiskFailed(err):
-		m.fail(r, err)
+		m.fail(r, err, fitness.Unavailable)
 		m.o.Dirs.Report(err)
 	case errors.As(err, &disk):
 		m.withdraw(r, err)

@@ -4,11 +4,10 @@ import (
 	"errors"
 
 	"weir/internal/metadata/image"
-	"weir/internal/protocol/uuid"
-	"weir/internal/storage/checkpoint"
+	"weir/internal/replication/fitness"
 )
 
-// What package watchdog needs of a Manager.
+// What package watchdog needs of a Manager. None of it takes a lock that is held during a file operation.
 
 // TakeFetched returns the leaders to which a fetch was sent since the previous call.
 func (m *Manager) TakeFetched() map[int32]bool {
@@ -47,15 +46,26 @@ func (m *Manager) MinISR(img *image.Image, topic string) int {
 	return int(c.MinInsyncReplicas)
 }
 
-// DirectoryOf returns the log directory of a replica, if the replica is usable.
-func (m *Manager) DirectoryOf(id image.PartitionID) (uuid.UUID, bool) {
-	r, err := m.Replica(id.Topic, id.Partition)
-	if err != nil || m.heldLost(key{id.Topic, id.Partition}) {
-		return uuid.Zero, false
+// HandOver gives replicas the reason fitness.HandedOver, and returns those that withdraw. It leaves the others as they were.
+func (m *Manager) HandOver(ids []image.PartitionID) (withdrawn []image.PartitionID) {
+	for _, id := range ids {
+		s := m.update(key{id.Topic, id.Partition}, func(s *state) { s.reasons |= fitness.HandedOver })
+		if s.verdict.Lost() {
+			withdrawn = append(withdrawn, id)
+		} else {
+			m.TakeBack(id)
+		}
 	}
-	log, dir := m.o.Dirs.Log(checkpoint.TopicPartition{Topic: r.Topic(), Partition: r.ID()})
-	if log == nil {
-		return uuid.Zero, false
-	}
-	return dir.ID, true
+	return withdrawn
+}
+
+// TakeBack removes that reason. The replica returns unless it has another.
+func (m *Manager) TakeBack(id image.PartitionID) {
+	m.update(key{id.Topic, id.Partition}, func(s *state) { s.set(fitness.HandedOver, 0) })
+}
+
+// IsHandedOver reports whether a handover still keeps a replica in the LOST directory.
+func (m *Manager) IsHandedOver(id image.PartitionID) bool {
+	s := m.ledger.get(key{id.Topic, id.Partition})
+	return s.reasons.Has(fitness.HandedOver) && s.verdict.Lost()
 }

@@ -5,6 +5,7 @@ import (
 
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
+	"weir/internal/replication/fitness"
 )
 
 // Replica is one of this broker's replicas.
@@ -63,7 +64,7 @@ func (s *Situation) Troubled() bool {
 func (s *Situation) Needed() (ids []image.PartitionID) {
 	for _, r := range s.Replicas {
 		onlyHope := r.Leader == image.NoLeader && (slices.Contains(r.ISR, s.Self) || slices.Contains(r.ELR, s.Self))
-		if onlyHope || r.writable() && r.count(r.Replicas, s.Active) < r.need() {
+		if active := s.others(r, s.Active); onlyHope || r.writable() && active.Online < active.Need {
 			ids = append(ids, r.ID)
 		}
 	}
@@ -79,31 +80,24 @@ func (s *Situation) impaired() bool {
 // cutOff reports whether too few followers reach this broker for it to lead r. One silent follower never suffices:
 // the fault is as likely to be on its side.
 func (s *Situation) cutOff(r Replica) bool {
-	silent := r.count(r.Replicas, s.Silent)
-	heard := r.count(r.Replicas, s.Active) - silent
-	return silent > 1 && (heard == 0 || 1+heard < r.need())
+	active, silent := s.others(r, s.Active), s.others(r, s.Silent).Online
+	heard := active.Online - silent
+	return silent > 1 && (heard == 0 || 1+heard < active.Need)
 }
 
 // replaceable reports whether the partition takes writes without this broker. One that takes none now can afford
 // to wait for followers to rejoin the ISR under the new leader.
 func (s *Situation) replaceable(r Replica, healthy Brokers) bool {
-	inSync := r.count(r.ISR, healthy)
+	others := s.others(r, healthy)
 	if r.writable() && !(r.Leader == s.Self && s.cutOff(r)) {
-		return inSync >= r.need()
+		return others.TakeWrites()
 	}
-	return inSync > 0 && r.count(r.Replicas, healthy) >= r.need()
+	return others.InSync > 0 && others.Online >= others.Need
 }
 
 func (r Replica) writable() bool { return r.Fault == Healthy || r.Fault == Slow }
 
-func (r Replica) need() int { return max(min(r.MinISR, len(r.Replicas)), 1) }
-
-// count returns how many of ids are in the set and have their replica online.
-func (r Replica) count(ids []int32, set Brokers) (n int) {
-	for _, id := range ids {
-		if set[id] && r.Directory(id) != uuid.DirLost {
-			n++
-		}
-	}
-	return n
+// others counts the other replicas of r that are on the given brokers.
+func (s *Situation) others(r Replica, on Brokers) fitness.Others {
+	return fitness.CountOthers(r.Partition, s.Self, r.MinISR, func(id int32) bool { return on[id] })
 }

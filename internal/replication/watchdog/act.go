@@ -34,8 +34,6 @@ const (
 	// A new cause is examined at every tick for urgentFor, and then every relaxedEvery.
 	urgentFor    handover.Ticks = 20
 	relaxedEvery handover.Ticks = 4
-	// lateFor is how long after a return a delayed release is still expected, and undone.
-	lateFor handover.Ticks = 240
 )
 
 var errNoSuccessor = errors.New("too few other replicas are healthy and in sync")
@@ -45,25 +43,19 @@ type actor struct {
 	*Watchdog
 	backoff   handover.Backoff
 	fenceSent bool
-	resigned  int32                                // the quorum epoch given up because of the current fault; 0: none
-	releases  map[image.PartitionID]release        // of the replicas in State.Released
-	returned  map[image.PartitionID]handover.Ticks // replicas taken back, and when they were last listed as lost
-}
-
-type release struct {
-	partitionEpoch int32 // in the image from which it was planned
-	confirmed      bool  // by the controller
+	resigned  int32                      // the quorum epoch given up because of the current fault; 0: none
+	confirmed map[image.PartitionID]bool // the replicas in State.Released whose release the controller has confirmed
 }
 
 func newActor(w *Watchdog) *actor {
-	return &actor{Watchdog: w, releases: map[image.PartitionID]release{}, returned: map[image.PartitionID]handover.Ticks{}}
+	return &actor{Watchdog: w, confirmed: map[image.PartitionID]bool{}}
 }
 
 func (a *actor) run(ctx context.Context, trouble <-chan struct{}) {
 	for a.await(ctx, trouble) {
 		a.resigned = 0
 		cause, since, logged := "", a.Health().now, false
-		for ctx.Err() == nil && (a.Health().cause() != "" || a.State().HandedOver() || len(a.returned) > 0) {
+		for ctx.Err() == nil && (a.Health().cause() != "" || a.State().HandedOver()) {
 			h, pause := a.Health(), handover.Ticks(1)
 			if h.cause() != cause {
 				cause, since, logged = h.cause(), h.now, false
@@ -91,37 +83,30 @@ func (a *actor) step(ctx context.Context, h *Health) error {
 		return err
 	}
 	img := a.o.Image()
-	a.dropUndoneReleases(h, img)
+	if ended := a.listEnded(); len(ended) > 0 {
+		a.endReleases(*a.State(), ended)
+	}
 	s := a.assess(h, img)
 	a.takeBack(h, s)
-	return errors.Join(err, a.handOver(ctx, h, img, s), a.restore(ctx, h, img))
+	return errors.Join(err, a.handOver(ctx, h, img, s))
 }
 
-// dropUndoneReleases forgets releases that a newer image does not show: the replica manager reports a replica's real
-// directory when it reopens or moves the log. Such a replica can be elected, so it must be served or released again.
-func (a *actor) dropUndoneReleases(h *Health, img *image.Image) {
-	var undone []image.PartitionID
-	for id, r := range a.releases {
-		if p := img.Partition(id); p != nil && p.PartitionEpoch != r.partitionEpoch && p.Directory(a.o.NodeID) != uuid.DirLost {
-			undone = append(undone, id)
-		}
-	}
-	if len(undone) > 0 {
-		a.endReleases(h, *a.State(), undone)
-	}
+// listEnded returns the releases that the verdicts no longer support: the replica has moved, is gone or is the last in sync.
+func (a *actor) listEnded() []image.PartitionID {
+	return slices.DeleteFunc(slices.Collect(maps.Keys(a.State().Released)), a.o.Replicas.IsHandedOver)
 }
 
-// endReleases publishes a state without the given releases.
-func (a *actor) endReleases(h *Health, next State, ids []image.PartitionID) {
+// endReleases publishes a state without the given releases. The replica manager reports the directories of those that return.
+func (a *actor) endReleases(next State, ids []image.PartitionID) {
 	next.Released = maps.Clone(next.Released)
 	for _, id := range ids {
-		if _, released := next.Released[id]; released {
-			a.returned[id] = h.now
-			delete(next.Released, id)
-			delete(a.releases, id)
-		}
+		delete(next.Released, id)
+		delete(a.confirmed, id)
 	}
 	a.state.Store(&next)
+	for _, id := range ids {
+		a.o.Replicas.TakeBack(id)
+	}
 }
 
 func (a *actor) assess(h *Health, img *image.Image) *handover.Situation {
@@ -166,7 +151,7 @@ func (a *actor) plan(img *image.Image, s *handover.Situation, healthy handover.B
 		return handover.Plan{}
 	}
 	plan, supported := s.Plan(healthy), img.Features().Directories()
-	plan.Release = slices.DeleteFunc(plan.Release, func(id image.PartitionID) bool { return a.releases[id].confirmed || !supported })
+	plan.Release = slices.DeleteFunc(plan.Release, func(id image.PartitionID) bool { return a.confirmed[id] || !supported })
 	return plan
 }
 
@@ -182,6 +167,7 @@ func (a *actor) handOver(ctx context.Context, h *Health, img *image.Image, s *ha
 	s = a.assess(h, img)
 	maps.DeleteFunc(healthy, func(id int32, _ bool) bool { return !s.Active[id] })
 	plan := a.plan(img, s, healthy)
+	plan.Release = a.o.Replicas.HandOver(plan.Release)
 	if plan.Empty() {
 		return errNoSuccessor
 	}
@@ -190,9 +176,9 @@ func (a *actor) handOver(ctx context.Context, h *Health, img *image.Image, s *ha
 		err = a.requestFence(ctx, controller, img)
 		a.fenceSent = err == nil
 	} else {
-		err = a.assign(ctx, controller, uuid.DirLost, plan.Release)
+		err = a.reportLost(ctx, controller, plan.Release)
 		for _, id := range plan.Release {
-			a.releases[id] = release{partitionEpoch: img.Partition(id).PartitionEpoch, confirmed: err == nil}
+			a.confirmed[id] = err == nil
 		}
 	}
 	if err == nil {
@@ -225,7 +211,6 @@ func (a *actor) record(h *Health, img *image.Image, plan handover.Plan) {
 	maps.Copy(next.Released, old.Released)
 	for _, id := range plan.Release {
 		next.Released[id] = img.Partition(id).Directory(a.o.NodeID)
-		delete(a.returned, id)
 	}
 	if next.Fenced == old.Fenced && len(next.Released) == len(old.Released) {
 		return
@@ -258,34 +243,7 @@ func (a *actor) takeBack(h *Health, s *handover.Situation) {
 		return
 	}
 	next.Fenced, a.fenceSent = false, false
-	a.endReleases(h, next, ids)
+	a.endReleases(next, ids)
 	a.o.OnChange()
 	a.log(slog.LevelInfo, "returning to service", slog.String("cause", cause))
-}
-
-// restore reports the real directories of the replicas that were taken back, for as long as the image lists them as lost.
-func (a *actor) restore(ctx context.Context, h *Health, img *image.Image) (err error) {
-	if len(a.returned) == 0 || slices.ContainsFunc(h.Dirs, func(d DirHealth) bool { return d.Fault == handover.Hung }) {
-		return nil
-	}
-	byDir := map[uuid.UUID][]image.PartitionID{}
-	for id, p := range img.PartitionsOn(a.o.NodeID) {
-		if _, ok := a.returned[id]; !ok || p.Directory(a.o.NodeID) != uuid.DirLost {
-			continue
-		}
-		if dir, ok := a.o.Replicas.DirectoryOf(id); ok {
-			a.returned[id], byDir[dir] = h.now, append(byDir[dir], id)
-		}
-	}
-	q, err := a.describeQuorum(ctx)
-	if err != nil {
-		return err
-	}
-	if img.Provenance.Offset+1 >= q.HighWatermark { // an older image may not show the release yet
-		maps.DeleteFunc(a.returned, func(_ image.PartitionID, at handover.Ticks) bool { return h.now-at > lateFor })
-	}
-	for _, d := range h.Dirs {
-		err = errors.Join(err, a.assign(ctx, q.LeaderID, d.ID, byDir[d.ID]))
-	}
-	return err
 }

@@ -29,11 +29,13 @@ type cluster struct {
 	actor    *actor
 	img      *image.Image
 	peerFull bool
-	releases int // requests that reported a replica as lost
+	handed   map[image.PartitionID]bool
+	refuse   bool // the verdict on a replica that is handed over is to serve it
+	releases int  // requests that reported a replica as lost
 }
 
 func newCluster(t *testing.T) *cluster {
-	c := &cluster{t: t, img: image.New()}
+	c := &cluster{t: t, img: image.New(), handed: map[image.PartitionID]bool{}}
 	c.replay(&records.FeatureLevelRecord{Name: image.FeatureMetadata, FeatureLevel: image.MetadataDirectories},
 		&records.RegisterBrokerRecord{BrokerID: 1}, &records.RegisterBrokerRecord{BrokerID: 2},
 		&records.TopicRecord{Name: "t", TopicID: onFull.Topic})
@@ -74,6 +76,20 @@ func (c *cluster) assign(dir uuid.UUID) {
 
 func (c *cluster) MinISR(*image.Image, string) int { return 1 }
 
+func (c *cluster) HandOver(ids []image.PartitionID) []image.PartitionID {
+	if c.refuse {
+		return nil
+	}
+	for _, id := range ids {
+		c.handed[id] = true
+	}
+	return ids
+}
+
+func (c *cluster) TakeBack(id image.PartitionID) { delete(c.handed, id) }
+
+func (c *cluster) IsHandedOver(id image.PartitionID) bool { return c.handed[id] && !c.refuse }
+
 func (c *cluster) Voters() (kraft.VoterSet, int16) {
 	set, err := kraft.NewVoterSet([]kraft.Voter{{Replica: kraft.Replica{ID: 2}}})
 	if err != nil {
@@ -112,31 +128,32 @@ func (c *cluster) stepAndExpect(releases int, covered bool) {
 	for range 3 {
 		err = c.actor.step(c.t.Context(), c.actor.Health())
 	}
-	if s := c.actor.State(); c.releases != releases || s.Covers(onFull) != covered || s.Covers(onGood) {
+	if s := c.actor.State(); c.releases != releases || s.Covers(onFull) != covered || c.handed[onFull] != covered || s.Covers(onGood) {
 		c.t.Fatalf("%d releases and state %+v (%v); want %d, covered: %t", c.releases, s, err, releases, covered)
 	}
 }
 
-// A replica that the controller lists as online can be elected, so the broker must release it again or serve it.
-func TestReleaseThatWasUndone(t *testing.T) {
-	for name, want := range map[string]struct {
-		dir      uuid.UUID
-		peerFull bool
-		releases int
-		covered  bool
-	}{
-		"reopened on the full disk": {dir: fullDir, releases: 2, covered: true},
-		"no successor is left":      {dir: fullDir, peerFull: true, releases: 1},
-		"moved to another disk":     {dir: goodDir, releases: 1},
-	} {
-		t.Run(name, func(t *testing.T) {
-			c := newCluster(t)
-			c.stepAndExpect(1, true) // the image does not show the release yet
-			c.assign(uuid.DirLost)
-			c.stepAndExpect(1, true)
-			c.assign(want.dir)
-			c.peerFull = want.peerFull
-			c.stepAndExpect(want.releases, want.covered)
-		})
-	}
+// A replica that the controller is to list as online can be elected, so the broker must serve it.
+func TestReleaseFollowsTheVerdict(t *testing.T) {
+	c := newCluster(t)
+	c.peerFull = true
+	c.stepAndExpect(0, false)
+	c.peerFull = false
+	c.stepAndExpect(1, true) // the image does not show the release yet
+	c.assign(uuid.DirLost)
+	c.stepAndExpect(1, true)
+	c.assign(fullDir)
+	c.refuse = true
+	c.stepAndExpect(1, false)
+	c.refuse = false
+	c.stepAndExpect(2, true)
+}
+
+// The replica may have another reason to stay away. The cluster fails the test at any directory but LOST.
+func TestEndOfAHandoverOnlyRemovesItsReason(t *testing.T) {
+	c := newCluster(t)
+	c.stepAndExpect(1, true)
+	c.assign(uuid.DirLost)
+	c.actor.health.Store(&Health{now: 1 << 20, Dirs: []DirHealth{{Dir: Dir{ID: fullDir, Data: true}}}})
+	c.stepAndExpect(1, false)
 }

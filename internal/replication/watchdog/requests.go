@@ -33,9 +33,9 @@ func (w *Watchdog) requestFence(ctx context.Context, controller int32, img *imag
 	return kerr.ErrorForCode(res.(*kmsg.BrokerHeartbeatResponse).ErrorCode)
 }
 
-// assign reports replicas as being in a directory. In uuid.DirLost they leave the ISR and cannot be elected (KIP-858).
+// reportLost does not wait for the replica manager, which may be stuck, to send the same. The replicas leave the ISR (KIP-858).
 // An error for a single partition means that it is no longer on this broker, which needs no action.
-func (w *Watchdog) assign(ctx context.Context, controller int32, dir uuid.UUID, ids []image.PartitionID) error {
+func (w *Watchdog) reportLost(ctx context.Context, controller int32, ids []image.PartitionID) error {
 	conn := w.o.ConnectController(controller)
 	defer conn.Close()
 	for chunk := range slices.Chunk(ids, maxAssignments) {
@@ -47,7 +47,7 @@ func (w *Watchdog) assign(ctx context.Context, controller int32, dir uuid.UUID, 
 		}
 		req := kmsg.NewPtrAssignReplicasToDirsRequest()
 		req.BrokerID, req.BrokerEpoch = w.o.NodeID, w.o.Epoch()
-		req.Directories = []kmsg.AssignReplicasToDirsRequestDirectory{{ID: dir, Topics: rows.Topics}}
+		req.Directories = []kmsg.AssignReplicasToDirsRequestDirectory{{ID: uuid.DirLost, Topics: rows.Topics}}
 		res, err := w.send(ctx, conn, req, controllerTimeout)
 		if err == nil {
 			err = kerr.ErrorForCode(res.(*kmsg.AssignReplicasToDirsResponse).ErrorCode)

@@ -8,7 +8,7 @@
 //	resign.go         gives up the leadership of the quorum
 //
 // A stuck write may hold the lock of any log, the metadata log included, and may block the logger. A handover therefore
-// reads only atomics and the last image, and uses its own connections.
+// reads only atomics, the last image and the replicas' verdicts, and uses its own connections.
 package watchdog
 
 import (
@@ -27,7 +27,6 @@ import (
 	"weir/internal/base/vfs"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/kraft"
-	"weir/internal/protocol/uuid"
 	"weir/internal/replication/handover"
 )
 
@@ -43,7 +42,9 @@ type Replicas interface {
 	Reconnect(leader int32)
 	CheckISRs()
 	MinISR(img *image.Image, topic string) int
-	DirectoryOf(id image.PartitionID) (uuid.UUID, bool)
+	HandOver(ids []image.PartitionID) (withdrawn []image.PartitionID)
+	TakeBack(id image.PartitionID)
+	IsHandedOver(id image.PartitionID) bool
 }
 
 // MetadataLog is implemented by *metalog.Log. Only Resign may block.

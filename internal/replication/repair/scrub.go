@@ -1,4 +1,4 @@
-package replication
+package repair
 
 import (
 	"cmp"
@@ -24,9 +24,9 @@ const (
 	scrubStep = 8 << 20
 )
 
-// scrubber verifies all segments in turn, and leaves what it finds to the repair as suspects.
-type scrubber struct {
-	m      *Manager
+// Scrubber verifies all segments in turn, and leaves what it finds to the repair as suspects.
+type Scrubber struct {
+	m      *Repairer
 	rate   int64 // bytes per second
 	credit int64 // bytes
 
@@ -40,19 +40,21 @@ type scrubTarget struct {
 	base, cost int64
 }
 
-func (m *Manager) runScrub(ctx context.Context) {
-	s := scrubber{m: m, rate: m.o.Static.Long("weir.scrub.bytes.per.second")}
-	for s.rate > 0 {
+// NewScrubber returns a Scrubber that verifies rate bytes in each step.
+func (m *Repairer) NewScrubber(rate int64) *Scrubber { return &Scrubber{m: m, rate: rate} }
+
+// RunScrub scrubs at Options.ScrubRate until ctx ends.
+func (m *Repairer) RunScrub(ctx context.Context) {
+	for s := m.NewScrubber(m.o.ScrubRate); s.rate > 0; s.Step(ctx) {
 		if clock.Sleep(ctx, m.o.Clock, m.paced(scrubEvery)); ctx.Err() != nil {
-			break
+			return
 		}
-		s.step(ctx)
 	}
 }
 
-// step does one second's work.
-func (s *scrubber) step(ctx context.Context) {
-	if now := s.m.o.Clock.Now(); len(s.queue) == 0 && s.m.joined.Load() && now.Sub(s.began) >= s.m.paced(scrubPassEvery) {
+// Step does one second's work.
+func (s *Scrubber) Step(ctx context.Context) {
+	if now := s.m.o.Clock.Now(); len(s.queue) == 0 && now.Sub(s.began) >= s.m.paced(scrubPassEvery) {
 		s.plan(now)
 	}
 	s.credit = min(s.credit, 0) + s.rate
@@ -62,15 +64,18 @@ func (s *scrubber) step(ctx context.Context) {
 		}
 		if s.queue, s.scan = s.queue[1:], nil; len(s.queue) == 0 {
 			s.queue = nil
-			s.m.repairs.scrubPasses.Add(1)
+			s.m.scrubPasses.Add(1)
 		}
 	}
 }
 
 // plan lists the segments of a pass. It begins where a scrub would be that had run since 1970, so a restart needs no stored
 // position: it goes on at about the same place if the logs have kept their size, and at an arbitrary one otherwise.
-func (s *scrubber) plan(now time.Time) {
-	replicas := s.m.list()
+func (s *Scrubber) plan(now time.Time) {
+	replicas := s.m.o.Host.Replicas()
+	if len(replicas) == 0 {
+		return
+	}
 	slices.SortFunc(replicas, func(a, b *partition.Replica) int {
 		return cmp.Or(cmp.Compare(a.Topic(), b.Topic()), cmp.Compare(a.ID(), b.ID()))
 	})
@@ -95,7 +100,7 @@ func (s *scrubber) plan(now time.Time) {
 }
 
 // advance verifies a part of a segment, and reports whether the segment is done.
-func (s *scrubber) advance(t scrubTarget) bool {
+func (s *Scrubber) advance(t scrubTarget) bool {
 	if s.scan == nil {
 		if s.scan = t.replica.Log().NewScan(t.base); s.scan == nil {
 			return true
@@ -104,13 +109,13 @@ func (s *scrubber) advance(t scrubTarget) bool {
 	}
 	read, done, err := s.scan.Step(min(max(s.credit, 1), scrubStep))
 	s.credit -= read
-	s.m.repairs.scrubbedBytes.Add(read)
+	s.m.scrubbedBytes.Add(read)
 	switch {
 	case err == nil, errors.Is(err, storage.ErrChanged), storage.Transient(err): // the next pass comes back
 	case errors.As(err, new(*storage.CorruptError)):
-		s.m.report(t.replica, err)
-	case errors.Is(err, segment.ErrMissing) && len(s.m.partitionOf(key{t.replica.TopicID(), t.replica.ID()}).ISR) > 1:
-		s.m.report(t.replica, err)
+		s.m.o.Host.Report(t.replica, err)
+	case errors.Is(err, segment.ErrMissing) && len(s.m.partitionOf(t.replica).ISR) > 1:
+		s.m.o.Host.Report(t.replica, err)
 	default: // a read that nobody has asked for must not take the only replica or a whole directory offline
 		s.m.o.Logger.Error("cannot scrub a segment", "partition", t.replica.String(), "segment", t.base, "err", err)
 	}

@@ -1,4 +1,4 @@
-package replication
+package repair
 
 import (
 	"context"
@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
-	"weir/internal/protocol/batch"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
 )
@@ -38,15 +37,15 @@ type offer struct {
 func (o *offer) helps() bool { return o.patch != nil || o.witness != partition.None }
 
 // askReplicas fetches the batches of a damaged place, and changes nothing.
-func (m *Manager) askReplicas(ctx context.Context, job *repairJob, d *storage.Damage) *offer {
-	p, o := m.partitionOf(job.key()), &offer{witness: partition.None}
+func (m *Repairer) askReplicas(ctx context.Context, job *job, d *storage.Damage) *offer {
+	p, o := m.partitionOf(job.replica), &offer{witness: partition.None}
 	tried := []int32{m.o.NodeID}
 	for _, id := range slices.Concat(p.ISR, p.Replicas) {
-		if b, ok := m.image.Load().Broker(id); !ok || b.Fenced || slices.Contains(tried, id) {
+		if b, ok := m.o.Host.Image().Broker(id); !ok || b.Fenced || slices.Contains(tried, id) {
 			continue
 		}
 		tried = append(tried, id)
-		peer := m.connectForRepair(id)
+		peer := m.o.Host.Connect(id)
 		patch, err := d.Plan(func(offset int64) ([]byte, error) { return m.fetchCommitted(ctx, peer, job.replica, offset) })
 		peer.Close()
 		switch {
@@ -65,7 +64,7 @@ func (m *Manager) askReplicas(ctx context.Context, job *repairJob, d *storage.Da
 }
 
 // refetch repairs a damaged place with what the other replicas offer.
-func (m *Manager) refetch(ctx context.Context, job *repairJob, d *storage.Damage, o *offer) error {
+func (m *Repairer) refetch(ctx context.Context, job *job, d *storage.Damage, o *offer) error {
 	switch {
 	case o.patch != nil:
 		return m.applyPatch(job, d, o.patch, o.source)
@@ -77,31 +76,27 @@ func (m *Manager) refetch(ctx context.Context, job *repairJob, d *storage.Damage
 	return errors.New(strings.Join(o.refusals, "; "))
 }
 
-func (m *Manager) connectForRepair(id int32) Peer {
-	return m.o.Connect(id, fmt.Sprintf("broker-%d-repair", m.o.NodeID))
-}
-
 // applyPatch goes ahead without evidence if there is no room for it: the bytes that it overwrites are nobody's last copy.
-func (m *Manager) applyPatch(job *repairJob, d *storage.Damage, patch *storage.Patch, source int32) error {
+func (m *Repairer) applyPatch(job *job, d *storage.Damage, patch *storage.Patch, source int32) error {
 	r := job.replica
-	evidence, err := m.repairs.evidence.KeepDamaged(r.Topic(), r.ID(), d, patch)
+	evidence, err := m.evidence.KeepDamaged(r.Topic(), r.ID(), d, patch)
 	if err != nil {
 		evidence = "not kept: " + err.Error()
 	}
 	if err := patch.Apply(); err != nil {
 		if !errors.Is(err, storage.ErrChanged) {
-			m.report(r, err)
+			m.o.Host.Report(r, err)
 		}
 		return err
 	}
-	m.repairs.repaired.Add(1)
+	m.repaired.Add(1)
 	m.o.Logger.Warn("repaired damaged records from another replica",
 		"partition", r.String(), "from", patch.From, "to", patch.End-1, "broker", source, "evidence", evidence)
 	return nil
 }
 
 // fetchCommitted returns batches from an offset on, valid until the next request to peer.
-func (m *Manager) fetchCommitted(ctx context.Context, peer Peer, r *partition.Replica, offset int64) ([]byte, error) {
+func (m *Repairer) fetchCommitted(ctx context.Context, peer Peer, r *partition.Replica, offset int64) ([]byte, error) {
 	req, part := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
 	part.Partition, part.FetchOffset, part.PartitionMaxBytes = r.ID(), offset, refetchBytes
 	req.ReplicaID, req.MaxBytes = -1, refetchBytes
@@ -127,28 +122,4 @@ func (m *Manager) fetchCommitted(ctx context.Context, peer Peer, r *partition.Re
 		return nil, errNoRecords
 	}
 	return got.RecordBatches, nil
-}
-
-// readWhole returns an error unless a broker serves intact batches for all that is committed here.
-func (m *Manager) readWhole(ctx context.Context, job *repairJob, id int32) error {
-	peer := m.connectForRepair(id)
-	defer peer.Close()
-	for next, end := job.log.LogStart(), job.log.HighWatermark(); next < end; {
-		m.returnIfNeeded()
-		raw, err := m.fetchCommitted(ctx, peer, job.replica, next)
-		if errors.Is(err, errNoRecords) {
-			return nil // its high watermark is behind, or compaction has left nothing
-		}
-		if err != nil {
-			return err
-		}
-		from := next
-		for e, rest, err := batch.NextEntry(raw); err == nil && e.CheckCRC() && e.LastOffset() >= next; e, rest, err = batch.NextEntry(rest) {
-			next = e.LastOffset() + 1
-		}
-		if next == from {
-			return fmt.Errorf("it has no intact batch at offset %d", next)
-		}
-	}
-	return nil
 }

@@ -1,0 +1,124 @@
+package fitness
+
+import (
+	"slices"
+
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/uuid"
+)
+
+// report is the directory that a rule asks for.
+type report uint8
+
+const (
+	unchanged report = iota
+	home
+	lost
+)
+
+// rule applies to a replica that has any of its reasons and meets its condition. A nil condition always holds.
+type rule struct {
+	reasons Reasons
+	when    func(*situation) bool
+	action  Action
+	report  report
+}
+
+const unfit = Unreadable | Incomplete | Partial
+
+// rules is the table. The first rule that applies decides, and a replica to which none applies is served from its home.
+var rules = []rule{
+	{Recovering, nil, Close, unchanged},
+	{Tiered, nil, Close, lost},
+	{Broken, (*situation).hasSuccessor, Close, lost},
+	{Broken, nil, Close, unchanged},
+
+	{unfit, (*situation).dispensable, SetAside, lost},
+	{unfit, (*situation).hasSuccessor, Close, lost},
+	{Unreadable, nil, Close, unchanged},
+	{Incomplete | Partial, (*situation).lastResort, AcceptLoss, unchanged},
+	{Incomplete, nil, Close, unchanged},
+	// A Partial log goes on: no replica is known to be better, so it takes part in the election.
+
+	{Refilling, nil, Refill, lost},
+	{Unavailable, (*situation).listedLost, Serve, unchanged},
+	{Unavailable, nil, Serve, home}, // from an offline directory the controller moves the leadership itself
+
+	{Unpatchable, (*situation).readyToReplace, SetAside, lost},
+	{Unpatchable, (*situation).replaceable, Withdraw, lost},
+	{Blocking, (*situation).mustGiveWay, Withdraw, lost},
+	{Damaged, (*situation).mayRest, Withdraw, lost},
+}
+
+// Decide returns the verdict on a replica. previous is the one before, or zero.
+func Decide(f Facts, previous Verdict) Verdict {
+	if f.Reasons == 0 {
+		return Verdict{Action: Serve, Directory: f.Home}
+	}
+	s := newSituation(f, previous)
+	r := rule{action: Serve, report: home}
+	if i := slices.IndexFunc(rules, s.matches); i >= 0 {
+		r = rules[i]
+	}
+	v := Verdict{
+		Action:    r.action,
+		Directory: [...]uuid.UUID{unchanged: uuid.Zero, home: f.Home, lost: uuid.DirLost}[r.report],
+		gaveWay:   f.Reasons.Has(Damaged) && (previous.gaveWay || r.reasons == Blocking),
+	}
+	// A handover holds whatever else is wrong, but never takes the last in-sync replica away.
+	if f.Reasons.Has(HandedOver) && (s.listedLost() || s.others.InSync > 0) {
+		if v.Directory = uuid.DirLost; v.Action == Serve {
+			v.Action = Withdraw
+		}
+	}
+	return v
+}
+
+// Replaceable reports whether Unpatchable would lead to the log being set aside.
+func Replaceable(f Facts) bool { return newSituation(f, Verdict{}).replaceable() }
+
+type situation struct {
+	Facts
+	previous Verdict
+	others   Others
+}
+
+func newSituation(f Facts, previous Verdict) *situation {
+	return &situation{f, previous, CountOthers(f.Partition, f.Self, f.MinISR, func(int32) bool { return true })}
+}
+
+func (s *situation) matches(r rule) bool {
+	return s.Reasons.Has(r.reasons) && (r.when == nil || r.when(s))
+}
+
+func (s *situation) listedLost() bool { return s.Partition.Directory(s.Self) == uuid.DirLost }
+
+func (s *situation) hasSuccessor() bool { return s.others.Complete > 0 }
+
+// lastResort means that there is no other replica, or that the controller has elected this one for want of a better.
+func (s *situation) lastResort() bool {
+	return len(s.Partition.Replicas) == 1 || s.Partition.Leader == s.Self
+}
+
+// dispensable means that another broker leads, the controller does not count on this replica, and no leader can change that.
+func (s *situation) dispensable() bool {
+	p := s.Partition
+	counted := p.Leader == s.Self || slices.Contains(p.ISR, s.Self) || slices.Contains(p.ELR, s.Self)
+	return p.Leader != image.NoLeader && !counted && (!s.Active || s.listedLost())
+}
+
+func (s *situation) replaceable() bool {
+	return s.CanReport && s.others.TakeWrites() && slices.Contains(s.Partition.ISR, s.Witness) && !s.Reasons.Has(HandedOver)
+}
+
+func (s *situation) readyToReplace() bool { return s.replaceable() && s.dispensable() }
+
+func (s *situation) mustGiveWay() bool {
+	return s.CanReport && s.Partition.Leader == s.Self && s.others.InSync > 0 && (!s.previous.gaveWay || s.previous.Lost())
+}
+
+// mayRest lets a replica leave only a full ISR. If all left at once while a broker is down, the partition would wait for that broker.
+func (s *situation) mayRest() bool {
+	p := s.Partition
+	return s.CanReport && s.others.TakeWrites() && p.Leader != image.NoLeader && (s.previous.Lost() || len(p.ISR) == len(p.Replicas))
+}

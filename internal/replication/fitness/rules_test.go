@@ -1,0 +1,110 @@
+package fitness
+
+import (
+	"slices"
+	"testing"
+
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/uuid"
+)
+
+var here = uuid.UUID{1}
+
+func ids(list ...int32) []int32 { return list }
+
+// facts describes replica 1 of three, with min.insync.replicas=2 and broker 2 as the witness.
+func facts(reasons Reasons, leader int32, isr, elr []int32, dir uuid.UUID) Facts {
+	p := &image.Partition{Replicas: ids(1, 2, 3), Leader: leader, ISR: isr, ELR: elr, Directories: []uuid.UUID{dir, {2}, {3}}}
+	return Facts{Self: 1, Partition: p, MinISR: 2, CanReport: true, Reasons: reasons, Home: here, Active: true, Witness: 2}
+}
+
+func TestRules(t *testing.T) {
+	const none = image.NoLeader
+	all, gone, same := ids(1, 2, 3), uuid.DirLost, uuid.Zero
+	idle := func(f Facts) Facts { f.Active = false; return f }
+	for name, c := range map[string]struct {
+		facts  Facts
+		action Action
+		dir    uuid.UUID
+	}{
+		"no reason":                       {facts(0, 2, ids(2, 3), nil, gone), Serve, here},
+		"recovering":                      {facts(Recovering, 2, ids(2), nil, here), Close, same},
+		"tiered":                          {facts(Tiered|Partial, 2, ids(2), nil, gone), Close, gone},
+		"broken":                          {facts(Broken, 1, all, nil, here), Close, gone},
+		"broken and alone":                {facts(Broken, 1, ids(1), nil, here), Close, same},
+		"incomplete at the start":         {idle(facts(Incomplete, 2, ids(2), nil, here)), SetAside, gone},
+		"incomplete and eligible":         {idle(facts(Incomplete, 2, ids(2), ids(1), here)), Close, gone},
+		"incomplete and elected":          {facts(Incomplete, 1, ids(1), nil, here), AcceptLoss, same},
+		"incomplete, a better one is out": {facts(Incomplete, 1, ids(1), ids(2), here), Close, gone},
+		"incomplete without a leader":     {facts(Incomplete, none, nil, nil, here), Close, same},
+		"partial without a leader":        {facts(Partial, none, nil, nil, here), Serve, here},
+		"partial, a better one is out":    {facts(Partial, none, nil, ids(2), here), Close, gone},
+		"unreadable, known to the leader": {facts(Unreadable, 2, ids(2), nil, here), Close, gone},
+		"unreadable and withdrawn":        {facts(Unreadable, 2, ids(2), nil, gone), SetAside, gone},
+		"unreadable and elected":          {facts(Unreadable, 1, ids(1), nil, here), Close, same},
+		"refilling and elected":           {facts(Refilling, 1, all, nil, here), Refill, gone},
+		"unavailable":                     {facts(Unavailable, 2, ids(2), nil, gone), Serve, same},
+		"damaged in a full ISR":           {facts(Damaged, 1, all, nil, here), Withdraw, gone},
+		"damaged in a short ISR":          {facts(Damaged, 1, ids(1, 2), nil, here), Serve, here},
+		"blocking a short ISR":            {facts(Damaged|Blocking, 1, ids(1, 2), nil, here), Withdraw, gone},
+		"unpatchable and in sync":         {facts(Damaged|Unpatchable, 2, all, nil, here), Withdraw, gone},
+		"unpatchable and withdrawn":       {facts(Damaged|Unpatchable, 2, ids(2, 3), nil, gone), SetAside, gone},
+		"unpatchable and needed":          {facts(Damaged|Unpatchable, 2, ids(2), nil, gone), Serve, here},
+		"unpatchable on a bad disk":       {facts(Damaged|Unpatchable|HandedOver, 2, ids(2, 3), nil, gone), Withdraw, gone},
+		"handed over":                     {facts(HandedOver, 1, ids(1, 2), nil, here), Withdraw, gone},
+		"handed over and alone":           {facts(HandedOver, 1, ids(1), nil, here), Serve, here},
+	} {
+		if v := Decide(c.facts, Verdict{}); v.Action != c.action || v.Directory != c.dir {
+			t.Errorf("%s: action %d in %s, want %d in %s", name, v.Action, v.Directory, c.action, c.dir)
+		}
+	}
+}
+
+func TestBlockingReplicaGivesWayOnce(t *testing.T) {
+	var v Verdict
+	for i, step := range []struct {
+		facts Facts
+		lost  bool
+	}{
+		{facts(Damaged|Blocking, 1, ids(1, 2), nil, here), true},
+		{facts(Damaged|Blocking, 1, ids(1, 2), nil, here), true},
+		{facts(Damaged|Blocking, 2, ids(2), nil, uuid.DirLost), false}, // the partition cannot spare it
+		{facts(Damaged|Blocking, 1, ids(1, 2), nil, here), false},
+		{facts(0, 1, ids(1, 2), nil, here), false},
+		{facts(Damaged|Blocking, 1, ids(1, 2), nil, here), true},
+	} {
+		if v = Decide(step.facts, v); v.Lost() != step.lost {
+			t.Fatalf("step %d: %+v", i, v)
+		}
+	}
+}
+
+func TestEveryCombinationIsSafe(t *testing.T) {
+	partitions := []Facts{
+		facts(0, image.NoLeader, nil, nil, here), facts(0, image.NoLeader, nil, ids(1), here), facts(0, image.NoLeader, nil, ids(2), here),
+		facts(0, 1, ids(1), nil, here), facts(0, 1, ids(1), ids(2), here), facts(0, 1, ids(1, 2, 3), nil, here),
+		facts(0, 2, ids(2), ids(1), uuid.DirLost), facts(0, 2, ids(2, 3), nil, here), facts(0, 2, ids(2, 3), nil, uuid.DirLost),
+	}
+	for _, f := range partitions {
+		p := f.Partition
+		counted := slices.Contains(p.ISR, 1) || slices.Contains(p.ELR, 1)
+		better := slices.Contains(p.ISR, 2) || slices.Contains(p.ELR, 2)
+		for f.Reasons = range 2 * HandedOver {
+			v := Decide(f, Verdict{})
+			var wrong string
+			switch again := Decide(f, v); {
+			case again != v:
+				wrong = "the verdict is not stable"
+			case v.Action == SetAside && (counted || p.Leader != 2 || p.Directory(1) != uuid.DirLost || f.Reasons.Has(Tiered)):
+				wrong = "a log that may be needed is set aside"
+			case v.Action == AcceptLoss && better:
+				wrong = "a loss is accepted although a better replica exists"
+			case v.Directory == here && f.Reasons.Has(Recovering|Tiered|Broken|Unreadable|Incomplete|Refilling):
+				wrong = "it returns although a reason remains"
+			default:
+				continue
+			}
+			t.Fatalf("%s: reasons %b, %+v: %+v", wrong, f.Reasons, *p, v)
+		}
+	}
+}

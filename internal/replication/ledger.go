@@ -1,0 +1,181 @@
+package replication
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/uuid"
+	"weir/internal/replication/fitness"
+	"weir/internal/replication/partition"
+)
+
+// ledger holds what is known about each replica, and package fitness's verdict on it. The watchdog uses it while a disk hangs,
+// so its lock is never held during a file operation, a call of a log or logging.
+type ledger struct {
+	mu       sync.Mutex
+	states   map[key]*state
+	unsent   map[key]struct{} // the controller may have to be told their directories
+	retry    map[key]struct{} // the next Tick places them again
+	assigned chan struct{}    // unsent has grown
+}
+
+// state is one replica's line in the ledger.
+type state struct {
+	topic   string
+	replica *partition.Replica // nil unless it is open
+	reasons fitness.Reasons
+	cause   error // of the reasons that close the replica or set its log aside
+	home    uuid.UUID
+	active  bool
+	witness int32
+	verdict fitness.Verdict
+
+	sent   uuid.UUID        // the directory that was last sent to the controller
+	sentAt *image.Partition // the partition at that time; nil if the request failed
+}
+
+// set makes the reasons in mask those of reasons, and leaves the others alone.
+func (s *state) set(mask, reasons fitness.Reasons) { s.reasons = s.reasons&^mask | reasons&mask }
+
+// mustSend reports whether the controller lists the replica elsewhere, or may yet because of an earlier request.
+func (s *state) mustSend(p *image.Partition, self int32) bool {
+	switch want := s.verdict.Directory; {
+	case want == uuid.Zero:
+		return false
+	case s.sent != uuid.Zero && s.sent != want:
+		return true
+	default:
+		return p.Directory(self) != want && s.sentAt != p
+	}
+}
+
+func (k key) id() image.PartitionID { return image.PartitionID{Topic: k.topic, Partition: k.partition} }
+
+func (k key) compare(o key) int {
+	return cmp.Or(k.topic.Compare(o.topic), cmp.Compare(k.partition, o.partition))
+}
+
+func replicaKey(r *partition.Replica) key { return key{r.TopicID(), r.ID()} }
+
+// update is the only way to change a replica's state. It applies change, decides anew by the latest image and returns the
+// result, which is zero for a replica that this broker does not have.
+func (m *Manager) update(k key, change func(*state)) state {
+	l := &m.ledger
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	s, img := l.states[k], m.image.Load()
+	p := img.Partition(k.id())
+	if s == nil || p == nil {
+		return state{}
+	}
+	change(s)
+	s.verdict = fitness.Decide(m.facts(img, p, s), s.verdict)
+	if s.mustSend(p, m.o.NodeID) {
+		l.unsent[k] = struct{}{}
+		poke(l.assigned)
+	}
+	if s.verdict.Action == fitness.SetAside {
+		l.retry[k] = struct{}{}
+	}
+	return *s
+}
+
+// updateOpen is update for callers that hold a replica, which may have been closed or replaced meanwhile.
+func (m *Manager) updateOpen(r *partition.Replica, change func(*state)) state {
+	return m.update(replicaKey(r), func(s *state) {
+		if s.replica == r {
+			change(s)
+		}
+	})
+}
+
+func (m *Manager) facts(img *image.Image, p *image.Partition, s *state) fitness.Facts {
+	f := fitness.Facts{Self: m.o.NodeID, Partition: p, Reasons: s.reasons, Home: s.home, Active: s.active, Witness: s.witness}
+	if s.reasons != 0 {
+		f.MinISR, f.CanReport = m.MinISR(img, s.topic), img.Features().Directories()
+	}
+	return f
+}
+
+// get returns a copy of a replica's state, which is zero if there is none.
+func (l *ledger) get(k key) state {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if s := l.states[k]; s != nil {
+		return *s
+	}
+	return state{}
+}
+
+func (l *ledger) add(k key, topic string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.states[k] == nil {
+		l.states[k] = &state{topic: topic}
+	}
+}
+
+func (l *ledger) remove(k key) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	delete(l.states, k)
+}
+
+// listTroubled returns the replicas that have a reason.
+func (l *ledger) listTroubled() (keys []key) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for k, s := range l.states {
+		if s.reasons != 0 {
+			keys = append(keys, k)
+		}
+	}
+	return keys
+}
+
+func (l *ledger) retryLater(k key) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.retry[k] = struct{}{}
+}
+
+func (l *ledger) takeRetries() []key {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	keys := slices.Collect(maps.Keys(l.retry))
+	clear(l.retry)
+	return keys
+}
+
+// takeUnsent returns at most limit directories to report, and notes them as sent.
+func (m *Manager) takeUnsent(limit int) map[key]uuid.UUID {
+	l := &m.ledger
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	img, dirs := m.image.Load(), map[key]uuid.UUID{}
+	for _, k := range slices.SortedFunc(maps.Keys(l.unsent), key.compare) {
+		if len(dirs) == limit {
+			break
+		}
+		delete(l.unsent, k)
+		if s, p := l.states[k], img.Partition(k.id()); s != nil && p != nil && s.mustSend(p, m.o.NodeID) {
+			s.sent, s.sentAt = s.verdict.Directory, p
+			dirs[k] = s.sent
+		}
+	}
+	return dirs
+}
+
+// markUnsent takes back a request that has failed. The next one carries the verdicts of its own time.
+func (l *ledger) markUnsent(dirs map[key]uuid.UUID) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for k := range dirs {
+		if s := l.states[k]; s != nil {
+			s.sentAt, l.unsent[k] = nil, struct{}{}
+		}
+	}
+}

@@ -1,0 +1,243 @@
+package replication
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"weir/internal/config"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/uuid"
+	"weir/internal/replication/fitness"
+	"weir/internal/replication/partition"
+	"weir/internal/storage"
+	"weir/internal/storage/audit"
+	"weir/internal/storage/checkpoint"
+	"weir/internal/storage/dirs"
+)
+
+// This file gives package fitness the reasons that a replica's files show, and carries out its verdicts.
+
+// enforce carries out the verdict on a replica, and returns why it must stay offline, or nil. m.applying is held.
+func (m *Manager) enforce(img *image.Image, p *placement) error {
+	m.ledger.add(p.key(), p.topic.Name)
+	s := m.examine(img, p)
+	if a := s.verdict.Action; a != fitness.Close && a != fitness.SetAside && m.logIsGone(p) {
+		adopted, err := m.adoptCopy(p.name())
+		if err != nil {
+			return err
+		}
+		if adopted {
+			s = m.examine(img, p)
+		}
+	}
+	switch s.verdict.Action {
+	case fitness.Close:
+		return s.explain()
+	case fitness.SetAside:
+		return m.setAside(p, s)
+	case fitness.AcceptLoss:
+		return m.acceptLoss(p, s.cause)
+	}
+	return nil
+}
+
+// explain says why a replica is closed.
+func (s *state) explain() error {
+	switch {
+	case s.reasons.Has(fitness.Recovering):
+		return ErrRecovering
+	case s.reasons.Has(fitness.Tiered):
+		return errors.New("the topic uses tiered storage (remote.storage.enable), which Weir does not serve: " +
+			"the replica is left untouched; reassign it to an Apache Kafka broker")
+	case s.reasons.Has(fitness.Broken):
+		return fmt.Errorf("%w; offline until the broker restarts", s.cause)
+	}
+	return fmt.Errorf("%w; the partition is fetched again once another replica leads (see docs/operate/recovery.md)", s.cause)
+}
+
+func tiered(img *image.Image, topic string) bool {
+	return config.Tiered(img.Configs(image.ResourceTopic, topic))
+}
+
+// examine updates the reasons that the image and the files show. Damage stays a reason until it is set aside or accepted.
+func (m *Manager) examine(img *image.Image, p *placement) state {
+	found, cause := m.findReason(img, p)
+	return m.update(p.key(), func(s *state) {
+		if cause != nil && !s.reasons.Has(fitness.Broken|fitness.Unreadable) {
+			s.cause = cause
+		}
+		s.reasons = s.reasons&^(fitness.Recovering|fitness.Tiered|fitness.Partial) | found
+	})
+}
+
+func (m *Manager) findReason(img *image.Image, p *placement) (fitness.Reasons, error) {
+	name := p.name()
+	switch {
+	case m.o.Dirs.Loading(name):
+		return fitness.Recovering, nil
+	case tiered(img, name.Topic):
+		return fitness.Tiered, nil
+	}
+	if log, _ := m.o.Dirs.Log(name); log != nil {
+		report := log.Audit(p.part.LeaderEpoch)
+		switch {
+		case report.Damage == nil:
+			return 0, nil
+		case slices.ContainsFunc(report.Findings.Permanent(), func(f audit.Finding) bool { return f.Kind != audit.MissingHead }):
+			return fitness.Incomplete, report.Damage
+		}
+		return fitness.Partial, report.Damage
+	}
+	if f, ok := m.findFailure(name); ok && errors.As(f.Err, new(*storage.CorruptError)) {
+		return fitness.Unreadable, f.Err
+	}
+	if future, _ := m.o.Dirs.FutureLog(name); future != nil && m.logIsGone(p) {
+		return fitness.Partial, fmt.Errorf("its log is gone, and the unfinished copy in %s ends at offset %d", future.Dir(), future.LogEnd())
+	}
+	return 0, nil
+}
+
+// findFailure returns the partition's log that could not be opened, in a directory that works.
+func (m *Manager) findFailure(name checkpoint.TopicPartition) (dirs.Failure, bool) {
+	for _, f := range m.o.Dirs.Failures() {
+		if f.Partition == name && filepath.Base(f.Path) == name.String() && m.o.Dirs.ByID(f.Dir.ID) == f.Dir {
+			return f, true
+		}
+	}
+	return dirs.Failure{}, false
+}
+
+// logIsGone reports whether a partition has no log, not even in a directory that may come back.
+func (m *Manager) logIsGone(p *placement) bool {
+	if log, _ := m.o.Dirs.Log(p.name()); log != nil {
+		return false
+	}
+	if _, failed := m.findFailure(p.name()); failed {
+		return false
+	}
+	if len(m.o.Dirs.OfflineDirs()) == 0 {
+		return true
+	}
+	dir := m.ledger.get(p.key()).home // newer than the image's, after a move
+	if dir == uuid.Zero {
+		dir = p.part.Directory(m.o.NodeID)
+	}
+	return slices.ContainsFunc(m.o.Dirs.Dirs(), func(d *dirs.Dir) bool { return d.ID == dir })
+}
+
+// adoptCopy makes the copy of an unfinished move the log of a partition that has none. A copy that cannot be opened becomes a stray.
+func (m *Manager) adoptCopy(name checkpoint.TopicPartition) (adopted bool, err error) {
+	future, _ := m.o.Dirs.FutureLog(name)
+	if future == nil {
+		return false, m.o.Dirs.MarkStray(name, true)
+	}
+	m.o.Logger.Error("a log was lost during its move; its unfinished copy takes its place and may lack the newest records",
+		"partition", name.String(), "dir", future.Dir(), "log end", future.LogEnd())
+	if err := future.Flush(-1); err != nil {
+		return false, err
+	}
+	return true, m.o.Dirs.Promote(name, future)
+}
+
+// acceptLoss keeps the copy of a move as a stray, since that may hold what the log has lost.
+func (m *Manager) acceptLoss(p *placement, cause error) error {
+	log, _ := m.o.Dirs.Log(p.name())
+	if log == nil {
+		return cause // its directory has just failed
+	}
+	m.o.Logger.Error("the only usable replica is damaged; serving what is left", "err", cause)
+	if err := m.o.Dirs.MarkStray(p.name(), true); err != nil {
+		return err
+	}
+	if err := log.AcceptLoss(); err != nil {
+		return err
+	}
+	m.update(p.key(), func(s *state) { s.set(fitness.Incomplete|fitness.Partial, 0) })
+	return nil
+}
+
+// setAside keeps a replica's log, and the copy of a move, as strays. The replica is then opened with an empty log.
+func (m *Manager) setAside(p *placement, s state) error {
+	name := p.name()
+	log, _ := m.o.Dirs.Log(name)
+	failure, failed := m.findFailure(name)
+	dir := failure.Path
+	if log != nil {
+		dir = log.Dir()
+	}
+	if s.reasons.Has(fitness.Unreadable) && dir != "" {
+		if err := m.checkRoom(dir); err != nil {
+			return fmt.Errorf("%w; cannot fetch it again: %w", s.cause, err)
+		}
+	}
+	if s.replica != nil {
+		m.fail(s.replica, s.cause, fitness.Refilling)
+	}
+	if log != nil && s.reasons.Has(fitness.Unreadable) {
+		log.Abandon()
+	}
+	m.o.Logger.Error("setting aside a damaged log; fetching it again", "partition", name.String(), "dir", dir, "leader", p.part.Leader, "damage", s.cause)
+	kept, err := m.keepAsStrays(name, log != nil || failed)
+	if err != nil {
+		s = m.update(p.key(), func(s *state) { s.reasons, s.cause = s.reasons|fitness.Broken, err })
+		return s.explain()
+	}
+	m.update(p.key(), func(s *state) {
+		s.reasons &= fitness.HandedOver
+		if s.home, s.cause = uuid.Zero, nil; s.active {
+			s.reasons |= fitness.Refilling
+		}
+	})
+	if kept != "" {
+		m.repairer.NoteSetAside(kept, name.Topic, name.Partition, s.cause)
+	}
+	return nil
+}
+
+// keepAsStrays returns the new path of the log, or without one that of the copy.
+func (m *Manager) keepAsStrays(name checkpoint.TopicPartition, hasLog bool) (string, error) {
+	future, _ := m.o.Dirs.FutureLog(name)
+	switch err := m.o.Dirs.MarkStray(name, true); {
+	case err == nil && hasLog:
+		return m.o.Dirs.SetAside(name)
+	case err != nil || future == nil:
+		return "", err
+	}
+	return future.Dir(), nil
+}
+
+// checkRoom returns an error unless the volume can hold a second copy of the log in dir, and a tenth more.
+func (m *Manager) checkRoom(dir string) error {
+	files, err := m.o.FS.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	var size uint64
+	for _, f := range files {
+		if info, err := f.Info(); err == nil { // otherwise it was deleted meanwhile
+			size += uint64(info.Size())
+		}
+	}
+	free, _, err := m.o.FS.Free(filepath.Dir(dir))
+	if need := size + size/10; err == nil && free < need {
+		err = fmt.Errorf("keeping the damaged log beside a new one takes %d bytes, and fewer are free", need)
+	}
+	return err
+}
+
+// withdraw closes a replica whose log has failed while in use.
+func (m *Manager) withdraw(r *partition.Replica, err error) {
+	s := state{reasons: fitness.Broken, cause: err}
+	if storage.Unusable(err) && errors.As(err, new(*storage.CorruptError)) {
+		s.reasons = fitness.Unreadable
+	}
+	m.updateOpen(r, func(open *state) { open.reasons, open.cause = open.reasons|s.reasons, err })
+	m.fail(r, s.explain(), 0)
+}
+
+// caughtUp is called when a follower has come to hold all that its leader knows to be committed.
+func (m *Manager) caughtUp(r *partition.Replica) {
+	m.updateOpen(r, func(s *state) { s.set(fitness.Refilling, 0) })
+}
