@@ -154,7 +154,7 @@ func (r *Replica) TruncateToLeader(leaderEpoch int32, end storage.EpochEnd, lead
 			}
 		}
 		// Apache Kafka forgets the epochs below its log start, so logs that differ there may have diverged earlier.
-		if to < leaderStart || to == leaderStart && to < log.LogEnd() && log.LogStart() < to {
+		if to >= 0 && to < leaderStart || to == leaderStart && to < log.LogEnd() && log.LogStart() < to {
 			if err := r.keep(log, to); err != nil {
 				return err
 			}
