@@ -19,6 +19,8 @@ type Compaction struct {
 	l        *Log
 	dir      string
 	aborts   uint64
+	repairs  int64
+	view     *view
 	segments []*segment.Segment // without the active one
 	offsets  Offsets
 	active   int64
@@ -34,7 +36,8 @@ func (l *Log) BeginCompaction() (*Compaction, error) {
 	}
 	n := len(v.segments) - 1
 	return &Compaction{
-		l: l, dir: l.Dir(), aborts: l.mu.aborts, segments: v.segments[:n:n], active: v.active().BaseOffset(),
+		l: l, dir: l.Dir(), aborts: l.mu.aborts, repairs: l.Repairs(), view: l.view.Load(),
+		segments: v.segments[:n:n], active: v.active().BaseOffset(),
 		offsets: Offsets{LogStart: v.logStart, HighWatermark: v.hw, LastStable: v.lastStable(), LogEnd: v.logEnd, FirstUnstable: v.unstable},
 	}, nil
 }
@@ -55,6 +58,9 @@ func (c *Compaction) Offsets() Offsets { return c.offsets }
 // ActiveBase is where the active segment began then.
 func (c *Compaction) ActiveBase() int64 { return c.active }
 
+// Repairs is what Log.Repairs returned when the run began.
+func (c *Compaction) Repairs() int64 { return c.repairs }
+
 // Check returns ErrCompactionAborted when the run must end.
 func (c *Compaction) Check() error {
 	c.l.mu.Lock()
@@ -68,7 +74,7 @@ func (c *Compaction) checkLocked() error {
 	case l.mu.view.gone != nil:
 		return fmt.Errorf("%w: %w", ErrCompactionAborted, l.mu.view.gone)
 	case l.mu.aborts != c.aborts:
-		return fmt.Errorf("%w: it was truncated, is being moved, or its cleanup policy changed", ErrCompactionAborted)
+		return fmt.Errorf("%w: it was truncated or repaired, is being moved, or its cleanup policy changed", ErrCompactionAborted)
 	case l.Dir() != c.dir:
 		return fmt.Errorf("%w: it was renamed", ErrCompactionAborted)
 	}
@@ -100,22 +106,19 @@ func (c *Compaction) Fetched() int64 { return c.l.currentReplica().Fetched() }
 // Epochs returns the log's leader epochs.
 func (c *Compaction) Epochs() []epoch.Entry { return c.l.Epochs() }
 
-// Aborted lists the aborted transactions that overlap the offsets from (inclusive) to upTo (exclusive).
+// Aborted lists the aborted transactions that overlap the offsets from (inclusive) to upTo (exclusive), as the indexes have
+// them. The list is right for the batches that a Pass has confirmed.
 func (c *Compaction) Aborted(from, upTo int64) ([]segment.AbortedTxn, error) {
-	var out []segment.AbortedTxn
-	v := c.l.view.Load()
-	if v.gone != nil {
-		return nil, fmt.Errorf("%w: %w", ErrCompactionAborted, v.gone)
+	v := c.view
+	entries, err := c.l.indexEntries(v, from, upTo)
+	if err != nil {
+		return nil, c.Error(v.segments[v.floor(from)], from, err)
 	}
-	for _, seg := range v.segments[v.floor(from):] {
-		txns, complete, err := seg.Aborted(from, upTo)
-		if err != nil {
-			return nil, c.l.readError(seg, from, err)
-		}
-		out = append(out, txns...)
-		if complete {
-			break
-		}
+	out, stable := make([]segment.AbortedTxn, len(entries)), int64(0)
+	for i, e := range entries {
+		// No entry may reach below an earlier one's stable offset: a Pass confirms those batches without reading it.
+		e.FirstOffset = max(e.FirstOffset, stable)
+		out[i], stable = e.AbortedTxn, max(stable, e.Stable())
 	}
 	return out, nil
 }

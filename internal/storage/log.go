@@ -46,9 +46,11 @@ type Log struct {
 	// nextTick is when Tick has something to do, in ms; far away when idle.
 	nextTick atomic.Int64
 
-	missing  atomic.Pointer[[]int64] // base offsets; see MissingSegments
-	searched searchedTxns
-	suspects suspects
+	missing     atomic.Pointer[[]int64] // base offsets; see MissingSegments
+	searched    searchedTxns
+	suspects    suspects
+	repairs     atomic.Int64          // see Repairs
+	suspendedAt atomic.Pointer[int64] // see producersSuspendedAt
 	// recoveredEpoch is the highest epoch that recovery found in a batch but not in the epoch file. It is fixed after Open.
 	recoveredEpoch epoch.Entry
 
@@ -271,6 +273,9 @@ func (l *Log) setLogStartLocked(offset int64) (bool, error) {
 	}
 	v.logStart = offset
 	l.mu.producers.Release(offset)
+	if at, suspended := l.producersSuspendedAt(); suspended && at < offset {
+		l.resumeProducersLocked()
+	}
 	l.updateUnstableLocked()
 	l.publishLocked()
 	l.trimEpochs(offset) // afterwards, so that a reader of the trimmed epochs also sees the new log start

@@ -127,7 +127,8 @@ type ReadResult struct {
 	// counting the bytes between two offsets.
 	SegmentBase, Position int64
 
-	segment *segment.Segment // that Regions are in
+	segment     *segment.Segment // that Regions are in
+	verifiedEnd int64            // the offset after the verified batches; 0 if they were fresh
 }
 
 // Release gives up all regions.

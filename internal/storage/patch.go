@@ -178,5 +178,10 @@ func (p *Patch) Apply() error {
 	if errors.Is(err, fs.ErrClosed) { // retention does not wait for flushMu
 		return ErrChanged
 	}
+	if err == nil {
+		s.l.mu.Lock()
+		defer s.l.mu.Unlock()
+		s.l.repairedLocked()
+	}
 	return diskError(s.l.Dir(), "repair", err)
 }

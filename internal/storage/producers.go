@@ -17,6 +17,9 @@ func (l *Log) AbortedTransactions(from, upTo int64) ([]AbortedTxn, error) {
 // AbortedInRead is AbortedTransactions for only the batches that a Read(from, …, upTo) returned.
 func (l *Log) AbortedInRead(r ReadResult, from, upTo int64) ([]AbortedTxn, error) {
 	return onView(l, func(v *view) ([]AbortedTxn, error) {
+		if r.verifiedEnd > 0 { // entries beyond it were not compared with the markers
+			return l.abortedIn(v, from, min(upTo, r.verifiedEnd))
+		}
 		// If compaction or retention has replaced the segment, its positions mean nothing: keep the wider bound.
 		if i := v.floor(r.SegmentBase); v.segments[i] == r.segment {
 			if some, err := anyAborted(v.segments[i:]); err != nil || !some {

@@ -74,7 +74,8 @@ func (l *Log) readView(v *view, from int64, maxBytes int, upTo int64, minOne boo
 			empty.FirstBatchCut = r.First.Pos < limit
 			return empty, nil
 		}
-		if r.Region.N, err = l.verifyRead(v, i, from, r.First, r.Region.N, walk); err != nil {
+		var verified int64
+		if r.Region.N, verified, err = l.verifyRead(v, i, from, r.First, r.Region.N, walk); err != nil {
 			r.Region.Release()
 			return ReadResult{}, l.readError(seg, from, err)
 		}
@@ -82,6 +83,7 @@ func (l *Log) readView(v *view, from int64, maxBytes int, upTo int64, minOne boo
 			Regions: []vfs.Region{r.Region}, FirstBatchOffset: r.First.BaseOffset, Size: r.Region.N,
 			LaterSegment:  i+1 < len(v.segments) && upTo > v.segments[i+1].BaseOffset(),
 			FirstBatchCut: r.First.Size > r.Region.N, SegmentBase: seg.BaseOffset(), Position: r.First.Pos, segment: seg,
+			verifiedEnd: verified,
 		}, nil
 	}
 	return empty, nil

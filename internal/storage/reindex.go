@@ -26,47 +26,51 @@ func (s *Scan) rebuildIndex(ctx context.Context, file string) error {
 
 // rebuild passes all batches of the segment to add, and calls install while nothing can be appended.
 func (s *Scan) rebuild(ctx context.Context, add func(segment.Entry), install func() error) error {
-	v, i, err := s.locate()
+	visit := func(e segment.Entry) error {
+		add(e)
+		return ctx.Err()
+	}
+	v, _, err := s.locate()
 	if err == nil {
-		s.pos, err = s.l.feed(ctx, v, i, 0, add)
+		err = s.finishSegment(v, visit)
 	}
 	if err != nil {
 		return err
 	}
 	s.l.mu.Lock()
 	defer s.l.mu.Unlock()
-	if v, i, err = s.locateLocked(); err != nil {
+	if v, _, err = s.locateLocked(); err != nil {
 		return err
 	}
-	if _, err := s.l.feed(ctx, v, i, s.pos, add); err != nil {
+	if err := s.finishSegment(v, visit); err != nil {
 		return err
 	}
-	return install()
-}
-
-// feed passes the verified batches of segment i from a position on to add.
-func (l *Log) feed(ctx context.Context, v *view, i int, from int64, add func(segment.Entry)) (int64, error) {
-	return l.verifyBatches(v, i, from, v.end(i), func(e segment.Entry) error {
-		add(e)
-		return ctx.Err()
-	})
+	if err := install(); err != nil {
+		return err
+	}
+	s.l.repairedLocked()
+	return nil
 }
 
 // rebuildAborted rewrites the transaction index. It reads the log from its start, where a transaction may have begun.
 func (s *Scan) rebuildAborted(ctx context.Context) error {
-	v, i, err := s.locate()
+	v, _, err := s.locate()
 	if err != nil {
 		return err
 	}
 	txns := abortScan{open: map[int64]int64{}}
-	for earlier := range i {
-		if _, err := s.l.feed(ctx, v, earlier, 0, txns.add); err != nil {
-			if !slices.Contains(s.l.Segments(), v.segments[earlier]) {
-				return ErrChanged
-			}
-			return err
-		}
-		txns.aborted = nil
+	s.skipped = func(int64) { clear(txns.open) }
+	earlier := walk{l: s.l, seg: v.segments[0], next: v.segments[0].BaseOffset(), skipped: s.skipped}
+	err = earlier.until(v, s.seg.BaseOffset(), func(e segment.Entry) error {
+		txns.add(e)
+		txns.aborted = txns.aborted[:0]
+		return ctx.Err()
+	})
+	if err != nil && !slices.Contains(s.l.Segments(), earlier.seg) {
+		return ErrChanged
+	}
+	if err != nil {
+		return err
 	}
 	return s.rebuild(ctx, txns.add, func() error {
 		defer s.l.suspects.setTxnIndex(s.seg.BaseOffset(), nil)
@@ -74,6 +78,16 @@ func (s *Scan) rebuildAborted(ctx context.Context) error {
 		return s.seg.ReplaceAborted(txns.aborted)
 	})
 }
+
+// repairedLocked lets what damage has stopped go on.
+func (l *Log) repairedLocked() {
+	l.repairs.Add(1)
+	l.mu.aborts++ // a running compaction may have used the damaged bytes
+	l.resumeProducersLocked()
+}
+
+// Repairs counts the patches and rebuilt indexes. Work that has met damage is worth another try when it has risen.
+func (l *Log) Repairs() int64 { return l.repairs.Load() }
 
 // abortScan derives the entries of a transaction index from batches.
 type abortScan struct {

@@ -41,7 +41,7 @@ func (ld *loader) resume() (bool, error) {
 			}
 			from := expected
 			expected = e.LastOffset() + 1
-			return ld.visitResumed(e, from)
+			return ld.visitResumed(e, s, from)
 		}
 		if next, err = s.Resume(visit); err != nil {
 			return ld.notResumed(err)
@@ -56,12 +56,12 @@ func (ld *loader) resume() (bool, error) {
 	return true, nil
 }
 
-func (ld *loader) visitResumed(e segment.Entry, from int64) error {
+func (ld *loader) visitResumed(e segment.Entry, s *segment.Segment, from int64) error {
 	if b, ok := e.Batch(); ok && (b.IsControl() || b.IsTransactional()) {
 		return errControl
 	}
 	ld.l.agreeOnEpoch(e.Entry, from)
-	return ld.l.replayOne(e.Entry, nil)
+	return ld.l.replayUnchecked(e, s, from)
 }
 
 // notResumed leaves the log to recovery, unless the disk has failed.

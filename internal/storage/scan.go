@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -21,7 +20,7 @@ type suspects struct {
 	any   atomic.Bool
 	mu    sync.Mutex
 	bases map[int64]bool
-	// txnIndexes holds what reads have found wrong with transaction indexes. A scan sees only the transactions within its segment.
+	// txnIndexes holds what reads have found wrong with transaction indexes. A scan may not see it: the records can be in an earlier segment.
 	txnIndexes map[int64]*CorruptError
 }
 
@@ -83,22 +82,22 @@ func (l *Log) TakeSuspects() []int64 {
 // Scan verifies one segment and its indexes step by step, up to where it ended at the first step. It blocks neither
 // readers nor writers, and leaves no file open that was closed.
 type Scan struct {
-	l    *Log
-	seg  *segment.Segment
+	walk
 	cuts int64 // the segment's truncations at the first step
 
-	started  bool
-	pos, end int64
-	next     int64               // the offset after the batches below pos
-	indexes  *segment.IndexCheck // nil if some batches were skipped
-	txns     txnScan
+	started bool
+	end     int64
+	indexes *segment.IndexCheck // nil if some batches were skipped
+	txns    txnScan
 }
 
 // NewScan returns a scan of the segment with a base offset, or nil if there is none or all its records are deleted.
 func (l *Log) NewScan(base int64) *Scan {
 	v := l.view.Load()
 	if i := v.floor(base); v.gone == nil && v.segments[i].BaseOffset() == base && v.nextOffset(i) > v.logStart {
-		return &Scan{l: l, seg: v.segments[i], next: base}
+		s := &Scan{walk: walk{l: l, seg: v.segments[i], next: base}, txns: txnScan{from: base}}
+		s.skipped = func(next int64) { s.indexes, s.txns = nil, txnScan{from: next} }
+		return s
 	}
 	return nil
 }
@@ -119,6 +118,7 @@ func (s *Scan) locateLocked() (*view, int, error) {
 	if v.gone != nil || v.segments[i] != s.seg || s.cuts != s.seg.Truncations() || v.nextOffset(i) <= v.logStart {
 		return nil, 0, ErrChanged
 	}
+	s.i = i
 	return v, i, nil
 }
 
@@ -134,7 +134,7 @@ func (s *Scan) classify(op string, err error) error {
 }
 
 // Step verifies about maxBytes, at least one batch, and returns how many. Any error ends the scan; a *CorruptError also
-// makes its segment a suspect.
+// makes its segment a suspect. The last step may also read on to the markers of transactions that end in later segments.
 func (s *Scan) Step(maxBytes int64) (read int64, done bool, err error) {
 	defer s.l.closeAgain([]*segment.Segment{s.seg})()
 	from := s.pos
@@ -142,9 +142,9 @@ func (s *Scan) Step(maxBytes int64) (read int64, done bool, err error) {
 		s.indexes, err = s.seg.CheckIndexes()
 	}
 	if err == nil {
-		err = s.advance(maxBytes)
+		read, err = s.verify(maxBytes)
 	}
-	return s.pos - from, err != nil || s.pos >= s.end, s.classify("verify", err)
+	return read + s.pos - from, err != nil || s.pos >= s.end, s.classify("verify", err)
 }
 
 // closeAgain returns a function that closes the files of those segments that have none open now.
@@ -160,60 +160,32 @@ func (l *Log) closeAgain(segments []*segment.Segment) func() {
 	}
 }
 
-func (s *Scan) advance(maxBytes int64) error {
+// verify returns how many bytes it has read beyond the scan's end.
+func (s *Scan) verify(maxBytes int64) (searched int64, err error) {
 	v, i, err := s.locate()
 	if err != nil {
-		return err
+		return 0, err
 	}
-	s.pos, err = s.l.verifyBatches(v, i, s.pos, min(s.pos+maxBytes, s.end), func(e segment.Entry) error {
-		if first := firstOffset(e.Entry); first < s.next { // verifyBatches does not know the batch before its first
-			return &segment.CorruptError{File: s.seg.LogPath(), Pos: e.Pos, Reason: fmt.Sprintf("offset %d cannot follow %d", first, s.next-1)}
-		}
+	err = s.advance(v, min(s.pos+maxBytes, s.end), func(e segment.Entry) error {
 		if s.indexes != nil {
 			s.indexes.Add(e)
 		}
 		s.txns.add(e.Entry, s.seg)
-		s.next = e.LastOffset() + 1
 		return nil
 	})
-	if err != nil && !s.skipDeleted(v, i) {
-		return err
+	if err != nil {
+		return 0, err
 	}
-	if ended := s.txns.ended; len(ended) > 0 {
-		defer s.l.closeAgain(v.segments[i:])()
-		s.txns.ended = nil
-		if err := s.l.checkAborted(v, ended); err != nil {
-			return err
-		}
+	if len(s.txns.ended) > 0 || len(s.txns.open) > 0 {
+		defer s.l.closeAgain(v.segments[i+1:])()
 	}
-	if s.pos < s.end {
-		return nil
+	if err := s.l.checkAborted(v, &s.txns); err != nil || s.pos < s.end {
+		return 0, err
 	}
-	if s.pos == v.end(i) && i+1 < len(v.segments) && s.next < v.nextOffset(i) {
-		if err := s.seg.CheckGap(s.next, v.nextOffset(i)); err != nil {
-			return err
-		}
+	if searched, err = s.l.checkTransactions(v, i, 0, s.pos, &s.txns); err == nil && s.indexes != nil {
+		err = s.indexes.Result()
 	}
-	if s.indexes != nil {
-		return s.indexes.Result()
-	}
-	return nil
-}
-
-// skipDeleted moves on to the log start if the scan has stopped below it. No replica serves those records any more.
-func (s *Scan) skipDeleted(v *view, i int) bool {
-	if s.next >= v.logStart {
-		return false
-	}
-	p, ok, err := s.seg.Position(v.logStart)
-	if err != nil || !ok || p.Pos <= s.pos {
-		return false // the scan's own error stands
-	}
-	if p.BaseOffset > v.logStart && s.l.verifySkipped(v, i, v.logStart, p.Pos-1) != nil {
-		return false // the damaged batch may hold the log start
-	}
-	s.pos, s.next, s.indexes, s.txns = p.Pos, min(p.BaseOffset, v.logStart), nil, txnScan{}
-	return true
+	return searched, err
 }
 
 // examineStep is how many bytes Examine verifies between two looks at its context.
@@ -238,6 +210,9 @@ func (s *Scan) Examine(ctx context.Context, rebuilt func(*CorruptError)) (*Damag
 		corrupt, ok := errors.AsType[*CorruptError](err)
 		switch {
 		case !ok && done:
+			if err == nil {
+				s.l.resumeProducers() // the damage that stopped them may have been a passing error
+			}
 			return nil, cmp.Or(err, failed)
 		case !ok:
 		case !errors.As(err, new(*segment.CorruptIndexError)):

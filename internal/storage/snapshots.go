@@ -46,7 +46,7 @@ func (l *Log) snapshotLocked(offset int64) {
 // writeSnapshotLocked stores the producer state, which is that at offset, if a snapshot is needed there. The next flush syncs it.
 func (l *Log) writeSnapshotLocked(offset int64) error {
 	s := &l.mu.snapshots
-	if n := len(s.offsets); offset <= s.floor || n > 0 && offset <= s.offsets[n-1] {
+	if n := len(s.offsets); l.mu.producers.Suspended() || offset <= s.floor || n > 0 && offset <= s.offsets[n-1] {
 		return nil
 	}
 	path := snapshotPath(l.Dir(), offset, "")
@@ -64,11 +64,13 @@ func (l *Log) writeSnapshotLocked(offset int64) error {
 	return nil
 }
 
-// readSnapshotLocked returns the newest valid snapshot, or no producers at the floor. It removes the invalid ones that it tries.
-func (l *Log) readSnapshotLocked() (int64, []*producer.Producer, error) {
+// readSnapshotLocked returns the newest valid snapshot up to offset end, or no producers at the floor. It removes the invalid
+// ones that it tries.
+func (l *Log) readSnapshotLocked(end int64) (int64, []*producer.Producer, error) {
 	s := &l.mu.snapshots
-	for len(s.offsets) > 0 {
-		offset := s.offsets[len(s.offsets)-1]
+	above, _ := slices.BinarySearch(s.offsets, end+1)
+	for i := above - 1; i >= 0; i-- {
+		offset := s.offsets[i]
 		path := snapshotPath(l.Dir(), offset, "")
 		b, err := vfs.ReadFile(l.fs, path)
 		if err != nil {
@@ -82,7 +84,7 @@ func (l *Log) readSnapshotLocked() (int64, []*producer.Producer, error) {
 		if err := ignoreMissing(l.fs.Remove(path)); err != nil {
 			return 0, nil, err
 		}
-		s.offsets = s.offsets[:len(s.offsets)-1]
+		s.offsets = slices.Delete(s.offsets, i, i+1)
 	}
 	return s.floor, nil, nil
 }

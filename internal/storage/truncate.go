@@ -14,7 +14,8 @@ import (
 // The cut is durable when Truncate returns, and Options.Lowered was told when
 // the recovery point fell with it. The caller sees to it that nothing is
 // appended meanwhile. An error leaves the log unusable until it is opened
-// again.
+// again, except for a *CorruptError about damage that hides where to cut: then
+// nothing has changed, and the call succeeds after the repair.
 func (l *Log) Truncate(to int64) (bool, error) {
 	if to < 0 {
 		return false, fmt.Errorf("%s: truncation offset %d is below 0", l.name, to)
@@ -63,16 +64,23 @@ func (l *Log) cutLocked(end int64, all bool) (*segment.Segment, string, bool, er
 	}
 	l.mu.aborts++
 	v := &l.mu.view
-	l.epochs.TruncateFromEnd(end) // even if no record goes, an epoch may conflict with the leader's
 	keep := 0
 	if !all && end >= v.segments[0].BaseOffset() {
 		keep = v.floor(end) + 1
 	}
+	var size int64
+	if keep > 0 && end < v.logEnd {
+		var err error
+		if size, err = l.findCut(*v, end); err != nil {
+			return nil, "", false, err
+		}
+	}
+	l.epochs.TruncateFromEnd(end) // even if no record goes, an epoch may conflict with the leader's
 	if keep > 0 && end >= v.logEnd {
 		return nil, "", false, nil
 	}
 	l.logger.Info("truncating", "partition", l.name, "from", v.logEnd, "to", end, "segmentsKept", keep)
-	if err := l.endAtLocked(end, keep); err != nil {
+	if err := l.endAtLocked(end, keep, size); err != nil {
 		return nil, "", true, l.failLocked("truncate", err)
 	}
 	return v.active(), l.Dir(), true, nil
@@ -88,8 +96,9 @@ func (l *Log) failLocked(op string, err error) error {
 	return err
 }
 
-// endAtLocked makes end the log end, with the first keep segments or, if that is none, a new one.
-func (l *Log) endAtLocked(end int64, keep int) error {
+// endAtLocked makes end the log end, with the first keep segments or, if that is none, a new one. size bytes of
+// the last one stay.
+func (l *Log) endAtLocked(end int64, keep int, size int64) error {
 	v := &l.mu.view
 	producersAt := v.logEnd
 	if keep > 0 && l.producersUnchangedLocked(end) {
@@ -108,7 +117,7 @@ func (l *Log) endAtLocked(end int64, keep int) error {
 	var err error
 	if keep == 0 {
 		err = l.startEmptyLocked(end)
-	} else if _, err = v.active().TruncateTo(end); err == nil {
+	} else if _, err = v.active().TruncateAt(end, size); err == nil {
 		err = l.restoreProducersLocked(v.segments, v.logStart, producersAt, end)
 	}
 	if err != nil {

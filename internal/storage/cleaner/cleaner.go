@@ -82,12 +82,18 @@ type Options struct {
 	Failed func(p checkpoint.TopicPartition, log *storage.Log, err error)
 }
 
-// Uncleanable is a log that the cleaner has given up.
+// retryUncleanable is how long a log stays uncleanable if nothing shows that its damage is gone.
+const retryUncleanable = time.Hour
+
+// Uncleanable is a log that the cleaner skips until it is repaired or its start moves, at most for retryUncleanable.
 type Uncleanable struct {
 	Partition checkpoint.TopicPartition
 	Dir       string
 	Err       error
 	Bytes     int64 // that could be cleaned
+
+	repairs, logStart int64 // when the failed run began
+	since             time.Time
 }
 
 // Cleaner compacts logs. Stats may be read at any time.
@@ -219,6 +225,7 @@ func (c *Cleaner) next() (job, bool) {
 			return
 		}
 		seen.logs[log] = true
+		c.readmit(log)
 		j, ok := c.look(p, log, now)
 		if !ok {
 			return
@@ -398,11 +405,14 @@ func (c *Cleaner) failed(j job, err error) {
 		return
 	}
 	c.Stats.Failures.Add(1)
-	c.o.Logger.Error("a log cannot be compacted; skipping it until the next start",
+	c.o.Logger.Error("a log cannot be compacted; skipping it until it is repaired",
 		"partition", j.p.String(), "dir", j.log.Dir(), "err", err)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.mu.bad[j.log] = Uncleanable{Partition: j.p, Dir: j.log.Dir(), Err: err, Bytes: j.plan.cleanableBytes}
+	c.mu.bad[j.log] = Uncleanable{
+		Partition: j.p, Dir: j.log.Dir(), Err: err, Bytes: j.plan.cleanableBytes,
+		repairs: j.c.Repairs(), logStart: j.c.Offsets().LogStart, since: c.o.Clock.Now(),
+	}
 	c.Stats.UncleanablePartitions.Store(int64(len(c.mu.bad)))
 }
 
@@ -411,6 +421,16 @@ func (c *Cleaner) Uncleanable() []Uncleanable {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.SortedFunc(maps.Values(c.mu.bad), func(a, b Uncleanable) int { return comparePartitions(a.Partition, b.Partition) })
+}
+
+// readmit ends a log's time as uncleanable if another run may succeed.
+func (c *Cleaner) readmit(log *storage.Log) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	u, bad := c.mu.bad[log]
+	if bad && (log.Repairs() != u.repairs || log.LogStart() != u.logStart || c.o.Clock.Now().Sub(u.since) >= retryUncleanable) {
+		delete(c.mu.bad, log)
+	}
 }
 
 func (c *Cleaner) isBad(log *storage.Log) bool {

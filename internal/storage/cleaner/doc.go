@@ -16,6 +16,6 @@
 // # Which log is next
 //
 // The one with the largest share of dirty bytes, if that is above min.cleanable.dirty.ratio or a record is older than
-// max.compaction.lag.ms (plan.go). A log that cannot be cleaned is named, passed over until it is opened anew, and
+// max.compaction.lag.ms (plan.go). A log that cannot be cleaned is named, passed over until it is repaired, and
 // counted; the others go on.
 package cleaner

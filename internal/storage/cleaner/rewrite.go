@@ -2,14 +2,17 @@ package cleaner
 
 import (
 	"errors"
+	"fmt"
 
 	"weir/internal/protocol/batch"
+	"weir/internal/storage"
 	"weir/internal/storage/segment"
 )
 
 // rewriter is the second half of a run: it passes the sources through the sieve into new segments.
 type rewriter struct {
 	*run
+	pass       *storage.Pass
 	sieve      sieve
 	roles      roles
 	oldUntilMs int64
@@ -21,9 +24,9 @@ type rewriter struct {
 	pendingLast int64            // their last offset
 }
 
-func newRewriter(r *run, sources []source, aborts abortList) *rewriter {
+func newRewriter(r *run, pass *storage.Pass, sources []source, aborts abortList) *rewriter {
 	w := &rewriter{
-		run: r, roles: newRoles(aborts), oldUntilMs: oldUntilMs(sources, r.plan.dirty, r.topic.DeleteRetentionMs),
+		run: r, pass: pass, roles: newRoles(aborts), oldUntilMs: oldUntilMs(sources, r.plan.dirty, r.topic.DeleteRetentionMs),
 		sieve: sieve{
 			nowMs: r.nowMs, retentionMs: r.topic.DeleteRetentionMs, frontier: r.end, limit: r.plan.upper,
 			newest: r.offsets, producers: r.c.LastRecords(), dirty: r.plan.dirty, fetched: r.c.Fetched(), epochs: r.c.Epochs(),
@@ -51,14 +54,32 @@ func (w *rewriter) replace(sources []source) (err error) {
 
 func (w *rewriter) fill(sources []source) error {
 	for _, s := range sources {
-		if err := w.scan(s.seg, s.base, func(e segment.Entry) error { return w.copyBatch(&s, e) }); err != nil {
+		if err := w.copySource(&s); err != nil {
 			return err
 		}
+	}
+	if err := w.pass.Confirm(); err != nil {
+		return err
 	}
 	if err := w.flush(); err != nil {
 		return err
 	}
 	return w.pace()
+}
+
+func (w *rewriter) copySource(s *source) error {
+	learned := w.learned[s.seg]
+	var seen fingerprint
+	err := w.pass.Read(s.seg, func(e segment.Entry) error {
+		if learned != nil && learned.covers(e) {
+			seen.add(e)
+		}
+		return w.copyBatch(s, e)
+	})
+	if err == nil && learned != nil && seen != *learned {
+		return fmt.Errorf("%w: offsets in %s differ between two reads", storage.ErrCompactionAborted, s.seg.LogPath())
+	}
+	return err
 }
 
 // copyBatch writes what stays of a batch, with its transaction index entry.

@@ -32,6 +32,7 @@ type run struct {
 	durable  func(upTo int64) error // stores a recovery point of at least upTo
 
 	result
+	learned map[*segment.Segment]*fingerprint
 	scratch batch.Buffers
 	unpaid  int // bytes read and written since the last pace
 }
@@ -55,7 +56,11 @@ func (r *run) clean() error {
 	if err := r.durable(r.plan.upper); err != nil {
 		return cmp.Or(r.c.Check(), err) // a truncation lowers the recovery point
 	}
-	w := newRewriter(r, sources, aborts)
+	pass, err := r.c.NewPass(segs[0].BaseOffset(), r.paceRead)
+	if err != nil {
+		return err
+	}
+	w := newRewriter(r, pass, sources, aborts)
 	for len(sources) > 0 {
 		n := mergeCount(sources, int64(r.topic.SegmentBytes), int64(r.topic.SegmentIndexBytes))
 		if err := w.replace(sources[:n]); err != nil {
@@ -69,21 +74,47 @@ func (r *run) clean() error {
 // learn fills the key map from the dirty range and returns the frontier.
 func (r *run) learn(segs []*segment.Segment, aborts abortList) (frontier int64, err error) {
 	r.offsets.reset(r.cfg.mapBytes(), r.cfg.LoadFactor, r.plan.upper-r.plan.dirty)
+	r.learned = map[*segment.Segment]*fingerprint{}
+	pass, err := r.c.NewPass(r.plan.dirty, r.paceRead)
+	if err != nil {
+		return 0, err
+	}
 	for _, seg := range segs[floor(pieces(segs), r.plan.dirty):] {
 		if seg.BaseOffset() >= r.plan.upper {
 			break
 		}
 		r.offsets.saw(seg.BaseOffset() - 1)
-		err := r.scan(seg, r.plan.dirty, func(e segment.Entry) error { return r.learnBatch(seg, e, aborts) })
+		seen := &fingerprint{}
+		r.learned[seg] = seen
+		err := pass.Read(seg, func(e segment.Entry) error {
+			seen.add(e)
+			return r.learnBatch(seg, e, aborts)
+		})
 		if errors.Is(err, errMapFull) {
-			return r.offsets.latest + 1, nil
+			return r.offsets.latest + 1, pass.Confirm()
 		}
 		if err != nil {
 			return 0, err
 		}
 	}
-	return r.plan.upper, nil
+	return r.plan.upper, pass.Confirm()
 }
+
+// fingerprint stands for the offsets of consecutive batches of a segment. No check can see a base offset change within a gap.
+// If it did so between learning and rewriting, a key's newest record would look superseded by itself.
+type fingerprint struct {
+	from, to int64 // positions
+	sum      int64
+}
+
+func (f *fingerprint) add(e segment.Entry) {
+	if f.to == 0 {
+		f.from = e.Pos
+	}
+	f.to, f.sum = e.Pos+int64(e.Len()), f.sum*31+e.LastOffset()
+}
+
+func (f *fingerprint) covers(e segment.Entry) bool { return e.Pos >= f.from && e.Pos < f.to }
 
 func (r *run) learnBatch(seg *segment.Segment, e segment.Entry, aborts abortList) error {
 	r.indexBytes += int64(e.Len())
@@ -138,38 +169,12 @@ func (r *run) measure(segs []*segment.Segment) ([]source, error) {
 	return sources, nil
 }
 
-// scan calls visit for each batch of a segment that ends at or after from, having checked its CRC. It returns visit's
-// error unchanged.
-func (r *run) scan(seg *segment.Segment, from int64, visit func(segment.Entry) error) error {
-	pos, offset, size := int64(0), seg.BaseOffset(), seg.Size() // pos and offset are where the next batch is expected
-	if from > offset {
-		first, found, err := seg.Position(from)
-		if err != nil || !found {
-			return r.c.Error(seg, from, err)
-		}
-		pos, offset = first.Pos, from
+// paceRead accounts for bytes that were read.
+func (r *run) paceRead(bytes int) error {
+	if r.unpaid += bytes; r.unpaid < paceBytes {
+		return nil
 	}
-	for e, err := range seg.Batches(pos, size) {
-		if err != nil {
-			return r.c.Error(seg, offset, err)
-		}
-		if r.unpaid += e.Len(); r.unpaid >= paceBytes {
-			if err := r.pace(); err != nil {
-				return err
-			}
-		}
-		if !e.CheckCRC() {
-			return r.damaged(seg, pos, offset, "wrong CRC")
-		}
-		if err := visit(e); err != nil {
-			return err
-		}
-		pos, offset = pos+int64(e.Len()), e.LastOffset()+1
-	}
-	if pos < size {
-		return r.damaged(seg, pos, offset, "the file ends inside the batch")
-	}
-	return nil
+	return r.pace()
 }
 
 // pace waits for the throttle and returns an error if the run must stop.

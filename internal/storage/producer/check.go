@@ -44,6 +44,9 @@ func (s *State) Check(records []byte, w Writer) (original Written, duplicate boo
 	if only == nil {
 		return Written{}, false, nil
 	}
+	if s.suspended != nil {
+		return Written{}, false, s.suspended.cause
+	}
 	p, e := s.lookup(only.ProducerID()), s.classify(only)
 	if w.Origin == OriginClient && !e.IsControl() {
 		if original, ok := p.findRecent(only); ok {
@@ -112,7 +115,7 @@ func (p *Producer) checkSequence(epoch int16, sequence int32, v verification) er
 
 // checkReplicated refuses non-transactional data inside a transaction, which earlier batches of records may have opened or ended.
 func (s *State) checkReplicated(records []byte) error {
-	if !hasPlainData(records) {
+	if s.suspended != nil || !hasPlainData(records) {
 		return nil
 	}
 	open := map[int64]bool{} // overrides the state

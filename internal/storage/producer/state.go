@@ -26,6 +26,7 @@ type State struct {
 	txns      transactions
 	pending   map[int64]verification // by producer id; nil until the first
 	lastGuard Guard
+	suspended *suspension    // nil if the state is complete
 	last      int64          // see LastOffset
 	scratch   *batch.Buffers // saves an allocation per marker; nil until the first
 }
@@ -39,7 +40,7 @@ func New(cfg Config) *State {
 
 // Load replaces producers and transactions with those of a snapshot; nil empties the state. Verifications stay.
 func (s *State) Load(snapshot []*Producer, nowMs int64) {
-	s.producers, s.txns, s.last = table{}, transactions{}, none
+	s.producers, s.txns, s.last, s.suspended = table{}, transactions{}, none, nil
 	for _, p := range snapshot {
 		if !s.expired(p, nowMs) {
 			s.producers.put(&node{Producer: *p})
@@ -57,6 +58,19 @@ func (s *State) Load(snapshot []*Producer, nowMs int64) {
 	}
 }
 
+// suspension is a batch that could not be read.
+type suspension struct {
+	offset int64
+	cause  error
+}
+
+// Suspend keeps the state as it is until the next Load, because the batch at an offset is unknown. Meanwhile nothing from
+// there on is stable, and a leader's batches with a producer id are refused with cause.
+func (s *State) Suspend(offset int64, cause error) { s.suspended = &suspension{offset, cause} }
+
+// Suspended reports whether batches are missing from the state.
+func (s *State) Suspended() bool { return s.suspended != nil }
+
 // Aborted is an entry for the transaction index.
 type Aborted struct {
 	ProducerID       int64
@@ -68,6 +82,9 @@ type Aborted struct {
 // Apply takes in batches that passed Check and are in the log. It calls index for each transaction that they abort.
 // If index fails, Apply stops partway and the caller must restore the state.
 func (s *State) Apply(records []byte, index func(Aborted) error) error {
+	if s.suspended != nil {
+		return nil
+	}
 	for b := range batches(records) {
 		e, id := s.classify(b), b.ProducerID()
 		n := s.producers.get(id)

@@ -77,6 +77,8 @@ func (s *State) FirstUnstable() (offset int64, ok bool) {
 		return t.ended[0].unstable, true
 	case t.oldest != nil:
 		return t.oldest.TxnStart, true
+	case s.suspended != nil:
+		return s.suspended.offset, true
 	}
 	return 0, false
 }

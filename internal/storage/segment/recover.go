@@ -9,17 +9,22 @@ import (
 // TruncateTo removes every batch that holds offset or a later one, and their index entries, and returns how many bytes
 // that were. The batch that holds offset goes whole.
 func (s *Segment) TruncateTo(offset int64) (int64, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.cuts.Add(1)
 	p, ok, err := s.Position(offset)
 	if err != nil {
 		return 0, err
 	}
-	cut, size := int64(0), s.size.Load()
-	if ok {
-		cut, size = size-p.Pos, p.Pos
+	if !ok {
+		p.Pos = s.size.Load()
 	}
+	return s.TruncateAt(offset, p.Pos)
+}
+
+// TruncateAt is TruncateTo for a caller that knows how many bytes stay. It needs no intact header to find them.
+func (s *Segment) TruncateAt(offset, size int64) (int64, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.cuts.Add(1)
+	cut := s.size.Load() - size
 	// Index entries first, then the size, then the bytes: a reader never follows an entry beyond the size.
 	s.recent.forget()
 	if err := s.truncateIndexes(offset, size); err != nil {
@@ -30,7 +35,7 @@ func (s *Segment) TruncateTo(offset int64) (int64, error) {
 	if err := s.txns.truncate(offset); err != nil {
 		return 0, err
 	}
-	if ok {
+	if cut > 0 {
 		if err := s.log.truncate(size); err != nil {
 			return 0, err
 		}
@@ -93,7 +98,12 @@ func (s *Segment) reloadLargest() error {
 	if start, err = w.trusted(start, end); err != nil {
 		return err
 	}
-	if t, err = w.largestFrom(start.value, end, t); err == nil {
+	t, err = w.largestFrom(start.value, end, t)
+	if before := s.largest.Load(); before != nil && errors.As(err, new(*CorruptError)) {
+		// Damage hides the batches after it. A timestamp that is too large only delays retention.
+		t.Timestamp, err = max(t.Timestamp, before.Timestamp), nil
+	}
+	if err == nil {
 		s.largest.Store(&t)
 	}
 	return err
@@ -242,7 +252,7 @@ func (s *Segment) SanityCheck(deep bool) error {
 	if err := s.times.check(deep, s.size.Load()); err != nil {
 		return err
 	}
-	if err := s.txns.check(s.base, deep); err != nil {
+	if err := s.txns.check(deep); err != nil {
 		return err
 	}
 	if !deep {

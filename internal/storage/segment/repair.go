@@ -157,15 +157,16 @@ func (s *Segment) ReplaceAborted(txns []AbortedTxn) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var raw []byte
+	var summary txnSummary
 	for _, t := range txns {
 		raw = appendTxn(raw, t)
+		summary = summary.with(raw[len(raw)-txnLen:])
 	}
 	x := &s.txns
 	if err := x.h.at(func(path string) error { return vfs.WriteFileAtomic(s.fs, path, raw) }); err != nil {
 		return err
 	}
-	x.size.Store(int64(len(raw)))
-	x.lastKnown = false
+	defer x.summary.Store(&summary) // once readers no longer get the old file
 	return x.h.close()
 }
 

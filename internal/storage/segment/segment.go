@@ -83,7 +83,6 @@ func newSegment(o Options) *Segment {
 	s.offsets.init(s, o, offsetIndexFile, offsetEntry)
 	s.times.init(s, o, timeIndexFile, timeEntry)
 	s.txns.h.init(s, o, txnIndexFile)
-	s.txns.size.Store(-1)
 	return s
 }
 
@@ -106,7 +105,7 @@ func Create(o Options) (*Segment, error) {
 	if err := s.txns.h.at(func(path string) error { return removeIfThere(o.FS, path) }); err != nil {
 		return fail(err)
 	}
-	s.txns.size.Store(0)
+	s.txns.summary.Store(&txnSummary{})
 	s.largest.Store(&TimestampOffset{Timestamp: -1, Offset: s.base})
 	return s, nil
 }

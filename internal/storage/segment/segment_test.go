@@ -484,8 +484,8 @@ func TestTruncate(t *testing.T) {
 			if flushed {
 				must(t, s.Flush())
 			}
-			must(t, s.AppendAborted(AbortedTxn{1, 55, 60, 50}))
-			must(t, s.AppendAborted(AbortedTxn{2, 65, 150, 50}))
+			must(t, s.AppendAborted(AbortedTxn{1, 55, 61, 50}))
+			must(t, s.AppendAborted(AbortedTxn{2, 65, 151, 50}))
 			keep := min(int(cutAt-50)/3, 60)
 			left := slices.Concat(all[:keep]...)
 			n, err := s.TruncateTo(cutAt)
@@ -511,7 +511,7 @@ func TestTruncate(t *testing.T) {
 				txns, _, err := s.Aborted(0, 1000)
 				must(t, err)
 				want := 0
-				for _, last := range []int64{60, 150} {
+				for _, last := range []int64{61, 151} {
 					if last < cutAt {
 						want++
 					}
@@ -584,6 +584,10 @@ func TestAborted(t *testing.T) {
 			t.Errorf("Aborted(%d, %d) = %v %v %v, want %v %v", c.from, c.upTo, got, complete, err, c.want, c.complete)
 		}
 	}
+	if err := s.SanityCheck(true); !errors.As(err, new(*CorruptIndexError)) {
+		t.Errorf("entries beyond the log file: %v", err)
+	}
+	put(t, s, records(120, 1))
 	must(t, s.SanityCheck(true))
 	// More than one read of the file, and the last offset known again after reopening.
 	for i := range int64(300) {

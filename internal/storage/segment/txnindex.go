@@ -4,10 +4,10 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"io/fs"
 	"sort"
-	"sync"
 	"sync/atomic"
 
 	"weir/internal/base/vfs"
@@ -21,9 +21,14 @@ type AbortedTxn struct {
 	LastStableOffset int64 // when the marker was appended
 }
 
+// Stable returns the offset below which no transaction begins that a later entry lists. Apache Kafka's followers store a
+// LastStableOffset beyond the marker if the same append began another transaction.
+func (t AbortedTxn) Stable() int64 { return min(t.LastStableOffset, t.LastOffset+1) }
+
 const (
-	txnLen     = 34
-	txnVersion = 0
+	txnLen      = 34
+	txnVersion  = 0
+	txnBlockLen = smallBuffer / txnLen * txnLen
 )
 
 func appendTxn(dst []byte, t AbortedTxn) []byte {
@@ -42,51 +47,101 @@ func decodeTxn(b []byte) (t AbortedTxn, version int16) {
 
 // txnIndex is the .txnindex file. Entries are rare and are written at once.
 type txnIndex struct {
-	h handle
-
-	loadMu sync.Mutex
-	// size is the bytes of whole entries in the file; -1 until somebody looked. 0 when there is no file.
-	size atomic.Int64
-	last int64 // last offset of the last entry, or -1; guarded by Segment.mu, only right once lastKnown
-	// lastKnown: last was read from the file or set since.
-	lastKnown bool
+	h       handle
+	summary atomic.Pointer[txnSummary] // nil until the file was read; then replaced under Segment.mu
 }
 
-// load looks at the size of the file once.
-func (x *txnIndex) load() (int64, error) {
-	if n := x.size.Load(); n >= 0 {
-		return n, nil
+// txnSummary describes the entries as this process first read or wrote them. The file has no checksum, so this is what shows
+// a later change. It is immutable.
+type txnSummary struct {
+	size   int64      // bytes of whole entries
+	blocks []txnBlock // the full ones
+	tail   txnBlock   // the rest
+	last   AbortedTxn // zero if size is 0
+	broken string     // if set, why no entry can be used until ReplaceAborted
+}
+
+// txnBlock describes up to txnBlockLen bytes of entries.
+type txnBlock struct {
+	lastOffset int64
+	crc        uint32
+}
+
+// with returns the summary after one more encoded entry.
+func (s txnSummary) with(entry []byte) txnSummary {
+	s.last, _ = decodeTxn(entry)
+	s.tail = txnBlock{lastOffset: s.last.LastOffset, crc: crc32.Update(s.tail.crc, crc32.IEEETable, entry)}
+	if s.size += txnLen; s.size%txnBlockLen == 0 {
+		s.blocks, s.tail = append(s.blocks, s.tail), txnBlock{}
 	}
-	x.loadMu.Lock()
-	defer x.loadMu.Unlock()
-	if n := x.size.Load(); n >= 0 {
-		return n, nil
+	return s
+}
+
+// refusal returns why an encoded entry cannot follow those of a summary, or "".
+func (x *txnIndex) refusal(before *txnSummary, entry []byte) string {
+	switch t, version := decodeTxn(entry); {
+	case version != txnVersion:
+		return fmt.Sprintf("entry at %d has unknown version %d", before.size, version)
+	case t.LastOffset < x.h.seg.base:
+		return fmt.Sprintf("entry at %d ends at offset %d, below the base offset %d", before.size, t.LastOffset, x.h.seg.base)
+	case t.ProducerID < 0, t.FirstOffset < 0, t.LastStableOffset < 0, t.FirstOffset > t.LastOffset, !x.h.seg.inRange(t.LastOffset),
+		before.size > 0 && t.LastOffset <= before.last.LastOffset:
+		return fmt.Sprintf("entry at %d is impossible: %+v", before.size, t)
 	}
+	return ""
+}
+
+func (x *txnIndex) corrupt(reason string) error {
+	return &CorruptIndexError{File: x.h.pathNow(), Reason: reason}
+}
+
+// load reads the file once.
+func (x *txnIndex) load() (*txnSummary, error) {
+	if s := x.summary.Load(); s != nil {
+		return s, nil
+	}
+	s, err := x.summarize()
+	if err == nil {
+		x.summary.CompareAndSwap(nil, s)
+	}
+	if s := x.summary.Load(); s != nil { // another caller may have been faster, and changed the file since
+		return s, nil
+	}
+	return nil, err
+}
+
+func (x *txnIndex) summarize() (*txnSummary, error) {
+	s := &txnSummary{}
 	info, err := x.h.stat()
 	if errors.Is(err, fs.ErrNotExist) {
-		x.size.Store(0)
-		return 0, nil
+		return s, nil
 	}
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	n := info.Size() / txnLen * txnLen
-	x.size.Store(n)
-	return n, nil
+	err = x.readBlocks(0, info.Size()/txnLen*txnLen, func(block []byte, _ int) (bool, error) {
+		for ; len(block) > 0; block = block[txnLen:] {
+			if reason := x.refusal(s, block); reason != "" {
+				return false, x.corrupt(reason)
+			}
+			*s = s.with(block[:txnLen])
+		}
+		return true, nil
+	})
+	if bad, ok := errors.AsType[*CorruptIndexError](err); ok {
+		return &txnSummary{broken: bad.Reason}, nil
+	}
+	return s, err
 }
 
-// each calls visit for every entry in order, with its position, until it returns false.
-func (x *txnIndex) each(visit func(t AbortedTxn, pos int64) bool) error { return x.eachFrom(0, visit) }
-
-// eachFrom is each, but may skip entries whose marker lies below offset.
-func (x *txnIndex) eachFrom(offset int64, visit func(t AbortedTxn, pos int64) bool) error {
-	n, err := x.load()
-	if err != nil || n == 0 {
-		return err
+// readBlocks passes the blocks from number first up to position end to visit, until that returns false.
+func (x *txnIndex) readBlocks(first int, end int64, visit func(block []byte, number int) (bool, error)) error {
+	if int64(first)*txnBlockLen >= end {
+		return nil
 	}
 	f, err := x.h.acquire(false)
 	if errors.Is(err, fs.ErrNotExist) {
-		return &CorruptIndexError{File: x.h.pathNow(), Reason: "the file is missing"}
+		return x.corrupt("the file is missing")
 	}
 	if err != nil {
 		return err
@@ -94,115 +149,130 @@ func (x *txnIndex) eachFrom(offset int64, visit func(t AbortedTxn, pos int64) bo
 	defer f.Release()
 	p := x.h.seg.buffers.getSmall()
 	defer x.h.seg.buffers.putSmall(p)
-	block := int64(len(*p) / txnLen * txnLen)
-	first := 0
-	if offset > x.h.seg.base {
-		// Find the first block whose successor begins at or above offset. The scan reports read errors.
-		first = sort.Search(int((n-1)/block), func(i int) bool {
-			_, err := f.File().ReadAt((*p)[:txnLen], int64(i+1)*block)
-			t, _ := decodeTxn(*p)
-			return err != nil || t.LastOffset >= offset
-		})
-	}
-	for pos := int64(first) * block; pos < n; pos += block {
-		b := (*p)[:min(block, n-pos)]
-		if _, err := (vfs.Region{File: f, Off: pos, N: int64(len(b))}).ReadAt(b, 0); err != nil {
-			if x.size.Load() < pos+int64(len(b)) {
-				return nil // truncated meanwhile: these entries are no more
-			}
-			if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-				return &CorruptIndexError{File: x.h.pathNow(), Reason: "the file is shorter than it was"}
-			}
+	for i := first; int64(i)*txnBlockLen < end; i++ {
+		pos := int64(i) * txnBlockLen
+		block := (*p)[:min(txnBlockLen, end-pos)]
+		_, err := (vfs.Region{File: f, Off: pos, N: int64(len(block))}).ReadAt(block, 0)
+		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+			return x.corrupt("the file is shorter than it was")
+		}
+		if err != nil {
 			return fmt.Errorf("%s at %d: %w", x.h.pathNow(), pos, err)
 		}
-		for i := 0; i < len(b); i += txnLen {
-			t, version := decodeTxn(b[i:])
-			if version != txnVersion {
-				return &CorruptIndexError{File: x.h.pathNow(), Reason: fmt.Sprintf("entry at %d has unknown version %d", pos+int64(i), version)}
-			}
-			if !visit(t, pos+int64(i)) {
-				return nil
-			}
+		if more, err := visit(block, i); err != nil || !more {
+			return err
 		}
 	}
 	return nil
 }
 
+// each passes the entries to visit in order, until that returns false. It may skip those whose marker lies below offset.
+func (x *txnIndex) each(s *txnSummary, offset int64, visit func(AbortedTxn) bool) error {
+	if s.broken != "" {
+		return x.corrupt(s.broken)
+	}
+	if s.last.LastOffset < offset {
+		return nil
+	}
+	first := sort.Search(len(s.blocks), func(i int) bool { return s.blocks[i].lastOffset >= offset })
+	return x.readBlocks(first, s.size, func(block []byte, number int) (bool, error) {
+		want := s.tail
+		if number < len(s.blocks) {
+			want = s.blocks[number]
+		}
+		if crc32.ChecksumIEEE(block) != want.crc {
+			return false, x.corrupt(fmt.Sprintf("the entries from position %d on have changed", number*txnBlockLen))
+		}
+		for ; len(block) > 0; block = block[txnLen:] {
+			if t, _ := decodeTxn(block); !visit(t) {
+				return false, nil
+			}
+		}
+		return true, nil
+	})
+}
+
 // AppendAborted adds an entry to the transaction index. Last offsets must rise: *UsageError. Called by the goroutine
-// that appends, or by Recover's visit.
+// that appends, or by Recover's visit. A broken index takes no entry: its rebuild finds the marker.
 func (s *Segment) AppendAborted(t AbortedTxn) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	x := &s.txns
-	n, err := x.load()
-	if err != nil {
+	before, err := x.load()
+	if err != nil || before.broken != "" {
 		return err
 	}
-	if !x.lastKnown {
-		x.last = -1
-		if err := x.each(func(t AbortedTxn, _ int64) bool { x.last = t.LastOffset; return true }); err != nil {
-			return err
-		}
-		x.lastKnown = true
-	}
-	if t.LastOffset <= x.last {
-		return &UsageError{File: x.h.pathNow(), Reason: fmt.Sprintf("the last offset %d of the aborted transaction is not above %d of the one before", t.LastOffset, x.last)}
+	if last := before.last.LastOffset; before.size > 0 && t.LastOffset <= last {
+		return &UsageError{File: x.h.pathNow(), Reason: fmt.Sprintf("the last offset %d of the aborted transaction is not above %d of the one before", t.LastOffset, last)}
 	}
 	var buf [txnLen]byte
-	if err := x.h.writeAt(appendTxn(buf[:0], t), n, true); err != nil {
+	entry := appendTxn(buf[:0], t)
+	if err := x.h.writeAt(entry, before.size, true); err != nil {
 		return err
 	}
-	x.last = t.LastOffset
-	x.size.Store(n + txnLen)
+	after := before.with(entry)
+	x.summary.Store(&after)
 	return nil
 }
 
-// HasAborted reports whether the transaction index has any entry.
+// HasAborted reports whether the transaction index has any entry, usable or not.
 func (s *Segment) HasAborted() (bool, error) {
-	n, err := s.txns.load()
-	return n > 0, err
+	summary, err := s.txns.load()
+	return err == nil && (summary.size > 0 || summary.broken != ""), err
 }
 
 // Aborted lists the aborted transactions that overlap the offsets from (inclusive) to upTo (exclusive). complete says
-// that no later segment can hold more of them.
+// that no later segment can hold more of them. *CorruptIndexError: an entry is impossible, or has changed on disk.
 func (s *Segment) Aborted(from, upTo int64) (txns []AbortedTxn, complete bool, err error) {
-	err = s.txns.eachFrom(from, func(t AbortedTxn, _ int64) bool {
-		if t.LastOffset >= from && t.FirstOffset < upTo {
-			txns = append(txns, t)
+	for {
+		summary, err := s.txns.load()
+		if err != nil {
+			return nil, false, err
 		}
-		complete = t.LastStableOffset >= upTo
-		return !complete
-	})
-	return txns, complete, err
+		txns, complete = nil, false
+		err = s.txns.each(summary, from, func(t AbortedTxn) bool {
+			if t.LastOffset >= from && t.FirstOffset < upTo {
+				txns = append(txns, t)
+			}
+			complete = t.Stable() >= upTo
+			return !complete
+		})
+		if err == nil || s.txns.summary.Load() == summary { // otherwise a truncation or a rebuild may explain the error
+			return txns, complete, err
+		}
+	}
 }
 
-// truncate drops the entries whose marker stands at offset or later. Callers hold Segment.mu.
+// truncate drops the entries whose marker stands at offset or later. A damaged index does not stop a truncation, but
+// stays broken until it is rebuilt. Callers hold Segment.mu.
 func (x *txnIndex) truncate(offset int64) error {
-	cut, last := int64(-1), int64(-1)
-	err := x.each(func(t AbortedTxn, pos int64) bool {
-		if t.LastOffset >= offset {
-			cut = pos
-			return false
+	before, err := x.load()
+	if err != nil || before.size == 0 || before.last.LastOffset < offset {
+		return err
+	}
+	var after txnSummary
+	var buf [txnLen]byte
+	err = x.each(before, 0, func(t AbortedTxn) bool {
+		if t.LastOffset < offset {
+			after = after.with(appendTxn(buf[:0], t))
 		}
-		last = t.LastOffset
-		return true
+		return t.LastOffset < offset
 	})
+	if bad, ok := errors.AsType[*CorruptIndexError](err); ok {
+		x.summary.Store(&txnSummary{broken: bad.Reason})
+		return nil
+	}
 	if err != nil {
 		return err
 	}
-	x.last, x.lastKnown = last, true
-	if cut < 0 {
-		return nil
-	}
-	x.size.Store(cut)
-	return x.h.truncate(cut)
+	x.summary.Store(&after)
+	return x.h.truncate(after.size)
 }
 
 // reset empties the file, if there is one. Callers hold Segment.mu.
 func (x *txnIndex) reset() error {
 	info, err := x.h.stat()
-	x.last, x.lastKnown = -1, true
-	x.size.Store(0)
+	x.summary.Store(&txnSummary{})
 	if errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 {
 		return nil
 	}
@@ -213,8 +283,7 @@ func (x *txnIndex) reset() error {
 }
 
 // check looks for entries that cannot be right.
-func (x *txnIndex) check(base int64, deep bool) error {
-	path := x.h.pathNow()
+func (x *txnIndex) check(deep bool) error {
 	info, err := x.h.stat()
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -223,17 +292,14 @@ func (x *txnIndex) check(base int64, deep bool) error {
 		return err
 	}
 	if info.Size()%txnLen != 0 {
-		return &CorruptIndexError{File: path, Reason: fmt.Sprintf("its %d bytes are not a multiple of %d", info.Size(), txnLen)}
+		return x.corrupt(fmt.Sprintf("its %d bytes are not a multiple of %d", info.Size(), txnLen))
 	}
 	if !deep {
 		return nil
 	}
-	var bad error
-	err = x.each(func(t AbortedTxn, pos int64) bool {
-		if t.LastOffset < base {
-			bad = &CorruptIndexError{File: path, Reason: fmt.Sprintf("entry at %d ends at offset %d, below the base offset %d", pos, t.LastOffset, base)}
-		}
-		return bad == nil
-	})
-	return errors.Join(err, bad)
+	s, err := x.load()
+	if err == nil && s.broken != "" {
+		return x.corrupt(s.broken)
+	}
+	return err
 }

@@ -171,6 +171,9 @@ func (s *Segment) IndexedBefore(offset int64) (int64, error) {
 // CheckGap is for a segment that has no record from one offset up to another. Compaction leaves such gaps, but it
 // rewrites the indexes: an index entry within the gap shows that the log file has lost its end.
 func (s *Segment) CheckGap(from, to int64) error {
+	if from >= to {
+		return nil
+	}
 	offsets, err := s.offsets.load()
 	if err != nil {
 		return err
@@ -179,8 +182,14 @@ func (s *Segment) CheckGap(from, to int64) error {
 	if err != nil {
 		return err
 	}
+	txns, err := s.txns.load()
+	if err != nil {
+		return err
+	}
 	inGap := func(offset int64) bool { return offset >= from && offset < to }
-	if offsets.entries(offsetEntry) > 0 && inGap(offsets.last.key) || times.entries(timeEntry) > 0 && inGap(times.last.value) {
+	// Two fields must name the marker, so that one damaged field does not put the blame on the log file.
+	lostMarker := txns.last.LastStableOffset == txns.last.LastOffset+1 && inGap(txns.last.LastOffset)
+	if lostMarker || offsets.entries(offsetEntry) > 0 && inGap(offsets.last.key) || times.entries(timeEntry) > 0 && inGap(times.last.value) {
 		return s.corruptLog(s.size.Load(), fmt.Errorf("the file ends before offset %d, but its indexes reach further", from))
 	}
 	return nil
@@ -283,10 +292,16 @@ func (w *window) checkTail(from pair, end int64) error {
 		}
 		last, pos = h.LastOffset, h.End()
 	}
+	txns, err := s.txns.load()
+	if err != nil {
+		return err
+	}
 	times, err := s.times.load()
 	switch {
 	case err != nil:
 		return err
+	case txns.last.LastOffset > last:
+		return s.txns.corrupt(fmt.Sprintf("offset %d is beyond the log file", txns.last.LastOffset))
 	case from.key > last:
 		return s.offsets.corrupt("offset %d is beyond the log file", from.key)
 	case times.last.value > last || end == 0 && times.entries(timeEntry) > 0:
