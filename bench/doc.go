@@ -1,5 +1,5 @@
 // Package bench compares Weir with Apache Kafka, or with another Weir binary, under the same loads on one machine.
-// `make bench` runs it, and docs/reference/performance.md describes the method.
+// `make bench` runs it, and RESULTS.md describes the method.
 //
 //	workloads.go    the groups and workloads, with their descriptions
 //	scenario_*.go   the rounds of the workloads
@@ -9,7 +9,7 @@
 //	floor.go        a server that only copies, as a lower bound
 //	flood.go        connections that never log in; child.go runs it and the floor as processes
 //	report.go       results, and the table for the terminal
-//	results.go      saving them; page.go and chart.go generate docs/reference/performance.md
+//	results.go      saving them; page.go, pauses.go and chart.go generate RESULTS.md and docs/reference/performance.md
 //	system.go       one node; trio.go three nodes; secured.go SASL_SSL
 //	conn.go         the built-in client, with produce.go, fetch.go, coordinator.go, batches.go and probe.go
 //

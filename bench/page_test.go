@@ -10,7 +10,7 @@ import (
 	"weir/test/testnode"
 )
 
-var pageFlag = flag.Bool("page", false, "regenerate docs/reference/performance.md from test/results/bench.json")
+var pageFlag = flag.Bool("page", false, "regenerate RESULTS.md and docs/reference/performance.md from test/results/bench.json")
 
 // TestPage compares the page and its chart with the results that they show.
 func TestPage(t *testing.T) {
@@ -30,8 +30,8 @@ func TestPage(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, want := range files {
-		if got, err := os.ReadFile(filepath.Join(root, "docs", "reference", name)); err != nil || string(got) != want {
-			t.Errorf("docs/%s does not match test/results/bench.json (%v); run: go test ./bench -run TestPage -page", name, err)
+		if got, err := os.ReadFile(filepath.Join(root, name)); err != nil || string(got) != want {
+			t.Errorf("%s does not match test/results/bench.json (%v); run: go test ./bench -run TestPage -page", name, err)
 		}
 	}
 }
@@ -54,15 +54,17 @@ func TestRenderDocs(t *testing.T) {
 	for _, want := range []string{
 		"| Rate | records/s | 2,000 (1,000–9,000) | 4,000 | 0.50 |\n",
 		"| CPU | s/GB | 1.50 (1.00–2.00) | 6.00 (6.00–6.00) | 0.25 |\n",
-		"- Java producer, one node: Rate (ratio 0.50)\n",
 		"3 rounds; Apache Kafka stopped improving after 2 rounds of warm-up (`ONLY=java`).",
 		"Not measured in this run (`ONLY=franz`).",
 	} {
-		if !strings.Contains(files["performance.md"], want) {
+		if !strings.Contains(files[tablesFile], want) {
 			t.Errorf("the page lacks %q", want)
 		}
 	}
-	if !strings.Contains(files["performance.svg"], ">0.25×<") {
+	if want := "- Java producer, one node: Rate (ratio 0.50)\n"; !strings.Contains(files[summaryFile], want) {
+		t.Errorf("the summary lacks %q", want)
+	}
+	if !strings.Contains(files[chartFile], ">0.25×<") {
 		t.Error("the chart lacks the CPU ratio")
 	}
 	f.Figures.Workloads = append(f.Figures.Workloads, &result{Name: "franz", Product: "b"})

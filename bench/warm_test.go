@@ -46,7 +46,7 @@ func TestColdKafkaIsReported(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, text := range []string{table.String(), files["performance.md"]} {
+	for _, text := range []string{table.String(), files[tablesFile]} {
 		if !strings.Contains(text, "compiling still took 40 %") {
 			t.Errorf("no warning in:\n%s", text)
 		}

@@ -22,7 +22,7 @@ type group struct {
 	workloads []workload
 }
 
-// workload is one table of docs/reference/performance.md.
+// workload is one table of RESULTS.md.
 type workload struct {
 	name  string
 	title string
@@ -131,7 +131,7 @@ func recoveryWorkloads() []workload {
 		name: "failover", title: "Failover",
 		prepare: failover, rounds: 2, noWarmUp: true,
 		about: "The longest time without an acknowledged write on any of three partitions, for a built-in producer that retries " +
-			"every 2 ms. Stock clients add [their own timeouts](../use/clients.md).",
+			"every 2 ms. Stock clients add [their own timeouts](../docs/reference/performance.md#with-stock-clients).",
 	}, {
 		name: "refill", title: "Refilling an empty broker",
 		prepare: refill, rounds: 2, noWarmUp: true,

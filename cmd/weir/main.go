@@ -23,13 +23,7 @@ import (
 const noSuchTool = 127
 
 func main() {
-	root := &cobra.Command{
-		Use:           "weir",
-		Short:         "Apache Kafka's job done by one static binary",
-		Version:       buildVersion(),
-		SilenceUsage:  true,
-		SilenceErrors: true,
-	}
+	var args []string // nil: those of the process
 	if name, ok := cli.ToolName(os.Args[0]); ok {
 		i := slices.IndexFunc(tools(), func(c cli.Command) bool { return c.Name == name })
 		if i < 0 {
@@ -39,7 +33,26 @@ func main() {
 		if len(os.Args) < 2 || !asksForCompletion(os.Args[1]) {
 			os.Exit(runTool(tools()[i], cli.ProgramName(name), os.Args[1:]))
 		}
-		root.SetArgs(slices.Concat(os.Args[1:2], []string{name}, os.Args[2:]))
+		args = slices.Concat(os.Args[1:2], []string{name}, os.Args[2:])
+	}
+	root := rootCommand()
+	root.SetArgs(args)
+	if err := root.ExecuteContext(context.Background()); err != nil {
+		fmt.Fprintln(os.Stderr, "weir:", err)
+		os.Exit(1)
+	}
+}
+
+//go:generate go test -run TestCommandReference -rewrite
+
+// rootCommand returns weir with all its commands.
+func rootCommand() *cobra.Command {
+	root := &cobra.Command{
+		Use:           "weir",
+		Short:         "Apache Kafka's job done by one static binary",
+		Version:       buildVersion(),
+		SilenceUsage:  true,
+		SilenceErrors: true,
 	}
 	root.AddCommand(toolCommands()...)
 	root.AddCommand(serverCommand(), demoCommand(), doctorCommand(), safeCommand(), planCommand(), installCommand(), completionCommand())
@@ -48,10 +61,7 @@ func main() {
 	arrange(root)
 	checkArguments(root)
 	root.SetFlagErrorFunc(hintAtFlag)
-	if err := root.ExecuteContext(context.Background()); err != nil {
-		fmt.Fprintln(os.Stderr, "weir:", err)
-		os.Exit(1)
-	}
+	return root
 }
 
 // asksForCompletion says whether a shell calls, by way of the script that weir completion prints.

@@ -69,7 +69,7 @@ var groupTable = [...]desc{
 	{rebalances + "s_waiting", "Rebalances that wait for members.", noLabels},
 	{rebalances + "_oldest_seconds", "How long the longest of the rebalances that wait for members has waited.", noLabels},
 	{rebalances + "_waiting_members", "Members that rebalances wait for; group is empty for the sum, else one of the 20 groups that have waited longest, for 5 s at least.", []string{"group"}},
-	{rebalances + "_waiting_seconds", "How long a rebalance has waited for members, of the same groups.", []string{"group"}},
+	{rebalances + "_waiting_seconds", "How long a rebalance has waited for members, for the 20 groups that have waited longest, for 5 s at least.", []string{"group"}},
 }
 
 // RegisterGroups shows a group coordinator. It is called once; f, at every scrape, must not block.

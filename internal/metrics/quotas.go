@@ -12,7 +12,7 @@ type Quota struct {
 
 var quotaTable = [...]desc{
 	{"weir_quota_throttled_requests_total", "Requests that exceeded a client quota.", []string{"quota"}},
-	{"weir_quota_throttle_milliseconds_total", "Sum of the throttle times of those requests.", []string{"quota"}},
+	{"weir_quota_throttle_milliseconds_total", "Sum of the throttle times of requests that exceeded a client quota.", []string{"quota"}},
 	{"weir_quota_groups", "Groups of clients that share a quota and have used it recently.", []string{"quota"}},
 }
 

@@ -39,9 +39,9 @@ var raftTable = [...]desc{
 	{raftPrefix + "fetch_records_rate", "Metadata records fetched from the leader, per second; recent.", noLabels},
 	{raftPrefix + "commit_latency_avg", "Average ms from append to commit on the leader, of one append at a time; recent.", noLabels},
 	{channelPrefix + "request_total", "Requests that this node sent to the quorum.", noLabels},
-	{channelPrefix + "response_total", "Responses to those requests.", noLabels},
-	{channelPrefix + "outgoing_byte_total", "Bytes sent on the connections of those requests.", noLabels},
-	{channelPrefix + "incoming_byte_total", "Bytes received on those connections.", noLabels},
+	{channelPrefix + "response_total", "Responses that this node received from the quorum.", noLabels},
+	{channelPrefix + "outgoing_byte_total", "Bytes sent on this node's connections to the quorum.", noLabels},
+	{channelPrefix + "incoming_byte_total", "Bytes received on this node's connections to the quorum.", noLabels},
 }
 
 // RegisterRaft exports what read returns at each scrape.

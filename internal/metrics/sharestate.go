@@ -28,7 +28,7 @@ func (r *Registry) RegisterShareState(topic string, f func() ShareState) {
 		{shareStateServer + "num_partitions", "Partitions of __share_group_state that this broker leads.", []string{"state"}},
 		{shareStateServer + "write_total", "Committed writes of share partition state.", noLabels},
 		{shareStateServer + "last_pruned_offset", "Offset below which redundant records were deleted.", []string{"topic", "partition"}},
-		{shareStateOwn + "write_seconds_total", "Total time from the arrival of those writes to their commit.", noLabels},
+		{shareStateOwn + "write_seconds_total", "Total time from the arrival of writes of share partition state to their commit.", noLabels},
 		{shareStateOwn + "share_partitions", "Share partitions whose state this broker stores.", noLabels},
 	}, func(e emitter) {
 		s := f()

@@ -10,28 +10,28 @@ import (
 	"weir/test/testnode"
 )
 
-// documentedCommand returns the arguments of the command in docs/operate/recovery.md that ends with suffix, for node n of c.
+// documentedCommand returns the arguments of the command in docs/operate/routine.md that ends with suffix, for node n of c.
 func documentedCommand(t *testing.T, c *testnode.Cluster, n *testnode.Node, suffix string) []string {
 	t.Helper()
 	root, err := testnode.Root()
 	if err != nil {
 		t.Fatal(err)
 	}
-	page, err := os.ReadFile(filepath.Join(root, "docs", "operate", "recovery.md"))
+	page, err := os.ReadFile(filepath.Join(root, "docs", "operate", "routine.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	fill := strings.NewReplacer("n2.properties", n.Properties(), "CLUSTER_ID", testnode.ClusterID, "node1:9092", c.Node(1).Addr)
+	fill := strings.NewReplacer("node$n/server.properties", n.Properties(), "$CLUSTER_ID", testnode.ClusterID, "$SERVERS", c.Node(1).Addr)
 	for text := range strings.FieldsFuncSeq(string(page), func(r rune) bool { return r == '`' || r == '\n' }) {
-		if args, ok := strings.CutPrefix(text, "weir "); ok && strings.HasSuffix(args, suffix) {
+		if args, ok := strings.CutPrefix(strings.TrimSpace(text), "weir "); ok && strings.HasSuffix(args, suffix) {
 			return strings.Fields(fill.Replace(args))
 		}
 	}
-	t.Fatalf("docs/operate/recovery.md has no command that ends with %q", suffix)
+	t.Fatalf("docs/operate/routine.md has no command that ends with %q", suffix)
 	return nil
 }
 
-// growToThree follows "From one node to three" in docs/operate/recovery.md. Node 1 runs as the only voter; nodes 2 and 3 get empty disks.
+// growToThree follows "Add a controller" in docs/operate/routine.md. Node 1 runs as the only voter; nodes 2 and 3 get empty disks.
 func growToThree(t *testing.T, c *testnode.Cluster, dynamic bool) {
 	t.Helper()
 	first, added := c.Node(1), c.Nodes[1:]
@@ -53,7 +53,7 @@ func growToThree(t *testing.T, c *testnode.Cluster, dynamic bool) {
 			n.SetProp(t, "controller.quorum.voters", fmt.Sprintf("1@%s,2@%s,3@%s", first.Controller, added[0].Controller, added[1].Controller))
 		}
 		for _, n := range added {
-			format(n, "-t CLUSTER_ID")
+			format(n, "-t $CLUSTER_ID")
 		}
 		first.Launch(t)
 		added[0].Start(t)

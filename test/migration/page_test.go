@@ -25,13 +25,18 @@ func check(t *testing.T, err error) {
 	}
 }
 
-// readBlocks returns the shell blocks of a page in docs.
-func readBlocks(t *testing.T, name string) (blocks []string) {
+// readPage returns a page of the manual.
+func readPage(t *testing.T, name string) string {
 	root, err := testnode.Root()
 	check(t, err)
-	page, err := os.ReadFile(filepath.Join(root, "docs", "operate", name))
+	page, err := os.ReadFile(filepath.Join(root, "docs", name))
 	check(t, err)
-	for _, m := range regexp.MustCompile("(?s)( *)```sh(\n.*?)```").FindAllStringSubmatch(string(page), -1) {
+	return string(page)
+}
+
+// readBlocks returns the shell blocks of a page in docs/operate.
+func readBlocks(t *testing.T, name string) (blocks []string) {
+	for _, m := range regexp.MustCompile("(?s)( *)```sh(\n.*?)```").FindAllStringSubmatch(readPage(t, "operate/"+name), -1) {
 		blocks = append(blocks, strings.ReplaceAll(m[2], "\n"+m[1], "\n"))
 	}
 	return blocks
@@ -73,7 +78,7 @@ func runShell(t *testing.T, script string, env ...string) string {
 
 // TestOperationsPage runs the page as written, except that it uses free ports.
 func TestOperationsPage(t *testing.T) {
-	testnode.NeedsInterop(t) // bash, sed and tar
+	testnode.NeedsInterop(t) // bash, awk, sed and tar
 	var ports []string
 	for _, port := range []string{":9092", ":9093"} {
 		ports = append(ports, port, ":"+strconv.Itoa(testnode.FreePort(t)))

@@ -47,7 +47,11 @@ func (c *cluster) testManual(t *testing.T) {
 		}
 		fmt.Fprintf(&tables, "| %s | %s | %s | %s |\n", a.Alert, a.Labels.Severity, cmp.Or(a.For, "0s"), a.Annotations.Action)
 	}
-	rows := map[string]string{}
+	// This metric exists only while a rebalance has waited for five seconds, which none does here.
+	rows := map[string]string{
+		"weir_group_rebalance_waiting_seconds": "| `weir_group_rebalance_waiting_seconds` | gauge | group | " +
+			"How long a rebalance has waited for members, for the 20 groups that have waited longest, for 5 s at least. |\n",
+	}
 	for _, s := range scrape(t, c.Nodes...) {
 		if !strings.HasPrefix(s.name, "go_") && !strings.HasPrefix(s.name, "process_") {
 			rows[s.name] = fmt.Sprintf("| `%s` | %s | %s | %s |\n", s.name, s.kind, strings.Join(slices.Sorted(maps.Keys(s.labels)), ", "), s.help)

@@ -1,5 +1,5 @@
 // Command compatgen writes docs/reference/protocol.md, the page that says which APIs a node serves: keys and versions from the
-// tables of package api, what the versions changed and what is not implemented from the comments above its handlers.
+// tables of package api, what is not implemented from the comments above its handlers.
 //
 // Run it with go generate ./internal/lint/compatgen after a handler or its comment has changed; a test fails until then.
 package main

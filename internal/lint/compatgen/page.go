@@ -10,20 +10,24 @@ import (
 	"weir/internal/protocol/wire"
 )
 
-const intro = `# Compatibility
+const intro = `# Protocol
 
-<!-- Written by go generate ./internal/lint/compatgen from the comments in internal/api. Do not edit. -->
+<!-- Generated from internal/api by "go generate ./internal/lint/compatgen". -->
 
-What a Weir node serves of the Kafka protocol, measured against Apache Kafka 4.3.1. Every API below is served in every
-version that 4.3.1 serves and, except for AlterPartition, in the older ones that Apache Kafka 4.x has dropped. A node
-advertises in ApiVersions exactly what is in the first table: a client sees what is missing before it asks for it.
+These are the Kafka APIs that a Weir node serves. It serves each of them in every version that Apache Kafka 4.3.1 serves and, except for
+AlterPartition, in the older versions that Apache Kafka 4 has dropped. ApiVersions advertises this table; it includes the two
+[telemetry](telemetry.md) APIs only when a collector is set.
 
+See also the [permission that each API needs](authorization.md#permissions), the [limits](limits.md) of requests, and
+[where responses differ](differences.md) from Apache Kafka's.
+
+| key | API | versions | listeners |
+|----:|-----|----------|-----------|
 `
 
 // served is an API of one of the tables of package api.
 type served struct {
-	api                wire.API
-	doc                doc
+	notImplemented     string
 	broker, controller bool
 }
 
@@ -38,31 +42,27 @@ func page(dir string) ([]byte, error) {
 		return nil, err
 	}
 	var b bytes.Buffer
+	var gaps strings.Builder
 	b.WriteString(intro)
-	b.WriteString("## Served\n\n| key | API | versions | listeners |\n|----:|-----|----------|-----------|\n")
-	for _, s := range found {
-		if s != nil {
-			fmt.Fprintf(&b, "| %d | [%s](#%s) | %s | %s |\n", s.api.Key, s.api.Name, strings.ToLower(s.api.Name), versions(s.api.Versions), s.listeners())
-		}
-	}
-	b.WriteString("\n## Not served yet\n\nApache Kafka 4.3.1 has these too. A request for one of them closes the connection, with a line in the log.\n\n")
-	b.WriteString("| key | API | versions in 4.3.1 |\n|----:|-----|-------------------|\n")
 	for a := range wire.APIs() {
-		if found[a.Key] == nil {
-			fmt.Fprintf(&b, "| %d | %s | %s |\n", a.Key, a.Name, versions(a.Versions))
+		s := found[a.Key]
+		if s == nil {
+			fmt.Fprintf(&gaps, "- %s (key %d) is not served. A request closes the connection.\n", a.Name, a.Key)
+			continue
+		}
+		fmt.Fprintf(&b, "| %d | %s | %s | %s |\n", a.Key, a.Name, versions(a.Versions), s.listeners())
+		if s.notImplemented != "" {
+			fmt.Fprintf(&gaps, "- %s: %s\n", a.Name, s.notImplemented)
 		}
 	}
-	b.WriteString("\n## Each API\n")
-	for _, s := range found {
-		if s != nil {
-			s.write(&b)
-		}
+	if gaps.Len() > 0 {
+		b.WriteString("\n## Not implemented\n\n" + gaps.String())
 	}
 	return b.Bytes(), nil
 }
 
 // collect asks both tables for what they serve, by API key.
-func collect(docs map[string]doc) ([]*served, error) {
+func collect(docs map[string]string) ([]*served, error) {
 	last := int16(0)
 	for a := range wire.APIs() {
 		last = max(last, a.Key)
@@ -79,8 +79,7 @@ func collect(docs map[string]doc) ([]*served, error) {
 		for _, h := range table.handlers {
 			key := int16(h.Key())
 			if found[key] == nil {
-				a, ok := wire.Lookup(key)
-				if !ok {
+				if _, ok := wire.Lookup(key); !ok {
 					return nil, fmt.Errorf("key %d is served and not in the table of APIs", key)
 				}
 				name := reflect.TypeOf(h).Elem().Name()
@@ -88,7 +87,7 @@ func collect(docs map[string]doc) ([]*served, error) {
 				if !ok {
 					return nil, fmt.Errorf("handler %s has no comment", name)
 				}
-				found[key] = &served{api: a, doc: d.of(a.Name)}
+				found[key] = &served{notImplemented: d}
 			}
 			table.mark(found[key])
 		}
@@ -111,21 +110,4 @@ func (s *served) listeners() string {
 		return "controller"
 	}
 	return "broker"
-}
-
-func (s *served) write(b *bytes.Buffer) {
-	fmt.Fprintf(b, "\n### %s\n\nKey %d, versions %s.", s.api.Name, s.api.Key, versions(s.api.Versions))
-	for _, p := range s.doc.text {
-		fmt.Fprintf(b, " %s", p)
-	}
-	b.WriteString("\n")
-	if len(s.doc.versions) > 0 {
-		b.WriteString("\n| version | what it changed |\n|---------|-----------------|\n")
-	}
-	for _, v := range s.doc.versions {
-		fmt.Fprintf(b, "| %s | %s |\n", v.version, v.text)
-	}
-	if s.doc.missing != "" {
-		fmt.Fprintf(b, "\n**Not implemented**: %s\n", s.doc.missing)
-	}
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"os"
 	"path/filepath"
-	"reflect"
 	"strings"
 	"testing"
 )
@@ -21,26 +20,20 @@ func TestPageIsUpToDate(t *testing.T) {
 	if string(have) != string(want) {
 		t.Error("docs/reference/protocol.md is not what the comments in internal/api say: run go generate ./internal/lint/compatgen")
 	}
-	for _, part := range []string{"| 0 | [Produce](#produce) | 0–13 | broker |", "| 11 | [JoinGroup](#joingroup) | 0–9 | broker |", "### Fetch"} {
+	for _, part := range []string{"| 0 | Produce | 0–13 | broker |", "| 11 | JoinGroup | 0–9 | broker |", "- ListTransactions: look-around"} {
 		if !strings.Contains(string(want), part) {
 			t.Errorf("the page lacks %q", part)
 		}
 	}
 }
 
-func TestParse(t *testing.T) {
-	d := parse("Both serves an API (API key 7), versions 0–2. It answers\nat once.\n\n\tAlpha  v1  names; v2 flexible\n\tBeta   v0–v1  ids, and more; not only\n\n" +
-		"Unlike others it waits.\n\nNot implemented: racks,\nwhich are ignored.\n")
-	want := doc{
-		text:     []string{"It answers at once.", "Unlike others it waits."},
-		versions: []change{{"Alpha", "v1", "names"}, {"Alpha", "v2", "flexible"}, {"Beta", "v0–v1", "ids, and more; not only"}},
-		missing:  "racks, which are ignored.",
+func TestNotImplemented(t *testing.T) {
+	const comment = "Alpha serves an API.\n\n\tv1  names\n\nNot implemented: racks,\nwhich are ignored.\n\nIt waits.\n"
+	if got := notImplemented(comment); got != "racks, which are ignored." {
+		t.Errorf("got %q", got)
 	}
-	if !reflect.DeepEqual(d, want) {
-		t.Errorf("have %+v", d)
-	}
-	if v := d.of("Beta").versions; len(v) != 1 || v[0].api != "Beta" {
-		t.Errorf("of Beta: %+v", v)
+	if got := notImplemented("Alpha serves an API.\n"); got != "" {
+		t.Errorf("got %q for a comment without the paragraph", got)
 	}
 	if _, err := readDocs(t.TempDir()); err == nil {
 		t.Error("a folder without Go files was accepted")
