@@ -91,7 +91,7 @@ interop-short: kafka ## the part of interop that does not depend on other projec
 	$(TEST) -tags interop -run Interop ./internal/protocol/records
 	$(TEST) ./test/interop ./test/clients \
 	  -run '^TestToolsOfStaticVoters$$/kafka-on-weir|^Test(DataDirectory|JavaProducer|KcatLines|KcatKeysAndHeaders)$$'
-	$(TEST) ./test/security -run '^Test(ClientLoginsShort|TenSteps)$$'
+	$(TEST) ./test/security ./test/migration -run '^Test(ClientLoginsShort|TenSteps|(Tour|Concepts|FirstCluster)Page)$$'
 
 interop: interop-deps ## comparisons with the real Apache Kafka, its tools and real clients
 	$(TEST) -tags interop -run Interop ./internal/protocol/records ./internal/tool/storage
@@ -157,8 +157,8 @@ soak-detector: build ## no failover under overload, pauses or delays; 90 minutes
 bench-go: ## benchmarks beside the code
 	$(GO) test -run '^$$' -bench . -benchmem ./internal/... ./weirtest
 
-generate: ## code generated from our schema text
-	$(GO) generate ./internal/...
+generate: ## code generated from our schema text, and the references of keys, commands and APIs
+	$(GO) generate ./internal/... ./cmd/...
 
 clean:
 	rm -rf bin dist test/out
