@@ -29,12 +29,26 @@
 //	  handover.go writes resume in time after a partial cut or a full disk
 //	  progress.go every ISR becomes full under load; a standing fault changes it only a few times
 //
+// # Storage runs
+//
+// Even seeds run the real cleaner, retention, scrub, repair, moves and start-up checks on nodes with one or two log
+// directories. Each draws a few topics and a few kinds of fault, which then overlap.
+//
+//	storagerun.go  the settings, the topics, and the progress that is required once faults end
+//	upkeep.go      the background tasks of a process
+//	writer.go      idempotent and transactional producers of keys and tombstones, and DeleteRecords
+//	hazards.go     the faults, and the budget that keeps one complete replica; flips.go, backups.go
+//	volumes.go     dead and full disks, and kills between two file operations
+//	model.go       what clients were promised
+//	ledger.go      feeds the model, and checks offsets and acknowledgements after every step
+//	served.go      compares what in-sync replicas serve with the model
+//
 // # What stands in for the product
 //
 // The connections (packages peer and network) and the wiring of package broker are this
 // package's own. Handlers and the lifecycle wait through package clock: here a wait ends
-// the step of a task. Voters are static, a node has one log directory, and a replaced disk
-// keeps its directory id. A voter loses its metadata only while no other fault is active.
+// the step of a task. Voters are static. A voter loses its metadata only while no other
+// fault is active. In a storage run, producers write their own transaction markers.
 //
 // # Running
 //

@@ -124,10 +124,22 @@ func (l *ledger) pickByte(n *node, name string, raw []byte, bit uint) int {
 			return -1
 		}
 	}
+	if unchecked := at < 8 || at >= 12 && at < 16; unchecked && b.LastOffset() >= l.checkpointedHighWatermark(n, name) {
+		return -1
+	}
 	if at < 8 && l.compacted && l.staysInGap(batches, i, b.BaseOffset()^int64(1)<<(uint(7-at)*8+bit)) {
 		return -1
 	}
 	return starts[i] + at
+}
+
+// checkpointedHighWatermark returns what a start would know to be committed of the log that holds a file.
+func (l *ledger) checkpointedHighWatermark(n *node, file string) int64 {
+	offsets, err := checkpoint.ReadOffsets(n.disk, path.Join(n.volumeOf(file).path, checkpoint.HighWatermarkFile))
+	if err != nil { // missing or damaged, for the start too
+		return 0
+	}
+	return offsets[checkpoint.TopicPartition{Topic: l.t.topic}]
 }
 
 // staysInGap reports whether a batch would still lie between its neighbours with another base offset.

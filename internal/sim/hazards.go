@@ -26,9 +26,10 @@ const (
 	deleteHazard   hazard = "delete"   // DeleteRecords
 )
 
+// allHazards lists flips twice, because they have the most cases.
 func allHazards() []hazard {
 	return []hazard{
-		killHazard, tripHazard, powerHazard, absenceHazard, networkHazard, flipHazard, lostDiskHazard, restoreHazard,
+		killHazard, tripHazard, powerHazard, absenceHazard, networkHazard, flipHazard, flipHazard, lostDiskHazard, restoreHazard,
 		fullHazard, clockHazard, moveHazard, deleteHazard,
 	}
 }
@@ -247,8 +248,11 @@ func (w *World) misleadClock(n *node) {
 	if w.wrongClock {
 		return
 	}
-	d := oneOf(w.dice, 30*24*time.Hour, 30*24*time.Hour, 2*time.Hour, -2*time.Hour, -30*24*time.Hour)
-	w.wrongClock, w.clockWasWrong = true, true
+	d := time.Duration(oneOf(w.dice, 1, 1, -1)*(2+w.dice.IntN(1000))) * time.Hour
+	if d == w.clockError { // clocks that agree confirm each other
+		return
+	}
+	w.wrongClock, w.clockError = true, d
 	w.count.WrongClocks++
 	n.logger.Info("- wall clock stepped", "by", d)
 	n.wall.StepWall(d)

@@ -41,7 +41,7 @@ func mutations(t *testing.T) []mutation {
 			if !ok {
 				t.Fatalf("mutations.txt:%d: no explanation", i+1)
 			}
-			out = append(out, mutation{name: name, why: why})
+			out = append(out, mutation{name: name, why: why, only: "^Storage:false"})
 		case strings.HasPrefix(line, "file "):
 			m.file = line[5:]
 		case strings.HasPrefix(line, "only "):
@@ -104,12 +104,18 @@ var verdict = regexp.MustCompile(`(?m)seed (\d+) \([^)]*\): (at .*)$`)
 // huntSeeds is how many seeds may run before a mutation counts as not found.
 const huntSeeds = 500
 
+// described caches the settings of the seeds from 1 on.
+var described []string
+
 // lastSeed returns the end of the range in which huntSeeds seeds have the mutation's settings.
 func (m mutation) lastSeed(t *testing.T) int {
 	t.Helper()
 	only, matches := regexp.MustCompile(m.only), 0
-	for seed := 1; seed <= 100*huntSeeds; seed++ {
-		if only.MatchString(settingsOf(uint64(seed)).String()) {
+	for seed := 1; seed <= 200*huntSeeds; seed++ {
+		if seed > len(described) {
+			described = append(described, settingsOf(uint64(seed)).String())
+		}
+		if only.MatchString(described[seed-1]) {
 			if matches++; matches == huntSeeds {
 				return seed
 			}

@@ -74,9 +74,9 @@ func (l *ledger) read(r *partition.Replica, from int64, isolation partition.Isol
 			continue
 		}
 		if isolation != partition.ReadCommitted {
-			return s.skipBatchesBelow(got.HighWatermark)
+			return s.finish(got.HighWatermark)
 		}
-		return cmp.Or(s.skipBatchesBelow(got.LastStable), s.checkFinalValues())
+		return s.finish(got.LastStable)
 	}
 }
 
@@ -157,16 +157,14 @@ func (s *scan) skipTo(offset int64) error {
 	return nil
 }
 
-// skipBatchesBelow is skipTo for the bound of a read, which holds back a batch that it lies in.
-func (s *scan) skipBatchesBelow(bound int64) error {
-	if r, ok := s.at(bound); ok {
+// finish requires that the scan has reached the bound of its reads, and that no value has outlived its tombstone.
+func (s *scan) finish(bound int64) error {
+	if r, ok := s.at(bound); ok { // a bound holds back the batch that it lies in
 		bound = r.batch.base
 	}
-	return s.skipTo(bound)
-}
-
-// checkFinalValues finds a value that has outlived its tombstone.
-func (s *scan) checkFinalValues() error {
+	if err := s.skipTo(bound); err != nil {
+		return err
+	}
 	for _, key := range slices.Sorted(maps.Keys(s.latest)) {
 		got, _ := s.at(s.latest[key])
 		if newest := s.newest(key); newest > s.latest[key] && newest < s.next && !got.tombstone {

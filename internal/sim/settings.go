@@ -119,7 +119,11 @@ func (s *Settings) drawHazards(d *rng.Source) {
 
 func (s Settings) String() string {
 	type fields Settings // without this method
-	return strings.Trim(fmt.Sprintf("%+v", fields(s)), "{}")
+	text, logs, _ := strings.Cut(fmt.Sprintf("%+v", fields(s)), " Logs:")
+	if s.Storage {
+		text += " " + strings.Trim(logs, "{}")
+	}
+	return strings.Trim(text, "{}")
 }
 
 // recoveryTimeout is how long a cluster without faults may take to recover.

@@ -3,6 +3,7 @@ package sim
 import (
 	"bytes"
 	"flag"
+	"fmt"
 	"log/slog"
 	"os"
 	"regexp"
@@ -146,9 +147,8 @@ func TestSameSeedSameRun(t *testing.T) {
 		}
 		var logs [2]bytes.Buffer
 		for i := range logs {
-			if _, err := Run(seed, slog.New(slog.NewTextHandler(&logs[i], nil))); err != nil {
-				t.Fatal(err)
-			}
+			c, err := Run(seed, slog.New(slog.NewTextHandler(&logs[i], nil)))
+			fmt.Fprintln(&logs[i], c, err) // a seed that fails must replay too; TestSeeds reports it
 		}
 		first, second := strings.Split(logs[0].String(), "\n"), strings.Split(logs[1].String(), "\n")
 		for i := range min(len(first), len(second)) { // both end with an empty line, so a shorter log differs too

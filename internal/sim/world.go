@@ -53,11 +53,12 @@ type World struct {
 	deposing                bool              // the next coordinator that writes for a request stalls
 
 	// Of a storage run.
-	ledgers                   []*ledger
-	writers                   []*writer
-	victim                    *node // of the last hazard
-	absentUntil               time.Time
-	wrongClock, clockWasWrong bool
+	ledgers     []*ledger
+	writers     []*writer
+	victim      *node // of the last hazard
+	absentUntil time.Time
+	wrongClock  bool
+	clockError  time.Duration // of the last clock that was wrong
 
 	producers []*producer
 	consumers []*consumer

@@ -115,3 +115,23 @@ func TestEveryOp(t *testing.T) {
 		t.Errorf("left %d bytes", info.Size())
 	}
 }
+
+func TestInterceptComesAfterRules(t *testing.T) {
+	f := Wrap(memfs.New(), Rule{Op: Sync, Err: syscall.ENOSPC})
+	h := open(t, f, "/x")
+	f.Intercept = func(op Op, name string) error {
+		if op.Changes() && name == "/x" {
+			return syscall.EIO
+		}
+		return nil
+	}
+	if _, err := h.WriteAt([]byte("a"), 0); !errors.Is(err, syscall.EIO) {
+		t.Errorf("write: %v", err)
+	}
+	if err := h.Sync(); !errors.Is(err, syscall.ENOSPC) {
+		t.Errorf("sync: %v", err)
+	}
+	if info, err := h.Stat(); err != nil || info.Size() != 0 {
+		t.Errorf("stat: %v, %v", info, err)
+	}
+}
