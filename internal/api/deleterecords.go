@@ -14,7 +14,7 @@ import (
 )
 
 // DeleteRecords moves log start offsets (API key 21), versions 0–2; v2 flexible.
-// It answers when the live replicas have followed.
+// It answers when the leader and the live followers have stored them.
 type DeleteRecords struct {
 	Images   Images
 	Replicas Replicas
@@ -36,7 +36,7 @@ func (h *DeleteRecords) Handle(ctx context.Context, _ *Call, r kmsg.Request) wir
 	req := as[*kmsg.DeleteRecordsRequest](r)
 	res := responseTo[*kmsg.DeleteRecordsResponse](r)
 	res.Topics = make([]kmsg.DeleteRecordsResponseTopic, len(req.Topics))
-	var waits []deletion
+	var prepared []deletion
 	for i := range req.Topics {
 		t := &req.Topics[i]
 		rt := &res.Topics[i]
@@ -47,20 +47,29 @@ func (h *DeleteRecords) Handle(ctx context.Context, _ *Call, r kmsg.Request) wir
 			q, rp := &t.Partitions[j], &rt.Partitions[j]
 			rp.Default()
 			rp.Partition, rp.LowWatermark = q.Partition, -1
-			replica, to, err := h.one(t.Topic, q)
+			replica, to, err := h.prepare(t.Topic, q)
 			if err != nil {
 				rp.ErrorCode = code(err)
 				continue
 			}
-			rp.LowWatermark = to
-			waits = append(waits, deletion{replica, rp, to})
+			prepared = append(prepared, deletion{replica, rp, to})
 		}
+	}
+	var waits []deletion
+	for _, d := range prepared { // the first one in each log directory stores the log starts of all
+		to, err := d.replica.DeleteRecords(d.to)
+		if err != nil {
+			d.row.ErrorCode = code(err)
+			continue
+		}
+		d.row.LowWatermark = to
+		waits = append(waits, deletion{d.replica, d.row, to})
 	}
 	h.wait(ctx, time.Duration(req.TimeoutMillis)*time.Millisecond, waits)
 	return reply(res)
 }
 
-func (h *DeleteRecords) one(topic string, q *kmsg.DeleteRecordsRequestTopicPartition) (*partition.Replica, int64, error) {
+func (h *DeleteRecords) prepare(topic string, q *kmsg.DeleteRecordsRequestTopicPartition) (*partition.Replica, int64, error) {
 	img := h.Images.Image()
 	t, ok := img.Topic(topic)
 	if !ok {
@@ -76,7 +85,7 @@ func (h *DeleteRecords) one(topic string, q *kmsg.DeleteRecordsRequestTopicParti
 	if !replica.Log().Config().CleanupDelete {
 		return nil, 0, kerr.PolicyViolation // compaction alone: records are deleted by key (K19)
 	}
-	to, err := replica.DeleteRecords(q.Offset)
+	to, err := replica.PrepareDeleteRecords(q.Offset)
 	return replica, to, err
 }
 

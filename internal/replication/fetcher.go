@@ -45,7 +45,8 @@ type fetcher struct {
 	quiet bool // the leader's silence was told of
 	// astray are partitions whose place is outside of the leader's log. The first is
 	// being asked about: nothing else is asked meanwhile.
-	astray []*relocation
+	astray   []*relocation
+	adopting []follower.Action // appends of the current response whose log start is not durable yet
 }
 
 // change gives a partition to a fetcher, or takes it away (replica nil).
@@ -170,6 +171,17 @@ func (f *fetcher) answered(res kmsg.Response) {
 	for _, a := range f.core.Response(f.nowMs(), res.(*kmsg.FetchResponse)) {
 		f.do(a)
 	}
+	// The leader acknowledges DeleteRecords on the log start in the next fetch, so that must be durable. Waiting until all
+	// partitions have requested theirs takes one write for each log directory.
+	for _, a := range f.adopting {
+		p := f.parts[a.Key]
+		err := p.replica.CommitLogStart()
+		if errors.Is(err, storage.ErrNoSpace) { // the start has taken effect, and a full follower must not block deletion
+			err = nil
+		}
+		f.done(a, p, p.replica.Place(), err, cut{})
+	}
+	f.adopting = nil
 }
 
 // hold tells what the throttle of followers holds back; nil: nothing.
@@ -285,6 +297,10 @@ func (f *fetcher) do(a follower.Action) {
 		p.inSync = inSync
 		if p.replica.ThrottledFollower() {
 			f.m.throttles.follower.Record(int64(len(a.Records)))
+		}
+		if err == nil && p.replica.Log().LogStartPending() {
+			f.adopting = append(f.adopting, a)
+			return
 		}
 	case follower.Truncate:
 		at, lost, err = p.replica.TruncateToLeader(a.LeaderEpoch, storage.EpochEnd{Epoch: a.Epoch, EndOffset: a.Offset}, a.LogStart)

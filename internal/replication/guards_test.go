@@ -225,7 +225,7 @@ func TestReplicaWithoutItsOldestSegmentIsFetchedAgain(t *testing.T) {
 		e.img = registered(e.epoch)
 		e.open()
 		e.o.Stepped = true
-		if e.dirs.Complete() == c.removed {
+		if e.dirs.Verdict().Clean == c.removed {
 			t.Errorf("%s: the directory counts as complete: %t", name, c.removed)
 		}
 		first := []records.Metadata{topic("a", t1)}

@@ -246,7 +246,7 @@ func finishCopy(old, future *storage.Log, buf *[]byte) (done bool, err error) {
 		}
 	}
 	future.SetHighWatermark(old.HighWatermark())
-	_, err = future.SetLogStart(old.LogStart())
+	_, err = future.SetLogStart(old.NextLogStart())
 	return true, err
 }
 

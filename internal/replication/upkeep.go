@@ -97,6 +97,7 @@ func (m *Manager) DeletionTime() time.Time { return m.o.DeletionTime() }
 
 // Retain deletes segments by age, size and log start offset.
 func (m *Manager) Retain(now time.Time) {
+	m.Each(func(r *partition.Replica) { r.Log().PrepareRetention(now) })
 	m.Each(func(r *partition.Replica) {
 		n, err := r.Log().Retain(now)
 		m.report(r, err)

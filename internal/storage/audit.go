@@ -2,6 +2,9 @@ package storage
 
 import (
 	"errors"
+	"io/fs"
+	"maps"
+	"slices"
 
 	"weir/internal/storage/audit"
 	"weir/internal/storage/segment"
@@ -15,23 +18,20 @@ type Report struct {
 	Damage error
 }
 
-// Audit reports how the log differed from its past when it was opened. leaderEpoch is the partition's current one.
-// It takes no lock and reads no file.
+// Audit reports how the log differed from its past when it was opened, apart from records that have been deleted or truncated
+// since. leaderEpoch is the partition's current one. It takes no lock and reads no file.
 func (l *Log) Audit(leaderEpoch int32) Report {
-	var r Report
-	var corrupt *CorruptError
-	if errors.As(l.MissingSegments(), &corrupt) {
-		r.Findings = append(r.Findings, audit.Finding{Kind: audit.Gap, Offset: corrupt.Offset, Detail: corrupt.Err.Error()})
-	}
-	if l.LostOldestSegments() {
-		r.Findings = append(r.Findings, audit.Finding{Kind: audit.MissingHead, Offset: l.StoredLogStart(), Detail: "the oldest segments are missing"})
-	}
-	if errors.As(l.CheckRecoveredEpoch(leaderEpoch), &corrupt) {
-		r.Findings = append(r.Findings, audit.Finding{Kind: audit.FutureEpoch, Offset: corrupt.Offset, Detail: corrupt.Err.Error()})
+	r := Report{Findings: l.openFindings()}
+	if a := l.audited.Load(); a != nil {
+		r.Findings = append(r.Findings, audit.CheckEpoch(a.newestEpoch, leaderEpoch)...)
 	}
 	if permanent := r.Findings.Permanent(); len(permanent) > 0 {
 		at := permanent[0].Offset
-		r.Damage = &CorruptError{Dir: l.Dir(), File: segment.Name(at, segment.ExtLog, ""), Offset: at, Err: errors.New(permanent.String())}
+		base := at
+		if v := l.view.Load(); permanent[0].Kind == audit.FutureEpoch {
+			base = v.segments[v.floor(at)].BaseOffset()
+		}
+		r.Damage = &CorruptError{Dir: l.Dir(), File: segment.Name(base, segment.ExtLog, ""), Offset: at, Err: errors.New(permanent.String())}
 	}
 	return r
 }
@@ -39,6 +39,122 @@ func (l *Log) Audit(leaderEpoch int32) Report {
 // AcceptLoss makes what the log holds now the measure of later audits. It is for the only usable copy of a partition
 // whose topic is not tiered.
 func (l *Log) AcceptLoss() error {
+	l.mu.Lock()
+	missing := l.missingSegments()
+	l.audited.Store(nil)
+	l.recordExtentLocked()
+	var err error
+	for _, base := range missing {
+		err = errors.Join(err, l.removeOrphanIndexes(&l.mu.view, base))
+	}
+	l.mu.Unlock()
 	l.ConfirmLocal()
-	return l.AcceptMissingSegments()
+	return diskError(l.Dir(), "open", err)
+}
+
+// auditResult is what Open found. It is immutable.
+type auditResult struct {
+	findings    audit.Findings
+	newestEpoch audit.Epoch // see audit.CheckEpoch
+}
+
+// openFindings returns the findings that a higher log start has not made irrelevant.
+func (l *Log) openFindings() audit.Findings {
+	a := l.audited.Load()
+	if a == nil || len(a.findings) == 0 {
+		return nil
+	}
+	start := l.StoredLogStart()
+	return slices.DeleteFunc(slices.Clone(a.findings), func(f audit.Finding) bool { return f.SegmentMissing() && f.End <= start })
+}
+
+// missingSegments returns the base offsets of lost segments. The evidence names them until the loss is accepted, so that the
+// next start finds it again.
+func (l *Log) missingSegments() (bases []int64) {
+	for _, f := range l.openFindings() {
+		if f.SegmentMissing() {
+			bases = append(bases, f.Offset)
+		}
+	}
+	return bases
+}
+
+// truncateFindingsLocked forgets the findings about offsets from end on, which a truncation removes.
+func (l *Log) truncateFindingsLocked(end int64) {
+	a := l.audited.Load()
+	if a == nil {
+		return
+	}
+	kept := auditResult{findings: slices.DeleteFunc(slices.Clone(a.findings), func(f audit.Finding) bool { return f.Offset >= end })}
+	if a.newestEpoch.StartOffset < end {
+		kept.newestEpoch = a.newestEpoch
+	}
+	l.audited.Store(&kept)
+}
+
+// removeOrphanIndexes removes the index files with this base offset, unless they belong to a segment of v.
+func (l *Log) removeOrphanIndexes(v *view, base int64) error {
+	if v.segments[v.floor(base)].BaseOffset() == base {
+		return nil
+	}
+	for _, ext := range []string{segment.ExtIndex, segment.ExtTimeIndex, segment.ExtTxnIndex} {
+		if err := l.fs.Remove(segment.Path(l.Dir(), base, ext, "")); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}
+
+// audit compares the recovered log with its past, and removes the leftover indexes that are no evidence of a loss.
+func (ld *loader) audit(v *view) (audit.Findings, error) {
+	l, expected, found := ld.l, ld.expected(), ld.found(v)
+	if audit.NeedsEnds(expected, found) {
+		for i, s := range v.segments[:len(v.segments)-1] {
+			end, err := s.OffsetAfter(s.Size())
+			if _, damaged := corruptFile(err); damaged {
+				l.suspect(s.BaseOffset()) // the repair decides about this segment
+			} else if err != nil {
+				return nil, err
+			}
+			found.Segments[i].End = max(end, s.BaseOffset())
+		}
+	}
+	findings := audit.Compare(expected, found)
+	if len(findings) > 0 || l.recoveredEpoch.Epoch > 0 {
+		l.audited.Store(&auditResult{findings: findings, newestEpoch: audit.Epoch(l.recoveredEpoch)})
+	}
+	for _, base := range slices.Compact(ld.orphans) {
+		if slices.ContainsFunc(findings, func(f audit.Finding) bool { return f.SegmentMissing() && f.Offset == base }) {
+			continue
+		}
+		l.logger.Warn("removing an index without its log file", "partition", l.name, "file", segment.Name(base, segment.ExtLog, ""))
+		if err := l.removeOrphanIndexes(v, base); err != nil {
+			return nil, err
+		}
+	}
+	return findings, nil
+}
+
+func (ld *loader) expected() audit.Expected {
+	o := ld.o
+	e := audit.Expected{
+		Clean: o.HadCleanShutdown && !o.Unlisted && !o.CheckpointLost, LogStart: o.LogStart, RecoveryPoint: o.RecoveryPoint,
+		HighWatermark: o.HighWatermark, Cleaned: o.Cleaned, Committed: o.Committed, Indexed: ld.orphans, Listing: o.Listing,
+		Recorded: ld.recorded, Contiguous: ld.keptGap && !ld.holes,
+	}
+	if o.Inventory != nil {
+		e.Inventory = append([]int64{}, o.Inventory.Segments...)
+	}
+	return e
+}
+
+func (ld *loader) found(v *view) audit.Found {
+	f := audit.Found{End: v.logEnd, EpochFile: ld.firstEpoch, Retiring: slices.Sorted(maps.Keys(ld.retiring))}
+	for _, s := range v.segments {
+		f.Segments = append(f.Segments, audit.Segment{Base: s.BaseOffset(), Empty: s.Size() == 0})
+	}
+	for _, e := range ld.l.epochs.Entries() {
+		f.Epochs = append(f.Epochs, audit.Epoch(e))
+	}
+	return f
 }

@@ -23,17 +23,6 @@ func (ld *loader) checkBaseOffset(e segment.Entry, next int64) error {
 	return &segment.CorruptError{File: last.LogPath(), Pos: e.Pos, Reason: fmt.Sprintf("it has offset %d instead of %d", b.BaseOffset(), next)}
 }
 
-// CheckRecoveredEpoch returns a *CorruptError if recovery found a batch from after the partition's current leader epoch.
-func (l *Log) CheckRecoveredEpoch(current int32) error {
-	e, v := l.recoveredEpoch, l.view.Load()
-	if e.Epoch <= max(current, 0) {
-		return nil
-	}
-	file := segment.Name(v.segments[v.floor(e.StartOffset)].BaseOffset(), segment.ExtLog, "")
-	err := fmt.Errorf("a batch has leader epoch %d, but the partition has only reached %d", e.Epoch, current)
-	return &CorruptError{Dir: l.Dir(), File: file, Offset: e.StartOffset, Err: err}
-}
-
 // checkedEpochs is how many of the newest epochs a start after a crash compares with the log. Followers ask about these.
 const checkedEpochs = 4
 

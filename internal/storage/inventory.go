@@ -1,15 +1,11 @@
 package storage
 
 import (
-	"errors"
 	"fmt"
 	"hash/crc32"
-	"io/fs"
-	"slices"
 
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage/checkpoint"
-	"weir/internal/storage/segment"
 )
 
 // InventoryFile is the hint in a log directory that holds the Inventory of each log at the last clean shutdown, or else its Listing.
@@ -26,9 +22,8 @@ type Inventory struct {
 // Inventory describes the log, also after Close.
 func (l *Log) Inventory() Inventory {
 	v := l.view.Load()
-	inv := Inventory{TopicID: l.TopicID(), LogStart: l.StoredLogStart(), Epochs: l.epochsChecksum(v.logStart, v.logEnd)}
-	if missing := l.missing.Load(); missing != nil {
-		inv.Segments = slices.Clone(*missing)
+	inv := Inventory{
+		TopicID: l.TopicID(), LogStart: l.StoredLogStart(), Epochs: l.epochsChecksum(l.NextLogStart(), v.logEnd), Segments: l.missingSegments(),
 	}
 	for _, s := range v.segments {
 		if s.Size() > 0 {
@@ -53,81 +48,6 @@ func (l *Log) epochsChecksum(start, end int64) uint32 {
 	return crc32.ChecksumIEEE(text)
 }
 
-// MissingSegments returns a *CorruptError if Open found that segments before the last one were removed from outside.
-func (l *Log) MissingSegments() error {
-	missing := l.missing.Load()
-	if missing == nil {
-		return nil
-	}
-	base := (*missing)[0]
-	err := fmt.Errorf("the segment is missing (%d in all)", len(*missing))
-	return &CorruptError{Dir: l.Dir(), File: segment.Name(base, segment.ExtLog, ""), Offset: base, Err: err}
-}
-
-// AcceptMissingSegments removes the traces of missing segments, for a log that is the only copy.
-func (l *Log) AcceptMissingSegments() (err error) {
-	if missing := l.missing.Swap(nil); missing != nil {
-		for _, base := range *missing {
-			err = errors.Join(err, l.removeIndexes(base))
-		}
-	}
-	return diskError(l.Dir(), "open", err)
-}
-
-func (l *Log) removeIndexes(base int64) error {
-	for _, ext := range []string{segment.ExtIndex, segment.ExtTimeIndex, segment.ExtTxnIndex} {
-		if err := l.fs.Remove(segment.Path(l.Dir(), base, ext, "")); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-	}
-	return nil
-}
-
-// findMissing looks for flushed segments that the inventory, the listing or leftover indexes name and no log file covers.
-// orphans are the base offsets of indexes without a log file; those that are no such evidence are removed.
-func (ld *loader) findMissing(orphans []int64) error {
-	l, v := ld.l, view{segments: ld.segments}
-	named := slices.Concat(orphans, ld.listedButAbsent())
-	if ld.o.Inventory != nil {
-		named = append(named, ld.o.Inventory.Segments...)
-	}
-	slices.Sort(named)
-	var missing []int64
-	for _, base := range slices.Compact(named) {
-		if !ld.retiring[base] && base < ld.o.RecoveryPoint && len(v.segments) > 0 && base < v.active().BaseOffset() {
-			lost, err := ld.uncovered(&v, base)
-			if err != nil {
-				return err
-			}
-			if lost {
-				missing = append(missing, base)
-				continue
-			}
-		}
-		if slices.Contains(orphans, base) {
-			l.logger.Warn("removing an index without its log file", "partition", l.name, "file", segment.Name(base, segment.ExtLog, ""))
-			if err := l.removeIndexes(base); err != nil {
-				return err
-			}
-		}
-	}
-	if len(missing) > 0 {
-		l.missing.Store(&missing)
-	}
-	return nil
-}
-
-// uncovered reports whether offset lies in a gap between segments that reaches above the log start.
-func (ld *loader) uncovered(v *view, offset int64) (bool, error) {
-	i := v.floor(offset)
-	s := v.segments[i]
-	if s.BaseOffset() >= offset {
-		return s.BaseOffset() > max(offset, ld.o.LogStart), nil
-	}
-	next, err := s.OffsetAfter(s.Size())
-	return next <= offset && v.nextOffset(i) > ld.o.LogStart, storageError(ld.o.Dir, "open", err)
-}
-
 // checkInventory compares the topic id and the log start with those of the clean shutdown.
 func (ld *loader) checkInventory() error {
 	inv, id := ld.o.Inventory, ld.l.mu.topicID
@@ -138,6 +58,7 @@ func (ld *loader) checkInventory() error {
 		err := fmt.Errorf("the topic id is %s, at the last shutdown it was %s; restart again if that is intended", id, inv.TopicID)
 		return &CorruptError{Dir: ld.o.Dir, File: checkpoint.PartitionFile, Offset: -1, Err: err}
 	}
+	ld.o.LogStartCopy = inv.LogStart
 	if ld.o.LogStart != inv.LogStart {
 		ld.l.logger.Error("log start has changed since the clean shutdown; ignoring the change",
 			"partition", ld.l.name, "file", checkpoint.LogStartFile, "was", inv.LogStart, "now", ld.o.LogStart)

@@ -33,6 +33,10 @@ type Log struct {
 	lowered   func(recoveryPoint int64) error
 	deleting  func(remaining []int64) error
 
+	saveLogStart func(start int64) error
+	// requestedStart is the highest log start asked for, which may not be durable yet. Written under mu.
+	requestedStart atomic.Int64
+
 	epochs *epoch.Cache
 	extent extentState
 
@@ -46,7 +50,7 @@ type Log struct {
 	// nextTick is when Tick has something to do, in ms; far away when idle.
 	nextTick atomic.Int64
 
-	missing     atomic.Pointer[[]int64] // base offsets; see MissingSegments
+	audited     atomic.Pointer[auditResult] // nil without findings; written under mu
 	searched    searchedTxns
 	suspects    suspects
 	repairs     atomic.Int64          // see Repairs
@@ -76,6 +80,7 @@ type Log struct {
 		snapshots snapshotFiles
 		jitterMs  int64  // taken off segment.ms of the active segment
 		aborts    uint64 // truncations and calls of AbortCompaction so far, see Compaction
+		cuts      uint64 // truncations so far
 		doomed    []doomed
 
 		retentionPaused bool // by a running compaction
@@ -249,37 +254,6 @@ func (l *Log) SetHighWatermark(hw int64) int64 {
 		l.publishLocked()
 	}
 	return v.hw
-}
-
-// SetLogStart raises the log start offset (DeleteRecords, or a follower that
-// hears of its leader's) and reports whether it moved. Segments below it go
-// with the next retention run. *OutOfRangeError: above the high watermark.
-func (l *Log) SetLogStart(offset int64) (bool, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if err := l.mu.view.gone; err != nil {
-		return false, err
-	}
-	return l.setLogStartLocked(offset)
-}
-
-func (l *Log) setLogStartLocked(offset int64) (bool, error) {
-	v := &l.mu.view
-	if offset > v.hw {
-		return false, &OutOfRangeError{Name: l.name, Offset: offset, Start: v.logStart, End: v.hw}
-	}
-	if offset <= v.logStart {
-		return false, nil
-	}
-	v.logStart = offset
-	l.mu.producers.Release(offset)
-	if at, suspended := l.producersSuspendedAt(); suspended && at < offset {
-		l.resumeProducersLocked()
-	}
-	l.updateUnstableLocked()
-	l.publishLocked()
-	l.trimEpochs(offset) // afterwards, so that a reader of the trimmed epochs also sees the new log start
-	return true, nil
 }
 
 // nowMs is the clock in Kafka's unit.

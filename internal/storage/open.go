@@ -9,6 +9,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/vfs"
+	"weir/internal/storage/audit"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/epoch"
 	"weir/internal/storage/producer"
@@ -26,6 +27,7 @@ func Open(o Options) (*Log, error) {
 	l := &Log{
 		fs: o.FS, dir: segment.NewDir(o.Dir), topic: o.Topic, partition: o.Partition, name: DirName(o.Topic, o.Partition),
 		clock: o.Clock, rand: o.Rand, logger: o.Logger, buffers: o.Buffers, files: o.Files, lowered: o.Lowered, deleting: o.Deleting,
+		saveLogStart: o.SaveLogStart,
 	}
 	if l.logger == nil {
 		l.logger = slog.New(slog.DiscardHandler)
@@ -48,7 +50,7 @@ func Open(o Options) (*Log, error) {
 		return nil, diskError(o.Dir, "open", err)
 	}
 	// The next checkpoint must lie above the gaps that were kept, or the next recovery would cut there.
-	if o.CheckpointLost {
+	if o.CheckpointLost || o.Unlisted && len(ld.segments) > 1 {
 		if err := l.Flush(-1); err != nil && !Transient(err) {
 			return nil, errors.Join(err, l.drop())
 		}
@@ -70,6 +72,15 @@ type loader struct {
 	resumed  bool               // the producer state is that of the log end already
 	retiring map[int64]bool     // segments whose deletion or replacement was interrupted
 	made     bool               // the directory is new: there is nothing to be read
+	keptGap  bool               // recovery has kept the segments behind a gap that nothing explains
+	strayDir string             // where this recovery sets records aside; "" until it does
+
+	// Evidence for the audit.
+	orphans    []int64      // base offsets of indexes without a log file, ascending
+	firstEpoch *audit.Epoch // the first entry of the epoch file
+	recorded   Extent
+
+	neverFlushed bool // there is no epoch file, which the first flush writes
 
 	producersAt int64 // the offset that the producer state has reached; -1: unknown
 }
@@ -81,6 +92,9 @@ func (ld *loader) load() error {
 	}
 	if err := ld.loadTopicID(); err != nil {
 		return err
+	}
+	if o.Recorded != nil {
+		ld.recorded = o.Recorded(l.mu.topicID)
 	}
 	if err := ld.checkInventory(); err != nil {
 		return err
@@ -159,7 +173,6 @@ func (ld *loader) openSegments() error {
 		return err
 	}
 	logs := map[int64]bool{}
-	var orphans []int64
 	for _, f := range files {
 		if base, ext, suffix, ok := segment.ParseName(f.Name()); ok && ext == segment.ExtLog && suffix == "" {
 			logs[base] = true
@@ -176,7 +189,7 @@ func (ld *loader) openSegments() error {
 			}
 			ld.segments = append(ld.segments, s)
 		case !logs[base]:
-			orphans = append(orphans, base)
+			ld.orphans = append(ld.orphans, base)
 		}
 	}
 	slices.SortFunc(ld.segments, func(a, b *segment.Segment) int {
@@ -185,7 +198,7 @@ func (ld *loader) openSegments() error {
 		}
 		return 1
 	})
-	return ld.findMissing(orphans)
+	return nil
 }
 
 // loadEpochs reads the epoch file and reports whether it has to be made anew
@@ -195,14 +208,16 @@ func (ld *loader) loadEpochs() (rebuild bool, err error) {
 	var bad *checkpoint.Error
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		rebuild = true
+		rebuild, ld.neverFlushed = true, true
 	case errors.As(err, &bad):
 		ld.l.logger.Warn("the leader epoch file is damaged; rebuilding it", "partition", ld.l.name, "err", err)
 		rebuild = true
 	case err != nil:
 		return false, err
 	case len(entries) == 0: // an emptied file reads as an empty table
-		rebuild = slices.ContainsFunc(ld.segments, func(s *segment.Segment) bool { return s.Size() > 0 })
+		rebuild = slices.ContainsFunc(ld.segments, holdsBytes)
+	default:
+		ld.firstEpoch = new(audit.Epoch(entries[0]))
 	}
 	list := make([]epoch.Entry, len(entries))
 	for i, e := range entries {
@@ -212,10 +227,10 @@ func (ld *loader) loadEpochs() (rebuild bool, err error) {
 	return rebuild, nil
 }
 
-// findEnd is the log end. A log start beyond it means that the records between
-// are lost (or were deleted everywhere): the log starts anew there.
+// findEnd returns the log end. If the log has lost its tail up to a log start that it is known to have reached, it starts
+// anew there.
 func (ld *loader) findEnd() (int64, error) {
-	l, start := ld.l, ld.o.LogStart
+	l := ld.l
 	if n := len(ld.segments); n > 0 {
 		end, err := ld.segments[n-1].NextOffset()
 		if err == nil {
@@ -224,26 +239,20 @@ func (ld *loader) findEnd() (int64, error) {
 		if err != nil {
 			return 0, l.segmentError(ld.o.Dir, "open", ld.segments[n-1], ld.segments[n-1].BaseOffset(), err)
 		}
-		if end >= start {
+		if ld.settleLogStart(end); end >= ld.o.LogStart {
 			return end, nil
 		}
-		if ld.o.HadCleanShutdown && ld.o.RecoveryPoint < start { // the log never reached that offset
-			l.logger.Error("ignoring a log start beyond the end of a cleanly closed log",
-				"partition", l.name, "file", checkpoint.LogStartFile, "logStart", start, "logEnd", end)
-			ld.o.LogStart = 0
-			return end, nil
-		}
-		l.logger.Warn("the log start offset is beyond the log end; deleting all segments", "partition", l.name, "logStart", start, "logEnd", end)
-		if err := l.doomLocked(ld.segments, noSnapshot); err != nil {
+		l.logger.Warn("the log start offset is beyond the log end; starting there", "partition", l.name, "logStart", ld.o.LogStart, "logEnd", end)
+		if err := ld.dropFrom(0); err != nil {
 			return 0, err
 		}
-		ld.segments, ld.changed = nil, true
 		l.epochs.Clear()
-		ld.producersAt = start
-		if err := l.resetProducersLocked(start); err != nil {
+		ld.producersAt = ld.o.LogStart
+		if err := l.resetProducersLocked(ld.o.LogStart); err != nil {
 			return 0, err
 		}
 	}
+	start := ld.o.LogStart
 	s, err := l.createSegment(start)
 	if err != nil {
 		return 0, err
@@ -273,9 +282,12 @@ func (ld *loader) finish(end int64, rebuildEpochs bool) error {
 		}
 	}
 	l.epochs.TruncateFromEnd(end)
-	if ld.o.MaybeTiered && v.logStart > ld.o.LogStart {
-		_, hadEarlier := l.epochs.At(v.logStart - 2) // trimEpochs keeps one offset
-		l.inferred.Store(&inferredStart{offset: v.logStart, checkpointed: ld.o.LogStart, lost: hadEarlier && ld.o.HadCleanShutdown})
+	findings, err := ld.audit(v)
+	if err != nil {
+		return err
+	}
+	if ld.o.MaybeTiered && v.logStart > ld.o.LogStart || findings.Has(audit.MissingHead) {
+		l.inferred.Store(&inferredStart{offset: v.logStart, checkpointed: ld.o.LogStart})
 	} else {
 		l.trimEpochs(v.logStart)
 	}
@@ -283,9 +295,10 @@ func (ld *loader) finish(end int64, rebuildEpochs bool) error {
 		return err
 	}
 	l.mu.jitterMs = l.dice()
-	l.extent = extentState{recorder: ld.o.Extents, replaced: len(ld.retiring) > 0}
 	l.updateUnstableLocked()
 	l.publishLocked()
+	l.extent.recorder = ld.o.Extents // only now: the extent counts missing segments, which takes a published view
+	l.recordExtentLocked()
 	l.wakeTickLocked()
 	return nil
 }

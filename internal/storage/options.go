@@ -8,6 +8,7 @@ import (
 	"weir/internal/base/vfs"
 	"weir/internal/config"
 	"weir/internal/protocol/uuid"
+	"weir/internal/storage/audit"
 	"weir/internal/storage/producer"
 	"weir/internal/storage/segment"
 )
@@ -29,6 +30,11 @@ type Options struct {
 	// Checkpointed by storage/dirs; 0 when the checkpoint has no entry.
 	RecoveryPoint int64
 	LogStart      int64
+	// LogStartCopy is the log start in the checksummed copy of its checkpoint; 0 when unknown.
+	LogStartCopy int64
+	// Unlisted means that the recovery point checkpoint has no entry for the log, which may have been copied here with gaps
+	// that compaction left.
+	Unlisted bool
 	// CheckpointLost means that the recovery point checkpoint is missing or unreadable. Any segment may then have been
 	// flushed or compacted, so recovery cuts only the last one.
 	CheckpointLost bool
@@ -39,6 +45,10 @@ type Options struct {
 	Cleaned int64
 	// HighWatermark is the checkpointed one, as evidence for recovery. Open does not apply it.
 	HighWatermark int64
+	// Committed are the last leader epochs below HighWatermark; nil when unknown.
+	Committed []audit.Epoch
+	// Recorded returns the extent that a killed process recorded for this log, given its topic id. May be nil.
+	Recorded func(topic uuid.UUID) Extent
 	// Inventory is that of the clean shutdown before, nil when unknown.
 	Inventory *Inventory
 	// Listing is the last one before a crash, zero when unknown.
@@ -60,6 +70,9 @@ type Options struct {
 	// fallen: the checkpoint must not stay above it, or records that are appended
 	// next would be believed to be fsynced. May be nil.
 	Lowered func(recoveryPoint int64) error
+	// SaveLogStart makes the checkpoint hold StoredLogStart, which was start when the call began. The append lock is not
+	// held. If it is nil, a log start is not stored and takes effect when it is requested.
+	SaveLogStart func(start int64) error
 	// Deleting is called before segment files are deleted, with the ClosedSegments that remain. An error keeps the files. May be nil.
 	Deleting func(remaining []int64) error
 	// Extents is told how much the log holds. May be nil.

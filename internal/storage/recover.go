@@ -44,7 +44,8 @@ func (ld *loader) recover() error {
 			return err
 		}
 		remaining--
-		if torn {
+		if torn && i+1 < len(ld.segments) {
+			ld.l.logger.Warn("removing segments after missing records", "partition", ld.l.name, "segments", len(ld.segments)-i-1)
 			return ld.dropFrom(i + 1)
 		}
 	}
@@ -90,7 +91,7 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 		return l.replayOne(e.Entry, s)
 	}
 	size := s.Size()
-	r, err := s.Recover(visit)
+	r, err := s.RecoverKeeping(visit, func(from, to int64) error { return ld.setAsideTail(s, from, to) })
 	if err != nil {
 		return false, l.segmentError(ld.o.Dir, "recover", s, base, err)
 	}
@@ -106,24 +107,26 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 	// The process that made the files may have died before it synced their names.
 	l.mu.unsyncedNames = true
 	ld.progress(Progress{Dir: ld.o.Dir, Remaining: remaining - 1, Segment: base, Size: s.Size(), Offset: r.NextOffset, Read: size})
-	if r.Cut > 0 {
-		return true, nil
-	}
-	// A cut may also fall between two batches: then the next segment starts
-	// above the end of this one. Compaction makes such holes too, and
-	// the topic's own configuration is not known yet when logs are loaded.
+	return r.Cut > 0 || ld.endsAtGap(i, r.NextOffset), nil
+}
+
+// endsAtGap reports whether the log ends with segment i, whose records end at offset end, because a power cut has taken whole
+// batches from it. Compaction leaves such gaps too, and the topic's own configuration is not known yet when logs are loaded.
+func (ld *loader) endsAtGap(i int, end int64) bool {
+	l := ld.l
 	if i+1 == len(ld.segments) || l.cfg.Load().CleanupCompact || ld.holes || ld.o.CheckpointLost {
-		return false, nil
+		return false
 	}
-	next = ld.segments[i+1].BaseOffset()
-	if next <= ld.o.Cleaned {
-		return false, nil
+	next := ld.segments[i+1].BaseOffset()
+	if next <= max(end, ld.o.Cleaned) || next-ld.segments[i].BaseOffset() > math.MaxInt32 { // too far apart for one segment
+		return false
 	}
-	if r.NextOffset >= next || next-base > math.MaxInt32 { // so far apart they had to be in two segments
-		return false, nil
+	l.logger.Warn("records are missing between two segments", "partition", l.name, "from", end, "to", next)
+	if ld.o.Unlisted && !ld.neverFlushed { // it may have been compacted elsewhere; the audit reports the gap
+		ld.keptGap = true
+		return false
 	}
-	l.logger.Warn("records are missing between two segments", "partition", l.name, "from", r.NextOffset, "to", next)
-	return true, nil
+	return true
 }
 
 // verify reads, before anything is cut, what must be whole: in a segment below
@@ -174,17 +177,13 @@ func (ld *loader) progress(p Progress) {
 	}
 }
 
-// dropFrom removes the segments from index i on: what lies behind missing
-// records is not the log any more.
+// dropFrom takes the segments from index i on out of the log.
 func (ld *loader) dropFrom(i int) error {
-	if i >= len(ld.segments) {
-		return nil
+	if err := ld.setAside(ld.segments[i:]); err != nil {
+		return err
 	}
-	ld.changed = true
-	removed := ld.segments[i:]
 	ld.segments = slices.Clone(ld.segments[:i])
-	ld.l.logger.Warn("removing segments after missing records", "partition", ld.l.name, "segments", len(removed))
-	return ld.l.doomLocked(removed, noSnapshot)
+	return nil
 }
 
 // agreeOnEpoch makes the epochs agree with one batch of a log that an unclean

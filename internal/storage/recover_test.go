@@ -189,8 +189,12 @@ func TestLogStartBeyondTheEnd(t *testing.T) {
 	e := newEnv(t, nil)
 	e.append(spec{n: 3, leader: 1, id: 1})
 	e.log.Abandon()
-	e.start = 10
-	e.open()
+	options := e.options()
+	options.LogStart, options.LogStartCopy = 10, 10
+	var err error
+	if e.log, err = Open(options); err != nil {
+		t.Fatal(err)
+	}
 	if o := e.log.Offsets(); o.LogStart != 10 || o.LogEnd != 10 || len(e.log.Epochs()) != 0 || e.log.ProducerCount() != 0 {
 		t.Fatalf("%+v", o)
 	}

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"errors"
 	"math"
 	"slices"
@@ -35,6 +36,26 @@ func (d *doomed) paths(dir string) []string {
 // goes. It returns the number of segments; their files are renamed now and
 // deleted by Tick later.
 func (l *Log) Retain(now time.Time) (int, error) {
+	plan, planErr := l.requestRetention(now)
+	if plan.total() == 0 {
+		return 0, planErr
+	}
+	// On a full disk the names of the remaining segments have to do until the checkpoint can be written.
+	if err := l.applyLogStart(); err != nil && !diskFull(err) {
+		return 0, err
+	}
+	n, err := l.dropBelowStart(plan)
+	return n, cmp.Or(err, planErr)
+}
+
+// PrepareRetention requests the log start that Retain is going to need. Calling it for all logs first lets them share one
+// checkpoint write.
+func (l *Log) PrepareRetention(now time.Time) {
+	_, _ = l.requestRetention(now) // Retain meets the same error, and returns it
+}
+
+// requestRetention requests the log start above the segments that may go. With an error the plan may still have some.
+func (l *Log) requestRetention(now time.Time) (retentionPlan, error) {
 	follows := l.currentReplica().Follows()
 	// Segments remember their age, so a first pass without the lock keeps appends from waiting for the reads.
 	// A read that fails is repeated, and reported, below.
@@ -45,19 +66,22 @@ func (l *Log) Retain(now time.Time) (int, error) {
 	defer l.mu.Unlock()
 	v := &l.mu.view
 	if v.gone != nil {
-		return 0, v.gone
+		return retentionPlan{}, v.gone
 	}
 	if l.mu.retentionDue = l.mu.retentionPaused; l.mu.retentionDue {
-		return 0, nil
+		return retentionPlan{}, nil
 	}
 	plan, unreadable, err := v.planRetention(l.cfg.Load(), now.UnixMilli(), follows)
 	if err != nil {
 		err = l.segmentError(l.Dir(), "retention", unreadable, unreadable.BaseOffset(), err)
 	}
-	if err := l.dropOldestLocked(plan); err != nil {
-		return 0, err
+	if plan.total() == len(v.segments) { // a log has at least one segment
+		if err := l.rollLocked(v.logEnd, "retention"); err != nil {
+			return retentionPlan{}, err
+		}
 	}
-	return plan.total(), err
+	l.requestLogStartLocked(v.segments[plan.total()].BaseOffset())
+	return plan, err
 }
 
 // PauseRetention keeps Retain from deleting the segments that a compaction is reading. The returned function ends the
@@ -130,30 +154,29 @@ func segmentExpired(s *segment.Segment, nowMs, limit int64) (bool, error) {
 	return err == nil && nowMs-ts > limit, err
 }
 
-// dropOldestLocked carries out a plan.
-func (l *Log) dropOldestLocked(plan retentionPlan) error {
-	v, n := &l.mu.view, plan.total()
-	if n == 0 {
-		return nil
+// dropBelowStart removes the segments below the log start, and returns their number. plan says why, for the log message.
+func (l *Log) dropBelowStart(plan retentionPlan) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	v := &l.mu.view
+	n := v.floor(v.logStart)
+	if v.gone != nil || n == 0 {
+		return 0, v.gone
 	}
-	if n == len(v.segments) { // a log has at least one segment
-		if err := l.rollLocked(v.logEnd, "retention"); err != nil {
-			return err
-		}
+	if l.mu.retentionPaused {
+		l.mu.retentionDue = true
+		return 0, nil
 	}
 	removed := v.segments[:n]
 	v.segments = slices.Clone(v.segments[n:])
-	if _, err := l.setLogStartLocked(v.segments[0].BaseOffset()); err != nil {
-		return err
-	}
 	l.publishLocked()
 	l.logger.Info("deleting old segments", "partition", l.name, "segments", n, "logStart", v.logStart,
-		"belowLogStart", plan.belowStart, "overSize", plan.overSize, "expired", plan.expired)
+		"belowLogStart", max(0, n-plan.overSize-plan.expired), "overSize", plan.overSize, "expired", plan.expired)
 	if err := l.doomLocked(removed, noSnapshot); err != nil {
-		return l.failLocked("retention", err)
+		return 0, l.failLocked("retention", err)
 	}
 	l.wakeTickLocked()
-	return nil
+	return n, nil
 }
 
 // noSnapshot is for doomLocked: no snapshot is to be kept.

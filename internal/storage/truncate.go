@@ -11,8 +11,8 @@ import (
 // reports whether there were any. When the log starts above to it is emptied
 // and starts there.
 //
-// The cut is durable when Truncate returns, and Options.Lowered was told when
-// the recovery point fell with it. The caller sees to it that nothing is
+// The cut is durable when Truncate returns, and so are a recovery point and a
+// log start that fell with it. The caller sees to it that nothing is
 // appended meanwhile. An error leaves the log unusable until it is opened
 // again, except for a *CorruptError about damage that hides where to cut: then
 // nothing has changed, and the call succeeds after the repair.
@@ -36,7 +36,7 @@ func (l *Log) cut(end int64, all bool) (bool, error) {
 	l.flushMu.Lock()
 	defer l.flushMu.Unlock()
 	defer l.beginCritical()()
-	before := l.recovery.Load()
+	before, startBefore := l.recovery.Load(), l.StoredLogStart()
 	active, dir, done, err := l.cutLocked(end, all)
 	if err != nil || !done {
 		return done, err
@@ -44,6 +44,9 @@ func (l *Log) cut(end int64, all bool) (bool, error) {
 	err = active.Flush()
 	if err == nil {
 		err = l.fs.SyncDir(dir)
+	}
+	if start := l.StoredLogStart(); err == nil && start < startBefore && l.saveLogStart != nil {
+		err = AwaitDescriptor(l.clock).Retry(func() error { return l.saveLogStart(start) })
 	}
 	if after := l.recovery.Load(); err == nil && after < before && l.lowered != nil {
 		err = AwaitDescriptor(l.clock).Retry(func() error { return l.lowered(after) })
@@ -65,7 +68,7 @@ func (l *Log) cutLocked(end int64, all bool) (*segment.Segment, string, bool, er
 	l.mu.aborts++
 	v := &l.mu.view
 	keep := 0
-	if !all && end >= v.segments[0].BaseOffset() {
+	if !all && end >= l.NextLogStart() { // otherwise only deleted records would remain, and no checkpoint would hide them
 		keep = v.floor(end) + 1
 	}
 	var size int64
@@ -113,6 +116,13 @@ func (l *Log) endAtLocked(end int64, keep int, size int64) error {
 	}
 	v.logStart, v.hw, v.logEnd = min(v.logStart, end), min(v.hw, end), end
 	l.recovery.Store(min(l.recovery.Load(), end))
+	l.mu.cuts++
+	if keep == 0 {
+		l.requestedStart.Store(0)
+		l.inferred.Store(nil)
+		l.audited.Store(nil)
+	}
+	l.truncateFindingsLocked(end)
 
 	var err error
 	if keep == 0 {

@@ -56,8 +56,8 @@ func (r *Replica) following(leaderEpoch int32, f func(*storage.Log) error) (at P
 }
 
 // AppendAsFollower appends what the leader sent, takes over its high watermark
-// as far as the log reaches, and its log start. *EpochError when the replica's
-// role has changed since; storage errors.
+// as far as the log reaches, and requests its log start, which takes effect with
+// CommitLogStart. *EpochError when the replica's role has changed since; storage errors.
 func (r *Replica) AppendAsFollower(q FollowerAppend) (Place, error) {
 	return r.following(q.LeaderEpoch, func(log *storage.Log) error {
 		if r.mayLackDeletions(log, q) {
@@ -79,7 +79,7 @@ func (r *Replica) AppendAsFollower(q FollowerAppend) (Place, error) {
 			log.SetHighWatermark(hw)
 		}
 		if start := min(logStart, log.HighWatermark()); start > before.LogStart {
-			if _, err := log.SetLogStart(start); err != nil {
+			if err := log.RequestLogStart(start); err != nil {
 				return err
 			}
 		}

@@ -111,29 +111,51 @@ func (r *Replica) EndOffsetForEpoch(currentEpoch, epoch int32) (storage.EpochEnd
 	return hideDeleted(log.EndOffsetForEpoch(epoch), epoch, log.LogStart()), nil
 }
 
-// DeleteRecords moves the log start offset to before, and returns what it is
-// now. *storage.OutOfRangeError beyond the high watermark.
-func (r *Replica) DeleteRecords(before int64) (logStart int64, err error) {
+// PrepareDeleteRecords requests the log start for a later DeleteRecords, and returns the offset that before stands for. Calling
+// it for all partitions of a request first lets them share one checkpoint write. The errors are those of DeleteRecords.
+func (r *Replica) PrepareDeleteRecords(before int64) (int64, error) {
 	r.role.RLock()
 	defer r.role.RUnlock()
 	if s := r.status.Load(); !s.Leading {
 		return 0, r.notLeader(s)
 	}
-	o := r.Log().Offsets()
+	log := r.Log()
+	o := log.Offsets()
 	if before == DeleteToHighWatermark {
 		before = o.HighWatermark
 	}
 	if before < 0 || before > o.HighWatermark {
 		return 0, &storage.OutOfRangeError{Name: r.String(), Offset: before, Start: o.LogStart, End: o.HighWatermark}
 	}
-	if _, err := r.Log().SetLogStart(before); err != nil {
+	return before, log.RequestLogStart(before)
+}
+
+// DeleteRecords durably moves the log start offset to before, and returns what it is now. *storage.OutOfRangeError beyond the
+// high watermark.
+func (r *Replica) DeleteRecords(before int64) (logStart int64, err error) {
+	if _, err := r.PrepareDeleteRecords(before); err != nil {
 		return 0, err
 	}
+	if err := r.CommitLogStart(); err != nil {
+		return 0, err
+	}
+	return r.Log().LogStart(), nil
+}
+
+// CommitLogStart makes a requested log start durable and applies it; see storage.Log.CommitLogStart. Neither appends nor a change
+// of role wait for it. If the log moves to another directory meanwhile, the move stores the requested start.
+func (r *Replica) CommitLogStart() error {
+	_, err := onLog(r, func(log *storage.Log) (struct{}, error) { return struct{}{}, log.CommitLogStart() })
 	r.mu.Lock()
-	r.mu.leader.LogStart(r.Log().LogStart())
+	if r.mu.leader != nil {
+		r.mu.leader.LogStart(r.Log().LogStart())
+	}
 	r.mu.Unlock()
 	r.notify(Readable) // fetch sessions report only partitions that have changed
-	return r.Log().LogStart(), nil
+	if err != nil {
+		r.report(err)
+	}
+	return err
 }
 
 // LowWatermark is what a DeleteRecords waits for: the lowest log start offset

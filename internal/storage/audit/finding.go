@@ -12,7 +12,7 @@ type Kind string
 
 // The kinds of findings.
 const (
-	// ShortTail means that the log ends earlier than it did.
+	// ShortTail means that the log ends earlier than it did, or has fewer segments.
 	ShortTail Kind = "short tail"
 	// Diverged means that the log has other records below its high watermark than were committed.
 	Diverged Kind = "diverged"
@@ -28,10 +28,13 @@ const (
 
 // Finding is one difference between a log and its past.
 type Finding struct {
-	Kind   Kind
-	Offset int64 // where the difference begins
-	Detail string
+	Kind        Kind
+	Offset, End int64 // the range that differs; End is exclusive
+	Detail      string
 }
+
+// SegmentMissing reports whether Offset is the base offset of a segment that is gone.
+func (f Finding) SegmentMissing() bool { return f.Kind == MissingHead || f.Kind == Gap }
 
 // Findings are the results of an audit.
 type Findings []Finding
@@ -46,10 +49,15 @@ func (f Findings) Permanent() Findings {
 	return slices.DeleteFunc(slices.Clone(f), func(one Finding) bool { return one.Kind == ShortTail || one.Kind == Diverged })
 }
 
+// String describes the first few findings.
 func (f Findings) String() string {
-	parts := make([]string, len(f))
-	for i, one := range f {
-		parts[i] = fmt.Sprintf("%s: %s", one.Kind, one.Detail)
+	const most = 3
+	var parts []string
+	for _, one := range f[:min(len(f), most)] {
+		parts = append(parts, fmt.Sprintf("%s: %s", one.Kind, one.Detail))
+	}
+	if len(f) > most {
+		parts = append(parts, fmt.Sprintf("%d more", len(f)-most))
 	}
 	return strings.Join(parts, "; ")
 }

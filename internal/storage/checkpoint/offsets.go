@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strconv"
+	"strings"
 
 	"weir/internal/base/vfs"
 )
@@ -28,8 +29,21 @@ type Offsets map[TopicPartition]int64
 
 // ReadOffsets reads one of the offset tables.
 func ReadOffsets(fsys vfs.FS, path string) (Offsets, error) {
+	lines, err := readLines(fsys, path)
+	if err != nil {
+		return nil, err
+	}
+	return parseOffsets(path, lines)
+}
+
+// DecodeOffsets parses what EncodeOffsets returns.
+func DecodeOffsets(text []byte) (Offsets, error) {
+	return parseOffsets("copy", strings.Split(strings.TrimSuffix(string(text), "\n"), "\n"))
+}
+
+func parseOffsets(path string, lines []string) (Offsets, error) {
 	out := Offsets{}
-	err := readTable(fsys, path, 3, func(f []string) error {
+	err := parseTable(path, lines, 3, func(f []string) error {
 		partition, err := strconv.ParseInt(f[1], 10, 32)
 		if err != nil || partition < 0 {
 			return errors.New("no valid partition")

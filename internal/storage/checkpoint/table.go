@@ -20,8 +20,16 @@ const tableVersion = 0
 // An empty file is an empty table: Kafka makes such files and reads them so.
 func readTable(fsys vfs.FS, path string, fields int, add func(f []string) error) error {
 	lines, err := readLines(fsys, path)
-	if err != nil || len(lines) == 0 {
+	if err != nil {
 		return err
+	}
+	return parseTable(path, lines, fields, add)
+}
+
+// parseTable is readTable for the lines of the file at path.
+func parseTable(path string, lines []string, fields int, add func(f []string) error) error {
+	if len(lines) == 0 {
+		return nil
 	}
 	version, err := strconv.Atoi(lines[0])
 	if err != nil {

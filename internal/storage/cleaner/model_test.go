@@ -3,6 +3,7 @@ package cleaner
 import (
 	"context"
 	"fmt"
+	"math"
 	"os"
 	"slices"
 	"testing"
@@ -186,7 +187,7 @@ func checkNoDamage(l *storage.Log) error {
 			return err
 		}
 	}
-	return l.MissingSegments()
+	return l.Audit(math.MaxInt32).Damage
 }
 
 // unique checks that no key is twice in the clean part.

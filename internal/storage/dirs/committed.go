@@ -3,15 +3,17 @@ package dirs
 import (
 	"iter"
 	"maps"
+	"math"
 	"slices"
 
 	"weir/internal/storage"
+	"weir/internal/storage/audit"
 	"weir/internal/storage/checkpoint"
 )
 
 // committedEpochs are the last leader epochs below a checkpointed high watermark, in ascending order. The checkpoint is only an
 // offset: they tell whether a log still has the same records there, or was replaced by a copy with a diverged tail.
-type committedEpochs []checkpoint.EpochEntry
+type committedEpochs []audit.Epoch
 
 // maxCommittedEpochs bounds the inventory. A log that has lost more epochs starts without a high watermark.
 const maxCommittedEpochs = 4
@@ -20,23 +22,10 @@ func epochsBelow(log *storage.Log, high int64) committedEpochs {
 	var c committedEpochs
 	for _, e := range log.Epochs() {
 		if e.StartOffset < high {
-			c = append(c, checkpoint.EpochEntry(e))
+			c = append(c, audit.Epoch(e))
 		}
 	}
 	return slices.Clone(c[max(0, len(c)-maxCommittedEpochs):])
-}
-
-// confirm returns the offset, at most high, below which log has the committed records. Two logs that have a record of the same
-// epoch at the same offset are equal up to it.
-func (c committedEpochs) confirm(log *storage.Log, high int64) int64 {
-	for _, e := range slices.Backward(c) {
-		end := min(high, log.EndOffsetForEpoch(e.Epoch).EndOffset)
-		if epoch, ok := log.EpochAt(end - 1); ok && epoch == e.Epoch {
-			return end
-		}
-		high = min(high, e.StartOffset)
-	}
-	return min(high, log.LogStart())
 }
 
 // saveCommittedEpochs follows each write of the high watermarks, and writes only if the epochs have changed; writeMu is held.
@@ -68,7 +57,7 @@ func (s *Set) committedIn(d *Dir, highs checkpoint.Offsets) iter.Seq2[string, co
 			c, listed := d.saved.Committed[name] // for a log that is not open
 			if e := s.current[p]; e != nil && e.dir == d {
 				c = epochsBelow(e.log, high)
-				listed = len(c) > 0 || high > 0 && high == e.log.LogStart()
+				listed = len(c) > 0
 			}
 			if listed && !yield(name, c) {
 				return
@@ -84,12 +73,11 @@ func (l *loading) restoreHighWatermark(f found, log *storage.Log) {
 	if !ok || l.clean && high > log.LogEnd() {
 		return
 	}
-	if c, ok := l.committed[f.p.String()]; ok && f.kind == storage.Current {
-		if confirmed := c.confirm(log, high); confirmed < min(high, log.LogEnd()) {
+	for _, finding := range log.Audit(math.MaxInt32).Findings {
+		if finding.Kind == audit.Diverged {
 			l.set.log.Warn("lowering the high watermark: the log has other leader epochs than were checkpointed",
-				"dir", f.path, "was", high, "now", confirmed)
-			l.diverged.Store(true)
-			high = confirmed
+				"dir", f.path, "was", high, "now", finding.Offset)
+			high = finding.Offset
 		}
 	}
 	log.SetHighWatermark(high)

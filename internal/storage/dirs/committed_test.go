@@ -60,7 +60,7 @@ func TestRestoredFolderKeepsHighWatermarkOnlyForCommittedRecords(t *testing.T) {
 				if log, _ = s.Log(tp("t", 0)); log.HighWatermark() != c.want {
 					t.Errorf("start %d: high watermark %d, want %d", start, log.HighWatermark(), c.want)
 				}
-				if trusted := s.Complete() || s.IntactEpoch() == 7; start == 0 && trusted != (c.want == 4) {
+				if trusted := s.Verdict().PreviousEpoch == 7; start == 0 && trusted != (c.want == 4) {
 					t.Errorf("trusted to hold all committed records: %t", trusted)
 				}
 				noError(t, s.Crash())

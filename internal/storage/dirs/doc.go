@@ -6,7 +6,7 @@
 //	  meta.properties                    cluster, node and directory id: checked by Open
 //	  .kafka_cleanshutdown               written by Close, consumed by Find
 //	  recovery-point-offset-checkpoint   written by WriteRecoveryPoints
-//	  log-start-offset-checkpoint        written by WriteLogStarts
+//	  log-start-offset-checkpoint        written by WriteLogStarts, and before a changed log start takes effect
 //	  replication-offset-checkpoint      written by WriteHighWatermarks
 //	  cleaner-offset-checkpoint          written by SetCleaned
 //	  .weir-session                      a hint of our own for a faster recovery, see hintFile

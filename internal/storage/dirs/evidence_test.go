@@ -8,6 +8,7 @@ import (
 
 	"weir/internal/base/vfs"
 	"weir/internal/protocol/uuid"
+	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
 )
 
@@ -21,6 +22,11 @@ func noError(t *testing.T, errs ...error) {
 // threeSegments creates /a/t-0 with three flushed segments of two batches each, and returns the size of a batch.
 func (n *node) threeSegments() int64 {
 	l, _ := n.create(tp("t", 0), uuid.Zero)
+	return n.fill(l)
+}
+
+// fill is threeSegments for an existing log.
+func (n *node) fill(l *storage.Log) int64 {
 	for range 3 {
 		noError(n.t, l.Roll())
 		n.append(l, "x")

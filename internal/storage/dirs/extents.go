@@ -13,6 +13,7 @@ import (
 	"slices"
 	"sync"
 	"syscall"
+	"time"
 
 	"weir/internal/base/platform"
 	"weir/internal/base/vfs"
@@ -212,7 +213,7 @@ func (r *logRow) Forget() {
 	r.of.free = append(r.of.free, r.at)
 }
 
-// RecordExtents starts to keep the evidence for IntactEpoch. Call it once the broker is registered, before any log changes.
+// RecordExtents starts to keep the evidence for the next Verdict. Call it once the broker is registered, before any log changes.
 func (s *Set) RecordExtents(brokerEpoch int64) {
 	s.mu.Lock()
 	loads := s.loads
@@ -224,64 +225,50 @@ func (s *Set) RecordExtents(brokerEpoch int64) {
 	}
 }
 
-// IntactEpoch returns the broker epoch of a previous run that was killed, if every log still holds all that it held then;
-// otherwise -1. Such a broker may register as after a clean shutdown. Call it right after Load.
-func (s *Set) IntactEpoch() int64 {
-	s.mu.Lock()
-	loads, intact := s.loads, len(s.failures) == 0
-	s.mu.Unlock()
-	epoch := int64(-1)
-	for i, l := range loads {
-		if !l.resumed || len(l.dir.linked) > 0 { // the session does not cover other volumes
-			intact = false
-			continue
-		}
-		e, err := l.checkExtents()
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			s.log.Warn("logs may have lost records; this broker registers as after a power cut", "dir", l.dir.Path, "err", err)
-		}
-		intact, epoch = intact && err == nil && !l.diverged.Load() && (i == 0 || e == epoch), e
-	}
-	if !intact || len(s.OfflineDirs()) > 0 {
-		return -1
-	}
-	return epoch
+// errRestored means that the directory holds files of an earlier time.
+var errRestored = errors.New(extentsFile + " is outdated or a copy")
+
+// recordedExtents is what the killed process left in extentsFile.
+type recordedExtents struct {
+	brokerEpoch int64
+	rows        map[rowKey]storage.Extent // nil if there is no usable file
+	err         error                     // why there is none
 }
 
-// checkExtents compares the opened logs with the previous run's file, and marks those that have lost segments.
-func (l *loading) checkExtents() (brokerEpoch int64, err error) {
-	s := l.set
-	raw, err := vfs.ReadFile(s.o.FS, filepath.Join(l.dir.Path, extentsFile))
+func readExtents(fsys vfs.FS, dir string) recordedExtents {
+	path := filepath.Join(dir, extentsFile)
+	raw, err := vfs.ReadFile(fsys, path)
 	if err != nil {
-		return -1, err
-	}
-	identity, err := extentsIdentity(s.o.FS, l.dir.Path)
-	if err != nil {
-		return -1, err
+		return recordedExtents{err: err}
 	}
 	rows := decodeRows(raw)
-	if rows == nil || rows[0].key != identity {
-		return -1, fmt.Errorf("%s is damaged, outdated or a copy", extentsFile)
+	if rows == nil {
+		return recordedExtents{err: errors.New(extentsFile + " is damaged")}
 	}
-	names := map[rowKey]checkpoint.TopicPartition{}
-	for _, f := range l.found {
-		if log, _ := s.Log(f.p); log != nil {
-			names[keyOfLog(f.p, log.TopicID())] = f.p
+	identity, err := extentsIdentity(fsys, dir)
+	info, statErr := fsys.Stat(path)
+	if err = errors.Join(err, statErr); err != nil {
+		return recordedExtents{err: err}
+	}
+	if rows[0].key != identity || backdated(info) {
+		return recordedExtents{err: errRestored}
+	}
+	r := recordedExtents{brokerEpoch: rows[0].offset, rows: make(map[rowKey]storage.Extent, len(rows))}
+	for _, row := range rows[1:] {
+		if row.offset >= r.rows[row.key].End {
+			r.rows[row.key] = storage.Extent{End: row.offset, Segments: row.count}
 		}
 	}
-	var losses []error
-	for _, r := range rows[1:] {
-		p, was := names[r.key], storage.Extent{End: r.offset, Segments: r.count}
-		switch log, dir := s.Log(p); {
-		case was.End == 0:
-		case log == nil:
-			losses = append(losses, fmt.Errorf("a log that ended at offset %d is missing or has another topic id", was.End))
-		case !log.Extent().Covers(was):
-			losses = append(losses, fmt.Errorf("%s has shrunk from %+v to %+v", p, was, log.Extent()))
-			if dir == l.dir { // otherwise the row is that of a copy being moved here
-				losses = append(losses, log.FindRemovedSegments(was, l.cleaned[p]))
-			}
-		}
+	return r
+}
+
+// backdated reports whether a file has changed since the time that it gives for its last write. A restore that overwrites the
+// file in place and preserves times leaves no other trace.
+func backdated(info fs.FileInfo) bool {
+	st, ok := info.Sys().(*syscall.Stat_t)
+	if !ok {
+		return false
 	}
-	return rows[0].offset, errors.Join(losses...)
+	changed := platform.ChangeTime(st)
+	return time.Unix(changed.Unix()).After(info.ModTime())
 }

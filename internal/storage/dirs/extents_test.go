@@ -72,7 +72,7 @@ func TestKilledBrokerIsTrustedOnlyWithAllItsRecords(t *testing.T) {
 			if err := errors.Join(n.set.Crash(), c.after(n)); err != nil {
 				t.Fatal(err)
 			}
-			if got := n.start().IntactEpoch(); got != c.want {
+			if got := n.start().Verdict().PreviousEpoch; got != c.want {
 				t.Errorf("epoch %d, want %d\n%s", got, c.want, &n.log)
 			}
 		})

@@ -24,10 +24,11 @@ type loading struct {
 	pointsLost   bool        // the recovery point checkpoint is missing or unreadable
 	pointsBehind atomic.Bool // see savePoints
 	unflushed    atomic.Bool // a log did not open, or opened with records above its recovery point
-	diverged     atomic.Bool // a log has other records below its high watermark than were committed
 	// Entries of the checkpoint files; read-only once found.
 	recovery, starts, highs checkpoint.Offsets
 	cleaned                 checkpoint.Offsets
+	startsCopy              checkpoint.Offsets // from the inventory
+	recorded                recordedExtents
 	inventory               map[string]*storage.Inventory
 	listings                map[string]storage.Listing
 	committed               map[string]committedEpochs
@@ -89,7 +90,10 @@ func (l *loading) find() error {
 		return err
 	}
 	l.readSession()
-	l.resumed = !l.clean && l.intact()
+	if !l.clean && l.intact() {
+		l.recorded = readExtents(s.o.FS, d.Path)
+		l.resumed = !errors.Is(l.recorded.err, errRestored) // files of two times may leave gaps, which only recovery looks for
+	}
 	l.recovery, l.pointsLost = l.readOffsets(checkpoint.RecoveryPointFile, "every log is recovered from its start")
 	l.starts, _ = l.readOffsets(checkpoint.LogStartFile, "logs start at their first segment")
 	l.highs, _ = l.readOffsets(checkpoint.HighWatermarkFile, "high watermarks start at the log start")
@@ -100,9 +104,6 @@ func (l *loading) find() error {
 	}
 	s.writeMu.Unlock()
 	if err := l.scan(); err != nil {
-		return err
-	}
-	if err := l.inferPoints(); err != nil {
 		return err
 	}
 	l.queue = slices.Clone(l.found)

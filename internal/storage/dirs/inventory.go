@@ -7,7 +7,6 @@ import (
 	"hash/crc32"
 	"io/fs"
 	"maps"
-	"math/bits"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -24,7 +23,8 @@ type inventory struct {
 	BrokerEpoch int64
 	Logs        map[string]*storage.Inventory // by directory name
 	// While the node runs: a copy of the log start checkpoint, in which a wrong digit deletes records on every replica.
-	LogStarts string
+	LogStarts      string
+	LogStartsStamp writeStamp `json:",omitzero"`
 	// While the node runs: the segments of each log, by partition name.
 	Listings map[string]storage.Listing
 	// Always, by partition name. Outdated entries can only lower a high watermark, as an older checkpoint would.
@@ -44,18 +44,11 @@ func (s *Set) writeInventory(d *Dir, logs []*storage.Log, brokerEpoch int64) err
 	return s.saveInventory(d, inv)
 }
 
-// copyLogStarts follows each write of the log start checkpoint; writeMu is held.
-func (s *Set) copyLogStarts(d *Dir, starts checkpoint.Offsets) error {
-	inv := d.saved
-	inv.LogStarts, inv.Listings = string(checkpoint.EncodeOffsets(starts)), s.listSegments(d)
-	return s.updateInventory(d, inv)
-}
-
 // updateInventory saves the inventory of the running node if it has changed; writeMu is held.
 func (s *Set) updateInventory(d *Dir, inv inventory) error {
 	same := func(a, b storage.Listing) bool { return a.Cleaned == b.Cleaned && slices.Equal(a.Segments, b.Segments) }
-	if inv.LogStarts == d.saved.LogStarts && maps.EqualFunc(inv.Listings, d.saved.Listings, same) &&
-		maps.EqualFunc(inv.Committed, d.saved.Committed, slices.Equal) {
+	if inv.LogStarts == d.saved.LogStarts && inv.LogStartsStamp == d.saved.LogStartsStamp &&
+		maps.EqualFunc(inv.Listings, d.saved.Listings, same) && maps.EqualFunc(inv.Committed, d.saved.Committed, slices.Equal) {
 		return nil
 	}
 	err := s.saveInventory(d, inv)
@@ -74,11 +67,18 @@ func (s *Set) saveInventory(d *Dir, inv inventory) error {
 	path := filepath.Join(d.Path, storage.InventoryFile)
 	if err = vfs.WriteFileAtomic(s.o.FS, path, fmt.Appendf(nil, "%s\n%s", checksum(body), body)); storage.Transient(err) {
 		s.log.Warn("cannot write the inventory of logs; the next start checks less", "file", path, "err", err)
-		if err = s.o.FS.Remove(path); errors.Is(err, fs.ErrNotExist) {
-			return nil
-		}
+		return s.removeInventory(d)
 	}
 	return err
+}
+
+func (s *Set) removeInventory(d *Dir) error {
+	for _, path := range []string{storage.InventoryFile, vfs.StagedName(storage.InventoryFile)} {
+		if err := s.o.FS.Remove(filepath.Join(d.Path, path)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
 }
 
 // useInventory reads the hint, before the clean shutdown marker is consumed.
@@ -95,6 +95,7 @@ func (l *loading) useInventory() error {
 		return nil
 	}
 	l.committed = inv.Committed
+	onDisk := inv
 	switch marker, err := checkpoint.ReadCleanShutdown(fsys, filepath.Join(l.dir.Path, checkpoint.CleanShutdownFile)); {
 	case err == nil && marker.BrokerEpoch >= 0 && marker.BrokerEpoch == inv.BrokerEpoch:
 		l.inventory = inv.Logs
@@ -103,32 +104,15 @@ func (l *loading) useInventory() error {
 	case errors.Is(err, fs.ErrNotExist):
 		l.listings = inv.Listings
 		if inv.LogStarts != "" {
-			l.restoreLogStarts(inv.LogStarts)
+			l.restoreLogStarts(&inv)
+			if l.startsCopy, err = checkpoint.DecodeOffsets([]byte(inv.LogStarts)); err != nil {
+				l.set.log.Warn("ignoring an unreadable copy of the log start checkpoint", "file", path, "err", err)
+			}
 		}
 	}
 	// Opening the logs finishes interrupted deletions, after which the listings would be wrong.
 	l.set.writeMu.Lock()
 	defer l.set.writeMu.Unlock()
-	l.dir.saved = inventory{LogStarts: inv.LogStarts, Listings: inv.Listings, Committed: inv.Committed}
-	return l.set.updateInventory(l.dir, inventory{LogStarts: inv.LogStarts, Committed: l.committed})
-}
-
-// restoreLogStarts puts the copy back if the checkpoint is missing, is a part of it or differs from it by one bit.
-// Any other difference is taken for a later write.
-func (l *loading) restoreLogStarts(copied string) {
-	s, path := l.set, filepath.Join(l.dir.Path, checkpoint.LogStartFile)
-	raw, err := vfs.ReadFile(s.o.FS, path)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) || len(raw) > len(copied) {
-		return // readOffsets reports the error
-	}
-	flipped := 0
-	for i, b := range raw {
-		flipped += bits.OnesCount8(b ^ copied[i])
-	}
-	if cut := len(raw) < len(copied); cut && flipped == 0 || !cut && flipped == 1 {
-		s.log.Warn("restoring a damaged checkpoint from its copy", "file", path)
-		if err := vfs.WriteFileAtomic(s.o.FS, path, []byte(copied)); err != nil {
-			s.log.Error("cannot restore a damaged checkpoint", "file", path, "err", err)
-		}
-	}
+	l.dir.saved = inventory{LogStarts: onDisk.LogStarts, LogStartsStamp: onDisk.LogStartsStamp, Listings: onDisk.Listings, Committed: onDisk.Committed}
+	return l.set.updateInventory(l.dir, inventory{LogStarts: inv.LogStarts, LogStartsStamp: inv.LogStartsStamp, Committed: l.committed})
 }

@@ -27,7 +27,9 @@ func (s *Set) listSegments(d *Dir) map[string]storage.Listing {
 func (s *Set) saveListings(d *Dir) error {
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
-	return s.updateInventory(d, inventory{LogStarts: d.saved.LogStarts, Listings: s.listSegments(d), Committed: d.saved.Committed})
+	inv := d.saved
+	inv.Listings = s.listSegments(d)
+	return s.updateInventory(d, inv)
 }
 
 // withdrawListings makes sure that the inventory names no segment of p but the remaining ones. A checkpoint has usually done
@@ -37,7 +39,9 @@ func (s *Set) withdrawListings(d *Dir, p checkpoint.TopicPartition, remaining []
 	defer s.writeMu.Unlock()
 	for _, base := range d.saved.Listings[p.String()].Segments {
 		if _, remains := slices.BinarySearch(remaining, base); !remains {
-			return s.updateInventory(d, inventory{LogStarts: d.saved.LogStarts, Committed: d.saved.Committed})
+			inv := d.saved
+			inv.Listings = nil
+			return s.updateInventory(d, inv)
 		}
 	}
 	return nil

@@ -59,7 +59,7 @@ func TestSegmentRemovedAfterACrashIsToldFromOneDeleted(t *testing.T) {
 			for start := range 2 {
 				noError(t, n.set.Crash(), n.disk.RemoveAll("/a/"+hintFile))
 				l, _ = n.start().Log(p)
-				if err := l.MissingSegments(); (err != nil) != c.missing {
+				if err := l.Audit(0).Damage; (err != nil) != c.missing {
 					t.Fatalf("start %d: missing segments: %v\n%s", start, err, &n.log)
 				}
 			}

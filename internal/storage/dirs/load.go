@@ -155,13 +155,19 @@ func (s *Set) AllLoaded() bool {
 // loaded notes that one of the logs of a partition is open, or given up, and tells the owner of the last.
 func (s *Set) loaded(p checkpoint.TopicPartition) {
 	s.mu.Lock()
-	s.loading[p]--
-	last := s.loading[p] == 0
-	if last {
-		delete(s.loading, p)
+	last := s.loading[p] == 1
+	if !last {
+		s.loading[p]--
 	}
 	s.mu.Unlock()
-	if last && s.o.Loaded != nil {
+	if !last {
+		return
+	}
+	s.settleFailures(p)
+	s.mu.Lock()
+	delete(s.loading, p)
+	s.mu.Unlock()
+	if s.o.Loaded != nil {
 		s.o.Loaded(p)
 	}
 }
@@ -173,7 +179,11 @@ func (l *loading) open(f found) error {
 	o.RecoveryPoint, o.LogStart, o.HadCleanShutdown, o.Intact = l.recovery[f.p], l.starts[f.p], l.clean, l.resumed
 	if f.kind == storage.Current {
 		o.Cleaned, o.HighWatermark, o.Listing = l.cleaned[f.p], l.highs[f.p], l.listings[f.p.String()]
+		_, listed := l.recovery[f.p]
+		o.Unlisted, o.Committed = !listed, l.committed[f.p.String()]
 	}
+	o.LogStartCopy = l.startsCopy[f.p]
+	o.Recorded = func(topic uuid.UUID) storage.Extent { return l.recorded.rows[keyOfLog(f.p, topic)] }
 	o.Progress, o.Inventory = l.recovered, l.inventory[filepath.Base(f.path)]
 	o.CheckpointLost, o.MaybeTiered = l.pointsLost, true
 	log, err := l.openLog(o)
@@ -193,14 +203,13 @@ func (l *loading) open(f found) error {
 		}
 	}
 	if err != nil {
-		s.log.Error("partition is offline: its log cannot be opened", "partition", f.p.String(), "dir", f.path, "err", err)
 		s.mu.Lock()
 		s.failures = append(s.failures, Failure{f.p, l.dir, f.path, err})
 		l.keepLocked(f.p)
 		s.mu.Unlock()
 	}
 	l.count()
-	if err == nil && log.LogStart() < o.LogStart { // after a crash the rejected entry would be believed
+	if err == nil && log.StoredLogStart() < o.LogStart { // after a crash the rejected entry would be believed
 		if err := s.write(l.dir, checkpoint.LogStartFile); !storage.Transient(err) {
 			return err
 		}
@@ -312,6 +321,7 @@ func (s *Set) logOptions(p checkpoint.TopicPartition, d *Dir, path string) stora
 	o.FS, o.Dir, o.Topic, o.Partition, o.Clock, o.Logger = s.o.FS, path, p.Topic, p.Partition, s.o.Clock, s.log
 	o.Extents = d.extents.recorder(p)
 	o.Lowered = func(point int64) error { return s.joinLowered(p, d, point) }
+	o.SaveLogStart = func(start int64) error { return s.saveLogStart(d, p, start) }
 	o.Deleting = func(remaining []int64) error { return s.withdrawListings(d, p, remaining) }
 	return o
 }

@@ -3,6 +3,8 @@ package dirs
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
+	"slices"
 
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
@@ -76,6 +78,7 @@ func (s *Set) reopen(f Failure) error {
 	o := s.logOptions(f.Partition, f.Dir, f.Path)
 	o.HadCleanShutdown, o.MaybeTiered = true, true
 	s.mu.Lock()
+	o.Unlisted = true // the entries are from before enter closed it
 	o.RecoveryPoint = f.Dir.kept[checkpoint.RecoveryPointFile][f.Partition]
 	o.LogStart = f.Dir.kept[checkpoint.LogStartFile][f.Partition]
 	o.Cleaned = f.Dir.kept[checkpoint.CleanerOffsetFile][f.Partition]
@@ -98,4 +101,33 @@ func (d *Dir) forgetKeptLocked(p checkpoint.TopicPartition) {
 	for _, offsets := range d.kept {
 		delete(offsets, p)
 	}
+}
+
+// settleFailures runs once all logs of a partition have been tried. A damaged copy of a log that has opened is kept as stray,
+// like the shorter of two readable copies. The other failures stay, and are reported.
+func (s *Set) settleFailures(p checkpoint.TopicPartition) {
+	served, _ := s.Log(p)
+	for _, f := range s.Failures() {
+		if f.Partition != p {
+			continue
+		}
+		if served != nil && errors.As(f.Err, new(*storage.CorruptError)) && !s.ofOtherTopic(f.Path, served.TopicID()) {
+			s.log.Warn("keeping a damaged second copy of a log as stray", "partition", p.String(), "dir", f.Path, "served", served.Dir(), "err", f.Err)
+			_, err := s.renameFailed(f, storage.Stray)
+			if err == nil {
+				s.mu.Lock()
+				s.failures = slices.DeleteFunc(s.failures, func(other Failure) bool { return other.Path == f.Path })
+				s.mu.Unlock()
+				continue
+			}
+			f.Err = errors.Join(f.Err, err)
+		}
+		s.log.Error("partition is offline: its log cannot be opened", "partition", p.String(), "dir", f.Path, "err", f.Err)
+	}
+}
+
+// ofOtherTopic reports whether the log in dir is known to belong to another topic than id.
+func (s *Set) ofOtherTopic(dir string, id uuid.UUID) bool {
+	m, err := checkpoint.ReadPartitionMetadata(s.o.FS, filepath.Join(dir, checkpoint.PartitionFile))
+	return err == nil && m.TopicID != id
 }

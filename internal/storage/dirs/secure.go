@@ -38,6 +38,11 @@ func (s *Set) Secure() {
 			}
 		}
 		err := s.judge(d, storage.SecureAll(s.o.FS, d.Path, unsure))
+		if err == nil {
+			if err = s.listNew(d, made[d]); err != nil && !storage.Transient(err) {
+				s.Fail(d, err)
+			}
+		}
 		full := storage.Transient(err)
 		s.mu.Lock()
 		if full {

@@ -1,45 +1,13 @@
 package dirs
 
 import (
-	"maps"
-	"path/filepath"
-	"time"
-
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
 )
 
-// A log without an entry in the recovery point checkpoint is normally newer than that file, and a gap between its segments
-// is a write lost to a power cut. But it may have been moved here by hand, with gaps that compaction left.
-
-// settledAge is how much older than the checkpoint a segment must be to show that its log is not new. It is far above the
-// time that writing a checkpoint takes, and the time for which the kernel keeps pages dirty.
-const settledAge = 5 * time.Minute
-
-// inferPoints gives each unlisted log a recovery point above its segments that predate the checkpoint.
-func (l *loading) inferPoints() error {
-	if l.clean || l.pointsLost {
-		return nil
-	}
-	info, err := l.set.o.FS.Stat(filepath.Join(l.dir.Path, checkpoint.RecoveryPointFile))
-	if err != nil {
-		return err
-	}
-	points := checkpoint.Offsets{}
-	maps.Copy(points, l.recovery) // Dir.onDisk shares the original
-	for _, f := range l.found {
-		if _, listed := points[f.p]; listed {
-			continue
-		}
-		// Zero is entered too: a checkpoint written during the load must not make a new log look old.
-		points[f.p], err = storage.SettledBelow(l.set.o.FS, f.path, info.ModTime().Add(-settledAge))
-		if err != nil && !l.dir.linked[f.path] {
-			return err // a broken link fails only its partition, in openLog
-		}
-	}
-	l.recovery = points
-	return nil
-}
+// Recovery takes a gap above a log's recovery point for a write that a power cut has lost. A log without an entry may have
+// been copied here by hand, with gaps that compaction left, so recovery keeps its segments (storage.Options.Unlisted). Logs
+// therefore get their entries early.
 
 // savePoints writes the recovery point checkpoint if a log was opened above its entry, as one that was copied here
 // during a clean stop is. A crash would otherwise have it recovered from its start.
@@ -51,4 +19,16 @@ func (l *loading) savePoints() error {
 		return err
 	}
 	return nil // the periodic checkpoint retries, and reports the shortage
+}
+
+// listNew gives new logs their entries in the recovery point checkpoint, with one write.
+func (s *Set) listNew(d *Dir, logs []fresh) error {
+	s.writeMu.Lock()
+	defer s.writeMu.Unlock()
+	for _, f := range logs {
+		if _, listed := d.onDisk[checkpoint.RecoveryPointFile][f.p]; !listed {
+			return s.writeHeld(d, checkpoint.RecoveryPointFile, func(checkpoint.Offsets) {})
+		}
+	}
+	return nil
 }

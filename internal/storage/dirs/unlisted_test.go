@@ -2,11 +2,13 @@ package dirs
 
 import (
 	"os"
+	"slices"
 	"testing"
 	"time"
 
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
+	"weir/internal/storage/audit"
 	"weir/internal/storage/checkpoint"
 )
 
@@ -35,17 +37,46 @@ func (n *node) recoversTo(end int64) {
 	}
 }
 
-func TestUnlistedLogIsCutAtAGapOnlyIfItIsNew(t *testing.T) {
-	for age, end := range map[time.Duration]int64{0: 1, time.Hour: 6} {
+func TestUnlistedLogKeepsItsSegmentsWhateverTheirAge(t *testing.T) {
+	for _, age := range []time.Duration{0, time.Hour} {
 		t.Run(age.String(), func(t *testing.T) {
 			n := newNode(t)
 			n.start()
 			n.shorten("/a"+firstSegment, n.threeSegments())
 			at := time.Unix(1_800_000_000, 0)
 			noError(t, n.disk.SetModTime(pointsFile, at), n.disk.SetModTime("/a"+firstSegment, at.Add(-age)))
-			n.recoversTo(end)
-			noError(t, n.set.WriteRecoveryPoints())
-			n.recoversTo(end)
+			for range 2 {
+				n.recoversTo(6)
+				if findings := n.mustLog().Audit(0).Findings; !findings.Has(audit.Gap) {
+					t.Fatalf("findings: %v", findings)
+				}
+			}
+			noError(t, n.mustLog().AcceptLoss(), n.set.WriteLogStarts())
+			n.recoversTo(6)
+			noError(t, n.mustLog().Audit(0).Damage)
+		})
+	}
+}
+
+func TestNewLogIsCutAtAGapAndTheRestIsSetAside(t *testing.T) {
+	for name, before := range map[string]func(*node){
+		"never flushed": func(n *node) { noError(n.t, n.disk.Remove("/a/t-0/"+checkpoint.LeaderEpochFile)) },
+		"secured":       func(*node) {},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newNode(t)
+			n.start()
+			l, _ := n.create(tp("t", 0), uuid.Zero)
+			if name == "secured" {
+				n.set.Secure()
+			}
+			n.shorten("/a"+firstSegment, n.fill(l))
+			before(n)
+			want := []string{n.read("/a/t-0/00000000000000000002.log"), n.read("/a/t-0/00000000000000000004.log")}
+			n.recoversTo(1)
+			if got := n.strayFiles("/a"); !slices.Equal(got, want) {
+				t.Errorf("set aside: %q, want %q", got, want)
+			}
 		})
 	}
 }

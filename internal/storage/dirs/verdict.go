@@ -1,5 +1,17 @@
 package dirs
 
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"math"
+	"slices"
+
+	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
+)
+
 // Verdict says how far the controller may trust this broker's logs after a start.
 type Verdict struct {
 	// PreviousEpoch goes into the registration. It is the broker epoch of the previous run if every log still holds what
@@ -9,18 +21,89 @@ type Verdict struct {
 	Clean bool
 }
 
-// Verdict judges the logs. Call it once, after Find and before any log changes. Logs that Load has not opened yet are not trusted.
+// Verdict judges the logs. Call it once, after Find and before any log changes. Logs that Load has not opened yet are not
+// trusted. Neither a clean-shutdown marker nor an unchanged session is enough: files may have been removed, cut or restored
+// while the node was down.
 func (s *Set) Verdict() Verdict {
 	s.mu.Lock()
-	cleanEpoch, loaded := s.cleanEpoch, s.loads != nil && len(s.loading) == 0
+	loads, cleanEpoch, allOpen := s.loads, s.cleanEpoch, len(s.loading) == 0 && len(s.failures) == 0
 	s.mu.Unlock()
-	switch {
-	case !loaded:
+	if len(loads) == 0 || !allOpen || len(s.OfflineDirs()) > 0 {
 		return Verdict{PreviousEpoch: -1}
-	case cleanEpoch < 0:
-		return Verdict{PreviousEpoch: s.IntactEpoch()}
-	case s.Complete():
-		return Verdict{PreviousEpoch: cleanEpoch, Clean: true}
 	}
-	return Verdict{PreviousEpoch: -1}
+	v := Verdict{PreviousEpoch: cleanEpoch, Clean: cleanEpoch >= 0}
+	if !v.Clean {
+		v.PreviousEpoch = loads[0].recorded.brokerEpoch
+	}
+	trusted := true
+	for _, l := range loads {
+		var losses []error
+		switch {
+		case v.Clean:
+			losses = l.lossesSinceShutdown()
+		case l.recorded.err != nil && !errors.Is(l.recorded.err, fs.ErrNotExist):
+			losses = []error{l.recorded.err}
+		case l.recorded.rows == nil || l.recorded.brokerEpoch != v.PreviousEpoch || len(l.dir.linked) > 0:
+			trusted = false // nothing to compare with; the session does not cover other volumes
+		default:
+			losses = l.lossesSinceKill()
+		}
+		if err := errors.Join(losses...); err != nil {
+			s.log.Warn("logs may have lost records; this broker registers as after a power cut", "dir", l.dir.Path, "err", err)
+			trusted = false
+		}
+	}
+	if !trusted {
+		return Verdict{PreviousEpoch: -1}
+	}
+	return v
+}
+
+// lossesSinceShutdown checks the logs that the checkpoints of a clean shutdown list.
+func (l *loading) lossesSinceShutdown() (losses []error) {
+	if l.pointsLost {
+		return []error{errors.New("there are no recovery points to verify the logs against")}
+	}
+	for _, f := range l.found {
+		if _, listed := l.recovery[f.p]; !listed {
+			losses = append(losses, fmt.Errorf("%s was not here at the clean shutdown", f.path))
+		}
+	}
+	for _, p := range slices.SortedFunc(maps.Keys(l.recovery), checkpoint.TopicPartition.Compare) {
+		losses = append(losses, l.loss(p, max(l.recovery[p], l.highs[p])))
+	}
+	return losses
+}
+
+// lossesSinceKill checks the logs whose extents the killed process recorded.
+func (l *loading) lossesSinceKill() (losses []error) {
+	unclaimed := maps.Clone(l.recorded.rows)
+	for _, f := range l.found {
+		if log, _ := l.set.Log(f.p); log != nil {
+			key := keyOfLog(f.p, log.TopicID())
+			losses = append(losses, l.loss(f.p, l.recorded.rows[key].End))
+			delete(unclaimed, key)
+		}
+	}
+	maps.DeleteFunc(unclaimed, func(_ rowKey, was storage.Extent) bool { return was.End == 0 })
+	if len(unclaimed) > 0 {
+		losses = append(losses, fmt.Errorf("%d logs are missing or have another topic id", len(unclaimed)))
+	}
+	return losses
+}
+
+// loss returns what is wrong with a partition that ended at offset end in this directory, or nil. Its log may be in another
+// directory, whose audit did not see this evidence.
+func (l *loading) loss(p checkpoint.TopicPartition, end int64) error {
+	now := int64(0)
+	if log, dir := l.set.Log(p); log != nil {
+		if findings := log.Audit(math.MaxInt32).Findings; dir == l.dir && len(findings) > 0 {
+			return fmt.Errorf("%s: %s", p, findings)
+		}
+		now = log.LogEnd()
+	}
+	if now < end {
+		return fmt.Errorf("%s ends at offset %d instead of %d", p, now, end)
+	}
+	return nil
 }

@@ -128,6 +128,11 @@ type Recovered struct {
 //
 // Nothing is synced: call Flush.
 func (s *Segment) Recover(visit func(Entry) error) (Recovered, error) {
+	return s.RecoverKeeping(visit, func(_, _ int64) error { return nil })
+}
+
+// RecoverKeeping is Recover, and calls keep with the range of bytes that it is about to cut. An error of keep prevents the cut.
+func (s *Segment) RecoverKeeping(visit func(Entry) error, keep func(from, to int64) error) (Recovered, error) {
 	size, err := s.startRecovery()
 	if err != nil {
 		return Recovered{}, err
@@ -170,6 +175,11 @@ func (s *Segment) Recover(visit func(Entry) error) (Recovered, error) {
 	r.Cut = size - pos
 	if r.Cut > 0 && r.Reason == nil {
 		r.Reason = &CorruptError{File: s.log.pathNow(), Pos: pos, Reason: fmt.Sprintf("the file ends within it, after %d bytes", r.Cut)}
+	}
+	if r.Cut > 0 {
+		if err := keep(pos, size); err != nil {
+			return r, err
+		}
 	}
 	return r, s.endRecovery(pos, r)
 }

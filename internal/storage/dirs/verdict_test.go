@@ -29,7 +29,7 @@ func TestLossAfterACleanShutdownIsNoticed(t *testing.T) {
 			if err := errors.Join(n.set.Close(7), damage(n.disk, []byte(old))); err != nil {
 				t.Fatal(err)
 			}
-			if got := n.start().Complete(); got != (name == "none") {
+			if got := n.start().Verdict().Clean; got != (name == "none") {
 				t.Errorf("complete: %v\n%s", got, &n.log)
 			}
 		})

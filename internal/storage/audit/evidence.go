@@ -1,0 +1,123 @@
+package audit
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Epoch is a leader epoch and the offset at which it begins.
+type Epoch struct {
+	Epoch       int32
+	StartOffset int64
+}
+
+// Extent is how much a log holds.
+type Extent struct {
+	End      int64
+	Segments int32 // without an empty last one, which recovery may drop
+}
+
+// Covers reports whether e is at least as much as other.
+func (e Extent) Covers(other Extent) bool { return e.End >= other.End && e.Segments >= other.Segments }
+
+// Listing names the closed segments that a running log had at some moment. After a crash it is the only evidence of a segment
+// that was removed together with its indexes. Weir withdraws it before it deletes any of them; Apache Kafka does not.
+type Listing struct {
+	Segments []int64 // base offsets
+	Cleaned  int64   // the cleaner's checkpoint at that moment
+}
+
+// Expected is what is known about a log's past. A zero field is no evidence.
+type Expected struct {
+	// Clean means that the log was closed cleanly, so that RecoveryPoint was its end.
+	Clean bool
+
+	// From the checkpoints.
+	LogStart, RecoveryPoint, HighWatermark, Cleaned int64
+	// Committed are the last leader epochs below HighWatermark, in ascending order.
+	Committed []Epoch
+	// Inventory are the base offsets of the segments that held records at the clean shutdown; nil if it is unknown.
+	Inventory []int64
+	// Indexed are the base offsets of index files that have no log file.
+	Indexed []int64
+	// Listing is the last one before a crash.
+	Listing Listing
+	// Recorded is the extent at the moment when the process was killed.
+	Recorded Extent
+	// Contiguous means that nothing above Cleaned is known to have been compacted, and that a power cut may have left gaps.
+	Contiguous bool
+}
+
+// Segment is one segment of a log.
+type Segment struct {
+	Base  int64
+	Empty bool
+	// End is the offset after its last batch. It is needed only if NeedsEnds says so, and never for the last segment.
+	End int64
+}
+
+// Found is what a log holds after recovery.
+type Found struct {
+	Segments []Segment // ascending; at least one
+	End      int64
+	Epochs   []Epoch
+	// EpochFile is the first entry of the leader epoch file before recovery, or nil. Deletion moves it up to the offset
+	// before the log start.
+	EpochFile *Epoch
+	// Retiring are the base offsets of files whose deletion or compaction was interrupted.
+	Retiring []int64
+}
+
+func (f *Found) first() int64 { return f.Segments[0].Base }
+
+func (f *Found) last() Segment { return f.Segments[len(f.Segments)-1] }
+
+func (f *Found) extent() Extent {
+	e := Extent{End: f.End, Segments: int32(len(f.Segments))}
+	if f.last().Empty {
+		e.Segments--
+	}
+	return e
+}
+
+// absent returns, in ascending order, those of the named segments that were flushed and closed and have gone without a trace
+// of a deletion.
+func absent(e *Expected, f *Found, named []int64) []int64 {
+	gone := slices.DeleteFunc(slices.Clone(named), func(base int64) bool {
+		_, present := slices.BinarySearchFunc(f.Segments, base, func(s Segment, base int64) int { return cmp.Compare(s.Base, base) })
+		return present || base >= min(e.RecoveryPoint, f.last().Base) || slices.Contains(f.Retiring, base)
+	})
+	slices.Sort(gone)
+	return slices.Compact(gone)
+}
+
+// lost returns the absent segments that no retention or compaction explains, not even Apache Kafka's since the listing.
+func lost(e *Expected, f *Found) []int64 {
+	compacted := int64(0)
+	if e.Cleaned != e.Listing.Cleaned {
+		compacted = e.Cleaned
+	}
+	for _, base := range f.Retiring { // an unfinished compaction came this far
+		compacted = max(compacted, base)
+	}
+	listed := slices.DeleteFunc(slices.Clone(e.Listing.Segments), func(base int64) bool {
+		if base < f.first() {
+			return !f.epochsBeginEarlier()
+		}
+		return base < compacted
+	})
+	return absent(e, f, slices.Concat(e.Inventory, e.Indexed, listed))
+}
+
+// epochsBeginEarlier reports whether the leader epoch file was not shortened to the first segment, as a deletion does.
+func (f *Found) epochsBeginEarlier() bool {
+	return f.EpochFile != nil && f.EpochFile.StartOffset < f.first()-1
+}
+
+// fewerSegments reports whether a killed log ends where it did, but has lost segments that it was not deleting.
+func fewerSegments(e *Expected, f *Found) bool {
+	return f.End == e.Recorded.End && !f.extent().Covers(e.Recorded) && len(f.Retiring) == 0
+}
+
+// extended reports whether a cleanly closed log has a segment that begins above its end of that time.
+func extended(e *Expected, f *Found) bool { return e.Clean && f.last().Base > e.RecoveryPoint }

@@ -1,0 +1,85 @@
+package dirs
+
+import (
+	"errors"
+	"io/fs"
+	"math/bits"
+	"path/filepath"
+
+	"weir/internal/base/vfs"
+	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
+)
+
+// saveLogStart makes the checkpoint of d say that p starts at start. A write takes the requested starts of all logs in d, so the
+// callers that waited behind it usually find their work done.
+func (s *Set) saveLogStart(d *Dir, p checkpoint.TopicPartition, start int64) error {
+	s.writeMu.Lock()
+	defer s.writeMu.Unlock()
+	s.mu.Lock()
+	gone := s.closed || d.failed != nil
+	s.mu.Unlock()
+	switch {
+	case gone:
+		return storage.ErrClosed
+	case d.onDisk[checkpoint.LogStartFile][p] == start:
+		return nil
+	}
+	write := func() error { return s.writeHeld(d, checkpoint.LogStartFile, func(checkpoint.Offsets) {}) }
+	err := write()
+	if !storage.Transient(err) || vfs.OutOfDescriptors(err) {
+		return err
+	}
+	// The inventory is only a hint, and larger than the checkpoint.
+	if removeErr := s.removeInventory(d); removeErr != nil {
+		return errors.Join(err, removeErr)
+	}
+	d.saved = inventory{Committed: d.saved.Committed}
+	return write()
+}
+
+// writeStamp tells whether another program has written the log start checkpoint since Weir copied it.
+type writeStamp struct {
+	// Modification times in nanoseconds. Nothing rewrites meta.properties, so it shows whether times were preserved.
+	Checkpoint, Meta int64
+}
+
+// readWriteStamp returns zero if a time is unknown, which only means that the copy is preferred.
+func (s *Set) readWriteStamp(d *Dir) writeStamp {
+	file, err := s.o.FS.Stat(filepath.Join(d.Path, checkpoint.LogStartFile))
+	meta, metaErr := s.o.FS.Stat(filepath.Join(d.Path, checkpoint.MetaFile))
+	if err != nil || metaErr != nil {
+		return writeStamp{}
+	}
+	return writeStamp{Checkpoint: file.ModTime().UnixNano(), Meta: meta.ModTime().UnixNano()}
+}
+
+// copyLogStarts follows each write of the log start checkpoint; writeMu is held.
+func (s *Set) copyLogStarts(d *Dir, starts checkpoint.Offsets) error {
+	inv := d.saved
+	inv.LogStarts, inv.LogStartsStamp, inv.Listings = string(checkpoint.EncodeOffsets(starts)), s.readWriteStamp(d), s.listSegments(d)
+	return s.updateInventory(d, inv)
+}
+
+// restoreLogStarts puts the inventory's copy back if the checkpoint is missing, is a part of it, or differs from it by one bit
+// without having been written since. Any other difference is taken for a later write.
+func (l *loading) restoreLogStarts(inv *inventory) {
+	s, path, copied := l.set, filepath.Join(l.dir.Path, checkpoint.LogStartFile), inv.LogStarts
+	raw, err := vfs.ReadFile(s.o.FS, path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) || len(raw) > len(copied) {
+		return // readOffsets reports the error
+	}
+	flipped := 0
+	for i, b := range raw {
+		flipped += bits.OnesCount8(b ^ copied[i])
+	}
+	was, now := inv.LogStartsStamp, s.readWriteStamp(l.dir)
+	rewritten := was != writeStamp{} && now.Meta == was.Meta && now.Checkpoint > was.Checkpoint
+	if cut := len(raw) < len(copied); cut && flipped == 0 || !cut && flipped == 1 && !rewritten {
+		s.log.Warn("restoring a damaged checkpoint from its copy", "file", path)
+		if err := vfs.WriteFileAtomic(s.o.FS, path, []byte(copied)); err != nil {
+			s.log.Error("cannot restore a damaged checkpoint", "file", path, "err", err)
+		}
+		inv.LogStartsStamp = s.readWriteStamp(l.dir)
+	}
+}

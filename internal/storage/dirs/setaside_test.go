@@ -1,0 +1,174 @@
+package dirs
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/errfs"
+	"weir/internal/protocol/uuid"
+	"weir/internal/storage"
+	"weir/internal/storage/audit"
+	"weir/internal/storage/checkpoint"
+)
+
+// mustLog returns the log of t-0.
+func (n *node) mustLog() *storage.Log {
+	n.t.Helper()
+	l, _ := n.set.Log(tp("t", 0))
+	if l == nil {
+		n.t.Fatalf("offline: %v", n.set.Failures())
+	}
+	return l
+}
+
+// strayFiles returns the content of the segment files in the stray folders of dir.
+func (n *node) strayFiles(dir string) (contents []string) {
+	for _, folder := range n.ls(dir) {
+		if !strings.HasSuffix(folder, "-stray") {
+			continue
+		}
+		for _, file := range n.ls(filepath.Join(dir, folder)) {
+			if strings.HasSuffix(file, ".log") {
+				contents = append(contents, n.read(filepath.Join(dir, folder, file)))
+			}
+		}
+	}
+	return contents
+}
+
+// backUp returns the files below dir by path.
+func (n *node) backUp(dir string) map[string]string {
+	files := map[string]string{}
+	entries, err := n.disk.ReadDir(dir)
+	noError(n.t, err)
+	for _, e := range entries {
+		path := filepath.Join(dir, e.Name())
+		if !e.IsDir() {
+			files[path] = n.read(path)
+			continue
+		}
+		for name, content := range n.backUp(path) {
+			files[name] = content
+		}
+	}
+	return files
+}
+
+func TestRecoveryKeepsIntactBatchesBehindADamagedOne(t *testing.T) {
+	for name, c := range map[string]struct {
+		batch, at int // the damaged byte
+		keptFrom  int // the first batch that is set aside
+	}{
+		"value":              {1, 67, 2},
+		"length":             {1, 9, 2},
+		"base offset":        {1, 0, 1},
+		"value of last one":  {3, 67, 4},
+		"value of first one": {0, 67, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newNode(t)
+			n.start()
+			l, _ := n.create(tp("t", 0), uuid.Zero)
+			for range 4 {
+				n.append(l, "x")
+			}
+			raw := []byte(n.read("/a" + firstSegment))
+			one := len(raw) / 4
+			raw[c.batch*one+c.at] ^= 0x10
+			n.write("/a"+firstSegment, string(raw))
+			n.recoversTo(int64(c.batch))
+			if got, want := strings.Join(n.strayFiles("/a"), ""), string(raw[c.keptFrom*one:]); got != want {
+				t.Errorf("set aside: %q, want %q", got, want)
+			}
+		})
+	}
+}
+
+func TestSegmentsAreSetAsideOnAFullDisk(t *testing.T) {
+	n := newNode(t)
+	n.start()
+	l, _ := n.create(tp("t", 0), uuid.Zero)
+	n.set.Secure()
+	n.shorten("/a"+firstSegment, n.fill(l))
+	n.fs.Set(errfs.Rule{Op: errfs.Mkdir, Err: syscall.ENOSPC})
+	n.recoversTo(1)
+	n.recoversTo(1)
+	kept := slices.DeleteFunc(n.ls("/a/t-0"), func(name string) bool { return !strings.HasSuffix(name, ".stray") })
+	if len(kept) != 2 {
+		t.Errorf("files: %v", n.ls("/a/t-0"))
+	}
+}
+
+func TestDamagedSecondCopyBecomesStray(t *testing.T) {
+	for _, dirs := range [][2]string{{"/a", "/b"}, {"/b", "/a"}} {
+		n, good, bad := newNode(t), dirs[0], dirs[1]
+		n.start()
+		l, _ := n.create(tp("t", 0), n.set.ByPath(good).ID)
+		n.append(l, "one")
+		n.append(l, "two")
+		noError(t, l.Flush(-1), n.set.Crash(), n.disk.MkdirAll(bad+"/t-0", 0o755))
+		for path, content := range n.backUp(good + "/t-0") {
+			n.write(bad+strings.TrimPrefix(path, good), content)
+		}
+		n.shorten(bad+firstSegment, l.Size()-10)
+		noError(t, checkpoint.WriteOffsets(n.disk, bad+"/"+checkpoint.RecoveryPointFile, checkpoint.Offsets{tp("t", 0): 2}))
+		s := n.start()
+		if n.mustLog().LogEnd() != 2 || len(s.Failures()) > 0 || len(n.strayFiles(bad)) != 1 || strings.Contains(n.log.String(), "is offline") {
+			t.Fatalf("failures %v, folders %v\n%s", s.Failures(), n.ls(bad), &n.log)
+		}
+		_, _, err := s.Create(tp("t", 0), l.TopicID(), s.ByPath(bad).ID, true)
+		noError(t, err)
+	}
+}
+
+func TestBackupCopiedOverLaterSegmentsIsReported(t *testing.T) {
+	for _, withInventory := range []bool{true, false} {
+		n := newNode(t)
+		n.start()
+		l, _ := n.create(tp("t", 0), uuid.Zero)
+		n.append(l, "in the backup")
+		noError(t, n.set.Close(1))
+		backup := n.backUp("/a")
+		n.start()
+		n.append(n.mustLog(), "overwritten")
+		n.fill(n.mustLog())
+		noError(t, n.set.Close(1))
+		for path, content := range backup {
+			n.write(path, content)
+		}
+		if !withInventory {
+			noError(t, n.disk.Remove("/a/"+storage.InventoryFile))
+		}
+		if v, report := n.start().Verdict(), n.mustLog().Audit(0); v.PreviousEpoch != -1 || !report.Findings.Has(audit.Surplus) {
+			t.Fatalf("verdict %+v, findings %v", v, report.Findings)
+		}
+		noError(t, n.set.Close(2))
+		if n.start(); n.mustLog().Audit(0).Damage == nil {
+			t.Error("a restart has made the log whole")
+		}
+	}
+}
+
+// Only a real file has a change time.
+func TestExtentsRestoredInPlaceAreNotTrusted(t *testing.T) {
+	dir, fsys := t.TempDir(), vfs.OS()
+	noError(t, checkpoint.WriteMetaProperties(fsys, filepath.Join(dir, checkpoint.MetaFile), checkpoint.MetaProperties{Version: 1, ClusterID: cluster, NodeID: 1}))
+	var x extents
+	noError(t, x.open(fsys, nil, dir, 7), x.close())
+	if got := readExtents(fsys, dir); got.err != nil || got.brokerEpoch != 7 {
+		t.Fatalf("untouched: %+v", got)
+	}
+	path := filepath.Join(dir, extentsFile)
+	info, err := os.Stat(path)
+	noError(t, err)
+	noError(t, os.Chtimes(path, time.Time{}, info.ModTime().Add(-time.Second)))
+	if got := readExtents(fsys, dir); got.rows != nil {
+		t.Errorf("restored: %+v", got)
+	}
+}
