@@ -7,6 +7,7 @@
 //	leaders.go   evens out preferred leaders
 //	batch.go     splits a plan into batches
 //	journal.go   the record of a run, stored in the cluster
+//	stalled.go   the record of moves that made no progress
 //	edit.go      changes to the journal and to throttles
 package balance
 
@@ -68,6 +69,7 @@ func (p Partition) Revertible() bool { return p.Leader >= 0 && len(without(p.ISR
 type Cluster struct {
 	Brokers    []Broker
 	Partitions []Partition
+	Stalls     []Stall
 }
 
 // Measure fills in sizes, free space and cordons from the brokers' responses. An open broker without one is closed.

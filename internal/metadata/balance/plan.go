@@ -56,6 +56,7 @@ const (
 	Reassigning   Obstacle = "a reassignment is in progress"
 	Unregistered  Obstacle = "another replica is on an unregistered broker"
 	TooFewBrokers Obstacle = "too few live, uncordoned brokers remain for the replication factor"
+	Stalled       Obstacle = "its last move copied nothing"
 	NoSpace       Obstacle = "the remaining brokers lack disk space"
 )
 
@@ -161,8 +162,12 @@ func newPlanner(c *Cluster, goal Goal, tolerance float64) *planner {
 		total += p.Bytes
 	}
 	smallBytes := max(total/int64(max(len(c.Partitions), 1))/100, 1024)
+	stalled := make(map[Stall]bool, len(c.Stalls))
+	for _, s := range c.Stalls {
+		stalled[s] = true
+	}
 	for i := range c.Partitions {
-		p := &part{Partition: &c.Partitions[i], index: i, healthy: true}
+		p := &part{Partition: &c.Partitions[i], index: i, healthy: !stalled[Stall{c.Partitions[i].ID, EveningOut}]}
 		for _, id := range p.Target() {
 			if n := byID[id]; n == nil {
 				p.obstacle = Unregistered
@@ -175,6 +180,8 @@ func newPlanner(c *Cluster, goal Goal, tolerance float64) *planner {
 			p.obstacle = NoLeader
 		} else if p.Reassigning() {
 			p.obstacle = Reassigning
+		} else if stalled[Stall{p.ID, Replacement}] {
+			p.obstacle = Stalled
 		}
 		p.small, p.healthy = p.Bytes < smallBytes, p.healthy && p.obstacle == ""
 		pl.parts = append(pl.parts, p)

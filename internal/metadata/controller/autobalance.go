@@ -17,6 +17,7 @@ type BalancerOptions struct {
 	SettleMs   int64 // how long brokers must have been unchanged before planning, or down before a move is given up
 	DeadMs     int64 // how long a broker stays fenced before its replicas are replaced; negative: forever
 	Rate       int64 // bytes per second
+	StallMs    int64 // how long a move may copy nothing before it is cancelled; 0: forever
 }
 
 // BalancerStatus is for metrics.
@@ -39,6 +40,8 @@ type balancer struct {
 	running bool // the journal is this controller's
 	status  BalancerStatus
 	warned  string
+
+	progress progress
 }
 
 type sighting struct {
@@ -108,7 +111,9 @@ func (c *Core) autoBalance(nowMs int64, d *image.Delta, res *Result) {
 	if b == nil {
 		return
 	}
-	busy := b.finishMoves()
+	b.watchCopies()
+	running := b.finishMoves()
+	b.endRests()
 	if len(b.holders(brokerDead)) == 0 {
 		b.drain, b.status.Stuck = false, 0
 	}
@@ -116,14 +121,18 @@ func (c *Core) autoBalance(nowMs int64, d *image.Delta, res *Result) {
 	for _, batch := range b.batches {
 		b.status.Remaining += len(batch)
 	}
+	busy, next := running[balance.EveningOut], b.nextReplacements()
+	idle, mayPlan := !busy && len(b.batches) == 0, b.o.Enabled && nowMs >= b.retryMs
 	switch {
-	case busy || b.survey != nil:
-	case len(b.batches) > 0:
+	case running[balance.Replacement] || b.survey != nil:
+	case !busy && len(b.batches) > 0 && next <= 0:
 		b.startBatch()
-	case b.o.Enabled && nowMs >= b.retryMs && (b.drain && b.anyLeaving() || b.mayEvenOut()):
-		b.survey = b.newSurvey()
+	case next >= 0:
+		b.startReplacements(next)
+	case mayPlan && (b.drain && b.anyLeaving() || idle && b.mayEvenOut()):
+		b.survey = b.newSurvey(idle)
 		res.Survey = b.survey
-	case !b.o.Enabled || !b.drain:
+	case idle && (!b.o.Enabled || !b.drain):
 		b.endRun()
 	}
 }
@@ -224,9 +233,10 @@ func (b *balanceStep) mayEvenOut() bool {
 	return b.uneven && b.nowMs >= b.quietMs && !slices.ContainsFunc(b.holders(brokerDown), restarting)
 }
 
-// finishMoves releases moves that have ended and reverts those whose destination is lost. It reports whether any move
-// was active; one without a leader is not, so that it cannot hold up the repair of other partitions.
-func (b *balanceStep) finishMoves() (busy bool) {
+// finishMoves releases moves that have ended and reverts those that are stalled or whose destination is lost. It returns the
+// purposes of the active moves; one without a leader is not active, so that it cannot hold up the repair of other partitions.
+func (b *balanceStep) finishMoves() map[balance.Purpose]bool {
+	purposes := map[balance.Purpose]bool{}
 	var ended []balance.Entry
 	for _, e := range b.journal.Moves {
 		img := b.d.Image()
@@ -249,20 +259,29 @@ func (b *balanceStep) finishMoves() (busy bool) {
 			b.note(fmt.Sprintf("automatic balancing cancels the move of %s to %v: a destination is offline", e.ID, e.To))
 			b.commit(e.ID, moveCancelled{}, b.core.checkCancel(img, t, e.Partition, p))
 			b.uneven = true
+		case b.stalled(e.ID, p):
+			b.cancelStalled(e)
+		default:
+			e.Move = b.redirect(e, p)
 		}
-		busy = true
+		purposes[b.purpose(e.Move)] = true
 	}
 	b.edit(balance.Release(ended, b.topicConfigs))
-	return busy
+	return purposes
 }
 
 func (b *balanceStep) startBatch() {
+	moves := b.batches[0]
+	b.batches = b.batches[1:]
+	b.startMoves(moves)
+}
+
+func (b *balanceStep) startMoves(moves []balance.Move) {
 	img := b.d.Image()
-	moves := slices.DeleteFunc(b.batches[0], func(m balance.Move) bool {
+	moves = slices.DeleteFunc(moves, func(m balance.Move) bool {
 		_, _, state := findPartition(img, m.ID)
 		return !m.CanStart(state)
 	})
-	b.batches = b.batches[1:]
 	b.edit(b.journal.Throttle(b.defaults(), b.o.Rate))
 	b.edit(balance.Begin(moves, b.topicConfigs))
 	for _, m := range moves {
@@ -272,7 +291,7 @@ func (b *balanceStep) startBatch() {
 }
 
 func (b *balanceStep) endRun() {
-	if b.running && len(b.journal.Moves) == 0 {
+	if b.running && len(b.journal.Moves) == 0 && len(b.batches) == 0 {
 		b.edit(b.journal.Close(b.defaults()))
 		b.running = false
 		b.note("automatic balancing has ended and removed its throttles")

@@ -20,6 +20,7 @@ const (
 type balancerEnv struct {
 	*recoveryEnv
 	pending *Survey
+	copied  func() int64
 }
 
 func newBalancerEnv(t *testing.T) *balancerEnv {
@@ -56,6 +57,9 @@ func (e *balancerEnv) run(ms int64) {
 		}
 		res := e.core.Tick(e.step())
 		e.apply(res)
+		for _, m := range res.Measurements {
+			e.measure(m)
+		}
 		e.pending, e.warned = res.Survey, e.warned+strings.Join(res.Warnings, "\n")
 	}
 }

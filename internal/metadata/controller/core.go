@@ -145,8 +145,10 @@ type Result struct {
 	Notes    []string
 	Warnings []string
 	Survey   *Survey
-	Probes   []Probe
-	Compared []image.PartitionID // elections among Records that compared every replica, and so discard nothing
+
+	Measurements []Measurement
+	Probes       []Probe
+	Compared     []image.PartitionID // elections among Records that compared every replica, and so discard nothing
 }
 
 // Error is a refusal: Kafka's error code and the text for the client, "" for none.

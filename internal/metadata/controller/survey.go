@@ -29,10 +29,11 @@ type Schedule struct {
 	degraded bool // a live replica is out of sync, so the plan had to leave its partition out
 }
 
-func (b *balanceStep) newSurvey() *Survey {
+// newSurvey plans for replacements alone unless the balancer is idle.
+func (b *balanceStep) newSurvey(idle bool) *Survey {
 	s := &Survey{image: b.d.Image(), goal: balance.Even, rate: b.o.Rate}
 	// Restoring lost replicas comes first, unless that is known to be stuck.
-	if !b.mayEvenOut() || b.anyLeaving() && b.status.Stuck == 0 {
+	if !idle || !b.mayEvenOut() || b.anyLeaving() && b.status.Stuck == 0 {
 		s.goal = balance.Drain
 	}
 	for _, id := range slices.Sorted(maps.Keys(b.brokers)) {
@@ -60,7 +61,7 @@ func (b *balanceStep) newSurvey() *Survey {
 
 // Plan may be called once, from any goroutine.
 func (s *Survey) Plan(dirs map[int32]*kmsg.DescribeLogDirsResponse) (out Schedule) {
-	c := balance.Cluster{Brokers: s.roles}
+	c := balance.Cluster{Brokers: s.roles, Stalls: balance.ReadStalls(s.image.Configs(image.ResourceBroker, ""))}
 	for t := range s.image.Topics() {
 		for i, p := range t.Partitions() {
 			c.Partitions = append(c.Partitions, partitionState(balance.ID{Topic: t.Name, Partition: i}, p))
@@ -103,6 +104,7 @@ func (c *Core) Planned(s Step, survey *Survey, out Schedule, failure error) (res
 		b.note(fmt.Sprintf("automatic balancing moves %d partitions and copies %d bytes; dead brokers to replace: %v",
 			len(plan.Moves), plan.Copied(), dead))
 		b.edit(b.journal.Claim(balance.Controller, dead))
+		b.uneven = b.uneven || len(b.batches) > 0 // they give way
 		b.batches, b.running = out.batches, true
 	}
 	if len(plan.Stuck) > 0 {

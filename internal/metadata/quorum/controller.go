@@ -171,7 +171,7 @@ func (n *Node) write(f step) statemachine.Write[*image.Image, records.Versioned]
 		for _, p := range r.Probes {
 			n.probe(p, logend.NewQuery(p.Partitions))
 		}
-		n.driveBalancer(r.Survey)
+		n.driveBalancer(r)
 		n.tellUnclean(r, v.State)
 		n.planTick(v.Now)
 		recs, atomic := n.together(r, size, v.State)

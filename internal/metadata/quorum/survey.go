@@ -46,11 +46,34 @@ func (n *Node) submitPlan(survey *controller.Survey, out controller.Schedule, fa
 }
 
 // driveBalancer follows each step of the controller.
-func (n *Node) driveBalancer(s *controller.Survey) {
+func (n *Node) driveBalancer(r controller.Result) {
 	n.balancer.Store(new(n.o.Core.BalancerStatus()))
-	if s != nil {
-		n.survey(s, map[int32]*kmsg.DescribeLogDirsResponse{})
+	if r.Survey != nil {
+		n.survey(r.Survey, map[int32]*kmsg.DescribeLogDirsResponse{})
 	}
+	if n.o.AskBroker != nil { // otherwise the survey says so
+		for _, m := range r.Measurements {
+			n.measure(m)
+		}
+	}
+}
+
+// measure reads the sizes of replicas that are being copied. The balancer asks again if that fails.
+func (n *Node) measure(m controller.Measurement) {
+	report := func(_ any, err error) {
+		if err != nil {
+			n.o.Logger.Debug("cannot read the progress of moves", "broker", m.Broker.ID, "err", err)
+		}
+	}
+	n.o.AskBroker(m.Broker, m.Request, func(res kmsg.Response, err error) {
+		if err != nil {
+			report(nil, err)
+			return
+		}
+		n.machine.Submit("Measured", n.write(func(s controller.Step) controller.Result {
+			return n.o.Core.Measured(s, m, res.(*kmsg.DescribeLogDirsResponse))
+		}), report)
+	})
 }
 
 // BalancerStatus returns the progress of automatic balancing; zero unless this is the active controller.
