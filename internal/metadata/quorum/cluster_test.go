@@ -36,8 +36,9 @@ import (
 // pipes, and refusals where nobody listens.
 type netw struct {
 	*peertest.Net
-	t      *testing.T
-	voters int32
+	t          *testing.T
+	voters     int32
+	firstVoter int32
 }
 
 // member is one node of a cluster, with a server as package api has it.
@@ -158,7 +159,7 @@ func (m *member) raft(ctx context.Context, req kmsg.Request) kmsg.Response {
 
 func addrOf(id int32) string { return "10.0.0." + strconv.Itoa(int(id)) + ":9093" }
 
-// start makes member id of a cluster whose voters are 1 to w.voters; others observe.
+// start makes member id of a cluster with w.voters voters from w.firstVoter on; others observe.
 func (w *netw) start(id int32, clusterID string, fs *memfs.FS) *member {
 	w.t.Helper()
 	static, _, err := config.Load("test", []byte("process.roles=broker,controller\nnode.id=1\ncontroller.listener.names=C\n"), nil)
@@ -168,8 +169,8 @@ func (w *netw) start(id int32, clusterID string, fs *memfs.FS) *member {
 	quiet := slog.New(slog.DiscardHandler)
 	var voters []kraft.Voter
 	for v := range w.voters {
-		host, _, _ := net.SplitHostPort(addrOf(v + 1))
-		voters = append(voters, kraft.Voter{Replica: kraft.Replica{ID: v + 1}, Endpoints: []kraft.Endpoint{{Name: "CONTROLLER", Host: host, Port: 9093}}})
+		host, _, _ := net.SplitHostPort(addrOf(v + w.firstVoter))
+		voters = append(voters, kraft.Voter{Replica: kraft.Replica{ID: v + w.firstVoter}, Endpoints: []kraft.Endpoint{{Name: "CONTROLLER", Host: host, Port: 9093}}})
 	}
 	m := &member{id: id, addr: addrOf(id), fs: fs, done: make(chan error, 1)}
 	book := NewBook("CONTROLLER", voters)
@@ -187,7 +188,7 @@ func (w *netw) start(id int32, clusterID string, fs *memfs.FS) *member {
 	m.tr.Bind(m.log)
 	o := Options{NodeID: id, Log: m.log, Book: book, Transport: m.tr, Dial: w.Dial, RequestTimeout: 2 * time.Second,
 		Rand: rng.New(uint64(id) + 100), Clock: clock.System{}, Logger: quiet, SnapshotBytes: 1 << 30}
-	if id <= w.voters {
+	if id < w.firstVoter+w.voters {
 		level := records.NewFeatureLevelRecord()
 		level.Name, level.FeatureLevel = "metadata.version", image.MetadataLatest
 		o.Core = controller.New(controller.Options{
@@ -222,7 +223,7 @@ func (w *netw) stop(m *member) {
 }
 
 func newNet(t *testing.T) *netw {
-	return &netw{peertest.New(t, peertest.Nobody()), t, 3}
+	return &netw{peertest.New(t, peertest.Nobody()), t, 3, 1}
 }
 
 // leader waits until one of the members is the active controller.

@@ -33,7 +33,7 @@ func (n *Node) local(ctx context.Context, req kmsg.Request, direct bool) (kmsg.R
 	switch q := req.(type) {
 	case *kmsg.DescribeQuorumRequest:
 		quorum, leads := n.Quorum()
-		return rpc.DescribeQuorum(q, quorum, leads), nil
+		return n.reportTwins(rpc.DescribeQuorum(q, quorum, leads)), nil
 	case *kmsg.UpdateFeaturesRequest:
 		if refusal, err := n.upgradeKRaft(ctx, q); refusal != nil || err != nil {
 			return refusal, err

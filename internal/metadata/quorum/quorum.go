@@ -104,6 +104,8 @@ type Node struct {
 
 	balancer atomic.Pointer[controller.BalancerStatus]
 
+	twins atomic.Pointer[string] // describes a second cluster with this one's id; nil when none is known
+
 	snapshot struct { // bytes and at belong to the applying goroutine
 		bytes int64
 		at    time.Time
@@ -194,6 +196,12 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	if n.o.Join != nil {
 		g.Go(func() error { return n.keepPlace(ctx, *n.o.Join) })
+	}
+	if n.o.Join != nil && n.o.Transport != nil {
+		g.Go(func() error {
+			n.watchTwins(ctx, n.o.Join.Every)
+			return nil
+		})
 	}
 	if n.o.Transport != nil {
 		g.Go(func() error {

@@ -75,6 +75,7 @@ type Quorum struct {
 	Leader        int32
 	HighWatermark int64
 	Voters        []Voter
+	Twins         string // what the leader says about a second cluster with this id; "" when it knows none
 }
 
 // Voter is a controller with a vote.

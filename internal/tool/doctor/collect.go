@@ -229,7 +229,7 @@ func (r *reader) quorum(ctx context.Context) error {
 	default:
 		return err
 	}
-	r.Quorum = Quorum{Leader: p.LeaderID, HighWatermark: p.HighWatermark}
+	r.Quorum = Quorum{Leader: p.LeaderID, HighWatermark: p.HighWatermark, Twins: twinsIn(resp)}
 	for _, v := range p.CurrentVoters {
 		voter := Voter{ID: v.ReplicaID, End: v.LogEndOffset, Seen: stamp(v.LastFetchTimestamp), CaughtUp: stamp(v.LastCaughtUpTimestamp)}
 		if id := uuid.UUID(v.ReplicaDirectoryID); !id.IsZero() {

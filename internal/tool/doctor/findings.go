@@ -68,6 +68,9 @@ func incomplete(c *Cluster) []Finding {
 }
 
 func diagnose(c *Cluster) []Finding {
+	if c.Quorum.Twins != "" { // the other cluster's brokers look dead from here, and the usual advice would destroy their data
+		return twinClusters(c)
+	}
 	if c.Quorum.Lost { // the state of partitions is out of date, and no command could change it; a disk may be the cause
 		return slices.Concat(noQuorum(c), stalledDisks(c), fullDisks(c), failedDirs(c))
 	}
