@@ -65,7 +65,8 @@ func formatEmpty(fsys vfs.FS, static *config.Static, node *config.Node, clusterI
 	}
 	if node.Controller && len(node.QuorumVoters) > 1 {
 		logger.Warn("this voter has no metadata and is formatted, which is right for a new cluster or for one replaced volume. " +
-			"If the cluster exists, check that the volume is mounted: a majority of empty voters starts an empty cluster (docs/operate/recovery.md)")
+			"If the cluster exists, check that the volume is mounted: " +
+			"a majority of empty voters starts an empty cluster if no voter with metadata can be reached (docs/operate/recovery.md)")
 	}
 	return formatNode(fsys, node, cmp.Or(clusterID, config.ImageClusterID), choice, logger)
 }

@@ -211,10 +211,17 @@ func ControllerEndpoints(n *config.Node) []kraft.Endpoint {
 	return out
 }
 
+const (
+	// reserveBytes of disk space are kept for the metadata log.
+	reserveBytes = 1 << 20
+	// formationTimeouts is how many election timeouts a new cluster waits for an absent voter, which may have metadata.
+	formationTimeouts = 15
+)
+
 func timeouts(s *config.Static) kraft.Timeouts {
 	return kraft.Timeouts{
 		ElectionMs: s.Long("controller.quorum.election.timeout.ms"), FetchMs: s.Long("controller.quorum.fetch.timeout.ms"),
-		RetryMs: s.Long("controller.quorum.retry.backoff.ms"),
+		RetryMs: s.Long("controller.quorum.retry.backoff.ms"), FormationMs: formationTimeouts * s.Long("controller.quorum.election.timeout.ms"),
 		// An idle leader must respond several times within the fetch timeout.
 		MaxWaitMs: min(500, max(1, s.Long("controller.quorum.fetch.timeout.ms")/4)),
 		MaxFetch:  s.Int("controller.quorum.fetch.max.bytes"), BackoffMaxMs: s.Long("controller.quorum.election.backoff.max.ms"),

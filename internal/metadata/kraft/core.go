@@ -15,6 +15,7 @@ type Timeouts struct {
 	MaxWaitMs    int64 // how long a fetch may wait at the leader; Kafka uses 500
 	MaxFetch     int32 // fetch.max.bytes
 	BackoffMaxMs int64 // election.backoff.max.ms
+	FormationMs  int64 // how long a majority with empty logs waits for the other voters; see formation
 }
 
 // Options is what a Core starts from.
@@ -61,6 +62,8 @@ type Core struct {
 	lead   *leading // while leader
 	ending []int32  // resigned: voters still to be told, the best successor first
 	quick  bool     // the leader's process is gone: hurry (C3(d))
+
+	formation formation
 
 	silence    Silence // the standing verdict on the last leader
 	slowRounds int     // see noteSlowRound

@@ -93,10 +93,10 @@ func (c *Core) count() {
 	}
 	switch {
 	case yes >= c.set.majority():
-		if c.role == Prospective {
-			c.enterCandidate(c.state.Epoch + 1)
-		} else {
+		if c.role == Candidate {
 			c.enterLeader()
+		} else if c.mayStand() {
+			c.enterCandidate(c.state.Epoch + 1)
 		}
 	case no > len(c.ballots)-c.set.majority():
 		c.lose()
@@ -173,6 +173,9 @@ func (c *Core) voteRequest(ref uint64, q VoteRequest) {
 		c.reply(ref, VoteResponse{Head: c.head(InvalidVoterKey)})
 		return
 	}
+	if q.Last.Offset > 0 {
+		c.noteRecords(q.Candidate.ID, true)
+	}
 	ok := c.grants(q)
 	if ok && q.PreVote {
 		c.yieldTo(q)
@@ -216,11 +219,14 @@ func (c *Core) grants(q VoteRequest) bool {
 	if v := c.state.Voted; v.ID != None {
 		return v.is(q.Candidate)
 	}
-	return c.state.Leader == None && upToDate
+	return c.state.Leader == None && upToDate && (q.Last.Offset > 0 || !c.defersToRecords())
 }
 
 func (c *Core) voteResponse(s sent, id uint64, body ResponseBody) {
 	r, answered := body.(VoteResponse)
+	if answered && s.preVote && r.Code == OK {
+		c.noteRecords(s.to, !r.Granted)
+	}
 	if answered && c.learn(r.Head) {
 		return
 	}

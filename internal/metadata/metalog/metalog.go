@@ -141,6 +141,10 @@ type Log struct {
 	retryInstall bool
 	stats        Stats
 	timed        timedAppend
+	formation    formationReport
+	pending      pendingRepair
+	reserveAt    time.Time      // when the reserve is refilled next; zero while it is complete
+	reclaimed    kraft.Position // the last snapshot below which the log was to make room
 
 	// What readers see without mu.
 	leader  atomic.Pointer[kraft.LeaderAndEpoch]

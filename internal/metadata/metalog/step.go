@@ -161,6 +161,7 @@ func (l *Log) do(r kraft.Ready) error {
 			l.fresh = nil
 		}
 	}
+	l.reportFormation()
 	l.store.SetHighWatermark(max(r.HighWatermark, 0))
 	if unwritten != nil {
 		l.noSpace(unwritten)
