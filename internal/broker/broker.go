@@ -140,9 +140,6 @@ func (b *Broker) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := b.useReserve(); err != nil {
-		return err
-	}
 	if err := b.openQuorum(); err != nil {
 		return err
 	}
@@ -183,7 +180,7 @@ func (b *Broker) start(ctx context.Context) error {
 		b.unserved()
 		b.fragile()
 	}
-	b.keepReserve()
+	b.metalog.KeepReserve(reserveBytes) // before clients can take the space
 	if b.o.Node.Broker {
 		b.clients.Start()
 	}

@@ -249,7 +249,7 @@ func (h *snapshotHead) read(b batch.Batch, at int64, header, footer *bool) error
 
 // batches reads a file of batches piece by piece and checks each CRC. The batch
 // yielded is valid until the next.
-func batches(f vfs.File) iter.Seq2[batch.Batch, error] {
+func batches(f io.ReaderAt) iter.Seq2[batch.Batch, error] {
 	return func(yield func(batch.Batch, error) bool) {
 		var buf []byte
 		var at int64 // of the end of buf

@@ -106,42 +106,17 @@ func (l *Log) checkDurable(h committedHint) error {
 	if !h.Durable {
 		return nil
 	}
-	entries, err := l.o.FS.ReadDir(l.dir)
+	bases, err := l.segmentBases()
 	if err != nil {
 		return err
 	}
-	for _, e := range entries {
-		if base, ok := segment.ParseLogName(e.Name()); ok {
-			path := filepath.Join(l.dir, e.Name())
-			if err := l.checkSegment(path, base, h); err != nil {
-				return fmt.Errorf("%s: %w. Restore the file or, if the other voters are healthy, move %s away to copy it from them", path, err, l.dir)
-			}
+	for _, base := range bases {
+		// Recovery cuts the log at an unreadable batch, and another voter has the rest.
+		_, err := l.walkSegment(base, 0, kraft.Position{Offset: base}, h.End.Offset)
+		if err != nil && (h.Alone || isIOError(err) || errors.As(err, new(*sequenceError))) {
+			return fmt.Errorf("%s: %w. Restore the file or, if the other voters are healthy, move %s away to copy it from them",
+				l.segmentPath(base), err, l.dir)
 		}
-	}
-	return nil
-}
-
-func (l *Log) checkSegment(path string, base int64, h committedHint) error {
-	f, err := l.o.FS.Open(path, os.O_RDONLY, 0)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	at := kraft.Position{Offset: base}
-	for b, err := range batches(f) {
-		switch {
-		case at.Offset >= h.End.Offset, err != nil && !h.Alone: // recovery cuts the log here, and the leader has the rest
-			return nil
-		case err != nil:
-			return err
-		}
-		// The CRC covers neither offset nor epoch. An epoch begins with a control batch.
-		epoch := b.LeaderEpoch()
-		if b.BaseOffset() != at.Offset || epoch < at.Epoch || epoch > at.Epoch && at.Offset > base && !b.IsControl() {
-			return fmt.Errorf("a batch with offset %d and epoch %d cannot follow offset %d of epoch %d",
-				b.BaseOffset(), epoch, at.Offset-1, at.Epoch)
-		}
-		at = endOf(b)
 	}
 	return nil
 }

@@ -11,10 +11,12 @@
 //
 //	<dir>/bootstrap.checkpoint                     records for the very first start
 //	<dir>/.weir-committed                          a hint: the last batch seen committed
+//	<dir>/.weir-reserve                            disk space for this log on a full disk
 //	<dir>/__cluster_metadata-0/
 //	    partition.metadata                         topic id 00…01
 //	    quorum-state                               epoch, leader, vote; fsynced before use
 //	    00000000000000000000.log .index .timeindex segments, as of any Kafka log
+//	    00000000000000000000.log.damaged           damaged below a snapshot; kept for the operator
 //	    leader-epoch-checkpoint
 //	    00000000000000000000-0000000000.checkpoint the first voters (kraft.version 1)
 //	    OFFSET-EPOCH.checkpoint                    snapshots: 20 and 10 digits

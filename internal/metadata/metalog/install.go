@@ -125,7 +125,8 @@ func (l *Log) finishInstall() (bool, error) {
 		l.mu.Lock()
 		defer l.release()
 		l.install = nil
-		return false, errors.Join(err, l.o.FS.Remove(l.partPath(in.id)))
+		l.readFailed(err, func() { l.stopWith(l.step(kraft.Installing{Failed: true})) })
+		return true, errors.Join(l.err, l.o.FS.Remove(l.partPath(in.id)))
 	}
 	if err := l.o.FS.Rename(l.partPath(in.id), l.path(in.id)); err != nil {
 		return false, err

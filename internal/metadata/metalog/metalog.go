@@ -113,15 +113,16 @@ type Listener interface {
 // goroutine, Poll, Run and Close except: see there.
 type Log struct {
 	o         Options
-	dir       string // of the partition
-	store     *storage.Log
-	listeners []Listener // fixed from the first Poll on
+	dir       string       // of the partition
+	store     *storage.Log // replaced by a trim: use it under mu, or in the goroutine that polls
+	reserve   *reserve     // o.FS, by its own type
+	listeners []Listener   // fixed from the first Poll on
 	wake      chan struct{}
 
 	// mu orders everything that changes the log or the core. Under it there are
-	// page-cache writes, and the fsync of quorum-state: until that is durable no
+	// page-cache writes, a rare trim, and the fsync of quorum-state: until that is durable no
 	// other step may be taken, so there is nothing that it could hold up. Never
-	// under it: a flush of the log, a listener, a reply. store's locks come after.
+	// under it: a commit's flush, a listener, a reply. store's locks come after.
 	mu        sync.Mutex
 	core      *kraft.Core
 	err       error // fatal; every later call fails with it
@@ -150,6 +151,7 @@ type Log struct {
 	leader  atomic.Pointer[kraft.LeaderAndEpoch]
 	hw, end atomic.Int64
 	members atomic.Pointer[members]
+	opened  atomic.Pointer[storage.Log] // store
 	// firstCommit is the first high watermark that was learned from the latest leader, with its epoch.
 	firstCommit atomic.Pointer[kraft.Position]
 
@@ -196,7 +198,7 @@ func (l *Log) HighWatermark() int64 { return l.hw.Load() }
 func (l *Log) LogEnd() int64 { return l.end.Load() }
 
 // Size is the bytes of the log's segments.
-func (l *Log) Size() int64 { return l.store.Size() }
+func (l *Log) Size() int64 { return l.opened.Load().Size() }
 
 // Quorum describes the quorum as its leader sees it; ok is false elsewhere.
 func (l *Log) Quorum() (q kraft.Quorum, ok bool) {

@@ -101,8 +101,12 @@ func (r *inspection) loadSegment(path string, last bool) error {
 		return err
 	}
 	defer f.Close()
-	var size int
-	for b, err := range batches(f) {
+	start, err := skipCovered(f, r.s.Snapshot.Offset)
+	if err != nil {
+		return err
+	}
+	size := int(start)
+	for b, err := range batches(fileFrom(f, start)) {
 		if err != nil {
 			return r.judgeTail(path, size, last, err)
 		}

@@ -25,7 +25,12 @@ func Open(o Options) (*Log, error) {
 	if o.Limits.CleanIntervalMs == 0 {
 		o.Limits.CleanIntervalMs = 60_000
 	}
-	l := &Log{o: o, dir: filepath.Join(o.Dir, PartitionDir), wake: make(chan struct{}, 1),
+	reserve, err := openReserve(o.FS, o.Dir)
+	if err != nil {
+		return nil, err
+	}
+	o.FS = reserve
+	l := &Log{o: o, reserve: reserve, dir: filepath.Join(o.Dir, PartitionDir), wake: make(chan struct{}, 1),
 		requests: map[uint64]func(kraft.ResponseBody, []vfs.Region){}, cleanAt: o.Clock.Now()}
 	if err := o.FS.MkdirAll(l.dir, 0o755); err != nil {
 		return nil, err
@@ -33,12 +38,14 @@ func Open(o Options) (*Log, error) {
 	if err := o.FS.SyncDir(o.Dir); err != nil {
 		return nil, err
 	}
-	var err error
 	if l.snapshots, err = l.listSnapshots(); err != nil {
 		return nil, err
 	}
 	hint, err := l.readHint()
 	if err != nil {
+		return nil, err
+	}
+	if err := l.repairClosed(hint); err != nil {
 		return nil, err
 	}
 	if err := l.checkDurable(hint); err != nil {
@@ -53,9 +60,9 @@ func Open(o Options) (*Log, error) {
 	return l, nil
 }
 
-func (l *Log) openStore() (err error) {
+func (l *Log) openStore() error {
 	lim := l.o.Limits
-	l.store, err = storage.Open(storage.Options{
+	store, err := storage.Open(storage.Options{
 		FS: l.o.FS, Dir: l.dir, Topic: "__cluster_metadata", TopicID: uuid.MetadataTopic,
 		// As Kafka does, all of it is recovered each time: there is no checkpoint of
 		// the metadata partition, and all of it is read at start anyway.
@@ -71,6 +78,8 @@ func (l *Log) openStore() (err error) {
 	if err != nil {
 		return err
 	}
+	l.store = store
+	l.opened.Store(store)
 	if err := l.fitStore(); err != nil {
 		return errors.Join(err, l.store.Close())
 	}

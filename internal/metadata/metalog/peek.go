@@ -59,8 +59,12 @@ func peekFile(fsys vfs.FS, path string, from int64, visit func(records.Versioned
 		return err
 	}
 	defer f.Close()
+	start, err := skipCovered(f, from)
+	if err != nil {
+		return err
+	}
 	var buf batch.Buffers
-	for b, err := range batches(f) {
+	for b, err := range batches(fileFrom(f, start)) {
 		var recs []records.Versioned
 		if err == nil && !b.IsControl() && b.LastOffset() >= from {
 			recs, err = parse(b, &buf)

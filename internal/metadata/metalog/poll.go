@@ -16,7 +16,9 @@ import (
 // Poll does everything that is due and returns when to call it again at the
 // latest. One goroutine calls it; Run does.
 func (l *Log) Poll() (next time.Time, err error) {
-	work := []func() (bool, error){l.resume, l.tick, l.endQuiet, l.retryFetch, l.flush, l.finishInstall, l.deliver, l.tellLeader, l.clean}
+	work := []func() (bool, error){
+		l.resume, l.tick, l.endQuiet, l.retryFetch, l.flush, l.finishInstall, l.deliver, l.repair, l.tellLeader, l.clean, l.tendReserve,
+	}
 	for busy := true; busy; {
 		busy = false
 		for _, do := range work {
@@ -38,8 +40,10 @@ func (l *Log) Poll() (next time.Time, err error) {
 		return time.Time{}, l.err
 	}
 	next = l.cleanAt
-	if at := l.history.quietUntil; !at.IsZero() && at.Before(next) {
-		next = at
+	for _, at := range []time.Time{l.history.quietUntil, l.reserveAt} {
+		if !at.IsZero() && at.Before(next) {
+			next = at
+		}
 	}
 	switch ms := l.core.Deadline(); {
 	case l.stall != nil:
@@ -150,7 +154,10 @@ func (l *Log) deliver() (busy bool, err error) {
 			l.waitForSpace(err)
 			return false, nil
 		} else if err != nil {
-			return busy, err
+			l.mu.Lock()
+			defer l.release()
+			l.readFailed(err, nil)
+			return false, l.err
 		}
 	}
 	if busy {
@@ -310,12 +317,14 @@ func (l *Log) WriteSnapshot(last int64, epoch int32, timestampMs int64, recs ite
 		return fmt.Errorf("metadata log: snapshot at %s, only offsets below %d are committed", id, hw)
 	}
 	began := l.o.Clock.Now()
-	if err := writeFile(l.o.FS, l.path(id), Content{ID: id, TimestampMs: timestampMs, Version: version, Voters: &set, Records: recs},
-		l.timestampMs(), l.o.Limits.MaxBatchBytes); err != nil {
-		return err
-	}
+	err := writeFile(l.o.FS, l.path(id), Content{ID: id, TimestampMs: timestampMs, Version: version, Voters: &set, Records: recs},
+		l.timestampMs(), l.o.Limits.MaxBatchBytes)
 	l.mu.Lock()
 	defer l.unlock()
+	defer l.refillReserve() // its size follows the snapshot's, and a failed write has freed what it took
+	if err != nil {
+		return err
+	}
 	l.addSnapshot(id)
 	l.o.Logger.Info("snapshot written", "dir", l.dir, "snapshot", fileName(id), "took", l.o.Clock.Now().Sub(began))
 	return l.step(kraft.Snapshotted{ID: id})

@@ -212,7 +212,9 @@ func (l *Log) reply(rep kraft.Reply) error {
 		return nil
 	}
 	if err != nil {
-		return err
+		l.answer(rep.Ref, nil, nil)
+		l.readFailed(err, nil)
+		return l.err
 	}
 	l.answer(rep.Ref, f, res.Regions)
 	return nil

@@ -153,6 +153,9 @@ func (n *Node) write(f step) statemachine.Write[*image.Image, records.Versioned]
 			NowMs: clock.Millis(v.Now), WallMs: v.Now.UnixMilli(), Rand: n.o.Rand, Image: v.State, NextOffset: v.NextOffset, Quorum: q,
 			ClockLagMs: v.Now.UnixMilli() - n.o.ClockGuard.Bounds().DeletionMs(v.Now),
 		})
+		if n.o.Log.DiskFull() && !slices.ContainsFunc(r.Records, changesState) {
+			r.Records = nil // the reserve is for records that free space
+		}
 		size, err := encodedSize(r.Records)
 		if err == nil && r.Response != nil {
 			err = checkReplay(v.State, r.Records)
@@ -177,6 +180,11 @@ func (n *Node) write(f step) statemachine.Write[*image.Image, records.Versioned]
 		recs, atomic := n.together(r, size, v.State)
 		return statemachine.Result[records.Versioned]{Records: recs, Response: r.Response, Atomic: atomic}, nil
 	}
+}
+
+func changesState(v records.Versioned) bool {
+	_, idle := v.Record.(*records.NoOpRecord)
+	return !idle
 }
 
 // tellUnclean counts and logs the elections among records that may lose what was

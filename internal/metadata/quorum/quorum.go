@@ -373,7 +373,7 @@ func (n *Node) maybeSnapshot(img *image.Image) {
 	if n.snapshot.at.IsZero() {
 		n.snapshot.at = now
 	}
-	due := n.snapshot.bytes >= n.o.SnapshotBytes ||
+	due := n.snapshot.bytes >= n.o.SnapshotBytes || n.o.Log.WantsSnapshot(n.snapshot.bytes) ||
 		(n.o.SnapshotInterval > 0 && n.snapshot.bytes > 0 && now.Sub(n.snapshot.at) >= n.o.SnapshotInterval)
 	if !due {
 		return

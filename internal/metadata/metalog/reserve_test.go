@@ -1,0 +1,81 @@
+package metalog
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"weir/internal/base/vfs/memfs"
+)
+
+const testReserve = 32 << 10
+
+// fill takes all free space, as producers would.
+func fill(t *testing.T, disk *memfs.FS) {
+	t.Helper()
+	disk.SetCapacity(1 << 30)
+	free, total, err := disk.Free("meta")
+	if err != nil {
+		t.Fatal(err)
+	}
+	disk.SetCapacity(total - free)
+}
+
+func reserved(t *testing.T, disk *memfs.FS) int64 {
+	t.Helper()
+	info, err := disk.Stat("meta/" + ReserveName)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return info.Size()
+}
+
+func TestReserveServesTheLogEachTimeTheDiskFills(t *testing.T) {
+	disk := newDisk(t)
+	n := open(t, disk, nil)
+	n.poll()
+	n.KeepReserve(testReserve)
+	for round := range 3 {
+		fill(t, disk)
+		n.append(1, fmt.Sprint("delete", round))
+		if n.poll(); len(n.names) != round+1 || !n.DiskFull() {
+			t.Fatalf("round %d: committed %v, full: %t", round, n.names, n.DiskFull())
+		}
+		if free, _, _ := disk.Free("meta"); free >= reserveBlock || reserved(t, disk) < testReserve-reserveBlock {
+			t.Errorf("round %d: %d bytes are free for producers, %d reserved", round, free, reserved(t, disk))
+		}
+		disk.SetCapacity(1 << 30)
+		n.clock.Advance(spaceInterval)
+		if n.poll(); n.DiskFull() || reserved(t, disk) != testReserve {
+			t.Errorf("round %d: %d bytes are reserved afterwards", round, reserved(t, disk))
+		}
+	}
+}
+
+func TestFullVotersElectAndKeepUpIndefinitely(t *testing.T) {
+	q := newQuorum(t, 3)
+	q.write("a", 1)
+	snapshotAt := map[int32]int{}
+	for _, m := range q.nodes {
+		m.KeepReserve(testReserve)
+		fill(t, m.disk)
+	}
+	q.reelect(2)
+	for range 60 { // twice the reserve
+		q.write("idle", 12)
+		for id, m := range q.nodes {
+			if m.WantsSnapshot(int64(len(m.batches)-snapshotAt[id]) * 100) {
+				b := m.batches[len(m.batches)-1]
+				if err := m.WriteSnapshot(b.Last, b.Epoch, b.TimestampMs, slices.Values(topics("a"))); err != nil {
+					t.Fatal(err)
+				}
+				snapshotAt[id] = len(m.batches)
+			}
+		}
+	}
+	for id, m := range q.nodes {
+		if m.HighWatermark() != q.leader().LogEnd() || reserved(t, m.disk) < testReserve/2 {
+			t.Errorf("node %d is at %d of %d, with %d bytes reserved", id, m.HighWatermark(), q.leader().LogEnd(), reserved(t, m.disk))
+		}
+	}
+}
