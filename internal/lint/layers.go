@@ -107,7 +107,7 @@ func thirdParty() map[string]struct{ allowed, why string } {
 		"github.com/spf13/cobra":              {"cmd internal/tool", "flags belong to commands"},
 		"github.com/prometheus/client_golang": {"internal/metrics internal/broker", "packages count in plain atomics in a Stats struct; metrics reads them"},
 		"github.com/golang/snappy":            {"internal/protocol/batch", "codecs are reached through package batch"},
-		"github.com/klauspost/compress":       {"internal/protocol/batch", "codecs are reached through package batch"},
+		"github.com/klauspost/compress":       {"internal/protocol/batch internal/metrics", "the codecs of records are reached through package batch"},
 		"github.com/pierrec/lz4":              {"internal/protocol/batch", "codecs are reached through package batch"},
 		"github.com/cockroachdb/datadriven":   {"tests", "it is a test library"},
 		"github.com/google/go-cmp":            {"tests", "it is a test library"},

@@ -134,18 +134,18 @@ func sumCommits(commits []Commit) (sums []commitSum) {
 
 // RegisterOffsets exports what read returns at each scrape. Unlike other sources it may wait for other nodes, briefly.
 func (r *Registry) RegisterOffsets(read func(context.Context) Offsets) {
-	r.streams = append(r.streams, func(ctx context.Context, w *textWriter) {
+	r.streams = append(r.streams, func(ctx context.Context, w *seriesWriter) {
 		o := read(ctx)
-		writeColumns(w, o.Brokers, func(l []byte, b *Broker) []byte {
+		writeColumns(w, o.Brokers, func(l labelSet, b *Broker) labelSet {
 			return appendLabel(appendLabel(l, "address", b.Address), "id", strconv.Itoa(int(b.ID)))
 		}, brokerColumns)
-		writeColumns(w, o.Topics, func(l []byte, t *TopicSize) []byte { return appendLabel(l, "topic", t.Topic) }, topicSizeColumns)
-		writeColumns(w, o.Partitions, func(l []byte, p *Partition) []byte { return appendPartition(l, p.Topic, p.Partition) }, partitionColumns)
-		writeColumns(w, o.Groups, func(l []byte, g *GroupSize) []byte { return appendLabel(l, "consumergroup", g.Group) }, groupSizeColumns)
-		writeColumns(w, o.Commits, func(l []byte, c *Commit) []byte {
+		writeColumns(w, o.Topics, func(l labelSet, t *TopicSize) labelSet { return appendLabel(l, "topic", t.Topic) }, topicSizeColumns)
+		writeColumns(w, o.Partitions, func(l labelSet, p *Partition) labelSet { return appendPartition(l, p.Topic, p.Partition) }, partitionColumns)
+		writeColumns(w, o.Groups, func(l labelSet, g *GroupSize) labelSet { return appendLabel(l, "consumergroup", g.Group) }, groupSizeColumns)
+		writeColumns(w, o.Commits, func(l labelSet, c *Commit) labelSet {
 			return appendPartition(appendLabel(l, "consumergroup", c.Group), c.Topic, c.Partition)
 		}, commitColumns)
-		writeColumns(w, sumCommits(o.Commits), func(l []byte, s *commitSum) []byte {
+		writeColumns(w, sumCommits(o.Commits), func(l labelSet, s *commitSum) labelSet {
 			return appendLabel(appendLabel(l, "consumergroup", s.group), "topic", s.topic)
 		}, commitSumColumns)
 		writeValues(w, "weir_metrics_omitted", "What weir.metrics.offsets.limit cut from this scrape.", "kind",
@@ -161,7 +161,7 @@ type labeled struct {
 }
 
 // writeValues writes one metric that has one label.
-func writeValues(w *textWriter, name, help, label string, values ...labeled) {
-	writeColumns(w, values, func(l []byte, v *labeled) []byte { return appendLabel(l, label, v.label) },
+func writeValues(w *seriesWriter, name, help, label string, values ...labeled) {
+	writeColumns(w, values, func(l labelSet, v *labeled) labelSet { return appendLabel(l, label, v.label) },
 		[]column[labeled]{{name, help, func(v *labeled) int64 { return v.value }}})
 }

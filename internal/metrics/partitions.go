@@ -46,12 +46,12 @@ func onLeader(value func(*Log) int64) func(*Log) int64 {
 }
 
 func streamLogs(logs iter.Seq[Log]) stream {
-	return func(_ context.Context, w *textWriter) {
+	return func(_ context.Context, w *seriesWriter) {
 		var rows []Log
 		for l := range logs {
 			rows = append(rows, l)
 		}
-		writeColumns(w, rows, func(line []byte, l *Log) []byte { return appendPartition(line, l.Topic, l.Partition) }, logColumns)
+		writeColumns(w, rows, func(line labelSet, l *Log) labelSet { return appendPartition(line, l.Topic, l.Partition) }, logColumns)
 	}
 }
 
@@ -80,7 +80,7 @@ var topicColumns = []column[namedTopic]{
 // streamTopics writes each topic and, under the empty name, their sum: JMX has an object without a topic for it, and to
 // Prometheus an empty label is none.
 func streamTopics(topics iter.Seq2[string, Topic]) stream {
-	return func(_ context.Context, w *textWriter) {
+	return func(_ context.Context, w *seriesWriter) {
 		var rows []namedTopic
 		var sum Topic
 		for name, t := range topics {
@@ -96,7 +96,7 @@ func streamTopics(topics iter.Seq2[string, Topic]) stream {
 			sum.ProduceConversions += t.ProduceConversions
 			sum.FetchConversions += t.FetchConversions
 		}
-		label := func(line []byte, t *namedTopic) []byte { return appendLabel(line, "topic", t.name) }
+		label := func(line labelSet, t *namedTopic) labelSet { return appendLabel(line, "topic", t.name) }
 		writeColumns(w, append(rows, namedTopic{"", sum}), label, topicColumns)
 	}
 }

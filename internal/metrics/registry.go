@@ -6,26 +6,20 @@
 //
 //	registry.go  what can be registered
 //	kafka.go     the names, and what the broker must be able to tell for each
+//	scrape.go    chooses a scrape's format and compression
 //	stream.go    writes the many series of partitions.go and offsets.go without holding them
 //	window.go    recent values from totals, for latency.go, raft.go and process.go
 //	http.go      the listener: /metrics /livez /readyz /insyncz /debug/pprof/
 package metrics
 
 import (
-	"bufio"
-	"compress/gzip"
 	"context"
-	"errors"
-	"io"
 	"iter"
 	"net/http"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
-	"github.com/prometheus/common/expfmt"
 )
 
 // Registry holds what one node shows. Nodes in one process (in tests) have one each.
@@ -37,7 +31,7 @@ type Registry struct {
 }
 
 // stream writes metrics that do not pass through the Prometheus registry.
-type stream func(context.Context, *textWriter)
+type stream func(context.Context, *seriesWriter)
 
 // New returns a registry with the Go runtime's and the process's own metrics.
 func New() *Registry {
@@ -46,7 +40,7 @@ func New() *Registry {
 	return r
 }
 
-// Handler serves the registry in Prometheus' text format.
+// Handler serves the registry in the format and content encoding that the scraper asks for.
 func (r *Registry) Handler() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		from := r
@@ -55,54 +49,6 @@ func (r *Registry) Handler() http.Handler {
 		}
 		from.scrape(w, req)
 	})
-}
-
-func (r *Registry) scrape(w http.ResponseWriter, req *http.Request) {
-	families, err := r.reg.Gather()
-	if err != nil {
-		http.Error(w, err.Error(), http.StatusInternalServerError)
-		return
-	}
-	write := func(to io.Writer) error {
-		text := textWriter{out: bufio.NewWriterSize(to, 32<<10)}
-		for _, f := range families {
-			if _, err := expfmt.MetricFamilyToText(text.out, f); err != nil {
-				return err
-			}
-		}
-		for _, s := range r.streams {
-			s(req.Context(), &text)
-		}
-		return text.out.Flush()
-	}
-	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
-	if acceptsGzip(req.Header.Get("Accept-Encoding")) {
-		w.Header().Set("Content-Encoding", "gzip")
-		err = compress(w, write)
-	} else {
-		err = write(w)
-	}
-	if err != nil {
-		panic(http.ErrAbortHandler) // a partial scrape must not look complete
-	}
-}
-
-func acceptsGzip(header string) bool {
-	for coding := range strings.SplitSeq(strings.ReplaceAll(header, " ", ""), ",") {
-		if name, weight, weighted := strings.Cut(coding, ";q="); name == "gzip" {
-			q, err := strconv.ParseFloat(weight, 64)
-			return !weighted || err == nil && q > 0
-		}
-	}
-	return false
-}
-
-func compress(to io.Writer, write func(io.Writer) error) error {
-	z, err := gzip.NewWriterLevel(to, gzip.BestSpeed)
-	if err != nil {
-		return err
-	}
-	return errors.Join(write(z), z.Close())
 }
 
 // Gauge registers a number that goes up and down. Registering a name twice is a bug and panics.

@@ -68,8 +68,8 @@ func (r *Registry) RegisterShareDelivery(f func() ShareDelivery) {
 		e.counter(shareStateFailures, s.FailedWrites, "write")
 		e.counter(shareExhausted, s.Exhausted)
 	})
-	r.streams = append(r.streams, func(_ context.Context, w *textWriter) {
-		writeColumns(w, f().Partitions, func(l []byte, p *SharePartition) []byte {
+	r.streams = append(r.streams, func(_ context.Context, w *seriesWriter) {
+		writeColumns(w, f().Partitions, func(l labelSet, p *SharePartition) labelSet {
 			return appendPartition(appendLabel(l, "group", p.Group), p.Topic, p.Partition)
 		}, sharePartitionColumns)
 	})

@@ -5,10 +5,12 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/prometheus/common/expfmt"
+
 	"weir/internal/base/escape"
 )
 
-// Series of topics and partitions are written as text directly. Prometheus' registry would hold about a kilobyte for each
+// Series of topics and partitions are encoded directly. Prometheus' registry would hold about a kilobyte for each
 // until the scrape ends.
 
 // column is a metric with at most one series for each row of type T.
@@ -21,46 +23,80 @@ type column[T any] struct {
 // Unknown stands for a value that cannot be determined now. Its series is left out.
 const Unknown int64 = -1 << 63
 
-// textWriter writes Prometheus' text format. Its bufio.Writer keeps the first error for Flush.
-type textWriter struct {
-	out  *bufio.Writer
-	line []byte
+// seriesWriter writes one scrape. After an error it writes nothing more.
+type seriesWriter struct {
+	out    *bufio.Writer
+	format expfmt.Format
+	err    error
+	series []byte
+	family []byte // only for protobuf, which puts a family's length before it
+}
+
+// labelSet is a series whose labels are being encoded.
+type labelSet struct {
+	encoded  []byte
+	protobuf bool
 }
 
 var labelEscaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 
-// appendLabel appends name="value" and a comma. escape.Name leaves neither a newline nor invalid UTF-8.
-func appendLabel(line []byte, name, value string) []byte {
-	line = append(append(line, name...), `="`...)
-	return append(append(line, labelEscaper.Replace(escape.Name(value))...), `",`...)
+// appendLabel adds a label; in text, as name="value" and a comma. escape.Name leaves neither a newline nor invalid UTF-8.
+func appendLabel(l labelSet, name, value string) labelSet {
+	value = escape.Name(value)
+	if !l.protobuf {
+		value = labelEscaper.Replace(value)
+	}
+	return appendEscaped(l, name, value)
 }
 
-func appendPartition(line []byte, topic string, partition int32) []byte {
-	line = strconv.AppendInt(append(line, `partition="`...), int64(partition), 10)
-	return appendLabel(append(line, `",`...), "topic", topic)
+func appendEscaped[V string | []byte](l labelSet, name string, value V) labelSet {
+	if l.protobuf {
+		l.encoded = appendProtoLabel(l.encoded, name, value)
+	} else {
+		l.encoded = append(append(append(append(l.encoded, name...), `="`...), value...), `",`...)
+	}
+	return l
 }
+
+func appendPartition(l labelSet, topic string, partition int32) labelSet {
+	var digits [11]byte
+	return appendLabel(appendEscaped(l, "partition", strconv.AppendInt(digits[:0], int64(partition), 10)), "topic", topic)
+}
+
+func (c column[T]) isCounter() bool { return strings.HasSuffix(c.name, "_total") }
 
 // writeColumns writes each column of rows; labels appends at least one label of a row.
-func writeColumns[T any](w *textWriter, rows []T, labels func([]byte, *T) []byte, columns []column[T]) {
+func writeColumns[T any](w *seriesWriter, rows []T, labels func(labelSet, *T) labelSet, columns []column[T]) {
+	write := writeProtoColumn[T]
+	if w.format == textFormat {
+		write = writeTextColumn[T]
+	}
 	for _, c := range columns {
-		kind := "gauge"
-		if strings.HasSuffix(c.name, "_total") {
-			kind = "counter"
-		}
-		header := "# HELP " + c.name + " " + c.help + "\n# TYPE " + c.name + " " + kind + "\n"
-		for i := range rows {
-			v := c.value(&rows[i])
-			if v == Unknown {
-				continue
-			}
-			line := labels(append(append(append(w.line[:0], header...), c.name...), '{'), &rows[i])
-			line = append(line[:len(line)-1], "} "...)
-			w.line, header = append(strconv.AppendInt(line, v, 10), '\n'), ""
-			if _, err := w.out.Write(w.line); err != nil {
-				return
-			}
+		if w.err == nil {
+			w.err = write(w, rows, labels, c)
 		}
 	}
+}
+
+func writeTextColumn[T any](w *seriesWriter, rows []T, labels func(labelSet, *T) labelSet, c column[T]) error {
+	kind := "gauge"
+	if c.isCounter() {
+		kind = "counter"
+	}
+	header := "# HELP " + c.name + " " + c.help + "\n# TYPE " + c.name + " " + kind + "\n"
+	for i := range rows {
+		v := c.value(&rows[i])
+		if v == Unknown {
+			continue
+		}
+		line := labels(labelSet{encoded: append(append(append(w.series[:0], header...), c.name...), '{')}, &rows[i]).encoded
+		line = append(line[:len(line)-1], "} "...)
+		w.series, header = append(strconv.AppendInt(line, v, 10), '\n'), ""
+		if _, err := w.out.Write(w.series); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func oneIf(b bool) int64 {

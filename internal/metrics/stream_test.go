@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/prometheus/common/expfmt"
 )
 
 func manyPartitions(n int) *Registry {
@@ -25,8 +27,8 @@ func manyPartitions(n int) *Registry {
 	return r
 }
 
-func writeStreams(r *Registry) {
-	w := textWriter{out: bufio.NewWriter(io.Discard)}
+func writeStreams(r *Registry, format expfmt.Format) {
+	w := seriesWriter{out: bufio.NewWriter(io.Discard), format: format}
 	for _, write := range r.streams {
 		write(context.Background(), &w)
 	}
@@ -34,8 +36,10 @@ func writeStreams(r *Registry) {
 
 func TestSeriesOfPartitionsAllocateNothingEach(t *testing.T) {
 	r := manyPartitions(10_000)
-	if n := testing.AllocsPerRun(1, func() { writeStreams(r) }); n > 500 {
-		t.Errorf("%v allocations for 10,000 partitions", n)
+	for _, format := range []expfmt.Format{textFormat, expfmt.NewFormat(expfmt.TypeProtoDelim)} {
+		if n := testing.AllocsPerRun(1, func() { writeStreams(r, format) }); n > 500 {
+			t.Errorf("%s: %v allocations for 10,000 partitions", format, n)
+		}
 	}
 }
 
@@ -43,7 +47,7 @@ func BenchmarkTenThousandPartitions(b *testing.B) {
 	r := manyPartitions(10_000)
 	b.ReportAllocs()
 	for b.Loop() {
-		writeStreams(r)
+		writeStreams(r, textFormat)
 	}
 }
 
@@ -54,18 +58,4 @@ func TestDirectoryThatIsNotUTF8(t *testing.T) {
 	if text := scrapeText(r); strings.Count(text, `="\"/caf\\xe9\""`) != 4 {
 		t.Errorf("got:\n%s", text)
 	}
-}
-
-func FuzzAcceptsGzip(f *testing.F) {
-	for header, want := range map[string]bool{"": false, "gzip": true, "br, gzip; q=0.5": true, "gzip;q=0": false, "identity": false} {
-		if acceptsGzip(header) != want {
-			f.Errorf("%q: want %v", header, want)
-		}
-		f.Add(header)
-	}
-	f.Fuzz(func(t *testing.T, header string) {
-		if acceptsGzip(header) && !strings.Contains(strings.ReplaceAll(header, " ", ""), "gzip") {
-			t.Errorf("%q does not ask for gzip", header)
-		}
-	})
 }
