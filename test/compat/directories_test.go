@@ -2,6 +2,7 @@ package compat
 
 import (
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -95,7 +96,7 @@ func (c *cluster) folders(t *testing.T) (folders []string) {
 // is unclean exactly if it did not.
 func (c *cluster) expectRegistration(t *testing.T, trusted bool) {
 	t.Helper()
-	_, metrics := get(t, c.controller.Prop("weir.metrics.listener"), "/metrics")
+	_, metrics := request(t, http.MethodGet, c.controller.Prop("weir.metrics.listener")+"/metrics", nil)
 	m := uncleanElections.FindStringSubmatch(metrics)
 	if m == nil {
 		t.Fatalf("no %s in:\n%s", uncleanElections, metrics)

@@ -1,10 +1,12 @@
-// Package compat checks the promises of docs/operate/upgrading.md against the released commit: its data directories open whole, its
-// interfaces remain, and its clusters can be upgraded under load.
+// Package compat checks the promises of docs/operate/upgrading.md against every released commit: its data directories open whole,
+// its interfaces remain, and its clusters can be upgraded under load. release_test.go lists the releases.
 //
 //	go test ./test/compat                                   the fixtures in testdata; needs only Go
 //	WEIR_FULL=1 go test ./test/compat -run RollingUpgrade   three nodes, upgraded one at a time
-//	go test ./test/compat -generate                         rewrite testdata with the released binary, then test
+//	go test ./test/compat -generate=COMMIT                  rewrite a release's testdata with its binary, then test
 //
-// The last two build the release from git history, unless WEIR_RELEASE_BIN names its binary. Everything in testdata is the
+// The last two build a release from git history, unless WEIR_RELEASE_BIN_COMMIT names its binary. Everything in testdata is a
 // release's output: regenerate it to cover more, never to make a failing test pass.
+//
+// The ZooKeeper-era fixtures hold their addresses, so they need the loopback ports 21810 to 21813 and 21820 to 21823.
 package compat

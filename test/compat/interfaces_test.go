@@ -2,8 +2,6 @@ package compat
 
 import (
 	"bytes"
-	"io"
-	"net/http"
 	"os"
 	"os/exec"
 	"regexp"
@@ -19,11 +17,25 @@ import (
 
 // Each file lists what the release offered. The current binary may offer more, never less.
 func TestReleasedInterfacesRemain(t *testing.T) {
+	t.Parallel() // after any fixtures are generated
+	for _, r := range releases {
+		if r.generating() {
+			t.Run("generate", func(t *testing.T) {
+				binary := r.binary(t)
+				r.record(t, r.interfacesOf(t, binary))
+				r.record(t, commandLineOf(t, binary))
+			})
+		}
+	}
+	t.Run("commands", func(t *testing.T) {
+		t.Parallel()
+		current := commandLineOf(t, testnode.Binary(t))
+		for _, r := range releases {
+			r.expectOffered(t, current)
+		}
+	})
 	for _, r := range releases {
 		t.Run(r.commit, func(t *testing.T) {
-			if r.generating() {
-				r.record(t, r.interfacesOf(t, r.binary(t)))
-			}
 			t.Parallel()
 			r.expectOffered(t, r.interfacesOf(t, testnode.Binary(t)))
 		})
@@ -41,27 +53,33 @@ func (r release) expectOffered(t *testing.T, files map[string]facts) {
 	for name, got := range files {
 		for _, line := range r.readLines(t, name) {
 			if !slices.Contains(got, line) {
-				t.Errorf("%s: no longer offered: %s", name, line)
+				t.Errorf("%s: no longer offered: %s", r.testdata(name), line)
 			}
 		}
 	}
 }
 
-// interfacesOf observes a binary from the outside and returns the lines of each file.
+func commandLineOf(t *testing.T, binary string) map[string]facts {
+	return map[string]facts{"commands.txt": append(commands(t, binary), toolNames(t, binary)...)}
+}
+
+// interfacesOf observes a node on the release's data from the outside and returns the lines of each file.
 func (r release) interfacesOf(t *testing.T, binary string) map[string]facts {
 	c := fixture{release: r, layout: staticVoter}.restore(t, binary)
-	n := c.broker
-	httpAddr := n.Prop("weir.metrics.listener")
-	n.SetProp(t, "weir.internal.topics.auto.raise", "false")
+	c.setWeirKeys(t)
 	s := c.start(t, "--log-format", "json")
 	s.state() // waits for the coordinators to load
-	return map[string]facts{
-		"commands.txt": append(commands(t, binary), toolNames(t, binary)...),
-		"protocol.txt": append(protocolVersions(t, "broker", n.Addr), protocolVersions(t, "controller", n.Controller)...),
-		"keys.txt":     s.weirKeys(),
-		"json.txt":     s.jsonFields(binary),
-		"http.txt":     routesAndMetrics(t, httpAddr), // last: some metrics appear only after traffic
+	files := map[string]facts{
+		"protocol.txt": append(protocolVersions(t, "broker", s.node.Addr), protocolVersions(t, "controller", s.node.Controller)...),
+		"keys.txt":     s.keys(),
 	}
+	if r.extended() {
+		files["console.txt"] = s.consoleRoutes()
+		s.resumeShareGroup() // for its metrics
+	}
+	files["json.txt"] = s.jsonFields(binary)
+	files["http.txt"] = routesAndMetrics(t, s.node.Prop("weir.metrics.listener")) // last: some metrics appear only after traffic
+	return files
 }
 
 // run returns a command's standard output. It accepts an exit code with output, since doctor and safe-to-stop report by it.
@@ -138,52 +156,6 @@ func protocolVersions(t *testing.T, listener, addr string) (f facts) {
 	for _, feature := range res.SupportedFeatures {
 		for v := feature.MinVersion; v <= feature.MaxVersion; v++ {
 			f.addf("%s %s=%d", listener, feature.Name, v)
-		}
-	}
-	return f
-}
-
-func (s *session) weirKeys() (f facts) {
-	configs, err := s.admin.DescribeBrokerConfigs(s.t.Context(), s.node.ID)
-	check(s.t, err)
-	for _, c := range configs[0].Configs {
-		if strings.HasPrefix(c.Key, "weir.") && c.Value != nil { // an unknown key has no value
-			f.addf("%s %s", c.Key, c.Source)
-		}
-	}
-	return f
-}
-
-var metricLabel = regexp.MustCompile(`(\w+)="`)
-
-func get(t *testing.T, addr, path string) (status int, body string) {
-	t.Helper()
-	res, err := http.Get("http://" + addr + path)
-	check(t, err)
-	raw, err := io.ReadAll(res.Body)
-	check(t, err, res.Body.Close())
-	return res.StatusCode, string(raw)
-}
-
-func routesAndMetrics(t *testing.T, addr string) (f facts) {
-	get := func(path string) string {
-		status, body := get(t, addr, path)
-		f.addf("GET %s %d", path, status)
-		return body
-	}
-	get("/livez")
-	get("/readyz")
-	for line := range strings.Lines(get("/metrics")) {
-		line, isType := strings.CutPrefix(line, "# TYPE ")
-		if strings.HasPrefix(line, "go_") || strings.HasPrefix(line, "process_") {
-			continue // these depend on the Go version and the operating system
-		}
-		if isType {
-			f.addf("metric %s", strings.TrimSpace(line))
-		} else if name, labels, ok := strings.Cut(line, "{"); ok && line[0] != '#' {
-			for _, m := range metricLabel.FindAllStringSubmatch(labels, -1) {
-				f.addf("metric %s{%s}", name, m[1])
-			}
 		}
 	}
 	return f

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -44,6 +45,24 @@ var jsonCommands = []string{
 	"delete-records NODE --offset-json-file PARTITIONS --output json",
 }
 
+// extendedJSONCommands run first, on data of format version 2. LOGIN stands for the flags of a user with a delegation token,
+// PROPERTIES for the node's file.
+var extendedJSONCommands = []string{
+	"acls NODE --list --output json",
+	"adopt PROPERTIES --override remote.log.storage.system.enable=true --output json",
+	"configs NODE --describe --entity-type users --output json",
+	"configs NODE --describe --entity-type groups --entity-name share --output json",
+	"delegation-tokens LOGIN --describe --output json",
+	"share-groups NODE --list --state --output json",
+	"share-groups NODE --describe --group share --output json",
+	"share-groups NODE --describe --group share --members --verbose --output json",
+	"share-groups NODE --describe --group share --state --verbose --output json",
+	"streams-groups NODE --list --state --output json",
+	"streams-groups NODE --describe --group streams --verbose --output json",
+	"streams-groups NODE --describe --group streams --members --verbose --output json",
+	"streams-groups NODE --describe --group streams --state --verbose --output json",
+}
+
 // jsonFields lists the paths and types of the fields that the tools print and that every log line has.
 func (s *session) jsonFields(binary string) (f facts) {
 	file := filepath.Join(s.t.TempDir(), "partitions.json")
@@ -55,11 +74,19 @@ func (s *session) jsonFields(binary string) (f facts) {
 		"unclean.leader.election.enable":        new("true"),
 		"leader.replication.throttled.replicas": new("*"),
 	})
-	placeholders := strings.NewReplacer("NODE", bootstrap, "PARTITIONS", file)
-	for _, command := range jsonCommands {
-		args := strings.Fields(command)
-		for i := range args {
-			args[i] = placeholders.Replace(args[i])
+	placeholders := map[string][]string{"NODE": {bootstrap}, "PARTITIONS": {file}, "PROPERTIES": {s.node.Properties()}}
+	commands := jsonCommands
+	if s.cluster.extended() {
+		commands, placeholders["LOGIN"] = slices.Concat(extendedJSONCommands, commands), s.loginFlags(users[0])
+	}
+	for _, command := range commands {
+		var args []string
+		for _, word := range strings.Fields(command) {
+			if values, ok := placeholders[word]; ok {
+				args = append(args, values...)
+			} else {
+				args = append(args, word)
+			}
 		}
 		out, before := run(s.t, binary, args...), len(f)
 		if !strings.Contains(command, "--output json") { // Apache Kafka's formats may begin with text

@@ -4,6 +4,8 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -54,6 +56,15 @@ func (u user) password() sasl.Mechanism {
 
 func (s *session) login(mechanism sasl.Mechanism) *kadm.Client {
 	return kadm.NewClient(s.newClient(kgo.SeedBrokers(s.cluster.saslAddr), kgo.SASL(mechanism)))
+}
+
+// loginFlags returns the flags with which a tool logs in.
+func (s *session) loginFlags(u user) []string {
+	file := filepath.Join(s.t.TempDir(), "client.properties")
+	text := fmt.Sprintf("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=%s\nsasl.jaas.config=%s\n",
+		u.mechanism, testnode.JAAS(u.mechanism.String(), u.name, testnode.Password(u.name)))
+	check(s.t, os.WriteFile(file, []byte(text), 0o600))
+	return []string{"--bootstrap-server", s.cluster.saslAddr, "--command-config", file}
 }
 
 // writeUser leaves a credential, a quota, a delegation token and ACLs. A prefix allows two topics, and a denial takes one away.

@@ -1,0 +1,81 @@
+package compat
+
+import (
+	"bufio"
+	"net/http"
+	"os/exec"
+	"regexp"
+	"strings"
+	"syscall"
+)
+
+// consolePages are the released GET routes, with parameters that name something in the fixture.
+var consolePages = []string{
+	"/", "/overview/live", "/change?id=unknown",
+	"/topics", "/topics/topic?name=events", "/topics/partition?name=events&partition=0", "/topics/diagnosis?name=events&partition=0",
+	"/topics/config?name=events", "/topics/create", "/topics/configure?name=events&key=retention.ms",
+	"/topics/add-partitions?name=events", "/topics/replication?name=events",
+	"/records?topic=events", "/records/record?topic=events&partition=0&offset=1",
+	"/records/download?topic=events&partition=0&offset=1&part=value", "/records/produce?topic=events",
+	"/records/follow?topic=events", "/records/follow/events?topic=events",
+	"/records/search?topic=events", "/records/search/events?topic=events&q=codec",
+	"/groups", "/groups/table", "/groups/group?id=classic", "/groups/reset?id=empty",
+	"/transactions", "/transactions/open", "/transactions/hanging",
+	"/brokers", "/brokers/broker?id=1", "/brokers/safe-to-stop?id=1", "/brokers/moves", "/brokers/rebalance", "/brokers/decommission",
+	"/security", "/security/users", "/security/quotas",
+}
+
+// consoleChanges are the released POST routes. Without a form, none of them changes anything.
+var consoleChanges = []string{
+	"/change", "/overview/demo",
+	"/topics/create", "/topics/configure", "/topics/add-partitions", "/topics/replication", "/topics/delete", "/records/produce",
+	"/groups/reset", "/groups/delete", "/transactions/abort", "/transactions/abort-hanging",
+	"/brokers/rebalance", "/brokers/decommission", "/brokers/cancel",
+}
+
+func (s *session) consoleRoutes() (f facts) {
+	t := s.t
+	addr := s.startConsole("--bootstrap-server", s.node.Addr)
+	for _, path := range consolePages {
+		f.addRoute(t, http.MethodGet, addr, path)
+	}
+	// A route may respond with 404 too, so only the page for an unknown address shows that there is none.
+	message := func(path string) string {
+		_, body := request(t, http.MethodPost, addr+path, nil)
+		return mainElement.FindString(body)
+	}
+	unknown := message("/unknown")
+	if unknown == "" {
+		t.Fatalf("the console's error page does not match %s", mainElement)
+	}
+	for _, path := range consoleChanges {
+		if message(path) != unknown {
+			f.addf("POST %s", path)
+		}
+	}
+	addr = s.startConsole(append(s.loginFlags(users[0]), "--sign-in")...)
+	f.addRoute(t, http.MethodGet, addr, "/sign-in")
+	f.addRoute(t, http.MethodPost, addr, "/sign-in")
+	f.addRoute(t, http.MethodPost, addr, "/sign-out")
+	return f
+}
+
+var mainElement = regexp.MustCompile(`(?s)<main.*</main>`)
+
+// startConsole returns the address of a console that runs until the test ends.
+func (s *session) startConsole(args ...string) string {
+	t, addr := s.t, freeAddress(s.t)
+	cmd := exec.CommandContext(t.Context(), s.cluster.binary, append([]string{"console", "--listen", addr}, args...)...)
+	cmd.Stderr, cmd.SysProcAttr = t.Output(), &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	out, err := cmd.StdoutPipe()
+	check(t, err)
+	check(t, cmd.Start())
+	t.Cleanup(func() { _ = cmd.Wait() }) // the end of the test's context kills it
+	for lines := bufio.NewScanner(out); lines.Scan(); {
+		if strings.Contains(lines.Text(), addr) {
+			return addr
+		}
+	}
+	t.Fatal("the console exited without printing its address")
+	return ""
+}
