@@ -116,7 +116,6 @@ func (m *Manager) join(img *image.Image) {
 	}
 	m.placeAll(img, mine)
 	m.joined.Store(true)
-	poke(m.moves) // copies that an earlier run has begun go on
 }
 
 // poke wakes a goroutine that waits on c; one wake is enough for many.
@@ -343,6 +342,9 @@ func (m *Manager) open(img *image.Image, p *placement, c *config.Topic) (*partit
 		return nil, err
 	}
 	log.SetConfig(c)
+	if err := m.checkCopy(name, log, dir); err != nil {
+		return nil, err
+	}
 	if !log.Audit(p.part.LeaderEpoch).Findings.Has(audit.MissingHead) { // otherwise the verdict decides
 		log.ConfirmLocal()
 	}
@@ -354,6 +356,9 @@ func (m *Manager) open(img *image.Image, p *placement, c *config.Topic) (*partit
 	m.mu.Lock()
 	m.replicas[k] = &entry{replica: r}
 	m.mu.Unlock()
+	if m.Moving(name) { // a copy that was begun earlier goes on
+		poke(m.moves)
+	}
 	return r, nil
 }
 

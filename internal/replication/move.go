@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -33,6 +34,9 @@ const moveChunk = 1 << 20
 // throttledPause is how long a move that is ahead of its throttle waits before it looks again.
 const throttledPause = 50 * time.Millisecond
 
+// resumePause is how long a move whose log cannot be read waits before it tries again.
+const resumePause = time.Second
+
 // Move starts to move a replica into dir, or back: naming the present directory
 // cancels a move. For a partition that is not here yet it notes where to create
 // it. Errors are Kafka's: LOG_DIR_NOT_FOUND, KAFKA_STORAGE_ERROR, INVALID_TOPIC_EXCEPTION for a name that is too long, and
@@ -60,7 +64,7 @@ func (m *Manager) Move(topic string, p int32, dir string) error {
 		return m.prefer(name, d.ID)
 	}
 	if future, in := m.o.Dirs.FutureLog(name); future != nil && in != d {
-		if err := m.o.Dirs.Delete(name, true); err != nil {
+		if err := m.discardCopy(name); err != nil {
 			return err
 		}
 	}
@@ -122,31 +126,52 @@ func (m *Manager) preference(p checkpoint.TopicPartition) (uuid.UUID, bool) {
 
 // runMoves copies, one partition after another, until ctx ends.
 func (m *Manager) runMoves(ctx context.Context) {
-	for {
-		for _, p := range m.futures() {
+	for ctx.Err() == nil {
+		futures := m.futures()
+		for _, p := range futures {
 			copied, _ := m.o.Dirs.FutureLog(p)
 			if err := m.move(ctx, p); err != nil && ctx.Err() == nil {
 				m.moveFailed(p, copied, err)
 			}
 		}
-		if clock.Select(ctx, m.o.Clock, m.moves, nil, nil) == nil || ctx.Err() != nil {
-			return
+		maps.DeleteFunc(m.pausedMoves, func(p checkpoint.TopicPartition, _ string) bool { return !m.Moving(p) })
+		if len(m.pausedMoves) == 0 {
+			clock.Select(ctx, m.o.Clock, m.moves, nil, nil)
+			continue
 		}
+		due, stop := clock.After(m.o.Clock, m.paced(resumePause))
+		clock.Select(ctx, m.o.Clock, m.moves, due, nil)
+		stop()
 	}
 }
 
-// moveFailed removes a copy that cannot be finished. One that is not there any
-// more was given up on purpose: the move was cancelled, went elsewhere, or its
-// topic was deleted.
+// sourceError is a failure of the log that is being moved, rather than of its copy.
+type sourceError struct{ error }
+
+func (e sourceError) Unwrap() error { return e.error }
+
+// moveFailed pauses a move whose log cannot be read, and ends one whose copy cannot be written. A copy that is not there any
+// more was given up on purpose: the move was cancelled, went elsewhere, or its topic was deleted.
 func (m *Manager) moveFailed(p checkpoint.TopicPartition, copied *storage.Log, err error) {
 	if now, _ := m.o.Dirs.FutureLog(p); now == nil || now != copied {
 		m.o.Logger.Info("the move of a replica was cancelled", "partition", p.String(), "because", err)
 		poke(m.moves) // to where it goes instead
 		return
 	}
-	m.o.Logger.Error("moving a replica failed: its present log stays in use", "partition", p.String(), "err", err)
-	if err := m.o.Dirs.Delete(p, true); err != nil {
-		m.o.Logger.Error("cannot remove the failed copy", "partition", p.String(), "err", err)
+	r := m.find(p)
+	if r != nil && !errors.As(err, new(sourceError)) {
+		m.o.Logger.Error("moving a replica failed: its present log stays in use", "partition", p.String(), "err", err)
+		if err := m.discardCopy(p); err != nil {
+			m.o.Logger.Error("cannot remove the failed copy", "partition", p.String(), "err", err)
+		}
+		return
+	}
+	if r != nil && errors.As(err, new(*storage.CorruptError)) {
+		m.report(r, err)
+	}
+	if m.pausedMoves[p] != err.Error() {
+		m.pausedMoves[p] = err.Error()
+		m.o.Logger.Warn("the move of a replica waits until its log can be read", "partition", p.String(), "err", err)
 	}
 }
 
@@ -180,11 +205,18 @@ func (m *Manager) move(ctx context.Context, p checkpoint.TopicPartition) error {
 	if id := future.TopicID(); id != r.Log().TopicID() {
 		return fmt.Errorf("the copy is of topic %s, the log of topic %s", id, r.Log().TopicID())
 	}
+	if s := m.ledger.get(replicaKey(r)); s.reasons.Has(fitness.Partial) { // nothing would show that in the copy
+		return sourceError{s.cause}
+	}
 	r.Log().AbortCompaction() // see Moving
+	// Swapping nothing waits for the end of a truncation that has just restarted the copy.
+	if _, err := r.SwapLog(func(*storage.Log) (*storage.Log, error) { return nil, nil }); err != nil {
+		return err
+	}
 	buf := make([]byte, 0, cmp.Or(m.o.Pace.MoveChunk, moveChunk))
 	for ctx.Err() == nil {
-		if now, _ := m.o.Dirs.FutureLog(p); now != future {
-			return nil // cancelled, or the topic was deleted; a new copy of this name has its own turn
+		if now, _ := m.o.Dirs.FutureLog(p); now != future || !m.isOpen(r) {
+			return nil // cancelled, deleted or offline; a new copy or replica has its own turn
 		}
 		if m.throttles.logDirs.Exceeded() && future.LogEnd() < r.Log().LogEnd() {
 			clock.Sleep(ctx, m.o.Clock, throttledPause)
@@ -204,12 +236,7 @@ func (m *Manager) move(ctx context.Context, p checkpoint.TopicPartition) error {
 		if err := future.Flush(-1); err != nil {
 			return err
 		}
-		swapped, err := r.SwapLog(func(old *storage.Log) (*storage.Log, error) {
-			if done, err := finishCopy(old, future, &buf); !done || err != nil {
-				return nil, err
-			}
-			return future, m.o.Dirs.Promote(p, future)
-		})
+		swapped, err := r.SwapLog(func(old *storage.Log) (*storage.Log, error) { return m.promote(r, old, future, &buf) })
 		if err != nil {
 			return err
 		}
@@ -219,6 +246,21 @@ func (m *Manager) move(ctx context.Context, p checkpoint.TopicPartition) error {
 		}
 	}
 	return context.Cause(ctx)
+}
+
+// promote makes a copy the log while nothing can be appended. It returns nil if the copy has fallen behind or the replica is closed.
+func (m *Manager) promote(r *partition.Replica, old, future *storage.Log, buf *[]byte) (*storage.Log, error) {
+	if done, err := finishCopy(old, future, buf); !done || err != nil || !m.isOpen(r) {
+		return nil, err
+	}
+	if err := future.Inherit(old); err != nil {
+		return nil, err
+	}
+	if err := m.o.Dirs.Promote(checkpoint.TopicPartition{Topic: r.Topic(), Partition: r.ID()}, future); err != nil {
+		return nil, err
+	}
+	future.Succeed(old)
+	return future, nil
 }
 
 // lastChunks is how many chunks may be copied while producers wait.
@@ -251,32 +293,34 @@ func finishCopy(old, future *storage.Log, buf *[]byte) (done bool, err error) {
 }
 
 // agree cuts off what the copy holds of a history that its log has left since: a
-// follower is truncated when its leader has another one (KIP-101). Both logs are
-// compared by leader epochs, as the logs of a leader and a follower are.
+// follower is truncated when its leader has another one (KIP-101).
 func agree(from, to *storage.Log) error {
-	for {
-		epoch, known := to.LatestEpoch()
-		if !known {
-			return nil
-		}
-		theirs := from.EndOffsetForEpoch(epoch)
-		if theirs.Epoch == partition.None { // all of theirs are older
-			theirs.Epoch, _ = from.LatestEpoch()
-			theirs.EndOffset = from.LogEnd()
-		}
-		cut := theirs.EndOffset
-		if theirs.Epoch < epoch {
-			if ours := to.EndOffsetForEpoch(theirs.Epoch); ours.EndOffset >= 0 {
-				cut = min(cut, ours.EndOffset)
-			}
-		}
-		if cut >= to.LogEnd() {
-			return nil
-		}
+	for cut := divergence(from, to); cut < to.LogEnd(); cut = divergence(from, to) {
 		if err := cutCopy(to, cut); err != nil {
 			return err
 		}
 	}
+	return nil
+}
+
+// divergence returns an offset from which the copy differs from its log, or at least the copy's end if there is none.
+// They are compared by leader epochs, as the logs of a leader and a follower are.
+func divergence(from, to *storage.Log) int64 {
+	epoch, known := to.LatestEpoch()
+	if !known {
+		return to.LogEnd()
+	}
+	theirs := from.EndOffsetForEpoch(epoch)
+	if theirs.Epoch == partition.None { // all of theirs are older
+		theirs.Epoch, _ = from.LatestEpoch()
+		theirs.EndOffset = from.LogEnd()
+	}
+	if theirs.Epoch < epoch {
+		if ours := to.EndOffsetForEpoch(theirs.Epoch); ours.EndOffset >= 0 {
+			return min(theirs.EndOffset, ours.EndOffset)
+		}
+	}
+	return theirs.EndOffset
 }
 
 // cutCopy cuts a copy at offset, or where the batch that holds it begins: else
@@ -325,13 +369,13 @@ func copyChunk(from, to *storage.Log, buf *[]byte) (more bool, err error) {
 		return true, nil // retention or DeleteRecords was faster
 	}
 	if err != nil {
-		return false, err
+		return false, sourceError{err}
 	}
 	defer got.Release()
 	b := (*buf)[:0]
 	for _, g := range got.Regions {
 		if b, err = g.AppendTo(b); err != nil {
-			return false, err
+			return false, sourceError{err}
 		}
 	}
 	*buf = b
@@ -352,7 +396,7 @@ func copyChunk(from, to *storage.Log, buf *[]byte) (more bool, err error) {
 		a, err = appendCopy(to, b)
 	}
 	if err == nil && a.LastOffset < at {
-		err = fmt.Errorf("no whole batch at offset %d of %s", at, from.Dir())
+		err = sourceError{fmt.Errorf("no whole batch at offset %d of %s", at, from.Dir())}
 	}
 	return true, err
 }

@@ -33,7 +33,6 @@ func (m *Manager) Loaded(p checkpoint.TopicPartition) {
 		part, _ := t.Partition(p.Partition)
 		m.placeAll(img, []placement{{topic: t, id: p.Partition, part: part}})
 		m.fetchers.apply()
-		poke(m.moves)
 	}
 }
 

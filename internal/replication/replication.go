@@ -165,6 +165,8 @@ type Manager struct {
 	salvage  *salvage.Store
 	repairer *repair.Repairer
 	starts   starts
+	// pausedMoves are the errors that were last logged for moves that wait; of the goroutine that moves.
+	pausedMoves map[checkpoint.TopicPartition]string
 	// proposals belongs to the goroutine that sends ISR changes.
 	proposals proposals
 	// throttles bound what is copied while replicas catch up.
@@ -202,6 +204,7 @@ func New(o Options) *Manager {
 	}
 	m := &Manager{o: o, began: o.Clock.Now(), replicas: map[key]*entry{}, moves: make(chan struct{}, 1)}
 	m.ledger = ledger{states: map[key]*state{}, unsent: map[key]struct{}{}, retry: map[key]struct{}{}, assigned: make(chan struct{}, 1)}
+	m.pausedMoves = map[checkpoint.TopicPartition]string{}
 	m.isrs.wake = make(chan struct{}, 1)
 	m.salvage = &salvage.Store{FS: o.FS, Clock: o.Clock, Logger: o.Logger, Limit: o.Static.Long("weir.truncated.retention.bytes")}
 	m.repairer = m.newRepairer()
@@ -213,7 +216,7 @@ func New(o Options) *Manager {
 	m.image.Store(image.New())
 	m.setEffective(config.NewEffective(o.Static, nil, nil))
 	m.common = partition.Options{
-		Self: o.NodeID, Clock: o.Clock, Buffers: o.Buffers, Failed: m.report, Due: m.isrs.add, Truncating: m.keepTruncated,
+		Self: o.NodeID, Clock: o.Clock, Buffers: o.Buffers, Failed: m.report, Due: m.isrs.add, Truncating: m.truncating,
 	}
 	return m
 }

@@ -127,20 +127,6 @@ func (m *Manager) logIsGone(p *placement) bool {
 	return slices.ContainsFunc(m.o.Dirs.Dirs(), func(d *dirs.Dir) bool { return d.ID == dir })
 }
 
-// adoptCopy makes the copy of an unfinished move the log of a partition that has none. A copy that cannot be opened becomes a stray.
-func (m *Manager) adoptCopy(name checkpoint.TopicPartition) (adopted bool, err error) {
-	future, _ := m.o.Dirs.FutureLog(name)
-	if future == nil {
-		return false, m.o.Dirs.MarkStray(name, true)
-	}
-	m.o.Logger.Error("a log was lost during its move; its unfinished copy takes its place and may lack the newest records",
-		"partition", name.String(), "dir", future.Dir(), "log end", future.LogEnd())
-	if err := future.Flush(-1); err != nil {
-		return false, err
-	}
-	return true, m.o.Dirs.Promote(name, future)
-}
-
 // acceptLoss keeps the copy of a move as a stray, since that may hold what the log has lost.
 func (m *Manager) acceptLoss(p *placement, cause error) error {
 	log, _ := m.o.Dirs.Log(p.name())

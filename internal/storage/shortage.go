@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"syscall"
 	"time"
 
@@ -19,10 +20,10 @@ var errUnusable = errors.New("the log is unusable until it is reopened")
 // may be retried.
 func Transient(err error) bool { return shortage(err) && !errors.Is(err, errUnusable) }
 
-// DiskFailed reports whether err must take the whole log directory offline.
+// DiskFailed reports whether err must take the whole log directory offline. A name that is taken or too long never does.
 func DiskFailed(err error) bool {
 	return errors.As(err, new(*DiskError)) && !shortage(err) && !errors.Is(err, syscall.ENAMETOOLONG) &&
-		!errors.Is(err, segment.ErrMissing)
+		!errors.Is(err, fs.ErrExist) && !errors.Is(err, segment.ErrMissing) // ErrExist includes ENOTEMPTY
 }
 
 func shortage(err error) bool {

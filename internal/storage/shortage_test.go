@@ -54,3 +54,11 @@ func TestTruncationWaitsForADescriptor(t *testing.T) {
 		same(t, "offsets", e.offsets(), seq(0, 3))
 	})
 }
+
+func TestTakenNameIsNoFailedDisk(t *testing.T) {
+	for errno, failed := range map[error]bool{syscall.EEXIST: false, syscall.ENOTEMPTY: false, syscall.EIO: true} {
+		if DiskFailed(&DiskError{Dir: "/d/t-0", Op: "rename", Err: errno}) != failed {
+			t.Errorf("%v: want a failed disk: %t", errno, failed)
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"path/filepath"
 	"slices"
 	"time"
@@ -422,7 +423,7 @@ func (s *Set) remove(d doomed) {
 	}
 	switch {
 	case errors.Is(err, storage.ErrClosed): // its directory failed meanwhile
-	case storage.Transient(err):
+	case storage.Transient(err), errors.Is(err, fs.ErrExist):
 		s.log.Warn("cannot delete a log; retrying", "dir", d.path, "err", err)
 		s.doom(doomed{path: d.path, dir: d.dir, due: s.o.Clock.Now().Add(10 * time.Second)})
 	case err != nil:

@@ -1,0 +1,98 @@
+package replication
+
+import (
+	"errors"
+	"fmt"
+
+	"weir/internal/replication/fitness"
+	"weir/internal/replication/partition"
+	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
+	"weir/internal/storage/dirs"
+)
+
+// The copy of a move may hold acknowledged records that its log has lost. So it is cut or deleted only after the log
+// has been seen to hold all of it; otherwise it is kept as a stray.
+
+// outlives reports whether a copy holds records that the log does not.
+func outlives(future, log *storage.Log) bool {
+	return future.Size() > 0 && min(divergence(log, future), log.LogEnd()) < future.LogEnd()
+}
+
+// adoptCopy makes the copy of an unfinished move the log of a partition that has none. A copy that cannot be opened becomes a stray.
+func (m *Manager) adoptCopy(name checkpoint.TopicPartition) (adopted bool, err error) {
+	future, _ := m.o.Dirs.FutureLog(name)
+	if future == nil {
+		return false, m.o.Dirs.MarkStray(name, true)
+	}
+	m.o.Logger.Error("a log was lost during its move; its unfinished copy takes its place and may lack the newest records",
+		"partition", name.String(), "dir", future.Dir(), "log end", future.LogEnd())
+	if err := future.Flush(-1); err != nil {
+		return false, err
+	}
+	return true, m.o.Dirs.Promote(name, future)
+}
+
+// checkCopy compares a log that is being opened with the copy that an earlier run has left. From then on the log loses
+// records only by truncation, which the copy may follow.
+func (m *Manager) checkCopy(name checkpoint.TopicPartition, log *storage.Log, dir *dirs.Dir) error {
+	switch future, in := m.o.Dirs.FutureLog(name); {
+	case future == nil:
+		return nil
+	case in == dir:
+		return m.discardCopy(name)
+	case outlives(future, log):
+		return m.restartCopy(name)
+	}
+	return nil
+}
+
+// discardCopy ends a move. It deletes the copy only if the log is intact and holds all of it.
+func (m *Manager) discardCopy(name checkpoint.TopicPartition) error {
+	future, _ := m.o.Dirs.FutureLog(name)
+	log, _ := m.o.Dirs.Log(name)
+	if future == nil {
+		return nil
+	}
+	if future.Size() == 0 || log != nil && !outlives(future, log) && !m.mayBeDamaged(log) {
+		return m.o.Dirs.Delete(name, true)
+	}
+	m.o.Logger.Error("setting aside the copy of a move: it may hold records that its log has lost",
+		"partition", name.String(), "dir", future.Dir(), "log end", future.LogEnd())
+	return m.o.Dirs.MarkStray(name, true)
+}
+
+func (m *Manager) mayBeDamaged(log *storage.Log) bool {
+	reasons := m.ledger.get(key{log.TopicID(), log.Partition()}).reasons
+	return reasons&^(fitness.HandedOver|fitness.Refilling) != 0 || log.HasSuspects() || m.repairer.HasDamage(log.Topic(), log.Partition())
+}
+
+// restartCopy begins a move again with an empty copy. An error means that the old copy is still there.
+func (m *Manager) restartCopy(name checkpoint.TopicPartition) error {
+	future, dir := m.o.Dirs.FutureLog(name)
+	if future == nil {
+		return nil
+	}
+	topicID := future.TopicID()
+	if err := m.discardCopy(name); err != nil {
+		return fmt.Errorf("discarding the copy of a move: %w", err)
+	}
+	if _, _, err := m.o.Dirs.Create(name, topicID, dir.ID, true); err != nil && !errors.Is(err, dirs.ErrExists) {
+		m.o.Logger.Error("moving a replica failed: its present log stays in use", "partition", name.String(), "err", err)
+	}
+	poke(m.moves)
+	return nil
+}
+
+// truncating is called before a follower removes its records from an offset on. The copy of a compacted log starts again:
+// the log may be refilled from a leader that has dropped tombstones, and no epoch would show that the copy has outdated values.
+func (m *Manager) truncating(r *partition.Replica, from int64) error {
+	if err := m.keepTruncated(r, from); err != nil {
+		return err
+	}
+	name := checkpoint.TopicPartition{Topic: r.Topic(), Partition: r.ID()}
+	if future, _ := m.o.Dirs.FutureLog(name); future != nil && r.Log().Config().CleanupCompact {
+		return m.restartCopy(name)
+	}
+	return nil
+}

@@ -1,0 +1,75 @@
+package storage
+
+import (
+	"bytes"
+	"fmt"
+
+	"weir/internal/storage/producer"
+)
+
+// A copy that is made by appending a log's batches knows only the producers and leader epochs of those batches. The log also
+// remembers those whose batches retention, DeleteRecords or compaction have removed.
+
+// Inherit durably gives a copy the leader epochs and producers of its source. Both must end at the same offset, and nothing
+// may be appended to either meanwhile.
+func (l *Log) Inherit(source *Log) error {
+	l.flushMu.Lock()
+	defer l.flushMu.Unlock()
+	changed, err := l.inheritFrom(source)
+	if err == nil && changed {
+		err = l.flushHeld(l.LogEnd(), true)
+	}
+	if err != nil {
+		return err
+	}
+	return l.syncRest()
+}
+
+// inheritFrom reports whether the producers have changed.
+func (l *Log) inheritFrom(source *Log) (bool, error) {
+	source.mu.Lock()
+	defer source.mu.Unlock()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	end := l.mu.view.logEnd
+	switch {
+	case l.mu.view.gone != nil:
+		return false, l.mu.view.gone
+	case source.mu.view.logEnd != end:
+		return false, fmt.Errorf("%s: the copy ends at %d, its source at %d", l.name, end, source.mu.view.logEnd)
+	}
+	l.epochs.Clear()
+	for _, e := range source.epochs.Entries() {
+		l.epochs.Assign(e.Epoch, e.StartOffset)
+	}
+	producers := source.mu.producers.Sorted()
+	if bytes.Equal(producer.Encode(producers), producer.Encode(l.mu.producers.Sorted())) {
+		return false, nil
+	}
+	// Recovery keeps only the snapshots at the base of a segment.
+	if err := l.rollLocked(end, "moved"); err != nil {
+		return false, err
+	}
+	l.mu.producers.Load(producers, l.nowMs())
+	l.mu.snapshots.loaded = end
+	l.updateUnstableLocked()
+	l.publishLocked()
+	err := l.removeSnapshotsLocked(func(offset int64) bool { return offset >= end })
+	if err == nil {
+		err = l.writeSnapshotLocked(end)
+	}
+	return true, l.diskLocked("inherit producers", err)
+}
+
+// Succeed follows Inherit once the copy has replaced its source. It takes over what no snapshot holds: pending verifications,
+// and transactions whose markers are not committed yet. The source must not be appended to again.
+func (l *Log) Succeed(source *Log) {
+	source.mu.Lock()
+	defer source.mu.Unlock()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.mu.producers, source.mu.producers = source.mu.producers, l.mu.producers
+	l.mu.snapshots.loaded = source.mu.snapshots.loaded
+	l.updateUnstableLocked()
+	l.publishLocked()
+}
