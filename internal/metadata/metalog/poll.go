@@ -40,7 +40,7 @@ func (l *Log) Poll() (next time.Time, err error) {
 		return time.Time{}, l.err
 	}
 	next = l.cleanAt
-	for _, at := range []time.Time{l.history.quietUntil, l.reserveAt} {
+	for _, at := range []time.Time{l.history.quietUntil, l.reserveAt, l.pending.at} {
 		if !at.IsZero() && at.Before(next) {
 			next = at
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"weir/internal/metadata/kraft"
 	"weir/internal/storage"
@@ -82,6 +83,7 @@ func (l *Log) reportRepair(t trim, damage error) {
 type pendingRepair struct {
 	damage  *storage.CorruptError
 	retries []func()
+	at      time.Time // not before: the last attempt found no room
 }
 
 // readFailed stops the log, unless err is damage that Poll may be able to repair. Then retry, which may be nil, runs after
@@ -105,13 +107,18 @@ func (l *Log) repair() (bool, error) {
 	l.mu.Lock()
 	defer l.release()
 	p := l.pending
-	if p.damage == nil || l.err != nil || l.stall != nil {
+	if p.damage == nil || l.err != nil || l.o.Clock.Now().Before(p.at) {
 		return false, l.err
+	}
+	if l.stall != nil { // the files may be behind the core
+		l.pending.at = l.stall.at
+		return false, nil
 	}
 	t, err := l.prepareTrim(*l.latest(), l.store.LogEnd())
 	switch {
 	case diskFull(err) || noRoom(err):
-		l.waitForSpace(err)
+		l.noSpace(err)
+		l.pending.at = l.o.Clock.Now().Add(spaceInterval)
 		return false, nil
 	case err != nil:
 		return false, fmt.Errorf("%w; the newest snapshot does not make up for it: %w", p.damage, err)

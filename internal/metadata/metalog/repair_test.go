@@ -205,3 +205,23 @@ func TestRunningLeaderStopsOnDamageAboveItsSnapshot(t *testing.T) {
 		t.Errorf("stopped with %v", lead.stopped)
 	}
 }
+
+func TestRepairWaitsForRoom(t *testing.T) {
+	q := newQuorum(t, 3)
+	q.write("a", 5)
+	lead := q.leader()
+	lead.snapshot()
+	q.write("b", 3)
+	q.run(2000)
+	flipBit(t, lead.disk, testSegment, 70)
+	fill(t, lead.disk)
+	q.nodes[observer] = &member{disk: newDisk(t)}
+	q.start(observer)
+	if q.run(2000); len(list(t, lead.disk, damagedSuffix)) > 0 {
+		t.Fatal("repaired without room for the records above the snapshot")
+	}
+	lead.disk.SetCapacity(1 << 30)
+	if q.run(3000); len(q.nodes[observer].names) != 8 {
+		t.Errorf("the new node has %v", q.nodes[observer].names)
+	}
+}
