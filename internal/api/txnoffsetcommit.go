@@ -56,7 +56,7 @@ func (h *TxnOffsetCommit) Handle(ctx context.Context, _ *Call, r kmsg.Request) w
 			add(row)
 		}
 		if len(exist) > 0 {
-			t.Partitions = exist
+			t.TopicID, t.Partitions = topic.ID, exist
 			known = append(known, t)
 		}
 	}

@@ -13,7 +13,6 @@ import (
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/group/consumer"
 	"weir/internal/coordinator/group/streams"
-	"weir/internal/metadata/image"
 )
 
 // Join waits until the member's rebalance has come to its end.
@@ -80,29 +79,39 @@ func (g *Groups) Fetch(ctx context.Context, q *kmsg.OffsetFetchRequestGroup, sta
 	id := g.Partition(q.Group)
 	if !stable {
 		s, err := g.rt.Committed(id)
-		if err != nil {
+		epoch, epochErr := g.rt.Epoch(id)
+		if err = cmp.Or(err, epochErr); err != nil {
 			g.rt.ReadOnly(id, func(_ *member, v groupView, appended *group.State) {
 				// A consumer names its partitions, and must not resume before a commit that may have been acknowledged.
 				if v.State.SameOffsets(appended, q) {
-					s, err = v.State, nil
+					s, epoch, err = v.State, v.Epoch, nil
 				}
 			})
 		}
 		if err != nil {
 			return kmsg.OffsetFetchResponseGroup{}, kindOf(err)
 		}
-		if err := s.MayFetch(q); err != nil {
-			return kmsg.OffsetFetchResponseGroup{}, err
-		}
-		return s.Fetch(q, false), nil
+		return g.fetchFrom(s, id, epoch, q, false)
 	}
 	return inLoop(ctx, g, id, func(m *member, v groupView, to func(kmsg.OffsetFetchResponseGroup, error)) (groupResult, error) {
-		if err := v.State.MayFetch(q); err != nil {
-			return groupResult{}, err
+		r, refused := g.fetchFrom(v.State, id, v.Epoch, q, true)
+		if refused != nil {
+			return groupResult{}, refused
 		}
-		r := v.State.Fetch(q, true)
 		return groupResult{Done: g.await(m, v, func(err error) { to(r, err) })}, nil
 	})
+}
+
+// fetchFrom reads offsets from the state of a partition that this broker leads in epoch.
+func (g *Groups) fetchFrom(s *group.State, id, epoch int32, q *kmsg.OffsetFetchRequestGroup, stable bool) (kmsg.OffsetFetchResponseGroup, *kerr.Error) {
+	img, behind := g.imageSince(id, epoch)
+	if behind { // it cannot tell the offsets of a deleted topic from those of a new one yet
+		return kmsg.OffsetFetchResponseGroup{}, kerr.CoordinatorLoadInProgress
+	}
+	if err := s.MayFetch(q); err != nil {
+		return kmsg.OffsetFetchResponseGroup{}, err
+	}
+	return s.Fetch(q, stable, img), nil
 }
 
 // read asks a core for what is committed, and waits for no commit.
@@ -228,31 +237,6 @@ func (g *Groups) Delete(ctx context.Context, id string) *kerr.Error {
 		return g.deleteShareGroup(ctx, id)
 	}
 	return err
-}
-
-// Apply is quorum.Subscriber's: offsets of deleted topics are forgotten, and consumer
-// groups look at the topics that have changed.
-func (g *Groups) Apply(img *image.Image, d *image.Delta) {
-	var gone, goneAfterLoad []group.DeletedTopic
-	for _, t := range d.DeletedTopics() {
-		gone = append(gone, group.DeletedTopic{Name: t.Name, ID: t.ID})
-		// If the name is in use again, a loading partition's previous coordinator may have taken commits for the new topic.
-		_, reused := img.Topic(t.Name)
-		goneAfterLoad = append(goneAfterLoad, group.DeletedTopic{Name: t.Name, ID: t.ID, OnlyByID: reused})
-	}
-	// A partition that becomes active after it was asked for has to see this image.
-	names := g.see(img, d)
-	ids, _ := g.rt.Active()
-	g.topicsChanged(names, ids)
-	if len(gone) > 0 {
-		g.rt.SubmitAll("delete the offsets of deleted topics", g.deleteOffsetsOf(gone), g.deleteOffsetsOf(goneAfterLoad))
-	}
-}
-
-func (g *Groups) deleteOffsetsOf(topics []group.DeletedTopic) Write[*member, *group.State, group.Record] {
-	return func(m *member, v groupView) (groupResult, error) {
-		return g.decide(m, v, func(s group.Step) group.Result { return m.core.TopicsDeleted(s, topics) })
-	}
 }
 
 // Summary is the groups of this broker for metrics.

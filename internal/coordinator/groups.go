@@ -66,13 +66,13 @@ func NewGroups(o GroupsOptions) *Groups {
 	dice := make(chan *rng.Source, 1) // whoever starts a partition takes its own dice out of it
 	dice <- o.Rand
 	g.rt = New(Options[*member, *group.State, group.Record]{
-		Topic: OffsetsTopic, Codec: groupCodec{}, LoadBuffer: o.LoadBuffer, Compression: o.Compression,
+		Topic: OffsetsTopic, Codec: groupCodec{}, Headers: groupHeaders, LoadBuffer: o.LoadBuffer, Compression: o.Compression,
 		Buffers: o.Buffers, Clock: o.Clock, Logger: o.Logger,
-		Program: func(post func(string, groupWrite)) Program[*member, *group.State, group.Record] {
+		Program: func(id int32, post func(string, groupWrite)) Program[*member, *group.State, group.Record] {
 			source := <-dice
 			own := source.Split()
 			dice <- source
-			m := &member{core: group.New(o.Config, own), post: post}
+			m := &member{core: group.New(o.Config, own), partition: id, post: post}
 			m.leading, m.resign = context.WithCancel(context.Background())
 			return g.program(m)
 		},
@@ -82,8 +82,10 @@ func NewGroups(o GroupsOptions) *Groups {
 
 // member is the core of one partition.
 type member struct {
-	core *group.Core
-	post func(name string, w groupWrite)
+	core      *group.Core
+	partition int32
+	swept     bool // the state holds nothing of topics that were deleted earlier
+	post      func(name string, w groupWrite)
 	// waiting are the writes that are not known to be committed, oldest first.
 	// Those that have been told of their fate may stand in it, too.
 	waiting []*awaited
@@ -151,8 +153,11 @@ func (g *Groups) program(m *member) Program[*member, *group.State, group.Record]
 		Apply: func(s *group.State, b statemachine.Batch[group.Record]) (*group.State, error) {
 			return s.Apply(b.Base, b.Records), nil
 		},
-		Activate: func(v groupView) (groupResult, error) { return g.decide(m, v, m.core.Activate) },
-		Lost:     func() { m.resign(); give(m.core.Lost()) },
+		Activate: func(v groupView) (groupResult, error) {
+			m.post(deleteOffsetsWrite, func(v groupView) (groupResult, error) { return g.deleteOrphans(m, v) })
+			return g.decide(m, v, m.core.Activate)
+		},
+		Lost: func() { m.resign(); give(m.core.Lost()) },
 		Due: func() (time.Time, string, groupWrite) {
 			at := m.core.Next()
 			if w := m.next(); !w.IsZero() && (at.IsZero() || w.Before(at)) {

@@ -25,7 +25,7 @@ func (s *shard[C, S, R]) loadReadOnly(hw int64) error {
 	if err := s.replayAll(); err != nil {
 		return err
 	}
-	p := s.rt.o.Program(func(string, statemachine.Write[S, R]) {})
+	p := s.rt.o.Program(s.id, func(string, statemachine.Write[S, R]) {})
 	if _, err := p.Activate(s.viewOf(committed)); err != nil {
 		return err
 	}

@@ -67,8 +67,10 @@ type Options[C, S, R any] struct {
 	Topic string
 	// Program makes the core of one partition, anew for each load. post queues a
 	// further write of that core; it is for use in the loop.
-	Program func(post func(name string, w statemachine.Write[S, R])) Program[C, S, R]
+	Program func(partition int32, post func(name string, w statemachine.Write[S, R])) Program[C, S, R]
 	Codec   Codec[R]
+	// Headers returns the headers of a record; nil: no record has any.
+	Headers func(r *R) []batch.Header
 	// LoadBuffer is how many bytes are read at a time.
 	LoadBuffer int
 	// Codec of what is written.

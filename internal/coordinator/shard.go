@@ -55,7 +55,7 @@ const (
 
 func newShard[C, S, R any](rt *Runtime[C, S, R], r *partition.Replica, epoch int32) *shard[C, S, R] {
 	s := &shard[C, S, R]{rt: rt, id: r.ID(), replica: r, epoch: epoch, began: rt.o.Clock.Now(), end: r.Log().LogEnd()}
-	p := rt.o.Program(s.post)
+	p := rt.o.Program(s.id, s.post)
 	s.core, s.loaded.unreadable = p.Core, map[string]error{}
 	s.machine = statemachine.New(statemachine.Options[S, R]{
 		Name: r.String(), Log: s, Initial: p.Initial, Apply: p.Apply, Activate: p.Activate, Lost: p.Lost, Due: p.Due,
@@ -276,10 +276,18 @@ func (s *shard[C, S, R]) pack(recs []R, e Envelope, limit int, atomic bool) (bat
 			return nil, 0, err
 		}
 		s.key = key
-		if n > 0 && !atomic && s.build.RawLen()+len(key)+len(value)+recordOverhead > limit {
+		var headers []batch.Header
+		if s.rt.o.Headers != nil {
+			headers = s.rt.o.Headers(&recs[i])
+		}
+		size := len(key) + len(value) + recordOverhead
+		for _, h := range headers {
+			size += len(h.Key) + len(h.Value) + recordOverhead
+		}
+		if n > 0 && !atomic && s.build.RawLen()+size > limit {
 			break
 		}
-		s.build.Append(now, key, value, nil)
+		s.build.Append(now, key, value, headers)
 		n++
 	}
 	return s.build.Build(), n, nil

@@ -3,16 +3,19 @@ package group
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/metadata/image"
 )
 
 // Fetch fills in the committed offsets that a group asks for. With stable set,
 // an offset that an open transaction is about to replace is not told: the reader
-// comes back. Ids of topics were turned into names before.
-func (s *State) Fetch(q *kmsg.OffsetFetchRequestGroup, stable bool) kmsg.OffsetFetchResponseGroup {
+// comes back. Ids of topics were turned into names before. Offsets of topics that img
+// lacks are left out, unless it is nil.
+func (s *State) Fetch(q *kmsg.OffsetFetchRequestGroup, stable bool, img *image.Image) kmsg.OffsetFetchResponseGroup {
 	out := kmsg.NewOffsetFetchResponseGroup()
 	out.Group = q.Group
 	if q.Topics == nil {
-		out.Topics = s.fetchAll(q.Group, stable)
+		out.Topics = s.fetchAll(q.Group, stable, img)
 		return out
 	}
 	for _, t := range q.Topics {
@@ -21,7 +24,7 @@ func (s *State) Fetch(q *kmsg.OffsetFetchRequestGroup, stable bool) kmsg.OffsetF
 		for _, p := range t.Partitions {
 			tp := TopicPartition{t.Topic, p}
 			o := s.Offset(q.Group, tp)
-			if o != nil && t.TopicID != [16]byte{} && o.TopicID != [16]byte{} && t.TopicID != o.TopicID {
+			if o != nil && (o.orphaned(img) || t.TopicID != [16]byte{} && o.TopicID != [16]byte{} && t.TopicID != o.TopicID) {
 				o = nil // of an earlier topic of that name
 			}
 			row.Partitions = append(row.Partitions, s.row(q.Group, tp, o, stable))
@@ -43,9 +46,12 @@ func (s *State) SameOffsets(later *State, q *kmsg.OffsetFetchRequestGroup) bool 
 	return true
 }
 
-func (s *State) fetchAll(group string, stable bool) []kmsg.OffsetFetchResponseGroupTopic {
+func (s *State) fetchAll(group string, stable bool, img *image.Image) []kmsg.OffsetFetchResponseGroupTopic {
 	out := []kmsg.OffsetFetchResponseGroupTopic{}
 	for tp, o := range s.Offsets(group) {
+		if o.orphaned(img) {
+			continue
+		}
 		if n := len(out); n == 0 || out[n-1].Topic != tp.Topic {
 			row := kmsg.NewOffsetFetchResponseGroupTopic()
 			row.Topic = tp.Topic

@@ -356,7 +356,7 @@ func (s *sim) command(t *testing.T, d *datadriven.TestData) {
 	case "fetch":
 		q := kmsg.NewOffsetFetchRequestGroup()
 		q.Group = a.get("group", "g")
-		for _, topic := range s.state.Fetch(&q, a.get("stable", "") != "").Topics {
+		for _, topic := range s.state.Fetch(&q, a.get("stable", "") != "", nil).Topics {
 			for _, p := range topic.Partitions {
 				s.printf("%s-%d %d %s %s\n", topic.Topic, p.Partition, p.Offset, opt(p.Metadata), errorName(p.ErrorCode))
 			}

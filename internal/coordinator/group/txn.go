@@ -10,7 +10,7 @@ import (
 )
 
 // TxnCommit answers TxnOffsetCommit: the offsets count once the transaction's
-// marker says commit. Topics that do not exist were taken out before. guard is
+// marker says commit. Topics that do not exist were taken out before, and the others' ids filled in. guard is
 // what the verification of the transaction gave.
 func (c *Core) TxnCommit(s Step, q *kmsg.TxnOffsetCommitRequest, guard uint64, to classic.Waiter) Result {
 	var r Result
@@ -33,7 +33,7 @@ func (c *Core) TxnCommit(s Step, q *kmsg.TxnOffsetCommitRequest, guard uint64, t
 			} else if check != nil && check(topicID(s.Image, t.Topic), p.Partition) != nil {
 				return Result{Answers: []classic.Answer{{To: to, Response: TxnCommitRefused(q, kerr.IllegalGeneration)}}}
 			} else {
-				o := &Offset{Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, CommitMs: s.Wall.StampMs(s.Now), ExpireMs: -1}
+				o := &Offset{Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, CommitMs: s.Wall.StampMs(s.Now), ExpireMs: -1, TopicID: t.TopicID}
 				if p.Metadata != nil {
 					o.Metadata = *p.Metadata
 				}

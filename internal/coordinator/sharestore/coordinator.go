@@ -70,7 +70,7 @@ func New(o Options) *Coordinator {
 	return c
 }
 
-func program(func(string, write)) coordinator.Program[stateless, *sharestate.State, sharestate.Record] {
+func program(int32, func(string, write)) coordinator.Program[stateless, *sharestate.State, sharestate.Record] {
 	return coordinator.Program[stateless, *sharestate.State, sharestate.Record]{
 		Initial: sharestate.NewState(),
 		Apply: func(s *sharestate.State, b statemachine.Batch[sharestate.Record]) (*sharestate.State, error) {

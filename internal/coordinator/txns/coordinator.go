@@ -85,7 +85,7 @@ func New(o Options) *Coordinator {
 	c.rt = coordinator.New(coordinator.Options[*member, *txn.State, txn.Record]{
 		Topic: Topic, Codec: codec{}, LoadBuffer: o.LoadBuffer, Compression: batch.None, BaseSequence: batch.NoSequence,
 		Buffers: o.Buffers, Clock: o.Clock, Logger: o.Logger,
-		Program: func(func(string, write)) coordinator.Program[*member, *txn.State, txn.Record] {
+		Program: func(int32, func(string, write)) coordinator.Program[*member, *txn.State, txn.Record] {
 			return c.program(&member{core: txn.New(o.Config), spare: txn.NoProducerID})
 		},
 	})

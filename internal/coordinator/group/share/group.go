@@ -3,11 +3,13 @@ package share
 import (
 	"fmt"
 	"iter"
+	"maps"
 	"slices"
 
 	"github.com/benbjohnson/immutable"
 
 	"weir/internal/protocol/records"
+	"weir/internal/protocol/uuid"
 )
 
 // Type is the group type and the protocol type of share groups.
@@ -66,6 +68,11 @@ func (g *Group) State() string {
 
 // Initialized returns the partitions that have share state. The caller must not modify them.
 func (g *Group) Initialized() Partitions { return g.ledger.initialized }
+
+// StateTopics lists the topics for which the share coordinator may hold state of the group.
+func (g *Group) StateTopics() []uuid.UUID {
+	return slices.SortedFunc(maps.Keys(g.ledger.names), uuid.UUID.Compare)
+}
 
 func (g *Group) member(id string) *member {
 	m, _ := g.members.Get(id)
