@@ -96,6 +96,14 @@ groups:
         annotations:
           summary: "A hanging transaction blocks read_committed consumers of {{ $value }} partitions on {{ $labels.instance }}."
           action: "Find it with kafka-transactions find-hanging, and end it with kafka-transactions abort."
+      - alert: WeirClockInDoubt
+        expr: weir_clock_deletion_suspended == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has suspended deletion by time: its wall clock has jumped or differs from a controller's."
+          action: "Run weir doctor, and correct the clock that is wrong before the disks fill up. No restart is needed."
       - alert: WeirCertificateExpiring
         expr: weir_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 10m

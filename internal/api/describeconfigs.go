@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clockguard"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/network"
@@ -26,10 +27,11 @@ type Configs interface {
 //	v1  sources and synonyms (KIP-226)
 //	v3  types and documentation (KIP-569); v4 flexible
 type DescribeConfigs struct {
-	Images  Images
-	Configs Configs
-	Loggers Loggers
-	NodeID  int32
+	Images     Images
+	Configs    Configs
+	Loggers    Loggers
+	NodeID     int32
+	ClockGuard *clockguard.Guard // may be nil
 }
 
 // Key is DescribeConfigs.

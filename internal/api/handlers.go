@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/clockguard"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
 	"weir/internal/quota/clients"
@@ -24,18 +25,19 @@ type Node struct {
 	Configs    Configs
 	// Here is the controller of this node alone, and Raft its replica of the
 	// metadata log: for controller listeners, nil without the controller role.
-	Here      Controller
-	Raft      Raft
-	Quorum    Quorum
-	Leader    func() int32 // of the quorum, -1 when unknown
-	LogDirs   LogDirs
-	Epoch     func() int64 // registered broker epoch
-	Supported []image.FeatureRange
-	KRaft     func() int16 // level of kraft.version
-	Clock     clock.Clock
-	Buffers   *batch.Pool
-	Logger    *slog.Logger
-	Loggers   Loggers // whose levels clients may change
+	Here       Controller
+	Raft       Raft
+	Quorum     Quorum
+	Leader     func() int32 // of the quorum, -1 when unknown
+	LogDirs    LogDirs
+	Epoch      func() int64 // registered broker epoch
+	Supported  []image.FeatureRange
+	KRaft      func() int16 // level of kraft.version
+	Clock      clock.Clock
+	ClockGuard *clockguard.Guard // may be nil
+	Buffers    *batch.Pool
+	Logger     *slog.Logger
+	Loggers    Loggers // whose levels clients may change
 
 	// Authorizer is nil if none is configured: then everything is allowed.
 	Authorizer Authorizer
@@ -103,7 +105,7 @@ func (n *Node) BrokerTable() *Table {
 		&OffsetForLeaderEpoch{Images: n.Images, Replicas: n.Replicas},
 		&DeleteRecords{Images: n.Images, Replicas: n.Replicas, Clock: n.Clock},
 		&DescribeProducers{Images: n.Images, Replicas: n.Replicas},
-		&DescribeConfigs{Images: n.Images, Configs: n.Configs, NodeID: n.NodeID, Loggers: n.Loggers},
+		&DescribeConfigs{Images: n.Images, Configs: n.Configs, NodeID: n.NodeID, Loggers: n.Loggers, ClockGuard: n.ClockGuard},
 		&ListConfigResources{Images: n.Images},
 		&GetTelemetrySubscriptions{n.Telemetry},
 		&PushTelemetry{n.Telemetry},

@@ -7,13 +7,7 @@ import (
 )
 
 // internal tells Kafka's own topics, which clients may not write as they like.
-func internal(topic string) bool {
-	switch topic {
-	case "__consumer_offsets", "__transaction_state", "__share_group_state":
-		return true
-	}
-	return false
-}
+func internal(topic string) bool { return config.IsStateTopic(topic) }
 
 // validTopicName is Kafka's Topic.isValid.
 func validTopicName(name string) bool { return config.InvalidTopicName(name) == "" }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clockguard"
 	"weir/internal/config"
 	"weir/internal/storage/salvage"
 )
@@ -16,7 +17,7 @@ type logReporter interface {
 	Damage() (salvage.DamageReport, error)
 }
 
-// withReports adds salvage.ReportKey and salvage.DamageKey to a broker's entries if the request names them.
+// withReports adds salvage.ReportKey, salvage.DamageKey and clockguard.ReportKey to a broker's entries if the request names them.
 func (h *DescribeConfigs) withReports(entries []config.Entry, names []string) ([]config.Entry, error) {
 	reporter, ok := h.Configs.(logReporter)
 	if !ok {
@@ -31,6 +32,7 @@ func (h *DescribeConfigs) withReports(entries []config.Entry, names []string) ([
 			func() (any, error) { return reporter.Truncations() },
 		},
 		{salvage.DamageKey, "Damage that this broker has found in its logs.", func() (any, error) { return reporter.Damage() }},
+		{clockguard.ReportKey, "This broker's wall clock, and whether it deletes by it.", h.clockReport},
 	} {
 		if !slices.Contains(names, r.key) {
 			continue
@@ -53,4 +55,11 @@ func (h *DescribeConfigs) withReports(entries []config.Entry, names []string) ([
 		})
 	}
 	return entries, nil
+}
+
+func (h *DescribeConfigs) clockReport() (any, error) {
+	if h.ClockGuard == nil {
+		return nil, nil
+	}
+	return h.ClockGuard.Verdict(), nil
 }

@@ -103,6 +103,7 @@ func (b *Broker) openReplicas() {
 	b.quorum.Subscribe(b.groups)
 	b.quorum.Subscribe(dynamic{b, map[string]string{}})
 	b.quorum.Subscribe(fragileOnCreation{b, map[string]bool{}})
+	b.quorum.Subscribe(stateTopicWatch{b.logger, func() bool { return b.lifecycle.Phase() == lifecycle.Running }})
 }
 
 func (b *Broker) replicaOptions() replication.Options {
@@ -111,7 +112,7 @@ func (b *Broker) replicaOptions() replication.Options {
 		NodeID: b.o.Node.NodeID, FS: b.o.FS, Dirs: b.dirs, Clock: b.clock, Logger: b.log(loggers.Replication), Buffers: b.buffers, Static: s,
 		Controller: b.quorum, Epoch: func() int64 { return b.lifecycle.Epoch() }, Leaderships: leaderships{b.groups, b.txns, b.shareState},
 		Connect: b.connectToLeader, Fetch: fetchSettings(s), MaxLag: ms(s.Long("replica.lag.time.max.ms")),
-		DeletionTime: b.clockGuard.DeletionTime,
+		DeletionTime: b.deletionTime,
 		Contact:      func(id int32) isr.Contact { return b.watchdog.Contact(id) },
 		Intervals: replication.Intervals{
 			InitialDelay: ms(s.Long("log.initial.task.delay.ms")), Retention: ms(s.Long("log.retention.check.interval.ms")),
@@ -156,7 +157,7 @@ func (b *Broker) openNetwork() error {
 		Configs: b.configs, Quorum: b.quorum, Leader: func() int32 { return b.quorum.Leader().ID },
 		Supported: b.served(), KRaft: b.kraftVersion, Clock: b.clock, Buffers: b.buffers, Logger: b.log(loggers.Network), Loggers: b.o.Loggers,
 		Quotas: b.quotas, Unstable: s.Bool("unstable.api.versions.enable"), BrokerOnly: !n.Controller,
-		TokenSecret: s.String("delegation.token.secret.key"),
+		TokenSecret: s.String("delegation.token.secret.key"), ClockGuard: b.clockGuard,
 	}
 	if b.authorizer != nil {
 		node.Authorizer = b.authorizer

@@ -17,7 +17,7 @@ import (
 func (b *Broker) openCleaner() {
 	b.cleaner = cleaner.New(cleaner.Options{
 		Clock: b.clock, Logger: b.log(loggers.Storage), Checkpoints: b.dirs, Paused: b.replicas.Moving,
-		DeletionTime: b.clockGuard.DeletionTime, StampTime: b.clockGuard.StampTime,
+		DeletionTime: b.deletionTime, StampTime: b.stampTime,
 		Config: func() cleaner.Config { return cleaner.ConfigOf(b.replicas.Effective()) },
 		Each: func(visit func(checkpoint.TopicPartition, *storage.Log)) {
 			b.replicas.Each(func(r *partition.Replica) {

@@ -21,6 +21,14 @@ func (b *Broker) openClockGuard() {
 	b.clockGuard = clockguard.New(clockguard.Options{NodeID: b.o.Node.NodeID, Clock: b.clock, Logger: b.logger, MaxSkew: b.maxSkew.get})
 }
 
+func (b *Broker) deletionTime() time.Time {
+	return time.UnixMilli(b.clockGuard.Bounds().DeletionMs(b.clock.Now()))
+}
+
+func (b *Broker) stampTime() time.Time {
+	return time.UnixMilli(b.clockGuard.Bounds().StampMs(b.clock.Now()))
+}
+
 // watchClock checks the wall clock until ctx ends.
 func (b *Broker) watchClock(ctx context.Context) error {
 	for ctx.Err() == nil {

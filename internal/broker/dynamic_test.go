@@ -54,6 +54,7 @@ func elsewhere() map[string]string {
 		"group.streams.assignment.interval.ms":           "../config/groups_test.go",
 		"group.consumer.assignment.interval.ms":          "../config/groups_test.go",
 		"listeners":                                      "listeners_test.go",
+		"weir.clock.max.skew.ms":                         "clockguard_test.go",
 		"weir.zookeeper.chroot":                          "zookeeper_test.go",
 		"listener.security.protocol.map":                 "listeners_test.go",
 		"ssl.cipher.suites":                              tls,

@@ -47,7 +47,7 @@ func (b *Broker) openQuorum() error {
 	b.metalog, err = metalog.Open(metalog.Options{
 		FS: b.o.FS, Dir: meta.Path, Self: kraft.Replica{ID: n.NodeID, Dir: meta.ID},
 		Endpoints: ControllerEndpoints(n), Voters: voters, Timeouts: timeouts(s), Limits: metadataLimits(s),
-		Clock: b.clock, Rand: rng.System(), Logger: b.log(loggers.Controller), Transport: b.transport, DeletionTime: b.clockGuard.DeletionTime,
+		Clock: b.clock, Rand: rng.System(), Logger: b.log(loggers.Controller), Transport: b.transport, DeletionTime: b.deletionTime,
 	})
 	if err != nil {
 		return fmt.Errorf("metadata log in %s: %w", filepath.Join(meta.Path, metalog.PartitionDir), err)

@@ -324,6 +324,10 @@ func (m *Manager) topicConfig(img *image.Image, topic string) *config.Topic {
 	for _, w := range skipped {
 		m.o.Logger.Warn("ignoring a stored setting", "topic", topic, "key", w.Key, "reason", w.Message)
 	}
+	for _, w := range c.ProtectState(topic) {
+		m.o.Logger.Warn("ignoring a destructive setting of an internal topic", "topic", topic, "key", w.Key, "reason", w.Message,
+			"fix", config.SafeStateSettings(topic))
+	}
 	if c.CleanupSuspended {
 		m.o.Logger.Error("retention and compaction are suspended until the ignored setting is corrected", "topic", topic)
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/config"
 	"weir/internal/metadata/controller/placement"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
@@ -65,6 +66,8 @@ func (c *Core) addPartitions(s Step, img *image.Image, rt *kmsg.CreatePartitions
 		return nil, refuse(kerr.InvalidPartitions, "Topic already has %d partition(s).", have)
 	case additional < 0:
 		return nil, refuse(kerr.InvalidPartitions, "The topic %s currently has %d partition(s); %d would not be an increase.", rt.Topic, have, rt.Count)
+	case config.IsStateTopic(t.Name):
+		return nil, refuse(kerr.InvalidPartitions, "The number of partitions of %s cannot change: its coordinators would no longer find their state.", t.Name)
 	case additional > maxRecordsPerRequest:
 		return nil, refuse(kerr.PolicyViolation, textTooManyRecords)
 	case rt.Assignment != nil && int(additional) != len(rt.Assignment):

@@ -49,6 +49,7 @@ type Broker struct {
 
 	Truncated salvage.Report
 	Damage    salvage.DamageReport
+	Clock     Clock
 
 	Unresponsive bool   // it is not fenced, but did not respond
 	Rejection    string // why the TLS handshake or login with it failed
@@ -95,9 +96,10 @@ type Topic struct {
 	Name       string
 	ID         [16]byte
 	Internal   bool
-	MinInSync  int  // min.insync.replicas
-	Unclean    bool // unclean.leader.election.enable, set for this topic
-	MinSource  bool // min.insync.replicas is set for this topic
+	MinInSync  int     // min.insync.replicas
+	Unclean    bool    // unclean.leader.election.enable, set for this topic
+	MinSource  bool    // min.insync.replicas is set for this topic
+	Cleanup    Cleanup // read only for the coordinators' topics
 	Partitions []Partition
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/config"
 	"weir/internal/protocol/uuid"
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
@@ -279,7 +280,11 @@ func (r *reader) settings(ctx context.Context) error {
 		}
 		if i == 0 { // every broker knows those of topics
 			for _, t := range r.Topics {
-				add(topicEntity, t.Name, "min.insync.replicas", "unclean.leader.election.enable", "leader.replication.throttled.replicas", "follower.replication.throttled.replicas")
+				keys := []string{"min.insync.replicas", "unclean.leader.election.enable", "leader.replication.throttled.replicas", "follower.replication.throttled.replicas"}
+				if config.IsStateTopic(t.Name) {
+					keys = append(keys, cleanupKeys...)
+				}
+				add(topicEntity, t.Name, keys...)
 			}
 		}
 		add(brokerEntity, strconv.Itoa(int(id)), "leader.replication.throttled.rate", "follower.replication.throttled.rate", "replica.alter.log.dirs.io.max.bytes.per.second")
@@ -320,6 +325,8 @@ func (r *reader) setting(x kmsg.DescribeConfigsResponseResource) {
 			topic.MinSource = c.Source == byTopic
 		case c.Name == "unclean.leader.election.enable":
 			topic.Unclean = value == "true" && c.Source == byTopic
+		case slices.Contains(cleanupKeys, c.Name):
+			topic.Cleanup.set(c.Name, value)
 		case x.ResourceType == topicEntity && value != "":
 			r.Throttles = append(r.Throttles, Throttle{"topics", x.ResourceName, c.Name})
 		case x.ResourceType == brokerEntity && c.Source == kmsg.ConfigSourceDynamicDefaultBrokerConfig:

@@ -8,6 +8,7 @@
 //	nodes.go      checks of brokers, controllers and disks
 //	replicas.go   checks of partitions: offline, short of replicas, fragile
 //	reassignments.go  reassignments that wait, forgotten throttles, leaders;  work.go  of transactions and groups
+//	clocks.go     wall clocks;  statetopics.go  settings of the coordinators' topics
 //	commands.go   the commands that cure, ready to paste
 //	report.go     how findings are printed
 //	partition.go  weir doctor partition T-3: who may lead, and what each choice loses
@@ -39,6 +40,7 @@ var checks = []func(*Cluster) []Finding{
 	stalledDisks, cutLinks, unequalAccess,
 	deadBrokers, silentBrokers, unreachableBrokers, damagedReplicas, damagedRecords,
 	leaderless, failedDirs, shortOfInSync, lagging, deadControllers, laggingControllers, fullDisks,
+	unequalClocks, doubtedClocks, endangeredState,
 	hangingTransactions, idleGroups, troubledShareGroups, unreadyStreamsGroups,
 	singleReplicas, noSpareReplica, weakAcks, uncleanAllowed,
 	singleController, evenControllers, orphanThrottles, strayLeaders,

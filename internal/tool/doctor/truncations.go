@@ -9,16 +9,18 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clock"
+	"weir/internal/base/clockguard"
 	"weir/internal/storage/salvage"
 	"weir/internal/tool/cli"
 	"weir/internal/tool/client"
 )
 
-// truncations reads what each broker has truncated or found damaged. Apache Kafka does not know the keys and returns nothing.
+// truncations reads what each broker has truncated or found damaged, and its clock. Apache Kafka does not know the keys and returns nothing.
 func (r *reader) truncations(ctx context.Context) error {
 	for _, id := range r.living() {
 		req, x := kmsg.NewPtrDescribeConfigsRequest(), kmsg.NewDescribeConfigsRequestResource()
-		x.ResourceType, x.ResourceName, x.ConfigNames = brokerEntity, strconv.Itoa(int(id)), []string{salvage.ReportKey, salvage.DamageKey}
+		x.ResourceType, x.ResourceName, x.ConfigNames = brokerEntity, strconv.Itoa(int(id)), []string{salvage.ReportKey, salvage.DamageKey, clockguard.ReportKey}
 		req.Resources = append(req.Resources, x)
 		resp, err := client.AskNode[*kmsg.DescribeConfigsResponse](ctx, r.Client, "describeConfigs", id, req)
 		if err != nil {
@@ -33,6 +35,10 @@ func (r *reader) truncations(ctx context.Context) error {
 					err = json.Unmarshal([]byte(*c.Value), &r.broker(id).Truncated)
 				case c.Name == salvage.DamageKey:
 					err = json.Unmarshal([]byte(*c.Value), &r.broker(id).Damage)
+				case c.Name == clockguard.ReportKey:
+					theirs := &r.broker(id).Clock
+					err = json.Unmarshal([]byte(*c.Value), &theirs.Verdict)
+					theirs.OffsetMs = theirs.WallMs - clock.System{}.Now().UnixMilli()
 				}
 			}
 			if err != nil {

@@ -1,0 +1,45 @@
+package config
+
+// The topics in which coordinators keep their state.
+const (
+	offsetsTopic    = "__consumer_offsets"
+	txnTopic        = "__transaction_state"
+	shareStateTopic = "__share_group_state"
+)
+
+// IsStateTopic reports whether a coordinator keeps its state in the topic.
+func IsStateTopic(name string) bool {
+	return name == offsetsTopic || name == txnTopic || name == shareStateTopic
+}
+
+// ProtectState undoes the settings that would delete a coordinator's state from the named topic, wherever they were set,
+// and returns them. Call it before t is shared.
+func (t *Topic) ProtectState(name string) (ignored []Warning) {
+	if !IsStateTopic(name) {
+		return nil
+	}
+	const deletes = "retention would delete state that the coordinator needs"
+	if t.CleanupDelete && t.RetentionMs >= 0 {
+		ignored = append(ignored, Warning{Key: "retention.ms", Message: deletes})
+	}
+	if t.CleanupDelete && t.RetentionBytes >= 0 {
+		ignored = append(ignored, Warning{Key: "retention.bytes", Message: deletes})
+	}
+	if name == shareStateTopic {
+		if t.CleanupCompact { // its updates have the same key and build on each other
+			ignored = append(ignored, Warning{Key: "cleanup.policy", Message: "compaction would delete state that the coordinator needs"})
+		}
+		t.CleanupCompact, t.RetentionMs, t.RetentionBytes = false, -1, -1
+	} else if len(ignored) > 0 {
+		t.CleanupDelete, t.CleanupCompact = false, true // without compaction it would only grow
+	}
+	return ignored
+}
+
+// SafeStateSettings returns topic settings with which ProtectState has nothing to undo.
+func SafeStateSettings(name string) string {
+	if name == shareStateTopic {
+		return "cleanup.policy=delete,retention.ms=-1,retention.bytes=-1"
+	}
+	return "cleanup.policy=compact"
+}
