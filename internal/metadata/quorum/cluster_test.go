@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/clockguard"
 	"weir/internal/base/rng"
 	"weir/internal/base/vfs/memfs"
 	"weir/internal/config"
@@ -39,6 +40,7 @@ type netw struct {
 	t          *testing.T
 	voters     int32
 	firstVoter int32
+	skews      map[int32]time.Duration // of the wall clocks at start
 }
 
 // member is one node of a cluster, with a server as package api has it.
@@ -173,21 +175,23 @@ func (w *netw) start(id int32, clusterID string, fs *memfs.FS) *member {
 		voters = append(voters, kraft.Voter{Replica: kraft.Replica{ID: v + w.firstVoter}, Endpoints: []kraft.Endpoint{{Name: "CONTROLLER", Host: host, Port: 9093}}})
 	}
 	m := &member{id: id, addr: addrOf(id), fs: fs, done: make(chan error, 1)}
+	wall := &clock.Skewed{Clock: clock.System{}}
+	wall.StepWall(w.skews[id])
 	book := NewBook("CONTROLLER", voters)
 	m.tr = NewTransport(TransportOptions{NodeID: id, ClusterID: clusterID, Book: book, Static: []int32{1, 2, 3}[:w.voters], RequestTimeout: 2 * time.Second,
-		Dial: w.Dial, Clock: clock.System{}, Logger: quiet})
+		Dial: w.Dial, Clock: wall, Logger: quiet})
 	m.log, err = metalog.Open(metalog.Options{
 		FS: fs, Dir: "/meta", Self: kraft.Replica{ID: id, Dir: uuid.UUID{0: byte(id), 15: 7}}, Voters: voters, Transport: m.tr,
 		Timeouts: kraft.Timeouts{ElectionMs: 1000, FetchMs: 2000, RetryMs: 20, MaxWaitMs: 500, MaxFetch: 1 << 20, BackoffMaxMs: 1000},
 		Limits:   metalog.Limits{SegmentBytes: 8 << 20, SegmentMs: 1 << 40, RetentionBytes: -1, RetentionMs: -1, MaxBatchBytes: 8 << 20},
-		Clock:    clock.System{}, Rand: rng.New(uint64(id)), Logger: quiet,
+		Clock:    wall, Rand: rng.New(uint64(id)), Logger: quiet,
 	})
 	if err != nil {
 		w.t.Fatal(err)
 	}
 	m.tr.Bind(m.log)
 	o := Options{NodeID: id, Log: m.log, Book: book, Transport: m.tr, Dial: w.Dial, RequestTimeout: 2 * time.Second,
-		Rand: rng.New(uint64(id) + 100), Clock: clock.System{}, Logger: quiet, SnapshotBytes: 1 << 30}
+		Rand: rng.New(uint64(id) + 100), Clock: wall, Logger: quiet, SnapshotBytes: 1 << 30}
 	if id < w.firstVoter+w.voters {
 		level := records.NewFeatureLevelRecord()
 		level.Name, level.FeatureLevel = "metadata.version", image.MetadataLatest
@@ -198,6 +202,7 @@ func (w *netw) start(id int32, clusterID string, fs *memfs.FS) *member {
 			Bootstrap: []records.Versioned{{Record: &level}}, Config: NewConfigRules(static),
 		})
 	}
+	o.ClockGuard = clockguard.New(clockguard.Options{NodeID: id, Clock: wall, Logger: quiet})
 	m.Node = New(o)
 	m.ctx, m.end = context.WithCancel(context.Background())
 	go func() { m.done <- m.Run(m.ctx) }()
@@ -223,7 +228,7 @@ func (w *netw) stop(m *member) {
 }
 
 func newNet(t *testing.T) *netw {
-	return &netw{peertest.New(t, peertest.Nobody()), t, 3, 1}
+	return &netw{peertest.New(t, peertest.Nobody()), t, 3, 1, nil}
 }
 
 // leader waits until one of the members is the active controller.
