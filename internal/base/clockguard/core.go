@@ -10,13 +10,14 @@
 //	Unconfirmed  disagrees at start with the newest batch    with a controller's fresh batches,    runs on from that batch
 //	             (a long stop looks like a wrong clock)      or after the hold
 //
-// The hold is the size of the difference, at most MaxHold. A step onto the time of a witness that has itself been steady
-// is a correction and is not held. Clocks that step together are held, since they may share one bad time server.
+// The hold is the size of the difference, at most MaxHold. A step onto another node's time is a correction and is not held,
+// unless some batch agreed with the old time within MaxHold: clocks that step together may share one bad time server.
 //
 // Core is the pure rules, in milliseconds. Guard adds the clock, a lock and the log.
 package clockguard
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -95,7 +96,7 @@ type Core struct {
 	candidate *reading // the first of a run of batches that may prove fresh
 	peer      *reading
 	heardPeer bool
-	steadyMs  int64 // from then on the peer counts as steady
+	vouchedMs int64 // until then another node's batch speaks for the wall clock
 
 	skewed   bool
 	frozenMs int64 // the deletion time while skewed
@@ -105,7 +106,7 @@ type Core struct {
 
 // NewCore starts to watch the clock of node self.
 func NewCore(self int32, m Moment) *Core {
-	return &Core{self: self, startMs: m.MonoMs, offset: m.offset(), steadyMs: m.MonoMs}
+	return &Core{self: self, startMs: m.MonoMs, offset: m.offset(), vouchedMs: m.MonoMs}
 }
 
 // ObserveBatch takes the timestamp of a committed metadata batch, in the order of the log.
@@ -116,6 +117,9 @@ func (c *Core) ObserveBatch(m Moment, author int32, timestampMs int64) {
 		return
 	}
 	r := &reading{node: author, offset: timestampMs - m.MonoMs, atMs: m.MonoMs}
+	if m.agrees(r.offset, m.offset()) {
+		c.vouchedMs = m.MonoMs + maxHoldMs
+	}
 	if !c.heardPeer {
 		c.history = r
 	}
@@ -124,9 +128,6 @@ func (c *Core) ObserveBatch(m Moment, author int32, timestampMs int64) {
 	case first == nil || first.node != author || abs(r.offset-first.offset) > freshJitterMs:
 		c.candidate = r
 	case r.atMs-first.atMs >= freshSpanMs:
-		if c.peer != nil && !m.agrees(c.peer.offset, r.offset) {
-			c.steadyMs = m.MonoMs + maxHoldMs
-		}
 		c.peer, c.heardPeer, c.history = r, true, nil
 	}
 }
@@ -146,7 +147,7 @@ func (c *Core) observeWall(m Moment) {
 		c.steps = c.steps[:i]
 		return
 	}
-	if c.history != nil && m.agrees(c.history.offset, after) || c.peer != nil && m.agrees(c.peer.offset, after) && m.MonoMs >= c.steadyMs {
+	if w := cmp.Or(c.peer, c.history); w != nil && m.agrees(w.offset, after) && m.MonoMs >= c.vouchedMs {
 		c.steps = nil
 		return
 	}

@@ -163,6 +163,13 @@ func TestClocksThatStepTogetherAreHeld(t *testing.T) {
 	r.want(Trusted, r.now().Add(month))
 }
 
+func TestStepOntoAWrongBatchIsHeld(t *testing.T) {
+	r := start(t, 0, 0)
+	r.ObserveBatch(other, r.now().Add(month).UnixMilli())
+	r.wall.StepWall(month)
+	r.want(Stepped, r.now())
+}
+
 func TestSuspensionEndsInAnIdleCluster(t *testing.T) {
 	r := start(t, 0, 0)
 	r.run(time.Minute, other, 0)
@@ -190,7 +197,7 @@ func TestSlowClockDoesNotStampOldTimes(t *testing.T) {
 	for name, slow := range map[string]func() *rig{
 		"stepped": func() *rig { r := start(t, 0, 0); r.run(time.Minute, self, 0); r.wall.StepWall(-month); return r },
 		"alone":   func() *rig { return start(t, -month, 0) },
-		"skewed":  func() *rig { r := start(t, -month, month); r.run(time.Minute, other, 0); return r },
+		"skewed":  func() *rig { r := start(t, -month, 0); r.run(time.Minute, other, 0); return r },
 	} {
 		r := slow()
 		if got := r.Bounds().StampMs(r.wall.Now()); got != r.now().UnixMilli() {
