@@ -43,7 +43,7 @@ func (b *Broker) openDirs(ctx context.Context) (previousEpoch int64, err error) 
 				now, expiration = b.replicas.TopicDefaults(), b.eff().Long("producer.id.expiration.ms")
 			}
 			return storage.Options{
-				Config: now, Files: files, Buffers: buffers, Rand: rng.System(),
+				Config: now, Files: files, Buffers: buffers, Rand: rng.System(), DeletionTime: b.deletionTime,
 				Producer: producer.Config{ExpirationMs: expiration, MaxTxnTimeoutMs: s.Long("transaction.max.timeout.ms")},
 			}
 		},

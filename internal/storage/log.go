@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"weir/internal/base/clock"
 	"weir/internal/base/invariant"
@@ -34,6 +35,7 @@ type Log struct {
 	deleting  func(remaining []int64) error
 
 	saveLogStart func(start int64) error
+	deletionTime func() time.Time // may be nil
 	// requestedStart is the highest log start asked for, which may not be durable yet. Written under mu.
 	requestedStart atomic.Int64
 

@@ -60,11 +60,13 @@ type Options struct {
 	// only its last one may be torn. It makes recovery faster and changes nothing else.
 	Intact bool
 
-	Clock    clock.Clock
-	Rand     Dice // nil: no jitter
-	Logger   *slog.Logger
-	Producer producer.Config
-	Files    *FileLimiter // open files shared by all logs; nil: files stay open until CloseIdle
+	// DeletionTime is the time by which producers expire while their state is loaded; nil: that of Clock.
+	DeletionTime func() time.Time
+	Clock        clock.Clock
+	Rand         Dice // nil: no jitter
+	Logger       *slog.Logger
+	Producer     producer.Config
+	Files        *FileLimiter // open files shared by all logs; nil: files stay open until CloseIdle
 
 	// Lowered is told, before Truncate returns, that the recovery point has
 	// fallen: the checkpoint must not stay above it, or records that are appended

@@ -32,7 +32,7 @@ func (l *Log) rebuildProducersLocked(segs []*segment.Segment, logStart, end int6
 	if err != nil {
 		return err
 	}
-	l.mu.producers.Load(producers, l.nowMs())
+	l.mu.producers.Load(producers, l.producerExpiryMs(0))
 	l.mu.snapshots.loaded = from
 	if len(segs) > 0 && from < end {
 		v := &view{segments: segs, logStart: logStart, logEnd: end, activeEnd: segs[len(segs)-1].Size()}
@@ -49,17 +49,28 @@ func (l *Log) rebuildProducersLocked(segs []*segment.Segment, logStart, end int6
 	return nil
 }
 
+// producerExpiryMs returns the time by which a rebuild forgets producers. A starting node does not trust its clock yet,
+// but the newest timestamp replayed shows that so much time has passed.
+func (l *Log) producerExpiryMs(newestMs int64) int64 {
+	if l.deletionTime == nil {
+		return l.nowMs()
+	}
+	return min(l.nowMs(), max(l.deletionTime().UnixMilli(), newestMs))
+}
+
 // replayLocked applies the batches from an offset on, and returns the walk that has read them.
 func (l *Log) replayLocked(v *view, from int64) (*walk, error) {
 	unindexed, _ := l.producersSuspendedAt()
 	w, err := l.walkFrom(v, from)
+	var newestMs int64
 	for err == nil && w.offset() < v.logEnd {
-		l.mu.producers.DropExpired(l.nowMs()) // or each snapshot would hold every producer that the log has had
-		l.snapshotLocked(w.offset())          // as at the roll, so that no later rebuild reads more than one segment
+		l.mu.producers.DropExpired(l.producerExpiryMs(newestMs)) // or each snapshot would hold every producer that the log has had
+		l.snapshotLocked(w.offset())                             // as at the roll, so that no later rebuild reads more than one segment
 		err = w.finishSegment(v, func(e segment.Entry) error {
 			if e.LastOffset() >= v.logEnd {
 				return errStop
 			}
+			newestMs = max(newestMs, e.MaxTimestamp())
 			if e.LastOffset() < unindexed {
 				return l.replayOne(e.Entry, nil)
 			}
