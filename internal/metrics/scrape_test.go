@@ -76,7 +76,9 @@ func TestEveryFormatAndCodingHasTheSameSeries(t *testing.T) {
 		return Offsets{Commits: []Commit{{Group: "\"\\\n\xe9" + strings.Repeat("é", 200), Topic: "t", Offset: -1, End: Unknown}}}
 	})
 	want := decodeScrape(t, string(textFormat), strings.NewReader(scrapeText(r)))
-	for _, name := range []string{"registered", "kafka_log_log_size", "kafka_server_brokertopicmetrics_bytesin_total", "kafka_consumergroup_current_offset"} {
+	for _, name := range []string{
+		"registered", "kafka_log_log_size", "kafka_server_brokertopicmetrics_bytesin_total", "kafka_consumergroup_current_offset",
+	} {
 		if want[name] == "" {
 			t.Fatalf("no %s in the text", name)
 		}

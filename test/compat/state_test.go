@@ -102,7 +102,9 @@ func (s *session) groupState() (f facts) {
 
 // znodeState reads the tree through the stored chroot.
 func (s *session) znodeState() (f facts) {
-	for _, command := range []string{"ls /", "ls " + chroot + "/brokers/topics", "get " + chroot + "/cluster/id", "get " + chroot + "/config/topics/events"} {
+	for _, command := range []string{
+		"ls /", "ls " + chroot + "/brokers/topics", "get " + chroot + "/cluster/id", "get " + chroot + "/config/topics/events",
+	} {
 		args := append([]string{"zookeeper-shell", "127.0.0.1:" + s.cluster.controller.Prop("clientPort")}, strings.Fields(command)...)
 		out := strings.TrimSpace(run(s.t, s.cluster.binary, args...))
 		f.addf("znode %s: %s", command, out[strings.LastIndex(out, "\n")+1:])
