@@ -42,7 +42,11 @@ func (s *shard[C, S, R]) load() {
 			err = s.loadReadOnly(hw)
 		}
 	}
-	if err != nil && !s.closing.Swap(true) {
+	if errors.As(err, new(*storage.CorruptError)) && !s.closing.Load() {
+		s.rt.o.Logger.Error("coordinator: cannot load a partition: its groups or transactions are unavailable until it is repaired",
+			"partition", s.replica.String(), "epoch", s.epoch, "err", err)
+		s.resign, s.damaged = true, true
+	} else if err != nil && !s.closing.Swap(true) {
 		s.rt.o.Logger.Error("coordinator: cannot load a partition: its groups or transactions are unavailable",
 			"partition", s.replica.String(), "epoch", s.epoch, "err", err)
 	}

@@ -2,8 +2,10 @@ package coordinator
 
 import (
 	"errors"
+	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -90,5 +92,33 @@ func TestUnreadableRecordFailsTheLoadUntilItIsReplaced(t *testing.T) {
 		r.stored(batch.NewOptions(), newer)
 		r.lead(1)
 		r.wantOffset(0, 6)
+	})
+}
+
+func TestDamagedPartitionIsLoadedAfterItsRepair(t *testing.T) {
+	inRig(t, func(r *rig) {
+		r.stored(batch.NewOptions(), offsetOf("g", "t", 0, 5))
+		flip := func() {
+			f, err := r.fs.Open("/data/__consumer_offsets-0/00000000000000000000.log", os.O_RDWR, 0)
+			if err != nil {
+				t.Fatal(err)
+			}
+			b, at := make([]byte, 1), r.replica(0).Log().Size()-2
+			_, readErr := f.ReadAt(b, at)
+			_, err = f.WriteAt([]byte{^b[0]}, at)
+			if err = errors.Join(readErr, err, f.Close()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		flip()
+		time.Sleep(time.Minute) // reads do not verify the newest appends
+		r.lead(1)
+		if n, err := r.offset(0, false); !errors.Is(err, kerr.NotCoordinator) {
+			r.Errorf("offset in a damaged log: %d, %v", n, err)
+		}
+		flip()
+		time.Sleep(damagedPause)
+		synctest.Wait()
+		r.wantOffset(0, 5)
 	})
 }

@@ -150,7 +150,11 @@ func (rt *Runtime[C, S, R]) again(s *shard[C, S, R]) {
 	}
 	delete(rt.shards, s.id)
 	// After a pause: should the reason still be there, this must not spin.
-	rt.o.Clock.AfterFunc(reloadPause, func() {
+	pause := reloadPause
+	if s.damaged {
+		pause = damagedPause
+	}
+	rt.o.Clock.AfterFunc(pause, func() {
 		if st := s.replica.Status(); st.Leading {
 			rt.Leads(s.replica, st.LeaderEpoch)
 		}
@@ -159,6 +163,9 @@ func (rt *Runtime[C, S, R]) again(s *shard[C, S, R]) {
 
 // reloadPause is how long a partition whose machine has failed stays without one.
 const reloadPause = 100 * time.Millisecond
+
+// damagedPause separates the loads of a partition whose log awaits its repair.
+const damagedPause = 3 * time.Second
 
 // Stop ends everything: when it returns, whatever waited has been answered with
 // ErrNotCoordinator.

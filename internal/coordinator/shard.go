@@ -32,15 +32,16 @@ type shard[C, S, R any] struct {
 
 	// The rest belongs to whoever holds the token.
 
-	began  time.Time
-	loaded loadState
-	end    int64  // the log's end as the machine knows it
-	spans  []span // what was appended and is not known to be committed
-	resign bool   // the machine has given up the epoch
-	timer  clock.Timer
-	wakes  time.Time // when timer was last set to fire
-	build  *batch.Builder
-	key    []byte // buffer for a record's key
+	began   time.Time
+	loaded  loadState
+	damaged bool   // the load has met damage in the log
+	end     int64  // the log's end as the machine knows it
+	spans   []span // what was appended and is not known to be committed
+	resign  bool   // the machine has given up the epoch
+	timer   clock.Timer
+	wakes   time.Time // when timer was last set to fire
+	build   *batch.Builder
+	key     []byte // buffer for a record's key
 }
 
 // span is one batch of ours.
