@@ -30,6 +30,7 @@ func (m *Manager) Apply(img *image.Image, d *image.Delta) {
 	m.configure(img, d)
 	defer m.fetchers.apply()
 	if !m.joined.Load() {
+		m.deleteRemoved(d)
 		m.join(img)
 		return
 	}
@@ -40,6 +41,9 @@ func (m *Manager) Apply(img *image.Image, d *image.Delta) {
 		for p := range t.Partitions() {
 			m.drop(key{t.ID, p}, "its topic was deleted")
 		}
+	}
+	if !m.o.Dirs.AllLoaded() {
+		m.deleteRemoved(d)
 	}
 	m.placeKeys(img, m.listAffected(img, d))
 }

@@ -18,6 +18,7 @@ import (
 func (m *Manager) Loaded(p checkpoint.TopicPartition) {
 	m.applying.Lock()
 	defer m.applying.Unlock()
+	m.deleteLoaded(p)
 	if !m.joined.Load() {
 		return // join will find it
 	}

@@ -182,8 +182,10 @@ type Manager struct {
 	defaults  atomic.Pointer[config.Topic] // by effective
 	fullAt    atomic.Int64                 // ms: when a full disk was told of last
 
-	applying sync.Mutex  // held while replicas are made what the image says
-	joined   atomic.Bool // the replicas follow the image, see join
+	applying sync.Mutex // held while replicas are made what the image says
+	// removed are the deleted topics of the partitions that are still being loaded; guarded by applying.
+	removed map[checkpoint.TopicPartition][]uuid.UUID
+	joined  atomic.Bool // the replicas follow the image, see join
 }
 
 type key struct {
@@ -205,6 +207,7 @@ func New(o Options) *Manager {
 	m := &Manager{o: o, began: o.Clock.Now(), replicas: map[key]*entry{}, moves: make(chan struct{}, 1)}
 	m.ledger = ledger{states: map[key]*state{}, unsent: map[key]struct{}{}, retry: map[key]struct{}{}, assigned: make(chan struct{}, 1)}
 	m.pausedMoves = map[checkpoint.TopicPartition]string{}
+	m.removed = map[checkpoint.TopicPartition][]uuid.UUID{}
 	m.isrs.wake = make(chan struct{}, 1)
 	m.salvage = &salvage.Store{FS: o.FS, Clock: o.Clock, Logger: o.Logger, Limit: o.Static.Long("weir.truncated.retention.bytes")}
 	m.repairer = m.newRepairer()

@@ -88,6 +88,7 @@ func (m *Manager) Tick(now time.Time) {
 			m.repairer.Wake()
 		}
 	})
+	m.reclaim(now)
 	m.o.Dirs.Tick(now)
 	m.placeAgain(m.ledger.takeRetries())
 }

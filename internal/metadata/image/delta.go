@@ -24,6 +24,7 @@ type Delta struct {
 type changes struct {
 	topics      map[uuid.UUID]map[int32]struct{} // topics created or changed, with the partitions that did
 	deleted     map[uuid.UUID]*Topic             // topics of the base that are gone
+	removed     []*Topic                         // by a record
 	configs     map[Resource]struct{}
 	brokers     map[int32]struct{}
 	controllers map[int32]struct{}
@@ -47,6 +48,7 @@ func (c *changes) clone() *changes {
 	for id, m := range c.topics {
 		n.topics[id] = maps.Clone(m)
 	}
+	n.removed = slices.Clone(c.removed)
 	n.deleted, n.configs = maps.Clone(c.deleted), maps.Clone(c.configs)
 	n.brokers, n.controllers = maps.Clone(c.brokers), maps.Clone(c.controllers)
 	return &n
@@ -149,6 +151,10 @@ func (d *Delta) ChangedPartitions(id uuid.UUID) []int32 {
 func (d *Delta) DeletedTopics() []*Topic {
 	return slices.SortedFunc(maps.Values(d.changed.deleted), func(a, b *Topic) int { return a.ID.Compare(b.ID) })
 }
+
+// RemovedTopics returns the topics whose RemoveTopicRecord this delta has replayed. Unlike DeletedTopics, it includes those
+// that the delta has also created, and not those that a snapshot merely lacks.
+func (d *Delta) RemovedTopics() []*Topic { return d.changed.removed }
 
 // ChangedConfigs returns the resources of which a value was set or removed, ordered by type and name.
 func (d *Delta) ChangedConfigs() []Resource {

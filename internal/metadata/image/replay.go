@@ -173,6 +173,7 @@ func (d *Delta) removeTopic(r *records.RemoveTopicRecord) error {
 	if old, existed := d.base.TopicByID(t.ID); existed {
 		d.changed.deleted[t.ID] = old
 	}
+	d.changed.removed = append(d.changed.removed, t)
 	if res := (Resource{ResourceTopic, t.Name}); d.next.Configs(res.Type, res.Name) != nil {
 		d.next.configs = d.next.configs.Delete(res)
 		d.changed.configs[res] = struct{}{}

@@ -1,0 +1,63 @@
+package replication
+
+import (
+	"io/fs"
+	"slices"
+	"strings"
+	"testing"
+
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/records"
+)
+
+// count returns how many names in a directory end with suffix.
+func (e *env) count(dir, suffix string) int {
+	e.t.Helper()
+	list, err := e.fs.ReadDir(dir)
+	e.noError(err)
+	return len(slices.DeleteFunc(list, func(d fs.DirEntry) bool { return !strings.HasSuffix(d.Name(), suffix) }))
+}
+
+func TestDeletionReadWhileCatchingUpDeletesTheLog(t *testing.T) {
+	old := []records.Metadata{topic("a", t1), part(t1, 0, 1, 0, dirA, 1)}
+	other := []records.Metadata{topic("a", t2), part(t2, 0, 1, 0, dirA, 1), remove(t2)}
+	for name, c := range map[string]struct {
+		deltas  [][]records.Metadata
+		late    bool
+		deleted int
+	}{
+		"in a later delta":             {[][]records.Metadata{old, {remove(t1)}}, false, 1},
+		"in the delta that created it": {[][]records.Metadata{append(old, remove(t1))}, false, 1},
+		"before the log is loaded":     {[][]records.Metadata{old, {remove(t1)}}, true, 1},
+		"of another topic of its name": {[][]records.Metadata{other, old}, false, 0},
+	} {
+		e, _ := halfMoved(t)
+		e.noError(e.dirs.Crash())
+		e.img, e.epoch, e.late = image.New(), -1, c.late
+		e.open()
+		for _, recs := range c.deltas {
+			e.replay(recs...)
+		}
+		if c.late {
+			e.noError(e.dirs.Load(t.Context()))
+		}
+		if log, future := e.count("/a", "-delete"), e.count("/b", "-delete"); log != c.deleted || future != c.deleted {
+			t.Errorf("%s: %d logs and %d copies are deleted before the registration", name, log, future)
+		}
+	}
+}
+
+func TestFullDiskDoesNotWaitForTheDeleteDelay(t *testing.T) {
+	e := newEnv(t)
+	e.replay(topic("a", t1), part(t1, 0, 1, 0, dirA, 1), topic("b", t2), part(t2, 0, 1, 0, dirA, 1))
+	e.produce(e.get(t1, 0), "x")
+	e.Retain(start.Add(aYear))
+	e.replay(remove(t2))
+	for _, want := range []int{1, 0} {
+		e.Tick(start)
+		if logs, segments := e.count("/a", "-delete"), e.count("/a/a-0", ".log.deleted"); logs != want || segments != want {
+			t.Errorf("%d deleted logs and %d deleted segments are left, want %d", logs, segments, want)
+		}
+		e.o.FS = noRoom{e.fs}
+	}
+}
