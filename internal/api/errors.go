@@ -105,7 +105,7 @@ func kindOfSentinel(err error) *kerr.Error {
 		return kerr.TransactionCoordinatorFenced
 	case errors.Is(err, statemachine.ErrNotLeader):
 		return kerr.NotController
-	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled), errors.Is(err, storage.ErrStillSearching):
 		return kerr.RequestTimedOut
 	}
 	return kerr.UnknownServerError

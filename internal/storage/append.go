@@ -30,6 +30,11 @@ func (l *Log) Append(b []byte, a Append) (Appended, error) {
 	// A duplicate too: its original may still wait for the fsync.
 	sync := err == nil && r.LastOffset+1-l.recovery.Load() >= l.cfg.Load().FlushMessages
 	l.mu.Unlock()
+	if err != nil {
+		if err = l.findRetried(b, err); err == nil {
+			return l.Append(b, a)
+		}
+	}
 	if sync {
 		err = l.flush(r.LastOffset+1, true)
 	}

@@ -230,9 +230,6 @@ func TestDuplicates(t *testing.T) {
 		for i := range int32(7) {
 			r, err := e.tryAppend(spec{id: 8, n: 2, seq: 2 * i})
 			known := i >= 2
-			if stop == "clean" {
-				known = i == 6 // a snapshot holds only the last batch
-			}
 			switch {
 			case known && (err != nil || !r.Duplicate || r.FirstOffset != int64(2*i) || r.LastOffset != int64(2*i)+1):
 				t.Errorf("%s: repeat of %d: %+v, %v", stop, i, r, err)

@@ -277,7 +277,7 @@ func (ld *loader) finish(end int64, rebuildEpochs bool) error {
 	}
 	l.recovery.Store(point)
 	if rebuildEpochs || ld.epochsChanged(v.logStart, end) || ld.epochsMisplaced(v) {
-		if err := ld.scanEpochs(); err != nil {
+		if err := l.rebuildEpochs(*v); err != nil {
 			return err
 		}
 	}
@@ -314,21 +314,4 @@ func (ld *loader) finishProducers(end int64) error {
 		return nil
 	}
 	return l.restoreProducersLocked(v.segments, v.logStart, ld.producersAt, end)
-}
-
-// scanEpochs makes the epochs anew from every batch.
-func (ld *loader) scanEpochs() error {
-	ld.l.epochs.Clear()
-	next := ld.segments[0].BaseOffset()
-	for _, s := range ld.segments {
-		for e, err := range s.Batches(0, s.Size()) {
-			if err != nil {
-				return ld.l.segmentError(ld.o.Dir, "open", s, s.BaseOffset(), err)
-			}
-			ld.l.noteEpoch(e.Entry, next)
-			next = e.LastOffset() + 1
-		}
-	}
-	ld.l.epochs.Touch()
-	return nil
 }

@@ -73,7 +73,11 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 	if err := ld.verify(s, i, unsafe); err != nil {
 		return false, err
 	}
-	if err := l.restoreProducersLocked(ld.segments[:i], ld.o.LogStart, ld.producersAt, base); err != nil {
+	restore := l.restoreProducersLocked
+	if !unsafe { // its records stay, and so do the later snapshots, which may spare a replay over damage
+		restore = l.revisitProducersLocked
+	}
+	if err := restore(ld.segments[:i], ld.o.LogStart, ld.producersAt, base); err != nil {
 		return false, err
 	}
 	next := base

@@ -12,8 +12,16 @@ import (
 // restoreProducersLocked takes the producer state from offset at to offset end, and leaves a snapshot there. Damage on the
 // way is no error: the state stays before it, suspended, until the damage is repaired or deleted.
 func (l *Log) restoreProducersLocked(segs []*segment.Segment, logStart, at, end int64) error {
+	if err := l.removeSnapshotsLocked(func(offset int64) bool { return offset > end }); err != nil {
+		return err
+	}
+	return l.revisitProducersLocked(segs, logStart, at, end)
+}
+
+// revisitProducersLocked is restoreProducersLocked for a log that keeps its batches after end, and their snapshots.
+func (l *Log) revisitProducersLocked(segs []*segment.Segment, logStart, at, end int64) error {
 	l.mu.snapshots.floor = logStart
-	if err := l.removeSnapshotsLocked(func(offset int64) bool { return offset <= logStart || offset > end }); err != nil {
+	if err := l.removeSnapshotsLocked(func(offset int64) bool { return offset <= logStart }); err != nil {
 		return err
 	}
 	if _, suspended := l.producersSuspendedAt(); suspended || at != end {

@@ -53,7 +53,10 @@ func (s *State) Check(records []byte, w Writer) (original Written, duplicate boo
 			return original, true, nil
 		}
 	}
-	return Written{}, false, p.check(&e, w, s.pending[p.ID])
+	if err = p.check(&e, w, s.pending[p.ID]); err != nil && w.Origin == OriginClient && p.mayHaveForgotten(only) {
+		err = &ForgottenError{ProducerID: p.ID, Epoch: p.Epoch, Below: p.unreadBelow, refusal: err}
+	}
+	return Written{}, false, err
 }
 
 // findRecent returns the oldest recent batch that b repeats.

@@ -5,12 +5,19 @@ import "weir/internal/protocol/batch"
 // none is an epoch, offset or timestamp that is not known.
 const none = -1
 
+// maxRecent is how many batches a client has in flight at most.
+const maxRecent = 5
+
 // Written describes a data batch in the log.
 type Written struct {
 	LastOffset   int64
 	TimestampMs  int64
 	LastSequence int32
 	OffsetDelta  int32 // last offset - first offset
+}
+
+func written(b batch.Batch) Written {
+	return Written{LastOffset: b.LastOffset(), TimestampMs: b.MaxTimestamp(), LastSequence: b.LastSequence(), OffsetDelta: b.LastOffsetDelta()}
 }
 
 // FirstOffset is the offset of the batch's first record.
@@ -27,9 +34,11 @@ type Producer struct {
 	CoordinatorEpoch int32
 	Epoch            int16
 
-	// recent[:count] are the last data batches of Epoch, newest first. A client has at most five in flight.
+	// recent[:count] are the last data batches of Epoch, newest first.
 	count  uint8
-	recent [5]Written
+	recent [maxRecent]Written
+	// unreadBelow, unless 0, is the offset below which the log may hold more recent batches. A snapshot keeps only the last.
+	unreadBelow int64
 }
 
 func unknown(id int64) Producer {
@@ -55,7 +64,7 @@ func (p Producer) after(e *event) Producer {
 		return p
 	}
 	if epoch := e.ProducerEpoch(); epoch != p.Epoch {
-		p.Epoch, p.count = epoch, 0
+		p.Epoch, p.count, p.unreadBelow = epoch, 0, 0
 	}
 	if e.kind == marker {
 		p.TimestampMs, p.TxnStart, p.CoordinatorEpoch = e.markerMs, none, e.coordinatorEpoch
@@ -66,8 +75,6 @@ func (p Producer) after(e *event) Producer {
 	}
 	p.TimestampMs = e.MaxTimestamp()
 	p.count = 1 + uint8(copy(p.recent[1:], p.recent[:p.count]))
-	p.recent[0] = Written{
-		LastOffset: e.LastOffset(), TimestampMs: p.TimestampMs, LastSequence: e.LastSequence(), OffsetDelta: e.LastOffsetDelta(),
-	}
+	p.recent[0] = written(e.Batch)
 	return p
 }

@@ -1,0 +1,105 @@
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"weir/internal/config"
+	"weir/internal/storage/segment"
+)
+
+func TestRetryIsRecognizedAfterTheStateWasReloaded(t *testing.T) {
+	for name, reload := range map[string]func(*env){
+		"restart": func(e *env) { e.reopen(true) },
+		"crash after a roll": func(e *env) {
+			check(t, errors.Join(e.log.Roll(), e.log.Flush(-1)))
+			e.checkpoint()
+			e.reopen(false)
+		},
+		"truncation": func(e *env) {
+			check(t, e.log.Roll())
+			_, err := e.log.Truncate(e.append(spec{id: 1, seq: 14}).FirstOffset)
+			check(t, err)
+		},
+	} {
+		for _, between := range []int{0, 40} {
+			t.Run(fmt.Sprint(name, between), func(t *testing.T) {
+				e := newEnv(t, func(c *config.Topic) { c.SegmentBytes, c.IndexIntervalBytes = 1000, 200 })
+				var originals []Appended
+				for i := range int32(7) {
+					originals = append(originals, e.append(spec{id: 1, n: 2, seq: 2 * i}))
+					for j := range between {
+						e.append(spec{id: 2, seq: i*int32(between) + int32(j)})
+					}
+				}
+				reload(e)
+				end := e.log.LogEnd()
+				for _, i := range []int{5, 2, 3, 4, 6} {
+					got := e.append(spec{id: 1, n: 2, seq: 2 * int32(i)})
+					// acks=all waits for LastOffset.
+					if want := originals[i]; !got.Duplicate || got.FirstOffset != want.FirstOffset || got.LastOffset != want.LastOffset {
+						t.Errorf("retry of batch %d: %+v, the original was %+v", i, got, want)
+					}
+				}
+				for _, s := range []spec{{id: 1, n: 2, seq: 2}, {id: 1, n: 1, seq: 6}, {id: 1, n: 2, seq: 16}} {
+					if _, err := e.tryAppend(s); !errors.Is(err, ErrOutOfOrderSequence) {
+						t.Errorf("%+v repeats none of the last five batches: %v", s, err)
+					}
+				}
+				if e.log.LogEnd() != end {
+					t.Errorf("the log has grown from %d to %d", end, e.log.LogEnd())
+				}
+			})
+		}
+	}
+}
+
+func TestUnwrittenSequenceIsNoRetry(t *testing.T) {
+	e := newEnv(t, nil)
+	e.append(spec{id: 2})
+	e.append(spec{id: 1, seq: 1}) // an unknown producer may begin anywhere: sequence 0 was lost on its way
+	e.append(spec{id: 3})
+	e.append(spec{id: 3, epoch: 1, n: 2})
+	e.append(spec{id: 3, epoch: 1, seq: 2})
+	e.reopen(true)
+	for _, s := range []spec{{id: 1}, {id: 3, epoch: 1}} {
+		if got, err := e.tryAppend(s); !errors.Is(err, ErrOutOfOrderSequence) {
+			t.Errorf("%+v: %+v, error %v", s, got, err)
+		}
+	}
+}
+
+func TestRetryIsNotJudgedByADamagedBatch(t *testing.T) {
+	e, healthy := newEnv(t, nil), newEnv(t, nil)
+	for seq := range int32(3) {
+		e.append(spec{id: 1, seq: seq})
+		healthy.append(spec{id: 1, seq: seq})
+	}
+	e.reopen(true)
+	e.flipBit(firstFile(segment.ExtLog), 8*50) // the producer id of the first batch
+	if _, err := e.tryAppend(spec{id: 1}); !errors.As(err, new(*CorruptError)) {
+		t.Fatalf("before the repair: %v", err)
+	}
+	e.repairFrom(healthy)
+	if got := e.append(spec{id: 1}); !got.Duplicate || got.FirstOffset != 0 {
+		t.Errorf("after the repair: %+v", got)
+	}
+}
+
+func TestLongSearchForARetryGoesOnAtTheNextAttempt(t *testing.T) {
+	e := newEnv(t, func(c *config.Topic) { c.SegmentBytes = 4 << 20 })
+	e.append(spec{id: 1})
+	filler := spec{size: 1 << 19}
+	for e.log.Size() < retrySearchBytes*5/4 {
+		e.append(filler)
+	}
+	e.append(spec{id: 1, seq: 1})
+	e.reopen(true)
+	if _, err := e.tryAppend(spec{id: 1}); !errors.Is(err, ErrStillSearching) {
+		t.Fatalf("first attempt: %v", err)
+	}
+	if got := e.append(spec{id: 1}); !got.Duplicate || got.FirstOffset != 0 {
+		t.Errorf("second attempt: %+v", got)
+	}
+}
