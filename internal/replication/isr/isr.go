@@ -426,10 +426,11 @@ func (l *Leader) chooseCandidates(now time.Time, maxLag time.Duration, brokers B
 	}
 }
 
-// reached reports whether the follower can lack no committed record.
+// reached reports whether the follower can lack no committed record, and has stored the log start: as leader it would
+// otherwise serve deleted records. Old fetch versions report no log start.
 func (l *Leader) reached(id int32) bool {
 	p := l.followers[id]
-	return p != nil && p.end >= l.highWatermark && p.end >= l.epochStart
+	return p != nil && p.end >= l.highWatermark && p.end >= l.epochStart && (p.start < 0 || p.start >= l.logStart)
 }
 
 // Wants tells whether a follower outside the ISR has come far enough to join it

@@ -103,3 +103,16 @@ func TestHighWatermarkStopsWaitingForCandidate(t *testing.T) {
 		})
 	}
 }
+
+func TestFollowerJoinsOnlyWithTheLeadersLogStart(t *testing.T) {
+	now := time.Unix(1, 0)
+	l := NewLeader(Start{
+		Self: 1, Assignment: Assignment{Replicas: []int32{1, 2}, ISR: []int32{1}}, LogStart: 3, LogEnd: 5, HighWatermark: 5, MinISR: 1, Now: now,
+	})
+	for _, start := range []int64{0, 3} {
+		l.Fetched(Fetch{Follower: 2, Offset: 5, LogStart: start, Now: now})
+		if joins := l.Propose(now, testLag, func(int32) (Broker, bool) { return Broker{}, true }) != nil; joins != (start == 3) {
+			t.Errorf("log start %d: joins: %t", start, joins)
+		}
+	}
+}
