@@ -1,9 +1,13 @@
 package storage
 
 import (
+	"encoding/binary"
+	"errors"
 	"fmt"
 	"math/bits"
+	"os"
 
+	"weir/internal/base/vfs"
 	"weir/internal/protocol/batch"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/segment"
@@ -56,4 +60,51 @@ func (v *view) epochAt(offset int64) int32 {
 		return -1
 	}
 	return batch.Entry(head).LeaderEpoch()
+}
+
+// placedBatch says where recovery found a batch.
+type placedBatch struct {
+	pos       int64
+	expected  int64 // the end of the batch before
+	base, end int64
+}
+
+// errCutEarlier means that prepareCut has cut the segment itself, which has to be recovered again.
+var errCutEarlier = errors.New("the segment was cut before its last accepted batch")
+
+// prepareCut sets aside the bytes [from, to) that recovery is about to cut. If last, the batch before them, began with a gap and
+// they continue the log as it would be without that gap, the damage is last's base offset, and the cut moves before it.
+func (ld *loader) prepareCut(s *segment.Segment, last placedBatch, from, to int64) error {
+	if last.base == last.expected || to-from < batch.HeaderLen {
+		return ld.setAsideTail(s, from, to)
+	}
+	following, err := readBaseOffset(ld.l.fs, s.LogPath(), from)
+	if err != nil {
+		return err
+	}
+	if following != last.expected+last.end-last.base {
+		return ld.setAsideTail(s, from, to)
+	}
+	reason := fmt.Sprintf("it has offset %d instead of %d", last.base, last.expected)
+	if last.expected < ld.o.RecoveryPoint {
+		return &segment.CorruptError{File: s.LogPath(), Pos: last.pos, Reason: reason}
+	}
+	ld.l.logger.Warn("cutting a segment before a damaged batch", "partition", ld.l.name, "segment", s.BaseOffset(), "logEnd", last.expected, "reason", reason)
+	if err := ld.setAsideTail(s, last.pos, to); err != nil {
+		return err
+	}
+	if _, err := s.TruncateAt(last.expected, last.pos); err != nil {
+		return err
+	}
+	return errCutEarlier
+}
+
+func readBaseOffset(fsys vfs.FS, path string, pos int64) (int64, error) {
+	f, err := fsys.Open(path, os.O_RDONLY, 0)
+	if err != nil {
+		return 0, err
+	}
+	var field [8]byte
+	_, err = f.ReadAt(field[:], pos)
+	return int64(binary.BigEndian.Uint64(field[:])), errors.Join(err, f.Close())
 }

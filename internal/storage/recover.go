@@ -24,6 +24,9 @@ func (ld *loader) recover() error {
 	remaining := len(ld.segments) - unsafe
 	for i, s := range ld.segments[:unsafe] {
 		err := s.SanityCheck(!ld.o.HadCleanShutdown || i == len(ld.segments)-1)
+		if err == nil && i == len(ld.segments)-1 {
+			err = checkAbortedWithin(s)
+		}
 		var bad *segment.CorruptIndexError
 		if errors.As(err, &bad) {
 			ld.l.logger.Warn("rebuilding the indexes of a segment", "partition", ld.l.name, "err", err)
@@ -50,6 +53,20 @@ func (ld *loader) recover() error {
 		}
 	}
 	return nil
+}
+
+// checkAbortedWithin returns a *segment.CorruptIndexError if the transaction index of the last segment reaches beyond its
+// records, as when an older log file was restored beside it.
+func checkAbortedWithin(s *segment.Segment) error {
+	txns, _, err := s.Aborted(s.BaseOffset(), math.MaxInt64)
+	if err != nil || len(txns) == 0 {
+		return err
+	}
+	end, err := s.NextOffset()
+	if err == nil && txns[len(txns)-1].LastOffset >= end {
+		return &segment.CorruptIndexError{File: segment.Name(s.BaseOffset(), segment.ExtTxnIndex, ""), Reason: "it reaches beyond the records"}
+	}
+	return err
 }
 
 // firstUnsafe is the index of the first segment that an unclean stop may have
@@ -80,10 +97,11 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 	if err := restore(ld.segments[:i], ld.o.LogStart, ld.producersAt, base); err != nil {
 		return false, err
 	}
-	next := base
+	next, last := base, placedBatch{}
 	visit := func(e segment.Entry) error {
 		if b, ok := e.Batch(); ok {
 			ld.holes = ld.holes || next > base && b.BaseOffset() > next
+			last = placedBatch{pos: e.Pos, expected: next, base: b.BaseOffset(), end: b.LastOffset() + 1}
 		}
 		if err := ld.checkBaseOffset(e, next); err != nil {
 			return err
@@ -95,7 +113,12 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 		return l.replayOne(e.Entry, s)
 	}
 	size := s.Size()
-	r, err := s.RecoverKeeping(visit, func(from, to int64) error { return ld.setAsideTail(s, from, to) })
+	r, err := s.RecoverKeeping(visit, func(from, to int64) error { return ld.prepareCut(s, last, from, to) })
+	if errors.Is(err, errCutEarlier) { // the producer state has taken the batch that is gone now
+		ld.producersAt, ld.changed = -1, true
+		_, err = ld.recoverSegment(i, unsafe, remaining)
+		return unsafe, err
+	}
 	if err != nil {
 		return false, l.segmentError(ld.o.Dir, "recover", s, base, err)
 	}
@@ -118,7 +141,7 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 // batches from it. Compaction leaves such gaps too, and the topic's own configuration is not known yet when logs are loaded.
 func (ld *loader) endsAtGap(i int, end int64) bool {
 	l := ld.l
-	if i+1 == len(ld.segments) || l.cfg.Load().CleanupCompact || ld.holes || ld.o.CheckpointLost {
+	if i+1 == len(ld.segments) || (l.cfg.Load().CleanupCompact || ld.holes) && !ld.o.Mixed || ld.o.CheckpointLost {
 		return false
 	}
 	next := ld.segments[i+1].BaseOffset()

@@ -308,3 +308,32 @@ func TestDamageAfterACleanStop(t *testing.T) {
 		t.Errorf("log end %d, recovery point %d, told %s", e.log.LogEnd(), e.log.RecoveryPoint(), told.String())
 	}
 }
+
+// The log file is restored from a backup, and the transaction index of a later time stays.
+func TestTransactionIndexBeyondTheRecordsIsRebuilt(t *testing.T) {
+	const first = "00000000000000000000"
+	e := newEnv(t, nil)
+	e.append(spec{})
+	e.reopen(true)
+	backup := map[string]string{}
+	for _, name := range e.names("") {
+		raw, err := vfs.ReadFile(e.fs, testDir+"/"+name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		backup[name] = string(raw)
+	}
+	abortOne(e, 0)
+	if err := e.log.Close(); err != nil {
+		t.Fatal(err)
+	}
+	delete(backup, first+".txnindex")
+	for name, content := range backup {
+		e.write(name, content)
+	}
+	e.open()
+	abortOne(e, 0)
+	if aborted, err := e.log.AbortedTransactions(0, e.log.LogEnd()); err != nil || len(aborted) != 1 {
+		t.Errorf("aborted: %+v, %v", aborted, err)
+	}
+}

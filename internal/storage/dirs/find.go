@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"weir/internal/base/vfs"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
 )
@@ -17,6 +18,8 @@ type loading struct {
 	set   *Set
 	dir   *Dir
 	clean bool
+	// mixed means that the marker was distrusted; see holdsFilesOfARun. inventoryOfRun: a running node wrote the inventory.
+	mixed, inventoryOfRun bool
 	// session is vfs.FS.Session of the directory now, "" when it is not known; resumed says that the process before died in
 	// the same one. See hintFile.
 	session      string
@@ -76,6 +79,9 @@ func (s *Set) Find() (slow bool) {
 			l.keepLocked(f.p)
 		}
 		slow = slow || l.total > 0
+		if !l.clean {
+			s.cleanEpoch = -1
+		}
 	}
 	return slow
 }
@@ -137,11 +143,27 @@ func (l *loading) consumeMarker() error {
 	if err != nil {
 		return err
 	}
-	l.clean = true
+	if l.mixed, err = l.holdsFilesOfARun(); err != nil {
+		return err
+	}
+	if l.clean = !l.mixed; l.mixed {
+		l.set.log.Warn("the clean-shutdown marker stands beside the files of a running node; recovering as after a power cut", "dir", l.dir.Path)
+		l.inventory = nil
+		if err := l.set.removeHint(l.dir); err != nil {
+			return err
+		}
+	}
 	if err := fsys.Remove(path); err != nil {
 		return err
 	}
 	return fsys.SyncDir(l.dir.Path)
+}
+
+// holdsFilesOfARun reports whether there are hints that a clean stop of Weir would have replaced. Beside a marker they mean that
+// a backup was copied over the directory, or that Apache Kafka has used it since Weir was killed.
+func (l *loading) holdsFilesOfARun() (bool, error) {
+	there, err := vfs.Exists(l.set.o.FS, filepath.Join(l.dir.Path, hintFile))
+	return there || l.inventoryOfRun, err
 }
 
 // readOffsets reads a checkpoint. A damaged or missing one is empty, and lost.

@@ -175,7 +175,24 @@ func (s *Set) loaded(p checkpoint.TopicPartition) {
 // open opens one log. An error means that the directory has failed.
 func (l *loading) open(f found) error {
 	s := l.set
-	o := s.logOptions(f.p, l.dir, f.path)
+	err := l.openAndEnter(f, l.options(f))
+	if storage.DiskFailed(err) {
+		return err
+	}
+	l.count()
+	if err == nil {
+		return l.dropRejectedLogStart(f)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.failures = append(s.failures, Failure{f.p, l.dir, f.path, err})
+	l.keepLocked(f.p)
+	return nil
+}
+
+// options returns the options of a log that was found, with all that the directory knows about it.
+func (l *loading) options(f found) storage.Options {
+	o := l.set.logOptions(f.p, l.dir, f.path)
 	o.RecoveryPoint, o.LogStart, o.HadCleanShutdown, o.Intact = l.recovery[f.p], l.starts[f.p], l.clean, l.resumed
 	if f.kind == storage.Current {
 		o.Cleaned, o.HighWatermark, o.Listing = l.cleaned[f.p], l.highs[f.p], l.listings[f.p.String()]
@@ -185,36 +202,42 @@ func (l *loading) open(f found) error {
 	o.LogStartCopy = l.startsCopy[f.p]
 	o.Recorded = func(topic uuid.UUID) storage.Extent { return l.recorded.rows[keyOfLog(f.p, topic)] }
 	o.Progress, o.Inventory = l.recovered, l.inventory[filepath.Base(f.path)]
-	o.CheckpointLost, o.MaybeTiered = l.pointsLost, true
+	o.CheckpointLost, o.Mixed, o.MaybeTiered = l.pointsLost, l.mixed, true
+	return o
+}
+
+// openAndEnter opens a log and puts it into the registry.
+func (l *loading) openAndEnter(f found, o storage.Options) error {
 	log, err := l.openLog(o)
-	if storage.DiskFailed(err) {
-		return err
-	}
 	if err != nil || log.RecoveryPoint() < log.LogEnd() {
 		l.unflushed.Store(true)
 	}
-	if err == nil {
-		if log.RecoveryPoint() > o.RecoveryPoint {
-			l.pointsBehind.Store(true)
-		}
-		l.restoreHighWatermark(f, log)
-		if err = s.enter(f, log, l.dir); err != nil {
-			err = giveUp(log, err)
-		}
-	}
 	if err != nil {
-		s.mu.Lock()
-		s.failures = append(s.failures, Failure{f.p, l.dir, f.path, err})
-		l.keepLocked(f.p)
-		s.mu.Unlock()
+		return err
 	}
-	l.count()
-	if err == nil && log.StoredLogStart() < o.LogStart { // after a crash the rejected entry would be believed
-		if err := s.write(l.dir, checkpoint.LogStartFile); !storage.Transient(err) {
-			return err
-		}
+	if log.RecoveryPoint() > o.RecoveryPoint {
+		l.pointsBehind.Store(true)
+	}
+	l.restoreHighWatermark(f, log)
+	if err := l.set.enter(f, log, l.dir); err != nil {
+		return giveUp(log, err)
 	}
 	return nil
+}
+
+// dropRejectedLogStart rewrites the checkpoint if a log has ignored its entry, which would be believed once the log has grown.
+func (l *loading) dropRejectedLogStart(f found) error {
+	log, dir := l.set.Log(f.p)
+	if f.kind == storage.Future {
+		log, dir = l.set.FutureLog(f.p)
+	}
+	if dir != l.dir || log.StoredLogStart() >= l.starts[f.p] {
+		return nil
+	}
+	if err := l.set.saveLogStart(dir, f.p, log.StoredLogStart()); !storage.Transient(err) && !errors.Is(err, storage.ErrClosed) {
+		return err
+	}
+	return nil // the periodic checkpoint retries, and reports the shortage
 }
 
 // openLog opens a log whose directory may be a symbolic link.

@@ -278,6 +278,8 @@ func (s *Set) putBack(to map[checkpoint.TopicPartition]*entry, p checkpoint.Topi
 
 // retireFailed does the same for a partition whose log could not be opened: only its directory is renamed.
 func (s *Set) retireFailed(p checkpoint.TopicPartition, future bool, kind storage.Kind) (string, error) {
+	s.retries.Lock()
+	defer s.retries.Unlock()
 	s.mu.Lock()
 	i := slices.IndexFunc(s.failures, func(f Failure) bool {
 		_, _, found, err := storage.ParseDirName(filepath.Base(f.Path))
@@ -382,9 +384,11 @@ func (s *Set) doom(d doomed) {
 // deleteFor is how long one Tick may remove logs; the others wait for the next.
 const deleteFor = 200 * time.Millisecond
 
-// Tick secures what was made and renamed, and removes the logs whose time has come. The owner calls it every second or so.
+// Tick secures what was made and renamed, removes the logs whose time has come, and retries those that a shortage kept closed.
+// The owner calls it every second or so.
 func (s *Set) Tick(now time.Time) {
 	s.Secure()
+	defer s.retryFailures(now) // after the removals, which make room
 	due, start := s.takeDue(now), s.o.Clock.Now()
 	for i, d := range due {
 		if s.o.Clock.Now().Sub(start) > deleteFor {

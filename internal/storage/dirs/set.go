@@ -89,6 +89,8 @@ type Set struct {
 	// truncation lowers the recovery point), writeMu, mu. With writeMu or mu held only lock-free methods of logs are used.
 	writeMu sync.Mutex
 
+	retries retries // its lock comes before all others
+
 	// mu guards what follows; it is held for memory work only.
 	mu       sync.Mutex
 	current  map[checkpoint.TopicPartition]*entry

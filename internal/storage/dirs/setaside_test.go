@@ -68,6 +68,7 @@ func TestRecoveryKeepsIntactBatchesBehindADamagedOne(t *testing.T) {
 		"value":              {1, 67, 2},
 		"length":             {1, 9, 2},
 		"base offset":        {1, 0, 1},
+		"base offset by 16":  {1, 7, 1},
 		"value of last one":  {3, 67, 4},
 		"value of first one": {0, 67, 1},
 	} {
@@ -170,5 +171,44 @@ func TestExtentsRestoredInPlaceAreNotTrusted(t *testing.T) {
 	noError(t, os.Chtimes(path, time.Time{}, info.ModTime().Add(-time.Second)))
 	if got := readExtents(fsys, dir); got.rows != nil {
 		t.Errorf("restored: %+v", got)
+	}
+}
+
+func TestBackupOfARunningNodeCopiedOverACleanStopIsNotTrusted(t *testing.T) {
+	n := newNode(t)
+	n.start().RecordExtents(7)
+	l, _ := n.create(tp("t", 0), uuid.Zero)
+	n.append(l, "in the backup")
+	n.set.Secure()
+	backup := n.backUp("/a")
+	n.append(l, "overwritten")
+	n.fill(l)
+	noError(t, n.set.Close(7))
+	for path, content := range backup {
+		n.write(path, content)
+	}
+	if v := n.start().Verdict(); v.PreviousEpoch != -1 || n.mustLog().LogEnd() != 1 || len(n.strayFiles("/a")) != 3 {
+		t.Errorf("verdict %+v, log end %d\n%s", v, n.mustLog().LogEnd(), &n.log)
+	}
+}
+
+func TestLogThatAFullDiskKeptClosedOpensLater(t *testing.T) {
+	n := newNode(t)
+	n.start()
+	n.threeSegments()
+	noError(t, n.set.Crash(), n.disk.Remove("/a/"+hintFile), n.disk.Remove("/a/t-0/00000000000000000004.index"))
+	n.fs.Set(errfs.Rule{Op: errfs.Create, Path: "*.index", Err: syscall.ENOSPC})
+	s := n.start()
+	if s.Tick(n.clock.Now()); len(s.Failures()) != 1 {
+		t.Fatalf("failures: %v", s.Failures())
+	}
+	n.fs.Set()
+	s.Tick(n.clock.Now().Add(maxRetryPause))
+	if len(s.Failures()) != 0 || n.mustLog().LogEnd() != 6 {
+		t.Fatalf("failures: %v", s.Failures())
+	}
+	noError(t, s.Close(7))
+	if v := n.start().Verdict(); !v.Clean {
+		t.Errorf("verdict: %+v", v)
 	}
 }

@@ -1,0 +1,82 @@
+package dirs
+
+import (
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"weir/internal/storage"
+)
+
+// Pauses between attempts to open logs that met a shortage. An attempt may read a whole segment.
+const (
+	minRetryPause = time.Second
+	maxRetryPause = 10 * time.Second
+)
+
+// retries schedules those attempts. Its lock is held during one, and by whoever renames a log that is not open.
+type retries struct {
+	sync.Mutex
+	due   time.Time
+	pause time.Duration
+}
+
+// retryFailures opens the logs again that a full disk or a lack of file descriptors kept closed.
+func (s *Set) retryFailures(now time.Time) {
+	for _, f := range s.reopenFailures(now) {
+		s.log.Info("opened a log that a shortage had kept closed", "partition", f.Partition.String(), "dir", f.Path)
+		if s.o.Loaded != nil {
+			s.o.Loaded(f.Partition)
+		}
+	}
+}
+
+func (s *Set) reopenFailures(now time.Time) (opened []Failure) {
+	r := &s.retries
+	r.Lock()
+	defer r.Unlock()
+	s.mu.Lock()
+	loads := s.loads
+	waiting := slices.DeleteFunc(slices.Clone(s.failures), func(f Failure) bool {
+		return !storage.Transient(f.Err) || f.Dir.failed != nil || s.closed || len(s.loading) > 0
+	})
+	s.mu.Unlock()
+	if len(waiting) == 0 || now.Before(r.due) {
+		return nil
+	}
+	r.pause = min(max(minRetryPause, 2*r.pause), maxRetryPause)
+	r.due = now.Add(r.pause)
+	for _, f := range waiting {
+		if loads[slices.IndexFunc(loads, func(l *loading) bool { return l.dir == f.Dir })].retry(f) {
+			opened = append(opened, f)
+		}
+	}
+	return opened
+}
+
+// retry makes one attempt and reports whether it succeeded. The failure stays listed meanwhile, so that nobody creates the log.
+func (l *loading) retry(failure Failure) bool {
+	s, f := l.set, l.found[slices.IndexFunc(l.found, func(f found) bool { return f.path == failure.Path })]
+	o := l.options(f)
+	o.HadCleanShutdown, o.Intact, o.Progress = false, false, nil // the first attempt may have left indexes half rebuilt
+	err := l.openAndEnter(f, o)
+	s.mu.Lock()
+	i := slices.IndexFunc(s.failures, func(other Failure) bool { return other.Path == f.path })
+	if i >= 0 && err == nil {
+		s.failures = slices.Delete(s.failures, i, i+1)
+	} else if i >= 0 {
+		s.failures[i].Err = err
+	}
+	s.mu.Unlock()
+	if err != nil {
+		if !storage.Transient(s.judge(l.dir, err)) {
+			s.log.Error("partition is offline: its log cannot be opened", "partition", f.p.String(), "dir", f.path, "err", err)
+		}
+		return false
+	}
+	if err := errors.Join(l.dropRejectedLogStart(f), l.savePoints(), l.leaveHint()); err != nil {
+		s.Fail(l.dir, err)
+	}
+	return true
+}
