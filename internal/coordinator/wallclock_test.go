@@ -3,6 +3,7 @@ package coordinator
 import (
 	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/internal/base/clock"
@@ -39,6 +40,7 @@ func TestOffsetsOutliveAWrongClock(t *testing.T) {
 					time.Sleep(20 * time.Minute)
 					r.wantOffset(0, 5)
 					time.Sleep(time.Hour)
+					synctest.Wait()
 					r.wantOffset(0, -1)
 				})
 			})
