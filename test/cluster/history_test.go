@@ -12,7 +12,10 @@ import (
 // Two newly formatted voters elect a leader. The third, which has the data, stops; the documented way back keeps its topic.
 func TestSurvivorOfAnotherHistoryStops(t *testing.T) {
 	t.Parallel()
-	c := testnode.NewCluster(t, testnode.ClusterOptions{Members: testnode.Nodes(3, testnode.Member{})})
+	c := testnode.NewCluster(t, testnode.ClusterOptions{
+		Members: testnode.Nodes(3, testnode.Member{}),
+		Props:   map[string]string{"controller.quorum.election.timeout.ms": "300"}, // empty voters wait 15 of them for the third
+	})
 	c.Start(t)
 	makeTopic(t, c, "kept", 1, 3)
 	survivor, fresh := c.Node(1), c.Nodes[1:]
