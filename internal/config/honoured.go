@@ -145,6 +145,8 @@ sasl.login.refresh.buffer.seconds sasl.login.refresh.min.period.seconds sasl.log
 func NotTaken(name string) string {
 	k, listener, ok := BaseKey(name)
 	switch {
+	case strings.HasPrefix(name, "weir.balancing."), strings.HasPrefix(name, "weir.balancer.stalled."): // the balancer's own records
+		return ""
 	case !ok && strings.HasPrefix(name, "weir."):
 		if near := nearest(name); near != "" {
 			return "unknown key; did you mean " + near + "?"
