@@ -127,24 +127,17 @@ func (f *filler) check(t *testing.T, from int) {
 	}
 }
 
-// fillMetadata changes a configuration until that is refused, and returns how.
-func fillMetadata(t *testing.T, n *testnode.Node) error {
+// growMetadata changes a configuration until the metadata log has needed several more blocks.
+func growMetadata(t *testing.T, n *testnode.Node) {
 	t.Helper()
 	adm := n.Admin(t)
-	for i := range 1000 {
+	for i := range 100 {
 		value := fmt.Sprint(1_000_000_000 + i)
 		res, err := adm.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "retention.ms", Value: &value}}, "other")
-		if err != nil {
-			return err
-		}
-		for _, r := range res {
-			if r.Err != nil {
-				return fmt.Errorf("%w: %s", r.Err, r.ErrMessage)
-			}
+		if err != nil || res[0].Err != nil {
+			t.Fatalf("change %d on a full disk: %v, %+v", i, err, res)
 		}
 	}
-	t.Fatal("the metadata log grows on a full disk")
-	return nil
 }
 
 // TestFullDisk: on a full disk produce is refused with a storage error, reads and DeleteRecords go on, the node starts,
@@ -188,12 +181,11 @@ func TestFullDisk(t *testing.T) {
 		t.Errorf("produce after a start on a full disk: %v, want %v", err, kerr.KafkaStorageError)
 	}
 
-	t.Log("the metadata log cannot grow either")
-	refusedConfig := fillMetadata(t, n)
-	t.Log("configuration refused: ", refusedConfig)
+	t.Log("the metadata log grows into its reserve, which producers do not get")
+	growMetadata(t, n)
 	f.check(t, 0)
 	if err := f.produce(t, 10000); !errors.Is(err, kerr.KafkaStorageError) {
-		t.Errorf("produce while metadata cannot be written: %v, want %v", err, kerr.KafkaStorageError)
+		t.Errorf("produce while metadata uses its reserve: %v, want %v", err, kerr.KafkaStorageError)
 	}
 
 	t.Log("SIGTERM and start on the full disk")
