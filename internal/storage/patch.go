@@ -50,8 +50,12 @@ func (d *Damage) Plan(source Source) (*Patch, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := planner{Patch: Patch{Pos: s.pos, scan: s}, size: v.end(i), limit: v.nextOffset(i), committed: v.hw}
-	for next := max(s.next, v.logStart); ; {
+	from := batchPlace{s.pos, s.next}
+	if s.pos == v.end(i) && s.last.from >= v.logStart {
+		from = s.last // a last batch whose base offset has fallen into a gap looks like a lost end
+	}
+	p := planner{Patch: Patch{Pos: from.pos, scan: s}, size: v.end(i), limit: v.nextOffset(i), committed: v.hw}
+	for next := max(from.from, v.logStart); ; {
 		raw, err := source(next)
 		if err != nil {
 			return nil, err
@@ -179,6 +183,9 @@ func (p *Patch) Apply() error {
 		return ErrChanged
 	}
 	if err == nil {
+		if p.Pos < s.pos { // the scan has taken that batch for intact
+			s.pos, s.next, s.indexes, s.txns = p.Pos, s.last.from, nil, txnScan{from: s.last.from}
+		}
 		s.l.mu.Lock()
 		defer s.l.mu.Unlock()
 		s.l.repairedLocked()

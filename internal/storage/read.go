@@ -69,6 +69,11 @@ func (l *Log) readView(v *view, from int64, maxBytes int, upTo int64, minOne boo
 		}
 		if r.Region.N == 0 {
 			r.Region.Release()
+			if r.First.Pos >= limit { // damaged offsets can make a batch seem to reach upTo, and its readers wait
+				if err := l.verifySkipped(v, i, from, r.First.Pos); err != nil {
+					return ReadResult{}, l.readError(seg, from, err)
+				}
+			}
 			empty.SegmentBase, empty.Position = seg.BaseOffset(), r.First.Pos
 			// Either nothing below upTo, or the first batch alone is too large.
 			empty.FirstBatchCut = r.First.Pos < limit

@@ -147,3 +147,26 @@ func TestEpochsAreNotRebuiltFromADamagedHeader(t *testing.T) {
 		}
 	}
 }
+
+func TestLastBatchThatFellIntoAGapIsPatched(t *testing.T) {
+	e, healthy := newEnv(t, nil), newEnv(t, nil)
+	for _, replica := range []*env{e, healthy} {
+		for _, offset := range []int64{0, 6} {
+			_, err := replica.log.Append(build(spec{at: offset, ts: start.UnixMilli() + offset}), Append{Origin: producer.OriginReplication})
+			check(t, err)
+		}
+		check(t, replica.log.Roll())
+	}
+	want := e.content(firstFile(segment.ExtLog))
+	e.flipBit(firstFile(segment.ExtLog), 8*(len(want)/2+7)+2) // 6 becomes 2
+	d, _ := e.examine(0)
+	if d == nil {
+		t.Fatal("no damage is found")
+	}
+	p, err := d.Plan(healthy.fetch)
+	check(t, err)
+	check(t, p.Apply())
+	if again, err := d.scan.Examine(t.Context(), func(*CorruptError) {}); again != nil || err != nil || !slices.Equal(e.content(firstFile(segment.ExtLog)), want) {
+		t.Errorf("after the patch: damage %v, error %v", again, err)
+	}
+}

@@ -89,13 +89,17 @@ type Scan struct {
 	end     int64
 	indexes *segment.IndexCheck // nil if some batches were skipped
 	txns    txnScan
+	last    batchPlace // of the last batch that was verified
 }
+
+// batchPlace is a batch's position, and the offset after its predecessor.
+type batchPlace struct{ pos, from int64 }
 
 // NewScan returns a scan of the segment with a base offset, or nil if there is none or all its records are deleted.
 func (l *Log) NewScan(base int64) *Scan {
 	v := l.view.Load()
 	if i := v.floor(base); v.gone == nil && v.segments[i].BaseOffset() == base && v.nextOffset(i) > v.logStart {
-		s := &Scan{walk: walk{l: l, seg: v.segments[i], next: base}, txns: txnScan{from: base}}
+		s := &Scan{walk: walk{l: l, seg: v.segments[i], next: base}, txns: txnScan{from: base}, last: batchPlace{from: base}}
 		s.skipped = func(next int64) { s.indexes, s.txns = nil, txnScan{from: next} }
 		return s
 	}
@@ -171,6 +175,7 @@ func (s *Scan) verify(maxBytes int64) (searched int64, err error) {
 			s.indexes.Add(e)
 		}
 		s.txns.add(e.Entry, s.seg)
+		s.last = batchPlace{e.Pos, s.next}
 		return nil
 	})
 	if err != nil {

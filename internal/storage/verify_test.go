@@ -29,6 +29,16 @@ func TestReadDoesNotSkipABatchWhoseLengthIsDamagedInUse(t *testing.T) {
 	}
 }
 
+func TestReadDoesNotWaitAtABatchWhoseEndIsDamaged(t *testing.T) {
+	e := rotting(t, 6, 4096)
+	check(t, e.log.Roll())
+	e.reopen(true)
+	e.flipBit(firstFile(".log"), 8*25) // it seems to end at offset 257
+	if r, err := e.log.Read(0, 1<<20, 6, true); !errors.As(err, new(*CorruptError)) {
+		t.Errorf("%d bytes, error %v", r.Size, err)
+	}
+}
+
 // A partition whose state in ZooKeeper was lost counted its epochs from the start again. The epoch file then drops the higher ones.
 func TestEpochsThatStartedAgainAreNoDamage(t *testing.T) {
 	e := newEnv(t, nil)
