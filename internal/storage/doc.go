@@ -28,6 +28,10 @@
 // scrubs all others, with a Scan (scan.go). It rebuilds indexes (reindex.go) and overwrites damaged batches with another
 // replica's (patch.go).
 //
+// Derived data is never trusted more than its source. Compaction (pass.go), truncation, producer state (restore.go,
+// retries.go), epochs (epochscan.go) and indexes get their batches from one verified walk (walk.go), and transaction indexes
+// are compared with the markers (aborted.go). What damage has stopped goes on after the repair.
+//
 // # Locks
 //
 // mu (the append lock) is held for memory work and page-cache writes: append,

@@ -86,7 +86,7 @@ func (l *Log) repairedLocked() {
 	l.resumeProducersLocked()
 }
 
-// Repairs counts the patches and rebuilt indexes. Work that has met damage is worth another try when it has risen.
+// Repairs counts the patches, rebuilt indexes and truncations. Work that has met damage is worth another try when it has risen.
 func (l *Log) Repairs() int64 { return l.repairs.Load() }
 
 // abortScan derives the entries of a transaction index from batches.

@@ -82,6 +82,7 @@ func (l *Log) cutLocked(end int64, all bool) (*segment.Segment, string, bool, er
 	if keep > 0 && end >= v.logEnd {
 		return nil, "", false, nil
 	}
+	l.repairs.Add(1) // the damage may go with the records
 	l.logger.Info("truncating", "partition", l.name, "from", v.logEnd, "to", end, "segmentsKept", keep)
 	if err := l.endAtLocked(end, keep, size); err != nil {
 		return nil, "", true, l.failLocked("truncate", err)

@@ -132,6 +132,47 @@ func TestCompactionResumesAfterTheRepair(t *testing.T) {
 	}
 }
 
+func TestCompactionResumesAfterTheLogWasFetchedAgain(t *testing.T) {
+	e := newEnv(t, nil)
+	e.puts("a=1", "a=2")
+	e.roll()
+	e.damage(0, func(b []byte) { b[len(b)-5] ^= 1 })
+	if e.cleaner.Step(t.Context()) {
+		t.Fatal("a damaged log was compacted")
+	}
+	e.check(e.log.RestartAt(0))
+	e.puts("a=1", "a=2")
+	e.roll()
+	e.clean()
+	e.expect("1-1[1:a=2]")
+}
+
+func TestPassReadsAheadOnlyOnce(t *testing.T) {
+	for _, transactional := range []bool{false, true} {
+		e := newEnv(t, func(c *config.Topic) { c.SegmentBytes = 100 })
+		const producers = 50
+		for id := range int64(producers) { // each segment opens a transaction that ends far away
+			e.produce(spec{id: id + 1, txn: transactional, recs: []kv{{"k", "v"}}})
+		}
+		for id := range int64(producers) {
+			e.marker(id+1, 0, id%2 == 0)
+		}
+		e.roll()
+		c, err := e.log.BeginCompaction()
+		e.check(err)
+		read := int64(0)
+		pass, err := c.NewPass(0, func(bytes int) error { read += int64(bytes); return nil })
+		e.check(err)
+		for _, seg := range c.Segments() {
+			e.check(pass.Read(seg, func(segment.Entry) error { return nil }))
+			e.check(pass.Confirm())
+		}
+		if size := e.log.Size(); read > 2*size || !transactional && read != size {
+			t.Errorf("transactional: %t: read %d bytes of %d", transactional, read, size)
+		}
+	}
+}
+
 func TestDamageBelowTheLogStartDoesNotStopCompaction(t *testing.T) {
 	e := newEnv(t, nil)
 	e.puts("x=1", "y=1", "a=1", "a=2")
