@@ -25,6 +25,9 @@ import (
 // for want of room, the log is as before. *DiskError otherwise: see Transient
 // and DiskFailed.
 func (l *Log) Append(b []byte, a Append) (Appended, error) {
+	if err := l.lowerCheckpoints(); err != nil {
+		return Appended{}, diskError(l.Dir(), "checkpoint", err)
+	}
 	l.mu.Lock()
 	r, err := l.appendLocked(b, a)
 	// A duplicate too: its original may still wait for the fsync.

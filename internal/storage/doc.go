@@ -20,7 +20,8 @@
 //	recoveryPoint <= what is fsynced in log, indexes, snapshots, epoch file
 //
 // logStart and the recovery point are checkpointed by storage/dirs, which hands
-// them back to Open. The high watermark is set by the partition.
+// them back to Open. A log start is stored before it takes effect (logstart.go).
+// The high watermark is set by the partition.
 //
 // # Damage
 //
@@ -31,6 +32,9 @@
 // Derived data is never trusted more than its source. Compaction (pass.go), truncation, producer state (restore.go,
 // retries.go), epochs (epochscan.go) and indexes get their batches from one verified walk (walk.go), and transaction indexes
 // are compared with the markers (aborted.go). What damage has stopped goes on after the repair.
+//
+// Open compares the log with the evidence of its past (audit.go, package audit). Recovery deletes no intact record: it
+// sets them aside (setaside.go).
 //
 // # Locks
 //

@@ -110,7 +110,7 @@ func diskError(dir, op string, err error) error {
 	}
 	var already *DiskError
 	var corrupt *CorruptError
-	if errors.As(err, &already) || errors.As(err, &corrupt) {
+	if errors.As(err, &already) || errors.As(err, &corrupt) || errors.Is(err, ErrClosed) {
 		return err
 	}
 	if diskFull(err) {

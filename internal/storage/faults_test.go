@@ -142,7 +142,7 @@ func TestTruncationThatIsNotDurableEndsTheLog(t *testing.T) {
 			t.Fatal(err)
 		}
 		if op == "" {
-			e.log.lowered = func(int64) error { return syscall.ENOSPC }
+			e.log.lowered = func(int64) error { return syscall.EIO }
 		} else {
 			f.Set(errfs.Rule{Op: op, Err: syscall.EIO})
 		}

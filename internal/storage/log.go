@@ -38,6 +38,8 @@ type Log struct {
 	deletionTime func() time.Time // may be nil
 	// requestedStart is the highest log start asked for, which may not be durable yet. Written under mu.
 	requestedStart atomic.Int64
+	// checkpointsHigh means that a truncation has not been stored yet; see lowerCheckpoints.
+	checkpointsHigh atomic.Bool
 
 	epochs *epoch.Cache
 	extent extentState

@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"errors"
 	"slices"
 	"time"
 
@@ -91,11 +90,8 @@ func (l *Log) applyLogStart() error {
 		if gone != nil {
 			return gone
 		}
-		err := l.saveLogStart(stored)
-		if errors.Is(err, ErrClosed) {
-			return err
-		}
-		if err = diskError(l.Dir(), "checkpoint", err); err != nil && !diskFull(err) {
+		err := diskError(l.Dir(), "checkpoint", l.saveLogStart(stored))
+		if err != nil && !diskFull(err) {
 			return err
 		}
 		l.mu.Lock()

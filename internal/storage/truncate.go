@@ -12,7 +12,7 @@ import (
 // and starts there.
 //
 // The cut is durable when Truncate returns, and so are a recovery point and a
-// log start that fell with it. The caller sees to it that nothing is
+// log start that fell with it; on a full disk, before the next append. The caller sees to it that nothing is
 // appended meanwhile. An error leaves the log unusable until it is opened
 // again, except for a *CorruptError about damage that hides where to cut: then
 // nothing has changed, and the call succeeds after the repair.
@@ -45,11 +45,11 @@ func (l *Log) cut(end int64, all bool) (bool, error) {
 	if err == nil {
 		err = l.fs.SyncDir(dir)
 	}
-	if start := l.StoredLogStart(); err == nil && start < startBefore && l.saveLogStart != nil {
-		err = AwaitDescriptor(l.clock).Retry(func() error { return l.saveLogStart(start) })
-	}
-	if after := l.recovery.Load(); err == nil && after < before && l.lowered != nil {
-		err = AwaitDescriptor(l.clock).Retry(func() error { return l.lowered(after) })
+	if err == nil && (l.recovery.Load() < before || l.StoredLogStart() < startBefore) {
+		l.checkpointsHigh.Store(true)
+		if err = AwaitDescriptor(l.clock).Retry(l.lowerCheckpoints); diskFull(err) {
+			return true, nil // appends retry it, and fail until it succeeds
+		}
 	}
 	if err == nil {
 		return true, nil
@@ -57,6 +57,26 @@ func (l *Log) cut(end int64, all bool) (bool, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return true, l.failLocked("truncate", err)
+}
+
+// lowerCheckpoints stores the log start and the recovery point if a truncation has lowered them. Until it has succeeded
+// nothing may be appended: after a crash the old entries would hide new records, or pass them as flushed.
+func (l *Log) lowerCheckpoints() error {
+	if !l.checkpointsHigh.Load() || l.view.Load().gone != nil {
+		return nil
+	}
+	if l.saveLogStart != nil {
+		if err := l.saveLogStart(l.StoredLogStart()); err != nil {
+			return err
+		}
+	}
+	if l.lowered != nil {
+		if err := l.lowered(l.recovery.Load()); err != nil {
+			return err
+		}
+	}
+	l.checkpointsHigh.Store(false)
+	return nil
 }
 
 func (l *Log) cutLocked(end int64, all bool) (*segment.Segment, string, bool, error) {

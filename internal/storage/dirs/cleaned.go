@@ -136,7 +136,13 @@ func (s *Set) lowerCleaned(p checkpoint.TopicPartition, d *Dir, point int64) err
 	if !above {
 		return nil
 	}
-	return s.writeCleaned(d)
+	err := s.writeCleaned(d)
+	if err != nil { // so that the retry writes it
+		s.mu.Lock()
+		d.cleaned[p] = offset
+		s.mu.Unlock()
+	}
+	return err
 }
 
 // joinLowered is what a truncation makes of both checkpoints.

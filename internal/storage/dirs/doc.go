@@ -14,7 +14,7 @@
 //	  TOPIC-N/                           a partition's log: opened by Load, made by Create
 //	  TOPIC-N.UUID-future/               a copy on its way from another directory: opened by Load
 //	  TOPIC-N.UUID-delete/               removed after file.delete.delay.ms
-//	  TOPIC-N.UUID-stray/                a log that no metadata knows: kept for the operator
+//	  TOPIC-N.UUID-stray/                a log that no metadata knows, or records that recovery set aside: kept for the operator
 //	  anything else                      left alone
 //
 // The life of a Set: Open takes the locks and checks identities, Find lists the logs and Load opens them, the owner calls the

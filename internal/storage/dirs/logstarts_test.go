@@ -9,6 +9,7 @@ import (
 
 	"weir/internal/base/rng"
 	"weir/internal/base/vfs/errfs"
+	"weir/internal/protocol/batch"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
@@ -244,4 +245,26 @@ func TestMovedLogKeepsItsLogStartAfterAKill(t *testing.T) {
 	n.setLogStart(future, 3)
 	noError(t, n.set.Promote(tp("t", 0), future))
 	n.restartsWith(3, 6)
+}
+
+func TestTruncationOnAFullDiskHoldsAppendsUntilItIsStored(t *testing.T) {
+	n, l := committedLog(t)
+	n.setLogStart(l, 5)
+	noError(t, n.set.WriteRecoveryPoints(), n.set.SetCleaned(tp("t", 0), l, 4))
+	n.fs.Set(errfs.Rule{Op: errfs.Write, Path: "*-offset-checkpoint*", Err: syscall.ENOSPC})
+	_, err := l.Truncate(1)
+	noError(t, err)
+	b := batch.NewBuilder(batch.NewOptions())
+	b.Append(1, nil, []byte("early"), nil)
+	if _, err := l.Append(b.Build(), storage.Append{Assign: true, TxnVersion: -1}); !storage.Transient(err) {
+		t.Fatalf("append: %v", err)
+	}
+	n.fs.Set()
+	n.append(l, "a", "b", "c", "d", "e")
+	for _, name := range []string{checkpoint.LogStartFile, checkpoint.RecoveryPointFile, checkpoint.CleanerOffsetFile} {
+		if got := n.read("/a/" + name); got != "0\n1\nt 0 1\n" {
+			t.Errorf("%s: %q", name, got)
+		}
+	}
+	n.restartsWith(1, 6)
 }

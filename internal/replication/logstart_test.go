@@ -1,0 +1,72 @@
+package replication
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"weir/internal/base/vfs/errfs"
+	"weir/internal/replication/isr"
+	"weir/internal/replication/partition"
+	"weir/internal/storage/checkpoint"
+)
+
+func (e *env) storedLogStart(p int32) int64 {
+	e.t.Helper()
+	starts, err := checkpoint.ReadOffsets(e.fs, "/a/"+checkpoint.LogStartFile)
+	e.noError(err)
+	return starts[checkpoint.TopicPartition{Topic: "a", Partition: p}]
+}
+
+// onLogStartWrite reopens the directories, and calls before ahead of each write of the log start checkpoint.
+func (e *env) onLogStartWrite(before func()) {
+	e.noError(e.dirs.Crash())
+	faults := errfs.Wrap(e.fs)
+	faults.Set(errfs.Rule{Op: errfs.Sync, Path: checkpoint.LogStartFile + "*", Before: before})
+	e.disk = faults
+	e.open()
+}
+
+func TestFollowerStoresALogStartBeforeItReportsIt(t *testing.T) {
+	follow(t, func(t *testing.T, e *env, l *fakeLeader) {
+		l.lead(3)
+		l.produce(t, "a", "b")
+		e.replay(topic("a", t1), part(t1, 0, 2, 3, dirA, 2, 1))
+		synctest.Wait()
+		_, err := l.DeleteRecords(1)
+		e.noError(err)
+		time.Sleep(time.Second) // virtual: the next response brings the log start
+		low := l.LowWatermark(func(int32) (isr.Broker, bool) { return isr.Broker{}, true })
+		if stored := e.storedLogStart(0); low != 1 || stored != 1 {
+			t.Errorf("reported %d, stored %d", low, stored)
+		}
+	})
+}
+
+func TestManyPartitionsShareOneLogStartCheckpoint(t *testing.T) {
+	for name, deleteAll := range map[string]func(*env, []*partition.Replica){
+		"retention": func(e *env, _ []*partition.Replica) { e.Retain(start.Add(aYear)) },
+		"DeleteRecords": func(e *env, replicas []*partition.Replica) {
+			for _, step := range []func(*partition.Replica, int64) (int64, error){(*partition.Replica).PrepareDeleteRecords, (*partition.Replica).DeleteRecords} {
+				for _, r := range replicas {
+					_, err := step(r, partition.DeleteToHighWatermark)
+					e.noError(err)
+				}
+			}
+		},
+	} {
+		e, writes := newEnv(t), 0
+		e.onLogStartWrite(func() { writes++ })
+		e.replay(topic("a", t1), part(t1, 0, 1, 0, dirA, 1), part(t1, 1, 1, 0, dirA, 1), part(t1, 2, 1, 0, dirA, 1))
+		replicas := []*partition.Replica{e.get(t1, 0), e.get(t1, 1), e.get(t1, 2)}
+		for _, r := range replicas {
+			e.produce(r, "x")
+		}
+		deleteAll(e, replicas)
+		for _, r := range replicas {
+			if stored := e.storedLogStart(r.ID()); stored != 1 || r.Log().LogStart() != 1 || writes != 1 {
+				t.Errorf("%s: %s starts at %d, stored %d in %d writes", name, r, r.Log().LogStart(), stored, writes)
+			}
+		}
+	}
+}
