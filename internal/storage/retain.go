@@ -76,7 +76,7 @@ func (l *Log) requestRetention(now time.Time) (retentionPlan, error) {
 		err = l.segmentError(l.Dir(), "retention", unreadable, unreadable.BaseOffset(), err)
 	}
 	if plan.total() == len(v.segments) { // a log has at least one segment
-		if err := l.rollLocked(v.logEnd, "retention"); err != nil {
+		if err := l.rollLocked(v.logEnd, rollForRetention); err != nil {
 			return retentionPlan{}, err
 		}
 	}

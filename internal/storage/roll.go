@@ -66,6 +66,9 @@ func (l *Log) Roll() error {
 	return l.rollLocked(l.mu.view.logEnd, "requested")
 }
 
+// rollForRetention is the reason of a roll whose old segment has expired.
+const rollForRetention = "retention"
+
 // rollLocked starts a new segment at base (>= logEnd). An empty active segment
 // that already starts there stays; one that starts lower is kept too, as
 // Kafka does. The old one is flushed by the next Tick.
@@ -79,7 +82,8 @@ func (l *Log) rollLocked(base int64, why string) error {
 	if err != nil {
 		return l.diskLocked("roll", err)
 	}
-	if err := old.Deactivate(); err != nil {
+	// A full disk must not keep retention from freeing it, for the sake of an index that is about to be deleted.
+	if err := old.Deactivate(); err != nil && (why != rollForRetention || !diskFull(err)) {
 		return l.diskLocked("roll", errors.Join(err, next.Delete()))
 	}
 	l.snapshotLocked(base)
