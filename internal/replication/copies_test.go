@@ -208,8 +208,8 @@ func TestMoveKeepsProducersAndEpochsWithoutBatches(t *testing.T) {
 		t.Errorf("the pending verification is gone: %v", err)
 	}
 	for _, when := range []string{"after the move", "after a crash"} {
-		if epoch, _ := r.Log().EpochAt(0); r.Log().Dir() != "/b/a-0" || epoch != 0 {
-			t.Errorf("%s: the last deleted record of %s has epoch %d", when, r.Log().Dir(), epoch)
+		if epoch, _ := r.Log().EpochAt(0); r.Log().Dir() != "/b/a-0" || r.Log().LogStart() != 1 || epoch != 0 {
+			t.Errorf("%s: %s starts at %d, after epoch %d", when, r.Log().Dir(), r.Log().LogStart(), epoch)
 		}
 		if offset := send(); offset != 0 {
 			t.Errorf("%s: a retry is stored again at %d", when, offset)
@@ -217,5 +217,36 @@ func TestMoveKeepsProducersAndEpochsWithoutBatches(t *testing.T) {
 		e.produce(r, "z")
 		e.restart(e.dirs.Crash, func() {}, topic("a", t1), part(t1, 0, 1, 2, dirB, 1))
 		r = e.get(t1, 0)
+	}
+}
+
+// The log's producer state ends at its damage, but the copy was made before that.
+func TestMoveDoesNotInheritASuspendedProducerState(t *testing.T) {
+	e := newEnv(t)
+	e.replay(topic("a", t1), part(t1, 0, 1, 0, dirA, 1))
+	r := e.get(t1, 0)
+	for id := range int64(4) {
+		o := batch.NewOptions()
+		o.ProducerID, o.ProducerEpoch, o.BaseSequence = id, 0, 0
+		b := batch.NewBuilder(o)
+		b.Append(start.UnixMilli(), nil, []byte("x"), nil)
+		_, err := r.AppendAsLeader(partition.AppendRequest{Records: b.Build(), Version: 9, Acks: partition.AcksAll})
+		e.noError(err)
+	}
+	e.noError(e.Move("a", 0, "/b"))
+	future, _ := e.dirs.FutureLog(a0)
+	_, err := copyChunk(r.Log(), future, new([]byte))
+	e.noError(err)
+	f, err := e.fs.Open(rotFile, os.O_RDWR, 0)
+	e.noError(err)
+	_, err = f.WriteAt([]byte{0xff}, r.Log().Size()/4-2)
+	e.noError(err, f.Close())
+	e.clock.Advance(time.Minute)
+	_, err = r.Log().Truncate(3)
+	if e.noError(err); r.Log().ProducerCount() == 3 {
+		t.Fatal("the damage went unnoticed")
+	}
+	if e.noError(e.move(t.Context(), a0)); r.Log() != future || future.ProducerCount() != 3 {
+		t.Errorf("%s knows %d producers", r.Log().Dir(), r.Log().ProducerCount())
 	}
 }

@@ -35,6 +35,8 @@ func (l *Log) inheritFrom(source *Log) (bool, error) {
 	switch {
 	case l.mu.view.gone != nil:
 		return false, l.mu.view.gone
+	case l.mu.producers.Suspended():
+		return false, fmt.Errorf("%s: the copy in %s is damaged", l.name, l.Dir())
 	case source.mu.view.logEnd != end:
 		return false, fmt.Errorf("%s: the copy ends at %d, its source at %d", l.name, end, source.mu.view.logEnd)
 	}
@@ -43,14 +45,15 @@ func (l *Log) inheritFrom(source *Log) (bool, error) {
 		l.epochs.Assign(e.Epoch, e.StartOffset)
 	}
 	producers := source.mu.producers.Sorted()
-	if bytes.Equal(producer.Encode(producers), producer.Encode(l.mu.producers.Sorted())) {
+	// A suspended state ends at damage that the copy does not have.
+	if source.mu.producers.Suspended() || bytes.Equal(producer.Encode(producers), producer.Encode(l.mu.producers.Sorted())) {
 		return false, nil
 	}
 	// Recovery keeps only the snapshots at the base of a segment.
 	if err := l.rollLocked(end, "moved"); err != nil {
 		return false, err
 	}
-	l.mu.producers.Load(producers, l.nowMs())
+	l.mu.producers.Load(producers, l.producerExpiryMs(0))
 	l.mu.snapshots.loaded = end
 	l.updateUnstableLocked()
 	l.publishLocked()
@@ -68,6 +71,9 @@ func (l *Log) Succeed(source *Log) {
 	defer source.mu.Unlock()
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if source.mu.producers.Suspended() {
+		return
+	}
 	l.mu.producers, source.mu.producers = source.mu.producers, l.mu.producers
 	l.mu.snapshots.loaded = source.mu.snapshots.loaded
 	l.updateUnstableLocked()
