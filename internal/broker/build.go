@@ -112,8 +112,8 @@ func (b *Broker) replicaOptions() replication.Options {
 		NodeID: b.o.Node.NodeID, FS: b.o.FS, Dirs: b.dirs, Clock: b.clock, Logger: b.log(loggers.Replication), Buffers: b.buffers, Static: s,
 		Controller: b.quorum, Epoch: func() int64 { return b.lifecycle.Epoch() }, Leaderships: leaderships{b.groups, b.txns, b.shareState},
 		Connect: b.connectToLeader, Fetch: fetchSettings(s), MaxLag: ms(s.Long("replica.lag.time.max.ms")),
-		DeletionTime: b.deletionTime,
-		Contact:      func(id int32) isr.Contact { return b.watchdog.Contact(id) },
+		DeletionTime: b.deletionTime, StampTime: b.stampTime,
+		Contact: func(id int32) isr.Contact { return b.watchdog.Contact(id) },
 		Intervals: replication.Intervals{
 			InitialDelay: ms(s.Long("log.initial.task.delay.ms")), Retention: ms(s.Long("log.retention.check.interval.ms")),
 			HighWatermarks: ms(s.Long("replica.high.watermark.checkpoint.interval.ms")),

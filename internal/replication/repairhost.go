@@ -15,7 +15,7 @@ import (
 func (m *Manager) newRepairer() *repair.Repairer {
 	return repair.New(repair.Options{
 		NodeID: m.o.NodeID, Host: repairHost{m}, FS: m.o.FS, Clock: m.o.Clock, Logger: m.o.Logger,
-		ScrubRate: m.o.Static.Long("weir.scrub.bytes.per.second"), Speedup: m.o.Pace.Speedup,
+		StampTime: m.o.StampTime, ScrubRate: m.o.Static.Long("weir.scrub.bytes.per.second"), Speedup: m.o.Pace.Speedup,
 	})
 }
 

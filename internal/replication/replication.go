@@ -94,7 +94,9 @@ type Options struct {
 	Stepped bool
 	// DeletionTime returns the wall time by which records, producers and kept copies expire; nil: the Clock's.
 	DeletionTime func() time.Time
-	Pace         Pace
+	// StampTime returns the wall time from which a kept copy's age counts; nil: the Clock's.
+	StampTime func() time.Time
+	Pace      Pace
 }
 
 // Pace fits background work into the short runs of a simulation. A broker uses the zero value.
@@ -204,12 +206,15 @@ func New(o Options) *Manager {
 	if o.DeletionTime == nil {
 		o.DeletionTime = o.Clock.Now
 	}
+	if o.StampTime == nil {
+		o.StampTime = o.Clock.Now
+	}
 	m := &Manager{o: o, began: o.Clock.Now(), replicas: map[key]*entry{}, moves: make(chan struct{}, 1)}
 	m.ledger = ledger{states: map[key]*state{}, unsent: map[key]struct{}{}, retry: map[key]struct{}{}, assigned: make(chan struct{}, 1)}
 	m.pausedMoves = map[checkpoint.TopicPartition]string{}
 	m.removed = map[checkpoint.TopicPartition][]uuid.UUID{}
 	m.isrs.wake = make(chan struct{}, 1)
-	m.salvage = &salvage.Store{FS: o.FS, Clock: o.Clock, Logger: o.Logger, Limit: o.Static.Long("weir.truncated.retention.bytes")}
+	m.salvage = &salvage.Store{FS: o.FS, Now: o.StampTime, Logger: o.Logger, Limit: o.Static.Long("weir.truncated.retention.bytes")}
 	m.repairer = m.newRepairer()
 	m.fetchers = newFetchers(m)
 	samples, sampleMs := int(o.Static.Int("replication.quota.window.num")), int64(o.Static.Int("replication.quota.window.size.seconds"))*1000

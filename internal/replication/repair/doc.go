@@ -12,6 +12,7 @@ package repair
 import (
 	"context"
 	"log/slog"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -28,6 +29,7 @@ type Options struct {
 	Host      Host
 	FS        vfs.FS
 	Clock     clock.Clock
+	StampTime func() time.Time // for evidence
 	Logger    *slog.Logger
 	ScrubRate int64 // bytes per second; 0: no scrub
 	Speedup   int   // divides all pauses, for simulations; 0 counts as 1

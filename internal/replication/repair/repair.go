@@ -50,7 +50,7 @@ type Repairer struct {
 func New(o Options) *Repairer {
 	return &Repairer{
 		o: o, wake: make(chan struct{}, 1), replaced: map[image.PartitionID]time.Time{},
-		evidence: &salvage.Store{FS: o.FS, Clock: o.Clock, Logger: o.Logger, Limit: evidenceLimit, Evidence: true},
+		evidence: &salvage.Store{FS: o.FS, Now: o.StampTime, Logger: o.Logger, Limit: evidenceLimit, Evidence: true},
 	}
 }
 

@@ -30,7 +30,7 @@ func (s *Store) KeepDamaged(topic string, partition int32, d *storage.Damage, p 
 	if c.Bytes > room || len(s.byDir[dir]) >= maxEvidence {
 		return "", fmt.Errorf("%s has no room for more evidence", dir)
 	}
-	c.Time, c.Cause = s.Clock.Now(), d.Error()
+	c.Time, c.Cause = s.Now(), d.Error()
 	seed := crc64.Checksum(fmt.Append(nil, c, len(s.byDir[dir])), crc64.MakeTable(crc64.ISO))
 	c.Path = filepath.Join(dir, storage.RenamedDirName(topic, partition, storage.Stray, rng.New(seed)))
 	err = s.FS.MkdirAll(c.Path, 0o755)
@@ -55,7 +55,7 @@ func (s *Store) NoteLog(path, topic string, partition int32, cause error) error 
 	if err := s.load(dir); err != nil {
 		return err
 	}
-	c := Copy{Topic: topic, Partition: partition, Time: s.Clock.Now(), Path: path, Cause: cause.Error(), WholeLog: true}
+	c := Copy{Topic: topic, Partition: partition, Time: s.Now(), Path: path, Cause: cause.Error(), WholeLog: true}
 	if err := s.writeNote(&c); err != nil {
 		return err
 	}

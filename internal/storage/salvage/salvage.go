@@ -18,7 +18,6 @@ import (
 	"syscall"
 	"time"
 
-	"weir/internal/base/clock"
 	"weir/internal/base/rng"
 	"weir/internal/base/vfs"
 	"weir/internal/protocol/batch"
@@ -54,7 +53,7 @@ type Copy struct {
 // Store holds the copies of one broker. It is safe for concurrent use.
 type Store struct {
 	FS     vfs.FS
-	Clock  clock.Clock
+	Now    func() time.Time // the time with which a copy is stamped
 	Logger *slog.Logger
 	Limit  int64 // bytes of records in each log directory
 	// Evidence makes it the store of damaged bytes, which has notes of another name.
@@ -71,7 +70,7 @@ func (s *Store) Keep(log *storage.Log, topic string, partition int32, from int64
 	defer s.mu.Unlock()
 	dir, o := filepath.Dir(log.Dir()), log.Offsets()
 	from = max(from, o.LogStart)
-	c := Copy{Topic: topic, Partition: partition, From: from, End: o.LogEnd, KeptEnd: from, Time: s.Clock.Now()}
+	c := Copy{Topic: topic, Partition: partition, From: from, End: o.LogEnd, KeptEnd: from, Time: s.Now()}
 	c.Committed = max(0, o.HighWatermark-from)
 	seed := crc64.Checksum(fmt.Append(nil, c, log.TopicID(), log.Epochs()), crc64.MakeTable(crc64.ISO))
 	c.Path = filepath.Join(dir, storage.RenamedDirName(topic, partition, storage.Stray, rng.New(seed)))

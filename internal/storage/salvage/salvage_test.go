@@ -42,7 +42,7 @@ func TestCopiesAreExactBoundedAndExpire(t *testing.T) {
 	}
 	log.SetHighWatermark(5)
 	restart := func() *Store {
-		return &Store{FS: disk, Clock: now, Logger: logger, Limit: int64(10*len(written[0]) + 30)}
+		return &Store{FS: disk, Now: now.Now, Logger: logger, Limit: int64(10*len(written[0]) + 30)}
 	}
 	keep := func(from, wantEnd int64) {
 		t.Helper()
@@ -62,11 +62,11 @@ func TestCopiesAreExactBoundedAndExpire(t *testing.T) {
 	}
 	keep(2, 10)
 	now.Advance(Retention)
-	check(t, restart().Expire("/d", restart().Clock.Now()))
+	check(t, restart().Expire("/d", now.Now()))
 	keep(3, 5)
 	keep(4, 4)
 	now.Advance(time.Second)
-	check(t, restart().Expire("/d", restart().Clock.Now()))
+	check(t, restart().Expire("/d", now.Now()))
 	keep(5, 10)
 	if copies, err := restart().List("/d"); err != nil || len(copies) != 3 {
 		t.Errorf("copies: %+v, %v", copies, err)
