@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
@@ -96,6 +97,7 @@ func (m *Manager) facts(img *image.Image, p *image.Partition, s *state) fitness.
 	f := fitness.Facts{Self: m.o.NodeID, Partition: p, Reasons: s.reasons, Home: s.home, Active: s.active, Witness: s.witness}
 	if s.reasons != 0 {
 		f.MinISR, f.CanReport = m.MinISR(img, s.topic), img.Features().Directories()
+		f.Uptime = m.o.Clock.Now().Sub(m.began) * time.Duration(max(m.o.Pace.Speedup, 1))
 	}
 	return f
 }

@@ -7,6 +7,7 @@ package fitness
 
 import (
 	"slices"
+	"time"
 
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
@@ -69,6 +70,7 @@ type Facts struct {
 	Partition *image.Partition
 	MinISR    int
 	CanReport bool // the metadata version has directories
+	Uptime    time.Duration
 
 	Reasons Reasons
 	Home    uuid.UUID // the directory of its log; zero until that is open
@@ -81,8 +83,8 @@ type Verdict struct {
 	Action Action
 	// Directory is where the controller is to list the replica. Zero leaves that as it is.
 	Directory uuid.UUID
-	// gaveWay limits Blocking to one change of leader, or two damaged replicas would take turns forever.
-	gaveWay bool
+	// A Blocking replica gives way again after pauses that grow, or two damaged ones would take turns without rest.
+	pause, pauseEnd time.Duration
 }
 
 // Lost reports whether the controller is to list the replica as offline.

@@ -2,6 +2,7 @@ package fitness
 
 import (
 	"slices"
+	"time"
 
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
@@ -23,6 +24,9 @@ type rule struct {
 	action  Action
 	report  report
 }
+
+// The pauses of a Blocking replica grow between these two.
+const firstPause, lastPause = 5 * time.Second, 5 * time.Minute
 
 const unfit = Unreadable | Incomplete | Partial
 
@@ -60,10 +64,13 @@ func Decide(f Facts, previous Verdict) Verdict {
 	if i := slices.IndexFunc(rules, s.matches); i >= 0 {
 		r = rules[i]
 	}
-	v := Verdict{
-		Action:    r.action,
-		Directory: [...]uuid.UUID{unchanged: uuid.Zero, home: f.Home, lost: uuid.DirLost}[r.report],
-		gaveWay:   f.Reasons.Has(Damaged) && (previous.gaveWay || r.reasons == Blocking),
+	v := Verdict{Action: r.action, Directory: [...]uuid.UUID{unchanged: uuid.Zero, home: f.Home, lost: uuid.DirLost}[r.report]}
+	if f.Reasons.Has(Damaged) {
+		v.pause, v.pauseEnd = previous.pause, previous.pauseEnd
+		if r.reasons == Blocking && f.Uptime >= v.pauseEnd {
+			v.pause = min(max(2*v.pause, firstPause), lastPause)
+			v.pauseEnd = f.Uptime + v.pause
+		}
 	}
 	// A handover holds whatever else is wrong, but never takes the last in-sync replica away.
 	if f.Reasons.Has(HandedOver) && (s.listedLost() || s.others.InSync > 0) {
@@ -114,7 +121,7 @@ func (s *situation) replaceable() bool {
 func (s *situation) readyToReplace() bool { return s.replaceable() && s.dispensable() }
 
 func (s *situation) mustGiveWay() bool {
-	return s.CanReport && s.Partition.Leader == s.Self && s.others.InSync > 0 && (!s.previous.gaveWay || s.previous.Lost())
+	return s.CanReport && s.Partition.Leader == s.Self && s.others.InSync > 0 && (s.Uptime >= s.previous.pauseEnd || s.previous.Lost())
 }
 
 // mayRest lets a replica leave only a full ISR. If all left at once while a broker is down, the partition would wait for that broker.

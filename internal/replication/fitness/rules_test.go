@@ -3,6 +3,7 @@ package fitness
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
@@ -60,19 +61,26 @@ func TestRules(t *testing.T) {
 	}
 }
 
-func TestBlockingReplicaGivesWayOnce(t *testing.T) {
+// A preferred election may make it the leader again, and a follower that cannot get past its damage never fills the ISR.
+func TestBlockingReplicaGivesWayAfterGrowingPauses(t *testing.T) {
+	leads, follows := facts(Damaged|Blocking, 1, ids(1, 2), nil, here), facts(Damaged|Blocking, 2, ids(2), nil, uuid.DirLost)
 	var v Verdict
 	for i, step := range []struct {
-		facts Facts
-		lost  bool
+		facts  Facts
+		uptime time.Duration
+		lost   bool
 	}{
-		{facts(Damaged|Blocking, 1, ids(1, 2), nil, here), true},
-		{facts(Damaged|Blocking, 1, ids(1, 2), nil, here), true},
-		{facts(Damaged|Blocking, 2, ids(2), nil, uuid.DirLost), false}, // the partition cannot spare it
-		{facts(Damaged|Blocking, 1, ids(1, 2), nil, here), false},
-		{facts(0, 1, ids(1, 2), nil, here), false},
-		{facts(Damaged|Blocking, 1, ids(1, 2), nil, here), true},
+		{leads, 0, true},
+		{leads, time.Second, true},
+		{follows, time.Second, false}, // the partition cannot spare it
+		{leads, firstPause - 1, false},
+		{leads, firstPause, true},
+		{follows, firstPause, false},
+		{leads, 2 * firstPause, false},
+		{facts(0, 1, ids(1, 2), nil, here), 2 * firstPause, false}, // it is repaired, and then damaged again
+		{leads, 2 * firstPause, true},
 	} {
+		step.facts.Uptime = step.uptime
 		if v = Decide(step.facts, v); v.Lost() != step.lost {
 			t.Fatalf("step %d: %+v", i, v)
 		}
