@@ -27,7 +27,8 @@ func doubtedClocks(c *Cluster) []Finding {
 			Severity: Risk,
 			Title:    fmt.Sprintf("broker %d has suspended deletion by time", b.ID),
 			Cures: []Cure{{What: fixClock}, {
-				What: "or, if the broker's clock is right, tolerate the difference", Cost: "whatever is too old by that clock is deleted",
+				What: "or, if the broker's clock is right, tolerate the difference",
+				Cost: "whatever is too old by that clock is deleted, and smaller errors go unnoticed until the setting is removed",
 				Command: fmt.Sprintf("weir configs %s --alter --entity-type brokers --entity-name %d --add-config %s=%d",
 					c.ConnectFlags, b.ID, clockguard.MaxSkewKey, max(v.AheadMs, -v.AheadMs)+clockguard.DefaultMaxSkew.Milliseconds()),
 			}},
