@@ -22,7 +22,8 @@ func (r *release) writePackages(t target, weir program) error {
 	err := errors.Join(
 		r.addLicenses(content, "usr/share/weir", weir),
 		r.addSources(content, "usr/share/weir", "packaging/config"),
-		r.addSources(content, "usr/share/doc/weir", "README.md", "docs", "monitoring"),
+		r.addSources(content, "usr/share/doc/weir", "README.md", "README.zh-CN.md", "docs", "monitoring"),
+		r.addSources(content, "usr/share/doc/weir/bench", "bench/README.md", "bench/RESULTS.md"),
 		r.addSources(content, "usr/lib/systemd/system", "packaging/systemd/weir.service"),
 	)
 	if err != nil {
