@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"io/fs"
 	"maps"
 	"path"
@@ -12,6 +13,7 @@ import (
 	"weir/internal/base/vfs/memfs"
 	"weir/internal/metadata/metalog"
 	"weir/internal/protocol/batch"
+	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
 )
 
@@ -165,4 +167,30 @@ func (n *node) mendRefusal() bool {
 		return false
 	}
 	return true
+}
+
+// unblockElection does what the manual asks of an operator when, after a crash of all replicas, the election waits for
+// one that is offline with damage: it stops that node and moves the partition's folder away.
+func (l *ledger) unblockElection() {
+	const patience = 2 * time.Second
+	w, p := l.w, l.t.newest
+	if p.Leader >= 0 || l.leaderlessSince.IsZero() {
+		l.leaderlessSince = w.clock.Now()
+	}
+	if len(p.ISR)+len(p.ELR) > 0 || w.clock.Now().Sub(l.leaderlessSince) < patience {
+		return
+	}
+	for _, id := range p.Replicas {
+		n := w.node(id)
+		if !n.serving() || !l.notes(n).flipped && n.saved == nil {
+			continue
+		}
+		if _, err := n.replicas.Replica(l.t.id.Topic, 0); errors.As(err, new(*storage.CorruptError)) {
+			n.logger.Info("- operator removes a damaged log", "partition", l.t.name)
+			n.halt(false, time.Millisecond)
+			for _, v := range n.volumes {
+				w.must(n.disk.RemoveAll(path.Join(v.path, l.t.name)))
+			}
+		}
+	}
 }

@@ -18,6 +18,8 @@ type ledger struct {
 	t     *truth
 	kind  topicKind
 	nodes []replicaNotes // by index of node
+
+	leaderlessSince time.Time // see unblockElection
 }
 
 // replicaNotes is what the ledger knows about one node's replica.

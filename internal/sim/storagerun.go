@@ -178,6 +178,9 @@ func (w *World) awaitProgress(check func() error) {
 		if w.clock.Now().After(deadline) {
 			w.fail("no progress after %v without faults: %v\n  %s", recoveryTimeout, err, w.illness())
 		}
+		for _, l := range w.ledgers {
+			l.unblockElection()
+		}
 		w.settle()
 		w.pass(100 * time.Millisecond)
 	}
