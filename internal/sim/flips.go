@@ -126,7 +126,7 @@ func (l *ledger) pickByte(n *node, name string, raw []byte, bit uint) int {
 			return -1
 		}
 	}
-	if unchecked := at < 8 || at >= 12 && at < 16; unchecked && b.LastOffset() >= l.checkpointedHighWatermark(n, name) {
+	if unchecked := at < 8 || at >= 12 && at < 16; unchecked && b.NextOffset() >= l.checkpointedHighWatermark(n, name) {
 		return -1
 	}
 	if at < 8 && l.compacted && l.staysInGap(batches, i, b.BaseOffset()^int64(1)<<(uint(7-at)*8+bit)) {

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -243,16 +244,14 @@ func (w *World) fillVolume(n *node) {
 	})
 }
 
-// misleadClock makes one node's wall clock wrong for a while. The other clocks stay right.
+// misleadClock makes a wall clock wrong for a while. It is the same node's each time: two wrong clocks may confirm each other.
 func (w *World) misleadClock(n *node) {
 	if w.wrongClock {
 		return
 	}
+	w.badClock, w.wrongClock = cmp.Or(w.badClock, n), true
+	n = w.badClock
 	d := time.Duration(oneOf(w.dice, 1, 1, -1)*(2+w.dice.IntN(1000))) * time.Hour
-	if d == w.clockError { // clocks that agree confirm each other
-		return
-	}
-	w.wrongClock, w.clockError = true, d
 	w.count.WrongClocks++
 	n.logger.Info("- wall clock stepped", "by", d)
 	n.wall.StepWall(d)

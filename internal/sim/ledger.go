@@ -19,6 +19,8 @@ type ledger struct {
 	kind  topicKind
 	nodes []replicaNotes // by index of node
 
+	highestStart int64 // of any replica, in any history
+	forkedAt        int64     // where the log of the last unclean leader ended
 	leaderlessSince time.Time // see unblockElection
 }
 
@@ -27,6 +29,7 @@ type replicaNotes struct {
 	written map[int64]writtenBatch // by base offset
 	ledIn   int                    // the process that led at the last look, as node.run counts
 	inSync  bool                   // at the last look
+	missedDeletion bool // it was fenced when a DeleteRecords was acknowledged, or is a backup from before
 	flipped bool                   // a bit, in a file that the replica depends on
 	corrupt bool                   // that file holds records
 }
@@ -83,6 +86,11 @@ func (l *ledger) inSync(n *node) *partition.Replica {
 // observe looks at a node's replica.
 func (l *ledger) observe(n *node) {
 	w, notes, r := l.w, l.notes(n), l.replicaOn(n)
+	if log := n.logOf(l.t); log != nil && l.t.wild {
+		// What retention deletes in a history that an unclean election discards stays deleted up to where the two part.
+		l.highestStart = max(l.highestStart, log.LogStart())
+		l.mayStart = max(l.mayStart, min(l.highestStart, l.forkedAt))
+	}
 	if r == nil {
 		notes.inSync = false
 		return
@@ -109,6 +117,10 @@ func (l *ledger) observe(n *node) {
 	if notes.inSync = l.inSync(n) != nil; !notes.inSync {
 		return
 	}
+	if notes.missedDeletion && s.Leading { // elected from outside the ISR
+		l.mustStart = min(l.mustStart, o.LogStart)
+	}
+	notes.missedDeletion = notes.missedDeletion && o.LogStart < l.mustStart
 	switch {
 	case !justified:
 		w.fail("node %d: %s starts at %d, but only records below %d were allowed to go", n.id, l.t.name, o.LogStart, l.mayStart)
@@ -151,9 +163,9 @@ func (l *ledger) electedUncleanly(n *node, log *storage.Log, epoch int32) {
 	if o.LogEnd < l.mayStart {
 		l.w.count.StartsLowered++
 	}
-	mayStart := max(o.LogStart, min(l.mayStart, o.LogEnd))
+	mayStart := max(o.LogStart, min(max(l.mayStart, l.highestStart), o.LogEnd))
 	l.model = newModel(l.policy, first)
-	l.rewound, l.mayStart = true, mayStart
+	l.rewound, l.mayStart, l.forkedAt = true, mayStart, o.LogEnd
 	for i := range l.nodes {
 		l.nodes[i].ledIn = 0
 	}

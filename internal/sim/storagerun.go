@@ -211,7 +211,7 @@ func (l *ledger) checkUpkeep(n *node, r *partition.Replica, offset int64) error 
 		return fmt.Errorf("it is compacted up to offset %d, not %d", cleaned, offset)
 	case l.retentionBytes > 0 && log.Size() > l.retentionBytes+2*int64(l.w.set.SegmentBytes):
 		return fmt.Errorf("retention leaves %d bytes", log.Size())
-	case l.retention > 0 && l.w.clockError == 0 && log.LogStart() == 0 && offset > 0:
+	case l.retention > 0 && l.w.badClock == nil && log.LogStart() == 0 && offset > 0:
 		return errors.New("retention deletes nothing")
 	}
 	return l.checkReadable(n, r)

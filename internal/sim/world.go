@@ -58,7 +58,7 @@ type World struct {
 	victim      *node // of the last hazard
 	absentUntil time.Time
 	wrongClock  bool
-	clockError  time.Duration // of the last clock that was wrong
+	badClock    *node // whose clock is or was wrong
 
 	producers []*producer
 	consumers []*consumer

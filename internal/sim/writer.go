@@ -193,6 +193,10 @@ func (l *ledger) deleteSome() {
 			res := dst.handle(req).(*kmsg.DeleteRecordsResponse)
 			if res.Topics[0].Partitions[0].ErrorCode == 0 && current && !dst.cut {
 				m.mustStart = max(m.mustStart, before)
+				for _, n := range w.nodes {
+					b, ok := dst.q.Images().Image().Broker(n.id)
+					l.notes(n).missedDeletion = l.notes(n).missedDeletion || !ok || !b.Active()
+				}
 			}
 			reply(nil)
 		})
