@@ -19,19 +19,19 @@ type ledger struct {
 	kind  topicKind
 	nodes []replicaNotes // by index of node
 
-	highestStart int64 // of any replica, in any history
+	highestStart    int64     // of any replica, in any history
 	forkedAt        int64     // where the log of the last unclean leader ended
 	leaderlessSince time.Time // see unblockElection
 }
 
 // replicaNotes is what the ledger knows about one node's replica.
 type replicaNotes struct {
-	written map[int64]writtenBatch // by base offset
-	ledIn   int                    // the process that led at the last look, as node.run counts
-	inSync  bool                   // at the last look
-	missedDeletion bool // it was fenced when a DeleteRecords was acknowledged, or is a backup from before
-	flipped bool                   // a bit, in a file that the replica depends on
-	corrupt bool                   // that file holds records
+	written        map[int64]writtenBatch // by base offset
+	ledIn          int                    // the process that led at the last look, as node.run counts
+	inSync         bool                   // at the last look
+	missedDeletion bool                   // it was fenced when a DeleteRecords was acknowledged, or is a backup from before
+	flipped        bool                   // a bit, in a file that the replica depends on
+	corrupt        bool                   // that file holds records
 }
 
 // writtenBatch is what a node wrote last at an offset. The model learns from these, because a log may have been damaged

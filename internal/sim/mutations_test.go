@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,12 +15,15 @@ import (
 	"time"
 )
 
-// mutation is one planted bug: the text old of a file becomes another.
+// mutation is one planted bug. It takes several edits where the product has several defences.
 type mutation struct {
-	name, why, file string
-	old, new        string
-	only            string // pattern of the settings in which the bug can show
+	name, why string
+	edits     []edit
+	only      string // pattern of the settings in which the bug can show
 }
+
+// edit replaces the text old of a file.
+type edit struct{ file, old, new string }
 
 const root = "../.."
 
@@ -43,13 +47,13 @@ func mutations(t *testing.T) []mutation {
 			}
 			out = append(out, mutation{name: name, why: why, only: "^Storage:false"})
 		case strings.HasPrefix(line, "file "):
-			m.file = line[5:]
+			m.edits = append(m.edits, edit{file: line[5:]})
 		case strings.HasPrefix(line, "only "):
 			m.only = line[5:]
 		case strings.HasPrefix(line, "-"):
-			m.old += line[1:] + "\n"
+			m.edits[len(m.edits)-1].old += line[1:] + "\n"
 		case strings.HasPrefix(line, "+"):
-			m.new += line[1:] + "\n"
+			m.edits[len(m.edits)-1].new += line[1:] + "\n"
 		case line != "" && line[0] != '#':
 			t.Fatalf("mutations.txt:%d: %q is nothing that this file has", i+1, line)
 		}
@@ -57,17 +61,26 @@ func mutations(t *testing.T) []mutation {
 	return out
 }
 
-// plant returns the changed file.
-func (m mutation) plant(t *testing.T) string {
+// plant returns the changed files by their paths.
+func (m mutation) plant(t *testing.T) map[string]string {
 	t.Helper()
-	raw, err := os.ReadFile(filepath.Join(root, m.file))
-	if err != nil {
-		t.Fatal(err)
+	changed := map[string]string{}
+	for _, e := range m.edits {
+		path, err := filepath.Abs(filepath.Join(root, e.file))
+		if err != nil {
+			t.Fatal(err)
+		}
+		raw, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		text := cmp.Or(changed[path], string(raw))
+		if n := strings.Count(text, e.old); n != 1 || e.old == e.new {
+			t.Fatalf("%s: the old text stands %d times in %s: bring mutations.txt up to date", m.name, n, e.file)
+		}
+		changed[path] = strings.Replace(text, e.old, e.new, 1)
 	}
-	if n := strings.Count(string(raw), m.old); n != 1 || m.old == m.new {
-		t.Fatalf("%s: the old text stands %d times in %s: bring mutations.txt up to date", m.name, n, m.file)
-	}
-	return strings.Replace(string(raw), m.old, m.new, 1)
+	return changed
 }
 
 // TestMutationsFit: each mutation can be planted in the code of today.
@@ -127,16 +140,14 @@ func (m mutation) lastSeed(t *testing.T) int {
 
 // hunt builds the simulation with the bug and runs seeds until one fails.
 func (m mutation) hunt(t *testing.T) {
-	dir := t.TempDir()
-	path, err := filepath.Abs(filepath.Join(root, m.file))
-	if err != nil {
-		t.Fatal(err)
+	dir, replace := t.TempDir(), map[string]string{}
+	for path, text := range m.plant(t) {
+		replace[path] = filepath.Join(dir, strconv.Itoa(len(replace))+".go")
+		if err := os.WriteFile(replace[path], []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
 	}
-	changed := filepath.Join(dir, "changed.go")
-	if err := os.WriteFile(changed, []byte(m.plant(t)), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	overlay, err := json.Marshal(map[string]map[string]string{"Replace": {path: changed}})
+	overlay, err := json.Marshal(map[string]map[string]string{"Replace": replace})
 	if err != nil {
 		t.Fatal(err)
 	}
