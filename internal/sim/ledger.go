@@ -160,9 +160,6 @@ func (l *ledger) electedUncleanly(n *node, log *storage.Log, epoch int32) {
 		first = min(first, r.FirstBatchOffset)
 		r.Release()
 	}
-	if o.LogEnd < l.mayStart {
-		l.w.count.StartsLowered++
-	}
 	mayStart := max(o.LogStart, min(max(l.mayStart, l.highestStart), o.LogEnd))
 	l.model = newModel(l.policy, first)
 	l.rewound, l.mayStart, l.forkedAt = true, mayStart, o.LogEnd

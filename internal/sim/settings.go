@@ -194,7 +194,7 @@ type Counters struct {
 
 	Compactions, Repairs, Reindexed, ScrubPasses, Moves int
 	Flips, LostDisks, Restores, Tripped                 int
-	Absences, WrongClocks, StartsLowered                int
+	Absences, WrongClocks                               int
 }
 
 // counts are the counters with their names, in the order in which they are told.
@@ -240,7 +240,6 @@ func (c *Counters) counts() []named {
 		{"kills between two file operations", &c.Tripped},
 		{"long absences", &c.Absences},
 		{"wall clocks wrong by hours or weeks", &c.WrongClocks},
-		{"elections below another log's start", &c.StartsLowered},
 	}
 }
 

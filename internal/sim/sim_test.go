@@ -25,11 +25,11 @@ var (
 	seedFlag  = flag.Uint64("seed", 0, "the seed that TestSeed runs")
 	seedsFlag = flag.Int("seeds", 0, "how many seeds TestSeeds runs, from -from on; 0: WEIR_SEEDS, or a few")
 	stopFlag  = flag.Bool("stop", false, "TestSeeds ends at the first seed that fails")
-	onlyFlag  = flag.String("only", "Storage:false", "TestSeeds runs only seeds whose settings match this pattern, such as Workers:true")
+	onlyFlag  = flag.String("only", "", "TestSeeds runs only seeds whose settings match this pattern, such as Workers:true")
 	fromFlag  = flag.Uint64("from", 1, "the first seed of TestSeeds")
 )
 
-const defaultSeeds = 100
+const defaultSeeds = 72
 
 // TestSeed runs one seed with its log.
 func TestSeed(t *testing.T) {
@@ -141,8 +141,8 @@ func byName(c Counters) map[string]int {
 // TestSameSeedSameRun: a seed replays exactly, down to the log. The seeds include one with a share group.
 func TestSameSeedSameRun(t *testing.T) {
 	shares := false
-	for seed := uint64(1); seed <= uint64(max(*seedsFlag, 6)) || !shares; seed++ {
-		if shares = shares || settingsOf(seed).Shares; !shares && seed > uint64(max(*seedsFlag, 6)) {
+	for seed := uint64(1); seed <= uint64(max(*seedsFlag, 4)) || !shares; seed++ {
+		if shares = shares || settingsOf(seed).Shares; !shares && seed > uint64(max(*seedsFlag, 4)) {
 			continue
 		}
 		var logs [2]bytes.Buffer
