@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/metadata/image"
 	"weir/internal/network/peer"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/follower"
@@ -232,12 +234,21 @@ func (f *fetcher) takeChanges() {
 		}
 		f.parts[c.key] = &copied{replica: c.replica, epoch: c.epoch}
 		at, err := c.replica.StartFollowing(c.epoch)
+		if err == nil && !f.electable(c.key) {
+			at, err = c.replica.DropUnprovenStart(c.epoch)
+		}
 		if err != nil { // its role has changed again, or its log has failed: the image or the operator sees to it
 			f.m.o.Logger.Debug("not following", "partition", c.replica.String(), "leader epoch", c.epoch, "err", err)
 			continue
 		}
 		f.core.Add(c.key, follower.Start{LeaderEpoch: c.epoch, Offset: at.Offset, LastEpoch: at.LastEpoch, LogStart: at.LogStart})
 	}
+}
+
+// electable reports whether this replica may be in the ISR or the ELR.
+func (f *fetcher) electable(k follower.Key) bool {
+	p := f.m.image.Load().Partition(image.PartitionID{Topic: k.Topic, Partition: k.Partition})
+	return p == nil || slices.Contains(p.ISR, f.m.o.NodeID) || slices.Contains(p.ELR, f.m.o.NodeID)
 }
 
 // ask sends a request and waits for its answer.

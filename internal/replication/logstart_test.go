@@ -6,8 +6,11 @@ import (
 	"time"
 
 	"weir/internal/base/vfs/errfs"
+	"weir/internal/protocol/batch"
+	"weir/internal/protocol/records"
 	"weir/internal/replication/isr"
 	"weir/internal/replication/partition"
+	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
 )
 
@@ -68,5 +71,42 @@ func TestManyPartitionsShareOneLogStartCheckpoint(t *testing.T) {
 				t.Errorf("%s: %s starts at %d, stored %d in %d writes", name, r, r.Log().LogStart(), stored, writes)
 			}
 		}
+	}
+}
+
+// The follower's log start comes from a history that an unclean election has dropped.
+func TestEmptiedFollowerFetchesAllThatItsLeaderHolds(t *testing.T) {
+	for name, c := range map[string]struct {
+		start   int64
+		records int
+	}{
+		"empty within the leader's log": {2, 0},
+		"empty beyond the leader's end": {9, 0},
+		"diverged below its start":      {2, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			follow(t, func(t *testing.T, e *env, l *fakeLeader) {
+				e.replay(topic("a", t1), part(t1, 0, partition.None, 1, dirA, 2, 1))
+				log := e.get(t1, 0).Log()
+				e.noError(log.RestartAt(c.start))
+				for range c.records {
+					b := batch.NewBuilder(batch.NewOptions())
+					b.Append(1, nil, []byte("dropped"), nil)
+					_, err := log.Append(b.Build(), storage.Append{Assign: true, LeaderEpoch: 1, TxnVersion: -1})
+					e.noError(err)
+				}
+				l.lead(0)
+				l.produce(t, "a")
+				l.lead(2)
+				l.produce(t, "b", "c")
+				election := records.NewPartitionChangeRecord()
+				election.TopicID, election.PartitionID, election.Leader, election.ISR = t1, 0, 2, []int32{2}
+				e.replay(&election)
+				time.Sleep(5 * time.Second) // virtual
+				if o := log.Offsets(); o.LogStart != 0 || o.LogEnd != 3 {
+					t.Errorf("offsets: %+v", o)
+				}
+			})
+		})
 	}
 }

@@ -33,7 +33,18 @@ func (r *Replica) StartFollowing(leaderEpoch int32) (Place, error) {
 		if _, ok := log.LatestEpoch(); ok || log.HighWatermark() == log.LogStart() {
 			return nil
 		}
-		return r.truncate(log, log.HighWatermark())
+		return r.truncate(log, log.HighWatermark(), 0)
+	})
+}
+
+// DropUnprovenStart restarts an empty log without leader epochs at offset 0. No leader can tell whether its start belongs to a
+// history that an unclean election has dropped. It is for a follower that no clean election can choose.
+func (r *Replica) DropUnprovenStart(leaderEpoch int32) (Place, error) {
+	return r.following(leaderEpoch, func(log *storage.Log) error {
+		if _, known := log.LatestEpoch(); known || log.LogEnd() == 0 || log.LogStart() < log.LogEnd() {
+			return nil
+		}
+		return log.RestartAt(0)
 	})
 }
 
@@ -160,14 +171,14 @@ func (r *Replica) TruncateToLeader(leaderEpoch int32, end storage.EpochEnd, lead
 			}
 			return log.RestartAt(leaderStart)
 		}
-		return r.truncate(log, to)
+		return r.truncate(log, to, max(leaderStart, 0))
 	})
 }
 
 // TruncateTo cuts the log to offset, where the leader's ends.
 func (r *Replica) TruncateTo(leaderEpoch int32, offset int64) (at Place, lost int64, err error) {
 	return r.cut(leaderEpoch, func(log *storage.Log) error {
-		return r.truncate(log, offset)
+		return r.truncate(log, offset, 0)
 	})
 }
 
@@ -185,10 +196,15 @@ func (r *Replica) keep(log *storage.Log, from int64) error {
 	return r.truncating(r, from)
 }
 
-// truncate cuts the log once the owner has had the chance to copy what is removed.
-func (r *Replica) truncate(log *storage.Log, to int64) error {
+// truncate cuts the log once the owner has had the chance to copy what is removed. A cut below the log start takes that start
+// with it, so the log restarts at leaderStart: as leader it would otherwise make the others delete what they hold below the cut.
+// If leaderStart is unknown, 0 will do, since the next fetch is then out of range.
+func (r *Replica) truncate(log *storage.Log, to, leaderStart int64) error {
 	if err := r.keep(log, to); err != nil {
 		return err
+	}
+	if to >= 0 && to < log.LogStart() {
+		return log.RestartAt(min(to, leaderStart))
 	}
 	_, err := log.Truncate(to)
 	return err
