@@ -25,8 +25,8 @@ import (
 // for want of room, the log is as before. *DiskError otherwise: see Transient
 // and DiskFailed.
 func (l *Log) Append(b []byte, a Append) (Appended, error) {
-	if err := l.lowerCheckpoints(); err != nil {
-		return Appended{}, diskError(l.Dir(), "checkpoint", err)
+	if err := l.saveCut(); err != nil {
+		return Appended{}, err
 	}
 	l.mu.Lock()
 	r, err := l.appendLocked(b, a)

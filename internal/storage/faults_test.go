@@ -381,3 +381,21 @@ func TestReadersAndWriters(t *testing.T) {
 	close(stop)
 	wg.Wait()
 }
+
+func TestTruncationWaitsForRoomForItsIndexes(t *testing.T) {
+	e, f := faulty(t, func(c *config.Topic) { c.IndexIntervalBytes = 1 })
+	for range 4 {
+		e.append(spec{})
+	}
+	f.Set(errfs.Rule{Op: errfs.Write, Path: "*index", Err: syscall.ENOSPC})
+	if _, err := e.log.Truncate(3); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := e.tryAppend(spec{}); !Transient(err) {
+		t.Fatalf("append before the cut is durable: %v", err)
+	}
+	f.Set()
+	if r := e.append(spec{}); r.FirstOffset != 3 {
+		t.Errorf("%+v", r)
+	}
+}

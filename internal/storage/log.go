@@ -38,8 +38,8 @@ type Log struct {
 	deletionTime func() time.Time // may be nil
 	// requestedStart is the highest log start asked for, which may not be durable yet. Written under mu.
 	requestedStart atomic.Int64
-	// checkpointsHigh means that a truncation has not been stored yet; see lowerCheckpoints.
-	checkpointsHigh atomic.Bool
+	// cutUnsaved means that a truncation is not durable yet, so that nothing may be appended. Written under flushMu.
+	cutUnsaved atomic.Bool
 
 	epochs *epoch.Cache
 	extent extentState
@@ -69,6 +69,8 @@ type Log struct {
 	// with that: truncate, rename, delete, close. Taken before mu.
 	flushMu sync.Mutex
 	syncErr error // the first failed fsync of a flush, which every later flush returns; guarded by flushMu
+	// checkpointsHigh means that the unsaved truncation has lowered the log start or the recovery point. Guarded by flushMu.
+	checkpointsHigh bool
 
 	mu struct {
 		sync.Mutex

@@ -35,8 +35,9 @@ type Options struct {
 	// Unlisted means that the recovery point checkpoint has no entry for the log, which may have been copied here with gaps
 	// that compaction left.
 	Unlisted bool
-	// Mixed means that the directory may hold files of two different times, so that only the cleaner's checkpoint explains a gap.
-	Mixed bool
+	// RanUnderWeir means that the directory holds the hints of a running Weir. Weir stores the recovery point before it
+	// compacts, and a follower keeps gaps within its segments, so compaction cannot explain a gap above that point.
+	RanUnderWeir bool
 	// CheckpointLost means that the recovery point checkpoint is missing or unreadable. Any segment may then have been
 	// flushed or compacted, so recovery cuts only the last one.
 	CheckpointLost bool

@@ -141,7 +141,8 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 // batches from it. Compaction leaves such gaps too, and the topic's own configuration is not known yet when logs are loaded.
 func (ld *loader) endsAtGap(i int, end int64) bool {
 	l := ld.l
-	if i+1 == len(ld.segments) || (l.cfg.Load().CleanupCompact || ld.holes) && !ld.o.Mixed || ld.o.CheckpointLost {
+	mayBeCompacted := (l.cfg.Load().CleanupCompact || ld.holes) && (!ld.o.RanUnderWeir || ld.o.Unlisted || ld.o.Intact)
+	if i+1 == len(ld.segments) || mayBeCompacted || ld.o.CheckpointLost {
 		return false
 	}
 	next := ld.segments[i+1].BaseOffset()

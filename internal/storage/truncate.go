@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -37,53 +38,75 @@ func (l *Log) cut(end int64, all bool) (bool, error) {
 	defer l.flushMu.Unlock()
 	defer l.beginCritical()()
 	before, startBefore := l.recovery.Load(), l.StoredLogStart()
-	active, dir, done, err := l.cutLocked(end, all)
-	if err != nil || !done {
+	if done, err := l.cutLocked(end, all); err != nil || !done {
 		return done, err
 	}
-	err = active.Flush()
-	if err == nil {
-		err = l.fs.SyncDir(dir)
+	l.checkpointsHigh = l.checkpointsHigh || l.recovery.Load() < before || l.StoredLogStart() < startBefore
+	l.cutUnsaved.Store(true)
+	if err := l.saveCutHeld(); !Transient(err) {
+		return true, err
 	}
-	if err == nil && (l.recovery.Load() < before || l.StoredLogStart() < startBefore) {
-		l.checkpointsHigh.Store(true)
-		if err = AwaitDescriptor(l.clock).Retry(l.lowerCheckpoints); diskFull(err) {
-			return true, nil // appends retry it, and fail until it succeeds
-		}
+	return true, nil // appends retry it, and fail until it succeeds
+}
+
+// saveCut finishes a truncation that a full disk kept from becoming durable.
+func (l *Log) saveCut() error {
+	if !l.cutUnsaved.Load() {
+		return nil
+	}
+	l.flushMu.Lock()
+	defer l.flushMu.Unlock()
+	return l.saveCutHeld()
+}
+
+// saveCutHeld makes the last truncation durable; flushMu is held. Any error but a shortage makes the log unusable.
+func (l *Log) saveCutHeld() error {
+	v := l.view.Load()
+	if v.gone != nil || !l.cutUnsaved.Load() {
+		return v.gone
+	}
+	var err error
+	for _, s := range v.segments[v.floor(v.logEnd-1):] { // retention may have rolled since the cut
+		err = errors.Join(err, s.Flush())
 	}
 	if err == nil {
-		return true, nil
+		err = syncError(l.fs.SyncDir(l.Dir()))
+	}
+	if err == nil && l.checkpointsHigh {
+		err = AwaitDescriptor(l.clock).Retry(l.lowerCheckpoints)
+	}
+	switch {
+	case err == nil:
+		l.checkpointsHigh = false
+		l.cutUnsaved.Store(false)
+		return nil
+	case shortage(err):
+		return diskError(l.Dir(), "truncate", err)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return true, l.failLocked("truncate", err)
+	return l.failLocked("truncate", err)
 }
 
-// lowerCheckpoints stores the log start and the recovery point if a truncation has lowered them. Until it has succeeded
-// nothing may be appended: after a crash the old entries would hide new records, or pass them as flushed.
+// lowerCheckpoints stores the log start and the recovery point. After a crash the old entries would hide new records, or pass
+// them as flushed.
 func (l *Log) lowerCheckpoints() error {
-	if !l.checkpointsHigh.Load() || l.view.Load().gone != nil {
-		return nil
-	}
 	if l.saveLogStart != nil {
 		if err := l.saveLogStart(l.StoredLogStart()); err != nil {
 			return err
 		}
 	}
-	if l.lowered != nil {
-		if err := l.lowered(l.recovery.Load()); err != nil {
-			return err
-		}
+	if l.lowered == nil {
+		return nil
 	}
-	l.checkpointsHigh.Store(false)
-	return nil
+	return l.lowered(l.recovery.Load())
 }
 
-func (l *Log) cutLocked(end int64, all bool) (*segment.Segment, string, bool, error) {
+func (l *Log) cutLocked(end int64, all bool) (bool, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err := l.mu.view.gone; err != nil {
-		return nil, "", false, err
+		return false, err
 	}
 	l.mu.aborts++
 	v := &l.mu.view
@@ -95,19 +118,19 @@ func (l *Log) cutLocked(end int64, all bool) (*segment.Segment, string, bool, er
 	if keep > 0 && end < v.logEnd {
 		var err error
 		if size, err = l.findCut(*v, end); err != nil {
-			return nil, "", false, err
+			return false, err
 		}
 	}
 	l.epochs.TruncateFromEnd(end) // even if no record goes, an epoch may conflict with the leader's
 	if keep > 0 && end >= v.logEnd {
-		return nil, "", false, nil
+		return false, nil
 	}
 	l.repairs.Add(1) // the damage may go with the records
 	l.logger.Info("truncating", "partition", l.name, "from", v.logEnd, "to", end, "segmentsKept", keep)
 	if err := l.endAtLocked(end, keep, size); err != nil {
-		return nil, "", true, l.failLocked("truncate", err)
+		return true, l.failLocked("truncate", err)
 	}
-	return v.active(), l.Dir(), true, nil
+	return true, nil
 }
 
 // failLocked makes the log unusable: what is in memory and what is on disk may
@@ -128,7 +151,8 @@ func (l *Log) endAtLocked(end int64, keep int, size int64) error {
 	if keep > 0 && l.producersUnchangedLocked(end) {
 		producersAt = end
 	}
-	removed := v.segments[keep:]
+	removed := slices.Clone(v.segments[keep:])
+	slices.Reverse(removed) // the newest first: a kill must leave a shorter log, not one with a gap or a later start
 	if keep > 0 {
 		v.segments = slices.Clone(v.segments[:keep])
 	}

@@ -18,8 +18,8 @@ type loading struct {
 	set   *Set
 	dir   *Dir
 	clean bool
-	// mixed means that the marker was distrusted; see holdsFilesOfARun. inventoryOfRun: a running node wrote the inventory.
-	mixed, inventoryOfRun bool
+	// ranUnderWeir means that there are hints that only a running Weir writes, and that its clean stop replaces.
+	ranUnderWeir bool
 	// session is vfs.FS.Session of the directory now, "" when it is not known; resumed says that the process before died in
 	// the same one. See hintFile.
 	session      string
@@ -92,6 +92,11 @@ func (l *loading) find() error {
 	if err := l.useInventory(); err != nil {
 		return err
 	}
+	hinted, err := vfs.Exists(s.o.FS, filepath.Join(d.Path, hintFile))
+	if err != nil {
+		return err
+	}
+	l.ranUnderWeir = l.ranUnderWeir || hinted
 	if err := l.consumeMarker(); err != nil {
 		return err
 	}
@@ -143,10 +148,8 @@ func (l *loading) consumeMarker() error {
 	if err != nil {
 		return err
 	}
-	if l.mixed, err = l.holdsFilesOfARun(); err != nil {
-		return err
-	}
-	if l.clean = !l.mixed; l.mixed {
+	// Either a backup was copied over the directory, or Apache Kafka has used it since Weir was killed.
+	if l.clean = !l.ranUnderWeir; !l.clean {
 		l.set.log.Warn("the clean-shutdown marker stands beside the files of a running node; recovering as after a power cut", "dir", l.dir.Path)
 		l.inventory = nil
 		if err := l.set.removeHint(l.dir); err != nil {
@@ -157,13 +160,6 @@ func (l *loading) consumeMarker() error {
 		return err
 	}
 	return fsys.SyncDir(l.dir.Path)
-}
-
-// holdsFilesOfARun reports whether there are hints that a clean stop of Weir would have replaced. Beside a marker they mean that
-// a backup was copied over the directory, or that Apache Kafka has used it since Weir was killed.
-func (l *loading) holdsFilesOfARun() (bool, error) {
-	there, err := vfs.Exists(l.set.o.FS, filepath.Join(l.dir.Path, hintFile))
-	return there || l.inventoryOfRun, err
 }
 
 // readOffsets reads a checkpoint. A damaged or missing one is empty, and lost.

@@ -94,7 +94,7 @@ func (l *loading) useInventory() error {
 		l.set.log.Warn("ignoring an unreadable inventory of logs", "file", path, "err", err)
 		return nil
 	}
-	l.committed, l.inventoryOfRun = inv.Committed, inv.Logs == nil
+	l.committed, l.ranUnderWeir = inv.Committed, inv.Logs == nil
 	onDisk := inv
 	switch marker, err := checkpoint.ReadCleanShutdown(fsys, filepath.Join(l.dir.Path, checkpoint.CleanShutdownFile)); {
 	case err == nil && marker.BrokerEpoch >= 0 && marker.BrokerEpoch == inv.BrokerEpoch:

@@ -202,7 +202,7 @@ func (l *loading) options(f found) storage.Options {
 	o.LogStartCopy = l.startsCopy[f.p]
 	o.Recorded = func(topic uuid.UUID) storage.Extent { return l.recorded.rows[keyOfLog(f.p, topic)] }
 	o.Progress, o.Inventory = l.recovered, l.inventory[filepath.Base(f.path)]
-	o.CheckpointLost, o.Mixed, o.MaybeTiered = l.pointsLost, l.mixed, true
+	o.CheckpointLost, o.RanUnderWeir, o.MaybeTiered = l.pointsLost, l.ranUnderWeir, true
 	return o
 }
 

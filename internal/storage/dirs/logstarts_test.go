@@ -268,3 +268,12 @@ func TestTruncationOnAFullDiskHoldsAppendsUntilItIsStored(t *testing.T) {
 	}
 	n.restartsWith(1, 6)
 }
+
+func TestInterruptedRestartDoesNotRaiseTheLogStart(t *testing.T) {
+	n, l := committedLog(t)
+	n.fs.Set(errfs.Rule{Op: errfs.Rename, Path: "*2.log", Err: syscall.EIO, Count: 1})
+	if err := l.RestartAt(0); err == nil {
+		t.Fatal("the restart was not interrupted")
+	}
+	n.restartsWith(0, 4)
+}

@@ -11,10 +11,12 @@ import (
 
 	"weir/internal/base/vfs"
 	"weir/internal/base/vfs/errfs"
+	"weir/internal/protocol/batch"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
 	"weir/internal/storage/audit"
 	"weir/internal/storage/checkpoint"
+	"weir/internal/storage/producer"
 )
 
 // mustLog returns the log of t-0.
@@ -211,4 +213,23 @@ func TestLogThatAFullDiskKeptClosedOpensLater(t *testing.T) {
 	if v := n.start().Verdict(); !v.Clean {
 		t.Errorf("verdict: %+v", v)
 	}
+}
+
+func TestGapAboveTheRecoveryPointEndsALogWithHoles(t *testing.T) {
+	n := newNode(t)
+	n.start()
+	l, _ := n.create(tp("t", 0), uuid.Zero)
+	n.set.Secure()
+	for _, offset := range []int64{0, 5, 6} { // a follower copies a compacted log
+		o := batch.NewOptions()
+		o.BaseOffset, o.LeaderEpoch = offset, 0
+		b := batch.NewBuilder(o)
+		b.Append(1, nil, []byte("x"), nil)
+		_, err := l.Append(b.Build(), storage.Append{Origin: producer.OriginReplication, TxnVersion: -1})
+		noError(t, err)
+	}
+	noError(t, n.set.WriteLogStarts()) // and with them the inventory of a running node
+	n.shorten("/a"+firstSegment, 2*l.Size()/3)
+	n.write("/a/t-0/00000000000000000007.log", "")
+	n.recoversTo(6)
 }
