@@ -379,11 +379,6 @@ func copyChunk(from, to *storage.Log, buf *[]byte) (more bool, err error) {
 		}
 	}
 	*buf = b
-	if len(b) > int(cfg.SegmentBytes) { // one batch from the days of larger segments
-		c := *cfg
-		c.SegmentBytes = int32(len(b))
-		cfg = &c
-	}
 	if to.Config() != cfg { // the copy rolls as its topic asks
 		to.SetConfig(cfg)
 	}

@@ -67,7 +67,7 @@ func (l *Log) appendLocked(b []byte, a Append) (Appended, error) {
 		return out, nil
 	}
 	cfg := l.cfg.Load()
-	if len(in.bytes) > int(cfg.SegmentBytes) {
+	if a.Assign && len(in.bytes) > int(cfg.SegmentBytes) { // a copy must take what was stored under a larger limit
 		return Appended{}, &TooLargeError{Name: l.name, Size: len(in.bytes), Limit: int(cfg.SegmentBytes)}
 	}
 	original, duplicate, err := l.mu.producers.Check(in.bytes, producer.Writer{

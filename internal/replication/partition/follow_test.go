@@ -215,3 +215,12 @@ func TestFollowerDiskFails(t *testing.T) {
 		t.Fatalf("%v, told %d times, leader %d", err, told, e.Status().Leader)
 	}
 }
+
+func TestFollowerCopiesABatchLargerThanItsSegments(t *testing.T) {
+	f := newReplica(t, func(c *config.Topic) { c.SegmentBytes = 100 })
+	large := fmt.Sprintf("%0200d", 1)
+	f.receive(t, 1, 3, append(append(stored(0, 1, 1, large), stored(1, 1, 1, large)...), stored(2, 1, 1, "a")...))
+	if got := f.values(t); got != large+large+"a" || f.Log().NumSegments() != 3 {
+		t.Fatalf("%q in %d segments", got, f.Log().NumSegments())
+	}
+}
