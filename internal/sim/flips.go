@@ -37,6 +37,15 @@ func walk(disk *memfs.FS, dir string, visit func(name string, info fs.FileInfo))
 	return err
 }
 
+func (n *node) flipBits() {
+	for range 1 + n.w.dice.IntN(3) {
+		n.flipBit()
+	}
+}
+
+// fieldEnds are the lowest bytes of the fields in an index entry, where a flip leaves a plausible value.
+var fieldEnds = map[string][]int{".index": {3, 7}, ".timeindex": {7, 11}, ".txnindex": {9, 17, 25, 33}}
+
 // flipBit damages any file. Each type of file is about as likely, however many there are of it.
 func (n *node) flipBit() {
 	w, dirs := n.w, n.logDirs()
@@ -53,7 +62,7 @@ func (n *node) flipBit() {
 		}))
 	}
 	types := slices.Sorted(maps.Keys(byType))
-	for _, often := range []string{".log", ".log", ".log", ".log", ".log", ".log", ".txnindex", ".txnindex"} {
+	for _, often := range []string{".log", ".log", ".log", ".log", ".log", ".log", ".txnindex", ".txnindex", ".txnindex", ".txnindex"} {
 		if byType[often] != nil {
 			types = append(types, often)
 		}
@@ -66,6 +75,9 @@ func (n *node) flipBit() {
 	raw, err := vfs.ReadFile(n.disk, name)
 	w.must(err)
 	pos, bit := w.dice.IntN(len(raw)), uint(w.dice.IntN(1+w.dice.IntN(8)))
+	if ends := fieldEnds[path.Ext(name)]; ends != nil && !w.oneIn(3) {
+		pos = min(pos-pos%(ends[len(ends)-1]+1)+oneOf(w.dice, ends...), len(raw)-1)
+	}
 	l, records := w.ledgerOf(name), path.Ext(name) == ".log"
 	if l != nil && records {
 		pos = l.pickByte(n, name, raw, bit)

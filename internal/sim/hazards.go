@@ -66,7 +66,7 @@ func (w *World) strike() {
 	case networkHazard:
 		w.disturbNetwork(n)
 	case flipHazard:
-		w.nowOrStopped(n, n.flipBit, n.flipBit)
+		w.nowOrStopped(n, n.flipBits, n.flipBits)
 	case lostDiskHazard:
 		w.loseDisk(n)
 	case restoreHazard:
@@ -160,14 +160,25 @@ func (w *World) sendAway(n *node) {
 	if !n.up || w.absentUntil.After(w.clock.Now()) {
 		return
 	}
-	d := w.between(700, 1800)
+	d := w.between(700, 2000)
 	w.absentUntil = w.clock.Now().Add(d)
 	w.count.Absences++
-	if w.oneIn(3) {
+	switch w.dice.IntN(3) {
+	case 0:
 		w.isolate(n, d)
-		return
+	case 1: // it stays in the quorum, so the cluster survives another fault
+		w.cutReplication(n, d)
+	default:
+		n.halt(w.losesPower(), d)
 	}
-	n.halt(w.losesPower(), d)
+}
+
+func (w *World) cutReplication(n *node, d time.Duration) {
+	for _, o := range w.nodes {
+		if o != n {
+			w.cutBrokers(o, n, d)
+		}
+	}
 }
 
 func (w *World) disturbNetwork(n *node) {
@@ -179,9 +190,7 @@ func (w *World) disturbNetwork(n *node) {
 	case 2:
 		w.freeze(n, d/2)
 	default:
-		for _, o := range w.nodes {
-			w.cutBrokers(o, n, d)
-		}
+		w.cutReplication(n, d)
 	}
 }
 

@@ -58,8 +58,8 @@ func drawStorage(d *rng.Source) Settings {
 		Logs: LogSettings{
 			Dirs: oneOf(d, 1, 2, 2), Keys: oneOf(d, 4, 20, 60), DeleteRetention: oneOf(d, 150*ms, 150*ms, 24*time.Hour),
 			FileDeleteDelay: oneOf(d, 0, 100*ms, time.Minute), CleanerRate: oneOf(d, 0, 20_000), CleanerKeys: oneOf(d, 16, 256, 256),
-			CleanerBackoff: oneOf(d, 60*ms, 250*ms), ScrubEvery: oneOf(d, 100*ms, time.Second), ReadEvery: oneOf(d, 0, 100*ms, 400*ms),
-			CheckpointEvery: oneOf(d, 3, 12),
+			CleanerBackoff: oneOf(d, 60*ms, 250*ms), ScrubEvery: oneOf(d, 100*ms, time.Second, 10*time.Second), ReadEvery: oneOf(d, 0, 100*ms, 400*ms),
+			CheckpointEvery: oneOf(d, 3, 12, 1000),
 		},
 	}
 	s.Logs.Topics = []topicKind{oneOf(d, compactTopic, compactTxnTopic, compactTxnTopic, mixedTopic, txnTopic, lossyTopic)}
@@ -67,6 +67,9 @@ func drawStorage(d *rng.Source) Settings {
 		if k := oneOf(d, agedTopic, sizedTopic, txnTopic, compactTopic, lossyTopic); k != s.Logs.Topics[0] {
 			s.Logs.Topics = append(s.Logs.Topics, k)
 		}
+	}
+	if s.Logs.Topics[0] == txnTopic && len(s.Logs.Topics) == 1 { // so that the active segment holds old records
+		s.SegmentBytes = oneOf(d, s.SegmentBytes, 1<<20, 1<<20)
 	}
 	for len(s.Logs.Hazards) < 3 {
 		s.Logs.Hazards = slices.DeleteFunc(allHazards(), func(h hazard) bool { return d.IntN(5) >= 2 || h == moveHazard && s.Logs.Dirs == 1 })
