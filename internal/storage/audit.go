@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"maps"
+	"os"
 	"slices"
 
 	"weir/internal/storage/audit"
@@ -132,7 +133,34 @@ func (ld *loader) audit(v *view) (audit.Findings, error) {
 			return nil, err
 		}
 	}
-	return findings, nil
+	return findings, ld.markGaps(findings)
+}
+
+// markGaps leaves an empty index where a segment is missing, as if only its log file had been removed. Unlike the inventory,
+// that evidence takes no space, so it survives a full disk.
+func (ld *loader) markGaps(findings audit.Findings) error {
+	l := ld.l
+	for _, f := range findings {
+		if f.Kind != audit.Gap || slices.Contains(ld.orphans, f.Offset) || slices.ContainsFunc(ld.segments, startsAt(f.Offset)) {
+			continue
+		}
+		file, err := l.fs.Open(segment.Path(ld.o.Dir, f.Offset, segment.ExtIndex, ""), os.O_WRONLY|os.O_CREATE, 0o644)
+		if diskFull(err) {
+			l.logger.Warn("cannot mark a missing segment; the next start may overlook it", "partition", l.name, "offset", f.Offset, "err", err)
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(file.Close(), syncError(l.fs.SyncDir(ld.o.Dir))); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func startsAt(base int64) func(*segment.Segment) bool {
+	return func(s *segment.Segment) bool { return s.BaseOffset() == base }
 }
 
 func (ld *loader) expected() audit.Expected {
@@ -141,6 +169,9 @@ func (ld *loader) expected() audit.Expected {
 		Clean: o.HadCleanShutdown && !o.Unlisted && !o.CheckpointLost, LogStart: o.LogStart, RecoveryPoint: o.RecoveryPoint,
 		HighWatermark: o.HighWatermark, Cleaned: o.Cleaned, Committed: o.Committed, Indexed: ld.orphans, Listing: o.Listing,
 		Recorded: ld.recorded, Contiguous: ld.keptGap && !ld.holes,
+	}
+	if ld.keptGap && ld.compactionRuledOut() {
+		e.Contiguous, e.Cleaned = true, min(o.Cleaned, o.RecoveryPoint)
 	}
 	if o.Inventory != nil {
 		e.Inventory = append([]int64{}, o.Inventory.Segments...)

@@ -50,7 +50,7 @@ func Open(o Options) (*Log, error) {
 		return nil, diskError(o.Dir, "open", err)
 	}
 	// The next checkpoint must lie above the gaps that were kept, or the next recovery would cut there.
-	if o.CheckpointLost || o.Unlisted && len(ld.segments) > 1 {
+	if o.CheckpointLost || ld.keptGap || o.Unlisted && len(ld.segments) > 1 {
 		if err := l.Flush(-1); err != nil && !Transient(err) {
 			return nil, errors.Join(err, l.drop())
 		}

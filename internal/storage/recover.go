@@ -140,21 +140,31 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 // endsAtGap reports whether the log ends with segment i, whose records end at offset end, because a power cut has taken whole
 // batches from it. Compaction leaves such gaps too, and the topic's own configuration is not known yet when logs are loaded.
 func (ld *loader) endsAtGap(i int, end int64) bool {
-	l := ld.l
-	mayBeCompacted := (l.cfg.Load().CleanupCompact || ld.holes) && (!ld.o.RanUnderWeir || ld.o.Unlisted || ld.o.Intact)
-	if i+1 == len(ld.segments) || mayBeCompacted || ld.o.CheckpointLost {
+	l, o := ld.l, ld.o
+	if i+1 == len(ld.segments) || o.CheckpointLost {
 		return false
 	}
 	next := ld.segments[i+1].BaseOffset()
-	if next <= max(end, ld.o.Cleaned) || next-ld.segments[i].BaseOffset() > math.MaxInt32 { // too far apart for one segment
+	if next <= end || next-ld.segments[i].BaseOffset() > math.MaxInt32 { // too far apart for one segment
+		return false
+	}
+	cleaned := next <= o.Cleaned
+	if !ld.compactionRuledOut() && (cleaned || l.cfg.Load().CleanupCompact || ld.holes) {
 		return false
 	}
 	l.logger.Warn("records are missing between two segments", "partition", l.name, "from", end, "to", next)
-	if ld.o.Unlisted && !ld.neverFlushed { // it may have been compacted elsewhere; the audit reports the gap
+	// The checkpoints contradict each other, or the log may have been compacted elsewhere. The audit reports the gap.
+	if cleaned || o.Unlisted && !ld.neverFlushed {
 		ld.keptGap = true
 		return false
 	}
 	return true
+}
+
+// compactionRuledOut reports whether compaction cannot have left a gap above the recovery point; see Options.RanUnderWeir.
+// A log whose writes all survived may have one from a truncation into compacted offsets.
+func (ld *loader) compactionRuledOut() bool {
+	return ld.o.RanUnderWeir && !ld.o.Unlisted && !ld.o.Intact
 }
 
 // verify reads, before anything is cut, what must be whole: in a segment below

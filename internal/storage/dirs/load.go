@@ -93,13 +93,13 @@ func (l *loading) openAll(ctx context.Context) error {
 	s.mu.Lock()
 	l.complete = true
 	s.mu.Unlock()
+	if err := s.saveListings(d); err != nil { // first: once the recovery point is above a gap, only they show it
+		return err
+	}
 	if err := l.restorePoints(); err != nil {
 		return err
 	}
 	if err := s.tidyCleaned(d); err != nil {
-		return err
-	}
-	if err := s.saveListings(d); err != nil {
 		return err
 	}
 	// A process that was killed may not have come to Secure.

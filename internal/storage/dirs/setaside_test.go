@@ -233,3 +233,21 @@ func TestGapAboveTheRecoveryPointEndsALogWithHoles(t *testing.T) {
 	n.write("/a/t-0/00000000000000000007.log", "")
 	n.recoversTo(6)
 }
+
+// The backup had no cleaner checkpoint yet, so the later one stays beside the restored recovery point.
+func TestGapThatOnlyAContradictedCleanerCheckpointExplainsIsReported(t *testing.T) {
+	n := newNode(t)
+	n.start()
+	l, _ := n.create(tp("t", 0), uuid.Zero)
+	n.set.Secure()
+	noError(t, n.set.WriteLogStarts())
+	n.shorten("/a"+firstSegment, n.fill(l))
+	n.write("/a/"+checkpoint.CleanerOffsetFile, "0\n1\nt 0 4\n")
+	for range 2 {
+		n.recoversTo(6)
+		if findings := n.mustLog().Audit(0).Findings; !findings.Has(audit.Gap) {
+			t.Fatalf("findings: %v", findings)
+		}
+		noError(t, n.disk.RemoveAll("/a/"+storage.InventoryFile)) // as a full disk does
+	}
+}
