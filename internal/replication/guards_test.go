@@ -89,6 +89,7 @@ func TestTieredReplicaIsLeftUntouched(t *testing.T) {
 	if _, err := e.fs.Stat("/a/a-1"); err == nil {
 		t.Error("a log was created for a tiered partition")
 	}
+	e.replay(part(t1, 0, -1, 1, uuid.DirLost, 1))
 	e.replay(topicSetting("a", "remote.storage.enable", "false"))
 	if o := e.get(t1, 0).Log().Offsets(); o.LogStart != 0 || o.LogEnd != 1 || e.reported(t1, 0) != dirA {
 		t.Errorf("with tiering off again: %+v, reported in %s", o, e.reported(t1, 0))

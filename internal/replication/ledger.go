@@ -36,21 +36,22 @@ type state struct {
 
 	sent   uuid.UUID        // the directory that was last sent to the controller
 	sentAt *image.Partition // the partition at that time; nil if the request failed
+	unseen uuid.UUID        // the real directory that was last sent, until the image shows it
 }
 
 // set makes the reasons in mask those of reasons, and leaves the others alone.
 func (s *state) set(mask, reasons fitness.Reasons) { s.reasons = s.reasons&^mask | reasons&mask }
 
-// mustSend reports whether the controller lists the replica elsewhere, or may yet because of an earlier request.
+// mustSend reports whether the controller lists the replica elsewhere, or may yet bring it back because of an earlier request.
 func (s *state) mustSend(p *image.Partition, self int32) bool {
-	switch want := s.verdict.Directory; {
+	want := s.verdict.Directory
+	switch {
 	case want == uuid.Zero:
 		return false
-	case s.sent != uuid.Zero && s.sent != want:
-		return true
-	default:
-		return p.Directory(self) != want && s.sentAt != p
+	case p.Directory(self) == want:
+		return want == uuid.DirLost && s.unseen != uuid.Zero && (s.sent != want || s.sentAt == nil)
 	}
+	return s.sent != want || s.sentAt != p
 }
 
 func (k key) id() image.PartitionID { return image.PartitionID{Topic: k.topic, Partition: k.partition} }
@@ -71,6 +72,9 @@ func (m *Manager) update(k key, change func(*state)) state {
 	p := img.Partition(k.id())
 	if s == nil || p == nil {
 		return state{}
+	}
+	if p.Directory(m.o.NodeID) == s.unseen {
+		s.unseen = uuid.Zero
 	}
 	change(s)
 	s.verdict = fitness.Decide(m.facts(img, p, s), s.verdict)
@@ -96,6 +100,7 @@ func (m *Manager) updateOpen(r *partition.Replica, change func(*state)) state {
 func (m *Manager) facts(img *image.Image, p *image.Partition, s *state) fitness.Facts {
 	f := fitness.Facts{Self: m.o.NodeID, Partition: p, Reasons: s.reasons, Home: s.home, Active: s.active, Witness: s.witness}
 	if s.reasons != 0 {
+		f.Returning = s.unseen != uuid.Zero
 		f.MinISR, f.CanReport = m.MinISR(img, s.topic), img.Features().Directories()
 		f.Uptime = m.o.Clock.Now().Sub(m.began) * time.Duration(max(m.o.Pace.Speedup, 1))
 	}
@@ -165,7 +170,9 @@ func (m *Manager) takeUnsent(limit int) map[key]uuid.UUID {
 		delete(l.unsent, k)
 		if s, p := l.states[k], img.Partition(k.id()); s != nil && p != nil && s.mustSend(p, m.o.NodeID) {
 			s.sent, s.sentAt = s.verdict.Directory, p
-			dirs[k] = s.sent
+			if dirs[k] = s.sent; s.sent != uuid.DirLost {
+				s.unseen = s.sent
+			}
 		}
 	}
 	return dirs

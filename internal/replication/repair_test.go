@@ -386,3 +386,35 @@ func TestHandoverEndsWithAMoveOrTheLastSuccessor(t *testing.T) {
 		}
 	}
 }
+
+// The controller has taken the replica back, and the leader may add it to the ISR, while the image here still says LOST.
+func TestLogIsNotSetAsideWhileItsReturnIsUnderWay(t *testing.T) {
+	e := newRotEnv(t, "2", 1, 2, 3)
+	e.cut, e.others[1] = true, rotBatch(1)
+	e.run(5)
+	e.frozen = true
+	e.change(uuid.DirLost, 2)
+	e.control()
+	e.change(uuid.DirLost, 2, 3)
+	e.cut = false
+	if e.run(20); e.get(t1, 0).Log().LogEnd() != 5 {
+		t.Fatal("the log was set aside")
+	}
+	e.frozen = false
+	e.change(dirA, 1, 2, 3)
+	if e.run(90); e.get(t1, 0).Log().LogEnd() != 0 {
+		t.Errorf("the log is never set aside; the controller was told %v", e.dirs)
+	}
+}
+
+func TestLogIsSetAsideAlthoughItCannotBeClosedCleanly(t *testing.T) {
+	e := newEnv(t)
+	faults := errfs.Wrap(e.fs)
+	e.disk = faults
+	e.restart(e.closeCleanly, func() {}, topic("a", t1), part(t1, 0, 1, 0, dirA, 1))
+	e.produce(e.get(t1, 0), "x")
+	faults.Set(errfs.Rule{Op: errfs.Write, Path: "*.snapshot", Err: syscall.ENOSPC})
+	if _, err := e.dirs.SetAside(a0); err != nil || len(e.strays("/a")) != 1 {
+		t.Errorf("%d strays: %v", len(e.strays("/a")), err)
+	}
+}

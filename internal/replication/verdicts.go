@@ -166,6 +166,9 @@ func (m *Manager) setAside(p *placement, s state) error {
 	}
 	m.o.Logger.Error("setting aside a damaged log; fetching it again", "partition", name.String(), "dir", dir, "leader", p.part.Leader, "damage", s.cause)
 	kept, err := m.keepAsStrays(name, log != nil || failed)
+	if storage.Transient(err) {
+		return err
+	}
 	if err != nil {
 		s = m.update(p.key(), func(s *state) { s.reasons, s.cause = s.reasons|fitness.Broken, err })
 		return s.explain()

@@ -75,7 +75,9 @@ type Facts struct {
 	Reasons Reasons
 	Home    uuid.UUID // the directory of its log; zero until that is open
 	Active  bool      // its log has led or followed since the broker started
-	Witness int32     // see Unpatchable
+	// Returning means that a real directory was sent to the controller, and the image has not shown it yet.
+	Returning bool
+	Witness   int32 // see Unpatchable
 }
 
 // Verdict is the result of Decide.

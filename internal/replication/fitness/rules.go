@@ -37,6 +37,7 @@ var rules = []rule{
 	{Broken, (*situation).hasSuccessor, Close, lost},
 	{Broken, nil, Close, unchanged},
 
+	{unfit, both((*situation).dispensable, (*situation).mayHaveReturned), Close, home},
 	{unfit, (*situation).dispensable, SetAside, lost},
 	{unfit, (*situation).hasSuccessor, Close, lost},
 	{Unreadable, nil, Close, unchanged},
@@ -48,6 +49,7 @@ var rules = []rule{
 	{Unavailable, (*situation).listedLost, Serve, unchanged},
 	{Unavailable, nil, Serve, home}, // from an offline directory the controller moves the leadership itself
 
+	{Unpatchable, both((*situation).readyToReplace, (*situation).mayHaveReturned), Serve, home},
 	{Unpatchable, (*situation).readyToReplace, SetAside, lost},
 	{Unpatchable, (*situation).replaceable, Withdraw, lost},
 	{Blocking, (*situation).mustGiveWay, Withdraw, lost},
@@ -112,6 +114,14 @@ func (s *situation) dispensable() bool {
 	p := s.Partition
 	counted := p.Leader == s.Self || slices.Contains(p.ISR, s.Self) || slices.Contains(p.ELR, s.Self)
 	return p.Leader != image.NoLeader && !counted && (!s.Active || s.listedLost())
+}
+
+// mayHaveReturned means that LOST in the image may be out of date, so that a leader could take an emptied log into the ISR.
+// Such a replica completes its return and withdraws again: only then is it known which request the image shows.
+func (s *situation) mayHaveReturned() bool { return s.Active && s.Returning }
+
+func both(a, b func(*situation) bool) func(*situation) bool {
+	return func(s *situation) bool { return a(s) && b(s) }
 }
 
 func (s *situation) replaceable() bool {

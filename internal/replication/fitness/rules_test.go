@@ -23,6 +23,7 @@ func TestRules(t *testing.T) {
 	const none = image.NoLeader
 	all, gone, same := ids(1, 2, 3), uuid.DirLost, uuid.Zero
 	idle := func(f Facts) Facts { f.Active = false; return f }
+	returning := func(f Facts) Facts { f.Returning = true; return f }
 	for name, c := range map[string]struct {
 		facts  Facts
 		action Action
@@ -42,6 +43,7 @@ func TestRules(t *testing.T) {
 		"partial, a better one is out":    {facts(Partial, none, nil, ids(2), here), Close, gone},
 		"unreadable, known to the leader": {facts(Unreadable, 2, ids(2), nil, here), Close, gone},
 		"unreadable and withdrawn":        {facts(Unreadable, 2, ids(2), nil, gone), SetAside, gone},
+		"unreadable while returning":      {returning(facts(Unreadable, 2, ids(2), nil, gone)), Close, here},
 		"unreadable and elected":          {facts(Unreadable, 1, ids(1), nil, here), Close, same},
 		"refilling and elected":           {facts(Refilling, 1, all, nil, here), Refill, gone},
 		"unavailable":                     {facts(Unavailable, 2, ids(2), nil, gone), Serve, same},
@@ -50,6 +52,7 @@ func TestRules(t *testing.T) {
 		"blocking a short ISR":            {facts(Damaged|Blocking, 1, ids(1, 2), nil, here), Withdraw, gone},
 		"unpatchable and in sync":         {facts(Damaged|Unpatchable, 2, all, nil, here), Withdraw, gone},
 		"unpatchable and withdrawn":       {facts(Damaged|Unpatchable, 2, ids(2, 3), nil, gone), SetAside, gone},
+		"unpatchable while returning":     {returning(facts(Damaged|Unpatchable, 2, ids(2, 3), nil, gone)), Serve, here},
 		"unpatchable and needed":          {facts(Damaged|Unpatchable, 2, ids(2), nil, gone), Serve, here},
 		"unpatchable on a bad disk":       {facts(Damaged|Unpatchable|HandedOver, 2, ids(2, 3), nil, gone), Withdraw, gone},
 		"handed over":                     {facts(HandedOver, 1, ids(1, 2), nil, here), Withdraw, gone},

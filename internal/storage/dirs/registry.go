@@ -324,7 +324,12 @@ func (s *Set) retired(p checkpoint.TopicPartition, e *entry, kind storage.Kind) 
 		return nil
 	}
 	s.log.Warn("log is damaged or known to no metadata: kept as stray", "partition", p.String(), "dir", e.log.Dir())
-	return s.judge(e.dir, e.log.Close())
+	err := s.judge(e.dir, e.log.Close())
+	if err != nil && !storage.DiskFailed(err) { // its records are kept, and nothing opens it again
+		s.log.Warn("cannot close a stray log cleanly", "dir", e.log.Dir(), "err", err)
+		return nil
+	}
+	return err
 }
 
 // Promote makes the future copy of a partition its log, and dooms the old one. With an error the old one stays in use.
