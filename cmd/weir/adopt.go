@@ -10,14 +10,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"weir/internal/admin/client"
 	"weir/internal/base/clock"
 	"weir/internal/base/loggers"
 	"weir/internal/broker"
+	"weir/internal/cli"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/tool/adopt"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
 )
 
 func adoptCommand() *cobra.Command {

@@ -11,7 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
+	"weir/internal/cli/amount"
 	"weir/internal/tool/doctor"
 	"weir/internal/tool/plan"
 )
@@ -111,9 +112,9 @@ func safeCommand() *cobra.Command {
 }
 
 func planCommand() *cobra.Command {
-	var data, rate, capacity, network plan.Bytes
-	var retention plan.Span
-	var growth, headroom plan.Part
+	var data, rate, capacity, network amount.Bytes
+	var retention amount.Span
+	var growth, headroom amount.Part
 	var format cli.Format
 	l := plan.Load{}
 	cmd := &cobra.Command{
@@ -143,7 +144,7 @@ func planCommand() *cobra.Command {
 	f.Var(&rate, "rate", "what is written each second")
 	f.Var(&retention, "retention", "for how long it is kept")
 	f.Var(&capacity, "broker-capacity", "the size of one broker's disks")
-	f.Var((*plan.Bytes)(&l.DiskSize), "disk-size", "the size of one disk, to count them")
+	f.Var((*amount.Bytes)(&l.DiskSize), "disk-size", "the size of one disk, to count them")
 	f.Var(&network, "broker-network", "what one broker's network carries each second, one way: 10Gbit, 125MB")
 	f.IntVar(&l.Consumers, "consumers", 1, "how often each record is read")
 	f.IntVar(&l.Replicas, "replication-factor", 3, "copies of each record")

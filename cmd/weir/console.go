@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"weir/internal/config"
+	"weir/internal/console"
 	"weir/internal/metadata/image"
-	"weir/internal/tool/console"
 )
 
 func consoleCommand() *cobra.Command {

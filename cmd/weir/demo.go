@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/tool/console"
+	"weir/internal/console"
 	"weir/internal/tool/demo"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"

@@ -3,7 +3,7 @@ package main
 import (
 	"context"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 // jmxCommand answers those who look for Apache Kafka's metrics where Java has them.

@@ -16,7 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 // noSuchTool is the exit code of shells for a command that does not exist.

@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"weir/internal/cli"
+	"weir/internal/cli/amount"
 	"weir/internal/metadata/balance"
-	"weir/internal/tool/cli"
 	"weir/internal/tool/doctor"
-	"weir/internal/tool/plan"
 	"weir/internal/tool/rebalance"
 )
 
@@ -42,7 +42,7 @@ func decommissionCommand() *cobra.Command {
 func balancingCommand(cmd *cobra.Command) *cobra.Command {
 	var cluster doctor.Options
 	var o rebalance.Options
-	rate, tolerance := plan.Bytes(balance.DefaultRate), plan.Part(balance.DefaultTolerance)
+	rate, tolerance := amount.Bytes(balance.DefaultRate), amount.Part(balance.DefaultTolerance)
 	cmd.Long = cmd.Short + `, on Weir or Apache Kafka.
 
 Shows the plan; --execute runs it. Ctrl-C reverts the moves in progress and removes the
@@ -63,7 +63,7 @@ throttles. After an interruption or a kill, the same command continues the work.
 		case tolerance < 0.01 || tolerance > 1:
 			return errors.New("--tolerance must be between 1% and 100%")
 		}
-		o.Options, o.Output, o.Rate, o.Tolerance = cluster.Options, cluster.Output, int64(rate), float64(tolerance)
+		o.Options.Options, o.Output, o.Rate, o.Tolerance = cluster.Options, cluster.Output, int64(rate), float64(tolerance)
 		o.Name, o.Leaving = "weir-"+cmd.Name(), slices.Compact(slices.Sorted(slices.Values(o.Leaving)))
 		advice(cmd.Name(), func(ctx context.Context, e *cli.Env) error { return rebalance.Run(ctx, e, o) })
 		return nil

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"weir/internal/broker"
+	"weir/internal/cli"
 	"weir/internal/config"
-	"weir/internal/tool/cli"
 	"weir/internal/tool/recoverquorum"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 var rewrite = flag.Bool("rewrite", false, "update docs/reference/commands.md")

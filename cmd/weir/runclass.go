@@ -8,8 +8,7 @@ import (
 	"strings"
 	"syscall"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/legacy"
+	"weir/internal/cli"
 )
 
 func runClassSyntax() *cli.Jopt {
@@ -63,7 +62,7 @@ func runClass(ctx context.Context, e *cli.Env, args []string) error {
 	}
 	env := *e
 	env.Name = cli.ProgramName(name)
-	return legacy.Wrap(tools()[i]).Run(ctx, &env, args[1:])
+	return withOldFlags(tools()[i]).Run(ctx, &env, args[1:])
 }
 
 // toolOfClass returns the tool of a class under its present or an earlier name, or "".

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 func TestClassesNameTools(t *testing.T) {

@@ -17,16 +17,16 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
+	"weir/internal/admin/client"
 	"weir/internal/base/clock"
 	"weir/internal/base/escape"
 	"weir/internal/base/loggers"
 	"weir/internal/base/vfs"
 	"weir/internal/broker"
+	"weir/internal/cli"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/storage/dirs"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
 )
 
 type serverFlags struct {

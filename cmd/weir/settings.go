@@ -9,8 +9,8 @@ import (
 	"os"
 	"strings"
 
+	"weir/internal/admin/client"
 	"weir/internal/config"
-	"weir/internal/tool/client"
 )
 
 const defaultPort = 9092

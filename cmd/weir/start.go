@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 var startSyntax = cli.Jopt{

@@ -8,9 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"weir/internal/cli"
 	"weir/internal/tool/acls"
 	"weir/internal/tool/apiversions"
-	"weir/internal/tool/cli"
 	"weir/internal/tool/clientmetrics"
 	"weir/internal/tool/cluster"
 	"weir/internal/tool/configs"
@@ -68,7 +68,7 @@ func tools() []cli.Command {
 		jmxCommand(),
 		logdirs.Command(),
 		offsets.Command(),
-		legacy.PreferredElectionCommand(),
+		legacy.PreferredElectionCommand(election.Command()),
 		producerperf.Command(),
 		quorum.Command(),
 		reassign.Command(),
@@ -91,12 +91,15 @@ func tools() []cli.Command {
 	}
 }
 
+// withOldFlags lets a tool take the flags of ZooKeeper-era releases.
+func withOldFlags(c cli.Command) cli.Command { return legacy.Wrap(c, configs.Command()) }
+
 // runTool runs a tool until it ends or a signal ends it, and returns the exit code.
 func runTool(c cli.Command, name string, args []string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
-	return cli.Main(ctx, cli.System(name, buildVersion()), legacy.Wrap(c), args)
+	return cli.Main(ctx, cli.System(name, buildVersion()), withOldFlags(c), args)
 }
 
 // toolCommands make tools sub-commands of weir. Their flags are Kafka's: cobra leaves them alone, but completes them.

@@ -10,11 +10,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"weir/internal/admin/client"
 	"weir/internal/base/clock"
 	"weir/internal/base/vfs"
+	"weir/internal/cli"
 	"weir/internal/config"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
 	"weir/internal/zookeeper/bootstrap"
 )
 

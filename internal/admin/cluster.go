@@ -1,63 +1,68 @@
-package doctor
+// Package admin is what commands, the doctor and the console share: one model of a cluster, one definition of a partition's
+// health, and operations. It uses only Kafka's requests, so it works with Apache Kafka too.
+//
+//	cluster.go        the model: plain data
+//	health.go         the health of a partition, and the roles of its replicas
+//	topics.go, logdirs.go, reassignments.go, quorum.go, acls.go, users.go    small operations
+//
+// Larger operations are packages below it: client (connections), doctor, group, rebalance and txn.
+package admin
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
-	"weir/internal/base/escape"
-	"weir/internal/metadata/balance"
+	"weir/internal/admin/client"
+	"weir/internal/base/clockguard"
 	"weir/internal/protocol/logend"
+	"weir/internal/protocol/uuid"
 	"weir/internal/storage/salvage"
-	"weir/internal/tool/client"
 )
 
-// Cluster is what a client can learn of a cluster.
+// Cluster is what a client has learned of a cluster. What it has not read is zero.
 type Cluster struct {
-	ControllersOnly bool // it was read through a controller's listener
-
-	ConnectFlags  string // how it was reached, for the commands
 	ID            string
-	Brokers       []Broker // in order of their ids; also those that are known only as replicas
-	Quorum        Quorum
+	Brokers       []Broker       // in order of their ids; also those that are known only as replicas
 	Topics        []Topic        // in order of their names, their partitions in order of their ids
 	Reassignments []Reassignment // in order of topic and partition
-	Balancing     balance.Journal
-	Throttles     []Throttle
-	Hanging       []Hanging
-	Stuck         []Stuck
-	ShareTroubles []ShareTrouble
-	Unready       []Unready
-	Disabled      []string // features that are off although every live broker supports them
-	Disputes      []Dispute
-	Access        Access
-	Unread        []string // what could not be read, and why
-	Unauthorized  bool     // some of Unread is for lack of rights
 }
+
+// BrokerState is how a broker appears to the cluster and to this client.
+type BrokerState int
+
+// The states of a broker.
+const (
+	Down BrokerState = iota // fenced or not registered
+	Up
+	Silent // not fenced, but it does not respond
+)
 
 // Broker is a node that keeps replicas.
 type Broker struct {
-	ID    int32
-	Alive bool // registered, not fenced, and it answers
-	Dirs  []Dir
-	Seen  time.Time // when it last fetched the metadata; zero when that is not known
+	ID      int32
+	Address string // host:port; empty if it is not registered
+	Rack    string
+	State   BrokerState
+	Bytes   int64 // in its logs, where they are measured; -1 if that has failed
+	Dirs    []Dir
+	Seen    time.Time // when it last fetched the metadata; zero when that is not known
 
 	Truncated salvage.Report
 	Damage    salvage.DamageReport
 	Clock     Clock
 
-	Unresponsive bool   // it is not fenced, but did not respond
-	Rejection    string // why the TLS handshake or login with it failed
+	Rejection string // why the TLS handshake or login with it failed
 
-	FencedAddress string // host:port; empty unless it is fenced
-	Responds      bool   // at that address
-	Silent        bool   // that address neither responds nor refuses connections
+	Responds    bool // it is fenced, but responds at its address
+	Unreachable bool // it is fenced, and its address neither responds nor refuses connections
 }
+
+// Alive reports whether the broker is registered, is not fenced, and responds.
+func (b Broker) Alive() bool { return b.State == Up }
 
 // Dir is a log directory.
 type Dir struct {
@@ -70,33 +75,12 @@ type Dir struct {
 	Receiving    bool // a replica is being moved here from another directory
 }
 
-// Quorum is what the active controller says of the controllers. It is empty when it could not be read.
-type Quorum struct {
-	Lost          bool // no controller answers as the leader
-	Leader        int32
-	HighWatermark int64
-	Voters        []Voter
-	Twins         string // what the leader says about a second cluster with this id; "" when it knows none
-}
-
-// Voter is a controller with a vote.
-type Voter struct {
-	ID        int32
-	Directory string // its directory id; "" with static voters
-	End       int64
-	Seen      time.Time // when it last fetched
-	CaughtUp  time.Time // when it last had all that the leader had
-	Stalled   bool      // it did not fetch while it was watched
-
-	Reformatted bool // its node has since fetched with another directory id
-}
-
 // Topic is a topic with what matters of its settings.
 type Topic struct {
 	Name       string
-	ID         [16]byte
+	ID         uuid.UUID
 	Internal   bool
-	MinInSync  int     // min.insync.replicas
+	MinInSync  int     // min.insync.replicas; 0 if unknown
 	Unclean    bool    // unclean.leader.election.enable, set for this topic
 	MinSource  bool    // min.insync.replicas is set for this topic
 	Cleanup    Cleanup // read only for the coordinators' topics
@@ -115,18 +99,20 @@ type Partition struct {
 	Eligible []int32 // ELR: not in sync, but with every committed record
 	LastELR  []int32 // who was eligible before the last was lost
 
+	Rate  float64              // records a second, where they are measured
 	Epoch int32                // the leader epoch
 	Ends  map[int32]logend.End // without a leader: how far the replicas reach that have reported
 }
 
 func (p Partition) String() string { return fmt.Sprintf("%s-%d", p.Topic, p.ID) }
 
-func (p Partition) compare(q Partition) int {
+// Name returns the topic and the number.
+func (p Partition) Name() client.Partition { return client.Partition{Topic: p.Topic, Partition: p.ID} }
+
+// Compare orders partitions by topic and number.
+func (p Partition) Compare(q Partition) int {
 	return cmp.Or(cmp.Compare(p.Topic, q.Topic), cmp.Compare(p.ID, q.ID))
 }
-
-// need is how many replicas must be in sync for acks=all.
-func (t Topic) need(p Partition) int { return min(t.MinInSync, len(p.Replicas)) }
 
 // Reassignment is a reassignment that goes on.
 type Reassignment struct {
@@ -134,80 +120,87 @@ type Reassignment struct {
 	Adding, Removing []int32
 }
 
-// Throttle is a setting that slows replication, of a broker or of a topic.
-type Throttle struct {
-	Entity, Name, Key string // "brokers", "1" ("" for the default of all), "leader.replication.throttled.rate"
+// State returns the state of a broker.
+func (c *Cluster) State(broker int32) BrokerState {
+	if i, ok := slices.BinarySearchFunc(c.Brokers, broker, func(b Broker, id int32) int { return cmp.Compare(b.ID, id) }); ok {
+		return c.Brokers[i].State
+	}
+	return Down
 }
 
-// Hanging is an open transaction that no coordinator knows of.
-type Hanging struct {
-	Partition
-	ProducerID int64
-	Start      int64 // offset of its first record
-	Since      time.Time
+// Alive reports whether a broker is Up.
+func (c *Cluster) Alive(broker int32) bool { return c.State(broker) == Up }
+
+// Living returns the ids of the brokers that are Up.
+func (c *Cluster) Living() (ids []int32) {
+	for _, b := range c.Brokers {
+		if b.Alive() {
+			ids = append(ids, b.ID)
+		}
+	}
+	return ids
 }
 
-// Stuck is a partition that a group's member has and makes no progress on.
-type Stuck struct {
-	Partition
-	Group, Member, Host string
-	Committed, End      int64
+// Reassignment returns the reassignment of a partition, if one runs.
+func (c *Cluster) Reassignment(p Partition) (Reassignment, bool) {
+	if i, ok := slices.BinarySearchFunc(c.Reassignments, p, Reassignment.Compare); ok {
+		return c.Reassignments[i], true
+	}
+	return Reassignment{}, false
 }
 
-func (c *Cluster) alive(id int32) bool {
-	i := slices.IndexFunc(c.Brokers, func(b Broker) bool { return b.ID == id })
-	return i >= 0 && c.Brokers[i].Alive
-}
-
-// topic returns nil for a topic that is not known.
-func (c *Cluster) topic(name string) *Topic {
+// Topic returns nil for a topic that is not known.
+func (c *Cluster) Topic(name string) *Topic {
 	if i, ok := slices.BinarySearchFunc(c.Topics, name, func(t Topic, name string) int { return cmp.Compare(t.Name, name) }); ok {
 		return &c.Topics[i]
 	}
 	return nil
 }
 
-// partition returns nil for a partition that is not known.
-func (c *Cluster) partition(topic string, id int32) *Partition {
-	if t := c.topic(topic); t != nil {
-		if i, ok := slices.BinarySearchFunc(t.Partitions, Partition{Topic: topic, ID: id}, Partition.compare); ok {
+// Partition returns nil for a partition that is not known.
+func (c *Cluster) Partition(topic string, id int32) *Partition {
+	if t := c.Topic(topic); t != nil {
+		if i, ok := slices.BinarySearchFunc(t.Partitions, Partition{Topic: topic, ID: id}, Partition.Compare); ok {
 			return &t.Partitions[i]
 		}
 	}
 	return nil
 }
 
-// skip records that something could not be examined. The text becomes one line.
-func (c *Cluster) skip(what string, why error) {
-	c.Unauthorized = c.Unauthorized || client.IsUnauthorized(why) ||
-		errors.Is(why, kerr.GroupAuthorizationFailed) || errors.Is(why, kerr.TransactionalIDAuthorizationFailed)
-	c.Unread = append(c.Unread, what+": "+escape.Text(strings.ReplaceAll(why.Error(), "\n", "; ")))
-}
-
-// failures summarizes the errors of many similar things, so that the report stays short.
-type failures struct {
-	n     int
-	first error
-}
-
-func (f *failures) add(what any, err error) {
-	if f.n++; f.n == 1 {
-		f.first = fmt.Errorf("%v: %w", what, err)
-	}
-}
-
-func (f *failures) err() error {
-	if f.n > 1 {
-		return fmt.Errorf("%w (and %d more)", f.first, f.n-1)
-	}
-	return f.first
-}
-
-// partitions calls f with every partition and its topic.
-func (c *Cluster) partitions(f func(Topic, Partition)) {
+// EachPartition calls f with every partition and its topic.
+func (c *Cluster) EachPartition(f func(Topic, Partition)) {
 	for _, t := range c.Topics {
 		for _, p := range t.Partitions {
 			f(t, p)
 		}
+	}
+}
+
+// Clock is a broker's wall clock. It is zero for a broker that does not report it.
+type Clock struct {
+	clockguard.Verdict
+	OffsetMs int64 // by how much it is ahead of this machine's
+}
+
+// Cleanup is what a topic's settings would have deleted.
+type Cleanup struct {
+	Delete, Compact             bool
+	RetentionMs, RetentionBytes int64
+}
+
+// Set records cleanup.policy, retention.ms or retention.bytes.
+func (c *Cleanup) Set(key, value string) {
+	if key == "cleanup.policy" {
+		c.Delete, c.Compact = strings.Contains(value, "delete"), strings.Contains(value, "compact")
+		return
+	}
+	n, err := strconv.ParseInt(value, 10, 64)
+	if err != nil {
+		n = -1 // a broker deletes nothing by an invalid limit
+	}
+	if key == "retention.ms" {
+		c.RetentionMs = n
+	} else {
+		c.RetentionBytes = n
 	}
 }

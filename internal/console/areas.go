@@ -11,14 +11,14 @@
 package console
 
 import (
-	"weir/internal/tool/console/brokers"
-	"weir/internal/tool/console/groups"
-	"weir/internal/tool/console/overview"
-	"weir/internal/tool/console/records"
-	"weir/internal/tool/console/security"
-	"weir/internal/tool/console/topics"
-	"weir/internal/tool/console/transactions"
-	"weir/internal/tool/console/web"
+	"weir/internal/console/brokers"
+	"weir/internal/console/groups"
+	"weir/internal/console/overview"
+	"weir/internal/console/records"
+	"weir/internal/console/security"
+	"weir/internal/console/topics"
+	"weir/internal/console/transactions"
+	"weir/internal/console/web"
 )
 
 func newRouter(o web.Options) *web.Router {

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"weir/internal/admin/client"
 	"weir/internal/config"
 	"weir/internal/security/tlsconfig"
-	"weir/internal/tool/client"
 )
 
 // accessMode says whose rights a viewer gets.

@@ -7,10 +7,10 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"weir/internal/tool/console/pagetest"
-	"weir/internal/tool/console/security"
-	"weir/internal/tool/console/topics"
-	"weir/internal/tool/console/web"
+	"weir/internal/console/pagetest"
+	"weir/internal/console/security"
+	"weir/internal/console/topics"
+	"weir/internal/console/web"
 	"weir/weirtest"
 )
 

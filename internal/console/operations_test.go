@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/escape"
-	"weir/internal/tool/console/ui"
+	"weir/internal/console/ui"
 	"weir/weirtest"
 )
 

@@ -15,8 +15,8 @@ import (
 
 	"golang.org/x/net/netutil"
 
-	"weir/internal/tool/console/ui"
-	"weir/internal/tool/console/web"
+	"weir/internal/console/ui"
+	"weir/internal/console/web"
 )
 
 // DefaultAddress is where the console listens unless told otherwise.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/tool/console/web"
+	"weir/internal/console/web"
 )
 
 const (

@@ -24,11 +24,11 @@ import (
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
+	"weir/internal/admin/client"
+	"weir/internal/cli"
+	"weir/internal/console/ui"
+	"weir/internal/console/web"
 	"weir/internal/security/jaas"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
-	"weir/internal/tool/console/ui"
-	"weir/internal/tool/console/web"
 )
 
 const (

@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
-	"weir/internal/tool/client"
-	"weir/internal/tool/console/web"
+	"weir/internal/admin/client"
+	"weir/internal/console/web"
 	"weir/weirtest"
 )
 

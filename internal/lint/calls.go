@@ -18,7 +18,7 @@ type zone struct {
 func zoneOf(f *goFile, layers map[string]layer) zone {
 	z := zone{test: f.test}
 	pkg, inside := strings.CutPrefix(f.pkg, "internal/")
-	z.prints = !inside || strings.HasPrefix(pkg, "tool") || pkg == "protocol/records/gen"
+	z.prints = !inside || family(pkg) == "tool" || pkg == "cli" || pkg == "protocol/records/gen"
 	if l, ok := layerOf(layers, pkg); inside && ok {
 		z.core = l.tier == 2
 		z.below = l.tier <= 3 && pkg != "protocol/records/gen"

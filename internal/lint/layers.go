@@ -18,7 +18,7 @@ type layer struct {
 	testsOnly []string
 }
 
-// parseLayers reads layers.txt. Tools (internal/tool/NAME) need no line: see layerOf.
+// parseLayers reads layers.txt. Some folders have one line for all their packages: see family.
 func parseLayers(text string) (map[string]layer, error) {
 	layers := map[string]layer{}
 	for i, line := range strings.Split(text, "\n") {
@@ -44,20 +44,24 @@ func parseLayers(text string) (map[string]layer, error) {
 	return layers, nil
 }
 
-// toolTier is the tier of internal/tool and everything in it: a tool is a client, so it may use what the server is
-// made of except the server itself.
-const toolTier = 4
+// family returns the folder whose line in layers.txt stands for a package that has none of its own.
+func family(pkg string) string {
+	for _, folder := range []string{"admin", "cli", "console", "tool/internal", "tool"} {
+		if pkg == folder || strings.HasPrefix(pkg, folder+"/") {
+			return folder
+		}
+	}
+	return pkg
+}
 
 // layerOf finds the layer of a package below internal/.
 func layerOf(layers map[string]layer, pkg string) (layer, bool) {
-	if isTool(pkg) {
-		return layer{tier: toolTier, arrows: layers["tool"].arrows, testsOnly: layers["tool"].testsOnly}, true
-	}
 	l, ok := layers[pkg]
+	if !ok {
+		l, ok = layers[family(pkg)]
+	}
 	return l, ok
 }
-
-func isTool(pkg string) bool { return pkg == "tool" || strings.HasPrefix(pkg, "tool/") }
 
 // checkLayers enforces layers.txt over every import, those of tests included.
 func checkLayers(t *tree, layers map[string]layer) []Problem {
@@ -87,8 +91,12 @@ func checkLayers(t *tree, layers map[string]layer) []Problem {
 
 func (l layer) forbids(layers map[string]layer, from, to string, test bool) string {
 	target, ok := layerOf(layers, to)
+	related := family(from) == family(to)
 	switch {
-	case from == to, isTool(from) && isTool(to), target.tier < l.tier && ok, slices.Contains(l.arrows, to), test && slices.Contains(l.testsOnly, to):
+	case related && from != to && family(to) == "tool":
+		return fmt.Sprintf("%s must not import %s: commands do not import each other; move what they share to internal/admin, "+
+			"or to internal/tool/internal if it is flags or output", from, to)
+	case related, target.tier < l.tier && ok, slices.Contains(l.arrows, family(to)), test && slices.Contains(l.testsOnly, family(to)):
 		return ""
 	case !ok:
 		return fmt.Sprintf("%s is not in internal/lint/layers.txt; add a line with its tier", to)
@@ -102,8 +110,8 @@ func (l layer) forbids(layers map[string]layer, from, to string, test bool) stri
 func thirdParty() map[string]struct{ allowed, why string } {
 	const client = "the server is no client of itself; use the handler or the core behind it"
 	return map[string]struct{ allowed, why string }{
-		"github.com/twmb/franz-go/pkg/kgo":    {"cmd internal/tool internal/sim test bench", client},
-		"github.com/twmb/franz-go/pkg/kadm":   {"cmd internal/tool internal/sim test bench", client},
+		"github.com/twmb/franz-go/pkg/kgo":    {"cmd internal/admin internal/console internal/tool internal/sim test bench", client},
+		"github.com/twmb/franz-go/pkg/kadm":   {"cmd internal/admin internal/console internal/tool internal/sim test bench", client},
 		"github.com/spf13/cobra":              {"cmd internal/tool", "flags belong to commands"},
 		"github.com/prometheus/client_golang": {"internal/metrics internal/broker", "packages count in plain atomics in a Stats struct; metrics reads them"},
 		"github.com/golang/snappy":            {"internal/protocol/batch", "codecs are reached through package batch"},

@@ -2,6 +2,7 @@ package lint
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -75,18 +76,26 @@ func TestLayerRule(t *testing.T) {
 			t.Errorf("%q: accepted", bad)
 		}
 	}
-	tools := theLayers(t)
-	for from, want := range map[string][2]bool{"broker": {true, false}, "tool": {true, true}, "tool/topics": {true, true}} {
-		l, _ := layerOf(tools, from)
-		for i, to := range []string{"protocol/wire", "tool/storage"} {
-			if ok := l.forbids(tools, from, to, false) == ""; ok != want[i] {
-				t.Errorf("%s imports %s: allowed %v, want %v", from, to, ok, want[i])
+}
+
+func TestLayersOfCommands(t *testing.T) {
+	layers := theLayers(t)
+	for from, allowed := range map[string]string{
+		"broker":             "protocol/wire broker",
+		"cli":                "protocol/wire cli",
+		"admin/group":        "protocol/wire cli admin/doctor",
+		"console/topics":     "protocol/wire cli admin/doctor console/web",
+		"tool/internal/perf": "protocol/wire cli admin/doctor tool/internal/message",
+		"tool/topics":        "protocol/wire cli admin/doctor tool/internal/message",
+		"tool/demo":          "protocol/wire console/web",
+	} {
+		l, _ := layerOf(layers, from)
+		for _, to := range strings.Fields("protocol/wire cli admin/doctor console/web tool/internal/message tool/storage broker") {
+			want := slices.Contains(strings.Fields(allowed), to)
+			if got := l.forbids(layers, from, to, false) == ""; got != want {
+				t.Errorf("%s imports %s: allowed %v, want %v", from, to, got, want)
 			}
 		}
-	}
-	l, _ := layerOf(tools, "tool/topics")
-	if l.forbids(tools, "tool/topics", "broker", false) == "" {
-		t.Error("a tool may import the broker")
 	}
 }
 

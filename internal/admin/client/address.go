@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"weir/internal/base/textfile"
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 // CheckAddresses refuses a list that is not host:port,… in the words of the tools that look at it before they connect.

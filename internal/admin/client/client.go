@@ -35,7 +35,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 // Options say which cluster is meant.

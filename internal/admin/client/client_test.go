@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 func TestHintNamesTheNodeThatIsDown(t *testing.T) {

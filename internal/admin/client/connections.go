@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 // retryTimeout is how long requests are tried again by clients that produce and consume: a cluster may lose brokers meanwhile.

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 // Error is an answer that refuses.

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 // Apache Kafka 4.3.1 accepts and refuses the same, except that it refuses empty items.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"weir/internal/base/textfile"
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 // keyList names the settings of Apache Kafka's admin client, producer and consumer, one a line.

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 // Producer sends records with the settings, and without them the defaults, of Apache Kafka's producers: acks=all, idempotent,

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 // settings reads properties one by one. The first that is wrong is kept as err, in the words of Apache Kafka's clients.

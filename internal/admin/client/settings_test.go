@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 func TestProducerSettings(t *testing.T) {

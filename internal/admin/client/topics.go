@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 // AllTopics are the topics of the cluster with their partitions, sorted by name.

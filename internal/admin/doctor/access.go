@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/tool/client"
+	"weir/internal/admin/client"
 )
 
 // Access groups the live brokers by their response to DescribeAcls. All have the same ACLs, so more than one group means that
@@ -24,7 +24,7 @@ func (r *reader) access(ctx context.Context) error {
 	req.ResourceType, req.ResourcePatternType = kmsg.ACLResourceTypeCluster, kmsg.ACLResourcePatternTypeLiteral
 	req.Operation, req.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
 	var failed failures
-	for _, id := range r.living() {
+	for _, id := range r.Living() {
 		resp, err := client.AskNode[*kmsg.DescribeACLsResponse](ctx, r.Client, "describeAcls", id, req)
 		if err == nil {
 			err = client.Refused(resp.ErrorCode, nil)

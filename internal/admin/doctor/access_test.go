@@ -33,7 +33,7 @@ func TestUnequalAccess(t *testing.T) {
 		if test.disputed { // hidden topics must not pass for two metadata histories
 			c.Disputes = []Dispute{{What: "topic t", With: []int32{1, 3}, Without: []int32{2}}}
 		}
-		found := examine(c)
+		found := Check(c)
 		if test.want == "" && len(found) > 0 || test.want != "" && (len(found) != 1 || !strings.Contains(found[0].Why, test.want)) {
 			t.Errorf("%v: %+v", test.responses, found)
 		}

@@ -7,9 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin/client"
+	"weir/internal/cli"
 	"weir/internal/metadata/balance"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
 )
 
 func (r *reader) readBalancing(ctx context.Context) error {
@@ -60,7 +60,7 @@ const minEvenShare = 5
 
 func emptyBrokers(c *Cluster) []Finding {
 	held, total := map[int32]bool{}, 0
-	c.partitions(func(_ Topic, p Partition) {
+	c.EachPartition(func(_ Topic, p Partition) {
 		for _, id := range p.Replicas {
 			held[id] = true
 			total++
@@ -68,7 +68,7 @@ func emptyBrokers(c *Cluster) []Finding {
 	})
 	var empty []int32
 	for _, b := range c.Brokers {
-		if b.Alive && !held[b.ID] && slices.ContainsFunc(b.Dirs, func(d Dir) bool { return !d.Cordoned }) {
+		if b.Alive() && !held[b.ID] && slices.ContainsFunc(b.Dirs, func(d Dir) bool { return !d.Cordoned }) {
 			empty = append(empty, b.ID)
 		}
 	}
@@ -88,7 +88,7 @@ func cordonedBrokers(c *Cluster) []Finding {
 	var out []Finding
 	for _, b := range c.Brokers {
 		cordoned := len(b.Dirs) > 0 && !slices.ContainsFunc(b.Dirs, func(d Dir) bool { return !d.Cordoned })
-		if !b.Alive || !cordoned || !c.Balancing.Empty() || c.hasReplicas(b.ID) {
+		if !b.Alive() || !cordoned || !c.Balancing.Empty() || c.hasReplicas(b.ID) {
 			continue
 		}
 		out = append(out, Finding{

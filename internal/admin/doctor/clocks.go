@@ -10,12 +10,6 @@ import (
 	"weir/internal/base/clockguard"
 )
 
-// Clock is a broker's wall clock. It is zero for a broker that does not report it.
-type Clock struct {
-	clockguard.Verdict
-	OffsetMs int64 // by how much it is ahead of this machine's
-}
-
 const fixClock = "check the time service (NTP) of each node, and correct the clock that is wrong: no restart is needed"
 
 // doubtedClocks reports the brokers that hold back deletion by time.

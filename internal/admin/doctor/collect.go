@@ -15,11 +15,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin"
+	"weir/internal/admin/client"
 	"weir/internal/config"
 	"weir/internal/protocol/uuid"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
-	"weir/internal/tool/quorum"
 )
 
 // reader fills a Cluster. What a cluster refuses to tell is noted there, and the rest is examined all the same.
@@ -35,22 +34,27 @@ const (
 	readTimeout   = 20 * time.Second // for one part of the examination
 )
 
-func collect(ctx context.Context, e *cli.Env, c *client.Client, o Options) (*Cluster, error) {
-	r := &reader{c, &Cluster{ConnectFlags: o.connectFlags()}}
-	defer e.Status("")
+// Collect reads what the checks need.
+func Collect(ctx context.Context, c *client.Client, o Options) (*Cluster, error) {
+	r := &reader{c, &Cluster{ConnectFlags: o.ConnectFlags}}
+	status := func(what string) {
+		if o.Status != nil {
+			o.Status("examining " + what + " …")
+		}
+	}
 	if o.Controllers {
 		return r.Cluster, r.controllersOnly(ctx)
 	}
-	e.Status("examining brokers …")
+	status("brokers")
 	if err := r.metadata(ctx); err != nil {
 		return nil, err
 	}
 	read := func(what string, part func(context.Context) error) {
-		e.Status("examining " + what + " …")
+		status(what)
 		r.read(ctx, what, part)
 	}
 	for _, b := range r.Brokers {
-		if b.Unresponsive {
+		if b.State == admin.Silent {
 			r.skip(fmt.Sprintf("broker %d", b.ID), errUnresponsive)
 		}
 	}
@@ -110,7 +114,7 @@ func (r *reader) metadata(ctx context.Context) error {
 		return err
 	}
 	r.probe(ctx)
-	if ids := r.living(); len(ids) > 0 {
+	if ids := r.Living(); len(ids) > 0 {
 		r.read(ctx, "hidden topics", func(ctx context.Context) error { return r.CheckTopicsVisible(ctx, ids[0]) })
 	}
 	return r.topics(ctx)
@@ -121,11 +125,13 @@ func (r *reader) probe(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	var wg sync.WaitGroup
-	for _, id := range r.living() {
+	for _, id := range r.Living() {
 		b := r.broker(id)
 		wg.Go(func() {
 			_, err := r.Broker(int(id)).Request(ctx, kmsg.NewPtrDescribeClusterRequest())
-			b.Alive, b.Unresponsive = err == nil, err != nil
+			if err != nil {
+				b.State = admin.Silent
+			}
 			if client.IsRejection(err) {
 				b.Rejection = err.Error()
 			}
@@ -136,7 +142,7 @@ func (r *reader) probe(ctx context.Context) {
 
 // askLiving sends what any broker answers or forwards to one that lives: the client's own choice may be a dead one.
 func askLiving[R kmsg.Response](ctx context.Context, r *reader, call string, req kmsg.Request) (R, error) {
-	if ids := r.living(); len(ids) > 0 {
+	if ids := r.Living(); len(ids) > 0 {
 		return client.AskNode[R](ctx, r.Client, call, ids[0], req)
 	}
 	if r.ControllersOnly {
@@ -152,9 +158,10 @@ func (r *reader) brokers(ctx context.Context) error {
 	}
 	r.ID = resp.ClusterID
 	for _, b := range resp.Brokers {
-		r.broker(b.NodeID).Alive = !b.IsFenced
-		if b.IsFenced {
-			r.broker(b.NodeID).FencedAddress = net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
+		known := r.broker(b.NodeID)
+		known.Address = net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
+		if !b.IsFenced {
+			known.State = admin.Up
 		}
 	}
 	return nil
@@ -189,22 +196,13 @@ func (r *reader) addTopics(resp *kmsg.MetadataResponse) {
 			failed.add(*t.Topic, err)
 			continue
 		}
-		topic := Topic{Name: *t.Topic, ID: t.TopicID, Internal: t.IsInternal, MinInSync: 1}
-		for _, p := range t.Partitions {
-			topic.Partitions = append(topic.Partitions, Partition{
-				Topic:    *t.Topic,
-				ID:       p.Partition,
-				Leader:   p.Leader,
-				Epoch:    p.LeaderEpoch,
-				Replicas: p.Replicas,
-				InSync:   p.ISR,
-				Offline:  p.OfflineReplicas,
-			})
+		topic := admin.NewTopic(*t.Topic, t)
+		topic.MinInSync = 1
+		for _, p := range topic.Partitions {
 			for _, id := range p.Replicas {
 				r.broker(id)
 			}
 		}
-		slices.SortFunc(topic.Partitions, Partition.compare)
 		r.Topics = append(r.Topics, topic)
 	}
 	slices.SortFunc(r.Topics, func(a, b Topic) int { return cmp.Compare(a.Name, b.Name) })
@@ -218,9 +216,9 @@ func (r *reader) quorum(ctx context.Context) error {
 	wait, cancel := context.WithTimeout(ctx, quorumTimeout)
 	defer cancel()
 	var p kmsg.DescribeQuorumResponseTopicPartition
-	resp, err := askLiving[*kmsg.DescribeQuorumResponse](wait, r, "describeMetadataQuorum", quorum.DescribeRequest())
+	resp, err := askLiving[*kmsg.DescribeQuorumResponse](wait, r, "describeMetadataQuorum", admin.QuorumRequest())
 	if err == nil {
-		p, err = quorum.State(resp)
+		p, err = admin.QuorumState(resp)
 	}
 	switch {
 	case err == nil:
@@ -271,7 +269,7 @@ const (
 // settings reads what the checks need of topics, and throttles.
 func (r *reader) settings(ctx context.Context) error {
 	var failed failures
-	for i, id := range r.living() {
+	for i, id := range r.Living() {
 		req := kmsg.NewPtrDescribeConfigsRequest()
 		add := func(kind kmsg.ConfigResourceType, name string, keys ...string) {
 			x := kmsg.NewDescribeConfigsRequestResource()
@@ -308,7 +306,7 @@ func (r *reader) settings(ctx context.Context) error {
 }
 
 func (r *reader) setting(x kmsg.DescribeConfigsResponseResource) {
-	topic := r.topic(x.ResourceName)
+	topic := r.Topic(x.ResourceName)
 	if topic == nil || x.ResourceType != topicEntity {
 		topic = &Topic{}
 	}
@@ -326,7 +324,7 @@ func (r *reader) setting(x kmsg.DescribeConfigsResponseResource) {
 		case c.Name == "unclean.leader.election.enable":
 			topic.Unclean = value == "true" && c.Source == byTopic
 		case slices.Contains(cleanupKeys, c.Name):
-			topic.Cleanup.set(c.Name, value)
+			topic.Cleanup.Set(c.Name, value)
 		case x.ResourceType == topicEntity && value != "":
 			r.Throttles = append(r.Throttles, Throttle{"topics", x.ResourceName, c.Name})
 		case x.ResourceType == brokerEntity && c.Source == kmsg.ConfigSourceDynamicDefaultBrokerConfig:
@@ -342,57 +340,27 @@ func (r *reader) reassignments(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, t := range resp.Topics {
-		for _, p := range t.Partitions {
-			r.Cluster.Reassignments = append(r.Cluster.Reassignments, Reassignment{
-				Partition: Partition{Topic: t.Topic, ID: p.Partition, Replicas: p.Replicas}, Adding: p.AddingReplicas, Removing: p.RemovingReplicas,
-			})
-			for _, id := range p.AddingReplicas {
-				r.broker(id)
-			}
+	r.Cluster.Reassignments = admin.NewReassignments(resp.Topics)
+	for _, m := range r.Cluster.Reassignments {
+		for _, id := range m.Adding {
+			r.broker(id)
 		}
 	}
-	slices.SortFunc(r.Cluster.Reassignments, func(a, b Reassignment) int { return a.compare(b.Partition) })
 	return client.Refused(resp.ErrorCode, resp.ErrorMessage)
 }
 
 func (r *reader) disks(ctx context.Context) error {
 	for i := range r.Brokers {
 		b := &r.Brokers[i]
-		if !b.Alive {
+		if !b.Alive() {
 			continue
 		}
-		resp, err := client.AskNode[*kmsg.DescribeLogDirsResponse](ctx, r.Client, "describeLogDirs", b.ID, kmsg.NewPtrDescribeLogDirsRequest())
-		if err == nil {
-			err = client.Refused(resp.ErrorCode, nil)
-		}
+		resp, err := admin.ReadLogDirs(ctx, r.Client, b.ID, nil)
 		if err != nil {
 			r.skip(fmt.Sprintf("disks of broker %d", b.ID), err)
 			continue
 		}
-		b.addDirs(resp)
+		b.AddDirs(resp)
 	}
 	return nil
-}
-
-func (b *Broker) addDirs(resp *kmsg.DescribeLogDirsResponse) {
-	for _, d := range resp.Dirs {
-		dir := Dir{Path: d.Dir, Total: max(0, d.TotalBytes), Free: max(0, d.UsableBytes), Cordoned: d.IsCordoned}
-		dir.Stalled = d.ErrorCode == kerr.RequestTimedOut.Code
-		if err := client.Refused(d.ErrorCode, nil); err != nil && !dir.Stalled {
-			dir.Error = err.Error()
-		}
-		largest := int64(0)
-		for _, t := range d.Topics {
-			sum := int64(0)
-			for _, p := range t.Partitions {
-				sum += p.Size
-				dir.Receiving = dir.Receiving || p.IsFuture
-			}
-			if sum > largest && !strings.HasPrefix(t.Topic, "__") {
-				largest, dir.LargestTopic = sum, t.Topic
-			}
-		}
-		b.Dirs = append(b.Dirs, dir)
-	}
 }

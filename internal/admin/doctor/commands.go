@@ -5,32 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"weir/internal/tool/cli"
 )
-
-// connectFlags let a cure reach the cluster as the doctor did.
-func (o Options) connectFlags() string {
-	flags := "--bootstrap-server " + cli.Quote(o.Bootstrap)
-	if o.Controllers {
-		flags = "--bootstrap-controller " + cli.Quote(o.Bootstrap)
-	}
-	if o.Config != "" {
-		flags += " --command-config " + cli.Quote(o.Config)
-	}
-	return flags
-}
-
-// living are the brokers that new replicas may be put on.
-func (c *Cluster) living() []int32 {
-	var out []int32
-	for _, b := range c.Brokers {
-		if b.Alive {
-			out = append(out, b.ID)
-		}
-	}
-	return out
-}
 
 func (c *Cluster) setTopic(topic, setting string) string {
 	return fmt.Sprintf("weir configs %s --alter --entity-type topics --entity-name %s --add-config %s", c.ConnectFlags, topic, setting)
@@ -47,7 +22,7 @@ func (c *Cluster) unset(entity, name string, keys []string) string {
 // candidates are the replicas that an unclean election can choose.
 func (c *Cluster) candidates(p Partition) []int32 {
 	return slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool {
-		return !c.alive(id) || slices.Contains(p.Offline, id) || slices.Contains(p.Damaged, id)
+		return !c.Alive(id) || slices.Contains(p.Offline, id) || slices.Contains(p.Damaged, id)
 	})
 }
 
@@ -100,7 +75,7 @@ func (c *Cluster) acceptFewer(readOnly []Partition) []Cure {
 // replace puts the replicas of a broker that is gone for good on others.
 func (c *Cluster) replace(gone int32, partitions []Partition) []Cure {
 	load := map[int32]int{}
-	c.partitions(func(_ Topic, p Partition) {
+	c.EachPartition(func(_ Topic, p Partition) {
 		for _, id := range p.Replicas {
 			load[id]++
 		}
@@ -108,7 +83,7 @@ func (c *Cluster) replace(gone int32, partitions []Partition) []Cure {
 	var movable []Partition
 	to := map[string][]int32{}
 	for _, p := range partitions {
-		free := slices.DeleteFunc(c.living(), func(id int32) bool { return slices.Contains(p.Replicas, id) })
+		free := slices.DeleteFunc(c.Living(), func(id int32) bool { return slices.Contains(p.Replicas, id) })
 		if len(free) == 0 {
 			continue
 		}
@@ -129,7 +104,7 @@ func (c *Cluster) replace(gone int32, partitions []Partition) []Cure {
 
 // raise gives partitions that have one replica more of them.
 func (c *Cluster) raise(partitions []Partition, n int) Cure {
-	brokers := c.living()
+	brokers := c.Living()
 	next := 0
 	return Cure{
 		What: fmt.Sprintf("give each partition %d replicas", n), Cost: "network and disk while they are copied",

@@ -10,14 +10,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin/client"
 	"weir/internal/protocol/logend"
-	"weir/internal/tool/client"
 )
 
 // damage asks each broker for the replicas that it has taken offline. The metadata omits one that no other replica can replace.
 func (r *reader) damage(ctx context.Context) error {
 	var errs []error
-	for _, id := range r.living() {
+	for _, id := range r.Living() {
 		var asked []logend.Partition
 		var into []*Partition
 		for _, t := range r.Topics {
@@ -61,11 +61,11 @@ func markDamaged(broker int32, partitions []*Partition, reports []logend.Report)
 func damagedReplicas(c *Cluster) []Finding {
 	var out []Finding
 	for _, b := range c.Brokers {
-		if slices.ContainsFunc(b.Dirs, Dir.unusable) {
+		if slices.ContainsFunc(b.Dirs, Dir.Unusable) {
 			continue // the directory's finding names the cause
 		}
 		var served, unserved []Partition
-		c.partitions(func(_ Topic, p Partition) {
+		c.EachPartition(func(_ Topic, p Partition) {
 			switch {
 			case !slices.Contains(p.Damaged, b.ID):
 			case c.served(p):
@@ -155,5 +155,5 @@ func repairedRecords(c *Cluster) []Finding {
 
 // served reports whether a partition has a leader that can serve it.
 func (c *Cluster) served(p Partition) bool {
-	return c.alive(p.Leader) && !slices.Contains(p.Damaged, p.Leader)
+	return c.Alive(p.Leader) && !slices.Contains(p.Damaged, p.Leader)
 }

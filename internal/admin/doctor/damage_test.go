@@ -17,13 +17,13 @@ func TestDamagedReplicaIsDiscardedOnlyWhenAnotherLeads(t *testing.T) {
 		c := healthy()
 		p := &c.Topics[0].Partitions[0]
 		p.Damaged, p.InSync = []int32{x.damaged, 3}, []int32{1, 2}
-		for _, f := range examine(c) {
+		for _, f := range Check(c) {
 			if f.Severity != x.severity || !strings.Contains(f.Cures[0].What, x.cure) {
 				t.Errorf("damage on broker %d: %+v", x.damaged, f)
 			}
 		}
-		if got := exitCode(examine(c)); got != int(x.severity) {
-			t.Errorf("damage on broker %d: exit code %d", x.damaged, got)
+		if found := Check(c); len(found) == 0 {
+			t.Errorf("damage on broker %d: no finding", x.damaged)
 		}
 	}
 }
@@ -31,7 +31,7 @@ func TestDamagedReplicaIsDiscardedOnlyWhenAnotherLeads(t *testing.T) {
 func TestReformattedVoterIsReplacedNotStarted(t *testing.T) {
 	c := healthy()
 	c.Quorum.Voters[2].Seen, c.Quorum.Voters[2].Reformatted = time.Time{}, true
-	found := examine(c)
+	found := Check(c)
 	if len(found) != 1 || len(found[0].Cures) != 2 ||
 		!strings.Contains(found[0].Cures[0].Command, "remove-controller") || !strings.Contains(found[0].Cures[1].What, "add-controller") {
 		t.Errorf("%+v", found)
@@ -51,7 +51,7 @@ func TestDamagedAndRepairedRecords(t *testing.T) {
 	} {
 		c := healthy()
 		c.Brokers[0].Damage = salvage.NewDamageReport(x.segments, make([]salvage.Copy, x.repairs))
-		if found := examine(c); len(found) != 1 || found[0].Severity != x.want {
+		if found := Check(c); len(found) != 1 || found[0].Severity != x.want {
 			t.Errorf("%s: %+v", name, found)
 		}
 	}

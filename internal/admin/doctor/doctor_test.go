@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/admin"
 	"weir/internal/protocol/logend"
 	"weir/internal/storage/salvage"
-	"weir/internal/tool/cli"
 )
 
 // healthy is a cluster of three nodes without a fault.
@@ -16,7 +16,7 @@ func healthy() *Cluster {
 	c := &Cluster{ConnectFlags: "--bootstrap-server here:9092", Quorum: Quorum{Leader: 1}}
 	now := time.Now()
 	for id := int32(1); id <= 3; id++ {
-		c.Brokers = append(c.Brokers, Broker{ID: id, Alive: true, Seen: now, Dirs: []Dir{{Path: "/data", Total: 1000, Free: 900}}})
+		c.Brokers = append(c.Brokers, Broker{ID: id, State: admin.Up, Seen: now, Dirs: []Dir{{Path: "/data", Total: 1000, Free: 900}}})
 		c.Quorum.Voters = append(c.Quorum.Voters, Voter{ID: id, Seen: now, Directory: "dir"})
 	}
 	t := Topic{Name: "t", MinInSync: 2}
@@ -44,7 +44,7 @@ func TestFindings(t *testing.T) {
 		{func(c *Cluster) { c.Throttles, c.Brokers[0].Dirs[0].Receiving = throttles, true }, ""},
 		{func(c *Cluster) { kill(c, 3, true); c.Quorum = Quorum{Lost: true} }, "broken: the controllers have no leader"},
 		{func(c *Cluster) { c.Quorum = Quorum{} }, ""},
-		{func(c *Cluster) { c.Brokers[2].Alive = false }, "broken: broker 3 does not answer"},
+		{func(c *Cluster) { c.Brokers[2].State = admin.Silent }, "broken: broker 3 does not answer"},
 		{func(c *Cluster) { c.Topics[0].Partitions[0].Leader = -1 }, "broken: no leader for t-0"},
 		{func(c *Cluster) { c.Topics[0].MinInSync = 3 }, "risk: t needs all its replicas (min.insync.replicas=3)"},
 		{func(c *Cluster) { c.Quorum.HighWatermark, c.Quorum.Voters[0].End, c.Quorum.Voters[1].End = 9, 9, 9 }, "risk: controller 3 is 9 records behind"},
@@ -58,7 +58,7 @@ func TestFindings(t *testing.T) {
 		{func(c *Cluster) { c.Topics[0].Partitions[0].InSync = []int32{1} }, "broken: 1 partition of t refuses acks=all"},
 		{func(c *Cluster) {
 			c.Brokers[0].Dirs[0].Cordoned = true
-			c.Brokers = append(c.Brokers, Broker{ID: 4, Alive: true, Dirs: []Dir{{Cordoned: true}}})
+			c.Brokers = append(c.Brokers, Broker{ID: 4, State: admin.Up, Dirs: []Dir{{Cordoned: true}}})
 		}, "advice: broker 4 is cordoned and empty"},
 		{func(c *Cluster) { kill(c, 3, false) }, "risk: broker 3 is down"},
 		{func(c *Cluster) { kill(c, 3, true) }, "broken: broker 3 is down"},
@@ -73,7 +73,7 @@ func TestFindings(t *testing.T) {
 		c := healthy()
 		x.harm(c)
 		var got []string
-		for _, f := range examine(c) {
+		for _, f := range Check(c) {
 			got = append(got, fmt.Sprintf("%s: %s", f.Severity, f.Title))
 			if f.Why == "" || len(f.Cures) == 0 {
 				t.Errorf("%s: no reason or no cure", f.Title)
@@ -87,7 +87,7 @@ func TestFindings(t *testing.T) {
 
 // kill takes a broker away, and its partitions from the in-sync replicas; its own leaderships are lost when no other may lead.
 func kill(c *Cluster, id int32, last bool) {
-	c.Brokers[id-1].Alive = false
+	c.Brokers[id-1].State = admin.Down
 	for i := range c.Topics[0].Partitions {
 		p := &c.Topics[0].Partitions[i]
 		var left []int32
@@ -107,7 +107,7 @@ func kill(c *Cluster, id int32, last bool) {
 // A broker that is gone for good is replaced where it was, by the one with the fewest replicas that has none of the partition.
 func TestReplace(t *testing.T) {
 	c := healthy()
-	c.Brokers = append(c.Brokers, Broker{ID: 4, Alive: true}, Broker{ID: 5, Alive: true})
+	c.Brokers = append(c.Brokers, Broker{ID: 4, State: admin.Up}, Broker{ID: 5, State: admin.Up})
 	cures := c.replace(2, c.Topics[0].Partitions[:2])
 	if len(cures) != 1 || !strings.Contains(cures[0].Command, `"partition":0,"replicas":[1,4,3]},{"topic":"t","partition":1,"replicas":[5,3,1]`) {
 		t.Errorf("got %+v", cures)
@@ -132,7 +132,7 @@ func TestSafeToStop(t *testing.T) {
 // A node that has just died is still in sync, and a voter that fetched a moment ago.
 func TestSafeToStopBeforeFencing(t *testing.T) {
 	c := healthy()
-	c.Brokers[2].Alive, c.Quorum.Voters[2].Stalled = false, true
+	c.Brokers[2].State, c.Quorum.Voters[2].Stalled = admin.Silent, true
 	if r := c.without(2); len(r) != 2 {
 		t.Errorf("got %q, want partitions and controllers", r)
 	}
@@ -148,9 +148,8 @@ func TestOnlyTheMostCompleteReplicaIsRecommended(t *testing.T) {
 		kill(c, 1, true)
 		p := &c.Topics[0].Partitions[0]
 		p.Ends = ends
-		var out strings.Builder
-		(&reader{Cluster: c}).show(&cli.Env{Stdout: &out}, *p, []replica{{Broker: 2, Alive: true}, {Broker: 3, Alive: true}})
-		for _, text := range []string{out.String(), fmt.Sprint(examine(c))} {
+		choices := c.LeaderChoices(*p, []Replica{{Broker: 2, Alive: true}, {Broker: 3, Alive: true}})
+		for _, text := range []string{fmt.Sprint(choices), fmt.Sprint(Check(c))} {
 			if want > 0 && !strings.Contains(text, fmt.Sprintf("cannot get log ends from broker %d", want)) {
 				t.Errorf("no warning that the controller must reach broker %d:\n%s", want, text)
 			}
@@ -163,10 +162,13 @@ func TestOnlyTheMostCompleteReplicaIsRecommended(t *testing.T) {
 	}
 }
 
-func TestConnectFlags(t *testing.T) {
-	var o Options
-	o.Bootstrap, o.Config = "here:9092", "my client.properties"
-	if got := o.connectFlags(); got != "--bootstrap-server here:9092 --command-config 'my client.properties'" {
-		t.Error(got)
+func TestGrowingOntoDeadBrokersRefusesWrites(t *testing.T) {
+	c := healthy()
+	p := &c.Topics[0].Partitions[0]
+	p.Replicas, p.InSync = []int32{1, 8, 9}, []int32{1}
+	c.Brokers = append(c.Brokers, Broker{ID: 8}, Broker{ID: 9})
+	c.Reassignments = []Reassignment{{Partition: *p, Adding: []int32{8, 9}}}
+	if f := Check(c)[0]; f.Severity != Broken || !strings.Contains(f.Why, "1 partition refuses acks=all") {
+		t.Errorf("%+v", f)
 	}
 }

@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin/client"
 	"weir/internal/metadata/image"
-	"weir/internal/tool/client"
 )
 
 // groupFeatures are the features without which some clients cannot run, with what they enable.
@@ -21,7 +21,7 @@ var groupFeatures = [...]struct{ name, enables string }{
 // features finds the features that are off although every live broker supports them.
 func (r *reader) features(ctx context.Context) error {
 	available := map[string]int{} // brokers by feature
-	for _, id := range r.living() {
+	for _, id := range r.Living() {
 		req := kmsg.NewPtrApiVersionsRequest()
 		req.ClientSoftwareName, req.ClientSoftwareVersion = "weir", "doctor"
 		res, err := client.AskNode[*kmsg.ApiVersionsResponse](ctx, r.Client, "describeFeatures", id, req)
@@ -41,7 +41,7 @@ func (r *reader) features(ctx context.Context) error {
 		}
 	}
 	for _, f := range groupFeatures {
-		if n := available[f.name]; n > 0 && n == len(r.living()) {
+		if n := available[f.name]; n > 0 && n == len(r.Living()) {
 			r.Disabled = append(r.Disabled, f.name)
 		}
 	}

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"weir/internal/tool/cli"
 )
 
 // Severity is how bad a finding is.
@@ -37,8 +35,8 @@ type Cure struct {
 	Command string // ready to paste; "" when a person has to do it
 }
 
-// examine runs all checks; the worst comes first.
-func examine(c *Cluster) []Finding {
+// Check runs all checks; the worst comes first.
+func Check(c *Cluster) []Finding {
 	found := diagnose(c)
 	at := len(found)
 	for at > 0 && found[at-1].Severity < Risk {
@@ -88,36 +86,6 @@ func diagnose(c *Cluster) []Finding {
 	}
 	slices.SortStableFunc(out, func(a, b Finding) int { return int(b.Severity - a.Severity) })
 	return out
-}
-
-func exitCode(found []Finding) int {
-	code := 0
-	for _, f := range found {
-		code = max(code, int(f.Severity))
-	}
-	return code
-}
-
-// table has a row for each finding, or for each cure where cells cannot nest.
-func table(found []Finding, format cli.Format) cli.Table {
-	if format == "table" {
-		t := cli.Table{Columns: []string{"severity", "title", "why", "cure", "cost", "command"}}
-		for _, f := range found {
-			for _, c := range f.Cures {
-				t.Add(f.Severity.String(), f.Title, f.Why, c.What, c.Cost, c.Command)
-			}
-		}
-		return t
-	}
-	t := cli.Table{Columns: []string{"severity", "title", "why", "cures"}}
-	for _, f := range found {
-		cures := []map[string]string{}
-		for _, c := range f.Cures {
-			cures = append(cures, map[string]string{"what": c.What, "cost": c.Cost, "command": c.Command})
-		}
-		t.Add(f.Severity.String(), f.Title, f.Why, cures)
-	}
-	return t
 }
 
 // some names the first few of many.

@@ -11,10 +11,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin"
+	"weir/internal/admin/client"
+	"weir/internal/admin/group"
 	"weir/internal/base/escape"
 	"weir/internal/protocol/batch"
-	"weir/internal/tool/client"
-	"weir/internal/tool/internal/group"
 )
 
 // watched is how long a group that is behind is observed: a little more than the five seconds between two automatic commits.
@@ -22,7 +23,7 @@ const watched = 6 * time.Second
 
 // groups looks twice at the groups that seem to be in trouble, and keeps what has not changed.
 func (r *reader) groups(ctx context.Context) error {
-	if t := r.topic("__consumer_offsets"); t != nil && slices.ContainsFunc(t.Partitions, func(p Partition) bool { return !r.served(p) }) {
+	if t := r.Topic("__consumer_offsets"); t != nil && slices.ContainsFunc(t.Partitions, func(p Partition) bool { return !r.served(p) }) {
 		r.skip("some groups", errors.New("their coordinator is down"))
 	}
 	listed, err := group.List(ctx, r.Client, group.Filter{})
@@ -47,7 +48,7 @@ func (r *reader) groups(ctx context.Context) error {
 		return errors.Join(consumersErr, sharesErr)
 	}
 	// Both kinds of group create topics, so what was read before the wait may be out of date.
-	now := &reader{r.Client, &Cluster{Brokers: r.Brokers}}
+	now := &reader{r.Client, &Cluster{Cluster: admin.Cluster{Brokers: r.Brokers}}}
 	if err := now.topics(ctx); err != nil {
 		return errors.Join(consumersErr, sharesErr, err)
 	}
@@ -96,8 +97,8 @@ func (r *reader) onlyMarkerLeft(ctx context.Context, s Stuck) (bool, error) {
 	}
 	req, p := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
 	p.Partition, p.FetchOffset, p.PartitionMaxBytes = s.ID, s.Committed, 1024
-	req.Topics = []kmsg.FetchRequestTopic{{Topic: s.Topic, TopicID: r.topic(s.Topic).ID, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
-	res, err := client.AskNode[*kmsg.FetchResponse](ctx, r.Client, "fetch", r.partition(s.Topic, s.ID).Leader, req)
+	req.Topics = []kmsg.FetchRequestTopic{{Topic: s.Topic, TopicID: r.Topic(s.Topic).ID, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+	res, err := client.AskNode[*kmsg.FetchResponse](ctx, r.Client, "fetch", r.Partition(s.Topic, s.ID).Leader, req)
 	if err != nil {
 		return false, err
 	}
@@ -189,7 +190,7 @@ func (c *Cluster) positions(groups []group.Consumer, commits kadm.FetchOffsetsRe
 				if !ok {
 					commit.At = -1
 				}
-				switch p := c.partition(at.Topic, at.Partition); {
+				switch p := c.Partition(at.Topic, at.Partition); {
 				case p == nil || !c.served(*p):
 					failed.add(at, errors.New("it is assigned, but unknown or without a leader"))
 				case commit.Err != nil:
@@ -200,6 +201,6 @@ func (c *Cluster) positions(groups []group.Consumer, commits kadm.FetchOffsetsRe
 			}
 		}
 	}
-	slices.SortStableFunc(out, func(a, b Stuck) int { return a.compare(b.Partition) })
+	slices.SortStableFunc(out, func(a, b Stuck) int { return a.Compare(b.Partition) })
 	return out
 }

@@ -8,7 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/tool/client"
+	"weir/internal/admin"
+	"weir/internal/admin/client"
 )
 
 // readFencedDisks reads the directories of brokers that run although they are fenced: a disk is the usual reason.
@@ -25,21 +26,19 @@ func (r *reader) readFencedDisks(ctx context.Context) error {
 }
 
 func (r *reader) readDisksDirectly(ctx context.Context, b *Broker) error {
-	c, err := r.OpenAt(b.FencedAddress)
+	c, err := r.OpenAt(b.Address)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	resp, err := client.AskSeed[*kmsg.DescribeLogDirsResponse](ctx, c, "describeLogDirs", kmsg.NewPtrDescribeLogDirsRequest())
-	if err != nil {
-		return err
+	resp, err := admin.ReadLogDirsWith(nil, func(req kmsg.Request) (admin.LogDirs, error) {
+		return client.AskSeed[admin.LogDirs](ctx, c, "describeLogDirs", req)
+	})
+	if resp != nil {
+		b.AddDirs(resp)
 	}
-	b.addDirs(resp)
-	return client.Refused(resp.ErrorCode, nil)
+	return err
 }
-
-// unusable reports whether the directory explains why replicas are offline or out of sync.
-func (d Dir) unusable() bool { return d.Error != "" || d.Stalled || d.Total > 0 && d.Free == 0 }
 
 func (c *Cluster) responds(id int32) bool {
 	return slices.ContainsFunc(c.Brokers, func(b Broker) bool { return b.ID == id && b.Responds })
@@ -63,7 +62,7 @@ func stalledDisks(c *Cluster) []Finding {
 				Why:      "a small write stalls there; the broker hands over the partitions that other replicas can serve",
 				Cures:    []Cure{{What: "check the device and the kernel log; the broker returns by itself when the disk works"}},
 			}
-			if b.Alive {
+			if b.Alive() {
 				f.Severity = Broken
 			}
 			out = append(out, f)
@@ -76,7 +75,7 @@ func stalledDisks(c *Cluster) []Finding {
 func cutLinks(c *Cluster) []Finding {
 	type link struct{ follower, leader int32 }
 	behind, inSync, follows := map[link]bool{}, map[link]bool{}, map[int32]bool{}
-	c.partitions(func(_ Topic, p Partition) {
+	c.EachPartition(func(_ Topic, p Partition) {
 		for _, id := range p.Replicas {
 			switch {
 			case id == p.Leader:
@@ -89,7 +88,7 @@ func cutLinks(c *Cluster) []Finding {
 	})
 	cut := func(a, b int32) bool { return behind[link{a, b}] && !inSync[link{a, b}] && follows[a] }
 	var out []Finding
-	living := c.living()
+	living := c.Living()
 	for i, a := range living {
 		for _, b := range living[i+1:] {
 			if cut(a, b) && cut(b, a) {

@@ -20,7 +20,7 @@ func TestHandoverFindings(t *testing.T) {
 	} {
 		c := healthy()
 		harm(c)
-		if got := fmt.Sprint(examine(c)); !strings.Contains(got, want) || strings.Contains(got, "start broker") {
+		if got := fmt.Sprint(Check(c)); !strings.Contains(got, want) || strings.Contains(got, "start broker") {
 			t.Errorf("want %q, got %s", want, got)
 		}
 	}

@@ -10,33 +10,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin/client"
+	"weir/internal/admin/group"
 	"weir/internal/protocol/logend"
 	"weir/internal/storage/salvage"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
-	"weir/internal/tool/internal/group"
 )
 
-func TestIncompleteExaminationIsARiskInEveryFormat(t *testing.T) {
+func TestIncompleteExaminationIsARisk(t *testing.T) {
 	c := healthy()
 	c.Topics[0].Unclean = true // mere advice
 	c.skip("disks", errors.Join(errors.New("one"), errors.New("two")))
-	found := examine(c)
-	if exitCode(found) != 1 || len(found) != 2 || found[0].Severity != Risk {
+	found := Check(c)
+	if len(found) != 2 || found[0].Severity != Risk || !strings.Contains(found[0].Why, "disks: one; two") {
 		t.Fatalf("%+v", found)
 	}
-	for _, format := range []cli.Format{"", "json", "yaml", "table"} {
-		var out strings.Builder
-		if e := (&cli.Env{Stdout: &out}); format == "" {
-			report(e, c, found)
-		} else if err := e.Show(format, table(found, format)); err != nil {
-			t.Fatal(err)
-		}
-		if !strings.Contains(out.String(), "disks: one; two") {
-			t.Errorf("format %q:\n%s", format, &out)
-		}
-	}
-	if c.partitionSeverity(c.Topics[0].Partitions[0]) != Risk || len(c.without(1)) != 1 {
+	if c.PartitionSeverity(c.Topics[0].Partitions[0]) != Risk || len(c.without(1)) != 1 {
 		t.Error("weir doctor partition or weir safe-to-stop succeeds")
 	}
 }
@@ -49,7 +37,7 @@ func TestTopicErrorsAreNotExamined(t *testing.T) {
 		{ErrorCode: kerr.UnknownTopicID.Code},
 		{Topic: new("a")},
 	}})
-	if len(r.Topics) != 2 || r.topic("a") == nil || r.topic("z") == nil || r.topic("secret") != nil {
+	if len(r.Topics) != 2 || r.Topic("a") == nil || r.Topic("z") == nil || r.Topic("secret") != nil {
 		t.Errorf("%+v", r.Topics)
 	}
 	if text := fmt.Sprint(r.Unread); !strings.Contains(text, "topics: secret: ") || !strings.Contains(text, "and 1 more") {
@@ -87,7 +75,7 @@ func TestBelowMinInSyncNamesTheEffectOnConsumers(t *testing.T) {
 		if down {
 			kill(c, 3, false)
 		}
-		if f := examine(c)[0]; !strings.Contains(f.Why, "consumers do not see the latest records") {
+		if f := Check(c)[0]; !strings.Contains(f.Why, "consumers do not see the latest records") {
 			t.Errorf("%+v", f)
 		}
 	}
@@ -96,19 +84,18 @@ func TestBelowMinInSyncNamesTheEffectOnConsumers(t *testing.T) {
 func TestSilentNodeIsNotSimplyToBeStarted(t *testing.T) {
 	c := healthy()
 	kill(c, 3, false)
-	c.Brokers[2].Silent, c.Quorum.Voters[2].Stalled = true, true
-	if found := examine(c); len(found) != 3 || strings.Contains(fmt.Sprint(found), "{start ") {
+	c.Brokers[2].Unreachable, c.Quorum.Voters[2].Stalled = true, true
+	if found := Check(c); len(found) != 3 || strings.Contains(fmt.Sprint(found), "{start ") {
 		t.Errorf("%v", found)
 	}
 }
 
-func TestPartitionShowsDamagedRecords(t *testing.T) {
+func TestDamagedRecordsBreakOnlyTheirPartition(t *testing.T) {
 	c := healthy()
 	c.Brokers[0].Damage = salvage.NewDamageReport([]salvage.DamagedSegment{{Topic: "t", Offset: 380, Leads: true}}, nil)
 	ps := c.Topics[0].Partitions
-	var out strings.Builder
-	(&reader{Cluster: c}).show(&cli.Env{Stdout: &out}, ps[0], nil)
-	if !strings.Contains(out.String(), "damaged records from offset 380") || c.partitionSeverity(ps[0]) != Broken || c.partitionSeverity(ps[1]) != Advice {
-		t.Error(out.String())
+	found := c.DamagedSegments(1, ps[0])
+	if len(found) != 1 || c.PartitionSeverity(ps[0]) != Broken || c.PartitionSeverity(ps[1]) != Advice {
+		t.Errorf("%+v", found)
 	}
 }

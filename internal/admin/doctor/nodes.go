@@ -7,13 +7,14 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/tool/cli"
+	"weir/internal/admin"
+	"weir/internal/cli"
 )
 
 func noQuorum(c *Cluster) []Finding {
 	why := "no majority of them is alive and connected: nothing can be created or changed, and no partition gets a new leader"
 	for _, b := range c.Brokers {
-		if !b.Alive {
+		if !b.Alive() {
 			why += fmt.Sprintf("; broker %d is down", b.ID)
 		}
 	}
@@ -33,17 +34,18 @@ func noQuorum(c *Cluster) []Finding {
 func deadBrokers(c *Cluster) []Finding {
 	var out []Finding
 	for _, b := range c.Brokers {
-		if b.Alive {
+		if b.Alive() {
 			continue
 		}
 		var offline, readOnly, short []Partition
-		c.partitions(func(t Topic, p Partition) {
+		c.EachPartition(func(t Topic, p Partition) {
 			switch {
-			case !slices.Contains(p.Replicas, b.ID) || c.comes(p, b.ID):
-			case p.Leader < 0:
-				offline = append(offline, p)
-			case len(p.InSync) < t.need(p):
+			case !slices.Contains(p.Replicas, b.ID):
+			case c.Health(t, p) == admin.BelowMinISR:
 				readOnly = append(readOnly, p)
+			case c.comes(p, b.ID):
+			case c.Health(t, p) == admin.Leaderless:
+				offline = append(offline, p)
 			case !slices.Contains(p.InSync, b.ID):
 				short = append(short, p)
 			}
@@ -78,7 +80,7 @@ func deadBrokers(c *Cluster) []Finding {
 		if b.Responds {
 			f.Title, f.Cures[0] = fmt.Sprintf("broker %d is running but fenced", b.ID), handoverFix(b.ID)
 		}
-		if b.Silent {
+		if b.Unreachable {
 			f.Cures[0] = silenceFix(b.ID)
 		}
 		f.Cures = append(f.Cures, c.cancel(moves)...)
@@ -95,9 +97,9 @@ func deadBrokers(c *Cluster) []Finding {
 // unreachableBrokers do not answer, although the controller still counts on them.
 func unreachableBrokers(c *Cluster) []Finding {
 	inSync := map[int32][]Partition{}
-	c.partitions(func(_ Topic, p Partition) {
+	c.EachPartition(func(_ Topic, p Partition) {
 		for _, id := range p.InSync {
-			if p.Leader >= 0 && !c.alive(id) {
+			if p.Leader >= 0 && !c.Alive(id) {
 				inSync[id] = append(inSync[id], p)
 			}
 		}
@@ -202,7 +204,7 @@ func deadControllers(c *Cluster) []Finding {
 		if c.responds(v.ID) {
 			f.Cures[0] = handoverFix(v.ID)
 		}
-		if slices.ContainsFunc(c.Brokers, func(b Broker) bool { return b.ID == v.ID && b.Silent }) {
+		if slices.ContainsFunc(c.Brokers, func(b Broker) bool { return b.ID == v.ID && b.Unreachable }) {
 			f.Cures[0] = silenceFix(v.ID)
 		}
 		if v.Directory != "" {

@@ -8,15 +8,8 @@ import (
 
 // comes says whether a reassignment brings a partition to a broker that has no whole copy yet.
 func (c *Cluster) comes(p Partition, id int32) bool {
-	m, _ := c.reassignment(p)
+	m, _ := c.Reassignment(p)
 	return slices.Contains(m.Adding, id)
-}
-
-func (c *Cluster) reassignment(p Partition) (Reassignment, bool) {
-	if i, ok := slices.BinarySearchFunc(c.Reassignments, p, Reassignment.compare); ok {
-		return c.Reassignments[i], true
-	}
-	return Reassignment{}, false
 }
 
 // awaited are the partitions whose reassignment cannot end before a broker has a copy.
@@ -86,14 +79,14 @@ const skewed = 0.25
 func strayLeaders(c *Cluster) []Finding {
 	var stray []Partition
 	leads, partitions := map[int32]int{}, 0
-	c.partitions(func(_ Topic, p Partition) {
+	c.EachPartition(func(_ Topic, p Partition) {
 		partitions++
 		leads[p.Leader]++
-		if p.Leader >= 0 && len(p.Replicas) > 0 && p.Leader != p.Replicas[0] && slices.Contains(p.InSync, p.Replicas[0]) && c.alive(p.Replicas[0]) {
+		if p.Leader >= 0 && len(p.Replicas) > 0 && p.Leader != p.Replicas[0] && slices.Contains(p.InSync, p.Replicas[0]) && c.Alive(p.Replicas[0]) {
 			stray = append(stray, p)
 		}
 	})
-	share := float64(partitions) / float64(max(1, len(c.living())))
+	share := float64(partitions) / float64(max(1, len(c.Living())))
 	for _, b := range c.Brokers {
 		if float64(leads[b.ID]) <= share*(1+skewed)+1 || len(stray) == 0 {
 			continue

@@ -8,15 +8,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin/client"
+	"weir/internal/cli"
 	"weir/internal/protocol/logend"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
 )
 
 // logEnds asks the live replicas of leaderless partitions how far they reach, as the controller does.
 func (r *reader) logEnds(ctx context.Context) error {
 	var errs []error
-	for _, id := range r.living() {
+	for _, id := range r.Living() {
 		var asked []logend.Partition
 		var into []*Partition
 		for _, t := range r.Topics {

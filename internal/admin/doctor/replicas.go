@@ -3,23 +3,25 @@ package doctor
 import (
 	"fmt"
 	"slices"
+
+	"weir/internal/admin"
 )
 
 // blockers are the replicas of a partition that are not in sync although their brokers live.
 func (c *Cluster) blockers(p Partition) []int32 {
-	return slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return slices.Contains(p.InSync, id) || !c.alive(id) })
+	return slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return slices.Contains(p.InSync, id) || !c.Alive(id) })
 }
 
 // dead says whether a replica of the partition is on a dead broker: then that is the cause of what it lacks.
 func (c *Cluster) dead(p Partition) bool {
-	return slices.ContainsFunc(p.Replicas, func(id int32) bool { return !c.alive(id) })
+	return slices.ContainsFunc(p.Replicas, func(id int32) bool { return !c.Alive(id) })
 }
 
 // leaderless are partitions that are offline although all their brokers live.
 func leaderless(c *Cluster) []Finding {
 	var offline []Partition
-	c.partitions(func(_ Topic, p Partition) {
-		if p.Leader < 0 && !c.dead(p) {
+	c.EachPartition(func(t Topic, p Partition) {
+		if c.Health(t, p) == admin.Leaderless && !c.dead(p) {
 			offline = append(offline, p)
 		}
 	})
@@ -39,8 +41,8 @@ func leaderless(c *Cluster) []Finding {
 // atMinInSync is a clause about the partitions that can lose no further replica while a broker is out of sync; "" without any.
 func (c *Cluster) atMinInSync(id int32) string {
 	n := 0
-	c.partitions(func(t Topic, p Partition) {
-		if p.Leader >= 0 && len(p.InSync) == t.need(p) && slices.Contains(p.Replicas, id) && !slices.Contains(p.InSync, id) {
+	c.EachPartition(func(t Topic, p Partition) {
+		if p.Leader >= 0 && len(p.InSync) == t.Need(p) && slices.Contains(p.Replicas, id) && !slices.Contains(p.InSync, id) {
 			n++
 		}
 	})
@@ -65,7 +67,7 @@ func noSpareReplica(c *Cluster) []Finding {
 			Why: "when one broker stops, even for a restart, acks=all is refused by " + some(tight) +
 				", and consumers see no new records there",
 		}
-		if len(c.living()) > t.MinInSync {
+		if len(c.Living()) > t.MinInSync {
 			f.Cures = append(f.Cures, c.raise(tight, t.MinInSync+1))
 		}
 		f.Cures = append(f.Cures, Cure{
@@ -87,7 +89,7 @@ func shortOfInSync(c *Cluster) []Finding {
 	for _, t := range c.Topics {
 		var short []Partition
 		for _, p := range t.Partitions {
-			if p.Leader >= 0 && len(p.InSync) < t.need(p) && !c.dead(p) {
+			if c.Health(t, p) == admin.BelowMinISR && !c.dead(p) {
 				short = append(short, p)
 			}
 		}
@@ -98,7 +100,7 @@ func shortOfInSync(c *Cluster) []Finding {
 		f := Finding{
 			Severity: Broken,
 			Title:    fmt.Sprintf("%s of %s %s acks=all", count(len(short), "partition"), t.Name, verbFor(len(short), "refuses", "refuse")),
-			Why:      fmt.Sprintf("%d replicas must be in sync (min.insync.replicas); %s has %d, and waits for %v", t.need(p), p, len(p.InSync), c.blockers(p)),
+			Why:      fmt.Sprintf("%d replicas must be in sync (min.insync.replicas); %s has %d, and waits for %v", t.Need(p), p, len(p.InSync), c.blockers(p)),
 			Cures:    []Cure{{What: fmt.Sprintf("check the logs and disks of brokers %v: they are running but lag behind", c.blockers(p))}},
 		}
 		f.Why += "; " + stalledWatermark
@@ -111,8 +113,8 @@ func shortOfInSync(c *Cluster) []Finding {
 // lagging brokers live, but some of their replicas are not in sync.
 func lagging(c *Cluster) []Finding {
 	behind := map[int32][]Partition{}
-	c.partitions(func(t Topic, p Partition) {
-		if _, moving := c.reassignment(p); moving || p.Leader < 0 || len(p.InSync) < t.need(p) {
+	c.EachPartition(func(t Topic, p Partition) {
+		if _, moving := c.Reassignment(p); moving || c.Health(t, p) >= admin.BelowMinISR {
 			return
 		}
 		for _, id := range c.blockers(p) {
@@ -138,7 +140,7 @@ func lagging(c *Cluster) []Finding {
 // singleReplicas are topics that one dead broker takes away, in a cluster where that need not be. Internal topics come first:
 // all consumers, or all transactions, depend on them.
 func singleReplicas(c *Cluster) []Finding {
-	targets := c.living()
+	targets := c.Living()
 	if len(targets) < 2 {
 		return nil
 	}

@@ -5,41 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
+	"weir/internal/admin/client"
+	"weir/internal/cli"
 )
-
-// RunSafeToStop says whether clients would notice that a node is stopped. The exit code is 0 when they would not.
-func RunSafeToStop(ctx context.Context, e *cli.Env, o Options, id int32) error {
-	o.Env = e
-	c, err := client.Connect(o.Options)
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	reasons, err := StopRisks(ctx, c, id)
-	if err != nil {
-		return err
-	}
-	if o.Output != "" {
-		t := cli.Table{Columns: []string{"node", "safe", "reasons"}}
-		t.Add(id, len(reasons) == 0, append([]string{}, reasons...))
-		if err := e.Show(o.Output, t); err != nil {
-			return err
-		}
-	} else if len(reasons) == 0 {
-		e.Printf("node %d can be stopped: every partition stays readable and writable, and the controllers keep a majority\n", id)
-	} else {
-		e.Printf("node %d should not be stopped now:\n", id)
-		for _, r := range reasons {
-			e.Printf("  %s\n", r)
-		}
-	}
-	if len(reasons) > 0 {
-		return cli.Exit(1)
-	}
-	return nil
-}
 
 // StopRisks returns the reasons not to stop a node now. There are none if clients would not notice.
 func StopRisks(ctx context.Context, c *client.Client, id int32) ([]string, error) {
@@ -61,15 +29,15 @@ func (c *Cluster) without(id int32) []string {
 		return []string{"the controllers have no leader: no other node could take over"}
 	}
 	var offline, readOnly []Partition
-	c.partitions(func(t Topic, p Partition) {
+	c.EachPartition(func(t Topic, p Partition) {
 		if !slices.Contains(p.InSync, id) {
 			return
 		}
-		others := slices.DeleteFunc(slices.Clone(p.InSync), func(other int32) bool { return other == id || !c.alive(other) })
+		others := slices.DeleteFunc(slices.Clone(p.InSync), func(other int32) bool { return other == id || !c.Alive(other) })
 		switch left := len(others); {
 		case left == 0:
 			offline = append(offline, p)
-		case left < t.need(p):
+		case left < t.Need(p):
 			readOnly = append(readOnly, p)
 		}
 	})

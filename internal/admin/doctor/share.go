@@ -10,9 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"weir/internal/admin/client"
+	"weir/internal/admin/group"
 	"weir/internal/base/escape"
-	"weir/internal/tool/client"
-	"weir/internal/tool/internal/group"
 )
 
 const (
@@ -70,7 +70,7 @@ func (r *reader) sharePositionsOf(ctx context.Context, id string) (out []sharePo
 	}
 	assigned, subscribed := map[client.Partition]bool{}, false
 	for _, m := range described[0].Members {
-		subscribed = subscribed || slices.ContainsFunc(m.SubscribedTopicNames, func(name string) bool { return r.topic(name) != nil })
+		subscribed = subscribed || slices.ContainsFunc(m.SubscribedTopicNames, func(name string) bool { return r.Topic(name) != nil })
 		for _, t := range m.Assignment.TopicPartitions {
 			for _, p := range t.Partitions {
 				assigned[client.Partition{Topic: t.Topic, Partition: p}] = true
@@ -95,7 +95,7 @@ func (r *reader) sharePositionsOf(ctx context.Context, id string) (out []sharePo
 }
 
 func (c *Cluster) shareStateDown() bool {
-	t := c.topic(shareStateTopic)
+	t := c.Topic(shareStateTopic)
 	return t != nil && slices.ContainsFunc(t.Partitions, func(p Partition) bool { return !c.served(p) })
 }
 
@@ -115,7 +115,7 @@ func (c *Cluster) compareShares(first, later []sharePosition) (out []ShareTroubl
 		switch unassigned, moved := p.partition.Topic == "", p.start-was.start; {
 		case !seen:
 			continue
-		case unassigned && c.topic(shareStateTopic) == nil:
+		case unassigned && c.Topic(shareStateTopic) == nil:
 			t.Fault = ShareStateMissing
 		case unassigned && c.shareStateDown():
 			t.Fault = ShareStateDown

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/tool/client"
+	"weir/internal/admin/client"
 )
 
 func TestShareGroupFindings(t *testing.T) {

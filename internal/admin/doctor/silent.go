@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"weir/internal/admin"
 	"weir/internal/base/clock"
 	"weir/internal/network/peer"
 )
@@ -19,14 +20,14 @@ func (r *reader) probeFenced(ctx context.Context) error {
 	for i := range r.Brokers {
 		b := &r.Brokers[i]
 		votes := slices.ContainsFunc(r.Quorum.Voters, func(v Voter) bool { return v.ID == b.ID })
-		if b.FencedAddress == "" || !votes && !r.hasReplicas(b.ID) {
+		if b.State != admin.Down || b.Address == "" || !votes && !r.hasReplicas(b.ID) {
 			continue
 		}
 		wg.Go(func() {
 			c := peer.New(peer.Options{
 				Node:        b.ID,
 				ClientID:    "weir-doctor",
-				Addresses:   func() []string { return []string{b.FencedAddress} },
+				Addresses:   func() []string { return []string{b.Address} },
 				Security:    peer.Probing(r.protocol()),
 				DialTimeout: probeTimeout,
 				Clock:       clock.System{},
@@ -35,7 +36,7 @@ func (r *reader) probeFenced(ctx context.Context) error {
 			defer c.Close()
 			err := c.Connect(ctx)
 			b.Responds = err == nil
-			b.Silent = peer.KindOf(err) == peer.Timeout || peer.KindOf(err) == peer.Unreachable
+			b.Unreachable = peer.KindOf(err) == peer.Timeout || peer.KindOf(err) == peer.Unreachable
 		})
 	}
 	wg.Wait()
@@ -52,7 +53,7 @@ func (r *reader) protocol() int16 {
 }
 
 func (c *Cluster) hasReplicas(broker int32) (found bool) {
-	c.partitions(func(_ Topic, p Partition) { found = found || slices.Contains(p.Replicas, broker) })
+	c.EachPartition(func(_ Topic, p Partition) { found = found || slices.Contains(p.Replicas, broker) })
 	return found
 }
 
@@ -64,12 +65,12 @@ func silenceFix(id int32) Cure {
 func silentBrokers(c *Cluster) []Finding {
 	var out []Finding
 	for _, b := range c.Brokers {
-		if b.Silent {
+		if b.Unreachable {
 			out = append(out, Finding{
 				Severity: Risk,
 				Title:    fmt.Sprintf("broker %d is fenced and silent", b.ID),
 				Why: fmt.Sprintf("%q neither responds nor refuses connections: "+
-					"the process is frozen or still starting, or its host is off or cut from the network", b.FencedAddress),
+					"the process is frozen or still starting, or its host is off or cut from the network", b.Address),
 				Cures: []Cure{{What: "check the host and its network; the broker rejoins by itself once it responds"}},
 			})
 		}

@@ -2,35 +2,11 @@ package doctor
 
 import (
 	"fmt"
-	"strconv"
-	"strings"
 
 	"weir/internal/config"
 )
 
-// Cleanup is what a topic's settings would have deleted.
-type Cleanup struct {
-	Delete, Compact             bool
-	RetentionMs, RetentionBytes int64
-}
-
 var cleanupKeys = []string{"cleanup.policy", "retention.ms", "retention.bytes"}
-
-func (c *Cleanup) set(key, value string) {
-	if key == "cleanup.policy" {
-		c.Delete, c.Compact = strings.Contains(value, "delete"), strings.Contains(value, "compact")
-		return
-	}
-	n, err := strconv.ParseInt(value, 10, 64)
-	if err != nil {
-		n = -1 // a broker deletes nothing by an invalid limit
-	}
-	if key == "retention.ms" {
-		c.RetentionMs = n
-	} else {
-		c.RetentionBytes = n
-	}
-}
 
 // endangeredState finds settings that would delete the state of coordinators.
 func endangeredState(c *Cluster) []Finding {

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin/group"
 	"weir/internal/base/escape"
-	"weir/internal/tool/internal/group"
 )
 
 // notReady is the state of a streams group whose topics do not fit its topology. No other kind of group has it.
@@ -50,7 +50,7 @@ func (c *Cluster) whyUnready(topology []subtopology) (cause, fix string) {
 	for _, s := range topology {
 		tasks := 0 // as far as the topics that exist tell
 		for _, name := range s.SourceTopics {
-			if t := c.topic(name); t != nil {
+			if t := c.Topic(name); t != nil {
 				tasks = max(tasks, len(t.Partitions))
 			} else {
 				sources = append(sources, escape.Name(name))
@@ -61,7 +61,7 @@ func (c *Cluster) whyUnready(topology []subtopology) (cause, fix string) {
 			if i < len(s.StateChangelogTopics) && len(s.RepartitionSourceTopics) == 0 {
 				want = cmp.Or(tasks, want)
 			}
-			if t := c.topic(info.Topic); t == nil {
+			if t := c.Topic(info.Topic); t == nil {
 				internal, replicas = append(internal, escape.Name(info.Topic)), max(replicas, int(info.ReplicationFactor))
 			} else if want > 0 && want != len(t.Partitions) {
 				mismatched = append(mismatched, fmt.Sprintf("%s has %s, not %d", t.Name, count(len(t.Partitions), "partition"), want))
@@ -75,8 +75,8 @@ func (c *Cluster) whyUnready(topology []subtopology) (cause, fix string) {
 	case len(mismatched) > 0:
 		return "internal topics do not fit the topology: " + distinct(mismatched),
 			"stop the application and reset it with weir streams-application-reset, which deletes its state"
-	case replicas > len(c.living()):
-		return fmt.Sprintf("internal topics ask for %d replicas, with %s alive: %s", replicas, count(len(c.living()), "broker"), distinct(internal)),
+	case replicas > len(c.Living()):
+		return fmt.Sprintf("internal topics ask for %d replicas, with %s alive: %s", replicas, count(len(c.Living()), "broker"), distinct(internal)),
 			"lower the application's replication.factor, or start more brokers"
 	case len(internal) > 0:
 		return "internal topics were not created: " + distinct(internal),

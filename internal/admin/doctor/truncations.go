@@ -9,16 +9,16 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin/client"
 	"weir/internal/base/clock"
 	"weir/internal/base/clockguard"
+	"weir/internal/cli"
 	"weir/internal/storage/salvage"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
 )
 
 // truncations reads what each broker has truncated or found damaged, and its clock. Apache Kafka does not know the keys and returns nothing.
 func (r *reader) truncations(ctx context.Context) error {
-	for _, id := range r.living() {
+	for _, id := range r.Living() {
 		req, x := kmsg.NewPtrDescribeConfigsRequest(), kmsg.NewDescribeConfigsRequestResource()
 		x.ResourceType, x.ResourceName, x.ConfigNames = brokerEntity, strconv.Itoa(int(id)), []string{salvage.ReportKey, salvage.DamageKey, clockguard.ReportKey}
 		req.Resources = append(req.Resources, x)

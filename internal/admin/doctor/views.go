@@ -9,9 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin/client"
 	"weir/internal/base/clock"
 	"weir/internal/protocol/uuid"
-	"weir/internal/tool/client"
 )
 
 // Dispute is a topic or broker that only some of the live brokers list.
@@ -32,7 +32,7 @@ const (
 
 // views compares the metadata of the live brokers.
 func (r *reader) views(ctx context.Context) (err error) {
-	r.Disputes, err = lastingDisputes(ctx, r.living(), func(id int32) (*kmsg.MetadataResponse, error) {
+	r.Disputes, err = lastingDisputes(ctx, r.Living(), func(id int32) (*kmsg.MetadataResponse, error) {
 		return client.AskNode[*kmsg.MetadataResponse](ctx, r.Client, "listTopics", id, kmsg.NewPtrMetadataRequest())
 	})
 	return err

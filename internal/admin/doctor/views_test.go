@@ -25,7 +25,7 @@ func TestBrokersThatDisagreeAreReported(t *testing.T) {
 				t.Fatal(err)
 			}
 			c.Topics[0].Partitions[0].Leader = -1 // no election may be proposed on a disputed view
-			found := examine(c)
+			found := Check(c)
 			if len(found) != 1 || strings.Contains(found[0].Why, "known to [1] but not to [2 3]") != reported {
 				t.Errorf("wrong in %d polls: %+v", wrongPolls, found)
 			}

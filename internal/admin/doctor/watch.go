@@ -9,23 +9,23 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/tool/client"
-	"weir/internal/tool/transactions"
+	"weir/internal/admin/client"
+	"weir/internal/admin/txn"
 )
 
 // transactions finds those that hang, as kafka-transactions find-hanging does.
 func (r *reader) transactions(ctx context.Context) error {
 	led := map[int32][]client.Partition{}
 	coordinatorDown := false
-	r.partitions(func(t Topic, p Partition) {
+	r.EachPartition(func(t Topic, p Partition) {
 		led[p.Leader] = append(led[p.Leader], client.Partition{Topic: p.Topic, Partition: p.ID})
-		coordinatorDown = coordinatorDown || t.Name == "__transaction_state" && !r.alive(p.Leader)
+		coordinatorDown = coordinatorDown || t.Name == "__transaction_state" && !r.Alive(p.Leader)
 	})
 	if coordinatorDown {
 		return errors.New("a coordinator is down, and its transactions cannot be told from hanging ones")
 	}
-	for _, id := range r.living() {
-		found, err := transactions.FindHanging(ctx, r.Client, id, led[id], transactions.DefaultMaxTimeout)
+	for _, id := range r.Living() {
+		found, err := txn.FindHanging(ctx, r.Client, id, led[id], txn.DefaultMaxTimeout)
 		if err != nil {
 			r.skip(fmt.Sprintf("transactions on broker %d", id), err)
 		}
@@ -79,7 +79,7 @@ func (r *reader) eligible(ctx context.Context, topic string, id int32) error {
 			return err
 		}
 		for _, p := range t.Partitions {
-			if q := r.partition(topic, p.Partition); q != nil {
+			if q := r.Partition(topic, p.Partition); q != nil {
 				q.Eligible, q.LastELR = p.EligibleLeaderReplicas, p.LastKnownELR
 			}
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/tool/client"
+	"weir/internal/admin/client"
 )
 
 // Consumer is a group of consumers of either protocol.

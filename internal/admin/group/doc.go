@@ -1,4 +1,4 @@
-// Package group is what the tools about groups share: what a group is and what it has committed, which partitions a command
+// Package group is what commands, the doctor and the console share: what a group is and what it has committed, which partitions a command
 // means, and to where their offsets are to go.
 //
 //	partition.go  the order in which Apache Kafka's tools print partitions
@@ -6,14 +6,10 @@
 //	offsets.go    first and last offsets of partitions, and those of times; what groups have committed
 //	scope.go      --topic t:0,1 and --all-topics
 //	target.go     --to-earliest, --shift-by and the other ways to say where offsets go
-//	csv.go        --export and --from-file
+//	resetfile.go  --from-file
 //	when.go       dates in Java's forms
-//	list.go       --list; connecting
-//	flags.go      which flags go together, which groups they mean
+//	list.go       lists of groups
 //	share.go      share groups: members, start offsets and lag
 //	streams.go    streams groups, and internal topics of Kafka Streams applications
 //	survey.go     members, offsets and lag of many groups of any type
-//	delete.go     --delete; deleteoffsets.go: --delete-offsets
-//	view.go       tables of --describe, and their data for --output; columns.go prints them
-//	failure.go    how these tools fail
 package group

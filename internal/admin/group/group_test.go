@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
+	"weir/internal/admin/client"
+	"weir/internal/cli"
 )
 
 func TestTime(t *testing.T) {
@@ -48,19 +48,6 @@ func TestReadPlan(t *testing.T) {
 	} {
 		if plan, err := read(text, "g"); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, %v", text, plan, err)
-		}
-	}
-}
-
-func TestRefusedResetFailsWithOutput(t *testing.T) {
-	for _, c := range []struct {
-		output cli.Format
-		id     string
-		fails  bool
-	}{{"json", "active", true}, {"json", "empty", false}, {"", "active", false}} {
-		err := PrintPlan(&cli.Env{Stdout: io.Discard}, &cli.Given{Output: c.output}, []string{c.id}, Plan{"empty": nil}, PlanColumns())
-		if (err != nil) != c.fails {
-			t.Errorf("%+v: %v", c, err)
 		}
 	}
 }

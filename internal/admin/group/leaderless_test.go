@@ -3,8 +3,8 @@ package group_test
 import (
 	"testing"
 
-	"weir/internal/tool/client"
-	"weir/internal/tool/internal/group"
+	"weir/internal/admin/client"
+	"weir/internal/admin/group"
 	"weir/test/testnode"
 )
 

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
+	"weir/internal/admin/client"
+	"weir/internal/cli"
 )
 
 // What ListOffsets is asked for instead of a time.

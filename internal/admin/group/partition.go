@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
+	"weir/internal/admin/client"
 	"weir/internal/base/hashorder"
-	"weir/internal/tool/client"
 )
 
 // AsPrinted sorts partitions into the order in which Apache Kafka's tools print new offsets: that of a Java HashMap.

@@ -10,9 +10,9 @@ import (
 	"strconv"
 	"strings"
 
+	"weir/internal/admin/client"
 	"weir/internal/base/textfile"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
+	"weir/internal/cli"
 )
 
 // ReadPlan reads a file of --from-file: rows topic,partition,offset for the one group, or group,topic,partition,offset.

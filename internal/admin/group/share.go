@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/tool/client"
+	"weir/internal/admin/client"
 )
 
 // Shared is a share group as its coordinator describes it.

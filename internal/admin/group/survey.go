@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/tool/client"
+	"weir/internal/admin/client"
 )
 
 // Kind is a type of group.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
+	"weir/internal/admin/client"
+	"weir/internal/cli"
 )
 
 // Targets are the ways to say where offsets go, all of which consumer groups have.
@@ -177,3 +177,6 @@ func CheckTargets(g *cli.Given, known []string) error {
 	}
 	return nil
 }
+
+// Plan says for groups where their offsets are to go.
+type Plan map[string]Offsets

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"weir/internal/admin/client"
+	"weir/internal/cli"
 	"weir/internal/metadata/balance"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
 )
 
 // Cancel ends the cluster's unfinished run, whichever process drives it.

@@ -13,8 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin"
+	"weir/internal/admin/client"
 	"weir/internal/metadata/balance"
-	"weir/internal/tool/client"
 )
 
 const (
@@ -108,14 +109,7 @@ func (r *runner) readCluster(ctx context.Context) (*balance.Cluster, []int32, er
 
 // readDirs describes the given replicas of a broker, or all for nil.
 func (r *runner) readDirs(ctx context.Context, broker int32, only map[string][]int32) (*kmsg.DescribeLogDirsResponse, error) {
-	req := kmsg.NewPtrDescribeLogDirsRequest()
-	for topic, partitions := range only {
-		req.Topics = append(req.Topics, kmsg.DescribeLogDirsRequestTopic{Topic: topic, Partitions: partitions})
-	}
-	res, err := client.AskNode[*kmsg.DescribeLogDirsResponse](ctx, r.Client, "describeLogDirs", broker, req)
-	if err == nil {
-		err = client.Refused(res.ErrorCode, nil)
-	}
+	res, err := admin.ReadLogDirs(ctx, r.Client, broker, only)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read replica sizes from broker %d: %w", broker, err)
 	}

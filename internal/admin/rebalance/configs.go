@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin/client"
 	"weir/internal/metadata/balance"
-	"weir/internal/tool/client"
 )
 
 const cordonKey = "cordoned.log.dirs"

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"weir/internal/admin/client"
 	"weir/internal/metadata/balance"
-	"weir/internal/tool/client"
 )
 
 // PlanFactor plans a new replication factor for a topic, or returns an error if any partition cannot reach it.

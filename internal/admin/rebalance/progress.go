@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"weir/internal/cli"
 	"weir/internal/metadata/balance"
-	"weir/internal/tool/cli"
 )
 
 // Progress is how far a run has come.

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/cli"
 	"weir/internal/metadata/balance"
-	"weir/internal/tool/cli"
 )
 
 func TestStalledCopyIsNamedInsteadOfAnETA(t *testing.T) {

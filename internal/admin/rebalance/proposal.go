@@ -5,9 +5,9 @@ import (
 	"errors"
 	"slices"
 
+	"weir/internal/admin/client"
+	"weir/internal/cli"
 	"weir/internal/metadata/balance"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
 )
 
 // Proposal is a plan that is shown first and executed later.

@@ -1,4 +1,4 @@
-// Package rebalance is weir rebalance and weir decommission. They use only Kafka's admin requests and keep their state
+// Package rebalance moves replicas to balance a cluster or to empty brokers. It uses only Kafka's admin requests and keeps its state
 // in the cluster (balance.Journal), so a run can be resumed or cancelled from any machine.
 package rebalance
 
@@ -9,20 +9,17 @@ import (
 	"fmt"
 	"slices"
 
+	"weir/internal/admin/client"
+	"weir/internal/cli"
 	"weir/internal/metadata/balance"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
 )
 
-// Options are the flags of both commands.
+// Options describe a run.
 type Options struct {
 	client.Options
-	Output    cli.Format
 	Leaving   []int32 // brokers to decommission
 	Rate      int64   // bytes per second
 	Tolerance float64
-	Execute   bool
-	Cancel    bool
 	Observe   func(Progress) // receives the progress in place of the terminal, first when the run is claimed; may be nil
 }
 
@@ -31,41 +28,6 @@ type runner struct {
 	e     *cli.Env
 	o     Options
 	owner balance.Owner
-}
-
-// Run shows, executes or cancels a plan.
-func Run(ctx context.Context, e *cli.Env, o Options) error {
-	o.Env = e
-	c, err := client.Connect(o.Options)
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	if o.Cancel {
-		return Cancel(ctx, e, c, o)
-	}
-	r, s, err := newRunner(ctx, e, c, o)
-	if err != nil {
-		return err
-	}
-	cluster, plan, err := r.plan(ctx, s.Journal)
-	if err != nil {
-		return err
-	}
-	if err := r.show(cluster, plan); err != nil {
-		return err
-	}
-	if !s.Empty() {
-		e.Errorf("an unfinished run has started %d moves; --execute resumes it, --cancel ends it", len(s.Moves))
-	}
-	if len(plan.Moves)+len(o.Leaving) == 0 && s.Empty() {
-		return nil
-	}
-	if !o.Execute {
-		e.Hint("nothing was changed; add --execute to run this plan")
-		return nil
-	}
-	return r.executeOrCancel(ctx, s, plan)
 }
 
 func newRunner(ctx context.Context, e *cli.Env, c *client.Client, o Options) (*runner, state, error) {
@@ -134,33 +96,4 @@ func (r *runner) plan(ctx context.Context, j balance.Journal) (*balance.Cluster,
 		text += fmt.Sprintf("\n  %s: %s", s.ID, s.Obstacle)
 	}
 	return nil, balance.Plan{}, errors.New(text)
-}
-
-// show prints each broker's load before and after, or with --output every move.
-func (r *runner) show(c *balance.Cluster, plan balance.Plan) error {
-	if r.o.Output != "" {
-		t := cli.Table{Columns: []string{"topic", "partition", "from", "to", "copiedBytes"}}
-		for _, m := range plan.Moves {
-			t.Add(m.Topic, m.Partition, m.From, m.To, m.Copied())
-		}
-		return r.e.Show(r.o.Output, t)
-	}
-	before, after := c.Loads(nil), c.Loads(plan.Moves)
-	notes := map[balance.Role]string{balance.Closed: "cordoned or down", balance.Leaving: "leaving"}
-	t := cli.Table{Columns: []string{"broker", "rack", "size", "replicas", "leaders", "note"}}
-	for _, b := range c.Brokers {
-		was, now := before[b.ID], after[b.ID]
-		t.Add(b.ID, b.Rack, cli.Size(was.Bytes)+" → "+cli.Size(now.Bytes), fmt.Sprintf("%d → %d", was.Replicas, now.Replicas),
-			fmt.Sprintf("%d → %d", was.Leaders, now.Leaders), notes[b.Role])
-	}
-	if err := r.e.Show("table", t); err != nil {
-		return err
-	}
-	if len(plan.Moves) == 0 {
-		r.e.Printf("\nnothing to move\n")
-	} else {
-		r.e.Printf("\n%d partitions change (--output table lists them); %s to copy, at up to %s/s per broker\n",
-			len(plan.Moves), cli.Size(plan.Copied()), cli.Size(r.o.Rate))
-	}
-	return nil
 }

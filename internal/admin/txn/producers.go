@@ -1,4 +1,4 @@
-package transactions
+package txn
 
 import (
 	"context"
@@ -6,16 +6,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
+	"weir/internal/admin/client"
 )
 
-// producer is what a partition remembers of a producer.
-type producer = kmsg.DescribeProducersResponseTopicPartitionActiveProducer
+// Producer is what a partition remembers of a producer.
+type Producer = kmsg.DescribeProducersResponseTopicPartitionActiveProducer
 
-// producers asks the leaders of partitions, or one broker (-1: the leaders), which producers they remember.
-func producers(ctx context.Context, c *client.Client, broker int32, ps []client.Partition) (map[client.Partition][]producer, error) {
-	out := map[client.Partition][]producer{}
+// Producers asks the leaders of partitions, or one broker (-1: the leaders), which producers they remember.
+func Producers(ctx context.Context, c *client.Client, broker int32, ps []client.Partition) (map[client.Partition][]Producer, error) {
+	out := map[client.Partition][]Producer{}
 	if len(ps) == 0 {
 		return out, nil
 	}
@@ -51,29 +50,4 @@ func producers(ctx context.Context, c *client.Client, broker int32, ps []client.
 		}
 	}
 	return out, nil
-}
-
-func describeProducers(ctx context.Context, e *cli.Env, c *client.Client, p *cli.Parsed) error {
-	at := client.Partition{Topic: p.Value("topic"), Partition: p.Number("partition")}
-	broker := int32(-1)
-	if p.Has("broker-id") {
-		broker = p.Number("broker-id")
-	}
-	found, err := producers(ctx, c, broker, []client.Partition{at})
-	if err != nil {
-		who := "leader"
-		if broker >= 0 {
-			who = fmt.Sprintf("broker %d", broker)
-		}
-		return failed(fmt.Sprintf("Failed to describe producers for partition %s on %s", at, who), err)
-	}
-	t := cli.Table{Columns: []string{"producerId", "producerEpoch", "latestCoordinatorEpoch", "lastSequence", "lastTimestamp", "currentTransactionStartOffset"}}
-	for _, one := range found[at] {
-		var start any
-		if one.CurrentTxnStartOffset >= 0 {
-			start = one.CurrentTxnStartOffset
-		}
-		t.Add(one.ProducerID, one.ProducerEpoch, one.CoordinatorEpoch, one.LastSequence, one.LastTimestamp, start)
-	}
-	return e.ShowOrTabulate(p.Output, []string{"ProducerId", "ProducerEpoch", "LatestCoordinatorEpoch", "LastSequence", "LastTimestamp", "CurrentTransactionStartOffset"}, t)
 }

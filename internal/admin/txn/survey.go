@@ -1,4 +1,5 @@
-package transactions
+// Package txn lists transactions, finds those that hang, and ends them.
+package txn
 
 import (
 	"cmp"
@@ -12,7 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/tool/client"
+	"weir/internal/admin/client"
 )
 
 // Ongoing is the state of a transaction whose outcome is not decided yet.
@@ -37,7 +38,7 @@ func ListOpen(ctx context.Context, c *client.Client, timeout time.Duration) ([]O
 	req.DurationFilterMillis, req.StateFilters = -1, openStates
 	listCtx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	found, incomplete := all(listCtx, c, req)
+	found, incomplete := List(listCtx, c, req)
 	var ids []string
 	for _, l := range found {
 		ids = append(ids, l.TransactionalID)
@@ -48,7 +49,7 @@ func ListOpen(ctx context.Context, c *client.Client, timeout time.Duration) ([]O
 
 // DescribeOpen returns the open transactions of the given transactional ids, oldest first.
 func DescribeOpen(ctx context.Context, c *client.Client, ids ...string) ([]Open, error) {
-	states, err := state(ctx, c, ids)
+	states, err := Describe(ctx, c, ids)
 	var out []Open
 	for id, s := range states {
 		if !slices.Contains(openStates, s.State) {

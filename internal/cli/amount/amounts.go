@@ -1,4 +1,5 @@
-package plan
+// Package amount reads sizes, durations and percentages as people write them: "10TB", "50MB/s", "7d", "25%".
+package amount
 
 import (
 	"fmt"
@@ -45,7 +46,7 @@ func (b *Bytes) String() string {
 	if *b == 0 {
 		return ""
 	}
-	return bytes(float64(*b))
+	return FormatBytes(float64(*b))
 }
 
 // Type implements pflag.Value.
@@ -73,7 +74,7 @@ func (p *Span) String() string {
 	if *p == 0 {
 		return ""
 	}
-	return span(float64(*p))
+	return FormatSpan(float64(*p))
 }
 
 // Type implements pflag.Value.
@@ -109,7 +110,8 @@ func positive(text string) (float64, error) {
 	return n, nil
 }
 
-func bytes(n float64) string {
+// FormatBytes writes a size in units of a thousand.
+func FormatBytes(n float64) string {
 	for _, u := range units[5:] {
 		if n >= u.size {
 			return strconv.FormatFloat(round(n/u.size), 'f', -1, 64) + " " + u.name
@@ -120,7 +122,8 @@ func bytes(n float64) string {
 
 func round(x float64) float64 { return float64(int64(x*100+0.5)) / 100 }
 
-func span(seconds float64) string {
+// FormatSpan writes a duration, in days if it is at least one.
+func FormatSpan(seconds float64) string {
 	if seconds >= 86400 {
 		return strconv.FormatFloat(round(seconds/86400), 'f', -1, 64) + " days"
 	}

@@ -10,12 +10,13 @@ import (
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
-	"weir/internal/tool/console/ui"
-	"weir/internal/tool/console/watch"
-	"weir/internal/tool/console/web"
-	"weir/internal/tool/doctor"
+	"weir/internal/admin"
+	"weir/internal/admin/client"
+	"weir/internal/admin/doctor"
+	"weir/internal/cli"
+	"weir/internal/console/ui"
+	"weir/internal/console/watch"
+	"weir/internal/console/web"
 )
 
 const safeRefresh = 5 * time.Second
@@ -38,7 +39,7 @@ func brokerPage(r *web.Request) (web.Page, error) {
 	if err != nil {
 		return page, err
 	}
-	i := slices.IndexFunc(s.Brokers, func(b watch.Broker) bool { return b.ID == id })
+	i := slices.IndexFunc(s.Brokers, func(b admin.Broker) bool { return b.ID == id })
 	if i < 0 {
 		return page, web.NotFound("The cluster has no broker %d.", id)
 	}
@@ -96,8 +97,8 @@ func safeRegion(r *web.Request) (g.Node, error) {
 	})
 }
 
-func disksCard(r *web.Request, b watch.Broker) ([]dir, g.Node) {
-	if b.State != watch.Up {
+func disksCard(r *web.Request, b admin.Broker) ([]dir, g.Node) {
+	if b.State != admin.Up {
 		return nil, ui.Card("Disks", ui.Empty("Not available", "Only the broker itself can describe its disks."))
 	}
 	brief, cancel := r.Briefly()
@@ -138,15 +139,15 @@ func dirBadge(d dir) g.Node {
 	return ui.Badge(ui.Good, "Online")
 }
 
-func roleBadge(role watch.Role) g.Node {
+func roleBadge(role admin.Role) g.Node {
 	switch role {
-	case watch.Leader:
+	case admin.Leader:
 		return ui.Badge(ui.Info, "Leader")
-	case watch.InSync:
+	case admin.InSync:
 		return ui.Badge(ui.Neutral, "In sync")
-	case watch.Lagging:
+	case admin.Lagging:
 		return ui.Badge(ui.Warn, "Lagging")
-	case watch.Unresponsive:
+	case admin.Unresponsive:
 		return ui.Badge(ui.Warn, "Not responding")
 	default:
 		return ui.Badge(ui.Bad, "Offline")
@@ -154,7 +155,7 @@ func roleBadge(role watch.Role) g.Node {
 }
 
 func replicasTable(r *web.Request, s *watch.Snapshot, id int32, dirs []dir) g.Node {
-	type replica = *watch.Partition
+	type replica = *admin.Partition
 	sizes := map[client.Partition]int64{}
 	for _, d := range dirs {
 		for _, t := range d.Topics {
@@ -171,7 +172,7 @@ func replicasTable(r *web.Request, s *watch.Snapshot, id int32, dirs []dir) g.No
 			rows = append(rows, &s.Partitions[i])
 		}
 	}
-	name, role := func(p replica) string { return p.Name().String() }, func(p replica) watch.Role { return s.Role(p, id) }
+	name, role := func(p replica) string { return p.Name().String() }, func(p replica) admin.Role { return s.Role(*p, id) }
 	return ui.Table[replica]{
 		URL: r.URL, Noun: "replicas", PageSize: 25, Search: name, RowID: name,
 		Empty: ui.Empty("No replicas", "The broker has none of the topics that you may describe."),
@@ -181,7 +182,7 @@ func replicasTable(r *web.Request, s *watch.Snapshot, id int32, dirs []dir) g.No
 			}},
 			{Title: "Role", Compare: ui.By(role), Cell: func(p replica) g.Node { return roleBadge(role(p)) }},
 			{Title: "On brokers", Cell: func(p replica) g.Node { return ui.Text(cli.Join(p.Replicas, ", ")) }},
-			{Title: "In sync", Cell: func(p replica) g.Node { return ui.Text(cli.Join(p.ISR, ", ")) }},
+			{Title: "In sync", Cell: func(p replica) g.Node { return ui.Text(cli.Join(p.InSync, ", ")) }},
 			{Title: "Size", Numeric: true, Compare: ui.By(func(p replica) int64 { return sizes[p.Name()] }), Cell: func(p replica) g.Node {
 				if bytes, ok := sizes[p.Name()]; ok {
 					return ui.Text(ui.Size(bytes))

@@ -17,10 +17,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	g "maragu.dev/gomponents"
 
-	"weir/internal/tool/client"
-	"weir/internal/tool/console/ui"
-	"weir/internal/tool/console/watch"
-	"weir/internal/tool/console/web"
+	"weir/internal/admin"
+	"weir/internal/admin/client"
+	"weir/internal/console/ui"
+	"weir/internal/console/watch"
+	"weir/internal/console/web"
 )
 
 const (
@@ -68,11 +69,11 @@ func snapshot(r *web.Request) (*watch.Snapshot, error) {
 	}
 }
 
-func stateBadge(state watch.BrokerState) g.Node {
+func stateBadge(state admin.BrokerState) g.Node {
 	switch state {
-	case watch.Up:
+	case admin.Up:
 		return ui.Badge(ui.Good, "Up")
-	case watch.Silent:
+	case admin.Silent:
 		return ui.Badge(ui.Warn, "Not responding")
 	default:
 		return ui.Badge(ui.Bad, "Down")
@@ -93,9 +94,9 @@ func loads(s *watch.Snapshot) map[int32]load {
 		for position, id := range p.Replicas {
 			l := all[id]
 			l.replicas++
-			if role := s.Role(p, id); role == watch.Leader {
+			if role := s.Role(*p, id); role == admin.Leader {
 				l.leaders++
-			} else if role != watch.InSync {
+			} else if role != admin.InSync {
 				l.outOfSync++
 			}
 			if position == 0 {
@@ -110,16 +111,14 @@ func loads(s *watch.Snapshot) map[int32]load {
 type dir = kmsg.DescribeLogDirsResponseDir
 
 // readDirs describes a broker's log directories with the given replicas, or with all for nil.
-func readDirs(ctx context.Context, c *client.Client, id int32, replicas []kmsg.DescribeLogDirsRequestTopic) ([]dir, error) {
+func readDirs(ctx context.Context, c *client.Client, id int32, replicas map[string][]int32) ([]dir, error) {
 	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 	defer cancel()
-	req := kmsg.NewPtrDescribeLogDirsRequest()
-	req.Topics = replicas
-	resp, err := client.AskNode[*kmsg.DescribeLogDirsResponse](ctx, c, "describeLogDirs", id, req)
-	if err != nil {
+	resp, err := admin.ReadLogDirs(ctx, c, id, replicas)
+	if resp == nil {
 		return nil, err
 	}
-	return resp.Dirs, web.Needs(client.Refused(resp.ErrorCode, nil), "DESCRIBE on the cluster")
+	return resp.Dirs, web.Needs(err, "DESCRIBE on the cluster")
 }
 
 type disks struct {
@@ -132,10 +131,10 @@ func readAllDisks(r *web.Request, s *watch.Snapshot) (map[int32]*disks, error) {
 		all := map[int32]*disks{}
 		var wg sync.WaitGroup
 		for _, b := range s.Brokers {
-			if b.State == watch.Up {
+			if b.State == admin.Up {
 				d := &disks{}
 				all[b.ID] = d
-				wg.Go(func() { d.dirs, d.err = readDirs(ctx, c, b.ID, []kmsg.DescribeLogDirsRequestTopic{}) })
+				wg.Go(func() { d.dirs, d.err = readDirs(ctx, c, b.ID, map[string][]int32{}) })
 			}
 		}
 		wg.Wait()
@@ -212,29 +211,29 @@ func listPage(r *web.Request) (web.Page, error) {
 	return page, nil
 }
 
-func listTable(r *web.Request, loads map[int32]load, all map[int32]*disks) ui.Table[watch.Broker] {
-	count := func(title string, value func(load) int) ui.Column[watch.Broker] {
-		of := func(b watch.Broker) int { return value(loads[b.ID]) }
-		return ui.Column[watch.Broker]{
-			Title: title, Numeric: true, Compare: ui.By(of), Cell: func(b watch.Broker) g.Node { return ui.Text(ui.Number(of(b))) },
+func listTable(r *web.Request, loads map[int32]load, all map[int32]*disks) ui.Table[admin.Broker] {
+	count := func(title string, value func(load) int) ui.Column[admin.Broker] {
+		of := func(b admin.Broker) int { return value(loads[b.ID]) }
+		return ui.Column[admin.Broker]{
+			Title: title, Numeric: true, Compare: ui.By(of), Cell: func(b admin.Broker) g.Node { return ui.Text(ui.Number(of(b))) },
 		}
 	}
-	id := func(b watch.Broker) int32 { return b.ID }
-	return ui.Table[watch.Broker]{
-		URL: r.URL, Noun: "brokers", Sort: "broker", RowID: func(b watch.Broker) string { return ui.ID(b.ID) },
-		Columns: []ui.Column[watch.Broker]{
-			{Title: "Broker", Compare: ui.By(id), Cell: func(b watch.Broker) g.Node { return brokerLink(b.ID) }},
-			{Title: "State", Cell: func(b watch.Broker) g.Node { return stateBadge(b.State) }},
-			{Title: "Address", Cell: func(b watch.Broker) g.Node { return ui.Name(cmp.Or(b.Address, "not registered")) }},
-			{Title: "Rack", Cell: func(b watch.Broker) g.Node { return ui.Name(cmp.Or(b.Rack, "–")) }},
+	id := func(b admin.Broker) int32 { return b.ID }
+	return ui.Table[admin.Broker]{
+		URL: r.URL, Noun: "brokers", Sort: "broker", RowID: func(b admin.Broker) string { return ui.ID(b.ID) },
+		Columns: []ui.Column[admin.Broker]{
+			{Title: "Broker", Compare: ui.By(id), Cell: func(b admin.Broker) g.Node { return brokerLink(b.ID) }},
+			{Title: "State", Cell: func(b admin.Broker) g.Node { return stateBadge(b.State) }},
+			{Title: "Address", Cell: func(b admin.Broker) g.Node { return ui.Name(cmp.Or(b.Address, "not registered")) }},
+			{Title: "Rack", Cell: func(b admin.Broker) g.Node { return ui.Name(cmp.Or(b.Rack, "–")) }},
 			count("Leaders", func(l load) int { return l.leaders }),
 			count("Replicas", func(l load) int { return l.replicas }),
 			count("Out of sync", func(l load) int { return l.outOfSync }),
 			{
-				Title: "Logs", Numeric: true, Compare: ui.By(func(b watch.Broker) int64 { return b.Bytes }),
-				Cell: func(b watch.Broker) g.Node { return ui.Text(ui.SizeOrDash(b.Bytes)) },
+				Title: "Logs", Numeric: true, Compare: ui.By(func(b admin.Broker) int64 { return b.Bytes }),
+				Cell: func(b admin.Broker) g.Node { return ui.Text(ui.SizeOrDash(b.Bytes)) },
 			},
-			{Title: "Fullest disk", Wide: true, Cell: func(b watch.Broker) g.Node { return all[b.ID].fullest() }},
+			{Title: "Fullest disk", Wide: true, Cell: func(b admin.Broker) g.Node { return all[b.ID].fullest() }},
 		},
 	}
 }

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"sync"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
-	"weir/internal/tool/console/web"
-	"weir/internal/tool/rebalance"
+	"weir/internal/admin/client"
+	"weir/internal/admin/rebalance"
+	"weir/internal/cli"
+	"weir/internal/console/web"
 )
 
 const maxMessages = 50

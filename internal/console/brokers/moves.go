@@ -10,11 +10,11 @@ import (
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
+	"weir/internal/admin/client"
+	"weir/internal/admin/rebalance"
+	"weir/internal/console/ui"
+	"weir/internal/console/web"
 	"weir/internal/metadata/balance"
-	"weir/internal/tool/client"
-	"weir/internal/tool/console/ui"
-	"weir/internal/tool/console/web"
-	"weir/internal/tool/rebalance"
 )
 
 func readJournal(r *web.Request, maxAge time.Duration) (balance.Journal, error) {

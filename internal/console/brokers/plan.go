@@ -9,12 +9,12 @@ import (
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
+	"weir/internal/admin/rebalance"
+	"weir/internal/cli"
+	"weir/internal/cli/amount"
+	"weir/internal/console/ui"
+	"weir/internal/console/web"
 	"weir/internal/metadata/balance"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/console/ui"
-	"weir/internal/tool/console/web"
-	"weir/internal/tool/plan"
-	"weir/internal/tool/rebalance"
 )
 
 const (
@@ -27,7 +27,7 @@ func throttleText(r *web.Request) string {
 }
 
 func toleranceText(r *web.Request) string {
-	return cmp.Or(strings.TrimSpace(r.Value("tolerance")), new(plan.Part(balance.DefaultTolerance)).String())
+	return cmp.Or(strings.TrimSpace(r.Value("tolerance")), new(amount.Part(balance.DefaultTolerance)).String())
 }
 
 func movesForm(r *web.Request, title, about, action string, field g.Node) web.Page {
@@ -89,8 +89,8 @@ func planDecommission(r *web.Request) (*web.Change, error) {
 }
 
 func parseOptions(r *web.Request, leaving []int32) (rebalance.Options, error) {
-	var rate plan.Bytes
-	var tolerance plan.Part
+	var rate amount.Bytes
+	var tolerance amount.Part
 	if err := rate.Set(throttleText(r)); err != nil || rate < 1 || rate > 1e15 {
 		return rebalance.Options{}, web.Invalid("The throttle must be a rate from 1B/s to 1PB/s, such as 50MB/s, not %q.", throttleText(r))
 	}

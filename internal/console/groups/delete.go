@@ -6,9 +6,9 @@ import (
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
-	"weir/internal/tool/console/ui"
-	"weir/internal/tool/console/web"
-	"weir/internal/tool/internal/group"
+	"weir/internal/admin/group"
+	"weir/internal/console/ui"
+	"weir/internal/console/web"
 )
 
 func planDelete(r *web.Request) (*web.Change, error) {

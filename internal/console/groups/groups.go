@@ -15,11 +15,11 @@ import (
 
 	g "maragu.dev/gomponents"
 
+	"weir/internal/admin/client"
+	"weir/internal/admin/group"
 	"weir/internal/base/escape"
-	"weir/internal/tool/client"
-	"weir/internal/tool/console/ui"
-	"weir/internal/tool/console/web"
-	"weir/internal/tool/internal/group"
+	"weir/internal/console/ui"
+	"weir/internal/console/web"
 )
 
 const (

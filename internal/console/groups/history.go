@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sync"
 
-	"weir/internal/tool/console/ui"
+	"weir/internal/console/ui"
 )
 
 const (

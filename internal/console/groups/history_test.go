@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/tool/console/ui"
+	"weir/internal/console/ui"
 )
 
 func TestHistoryIsBounded(t *testing.T) {

@@ -10,10 +10,10 @@ import (
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/console/ui"
-	"weir/internal/tool/console/web"
-	"weir/internal/tool/internal/group"
+	"weir/internal/admin/group"
+	"weir/internal/cli"
+	"weir/internal/console/ui"
+	"weir/internal/console/web"
 )
 
 //go:embed groups.css

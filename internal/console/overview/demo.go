@@ -8,8 +8,8 @@ import (
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
-	"weir/internal/tool/console/ui"
-	"weir/internal/tool/console/web"
+	"weir/internal/console/ui"
+	"weir/internal/console/web"
 )
 
 const demoPath = "/overview/demo"

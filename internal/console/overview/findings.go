@@ -9,11 +9,12 @@ import (
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
-	"weir/internal/tool/client"
-	"weir/internal/tool/console/ui"
-	"weir/internal/tool/console/watch"
-	"weir/internal/tool/console/web"
-	"weir/internal/tool/doctor"
+	"weir/internal/admin"
+	"weir/internal/admin/client"
+	"weir/internal/admin/doctor"
+	"weir/internal/console/ui"
+	"weir/internal/console/watch"
+	"weir/internal/console/web"
 )
 
 const (
@@ -25,8 +26,8 @@ const (
 
 // symptoms summarize the cluster's state. When they change, earlier findings are out of date.
 type symptoms struct {
-	health     [watch.Leaderless + 1]int
-	brokers    [watch.Down + 1]int
+	health     [admin.Leaderless + 1]int
+	brokers    [admin.Silent + 1]int
 	quorumLost bool
 }
 
@@ -115,7 +116,7 @@ func examine(ctx context.Context, id *web.Identity, s *watch.Snapshot, flags str
 	ctx, cancel := context.WithTimeout(ctx, examineTimeout)
 	defer cancel()
 	context.AfterFunc(ctx, c.Close) // also ends requests that wait for a frozen broker
-	return doctor.Examine(ctx, c, flags, quick)
+	return doctor.Examine(ctx, c, doctor.Options{ConnectFlags: flags, Quick: quick})
 }
 
 var (

@@ -16,9 +16,10 @@ import (
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
-	"weir/internal/tool/console/ui"
-	"weir/internal/tool/console/watch"
-	"weir/internal/tool/console/web"
+	"weir/internal/admin"
+	"weir/internal/console/ui"
+	"weir/internal/console/watch"
+	"weir/internal/console/web"
 )
 
 //go:embed overview.css
@@ -58,7 +59,7 @@ func content(r *web.Request) (g.Node, error) {
 	c := newCluster(s)
 	found := web.State(r.Identity, func() *examiner { return &examiner{} }).report(r, c)
 	return g.Group{
-		ui.PageHeader(ui.Header{Title: "Overview", Badges: []g.Node{c.status()}, Subtitle: g.Group{g.Text("Cluster "), ui.Code(s.ClusterID)}}),
+		ui.PageHeader(ui.Header{Title: "Overview", Badges: []g.Node{c.status()}, Subtitle: g.Group{g.Text("Cluster "), ui.Code(s.ID)}}),
 		g.If(s.Err != nil, ui.Notice(ui.Bad, "No broker responds",
 			h.Span(g.Text("This is the cluster as of "), ui.Clock(s.At), g.Text(" UTC. The console keeps trying.")))),
 		c.stats(found),
@@ -73,16 +74,16 @@ func content(r *web.Request) (g.Node, error) {
 type cluster struct {
 	*watch.Snapshot
 	rows    []row // in the snapshot's order
-	health  [watch.Leaderless + 1]int
+	health  [admin.Leaderless + 1]int
 	roles   map[int32]*roleCounts // by broker
-	brokers [watch.Down + 1]int
+	brokers [admin.Silent + 1]int
 }
 
-type roleCounts [watch.Offline + 1]int
+type roleCounts [admin.Offline + 1]int
 
 type row struct {
-	*watch.Partition
-	health watch.Health
+	*admin.Partition
+	health admin.Health
 }
 
 func newCluster(s *watch.Snapshot) *cluster {
@@ -93,18 +94,18 @@ func newCluster(s *watch.Snapshot) *cluster {
 	}
 	for i := range s.Partitions {
 		p := &s.Partitions[i]
-		c.rows[i] = row{p, s.Health(p)}
+		c.rows[i] = row{p, s.ObservedHealth(*s.Topic(p.Topic), *p)}
 		c.health[c.rows[i].health]++
 		for _, id := range p.Replicas {
 			if counts := c.roles[id]; counts != nil {
-				counts[s.Role(p, id)]++
+				counts[s.Role(*p, id)]++
 			}
 		}
 	}
 	return c
 }
 
-func (c *cluster) unavailable() int { return c.health[watch.Leaderless] + c.health[watch.LeaderSilent] }
+func (c *cluster) unavailable() int { return c.health[admin.Leaderless] + c.health[admin.LeaderSilent] }
 
 func (c *cluster) status() g.Node {
 	switch {
@@ -114,7 +115,7 @@ func (c *cluster) status() g.Node {
 		return ui.Badge(ui.Bad, "Partitions unavailable")
 	case quorumLost(c.Snapshot):
 		return ui.Badge(ui.Bad, "No active controller")
-	case c.health[watch.Degraded] > 0 || c.brokers[watch.Up] < len(c.Brokers):
+	case c.health[admin.UnderReplicated] > 0 || c.brokers[admin.Up] < len(c.Brokers):
 		return ui.Badge(ui.Warn, "Degraded")
 	case len(c.rows) == 0: // or none that this user may see
 		return ui.Badge(ui.Good, "All brokers up")
@@ -131,18 +132,18 @@ func toneIf(n int, tone ui.Tone) ui.Tone {
 }
 
 func (c *cluster) stats(found report) g.Node {
-	missing := len(c.Brokers) - c.brokers[watch.Up]
+	missing := len(c.Brokers) - c.brokers[admin.Up]
 	brokers := ui.Stat{
-		Label: "Brokers up", Value: ui.Number(c.brokers[watch.Up]) + " of " + ui.Number(len(c.Brokers)),
+		Label: "Brokers up", Value: ui.Number(c.brokers[admin.Up]) + " of " + ui.Number(len(c.Brokers)),
 		Tone: toneIf(missing, ui.Warn), URL: "/brokers",
 	}
 	if !c.Quorum.At.IsZero() && !quorumLost(c.Snapshot) {
 		brokers.Note = "Active controller: " + ui.ID(c.Quorum.LeaderID)
 	}
-	degraded := c.health[watch.Degraded]
+	degraded := c.health[admin.UnderReplicated]
 	return ui.Stats(
 		brokers,
-		ui.Stat{Label: "Partitions", Value: ui.Number(len(c.rows)), Note: "in " + ui.Count(c.Topics, "topic"), URL: "/topics"},
+		ui.Stat{Label: "Partitions", Value: ui.Number(len(c.rows)), Note: "in " + ui.Count(len(c.Topics), "topic"), URL: "/topics"},
 		ui.Stat{Label: "Under-replicated", Value: ui.Number(degraded), Note: "short of a replica", Tone: toneIf(degraded, ui.Warn)},
 		ui.Stat{Label: "Unavailable", Value: ui.Number(c.unavailable()), Note: "without a leader", Tone: toneIf(c.unavailable(), ui.Bad)},
 		recordsStat(c.Snapshot),

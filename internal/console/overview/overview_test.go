@@ -11,8 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/tool/console/watch"
-	"weir/internal/tool/console/web"
+	"weir/internal/admin"
+	"weir/internal/console/watch"
+	"weir/internal/console/web"
 	"weir/weirtest"
 )
 
@@ -68,7 +69,7 @@ func TestFailoverOfTheBootstrapBrokerThenIdle(t *testing.T) {
 	eventually(t, "the collection to end", func() (bool, string) {
 		stacks := make([]byte, 1<<22)
 		stacks = stacks[:runtime.Stack(stacks, true)]
-		return !strings.Contains(string(stacks), "console/watch.") && !strings.Contains(string(stacks), "tool/doctor."), string(stacks)
+		return !strings.Contains(string(stacks), "console/watch.") && !strings.Contains(string(stacks), "admin/doctor."), string(stacks)
 	})
 	await("Not watched for") // and it starts again, although the bootstrap server is down
 	await("2 of 3")
@@ -102,11 +103,12 @@ func TestDemoActions(t *testing.T) {
 }
 
 func TestMapOfALargeClusterIsSmallAndBeginsWithTheWorst(t *testing.T) {
-	s := &watch.Snapshot{Brokers: []watch.Broker{{ID: 1}, {ID: 2}}}
+	s := &watch.Snapshot{}
+	s.Brokers, s.Topics = []admin.Broker{{ID: 1, State: admin.Up}, {ID: 2, State: admin.Up}}, []admin.Topic{{Name: "t"}}
 	for i := range int32(10_000) {
-		s.Partitions = append(s.Partitions, watch.Partition{Topic: "t", ID: i, Leader: 1, Replicas: []int32{1, 2}, ISR: []int32{1, 2}})
+		s.Partitions = append(s.Partitions, admin.Partition{Topic: "t", ID: i, Leader: 1, Replicas: []int32{1, 2}, InSync: []int32{1, 2}})
 	}
-	s.Partitions[5000].ISR, s.Partitions[9000].Leader = []int32{1}, -1
+	s.Partitions[5000].InSync, s.Partitions[9000].Leader = []int32{1}, -1
 	var b strings.Builder
 	if err := newCluster(s).replicaMap(&web.Request{URL: &url.URL{Path: "/"}}).Render(&b); err != nil {
 		t.Fatal(err)

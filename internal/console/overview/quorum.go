@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	g "maragu.dev/gomponents"
 
-	"weir/internal/tool/console/ui"
-	"weir/internal/tool/console/watch"
-	"weir/internal/tool/console/web"
+	"weir/internal/console/ui"
+	"weir/internal/console/watch"
+	"weir/internal/console/web"
 )
 
 // quorumSilence is longer than an election, and than the time between two fetches of a follower.

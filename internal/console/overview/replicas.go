@@ -7,9 +7,9 @@ import (
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
-	"weir/internal/tool/console/ui"
-	"weir/internal/tool/console/watch"
-	"weir/internal/tool/console/web"
+	"weir/internal/admin"
+	"weir/internal/console/ui"
+	"weir/internal/console/web"
 )
 
 const (
@@ -27,18 +27,19 @@ type look struct {
 }
 
 var roleLooks = [...]look{
-	watch.Leader:       {"leader", "Leader", "M3 12.5h10l1-7.5l-3.5 2.5l-2.5-4.5l-2.5 4.5l-3.5-2.5z", "takes the writes"},
-	watch.InSync:       {"in-sync", "In sync", ui.IconCheck, "has every committed record"},
-	watch.Lagging:      {"lagging", "Lagging", "M8 3.5v4.5l3 2", "its broker is up, but it is not in the ISR"},
-	watch.Unresponsive: {"silent", "No response", "M5.5 6a2.5 2.5 0 1 1 3.5 2.3q-1 .5-1 1.5M8 12.5v.1", "its broker is not fenced yet"},
-	watch.Offline:      {"offline", "Offline", "M4.5 4.5l7 7M11.5 4.5l-7 7", "its broker or its disk is down"},
+	admin.Leader:       {"leader", "Leader", "M3 12.5h10l1-7.5l-3.5 2.5l-2.5-4.5l-2.5 4.5l-3.5-2.5z", "takes the writes"},
+	admin.InSync:       {"in-sync", "In sync", ui.IconCheck, "has every committed record"},
+	admin.Lagging:      {"lagging", "Lagging", "M8 3.5v4.5l3 2", "its broker is up, but it is not in the ISR"},
+	admin.Unresponsive: {"silent", "No response", "M5.5 6a2.5 2.5 0 1 1 3.5 2.3q-1 .5-1 1.5M8 12.5v.1", "its broker is not fenced yet"},
+	admin.Offline:      {"offline", "Offline", "M4.5 4.5l7 7M11.5 4.5l-7 7", "its broker or its disk is down"},
 }
 
+// healthLooks has the states that occur without settings and reassignments, which a snapshot lacks.
 var healthLooks = [...]look{
-	watch.Healthy:      {class: "healthy", word: "healthy"},
-	watch.Degraded:     {class: "degraded", word: "under-replicated"},
-	watch.LeaderSilent: {class: "unavailable", word: "leader silent"},
-	watch.Leaderless:   {class: "unavailable", word: "no leader"},
+	admin.Healthy:         {class: "healthy", word: "healthy"},
+	admin.UnderReplicated: {class: "degraded", word: "under-replicated"},
+	admin.LeaderSilent:    {class: "unavailable", word: "leader silent"},
+	admin.Leaderless:      {class: "unavailable", word: "no leader"},
 }
 
 func (c *cluster) replicaMap(r *web.Request) g.Node {
@@ -56,7 +57,7 @@ func (c *cluster) replicaMap(r *web.Request) g.Node {
 	body := h.Div(h.Class("table-scroll"), h.Table(h.ID("map"), h.Class(class), h.Aria("label", "Replicas by broker"),
 		h.THead(h.Tr(
 			h.Th(g.Attr("scope", "col"), g.Text("Partition"), h.Span(h.Class("map-note"), g.Text("unhealthy first"))),
-			g.Map(c.Brokers, func(b watch.Broker) g.Node { return c.brokerHeading(r, b) }),
+			g.Map(c.Brokers, func(b admin.Broker) g.Node { return c.brokerHeading(r, b) }),
 		)),
 		h.TBody(g.Map(view.Rows, c.partitionRow)),
 	))
@@ -69,18 +70,18 @@ func (c *cluster) replicaMap(r *web.Request) g.Node {
 }
 
 func legend() g.Node {
-	return h.Ul(h.Class("map-legend"), g.Map(roleLooks[watch.Leader:], func(l look) g.Node {
+	return h.Ul(h.Class("map-legend"), g.Map(roleLooks[admin.Leader:], func(l look) g.Node {
 		return h.Li(ui.Tooltip(l.word+": "+l.help), h.Span(h.Class("mark "+l.class), ui.Icon(l.icon)), g.Text(l.word))
 	}))
 }
 
-func (c *cluster) brokerHeading(r *web.Request, b watch.Broker) g.Node {
+func (c *cluster) brokerHeading(r *web.Request, b admin.Broker) g.Node {
 	counts := c.roles[b.ID]
-	state, summary, size := "up", ui.Number(counts[watch.Leader]), ""
+	state, summary, size := "up", ui.Number(counts[admin.Leader]), ""
 	switch {
-	case b.State == watch.Down:
+	case b.State == admin.Down:
 		state, summary = "down", "down"
-	case b.State == watch.Silent:
+	case b.State == admin.Silent:
 		state, summary = "silent", "no response"
 	case b.Bytes >= 0:
 		size = " · " + ui.Size(b.Bytes)
@@ -91,7 +92,7 @@ func (c *cluster) brokerHeading(r *web.Request, b watch.Broker) g.Node {
 	}
 	return h.Th(h.ID("broker-"+ui.ID(b.ID)), g.Attr("scope", "col"), h.Class("map-broker"), h.Data("state", state),
 		h.A(h.Href(web.BrokerURL(b.ID)), ui.Tooltip(where), h.Span(g.Text("Broker ")), g.Text(ui.ID(b.ID))),
-		h.Span(h.Class("map-note"), g.If(b.State == watch.Up, h.Span(h.Class("map-leads"), g.Text("leads "))),
+		h.Span(h.Class("map-note"), g.If(b.State == admin.Up, h.Span(h.Class("map-leads"), g.Text("leads "))),
 			g.Text(summary), h.Span(h.Class("map-size"), g.Text(size))),
 		counts.bar(),
 		demoButtons(r, b.ID),
@@ -118,14 +119,14 @@ func (counts *roleCounts) bar() g.Node {
 
 // partitionRow draws the replicas as marks, with a line from the leader to each follower that it can reach.
 func (c *cluster) partitionRow(p row) g.Node {
-	roles := make([]watch.Role, len(c.Brokers))
+	roles := make([]admin.Role, len(c.Brokers))
 	for i, b := range c.Brokers {
-		roles[i] = c.Role(p.Partition, b.ID)
+		roles[i] = c.Role(*p.Partition, b.ID)
 	}
-	leader := slices.Index(roles, watch.Leader)
+	leader := slices.Index(roles, admin.Leader)
 	first, last := leader, leader
 	for i, role := range roles {
-		if leader >= 0 && (role == watch.InSync || role == watch.Lagging) {
+		if leader >= 0 && (role == admin.InSync || role == admin.Lagging) {
 			first, last = min(first, i), max(last, i)
 		}
 	}
@@ -139,11 +140,11 @@ func (c *cluster) partitionRow(p row) g.Node {
 			class += " to-right"
 		}
 		l := roleLooks[role]
-		cells[i] = h.Td(h.Class(class), g.If(role != watch.NoReplica,
+		cells[i] = h.Td(h.Class(class), g.If(role != admin.NoReplica,
 			h.Span(h.Class(l.class+" mark"), ui.Tooltip(l.word+": "+l.help), ui.Icon(l.icon), h.Span(g.Text(l.word)))))
 	}
 	note := ""
-	if p.health >= watch.LeaderSilent {
+	if p.health >= admin.LeaderSilent {
 		note = healthLooks[p.health].word
 	} else if p.Rate > 0 {
 		note = ui.Compact(p.Rate) + "/s"
@@ -173,15 +174,15 @@ func (c *cluster) tiles() g.Node {
 		tiles = append(tiles,
 			h.A(h.Class(healthLooks[worst.health].class), h.Href(web.PartitionURL(worst.Topic, worst.ID)), h.TabIndex("-1"), ui.Tooltip(label)))
 	}
-	key := func(health watch.Health, n int, word string) g.Node {
+	key := func(health admin.Health, n int, word string) g.Node {
 		return g.If(n > 0, h.Span(h.Span(h.Class("tile "+healthLooks[health].class)), g.Text(ui.Number(n)+" "+word)))
 	}
 	return h.Div(h.Class("tiles"),
 		h.Div(h.Aria("hidden", "true"), tiles),
 		h.P(
-			key(watch.Leaderless, c.unavailable(), "unavailable"),
-			key(watch.Degraded, c.health[watch.Degraded], "under-replicated"),
-			key(watch.Healthy, c.health[watch.Healthy], "healthy"),
+			key(admin.Leaderless, c.unavailable(), "unavailable"),
+			key(admin.UnderReplicated, c.health[admin.UnderReplicated], "under-replicated"),
+			key(admin.Healthy, c.health[admin.Healthy], "healthy"),
 			h.Span(g.Text("One tile: "+ui.Count(each, "partition"))),
 		),
 	)

@@ -5,9 +5,9 @@ import (
 
 	g "maragu.dev/gomponents"
 
-	"weir/internal/tool/console/ui"
-	"weir/internal/tool/console/watch"
-	"weir/internal/tool/console/web"
+	"weir/internal/console/ui"
+	"weir/internal/console/watch"
+	"weir/internal/console/web"
 )
 
 func recordsStat(s *watch.Snapshot) ui.Stat {

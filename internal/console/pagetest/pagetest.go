@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/tool/client"
-	"weir/internal/tool/console/ui"
-	"weir/internal/tool/console/web"
+	"weir/internal/admin/client"
+	"weir/internal/console/ui"
+	"weir/internal/console/web"
 )
 
 // Console serves areas to one viewer.

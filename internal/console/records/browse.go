@@ -9,9 +9,9 @@ import (
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
-	"weir/internal/tool/console/topics"
-	"weir/internal/tool/console/ui"
-	"weir/internal/tool/console/web"
+	"weir/internal/console/topics"
+	"weir/internal/console/ui"
+	"weir/internal/console/web"
 )
 
 const pageRetryTime = 500 * time.Millisecond
@@ -46,7 +46,7 @@ func (a *area) renderPage(r *web.Request, t *topics.Topic) (g.Node, error) {
 	var limited g.Node
 	if len(partitions) > maxPagedPartitions {
 		partitions = partitions[:maxPagedPartitions]
-		limited = ui.Notice(ui.Info, "Showing partitions "+ui.ID(partitions[0].Partition)+" to "+ui.ID(partitions[len(partitions)-1].Partition),
+		limited = ui.Notice(ui.Info, "Showing partitions "+ui.ID(partitions[0].ID)+" to "+ui.ID(partitions[len(partitions)-1].ID),
 			h.P(ui.Textf("A page merges up to %d partitions. Enter another range above, or use Search or Live, which read all.", len(partitions))))
 	}
 	before, after := r.Value("before"), r.Value("after")

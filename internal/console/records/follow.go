@@ -10,9 +10,9 @@ import (
 	h "maragu.dev/gomponents/html"
 
 	"weir/internal/base/clock"
-	"weir/internal/tool/console/topics"
-	"weir/internal/tool/console/ui"
-	"weir/internal/tool/console/web"
+	"weir/internal/console/topics"
+	"weir/internal/console/ui"
+	"weir/internal/console/web"
 )
 
 const (
@@ -93,12 +93,12 @@ func (f *follower) poll(ctx context.Context, partitions []topics.Partition) ([]r
 	ends := f.offsets(ctx, partitions, topics.HighWatermark)
 	spans := make([]*span, len(partitions))
 	for i, p := range partitions {
-		end := ends[p.Partition]
-		next, ok := f.next[p.Partition]
-		if !ok && int(p.Partition) < f.known {
+		end := ends[p.ID]
+		next, ok := f.next[p.ID]
+		if !ok && int(p.ID) < f.known {
 			next = end.At
 		}
-		spans[i] = &span{partition: p.Partition, next: min(next, end.At), end: end.At, err: end.Err} // the log may have been truncated
+		spans[i] = &span{partition: p.ID, next: min(next, end.At), end: end.At, err: end.Err} // the log may have been truncated
 	}
 	f.skipped += skipToBudget(spans, maxFollowedPerPoll)
 	// Rows are sorted by the latest time up to each, which keeps a partition's order when its timestamps go back.

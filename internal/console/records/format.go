@@ -12,7 +12,7 @@ import (
 	h "maragu.dev/gomponents/html"
 
 	"weir/internal/base/escape"
-	"weir/internal/tool/console/ui"
+	"weir/internal/console/ui"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"weir/internal/base/escape"
-	"weir/internal/tool/console/web"
+	"weir/internal/console/web"
 )
 
 func FuzzLayOutJSON(f *testing.F) {

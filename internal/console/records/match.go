@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"regexp/syntax"
 
-	"weir/internal/tool/console/web"
+	"weir/internal/console/web"
 )
 
 const (

@@ -13,10 +13,10 @@ import (
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
-	"weir/internal/tool/client"
-	"weir/internal/tool/console/topics"
-	"weir/internal/tool/console/ui"
-	"weir/internal/tool/console/web"
+	"weir/internal/admin/client"
+	"weir/internal/console/topics"
+	"weir/internal/console/ui"
+	"weir/internal/console/web"
 )
 
 const (
@@ -102,7 +102,7 @@ func parseRecord(r *web.Request, t *topics.Topic) (*kgo.Record, error) {
 		return nil, web.NotFound("Topic %s has no partitions yet.", t.Name)
 	case r.Value("partition") != "":
 		p, err := t.Partition(r.Value("partition"))
-		rec.Partition = p.Partition
+		rec.Partition = p.ID
 		return rec, err
 	case key != nil: // the hash of Apache Kafka's producers
 		rec.Partition = int32(kgo.StickyKeyPartitioner(nil).ForTopic(t.Name).Partition(rec, len(t.Partitions)))

@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin/client"
 	"weir/internal/base/clock"
-	"weir/internal/tool/client"
-	"weir/internal/tool/console/topics"
-	"weir/internal/tool/console/web"
+	"weir/internal/console/topics"
+	"weir/internal/console/web"
 )
 
 // A broker exceeds these sizes only to return a single larger batch.
@@ -86,10 +86,10 @@ func (rd *reader) reload(ctx context.Context) error {
 
 // metadata returns a partition without a leader if a lagging broker did not list it.
 func (rd *reader) metadata(partition int32) topics.Partition {
-	if all := rd.topic.Partitions; int(partition) < len(all) && all[partition].Partition == partition {
+	if all := rd.topic.Partitions; int(partition) < len(all) && all[partition].ID == partition {
 		return all[partition]
 	}
-	return topics.Partition{Partition: partition, Leader: -1}
+	return topics.Partition{ID: partition, Leader: -1}
 }
 
 // read advances the unfinished spans by one fetch from each leader. An error of one partition ends only its span.

@@ -10,10 +10,10 @@ import (
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
+	"weir/internal/console/topics"
+	"weir/internal/console/ui"
+	"weir/internal/console/web"
 	"weir/internal/protocol/batch"
-	"weir/internal/tool/console/topics"
-	"weir/internal/tool/console/ui"
-	"weir/internal/tool/console/web"
 )
 
 const (
@@ -84,7 +84,7 @@ func (a *area) recordPage(r *web.Request) (web.Page, error) {
 	if err := a.readRecord(r, at, func(rec *record) { body, badge = renderRecord(r, rec), rec.kind.badge() }); err != nil {
 		body = web.ErrorNode(err)
 	}
-	name, partition := at.topic.Name, ui.ID(at.partition.Partition)
+	name, partition := at.topic.Name, ui.ID(at.partition.ID)
 	header := ui.Header{
 		Crumbs: append(at.topic.Crumbs(), ui.Link{Label: "Records", URL: ui.URL("/records", "topic", name)}),
 		Title:  "Partition " + partition + ", offset " + ui.ID(at.offset), Badges: []g.Node{badge},
@@ -182,5 +182,5 @@ func (a *area) download(r *web.Request) (name string, data []byte, err error) {
 	if err == nil && data == nil {
 		err = web.NotFound("The record's %s is null.", part)
 	}
-	return fmt.Sprintf("%s-%d-%d.%s", at.topic.Name, at.partition.Partition, at.offset, part), data, err
+	return fmt.Sprintf("%s-%d-%d.%s", at.topic.Name, at.partition.ID, at.offset, part), data, err
 }

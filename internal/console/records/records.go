@@ -17,7 +17,7 @@ import (
 	"context"
 	_ "embed"
 
-	"weir/internal/tool/console/web"
+	"weir/internal/console/web"
 )
 
 //go:embed records.css

@@ -14,7 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/tool/console/pagetest"
+	"weir/internal/console/pagetest"
 	"weir/weirtest"
 )
 

@@ -9,9 +9,9 @@ import (
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
-	"weir/internal/tool/console/topics"
-	"weir/internal/tool/console/ui"
-	"weir/internal/tool/console/web"
+	"weir/internal/console/topics"
+	"weir/internal/console/ui"
+	"weir/internal/console/web"
 )
 
 const (

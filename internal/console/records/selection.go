@@ -12,9 +12,9 @@ import (
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
-	"weir/internal/tool/console/topics"
-	"weir/internal/tool/console/ui"
-	"weir/internal/tool/console/web"
+	"weir/internal/console/topics"
+	"weir/internal/console/ui"
+	"weir/internal/console/web"
 )
 
 // maxPagedPartitions bounds a page that merges partitions, whose address holds an offset for each.
@@ -46,7 +46,7 @@ func partitionField(r *web.Request, t *topics.Topic, all string) g.Node {
 	}
 	options := []ui.Option{{Label: all}}
 	for _, p := range t.Partitions {
-		options = append(options, ui.Option{Value: ui.ID(p.Partition), Label: ui.ID(p.Partition)})
+		options = append(options, ui.Option{Value: ui.ID(p.ID), Label: ui.ID(p.ID)})
 	}
 	return ui.Select(field, options...)
 }
@@ -132,8 +132,8 @@ func (rd *reader) locate(ctx context.Context, partitions []topics.Partition, pos
 	wg.Wait()
 	extents := make([]extent, len(partitions))
 	for i, p := range partitions {
-		low, high, byTime := lows[p.Partition], highs[p.Partition], found[p.Partition]
-		e := extent{partition: p.Partition, low: low.At, high: max(low.At, high.At), at: pos.offset, err: cmp.Or(low.Err, high.Err, byTime.Err)}
+		low, high, byTime := lows[p.ID], highs[p.ID], found[p.ID]
+		e := extent{partition: p.ID, low: low.At, high: max(low.At, high.At), at: pos.offset, err: cmp.Or(low.Err, high.Err, byTime.Err)}
 		switch {
 		case i < len(pos.offsets):
 			e.at = pos.offsets[i]

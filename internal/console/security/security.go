@@ -12,11 +12,10 @@ import (
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
-	"weir/internal/tool/acls"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/configs"
-	"weir/internal/tool/console/ui"
-	"weir/internal/tool/console/web"
+	"weir/internal/admin"
+	"weir/internal/cli"
+	"weir/internal/console/ui"
+	"weir/internal/console/web"
 )
 
 // view is one tab of the area.
@@ -53,26 +52,26 @@ func Register(rt *web.Router) {
 }
 
 func aclTable(r *web.Request) (g.Node, error) {
-	all, err := acls.All(r.Ctx, r.Client)
+	all, err := admin.AllACLs(r.Ctx, r.Client)
 	if errors.Is(err, kerr.SecurityDisabled) {
 		return ui.Empty("ACLs are not enforced", "The cluster has no authorizer.class.name, so every client may do everything."), nil
 	} else if err != nil {
 		return nil, err
 	}
-	resource := func(b acls.Binding) string { return b.ResourceType + " " + b.Name }
-	text := func(b acls.Binding) string {
+	resource := func(b admin.Binding) string { return b.ResourceType + " " + b.Name }
+	text := func(b admin.Binding) string {
 		return strings.Join([]string{b.Principal, resource(b), b.PatternType, b.Operation, b.PermissionType, b.Host}, " ")
 	}
 	slices.SortFunc(all, ui.By(text))
-	return ui.Table[acls.Binding]{
+	return ui.Table[admin.Binding]{
 		URL: r.URL, Noun: "ACLs", Search: text, Sort: "principal",
 		Empty: ui.Empty("No ACLs", "Only super users have rights, unless allow.everyone.if.no.acl.found is set."),
-		Columns: []ui.Column[acls.Binding]{
-			nameColumn("Principal", func(b acls.Binding) string { return b.Principal }),
-			{Title: "Permission", Cell: permissionBadge, Compare: ui.By(func(b acls.Binding) string { return b.PermissionType })},
-			nameColumn("Operation", func(b acls.Binding) string { return b.Operation }),
+		Columns: []ui.Column[admin.Binding]{
+			nameColumn("Principal", func(b admin.Binding) string { return b.Principal }),
+			{Title: "Permission", Cell: permissionBadge, Compare: ui.By(func(b admin.Binding) string { return b.PermissionType })},
+			nameColumn("Operation", func(b admin.Binding) string { return b.Operation }),
 			{Title: "Resource", Cell: resourceCell, Compare: ui.By(resource), Wide: true},
-			nameColumn("Host", func(b acls.Binding) string { return b.Host }),
+			nameColumn("Host", func(b admin.Binding) string { return b.Host }),
 		},
 	}.Render(all), nil
 }
@@ -81,7 +80,7 @@ func nameColumn[T any](title string, value func(T) string) ui.Column[T] {
 	return ui.Column[T]{Title: title, Cell: func(row T) g.Node { return ui.Name(value(row)) }, Compare: ui.By(value)}
 }
 
-func permissionBadge(b acls.Binding) g.Node {
+func permissionBadge(b admin.Binding) g.Node {
 	switch b.PermissionType {
 	case "ALLOW":
 		return ui.Badge(ui.Good, "Allow")
@@ -91,7 +90,7 @@ func permissionBadge(b acls.Binding) g.Node {
 	return ui.Badge(ui.Neutral, b.PermissionType)
 }
 
-func resourceCell(b acls.Binding) g.Node {
+func resourceCell(b admin.Binding) g.Node {
 	kind := strings.ToLower(strings.ReplaceAll(b.ResourceType, "_", " "))
 	switch {
 	case b.ResourceType == "CLUSTER":
@@ -105,14 +104,14 @@ func resourceCell(b acls.Binding) g.Node {
 }
 
 func userTable(r *web.Request) (g.Node, error) {
-	users, err := configs.SCRAMUsers(r.Ctx, r.Client)
+	users, err := admin.SCRAMUsers(r.Ctx, r.Client)
 	if err != nil {
 		return nil, err
 	}
-	name := func(u configs.SCRAMUser) string { return u.Name }
-	columns := []ui.Column[configs.SCRAMUser]{nameColumn("User", name)}
+	name := func(u admin.SCRAMUser) string { return u.Name }
+	columns := []ui.Column[admin.SCRAMUser]{nameColumn("User", name)}
 	for _, mechanism := range []string{"SCRAM-SHA-256", "SCRAM-SHA-512"} {
-		columns = append(columns, ui.Column[configs.SCRAMUser]{Title: mechanism, Cell: func(u configs.SCRAMUser) g.Node {
+		columns = append(columns, ui.Column[admin.SCRAMUser]{Title: mechanism, Cell: func(u admin.SCRAMUser) g.Node {
 			for _, c := range u.Credentials {
 				if c.Mechanism == mechanism {
 					return ui.Text(ui.Number(c.Iterations) + " iterations")
@@ -121,7 +120,7 @@ func userTable(r *web.Request) (g.Node, error) {
 			return ui.None()
 		}})
 	}
-	return ui.Table[configs.SCRAMUser]{
+	return ui.Table[admin.SCRAMUser]{
 		URL: r.URL, Noun: "users", Search: name, Sort: "user", Columns: columns,
 		Empty: ui.Empty("No SCRAM users", "Users of PLAIN, OAuth, Kerberos and certificates are not stored in the cluster."),
 	}.Render(users), nil
@@ -145,7 +144,7 @@ func (q quota) text() string {
 }
 
 func quotaTable(r *web.Request) (g.Node, error) {
-	entries, err := configs.Quotas(r.Ctx, r.Client, kmsg.NewPtrDescribeClientQuotasRequest())
+	entries, err := admin.Quotas(r.Ctx, r.Client, kmsg.NewPtrDescribeClientQuotasRequest())
 	if err != nil {
 		return nil, err
 	}

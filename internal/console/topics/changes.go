@@ -13,10 +13,10 @@ import (
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
-	"weir/internal/tool/client"
-	"weir/internal/tool/console/ui"
-	"weir/internal/tool/console/web"
-	topicstool "weir/internal/tool/topics"
+	"weir/internal/admin"
+	"weir/internal/admin/client"
+	"weir/internal/console/ui"
+	"weir/internal/console/web"
 )
 
 const maxConfigLines = 100
@@ -117,7 +117,7 @@ func planCreate(r *web.Request) (*web.Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	if topicstool.InternalContent(topic.Topic) != "" {
+	if admin.InternalContent(topic.Topic) != "" {
 		return nil, web.Invalid("The brokers create %s themselves, with the partitions and configuration that it needs.", topic.Topic)
 	}
 	checked, err := createTopic(r, topic, true)
@@ -225,7 +225,7 @@ func planDelete(r *web.Request) (*web.Change, error) {
 	ctx, cancel := context.WithTimeout(r.Ctx, refreshWait)
 	defer cancel()
 	records := offsetSpan(t.Offsets(ctx, r.Client, t.Partitions, LogStart), t.Offsets(ctx, r.Client, t.Partitions, HighWatermark))
-	internal := topicstool.InternalContent(t.Name)
+	internal := admin.InternalContent(t.Name)
 	return &web.Change{
 		Title: "Delete topic " + t.Name, Action: "Delete topic", Back: t.URL(), Confirm: t.Name, Command: t.command(r, "--delete"),
 		Preview: g.Group{

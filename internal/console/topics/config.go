@@ -13,10 +13,10 @@ import (
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
+	"weir/internal/admin/client"
 	"weir/internal/config"
-	"weir/internal/tool/client"
-	"weir/internal/tool/console/ui"
-	"weir/internal/tool/console/web"
+	"weir/internal/console/ui"
+	"weir/internal/console/web"
 )
 
 type entry = kmsg.DescribeConfigsResponseResourceConfig

@@ -7,15 +7,16 @@ import (
 
 	g "maragu.dev/gomponents"
 
-	"weir/internal/tool/client"
-	"weir/internal/tool/console/ui"
-	"weir/internal/tool/console/web"
+	"weir/internal/admin"
+	"weir/internal/admin/client"
+	"weir/internal/console/ui"
+	"weir/internal/console/web"
 )
 
 type topicRow struct {
 	*Topic
 	size     int64
-	worst    health
+	worst    admin.Health
 	affected int // partitions in the worst state
 }
 
@@ -38,7 +39,7 @@ func loadAll(ctx context.Context, c *client.Client) ([]*Topic, error) {
 func newTopicRow(t *Topic, s storage, minISR int) topicRow {
 	row := topicRow{Topic: t, size: s.topicSize(t)}
 	for _, p := range t.Partitions {
-		if state := s.health(t.Name, p, minISR); state > row.worst {
+		if state := s.health(p, minISR); state > row.worst {
 			row.worst, row.affected = state, 1
 		} else if state == row.worst {
 			row.affected++
@@ -64,13 +65,16 @@ func listPage(r *web.Request) (web.Page, error) {
 	size := int64(-1)
 	for _, t := range all {
 		row := newTopicRow(t, s, 0)
+		if row.worst == admin.Reassigning { // it counts as healthy, but added replicas can raise what acks=all needs
+			row = newTopicRow(t, s, loadMinISR(r, t))
+		}
 		if partitions += len(t.Partitions); row.size >= 0 {
 			size = max(size, 0) + row.size
 		}
-		if row.worst >= underReplicated {
+		if row.worst >= admin.UnderReplicated {
 			unhealthy++
 		}
-		if show := r.Value("show"); show == "all" || show == "unhealthy" && row.worst >= underReplicated || show == "" && !t.Internal {
+		if show := r.Value("show"); show == "all" || show == "unhealthy" && row.worst >= admin.UnderReplicated || show == "" && !t.Internal {
 			rows = append(rows, row)
 		}
 	}
@@ -105,8 +109,8 @@ func topicTable(r *web.Request) ui.Table[topicRow] {
 			{Title: "Name", Compare: ui.By(func(t topicRow) string { return t.Name }), Cell: func(t topicRow) g.Node {
 				return ui.Row(ui.NameLink(t.URL(), t.Name), g.If(t.Internal, ui.Badge(ui.Neutral, "Internal")))
 			}},
-			{Title: "Health", Wide: true, Compare: ui.By(func(t topicRow) health { return -t.worst }), Cell: func(t topicRow) g.Node {
-				return ui.Row(t.worst.badge(), g.If(t.worst != healthy, ui.Muted(ui.Number(t.affected)+" of "+ui.Number(len(t.Partitions)))))
+			{Title: "Health", Wide: true, Compare: ui.By(func(t topicRow) admin.Health { return -t.worst }), Cell: func(t topicRow) g.Node {
+				return ui.Row(healthBadge(t.worst), g.If(t.worst != admin.Healthy, ui.Muted(ui.Number(t.affected)+" of "+ui.Number(len(t.Partitions)))))
 			}},
 			{Title: "Partitions", Numeric: true, Compare: ui.By(func(t topicRow) int { return len(t.Partitions) }),
 				Cell: func(t topicRow) g.Node { return ui.Text(ui.Number(len(t.Partitions))) }},

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
+	"weir/internal/admin/client"
+	"weir/internal/cli"
 )
 
 // Query is what Offsets looks up: a timestamp in milliseconds, or one of the constants.
@@ -41,9 +41,9 @@ func (t *Topic) Offsets(ctx context.Context, c *client.Client, partitions []Part
 	result, byLeader := map[int32]Offset{}, map[int32][]int32{}
 	for _, p := range partitions {
 		if p.Leader < 0 {
-			result[p.Partition] = Offset{-1, client.Refused(kerr.LeaderNotAvailable.Code, new("The partition has no leader."))}
+			result[p.ID] = Offset{-1, client.Refused(kerr.LeaderNotAvailable.Code, new("The partition has no leader."))}
 		} else {
-			byLeader[p.Leader] = append(byLeader[p.Leader], p.Partition)
+			byLeader[p.Leader] = append(byLeader[p.Leader], p.ID)
 		}
 	}
 	for _, offsets := range t.listOffsets(ctx, c, byLeader, consumerID, q) {
@@ -60,7 +60,7 @@ func (t *Topic) logEnds(ctx context.Context, c *client.Client, partitions []Part
 	for _, p := range partitions {
 		for _, id := range p.Replicas {
 			if t.isOnline(p, id) {
-				byBroker[id] = append(byBroker[id], p.Partition)
+				byBroker[id] = append(byBroker[id], p.ID)
 			}
 		}
 	}

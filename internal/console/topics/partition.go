@@ -8,10 +8,10 @@ import (
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
-	"weir/internal/tool/client"
-	"weir/internal/tool/console/ui"
-	"weir/internal/tool/console/web"
-	"weir/internal/tool/doctor"
+	"weir/internal/admin/client"
+	"weir/internal/admin/doctor"
+	"weir/internal/console/ui"
+	"weir/internal/console/web"
 )
 
 const diagnosisInterval = 4 * time.Second
@@ -33,12 +33,12 @@ func partitionPage(r *web.Request) (web.Page, error) {
 	r, cancel := withWait(r)
 	defer cancel()
 	s := loadState(r, t, []Partition{p})
-	number, status := ui.ID(p.Partition), s.health(p)
-	leader := ui.Stat{Label: "Leader", Value: "None", Note: "epoch " + ui.ID(p.LeaderEpoch)}
+	number, status := ui.ID(p.ID), s.health(p)
+	leader := ui.Stat{Label: "Leader", Value: "None", Note: "epoch " + ui.ID(p.Epoch)}
 	if p.Leader >= 0 {
 		leader.Value, leader.URL = "Broker "+ui.ID(p.Leader), web.BrokerURL(p.Leader)
 	}
-	inSync := ui.Stat{Label: "In sync", Value: ui.ID(len(p.ISR)) + " of " + ui.ID(len(p.Replicas))}
+	inSync := ui.Stat{Label: "In sync", Value: ui.ID(len(p.InSync)) + " of " + ui.ID(len(p.Replicas))}
 	if s.minISR > 0 {
 		inSync.Note = "min.insync.replicas=" + ui.ID(s.minISR)
 	}
@@ -46,8 +46,8 @@ func partitionPage(r *web.Request) (web.Page, error) {
 	return web.Page{Title: t.Name + "-" + number, Body: g.Group{
 		ui.PageHeader(ui.Header{Crumbs: t.Crumbs(), Title: "Partition " + number, Actions: []g.Node{records}}),
 		live(r, "partition", refreshInterval,
-			ui.Stats(ui.Stat{Label: "Health", Value: status.String(), Tone: status.tone()}, leader, inSync,
-				ui.Stat{Label: "Log start", Value: ui.NumberOrDash(s.starts[p.Partition].At)},
+			ui.Stats(healthStat(status), leader, inSync,
+				ui.Stat{Label: "Log start", Value: ui.NumberOrDash(s.starts[p.ID].At)},
 				ui.Stat{Label: "Size", Value: ui.SizeOrDash(s.storage.size(t.Name, p))}),
 			ui.Card("Log ends of the replicas", s.bars(p)), s.storage.note()),
 		ui.Card("Diagnosis", ui.Live("diagnosis", t.link("/topics/diagnosis", "partition", number), diagnosisInterval)),
@@ -60,9 +60,9 @@ func diagnosisRegion(r *web.Request) (g.Node, error) {
 		return nil, err
 	}
 	flags := r.ConnectFlags()
-	key := "topics/diagnosis/" + t.Name + "/" + ui.ID(p.Partition)
+	key := "topics/diagnosis/" + t.Name + "/" + ui.ID(p.ID)
 	report, err := web.Cached(r, key, diagnosisInterval/2, func(ctx context.Context, c *client.Client) (doctor.PartitionReport, error) {
-		return doctor.ExplainPartition(ctx, c, flags, t.Name, p.Partition)
+		return doctor.ExplainPartition(ctx, c, flags, t.Name, p.ID)
 	})
 	if err != nil {
 		return nil, err

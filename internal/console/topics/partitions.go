@@ -9,8 +9,9 @@ import (
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
-	"weir/internal/tool/console/ui"
-	"weir/internal/tool/console/web"
+	"weir/internal/admin"
+	"weir/internal/console/ui"
+	"weir/internal/console/web"
 )
 
 const refreshInterval = 2 * time.Second
@@ -50,7 +51,7 @@ func loadMinISR(r *web.Request, t *Topic) int {
 	return n
 }
 
-func (s *state) health(p Partition) health { return s.storage.health(s.Name, p, s.minISR) }
+func (s *state) health(p Partition) admin.Health { return s.storage.health(p, s.minISR) }
 
 // offsetSpan returns how many offsets the partitions hold, or -1 if that is unknown for any.
 func offsetSpan(starts, watermarks map[int32]Offset) (total int64) {
@@ -72,8 +73,8 @@ func partitionsPage(r *web.Request) (web.Page, error) {
 	defer cancel()
 	s := loadState(r, t, t.Partitions)
 	summary := newTopicRow(t, s.storage, s.minISR)
-	status := ui.Stat{Label: "Health", Value: summary.worst.String(), Tone: summary.worst.tone()}
-	if summary.worst != healthy {
+	status := healthStat(summary.worst)
+	if summary.worst != admin.Healthy {
 		status.Note = ui.Number(summary.affected) + " of " + ui.Count(len(t.Partitions), "partition")
 	}
 	factor := ui.Stat{Label: "Replication factor", Value: t.factorText()}
@@ -93,19 +94,19 @@ func partitionsPage(r *web.Request) (web.Page, error) {
 
 func (s *state) table(r *web.Request) ui.Table[Partition] {
 	offset := func(title string, of map[int32]Offset) ui.Column[Partition] {
-		return ui.Column[Partition]{Title: title, Numeric: true, Compare: ui.By(func(p Partition) int64 { return of[p.Partition].At }),
-			Cell: func(p Partition) g.Node { return ui.Text(ui.NumberOrDash(of[p.Partition].At)) }}
+		return ui.Column[Partition]{Title: title, Numeric: true, Compare: ui.By(func(p Partition) int64 { return of[p.ID].At }),
+			Cell: func(p Partition) g.Node { return ui.Text(ui.NumberOrDash(of[p.ID].At)) }}
 	}
 	return ui.Table[Partition]{
 		URL: pageURL(r), Noun: "partitions", Sort: "partition",
-		RowID: func(p Partition) string { return ui.ID(p.Partition) },
+		RowID: func(p Partition) string { return ui.ID(p.ID) },
 		Columns: []ui.Column[Partition]{
-			{Title: "Partition", Compare: ui.By(func(p Partition) int32 { return p.Partition }), Cell: func(p Partition) g.Node {
-				number := ui.ID(p.Partition)
-				return h.A(h.ID("partition-"+number), h.Href(web.PartitionURL(s.Name, p.Partition)), g.Text(number))
+			{Title: "Partition", Compare: ui.By(func(p Partition) int32 { return p.ID }), Cell: func(p Partition) g.Node {
+				number := ui.ID(p.ID)
+				return h.A(h.ID("partition-"+number), h.Href(web.PartitionURL(s.Name, p.ID)), g.Text(number))
 			}},
-			{Title: "Health", Wide: true, Compare: ui.By(func(p Partition) health { return -s.health(p) }), Cell: func(p Partition) g.Node {
-				return h.A(h.Href(web.PartitionURL(s.Name, p.Partition)), s.health(p).badge())
+			{Title: "Health", Wide: true, Compare: ui.By(func(p Partition) admin.Health { return -s.health(p) }), Cell: func(p Partition) g.Node {
+				return h.A(h.Href(web.PartitionURL(s.Name, p.ID)), healthBadge(s.health(p)))
 			}},
 			{Title: "Log ends of the replicas", Cell: s.bars},
 			offset("Log start", s.starts),
@@ -118,21 +119,21 @@ func (s *state) table(r *web.Request) ui.Table[Partition] {
 
 // bars draws each replica's log end against the high watermark.
 func (s *state) bars(p Partition) g.Node {
-	watermark := s.watermarks[p.Partition].At
-	scale := ui.Scale{Min: float64(max(0, s.starts[p.Partition].At))}
+	watermark := s.watermarks[p.ID].At
+	scale := ui.Scale{Min: float64(max(0, s.starts[p.ID].At))}
 	if watermark >= 0 {
 		scale.Mark, scale.MarkLabel = float64(watermark), "High watermark "+ui.Number(watermark)
 	}
 	var bars []ui.Bar
 	for _, id := range p.Replicas {
 		end := int64(-1)
-		if o, ok := s.ends[id][p.Partition]; ok {
+		if o, ok := s.ends[id][p.ID]; ok {
 			end = o.At
 		}
 		role, tone := s.role(p, id)
 		text := ui.NumberOrDash(end)
 		// The offsets are read at slightly different times, so a replica that is in sync can seem to be behind.
-		if end >= 0 && end < watermark && !slices.Contains(p.ISR, id) {
+		if end >= 0 && end < watermark && !slices.Contains(p.InSync, id) {
 			text = ui.Number(watermark-end) + " behind"
 		}
 		roleText := h.Span(h.Class("replica-role tone-"+string(tone)), g.Text(role))
@@ -148,7 +149,7 @@ func (s *state) role(p Partition, broker int32) (string, ui.Tone) {
 		return "leader", ui.Info
 	case !s.isOnline(p, broker):
 		return "offline", ui.Bad
-	case slices.Contains(p.ISR, broker):
+	case slices.Contains(p.InSync, broker):
 		return "in sync", ui.Neutral
 	}
 	return "out of sync", ui.Warn

@@ -7,12 +7,12 @@ import (
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
+	"weir/internal/admin"
+	"weir/internal/admin/rebalance"
+	"weir/internal/cli"
+	"weir/internal/console/ui"
+	"weir/internal/console/web"
 	"weir/internal/metadata/balance"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/console/ui"
-	"weir/internal/tool/console/web"
-	"weir/internal/tool/reassign"
-	"weir/internal/tool/rebalance"
 )
 
 const maxPreviewedMoves = 20
@@ -52,7 +52,7 @@ func planReplication(r *web.Request) (*web.Change, error) {
 	slices.SortFunc(plan.Moves, ui.By(func(m balance.Move) int32 { return m.Partition }))
 	change := &web.Change{
 		Title: "Change the replication factor of " + t.Name, Action: "Start the reassignment", Back: t.URL(),
-		Command: "echo " + web.Quote(reassign.File(plan.Moves)) + " | " +
+		Command: "echo " + web.Quote(admin.MovesFile(plan.Moves)) + " | " +
 			r.Command("reassign-partitions", "--execute", "--additional", "--reassignment-json-file", "/dev/stdin"),
 		Run: func(r *web.Request) (web.Result, error) {
 			if _, err := t.Reload(r.Ctx, r.Client); err != nil {

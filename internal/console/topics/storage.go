@@ -8,23 +8,23 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
+	"weir/internal/admin"
+	"weir/internal/admin/client"
+	"weir/internal/console/ui"
+	"weir/internal/console/web"
 	"weir/internal/metadata/balance"
-	"weir/internal/tool/client"
-	"weir/internal/tool/console/ui"
-	"weir/internal/tool/console/web"
 )
 
 const storageMaxAge = 1500 * time.Millisecond
 
 // storage is what the cluster reports beyond metadata. It takes DESCRIBE on the cluster, and pages work without it.
 type storage struct {
-	sizes  map[int32]map[balance.ID]int64 // by broker, of those that responded
-	adding map[balance.ID][]int32         // has every partition that is being reassigned
-	err    error                          // why something is missing
+	sizes map[int32]map[balance.ID]int64 // by broker, of those that responded
+	moves admin.Cluster                  // has only the reassignments
+	err   error                          // why something is missing
 }
 
 // loadStorage describes the topic's replicas, or all for nil.
@@ -43,37 +43,33 @@ func loadStorage(r *web.Request, brokers []int32, only *Topic) storage {
 }
 
 func readStorage(ctx context.Context, c *client.Client, brokers []int32, only *Topic) storage {
-	var topics []kmsg.DescribeLogDirsRequestTopic
+	var topics map[string][]int32
 	if only != nil {
-		topics = []kmsg.DescribeLogDirsRequestTopic{{Topic: only.Name}}
+		topics = map[string][]int32{}
 		for _, p := range only.Partitions {
-			topics[0].Partitions = append(topics[0].Partitions, p.Partition)
+			topics[only.Name] = append(topics[only.Name], p.ID)
 		}
 	}
-	s := storage{sizes: map[int32]map[balance.ID]int64{}, adding: map[balance.ID][]int32{}}
+	s := storage{sizes: map[int32]map[balance.ID]int64{}}
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	for _, id := range brokers {
 		wg.Go(func() {
-			resp, err := client.AskNode[*kmsg.DescribeLogDirsResponse](ctx, c, "describeLogDirs", id, &kmsg.DescribeLogDirsRequest{Topics: topics})
+			resp, err := admin.ReadLogDirs(ctx, c, id, topics)
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
-			case err != nil:
+			case resp == nil:
 				s.err = BrokerError{id, err}
-			case resp.ErrorCode != 0:
-				s.err = client.Refused(resp.ErrorCode, nil)
+			case err != nil:
+				s.err = err
 			default:
 				s.sizes[id] = balance.Sizes(resp)
 			}
 		})
 	}
 	moving, err := c.Reassignments(ctx, nil)
-	for _, t := range moving {
-		for _, p := range t.Partitions {
-			s.adding[balance.ID{Topic: t.Topic, Partition: p.Partition}] = p.AddingReplicas
-		}
-	}
+	s.moves.Reassignments = admin.NewReassignments(moving)
 	wg.Wait()
 	s.err = cmp.Or(s.err, err)
 	return s
@@ -83,7 +79,7 @@ func readStorage(ctx context.Context, c *client.Client, brokers []int32, only *T
 func (s storage) size(topic string, p Partition) int64 {
 	largest := int64(-1)
 	for _, id := range p.Replicas {
-		if size, ok := s.sizes[id][balance.ID{Topic: topic, Partition: p.Partition}]; ok {
+		if size, ok := s.sizes[id][balance.ID{Topic: topic, Partition: p.ID}]; ok {
 			largest = max(largest, size)
 		}
 	}
@@ -101,9 +97,9 @@ func (s storage) topicSize(t *Topic) int64 {
 	return total
 }
 
-func (s storage) health(topic string, p Partition, minISR int) health {
-	adding, moving := s.adding[balance.ID{Topic: topic, Partition: p.Partition}]
-	return healthOf(p, minISR, adding, moving)
+// health takes 0 for an unknown minISR.
+func (s storage) health(p Partition, minISR int) admin.Health {
+	return s.moves.Health(admin.Topic{MinInSync: minISR}, p)
 }
 
 // progress shows how far the topic's reassignments have come, if any runs.
@@ -111,12 +107,12 @@ func (s storage) progress(t *Topic) g.Node {
 	var moving int
 	var copied, total int64
 	for _, p := range t.Partitions {
-		id := balance.ID{Topic: t.Name, Partition: p.Partition}
-		adding, ok := s.adding[id]
+		id := balance.ID{Topic: t.Name, Partition: p.ID}
+		move, ok := s.moves.Reassignment(p)
 		if ok {
 			moving++
 		}
-		for _, broker := range adding {
+		for _, broker := range move.Adding {
 			copied, total = copied+s.sizes[broker][id], total+max(0, s.size(t.Name, p))
 		}
 	}
@@ -138,5 +134,5 @@ func (s storage) note() g.Node {
 }
 
 func (t *Topic) isOnline(p Partition, broker int32) bool {
-	return slices.Contains(t.Live, broker) && !slices.Contains(p.OfflineReplicas, broker)
+	return slices.Contains(t.Live, broker) && !slices.Contains(p.Offline, broker)
 }

@@ -1,7 +1,6 @@
 package topics
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net/url"
@@ -12,24 +11,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	g "maragu.dev/gomponents"
 
-	"weir/internal/protocol/uuid"
-	"weir/internal/tool/client"
-	"weir/internal/tool/console/ui"
-	"weir/internal/tool/console/web"
+	"weir/internal/admin"
+	"weir/internal/admin/client"
+	"weir/internal/console/ui"
+	"weir/internal/console/web"
 )
 
 const maxNameLength = 249
 
 // Partition is a partition's metadata.
-type Partition = kmsg.MetadataResponseTopicPartition
+type Partition = admin.Partition
 
 // Topic is a topic's metadata.
 type Topic struct {
-	Name       string
-	ID         uuid.UUID
-	Internal   bool
-	Partitions []Partition // in order of their numbers
-	Live       []int32     // the cluster's brokers that are not fenced
+	admin.Topic
+	Live []int32 // the cluster's brokers that are not fenced
 }
 
 // Load describes one topic.
@@ -55,8 +51,7 @@ func Load(ctx context.Context, c *client.Client, name string) (*Topic, error) {
 }
 
 func newTopic(name string, t kmsg.MetadataResponseTopic, live []int32) *Topic {
-	slices.SortFunc(t.Partitions, func(a, b Partition) int { return cmp.Compare(a.Partition, b.Partition) })
-	return &Topic{Name: name, ID: t.TopicID, Internal: t.IsInternal, Partitions: t.Partitions, Live: live}
+	return &Topic{Topic: admin.NewTopic(name, t), Live: live}
 }
 
 func liveBrokers(resp *kmsg.MetadataResponse) (ids []int32) {
@@ -80,7 +75,7 @@ func (t *Topic) Reload(ctx context.Context, c *client.Client) (*Topic, error) {
 
 // Partition returns the partition with the number in text.
 func (t *Topic) Partition(text string) (Partition, error) {
-	if i := slices.IndexFunc(t.Partitions, func(p Partition) bool { return ui.ID(p.Partition) == text }); i >= 0 {
+	if i := slices.IndexFunc(t.Partitions, func(p Partition) bool { return ui.ID(p.ID) == text }); i >= 0 {
 		return t.Partitions[i], nil
 	}
 	return Partition{}, web.NotFound("Topic %s has no partition %q: it has 0 to %d.", t.Name, text, len(t.Partitions)-1)
@@ -145,40 +140,23 @@ func (t *Topic) SubPage(title string, content ...g.Node) web.Page {
 	return web.Page{Title: title + " · " + t.Name, Section: "/topics", Body: g.Group{header, g.Group(content)}}
 }
 
-// health is the state of a partition, or the worst state among a topic's.
-type health int
-
-const (
-	healthy health = iota
-	reassigning
-	underReplicated
-	belowMinISR
-	offline
-)
-
-// healthOf takes 0 for an unknown minISR.
-func healthOf(p Partition, minISR int, adding []int32, moving bool) health {
-	lacks := func(id int32) bool { return !slices.Contains(p.ISR, id) && !slices.Contains(adding, id) }
-	switch {
-	case p.Leader < 0:
-		return offline
-	case len(p.ISR) < min(minISR, len(p.Replicas)-len(adding)):
-		return belowMinISR
-	case slices.ContainsFunc(p.Replicas, lacks):
-		return underReplicated
-	case moving:
-		return reassigning
-	}
-	return healthy
+// healthLooks are the words and tones of the states that admin.Cluster.Health returns.
+var healthLooks = [...]struct {
+	word string
+	tone ui.Tone
+}{
+	admin.Healthy:         {"Healthy", ui.Good},
+	admin.Reassigning:     {"Reassigning", ui.Info},
+	admin.UnderReplicated: {"Under-replicated", ui.Warn},
+	admin.BelowMinISR:     {"Below min ISR", ui.Bad},
+	admin.Leaderless:      {"Offline", ui.Bad},
 }
 
-func (s health) String() string {
-	return [...]string{"Healthy", "Reassigning", "Under-replicated", "Below min ISR", "Offline"}[s]
+func healthStat(s admin.Health) ui.Stat {
+	return ui.Stat{Label: "Health", Value: healthLooks[s].word, Tone: healthLooks[s].tone}
 }
 
-func (s health) tone() ui.Tone { return [...]ui.Tone{ui.Good, ui.Info, ui.Warn, ui.Bad, ui.Bad}[s] }
-
-func (s health) badge() g.Node { return ui.Badge(s.tone(), s.String()) }
+func healthBadge(s admin.Health) g.Node { return ui.Badge(healthLooks[s].tone, healthLooks[s].word) }
 
 // A page waits only briefly for what single brokers report, so that a frozen one cannot hold it up. Its refreshes wait longer.
 const (

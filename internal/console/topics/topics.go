@@ -15,7 +15,7 @@ package topics
 import (
 	_ "embed"
 
-	"weir/internal/tool/console/web"
+	"weir/internal/console/web"
 )
 
 //go:embed topics.css

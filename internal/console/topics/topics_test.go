@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/tool/console/pagetest"
+	"weir/internal/console/pagetest"
 	"weir/weirtest"
 )
 

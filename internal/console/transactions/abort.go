@@ -9,20 +9,20 @@ import (
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
+	"weir/internal/admin/client"
+	"weir/internal/admin/txn"
 	"weir/internal/base/escape"
-	"weir/internal/tool/client"
-	"weir/internal/tool/console/ui"
-	"weir/internal/tool/console/web"
-	txns "weir/internal/tool/transactions"
+	"weir/internal/console/ui"
+	"weir/internal/console/web"
 )
 
-func readOngoing(r *web.Request, id string) (txns.Open, error) {
-	open, err := txns.DescribeOpen(r.Ctx, r.Client, id)
+func readOngoing(r *web.Request, id string) (txn.Open, error) {
+	open, err := txn.DescribeOpen(r.Ctx, r.Client, id)
 	if err != nil {
-		return txns.Open{}, web.Needs(err, "DESCRIBE on transactional id %s", id)
+		return txn.Open{}, web.Needs(err, "DESCRIBE on transactional id %s", id)
 	}
-	if len(open) == 0 || open[0].State != txns.Ongoing {
-		return txns.Open{}, web.NotFound("%s has no ongoing transaction any more, so nothing was aborted.", escape.Name(id))
+	if len(open) == 0 || open[0].State != txn.Ongoing {
+		return txn.Open{}, web.NotFound("%s has no ongoing transaction any more, so nothing was aborted.", escape.Name(id))
 	}
 	return open[0], nil
 }
@@ -55,7 +55,7 @@ func planAbort(r *web.Request) (*web.Change, error) {
 			if now.ProducerID != o.ProducerID || now.Epoch != o.Epoch || !now.Started.Equal(o.Started) {
 				return web.Result{}, errors.New("the previewed transaction has ended and another has begun, so nothing was aborted")
 			}
-			if err := txns.Terminate(r.Ctx, r.Client, o.ID); err != nil {
+			if err := txn.Terminate(r.Ctx, r.Client, o.ID); err != nil {
 				return web.Result{}, web.Needs(err, "WRITE on transactional id %s", o.ID)
 			}
 			return web.Result{Text: "The transaction was aborted and its producer is fenced."}, nil
@@ -63,8 +63,8 @@ func planAbort(r *web.Request) (*web.Change, error) {
 	}, nil
 }
 
-func verifyHanging(r *web.Request, at client.Partition, start int64) (*txns.Hanging, error) {
-	t, err := txns.VerifyHanging(r.Ctx, r.Client, at, start)
+func verifyHanging(r *web.Request, at client.Partition, start int64) (*txn.Hanging, error) {
+	t, err := txn.VerifyHanging(r.Ctx, r.Client, at, start)
 	if err == nil && t == nil {
 		err = web.NotFound("No transaction hangs at offset %d of %s, so nothing was aborted.", start, at)
 	}

@@ -9,11 +9,11 @@ import (
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
-	"weir/internal/tool/console/ui"
-	"weir/internal/tool/console/web"
-	txns "weir/internal/tool/transactions"
+	"weir/internal/admin/client"
+	"weir/internal/admin/txn"
+	"weir/internal/cli"
+	"weir/internal/console/ui"
+	"weir/internal/console/web"
 )
 
 const (
@@ -72,33 +72,33 @@ func abortButton(r *web.Request, action string) g.Node {
 }
 
 func openRegion(r *web.Request) (g.Node, error) {
-	open, err := web.Cached(r, "transactions.open", openRefresh*3/4, func(ctx context.Context, c *client.Client) (found[txns.Open], error) {
-		return partial(txns.ListOpen(ctx, c, brokerTimeout))
+	open, err := web.Cached(r, "transactions.open", openRefresh*3/4, func(ctx context.Context, c *client.Client) (found[txn.Open], error) {
+		return partial(txn.ListOpen(ctx, c, brokerTimeout))
 	})
 	if err != nil {
 		return nil, err
 	}
 	now := time.Now()
-	age := func(o txns.Open) time.Duration { return max(0, now.Sub(o.Started)) }
-	id := func(o txns.Open) string { return o.ID }
-	return g.Group{web.Incomplete("Some transactions may be missing", open.incomplete), ui.Table[txns.Open]{
+	age := func(o txn.Open) time.Duration { return max(0, now.Sub(o.Started)) }
+	id := func(o txn.Open) string { return o.ID }
+	return g.Group{web.Incomplete("Some transactions may be missing", open.incomplete), ui.Table[txn.Open]{
 		URL: pageURL(r), Noun: "transactions", Sort: "-open-for", PageSize: 25, Search: id, RowID: id,
 		Empty: ui.Empty("No open transactions", "Only transactional ids that you may describe are listed."),
-		Columns: []ui.Column[txns.Open]{
-			{Title: "Transactional id", Compare: ui.By(id), Cell: func(o txns.Open) g.Node { return ui.Name(o.ID) }},
-			{Title: "State", Cell: func(o txns.Open) g.Node { return ui.Badge(ui.Info, o.State) }},
-			{Title: "Partitions", Wide: true, Cell: func(o txns.Open) g.Node { return partitions(o, 3) }},
-			{Title: "Producer", Numeric: true, Cell: func(o txns.Open) g.Node { return ui.Text(ui.ID(o.ProducerID)) }},
-			{Title: "Open for", Numeric: true, Compare: ui.By(age), Cell: func(o txns.Open) g.Node { return ui.Text(ui.Duration(age(o))) }},
-			{Title: "Timeout", Numeric: true, Cell: func(o txns.Open) g.Node { return ui.Text(ui.Duration(o.Timeout)) }},
-			{Cell: func(o txns.Open) g.Node {
-				return g.If(o.State == txns.Ongoing, abortButton(r, ui.URL(abortPath, "id", o.ID)))
+		Columns: []ui.Column[txn.Open]{
+			{Title: "Transactional id", Compare: ui.By(id), Cell: func(o txn.Open) g.Node { return ui.Name(o.ID) }},
+			{Title: "State", Cell: func(o txn.Open) g.Node { return ui.Badge(ui.Info, o.State) }},
+			{Title: "Partitions", Wide: true, Cell: func(o txn.Open) g.Node { return partitions(o, 3) }},
+			{Title: "Producer", Numeric: true, Cell: func(o txn.Open) g.Node { return ui.Text(ui.ID(o.ProducerID)) }},
+			{Title: "Open for", Numeric: true, Compare: ui.By(age), Cell: func(o txn.Open) g.Node { return ui.Text(ui.Duration(age(o))) }},
+			{Title: "Timeout", Numeric: true, Cell: func(o txn.Open) g.Node { return ui.Text(ui.Duration(o.Timeout)) }},
+			{Cell: func(o txn.Open) g.Node {
+				return g.If(o.State == txn.Ongoing, abortButton(r, ui.URL(abortPath, "id", o.ID)))
 			}},
 		},
 	}.Render(open.rows)}, nil
 }
 
-func partitions(o txns.Open, limit int) g.Node {
+func partitions(o txn.Open, limit int) g.Node {
 	if len(o.Partitions) == 0 {
 		return ui.None()
 	}
@@ -110,25 +110,25 @@ func partitions(o txns.Open, limit int) g.Node {
 }
 
 func hangingRegion(r *web.Request) (g.Node, error) {
-	scan := func(ctx context.Context, c *client.Client) (found[txns.Hanging], error) {
-		return partial(txns.ScanHanging(ctx, c))
+	scan := func(ctx context.Context, c *client.Client) (found[txn.Hanging], error) {
+		return partial(txn.ScanHanging(ctx, c))
 	}
 	hanging, err := web.Cached(r, "transactions.hanging", hangingRefresh/3, scan)
 	if err != nil {
 		return nil, web.Needs(err, "READ on all topics")
 	}
 	now := time.Now()
-	return g.Group{web.Incomplete("Some partitions were not examined", hanging.incomplete), ui.Table[txns.Hanging]{
+	return g.Group{web.Incomplete("Some partitions were not examined", hanging.incomplete), ui.Table[txn.Hanging]{
 		URL: pageURL(r), Prefix: "h-", Noun: "hanging transactions", PageSize: 25,
-		Empty: ui.Empty("No hanging transactions", "Checked: those whose last record is older than "+ui.Duration(txns.DefaultMaxTimeout)+"."),
-		Columns: []ui.Column[txns.Hanging]{
-			{Title: "Partition", Cell: func(t txns.Hanging) g.Node {
+		Empty: ui.Empty("No hanging transactions", "Checked: those whose last record is older than "+ui.Duration(txn.DefaultMaxTimeout)+"."),
+		Columns: []ui.Column[txn.Hanging]{
+			{Title: "Partition", Cell: func(t txn.Hanging) g.Node {
 				return ui.NameLink(web.TopicURL(t.Topic), t.Partition.String())
 			}},
-			{Title: "Last record", Cell: func(t txns.Hanging) g.Node { return ui.Ago(time.UnixMilli(t.LastTimestamp), now) }},
-			{Title: "Producer", Numeric: true, Cell: func(t txns.Hanging) g.Node { return ui.Text(ui.ID(t.ProducerID)) }},
-			{Title: "Start offset", Numeric: true, Cell: func(t txns.Hanging) g.Node { return ui.Text(ui.Number(t.CurrentTxnStartOffset)) }},
-			{Cell: func(t txns.Hanging) g.Node {
+			{Title: "Last record", Cell: func(t txn.Hanging) g.Node { return ui.Ago(time.UnixMilli(t.LastTimestamp), now) }},
+			{Title: "Producer", Numeric: true, Cell: func(t txn.Hanging) g.Node { return ui.Text(ui.ID(t.ProducerID)) }},
+			{Title: "Start offset", Numeric: true, Cell: func(t txn.Hanging) g.Node { return ui.Text(ui.Number(t.CurrentTxnStartOffset)) }},
+			{Cell: func(t txn.Hanging) g.Node {
 				return abortButton(r, ui.URL(abortHangingPath,
 					"topic", t.Topic, "partition", ui.ID(t.Partition.Partition), "offset", ui.ID(t.CurrentTxnStartOffset)))
 			}},

@@ -10,7 +10,7 @@ import (
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 // Integer is any of the integer types that Kafka's messages use.

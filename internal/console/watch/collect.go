@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/tool/client"
-	"weir/internal/tool/console/web"
-	"weir/internal/tool/quorum"
+	"weir/internal/admin"
+	"weir/internal/admin/client"
+	"weir/internal/console/web"
 )
 
 const (
@@ -153,7 +153,7 @@ func (r *run) candidates(first string, skipFirst bool) []string {
 	var up, others []string
 	r.update(func(m *model, _ time.Time) {
 		for _, id := range slices.Sorted(maps.Keys(m.brokers)) {
-			if b := m.brokers[id]; b.State == Up {
+			if b := m.brokers[id]; b.State == admin.Up {
 				up = append(up, b.Address)
 			}
 		}
@@ -322,10 +322,9 @@ func (r *run) measure(ctx context.Context, b *brokerModel, address string) {
 	if denied { // every refusal is a line in the broker's audit log
 		return
 	}
-	sizes, err := send[*kmsg.DescribeLogDirsResponse](ctx, &r.probes, address, kmsg.NewPtrDescribeLogDirsRequest())
-	if err == nil {
-		err = client.Refused(sizes.ErrorCode, nil)
-	}
+	sizes, err := admin.ReadLogDirsWith(nil, func(req kmsg.Request) (admin.LogDirs, error) {
+		return send[admin.LogDirs](ctx, &r.probes, address, req)
+	})
 	r.update(func(m *model, now time.Time) { m.applySizes(now, b, sizes, err) })
 }
 
@@ -340,11 +339,11 @@ func (r *run) watchQuorum(ctx context.Context) {
 		r.update(func(*model, time.Time) { source = r.source })
 		resp, _, err := askWithin(ctx, &r.quorum, r.candidates(source, false), quorumInterval,
 			func(ctx context.Context, address string) (*kmsg.DescribeQuorumResponse, error) {
-				return send[*kmsg.DescribeQuorumResponse](ctx, &r.quorum, address, quorum.DescribeRequest())
+				return send[*kmsg.DescribeQuorumResponse](ctx, &r.quorum, address, admin.QuorumRequest())
 			})
 		var state kmsg.DescribeQuorumResponseTopicPartition
 		if err == nil {
-			state, err = quorum.State(resp)
+			state, err = admin.QuorumState(resp)
 		}
 		r.update(func(m *model, now time.Time) { m.applyQuorum(now, state, err) })
 		if web.IsDenied(err) || !sleep(ctx, quorumInterval) {
@@ -357,7 +356,7 @@ func (r *run) watchQuorum(ctx context.Context) {
 func (s *Snapshot) Seed() []kgo.Opt {
 	var up []string
 	for _, b := range s.Brokers {
-		if b.State == Up {
+		if b.State == admin.Up {
 			up = append(up, b.Address)
 		}
 	}

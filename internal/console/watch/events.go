@@ -4,7 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/tool/client"
+	"weir/internal/admin"
+	"weir/internal/admin/client"
 )
 
 const (
@@ -73,14 +74,14 @@ func (t *timeline) addPartition(now time.Time, c Change, p client.Partition) {
 	}
 }
 
-func (t *timeline) comparePartition(now time.Time, old, p *Partition) {
-	for _, id := range old.ISR {
-		if !slices.Contains(p.ISR, id) {
+func (t *timeline) comparePartition(now time.Time, old, p *admin.Partition) {
+	for _, id := range old.InSync {
+		if !slices.Contains(p.InSync, id) {
 			t.addPartition(now, Change{Kind: LeftISR, To: id}, p.Name())
 		}
 	}
-	for _, id := range p.ISR {
-		if !slices.Contains(old.ISR, id) {
+	for _, id := range p.InSync {
+		if !slices.Contains(old.InSync, id) {
 			t.addPartition(now, Change{Kind: JoinedISR, To: id}, p.Name())
 		}
 	}
@@ -89,7 +90,7 @@ func (t *timeline) comparePartition(now time.Time, old, p *Partition) {
 	}
 }
 
-func (t *timeline) addBroker(now time.Time, b Broker) {
-	kind := [...]EventKind{Up: BrokerUp, Silent: BrokerSilent, Down: BrokerDown}[b.State]
+func (t *timeline) addBroker(now time.Time, b admin.Broker) {
+	kind := [...]EventKind{admin.Up: BrokerUp, admin.Silent: BrokerSilent, admin.Down: BrokerDown}[b.State]
 	t.add(Event{Change: Change{Kind: kind, To: b.ID}, At: now})
 }

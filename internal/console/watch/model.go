@@ -10,7 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/tool/client"
+	"weir/internal/admin"
+	"weir/internal/admin/client"
+	"weir/internal/protocol/uuid"
 )
 
 const (
@@ -25,7 +27,7 @@ type model struct {
 	at        time.Time
 	err       error
 	clusterID string
-	topics    int
+	topics    []admin.Topic
 	quorum    Quorum
 	since     time.Time
 	samples   []Sample
@@ -37,7 +39,7 @@ type model struct {
 }
 
 type brokerModel struct {
-	Broker
+	admin.Broker
 	fenced bool
 	failed bool      // the last probe
 	probed time.Time // when the probe in flight was sent
@@ -49,7 +51,8 @@ type brokerModel struct {
 }
 
 type partitionModel struct {
-	Partition
+	admin.Partition
+	topicID  uuid.UUID
 	end      int64
 	measured time.Time // zero if end is unknown
 	hasRate  bool
@@ -75,7 +78,7 @@ func (m *model) applyMetadata(now time.Time, cluster *kmsg.DescribeClusterRespon
 		index[p.Name()] = i
 		old := m.partition(p.Name())
 		switch {
-		case old == nil || old.TopicID != p.TopicID:
+		case old == nil || old.topicID != p.topicID:
 		case p.Epoch < old.Epoch: // this broker's metadata is behind
 			*p = *old
 		default:
@@ -93,33 +96,29 @@ func (m *model) partition(name client.Partition) *partitionModel {
 	return nil
 }
 
-func listPartitions(metadata *kmsg.MetadataResponse) (partitions []partitionModel, topics int) {
-	named := slices.DeleteFunc(metadata.Topics, func(t kmsg.MetadataResponseTopic) bool { return t.Topic == nil || len(t.Partitions) == 0 })
-	slices.SortFunc(named, func(a, b kmsg.MetadataResponseTopic) int {
-		switch {
-		case a.IsInternal == b.IsInternal:
-			return cmp.Compare(*a.Topic, *b.Topic)
-		case a.IsInternal:
-			return 1
-		}
-		return -1
-	})
-	for _, t := range named {
-		slices.SortFunc(t.Partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return cmp.Compare(a.Partition, b.Partition) })
-		for _, p := range t.Partitions {
-			partitions = append(partitions, partitionModel{Partition: Partition{
-				Topic: *t.Topic, ID: p.Partition, TopicID: t.TopicID, Internal: t.IsInternal,
-				Leader: p.Leader, Epoch: p.LeaderEpoch, Replicas: p.Replicas, ISR: p.ISR, Offline: p.OfflineReplicas,
-			}})
+func listPartitions(metadata *kmsg.MetadataResponse) (partitions []partitionModel, topics []admin.Topic) {
+	for _, t := range metadata.Topics {
+		if t.Topic != nil && len(t.Partitions) > 0 {
+			topics = append(topics, admin.NewTopic(*t.Topic, t))
 		}
 	}
-	return partitions, len(named)
+	slices.SortFunc(topics, func(a, b admin.Topic) int { return cmp.Compare(a.Name, b.Name) })
+	for _, internal := range []bool{false, true} {
+		for _, t := range topics {
+			for _, p := range t.Partitions {
+				if t.Internal == internal {
+					partitions = append(partitions, partitionModel{Partition: p, topicID: t.ID})
+				}
+			}
+		}
+	}
+	return partitions, topics
 }
 
 func (m *model) applyBrokers(now time.Time, cluster *kmsg.DescribeClusterResponse, partitions []partitionModel) {
 	brokers := map[int32]*brokerModel{}
 	keep := func(id int32) *brokerModel {
-		brokers[id] = cmp.Or(m.brokers[id], &brokerModel{Broker: Broker{ID: id, Bytes: -1}, growth: -1})
+		brokers[id] = cmp.Or(m.brokers[id], &brokerModel{Broker: admin.Broker{ID: id, State: admin.Up, Bytes: -1}, growth: -1})
 		return brokers[id]
 	}
 	for _, described := range cluster.Brokers {
@@ -146,11 +145,11 @@ func (m *model) applyBrokers(now time.Time, cluster *kmsg.DescribeClusterRespons
 // updateStates also notices probes that are overdue.
 func (m *model) updateStates(now time.Time) {
 	for _, id := range slices.Sorted(maps.Keys(m.brokers)) {
-		b, state := m.brokers[id], Up
+		b, state := m.brokers[id], admin.Up
 		if b.fenced {
-			state = Down
+			state = admin.Down
 		} else if b.failed || !b.probed.IsZero() && now.Sub(b.probed) > silenceLimit {
-			state = Silent
+			state = admin.Silent
 		}
 		if state != b.State {
 			if b.State = state; !m.at.IsZero() {
@@ -236,7 +235,7 @@ func (m *model) applySizes(now time.Time, b *brokerModel, resp *kmsg.DescribeLog
 
 // rate returns what is known of p now: nothing is written through a leader that is gone.
 func (m *model) rate(p *partitionModel) float64 {
-	if b := m.brokers[p.Leader]; b == nil || b.State != Up {
+	if b := m.brokers[p.Leader]; b == nil || b.State != admin.Up {
 		return 0
 	}
 	return p.Rate
@@ -253,7 +252,7 @@ func (m *model) sample(now time.Time) {
 		return
 	}
 	for _, b := range m.brokers {
-		if b.State == Up && b.growth >= 0 {
+		if b.State == admin.Up && b.growth >= 0 {
 			s.Bytes = max(0, s.Bytes) + b.growth
 		}
 	}
@@ -266,12 +265,18 @@ func (m *model) sample(now time.Time) {
 func (m *model) snapshot(now time.Time) *Snapshot {
 	m.updateStates(now)
 	s := &Snapshot{
-		At: m.at, Err: m.err, ClusterID: m.clusterID, Topics: m.topics, Quorum: m.quorum, Since: m.since,
-		Events: slices.Clone(m.events), Samples: slices.Clip(m.samples), Partitions: make([]Partition, len(m.partitions)),
+		Cluster: admin.Cluster{ID: m.clusterID, Topics: slices.Clone(m.topics)},
+		At:      m.at, Err: m.err, Quorum: m.quorum, Since: m.since,
+		Events: slices.Clone(m.events), Samples: slices.Clip(m.samples), Partitions: make([]admin.Partition, len(m.partitions)),
 	}
 	for i := range m.partitions {
 		s.Partitions[i] = m.partitions[i].Partition
 		s.Partitions[i].Rate = m.rate(&m.partitions[i])
+	}
+	for i := range s.Topics { // m.partitions has the newer state where a broker's metadata was behind
+		t := &s.Topics[i]
+		first := m.index[t.Partitions[0].Name()]
+		t.Partitions = s.Partitions[first : first+len(t.Partitions)]
 	}
 	sized := false
 	for _, id := range slices.Sorted(maps.Keys(m.brokers)) {

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/admin"
 )
 
 type described = kmsg.MetadataResponseTopicPartition
@@ -31,11 +33,12 @@ func led(leader, epoch int32, isr ...int32) described {
 	return described{Leader: leader, LeaderEpoch: epoch, ISR: isr}
 }
 
-func checkRoles(t *testing.T, s *Snapshot, health Health, want ...Role) {
+func checkRoles(t *testing.T, s *Snapshot, health admin.Health, want ...admin.Role) {
 	t.Helper()
-	p := &s.Partitions[0]
-	if got := []Role{s.Role(p, 1), s.Role(p, 2), s.Role(p, 3)}; !slices.Equal(got, want) || s.Health(p) != health {
-		t.Errorf("roles %v and health %v, want %v and %v", got, s.Health(p), want, health)
+	topic := s.Topics[0]
+	p := topic.Partitions[0]
+	if got := []admin.Role{s.Role(p, 1), s.Role(p, 2), s.Role(p, 3)}; !slices.Equal(got, want) || s.ObservedHealth(topic, p) != health {
+		t.Errorf("roles %v and health %v, want %v and %v", got, s.ObservedHealth(topic, p), want, health)
 	}
 }
 
@@ -44,18 +47,18 @@ func TestFailover(t *testing.T) {
 	m.resume(at(0))
 	describe(&m, at(0), 0, led(1, 0, 1, 2, 3), led(1, 0, 1, 2, 3))
 	m.brokers[1].probed = at(0)
-	checkRoles(t, m.snapshot(at(1)), Healthy, Leader, InSync, InSync)
-	checkRoles(t, m.snapshot(at(2)), LeaderSilent, Unresponsive, InSync, InSync)
+	checkRoles(t, m.snapshot(at(1)), admin.Healthy, admin.Leader, admin.InSync, admin.InSync)
+	checkRoles(t, m.snapshot(at(2)), admin.LeaderSilent, admin.Unresponsive, admin.InSync, admin.InSync)
 	describe(&m, at(3), 1, led(2, 1, 2, 3), led(1, 0, 1, 2, 3))
 	describe(&m, at(3.4), 1, led(1, 0, 1, 2, 3), led(2, 1, 2, 3)) // the first partition is out of date
-	checkRoles(t, m.snapshot(at(4)), Degraded, Offline, Leader, InSync)
+	checkRoles(t, m.snapshot(at(4)), admin.UnderReplicated, admin.Offline, admin.Leader, admin.InSync)
 	describe(&m, at(5), 0, led(2, 1, 2, 3), led(2, 1, 2, 3))
-	checkRoles(t, m.snapshot(at(5)), Degraded, Lagging, Leader, InSync)
+	checkRoles(t, m.snapshot(at(5)), admin.UnderReplicated, admin.Lagging, admin.Leader, admin.InSync)
 	m.resume(at(65))
 	describe(&m, at(65), 0, led(-1, 2), led(3, 2, 3))
 
 	s := m.snapshot(at(65))
-	checkRoles(t, s, Leaderless, Lagging, Lagging, Lagging)
+	checkRoles(t, s, admin.Leaderless, admin.Lagging, admin.Lagging, admin.Lagging)
 	var got [][4]int
 	for _, e := range s.Events {
 		got = append(got, [4]int{int(e.Kind), int(e.From), int(e.To), e.Count})

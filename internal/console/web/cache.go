@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"weir/internal/tool/client"
+	"weir/internal/admin/client"
 )
 
 // maxCacheEntries bounds an identity's cache, whose keys may come from query parameters.

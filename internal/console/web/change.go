@@ -13,7 +13,7 @@ import (
 	g "maragu.dev/gomponents"
 
 	"weir/internal/base/escape"
-	"weir/internal/tool/console/ui"
+	"weir/internal/console/ui"
 )
 
 const (

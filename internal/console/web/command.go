@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"weir/internal/base/escape"
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 // Command returns a line for a shell that runs "weir TOOL" with the arguments against this cluster.

@@ -6,7 +6,7 @@ import (
 
 	g "maragu.dev/gomponents"
 
-	"weir/internal/tool/console/ui"
+	"weir/internal/console/ui"
 )
 
 // pageWait is how long a page waits for a part that it can also load afterwards.

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 
-	"weir/internal/tool/client"
+	"weir/internal/admin/client"
 )
 
 // clientIdleTimeout is how long an unused Kafka client stays open. Once it is closed, the identity causes no load.

@@ -1,6 +1,6 @@
 package web
 
-import "weir/internal/tool/console/ui"
+import "weir/internal/console/ui"
 
 // The pages that other areas link to.
 const (

@@ -3,7 +3,7 @@ package web
 import (
 	"strings"
 
-	"weir/internal/tool/client"
+	"weir/internal/admin/client"
 )
 
 // CommandOptions returns what a tool needs to print commands for this cluster. To connect, use Open.

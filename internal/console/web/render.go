@@ -9,7 +9,7 @@ import (
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
-	"weir/internal/tool/console/ui"
+	"weir/internal/console/ui"
 )
 
 // SignOutPath is where the page header's sign-out button posts.

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/tool/client"
-	"weir/internal/tool/console/ui"
+	"weir/internal/admin/client"
+	"weir/internal/console/ui"
 )
 
 // Request is one request of a viewer.

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	g "maragu.dev/gomponents"
 
-	"weir/internal/tool/client"
+	"weir/internal/admin/client"
 )
 
 // site is a router with one identity. Its handlers send no Kafka requests, so the client never dials.

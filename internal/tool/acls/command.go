@@ -14,8 +14,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
+	"weir/internal/admin"
+	"weir/internal/admin/client"
+	"weir/internal/cli"
 )
 
 func flags() *cli.Jopt {
@@ -149,7 +150,7 @@ type resource struct {
 }
 
 func (r resource) String() string {
-	return fmt.Sprintf("ResourcePattern(resourceType=%s, name=%s, patternType=%s)", name(kinds, int(r.kind)), r.name, name(patterns, int(r.pattern)))
+	return fmt.Sprintf("ResourcePattern(resourceType=%s, name=%s, patternType=%s)", admin.ACLName(admin.ACLResourceTypes, int(r.kind)), r.name, admin.ACLName(admin.ACLPatternTypes, int(r.pattern)))
 }
 
 // clusterName is what the cluster is called as a resource.

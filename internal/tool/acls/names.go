@@ -7,19 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/tool/cli"
-)
-
-// Names as Apache Kafka prints them, at the number of the protocol.
-var (
-	kinds           = []string{"UNKNOWN", "ANY", "TOPIC", "GROUP", "CLUSTER", "TRANSACTIONAL_ID", "DELEGATION_TOKEN", "USER"}
-	patterns        = []string{"UNKNOWN", "ANY", "MATCH", "LITERAL", "PREFIXED"}
-	permissionTypes = []string{"UNKNOWN", "ANY", "DENY", "ALLOW"}
-	// operations are also what --operation takes, without underscores and in any case.
-	operations = []string{
-		"UNKNOWN", "ANY", "ALL", "READ", "WRITE", "CREATE", "DELETE", "ALTER", "DESCRIBE", "CLUSTER_ACTION", "DESCRIBE_CONFIGS", "ALTER_CONFIGS",
-		"IDEMPOTENT_WRITE", "CREATE_TOKENS", "DESCRIBE_TOKENS", "TWO_PHASE_COMMIT",
-	}
+	"weir/internal/admin"
+	"weir/internal/cli"
 )
 
 // supportedOperations are the operations that a kind of resource knows, besides All.
@@ -32,18 +21,10 @@ var supportedOperations = map[kmsg.ACLResourceType][]string{
 	kmsg.ACLResourceTypeUser:            {"CREATE_TOKENS", "DESCRIBE_TOKENS"},
 }
 
-// name is a table's entry for a number that may be newer than the table.
-func name(table []string, n int) string {
-	if n < 0 || n >= len(table) {
-		return "UNKNOWN"
-	}
-	return table[n]
-}
-
 // operation reads a value of --operation; 0 is one that there is not, which no resource knows.
 func operation(text string) kmsg.ACLOperation {
 	plain := strings.ToUpper(strings.ReplaceAll(strings.TrimSpace(text), "_", ""))
-	i := slices.IndexFunc(operations, func(o string) bool { return strings.ReplaceAll(o, "_", "") == plain })
+	i := slices.IndexFunc(admin.ACLOperations, func(o string) bool { return strings.ReplaceAll(o, "_", "") == plain })
 	return kmsg.ACLOperation(max(i, 0))
 }
 
@@ -53,14 +34,14 @@ func patternType(g *cli.Given) (kmsg.ACLResourcePatternType, error) {
 	if text == "" {
 		return kmsg.ACLResourcePatternTypeLiteral, nil
 	}
-	i := slices.Index(patterns, strings.ToUpper(text))
+	i := slices.Index(admin.ACLPatternTypes, strings.ToUpper(text))
 	if i < 1 {
 		return 0, fmt.Errorf("Cannot parse argument '%s' of option resource-pattern-type", text) //nolint:staticcheck // Apache Kafka's words
 	}
 	if t := kmsg.ACLResourcePatternType(i); !g.Has("add") || t > kmsg.ACLResourcePatternTypeMatch {
 		return t, nil
 	}
-	return 0, cli.Misusef("A '--resource-pattern-type' value of '%s' is not valid when adding acls.", patterns[i])
+	return 0, cli.Misusef("A '--resource-pattern-type' value of '%s' is not valid when adding acls.", admin.ACLPatternTypes[i])
 }
 
-func operationName(o kmsg.ACLOperation) string { return name(operations, int(o)) }
+func operationName(o kmsg.ACLOperation) string { return admin.ACLName(admin.ACLOperations, int(o)) }

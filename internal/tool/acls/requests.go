@@ -10,10 +10,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin"
+	"weir/internal/admin/client"
 	"weir/internal/base/escape"
 	"weir/internal/base/textfile"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
+	"weir/internal/cli"
 )
 
 // list shows the rules for resources, all without any; once for each --principal.
@@ -33,9 +34,10 @@ func list(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, resou
 	if g.Output != "" {
 		t := cli.Table{Columns: []string{"resourceType", "name", "patternType", "principal", "host", "operation", "permissionType"}}
 		for _, r := range found {
-			for _, b := range r.bindings() {
-				if who == nil || slices.Contains(who, b.Principal) {
-					t.Add(b.ResourceType, b.Name, b.PatternType, b.Principal, b.Host, b.Operation, b.PermissionType)
+			for _, a := range r.entries {
+				if who == nil || slices.Contains(who, a.principal) {
+					t.Add(admin.ACLName(admin.ACLResourceTypes, int(r.kind)), r.name, admin.ACLName(admin.ACLPatternTypes, int(r.pattern)),
+						a.principal, a.host, operationName(a.operation), admin.ACLName(admin.ACLPermissionTypes, int(a.permissionType)))
 				}
 			}
 		}
@@ -59,38 +61,6 @@ func list(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, resou
 	return nil
 }
 
-// Binding is one ACL, with Apache Kafka's names for its enumerations.
-type Binding struct {
-	ResourceType   string
-	Name           string
-	PatternType    string
-	Principal      string
-	Host           string
-	Operation      string
-	PermissionType string
-}
-
-func (r resourceACL) bindings() []Binding {
-	var out []Binding
-	for _, a := range r.entries {
-		out = append(out, Binding{
-			ResourceType: name(kinds, int(r.kind)), Name: r.name, PatternType: name(patterns, int(r.pattern)), Principal: a.principal,
-			Host: a.host, Operation: operationName(a.operation), PermissionType: name(permissionTypes, int(a.permissionType)),
-		})
-	}
-	return out
-}
-
-// All returns every ACL of the cluster.
-func All(ctx context.Context, c *client.Client) ([]Binding, error) {
-	found, err := matching(ctx, c, resource{kind: kmsg.ACLResourceTypeAny, pattern: kmsg.ACLResourcePatternTypeAny})
-	var out []Binding
-	for _, r := range found {
-		out = append(out, r.bindings()...)
-	}
-	return out, err
-}
-
 func tell(e *cli.Env, r resourceACL) {
 	e.Printf("Current ACLs for resource `%s`:\n", r.resource)
 	for _, a := range r.entries {
@@ -101,21 +71,12 @@ func tell(e *cli.Env, r resourceACL) {
 
 // matching asks for the rules that a filter matches.
 func matching(ctx context.Context, c *client.Client, r resource) ([]resourceACL, error) {
-	req := kmsg.NewPtrDescribeACLsRequest()
-	req.ResourceType, req.ResourcePatternType = r.kind, r.pattern
-	if r.name != "" {
-		req.ResourceName = kmsg.StringPtr(r.name)
-	}
-	req.Operation, req.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
-	resp, err := client.Ask[*kmsg.DescribeACLsResponse](ctx, c, "describeAcls", req)
+	resources, err := admin.DescribeACLs(ctx, c, r.kind, r.name, r.pattern)
 	if err != nil {
 		return nil, err
 	}
-	if err := client.Refused(resp.ErrorCode, resp.ErrorMessage); err != nil {
-		return nil, err
-	}
 	var out []resourceACL
-	for _, found := range resp.Resources {
+	for _, found := range resources {
 		one := resourceACL{resource: resource{found.ResourceType, found.ResourceName, found.ResourcePatternType}}
 		for _, a := range found.ACLs {
 			one.entries = append(one.entries, entry{a.Principal, a.Host, a.Operation, a.PermissionType})

@@ -7,7 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/tool/cli"
+	"weir/internal/admin"
+	"weir/internal/cli"
 )
 
 // entry says of somebody, from somewhere, that he may or may not do something.
@@ -19,7 +20,7 @@ type entry struct {
 
 func (a entry) String() string {
 	return fmt.Sprintf("(principal=%s, host=%s, operation=%s, permissionType=%s)",
-		a.principal, a.host, name(operations, int(a.operation)), name(permissionTypes, int(a.permissionType)))
+		a.principal, a.host, admin.ACLName(admin.ACLOperations, int(a.operation)), admin.ACLName(admin.ACLPermissionTypes, int(a.permissionType)))
 }
 
 // resourceACL is a resource with what holds for it. Without entries it stands for all of them, when they are removed.
@@ -93,7 +94,7 @@ func needed(g *cli.Given, kind kmsg.ACLResourceType) []kmsg.ACLOperation {
 func possible(r resource, operations []kmsg.ACLOperation) error {
 	for _, o := range operations {
 		if o != kmsg.ACLOperationAll && !slices.Contains(supportedOperations[r.kind], operationName(o)) {
-			return cli.Misusef("ResourceType %s only supports operations [%s]", name(kinds, int(r.kind)), strings.Join(append(slices.Clone(supportedOperations[r.kind]), "ALL"), ", "))
+			return cli.Misusef("ResourceType %s only supports operations [%s]", admin.ACLName(admin.ACLResourceTypes, int(r.kind)), strings.Join(append(slices.Clone(supportedOperations[r.kind]), "ALL"), ", "))
 		}
 	}
 	return nil

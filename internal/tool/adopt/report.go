@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"weir/internal/admin/doctor"
+	"weir/internal/cli"
 	"weir/internal/config"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/doctor"
 )
 
 // The severities, and with them the exit codes, are those of weir doctor.

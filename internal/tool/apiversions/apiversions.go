@@ -9,10 +9,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin/client"
 	"weir/internal/base/escape"
+	"weir/internal/cli"
 	"weir/internal/protocol/wire"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
 )
 
 func syntax() *cli.Jopt {

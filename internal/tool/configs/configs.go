@@ -13,8 +13,8 @@ import (
 	"context"
 	"strings"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
+	"weir/internal/admin/client"
+	"weir/internal/cli"
 )
 
 func syntax() *cli.Jopt {

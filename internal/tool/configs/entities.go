@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"weir/internal/cli"
 	"weir/internal/config"
-	"weir/internal/tool/cli"
 )
 
 // kinds are what has settings, as --entity-type names them.

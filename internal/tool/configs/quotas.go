@@ -8,16 +8,16 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin"
+	"weir/internal/admin/client"
 	"weir/internal/base/hashorder"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
+	"weir/internal/cli"
 )
 
 // What can be limited.
 var (
 	userQuotas = []string{"producer_byte_rate", "consumer_byte_rate", "request_percentage", "controller_mutation_rate"}
 	ipQuotas   = []string{"connection_creation_rate"}
-	mechanisms = []string{"SCRAM-SHA-256", "SCRAM-SHA-512"}
 )
 
 // parts are how the protocol calls who is limited.
@@ -28,7 +28,7 @@ func (t *tool) checkQuotas() error {
 	if !t.Has("alter") || !t.who[0].quota() {
 		return nil
 	}
-	kind, known, can := "users", slices.Concat(userQuotas, mechanisms), "quota and SCRAM credential configs"
+	kind, known, can := "users", slices.Concat(userQuotas, admin.SCRAMMechanisms), "quota and SCRAM credential configs"
 	both := len(t.who) == 2
 	switch {
 	case both || t.who[0].kind == "clients":
@@ -42,7 +42,7 @@ func (t *tool) checkQuotas() error {
 		add = append(add, s.name)
 	}
 	for _, name := range slices.Concat(add, t.del) {
-		if slices.Contains(mechanisms, name) {
+		if slices.Contains(admin.SCRAMMechanisms, name) {
 			scram++
 		}
 	}
@@ -100,7 +100,7 @@ func (t *tool) quotas(ctx context.Context) ([]limited, error) {
 		}
 		req.Components = append(req.Components, c)
 	}
-	entries, err := Quotas(ctx, t.Client, req)
+	entries, err := admin.Quotas(ctx, t.Client, req)
 	if err != nil {
 		return nil, err
 	}
@@ -109,15 +109,6 @@ func (t *tool) quotas(ctx context.Context) ([]limited, error) {
 		out = append(out, limited{r.Entity, sized(r.Values, func(v kmsg.DescribeClientQuotasResponseEntryValue) int32 { return hashorder.String(v.Key) })})
 	}
 	return sized(out, limited.hash), nil
-}
-
-// Quotas returns the quotas that a request matches. One without components matches all.
-func Quotas(ctx context.Context, c *client.Client, req *kmsg.DescribeClientQuotasRequest) ([]kmsg.DescribeClientQuotasResponseEntry, error) {
-	resp, err := client.Ask[*kmsg.DescribeClientQuotasResponse](ctx, c, "describeClientQuotas", req)
-	if err != nil {
-		return nil, err
-	}
-	return resp.Entries, client.Refused(resp.ErrorCode, resp.ErrorMessage)
 }
 
 // sized sorts as a table does that was made for just so many.
@@ -180,7 +171,7 @@ func (l limited) String() string {
 }
 
 func (t *tool) alterQuota(ctx context.Context) error {
-	if slices.ContainsFunc(mechanisms, func(m string) bool {
+	if slices.ContainsFunc(admin.SCRAMMechanisms, func(m string) bool {
 		return slices.Contains(t.del, m) || slices.ContainsFunc(t.add, func(s setting) bool { return s.name == m })
 	}) {
 		return t.alterSCRAM(ctx)

@@ -14,13 +14,13 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin"
+	"weir/internal/admin/client"
 	"weir/internal/base/hashorder"
+	"weir/internal/cli"
 	"weir/internal/security/sasl/scram"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
 )
 
 // Iterations of SCRAM: what RFC 5802 demands, and what brokers allow.
@@ -29,60 +29,17 @@ const (
 	mostIterations   = 16384
 )
 
-// SCRAMUser is a user who has SCRAM credentials.
-type SCRAMUser struct {
-	Name        string
-	Credentials []SCRAMCredential
-}
-
-// SCRAMCredential is what brokers reveal about a password.
-type SCRAMCredential struct {
-	Mechanism  string
-	Iterations int32
-}
-
-// SCRAMUsers returns those of the named users who have credentials; without names, all.
-func SCRAMUsers(ctx context.Context, c *client.Client, names ...string) ([]SCRAMUser, error) {
-	req := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()
-	for _, name := range names {
-		req.Users = append(req.Users, kmsg.DescribeUserSCRAMCredentialsRequestUser{Name: name})
-	}
-	resp, err := client.Ask[*kmsg.DescribeUserSCRAMCredentialsResponse](ctx, c, "describeUserScramCredentials", req)
-	if err != nil {
-		return nil, err
-	}
-	if err := client.Refused(resp.ErrorCode, resp.ErrorMessage); err != nil {
-		return nil, err
-	}
-	var users []SCRAMUser
-	for _, r := range resp.Results {
-		err := client.Refused(r.ErrorCode, r.ErrorMessage)
-		if errors.Is(err, kerr.ResourceNotFound) {
-			continue
-		}
-		if err != nil {
-			return nil, err
-		}
-		u := SCRAMUser{Name: r.User}
-		for _, info := range r.CredentialInfos {
-			u.Credentials = append(u.Credentials, SCRAMCredential{Mechanism: mechanisms[(info.Mechanism-1)&1], Iterations: info.Iterations})
-		}
-		users = append(users, u)
-	}
-	return users, nil
-}
-
 // describeSCRAM tells which passwords users have: the mechanisms, never the passwords.
 func (t *tool) describeSCRAM(ctx context.Context) error {
 	var names []string
 	if t.who[0].named {
 		names = append(names, t.who[0].name)
 	}
-	users, err := SCRAMUsers(ctx, t.Client, names...)
+	users, err := admin.SCRAMUsers(ctx, t.Client, names...)
 	if err != nil {
 		return err
 	}
-	for _, u := range hashorder.Map(users, 0, func(u SCRAMUser) int32 { return hashorder.String(u.Name) }) {
+	for _, u := range hashorder.Map(users, 0, func(u admin.SCRAMUser) int32 { return hashorder.String(u.Name) }) {
 		var values []string
 		for _, c := range u.Credentials {
 			values = append(values, fmt.Sprintf("%s=iterations=%d", c.Mechanism, c.Iterations))
@@ -109,7 +66,7 @@ func (t *tool) alterSCRAM(ctx context.Context) error {
 	}
 	for _, name := range t.del {
 		d := kmsg.NewAlterUserSCRAMCredentialsRequestDeletion()
-		d.Name, d.Mechanism = t.who[0].name, int8(slices.Index(mechanisms, name)+1)
+		d.Name, d.Mechanism = t.who[0].name, int8(slices.Index(admin.SCRAMMechanisms, name)+1)
 		req.Deletions = append(req.Deletions, d)
 	}
 	if err := t.notByController(); err != nil {
@@ -152,10 +109,10 @@ func upsertion(user string, s setting) (kmsg.AlterUserSCRAMCredentialsRequestUps
 		return u, errors.New("Password must not be empty") //nolint:staticcheck // Apache Kafka's words
 	}
 	algorithm, size := func() hash.Hash { return sha256.New() }, sha256.Size
-	if s.name == mechanisms[1] {
+	if s.name == admin.SCRAMMechanisms[1] {
 		algorithm, size = func() hash.Hash { return sha512.New() }, sha512.Size
 	}
-	u.Name, u.Mechanism, u.Iterations = user, int8(slices.Index(mechanisms, s.name)+1), int32(iterations)
+	u.Name, u.Mechanism, u.Iterations = user, int8(slices.Index(admin.SCRAMMechanisms, s.name)+1), int32(iterations)
 	var err error
 	if u.Salt, err = scram.NewSalt(rand.Reader); err != nil {
 		return u, err

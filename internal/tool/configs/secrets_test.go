@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 func TestErrorsHideSecrets(t *testing.T) {

@@ -3,8 +3,8 @@ package configs
 import (
 	"strings"
 
+	"weir/internal/cli"
 	"weir/internal/config"
-	"weir/internal/tool/cli"
 )
 
 // keyHint names a key that is probably mistyped. Other unknown keys may belong to a plug-in or to a newer server.

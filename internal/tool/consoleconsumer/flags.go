@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
+	"weir/internal/admin/client"
+	"weir/internal/cli"
 	"weir/internal/tool/internal/message"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
+	"weir/internal/admin/client"
+	"weir/internal/cli"
 	"weir/internal/tool/internal/message"
 )
 

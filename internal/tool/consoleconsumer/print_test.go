@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 func TestOnlyPrintedRecordsAreAccepted(t *testing.T) {

@@ -11,9 +11,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/internal/admin/client"
 	"weir/internal/base/textfile"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
+	"weir/internal/cli"
 )
 
 // reader makes a record of each line of standard input.

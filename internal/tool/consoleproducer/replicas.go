@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 const notEnoughReplicas = "NotEnoughReplicasException: Messages are rejected since there are fewer in-sync replicas than required."

@@ -17,9 +17,10 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
-	"weir/internal/tool/internal/group"
+	"weir/internal/admin/client"
+	"weir/internal/admin/group"
+	"weir/internal/cli"
+	"weir/internal/tool/internal/groupcli"
 )
 
 var actions = []string{"list", "describe", "delete", "reset-offsets", "delete-offsets", "validate-regex"}
@@ -78,12 +79,12 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 		validate(e, g.Value("validate-regex"))
 		return nil
 	}
-	return group.Told(act(ctx, e, g), "consumer", 0)
+	return groupcli.Told(act(ctx, e, g), "consumer", 0)
 }
 
 // act does what is asked for. What fails from here on is told on standard output, with exit code 0, as scripts are used to.
 func act(ctx context.Context, e *cli.Env, g *cli.Given) error {
-	c, err := group.Connect(e, g)
+	c, err := groupcli.Connect(e, g)
 	if err != nil {
 		return err
 	}
@@ -108,7 +109,7 @@ func check(e *cli.Env, g *cli.Given) error {
 			return err
 		}
 	}
-	if err := cmp.Or(group.CheckDescribe(g), group.CheckDryRun(g)); err != nil {
+	if err := cmp.Or(groupcli.CheckDescribe(g), groupcli.CheckDryRun(g)); err != nil {
 		return err
 	}
 	if g.Has("delete") {
@@ -151,5 +152,5 @@ func validate(e *cli.Env, pattern string) {
 
 // chosen are the groups that a command means.
 func chosen(ctx context.Context, c *client.Client, g *cli.Given) ([]string, error) {
-	return group.Chosen(ctx, c, g, group.Filter{Types: types, Protocols: []string{"", "consumer"}})
+	return groupcli.Chosen(ctx, c, g, group.Filter{Types: types, Protocols: []string{"", "consumer"}})
 }

@@ -3,9 +3,10 @@ package consumergroups
 import (
 	"context"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
-	"weir/internal/tool/internal/group"
+	"weir/internal/admin/client"
+	"weir/internal/admin/group"
+	"weir/internal/cli"
+	"weir/internal/tool/internal/groupcli"
 )
 
 // remove deletes groups, each on its own: those without members go.
@@ -14,7 +15,7 @@ func remove(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) err
 	if err != nil {
 		return err
 	}
-	_, err = group.Delete(ctx, e, c, g.Output, "consumer", ids, nil)
+	_, err = groupcli.Delete(ctx, e, c, g.Output, "consumer", ids, nil)
 	return err
 }
 
@@ -28,5 +29,5 @@ func removeOffsets(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Giv
 	if err != nil {
 		return err
 	}
-	return group.DeleteOffsets(ctx, e, c, g.Output, id, topics)
+	return groupcli.DeleteOffsets(ctx, e, c, g.Output, id, topics)
 }

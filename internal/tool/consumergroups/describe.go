@@ -5,9 +5,10 @@ import (
 	"context"
 	"slices"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
-	"weir/internal/tool/internal/group"
+	"weir/internal/admin/client"
+	"weir/internal/admin/group"
+	"weir/internal/cli"
+	"weir/internal/tool/internal/groupcli"
 )
 
 func describe(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error {
@@ -16,15 +17,15 @@ func describe(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) e
 		return err
 	}
 	if len(ids) == 0 {
-		return group.Show(e, g.Output, "Consumer", nil)
+		return groupcli.Show(e, g.Output, "Consumer", nil)
 	}
 	groups, err := group.DescribeConsumers(ctx, c, ids)
 	if err != nil {
 		return err
 	}
-	var views []group.View
+	var views []groupcli.View
 	for _, one := range groups {
-		var v group.View
+		var v groupcli.View
 		switch {
 		case g.Has("members"):
 			v = members(one, g.Has("verbose"))
@@ -39,13 +40,13 @@ func describe(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) e
 		v.Group, v.State = one.ID, one.State
 		views = append(views, v)
 	}
-	return group.Show(e, g.Output, "Consumer", views)
+	return groupcli.Show(e, g.Output, "Consumer", views)
 }
 
 // offsets shows what has been read of each partition: those of members first, then the rest of what is committed.
-func offsets(ctx context.Context, e *cli.Env, c *client.Client, g group.Consumer, verbose bool) (group.View, error) {
-	v := group.View{
-		Columns: []group.Column{
+func offsets(ctx context.Context, e *cli.Env, c *client.Client, g group.Consumer, verbose bool) (groupcli.View, error) {
+	v := groupcli.View{
+		Columns: []groupcli.Column{
 			{Title: "GROUP", Width: 15}, {Title: "TOPIC", Width: 15}, {Title: "PARTITION", Width: 10}, {Title: "LEADER-EPOCH", Width: 15},
 			{Title: "CURRENT-OFFSET", Width: 15}, {Title: "LOG-END-OFFSET", Width: 15}, {Title: "LAG", Width: 15}, {Title: "CONSUMER-ID", Width: 15},
 			{Title: "HOST", Width: 15}, {Title: "CLIENT-ID"},
@@ -110,9 +111,9 @@ func offsets(ctx context.Context, e *cli.Env, c *client.Client, g group.Consumer
 }
 
 // members shows who is in a group, those with most partitions first.
-func members(g group.Consumer, verbose bool) group.View {
-	v := group.View{
-		Columns: []group.Column{
+func members(g group.Consumer, verbose bool) groupcli.View {
+	v := groupcli.View{
+		Columns: []groupcli.Column{
 			{Title: "GROUP", Width: 15}, {Title: "CONSUMER-ID", Width: 15}, {Title: "GROUP-INSTANCE-ID", Width: 17}, {Title: "HOST", Width: 15},
 			{Title: "CLIENT-ID", Width: 15}, {Title: "#PARTITIONS", Width: 15}, {Title: "CURRENT-EPOCH", Width: 15}, {Title: "CURRENT-ASSIGNMENT", Width: 20},
 			{Title: "TARGET-EPOCH", Width: 15}, {Title: "TARGET-ASSIGNMENT", Width: 20},
@@ -123,12 +124,12 @@ func members(g group.Consumer, verbose bool) group.View {
 	}
 	static := false
 	for _, m := range bySize(g.Members) {
-		line := []any{g.ID, m.ID, nil, m.Host, m.Client, len(m.Assigned), nil, group.Assignment(m.Assigned), nil, nil}
+		line := []any{g.ID, m.ID, nil, m.Host, m.Client, len(m.Assigned), nil, groupcli.Assignment(m.Assigned), nil, nil}
 		if m.Instance != nil {
 			line[2], static = *m.Instance, true
 		}
 		if g.Modern {
-			line[6], line[8], line[9] = m.Epoch, g.TargetEpoch, group.Assignment(m.Target)
+			line[6], line[8], line[9] = m.Epoch, g.TargetEpoch, groupcli.Assignment(m.Target)
 		}
 		v.Add(line...)
 		if m.Instance == nil {
@@ -136,7 +137,7 @@ func members(g group.Consumer, verbose bool) group.View {
 		}
 	}
 	if !verbose {
-		v.Columns = append(v.Columns[:6], group.Column{})
+		v.Columns = append(v.Columns[:6], groupcli.Column{})
 		for i := range v.Rows {
 			v.Rows[i] = append(v.Rows[i][:6], "")
 		}
@@ -148,9 +149,9 @@ func members(g group.Consumer, verbose bool) group.View {
 }
 
 // state shows a group in one line.
-func state(g group.Consumer, verbose bool) group.View {
-	v := group.View{
-		Columns: []group.Column{
+func state(g group.Consumer, verbose bool) groupcli.View {
+	v := groupcli.View{
+		Columns: []groupcli.Column{
 			{Title: "GROUP", Width: 15}, {Title: "COORDINATOR (ID)", Width: 25}, {Title: "ASSIGNMENT-STRATEGY", Width: 20}, {Title: "STATE", Width: 20},
 			{Title: "GROUP-EPOCH", Width: 15}, {Title: "TARGET-ASSIGNMENT-EPOCH", Width: 25}, {Title: "#MEMBERS"},
 		},

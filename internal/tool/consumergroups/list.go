@@ -3,9 +3,10 @@ package consumergroups
 import (
 	"context"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
-	"weir/internal/tool/internal/group"
+	"weir/internal/admin/client"
+	"weir/internal/admin/group"
+	"weir/internal/cli"
+	"weir/internal/tool/internal/groupcli"
 )
 
 // What --type and --state may ask for.
@@ -18,10 +19,10 @@ var (
 func list(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error {
 	f := group.Filter{Protocols: []string{"", "consumer"}}
 	var err error
-	if f.Types, err = group.Choices("types", g.Value("type"), types); err != nil {
+	if f.Types, err = groupcli.Choices("types", g.Value("type"), types); err != nil {
 		return err
 	}
-	if f.States, err = group.Choices("state", g.Value("state"), states); err != nil {
+	if f.States, err = groupcli.Choices("state", g.Value("state"), states); err != nil {
 		return err
 	}
 	if f.Types == nil {
@@ -42,12 +43,12 @@ func list(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error
 	for _, l := range all {
 		width = max(width, len(l.ID))
 	}
-	columns := []group.Column{{Title: "GROUP", Width: width + 10}}
+	columns := []groupcli.Column{{Title: "GROUP", Width: width + 10}}
 	if g.Has("type") {
-		columns = append(columns, group.Column{Title: "TYPE", Width: 20})
+		columns = append(columns, groupcli.Column{Title: "TYPE", Width: 20})
 	}
 	if g.Has("state") {
-		columns = append(columns, group.Column{Title: "STATE", Width: 20})
+		columns = append(columns, groupcli.Column{Title: "STATE", Width: 20})
 	}
 	if len(columns) == 1 {
 		for _, l := range all {
@@ -66,6 +67,6 @@ func list(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error
 		}
 		rows = append(rows, row)
 	}
-	group.Print(e, columns, rows)
+	groupcli.Print(e, columns, rows)
 	return nil
 }

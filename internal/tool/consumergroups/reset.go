@@ -7,9 +7,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
-	"weir/internal/tool/internal/group"
+	"weir/internal/admin/client"
+	"weir/internal/admin/group"
+	"weir/internal/cli"
+	"weir/internal/tool/internal/groupcli"
 )
 
 const withoutExecute = "WARN: No action will be performed as the --execute option is missing. In version 5.0, this command will require " +
@@ -67,7 +68,7 @@ func reset(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) erro
 			}
 		}
 	}
-	return group.PrintPlan(e, g, ids, plan, group.PlanColumns())
+	return groupcli.PrintPlan(e, g, ids, plan, groupcli.PlanColumns())
 }
 
 // what reads the flags that say where to and for which topics.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
+	"weir/internal/admin/client"
+	"weir/internal/cli"
 	"weir/internal/tool/internal/perf"
 )
 

@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"time"
 
-	"weir/internal/tool/console"
-	"weir/internal/tool/console/web"
+	"weir/internal/console"
+	"weir/internal/console/web"
 )
 
 // controls are the console's buttons for the nodes.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/tool/console/web"
+	"weir/internal/console/web"
 )
 
 func TestControls(t *testing.T) {

@@ -1,27 +1,30 @@
 package doctor
 
 import (
+	"strconv"
 	"strings"
 
-	"weir/internal/tool/cli"
+	"weir/internal/admin"
+	"weir/internal/admin/doctor"
+	"weir/internal/cli"
 )
 
 // colours of a terminal by severity.
-var colours = map[Severity]string{Broken: "\x1b[1;31m", Risk: "\x1b[1;33m", Advice: "\x1b[1;36m"}
+var colours = map[doctor.Severity]string{doctor.Broken: "\x1b[1;31m", doctor.Risk: "\x1b[1;33m", doctor.Advice: "\x1b[1;36m"}
 
-func (c *Cluster) printUnread(e *cli.Env) {
+func printUnread(e *cli.Env, c *doctor.Cluster) {
 	for _, what := range c.Unread {
 		e.Errorf("not examined: %s", what)
 	}
 }
 
-func report(e *cli.Env, c *Cluster, found []Finding) {
+func report(e *cli.Env, c *doctor.Cluster, found []doctor.Finding) {
 	partitions := 0
-	c.partitions(func(Topic, Partition) { partitions++ })
+	c.EachPartition(func(admin.Topic, admin.Partition) { partitions++ })
 	if c.ControllersOnly {
 		e.Printf("cluster %s: controllers only\n", c.ID)
 	} else {
-		e.Printf("cluster %s: %d of %s alive, %s, %s\n", c.ID, len(c.living()), count(len(c.Brokers), "broker"),
+		e.Printf("cluster %s: %d of %s alive, %s, %s\n", c.ID, len(c.Living()), count(len(c.Brokers), "broker"),
 			count(len(c.Topics), "topic"), count(partitions, "partition"))
 	}
 	if len(found) == 0 {
@@ -45,4 +48,33 @@ func report(e *cli.Env, c *Cluster, found []Finding) {
 			}
 		}
 	}
+}
+
+// table has a row for each finding, or for each cure where cells cannot nest.
+func table(found []doctor.Finding, format cli.Format) cli.Table {
+	if format == "table" {
+		t := cli.Table{Columns: []string{"severity", "title", "why", "cure", "cost", "command"}}
+		for _, f := range found {
+			for _, c := range f.Cures {
+				t.Add(f.Severity.String(), f.Title, f.Why, c.What, c.Cost, c.Command)
+			}
+		}
+		return t
+	}
+	t := cli.Table{Columns: []string{"severity", "title", "why", "cures"}}
+	for _, f := range found {
+		cures := []map[string]string{}
+		for _, c := range f.Cures {
+			cures = append(cures, map[string]string{"what": c.What, "cost": c.Cost, "command": c.Command})
+		}
+		t.Add(f.Severity.String(), f.Title, f.Why, cures)
+	}
+	return t
+}
+
+func count(n int, what string) string {
+	if n != 1 {
+		what += "s"
+	}
+	return strconv.Itoa(n) + " " + what
 }

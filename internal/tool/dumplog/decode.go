@@ -7,10 +7,10 @@ import (
 	"strconv"
 	"strings"
 
+	"weir/internal/cli"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/records/schema"
-	"weir/internal/tool/cli"
 )
 
 // parser reads a record for printing; nil is for what is not shown.

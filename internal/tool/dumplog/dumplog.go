@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 func syntax() *cli.Jopt {

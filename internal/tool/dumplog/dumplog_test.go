@@ -11,7 +11,7 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 // What testdata/dumps expects is what Apache Kafka's tool printed about these files, which Apache Kafka wrote (but for the old

@@ -3,7 +3,7 @@ package dumplog
 import (
 	"path/filepath"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 // findings are what does not fit together, by file in the order in which they were read.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 // FuzzFiles: whatever stands in a file, it is printed or refused.

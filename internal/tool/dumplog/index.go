@@ -11,8 +11,8 @@ import (
 	"strconv"
 	"strings"
 
+	"weir/internal/cli"
 	"weir/internal/protocol/batch"
-	"weir/internal/tool/cli"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"io"
 	"os"
 
+	"weir/internal/cli"
 	"weir/internal/protocol/batch"
-	"weir/internal/tool/cli"
 )
 
 // segment reads the entries of a file one after the other.

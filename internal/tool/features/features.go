@@ -11,11 +11,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin/client"
 	"weir/internal/base/escape"
+	"weir/internal/cli"
 	"weir/internal/metadata/format"
 	"weir/internal/metadata/image"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
+	"weir/internal/tool/internal/release"
 )
 
 func syntax() *cli.Argparse {
@@ -64,7 +65,7 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 	}
 	switch p.Command {
 	case "version-mapping":
-		return VersionMapping(e, p)
+		return release.VersionMapping(e, p)
 	case "feature-dependencies":
 		return dependencies(e, p)
 	}
@@ -128,23 +129,6 @@ func describe(ctx context.Context, e *cli.Env, c *client.Client, p *cli.Parsed) 
 		return e.Show(p.Output, t)
 	}
 	e.Printf("%s", escape.Lines(b.String()))
-	return nil
-}
-
-// VersionMapping is the sub-command version-mapping, which kafka-storage has too.
-func VersionMapping(e *cli.Env, p *cli.Parsed) error {
-	r, name := format.LatestStable(), format.LatestStable().Name
-	if p.Has("release-version") {
-		var err error
-		name = p.Value("release-version")
-		if r, err = format.ParseRelease(name, true); err != nil {
-			return err
-		}
-	}
-	e.Printf("%s=%d (%s)\n", image.FeatureMetadata, r.Level, name)
-	for _, f := range format.Features() {
-		e.Printf("%s=%d\n", f.Name, f.Default(r))
-	}
 	return nil
 }
 

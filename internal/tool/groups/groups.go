@@ -6,9 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"weir/internal/admin/group"
 	"weir/internal/base/escape"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/internal/group"
+	"weir/internal/cli"
+	"weir/internal/tool/internal/groupcli"
 )
 
 func flags() *cli.Jopt {
@@ -68,7 +69,7 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 	if g.Has("protocol") {
 		f.Protocols = []string{g.Value("protocol")}
 	}
-	c, err := group.Connect(e, g)
+	c, err := groupcli.Connect(e, g)
 	if err != nil {
 		return err
 	}

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 // Taken are names in the folder that belong to something else. Nothing was changed.

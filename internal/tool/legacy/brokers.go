@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"weir/internal/admin/client"
+	"weir/internal/cli"
 	"weir/internal/config"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
 	"weir/internal/zookeeper/discover"
 )
 

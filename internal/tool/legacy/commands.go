@@ -5,16 +5,14 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/configs"
-	"weir/internal/tool/election"
+	"weir/internal/cli"
 )
 
 // runRewritten runs a line that had ZooKeeper's address, where some flags had another meaning.
-func runRewritten(ctx context.Context, e *cli.Env, c cli.Command, l line) error {
+func runRewritten(ctx context.Context, e *cli.Env, c, configs cli.Command, l line) error {
 	switch {
 	case c.Name == "topics" && l.has("alter") && l.has("topic") && (l.has("config") || l.has("delete-config")):
-		return alterTopicConfigs(ctx, e, c, l)
+		return alterTopicConfigs(ctx, e, c, configs, l)
 	case c.Name == "consumer-groups" && l.has("delete") && l.has("topic"): // it deleted only that topic's offsets
 		l = append(l.without("delete"), newSwitch("delete-offsets"))
 	}
@@ -22,7 +20,7 @@ func runRewritten(ctx context.Context, e *cli.Env, c cli.Command, l line) error 
 }
 
 // alterTopicConfigs is topics --alter with --config or --delete-config, for every topic that matches.
-func alterTopicConfigs(ctx context.Context, e *cli.Env, topics cli.Command, l line) error {
+func alterTopicConfigs(ctx context.Context, e *cli.Env, topics, configs cli.Command, l line) error {
 	known := []string{
 		"bootstrap-server", "command-config", "alter", "topic", "config", "delete-config", "if-exists", "partitions", "replica-assignment",
 	}
@@ -46,7 +44,7 @@ func alterTopicConfigs(ctx context.Context, e *cli.Env, topics cli.Command, l li
 	}
 	for _, name := range names {
 		args := slices.Concat(connection, line{newSwitch("alter"), newFlag("topic", name)}, changes).args()
-		if err := configs.Command().Run(ctx, e, args); err != nil {
+		if err := configs.Run(ctx, e, args); err != nil {
 			return err
 		}
 	}
@@ -89,15 +87,18 @@ func preferredSyntax() *cli.Jopt {
 	}
 }
 
-// PreferredElectionCommand is kafka-preferred-replica-election. Wrap resolves its --zookeeper.
-func PreferredElectionCommand() cli.Command {
+// PreferredElectionCommand is kafka-preferred-replica-election, which runs kafka-leader-election. Wrap resolves its --zookeeper.
+func PreferredElectionCommand(election cli.Command) cli.Command {
 	return cli.Command{
 		Name: "preferred-replica-election", About: "Give partitions back to their preferred leaders",
-		Syntax: preferredSyntax(), Run: electPreferred,
+		Syntax: preferredSyntax(),
+		Run: func(ctx context.Context, e *cli.Env, args []string) error {
+			return electPreferred(ctx, e, election, args)
+		},
 	}
 }
 
-func electPreferred(ctx context.Context, e *cli.Env, args []string) error {
+func electPreferred(ctx context.Context, e *cli.Env, election cli.Command, args []string) error {
 	g, err := preferredSyntax().Parse(e, args)
 	if err != nil {
 		return err
@@ -112,5 +113,5 @@ func electPreferred(ctx context.Context, e *cli.Env, args []string) error {
 	if !g.Has("path-to-json-file") {
 		l = append(l, newSwitch("all-topic-partitions"))
 	}
-	return election.Command().Run(ctx, e, l.args())
+	return election.Run(ctx, e, l.args())
 }

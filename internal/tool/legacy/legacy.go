@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 // flag is one flag with its value, or a word that belongs to no flag.
@@ -81,7 +81,8 @@ func split(args []string, options []cli.Option) line {
 }
 
 // Wrap returns the command so that it also takes its old flags.
-func Wrap(c cli.Command) cli.Command {
+// The old topics --alter --config runs configs, which is kafka-configs.
+func Wrap(c, configs cli.Command) cli.Command {
 	old, ok := oldFlags()[c.Name]
 	syntax, isJopt := c.Syntax.(*cli.Jopt)
 	if !ok || !isJopt {
@@ -112,7 +113,7 @@ func Wrap(c cli.Command) cli.Command {
 			}
 			l = append(line{newFlag("bootstrap-server", servers)}, l...)
 		}
-		return runRewritten(ctx, e, c, l)
+		return runRewritten(ctx, e, c, configs, l)
 	}
 	return wrapped
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 	"weir/internal/zookeeper"
 	"weir/internal/zookeeper/zktest"
 )
@@ -63,7 +63,7 @@ func TestOldCommandLines(t *testing.T) {
 		tool := Wrap(cli.Command{Name: c.tool, Syntax: syntax, Run: func(_ context.Context, e *cli.Env, args []string) error {
 			e.Println("ran " + strings.Join(args, " "))
 			return nil
-		}})
+		}}, cli.Command{})
 		var out strings.Builder
 		cli.Main(t.Context(), &cli.Env{Stdout: &out, Stderr: &out}, tool, strings.Fields(strings.ReplaceAll(c.args, "ZK", address)))
 		if got := strings.ReplaceAll(out.String(), address, "ZK"); !strings.Contains(got, c.want) {

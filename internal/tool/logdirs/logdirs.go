@@ -11,9 +11,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin"
+	"weir/internal/admin/client"
 	"weir/internal/base/hashorder"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
+	"weir/internal/cli"
 )
 
 func syntax() *cli.Jopt {
@@ -135,11 +136,8 @@ func existing(ctx context.Context, c *client.Client, ids []int32) ([]int32, erro
 
 func ask(ctx context.Context, c *client.Client, id int32, topics []string) (broker, error) {
 	b := broker{Broker: id}
-	resp, err := client.AskNode[*kmsg.DescribeLogDirsResponse](ctx, c, "describeLogDirs", id, kmsg.NewPtrDescribeLogDirsRequest())
+	resp, err := admin.ReadLogDirs(ctx, c, id, nil)
 	if err != nil {
-		return b, err
-	}
-	if err := client.Refused(resp.ErrorCode, nil); err != nil {
 		return b, err
 	}
 	for _, d := range hashorder.Map(resp.Dirs, 0, func(d kmsg.DescribeLogDirsResponseDir) int32 { return hashorder.String(d.Dir) }) {

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strconv"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
+	"weir/internal/admin/client"
+	"weir/internal/cli"
 )
 
 // filter is which partitions the flags mean.

@@ -16,9 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin/client"
 	"weir/internal/base/escape"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
+	"weir/internal/cli"
 )
 
 func syntax() *cli.Jopt {

@@ -1,7 +1,4 @@
 // Package plan is weir plan: how many brokers a cluster needs, with the arithmetic shown.
-//
-//	plan.go    the arithmetic
-//	amounts.go "10TB", "50MB/s", "7d", "25%"
 package plan
 
 import (
@@ -10,7 +7,8 @@ import (
 	"io"
 	"math"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
+	"weir/internal/cli/amount"
 )
 
 // Load is what a cluster is to carry.
@@ -33,7 +31,7 @@ func (l Load) Brokers(w io.Writer) int {
 	data := l.Data
 	if data == 0 {
 		data = l.Rate * l.Retention
-		fmt.Fprintf(w, "data        %s/s × %s = %s\n", bytes(l.Rate), span(l.Retention), bytes(data))
+		fmt.Fprintf(w, "data        %s/s × %s = %s\n", bytes(l.Rate), amount.FormatSpan(l.Retention), bytes(data))
 	} else {
 		fmt.Fprintf(w, "data        %s\n", bytes(data))
 	}
@@ -119,3 +117,5 @@ func brokers(n int) string {
 
 // Controllers is how many voters survive so many failures.
 func Controllers(failures int) int { return 2*max(1, failures) + 1 }
+
+func bytes(n float64) string { return amount.FormatBytes(n) }

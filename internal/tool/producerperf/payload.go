@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 // payload makes values.

@@ -12,10 +12,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/internal/admin/client"
 	"weir/internal/base/rng"
+	"weir/internal/cli"
 	"weir/internal/protocol/uuid"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
 	"weir/internal/tool/internal/perf"
 )
 

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 	"weir/internal/tool/internal/perf"
 )
 

@@ -2,7 +2,6 @@ package quorum
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,9 +9,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin"
+	"weir/internal/admin/client"
+	"weir/internal/cli"
 	"weir/internal/protocol/uuid"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
 )
 
 func describe(p *cli.Parsed) (func(context.Context, *cli.Env, *client.Client) error, error) {
@@ -34,33 +34,12 @@ type (
 	member    = kmsg.DescribeQuorumResponseTopicPartitionReplicaState
 )
 
-// DescribeRequest asks for the state of the metadata quorum.
-func DescribeRequest() *kmsg.DescribeQuorumRequest {
-	topic := kmsg.NewDescribeQuorumRequestTopic()
-	topic.Topic, topic.Partitions = "__cluster_metadata", []kmsg.DescribeQuorumRequestTopicPartition{kmsg.NewDescribeQuorumRequestTopicPartition()}
-	req := kmsg.NewPtrDescribeQuorumRequest()
-	req.Topics = append(req.Topics, topic)
-	return req
-}
-
-// State is what the answer to DescribeRequest says, or its error.
-func State(resp *kmsg.DescribeQuorumResponse) (kmsg.DescribeQuorumResponseTopicPartition, error) {
-	if err := client.Refused(resp.ErrorCode, resp.ErrorMessage); err != nil {
-		return partition{}, err
-	}
-	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return partition{}, errors.New("the response to DescribeQuorum does not have exactly one partition")
-	}
-	p := resp.Topics[0].Partitions[0]
-	return p, client.Refused(p.ErrorCode, p.ErrorMessage)
-}
-
 func ask(ctx context.Context, c *client.Client) (*kmsg.DescribeQuorumResponse, partition, error) {
-	resp, err := client.Ask[*kmsg.DescribeQuorumResponse](ctx, c, "describeMetadataQuorum", DescribeRequest())
+	resp, err := client.Ask[*kmsg.DescribeQuorumResponse](ctx, c, "describeMetadataQuorum", admin.QuorumRequest())
 	if err != nil {
 		return nil, partition{}, err
 	}
-	p, err := State(resp)
+	p, err := admin.QuorumState(resp)
 	return resp, p, err
 }
 

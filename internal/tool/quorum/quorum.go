@@ -9,8 +9,8 @@ import (
 	"context"
 	"os"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
+	"weir/internal/admin/client"
+	"weir/internal/cli"
 )
 
 func syntax() *cli.Argparse {

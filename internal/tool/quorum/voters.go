@@ -14,10 +14,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin/client"
+	"weir/internal/cli"
 	"weir/internal/config"
 	"weir/internal/protocol/uuid"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
 )
 
 func remove(p *cli.Parsed) (func(context.Context, *cli.Env, *client.Client) error, error) {

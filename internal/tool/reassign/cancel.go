@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"weir/internal/base/escape"
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 // cancel sends the moving partitions of the file back to where they were.

@@ -8,8 +8,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
+	"weir/internal/admin"
+	"weir/internal/admin/client"
+	"weir/internal/cli"
 )
 
 // brokers are those that live, sorted by id.
@@ -110,8 +111,8 @@ type logDirState struct {
 func (t *tool) logDirStates(ctx context.Context, brokers []int32) (map[replica]logDirState, error) {
 	out := map[replica]logDirState{}
 	for _, id := range brokers {
-		resp, err := client.AskNode[*kmsg.DescribeLogDirsResponse](ctx, t.Client, "describeLogDirs", id, kmsg.NewPtrDescribeLogDirsRequest())
-		if err != nil {
+		resp, err := admin.ReadLogDirs(ctx, t.Client, id, nil)
+		if resp == nil { // after a refusal the directories stay unknown: moves between brokers do not need them
 			return nil, err
 		}
 		for _, d := range resp.Dirs {

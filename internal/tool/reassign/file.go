@@ -7,13 +7,14 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
+	"weir/internal/admin"
+	"weir/internal/admin/client"
+	"weir/internal/cli"
 	"weir/internal/tool/internal/partitionfile"
 )
 
 // anywhere leaves the directory to the broker.
-const anywhere = "any"
+const anywhere = admin.AnyDir
 
 // assignment is where a partition stands or is to stand. Each replica has a directory, when they are known.
 type assignment struct {
@@ -135,13 +136,9 @@ func sortAssignments(assignments []assignment) {
 
 // text is the content of a reassignment file.
 func text(assignments []assignment) string {
-	var out []string
-	for _, p := range assignments {
-		dirs := make([]string, len(p.replicas))
-		for i := range dirs {
-			dirs[i] = fmt.Sprintf("%q", p.dirs[i])
-		}
-		out = append(out, fmt.Sprintf(`{"topic":%q,"partition":%d,"replicas":[%s],"log_dirs":[%s]}`, p.Topic, p.Partition.Partition, cli.Join(p.replicas, ","), strings.Join(dirs, ",")))
+	rows := make([]admin.Assignment, len(assignments))
+	for i, p := range assignments {
+		rows[i] = admin.Assignment{Partition: p.Partition, Replicas: p.replicas, Dirs: p.dirs}
 	}
-	return fmt.Sprintf(`{"version":1,"partitions":[%s]}`, strings.Join(out, ","))
+	return admin.ReassignmentFile(rows)
 }

@@ -9,10 +9,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin/client"
 	"weir/internal/base/rng"
+	"weir/internal/cli"
 	"weir/internal/metadata/controller/placement"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
 )
 
 // generate spreads each topic evenly over the brokers.

@@ -15,8 +15,8 @@ import (
 	"errors"
 	"slices"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
+	"weir/internal/admin/client"
+	"weir/internal/cli"
 )
 
 func syntax() *cli.Jopt {

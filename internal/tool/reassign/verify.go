@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/admin/client"
 	"weir/internal/base/escape"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
+	"weir/internal/cli"
 )
 
 // every is how often --wait looks.

@@ -3,7 +3,7 @@ package reassign
 import (
 	"testing"
 
-	"weir/internal/tool/client"
+	"weir/internal/admin/client"
 )
 
 func TestBytesLeft(t *testing.T) {

@@ -13,11 +13,11 @@ import (
 	"path/filepath"
 
 	"weir/internal/base/vfs"
+	"weir/internal/cli"
 	"weir/internal/config"
 	"weir/internal/metadata/kraft"
 	"weir/internal/metadata/metalog"
 	"weir/internal/storage/checkpoint"
-	"weir/internal/tool/cli"
 )
 
 // Options are the command's flags and the node that it works on.

@@ -19,6 +19,7 @@ import (
 	"weir/internal/base/vfs"
 	"weir/internal/base/vfs/errfs"
 	"weir/internal/base/vfs/memfs"
+	"weir/internal/cli"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/kraft"
@@ -26,7 +27,6 @@ import (
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage/checkpoint"
-	"weir/internal/tool/cli"
 )
 
 const (

@@ -4,12 +4,12 @@ import (
 	"math"
 	"slices"
 
+	"weir/internal/cli"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/kraft"
 	"weir/internal/metadata/metalog"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
-	"weir/internal/tool/cli"
 )
 
 // The lost metadata may have handed out epochs and producer ids that logs and clients still hold, so these many are skipped.

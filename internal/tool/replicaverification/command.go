@@ -14,9 +14,9 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
-	"weir/internal/tool/internal/group"
+	"weir/internal/admin/client"
+	"weir/internal/admin/group"
+	"weir/internal/cli"
 )
 
 func flags() *cli.Jopt {

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"fmt"
 
+	"weir/internal/admin/client"
+	"weir/internal/cli"
 	"weir/internal/protocol/batch"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
 )
 
 // partition is a partition under verification.

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"weir/internal/admin/client"
 	"weir/internal/protocol/batch"
-	"weir/internal/tool/client"
 )
 
 // logOf has a batch for each word and in it a record for each letter.

@@ -10,9 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
-	"weir/internal/tool/internal/group"
+	"weir/internal/admin/client"
+	"weir/internal/admin/group"
+	"weir/internal/cli"
+	"weir/internal/tool/internal/groupcli"
 )
 
 // remove deletes groups, each on its own: those without members go.
@@ -35,7 +36,7 @@ func remove(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) err
 			kept[id] = fmt.Errorf("Share group '%s' is not EMPTY.", id) //nolint:staticcheck // Apache Kafka's words
 		}
 	}
-	_, err = group.Delete(ctx, e, c, g.Output, "share", ids, kept)
+	_, err = groupcli.Delete(ctx, e, c, g.Output, "share", ids, kept)
 	return err
 }
 
@@ -57,7 +58,7 @@ func removeOffsets(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Giv
 		return err
 	}
 	refused := client.Refused(resp.ErrorCode, resp.ErrorMessage)
-	v := group.View{Columns: []group.Column{{Title: "TOPIC", Width: 15}, {Title: "STATUS"}}, Data: cli.Table{Columns: []string{"topic", "error"}}}
+	v := groupcli.View{Columns: []groupcli.Column{{Title: "TOPIC", Width: 15}, {Title: "STATUS"}}, Data: cli.Table{Columns: []string{"topic", "error"}}}
 	answers := map[string]error{}
 	for _, t := range resp.Topics {
 		answers[t.Topic] = client.Refused(t.ErrorCode, t.ErrorMessage)
@@ -79,7 +80,7 @@ func removeOffsets(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Giv
 		e.Printf("\nError: %v\n", refused)
 	}
 	e.Println()
-	group.Print(e, v.Columns, v.Rows)
+	groupcli.Print(e, v.Columns, v.Rows)
 	return nil
 }
 
@@ -120,7 +121,7 @@ func reset(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) erro
 			return err
 		}
 	}
-	return group.PrintPlan(e, g, []string{id}, group.Plan{id: offsets}, group.PlanColumns())
+	return groupcli.PrintPlan(e, g, []string{id}, group.Plan{id: offsets}, groupcli.PlanColumns())
 }
 
 func scope(ctx context.Context, c *client.Client, g *cli.Given, id string, topics []group.Topic) ([]client.Partition, error) {

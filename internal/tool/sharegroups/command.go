@@ -11,9 +11,10 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
-	"weir/internal/tool/internal/group"
+	"weir/internal/admin/client"
+	"weir/internal/admin/group"
+	"weir/internal/cli"
+	"weir/internal/tool/internal/groupcli"
 )
 
 var (
@@ -67,11 +68,11 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 	if err := check(g); err != nil {
 		return err
 	}
-	return group.Told(act(ctx, e, g), "share", 0)
+	return groupcli.Told(act(ctx, e, g), "share", 0)
 }
 
 func act(ctx context.Context, e *cli.Env, g *cli.Given) error {
-	c, err := group.Connect(e, g)
+	c, err := groupcli.Connect(e, g)
 	if err != nil {
 		return err
 	}
@@ -94,7 +95,7 @@ func check(g *cli.Given) error {
 	if err := g.Need("bootstrap-server"); err != nil {
 		return err
 	}
-	if err := cmp.Or(group.CheckDescribe(g), group.CheckDryRun(g)); err != nil {
+	if err := cmp.Or(groupcli.CheckDescribe(g), groupcli.CheckDryRun(g)); err != nil {
 		return err
 	}
 	if g.Has("delete") && !g.Has("group") && !g.Has("all-groups") {
@@ -120,7 +121,7 @@ func check(g *cli.Given) error {
 }
 
 func checkReset(g *cli.Given) error {
-	if err := group.CheckExecute(g); err != nil {
+	if err := groupcli.CheckExecute(g); err != nil {
 		return err
 	}
 	if !g.Has("group") {
@@ -137,5 +138,5 @@ func checkReset(g *cli.Given) error {
 
 // chosen are the groups that a command means.
 func chosen(ctx context.Context, c *client.Client, g *cli.Given) ([]string, error) {
-	return group.Chosen(ctx, c, g, group.Filter{Types: []string{"share"}})
+	return groupcli.Chosen(ctx, c, g, group.Filter{Types: []string{"share"}})
 }

@@ -3,22 +3,23 @@ package sharegroups
 import (
 	"context"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
-	"weir/internal/tool/internal/group"
+	"weir/internal/admin/client"
+	"weir/internal/admin/group"
+	"weir/internal/cli"
+	"weir/internal/tool/internal/groupcli"
 )
 
 func list(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error {
 	f := group.Filter{Types: []string{"share"}}
 	var err error
-	if f.States, err = group.Choices("state", g.Value("state"), []string{"Dead", "Empty", "Stable"}); err != nil {
+	if f.States, err = groupcli.Choices("state", g.Value("state"), []string{"Dead", "Empty", "Stable"}); err != nil {
 		return err
 	}
 	all, err := group.List(ctx, c, f)
 	if err != nil {
 		return err
 	}
-	return group.PrintStates(e, g, all)
+	return groupcli.PrintStates(e, g, all)
 }
 
 func describe(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error {
@@ -27,15 +28,15 @@ func describe(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) e
 		return err
 	}
 	if len(ids) == 0 {
-		return group.Show(e, g.Output, "Share", nil)
+		return groupcli.Show(e, g.Output, "Share", nil)
 	}
 	groups, err := group.DescribeShared(ctx, c, ids)
 	if err != nil {
 		return err
 	}
-	var views []group.View
+	var views []groupcli.View
 	for _, one := range groups {
-		var v group.View
+		var v groupcli.View
 		switch {
 		case g.Has("members"):
 			v = members(one, g.Has("verbose"))
@@ -52,12 +53,12 @@ func describe(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) e
 		v.Group, v.State = one.GroupID, one.GroupState
 		views = append(views, v)
 	}
-	return group.Show(e, g.Output, "Share", views)
+	return groupcli.Show(e, g.Output, "Share", views)
 }
 
-func offsets(ctx context.Context, c *client.Client, id string, verbose bool) (group.View, error) {
-	v := group.View{
-		Columns: []group.Column{
+func offsets(ctx context.Context, c *client.Client, id string, verbose bool) (groupcli.View, error) {
+	v := groupcli.View{
+		Columns: []groupcli.Column{
 			{Title: "GROUP", Width: 15}, {Title: "TOPIC", Width: 15}, {Title: "PARTITION", Width: 10}, {Title: "LEADER-EPOCH", Width: 13},
 			{Title: "START-OFFSET", Width: 13}, {Title: "LAG"},
 		},
@@ -69,7 +70,7 @@ func offsets(ctx context.Context, c *client.Client, id string, verbose bool) (gr
 	}
 	for _, p := range group.Sorted(starts) {
 		s := starts[p]
-		v.Add(id, p.Topic, p.Partition, group.IfKnown(s.LeaderEpoch), group.IfKnown(s.StartOffset), group.IfKnown(s.Lag))
+		v.Add(id, p.Topic, p.Partition, groupcli.IfKnown(s.LeaderEpoch), groupcli.IfKnown(s.StartOffset), groupcli.IfKnown(s.Lag))
 	}
 	if !verbose {
 		v.Drop("LEADER-EPOCH")
@@ -77,9 +78,9 @@ func offsets(ctx context.Context, c *client.Client, id string, verbose bool) (gr
 	return v, nil
 }
 
-func members(g group.Shared, verbose bool) group.View {
-	v := group.View{
-		Columns: []group.Column{
+func members(g group.Shared, verbose bool) groupcli.View {
+	v := groupcli.View{
+		Columns: []groupcli.Column{
 			{Title: "GROUP", Width: 15}, {Title: "CONSUMER-ID", Width: 15}, {Title: "HOST", Width: 15}, {Title: "CLIENT-ID", Width: 15},
 			{Title: "#PARTITIONS", Width: 12}, {Title: "MEMBER-EPOCH", Width: 13}, {Title: "ASSIGNMENT"},
 		},
@@ -87,7 +88,7 @@ func members(g group.Shared, verbose bool) group.View {
 	}
 	for _, m := range g.Members {
 		ps := group.SharedPartitions(m)
-		v.Add(g.GroupID, m.MemberID, m.ClientHost, m.ClientID, len(ps), m.MemberEpoch, group.Assignment(ps))
+		v.Add(g.GroupID, m.MemberID, m.ClientHost, m.ClientID, len(ps), m.MemberEpoch, groupcli.Assignment(ps))
 	}
 	if !verbose {
 		v.Drop("MEMBER-EPOCH")
@@ -95,9 +96,9 @@ func members(g group.Shared, verbose bool) group.View {
 	return v
 }
 
-func state(ctx context.Context, c *client.Client, g group.Shared, verbose bool) (group.View, error) {
-	v := group.View{
-		Columns: []group.Column{
+func state(ctx context.Context, c *client.Client, g group.Shared, verbose bool) (groupcli.View, error) {
+	v := groupcli.View{
+		Columns: []groupcli.Column{
 			{Title: "GROUP", Width: 15}, {Title: "COORDINATOR (ID)", Width: 25}, {Title: "STATE", Width: 15}, {Title: "GROUP-EPOCH", Width: 12},
 			{Title: "ASSIGNMENT-EPOCH", Width: 17}, {Title: "#MEMBERS"},
 		},

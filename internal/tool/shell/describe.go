@@ -8,9 +8,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/cli"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
-	"weir/internal/tool/cli"
 )
 
 // listener and feature are the parts that brokers and controllers register alike.

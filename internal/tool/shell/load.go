@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
+	"weir/internal/cli"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
-	"weir/internal/tool/cli"
 )
 
 // load replays a file of the metadata log. Of a folder it takes the newest snapshot and what the log has behind it.

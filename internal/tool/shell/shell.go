@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"weir/internal/base/textfile"
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 var syntax = cli.Argparse{

@@ -14,7 +14,7 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 const log = "testdata/00000000000000000000.log"

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 var syntax = cli.Jopt{

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 // fakeProcesses numbers the command lines from 10.

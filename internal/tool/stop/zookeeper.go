@@ -6,7 +6,7 @@ import (
 	"strings"
 	"syscall"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 func zooKeeperSyntax() *cli.Jopt {

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"weir/internal/cli"
 	"weir/internal/storage/checkpoint"
-	"weir/internal/tool/cli"
 )
 
 // info lists the directories of the node, what their meta.properties say, and what is wrong with them. It fails when

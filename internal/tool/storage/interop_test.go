@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 // kafka is the real Apache Kafka, from its jars in ORACLE_HOME or the default place.

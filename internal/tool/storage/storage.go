@@ -19,15 +19,15 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/admin/client"
 	"weir/internal/base/rng"
 	"weir/internal/base/vfs"
+	"weir/internal/cli"
 	"weir/internal/config"
 	"weir/internal/metadata/format"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
-	"weir/internal/tool/features"
+	"weir/internal/tool/internal/release"
 )
 
 // machine is what the tool works on.
@@ -98,7 +98,7 @@ func (m machine) run(_ context.Context, e *cli.Env, args []string) error {
 	case "format":
 		return j.format()
 	case "version-mapping":
-		return features.VersionMapping(e, p)
+		return release.VersionMapping(e, p)
 	case "feature-dependencies":
 		return j.featureDependencies()
 	}

@@ -10,8 +10,8 @@ import (
 	"weir/internal/base/rng"
 	"weir/internal/base/vfs"
 	"weir/internal/base/vfs/memfs"
+	"weir/internal/cli"
 	"weir/internal/protocol/uuid"
-	"weir/internal/tool/cli"
 )
 
 const cluster = "4L6g3nShT-eMCtK--X86sw"

@@ -11,10 +11,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin/client"
+	"weir/internal/admin/group"
 	"weir/internal/base/escape"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
-	"weir/internal/tool/internal/group"
+	"weir/internal/cli"
+	"weir/internal/tool/internal/groupcli"
 )
 
 // remove deletes groups, each on its own: those without members go. Internal topics go only after their group has.
@@ -32,7 +33,7 @@ func remove(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids
 			apps[id] = app
 		}
 	}
-	gone, err := group.Delete(ctx, e, c, g.Output, "streams", ids, kept)
+	gone, err := groupcli.Delete(ctx, e, c, g.Output, "streams", ids, kept)
 	if err != nil || !g.Has("delete-all-internal-topics") {
 		return err
 	}
@@ -46,7 +47,7 @@ func remove(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids
 		}
 	}
 	if cleared != nil {
-		e.Noticef("Deletion of associated internal topics of the streams groups (%s) was successful.\n", group.Quoted(cleared))
+		e.Noticef("Deletion of associated internal topics of the streams groups (%s) was successful.\n", groupcli.Quoted(cleared))
 	}
 	if failures != nil {
 		e.Noticef("\nError: Deletion of some associated internal topics failed:\n%s\n", escape.Join(failures))
@@ -107,7 +108,7 @@ func removeOffsets(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Giv
 			last.Partitions = append(last.Partitions, p.Partition)
 		}
 	}
-	return group.DeleteOffsets(ctx, e, c, g.Output, id, topics)
+	return groupcli.DeleteOffsets(ctx, e, c, g.Output, id, topics)
 }
 
 // reset moves offsets, or shows where they would go. Everything is read, checked and asked for before the first change.
@@ -147,7 +148,7 @@ func reset(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids 
 			deleteInternalTopics(ctx, e, c, g, app)
 		}
 	}
-	return group.PrintPlan(e, g, ids, plan, []group.Column{
+	return groupcli.PrintPlan(e, g, ids, plan, []groupcli.Column{
 		{Title: "GROUP", Width: 30, Fixed: true}, {Title: "TOPIC", Width: 30, Fixed: true}, {Title: "PARTITION", Width: 10}, {Title: "NEW-OFFSET", Width: 15},
 	})
 }

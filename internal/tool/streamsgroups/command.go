@@ -12,8 +12,9 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/internal/group"
+	"weir/internal/admin/group"
+	"weir/internal/cli"
+	"weir/internal/tool/internal/groupcli"
 )
 
 var streamsOnly = group.Filter{Types: []string{"streams"}}
@@ -63,17 +64,17 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(g.Need("bootstrap-server"), group.CheckDescribe(g), checkReset(g), checkDeletions(g), g.Alone("group", "all-groups", "list")); err != nil {
+	if err := cmp.Or(g.Need("bootstrap-server"), groupcli.CheckDescribe(g), checkReset(g), checkDeletions(g), g.Alone("group", "all-groups", "list")); err != nil {
 		return err
 	}
 	if len(g.Given("list", "describe", "delete", "reset-offsets", "delete-offsets")) != 1 {
 		return cli.Failf("Command must include exactly one action: --list, --describe, --delete, --reset-offsets, or --delete-offsets.")
 	}
-	return group.Told(act(ctx, e, g), "streams", 1)
+	return groupcli.Told(act(ctx, e, g), "streams", 1)
 }
 
 func act(ctx context.Context, e *cli.Env, g *cli.Given) error {
-	c, err := group.Connect(e, g)
+	c, err := groupcli.Connect(e, g)
 	if err != nil {
 		return err
 	}
@@ -81,7 +82,7 @@ func act(ctx context.Context, e *cli.Env, g *cli.Given) error {
 	if g.Has("list") {
 		return list(ctx, e, c, g)
 	}
-	ids, err := group.Chosen(ctx, c, g, streamsOnly)
+	ids, err := groupcli.Chosen(ctx, c, g, streamsOnly)
 	switch {
 	case err != nil:
 		return err
@@ -99,7 +100,7 @@ func checkReset(g *cli.Given) error {
 	if !g.Has("reset-offsets") {
 		return nil
 	}
-	if err := group.CheckExecute(g); err != nil {
+	if err := groupcli.CheckExecute(g); err != nil {
 		return err
 	}
 	if !g.Has("group") && !g.Has("all-groups") {
@@ -129,5 +130,5 @@ func checkDeletions(g *cli.Given) error {
 	case g.Has("delete-internal-topic") && !resetting:
 		return cli.Failf("Option [delete-internal-topic] takes [reset-offsets] when [execute] is used.")
 	}
-	return group.CheckDryRun(g)
+	return groupcli.CheckDryRun(g)
 }

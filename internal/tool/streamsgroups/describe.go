@@ -7,13 +7,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
-	"weir/internal/tool/internal/group"
+	"weir/internal/admin/client"
+	"weir/internal/admin/group"
+	"weir/internal/cli"
+	"weir/internal/tool/internal/groupcli"
 )
 
 func list(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error {
-	states, err := group.Choices("state", g.Value("state"), []string{"Assigning", "Dead", "Empty", "NotReady", "Reconciling", "Stable"})
+	states, err := groupcli.Choices("state", g.Value("state"), []string{"Assigning", "Dead", "Empty", "NotReady", "Reconciling", "Stable"})
 	if err != nil {
 		return err
 	}
@@ -21,20 +22,20 @@ func list(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error
 	if err != nil {
 		return err
 	}
-	return group.PrintStates(e, g, all)
+	return groupcli.PrintStates(e, g, all)
 }
 
 // application is a streams group as its coordinator describes it. Its Topology is never nil.
 type application = kmsg.StreamsGroupDescribeResponseGroup
 
 func describe(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids []string) error {
-	var views []group.View
+	var views []groupcli.View
 	for _, id := range ids {
 		app, err := group.DescribeStreams(ctx, c, id)
 		if err != nil {
 			return err
 		}
-		var v group.View
+		var v groupcli.View
 		switch {
 		case g.Has("members"):
 			v = members(app, g.Has("verbose"))
@@ -55,13 +56,13 @@ func describe(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, i
 		v.Silent, v.Tight, v.Filled = true, true, true
 		views = append(views, v)
 	}
-	return group.Show(e, g.Output, "Streams", views)
+	return groupcli.Show(e, g.Output, "Streams", views)
 }
 
 // lags counts from the committed offset, without one from the start of the log.
-func lags(ctx context.Context, e *cli.Env, c *client.Client, app *application, verbose bool) (group.View, error) {
-	v := group.View{
-		Columns: []group.Column{
+func lags(ctx context.Context, e *cli.Env, c *client.Client, app *application, verbose bool) (groupcli.View, error) {
+	v := groupcli.View{
+		Columns: []groupcli.Column{
 			{Title: "GROUP", Width: 15}, {Title: "TOPIC", Width: 15}, {Title: "PARTITION", Width: 10}, {Title: "CURRENT-OFFSET", Width: 15},
 			{Title: "LEADER-EPOCH", Width: 15}, {Title: "LOG-END-OFFSET", Width: 15}, {Title: "OFFSET-LAG", Width: 15},
 		},
@@ -84,7 +85,7 @@ func lags(ctx context.Context, e *cli.Env, c *client.Client, app *application, v
 		var offset, epoch, end, lag any
 		from := starts[p]
 		if commit, ok := committed[p]; ok {
-			from, offset, epoch = commit.Offset, commit.Offset, group.IfKnown(commit.LeaderEpoch)
+			from, offset, epoch = commit.Offset, commit.Offset, groupcli.IfKnown(commit.LeaderEpoch)
 		}
 		if at, ok := ends[p]; ok {
 			end, lag = at, at-from
@@ -106,9 +107,9 @@ func names(topics []kmsg.TopicInfo) []string {
 	return out
 }
 
-func members(app *application, verbose bool) group.View {
-	v := group.View{
-		Columns: []group.Column{
+func members(app *application, verbose bool) groupcli.View {
+	v := groupcli.View{
+		Columns: []groupcli.Column{
 			{Title: "GROUP", Width: 15}, {Title: "TARGET-ASSIGNMENT-EPOCH", Width: 25}, {Title: "TOPOLOGY-EPOCH", Width: 14}, {Title: "MEMBER", Width: 15},
 			{Title: "MEMBER-PROTOCOL", Width: 15}, {Title: "MEMBER-EPOCH", Width: 15}, {Title: "PROCESS", Width: 15}, {Title: "CLIENT-ID", Width: 15},
 			{Title: "ASSIGNMENTS"},
@@ -148,9 +149,9 @@ func assignment(prefix string, a kmsg.StreamsAssignment) string {
 	return b.String()
 }
 
-func state(ctx context.Context, c *client.Client, app *application, verbose bool) (group.View, error) {
-	v := group.View{
-		Columns: []group.Column{
+func state(ctx context.Context, c *client.Client, app *application, verbose bool) (groupcli.View, error) {
+	v := groupcli.View{
+		Columns: []groupcli.Column{
 			{Title: "GROUP", Width: 15}, {Title: "COORDINATOR (ID)", Width: 25}, {Title: "STATE", Width: 25}, {Title: "GROUP-EPOCH", Width: 15},
 			{Title: "TARGET-ASSIGNMENT-EPOCH", Width: 25}, {Title: "#MEMBERS"},
 		},

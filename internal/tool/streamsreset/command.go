@@ -16,9 +16,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
-	"weir/internal/tool/internal/group"
+	"weir/internal/admin/client"
+	"weir/internal/admin/group"
+	"weir/internal/cli"
 )
 
 // targets are the ways to say from where input is read.

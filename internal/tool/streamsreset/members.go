@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/tool/client"
-	"weir/internal/tool/internal/group"
+	"weir/internal/admin/client"
+	"weir/internal/admin/group"
 )
 
 // describe writes members as Apache Kafka's tool does.

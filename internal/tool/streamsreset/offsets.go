@@ -5,9 +5,9 @@ import (
 	"maps"
 	"slices"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
-	"weir/internal/tool/internal/group"
+	"weir/internal/admin/client"
+	"weir/internal/admin/group"
+	"weir/internal/cli"
 )
 
 // seek moves the offsets of the given topics, and says whether some of them are missing.

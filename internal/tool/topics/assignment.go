@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 // assignment reads --replica-assignment: the brokers of each partition. Nothing is said without, or with an empty one.

@@ -10,10 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin"
+	"weir/internal/admin/client"
+	"weir/internal/cli"
 	"weir/internal/config"
 	"weir/internal/protocol/uuid"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
 )
 
 // create checks everything before it asks.
@@ -184,24 +185,11 @@ func (t *tool) delete(ctx context.Context) error {
 		return err
 	}
 	for _, r := range resp.Topics {
-		if r.ErrorCode == 0 && r.Topic != nil && InternalContent(*r.Topic) != "" {
-			t.Hint("%s was an internal topic: %s", *r.Topic, InternalContent(*r.Topic))
+		if r.ErrorCode == 0 && r.Topic != nil && admin.InternalContent(*r.Topic) != "" {
+			t.Hint("%s was an internal topic: %s", *r.Topic, admin.InternalContent(*r.Topic))
 		}
 	}
 	return deletionError(resp.Topics)
-}
-
-// InternalContent says what is lost with an internal topic, and returns "" for other topics.
-func InternalContent(topic string) string {
-	switch topic {
-	case "__consumer_offsets":
-		return "all groups have lost their committed offsets, and will start where auto.offset.reset says"
-	case "__transaction_state":
-		return "all transactional ids are lost, and transactions that were open must be aborted with weir transactions"
-	case "__share_group_state":
-		return "all share groups have lost their delivery state"
-	}
-	return ""
 }
 
 // deletionError names topics as the results do: they come in any order.

@@ -11,11 +11,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin/client"
 	"weir/internal/base/escape"
 	"weir/internal/base/hashorder"
+	"weir/internal/cli"
 	"weir/internal/protocol/uuid"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
 )
 
 func (t *tool) list(ctx context.Context) error {

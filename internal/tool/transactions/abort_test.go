@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 func TestEpochOutOfRange(t *testing.T) {

@@ -1,18 +1,17 @@
 // Package transactions is the command kafka-transactions: what producers have open, and a way out for what hangs.
 //
 //	command.go    sub-commands and their flags
-//	list.go       list and describe: what coordinators know
-//	producers.go  describe-producers: what the leader of a partition knows
+//	list.go       list and describe: what coordinators know; describe-producers: what a leader knows
 //	hanging.go    find-hanging: what is open on a partition and unknown to its coordinator
-//	survey.go     the open and the hanging transactions of a whole cluster
-//	abort.go      abort and forceTerminateTransaction
+//	abort.go      abort
 package transactions
 
 import (
 	"context"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
+	"weir/internal/admin/client"
+	"weir/internal/admin/txn"
+	"weir/internal/cli"
 )
 
 func syntax() *cli.Argparse {
@@ -96,5 +95,5 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 	case "find-hanging":
 		return findHanging(ctx, e, c, p)
 	}
-	return Terminate(ctx, c, p.Value("transactionalId"))
+	return txn.Terminate(ctx, c, p.Value("transactionalId"))
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/go-zookeeper/zk"
 
 	"weir/internal/base/escape"
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 	"weir/internal/zookeeper/discover"
 	"weir/internal/zookeeper/jute"
 )

@@ -19,7 +19,7 @@ import (
 
 	"weir/internal/base/escape"
 	"weir/internal/base/textfile"
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 	"weir/internal/zookeeper/discover"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 	"weir/internal/zookeeper"
 	"weir/internal/zookeeper/zktest"
 )

@@ -1,4 +1,4 @@
-package group
+package groupcli
 
 import (
 	"fmt"
@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 
 	"weir/internal/base/escape"
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 // Column is a column of a listing. It is as wide as its longest entry, at least Width; Width 0 is for a last column that is

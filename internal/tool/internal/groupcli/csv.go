@@ -1,4 +1,4 @@
-package group
+package groupcli
 
 import (
 	"encoding/csv"
@@ -6,11 +6,9 @@ import (
 	"slices"
 	"strconv"
 
-	"weir/internal/tool/cli"
+	"weir/internal/admin/group"
+	"weir/internal/cli"
 )
-
-// Plan says for groups where their offsets are to go.
-type Plan map[string]Offsets
 
 // PlanColumns are the columns of new offsets for consumer and share groups.
 func PlanColumns() []Column {
@@ -19,11 +17,11 @@ func PlanColumns() []Column {
 
 // PrintPlan prints new offsets: as rows, with --export as a file for --from-file, or as data with --output. A group that is
 // not in the plan has been refused, which with --output is a failure.
-func PrintPlan(e *cli.Env, g *cli.Given, ids []string, plan Plan, columns []Column) error {
+func PrintPlan(e *cli.Env, g *cli.Given, ids []string, plan group.Plan, columns []Column) error {
 	data := cli.Table{Columns: []string{"group", "topic", "partition", "newOffset"}}
 	var rows [][]string
 	for _, id := range ids {
-		for _, p := range AsPrinted(slices.Collect(maps.Keys(plan[id]))) {
+		for _, p := range group.AsPrinted(slices.Collect(maps.Keys(plan[id]))) {
 			data.Add(id, p.Topic, p.Partition, plan[id][p])
 			rows = append(rows, []string{id, p.Topic, strconv.Itoa(int(p.Partition)), strconv.FormatInt(plan[id][p], 10)})
 		}

@@ -1,4 +1,4 @@
-package group
+package groupcli
 
 import (
 	"context"
@@ -8,10 +8,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin/client"
 	"weir/internal/base/escape"
 	"weir/internal/base/hashorder"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
+	"weir/internal/cli"
 )
 
 // Delete deletes groups of a kind ("consumer"), and tells which went and which did not. Some may be known not to be

@@ -1,4 +1,4 @@
-package group
+package groupcli
 
 import (
 	"context"
@@ -6,12 +6,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
+	"weir/internal/admin/client"
+	"weir/internal/admin/group"
+	"weir/internal/cli"
 )
 
 // DeleteOffsets forgets what a group has committed for topics, and tells what became of each partition.
-func DeleteOffsets(ctx context.Context, e *cli.Env, c *client.Client, f cli.Format, id string, topics []Topic) error {
+func DeleteOffsets(ctx context.Context, e *cli.Env, c *client.Client, f cli.Format, id string, topics []group.Topic) error {
 	done, refused, err := deleteOffsets(ctx, c, id, topics)
 	if err != nil {
 		return err
@@ -58,8 +59,8 @@ type deletion struct {
 }
 
 // deleteOffsets asks for the offsets of topics to be forgotten. The second result is why the whole request was refused.
-func deleteOffsets(ctx context.Context, c *client.Client, id string, topics []Topic) ([]deletion, error, error) {
-	counts, err := Counts(ctx, c, topics)
+func deleteOffsets(ctx context.Context, c *client.Client, id string, topics []group.Topic) ([]deletion, error, error) {
+	counts, err := group.Counts(ctx, c, topics)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -72,7 +73,7 @@ func deleteOffsets(ctx context.Context, c *client.Client, id string, topics []To
 			numbers = all(counts[t.Name])
 		}
 		if numbers == nil {
-			out = append(out, deletion{client.Partition{Topic: t.Name, Partition: -1}, ErrNoPartition})
+			out = append(out, deletion{client.Partition{Topic: t.Name, Partition: -1}, group.ErrNoPartition})
 			continue
 		}
 		one := kmsg.NewOffsetDeleteRequestTopic()

@@ -1,12 +1,12 @@
-package group
+package groupcli
 
 import (
 	"errors"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
+	"weir/internal/admin/client"
+	"weir/internal/cli"
 )
 
 // Told ends a tool in the way of Apache Kafka's tools for groups: what fails at work is told on standard output, too, and the

@@ -1,11 +1,12 @@
-package group
+package groupcli
 
 import (
 	"context"
 	"slices"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
+	"weir/internal/admin/client"
+	"weir/internal/admin/group"
+	"weir/internal/cli"
 )
 
 // CheckDescribe refuses flags of --describe that do not go together.
@@ -37,10 +38,10 @@ func CheckExecute(g *cli.Given) error {
 func CheckDryRun(g *cli.Given) error { return g.Alone("dry-run", "delete", "delete-offsets") }
 
 // Chosen are the groups of --group, each once, or with --all-groups those that pass the filter.
-func Chosen(ctx context.Context, c *client.Client, g *cli.Given, f Filter) ([]string, error) {
+func Chosen(ctx context.Context, c *client.Client, g *cli.Given, f group.Filter) ([]string, error) {
 	var ids []string
 	if g.Has("all-groups") {
-		all, err := List(ctx, c, f)
+		all, err := group.List(ctx, c, f)
 		for _, l := range all {
 			ids = append(ids, l.ID)
 		}

@@ -1,12 +1,12 @@
-package group
+package groupcli
 
 import (
 	"slices"
 	"strconv"
 	"strings"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
+	"weir/internal/admin/client"
+	"weir/internal/cli"
 )
 
 // View is one way to describe a group: a table for each, or all in one as data.

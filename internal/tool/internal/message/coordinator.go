@@ -7,9 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/internal/admin/client"
+	"weir/internal/cli"
 	"weir/internal/protocol/records"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
 )
 
 // state shows records of a coordinator's topic as JSON, one behind the other without a line's end, and leaves out those that

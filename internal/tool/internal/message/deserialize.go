@@ -6,8 +6,8 @@ import (
 	"math"
 	"regexp"
 
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
+	"weir/internal/admin/client"
+	"weir/internal/cli"
 )
 
 // deserializer appends data as text.

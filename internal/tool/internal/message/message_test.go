@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/internal/admin/client"
 	"weir/internal/protocol/records"
-	"weir/internal/tool/client"
 )
 
 func TestDeserializers(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/tool/client"
+	"weir/internal/admin/client"
 )
 
 // text is the usual formatter: columns with a separator between them.

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"weir/internal/admin/client"
 	"weir/internal/base/textfile"
-	"weir/internal/tool/cli"
-	"weir/internal/tool/client"
+	"weir/internal/cli"
 )
 
 // ErrJSON is what text without meaning leads to. What the tools say then differs.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 // DateFormat is how the tools print times unless --date-format says otherwise.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/tool/cli"
+	"weir/internal/cli"
 )
 
 // Traffic counts what a client sends and receives, for --print-metrics. Give Hook to the client.

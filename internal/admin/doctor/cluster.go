@@ -1,0 +1,112 @@
+package doctor
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/internal/admin"
+	"weir/internal/admin/client"
+	"weir/internal/base/escape"
+	"weir/internal/metadata/balance"
+)
+
+// The model's types, which every check uses.
+type (
+	Broker       = admin.Broker
+	Dir          = admin.Dir
+	Topic        = admin.Topic
+	Partition    = admin.Partition
+	Reassignment = admin.Reassignment
+)
+
+// Cluster is the model of a cluster, with the evidence that only the doctor collects.
+type Cluster struct {
+	admin.Cluster
+
+	ControllersOnly bool // it was read through a controller's listener
+
+	ConnectFlags  string // how it was reached, for the commands
+	Quorum        Quorum
+	Balancing     balance.Journal
+	Throttles     []Throttle
+	Hanging       []Hanging
+	Stuck         []Stuck
+	ShareTroubles []ShareTrouble
+	Unready       []Unready
+	Disabled      []string // features that are off although every live broker supports them
+	Disputes      []Dispute
+	Access        Access
+	Unread        []string // what could not be read, and why
+	Unauthorized  bool     // some of Unread is for lack of rights
+}
+
+// Quorum is what the active controller says of the controllers. It is empty when it could not be read.
+type Quorum struct {
+	Lost          bool // no controller answers as the leader
+	Leader        int32
+	HighWatermark int64
+	Voters        []Voter
+	Twins         string // what the leader says about a second cluster with this id; "" when it knows none
+}
+
+// Voter is a controller with a vote.
+type Voter struct {
+	ID        int32
+	Directory string // its directory id; "" with static voters
+	End       int64
+	Seen      time.Time // when it last fetched
+	CaughtUp  time.Time // when it last had all that the leader had
+	Stalled   bool      // it did not fetch while it was watched
+
+	Reformatted bool // its node has since fetched with another directory id
+}
+
+// Throttle is a setting that slows replication, of a broker or of a topic.
+type Throttle struct {
+	Entity, Name, Key string // "brokers", "1" ("" for the default of all), "leader.replication.throttled.rate"
+}
+
+// Hanging is an open transaction that no coordinator knows of.
+type Hanging struct {
+	Partition
+	ProducerID int64
+	Start      int64 // offset of its first record
+	Since      time.Time
+}
+
+// Stuck is a partition that a group's member has and makes no progress on.
+type Stuck struct {
+	Partition
+	Group, Member, Host string
+	Committed, End      int64
+}
+
+// skip records that something could not be examined. The text becomes one line.
+func (c *Cluster) skip(what string, why error) {
+	c.Unauthorized = c.Unauthorized || client.IsUnauthorized(why) ||
+		errors.Is(why, kerr.GroupAuthorizationFailed) || errors.Is(why, kerr.TransactionalIDAuthorizationFailed)
+	c.Unread = append(c.Unread, what+": "+escape.Text(strings.ReplaceAll(why.Error(), "\n", "; ")))
+}
+
+// failures summarizes the errors of many similar things, so that the report stays short.
+type failures struct {
+	n     int
+	first error
+}
+
+func (f *failures) add(what any, err error) {
+	if f.n++; f.n == 1 {
+		f.first = fmt.Errorf("%v: %w", what, err)
+	}
+}
+
+func (f *failures) err() error {
+	if f.n > 1 {
+		return fmt.Errorf("%w (and %d more)", f.first, f.n-1)
+	}
+	return f.first
+}

@@ -1,0 +1,64 @@
+package admin
+
+import (
+	"context"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/admin/client"
+)
+
+// LogDirs is a broker's description of its log directories.
+type LogDirs = *kmsg.DescribeLogDirsResponse
+
+// ReadLogDirs describes a broker's log directories with the given partitions of each topic, or with all for nil.
+// A refusal returns the response as well as the error; the response is nil if none arrived.
+func ReadLogDirs(ctx context.Context, c *client.Client, broker int32, only map[string][]int32) (LogDirs, error) {
+	return ReadLogDirsWith(only, func(req kmsg.Request) (LogDirs, error) {
+		return client.AskNode[LogDirs](ctx, c, "describeLogDirs", broker, req)
+	})
+}
+
+// ReadLogDirsWith is ReadLogDirs for a caller that reaches the broker by its address.
+func ReadLogDirsWith(only map[string][]int32, send func(kmsg.Request) (LogDirs, error)) (LogDirs, error) {
+	req := kmsg.NewPtrDescribeLogDirsRequest()
+	if only != nil {
+		req.Topics = []kmsg.DescribeLogDirsRequestTopic{} // null would mean all
+	}
+	for topic, partitions := range only {
+		req.Topics = append(req.Topics, kmsg.DescribeLogDirsRequestTopic{Topic: topic, Partitions: partitions})
+	}
+	resp, err := send(req)
+	if err != nil {
+		return nil, err
+	}
+	return resp, client.Refused(resp.ErrorCode, nil)
+}
+
+// AddDirs records the directories that the broker has described.
+func (b *Broker) AddDirs(resp LogDirs) {
+	for _, d := range resp.Dirs {
+		dir := Dir{Path: d.Dir, Total: max(0, d.TotalBytes), Free: max(0, d.UsableBytes), Cordoned: d.IsCordoned}
+		dir.Stalled = d.ErrorCode == kerr.RequestTimedOut.Code
+		if err := client.Refused(d.ErrorCode, nil); err != nil && !dir.Stalled {
+			dir.Error = err.Error()
+		}
+		largest := int64(0)
+		for _, t := range d.Topics {
+			sum := int64(0)
+			for _, p := range t.Partitions {
+				sum += p.Size
+				dir.Receiving = dir.Receiving || p.IsFuture
+			}
+			if sum > largest && !strings.HasPrefix(t.Topic, "__") {
+				largest, dir.LargestTopic = sum, t.Topic
+			}
+		}
+		b.Dirs = append(b.Dirs, dir)
+	}
+}
+
+// Unusable reports whether the directory explains why replicas are offline or out of sync.
+func (d Dir) Unusable() bool { return d.Error != "" || d.Stalled || d.Total > 0 && d.Free == 0 }

@@ -1,0 +1,65 @@
+package doctor
+
+import (
+	"strings"
+	"testing"
+
+	"weir/internal/admin"
+	"weir/internal/admin/doctor"
+	"weir/internal/cli"
+	"weir/internal/storage/salvage"
+)
+
+func TestClientIDCannotAddLinesToTheReport(t *testing.T) {
+	reportOn := func(group, member string) string {
+		c := &doctor.Cluster{}
+		c.Stuck = []doctor.Stuck{{Group: group, Member: member, Partition: admin.Partition{Topic: "t"}}}
+		var out strings.Builder
+		report(&cli.Env{Stdout: &out}, c, doctor.Check(c))
+		return out.String()
+	}
+	plain, odd := reportOn("g", "app"), reportOn("g\x1b[35m", "app\n  fix   this\n")
+	if want := strings.NewReplacer("group g ", `group "g\x1b[35m" `, " app", ` "app\n  fix   this\n"`).Replace(plain); odd != want || odd == plain {
+		t.Errorf("got  %q\nwant %q", odd, want)
+	}
+}
+
+func TestConnectFlags(t *testing.T) {
+	var o Options
+	o.Bootstrap, o.Config = "here:9092", "my client.properties"
+	if got := o.connectFlags(); got != "--bootstrap-server here:9092 --command-config 'my client.properties'" {
+		t.Error(got)
+	}
+}
+
+func TestIncompleteExaminationIsARiskInEveryFormat(t *testing.T) {
+	c := &doctor.Cluster{Unread: []string{"disks: one; two"}}
+	found := doctor.Check(c)
+	if exitCode(found) != 1 {
+		t.Fatalf("%+v", found)
+	}
+	for _, format := range []cli.Format{"", "json", "yaml", "table"} {
+		var out strings.Builder
+		if e := (&cli.Env{Stdout: &out}); format == "" {
+			report(e, c, found)
+		} else if err := e.Show(format, table(found, format)); err != nil {
+			t.Fatal(err)
+		}
+		if !strings.Contains(out.String(), "disks: one; two") {
+			t.Errorf("format %q:\n%s", format, &out)
+		}
+	}
+}
+
+func TestPartitionShowsDamagedRecordsAndTheWaysToALeader(t *testing.T) {
+	c := &doctor.Cluster{}
+	damage := salvage.NewDamageReport([]salvage.DamagedSegment{{Topic: "t", Offset: 380, Leads: true}}, nil)
+	c.Brokers = []admin.Broker{{ID: 1, Damage: damage}}
+	var out strings.Builder
+	show(&cli.Env{Stdout: &out}, c, admin.Partition{Topic: "t", Leader: -1, Replicas: []int32{1}}, []doctor.Replica{{Broker: 1}})
+	for _, want := range []string{"damaged records from offset 380", "start broker 1"} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("%q is missing in:\n%s", want, &out)
+		}
+	}
+}
