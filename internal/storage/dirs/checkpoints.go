@@ -59,8 +59,8 @@ func (s *Set) writeAll(name string) error {
 
 // write replaces one checkpoint file of d.
 func (s *Set) write(d *Dir, name string) error {
-	s.writeMu.Lock()
-	defer s.writeMu.Unlock()
+	d.writeMu.Lock()
+	defer d.writeMu.Unlock()
 	return s.writeHeld(d, name, func(checkpoint.Offsets) {})
 }
 
@@ -110,8 +110,8 @@ func (s *Set) forget(d *Dir, p checkpoint.TopicPartition) error {
 }
 
 func (s *Set) forgetIn(d *Dir, name string, p checkpoint.TopicPartition) error {
-	s.writeMu.Lock()
-	defer s.writeMu.Unlock()
+	d.writeMu.Lock()
+	defer d.writeMu.Unlock()
 	if _, stale := d.onDisk[name][p]; !stale {
 		return nil
 	}
@@ -121,8 +121,8 @@ func (s *Set) forgetIn(d *Dir, name string, p checkpoint.TopicPartition) error {
 // lowered is called by a log whose recovery point has fallen: the file must not stay above it. The caller holds locks of
 // its log, so a failure is only returned; the log's user reports it (Report).
 func (s *Set) lowered(p checkpoint.TopicPartition, d *Dir, point int64) error {
-	s.writeMu.Lock()
-	defer s.writeMu.Unlock()
+	d.writeMu.Lock()
+	defer d.writeMu.Unlock()
 	if d.onDisk[checkpoint.RecoveryPointFile][p] <= point {
 		return nil
 	}

@@ -48,9 +48,9 @@ func (s *Set) SaveRecoveryPoint(p checkpoint.TopicPartition, offset int64) error
 	if e == nil || closed {
 		return storage.ErrClosed
 	}
-	s.writeMu.Lock()
+	e.dir.writeMu.Lock()
 	saved := e.dir.onDisk[checkpoint.RecoveryPointFile][p] >= offset
-	s.writeMu.Unlock()
+	e.dir.writeMu.Unlock()
 	if saved {
 		return nil
 	}
@@ -67,8 +67,8 @@ func (s *Set) judgeWrite(d *Dir, err error) error {
 
 // writeCleaned replaces cleaner-offset-checkpoint of d.
 func (s *Set) writeCleaned(d *Dir) error {
-	s.writeMu.Lock()
-	defer s.writeMu.Unlock()
+	d.writeMu.Lock()
+	defer d.writeMu.Unlock()
 	offsets := checkpoint.Offsets{}
 	s.mu.Lock()
 	kept := d.kept[checkpoint.CleanerOffsetFile]

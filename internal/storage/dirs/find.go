@@ -108,12 +108,12 @@ func (l *loading) find() error {
 	l.recovery, l.pointsLost = l.readOffsets(checkpoint.RecoveryPointFile, "every log is recovered from its start")
 	l.starts, _ = l.readOffsets(checkpoint.LogStartFile, "logs start at their first segment")
 	l.highs, _ = l.readOffsets(checkpoint.HighWatermarkFile, "high watermarks start at the log start")
-	s.writeMu.Lock()
+	d.writeMu.Lock()
 	d.pointsLost = l.pointsLost
 	d.onDisk = map[string]checkpoint.Offsets{
 		checkpoint.RecoveryPointFile: l.recovery, checkpoint.LogStartFile: l.starts, checkpoint.HighWatermarkFile: l.highs,
 	}
-	s.writeMu.Unlock()
+	d.writeMu.Unlock()
 	if err := l.scan(); err != nil {
 		return err
 	}

@@ -35,9 +35,9 @@ func checksum(b []byte) string { return fmt.Sprintf("%08x", crc32.ChecksumIEEE(b
 
 // writeInventory describes the logs of a directory that is being closed.
 func (s *Set) writeInventory(d *Dir, logs []*storage.Log, brokerEpoch int64) error {
-	s.writeMu.Lock()
+	d.writeMu.Lock()
 	inv := inventory{BrokerEpoch: brokerEpoch, Logs: map[string]*storage.Inventory{}, Committed: d.saved.Committed}
-	s.writeMu.Unlock()
+	d.writeMu.Unlock()
 	for _, l := range logs {
 		inv.Logs[filepath.Base(l.Dir())] = new(l.Inventory())
 	}
@@ -111,8 +111,8 @@ func (l *loading) useInventory() error {
 		}
 	}
 	// Opening the logs finishes interrupted deletions, after which the listings would be wrong.
-	l.set.writeMu.Lock()
-	defer l.set.writeMu.Unlock()
+	l.dir.writeMu.Lock()
+	defer l.dir.writeMu.Unlock()
 	l.dir.saved = inventory{LogStarts: onDisk.LogStarts, LogStartsStamp: onDisk.LogStartsStamp, Listings: onDisk.Listings, Committed: onDisk.Committed}
 	return l.set.updateInventory(l.dir, inventory{LogStarts: inv.LogStarts, LogStartsStamp: inv.LogStartsStamp, Committed: l.committed})
 }

@@ -25,8 +25,8 @@ func (s *Set) listSegments(d *Dir) map[string]storage.Listing {
 
 // saveListings covers the time from the start to the first log start checkpoint.
 func (s *Set) saveListings(d *Dir) error {
-	s.writeMu.Lock()
-	defer s.writeMu.Unlock()
+	d.writeMu.Lock()
+	defer d.writeMu.Unlock()
 	inv := d.saved
 	inv.Listings = s.listSegments(d)
 	return s.updateInventory(d, inv)
@@ -35,8 +35,8 @@ func (s *Set) saveListings(d *Dir) error {
 // withdrawListings makes sure that the inventory names no segment of p but the remaining ones. A checkpoint has usually done
 // that within file.delete.delay.ms. If not, all listings go until the next one, so that deletions in many logs cost one write.
 func (s *Set) withdrawListings(d *Dir, p checkpoint.TopicPartition, remaining []int64) error {
-	s.writeMu.Lock()
-	defer s.writeMu.Unlock()
+	d.writeMu.Lock()
+	defer d.writeMu.Unlock()
 	for _, base := range d.saved.Listings[p.String()].Segments {
 		if _, remains := slices.BinarySearch(remaining, base); !remains {
 			inv := d.saved

@@ -262,9 +262,9 @@ func (l *loading) restorePoints() error {
 		s.log.Warn("not writing the recovery point checkpoint until a start can open and flush every log", "dir", d.Path)
 		return nil
 	}
-	s.writeMu.Lock()
+	d.writeMu.Lock()
 	d.pointsLost = false
-	s.writeMu.Unlock()
+	d.writeMu.Unlock()
 	return s.write(d, checkpoint.RecoveryPointFile)
 }
 

@@ -14,8 +14,8 @@ import (
 // saveLogStart makes the checkpoint of d say that p starts at start. A write takes the requested starts of all logs in d, so the
 // callers that waited behind it usually find their work done.
 func (s *Set) saveLogStart(d *Dir, p checkpoint.TopicPartition, start int64) error {
-	s.writeMu.Lock()
-	defer s.writeMu.Unlock()
+	d.writeMu.Lock()
+	defer d.writeMu.Unlock()
 	s.mu.Lock()
 	gone := s.closed || d.failed != nil
 	s.mu.Unlock()

@@ -123,9 +123,10 @@ func TestLogStartThatTheLogNeverReachedIsIgnored(t *testing.T) {
 		want   int64
 	}{
 		"outdated with its copy, after a kill": {func(n *node) {
-			n.set.writeMu.Lock()
-			defer n.set.writeMu.Unlock()
-			noError(n.t, n.set.writeHeld(n.set.ByPath("/a"), checkpoint.LogStartFile, func(o checkpoint.Offsets) { o[tp("t", 0)] = 1000 }))
+			d := n.set.ByPath("/a")
+			d.writeMu.Lock()
+			defer d.writeMu.Unlock()
+			noError(n.t, n.set.writeHeld(d, checkpoint.LogStartFile, func(o checkpoint.Offsets) { o[tp("t", 0)] = 1000 }))
 		}, 0},
 		"damaged, after a reboot": {func(n *node) {
 			n.write(startsFile, "0\n1\nt 0 1000\n")
@@ -276,4 +277,29 @@ func TestInterruptedRestartDoesNotRaiseTheLogStart(t *testing.T) {
 		t.Fatal("the restart was not interrupted")
 	}
 	n.restartsWith(0, 4)
+}
+
+// Fetchers wait for log starts, so a disk that hangs would otherwise stop the replication of the other directories.
+func TestLogStartDoesNotWaitForAnotherDirectory(t *testing.T) {
+	n, l := committedLog(t)
+	hangs, release := make(chan struct{}), make(chan struct{})
+	n.fs.Set(errfs.Rule{Op: errfs.Sync, Path: "/b/" + checkpoint.HighWatermarkFile + "*", Count: 1, Before: func() {
+		close(hangs)
+		<-release
+	}})
+	written, raised := make(chan error, 1), make(chan error, 1)
+	go func() { written <- n.set.WriteHighWatermarks() }()
+	<-hangs
+	go func() {
+		_, err := l.SetLogStart(3)
+		raised <- err
+	}()
+	select {
+	case err := <-raised:
+		noError(t, err)
+	case <-time.After(10 * time.Second):
+		t.Error("the log start in /a waits for /b")
+	}
+	close(release)
+	noError(t, <-written)
 }

@@ -50,6 +50,11 @@ type Dir struct {
 	Path string
 	ID   uuid.UUID // directory.id; zero when the directory was offline from the start
 
+	// writeMu serializes the writers of this directory's checkpoint files and is held over their writes, so a disk that hangs
+	// delays no other. Order: the locks of a log (a truncation lowers the recovery point), writeMu, Set.mu. With writeMu or
+	// Set.mu held only lock-free methods of logs are used.
+	writeMu sync.Mutex
+
 	// failed is why the directory is offline; nil while it is live. Guarded by Set.mu.
 	failed error
 	// renamed says that logs were renamed since the last Secure. Guarded by Set.mu.
@@ -61,12 +66,12 @@ type Dir struct {
 	// kept holds checkpoint entries of partitions that are not loaded yet, or failed to, so that a repair finds them.
 	// Guarded by Set.mu.
 	kept map[string]checkpoint.Offsets // by file name
-	// onDisk is what the checkpoint files say, by file name. Guarded by Set.writeMu once Find has returned.
+	// onDisk is what the checkpoint files say, by file name. Guarded by writeMu once Find has returned.
 	onDisk map[string]checkpoint.Offsets
-	// saved is the inventory that the running node wrote last. Guarded by Set.writeMu.
+	// saved is the inventory that the running node wrote last. Guarded by writeMu.
 	saved inventory
 	// pointsLost means that the recovery point checkpoint was missing or unreadable and must not be replaced yet; see
-	// restorePoints. Guarded by Set.writeMu.
+	// restorePoints. Guarded by writeMu.
 	pointsLost bool
 	// linked holds the paths of logs that are symbolic links, perhaps to another volume. Fixed once Find has returned.
 	linked map[string]bool
@@ -84,10 +89,6 @@ type Set struct {
 	metadata  *Dir
 	fatal     chan error // holds the first failure that the node cannot survive
 	readOnly  bool       // see Check
-
-	// writeMu serializes the writers of checkpoint files and is held over their writes. Order: the locks of a log (a
-	// truncation lowers the recovery point), writeMu, mu. With writeMu or mu held only lock-free methods of logs are used.
-	writeMu sync.Mutex
 
 	retries retries // its lock comes before all others
 

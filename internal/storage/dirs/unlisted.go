@@ -23,8 +23,8 @@ func (l *loading) savePoints() error {
 
 // listNew gives new logs their entries in the recovery point checkpoint, with one write.
 func (s *Set) listNew(d *Dir, logs []fresh) error {
-	s.writeMu.Lock()
-	defer s.writeMu.Unlock()
+	d.writeMu.Lock()
+	defer d.writeMu.Unlock()
 	for _, f := range logs {
 		if _, listed := d.onDisk[checkpoint.RecoveryPointFile][f.p]; !listed {
 			return s.writeHeld(d, checkpoint.RecoveryPointFile, func(checkpoint.Offsets) {})
