@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -48,7 +49,13 @@ type fetcher struct {
 	// astray are partitions whose place is outside of the leader's log. The first is
 	// being asked about: nothing else is asked meanwhile.
 	astray   []*relocation
-	adopting []follower.Action // appends of the current response whose log start is not durable yet
+	adopting []adoption
+}
+
+// adoption is an append of the current response whose log start is not durable yet.
+type adoption struct {
+	action follower.Action
+	err    error // of the append
 }
 
 // change gives a partition to a fetcher, or takes it away (replica nil).
@@ -176,12 +183,12 @@ func (f *fetcher) answered(res kmsg.Response) {
 	// The leader acknowledges DeleteRecords on the log start in the next fetch, so that must be durable. Waiting until all
 	// partitions have requested theirs takes one write for each log directory.
 	for _, a := range f.adopting {
-		p := f.parts[a.Key]
+		p := f.parts[a.action.Key]
 		err := p.replica.CommitLogStart()
 		if errors.Is(err, storage.ErrNoSpace) { // the start has taken effect, and a full follower must not block deletion
 			err = nil
 		}
-		f.done(a, p, p.replica.Place(), err, cut{})
+		f.done(a.action, p, p.replica.Place(), cmp.Or(err, a.err), cut{})
 	}
 	f.adopting = nil
 }
@@ -309,8 +316,8 @@ func (f *fetcher) do(a follower.Action) {
 		if p.replica.ThrottledFollower() {
 			f.m.throttles.follower.Record(int64(len(a.Records)))
 		}
-		if err == nil && p.replica.Log().LogStartPending() {
-			f.adopting = append(f.adopting, a)
+		if (err == nil || storage.Transient(err)) && p.replica.Log().LogStartPending() {
+			f.adopting = append(f.adopting, adoption{a, err})
 			return
 		}
 	case follower.Truncate:

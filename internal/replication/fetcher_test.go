@@ -167,9 +167,15 @@ func (l *fakeLeader) lead(epoch int32) {
 
 // follow runs test in a bubble of virtual time with a Manager that copies from leader.
 func follow(t *testing.T, test func(t *testing.T, e *env, l *fakeLeader)) {
+	followAfter(t, func(*env) {}, test)
+}
+
+// followAfter is follow for a broker that prepare changes before its fetchers start.
+func followAfter(t *testing.T, prepare func(*env), test func(t *testing.T, e *env, l *fakeLeader)) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLeader(t, clock.System{})
 		e := newEnv(t)
+		prepare(e)
 		e.o.Clock = clock.System{}
 		e.o.Connect = func(int32, string) Peer { return l }
 		e.o.Fetch = FetchSettings{Fetchers: 1, MaxWait: 500 * time.Millisecond, MinBytes: 1, MaxBytes: 1 << 20, PartitionMax: 1 << 20, Backoff: time.Second, Timeout: 30 * time.Second}

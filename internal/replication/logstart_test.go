@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -19,6 +20,15 @@ func (e *env) storedLogStart(p int32) int64 {
 	starts, err := checkpoint.ReadOffsets(e.fs, "/a/"+checkpoint.LogStartFile)
 	e.noError(err)
 	return starts[checkpoint.TopicPartition{Topic: "a", Partition: p}]
+}
+
+// reopenWithFaults reopens the directories on a file system that takes faults.
+func (e *env) reopenWithFaults() *errfs.FS {
+	e.noError(e.dirs.Crash())
+	faults := errfs.Wrap(e.fs)
+	e.disk = faults
+	e.open()
+	return faults
 }
 
 // onLogStartWrite reopens the directories, and calls before ahead of each write of the log start checkpoint.
@@ -42,6 +52,28 @@ func TestFollowerStoresALogStartBeforeItReportsIt(t *testing.T) {
 		low := l.LowWatermark(func(int32) (isr.Broker, bool) { return isr.Broker{}, true })
 		if stored := e.storedLogStart(0); low != 1 || stored != 1 {
 			t.Errorf("reported %d, stored %d", low, stored)
+		}
+	})
+}
+
+// A follower does not delete by age, so only its leader's log start can free its disk.
+func TestFollowerThatCannotAppendStillTakesTheLogStart(t *testing.T) {
+	var faults *errfs.FS
+	prepare := func(e *env) { faults = e.reopenWithFaults() }
+	followAfter(t, prepare, func(t *testing.T, e *env, l *fakeLeader) {
+		l.lead(3)
+		l.produce(t, "a", "b")
+		e.replay(topic("a", t1), part(t1, 0, 2, 3, dirA, 2, 1))
+		time.Sleep(time.Second) // virtual
+		faults.Set(errfs.Rule{Op: errfs.Write, Path: "*.log", Err: syscall.ENOSPC})
+		l.produce(t, "c")
+		time.Sleep(time.Second)
+		_, err := l.DeleteRecords(2)
+		e.noError(err)
+		time.Sleep(5 * time.Second)
+		low := l.LowWatermark(func(int32) (isr.Broker, bool) { return isr.Broker{}, true })
+		if o := e.get(t1, 0).Log().Offsets(); o.LogStart != 2 || o.LogEnd != 2 || low != 2 {
+			t.Errorf("offsets %+v, reported %d", o, low)
 		}
 	})
 }

@@ -69,6 +69,7 @@ func (r *Replica) following(leaderEpoch int32, f func(*storage.Log) error) (at P
 // AppendAsFollower appends what the leader sent, takes over its high watermark
 // as far as the log reaches, and requests its log start, which takes effect with
 // CommitLogStart. *EpochError when the replica's role has changed since; storage errors.
+// Both offsets are also taken if the records do not fit, since a higher log start is what frees a follower's disk.
 func (r *Replica) AppendAsFollower(q FollowerAppend) (Place, error) {
 	return r.following(q.LeaderEpoch, func(log *storage.Log) error {
 		if r.mayLackDeletions(log, q) {
@@ -81,10 +82,11 @@ func (r *Replica) AppendAsFollower(q FollowerAppend) (Place, error) {
 				err = r.appendFetched(log, q)
 			}
 		}
-		if err != nil {
+		if err == nil {
+			r.noteCaughtUp(log, q)
+		} else if !storage.Transient(err) {
 			return err
 		}
-		r.noteCaughtUp(log, q)
 		before := log.Offsets()
 		if hw := min(q.HighWatermark, before.LogEnd); hw > before.HighWatermark {
 			log.SetHighWatermark(hw)
@@ -95,7 +97,7 @@ func (r *Replica) AppendAsFollower(q FollowerAppend) (Place, error) {
 			}
 		}
 		r.notify(Readable)
-		return nil
+		return err
 	})
 }
 
