@@ -43,7 +43,7 @@ func (b *Broker) cleanerMetrics(r *metrics.Registry) {
 	s := &b.cleaner.Stats
 	r.Gauge(manager+"max_dirty_percent", "The largest dirty share of a compacted log.", func() float64 { return 100 * s.MaxDirtyRatio() })
 	r.Gauge(manager+"uncleanable_partitions_count", "Logs that the cleaner skips after an error.", func() float64 { return float64(s.UncleanablePartitions.Load()) })
-	r.Gauge(manager+"uncleanable_bytes", "What could be cleaned of those.", func() float64 { return float64(s.UncleanableBytes.Load()) })
+	r.Gauge(manager+"uncleanable_bytes", "Uncompacted bytes of the logs that the cleaner skips after an error.", func() float64 { return float64(s.UncleanableBytes.Load()) })
 	r.Gauge(manager+"time_since_last_run_ms", "Time since the cleaner last checked for work.", func() float64 {
 		return float64(clock.Millis(b.clock.Now()) - s.LastLookMs.Load())
 	})
