@@ -29,7 +29,7 @@ override WEIR_ORACLE := $(abspath $(or $(WEIR_ORACLE),test/kafka/run))
 export WEIR_ORACLE
 
 .PHONY: build install uninstall dist test-packaging vet check test race lint kafka interop-deps interop-short interop interop-full suites soak \
-	sim sim-mutations fuzz bench bench-console bench-limits bench-faults soak-detector bench-go generate clean portable
+	sim sim-mutations fuzz bench bench-console bench-limits bench-faults soak-detector bench-go generate clean portable test-long newest-librdkafka race-faults full-internal
 .NOTPARALLEL:
 
 build: ## one static binary in bin/
@@ -105,18 +105,36 @@ interop-full: interop-deps ## their long form, and the third-party suites if WEI
 	$(TEST) -tags interop -run Interop ./internal/protocol/records ./internal/tool/storage ./internal/tool/dumplog
 	WEIR_FULL=1 $(TEST) -timeout 180m -p 1 ./test/wire ./test/interop ./test/clients ./test/quota ./test/security ./test/zookeeper ./test/suites
 	$(TEST) ./test/cluster -run $(CLUSTER_INTEROP)
-	$(GO) test -count=1 ./test/clients -run '^TestConfluentTransactions$$' -newest-librdkafka || \
-	  echo 'known failure: the newest librdkafka can hang when a coordinator dies (docs/use/clients.md)'
+
+newest-librdkafka: interop-deps ## transactions of the librdkafka release that can hang when a coordinator dies (docs/use/clients.md)
+	$(TEST) ./test/clients -run '^TestConfluentTransactions$$' -newest-librdkafka
 
 suites: ## third-party suites, from the folder WEIR_SUITES
 	@test -d "$(WEIR_SUITES)" || { echo 'set WEIR_SUITES to the folder of the suites (go doc ./test/suites)'; exit 1; }
 	@$(MAKE) --no-print-directory kafka
 	WEIR_SUITES=$(abspath $(WEIR_SUITES)) $(TEST) -timeout 120m ./test/suites
 
-soak: kafka ## the long fault runs
+soak: race-faults full-cluster full-compat full-damage full-fuzz full-internal ## the long fault runs
+
+race-faults:
 	CGO_ENABLED=1 WEIR_SEEDS=5 $(TEST) -short -race -timeout 30m ./internal/sim ./test/damage
-	WEIR_FULL=1 CGO_ENABLED=1 $(TEST) -timeout 240m -p 1 ./test/cluster ./test/compat ./test/damage ./test/fuzz
-	WEIR_FULL=1 $(TEST) -timeout 60m -run 'PowerCut|Crash' ./internal/...
+
+full-internal: kafka
+	WEIR_FULL=1 $(TEST) -tags interop -timeout 60m ./cmd/... ./internal/... ./weirtest
+
+# The fault runs need no client libraries.
+full-cluster full-compat full-damage full-fuzz: full-%: kafka
+	WEIR_FULL=1 CGO_ENABLED=1 $(TEST) -timeout 240m ./test/$*
+
+full-%: interop-deps ## the long form of one folder of test/
+	WEIR_FULL=1 $(TEST) -timeout 180m ./test/$*
+
+# Every folder of test/ with tests is a part, so a new one cannot be forgotten. Without WEIR_SUITES, full-suites skips its tests.
+FOLDERS := $(filter-out long packaging,$(sort $(patsubst test/%/,%,$(dir $(wildcard test/*/*_test.go)))))
+PARTS   ?= sim sim-mutations fuzz race-faults full-internal $(FOLDERS:%=full-%) newest-librdkafka test-packaging
+
+test-long: ## everything that CI leaves out, for hours; continues after a failure, resumes, and ends with a table; PARTS="A B" runs some
+	@MAKE='$(MAKE)' $(if $(WEIR_SUITES),WEIR_SUITES='$(abspath $(WEIR_SUITES))') test/long/run $(PARTS)
 
 sim: ## 2,000 seeds of a whole cluster in one goroutine; seeds of the power-cut and scenario runs beyond the fixed ones
 	WEIR_SEEDS=2000 $(GO) test -count=1 -timeout 60m -run 'TestSeeds$$' -v ./internal/sim

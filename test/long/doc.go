@@ -1,0 +1,2 @@
+// Package long tests the script run, which is behind `make test-long`.
+package long

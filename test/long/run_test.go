@@ -1,0 +1,54 @@
+package long
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"testing"
+)
+
+const makefile = `good:
+	@echo good >>ran; echo '=== SKIP: test/x TestA (0.00s)'; echo '    --- SKIP: TestB/case (0.00s)'; echo '--- SKIP: TestA (0.00s)'
+bad:
+	@echo bad >>ran; test -e mended
+`
+
+func TestContinuesAfterAFailureAndResumes(t *testing.T) {
+	script, err := filepath.Abs("run")
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	run := func(name string, args ...string) (string, error) {
+		cmd := exec.Command(name, args...)
+		cmd.Dir, cmd.Env = dir, []string{"PATH=" + os.Getenv("PATH"), "HOME=" + dir}
+		out, err := cmd.CombinedOutput()
+		return string(out), err
+	}
+	write := func(name, text string) {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	expect := func(passes bool, table, ran string) {
+		t.Helper()
+		out, err := run(script, "bad", "good")
+		got, _ := os.ReadFile(filepath.Join(dir, "ran"))
+		if (err == nil) != passes || !regexp.MustCompile(table).MatchString(out) || string(got) != ran {
+			t.Fatalf("error %v, ran %q, output:\n%s", err, got, out)
+		}
+		write("ran", "")
+	}
+	write("Makefile", makefile)
+	write(".gitignore", "test\nran\nmended\n")
+	if out, err := run("sh", "-c", "git init -q && git add . && git -c user.name=t -c user.email=t@example.com commit -qm t"); err != nil {
+		t.Fatal(err, out)
+	}
+	expect(false, `bad +FAILED +0:\d\d +0\ngood +passed +0:\d\d +2\n`, "bad\ngood\n")
+	write("mended", "")
+	expect(true, `bad +passed .*\ngood +passed `, "bad\n")
+	write("Makefile", makefile+"\n")
+	expect(true, `commit \w+-dirty`, "bad\ngood\n")
+	expect(true, `commit \w+-dirty`, "bad\ngood\n")
+}
