@@ -87,7 +87,7 @@ func TestLayersOfCommands(t *testing.T) {
 		"console/topics":     "protocol/wire cli admin/doctor console/web",
 		"tool/internal/perf": "protocol/wire cli admin/doctor tool/internal/message",
 		"tool/topics":        "protocol/wire cli admin/doctor tool/internal/message",
-		"tool/demo":          "protocol/wire console/web",
+		"tool/demo":          "protocol/wire admin/doctor console/web",
 	} {
 		l, _ := layerOf(layers, from)
 		for _, to := range strings.Fields("protocol/wire cli admin/doctor console/web tool/internal/message tool/storage broker") {

@@ -151,20 +151,11 @@ func (r *reader) replicas(ctx context.Context, p Partition) []Replica {
 	return out
 }
 
-// debugging is the replica id for which a broker answers whether it leads or not.
-const debugging = -2
-
 // ends asks one replica how far its log goes and when its newest record was made; what it does not tell stays unknown.
 func (r *reader) ends(ctx context.Context, p Partition, c *Replica) error {
 	for _, timestamp := range []int64{-1, -3} { // the end; the newest record
-		req := kmsg.NewPtrListOffsetsRequest()
-		req.ReplicaID = debugging
-		t := kmsg.NewListOffsetsRequestTopic()
-		t.Topic = p.Topic
-		q := kmsg.NewListOffsetsRequestTopicPartition()
-		q.Partition, q.Timestamp, q.CurrentLeaderEpoch = p.ID, timestamp, -1
-		t.Partitions = append(t.Partitions, q)
-		req.Topics = append(req.Topics, t)
+		req := admin.OffsetsRequest([]client.Partition{p.Name()}, timestamp)
+		req.ReplicaID = admin.AnyReplica
 		resp, err := client.AskNode[*kmsg.ListOffsetsResponse](ctx, r.Client, "listOffsets", c.Broker, req)
 		if err != nil {
 			return err

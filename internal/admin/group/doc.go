@@ -1,13 +1,11 @@
-// Package group is what commands, the doctor and the console share: what a group is and what it has committed, which partitions a command
-// means, and to where their offsets are to go.
+// Package group is what commands, the doctor and the console share: what a group is and what it has committed,
+// which partitions are meant, and to where their offsets are to go.
 //
 //	partition.go  the order in which Apache Kafka's tools print partitions
 //	consumer.go   consumer groups of both protocols: state, members, assignments
 //	offsets.go    first and last offsets of partitions, and those of times; what groups have committed
 //	scope.go      --topic t:0,1 and --all-topics
 //	target.go     --to-earliest, --shift-by and the other ways to say where offsets go
-//	resetfile.go  --from-file
-//	when.go       dates in Java's forms
 //	list.go       lists of groups
 //	share.go      share groups: members, start offsets and lag
 //	streams.go    streams groups, and internal topics of Kafka Streams applications

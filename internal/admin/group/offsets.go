@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/cli"
 )
@@ -27,22 +28,8 @@ func ListOffsets(ctx context.Context, c *client.Client, ps []client.Partition, a
 	if len(ps) == 0 {
 		return Offsets{}, nil, nil
 	}
-	req := kmsg.NewPtrListOffsetsRequest()
-	req.ReplicaID, req.TimeoutMillis = -1, c.TimeoutMs()
-	topics := map[string]int{}
-	for _, p := range ps {
-		i, ok := topics[p.Topic]
-		if !ok {
-			i = len(req.Topics)
-			topics[p.Topic] = i
-			t := kmsg.NewListOffsetsRequestTopic()
-			t.Topic = p.Topic
-			req.Topics = append(req.Topics, t)
-		}
-		part := kmsg.NewListOffsetsRequestTopicPartition()
-		part.Partition, part.Timestamp = p.Partition, at
-		req.Topics[i].Partitions = append(req.Topics[i].Partitions, part)
-	}
+	req := admin.OffsetsRequest(ps, at)
+	req.TimeoutMillis = c.TimeoutMs()
 	out, failed := Offsets{}, map[client.Partition]error{}
 	for _, shard := range c.RequestSharded(ctx, req) {
 		if shard.Err != nil {
@@ -65,16 +52,6 @@ func ListOffsets(ctx context.Context, c *client.Client, ps []client.Partition, a
 		}
 	}
 	return out, failed, ctx.Err()
-}
-
-// Available is ListOffsets for those who show what there is: a hint says why some are missing.
-func Available(ctx context.Context, e *cli.Env, c *client.Client, ps []client.Partition, at int64) (Offsets, error) {
-	offsets, failed, err := ListOffsets(ctx, c, ps, at)
-	if err == nil && len(failed) > 0 {
-		first := Sorted(failed)[0]
-		e.Hint("no offsets for %d of %d partitions; %s: %v", len(failed), len(ps), first, failed[first])
-	}
-	return offsets, err
 }
 
 // Known is ListOffsets for those who need all of them.

@@ -4,30 +4,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
-	"time"
 
 	"weir/internal/admin/client"
 	"weir/internal/cli"
 )
-
-// Targets are the ways to say where offsets go, all of which consumer groups have.
-var Targets = []string{"to-earliest", "to-latest", "to-current", "to-offset", "to-datetime", "by-duration", "shift-by", "from-file"}
-
-// TargetOptions are the flags for some of Targets.
-func TargetOptions(names ...string) []cli.Option {
-	all := []cli.Option{
-		{Name: "to-earliest", Help: "to the first record that there still is"},
-		{Name: "to-latest", Help: "to the end: only new records are read"},
-		{Name: "to-current", Help: "to the group's current offsets; to the end where it has committed nothing"},
-		{Name: "to-offset", Arg: "offset", Help: "to this offset, or to the nearest one that there is"},
-		{Name: "to-datetime", Arg: "time", Help: "to the first record of this time or later: YYYY-MM-DDThh:mm:ss.sss, in UTC unless a zone such as +02:00 follows"},
-		{Name: "by-duration", Arg: "duration", Help: "to the first record of the last P7D, PT2H30M, …"},
-		{Name: "shift-by", Arg: "n", Help: "by n records forwards, or backwards with a minus"},
-		{Name: "from-file", Arg: "file.csv", Help: "to what the file says, as --export prints it"},
-	}
-	return slices.DeleteFunc(all, func(o cli.Option) bool { return !slices.Contains(names, o.Name) })
-}
 
 // Target says where the offsets of a group go. All it needs has been read and checked when it is made.
 type Target struct {
@@ -40,35 +20,11 @@ type Target struct {
 	FromStart bool
 }
 
-// NewTarget returns the target of one of Targets other than from-file. n is its offset, distance or time in milliseconds.
+// NewTarget returns the target of a flag other than from-file, such as to-offset. n is its offset, distance or time in milliseconds.
 func NewTarget(name string, n int64) *Target { return &Target{name: name, n: n} }
 
-// ParseTarget reads the flag that is given of Targets, --to-earliest without one; groups are those that a file may name.
-func ParseTarget(e *cli.Env, g *cli.Given, groups []string, now time.Time) (*Target, error) {
-	t := &Target{name: "to-earliest"}
-	if given := g.Given(Targets...); len(given) > 0 {
-		t.name = given[0]
-	}
-	var err error
-	switch t.name {
-	case "to-offset", "shift-by":
-		t.n, err = g.Long(t.name, 0)
-	case "to-datetime":
-		var at time.Time
-		at, err = Time(g.Value(t.name))
-		t.n = at.UnixMilli()
-	case "by-duration":
-		var d time.Duration
-		d, err = cli.Duration(g.Value(t.name))
-		t.n = now.Add(-d).UnixMilli()
-	case "from-file":
-		if g.Has("topic") {
-			e.Hint("--topic is ignored: with --from-file, the file names the partitions")
-		}
-		t.plan, err = ReadPlan(e, g.Value(t.name), groups)
-	}
-	return t, err
-}
+// NewFileTarget returns the target from-file.
+func NewFileTarget(plan Plan) *Target { return &Target{name: "from-file", plan: plan} }
 
 // FromFile says that a file names the partitions.
 func (t *Target) FromFile() bool { return t.plan != nil }
@@ -164,18 +120,6 @@ func (t *Target) bounded(ctx context.Context, c *client.Client, wanted Offsets, 
 		}
 	}
 	return out, nil
-}
-
-// CheckTargets refuses a line with more than one of the ways that a tool knows, or none.
-func CheckTargets(g *cli.Given, known []string) error {
-	given := g.Given(known...)
-	if len(given) == 0 {
-		return cli.Failf("Option '[reset-offsets]' requires one of the following scenarios: %s", strings.Join(known, ", "))
-	}
-	if len(given) > 1 {
-		return g.Alone(given[0], given[1:]...)
-	}
-	return nil
 }
 
 // Plan says for groups where their offsets are to go.

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/cli"
 )
@@ -23,10 +24,7 @@ const (
 	LastStable    Query = -100 // not a value of the protocol
 )
 
-const (
-	consumerID  = -1
-	debuggingID = -2 // followers respond to it too, with their log ends
-)
+const consumerID = -1
 
 var errNoResult = errors.New("the broker's response lacks the partition")
 
@@ -38,15 +36,15 @@ type Offset struct {
 
 // Offsets asks the leaders of the partitions, all at once. The result has every partition, by number.
 func (t *Topic) Offsets(ctx context.Context, c *client.Client, partitions []Partition, q Query) map[int32]Offset {
-	result, byLeader := map[int32]Offset{}, map[int32][]int32{}
+	result, byLeader := map[int32]Offset{}, map[int32][]client.Partition{}
 	for _, p := range partitions {
 		if p.Leader < 0 {
 			result[p.ID] = Offset{-1, client.Refused(kerr.LeaderNotAvailable.Code, new("The partition has no leader."))}
 		} else {
-			byLeader[p.Leader] = append(byLeader[p.Leader], p.ID)
+			byLeader[p.Leader] = append(byLeader[p.Leader], p.Name())
 		}
 	}
-	for _, offsets := range t.listOffsets(ctx, c, byLeader, consumerID, q) {
+	for _, offsets := range listOffsets(ctx, c, byLeader, consumerID, q) {
 		for partition, o := range offsets {
 			result[partition] = o
 		}
@@ -56,34 +54,34 @@ func (t *Topic) Offsets(ctx context.Context, c *client.Client, partitions []Part
 
 // logEnds returns the log ends of the replicas on live brokers.
 func (t *Topic) logEnds(ctx context.Context, c *client.Client, partitions []Partition) brokerOffsets {
-	byBroker := map[int32][]int32{}
+	byBroker := map[int32][]client.Partition{}
 	for _, p := range partitions {
 		for _, id := range p.Replicas {
 			if t.isOnline(p, id) {
-				byBroker[id] = append(byBroker[id], p.ID)
+				byBroker[id] = append(byBroker[id], p.Name())
 			}
 		}
 	}
-	return t.listOffsets(ctx, c, byBroker, debuggingID, HighWatermark)
+	return listOffsets(ctx, c, byBroker, admin.AnyReplica, HighWatermark)
 }
 
 // brokerOffsets are offsets by broker and partition.
 type brokerOffsets map[int32]map[int32]Offset
 
-func (t *Topic) listOffsets(ctx context.Context, c *client.Client, byBroker map[int32][]int32, as int32, q Query) brokerOffsets {
+func listOffsets(ctx context.Context, c *client.Client, byBroker map[int32][]client.Partition, as int32, q Query) brokerOffsets {
 	results := brokerOffsets{}
 	var wg sync.WaitGroup
 	for broker, partitions := range byBroker {
 		result := make(map[int32]Offset, len(partitions))
 		results[broker] = result
 		wg.Go(func() {
-			resp, err := client.AskNode[*kmsg.ListOffsetsResponse](ctx, c, "listOffsets", broker, t.offsetsRequest(partitions, as, q))
+			resp, err := client.AskNode[*kmsg.ListOffsetsResponse](ctx, c, "listOffsets", broker, offsetsRequest(partitions, as, q))
 			missing := Offset{-1, errNoResult}
 			if err != nil {
 				resp, missing.Err = &kmsg.ListOffsetsResponse{}, BrokerError{broker, err}
 			}
-			for _, partition := range partitions {
-				result[partition] = missing
+			for _, p := range partitions {
+				result[p.Partition] = missing
 			}
 			for _, topic := range resp.Topics {
 				for _, p := range topic.Partitions {
@@ -98,18 +96,13 @@ func (t *Topic) listOffsets(ctx context.Context, c *client.Client, byBroker map[
 	return results
 }
 
-func (t *Topic) offsetsRequest(partitions []int32, as int32, q Query) *kmsg.ListOffsetsRequest {
-	req := kmsg.NewPtrListOffsetsRequest()
-	if req.ReplicaID = as; q == LastStable {
-		req.IsolationLevel, q = 1, HighWatermark
+func offsetsRequest(partitions []client.Partition, as int32, q Query) *kmsg.ListOffsetsRequest {
+	var isolation int8
+	if q == LastStable {
+		isolation, q = 1, HighWatermark
 	}
-	topic := kmsg.ListOffsetsRequestTopic{Topic: t.Name}
-	for _, partition := range partitions {
-		p := kmsg.NewListOffsetsRequestTopicPartition()
-		p.Partition, p.Timestamp = partition, int64(q)
-		topic.Partitions = append(topic.Partitions, p)
-	}
-	req.Topics = append(req.Topics, topic)
+	req := admin.OffsetsRequest(partitions, int64(q))
+	req.ReplicaID, req.IsolationLevel = as, isolation
 	return req
 }
 

@@ -171,20 +171,13 @@ func (m *model) applyQuorum(now time.Time, state kmsg.DescribeQuorumResponseTopi
 
 // endsRequest asks for the end offsets of the partitions that a broker leads.
 func (m *model) endsRequest(broker int32) *kmsg.ListOffsetsRequest {
-	req := kmsg.NewPtrListOffsetsRequest()
+	var led []client.Partition
 	for i := range m.partitions {
-		p := &m.partitions[i]
-		if p.Leader != broker {
-			continue
+		if p := &m.partitions[i]; p.Leader == broker {
+			led = append(led, p.Name())
 		}
-		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != p.Topic {
-			req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: p.Topic})
-		}
-		asked, topic := kmsg.NewListOffsetsRequestTopicPartition(), &req.Topics[len(req.Topics)-1]
-		asked.Partition, asked.Timestamp = p.ID, -1
-		topic.Partitions = append(topic.Partitions, asked)
 	}
-	return req
+	return admin.OffsetsRequest(led, -1)
 }
 
 func (m *model) applyEnds(now time.Time, resp *kmsg.ListOffsetsResponse) {

@@ -51,7 +51,7 @@ func flags() *cli.Jopt {
 			{Name: "execute", Help: "with --reset-offsets: do it"},
 			{Name: "export", Help: "with --reset-offsets: print the new offsets as CSV, for --from-file"},
 			cli.OutputOption,
-		}, group.TargetOptions(group.Targets...)),
+		}, groupcli.TargetOptions(groupcli.Targets...)),
 		Examples: []string{
 			"--bootstrap-server 127.0.0.1:9092 --list --state",
 			"--bootstrap-server 127.0.0.1:9092 --describe --group orders",

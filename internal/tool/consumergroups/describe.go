@@ -79,7 +79,7 @@ func offsets(ctx context.Context, e *cli.Env, c *client.Client, g group.Consumer
 	for p := range seen {
 		ps = append(ps, p)
 	}
-	ends, err := group.Available(ctx, e, c, ps, group.Latest)
+	ends, err := groupcli.Available(ctx, e, c, ps, group.Latest)
 	if err != nil {
 		return v, err
 	}

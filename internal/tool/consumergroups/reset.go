@@ -28,7 +28,7 @@ func checkReset(e *cli.Env, g *cli.Given) error {
 	if !g.Has("group") && !g.Has("all-groups") {
 		return cli.Failf("Option [reset-offsets] takes one of these options: [group], [all-groups]")
 	}
-	return group.CheckTargets(g, group.Targets)
+	return groupcli.CheckTargets(g, groupcli.Targets)
 }
 
 // reset moves offsets, or shows where they would go. Everything is read, checked and asked for before the first commit.
@@ -73,7 +73,7 @@ func reset(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) erro
 
 // what reads the flags that say where to and for which topics.
 func what(e *cli.Env, g *cli.Given, ids []string) (*group.Target, []group.Topic, error) {
-	target, err := group.ParseTarget(e, g, ids, time.Now())
+	target, err := groupcli.ParseTarget(e, g, ids, time.Now())
 	if err != nil {
 		return nil, nil, err
 	}

@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/admin"
 )
 
 const (
@@ -154,12 +156,7 @@ func (l *load) consume(ctx context.Context) {
 
 // controller is the leader of the metadata quorum, -1 while there is none.
 func (l *load) controller(ctx context.Context) int32 {
-	req := kmsg.NewPtrDescribeQuorumRequest()
-	t := kmsg.NewDescribeQuorumRequestTopic()
-	t.Topic = "__cluster_metadata"
-	t.Partitions = append(t.Partitions, kmsg.NewDescribeQuorumRequestTopicPartition())
-	req.Topics = append(req.Topics, t)
-	res, err := req.RequestWith(ctx, l.client)
+	res, err := admin.QuorumRequest().RequestWith(ctx, l.client)
 	if err != nil || len(res.Topics) != 1 || len(res.Topics[0].Partitions) != 1 {
 		return -1
 	}

@@ -5,18 +5,16 @@
 package offsets
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin/client"
+	"weir/internal/admin/group"
 	"weir/internal/base/escape"
 	"weir/internal/cli"
 )
@@ -84,83 +82,38 @@ func get(ctx context.Context, e *cli.Env, args []string) error {
 	if len(found) == 0 {
 		return cli.Failf("Could not match any topic-partitions with the specified filters")
 	}
-	answers, err := ask(ctx, e, c, found, at)
+	offsets, failed, err := group.ListOffsets(ctx, c, found, at)
 	if err != nil {
 		return err
 	}
-	return show(e, g, answers)
+	return show(e, g, offsets, failed)
 }
 
-func chosen(topics []kmsg.MetadataResponseTopic, wanted func(string, int32) bool) []kmsg.ListOffsetsRequestTopic {
-	var out []kmsg.ListOffsetsRequestTopic
+func chosen(topics []kmsg.MetadataResponseTopic, wanted func(string, int32) bool) []client.Partition {
+	var out []client.Partition
 	for _, t := range topics {
-		one := kmsg.NewListOffsetsRequestTopic()
-		one.Topic = *t.Topic
 		for _, p := range t.Partitions {
 			if wanted(*t.Topic, p.Partition) {
-				q := kmsg.NewListOffsetsRequestTopicPartition()
-				q.Partition = p.Partition
-				one.Partitions = append(one.Partitions, q)
+				out = append(out, client.Partition{Topic: *t.Topic, Partition: p.Partition})
 			}
-		}
-		if one.Partitions != nil {
-			out = append(out, one)
 		}
 	}
 	return out
 }
 
-// answer is an offset, or nothing where no record is meant.
-type answer struct {
-	topic     string
-	partition int32
-	offset    int64
-}
-
-// ask asks the leaders. A partition whose leader does not answer is told of and left out.
-func ask(ctx context.Context, e *cli.Env, c *client.Client, topics []kmsg.ListOffsetsRequestTopic, at int64) ([]answer, error) {
-	req := kmsg.NewPtrListOffsetsRequest()
-	req.ReplicaID, req.TimeoutMillis, req.Topics = -1, c.TimeoutMs(), topics
-	for _, t := range topics {
-		for i := range t.Partitions {
-			t.Partitions[i].Timestamp = at
-		}
+// show tells of the partitions whose leader has not responded, and leaves out those where no record is meant.
+func show(e *cli.Env, g *cli.Given, offsets group.Offsets, failed map[client.Partition]error) error {
+	for _, p := range group.Sorted(failed) {
+		e.Errorf("Skip getting offsets for topic-partition %s due to error: %v", p, failed[p])
 	}
-	var out []answer
-	skip := func(topic string, partition int32, err error) {
-		e.Errorf("Skip getting offsets for topic-partition %s-%d due to error: %v", topic, partition, err)
-	}
-	for _, shard := range c.RequestSharded(ctx, req) {
-		if shard.Err != nil {
-			for _, t := range shard.Req.(*kmsg.ListOffsetsRequest).Topics {
-				for _, p := range t.Partitions {
-					skip(t.Topic, p.Partition, c.Explain("listOffsets", shard.Err))
-				}
-			}
-			continue
-		}
-		for _, t := range shard.Resp.(*kmsg.ListOffsetsResponse).Topics {
-			for _, p := range t.Partitions {
-				if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
-					skip(t.Topic, p.Partition, errors.New(client.Meaning(p.ErrorCode)))
-				} else if p.Offset >= 0 {
-					out = append(out, answer{t.Topic, p.Partition, p.Offset})
-				}
-			}
-		}
-	}
-	slices.SortFunc(out, func(a, b answer) int {
-		return cmp.Or(strings.Compare(a.topic, b.topic), cmp.Compare(a.partition, b.partition))
-	})
-	return out, ctx.Err()
-}
-
-func show(e *cli.Env, g *cli.Given, answers []answer) error {
 	table := cli.Table{Columns: []string{"topic", "partition", "offset"}}
 	var b strings.Builder
-	for _, a := range answers {
-		table.Add(a.topic, a.partition, a.offset)
-		fmt.Fprintf(&b, "%s:%d:%d\n", a.topic, a.partition, a.offset)
+	for _, p := range group.Sorted(offsets) {
+		if offsets[p] < 0 {
+			continue
+		}
+		table.Add(p.Topic, p.Partition, offsets[p])
+		fmt.Fprintf(&b, "%s:%d:%d\n", p.Topic, p.Partition, offsets[p])
 	}
 	if g.Output != "" {
 		return e.Show(g.Output, table)

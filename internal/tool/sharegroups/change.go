@@ -90,7 +90,7 @@ func reset(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) erro
 	if err != nil {
 		return err
 	}
-	target, err := group.ParseTarget(e, g, []string{id}, time.Now())
+	target, err := groupcli.ParseTarget(e, g, []string{id}, time.Now())
 	if err != nil {
 		return err
 	}

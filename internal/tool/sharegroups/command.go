@@ -46,7 +46,7 @@ func flags() *cli.Jopt {
 			{Name: "dry-run", Help: "with --reset-offsets: show what would change"},
 			{Name: "execute", Help: "with --reset-offsets: do it"},
 			cli.OutputOption,
-		}, group.TargetOptions(targets...)),
+		}, groupcli.TargetOptions(targets...)),
 		Examples: []string{
 			"--bootstrap-server 127.0.0.1:9092 --list --state",
 			"--bootstrap-server 127.0.0.1:9092 --describe --group jobs --members",
@@ -133,7 +133,7 @@ func checkReset(g *cli.Given) error {
 	if len(g.Given(targets...)) == 0 {
 		return cli.Failf("Option [reset-offsets] takes one of these options: [to-datetime], [to-earliest], [to-latest]")
 	}
-	return group.CheckTargets(g, targets)
+	return groupcli.CheckTargets(g, targets)
 }
 
 // chosen are the groups that a command means.

@@ -113,7 +113,7 @@ func removeOffsets(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Giv
 
 // reset moves offsets, or shows where they would go. Everything is read, checked and asked for before the first change.
 func reset(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids []string) error {
-	target, err := group.ParseTarget(e, g, ids, time.Now())
+	target, err := groupcli.ParseTarget(e, g, ids, time.Now())
 	if err != nil {
 		return err
 	}

@@ -45,7 +45,7 @@ func flags() *cli.Jopt {
 			{Name: "execute", Help: "with --reset-offsets: do it"},
 			{Name: "export", Help: "with --reset-offsets: print the new offsets as CSV, for --from-file"},
 			cli.OutputOption,
-		}, group.TargetOptions(group.Targets...)),
+		}, groupcli.TargetOptions(groupcli.Targets...)),
 		Examples: []string{
 			"--bootstrap-server 127.0.0.1:9092 --describe --group word-count --members",
 			"--bootstrap-server 127.0.0.1:9092 --reset-offsets --group word-count --all-input-topics --to-earliest --dry-run",
@@ -109,7 +109,7 @@ func checkReset(g *cli.Given) error {
 	if len(g.Given("input-topic", "all-input-topics", "from-file")) == 0 {
 		return &cli.Failure{Text: "One of the reset scopes should be defined: --all-topics, --topic.", Hint: "this tool calls them --all-input-topics and --input-topic", Code: 1}
 	}
-	return group.CheckTargets(g, group.Targets)
+	return groupcli.CheckTargets(g, groupcli.Targets)
 }
 
 func checkDeletions(g *cli.Given) error {

@@ -73,11 +73,11 @@ func lags(ctx context.Context, e *cli.Env, c *client.Client, app *application, v
 	if err != nil {
 		return v, err
 	}
-	starts, err := group.Available(ctx, e, c, ps, group.Earliest)
+	starts, err := groupcli.Available(ctx, e, c, ps, group.Earliest)
 	if err != nil {
 		return v, err
 	}
-	ends, err := group.Available(ctx, e, c, group.Sorted(starts), group.Latest)
+	ends, err := groupcli.Available(ctx, e, c, group.Sorted(starts), group.Latest)
 	if err != nil {
 		return v, err
 	}

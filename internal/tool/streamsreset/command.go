@@ -19,6 +19,7 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
 	"weir/internal/cli"
+	"weir/internal/tool/internal/groupcli"
 )
 
 // targets are the ways to say from where input is read.
@@ -37,7 +38,7 @@ func flags() *cli.Jopt {
 			{Name: "internal-topics", Arg: "topic,…", Help: "delete only these of the application's internal topics; --dry-run shows all"},
 			{Name: "dry-run", Help: "show what would change"},
 			{Name: "force", Help: "throw out instances that are still in the group"},
-		}, group.TargetOptions(targets...)),
+		}, groupcli.TargetOptions(targets...)),
 		Examples: []string{
 			"--bootstrap-server 127.0.0.1:9092 --application-id word-count --input-topics words --dry-run",
 			"--bootstrap-server 127.0.0.1:9092 --application-id word-count --input-topics words --to-datetime 2026-01-31T00:00:00.000",
@@ -56,7 +57,7 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 		return err
 	}
 	if len(g.Given(targets...)) > 1 {
-		if err := group.CheckTargets(g, targets); err != nil {
+		if err := groupcli.CheckTargets(g, targets); err != nil {
 			return err
 		}
 	}
@@ -76,7 +77,7 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 // work does everything in the order of Apache Kafka's tool, but looks at all input before it changes anything.
 func work(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error {
 	id := g.Value("application-id")
-	target, err := group.ParseTarget(e, g, []string{id}, time.Now())
+	target, err := groupcli.ParseTarget(e, g, []string{id}, time.Now())
 	if err != nil {
 		return err
 	}

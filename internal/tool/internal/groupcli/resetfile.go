@@ -1,4 +1,4 @@
-package group
+package groupcli
 
 import (
 	"encoding/csv"
@@ -11,13 +11,14 @@ import (
 	"strings"
 
 	"weir/internal/admin/client"
+	"weir/internal/admin/group"
 	"weir/internal/base/textfile"
 	"weir/internal/cli"
 )
 
 // ReadPlan reads a file of --from-file: rows topic,partition,offset for the one group, or group,topic,partition,offset.
 // Rows of other groups than those given are left out, with a hint. A row that cannot be read makes the whole file an error.
-func ReadPlan(e *cli.Env, file string, groups []string) (Plan, error) {
+func ReadPlan(e *cli.Env, file string, groups []string) (group.Plan, error) {
 	data, err := os.ReadFile(file)
 	if err != nil {
 		return nil, &cli.Failure{Text: "Unable to read file " + file, Hint: err.Error(), Code: 1}
@@ -30,7 +31,7 @@ func ReadPlan(e *cli.Env, file string, groups []string) (Plan, error) {
 		e.Hint("%s has no rows", file)
 	}
 	const maxHints = 10
-	out, unused := Plan{}, 0
+	out, unused := group.Plan{}, 0
 	hint := func(r row, why string) {
 		if unused++; unused <= maxHints {
 			e.Hint("%s, line %d: %s", file, r.line, why)
@@ -54,7 +55,7 @@ func ReadPlan(e *cli.Env, file string, groups []string) (Plan, error) {
 			continue
 		}
 		if out[r.group] == nil {
-			out[r.group] = Offsets{}
+			out[r.group] = group.Offsets{}
 		}
 		if earlier, ok := out[r.group][r.partition]; ok && earlier != r.offset {
 			hint(r, fmt.Sprintf("offset %d replaces offset %d of an earlier row for %s", r.offset, earlier, r.partition))

@@ -1,4 +1,4 @@
-package group
+package groupcli
 
 import (
 	"os"

@@ -1,4 +1,4 @@
-package group
+package groupcli
 
 import (
 	"io"
@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/internal/admin/client"
+	"weir/internal/admin/group"
 	"weir/internal/cli"
 )
 
@@ -28,7 +29,7 @@ func TestTime(t *testing.T) {
 
 // A broken line makes the whole file an error: nothing is moved by half a file.
 func TestReadPlan(t *testing.T) {
-	read := func(text string, groups ...string) (Plan, error) {
+	read := func(text string, groups ...string) (group.Plan, error) {
 		file := filepath.Join(t.TempDir(), "offsets.csv")
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)

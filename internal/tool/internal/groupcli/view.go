@@ -1,11 +1,13 @@
 package groupcli
 
 import (
+	"context"
 	"slices"
 	"strconv"
 	"strings"
 
 	"weir/internal/admin/client"
+	"weir/internal/admin/group"
 	"weir/internal/cli"
 )
 
@@ -84,4 +86,14 @@ func Assignment(ps []client.Partition) string {
 		b.WriteString(strconv.Itoa(int(p.Partition)))
 	}
 	return b.String()
+}
+
+// Available is ListOffsets for those who show what there is: a hint says why some are missing.
+func Available(ctx context.Context, e *cli.Env, c *client.Client, ps []client.Partition, at int64) (group.Offsets, error) {
+	offsets, failed, err := group.ListOffsets(ctx, c, ps, at)
+	if err == nil && len(failed) > 0 {
+		first := group.Sorted(failed)[0]
+		e.Hint("no offsets for %d of %d partitions; %s: %v", len(failed), len(ps), first, failed[first])
+	}
+	return offsets, err
 }
