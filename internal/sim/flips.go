@@ -38,7 +38,7 @@ func walk(disk *memfs.FS, dir string, visit func(name string, info fs.FileInfo))
 }
 
 func (n *node) flipBits() {
-	for range 1 + n.w.dice.IntN(3) {
+	for range 1 + n.w.dice.IntN(4) {
 		n.flipBit()
 	}
 }
@@ -46,7 +46,7 @@ func (n *node) flipBits() {
 // fieldEnds are the lowest bytes of the fields in an index entry, where a flip leaves a plausible value.
 var fieldEnds = map[string][]int{".index": {3, 7}, ".timeindex": {7, 11}, ".txnindex": {9, 17, 25, 33}}
 
-// flipBit damages any file. Each type of file is about as likely, however many there are of it.
+// flipBit damages any file. It chooses the type first, so that the many indexes do not crowd out the few checkpoints.
 func (n *node) flipBit() {
 	w, dirs := n.w, n.logDirs()
 	if n.id > voters { // a voter that forgets its votes and log amid other faults is beyond Raft
@@ -62,12 +62,10 @@ func (n *node) flipBit() {
 		}))
 	}
 	types := slices.Sorted(maps.Keys(byType))
-	for _, often := range []string{".log", ".log", ".log", ".log", ".log", ".log", ".txnindex", ".txnindex", ".txnindex", ".txnindex"} {
-		if byType[often] != nil {
-			types = append(types, often)
-		}
-	}
 	files := byType[oneOf(w.dice, types...)]
+	if often := byType[oneOf(w.dice, ".log", ".log", ".txnindex", "", "")]; often != nil {
+		files = often
+	}
 	name := oneOf(w.dice, files...)
 	if w.oneIn(3) { // the newest file is the one that starts and truncations read
 		name = files[len(files)-1]
@@ -130,8 +128,11 @@ func (l *ledger) pickByte(n *node, name string, raw []byte, bit uint) int {
 	}
 	i := w.dice.IntN(len(batches))
 	b, at := batches[i], w.dice.IntN(len(batches[i]))
-	if w.oneIn(2) { // offset, length, leader epoch, magic, attributes, last offset, timestamp, producer, its epoch, sequence, count
-		at = oneOf(w.dice, 7, 11, 15, 16, 22, 26, 42, 50, 52, 56, 60)
+	switch w.dice.IntN(4) {
+	case 0: // offset, length, leader epoch, magic, attributes, last offset, timestamp, count
+		at = oneOf(w.dice, 7, 7, 11, 15, 16, 22, 26, 42, 60)
+	case 1: // producer id, its epoch, sequence
+		at = oneOf(w.dice, 49, 50, 50, 52, 56)
 	}
 	if r := l.replicaOn(n); r != nil && b.BaseOffset() >= r.Log().ActiveBase() || strings.Contains(name, "-future/") && n.up {
 		if written := l.notes(n).written[b.BaseOffset()]; written.run == n.run && w.clock.Now().Sub(written.at) <= unverifiedFor {

@@ -53,7 +53,13 @@ func (w *World) strike() {
 	} else if w.victim == nil || w.oneIn(2) {
 		w.victim = w.anyNode()
 	}
-	n := w.victim
+	w.hit(w.victim)
+}
+
+func (w *World) hit(n *node) {
+	if w.healed {
+		return
+	}
 	switch oneOf(w.dice, w.set.Logs.Hazards...) {
 	case killHazard:
 		w.stop(n)

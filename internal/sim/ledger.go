@@ -112,7 +112,7 @@ func (l *ledger) observe(n *node) {
 	if notes.ledIn = 0; s.Leading {
 		notes.ledIn = n.run
 	}
-	justified := l.allowStart(o.LogStart, log.Size(), w.clock.Now())
+	justified := o.LogStart <= l.mayStart || l.allowStart(o.LogStart, notes.bytes(o.LogStart, o.LogEnd), w.clock.Now())
 	joined := !notes.inSync
 	if notes.inSync = l.inSync(n) != nil; !notes.inSync {
 		return
@@ -128,9 +128,40 @@ func (l *ledger) observe(n *node) {
 		w.fail("node %d is in sync, but %s ends at %d; committed is all below %d", n.id, l.t.name, o.LogEnd, l.end())
 	case s.Leading && s.LeaderEpoch == l.t.newest.LeaderEpoch && o.LogStart < l.mustStart:
 		w.fail("node %d leads %s from offset %d; deleting below %d was acknowledged", n.id, l.t.name, o.LogStart, l.mustStart)
-	case joined && w.set.Logs.ReadEvery > 0:
+	case joined:
+		l.welcome(n)
+	}
+}
+
+// welcome reads a replica that has joined the ISR, and often makes it the next victim: what it has just done is least durable.
+func (l *ledger) welcome(n *node) {
+	w := l.w
+	if w.set.Logs.ReadEvery > 0 || !l.notes(n).flipped {
 		w.after(w.between(0, 40), func() { l.sample(n, true) })
 	}
+	if w.victim != nil && w.oneIn(3) {
+		w.after(w.between(0, 150), func() { w.hit(n) })
+	}
+}
+
+// bytes returns the size of the batches that the replica holds between two offsets.
+func (r *replicaNotes) bytes(from, end int64) (size int64) {
+	for b, ok := r.written[from]; ok && from < end; b, ok = r.written[from] {
+		size, from = size+int64(b.Len()), b.NextOffset()
+	}
+	return size
+}
+
+// outcomeAhead returns how a marker that a replica holds beyond the committed records ends a producer's transaction.
+// A restart takes that for decided, and so it is: a coordinator stores the outcome before it sends markers.
+func (l *ledger) outcomeAhead(n *node, pid, end int64) visibility {
+	written := l.notes(n).written
+	for b, ok := written[l.end()]; ok && b.BaseOffset() < end; b, ok = written[b.NextOffset()] {
+		if b.IsControl() && b.ProducerID() == pid {
+			return outcomeOf(b.Batch)
+		}
+	}
+	return pending
 }
 
 // learn commits what a leader holds below its high watermark.

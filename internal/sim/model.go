@@ -112,12 +112,8 @@ func (m *model) commit(b batch.Batch, now time.Time) error {
 			m.byKey[string(r.Key)] = append(m.byKey[string(r.Key)], r.Offset)
 			continue
 		}
-		outcome := aborted
-		if slices.Equal(r.Key, records.EndTxn{Commit: true}.ControlKey()) {
-			outcome = shown
-		}
 		for _, data := range m.open[d.pid] {
-			data.visibility = outcome
+			data.visibility = outcomeOf(b)
 		}
 		delete(m.open, d.pid)
 	}
@@ -128,6 +124,18 @@ func (m *model) commit(b batch.Batch, now time.Time) error {
 		d.visibility, m.open[d.pid] = pending, append(m.open[d.pid], d)
 	}
 	return nil
+}
+
+var abortKey = string(records.EndTxn{}.ControlKey())
+
+// outcomeOf returns what a marker makes of its transaction.
+func outcomeOf(marker batch.Batch) visibility {
+	for r := range marker.Records(nil) {
+		if string(r.Key) == abortKey {
+			return aborted
+		}
+	}
+	return shown
 }
 
 // checkSequence requires a producer's batches to be stored once each and in order.

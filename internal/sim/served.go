@@ -22,6 +22,7 @@ type scan struct {
 	now       time.Time
 	isolation partition.Isolation
 	next      int64
+	ahead func(pid int64) visibility // see ledger.outcomeAhead
 	latest    map[string]int64 // by key: offset of the last record shown
 }
 
@@ -47,15 +48,16 @@ func (l *ledger) sample(n *node, whole bool) {
 	if w.oneIn(4) {
 		isolation = partition.ReadUncommitted
 	}
-	if err := l.read(r, from, isolation); err != nil && !errors.Is(err, errUnreadable) {
+	if err := l.read(n, r, from, isolation); err != nil && !errors.Is(err, errUnreadable) {
 		w.fail("node %d: %s: %v", n.id, l.t.name, err)
 	}
 	w.touch(n)
 }
 
 // read consumes a replica from an offset to its end.
-func (l *ledger) read(r *partition.Replica, from int64, isolation partition.Isolation) error {
+func (l *ledger) read(n *node, r *partition.Replica, from int64, isolation partition.Isolation) error {
 	s := scan{model: l.model, now: l.w.clock.Now(), isolation: isolation, next: from, latest: map[string]int64{}}
+	s.ahead = func(pid int64) visibility { return l.outcomeAhead(n, pid, r.Log().LogEnd()) }
 	q := partition.ReadRequest{
 		MaxBytes: []int{300, 1 << 16}[l.w.dice.IntN(2)], MinOne: true, Isolation: isolation,
 		CurrentLeaderEpoch: partition.None, LastFetchedEpoch: partition.None, AnyReplica: true,
@@ -135,7 +137,11 @@ func (s *scan) takeRecord(b batch.Batch, r batch.Record, dropped bool) error {
 		return err
 	}
 	s.next++
-	switch v := want.batch.visibility; {
+	v := want.batch.visibility
+	if v == pending {
+		v = s.ahead(want.batch.pid)
+	}
+	switch {
 	case s.isolation != partition.ReadCommitted || v == marker:
 	case dropped && v == shown:
 		return fmt.Errorf("read_committed drops %v at offset %d", want, r.Offset)

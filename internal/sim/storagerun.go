@@ -58,18 +58,20 @@ func drawStorage(d *rng.Source) Settings {
 		Logs: LogSettings{
 			Dirs: oneOf(d, 1, 2, 2), Keys: oneOf(d, 4, 20, 60), DeleteRetention: oneOf(d, 150*ms, 150*ms, 24*time.Hour),
 			FileDeleteDelay: oneOf(d, 0, 100*ms, time.Minute), CleanerRate: oneOf(d, 0, 20_000), CleanerKeys: oneOf(d, 16, 256, 256),
-			CleanerBackoff: oneOf(d, 60*ms, 250*ms), ScrubEvery: oneOf(d, 100*ms, time.Second, 10*time.Second), ReadEvery: oneOf(d, 0, 100*ms, 400*ms),
+			CleanerBackoff: oneOf(d, 60*ms, 250*ms), ScrubEvery: oneOf(d, 100*ms, time.Second), ReadEvery: oneOf(d, 100*ms, 400*ms),
 			CheckpointEvery: oneOf(d, 3, 12, 1000),
 		},
 	}
+	if d.IntN(2) == 0 { // damage stays unnoticed until something builds on it
+		s.Logs.ScrubEvery, s.Logs.ReadEvery = 10*time.Second, 0
+	}
 	s.Logs.Topics = []topicKind{oneOf(d, compactTopic, compactTxnTopic, compactTxnTopic, mixedTopic, txnTopic, lossyTopic)}
-	if d.IntN(2) == 0 {
+	if s.Logs.Topics[0] == txnTopic && d.IntN(3) > 0 {
+		s.SegmentBytes = 1 << 20 // so that the active segment holds old records
+	} else if d.IntN(2) == 0 {
 		if k := oneOf(d, agedTopic, sizedTopic, txnTopic, compactTopic, lossyTopic); k != s.Logs.Topics[0] {
 			s.Logs.Topics = append(s.Logs.Topics, k)
 		}
-	}
-	if s.Logs.Topics[0] == txnTopic && len(s.Logs.Topics) == 1 { // so that the active segment holds old records
-		s.SegmentBytes = oneOf(d, s.SegmentBytes, 1<<20, 1<<20)
 	}
 	for len(s.Logs.Hazards) < 3 {
 		s.Logs.Hazards = slices.DeleteFunc(allHazards(), func(h hazard) bool { return d.IntN(5) >= 2 || h == moveHazard && s.Logs.Dirs == 1 })
@@ -232,7 +234,7 @@ func (l *ledger) checkSettled(n *node, r *partition.Replica) error {
 // checkReadable returns a replica's refusal to serve, and fails the run if it serves something wrong.
 func (l *ledger) checkReadable(n *node, r *partition.Replica) error {
 	l.w.touch(n)
-	err := l.read(r, r.Log().LogStart(), partition.ReadCommitted)
+	err := l.read(n, r, r.Log().LogStart(), partition.ReadCommitted)
 	if err != nil && !errors.Is(err, errUnreadable) {
 		l.w.fail("node %d: %s: %v", n.id, l.t.name, err)
 	}

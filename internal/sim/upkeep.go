@@ -33,6 +33,9 @@ func (n *node) startBackground(recovering bool) {
 		Clock: n.clock, Logger: n.logger, Checkpoints: n.dirs, Paused: n.replicas.Moving,
 		DeletionTime: n.guard.DeletionTime, StampTime: n.guard.StampTime,
 		Config: func() cleaner.Config {
+			if n.w.healed { // slow settings cannot keep up with the writers
+				s.CleanerKeys, s.CleanerRate = 256, 0
+			}
 			return cleaner.Config{Threads: 1, DedupeBytes: int64(24 * s.CleanerKeys), LoadFactor: 0.9, IOBufferBytes: 1024, MaxBytesPerSecond: float64(s.CleanerRate)}
 		},
 		Each: func(visit func(checkpoint.TopicPartition, *storage.Log)) {

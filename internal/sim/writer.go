@@ -8,10 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/protocol/batch"
-	"weir/internal/protocol/records"
 )
 
-var abortKey = string(records.EndTxn{}.ControlKey())
 
 // writer is an idempotent producer of keys and tombstones. A transactional one is its own coordinator.
 type writer struct {
@@ -81,8 +79,8 @@ func (c *writer) build() pendingBatch {
 	return pendingBatch{id, b.Build()}
 }
 
-// send retries the batches, all in flight at once, until they are stored. It gives up if the leader has rightly
-// forgotten the producer.
+// send retries the batches, all in flight at once, until they are stored. It gives up now and then, which leaves
+// records that no other leader gets, and if the leader has rightly forgotten the producer.
 func (c *writer) send(batches []pendingBatch) (stored bool) {
 	const maxRefusals = 6 // a deposed leader may refuse for a while
 	w := c.w
@@ -103,6 +101,9 @@ func (c *writer) send(batches []pendingBatch) (stored bool) {
 			if refusals++; c.l.mayForget(c.next.pid) {
 				return false
 			}
+		}
+		if refusals == 0 && w.oneIn(8) {
+			return false
 		}
 		if refusals > maxRefusals {
 			w.fail("%s: node %d keeps refusing %+v: %v", c.l.t.name, to, batches[0].sentBatch, c.lastErr)
