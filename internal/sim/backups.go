@@ -66,7 +66,7 @@ func (n *node) restoreVolumes() {
 	}
 	for i, l := range w.ledgers {
 		notes, then := l.notes(n), b.notes[i]
-		notes.missedDeletion = true
+		notes.missedDeletion, notes.wrongAborts = true, notes.wrongAborts || then.wrongAborts
 		notes.flipped, notes.corrupt = notes.flipped || then.flipped, notes.corrupt || then.corrupt
 		if slices.ContainsFunc(volumes, func(v *volume) bool { _, err := b.files.Stat(path.Join(v.path, l.t.name)); return err == nil }) {
 			maps.Copy(notes.written, then.written)

@@ -20,7 +20,7 @@ func (s Settings) balancerOptions() controller.BalancerOptions {
 	if !s.Balance {
 		return controller.BalancerOptions{}
 	}
-	return controller.BalancerOptions{Enabled: true, IntervalMs: 40, SettleMs: 80, DeadMs: 150, Rate: balance.DefaultRate}
+	return controller.BalancerOptions{Enabled: true, IntervalMs: 40, SettleMs: 80, DeadMs: 150, StallMs: 400, Rate: balance.DefaultRate}
 }
 
 // replaceBroker requires, under load, that a dead broker is emptied and gets replicas again when it returns, although

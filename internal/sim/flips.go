@@ -76,7 +76,7 @@ func (n *node) flipBit() {
 	if ends := fieldEnds[path.Ext(name)]; ends != nil && !w.oneIn(3) {
 		pos = min(pos-pos%(ends[len(ends)-1]+1)+oneOf(w.dice, ends...), len(raw)-1)
 	}
-	l, records := w.ledgerOf(name), path.Ext(name) == ".log"
+	l, records := w.ledgerOf(name), strings.Contains(path.Base(name), ".log") // also while it is being compacted
 	if l != nil && records {
 		pos = l.pickByte(n, name, raw, bit)
 	}
@@ -102,6 +102,12 @@ func (n *node) spendFlip(name string, l *ledger, records bool) bool {
 		if l.t.wild || records && l.compacted && slices.ContainsFunc(n.w.nodes, rival) {
 			return false
 		}
+		// The index of a transaction whose marker lies beyond damaged records cannot be checked, and is believed.
+		notes, index := l.notes(n), strings.Contains(name, ".txnindex")
+		if index && notes.corrupt || records && notes.wrongAborts {
+			return false
+		}
+		notes.wrongAborts = notes.wrongAborts || index
 	}
 	if slices.ContainsFunc(affected, func(l *ledger) bool { return !l.canSpare(n) }) {
 		return false

@@ -7,6 +7,7 @@ import (
 
 	"weir/internal/base/vfs/errfs"
 	"weir/internal/protocol/uuid"
+	"weir/internal/storage/checkpoint"
 )
 
 // hazard is a kind of fault, or of an operator's action, in a storage run.
@@ -48,7 +49,7 @@ func (w *World) strike() {
 		return
 	}
 	w.after(w.gap(), w.strike)
-	if leader := w.anyLedger().t.newest.Leader; w.oneIn(4) && leader > 0 {
+	if leader := w.anyLedger().t.newest.Leader; w.oneIn(3) && leader > 0 {
 		w.victim = w.node(leader)
 	} else if w.victim == nil || w.oneIn(2) {
 		w.victim = w.anyNode()
@@ -261,26 +262,32 @@ func (w *World) fillVolume(n *node) {
 
 // misleadClock makes a wall clock wrong for a while. It is the same node's each time: two wrong clocks may confirm each other.
 func (w *World) misleadClock(n *node) {
-	if w.wrongClock {
+	if w.clockError != 0 {
 		return
 	}
-	w.badClock, w.wrongClock = cmp.Or(w.badClock, n), true
-	n = w.badClock
-	d := time.Duration(oneOf(w.dice, 1, 1, -1)*(2+w.dice.IntN(1000))) * time.Hour
+	w.badClock = cmp.Or(w.badClock, n)
+	w.clockError = time.Duration(oneOf(w.dice, 1, 1, -1)*(2+w.dice.IntN(1000))) * time.Hour
 	w.count.WrongClocks++
-	n.logger.Info("- wall clock stepped", "by", d)
-	n.wall.StepWall(d)
-	w.after(w.between(100, 1200), func() {
-		n.logger.Info("- wall clock corrected")
-		n.wall.StepWall(-d)
-		w.wrongClock = false
-	})
+	w.badClock.logger.Info("- wall clock stepped", "by", w.clockError)
+	w.badClock.wall.StepWall(w.clockError)
+	w.after(w.between(100, 1200), w.correctClock)
+}
+
+func (w *World) correctClock() {
+	if w.clockError != 0 {
+		w.badClock.logger.Info("- wall clock corrected")
+		w.badClock.wall.StepWall(-w.clockError)
+		w.clockError = 0
+	}
 }
 
 func (w *World) move(n *node) {
 	l, to := w.anyLedger(), oneOf(w.dice, n.volumes...)
 	if !n.serving() || n.pausedUntil.After(w.clock.Now()) || l.replicaOn(n) == nil {
 		return
+	}
+	if _, at := n.dirs.Log(checkpoint.TopicPartition{Topic: l.t.topic}); at != nil && at.Path == to.path && !w.oneIn(4) {
+		to = n.volumes[(slices.Index(n.volumes, to)+1)%len(n.volumes)] // naming the present directory cancels a move
 	}
 	w.count.Moves++
 	n.logger.Info("- move requested", "partition", l.t.name, "to", to.path, "err", n.replicas.Move(l.t.topic, 0, to.path))
@@ -296,6 +303,9 @@ func (w *World) endHazards() {
 
 // prepareStart does what was planned for a stopped node.
 func (n *node) prepareStart() {
+	if n.stampedWrongly { // a start takes the newest metadata for a witness of the clock
+		n.w.correctClock()
+	}
 	planned := n.beforeStart
 	n.beforeStart = nil
 	for _, f := range planned {

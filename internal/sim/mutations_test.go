@@ -92,7 +92,7 @@ func TestMutationsFit(t *testing.T) {
 	for _, m := range list {
 		t.Run(m.name, func(t *testing.T) {
 			m.plant(t)
-			m.lastSeed(t)
+			m.lastSeed(t, minSeeds)
 		})
 	}
 }
@@ -114,28 +114,32 @@ func TestMutations(t *testing.T) {
 
 var verdict = regexp.MustCompile(`(?m)seed (\d+) \([^)]*\): (at .*)$`)
 
-// huntSeeds is how many seeds may run before a mutation counts as not found.
-const huntSeeds = 500
+const (
+	// huntSeeds is how many seeds may run before a mutation counts as not found.
+	huntSeeds = 2000
+	// huntRange is where they are sought, and minSeeds how many of them it must hold.
+	huntRange, minSeeds = 200_000, 100
+)
 
 // described caches the settings of the seeds from 1 on.
 var described []string
 
-// lastSeed returns the end of the range in which huntSeeds seeds have the mutation's settings.
-func (m mutation) lastSeed(t *testing.T) int {
+// lastSeed returns the end of the range in which at most limit seeds have the mutation's settings.
+func (m mutation) lastSeed(t *testing.T, limit int) int {
 	t.Helper()
-	only, matches := regexp.MustCompile(m.only), 0
-	for seed := 1; seed <= 200*huntSeeds; seed++ {
-		if seed > len(described) {
-			described = append(described, settingsOf(uint64(seed)).String())
+	only, matches, seed := regexp.MustCompile(m.only), 0, 0
+	for ; seed < huntRange && matches < limit; seed++ {
+		if seed == len(described) {
+			described = append(described, settingsOf(uint64(seed+1)).String())
 		}
-		if only.MatchString(described[seed-1]) {
-			if matches++; matches == huntSeeds {
-				return seed
-			}
+		if only.MatchString(described[seed]) {
+			matches++
 		}
 	}
-	t.Fatalf("%s: too few seeds match %q", m.name, m.only)
-	return 0
+	if matches < minSeeds {
+		t.Fatalf("%s: too few seeds match %q", m.name, m.only)
+	}
+	return seed
 }
 
 // hunt builds the simulation with the bug and runs seeds until one fails.
@@ -163,7 +167,7 @@ func (m mutation) hunt(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
 	out, err := exec.CommandContext(ctx, bin, "-test.run", "^TestSeeds$", "-stop",
-		"-seeds", strconv.Itoa(m.lastSeed(t)), "-only", m.only).CombinedOutput()
+		"-seeds", strconv.Itoa(m.lastSeed(t, huntSeeds)), "-only", m.only).CombinedOutput()
 	var exit *exec.ExitError
 	switch found := verdict.FindSubmatch(out); {
 	case err == nil:

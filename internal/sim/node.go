@@ -65,6 +65,7 @@ type node struct {
 
 	volumes []*volume
 	// Of a storage run.
+	stampedWrongly bool // it has been the active controller with a wrong clock
 	saved                            *backup
 	tripwire                         *tripwire
 	beforeStart                      []func()
@@ -242,7 +243,7 @@ func (n *node) openQuorum() (err error) {
 			RetryMs:      15,
 			MaxWaitMs:    w.timeoutMs(fetchWaitMs, 500),
 			MaxFetch:     set.FetchBytes,
-			BackoffMaxMs: 100,
+			BackoffMaxMs: 100, FormationMs: 15 * w.timeoutMs(electionMs, 1000),
 		},
 		Limits: metalog.Limits{SegmentBytes: 1 << 12, SegmentMs: 1 << 40, RetentionBytes: 1, RetentionMs: -1, MaxBatchBytes: set.BatchBytes, DeleteDelayMs: 50, CleanIntervalMs: 200},
 		Clock:  n.wall, Rand: w.dice.Split(), Logger: n.logger, Transport: transport{n}, DeletionTime: n.guard.DeletionTime,
@@ -268,6 +269,7 @@ func (n *node) openQuorum() (err error) {
 	o.Contacts = n.monitor
 	n.q = quorum.New(o)
 	n.log.Register(n.meta)
+	n.log.KeepReserve(8 << 10)
 	return nil
 }
 

@@ -22,8 +22,8 @@ type scan struct {
 	now       time.Time
 	isolation partition.Isolation
 	next      int64
-	ahead func(pid int64) visibility // see ledger.outcomeAhead
-	latest    map[string]int64 // by key: offset of the last record shown
+	ahead     func(pid int64) visibility // see ledger.outcomeAhead
+	latest    map[string]int64           // by key: offset of the last record shown
 }
 
 // readSometimes reads from in-sync replicas. Runs without it leave damage to the cleaner, the scrub and the followers.

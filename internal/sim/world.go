@@ -57,7 +57,7 @@ type World struct {
 	writers     []*writer
 	victim      *node // of the last hazard
 	absentUntil time.Time
-	wrongClock  bool
+	clockError time.Duration // of badClock, now
 	badClock    *node // whose clock is or was wrong
 
 	producers []*producer

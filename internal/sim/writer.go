@@ -10,7 +10,6 @@ import (
 	"weir/internal/protocol/batch"
 )
 
-
 // writer is an idempotent producer of keys and tombstones. A transactional one is its own coordinator.
 type writer struct {
 	w             *World
