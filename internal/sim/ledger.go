@@ -32,7 +32,7 @@ type replicaNotes struct {
 	missedDeletion bool                   // it was fenced when a DeleteRecords was acknowledged, or is a backup from before
 	flipped        bool                   // a bit, in a file that the replica depends on
 	corrupt        bool                   // that file holds records
-	wrongAborts bool // that file is a transaction index
+	wrongAborts    bool                   // that file is a transaction index
 }
 
 // writtenBatch is what a node wrote last at an offset. The model learns from these, because a log may have been damaged

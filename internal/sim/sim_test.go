@@ -70,13 +70,28 @@ func TestSeeds(t *testing.T) {
 	total := runSeeds(t, seeds)
 	each := ((processorTime(t) - before) / time.Duration(len(seeds))).Round(10 * time.Microsecond)
 	t.Logf("%d seeds, each %v of a processor\n%s", len(seeds), each, total)
-	for _, x := range total.counts() {
-		if *x.n == 0 && x.n != &total.Void && *seedsFlag == 0 && *onlyFlag == "" && n >= defaultSeeds {
-			t.Errorf("no seed had any %s: the simulation has lost that case", x.name)
-		}
+	if *seedsFlag == 0 && *onlyFlag == "" && n >= defaultSeeds {
+		requireEveryCase(t, total, seeds[len(seeds)-1])
 	}
 	if len(seeds) >= 2000 && !t.Failed() {
 		testnode.WriteResult(t, "sim", time.Since(began), map[string]any{"seeds": len(seeds), "cpu_ms_each": float64(each.Microseconds()) / 1000, "happened": byName(total)})
+	}
+}
+
+// requireEveryCase fails if something that the simulation counts no longer happens. Any change of the product moves the
+// rare cases to other seeds, so it runs some more after the last one while a case is missing.
+func requireEveryCase(t *testing.T, total Counters, last uint64) {
+	t.Helper()
+	for seed := last + 1; ; seed += 2 {
+		counts := total.counts()
+		i := slices.IndexFunc(counts, func(x named) bool { return *x.n == 0 && x.n != &total.Void })
+		if i < 0 {
+			return
+		}
+		if seed > last+2*defaultSeeds {
+			t.Fatalf("no seed had any %s: the simulation has lost that case", counts[i].name)
+		}
+		total.Add(runSeeds(t, []uint64{seed, seed + 1}))
 	}
 }
 

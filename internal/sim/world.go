@@ -57,8 +57,8 @@ type World struct {
 	writers     []*writer
 	victim      *node // of the last hazard
 	absentUntil time.Time
-	clockError time.Duration // of badClock, now
-	badClock    *node // whose clock is or was wrong
+	clockError  time.Duration // of badClock, now
+	badClock    *node         // whose clock is or was wrong
 
 	producers []*producer
 	consumers []*consumer
