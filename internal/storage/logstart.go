@@ -83,6 +83,7 @@ func (l *Log) CommitLogStart() error {
 
 // applyLogStart stores the requested log start and applies it, also if the disk is too full to store it.
 func (l *Log) applyLogStart() error {
+	defer l.currentReplica().AnnounceLogStart()
 	for l.saveLogStart != nil {
 		l.mu.Lock()
 		start, stored, cuts, gone := l.NextLogStart(), l.StoredLogStart(), l.mu.cuts, l.mu.view.gone

@@ -9,6 +9,8 @@ type Replica interface {
 	Follows() bool
 	// Fetched returns the lowest offset that a follower of this replica has yet to fetch.
 	Fetched() int64
+	// AnnounceLogStart is called when the log start may have risen, for whatever reason.
+	AnnounceLogStart()
 }
 
 // SetReplica says whose log this is.
@@ -34,3 +36,6 @@ func (unreplicated) Follows() bool { return false }
 
 // Fetched implements Replica.
 func (unreplicated) Fetched() int64 { return math.MaxInt64 }
+
+// AnnounceLogStart implements Replica.
+func (unreplicated) AnnounceLogStart() {}

@@ -1,8 +1,11 @@
 package partition
 
 import (
+	"errors"
 	"testing"
+	"time"
 
+	"weir/internal/config"
 	"weir/internal/replication/isr"
 	"weir/internal/storage"
 )
@@ -66,5 +69,32 @@ func TestCommittedLogSurvivesDeletionToItsEnd(t *testing.T) {
 	at, err := f.AppendAsFollower(FollowerAppend{LeaderEpoch: 2, HighWatermark: 1, LogStart: 1})
 	if err != nil || at != (Place{Offset: 1, LastEpoch: 1, LogStart: 1}) {
 		t.Fatalf("%+v, %v", at, err)
+	}
+}
+
+// startWatcher notes the log start at each notification.
+type startWatcher struct{ seen int64 }
+
+func (w *startWatcher) Changed(r *Replica, _ News) { w.seen = r.Log().LogStart() }
+
+// A fetch session reads only the partitions that it was told of, and a follower deletes by age only through its leader's log start.
+func TestRetentionOfAnIdlePartitionIsAnnounced(t *testing.T) {
+	for _, compacting := range []bool{false, true} {
+		e, w := newReplica(t, func(c *config.Topic) { c.RetentionMs = day.Milliseconds() }), &startWatcher{}
+		e.lead(1, 1)
+		e.produce(t, AcksAll, "a")
+		e.Watch(w)
+		later, resume := start.Add(2*day), func(time.Time) error { return nil }
+		if compacting {
+			resume = e.Log().PauseRetention()
+		}
+		_, err := e.Log().Retain(later)
+		if err = errors.Join(err, resume(later)); err != nil {
+			t.Fatal(err)
+		}
+		low := e.LowWatermark(func(int32) (isr.Broker, bool) { return isr.Broker{}, false })
+		if e.Log().LogStart() != 1 || w.seen != 1 || low != 1 {
+			t.Errorf("compacting %v: the log starts at %d, watchers know of %d, the ISR rules of %d", compacting, e.Log().LogStart(), w.seen, low)
+		}
 	}
 }

@@ -146,16 +146,21 @@ func (r *Replica) DeleteRecords(before int64) (logStart int64, err error) {
 // of role wait for it. If the log moves to another directory meanwhile, the move stores the requested start.
 func (r *Replica) CommitLogStart() error {
 	_, err := onLog(r, func(log *storage.Log) (struct{}, error) { return struct{}{}, log.CommitLogStart() })
+	if err != nil {
+		r.report(err)
+	}
+	return err
+}
+
+// AnnounceLogStart implements storage.Replica.
+func (o logOwner) AnnounceLogStart() {
+	r := o.r
 	r.mu.Lock()
 	if r.mu.leader != nil {
 		r.mu.leader.LogStart(r.Log().LogStart())
 	}
 	r.mu.Unlock()
 	r.notify(Readable) // fetch sessions report only partitions that have changed
-	if err != nil {
-		r.report(err)
-	}
-	return err
 }
 
 // LowWatermark is what a DeleteRecords waits for: the lowest log start offset

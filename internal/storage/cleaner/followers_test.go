@@ -12,8 +12,9 @@ import (
 // leader is a replica whose slowest follower is at an offset.
 type leader struct{ fetched int64 }
 
-func (*leader) Follows() bool    { return false }
-func (l *leader) Fetched() int64 { return l.fetched }
+func (*leader) AnnounceLogStart() {}
+func (*leader) Follows() bool     { return false }
+func (l *leader) Fetched() int64  { return l.fetched }
 
 func TestTombstonesAndMarkersWaitForFollowers(t *testing.T) {
 	e := newEnv(t, nil)
