@@ -76,7 +76,9 @@ func (l *Log) requestRetention(now time.Time) (retentionPlan, error) {
 		err = l.segmentError(l.Dir(), "retention", unreadable, unreadable.BaseOffset(), err)
 	}
 	if plan.total() == len(v.segments) { // a log has at least one segment
-		if err := l.rollLocked(v.logEnd, rollForRetention); err != nil {
+		if err = l.rollLocked(v.logEnd, rollForRetention); diskFull(err) {
+			plan.keepLast() // the others make room for the next attempt
+		} else if err != nil {
 			return retentionPlan{}, err
 		}
 	}
@@ -106,6 +108,15 @@ func (l *Log) PauseRetention() (resume func(now time.Time) error) {
 type retentionPlan struct{ belowStart, overSize, expired int }
 
 func (p retentionPlan) total() int { return p.belowStart + p.overSize + p.expired }
+
+// keepLast takes the newest segment out of a plan that has all of them.
+func (p *retentionPlan) keepLast() {
+	if p.expired > 0 {
+		p.expired--
+	} else {
+		p.overSize--
+	}
+}
 
 // planRetention changes nothing. If a segment's age cannot be read, it returns that segment and a plan without expired ones.
 func (v *view) planRetention(cfg *config.Topic, nowMs int64, follows bool) (retentionPlan, *segment.Segment, error) {
@@ -244,6 +255,21 @@ func (l *Log) RunDeletes(now time.Time) error {
 		errs = append(errs, l.remove(dir, &due[i]))
 	}
 	return storageError(dir, "delete", errors.Join(errs...))
+}
+
+// deleteAllLocked deletes the renamed files of a log that has no other segments, without the delay; flushMu is held.
+func (l *Log) deleteAllLocked() error {
+	if l.deleting != nil {
+		if err := l.deleting(nil); err != nil {
+			return err
+		}
+	}
+	var err error
+	for i := range l.mu.doomed {
+		err = errors.Join(err, l.remove(l.Dir(), &l.mu.doomed[i]))
+	}
+	l.mu.doomed = nil
+	return err
 }
 
 func (l *Log) takeDue(now time.Time) (dir string, due []doomed) {

@@ -191,6 +191,11 @@ func (l *Log) endAtLocked(end int64, keep int, size int64) error {
 // startEmptyLocked gives a log whose segments were all removed a new one, and forgets what described them.
 func (l *Log) startEmptyLocked(start int64) error {
 	fresh, err := l.createSegment(start)
+	if diskFull(err) { // some file systems then create no file, not even an empty one
+		if err = l.deleteAllLocked(); err == nil {
+			fresh, err = l.createSegment(start)
+		}
+	}
 	if err != nil {
 		return err
 	}
