@@ -3,6 +3,7 @@ package metalog
 import (
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -223,5 +224,31 @@ func TestRepairWaitsForRoom(t *testing.T) {
 	lead.disk.SetCapacity(1 << 30)
 	if q.run(3000); len(q.nodes[observer].names) != 8 {
 		t.Errorf("the new node has %v", q.nodes[observer].names)
+	}
+}
+
+// Apache Kafka does not start beside a partial snapshot whose name lacks an offset and an epoch.
+func TestInterruptedRepairLeavesNamesThatKafkaCanParse(t *testing.T) {
+	s := newSnapshotted(t, 1<<20, 9, 5)
+	flipBit(t, s.disk, testSegment, 70)
+	clock := open(t, newDisk(t), nil).clock
+	if _, err := Open(options(errfs.Wrap(s.disk, errfs.Rule{Op: errfs.Rename, Err: syscall.EIO}), clock)); err == nil {
+		t.Fatal("the repair was not interrupted")
+	}
+	entries, err := s.disk.ReadDir(filepath.Dir(testSegment))
+	if err != nil {
+		t.Fatal(err)
+	}
+	partial := 0
+	for _, e := range entries {
+		if name, ok := strings.CutSuffix(e.Name(), partSuffix); ok {
+			partial++
+			if _, ok := parseFileName(name); !ok {
+				t.Errorf("%s is left", e.Name())
+			}
+		}
+	}
+	if partial != 1 {
+		t.Errorf("%d staged files", partial)
 	}
 }

@@ -21,8 +21,9 @@ import (
 // damagedSuffix marks a segment that is kept for the operator. Neither Weir nor Apache Kafka reads it.
 const damagedSuffix = ".damaged"
 
-// stagedSegment becomes the new segment. listSnapshots removes one that a crash has left.
-const stagedSegment = "trimmed" + snapshotSuffix + partSuffix
+// stagedSegment becomes the new segment. It is named like a partial snapshot that a running node never writes, so that both
+// listSnapshots and Apache Kafka remove one that a crash has left. Kafka does not start if it cannot parse such a name.
+const stagedSegment = "00000000000000000000-0000000000" + snapshotSuffix + partSuffix
 
 var errNothingBelow = errors.New("the log has no records below the snapshot")
 
