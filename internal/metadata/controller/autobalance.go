@@ -240,7 +240,7 @@ func (b *balanceStep) finishMoves() map[balance.Purpose]bool {
 	var ended []balance.Entry
 	for _, e := range b.journal.Moves {
 		img := b.d.Image()
-		t, p, state := findPartition(img, e.ID)
+		_, p, state := findPartition(img, e.ID)
 		lost := func(id int32) bool {
 			if active(img, id) {
 				return !acceptable(img, p, id)
@@ -257,10 +257,10 @@ func (b *balanceStep) finishMoves() map[balance.Purpose]bool {
 			continue
 		case slices.ContainsFunc(p.Adding, lost):
 			b.note(fmt.Sprintf("automatic balancing cancels the move of %s to %v: a destination is offline", e.ID, e.To))
-			b.commit(e.ID, moveCancelled{}, b.core.checkCancel(img, t, e.Partition, p))
+			b.commit(e.ID, moveAbandoned{}, nil)
 			b.uneven = true
 		case b.stalled(e.ID, p):
-			b.cancelStalled(e)
+			b.cancelStalled(e, p)
 		default:
 			e.Move = b.redirect(e, p)
 		}

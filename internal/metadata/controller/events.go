@@ -76,6 +76,19 @@ func (e moveStarted) propose(t *transition) {
 	n.Replicas, t.unclean = slices.Concat(e.target, n.Removing), forbidden
 }
 
+// moveAbandoned cancels a move whose ISR has an old replica. A new replica that is in sync takes the place of one that was
+// to leave and is not, because cancelling outright would delete a complete copy that the partition needs.
+type moveAbandoned struct{}
+
+func (moveAbandoned) propose(t *transition) {
+	p, n := t.stored, &t.next
+	copied, behind := without(p.Adding, without(p.Adding, p.ISR...)...), without(p.Removing, p.ISR...)
+	kept := min(len(copied), len(behind))
+	gone := slices.Concat(without(p.Adding, copied[:kept]...), behind[:kept])
+	n.Replicas, n.ISR, n.Adding, n.Removing = without(p.Replicas, gone...), without(p.ISR, gone...), nil, nil
+	t.unclean = forbidden
+}
+
 type moveCancelled struct{}
 
 func (moveCancelled) propose(t *transition) {

@@ -157,14 +157,12 @@ func (b *balanceStep) throttleDelayMs(p *image.Partition) int64 {
 }
 
 // cancelStalled reverts a stalled move and leaves its partition out.
-func (b *balanceStep) cancelStalled(e balance.Entry) {
-	img := b.d.Image()
-	t, p, _ := findPartition(img, e.ID)
+func (b *balanceStep) cancelStalled(e balance.Entry, p *image.Partition) {
 	b.res.Warnings = append(b.res.Warnings, fmt.Sprintf(
 		"automatic balancing cancels the move of %s to %v, which has copied nothing for %d s, and leaves the partition out for %d s; "+
 			"check the logs of brokers %d and %v", e.ID, e.To, b.o.StallMs/1000, restWindows*b.o.StallMs/1000, p.Leader, without(p.Adding, p.ISR...)))
 	b.edit([]balance.Edit{balance.Stall{ID: e.ID, Purpose: b.purpose(e.Move)}.Record()})
-	b.commit(e.ID, moveCancelled{}, b.core.checkCancel(img, t, e.Partition, p))
+	b.commit(e.ID, moveAbandoned{}, nil)
 	b.uneven = true
 }
 

@@ -159,3 +159,25 @@ func TestStalledReplacementIsReportedAndTriedAgain(t *testing.T) {
 	e.run(restWindows * testStallMs)
 	e.expectMove([]int32{4}, []int32{3})
 }
+
+func TestCancelledReplacementKeepsItsFinishedCopy(t *testing.T) {
+	for what, hinder := range map[string]func(e *balancerEnv){
+		"stalled": func(e *balancerEnv) { e.copied = nothingCopied },
+		"offline": func(e *balancerEnv) { e.do("dead brokers=5") },
+	} {
+		e := newBalancerEnv(t)
+		e.watchProgress()
+		e.do("dead brokers=(2,3)")
+		e.run(testDeadMs + 2*testSettleMs)
+		e.expectMove([]int32{4, 5}, []int32{2, 3})
+		e.do("isr t-0 isr=(1,4)")
+		hinder(e)
+		for range 2 * testStallMs / 1000 {
+			e.run(1000)
+			if _, p, _ := findPartition(e.img, balance.ID{Topic: "t"}); !slices.Equal(p.ISR, []int32{1, 4}) || len(p.Replicas)-len(p.Removing) != 3 {
+				t.Fatalf("%s: %+v", what, p)
+			}
+		}
+		e.expectMove(nil, nil)
+	}
+}
