@@ -19,13 +19,17 @@ func (m *Manager) newRepairer() *repair.Repairer {
 	})
 }
 
-// Damage reports the damage that is not repaired yet, and the evidence of repairs.
+// Damage reports the damage that is not repaired yet, the evidence of repairs, and the other folders that were set aside.
 func (m *Manager) Damage() (salvage.DamageReport, error) {
 	var paths []string
 	for _, d := range m.o.Dirs.Dirs() {
 		paths = append(paths, d.Path)
 	}
-	return m.repairer.Report(paths)
+	report, err := m.repairer.Report(paths)
+	if err == nil {
+		report.Strays, err = salvage.FindStrays(m.o.FS, paths)
+	}
+	return report, err
 }
 
 // RepairCounts takes no lock.

@@ -33,7 +33,7 @@ var checks = []func(*Cluster) []Finding{
 	singleReplicas, noSpareReplica, weakAcks, uncleanAllowed,
 	singleController, evenControllers, orphanThrottles, strayLeaders,
 	unfinishedBalancing, emptyBrokers, cordonedBrokers,
-	lostRecords, repairedRecords, disabledFeatures,
+	lostRecords, repairedRecords, strayFolders, disabledFeatures,
 }
 
 // Options say how a cluster is examined.

@@ -12,7 +12,6 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/base/clock"
 	"weir/internal/base/clockguard"
-	"weir/internal/cli"
 	"weir/internal/storage/salvage"
 )
 
@@ -72,7 +71,7 @@ func lostRecords(c *Cluster) []Finding {
 			if x.KeptEnd > x.From {
 				f.Cures = append(f.Cures, Cure{
 					What:    fmt.Sprintf("on broker %d, read the copy of %s-%d offsets %d to %d", b.ID, x.Topic, x.Partition, x.From, x.KeptEnd-1),
-					Command: fmt.Sprintf(`for f in %s/*.log; do weir dump-log --print-data-log --files "$f"; done`, cli.Quote(x.Path)),
+					Command: dumpCommand(x.Path),
 				})
 			}
 		}

@@ -31,6 +31,7 @@ type DamageReport struct {
 	Total    int              `json:"total"`    // segments that are not repaired yet
 	Segments []DamagedSegment `json:"segments"` // those of leaders first; may be fewer than Total
 	Repaired Report           `json:"repaired"` // the evidence, the newest first
+	Strays   StrayReport      `json:"strays"`
 }
 
 // DamagedSegment is the first damaged place in a segment.
