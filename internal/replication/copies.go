@@ -86,8 +86,8 @@ func (m *Manager) restartCopy(name checkpoint.TopicPartition) error {
 
 // truncating is called before a follower removes its records from an offset on. The copy of a compacted log starts again:
 // the log may be refilled from a leader that has dropped tombstones, and no epoch would show that the copy has outdated values.
-func (m *Manager) truncating(r *partition.Replica, from int64) error {
-	if err := m.keepTruncated(r, from); err != nil {
+func (m *Manager) truncating(r *partition.Replica, from int64, refetch bool) error {
+	if err := m.keepTruncated(r, from, refetch); err != nil {
 		return err
 	}
 	name := checkpoint.TopicPartition{Topic: r.Topic(), Partition: r.ID()}

@@ -13,12 +13,12 @@ import (
 // keepTruncated copies what a follower is about to truncate, unless it cannot have been committed. The high watermark does not show
 // that: it trails the leader's, and after a crash it is as old as its checkpoint. Membership of the ISR does, since an unclean
 // election leaves the new leader alone in it. So an ordinary failover never waits for a copy.
-func (m *Manager) keepTruncated(r *partition.Replica, from int64) error {
+func (m *Manager) keepTruncated(r *partition.Replica, from int64, refetch bool) error {
 	p := m.image.Load().Partition(image.PartitionID{Topic: r.TopicID(), Partition: r.ID()})
 	if p != nil && slices.Contains(p.ISR, m.o.NodeID) && from >= r.Log().HighWatermark() {
 		return nil
 	}
-	c, err := m.salvage.Keep(r.Log(), r.Topic(), r.ID(), from)
+	c, err := m.salvage.Keep(r.Log(), r.Topic(), r.ID(), from, refetch)
 	if err != nil {
 		return fmt.Errorf("copying the records of %s before truncating them: %w", r, err)
 	}
@@ -33,7 +33,7 @@ func (m *Manager) keepTruncated(r *partition.Replica, from int64) error {
 	return nil
 }
 
-// Truncations reports the copies of truncated records in the live log directories.
+// Truncations reports the copies of truncated records in the live log directories. A log that was only fetched again lost nothing.
 func (m *Manager) Truncations() (salvage.Report, error) {
 	var all []salvage.Copy
 	for _, d := range m.o.Dirs.Dirs() {
@@ -41,7 +41,7 @@ func (m *Manager) Truncations() (salvage.Report, error) {
 		if err != nil {
 			return salvage.Report{}, err
 		}
-		all = append(all, copies...)
+		all = append(all, slices.DeleteFunc(copies, func(c salvage.Copy) bool { return c.Refetched })...)
 	}
 	return salvage.NewReport(all), nil
 }

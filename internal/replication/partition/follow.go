@@ -168,7 +168,7 @@ func (r *Replica) TruncateToLeader(leaderEpoch int32, end storage.EpochEnd, lead
 		}
 		// Apache Kafka forgets the epochs below its log start, so logs that differ there may have diverged earlier.
 		if to >= 0 && to < leaderStart || to == leaderStart && to < log.LogEnd() && log.LogStart() < to {
-			if err := r.keep(log, to); err != nil {
+			if err := r.keep(log, to, false); err != nil {
 				return err
 			}
 			return log.RestartAt(leaderStart)
@@ -191,18 +191,18 @@ func (r *Replica) StartAt(leaderEpoch int32, offset int64) (at Place, lost int64
 }
 
 // keep gives the owner the chance to copy the records from an offset on, which are about to be removed.
-func (r *Replica) keep(log *storage.Log, from int64) error {
+func (r *Replica) keep(log *storage.Log, from int64, refetch bool) error {
 	if r.truncating == nil || max(from, log.LogStart()) >= log.LogEnd() {
 		return nil
 	}
-	return r.truncating(r, from)
+	return r.truncating(r, from, refetch)
 }
 
 // truncate cuts the log once the owner has had the chance to copy what is removed. A cut below the log start takes that start
 // with it, so the log restarts at leaderStart: as leader it would otherwise make the others delete what they hold below the cut.
 // If leaderStart is unknown, 0 will do, since the next fetch is then out of range.
 func (r *Replica) truncate(log *storage.Log, to, leaderStart int64) error {
-	if err := r.keep(log, to); err != nil {
+	if err := r.keep(log, to, false); err != nil {
 		return err
 	}
 	if to >= 0 && to < log.LogStart() {

@@ -62,7 +62,8 @@ type Options struct {
 	// Due is told that an ISR change may be due now, with no lock held; nil: nobody.
 	Due func(r *Replica)
 	// Truncating, if set, is called before a follower removes the records from an offset on. An error prevents the truncation.
-	Truncating func(r *Replica, from int64) error
+	// refetch means that the leader is not known to lack them: the follower only fetches them again.
+	Truncating func(r *Replica, from int64, refetch bool) error
 }
 
 // Stats counts what happened to one replica since it was opened.
@@ -89,7 +90,7 @@ type Replica struct {
 	failed  func(*Replica, error)
 	due     func(*Replica)
 
-	truncating func(*Replica, int64) error
+	truncating func(*Replica, int64, bool) error
 	announced  atomic.Pointer[announced] // see checkHole
 	// protectedIn is the leader epoch whose leader keeps every tombstone and marker that this follower lacks; see stale.go.
 	protectedIn atomic.Int32

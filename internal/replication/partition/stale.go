@@ -113,7 +113,7 @@ func isRecent(timestampMs, nowMs int64, c *config.Topic) bool {
 // refetch empties the log, so that all of it is fetched again from start on.
 func (r *Replica) refetch(log *storage.Log, start int64) error {
 	start = max(start, log.LogStart())
-	if err := r.keep(log, start); err != nil {
+	if err := r.keep(log, start, true); err != nil {
 		return err
 	}
 	return log.RestartAt(start)

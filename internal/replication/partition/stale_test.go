@@ -57,7 +57,12 @@ func TestFollowerThatMayHaveMissedADeletionFetchesEverything(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := newReplica(t, compacted)
 			kept := int64(-1)
-			f.truncating = func(_ *Replica, from int64) error { kept = from; return nil }
+			f.truncating = func(_ *Replica, from int64, refetch bool) error {
+				if kept = from; !refetch {
+					t.Error("fetching again is reported as a truncation")
+				}
+				return nil
+			}
 			f.receive(t, 1, 9, stored(0, 1, 1, "a"))
 			f.Replica.clock = clock.NewManual(start.Add(c.away))
 			at := f.receive(t, c.epoch, 9, c.records)

@@ -44,6 +44,7 @@ type Copy struct {
 	Bytes     int64     `json:"bytes"`
 	Time      time.Time `json:"time"`
 	Path      string    `json:"path"`
+	Refetched bool      `json:"refetched,omitempty"` // the follower fetched the records again
 
 	// Only of evidence.
 	Cause    string `json:"cause,omitempty"`
@@ -65,12 +66,12 @@ type Store struct {
 
 // Keep durably copies the records of log from offset from on, as far as the limit and half of the free disk space allow. A full disk or
 // unreadable records shorten the copy, since the replica could otherwise never follow again. After an error the caller must not truncate.
-func (s *Store) Keep(log *storage.Log, topic string, partition int32, from int64) (Copy, error) {
+func (s *Store) Keep(log *storage.Log, topic string, partition int32, from int64, refetch bool) (Copy, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	dir, o := filepath.Dir(log.Dir()), log.Offsets()
 	from = max(from, o.LogStart)
-	c := Copy{Topic: topic, Partition: partition, From: from, End: o.LogEnd, KeptEnd: from, Time: s.Now()}
+	c := Copy{Topic: topic, Partition: partition, From: from, End: o.LogEnd, KeptEnd: from, Time: s.Now(), Refetched: refetch}
 	c.Committed = max(0, o.HighWatermark-from)
 	seed := crc64.Checksum(fmt.Append(nil, c, log.TopicID(), log.Epochs()), crc64.MakeTable(crc64.ISO))
 	c.Path = filepath.Join(dir, storage.RenamedDirName(topic, partition, storage.Stray, rng.New(seed)))

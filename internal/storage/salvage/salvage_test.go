@@ -46,7 +46,7 @@ func TestCopiesAreExactBoundedAndExpire(t *testing.T) {
 	}
 	keep := func(from, wantEnd int64) {
 		t.Helper()
-		c, err := restart().Keep(log, "t", 0, from)
+		c, err := restart().Keep(log, "t", 0, from, false)
 		check(t, err)
 		files, err := disk.ReadDir(c.Path)
 		check(t, err)
