@@ -83,7 +83,7 @@ type Topic struct {
 	MinInSync  int     // min.insync.replicas; 0 if unknown
 	Unclean    bool    // unclean.leader.election.enable, set for this topic
 	MinSource  bool    // min.insync.replicas is set for this topic
-	Cleanup    Cleanup // read only for the coordinators' topics
+	Cleanup    Cleanup // read only by the doctor
 	Partitions []Partition
 }
 

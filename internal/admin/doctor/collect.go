@@ -17,7 +17,6 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
-	"weir/internal/config"
 	"weir/internal/protocol/uuid"
 )
 
@@ -279,10 +278,7 @@ func (r *reader) settings(ctx context.Context) error {
 		if i == 0 { // every broker knows those of topics
 			for _, t := range r.Topics {
 				keys := []string{"min.insync.replicas", "unclean.leader.election.enable", "leader.replication.throttled.replicas", "follower.replication.throttled.replicas"}
-				if config.IsStateTopic(t.Name) {
-					keys = append(keys, cleanupKeys...)
-				}
-				add(topicEntity, t.Name, keys...)
+				add(topicEntity, t.Name, append(keys, cleanupKeys...)...)
 			}
 		}
 		add(brokerEntity, strconv.Itoa(int(id)), "leader.replication.throttled.rate", "follower.replication.throttled.rate", "replica.alter.log.dirs.io.max.bytes.per.second")

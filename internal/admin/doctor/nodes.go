@@ -9,6 +9,7 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/cli"
+	"weir/internal/config"
 )
 
 func noQuorum(c *Cluster) []Finding {
@@ -160,17 +161,30 @@ func fullDisks(c *Cluster) []Finding {
 			if used >= nearlyFull {
 				f.Severity = Broken
 			}
-			if d.LargestTopic != "" {
-				f.Cures = append(f.Cures, Cure{
-					What: "keep less of " + d.LargestTopic + ", the largest topic there: here one day", Cost: "its older records are deleted",
-					Command: c.setTopic(d.LargestTopic, "retention.ms=86400000"),
-				})
-			}
+			f.Cures = c.shortenRetention(d.LargestTopic)
 			f.Cures = append(f.Cures, Cure{What: "give it a larger disk, or move replicas to other brokers (weir rebalance)"})
 			out = append(out, f)
 		}
 	}
 	return out
+}
+
+// shortenRetention proposes one day, or half of a retention that is already as short. Retention frees nothing of a topic that is only
+// compacted, or that holds the coordinators' state.
+func (c *Cluster) shortenRetention(name string) []Cure {
+	t := c.Topic(name)
+	if t == nil || !t.Cleanup.Delete || config.IsStateTopic(name) {
+		return nil
+	}
+	keep := 24 * time.Hour
+	if ms := t.Cleanup.RetentionMs; ms >= 0 && ms <= keep.Milliseconds() {
+		keep = time.Duration(ms/2) * time.Millisecond
+	}
+	return []Cure{{
+		What:    fmt.Sprintf("keep less of %s, the largest topic there: here %s, which frees space only if it has older records", name, keep),
+		Cost:    "its older records are deleted",
+		Command: c.setTopic(name, fmt.Sprintf("retention.ms=%d", keep.Milliseconds())),
+	}}
 }
 
 // silent is how long a voter may not have fetched before it counts as gone. A healthy one fetches twice a second.
