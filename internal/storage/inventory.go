@@ -61,7 +61,8 @@ func (ld *loader) checkInventory() error {
 	ld.o.LogStartCopy = inv.LogStart
 	if ld.o.LogStart != inv.LogStart {
 		ld.l.logger.Error("log start has changed since the clean shutdown; ignoring the change",
-			"partition", ld.l.name, "file", checkpoint.LogStartFile, "was", inv.LogStart, "now", ld.o.LogStart)
+			"partition", ld.l.name, "file", checkpoint.LogStartFile, "was", inv.LogStart, "now", ld.o.LogStart,
+			"hint", "to remove a partition's oldest records, use weir delete-records")
 		ld.o.LogStart = inv.LogStart
 	}
 	return nil

@@ -87,7 +87,8 @@ func damagedReplicas(c *Cluster) []Finding {
 		add(Broken, unserved, "no other replica leads, so clients cannot read or write",
 			`keep the partition's folder, which may hold the only copy, and follow "Repair" in docs/operate/recovery.md`)
 		add(Risk, served, "another replica leads",
-			"if it stays offline because of a damaged file, stop the broker, move the partition's folder out of the log directory and start it")
+			"if it stays offline, restart the broker; if a damaged file keeps it offline, stop the broker, "+
+				"move the partition's folder out of the log directory and start it")
 	}
 	return out
 }
@@ -141,7 +142,7 @@ func repairedRecords(c *Cluster) []Finding {
 			Title:    fmt.Sprintf("broker %d has fetched damaged records again from other replicas, %s", b.ID, count(repaired.Total, "time")),
 			Why:      fmt.Sprintf("the last time at %s: %s", last.Time.Local().Format(time.DateTime), last.Cause),
 			Cures: []Cure{
-				{What: "check the broker's disk and memory"},
+				{What: "check the broker's disk and memory, unless its files were removed by hand or restored from a backup"},
 				{What: fmt.Sprintf("once its replicas are in sync, remove folders such as %s to clear this finding", last.Path)},
 			},
 		}

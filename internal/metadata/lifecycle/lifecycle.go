@@ -278,6 +278,10 @@ func (l *Lifecycle) register(ctx context.Context) (time.Duration, error) {
 	case res.ErrorCode == kerr.DuplicateBrokerRegistration.Code:
 		l.waitFor("another broker with this node.id is still registered")
 		return l.duplicate(ctx)
+	case res.ErrorCode == kerr.InvalidRegistration.Code: // the response has no message
+		return 0, fmt.Errorf("registration of node %d refused: %w Usually another broker is registered with the directory.id in "+
+			"this node's meta.properties, because the directory was copied or restored from that broker. In that case move the directory away, "+
+			`and follow "Replace a disk" in docs/operate/routine.md`, l.o.NodeID, err)
 	case kerr.IsRetriable(err):
 		l.waitFor("the controller refuses the registration for now: " + err.Error())
 		return retryAfter, nil

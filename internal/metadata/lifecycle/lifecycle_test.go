@@ -292,6 +292,15 @@ func TestDuplicateNodeIDWaits(t *testing.T) {
 	})
 }
 
+func TestInvalidRegistrationNamesACopiedDirectory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		err := newLifecycle(&fake{imgs: newImages(30), register: kerr.InvalidRegistration.Code}).Run(t.Context())
+		if err == nil || !strings.Contains(err.Error(), "INVALID_REGISTRATION") || !strings.Contains(err.Error(), "directory.id") {
+			t.Errorf("refused with: %v", err)
+		}
+	})
+}
+
 // An incarnation that answers at its address keeps the id; the refusal names both.
 func TestDuplicateNodeIDThatAnswersIsFatal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
