@@ -31,7 +31,7 @@ func parseTable(path string, lines []string, fields int, add func(f []string) er
 	if len(lines) == 0 {
 		return nil
 	}
-	version, err := strconv.Atoi(lines[0])
+	version, err := strconv.Atoi(strings.TrimSpace(lines[0]))
 	if err != nil {
 		return &Error{path, 1, fmt.Errorf("a version was expected, not %s", excerpt(lines[0]))}
 	}
@@ -41,12 +41,17 @@ func parseTable(path string, lines []string, fields int, add func(f []string) er
 	if len(lines) < 2 {
 		return &Error{path, 2, fmt.Errorf("the number of entries is missing")}
 	}
-	want, err := strconv.Atoi(lines[1])
+	want, err := strconv.Atoi(strings.TrimSpace(lines[1]))
 	if err != nil || want < 0 {
 		return &Error{path, 2, fmt.Errorf("a number of entries was expected, not %s", excerpt(lines[1]))}
 	}
+	got := 0
 	for i, line := range lines[2:] {
 		f := strings.Fields(line)
+		if len(f) == 0 { // left by an editor; the count still shows a lost entry
+			continue
+		}
+		got++
 		if len(f) != fields {
 			return &Error{path, i + 3, fmt.Errorf("%d fields were expected in %s", fields, excerpt(line))}
 		}
@@ -54,7 +59,7 @@ func parseTable(path string, lines []string, fields int, add func(f []string) er
 			return &Error{path, i + 3, fmt.Errorf("%w in %s", err, excerpt(line))}
 		}
 	}
-	if got := len(lines) - 2; got != want {
+	if got != want {
 		return &Error{path, 2, fmt.Errorf("%d entries were announced, the file has %d", want, got)}
 	}
 	return nil
