@@ -57,7 +57,7 @@ func (ld *loader) setAsideTail(s *segment.Segment, from, to int64) error {
 	if base < s.BaseOffset() || base > s.BaseOffset()+math.MaxInt32 { // the CRC does not cover it
 		base = s.BaseOffset()
 	}
-	err = ld.keepFile(base, func(path string) error { return copyTo(ld.l.fs, path, io.NewSectionReader(source, pos, to-pos)) })
+	err = ld.keepFile(base, func(path string) error { return vfs.WriteFrom(ld.l.fs, path, io.NewSectionReader(source, pos, to-pos)) })
 	if diskFull(err) { // as for a follower's truncation: a log that stayed closed could never free the space
 		ld.l.logger.Error("no disk space for a copy of the records behind a damaged batch", "partition", ld.l.name, "bytes", to-pos, "err", err)
 		return nil
@@ -105,19 +105,4 @@ func (ld *loader) strayPath(base int64) (string, error) {
 			return "", err
 		}
 	}
-}
-
-// copyTo durably writes a new file. After an error there is none.
-func copyTo(fsys vfs.FS, path string, content io.Reader) error {
-	f, err := fsys.Open(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
-	if err != nil {
-		return err
-	}
-	if _, err = io.Copy(io.NewOffsetWriter(f, 0), content); err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
-		return errors.Join(err, fsys.Remove(path))
-	}
-	return nil
 }

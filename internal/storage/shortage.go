@@ -31,8 +31,7 @@ func shortage(err error) bool {
 }
 
 func diskFull(err error) bool {
-	full := errors.Is(err, ErrNoSpace) || errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
-	return full && !errors.Is(err, segment.ErrWriteback)
+	return (errors.Is(err, ErrNoSpace) || vfs.OutOfSpace(err)) && !errors.Is(err, segment.ErrWriteback)
 }
 
 // syncError classifies the error of an fsync whose bytes or names will not be written again. Only a failure to get a

@@ -15,6 +15,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 	"time"
 )
 
@@ -140,6 +141,26 @@ func writeFile(fsys FS, name string, data []byte, sync bool) error {
 		}
 	}
 	return f.Close()
+}
+
+// WriteFrom writes content to a file and syncs it, but not its directory. If the write fails, it removes the file.
+func WriteFrom(fsys FS, name string, content io.Reader) error {
+	f, err := fsys.Open(name, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
+	if err != nil {
+		return err
+	}
+	if _, err = io.Copy(io.NewOffsetWriter(f, 0), content); err == nil {
+		err = f.Sync()
+	}
+	if err = errors.Join(err, f.Close()); err != nil {
+		return errors.Join(err, fsys.Remove(name))
+	}
+	return nil
+}
+
+// OutOfSpace reports whether the volume was full or a disk quota was exceeded.
+func OutOfSpace(err error) bool {
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
 // Exists reports whether name is there. Errors other than fs.ErrNotExist are returned.

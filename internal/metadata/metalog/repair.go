@@ -116,7 +116,7 @@ func (l *Log) repair() (bool, error) {
 	}
 	t, err := l.prepareTrim(*l.latest(), l.store.LogEnd())
 	switch {
-	case diskFull(err) || noRoom(err):
+	case noRoom(err):
 		l.noSpace(err)
 		l.pending.at = l.o.Clock.Now().Add(spaceInterval)
 		return false, nil

@@ -37,10 +37,6 @@ type reserve struct {
 	snapshot int64      // size of the newest snapshot: there must be room for the next
 }
 
-func diskFull(err error) bool {
-	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
-}
-
 // openReserve gives up the last process's reserve, because other parts of a starting node write too.
 func openReserve(fsys vfs.FS, dir string) (*reserve, error) {
 	r := &reserve{FS: fsys, path: filepath.Join(dir, ReserveName)}
@@ -112,12 +108,12 @@ func (w reserveWriter) WriteAt(p []byte, off int64) (n int, err error) {
 // withRoom runs op, which writes about size bytes, and repeats it with space from the reserve while it finds none.
 func (r *reserve) withRoom(size int64, op func() error) error {
 	err := op()
-	if !diskFull(err) || r.base.Load() == 0 {
+	if !vfs.OutOfSpace(err) || r.base.Load() == 0 {
 		return err
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for piece := (size/reserveBlock + 1) * reserveBlock; diskFull(err); piece *= 2 {
+	for piece := (size/reserveBlock + 1) * reserveBlock; vfs.OutOfSpace(err); piece *= 2 {
 		if released, failure := r.releaseLocked(piece, size); !released {
 			err = errors.Join(err, failure)
 			break
@@ -149,7 +145,7 @@ func (r *reserve) releaseLocked(piece, needed int64) (bool, error) {
 func (r *reserve) refillLocked() error {
 	want := r.base.Load() + r.snapshot
 	have, err := r.resize(want)
-	if diskFull(err) {
+	if vfs.OutOfSpace(err) {
 		r.missing.Store(want - have)
 		return nil
 	}
@@ -176,7 +172,7 @@ func (r *reserve) resize(want int64) (have int64, err error) {
 		n, err := f.WriteAt(zeros[:min(int64(len(zeros)), want-have)], have)
 		have += int64(n)
 		switch {
-		case diskFull(err) && len(zeros) > reserveBlock:
+		case vfs.OutOfSpace(err) && len(zeros) > reserveBlock:
 			zeros = zeros[:reserveBlock]
 		case err != nil:
 			return have, err

@@ -98,17 +98,7 @@ func (l *Log) stage(content *io.SectionReader) error {
 	if err := l.reserve.checkRoom(content.Size()); err != nil {
 		return err
 	}
-	f, err := l.o.FS.Open(l.stagedPath(), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
-	if err != nil {
-		return err
-	}
-	if _, err = io.Copy(io.NewOffsetWriter(f, 0), content); err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
-		return errors.Join(err, l.o.FS.Remove(l.stagedPath()))
-	}
-	return nil
+	return vfs.WriteFrom(l.o.FS, l.stagedPath(), content)
 }
 
 // commitTrim replaces the files. The store is not open.

@@ -90,7 +90,7 @@ func (w *Watchdog) probe(d *disk) handover.Probe {
 		free, total, err = fsys.Free(d.Path)
 	}
 	switch {
-	case isNoSpace(err):
+	case vfs.OutOfSpace(err):
 		return handover.NoSpace
 	case err != nil:
 		w.log(slog.LevelDebug, "disk probe failed", slog.Any("err", err))

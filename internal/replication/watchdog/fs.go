@@ -1,13 +1,11 @@
 package watchdog
 
 import (
-	"errors"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"weir/internal/base/clock"
@@ -68,7 +66,7 @@ func (a *activity) track(op func() error) error {
 	running.Add(1)
 	err := op()
 	running.Add(-1)
-	if err != nil && isNoSpace(err) {
+	if err != nil && vfs.OutOfSpace(err) {
 		a.noSpace.Store(true)
 	}
 	return err
@@ -81,10 +79,6 @@ func (a *activity) pollLingering() bool {
 	}
 	a.generation.Add(1)
 	return false
-}
-
-func isNoSpace(err error) bool {
-	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
 // Open implements vfs.FS.

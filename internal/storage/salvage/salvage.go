@@ -15,7 +15,6 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 
 	"weir/internal/base/rng"
@@ -81,7 +80,7 @@ func (s *Store) Keep(log *storage.Log, topic string, partition int32, from int64
 	}
 	if err := s.write(&c, log, room); err != nil {
 		cleanup := s.FS.RemoveAll(c.Path)
-		if !noSpace(err) {
+		if !vfs.OutOfSpace(err) {
 			return c, errors.Join(err, cleanup)
 		}
 		s.Logger.Error("no disk space for a copy of truncated records", "dir", c.Path, "err", errors.Join(err, cleanup))
@@ -91,8 +90,6 @@ func (s *Store) Keep(log *storage.Log, topic string, partition int32, from int64
 	s.byDir[dir] = append(s.byDir[dir], c)
 	return c, nil
 }
-
-func noSpace(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
 
 func (s *Store) room(dir string) (int64, error) {
 	if err := s.load(dir); err != nil {
