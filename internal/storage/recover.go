@@ -113,7 +113,7 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 		return l.replayOne(e.Entry, s)
 	}
 	size := s.Size()
-	r, err := s.RecoverKeeping(visit, func(from, to int64) error { return ld.prepareCut(s, last, from, to) })
+	r, err := s.Recover(func(from, to int64) error { return ld.prepareCut(s, last, from, to) }, visit)
 	if errors.Is(err, errCutEarlier) { // the producer state has taken the batch that is gone now
 		ld.producersAt, ld.changed = -1, true
 		_, err = ld.recoverSegment(i, unsafe, remaining)

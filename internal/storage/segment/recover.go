@@ -126,13 +126,10 @@ type Recovered struct {
 // is emptied; visit, called for each good batch in order, fills it again through AppendAborted. The Entry is only valid
 // during the call. An error of visit, or of the disk, ends the recovery: it has to be run again.
 //
+// keep is called with the range of bytes that is about to be cut; its error prevents the cut.
+//
 // Nothing is synced: call Flush.
-func (s *Segment) Recover(visit func(Entry) error) (Recovered, error) {
-	return s.RecoverKeeping(visit, func(_, _ int64) error { return nil })
-}
-
-// RecoverKeeping is Recover, and calls keep with the range of bytes that it is about to cut. An error of keep prevents the cut.
-func (s *Segment) RecoverKeeping(visit func(Entry) error, keep func(from, to int64) error) (Recovered, error) {
+func (s *Segment) Recover(keep func(from, to int64) error, visit func(Entry) error) (Recovered, error) {
 	size, err := s.startRecovery()
 	if err != nil {
 		return Recovered{}, err
