@@ -16,7 +16,6 @@ import (
 	"weir/internal/replication/isr"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
-	"weir/internal/storage/audit"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/dirs"
 )
@@ -349,9 +348,7 @@ func (m *Manager) open(img *image.Image, p *placement, c *config.Topic) (*partit
 	if err := m.checkCopy(name, log, dir); err != nil {
 		return nil, err
 	}
-	if !log.Audit(p.part.LeaderEpoch).Findings.Has(audit.MissingHead) { // otherwise the verdict decides
-		log.ConfirmLocal()
-	}
+	log.ConfirmLocal()
 	o := m.common
 	o.Topic, o.TopicID, o.ID, o.Log = t.Name, t.ID, id, log
 	r := partition.New(o)
