@@ -14,7 +14,7 @@ import (
 )
 
 // DeleteRecords moves log start offsets (API key 21), versions 0–2; v2 flexible.
-// It answers when the leader and the live followers have stored them.
+// It responds when the leader and the live followers have stored them.
 type DeleteRecords struct {
 	Images   Images
 	Replicas Replicas

@@ -84,9 +84,9 @@ func (m *Manager) restartCopy(name checkpoint.TopicPartition) error {
 	return nil
 }
 
-// truncating is called before a follower removes its records from an offset on. The copy of a compacted log starts again:
+// prepareTruncation is called before a follower removes its records from an offset on. The copy of a compacted log starts again:
 // the log may be refilled from a leader that has dropped tombstones, and no epoch would show that the copy has outdated values.
-func (m *Manager) truncating(r *partition.Replica, from int64, refetch bool) error {
+func (m *Manager) prepareTruncation(r *partition.Replica, from int64, refetch bool) error {
 	if err := m.keepTruncated(r, from, refetch); err != nil {
 		return err
 	}

@@ -175,7 +175,7 @@ func TestCopyOfACompactedLogRestartsWithIt(t *testing.T) {
 	e, _ := halfMoved(t)
 	e.replay(topicSetting("a", "cleanup.policy", "compact"), part(t1, 0, 2, 1, dirA, 1, 2))
 	r := e.get(t1, 0)
-	e.noError(e.truncating(r, 0, true), r.Log().RestartAt(0))
+	e.noError(e.prepareTruncation(r, 0, true), r.Log().RestartAt(0))
 	copyBatch(t, r.Log(), 0, 2, 1) // the leader has compacted the others away
 	want := content(t, r.Log())
 	if e.noError(e.move(t.Context(), a0)); r.Log().Dir() != "/b/a-0" || content(t, r.Log()) != want {

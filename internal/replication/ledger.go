@@ -62,7 +62,7 @@ func (k key) compare(o key) int {
 
 func replicaKey(r *partition.Replica) key { return key{r.TopicID(), r.ID()} }
 
-// update is the only way to change a replica's state. It applies change, decides anew by the latest image and returns the
+// update is the only way to change a replica's state. It applies change, decides again by the latest image and returns the
 // result, which is zero for a replica that this broker does not have.
 func (m *Manager) update(k key, change func(*state)) state {
 	l := &m.ledger

@@ -8,7 +8,7 @@ func TestLogThatIsFetchedAgainIsKeptButNotReportedAsLost(t *testing.T) {
 		e.replay(topic("a", t1), part(t1, 0, 1, 0, dirA, 1))
 		r := e.get(t1, 0)
 		e.produce(r, "x")
-		e.noError(e.truncating(r, 0, refetch))
+		e.noError(e.prepareTruncation(r, 0, refetch))
 		truncated, err := e.Truncations()
 		e.noError(err)
 		damage, err := e.Damage()

@@ -201,7 +201,7 @@ func (w *World) disturbNetwork(n *node) {
 	}
 }
 
-// loseDisk lets one of a node's disks fail for good. The operator restarts the node until it is replaced.
+// loseDisk lets one of a node's disks fail permanently. The operator restarts the node until it is replaced.
 func (w *World) loseDisk(n *node) {
 	fail := func() {
 		if v := oneOf(w.dice, n.volumes...); !v.dead && w.mayDestroy(n) {

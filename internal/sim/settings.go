@@ -59,7 +59,7 @@ const (
 	endFork     ending = "fork"
 )
 
-// draw returns a seed's settings and the dice for the rest of its run. Even seeds are storage runs.
+// draw returns a seed's settings and the random source for the rest of its run. Even seeds are storage runs.
 func draw(seed uint64) (Settings, *rng.Source) {
 	d := rng.New(seed)
 	if seed%2 == 0 {

@@ -12,6 +12,7 @@
 //	  leader-epoch-checkpoint   where each leader epoch starts       storage/epoch
 //	  partition.metadata        the topic id
 //	  *.deleted                 waiting for file.delete.delay.ms
+//	  *.stray                   set aside by recovery; never read    setaside.go
 //
 // # Offsets
 //

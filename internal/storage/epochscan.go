@@ -82,7 +82,7 @@ func (l *Log) rebuildEpochs(log view) error {
 	return nil
 }
 
-// stepOver passes the damaged batch at which the walk stands to visit, and moves on by its length. It returns damage if that
+// stepOver passes the damaged batch at the walk's position to visit, and moves on by its length. It returns damage if that
 // length is impossible.
 func (w *walk) stepOver(damage error, visit func(segment.Entry)) error {
 	if w.pos == w.seg.Size() {

@@ -72,7 +72,7 @@ type loader struct {
 	resumed  bool               // the producer state is that of the log end already
 	retiring map[int64]bool     // segments whose deletion or replacement was interrupted
 	made     bool               // the directory is new: there is nothing to be read
-	keptGap  bool               // recovery has kept the segments behind a gap that nothing explains
+	keptGap  bool               // recovery has kept the segments after a gap that nothing explains
 	strayDir string             // where this recovery sets records aside; "" until it does
 
 	// Evidence for the audit.
@@ -228,7 +228,7 @@ func (ld *loader) loadEpochs() (rebuild bool, err error) {
 }
 
 // findEnd returns the log end. If the log has lost its tail up to a log start that it is known to have reached, it starts
-// anew there.
+// again there.
 func (ld *loader) findEnd() (int64, error) {
 	l := ld.l
 	if n := len(ld.segments); n > 0 {

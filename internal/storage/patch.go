@@ -188,7 +188,7 @@ func (p *Patch) Apply() error {
 		}
 		s.l.mu.Lock()
 		defer s.l.mu.Unlock()
-		s.l.repairedLocked()
+		s.l.finishRepairLocked()
 	}
 	return diskError(s.l.Dir(), "repair", err)
 }

@@ -48,7 +48,7 @@ func (s *Scan) rebuild(ctx context.Context, add func(segment.Entry), install fun
 	if err := install(); err != nil {
 		return err
 	}
-	s.l.repairedLocked()
+	s.l.finishRepairLocked()
 	return nil
 }
 
@@ -79,8 +79,8 @@ func (s *Scan) rebuildAborted(ctx context.Context) error {
 	})
 }
 
-// repairedLocked lets what damage has stopped go on.
-func (l *Log) repairedLocked() {
+// finishRepairLocked lets what damage has stopped go on.
+func (l *Log) finishRepairLocked() {
 	l.repairs.Add(1)
 	l.mu.aborts++ // a running compaction may have used the damaged bytes
 	l.resumeProducersLocked()

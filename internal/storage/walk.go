@@ -30,7 +30,7 @@ type walk struct {
 	resumedAt int64 // the position at which the last skip in seg has ended
 }
 
-// walkFrom returns a walk that stands at or shortly before the batch that holds an offset.
+// walkFrom returns a walk that is at or shortly before the batch that holds an offset.
 func (l *Log) walkFrom(v *view, from int64) (*walk, error) {
 	w := &walk{l: l, from: from}
 	return w, w.enter(v, v.floor(from))
@@ -46,7 +46,7 @@ func (w *walk) enter(v *view, i int) (err error) {
 	return err
 }
 
-// advance visits the batches that end by position to, at least one. After an error the walk stands before the batch that
+// advance visits the batches that end by position to, at least one. After an error the walk is before the batch that
 // caused it. The entry is valid only during the call.
 func (w *walk) advance(v *view, to int64, visit func(segment.Entry) error) error {
 	var visitErr error
@@ -131,7 +131,7 @@ func (w *walk) until(v *view, end int64, visit func(segment.Entry) error) error 
 	return nil
 }
 
-// walkRange visits the batches whose last offset is in [from, end). The walk that it returns tells where an error occurred.
+// walkRange visits the batches whose last offset is in [from, end). The walk that it returns shows where an error occurred.
 func (l *Log) walkRange(v *view, from, end int64, visit func(segment.Entry) error) (*walk, error) {
 	w, err := l.walkFrom(v, from)
 	if err != nil {

@@ -19,7 +19,7 @@ const (
 	quietStart = 10 * time.Second
 )
 
-// Options is what a Guard is made of.
+// Options configures a Guard.
 type Options struct {
 	NodeID int32
 	Clock  clock.Clock

@@ -10,7 +10,7 @@ import (
 
 // Replacing the replicas of a dead broker never waits for moves that only even out the cluster.
 
-// purpose tells whether a move takes a replica off a dead broker.
+// purpose reports whether a move takes a replica off a dead broker.
 func (b *balanceStep) purpose(m balance.Move) balance.Purpose {
 	if slices.ContainsFunc(without(m.From, m.To...), b.dead) {
 		return balance.Replacement

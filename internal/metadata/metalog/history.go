@@ -81,7 +81,7 @@ func servedBy(leader kraft.LeaderAndEpoch, body kraft.ResponseBody) (kraft.Fetch
 func (l *Log) compareWith(leader kraft.LeaderAndEpoch, offset int64, then func(body kraft.ResponseBody, same bool)) {
 	m, err := l.markBefore(offset)
 	if err != nil {
-		l.readFailed(err, func() { l.compareWith(leader, offset, then) })
+		l.handleReadError(err, func() { l.compareWith(leader, offset, then) })
 		return
 	}
 	committed := m.end.Offset <= l.committedEnd() && m.end.Epoch <= leader.Epoch
@@ -155,7 +155,7 @@ func (l *Log) respond(res kraft.Response) {
 			h.verified = kraft.LeaderAndEpoch{} // the log will end with another batch
 		}
 		if m, err := l.markBefore(l.committedEnd()); err != nil {
-			l.readFailed(err, func() { l.respond(res) })
+			l.handleReadError(err, func() { l.respond(res) })
 			return
 		} else if evidence := m.excludedBy(r); evidence != "" {
 			l.conflict(r.Leader, evidence)

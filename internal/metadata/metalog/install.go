@@ -125,7 +125,7 @@ func (l *Log) finishInstall() (bool, error) {
 		l.mu.Lock()
 		defer l.release()
 		l.install = nil
-		l.readFailed(err, func() { l.stopWith(l.step(kraft.Installing{Failed: true})) })
+		l.handleReadError(err, func() { l.stopWith(l.step(kraft.Installing{Failed: true})) })
 		return true, errors.Join(l.err, l.o.FS.Remove(l.partPath(in.id)))
 	}
 	if err := l.o.FS.Rename(l.partPath(in.id), l.path(in.id)); err != nil {

@@ -156,7 +156,7 @@ func (l *Log) deliver() (busy bool, err error) {
 		} else if err != nil {
 			l.mu.Lock()
 			defer l.release()
-			l.readFailed(err, nil)
+			l.handleReadError(err, nil)
 			return false, l.err
 		}
 	}

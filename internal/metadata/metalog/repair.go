@@ -86,9 +86,9 @@ type pendingRepair struct {
 	at      time.Time // not before: the last attempt found no room
 }
 
-// readFailed stops the log, unless err is damage that Poll may be able to repair. Then retry, which may be nil, runs after
+// handleReadError stops the log, unless err is damage that Poll may be able to repair. Then retry, which may be nil, runs after
 // the repair. mu is held, also for retry.
-func (l *Log) readFailed(err error, retry func()) {
+func (l *Log) handleReadError(err error, retry func()) {
 	var damage *storage.CorruptError
 	if !errors.As(err, &damage) || l.latest() == nil {
 		l.stopWith(err)
@@ -102,7 +102,7 @@ func (l *Log) readFailed(err error, retry func()) {
 	}
 }
 
-// repair deals with what readFailed has noted.
+// repair deals with what handleReadError has noted.
 func (l *Log) repair() (bool, error) {
 	l.mu.Lock()
 	defer l.release()

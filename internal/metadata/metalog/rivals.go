@@ -18,7 +18,7 @@ func (l *Log) audit(leader kraft.LeaderAndEpoch) {
 	}
 	m, err := l.markBefore(l.committedEnd())
 	if err != nil {
-		l.readFailed(err, func() { l.audit(leader) })
+		l.handleReadError(err, func() { l.audit(leader) })
 		return
 	}
 	h.auditing = true

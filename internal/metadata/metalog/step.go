@@ -213,7 +213,7 @@ func (l *Log) reply(rep kraft.Reply) error {
 	}
 	if err != nil {
 		l.answer(rep.Ref, nil, nil)
-		l.readFailed(err, nil)
+		l.handleReadError(err, nil)
 		return l.err
 	}
 	l.answer(rep.Ref, f, res.Regions)

@@ -22,7 +22,7 @@ import (
 // two apart.
 const twinRounds = 2
 
-// twinWarningInterval is how often the log is told again.
+// twinWarningInterval is how often the warning is repeated.
 const twinWarningInterval = time.Minute
 
 // twin is another leader with our cluster id, as seen by our leader in one epoch.

@@ -38,7 +38,7 @@ func (s *Set) saveLogStart(d *Dir, p checkpoint.TopicPartition, start int64) err
 	return write()
 }
 
-// writeStamp tells whether another program has written the log start checkpoint since Weir copied it.
+// writeStamp shows whether another program has written the log start checkpoint since Weir copied it.
 type writeStamp struct {
 	// Modification times in nanoseconds. Nothing rewrites meta.properties, so it shows whether times were preserved.
 	Checkpoint, Meta int64

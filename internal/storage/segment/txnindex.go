@@ -243,7 +243,7 @@ func (s *Segment) Aborted(from, upTo int64) (txns []AbortedTxn, complete bool, e
 	}
 }
 
-// truncate drops the entries whose marker stands at offset or later. A damaged index does not stop a truncation, but
+// truncate drops the entries whose marker is at offset or later. A damaged index does not stop a truncation, but
 // stays broken until it is rebuilt. Callers hold Segment.mu.
 func (x *txnIndex) truncate(offset int64) error {
 	before, err := x.load()
