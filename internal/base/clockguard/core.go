@@ -41,7 +41,7 @@ const (
 	DefaultMaxSkew = 5 * time.Minute
 	// MaxHold bounds every suspension that no fresh evidence renews.
 	MaxHold = 24 * time.Hour
-	// NoAuthor stands for the writer of a batch from an earlier leadership or an earlier process.
+	// NoAuthor stands for the writer of a batch from an earlier leadership of another process.
 	NoAuthor int32 = -1
 
 	maxHoldMs = int64(MaxHold / time.Millisecond)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -130,6 +131,7 @@ type Log struct {
 	deletes   []dueDelete
 	fresh     []Batch // appended here and not delivered yet, so that they need not be parsed
 	cuts      int     // truncations so far
+	led       []int32 // the epochs that this process has opened, ascending
 	news      *kraft.LeaderAndEpoch
 	requests  map[uint64]func(kraft.ResponseBody, []vfs.Region)
 	nextRef   uint64
@@ -190,6 +192,14 @@ func (l *Log) Run(ctx context.Context) error {
 
 // Leader is who leads, as far as this node knows.
 func (l *Log) Leader() kraft.LeaderAndEpoch { return *l.leader.Load() }
+
+// Led reports whether this process has written the batches of an epoch.
+func (l *Log) Led(epoch int32) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	_, led := slices.BinarySearch(l.led, epoch)
+	return led
+}
 
 // HighWatermark is the offset below which all is committed, -1 while unknown.
 func (l *Log) HighWatermark() int64 { return l.hw.Load() }

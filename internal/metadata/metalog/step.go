@@ -183,7 +183,7 @@ func (l *Log) writeControl(c *kraft.ControlBatch) error {
 		return fmt.Errorf("control batch of offset %d was written at %d to %d", c.Base, a.FirstOffset, a.LastOffset)
 	}
 	if !c.Within { // what is older was not appended by this leader
-		l.fresh = nil
+		l.fresh, l.led = nil, append(l.led, c.Epoch)
 	}
 	l.fresh = append(l.fresh, Batch{Base: a.FirstOffset, Last: a.LastOffset, Epoch: c.Epoch, TimestampMs: b.MaxTimestamp(), Bytes: b.Len()})
 	return nil

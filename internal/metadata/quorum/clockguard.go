@@ -3,12 +3,15 @@ package quorum
 import "weir/internal/base/clockguard"
 
 // observeTimestamp gives the clock guard the timestamp of a committed batch.
-func (n *Node) observeTimestamp(last int64, epoch int32, timestampMs int64) {
+func (n *Node) observeTimestamp(epoch int32, timestampMs int64) {
 	if n.o.ClockGuard == nil {
 		return
 	}
 	author := clockguard.NoAuthor
-	if l := n.o.Log.Leader(); l.Epoch == epoch && l.ID >= 0 && (l.ID != n.o.NodeID || last >= n.endAtStart) {
+	switch l := n.o.Log.Leader(); {
+	case n.o.Log.Led(epoch): // even if a later leader has committed it, its timestamp cannot confirm this clock
+		author = n.o.NodeID
+	case l.Epoch == epoch && l.ID >= 0 && l.ID != n.o.NodeID:
 		author = l.ID
 	}
 	n.o.ClockGuard.ObserveBatch(author, timestampMs)

@@ -96,8 +96,6 @@ type Node struct {
 		c chan struct{}
 	}
 
-	endAtStart int64 // of the log: this process wrote nothing below it
-
 	tickDueMs int64 // used in the machine's loop alone
 
 	unclean atomic.Int64 // elections that may have lost records, decided here
@@ -120,7 +118,6 @@ func New(o Options) *Node {
 		o.AtomicBytes = 1 << 20
 	}
 	n := &Node{o: o, images: newImages(o.Log.HighWatermark), loader: image.NewLoader(image.New())}
-	n.endAtStart = o.Log.LogEnd()
 	n.feed.wake = make(chan struct{}, 1)
 	n.snapshot.due = make(chan *image.Image, 1)
 	n.changes.c = make(chan struct{})
@@ -248,7 +245,7 @@ type listener struct{ n *Node }
 
 // Committed passes a batch to the controller and to the feed.
 func (l listener) Committed(b metalog.Batch) error {
-	l.n.observeTimestamp(b.Last, b.Epoch, b.TimestampMs)
+	l.n.observeTimestamp(b.Epoch, b.TimestampMs)
 	if l.n.machine != nil {
 		l.n.machine.Commit(statemachine.Batch[records.Versioned]{Base: b.Base, Last: b.Last, Epoch: b.Epoch, TimestampMs: b.TimestampMs, Records: b.Records})
 	}
@@ -266,7 +263,7 @@ func (l listener) LoadSnapshot(s metalog.Snapshot) error {
 		recs = append(recs, v)
 	}
 	prov := image.Provenance{Offset: s.ID.Offset - 1, Epoch: s.ID.Epoch, TimestampMs: s.TimestampMs}
-	l.n.observeTimestamp(prov.Offset, prov.Epoch, prov.TimestampMs)
+	l.n.observeTimestamp(prov.Epoch, prov.TimestampMs)
 	loader := image.NewLoader(image.New())
 	if err := loader.LoadSnapshot(each(recs), prov); err != nil {
 		return err
