@@ -24,6 +24,7 @@ func (e *HistoryError) Error() string {
 		"This happens when voters that were newly formatted or restored from a backup elect a leader among themselves, "+
 		"or when weir recover-quorum ran on older metadata than this node's (see \"Lost quorum\" in docs/operate/recovery.md). "+
 		"This node's metadata and records are unchanged. "+
+		"If weir recover-quorum ran on this node by mistake and the node has not led since, run it again with --undo. "+
 		"To keep this node's history, stop the nodes of the other one and move their directories away. "+
 		"To give it up, move this node's log directories away, format it and start it again. "+
 		`The steps are in docs/operate/recovery.md, "Two metadata histories"`, e.Leader.ID, e.Leader.Epoch, e.Dir, e.Evidence)
