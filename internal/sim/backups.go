@@ -8,6 +8,7 @@ import (
 
 	"weir/internal/base/vfs/memfs"
 	"weir/internal/protocol/uuid"
+	"weir/internal/storage/checkpoint"
 )
 
 // backup is a copy of a node's log directories.
@@ -15,6 +16,14 @@ type backup struct {
 	files *memfs.FS
 	ids   map[string]uuid.UUID // by directory
 	notes []replicaNotes       // by ledger
+	// unlisted means that a compacted log has no recovery point yet. Copied over its later segments, it would look like a
+	// log that was compacted elsewhere.
+	unlisted bool
+}
+
+func (b *backup) holds(v *volume, l *ledger) bool {
+	_, err := b.files.Stat(path.Join(v.path, l.t.name))
+	return err == nil
 }
 
 func (w *World) backUpOrRestore(n *node) {
@@ -35,6 +44,11 @@ func (n *node) saveVolumes() {
 	for _, v := range n.volumes {
 		b.ids[v.path] = v.id
 		n.w.must(copyFiles(b.files, n.disk, v.path, true))
+		points, err := checkpoint.ReadOffsets(b.files, path.Join(v.path, checkpoint.RecoveryPointFile))
+		for _, l := range n.w.ledgers {
+			_, listed := points[checkpoint.TopicPartition{Topic: l.t.topic}]
+			b.unlisted = b.unlisted || l.compacted && b.holds(v, l) && (err != nil || !listed)
+		}
 	}
 	for _, l := range n.w.ledgers {
 		notes := *l.notes(n)
@@ -52,6 +66,7 @@ func (n *node) restoreVolumes() {
 		return
 	}
 	volumes, over, keepTimes := n.volumes, w.oneIn(2), w.oneIn(2)
+	over = over && !b.unlisted
 	if w.oneIn(3) {
 		volumes = []*volume{oneOf(w.dice, volumes...)}
 	}
@@ -68,7 +83,7 @@ func (n *node) restoreVolumes() {
 		notes, then := l.notes(n), b.notes[i]
 		notes.missedDeletion, notes.wrongAborts = true, notes.wrongAborts || then.wrongAborts
 		notes.flipped, notes.corrupt = notes.flipped || then.flipped, notes.corrupt || then.corrupt
-		if slices.ContainsFunc(volumes, func(v *volume) bool { _, err := b.files.Stat(path.Join(v.path, l.t.name)); return err == nil }) {
+		if slices.ContainsFunc(volumes, func(v *volume) bool { return b.holds(v, l) }) {
 			maps.Copy(notes.written, then.written)
 		}
 	}

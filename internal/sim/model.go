@@ -19,6 +19,7 @@ type model struct {
 	records []record
 	byKey   map[string][]int64         // offsets, ascending
 	open    map[int64][]*committedData // batches of undecided transactions, by producer
+	ending  map[int64]visibility       // the outcome that a producer is sending markers for
 	last    map[int64]*committedData   // each producer's last data batch
 	sent    map[sentBatch]int64        // base offsets
 	// forgotten are the producers that a leader did not know, with reason. As in Kafka, their sequences may begin anywhere.
@@ -71,6 +72,7 @@ func newModel(p policy, first int64) *model {
 	return &model{
 		policy: p, first: first, byKey: map[string][]int64{}, open: map[int64][]*committedData{},
 		last: map[int64]*committedData{}, sent: map[sentBatch]int64{}, forgotten: map[int64]bool{},
+		ending: map[int64]visibility{},
 	}
 }
 
@@ -170,17 +172,27 @@ func (m *model) newest(key string) int64 {
 	return -1
 }
 
+// outcome is a batch's visibility once the markers that are under way are committed. A restarted replica compacts by them.
+func (m *model) outcome(d *committedData) visibility {
+	if v, ok := m.ending[d.pid]; ok && d.visibility == pending {
+		return v
+	}
+	return d.visibility
+}
+
 // mayLack reports whether compaction may have removed the record at an offset.
 func (m *model) mayLack(offset int64, now time.Time) bool {
 	r, _ := m.at(offset)
 	expired := now.Sub(r.batch.committedAt) >= m.deleteRetention-time.Millisecond // horizons are whole milliseconds
-	switch {
-	case !m.compacted || r.batch.visibility == pending:
+	switch v := m.outcome(r.batch); {
+	case !m.compacted || v == pending:
 		return false
-	case r.batch.visibility == marker:
+	case v == marker:
 		return expired
+	case v == aborted || r.tombstone && expired:
+		return true
 	}
-	return r.batch.visibility == aborted || m.newest(r.key) > offset || r.tombstone && expired
+	return slices.ContainsFunc(m.byKey[r.key], func(o int64) bool { return o > offset && m.outcome(m.records[o-m.first].batch) == shown })
 }
 
 // allowStart reports whether retention justifies a log that starts at an offset and has size bytes left, and notes it.

@@ -174,14 +174,20 @@ func (w *World) runStorage() {
 
 // awaitProgress lets time pass until check has no complaint.
 func (w *World) awaitProgress(check func() error) {
-	deadline := w.clock.Now().Add(recoveryTimeout)
+	began, restarted := w.clock.Now(), false
 	for w.err == nil {
 		err := check()
 		if err == nil {
 			return
 		}
-		if w.clock.Now().After(deadline) {
+		waited := w.clock.Now().Sub(began)
+		if waited > recoveryTimeout {
 			w.fail("no progress after %v without faults: %v\n  %s", recoveryTimeout, err, w.illness())
+		}
+		// A process fetches a whole log again at most once an hour. The operator does not wait for that.
+		if i := slices.IndexFunc(w.nodes, (*node).waitsToReplace); i >= 0 && waited > recoveryTimeout/2 && !restarted {
+			restarted = true
+			w.nodes[i].shutDown()
 		}
 		for _, l := range w.ledgers {
 			l.unblockElection()

@@ -2,6 +2,8 @@ package sim
 
 import (
 	"context"
+	"fmt"
+	"strings"
 	"time"
 
 	"weir/internal/base/clock"
@@ -112,6 +114,15 @@ func (n *node) countUpkeep() {
 		c.ScrubPasses += int(repairs.ScrubPasses)
 		n.background = nil
 	}
+}
+
+// waitsToReplace reports whether the process has damage that it will repair by fetching the whole log, but not yet.
+func (n *node) waitsToReplace() bool {
+	if !n.up || n.replicas.RepairCounts().Repaired == 0 {
+		return false
+	}
+	report, err := n.replicas.Damage()
+	return err == nil && strings.Contains(fmt.Sprint(report), "is not tried again before")
 }
 
 // dirOffline handles a failed log directory as package broker does, and requires that its disk has failed.

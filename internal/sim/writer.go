@@ -140,6 +140,10 @@ func (c *writer) endTxn(commit, bump bool) {
 	if bump {
 		c.next.epoch, c.next.seq = c.next.epoch+1, 0
 	}
+	if c.l.ending[c.next.pid] = aborted; commit {
+		c.l.ending[c.next.pid] = shown
+	}
+	defer delete(c.l.ending, c.next.pid)
 	for ; ; w.pause(10, 50) {
 		to, _ := w.leaderOf(c.l.t.id)
 		if to < 0 {
