@@ -66,7 +66,7 @@ func (n *node) restoreVolumes() {
 		return
 	}
 	volumes, over, keepTimes := n.volumes, w.oneIn(2), w.oneIn(2)
-	over = over && !b.unlisted
+	over = over && !b.unlisted && !slices.ContainsFunc(w.ledgers, func(l *ledger) bool { return l.needsWhole(n) })
 	if w.oneIn(3) {
 		volumes = []*volume{oneOf(w.dice, volumes...)}
 	}
@@ -82,7 +82,7 @@ func (n *node) restoreVolumes() {
 	for i, l := range w.ledgers {
 		notes, then := l.notes(n), b.notes[i]
 		notes.missedDeletion, notes.wrongAborts = true, notes.wrongAborts || then.wrongAborts
-		notes.flipped, notes.corrupt = notes.flipped || then.flipped, notes.corrupt || then.corrupt
+		notes.flipped, notes.corrupt = notes.flipped || then.flipped || over, notes.corrupt || then.corrupt || over // old and new segments may overlap
 		if slices.ContainsFunc(volumes, func(v *volume) bool { return b.holds(v, l) }) {
 			maps.Copy(notes.written, then.written)
 		}

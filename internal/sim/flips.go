@@ -97,9 +97,7 @@ func (n *node) spendFlip(name string, l *ledger, records bool) bool {
 	affected := n.w.ledgers
 	if l != nil {
 		affected = []*ledger{l}
-		// Replicas that have compacted differently cannot patch each other, so one has to be whole to replace the others.
-		rival := func(o *node) bool { return o != n && l.notes(o).corrupt }
-		if l.t.wild || records && l.compacted && slices.ContainsFunc(n.w.nodes, rival) {
+		if l.t.wild || records && l.needsWhole(n) {
 			return false
 		}
 		// The index of a transaction whose marker lies beyond damaged records cannot be checked, and is believed.
@@ -118,6 +116,12 @@ func (n *node) spendFlip(name string, l *ledger, records bool) bool {
 	}
 	n.identityFlipped = n.identityFlipped || path.Base(name) == checkpoint.MetaFile
 	return true
+}
+
+// needsWhole reports whether another replica of a compacted log has damaged records already. Replicas that have compacted
+// differently cannot patch each other, and a log is replaced only while two others are in sync.
+func (l *ledger) needsWhole(n *node) bool {
+	return l.compacted && slices.ContainsFunc(l.w.nodes, func(o *node) bool { return o != n && l.notes(o).corrupt })
 }
 
 // pickByte chooses a byte of a segment, often the lowest of a field in a batch header. It returns -1 for damage that

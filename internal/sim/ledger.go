@@ -30,7 +30,7 @@ type replicaNotes struct {
 	ledIn          int                    // the process that led at the last look, as node.run counts
 	inSync         bool                   // at the last look
 	missedDeletion bool                   // it was fenced when a DeleteRecords was acknowledged, or is a backup from before
-	flipped        bool                   // a bit, in a file that the replica depends on
+	flipped        bool                   // a file that the replica depends on is damaged
 	corrupt        bool                   // that file holds records
 	wrongAborts    bool                   // that file is a transaction index
 }
