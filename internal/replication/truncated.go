@@ -14,8 +14,7 @@ import (
 // that: it trails the leader's, and after a crash it is as old as its checkpoint. Membership of the ISR does, since an unclean
 // election leaves the new leader alone in it. So an ordinary failover never waits for a copy.
 func (m *Manager) keepTruncated(r *partition.Replica, from int64, refetch bool) error {
-	p := m.image.Load().Partition(image.PartitionID{Topic: r.TopicID(), Partition: r.ID()})
-	if p != nil && slices.Contains(p.ISR, m.o.NodeID) && from >= r.Log().HighWatermark() {
+	if m.inISR(r) && from >= r.Log().HighWatermark() {
 		return nil
 	}
 	c, err := m.salvage.Keep(r.Log(), r.Topic(), r.ID(), from, refetch)
@@ -31,6 +30,11 @@ func (m *Manager) keepTruncated(r *partition.Replica, from int64, refetch bool) 
 			"partition", r.String(), "from", c.KeptEnd, "to", c.End-1)
 	}
 	return nil
+}
+
+func (m *Manager) inISR(r *partition.Replica) bool {
+	p := m.image.Load().Partition(image.PartitionID{Topic: r.TopicID(), Partition: r.ID()})
+	return p != nil && slices.Contains(p.ISR, m.o.NodeID)
 }
 
 // Truncations reports the copies of truncated records in the live log directories. A log that was only fetched again lost nothing.

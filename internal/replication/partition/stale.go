@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"errors"
 	"math"
 	"time"
 
@@ -108,6 +109,15 @@ func isRecent(timestampMs, nowMs int64, c *config.Topic) bool {
 	}
 	age, slack := nowMs-timestampMs, clockSlack.Milliseconds()
 	return -age-slack <= c.TimestampAfterMaxMs && max(age, 0) < c.DeleteRetentionMs-c.TimestampAfterMaxMs-slack
+}
+
+// refetchStale is refetch for a follower that has met a gap. A member of the ISR may be elected at any moment and lacks nothing
+// that can have been compacted, so it keeps its log and refuses the records until it has fallen out of the ISR.
+func (r *Replica) refetchStale(log *storage.Log, start int64) error {
+	if r.inISR != nil && r.inISR(r) {
+		return &storage.BadBatchError{Name: r.String(), Err: errors.New("it skips offsets that this in-sync replica has not fetched")}
+	}
+	return r.refetch(log, start)
 }
 
 // refetch empties the log, so that all of it is fetched again from start on.

@@ -79,6 +79,18 @@ func TestFollowerThatMayHaveMissedADeletionFetchesEverything(t *testing.T) {
 	}
 }
 
+func TestInSyncFollowerKeepsItsLogAtAGap(t *testing.T) {
+	f := newReplica(t, compacted)
+	f.receive(t, 1, 1, stored(0, 1, 1, "a"))
+	f.clock.Advance(2 * day)
+	f.Follow(2, 2, 2)
+	f.inISR = func(*Replica) bool { return true }
+	_, err := f.AppendAsFollower(FollowerAppend{Records: stored(5, 1, 1, "b"), LeaderEpoch: 2, HighWatermark: 9})
+	if got := f.values(t); err == nil || got != "a" {
+		t.Fatalf("the follower has %q: %v", got, err)
+	}
+}
+
 // A restarted leader's high watermark may lie below what it has compacted.
 func TestReachingAnOldHighWatermarkProtectsNothing(t *testing.T) {
 	f := newReplica(t, compacted)

@@ -22,7 +22,7 @@ func (s *Store) KeepDamaged(topic string, partition int32, d *storage.Damage, p 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	dir := filepath.Dir(d.Dir)
-	room, err := s.room(dir)
+	room, err := s.room(dir, false)
 	if err != nil {
 		return "", err
 	}

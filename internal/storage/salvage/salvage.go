@@ -74,7 +74,7 @@ func (s *Store) Keep(log *storage.Log, topic string, partition int32, from int64
 	c.Committed = max(0, o.HighWatermark-from)
 	seed := crc64.Checksum(fmt.Append(nil, c, log.TopicID(), log.Epochs()), crc64.MakeTable(crc64.ISO))
 	c.Path = filepath.Join(dir, storage.RenamedDirName(topic, partition, storage.Stray, rng.New(seed)))
-	room, err := s.room(dir)
+	room, err := s.room(dir, refetch)
 	if err != nil {
 		return c, err
 	}
@@ -91,11 +91,14 @@ func (s *Store) Keep(log *storage.Log, topic string, partition int32, from int64
 	return c, nil
 }
 
-func (s *Store) room(dir string) (int64, error) {
+func (s *Store) room(dir string, refetch bool) (int64, error) {
 	if err := s.load(dir); err != nil {
 		return 0, err
 	}
 	room := s.Limit
+	if refetch { // the leader has these records too, so they leave room for records that exist nowhere else
+		room /= 2
+	}
 	for _, c := range s.byDir[dir] {
 		room -= c.Bytes
 	}

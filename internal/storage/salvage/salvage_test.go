@@ -71,6 +71,11 @@ func TestCopiesAreExactBoundedAndExpire(t *testing.T) {
 	if copies, err := restart().List("/d"); err != nil || len(copies) != 3 {
 		t.Errorf("copies: %+v, %v", copies, err)
 	}
+	now.Advance(2 * Retention)
+	check(t, restart().Expire("/d", now.Now()))
+	if c, err := restart().Keep(log, "t", 0, 0, true); err != nil || c.KeptEnd != 5 {
+		t.Errorf("a log that is fetched again takes more or less than half of the limit: %+v, %v", c, err)
+	}
 	_, err = disk.Stat(foreign)
 	check(t, err)
 }
