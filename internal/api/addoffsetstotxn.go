@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/coordinator"
+	"weir/internal/coordinator/groups"
 	"weir/internal/coordinator/txn"
 	"weir/internal/protocol/wire"
 )
@@ -27,7 +27,7 @@ func (*AddOffsetsToTxn) Key() kmsg.Key { return kmsg.AddOffsetsToTxn }
 func (h *AddOffsetsToTxn) Handle(ctx context.Context, _ *Call, r kmsg.Request) wire.Response {
 	req := as[*kmsg.AddOffsetsToTxnRequest](r)
 	res := responseTo[*kmsg.AddOffsetsToTxnResponse](r)
-	p := txn.TopicPartition{Topic: coordinator.OffsetsTopic, Partition: h.Groups.Partition(req.Group)}
+	p := txn.TopicPartition{Topic: groups.OffsetsTopic, Partition: h.Groups.Partition(req.Group)}
 	err := h.Txns.Add(ctx, req.TransactionalID, req.ProducerID, req.ProducerEpoch, []txn.TopicPartition{p}, 0)
 	res.ErrorCode = fencedBefore(err, req.Version, 2)
 	return reply(res)

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
-	"weir/internal/coordinator"
 	"weir/internal/coordinator/group"
+	"weir/internal/coordinator/groups"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
@@ -102,7 +102,7 @@ func (w *Markers) one(img *image.Image, m *kmsg.WriteTxnMarkersRequestMarker, to
 		return nil
 	}
 	version := int16(m.TransactionVersion)
-	if topic == coordinator.OffsetsTopic {
+	if topic == groups.OffsetsTopic {
 		if m.ProducerID == batch.NoProducerID { // it would be stored as a plain record that no coordinator can read
 			*code = kerr.InvalidRequest.Code
 			return nil
@@ -167,7 +167,7 @@ func (w *Markers) wait(ctx context.Context, waits []markerWait) {
 func (x *markerWait) outcome(ctx context.Context, c clock.Clock, late <-chan struct{}) (*kerr.Error, error) {
 	if x.commit == nil {
 		failed, err := clock.Receive(ctx, c, x.done, late)
-		return coordinator.Refused(failed), err
+		return groups.Refused(failed), err
 	}
 	if _, err := clock.Receive(ctx, c, x.commit.Done(), late); err != nil || x.commit.Err() == nil {
 		return nil, err

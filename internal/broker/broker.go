@@ -26,7 +26,7 @@ import (
 	"weir/internal/base/loggers"
 	"weir/internal/base/vfs"
 	"weir/internal/config"
-	"weir/internal/coordinator"
+	"weir/internal/coordinator/groups"
 	"weir/internal/coordinator/sharestore"
 	"weir/internal/coordinator/txns"
 	"weir/internal/metadata/image"
@@ -81,7 +81,7 @@ type Broker struct {
 	quorum    *quorum.Node
 	configs   api.Configs
 	replicas  *replication.Manager
-	groups    *coordinator.Groups
+	groups    *groups.Groups
 	txns      *txns.Coordinator
 	ids       *api.ProducerIDs
 	markers   *api.Markers

@@ -12,10 +12,10 @@ import (
 	"weir/internal/base/loggers"
 	"weir/internal/base/rng"
 	"weir/internal/config"
-	"weir/internal/coordinator"
 	"weir/internal/coordinator/group"
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/group/consumer"
+	"weir/internal/coordinator/groups"
 	"weir/internal/metadata/image"
 	"weir/internal/metrics"
 	"weir/internal/protocol/batch"
@@ -28,7 +28,7 @@ func (b *Broker) openGroups() error {
 	if err != nil {
 		return err
 	}
-	b.groups = coordinator.NewGroups(coordinator.GroupsOptions{
+	b.groups = groups.New(groups.Options{
 		Config: &group.Config{
 			Classic: classic.Config{
 				MaxSize: int(s.Int("group.max.size")), InitialDelay: ms(int64(s.Int("group.initial.rebalance.delay.ms"))),
@@ -77,7 +77,7 @@ func offsetsCodec(n int32) (batch.Codec, error) {
 func (b *Broker) groupTopic() api.InternalTopic {
 	s := b.o.Static
 	t := api.InternalTopic{
-		Name: coordinator.OffsetsTopic, Partitions: s.Int("offsets.topic.num.partitions"),
+		Name: groups.OffsetsTopic, Partitions: s.Int("offsets.topic.num.partitions"),
 		Configs: map[string]string{
 			"cleanup.policy": "compact", "compression.type": "producer",
 			"segment.bytes": strconv.Itoa(int(s.Int("offsets.topic.segment.bytes"))),

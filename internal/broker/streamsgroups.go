@@ -1,8 +1,8 @@
 package broker
 
 import (
-	"weir/internal/coordinator"
 	"weir/internal/coordinator/group/streams"
+	"weir/internal/coordinator/groups"
 	"weir/internal/metadata/image"
 	"weir/internal/metrics"
 )
@@ -16,7 +16,7 @@ func (b *Broker) streamsSettings(img *image.Image, group string) streams.Setting
 	}
 }
 
-func streamsMetrics(s *coordinator.Summary) metrics.StreamsGroups {
+func streamsMetrics(s *groups.Summary) metrics.StreamsGroups {
 	return metrics.StreamsGroups{
 		Empty: s.Streams[streams.Empty], NotReady: s.Streams[streams.NotReady], Assigning: s.Streams[streams.Assigning],
 		Reconciling: s.Streams[streams.Reconciling], Stable: s.Streams[streams.Stable], Rebalances: s.StreamsRebalances,

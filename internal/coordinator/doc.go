@@ -1,6 +1,6 @@
 // Package coordinator runs a core over the partitions of an internal topic that
-// this broker leads: groups over __consumer_offsets, later transactions and share
-// state. Whoever leads a partition coordinates what falls on it.
+// this broker leads. Packages groups, txns and sharestore each give it theirs.
+// Whoever leads a partition coordinates what falls on it.
 //
 //	leader ──▶ loading ──▶ active ──▶ gone
 //	           (replay)      │ ▲       (another leads, or the topic is deleted)

@@ -15,8 +15,8 @@ import (
 const (
 	// progressEvery is how often a long load says how far it has come.
 	progressEvery = 5 * time.Second
-	// replaySpan is how many offsets a load applies in one step: a step has a cost of its own, and most batches hold one record.
-	replaySpan = 16 << 10
+	// ReplaySpan is how many offsets a load applies in one step: a step has a cost of its own, and most batches hold one record.
+	ReplaySpan = 16 << 10
 )
 
 // loadState is what a load has found so far.
@@ -144,7 +144,7 @@ func (s *shard[C, S, R]) apply(piece []byte, from int64, buf *batch.Buffers) (ne
 		if errors.Is(err, batch.ErrShort) {
 			break // the piece ends within a batch: it comes with the next one
 		}
-		if err == nil && e.LastOffset()-step.Base > replaySpan {
+		if err == nil && e.LastOffset()-step.Base > ReplaySpan {
 			err = flush()
 		}
 		if err != nil {

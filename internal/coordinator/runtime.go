@@ -150,9 +150,9 @@ func (rt *Runtime[C, S, R]) again(s *shard[C, S, R]) {
 	}
 	delete(rt.shards, s.id)
 	// After a pause: should the reason still be there, this must not spin.
-	pause := reloadPause
+	pause := ReloadPause
 	if s.damaged {
-		pause = damagedPause
+		pause = DamagedPause
 	}
 	rt.o.Clock.AfterFunc(pause, func() {
 		if st := s.replica.Status(); st.Leading {
@@ -161,11 +161,11 @@ func (rt *Runtime[C, S, R]) again(s *shard[C, S, R]) {
 	})
 }
 
-// reloadPause is how long a partition whose machine has failed stays without one.
-const reloadPause = 100 * time.Millisecond
+// ReloadPause is how long a partition whose machine has failed stays without one.
+const ReloadPause = 100 * time.Millisecond
 
-// damagedPause separates the loads of a partition whose log awaits its repair.
-const damagedPause = 3 * time.Second
+// DamagedPause separates the loads of a partition whose log awaits its repair.
+const DamagedPause = 3 * time.Second
 
 // Stop ends everything: when it returns, whatever waited has been answered with
 // ErrNotCoordinator.

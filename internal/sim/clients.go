@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/coordinator"
+	"weir/internal/coordinator/groups"
 	"weir/internal/coordinator/sharestore"
 	"weir/internal/coordinator/txns"
 	"weir/internal/metadata/image"
@@ -34,10 +34,10 @@ func (w *World) topics() []string {
 		return names
 	}
 	if w.set.Workers {
-		return []string{safeTopic, outTopic, coordinator.OffsetsTopic, txns.Topic}
+		return []string{safeTopic, outTopic, groups.OffsetsTopic, txns.Topic}
 	}
 	if w.set.Shares {
-		return []string{safeTopic, coordinator.OffsetsTopic, sharestore.Topic}
+		return []string{safeTopic, groups.OffsetsTopic, sharestore.Topic}
 	}
 	return []string{safeTopic, wildTopic}
 }

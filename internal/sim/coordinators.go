@@ -7,11 +7,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/api"
-	"weir/internal/coordinator"
 	"weir/internal/coordinator/group"
 	"weir/internal/coordinator/group/classic"
 	kip848 "weir/internal/coordinator/group/consumer"
 	"weir/internal/coordinator/group/share"
+	"weir/internal/coordinator/groups"
 	"weir/internal/coordinator/sharestore"
 	"weir/internal/coordinator/txn"
 	"weir/internal/coordinator/txns"
@@ -22,7 +22,7 @@ import (
 
 // coordinators are those of groups, transactions and share state on one broker, with its share partitions.
 type coordinators struct {
-	groups  *coordinator.Groups
+	groups  *groups.Groups
 	txns    *txns.Coordinator
 	markers *api.Markers
 
@@ -54,7 +54,7 @@ func (n *node) openCoordinators() *coordinators {
 	members := func(*image.Image, string) kip848.Settings {
 		return kip848.Settings{Session: memberMs * time.Millisecond, Heartbeat: memberMs / 5 * time.Millisecond}
 	}
-	c.groups = coordinator.NewGroups(coordinator.GroupsOptions{
+	c.groups = groups.New(groups.Options{
 		Config: &group.Config{
 			Classic:    classic.Config{MaxSize: 100, InitialDelay: 20 * time.Millisecond},
 			MinSession: time.Millisecond, MaxSession: time.Minute, Retention: time.Hour, CheckEvery: time.Hour, MaxMetadata: 4096,

@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/coordinator"
 	"weir/internal/coordinator/group/share"
+	"weir/internal/coordinator/groups"
 	"weir/internal/protocol/batch"
 )
 
@@ -144,7 +144,7 @@ func deleteShareOffsets(group string, topics ...string) *kmsg.DeleteShareGroupOf
 // shareRecordTypes records the types of a group's records in __consumer_offsets, negated for tombstones.
 func (s *session) shareRecordTypes(group string) {
 	s.Helper()
-	res := s.ask(fetch(0, 0, part{topic: coordinator.OffsetsTopic, n: s.partitionOf(group)}), 12).(*kmsg.FetchResponse)
+	res := s.ask(fetch(0, 0, part{topic: groups.OffsetsTopic, n: s.partitionOf(group)}), 12).(*kmsg.FetchResponse)
 	id := append(binary.BigEndian.AppendUint16(nil, uint16(len(group))), group...)
 	var types []int
 	for raw := res.Topics[0].Partitions[0].RecordBatches; len(raw) > 0; {

@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/coordinator"
 	"weir/internal/coordinator/group"
+	"weir/internal/coordinator/groups"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
 )
@@ -114,7 +114,7 @@ func (s *session) streamsDescribed(what string, groups ...string) {
 // streamsRecords notes a group's records, except its offsets.
 func (s *session) streamsRecords(id string) {
 	s.Helper()
-	res := s.ask(fetch(0, 1, part{topic: coordinator.OffsetsTopic, n: s.partitionOf(id)}), 12).(*kmsg.FetchResponse)
+	res := s.ask(fetch(0, 1, part{topic: groups.OffsetsTopic, n: s.partitionOf(id)}), 12).(*kmsg.FetchResponse)
 	check := func(err error) {
 		if err != nil {
 			s.Fatal(err)

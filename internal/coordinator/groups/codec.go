@@ -1,6 +1,7 @@
-package coordinator
+package groups
 
 import (
+	"weir/internal/coordinator"
 	"weir/internal/coordinator/group"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
@@ -32,8 +33,8 @@ func groupHeaders(r *group.Record) []batch.Header {
 }
 
 // Envelope is Codec's.
-func (groupCodec) Envelope(r *group.Record) Envelope {
-	e := Plain()
+func (groupCodec) Envelope(r *group.Record) coordinator.Envelope {
+	e := coordinator.Plain()
 	if r.Producer == batch.NoProducerID {
 		return e
 	}

@@ -1,4 +1,4 @@
-package coordinator
+package groups
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/coordinator"
 	"weir/internal/coordinator/group"
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/group/consumer"
@@ -55,7 +56,7 @@ func (g *Groups) resolve(q *consumer.Resolve) {
 		g.rt.Submit(g.Partition(q.Group), "regular expressions", func(m *member, v groupView) (groupResult, error) {
 			return g.decide(m, v, func(s group.Step) group.Result { return m.core.RegexResolved(s, q.Group, found) })
 		}, func(_ any, err error) {
-			if kind := kindOf(err); kind != nil && kind != kerr.NotCoordinator {
+			if kind := coordinator.KindOf(err); kind != nil && kind != kerr.NotCoordinator {
 				g.o.Logger.Error("group coordinator: what regular expressions match is not stored", "group", q.Group, "err", err)
 			}
 		})

@@ -1,4 +1,4 @@
-package coordinator
+package groups
 
 import (
 	"errors"
@@ -38,7 +38,7 @@ func (r *rig) consumers() {
 	}
 	img := d.Apply(image.Provenance{Offset: 9})
 	r.groups.Stop()
-	r.groups = NewGroups(GroupsOptions{
+	r.groups = New(Options{
 		Config: &group.Config{
 			Classic: classic.Config{MaxSize: 10}, MinSession: time.Second, MaxSession: time.Hour, Retention: time.Hour, CheckEvery: time.Hour, MaxMetadata: 4096,
 			Consumer: consumer.Config{MaxSize: 10, ClassicMaxSize: 10, Assignors: []string{"uniform", "range"}, RegexRefresh: time.Hour},

@@ -1,8 +1,9 @@
-package coordinator
+package groups
 
 import (
 	"fmt"
 
+	"weir/internal/coordinator"
 	"weir/internal/coordinator/group"
 	"weir/internal/metadata/image"
 )
@@ -32,7 +33,7 @@ func (g *Groups) Apply(img *image.Image, d *image.Delta) {
 
 const deleteOffsetsWrite = "delete the offsets of deleted topics"
 
-func (g *Groups) deleteOffsetsOf(topics []group.DeletedTopic) Write[*member, *group.State, group.Record] {
+func (g *Groups) deleteOffsetsOf(topics []group.DeletedTopic) coordinator.Write[*member, *group.State, group.Record] {
 	return func(m *member, v groupView) (groupResult, error) {
 		r, err := g.decide(m, v, func(s group.Step) group.Result { return m.core.TopicsDeleted(s, topics) })
 		done := r.Done

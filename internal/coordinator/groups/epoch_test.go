@@ -1,4 +1,4 @@
-package coordinator
+package groups
 
 import (
 	"errors"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"weir/internal/coordinator"
 	"weir/internal/coordinator/group"
 	"weir/internal/protocol/batch"
 	"weir/internal/replication/isr"
@@ -56,13 +57,13 @@ func TestDeposedCoordinatorDoesNotAcknowledgeTruncatedWrites(t *testing.T) {
 				marker := make(chan error, 1)
 				r.groups.EndTxn(0, 7, 0, group.Marker{Commit: true}, func(err error) { marker <- err })
 				unanswered(r, "the marker", marker)
-				if err := r.midStep(func() { change(r) }); !errors.Is(err, ErrNotCoordinator) {
+				if err := r.midStep(func() { change(r) }); !errors.Is(err, coordinator.ErrNotCoordinator) {
 					r.Errorf("a step that saw the truncated writes: %v", err)
 				}
 				if err := answered(r, "the commit", commit); !errors.Is(err, kerr.NotCoordinator) {
 					r.Errorf("truncated commit: %v", err)
 				}
-				if err := answered(r, "the marker", marker); !errors.Is(err, ErrNotCoordinator) {
+				if err := answered(r, "the marker", marker); !errors.Is(err, coordinator.ErrNotCoordinator) {
 					r.Errorf("truncated marker: %v", err)
 				}
 				r.lead(1)
@@ -79,7 +80,7 @@ func TestDecisionOfAnOldEpochIsNotAppendedInANewOne(t *testing.T) {
 		later(func() error { return r.commit(8) })
 		stale := offsetOf("g", "t", 0, 9)
 		stale.Producer = batch.NoProducerID
-		if err := r.midStep(func() { r.overwrite(1); r.reelect() }, stale); !errors.Is(err, ErrNotCoordinator) {
+		if err := r.midStep(func() { r.overwrite(1); r.reelect() }, stale); !errors.Is(err, coordinator.ErrNotCoordinator) {
 			r.Errorf("write of the old epoch: %v", err)
 		}
 		r.lead(1)

@@ -1,4 +1,4 @@
-package coordinator
+package groups
 
 import (
 	"errors"
@@ -20,8 +20,12 @@ func (r *rig) keyTypes(from int64) (types []int) {
 	log := r.replica(0).Log()
 	read, err := log.Read(from, 1<<20, log.LogEnd(), true)
 	check(err)
-	raw, err := bytesOf(nil, read)
-	check(err)
+	defer read.Release()
+	var raw []byte
+	for _, region := range read.Regions {
+		raw, err = region.AppendTo(raw)
+		check(err)
+	}
 	for len(raw) > 0 {
 		var e batch.Entry
 		e, raw, err = batch.NextEntry(raw)

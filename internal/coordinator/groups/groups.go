@@ -1,8 +1,9 @@
-package coordinator
+// Package groups is the group coordinator of a broker: it runs the core of package group over the partitions of
+// __consumer_offsets that the broker leads, on the runtime of package coordinator.
+package groups
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -12,22 +13,21 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/clockguard"
-	"weir/internal/base/hashorder"
 	"weir/internal/base/rng"
+	"weir/internal/coordinator"
 	"weir/internal/coordinator/group"
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
 	"weir/internal/replication/partition"
 	"weir/internal/statemachine"
-	"weir/internal/storage"
 )
 
 // OffsetsTopic is where groups and committed offsets are kept.
 const OffsetsTopic = "__consumer_offsets"
 
-// GroupsOptions is what Groups is made of.
-type GroupsOptions struct {
+// Options is what Groups is made of.
+type Options struct {
 	Config     *group.Config
 	Partitions int32 // offsets.topic.num.partitions: until the topic exists
 	// Timeout is offsets.commit.timeout.ms: how long a write may wait for its commit.
@@ -48,8 +48,8 @@ type GroupsOptions struct {
 // Groups is the group coordinator of this broker: the groups whose partition of
 // __consumer_offsets it leads.
 type Groups struct {
-	o  GroupsOptions
-	rt *Runtime[*member, *group.State, group.Record]
+	o  Options
+	rt *coordinator.Runtime[*member, *group.State, group.Record]
 	// seen is the image that Apply was given last: consumer groups are told of what
 	// has changed in it, and then must not see an older one. newTopics is the offset
 	// of the newest image in which a topic was created.
@@ -60,15 +60,15 @@ type Groups struct {
 	resolving chan struct{}
 }
 
-// NewGroups makes a coordinator that leads nothing yet.
-func NewGroups(o GroupsOptions) *Groups {
+// New makes a coordinator that leads nothing yet.
+func New(o Options) *Groups {
 	g := &Groups{o: o, resolving: make(chan struct{}, 1)}
 	dice := make(chan *rng.Source, 1) // whoever starts a partition takes its own dice out of it
 	dice <- o.Rand
-	g.rt = New(Options[*member, *group.State, group.Record]{
+	g.rt = coordinator.New(coordinator.Options[*member, *group.State, group.Record]{
 		Topic: OffsetsTopic, Codec: groupCodec{}, Headers: groupHeaders, LoadBuffer: o.LoadBuffer, Compression: o.Compression,
 		Buffers: o.Buffers, Clock: o.Clock, Logger: o.Logger,
-		Program: func(id int32, post func(string, groupWrite)) Program[*member, *group.State, group.Record] {
+		Program: func(id int32, post func(string, groupWrite)) coordinator.Program[*member, *group.State, group.Record] {
 			source := <-dice
 			own := source.Split()
 			dice <- source
@@ -132,12 +132,9 @@ func (m *member) next() time.Time {
 // giveUp ends the writes that have waited for too long.
 func (m *member) giveUp(now time.Time) {
 	for !m.next().IsZero() && !m.next().After(now) {
-		m.waiting[0].end(errNotCommitted)
+		m.waiting[0].end(coordinator.ErrNotCommitted)
 	}
 }
-
-// errNotCommitted ends a write that has waited for offsets.commit.timeout.ms.
-var errNotCommitted = errors.New("not committed in time")
 
 type (
 	groupWrite  = statemachine.Write[*group.State, group.Record]
@@ -145,10 +142,10 @@ type (
 	groupResult = statemachine.Result[group.Record]
 )
 
-func (g *Groups) program(m *member) Program[*member, *group.State, group.Record] {
+func (g *Groups) program(m *member) coordinator.Program[*member, *group.State, group.Record] {
 	timeout := func(v groupView) (groupResult, error) { m.giveUp(v.Now); return groupResult{}, nil }
 	deadline := func(v groupView) (groupResult, error) { return g.decide(m, v, m.core.Due) }
-	return Program[*member, *group.State, group.Record]{
+	return coordinator.Program[*member, *group.State, group.Record]{
 		Core: m, Initial: group.NewState(),
 		Apply: func(s *group.State, b statemachine.Batch[group.Record]) (*group.State, error) {
 			return s.Apply(b.Base, b.Records), nil
@@ -186,7 +183,7 @@ func (g *Groups) decide(m *member, v groupView, step func(group.Step) group.Resu
 	}
 	answers, then := r.Answers, r.Then
 	return groupResult{Records: r.Records, Atomic: r.Atomic, Done: g.await(m, v, func(err error) {
-		refused := kindOf(err)
+		refused := coordinator.KindOf(err)
 		for _, a := range answers {
 			if refused != nil {
 				a = group.Refuse(a, refused)
@@ -241,38 +238,6 @@ func give(answers []classic.Answer) {
 	}
 }
 
-// kindOf is what a group's member is told of an error of the log, as Kafka's
-// coordinator translates them; nil for none.
-func kindOf(err error) *kerr.Error {
-	if err == nil {
-		return nil // before the variables below, which are allocated
-	}
-	var (
-		known   *kerr.Error
-		few     *partition.NotEnoughReplicasError
-		disk    *storage.DiskError
-		damaged *storage.CorruptError
-	)
-	switch {
-	case errors.As(err, &known):
-		return known
-	case errors.Is(err, ErrLoading):
-		return kerr.CoordinatorLoadInProgress
-	case errors.Is(err, ErrNotCoordinator), errors.Is(err, statemachine.ErrNotLeader), errors.Is(err, statemachine.ErrStopped),
-		errors.As(err, &disk), errors.As(err, &damaged), errors.Is(err, storage.ErrNoSpace), errors.Is(err, storage.ErrClosed):
-		return kerr.NotCoordinator
-	case errors.Is(err, storage.ErrInvalidEpoch):
-		return kerr.InvalidProducerEpoch
-	case errors.Is(err, storage.ErrInvalidTxnState):
-		return kerr.InvalidTxnState
-	case errors.Is(err, storage.ErrCoordinatorFenced):
-		return kerr.TransactionCoordinatorFenced
-	case errors.As(err, &few), errors.Is(err, errNotCommitted), errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
-		return kerr.CoordinatorNotAvailable
-	}
-	return kerr.UnknownServerError
-}
-
 // Leads and LeadsNot follow the leaderships of __consumer_offsets.
 func (g *Groups) Leads(r *partition.Replica, epoch int32) { g.rt.Leads(r, epoch) }
 
@@ -288,16 +253,7 @@ func (g *Groups) Partition(id string) int32 {
 	if t, ok := g.o.Image().Topic(OffsetsTopic); ok {
 		n = int32(t.NumPartitions())
 	}
-	return PartitionOf(id, n)
-}
-
-// PartitionOf is the partition, of n, that Kafka gives to a group or transactional id.
-func PartitionOf(id string, n int32) int32 {
-	h := hashorder.String(id)
-	if h == -1<<31 {
-		return 0 // Java's abs of it is negative; Kafka takes 0
-	}
-	return max(h, -h) % n
+	return coordinator.PartitionOf(id, n)
 }
 
 // ask has a group's partition take a step, and waits for the answer to it. A

@@ -1,4 +1,4 @@
-package coordinator
+package groups
 
 import (
 	"errors"
@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/coordinator"
 	"weir/internal/coordinator/group"
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/protocol/batch"
@@ -136,15 +137,15 @@ func TestLoadingInSteps(t *testing.T) {
 		r.stored(batch.NewOptions(), offsetOf("g", "t", 3, 1), offsetOf("g", "t", 0, 1))
 		r.stored(txn, offsetOf("g", "t", 0, 2), offsetOf("g", "t", 1, 2), offsetOf("g", "t", 2, 2))
 		r.stored(batch.NewOptions(), offsetOf("g", "t", 1, 3))
-		for i := range int64(replaySpan) {
+		for i := range int64(coordinator.ReplaySpan) {
 			r.stored(batch.NewOptions(), offsetOf("g", "t", 3, i))
 		}
 		r.stored(batch.NewOptions(), offsetOf("g", "t", 2, 4))
 		txn.Control, txn.BaseSequence = true, -1
 		r.stored(txn, group.Record{Marker: &group.Marker{Commit: true}})
-		r.groups.rt.o.LoadBuffer = 5 << 20
+		r.reconfigure(func(o *Options) { o.LoadBuffer = 5 << 20 })
 		r.lead(1)
-		for p, want := range []int64{2, 3, 4, replaySpan - 1} {
+		for p, want := range []int64{2, 3, 4, coordinator.ReplaySpan - 1} {
 			r.wantOffset(int32(p), want)
 		}
 	})
@@ -277,7 +278,7 @@ func TestForeignAppend(t *testing.T) {
 		if err := r.commit(6); !errors.Is(err, kerr.NotCoordinator) {
 			r.Errorf("commit behind a foreign batch: %v", err)
 		}
-		time.Sleep(2 * reloadPause)
+		time.Sleep(2 * coordinator.ReloadPause)
 		synctest.Wait()
 		r.wantOffset(0, 5) // what was refused has not taken effect
 		r.wantOffset(1, 77)

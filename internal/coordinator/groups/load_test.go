@@ -1,4 +1,4 @@
-package coordinator
+package groups
 
 import (
 	"errors"
@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/coordinator"
 	"weir/internal/protocol/batch"
 	"weir/internal/replication/isr"
 	"weir/internal/storage"
@@ -117,7 +118,7 @@ func TestDamagedPartitionIsLoadedAfterItsRepair(t *testing.T) {
 			r.Errorf("offset in a damaged log: %d, %v", n, err)
 		}
 		flip()
-		time.Sleep(damagedPause)
+		time.Sleep(coordinator.DamagedPause)
 		synctest.Wait()
 		r.wantOffset(0, 5)
 	})

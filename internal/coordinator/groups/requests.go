@@ -1,4 +1,4 @@
-package coordinator
+package groups
 
 import (
 	"cmp"
@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/coordinator"
 	"weir/internal/coordinator/group"
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/group/consumer"
@@ -89,7 +90,7 @@ func (g *Groups) Fetch(ctx context.Context, q *kmsg.OffsetFetchRequestGroup, sta
 			})
 		}
 		if err != nil {
-			return kmsg.OffsetFetchResponseGroup{}, kindOf(err)
+			return kmsg.OffsetFetchResponseGroup{}, coordinator.KindOf(err)
 		}
 		return g.fetchFrom(s, id, epoch, q, false)
 	}
@@ -151,14 +152,14 @@ func (a answers[T]) give(v T, err error) {
 func (a answers[T]) wait(ctx context.Context, c clock.Clock) (T, *kerr.Error) {
 	select {
 	case got := <-a: // on a broker that waits for nobody it is there already
-		return got.v, kindOf(got.err)
+		return got.v, coordinator.KindOf(got.err)
 	default:
 	}
 	got, err := clock.Receive(ctx, c, a, nil)
 	if err != nil {
 		return got.v, kerr.CoordinatorNotAvailable
 	}
-	return got.v, kindOf(got.err)
+	return got.v, coordinator.KindOf(got.err)
 }
 
 // inLoop runs f with a partition's core and waits until f, or what it leaves

@@ -1,4 +1,4 @@
-package coordinator
+package groups
 
 import (
 	"bytes"
@@ -65,7 +65,7 @@ func newRig(t *testing.T) *rig {
 
 // coordinator is a new one, as after a restart of the process.
 func (r *rig) coordinator() *Groups {
-	return NewGroups(GroupsOptions{
+	return New(Options{
 		Config: &group.Config{
 			Classic: classic.Config{MaxSize: 10, InitialDelay: time.Second}, MinSession: time.Second, MaxSession: time.Hour,
 			Retention: time.Hour, CheckEvery: 10 * time.Minute, MaxMetadata: 4096,
@@ -73,6 +73,14 @@ func (r *rig) coordinator() *Groups {
 		Partitions: 1, Timeout: 5 * time.Second, LoadBuffer: 100, Image: image.New,
 		Buffers: new(batch.Pool), Clock: clock.System{}, Rand: rng.New(1), Logger: slog.New(slog.NewTextHandler(&r.text, nil)),
 	})
+}
+
+// reconfigure replaces the coordinator with one that has changed options and leads nothing yet.
+func (r *rig) reconfigure(change func(*Options)) {
+	o := r.groups.o
+	change(&o)
+	r.groups.Stop()
+	r.groups = New(o)
 }
 
 func (r *rig) replica(id int32) *partition.Replica {

@@ -1,4 +1,4 @@
-package coordinator
+package groups
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/coordinator"
 	"weir/internal/coordinator/group"
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/group/share"
@@ -163,7 +164,7 @@ func (g *Groups) stepShare(
 		}
 		ended = true
 		if err != nil {
-			change, refused = nil, &share.Error{Kind: kindOf(err), Text: kindOf(err).Description}
+			change, refused = nil, &share.Error{Kind: coordinator.KindOf(err), Text: coordinator.KindOf(err).Description}
 		}
 		done(change, refused)
 	}

@@ -1,4 +1,4 @@
-package coordinator
+package groups
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/coordinator"
 	"weir/internal/coordinator/group"
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/txn"
@@ -56,7 +57,7 @@ func (g *Groups) verify(ctx context.Context, q *kmsg.TxnOffsetCommitRequest, add
 	id := g.Partition(q.Group)
 	r, err := g.rt.Replica(id)
 	if err != nil {
-		return producer.NoGuard, kindOf(err)
+		return producer.NoGuard, coordinator.KindOf(err)
 	}
 	guard, err := r.StartVerification(q.ProducerID, batch.NoSequence, q.ProducerEpoch, add)
 	var moved *partition.NotLeaderError
@@ -64,7 +65,7 @@ func (g *Groups) verify(ctx context.Context, q *kmsg.TxnOffsetCommitRequest, add
 	case errors.As(err, &moved):
 		return producer.NoGuard, kerr.NotCoordinator
 	case err != nil:
-		return producer.NoGuard, kindOf(err)
+		return producer.NoGuard, coordinator.KindOf(err)
 	case guard == producer.NoGuard:
 		return guard, nil // the transaction is open here already
 	}
@@ -96,7 +97,7 @@ func (g *Groups) EndTxn(id int32, producerID int64, epoch int16, m group.Marker,
 // Refused maps an error of EndTxn to what the transaction coordinator understands.
 func Refused(err error) *kerr.Error {
 	var moved *partition.NotLeaderError
-	switch k := kindOf(err); {
+	switch k := coordinator.KindOf(err); {
 	case k == nil:
 		return nil
 	case errors.As(err, &moved), k == kerr.CoordinatorNotAvailable, k == kerr.CoordinatorLoadInProgress, k == kerr.NotCoordinator:
@@ -107,6 +108,3 @@ func Refused(err error) *kerr.Error {
 		return k
 	}
 }
-
-// KindOf is what a client is told of an error of Submit, Committed or Epoch; nil for none.
-func KindOf(err error) *kerr.Error { return kindOf(err) }

@@ -1,4 +1,4 @@
-package coordinator
+package groups
 
 import (
 	"log/slog"
@@ -20,7 +20,7 @@ func TestOffsetsOutliveAWrongClock(t *testing.T) {
 					wall := &clock.Skewed{Clock: clock.System{}}
 					guard := clockguard.New(clockguard.Options{NodeID: 1, Clock: wall, Logger: slog.New(slog.DiscardHandler)})
 					guard.ObserveBatch(1, wall.Now().UnixMilli())
-					r.groups.o.Clock, r.groups.rt.o.Clock, r.groups.o.ClockGuard = wall, wall, guard
+					r.reconfigure(func(o *Options) { o.Clock, o.ClockGuard = wall, guard })
 					r.groups.o.Config.CheckEvery = 10 * time.Minute
 					r.lead(1)
 					wall.StepWall(min(step, 0))
