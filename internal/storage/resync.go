@@ -11,12 +11,7 @@ import (
 // Positions in a batch's header.
 const (
 	headerLength     = 8
-	headerEpoch      = 12
-	headerMagic      = 16
-	headerCRC        = 17
-	headerAttributes = 21
-	headerLastDelta  = 23
-	headerCount      = 57
+	headerAttributes = 21 // the CRC covers the bytes from here on
 )
 
 // findIntactBatch returns the position and base offset of the first batch with a valid CRC in the bytes [from, to) of a
@@ -31,7 +26,7 @@ func findIntactBatch(f io.ReaderAt, from, to int64) (pos, base int64, err error)
 			return -1, 0, err
 		}
 		for i := 0; i+batch.HeaderLen <= len(buf); i++ {
-			header, at := buf[i:], from+int64(i)
+			header, at := batch.Batch(buf[i:]), from+int64(i)
 			size, plausible := plausibleBatch(header, to-at)
 			if !plausible {
 				continue
@@ -40,8 +35,8 @@ func findIntactBatch(f io.ReaderAt, from, to int64) (pos, base int64, err error)
 			if _, err := io.Copy(sum, io.NewSectionReader(f, at+headerAttributes, size-headerAttributes)); err != nil {
 				return -1, 0, err
 			}
-			if candidates++; candidates > maxCandidates || sum.Sum32() == binary.BigEndian.Uint32(header[headerCRC:]) {
-				return at, int64(binary.BigEndian.Uint64(header)), nil
+			if candidates++; candidates > maxCandidates || sum.Sum32() == header.CRC() {
+				return at, header.BaseOffset(), nil
 			}
 		}
 	}
@@ -49,11 +44,11 @@ func findIntactBatch(f io.ReaderAt, from, to int64) (pos, base int64, err error)
 }
 
 // plausibleBatch reports whether header may begin a batch of at most room bytes, and returns its size.
-func plausibleBatch(header []byte, room int64) (size int64, ok bool) {
-	if header[headerMagic] != 2 {
+func plausibleBatch(header batch.Batch, room int64) (size int64, ok bool) {
+	if header.Magic() != 2 {
 		return 0, false
 	}
-	size = headerEpoch + int64(binary.BigEndian.Uint32(header[headerLength:]))
-	span, count := int64(binary.BigEndian.Uint32(header[headerLastDelta:]))+1, int64(binary.BigEndian.Uint32(header[headerCount:]))
+	size = batch.OverheadLen + int64(binary.BigEndian.Uint32(header[headerLength:]))
+	span, count := int64(uint32(header.LastOffsetDelta()))+1, int64(uint32(header.Count()))
 	return size, size >= batch.HeaderLen && size <= room && count <= span && header[headerAttributes] == 0
 }
