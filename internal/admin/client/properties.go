@@ -39,7 +39,7 @@ func Load(file string, more []string) (Properties, error) {
 	for _, s := range more {
 		key, value, ok := strings.Cut(s, "=")
 		if !ok || key == "" {
-			return nil, fmt.Errorf("Invalid command line properties: %s", s) //nolint:staticcheck // Apache Kafka's words
+			return nil, fmt.Errorf("Invalid command line properties: %s", s) // Apache Kafka's words
 		}
 		out[key] = value
 	}

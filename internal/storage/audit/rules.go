@@ -46,13 +46,12 @@ func shortTail(e *Expected, f *Found) Findings {
 	if e.Clean {
 		was.End = max(e.RecoveryPoint, e.HighWatermark)
 	}
-	now, detail := f.extent(), ""
-	switch {
-	case now.Covers(was):
+	now := f.extent()
+	if now.Covers(was) {
 		return nil
-	case now.End < was.End:
-		detail = fmt.Sprintf("the log ends at offset %d instead of %d", now.End, was.End)
-	default:
+	}
+	detail := fmt.Sprintf("the log ends at offset %d instead of %d", now.End, was.End)
+	if now.End >= was.End {
 		detail = fmt.Sprintf("the log has %d segments instead of %d", now.Segments, was.Segments)
 	}
 	return Findings{{Kind: ShortTail, Offset: f.End, End: max(f.End, was.End), Detail: detail}}

@@ -122,7 +122,8 @@ func TestCompactionResumesAfterTheRepair(t *testing.T) {
 		replica.roll()
 	}
 	e.damage(0, func(b []byte) { b[len(b)-5] ^= 1 })
-	if e.cleaner.Step(t.Context()) || e.cleaner.Step(t.Context()) || e.cleaner.Stats.Failures.Load() != 1 {
+	first, second := e.cleaner.Step(t.Context()), e.cleaner.Step(t.Context())
+	if first || second || e.cleaner.Stats.Failures.Load() != 1 {
 		t.Fatalf("want one failed run: %s", &e.lines)
 	}
 	e.repairFrom(healthy)
