@@ -12,6 +12,7 @@ import (
 	"weir/internal/base/loggers"
 	"weir/internal/base/rng"
 	"weir/internal/config"
+	"weir/internal/coordinator/statetopics"
 	"weir/internal/metadata/format"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/lifecycle"
@@ -26,11 +27,11 @@ import (
 )
 
 // openDirs locks the log directories and opens every log, but for those that have to be recovered: recover does that.
-func (b *Broker) openDirs(ctx context.Context) (previousEpoch int64, err error) {
+func (b *Broker) openDirs(ctx context.Context) error {
 	s, n := b.o.Static, b.o.Node
 	defaults, err := config.NewEffective(s, nil, nil).Topic(nil)
 	if err != nil {
-		return -1, err
+		return err
 	}
 	files, buffers := storage.NewFileLimiter(b.o.OpenFiles), segment.NewBuffers()
 	b.dirs, err = dirs.Open(dirs.Options{
@@ -50,18 +51,19 @@ func (b *Broker) openDirs(ctx context.Context) (previousEpoch int64, err error) 
 		Offline: b.dirOffline, Loaded: b.logLoaded,
 	})
 	if err != nil {
-		return -1, err
+		return err
 	}
 	if b.recovers = b.dirs.Find(); !b.recovers {
 		if err := b.dirs.Load(ctx); err != nil {
-			return -1, err
+			return err
 		}
 	}
 	verdict := b.dirs.Verdict()
 	if verdict.Clean {
 		b.cleanEpoch = &verdict.PreviousEpoch
 	}
-	return verdict.PreviousEpoch, nil
+	b.previousEpoch = verdict.PreviousEpoch
+	return nil
 }
 
 // recover opens the logs after a power cut, while the node takes part in the cluster already.
@@ -102,16 +104,19 @@ func (b *Broker) openReplicas() {
 	b.quorum.Subscribe(b.shareState)
 	b.quorum.Subscribe(b.groups)
 	b.quorum.Subscribe(dynamic{b, map[string]string{}})
-	b.quorum.Subscribe(fragileOnCreation{b, map[string]bool{}})
-	b.quorum.Subscribe(stateTopicWatch{b.logger, func() bool { return b.lifecycle.Phase() == lifecycle.Running }})
+	b.quorum.Subscribe(statetopics.NewFragileOnCreation(b.logger, b.running))
+	b.quorum.Subscribe(statetopics.Watch{Logger: b.logger, Running: b.running})
+	b.quorum.Subscribe(b.peers) // after the replicas, so that an aborted fetcher sees its new partitions
 }
+
+func (b *Broker) running() bool { return b.lifecycle.Phase() == lifecycle.Running }
 
 func (b *Broker) replicaOptions() replication.Options {
 	s := b.o.Static
 	return replication.Options{
 		NodeID: b.o.Node.NodeID, FS: b.o.FS, Dirs: b.dirs, Clock: b.clock, Logger: b.log(loggers.Replication), Buffers: b.buffers, Static: s,
 		Controller: b.quorum, Epoch: func() int64 { return b.lifecycle.Epoch() }, Leaderships: leaderships{b.groups, b.txns, b.shareState},
-		Connect: b.connectToLeader, Fetch: fetchSettings(s), MaxLag: ms(s.Long("replica.lag.time.max.ms")),
+		Connect: b.peers.ConnectToLeader, Fetch: fetchSettings(s), MaxLag: ms(s.Long("replica.lag.time.max.ms")),
 		DeletionTime: b.deletionTime, StampTime: b.stampTime,
 		Contact: func(id int32) isr.Contact { return b.watchdog.Contact(id) },
 		Intervals: replication.Intervals{
@@ -184,7 +189,7 @@ func (b *Broker) openNetwork() error {
 	if err := b.openTelemetry(node); err != nil {
 		return err
 	}
-	node.ValidateSecurity = b.validateSecurity
+	node.ValidateSecurity = b.security.Validate
 	node.CreatedTopics = createdTopics(s)
 	node.AutoCreateTopics, node.FetchMaxBytes = s.Bool("auto.create.topics.enable"), int(s.Int("fetch.max.bytes"))
 	node.SessionSlots, node.MaxPartitions = int(s.Int("max.incremental.fetch.session.cache.slots")), s.Int("max.request.partition.size.limit")
@@ -206,7 +211,7 @@ func createdTopics(s *config.Static) api.NewTopic {
 }
 
 // openLifecycle prepares the registration.
-func (b *Broker) openLifecycle(previousEpoch int64) {
+func (b *Broker) openLifecycle() {
 	n := b.o.Node
 	var ids []uuid.UUID
 	for _, d := range b.dirs.Dirs() {
@@ -216,9 +221,10 @@ func (b *Broker) openLifecycle(previousEpoch int64) {
 	b.lifecycle = lifecycle.New(lifecycle.Options{
 		NodeID: n.NodeID, ClusterID: b.dirs.ClusterID(), Incarnation: incarnation, Before: b.dirs.TakeOver(incarnation),
 		Endpoints: reachable(n.Advertised, b.clients), Features: b.registered, Rack: n.Rack,
-		Dirs: ids, Cordoned: b.dirs.Cordoned, PreviousEpoch: previousEpoch,
+		Dirs: ids, Cordoned: b.dirs.Cordoned, PreviousEpoch: b.previousEpoch,
 		Controller: b.quorum, Images: b.quorum.Images(), Interval: ms(b.o.Static.Long("broker.heartbeat.interval.ms")),
-		Clock: b.clock, Logger: b.log(loggers.Lifecycle), Ready: b.replicas.Ready, OfflineDirs: b.offlineDirs, Answers: b.answers,
+		Clock: b.clock, Logger: b.log(loggers.Lifecycle), Ready: b.replicas.Ready, OfflineDirs: b.offlineDirs,
+		Answers:   func(ctx context.Context, r *image.Broker) bool { return b.peers.Answers(ctx, r, b.Addresses()) },
 		WantFence: b.watchdog.WantFence,
 		GiveUp:    func(err error) bool { return errors.Is(err, storage.ErrNoSpace) },
 	})
@@ -254,4 +260,22 @@ func (b *Broker) registered() []image.FeatureRange {
 // served are the feature levels that this node serves in full.
 func (b *Broker) served() []image.FeatureRange {
 	return format.Served(b.o.Static.Bool("unstable.feature.versions.enable"))
+}
+
+// unserved says which finalized features this node does not serve yet. Their
+// records are kept.
+func (b *Broker) unserved() {
+	served := b.served()
+	for name, level := range b.quorum.Images().Image().Features().All() {
+		high := int16(0)
+		for _, f := range served {
+			if f.Name == name {
+				high = f.Max
+			}
+		}
+		if level > high {
+			b.logger.Warn("the cluster has finalized a feature level that this node does not serve yet; its records are kept as they are",
+				"feature", name, "level", level, "served", high)
+		}
+	}
 }

@@ -35,3 +35,11 @@ func (c *nodeConfigs) Apply(img *image.Image, d *image.Delta) {
 		c.effective.Store(config.NewEffective(c.static, img.Configs(image.ResourceBroker, ""), img.Configs(image.ResourceBroker, c.node)))
 	}
 }
+
+// currentConfig is eff, also before the part that follows the dynamic configuration exists.
+func (b *Broker) currentConfig() *config.Effective {
+	if b.configs == nil {
+		return config.NewEffective(b.o.Static, nil, nil)
+	}
+	return b.eff()
+}

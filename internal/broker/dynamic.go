@@ -28,11 +28,7 @@ func (d dynamic) Apply(img *image.Image, delta *image.Delta) {
 		return
 	}
 	eff := d.b.eff()
-	d.b.logins.mu.Lock()
-	d.b.relisten(eff)
-	d.warnOfLoginChanges(eff)
-	d.b.logins.mu.Unlock()
-	d.b.updateTLS(eff)
+	d.b.security.Reconfigure(eff, d.b.clients, d.b.relisten, d.warnOnce)
 	d.b.limit(eff)
 	d.b.maxSkew.set(eff.Long(clockguard.MaxSkewKey))
 	d.b.dirs.SetCordoned(eff.List("cordoned.log.dirs"))
@@ -100,7 +96,7 @@ func (b *Broker) relisten(eff *config.Effective) {
 			b.logger.Error("cannot close a listener", "listener", name, "err", err)
 			continue
 		}
-		b.tls.remove(name)
+		b.security.Forget(name)
 		b.logger.Info("listener closed", "listener", name)
 	}
 	for _, l := range want {
@@ -112,11 +108,11 @@ func (b *Broker) relisten(eff *config.Effective) {
 			err = b.clients.Add(o)
 		}
 		if err != nil {
-			b.tls.remove(l.Name)
+			b.security.Forget(l.Name)
 			b.logger.Error("cannot open a listener", "listener", l.String(), "err", err)
 			continue
 		}
 		b.logger.Info("listener opened", "listener", l.Name, "address", b.clients.Addr(l.Name))
-		b.warnIfOpen(o, b.clients.Addr(l.Name))
+		b.security.WarnIfOpen(o, b.clients.Addr(l.Name))
 	}
 }

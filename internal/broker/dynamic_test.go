@@ -262,13 +262,11 @@ func newNode(t *testing.T, from time.Time) *node {
 			t.Fatal(err)
 		}
 	}
-	quiet := slog.New(slog.DiscardHandler)
 	fsys := errfs.Wrap(n.disk, errfs.Rule{Op: errfs.Write, Path: "*.log.cleaned", Before: func() { n.cleaned.Add(1) }})
-	n.Broker = &Broker{
-		o:     Options{Static: static, Node: described, FS: fsys, Clock: n.clock, Loggers: loggers.New(slog.DiscardHandler, slog.LevelInfo), OpenFiles: 100},
-		clock: n.clock, logger: quiet, buffers: new(batch.Pool), failed: make(chan struct{}),
-	}
-	if _, err := n.openDirs(t.Context()); err != nil {
+	n.Broker = newBroker(Options{
+		Static: static, Node: described, FS: fsys, Clock: n.clock, Loggers: loggers.New(slog.DiscardHandler, slog.LevelInfo), OpenFiles: 100,
+	})
+	if err := n.openDirs(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	d := image.NewDelta(image.New())

@@ -2,7 +2,6 @@ package broker
 
 import (
 	"context"
-	"errors"
 
 	"weir/internal/metadata/quorum"
 )
@@ -15,18 +14,5 @@ func (b *Broker) Quorum() *quorum.Node { return b.quorum }
 func (b *Broker) Kill() error {
 	expired, cancel := context.WithCancel(context.Background())
 	cancel()
-	b.closeZooKeeper()
-	for _, s := range b.servers() {
-		_ = s.Shutdown(expired) // its only error says that connections were cut
-	}
-	if b.o.Node.Broker {
-		b.delivery.Stop()
-		b.shareState.Stop()
-		b.txns.Stop()
-		b.groups.Stop()
-	}
-	b.cancel()
-	err := b.parts.Wait()
-	b.closeNetwork(expired) // as above
-	return errors.Join(err, b.metalog.Close(), b.dirs.Crash())
+	return b.stop(expired, killed)
 }

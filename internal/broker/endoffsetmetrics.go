@@ -2,7 +2,6 @@ package broker
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -12,7 +11,6 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/metadata/image"
 	"weir/internal/metrics"
-	"weir/internal/network/peer"
 )
 
 const (
@@ -43,9 +41,7 @@ func (b *Broker) fillEndOffsets(ctx context.Context, img *image.Image, ends endO
 	var all sync.WaitGroup
 	for leader, ids := range remote {
 		all.Go(func() {
-			o := b.peerOptions(leader, fmt.Sprintf("broker-%d-metrics", b.o.Node.NodeID))
-			o.Gone = nil // a scrape must not start an election
-			c := peer.New(o)
+			c := b.peers.ConnectForMetrics(leader)
 			defer c.Close()
 			for some := range slices.Chunk(ids, endOffsetsPerRequest) {
 				res, err := c.Do(ctx, endOffsetsRequest(img, some))

@@ -40,7 +40,7 @@ func (b *Broker) openGroups() error {
 		},
 		Partitions: s.Int("offsets.topic.num.partitions"), Timeout: ms(int64(s.Int("offsets.commit.timeout.ms"))),
 		LoadBuffer: int(s.Int("offsets.load.buffer.size")), Compression: codec,
-		Image: func() *image.Image { return b.quorum.Images().Image() }, Txns: b.txns, ShareState: b.shareState.Client,
+		Image: b.image, Txns: b.txns, ShareState: b.shareState.Client,
 		Buffers: b.buffers, Clock: b.clock, ClockGuard: b.clockGuard, Rand: rng.System(), Logger: b.log(loggers.Coordinator),
 	})
 	return nil

@@ -10,6 +10,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/loggers"
+	"weir/internal/broker/secure"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/network"
@@ -40,7 +41,7 @@ func (b *Broker) listen(list []config.Listener, interBroker string, h network.Ha
 		return s, err
 	}
 	for _, l := range o.Listeners {
-		b.warnIfOpen(l, s.Addr(l.Name))
+		b.security.WarnIfOpen(l, s.Addr(l.Name))
 	}
 	return s, nil
 }
@@ -65,7 +66,7 @@ func networkOptions(c *config.Effective, h network.Handler, logger *slog.Logger,
 }
 
 func (b *Broker) listenerOptions(c *config.Effective, l config.Listener) (network.Listener, error) {
-	security, err := b.listenerSecurity(c, l)
+	security, err := b.security.ForListener(c, l)
 	if err != nil {
 		return network.Listener{}, err
 	}
@@ -88,7 +89,7 @@ func limits(c *config.Effective) network.Limits {
 func reachable(list []config.Listener, s *network.Server) []image.Endpoint {
 	var out []image.Endpoint
 	for _, l := range list {
-		e := image.Endpoint{Name: l.Name, Host: strings.Trim(l.Host, "[]"), Port: uint16(l.Port), Protocol: int16(protocolOf(l))}
+		e := image.Endpoint{Name: l.Name, Host: strings.Trim(l.Host, "[]"), Port: uint16(l.Port), Protocol: int16(secure.ProtocolOf(l))}
 		if e.Host == "" {
 			e.Host = hostName()
 		}

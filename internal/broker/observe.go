@@ -32,9 +32,9 @@ func (b *Broker) openMetrics() error {
 		State: b.state, Topics: b.topics(), Traffic: b.traffic, Replicas: b.replicaCounts, Controller: b.controllerCounts,
 		Logs: b.logs(), Dirs: b.logDirs(), Requests: b.requestCounts(), Listeners: b.connections(), Network: b.networkCounts,
 	})
-	b.silence.registerMetrics(r)
+	b.silence.RegisterMetrics(r)
 	if b.authorizer != nil {
-		b.authorizer.registerMetrics(r)
+		b.authorizer.RegisterMetrics(r)
 	}
 	if b.zooKeeper != nil {
 		b.zooKeeper.registerMetrics(r)
@@ -49,7 +49,7 @@ func (b *Broker) openMetrics() error {
 	}
 	b.quotaMetrics(r)
 	b.registerLoginMetrics(r)
-	r.RegisterTLS(b.tls.metrics)
+	r.RegisterTLS(b.security.TLSMetrics)
 	r.RegisterHandover(b.handoverMetrics)
 	if b.o.Node.Broker {
 		b.cleanerMetrics(r)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"weir/internal/broker/peers"
 	"weir/internal/coordinator/group"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/lifecycle"
@@ -80,7 +81,7 @@ func (s *offsetScrape) addTopics(offsets func(id image.PartitionID, epoch int32)
 		first = first && (other.Fenced || other.ID >= s.self)
 	}
 	if registered && !self.Fenced && len(self.Endpoints) > 0 {
-		s.Brokers = []metrics.Broker{{ID: s.self, Address: addressOf(self.Endpoints[0])}}
+		s.Brokers = []metrics.Broker{{ID: s.self, Address: peers.AddressOf(self.Endpoints[0])}}
 	}
 	for t := range s.img.Topics() {
 		if first && len(s.Topics) < s.limit {

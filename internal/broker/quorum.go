@@ -13,6 +13,7 @@ import (
 	"weir/internal/base/loggers"
 	"weir/internal/base/rng"
 	"weir/internal/config"
+	"weir/internal/coordinator/statetopics"
 	"weir/internal/metadata/controller"
 	"weir/internal/metadata/kraft"
 	"weir/internal/metadata/lifecycle"
@@ -26,21 +27,22 @@ import (
 // openQuorum opens the metadata log, which a broker alone only follows, and joins
 // the controller to it where there is one.
 func (b *Broker) openQuorum() error {
-	if err := b.openPeerSecurity(); err != nil {
-		return err
-	}
 	s, n := b.o.Static, b.o.Node
 	meta := b.dirs.MetadataDir()
 	voters := staticVoters(n)
 	book := quorum.NewBook(n.ControllerListeners[0], voters)
-	b.silence = b.newSilenceMonitor(book)
+	b.silence = b.peers.NewSilenceMonitor(book, func() {
+		if b.running() { // other phases have their own pace
+			b.lifecycle.Wake()
+		}
+	}, b.log(loggers.Lifecycle))
 	b.transport = quorum.NewTransport(quorum.TransportOptions{
 		Contacts: b.silence,
 		Dial:     b.quorumDialer(),
 		NodeID:   n.NodeID, ClusterID: b.dirs.ClusterID(), Book: book, Static: ids(voters), Bootstrap: bootstrapServers(n),
 		Endpoints:      ControllerEndpoints(n),
-		Security:       b.peers.controllers.security,
-		Failures:       b.peers.controllers.failures,
+		Security:       b.peers.Controllers().Security,
+		Failures:       b.peers.Controllers().Failures,
 		RequestTimeout: ms(s.Long("controller.quorum.request.timeout.ms")), Clock: b.clock, Logger: b.log(loggers.Controller),
 	})
 	var err error
@@ -57,8 +59,8 @@ func (b *Broker) openQuorum() error {
 		NodeID: n.NodeID, ClusterID: b.dirs.ClusterID(), Log: b.metalog, Book: book, Transport: b.transport, RequestTimeout: ms(s.Long("controller.quorum.request.timeout.ms")),
 		Rand: rng.System(), Clock: b.clock, Logger: b.log(loggers.Controller),
 		SnapshotBytes: s.Long("metadata.log.max.record.bytes.between.snapshots"), SnapshotInterval: ms(s.Long("metadata.log.max.snapshot.interval.ms")),
-		Security: b.peers.controllers.security,
-		Failures: b.peers.controllers.failures,
+		Security: b.peers.Controllers().Security,
+		Failures: b.peers.Controllers().Failures,
 	}
 	if n.Controller {
 		o.Join = &quorum.JoinOptions{
@@ -69,17 +71,18 @@ func (b *Broker) openQuorum() error {
 			return err
 		}
 		b.liveness = liveness.New(liveness.Options{
-			NodeID: n.NodeID, Routes: b.livenessRoutes, Active: func() bool { return b.quorum.Active() },
+			NodeID: n.NodeID, Routes: b.peers.LivenessRoutes, Active: func() bool { return b.quorum.Active() },
 			Fence: func(ctx context.Context, dead []controller.BrokerRef) error { return b.quorum.FenceDead(ctx, dead) },
 			Clock: b.clock, Logger: b.log(loggers.Lifecycle),
-			Failures: b.peers.brokers.failures,
+			Failures: b.peers.Brokers().Failures,
 		})
 		o.Activated = b.liveness.Lead
-		o.AskBroker = b.askBroker
+		o.AskBroker = b.peers.AskBroker
 	}
 	b.quotas = b.newQuotas()
 	o.Contacts, o.Quotas, o.ClockGuard = b.silence, b.quotas, b.clockGuard
 	b.quorum = quorum.New(o)
+	b.security.Attach(b.dirs.ClusterID(), b.metalog, b.quorum.Images())
 	b.quorum.Subscribe(quotaUpdater{b.quotas, b.logger})
 	b.quorum.Subscribe(b.silence)
 	if b.liveness != nil {
@@ -118,31 +121,9 @@ func (b *Broker) controllerCore() (*controller.Core, error) {
 			ExpiryMs: s.Long("delegation.token.expiry.time.ms"), CheckIntervalMs: s.Long("delegation.token.expiry.check.interval.ms"),
 			Random: rand.Reader,
 		},
-		Raise:  raised(s),
+		Raise:  statetopics.Raised(s),
 		Config: quorum.NewConfigRules(s),
 	}), nil
-}
-
-// raised lists the internal topics with the replication factor that they rise to as brokers join.
-func raised(s *config.Static) []controller.RaisedTopic {
-	if !s.Bool("weir.internal.topics.auto.raise") {
-		return nil
-	}
-	var out []controller.RaisedTopic
-	for _, t := range internalTopics {
-		if factor := int(s.Int(t.factor)); factor > 1 {
-			out = append(out, controller.RaisedTopic{Name: t.name, Target: factor})
-		}
-	}
-	return out
-}
-
-// internalTopics are the topics that coordinators keep their state in, with the
-// key of their replication factor. They are taken in this order.
-var internalTopics = [...]struct{ name, factor string }{
-	{"__consumer_offsets", "offsets.topic.replication.factor"},
-	{"__share_group_state", "share.coordinator.state.topic.replication.factor"},
-	{"__transaction_state", "transaction.state.log.replication.factor"},
 }
 
 // staticVoters is controller.quorum.voters.
@@ -183,7 +164,10 @@ const resignFor = 2 * time.Second
 
 // resign hands the leadership of the quorum on, when this node has it and there
 // is somebody to take it.
-func (b *Broker) resign(ctx context.Context) {
+func (b *Broker) resign(ctx context.Context, how ending) error {
+	if how != shutDown {
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, resignFor)
 	defer cancel()
 	go func() {
@@ -196,6 +180,7 @@ func (b *Broker) resign(ctx context.Context) {
 	if err := b.quorum.Resign(ctx); err != nil && !errors.Is(err, context.Canceled) {
 		b.logger.Warn("stopping before the quorum has elected a new leader", "err", err)
 	}
+	return nil
 }
 
 // ControllerEndpoints returns the controller listeners of a node as it announces them to the quorum.

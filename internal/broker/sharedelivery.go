@@ -2,7 +2,6 @@ package broker
 
 import (
 	"weir/internal/base/loggers"
-	"weir/internal/metadata/image"
 	"weir/internal/metrics"
 	"weir/internal/share"
 	"weir/internal/share/delivery"
@@ -11,7 +10,7 @@ import (
 // openDelivery creates what serves share groups from the partitions that this broker leads.
 func (b *Broker) openDelivery() {
 	b.delivery = delivery.New(delivery.Options{
-		Store: b.shareState.Client, Image: func() *image.Image { return b.quorum.Images().Image() }, Config: b.eff,
+		Store: b.shareState.Client, Image: b.image, Config: b.eff,
 		MaxSessions: b.o.Static.ShareGroups().MaxSessions, Clock: b.clock, Logger: b.log(loggers.Coordinator),
 	})
 }

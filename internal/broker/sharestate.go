@@ -8,7 +8,6 @@ import (
 	"weir/internal/config"
 	"weir/internal/coordinator"
 	"weir/internal/coordinator/sharestore"
-	"weir/internal/metadata/image"
 	"weir/internal/metrics"
 	"weir/internal/protocol/batch"
 )
@@ -20,9 +19,9 @@ func (b *Broker) openShareState() {
 	topic := api.NewCoordinated(nil, shareStateTopic(s))
 	b.shareState = sharestore.New(sharestore.Options{
 		Config: settings, Compression: batch.Codec(settings.Codec), NodeID: b.o.Node.NodeID, RetryFor: ms(int64(s.Int("request.timeout.ms"))),
-		Image:       func() *image.Image { return b.quorum.Images().Image() },
+		Image:       b.image,
 		CreateTopic: func() { topic.CreateTopic(b.quorum.Images(), b.quorum, logger) },
-		Connect:     func(node int32, clientID string) coordinator.Node { return b.connect(node, clientID) },
+		Connect:     func(node int32, clientID string) coordinator.Node { return b.peers.Connect(node, clientID) },
 		Buffers:     b.buffers, Clock: b.clock, Logger: logger,
 	})
 }

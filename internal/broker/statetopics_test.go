@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/coordinator/statetopics"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
@@ -55,7 +56,7 @@ func TestNoSettingDeletesTheStateOfCoordinators(t *testing.T) {
 
 func TestPartitionsAddedToAnInternalTopicAreReported(t *testing.T) {
 	var text bytes.Buffer
-	watch := stateTopicWatch{slog.New(slog.NewTextHandler(&text, nil)), func() bool { return true }}
+	watch := statetopics.Watch{Logger: slog.New(slog.NewTextHandler(&text, nil)), Running: func() bool { return true }}
 	id, img := uuid.UUID{15: 1}, image.New()
 	recs := append(topicRecords(id, "__consumer_offsets", dirA, 2, []int32{1}), &records.RemoveTopicRecord{TopicID: id})
 	for _, c := range []struct {

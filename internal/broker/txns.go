@@ -10,7 +10,6 @@ import (
 	"weir/internal/config"
 	"weir/internal/coordinator/txn"
 	"weir/internal/coordinator/txns"
-	"weir/internal/metadata/image"
 	"weir/internal/metrics"
 	"weir/internal/replication"
 	"weir/internal/replication/partition"
@@ -31,8 +30,8 @@ func (b *Broker) openTxns() {
 		},
 		NodeID: b.o.Node.NodeID, Partitions: s.Int("transaction.state.log.num.partitions"),
 		LoadBuffer: int(s.Int("transaction.state.log.load.buffer.size")), Timeout: ms(int64(s.Int("request.timeout.ms"))),
-		Image: func() *image.Image { return b.quorum.Images().Image() }, NewID: b.ids.Next,
-		Connect: func(node int32, who string) txns.Node { return b.connect(node, who) },
+		Image: b.image, NewID: b.ids.Next,
+		Connect: func(node int32, who string) txns.Node { return b.peers.Connect(node, who) },
 		Write: func(ctx context.Context, q *kmsg.WriteTxnMarkersRequest) *kmsg.WriteTxnMarkersResponse {
 			return b.markers.Write(ctx, q)
 		},

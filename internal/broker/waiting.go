@@ -29,7 +29,7 @@ func (b *Broker) awaitUnfenced(ctx context.Context) error {
 		case <-b.lifecycle.Running():
 			return nil
 		case <-b.failed:
-			return b.parts.Wait()
+			return b.tasks.Wait()
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-alarm.C:

@@ -2,8 +2,6 @@ package broker
 
 import (
 	"errors"
-	"fmt"
-	"log/slog"
 	"slices"
 	"time"
 
@@ -13,7 +11,6 @@ import (
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/metrics"
-	"weir/internal/network/peer"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication"
 	"weir/internal/replication/handover"
@@ -22,26 +19,25 @@ import (
 )
 
 // observeDisks must be called before any file is opened.
-func (b *Broker) observeDisks() *watchdog.FS {
-	fsys := watchdog.Observe(b.o.FS, append([]string{b.o.Node.MetadataDir}, b.o.Node.LogDirs...)...)
-	b.timeFlushes(fsys)
-	b.o.FS = fsys
-	return fsys
+func (b *Broker) observeDisks() {
+	b.disks = watchdog.Observe(b.o.FS, append([]string{b.o.Node.MetadataDir}, b.o.Node.LogDirs...)...)
+	b.timeFlushes(b.disks)
+	b.o.FS = b.disks
 }
 
-func (b *Broker) openWatchdog(fsys *watchdog.FS) {
+func (b *Broker) openWatchdog() {
 	o := watchdog.Options{
 		ClusterID:         b.dirs.ClusterID(),
 		NodeID:            b.o.Node.NodeID,
-		FS:                fsys,
+		FS:                b.disks,
 		Interval:          handover.Interval,
 		DiskTimeout:       diskTimeout(b.o.Static),
 		Image:             b.quorum.Images().Image,
 		Log:               b.metalog,
 		Clock:             b.clock,
 		Logger:            b.log(loggers.Replication),
-		ConnectBroker:     b.watchdogDialer(b.addresses, b.peers.brokers),
-		ConnectController: b.watchdogDialer(b.quorum.ControllerAddresses, b.peers.controllers),
+		ConnectBroker:     b.peers.ForWatchdog(b.peers.Addresses, b.peers.Brokers()),
+		ConnectController: b.peers.ForWatchdog(b.quorum.ControllerAddresses, b.peers.Controllers()),
 	}
 	data, meta := b.dirs.Dirs(), b.dirs.MetadataDir()
 	for _, d := range data {
@@ -69,21 +65,6 @@ func diskTimeout(s *config.Static) time.Duration {
 		return 0
 	}
 	return ms(s.Long(key))
-}
-
-// watchdogDialer makes connections that call neither the metadata log nor the logger, since both may be blocked.
-func (b *Broker) watchdogDialer(addresses func(int32) []string, via peerListener) func(int32) watchdog.Conn {
-	return func(node int32) watchdog.Conn {
-		return peer.New(peer.Options{
-			Node:      node,
-			ClientID:  fmt.Sprintf("broker-%d-watchdog", b.o.Node.NodeID),
-			Addresses: func() []string { return addresses(node) },
-			Security:  via.security,
-			Failures:  via.failures,
-			Clock:     b.clock,
-			Logger:    slog.New(slog.DiscardHandler),
-		})
-	}
 }
 
 // servedReplicas is the replica manager as request handlers see it. A broker with a bad disk may be unable to apply the

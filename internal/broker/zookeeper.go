@@ -1,12 +1,14 @@
 package broker
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"slices"
 
 	"weir/internal/api"
 	"weir/internal/base/loggers"
+	"weir/internal/broker/secure"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/kraft"
@@ -45,7 +47,7 @@ func (b *Broker) openZooKeeper() error {
 		ReadOnly: func(img *image.Image) string { return zooKeeperReadOnly(settings.Writes, b.o.Node, b.eff(), img) },
 	}
 	if b.authorizer != nil {
-		node.Authorizer, o.Policy = b.authorizer, &b.authorizer.policy
+		node.Authorizer, o.Policy = b.authorizer, b.authorizer.Policy()
 	}
 	o.Admin = node.Admin("zookeeper-listener").Do
 	backend := view.New(o)
@@ -88,17 +90,18 @@ func (b *Broker) ZooKeeperAddress() net.Addr {
 	return b.zooKeeper.server.Addr()
 }
 
-func (b *Broker) closeZooKeeper() {
+func (b *Broker) closeZooKeeper(context.Context, ending) error {
 	if b.zooKeeper != nil {
 		b.zooKeeper.server.Close()
 	}
+	return nil
 }
 
 // zooKeeperVoters lists the voters. The quorum does not record security protocols, so those come from the voters' registrations,
 // or else from this node's configuration.
 func (b *Broker) zooKeeperVoters(img *image.Image) []znodes.Voter {
 	set, version := b.metalog.Voters()
-	own := int16(protocolOf(config.Listener{Protocol: b.o.Node.ControllerProtocol}))
+	own := int16(secure.ProtocolOf(config.Listener{Protocol: b.o.Node.ControllerProtocol}))
 	var voters []znodes.Voter
 	for _, v := range set.Voters() {
 		voter := znodes.Voter{ID: v.ID, KRaftVersion: version}

@@ -1,32 +1,32 @@
-package broker
+package peers
 
 import (
 	"context"
 	"strconv"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
-	"weir/internal/base/loggers"
 	"weir/internal/metadata/image"
 	"weir/internal/network/peer"
 )
 
-// askBroker implements quorum.Options.AskBroker. Unclean recovery is rare, so each request has its own connection.
-func (b *Broker) askBroker(to *image.Broker, req kmsg.Request, done func(kmsg.Response, error)) {
-	timeout := ms(b.o.Static.Long("broker.session.timeout.ms"))
-	routes := b.requestRoutes(b.quorum.Images().Image(), to)
+// AskBroker implements quorum.Options.AskBroker. Unclean recovery is rare, so each request has its own connection.
+func (d *Dialer) AskBroker(to *image.Broker, req kmsg.Request, done func(kmsg.Response, error)) {
+	timeout := clock.Duration(d.o.Static.Long("broker.session.timeout.ms"), time.Millisecond)
+	routes := d.requestRoutes(d.o.Image(), to)
 	c := peer.New(peer.Options{
 		Node:        to.ID,
-		ClientID:    "controller-" + strconv.Itoa(int(b.o.Node.NodeID)) + "-recovery",
+		ClientID:    "controller-" + strconv.Itoa(int(d.o.Node.NodeID)) + "-recovery",
 		Routes:      func() []peer.Route { return routes },
-		Failures:    b.peers.brokers.failures,
+		Failures:    d.brokers.Failures,
 		DialTimeout: timeout / 4,
-		Clock:       b.clock,
-		Logger:      b.log(loggers.Peer),
+		Clock:       d.o.Clock,
+		Logger:      d.o.PeerLogger,
 	})
 	go func() {
-		ctx, cancel := clock.WithTimeout(context.Background(), b.clock, timeout)
+		ctx, cancel := clock.WithTimeout(context.Background(), d.o.Clock, timeout)
 		defer cancel()
 		defer c.Close()
 		done(c.Do(ctx, req))

@@ -1,21 +1,50 @@
-package broker
+// Package peers makes a node's connections to other nodes. It decides which address and credentials each one uses, and aborts
+// those that a silent failure has left hanging.
+package peers
 
 import (
 	"context"
+	"crypto/tls"
+	"fmt"
+	"log/slog"
 	"slices"
 	"strconv"
 	"sync"
 	"time"
 
-	"weir/internal/base/loggers"
+	"github.com/twmb/franz-go/pkg/sasl"
+
+	"weir/internal/base/clock"
+	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/network/peer"
 	"weir/internal/replication"
+	"weir/internal/replication/watchdog"
 )
 
-// peers makes connections to other brokers, and remembers for each where it has
+// Options are the settings and inputs of a Dialer.
+type Options struct {
+	Static *config.Static
+	Node   *config.Node
+	Logins Logins
+	Image  func() *image.Image
+	// Refused is called when a broker's address refuses a connection.
+	Refused    func(node int32)
+	Clock      clock.Clock
+	Logger     *slog.Logger
+	PeerLogger *slog.Logger // for the connections themselves
+}
+
+// Logins provides this node's credentials for a listener of other nodes.
+type Logins interface {
+	PeerTLS(listener string) (func() *tls.Config, error)
+	PeerLogin(listener, mechanism string) (sasl.Mechanism, error)
+}
+
+// Dialer makes connections to other brokers, and remembers for each where it has
 // answered.
-type peers struct {
+type Dialer struct {
+	o        Options
 	mu       sync.Mutex
 	answered map[int32]*peer.Answered
 	tracked  openPeers
@@ -23,47 +52,61 @@ type peers struct {
 	peerSecurity
 }
 
-// connect makes a connection to the listener that brokers use among themselves.
+// New returns a Dialer. Call LoadCredentials before it connects.
+func New(o Options) *Dialer { return &Dialer{o: o, tracked: openPeers{self: o.Node.NodeID}} }
+
+// Apply implements quorum.Subscriber: it aborts overdue requests to brokers whose registration has changed.
+func (d *Dialer) Apply(img *image.Image, delta *image.Delta) { d.tracked.Apply(img, delta) }
+
+// Connect makes a connection to the listener that brokers use among themselves.
 // Its address is looked up in the image at each dial.
-func (b *Broker) connect(node int32, who string) replication.Peer {
-	return b.peers.tracked.open(b.peerOptions(node, who))
+func (d *Dialer) Connect(node int32, who string) replication.Peer {
+	return d.tracked.open(d.peerOptions(node, who))
 }
 
-// connectToLeader is connect for a fetcher, which is done with an answer before it asks again.
-func (b *Broker) connectToLeader(node int32, who string) replication.Peer {
-	o := b.peerOptions(node, who)
+// ConnectToLeader is Connect for a fetcher, which is done with an answer before it asks again.
+func (d *Dialer) ConnectToLeader(node int32, who string) replication.Peer {
+	o := d.peerOptions(node, who)
 	o.Lend = true
-	return b.peers.tracked.open(o)
+	return d.tracked.open(o)
 }
 
-func (b *Broker) peerOptions(node int32, who string) peer.Options {
-	b.peers.mu.Lock()
-	if b.peers.answered == nil {
-		b.peers.answered = map[int32]*peer.Answered{}
+// ConnectForMetrics returns a connection whose failure is not reported: a scrape must not start an election.
+func (d *Dialer) ConnectForMetrics(node int32) *peer.Client {
+	o := d.peerOptions(node, fmt.Sprintf("broker-%d-metrics", d.o.Node.NodeID))
+	o.Gone = nil
+	return peer.New(o)
+}
+
+func (d *Dialer) peerOptions(node int32, who string) peer.Options {
+	d.mu.Lock()
+	if d.answered == nil {
+		d.answered = map[int32]*peer.Answered{}
 	}
-	seen := b.peers.answered[node]
+	seen := d.answered[node]
 	if seen == nil {
 		seen = new(peer.Answered)
-		b.peers.answered[node] = seen
+		d.answered[node] = seen
 	}
-	b.peers.mu.Unlock()
+	d.mu.Unlock()
 	return peer.Options{
-		Node: node, ClientID: who, Answered: seen, Clock: b.clock, Logger: b.log(loggers.Peer),
-		Addresses: func() []string { return b.addresses(node) },
-		Gone:      func() { b.metalog.Refused(node) }, // it may be a voter as well
-		Security:  b.peers.brokers.security,
-		Failures:  b.peers.brokers.failures,
+		Node: node, ClientID: who, Answered: seen, Clock: d.o.Clock, Logger: d.o.PeerLogger,
+		Addresses: func() []string { return d.Addresses(node) },
+		Gone:      func() { d.o.Refused(node) }, // it may be a voter as well
+		Security:  d.brokers.Security,
+		Failures:  d.brokers.Failures,
 	}
 }
 
-func (b *Broker) addresses(node int32) []string {
-	r, ok := b.quorum.Images().Image().Broker(node)
+// Addresses returns where a broker has registered its inter-broker listener.
+func (d *Dialer) Addresses(node int32) []string {
+	r, ok := d.o.Image().Broker(node)
 	if !ok {
 		return nil
 	}
 	for _, e := range r.Endpoints {
-		if e.Name == b.o.Node.InterBroker {
-			return []string{addressOf(e)}
+		if e.Name == d.o.Node.InterBroker {
+			return []string{AddressOf(e)}
 		}
 	}
 	return nil
@@ -73,23 +116,22 @@ func (b *Broker) addresses(node int32) []string {
 func everyAddress(r *image.Broker) []string {
 	var out []string
 	for _, e := range r.Endpoints {
-		out = append(out, addressOf(e))
+		out = append(out, AddressOf(e))
 	}
 	return out
 }
 
-// answers tells whether a broker's process answers at an address with which it is
+// Answers tells whether a broker's process answers at an address with which it is
 // registered. This node's own listeners do not count: they are bound already, and
 // accept nobody before this broker is registered.
-func (b *Broker) answers(ctx context.Context, r *image.Broker) bool {
-	own := reachable(b.o.Node.Advertised, b.clients)
+func (d *Dialer) Answers(ctx context.Context, r *image.Broker, own []image.Endpoint) bool {
 	for _, e := range r.Endpoints {
 		if slices.ContainsFunc(own, func(o image.Endpoint) bool { return o.Host == e.Host && o.Port == e.Port }) {
 			continue
 		}
 		c := peer.New(peer.Options{
-			Node: r.ID, ClientID: "broker-" + strconv.Itoa(int(r.ID)) + "-probe", DialTimeout: probeTimeout, Clock: b.clock, Logger: b.log(loggers.Peer),
-			Addresses: func() []string { return []string{addressOf(e)} },
+			Node: r.ID, ClientID: "broker-" + strconv.Itoa(int(r.ID)) + "-probe", DialTimeout: probeTimeout, Clock: d.o.Clock, Logger: d.o.PeerLogger,
+			Addresses: func() []string { return []string{AddressOf(e)} },
 			Security:  peer.Probing(e.Protocol),
 		})
 		err := c.Connect(ctx)
@@ -103,3 +145,18 @@ func (b *Broker) answers(ctx context.Context, r *image.Broker) bool {
 
 // probeTimeout is how long a process that is alive may take to answer.
 const probeTimeout = 500 * time.Millisecond
+
+// ForWatchdog makes connections that call neither the metadata log nor the logger, since both may be blocked.
+func (d *Dialer) ForWatchdog(addresses func(int32) []string, via Listener) func(int32) watchdog.Conn {
+	return func(node int32) watchdog.Conn {
+		return peer.New(peer.Options{
+			Node:      node,
+			ClientID:  fmt.Sprintf("broker-%d-watchdog", d.o.Node.NodeID),
+			Addresses: func() []string { return addresses(node) },
+			Security:  via.Security,
+			Failures:  via.Failures,
+			Clock:     d.o.Clock,
+			Logger:    slog.New(slog.DiscardHandler),
+		})
+	}
+}

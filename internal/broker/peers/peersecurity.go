@@ -1,4 +1,4 @@
-package broker
+package peers
 
 import (
 	"crypto/tls"
@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/base/loggers"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/network/peer"
@@ -23,53 +22,60 @@ const (
 	optionalHandshakeBackoff = time.Minute
 )
 
-// peerListener is how this node connects to one listener of other nodes.
-type peerListener struct {
-	security peer.Security
-	failures *peer.Failures
+// Listener is how this node connects to one listener of other nodes.
+type Listener struct {
+	Security peer.Security
+	Failures *peer.Failures
 }
 
 // peerSecurity holds the settings of all connections to other nodes.
 type peerSecurity struct {
-	controllers peerListener
-	brokers     peerListener
+	controllers Listener
+	brokers     Listener
 	// noBrokerLogin is why a dedicated controller cannot use a secured listener of brokers; nil if it can.
 	noBrokerLogin error
 	warnOnce      sync.Once
 }
 
-func (b *Broker) openPeerSecurity() (err error) {
-	n, p, logger := b.o.Node, &b.peers.peerSecurity, b.log(loggers.Peer)
-	p.controllers.failures = peer.NewFailures(logger, handshakeBackoff)
+// Controllers returns how this node connects to the controller listener.
+func (d *Dialer) Controllers() Listener { return d.controllers }
+
+// Brokers returns how this node connects to the inter-broker listener.
+func (d *Dialer) Brokers() Listener { return d.brokers }
+
+// LoadCredentials loads the keys and logins for the listeners of other nodes.
+func (d *Dialer) LoadCredentials() (err error) {
+	n, p, logger := d.o.Node, &d.peerSecurity, d.o.PeerLogger
+	p.controllers.Failures = peer.NewFailures(logger, handshakeBackoff)
 	controllers := config.Listener{Name: n.ControllerListeners[0], Protocol: n.ControllerProtocol}
-	if p.controllers.security, err = b.securityFor(controllers, "sasl.mechanism.controller.protocol"); err != nil {
+	if p.controllers.Security, err = d.securityFor(controllers, "sasl.mechanism.controller.protocol"); err != nil {
 		return err
 	}
 	brokers := config.Listener{Name: n.InterBroker, Protocol: n.InterBrokerProtocol}
-	p.brokers.security, err = b.securityFor(brokers, "sasl.mechanism.inter.broker.protocol")
+	p.brokers.Security, err = d.securityFor(brokers, "sasl.mechanism.inter.broker.protocol")
 	if n.Broker {
-		p.brokers.failures = p.controllers.failures
+		p.brokers.Failures = p.controllers.Failures
 		return err
 	}
-	p.brokers.failures, p.noBrokerLogin = peer.NewFailures(logger, optionalHandshakeBackoff), err
-	if err == nil && p.brokers.security.Plaintext() {
+	p.brokers.Failures, p.noBrokerLogin = peer.NewFailures(logger, optionalHandshakeBackoff), err
+	if err == nil && p.brokers.Security.Plaintext() {
 		p.noBrokerLogin = errors.New("inter.broker.listener.name names no secured listener")
 	}
 	return nil
 }
 
 // securityFor returns the security of connections to a listener of other nodes.
-func (b *Broker) securityFor(l config.Listener, mechanismKey string) (peer.Security, error) {
+func (d *Dialer) securityFor(l config.Listener, mechanismKey string) (peer.Security, error) {
 	var s peer.Security
 	if l.TLS() {
-		current, err := b.peerTLS(l.Name)
+		current, err := d.o.Logins.PeerTLS(l.Name)
 		if err != nil {
 			return peer.Security{}, err
 		}
 		s.TLS = func(host string) *tls.Config { return tlsconfig.ForHost(current(), host) }
 	}
 	if l.SASL() {
-		login, err := b.peerLogin(l.Name, b.o.Static.String(mechanismKey))
+		login, err := d.o.Logins.PeerLogin(l.Name, d.o.Static.String(mechanismKey))
 		if err != nil {
 			return peer.Security{}, fmt.Errorf("%s: %w", mechanismKey, err)
 		}
@@ -78,19 +84,20 @@ func (b *Broker) securityFor(l config.Listener, mechanismKey string) (peer.Secur
 	return s, nil
 }
 
-func addressOf(e image.Endpoint) string { return net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))) }
+// AddressOf returns an endpoint as HOST:PORT.
+func AddressOf(e image.Endpoint) string { return net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))) }
 
 // canLogIn reports whether an endpoint is the secured inter-broker listener as this node has it configured.
 // Credentials go nowhere else, whatever a broker has registered.
-func (b *Broker) canLogIn(e image.Endpoint) bool {
-	s := b.peers.brokers.security
-	return e.Name == b.o.Node.InterBroker && !s.Plaintext() && e.Protocol == s.Protocol()
+func (d *Dialer) canLogIn(e image.Endpoint) bool {
+	s := d.brokers.Security
+	return e.Name == d.o.Node.InterBroker && !s.Plaintext() && e.Protocol == s.Protocol()
 }
 
 // requestEndpoints lists where a controller may send requests to a broker: its secured inter-broker listener, or else its plaintext
 // ones, since a dedicated controller may not know which one brokers use. An address that another broker advertises too, such as
 // localhost:9092, could reach the wrong node and is left out.
-func (b *Broker) requestEndpoints(img *image.Image, of *image.Broker) []image.Endpoint {
+func (d *Dialer) requestEndpoints(img *image.Image, of *image.Broker) []image.Endpoint {
 	var others []string
 	for other := range img.Brokers() {
 		if other.ID != of.ID && !other.Fenced {
@@ -100,11 +107,11 @@ func (b *Broker) requestEndpoints(img *image.Image, of *image.Broker) []image.En
 	var plaintext []image.Endpoint
 	for _, e := range of.Endpoints {
 		switch {
-		case slices.Contains(others, addressOf(e)):
-		case b.canLogIn(e):
+		case slices.Contains(others, AddressOf(e)):
+		case d.canLogIn(e):
 			return []image.Endpoint{e}
 		case e.Protocol != peer.ProtocolPlaintext:
-		case e.Name == b.o.Node.InterBroker:
+		case e.Name == d.o.Node.InterBroker:
 			plaintext = slices.Insert(plaintext, 0, e)
 		default:
 			plaintext = append(plaintext, e)
@@ -114,41 +121,41 @@ func (b *Broker) requestEndpoints(img *image.Image, of *image.Broker) []image.En
 }
 
 // requestRoutes returns the routes to requestEndpoints, and warns once if security leaves none.
-func (b *Broker) requestRoutes(img *image.Image, of *image.Broker) []peer.Route {
+func (d *Dialer) requestRoutes(img *image.Image, of *image.Broker) []peer.Route {
 	var routes []peer.Route
-	for _, e := range b.requestEndpoints(img, of) {
-		route := peer.Route{Address: addressOf(e)}
-		if b.canLogIn(e) {
-			route.Security = b.peers.brokers.security
+	for _, e := range d.requestEndpoints(img, of) {
+		route := peer.Route{Address: AddressOf(e)}
+		if d.canLogIn(e) {
+			route.Security = d.brokers.Security
 		}
 		routes = append(routes, route)
 	}
-	usable := func(e image.Endpoint) bool { return e.Protocol == peer.ProtocolPlaintext || b.canLogIn(e) }
+	usable := func(e image.Endpoint) bool { return e.Protocol == peer.ProtocolPlaintext || d.canLogIn(e) }
 	if !slices.ContainsFunc(of.Endpoints, usable) {
-		b.peers.warnOnce.Do(func() { b.warnOfNoLogin(of) })
+		d.warnOnce.Do(func() { d.warnOfNoLogin(of) })
 	}
 	return routes
 }
 
-func (b *Broker) warnOfNoLogin(at *image.Broker) {
-	cause := b.peers.noBrokerLogin
+func (d *Dialer) warnOfNoLogin(at *image.Broker) {
+	cause := d.noBrokerLogin
 	if cause == nil {
-		cause = fmt.Errorf("the broker has no listener %s with the protocol %s", b.o.Node.InterBroker, b.o.Node.InterBrokerProtocol)
+		cause = fmt.Errorf("the broker has no listener %s with the protocol %s", d.o.Node.InterBroker, d.o.Node.InterBrokerProtocol)
 	}
-	b.logger.Warn("this controller cannot log in at brokers: a silent broker is fenced only when its session ends, "+
+	d.o.Logger.Warn("this controller cannot log in at brokers: a silent broker is fenced only when its session ends, "+
 		"and unclean recovery and balancing get no reports from it", "broker", at.ID, "cause", cause, "hint",
-		"give controllers the brokers' inter.broker.listener.name, its listener.security.protocol.map entry, and its ssl.* and sasl.* settings")
+		"give controllers the brokers' inter.broker.listener.name, its listener.Security.protocol.map entry, and its ssl.* and sasl.* settings")
 }
 
-// livenessRoutes prefers a login, whose connection may stay open. Probes at every listener follow, because an exit must be noticed
+// LivenessRoutes prefers a login, whose connection may stay open. Probes at every listener follow, because an exit must be noticed
 // without credentials too.
-func (b *Broker) livenessRoutes(of *image.Broker) []peer.Route {
+func (d *Dialer) LivenessRoutes(of *image.Broker) []peer.Route {
 	var routes []peer.Route
 	for _, e := range of.Endpoints {
-		if b.canLogIn(e) {
-			routes = slices.Insert(routes, 0, peer.Route{Address: addressOf(e), Security: b.peers.brokers.security})
+		if d.canLogIn(e) {
+			routes = slices.Insert(routes, 0, peer.Route{Address: AddressOf(e), Security: d.brokers.Security})
 		}
-		routes = append(routes, peer.Route{Address: addressOf(e), Security: peer.Probing(e.Protocol)})
+		routes = append(routes, peer.Route{Address: AddressOf(e), Security: peer.Probing(e.Protocol)})
 	}
 	return routes
 }

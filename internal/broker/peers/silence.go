@@ -1,7 +1,8 @@
-package broker
+package peers
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"strconv"
 	"sync"
@@ -9,23 +10,21 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/loggers"
 	"weir/internal/metadata/detector"
-	"weir/internal/metadata/lifecycle"
 	"weir/internal/metadata/liveness"
 	"weir/internal/metadata/quorum"
 	"weir/internal/metrics"
 	"weir/internal/network/peer"
 )
 
-// silenceMonitor is the detector of silent nodes with the connections of its probes.
-type silenceMonitor struct {
+// SilenceMonitor is the detector of silent nodes with the connections of its probes.
+type SilenceMonitor struct {
 	*liveness.Monitor
-	b    *Broker
+	d    *Dialer
 	book *quorum.Book
 
 	mu      sync.Mutex
-	clients map[silenceLink]*peer.Client // nil after run
+	clients map[silenceLink]*peer.Client // nil after Watch
 }
 
 type silenceLink struct {
@@ -33,31 +32,29 @@ type silenceLink struct {
 	probing bool
 }
 
-func (b *Broker) newSilenceMonitor(book *quorum.Book) *silenceMonitor {
-	s, n := b.o.Static, b.o.Node
-	m := &silenceMonitor{b: b, book: book, clients: map[silenceLink]*peer.Client{}}
+// NewSilenceMonitor returns a detector that calls heartbeat to have a broker send its heartbeat early.
+func (d *Dialer) NewSilenceMonitor(book *quorum.Book, heartbeat func(), logger *slog.Logger) *SilenceMonitor {
+	s, n := d.o.Static, d.o.Node
+	m := &SilenceMonitor{d: d, book: book, clients: map[silenceLink]*peer.Client{}}
 	o := liveness.MonitorOptions{
 		NodeID:       n.NodeID,
 		Timing:       detector.DefaultTiming(),
 		FenceBrokers: n.Controller && s.FastDetection("broker.session.timeout.ms"),
 		DeposeLeader: s.FastDetection("controller.quorum.fetch.timeout.ms"),
 		Ask:          m.ask,
-		Clock:        b.clock,
-		Logger:       b.log(loggers.Lifecycle),
+		Clock:        d.o.Clock,
+		Logger:       logger,
 	}
 	if n.Broker && s.FastDetection("broker.heartbeat.interval.ms") && s.FastDetection("broker.session.timeout.ms") {
-		o.Heartbeat = func() {
-			if b.lifecycle.Phase() == lifecycle.Running { // other phases have their own pace
-				b.lifecycle.Wake()
-			}
-		}
+		o.Heartbeat = heartbeat
 	}
 	m.Monitor = liveness.NewMonitor(o)
 	return m
 }
 
-func (m *silenceMonitor) run(ctx context.Context) error {
-	m.Run(ctx, m.b.quorum) // until ctx ends, unless detection is off
+// Watch probes until ctx ends, and then closes the connections.
+func (m *SilenceMonitor) Watch(ctx context.Context, q *quorum.Node) error {
+	m.Run(ctx, q) // until ctx ends, unless detection is off
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, c := range m.clients {
@@ -69,7 +66,7 @@ func (m *silenceMonitor) run(ctx context.Context) error {
 
 // ask sends the probes of a secured listener without credentials: a login that is refused, or waits for a token or a ticket,
 // must not pass for silence.
-func (m *silenceMonitor) ask(ctx context.Context, to detector.Peer, req kmsg.Request) (kmsg.Response, error) {
+func (m *SilenceMonitor) ask(ctx context.Context, to detector.Peer, req kmsg.Request) (kmsg.Response, error) {
 	link := silenceLink{to: to, probing: req.Key() == int16(kmsg.ApiVersions) && m.secured(to)}
 	c := m.client(link)
 	switch {
@@ -82,16 +79,16 @@ func (m *silenceMonitor) ask(ctx context.Context, to detector.Peer, req kmsg.Req
 }
 
 // secured reports whether a peer is reached through a secured listener. It takes no lock of the metadata log.
-func (m *silenceMonitor) secured(to detector.Peer) bool {
+func (m *SilenceMonitor) secured(to detector.Peer) bool {
 	if to.Role == detector.Leader {
-		return !m.b.peers.controllers.security.Plaintext()
+		return !m.d.controllers.Security.Plaintext()
 	}
-	r, ok := m.b.quorum.Images().Image().Broker(to.ID)
-	return ok && slices.ContainsFunc(r.Endpoints, m.b.canLogIn)
+	r, ok := m.d.o.Image().Broker(to.ID)
+	return ok && slices.ContainsFunc(r.Endpoints, m.d.canLogIn)
 }
 
-// client returns nil after run.
-func (m *silenceMonitor) client(link silenceLink) *peer.Client {
+// client returns nil after Watch.
+func (m *SilenceMonitor) client(link silenceLink) *peer.Client {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if c := m.clients[link]; c != nil || m.clients == nil {
@@ -99,31 +96,31 @@ func (m *silenceMonitor) client(link silenceLink) *peer.Client {
 	}
 	o := peer.Options{
 		Node:        link.to.ID,
-		ClientID:    "node-" + strconv.Itoa(int(m.b.o.Node.NodeID)) + "-detector",
+		ClientID:    "node-" + strconv.Itoa(int(m.d.o.Node.NodeID)) + "-detector",
 		Routes:      func() []peer.Route { return m.routes(link) },
 		DialTimeout: liveness.ProbeTimeout,
-		Clock:       m.b.clock,
-		Logger:      m.b.log(loggers.Peer),
+		Clock:       m.d.o.Clock,
+		Logger:      m.d.o.PeerLogger,
 	}
 	switch {
 	case link.probing || !m.secured(link.to): // a backoff would pass for silence too
 	case link.to.Role == detector.Leader:
-		o.Failures = m.b.peers.controllers.failures
+		o.Failures = m.d.controllers.Failures
 	default:
-		o.Failures = m.b.peers.brokers.failures
+		o.Failures = m.d.brokers.Failures
 	}
 	m.clients[link] = peer.New(o)
 	return m.clients[link]
 }
 
-func (m *silenceMonitor) routes(link silenceLink) (routes []peer.Route) {
-	img := m.b.quorum.Images().Image()
+func (m *SilenceMonitor) routes(link silenceLink) (routes []peer.Route) {
+	img := m.d.o.Image()
 	if link.to.Role == detector.Leader {
 		for _, address := range m.book.Addresses(link.to.ID) {
-			routes = append(routes, peer.Route{Address: address, Security: m.b.peers.controllers.security})
+			routes = append(routes, peer.Route{Address: address, Security: m.d.controllers.Security})
 		}
 	} else if r, ok := img.Broker(link.to.ID); ok {
-		routes = m.b.requestRoutes(img, r)
+		routes = m.d.requestRoutes(img, r)
 	}
 	if link.probing {
 		for i := range routes {
@@ -133,7 +130,8 @@ func (m *silenceMonitor) routes(link silenceLink) (routes []peer.Route) {
 	return routes
 }
 
-func (m *silenceMonitor) registerMetrics(r *metrics.Registry) {
+// RegisterMetrics adds the counts of verdicts.
+func (m *SilenceMonitor) RegisterMetrics(r *metrics.Registry) {
 	count := func(name string, n *atomic.Int64, help string) {
 		r.Counter(name, help, func() float64 { return float64(n.Load()) })
 	}

@@ -1,4 +1,4 @@
-package broker
+package preflight
 
 import (
 	"errors"
@@ -10,16 +10,16 @@ import (
 
 // checkTieredStorage fails the start of a node that uses tiered storage. It only reads. A tiered topic that the local
 // metadata does not show is caught later, replica by replica, in package replication.
-func (b *Broker) checkTieredStorage(topics map[string]bool) error {
-	if b.o.Static.Bool("remote.log.storage.system.enable") {
+func (d Data) checkTieredStorage(topics map[string]bool) error {
+	if d.Static.Bool("remote.log.storage.system.enable") {
 		return errors.New("remote.log.storage.system.enable=true: Weir does not serve tiered storage and has changed no file; " +
 			"keep this node on Apache Kafka, or remove the setting if no topic has remote.storage.enable=true")
 	}
 	if len(topics) == 0 {
 		return nil
 	}
-	for _, dir := range b.o.Node.LogDirs {
-		entries, err := b.o.FS.ReadDir(dir)
+	for _, dir := range d.Node.LogDirs {
+		entries, err := d.FS.ReadDir(dir)
 		if err != nil {
 			continue // opening the directories reports it
 		}

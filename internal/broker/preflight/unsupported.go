@@ -1,8 +1,10 @@
-package broker
+// Package preflight finds stored data that Weir would damage or cannot serve, before a node changes any file.
+package preflight
 
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"path/filepath"
 
 	"weir/internal/base/vfs"
@@ -21,6 +23,15 @@ const (
 	migrationFinished int8 = 3
 )
 
+// Data is a node's stored data, with the settings that say where it is and how it may be used.
+type Data struct {
+	Static *config.Static
+	Node   *config.Node
+	FS     vfs.FS
+	Served []image.FeatureRange // the feature levels that the node serves
+	Logger *slog.Logger
+}
+
 // localMetadata is what decides, in this node's copy of the metadata log, whether Weir can run the node.
 type localMetadata struct {
 	tiered    map[string]bool // by topic
@@ -28,19 +39,25 @@ type localMetadata struct {
 	migration int8
 }
 
-// refuseUnsupportedData fails the start of a node whose data Weir would damage. It only reads.
-func (b *Broker) refuseUnsupportedData() error {
-	local := b.peekMetadata()
-	err := b.checkTieredStorage(local.tiered)
-	if b.o.Node.Controller { // a broker's copy may be outdated, and the controller decides whether it may join
-		err = errors.Join(err, b.checkClusterState(local))
+// Refuse fails the start of a node whose data Weir would damage. It only reads.
+func (d Data) Refuse() error {
+	local := d.peekMetadata()
+	err := d.checkTieredStorage(local.tiered)
+	if d.Node.Controller { // a broker's copy may be outdated, and the controller decides whether it may join
+		err = errors.Join(err, d.checkClusterState(local))
 	}
 	return err
 }
 
-func (b *Broker) peekMetadata() localMetadata {
+// Check returns the results of Refuse's checks, nil for each that passes. It judges the cluster's state on a broker too.
+func (d Data) Check() []error {
+	local := d.peekMetadata()
+	return []error{d.checkTieredStorage(local.tiered), d.checkClusterState(local)}
+}
+
+func (d Data) peekMetadata() localMetadata {
 	local, names := localMetadata{tiered: map[string]bool{}}, map[uuid.UUID]string{}
-	err := metalog.Peek(b.o.FS, b.o.Node.MetadataDir, func(v records.Versioned) {
+	err := metalog.Peek(d.FS, d.Node.MetadataDir, func(v records.Versioned) {
 		switch r := v.Record.(type) {
 		case *records.TopicRecord:
 			names[r.TopicID] = r.Name
@@ -59,18 +76,18 @@ func (b *Broker) peekMetadata() localMetadata {
 		}
 	})
 	if err != nil { // opening the metadata log repairs or refuses it
-		b.logger.Info("checked only the readable part of the metadata log for what Weir cannot serve", "err", err)
+		d.Logger.Info("checked only the readable part of the metadata log for what Weir cannot serve", "err", err)
 		local.version, local.migration = 0, migrationNone // later records may have changed them
 	}
 	return local
 }
 
 // checkClusterState refuses a cluster that still depends on ZooKeeper, or whose metadata.version Weir does not serve.
-func (b *Broker) checkClusterState(local localMetadata) error {
-	dir := b.o.Node.MetadataDir
-	served, _ := image.SupportedRange(b.served(), image.FeatureMetadata)
+func (d Data) checkClusterState(local localMetadata) error {
+	dir := d.Node.MetadataDir
+	served, _ := image.SupportedRange(d.Served, image.FeatureMetadata)
 	switch {
-	case b.writtenInZooKeeperMode():
+	case d.writtenInZooKeeperMode():
 		return fmt.Errorf("%s was written by a broker in ZooKeeper mode; nothing was changed there. %s", dir, config.MigrationAdvice)
 	case local.migration != migrationNone && local.migration != migrationFinished:
 		return fmt.Errorf("%s: the migration from ZooKeeper is not finished; finish it with Apache Kafka 3.9 (docs/operate/migration.md)", dir)
@@ -87,12 +104,12 @@ func (b *Broker) checkClusterState(local localMetadata) error {
 }
 
 // writtenInZooKeeperMode needs both signs, because a migrated broker may keep meta.properties at version 0.
-func (b *Broker) writtenInZooKeeperMode() bool {
-	dir := b.o.Node.MetadataDir
-	meta, err := checkpoint.ReadMetaProperties(b.o.FS, filepath.Join(dir, checkpoint.MetaFile))
+func (d Data) writtenInZooKeeperMode() bool {
+	dir := d.Node.MetadataDir
+	meta, err := checkpoint.ReadMetaProperties(d.FS, filepath.Join(dir, checkpoint.MetaFile))
 	if err != nil || meta.Version > 0 { // opening the directories reports errors
 		return false
 	}
-	hasLog, err := vfs.Exists(b.o.FS, filepath.Join(dir, metalog.PartitionDir))
+	hasLog, err := vfs.Exists(d.FS, filepath.Join(dir, metalog.PartitionDir))
 	return err == nil && !hasLog
 }

@@ -1,6 +1,7 @@
-package broker
+package secure
 
 import (
+	"crypto/rand"
 	"crypto/tls"
 	"fmt"
 	"net"
@@ -11,6 +12,7 @@ import (
 	"weir/internal/config"
 	"weir/internal/network"
 	"weir/internal/security/names"
+	"weir/internal/security/sasl/scram"
 )
 
 const (
@@ -18,7 +20,8 @@ const (
 	keyReauth       = "connections.max.reauth.ms"
 )
 
-func protocolOf(l config.Listener) network.Protocol {
+// ProtocolOf returns the security protocol of a listener.
+func ProtocolOf(l config.Listener) network.Protocol {
 	switch {
 	case l.TLS() && l.SASL():
 		return network.SASLSSL
@@ -30,15 +33,15 @@ func protocolOf(l config.Listener) network.Protocol {
 	return network.Plaintext
 }
 
-// listenerSecurity builds the encryption and authentication of a listener.
-func (b *Broker) listenerSecurity(c *config.Effective, l config.Listener) (network.Security, error) {
+// ForListener builds the encryption and authentication of a listener.
+func (sec *Security) ForListener(c *config.Effective, l config.Listener) (network.Security, error) {
 	var s network.Security
 	if l.TLS() {
-		if err := b.addTLS(&s, c, l); err != nil {
+		if err := sec.addTLS(&s, c, l); err != nil {
 			return s, err
 		}
 	}
-	if err := b.addLogin(&s, c, l); err != nil {
+	if err := sec.addLogin(&s, c, l); err != nil {
 		return s, err
 	}
 	if got := s.Protocol().String(); got != l.Protocol {
@@ -47,30 +50,30 @@ func (b *Broker) listenerSecurity(c *config.Effective, l config.Listener) (netwo
 	if l.TLS() || l.SASL() {
 		s.FailureDelay = ms(int64(c.Int("connection.failed.authentication.delay.ms")))
 	}
-	if b.logins.inUse == nil {
-		b.logins.inUse = map[string]map[string]string{}
+	if sec.logins.inUse == nil {
+		sec.logins.inUse = map[string]map[string]string{}
 	}
-	b.logins.inUse[l.Name] = loginSettings(c, l)
+	sec.logins.inUse[l.Name] = loginSettings(c, l)
 	return s, nil
 }
 
-func (b *Broker) addTLS(s *network.Security, c *config.Effective, l config.Listener) error {
+func (sec *Security) addTLS(s *network.Security, c *config.Effective, l config.Listener) error {
 	settings := tlsSettings(c, l)
-	source, err := b.tls.open(l.Name, settings, b.tlsOptions(l.Name, true))
+	source, err := sec.tls.open(l.Name, settings, sec.tlsOptions(l.Name, true))
 	if err != nil {
 		return err
 	}
 	s.TLS = source.Server
 	if _, own := settings[keyClientAuth]; l.SASL() && !own && !strings.EqualFold(c.String(keyClientAuth), "none") {
-		b.logger.Warn("ssl.client.auth applies to a SASL_SSL listener only with the prefix listener.name.NAME.", "listener", l.Name)
+		sec.o.Logger.Warn("ssl.client.auth applies to a SASL_SSL listener only with the prefix listener.name.NAME.", "listener", l.Name)
 	}
 	return nil
 }
 
 // addLogin adds what gives a connection its principal: SASL, or else the rules for certificates.
-func (b *Broker) addLogin(s *network.Security, c *config.Effective, l config.Listener) error {
+func (sec *Security) addLogin(s *network.Security, c *config.Effective, l config.Listener) error {
 	if l.SASL() {
-		return b.addSASL(s, c, l)
+		return sec.addSASL(s, c, l)
 	}
 	if !l.TLS() {
 		return nil
@@ -87,9 +90,9 @@ func (b *Broker) addLogin(s *network.Security, c *config.Effective, l config.Lis
 	return nil
 }
 
-func (b *Broker) addSASL(s *network.Security, c *config.Effective, l config.Listener) (err error) {
+func (sec *Security) addSASL(s *network.Security, c *config.Effective, l config.Listener) (err error) {
 	const keyReceive = "sasl.server.max.receive.size"
-	if s.Mechanisms, err = b.serverMechanisms(c, l.Name); err != nil {
+	if s.Mechanisms, err = sec.serverMechanisms(c, l.Name); err != nil {
 		return err
 	}
 	settings := c.ForListener(l.Name)
@@ -123,8 +126,8 @@ func (b *Broker) addSASL(s *network.Security, c *config.Effective, l config.List
 	return nil
 }
 
-// warnIfOpen logs a listener that other machines can use without authenticating.
-func (b *Broker) warnIfOpen(l network.Listener, bound net.Addr) {
+// WarnIfOpen logs a listener that other machines can use without authenticating.
+func (sec *Security) WarnIfOpen(l network.Listener, bound net.Addr) {
 	if a, ok := bound.(*net.TCPAddr); ok && a.IP.IsLoopback() {
 		return
 	}
@@ -132,6 +135,20 @@ func (b *Broker) warnIfOpen(l network.Listener, bound net.Addr) {
 	if len(s.Mechanisms) > 0 || s.TLS != nil && s.TLS().ClientAuth == tls.RequireAndVerifyClientCert {
 		return
 	}
-	b.logger.Warn("this listener accepts connections from other machines without authentication; use SASL_SSL, or SSL with "+
+	sec.o.Logger.Warn("this listener accepts connections from other machines without authentication; use SASL_SSL, or SSL with "+
 		"ssl.client.auth=required", "listener", l.Name, "address", bound.String(), "protocol", s.Protocol().String())
+}
+
+// CheckListeners loads the keys and login settings that the file gives each listener.
+func (sec *Security) CheckListeners() []error {
+	sec.logins.prepare.Do(func() { sec.logins.saltKey, sec.logins.saltErr = scram.NewSaltKey("", "", rand.Reader) })
+	sec.logins.credentials.local.Store(new(localCredentials)) // no client logs in
+	file := sec.o.Config()
+	var errs []error
+	for _, l := range sec.o.Node.Listeners {
+		if _, err := sec.ForListener(file, l); err != nil {
+			errs = append(errs, err)
+		}
+	}
+	return errs
 }

@@ -1,4 +1,4 @@
-package broker
+package secure
 
 import (
 	"crypto/tls"
@@ -27,8 +27,8 @@ func TestOpenListenersAreLogged(t *testing.T) {
 		"SASL":      {net.IPv4zero, network.Security{Mechanisms: make([]sasl.Mechanism, 1)}, 0},
 	} {
 		var log strings.Builder
-		b := &Broker{logger: slog.New(slog.NewTextHandler(&log, nil))}
-		b.warnIfOpen(network.Listener{Security: c.security}, &net.TCPAddr{IP: c.ip})
+		b := New(Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		b.WarnIfOpen(network.Listener{Security: c.security}, &net.TCPAddr{IP: c.ip})
 		if got := strings.Count(log.String(), "without authentication"); got != c.lines {
 			t.Errorf("%s: %d lines, want %d", name, got, c.lines)
 		}

@@ -1,4 +1,4 @@
-package broker
+package secure
 
 import (
 	"cmp"
@@ -31,16 +31,15 @@ type logins struct {
 }
 
 // serverMechanisms returns the SASL mechanisms that a listener accepts.
-func (b *Broker) serverMechanisms(c *config.Effective, listener string) ([]sasl.Mechanism, error) {
-	shared, store := &b.logins, &b.logins.credentials
+func (sec *Security) serverMechanisms(c *config.Effective, listener string) ([]sasl.Mechanism, error) {
+	shared, store := &sec.logins, &sec.logins.credentials
 	shared.prepare.Do(func() {
-		store.images = b.quorum.Images()
-		secret := config.NewEffective(b.o.Static, nil, nil).ForListener("")["delegation.token.secret.key"]
-		shared.saltKey, shared.saltErr = scram.NewSaltKey(strings.TrimSpace(secret), b.dirs.ClusterID(), rand.Reader)
+		secret := config.NewEffective(sec.o.Static, nil, nil).ForListener("")["delegation.token.secret.key"]
+		shared.saltKey, shared.saltErr = scram.NewSaltKey(strings.TrimSpace(secret), sec.clusterID, rand.Reader)
 	})
-	env, settings := b.loginEnvironment(listener), c.ForListener(listener)
+	env, settings := sec.loginEnvironment(listener), c.ForListener(listener)
 	env.Credentials, env.SaltKey, env.Replays = store, shared.saltKey, &shared.replays
-	fromFile := config.NewEffective(b.o.Static, nil, nil).ForListener(listener)
+	fromFile := config.NewEffective(sec.o.Static, nil, nil).ForListener(listener)
 	if err := cmp.Or(shared.saltErr, login.CheckDynamicURLs(settings, fromFile, env)); err != nil {
 		return nil, fmt.Errorf("listener %s: %w", listener, err)
 	}
@@ -50,23 +49,23 @@ func (b *Broker) serverMechanisms(c *config.Effective, listener string) ([]sasl.
 	}
 	hasSCRAM := slices.ContainsFunc(mechanisms, func(m sasl.Mechanism) bool { return strings.HasPrefix(m.Name(), "SCRAM-") })
 	// Controller listeners are opened only before the metadata log runs, as loadLocal requires.
-	if hasSCRAM && slices.Contains(b.o.Node.ControllerListeners, listener) && store.local.Load() == nil {
-		if err := store.loadLocal(b.metalog); err != nil {
+	if hasSCRAM && slices.Contains(sec.o.Node.ControllerListeners, listener) && store.local.Load() == nil {
+		if err := store.loadLocal(sec.metalog); err != nil {
 			return nil, err
 		}
 	}
 	return mechanisms, nil
 }
 
-// peerLogin returns this node's login at a listener of other nodes. It caches tokens and tickets, so connections should share it.
-func (b *Broker) peerLogin(listener, mechanism string) (kgosasl.Mechanism, error) {
-	m, err := login.Peer(listener, mechanism, b.currentConfig().ForListener(listener), b.loginEnvironment(listener))
+// PeerLogin returns this node's login at a listener of other nodes. It caches tokens and tickets, so connections should share it.
+func (sec *Security) PeerLogin(listener, mechanism string) (kgosasl.Mechanism, error) {
+	m, err := login.Peer(listener, mechanism, sec.o.Config().ForListener(listener), sec.loginEnvironment(listener))
 	if err != nil {
 		return nil, fmt.Errorf("login at listener %s of other nodes: %w", listener, err)
 	}
 	return m, nil
 }
 
-func (b *Broker) loginEnvironment(listener string) login.Environment {
-	return login.Environment{Properties: b.o.JavaProperties, Clock: b.clock, Logger: b.logger.With("listener", listener)}
+func (sec *Security) loginEnvironment(listener string) login.Environment {
+	return login.Environment{Properties: sec.o.JavaProperties, Clock: sec.o.Clock, Logger: sec.o.Logger.With("listener", listener)}
 }

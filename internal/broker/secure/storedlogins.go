@@ -1,4 +1,4 @@
-package broker
+package secure
 
 import (
 	"fmt"
@@ -39,31 +39,31 @@ func changedKeys(a, b map[string]string) []string {
 	return slices.Compact(keys)
 }
 
-func (b *Broker) betweenNodes(listener string) bool {
-	return listener == b.o.Node.InterBroker || slices.Contains(b.o.Node.ControllerListeners, listener)
+func (sec *Security) betweenNodes(listener string) bool {
+	return listener == sec.o.Node.InterBroker || slices.Contains(sec.o.Node.ControllerListeners, listener)
 }
 
-// applyStoredSecurity runs once the broker has caught up, before it accepts clients. Serving with the file's settings instead of
+// ApplyStored runs once the broker has caught up, before it accepts clients. Serving with the file's settings instead of
 // stored ones could admit a client that was locked out, so that needs the operator's consent.
-func (b *Broker) applyStoredSecurity() error {
-	if !b.o.Static.Bool(config.KeyDynamicSecurity) {
-		b.logger.Warn("stored TLS and SASL configs are ignored", "reason", config.KeyDynamicSecurity+"=false")
+func (sec *Security) ApplyStored(clients *network.Server) error {
+	if !sec.o.Static.Bool(config.KeyDynamicSecurity) {
+		sec.o.Logger.Warn("stored TLS and SASL configs are ignored", "reason", config.KeyDynamicSecurity+"=false")
 	}
-	if err := b.checkStoredTLS(); err != nil {
+	if err := sec.checkStoredTLS(); err != nil {
 		return withRepairHint(err)
 	}
-	b.logins.mu.Lock()
-	defer b.logins.mu.Unlock()
-	b.logins.final = true
-	c := b.eff()
-	for _, name := range b.clients.Listeners() {
-		l, _ := findListener(b.servedListeners(c), name)
-		if b.betweenNodes(name) || maps.Equal(loginSettings(c, l), b.logins.inUse[name]) {
+	sec.logins.mu.Lock()
+	defer sec.logins.mu.Unlock()
+	sec.logins.final = true
+	c := sec.o.Config()
+	for _, name := range clients.Listeners() {
+		l, _ := findListener(sec.servedListeners(c), name)
+		if sec.betweenNodes(name) || maps.Equal(loginSettings(c, l), sec.logins.inUse[name]) {
 			continue
 		}
-		security, err := b.listenerSecurity(c, l)
+		security, err := sec.ForListener(c, l)
 		if err == nil {
-			err = b.clients.SetSecurity(name, security)
+			err = clients.SetSecurity(name, security)
 		}
 		if err != nil {
 			return withRepairHint(fmt.Errorf("dynamic configuration of %w", err))
@@ -72,42 +72,62 @@ func (b *Broker) applyStoredSecurity() error {
 	return nil
 }
 
+// CheckStored loads the stored keys and login settings that ApplyStored would use. It follows CheckListeners.
+func (sec *Security) CheckStored(img *image.Image) []error {
+	own := img.Configs(image.ResourceBroker, strconv.Itoa(int(sec.o.Node.NodeID)))
+	stored := config.NewEffective(sec.o.Static, img.Configs(image.ResourceBroker, ""), own)
+	sec.updateTLS(stored)
+	if err := sec.checkStoredTLS(); err != nil {
+		return []error{withRepairHint(err)}
+	}
+	var errs []error
+	for _, l := range sec.o.Node.DataListeners() {
+		if sec.betweenNodes(l.Name) || maps.Equal(loginSettings(stored, l), sec.logins.inUse[l.Name]) {
+			continue
+		}
+		if _, err := sec.ForListener(stored, l); err != nil {
+			errs = append(errs, withRepairHint(fmt.Errorf("dynamic configuration of %w", err)))
+		}
+	}
+	return errs
+}
+
 func withRepairHint(err error) error {
 	return fmt.Errorf("%w (to start with the TLS and SASL settings of the file alone, add --override %s=false; "+
 		"then remove the stored value with kafka-configs --alter --broker ID --delete-config KEY)", err, config.KeyDynamicSecurity)
 }
 
 // warnOfLoginChanges logs the login settings that differ from those in use. The caller holds logins.mu.
-func (d dynamic) warnOfLoginChanges(c *config.Effective) {
-	open := slices.Clone(d.b.o.Node.ControllerListeners)
-	if d.b.clients != nil {
-		open = append(open, d.b.clients.Listeners()...)
+func (sec *Security) warnOfLoginChanges(c *config.Effective, clients *network.Server, warn func(key, value, why string)) {
+	open := slices.Clone(sec.o.Node.ControllerListeners)
+	if clients != nil {
+		open = append(open, clients.Listeners()...)
 	}
 	for _, name := range open {
 		why := "the listener keeps its login settings until the broker restarts"
-		if d.b.betweenNodes(name) {
+		if sec.betweenNodes(name) {
 			why = "a listener between nodes takes its login settings only from the configuration file"
-		} else if !d.b.logins.final {
+		} else if !sec.logins.final {
 			continue
 		}
-		l, _ := findListener(d.b.servedListeners(c), name)
+		l, _ := findListener(sec.servedListeners(c), name)
 		settings := loginSettings(c, l)
-		for _, key := range changedKeys(settings, d.b.logins.inUse[name]) {
+		for _, key := range changedKeys(settings, sec.logins.inUse[name]) {
 			full := "listener.name." + strings.ToLower(name) + "." + key
-			d.warnOnce(full, settings[key], why)
+			warn(full, settings[key], why)
 		}
 	}
 }
 
-// validateSecurity refuses dynamic values with which a secured listener of this broker would not work, now or after a restart.
-func (b *Broker) validateSecurity(values map[string]string, perBroker bool) error {
-	img := b.quorum.Images().Image()
+// Validate refuses dynamic values with which a secured listener of this broker would not work, now or after a restart.
+func (sec *Security) Validate(values map[string]string, perBroker bool) error {
+	img := sec.logins.credentials.images.Image()
 	defaults, own := img.Configs(image.ResourceBroker, ""), values
 	if !perBroker {
-		defaults, own = values, img.Configs(image.ResourceBroker, strconv.Itoa(int(b.o.Node.NodeID)))
+		defaults, own = values, img.Configs(image.ResourceBroker, strconv.Itoa(int(sec.o.Node.NodeID)))
 	}
-	next := config.NewEffective(b.o.Static, defaults, own)
-	if err := b.validateTLS(next); err != nil {
+	next := config.NewEffective(sec.o.Static, defaults, own)
+	if err := sec.validateTLS(next); err != nil {
 		return err
 	}
 	if err := next.CheckSecurityPlugins(); err != nil {
@@ -119,14 +139,14 @@ func (b *Broker) validateSecurity(values map[string]string, perBroker bool) erro
 	}
 	for _, l := range listening.DataListeners() {
 		settings := loginSettings(next, l)
-		_, exists := findListener(b.servedListeners(b.eff()), l.Name)
-		if b.betweenNodes(l.Name) || exists && maps.Equal(settings, loginSettings(b.eff(), l)) {
+		_, exists := findListener(sec.servedListeners(sec.o.Config()), l.Name)
+		if sec.betweenNodes(l.Name) || exists && maps.Equal(settings, loginSettings(sec.o.Config(), l)) {
 			continue
 		}
-		if err := b.addLogin(new(network.Security), next, l); err != nil {
+		if err := sec.addLogin(new(network.Security), next, l); err != nil {
 			if slices.ContainsFunc(slices.Collect(maps.Values(own)), func(v string) bool { return strings.Contains(v, "${") }) {
 				// The cause could quote what a config provider has read on this machine.
-				b.logger.Warn("refusing a dynamic configuration", "err", err)
+				sec.o.Logger.Warn("refusing a dynamic configuration", "err", err)
 				err = fmt.Errorf("listener %s: its login settings do not work; the broker's log has the cause", l.Name)
 			}
 			return refuseReconfiguration(err.Error())

@@ -1,4 +1,4 @@
-package broker
+package secure
 
 import (
 	"context"
@@ -10,7 +10,6 @@ import (
 	"sync"
 
 	"weir/internal/base/clock"
-	"weir/internal/base/loggers"
 	"weir/internal/config"
 	"weir/internal/metrics"
 	"weir/internal/security/tlsconfig"
@@ -45,26 +44,28 @@ func (t *tlsSources) open(listener string, settings map[string]string, o tlsconf
 	return source, nil
 }
 
-func (t *tlsSources) remove(listener string) {
+// Forget drops the TLS configuration of a listener that was closed, or could not be opened.
+func (sec *Security) Forget(listener string) {
+	t := &sec.tls
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	delete(t.byListener, listener)
 }
 
-// watch reloads changed files until ctx ends.
-func (t *tlsSources) watch(ctx context.Context, c clock.Clock) error {
+// WatchFiles reloads changed files until ctx ends.
+func (sec *Security) WatchFiles(ctx context.Context) error {
 	for ctx.Err() == nil {
-		clock.Sleep(ctx, c, tlsconfig.PollInterval)
-		for _, source := range t.all() {
+		clock.Sleep(ctx, sec.o.Clock, tlsconfig.PollInterval)
+		for _, source := range sec.tls.all() {
 			source.Poll()
 		}
 	}
 	return nil
 }
 
-// metrics yields the state of each listener.
-func (t *tlsSources) metrics(yield func(string, metrics.TLS) bool) {
-	for name, source := range t.all() {
+// TLSMetrics yields the state of each listener.
+func (sec *Security) TLSMetrics(yield func(string, metrics.TLS) bool) {
+	for name, source := range sec.tls.all() {
 		status := source.Status()
 		state := metrics.TLS{
 			KeystoreExpires:   status.KeystoreExpires,
@@ -78,18 +79,10 @@ func (t *tlsSources) metrics(yield func(string, metrics.TLS) bool) {
 	}
 }
 
-// currentConfig is eff, also before the part that follows the dynamic configuration exists.
-func (b *Broker) currentConfig() *config.Effective {
-	if b.configs == nil {
-		return config.NewEffective(b.o.Static, nil, nil)
-	}
-	return b.eff()
-}
-
-// peerTLS returns the source of configurations for connections to a listener of other nodes.
-func (b *Broker) peerTLS(listener string) (func() *tls.Config, error) {
-	l, serves := findListener(b.o.Node.Listeners, listener)
-	source, err := b.tls.open(listener, tlsSettings(b.currentConfig(), l), b.tlsOptions(listener, serves))
+// PeerTLS returns the source of configurations for connections to a listener of other nodes.
+func (sec *Security) PeerTLS(listener string) (func() *tls.Config, error) {
+	l, serves := findListener(sec.o.Node.Listeners, listener)
+	source, err := sec.tls.open(listener, tlsSettings(sec.o.Config(), l), sec.tlsOptions(listener, serves))
 	if err != nil {
 		return nil, err
 	}
@@ -104,12 +97,12 @@ func findListener(list []config.Listener, name string) (config.Listener, bool) {
 	return config.Listener{Name: name}, false
 }
 
-func (b *Broker) tlsOptions(listener string, serves bool) tlsconfig.Options {
+func (sec *Security) tlsOptions(listener string, serves bool) tlsconfig.Options {
 	return tlsconfig.Options{
 		Serves:      serves,
-		InterBroker: b.o.Node.Broker && listener == b.o.Node.InterBroker,
-		Clock:       b.clock,
-		Logger:      b.log(loggers.Network).With("listener", listener),
+		InterBroker: sec.o.Node.Broker && listener == sec.o.Node.InterBroker,
+		Clock:       sec.o.Clock,
+		Logger:      sec.o.TLSLogger.With("listener", listener),
 	}
 }
 
@@ -125,25 +118,25 @@ func tlsSettings(c *config.Effective, l config.Listener) map[string]string {
 }
 
 // servedListeners returns the node's listeners under a configuration: those of its file, and those added since.
-func (b *Broker) servedListeners(c *config.Effective) []config.Listener {
+func (sec *Security) servedListeners(c *config.Effective) []config.Listener {
 	if now, err := c.Listening(); err == nil { // relisten reports the error
-		return slices.Concat(now.Listeners, b.o.Node.Listeners)
+		return slices.Concat(now.Listeners, sec.o.Node.Listeners)
 	}
-	return b.o.Node.Listeners
+	return sec.o.Node.Listeners
 }
 
 // updateTLS hands the dynamic configuration to the sources. They log what they cannot take.
-func (b *Broker) updateTLS(c *config.Effective) {
-	served := b.servedListeners(c)
-	for name, source := range b.tls.all() {
+func (sec *Security) updateTLS(c *config.Effective) {
+	served := sec.servedListeners(c)
+	for name, source := range sec.tls.all() {
 		l, _ := findListener(served, name)
 		source.Update(tlsSettings(c, l))
 	}
 }
 
 // validateTLS refuses a configuration with which a TLS listener, running or new, would not work.
-func (b *Broker) validateTLS(next *config.Effective) error {
-	served, present, sources := b.servedListeners(next), b.servedListeners(b.eff()), b.tls.all()
+func (sec *Security) validateTLS(next *config.Effective) error {
+	served, present, sources := sec.servedListeners(next), sec.servedListeners(sec.o.Config()), sec.tls.all()
 	refuse := func(listener string, err error) error {
 		return refuseReconfiguration(fmt.Sprintf("Validation of dynamic config update of SSLFactory failed: listener %s: %v", listener, err))
 	}
@@ -160,7 +153,7 @@ func (b *Broker) validateTLS(next *config.Effective) error {
 		if _, exists := findListener(present, l.Name); exists || !l.TLS() {
 			continue
 		}
-		if err := tlsconfig.Check(tlsSettings(next, l), b.tlsOptions(l.Name, true)); err != nil {
+		if err := tlsconfig.Check(tlsSettings(next, l), sec.tlsOptions(l.Name, true)); err != nil {
 			return refuse(l.Name, err)
 		}
 	}
@@ -168,8 +161,8 @@ func (b *Broker) validateTLS(next *config.Effective) error {
 }
 
 // checkStoredTLS refuses to serve clients with the file's TLS settings when stored ones replace them and cannot be loaded.
-func (b *Broker) checkStoredTLS() error {
-	for name, source := range b.tls.all() {
+func (sec *Security) checkStoredTLS() error {
+	for name, source := range sec.tls.all() {
 		if status := source.Status(); status.Outdated {
 			return fmt.Errorf("dynamic configuration of listener %s: %w", name, status.Err)
 		}

@@ -1,41 +1,46 @@
-package broker
+package statetopics
 
 import (
 	"encoding/json"
+	"log/slog"
 	"slices"
 
 	"weir/internal/metadata/image"
-	"weir/internal/metadata/lifecycle"
 )
 
-// fragile warns of internal topics that one dead broker takes away, in a cluster where that need not be.
-func (b *Broker) fragile() {
-	img := b.quorum.Images().Image()
+// WarnOfFragile warns of internal topics that one dead broker takes away, in a cluster where that need not be.
+func WarnOfFragile(img *image.Image, logger *slog.Logger) {
 	for _, x := range internalTopics {
 		if t, ok := img.Topic(x.name); ok {
-			b.warnIfFragile(img, t, x.factor)
+			warnIfFragile(logger, img, t, x.factor)
 		}
 	}
 }
 
-// fragileOnCreation warns as soon as an internal topic is created with one replica.
-type fragileOnCreation struct {
-	b       *Broker
+// FragileOnCreation warns as soon as an internal topic is created with one replica.
+type FragileOnCreation struct {
+	logger  *slog.Logger
+	running func() bool
 	existed map[string]bool
 }
 
+// NewFragileOnCreation returns a subscriber that is silent while running is false, as when the broker replays the past.
+func NewFragileOnCreation(logger *slog.Logger, running func() bool) FragileOnCreation {
+	return FragileOnCreation{logger: logger, running: running, existed: map[string]bool{}}
+}
+
 // Apply implements the quorum's subscriber.
-func (f fragileOnCreation) Apply(img *image.Image, _ *image.Delta) {
+func (f FragileOnCreation) Apply(img *image.Image, _ *image.Delta) {
 	for _, x := range internalTopics {
 		t, exists := img.Topic(x.name)
-		if exists && !f.existed[x.name] && f.b.lifecycle.Phase() == lifecycle.Running {
-			f.b.warnIfFragile(img, t, x.factor)
+		if exists && !f.existed[x.name] && f.running() {
+			warnIfFragile(f.logger, img, t, x.factor)
 		}
 		f.existed[x.name] = exists
 	}
 }
 
-func (b *Broker) warnIfFragile(img *image.Image, t *image.Topic, factorKey string) {
+func warnIfFragile(logger *slog.Logger, img *image.Image, t *image.Topic, factorKey string) {
 	brokers := available(img)
 	if len(brokers) < 2 {
 		return
@@ -48,7 +53,7 @@ func (b *Broker) warnIfFragile(img *image.Image, t *image.Topic, factorKey strin
 	if err != nil {
 		panic("BUG: " + err.Error()) // numbers and strings
 	}
-	b.logger.Warn("an internal topic has partitions with one replica: when its broker is down, the groups or transactions in them stop; "+
+	logger.Warn("an internal topic has partitions with one replica: when its broker is down, the groups or transactions in them stop; "+
 		"replicas are added automatically unless the controllers have "+factorKey+"=1 or weir.internal.topics.auto.raise=false; "+
 		"by hand: kafka-reassign-partitions.sh --execute with this file",
 		"topic", t.Name, "partitions", len(plan.Partitions), "file", string(file))

@@ -1,4 +1,4 @@
-package broker
+package statetopics
 
 import (
 	"encoding/json"
@@ -53,7 +53,7 @@ func TestInternalTopicsRiseToTheConfiguredFactor(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []controller.RaisedTopic{{Name: "__consumer_offsets", Target: 2}, {Name: "__transaction_state", Target: 3}}
-	if got := raised(s); !slices.Equal(got, want) {
+	if got := Raised(s); !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }

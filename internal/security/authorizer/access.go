@@ -1,4 +1,5 @@
-package broker
+// Package authorizer decides a node's requests by the ACLs of its current image, with the rules of package acl.
+package authorizer
 
 import (
 	"fmt"
@@ -23,8 +24,8 @@ const (
 	auditNameLimit = 300
 )
 
-// authorizer decides requests by the ACLs of the current image, and logs denials.
-type authorizer struct {
+// Authorizer decides requests by the ACLs of the current image, and logs denials.
+type Authorizer struct {
 	policy   acl.Policy
 	image    func() *image.Image
 	caughtUp func(offset int64, epoch int32) bool
@@ -36,28 +37,32 @@ type authorizer struct {
 	denials atomic.Int64
 }
 
-// openAuthorizer does nothing without authorizer.class.name.
-func (b *Broker) openAuthorizer() error {
-	if !b.o.Static.Authorizer() {
-		return nil
-	}
-	policy, err := readPolicy(b.o.Static)
-	if err != nil {
-		return err
-	}
-	b.authorizer = &authorizer{
-		policy:   policy,
-		image:    b.quorum.Images().Image,
-		caughtUp: b.metalog.CaughtUp,
-		clock:    b.clock,
-		logger:   b.log(loggers.Authorizer),
-		limiter:  loggers.NewLimiter(auditBurst, auditPerSecond),
-	}
-	b.quorum.Subscribe(b.authorizer)
-	return nil
+// Options are the settings and inputs of an Authorizer.
+type Options struct {
+	Policy acl.Policy
+	Image  func() *image.Image
+	// CaughtUp reports whether an image that ends at this position holds all committed metadata.
+	CaughtUp func(offset int64, epoch int32) bool
+	Clock    clock.Clock
+	Logger   *slog.Logger
 }
 
-func readPolicy(s *config.Static) (acl.Policy, error) {
+// New returns an Authorizer that serves only super users until its image has caught up.
+func New(o Options) *Authorizer {
+	return &Authorizer{
+		policy: o.Policy, image: o.Image, caughtUp: o.CaughtUp, clock: o.Clock, logger: o.Logger,
+		limiter: loggers.NewLimiter(auditBurst, auditPerSecond),
+	}
+}
+
+// Policy returns the settings that apply beside the ACLs. The caller must not change them.
+func (a *Authorizer) Policy() *acl.Policy { return &a.policy }
+
+// MarkLoaded records that the image has caught up, for a caller that knows it from the broker's registration.
+func (a *Authorizer) MarkLoaded() { a.loaded.Store(true) }
+
+// ReadPolicy reads the super users, and whether resources without an ACL are open.
+func ReadPolicy(s *config.Static) (acl.Policy, error) {
 	policy := acl.Policy{SuperUsers: map[principal.Principal]bool{}, AllowIfNoACL: s.AllowIfNoACL()}
 	for _, text := range s.SuperUsers() {
 		p, ok := principal.Parse(text)
@@ -70,10 +75,10 @@ func readPolicy(s *config.Static) (acl.Policy, error) {
 }
 
 // Apply implements quorum.Subscriber. Without it, an election that comes before the first request would postpone readiness.
-func (a *authorizer) Apply(*image.Image, *image.Delta) { a.checkLoaded() }
+func (a *Authorizer) Apply(*image.Image, *image.Delta) { a.checkLoaded() }
 
 // checkLoaded reports whether the image has caught up once. Before that it shows the past, where a revoked ACL may still exist.
-func (a *authorizer) checkLoaded() bool {
+func (a *Authorizer) checkLoaded() bool {
 	if a.loaded.Load() {
 		return true
 	}
@@ -86,22 +91,22 @@ func (a *authorizer) checkLoaded() bool {
 }
 
 // Ready reports whether requests of who can be decided.
-func (a *authorizer) Ready(who acl.Subject) bool {
+func (a *Authorizer) Ready(who acl.Subject) bool {
 	return a.checkLoaded() || a.policy.IsSuperUser(who.Principal)
 }
 
 // Permits decides without logging.
-func (a *authorizer) Permits(who acl.Subject, op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) bool {
+func (a *Authorizer) Permits(who acl.Subject, op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) bool {
 	return a.Ready(who) && a.policy.Decide(a.image().ACLs(), who, op, kind, name) == acl.Allowed
 }
 
 // PermitsAny reports whether who may do op on some resource of a type.
-func (a *authorizer) PermitsAny(who acl.Subject, op kmsg.ACLOperation, kind kmsg.ACLResourceType) bool {
+func (a *Authorizer) PermitsAny(who acl.Subject, op kmsg.ACLOperation, kind kmsg.ACLResourceType) bool {
 	return a.Ready(who) && a.policy.AllowsAny(a.image().ACLs(), who, op, kind)
 }
 
 // Allows decides, and logs a denial.
-func (a *authorizer) Allows(who acl.Subject, op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) bool {
+func (a *Authorizer) Allows(who acl.Subject, op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) bool {
 	reason := "the ACLs are not loaded yet, and until then only super.users are served"
 	if a.Ready(who) {
 		decision := a.policy.Decide(a.image().ACLs(), who, op, kind, name)
@@ -133,7 +138,8 @@ func auditText(s string) string {
 	return escape.Text(s)
 }
 
-func (a *authorizer) registerMetrics(r *metrics.Registry) {
+// RegisterMetrics adds the counts of denials and ACLs.
+func (a *Authorizer) RegisterMetrics(r *metrics.Registry) {
 	r.Counter("weir_authorizer_denials_total", "Operations denied by the authorizer.", func() float64 { return float64(a.denials.Load()) })
 	r.Gauge("weir_authorizer_acls", "ACLs in the cluster's metadata.", func() float64 { return float64(a.image().ACLs().Len()) })
 }

@@ -1,4 +1,4 @@
-package broker
+package authorizer
 
 import (
 	"log/slog"
@@ -17,9 +17,9 @@ import (
 	"weir/internal/security/principal"
 )
 
-func newAuthorizer(open bool, caughtUp *bool, log *strings.Builder) *authorizer {
+func newAuthorizer(open bool, caughtUp *bool, log *strings.Builder) *Authorizer {
 	img := image.New()
-	return &authorizer{
+	return &Authorizer{
 		policy:   acl.Policy{SuperUsers: map[principal.Principal]bool{principal.User("root"): true}, AllowIfNoACL: open},
 		image:    func() *image.Image { return img },
 		caughtUp: func(int64, int32) bool { return *caughtUp },

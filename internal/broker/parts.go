@@ -1,0 +1,87 @@
+package broker
+
+import (
+	"context"
+
+	"weir/internal/coordinator/statetopics"
+	"weir/internal/metadata/image"
+	"weir/internal/metadata/lifecycle"
+)
+
+// parts lists what a node consists of, in the order of its start. A new subsystem is one entry. The list is made before any
+// part exists, so an entry reaches another part's value through a method of Broker or a closure.
+func (b *Broker) parts() []part {
+	broker, controller := b.o.Node.Broker, b.o.Node.Controller
+	return []part{
+		// Data that Weir would damage is refused before any file changes.
+		{check: func(*image.Image) []error { return b.data().Check() }, start: try(func() error { return b.data().Refuse() })},
+		{start: do(b.openClockGuard), run: b.watchClock},
+		{start: do(b.observeDisks)},
+		{check: b.checkStorage, start: b.openDirs, run: b.recover, stop: stops{closing: b.closeDirs}},
+		{run: func(ctx context.Context) error { return b.dirs.Watch(ctx) }},
+		{start: try(b.peers.LoadCredentials), run: b.security.WatchFiles},
+		{
+			start: try(b.openQuorum), run: func(ctx context.Context) error { return b.quorum.Run(ctx) },
+			stop: stops{detaching: b.closeQuorum, closing: b.closeMetalog},
+		},
+		{run: func(ctx context.Context) error { return b.silence.Watch(ctx, b.quorum) }},
+		{skip: !controller, run: func(ctx context.Context) error { return b.liveness.Run(ctx) }},
+		// The controller resigns after the broker has drained, which needs a controller to ask.
+		{skip: !controller, run: b.registerController, stop: stops{draining: b.resign}},
+
+		// From here on, the order is also that in which the parts see a new image.
+		{skip: !b.o.Static.Authorizer(), check: b.checkAuthorizer, start: try(b.openAuthorizer)},
+		{skip: broker, start: do(b.openControllerConfigs)},
+		{
+			skip: !broker, check: b.checkCoordinators, start: try(b.openCoordinators),
+			stop: stops{draining: b.drainCoordinators, closing: b.closeCoordinators},
+		},
+		{skip: !broker, start: do(b.openReplicas), run: func(ctx context.Context) error { return b.replicas.Run(ctx) }},
+		{skip: !broker, start: do(b.openCleaner), run: b.runCleaner},
+		{skip: !broker, run: func(ctx context.Context) error { b.watchStalls(ctx); return nil }},
+		{start: do(b.openWatchdog), run: func(ctx context.Context) error { b.watchdog.Run(ctx); return nil }},
+		// Listeners are bound before the registration, which needs their ports. They accept nothing yet.
+		{check: b.checkHandlers, start: try(b.openNetwork), stop: stops{draining: b.drainListeners, disconnecting: b.disconnect}},
+		{
+			skip: !broker, start: do(b.openLifecycle), run: func(ctx context.Context) error { return b.lifecycle.Run(ctx) },
+			stop: stops{draining: b.leave},
+		},
+		{start: try(b.openZooKeeper), stop: stops{draining: b.closeZooKeeper}},
+		{start: try(b.openMetrics), stop: stops{detaching: b.closeMetrics}},
+
+		// Everything is built, so the tasks may run and other nodes may reach the controller.
+		{start: do(b.startTasks), stop: stops{endingTasks: b.stopTasks}},
+		{skip: !controller, start: do(func() { b.control.Start() })},
+		{skip: !broker, start: b.awaitUnfenced},
+
+		// The registration told the controller that we have caught up: the image holds every topic, ACL and setting there is.
+		{skip: !broker, check: b.checkStoredPlugins, start: try(func() error { return b.security.CheckStoredPlugins(b.image()) })},
+		{skip: !broker || !b.o.Static.Authorizer(), start: do(func() { b.authorizer.MarkLoaded() })},
+		{check: b.checkSecurity},
+		{skip: !broker, start: try(func() error { return b.security.ApplyStored(b.clients) })},
+		{skip: !broker, start: do(b.unserved)},
+		{skip: !broker, start: do(func() { statetopics.WarnOfFragile(b.image(), b.logger) })},
+		{start: do(func() { b.metalog.KeepReserve(reserveBytes) })}, // before clients can take the space
+		{skip: !broker, start: do(func() { b.clients.Start() })},
+	}
+}
+
+// openCoordinators makes the coordinators and share delivery. Each is made after those that it calls.
+func (b *Broker) openCoordinators() error {
+	b.openTxns()
+	b.openShareState()
+	b.openDelivery()
+	return b.openGroups()
+}
+
+// openControllerConfigs follows the dynamic configuration on a node without replicas, which do that on a broker.
+func (b *Broker) openControllerConfigs() {
+	c := newNodeConfigs(b.o.Static, b.o.Node.NodeID)
+	b.configs = c
+	b.quorum.Subscribe(c)
+	b.quorum.Subscribe(dynamic{b, map[string]string{}})
+}
+
+func (b *Broker) registerController(ctx context.Context) error {
+	return lifecycle.RegisterController(ctx, b.controllerRegistration())
+}

@@ -1,0 +1,57 @@
+// Package secure builds the TLS and SASL of a node's listeners and of its connections to other nodes, and keeps them in step
+// with changed files and the dynamic configuration.
+package secure
+
+import (
+	"log/slog"
+	"time"
+
+	"weir/internal/base/clock"
+	"weir/internal/config"
+	"weir/internal/metadata/metalog"
+	"weir/internal/metadata/quorum"
+	"weir/internal/network"
+)
+
+// Options are the settings of a node's security.
+type Options struct {
+	Static *config.Static
+	Node   *config.Node
+	// Config returns the configuration in effect, which is the file's until the dynamic one is known.
+	Config func() *config.Effective
+	// JavaProperties name the JAAS file and krb5.conf.
+	JavaProperties map[string]string
+	Clock          clock.Clock
+	Logger         *slog.Logger
+	TLSLogger      *slog.Logger // for loading and reloading key stores
+}
+
+// Security holds the keys and login state of one node.
+type Security struct {
+	o      Options
+	tls    tlsSources
+	logins logins
+
+	clusterID string
+	metalog   *metalog.Log
+}
+
+// New reads no file: keys and login settings are loaded when a listener or a peer first needs them.
+func New(o Options) *Security { return &Security{o: o} }
+
+// Attach provides the metadata that holds SCRAM credentials and tokens. It must precede ForListener and Validate.
+func (sec *Security) Attach(clusterID string, log *metalog.Log, images *quorum.Images) {
+	sec.clusterID, sec.metalog, sec.logins.credentials.images = clusterID, log, images
+}
+
+// Reconfigure takes a changed dynamic configuration. It calls relisten, which may open and close the listeners of clients,
+// while nothing else changes them, and warn for each login setting that does not take effect. Clients is nil on a controller.
+func (sec *Security) Reconfigure(c *config.Effective, clients *network.Server, relisten func(*config.Effective), warn func(key, value, why string)) {
+	sec.logins.mu.Lock()
+	relisten(c)
+	sec.warnOfLoginChanges(c, clients, warn)
+	sec.logins.mu.Unlock()
+	sec.updateTLS(c)
+}
+
+func ms(n int64) time.Duration { return clock.Duration(n, time.Millisecond) }

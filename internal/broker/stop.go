@@ -1,0 +1,146 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"weir/internal/base/clock"
+	"weir/internal/metadata/kraft"
+)
+
+// leave asks the controller to move leaderships away, for as long as there is a
+// node that can.
+func (b *Broker) leave(ctx context.Context, how ending) error {
+	if how != shutDown || !b.o.Static.Bool("controlled.shutdown.enable") {
+		return nil
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	go b.watchLeaving(ctx, cancel)
+	if err := b.lifecycle.Shutdown(ctx); err != nil {
+		b.logger.Warn("controlled shutdown failed; stopping anyway", "err", err)
+	}
+	return nil
+}
+
+// leaderlessFor is how long a broker that stops waits for a controller while there
+// is none: the last nodes of a cluster that is stopped never get one.
+const leaderlessFor = 5 * time.Second
+
+// watchLeaving ends the wait for the controller's consent when nothing can come of it.
+func (b *Broker) watchLeaving(ctx context.Context, cancel context.CancelCauseFunc) {
+	const look = 250 * time.Millisecond
+	for leaderless := time.Duration(0); ; leaderless += look {
+		if b.quorum.Leader().ID != kraft.None {
+			leaderless = 0
+		}
+		if leaderless >= leaderlessFor {
+			cancel(errors.New("the metadata quorum has no leader"))
+			return
+		}
+		over, stop := clock.After(b.clock, look)
+		select {
+		case <-b.failed:
+			stop()
+			cancel(errors.New("a part of the node has failed"))
+			return
+		case <-ctx.Done():
+			stop()
+			return
+		case <-over:
+		}
+	}
+}
+
+// drainListeners lets the requests of clients finish. A kill also cuts the controller's connections before anything else stops.
+func (b *Broker) drainListeners(ctx context.Context, how ending) error {
+	switch {
+	case how == killed:
+		return b.closeListeners(ctx, how)
+	case how == shutDown && b.clients != nil:
+		return b.clients.Shutdown(ctx)
+	}
+	return nil
+}
+
+func (b *Broker) closeListeners(ctx context.Context, how ending) error {
+	var errs []error
+	for _, s := range b.servers() {
+		errs = append(errs, how.filter(s.Shutdown(ctx)))
+	}
+	return errors.Join(errs...)
+}
+
+// disconnect closes the listeners, and then the exporter of the telemetry that they received.
+func (b *Broker) disconnect(ctx context.Context, how ending) error {
+	err := b.closeListeners(ctx, how)
+	b.telemetry.close(ctx)
+	return err
+}
+
+// drainCoordinators stops the coordinators while replicas still commit their writes.
+func (b *Broker) drainCoordinators(_ context.Context, how ending) error {
+	if how != abandoned {
+		b.stopCoordinators()
+		b.lastEpoch = b.lifecycle.Epoch()
+	}
+	return nil
+}
+
+// closeCoordinators stops the coordinators of a failed start, which are not drained.
+func (b *Broker) closeCoordinators(_ context.Context, how ending) error {
+	if how == abandoned {
+		b.stopCoordinators()
+	}
+	return nil
+}
+
+func (b *Broker) stopCoordinators() {
+	b.delivery.Stop()
+	b.shareState.Stop()
+	b.txns.Stop()
+	if b.groups != nil {
+		b.groups.Stop()
+	}
+}
+
+func (b *Broker) closeMetrics(ctx context.Context, how ending) error {
+	if b.metrics == nil {
+		return nil
+	}
+	return how.filter(b.metrics.Shutdown(ctx))
+}
+
+func (b *Broker) closeQuorum(context.Context, ending) error {
+	if b.quorum != nil {
+		b.quorum.Close()
+	}
+	if b.transport != nil {
+		b.transport.Close()
+	}
+	return nil
+}
+
+func (b *Broker) closeMetalog(context.Context, ending) error {
+	if b.metalog == nil {
+		return nil
+	}
+	return b.metalog.Close()
+}
+
+// closeDirs gives back the locks of the directories, under which the metadata log writes. A failed start leaves them as clean
+// as it found them: without its marker the broker would lose its place in every ELR.
+func (b *Broker) closeDirs(_ context.Context, how ending) error {
+	switch {
+	case b.dirs == nil:
+		return nil
+	case how == shutDown:
+		return b.dirs.Close(b.lastEpoch)
+	case how == killed || b.cleanEpoch == nil:
+		return b.dirs.Crash()
+	case b.lifecycle != nil && b.lifecycle.Epoch() >= 0:
+		return b.dirs.Close(b.lifecycle.Epoch())
+	}
+	return b.dirs.Close(*b.cleanEpoch)
+}

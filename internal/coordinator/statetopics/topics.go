@@ -1,0 +1,30 @@
+// Package statetopics looks after the internal topics in which coordinators keep their state: it lists the replication factors
+// that they rise to, and warns when one has a single replica, gets more partitions or is deleted.
+package statetopics
+
+import (
+	"weir/internal/config"
+	"weir/internal/metadata/controller"
+)
+
+// internalTopics are the topics that coordinators keep their state in, with the
+// key of their replication factor. They are taken in this order.
+var internalTopics = [...]struct{ name, factor string }{
+	{"__consumer_offsets", "offsets.topic.replication.factor"},
+	{"__share_group_state", "share.coordinator.state.topic.replication.factor"},
+	{"__transaction_state", "transaction.state.log.replication.factor"},
+}
+
+// Raised lists the internal topics with the replication factor that they rise to as brokers join.
+func Raised(s *config.Static) []controller.RaisedTopic {
+	if !s.Bool("weir.internal.topics.auto.raise") {
+		return nil
+	}
+	var out []controller.RaisedTopic
+	for _, t := range internalTopics {
+		if factor := int(s.Int(t.factor)); factor > 1 {
+			out = append(out, controller.RaisedTopic{Name: t.name, Target: factor})
+		}
+	}
+	return out
+}
