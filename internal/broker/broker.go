@@ -1,6 +1,6 @@
 // Package broker wires a node together. Its parts are one ordered list, in parts.go, which the start, Preflight and every kind
 // of stop walk through (sequence.go). The other files build the options of one part each. Work of its own is in the packages
-// below: secure, peers and preflight.
+// below: secure, peers, preflight and observe.
 //
 // The listeners for clients accept connections only when the broker is unfenced
 // and its image has caught up: no client is told that a topic does not exist
@@ -20,6 +20,7 @@ import (
 	"weir/internal/base/clockguard"
 	"weir/internal/base/loggers"
 	"weir/internal/base/vfs"
+	"weir/internal/broker/observe"
 	"weir/internal/broker/peers"
 	"weir/internal/broker/secure"
 	"weir/internal/config"
@@ -99,7 +100,7 @@ type Broker struct {
 	peers      *peers.Dialer
 	security   *secure.Security
 	disks      *watchdog.FS
-	counters   counters
+	counters   *observe.Counters // nil without weir.metrics.listener
 	telemetry  clientTelemetry
 
 	authorizer *authorizer.Authorizer // nil without authorizer.class.name
@@ -125,6 +126,9 @@ func (b *Broker) image() *image.Image { return b.quorum.Images().Image() }
 func newBroker(o Options) *Broker {
 	b := &Broker{
 		o: o, clock: o.Clock, logger: o.Loggers.Logger(loggers.Broker), buffers: new(batch.Pool), failed: make(chan struct{}), lastEpoch: -1,
+	}
+	if o.Node.MetricsListener != nil {
+		b.counters = new(observe.Counters)
 	}
 	b.security = secure.New(secure.Options{
 		Static: o.Static, Node: o.Node, Config: b.currentConfig, JavaProperties: o.JavaProperties,

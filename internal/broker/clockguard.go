@@ -7,7 +7,6 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/clockguard"
-	"weir/internal/metrics"
 )
 
 // maxSkew holds weir.clock.max.skew.ms, which the guard needs before the dynamic configuration is known.
@@ -36,18 +35,4 @@ func (b *Broker) watchClock(ctx context.Context) error {
 		clock.Sleep(ctx, b.clock, time.Second)
 	}
 	return nil
-}
-
-func (b *Broker) observeClock(r *metrics.Registry) {
-	r.Gauge("weir_clock_deletion_suspended", "1 while deletion by time is suspended because the wall clock has jumped or differs from a controller's, else 0.",
-		func() float64 {
-			if b.clockGuard.Verdict().State.Suspended() {
-				return 1
-			}
-			return 0
-		})
-	r.Gauge("weir_clock_deletion_lag_seconds", "How far the time that decides deletions is behind the wall clock.", func() float64 {
-		v := b.clockGuard.Verdict()
-		return float64(v.WallMs-v.DeletionMs) / 1000
-	})
 }

@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"context"
 	"fmt"
 	"strconv"
 	"strings"
@@ -17,7 +16,6 @@ import (
 	"weir/internal/coordinator/group/consumer"
 	"weir/internal/coordinator/groups"
 	"weir/internal/metadata/image"
-	"weir/internal/metrics"
 	"weir/internal/protocol/batch"
 )
 
@@ -87,25 +85,4 @@ func (b *Broker) groupTopic() api.InternalTopic {
 		t.Replicas = int16(s.Int("offsets.topic.replication.factor"))
 	}
 	return t
-}
-
-// groupMetrics tells of the groups that this broker coordinates.
-func (b *Broker) groupMetrics(r *metrics.Registry) {
-	r.RegisterGroups(func() metrics.Groups {
-		s := b.groups.Summary(context.Background())
-		g := metrics.Groups{
-			Partitions: s.Partitions - s.Loading, Loading: s.Loading, Offsets: s.Offsets,
-			Empty: s.States[classic.Empty], PreparingRebalance: s.States[classic.PreparingRebalance],
-			CompletingRebalance: s.States[classic.CompletingRebalance], Stable: s.States[classic.Stable],
-			ConsumerEmpty: s.Consumers[consumer.Empty], ConsumerAssigning: s.Consumers[consumer.Assigning],
-			ConsumerReconciling: s.Consumers[consumer.Reconciling], ConsumerStable: s.Consumers[consumer.StableGroup], Bumps: s.Bumps,
-			Commits: s.Commits, Expirations: s.Expirations, Deletions: s.Deletions, Rebalances: s.Rebalances,
-		}
-		g.Streams = streamsMetrics(&s)
-		g.Share = metrics.ShareGroups(b.groups.ShareStats(context.Background()))
-		for _, w := range s.Waiting {
-			g.Waiting = append(g.Waiting, metrics.WaitingRebalance{Group: w.Group, Members: len(w.Members), For: w.For})
-		}
-		return g
-	})
 }

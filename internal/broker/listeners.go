@@ -114,3 +114,14 @@ func controllerListeners(n *config.Node) []config.Listener {
 		return !slices.Contains(n.ControllerListeners, l.Name)
 	})
 }
+
+// servers are those of this node's roles.
+func (b *Broker) servers() []*network.Server {
+	var out []*network.Server
+	for _, s := range []*network.Server{b.clients, b.control} {
+		if s != nil {
+			out = append(out, s)
+		}
+	}
+	return out
+}

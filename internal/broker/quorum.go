@@ -20,7 +20,6 @@ import (
 	"weir/internal/metadata/liveness"
 	"weir/internal/metadata/metalog"
 	"weir/internal/metadata/quorum"
-	"weir/internal/metrics"
 	"weir/internal/protocol/uuid"
 )
 
@@ -38,7 +37,7 @@ func (b *Broker) openQuorum() error {
 	}, b.log(loggers.Lifecycle))
 	b.transport = quorum.NewTransport(quorum.TransportOptions{
 		Contacts: b.silence,
-		Dial:     b.quorumDialer(),
+		Dial:     b.counters.QuorumDialer(),
 		NodeID:   n.NodeID, ClusterID: b.dirs.ClusterID(), Book: book, Static: ids(voters), Bootstrap: bootstrapServers(n),
 		Endpoints:      ControllerEndpoints(n),
 		Security:       b.peers.Controllers().Security,
@@ -89,15 +88,6 @@ func (b *Broker) openQuorum() error {
 		b.quorum.Subscribe(b.liveness)
 	}
 	return nil
-}
-
-func (b *Broker) observeQuorum(r *metrics.Registry) {
-	r.Gauge("weir_quorum_has_leader", "1 while this node leads the metadata quorum or fetches from its leader, else 0.", func() float64 {
-		if b.transport.HasLeader() {
-			return 1
-		}
-		return 0
-	})
 }
 
 func (b *Broker) controllerCore() (*controller.Core, error) {

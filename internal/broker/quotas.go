@@ -6,7 +6,6 @@ import (
 	"weir/internal/base/escape"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
-	"weir/internal/metrics"
 	"weir/internal/quota"
 	"weir/internal/quota/clients"
 )
@@ -89,15 +88,4 @@ func quotaMatch(n image.QuotaName) quota.Match {
 		return quota.Default
 	}
 	return quota.Named
-}
-
-func (b *Broker) quotaMetrics(r *metrics.Registry) {
-	r.RegisterQuotas(func(yield func(metrics.Quota) bool) {
-		for kind := range quota.Kinds {
-			s := b.quotas.Stats(kind)
-			if !yield(metrics.Quota{Key: kind.String(), Throttled: s.Throttled, ThrottleMs: s.ThrottleMs, Groups: int64(s.Groups)}) {
-				return
-			}
-		}
-	})
 }

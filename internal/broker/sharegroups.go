@@ -7,7 +7,6 @@ import (
 	"weir/internal/coordinator/group/consumer"
 	"weir/internal/coordinator/group/share"
 	"weir/internal/metadata/image"
-	"weir/internal/metrics"
 )
 
 // shareGroupConfig returns what the group coordinator needs for share groups.
@@ -23,14 +22,7 @@ func (b *Broker) shareGroupConfig() share.Config {
 }
 
 func (b *Broker) shareGroupAPIs() api.ShareGroups {
-	return api.ShareGroups{Members: b.groups, Offsets: b.groups, Summary: b.shareState.Client.Summary, EndOffsets: b.readEndOffsets}
-}
-
-func (b *Broker) readEndOffsets(ctx context.Context, img *image.Image, ids []image.PartitionID) map[image.PartitionID]int64 {
-	ends := make(endOffsets, len(ids))
-	for _, id := range ids {
-		ends[id] = metrics.Unknown
-	}
-	b.fillEndOffsets(ctx, img, ends)
-	return ends
+	return api.ShareGroups{Members: b.groups, Offsets: b.groups, Summary: b.shareState.Client.Summary, EndOffsets: func(ctx context.Context, img *image.Image, ids []image.PartitionID) map[image.PartitionID]int64 {
+		return b.observed().ReadEndOffsets(ctx, img, ids)
+	}}
 }

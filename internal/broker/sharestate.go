@@ -8,7 +8,6 @@ import (
 	"weir/internal/config"
 	"weir/internal/coordinator"
 	"weir/internal/coordinator/sharestore"
-	"weir/internal/metrics"
 	"weir/internal/protocol/batch"
 )
 
@@ -40,8 +39,4 @@ func shareStateTopic(s *config.Static) api.InternalTopic {
 		t.Configs["retention.bytes"] = "-1"
 	}
 	return t
-}
-
-func (b *Broker) shareStateMetrics(r *metrics.Registry) {
-	r.RegisterShareState(sharestore.Topic, func() metrics.ShareState { return metrics.ShareState(b.shareState.Stats()) })
 }

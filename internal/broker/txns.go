@@ -10,7 +10,6 @@ import (
 	"weir/internal/config"
 	"weir/internal/coordinator/txn"
 	"weir/internal/coordinator/txns"
-	"weir/internal/metrics"
 	"weir/internal/replication"
 	"weir/internal/replication/partition"
 )
@@ -85,25 +84,4 @@ func (l leaderships) LeadsNot(r *partition.Replica) {
 	for _, x := range l {
 		x.LeadsNot(r)
 	}
-}
-
-// txnMetrics tells of the transactions that this broker coordinates.
-func (b *Broker) txnMetrics(r *metrics.Registry) {
-	r.RegisterTxns(func() metrics.Txns {
-		s := b.txns.Summary(context.Background())
-		t := metrics.Txns{
-			Partitions: s.Partitions - s.Loading, Loading: s.Loading, IDs: s.IDs, Open: s.Open, Marking: s.Marking,
-			Commits: s.Commits, Aborts: s.Aborts, TimedOut: s.TimedOut, Expired: s.Expired, GivenUp: s.GivenUp,
-		}
-		now := b.clock.Now().UnixMilli()
-		if s.Oldest != nil {
-			t.OldestOpen = now - s.Oldest.StartMs
-		}
-		b.replicas.Each(func(r *partition.Replica) {
-			if r.Log().HasLateTransaction(now) {
-				t.Late++
-			}
-		})
-		return t
-	})
 }

@@ -10,7 +10,6 @@ import (
 	"weir/internal/base/loggers"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
-	"weir/internal/metrics"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication"
 	"weir/internal/replication/handover"
@@ -21,7 +20,7 @@ import (
 // observeDisks must be called before any file is opened.
 func (b *Broker) observeDisks() {
 	b.disks = watchdog.Observe(b.o.FS, append([]string{b.o.Node.MetadataDir}, b.o.Node.LogDirs...)...)
-	b.timeFlushes(b.disks)
+	b.counters.TimeFlushes(b.disks, b.clock)
 	b.o.FS = b.disks
 }
 
@@ -111,22 +110,4 @@ func (s servedReplicas) DescribeDirs() []replication.LogDir {
 		}
 	}
 	return list
-}
-
-func (b *Broker) handoverMetrics() metrics.Handover {
-	health, state := b.watchdog.Health(), b.watchdog.State()
-	out := metrics.Handover{
-		Disks:         map[string]metrics.DiskFaults{},
-		SilentBrokers: len(health.Silent),
-		Active:        state.HandedOver(),
-		Count:         state.Handovers,
-	}
-	for _, d := range health.Dirs {
-		out.Disks[d.Path] = metrics.DiskFaults{
-			Slow: d.Fault == handover.Slow,
-			Hung: d.Fault == handover.Hung,
-			Full: d.Fault == handover.Full,
-		}
-	}
-	return out
 }

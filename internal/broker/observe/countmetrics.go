@@ -1,4 +1,4 @@
-package broker
+package observe
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"weir/internal/base/clock"
 	"weir/internal/metadata/kraft"
 	"weir/internal/metadata/metalog"
 	"weir/internal/metadata/quorum"
@@ -15,30 +16,30 @@ import (
 	"weir/internal/replication/watchdog"
 )
 
-// counters are what a node measures only when it has a metrics listener.
-type counters struct {
+// Counters are what a node measures only when it has a metrics listener.
+type Counters struct {
 	flushes        network.Latency
 	quorumBytesIn  atomic.Int64
 	quorumBytesOut atomic.Int64
 }
 
-// quorumDialer returns nil, which means plain TCP, unless the quorum's traffic has to be counted.
-func (b *Broker) quorumDialer() quorum.DialFunc {
-	if b.o.Node.MetricsListener == nil {
+// QuorumDialer counts the quorum's traffic. Without Counters it returns nil, which means plain TCP.
+func (c *Counters) QuorumDialer() quorum.DialFunc {
+	if c == nil {
 		return nil
 	}
 	return func(ctx context.Context, address string) (net.Conn, error) {
-		c, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+		conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
 		if err != nil {
 			return nil, err
 		}
-		return &quorumConn{c, &b.counters}, nil
+		return &quorumConn{conn, c}, nil
 	}
 }
 
 type quorumConn struct {
 	net.Conn
-	counters *counters
+	counters *Counters
 }
 
 // Read implements net.Conn.
@@ -55,9 +56,9 @@ func (c *quorumConn) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// timeFlushes must be called before any log is opened.
-func (b *Broker) timeFlushes(fsys *watchdog.FS) {
-	if b.o.Node.MetricsListener == nil {
+// TimeFlushes must be called before any log is opened. Without Counters it does nothing.
+func (c *Counters) TimeFlushes(fsys *watchdog.FS, clk clock.Clock) {
+	if c == nil {
 		return
 	}
 	fsys.TimeSyncs(&watchdog.SyncTimer{
@@ -65,21 +66,21 @@ func (b *Broker) timeFlushes(fsys *watchdog.FS) {
 		Applies: func(name string) bool {
 			return strings.HasSuffix(name, ".log") && filepath.Base(filepath.Dir(name)) != metalog.PartitionDir
 		},
-		Clock:   b.clock,
-		Observe: b.counters.flushes.Observe,
+		Clock:   clk,
+		Observe: c.flushes.Observe,
 	})
 }
 
-func (b *Broker) raftMetrics() metrics.Raft {
-	s, leader := b.metalog.Stats(), b.metalog.Leader()
+func (node *Node) raftMetrics() metrics.Raft {
+	s, leader := node.Metalog.Stats(), node.Metalog.Leader()
 	state := s.Role.String()
 	if s.Role == kraft.Follower && !s.Voter {
 		state = "observer"
 	}
 	return metrics.Raft{
 		State: state, Leader: leader.ID, Epoch: leader.Epoch, Vote: s.Vote,
-		HighWatermark: b.metalog.HighWatermark(), LogEnd: b.metalog.LogEnd(),
+		HighWatermark: node.Metalog.HighWatermark(), LogEnd: node.Metalog.LogEnd(),
 		Appended: s.Appended, Fetched: s.Fetched, Commits: s.Commits, CommitTime: s.CommitTime,
-		Requests: s.Requests, Responses: s.Responses, BytesIn: b.counters.quorumBytesIn.Load(), BytesOut: b.counters.quorumBytesOut.Load(),
+		Requests: s.Requests, Responses: s.Responses, BytesIn: node.Counters.quorumBytesIn.Load(), BytesOut: node.Counters.quorumBytesOut.Load(),
 	}
 }

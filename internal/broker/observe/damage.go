@@ -1,9 +1,9 @@
-package broker
+package observe
 
 import "weir/internal/metrics"
 
-func (b *Broker) damageMetrics(r *metrics.Registry) {
-	counts := b.replicas.RepairCounts
+func (node *Node) damageMetrics(r *metrics.Registry) {
+	counts := node.Replicas.RepairCounts
 	r.Gauge("weir_log_damaged_segments", "Segments with damage that is not repaired yet.", func() float64 { return float64(counts().Damaged) })
 	r.Counter("weir_log_repairs_total", "Damaged places and logs fetched again.", func() float64 { return float64(counts().Repaired) })
 	r.Counter("weir_log_index_rebuilds_total", "Bad indexes rebuilt while the node ran.", func() float64 { return float64(counts().Reindexed) })

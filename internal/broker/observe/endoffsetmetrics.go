@@ -1,4 +1,4 @@
-package broker
+package observe
 
 import (
 	"context"
@@ -24,29 +24,29 @@ const (
 type endOffsets map[image.PartitionID]int64
 
 // fillEndOffsets asks the leaders of the partitions in ends, all at once. What a leader does not report in time stays as it is.
-func (b *Broker) fillEndOffsets(ctx context.Context, img *image.Image, ends endOffsets) {
+func (node *Node) fillEndOffsets(ctx context.Context, img *image.Image, ends endOffsets) {
 	remote := map[int32][]image.PartitionID{}
 	for id := range ends {
 		switch p := img.Partition(id); p.Leader {
 		case image.NoLeader:
-		case b.o.Node.NodeID:
-			_, ends[id] = b.leaderOffsets(id, p.LeaderEpoch)
+		case node.ID:
+			_, ends[id] = node.leaderOffsets(id, p.LeaderEpoch)
 		default:
 			remote[p.Leader] = append(remote[p.Leader], id)
 		}
 	}
-	ctx, cancel := clock.WithTimeout(ctx, b.clock, endOffsetsTimeout)
+	ctx, cancel := clock.WithTimeout(ctx, node.Clock, endOffsetsTimeout)
 	defer cancel()
 	var mu sync.Mutex
 	var all sync.WaitGroup
 	for leader, ids := range remote {
 		all.Go(func() {
-			c := b.peers.ConnectForMetrics(leader)
+			c := node.Peers.ConnectForMetrics(leader)
 			defer c.Close()
 			for some := range slices.Chunk(ids, endOffsetsPerRequest) {
 				res, err := c.Do(ctx, endOffsetsRequest(img, some))
 				if err != nil {
-					b.logger.Debug("no end offsets for the metrics", "leader", leader, "err", err)
+					node.Logger.Debug("no end offsets for the metrics", "leader", leader, "err", err)
 					return
 				}
 				mu.Lock()
@@ -86,4 +86,14 @@ func (ends endOffsets) take(img *image.Image, res *kmsg.ListOffsetsResponse) {
 			}
 		}
 	}
+}
+
+// ReadEndOffsets asks the leaders for the ends of partitions, as a scrape does. An end that none reports is metrics.Unknown.
+func (node *Node) ReadEndOffsets(ctx context.Context, img *image.Image, ids []image.PartitionID) map[image.PartitionID]int64 {
+	ends := make(endOffsets, len(ids))
+	for _, id := range ids {
+		ends[id] = metrics.Unknown
+	}
+	node.fillEndOffsets(ctx, img, ends)
+	return ends
 }

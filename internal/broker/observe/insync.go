@@ -1,4 +1,4 @@
-package broker
+package observe
 
 import (
 	"fmt"
@@ -8,13 +8,13 @@ import (
 )
 
 // checkInSync fails until the node is ready and its replicas are in their ISRs. A rolling restart waits for that.
-func (b *Broker) checkInSync() error {
-	if err := b.ready(); err != nil {
+func (node *Node) checkInSync() error {
+	if err := node.ready(); err != nil {
 		return err
 	}
 	lagging := 0
-	for _, p := range b.quorum.Images().Image().PartitionsOn(b.o.Node.NodeID) {
-		if isLagging(p, b.o.Node.NodeID) {
+	for _, p := range node.Quorum.Images().Image().PartitionsOn(node.ID) {
+		if isLagging(p, node.ID) {
 			lagging++
 		}
 	}

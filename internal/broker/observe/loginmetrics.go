@@ -1,4 +1,4 @@
-package broker
+package observe
 
 import (
 	"sync/atomic"
@@ -7,10 +7,10 @@ import (
 	"weir/internal/network"
 )
 
-func (b *Broker) registerLoginMetrics(r *metrics.Registry) {
+func (node *Node) registerLoginMetrics(r *metrics.Registry) {
 	sum := func(of func(*network.Server) int64) func() float64 {
 		return func() (total float64) {
-			for _, s := range b.servers() {
+			for _, s := range node.Servers {
 				total += float64(of(s))
 			}
 			return total

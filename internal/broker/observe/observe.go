@@ -1,4 +1,4 @@
-package broker
+package observe
 
 import (
 	"errors"
@@ -16,89 +16,36 @@ import (
 	"weir/internal/replication/partition"
 )
 
-// openMetrics serves /metrics, /livez and /readyz when weir.metrics.listener is set.
-func (b *Broker) openMetrics() error {
-	l := b.o.Node.MetricsListener
-	if l == nil {
-		for _, key := range []string{"weir.metrics.offsets.limit", "weir.metrics.pprof.enable"} {
-			if _, set := b.o.Static.Raw(key); set {
-				b.logger.Warn("this setting has no effect without weir.metrics.listener", "key", key)
-			}
-		}
-		return nil
-	}
-	r := metrics.New()
-	r.Register(metrics.Sources{
-		State: b.state, Topics: b.topics(), Traffic: b.traffic, Replicas: b.replicaCounts, Controller: b.controllerCounts,
-		Logs: b.logs(), Dirs: b.logDirs(), Requests: b.requestCounts(), Listeners: b.connections(), Network: b.networkCounts,
-	})
-	b.silence.RegisterMetrics(r)
-	if b.authorizer != nil {
-		b.authorizer.RegisterMetrics(r)
-	}
-	if b.zooKeeper != nil {
-		b.zooKeeper.registerMetrics(r)
-	}
-	b.observeBalancer(r)
-	b.observeQuorum(r)
-	b.observeClock(r)
-	r.RegisterRaft(b.raftMetrics)
-	r.RegisterProcess()
-	for _, s := range b.servers() {
-		s.Stats().Errors.Enable()
-	}
-	b.quotaMetrics(r)
-	b.registerLoginMetrics(r)
-	r.RegisterTLS(b.security.TLSMetrics)
-	r.RegisterHandover(b.handoverMetrics)
-	if b.o.Node.Broker {
-		b.cleanerMetrics(r)
-		b.damageMetrics(r)
-		b.groupMetrics(r)
-		b.txnMetrics(r)
-		b.shareStateMetrics(r)
-		r.RegisterShareDelivery(b.deliveryMetrics)
-		b.telemetry.registerMetrics(r)
-		r.RegisterFlushes(func() metrics.Distribution { return distribution([]*network.Latency{&b.counters.flushes}) })
-		offsets := &offsetMetrics{b: b, limit: int(b.o.Static.Int("weir.metrics.offsets.limit"))}
-		r.RegisterOffsets(metrics.ShareRead(offsets.read))
-	}
-	pprof := b.o.Static.Bool("weir.metrics.pprof.enable")
-	var err error
-	b.metrics, err = metrics.Serve(l.String(), r, metrics.Routes{Live: b.live, Ready: b.ready, InSync: b.checkInSync, Pprof: pprof})
-	return err
-}
-
-func (b *Broker) live() error {
+func (node *Node) live() error {
 	select {
-	case <-b.failed:
+	case <-node.Failed:
 		return errors.New("a part of the node has failed")
 	default:
 		return nil
 	}
 }
 
-func (b *Broker) ready() error {
-	if err := b.watchdog.Ready(); err != nil {
+func (node *Node) ready() error {
+	if err := node.Watchdog.Ready(); err != nil {
 		return err
 	}
-	if !b.o.Node.Broker {
-		if b.quorum.Leader().ID == kraft.None {
+	if !node.Broker {
+		if node.Quorum.Leader().ID == kraft.None {
 			return errors.New("the metadata quorum has no leader")
 		}
 		return nil
 	}
-	if p := b.lifecycle.Phase(); p != lifecycle.Running {
+	if p := node.Lifecycle.Phase(); p != lifecycle.Running {
 		return fmt.Errorf("broker is %s", p)
 	}
 	return nil
 }
 
-func (b *Broker) state() metrics.BrokerState {
-	if !b.o.Node.Broker {
+func (node *Node) state() metrics.BrokerState {
+	if !node.Broker {
 		return metrics.Running
 	}
-	switch b.lifecycle.Phase() {
+	switch node.Lifecycle.Phase() {
 	case lifecycle.Registering:
 		return metrics.Starting
 	case lifecycle.Fenced:
@@ -112,13 +59,13 @@ func (b *Broker) state() metrics.BrokerState {
 }
 
 // topics sums the counters of each topic's replicas.
-func (b *Broker) topics() iter.Seq2[string, metrics.Topic] {
+func (node *Node) topics() iter.Seq2[string, metrics.Topic] {
 	return func(yield func(string, metrics.Topic) bool) {
-		if b.replicas == nil {
+		if node.Replicas == nil {
 			return
 		}
 		sums := map[string]metrics.Topic{}
-		b.replicas.Each(func(r *partition.Replica) {
+		node.Replicas.Each(func(r *partition.Replica) {
 			s, t := r.Stats(), sums[r.Topic()]
 			t.MessagesIn += s.MessagesIn.Load()
 			t.BytesIn += s.BytesIn.Load()
@@ -139,11 +86,11 @@ func (b *Broker) topics() iter.Seq2[string, metrics.Topic] {
 	}
 }
 
-func (b *Broker) replicaCounts() metrics.Replicas {
-	if b.replicas == nil {
+func (node *Node) replicaCounts() metrics.Replicas {
+	if node.Replicas == nil {
 		return metrics.Replicas{}
 	}
-	c := b.replicas.Counts()
+	c := node.Replicas.Counts()
 	return metrics.Replicas{
 		Partitions: int64(c.Partitions), Leaders: int64(c.Leaders), Offline: int64(c.Offline),
 		UnderReplicated: int64(c.UnderReplicated), UnderMinISR: int64(c.UnderMinISR), AtMinISR: int64(c.AtMinISR), Reassigning: int64(c.Reassigning),
@@ -151,24 +98,24 @@ func (b *Broker) replicaCounts() metrics.Replicas {
 	}
 }
 
-func (b *Broker) traffic() metrics.Traffic {
-	if b.replicas == nil {
+func (node *Node) traffic() metrics.Traffic {
+	if node.Replicas == nil {
 		return metrics.Traffic{}
 	}
 	var t metrics.Traffic
-	b.replicas.Each(func(r *partition.Replica) {
+	node.Replicas.Each(func(r *partition.Replica) {
 		t.ReplicationBytesIn += r.Stats().ReplicationBytesIn.Load()
 		t.ReplicationBytesOut += r.Stats().ReplicationBytesOut.Load()
 	})
 	return t
 }
 
-func (b *Broker) controllerCounts() metrics.Controller {
-	img := b.quorum.Images().Image()
+func (node *Node) controllerCounts() metrics.Controller {
+	img := node.Quorum.Images().Image()
 	c := metrics.Controller{
-		Active: b.quorum.Active(), Topics: int64(img.NumTopics()), Partitions: int64(img.NumPartitions()),
-		LastAppliedOffset: img.Provenance.Offset, LastAppliedMs: img.Provenance.TimestampMs, LastCommitted: b.metalog.HighWatermark() - 1,
-		UncleanElections: b.quorum.UncleanElections(),
+		Active: node.Quorum.Active(), Topics: int64(img.NumTopics()), Partitions: int64(img.NumPartitions()),
+		LastAppliedOffset: img.Provenance.Offset, LastAppliedMs: img.Provenance.TimestampMs, LastCommitted: node.Metalog.HighWatermark() - 1,
+		UncleanElections: node.Quorum.UncleanElections(),
 	}
 	for q := range img.Brokers() {
 		if q.Fenced {
@@ -186,13 +133,13 @@ func (b *Broker) controllerCounts() metrics.Controller {
 	return c
 }
 
-func (b *Broker) logs() iter.Seq[metrics.Log] {
+func (node *Node) logs() iter.Seq[metrics.Log] {
 	return func(yield func(metrics.Log) bool) {
-		if b.replicas == nil {
+		if node.Replicas == nil {
 			return
 		}
 		more := true
-		b.replicas.Each(func(r *partition.Replica) {
+		node.Replicas.Each(func(r *partition.Replica) {
 			l := r.Log()
 			h, leads := r.Health()
 			more = more && yield(metrics.Log{
@@ -203,26 +150,15 @@ func (b *Broker) logs() iter.Seq[metrics.Log] {
 	}
 }
 
-// servers are those of this node's roles.
-func (b *Broker) servers() []*network.Server {
-	var out []*network.Server
-	for _, s := range []*network.Server{b.clients, b.control} {
-		if s != nil {
-			out = append(out, s)
-		}
-	}
-	return out
-}
-
 // logDirs tells of each log directory whether it is offline.
-func (b *Broker) logDirs() iter.Seq2[string, bool] {
+func (node *Node) logDirs() iter.Seq2[string, bool] {
 	return func(yield func(string, bool) bool) {
-		for _, d := range b.dirs.Dirs() {
+		for _, d := range node.Dirs.Dirs() {
 			if !yield(d.Path, false) {
 				return
 			}
 		}
-		for _, d := range b.dirs.OfflineDirs() {
+		for _, d := range node.Dirs.OfflineDirs() {
 			if !yield(d.Path, true) {
 				return
 			}
@@ -231,12 +167,12 @@ func (b *Broker) logDirs() iter.Seq2[string, bool] {
 }
 
 // requestCounts sums what both servers counted of each API that was asked for.
-func (b *Broker) requestCounts() iter.Seq[metrics.Request] {
+func (node *Node) requestCounts() iter.Seq[metrics.Request] {
 	return func(yield func(metrics.Request) bool) {
 		for key := int16(0); key < 127; key++ {
 			r := metrics.Request{API: wire.Name(key), Errors: map[string]int64{}}
 			var total, local []*network.Latency
-			for _, s := range b.servers() {
+			for _, s := range node.Servers {
 				if a := s.Stats().API(key); a != nil {
 					r.Count += a.Requests.Load()
 					r.Bytes += a.InBytes.Load()
@@ -282,9 +218,9 @@ func distribution(parts []*network.Latency) metrics.Distribution {
 }
 
 // connections are the open connections of each listener.
-func (b *Broker) connections() iter.Seq2[string, int] {
+func (node *Node) connections() iter.Seq2[string, int] {
 	return func(yield func(string, int) bool) {
-		for _, s := range b.servers() {
+		for _, s := range node.Servers {
 			for _, name := range s.Listeners() {
 				if !yield(name, s.Connections(name)) {
 					return
@@ -294,9 +230,9 @@ func (b *Broker) connections() iter.Seq2[string, int] {
 	}
 }
 
-func (b *Broker) networkCounts() metrics.Network {
+func (node *Node) networkCounts() metrics.Network {
 	var n metrics.Network
-	for _, srv := range b.servers() {
+	for _, srv := range node.Servers {
 		s := srv.Stats()
 		n.Accepted += s.Accepted.Load()
 		n.Closed += s.Closed.Load()

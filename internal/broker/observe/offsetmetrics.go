@@ -1,4 +1,4 @@
-package broker
+package observe
 
 import (
 	"context"
@@ -18,21 +18,21 @@ import (
 // offsetMetrics reads this broker's share of the cluster's offsets. So that each series has one source, a partition is reported by
 // its leader, a group by its coordinator, and the rest by the unfenced broker with the lowest id.
 type offsetMetrics struct {
-	b       *Broker
+	node    *Node
 	limit   int
 	cutting atomic.Bool
 }
 
 func (m *offsetMetrics) read(ctx context.Context) metrics.Offsets {
-	b := m.b
-	if p := b.lifecycle.Phase(); p != lifecycle.Running && p != lifecycle.Stopping {
+	node := m.node
+	if p := node.Lifecycle.Phase(); p != lifecycle.Running && p != lifecycle.Stopping {
 		return metrics.Offsets{FollowerLag: metrics.Unknown} // its metadata may be old
 	}
-	img := b.quorum.Images().Image()
-	s := offsetScrape{img: img, self: b.o.Node.NodeID, limit: m.limit, ends: endOffsets{}}
+	img := node.Quorum.Images().Image()
+	s := offsetScrape{img: img, self: node.ID, limit: m.limit, ends: endOffsets{}}
 	if m.limit > 0 {
-		s.addGroups(b.groups.CommittedStates())
-		s.addTopics(b.leaderOffsets)
+		s.addGroups(node.Groups.CommittedStates())
+		s.addTopics(node.leaderOffsets)
 	}
 	// A replica in the ISR has reached the high watermark, so only the others need their leader's.
 	behind := map[image.PartitionID]int64{}
@@ -40,22 +40,22 @@ func (m *offsetMetrics) read(ctx context.Context) metrics.Offsets {
 		if p.Leader == image.NoLeader || slices.Contains(p.ISR, s.self) {
 			continue
 		}
-		if r, err := b.replicas.Replica(id.Topic, id.Partition); err == nil { // offline replicas have their own metric
+		if r, err := node.Replicas.Replica(id.Topic, id.Partition); err == nil { // offline replicas have their own metric
 			behind[id], s.ends[id] = r.Log().LogEnd(), metrics.Unknown
 		}
 	}
-	b.fillEndOffsets(ctx, img, s.ends) // after the commits were read, so that none is ahead of its end
+	node.fillEndOffsets(ctx, img, s.ends) // after the commits were read, so that none is ahead of its end
 	s.setLags(behind)
 	if cut := s.Omitted != (metrics.Omitted{}); m.cutting.Swap(cut) != cut && cut {
-		b.logger.Warn("some offsets are left out of the metrics: raise weir.metrics.offsets.limit to see them", "limit", m.limit,
+		node.Logger.Warn("some offsets are left out of the metrics: raise weir.metrics.offsets.limit to see them", "limit", m.limit,
 			"topics", s.Omitted.Topics, "partitions", s.Omitted.Partitions, "committed offsets", s.Omitted.Commits)
 	}
 	return s.Offsets
 }
 
 // leaderOffsets returns the log start and high watermark of a partition that this broker leads.
-func (b *Broker) leaderOffsets(id image.PartitionID, epoch int32) (oldest, end int64) {
-	r, err := b.servedReplicas().Replica(id.Topic, id.Partition)
+func (node *Node) leaderOffsets(id image.PartitionID, epoch int32) (oldest, end int64) {
+	r, err := node.Served.Replica(id.Topic, id.Partition)
 	if err == nil {
 		end, err = r.Latest(epoch, partition.ReadUncommitted)
 	}

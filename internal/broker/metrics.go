@@ -1,0 +1,47 @@
+package broker
+
+import (
+	"weir/internal/broker/observe"
+	"weir/internal/metrics"
+)
+
+// openMetrics serves /metrics, /livez and /readyz when weir.metrics.listener is set.
+func (b *Broker) openMetrics() error {
+	l := b.o.Node.MetricsListener
+	if l == nil {
+		for _, key := range []string{"weir.metrics.offsets.limit", "weir.metrics.pprof.enable"} {
+			if _, set := b.o.Static.Raw(key); set {
+				b.logger.Warn("this setting has no effect without weir.metrics.listener", "key", key)
+			}
+		}
+		return nil
+	}
+	r := metrics.New()
+	b.silence.RegisterMetrics(r)
+	if b.authorizer != nil {
+		b.authorizer.RegisterMetrics(r)
+	}
+	if b.zooKeeper != nil {
+		b.zooKeeper.registerMetrics(r)
+	}
+	r.RegisterTLS(b.security.TLSMetrics)
+	b.telemetry.registerMetrics(r)
+	var err error
+	b.metrics, err = b.observed().Serve(l.String(), r, b.o.Static)
+	return err
+}
+
+// observed must not be called before the parts are opened.
+func (b *Broker) observed() *observe.Node {
+	node := &observe.Node{
+		ID: b.o.Node.NodeID, Broker: b.o.Node.Broker, Failed: b.failed, Clock: b.clock, Logger: b.logger,
+		ClockGuard: b.clockGuard, Counters: b.counters, Dirs: b.dirs, Metalog: b.metalog, Transport: b.transport, Quorum: b.quorum,
+		Peers: b.peers, Quotas: b.quotas, Watchdog: b.watchdog, Servers: b.servers(),
+		Replicas: b.replicas, Cleaner: b.cleaner, Groups: b.groups, Txns: b.txns, ShareState: b.shareState, Delivery: b.delivery,
+		Lifecycle: b.lifecycle,
+	}
+	if node.Broker {
+		node.Served = b.servedReplicas()
+	}
+	return node
+}

@@ -1,0 +1,94 @@
+// Package observe reads the parts of a running node for /metrics and the health routes. It changes nothing in them.
+package observe
+
+import (
+	"log/slog"
+
+	"weir/internal/base/clock"
+	"weir/internal/base/clockguard"
+	"weir/internal/broker/peers"
+	"weir/internal/config"
+	"weir/internal/coordinator/groups"
+	"weir/internal/coordinator/sharestore"
+	"weir/internal/coordinator/txns"
+	"weir/internal/metadata/lifecycle"
+	"weir/internal/metadata/metalog"
+	"weir/internal/metadata/quorum"
+	"weir/internal/metrics"
+	"weir/internal/network"
+	"weir/internal/protocol/uuid"
+	"weir/internal/quota/clients"
+	"weir/internal/replication"
+	"weir/internal/replication/partition"
+	"weir/internal/replication/watchdog"
+	"weir/internal/share/delivery"
+	"weir/internal/storage/cleaner"
+	"weir/internal/storage/dirs"
+)
+
+// Node is the parts of a node, all of them opened.
+type Node struct {
+	ID     int32
+	Broker bool
+	Failed <-chan struct{} // closed when a part has failed
+	Clock  clock.Clock
+	Logger *slog.Logger
+
+	ClockGuard *clockguard.Guard
+	Counters   *Counters
+	Dirs       *dirs.Set
+	Metalog    *metalog.Log
+	Transport  *quorum.Transport
+	Quorum     *quorum.Node
+	Peers      *peers.Dialer
+	Quotas     *clients.Quotas
+	Watchdog   *watchdog.Watchdog
+	Servers    []*network.Server
+
+	// Only a broker has the rest.
+	Replicas   *replication.Manager
+	Served     Replicas
+	Cleaner    *cleaner.Cleaner
+	Groups     *groups.Groups
+	Txns       *txns.Coordinator
+	ShareState *sharestore.Coordinator
+	Delivery   *delivery.Manager
+	Lifecycle  *lifecycle.Lifecycle
+}
+
+// Replicas finds a replica as request handlers do.
+type Replicas interface {
+	Replica(topic uuid.UUID, partition int32) (*partition.Replica, error)
+}
+
+// Serve adds the node's metrics to r, and serves them and the health routes at an address.
+func (node *Node) Serve(address string, r *metrics.Registry, s *config.Static) (*metrics.Server, error) {
+	r.Register(metrics.Sources{
+		State: node.state, Topics: node.topics(), Traffic: node.traffic, Replicas: node.replicaCounts, Controller: node.controllerCounts,
+		Logs: node.logs(), Dirs: node.logDirs(), Requests: node.requestCounts(), Listeners: node.connections(), Network: node.networkCounts,
+	})
+	node.observeBalancer(r)
+	node.observeQuorum(r)
+	node.observeClock(r)
+	r.RegisterRaft(node.raftMetrics)
+	r.RegisterProcess()
+	for _, server := range node.Servers {
+		server.Stats().Errors.Enable()
+	}
+	node.quotaMetrics(r)
+	node.registerLoginMetrics(r)
+	r.RegisterHandover(node.handoverMetrics)
+	if node.Broker {
+		node.cleanerMetrics(r)
+		node.damageMetrics(r)
+		node.groupMetrics(r)
+		node.txnMetrics(r)
+		node.shareStateMetrics(r)
+		r.RegisterShareDelivery(node.deliveryMetrics)
+		r.RegisterFlushes(func() metrics.Distribution { return distribution([]*network.Latency{&node.Counters.flushes}) })
+		offsets := &offsetMetrics{node: node, limit: int(s.Int("weir.metrics.offsets.limit"))}
+		r.RegisterOffsets(metrics.ShareRead(offsets.read))
+	}
+	routes := metrics.Routes{Live: node.live, Ready: node.ready, InSync: node.checkInSync, Pprof: s.Bool("weir.metrics.pprof.enable")}
+	return metrics.Serve(address, r, routes)
+}
