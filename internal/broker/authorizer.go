@@ -2,7 +2,7 @@ package broker
 
 import (
 	"weir/internal/base/loggers"
-	"weir/internal/security/authorizer"
+	"weir/internal/broker/authorizer"
 )
 
 func (b *Broker) openAuthorizer() error {

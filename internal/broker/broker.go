@@ -1,6 +1,6 @@
 // Package broker wires a node together. Its parts are one ordered list, in parts.go, which the start, Preflight and every kind
-// of stop walk through (sequence.go). The other files build the options of one part each. Work of its own is in the packages
-// below: secure, peers, preflight and observe.
+// of stop walk through (sequence.go). The other files build their options. What is a job of its own is in the packages
+// below: preflight, secure, authorizer, peers and observe.
 //
 // The listeners for clients accept connections only when the broker is unfenced
 // and its image has caught up: no client is told that a topic does not exist
@@ -20,6 +20,7 @@ import (
 	"weir/internal/base/clockguard"
 	"weir/internal/base/loggers"
 	"weir/internal/base/vfs"
+	"weir/internal/broker/authorizer"
 	"weir/internal/broker/observe"
 	"weir/internal/broker/peers"
 	"weir/internal/broker/secure"
@@ -38,7 +39,6 @@ import (
 	"weir/internal/quota/clients"
 	"weir/internal/replication"
 	"weir/internal/replication/watchdog"
-	"weir/internal/security/authorizer"
 	"weir/internal/share/delivery"
 	"weir/internal/storage/cleaner"
 	"weir/internal/storage/dirs"

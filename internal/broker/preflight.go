@@ -1,10 +1,10 @@
 package broker
 
 import (
+	"weir/internal/broker/authorizer"
 	"weir/internal/broker/preflight"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
-	"weir/internal/security/authorizer"
 	"weir/internal/storage/dirs"
 )
 

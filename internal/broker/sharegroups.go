@@ -22,7 +22,10 @@ func (b *Broker) shareGroupConfig() share.Config {
 }
 
 func (b *Broker) shareGroupAPIs() api.ShareGroups {
-	return api.ShareGroups{Members: b.groups, Offsets: b.groups, Summary: b.shareState.Client.Summary, EndOffsets: func(ctx context.Context, img *image.Image, ids []image.PartitionID) map[image.PartitionID]int64 {
-		return b.observed().ReadEndOffsets(ctx, img, ids)
-	}}
+	return api.ShareGroups{
+		Members: b.groups, Offsets: b.groups, Summary: b.shareState.Client.Summary,
+		EndOffsets: func(ctx context.Context, img *image.Image, ids []image.PartitionID) map[image.PartitionID]int64 {
+			return b.observed().ReadEndOffsets(ctx, img, ids)
+		},
+	}
 }
