@@ -6,10 +6,13 @@ import (
 	"fmt"
 	"math/bits"
 	"os"
+	"slices"
 
 	"weir/internal/base/vfs"
 	"weir/internal/protocol/batch"
+	"weir/internal/storage/audit"
 	"weir/internal/storage/checkpoint"
+	"weir/internal/storage/epoch"
 	"weir/internal/storage/segment"
 )
 
@@ -30,36 +33,69 @@ func (ld *loader) checkBaseOffset(e segment.Entry, next int64) error {
 // checkedEpochs is how many of the newest epochs a start after a crash compares with the log. Followers ask about these.
 const checkedEpochs = 4
 
-// epochsMisplaced reports whether an epoch does not begin where the epoch file says.
+// epochsMisplaced reports whether an epoch does not begin or end where the epoch file says.
 func (ld *loader) epochsMisplaced(v *view) bool {
 	if ld.o.HadCleanShutdown {
 		return false
 	}
-	entries := ld.l.epochs.Entries()
-	for _, e := range entries[max(0, len(entries)-checkedEpochs):] {
-		if e.StartOffset <= v.logStart || e.StartOffset >= v.logEnd {
-			continue
-		}
-		if at := v.epochAt(e.StartOffset); at >= 0 && at < e.Epoch || v.epochAt(e.StartOffset-1) >= e.Epoch {
+	entries, end := ld.l.epochs.Entries(), v.logEnd
+	for _, e := range slices.Backward(entries[max(0, len(entries)-checkedEpochs):]) {
+		if v.beginsElsewhere(e) || ld.endsInOtherEpoch(v, e, end) {
 			ld.l.logger.Warn("rebuilding leader epochs that contradict the log", "partition", ld.l.name, "file", checkpoint.LeaderEpochFile)
 			return true
 		}
+		end = min(end, e.StartOffset)
 	}
 	return false
 }
 
+// beginsElsewhere reports whether the batches around the start of e contradict it.
+func (v *view) beginsElsewhere(e epoch.Entry) bool {
+	if e.StartOffset <= v.logStart || e.StartOffset >= v.logEnd {
+		return false
+	}
+	at := v.epochAt(e.StartOffset)
+	return at >= 0 && at < e.Epoch || v.epochAt(e.StartOffset-1) >= e.Epoch
+}
+
+// endsInOtherEpoch reports whether the last batch that the file assigns to e, which ends at end, belongs to another epoch.
+// The batch itself may be the damaged one, so the batch before it or the inventory must confirm it.
+func (ld *loader) endsInOtherEpoch(v *view, e epoch.Entry, end int64) bool {
+	first := max(e.StartOffset, v.logStart)
+	if end <= first {
+		return false
+	}
+	base, last := v.batchAt(end - 1)
+	switch {
+	case last < 0 || last == e.Epoch:
+		return false
+	case slices.Contains(ld.o.Committed, audit.Epoch{Epoch: last, StartOffset: base}):
+		return true
+	case base <= first: // nothing can confirm it, and a log must not win an election by an epoch that it may not have
+		return end == v.logEnd && last < e.Epoch
+	}
+	before := v.epochAt(base - 1)
+	return before >= 0 && before != e.Epoch
+}
+
 // epochAt returns the leader epoch of the batch that holds offset; -1 if there is none or it is unreadable, which a read reports.
 func (v *view) epochAt(offset int64) int32 {
+	_, leaderEpoch := v.batchAt(offset)
+	return leaderEpoch
+}
+
+// batchAt is epochAt, and also returns the batch's base offset.
+func (v *view) batchAt(offset int64) (base int64, leaderEpoch int32) {
 	r, ok, err := v.segments[v.floor(offset)].Read(offset, batch.HeaderLen, v.end(v.floor(offset)), false)
 	if err != nil || !ok {
-		return -1
+		return -1, -1
 	}
 	defer r.Region.Release()
 	head, err := r.Region.AppendTo(nil)
 	if err != nil || len(head) < batch.HeaderLen || r.First.BaseOffset > offset {
-		return -1
+		return -1, -1
 	}
-	return batch.Entry(head).LeaderEpoch()
+	return r.First.BaseOffset, batch.Entry(head).LeaderEpoch()
 }
 
 // placedBatch says where recovery found a batch.

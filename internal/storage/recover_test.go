@@ -100,6 +100,34 @@ func TestEpochsFollowTheBatches(t *testing.T) {
 	}
 }
 
+// Recovery reads no flushed segment, but an election after the crash compares the replicas by these epochs.
+func TestWrongEpochOfFlushedBatchesIsRebuiltAfterACrash(t *testing.T) {
+	for name, c := range map[string]struct {
+		batches []int32
+		file    string
+	}{
+		"only epoch too high": {[]int32{0, 0}, "0\n1\n1 0\n"},
+		"only batch too high": {[]int32{0}, "0\n1\n1 0\n"},
+		"last epoch too low":  {[]int32{0, 3, 3}, "0\n2\n0 0\n2 1\n"},
+		"older epoch too low": {[]int32{1, 1, 3}, "0\n2\n0 0\n3 2\n"},
+		"start after the end": {[]int32{0, 3, 3}, "0\n2\n0 0\n3 9\n"},
+	} {
+		e := newEnv(t, nil)
+		for _, leader := range c.batches {
+			e.append(spec{leader: leader})
+		}
+		want := e.log.Epochs()
+		check(t, e.log.Roll())
+		check(t, e.log.Close())
+		e.checkpoint()
+		e.write("leader-epoch-checkpoint", c.file)
+		e.open()
+		if got := e.log.Epochs(); !slices.Equal(got, want) {
+			t.Errorf("%s: %v, want %v", name, got, want)
+		}
+	}
+}
+
 // An epoch of the file that starts too late is put right by the batches.
 func TestEpochThatStartsTooLate(t *testing.T) {
 	e := newEnv(t, nil)
