@@ -52,7 +52,7 @@
 //
 // # Running
 //
-//	go test ./internal/sim                                        72 fixed seeds
+//	go test ./internal/sim                                        200 fixed seeds
 //	go test ./internal/sim -v -run 'TestSeeds$' -from 1 -seeds 500  a range; lists all seeds that fail
 //	go test ./internal/sim -v -run 'TestSeeds$' -only Damage:true   the seeds with such settings
 //	go test ./internal/sim -v -run 'TestSeed$' -seed 77           one seed, with its log

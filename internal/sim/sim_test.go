@@ -29,7 +29,8 @@ var (
 	fromFlag  = flag.Uint64("from", 1, "the first seed of TestSeeds")
 )
 
-const defaultSeeds = 72
+// defaultSeeds is 100 storage runs and 100 others.
+const defaultSeeds = 200
 
 // TestSeed runs one seed with its log.
 func TestSeed(t *testing.T) {
