@@ -388,6 +388,21 @@ func TestMoveBetweenDirectories(t *testing.T) {
 	}
 }
 
+// A full disk can keep a copy closed until long after its replica is in service.
+func TestMoveResumesWhenItsCopyIsOpenedLate(t *testing.T) {
+	e := newEnv(t)
+	e.replay(topic("a", t1), part(t1, 0, 1, 0, dirA, 1))
+	p := checkpoint.TopicPartition{Topic: "a", Partition: 0}
+	_, _, err := e.dirs.Create(p, t1, dirB, true)
+	e.noError(err)
+	if len(e.moves) != 0 {
+		t.Fatal("the mover was woken before the copy was reported")
+	}
+	if e.Loaded(p); len(e.moves) == 0 {
+		t.Error("the mover was not woken")
+	}
+}
+
 func TestMoveIsCancelled(t *testing.T) {
 	e := newEnv(t)
 	e.replay(topic("a", t1), part(t1, 0, 1, 0, dirA, 1))

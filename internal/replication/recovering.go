@@ -35,6 +35,9 @@ func (m *Manager) Loaded(p checkpoint.TopicPartition) {
 		m.placeAll(img, []placement{{topic: t, id: p.Partition, part: part}})
 		m.fetchers.apply()
 	}
+	if m.Moving(p) { // the copy may have been opened after its replica
+		poke(m.moves)
+	}
 }
 
 // patience is for how long after its start a broker waits for all logs. Most recoveries
