@@ -184,10 +184,7 @@ func (f *fetcher) answered(res kmsg.Response) {
 	// partitions have requested theirs takes one write for each log directory.
 	for _, a := range f.adopting {
 		p := f.parts[a.action.Key]
-		err := p.replica.CommitLogStart()
-		if errors.Is(err, storage.ErrNoSpace) { // the start has taken effect, and a full follower must not block deletion
-			err = nil
-		}
+		err := p.replica.CommitLogStart() // on a full disk the start takes effect, and the retry stores it
 		f.done(a.action, p, p.replica.Place(), cmp.Or(err, a.err), cut{})
 	}
 	f.adopting = nil

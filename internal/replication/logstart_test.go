@@ -56,6 +56,31 @@ func TestFollowerStoresALogStartBeforeItReportsIt(t *testing.T) {
 	})
 }
 
+func TestFullFollowerReportsALogStartOnlyOnceItIsStored(t *testing.T) {
+	var faults *errfs.FS
+	prepare := func(e *env) { faults = e.reopenWithFaults() }
+	followAfter(t, prepare, func(t *testing.T, e *env, l *fakeLeader) {
+		reported := func() int64 {
+			time.Sleep(5 * time.Second) // virtual
+			return l.LowWatermark(func(int32) (isr.Broker, bool) { return isr.Broker{}, true })
+		}
+		l.lead(3)
+		l.produce(t, "a", "b")
+		e.replay(topic("a", t1), part(t1, 0, 2, 3, dirA, 2, 1))
+		time.Sleep(time.Second)
+		faults.Set(errfs.Rule{Op: errfs.Write, Path: checkpoint.LogStartFile + "*", Err: syscall.ENOSPC})
+		_, err := l.DeleteRecords(1)
+		e.noError(err)
+		if low, start := reported(), e.get(t1, 0).Log().LogStart(); low != 0 || start != 1 {
+			t.Errorf("on a full disk: reported %d, log start %d", low, start)
+		}
+		faults.Set()
+		if low, stored := reported(), e.storedLogStart(0); low != 1 || stored != 1 {
+			t.Errorf("with space: reported %d, stored %d", low, stored)
+		}
+	})
+}
+
 // A follower does not delete by age, so only its leader's log start can free its disk.
 func TestFollowerThatCannotAppendStillTakesTheLogStart(t *testing.T) {
 	var faults *errfs.FS

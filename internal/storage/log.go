@@ -38,6 +38,8 @@ type Log struct {
 	deletionTime func() time.Time // may be nil
 	// requestedStart is the highest log start asked for, which may not be durable yet. Written under mu.
 	requestedStart atomic.Int64
+	// durableStart is the last stored log start while a full disk keeps a higher one in memory only; else nil. Written under mu.
+	durableStart atomic.Pointer[int64]
 	// cutUnsaved means that a truncation is not durable yet, so that nothing may be appended. Written under flushMu.
 	cutUnsaved atomic.Bool
 

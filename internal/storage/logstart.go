@@ -60,8 +60,17 @@ func (l *Log) requestLogStartLocked(offset int64) {
 // NextLogStart returns the log start after the next CommitLogStart.
 func (l *Log) NextLogStart() int64 { return max(l.LogStart(), l.requestedStart.Load()) }
 
-// LogStartPending reports whether a requested log start has not taken effect yet.
-func (l *Log) LogStartPending() bool { return l.requestedStart.Load() > l.LogStart() }
+// LogStartPending reports whether a requested log start has not been stored and applied yet.
+func (l *Log) LogStartPending() bool { return l.requestedStart.Load() > l.DurableLogStart() }
+
+// DurableLogStart returns the log start that a crash cannot lower. It is below LogStart only after CommitLogStart met a full disk.
+func (l *Log) DurableLogStart() int64 {
+	start := l.LogStart()
+	if stored := l.durableStart.Load(); stored != nil {
+		return min(start, *stored)
+	}
+	return start
+}
 
 // CommitLogStart makes the requested log start durable and then applies it.
 //
@@ -98,6 +107,11 @@ func (l *Log) applyLogStart() error {
 		l.mu.Lock()
 		current := cuts == l.mu.cuts && l.mu.view.gone == nil
 		if current {
+			if err == nil {
+				l.durableStart.Store(nil)
+			} else {
+				l.durableStart.CompareAndSwap(nil, new(l.mu.view.logStart))
+			}
 			l.raiseLogStartLocked(start)
 		}
 		l.mu.Unlock()

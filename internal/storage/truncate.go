@@ -164,6 +164,7 @@ func (l *Log) endAtLocked(end int64, keep int, size int64) error {
 	l.mu.cuts++
 	if keep == 0 {
 		l.requestedStart.Store(0)
+		l.durableStart.Store(nil)
 		l.inferred.Store(nil)
 		l.audited.Store(nil)
 	}

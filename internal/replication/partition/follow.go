@@ -247,5 +247,5 @@ func (r *Replica) Place() Place {
 		epoch = None
 	}
 	o := log.Offsets()
-	return Place{Offset: o.LogEnd, LastEpoch: epoch, LogStart: o.LogStart}
+	return Place{Offset: o.LogEnd, LastEpoch: epoch, LogStart: log.DurableLogStart()}
 }
