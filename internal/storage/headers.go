@@ -105,28 +105,50 @@ type placedBatch struct {
 	base, end int64
 }
 
-// errCutEarlier means that prepareCut has cut the segment itself, which has to be recovered again.
+// errCutEarlier means that cutBefore has cut the segment itself, which has to be recovered again.
 var errCutEarlier = errors.New("the segment was cut before its last accepted batch")
 
 // prepareCut sets aside the bytes [from, to) that recovery is about to cut. If last, the batch before them, began with a gap and
 // they continue the log as it would be without that gap, the damage is last's base offset, and the cut moves before it.
 func (ld *loader) prepareCut(s *segment.Segment, last placedBatch, from, to int64) error {
 	if last.base == last.expected || to-from < batch.HeaderLen {
-		return ld.setAsideTail(s, from, to)
+		return ld.setAsideFrom(s, from, to)
 	}
 	following, err := readBaseOffset(ld.l.fs, s.LogPath(), from)
 	if err != nil {
 		return err
 	}
 	if following != last.expected+last.end-last.base {
-		return ld.setAsideTail(s, from, to)
+		return ld.setAsideFrom(s, from, to)
 	}
+	return ld.cutBefore(s, last, to)
+}
+
+// setAsideFrom sets aside what the log loses when the bytes [from, to) of s are cut. The later segments go before the cut: if
+// this start is interrupted, the next one must still find the damage, and not a gap that it could take for compaction.
+func (ld *loader) setAsideFrom(s *segment.Segment, from, to int64) error {
+	if i := slices.Index(ld.segments, s); i >= ld.firstUnsafe() {
+		if err := ld.dropAfter(i); err != nil {
+			return err
+		}
+	}
+	return ld.setAsideTail(s, from, to)
+}
+
+// endsInDoubt reports whether last, with which a log ends that has lost committed records, may have a damaged base offset:
+// it is one bit away from the expected one, and the batches that could confirm it are gone.
+func (ld *loader) endsInDoubt(last placedBatch) bool {
+	return bits.OnesCount64(uint64(last.base^last.expected)) == 1 && last.expected >= ld.o.RecoveryPoint && last.end < ld.o.HighWatermark
+}
+
+// cutBefore sets aside and cuts the bytes from last, whose base offset is wrong, up to position to. It returns errCutEarlier.
+func (ld *loader) cutBefore(s *segment.Segment, last placedBatch, to int64) error {
 	reason := fmt.Sprintf("it has offset %d instead of %d", last.base, last.expected)
 	if last.expected < ld.o.RecoveryPoint {
 		return &segment.CorruptError{File: s.LogPath(), Pos: last.pos, Reason: reason}
 	}
 	ld.l.logger.Warn("cutting a segment before a damaged batch", "partition", ld.l.name, "segment", s.BaseOffset(), "logEnd", last.expected, "reason", reason)
-	if err := ld.setAsideTail(s, last.pos, to); err != nil {
+	if err := ld.setAsideFrom(s, last.pos, to); err != nil {
 		return err
 	}
 	if _, err := s.TruncateAt(last.expected, last.pos); err != nil {

@@ -224,7 +224,21 @@ func (ld *loader) loadEpochs() (rebuild bool, err error) {
 		list[i] = epoch.Entry{Epoch: e.Epoch, StartOffset: e.StartOffset}
 	}
 	ld.l.epochs = epoch.New(list)
+	if !ascending(list) {
+		ld.l.logger.Warn("the leader epoch file is out of order; rebuilding it", "partition", ld.l.name)
+		rebuild = true
+	}
 	return rebuild, nil
+}
+
+// ascending reports whether each entry may follow the one before it. An epoch may have no records.
+func ascending(list []epoch.Entry) bool {
+	for i := 1; i < len(list); i++ {
+		if list[i].Epoch <= list[i-1].Epoch || list[i].StartOffset < list[i-1].StartOffset {
+			return false
+		}
+	}
+	return true
 }
 
 // findEnd returns the log end. If the log has lost its tail up to a log start that it is known to have reached, it starts

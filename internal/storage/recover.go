@@ -47,9 +47,8 @@ func (ld *loader) recover() error {
 			return err
 		}
 		remaining--
-		if torn && i+1 < len(ld.segments) {
-			ld.l.logger.Warn("removing segments after missing records", "partition", ld.l.name, "segments", len(ld.segments)-i-1)
-			return ld.dropFrom(i + 1)
+		if torn {
+			return ld.dropAfter(i)
 		}
 	}
 	return nil
@@ -114,6 +113,9 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 	}
 	size := s.Size()
 	r, err := s.Recover(func(from, to int64) error { return ld.prepareCut(s, last, from, to) }, visit)
+	if err == nil && unsafe && i == len(ld.segments)-1 && ld.endsInDoubt(last) {
+		err = ld.cutBefore(s, last, s.Size())
+	}
 	if errors.Is(err, errCutEarlier) { // the producer state has taken the batch that is gone now
 		ld.producersAt, ld.changed = -1, true
 		_, err = ld.recoverSegment(i, unsafe, remaining)
@@ -213,6 +215,15 @@ func (ld *loader) progress(p Progress) {
 	if ld.o.Progress != nil {
 		ld.o.Progress(p)
 	}
+}
+
+// dropAfter ends the log with segment i, which lacks records.
+func (ld *loader) dropAfter(i int) error {
+	if i+1 == len(ld.segments) {
+		return nil
+	}
+	ld.l.logger.Warn("removing segments after missing records", "partition", ld.l.name, "segments", len(ld.segments)-i-1)
+	return ld.dropFrom(i + 1)
 }
 
 // dropFrom takes the segments from index i on out of the log.

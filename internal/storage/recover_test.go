@@ -106,11 +106,12 @@ func TestWrongEpochOfFlushedBatchesIsRebuiltAfterACrash(t *testing.T) {
 		batches []int32
 		file    string
 	}{
-		"only epoch too high": {[]int32{0, 0}, "0\n1\n1 0\n"},
-		"only batch too high": {[]int32{0}, "0\n1\n1 0\n"},
-		"last epoch too low":  {[]int32{0, 3, 3}, "0\n2\n0 0\n2 1\n"},
-		"older epoch too low": {[]int32{1, 1, 3}, "0\n2\n0 0\n3 2\n"},
-		"start after the end": {[]int32{0, 3, 3}, "0\n2\n0 0\n3 9\n"},
+		"only epoch too high":      {[]int32{0, 0}, "0\n1\n1 0\n"},
+		"only batch too high":      {[]int32{0}, "0\n1\n1 0\n"},
+		"last epoch too low":       {[]int32{0, 3, 3}, "0\n2\n0 0\n2 1\n"},
+		"older epoch too low":      {[]int32{1, 1, 3}, "0\n2\n0 0\n3 2\n"},
+		"old entries out of order": {[]int32{0, 2, 3, 4, 5, 6}, "0\n6\n0 0\n0 1\n3 2\n4 3\n5 4\n6 5\n"},
+		"start after the end":      {[]int32{0, 3, 3}, "0\n2\n0 0\n3 9\n"},
 	} {
 		e := newEnv(t, nil)
 		for _, leader := range c.batches {
@@ -125,6 +126,27 @@ func TestWrongEpochOfFlushedBatchesIsRebuiltAfterACrash(t *testing.T) {
 		if got := e.log.Epochs(); !slices.Equal(got, want) {
 			t.Errorf("%s: %v, want %v", name, got, want)
 		}
+	}
+}
+
+// A power cut may take the batches that would show that the offset of the one before them is wrong.
+func TestWrongOffsetBeforeALostTailIsCut(t *testing.T) {
+	for _, torn := range []int{0, 70} {
+		e := newEnv(t, nil)
+		e.append(spec{n: 2})
+		e.append(spec{n: 2})
+		check(t, e.log.Close())
+		raw := []byte(e.content(firstFile(".log")))
+		raw[len(raw)/2+7] ^= 1 // 2 becomes 3
+		e.write("00000000000000000000.log", string(raw)+string(make([]byte, torn)))
+		o := e.options()
+		o.HighWatermark = 10
+		l, err := Open(o)
+		check(t, err)
+		if l.LogEnd() != 2 {
+			t.Errorf("with %d torn bytes the log ends at %d", torn, l.LogEnd())
+		}
+		check(t, l.Close())
 	}
 }
 

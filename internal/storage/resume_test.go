@@ -6,9 +6,11 @@ import (
 	"path"
 	"reflect"
 	"slices"
+	"syscall"
 	"testing"
 
 	"weir/internal/base/rng"
+	"weir/internal/base/vfs/errfs"
 	"weir/internal/base/vfs/memfs"
 	"weir/internal/config"
 	"weir/internal/storage/epoch"
@@ -37,6 +39,31 @@ func killed(t *testing.T, seed uint64) *env {
 	}
 	e.log.Abandon()
 	return e
+}
+
+func TestInterruptedRecoveryLeavesNoGap(t *testing.T) {
+	for fatal, finished := 0, false; !finished; fatal++ {
+		e := newEnv(t, func(c *config.Topic) { c.SegmentBytes = 2 * int32(len(build(spec{}))) })
+		for range 6 {
+			e.append(spec{})
+		}
+		e.log.Abandon()
+		e.flipBit(firstFile(segment.ExtLog), 8*(len(e.content(firstFile(segment.ExtLog)))-2))
+		faults, calls := errfs.Wrap(e.fs), 0
+		faults.Intercept = func(errfs.Op, string) error {
+			if calls++; calls > fatal {
+				return syscall.EIO
+			}
+			return nil
+		}
+		o := e.options()
+		o.FS, o.Intact = faults, true
+		_, err := Open(o)
+		finished = err == nil
+		if got := e.openWith(true); got.offsets.LogEnd != 1 {
+			t.Fatalf("stopped after %d file operations: the log has offsets %v", fatal, got.records)
+		}
+	}
 }
 
 // opened is what can be seen of a log.
