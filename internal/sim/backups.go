@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"io/fs"
 	"maps"
 	"path"
@@ -16,8 +17,8 @@ type backup struct {
 	files *memfs.FS
 	ids   map[string]uuid.UUID // by directory
 	notes []replicaNotes       // by ledger
-	// unlisted means that a compacted log has no recovery point yet. Copied over its later segments, it would look like a
-	// log that was compacted elsewhere.
+	// unlisted means that the recovery points are damaged, or lack a compacted log. Copied over its later segments, a log
+	// would look as if it had been compacted.
 	unlisted bool
 }
 
@@ -47,7 +48,7 @@ func (n *node) saveVolumes() {
 		points, err := checkpoint.ReadOffsets(b.files, path.Join(v.path, checkpoint.RecoveryPointFile))
 		for _, l := range n.w.ledgers {
 			_, listed := points[checkpoint.TopicPartition{Topic: l.t.topic}]
-			b.unlisted = b.unlisted || l.compacted && b.holds(v, l) && (err != nil || !listed)
+			b.unlisted = b.unlisted || b.holds(v, l) && (errors.As(err, new(*checkpoint.Error)) || l.compacted && !listed)
 		}
 	}
 	for _, l := range n.w.ledgers {
@@ -82,6 +83,7 @@ func (n *node) restoreVolumes() {
 	for i, l := range w.ledgers {
 		notes, then := l.notes(n), b.notes[i]
 		notes.missedDeletion, notes.wrongAborts = true, notes.wrongAborts || then.wrongAborts
+		notes.overwritten = notes.overwritten || then.overwritten || over
 		notes.flipped, notes.corrupt = notes.flipped || then.flipped || over, notes.corrupt || then.corrupt || over // old and new segments may overlap
 		if slices.ContainsFunc(volumes, func(v *volume) bool { return b.holds(v, l) }) {
 			maps.Copy(notes.written, then.written)

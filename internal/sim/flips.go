@@ -95,6 +95,10 @@ func (n *node) spendFlip(name string, l *ledger, records bool) bool {
 		return true
 	}
 	affected := n.w.ledgers
+	overwritten := slices.ContainsFunc(affected, func(l *ledger) bool { return l.notes(n).overwritten })
+	if overwritten && path.Base(name) == checkpoint.RecoveryPointFile { // see backup.unlisted
+		return false
+	}
 	if l != nil {
 		affected = []*ledger{l}
 		if l.t.wild || records && l.needsWhole(n) {
@@ -200,10 +204,14 @@ func (l *ledger) unblockElection() {
 	if p.Leader >= 0 || l.leaderlessSince.IsZero() {
 		l.leaderlessSince = w.clock.Now()
 	}
-	if len(p.ISR)+len(p.ELR) > 0 || w.clock.Now().Sub(l.leaderlessSince) < patience {
+	if len(p.ISR) > 0 || w.clock.Now().Sub(l.leaderlessSince) < patience {
 		return
 	}
-	for _, id := range p.Replicas {
+	awaited := p.Replicas
+	if len(p.ELR) > 0 {
+		awaited = p.ELR
+	}
+	for _, id := range awaited {
 		n := w.node(id)
 		if !n.serving() || !l.notes(n).flipped && n.saved == nil {
 			continue

@@ -30,6 +30,7 @@ type replicaNotes struct {
 	ledIn          int                    // the process that led at the last look, as node.run counts
 	inSync         bool                   // at the last look
 	missedDeletion bool                   // it was fenced when a DeleteRecords was acknowledged, or is a backup from before
+	overwritten    bool                   // a backup was copied over it, and it has not been in sync since
 	flipped        bool                   // a file that the replica depends on is damaged
 	corrupt        bool                   // that file holds records
 	wrongAborts    bool                   // that file is a transaction index
@@ -118,6 +119,7 @@ func (l *ledger) observe(n *node) {
 	if notes.inSync = l.inSync(n) != nil; !notes.inSync {
 		return
 	}
+	notes.overwritten = false
 	if notes.missedDeletion && s.Leading { // elected from outside the ISR
 		l.mustStart = min(l.mustStart, o.LogStart)
 	}
