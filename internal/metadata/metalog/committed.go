@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 
@@ -101,24 +102,45 @@ func (l *Log) applyHint(h committedHint) error {
 	return err
 }
 
-// checkDurable reads what was committed and synced, before recovery can take damage there for a torn write.
-func (l *Log) checkDurable(h committedHint) error {
-	if !h.Durable {
-		return nil
-	}
+// checkSegments reads the log before recovery can take damage for a torn write, or believe a wrong epoch. state may be nil.
+func (l *Log) checkSegments(h committedHint, state *kraft.QuorumState) error {
 	bases, err := l.segmentBases()
 	if err != nil {
 		return err
 	}
+	var end, snapshot kraft.Position
+	if id := l.latest(); id != nil {
+		snapshot = *id
+	}
 	for _, base := range bases {
-		// Recovery cuts the log at an unreadable batch, and another voter has the rest.
-		_, err := l.walkSegment(base, 0, kraft.Position{Offset: base}, h.End.Offset)
-		if err != nil && (h.Alone || isIOError(err) || errors.As(err, new(*sequenceError))) {
+		if base == snapshot.Offset {
+			end = snapshot
+		} else if base != end.Offset {
+			end = kraft.Position{Offset: base}
+		}
+		end, err = l.walkSegment(base, 0, end, math.MaxInt64)
+		if !h.rulesOutTornWrite(end, err) {
+			err = nil // recovery cuts the log there, and another voter has the rest
+		}
+		if err == nil && state != nil {
+			err = checkCeiling(end, max(state.Epoch, snapshot.Epoch))
+		}
+		if err != nil {
 			return fmt.Errorf("%s: %w. Restore the file or, if the other voters are healthy, move %s away to copy it from them",
 				l.segmentPath(base), err, l.dir)
 		}
 	}
 	return nil
+}
+
+// rulesOutTornWrite reports whether err, met after end, must not be left to recovery.
+func (h committedHint) rulesOutTornWrite(end kraft.Position, err error) bool {
+	durable := h.Durable && end.Offset < h.End.Offset
+	var misplaced *sequenceError
+	if errors.As(err, &misplaced) {
+		return durable || misplaced.batch.Offset == end.Offset // recovery checks offsets, but not epochs
+	}
+	return isIOError(err) || durable && h.Alone
 }
 
 // segmentOf names the file that holds offset, for messages.

@@ -1,6 +1,7 @@
 package metalog
 
 import (
+	"encoding/binary"
 	"fmt"
 
 	"weir/internal/metadata/kraft"
@@ -73,6 +74,23 @@ func votersOf(m *records.VotersRecord) (*kraft.VoterSet, error) {
 	}
 	set, err := kraft.NewVoterSet(voters)
 	return &set, err
+}
+
+// leaderOf returns the leader whose epoch a batch opens; ok is false if it holds no LeaderChange record.
+func leaderOf(b batch.Batch) (id int32, ok bool) {
+	if !b.IsControl() {
+		return kraft.None, false
+	}
+	for r, err := range b.Records(nil) {
+		if err != nil {
+			break
+		}
+		// Both layouts begin with a version and the leader's id.
+		if t, err := records.ControlType(r.Key); err == nil && t == records.ControlLeaderChange && len(r.Value) >= 6 {
+			return int32(binary.BigEndian.Uint32(r.Value[2:])), true
+		}
+	}
+	return kraft.None, false
 }
 
 // membership returns what a control batch says about the voters.

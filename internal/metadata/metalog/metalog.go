@@ -158,14 +158,17 @@ type Log struct {
 	firstCommit atomic.Pointer[kraft.Position]
 
 	// Of the goroutine that polls.
-	started    bool
-	delivered  int64           // listeners were told everything below
-	load       *kraft.Position // snapshot to be told to listeners first
-	cleanAt    time.Time
-	fullAt     time.Time // when the disk was found full in this Poll; zero: it was not
-	buf        batch.Buffers
-	hint       committedHint // of the last batch delivered
-	hintFailed bool          // its last write failed
+	started        bool
+	delivered      int64           // listeners were told everything below
+	deliveredEpoch int32           // of the last record told; 0: none
+	load           *kraft.Position // snapshot to be told to listeners first
+	cleanAt        time.Time
+	fullAt         time.Time // when the disk was found full in this Poll; zero: it was not
+	buf            batch.Buffers
+	hint           committedHint // of the last batch delivered
+	// writers are the last epoch in quorum-state at Open and the last one whose LeaderChange record was read for delivery.
+	writers    struct{ stored, read kraft.LeaderAndEpoch }
+	hintFailed bool // its last write failed
 }
 
 // Register adds a listener. It is called before the first Poll.
@@ -199,6 +202,14 @@ func (l *Log) Led(epoch int32) bool {
 	defer l.mu.Unlock()
 	_, led := slices.BinarySearch(l.led, epoch)
 	return led
+}
+
+// LedByAnother reports whether another node is known to have led the epoch of what a Listener is being given.
+// Only a Listener may call it.
+func (l *Log) LedByAnother(epoch int32) bool {
+	return slices.ContainsFunc([]kraft.LeaderAndEpoch{l.writers.stored, l.writers.read}, func(w kraft.LeaderAndEpoch) bool {
+		return w.Epoch == epoch && w.ID != kraft.None && w.ID != l.o.Self.ID
+	})
 }
 
 // HighWatermark is the offset below which all is committed, -1 while unknown.

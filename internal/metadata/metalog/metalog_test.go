@@ -535,19 +535,20 @@ func TestBadLeader(t *testing.T) {
 		}
 		return b.Build()
 	}
-	broken := batchOf(2, 3, "broken")
+	broken := batchOf(2, 2, "broken")
 	broken[len(broken)-1] ^= 1
 	good := batchOf(0, 2, "a", "b")
 	for name, c := range map[string]struct {
 		raw []byte
 		end int64
 	}{
-		"good":            {slices.Concat(good, batchOf(2, 3, "c")), 3},
+		"good":            {slices.Concat(good, batchOf(2, 2, "c")), 3},
+		"unopened epoch":  {slices.Concat(good, batchOf(2, 3, "c")), 2},
 		"wrong CRC":       {slices.Concat(good, broken), 2},
-		"cut":             {slices.Concat(good, batchOf(2, 3, "c")[:70]), 2},
-		"gap":             {slices.Concat(good, batchOf(4, 3, "c")), 2},
+		"cut":             {slices.Concat(good, batchOf(2, 2, "c")[:70]), 2},
+		"gap":             {slices.Concat(good, batchOf(4, 2, "c")), 2},
 		"epoch goes back": {slices.Concat(good, batchOf(2, 1, "c")), 2},
-		"future epoch":    {slices.Concat(good, batchOf(2, 4, "c")), 2},
+		"future epoch":    {slices.Concat(good, controlBatch(&kraft.ControlBatch{Base: 2, Epoch: 4, Leader: 2}, 5)), 2},
 		"rubbish":         {[]byte("rubbish that is long enough to be a batch header, but is none at all"), 0},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -48,13 +48,17 @@ func Open(o Options) (*Log, error) {
 	if err := l.repairClosed(hint); err != nil {
 		return nil, err
 	}
-	if err := l.checkDurable(hint); err != nil {
+	state, err := l.readState()
+	if err != nil {
+		return nil, err
+	}
+	if err := l.checkSegments(hint, state); err != nil {
 		return nil, err
 	}
 	if err := l.openStore(); err != nil {
 		return nil, err
 	}
-	if err := l.openCore(hint); err != nil {
+	if err := l.openCore(hint, state); err != nil {
 		return nil, errors.Join(err, l.store.Close())
 	}
 	return l, nil
@@ -139,7 +143,7 @@ func (l *Log) start() kraft.Position {
 	return l.snapshots[i]
 }
 
-func (l *Log) openCore(hint committedHint) error {
+func (l *Log) openCore(hint committedHint, state *kraft.QuorumState) error {
 	set, err := kraft.NewVoterSet(slices.Clone(l.o.Voters))
 	if err != nil {
 		return err
@@ -166,9 +170,8 @@ func (l *Log) openCore(hint committedHint) error {
 	if err := l.scan(l.delivered, &members); err != nil {
 		return err
 	}
-	state, err := l.readState()
-	if err != nil {
-		return err
+	if state != nil {
+		l.writers.stored = kraft.LeaderAndEpoch{ID: state.Leader, Epoch: state.Epoch}
 	}
 	l.core = kraft.New(kraft.Options{Self: l.o.Self, Endpoints: l.o.Endpoints, Timeouts: l.o.Timeouts, State: state,
 		Log: outline, Members: members, Rand: l.o.Rand, NowMs: l.nowMs(), Committed: hint.End})

@@ -10,6 +10,7 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/base/vfs"
 	"weir/internal/metadata/kraft"
+	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
 )
 
@@ -141,6 +142,7 @@ func (l *Log) deliver() (busy bool, err error) {
 		if err := l.deliverSnapshot(*l.load); err != nil {
 			return false, err
 		}
+		l.deliveredEpoch = l.load.Epoch
 		l.load, busy = nil, true
 	}
 	for hw := l.hw.Load(); l.delivered < hw; busy = true {
@@ -196,13 +198,16 @@ func (l *Log) deliverRead(hw int64) error {
 		if err != nil {
 			return l.corruptAt(l.delivered, err)
 		}
-		if b.LastOffset() < l.delivered {
-			continue
+		if err := l.checkNext(b); err != nil {
+			return l.corruptAt(l.delivered, err)
 		}
 		if b.LastOffset() >= hw {
 			break
 		}
 		c := Batch{Base: b.BaseOffset(), Last: b.LastOffset(), Epoch: b.LeaderEpoch(), TimestampMs: b.MaxTimestamp(), Bytes: b.Len()}
+		if id, ok := leaderOf(b); ok {
+			l.writers.read = kraft.LeaderAndEpoch{ID: id, Epoch: c.Epoch}
+		}
 		if !b.IsControl() {
 			if c.Records, err = parse(b, &l.buf); err != nil {
 				return l.corruptAt(l.delivered, err)
@@ -218,13 +223,24 @@ func (l *Log) deliverRead(hw int64) error {
 	return nil
 }
 
+// checkNext verifies the offset and epoch of the batch that is to be delivered next. They may have changed on disk since Open.
+func (l *Log) checkNext(b batch.Batch) error {
+	l.mu.Lock()
+	highest := l.core.State().Epoch
+	l.mu.Unlock()
+	if err := checkCeiling(endOf(b), highest); err != nil {
+		return err
+	}
+	return checkSequence(b, kraft.Position{Offset: l.delivered, Epoch: l.deliveredEpoch})
+}
+
 func (l *Log) tell(b Batch) error {
 	for _, li := range l.listeners {
 		if err := li.Committed(b); err != nil {
 			return fmt.Errorf("metadata log: offsets %d to %d: %w", b.Base, b.Last, err)
 		}
 	}
-	l.delivered = b.Last + 1
+	l.delivered, l.deliveredEpoch = b.Last+1, b.Epoch
 	l.hint.End, l.hint.TimestampMs = kraft.Position{Offset: l.delivered, Epoch: b.Epoch}, b.TimestampMs
 	return nil
 }

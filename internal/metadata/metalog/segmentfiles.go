@@ -13,6 +13,7 @@ import (
 
 	"weir/internal/base/vfs"
 	"weir/internal/metadata/kraft"
+	"weir/internal/protocol/batch"
 	"weir/internal/storage/segment"
 )
 
@@ -49,6 +50,25 @@ func (e *sequenceError) Error() string {
 		e.batch.Offset, e.batch.Epoch, e.after.Offset-1, e.after.Epoch)
 }
 
+// checkSequence verifies that b continues a log that ends at end, whose epoch is 0 if it is unknown.
+// The epoch rises with each LeaderChange record, and only then.
+func checkSequence(b batch.Batch, end kraft.Position) error {
+	_, opens := leaderOf(b)
+	epoch := b.LeaderEpoch()
+	if b.BaseOffset() != end.Offset || epoch <= 0 || epoch < end.Epoch || end.Epoch > 0 && opens != (epoch > end.Epoch) {
+		return &sequenceError{kraft.Position{Offset: b.BaseOffset(), Epoch: epoch}, end}
+	}
+	return nil
+}
+
+// checkCeiling verifies a log's end against the epoch in quorum-state, which is durable before any batch of it is written.
+func checkCeiling(end kraft.Position, highest int32) error {
+	if end.Epoch > highest {
+		return fmt.Errorf("offset %d has epoch %d, but quorum-state has only reached epoch %d", end.Offset-1, end.Epoch, highest)
+	}
+	return nil
+}
+
 // walk checks the batches in r, which should continue a log that ends at start, until offset limit. It returns the end of the
 // last good one and their size. An epoch of 0 in start means that it is unknown.
 func walk(r io.ReaderAt, start kraft.Position, limit int64) (end kraft.Position, size int64, err error) {
@@ -60,9 +80,8 @@ func walk(r io.ReaderAt, start kraft.Position, limit int64) (end kraft.Position,
 		if err != nil {
 			return end, size, err
 		}
-		epoch, known := b.LeaderEpoch(), size > 0 || start.Epoch > 0
-		if b.BaseOffset() != end.Offset || epoch < end.Epoch || epoch > end.Epoch && known && !b.IsControl() { // which opens an epoch
-			return end, size, &sequenceError{kraft.Position{Offset: b.BaseOffset(), Epoch: epoch}, end}
+		if err := checkSequence(b, end); err != nil {
+			return end, size, err
 		}
 		end, size = endOf(b), size+int64(b.Len())
 	}

@@ -249,7 +249,7 @@ func (l *Log) appendFetched(raw []byte) error {
 			l.o.Logger.Warn("bad batch from the leader of the metadata quorum", "offset", next, "err", err)
 			break
 		}
-		if b.BaseOffset() != next || b.LeaderEpoch() < floor || b.LeaderEpoch() > epoch || b.LastOffsetDelta() < 0 {
+		if checkSequence(b, kraft.Position{Offset: next, Epoch: floor}) != nil || b.LeaderEpoch() > epoch || b.LastOffsetDelta() < 0 {
 			l.o.Logger.Warn("batch out of place from the leader of the metadata quorum", "offset", b.BaseOffset(), "expected", next, "epoch", b.LeaderEpoch())
 			break
 		}
