@@ -110,13 +110,14 @@ func (n *Node) launch() {
 	go func() {
 		defer close(r.started)
 		r.broker, r.err = broker.Start(ctx, broker.Options{
-			Static:    n.static,
-			Node:      n.config,
-			FS:        vfs.OS(),
-			Clock:     clock.System{},
-			Loggers:   loggers.New(handler, slog.LevelInfo),
-			OpenFiles: openFiles,
-			Version:   "weirtest",
+			Static:      n.static,
+			Node:        n.config,
+			FS:          vfs.OS(),
+			Clock:       clock.System{},
+			Loggers:     loggers.New(handler, slog.LevelInfo),
+			OpenFiles:   openFiles,
+			Version:     "weirtest",
+			SharedClock: true,
 		})
 	}()
 }

@@ -50,6 +50,8 @@ type Options struct {
 	Node   *config.Node
 	FS     vfs.FS
 	Clock  clock.Clock
+	// SharedClock says that all nodes of the cluster read one wall clock, so that comparing them proves nothing.
+	SharedClock bool
 	// Loggers are those of the parts; their levels change while the node runs.
 	Loggers *loggers.Set
 	// OpenFiles bounds the files that logs keep open.

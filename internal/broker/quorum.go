@@ -80,6 +80,7 @@ func (b *Broker) openQuorum() error {
 	}
 	b.quotas = b.newQuotas()
 	o.Contacts, o.Quotas, o.ClockGuard = b.silence, b.quotas, b.clockGuard
+	o.SharedClock = b.o.SharedClock
 	b.quorum = quorum.New(o)
 	b.security.Attach(b.dirs.ClusterID(), b.metalog, b.quorum.Images())
 	b.quorum.Subscribe(quotaUpdater{b.quotas, b.logger})

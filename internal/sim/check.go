@@ -144,7 +144,6 @@ func (c *checker) node(n *node) {
 		}
 	}
 	if c.w.set.Storage {
-		n.stampedWrongly = n.stampedWrongly || n == c.w.badClock && c.w.clockError != 0 && n.log.Leader().ID == n.id
 		n.observeLogs()
 		return
 	}

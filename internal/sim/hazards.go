@@ -303,9 +303,6 @@ func (w *World) endHazards() {
 
 // prepareStart does what was planned for a stopped node.
 func (n *node) prepareStart() {
-	if n.stampedWrongly { // a start takes the newest metadata for a witness of the clock
-		n.w.correctClock()
-	}
 	planned := n.beforeStart
 	n.beforeStart = nil
 	for _, f := range planned {

@@ -65,7 +65,6 @@ type node struct {
 
 	volumes []*volume
 	// Of a storage run.
-	stampedWrongly                   bool // it has been the active controller with a wrong clock
 	saved                            *backup
 	tripwire                         *tripwire
 	beforeStart                      []func()

@@ -10,6 +10,10 @@
 //	Unconfirmed  disagrees at start with the newest batch    with a controller's fresh batches,    runs on from that batch
 //	             (a long stop looks like a wrong clock)      or after the hold
 //
+// A node's own earlier batches can put its clock in doubt, but cannot confirm it. While the newest batch is one of those, the
+// clock is also Unconfirmed unless it agrees with the newest batch of another node, for at most MaxHold. The deletion time runs
+// on from that batch; without one, nothing is old enough.
+//
 // The hold is the size of the difference, at most MaxHold. A step onto another node's time is a correction and is not held,
 // unless some batch agreed with the old time within MaxHold: clocks that step together may share one bad time server.
 //
@@ -43,6 +47,8 @@ const (
 	MaxHold = 24 * time.Hour
 	// NoAuthor stands for the writer of a batch from an earlier leadership of another process.
 	NoAuthor int32 = -1
+	// FormerSelf stands for the writer of a batch that an earlier process of this node may have written, if there are other voters.
+	FormerSelf int32 = -2
 
 	maxHoldMs = int64(MaxHold / time.Millisecond)
 	// Batches are fresh if their timestamps keep pace with the monotonic clock for a while, which those of a backlog do not.
@@ -93,6 +99,7 @@ type Core struct {
 	sawBatch bool
 
 	history   *reading // the newest batch that this process did not write; nil once there has been a peer
+	witness   *reading // the newest batch of another node
 	candidate *reading // the first of a run of batches that may prove fresh
 	peer      *reading
 	heardPeer bool
@@ -123,6 +130,10 @@ func (c *Core) ObserveBatch(m Moment, author int32, timestampMs int64) {
 	if !c.heardPeer {
 		c.history = r
 	}
+	if author == FormerSelf {
+		return
+	}
+	c.witness = r
 	switch first := c.candidate; {
 	case author == NoAuthor:
 	case first == nil || first.node != author || abs(r.offset-first.offset) > freshJitterMs:
@@ -177,6 +188,13 @@ func (c *Core) Judge(m Moment) Verdict {
 			v.RemainingMs = left
 		}
 	}
+	if left := c.startMs + maxHoldMs - m.MonoMs; left > 0 && c.lacksWitness(m) {
+		var deletionMs int64
+		if c.witness != nil {
+			deletionMs = m.MonoMs + c.witness.offset
+		}
+		v.State, v.DeletionMs, v.RemainingMs = Unconfirmed, min(v.DeletionMs, deletionMs), left
+	}
 	wasSkewed := c.skewed
 	if c.skewed = c.peer != nil && !m.agrees(c.peer.offset, m.offset()); c.skewed {
 		earlier := min(m.WallMs, m.MonoMs+c.peer.offset)
@@ -191,6 +209,11 @@ func (c *Core) Judge(m Moment) Verdict {
 		v.RemainingMs = max(v.RemainingMs, s.untilMs-m.MonoMs)
 	}
 	return v
+}
+
+// lacksWitness reports whether the newest batch may be this node's own and no other node's batch agrees with the wall clock.
+func (c *Core) lacksWitness(m Moment) bool {
+	return c.history != nil && c.history.node == FormerSelf && (c.witness == nil || !m.agrees(c.witness.offset, m.offset()))
 }
 
 // ShouldResign reports whether this node should give up the quorum's leadership now, in order to hear another clock.

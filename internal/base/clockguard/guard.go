@@ -102,7 +102,7 @@ func (g *Guard) Check(leading bool) (resign bool) {
 	g.mu.Lock()
 	m := g.moment()
 	v, resign := g.core.Judge(m), g.core.ShouldResign(m, leading)
-	starting := v.State == Unconfirmed && (v.AheadMs == 0 || g.o.Clock.Now().Sub(g.started) < quietStart)
+	starting := v.State == Unconfirmed && (v.RemainingMs == 0 || g.o.Clock.Now().Sub(g.started) < quietStart)
 	changed := v.State != g.logged && !starting
 	if changed {
 		g.logged = v.State
@@ -126,6 +126,11 @@ func (g *Guard) log(v Verdict) {
 		g.o.Logger.Warn("the wall clock differs from a controller's; deletion by time is suspended until they agree",
 			"ahead", ahead, "controller", v.Controller, "setting", MaxSkewKey)
 	case Unconfirmed:
+		if v.AheadMs == 0 {
+			g.o.Logger.Info("this node may have written the newest metadata records itself; "+
+				"deletion by time waits until another controller confirms the wall clock or the hold ends", "hold", remaining)
+			return
+		}
 		level := slog.LevelWarn
 		if v.AheadMs > 0 && v.AheadMs <= maxHoldMs { // an ordinary stop
 			level = slog.LevelInfo

@@ -8,11 +8,14 @@ func (n *Node) observeTimestamp(epoch int32, timestampMs int64) {
 		return
 	}
 	author := clockguard.NoAuthor
+	voters, _ := n.o.Log.Voters()
 	switch l := n.o.Log.Leader(); {
 	case n.o.Log.Led(epoch): // even if a later leader has committed it, its timestamp cannot confirm this clock
 		author = n.o.NodeID
 	case l.Epoch == epoch && l.ID >= 0 && l.ID != n.o.NodeID:
 		author = l.ID
+	case n.o.Core != nil && !n.o.SharedClock && voters.Len() > 1 && !n.o.Log.LedByAnother(epoch):
+		author = clockguard.FormerSelf
 	}
 	n.o.ClockGuard.ObserveBatch(author, timestampMs)
 }

@@ -86,3 +86,63 @@ func TestControllerThatStartsWithAWrongClockFindsOut(t *testing.T) {
 		}
 	})
 }
+
+func TestRestartedControllerDoesNotConfirmItsOwnClock(t *testing.T) {
+	for _, snapshot := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newNet(t)
+			all, wrong := restartWithWrongLeader(t, w)
+			defer func() { stopAll(w, all) }()
+			for restart := range 2 {
+				runChecks(5*time.Second, all)
+				if snapshot {
+					wrong.writeSnapshot(wrong.Images().Image())
+				}
+				rest := others(all, wrong)
+				stopAll(w, rest)
+				time.Sleep(10 * time.Second) // its log becomes the longest
+				w.stop(wrong)
+				wrong = w.start(wrong.id, cluster, wrong.fs)
+				all = []*member{wrong, w.start(rest[0].id, cluster, rest[0].fs)}
+				if leader(t, all...) != wrong {
+					t.Fatal("the longer log has lost the election")
+				}
+				runChecks(5*time.Second, all)
+				if v := wrong.o.ClockGuard.Verdict(); v.State == clockguard.Trusted || v.DeletionMs > time.Now().UnixMilli() {
+					t.Errorf("snapshot %t, restart %d: it deletes by its own clock: %+v", snapshot, restart, v)
+				}
+			}
+			runChecks(11*time.Minute, all)
+			if v := wrong.o.ClockGuard.Verdict(); v.State != clockguard.Skewed {
+				t.Errorf("snapshot %t: it has not heard another controller: %+v", snapshot, v)
+			}
+		})
+	}
+}
+
+func TestRestartedHealthyQuorumTrustsItsClocks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newNet(t)
+		var all []*member
+		for id := range int32(3) {
+			all = append(all, w.start(id+1, cluster, newDisk(t)))
+		}
+		first := leader(t, all...)
+		runChecks(5*time.Second, all)
+		rest := others(all, first)
+		stopAll(w, rest)
+		time.Sleep(10 * time.Second) // its log becomes the longest
+		w.stop(first)
+		all = []*member{w.start(first.id, cluster, first.fs), w.start(rest[0].id, cluster, rest[0].fs)}
+		defer stopAll(w, all)
+		leader(t, all...)
+		runChecks(time.Second, all)
+		if v := all[1].o.ClockGuard.Verdict(); v.State != clockguard.Trusted {
+			t.Errorf("the follower: %+v", v)
+		}
+		runChecks(11*time.Minute, all)
+		if v := all[0].o.ClockGuard.Verdict(); v.State != clockguard.Trusted {
+			t.Errorf("the former leader: %+v", v)
+		}
+	})
+}

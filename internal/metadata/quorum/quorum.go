@@ -56,6 +56,8 @@ type Options struct {
 	Contacts Contacts
 	// ClockGuard is given the timestamps of committed batches; it may be nil.
 	ClockGuard *clockguard.Guard
+	// SharedClock says that all nodes read one wall clock: this node's earlier batches are then as good as another's.
+	SharedClock bool
 	// Quotas may be nil.
 	Quotas MutationQuotas
 	// AskBroker carries the requests of unclean recovery and balancing. It must not block, and calls done exactly once within a bounded time.
