@@ -69,8 +69,6 @@ type Options[C, S, R any] struct {
 	// further write of that core; it is for use in the loop.
 	Program func(partition int32, post func(name string, w statemachine.Write[S, R])) Program[C, S, R]
 	Codec   Codec[R]
-	// Headers returns the headers of a record; nil: no record has any.
-	Headers func(r *R) []batch.Header
 	// LoadBuffer is how many bytes are read at a time.
 	LoadBuffer int
 	// Codec of what is written.

@@ -277,18 +277,10 @@ func (s *shard[C, S, R]) pack(recs []R, e Envelope, limit int, atomic bool) (bat
 			return nil, 0, err
 		}
 		s.key = key
-		var headers []batch.Header
-		if s.rt.o.Headers != nil {
-			headers = s.rt.o.Headers(&recs[i])
-		}
-		size := len(key) + len(value) + recordOverhead
-		for _, h := range headers {
-			size += len(h.Key) + len(h.Value) + recordOverhead
-		}
-		if n > 0 && !atomic && s.build.RawLen()+size > limit {
+		if n > 0 && !atomic && s.build.RawLen()+len(key)+len(value)+recordOverhead > limit {
 			break
 		}
-		s.build.Append(now, key, value, headers)
+		s.build.Append(now, key, value, nil)
 		n++
 	}
 	return s.build.Build(), n, nil

@@ -5,7 +5,6 @@ import (
 	"weir/internal/coordinator/group"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
-	"weir/internal/protocol/uuid"
 	"weir/internal/storage/producer"
 )
 
@@ -19,17 +18,6 @@ func (groupCodec) Encode(buf []byte, r *group.Record) (key, value []byte) {
 		return e.ControlKey(), e.ControlValue()
 	}
 	return r.Append(buf)
-}
-
-// topicIDHeader carries the topic id of an offset with its own expiry, whose value has no field for it. Apache Kafka
-// ignores headers in this topic.
-const topicIDHeader = "weir.topic.id"
-
-func groupHeaders(r *group.Record) []batch.Header {
-	if r.Offset == nil || r.Offset.Value == nil || r.Offset.Value.ExpireMs < 0 || r.Offset.Value.TopicID == uuid.Zero {
-		return nil
-	}
-	return []batch.Header{{Key: []byte(topicIDHeader), Value: r.Offset.Value.TopicID[:]}}
 }
 
 // Envelope is Codec's.
@@ -59,13 +47,6 @@ func (groupCodec) Decode(e batch.Entry, r *batch.Record, base int64) (group.Reco
 	}
 	out, err := group.ParseRecord(producer, r.Key, r.Value)
 	out.Delta = int32(r.Offset - base)
-	if o := out.Offset; o != nil && o.Value != nil && o.Value.TopicID == uuid.Zero {
-		for h := range r.Headers.All {
-			if string(h.Key) == topicIDHeader && len(h.Value) == len(uuid.Zero) {
-				o.Value.TopicID = uuid.UUID(h.Value)
-			}
-		}
-	}
 	return out, err == nil, err
 }
 

@@ -50,7 +50,7 @@ func TestTopicRecreatedWithoutACoordinatorInheritsNoOffsets(t *testing.T) {
 				r.lead(1)
 				r.publishEpoch(r.epoch)
 				q := commitRequest(100)
-				q.Version, q.RetentionTimeMillis, q.Topics[0].TopicID = version, 60_000, firstID
+				q.Version, q.RetentionTimeMillis, q.Topics[0].TopicID = version, -1, firstID
 				r.groups.Commit(r.ctx, q)
 				r.wantOffset(0, 100)
 				r.follow()

@@ -66,7 +66,7 @@ func New(o Options) *Groups {
 	dice := make(chan *rng.Source, 1) // whoever starts a partition takes its own dice out of it
 	dice <- o.Rand
 	g.rt = coordinator.New(coordinator.Options[*member, *group.State, group.Record]{
-		Topic: OffsetsTopic, Codec: groupCodec{}, Headers: groupHeaders, LoadBuffer: o.LoadBuffer, Compression: o.Compression,
+		Topic: OffsetsTopic, Codec: groupCodec{}, LoadBuffer: o.LoadBuffer, Compression: o.Compression,
 		Buffers: o.Buffers, Clock: o.Clock, Logger: o.Logger,
 		Program: func(id int32, post func(string, groupWrite)) coordinator.Program[*member, *group.State, group.Record] {
 			source := <-dice
