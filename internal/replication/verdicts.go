@@ -85,7 +85,7 @@ func (m *Manager) findReason(img *image.Image, p *placement) (fitness.Reasons, e
 		switch {
 		case report.Damage == nil:
 			return 0, nil
-		case slices.ContainsFunc(report.Findings.Permanent(), func(f audit.Finding) bool { return f.Kind != audit.MissingHead }):
+		case slices.ContainsFunc(report.Findings.Permanent(), func(f audit.Finding) bool { return !f.Inferred }):
 			return fitness.Incomplete, report.Damage
 		}
 		return fitness.Partial, report.Damage

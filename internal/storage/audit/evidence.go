@@ -102,16 +102,17 @@ func lost(e *Expected, f *Found) []int64 {
 	}
 	listed := slices.DeleteFunc(slices.Clone(e.Listing.Segments), func(base int64) bool {
 		if base < f.first() {
-			return !f.epochsBeginEarlier()
+			return !f.epochsBeginBelow(f.first())
 		}
 		return base < compacted
 	})
 	return absent(e, f, slices.Concat(e.Inventory, e.Indexed, listed))
 }
 
-// epochsBeginEarlier reports whether the leader epoch file was not shortened to the first segment, as a deletion does.
-func (f *Found) epochsBeginEarlier() bool {
-	return f.EpochFile != nil && f.EpochFile.StartOffset < f.first()-1
+// epochsBeginBelow reports whether the leader epoch file reaches below an offset. Apache Kafka shortens it to the first segment
+// when it deletes. Weir keeps one more offset, but has stored the log start by then.
+func (f *Found) epochsBeginBelow(offset int64) bool {
+	return f.EpochFile != nil && f.EpochFile.StartOffset < offset
 }
 
 // fewerSegments reports whether a killed log ends where it did, but has lost segments that it was not deleting.

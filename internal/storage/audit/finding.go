@@ -31,6 +31,8 @@ type Finding struct {
 	Kind        Kind
 	Offset, End int64 // the range that differs; End is exclusive
 	Detail      string
+	// Inferred means that only the leader epoch file shows a missing head, as after a removal on purpose.
+	Inferred bool
 }
 
 // SegmentMissing reports whether Offset is the base offset of a segment that is gone.

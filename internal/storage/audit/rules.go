@@ -90,8 +90,14 @@ func missingHead(e *Expected, f *Found) Findings {
 		return nil
 	}
 	bases := between(lost(e, f), 0, f.first())
-	if len(bases) == 0 && f.epochsBeginEarlier() && (e.Clean || fewerSegments(e, f)) {
+	switch {
+	case len(bases) > 0:
+	case fewerSegments(e, f) && f.epochsBeginBelow(f.first()):
 		bases = []int64{e.LogStart}
+	case e.Clean && f.epochsBeginBelow(f.first()-1):
+		found := missing(MissingHead, []int64{e.LogStart}, f.first())
+		found[0].Inferred = true
+		return found
 	}
 	return missing(MissingHead, bases, f.first())
 }

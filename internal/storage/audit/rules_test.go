@@ -45,6 +45,7 @@ func TestCompare(t *testing.T) {
 		"head by the listing":        {Expected{RecoveryPoint: 30, Listing: listing}, headless, []string{"missing head 0"}},
 		"head by the extent":         {killed, headless, []string{"short tail 40", "missing head 0"}},
 		"head below the log start":   {Expected{Clean: true, RecoveryPoint: 40, LogStart: 10, Inventory: all}, headless, nil},
+		"head of one record":         {Expected{LogStart: 9, RecoveryPoint: 30, Listing: Listing{Segments: []int64{9, 10, 20}}}, headless.epochsFrom(9), []string{"missing head 9"}},
 		"head deleted by Kafka":      {Expected{RecoveryPoint: 30, Listing: listing}, headless.epochsFrom(10), nil},
 		"head deleted before a stop": {clean, headless.epochsFrom(9), nil},
 		"head being deleted":         {Expected{RecoveryPoint: 30, Listing: listing}, headless.retiring(0), nil},
