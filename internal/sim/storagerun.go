@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clockguard"
 	"weir/internal/base/rng"
 	"weir/internal/replication/partition"
 	"weir/internal/storage/checkpoint"
@@ -222,10 +223,18 @@ func (l *ledger) checkUpkeep(n *node, r *partition.Replica, offset int64) error 
 		return fmt.Errorf("it is compacted up to offset %d, not %d", cleaned, offset)
 	case l.retentionBytes > 0 && log.Size() > l.retentionBytes+2*int64(l.w.set.SegmentBytes):
 		return fmt.Errorf("retention leaves %d bytes", log.Size())
-	case l.retention > 0 && l.w.badClock == nil && log.LogStart() == 0 && offset > 0:
+	case l.retention > 0 && l.w.badClock == nil && !l.w.controllerAwaitsWitness() && log.LogStart() == 0 && offset > 0:
 		return errors.New("retention deletes nothing")
 	}
 	return l.checkReadable(n, r)
+}
+
+// controllerAwaitsWitness reports whether the active controller was elected again after a restart and has heard no other clock.
+// It then deletes nothing by time until it resigns, which is later than a run ends.
+func (w *World) controllerAwaitsWitness() bool {
+	return slices.ContainsFunc(w.nodes, func(n *node) bool {
+		return n.up && n.log.Leader().ID == n.id && n.guard.Verdict().State == clockguard.Unconfirmed
+	})
 }
 
 // checkSettled requires a replica of an idle partition to serve all of the model.
