@@ -263,7 +263,9 @@ func TestAddedListenerAndClientAuthPrefix(t *testing.T) {
 	if _, err := connectTLS(t, address, tlsClient(ca, nil)); err != nil {
 		t.Errorf("ssl.client.auth without the prefix applies to SASL_SSL: %v", err)
 	}
-	changeUntil(map[string]string{"ssl.client.auth": "required"}, `reloaded TLS.* listener=EXTRA`)
+	// The request repeats the listeners, because the image that validates it can trail the log line above.
+	values["ssl.client.auth"] = "required"
+	changeUntil(values, `reloaded TLS.* listener=EXTRA`)
 	if _, err := connectTLS(t, address, tlsClient(ca, nil)); err == nil {
 		t.Error("ssl.client.auth with the prefix does not apply to SASL_SSL")
 	}
