@@ -136,7 +136,7 @@ func TestWrongOffsetBeforeALostTailIsCut(t *testing.T) {
 		e.append(spec{n: 2})
 		e.append(spec{n: 2})
 		check(t, e.log.Close())
-		raw := []byte(e.content(firstFile(".log")))
+		raw := e.content(firstFile(".log"))
 		raw[len(raw)/2+7] ^= 1 // 2 becomes 3
 		e.write("00000000000000000000.log", string(raw)+string(make([]byte, torn)))
 		o := e.options()
