@@ -118,5 +118,7 @@ type Key struct {
 	// highest precedence: log.retention.hours and log.retention.ms both list log.retention.ms first.
 	Synonyms []string
 
-	check check
+	perListener bool // honoured behind listener.name.NAME. too
+	atStartOnly bool // Kafka applies a change while it runs, Weir does not
+	check       check
 }

@@ -303,7 +303,7 @@ func (l *loader) check(s setting) error {
 		message := oneLine(s.key) + " has no effect: " + k.ByDesign
 		l.harmless = append(l.harmless, Warning{File: s.file, Line: s.line, Key: s.key, Message: message, Ignored: true})
 	case s.key == "remote.log.storage.system.enable": // not without effect: the broker refuses to start
-	case listener != "" && !honouredForListener(k):
+	case listener != "" && !k.perListener:
 		l.ignore(s, "%s: Weir does not honour this setting of a single listener yet; it has no effect", s.key)
 	case listener != strings.ToLower(listener):
 		l.ignore(s, "%s has no effect: write the listener's name in lower case", s.key)

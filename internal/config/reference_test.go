@@ -176,7 +176,7 @@ func referenceMeaning(k *Key) string {
 	if refusal := referenceRefusal(k); refusal != "" {
 		text += " In Weir, " + refusal + "."
 	}
-	if slices.Contains(strings.Fields(atStartOnly), k.Name) {
+	if k.atStartOnly {
 		text += " Weir reads it only at start."
 	}
 	return text
@@ -197,7 +197,7 @@ func referenceRefusal(k *Key) string {
 // referenceUnused says what happens to a key that Weir does not act on. It returns "" for the other keys.
 func referenceUnused(k *Key) string {
 	switch {
-	case k.Honoured, k.Scope == ScopeGroup, k.Scope == ScopeClientMetrics:
+	case k.Honoured:
 		return ""
 	case referenceRefusal(k) != "":
 		return referenceRefusal(k)

@@ -86,7 +86,6 @@ var listenerMechanismKeys = [...]string{
 
 func parseTable(text string) (*table, error) {
 	t := &table{byName: map[Scope]map[string]*Key{}, sorted: map[Scope][]*Key{}}
-	honoured, byDesign := honouredKeys(), noEffectKeys()
 	var scope Scope
 	for i, line := range strings.Split(text, "\n") {
 		switch {
@@ -104,8 +103,6 @@ func parseTable(text string) (*table, error) {
 			if err != nil {
 				return nil, fmt.Errorf("keys.tsv:%d: %w", i+1, err)
 			}
-			k.Honoured = honoured[scopedName{k.Scope, k.Name}]
-			k.ByDesign = byDesign[k.Name]
 			if t.byName[scope] == nil {
 				t.byName[scope] = map[string]*Key{}
 			}
@@ -124,15 +121,15 @@ func parseTable(text string) (*table, error) {
 
 func parseKey(scope Scope, line string) (*Key, error) {
 	f := strings.Split(line, "\t")
-	if len(f) != 7 || scope == 0 {
-		return nil, fmt.Errorf("%d columns, want 7 under a ## heading", len(f))
+	if len(f) != 8 || scope == 0 {
+		return nil, fmt.Errorf("%d columns, want 8 under a ## heading", len(f))
 	}
 	for i, s := range f {
 		if s == "-" {
 			f[i] = ""
 		}
 	}
-	k := &Key{Name: f[0], Scope: scope, Valid: f[3], Doc: f[6]}
+	k := &Key{Name: f[0], Scope: scope, Valid: f[3], Doc: f[7]}
 	for t := TypeBoolean; t <= TypePassword; t++ {
 		if t.String() == f[1] {
 			k.Type = t
@@ -163,6 +160,9 @@ func parseKey(scope Scope, line string) (*Key, error) {
 		return nil, fmt.Errorf("%s: unknown update mode %q", k.Name, f[4])
 	}
 	if err := k.parseFlags(f[5]); err != nil {
+		return nil, err
+	}
+	if err := k.parseHonoured(f[6]); err != nil {
 		return nil, err
 	}
 	k.Synonyms = synonymsOf(scope, k.Name)

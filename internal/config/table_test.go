@@ -75,20 +75,6 @@ func TestTableIsSound(t *testing.T) {
 					t.Errorf("%s: synonym %s is no broker key", k.Name, s)
 				}
 			}
-			if k.Honoured && k.ByDesign != "" {
-				t.Errorf("%s is both honoured and without effect by design", k.Name)
-			}
-		}
-	}
-	for n := range honouredKeys() {
-		if _, ok := Lookup(n.scope, n.name); !ok {
-			t.Errorf("honoured.go lists %s, which is no %s key", n.name, n.scope)
-		}
-	}
-	for n := range noEffectKeys() {
-		_, broker := Lookup(ScopeBroker, n)
-		if _, topic := Lookup(ScopeTopic, n); !broker && !topic {
-			t.Errorf("honoured.go lists %s, which is no key", n)
 		}
 	}
 	for _, m := range []map[string]string{zooKeeperKeys(), removedKeys()} {
@@ -257,9 +243,9 @@ func TestHonouredKeysAreRead(t *testing.T) {
 			byGroup[name] = read(k.Name)
 		}
 	}
-	for n := range honouredKeys() {
-		if n.scope == ScopeBroker && !read(n.name) && !byTopic[n.name] && !byGroup[n.name] {
-			t.Errorf("honoured.go lists %s, which nothing reads", n.name)
+	for _, k := range Keys(ScopeBroker) {
+		if k.Honoured && !read(k.Name) && !byTopic[k.Name] && !byGroup[k.Name] {
+			t.Errorf("keys.tsv calls %s honoured, but nothing reads it", k.Name)
 		}
 	}
 }
