@@ -18,6 +18,7 @@ import (
 	"weir/internal/api"
 	"weir/internal/base/clock"
 	"weir/internal/base/clockguard"
+	"weir/internal/base/limit"
 	"weir/internal/base/loggers"
 	"weir/internal/base/vfs"
 	"weir/internal/broker/authorizer"
@@ -73,6 +74,7 @@ type Broker struct {
 	clock   clock.Clock
 	logger  *slog.Logger
 	buffers *batch.Pool
+	limits  *limit.Set
 
 	cleaner   *cleaner.Cleaner
 	dirs      *dirs.Set
@@ -129,6 +131,7 @@ func newBroker(o Options) *Broker {
 	b := &Broker{
 		o: o, clock: o.Clock, logger: o.Loggers.Logger(loggers.Broker), buffers: new(batch.Pool), failed: make(chan struct{}), lastEpoch: -1,
 	}
+	b.limits = limit.NewSet(b.clock.Now, b.logger)
 	if o.Node.MetricsListener != nil {
 		b.counters = new(observe.Counters)
 	}

@@ -17,6 +17,7 @@ func (b *Broker) openMetrics() error {
 		return nil
 	}
 	r := metrics.New()
+	r.RegisterLimits(b.limits)
 	b.silence.RegisterMetrics(r)
 	if b.authorizer != nil {
 		b.authorizer.RegisterMetrics(r)
