@@ -7,6 +7,7 @@ import (
 	"weir/internal/base/clockguard"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
+	"weir/internal/network"
 )
 
 // dynamic follows the dynamic configuration of brokers, for what is not a
@@ -62,7 +63,7 @@ func (b *Broker) limit(eff *config.Effective) {
 	if b.clients == nil {
 		return
 	}
-	if err := b.clients.SetLimits(b.capConnections(limits(eff), false)); err != nil {
+	if err := b.clients.SetLimits(b.capConnections(network.LimitsOf(eff), false)); err != nil {
 		b.logger.Error("cannot update connection limits; keeping the previous ones", "err", err)
 	}
 	for _, name := range b.clients.Listeners() {

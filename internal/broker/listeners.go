@@ -1,25 +1,23 @@
 package broker
 
 import (
-	"log/slog"
 	"net"
 	"os"
 	"slices"
 	"strings"
-	"time"
 
-	"weir/internal/base/clock"
 	"weir/internal/base/loggers"
 	"weir/internal/broker/secure"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/network"
+	"weir/internal/quota/clients"
 )
 
 // listen binds the listeners that serve a table; they do not accept yet.
 func (b *Broker) listen(list []config.Listener, interBroker string, h network.Handler) (*network.Server, error) {
 	eff := b.eff()
-	o := networkOptions(eff, h, b.log(loggers.Network), b.clock)
+	o := network.Options{Handler: h, Logger: b.log(loggers.Network), Clock: b.clock}.WithSettings(eff)
 	for _, l := range list {
 		one, err := b.listenerOptions(eff, l)
 		if err != nil {
@@ -31,7 +29,7 @@ func (b *Broker) listen(list []config.Listener, interBroker string, h network.Ha
 	if b.quotas != nil {
 		o.ConnectionRate = b.quotas.ConnectionRate
 	}
-	o.QuotaWindow = clientQuotaWindow(b.o.Static)
+	o.QuotaWindow = clients.ClientWindow(b.o.Static)
 	o.Limits = b.capConnections(o.Limits, slices.Equal(list, controllerListeners(b.o.Node)))
 	s, err := network.New(o)
 	if err != nil {
@@ -46,25 +44,6 @@ func (b *Broker) listen(list []config.Listener, interBroker string, h network.Ha
 	return s, nil
 }
 
-// socketBuffer is the size that somebody has set for a buffer of sockets, or 0, which leaves it to the kernel. Kafka's default
-// of 100 KiB would turn the kernel's tuning off: large requests then take many reads, and distant clients are slow.
-func socketBuffer(c *config.Effective, key string) int {
-	if e, _ := c.Describe(key); e.Source == config.SourceDefault {
-		return 0
-	}
-	return int(c.Int(key))
-}
-
-// networkOptions reads the settings of connections and sockets.
-func networkOptions(c *config.Effective, h network.Handler, logger *slog.Logger, clk clock.Clock) network.Options {
-	return network.Options{
-		Handler: h, Logger: logger, Clock: clk, Limits: limits(c),
-		IdleTimeout:     clock.Duration(c.Long("connections.max.idle.ms"), time.Millisecond),
-		MaxRequestBytes: c.Int("socket.request.max.bytes"), QueuedMaxBytes: c.Long("queued.max.request.bytes"),
-		SendBuffer: socketBuffer(c, "socket.send.buffer.bytes"), ReceiveBuffer: socketBuffer(c, "socket.receive.buffer.bytes"),
-	}
-}
-
 func (b *Broker) listenerOptions(c *config.Effective, l config.Listener) (network.Listener, error) {
 	security, err := b.security.ForListener(c, l)
 	if err != nil {
@@ -75,13 +54,6 @@ func (b *Broker) listenerOptions(c *config.Effective, l config.Listener) (networ
 		Name: l.Name, Host: l.Host, Port: l.Port, Security: security,
 		MaxConnections: int(own.MaxConnections), MaxCreationRate: int(own.MaxCreationRate),
 	}, nil
-}
-
-func limits(c *config.Effective) network.Limits {
-	return network.Limits{
-		MaxConnections: int(c.Int("max.connections")), MaxConnectionsPerIP: int(c.Int("max.connections.per.ip")),
-		PerIPOverrides: c.ConnectionOverrides(), MaxCreationRate: int(c.Int("max.connection.creation.rate")),
-	}
 }
 
 // reachable makes endpoints of what is told to others: a port that was left to

@@ -21,6 +21,7 @@ import (
 	"weir/internal/metadata/metalog"
 	"weir/internal/metadata/quorum"
 	"weir/internal/protocol/uuid"
+	"weir/internal/quota/clients"
 )
 
 // openQuorum opens the metadata log, which a broker alone only follows, and joins
@@ -78,12 +79,12 @@ func (b *Broker) openQuorum() error {
 		o.Activated = b.liveness.Lead
 		o.AskBroker = b.peers.AskBroker
 	}
-	b.quotas = b.newQuotas()
+	b.quotas = clients.New(b.clock, clients.ClientWindow(s), clients.MutationWindow(s))
 	o.Contacts, o.Quotas, o.ClockGuard = b.silence, b.quotas, b.clockGuard
 	o.SharedClock = b.o.SharedClock
 	b.quorum = quorum.New(o)
 	b.security.Attach(b.dirs.ClusterID(), b.metalog, b.quorum.Images())
-	b.quorum.Subscribe(quotaUpdater{b.quotas, b.logger})
+	b.quorum.Subscribe(clients.Updater{Quotas: b.quotas, Logger: b.logger})
 	b.quorum.Subscribe(b.silence)
 	if b.liveness != nil {
 		b.quorum.Subscribe(b.liveness)

@@ -51,9 +51,6 @@ func (e *Effective) GroupMs(name string, overrides map[string]string) time.Durat
 	return time.Duration(e.groupSetting(name, overrides).n) * time.Millisecond
 }
 
-func (r resolved) millis(key string) time.Duration {
-	return time.Duration(r.Long(key)) * time.Millisecond
-}
 
 // warnOfGroupSettings reports what Apache Kafka refuses to start with. Earlier releases of Weir accepted it, so it is no error.
 func (l *loader) warnOfGroupSettings(s *Static) {

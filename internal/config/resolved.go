@@ -3,6 +3,9 @@ package config
 import (
 	"maps"
 	"sync"
+	"time"
+
+	"weir/internal/base/clock"
 )
 
 // resolved holds the checked value of every broker key, defaults included. The getters are map lookups; asking for a
@@ -51,6 +54,11 @@ func (r resolved) Int(key string) int32 { return int32(r.get(key, TypeInt, TypeS
 
 // Long returns the value of a LONG, INT or SHORT key; 0 when it is null.
 func (r resolved) Long(key string) int64 { return r.get(key, TypeLong, TypeInt, TypeShort).n }
+
+// Millis returns the value of a key that counts milliseconds. It is capped, so that adding it to a time cannot overflow.
+func (r resolved) Millis(key string) time.Duration {
+	return clock.Duration(r.Long(key), time.Millisecond)
+}
 
 // Double returns the value of a DOUBLE key.
 func (r resolved) Double(key string) float64 { return r.get(key, TypeDouble).f }

@@ -22,7 +22,7 @@ func (s *Static) ShareGroups() ShareGroups {
 	return ShareGroups{
 		MaxSize:         int(s.Int("group.share.max.size")),
 		MaxSessions:     int(s.Int("group.share.max.share.sessions")),
-		InitializeRetry: max(s.millis("group.share.initialize.retry.interval.ms"), s.millis("offsets.commit.timeout.ms")),
+		InitializeRetry: max(s.Millis("group.share.initialize.retry.interval.ms"), s.Millis("offsets.commit.timeout.ms")),
 	}
 }
 
@@ -47,11 +47,11 @@ func (s *Static) ShareCoordinator() ShareCoordinator {
 		MinISR:               int16(s.Int("share.coordinator.state.topic.min.isr")),
 		SegmentBytes:         s.Int("share.coordinator.state.topic.segment.bytes"),
 		Codec:                s.Int(keyShareCodec),
-		PruneInterval:        s.millis("share.coordinator.state.topic.prune.interval.ms"),
+		PruneInterval:        s.Millis("share.coordinator.state.topic.prune.interval.ms"),
 		UpdatesPerSnapshot:   int(s.Int("share.coordinator.snapshot.update.records.per.snapshot")),
-		ColdSnapshotInterval: s.millis("share.coordinator.cold.partition.snapshot.interval.ms"),
+		ColdSnapshotInterval: s.Millis("share.coordinator.cold.partition.snapshot.interval.ms"),
 		LoadBuffer:           int(s.Int("share.coordinator.load.buffer.size")),
-		WriteTimeout:         s.millis("share.coordinator.write.timeout.ms"),
+		WriteTimeout:         s.Millis("share.coordinator.write.timeout.ms"),
 	}
 	if c.Codec < 0 || c.Codec > lastCodec {
 		c.Codec = 0

@@ -28,7 +28,7 @@ type OTLP struct {
 
 // OTLP checks and returns the weir.telemetry.* keys. The error is an *Error.
 func (s *Static) OTLP() (OTLP, error) {
-	o := OTLP{Timeout: s.millis("weir.telemetry.otlp.timeout.ms"), QueueBytes: s.Long("weir.telemetry.queue.bytes")}
+	o := OTLP{Timeout: s.Millis("weir.telemetry.otlp.timeout.ms"), QueueBytes: s.Long("weir.telemetry.queue.bytes")}
 	if s.String(keyOTLP) == "" {
 		return o, nil
 	}
