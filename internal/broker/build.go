@@ -178,9 +178,9 @@ func (b *Broker) openNetwork() error {
 	}
 	served := b.servedReplicas()
 	node.Replicas, node.LogDirs, node.Epoch = served, served, func() int64 { return b.lifecycle.Epoch() }
-	node.Groups, node.GroupTopic, node.ShareGroups = b.groups, b.groupTopic(), b.shareGroupAPIs()
+	node.Groups, node.GroupTopic, node.ShareGroups = b.groups, api.OffsetsTopic(s), b.shareGroupAPIs()
 	b.wireTxns(node)
-	node.ShareState, node.ShareStateTopic, node.Delivery = b.shareState, shareStateTopic(s), b.delivery
+	node.ShareState, node.ShareStateTopic, node.Delivery = b.shareState, api.ShareStateTopic(s), b.delivery
 	node.Gone, node.Doubted, node.Throttle = served.Gone, b.replicas.Doubted, b.replicas.LeaderThrottle()
 	node.Starts, node.Followers, node.FencedItself = b.replicas, b.watchdog, served.fencedItself
 	if node.NearRacks, err = nearRacks(s); err != nil {

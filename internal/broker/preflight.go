@@ -4,6 +4,7 @@ import (
 	"weir/internal/broker/authorizer"
 	"weir/internal/broker/preflight"
 	"weir/internal/config"
+	"weir/internal/coordinator/groups"
 	"weir/internal/metadata/image"
 	"weir/internal/storage/dirs"
 )
@@ -38,7 +39,7 @@ func (b *Broker) checkAuthorizer(*image.Image) []error {
 }
 
 func (b *Broker) checkCoordinators(*image.Image) []error {
-	return []error{errorOf(offsetsCodec(b.o.Static.Int("offsets.topic.compression.codec")))}
+	return []error{errorOf(groups.Options{}.WithSettings(b.o.Static, b.eff))}
 }
 
 func (b *Broker) checkHandlers(*image.Image) []error {

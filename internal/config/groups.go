@@ -5,6 +5,11 @@ import (
 	"time"
 )
 
+const (
+	keyShareCodec = "share.coordinator.state.topic.compression.codec"
+	lastCodec     = 4 // zstd
+)
+
 // groupBoundKeys returns the broker keys that bound a group key from below and from above; "" where there is none.
 func groupBoundKeys(name string) (low, high string) {
 	if name == "streams.num.standby.replicas" {
@@ -46,11 +51,26 @@ func (e *Effective) groupSetting(name string, overrides map[string]string) value
 	return v
 }
 
-// GroupMs resolves a group key that counts milliseconds.
-func (e *Effective) GroupMs(name string, overrides map[string]string) time.Duration {
-	return time.Duration(e.groupSetting(name, overrides).n) * time.Millisecond
+// Group is the configuration of one group. Its getters parse on every call, so a hot path keeps their results.
+type Group struct {
+	Broker    *Effective
+	overrides map[string]string
 }
 
+// Group puts a group's overrides, image.Configs(image.ResourceGroup, id), over the broker's settings.
+func (e *Effective) Group(overrides map[string]string) Group { return Group{e, overrides} }
+
+// Int returns the value of an INT group key.
+func (g Group) Int(key string) int32 { return int32(g.Broker.groupSetting(key, g.overrides).n) }
+
+// Millis returns the value of a group key that counts milliseconds.
+func (g Group) Millis(key string) time.Duration { return time.Duration(g.Int(key)) * time.Millisecond }
+
+// Bool returns the value of a BOOLEAN group key.
+func (g Group) Bool(key string) bool { return g.Broker.groupSetting(key, g.overrides).b }
+
+// String returns the value of a STRING group key.
+func (g Group) String(key string) string { return g.Broker.groupSetting(key, g.overrides).text }
 
 // warnOfGroupSettings reports what Apache Kafka refuses to start with. Earlier releases of Weir accepted it, so it is no error.
 func (l *loader) warnOfGroupSettings(s *Static) {
@@ -68,7 +88,7 @@ func (l *loader) warnOfGroupSettings(s *Static) {
 	if sessions, members := "group.share.max.share.sessions", "group.share.max.size"; s.Int(sessions) < s.Int(members) {
 		warn(sessions+" is less than "+members, sessions, members)
 	}
-	if s.Int(keyShareCodec) != s.ShareCoordinator().Codec {
+	if codec := s.Int(keyShareCodec); codec < 0 || codec > lastCodec {
 		warn(keyShareCodec+" names no codec, so none is used", keyShareCodec)
 	}
 	const assignors = "group.share.assignors"

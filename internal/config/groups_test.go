@@ -33,48 +33,12 @@ func TestGroupMs(t *testing.T) {
 		if c.own != "" {
 			own[c.key] = c.own
 		}
-		if got := now.GroupMs(c.key, own); got != c.want {
+		if got := now.Group(own).Millis(c.key); got != c.want {
 			t.Errorf("%s %q: %v, not %v", c.key, c.own, got, c.want)
 		}
 	}
 }
 
-func TestShareAndStreamsGroupSettings(t *testing.T) {
-	s, _, err := Load("s.properties", []byte("group.share.delivery.count.limit=7\ngroup.streams.num.standby.replicas=1\n"), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	e := NewEffective(s, map[string]string{"group.share.assignment.interval.ms": "70", "group.streams.assignment.interval.ms": "2000"}, nil)
-	share := ShareGroup{
-		Session: 45 * time.Second, Heartbeat: 5 * time.Second, AssignmentInterval: 70 * time.Millisecond,
-		LockDuration: 30 * time.Second, DeliveryLimit: 7, MaxLocks: 2000, RenewEnabled: true,
-	}
-	if got := e.ShareGroup(map[string]string{"share.auto.offset.reset": "sometime"}); got != share {
-		t.Errorf("the broker's settings: got %+v, want %+v", got, share)
-	}
-	share.LockDuration, share.DeliveryLimit, share.MaxLocks = 15*time.Second, 10, 300
-	share.RenewEnabled, share.ReadCommitted, share.Reset, share.ResetAge = false, true, ResetByDuration, 90*time.Minute
-	if got := e.ShareGroup(map[string]string{
-		"share.record.lock.duration.ms": "1000", "share.delivery.count.limit": "70000", "share.partition.max.record.locks": "300",
-		"share.renew.acknowledge.enable": "false", "share.isolation.level": "read_committed", "share.auto.offset.reset": "by_duration:PT1H30M",
-	}); got != share {
-		t.Errorf("the group's settings: got %+v, want %+v", got, share)
-	}
-	if got := e.ShareGroup(map[string]string{"share.auto.offset.reset": "earliest"}).Reset; got != ResetEarliest {
-		t.Errorf("earliest resolves to %d", got)
-	}
-	streams := StreamsGroup{
-		Session: 45 * time.Second, Heartbeat: 5 * time.Second, AssignmentInterval: 2 * time.Second, InitialDelay: 3 * time.Second, Standbys: 1,
-	}
-	if got := e.StreamsGroup(nil); got != streams {
-		t.Errorf("the broker's settings: got %+v, want %+v", got, streams)
-	}
-	streams.InitialDelay, streams.Standbys = 0, 2
-	got := e.StreamsGroup(map[string]string{"streams.initial.rebalance.delay.ms": "0", "streams.num.standby.replicas": "9"})
-	if got != streams {
-		t.Errorf("the group's settings: got %+v, want %+v", got, streams)
-	}
-}
 
 func TestGroupSettingsThatKafkaRefusesOnlyWarn(t *testing.T) {
 	for line, want := range map[string]string{
@@ -90,8 +54,9 @@ func TestGroupSettingsThatKafkaRefusesOnlyWarn(t *testing.T) {
 			t.Fatalf("%s: %v, %v", line, warnings, err)
 		}
 		e := NewEffective(s, nil, nil)
-		if err := e.ValidateGroup(nil); err != nil || e.StreamsGroup(nil).Standbys > 2 || s.ShareCoordinator().Codec != 0 {
-			t.Errorf("%s: %v, %+v, %+v", line, err, e.StreamsGroup(nil), s.ShareCoordinator())
+		standbys := e.Group(nil).Int("streams.num.standby.replicas")
+		if err := e.ValidateGroup(nil); err != nil || standbys > 2 {
+			t.Errorf("%s: %v, %d standby replicas", line, err, standbys)
 		}
 	}
 }

@@ -60,7 +60,7 @@ func (w *World) startSharers(parts []part) {
 func (n *node) openShares(c *coordinators) {
 	w, images := n.w, steppedImages{n}
 	c.shareState = sharestore.New(sharestore.Options{
-		Config: config.ShareCoordinator{
+		Config: sharestore.Config{
 			Partitions: 1, LoadBuffer: 300, UpdatesPerSnapshot: w.set.SnapshotEvery, WriteTimeout: requestMs * time.Millisecond,
 			PruneInterval: 400 * time.Millisecond, ColdSnapshotInterval: 300 * time.Millisecond,
 		},

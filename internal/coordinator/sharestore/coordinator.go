@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"weir/internal/base/clock"
-	"weir/internal/config"
 	"weir/internal/coordinator"
 	"weir/internal/coordinator/sharestate"
 	"weir/internal/metadata/image"
@@ -21,7 +20,7 @@ const Topic = "__share_group_state"
 
 // Options configures a Coordinator and its Client.
 type Options struct {
-	Config      config.ShareCoordinator
+	Config      Config
 	Compression batch.Codec
 	NodeID      int32
 	RetryFor    time.Duration // request.timeout.ms: how long the client retries a call

@@ -65,7 +65,7 @@ func inRig(t *testing.T, f func(r *rig)) {
 
 func (r *rig) newCoordinator(node int32) *Coordinator {
 	return New(Options{
-		Config: config.ShareCoordinator{
+		Config: Config{
 			Partitions: 1, UpdatesPerSnapshot: 3, LoadBuffer: 100, WriteTimeout: 5 * time.Second,
 			PruneInterval: time.Minute, ColdSnapshotInterval: time.Hour,
 		},

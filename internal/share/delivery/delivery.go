@@ -1,6 +1,7 @@
 // Package delivery runs the share partitions that this broker leads (KIP-932), and the share sessions that read them.
 //
 //	delivery.go  the manager: sessions and share partitions by key
+//	settings.go  what is read from the configuration
 //	session.go   one member's partitions, epoch and acknowledgements
 //	fetch.go     a fetch: turns among partitions, and waiting
 //	queue.go     one share partition: package share joined with a replica
@@ -176,7 +177,7 @@ func (m *Manager) remove(q *queue) {
 
 // settings caches a group's settings until their sources change.
 type settings struct {
-	config.ShareGroup
+	groupSettings
 	broker    *config.Effective
 	overrides map[string]string
 }
@@ -184,7 +185,7 @@ type settings struct {
 func (s *settings) refresh(m *Manager, group string) {
 	broker, overrides := m.o.Config(), m.o.Image().Configs(image.ResourceGroup, group)
 	if broker != s.broker || !maps.Equal(overrides, s.overrides) {
-		*s = settings{broker.ShareGroup(overrides), broker, overrides}
+		*s = settings{groupSettingsOf(broker.Group(overrides)), broker, overrides}
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/escape"
-	"weir/internal/config"
 	"weir/internal/coordinator/sharestate"
 	"weir/internal/replication/partition"
 	"weir/internal/share"
@@ -147,11 +146,11 @@ func (q *queue) makeCore(stored sharestate.Result) (*share.Partition, error) {
 
 // resetOffset applies share.auto.offset.reset.
 func (q *queue) resetOffset() (int64, error) {
-	if q.settings.Reset == config.ResetEarliest {
+	if q.settings.Reset == resetEarliest {
 		return q.replica.Log().LogStart(), nil
 	}
 	latest, err := q.replica.Latest(q.epoch, partition.ReadUncommitted)
-	if err != nil || q.settings.Reset == config.ResetLatest {
+	if err != nil || q.settings.Reset == resetLatest {
 		return latest, err
 	}
 	since := max(q.m.o.Clock.Now().UnixMilli()-q.settings.ResetAge.Milliseconds(), 0)

@@ -1,0 +1,28 @@
+package broker
+
+import (
+	"weir/internal/api"
+	"weir/internal/base/loggers"
+	"weir/internal/coordinator"
+	"weir/internal/coordinator/sharestore"
+	"weir/internal/share/delivery"
+)
+
+// openShareState creates the share coordinator and its client.
+func (b *Broker) openShareState() {
+	s, logger := b.o.Static, b.log(loggers.Coordinator)
+	topic := api.NewCoordinated(nil, api.ShareStateTopic(s))
+	b.shareState = sharestore.New(sharestore.Options{
+		NodeID: b.o.Node.NodeID, Image: b.image,
+		CreateTopic: func() { topic.CreateTopic(b.quorum.Images(), b.quorum, logger) },
+		Connect:     func(node int32, clientID string) coordinator.Node { return b.peers.Connect(node, clientID) },
+		Buffers:     b.buffers, Clock: b.clock, Logger: logger,
+	}.WithSettings(s))
+}
+
+// openDelivery creates what serves share groups from the partitions that this broker leads.
+func (b *Broker) openDelivery() {
+	b.delivery = delivery.New(delivery.Options{
+		Store: b.shareState.Client, Image: b.image, Config: b.eff, Clock: b.clock, Logger: b.log(loggers.Coordinator),
+	}.WithSettings(b.o.Static))
+}

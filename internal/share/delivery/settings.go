@@ -1,0 +1,53 @@
+package delivery
+
+import (
+	"strings"
+	"time"
+
+	"weir/internal/config"
+)
+
+// WithSettings returns o with the configured settings that apply to all share groups.
+func (o Options) WithSettings(s *config.Static) Options {
+	o.MaxSessions = int(s.Int("group.share.max.share.sessions"))
+	return o
+}
+
+// offsetReset is where a share group starts in a partition that it has no state for.
+type offsetReset int8
+
+// The values of share.auto.offset.reset.
+const (
+	resetLatest offsetReset = iota
+	resetEarliest
+	resetByDuration
+)
+
+// groupSettings holds the settings of one share group.
+type groupSettings struct {
+	LockDuration  time.Duration // share.record.lock.duration.ms
+	DeliveryLimit int16         // share.delivery.count.limit
+	MaxLocks      int           // share.partition.max.record.locks
+	RenewEnabled  bool          // share.renew.acknowledge.enable
+	ReadCommitted bool          // share.isolation.level
+	Reset         offsetReset   // share.auto.offset.reset
+	ResetAge      time.Duration // with resetByDuration: the age of the oldest record to deliver
+}
+
+func groupSettingsOf(c config.Group) groupSettings {
+	g := groupSettings{
+		LockDuration:  c.Millis("share.record.lock.duration.ms"),
+		DeliveryLimit: int16(c.Int("share.delivery.count.limit")),
+		MaxLocks:      int(c.Int("share.partition.max.record.locks")),
+		RenewEnabled:  c.Bool("share.renew.acknowledge.enable"),
+		ReadCommitted: c.String("share.isolation.level") == "read_committed",
+	}
+	reset := c.String("share.auto.offset.reset")
+	if text, ok := strings.CutPrefix(reset, "by_duration:"); ok {
+		g.Reset = resetByDuration
+		g.ResetAge, _ = config.ParseISODuration(text) // c returns only valid values
+	} else if reset == "earliest" {
+		g.Reset = resetEarliest
+	}
+	return g
+}
