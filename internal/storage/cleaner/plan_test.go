@@ -57,6 +57,16 @@ func TestDecide(t *testing.T) {
 		{name: "all too young", p: pic(nil), r: rules{minLagMs: 1000, maxLagMs: math.MaxInt64, minRatio: 0.5}},
 		{name: "overdue", p: pic(at(20)), r: rules{maxLagMs: 70, minRatio: 0.9}, dirty: 20, upper: 40, clean: 200, todo: 200, delay: 10, due: true},
 		{name: "not overdue yet", p: pic(at(20)), r: rules{maxLagMs: 80, minRatio: 0.9}, dirty: 20, upper: 40, clean: 200, todo: 200},
+		{name: "checkpoint at the end", p: pic(at(45)), r: none, dirty: 45, upper: 40, clean: 400},
+		{name: "stable up to a segment's end", p: pic(func(p *picture) { p.lastStable = 30 }), r: none, upper: 30, todo: 300, due: true},
+		{name: "held back within the checkpoint's segment", p: pic(func(p *picture) { at(25)(p); p.durable = 28 }), r: none, dirty: 25, upper: 20, clean: 300},
+		{name: "exactly old enough", p: pic(nil), r: rules{minLagMs: 80, maxLagMs: math.MaxInt64, minRatio: 0.5}, upper: 30, todo: 300, due: true},
+		{name: "a young segment holds back older ones", p: pic(func(p *picture) { p.pieces[1].largest = 99 }), r: rules{minLagMs: 5, maxLagMs: math.MaxInt64}, upper: 10, todo: 100, due: true},
+		{name: "a young clean segment", p: pic(func(p *picture) { at(20)(p); p.pieces[1].largest = 99 }), r: rules{minLagMs: 5, maxLagMs: math.MaxInt64}, dirty: 20, upper: 40, clean: 200, todo: 200, due: true},
+		{name: "future timestamps without a minimum lag", p: pic(func(p *picture) { p.pieces[1].largest = 999 }), r: none, upper: 40, todo: 400, due: true},
+		{name: "timestamp 0 is never overdue", p: pic(nil), r: rules{maxLagMs: 70, minRatio: 1}, upper: 40, todo: 400, delay: 20, due: true},
+		{name: "overdue but held back", p: pic(func(p *picture) { at(20)(p); p.lastStable = 22 }), r: rules{maxLagMs: 70}, dirty: 20, upper: 20, clean: 200, delay: 10},
+		{name: "a held segment is overdue", p: pic(func(p *picture) { at(20)(p); p.lastStable, p.pieces[3].first = 32, 5 }), r: rules{maxLagMs: 90, minRatio: 0.9}, dirty: 20, upper: 30, clean: 200, todo: 100, delay: 5, due: true},
 		{name: "only an active segment", p: picture{end: 5, lastStable: 5, durable: 5}, r: none},
 	} {
 		got := decide(c.p, c.r, 100)

@@ -24,6 +24,8 @@ func TestAssign(t *testing.T) {
 		"lower epoch, earlier":         {2, 5, []Entry{{2, 5}}},
 		"below everything":             {0, 0, []Entry{{0, 0}}},
 		"no epoch":                     {-1, 50, base},
+		"no offset":                    {5, -1, base},
+		"an earlier epoch again":       {2, 50, []Entry{{1, 10}, {2, 50}}},
 	} {
 		cache := filled(base...)
 		news := cache.Assign(c.epoch, c.start)
@@ -98,5 +100,18 @@ func TestUnsaved(t *testing.T) {
 	c.Saved(v)
 	if _, _, due := c.Unsaved(30); due {
 		t.Fatal("all is saved")
+	}
+}
+
+func TestEntriesOfAFile(t *testing.T) {
+	for name, c := range map[string]struct{ file, want []Entry }{
+		"an epoch without records": {[]Entry{{1, 10}, {2, 20}, {3, 20}}, []Entry{{1, 10}, {3, 20}}},
+		"a repeated epoch":         {[]Entry{{1, 10}, {1, 20}}, []Entry{{1, 10}}},
+		"a falling epoch":          {[]Entry{{1, 10}, {3, 20}, {2, 30}}, []Entry{{1, 10}, {2, 30}}},
+		"negative numbers":         {[]Entry{{-1, 0}, {1, -1}, {2, 5}}, []Entry{{2, 5}}},
+	} {
+		if got := filled(c.file...).Entries(); !slices.Equal(got, c.want) {
+			t.Errorf("%s: %v, want %v", name, got, c.want)
+		}
 	}
 }
