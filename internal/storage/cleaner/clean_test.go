@@ -230,7 +230,7 @@ func TestHighWatermarkAndRecoveryPointHoldBack(t *testing.T) {
 
 func TestSmallMapTakesSeveralRuns(t *testing.T) {
 	e := newEnv(t, nil)
-	e.conf.DedupeBytes = 5 * entrySize // four keys at 0.9
+	e.conf.DedupeBytes = 5 * slotBytes // four keys at 0.9
 	for i := range 20 {
 		e.puts(fmt.Sprintf("k%d=%d", i%7, i))
 	}

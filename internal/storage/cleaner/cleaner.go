@@ -22,8 +22,8 @@ import (
 // with what it began with, but for the rate.
 type Config struct {
 	Threads           int           // log.cleaner.threads
-	DedupeBytes       int64         // log.cleaner.dedupe.buffer.size: offset maps of all threads
-	LoadFactor        float64       // log.cleaner.io.buffer.load.factor: how full an offset map gets
+	DedupeBytes       int64         // log.cleaner.dedupe.buffer.size: key tables of all threads
+	LoadFactor        float64       // log.cleaner.io.buffer.load.factor: how full a key table gets
 	IOBufferBytes     int           // log.cleaner.io.buffer.size, of all threads
 	MaxBytesPerSecond float64       // log.cleaner.io.max.bytes.per.second, read and written
 	Backoff           time.Duration // log.cleaner.backoff.ms: when nothing needs cleaning
@@ -43,8 +43,8 @@ func (c Config) sane() Config {
 	return c
 }
 
-// mapBytes is the memory of one offset map.
-func (c Config) mapBytes() int64 { return min(c.DedupeBytes/int64(c.Threads), math.MaxInt32) }
+// tableBytes is the memory of one key table.
+func (c Config) tableBytes() int64 { return min(c.DedupeBytes/int64(c.Threads), math.MaxInt32) }
 
 // ConfigOf reads the broker's keys.
 func ConfigOf(e *config.Effective) Config {
@@ -109,7 +109,7 @@ type Cleaner struct {
 		// setbacks counts each log's unsuccessful runs since any run last succeeded.
 		setbacks map[*storage.Log]int
 		bad      map[*storage.Log]Uncleanable
-		maps     []*offsetMap // of ended runs, for the next ones; let go when there is nothing to do
+		tables   []*keyTable // of ended runs, for the next ones; let go when there is nothing to do
 	}
 }
 
@@ -201,11 +201,11 @@ func (c *Cleaner) Step(ctx context.Context) bool {
 
 // job is a log to be cleaned.
 type job struct {
-	p    checkpoint.TopicPartition
-	log  *storage.Log
-	c    *storage.Compaction
-	plan plan
-	now  int64
+	p       checkpoint.TopicPartition
+	log     *storage.Log
+	c       *storage.Compaction
+	backlog backlog
+	now     int64
 }
 
 // next finds the log with the largest dirty share among those that are due, and takes it.
@@ -231,11 +231,11 @@ func (c *Cleaner) next() (job, bool) {
 			return
 		}
 		if c.isBad(log) {
-			seen.bad += j.plan.cleanableBytes
+			seen.bad += j.backlog.readyBytes
 			return
 		}
-		seen.dirtier, seen.delay = max(seen.dirtier, j.plan.ratio()), max(seen.delay, j.plan.delayMs)
-		if j.plan.due(rulesOf(log.Config())) && (best.log == nil || c.precedes(j, best)) && !c.isBusy(log) {
+		seen.dirtier, seen.delay = max(seen.dirtier, j.backlog.dirtyRatio()), max(seen.delay, j.backlog.overdueMs)
+		if j.backlog.worthRun(log.Config()) && (best.log == nil || c.precedes(j, best)) && !c.isBusy(log) {
 			best = j
 		}
 	})
@@ -256,7 +256,7 @@ func (c *Cleaner) precedes(a, b job) bool {
 	defer c.mu.Unlock()
 	return cmp.Or(
 		cmp.Compare(c.mu.setbacks[a.log], c.mu.setbacks[b.log]),
-		cmp.Compare(b.plan.ratio(), a.plan.ratio()),
+		cmp.Compare(b.backlog.dirtyRatio(), a.backlog.dirtyRatio()),
 		comparePartitions(a.p, b.p),
 	) < 0
 }
@@ -275,10 +275,6 @@ func (c *Cleaner) recordOutcome(log *storage.Log, err error) {
 	}
 }
 
-func rulesOf(t *config.Topic) rules {
-	return rules{minLagMs: t.MinCompactionLagMs, maxLagMs: t.MaxCompactionLagMs, minRatio: t.MinCleanableDirtyRatio}
-}
-
 // look finds what there is to do for one log; false: nothing. A log without new segments costs no lock.
 func (c *Cleaner) look(p checkpoint.TopicPartition, log *storage.Log, now int64) (job, bool) {
 	at, known := c.o.Checkpoints.Cleaned(p)
@@ -293,53 +289,29 @@ func (c *Cleaner) look(p checkpoint.TopicPartition, log *storage.Log, now int64)
 		return job{}, false
 	}
 	o, segs := run.Offsets(), run.Segments()
-	pic := picture{
-		start: o.LogStart, end: o.LogEnd, lastStable: o.LastStable, active: run.ActiveBase(), durable: log.RecoveryPoint(),
-		pieces: pieces(segs), checkpoint: at, known: known,
+	s := survey{topic: log.Config(), nowMs: now, dirty: o.LogStart, settled: min(o.LastStable, log.RecoveryPoint()), active: run.ActiveBase()}
+	usable := known && withinLog(at, o)
+	if usable {
+		s.dirty = at
 	}
-	r := rulesOf(log.Config())
-	dirty, _ := firstDirty(pic)
-	if err := timestamps(&pic, segs, dirty, r); err != nil {
-		c.failed(job{p: p, log: log, c: run}, run.Error(segs[0], dirty, err))
+	j := job{p: p, log: log, c: run, now: now}
+	if j.backlog, err = findBacklog(s, segs); err != nil {
+		c.failed(j, run.Error(segs[0], s.dirty, err))
 		return job{}, false
 	}
-	j := job{p: p, log: log, c: run, plan: decide(pic, r, now), now: now}
-	if j.plan.reset {
+	if known && !usable {
 		c.reset(&j, at)
 	}
 	return j, true
-}
-
-// timestamps fills in what the rules ask for.
-func timestamps(pic *picture, segs []*segment.Segment, dirty int64, r rules) error {
-	for i := floor(pic.pieces, dirty); i < len(segs); i++ {
-		if r.minLagMs > 0 {
-			ts, err := segs[i].LargestTimestamp()
-			if err != nil {
-				return err
-			}
-			pic.pieces[i].largest = ts.Timestamp
-		}
-		if r.maxLagMs < math.MaxInt64 {
-			ts, ok, err := segs[i].FirstTimestamp()
-			if err != nil {
-				return err
-			}
-			if ok {
-				pic.pieces[i].first = ts
-			}
-		}
-	}
-	return nil
 }
 
 // reset writes a possible checkpoint in place of an impossible one.
 func (c *Cleaner) reset(j *job, was int64) {
 	if !j.log.Config().CleanupDelete { // retention passes the checkpoint as a matter of course
 		c.o.Logger.Warn("the cleaner's checkpoint is outside the log: cleaning begins at the log start",
-			"partition", j.p.String(), "checkpoint", was, "logStart", j.plan.dirty)
+			"partition", j.p.String(), "checkpoint", was, "logStart", j.backlog.dirty)
 	}
-	if err := c.o.Checkpoints.SetCleaned(j.p, j.log, j.plan.dirty); err != nil {
+	if err := c.o.Checkpoints.SetCleaned(j.p, j.log, j.backlog.dirty); err != nil {
 		c.o.Logger.Error("cannot write the cleaner's checkpoint", "partition", j.p.String(), "err", err)
 	}
 }
@@ -351,10 +323,10 @@ func (c *Cleaner) do(ctx context.Context, cfg Config, j job) bool {
 		c.Stats.Running.Add(-1)
 		c.setBusy(j.log, false)
 	}()
-	m := c.takeMap()
-	defer c.giveMap(m)
+	keys := c.takeTable()
+	defer c.returnTable(keys)
 	r := run{
-		ctx: ctx, c: j.c, topic: j.log.Config(), cfg: cfg, throttle: &c.throttle, offsets: m, plan: j.plan, nowMs: j.now,
+		ctx: ctx, c: j.c, topic: j.log.Config(), cfg: cfg, throttle: &c.throttle, keys: keys, backlog: j.backlog, nowMs: j.now,
 		stampMs: c.o.StampTime().UnixMilli(),
 		rate:    func() float64 { return c.o.Config().sane().MaxBytesPerSecond },
 		durable: func(upTo int64) error { return c.o.Checkpoints.SaveRecoveryPoint(j.p, upTo) },
@@ -363,7 +335,7 @@ func (c *Cleaner) do(ctx context.Context, cfg Config, j job) bool {
 	resumeRetention := j.log.PauseRetention()
 	err := r.clean()
 	r.took = c.o.Clock.Now().Sub(began)
-	if err == nil && r.end > j.plan.dirty {
+	if err == nil && r.end > j.backlog.dirty {
 		err = c.o.Checkpoints.SetCleaned(j.p, j.log, r.end)
 	}
 	c.recordOutcome(j.log, err)
@@ -376,13 +348,13 @@ func (c *Cleaner) do(ctx context.Context, cfg Config, j job) bool {
 	}
 	c.Stats.Runs.Add(1)
 	c.Stats.add(&r.result)
-	c.o.Logger.Info("compacted a log", "partition", j.p.String(), "from", j.plan.dirty, "to", r.end,
+	c.o.Logger.Info("compacted a log", "partition", j.p.String(), "from", j.backlog.dirty, "to", r.end,
 		"bytesBefore", r.bytesRead, "bytesAfter", r.bytesWritten, "recordsBefore", r.messagesRead, "recordsAfter", r.messagesWritten,
 		"took", r.took.Round(time.Millisecond))
 	if r.unkeyed > 0 {
 		c.o.Logger.Warn("records without a key were dropped by compaction", "partition", j.p.String(), "records", r.unkeyed)
 	}
-	return r.end > j.plan.dirty
+	return r.end > j.backlog.dirty
 }
 
 // failed takes the error of a run: some pass, a failed disk is its directory's affair, and what is left is this log's.
@@ -410,7 +382,7 @@ func (c *Cleaner) failed(j job, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.mu.bad[j.log] = Uncleanable{
-		Partition: j.p, Dir: j.log.Dir(), Err: err, Bytes: j.plan.cleanableBytes,
+		Partition: j.p, Dir: j.log.Dir(), Err: err, Bytes: j.backlog.readyBytes,
 		repairs: j.c.Repairs(), logStart: j.c.Offsets().LogStart, since: c.o.Clock.Now(),
 	}
 	c.Stats.UncleanablePartitions.Store(int64(len(c.mu.bad)))
@@ -469,26 +441,26 @@ func (c *Cleaner) prune(there map[*storage.Log]bool) {
 	c.Stats.UncleanablePartitions.Store(int64(len(c.mu.bad)))
 }
 
-func (c *Cleaner) takeMap() *offsetMap {
+func (c *Cleaner) takeTable() *keyTable {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if n := len(c.mu.maps); n > 0 {
-		m := c.mu.maps[n-1]
-		c.mu.maps = c.mu.maps[:n-1]
-		return m
+	if n := len(c.mu.tables); n > 0 {
+		t := c.mu.tables[n-1]
+		c.mu.tables = c.mu.tables[:n-1]
+		return t
 	}
-	return &offsetMap{}
+	return &keyTable{}
 }
 
-func (c *Cleaner) giveMap(m *offsetMap) {
+func (c *Cleaner) returnTable(t *keyTable) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.mu.maps = append(c.mu.maps, m)
+	c.mu.tables = append(c.mu.tables, t)
 }
 
-// rest lets the memory of the offset maps go.
+// rest lets the memory of the key tables go.
 func (c *Cleaner) rest() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.mu.maps = nil
+	c.mu.tables = nil
 }

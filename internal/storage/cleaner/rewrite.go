@@ -26,12 +26,12 @@ type rewriter struct {
 
 func newRewriter(r *run, pass *storage.Pass, sources []source, aborts abortList) *rewriter {
 	w := &rewriter{
-		run: r, pass: pass, roles: newRoles(aborts), oldUntilMs: oldUntilMs(sources, r.plan.dirty, r.topic.DeleteRetentionMs),
+		run: r, pass: pass, roles: newRoles(aborts), oldUntilMs: oldUntilMs(sources, r.backlog.dirty, r.topic.DeleteRetentionMs),
 		sieve: sieve{
-			nowMs: r.nowMs, retentionMs: r.topic.DeleteRetentionMs, frontier: r.end, limit: r.plan.upper,
-			newest: r.offsets, producers: r.c.LastRecords(), dirty: r.plan.dirty, fetched: r.c.Fetched(), epochs: r.c.Epochs(),
+			nowMs: r.nowMs, retentionMs: r.topic.DeleteRetentionMs, frontier: r.end, limit: r.backlog.limit,
+			newest: r.keys, producers: r.c.LastRecords(), dirty: r.backlog.dirty, fetched: r.c.Fetched(), epochs: r.c.Epochs(),
 		},
-		pending: make([]byte, 0, min(int64(max(r.cfg.IOBufferBytes, 0))+paceBytes, r.plan.cleanBytes+r.plan.cleanableBytes)),
+		pending: make([]byte, 0, min(int64(max(r.cfg.IOBufferBytes, 0))+paceBytes, r.backlog.cleanBytes+r.backlog.readyBytes)),
 	}
 	w.filter = batch.Filter{Keep: w.keep, HorizonMs: w.sieve.horizon(r.stampMs)}
 	return w

@@ -14,19 +14,19 @@ import (
 // paceBytes is how much I/O a run does before it pays the throttle and checks whether it must stop.
 const paceBytes = 64 << 10
 
-// errMapFull ends the learning of keys early. It is not a failure.
-var errMapFull = errors.New("the key map is full")
+// errTableFull ends the learning of keys early. It is not a failure.
+var errTableFull = errors.New("the key table is full")
 
-// run does the I/O of one compaction of one log. The decisions are in role.go, sieve.go and source.go.
+// run does the I/O of one compaction of one log. The decisions are in backlog.go, role.go, sieve.go and source.go.
 type run struct {
 	ctx      context.Context
 	c        *storage.Compaction
 	topic    *config.Topic
 	cfg      Config
-	plan     plan
+	backlog  backlog
 	nowMs    int64
 	stampMs  int64 // new delete horizons count from it
-	offsets  *offsetMap
+	keys     *keyTable
 	throttle *throttle
 	rate     func() float64
 	durable  func(upTo int64) error // stores a recovery point of at least upTo
@@ -40,20 +40,20 @@ type run struct {
 // clean learns the keys of the dirty range and replaces the segments below the frontier, which it leaves in r.end.
 func (r *run) clean() error {
 	segs := r.c.Segments()
-	entries, err := r.c.Aborted(segs[0].BaseOffset(), r.plan.upper)
+	entries, err := r.c.Aborted(segs[0].BaseOffset(), r.backlog.limit)
 	if err != nil {
 		return err
 	}
 	aborts := sortAborts(entries)
-	if r.end, err = r.learn(segs, aborts); err != nil {
+	if err := r.learn(segs[r.backlog.done:][:r.backlog.ready], aborts); err != nil {
 		return err
 	}
-	r.utilization = r.offsets.utilization()
+	r.utilization = r.keys.occupancy()
 	sources, err := r.measure(segs)
 	if err != nil {
 		return err
 	}
-	if err := r.durable(r.plan.upper); err != nil {
+	if err := r.durable(r.backlog.limit); err != nil {
 		return cmp.Or(r.c.Check(), err) // a truncation lowers the recovery point
 	}
 	pass, err := r.c.NewPass(segs[0].BaseOffset(), r.paceRead)
@@ -71,33 +71,31 @@ func (r *run) clean() error {
 	return nil
 }
 
-// learn fills the key map from the dirty range and returns the frontier.
-func (r *run) learn(segs []*segment.Segment, aborts abortList) (frontier int64, err error) {
-	r.offsets.reset(r.cfg.mapBytes(), r.cfg.LoadFactor, r.plan.upper-r.plan.dirty)
+// learn fills the key table from the ready segments, and moves r.end past all that it has learned.
+func (r *run) learn(ready []*segment.Segment, aborts abortList) error {
+	r.keys.prepare(r.cfg.tableBytes(), r.cfg.LoadFactor, r.backlog.limit-r.backlog.dirty)
 	r.learned = map[*segment.Segment]*fingerprint{}
-	pass, err := r.c.NewPass(r.plan.dirty, r.paceRead)
+	pass, err := r.c.NewPass(r.backlog.dirty, r.paceRead)
 	if err != nil {
-		return 0, err
+		return err
 	}
-	for _, seg := range segs[floor(pieces(segs), r.plan.dirty):] {
-		if seg.BaseOffset() >= r.plan.upper {
-			break
-		}
-		r.offsets.saw(seg.BaseOffset() - 1)
+	for _, seg := range ready {
+		r.end = seg.BaseOffset()
 		seen := &fingerprint{}
 		r.learned[seg] = seen
 		err := pass.Read(seg, func(e segment.Entry) error {
 			seen.add(e)
 			return r.learnBatch(seg, e, aborts)
 		})
-		if errors.Is(err, errMapFull) {
-			return r.offsets.latest + 1, pass.Confirm()
+		if errors.Is(err, errTableFull) {
+			return pass.Confirm()
 		}
 		if err != nil {
-			return 0, err
+			return err
 		}
 	}
-	return r.plan.upper, pass.Confirm()
+	r.end = r.backlog.limit
+	return pass.Confirm()
 }
 
 // fingerprint stands for the offsets of consecutive batches of a segment. No check can see a base offset change within a gap.
@@ -125,12 +123,12 @@ func (r *run) learnBatch(seg *segment.Segment, e segment.Entry, aborts abortList
 		err = r.learnKeys(e.Entry)
 	}
 	switch {
-	case errors.Is(err, errMapFull):
+	case errors.Is(err, errTableFull):
 		return err
 	case err != nil:
 		return r.damaged(seg, e.Pos, e.LastOffset(), err.Error())
 	}
-	r.offsets.saw(e.LastOffset())
+	r.end = e.LastOffset() + 1
 	return nil
 }
 
@@ -139,9 +137,14 @@ func (r *run) learnKeys(e batch.Entry) error {
 		if err != nil {
 			return err
 		}
-		if rec.Key != nil && rec.Offset >= r.plan.dirty && !r.offsets.put(rec.Key, rec.Offset) {
-			return errMapFull
+		if rec.Key == nil || rec.Offset < r.backlog.dirty {
+			continue
 		}
+		if r.keys.full() {
+			return errTableFull
+		}
+		r.keys.learn(rec.Key, rec.Offset)
+		r.end = rec.Offset + 1
 	}
 	return nil
 }
@@ -150,7 +153,7 @@ func (r *run) learnKeys(e batch.Entry) error {
 func (r *run) measure(segs []*segment.Segment) ([]source, error) {
 	var sources []source
 	for i, seg := range segs {
-		s := source{seg: seg, base: seg.BaseOffset(), end: r.plan.upper, logBytes: seg.Size()}
+		s := source{seg: seg, base: seg.BaseOffset(), end: r.backlog.limit, logBytes: seg.Size()}
 		if s.base >= r.end {
 			break
 		}
@@ -190,13 +193,4 @@ func (r *run) pace() error {
 // damaged returns the error for a batch that cannot be read.
 func (r *run) damaged(seg *segment.Segment, pos, offset int64, reason string) error {
 	return r.c.Error(seg, offset, &segment.CorruptError{File: seg.LogPath(), Pos: pos, Reason: reason})
-}
-
-// pieces describes segments for planning, without their timestamps.
-func pieces(segs []*segment.Segment) []piece {
-	out := make([]piece, len(segs))
-	for i, s := range segs {
-		out[i] = piece{base: s.BaseOffset(), size: s.Size(), largest: -1, first: -1}
-	}
-	return out
 }

@@ -14,7 +14,7 @@ import (
 type sieve struct {
 	nowMs, retentionMs     int64 // retentionMs is delete.retention.ms
 	dirty, frontier, limit int64
-	newest                 *offsetMap
+	newest                 *keyTable
 	producers              map[int64]storage.LastRecord
 	fetched                int64 // no delete horizon passes from this offset on
 	epochs                 []epoch.Entry
@@ -63,7 +63,7 @@ func (s *sieve) fate(t traits, r *batch.Record) fate {
 		return removedUnkeyed
 	case r.Value == nil && t.horizonPassed:
 		return removed
-	case s.newest.get(r.Key) > r.Offset:
+	case s.newest.supersedes(r.Key, r.Offset):
 		return removed
 	}
 	return stays

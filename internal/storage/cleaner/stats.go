@@ -10,7 +10,7 @@ import (
 type Stats struct {
 	Runs, Failures                atomic.Int64 // logs cleaned; runs that ended in an error
 	BytesRead, BytesWritten       atomic.Int64 // while segments were written anew
-	IndexBytesRead                atomic.Int64 // while offset maps were built
+	IndexBytesRead                atomic.Int64 // while key tables were built
 	MessagesRead, MessagesWritten atomic.Int64
 	Aborts                        atomic.Int64 // runs discarded because the log changed
 	UnkeyedDropped                atomic.Int64
@@ -21,7 +21,7 @@ type Stats struct {
 	MaxDelayMs                    atomic.Int64 // gauge: by how much max.compaction.lag.ms is exceeded at most
 
 	maxDirty atomic.Uint64 // gauge: math.Float64bits
-	lastUse  atomic.Uint64 // of the last run: share of the offset map used
+	lastUse  atomic.Uint64 // of the last run: share of the key table used
 	lastMs   atomic.Int64
 	lastCopy atomic.Uint64 // of the last run: bytes written per byte read
 }
@@ -29,7 +29,7 @@ type Stats struct {
 // MaxDirtyRatio is the largest dirty share of a log when the cleaner last looked (max-dirty-percent is 100 times it).
 func (s *Stats) MaxDirtyRatio() float64 { return math.Float64frombits(s.maxDirty.Load()) }
 
-// BufferUtilization is the share of the offset map that the last run used.
+// BufferUtilization is the share of the key table that the last run used.
 func (s *Stats) BufferUtilization() float64 { return math.Float64frombits(s.lastUse.Load()) }
 
 // RecopyRatio is the bytes that the last run wrote per byte it read.
