@@ -184,7 +184,7 @@ func (ld *loader) found(v *view) audit.Found {
 	for _, s := range v.segments {
 		f.Segments = append(f.Segments, audit.Segment{Base: s.BaseOffset(), Empty: s.Size() == 0})
 	}
-	for _, e := range ld.l.epochs.Entries() {
+	for _, e := range ld.l.epochs.History() {
 		f.Epochs = append(f.Epochs, audit.Epoch(e))
 	}
 	return f

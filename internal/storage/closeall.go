@@ -123,9 +123,9 @@ func (l *Log) writeOut() (w *flushWork, staged []string, err error) {
 		err = checkpoint.StagePartitionMetadata(l.fs, filepath.Join(w.dir, checkpoint.PartitionFile), checkpoint.PartitionMetadata{TopicID: w.topicID})
 		staged = append(staged, checkpoint.PartitionFile)
 	}
-	if err == nil && w.epochsDue {
+	if err == nil && w.epochs != nil {
 		var apart bool
-		if apart, err = checkpoint.StageEpochs(l.fs, filepath.Join(w.dir, checkpoint.LeaderEpochFile), epochLines(w.epochs)); apart {
+		if apart, err = checkpoint.StageEpochs(l.fs, filepath.Join(w.dir, checkpoint.LeaderEpochFile), epochLines(w.epochs.History)); apart {
 			staged = append(staged, checkpoint.LeaderEpochFile)
 		}
 	}

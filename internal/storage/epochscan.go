@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"weir/internal/protocol/batch"
+	"weir/internal/storage/epoch"
 	"weir/internal/storage/segment"
 )
 
@@ -52,8 +53,8 @@ func (s *epochScan) release(following int32) {
 // rebuildEpochs replaces the leader epochs with those of the batches. A damaged batch makes its segment a suspect, and is
 // an error only if the next batch cannot be found.
 func (l *Log) rebuildEpochs(log view) error {
-	l.epochs.Clear() // also keeps the walk from comparing with them
-	log.logStart = 0 // the epoch before the log start is needed too
+	l.epochs.Replace(nil) // keeps the walk from comparing with them
+	log.logStart = 0      // the epoch before the log start is needed too
 	scan := epochScan{held: epochBatch{epoch: -1}, next: log.segments[0].BaseOffset()}
 	for i, seg := range log.segments {
 		w := walk{l: l, i: i, seg: seg, next: seg.BaseOffset()}
@@ -72,13 +73,14 @@ func (l *Log) rebuildEpochs(log view) error {
 		}
 	}
 	scan.release(math.MaxInt32)
-	for _, b := range scan.batches {
-		l.epochs.Assign(b.epoch, b.start)
+	entries := make([]epoch.Entry, len(scan.batches))
+	for i, b := range scan.batches {
+		entries[i] = epoch.Entry{Epoch: b.epoch, StartOffset: b.start}
 	}
+	l.epochs.Replace(epoch.Build(entries))
 	for _, base := range scan.odd {
 		l.suspect(base)
 	}
-	l.epochs.Touch()
 	return nil
 }
 

@@ -45,11 +45,9 @@ type flushWork struct {
 	segments  []*segment.Segment
 	snapshots []int64
 	names     bool
-	epochs    []epoch.Entry
-	version   uint64
-	epochsDue bool
-	topicID   uuid.UUID // to be written; Zero when it is
-	newDir    bool      // the directory's own name is to be synced
+	epochs    *epoch.Write // nil if the file is up to date
+	topicID   uuid.UUID    // to be written; Zero when it is
+	newDir    bool         // the directory's own name is to be synced
 }
 
 // flushHeld is flush by the holder of flushMu.
@@ -101,7 +99,7 @@ func (l *Log) captureFlush(upTo int64, group bool) (*flushWork, error) {
 	w.snapshots, l.mu.unsyncedSnapshots = l.mu.unsyncedSnapshots, nil
 	w.topicID, w.newDir = l.unsecuredLocked()
 	l.mu.unsyncedNames = false
-	w.epochs, w.version, w.epochsDue = l.epochs.Unsaved(upTo)
+	w.epochs = l.epochs.PendingWrite(upTo)
 	return w, nil
 }
 
@@ -115,8 +113,8 @@ func (l *Log) restoreFlush(w *flushWork) {
 
 // synced notes what sync has made sure.
 func (l *Log) synced(w *flushWork) {
-	if w.epochsDue {
-		l.epochs.Saved(w.version)
+	if w.epochs != nil {
+		w.epochs.Done()
 	}
 	l.secured(w.topicID, w.newDir)
 }
@@ -161,8 +159,8 @@ func (l *Log) syncFiles(w *flushWork) error {
 			return syncError(err)
 		}
 	}
-	if w.epochsDue {
-		return writeEpochs(l, w.dir, w.epochs)
+	if w.epochs != nil {
+		return writeEpochs(l, w.dir, w.epochs.History)
 	}
 	return nil
 }

@@ -38,7 +38,7 @@ func (ld *loader) epochsMisplaced(v *view) bool {
 	if ld.o.HadCleanShutdown {
 		return false
 	}
-	entries, end := ld.l.epochs.Entries(), v.logEnd
+	entries, end := ld.l.epochs.History(), v.logEnd
 	for _, e := range slices.Backward(entries[max(0, len(entries)-checkedEpochs):]) {
 		if v.beginsElsewhere(e) || ld.endsInOtherEpoch(v, e, end) {
 			ld.l.logger.Warn("rebuilding leader epochs that contradict the log", "partition", ld.l.name, "file", checkpoint.LeaderEpochFile)

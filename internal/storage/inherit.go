@@ -40,10 +40,7 @@ func (l *Log) inheritFrom(source *Log) (bool, error) {
 	case source.mu.view.logEnd != end:
 		return false, fmt.Errorf("%s: the copy ends at %d, its source at %d", l.name, end, source.mu.view.logEnd)
 	}
-	l.epochs.Clear()
-	for _, e := range source.epochs.Entries() {
-		l.epochs.Assign(e.Epoch, e.StartOffset)
-	}
+	l.epochs.Replace(source.epochs.History())
 	producers := source.mu.producers.Sorted()
 	// A suspended state ends at damage that the copy does not have.
 	if source.mu.producers.Suspended() || bytes.Equal(producer.Encode(producers), producer.Encode(l.mu.producers.Sorted())) {

@@ -38,9 +38,10 @@ func (l *Log) epochsChecksum(start, end int64) uint32 {
 	if start >= end {
 		return 0
 	}
-	first, _ := l.epochs.At(start)
+	history := l.epochs.History()
+	first, _ := history.At(start)
 	text := fmt.Append(nil, first)
-	for _, e := range l.epochs.Entries() {
+	for _, e := range history {
 		if e.StartOffset > start && e.StartOffset < end {
 			text = fmt.Appendf(text, " %d %d", e.Epoch, e.StartOffset)
 		}

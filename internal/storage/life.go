@@ -135,7 +135,7 @@ func (l *Log) captureAll() *flushWork {
 			w.segments = append(w.segments, s)
 		}
 	}
-	w.epochs, w.version, w.epochsDue = l.epochs.Unsaved(v.logEnd)
+	w.epochs = l.epochs.PendingWrite(v.logEnd)
 	w.topicID, w.newDir = l.unsecuredLocked()
 	return w
 }

@@ -43,7 +43,7 @@ type Log struct {
 	// cutUnsaved means that a truncation is not durable yet, so that nothing may be appended. Written under flushMu.
 	cutUnsaved atomic.Bool
 
-	epochs *epoch.Cache
+	epochs *epoch.Tracker
 	extent extentState
 
 	// What readers load; replaced as a whole under mu.

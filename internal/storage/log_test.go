@@ -434,10 +434,10 @@ func TestTruncate(t *testing.T) {
 		}
 		e.reopen(false)
 		same(t, "after a kill", e.offsets(), seq(0, end+1))
-		if got := e.log.EndOffsetForEpoch(3); to >= 10 && (got != EpochEnd{3, 10}) {
+		if got := e.log.EndOffsetForEpoch(3); to >= 10 && (got != EpochEnd{Epoch: 3, EndOffset: 10}) {
 			t.Fatalf("epoch 3 ends at %+v", got)
 		}
-		if got := e.log.EndOffsetForEpoch(9); got != (EpochEnd{9, end + 1}) {
+		if got := e.log.EndOffsetForEpoch(9); got != (EpochEnd{Epoch: 9, EndOffset: end + 1}) {
 			t.Fatalf("epoch 9 ends at %+v", got)
 		}
 	}
@@ -483,7 +483,9 @@ func TestTimes(t *testing.T) {
 		}
 		same(t, "before", got, want)
 	}
-	for epoch, want := range map[int32]EpochEnd{-1: {-1, -1}, 0: {0, 1}, 2: {2, 3}, 3: {3, 4}, 4: {-1, -1}} {
+	for epoch, want := range map[int32]EpochEnd{
+		-1: {Epoch: -1, EndOffset: -1}, 0: {EndOffset: 1}, 2: {Epoch: 2, EndOffset: 3}, 3: {Epoch: 3, EndOffset: 4}, 4: {Epoch: -1, EndOffset: -1},
+	} {
 		if got := e.log.EndOffsetForEpoch(epoch); got != want {
 			t.Errorf("epoch %d: %+v, want %+v", epoch, got, want)
 		}

@@ -223,7 +223,7 @@ func (ld *loader) loadEpochs() (rebuild bool, err error) {
 	for i, e := range entries {
 		list[i] = epoch.Entry{Epoch: e.Epoch, StartOffset: e.StartOffset}
 	}
-	ld.l.epochs = epoch.New(list)
+	ld.l.epochs = epoch.NewTracker(epoch.Build(list))
 	if !ascending(list) {
 		ld.l.logger.Warn("the leader epoch file is out of order; rebuilding it", "partition", ld.l.name)
 		rebuild = true
@@ -260,7 +260,7 @@ func (ld *loader) findEnd() (int64, error) {
 		if err := ld.dropFrom(0); err != nil {
 			return 0, err
 		}
-		l.epochs.Clear()
+		l.cutEpochs(0)
 		ld.producersAt = ld.o.LogStart
 		if err := l.resetProducersLocked(ld.o.LogStart); err != nil {
 			return 0, err
@@ -295,7 +295,7 @@ func (ld *loader) finish(end int64, rebuildEpochs bool) error {
 			return err
 		}
 	}
-	l.epochs.TruncateFromEnd(end)
+	l.cutEpochs(end)
 	findings, err := ld.audit(v)
 	if err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"weir/internal/config"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage/audit"
+	"weir/internal/storage/epoch"
 	"weir/internal/storage/producer"
 	"weir/internal/storage/segment"
 )
@@ -164,12 +165,8 @@ type Offsets struct {
 	FirstUnstable int64
 }
 
-// EpochEnd answers OffsetForLeaderEpoch: the largest epoch at or below the
-// asked one, and where it ends. Both are -1 when unknown.
-type EpochEnd struct {
-	Epoch     int32
-	EndOffset int64
-}
+// EpochEnd is the result of comparing a leader epoch with those of a log.
+type EpochEnd = epoch.End
 
 // TimestampOffset is the answer to a time lookup. LeaderEpoch is -1 when unknown.
 type TimestampOffset struct {

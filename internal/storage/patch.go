@@ -154,7 +154,7 @@ func isAnotherBatch(stored, right []byte) bool {
 
 // sameHistory reports whether this log held the same records at the batch's offsets. One leader writes an offset once.
 func (p *planner) sameHistory(e batch.Entry) bool {
-	if epoch, known := p.scan.l.epochs.At(e.LastOffset()); known {
+	if epoch, known := p.scan.l.epochs.History().At(e.LastOffset()); known {
 		return epoch == e.LeaderEpoch()
 	}
 	return e.LastOffset() < p.committed

@@ -243,10 +243,10 @@ func (l *Log) agreeOnEpoch(e batch.Entry, from int64) {
 	if !ok || b.LeaderEpoch() < 0 {
 		return
 	}
-	first, known := l.epochs.At(b.BaseOffset())
-	last, _ := l.epochs.At(b.LastOffset())
+	first, known := l.epochs.History().At(b.BaseOffset())
+	last, _ := l.epochs.History().At(b.LastOffset())
 	if !known || first != b.LeaderEpoch() || last != b.LeaderEpoch() {
-		l.epochs.TruncateFromEnd(b.BaseOffset())
+		l.cutEpochs(b.BaseOffset())
 		l.noteEpoch(e, from)
 		if b.LeaderEpoch() > l.recoveredEpoch.Epoch {
 			l.recoveredEpoch.Epoch, l.recoveredEpoch.StartOffset = b.LeaderEpoch(), b.BaseOffset()

@@ -88,7 +88,7 @@ func (e *env) openWith(intact bool) opened {
 	if err != nil {
 		e.t.Fatal(err)
 	}
-	return opened{offsets: l.Offsets(), records: e.offsets(), epochs: l.epochs.Entries(), largest: largest, producers: l.ActiveProducers()}
+	return opened{offsets: l.Offsets(), records: e.offsets(), epochs: l.epochs.History(), largest: largest, producers: l.ActiveProducers()}
 }
 
 // fork copies the disk as the next process finds it: nothing is lost.
@@ -221,7 +221,7 @@ func TestResumeMarkers(t *testing.T) {
 func TestResumedEpochThatBeginsInAHole(t *testing.T) {
 	for _, marker := range []bool{false, true} {
 		e := newEnv(t, nil)
-		want := []epoch.Entry{{Epoch: 1, StartOffset: 0}, {Epoch: 2, StartOffset: 2}, {Epoch: 4, StartOffset: 7}}
+		want := epoch.History{{Epoch: 1, StartOffset: 0}, {Epoch: 2, StartOffset: 2}, {Epoch: 4, StartOffset: 7}}
 		for i, at := range []int64{0, 5, 9} { // the batches at 2 and 7 are gone
 			e.log.AssignEpoch(want[i].Epoch, want[i].StartOffset)
 			s := spec{at: at, leader: want[i].Epoch}

@@ -121,7 +121,7 @@ func (l *Log) cutLocked(end int64, all bool) (bool, error) {
 			return false, err
 		}
 	}
-	l.epochs.TruncateFromEnd(end) // even if no record goes, an epoch may conflict with the leader's
+	l.cutEpochs(end) // even if no record goes, an epoch may conflict with the leader's
 	if keep > 0 && end >= v.logEnd {
 		return false, nil
 	}
@@ -202,7 +202,7 @@ func (l *Log) startEmptyLocked(start int64) error {
 	}
 	v := &l.mu.view
 	v.segments, v.logStart, v.hw = []*segment.Segment{fresh}, start, start
-	l.epochs.Clear()
+	l.cutEpochs(0)
 	l.mu.jitterMs = l.dice()
 	return l.resetProducersLocked(start)
 }

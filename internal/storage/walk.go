@@ -185,7 +185,7 @@ func (l *Log) verifySkipped(v *view, i int, offset, end int64) error {
 func (l *Log) verifyBatches(v *view, i int, from, to int64, visit func(segment.Entry) error) (int64, error) {
 	seg, previousDiffers := v.segments[i], false
 	differs := func(offset int64, epoch int32) bool {
-		want, known := l.epochs.At(offset)
+		want, known := l.epochs.History().At(offset)
 		return known && epoch != -1 && epoch != want
 	}
 	return seg.Verify(from, to, v.nextOffset(i), func(e segment.Entry, next segment.Successor) error {
@@ -195,7 +195,7 @@ func (l *Log) verifyBatches(v *view, i int, from, to int64, visit func(segment.E
 		if wrong && !previousDiffers && !differs(next.Offset, next.Epoch) {
 			before := batch.Batch(e.Entry).BaseOffset() - 1
 			if !differs(before, v.epochAt(before)) && !differs(last+1, v.epochAt(last+1)) {
-				want, _ := l.epochs.At(last)
+				want, _ := l.epochs.History().At(last)
 				reason := fmt.Sprintf("its leader epoch is %d, leader-epoch-checkpoint has %d", epoch, want)
 				return &segment.CorruptError{File: seg.LogPath(), Pos: e.Pos, Reason: reason}
 			}

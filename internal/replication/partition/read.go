@@ -98,7 +98,7 @@ func (r *Replica) readLog(log *storage.Log, q ReadRequest) (Read, error) {
 	o := log.Offsets()
 	out := Read{HighWatermark: o.HighWatermark, LastStable: o.LastStable, LogStart: o.LogStart, LogEnd: o.LogEnd}
 	if q.LastFetchedEpoch != None {
-		end, diverged, err := r.diverges(log, q, end, o)
+		end, diverged, err := r.diverges(q, end, o)
 		if err != nil {
 			return Read{}, err
 		}
@@ -134,24 +134,17 @@ func (r *Replica) readLog(log *storage.Log, q ReadRequest) (Read, error) {
 }
 
 // diverges compares the reader's last epoch with this log, in which it has the given end.
-func (r *Replica) diverges(log *storage.Log, q ReadRequest, end storage.EpochEnd, o storage.Offsets) (storage.EpochEnd, bool, error) {
+func (r *Replica) diverges(q ReadRequest, end storage.EpochEnd, o storage.Offsets) (storage.EpochEnd, bool, error) {
 	if end.Epoch == None || end.EndOffset < 0 {
 		// Kafka answers OFFSET_OUT_OF_RANGE: the log was truncated below what the reader knows.
 		return end, false, &storage.OutOfRangeError{Name: r.String(), Offset: q.Offset, Start: o.LogStart, End: o.LogEnd}
 	}
 	if q.Isolation != ReadLogEnd {
 		end = hideDeleted(end, q.LastFetchedEpoch, o.LogStart)
-	} else if end.EndOffset == o.LogStart && o.LogStart > 0 && !knowsEpoch(log, end.Epoch) {
+	} else if end.Assumed && end.EndOffset == o.LogStart && o.LogStart > 0 {
 		end.EndOffset-- // this log was emptied, and cannot confirm the follower's last record
 	}
 	return end, end.Epoch < q.LastFetchedEpoch || end.EndOffset < q.Offset, nil
-}
-
-// knowsEpoch reports whether an epoch that ends at the log start is one that the log has had.
-func knowsEpoch(log *storage.Log, epoch int32) bool {
-	latest, _ := log.LatestEpoch()
-	_, known := log.EpochAt(log.LogStart() - 1)
-	return known || epoch == latest
 }
 
 // hideDeleted returns the end of an epoch as clients expect it: every epoch without records ends at the log start.

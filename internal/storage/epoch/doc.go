@@ -1,10 +1,9 @@
-// Package epoch knows at which offset each leader epoch of a log starts:
-// Kafka's LeaderEpochFileCache over the file leader-epoch-checkpoint.
+// Package epoch knows at which offset each leader epoch of a log starts.
 //
-// A follower that comes back asks its leader where its last epoch ended
-// (OffsetForLeaderEpoch) and cuts its log there: the Cache answers both sides.
+// A [History] is an immutable value with the rules. Replicas compare theirs to find where their logs have diverged.
+// A [Tracker] holds the current one of a log, and says when the file leader-epoch-checkpoint must be written.
 //
-// The file is a shortcut. Every batch carries its leader epoch, so the cache
+// The file is a shortcut. Every batch carries its leader epoch, so the history
 // can be rebuilt from the log; it is written when the log is flushed or rolled,
 // not when an epoch starts, and never names an offset that the flushed log does
 // not have.
