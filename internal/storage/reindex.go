@@ -4,8 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"weir/internal/protocol/batch"
-	"weir/internal/storage/producer"
 	"weir/internal/storage/segment"
 )
 
@@ -58,12 +56,12 @@ func (s *Scan) rebuildAborted(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	txns := abortScan{open: map[int64]int64{}}
+	var txns txnScan
 	s.skipped = func(int64) { clear(txns.open) }
 	earlier := walk{l: s.l, seg: v.segments[0], next: v.segments[0].BaseOffset(), skipped: s.skipped}
 	err = earlier.until(v, s.seg.BaseOffset(), func(e segment.Entry) error {
-		txns.add(e)
-		txns.aborted = txns.aborted[:0]
+		txns.add(e.Entry, earlier.seg)
+		txns.ended = txns.ended[:0]
 		return ctx.Err()
 	})
 	if err != nil && !slices.Contains(s.l.Segments(), earlier.seg) {
@@ -72,10 +70,17 @@ func (s *Scan) rebuildAborted(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return s.rebuild(ctx, txns.add, func() error {
+	var entries []segment.AbortedTxn
+	add := func(e segment.Entry) {
+		txns.add(e.Entry, s.seg)
+		if entry, ok := txns.takeAborted(); ok {
+			entries = append(entries, entry)
+		}
+	}
+	return s.rebuild(ctx, add, func() error {
 		defer s.l.suspects.setTxnIndex(s.seg.BaseOffset(), nil)
 		defer s.l.publishLocked() // reads that failed meanwhile start over
-		return s.seg.ReplaceAborted(txns.aborted)
+		return s.seg.ReplaceAborted(entries)
 	})
 }
 
@@ -89,32 +94,19 @@ func (l *Log) finishRepairLocked() {
 // Repairs counts the patches, rebuilt indexes and truncations. Work that has met damage is worth another try when it has risen.
 func (l *Log) Repairs() int64 { return l.repairs.Load() }
 
-// abortScan derives the entries of a transaction index from batches.
-type abortScan struct {
-	open    map[int64]int64 // first offset by producer
-	aborted []segment.AbortedTxn
-}
-
-func (t *abortScan) add(e segment.Entry) {
-	b := batch.Batch(e.Entry)
-	if e.Magic() != 2 || !b.IsTransactional() {
-		return
+// takeAborted returns the index entry for the batch that was added last, if that has aborted a transaction. It must be
+// called after every batch.
+func (t *txnScan) takeAborted() (segment.AbortedTxn, bool) {
+	if len(t.ended) == 0 {
+		return segment.AbortedTxn{}, false
 	}
-	first, open := t.open[b.ProducerID()]
-	if !b.IsControl() && !open {
-		t.open[b.ProducerID()] = b.BaseOffset()
+	s := t.ended[0]
+	if t.ended = t.ended[:0]; s.outcome != aborted || s.first == noData {
+		return segment.AbortedTxn{}, false
 	}
-	if marker, abort := producer.IsMarker(b); marker && open {
-		delete(t.open, b.ProducerID())
-		if !abort {
-			return
-		}
-		stable := b.LastOffset() + 1
-		for _, other := range t.open {
-			stable = min(stable, other)
-		}
-		t.aborted = append(t.aborted, segment.AbortedTxn{
-			ProducerID: b.ProducerID(), FirstOffset: first, LastOffset: b.LastOffset(), LastStableOffset: stable,
-		})
+	stable := s.marker + 1
+	for _, first := range t.open {
+		stable = min(stable, first)
 	}
+	return segment.AbortedTxn{ProducerID: s.producer, FirstOffset: s.first, LastOffset: s.marker, LastStableOffset: stable}, true
 }

@@ -149,3 +149,21 @@ func (l *Log) offsetsBefore(v *view, ts int64, limit int) ([]int64, error) {
 	}
 	return out, nil
 }
+
+// LastTimestamp returns the largest timestamp of the last batch, or -1 if it has none or the log is empty.
+func (l *Log) LastTimestamp() (int64, error) {
+	return onView(l, func(v *view) (int64, error) {
+		timestamp := int64(-1)
+		if v.logStart == v.logEnd {
+			return timestamp, nil
+		}
+		w, err := l.walkRange(v, v.logEnd-1, v.logEnd, func(e segment.Entry) error {
+			timestamp = e.MaxTimestamp()
+			return nil
+		})
+		if err != nil {
+			return -1, w.place("read", err)
+		}
+		return timestamp, nil
+	})
+}

@@ -52,10 +52,12 @@ func (r *Replica) mayLackDeletions(log *storage.Log, q FollowerAppend) bool {
 	if !gap {
 		return false
 	}
-	if before == nil {
-		before = lastHeader(log)
+	nowMs := r.clock.Now().UnixMilli()
+	if before != nil {
+		return !isRecent(before.MaxTimestamp(), nowMs, log.Config())
 	}
-	return before == nil || !isRecent(before.MaxTimestamp(), r.clock.Now().UnixMilli(), log.Config())
+	lastMs, err := log.LastTimestamp()
+	return err != nil || !isRecent(lastMs, nowMs, log.Config()) // an unreadable batch is not known to be recent
 }
 
 func hasOpenTransaction(o storage.Offsets) bool { return o.FirstUnstable >= 0 }
@@ -84,21 +86,6 @@ func findGap(records []byte, next int64, leaderEpoch int32) (before batch.Entry,
 		}
 		before, records, next = e, rest, e.LastOffset()+1
 	}
-}
-
-// lastHeader returns the header of the log's last batch, or nil if that cannot be read.
-func lastHeader(log *storage.Log) batch.Entry {
-	end := log.LogEnd()
-	read, err := log.Read(end-1, batch.HeaderLen, end, false)
-	defer read.Release()
-	if err != nil || len(read.Regions) == 0 {
-		return nil
-	}
-	header, err := read.Regions[0].AppendTo(nil)
-	if err != nil || len(header) < batch.HeaderLen {
-		return nil
-	}
-	return header
 }
 
 // isRecent reports whether a batch with this timestamp was certainly appended less than delete.retention.ms ago. A producer
