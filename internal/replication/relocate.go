@@ -11,7 +11,7 @@ import (
 )
 
 // relocation finds a place within the leader's log for a partition whose own is
-// outside of it (AbstractFetcherThread.fetchOffsetAndTruncate): where the leader's log
+// outside of it: where the leader's log
 // ends, if that is before ours, as after an unclean election; else where it begins, if
 // all that would come next here is gone there.
 type relocation struct {

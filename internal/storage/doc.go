@@ -1,5 +1,5 @@
 // Package storage keeps one replica's log in one directory, byte for byte as
-// Apache Kafka keeps it (UnifiedLog), so that either may open what the other
+// Apache Kafka keeps it, so that either may open what the other
 // has left.
 //
 // # A directory

@@ -1,8 +1,8 @@
 // Package follower holds the rules by which a broker copies partitions from one
 // leader: what to ask for next, what to do with the answer, and when to try again.
 //
-// A [Core] is one conversation with one leader (Kafka's AbstractFetcherThread
-// and FetchSessionHandler). It is stepped and owns no clock, socket or log:
+// A [Core] is one conversation with one leader.
+// It is stepped and owns no clock, socket or log:
 //
 //	req, at := core.Request(now)           what to send, or when to ask again
 //	actions := core.Response(now, answer)  what to do with the partitions' logs

@@ -95,7 +95,7 @@ type progress struct {
 	epoch int64 // broker epoch of the last fetch, -1 for fetches that carry none
 
 	// caughtUp is the last time at which the follower held everything that the
-	// leader held; Kafka's lastCaughtUpTimeMs.
+	// leader held.
 	caughtUp time.Time
 	// lastFetch and leaderEndAtLastFetch serve the rule that a follower whose
 	// fetch reaches what was the end at its previous fetch was caught up then.

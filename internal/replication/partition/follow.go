@@ -153,7 +153,7 @@ func fit(raw []byte, limit int) int {
 
 // TruncateToLeader cuts the log to where it agrees with the leader's, which says
 // that the epoch end.Epoch, the last that it shares with us, ended at
-// end.EndOffset there (KIP-101, KIP-595; AbstractFetcherThread.getOffsetTruncationState).
+// end.EndOffset there (KIP-101, KIP-595).
 // A reply about an epoch that this log does not know leaves a guess, which the
 // next fetch corrects. lost is how many committed records, as far as this replica
 // knew, went with it: not zero only after an unclean election.

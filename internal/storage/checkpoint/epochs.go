@@ -10,7 +10,7 @@ import (
 	"weir/internal/base/vfs"
 )
 
-// EpochEntry says that the records of leader epoch Epoch start at StartOffset (Kafka's EpochEntry).
+// EpochEntry says that the records of leader epoch Epoch start at StartOffset.
 type EpochEntry struct {
 	Epoch       int32
 	StartOffset int64

@@ -9,7 +9,7 @@ import (
 	"weir/internal/protocol/uuid"
 )
 
-// MetaProperties is the file meta.properties of a log directory (Kafka's MetaProperties):
+// MetaProperties is the file meta.properties of a log directory:
 //
 //	#
 //	node.id=1

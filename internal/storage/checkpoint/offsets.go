@@ -24,7 +24,7 @@ func (p TopicPartition) Compare(q TopicPartition) int {
 	return cmp.Or(cmp.Compare(p.Topic, q.Topic), cmp.Compare(p.Partition, q.Partition))
 }
 
-// Offsets is one offset for each partition of a directory (Kafka's OffsetCheckpointFile).
+// Offsets is one offset for each partition of a directory.
 type Offsets map[TopicPartition]int64
 
 // ReadOffsets reads one of the offset tables.

@@ -1,5 +1,5 @@
 // Package dirs keeps the log directories of one node (log.dirs): whose they are, which logs stand in them, and what is
-// checkpointed about those logs. It is Kafka's LogManager and the broker's half of MetaPropertiesEnsemble.
+// checkpointed about those logs.
 //
 //	LOGDIR/
 //	  .lock                              held while the process runs; also excludes an Apache Kafka

@@ -151,7 +151,7 @@ func TestNames(t *testing.T) {
 	}
 }
 
-// The files byte by byte, as LogSegment.append of 4.3.1 writes them.
+// The files byte by byte, as Apache Kafka 4.3.1 writes them.
 func TestLayout(t *testing.T) {
 	f := newFS(t)
 	s := create(t, options(f, 1000))
