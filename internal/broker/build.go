@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"weir/internal/api"
@@ -220,14 +219,15 @@ func (b *Broker) openLifecycle() {
 	incarnation := uuid.Random(rng.System())
 	b.lifecycle = lifecycle.New(lifecycle.Options{
 		NodeID: n.NodeID, ClusterID: b.dirs.ClusterID(), Incarnation: incarnation, Before: b.dirs.TakeOver(incarnation),
-		Endpoints: reachable(n.Advertised, b.clients), Features: b.registered, Rack: n.Rack,
-		Dirs: ids, Cordoned: b.dirs.Cordoned, PreviousEpoch: b.previousEpoch,
-		Controller: b.quorum, Images: b.quorum.Images(), Interval: ms(b.o.Static.Long("broker.heartbeat.interval.ms")),
+		Endpoints: reachable(n.Advertised, b.clients), Rack: n.Rack,
+		Features: func() []image.FeatureRange { return format.Registered(b.served(), b.image()) },
+		Dirs:     ids, Cordoned: b.dirs.Cordoned, PreviousEpoch: b.previousEpoch,
+		Controller: b.quorum, Images: b.quorum.Images(),
 		Clock: b.clock, Logger: b.log(loggers.Lifecycle), Ready: b.replicas.Ready, OfflineDirs: b.offlineDirs,
 		Answers:   func(ctx context.Context, r *image.Broker) bool { return b.peers.Answers(ctx, r, b.Addresses()) },
 		WantFence: b.watchdog.WantFence,
 		GiveUp:    func(err error) bool { return errors.Is(err, storage.ErrNoSpace) },
-	})
+	}.WithSettings(b.o.Static))
 }
 
 func (b *Broker) offlineDirs() []uuid.UUID {
@@ -240,42 +240,5 @@ func (b *Broker) offlineDirs() []uuid.UUID {
 	return out
 }
 
-// registered are the levels that this broker registers with: those it serves,
-// and those that the cluster has finalized already. What Weir does not serve of
-// them is said at start (see unserved); the records are kept as they are.
-func (b *Broker) registered() []image.FeatureRange {
-	out := b.served()
-	for name, level := range b.quorum.Images().Image().Features().All() {
-		i := slices.IndexFunc(out, func(f image.FeatureRange) bool { return f.Name == name })
-		switch {
-		case i < 0:
-			out = append(out, image.FeatureRange{Name: name, Min: 0, Max: level})
-		case out[i].Max < level:
-			out[i].Max = level
-		}
-	}
-	return out
-}
-
 // served are the feature levels that this node serves in full.
-func (b *Broker) served() []image.FeatureRange {
-	return format.Served(b.o.Static.Bool("unstable.feature.versions.enable"))
-}
-
-// unserved says which finalized features this node does not serve yet. Their
-// records are kept.
-func (b *Broker) unserved() {
-	served := b.served()
-	for name, level := range b.quorum.Images().Image().Features().All() {
-		high := int16(0)
-		for _, f := range served {
-			if f.Name == name {
-				high = f.Max
-			}
-		}
-		if level > high {
-			b.logger.Warn("the cluster has finalized a feature level that this node does not serve yet; its records are kept as they are",
-				"feature", name, "level", level, "served", high)
-		}
-	}
-}
+func (b *Broker) served() []image.FeatureRange { return format.ServedWith(b.o.Static) }

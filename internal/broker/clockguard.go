@@ -7,16 +7,17 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/clockguard"
+	"weir/internal/metadata/quorum"
 )
 
 // maxSkew holds weir.clock.max.skew.ms, which the guard needs before the dynamic configuration is known.
 type maxSkew struct{ ms atomic.Int64 }
 
 func (m *maxSkew) set(ms int64)       { m.ms.Store(ms) }
-func (m *maxSkew) get() time.Duration { return ms(m.ms.Load()) }
+func (m *maxSkew) get() time.Duration { return clock.Duration(m.ms.Load(), time.Millisecond) }
 
 func (b *Broker) openClockGuard() {
-	b.maxSkew.set(b.o.Static.Long(clockguard.MaxSkewKey))
+	b.maxSkew.set(quorum.MaxClockSkewMs(b.currentConfig()))
 	b.clockGuard = clockguard.New(clockguard.Options{NodeID: b.o.Node.NodeID, Clock: b.clock, Logger: b.logger, MaxSkew: b.maxSkew.get})
 }
 

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strconv"
 
-	"weir/internal/base/clockguard"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/quorum"
 	"weir/internal/network"
 )
 
@@ -31,7 +31,7 @@ func (d dynamic) Apply(img *image.Image, delta *image.Delta) {
 	eff := d.b.eff()
 	d.b.security.Reconfigure(eff, d.b.clients, d.b.relisten, d.warnOnce)
 	d.b.limit(eff)
-	d.b.maxSkew.set(eff.Long(clockguard.MaxSkewKey))
+	d.b.maxSkew.set(quorum.MaxClockSkewMs(eff))
 	d.b.dirs.SetCordoned(eff.List("cordoned.log.dirs"))
 	if d.b.cleaner != nil {
 		d.b.cleaner.Wake()

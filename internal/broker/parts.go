@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"weir/internal/coordinator/statetopics"
+	"weir/internal/metadata/format"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/lifecycle"
 )
@@ -59,7 +60,7 @@ func (b *Broker) parts() []part {
 		{skip: !broker || !b.o.Static.Authorizer(), start: do(func() { b.authorizer.MarkLoaded() })},
 		{check: b.checkSecurity},
 		{skip: !broker, start: try(func() error { return b.security.ApplyStored(b.clients) })},
-		{skip: !broker, start: do(b.unserved)},
+		{skip: !broker, start: do(func() { format.WarnOfUnserved(b.served(), b.image(), b.logger) })},
 		{skip: !broker, start: do(func() { statetopics.WarnOfFragile(b.image(), b.logger) })},
 		{start: do(func() { b.metalog.KeepReserve(reserveBytes) })}, // before clients can take the space
 		{skip: !broker, start: do(func() { b.clients.Start() })},

@@ -6,10 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"time"
 
-	"weir/internal/base/clock"
 	"weir/internal/base/loggers"
 	"weir/internal/base/rng"
 	"weir/internal/config"
@@ -29,7 +27,7 @@ import (
 func (b *Broker) openQuorum() error {
 	s, n := b.o.Static, b.o.Node
 	meta := b.dirs.MetadataDir()
-	voters := staticVoters(n)
+	voters := quorum.StaticVoters(n)
 	book := quorum.NewBook(n.ControllerListeners[0], voters)
 	b.silence = b.peers.NewSilenceMonitor(book, func() {
 		if b.running() { // other phases have their own pace
@@ -39,34 +37,30 @@ func (b *Broker) openQuorum() error {
 	b.transport = quorum.NewTransport(quorum.TransportOptions{
 		Contacts: b.silence,
 		Dial:     b.counters.QuorumDialer(),
-		NodeID:   n.NodeID, ClusterID: b.dirs.ClusterID(), Book: book, Static: ids(voters), Bootstrap: bootstrapServers(n),
-		Endpoints:      ControllerEndpoints(n),
-		Security:       b.peers.Controllers().Security,
-		Failures:       b.peers.Controllers().Failures,
-		RequestTimeout: ms(s.Long("controller.quorum.request.timeout.ms")), Clock: b.clock, Logger: b.log(loggers.Controller),
-	})
+		NodeID:   n.NodeID, ClusterID: b.dirs.ClusterID(), Book: book,
+		Endpoints: ControllerEndpoints(n),
+		Security:  b.peers.Controllers().Security,
+		Failures:  b.peers.Controllers().Failures,
+		Clock:     b.clock, Logger: b.log(loggers.Controller),
+	}.WithSettings(s, n))
 	var err error
 	b.metalog, err = metalog.Open(metalog.Options{
 		FS: b.o.FS, Dir: meta.Path, Self: kraft.Replica{ID: n.NodeID, Dir: meta.ID},
-		Endpoints: ControllerEndpoints(n), Voters: voters, Timeouts: timeouts(s), Limits: metadataLimits(s),
+		Endpoints: ControllerEndpoints(n), Voters: voters,
 		Clock: b.clock, Rand: rng.System(), Logger: b.log(loggers.Controller), Transport: b.transport, DeletionTime: b.deletionTime,
-	})
+	}.WithSettings(s))
 	if err != nil {
 		return fmt.Errorf("metadata log in %s: %w", filepath.Join(meta.Path, metalog.PartitionDir), err)
 	}
 	b.transport.Bind(b.metalog)
 	o := quorum.Options{
-		NodeID: n.NodeID, ClusterID: b.dirs.ClusterID(), Log: b.metalog, Book: book, Transport: b.transport, RequestTimeout: ms(s.Long("controller.quorum.request.timeout.ms")),
+		NodeID: n.NodeID, ClusterID: b.dirs.ClusterID(), Log: b.metalog, Book: book, Transport: b.transport,
 		Rand: rng.System(), Clock: b.clock, Logger: b.log(loggers.Controller),
-		SnapshotBytes: s.Long("metadata.log.max.record.bytes.between.snapshots"), SnapshotInterval: ms(s.Long("metadata.log.max.snapshot.interval.ms")),
 		Security: b.peers.Controllers().Security,
 		Failures: b.peers.Controllers().Failures,
 	}
 	if n.Controller {
-		o.Join = &quorum.JoinOptions{
-			Self: kraft.Replica{ID: n.NodeID, Dir: meta.ID}, Endpoints: ControllerEndpoints(n),
-			Auto: s.Bool("controller.quorum.auto.join.enable"), Every: ms(s.Long("controller.quorum.fetch.timeout.ms")),
-		}
+		o.Join = &quorum.JoinOptions{Self: kraft.Replica{ID: n.NodeID, Dir: meta.ID}, Endpoints: ControllerEndpoints(n)}
 		if o.Core, err = b.controllerCore(); err != nil {
 			return err
 		}
@@ -82,7 +76,7 @@ func (b *Broker) openQuorum() error {
 	b.quotas = clients.New(b.clock, clients.ClientWindow(s), clients.MutationWindow(s))
 	o.Contacts, o.Quotas, o.ClockGuard = b.silence, b.quotas, b.clockGuard
 	o.SharedClock = b.o.SharedClock
-	b.quorum = quorum.New(o)
+	b.quorum = quorum.New(o.WithSettings(s))
 	b.security.Attach(b.dirs.ClusterID(), b.metalog, b.quorum.Images())
 	b.quorum.Subscribe(clients.Updater{Quotas: b.quotas, Logger: b.logger})
 	b.quorum.Subscribe(b.silence)
@@ -98,57 +92,11 @@ func (b *Broker) controllerCore() (*controller.Core, error) {
 	if err != nil {
 		return nil, err
 	}
-	return controller.New(controller.Options{
+	return controller.New(quorum.WithCoreSettings(controller.Options{
 		NodeID: n.NodeID, ClusterID: b.dirs.ClusterID(), BrokerHere: n.Broker,
-		SessionTimeoutMs: s.Long("broker.session.timeout.ms"), NoOpIntervalMs: s.Long("metadata.max.idle.interval.ms"),
-		UncleanIntervalMs: uncleanEvery(s), RebalanceIntervalMs: rebalanceEvery(s), RebalanceAfterReturnMs: 10_000,
-		DefaultPartitions: s.Int("num.partitions"), DefaultReplicationFactor: int16(s.Int("default.replication.factor")),
-		NoTopicDeletion: !s.Bool("delete.topic.enable"),
-		Supported:       b.served(), Bootstrap: bootstrap, BootstrapSource: "bootstrap.checkpoint",
-		FastDetection:     s.FastDetection("broker.session.timeout.ms"),
-		RecoveryTimeoutMs: s.Long("weir.unclean.recovery.timeout.ms"),
-		Balancer:          balancerOptions(s),
-		Tokens: controller.TokenOptions{
-			Secret: s.String("delegation.token.secret.key"), MaxLifetimeMs: s.Long("delegation.token.max.lifetime.ms"),
-			ExpiryMs: s.Long("delegation.token.expiry.time.ms"), CheckIntervalMs: s.Long("delegation.token.expiry.check.interval.ms"),
-			Random: rand.Reader,
-		},
-		Raise:  statetopics.Raised(s),
-		Config: quorum.NewConfigRules(s),
-	}), nil
-}
-
-// staticVoters is controller.quorum.voters.
-func staticVoters(n *config.Node) []kraft.Voter {
-	var out []kraft.Voter
-	for _, v := range n.QuorumVoters {
-		out = append(out, kraft.Voter{
-			Replica:   kraft.Replica{ID: v.ID},
-			Endpoints: []kraft.Endpoint{{Name: n.ControllerListeners[0], Host: v.Host, Port: uint16(v.Port)}},
-		})
-	}
-	return out
-}
-
-func ids(voters []kraft.Voter) []int32 {
-	var out []int32
-	for _, v := range voters {
-		out = append(out, v.ID)
-	}
-	return out
-}
-
-// bootstrapServers is controller.quorum.bootstrap.servers without this node's own
-// address: there is nothing to learn from oneself.
-func bootstrapServers(n *config.Node) []string {
-	var out []string
-	for _, a := range n.QuorumBootstrap {
-		own := slices.ContainsFunc(n.ControllerAddresses, func(l config.Listener) bool { return l.Host == a.Host && l.Port == a.Port })
-		if !own {
-			out = append(out, a.String())
-		}
-	}
-	return out
+		Supported: b.served(), Bootstrap: bootstrap, BootstrapSource: "bootstrap.checkpoint",
+		Tokens: controller.TokenOptions{Random: rand.Reader}, Raise: statetopics.Raised(s),
+	}, s)), nil
 }
 
 // resignFor is how long a leader of the quorum that stops waits for its successor.
@@ -188,46 +136,8 @@ func ControllerEndpoints(n *config.Node) []kraft.Endpoint {
 	return out
 }
 
-const (
-	// reserveBytes of disk space are kept for the metadata log.
-	reserveBytes = 1 << 20
-	// formationTimeouts is how many election timeouts a new cluster waits for an absent voter, which may have metadata.
-	formationTimeouts = 15
-)
-
-func timeouts(s *config.Static) kraft.Timeouts {
-	return kraft.Timeouts{
-		ElectionMs: s.Long("controller.quorum.election.timeout.ms"), FetchMs: s.Long("controller.quorum.fetch.timeout.ms"),
-		RetryMs: s.Long("controller.quorum.retry.backoff.ms"), FormationMs: formationTimeouts * s.Long("controller.quorum.election.timeout.ms"),
-		// An idle leader must respond several times within the fetch timeout.
-		MaxWaitMs: min(500, max(1, s.Long("controller.quorum.fetch.timeout.ms")/4)),
-		MaxFetch:  s.Int("controller.quorum.fetch.max.bytes"), BackoffMaxMs: s.Long("controller.quorum.election.backoff.max.ms"),
-	}
-}
-
-func metadataLimits(s *config.Static) metalog.Limits {
-	segment := s.Int("metadata.log.segment.bytes")
-	if !s.Null("internal.metadata.log.segment.bytes") {
-		segment = s.Int("internal.metadata.log.segment.bytes")
-	}
-	return metalog.Limits{
-		SegmentBytes: segment, SegmentMs: s.Long("metadata.log.segment.ms"),
-		RetentionBytes: s.Long("metadata.max.retention.bytes"), RetentionMs: s.Long("metadata.max.retention.ms"),
-		MaxBatchBytes: s.Int("internal.metadata.max.batch.size.in.bytes"),
-		DeleteDelayMs: ms(s.Long("internal.metadata.delete.delay.millis")).Milliseconds(),
-	}
-}
-
-func uncleanEvery(s *config.Static) int64 {
-	return ms(s.Long("unclean.leader.election.interval.ms")).Milliseconds()
-}
-
-func rebalanceEvery(s *config.Static) int64 {
-	if !s.Bool("auto.leader.rebalance.enable") {
-		return 0
-	}
-	return clock.Duration(s.Long("leader.imbalance.check.interval.seconds"), time.Second).Milliseconds()
-}
+// reserveBytes of disk space are kept for the metadata log.
+const reserveBytes = 1 << 20
 
 // controllerRegistration is what this node's controller tells of itself.
 func (b *Broker) controllerRegistration() lifecycle.ControllerOptions {

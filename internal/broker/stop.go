@@ -7,12 +7,13 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/metadata/kraft"
+	"weir/internal/metadata/lifecycle"
 )
 
 // leave asks the controller to move leaderships away, for as long as there is a
 // node that can.
 func (b *Broker) leave(ctx context.Context, how ending) error {
-	if how != shutDown || !b.o.Static.Bool("controlled.shutdown.enable") {
+	if how != shutDown || !lifecycle.ControlledShutdown(b.o.Static) {
 		return nil
 	}
 	ctx, cancel := context.WithCancelCause(ctx)

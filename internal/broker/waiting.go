@@ -11,6 +11,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/loggers"
+	"weir/internal/metadata/lifecycle"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
 )
@@ -21,7 +22,7 @@ const reportInterval = 5 * time.Second
 // awaitUnfenced waits until the broker may serve, and logs why it may not yet. After initial.broker.registration.timeout.ms
 // Kafka exits; this node logs errors and keeps trying, so that it serves as soon as the controllers are back.
 func (b *Broker) awaitUnfenced(ctx context.Context) error {
-	began, timeout := b.clock.Now(), ms(b.o.Static.Long("initial.broker.registration.timeout.ms"))
+	began, timeout := b.clock.Now(), lifecycle.RegistrationTimeout(b.o.Static)
 	alarm := clock.NewAlarm(b.clock, reportInterval)
 	defer alarm.Stop()
 	for {

@@ -1,4 +1,4 @@
-package broker
+package quorum
 
 import (
 	"fmt"
@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"weir/internal/config"
+	"weir/internal/metadata/balance"
+	"weir/internal/metadata/metalog"
 )
 
 // The controller and the metadata log add these to the time. An overflow makes "never" due at once, again and again.
@@ -14,7 +16,7 @@ func TestLongestMetadataIntervalsStayInTheFuture(t *testing.T) {
 	for key, millis := range map[string]func(*config.Static) int64{
 		"unclean.leader.election.interval.ms":     uncleanEvery,
 		"leader.imbalance.check.interval.seconds": rebalanceEvery,
-		"internal.metadata.delete.delay.millis":   func(s *config.Static) int64 { return metadataLimits(s).DeleteDelayMs },
+		"internal.metadata.delete.delay.millis":   func(s *config.Static) int64 { return metalog.Options{}.WithSettings(s).Limits.DeleteDelayMs },
 	} {
 		const node = "process.roles=broker\nnode.id=1\ncontroller.listener.names=CONTROLLER\ncontroller.quorum.voters=2@127.0.0.1:9093\n"
 		s, _, err := config.Load("server.properties", fmt.Appendf(nil, "%s%s=%d\n", node, key, int64(math.MaxInt64)), nil)
@@ -23,6 +25,15 @@ func TestLongestMetadataIntervalsStayInTheFuture(t *testing.T) {
 		}
 		if d := time.Duration(millis(s)) * time.Millisecond; d < 365*24*time.Hour {
 			t.Errorf("%s is due after %v", key, d)
+		}
+	}
+}
+
+func TestBalancerRecordsAreNotReportedAsMistypedKeys(t *testing.T) {
+	stall := balance.Stall{ID: balance.ID{Topic: "t"}, Purpose: balance.EveningOut}
+	for _, e := range append(balance.Journal{}.Claim(balance.Controller, []int32{1}), stall.Record()) {
+		if why := config.NotTaken(e.Key); why != "" {
+			t.Errorf("%s: %s", e.Key, why)
 		}
 	}
 }

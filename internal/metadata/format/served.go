@@ -1,0 +1,45 @@
+package format
+
+import (
+	"log/slog"
+	"slices"
+
+	"weir/internal/config"
+	"weir/internal/metadata/image"
+)
+
+// ServedWith returns the feature levels that a node with this configuration serves in full.
+func ServedWith(s *config.Static) []image.FeatureRange {
+	return Served(s.Bool("unstable.feature.versions.enable"))
+}
+
+// Registered returns the levels that a broker registers with: those it serves, and those that the cluster has finalized already.
+func Registered(served []image.FeatureRange, img *image.Image) []image.FeatureRange {
+	out := slices.Clone(served)
+	for name, level := range img.Features().All() {
+		i := slices.IndexFunc(out, func(f image.FeatureRange) bool { return f.Name == name })
+		switch {
+		case i < 0:
+			out = append(out, image.FeatureRange{Name: name, Min: 0, Max: level})
+		case out[i].Max < level:
+			out[i].Max = level
+		}
+	}
+	return out
+}
+
+// WarnOfUnserved logs the finalized feature levels that this node does not serve yet. Their records are kept.
+func WarnOfUnserved(served []image.FeatureRange, img *image.Image, logger *slog.Logger) {
+	for name, level := range img.Features().All() {
+		high := int16(0)
+		for _, f := range served {
+			if f.Name == name {
+				high = f.Max
+			}
+		}
+		if level > high {
+			logger.Warn("the cluster has finalized a feature level that this node does not serve yet; its records are kept as they are",
+				"feature", name, "level", level, "served", high)
+		}
+	}
+}
