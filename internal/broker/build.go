@@ -27,28 +27,26 @@ import (
 
 // openDirs locks the log directories and opens every log, but for those that have to be recovered: recover does that.
 func (b *Broker) openDirs(ctx context.Context) error {
-	s, n := b.o.Static, b.o.Node
-	defaults, err := config.NewEffective(s, nil, nil).Topic(nil)
+	initial := config.NewEffective(b.o.Static, nil, nil)
+	defaults, err := initial.Topic(nil)
 	if err != nil {
 		return err
 	}
 	files, buffers := storage.NewFileLimiter(b.o.OpenFiles), segment.NewBuffers()
 	b.dirs, err = dirs.Open(dirs.Options{
-		FS: b.o.FS, LogDirs: n.LogDirs, MetadataDir: n.MetadataDir, NodeID: n.NodeID,
-		RecoveryThreads: int(s.Int("num.recovery.threads.per.data.dir")), Cordoned: s.List("cordoned.log.dirs"),
-		Clock: b.clock, Rand: rng.System(), Logger: b.log(loggers.Storage),
+		FS: b.o.FS, Clock: b.clock, Rand: rng.System(), Logger: b.log(loggers.Storage),
 		Log: func(checkpoint.TopicPartition) storage.Options {
-			now, expiration := defaults, s.Long("producer.id.expiration.ms")
+			now, current := defaults, initial
 			if b.replicas != nil { // dynamic values are known by now, and none was while logs were loaded
-				now, expiration = b.replicas.TopicDefaults(), b.eff().Long("producer.id.expiration.ms")
+				now, current = b.replicas.TopicDefaults(), b.eff()
 			}
 			return storage.Options{
 				Config: now, Files: files, Buffers: buffers, Rand: rng.System(), DeletionTime: b.deletionTime,
-				Producer: producer.Config{ExpirationMs: expiration, MaxTxnTimeoutMs: s.Long("transaction.max.timeout.ms")},
+				Producer: producer.ConfigOf(current),
 			}
 		},
 		Offline: b.dirOffline, Loaded: b.logLoaded,
-	})
+	}.WithSettings(initial, b.o.Node))
 	if err != nil {
 		return err
 	}
@@ -111,30 +109,13 @@ func (b *Broker) openReplicas() {
 func (b *Broker) running() bool { return b.lifecycle.Phase() == lifecycle.Running }
 
 func (b *Broker) replicaOptions() replication.Options {
-	s := b.o.Static
 	return replication.Options{
-		NodeID: b.o.Node.NodeID, FS: b.o.FS, Dirs: b.dirs, Clock: b.clock, Logger: b.log(loggers.Replication), Buffers: b.buffers, Static: s,
+		NodeID: b.o.Node.NodeID, FS: b.o.FS, Dirs: b.dirs, Clock: b.clock, Logger: b.log(loggers.Replication), Buffers: b.buffers,
 		Controller: b.quorum, Epoch: func() int64 { return b.lifecycle.Epoch() }, Leaderships: leaderships{b.groups, b.txns, b.shareState},
-		Connect: b.peers.ConnectToLeader, Fetch: fetchSettings(s), MaxLag: ms(s.Long("replica.lag.time.max.ms")),
+		Connect:      b.peers.ConnectToLeader,
 		DeletionTime: b.deletionTime, StampTime: b.stampTime,
 		Contact: func(id int32) isr.Contact { return b.watchdog.Contact(id) },
-		Intervals: replication.Intervals{
-			InitialDelay: ms(s.Long("log.initial.task.delay.ms")), Retention: ms(s.Long("log.retention.check.interval.ms")),
-			HighWatermarks: ms(s.Long("replica.high.watermark.checkpoint.interval.ms")),
-			RecoveryPoints: ms(s.Long("log.flush.offset.checkpoint.interval.ms")),
-			LogStarts:      ms(s.Long("log.flush.start.offset.checkpoint.interval.ms")),
-			Producers:      ms(s.Long("producer.id.expiration.check.interval.ms")),
-		},
-	}
-}
-
-// fetchSettings are those of followers.
-func fetchSettings(s *config.Static) replication.FetchSettings {
-	return replication.FetchSettings{
-		Fetchers: int(s.Int("num.replica.fetchers")), MaxWait: ms(int64(s.Int("replica.fetch.wait.max.ms"))),
-		MinBytes: s.Int("replica.fetch.min.bytes"), MaxBytes: s.Int("replica.fetch.response.max.bytes"), PartitionMax: s.Int("replica.fetch.max.bytes"),
-		Backoff: ms(int64(s.Int("replica.fetch.backoff.ms"))), Timeout: ms(int64(s.Int("replica.socket.timeout.ms"))),
-	}
+	}.WithSettings(b.o.Static)
 }
 
 // nearRacks reads replica.selector.class, of which Kafka brings two.

@@ -27,7 +27,7 @@ func (b *Broker) openCleaner() {
 
 // runCleaner compacts logs until ctx ends.
 func (b *Broker) runCleaner(ctx context.Context) error {
-	if !b.o.Static.Bool("log.cleaner.enable") {
+	if !cleaner.Enabled(b.o.Static) {
 		b.logger.Warn("log.cleaner.enable is false: compacted topics are not compacted and only grow")
 		return nil
 	}

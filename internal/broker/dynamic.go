@@ -8,6 +8,7 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/quorum"
 	"weir/internal/network"
+	"weir/internal/storage/dirs"
 )
 
 // dynamic follows the dynamic configuration of brokers, for what is not a
@@ -32,7 +33,7 @@ func (d dynamic) Apply(img *image.Image, delta *image.Delta) {
 	d.b.security.Reconfigure(eff, d.b.clients, d.b.relisten, d.warnOnce)
 	d.b.limit(eff)
 	d.b.maxSkew.set(quorum.MaxClockSkewMs(eff))
-	d.b.dirs.SetCordoned(eff.List("cordoned.log.dirs"))
+	d.b.dirs.SetCordoned(dirs.CordonedOf(eff))
 	if d.b.cleaner != nil {
 		d.b.cleaner.Wake()
 	}

@@ -3,12 +3,10 @@ package broker
 import (
 	"errors"
 	"slices"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/internal/base/loggers"
-	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication"
@@ -30,7 +28,6 @@ func (b *Broker) openWatchdog() {
 		NodeID:            b.o.Node.NodeID,
 		FS:                b.disks,
 		Interval:          handover.Interval,
-		DiskTimeout:       diskTimeout(b.o.Static),
 		Image:             b.quorum.Images().Image,
 		Log:               b.metalog,
 		Clock:             b.clock,
@@ -46,7 +43,6 @@ func (b *Broker) openWatchdog() {
 		o.Dirs = append(o.Dirs, watchdog.Dir{Path: meta.Path, ID: meta.ID, Metadata: true})
 	}
 	if b.o.Node.Broker {
-		o.DetectCuts = b.o.Static.FastDetection("replica.lag.time.max.ms")
 		o.Replicas, o.Epoch = b.replicas, func() int64 { return b.lifecycle.Epoch() }
 		o.OnChange = func() {
 			b.lifecycle.Wake()
@@ -55,15 +51,7 @@ func (b *Broker) openWatchdog() {
 			}
 		}
 	}
-	b.watchdog = watchdog.New(o)
-}
-
-func diskTimeout(s *config.Static) time.Duration {
-	const key = "weir.disk.timeout.ms"
-	if _, set := s.Raw(key); !set && !s.FastDetection(key) {
-		return 0
-	}
-	return ms(s.Long(key))
+	b.watchdog = watchdog.New(o.WithSettings(b.o.Static))
 }
 
 // servedReplicas is the replica manager as request handlers see it. A broker with a bad disk may be unable to apply the
