@@ -162,7 +162,7 @@ func (b *Broker) openNetwork() error {
 	b.wireTxns(node)
 	node.ShareState, node.ShareStateTopic, node.Delivery = b.shareState, api.ShareStateTopic(s), b.delivery
 	node.Gone, node.Doubted, node.Throttle = served.Gone, b.replicas.Doubted, b.replicas.LeaderThrottle()
-	node.Starts, node.Followers, node.FencedItself = b.replicas, b.watchdog, served.fencedItself
+	node.Starts, node.Followers, node.FencedItself = b.replicas, b.watchdog, served.FencedItself
 	if node.NearRacks, err = nearRacks(s); err != nil {
 		return err
 	}

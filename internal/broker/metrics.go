@@ -9,11 +9,7 @@ import (
 func (b *Broker) openMetrics() error {
 	l := b.o.Node.MetricsListener
 	if l == nil {
-		for _, key := range []string{"weir.metrics.offsets.limit", "weir.metrics.pprof.enable"} {
-			if _, set := b.o.Static.Raw(key); set {
-				b.logger.Warn("this setting has no effect without weir.metrics.listener", "key", key)
-			}
-		}
+		observe.WarnOfUnusedSettings(b.o.Static, b.logger)
 		return nil
 	}
 	r := metrics.New()

@@ -2,18 +2,13 @@ package broker
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
-	"maps"
-	"slices"
-	"strings"
 	"time"
 
 	"weir/internal/base/clock"
 	"weir/internal/base/loggers"
+	"weir/internal/broker/observe"
 	"weir/internal/metadata/lifecycle"
-	"weir/internal/replication/partition"
-	"weir/internal/storage"
 )
 
 // reportInterval is how often a start that waits is logged, and how often logs are checked for stalled cleanup.
@@ -54,44 +49,14 @@ func (b *Broker) awaitUnfenced(ctx context.Context) error {
 func (b *Broker) watchStalls(ctx context.Context) {
 	alarm := clock.NewAlarm(b.clock, reportInterval)
 	defer alarm.Stop()
-	stalls := stallReporter{logger: b.log(loggers.Storage)}
+	stalls := observe.StallReporter{Logger: b.log(loggers.Storage)}
 	addresses := addressReporter{logger: b.logger, interBroker: b.o.Node.InterBroker}
 	for clock.Select(ctx, b.clock, alarm.C, nil, nil) != nil {
-		current := map[string]storage.Stall{}
-		now := b.clock.Now()
-		b.replicas.Each(func(r *partition.Replica) {
-			if stall, ok := r.Log().CleanupStall(now); ok {
-				current[r.String()] = stall
-			}
-		})
-		stalls.report(current)
+		stalls.Check(b.replicas, b.clock.Now())
 		img := b.quorum.Images().Image()
 		if self, ok := img.Broker(b.o.Node.NodeID); ok {
 			addresses.report(self, img.Brokers())
 		}
 		alarm.Set(reportInterval)
 	}
-}
-
-// stallReporter logs a stall once, when it is seen for the second time in a row at the same offset.
-type stallReporter struct {
-	logger   *slog.Logger
-	previous map[string]storage.Stall // by partition
-	reported map[string]bool
-}
-
-// report writes one line for each reason, so that a cause that affects many partitions does not flood the log.
-func (s *stallReporter) report(current map[string]storage.Stall) {
-	const maxNamed = 10
-	reported, byReason := map[string]bool{}, map[string][]string{}
-	for _, name := range slices.Sorted(maps.Keys(current)) {
-		stall := current[name]
-		if reported[name] = s.previous[name] == stall; reported[name] && !s.reported[name] {
-			byReason[stall.Reason] = append(byReason[stall.Reason], fmt.Sprintf("%s at offset %d", name, stall.Offset))
-		}
-	}
-	for reason, names := range byReason {
-		s.logger.Warn(reason, "count", len(names), "partitions", strings.Join(names[:min(len(names), maxNamed)], ", "))
-	}
-	s.previous, s.reported = current, reported
 }

@@ -1,4 +1,4 @@
-package broker
+package observe
 
 import (
 	"log/slog"
@@ -10,7 +10,7 @@ import (
 
 func TestOnlyLastingStallsAreLoggedOnce(t *testing.T) {
 	var out strings.Builder
-	s := stallReporter{logger: slog.New(slog.NewTextHandler(&out, nil))}
+	s := StallReporter{Logger: slog.New(slog.NewTextHandler(&out, nil))}
 	for pass := range int64(4) {
 		s.report(map[string]storage.Stall{
 			"a-0": {Reason: "stuck", Offset: 7}, "a-1": {Reason: "stuck"}, "moving-0": {Reason: "stuck", Offset: pass},

@@ -1,0 +1,64 @@
+// Package served decides which replicas requests may use: those of package replication, less those that the watchdog has
+// handed over.
+package served
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/uuid"
+	"weir/internal/replication"
+	"weir/internal/replication/handover"
+	"weir/internal/replication/partition"
+	"weir/internal/replication/watchdog"
+)
+
+// Replicas is the replica manager as request handlers see it. A broker with a bad disk may be unable to apply the
+// metadata that ends its leaderships, so the watchdog's state takes precedence.
+type Replicas struct {
+	*replication.Manager
+	watchdog *watchdog.Watchdog
+	self     int32
+}
+
+// New returns the replicas of the broker with the id self.
+func New(m *replication.Manager, w *watchdog.Watchdog, self int32) Replicas {
+	return Replicas{m, w, self}
+}
+
+// Replica refuses a replica that is handed over but still acts as the leader.
+func (s Replicas) Replica(topic uuid.UUID, p int32) (*partition.Replica, error) {
+	r, err := s.Manager.Replica(topic, p)
+	if state := s.watchdog.State(); err == nil && state.Covers(image.PartitionID{Topic: topic, Partition: p}) && r.Status().Leading {
+		return nil, &replication.OfflineError{Topic: r.Topic(), Partition: p, Err: errors.New(state.Cause)}
+	}
+	return r, err
+}
+
+// FencedItself reports whether the broker is this one and has asked to be fenced.
+func (s Replicas) FencedItself(b *image.Broker) bool {
+	return b.ID == s.self && s.watchdog.WantFence()
+}
+
+// Gone keeps a fenced broker from naming itself as a leader.
+func (s Replicas) Gone(leader *image.Broker) bool {
+	return s.FencedItself(leader) || s.Manager.Gone(leader)
+}
+
+// DescribeDirs shows the watchdog's verdicts to other brokers and to tools.
+func (s Replicas) DescribeDirs() []replication.LogDir {
+	list := s.Manager.DescribeDirs()
+	for _, d := range s.watchdog.Health().Dirs {
+		switch i := slices.IndexFunc(list, func(l replication.LogDir) bool { return l.Path == d.Path }); {
+		case i < 0 || list[i].Err != nil:
+		case d.Stalling:
+			list[i].Err = kerr.RequestTimedOut
+		case d.Fault == handover.Full:
+			list[i].Free = 0
+		}
+	}
+	return list
+}
