@@ -3,12 +3,10 @@ package broker
 import (
 	"context"
 	"crypto/rand"
-	"fmt"
 
 	"weir/internal/api"
 	"weir/internal/base/loggers"
 	"weir/internal/metrics"
-	"weir/internal/security/tlsconfig"
 	"weir/internal/telemetry"
 	"weir/internal/telemetry/otlp"
 )
@@ -20,15 +18,8 @@ type clientTelemetry struct {
 }
 
 // exporterOptions loads the settings and TLS files for the collector.
-func (b *Broker) exporterOptions() (o otlp.Options, err error) {
-	o = otlp.Options{NodeID: b.o.Node.NodeID, Clock: b.clock, Logger: b.logger}
-	if o.OTLP, err = b.o.Static.OTLP(); err != nil || o.Endpoint == nil || o.Endpoint.Scheme != "https" {
-		return o, err
-	}
-	if o.TLS, err = tlsconfig.Client(o.SSL); err != nil {
-		return o, fmt.Errorf("weir.telemetry.otlp.ssl.*: %w", err)
-	}
-	return o, nil
+func (b *Broker) exporterOptions() (otlp.Options, error) {
+	return otlp.Options{NodeID: b.o.Node.NodeID, Clock: b.clock, Logger: b.logger}.WithSettings(b.o.Static)
 }
 
 func (b *Broker) openTelemetry(node *api.Node) error {
@@ -36,9 +27,7 @@ func (b *Broker) openTelemetry(node *api.Node) error {
 	if err != nil {
 		return err
 	}
-	o := telemetry.Options{
-		MaxBytes: int(b.o.Static.Int("telemetry.max.bytes")), Random: rand.Reader, Clock: b.clock, Logger: b.log(loggers.Network),
-	}
+	o := telemetry.Options{Random: rand.Reader, Clock: b.clock, Logger: b.log(loggers.Network)}.WithSettings(b.o.Static)
 	if collector.Endpoint != nil {
 		b.telemetry.exporter = otlp.New(collector)
 		o.Exporter = b.telemetry.exporter

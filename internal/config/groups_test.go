@@ -39,7 +39,6 @@ func TestGroupMs(t *testing.T) {
 	}
 }
 
-
 func TestGroupSettingsThatKafkaRefusesOnlyWarn(t *testing.T) {
 	for line, want := range map[string]string{
 		"group.streams.num.standby.replicas=3":                        "exceeds group.streams.max.standby.replicas, which counts",

@@ -77,7 +77,7 @@ func (s *Static) Node() (*Node, error) {
 		found.add(s.nodeEarlyStart(n))
 	}
 	found.add(s.nodeMetrics(n))
-	_, err := s.OTLP()
+	_, err := s.Collector()
 	found.add(err)
 	if listening && found.add(s.nodeRoleRules(n)) && !s.anyRefused("security.inter.broker.protocol") && found.add(s.nodeInterBroker(n)) {
 		found.add(s.nodeSecurityPlugins(n))

@@ -7,7 +7,6 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
-	"time"
 )
 
 const (
@@ -17,18 +16,15 @@ const (
 	keyOTLPHeaders = "weir.telemetry.otlp.headers"
 )
 
-// OTLP says where and how clients' metrics are forwarded.
-type OTLP struct {
-	Endpoint   *url.URL            // nil: nowhere
-	Headers    map[string][]string // secret
-	Timeout    time.Duration       // of one request
-	QueueBytes int64
-	SSL        map[string]string // Kafka's ssl.* keys
+// Collector is the address to which clients' metrics are forwarded.
+type Collector struct {
+	Endpoint *url.URL            // nil: nowhere
+	Headers  map[string][]string // secret
 }
 
-// OTLP checks and returns the weir.telemetry.* keys. The error is an *Error.
-func (s *Static) OTLP() (OTLP, error) {
-	o := OTLP{Timeout: s.Millis("weir.telemetry.otlp.timeout.ms"), QueueBytes: s.Long("weir.telemetry.queue.bytes")}
+// Collector parses and checks the keys that name the collector. The error is an *Error.
+func (s *Static) Collector() (Collector, error) {
+	var o Collector
 	if s.String(keyOTLP) == "" {
 		return o, nil
 	}
@@ -47,15 +43,10 @@ func (s *Static) OTLP() (OTLP, error) {
 	if o.Headers, err = parseHeaders(s.String(keyOTLPHeaders)); err != nil {
 		return o, s.errorAt(keyOTLPHeaders, err.Error())
 	}
-	o.SSL = map[string]string{}
-	for store, key := range map[string]string{"ssl.truststore": keyOTLPTrust, "ssl.keystore": keyOTLPKeys} {
-		if s.String(key) == "" {
-			continue
-		}
-		if u.Scheme != "https" {
+	for _, key := range []string{keyOTLPTrust, keyOTLPKeys} {
+		if s.String(key) != "" && u.Scheme != "https" {
 			return o, s.errorAt(key, keyOTLP+" is not an https URL, so metrics would be sent without TLS")
 		}
-		o.SSL[store+".location"], o.SSL[store+".type"] = s.String(key), "PEM"
 	}
 	o.Endpoint = u
 	return o, nil

@@ -9,9 +9,9 @@ import (
 func TestOTLP(t *testing.T) {
 	const https = keyOTLP + "=https://h/otlp\n"
 	for text, want := range map[string]string{
-		keyOTLP + "=http://h:4318": "http://h:4318/v1/metrics map[] map[]",
+		keyOTLP + "=http://h:4318": "http://h:4318/v1/metrics map[]",
 		https + keyOTLPHeaders + "=authorization=Basic%20YQ==, x-a = b%2Cc": "https://h/otlp map[Authorization:[Basic YQ==] X-A:[b,c]]",
-		https + keyOTLPTrust + "=/ca":                                       "map[ssl.truststore.location:/ca ssl.truststore.type:PEM]",
+		https + keyOTLPTrust + "=/ca":                                       "https://h/otlp map[]",
 		keyOTLP + "=http://h\n" + keyOTLPKeys + "=/k":                       "would be sent without TLS",
 		keyOTLP + "=http://h:99999":                                         "between 1 and 65535",
 		keyOTLP + "=h:4318":                                                 "not an http or https URL",
@@ -25,8 +25,8 @@ func TestOTLP(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		o, err := s.OTLP()
-		got := fmt.Sprint(o.Endpoint, o.Headers, o.SSL)
+		o, err := s.Collector()
+		got := fmt.Sprint(o.Endpoint, o.Headers)
 		if err != nil {
 			got = err.Error()
 		}

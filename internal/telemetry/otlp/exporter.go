@@ -1,6 +1,7 @@
 // Package otlp forwards clients' metrics to an OpenTelemetry collector, as protobuf over HTTP.
 //
 //	exporter.go  the bounded queue, and the goroutine that runs while it is not empty
+//	settings.go  what is read from the configuration
 //	send.go      requests to the collector, and their retries
 //	labels.go    adds a client's identity to its metrics
 package otlp
@@ -36,11 +37,13 @@ var (
 
 // Options configure an Exporter.
 type Options struct {
-	config.OTLP
-	TLS    *tls.Config
-	NodeID int32
-	Clock  clock.Clock
-	Logger *slog.Logger
+	config.Collector
+	Timeout    time.Duration // of one request
+	QueueBytes int64
+	TLS        *tls.Config
+	NodeID     int32
+	Clock      clock.Clock
+	Logger     *slog.Logger
 }
 
 // Stats count pushes, unless the name says otherwise.

@@ -96,10 +96,10 @@ func run(t *testing.T, c collector, want Stats, logged string, test func(e *Expo
 	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
 		e := New(Options{
-			OTLP: config.OTLP{
+			Collector: config.Collector{
 				Endpoint: &url.URL{Scheme: "http", Host: "collector", RawQuery: "token=hunter2"}, Headers: http.Header{"Key": {"hunter2"}},
-				Timeout: 10 * time.Second, QueueBytes: 100,
 			},
+			Timeout: 10 * time.Second, QueueBytes: 100,
 			Clock: clock.System{}, Logger: slog.New(slog.NewTextHandler(&log, nil)),
 		})
 		e.client.Transport = c
