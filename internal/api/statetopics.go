@@ -9,8 +9,8 @@ import (
 	"weir/internal/coordinator/txns"
 )
 
-// OffsetsTopic returns how __consumer_offsets is created.
-func OffsetsTopic(s *config.Static) InternalTopic {
+// offsetsTopic returns how __consumer_offsets is created.
+func offsetsTopic(s *config.Static) InternalTopic {
 	t := InternalTopic{
 		Name: groups.OffsetsTopic, Partitions: s.Int("offsets.topic.num.partitions"),
 		Configs: map[string]string{
@@ -24,8 +24,8 @@ func OffsetsTopic(s *config.Static) InternalTopic {
 	return t
 }
 
-// TxnTopic returns how __transaction_state is created.
-func TxnTopic(s *config.Static) InternalTopic {
+// txnTopic returns how __transaction_state is created.
+func txnTopic(s *config.Static) InternalTopic {
 	t := InternalTopic{
 		Name: txns.Topic, Partitions: s.Int("transaction.state.log.num.partitions"),
 		Configs: map[string]string{

@@ -3,11 +3,8 @@ package broker
 import (
 	"context"
 	"errors"
-	"fmt"
-	"time"
 
 	"weir/internal/api"
-	"weir/internal/base/clock"
 	"weir/internal/base/loggers"
 	"weir/internal/base/rng"
 	"weir/internal/config"
@@ -90,8 +87,6 @@ func (b *Broker) dirOffline(d *dirs.Dir, logs []*storage.Log, err error) {
 	}
 }
 
-func ms(n int64) time.Duration { return clock.Duration(n, time.Millisecond) }
-
 // openReplicas makes the replica manager follow the image.
 func (b *Broker) openReplicas() {
 	b.replicas = replication.New(b.replicaOptions())
@@ -118,22 +113,6 @@ func (b *Broker) replicaOptions() replication.Options {
 	}.WithSettings(b.o.Static)
 }
 
-// nearRacks reads replica.selector.class, of which Kafka brings two.
-func nearRacks(s *config.Static) (bool, error) {
-	const near, leader = "org.apache.kafka.common.replica.RackAwareReplicaSelector", "org.apache.kafka.common.replica.LeaderSelector"
-	if s.Null("replica.selector.class") {
-		return false, nil
-	}
-	switch c := s.String("replica.selector.class"); c {
-	case near:
-		return true, nil
-	case leader, "":
-		return false, nil
-	default:
-		return false, fmt.Errorf("replica.selector.class=%s: Weir runs no Java classes, it knows %s and %s", c, near, leader)
-	}
-}
-
 // openNetwork binds the listeners of this node's roles. Those of controllers accept at once.
 func (b *Broker) openNetwork() error {
 	n, s := b.o.Node, b.o.Static
@@ -141,13 +120,15 @@ func (b *Broker) openNetwork() error {
 		NodeID: n.NodeID, ClusterID: b.dirs.ClusterID(), Images: b.quorum.Images(), Controller: b.quorum, Here: b.quorum.Here(), Raft: b.quorum,
 		Configs: b.configs, Quorum: b.quorum, Leader: func() int32 { return b.quorum.Leader().ID },
 		Supported: b.served(), KRaft: b.kraftVersion, Clock: b.clock, Buffers: b.buffers, Logger: b.log(loggers.Network), Loggers: b.o.Loggers,
-		Quotas: b.quotas, Unstable: s.Bool("unstable.api.versions.enable"), BrokerOnly: !n.Controller,
-		TokenSecret: s.String("delegation.token.secret.key"), ClockGuard: b.clockGuard,
+		Quotas: b.quotas, ClockGuard: b.clockGuard,
 	}
 	if b.authorizer != nil {
 		node.Authorizer = b.authorizer
 	}
-	var err error
+	err := node.Configure(s, n)
+	if err != nil {
+		return err
+	}
 	if n.Controller {
 		if b.control, err = b.listen(controllerListeners(n), "", node.ControllerTable()); err != nil {
 			return err
@@ -158,36 +139,17 @@ func (b *Broker) openNetwork() error {
 	}
 	served := b.servedReplicas()
 	node.Replicas, node.LogDirs, node.Epoch = served, served, func() int64 { return b.lifecycle.Epoch() }
-	node.Groups, node.GroupTopic, node.ShareGroups = b.groups, api.OffsetsTopic(s), b.shareGroupAPIs()
-	b.wireTxns(node)
-	node.ShareState, node.ShareStateTopic, node.Delivery = b.shareState, api.ShareStateTopic(s), b.delivery
+	node.Groups, node.ShareGroups = b.groups, b.shareGroupAPIs()
+	node.Txns, node.IDs, node.Markers = b.txns, b.ids, b.markers
+	node.ShareState, node.Delivery = b.shareState, b.delivery
 	node.Gone, node.Doubted, node.Throttle = served.Gone, b.replicas.Doubted, b.replicas.LeaderThrottle()
 	node.Starts, node.Followers, node.FencedItself = b.replicas, b.watchdog, served.FencedItself
-	if node.NearRacks, err = nearRacks(s); err != nil {
-		return err
-	}
 	if err := b.openTelemetry(node); err != nil {
 		return err
 	}
 	node.ValidateSecurity = b.security.Validate
-	node.CreatedTopics = createdTopics(s)
-	node.AutoCreateTopics, node.FetchMaxBytes = s.Bool("auto.create.topics.enable"), int(s.Int("fetch.max.bytes"))
-	node.SessionSlots, node.MaxPartitions = int(s.Int("max.incremental.fetch.session.cache.slots")), s.Int("max.request.partition.size.limit")
 	b.clients, err = b.listen(n.DataListeners(), n.InterBroker, node.BrokerTable())
 	return err
-}
-
-// createdTopics is the form of topics that this broker creates for its clients:
-// what its own file says, else what the active controller's says.
-func createdTopics(s *config.Static) api.NewTopic {
-	t := api.NewTopic{Partitions: -1, Replicas: -1}
-	if _, set := s.Raw("num.partitions"); set {
-		t.Partitions = s.Int("num.partitions")
-	}
-	if _, set := s.Raw("default.replication.factor"); set {
-		t.Replicas = int16(s.Int("default.replication.factor"))
-	}
-	return t
 }
 
 // openLifecycle prepares the registration.

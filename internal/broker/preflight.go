@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"weir/internal/api"
 	"weir/internal/broker/authorizer"
 	"weir/internal/broker/preflight"
 	"weir/internal/config"
@@ -46,7 +47,7 @@ func (b *Broker) checkHandlers(*image.Image) []error {
 	if !b.o.Node.Broker {
 		return nil
 	}
-	return []error{errorOf(nearRacks(b.o.Static)), errorOf(b.exporterOptions())}
+	return []error{new(api.Node).Configure(b.o.Static, b.o.Node), errorOf(b.exporterOptions())}
 }
 
 func (b *Broker) checkStoredPlugins(img *image.Image) []error {

@@ -28,17 +28,8 @@ func (b *Broker) openTxns() {
 
 // openMarkers makes what writes markers into this broker's partitions.
 func (b *Broker) openMarkers() {
-	b.markers = &api.Markers{
-		Images: b.quorum.Images(), Replicas: b.replicas, Groups: b.groups, Timeout: ms(int64(b.o.Static.Int("request.timeout.ms"))), Clock: b.clock,
-	}
-}
-
-// wireTxns gives the handlers what transactions need.
-func (b *Broker) wireTxns(n *api.Node) {
-	s := b.o.Static
-	n.Txns, n.IDs, n.Markers, n.TxnTopic = b.txns, b.ids, b.markers, api.TxnTopic(s)
-	n.TxnBackoff = ms(int64(s.Int("add.partitions.to.txn.retry.backoff.ms")))
-	n.TxnBackoffMax = min(ms(int64(s.Int("add.partitions.to.txn.retry.backoff.max.ms"))), ms(int64(s.Int("request.timeout.ms"))))
+	b.markers = &api.Markers{Images: b.quorum.Images(), Replicas: b.replicas, Groups: b.groups, Clock: b.clock}
+	b.markers.Configure(b.o.Static)
 }
 
 // leaderships tells every coordinator which replicas lead.
