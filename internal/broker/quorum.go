@@ -10,6 +10,7 @@ import (
 
 	"weir/internal/base/loggers"
 	"weir/internal/base/rng"
+	"weir/internal/broker/quotas"
 	"weir/internal/config"
 	"weir/internal/coordinator/statetopics"
 	"weir/internal/metadata/controller"
@@ -78,7 +79,7 @@ func (b *Broker) openQuorum() error {
 	o.SharedClock = b.o.SharedClock
 	b.quorum = quorum.New(o.WithSettings(s))
 	b.security.Attach(b.dirs.ClusterID(), b.metalog, b.quorum.Images())
-	b.quorum.Subscribe(clients.Updater{Quotas: b.quotas, Logger: b.logger})
+	b.quorum.Subscribe(quotas.Updater{Quotas: b.quotas, Logger: b.logger})
 	b.quorum.Subscribe(b.silence)
 	if b.liveness != nil {
 		b.quorum.Subscribe(b.liveness)

@@ -1,4 +1,5 @@
-package clients
+// Package quotas turns the client quotas of the image into the limits that package clients enforces.
+package quotas
 
 import (
 	"log/slog"
@@ -6,11 +7,12 @@ import (
 	"weir/internal/base/escape"
 	"weir/internal/metadata/image"
 	"weir/internal/quota"
+	"weir/internal/quota/clients"
 )
 
 // Updater copies the client quotas of the image to the node's runtime.
 type Updater struct {
-	Quotas *Quotas
+	Quotas *clients.Quotas
 	Logger *slog.Logger
 }
 
@@ -19,7 +21,7 @@ func (u Updater) Apply(img *image.Image, d *image.Delta) {
 	if !d.ClientQuotasChanged() {
 		return
 	}
-	c := new(Config)
+	c := new(clients.Config)
 	for q := range img.ClientQuotas().All() {
 		if e := q.Entity; e.IP.Present {
 			if !setConnectionRate(&c.Addresses, q) {
@@ -49,7 +51,7 @@ func setConnectionRate(a *quota.Addresses, q image.ClientQuota) bool {
 	return ok
 }
 
-func setClientLimit(c *Config, q image.ClientQuota) bool {
+func setClientLimit(c *clients.Config, q image.ClientQuota) bool {
 	for kind := range quota.Kinds {
 		if kind.String() != q.Key {
 			continue
