@@ -305,7 +305,7 @@ func (f *fetcher) do(a follower.Action) {
 			f.m.o.Logger.Warn("fetching the whole log again: compaction on the leader may have removed deletions that this replica lacks",
 				"partition", p.replica.String(), "leader", f.key.leader, "log end", end, "from", at.Offset)
 		}
-		inSync := err == nil && at.Offset >= a.HighWatermark
+		inSync := err == nil && at.Offset >= max(a.HighWatermark, end) // not if it has just been emptied
 		if inSync && !p.inSync {
 			f.m.caughtUp(p.replica)
 		}

@@ -34,6 +34,8 @@ type state struct {
 	witness int32
 	verdict fitness.Verdict
 
+	staleEpoch int32 // the leader epoch for which Stale and Lagging hold
+
 	sent   uuid.UUID        // the directory that was last sent to the controller
 	sentAt *image.Partition // the partition at that time; nil if the request failed
 	unseen uuid.UUID        // the real directory that was last sent, until the image shows it
@@ -75,6 +77,9 @@ func (m *Manager) update(k key, change func(*state)) state {
 	}
 	if p.Directory(m.o.NodeID) == s.unseen {
 		s.unseen = uuid.Zero
+	}
+	if p.LeaderEpoch != s.staleEpoch {
+		s.set(fitness.Stale|fitness.Lagging, 0)
 	}
 	change(s)
 	s.verdict = fitness.Decide(m.facts(img, p, s), s.verdict)

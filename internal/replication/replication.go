@@ -224,7 +224,7 @@ func New(o Options) *Manager {
 	m.image.Store(image.New())
 	m.setEffective(config.NewEffective(o.Static, nil, nil))
 	m.common = partition.Options{
-		Self: o.NodeID, Clock: o.Clock, Buffers: o.Buffers, Failed: m.report, Due: m.isrs.add, Truncating: m.prepareTruncation, InISR: m.inISR,
+		Self: o.NodeID, Clock: o.Clock, Buffers: o.Buffers, Failed: m.report, Due: m.isrs.add, Truncating: m.prepareTruncation, AllowRefetch: m.allowRefetch,
 	}
 	return m
 }

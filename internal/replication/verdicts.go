@@ -228,5 +228,5 @@ func (m *Manager) withdraw(r *partition.Replica, err error) {
 
 // caughtUp is called when a follower has come to hold all that its leader knows to be committed.
 func (m *Manager) caughtUp(r *partition.Replica) {
-	m.updateOpen(r, func(s *state) { s.set(fitness.Refilling, 0) })
+	m.updateOpen(r, func(s *state) { s.set(fitness.Refilling|fitness.Stale|fitness.Lagging, 0) })
 }

@@ -31,7 +31,7 @@ const (
 	Partial
 	// Unavailable means that its log directory is offline, or that its log could not be created.
 	Unavailable
-	// Refilling means that its log was set aside while a leader knew its end. That leader would take the empty one into the ISR.
+	// Refilling means that its log was set aside or emptied while a leader knew its end. That leader would take the empty one into the ISR.
 	Refilling
 	// Damaged means that some batches await their repair, and another replica may be able to serve them.
 	Damaged
@@ -39,6 +39,10 @@ const (
 	Blocking
 	// Unpatchable means that the damage cannot be overwritten, and that Facts.Witness has just served its whole log.
 	Unpatchable
+	// Stale means that it may have missed deletions, and must empty its log before it can follow this leader. See Refetch.
+	Stale
+	// Lagging accompanies Stale if its log ends below the leader's high watermark, so that no leader takes it into the ISR.
+	Lagging
 	// HandedOver means that the watchdog has released it, because of a bad disk or a network cut.
 	HandedOver
 )
@@ -87,6 +91,8 @@ type Verdict struct {
 	Directory uuid.UUID
 	// A Blocking replica gives way again after pauses that grow, or two damaged ones would take turns without rest.
 	pause, pauseEnd time.Duration
+	// A Lagging replica goes through LOST only once, because an Apache Kafka controller keeps it in the ELR.
+	wasLost bool
 }
 
 // Lost reports whether the controller is to list the replica as offline.

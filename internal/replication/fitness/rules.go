@@ -54,6 +54,10 @@ var rules = []rule{
 	{Unpatchable, (*situation).replaceable, Withdraw, lost},
 	{Blocking, (*situation).mustGiveWay, Withdraw, lost},
 	{Damaged, (*situation).mayRest, Withdraw, lost},
+
+	{Lagging, (*situation).mustLeaveELR, Withdraw, lost},
+	{Stale, both((*situation).dispensable, (*situation).mayHaveReturned), Serve, home},
+	{Stale, (*situation).mayJoinISR, Withdraw, lost},
 }
 
 // Decide returns the verdict on a replica. previous is the one before, or zero.
@@ -74,6 +78,7 @@ func Decide(f Facts, previous Verdict) Verdict {
 			v.pauseEnd = f.Uptime + v.pause
 		}
 	}
+	v.wasLost = f.Reasons.Has(Lagging) && (previous.wasLost || s.listedLost())
 	// A handover holds whatever else is wrong, but never takes the last in-sync replica away.
 	if f.Reasons.Has(HandedOver) && (s.listedLost() || s.others.InSync > 0) {
 		if v.Directory = uuid.DirLost; v.Action == Serve {
@@ -85,6 +90,17 @@ func Decide(f Facts, previous Verdict) Verdict {
 
 // Replaceable reports whether Unpatchable would lead to the log being set aside.
 func Replaceable(f Facts) bool { return newSituation(f, Verdict{}).replaceable() }
+
+// Refetch reports whether a Stale replica may empty its log, and returns its reasons from then on. A member of the ISR or ELR
+// never may: it could be elected at any moment, and the others would truncate to its log.
+func Refetch(f Facts) (after Reasons, allowed bool) {
+	s := newSituation(f, Verdict{})
+	after = f.Reasons &^ (Stale | Lagging)
+	if s.mayJoinISR() {
+		return after | Refilling, s.dispensable() && !s.mayHaveReturned()
+	}
+	return after, s.bystander()
+}
 
 type situation struct {
 	Facts
@@ -109,11 +125,25 @@ func (s *situation) lastResort() bool {
 	return len(s.Partition.Replicas) == 1 || s.Partition.Leader == s.Self
 }
 
-// dispensable means that another broker leads, the controller does not count on this replica, and no leader can change that.
-func (s *situation) dispensable() bool {
+// bystander means that another broker leads, and the controller does not count on this replica.
+func (s *situation) bystander() bool {
 	p := s.Partition
-	counted := p.Leader == s.Self || slices.Contains(p.ISR, s.Self) || slices.Contains(p.ELR, s.Self)
-	return p.Leader != image.NoLeader && !counted && (!s.Active || s.listedLost())
+	return s.follows() && !slices.Contains(p.ISR, s.Self) && !slices.Contains(p.ELR, s.Self)
+}
+
+func (s *situation) follows() bool {
+	return s.Partition.Leader != image.NoLeader && s.Partition.Leader != s.Self
+}
+
+// dispensable means that it is a bystander, and no leader can change that.
+func (s *situation) dispensable() bool { return s.bystander() && (!s.Active || s.listedLost()) }
+
+// mayJoinISR means that the leader may be about to propose this Stale replica, and that LOST can prevent it.
+func (s *situation) mayJoinISR() bool { return s.CanReport && s.bystander() && !s.Reasons.Has(Lagging) }
+
+// mustLeaveELR means that it is in the ELR without all committed records. The controller removes it when it returns from LOST.
+func (s *situation) mustLeaveELR() bool {
+	return s.CanReport && s.follows() && slices.Contains(s.Partition.ELR, s.Self) && !s.listedLost() && !s.previous.wasLost
 }
 
 // mayHaveReturned means that LOST in the image may be out of date, so that a leader could take an emptied log into the ISR.

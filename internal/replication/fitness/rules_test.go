@@ -55,6 +55,13 @@ func TestRules(t *testing.T) {
 		"unpatchable while returning":     {returning(facts(Damaged|Unpatchable, 2, ids(2, 3), nil, gone)), Serve, here},
 		"unpatchable and needed":          {facts(Damaged|Unpatchable, 2, ids(2), nil, gone), Serve, here},
 		"unpatchable on a bad disk":       {facts(Damaged|Unpatchable|HandedOver, 2, ids(2, 3), nil, gone), Withdraw, gone},
+		"stale and in sync":               {facts(Stale, 2, all, nil, here), Serve, here},
+		"stale and eligible":              {facts(Stale, 2, ids(2), ids(1), here), Serve, here},
+		"stale at the high watermark":     {facts(Stale, 2, ids(2, 3), nil, here), Withdraw, gone},
+		"stale while returning":           {returning(facts(Stale, 2, ids(2, 3), nil, gone)), Serve, here},
+		"lagging":                         {facts(Stale|Lagging, 2, ids(2, 3), nil, here), Serve, here},
+		"lagging and eligible":            {facts(Stale|Lagging, 2, ids(2), ids(1), here), Withdraw, gone},
+		"lagging without a leader":        {facts(Stale|Lagging, none, nil, ids(1), here), Serve, here},
 		"handed over":                     {facts(HandedOver, 1, ids(1, 2), nil, here), Withdraw, gone},
 		"handed over and alone":           {facts(HandedOver, 1, ids(1), nil, here), Serve, here},
 	} {
@@ -90,6 +97,14 @@ func TestBlockingReplicaGivesWayAfterGrowingPauses(t *testing.T) {
 	}
 }
 
+func TestStaleReplicaStartsOverWithoutDirectoriesInTheMetadata(t *testing.T) {
+	f := facts(Stale, 2, ids(2, 3), nil, uuid.Zero)
+	f.CanReport = false
+	if after, allowed := Refetch(f); after != 0 || !allowed {
+		t.Errorf("reasons %b, allowed %v", after, allowed)
+	}
+}
+
 func TestEveryCombinationIsSafe(t *testing.T) {
 	partitions := []Facts{
 		facts(0, image.NoLeader, nil, nil, here), facts(0, image.NoLeader, nil, ids(1), here), facts(0, image.NoLeader, nil, ids(2), here),
@@ -102,12 +117,15 @@ func TestEveryCombinationIsSafe(t *testing.T) {
 		better := slices.Contains(p.ISR, 2) || slices.Contains(p.ELR, 2)
 		for f.Reasons = range 2 * HandedOver {
 			v := Decide(f, Verdict{})
+			_, emptied := Refetch(f)
 			var wrong string
 			switch again := Decide(f, v); {
 			case again != v:
 				wrong = "the verdict is not stable"
 			case v.Action == SetAside && (counted || p.Leader != 2 || p.Directory(1) != uuid.DirLost || f.Reasons.Has(Tiered)):
 				wrong = "a log that may be needed is set aside"
+			case emptied && (counted || p.Leader != 2 || p.Directory(1) != uuid.DirLost && !f.Reasons.Has(Lagging)):
+				wrong = "a log that may be needed is emptied"
 			case v.Action == AcceptLoss && better:
 				wrong = "a loss is accepted although a better replica exists"
 			case v.Directory == here && f.Reasons.Has(Recovering|Tiered|Broken|Unreadable|Incomplete|Refilling):

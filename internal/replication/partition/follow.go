@@ -73,7 +73,7 @@ func (r *Replica) following(leaderEpoch int32, f func(*storage.Log) error) (at P
 func (r *Replica) AppendAsFollower(q FollowerAppend) (Place, error) {
 	return r.following(q.LeaderEpoch, func(log *storage.Log) error {
 		if r.mayLackDeletions(log, q) {
-			return r.refetchStale(log, q.LogStart)
+			return r.refetchStale(log, q)
 		}
 		logStart := max(q.LogStart, log.LogStart())
 		err := r.appendFetched(log, q)

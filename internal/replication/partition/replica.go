@@ -64,8 +64,9 @@ type Options struct {
 	// Truncating, if set, is called before a follower removes the records from an offset on. An error prevents the truncation.
 	// refetch means that the leader is not known to lack them: the follower only fetches them again.
 	Truncating func(r *Replica, from int64, refetch bool) error
-	// InISR, if set, reports whether the cluster image has the replica in the ISR.
-	InISR func(r *Replica) bool
+	// AllowRefetch, if set, reports whether a follower that may have missed deletions may empty its log now. lagging means that
+	// the log ends below the leader's high watermark.
+	AllowRefetch func(r *Replica, lagging bool) bool
 }
 
 // Stats counts what happened to one replica since it was opened.
@@ -92,9 +93,9 @@ type Replica struct {
 	failed  func(*Replica, error)
 	due     func(*Replica)
 
-	truncating func(*Replica, int64, bool) error
-	inISR      func(*Replica) bool
-	announced  atomic.Pointer[announced] // see checkHole
+	truncating   func(*Replica, int64, bool) error
+	allowRefetch func(*Replica, bool) bool
+	announced    atomic.Pointer[announced] // see checkHole
 	// protectedIn is the leader epoch whose leader keeps every tombstone and marker that this follower lacks; see stale.go.
 	protectedIn atomic.Int32
 
@@ -150,7 +151,7 @@ const (
 func New(o Options) *Replica {
 	r := &Replica{
 		topic: o.Topic, topicID: o.TopicID, id: o.ID, self: o.Self,
-		clock: o.Clock, buffers: o.Buffers, failed: o.Failed, due: o.Due, truncating: o.Truncating, inISR: o.InISR,
+		clock: o.Clock, buffers: o.Buffers, failed: o.Failed, due: o.Due, truncating: o.Truncating, allowRefetch: o.AllowRefetch,
 	}
 	r.log.Store(o.Log)
 	r.protectedIn.Store(None)

@@ -98,13 +98,12 @@ func isRecent(timestampMs, nowMs int64, c *config.Topic) bool {
 	return -age-slack <= c.TimestampAfterMaxMs && max(age, 0) < c.DeleteRetentionMs-c.TimestampAfterMaxMs-slack
 }
 
-// refetchStale is refetch for a follower that has met a gap. A member of the ISR may be elected at any moment and lacks nothing
-// that can have been compacted, so it keeps its log and refuses the records until it has fallen out of the ISR.
-func (r *Replica) refetchStale(log *storage.Log, start int64) error {
-	if r.inISR != nil && r.inISR(r) {
-		return &storage.BadBatchError{Name: r.String(), Err: errors.New("it skips offsets that this in-sync replica has not fetched")}
+// refetchStale is refetch for a follower that has met a gap. One that could be elected keeps its log and refuses the records.
+func (r *Replica) refetchStale(log *storage.Log, q FollowerAppend) error {
+	if r.allowRefetch != nil && !r.allowRefetch(r, log.LogEnd() < q.HighWatermark) {
+		return &storage.BadBatchError{Name: r.String(), Err: errors.New("it skips offsets, and this replica cannot start over while it could be elected")}
 	}
-	return r.refetch(log, start)
+	return r.refetch(log, q.LogStart)
 }
 
 // refetch empties the log, so that all of it is fetched again from start on.

@@ -84,7 +84,7 @@ func TestInSyncFollowerKeepsItsLogAtAGap(t *testing.T) {
 	f.receive(t, 1, 1, stored(0, 1, 1, "a"))
 	f.clock.Advance(2 * day)
 	f.Follow(2, 2, 2)
-	f.inISR = func(*Replica) bool { return true }
+	f.allowRefetch = func(*Replica, bool) bool { return false }
 	_, err := f.AppendAsFollower(FollowerAppend{Records: stored(5, 1, 1, "b"), LeaderEpoch: 2, HighWatermark: 9})
 	if got := f.values(t); err == nil || got != "a" {
 		t.Fatalf("the follower has %q: %v", got, err)
