@@ -29,7 +29,7 @@ func (b *backup) holds(v *volume, l *ledger) bool {
 
 func (w *World) backUpOrRestore(n *node) {
 	if n.saved == nil || w.oneIn(4) {
-		w.nowOrStopped(n, n.saveVolumes, n.saveVolumes)
+		w.nowOrBeforeStart(n, n.saveVolumes, n.saveVolumes)
 		return
 	}
 	n.beforeStart = append(n.beforeStart, n.restoreVolumes)
@@ -69,7 +69,7 @@ func (n *node) restoreVolumes() {
 	volumes, over, keepTimes := n.volumes, w.oneIn(2), w.oneIn(2)
 	over = over && !b.unlisted && !slices.ContainsFunc(w.ledgers, func(l *ledger) bool { return l.needsWhole(n) })
 	if w.oneIn(3) {
-		volumes = []*volume{oneOf(w.dice, volumes...)}
+		volumes = []*volume{oneOf(w.random(), volumes...)}
 	}
 	n.logger.Info("- backup restored", "directories", len(volumes), "first", volumes[0].path, "over", over, "times", keepTimes)
 	w.count.Restores++

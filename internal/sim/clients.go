@@ -73,7 +73,7 @@ func (a *admin) step() {
 		a.lookAt(img)
 	}
 	leader := n.q.Leader().ID
-	if leader == kraft.None || a.ready && (w.set.Storage || w.dice.IntN(2) == 0) {
+	if leader == kraft.None || a.ready && (w.set.Storage || w.random().IntN(2) == 0) {
 		return
 	}
 	var req kmsg.Request

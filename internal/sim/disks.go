@@ -31,7 +31,7 @@ func (n *node) format() error {
 		n.disk.SetNow(n.wall.Now)
 		n.volumes = nil
 		for _, dir := range []string{"/a", "/b"}[:n.w.set.Logs.Dirs] {
-			v := &volume{path: dir, id: uuid.Random(n.w.dice)}
+			v := &volume{path: dir, id: uuid.Random(n.w.random())}
 			n.volumes, err = append(n.volumes, v), errors.Join(err, n.formatDir(dir, v.id))
 		}
 	}

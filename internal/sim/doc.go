@@ -35,7 +35,7 @@
 // directories. Each draws a few topics and a few kinds of fault, which then overlap.
 //
 //	storagerun.go  the settings, the topics, and the progress that is required once faults end
-//	upkeep.go      the background tasks of a process
+//	background.go  the background tasks of a process
 //	writer.go      idempotent and transactional producers of keys and tombstones, and DeleteRecords
 //	hazards.go     the faults, and the budget that keeps one complete replica; flips.go, backups.go
 //	volumes.go     dead and full disks, and kills between two file operations

@@ -79,7 +79,7 @@ func (c *checker) electedUncleanly(n *node, t *truth, log *storage.Log, epoch in
 }
 
 // rivals lists the replicas that an unclean election has to consider now. A topic that allows such elections waits only
-// briefly, so there a replica counts if it is unfenced, not offline, and no fault has kept the controller from asking it.
+// briefly, so there a replica counts if it is unfenced, not offline, and no fault has kept the controller from querying it.
 func (c *checker) rivals(t *truth) []int32 {
 	return slices.DeleteFunc(slices.Clone(t.newest.Replicas), func(id int32) bool {
 		n := c.w.node(id)

@@ -232,7 +232,7 @@ func (n *node) kill(power bool) {
 	n.logger.Info("- killed", "power", power)
 	n.cut = w.set.Storage // nothing that unwinds may touch the disk
 	n.observeLogs()
-	n.countUpkeep()
+	n.countBackgroundWork()
 	n.up = false
 	n.run++
 	clear(n.lost)
@@ -245,7 +245,7 @@ func (n *node) kill(power bool) {
 			n.remember()
 		}
 		if err := n.dirs.Crash(); err != nil && !n.faulty && !n.hasDeadVolume() {
-			w.fail("node %d: letting go of its directories: %v", n.id, err)
+			w.fail("node %d: releasing its directories: %v", n.id, err)
 		}
 	}
 	if power {
@@ -286,7 +286,7 @@ func (n *node) restartIn(d time.Duration) {
 func (n *node) leave() {
 	w := n.w
 	n.observeLogs()
-	n.countUpkeep()
+	n.countBackgroundWork()
 	n.up = false
 	n.run++
 	w.count.Stopped++

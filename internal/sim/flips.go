@@ -38,7 +38,7 @@ func walk(disk *memfs.FS, dir string, visit func(name string, info fs.FileInfo))
 }
 
 func (n *node) flipBits() {
-	for range 1 + n.w.dice.IntN(4) {
+	for range 1 + n.w.random().IntN(4) {
 		n.flipBit()
 	}
 }
@@ -62,19 +62,19 @@ func (n *node) flipBit() {
 		}))
 	}
 	types := slices.Sorted(maps.Keys(byType))
-	files := byType[oneOf(w.dice, types...)]
-	if often := byType[oneOf(w.dice, ".log", ".log", ".txnindex", "", "")]; often != nil {
+	files := byType[oneOf(w.random(), types...)]
+	if often := byType[oneOf(w.random(), ".log", ".log", ".txnindex", "", "")]; often != nil {
 		files = often
 	}
-	name := oneOf(w.dice, files...)
+	name := oneOf(w.random(), files...)
 	if w.oneIn(3) { // the newest file is the one that starts and truncations read
 		name = files[len(files)-1]
 	}
 	raw, err := vfs.ReadFile(n.disk, name)
 	w.must(err)
-	pos, bit := w.dice.IntN(len(raw)), uint(w.dice.IntN(1+w.dice.IntN(8)))
+	pos, bit := w.random().IntN(len(raw)), uint(w.random().IntN(1+w.random().IntN(8)))
 	if ends := fieldEnds[path.Ext(name)]; ends != nil && !w.oneIn(3) {
-		pos = min(pos-pos%(ends[len(ends)-1]+1)+oneOf(w.dice, ends...), len(raw)-1)
+		pos = min(pos-pos%(ends[len(ends)-1]+1)+oneOf(w.random(), ends...), len(raw)-1)
 	}
 	l, records := w.ledgerOf(name), strings.Contains(path.Base(name), ".log") // also while it is being compacted
 	if l != nil && records {
@@ -104,7 +104,7 @@ func (n *node) spendFlip(name string, l *ledger, records bool) bool {
 		if l.t.wild || records && l.needsWhole(n) {
 			return false
 		}
-		// The index of a transaction whose marker lies beyond damaged records cannot be checked, and is believed.
+		// The index of a transaction whose marker lies beyond damaged records cannot be checked, and is trusted.
 		notes, index := l.notes(n), strings.Contains(name, ".txnindex")
 		if index && notes.corrupt || records && notes.wrongAborts {
 			return false
@@ -140,13 +140,13 @@ func (l *ledger) pickByte(n *node, name string, raw []byte, bit uint) int {
 	if len(batches) == 0 {
 		return -1
 	}
-	i := w.dice.IntN(len(batches))
-	b, at := batches[i], w.dice.IntN(len(batches[i]))
-	switch w.dice.IntN(4) {
+	i := w.random().IntN(len(batches))
+	b, at := batches[i], w.random().IntN(len(batches[i]))
+	switch w.random().IntN(4) {
 	case 0: // offset, length, leader epoch, magic, attributes, last offset, timestamp, count
-		at = oneOf(w.dice, 7, 7, 11, 15, 16, 22, 26, 42, 60)
+		at = oneOf(w.random(), 7, 7, 11, 15, 16, 22, 26, 42, 60)
 	case 1: // producer id, its epoch, sequence
-		at = oneOf(w.dice, 49, 50, 50, 52, 56)
+		at = oneOf(w.random(), 49, 50, 50, 52, 56)
 	}
 	if r := l.replicaOn(n); r != nil && b.BaseOffset() >= r.Log().ActiveBase() || strings.Contains(name, "-future/") && n.up {
 		if written := l.notes(n).written[b.BaseOffset()]; written.run == n.run && w.clock.Now().Sub(written.at) <= unverifiedFor {
@@ -177,9 +177,9 @@ func (l *ledger) staysInGap(batches []batch.Batch, i int, base int64) bool {
 	return base >= 0 && (i == 0 || base > batches[i-1].LastOffset()) && (i == len(batches)-1 && last < l.end() || i+1 < len(batches) && last < batches[i+1].BaseOffset())
 }
 
-// mendRefusal does what the manual asks of an operator whose node refuses to run on a damaged meta.properties or metadata
+// fixRefusedStart does what the manual prescribes for an operator whose node refuses to run on a damaged meta.properties or metadata
 // log. It reports whether the node had such damage.
-func (n *node) mendRefusal() bool {
+func (n *node) fixRefusedStart() bool {
 	switch {
 	case n.identityFlipped:
 		n.identityFlipped = false
@@ -196,15 +196,15 @@ func (n *node) mendRefusal() bool {
 	return true
 }
 
-// unblockElection does what the manual asks of an operator when, after a crash of all replicas, the election waits for
+// unblockElection does what the manual prescribes when, after a crash of all replicas, the election waits for
 // one that is offline with damage: it stops that node and moves the partition's folder away.
 func (l *ledger) unblockElection() {
-	const patience = 2 * time.Second
+	const timeout = 2 * time.Second
 	w, p := l.w, l.t.newest
 	if p.Leader >= 0 || l.leaderlessSince.IsZero() {
 		l.leaderlessSince = w.clock.Now()
 	}
-	if len(p.ISR) > 0 || w.clock.Now().Sub(l.leaderlessSince) < patience {
+	if len(p.ISR) > 0 || w.clock.Now().Sub(l.leaderlessSince) < timeout {
 		return
 	}
 	awaited := p.Replicas

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/base/rng"
 	"weir/internal/base/vfs/errfs"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage/checkpoint"
@@ -36,19 +37,22 @@ func allHazards() []hazard {
 	}
 }
 
-func (w *World) oneIn(n int) bool { return w.dice.IntN(n) == 0 }
+// random returns the run's random source.
+func (w *World) random() *rng.Source { return w.dice }
+
+func (w *World) oneIn(n int) bool { return w.random().IntN(n) == 0 }
 
 func (w *World) around(d time.Duration) time.Duration {
 	ms := int(d.Milliseconds())
 	return w.between(ms/4, ms*7/4)
 }
 
-// strike lets one hazard happen and plans the next. It often stays with its victim, so that faults overlap.
-func (w *World) strike() {
+// injectHazard lets one hazard happen and plans the next. It often stays with its victim, so that faults overlap.
+func (w *World) injectHazard() {
 	if w.healed {
 		return
 	}
-	w.after(w.gap(), w.strike)
+	w.after(w.gap(), w.injectHazard)
 	if leader := w.anyLedger().t.newest.Leader; w.oneIn(3) && leader > 0 {
 		w.victim = w.node(leader)
 	} else if w.victim == nil || w.oneIn(2) {
@@ -61,7 +65,7 @@ func (w *World) hit(n *node) {
 	if w.healed {
 		return
 	}
-	switch oneOf(w.dice, w.set.Logs.Hazards...) {
+	switch oneOf(w.random(), w.set.Logs.Hazards...) {
 	case killHazard:
 		w.stop(n)
 	case tripHazard:
@@ -69,11 +73,11 @@ func (w *World) hit(n *node) {
 	case powerHazard:
 		w.cutPower(n)
 	case absenceHazard:
-		w.sendAway(n)
+		w.beginAbsence(n)
 	case networkHazard:
 		w.disturbNetwork(n)
 	case flipHazard:
-		w.nowOrStopped(n, n.flipBits, n.flipBits)
+		w.nowOrBeforeStart(n, n.flipBits, n.flipBits)
 	case lostDiskHazard:
 		w.loseDisk(n)
 	case restoreHazard:
@@ -81,7 +85,7 @@ func (w *World) hit(n *node) {
 	case fullHazard:
 		w.fillVolume(n)
 	case clockHazard:
-		w.misleadClock(n)
+		w.skewClock(n)
 	case moveHazard:
 		w.move(n)
 	case deleteHazard:
@@ -145,16 +149,16 @@ func (w *World) cutPower(n *node) {
 // armTripwire plans something for one of the next file operations of this process, or of the next start.
 func (n *node) armTripwire(fire func()) {
 	w := n.w
-	t := &tripwire{op: oneOf(w.dice, errfs.Any, errfs.Any, errfs.Rename, errfs.Rename, errfs.Remove, errfs.Truncate, errfs.SyncDir), fire: fire}
-	if t.left = w.dice.IntN(8); t.op == errfs.Any {
-		t.left = w.dice.IntN(60)
+	t := &tripwire{op: oneOf(w.random(), errfs.Any, errfs.Any, errfs.Rename, errfs.Rename, errfs.Remove, errfs.Truncate, errfs.SyncDir), fire: fire}
+	if t.left = w.random().IntN(8); t.op == errfs.Any {
+		t.left = w.random().IntN(60)
 	}
 	arm := func() { n.tripwire = t }
-	w.nowOrStopped(n, arm, arm)
+	w.nowOrBeforeStart(n, arm, arm)
 }
 
-// nowOrStopped does one thing to a running node, or another before its next start.
-func (w *World) nowOrStopped(n *node, running, stopped func()) {
+// nowOrBeforeStart does one thing to a running node, or another before its next start.
+func (w *World) nowOrBeforeStart(n *node, running, stopped func()) {
 	if n.up && !w.oneIn(3) {
 		running()
 		return
@@ -163,14 +167,14 @@ func (w *World) nowOrStopped(n *node, running, stopped func()) {
 	w.stop(n)
 }
 
-func (w *World) sendAway(n *node) {
+func (w *World) beginAbsence(n *node) {
 	if !n.up || w.absentUntil.After(w.clock.Now()) {
 		return
 	}
 	d := w.between(700, 2000)
 	w.absentUntil = w.clock.Now().Add(d)
 	w.count.Absences++
-	switch w.dice.IntN(3) {
+	switch w.random().IntN(3) {
 	case 0:
 		w.isolate(n, d)
 	case 1: // it stays in the quorum, so the cluster survives another fault
@@ -189,7 +193,7 @@ func (w *World) cutReplication(n *node, d time.Duration) {
 }
 
 func (w *World) disturbNetwork(n *node) {
-	switch d := w.between(50, 700); w.dice.IntN(4) {
+	switch d := w.between(50, 700); w.random().IntN(4) {
 	case 0:
 		w.part(n)
 	case 1:
@@ -204,7 +208,7 @@ func (w *World) disturbNetwork(n *node) {
 // loseDisk lets one of a node's disks fail permanently. The operator restarts the node until it is replaced.
 func (w *World) loseDisk(n *node) {
 	fail := func() {
-		if v := oneOf(w.dice, n.volumes...); !v.dead && w.mayDestroy(n) {
+		if v := oneOf(w.random(), n.volumes...); !v.dead && w.mayDestroy(n) {
 			n.logger.Info("- disk lost", "dir", v.path)
 			w.count.LostDisks++
 			v.dead = true
@@ -215,7 +219,7 @@ func (w *World) loseDisk(n *node) {
 		n.armTripwire(fail)
 		return
 	}
-	w.nowOrStopped(n, fail, fail)
+	w.nowOrBeforeStart(n, fail, fail)
 }
 
 func (w *World) restartUntilReplaced(n *node, v *volume) {
@@ -242,7 +246,7 @@ func (n *node) replaceDisks() {
 			continue
 		}
 		if !w.oneIn(3) { // a provisioning script keeps the id
-			v.id = uuid.Random(w.dice)
+			v.id = uuid.Random(w.random())
 		}
 		n.logger.Info("- disk replaced", "dir", v.path, "id", v.id)
 		w.must(n.formatDir(v.path, v.id))
@@ -250,23 +254,23 @@ func (n *node) replaceDisks() {
 }
 
 func (w *World) fillVolume(n *node) {
-	v := oneOf(w.dice, n.volumes...)
+	v := oneOf(w.random(), n.volumes...)
 	n.logger.Info("- disk full", "dir", v.path)
 	w.count.Full++
 	v.full = true
 	w.after(w.between(20, 600), func() {
 		v.full = false
-		n.logger.Info("- disk has room", "dir", v.path)
+		n.logger.Info("- disk has space again", "dir", v.path)
 	})
 }
 
-// misleadClock makes a wall clock wrong for a while. It is the same node's each time: two wrong clocks may confirm each other.
-func (w *World) misleadClock(n *node) {
+// skewClock makes a wall clock wrong for a while. It is the same node's each time: two wrong clocks may confirm each other.
+func (w *World) skewClock(n *node) {
 	if w.clockError != 0 {
 		return
 	}
 	w.badClock = cmp.Or(w.badClock, n)
-	w.clockError = time.Duration(oneOf(w.dice, 1, 1, -1)*(2+w.dice.IntN(1000))) * time.Hour
+	w.clockError = time.Duration(oneOf(w.random(), 1, 1, -1)*(2+w.random().IntN(1000))) * time.Hour
 	w.count.WrongClocks++
 	w.badClock.logger.Info("- wall clock stepped", "by", w.clockError)
 	w.badClock.wall.StepWall(w.clockError)
@@ -282,7 +286,7 @@ func (w *World) correctClock() {
 }
 
 func (w *World) move(n *node) {
-	l, to := w.anyLedger(), oneOf(w.dice, n.volumes...)
+	l, to := w.anyLedger(), oneOf(w.random(), n.volumes...)
 	if !n.serving() || n.pausedUntil.After(w.clock.Now()) || l.replicaOn(n) == nil {
 		return
 	}
@@ -315,7 +319,7 @@ func (n *node) prepareStart() {
 func (n *node) failStart(err error) {
 	w := n.w
 	n.logger.Info("- does not start", "err", err)
-	if !n.cut && !n.diskTrouble() && !n.mendRefusal() {
+	if !n.cut && !n.diskTrouble() && !n.fixRefusedStart() {
 		w.fail("node %d does not start: %v", n.id, err)
 	}
 	n.halt(n.cut && n.dark, w.between(20, 100))

@@ -27,8 +27,8 @@ type ledger struct {
 // replicaNotes is what the ledger knows about one node's replica.
 type replicaNotes struct {
 	written        map[int64]writtenBatch // by base offset
-	ledIn          int                    // the process that led at the last look, as node.run counts
-	inSync         bool                   // at the last look
+	ledIn          int                    // the process that led at the last check, as node.run counts
+	inSync         bool                   // at the last check
 	missedDeletion bool                   // it was fenced when a DeleteRecords was acknowledged, or is a backup from before
 	overwritten    bool                   // a backup was copied over it, and it has not been in sync since
 	flipped        bool                   // a file that the replica depends on is damaged
@@ -85,11 +85,11 @@ func (l *ledger) inSync(n *node) *partition.Replica {
 	return r
 }
 
-// observe looks at a node's replica.
+// observe checks a node's replica.
 func (l *ledger) observe(n *node) {
 	w, notes, r := l.w, l.notes(n), l.replicaOn(n)
 	if log := n.logOf(l.t); log != nil && l.t.wild {
-		// What retention deletes in a history that an unclean election discards stays deleted up to where the two part.
+		// What retention deletes in a history that an unclean election discards stays deleted up to where the two diverge.
 		l.highestStart = max(l.highestStart, log.LogStart())
 		l.mayStart = max(l.mayStart, min(l.highestStart, l.forkedAt))
 	}
@@ -132,12 +132,12 @@ func (l *ledger) observe(n *node) {
 	case s.Leading && s.LeaderEpoch == l.t.newest.LeaderEpoch && o.LogStart < l.mustStart:
 		w.fail("node %d leads %s from offset %d; deleting below %d was acknowledged", n.id, l.t.name, o.LogStart, l.mustStart)
 	case joined:
-		l.welcome(n)
+		l.checkJoined(n)
 	}
 }
 
-// welcome reads a replica that has joined the ISR, and often makes it the next victim: what it has just done is least durable.
-func (l *ledger) welcome(n *node) {
+// checkJoined reads a replica that has joined the ISR, and often makes it the next victim: what it has just done is least durable.
+func (l *ledger) checkJoined(n *node) {
 	w := l.w
 	if w.set.Logs.ReadEvery > 0 || !l.notes(n).flipped {
 		w.after(w.between(0, 40), func() { l.sample(n, true) })
@@ -183,7 +183,7 @@ func (l *ledger) learn(n *node, highWatermark int64) {
 }
 
 // electedUncleanly begins the model again with the winner's log if the topic allows losses. For other topics the fault
-// budget has kept a complete replica, so every promise stands.
+// budget has kept a complete replica, so every guarantee holds.
 func (l *ledger) electedUncleanly(n *node, log *storage.Log, epoch int32) {
 	l.t.cut = epoch
 	if !l.t.wild {
@@ -203,7 +203,7 @@ func (l *ledger) electedUncleanly(n *node, log *storage.Log, epoch int32) {
 	n.logger.Info("- model rewound", "partition", l.t.name, "start", o.LogStart, "end", o.LogEnd)
 }
 
-// checkAck requires that a batch whose producer is told that it is stored is committed, and at the offset given.
+// checkAck requires that a batch that is acknowledged to its producer is committed, and at the offset given.
 func (l *ledger) checkAck(n *node, sent sentBatch, code int16, offset int64) {
 	duplicate := code == kerr.DuplicateSequenceNumber.Code
 	if code != 0 && !duplicate || n.cut || l.replicaOn(n) == nil || l.t.cut < l.t.unclean {

@@ -22,7 +22,7 @@ type model struct {
 	ending  map[int64]visibility       // the outcome that a producer is sending markers for
 	last    map[int64]*committedData   // each producer's last data batch
 	sent    map[sentBatch]int64        // base offsets
-	// forgotten are the producers that a leader did not know, with reason. As in Kafka, their sequences may begin anywhere.
+	// forgotten are the producers that a leader rightly did not know. As in Kafka, their sequences may begin anywhere.
 	forgotten map[int64]bool
 	rewound   bool // by an unclean election
 

@@ -117,7 +117,7 @@ var verdict = regexp.MustCompile(`(?m)seed (\d+) \([^)]*\): (at .*)$`)
 const (
 	// huntSeeds is how many seeds may run before a mutation counts as not found.
 	huntSeeds = 2000
-	// huntRange is where they are sought, and minSeeds how many of them it must hold.
+	// huntRange is how many seeds are searched, and minSeeds how many of those must match.
 	huntRange, minSeeds = 200_000, 100
 )
 

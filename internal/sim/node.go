@@ -68,7 +68,7 @@ type node struct {
 	saved                            *backup
 	tripwire                         *tripwire
 	beforeStart                      []func()
-	identityFlipped, metadataFlipped bool // see mendRefusal
+	identityFlipped, metadataFlipped bool // see fixRefusedStart
 	cut                              bool // the process is dead, although its step may go on: see intercept
 	guard                            *clockguard.Guard
 	background                       *background
@@ -158,7 +158,7 @@ func (n *node) openDirs() (recovering bool, err error) {
 	n.observed = watchdog.Observe(n.fs(), append([]string{logDir}, n.logDirs()...)...)
 	n.dirs, err = dirs.Open(dirs.Options{
 		FS: n.observed, LogDirs: n.logDirs(), MetadataDir: logDir, NodeID: n.id, RecoveryThreads: 1, Sequential: true,
-		Clock: n.wall, Rand: w.dice.Split(), Logger: n.logger,
+		Clock: n.wall, Rand: w.random().Split(), Logger: n.logger,
 		Log: func(checkpoint.TopicPartition) storage.Options {
 			return storage.Options{Config: w.topic, Buffers: w.buffers, Rand: w.dice.Split(), Producer: sequences.Config{ExpirationMs: 1 << 40, MaxTxnTimeoutMs: 900_000}}
 		},
@@ -205,7 +205,7 @@ func (n *node) open() error {
 	if w.set.Storage {
 		o.Clock, o.Connect = n.clock, n.connectForRepair
 		o.Pace = replication.Pace{Speedup: speedup, MoveChunk: 300, MovePause: 20 * time.Millisecond}
-		o.Fetch.PartitionMax = oneOf[int32](w.dice, 400, 1<<20)
+		o.Fetch.PartitionMax = oneOf[int32](w.random(), 400, 1<<20)
 	}
 	if w.set.coordinated() {
 		n.coordinators = n.openCoordinators()
@@ -245,7 +245,7 @@ func (n *node) openQuorum() (err error) {
 			BackoffMaxMs: 100, FormationMs: 15 * w.timeoutMs(electionMs, 1000),
 		},
 		Limits: metalog.Limits{SegmentBytes: 1 << 12, SegmentMs: 1 << 40, RetentionBytes: 1, RetentionMs: -1, MaxBatchBytes: set.BatchBytes, DeleteDelayMs: 50, CleanIntervalMs: 200},
-		Clock:  n.wall, Rand: w.dice.Split(), Logger: n.logger, Transport: transport{n}, DeletionTime: n.guard.DeletionTime,
+		Clock:  n.wall, Rand: w.random().Split(), Logger: n.logger, Transport: transport{n}, DeletionTime: n.guard.DeletionTime,
 	})
 	if err != nil {
 		return err
@@ -347,7 +347,7 @@ func (n *node) die(err error) {
 		n.kill(false)
 		return
 	}
-	if w.set.Storage && (n.cut || n.hasDeadVolume() || n.mendRefusal()) {
+	if w.set.Storage && (n.cut || n.hasDeadVolume() || n.fixRefusedStart()) {
 		n.halt(n.cut && n.dark, n.downtime())
 		return
 	}
@@ -501,7 +501,7 @@ func (n *node) upkeep() {
 	n.replicas.Tick(now)
 	n.q.CheckClock()
 	if n.chores++; n.w.set.Storage {
-		n.keepLogs()
+		n.maintainLogs()
 		return
 	}
 	err := n.dirs.WriteHighWatermarks()

@@ -43,7 +43,7 @@ func (l *ledger) sample(n *node, whole bool) {
 	}
 	from, isolation := r.Log().LogStart(), partition.ReadCommitted
 	if !whole {
-		from += w.dice.Int64N(r.Log().LogEnd() - from + 1)
+		from += w.random().Int64N(r.Log().LogEnd() - from + 1)
 	}
 	if w.oneIn(4) {
 		isolation = partition.ReadUncommitted
@@ -59,7 +59,7 @@ func (l *ledger) read(n *node, r *partition.Replica, from int64, isolation parti
 	s := scan{model: l.model, now: l.w.clock.Now(), isolation: isolation, next: from, latest: map[string]int64{}}
 	s.ahead = func(pid int64) visibility { return l.outcomeAhead(n, pid, r.Log().LogEnd()) }
 	q := partition.ReadRequest{
-		MaxBytes: []int{300, 1 << 16}[l.w.dice.IntN(2)], MinOne: true, Isolation: isolation,
+		MaxBytes: []int{300, 1 << 16}[l.w.random().IntN(2)], MinOne: true, Isolation: isolation,
 		CurrentLeaderEpoch: partition.None, LastFetchedEpoch: partition.None, AnyReplica: true,
 	}
 	for {

@@ -10,7 +10,7 @@ import (
 
 // Settings is what a seed decides before anything happens.
 type Settings struct {
-	Storage      bool          // a run of the logs' upkeep under overlapping faults, as Logs describes
+	Storage      bool          // a run of the logs' maintenance under overlapping faults, as Logs describes
 	Nodes        int           // the first three are voters and brokers, a fourth is a broker alone
 	Length       time.Duration // of the time of faults
 	DelayMs      int           // a message takes up to this long

@@ -44,7 +44,7 @@ type LogSettings struct {
 	CleanerBackoff  time.Duration
 	ScrubEvery      time.Duration // about how long the scrub takes for a segment
 	ReadEvery       time.Duration // 0: no consumer reads before the end
-	CheckpointEvery int           // rounds of upkeep between writes of log starts and recovery points
+	CheckpointEvery int           // maintenance rounds between writes of log starts and recovery points
 }
 
 func oneOf[T any](d *rng.Source, of ...T) T { return of[d.IntN(len(of))] }
@@ -135,11 +135,11 @@ func (w *World) startWriters() {
 	}
 }
 
-func (w *World) anyLedger() *ledger { return oneOf(w.dice, w.ledgers...) }
+func (w *World) anyLedger() *ledger { return oneOf(w.random(), w.ledgers...) }
 
 // runStorage lets the hazards happen, and then requires every kind of progress and reads every replica.
 func (w *World) runStorage() {
-	w.after(w.between(100, 600), w.strike)
+	w.after(w.between(100, 600), w.injectHazard)
 	w.pass(w.set.Length)
 	w.endHazards()
 	w.heal()
@@ -149,7 +149,7 @@ func (w *World) runStorage() {
 	}
 	w.awaitProgress(func() error {
 		for i, l := range w.ledgers {
-			if err := l.checkEach(func(n *node, r *partition.Replica) error { return l.checkUpkeep(n, r, stable[i]) }); err != nil {
+			if err := l.checkEach(func(n *node, r *partition.Replica) error { return l.checkBackgroundWork(n, r, stable[i]) }); err != nil {
 				return err
 			}
 		}
@@ -168,12 +168,12 @@ func (w *World) runStorage() {
 	})
 	for _, n := range w.nodes {
 		if n.up {
-			n.countUpkeep()
+			n.countBackgroundWork()
 		}
 	}
 }
 
-// awaitProgress lets time pass until check has no complaint.
+// awaitProgress lets time pass until check succeeds.
 func (w *World) awaitProgress(check func() error) {
 	began, restarted := w.clock.Now(), false
 	for w.err == nil {
@@ -212,8 +212,8 @@ func (l *ledger) checkEach(check func(*node, *partition.Replica) error) error {
 	return nil
 }
 
-// checkUpkeep requires that moves end, damage is repaired, and compaction and retention pass an offset.
-func (l *ledger) checkUpkeep(n *node, r *partition.Replica, offset int64) error {
+// checkBackgroundWork requires that moves end, damage is repaired, and compaction and retention pass an offset.
+func (l *ledger) checkBackgroundWork(n *node, r *partition.Replica, offset int64) error {
 	name, log := checkpoint.TopicPartition{Topic: l.t.topic}, r.Log()
 	cleaned, _ := n.dirs.Cleaned(name)
 	switch future, _ := n.dirs.FutureLog(name); {

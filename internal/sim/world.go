@@ -198,9 +198,9 @@ func (w *World) end() {
 }
 
 func newWorld(seed uint64, logger *slog.Logger) (*World, error) {
-	set, dice := draw(seed)
+	set, source := draw(seed)
 	w := &World{
-		seed: seed, set: set, dice: dice, clock: clock.NewManual(begin), buffers: segment.NewBuffers(),
+		seed: seed, set: set, dice: source, clock: clock.NewManual(begin), buffers: segment.NewBuffers(),
 		lanes: map[laneKey]*lane{}, blocked: map[route]bool{}, slow: map[route]time.Duration{}, batches: new(batch.Pool),
 	}
 	w.clients.idle = &w.idle

@@ -36,7 +36,7 @@ func (c *writer) run() {
 	c.renew()
 	for pace := int(w.set.Pace.Milliseconds()); !w.draining; w.pause(pace/2, pace*2) {
 		var batches []pendingBatch
-		for range 1 + w.dice.IntN(w.set.Window) {
+		for range 1 + w.random().IntN(w.set.Window) {
 			batches = append(batches, c.build())
 		}
 		c.inTxn = c.transactional
@@ -64,11 +64,11 @@ func (c *writer) build() pendingBatch {
 	w, o := c.w, batch.NewOptions()
 	o.ProducerID, o.ProducerEpoch, o.BaseSequence, o.Transactional = c.next.pid, c.next.epoch, c.next.seq, c.transactional
 	b, id := batch.NewBuilder(o), c.next
-	for range 1 + w.dice.IntN(2) {
+	for range 1 + w.random().IntN(2) {
 		c.values++
 		value := fmt.Appendf(nil, "%d/%d", -c.lanes, c.values)
 		// Low keys are overwritten soon, high ones keep their value for long.
-		key := fmt.Appendf(nil, "k%d", w.dice.IntN(1+w.dice.IntN(w.set.Logs.Keys)))
+		key := fmt.Appendf(nil, "k%d", w.random().IntN(1+w.random().IntN(w.set.Logs.Keys)))
 		if w.oneIn(4) {
 			value = nil
 		}
@@ -149,15 +149,15 @@ func (c *writer) endTxn(commit, bump bool) {
 		if to < 0 {
 			continue
 		}
-		req, answered := kmsg.NewPtrWriteTxnMarkersRequest(), false
+		req, responded := kmsg.NewPtrWriteTxnMarkersRequest(), false
 		req.Version, req.Markers = 1, []kmsg.WriteTxnMarkersRequestMarker{{
 			ProducerID: c.next.pid, ProducerEpoch: c.next.epoch, Committed: commit,
 			Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: c.l.t.topic, Partitions: []int32{0}}},
 		}}
 		w.call(laneKey{c.lanes, to, "produce"}, req, func(_ *node, res kmsg.Response) int16 {
 			return res.(*kmsg.WriteTxnMarkersResponse).Markers[0].Topics[0].Partitions[0].ErrorCode
-		}, func(err error) { c.lastErr, answered = err, true })
-		if w.clients.Until(func() bool { return answered }); c.lastErr == nil {
+		}, func(err error) { c.lastErr, responded = err, true })
+		if w.clients.Until(func() bool { return responded }); c.lastErr == nil {
 			c.inTxn = false
 			return
 		}
@@ -183,7 +183,7 @@ func (l *ledger) deleteSome() {
 	if to < 0 || l.kind == compactTopic || l.kind == compactTxnTopic {
 		return
 	}
-	before := max(m.end()-int64(w.dice.IntN(20)), 0)
+	before := max(m.end()-int64(w.random().IntN(20)), 0)
 	req := kmsg.NewPtrDeleteRecordsRequest()
 	req.Version, req.TimeoutMillis = req.MaxVersion(), 2*patientMs
 	req.Topics = []kmsg.DeleteRecordsRequestTopic{{Topic: l.t.topic, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: before}}}}

@@ -88,8 +88,8 @@ func (n *node) stopBackground() {
 	}
 }
 
-// keepLogs runs retention and writes checkpoints. The product only logs a failed write, and tries again.
-func (n *node) keepLogs() {
+// maintainLogs runs retention and writes checkpoints. The product only logs a failed write, and tries again.
+func (n *node) maintainLogs() {
 	err := n.dirs.WriteHighWatermarks()
 	if n.chores%2 == 0 {
 		n.replicas.Retain(n.replicas.DeletionTime())
@@ -104,8 +104,8 @@ func (n *node) keepLogs() {
 	}
 }
 
-// countUpkeep adds what the process has done to the run's counters.
-func (n *node) countUpkeep() {
+// countBackgroundWork adds what the process has done to the run's counters.
+func (n *node) countBackgroundWork() {
 	if b := n.background; b != nil {
 		c, repairs := &n.w.count, n.replicas.RepairCounts()
 		c.Compactions += int(b.cleaner.Stats.Runs.Load())
