@@ -9,10 +9,13 @@ import (
 // pollPeerClosed is POLLHUP, which macOS sets as soon as the peer's FIN arrives.
 const pollPeerClosed = unix.POLLHUP
 
-// Memory returns the size of the machine's memory in bytes.
-func Memory() (size int64, ok bool) {
+// FindMemoryLimit returns the machine's memory.
+func FindMemoryLimit() MemoryLimit {
 	n, err := unix.SysctlUint64("hw.memsize")
-	return int64(n), err == nil && n > 0
+	if err != nil {
+		return MemoryLimit{}
+	}
+	return MemoryLimit{int64(n), "machine"}
 }
 
 // ChangeTime returns when a file's inode last changed.

@@ -1,9 +1,8 @@
 package platform
 
 import (
-	"bytes"
+	"math"
 	"os"
-	"strconv"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -12,20 +11,22 @@ import (
 // pollPeerClosed is needed because Linux sets POLLHUP only when both directions are closed.
 const pollPeerClosed = unix.POLLRDHUP
 
-// Memory returns the size of the machine's memory in bytes, or the container's limit if that is lower.
-func Memory() (size int64, ok bool) {
+// FindMemoryLimit returns the lowest of the machine's memory, the limits on the process's cgroup path and its resource limits.
+func FindMemoryLimit() MemoryLimit {
+	var m MemoryLimit
 	var info unix.Sysinfo_t
 	if err := unix.Sysinfo(&info); err == nil {
-		size = int64(info.Totalram) * int64(info.Unit)
+		m.lower(int64(info.Totalram)*int64(info.Unit), "machine")
 	}
-	// The file is absent outside of cgroup v2, and holds "max" without a limit.
-	// lint: a kernel setting, which no simulated disk holds
-	if text, err := os.ReadFile("/sys/fs/cgroup/memory.max"); err == nil {
-		if limit, err := strconv.ParseInt(string(bytes.TrimSpace(text)), 10, 64); err == nil && limit > 0 && (size == 0 || limit < size) {
-			size = limit
+	// lint: kernel settings, which no simulated disk holds
+	m.lowerToCgroups(os.DirFS("/"))
+	for resource, name := range map[int]string{unix.RLIMIT_DATA: "ulimit -d", unix.RLIMIT_AS: "ulimit -v"} {
+		var r unix.Rlimit
+		if err := unix.Getrlimit(resource, &r); err == nil && r.Cur <= math.MaxInt64 {
+			m.lower(int64(r.Cur), name)
 		}
 	}
-	return size, size > 0
+	return m
 }
 
 // ChangeTime returns when a file's inode last changed.
