@@ -53,7 +53,7 @@ require (
 	github.com/twmb/franz-go/pkg/sasl/kerberos v1.1.0
 	golang.org/x/crypto v0.61.0 // indirect
 	golang.org/x/exp v0.0.0-20220518171630-0b5c67f07fdf // indirect
-	golang.org/x/net v0.64.0
+	golang.org/x/net v0.64.0 // indirect
 	golang.org/x/text v0.45.0
 	google.golang.org/protobuf v1.36.12
 )

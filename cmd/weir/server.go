@@ -20,6 +20,7 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/base/clock"
 	"weir/internal/base/escape"
+	"weir/internal/base/limit"
 	"weir/internal/base/loggers"
 	"weir/internal/base/vfs"
 	"weir/internal/broker"
@@ -136,6 +137,10 @@ func runNode(ctx context.Context, f serverFlags, args []string, prepare prepareF
 	} else if err != nil {
 		return err
 	}
+	applyMemoryLimit(static, logger)
+	limits := limit.NewSet(time.Now, logs.Logger(loggers.Broker))
+	f.console.options.Limits = limits
+	f.console.options.MaxConnections = broker.DivideSockets(connections(), static, node, f.console.enabled).Console
 	web, err := f.console.listen(static, node, logger)
 	if err != nil {
 		return err
@@ -146,6 +151,7 @@ func runNode(ctx context.Context, f serverFlags, args []string, prepare prepareF
 	options := broker.Options{
 		Static: static, Node: node, FS: fsys, Clock: clock.System{}, Loggers: logs, OpenFiles: openFiles(), Connections: connections(),
 		JavaProperties: client.Host().Properties, Version: buildVersion(), Waiting: service.status,
+		Console: f.console.enabled, Limits: limits,
 	}
 	b, err := broker.Start(signals, options)
 	if err != nil {

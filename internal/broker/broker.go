@@ -8,6 +8,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -59,6 +60,10 @@ type Options struct {
 	OpenFiles int
 	// Connections bounds the accepted connections of all listeners; 0 leaves it to max.connections.
 	Connections int
+	// Console says that the process also serves the web console, which takes a share of Connections.
+	Console bool
+	// Limits holds the limits of other parts of the process, to which the node adds its own. It may be nil.
+	Limits *limit.Set
 	// JavaProperties are the -D properties in KAFKA_OPTS, which name the JAAS file and krb5.conf.
 	JavaProperties map[string]string
 	// Version is the program's, which the ZooKeeper listener reports.
@@ -131,7 +136,7 @@ func newBroker(o Options) *Broker {
 	b := &Broker{
 		o: o, clock: o.Clock, logger: o.Loggers.Logger(loggers.Broker), buffers: new(batch.Pool), failed: make(chan struct{}), lastEpoch: -1,
 	}
-	b.limits = limit.NewSet(b.clock.Now, b.logger)
+	b.limits = cmp.Or(o.Limits, limit.NewSet(b.clock.Now, b.logger))
 	if o.Node.MetricsListener != nil {
 		b.counters = new(observe.Counters)
 	}

@@ -64,7 +64,7 @@ func (b *Broker) limit(eff *config.Effective) {
 	if b.clients == nil {
 		return
 	}
-	if err := b.clients.SetLimits(b.capConnections(network.LimitsOf(eff), false)); err != nil {
+	if err := b.clients.SetLimits(network.LimitsOf(eff)); err != nil {
 		b.logger.Error("cannot update connection limits; keeping the previous ones", "err", err)
 	}
 	for _, name := range b.clients.Listeners() {

@@ -30,7 +30,7 @@ func (b *Broker) listen(list []config.Listener, interBroker string, h network.Ha
 		o.ConnectionRate = b.quotas.ConnectionRate
 	}
 	o.QuotaWindow = clients.ClientWindow(b.o.Static)
-	o.Limits = b.capConnections(o.Limits, slices.Equal(list, controllerListeners(b.o.Node)))
+	b.boundConnections(&o, slices.Equal(list, controllerListeners(b.o.Node)))
 	s, err := network.New(o)
 	if err != nil {
 		return nil, err

@@ -52,7 +52,9 @@ func (b *Broker) openZooKeeper() error {
 	o.Admin = node.Admin("zookeeper-listener").Do
 	backend := view.New(o)
 	b.quorum.Subscribe(backend)
-	server := zookeeper.Serve(socket, zookeeper.Options{Backend: backend, Log: logger, Version: b.o.Version, Mode: b.zooKeeperMode})
+	server := zookeeper.Serve(socket, zookeeper.Options{
+		Backend: backend, Log: logger, Version: b.o.Version, Mode: b.zooKeeperMode, Limits: b.limits, MaxConnections: b.sockets().ZooKeeper,
+	})
 	b.zooKeeper = &zooKeeperListener{backend, server}
 
 	b.logZooKeeperAddress(socket.Addr())

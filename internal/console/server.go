@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/subtle"
@@ -13,10 +14,10 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/net/netutil"
-
+	"weir/internal/base/limit"
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
+	"weir/internal/network/gate"
 )
 
 // DefaultAddress is where the console listens unless told otherwise.
@@ -34,6 +35,8 @@ type Options struct {
 	FlagPrefix     string   // of these options' flags, for error messages
 	Demo           web.Demo // nil outside weir demo
 	Logger         *slog.Logger
+	Limits         *limit.Set // of the node that serves the console; nil: the console logs its own
+	MaxConnections int        // 0: 512
 }
 
 // Server is a console that has bound its address.
@@ -62,6 +65,7 @@ func Listen(o Options, c Cluster) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
+	o.Limits = cmp.Or(o.Limits, limit.NewSet(time.Now, o.Logger))
 	s := &Server{
 		options: o, cluster: c, exposure: e, origins: http.NewCrossOriginProtection(),
 		router:   newRouter(web.Options{ReadOnly: o.ReadOnly, Demo: o.Demo, Logger: o.Logger}),
@@ -80,8 +84,12 @@ func Listen(o Options, c Cluster) (*Server, error) {
 	if s.listener, err = net.ListenTCP("tcp", e.address); err != nil {
 		return nil, fmt.Errorf("the console cannot listen: %w\nhint: choose another address with --%slisten", err, o.FlagPrefix)
 	}
+	s.listener = gate.New(s.listener, o.Limits.Register(limit.Spec{
+		Name: "console_connections", Max: int64(cmp.Or(o.MaxConnections, maxConnections)), Setting: "ulimit -n",
+		Effect: "new connections to the console displace others or are refused",
+	}))
 	s.http = &http.Server{
-		Handler: http.HandlerFunc(s.serve), TLSConfig: e.tls, MaxHeaderBytes: maxHeaderBytes,
+		Handler: http.HandlerFunc(s.serve), TLSConfig: e.tls, MaxHeaderBytes: maxHeaderBytes, ConnContext: gate.ConnContext,
 		ReadHeaderTimeout: 10 * time.Second, ReadTimeout: 30 * time.Second, WriteTimeout: 90 * time.Second, IdleTimeout: time.Minute,
 		HTTP2:    &http.HTTP2Config{MaxConcurrentStreams: maxHTTP2Streams},
 		ErrorLog: slog.NewLogLogger(o.Logger.Handler(), slog.LevelWarn),
@@ -103,10 +111,10 @@ func (s *Server) Start(bootstrap string) <-chan error {
 	failed := make(chan error, 1)
 	go func() {
 		var err error
-		if l := netutil.LimitListener(s.listener, maxConnections); s.exposure.tls != nil {
-			err = s.http.ServeTLS(l, "", "")
+		if s.exposure.tls != nil {
+			err = s.http.ServeTLS(s.listener, "", "")
 		} else {
-			err = s.http.Serve(l)
+			err = s.http.Serve(s.listener)
 		}
 		if !errors.Is(err, http.ErrServerClosed) {
 			s.options.Logger.Error("the console has stopped serving", "err", err)
@@ -154,6 +162,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 		}
 		defer s.posts.release()
 	}
+	defer gate.HoldRequest(r)()
 	r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes)
 	s.router.Serve(w, r, id)
 }

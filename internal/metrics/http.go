@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,9 @@ import (
 	"net/http"
 	"net/http/pprof"
 	"time"
+
+	"weir/internal/base/limit"
+	"weir/internal/network/gate"
 )
 
 // Check says whether a node is well: nil, or what is wrong. It is called from any goroutine and must not block.
@@ -27,7 +31,16 @@ type Routes struct {
 	Ready  Check // fails when it should get no traffic (still recovering, fenced, draining)
 	InSync Check // fails while a rolling restart should not go on to the next node
 	Pprof  bool  // serve /debug/pprof/
+
+	Limits         *limit.Set // may be nil
+	MaxConnections int        // 0: 256
 }
+
+const (
+	maxConnections = 256
+	maxScrapes     = 4
+	writeTimeout   = time.Minute
+)
 
 // Serve binds addr (host:port) and serves until Shutdown.
 func Serve(addr string, r *Registry, routes Routes) (*Server, error) {
@@ -35,8 +48,13 @@ func Serve(addr string, r *Registry, routes Routes) (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("metrics listener: %w", err)
 	}
+	ln = gate.New(ln, routes.Limits.Register(limit.Spec{
+		Name: "metrics_connections", Max: int64(cmp.Or(routes.MaxConnections, maxConnections)), Setting: "ulimit -n",
+		Effect: "idle connections to the metrics port are closed",
+	}))
+	scrapes := routes.Limits.Register(limit.Spec{Name: "metrics_scrapes", Max: maxScrapes, Effect: "scrapes wait for each other"})
 	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", r.Handler())
+	mux.Handle("GET /metrics", takeTurns(scrapes, r.Handler()))
 	mux.HandleFunc("GET /livez", health(routes.Live))
 	mux.HandleFunc("GET /readyz", health(routes.Ready))
 	mux.HandleFunc("GET /insyncz", health(routes.InSync))
@@ -47,14 +65,45 @@ func Serve(addr string, r *Registry, routes Routes) (*Server, error) {
 		mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
 	}
 	s := &Server{ln: ln, served: make(chan error, 1), http: http.Server{
-		Handler:           mux,
-		ReadHeaderTimeout: 10 * time.Second,
-		WriteTimeout:      time.Minute,
-		IdleTimeout:       time.Minute,
-		MaxHeaderBytes:    16 << 10,
+		DisableGeneralOptionsHandler: true, // it would read a body
+		Handler:                      refuseBodies(mux),
+		ConnContext:                  gate.ConnContext,
+		ReadHeaderTimeout:            10 * time.Second,
+		WriteTimeout:                 writeTimeout,
+		IdleTimeout:                  time.Minute,
+		MaxHeaderBytes:               16 << 10,
 	}}
 	go func() { s.served <- s.http.Serve(ln) }()
 	return s, nil
+}
+
+// refuseBodies ends a request that announces a body, which no route reads and net/http would wait for without a deadline.
+func refuseBodies(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.ContentLength == 0 {
+			next.ServeHTTP(w, r)
+			return
+		}
+		_ = http.NewResponseController(w).SetReadDeadline(time.Now()) // fails only if the connection is closed already
+		w.Header().Set("Connection", "close")
+		http.Error(w, "This port accepts no request body.", http.StatusBadRequest)
+	})
+}
+
+// takeTurns bounds the requests that run at a time.
+func takeTurns(turns *limit.Limit, next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		client, _, _ := net.SplitHostPort(r.RemoteAddr) // a TCP address always has a port
+		ctx, cancel := context.WithTimeout(r.Context(), writeTimeout/2)
+		defer cancel()
+		if turns.Acquire(ctx, client, 1) != nil {
+			http.Error(w, "Too many scrapes are running.", http.StatusServiceUnavailable)
+			return
+		}
+		defer turns.Release(client, 1)
+		defer gate.HoldRequest(r)()
+		next.ServeHTTP(w, r)
+	})
 }
 
 // Addr is where the server listens.

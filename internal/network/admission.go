@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/limit"
 )
 
 // errPerIP is why a connection was closed at once.
@@ -22,6 +23,8 @@ var errPerIP = errors.New("too many connections from this address (max.connectio
 type admission struct {
 	clock       clock.Clock
 	interBroker string
+	sockets     int          // Options.MaxSockets
+	usage       *limit.Limit // shows the total and the addresses; may be nil
 
 	mu struct {
 		sync.Mutex
@@ -45,7 +48,7 @@ type share struct {
 }
 
 func newAdmission(o *Options) (*admission, error) {
-	a := &admission{clock: o.Clock, interBroker: o.InterBroker}
+	a := &admission{clock: o.Clock, interBroker: o.InterBroker, sockets: o.MaxSockets, usage: o.Usage}
 	a.room.L = &a.mu
 	a.mu.ips = map[netip.Addr]int{}
 	a.mu.listeners = map[string]*share{}
@@ -64,7 +67,15 @@ func (a *admission) add(l Listener) {
 		s = new(share)
 		a.mu.listeners[l.Name] = s
 	}
-	s.limit, s.rate, s.removed = l.MaxConnections, l.MaxCreationRate, false
+	s.limit, s.rate, s.removed = a.capped(l.MaxConnections), l.MaxCreationRate, false
+}
+
+// capped lowers a limit on connections to the sockets that the server may have.
+func (a *admission) capped(connections int) int {
+	if a.sockets > 0 && (connections <= 0 || connections > a.sockets) {
+		return a.sockets
+	}
+	return connections
 }
 
 // remove ends the share of a listener when its last connection goes, and lets nobody wait for room on it.
@@ -116,6 +127,8 @@ func (a *admission) set(l Limits) error {
 			}
 		}
 	}
+	l.MaxConnections = a.capped(l.MaxConnections)
+	a.usage.SetMax(int64(l.MaxConnections))
 	a.mu.Lock()
 	a.mu.limits, a.mu.overrides = l, overrides
 	a.mu.Unlock()
@@ -128,7 +141,7 @@ func (a *admission) setListener(name string, maxConnections, maxCreationRate int
 	a.mu.Lock()
 	s := a.mu.listeners[name]
 	if s != nil {
-		s.limit, s.rate = maxConnections, maxCreationRate
+		s.limit, s.rate = a.capped(maxConnections), maxCreationRate
 	}
 	a.mu.Unlock()
 	if s == nil {
@@ -153,33 +166,45 @@ func (a *admission) excess() int {
 func (a *admission) admit(listener string, ip netip.Addr) (full bool, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	s := a.mu.listeners[listener]
-	for !a.mu.stopped && s != nil && !s.removed && (s.limit > 0 && s.connections >= s.limit || listener != a.interiorLocked() && a.fullLocked()) {
-		a.room.Wait()
-		s = a.mu.listeners[listener]
+	for {
+		s := a.mu.listeners[listener]
+		switch {
+		case a.mu.stopped || s == nil || s.removed:
+			return false, errStopping
+		case a.overPerIPLocked(ip):
+			return false, errPerIP
+		case len(a.blockersLocked(listener)) > 0:
+			a.room.Wait()
+			continue
+		}
+		full = a.fullLocked()
+		a.mu.total++
+		s.connections++
+		a.mu.ips[ip]++
+		a.usage.Add(ip.String(), 1)
+		return full, nil
 	}
-	if a.mu.stopped || s == nil || s.removed {
-		return false, errStopping
-	}
-	limit, special := a.mu.overrides[ip]
-	if !special {
-		limit = a.mu.limits.MaxConnectionsPerIP
-	}
-	limited := special || limit > 0 || len(a.mu.overrides) > 0
-	if limited && a.mu.ips[ip] >= limit {
-		return false, errPerIP
-	}
-	full = a.fullLocked()
-	a.mu.total++
-	s.connections++
-	a.mu.ips[ip]++
-	return full, nil
 }
 
-// blockers returns the listeners whose connections would keep a new one of this listener waiting; none if there is room.
-func (a *admission) blockers(listener string) []string {
+func (a *admission) overPerIPLocked(ip netip.Addr) bool {
+	most, special := a.mu.overrides[ip]
+	if !special {
+		most = a.mu.limits.MaxConnectionsPerIP
+	}
+	return (most > 0 || len(a.mu.overrides) > 0) && a.mu.ips[ip] >= most
+}
+
+// blockers returns the listeners whose connections keep a new one waiting; none if it is admitted or refused at once.
+func (a *admission) blockers(listener string, ip netip.Addr) []string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	if a.mu.stopped || a.overPerIPLocked(ip) {
+		return nil
+	}
+	return a.blockersLocked(listener)
+}
+
+func (a *admission) blockersLocked(listener string) []string {
 	s := a.mu.listeners[listener]
 	switch {
 	case s != nil && s.limit > 0 && s.connections >= s.limit:
@@ -198,6 +223,7 @@ func (a *admission) fullLocked() bool {
 func (a *admission) leave(listener string, ip netip.Addr) {
 	a.mu.Lock()
 	a.mu.total--
+	a.usage.Release(ip.String(), 1)
 	s := a.mu.listeners[listener]
 	if s.connections--; s.removed && s.connections == 0 {
 		delete(a.mu.listeners, listener)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"os"
 	"runtime/debug"
 
 	"weir/internal/base/clock"
@@ -112,10 +113,10 @@ func (ch *charge) release() {
 	ch.lease.release()
 }
 
-// shareOfMemory is the budget when queued.max.request.bytes does not give one: a quarter of GOMEMLIMIT, or else an
+// DefaultBudget is the budget when queued.max.request.bytes does not give one: a quarter of GOMEMLIMIT, or else an
 // eighth of the machine's or the container's memory.
-func shareOfMemory() int64 {
-	if limit := debug.SetMemoryLimit(-1); limit != math.MaxInt64 {
+func DefaultBudget() int64 {
+	if limit := debug.SetMemoryLimit(-1); limit != math.MaxInt64 && os.Getenv("GOMEMLIMIT") != "" {
 		return limit / 4
 	}
 	total, ok := platform.Memory()

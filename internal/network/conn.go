@@ -42,6 +42,9 @@ type Conn struct {
 	cancel     context.CancelCauseFunc
 	draining   atomic.Bool
 	lastActive atomic.Int64 // clock.Nanos of the last whole frame
+	executing  atomic.Bool  // a request is between its frame and its answer, unless that is owed
+	served     atomic.Bool  // a request has arrived
+	fromNode   atomic.Bool  // its client id was that of a node
 	muteUntil  atomic.Int64 // clock.Nanos: nothing is read or executed before (throttle)
 
 	handlerCtx context.Context         // ctx, but ends also when memory is reclaimed; the reader then replaces it
@@ -210,7 +213,10 @@ func (c *Conn) loop() error {
 		if err != nil {
 			return err
 		}
-		if err := c.execute(f); err != nil {
+		c.executing.Store(true)
+		err = c.execute(f)
+		c.executing.Store(false)
+		if err != nil {
 			return err
 		}
 	}
@@ -250,6 +256,10 @@ func (c *Conn) execute(f frame) error {
 			return &frameError{he.Error()}
 		}
 		return err
+	}
+	if !c.served.Load() {
+		c.fromNode.Store(nodeClientID.MatchString(clientID(h)))
+		c.served.Store(true)
 	}
 	c.clientID = h.ClientID
 	api := c.srv.stats.API(h.Key)

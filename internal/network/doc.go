@@ -25,6 +25,10 @@
 // are copied instead of sent with sendfile. halfopen.go bounds the connections that have not authenticated; their memory comes
 // from a budget of its own.
 //
+// # Full listeners
+//
+// admission.go counts connections and makes new ones wait. displace.go decides which connection is closed to end that wait.
+//
 // # Lock order
 //
 // Server.mu, then Conn.mu. admission.mu, hangups.mu, halfOpen.mu, ipRates.mu and memoryPool.mu are leaves.

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// crowd is the number of half-open connections from which an address, or a full listener, gives up its oldest at once.
+	// crowd is the number of connections from which an address, or the half-open ones of a full listener, give up their oldest.
 	crowd = 32
 	// stalledAfter is the age from which a half-open connection gives up its place under max.connections.
 	stalledAfter = time.Second
@@ -99,8 +99,7 @@ func (h *halfOpen) removeLocked(c *Conn) {
 }
 
 // takeStalled removes and returns the oldest connection of the fullest of these listeners that has a crowd or a stalled one.
-// waiting reports whether they have half-open connections at all.
-func (h *halfOpen) takeStalled(listeners []string) (stalled *Conn, waiting bool) {
+func (h *halfOpen) takeStalled(listeners []string) *Conn {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	var fullest *list.List
@@ -109,16 +108,15 @@ func (h *halfOpen) takeStalled(listeners []string) (stalled *Conn, waiting bool)
 		if queue == nil {
 			continue
 		}
-		waiting = true
 		age := h.clock.Now().Sub(h.entries[queue.Front().Value.(*Conn)].since)
 		if (queue.Len() >= crowd || age >= stalledAfter) && (fullest == nil || queue.Len() > fullest.Len()) {
 			fullest = queue
 		}
 	}
 	if fullest == nil {
-		return nil, waiting
+		return nil
 	}
-	return h.takeOldestLocked(fullest), true
+	return h.takeOldestLocked(fullest)
 }
 
 // HalfOpen returns the number of connections that have not authenticated yet.
@@ -126,18 +124,4 @@ func (s *Server) HalfOpen() int {
 	s.halfOpen.mu.Lock()
 	defer s.halfOpen.mu.Unlock()
 	return len(s.halfOpen.entries)
-}
-
-// makeRoom closes a stalled half-open connection if max.connections would keep a new connection of l waiting.
-func (s *Server) makeRoom(l *boundListener) {
-	for l.life.Err() == nil {
-		stalled, waiting := s.halfOpen.takeStalled(s.admission.blockers(l.name))
-		if stalled != nil {
-			stalled.kill(errCrowded)
-		}
-		if stalled != nil || !waiting {
-			return
-		}
-		clock.Sleep(l.life, s.o.Clock, stalledAfter/100)
-	}
 }

@@ -12,7 +12,8 @@ import (
 	"weir/internal/quota"
 )
 
-// maxHeld is how many connections beyond their quota are held at a time; more are closed at once.
+// maxHeld is how many connections beyond their quota are held at a time; more are closed at once. They use the reserve
+// of open files, so a small Options.MaxSockets lowers the number.
 const maxHeld = 1024
 
 // ipRates enforces the connection_creation_rate quota of each address (KIP-612).
@@ -70,7 +71,7 @@ func (s *Server) refuseOverRate(l *boundListener, nc net.Conn, ip netip.Addr) bo
 	s.stats.RefusedRate.Add(1)
 	s.warn.warn("Connection refused", "listener", l.name, "peer", nc.RemoteAddr(),
 		"reason", "the address exceeds its connection_creation_rate quota", "quota", perSecond)
-	if s.ipRates.held.Add(1) > maxHeld {
+	if held := int(s.ipRates.held.Add(1)); held > maxHeld || s.o.MaxSockets > 0 && held > max(s.o.MaxSockets/64, 1) {
 		delay = 0
 	}
 	s.accepting.Go(func() {

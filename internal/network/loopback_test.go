@@ -318,7 +318,7 @@ func TestBuffers(t *testing.T) {
 }
 
 func TestShareOfMemory(t *testing.T) {
-	if n := shareOfMemory(); n < 1<<20 {
+	if n := DefaultBudget(); n < 1<<20 {
 		t.Errorf("%d bytes", n)
 	}
 }

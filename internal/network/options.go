@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/limit"
 	"weir/internal/quota"
 )
 
@@ -56,6 +57,13 @@ type Options struct {
 	Logger      *slog.Logger
 	Clock       clock.Clock
 	Limits      Limits
+	// MaxSockets is the server's share of the open file limit. It caps every MaxConnections; 0 means no cap.
+	MaxSockets int
+	// Usage counts the connections of each address, and is told when one has to wait. It may be nil.
+	Usage *limit.Limit
+	// ServesNodes reports whether other nodes connect to a listener. If that is full, new connections displace others instead
+	// of waiting. Nil means that none does.
+	ServesNodes func(listener string) bool
 	// ConnectionRate returns the connection_creation_rate quota of an address (KIP-612). Nil means no quotas.
 	ConnectionRate func(netip.Addr) (perSecond float64, limited bool)
 	// QuotaWindow is the time over which that rate is measured; zero: 11 samples of a second.

@@ -62,6 +62,8 @@ type boundListener struct {
 
 	security       Security
 	handshakeSlots chan struct{} // one element for each TLS handshake that is computing
+
+	fullSince, lastFull time.Time // when connections began to wait, and when the last one waited; the accept loop's
 }
 
 // New makes a server that listens nowhere yet.
@@ -75,7 +77,7 @@ func New(o Options) (*Server, error) {
 	s.loginPool = newMemoryPool(loginBudget, o.Clock, new(Stats))
 	total := o.QueuedMaxBytes
 	if total <= 0 {
-		total = shareOfMemory()
+		total = DefaultBudget()
 	}
 	s.budget = newBudget(total, o.Clock, &s.stats)
 	s.mu.conns, s.mu.listeners = map[*Conn]struct{}{}, map[string]*boundListener{}
@@ -96,9 +98,7 @@ func (s *Server) SetLimits(l Limits) error {
 	if err := s.admission.set(l); err != nil {
 		return err
 	}
-	for range s.admission.excess() {
-		s.evict(s.admission.interior())
-	}
+	s.shed(s.admission.excess(), s.admission.interior())
 	return nil
 }
 
@@ -250,8 +250,7 @@ func (s *Server) accept(l *boundListener) {
 			continue
 		}
 		s.admission.throttle(l.life, l.name)
-		s.makeRoom(l)
-		full, err := s.admission.admit(l.name, ip)
+		full, err := s.admitDisplacing(l, ip)
 		if err != nil {
 			if errors.Is(err, errPerIP) {
 				s.stats.RefusedPerIP.Add(1)
@@ -262,7 +261,8 @@ func (s *Server) accept(l *boundListener) {
 			continue
 		}
 		if full {
-			s.evict(l.name)
+			s.admission.usage.Report(ip.String() + " on " + l.name)
+			s.shed(1, l.name)
 		}
 		s.serve(l, nc)
 	}
@@ -309,27 +309,6 @@ func (s *Server) serve(l *boundListener, nc net.Conn) {
 func (s *Server) gone(listener string, nc net.Conn) {
 	s.stats.Closed.Add(1)
 	s.admission.leave(listener, addrOf(nc.RemoteAddr()))
-}
-
-// evict closes the connection that was used longest ago on any listener but the given one ("": on any).
-// A stalled half-open connection goes first, on whichever listener.
-func (s *Server) evict(keep string) {
-	if stalled, _ := s.halfOpen.takeStalled(s.Listeners()); stalled != nil {
-		stalled.kill(errCrowded)
-		return
-	}
-	s.mu.Lock()
-	var oldest *Conn
-	for c := range s.mu.conns {
-		if c.listener != keep && c.life.Err() == nil && (oldest == nil || c.lastActive.Load() < oldest.lastActive.Load()) {
-			oldest = c
-		}
-	}
-	s.mu.Unlock()
-	if oldest != nil {
-		s.stats.Evicted.Add(1)
-		oldest.kill(errEvicted)
-	}
 }
 
 // Connections is how many connections are open on the named listener.

@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"weir/internal/network/gate"
 	"weir/internal/zookeeper/jute"
 )
 
@@ -52,9 +53,11 @@ func newConn(s *Server, socket net.Conn) *conn {
 		reader:  bufio.NewReader(socket),
 		writer:  bufio.NewWriter(socket),
 		timeout: min(handshakeTimeout, s.opts.MaxSessionTimeout),
-		watches: watchSet{seen: map[watch]nodeVersion{}, limit: s.opts.MaxWatchBytes, total: &s.watched},
+		watches: watchSet{seen: map[watch]nodeVersion{}, limit: s.opts.MaxWatchBytes, total: s.watched, client: addrPort(socket.RemoteAddr()).Addr().String()},
 	}
 }
+
+func (c *conn) address() string { return c.client.Remote.Addr().String() }
 
 func addrPort(a net.Addr) netip.AddrPort {
 	tcp, _ := a.(*net.TCPAddr)
@@ -67,7 +70,7 @@ func (c *conn) run() {
 	defer c.watches.clear()
 
 	switch err := c.serve(); {
-	case err == nil, c.server.ctx.Err() != nil:
+	case err == nil, c.server.ctx.Err() != nil, errors.Is(err, net.ErrClosed): // the gate reports what it closes
 	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE), errors.Is(err, errNotServing):
 		c.server.opts.Log.Debug("A ZooKeeper connection ended", "client", c.client.Remote, "reason", err)
 	case errors.Is(err, os.ErrDeadlineExceeded):
@@ -102,6 +105,7 @@ func (c *conn) serve() error {
 	if err != nil {
 		return err
 	}
+	defer gate.Hold(c.socket)()
 	client := c.client
 	client.Resumed, client.LastZxid = request.SessionID != 0, request.LastZxid
 	c.session = c.server.opts.Backend.Open(client)
@@ -165,7 +169,7 @@ func (c *conn) serveRequests() error {
 	defer func() {
 		c.socket.Close()
 		for frame := range frames {
-			c.server.buffered.release(charge(len(frame)))
+			c.server.buffered.Release(c.address(), int64(charge(len(frame))))
 		}
 	}()
 	var changed <-chan struct{}
@@ -184,7 +188,7 @@ func (c *conn) serveRequests() error {
 				return readErr
 			}
 			closed, err := c.handle(frame)
-			c.server.buffered.release(charge(len(frame)))
+			c.server.buffered.Release(c.address(), int64(charge(len(frame))))
 			if closed || err != nil {
 				return err
 			}
@@ -221,7 +225,7 @@ func (c *conn) readFrame(limit int) ([]byte, error) {
 	}
 	frame := make([]byte, size)
 	if _, err := io.ReadFull(c.reader, frame); err != nil {
-		c.server.buffered.release(charge(len(frame)))
+		c.server.buffered.Release(c.address(), int64(charge(len(frame))))
 		return nil, err
 	}
 	c.received.Add(1)
@@ -238,8 +242,8 @@ func charge(size int) int {
 }
 
 func (c *conn) reserve(size int) error {
-	if !c.server.buffered.acquire(charge(size)) {
-		return fmt.Errorf("no room for a message of %d bytes: all connections together may buffer %d", size, c.server.buffered.limit)
+	if !c.server.buffered.TryAcquire(c.address(), int64(charge(size))) {
+		return fmt.Errorf("no room for a message of %d bytes: all connections together may buffer %d", size, c.server.opts.MaxBufferedBytes)
 	}
 	return nil
 }
@@ -249,7 +253,7 @@ func (c *conn) write(frame []byte) error {
 	if err := c.reserve(len(frame)); err != nil {
 		return err
 	}
-	defer c.server.buffered.release(charge(len(frame)))
+	defer c.server.buffered.Release(c.address(), int64(charge(len(frame))))
 	if err := c.socket.SetWriteDeadline(time.Now().Add(c.timeout)); err != nil {
 		return err
 	}

@@ -3,14 +3,15 @@ package zookeeper
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/limit"
 	"weir/internal/base/loggers"
+	"weir/internal/network/gate"
 )
 
 // Server is a running listener.
@@ -21,8 +22,8 @@ type Server struct {
 	cancel   context.CancelFunc
 	running  sync.WaitGroup
 	warnings *loggers.Limiter
-	watched  budget
-	buffered budget
+	watched  *limit.Limit
+	buffered *limit.Limit
 	received atomic.Int64 // messages
 	sent     atomic.Int64
 
@@ -32,13 +33,23 @@ type Server struct {
 
 // Serve accepts clients on a TCP listener until Close is called.
 func Serve(listener net.Listener, opts Options) *Server {
+	opts = opts.withDefaults()
+	connections := opts.Limits.Register(limit.Spec{
+		Name: "zookeeper_connections", Max: int64(opts.MaxConnections), Setting: "ulimit -n",
+		Effect: "new ZooKeeper clients displace others or are refused",
+	})
 	s := &Server{
-		opts:     opts.withDefaults(),
-		listener: listener,
+		opts:     opts,
+		listener: gate.New(listener, connections),
 		warnings: loggers.NewLimiter(20, 1),
 		conns:    map[*conn]struct{}{},
 	}
-	s.watched.limit, s.buffered.limit = int64(s.opts.MaxTotalWatchBytes), int64(s.opts.MaxBufferedBytes)
+	s.watched = opts.Limits.Register(limit.Spec{
+		Name: "zookeeper_watch_bytes", Max: int64(opts.MaxTotalWatchBytes), Effect: "new ZooKeeper watches are refused",
+	})
+	s.buffered = opts.Limits.Register(limit.Spec{
+		Name: "zookeeper_buffer_bytes", Max: int64(opts.MaxBufferedBytes), Effect: "ZooKeeper clients with large messages are disconnected",
+	})
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.running.Go(s.accept)
 	return s
@@ -73,11 +84,7 @@ func (s *Server) accept() {
 			continue
 		}
 		c := newConn(s, socket)
-		if err := s.add(c); err != nil {
-			s.warn("Refused a ZooKeeper client", "client", c.client.Remote, "reason", err)
-			socket.Close()
-			continue
-		}
+		s.add(c)
 		s.running.Go(func() {
 			defer s.remove(c)
 			c.run()
@@ -85,14 +92,10 @@ func (s *Server) accept() {
 	}
 }
 
-func (s *Server) add(c *conn) error {
+func (s *Server) add(c *conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.conns) >= s.opts.MaxConnections {
-		return fmt.Errorf("the listener has its limit of %d connections", s.opts.MaxConnections)
-	}
 	s.conns[c] = struct{}{}
-	return nil
 }
 
 func (s *Server) remove(c *conn) {
@@ -112,23 +115,3 @@ func (s *Server) warn(message string, args ...any) {
 	}
 	s.opts.Log.Warn(message, args...)
 }
-
-// budget is a number of bytes that all connections share.
-type budget struct {
-	limit int64
-	used  atomic.Int64
-}
-
-func (b *budget) acquire(n int) bool {
-	for {
-		used := b.used.Load()
-		if used+int64(n) > b.limit {
-			return false
-		}
-		if b.used.CompareAndSwap(used, used+int64(n)) {
-			return true
-		}
-	}
-}
-
-func (b *budget) release(n int) { b.used.Add(-int64(n)) }

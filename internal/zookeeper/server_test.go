@@ -202,7 +202,7 @@ func TestClosedConnectionsAreExplained(t *testing.T) {
 			c.send(1, jute.OpGetData, 1000)
 			return c
 		},
-		"limit of 2 connections": func(f *fixture) rawClient {
+		"limit=zookeeper_connections used=2 max=2": func(f *fixture) rawClient {
 			f.connect()
 			f.connect()
 			return f.dial()

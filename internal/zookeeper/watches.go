@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"weir/internal/base/limit"
 	"weir/internal/zookeeper/jute"
 )
 
@@ -54,10 +55,11 @@ func (w watch) event(existed, exists bool) jute.Event {
 
 // watchSet holds the watches of one connection.
 type watchSet struct {
-	seen  map[watch]nodeVersion
-	bytes int
-	limit int
-	total *budget
+	seen   map[watch]nodeVersion
+	bytes  int
+	limit  int
+	total  *limit.Limit
+	client string // under which total counts
 }
 
 func (ws *watchSet) add(w watch, s Snapshot) error {
@@ -67,8 +69,8 @@ func (ws *watchSet) add(w watch, s Snapshot) error {
 	if ws.bytes+w.bytes() > ws.limit {
 		return fmt.Errorf("the connection has %d watches, and they may take %d bytes", len(ws.seen), ws.limit)
 	}
-	if !ws.total.acquire(w.bytes()) {
-		return fmt.Errorf("the watches of all connections may take %d bytes", ws.total.limit)
+	if !ws.total.TryAcquire(ws.client, int64(w.bytes())) {
+		return fmt.Errorf("the watches of all connections may take %d bytes", ws.total.Status().Max)
 	}
 	ws.bytes += w.bytes()
 	ws.seen[w] = w.version(s)
@@ -78,7 +80,7 @@ func (ws *watchSet) add(w watch, s Snapshot) error {
 func (ws *watchSet) remove(w watch) {
 	delete(ws.seen, w)
 	ws.bytes -= w.bytes()
-	ws.total.release(w.bytes())
+	ws.total.Release(ws.client, int64(w.bytes()))
 }
 
 func (ws *watchSet) clear() {

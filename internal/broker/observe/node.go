@@ -6,6 +6,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/clockguard"
+	"weir/internal/base/limit"
 	"weir/internal/broker/peers"
 	"weir/internal/config"
 	"weir/internal/coordinator/groups"
@@ -33,6 +34,9 @@ type Node struct {
 	Failed <-chan struct{} // closed when a part has failed
 	Clock  clock.Clock
 	Logger *slog.Logger
+
+	Limits         *limit.Set
+	MaxConnections int // of the metrics port; 0: its default
 
 	ClockGuard *clockguard.Guard
 	Counters   *Counters
@@ -90,5 +94,6 @@ func (node *Node) Serve(address string, r *metrics.Registry, s *config.Static) (
 		r.RegisterOffsets(metrics.ShareRead(offsets.read))
 	}
 	routes := metrics.Routes{Live: node.live, Ready: node.ready, InSync: node.checkInSync, Pprof: s.Bool("weir.metrics.pprof.enable")}
+	routes.Limits, routes.MaxConnections = node.Limits, node.MaxConnections
 	return metrics.Serve(address, r, routes)
 }

@@ -1,0 +1,30 @@
+package main
+
+import (
+	"log/slog"
+	"math"
+	"os"
+	"runtime/debug"
+
+	"weir/internal/base/platform"
+	"weir/internal/config"
+	"weir/internal/network"
+)
+
+// applyMemoryLimit makes the garbage collector respect the process's memory limit, unless GOMEMLIMIT is set, and logs the limits.
+func applyMemoryLimit(static *config.Static, logger *slog.Logger) {
+	found := platform.FindMemoryLimit()
+	if os.Getenv("GOMEMLIMIT") == "" && found.Bytes > 0 {
+		// The last quarter is for the program's code, socket buffers and dirty pages. The spare heap is never resident.
+		debug.SetMemoryLimit(found.Bytes/4*3 + spareHeap)
+	}
+	budget := static.Long("queued.max.request.bytes")
+	if budget <= 0 {
+		budget = network.DefaultBudget()
+	}
+	attrs := []any{"limit_mib", found.Bytes >> 20, "source", found.Source, "request_budget_mib", budget >> 20}
+	if soft := debug.SetMemoryLimit(-1); soft != math.MaxInt64 {
+		attrs = append(attrs, "gomemlimit_mib", soft>>20)
+	}
+	logger.Info("memory limit", attrs...)
+}
