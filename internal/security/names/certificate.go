@@ -3,48 +3,65 @@ package names
 import (
 	"crypto/x509"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"weir/internal/security/principal"
 )
 
 // CertificateRules is a parsed ssl.principal.mapping.rules. It is safe for concurrent use.
-type CertificateRules struct{ rules []certificateRule }
+type CertificateRules struct{ rules []rule }
 
-type certificateRule struct {
-	pattern     *regex // nil for DEFAULT
-	replacement template
-	caseFlag    string
+// ParseCertificateRules reads comma-separated rules, each DEFAULT or RULE:pattern/replacement/[LU]. Empty rules are skipped,
+// and a comma in a pattern or replacement is text.
+func ParseCertificateRules(text string) (*CertificateRules, error) {
+	const space = " \t\n\f\r"
+	out, s := &CertificateRules{}, &scanner{rest: text}
+	for {
+		start := strings.TrimLeft(s.rest, space+",")
+		if s.rest = start; start == "" {
+			return out, nil
+		}
+		var r rule // DEFAULT has no steps
+		var err error
+		if s.accept("RULE:") {
+			r, err = scanCertificateRule(s)
+		} else if !s.accept("DEFAULT") {
+			s.broken = true
+		}
+		if s.rest = strings.TrimLeft(s.rest, space); s.broken || s.rest != "" && !s.accept(",") {
+			return nil, fmt.Errorf("invalid rule at %q: expected DEFAULT or RULE:pattern/replacement/[LU]", start)
+		}
+		if err != nil {
+			return nil, err
+		}
+		out.rules = append(out.rules, r)
+	}
 }
 
-// certificateSyntax matches one rule, which may be empty, and its comma. Commas in the pattern and the replacement do not end it.
-var certificateSyntax = regexp.MustCompile(`^\s*(?:(DEFAULT)|RULE:((?:\\.|[^\\/])*)/((?:\\.|[^\\/])*)/([LU]?))?\s*(?:,|$)`)
+func scanCertificateRule(s *scanner) (rule, error) {
+	pattern, replacement, changeCase := s.untilUnescapedSlash(), s.untilUnescapedSlash(), s.caseStep()
+	re, err := compileRegex(pattern)
+	if err != nil {
+		return nil, err
+	}
+	with, err := re.parseTemplate(replacement, re.whole.NumSubexp() > 0)
+	return rule{requireMatch(re), substitute(re, with, true), changeCase}, err
+}
 
-// ParseCertificateRules reads comma-separated rules, each DEFAULT or RULE:pattern/replacement/[LU].
-func ParseCertificateRules(text string) (*CertificateRules, error) {
-	out := &CertificateRules{}
-	for text != "" {
-		m := certificateSyntax.FindStringSubmatch(text)
-		if m == nil {
-			return nil, fmt.Errorf("invalid rule at %q: expected DEFAULT or RULE:pattern/replacement/[LU]", text)
-		}
-		text = text[len(m[0]):]
-		if m[1] != "" {
-			out.rules = append(out.rules, certificateRule{})
-		} else if strings.Contains(m[0], "RULE:") {
-			re, err := compileRegex(m[2])
-			if err != nil {
-				return nil, err
-			}
-			replacement, err := re.parseTemplate(m[3], re.whole.NumSubexp() > 0)
-			if err != nil {
-				return nil, err
-			}
-			out.rules = append(out.rules, certificateRule{pattern: re, replacement: replacement, caseFlag: m[4]})
+// untilUnescapedSlash is until for a slash. Escapes stay in the text, and cannot continue a line.
+func (s *scanner) untilUnescapedSlash() string {
+	text := s.rest
+	for i := 0; i < len(text) && !strings.HasPrefix(text[i:], "\\\n"); i++ {
+		switch text[i] {
+		case '\\':
+			i++
+		case '/':
+			s.rest = text[i+1:]
+			return text[:i]
 		}
 	}
-	return out, nil
+	s.broken = true
+	return ""
 }
 
 // Principal returns the user that a verified certificate stands for.
@@ -62,18 +79,9 @@ func (r *CertificateRules) Principal(cert *x509.Certificate) (principal.Principa
 
 // Apply returns the result of the first rule that matches the whole subject.
 func (r *CertificateRules) Apply(subject string) (string, error) {
-	for _, rule := range r.rules {
-		if rule.pattern == nil {
-			return subject, nil
-		}
-		matches, err := rule.pattern.matches(subject)
-		if err != nil {
-			return "", err
-		}
-		if matches {
-			name, err := rule.pattern.replace(subject, rule.replacement, true)
-			return changeCase(name, rule.caseFlag), err
-		}
+	name, err := applyFirst(r.rules, subject)
+	if err == errNoMatch {
+		return "", fmt.Errorf("no rule of ssl.principal.mapping.rules applies to %q", subject)
 	}
-	return "", fmt.Errorf("no rule of ssl.principal.mapping.rules applies to %q", subject)
+	return name, err
 }

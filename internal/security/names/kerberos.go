@@ -3,152 +3,148 @@ package names
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 )
 
 // KerberosRules is a parsed sasl.kerberos.principal.to.local.rules. It is safe for concurrent use.
-type KerberosRules struct {
-	defaultRealm string
-	rules        []kerberosRule
-}
+type KerberosRules struct{ rules []rule }
 
-type kerberosRule struct {
-	isDefault   bool
-	components  int
-	format      template // group 0 is the realm, 1 the service, 2 the host
-	filter      *regex   // may be nil
-	from        *regex   // may be nil
-	replacement template
-	all         bool
-	caseFlag    string
-}
-
-var (
-	kerberosSyntax = regexp.MustCompile(`^RULE:\[(\d+):([^\]]*)\](\(([^)]*)\))?(s/([^/]*)/([^/]*)/(g)?)?/?([LU])?$`)
-	kerberosName   = regexp.MustCompile(`^([^/@]*)(/[^/@]*)?@([^/@]*)$`)
-)
+var errKerberosSyntax = errors.New("expected DEFAULT or RULE:[n:format](filter)s/pattern/replacement/g/[LU]")
 
 // ParseKerberosRules reads comma-separated rules, each DEFAULT or RULE:[n:format](filter)s/pattern/replacement/g/[LU].
 // DEFAULT applies to principals of defaultRealm.
 func ParseKerberosRules(text, defaultRealm string) (*KerberosRules, error) {
-	out := &KerberosRules{defaultRealm: defaultRealm}
+	out := &KerberosRules{}
 	if strings.TrimSpace(text) == "" {
 		return out, nil
 	}
-	for one := range strings.SplitSeq(text, ",") {
-		one = strings.TrimSpace(one)
-		rule, err := parseKerberosRule(one)
-		if err != nil {
-			return nil, fmt.Errorf("invalid rule %q: %w", one, err)
+	for item := range strings.SplitSeq(text, ",") {
+		item = strings.TrimSpace(item)
+		if item == "DEFAULT" {
+			out.rules = append(out.rules, rule{stripRealm(defaultRealm)})
+			continue
 		}
-		out.rules = append(out.rules, rule)
+		r, err := scanKerberosRule(&scanner{rest: item})
+		if err != nil {
+			return nil, fmt.Errorf("invalid rule %q: %w", item, err)
+		}
+		out.rules = append(out.rules, r)
 	}
 	return out, nil
 }
 
-func parseKerberosRule(text string) (rule kerberosRule, err error) {
-	if text == "DEFAULT" {
-		return kerberosRule{isDefault: true}, nil
+// scanKerberosRule turns each clause into a step. Only the first clause is required.
+func scanKerberosRule(s *scanner) (rule, error) {
+	if !s.accept("RULE:[") {
+		return nil, errKerberosSyntax
 	}
-	m := kerberosSyntax.FindStringSubmatch(text)
-	if m == nil {
-		return rule, errors.New("expected DEFAULT or RULE:[n:format](filter)s/pattern/replacement/g/[LU]")
+	count, err := strconv.ParseUint(s.until(":"), 10, 63)
+	format := s.until("]")
+	if err != nil || s.broken {
+		return nil, errKerberosSyntax
 	}
-	rule.all, rule.caseFlag = m[8] != "", m[9]
-	if rule.components, err = strconv.Atoi(m[1]); err != nil {
-		return rule, err
+	layout, err := parseLayout(format, count)
+	if err != nil {
+		return nil, err
 	}
-	if rule.format, err = parseFormat(m[2], rule.components); err != nil {
-		return rule, err
-	}
-	if m[3] != "" {
-		if rule.filter, err = compileRegex(m[4]); err != nil {
-			return rule, err
+	steps := rule{arrange(count, layout)}
+	if s.accept("(") {
+		re, err := compileRegex(s.until(")"))
+		if err != nil {
+			return nil, err
 		}
+		steps = append(steps, requireMatch(re))
 	}
-	if m[5] != "" {
-		if rule.from, err = compileRegex(m[6]); err != nil {
-			return rule, err
+	if s.accept("s/") {
+		re, err := compileRegex(s.until("/"))
+		if err != nil {
+			return nil, err
 		}
-		rule.replacement, err = rule.from.parseTemplate(m[7], false)
+		with, err := re.parseTemplate(s.until("/"), false)
+		if err != nil {
+			return nil, err
+		}
+		steps = append(steps, substitute(re, with, s.accept("g")))
 	}
-	return rule, err
+	s.accept("/")
+	steps = append(steps, s.caseStep())
+	if s.broken || s.rest != "" {
+		return nil, errKerberosSyntax
+	}
+	return steps, nil
 }
 
-func parseFormat(text string, components int) (template, error) {
-	var out template
-	for {
-		before, after, found := strings.Cut(text, "$")
-		if !found {
-			return append(out, piece{before, noGroup}), nil
+// parseLayout reads a format, in which $n stands for a field of the principal.
+func parseLayout(format string, count uint64) (template, error) {
+	chunks := strings.Split(format, "$")
+	layout := template{{chunks[0], noGroup}}
+	for _, chunk := range chunks[1:] {
+		text := strings.TrimLeft(chunk, "0123456789")
+		n, err := strconv.Atoi(strings.TrimSuffix(chunk, text))
+		if err != nil || uint64(n) > count {
+			return nil, fmt.Errorf("$ in the format must be followed by a number from 0 to %d", count)
 		}
-		text = strings.TrimLeft(after, "0123456789")
-		n, err := strconv.Atoi(after[:len(after)-len(text)])
-		if err != nil || n > components {
-			return nil, fmt.Errorf("$ in the format must be followed by a number from 0 to %d", components)
+		layout[len(layout)-1].group = n
+		layout = append(layout, piece{text, noGroup})
+	}
+	return layout, nil
+}
+
+// fields returns the realm of a principal followed by its components, as a format numbers them.
+func fields(principal string) []string {
+	components, realm, _ := strings.Cut(principal, "@")
+	return append([]string{realm}, strings.Split(components, "/")...)
+}
+
+// stripRealm reduces a principal of one realm to its first component.
+func stripRealm(realm string) step {
+	return func(principal string) (string, error) {
+		if f := fields(principal); f[0] == realm {
+			return f[1], nil
 		}
-		out = append(out, piece{before, n})
+		return "", errNoMatch
+	}
+}
+
+// arrange fills a layout with the fields of a principal that has count components.
+func arrange(count uint64, layout template) step {
+	return func(principal string) (string, error) {
+		f := fields(principal)
+		if uint64(len(f)-1) != count {
+			return "", errNoMatch
+		}
+		var name []byte
+		for _, p := range layout {
+			if name = append(name, p.text...); p.group != noGroup {
+				name = append(name, f[p.group]...)
+			}
+			if len(name) > maxName {
+				return "", errTooLong
+			}
+		}
+		return string(name), nil
 	}
 }
 
 // Apply returns the short name of service[/host]@REALM by the first rule that applies. A name without a realm is returned as it is.
 func (r *KerberosRules) Apply(name string) (string, error) {
+	const key, separators, maxComponents = "sasl.kerberos.principal.to.local.rules", "/@", 2
 	if len(name) > maxName {
 		return "", errTooLong
 	}
 	if !strings.Contains(name, "@") {
 		return name, nil
 	}
-	m := kerberosName.FindStringSubmatch(name)
-	if m == nil {
+	if f := fields(name); len(f)-1 > maxComponents || strings.ContainsAny(f[0], separators) {
 		return "", fmt.Errorf("malformed Kerberos name %q", name)
 	}
-	parts := []string{m[3], m[1]}
-	if m[2] != "" {
-		parts = append(parts, m[2][1:])
+	short, err := applyFirst(r.rules, name)
+	if err == errNoMatch {
+		return "", fmt.Errorf("no rule of %s applies to %q", key, name)
 	}
-	for _, rule := range r.rules {
-		short, applies, err := rule.apply(parts, r.defaultRealm)
-		switch {
-		case err != nil:
-			return "", err
-		case !applies:
-			continue
-		case strings.ContainsAny(short, "/@"):
-			return "", fmt.Errorf("sasl.kerberos.principal.to.local.rules turn %q into %q, which still has / or @", name, short)
-		}
-		return changeCase(short, rule.caseFlag), nil
+	if strings.ContainsAny(short, separators) {
+		return "", fmt.Errorf("%s turn %q into %q, which still has / or @", key, name, short)
 	}
-	return "", fmt.Errorf("no rule of sasl.kerberos.principal.to.local.rules applies to %q", name)
-}
-
-func (r kerberosRule) apply(parts []string, defaultRealm string) (short string, applies bool, err error) {
-	if r.isDefault {
-		return parts[1], parts[0] == defaultRealm, nil
-	}
-	if r.components != len(parts)-1 {
-		return "", false, nil
-	}
-	var formatted strings.Builder
-	for _, p := range r.format {
-		formatted.WriteString(p.text)
-		if p.group != noGroup {
-			formatted.WriteString(parts[p.group])
-		}
-		if formatted.Len() > maxName {
-			return "", false, errTooLong
-		}
-	}
-	short = formatted.String()
-	if r.filter != nil {
-		if matches, err := r.filter.matches(short); !matches {
-			return "", false, err
-		}
-	}
-	if r.from != nil {
-		short, err = r.from.replace(short, r.replacement, r.all)
-	}
-	return short, true, err
+	return short, err
 }

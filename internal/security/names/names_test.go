@@ -167,6 +167,9 @@ func FuzzCertificateRules(f *testing.F) {
 	for _, c := range certificateCases {
 		f.Add(c.rules, c.subject)
 	}
+	for _, c := range certificateSyntaxCases {
+		f.Add(c.rules, c.name)
+	}
 	f.Fuzz(func(t *testing.T, text, subject string) {
 		rules, err := ParseCertificateRules(text)
 		if err != nil {
@@ -180,6 +183,9 @@ func FuzzCertificateRules(f *testing.F) {
 
 func FuzzKerberosRules(f *testing.F) {
 	for _, c := range kerberosCases {
+		f.Add(c.rules, c.name)
+	}
+	for _, c := range kerberosSyntaxCases {
 		f.Add(c.rules, c.name)
 	}
 	f.Fuzz(func(t *testing.T, text, name string) {

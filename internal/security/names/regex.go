@@ -8,9 +8,6 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"golang.org/x/text/cases"
-	"golang.org/x/text/language"
-
 	"weir/internal/base/pattern"
 )
 
@@ -256,15 +253,4 @@ func (r *regex) parseReference(text string) (group, n int) {
 		group = longer
 	}
 	return group, n
-}
-
-// changeCase applies a rule's L or U with Unicode's full mappings, as Java does. strings.ToLower would turn admİn into admin.
-func changeCase(name, flag string) string {
-	switch flag {
-	case "L":
-		return cases.Lower(language.English).String(name)
-	case "U":
-		return cases.Upper(language.English).String(name)
-	}
-	return name
 }

@@ -4,6 +4,7 @@
 //	subject.go      a subject as Java prints it
 //	certificate.go  ssl.principal.mapping.rules
 //	kerberos.go     sasl.kerberos.principal.to.local.rules
+//	rules.go        the steps that both kinds of rules compile to
 //	regex.go        the part of Java's regular expressions that Go can run
 package names
 
