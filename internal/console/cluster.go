@@ -106,7 +106,7 @@ func signInCluster(bootstrap string, settings map[string]string, mechanisms []st
 	if c.props.Protocol() != "SASL_SSL" {
 		return c, nil
 	}
-	_, err := tlsconfig.Tool(c.props, logger)
+	_, err := tlsconfig.Tool(c.props, tlsconfig.Environment{JavaProperties: client.Host().Properties, Logger: logger})
 	return c, err
 }
 

@@ -132,9 +132,9 @@ func (c *Conn) handshakeTLS() error {
 // identifyByCertificate sets the principal on an SSL listener. A certificate that was not verified proves nothing.
 func (c *Conn) identifyByCertificate() error {
 	who := principal.Anonymous()
-	if chains := c.tls.ConnectionState().VerifiedChains; len(chains) > 0 {
+	if state := c.tls.ConnectionState(); len(state.PeerCertificates) > 0 && (len(state.VerifiedChains) > 0 || c.security.TLSVerifiesClients) {
 		var err error
-		if who, err = c.security.CertificatePrincipal(chains[0][0]); err != nil {
+		if who, err = c.security.CertificatePrincipal(state.PeerCertificates[0]); err != nil {
 			return fmt.Errorf("client certificate: %w", err)
 		}
 	}

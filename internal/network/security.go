@@ -15,6 +15,8 @@ import (
 type Security struct {
 	// TLS is called for each new connection, so that certificates can change. Nil means no encryption.
 	TLS func() *tls.Config
+	// TLSVerifiesClients says that the configuration's VerifyConnection checks client certificates, instead of crypto/tls.
+	TLSVerifiesClients bool
 	// CertificatePrincipal maps a verified client certificate to its user. SSL listeners need it; on SASL_SSL it is not called.
 	CertificatePrincipal func(*x509.Certificate) (principal.Principal, error)
 	// Mechanisms are the enabled SASL mechanisms. With at least one, every client must log in.

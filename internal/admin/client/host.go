@@ -9,9 +9,11 @@ import (
 	"weir/internal/security/jaas"
 )
 
-// Host returns this process's variables, files and KAFKA_OPTS for config providers.
+// Host returns this process's variables, files and Java properties.
 func Host() config.Host {
-	return config.Host{LookupEnv: os.LookupEnv, ReadFile: readProvided, Properties: jaas.SystemProperties(os.Getenv("KAFKA_OPTS"))}
+	// Kafka's scripts pass on KAFKA_OPTS, and the JVM reads the other variables itself. Later ones win.
+	options := os.ExpandEnv("$JAVA_TOOL_OPTIONS $JDK_JAVA_OPTIONS $KAFKA_OPTS $_JAVA_OPTIONS")
+	return config.Host{LookupEnv: os.LookupEnv, ReadFile: readProvided, Properties: jaas.SystemProperties(options)}
 }
 
 // readProvided reads regular files only: a pipe or a device that a dynamic config names could block the node.

@@ -94,4 +94,6 @@ func (p Properties) Protocol() string {
 	return strings.ToUpper(config.Trim(p.Or("security.protocol", "PLAINTEXT")))
 }
 
-func (p Properties) tls() (*tls.Config, error) { return tlsconfig.Tool(p, stderrLogger()) }
+func (p Properties) tls() (*tls.Config, error) {
+	return tlsconfig.Tool(p, tlsconfig.Environment{JavaProperties: Host().Properties, Logger: stderrLogger()})
+}

@@ -63,7 +63,7 @@ func (sec *Security) addTLS(s *network.Security, c *config.Effective, l config.L
 	if err != nil {
 		return err
 	}
-	s.TLS = source.Server
+	s.TLS, s.TLSVerifiesClients = source.Server, true
 	if _, own := settings[keyClientAuth]; l.SASL() && !own && !strings.EqualFold(c.String(keyClientAuth), "none") {
 		sec.o.Logger.Warn("ssl.client.auth applies to a SASL_SSL listener only with the prefix listener.name.NAME.", "listener", l.Name)
 	}
@@ -132,7 +132,7 @@ func (sec *Security) WarnIfOpen(l network.Listener, bound net.Addr) {
 		return
 	}
 	s := l.Security
-	if len(s.Mechanisms) > 0 || s.TLS != nil && s.TLS().ClientAuth == tls.RequireAndVerifyClientCert {
+	if len(s.Mechanisms) > 0 || s.TLS != nil && s.TLS().ClientAuth == tls.RequireAnyClientCert {
 		return
 	}
 	sec.o.Logger.Warn("this listener accepts connections from other machines without authentication; use SASL_SSL, or SSL with "+

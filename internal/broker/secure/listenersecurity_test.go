@@ -22,8 +22,8 @@ func TestOpenListenersAreLogged(t *testing.T) {
 	}{
 		"loopback":  {net.IPv6loopback, network.Security{}, 0},
 		"plaintext": {net.IPv4zero, network.Security{}, 1},
-		"requested": {net.IPv4zero, withTLS(tls.VerifyClientCertIfGiven), 1},
-		"required":  {net.IPv4zero, withTLS(tls.RequireAndVerifyClientCert), 0},
+		"requested": {net.IPv4zero, withTLS(tls.RequestClientCert), 1},
+		"required":  {net.IPv4zero, withTLS(tls.RequireAnyClientCert), 0},
 		"SASL":      {net.IPv4zero, network.Security{Mechanisms: make([]sasl.Mechanism, 1)}, 0},
 	} {
 		var log strings.Builder

@@ -19,7 +19,7 @@ type Options struct {
 	Node   *config.Node
 	// Config returns the configuration in effect, which is the file's until the dynamic one is known.
 	Config func() *config.Effective
-	// JavaProperties name the JAAS file and krb5.conf.
+	// JavaProperties name the JAAS file, krb5.conf and the default truststore.
 	JavaProperties map[string]string
 	Clock          clock.Clock
 	Logger         *slog.Logger

@@ -102,7 +102,7 @@ func (sec *Security) tlsOptions(listener string, serves bool) tlsconfig.Options 
 		Serves:      serves,
 		InterBroker: sec.o.Node.Broker && listener == sec.o.Node.InterBroker,
 		Clock:       sec.o.Clock,
-		Logger:      sec.o.TLSLogger.With("listener", listener),
+		Environment: tlsconfig.Environment{JavaProperties: sec.o.JavaProperties, Logger: sec.o.TLSLogger.With("listener", listener)},
 	}
 }
 

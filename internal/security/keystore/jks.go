@@ -2,102 +2,147 @@ package keystore
 
 import (
 	"bytes"
-	"crypto/tls"
-	"crypto/x509"
+	"crypto/sha1"
+	"crypto/subtle"
 	"encoding/binary"
 	"errors"
+	"fmt"
+	"slices"
+	"unicode/utf16"
 
-	"github.com/pavlo-v-chernykh/keystore-go/v4"
+	"golang.org/x/crypto/cryptobyte"
 )
 
-// A JKS file begins with a magic number, a version and the number of entries, 4 bytes each.
+// JKS and JCEKS have one layout: a magic number, a version, the number of entries, the entries, and a digest over the password
+// and all of that. It is read here because the Go library for JKS cannot take a password beyond U+00FF.
 const (
-	jksMagic  = 0xfeedfeed
-	jksHeader = 12
+	jksMagic   = 0xfeedfeed
+	jceksMagic = 0xcececece
+	jksHeader  = 12
+
+	jksPrivateKey  = 1
+	jksCertificate = 2
+	jksSecretKey   = 3
 )
+
+var errDamagedJKS = errors.New("the JKS file is damaged or incomplete")
 
 func isJKS(text []byte) bool {
-	return len(text) >= jksHeader && binary.BigEndian.Uint32(text) == jksMagic
+	return len(text) >= jksHeader && slices.Contains([]uint32{jksMagic, jceksMagic}, binary.BigEndian.Uint32(text))
 }
 
-// openJKS reads a file. Without a password its integrity is not checked, as in Java: only what is encrypted stays closed.
-func openJKS(text []byte, password string) (keystore.KeyStore, error) {
-	ks := keystore.New(keystore.WithOrderedAliases())
-	err := ks.Load(bytes.NewReader(text), []byte(password))
-	entries := int(binary.BigEndian.Uint32(text[8:]))
-	switch {
-	case err == nil, password == "" && len(ks.Aliases()) == entries:
-		return ks, nil
-	case len(ks.Aliases()) == entries: // all was read; only the digest, which the password goes into, is another
-		return ks, errPassword
+func encodeUTF16(text string) []byte {
+	var out []byte
+	for _, unit := range utf16.Encode([]rune(text)) {
+		out = binary.BigEndian.AppendUint16(out, unit)
 	}
-	return ks, err
+	return out
 }
 
-func trustedJKS(text []byte, password string) ([]*x509.Certificate, error) {
-	ks, err := openJKS(text, password)
-	if err != nil {
-		return nil, err
+// jksPasswords returns a password as Java encodes it, and as tools written in Go do, which widen each byte of UTF-8.
+func jksPasswords(password string) [][]byte {
+	var widened []byte
+	for _, b := range []byte(password) {
+		widened = append(widened, 0, b)
 	}
-	var out []*x509.Certificate
-	for _, alias := range ks.Aliases() {
-		var der []byte
-		if ks.IsTrustedCertificateEntry(alias) {
-			entry, err := ks.GetTrustedCertificateEntry(alias)
+	return [][]byte{encodeUTF16(password), widened}
+}
+
+// readJKS does not check the digest without a password, as in Java: only what is encrypted stays closed.
+func readJKS(text []byte, password string) (store, error) {
+	var s store
+	r := jksReader{rest: text[jksHeader:], typed: binary.BigEndian.Uint32(text[4:]) > 1}
+	for range binary.BigEndian.Uint32(text[8:]) {
+		if err := r.readEntry(&s); err != nil {
+			return store{}, err
+		}
+	}
+	if len(r.rest) < sha1.Size {
+		return store{}, errDamagedJKS
+	}
+	matches := func(password []byte) bool {
+		digest := sha1.Sum(slices.Concat(password, []byte("Mighty Aphrodite"), text[:len(text)-len(r.rest)]))
+		return bytes.HasPrefix(r.rest, digest[:])
+	}
+	if password != "" && !slices.ContainsFunc(jksPasswords(password), matches) {
+		return store{}, errPassword
+	}
+	return s, nil
+}
+
+type jksReader struct {
+	rest  cryptobyte.String
+	typed bool // the name of its type precedes each certificate
+}
+
+func (r *jksReader) readEntry(s *store) error {
+	const timestamp = 8
+	var kind uint32
+	var alias cryptobyte.String
+	if !r.rest.ReadUint32(&kind) || !r.rest.ReadUint16LengthPrefixed(&alias) || !r.rest.Skip(timestamp) {
+		return errDamagedJKS
+	}
+	name := fmt.Sprintf("entry %q", []byte(alias))
+	switch kind {
+	case jksCertificate:
+		c, err := r.readCertificate(name)
+		s.certs = append(s.certs, c)
+		return err
+	case jksPrivateKey:
+		var count uint32
+		encrypted, ok := r.readBytes()
+		if !ok || !r.rest.ReadUint32(&count) {
+			return errDamagedJKS
+		}
+		key := keyEntry{name: name, open: func(password string) (any, error) { return decryptKey(encrypted, password) }}
+		for range count {
+			c, err := r.readCertificate(name)
 			if err != nil {
-				return nil, err
+				return err
 			}
-			der = entry.Certificate.Content
-		} else {
-			chain, err := ks.GetPrivateKeyEntryCertificateChain(alias)
-			if err != nil || len(chain) == 0 {
-				return nil, err
-			}
-			der = chain[0].Content
+			key.chain = append(key.chain, c)
 		}
-		c, err := x509.ParseCertificate(der)
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, c)
+		// Java trusts the certificate of a key, but not its issuers.
+		s.keys, s.certs = append(s.keys, key), append(s.certs, key.chain[:min(count, 1)]...)
+		return nil
+	case jksSecretKey: // a serialized Java object, whose length is not stored
+		return fmt.Errorf("%s is a secret key, which cannot be read: 'keytool -importkeystore' converts the store to PKCS12", name)
 	}
-	return out, nil
+	return errDamagedJKS
 }
 
-func identitiesJKS(text []byte, password, keyPassword string) ([]tls.Certificate, error) {
-	ks, err := openJKS(text, password)
-	if err != nil {
-		return nil, err
+func (r *jksReader) readBytes() (out []byte, ok bool) {
+	var n uint32
+	ok = r.rest.ReadUint32(&n) && r.rest.ReadBytes(&out, int(n))
+	return out, ok
+}
+
+func (r *jksReader) readCertificate(name string) (certEntry, error) {
+	if r.typed && !r.rest.ReadUint16LengthPrefixed(new(cryptobyte.String)) {
+		return certEntry{}, errDamagedJKS
 	}
-	var out []tls.Certificate
-	for _, alias := range ks.Aliases() {
-		if !ks.IsPrivateKeyEntry(alias) {
-			continue
-		}
-		entry, err := ks.GetPrivateKeyEntry(alias, []byte(keyPassword))
-		if err != nil {
-			return nil, errKeyPassword
-		}
-		key, err := x509.ParsePKCS8PrivateKey(entry.PrivateKey)
-		if err != nil {
-			return nil, err
-		}
-		var chain []*x509.Certificate
-		for _, c := range entry.CertificateChain {
-			cert, err := x509.ParseCertificate(c.Content)
-			if err != nil {
-				return nil, err
-			}
-			chain = append(chain, cert)
-		}
-		if chain == nil {
-			return nil, errors.New("its key has no certificate")
-		}
-		one, err := identity(key, chain)
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, one)
+	der, ok := r.readBytes()
+	if !ok {
+		return certEntry{}, errDamagedJKS
 	}
-	return out, nil
+	return parseCertificate(name, der, true)
+}
+
+// decryptJKS opens a key of JKS: a seed, the key masked with a chain of digests of that seed, and a digest of the key.
+func decryptJKS(data []byte, password string) ([]byte, error) {
+	if len(data) < 2*sha1.Size {
+		return nil, errDamagedJKS
+	}
+	masked, checksum := data[sha1.Size:len(data)-sha1.Size], [sha1.Size]byte(data[len(data)-sha1.Size:])
+	for _, password := range jksPasswords(password) {
+		key, mask := make([]byte, len(masked)), [sha1.Size]byte(data)
+		for i := 0; i < len(key); i += sha1.Size {
+			mask = sha1.Sum(slices.Concat(password, mask[:]))
+			subtle.XORBytes(key[i:], masked[i:], mask[:])
+		}
+		if sha1.Sum(slices.Concat(password, key)) == checksum {
+			return key, nil
+		}
+	}
+	return nil, errKeyPassword
 }

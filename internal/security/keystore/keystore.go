@@ -3,16 +3,15 @@
 // type JKS may well be PKCS12.
 //
 //	keystore.go  Trusted and Identities
-//	jks.go       Java's old format
-//	pkcs12.go    Java's present format
+//	store.go     the entries of any format, and which of them can be used
+//	jks.go       Java's old formats
+//	pkcs12.go    Java's present format; ber.go: its looser encoding
 //	pem.go       PEM, encrypted keys included
-//	pbes2.go     keys encrypted with AES; tripledes.go: with 3DES
+//	decrypt.go   encryption with a password; legacy.go and rc2.go: its schemes before PBES2
 package keystore
 
 import (
-	"bytes"
 	"cmp"
-	"crypto"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -32,61 +31,38 @@ type File struct {
 	KeyPassword string // of the private key; "" when it is Password
 }
 
-// Trusted are the certificates in a truststore.
-func (f File) Trusted() ([]*x509.Certificate, error) {
-	if err := f.readable(); err != nil {
-		return nil, err
+// Trusted returns the certificates in a truststore, at least one. Skipped names each entry that cannot be used, with the cause.
+func (f File) Trusted() (certs []*x509.Certificate, skipped []string, err error) {
+	s, err := f.read()
+	if err == nil {
+		certs, skipped, err = s.trusted()
 	}
-	var certs []*x509.Certificate
-	var err error
-	text := f.Text
-	switch {
-	case isPEM(text):
-		certs, err = Certificates(text)
-	case isJKS(text):
-		certs, err = trustedJKS(text, f.Password)
-	default:
-		certs, err = trustedPKCS12(text, f.Password)
-	}
-	if err == nil && len(certs) == 0 {
-		err = errors.New("there is no certificate in it")
-	}
-	return certs, f.place(err)
+	return certs, skipped, f.place(err)
 }
 
-// Identities returns the private keys in a keystore, at least one, each with its certificates.
-func (f File) Identities() ([]tls.Certificate, error) {
-	if err := f.readable(); err != nil {
-		return nil, err
+// Identities returns the private keys in a keystore, at least one, each with its certificates. Skipped is as for Trusted.
+func (f File) Identities() (keys []tls.Certificate, skipped []string, err error) {
+	s, err := f.read()
+	if err == nil {
+		keys, skipped, err = s.identities(cmp.Or(f.KeyPassword, f.Password))
 	}
-	password := cmp.Or(f.KeyPassword, f.Password)
-	var out []tls.Certificate
-	var err error
-	text := f.Text
-	switch {
-	case isPEM(text):
-		out, err = Pairs(text, text, password)
-	case isJKS(text):
-		out, err = identitiesJKS(text, f.Password, password)
-	default:
-		out, err = identitiesPKCS12(text, f.Password, password)
-	}
-	if err == nil && len(out) == 0 {
-		err = errNoKey
-	}
-	return out, f.place(err)
+	return keys, skipped, f.place(err)
 }
 
-func (f File) readable() error {
+func (f File) read() (store, error) {
 	switch kind := strings.ToUpper(f.Type); {
 	case len(f.Text) == 0:
-		return f.place(errors.New("the file is empty"))
-	case kind == "PEM" && !isPEM(f.Text):
-		return f.place(errors.New("its type is to be PEM, but it is not"))
-	case kind != "" && kind != "PEM" && kind != "JKS" && kind != "PKCS12":
-		return f.place(fmt.Errorf("type %s: JKS, PKCS12 and PEM can be read", f.Type))
+		return store{}, errors.New("the file is empty")
+	case !slices.Contains([]string{"", "PEM", "JKS", "JCEKS", "PKCS12"}, kind):
+		return store{}, fmt.Errorf("type %s: JKS, PKCS12 and PEM can be read, and JCEKS", f.Type)
+	case isPEM(f.Text):
+		return readPEM(f.Text)
+	case kind == "PEM":
+		return store{}, errors.New("its type is to be PEM, but it is not")
+	case isJKS(f.Text):
+		return readJKS(f.Text, f.Password)
 	}
-	return nil
+	return readPKCS12(f.Text, f.Password)
 }
 
 func (f File) place(err error) error {
@@ -105,54 +81,9 @@ func isPEM(data []byte) bool {
 }
 
 var (
-	errPassword    = errors.New("the password is wrong")
-	errKeyPassword = errors.New("the password of the key is wrong")
-	errNoKey       = errors.New("there is no private key in it")
-	errMismatch    = errors.New("the private key does not match the certificate")
+	errPassword      = errors.New("the password is wrong")
+	errKeyPassword   = errors.New("the password of the key is wrong")
+	errNoKey         = errors.New("there is no private key in it")
+	errNoCertificate = errors.New("there is no certificate in it")
+	errMismatch      = errors.New("the private key does not match the certificate")
 )
-
-func identity(key any, chain []*x509.Certificate) (tls.Certificate, error) {
-	signer, ok := key.(crypto.Signer)
-	if !ok {
-		return tls.Certificate{}, fmt.Errorf("a key of type %T cannot be used for TLS", key)
-	}
-	if len(chain) == 0 || !certifies(chain[0], signer) {
-		return tls.Certificate{}, errMismatch
-	}
-	out := tls.Certificate{PrivateKey: signer, Leaf: chain[0]}
-	for _, c := range chain {
-		out.Certificate = append(out.Certificate, c.Raw)
-	}
-	return out, nil
-}
-
-func certifies(cert *x509.Certificate, key any) bool {
-	signer, ok := key.(crypto.Signer)
-	public, known := cert.PublicKey.(interface{ Equal(crypto.PublicKey) bool })
-	return ok && known && public.Equal(signer.Public())
-}
-
-// identities gives each key its certificate and that one's issuers, for stores that keep them in no order.
-func identities(keys []any, certs []*x509.Certificate) ([]tls.Certificate, error) {
-	var out []tls.Certificate
-	for _, key := range keys {
-		var chain []*x509.Certificate
-		i := slices.IndexFunc(certs, func(c *x509.Certificate) bool { return certifies(c, key) })
-		for i >= 0 {
-			last := certs[i]
-			chain = append(chain, last)
-			i = slices.IndexFunc(certs, func(c *x509.Certificate) bool { return issued(c, last) && !slices.ContainsFunc(chain, c.Equal) })
-		}
-		one, err := identity(key, chain)
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, one)
-	}
-	return out, nil
-}
-
-func issued(issuer, cert *x509.Certificate) bool {
-	sameKey := issuer.SubjectKeyId == nil || cert.AuthorityKeyId == nil || bytes.Equal(issuer.SubjectKeyId, cert.AuthorityKeyId)
-	return sameKey && bytes.Equal(issuer.RawSubject, cert.RawIssuer)
-}

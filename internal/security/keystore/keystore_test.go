@@ -20,7 +20,7 @@ func content(t *testing.T, name string) []byte {
 }
 
 func TestFilesOfJavaAndOpenSSL(t *testing.T) {
-	want, err := Certificates(content(t, "cert.pem"))
+	want, _, err := Certificates(content(t, "cert.pem"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,7 +34,7 @@ func TestFilesOfJavaAndOpenSSL(t *testing.T) {
 		{Path: "identity.jks", Password: "store-secret"},
 	} {
 		f.Text = content(t, f.Path)
-		got, err := f.Trusted()
+		got, _, err := f.Trusted()
 		if err != nil || len(got) != 1 || !got[0].Equal(want[0]) {
 			t.Errorf("%s %s: %d certificates, %v", f.Path, f.Type, len(got), err)
 		}
@@ -45,7 +45,7 @@ func TestFilesOfJavaAndOpenSSL(t *testing.T) {
 		{Path: "identity.pem", Type: "PEM", KeyPassword: "key-secret"},
 	} {
 		f.Text = content(t, f.Path)
-		got, err := f.Identities()
+		got, _, err := f.Identities()
 		if err != nil || !bytes.Equal(got[0].Certificate[0], want[0].Raw) {
 			t.Errorf("%s: %v", f.Path, err)
 		}
@@ -63,7 +63,7 @@ func TestRefusals(t *testing.T) {
 		{File{Path: "trust.p12", Type: "BCFKS"}, "type BCFKS: JKS, PKCS12 and PEM can be read"},
 	} {
 		c.file.Text = content(t, c.file.Path)
-		if _, err := c.file.Trusted(); err == nil || !strings.Contains(err.Error(), c.want) {
+		if _, _, err := c.file.Trusted(); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %s", c.file.Path, err, c.want)
 		}
 	}
@@ -78,7 +78,7 @@ func TestRefusals(t *testing.T) {
 		{File{Path: "cert.pem"}, "there is no private key in it"},
 	} {
 		c.file.Text = content(t, c.file.Path)
-		if _, err := c.file.Identities(); err == nil || !strings.Contains(err.Error(), c.want) {
+		if _, _, err := c.file.Identities(); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %s", c.file.Path, err, c.want)
 		}
 	}

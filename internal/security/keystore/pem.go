@@ -42,66 +42,84 @@ func decodePEM(data []byte) ([]pem.Block, error) {
 	return blocks, nil
 }
 
-// Certificates are those in a PEM text.
-func Certificates(text []byte) ([]*x509.Certificate, error) {
+func readPEM(text []byte) (store, error) {
 	blocks, err := decodePEM(text)
 	if err != nil {
-		return nil, err
+		return store{}, err
 	}
-	var out []*x509.Certificate
-	for _, block := range blocks {
-		if block.Type != "CERTIFICATE" {
-			continue
+	s := store{ordered: true}
+	for i, block := range blocks {
+		name := fmt.Sprintf("PEM block %d", i+1)
+		switch {
+		case strings.HasSuffix(block.Type, "PRIVATE KEY"):
+			s.keys = append(s.keys, keyEntry{name: name, open: func(password string) (any, error) { return parseKey(block, password) }})
+		case strings.HasSuffix(block.Type, "CERTIFICATE"):
+			c, err := parseCertificateBlock(name, block)
+			if err != nil {
+				return store{}, err
+			}
+			s.certs = append(s.certs, c)
 		}
-		c, err := x509.ParseCertificate(block.Bytes)
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, c)
 	}
-	return out, nil
+	return s, nil
 }
 
-// Pairs returns the private keys of one PEM text, at least one, with their certificates from another; both may be the same.
-func Pairs(chain, key []byte, password string) ([]tls.Certificate, error) {
-	certs, err := Certificates(chain)
+// parseCertificateBlock also reads OpenSSL's TRUSTED CERTIFICATE, in which lists of trusted and rejected uses follow the certificate.
+func parseCertificateBlock(name string, block pem.Block) (certEntry, error) {
+	der := block.Bytes
+	var uses struct {
+		Trusted  []asn1.ObjectIdentifier `asn1:"optional"`
+		Rejected []asn1.ObjectIdentifier `asn1:"optional,tag:0"`
+	}
+	if rest, err := asn1.Unmarshal(der, new(asn1.RawValue)); err == nil && len(rest) > 0 && block.Type == "TRUSTED CERTIFICATE" {
+		if _, err := asn1.Unmarshal(rest, &uses); err != nil {
+			return certEntry{}, fmt.Errorf("%s has damaged trust settings", name)
+		}
+		der = der[:len(der)-len(rest)]
+	}
+	c, err := parseCertificate(name, der, true)
+	for _, use := range uses.Rejected {
+		switch use.String() {
+		case "1.3.6.1.5.5.7.3.1", "1.3.6.1.5.5.7.3.2", "2.5.29.37.0": // serverAuth, clientAuth, any
+			c.unusable = errors.New("its trust settings reject it for TLS")
+		}
+	}
+	return c, err
+}
+
+// Certificates is File.Trusted for a PEM text.
+func Certificates(text []byte) (certs []*x509.Certificate, skipped []string, err error) {
+	s, err := readPEM(text)
+	if err != nil {
+		return nil, nil, err
+	}
+	return s.trusted()
+}
+
+// Pairs is File.Identities for the keys of one PEM text and the certificates of another.
+func Pairs(chain, key []byte, password string) (keys []tls.Certificate, skipped []string, err error) {
+	certs, err := readPEM(chain)
+	if err != nil {
+		return nil, nil, err
+	}
+	s, err := readPEM(key)
+	if err != nil {
+		return nil, nil, err
+	}
+	s.certs = certs.certs
+	return s.identities(password)
+}
+
+// PrivateKey returns the first private key in a PEM text, which needs no certificate.
+func PrivateKey(text []byte, password string) (any, error) {
+	s, err := readPEM(text)
 	if err != nil {
 		return nil, err
 	}
-	if certs == nil {
-		return nil, errors.New("there is no certificate in it")
-	}
-	blocks, err := decodePEM(key)
-	if err != nil {
-		return nil, err
-	}
-	var keys []any
-	for _, block := range blocks {
-		if !strings.HasSuffix(block.Type, "PRIVATE KEY") {
-			continue
-		}
-		var private any
-		if usesTripleDES(block.Bytes) {
-			private, err = decryptTripleDES(block.Bytes, password, certs[0])
-		} else {
-			private, err = parseKey(block, password)
-		}
-		if err != nil {
-			return nil, err
-		}
-		keys = append(keys, private)
-	}
-	if keys == nil {
+	if len(s.keys) == 0 {
 		return nil, errNoKey
 	}
-	if len(keys) > 1 {
-		return identities(keys, certs)
-	}
-	one, err := identity(keys[0], certs) // the chain as written, cross-signed certificates included
-	if err != nil {
-		return nil, err
-	}
-	return []tls.Certificate{one}, nil
+	return s.keys[0].open(password)
 }
 
 func parseKey(block pem.Block, password string) (any, error) {
@@ -114,15 +132,4 @@ func parseKey(block pem.Block, password string) (any, error) {
 		return x509.ParseECPrivateKey(block.Bytes)
 	}
 	return x509.ParsePKCS8PrivateKey(block.Bytes)
-}
-
-func decryptKey(encrypted []byte, password string) (any, error) {
-	der, err := decrypt(encrypted, password)
-	if err != nil {
-		return nil, err
-	}
-	if rest, err := asn1.Unmarshal(der, new(asn1.RawValue)); err != nil || len(rest) > 0 { // the padding can be right by chance
-		return nil, errKeyPassword
-	}
-	return x509.ParsePKCS8PrivateKey(der)
 }

@@ -1,7 +1,6 @@
 package keystore
 
 import (
-	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/asn1"
@@ -12,9 +11,9 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 )
 
-// The PKCS12 library reads a store with one key, or one with only trusted certificates. keytool also writes several keys, and
-// keys beside trusted certificates. So the library checks the password and reads the ciphers of old Java versions, and the
-// entries of other stores are listed here (RFC 7292).
+// The PKCS12 library reads a store with one key, or one with only trusted certificates, and fails at the first entry that Go
+// cannot parse. keytool also writes several keys, and keys beside trusted certificates. So the library checks the password, and
+// the entries are listed here (RFC 7292).
 
 type pfx struct {
 	Version int
@@ -43,14 +42,8 @@ type encryptedContent struct {
 	Info    struct {
 		Type      asn1.ObjectIdentifier
 		Algorithm pkix.AlgorithmIdentifier
-		Data      []byte `asn1:"tag:0"`
+		Data      asn1.RawValue `asn1:"tag:0"`
 	}
-}
-
-// encryptedInfo is the shape of an encrypted PKCS8 key, whatever the scheme.
-type encryptedInfo struct {
-	Algorithm pkix.AlgorithmIdentifier
-	Data      []byte
 }
 
 const (
@@ -58,38 +51,82 @@ const (
 	oidKeyBag       = "1.2.840.113549.1.12.10.1.1"
 	oidEncryptedBag = "1.2.840.113549.1.12.10.1.2"
 	oidCertBag      = "1.2.840.113549.1.12.10.1.3"
+	oidFriendlyName = "1.2.840.113549.1.9.20"
 	oidLocalKeyID   = "1.2.840.113549.1.9.21"
 	oidJavaTrusted  = "2.16.840.1.113894.746875.1.1"
 )
 
-var errOldCipher = errors.New("not encrypted by PBES2")
-
-func (b safeBag) has(attribute string) bool {
-	return slices.ContainsFunc(b.Attributes, func(a bagAttribute) bool { return a.Type.String() == attribute })
+func (b safeBag) attribute(id string) (values []byte, found bool) {
+	i := slices.IndexFunc(b.Attributes, func(a bagAttribute) bool { return a.Type.String() == id })
+	if i < 0 {
+		return nil, false
+	}
+	return b.Attributes[i].Values.Bytes, true
 }
 
-func (b safeBag) certificate() (*x509.Certificate, error) {
+// name returns the alias of an entry, or else its position.
+func (b safeBag) name(index int) string {
+	var alias string
+	values, _ := b.attribute(oidFriendlyName)
+	if _, err := asn1.Unmarshal(values, &alias); err != nil {
+		return fmt.Sprintf("entry %d", index+1)
+	}
+	return fmt.Sprintf("entry %q", alias)
+}
+
+// certificate counts what keytool has marked, and the certificate of each key, as trusted. So does Java.
+func (b safeBag) certificate(name string) (certEntry, error) {
 	var bag struct {
 		Type asn1.ObjectIdentifier
 		Data []byte `asn1:"tag:0,explicit"`
 	}
 	if _, err := asn1.Unmarshal(b.Value.Bytes, &bag); err != nil {
-		return nil, err
+		return certEntry{}, fmt.Errorf("%s: %w", name, err)
 	}
-	return x509.ParseCertificate(bag.Data)
+	_, marked := b.attribute(oidJavaTrusted)
+	_, hasKey := b.attribute(oidLocalKeyID)
+	return parseCertificate(name, bag.Data, marked || hasKey)
 }
 
-// readBags checks the password and returns all entries, or errOldCipher.
-func readBags(text []byte, password string) ([]safeBag, error) {
-	var store pfx
-	if _, err := asn1.Unmarshal(text, &store); err != nil {
-		return nil, errors.New("it is not a complete JKS, PKCS12 (DER) or PEM file")
+func readPKCS12(text []byte, password string) (store, error) {
+	var file pfx
+	der, _, err := toDER(text)
+	if err == nil {
+		_, err = asn1.Unmarshal(der, &file)
+	}
+	if err != nil {
+		return store{}, errors.New("it is not a complete JKS, PKCS12 or PEM file")
 	}
 	// The library verifies the MAC first. Its other objections are to what the store holds.
-	if _, err := pkcs12.DecodeTrustStore(text, password); errors.Is(err, pkcs12.ErrIncorrectPassword) {
-		return nil, errPassword
+	if _, err := pkcs12.DecodeTrustStore(der, password); errors.Is(err, pkcs12.ErrIncorrectPassword) {
+		return store{}, errPassword
 	}
-	return listBags(store.Content.Content.Bytes, password)
+	bags, err := listBags(file.Content.Content.Bytes, password)
+	if err != nil {
+		return store{}, err
+	}
+	var s store
+	for i, bag := range bags {
+		switch bag.Type.String() {
+		case oidKeyBag:
+			s.keys = append(s.keys, keyEntry{name: bag.name(i), open: func(string) (any, error) { return x509.ParsePKCS8PrivateKey(bag.Value.Bytes) }})
+		case oidEncryptedBag:
+			s.keys = append(s.keys, keyEntry{name: bag.name(i), open: func(keyPassword string) (any, error) {
+				key, err := decryptKey(bag.Value.Bytes, keyPassword)
+				if errors.Is(err, errKeyPassword) && keyPassword != password { // keytool ignores -keypass for PKCS12
+					return decryptKey(bag.Value.Bytes, password)
+				}
+				return key, err
+			}})
+		case oidCertBag:
+			c, err := bag.certificate(bag.name(i))
+			if err != nil {
+				return store{}, err
+			}
+			s.certs = append(s.certs, c)
+		}
+	}
+	return s, nil
 }
 
 func listBags(der []byte, password string) ([]safeBag, error) {
@@ -98,127 +135,40 @@ func listBags(der []byte, password string) ([]safeBag, error) {
 	if _, err := asn1.Unmarshal(der, &content); err != nil {
 		return nil, err
 	}
-	if _, err := asn1.Unmarshal(content, &safes); err != nil {
+	if err := unmarshalBER(content, &safes); err != nil {
 		return nil, err
 	}
 	var bags []safeBag
 	for _, safe := range safes {
-		der, err := openSafe(safe, password)
+		plain, err := openSafe(safe, password)
 		if err != nil {
 			return nil, err
 		}
 		var more []safeBag
-		if _, err := asn1.Unmarshal(der, &more); err != nil {
+		if err := unmarshalBER(plain, &more); err != nil {
 			return nil, err
 		}
 		bags = append(bags, more...)
 	}
-	if slices.ContainsFunc(bags, safeBag.hasOldCipher) {
-		return nil, errOldCipher
-	}
 	return bags, nil
 }
 
-func (b safeBag) hasOldCipher() bool {
-	var key encryptedInfo
-	_, err := asn1.Unmarshal(b.Value.Bytes, &key)
-	return b.Type.String() == oidEncryptedBag && err == nil && !key.Algorithm.Algorithm.Equal(pbes2)
-}
-
-func openSafe(safe contentInfo, password string) (der []byte, err error) {
+func openSafe(safe contentInfo, password string) (plain []byte, err error) {
 	if safe.Type.String() == oidPlainContent {
-		_, err = asn1.Unmarshal(safe.Content.Bytes, &der)
-		return der, err
+		_, err = asn1.Unmarshal(safe.Content.Bytes, &plain)
+		return plain, err
 	}
 	var encrypted encryptedContent
 	if _, err := asn1.Unmarshal(safe.Content.Bytes, &encrypted); err != nil {
 		return nil, err
 	}
-	if !encrypted.Info.Algorithm.Algorithm.Equal(pbes2) {
-		return nil, errOldCipher
-	}
-	if der, err = asn1.Marshal(encryptedInfo{encrypted.Info.Algorithm, encrypted.Info.Data}); err != nil {
-		return nil, err
-	}
-	return decrypt(der, password)
-}
-
-// trustedPKCS12 returns what keytool has marked as trusted and the certificate of each key, as Java does.
-func trustedPKCS12(text []byte, password string) ([]*x509.Certificate, error) {
-	bags, err := readBags(text, password)
-	if errors.Is(err, errOldCipher) {
-		return trustedOldPKCS12(text, password)
-	}
-	if err != nil {
-		return nil, err
-	}
-	var out []*x509.Certificate
-	for _, bag := range bags {
-		if bag.Type.String() != oidCertBag || !bag.has(oidJavaTrusted) && !bag.has(oidLocalKeyID) {
-			continue
-		}
-		cert, err := bag.certificate()
-		if err != nil {
+	info := encryptedInfo{Algorithm: encrypted.Info.Algorithm, Data: encrypted.Info.Data.Bytes}
+	if encrypted.Info.Data.IsCompound { // divided, which its implicit tag hides from toDER
+		var parts [][]byte
+		if _, err := asn1.UnmarshalWithParams(encrypted.Info.Data.FullBytes, &parts, "tag:0"); err != nil {
 			return nil, err
 		}
-		out = append(out, cert)
+		info.Data = slices.Concat(parts...)
 	}
-	if out == nil && bags != nil {
-		return nil, errors.New("no certificate in it is marked as trusted: add them with 'keytool -importcert'")
-	}
-	return out, nil
-}
-
-func identitiesPKCS12(text []byte, password, keyPassword string) ([]tls.Certificate, error) {
-	bags, err := readBags(text, password)
-	if errors.Is(err, errOldCipher) {
-		key, own, others, err := pkcs12.DecodeChain(text, password)
-		if err != nil {
-			return nil, oldCipherError(err)
-		}
-		return identities([]any{key}, append([]*x509.Certificate{own}, others...))
-	}
-	if err != nil {
-		return nil, err
-	}
-	var keys []any
-	var certs []*x509.Certificate
-	for _, bag := range bags {
-		var key any
-		var cert *x509.Certificate
-		switch bag.Type.String() {
-		case oidKeyBag:
-			key, err = x509.ParsePKCS8PrivateKey(bag.Value.Bytes)
-			keys = append(keys, key)
-		case oidEncryptedBag:
-			// keytool ignores -keypass for PKCS12 and uses the store's password.
-			if key, err = decryptKey(bag.Value.Bytes, keyPassword); errors.Is(err, errKeyPassword) && keyPassword != password {
-				key, err = decryptKey(bag.Value.Bytes, password)
-			}
-			keys = append(keys, key)
-		case oidCertBag:
-			cert, err = bag.certificate()
-			certs = append(certs, cert)
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
-	return identities(keys, certs)
-}
-
-func trustedOldPKCS12(text []byte, password string) ([]*x509.Certificate, error) {
-	certs, err := pkcs12.DecodeTrustStore(text, password)
-	if err == nil {
-		return certs, nil
-	}
-	// The library does not say which other certificates are marked as trusted, so none of them is.
-	if _, own, _, also := pkcs12.DecodeChain(text, password); also == nil {
-		return []*x509.Certificate{own}, nil
-	}
-	return nil, oldCipherError(err)
-}
-
-func oldCipherError(err error) error {
-	return fmt.Errorf("%w (the store uses an old cipher: 'keytool -importkeystore' of Java 17 converts it)", err)
+	return info.decrypt(password)
 }

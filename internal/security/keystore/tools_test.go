@@ -67,10 +67,10 @@ func TestKeytoolStoreWithKeysAndAuthority(t *testing.T) {
 		"keytool -keystore s.p12 -genkeypair -alias b -keyalg Ed25519 -dname CN=b")
 	f := w.file("s.p12", "store-secret")
 	f.KeyPassword = "ignored-by-keytool"
-	if keys, err := f.Identities(); err != nil || len(keys) != 2 || len(keys[0].Certificate) != 1 {
+	if keys, _, err := f.Identities(); err != nil || len(keys) != 2 || len(keys[0].Certificate) != 1 {
 		t.Errorf("%d keys, %v", len(keys), err)
 	}
-	if certs, err := f.Trusted(); err != nil || !slices.Equal(commonNames(certs), []string{"a", "b", "ca"}) {
+	if certs, _, err := f.Trusted(); err != nil || !slices.Equal(commonNames(certs), []string{"a", "b", "ca"}) {
 		t.Errorf("trusted: %q, %v", commonNames(certs), err)
 	}
 }
@@ -86,21 +86,21 @@ func TestOpenSSLKeys(t *testing.T) {
 		"openssl rsa -in own.key -traditional -aes128 -passout pass:secret -out traditional.key")
 	chain := w.file("own.pem", "").Text
 	for _, name := range []string{"aes.key", "des.key"} {
-		if _, err := Pairs(chain, w.file(name, "").Text, "secret"); err != nil {
+		if _, _, err := Pairs(chain, w.file(name, "").Text, "secret"); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
-		if _, err := Pairs(chain, w.file(name, "").Text, "wrong"); !errors.Is(err, errKeyPassword) {
+		if _, _, err := Pairs(chain, w.file(name, "").Text, "wrong"); !errors.Is(err, errKeyPassword) {
 			t.Errorf("%s with a wrong password: %v", name, err)
 		}
 	}
-	if _, err := Pairs(chain, w.file("traditional.key", "").Text, "secret"); err == nil || !strings.Contains(err.Error(), "-topk8") {
+	if _, _, err := Pairs(chain, w.file("traditional.key", "").Text, "secret"); err == nil || !strings.Contains(err.Error(), "-topk8") {
 		t.Errorf("traditional.key: %v", err)
 	}
 	for _, name := range []string{"new.p12", "old.p12"} {
-		if keys, err := w.file(name, "secret").Identities(); err != nil || len(keys[0].Certificate) != 2 {
+		if keys, _, err := w.file(name, "secret").Identities(); err != nil || len(keys[0].Certificate) != 2 {
 			t.Errorf("%s: %v", name, err)
 		}
-		if certs, err := w.file(name, "secret").Trusted(); err != nil || !slices.Equal(commonNames(certs), []string{"own"}) {
+		if certs, _, err := w.file(name, "secret").Trusted(); err != nil || !slices.Equal(commonNames(certs), []string{"own"}) {
 			t.Errorf("%s trusts %q, but Java does not trust the chain of a key: %v", name, commonNames(certs), err)
 		}
 	}

@@ -102,12 +102,13 @@ func (s *setup) endpoint(key, backoffKey, maxBackoffKey string, tlsSettings map[
 		Clock:          s.Clock,
 	}
 	e.RedirectPost = s.tool
+	https := tlsconfig.Environment{JavaProperties: s.Properties, HTTPS: true, Logger: s.Logger}
 	switch {
 	case u.Scheme != "https":
 	case s.tool:
-		e.TLS, err = tlsconfig.Tool(tlsSettings, s.Logger)
+		e.TLS, err = tlsconfig.Tool(tlsSettings, https)
 	default:
-		e.TLS, err = tlsconfig.Client(tlsSettings)
+		e.TLS, err = tlsconfig.Client(tlsSettings, https)
 	}
 	if err != nil {
 		return oauth.Endpoint{}, fmt.Errorf("TLS for %s: %w", key, err)

@@ -46,6 +46,8 @@ type Spec struct {
 	Key       KeyType
 	// Usages restricts the certificate; nil allows servers and clients.
 	Usages []x509.ExtKeyUsage
+	// Extensions are added, and replace those that would be generated.
+	Extensions []pkix.Extension
 }
 
 // Cert is a certificate with its private key.
@@ -73,9 +75,9 @@ func SelfSigned(t testing.TB, spec Spec) *Cert {
 }
 
 // Intermediate returns an authority below this one.
-func (ca *CA) Intermediate(name string) *CA {
+func (ca *CA) Intermediate(name string, usages ...x509.ExtKeyUsage) *CA {
 	ca.t.Helper()
-	return &CA{*create(ca.t, Spec{Name: name, Hosts: []string{}}, &ca.Cert, true)}
+	return &CA{*create(ca.t, Spec{Name: name, Hosts: []string{}, Usages: usages}, &ca.Cert, true)}
 }
 
 // Issue returns a certificate with a new key.
@@ -145,6 +147,7 @@ func newTemplate(t testing.TB, spec Spec) *x509.Certificate {
 		NotAfter:              cmp.Or(spec.NotAfter, time.Now().Add(365*day)),
 		KeyUsage:              x509.KeyUsageDigitalSignature,
 		ExtKeyUsage:           spec.Usages,
+		ExtraExtensions:       spec.Extensions,
 		BasicConstraintsValid: true,
 	}
 	if c.NotBefore.IsZero() {

@@ -32,7 +32,7 @@ func (o Options) checkUsable(p policy, st stores) error {
 // checked elsewhere: an expired certificate must not stop the start, or block its own replacement.
 func checkTrusted(p policy, holder, verifier stores) error {
 	usages := []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
-	if p.clientAuth == tls.RequireAndVerifyClientCert {
+	if p.clientAuth == tls.RequireAnyClientCert {
 		usages = append(usages, x509.ExtKeyUsageClientAuth)
 	}
 	for _, usage := range usages {
@@ -54,7 +54,7 @@ func verifyKey(key tls.Certificate, roots *x509.CertPool, usage x509.ExtKeyUsage
 	if err != nil {
 		return err
 	}
-	_, err = key.Leaf.Verify(x509.VerifyOptions{Roots: roots, Intermediates: newPool(issuers), KeyUsages: []x509.ExtKeyUsage{usage}})
+	err = verifyChain(append([]*x509.Certificate{key.Leaf}, issuers...), roots, usage)
 	if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && invalid.Reason == x509.Expired {
 		return nil
 	}

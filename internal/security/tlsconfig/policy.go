@@ -122,9 +122,9 @@ func (p *policy) checkSuite(state tls.ConnectionState) error {
 func (p *policy) parseChecks(s settings) error {
 	switch strings.ToLower(s[keyClientAuth]) {
 	case "required":
-		p.clientAuth = tls.RequireAndVerifyClientCert
+		p.clientAuth = tls.RequireAnyClientCert // serverConfig verifies it
 	case "requested":
-		p.clientAuth = tls.VerifyClientCertIfGiven
+		p.clientAuth = tls.RequestClientCert
 	case "none", "":
 	default:
 		return fmt.Errorf("%s=%q: it can be required, requested or none", keyClientAuth, s[keyClientAuth])

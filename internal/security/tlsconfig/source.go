@@ -33,7 +33,7 @@ type Options struct {
 	// InterBroker requires that the truststore accepts the keystore, as Kafka does on the inter-broker listener.
 	InterBroker bool
 	Clock       clock.Clock
-	Logger      *slog.Logger
+	Environment
 }
 
 // Source holds the TLS configurations of one listener. A change affects only new connections, and a bad change none.
@@ -64,7 +64,7 @@ type state struct {
 // NewSource loads the stores that the settings name.
 func NewSource(all map[string]string, o Options) (*Source, error) {
 	s := &Source{o: o}
-	wanted := selectSettings(all)
+	wanted := o.selectSettings(all)
 	f := wanted.readFiles()
 	next, err := o.load(wanted, f)
 	if err != nil {
@@ -72,13 +72,14 @@ func NewSource(all map[string]string, o Options) (*Source, error) {
 	}
 	s.wanted.Store(&wanted)
 	s.seen, s.tried = f.digest(), f.digest()
+	o.warnOfJavaProperties()
 	s.install(next)
 	return s, nil
 }
 
 // Check returns the error that NewSource would return.
 func Check(all map[string]string, o Options) error {
-	wanted := selectSettings(all)
+	wanted := o.selectSettings(all)
 	_, err := o.load(wanted, wanted.readFiles())
 	return err
 }
@@ -132,7 +133,7 @@ func earliestEnd(certs []*x509.Certificate) (end time.Time) {
 
 // Validate checks a change of the settings before it is stored, as Kafka does. Unchanged settings pass.
 func (s *Source) Validate(all map[string]string) error {
-	wanted, old := selectSettings(all), s.current.Load()
+	wanted, old := s.o.selectSettings(all), s.current.Load()
 	if maps.Equal(wanted, *s.wanted.Load()) {
 		return nil
 	}
@@ -155,7 +156,7 @@ func (s *Source) Validate(all map[string]string) error {
 
 // Update takes stored settings, which Validate has passed at some time. If they cannot be loaded, Poll keeps trying.
 func (s *Source) Update(all map[string]string) {
-	wanted := selectSettings(all)
+	wanted := s.o.selectSettings(all)
 	if maps.Equal(wanted, *s.wanted.Load()) {
 		return
 	}
@@ -224,10 +225,10 @@ func (s *Source) partialReload(old *state, f files) *state {
 	st, _ := old.settings.loadStores(f)
 	next := old.stores
 	switch {
-	case st.pool != nil && !st.pool.Equal(next.pool) && s.o.checkUsable(old.policy, stores{next.keys, st.trusted, st.pool}) == nil:
-		next.trusted, next.pool = st.trusted, st.pool
+	case st.pool != nil && !st.pool.Equal(next.pool) && s.o.checkUsable(old.policy, stores{keys: next.keys, pool: st.pool}) == nil:
+		next.trusted, next.pool, next.skippedTrusted = st.trusted, st.pool, st.skippedTrusted
 	case st.keys != nil && !slices.EqualFunc(st.leaves(), next.leaves(), (*x509.Certificate).Equal):
-		next.keys = st.keys
+		next.keys, next.skippedKeys = st.keys, st.skippedKeys
 		if s.o.checkUsable(old.policy, next) != nil || checkReplacement(old.settings, old.stores.keys, st.keys, s.o.Clock.Now()) != nil {
 			return nil
 		}
@@ -238,6 +239,9 @@ func (s *Source) partialReload(old *state, f files) *state {
 }
 
 func (o Options) load(s settings, f files) (*state, error) {
+	if _, err := checkJavaProperties(o.JavaProperties); err != nil {
+		return nil, err
+	}
 	p, err := parsePolicy(s)
 	if err != nil {
 		return nil, err
@@ -257,6 +261,7 @@ func (s *Source) install(next *state) {
 			s.o.Logger.Warn("a TLS setting allows more than is offered", "reason", escape.Text(warning))
 		}
 	}
+	s.o.warnOfSkipped(next.stores)
 	s.warned = map[string]time.Time{}
 	s.warnOfExpiry()
 }

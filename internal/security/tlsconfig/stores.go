@@ -1,6 +1,7 @@
 package tlsconfig
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
@@ -27,6 +28,9 @@ type stores struct {
 	keys    []tls.Certificate
 	trusted []*x509.Certificate
 	pool    *x509.CertPool
+	// skippedKeys and skippedTrusted describe the entries that cannot be used.
+	skippedKeys    []string
+	skippedTrusted []string
 }
 
 // file is the result of reading a store; the zero value if it has no location.
@@ -68,53 +72,64 @@ func readFile(path string) file {
 func (s settings) loadStores(f files) (stores, error) {
 	var st stores
 	var keyErr, trustErr error
-	st.keys, keyErr = s.loadKeys(f.keystore)
-	st.trusted, trustErr = s.loadTrusted(f.truststore)
+	st.keys, st.skippedKeys, keyErr = s.loadKeys(f.keystore)
+	st.trusted, st.skippedTrusted, trustErr = s.loadTrusted(f.truststore)
 	if st.trusted != nil {
 		st.pool = newPool(st.trusted)
 	}
 	return st, errors.Join(keyErr, trustErr)
 }
 
-func (s settings) loadKeys(f file) ([]tls.Certificate, error) {
+func (s settings) loadKeys(f file) (keys []tls.Certificate, skipped []string, err error) {
 	path, key, chain := s[keyKeystore], s[keyInlineKey], s[keyInlineChain]
+	origin := s.origin(keyKeystore)
 	switch {
 	case path != "" && (key != "" || chain != ""):
-		return nil, errors.New("set " + keysOfKeystores + ", but not both")
+		return nil, nil, errors.New("set " + keysOfKeystores + ", but not both")
 	case (key == "") != (chain == ""):
-		return nil, errors.New(keyInlineKey + " and " + keyInlineChain + " must be set together")
+		return nil, nil, errors.New(keyInlineKey + " and " + keyInlineChain + " must be set together")
 	case key != "":
-		keys, err := keystore.Pairs([]byte(chain), []byte(key), s[keyKeyPassword])
-		return keys, withKey(keyInlineKey+" and "+keyInlineChain, err)
+		origin = keyInlineKey + " and " + keyInlineChain
+		keys, skipped, err = keystore.Pairs([]byte(chain), []byte(key), s[keyKeyPassword])
 	case path == "" || f.err != nil:
-		return nil, withKey(keyKeystore, f.err)
+		err = f.err
+	default:
+		keys, skipped, err = keystore.File{
+			Path:        path,
+			Text:        f.content,
+			Type:        s["ssl.keystore.type"],
+			Password:    s["ssl.keystore.password"],
+			KeyPassword: s[keyKeyPassword],
+		}.Identities()
 	}
-	keys, err := keystore.File{
-		Path:        path,
-		Text:        f.content,
-		Type:        s["ssl.keystore.type"],
-		Password:    s["ssl.keystore.password"],
-		KeyPassword: s[keyKeyPassword],
-	}.Identities()
-	return keys, withKey(keyKeystore, err)
+	return keys, withPlace(origin, path, skipped), withKey(origin, err)
 }
 
-func (s settings) loadTrusted(f file) ([]*x509.Certificate, error) {
+func (s settings) loadTrusted(f file) (certs []*x509.Certificate, skipped []string, err error) {
 	path, inline := s[keyTruststore], s[keyInlineTrust]
+	origin := s.origin(keyTruststore)
 	switch {
 	case path != "" && inline != "":
-		return nil, errors.New("set " + keyTruststore + " or " + keyInlineTrust + ", but not both")
+		return nil, nil, errors.New("set " + keyTruststore + " or " + keyInlineTrust + ", but not both")
 	case inline != "":
-		certs, err := keystore.Certificates([]byte(inline))
-		if err == nil && certs == nil {
-			err = errors.New("there is no certificate in it")
-		}
-		return certs, withKey(keyInlineTrust, err)
+		origin = keyInlineTrust
+		certs, skipped, err = keystore.Certificates([]byte(inline))
 	case path == "" || f.err != nil:
-		return nil, withKey(keyTruststore, f.err)
+		err = f.err
+	default:
+		certs, skipped, err = keystore.File{Path: path, Text: f.content, Type: s["ssl.truststore.type"], Password: s["ssl.truststore.password"]}.Trusted()
 	}
-	certs, err := keystore.File{Path: path, Text: f.content, Type: s["ssl.truststore.type"], Password: s["ssl.truststore.password"]}.Trusted()
-	return certs, withKey(keyTruststore, err)
+	return certs, withPlace(origin, path, skipped), withKey(origin, err)
+}
+
+// origin returns the key or Java property that has set a store's location.
+func (s settings) origin(key string) string { return cmp.Or(s[key+originSuffix], key) }
+
+func withPlace(origin, path string, entries []string) []string {
+	for i, entry := range entries {
+		entries[i] = cmp.Or(path, origin) + ": " + entry
+	}
+	return entries
 }
 
 func withKey(key string, err error) error {

@@ -5,21 +5,42 @@
 //	tool.go       Tool: Client for files that were written for Java
 //	stores.go     keystore and truststore
 //	policy.go     versions, cipher suites, client authentication
-//	verify.go     a server's chain and host name
+//	java.go       Java's system properties
+//	peer.go       the chain of a client or server
+//	verify.go     a server's host name
 //	source.go     Source: a listener's configurations, reloaded when files or settings change
 //	checks.go     whether new stores may replace the present ones
 package tlsconfig
 
 import (
 	"crypto/tls"
+	"crypto/x509"
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
+
+	"weir/internal/base/escape"
 )
 
+// Environment is what a configuration depends on besides its settings.
+type Environment struct {
+	// JavaProperties are the -D properties of KAFKA_OPTS. As in Java, javax.net.ssl.trustStore applies if no truststore is set.
+	JavaProperties map[string]string
+	// HTTPS makes javax.net.ssl.keyStore apply likewise. Kafka's own connections never use it.
+	HTTPS  bool
+	Logger *slog.Logger
+}
+
 // Client returns the configuration of a client. Without a truststore the system's authorities are trusted.
-func Client(settings map[string]string) (*tls.Config, error) {
-	s := selectSettings(settings)
+func Client(settings map[string]string, env Environment) (*tls.Config, error) {
+	if _, err := checkJavaProperties(env.JavaProperties); err != nil {
+		return nil, err
+	}
+	return env.client(env.selectSettings(settings))
+}
+
+func (env Environment) client(s settings) (*tls.Config, error) {
 	p, err := parsePolicy(s)
 	if err != nil {
 		return nil, err
@@ -28,18 +49,37 @@ func Client(settings map[string]string) (*tls.Config, error) {
 	if err != nil {
 		return nil, err
 	}
+	env.warnOfJavaProperties()
+	env.warnOfSkipped(st)
 	return clientConfig(p, st), nil
+}
+
+func (env Environment) warnOfJavaProperties() {
+	if ignored, _ := checkJavaProperties(env.JavaProperties); ignored != nil {
+		env.Logger.Warn("Java properties of TLS have no effect; use the ssl.* settings, or HTTPS_PROXY",
+			"properties", escape.Text(strings.Join(ignored, ",")))
+	}
+}
+
+func (env Environment) warnOfSkipped(st stores) {
+	for _, entry := range slices.Concat(st.skippedKeys, st.skippedTrusted) {
+		env.Logger.Warn("skipping an unusable entry of a TLS store", "entry", escape.Text(entry))
+	}
 }
 
 // settings holds ssl.* keys, with values trimmed as Kafka trims them.
 type settings map[string]string
 
-func selectSettings(all map[string]string) settings {
+func (env Environment) selectSettings(all map[string]string) settings {
 	s := settings{}
 	for key, value := range all {
 		if strings.HasPrefix(key, "ssl.") {
 			s[key] = strings.TrimSpace(value)
 		}
+	}
+	s.useJavaStore(env.JavaProperties, javaTruststore, keyTruststore, keyInlineTrust)
+	if env.HTTPS {
+		s.useJavaStore(env.JavaProperties, javaKeystore, keyKeystore, keyInlineKey)
 	}
 	return s
 }
@@ -64,20 +104,30 @@ func clientConfig(p policy, st stores) *tls.Config {
 		VerifyConnection: p.checkSuite,
 	}
 	if !p.checkHost {
-		verifyWith(conf, func(state tls.ConnectionState) error { return verifyChain(state.PeerCertificates, st.pool) })
+		verifyWith(conf, func(state tls.ConnectionState) error {
+			return verifyChain(state.PeerCertificates, st.pool, x509.ExtKeyUsageServerAuth)
+		})
 	}
 	return conf
 }
 
 // serverConfig returns a configuration with session ticket keys of its own: no session outlives the stores that admitted it.
+// VerifyConnection checks a client's certificate instead of crypto/tls, so a connection has no VerifiedChains.
 func serverConfig(p policy, st stores, now func() time.Time) *tls.Config {
 	return &tls.Config{
-		MinVersion:       p.minVersion,
-		MaxVersion:       p.maxVersion,
-		CipherSuites:     p.suites12,
-		ClientAuth:       p.clientAuth,
-		ClientCAs:        st.pool,
-		VerifyConnection: p.checkSuite,
+		MinVersion:   p.minVersion,
+		MaxVersion:   p.maxVersion,
+		CipherSuites: p.suites12,
+		ClientAuth:   p.clientAuth,
+		ClientCAs:    st.pool,
+		VerifyConnection: func(state tls.ConnectionState) error {
+			if chain := state.PeerCertificates; len(chain) > 0 {
+				if err := verifyChain(chain, st.pool, x509.ExtKeyUsageClientAuth); err != nil {
+					return &tls.CertificateVerificationError{UnverifiedCertificates: chain, Err: err}
+				}
+			}
+			return p.checkSuite(state)
+		},
 		GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 			return chooseKey(st.keys, hello, now()), nil
 		},

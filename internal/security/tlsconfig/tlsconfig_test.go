@@ -36,11 +36,15 @@ type listener struct {
 	log   *strings.Builder
 }
 
+func logTo(w io.Writer) Environment {
+	return Environment{Logger: slog.New(slog.NewTextHandler(w, nil))}
+}
+
 func newListener(t *testing.T, interBroker bool, settings ...props) listener {
 	t.Helper()
 	l := listener{clock: clock.NewManual(time.Now()), log: new(strings.Builder)}
 	var err error
-	o := Options{Serves: true, InterBroker: interBroker, Clock: l.clock, Logger: slog.New(slog.NewTextHandler(l.log, nil))}
+	o := Options{Serves: true, InterBroker: interBroker, Clock: l.clock, Environment: logTo(l.log)}
 	if l.Source, err = NewSource(merge(settings...), o); err != nil {
 		t.Fatal(err)
 	}
@@ -49,7 +53,7 @@ func newListener(t *testing.T, interBroker bool, settings ...props) listener {
 
 func newClient(t *testing.T, host string, settings ...props) *tls.Config {
 	t.Helper()
-	conf, err := Client(merge(settings...))
+	conf, err := Client(merge(settings...), logTo(io.Discard))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -255,7 +259,7 @@ func TestStartErrors(t *testing.T) {
 
 func BenchmarkPoll(b *testing.B) {
 	settings := testcert.NewCA(b, "ca").Settings(testcert.PKCS12, testcert.Spec{})
-	s, err := NewSource(settings, Options{Serves: true, Clock: clock.System{}, Logger: slog.New(slog.DiscardHandler)})
+	s, err := NewSource(settings, Options{Serves: true, Clock: clock.System{}, Environment: logTo(io.Discard)})
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -2,17 +2,16 @@ package tlsconfig
 
 import (
 	"crypto/tls"
-	"log/slog"
 	"strings"
 )
 
 // Tool is Client for a tool's properties, which are shared with Java clients: it logs and ignores what it cannot honour in full.
 // That never goes below Client's defaults: TLS 1.2, Go's cipher suites, and a verified chain and host name.
-func Tool(properties map[string]string, logger *slog.Logger) (*tls.Config, error) {
-	s := selectSettings(properties)
+func Tool(properties map[string]string, env Environment) (*tls.Config, error) {
+	s := env.selectSettings(properties)
 	ignore := func(key, cause string) {
 		if s[key] != "" {
-			logger.Warn("ignoring a TLS setting", "key", key, "cause", cause)
+			env.Logger.Warn("ignoring a TLS setting", "key", key, "cause", cause)
 		}
 		delete(s, key)
 	}
@@ -46,5 +45,5 @@ func Tool(properties map[string]string, logger *slog.Logger) (*tls.Config, error
 	for _, key := range []string{"ssl.engine.factory.class", "ssl.provider"} {
 		ignore(key, "Weir cannot load Java classes")
 	}
-	return Client(s)
+	return env.client(s)
 }

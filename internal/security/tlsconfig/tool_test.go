@@ -23,7 +23,7 @@ func TestToolIgnoresWhatItCannotHonour(t *testing.T) {
 		key, value, _ := strings.Cut(setting, "=")
 		properties := maps.Clone(stores)
 		properties[key], properties["ssl.client.auth"] = value, "true"
-		conf, err := tlsconfig.Tool(properties, slog.New(slog.NewTextHandler(&log, nil)))
+		conf, err := tlsconfig.Tool(properties, tlsconfig.Environment{Logger: slog.New(slog.NewTextHandler(&log, nil))})
 		if err != nil {
 			t.Fatalf("%s: %v", setting, err)
 		}
@@ -35,7 +35,7 @@ func TestToolIgnoresWhatItCannotHonour(t *testing.T) {
 			t.Errorf("%s: logged %q", setting, &log)
 		}
 	}
-	conf, err := tlsconfig.Tool(map[string]string{"ssl.enabled.protocols": "TLSv1.3"}, slog.New(slog.DiscardHandler))
+	conf, err := tlsconfig.Tool(map[string]string{"ssl.enabled.protocols": "TLSv1.3"}, tlsconfig.Environment{Logger: slog.New(slog.DiscardHandler)})
 	if err != nil || conf.MinVersion != tls.VersionTLS13 {
 		t.Errorf("a restriction that can be honoured: %+v, %v", conf, err)
 	}

@@ -15,7 +15,7 @@ func ForHost(base *tls.Config, host string) *tls.Config {
 	conf.ServerName = host
 	if !conf.InsecureSkipVerify {
 		verifyWith(conf, func(state tls.ConnectionState) error {
-			if err := verifyChain(state.PeerCertificates, base.RootCAs); err != nil {
+			if err := verifyChain(state.PeerCertificates, base.RootCAs, x509.ExtKeyUsageServerAuth); err != nil {
 				return err
 			}
 			return verifyHost(state.PeerCertificates[0], host)
@@ -37,12 +37,6 @@ func verifyWith(conf *tls.Config, verify func(tls.ConnectionState) error) {
 		}
 		return also(state)
 	}
-}
-
-// verifyChain checks a server's chain, whatever host it is for. crypto/tls has refused an empty one.
-func verifyChain(chain []*x509.Certificate, roots *x509.CertPool) error {
-	_, err := chain[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: newPool(chain[1:])})
-	return err
 }
 
 // verifyHost uses the common name only for a host that is no IP address, and only if the certificate has no DNS names.

@@ -14,7 +14,7 @@ func (o Options) WithSettings(s *config.Static) (Options, error) {
 	if o.Collector, err = s.Collector(); err != nil || o.Endpoint == nil || o.Endpoint.Scheme != "https" {
 		return o, err
 	}
-	if o.TLS, err = tlsconfig.Client(sslKeys(s)); err != nil {
+	if o.TLS, err = tlsconfig.Client(sslKeys(s), tlsconfig.Environment{Logger: o.Logger}); err != nil {
 		return o, fmt.Errorf("weir.telemetry.otlp.ssl.*: %w", err)
 	}
 	return o, nil

@@ -1,0 +1,172 @@
+package keystore
+
+import (
+	"bytes"
+	"crypto/x509"
+	"encoding/asn1"
+	"encoding/pem"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	ber "github.com/go-asn1-ber/asn1-ber"
+	"software.sslmate.com/src/go-pkcs12"
+
+	"weir/internal/security/testcert"
+)
+
+// exoticCA returns an authority whose key names a curve that Go lacks.
+func exoticCA(t *testing.T) *testcert.Cert {
+	ca := testcert.NewCA(t, "exotic").Cert
+	const p256, other = "\x2a\x86\x48\xce\x3d\x03\x01\x07", "\x2a\x86\x48\xce\x3d\x03\x01\x06"
+	ca.Leaf = &x509.Certificate{Raw: bytes.Replace(ca.Leaf.Raw, []byte(p256), []byte(other), 1)}
+	return &ca
+}
+
+func TestUnusableAuthorityIsSkippedAndNamed(t *testing.T) {
+	ca, exotic := testcert.NewCA(t, "ca"), exoticCA(t)
+	for format, name := range map[testcert.Format]string{testcert.PEM: "PEM block 2", testcert.JKS: `entry "ca1"`, testcert.PKCS12: `entry "ca1"`} {
+		certs, skipped, err := File{Text: ca.TruststoreBytes(format, exotic), Password: testcert.Password}.Trusted()
+		want := []string{name + " (CN=exotic): x509: unsupported elliptic curve"}
+		if err != nil || !slices.Equal(commonNames(certs), []string{"ca"}) || !slices.Equal(skipped, want) {
+			t.Errorf("%s: %q, skipped %q, %v", format, commonNames(certs), skipped, err)
+		}
+		_, _, err = File{Text: exotic.TruststoreBytes(format), Password: testcert.Password}.Trusted()
+		if err == nil || !strings.Contains(err.Error(), "CN=exotic") {
+			t.Errorf("%s with nothing else: %v", format, err)
+		}
+	}
+	damaged := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.Leaf.Raw[:100]})
+	if _, _, err := Certificates(append(ca.ChainPEM(), damaged...)); err == nil || !strings.Contains(err.Error(), "PEM block 2") {
+		t.Errorf("damage must fail the store, so that a reload keeps the old one: %v", err)
+	}
+}
+
+func TestUnusableIssuerStaysInTheChain(t *testing.T) {
+	own := testcert.NewCA(t, "exotic").Issue(testcert.Spec{})
+	own.Chain[1] = exoticCA(t).Leaf
+	for _, format := range []testcert.Format{testcert.PEM, testcert.JKS, testcert.PKCS12} {
+		keys, _, err := File{Text: own.KeystoreBytes(format), Password: testcert.Password}.Identities()
+		if err != nil || len(keys[0].Certificate) != 2 {
+			t.Errorf("%s: %v", format, err)
+		}
+	}
+}
+
+func TestTrustedCertificateBlocks(t *testing.T) {
+	var text []byte
+	for _, c := range []struct{ name, uses string }{
+		{"bare", ""},
+		{"trusted", "\x30\x0c\x30\x0a\x06\x08\x2b\x06\x01\x05\x05\x07\x03\x01"},
+		{"rejected", "\x30\x0c\xa0\x0a\x06\x08\x2b\x06\x01\x05\x05\x07\x03\x02"},
+	} {
+		der := slices.Concat(testcert.NewCA(t, c.name).Leaf.Raw, []byte(c.uses))
+		text = append(text, pem.EncodeToMemory(&pem.Block{Type: "TRUSTED CERTIFICATE", Bytes: der})...)
+	}
+	certs, skipped, err := Certificates(text)
+	if err != nil || !slices.Equal(commonNames(certs), []string{"bare", "trusted"}) || len(skipped) != 1 || !strings.Contains(skipped[0], "CN=rejected") {
+		t.Errorf("%q, skipped %q, %v", commonNames(certs), skipped, err)
+	}
+}
+
+// loosen encodes a value with indefinite lengths, and divides long octet strings and encrypted contents. With inner it does the
+// same inside the first long string.
+func loosen(p *ber.Packet, inner bool) []byte {
+	tag, content := p.Bytes()[0], p.Data.Bytes()
+	switch {
+	case p.TagType == ber.TypeConstructed:
+		content = nil
+		for _, child := range p.Children {
+			content = append(content, loosen(child, inner)...)
+		}
+	case len(content) > 100:
+		if inner {
+			content = loosen(ber.DecodePacket(content), false)
+		}
+		whole := content
+		content = nil
+		for part := range slices.Chunk(whole, 100) {
+			content = append(append(content, asn1.TagOctetString, byte(len(part))), part...)
+		}
+	default:
+		return p.Bytes()
+	}
+	return slices.Concat([]byte{tag | 0x20, 0x80}, content, []byte{0, 0})
+}
+
+func TestPKCS12InBER(t *testing.T) {
+	own := testcert.NewCA(t, "ca").Issue(testcert.Spec{})
+	for name, encoder := range map[string]*pkcs12.Encoder{"AES": pkcs12.Modern2023, "RC2": pkcs12.LegacyRC2, "3DES": pkcs12.LegacyDES} {
+		for _, password := range []string{"secret", "", "пароль"} {
+			der, err := encoder.Encode(own.Key, own.Leaf, own.Chain[1:], password)
+			if err != nil {
+				t.Fatal(err)
+			}
+			f := File{Text: loosen(ber.DecodePacket(der), false), Password: password}
+			if keys, _, err := f.Identities(); err != nil || len(keys[0].Certificate) != 2 {
+				t.Errorf("%s with password %q: %v", name, password, err)
+			}
+			f.Password = "wrong"
+			if _, _, err := f.Identities(); !errors.Is(err, errPassword) {
+				t.Errorf("%s with a wrong password: %v", name, err)
+			}
+			// BER in the content changes the MAC, so the MAC is left out.
+			outer := ber.DecodePacket(der)
+			outer.Children = outer.Children[:2]
+			if _, _, err := (File{Text: loosen(outer, true), Password: password}).Identities(); err != nil {
+				t.Errorf("%s with BER in the content: %v", name, err)
+			}
+		}
+	}
+}
+
+func TestLegacySchemesOfOpenSSL(t *testing.T) {
+	w := newWorkshop(t)
+	w.run("openssl req -x509 -newkey ed25519 -nodes -keyout own.key -out own.pem -subj /CN=own")
+	for _, scheme := range []string{
+		"-v1 PBE-MD5-DES", "-v1 PBE-SHA1-DES", "-v1 PBE-SHA1-RC2-128", "-v1 PBE-SHA1-RC2-40", "-v1 PBE-SHA1-RC4-128", "-v1 PBE-SHA1-RC4-40",
+		"-v2 des3", "-v2 aes-128-cbc -v2prf hmacWithSHA384",
+	} {
+		w.run("openssl pkcs8 -topk8 -provider legacy -provider default -in own.key -passout pass:secret -out encrypted.key " + scheme)
+		if _, err := PrivateKey(w.file("encrypted.key", "").Text, "secret"); err != nil {
+			t.Errorf("%s: %v", scheme, err)
+		}
+		if _, err := PrivateKey(w.file("encrypted.key", "").Text, "wrong"); !errors.Is(err, errKeyPassword) {
+			t.Errorf("%s with a wrong password: %v", scheme, err)
+		}
+	}
+}
+
+func TestJavaFormatsAndPasswords(t *testing.T) {
+	w := newWorkshop(t)
+	t.Setenv("LC_ALL", "C.UTF-8")
+	const generate = "keytool -genkeypair -alias a -keyalg EC -dname CN=a "
+	w.run(generate+"-keystore s.jceks -storetype JCEKS -keypass key-secret",
+		"keytool -genkeypair -alias b -keyalg DSA -dname CN=b -keystore s.jceks -storetype JCEKS -keypass key-secret",
+		generate+"-keystore s.jks -storetype JKS -keypass clé-密码-🔑",
+		"keytool -storepasswd -keystore s.jks -new sécret-密码")
+	jceks, jks := w.file("s.jceks", "store-secret"), w.file("s.jks", "sécret-密码")
+	jceks.Type, jceks.KeyPassword, jks.KeyPassword = "JCEKS", "key-secret", "clé-密码-🔑"
+	if keys, skipped, err := jceks.Identities(); err != nil || len(keys) != 1 || len(skipped) != 1 || !strings.Contains(skipped[0], `entry "b"`) {
+		t.Errorf("JCEKS: %d keys, skipped %q, %v", len(keys), skipped, err)
+	}
+	if _, _, err := jks.Identities(); err != nil {
+		t.Errorf("JKS: %v", err)
+	}
+}
+
+func FuzzJKS(f *testing.F) {
+	ca := testcert.NewCA(f, "ca")
+	f.Add(ca.TruststoreBytes(testcert.JKS))
+	f.Add(ca.Issue(testcert.Spec{}).KeystoreBytes(testcert.JKS))
+	f.Fuzz(func(t *testing.T, text []byte) {
+		file := File{Text: text, KeyPassword: testcert.Password} // without a password the digest does not stop the fuzzer
+		if keys, _, err := file.Identities(); (err == nil) != (len(keys) > 0) {
+			t.Errorf("%d keys with %v", len(keys), err)
+		}
+		if certs, _, err := file.Trusted(); (err == nil) != (len(certs) > 0) {
+			t.Errorf("%d certificates with %v", len(certs), err)
+		}
+	})
+}

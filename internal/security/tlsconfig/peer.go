@@ -1,0 +1,59 @@
+package tlsconfig
+
+import (
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/asn1"
+	"errors"
+	"slices"
+)
+
+var (
+	oidKeyUsage     = asn1.ObjectIdentifier{2, 5, 29, 15}
+	oidAltName      = asn1.ObjectIdentifier{2, 5, 29, 17}
+	oidNetscapeType = asn1.ObjectIdentifier{2, 16, 840, 1, 113730, 1, 1}
+)
+
+// verifyChain judges the chain of a client or a server as Java does, whatever host it is for. Nil roots are the system's.
+func verifyChain(chain []*x509.Certificate, roots *x509.CertPool, usage x509.ExtKeyUsage) error {
+	// Go leaves a critical subjectAltName unhandled if it has only names such as a Windows user's, on which nothing depends here.
+	leaf := *chain[0]
+	leaf.UnhandledCriticalExtensions = slices.DeleteFunc(slices.Clone(leaf.UnhandledCriticalExtensions), func(id asn1.ObjectIdentifier) bool {
+		return id.Equal(oidAltName) || id.Equal(oidNetscapeType) && usage == x509.ExtKeyUsageClientAuth
+	})
+	// Go applies the extended key usage of issuers too. Public authorities rely on that; private ones made for Java do not expect it.
+	o := x509.VerifyOptions{Roots: roots, Intermediates: newPool(chain[1:]), KeyUsages: []x509.ExtKeyUsage{usage}}
+	if roots != nil {
+		o.KeyUsages = []x509.ExtKeyUsage{x509.ExtKeyUsageAny}
+	}
+	verified, err := leaf.Verify(o)
+	if err != nil {
+		return err
+	}
+	restricted := len(leaf.ExtKeyUsage)+len(leaf.UnknownExtKeyUsage) > 0
+	if restricted && !slices.Contains(leaf.ExtKeyUsage, usage) && !slices.Contains(leaf.ExtKeyUsage, x509.ExtKeyUsageAny) {
+		return x509.CertificateInvalidError{Cert: chain[0], Reason: x509.IncompatibleUsage}
+	}
+	if trustedItself := len(verified[0]) == 1; usage == x509.ExtKeyUsageClientAuth && !trustedItself {
+		return checkClientUsage(&leaf)
+	}
+	return nil
+}
+
+// checkClientUsage covers the extensions that Go ignores in a leaf (RFC 5280, section 4.2.1.3).
+func checkClientUsage(cert *x509.Certificate) error {
+	find := func(id asn1.ObjectIdentifier) int {
+		return slices.IndexFunc(cert.Extensions, func(e pkix.Extension) bool { return e.Id.Equal(id) })
+	}
+	if find(oidKeyUsage) >= 0 && cert.KeyUsage&x509.KeyUsageDigitalSignature == 0 {
+		return errors.New("the key usage of a client certificate must include digitalSignature")
+	}
+	if i := find(oidNetscapeType); i >= 0 {
+		const sslClient = 0
+		var types asn1.BitString
+		if _, err := asn1.Unmarshal(cert.Extensions[i].Value, &types); err != nil || types.At(sslClient) == 0 {
+			return errors.New("the Netscape type of a client certificate must include client")
+		}
+	}
+	return nil
+}
