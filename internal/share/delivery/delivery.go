@@ -150,7 +150,7 @@ func (m *Manager) attach(sl *slot, key sharestate.Key, r *partition.Replica) err
 		return kerr.NotLeaderForPartition
 	}
 	q := m.queues[key]
-	if q == nil || q.replica != r || q.epoch != epoch || !q.attach(sl) {
+	if q == nil || q.replica != r || !q.leads() || !q.attach(sl) {
 		q = newQueue(m, key, r, epoch)
 		m.queues[key] = q
 		r.Watch(q)

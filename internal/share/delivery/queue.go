@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -14,12 +15,12 @@ import (
 	"weir/internal/storage"
 )
 
-// queue is a share partition during one leader epoch.
+// queue is a share partition for as long as this broker leads it without interruption.
 type queue struct {
 	m        *Manager
 	key      sharestate.Key
 	replica  *partition.Replica
-	epoch    int32
+	epoch    atomic.Int32    // the latest leader epoch; written under mu
 	ctx      context.Context // ends with the leadership
 	cancel   context.CancelFunc
 	work     chan struct{}          // wakes the goroutine
@@ -60,15 +61,18 @@ func (w *write) finish(err error) {
 }
 
 func newQueue(m *Manager, key sharestate.Key, r *partition.Replica, epoch int32) *queue {
-	q := &queue{m: m, key: key, replica: r, epoch: epoch, work: make(chan struct{}, 1), alarmAt: share.Never}
+	q := &queue{m: m, key: key, replica: r, work: make(chan struct{}, 1), alarmAt: share.Never}
+	q.epoch.Store(epoch)
 	q.results = make(chan sharestate.Result, 1)
 	q.ctx, q.cancel = context.WithCancel(m.ctx)
 	return q
 }
 
+// leads reports whether the leadership lasts. It does so in the next epoch, which a reassignment begins when it removes a
+// follower. After a gap in the epochs another broker may have led, and changed the stored state.
 func (q *queue) leads() bool {
 	s := q.replica.Status()
-	return s.Leading && s.LeaderEpoch == q.epoch && q.ctx.Err() == nil
+	return s.Leading && s.LeaderEpoch <= q.epoch.Load()+1 && q.ctx.Err() == nil
 }
 
 func (q *queue) now() int64 { return clock.Millis(q.m.o.Clock.Now()) }
@@ -77,7 +81,9 @@ func (q *queue) now() int64 { return clock.Millis(q.m.o.Clock.Now()) }
 func (q *queue) Changed(*partition.Replica, partition.News) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if !q.leads() {
+	if q.leads() {
+		q.epoch.Store(q.replica.Status().LeaderEpoch) // the epoch cannot change while watchers are called
+	} else {
 		q.cancel()
 		q.kickLocked()
 	}

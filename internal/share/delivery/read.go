@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/internal/base/vfs"
+	"weir/internal/replication/partition"
 	"weir/internal/share"
 	"weir/internal/storage"
 )
@@ -23,7 +24,11 @@ func (q *queue) acquire(f *fetch, sl *slot, row *Row) (more bool, err error) {
 			return false, err
 		}
 		var read storage.ReadResult
-		read, q.infos, err = q.replica.ReadBatches(q.epoch, query, q.infos)
+		read, q.infos, err = q.replica.ReadBatches(q.replica.Status().LeaderEpoch, query, q.infos)
+		if _, moved := errors.AsType[*partition.EpochError](err); moved || !q.leads() {
+			read.Release()
+			continue // the next plan finds out whether the leadership lasts
+		}
 		if _, overtaken := errors.AsType[*storage.OutOfRangeError](err); overtaken {
 			continue // the log start has moved
 		}

@@ -168,7 +168,10 @@ func (s *Session) Acknowledge(id image.PartitionID, acks []share.Ack) (Receipt, 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	q := s.m.lookup(s.keyOf(id))
-	if q == nil {
+	switch {
+	case q == nil && s.byID[id] != nil:
+		return Receipt{}, share.ErrNotInFlight // the locks have ended with an earlier leadership
+	case q == nil:
 		return Receipt{}, kerr.UnknownTopicOrPartition
 	}
 	s.settings.refresh(s.m, s.key.group)

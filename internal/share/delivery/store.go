@@ -97,7 +97,7 @@ func (q *queue) load() bool {
 	if !wanted {
 		return true
 	}
-	q.m.o.Store.Read(q.key, q.epoch, q.putResult)
+	q.m.o.Store.Read(q.key, q.epoch.Load(), q.putResult)
 	stored := q.awaitResult()
 	core, err := q.makeCore(stored)
 	if err != nil {
@@ -149,12 +149,12 @@ func (q *queue) resetOffset() (int64, error) {
 	if q.settings.Reset == resetEarliest {
 		return q.replica.Log().LogStart(), nil
 	}
-	latest, err := q.replica.Latest(q.epoch, partition.ReadUncommitted)
+	latest, err := q.replica.Latest(q.epoch.Load(), partition.ReadUncommitted)
 	if err != nil || q.settings.Reset == resetLatest {
 		return latest, err
 	}
 	since := max(q.m.o.Clock.Now().UnixMilli()-q.settings.ResetAge.Milliseconds(), 0)
-	t, found, err := q.replica.OffsetForTimestamp(since, q.epoch, partition.ReadUncommitted)
+	t, found, err := q.replica.OffsetForTimestamp(since, q.epoch.Load(), partition.ReadUncommitted)
 	if found {
 		return t.Offset, nil
 	}
@@ -181,7 +181,7 @@ func (q *queue) store() bool {
 	q.mu.Unlock()
 	q.reportExhausted(exhausted)
 
-	u.Key, u.LeaderEpoch = q.key, q.epoch
+	u.Key, u.LeaderEpoch = q.key, q.epoch.Load()
 	q.m.o.Store.Write(u, q.putResult)
 	err := failure(q.awaitResult())
 	var visible error
