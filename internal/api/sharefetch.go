@@ -42,7 +42,7 @@ func (*ShareFetch) Key() kmsg.Key { return kmsg.ShareFetch }
 // Handle acknowledges, and then fetches unless the request renews locks or closes the session.
 func (h *ShareFetch) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
 	req := as[*kmsg.ShareFetchRequest](r)
-	x := h.begin(c)
+	x, arrived := h.begin(c), h.Clock.Now()
 	var named []image.PartitionID
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
@@ -66,7 +66,7 @@ func (h *ShareFetch) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.R
 			MaxWait: time.Duration(req.MaxWaitMillis) * time.Millisecond, MinBytes: int(req.MinBytes),
 			MaxBytes: account.CapResponse(min(max(int(req.MaxBytes), 0), h.MaxBytes)), MaxRecords: int64(req.MaxRecords),
 			RangeSize: int64(req.BatchSize), Exact: req.ShareAcquireMode == acquireExactly, All: req.ShareSessionEpoch == 0,
-			Resolve: x.resolve,
+			Arrived: arrived, Resolve: x.resolve,
 		}) {
 			x.row(fetched.ID).fetched = &fetched
 		}

@@ -3,11 +3,13 @@ package api
 import (
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/internal/replication/isr"
 	"weir/internal/share"
+	"weir/internal/share/delivery"
 )
 
 // lead makes this broker the only replica of partition 0 in a leader epoch. The rig begins in epoch 4.
@@ -43,4 +45,87 @@ func TestShareLocksEndIfAnotherBrokerMayHaveLed(t *testing.T) {
 			r.expect(a.fetch(3), "p0 1-2x1 [1 2]")
 		})
 	}
+}
+
+func TestDeposedShareLeaderDeliversNothing(t *testing.T) {
+	for _, pause := range []time.Duration{delivery.Lease + time.Millisecond, 2 * time.Second, time.Minute} {
+		shareTest(t, 1, 2, func(r *shareRig, a, _ *shareMember) {
+			r.expect(a.fetch(2, 0), "p0 0-1x1 [0 1]")
+			r.expectError(a.acknowledge(0, 1, share.Release), nil)
+			time.Sleep(pause)
+			r.store.change(func() { r.store.successor = 5 })
+			r.expect(a.fetch(2), "")
+			r.expect(a.fetch(2), "")
+		})
+	}
+}
+
+func TestBusySharePartitionWritesOnlyAcknowledgements(t *testing.T) {
+	shareTest(t, 1, 10, func(r *shareRig, a, _ *shareMember) {
+		for offset := range int64(10) {
+			a.fetch(1, 0)
+			time.Sleep(time.Second)
+			r.expectError(a.acknowledge(offset, offset, share.Accept), nil)
+		}
+		if n := len(r.store.updates); n != 11 {
+			r.Errorf("%d writes for the first fetch and 10 acknowledgements", n)
+		}
+	})
+}
+
+func TestShareFetchWaitsForASlowStore(t *testing.T) {
+	shareTest(t, 1, 1, func(r *shareRig, a, b *shareMember) {
+		held := make(chan struct{})
+		r.store.held = held
+		time.AfterFunc(5*time.Second, func() { close(held) })
+		r.expect(a.fetch(1, 0), "p0 0-0x1 [0]")
+		time.Sleep(28 * time.Second) // the lock began with the response
+		r.expect(b.fetch(1, 0), "")
+		r.expectError(a.acknowledge(0, 0, share.Accept), nil)
+	})
+}
+
+func TestUnconfirmedShareDeliveryIsNotCounted(t *testing.T) {
+	for name, fault := range map[string]func(*shareStore){
+		"failing": func(s *shareStore) { s.failure = kerr.CoordinatorNotAvailable },
+		"silent":  func(s *shareStore) { s.held = make(chan struct{}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			shareTest(t, 1, 3, func(r *shareRig, a, b *shareMember) {
+				r.expect(a.fetch(1, 0), "p0 0-0x1 [0]")
+				time.Sleep(500 * time.Millisecond)
+				r.store.change(func() { fault(r.store) })
+				r.expect(a.fetch(1), "")
+				began := time.Now()
+				if r.expect(a.fetch(1), ""); time.Since(began) != time.Second {
+					r.Errorf("the next fetch took %v, not its wait time", time.Since(began))
+				}
+				r.store.change(func() {
+					if r.store.failure = nil; r.store.held != nil {
+						close(r.store.held)
+					}
+				})
+				time.Sleep(time.Second)
+				r.expect(b.fetch(5, 0), "p0 1-2x1 [1 2]")
+			})
+		})
+	}
+}
+
+func TestOffsetResetReachesAnOpenShareSession(t *testing.T) {
+	reset := func(r *shareRig) { r.store.change(func() { r.store.epoch, r.store.starts[0] = r.store.epoch+1, 0 }) }
+	shareTest(t, 1, 2, func(r *shareRig, a, _ *shareMember) {
+		r.expect(a.fetch(2, 0), "p0 0-1x1 [0 1]")
+		r.expectError(a.acknowledge(0, 1, share.Accept), nil)
+		reset(r)
+		time.Sleep(5001 * time.Millisecond) // a heartbeat interval
+		r.expect(a.fetch(2), "p0 0-1x1 [0 1]")
+		r.expectError(a.acknowledge(0, 1, share.Accept), nil)
+
+		reset(r)
+		time.Sleep(time.Second)
+		r.append(0)
+		r.expect(a.fetch(3), "") // not the new record from the old position
+		r.expect(a.fetch(3), "p0 0-2x1 [0 1 2]")
+	})
 }

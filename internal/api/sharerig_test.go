@@ -18,12 +18,13 @@ import (
 
 // shareStore stands in for the share coordinator. It keeps start offsets, and the updates as they came.
 type shareStore struct {
-	mu      sync.Mutex
-	epoch   int32
-	starts  map[int32]int64
-	updates []sharestate.Update
-	failure *kerr.Error
-	held    chan struct{} // writes wait until it is closed
+	mu        sync.Mutex
+	epoch     int32
+	successor int32 // writes of earlier leader epochs are refused; reads are not, as by a deposed coordinator
+	starts    map[int32]int64
+	updates   []sharestate.Update
+	failure   *kerr.Error
+	held      chan struct{} // writes wait until it is closed
 }
 
 func (s *shareStore) change(f func()) {
@@ -55,6 +56,9 @@ func (s *shareStore) Write(u sharestate.Update, done func(sharestate.Result)) {
 			r := sharestate.Result{Err: s.failure}
 			if u.StateEpoch < s.epoch {
 				r.Err = kerr.FencedStateEpoch
+			}
+			if u.LeaderEpoch < s.successor {
+				r.Err = kerr.FencedLeaderEpoch
 			}
 			if r.Err == nil {
 				s.starts[u.Key.Partition], s.updates = u.StartOffset, append(s.updates, u)

@@ -4,6 +4,7 @@
 //	partition.go    the state, and its only mutation
 //	acquire.go      which batches to read, and which of their records a member gets
 //	acknowledge.go  accept, release, reject and renew; lock expiry
+//	suspend.go      acquired records that wait before they are sent
 //	store.go        what the share coordinator stores
 //
 // # Durability

@@ -176,3 +176,22 @@ func BenchmarkAcquireAndAccept(b *testing.B) {
 		mustAck(b, p, got[0].First, got[0].Last, defaults, Accept)
 	}
 }
+
+func TestSuspendedRecordsOutlastTheirLockAndSession(t *testing.T) {
+	p, c := loaded(t, 0), Claim{Member: "a", Records: 10}
+	c.Acquired = take(p, c, 10, defaults)
+	p.Suspend(&c)
+	p.ReleaseMember("a", defaults)
+	if p.Expire(defaults, defaults.LockMs); p.NeedsWrite() {
+		t.Fatal("a delivery was counted")
+	}
+	p.Withdraw(&c)
+	if again := take(p, Claim{Member: "a", Records: 10}, 10, defaults); !slices.Equal(again, c.Acquired) {
+		t.Fatalf("after the withdrawal: %v, want %v", again, c.Acquired)
+	}
+	p.Suspend(&c)
+	p.Resume(&c, defaults, 5)
+	if early, due := p.Expire(defaults, defaults.LockMs), p.Expire(defaults, defaults.LockMs+5); early != 0 || due != 10 {
+		t.Errorf("%d records expired early and %d in time", early, due)
+	}
+}

@@ -52,6 +52,9 @@ func (p *Partition) Anchor() {
 	p.dirty = p.dirty || p.storedStart < 0 && !p.unconfirmed
 }
 
+// RequestWrite asks for a write even if nothing has changed.
+func (p *Partition) RequestWrite() { p.dirty = true }
+
 // markDirty asks for a write and returns its number.
 func (p *Partition) markDirty() uint64 {
 	p.dirty = true

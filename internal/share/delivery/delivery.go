@@ -4,6 +4,7 @@
 //	settings.go  what is read from the configuration
 //	session.go   one member's partitions, epoch and acknowledgements
 //	fetch.go     a fetch: turns among partitions, and waiting
+//	confirm.go   the check before records are sent: the state that they come from is still the stored one
 //	queue.go     one share partition: package share joined with a replica
 //	read.go      from the log to acquired records
 //	store.go     the goroutine that loads, stores and expires

@@ -13,6 +13,7 @@ import (
 
 // Request is what a fetch asks for.
 type Request struct {
+	Arrived    time.Time
 	MaxWait    time.Duration
 	MinBytes   int
 	MaxBytes   int // the first batch may exceed it
@@ -30,6 +31,9 @@ type Row struct {
 	Err     error // only without records
 	Regions []vfs.Region
 	claim   share.Claim
+	// Where the records were acquired; nil without records.
+	queue *queue
+	core  *share.Partition
 }
 
 // Acquired returns the ranges of offsets that the member has got.
@@ -63,18 +67,33 @@ func (s *Session) Fetch(ctx context.Context, q Request) []Row {
 	case <-s.wake: // the slots remember what it was for
 	default:
 	}
-	if f.pass(true); f.enough() || f.MaxWait <= 0 {
-		return f.rows
+	if f.pass(true); !f.enough() && f.MaxWait > 0 {
+		f.awaitRecords(ctx)
 	}
+	f.confirm(ctx)
+	for i := range f.rows {
+		row := &f.rows[i]
+		for _, region := range row.Regions {
+			row.queue.replica.Stats().BytesOut.Add(region.N)
+		}
+	}
+	return f.rows
+}
+
+func (f *fetch) awaitRecords(ctx context.Context) {
+	s := f.s
 	if f.MinBytes > 1 { // the locks on what is acquired run while the fetch waits for more
-		f.MaxWait = min(f.MaxWait, time.Duration(f.limits.LockMs)*time.Millisecond/4)
+		f.MaxWait = min(f.MaxWait, f.lockDuration()/4)
 	}
 	late, stop := clock.After(s.m.o.Clock, f.MaxWait)
 	defer stop()
 	for !f.enough() && clock.Select(ctx, s.m.o.Clock, late, s.wake, nil) == s.wake {
 		f.pass(false)
 	}
-	return f.rows
+}
+
+func (f *fetch) lockDuration() time.Duration {
+	return time.Duration(f.limits.LockMs) * time.Millisecond
 }
 
 func (f *fetch) enough() bool {
@@ -146,10 +165,8 @@ func (f *fetch) acquire(sl *slot, row *Row) error {
 		return err
 	}
 	row.claim.Records = wanted
-	size := f.size
 	more, err := sl.queue.acquire(f, sl, row)
 	f.records += wanted - row.claim.Records
-	r.Stats().BytesOut.Add(f.size - size)
 	if more && len(row.Regions) > 0 {
 		f.urgent = true
 	} else if more {

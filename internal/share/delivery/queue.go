@@ -32,19 +32,22 @@ type queue struct {
 	infos   []storage.BatchInfo
 	batches []share.Batch
 
-	mu         sync.Mutex
-	core       *share.Partition // nil until it is loaded
-	slots      []*slot
-	next       *write // the one that begins next, if anybody waits for it
-	wantsLoad  bool
-	loading    bool
-	loadsBegun uint64
-	loaded     uint64 // the latest load that succeeded
-	verifiedAt int64  // when the latest load or write succeeded
-	running    bool   // the goroutine
-	alarmAt    int64  // when the goroutine looks at the locks next
-	retired    bool
-	expired    int64
+	mu          sync.Mutex
+	core        *share.Partition // nil until it is loaded
+	slots       []*slot
+	next        *write // the one that begins next, if anybody waits for it
+	wantsLoad   bool
+	loading     bool
+	loadsBegun  uint64
+	loaded      uint64 // the latest load that succeeded
+	verifiedAt  int64  // when the latest load or write succeeded
+	writtenAt   int64  // when the latest write of this core began
+	confirmedAt int64  // when the latest successful one began
+	stalled     bool   // a write has failed or is overdue; nothing is acquired until one succeeds
+	running     bool   // the goroutine
+	alarmAt     int64  // when the goroutine looks at the locks next
+	retired     bool
+	expired     int64
 }
 
 // write is the outcome of one write to the store.

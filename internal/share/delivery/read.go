@@ -19,7 +19,7 @@ func (q *queue) acquire(f *fetch, sl *slot, row *Row) (more bool, err error) {
 	q.reader.Lock()
 	defer q.reader.Unlock()
 	for range maxReads {
-		query, core, err := q.plan(f, sl, &row.claim)
+		query, core, err := q.plan(f, sl, row)
 		if core == nil {
 			return false, err
 		}
@@ -48,6 +48,9 @@ func (q *queue) acquire(f *fetch, sl *slot, row *Row) (more bool, err error) {
 		if q.core == core {
 			core.Acquire(&row.claim, query.First, q.batches, f.limits, q.now())
 			q.scheduleLocked()
+			if len(row.claim.Acquired) > 0 {
+				row.queue, row.core = q, core
+			}
 		}
 		q.mu.Unlock()
 		f.size += q.addRegions(row, read.Regions[0].File)
@@ -60,7 +63,7 @@ func (q *queue) acquire(f *fetch, sl *slot, row *Row) (more bool, err error) {
 }
 
 // plan returns what to read next and the core that it is for, which is nil if there is nothing.
-func (q *queue) plan(f *fetch, sl *slot, claim *share.Claim) (storage.BatchQuery, *share.Partition, error) {
+func (q *queue) plan(f *fetch, sl *slot, row *Row) (storage.BatchQuery, *share.Partition, error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	o := q.replica.Log().Offsets()
@@ -76,6 +79,18 @@ func (q *queue) plan(f *fetch, sl *slot, claim *share.Claim) (storage.BatchQuery
 		return storage.BatchQuery{}, nil, err
 	}
 	sl.loadErr = nil
+	if q.stalled {
+		return storage.BatchQuery{}, nil, nil
+	}
+	// A reset of the group's offsets can give an idle partition records to deliver.
+	if !q.loading && q.now()-q.verifiedAt > f.s.settings.Heartbeat.Milliseconds() {
+		q.wantsLoad = true
+		q.kickLocked()
+	}
+	if row.core != nil && row.core != q.core {
+		f.urgent = true // the row's records are void
+		return storage.BatchQuery{}, nil, nil
+	}
 	q.core.SkipTo(o.LogStart)
 	if o.HighWatermark > 0 { // as in Kafka, a group has no offset in a partition that has never had a record
 		q.core.Anchor()
@@ -88,7 +103,7 @@ func (q *queue) plan(f *fetch, sl *slot, claim *share.Claim) (storage.BatchQuery
 		query.UpTo = o.LastStable
 	}
 	var ok bool
-	if query.First, query.Last, ok = q.core.Next(claim, f.limits); !ok && len(claim.Acquired) > 0 {
+	if query.First, query.Last, ok = q.core.Next(&row.claim, f.limits); !ok && len(row.claim.Acquired) > 0 {
 		f.urgent = true // at the lock limit, waiting for more would only hold up these records
 	}
 	if !ok || query.First >= query.UpTo {

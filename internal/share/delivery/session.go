@@ -117,6 +117,12 @@ func (s *Session) countUnknown() (n int) {
 	return n
 }
 
+func (s *Session) isClosed() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.closed
+}
+
 // Close ends the session and releases the records that its member holds in its partitions.
 func (s *Session) Close() { s.end(true) }
 

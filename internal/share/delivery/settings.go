@@ -26,6 +26,7 @@ const (
 // groupSettings holds the settings of one share group.
 type groupSettings struct {
 	LockDuration  time.Duration // share.record.lock.duration.ms
+	Heartbeat     time.Duration // share.heartbeat.interval.ms
 	DeliveryLimit int16         // share.delivery.count.limit
 	MaxLocks      int           // share.partition.max.record.locks
 	RenewEnabled  bool          // share.renew.acknowledge.enable
@@ -37,6 +38,7 @@ type groupSettings struct {
 func groupSettingsOf(c config.Group) groupSettings {
 	g := groupSettings{
 		LockDuration:  c.Millis("share.record.lock.duration.ms"),
+		Heartbeat:     c.Millis("share.heartbeat.interval.ms"),
 		DeliveryLimit: int16(c.Int("share.delivery.count.limit")),
 		MaxLocks:      int(c.Int("share.partition.max.record.locks")),
 		RenewEnabled:  c.Bool("share.renew.acknowledge.enable"),

@@ -13,7 +13,7 @@ func TestGroupSettings(t *testing.T) {
 		t.Fatal(err)
 	}
 	e := config.NewEffective(s, nil, nil)
-	want := groupSettings{LockDuration: 30 * time.Second, DeliveryLimit: 7, MaxLocks: 2000, RenewEnabled: true}
+	want := groupSettings{LockDuration: 30 * time.Second, Heartbeat: 5 * time.Second, DeliveryLimit: 7, MaxLocks: 2000, RenewEnabled: true}
 	if got := groupSettingsOf(e.Group(map[string]string{"share.auto.offset.reset": "sometime"})); got != want {
 		t.Errorf("the broker's settings: got %+v, want %+v", got, want)
 	}

@@ -82,6 +82,7 @@ func (q *queue) rest() (at int64, moved, end bool) {
 func (q *queue) dropLocked(err error) {
 	q.next.finish(err)
 	q.core, q.next = nil, nil
+	q.writtenAt, q.confirmedAt, q.stalled = longAgo, longAgo, false
 	q.notifyLocked()
 }
 
@@ -177,7 +178,7 @@ func (q *queue) store() bool {
 		return true
 	}
 	u, waiting, exhausted := q.core.BeginWrite(), q.next, q.core.TakeExhausted()
-	q.next = nil
+	q.next, q.writtenAt = nil, q.now()
 	q.mu.Unlock()
 	q.reportExhausted(exhausted)
 
@@ -198,11 +199,13 @@ func (q *queue) store() bool {
 	switch {
 	case err == nil:
 		q.core.ConfirmWrite()
-		q.verifiedAt = q.now()
-		q.notifyLocked()
+		q.verifiedAt, q.confirmedAt, q.stalled = q.now(), q.writtenAt, false
 	case superseded(err):
 		q.dropLocked(visible)
+	default:
+		q.stalled = true
 	}
+	q.notifyLocked()
 	return err == nil
 }
 

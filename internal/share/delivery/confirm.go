@@ -1,0 +1,98 @@
+package delivery
+
+import (
+	"context"
+	"math"
+	"slices"
+	"time"
+
+	"weir/internal/base/clock"
+)
+
+// Lease is how long before a fetch the last successful write may have begun. If it is older, the fetch waits for another.
+//
+// Nothing tells a leader that it was replaced while it was paused or cut off, or that the group's offsets were reset. The store
+// refuses its writes in both cases. A read would not do: the coordinator that serves it may have been replaced too.
+// Acknowledgements keep a busy partition confirmed, so it needs no further writes.
+const Lease = 200 * time.Millisecond
+
+// longAgo is the time of a write that has not happened.
+const longAgo = math.MinInt64
+
+// confirm waits until the store has confirmed the state that the rows were acquired from. A row for which that fails is emptied.
+func (f *fetch) confirm(ctx context.Context) {
+	since := clock.Millis(f.Arrived) - Lease.Milliseconds()
+	var waiting []*Row
+	for i := range f.rows {
+		if row := &f.rows[i]; row.queue != nil && row.queue.suspendUnconfirmed(row, since) {
+			waiting = append(waiting, row)
+		}
+	}
+	if len(waiting) == 0 {
+		return
+	}
+	late, stop := clock.After(f.s.m.o.Clock, f.lockDuration()/4) // the locks of the other rows are running
+	defer stop()
+	timedOut := false
+	for !f.s.isClosed() && slices.ContainsFunc(waiting, func(row *Row) bool { return row.queue.undecided(row, since) }) {
+		if woken := clock.Select(ctx, f.s.m.o.Clock, late, f.s.wake, nil); woken != f.s.wake {
+			timedOut = woken == late
+			break
+		}
+	}
+	f.s.mu.Lock()
+	defer f.s.mu.Unlock()
+	for _, row := range waiting {
+		if !row.queue.conclude(f, row, since, timedOut) {
+			for _, region := range row.Regions {
+				region.Release()
+			}
+			*row = Row{ID: row.ID}
+		}
+	}
+}
+
+// suspendUnconfirmed reports whether a row has to wait for a write that begins at since or later, and asks for one.
+func (q *queue) suspendUnconfirmed(row *Row, since int64) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.core != row.core {
+		return true
+	}
+	if q.confirmedAt >= since {
+		return false
+	}
+	q.core.Suspend(&row.claim)
+	if q.writtenAt < since {
+		q.core.RequestWrite()
+		q.kickLocked()
+	}
+	return true
+}
+
+// undecided reports whether the write that a row waits for can still succeed.
+func (q *queue) undecided(row *Row, since int64) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.core == row.core && q.confirmedAt < since && !q.stalled
+}
+
+// conclude ends a row's wait, and reports whether its member gets the records. The session's lock is held.
+func (q *queue) conclude(f *fetch, row *Row, since int64, timedOut bool) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.core != row.core {
+		return false
+	}
+	confirmed := q.confirmedAt >= since
+	if confirmed && !f.s.closed {
+		q.core.Resume(&row.claim, f.limits, q.now())
+		q.scheduleLocked()
+		return true
+	}
+	q.core.Withdraw(&row.claim)
+	q.stalled = q.stalled || timedOut && !confirmed
+	q.kickLocked()
+	q.notifyLocked()
+	return false
+}
