@@ -17,8 +17,8 @@ import (
 //   - The start offset passes a record only after a member has accepted or rejected it, or its last delivery.
 //   - A delivery count is never above the limit or the number of real deliveries, and rises within a leader epoch.
 //   - A locked record goes to nobody else within a leader epoch.
-//   - A record whose accept or reject was confirmed is not delivered again. As in Kafka, an earlier leader that has not yet
-//     learned of its successor may still do so.
+//   - A record whose accept or reject was confirmed is not delivered again. An earlier leader that has not yet learned
+//     of its successor may still do so, but only for a fetch that arrives within delivery.Lease of the confirmation.
 type deliveries struct {
 	w       *World
 	state   part // of __share_group_state
@@ -29,10 +29,11 @@ type deliveries struct {
 
 // shared is the history of one record.
 type shared struct {
-	times     int
-	exhausted bool  // it was delivered with the highest count
-	verdicts  int   // accepts and rejects that a leader has received and not refused
-	confirmed int32 // the leader epoch of the first confirmed one; -1 for none
+	times       int
+	exhausted   bool  // it was delivered with the highest count
+	verdicts    int   // accepts and rejects that a leader has received and not refused
+	confirmed   int32 // the leader epoch of the first confirmed one; -1 for none
+	confirmedAt time.Time
 
 	// Of the delivery by the newest leader.
 	epoch       int32
@@ -68,7 +69,7 @@ func (d *deliveries) leaderEpoch(n *node, partition int32) int32 {
 
 // serve handles a request, and checks it if it is one of a share session.
 func (d *deliveries) serve(n *node, req kmsg.Request) kmsg.Response {
-	verdicts := d.arrive(n, req)
+	verdicts, arrived := d.arrive(n, req), d.w.clock.Now()
 	res := n.handle(req)
 	switch r := res.(type) {
 	case *kmsg.ShareAcknowledgeResponse:
@@ -83,7 +84,7 @@ func (d *deliveries) serve(n *node, req kmsg.Request) kmsg.Response {
 		for _, t := range r.Topics {
 			for _, p := range t.Partitions {
 				d.conclude(verdicts, p.Partition, p.AcknowledgeErrorCode)
-				d.deliver(n, *req.(*kmsg.ShareFetchRequest).MemberID, &p)
+				d.deliver(n, *req.(*kmsg.ShareFetchRequest).MemberID, &p, arrived)
 			}
 		}
 	}
@@ -152,7 +153,7 @@ func (d *deliveries) conclude(verdicts []acknowledgement, partition int32, code 
 		case code == kerr.InvalidRecordState.Code, code == kerr.InvalidRequest.Code:
 			r.verdicts--
 		case code == 0 && r.confirmed < 0:
-			r.confirmed = a.epoch
+			r.confirmed, r.confirmedAt = a.epoch, d.w.clock.Now()
 			d.w.count.ShareConfirmed++
 			if r.epoch > a.epoch {
 				d.broken(partition, a.offset, "is confirmed in leader epoch %d, but was delivered in epoch %d", a.epoch, r.epoch)
@@ -161,7 +162,7 @@ func (d *deliveries) conclude(verdicts []acknowledgement, partition int32, code 
 	}
 }
 
-func (d *deliveries) deliver(n *node, member string, p *kmsg.ShareFetchResponseTopicPartition) {
+func (d *deliveries) deliver(n *node, member string, p *kmsg.ShareFetchResponseTopicPartition, arrived time.Time) {
 	epoch, now, sent := d.leaderEpoch(n, p.Partition), d.w.clock.Now(), d.sentOffsets(n, p)
 	for _, a := range p.AcquiredRecords {
 		for offset := a.FirstOffset; offset <= a.LastOffset; offset++ {
@@ -170,7 +171,7 @@ func (d *deliveries) deliver(n *node, member string, p *kmsg.ShareFetchResponseT
 			switch count := a.DeliveryCount; {
 			case !sent[offset]:
 				d.broken(p.Partition, offset, "is acquired, but is not in the response")
-			case r.confirmed >= 0 && r.confirmed <= epoch:
+			case r.confirmed >= 0 && (r.confirmed <= epoch || arrived.Sub(r.confirmedAt) > delivery.Lease+time.Millisecond):
 				d.broken(p.Partition, offset, "returns in leader epoch %d after a confirmed accept or reject in epoch %d", epoch, r.confirmed)
 			case int(count) > min(r.times, d.w.set.Deliveries), count < 1, r.epoch == epoch && count <= r.count:
 				d.broken(p.Partition, offset, "has the count %d at delivery %d in leader epoch %d, after %d in epoch %d",
