@@ -36,6 +36,10 @@ const (
 	acquireExactly = 1
 )
 
+// maxShareThrottleMs bounds the throttle time of a client that is over its byte quota; it gets empty responses until it is within it.
+// A throttle holds up the connection's acknowledgements while their locks run, and franz-go gives them up after about five seconds.
+const maxShareThrottleMs = 1000
+
 // Key is ShareFetch.
 func (*ShareFetch) Key() kmsg.Key { return kmsg.ShareFetch }
 
@@ -60,11 +64,14 @@ func (h *ShareFetch) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.R
 	}
 	final := req.ShareSessionEpoch == delivery.FinalEpoch
 	x.acknowledge(ctx, s, req.IsRenewAck, final)
-	account := c.account(quota.Fetch)
+	account, lockMs := c.account(quota.Fetch), int32(s.LockDuration().Milliseconds())
+	var maxBytes int
+	var throttleMs int32
 	if !final && !req.IsRenewAck {
+		maxBytes, throttleMs = account.Room(min(max(int(req.MaxBytes), 0), h.MaxBytes), min(maxShareThrottleMs, lockMs/4))
 		for _, fetched := range s.Fetch(ctx, delivery.Request{
 			MaxWait: time.Duration(req.MaxWaitMillis) * time.Millisecond, MinBytes: int(req.MinBytes),
-			MaxBytes: account.CapResponse(min(max(int(req.MaxBytes), 0), h.MaxBytes)), MaxRecords: int64(req.MaxRecords),
+			MaxBytes: maxBytes, Throttled: throttleMs > 0, MaxRecords: int64(req.MaxRecords),
 			RangeSize: int64(req.BatchSize), Exact: req.ShareAcquireMode == acquireExactly, All: req.ShareSessionEpoch == 0,
 			Arrived: arrived, Resolve: x.resolve,
 		}) {
@@ -72,9 +79,10 @@ func (h *ShareFetch) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.R
 		}
 	}
 	res, size := x.fetchResponse(req.Version)
-	res.Body.AcquisitionLockTimeoutMillis = int32(s.LockDuration().Milliseconds())
-	// A throttled response is sent in full: its records are locked, and its acknowledgements are stored.
-	res.Body.ThrottleMillis = max(c.work.charge(), account.RecordBytes(int(size)))
+	if throttleMs == 0 { // polling must not keep a client in debt
+		account.Spend(size)
+	}
+	res.Body.AcquisitionLockTimeoutMillis, res.Body.ThrottleMillis = lockMs, max(throttleMs, min(c.work.charge(), lockMs/4))
 	if !slices.ContainsFunc(res.Records, func(regions []vfs.Region) bool { return len(regions) > 0 }) {
 		return reply(res.Body)
 	}

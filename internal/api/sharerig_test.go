@@ -13,6 +13,7 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/wire"
+	"weir/internal/quota/clients"
 	"weir/internal/share/delivery"
 )
 
@@ -75,6 +76,7 @@ type shareRig struct {
 	node   *Node
 	table  *Table
 	grants *grants // nil: no authorizer
+	quotas *clients.Quotas
 }
 
 func newShareRig(t *testing.T, partitions int32) *shareRig {
@@ -101,6 +103,7 @@ func (r *shareRig) configure(name, value string) {
 func (r *shareRig) send(req kmsg.Request) kmsg.Response {
 	const headerLen = 9
 	c := r.call()
+	c.quotas = r.quotas
 	if c.Header = (wire.Header{Key: req.Key(), Version: req.GetVersion()}); r.grants != nil {
 		c.authorizer = r.grants
 	}

@@ -29,7 +29,7 @@ type Ledger struct {
 
 type usage struct {
 	rate      *Rate  // nil for mutations
-	bucket    bucket // only for mutations
+	bucket    bucket // for mutations and for Spend
 	expiresMs int64
 }
 
@@ -69,7 +69,7 @@ func (l *Ledger) rateOf(q Quota, nowMs int64) *Rate {
 	if u.rate == nil {
 		u.rate = NewRate(l.window.Samples, l.window.SampleMs)
 	}
-	u.expiresMs = nowMs + l.window.ms()
+	u.expiresMs = max(u.expiresMs, nowMs+l.window.ms())
 	return u.rate
 }
 
@@ -115,4 +115,23 @@ func (l *Ledger) Admit(q Quota, nowMs int64, size float64, otherwiseThrottled bo
 		return roundMs(takesMs), true
 	}
 	return 0, true
+}
+
+// Room returns how many bytes a client may get now, or else how long it has to wait. It is for responses that can neither be withheld
+// once they are made nor be followed by a throttle time. Spend counts them.
+func (l *Ledger) Room(q Quota, nowMs int64) (size int, waitMs int32) {
+	tokens := l.refill(q, nowMs).bucket.tokens
+	total, elapsedMs := l.rateOf(q, nowMs).measure(nowMs)
+	room := min(tokens, q.Limit*float64(elapsedMs)/1000-total)
+	if room <= 0 {
+		return 0, max(roundMs(-room/q.Limit*1000), 1)
+	}
+	return int(min(math.Ceil(room), math.MaxInt32)), 0
+}
+
+// Spend counts a response that Room has allowed. It may be larger, and several may have been allowed at once. The excess is a debt
+// that outlasts the window.
+func (l *Ledger) Spend(q Quota, nowMs int64, size float64) {
+	l.drain(q, nowMs, size)
+	l.rateOf(q, nowMs).Record(nowMs, size)
 }

@@ -130,3 +130,29 @@ func TestMutations(t *testing.T) {
 		t.Error("a full bucket is kept")
 	}
 }
+
+func TestSpendingBeyondTheWindowIsRepaid(t *testing.T) {
+	l, q := NewLedger(defaultWindow()), perClientID("u", "c", 1000)
+	if room, wait := l.Room(q, 0); room != 10_000 || wait != 0 {
+		t.Fatalf("a new client has room for %d bytes after %d ms", room, wait)
+	}
+	l.Spend(q, 0, 61_000)
+	l.Admit(q, 1000, 1, false)
+	if room, wait := l.Room(q, 40_000); room != 0 || wait != 10_000 {
+		t.Errorf("in debt: room for %d bytes after %d ms", room, wait)
+	}
+	if room, wait := l.Room(perClientID("u", "c", 100_000), 41_000); room != 90_000 || wait != 0 {
+		t.Errorf("with a higher quota: room for %d bytes after %d ms", room, wait)
+	}
+}
+
+func TestRoomIsSharedWithOtherFetches(t *testing.T) {
+	l, q := NewLedger(defaultWindow()), perClientID("u", "c", 1000)
+	l.Admit(q, 0, 6000, false)
+	if room, _ := l.Room(q, 0); room != 4000 {
+		t.Errorf("room for %d bytes", room)
+	}
+	if l.Spend(q, 0, 4000); l.Record(q, 0, 1000) != 1000 {
+		t.Error("what was spent does not count for others")
+	}
+}

@@ -1,6 +1,7 @@
 package quota
 
-// bucket holds the partitions that a group may still create or delete. It starts full, with a window's worth, and may go into debt.
+// bucket holds the partitions that a group may still create or delete, or the bytes that it may Spend. It starts full, with a window's
+// worth, and may go into debt.
 type bucket struct {
 	tokens   float64
 	filledMs int64
@@ -41,10 +42,12 @@ func (l *Ledger) Allow(q Quota, nowMs int64, strict bool) *Allowance {
 }
 
 // Settle removes what a request has taken from its group's bucket.
-func (l *Ledger) Settle(q Quota, nowMs int64, a *Allowance) {
+func (l *Ledger) Settle(q Quota, nowMs int64, a *Allowance) { l.drain(q, nowMs, a.taken) }
+
+func (l *Ledger) drain(q Quota, nowMs int64, tokens float64) {
 	u := l.refill(q, nowMs)
-	u.bucket.tokens -= a.taken
-	u.expiresMs += int64(roundMs(a.taken / q.Limit * 1000))
+	u.bucket.tokens -= tokens
+	u.expiresMs += int64(roundMs(tokens / q.Limit * 1000))
 }
 
 // refill adds the tokens earned since the last call. The group expires when its bucket is full again.

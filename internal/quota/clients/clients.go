@@ -134,6 +134,25 @@ func (a Account) CapResponse(size int) int {
 	return min(size, a.meter.window.MaxResponse(a.quota))
 }
 
+// Room lowers a response's size to what the quota has left. If that is nothing, it returns a throttle time of at most longestMs;
+// see quota.Ledger.Room.
+func (a Account) Room(size int, longestMs int32) (allowed int, throttleMs int32) {
+	throttleMs = a.update(func(l *quota.Ledger, nowMs int64) int32 {
+		room, waitMs := l.Room(a.quota, nowMs)
+		size = min(size, room)
+		return min(waitMs, longestMs)
+	})
+	return size, throttleMs
+}
+
+// Spend charges a response that Room has allowed.
+func (a Account) Spend(size int64) {
+	a.update(func(l *quota.Ledger, nowMs int64) int32 {
+		l.Spend(a.quota, nowMs, float64(size))
+		return 0
+	})
+}
+
 // Admit decides whether a fetch response is sent; see quota.Ledger.Admit.
 func (a Account) Admit(size int64, otherwiseThrottled bool) (throttleMs int32, send bool) {
 	send = !otherwiseThrottled

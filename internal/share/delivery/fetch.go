@@ -21,6 +21,7 @@ type Request struct {
 	RangeSize  int64 // see share.Claim
 	Exact      bool  // see share.Claim
 	All        bool  // return a row for every partition of the session
+	Throttled  bool  // acquire nothing and do not wait; new partitions are still loaded, which fixes where the group starts
 	// Resolve returns a partition's replica if the client may read it.
 	Resolve func(image.PartitionID) (*partition.Replica, error)
 }
@@ -59,7 +60,7 @@ type fetch struct {
 // Partitions take turns: each gets all that the request allows, and the next fetch begins after the last one that was served.
 // That is fair over time, and a response that covers few partitions needs few writes when it is acknowledged.
 func (s *Session) Fetch(ctx context.Context, q Request) []Row {
-	f := &fetch{Request: q, s: s}
+	f := &fetch{Request: q, s: s, full: q.Throttled}
 	if f.MaxRecords <= 0 || ctx.Err() != nil {
 		return nil
 	}
