@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/replication/isr"
 	"weir/internal/share"
@@ -127,5 +128,21 @@ func TestOffsetResetReachesAnOpenShareSession(t *testing.T) {
 		r.append(0)
 		r.expect(a.fetch(3), "") // not the new record from the old position
 		r.expect(a.fetch(3), "p0 0-2x1 [0 1 2]")
+	})
+}
+
+func TestShareLocksDoNotRunWhileAnotherPartitionIsConfirmed(t *testing.T) {
+	shareTest(t, 2, 1, func(r *shareRig, a, b *shareMember) {
+		r.expect(a.fetch(1, 0), "p0 0-0x1 [0]")
+		r.expectError(a.acknowledge(0, 0, share.Accept), nil)
+		held := make(chan struct{})
+		r.store.change(func() { r.store.held = held })
+		time.AfterFunc(5*time.Second, func() { close(held) })
+		r.append(0)
+		req := a.request(2, 1)
+		req.MinBytes = int32(2 * len(records1()))
+		r.expect(r.send(req).(*kmsg.ShareFetchResponse), "p0 1-1x1 [1] p1 0-0x1 [0]")
+		time.Sleep(28 * time.Second)
+		r.expect(b.fetch(2, 0, 1), "")
 	})
 }

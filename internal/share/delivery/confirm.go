@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/internal/base/clock"
+	"weir/internal/share"
 )
 
 // Lease is how long before a fetch the last successful write may have begun. If it is older, the fetch waits for another.
@@ -22,16 +23,17 @@ const longAgo = math.MinInt64
 // confirm waits until the store has confirmed the state that the rows were acquired from. A row for which that fails is emptied.
 func (f *fetch) confirm(ctx context.Context) {
 	since := clock.Millis(f.Arrived) - Lease.Milliseconds()
+	if !slices.ContainsFunc(f.rows, func(row Row) bool { return row.queue != nil && !row.queue.confirms(row.core, since) }) {
+		return
+	}
 	var waiting []*Row
 	for i := range f.rows {
-		if row := &f.rows[i]; row.queue != nil && row.queue.suspendUnconfirmed(row, since) {
+		if row := &f.rows[i]; row.queue != nil {
+			row.queue.suspend(row, since)
 			waiting = append(waiting, row)
 		}
 	}
-	if len(waiting) == 0 {
-		return
-	}
-	late, stop := clock.After(f.s.m.o.Clock, f.lockDuration()/4) // the locks of the other rows are running
+	late, stop := clock.After(f.s.m.o.Clock, f.lockDuration()/4) // the member may hold earlier records, and cannot acknowledge them
 	defer stop()
 	timedOut := false
 	for !f.s.isClosed() && slices.ContainsFunc(waiting, func(row *Row) bool { return row.queue.undecided(row, since) }) {
@@ -52,22 +54,25 @@ func (f *fetch) confirm(ctx context.Context) {
 	}
 }
 
-// suspendUnconfirmed reports whether a row has to wait for a write that begins at since or later, and asks for one.
-func (q *queue) suspendUnconfirmed(row *Row, since int64) bool {
+// confirms reports whether a write of core has succeeded that began at since or later.
+func (q *queue) confirms(core *share.Partition, since int64) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.core == core && q.confirmedAt >= since
+}
+
+// suspend stops the locks of a row that waits, and asks for a write unless one has begun at since or later.
+func (q *queue) suspend(row *Row, since int64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.core != row.core {
-		return true
-	}
-	if q.confirmedAt >= since {
-		return false
+		return
 	}
 	q.core.Suspend(&row.claim)
 	if q.writtenAt < since {
 		q.core.RequestWrite()
 		q.kickLocked()
 	}
-	return true
 }
 
 // undecided reports whether the write that a row waits for can still succeed.
