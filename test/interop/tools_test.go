@@ -32,7 +32,7 @@ import (
 //
 // or
 //
-//	run [on=weir|kafka differs=NAME] [by=weir|kafka differs=NAME] [sort] [only=regexp] [find=regexp] [until=regexp] [seconds=N]
+//	run [on=weir|kafka differs=NAME] [by=weir|kafka differs=NAME] [sort] [unordered] [only=regexp] [find=regexp] [until=regexp] [seconds=N]
 //	TOOL ARGUMENTS (quotes group, NODE and CONTROLLER are addresses, DIR is the node's folder; of three nodes NODE1, DIR1 …)
 //	standard input …
 //	----
@@ -53,7 +53,8 @@ import (
 //
 // sort sorts the lines of the output, only keeps the lines that match, find keeps what matches (its groups, if it has
 // some) and sorts it, on is for the cluster of one system and by for the tools of one, until repeats the tool until its output matches: brokers hear of changes a little later than the
-// controller answers. seconds ends a tool that never ends by itself. What differs between two runs is taken out by package
+// controller answers. unordered is for rows and lists that Apache Kafka's tool prints in hash order and ours sorts.
+// seconds ends a tool that never ends by itself. What differs between two runs is taken out by package
 // normal and by nothing else. Where the systems are meant to differ, there is a block for each with the name of the
 // difference, which docs/reference/differences.md explains.
 func TestTools(t *testing.T) {
@@ -287,7 +288,8 @@ func (s *stage) settled(t *testing.T, d *datadriven.TestData, once func() string
 	mayLag := s.cluster == testnode.Apache || len(s.nodes) > 1
 	repeatable := !recording() && (waits || mayLag && onlyReads.MatchString(d.Input))
 	testnode.Until(t, 2*testnode.Patience, d.Input, func() error {
-		if out = once(); s.tools == testnode.Ours && alike(out, d.Expected) {
+		out = once()
+		if s.tools == testnode.Ours && (alike(out, d.Expected) || d.HasArg("unordered") && alike(sortRows(out), sortRows(d.Expected))) {
 			out = d.Expected
 		}
 		if repeatable && out != d.Expected || waits && !regexp.MustCompile(until.SingleVal(t)).MatchString(out) {
@@ -296,6 +298,27 @@ func (s *stage) settled(t *testing.T, d *datadriven.TestData, once func() string
 		return nil
 	})
 	return out
+}
+
+// lists are the kinds of lists within a line, each with its items.
+var lists = []struct{ list, item *regexp.Regexp }{
+	{regexp.MustCompile(`Configs: \S+`), regexp.MustCompile(`[^\s,]+`)},
+	{regexp.MustCompile(`partitions [^\s,]+(?:, [^\s,]+)+`), regexp.MustCompile(`[^\s,]+-\d+`)},
+}
+
+// sortRows sorts the items of each list in a text, and then its lines.
+func sortRows(text string) string {
+	for _, l := range lists {
+		text = l.list.ReplaceAllStringFunc(text, func(list string) string {
+			items := l.item.FindAllString(list, -1)
+			slices.Sort(items)
+			return l.item.ReplaceAllStringFunc(list, func(string) (first string) {
+				first, items = items[0], items[1:]
+				return first
+			})
+		})
+	}
+	return strings.Join(slices.Sorted(strings.SplitSeq(text, "\n")), "\n")
 }
 
 // Our tools print a failure as one message, Apache Kafka's also as exceptions with their class and logger, and with a usage; and

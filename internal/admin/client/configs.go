@@ -6,8 +6,6 @@ import (
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"weir/internal/base/hashorder"
 )
 
 // Resource is something that has settings.
@@ -58,11 +56,6 @@ func (c *Client) owner(r Resource) (int32, bool) {
 	}
 	id, err := strconv.ParseInt(r.Name, 10, 32)
 	return int32(id), err == nil
-}
-
-// InTableOrder sorts settings as Apache Kafka's tools print them: in the order of a hash table of their names.
-func InTableOrder(entries []kmsg.DescribeConfigsResponseResourceConfig) []kmsg.DescribeConfigsResponseResourceConfig {
-	return hashorder.Map(entries, 0, func(e kmsg.DescribeConfigsResponseResourceConfig) int32 { return hashorder.String(e.Name) })
 }
 
 // Set and Unset are changes for Alter.

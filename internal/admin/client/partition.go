@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"strconv"
 	"strings"
-
-	"weir/internal/base/hashorder"
 )
 
 // Partition is one partition of a topic.
@@ -20,6 +18,3 @@ func (p Partition) String() string { return p.Topic + "-" + strconv.Itoa(int(p.P
 func (p Partition) Compare(q Partition) int {
 	return cmp.Or(strings.Compare(p.Topic, q.Topic), cmp.Compare(p.Partition, q.Partition))
 }
-
-// Hash is that of Apache Kafka's TopicPartition, whose tables say in which order its tools print.
-func (p Partition) Hash() int32 { return 31*(31+p.Partition) + hashorder.String(p.Topic) }

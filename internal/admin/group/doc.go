@@ -1,7 +1,7 @@
 // Package group is what commands, the doctor and the console share: what a group is and what it has committed,
 // which partitions are meant, and to where their offsets are to go.
 //
-//	partition.go  the order in which Apache Kafka's tools print partitions
+//	partition.go  the order of partitions
 //	consumer.go   consumer groups of both protocols: state, members, assignments
 //	offsets.go    first and last offsets of partitions, and those of times; what groups have committed
 //	scope.go      --topic t:0,1 and --all-topics

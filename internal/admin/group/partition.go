@@ -5,13 +5,11 @@ import (
 	"slices"
 
 	"weir/internal/admin/client"
-	"weir/internal/base/hashorder"
 )
 
-// AsPrinted sorts partitions into the order in which Apache Kafka's tools print new offsets: that of a Java HashMap.
-func AsPrinted(ps []client.Partition) []client.Partition {
-	slices.SortFunc(ps, client.Partition.Compare)
-	return hashorder.Map(ps, 0, client.Partition.Hash)
+// InOrder returns a sorted copy of partitions.
+func InOrder(ps []client.Partition) []client.Partition {
+	return slices.SortedFunc(slices.Values(ps), client.Partition.Compare)
 }
 
 // Sorted are the partitions of a table in order.

@@ -3,7 +3,6 @@ package group
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"weir/internal/admin/client"
 	"weir/internal/cli"
@@ -86,7 +85,7 @@ func (t *Target) since(ctx context.Context, c *client.Client, ps []client.Partit
 		return nil, err
 	}
 	var without []client.Partition
-	for _, p := range AsPrinted(slices.Clone(ps)) {
+	for _, p := range InOrder(ps) {
 		if out[p] < 0 {
 			without = append(without, p)
 			t.Moved = append(t.Moved, fmt.Sprintf("Warn: Partition %d from topic %s is empty. Falling back to latest known offset.", p.Partition, p.Topic))
@@ -110,7 +109,7 @@ func (t *Target) bounded(ctx context.Context, c *client.Client, wanted Offsets, 
 		return nil, err
 	}
 	out := Offsets{}
-	for _, p := range AsPrinted(slices.Clone(ps)) {
+	for _, p := range InOrder(ps) {
 		out[p] = min(max(wanted[p], first[p]), end[p])
 		switch {
 		case wanted[p] > out[p]:

@@ -10,7 +10,6 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
-	"weir/internal/base/hashorder"
 	"weir/internal/cli"
 )
 
@@ -80,7 +79,7 @@ type limited struct {
 	values []kmsg.DescribeClientQuotasResponseEntryValue
 }
 
-// quotas asks for the quotas of those who are meant, in the order in which Apache Kafka's tool prints them.
+// quotas asks for the quotas of those who are meant, sorted by entity and key.
 func (t *tool) quotas(ctx context.Context) ([]limited, error) {
 	if err := t.notByController(); err != nil {
 		return nil, err
@@ -106,29 +105,23 @@ func (t *tool) quotas(ctx context.Context) ([]limited, error) {
 	}
 	var out []limited
 	for _, r := range entries {
-		out = append(out, limited{r.Entity, sized(r.Values, func(v kmsg.DescribeClientQuotasResponseEntryValue) int32 { return hashorder.String(v.Key) })})
+		slices.SortFunc(r.Values, func(a, b kmsg.DescribeClientQuotasResponseEntryValue) int { return strings.Compare(a.Key, b.Key) })
+		out = append(out, limited{r.Entity, r.Values})
 	}
-	return sized(out, limited.hash), nil
+	slices.SortFunc(out, func(a, b limited) int { return slices.Compare(a.sortKey(), b.sortKey()) })
+	return out, nil
 }
 
-// sized sorts as a table does that was made for just so many.
-func sized[T any](list []T, hash func(T) int32) []T {
-	table := hashorder.Sized(len(list))
-	table.Put(len(list))
-	return hashorder.Order(table, list, hash)
-}
-
-// hash is that of Apache Kafka's ClientQuotaEntity.
-func (l limited) hash() int32 {
-	sum := int32(31)
+// sortKey lists the user, client id and address of the entity. A missing part comes first, and then the default.
+func (l limited) sortKey() []string {
+	key := make([]string, 3)
 	for _, e := range l.entity {
-		var name int32
-		if e.Name != nil {
-			name = hashorder.String(*e.Name)
+		i := max(slices.Index([]string{"user", "client-id", "ip"}, e.Type), 0)
+		if key[i] = "="; e.Name != nil {
+			key[i] += *e.Name
 		}
-		sum += hashorder.String(e.Type) ^ name
 	}
-	return sum
+	return key
 }
 
 func (t *tool) describeQuotas(ctx context.Context) error {

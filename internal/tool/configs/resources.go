@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin/client"
-	"weir/internal/base/hashorder"
 	"weir/internal/cli"
 )
 
@@ -137,7 +136,7 @@ func (t *tool) names(ctx context.Context, kind string) ([]string, error) {
 		for _, topic := range topics {
 			out = append(out, *topic.Topic)
 		}
-		return inSetOrder(out), err
+		return slices.Sorted(slices.Values(out)), err
 	case "brokers", "broker-loggers":
 		cluster, err := t.Cluster(ctx, "listNodes", false)
 		if err != nil {
@@ -164,7 +163,7 @@ func (t *tool) names(ctx context.Context, kind string) ([]string, error) {
 			out = append(out, name)
 		}
 	}
-	return inSetOrder(out), nil
+	return slices.Sorted(slices.Values(out)), nil
 }
 
 // configured are the resources of a type that have settings.
@@ -183,9 +182,6 @@ func (t *tool) configured(ctx context.Context, of kmsg.ConfigResourceType) ([]st
 	}
 	return out, client.Refused(resp.ErrorCode, nil)
 }
-
-// inSetOrder sorts names as a hash table holds them: the order in which Apache Kafka's tool prints them.
-func inSetOrder(names []string) []string { return hashorder.Map(names, 0, hashorder.String) }
 
 func (t *tool) alterResource(ctx context.Context) error {
 	e := t.who[0]

@@ -18,7 +18,6 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
-	"weir/internal/base/hashorder"
 	"weir/internal/cli"
 	"weir/internal/security/sasl/scram"
 )
@@ -39,7 +38,8 @@ func (t *tool) describeSCRAM(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, u := range hashorder.Map(users, 0, func(u admin.SCRAMUser) int32 { return hashorder.String(u.Name) }) {
+	slices.SortFunc(users, func(a, b admin.SCRAMUser) int { return strings.Compare(a.Name, b.Name) })
+	for _, u := range users {
 		var values []string
 		for _, c := range u.Credentials {
 			values = append(values, fmt.Sprintf("%s=iterations=%d", c.Mechanism, c.Iterations))

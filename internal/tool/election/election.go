@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -12,7 +13,6 @@ import (
 
 	"weir/internal/admin/client"
 	"weir/internal/base/escape"
-	"weir/internal/base/hashorder"
 	"weir/internal/cli"
 	"weir/internal/tool/internal/partitionfile"
 )
@@ -183,7 +183,7 @@ func elect(ctx context.Context, e *cli.Env, c *client.Client, unclean bool, mean
 
 func join(list []client.Partition) string {
 	var out []string
-	for _, p := range hashorder.Map(list, 0, client.Partition.Hash) {
+	for _, p := range slices.SortedFunc(slices.Values(list), client.Partition.Compare) {
 		out = append(out, p.String())
 	}
 	return strings.Join(out, ", ")

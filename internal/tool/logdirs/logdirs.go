@@ -13,7 +13,6 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
-	"weir/internal/base/hashorder"
 	"weir/internal/cli"
 )
 
@@ -140,7 +139,8 @@ func ask(ctx context.Context, c *client.Client, id int32, topics []string) (brok
 	if err != nil {
 		return b, err
 	}
-	for _, d := range hashorder.Map(resp.Dirs, 0, func(d kmsg.DescribeLogDirsResponseDir) int32 { return hashorder.String(d.Dir) }) {
+	slices.SortFunc(resp.Dirs, func(x, y kmsg.DescribeLogDirsResponseDir) int { return strings.Compare(x.Dir, y.Dir) })
+	for _, d := range resp.Dirs {
 		one := dir{Partitions: []replica{}, LogDir: d.Dir}
 		if d.ErrorCode != 0 {
 			text := client.Meaning(d.ErrorCode)
@@ -152,7 +152,7 @@ func ask(ctx context.Context, c *client.Client, id int32, topics []string) (brok
 				one.Partitions = append(one.Partitions, replica{id.String(), p.Size, p.OffsetLag, p.IsFuture, id})
 			}
 		}
-		one.Partitions = hashorder.Map(one.Partitions, 0, func(r replica) int32 { return r.id.Hash() })
+		slices.SortFunc(one.Partitions, func(x, y replica) int { return x.id.Compare(y.id) })
 		if len(topics) > 0 {
 			one.Partitions = slices.DeleteFunc(one.Partitions, func(r replica) bool { return !slices.Contains(topics, r.id.Topic) })
 		}

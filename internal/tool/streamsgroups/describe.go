@@ -81,7 +81,7 @@ func lags(ctx context.Context, e *cli.Env, c *client.Client, app *application, v
 	if err != nil {
 		return v, err
 	}
-	for _, p := range group.AsPrinted(ps) {
+	for _, p := range group.InOrder(ps) {
 		var offset, epoch, end, lag any
 		from := starts[p]
 		if commit, ok := committed[p]; ok {

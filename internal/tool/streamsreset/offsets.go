@@ -54,7 +54,7 @@ func seek(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, targe
 	}
 	if len(ends) > 0 {
 		e.Printf("Following intermediate topics offsets will be reset to end (for consumer group %s)\n", id)
-		for _, p := range group.AsPrinted(skip) {
+		for _, p := range group.InOrder(skip) {
 			e.Printf("Topic: %s\n", p.Topic)
 		}
 	}
@@ -96,7 +96,7 @@ func positions(ctx context.Context, e *cli.Env, c *client.Client, target *group.
 	for _, text := range slices.Concat(target.Moved, target.Clamped) {
 		e.Println(text)
 	}
-	for _, p := range group.AsPrinted(group.Sorted(offsets)) {
+	for _, p := range group.Sorted(offsets) {
 		e.Printf("Topic: %s Partition: %d Offset: %d\n", p.Topic, p.Partition, offsets[p])
 	}
 	return offsets, nil

@@ -13,7 +13,6 @@ import (
 
 	"weir/internal/admin/client"
 	"weir/internal/base/escape"
-	"weir/internal/base/hashorder"
 	"weir/internal/cli"
 	"weir/internal/protocol/uuid"
 )
@@ -103,9 +102,8 @@ func (t *tool) read(ctx context.Context) ([]*topic, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	order := hashorder.Sized(len(topics))
-	order.Put(len(topics))
-	return hashorder.Order(order, topics, func(t *topic) int32 { return hashorder.String(t.name) }), nil
+	slices.SortFunc(topics, func(a, b *topic) int { return strings.Compare(a.name, b.name) })
+	return topics, nil
 }
 
 func (t *tool) readID(ctx context.Context) ([]*topic, error) {
@@ -203,7 +201,8 @@ func (t *tool) addConfigs(ctx context.Context, topics []*topic) error {
 	}
 	for _, a := range answers {
 		if i := slices.IndexFunc(topics, func(t *topic) bool { return t.name == a.ResourceName }); i >= 0 {
-			topics[i].configs = client.InTableOrder(a.Configs)
+			slices.SortFunc(a.Configs, func(x, y kmsg.DescribeConfigsResponseResourceConfig) int { return strings.Compare(x.Name, y.Name) })
+			topics[i].configs = a.Configs
 		}
 	}
 	return nil

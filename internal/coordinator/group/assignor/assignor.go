@@ -1,10 +1,11 @@
 package assignor
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
-	"weir/internal/base/hashorder"
 	"weir/internal/protocol/uuid"
 )
 
@@ -14,75 +15,43 @@ const (
 	Range   = "range"
 )
 
-// Assignment is partitions by topic, in the order in which Kafka's table of it is
-// iterated (sorted, from assignMixed); each topic once, none without partitions. It is
+// Assignment is partitions by ascending topic id; each topic once, none without partitions. It is
 // shared, and not written to once it has been handed out.
 type Assignment []Partitions
 
-// Partitions are partitions of a topic, in the order in which Kafka's set of them is
-// iterated.
+// Partitions are partitions of a topic, in ascending order.
 type Partitions struct {
 	Topic      uuid.UUID
 	Partitions []int32
 }
 
-// Of lists the partitions of a topic.
-func (a Assignment) Of(topic uuid.UUID) []int32 {
-	for i := range a {
-		if a[i].Topic == topic {
-			return a[i].Partitions
-		}
-	}
-	return nil
-}
-
-// ByTopic is the assignment as a map.
-func (a Assignment) ByTopic() map[uuid.UUID][]int32 {
-	m := make(map[uuid.UUID][]int32, len(a))
-	for _, t := range a {
-		m[t.Topic] = t.Partitions
-	}
-	return m
-}
-
-// Equal tells whether two assignments have the same partitions, in whatever order.
+// Equal reports whether two assignments have the same partitions.
 func (a Assignment) Equal(b Assignment) bool {
-	if len(a) != len(b) {
-		return false
-	}
-	m := b.ByTopic()
-	for _, t := range a {
-		if !sameSet(t.Partitions, m[t.Topic]) {
-			return false
-		}
-	}
-	return true
+	return slices.EqualFunc(a, b, func(x, y Partitions) bool { return x.Topic == y.Topic && slices.Equal(x.Partitions, y.Partitions) })
 }
 
-func sameSet(a, b []int32) bool {
-	if len(a) != len(b) || slices.Equal(a, b) {
-		return len(a) == len(b)
+// Sort orders an assignment that was read from a record, in place.
+func (a Assignment) Sort() {
+	for _, t := range a {
+		slices.Sort(t.Partitions)
 	}
-	a, b = slices.Clone(a), slices.Clone(b)
-	slices.Sort(a)
-	slices.Sort(b)
-	return slices.Equal(a, b)
+	slices.SortFunc(a, func(x, y Partitions) int { return x.Topic.Compare(y.Topic) })
 }
 
-// Stored sorts an assignment that was read from a record, whose order it keeps where
-// the tables leave it open. It sorts in place.
-func Stored(a Assignment) Assignment {
-	for _, t := range a {
-		hashorder.Copied(t.Partitions, len(t.Partitions), hashorder.Int)
+// add appends a partition that follows all others.
+func (a Assignment) add(topic uuid.UUID, partition int32) Assignment {
+	if len(a) == 0 || a[len(a)-1].Topic != topic {
+		a = append(a, Partitions{Topic: topic})
 	}
-	return hashorder.Map(a, 0, func(t Partitions) int32 { return hashorder.UUID(t.Topic) })
+	a[len(a)-1].Partitions = append(a[len(a)-1].Partitions, partition)
+	return a
 }
 
 // Member is a member for whom partitions are sought.
 type Member struct {
 	ID         string
 	InstanceID *string
-	// Topics are those to which it subscribes and that exist, sorted as [Topics] does.
+	// Topics are those to which it subscribes and that exist. Members with the same topics should share one list.
 	Topics []uuid.UUID
 	// Had is what it was assigned before.
 	Had Assignment
@@ -90,37 +59,9 @@ type Member struct {
 
 // Group is what an assignor looks at.
 type Group struct {
-	// Members, in the order of [Members].
 	Members []Member
-	// Homogeneous: all members subscribe to the same topics.
-	Homogeneous bool
 	// Partitions is how many partitions a topic has; every topic of Members exists.
 	Partitions func(topic uuid.UUID) int32
-}
-
-// Members sorts members as Kafka looks at them. They are given by ascending id; the
-// one that has just joined, if it is new, stands at the end. removed counts those
-// that were taken out, as a static member that another one replaces.
-func Members(ms []Member, joined bool, removed int) []Member {
-	hash := func(m Member) int32 { return hashorder.String(m.ID) }
-	old := ms
-	if joined {
-		old = ms[:len(ms)-1]
-	}
-	hashorder.Timeline(old, hash)
-	return hashorder.Map(ms, removed, hash)
-}
-
-// Names sorts the names of topics, which are given in the order in which a record
-// or request lists them, as Kafka looks at them.
-func Names(names []string) []string {
-	return hashorder.Copied(names, len(names), hashorder.String)
-}
-
-// Topics sorts the ids of subscribed topics as Kafka looks at them. They are given
-// in the order of Names; names counts these, with those that do not exist.
-func Topics(ids []uuid.UUID, names int) []uuid.UUID {
-	return hashorder.Copied(ids, names, hashorder.UUID)
 }
 
 // Assign computes what each member gets; one that gets nothing may be missing.
@@ -131,10 +72,56 @@ func Assign(name string, g *Group) (map[string]Assignment, error) {
 		return nil, nil
 	case name == Range:
 		return assignRanges(g), nil
-	case name == Uniform && g.Homogeneous:
+	case name == Uniform && g.homogeneous():
 		return assignUniform(g), nil
 	case name == Uniform:
 		return assignMixed(g), nil
 	}
 	return nil, fmt.Errorf("there is no assignor %q", name)
+}
+
+// homogeneous reports whether all members subscribe to the same topics.
+func (g *Group) homogeneous() bool {
+	first := g.Members[0].Topics
+	sorted := sortTopics(first)
+	for _, m := range g.Members {
+		if len(m.Topics) != len(first) || len(first) > 0 && &m.Topics[0] != &first[0] && !slices.Equal(sortTopics(m.Topics), sorted) {
+			return false
+		}
+	}
+	return true
+}
+
+func sortTopics(topics []uuid.UUID) []uuid.UUID {
+	return slices.SortedFunc(slices.Values(topics), uuid.UUID.Compare)
+}
+
+func byID(a, b Member) int { return cmp.Compare(a.ID, b.ID) }
+
+// listSubscribers returns the subscribed topics in ascending order, and for each the indexes of its members.
+func listSubscribers(members []Member) ([]uuid.UUID, map[uuid.UUID][]int32) {
+	subscribers := map[uuid.UUID][]int32{}
+	for i, m := range members {
+		for _, id := range m.Topics {
+			subscribers[id] = append(subscribers[id], int32(i))
+		}
+	}
+	return slices.SortedFunc(maps.Keys(subscribers), uuid.UUID.Compare), subscribers
+}
+
+// nobody is the owner of a partition that has none.
+const nobody = -1
+
+// unowned is a list of owners, by partition, for a topic of n partitions.
+func unowned(n int32) []int {
+	return slices.Repeat([]int{nobody}, int(n))
+}
+
+// claim makes a member the owner of a partition that it says it had, if the partition exists and has no owner yet.
+func claim(owners []int, p int32, member int) bool {
+	if p < 0 || int(p) >= len(owners) || owners[p] != nobody {
+		return false
+	}
+	owners[p] = member
+	return true
 }

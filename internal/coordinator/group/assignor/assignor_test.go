@@ -2,7 +2,6 @@ package assignor
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"os"
 	"slices"
@@ -12,6 +11,11 @@ import (
 
 	"weir/internal/protocol/uuid"
 )
+
+type topicPartition struct {
+	topic     uuid.UUID
+	partition int32
+}
 
 // score ranks assignments: the sum of squared loads, which is least exactly for the balanced ones, and then the number of
 // partitions that stay with their previous owner.
@@ -54,7 +58,6 @@ func scoreOf(g *Group, got map[string]Assignment) (s score) {
 type golden struct {
 	assignor string
 	topics   map[string]uuid.UUID
-	names    map[uuid.UUID]string
 	sizes    map[uuid.UUID]int32
 	members  map[string]*goldenMember
 }
@@ -67,7 +70,7 @@ type goldenMember struct {
 
 // member does one "member" step and checks it against the lines after it, which are Apache Kafka's result.
 func (g *golden) member(t *testing.T, w, kafka []string) {
-	id, homogeneous := w[1], w[len(w)-1] == "homogeneous"
+	id := w[1]
 	_, known := g.members[id]
 	m := &goldenMember{}
 	if known {
@@ -80,47 +83,35 @@ func (g *golden) member(t *testing.T, w, kafka []string) {
 		m.topics = strings.Split(w[3], ",")
 	}
 	g.members[id] = m
-	ids := slices.Sorted(maps.Keys(g.members))
-	if !known {
-		ids = append(slices.DeleteFunc(ids, func(x string) bool { return x == id }), id)
-	}
-	var ms []Member
-	for _, id := range ids {
+	group := &Group{Partitions: func(id uuid.UUID) int32 { return g.sizes[id] }}
+	for _, id := range slices.Sorted(maps.Keys(g.members)) {
 		m := g.members[id]
 		var topics []uuid.UUID
-		for _, name := range Names(slices.Clone(m.topics)) {
+		for _, name := range m.topics {
 			topics = append(topics, g.topics[name])
 		}
-		ms = append(ms, Member{ID: id, InstanceID: m.instance, Topics: Topics(topics, len(topics)), Had: m.target})
+		group.Members = append(group.Members, Member{ID: id, InstanceID: m.instance, Topics: topics, Had: m.target})
 	}
-	group := &Group{
-		Members: Members(ms, !known, 0), Homogeneous: homogeneous,
-		Partitions: func(id uuid.UUID) int32 { return g.sizes[id] },
+	theirs := g.parse(t, kafka)
+	checkOwners(t, group, theirs)
+	got := checkAssign(t, g.assignor, group)
+	if ours, kafkas := scoreOf(group, got), scoreOf(group, theirs); ours.compare(kafkas) > 0 {
+		t.Fatalf("%v: Weir's %+v is worse than Apache Kafka's %+v", w, ours, kafkas)
 	}
-	got, err := Assign(g.assignor, group)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if g.assignor == Uniform && !homogeneous {
-		checkMixed(t, group, got, checkOwners(t, group, got))
-		theirs := g.parse(t, kafka)
-		checkOwners(t, group, theirs)
-		if ours, kafkas := scoreOf(group, got), scoreOf(group, theirs); ours.compare(kafkas) > 0 {
-			t.Fatalf("%v: Weir's %+v is worse than Apache Kafka's %+v", w, ours, kafkas)
+	// With mixed subscriptions Kafka's result may be out of balance, and then has to move.
+	if g.assignor == Range || scoreOf(group, got).squares == scoreOf(group, theirs).squares {
+		if again := checkAssign(t, g.assignor, withPrevious(group, theirs)); !maps.EqualFunc(again, theirs, Assignment.Equal) {
+			t.Fatalf("%v: Apache Kafka's assignment %v became %v although nothing changed", w, theirs, again)
 		}
-		got = theirs // Kafka's next step starts from its own result
+	} else if group.homogeneous() {
+		t.Fatalf("%v: the balance differs from Apache Kafka's", w)
 	}
-	var lines []string
-	for _, id := range slices.Sorted(maps.Keys(g.members)) {
-		g.members[id].target = Stored(got[id])
-		lines = append(lines, g.line(id, got[id]))
-	}
-	if !slices.Equal(lines, kafka) {
-		t.Fatalf("%v: Apache Kafka assigns\n%s\nWeir\n%s", w, strings.Join(kafka, "\n"), strings.Join(lines, "\n"))
+	for id, m := range g.members {
+		m.target = theirs[id] // each step starts from Kafka's result
 	}
 }
 
-// parse is the inverse of line.
+// parse reads lines such as "member topic:0,1 other:2".
 func (g *golden) parse(t *testing.T, lines []string) map[string]Assignment {
 	out := map[string]Assignment{}
 	for _, line := range lines {
@@ -137,29 +128,15 @@ func (g *golden) parse(t *testing.T, lines []string) map[string]Assignment {
 			}
 			out[w[0]] = append(out[w[0]], x)
 		}
+		out[w[0]].Sort()
 	}
 	return out
 }
 
-func (g *golden) line(id string, a Assignment) string {
-	var rows []string
-	for _, x := range a {
-		ps := slices.Clone(x.Partitions)
-		slices.Sort(ps)
-		text := strings.Trim(strings.ReplaceAll(fmt.Sprint(ps), " ", ","), "[]")
-		rows = append(rows, " "+g.names[x.Topic]+":"+text)
-	}
-	slices.SortFunc(rows, func(a, b string) int {
-		a, _, _ = strings.Cut(a, ":")
-		b, _, _ = strings.Cut(b, ":")
-		return strings.Compare(a, b)
-	})
-	return "  " + id + strings.Join(rows, "")
-}
-
-// TestGolden does to groups what testdata/Golden.java did to groups of Apache Kafka.
-// Results must be equal, except that uniform with mixed subscriptions must be at least as good.
-func TestGolden(t *testing.T) {
+// TestRecordedAssignmentsStay takes over each assignment that testdata/Golden.java recorded from Apache Kafka. Earlier
+// builds computed the same ones, except with mixed subscriptions. If nothing changes, nothing may move, and a join or
+// a change may move only what the balance needs.
+func TestRecordedAssignmentsStay(t *testing.T) {
 	text, err := os.ReadFile("testdata/golden.txt")
 	if err != nil {
 		t.Fatal(err)
@@ -174,7 +151,7 @@ func TestGolden(t *testing.T) {
 		switch w[0] {
 		case "group":
 			groups++
-			g = &golden{assignor: w[1], topics: map[string]uuid.UUID{}, names: map[uuid.UUID]string{}, sizes: map[uuid.UUID]int32{}, members: map[string]*goldenMember{}}
+			g = &golden{assignor: w[1], topics: map[string]uuid.UUID{}, sizes: map[uuid.UUID]int32{}, members: map[string]*goldenMember{}}
 		case "topic":
 			id, err := uuid.Parse(w[2])
 			if err != nil {
@@ -184,7 +161,7 @@ func TestGolden(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			g.topics[w[1]], g.names[id], g.sizes[id] = id, w[1], int32(size)
+			g.topics[w[1]], g.sizes[id] = id, int32(size)
 		case "leave":
 			delete(g.members, w[1])
 		case "member":

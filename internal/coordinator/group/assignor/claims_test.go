@@ -11,28 +11,22 @@ import (
 
 func topicID(n int) uuid.UUID { return uuid.UUID{0: byte(n * 91), 7: byte(n), 15: 1} }
 
-func newGroup(homogeneous bool, sizes map[uuid.UUID]int32, ms ...Member) *Group {
-	return &Group{
-		Members: ms, Homogeneous: homogeneous,
-		Partitions: func(id uuid.UUID) int32 { return sizes[id] },
-	}
+func newGroup(sizes map[uuid.UUID]int32, ms ...Member) *Group {
+	return &Group{Members: ms, Partitions: func(id uuid.UUID) int32 { return sizes[id] }}
 }
 
 // TestWrongClaims: what cannot have been a member's is not kept, and all the rest is.
 func TestWrongClaims(t *testing.T) {
 	orders, foreign := topicID(1), topicID(2)
 	subscribed := []uuid.UUID{orders}
-	for _, homogeneous := range []bool{true, false} {
-		got, err := Assign(Uniform, newGroup(homogeneous, map[uuid.UUID]int32{orders: 6},
+	for name, assign := range map[string]func(*Group) map[string]Assignment{"uniform": assignUniform, "mixed": assignMixed} {
+		got := assign(newGroup(map[uuid.UUID]int32{orders: 6},
 			Member{ID: "a", Topics: subscribed, Had: Assignment{{orders, []int32{-1, 4, 4, 6}}, {foreign, []int32{0}}}},
 			Member{ID: "b", Topics: subscribed, Had: Assignment{{orders, []int32{4, 2}}, {orders, []int32{3, 1 << 30}}}},
 		))
-		if err != nil {
-			t.Fatal(err)
-		}
 		for id, want := range map[string][]int32{"a": {0, 1, 4}, "b": {2, 3, 5}} {
-			if a := got[id]; len(a) != 1 || !sameSet(a.Of(orders), want) {
-				t.Errorf("homogeneous %v: %s gets %v, not %v", homogeneous, id, a, want)
+			if !got[id].Equal(Assignment{{orders, want}}) {
+				t.Errorf("%s: %s gets %v, not %v", name, id, got[id], want)
 			}
 		}
 	}
@@ -85,7 +79,7 @@ func anyGroup(d *dice) *Group {
 		}
 		ms = append(ms, m)
 	}
-	return newGroup(homogeneous, sizes, ms...)
+	return newGroup(sizes, ms...)
 }
 
 // FuzzAssign: whatever members had, the results are as the package promises.
@@ -102,24 +96,43 @@ func FuzzAssign(f *testing.F) {
 		for _, name := range []string{Uniform, Range} {
 			d := dice(b)
 			g, again := anyGroup(&d), dice(b)
-			got, err := Assign(name, g)
-			if err != nil {
-				t.Fatal(name, err)
-			}
+			checkAssign(t, name, g)
 			if !reflect.DeepEqual(g.Members, anyGroup(&again).Members) {
 				t.Fatalf("%s has written to what members had", name)
 			}
-			owners := checkOwners(t, g, got)
-			switch {
-			case name == Range:
-				checkRanges(t, g, got)
-			case g.Homogeneous && len(owners) > 0:
-				checkEven(t, g, got)
-			case !g.Homogeneous:
-				checkMixed(t, g, got, owners)
-			}
 		}
 	})
+}
+
+// checkAssign runs an assignor and checks completeness, balance, stickiness and independence of the input's order.
+func checkAssign(t *testing.T, name string, g *Group) map[string]Assignment {
+	t.Helper()
+	assign := func(g *Group) map[string]Assignment {
+		got, err := Assign(name, g)
+		if err != nil {
+			t.Fatal(name, err)
+		}
+		return got
+	}
+	got := assign(g)
+	if owners := checkOwners(t, g, got); name == Range {
+		checkRanges(t, g, got)
+	} else {
+		checkOptimal(t, g, got, owners)
+	}
+	if !reflect.DeepEqual(assign(withPrevious(g, got)), got) {
+		t.Fatalf("a balanced assignment changed: %v", got)
+	}
+	reversed := &Group{Partitions: g.Partitions}
+	for _, m := range slices.Backward(g.Members) {
+		m.Topics = slices.Clone(m.Topics)
+		slices.Reverse(m.Topics)
+		reversed.Members = append(reversed.Members, m)
+	}
+	if other := assign(reversed); !reflect.DeepEqual(other, got) {
+		t.Fatalf("the order of the input matters: %v, %v", got, other)
+	}
+	return got
 }
 
 func size(a Assignment) (n int) {
@@ -138,10 +151,10 @@ func checkOwners(t *testing.T, g *Group, got map[string]Assignment) map[topicPar
 				all[topicPartition{id, p}] = true
 			}
 		}
-		if a := got[m.ID]; len(a.ByTopic()) != len(a) {
-			t.Fatalf("%s gets a topic twice: %v", m.ID, a)
-		}
-		for _, x := range got[m.ID] {
+		for i, x := range got[m.ID] {
+			if i > 0 && got[m.ID][i-1].Topic.Compare(x.Topic) >= 0 || !slices.IsSorted(x.Partitions) {
+				t.Fatalf("%s gets a topic twice, or out of order: %v", m.ID, got[m.ID])
+			}
 			if !slices.Contains(m.Topics, x.Topic) || len(x.Partitions) == 0 {
 				t.Fatalf("%s, which subscribes to %v, gets %v", m.ID, m.Topics, x)
 			}
@@ -160,21 +173,14 @@ func checkOwners(t *testing.T, g *Group, got map[string]Assignment) map[topicPar
 	return owners
 }
 
-func checkEven(t *testing.T, g *Group, got map[string]Assignment) {
-	var sizes []int
-	for _, m := range g.Members {
-		sizes = append(sizes, size(got[m.ID]))
-	}
-	if slices.Max(sizes)-slices.Min(sizes) > 1 {
-		t.Fatalf("members get %v partitions", sizes)
-	}
-}
-
 func checkRanges(t *testing.T, g *Group, got map[string]Assignment) {
 	lengths := map[uuid.UUID][]int{}
 	for _, m := range slices.SortedFunc(slices.Values(g.Members), byInstance) {
 		for _, id := range m.Topics {
-			ps := got[m.ID].Of(id)
+			var ps []int32
+			if i := slices.IndexFunc(got[m.ID], func(x Partitions) bool { return x.Topic == id }); i >= 0 {
+				ps = got[m.ID][i].Partitions
+			}
 			if n := len(ps); n > 0 && int(ps[n-1]-ps[0]) != n-1 {
 				t.Fatalf("%s gets %v", m.ID, ps)
 			}

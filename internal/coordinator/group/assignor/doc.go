@@ -9,9 +9,8 @@
 //   - Otherwise they are as even as the subscriptions allow: no member can pass a
 //     partition, directly or along a chain of members, to one that has at least two
 //     fewer. Of all such assignments the result is one that takes the fewest partitions
-//     from their previous owners, so a balanced one stays as it is. It depends only on
-//     the ids of members and topics, not on their order in the input. mixed.go states
-//     this as a minimum-cost flow problem and balance.go solves it.
+//     from their previous owners, so a balanced one stays as it is. mixed.go states this
+//     as a minimum-cost flow problem and balance.go solves it.
 //
 // range looks at each topic by itself: its subscribers get one range of partitions
 // each, whose lengths differ by at most 1 and the longer of which come first. The
@@ -19,7 +18,6 @@
 // number come together at one member if the topics are equally large and have the
 // same subscribers. What members had before does not matter (ranges.go).
 //
-// range, and uniform with equal subscriptions, give the same result as Apache Kafka,
-// member by member. That needs the orders in which Kafka iterates its hash tables
-// (package hashorder). With mixed subscriptions uniform may choose other owners.
+// Results depend only on the ids of members and topics, not on their order in the input. range gives the same result
+// as Apache Kafka. uniform may choose other owners, but does not move a balanced assignment, whoever computed it.
 package assignor

@@ -1,9 +1,6 @@
 package assignor
 
 import (
-	"bytes"
-	"cmp"
-	"maps"
 	"slices"
 
 	"weir/internal/protocol/uuid"
@@ -12,14 +9,8 @@ import (
 // assignMixed assigns partitions to members whose subscriptions differ. Partitions of one topic are interchangeable, so it
 // first computes how many each subscriber holds (balance.go) and only then which ones.
 func assignMixed(g *Group) map[string]Assignment {
-	members := slices.SortedFunc(slices.Values(g.Members), func(a, b Member) int { return cmp.Compare(a.ID, b.ID) })
-	subscribers := map[uuid.UUID][]int32{}
-	for i, m := range members {
-		for _, id := range m.Topics {
-			subscribers[id] = append(subscribers[id], int32(i))
-		}
-	}
-	topics := slices.SortedFunc(maps.Keys(subscribers), func(a, b uuid.UUID) int { return bytes.Compare(a[:], b[:]) })
+	members := slices.SortedFunc(slices.Values(g.Members), byID)
+	topics, subscribers := listSubscribers(members)
 
 	var net network
 	for range members {
@@ -63,12 +54,7 @@ func assignMixed(g *Group) map[string]Assignment {
 		es := edges[id]
 		for p, e := range reassign(owners[id], es) {
 			member := members[es[e].member].ID
-			a := out[member]
-			if len(a) == 0 || a[len(a)-1].Topic != id {
-				a = append(a, Partitions{Topic: id})
-				out[member] = a
-			}
-			a[len(a)-1].Partitions = append(a[len(a)-1].Partitions, int32(p))
+			out[member] = out[member].add(id, int32(p))
 		}
 	}
 	return out

@@ -3,16 +3,15 @@ package assignor
 import (
 	"fmt"
 	"math/rand/v2"
-	"reflect"
 	"slices"
 	"testing"
 
 	"weir/internal/protocol/uuid"
 )
 
-// checkMixed looks at every chain of handovers, by Floyd and Warshall. None may improve the balance, and none that leaves
-// the balance as it is may save a move. The result must also be stable and independent of the order of the input.
-func checkMixed(t *testing.T, g *Group, got map[string]Assignment, owners map[topicPartition]string) {
+// checkOptimal looks at every chain of handovers, by Floyd and Warshall. None may improve the balance, and none that leaves
+// the balance as it is may save a move.
+func checkOptimal(t *testing.T, g *Group, got map[string]Assignment, owners map[topicPartition]string) {
 	t.Helper()
 	const noChain = 1 << 20
 	previous := previousOwners(g)
@@ -49,18 +48,6 @@ func checkMixed(t *testing.T, g *Group, got map[string]Assignment, owners map[to
 			}
 		}
 	}
-	if !reflect.DeepEqual(assignMixed(withPrevious(g, got)), got) {
-		t.Fatalf("a balanced assignment changed: %v", got)
-	}
-	reversed := &Group{Partitions: g.Partitions}
-	for _, m := range slices.Backward(g.Members) {
-		m.Topics = slices.Clone(m.Topics)
-		slices.Reverse(m.Topics)
-		reversed.Members = append(reversed.Members, m)
-	}
-	if other := assignMixed(reversed); !reflect.DeepEqual(other, got) {
-		t.Fatalf("the order of the input matters: %v, %v", got, other)
-	}
 }
 
 func withPrevious(g *Group, previous map[string]Assignment) *Group {
@@ -76,6 +63,7 @@ var shapes = []struct {
 	name       string
 	subscribes func(r *rand.Rand, m, t, n int) bool
 }{
+	{"all", func(*rand.Rand, int, int, int) bool { return true }},
 	{"all-but-one", func(_ *rand.Rand, m, t, _ int) bool { return m != t }},
 	{"half", func(r *rand.Rand, _, _, _ int) bool { return r.IntN(2) == 0 }},
 	{"sparse", func(r *rand.Rand, _, _, n int) bool { return r.IntN(n) < 4 }},
@@ -100,7 +88,7 @@ func shapedGroup(r *rand.Rand, n int, subscribes func(r *rand.Rand, m, t, n int)
 	for m := range members {
 		members[m].ID = fmt.Sprintf("m%04d", m)
 	}
-	return newGroup(false, sizes, members...)
+	return newGroup(sizes, members...)
 }
 
 // skewed gives each topic to its first subscriber, so that most partitions have to move.
@@ -125,8 +113,10 @@ func TestMixedShapes(t *testing.T) {
 				all := shapedGroup(r, n, shape.subscribes)
 				g := skewed(all)
 				for range 4 {
-					got := assignMixed(g)
-					checkMixed(t, g, got, checkOwners(t, g, got))
+					if len(g.Members) == 0 {
+						break
+					}
+					got := checkAssign(t, Uniform, g)
 					g = withPrevious(all, got)
 					g.Members = slices.DeleteFunc(g.Members, func(Member) bool { return r.IntN(5) == 0 })
 				}

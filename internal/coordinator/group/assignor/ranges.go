@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"weir/internal/base/hashorder"
 	"weir/internal/protocol/uuid"
 )
 
@@ -12,26 +11,24 @@ import (
 // are ranked by byInstance, the same for all topics: those who subscribe
 // to the same topics get the same partitions of topics that are equally large.
 func assignRanges(g *Group) map[string]Assignment {
-	ms := slices.Clone(g.Members)
-	slices.SortStableFunc(ms, byInstance)
-	subscribers := map[uuid.UUID]int32{}
-	ranks := make([][]int32, len(ms)) // of each member, for each of its topics
-	for i, m := range ms {
-		for _, id := range m.Topics {
-			ranks[i] = append(ranks[i], subscribers[id])
-			subscribers[id]++
+	members := slices.SortedFunc(slices.Values(g.Members), byInstance)
+	out := make(map[string]Assignment, len(members))
+	cut := func(topic uuid.UUID, subscribers int, member func(rank int32) int32) {
+		n, pieces := g.Partitions(topic), int32(subscribers)
+		for rank := range min(n, pieces) {
+			id := members[member(rank)].ID
+			out[id] = append(out[id], Partitions{topic, piece(n, pieces, rank)})
 		}
 	}
-	out := make(map[string]Assignment, len(ms))
-	for i, m := range ms {
-		a, size := Assignment{}, hashorder.Sized(int(float32(len(m.Topics))/0.75)+1)
-		for j, id := range m.Topics {
-			if ps := piece(g.Partitions(id), subscribers[id], ranks[i][j]); len(ps) > 0 {
-				a = append(a, Partitions{id, ps})
-				size.Put(1)
-			}
+	if g.homogeneous() { // without a list of all members for each topic
+		for _, topic := range sortTopics(members[0].Topics) {
+			cut(topic, len(members), func(rank int32) int32 { return rank })
 		}
-		out[m.ID] = hashorder.Order(size, a, func(t Partitions) int32 { return hashorder.UUID(t.Topic) })
+		return out
+	}
+	topics, subscribers := listSubscribers(members)
+	for _, topic := range topics {
+		cut(topic, len(subscribers[topic]), func(rank int32) int32 { return subscribers[topic][rank] })
 	}
 	return out
 }
@@ -41,10 +38,10 @@ func assignRanges(g *Group) map[string]Assignment {
 func byInstance(a, b Member) int {
 	x, y := a.InstanceID, b.InstanceID
 	if x != nil && y != nil {
-		return cmp.Compare(*x, *y)
+		return cmp.Or(cmp.Compare(*x, *y), byID(a, b))
 	}
 	if x == nil && y == nil {
-		return cmp.Compare(a.ID, b.ID)
+		return byID(a, b)
 	}
 	if x != nil {
 		return -1

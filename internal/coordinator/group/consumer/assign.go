@@ -3,7 +3,6 @@ package consumer
 import (
 	"slices"
 
-	"weir/internal/base/hashorder"
 	"weir/internal/coordinator/group/assignor"
 	"weir/internal/protocol/uuid"
 )
@@ -16,7 +15,7 @@ func (g *Group) targetsDue(s *Step) bool {
 
 // computeTargets runs the assignor and writes the targets that are new.
 func (u *update) computeTargets() error {
-	in := assignor.Group{Members: u.assignorMembers(), Homogeneous: u.homogeneous(), Partitions: u.s.countPartitions}
+	in := assignor.Group{Members: u.assignorMembers(), Partitions: u.s.countPartitions}
 	targets, err := assignor.Assign(u.electAssignor(u.s.Config.Assignors[0]), &in)
 	if err != nil {
 		return err
@@ -35,44 +34,32 @@ func (u *update) computeTargets() error {
 	return nil
 }
 
-// assignorMembers lists the members in the order that assignors expect.
 func (u *update) assignorMembers() []assignor.Member {
-	members := make([]assignor.Member, 0, u.Size())
+	members := make([]assignor.Member, 0, u.Size()+1)
 	var last *Member
 	var topics []uuid.UUID
-	add := func(m *Member) {
+	for id, m := range all(u.members) {
 		// Most members have the same subscription, and share one list.
 		if last == nil || m.regex() != last.regex() || !slices.Equal(m.Topics, last.Topics) {
-			last, topics = m, u.s.assignorTopics(u.subscription(m))
+			last, topics = m, u.s.topicIDs(u.subscription(m))
 		}
-		members = append(members, assignor.Member{ID: m.ID, InstanceID: m.InstanceID, Topics: topics, Had: u.Target(m.ID)})
+		members = append(members, assignor.Member{ID: id, InstanceID: m.InstanceID, Topics: topics, Had: u.Target(id)})
 	}
-	sender := u.next // has the names in the request's order, which its record loses
-	joined := u.before.Member(sender.ID) == nil
-	for id, m := range all(u.members) {
-		if id != sender.ID {
-			add(m)
-		} else if !joined {
-			add(&sender)
-		}
+	if u.Member(u.next.ID) == nil { // it says nothing that needs a member record
+		members = append(members, assignor.Member{ID: u.next.ID})
 	}
-	replaced := 0
-	if joined {
-		add(&sender)
-		replaced = u.before.Size() + 1 - u.Size()
-	}
-	return assignor.Members(members, joined, replaced)
+	return members
 }
 
-// assignorTopics returns the ids of the topics that exist, in the order that assignors expect.
-func (s *Step) assignorTopics(names []string) []uuid.UUID {
+// topicIDs returns the ids of the topics that exist.
+func (s *Step) topicIDs(names []string) []uuid.UUID {
 	ids := make([]uuid.UUID, 0, len(names))
-	for _, name := range assignor.Names(slices.Clone(names)) {
+	for _, name := range names {
 		if t, ok := s.Image.Topic(name); ok {
 			ids = append(ids, t.ID)
 		}
 	}
-	return assignor.Topics(ids, len(names))
+	return ids
 }
 
 func (s *Step) countPartitions(id uuid.UUID) int32 {
@@ -80,28 +67,11 @@ func (s *Step) countPartitions(id uuid.UUID) int32 {
 	return int32(t.NumPartitions())
 }
 
-// homogeneous reports whether all members have the same names and no pattern, or the same pattern and no names.
-func (g *Group) homogeneous() bool {
-	namers := g.Size()
-	for _, users := range all(g.patterns) {
-		if users != g.Size() {
-			return false
-		}
-		namers = 0
-	}
-	for _, n := range all(g.names) {
-		if n.byName != 0 && n.byName != namers {
-			return false
-		}
-	}
-	return true
-}
-
-// electAssignor returns the assignor that most members prefer. A tie is broken in hash order.
+// electAssignor returns the assignor that most members prefer. The last name wins a tie: uniform, which moves least.
 func (g *Group) electAssignor(fallback string) string {
 	winner, most := fallback, 0
-	for _, name := range hashorder.Map(keys(g.assignors), 0, hashorder.String) {
-		if votes, _ := get(g.assignors, name); votes > most {
+	for name, votes := range all(g.assignors) {
+		if votes >= most {
 			winner, most = name, votes
 		}
 	}

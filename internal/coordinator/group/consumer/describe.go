@@ -3,7 +3,6 @@ package consumer
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/hashorder"
 	"weir/internal/coordinator/group/assignor"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
@@ -15,8 +14,8 @@ func (g *Group) Describe(img *image.Image, defaultAssignor string) kmsg.Consumer
 	d.Group, d.State, d.Epoch, d.AssignmentEpoch = g.ID, g.State().String(), g.Epoch, g.AssignmentEpoch
 	d.AssignorName = g.electAssignor(defaultAssignor)
 	d.Members = []kmsg.ConsumerGroupDescribeResponseGroupMember{}
-	for _, id := range g.tableOrder() {
-		d.Members = append(d.Members, g.Member(id).describe(img, g.Target(id)))
+	for id, m := range all(g.members) {
+		d.Members = append(d.Members, m.describe(img, g.Target(id)))
 	}
 	return d
 }
@@ -25,7 +24,7 @@ func (m *Member) describe(img *image.Image, target assignor.Assignment) kmsg.Con
 	d := kmsg.NewConsumerGroupDescribeResponseGroupMember()
 	d.MemberID, d.InstanceID, d.RackID, d.MemberEpoch = m.ID, m.InstanceID, m.RackID, m.Epoch
 	d.ClientID, d.ClientHost, d.SubscribedTopicRegex = m.ClientID, m.ClientHost, m.Regex
-	d.SubscribedTopics = hashorder.Copied(append([]string{}, m.Topics...), len(m.Topics), hashorder.String)
+	d.SubscribedTopics = append([]string{}, m.Topics...)
 	if d.MemberType = 1; m.Classic != nil {
 		d.MemberType = 0
 	}

@@ -24,7 +24,7 @@ func (g *Group) Classic(s *Step, out []*Member, d *Downgrade) *classic.Group {
 	for _, m := range out {
 		leaving[m] = true
 	}
-	ids := g.tableOrder()
+	ids := keys(g.members)
 	var members []*classic.Member
 	for _, id := range ids {
 		s.cancelTimers(g, id)

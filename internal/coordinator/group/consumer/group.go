@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"weir/internal/base/hashorder"
 	"weir/internal/coordinator/group/assignor"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
@@ -120,11 +119,6 @@ func (g *Group) resolved(regex string) *Resolved {
 	return r
 }
 
-// tableOrder lists the member ids as Kafka iterates its table of them.
-func (g *Group) tableOrder() []string {
-	return hashorder.Timeline(keys(g.members), hashorder.String)
-}
-
 // Apply returns the group after a record, nil when it is gone. g is nil when there
 // was no such group; a tombstone then changes nothing. It keeps the record's value.
 func Apply(g *Group, r *Record) *Group {
@@ -197,7 +191,8 @@ func targetFrom(v *records.ConsumerGroupTargetAssignmentMemberValue) assignor.As
 	for _, t := range v.TopicPartitions {
 		a = append(a, assignor.Partitions{Topic: t.TopicID, Partitions: slices.Clone(t.Partitions)})
 	}
-	return assignor.Stored(a)
+	a.Sort()
+	return a
 }
 
 func targetRecord(group, member string, a assignor.Assignment) Record {
@@ -317,7 +312,7 @@ func (g *Group) resolve(regex string, r *Resolved) {
 }
 
 // Tombstones are the records that remove the group.
-func (g *Group) Tombstones() []Record { return g.tombstones(g.tableOrder()) }
+func (g *Group) Tombstones() []Record { return g.tombstones(keys(g.members)) }
 
 func (g *Group) tombstones(ids []string) []Record {
 	var out []Record

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 
-	"weir/internal/base/hashorder"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 )
@@ -105,17 +104,9 @@ func sameClassic(a, b *records.ConsumerGroupMemberMetadataValueClassicMemberMeta
 
 func sameOwned(a, b Owned) bool { return maps.EqualFunc(a, b, maps.Equal[map[int32]int32]) }
 
-// topics lists the topics as Kafka iterates them.
-func (o Owned) topics() []uuid.UUID {
-	ids := slices.SortedFunc(maps.Keys(o), uuid.UUID.Compare)
-	return hashorder.Map(ids, 0, hashorder.UUID)
-}
+func (o Owned) topics() []uuid.UUID { return slices.SortedFunc(maps.Keys(o), uuid.UUID.Compare) }
 
-// partitions lists the partitions of a topic as Kafka iterates them.
-func (o Owned) partitions(id uuid.UUID) []int32 {
-	ps := slices.Sorted(maps.Keys(o[id]))
-	return hashorder.Map(ps, 0, hashorder.Int)
-}
+func (o Owned) partitions(id uuid.UUID) []int32 { return slices.Sorted(maps.Keys(o[id])) }
 
 func (o Owned) has(id uuid.UUID, p int32) bool {
 	_, ok := o[id][p]

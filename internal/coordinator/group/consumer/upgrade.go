@@ -43,7 +43,7 @@ func Upgrade(s *Step, old *classic.Group) (*Group, *Error) {
 		next.members = set(next.members, m.ID, m)
 	}
 
-	d, order := draft{New(old.ID), s}, next.tableOrder()
+	d, order := draft{New(old.ID), s}, keys(next.members)
 	for _, id := range order {
 		d.apply(next.Member(id).metadataRecord(d.ID))
 	}

@@ -2,8 +2,6 @@ package groupcli
 
 import (
 	"encoding/csv"
-	"maps"
-	"slices"
 	"strconv"
 
 	"weir/internal/admin/group"
@@ -21,7 +19,7 @@ func PrintPlan(e *cli.Env, g *cli.Given, ids []string, plan group.Plan, columns 
 	data := cli.Table{Columns: []string{"group", "topic", "partition", "newOffset"}}
 	var rows [][]string
 	for _, id := range ids {
-		for _, p := range group.AsPrinted(slices.Collect(maps.Keys(plan[id]))) {
+		for _, p := range group.Sorted(plan[id]) {
 			data.Add(id, p.Topic, p.Partition, plan[id][p])
 			rows = append(rows, []string{id, p.Topic, strconv.Itoa(int(p.Partition)), strconv.FormatInt(plan[id][p], 10)})
 		}

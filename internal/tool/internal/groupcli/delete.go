@@ -10,7 +10,6 @@ import (
 
 	"weir/internal/admin/client"
 	"weir/internal/base/escape"
-	"weir/internal/base/hashorder"
 	"weir/internal/cli"
 )
 
@@ -69,10 +68,10 @@ func notDeleted(id string, why error) string {
 	return fmt.Sprintf("* Group '%s' could not be deleted due to: %v", id, why)
 }
 
-// Quoted lists groups as messages do, in the order of a Java HashMap: 'a', 'b'.
+// Quoted lists groups as messages do, in sorted order: 'a', 'b'.
 func Quoted(ids []string) string {
 	if len(ids) == 0 {
 		return ""
 	}
-	return "'" + strings.Join(hashorder.Map(ids, 0, hashorder.String), "', '") + "'"
+	return "'" + strings.Join(slices.Sorted(slices.Values(ids)), "', '") + "'"
 }
