@@ -17,7 +17,8 @@ const (
 	// maxCost limits the instructions and characters of a compiled pattern. A repetition costs as much as its copies.
 	maxCost = 1 << 18
 	// MaxMemory is about what compiling and matching a pattern of maxCost takes.
-	MaxMemory = 128 * maxCost
+	MaxMemory    = bytesPerCost * maxCost
+	bytesPerCost = 128
 	// maxUnicode limits Unicode classes and ranges before parsing, where each can take kilobytes or, with case folding, milliseconds.
 	maxUnicode = 100
 )
@@ -27,20 +28,27 @@ var ErrTooLong = fmt.Errorf("it is longer than %d bytes", MaxLength)
 
 // Check returns ErrTooLong or a *syntax.Error unless text is a valid pattern within the limits.
 func Check(text string) error {
+	_, err := Size(text)
+	return err
+}
+
+// Size estimates the memory that compiling and matching a pattern takes, which is at most MaxMemory. It fails as Check does.
+func Size(text string) (bytes int64, err error) {
 	if len(text) > MaxLength {
-		return ErrTooLong
+		return 0, ErrTooLong
 	}
 	if countUnicode(text) > maxUnicode {
-		return &syntax.Error{Code: syntax.ErrLarge, Expr: text}
+		return 0, &syntax.Error{Code: syntax.ErrLarge, Expr: text}
 	}
 	re, err := syntax.Parse(text, syntax.Perl)
 	if err != nil {
-		return err
+		return 0, err
 	}
-	if cost(re) > maxCost {
-		return &syntax.Error{Code: syntax.ErrLarge, Expr: text}
+	n := cost(re)
+	if n > maxCost {
+		return 0, &syntax.Error{Code: syntax.ErrLarge, Expr: text}
 	}
-	return nil
+	return int64(n) * bytesPerCost, nil
 }
 
 // Compile checks a pattern and compiles it to match whole names.
