@@ -7,8 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/metadata/controller"
-	"weir/internal/metadata/image"
 	"weir/internal/protocol/wire"
 	"weir/internal/security/acl"
 )
@@ -107,28 +105,4 @@ func (h *AlterACLs) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Re
 		return wire.Fail{Err: err}
 	}
 	return h.Forward.Handle(ctx, c, r)
-}
-
-func aclsCreated(q kmsg.Request, r kmsg.Response, img *image.Image) bool {
-	rows := r.(*kmsg.CreateACLsResponse).Results
-	for i, creation := range q.(*kmsg.CreateACLsRequest).Creations {
-		if i < len(rows) && rows[i].ErrorCode == 0 && !img.ACLs().Contains(controller.ACLEntry(creation)) {
-			return false
-		}
-	}
-	return true
-}
-
-func aclsDeleted(_ kmsg.Request, r kmsg.Response, img *image.Image) bool {
-	for _, row := range r.(*kmsg.DeleteACLsResponse).Results {
-		for _, m := range row.MatchingACLs {
-			if m.ErrorCode == 0 && img.ACLs().Contains(acl.Entry{
-				ResourceType: m.ResourceType, ResourceName: m.ResourceName, Pattern: m.ResourcePatternType,
-				Principal: m.Principal, Host: m.Host, Operation: m.Operation, Permission: m.PermissionType,
-			}) {
-				return false
-			}
-		}
-	}
-	return true
 }

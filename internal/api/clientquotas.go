@@ -107,30 +107,3 @@ func readQuotaFilter(req *kmsg.DescribeClientQuotasRequest) (quotaFilter, error)
 	}
 	return f, nil
 }
-
-func clientQuotasAltered(q kmsg.Request, r kmsg.Response, img *image.Image) bool {
-	req, altered := q.(*kmsg.AlterClientQuotasRequest), map[image.QuotaEntity]bool{}
-	if req.ValidateOnly {
-		return true
-	}
-	for _, row := range r.(*kmsg.AlterClientQuotasResponse).Entries {
-		var entity image.QuotaEntity
-		for _, p := range row.Entity {
-			entity.SetPart(p.Type, p.Name)
-		}
-		altered[entity] = row.ErrorCode == 0
-	}
-	for _, entry := range req.Entries {
-		var entity image.QuotaEntity
-		for _, p := range entry.Entity {
-			entity.SetPart(p.Type, p.Name)
-		}
-		for _, op := range entry.Ops {
-			value, exists := img.ClientQuotas().Value(entity, op.Key)
-			if altered[entity] && (exists == op.Remove || exists && value != op.Value) {
-				return false
-			}
-		}
-	}
-	return true
-}

@@ -20,7 +20,7 @@ func (n *Node) ControllerTable() *Table {
 	}
 	for _, k := range []kmsg.Key{kmsg.AlterConfigs, kmsg.IncrementalAlterConfigs} {
 		handlers = append(handlers, &AlterConfigs{
-			Forward: Forward{API: k, Controller: n.Here}, NodeID: n.NodeID, Loggers: n.Loggers, OnController: true,
+			Forward: *n.forwardChange(k, n.Here), NodeID: n.NodeID, Loggers: n.Loggers, OnController: true,
 		})
 	}
 	for _, k := range []kmsg.Key{

@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"crypto/hmac"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -47,36 +46,6 @@ func (h *AlterDelegationTokens) Handle(ctx context.Context, c *Call, r kmsg.Requ
 		return reply(controller.RefuseToken(req, who, kerr.DelegationTokenRequestNotAllowed.Code))
 	}
 	return reply(errorResponse(r, kerr.DelegationTokenRequestNotAllowed))
-}
-
-// tokenAltered returns the Forward.Settled of the three APIs.
-func tokenAltered(secret string) func(kmsg.Request, kmsg.Response, *image.Image) bool {
-	// exists computes an HMAC only for the tokens that pass the cheaper test.
-	exists := func(img *image.Image, mac []byte, test func(image.DelegationToken) bool) bool {
-		for t := range img.DelegationTokens() {
-			if test(t) && hmac.Equal(t.HMAC(secret), mac) {
-				return true
-			}
-		}
-		return false
-	}
-	expiresAt := func(img *image.Image, mac []byte, ms int64) bool {
-		return exists(img, mac, func(t image.DelegationToken) bool { return t.ExpiresMs == ms })
-	}
-	return func(q kmsg.Request, r kmsg.Response, img *image.Image) bool {
-		switch res := r.(type) {
-		case *kmsg.CreateDelegationTokenResponse:
-			_, ok := img.DelegationToken(res.TokenID)
-			return res.ErrorCode != 0 || ok
-		case *kmsg.RenewDelegationTokenResponse:
-			return res.ErrorCode != 0 || expiresAt(img, q.(*kmsg.RenewDelegationTokenRequest).HMAC, res.ExpiryTimestamp)
-		}
-		req, res := q.(*kmsg.ExpireDelegationTokenRequest), r.(*kmsg.ExpireDelegationTokenResponse)
-		if req.ExpiryPeriodMillis < 0 {
-			return res.ErrorCode != 0 || !exists(img, req.HMAC, func(image.DelegationToken) bool { return true })
-		}
-		return res.ErrorCode != 0 || expiresAt(img, req.HMAC, res.ExpiryTimestamp)
-	}
 }
 
 // DescribeDelegationToken serves API key 41, versions 0–3, from this node's image. A client sees the tokens that it owns, requested

@@ -135,27 +135,3 @@ func TestDeleteRecordsRefusesInternalTopics(t *testing.T) {
 		}
 	}
 }
-
-func TestCreateTopicsWaitsOnlyForTopicsThatItCreates(t *testing.T) {
-	const propagation = 50 * time.Millisecond
-	for _, version := range []int16{1, 7} { // topic ids are in the response from v7
-		for validateOnly, want := range map[bool]time.Duration{true: 0, false: propagation} {
-			synctest.Test(t, func(t *testing.T) {
-				r := newRig(t, 1, 1)
-				f := &Forward{Images: r.images, Settled: topicsCreated, Controller: topicCreator(func(name string) int16 {
-					if !validateOnly {
-						time.AfterFunc(propagation, func() { r.addLedTopic(name) })
-					}
-					return 0
-				})}
-				req := kmsg.NewPtrCreateTopicsRequest()
-				req.Version, req.ValidateOnly, req.Topics = version, validateOnly, []kmsg.CreateTopicsRequestTopic{{Topic: "new"}}
-				start := time.Now()
-				f.Handle(t.Context(), r.call(), req)
-				if got := time.Since(start); got != want {
-					t.Errorf("v%d, validate only %v: waited %v, want %v", version, validateOnly, got, want)
-				}
-			})
-		}
-	}
-}

@@ -188,6 +188,7 @@ func (d *fetching) wait(ctx context.Context) {
 // before the image without it is published: then it waits for that image, so that
 // the answer says that the topic is gone.
 func (d *fetching) settled(ctx context.Context) *image.Image {
+	const settleWait = time.Second
 	img := d.f.Images.Image()
 	for _, p := range d.s.pending() {
 		if p.replica == nil {

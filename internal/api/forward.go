@@ -2,11 +2,12 @@ package api
 
 import (
 	"context"
+	"log/slog"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/metadata/image"
+	"weir/internal/metadata/quorum"
 	"weir/internal/protocol/wire"
 )
 
@@ -38,15 +39,19 @@ import (
 type Forward struct {
 	API        kmsg.Key
 	Controller Controller
-	// Settled, when set, tells whether this node's image shows what the answer
-	// says, so that the client's next request finds it (pain P23).
-	Settled func(req kmsg.Request, res kmsg.Response, img *image.Image) bool
-	Images  Images
+	Images     Images
+	// CatchUp, when set, returns once this node has applied what the controller has committed. The response to a change waits
+	// for it, so that the client's next request finds the change.
+	CatchUp func(context.Context) error
+	Logger  *slog.Logger // required with CatchUp
 }
 
-// settleWait bounds the wait for this node's image: the change is committed
-// whether or not it shows here yet.
-const settleWait = time.Second
+// A change is committed whether or not this node shows it yet, so its response must arrive before the client gives up and repeats
+// it. Some clients allow ten seconds for a request that has no timeout of its own.
+const (
+	minCatchUpWait = time.Second
+	maxCatchUpWait = 8 * time.Second
+)
 
 // forwardTimeout bounds requests that carry no timeout of their own
 // (request.timeout.ms).
@@ -69,12 +74,37 @@ func (f *Forward) ask(ctx context.Context, req kmsg.Request) kmsg.Response {
 	if err != nil {
 		return errorResponse(req, err)
 	}
-	if f.Settled != nil {
-		wait, cancel := context.WithTimeout(ctx, settleWait)
-		defer cancel()
-		f.Images.WaitFor(wait, func(img *image.Image) bool { return f.Settled(req, res, img) })
+	// The broker that sent an Envelope waits for its own image.
+	if f.CatchUp != nil && quorum.HasOrigin(ctx) && !validatesOnly(req) {
+		f.awaitChange(ctx, req)
 	}
 	return res
+}
+
+func (f *Forward) awaitChange(ctx context.Context, req kmsg.Request) {
+	wait, cancel := context.WithTimeout(ctx, min(max(timeoutOf(req)/2, minCatchUpWait), maxCatchUpWait))
+	defer cancel()
+	if err := f.CatchUp(wait); err != nil && ctx.Err() == nil {
+		f.Logger.Warn("responding to an admin request before this node shows its result", "api", wire.Name(req.Key()), "err", err)
+	}
+}
+
+func validatesOnly(req kmsg.Request) bool {
+	switch r := req.(type) {
+	case *kmsg.CreateTopicsRequest:
+		return r.ValidateOnly
+	case *kmsg.CreatePartitionsRequest:
+		return r.ValidateOnly
+	case *kmsg.AlterConfigsRequest:
+		return r.ValidateOnly
+	case *kmsg.IncrementalAlterConfigsRequest:
+		return r.ValidateOnly
+	case *kmsg.AlterClientQuotasRequest:
+		return r.ValidateOnly
+	case *kmsg.UpdateFeaturesRequest:
+		return r.ValidateOnly
+	}
+	return false
 }
 
 func timeoutOf(req kmsg.Request) time.Duration {
@@ -82,51 +112,4 @@ func timeoutOf(req kmsg.Request) time.Duration {
 		return time.Duration(t.Timeout()) * time.Millisecond
 	}
 	return forwardTimeout
-}
-
-// topicsCreated tells whether every topic that the answer says was created has
-// leaders here.
-func topicsCreated(q kmsg.Request, r kmsg.Response, img *image.Image) bool {
-	if q.(*kmsg.CreateTopicsRequest).ValidateOnly {
-		return true
-	}
-	for _, t := range r.(*kmsg.CreateTopicsResponse).Topics {
-		if t.ErrorCode == 0 && !led(img, t.Topic) {
-			return false
-		}
-	}
-	return true
-}
-
-// topicsDeleted tells whether every topic that the answer says is gone is.
-func topicsDeleted(_ kmsg.Request, r kmsg.Response, img *image.Image) bool {
-	for _, t := range r.(*kmsg.DeleteTopicsResponse).Topics {
-		if t.ErrorCode == 0 && t.Topic != nil {
-			if left, ok := img.Topic(*t.Topic); ok && (t.TopicID == [16]byte{} || left.ID == t.TopicID) {
-				return false
-			}
-		}
-	}
-	return true
-}
-
-// partitionsCreated tells whether the new partitions have leaders here.
-func partitionsCreated(q kmsg.Request, r kmsg.Response, img *image.Image) bool {
-	req := q.(*kmsg.CreatePartitionsRequest)
-	if req.ValidateOnly {
-		return true
-	}
-	counts := map[string]int{}
-	for _, t := range req.Topics {
-		counts[t.Topic] = int(t.Count)
-	}
-	for _, t := range r.(*kmsg.CreatePartitionsResponse).Topics {
-		if t.ErrorCode != 0 {
-			continue
-		}
-		if topic, ok := img.Topic(t.Topic); ok && (topic.NumPartitions() < counts[t.Topic] || !led(img, t.Topic)) {
-			return false
-		}
-	}
-	return true
 }

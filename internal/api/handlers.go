@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"log/slog"
 	"time"
 
@@ -23,6 +24,7 @@ type Node struct {
 	Replicas   Replicas
 	Controller Controller
 	Configs    Configs
+	CatchUp    func(context.Context) error // see Forward
 	// Here is the controller of this node alone, and Raft its replica of the
 	// metadata log: for controller listeners, nil without the controller role.
 	Here       Controller
@@ -116,7 +118,7 @@ func (n *Node) BrokerTable() *Table {
 	}
 	for _, k := range []kmsg.Key{kmsg.AlterConfigs, kmsg.IncrementalAlterConfigs} {
 		handlers = append(handlers, &AlterConfigs{
-			Forward: Forward{API: k, Controller: n.Controller, Images: n.Images}, NodeID: n.NodeID, Configs: n.Configs, Loggers: n.Loggers,
+			Forward: *n.forwardChange(k, n.Controller), NodeID: n.NodeID, Configs: n.Configs, Loggers: n.Loggers,
 			ValidateSecurity: n.ValidateSecurity,
 		})
 	}
@@ -176,17 +178,17 @@ func (n *Node) table(versions *ApiVersions, handlers []Handler) *Table {
 
 // administration is what both kinds of listener serve, of the given controller.
 func (n *Node) administration(c Controller) []Handler {
-	forward := func(k kmsg.Key) Handler { return &Forward{API: k, Controller: c} }
-	return append([]Handler{
-		&Forward{API: kmsg.CreateTopics, Controller: c, Images: n.Images, Settled: topicsCreated},
-		&Forward{API: kmsg.DeleteTopics, Controller: c, Images: n.Images, Settled: topicsDeleted},
-		&Forward{API: kmsg.CreatePartitions, Controller: c, Images: n.Images, Settled: partitionsCreated},
-		forward(kmsg.UpdateFeatures),
-		forward(kmsg.ElectLeaders),
-		forward(kmsg.AlterPartitionAssignments),
-		forward(kmsg.ListPartitionReassignments),
-		forward(kmsg.UnregisterBroker),
-		forward(kmsg.AddRaftVoter),
-		forward(kmsg.RemoveRaftVoter),
-	}, n.security(c)...)
+	handlers := []Handler{&Forward{API: kmsg.ListPartitionReassignments, Controller: c}}
+	for _, k := range []kmsg.Key{
+		kmsg.CreateTopics, kmsg.DeleteTopics, kmsg.CreatePartitions, kmsg.UpdateFeatures, kmsg.ElectLeaders,
+		kmsg.AlterPartitionAssignments, kmsg.UnregisterBroker, kmsg.AddRaftVoter, kmsg.RemoveRaftVoter,
+	} {
+		handlers = append(handlers, n.forwardChange(k, c))
+	}
+	return append(handlers, n.security(c)...)
+}
+
+// forwardChange returns the handler of an API that changes the metadata.
+func (n *Node) forwardChange(k kmsg.Key, c Controller) *Forward {
+	return &Forward{API: k, Controller: c, Images: n.Images, CatchUp: n.CatchUp, Logger: n.Logger}
 }

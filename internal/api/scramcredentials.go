@@ -2,12 +2,10 @@ package api
 
 import (
 	"context"
-	"crypto/hmac"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/metadata/controller"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/wire"
 )
@@ -81,23 +79,4 @@ func describeScramUser(img *image.Image, user string, repeated bool) scramUser {
 		*row.ErrorMessage = "Attempt to describe a user credential that does not exist: " + user
 	}
 	return row
-}
-
-func scramCredentialsAltered(q kmsg.Request, r kmsg.Response, img *image.Image) bool {
-	req, altered := q.(*kmsg.AlterUserSCRAMCredentialsRequest), map[string]bool{}
-	for _, row := range r.(*kmsg.AlterUserSCRAMCredentialsResponse).Results {
-		altered[row.User] = row.ErrorCode == 0
-	}
-	for _, d := range req.Deletions {
-		if _, exists := img.ScramCredential(d.Name, d.Mechanism); altered[d.Name] && exists {
-			return false
-		}
-	}
-	for _, u := range req.Upsertions {
-		stored, _ := img.ScramCredential(u.Name, u.Mechanism)
-		if altered[u.Name] && !hmac.Equal(stored.StoredKey, controller.ScramRecord(u).StoredKey) {
-			return false
-		}
-	}
-	return true
 }

@@ -117,7 +117,8 @@ func (b *Broker) replicaOptions() replication.Options {
 func (b *Broker) openNetwork() error {
 	n, s := b.o.Node, b.o.Static
 	node := &api.Node{
-		NodeID: n.NodeID, ClusterID: b.dirs.ClusterID(), Images: b.quorum.Images(), Controller: b.quorum, Here: b.quorum.Here(), Raft: b.quorum,
+		NodeID: n.NodeID, ClusterID: b.dirs.ClusterID(), Images: b.quorum.Images(), Controller: b.quorum, CatchUp: b.quorum.CatchUp,
+		Here: b.quorum.Here(), Raft: b.quorum,
 		Configs: b.configs, Quorum: b.quorum, Leader: func() int32 { return b.quorum.Leader().ID },
 		Supported: b.served(), KRaft: b.kraftVersion, Clock: b.clock, Buffers: b.buffers, Logger: b.log(loggers.Network), Loggers: b.o.Loggers,
 		Quotas: b.quotas, ClockGuard: b.clockGuard,

@@ -244,28 +244,23 @@ func TestAddedListenerAndClientAuthPrefix(t *testing.T) {
 	if err := alterTLSNode(t.Context(), c, prefix, bad); !errors.Is(err, kerr.InvalidRequest) {
 		t.Errorf("a listener without its keystore: %v", err)
 	}
-	// changeUntil returns once the log shows that the change has been applied.
-	changeUntil := func(values map[string]string, pattern string) []string {
+	// change requires the log to show the change as soon as the response has arrived.
+	change := func(values map[string]string, pattern string) []string {
 		t.Helper()
 		if err := alterTLSNode(t.Context(), c, prefix, values); err != nil {
 			t.Fatal(err)
 		}
-		for deadline := time.Now().Add(20 * time.Second); time.Now().Before(deadline); {
-			if match := regexp.MustCompile(pattern).FindStringSubmatch(logs.String()); match != nil {
-				return match
-			}
-			time.Sleep(10 * time.Millisecond) // the response can precede the change
+		match := regexp.MustCompile(pattern).FindStringSubmatch(logs.String())
+		if match == nil {
+			t.Fatalf("no %s in:\n%s", pattern, logs)
 		}
-		t.Fatalf("no %s in:\n%s", pattern, logs)
-		return nil
+		return match
 	}
-	address := changeUntil(values, `listener opened.* address=(\S+)`)[1]
+	address := change(values, `listener opened.* address=(\S+)`)[1]
 	if _, err := connectTLS(t, address, tlsClient(ca, nil)); err != nil {
 		t.Errorf("ssl.client.auth without the prefix applies to SASL_SSL: %v", err)
 	}
-	// The request repeats the listeners, because the image that validates it can trail the log line above.
-	values["ssl.client.auth"] = "required"
-	changeUntil(values, `reloaded TLS.* listener=EXTRA`)
+	change(map[string]string{"ssl.client.auth": "required"}, `reloaded TLS.* listener=EXTRA`)
 	if _, err := connectTLS(t, address, tlsClient(ca, nil)); err == nil {
 		t.Error("ssl.client.auth with the prefix does not apply to SASL_SSL")
 	}

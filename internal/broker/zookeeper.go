@@ -43,7 +43,7 @@ func (b *Broker) openZooKeeper() error {
 	node := &api.Node{NodeID: b.o.Node.NodeID, Images: b.quorum.Images(), Controller: b.quorum, Logger: logger}
 	o := view.Options{
 		ClusterID: b.dirs.ClusterID(), Chroot: settings.Chroot, Clock: b.clock, Logger: logger,
-		Voters: b.zooKeeperVoters, CaughtUp: b.zooKeeperReady(), HasLeader: b.transport.HasLeader, Controller: b.quorum.Do,
+		Voters: b.zooKeeperVoters, CaughtUp: b.zooKeeperReady(), HasLeader: b.transport.HasLeader, CatchUp: b.quorum.CatchUp,
 		ReadOnly: func(img *image.Image) string { return zooKeeperReadOnly(settings.Writes, b.o.Node, b.eff(), img) },
 	}
 	if b.authorizer != nil {

@@ -21,7 +21,6 @@ var (
 	errPeerClosed = errors.New("the peer closed the connection")
 	errStopping   = errors.New("the server is stopping")
 	errEvicted    = errors.New("closed to make room (max.connections)")
-	errRemoved    = errors.New("the listener was removed")
 )
 
 // Server accepts connections on its listeners and serves each until it closes. Order of calls: New, Listen, Start,
@@ -212,7 +211,7 @@ func (s *Server) Add(l Listener) error {
 	return nil
 }
 
-// Remove closes the named listener and its connections; what they have asked is not answered any more.
+// Remove closes the named listener and its connections. Running requests get their responses, since one may be the removal itself.
 func (s *Server) Remove(name string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -225,7 +224,7 @@ func (s *Server) Remove(name string) error {
 	s.admission.remove(name)
 	for c := range s.mu.conns {
 		if c.listener == name {
-			c.kill(errRemoved)
+			c.drain()
 		}
 	}
 	return nil

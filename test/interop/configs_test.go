@@ -64,7 +64,7 @@ func TestConfigs(t *testing.T) {
 			datadriven.Walk(t, filepath.Join("testdata", "configs"), func(t *testing.T, path string) {
 				n := testnode.New(t, testnode.Options{System: system, LogDirs: 2})
 				n.Start(t)
-				c := configurer{t: t, n: n, client: n.Client(t)}
+				c := configurer{t: t, system: system, n: n, client: n.Client(t)}
 				datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 					c.t = t
 					return c.run(d)
@@ -77,6 +77,7 @@ func TestConfigs(t *testing.T) {
 
 type configurer struct {
 	t      *testing.T
+	system testnode.System
 	n      *testnode.Node
 	client *kgo.Client
 
@@ -182,9 +183,12 @@ func (c *configurer) alter(kind kmsg.ConfigResourceType, name string, ops []kmsg
 // takes that long to be told from one that is late.
 const noticed = 2 * time.Second
 
-// await asks for a row until it differs from what it was; brokers hear of changes a little later than the controller
-// answers.
+// await asks Apache Kafka for a row until it differs from what it was, since its brokers apply a change after the response.
+// Weir must show the change at once.
 func (c *configurer) await(was string, ask func() string) {
+	if c.system == testnode.Ours {
+		return
+	}
 	limit, tick := time.NewTimer(noticed), time.NewTicker(5*time.Millisecond)
 	defer limit.Stop()
 	defer tick.Stop()

@@ -41,6 +41,7 @@ type netw struct {
 	voters     int32
 	firstVoter int32
 	skews      map[int32]time.Duration // of the wall clocks at start
+	subscriber Subscriber              // of every member; may be nil
 }
 
 // member is one node of a cluster, with a server as package api has it.
@@ -190,7 +191,7 @@ func (w *netw) start(id int32, clusterID string, fs *memfs.FS) *member {
 		w.t.Fatal(err)
 	}
 	m.tr.Bind(m.log)
-	o := Options{NodeID: id, Log: m.log, Book: book, Transport: m.tr, Dial: w.Dial, RequestTimeout: 2 * time.Second,
+	o := Options{NodeID: id, ClusterID: clusterID, Log: m.log, Book: book, Transport: m.tr, Dial: w.Dial, RequestTimeout: 2 * time.Second,
 		Rand: rng.New(uint64(id) + 100), Clock: wall, Logger: quiet, SnapshotBytes: 1 << 30}
 	if id < w.firstVoter+w.voters {
 		level := records.NewFeatureLevelRecord()
@@ -204,6 +205,9 @@ func (w *netw) start(id int32, clusterID string, fs *memfs.FS) *member {
 	}
 	o.ClockGuard = clockguard.New(clockguard.Options{NodeID: id, Clock: wall, Logger: quiet})
 	m.Node = New(o)
+	if w.subscriber != nil {
+		m.Subscribe(w.subscriber)
+	}
 	m.ctx, m.end = context.WithCancel(context.Background())
 	go func() { m.done <- m.Run(m.ctx) }()
 	w.Set(m.addr, peertest.Serves(m.serve))
@@ -228,7 +232,7 @@ func (w *netw) stop(m *member) {
 }
 
 func newNet(t *testing.T) *netw {
-	return &netw{peertest.New(t, peertest.Nobody()), t, 3, 1, nil}
+	return &netw{Net: peertest.New(t, peertest.Nobody()), t: t, voters: 3, firstVoter: 1}
 }
 
 // leader waits until one of the members is the active controller.

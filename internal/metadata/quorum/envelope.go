@@ -33,6 +33,12 @@ func originOf(ctx context.Context) (Origin, bool) {
 	return o, ok
 }
 
+// HasOrigin reports whether ctx belongs to a request that a client sent to this node, as opposed to one inside an Envelope.
+func HasOrigin(ctx context.Context) bool {
+	_, ok := originOf(ctx)
+	return ok
+}
+
 type principalKey struct{}
 
 // WithPrincipal tells this node's controller who sent a request, whether or not it came in an Envelope.

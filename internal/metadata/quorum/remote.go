@@ -40,6 +40,7 @@ const (
 	partitions             // AlterPartition
 	duties                 // directories, producer ids, registration of controllers
 	forwarding             // requests of clients
+	catchingUp             // the fetches of CatchUp
 )
 
 func laneOf(req kmsg.Request) lane {
@@ -50,6 +51,8 @@ func laneOf(req kmsg.Request) lane {
 		return partitions
 	case *kmsg.AllocateProducerIDsRequest, *kmsg.AssignReplicasToDirsRequest, *kmsg.ControllerRegistrationRequest:
 		return duties
+	case *kmsg.FetchRequest:
+		return catchingUp
 	}
 	return forwarding
 }

@@ -6,19 +6,16 @@ package view
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"net/netip"
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
 	"weir/internal/base/loggers"
 	"weir/internal/metadata/image"
-	"weir/internal/metadata/kraft/rpc"
 	"weir/internal/security/acl"
 	"weir/internal/security/principal"
 	"weir/internal/zookeeper"
@@ -30,7 +27,6 @@ const (
 	requestTimeout = 15 * time.Second
 	// maxIsolation is how long a node without a quorum leader keeps serving. After that, clients should try another node.
 	maxIsolation = 10 * time.Second
-	retryBackoff = 50 * time.Millisecond
 	// maxHistory is how many zxids of past trees are kept: about half an hour of an idle cluster.
 	maxHistory = 4096
 
@@ -51,8 +47,8 @@ type Options struct {
 	HasLeader func() bool
 	// ReadOnly returns why clients may not write, or "".
 	ReadOnly func(*image.Image) string
-	// Controller sends a request to the active controller in the node's own name.
-	Controller func(context.Context, kmsg.Request) (kmsg.Response, error)
+	// CatchUp returns when Apply has seen everything that was committed before the call.
+	CatchUp func(context.Context) error
 	// Admin authorizes a client's request and executes it.
 	Admin func(context.Context, acl.Subject, kmsg.Request) (kmsg.Response, error)
 }
@@ -129,54 +125,6 @@ func (b *Backend) Open(client zookeeper.Client) zookeeper.Session {
 		lastZxid: client.LastZxid,
 		state:    znodes.Session{Resumed: client.Resumed},
 		who:      acl.Subject{Principal: principal.Anonymous(), Host: client.Remote.Addr().Unmap().WithZone("")},
-	}
-}
-
-// sync waits until the tree contains everything that was committed before the call.
-func (b *Backend) sync(ctx context.Context) error {
-	leader, err := b.describeQuorum(ctx)
-	if err != nil {
-		return err
-	}
-	for {
-		// A new leader's high watermark may be stale, but the first record of its epoch follows all that was committed before.
-		s := b.state.Load()
-		if s.tree.Zxid() >= leader.HighWatermark && s.tree.Image().Epoch >= leader.LeaderEpoch {
-			return nil
-		}
-		select {
-		case <-s.changed:
-		case <-ctx.Done():
-			return fmt.Errorf("wait for metadata offset %d: %w", leader.HighWatermark, context.Cause(ctx))
-		}
-	}
-}
-
-func (b *Backend) describeQuorum(ctx context.Context) (*kmsg.DescribeQuorumResponseTopicPartition, error) {
-	for {
-		req := kmsg.NewPtrDescribeQuorumRequest()
-		req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: rpc.Topic, Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
-		response, err := b.o.Controller(ctx, req)
-		if err != nil {
-			return nil, fmt.Errorf("describe the metadata quorum: %w", err)
-		}
-		res := response.(*kmsg.DescribeQuorumResponse)
-		err = kerr.ErrorForCode(res.ErrorCode)
-		if res.ErrorCode == kerr.ClusterAuthorizationFailed.Code {
-			return nil, fmt.Errorf("this node's principal needs DESCRIBE on the cluster: %w", err)
-		}
-		if err == nil {
-			if len(res.Topics) != 1 || len(res.Topics[0].Partitions) != 1 {
-				return nil, fmt.Errorf("describe the metadata quorum: the response lacks %s", rpc.Topic)
-			}
-			p := &res.Topics[0].Partitions[0]
-			if err = kerr.ErrorForCode(p.ErrorCode); err == nil {
-				return p, nil
-			}
-		}
-		if clock.Sleep(ctx, b.o.Clock, retryBackoff); ctx.Err() != nil || !kerr.IsRetriable(err) {
-			return nil, fmt.Errorf("describe the metadata quorum: %w", err)
-		}
 	}
 }
 

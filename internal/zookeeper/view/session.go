@@ -115,7 +115,7 @@ func (v snapshot) Stat(path string) (jute.Stat, bool) {
 func (s *session) Sync(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	return s.b.sync(ctx)
+	return s.b.o.CatchUp(ctx)
 }
 
 // Write catches up before it translates, because a write is compared with the current state, and again before it returns.
@@ -123,7 +123,7 @@ func (s *session) Sync(ctx context.Context) error {
 func (s *session) Write(ctx context.Context, writes []jute.Write) ([]jute.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	if err := s.b.sync(ctx); err != nil {
+	if err := s.b.o.CatchUp(ctx); err != nil {
 		return nil, err
 	}
 	select {
@@ -172,7 +172,7 @@ func (s *session) execute(ctx context.Context, req kmsg.Request, w jute.Write) e
 	if failure != nil && !errors.As(failure, new(*znodes.Refusal)) {
 		return failure
 	}
-	if err := s.b.sync(ctx); err != nil {
+	if err := s.b.o.CatchUp(ctx); err != nil {
 		return err
 	}
 	if failure != nil && !s.alreadyGrown(req, w) {

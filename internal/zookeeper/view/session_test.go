@@ -38,10 +38,7 @@ func newNode(t *testing.T) *node {
 		CaughtUp:  func(int64, int32) bool { return true },
 		HasLeader: func() bool { return true },
 		ReadOnly:  func(*image.Image) string { return "" },
-		Controller: func(context.Context, kmsg.Request) (kmsg.Response, error) {
-			quorum := kmsg.DescribeQuorumResponseTopic{Partitions: make([]kmsg.DescribeQuorumResponseTopicPartition, 1)}
-			return &kmsg.DescribeQuorumResponse{Topics: []kmsg.DescribeQuorumResponseTopic{quorum}}, nil
-		},
+		CatchUp:   func(context.Context) error { return nil },
 		Admin: func(_ context.Context, _ acl.Subject, req kmsg.Request) (kmsg.Response, error) {
 			return n.admin(req), nil
 		},

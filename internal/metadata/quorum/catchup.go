@@ -1,0 +1,71 @@
+package quorum
+
+import (
+	"context"
+	"fmt"
+	"math"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/internal/metadata/image"
+	"weir/internal/metadata/kraft"
+	"weir/internal/metadata/kraft/rpc"
+)
+
+// CatchUp returns when the image and all subscribers have applied everything that was committed before the call.
+func (n *Node) CatchUp(ctx context.Context) error {
+	for wait := retryFirst; ; wait = min(2*wait, retryMost) {
+		changed, leader := n.leaderChanged(), n.Leader()
+		end, err := n.fetchCommittedEnd(ctx, leader)
+		if err == nil {
+			return n.awaitImage(ctx, end, leader.Epoch)
+		}
+		if !again(err) && !n.wasReplaced(err) {
+			return fmt.Errorf("read the end of the metadata log: %w", err)
+		}
+		if n.pause(ctx, changed, leader.ID, wait); ctx.Err() != nil {
+			return fmt.Errorf("read the end of the metadata log: %w: %w", context.Cause(ctx), err)
+		}
+	}
+}
+
+// awaitImage also waits for the leader's epoch. A new leader's high watermark may be stale, but the first record of its epoch
+// follows all that was committed before.
+func (n *Node) awaitImage(ctx context.Context, end int64, epoch int32) error {
+	reached := func(img *image.Image) bool { return img.Provenance.Offset >= end-1 && img.Provenance.Epoch >= epoch }
+	if img := n.images.WaitFor(ctx, reached); !reached(img) {
+		return fmt.Errorf("the metadata is applied up to offset %d of %d: %w", img.Provenance.Offset, end-1, context.Cause(ctx))
+	}
+	return nil
+}
+
+// fetchCommittedEnd returns the leader's high watermark. It uses Fetch, because DescribeQuorum needs a permission that nodes may lack.
+func (n *Node) fetchCommittedEnd(ctx context.Context, leader kraft.LeaderAndEpoch) (int64, error) {
+	switch {
+	case leader.ID == kraft.None:
+		return 0, &NotControllerError{Leader: kraft.None}
+	case leader.ID == n.o.NodeID && n.machine != nil:
+		return n.machine.Committed().Offset + 1, nil
+	}
+	// A fetch beyond the end diverges, so the response comes at once and has no records.
+	req, _ := rpc.EncodeRequest(kraft.FetchRequest{
+		Replica: kraft.Replica{ID: kraft.None}, Epoch: leader.Epoch, Offset: math.MaxInt64, LastEpoch: leader.Epoch, MaxBytes: 1,
+	}, n.o.ClusterID, 0) // version 0 lets the client choose
+	res, err := n.remote(ctx, leader.ID, req)
+	if err != nil {
+		return 0, err
+	}
+	body, _, err := rpc.DecodeResponse(res)
+	if err != nil {
+		return 0, err
+	}
+	fetched := body.(kraft.FetchResponse)
+	switch fetched.Code {
+	case kraft.OK:
+		return fetched.HighWatermark, nil
+	case kraft.NotLeader, kraft.FencedLeaderEpoch, kraft.UnknownLeaderEpoch:
+		return 0, &NotControllerError{Leader: fetched.Leader.ID}
+	default:
+		return 0, kerr.ErrorForCode(int16(fetched.Code))
+	}
+}
