@@ -1,0 +1,165 @@
+package limit
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+)
+
+// The parts of a pool's limit that are admitted beyond it.
+const (
+	reserveDivisor = 4  // for all clients
+	hostDivisor    = 16 // for one principal at one address: many clients number their client ids
+	clientDivisor  = 64
+	growthDivisor  = 2 // for state that exists and grows
+	// ceilingFactor ends all admission. Loaded and replicated state is never refused, so the use can be far above the limit.
+	ceilingFactor = 4
+)
+
+// maxClientIDBytes bounds what an account keeps of a client id.
+const maxClientIDBytes = 128
+
+// Client is the sender of a request that creates state.
+type Client struct{ Principal, Address, ID string }
+
+func (c Client) String() string {
+	return fmt.Sprintf("%s at %s, client id %s", c.Principal, c.Address, c.ID)
+}
+
+type clientKey struct{}
+
+// WithClient returns a context whose requests are made for c.
+func WithClient(ctx context.Context, c Client) context.Context {
+	return context.WithValue(ctx, clientKey{}, c)
+}
+
+// ClientOf returns the client of WithClient. Work that the node does for itself or for another node has none.
+func ClientOf(ctx context.Context) (Client, bool) {
+	c, ok := ctx.Value(clientKey{}).(Client)
+	return c, ok
+}
+
+// FullError refuses new state.
+type FullError struct{ Spec Spec }
+
+func (e *FullError) Error() string {
+	return fmt.Sprintf("the broker has reached its limit %s=%d, so %s; see %s", e.Spec.Name, e.Spec.Max, e.Spec.Effect, e.Spec.Setting)
+}
+
+// Pool limits state that outlives its client's connection, and whose owner is not stored. Up to the limit it admits everyone
+// and records no owners. Beyond it, each client may borrow a little from a reserve, so the one that keeps creating state is
+// refused and the others are not. It is safe for concurrent use. A nil Pool admits everything.
+type Pool struct {
+	limit  *Limit
+	spec   Spec
+	filled atomic.Bool
+
+	mu       sync.Mutex
+	lent     int64            // a host counts with at most its part, or one could use up the reserve by growing
+	hosts    map[Client]int64 // by principal and address
+	accounts map[Client]int64
+}
+
+// NewPool registers a limit with a positive maximum and returns its pool.
+func NewPool(s *Set, spec Spec) *Pool {
+	return &Pool{limit: s.Register(spec), spec: spec, hosts: map[Client]int64{}, accounts: map[Client]int64{}}
+}
+
+// Add counts state that exists, or with a negative n no longer does. It never refuses.
+func (p *Pool) Add(n int64) {
+	if p == nil || n == 0 {
+		return
+	}
+	p.limit.Add("", n)
+	if n > 0 && p.Used() >= p.spec.Max {
+		p.filled.Store(true)
+	}
+}
+
+// Used returns the sum of what was added.
+func (p *Pool) Used() int64 { return p.limit.Status().Used }
+
+// HasFilled reports whether the use has ever reached the limit. Until then, a hot path need not ask for a single unit.
+func (p *Pool) HasFilled() bool { return p != nil && p.filled.Load() }
+
+// Admit decides whether c may create n of new state, which the caller then counts with Add. The loan is nil below the limit.
+// The error is a *FullError.
+func (p *Pool) Admit(c Client, n int64) (*Loan, error) { return p.admit(c, n, false) }
+
+func (p *Pool) admit(c Client, n int64, grows bool) (*Loan, error) {
+	if p == nil {
+		return nil, nil
+	}
+	after, free := p.Used()+n, p.spec.Max
+	if grows {
+		free += p.spec.Max / growthDivisor
+	}
+	if after <= free || free < 0 { // the sum overflows for a limit that nothing reaches
+		return nil, nil
+	}
+	c.ID = c.ID[:min(len(c.ID), maxClientIDBytes)]
+	if after/ceilingFactor < p.spec.Max {
+		if loan := p.lend(c, n); loan != nil {
+			return loan, nil
+		}
+	}
+	p.limit.Report(c.String())
+	return nil, p.Refusal()
+}
+
+// Refusal returns the error with which the pool refuses.
+func (p *Pool) Refusal() error { return &FullError{p.spec} }
+
+func (p *Pool) lend(c Client, n int64) *Loan {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.lent+n > p.part(reserveDivisor) || p.hosts[c.host()]+n > p.part(hostDivisor) || p.accounts[c]+n > p.part(clientDivisor) {
+		return nil
+	}
+	c.ID = strings.Clone(c.ID)
+	p.bookLocked(c, n)
+	return &Loan{p, c, n}
+}
+
+func (p *Pool) part(divisor int64) int64 { return max(p.spec.Max/divisor, 1) }
+
+func (c Client) host() Client { return Client{Principal: c.Principal, Address: c.Address} }
+
+func (p *Pool) bookLocked(c Client, n int64) {
+	before, most := p.hosts[c.host()], p.part(hostDivisor)
+	p.lent += min(before+n, most) - min(before, most)
+	addOrDelete(p.hosts, c.host(), n)
+	addOrDelete(p.accounts, c, n)
+}
+
+func addOrDelete(m map[Client]int64, c Client, n int64) {
+	if m[c] += n; m[c] == 0 {
+		delete(m, c)
+	}
+}
+
+// Lent returns how much of the reserve is in use.
+func (p *Pool) Lent() int64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.lent
+}
+
+// Loan is what one client has taken from a pool's reserve.
+type Loan struct {
+	pool   *Pool
+	client Client
+	amount int64
+}
+
+// Return ends the loan, once its state is gone.
+func (l *Loan) Return() { l.resize(0) }
+
+func (l *Loan) resize(n int64) {
+	l.pool.mu.Lock()
+	defer l.pool.mu.Unlock()
+	l.pool.bookLocked(l.client, n-l.amount)
+	l.amount = n
+}
