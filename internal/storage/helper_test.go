@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/limit"
 	"weir/internal/base/rng"
 	"weir/internal/base/vfs"
 	"weir/internal/base/vfs/memfs"
@@ -31,6 +32,8 @@ func topicConfig() *config.Topic {
 
 // env is a log on a file system, and what opening it again takes.
 type env struct {
+	producerIDs *limit.Pool
+
 	t     testing.TB
 	fs    vfs.FS
 	clock *clock.Manual
@@ -62,7 +65,8 @@ func (e *env) options() Options {
 	return Options{
 		FS: e.fs, Dir: testDir, Topic: "t", Config: e.cfg, RecoveryPoint: e.point, LogStart: e.start, HadCleanShutdown: e.clean,
 		Clock: e.clock, Rand: rng.New(1), Logger: slog.New(slog.DiscardHandler),
-		Lowered: func(p int64) error { e.point = min(e.point, p); return nil },
+		Producer: producer.Config{Pool: e.producerIDs},
+		Lowered:  func(p int64) error { e.point = min(e.point, p); return nil },
 	}
 }
 

@@ -72,6 +72,7 @@ func (l *Log) Succeed(source *Log) {
 		return
 	}
 	l.mu.producers, source.mu.producers = source.mu.producers, l.mu.producers
+	l.mu.producers.SwapPools(source.mu.producers)
 	l.mu.snapshots.loaded = source.mu.snapshots.loaded
 	l.updateUnstableLocked()
 	l.publishLocked()

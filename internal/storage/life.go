@@ -186,6 +186,7 @@ func (l *Log) dropLocked() error {
 			errs = append(errs, s.Abandon())
 		}
 	}
+	l.mu.producers.Close()
 	v.gone = ErrClosed
 	gone := *v
 	l.view.Store(&gone)

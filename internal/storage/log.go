@@ -10,6 +10,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/invariant"
+	"weir/internal/base/limit"
 	"weir/internal/base/vfs"
 	"weir/internal/config"
 	"weir/internal/protocol/batch"
@@ -36,6 +37,7 @@ type Log struct {
 
 	saveLogStart func(start int64) error
 	deletionTime func() time.Time // may be nil
+	producerIDs  *limit.Pool      // may be nil
 	// requestedStart is the highest log start asked for, which may not be durable yet. Written under mu.
 	requestedStart atomic.Int64
 	// durableStart is the last stored log start while a full disk keeps a higher one in memory only; else nil. Written under mu.

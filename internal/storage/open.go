@@ -27,7 +27,7 @@ func Open(o Options) (*Log, error) {
 	l := &Log{
 		fs: o.FS, dir: segment.NewDir(o.Dir), topic: o.Topic, partition: o.Partition, name: DirName(o.Topic, o.Partition),
 		clock: o.Clock, rand: o.Rand, logger: o.Logger, buffers: o.Buffers, files: o.Files, lowered: o.Lowered, deleting: o.Deleting,
-		saveLogStart: o.SaveLogStart, deletionTime: o.DeletionTime,
+		saveLogStart: o.SaveLogStart, deletionTime: o.DeletionTime, producerIDs: o.Producer.Pool,
 	}
 	if l.logger == nil {
 		l.logger = slog.New(slog.DiscardHandler)
@@ -43,6 +43,9 @@ func Open(o Options) (*Log, error) {
 	l.lastFlushMs.Store(clock.Millis(l.clock.Now()))
 	ld := &loader{l: l, o: &o, retiring: map[int64]bool{}}
 	if err := ld.load(); err != nil {
+		if l.mu.producers != nil {
+			l.mu.producers.Close()
+		}
 		for _, s := range ld.segments {
 			l.files.closed(s)
 			err = errors.Join(err, s.Abandon())
@@ -57,7 +60,7 @@ func Open(o Options) (*Log, error) {
 	}
 	// Many logs are opened and few are used at once.
 	if err := l.CloseIdle(); err != nil {
-		return nil, err
+		return nil, errors.Join(err, l.drop())
 	}
 	return l, nil
 }

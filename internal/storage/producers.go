@@ -3,6 +3,7 @@ package storage
 import (
 	"time"
 
+	"weir/internal/base/limit"
 	"weir/internal/storage/producer"
 	"weir/internal/storage/segment"
 )
@@ -90,6 +91,18 @@ func (l *Log) HasLateTransaction(nowMs int64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.mu.producers.HasLateTransaction(nowMs)
+}
+
+// AdmitProducer decides whether a client may append a batch of a producer, or start its verification; see producer.State.Admit.
+// It takes no lock and does not call client until the node's limit has been reached.
+func (l *Log) AdmitProducer(client func() limit.Client, id int64, epoch int16, sequence int32) error {
+	if !l.producerIDs.HasFilled() {
+		return nil
+	}
+	c := client()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.mu.producers.Admit(c, id, epoch, sequence)
 }
 
 // StartVerification begins the verification of a transactional batch and

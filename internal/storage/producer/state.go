@@ -3,8 +3,10 @@ package producer
 import (
 	"cmp"
 	"iter"
+	"maps"
 	"slices"
 
+	"weir/internal/base/limit"
 	"weir/internal/protocol/batch"
 )
 
@@ -12,6 +14,8 @@ import (
 type Config struct {
 	ExpirationMs    int64 // producer.id.expiration.ms
 	MaxTxnTimeoutMs int64 // transaction.max.timeout.ms
+	// Pool counts the producers and pending verifications of all logs; nil is unlimited.
+	Pool *limit.Pool
 }
 
 const (
@@ -29,6 +33,7 @@ type State struct {
 	suspended *suspension    // nil if the state is complete
 	last      int64          // see LastOffset
 	scratch   *batch.Buffers // saves an allocation per marker; nil until the first
+	usage     usage
 }
 
 // New returns an empty state.
@@ -60,6 +65,7 @@ func (s *State) Load(snapshot []*Producer, nowMs int64) {
 	for _, n := range open {
 		s.txns.begin(n)
 	}
+	s.count()
 }
 
 // suspension is a batch that could not be read.
@@ -89,12 +95,14 @@ func (s *State) Apply(records []byte, index func(Aborted) error) error {
 	if s.suspended != nil {
 		return nil
 	}
+	defer s.count()
 	for b := range batches(records) {
 		e, id := s.classify(b), b.ProducerID()
 		n := s.producers.get(id)
 		if n == nil {
 			n = &node{Producer: unknown(id)}
 			s.producers.put(n)
+			s.usage.forgetRefusal(id)
 		}
 		wasOpen, start := n.InTxn(), n.TxnStart
 		n.Producer, s.last = n.after(&e), b.LastOffset()
@@ -120,21 +128,24 @@ func (s *State) Expire(nowMs, afterMs int64) int {
 	s.cfg.ExpirationMs = afterMs
 	before := s.producers.len()
 	s.DropExpired(nowMs)
-	for id, v := range s.pending {
-		if v.startMs <= nowMs-afterMs {
-			delete(s.pending, id)
-		}
-	}
+	pending := len(s.pending)
+	maps.DeleteFunc(s.pending, func(_ int64, v verification) bool { return v.startMs <= nowMs-afterMs })
+	s.pending = shrink(s.pending, pending)
+	s.count()
+	s.returnLoans()
 	return before - s.producers.len()
 }
 
 // DropExpired removes the producers that have expired under the current setting.
 func (s *State) DropExpired(nowMs int64) {
+	before := len(s.producers.rest)
 	for n := range s.producers.all {
 		if s.expired(&n.Producer, nowMs) {
 			s.producers.remove(n.ID)
 		}
 	}
+	s.producers.rest = shrink(s.producers.rest, before)
+	s.count()
 }
 
 func (s *State) expired(p *Producer, nowMs int64) bool {

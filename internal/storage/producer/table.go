@@ -1,5 +1,7 @@
 package producer
 
+import "maps"
+
 // table holds producers by id. One is held outside of the map, so that a log with a single producer needs none.
 type table struct {
 	first *node
@@ -50,4 +52,12 @@ func (t *table) all(yield func(*node) bool) {
 			return
 		}
 	}
+}
+
+// shrink returns a copy of a map that has lost most of the entries that it had before. A map never gives memory back.
+func shrink[V any](m map[int64]V, before int) map[int64]V {
+	if 2*len(m) >= before {
+		return m
+	}
+	return maps.Collect(maps.All(m))
 }

@@ -40,6 +40,7 @@ func (s *State) Verify(id int64, sequence int32, epoch int16, version2 bool, now
 		s.pending = map[int64]verification{}
 	}
 	s.pending[id] = v
+	s.count()
 	return v.guard, nil
 }
 
