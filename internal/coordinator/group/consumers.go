@@ -183,6 +183,7 @@ func (c *Core) downgrade(s Step, st *consumer.Step, g *consumer.Group, out []*co
 		}
 		cs := c.step(s)
 		now.Abandon(cs, failed)
+		c.measure(g.ID)
 		if old := s.State.Consumer(g.ID); old != nil { // else it is only late, and may be committed yet
 			c.drop(s, g.ID)
 			old.Load(c.consumerStep(s, g.ID))

@@ -50,6 +50,8 @@ type soft struct {
 	// groups are those that differ from what is stored, or did: they have members
 	// with sessions, or somebody is about to join.
 	groups map[string]*classic.Group
+	sizes  map[string]int64 // of groups; see measure
+	bytes  int64            // the sum of sizes
 	// consumers has what is not stored of consumer groups that have been used.
 	consumers map[string]*consumer.Soft
 	shares    softShares
@@ -73,7 +75,7 @@ func New(c *Config, rand io.Reader) *Core {
 }
 
 func noSoft() soft {
-	return soft{groups: map[string]*classic.Group{}, consumers: map[string]*consumer.Soft{}}
+	return soft{groups: map[string]*classic.Group{}, sizes: map[string]int64{}, consumers: map[string]*consumer.Soft{}}
 }
 
 // Step is the moment at which a method is called.
@@ -199,6 +201,7 @@ func (c *Core) step(s Step) *classic.Step {
 
 // take makes a group's step part of the result.
 func (r *Result) take(c *Core, id string, s *classic.Step) {
+	c.measure(id)
 	r.Answers = append(r.Answers, s.Answers...)
 	r.Notes, r.Waits = append(r.Notes, s.Notes...), append(r.Waits, s.Waits...)
 	if s.Record != nil {
@@ -229,6 +232,7 @@ func (c *Core) find(s Step, id string) *classic.Group {
 	}
 	g := classic.Load(c.step(s), id, v)
 	c.soft.groups[id] = g
+	c.measure(id)
 	return g
 }
 
@@ -252,6 +256,7 @@ func (c *Core) drop(s Step, id string) {
 	if g := c.soft.groups[id]; g != nil {
 		g.CancelTimers(c.step(s))
 		delete(c.soft.groups, id)
+		c.measure(id)
 	}
 }
 
@@ -315,6 +320,7 @@ func (c *Core) create(s Step, g *classic.Group, r *Result) {
 		}
 		st := c.step(s)
 		g.Abandon(st, failed)
+		c.measure(g.ID)
 		if s.State.Group(g.ID) == nil { // else it is only late, and may be committed yet
 			c.drop(s, g.ID)
 		}

@@ -12,6 +12,7 @@ import (
 	"weir/internal/base/rng"
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/group/consumer"
+	"weir/internal/protocol/records"
 )
 
 var seed = flag.Uint64("seed", 0, "run only this seed of the random sequences, and print it")
@@ -132,7 +133,52 @@ func (s *sim) check() error {
 			return fmt.Errorf("group %s is %v and has no deadline at all", id, g.State())
 		}
 	}
+	if err := s.checkSizes(); err != nil {
+		return err
+	}
 	return s.checkConsumers()
+}
+
+// checkSizes counts the memory again: from the latest record of each key of the groups that exist, and from the soft state.
+func (s *sim) checkSizes() error {
+	want := map[string]int64{}
+	for id, v := range s.state.Groups() {
+		want[id] += groupBytes + recordBytes(id, "", v)
+	}
+	latest := map[consumer.Record]records.Message{}
+	for _, b := range s.log {
+		for _, r := range b {
+			if c := r.Consumer; c != nil {
+				latest[consumer.Record{Kind: c.Kind, Group: c.Group, Of: c.Of}] = c.Value
+			}
+		}
+	}
+	for key, v := range latest {
+		if v != nil && s.state.Consumer(key.Group) != nil {
+			if want[key.Group] += recordBytes(key.Group, key.Of, v); key.Kind == consumer.KindGroup {
+				want[key.Group] += groupBytes
+			}
+		}
+	}
+	for r := range s.state.offsets.Scan {
+		want[r.Key.Group] += r.bytes()
+	}
+	for p := range s.state.open.Scan {
+		want[p.Key.Group] += p.bytes()
+	}
+	for id, g := range s.core.soft.groups {
+		want[id] += g.Bytes()
+	}
+	var total int64
+	for id, n := range want {
+		if total += n; s.core.GroupBytes(s.state, id) != n {
+			return fmt.Errorf("group %s takes %d bytes, counted as %d", id, n, s.core.GroupBytes(s.state, id))
+		}
+	}
+	if got := s.core.Bytes(s.state); got != total {
+		return fmt.Errorf("the groups take %d bytes, counted as %d", total, got)
+	}
+	return nil
 }
 
 // randomConsumer does one thing with a consumer group.

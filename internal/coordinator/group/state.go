@@ -25,6 +25,7 @@ type State struct {
 	streams   *btree.Map[string, *streams.Group]
 	offsets   *btree.BTreeG[OffsetRecord]
 	open      *btree.BTreeG[pendingOffset]
+	sizes     sizes
 }
 
 // pendingOffset is an offset of a transaction that has not ended.
@@ -40,6 +41,7 @@ const treeDegree = 8
 func NewState() *State {
 	o := btree.Options{Degree: treeDegree, NoLocks: true}
 	return &State{
+		sizes:     newSizes(),
 		groups:    btree.NewMap[string, *records.GroupMetadataValue](treeDegree),
 		consumers: btree.NewMap[string, *consumer.Group](treeDegree),
 		shares:    btree.NewMap[string, *share.Group](treeDegree),
@@ -121,13 +123,14 @@ func (s *State) unstableIn(group string) []TopicPartition {
 // goroutine at a time may call it on a state and those derived from it.
 func (s *State) Apply(base int64, recs []Record) *State {
 	n := *s
-	n.offsets = s.offsets.Copy()
+	n.offsets, n.sizes.owned = s.offsets.Copy(), false
 	if !s.changesOnlyOffsets(recs) {
 		n.groups, n.consumers, n.shares, n.streams = s.groups.Copy(), s.consumers.Copy(), s.shares.Copy(), s.streams.Copy()
 		n.open = s.open.Copy()
 	}
 	for i := range recs {
 		n.apply(&recs[i], base+int64(recs[i].Delta))
+		n.measure(&recs[i])
 	}
 	return &n
 }
@@ -163,11 +166,13 @@ func (s *State) apply(r *Record, at int64) {
 		if !s.canHaveOffsets(r.Offset.Key.Group) {
 			v := records.NewGroupMetadataValue()
 			s.groups.Set(r.Offset.Key.Group, &v)
+			s.measure(&Record{Group: &GroupRecord{ID: r.Offset.Key.Group, Value: &v}})
 		}
 		if r.Producer == noProducer {
-			s.offsets.Set(*r.Offset)
+			s.setOffset(*r.Offset)
 		} else {
-			s.open.Set(pendingOffset{r.Producer, *r.Offset})
+			old, _ := s.open.Set(pendingOffset{r.Producer, *r.Offset})
+			s.sizes.add(r.Offset.Key.Group, r.Offset.bytes()-old.bytes())
 		}
 	case r.Marker != nil:
 		s.end(r.Producer, r.Marker.Commit)
@@ -190,11 +195,22 @@ func (s *State) applyConsumer(r *consumer.Record) {
 	}
 }
 
+func (s *State) setOffset(r OffsetRecord) {
+	old, _ := s.offsets.Set(r)
+	s.sizes.add(r.Key.Group, r.bytes()-old.bytes())
+}
+
+func (s *State) deletePending(p pendingOffset) {
+	s.open.Delete(p)
+	s.sizes.add(p.Key.Group, -p.bytes())
+}
+
 // forget removes an offset, also from transactions that have not ended.
 func (s *State) forget(k OffsetKey) {
-	s.offsets.Delete(OffsetRecord{Key: k})
+	old, _ := s.offsets.Delete(OffsetRecord{Key: k})
+	s.sizes.add(k.Group, -old.bytes())
 	for _, p := range s.pending(k) {
-		s.open.Delete(p)
+		s.deletePending(p)
 	}
 }
 
@@ -208,9 +224,9 @@ func (s *State) end(producer int64, commit bool) {
 		}
 	}
 	for _, p := range ended {
-		s.open.Delete(p)
+		s.deletePending(p)
 		if old, ok := s.offsets.Get(p.OffsetRecord); commit && (!ok || p.Value.at > old.Value.at) {
-			s.offsets.Set(p.OffsetRecord)
+			s.setOffset(p.OffsetRecord)
 		}
 	}
 }

@@ -20,7 +20,7 @@ func (g *Groups) ConsumerHeartbeat(ctx context.Context, q *kmsg.ConsumerGroupHea
 	if err := consumer.Validate(q, g.o.Config.Consumer.Assignors); err != nil {
 		return consumer.Refused(q.Version, err)
 	}
-	r, err := g.ask(ctx, q.Group, "consumer heartbeat", func(c *group.Core, s group.Step, to classic.Waiter) group.Result {
+	r, err := g.ask(ctx, q.Group, q, "consumer heartbeat", func(c *group.Core, s group.Step, to classic.Waiter) group.Result {
 		return c.ConsumerHeartbeat(s, q, from, to)
 	})
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/clockguard"
+	"weir/internal/base/limit"
 	"weir/internal/base/rng"
 	"weir/internal/coordinator"
 	"weir/internal/coordinator/group"
@@ -43,6 +44,8 @@ type Options struct {
 	Logger      *slog.Logger
 	// ClockGuard bounds the times by which offsets and groups expire; nil trusts Clock.
 	ClockGuard *clockguard.Guard
+	// Pool limits the bytes of all groups and offsets; nil is unlimited.
+	Pool *limit.Pool
 }
 
 // Groups is the group coordinator of this broker: the groups whose partition of
@@ -73,6 +76,7 @@ func New(o Options) *Groups {
 			own := source.Split()
 			dice <- source
 			m := &member{core: group.New(o.Config, own), partition: id, post: post}
+			m.ledger = limit.NewLedger(o.Pool, func(id string) int64 { return m.core.GroupBytes(m.newest, id) })
 			m.leading, m.resign = context.WithCancel(context.Background())
 			return g.program(m)
 		},
@@ -92,6 +96,8 @@ type member struct {
 	// leading ends when the partition is lost.
 	leading context.Context
 	resign  context.CancelFunc
+	ledger  *limit.Ledger
+	newest  *group.State // for the ledger
 }
 
 // awaited is a write that waits for its commit, for offsets.commit.timeout.ms at
@@ -148,19 +154,25 @@ func (g *Groups) program(m *member) coordinator.Program[*member, *group.State, g
 	return coordinator.Program[*member, *group.State, group.Record]{
 		Core: m, Initial: group.NewState(),
 		Apply: func(s *group.State, b statemachine.Batch[group.Record]) (*group.State, error) {
-			return s.Apply(b.Base, b.Records), nil
+			s = s.Apply(b.Base, b.Records)
+			m.count(s)
+			return s, nil
 		},
 		Activate: func(v groupView) (groupResult, error) {
+			m.post("open the ledger", m.openLedger)
 			m.post(deleteOffsetsWrite, func(v groupView) (groupResult, error) { return g.deleteOrphans(m, v) })
 			return g.decide(m, v, m.core.Activate)
 		},
-		Lost: func() { m.resign(); give(m.core.Lost()) },
+		Lost: func() { m.resign(); m.ledger.Close(); give(m.core.Lost()) },
 		Due: func() (time.Time, string, groupWrite) {
-			at := m.core.Next()
+			at, name, write := m.core.Next(), "deadline", deadline
 			if w := m.next(); !w.IsZero() && (at.IsZero() || w.Before(at)) {
-				return w, "commit timeout", timeout
+				at, name, write = w, "commit timeout", timeout
 			}
-			return at, "deadline", deadline
+			if w := m.ledger.Next(); !w.IsZero() && (at.IsZero() || w.Before(at)) {
+				return w, "settle the ledger", m.settleLedger
+			}
+			return at, name, write
 		},
 	}
 }
@@ -169,6 +181,7 @@ func (g *Groups) program(m *member) coordinator.Program[*member, *group.State, g
 // time, the answers are given and the step that follows is taken.
 func (g *Groups) decide(m *member, v groupView, step func(group.Step) group.Result) (groupResult, error) {
 	r := step(g.step(v))
+	m.count(v.State)
 	if r.Resolve != nil {
 		g.resolve(r.Resolve)
 	}
@@ -259,10 +272,16 @@ func (g *Groups) Partition(id string) int32 {
 // ask has a group's partition take a step, and waits for the answer to it. A
 // request that is parked in the group is answered whenever its time comes. An answer in
 // the shape of the request is given before an error of the same step, and counts.
-func (g *Groups) ask(ctx context.Context, id, name string, step func(c *group.Core, s group.Step, to classic.Waiter) group.Result) (kmsg.Response, *kerr.Error) {
+func (g *Groups) ask(
+	ctx context.Context, id string, q kmsg.Request, name string, step func(c *group.Core, s group.Step, to classic.Waiter) group.Result,
+) (kmsg.Response, *kerr.Error) {
 	out := make(answers[kmsg.Response], 1)
 	to := func(r kmsg.Response) { out.give(r, nil) }
 	g.rt.Submit(g.Partition(id), name, func(m *member, v groupView) (groupResult, error) {
+		if err := g.admit(ctx, m, v, id, q); err != nil {
+			out.give(nil, err)
+			return groupResult{}, nil
+		}
 		return g.decide(m, v, func(s group.Step) group.Result { return step(m.core, s, to) })
 	}, func(_ any, err error) {
 		if err != nil {

@@ -18,7 +18,7 @@ import (
 
 // Join waits until the member's rebalance has come to its end.
 func (g *Groups) Join(ctx context.Context, q *kmsg.JoinGroupRequest, from classic.Client) kmsg.Response {
-	r, err := g.ask(ctx, q.Group, "join", func(c *group.Core, s group.Step, to classic.Waiter) group.Result { return c.Join(s, q, from, to) })
+	r, err := g.ask(ctx, q.Group, q, "join", func(c *group.Core, s group.Step, to classic.Waiter) group.Result { return c.Join(s, q, from, to) })
 	if err != nil {
 		return classic.RefusedJoin(q.Version, "", err)
 	}
@@ -27,7 +27,7 @@ func (g *Groups) Join(ctx context.Context, q *kmsg.JoinGroupRequest, from classi
 
 // Sync waits for the leader's assignment.
 func (g *Groups) Sync(ctx context.Context, q *kmsg.SyncGroupRequest) kmsg.Response {
-	r, err := g.ask(ctx, q.Group, "sync", func(c *group.Core, s group.Step, to classic.Waiter) group.Result { return c.Sync(s, q, to) })
+	r, err := g.ask(ctx, q.Group, q, "sync", func(c *group.Core, s group.Step, to classic.Waiter) group.Result { return c.Sync(s, q, to) })
 	if err != nil {
 		return &kmsg.SyncGroupResponse{Version: q.Version, ErrorCode: err.Code, MemberAssignment: []byte{}}
 	}
@@ -36,7 +36,7 @@ func (g *Groups) Sync(ctx context.Context, q *kmsg.SyncGroupRequest) kmsg.Respon
 
 // Heartbeat keeps a member's session.
 func (g *Groups) Heartbeat(ctx context.Context, q *kmsg.HeartbeatRequest) kmsg.Response {
-	r, err := g.ask(ctx, q.Group, "heartbeat", func(c *group.Core, s group.Step, to classic.Waiter) group.Result { return c.Heartbeat(s, q, to) })
+	r, err := g.ask(ctx, q.Group, q, "heartbeat", func(c *group.Core, s group.Step, to classic.Waiter) group.Result { return c.Heartbeat(s, q, to) })
 	switch {
 	case err == kerr.CoordinatorLoadInProgress:
 		// Not an error to a member: its session begins anew once all is loaded.
@@ -49,7 +49,7 @@ func (g *Groups) Heartbeat(ctx context.Context, q *kmsg.HeartbeatRequest) kmsg.R
 
 // Leave takes members out of a group.
 func (g *Groups) Leave(ctx context.Context, q *kmsg.LeaveGroupRequest) kmsg.Response {
-	r, err := g.ask(ctx, q.Group, "leave", func(c *group.Core, s group.Step, to classic.Waiter) group.Result { return c.Leave(s, q, to) })
+	r, err := g.ask(ctx, q.Group, q, "leave", func(c *group.Core, s group.Step, to classic.Waiter) group.Result { return c.Leave(s, q, to) })
 	if err != nil {
 		return &kmsg.LeaveGroupResponse{Version: q.Version, ErrorCode: err.Code}
 	}
@@ -58,7 +58,7 @@ func (g *Groups) Leave(ctx context.Context, q *kmsg.LeaveGroupRequest) kmsg.Resp
 
 // Commit stores offsets.
 func (g *Groups) Commit(ctx context.Context, q *kmsg.OffsetCommitRequest) *kmsg.OffsetCommitResponse {
-	r, err := g.ask(ctx, q.Group, "commit", func(c *group.Core, s group.Step, to classic.Waiter) group.Result { return c.Commit(s, q, to) })
+	r, err := g.ask(ctx, q.Group, q, "commit", func(c *group.Core, s group.Step, to classic.Waiter) group.Result { return c.Commit(s, q, to) })
 	if err != nil {
 		return group.CommitRefused(q, err)
 	}
@@ -67,7 +67,7 @@ func (g *Groups) Commit(ctx context.Context, q *kmsg.OffsetCommitRequest) *kmsg.
 
 // DeleteOffsets removes offsets.
 func (g *Groups) DeleteOffsets(ctx context.Context, q *kmsg.OffsetDeleteRequest) *kmsg.OffsetDeleteResponse {
-	r, err := g.ask(ctx, q.Group, "delete offsets", func(c *group.Core, s group.Step, to classic.Waiter) group.Result { return c.DeleteOffsets(s, q, to) })
+	r, err := g.ask(ctx, q.Group, q, "delete offsets", func(c *group.Core, s group.Step, to classic.Waiter) group.Result { return c.DeleteOffsets(s, q, to) })
 	if err != nil {
 		return &kmsg.OffsetDeleteResponse{Version: q.Version, ErrorCode: err.Code}
 	}

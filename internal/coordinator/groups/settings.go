@@ -1,11 +1,13 @@
 package groups
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/limit"
 	"weir/internal/config"
 	"weir/internal/coordinator/group"
 	"weir/internal/coordinator/group/classic"
@@ -82,4 +84,15 @@ func offsetsCodec(n int32) (batch.Codec, error) {
 		return c, nil
 	}
 	return batch.None, fmt.Errorf("offsets.topic.compression.codec=%d: there is no such codec, only 0 (none) to 4 (zstd)", n)
+}
+
+// memoryDivisor gives the default limit as a part of the node's memory.
+const memoryDivisor = 20
+
+// NewPool registers the limit on the groups of a node with that much memory.
+func NewPool(set *limit.Set, s *config.Static, memory int64) *limit.Pool {
+	return limit.NewPool(set, limit.Spec{
+		Name: "group_bytes", Max: cmp.Or(s.Long("weir.groups.max.bytes"), memory/memoryDivisor),
+		Setting: "weir.groups.max.bytes or offsets.retention.minutes", Effect: "clients that keep creating groups, members or offsets are refused",
+	})
 }

@@ -39,7 +39,7 @@ func (g *Groups) ShareHeartbeat(
 	}
 	var res *kmsg.ShareGroupHeartbeatResponse
 	done := make(shareOutcome, 1)
-	g.stepShare(q.GroupID, lookup, func(s *share.Step) (err *share.Error) {
+	g.stepShare(q.GroupID, lookup, g.admitShare(ctx, q.GroupID, q), func(s *share.Step) (err *share.Error) {
 		res, err = s.Heartbeat(q, from)
 		return err
 	}, func(change *committedChange, err *share.Error) {
@@ -63,7 +63,7 @@ func (g *Groups) AlterShareOffsets(
 	ctx context.Context, q *kmsg.AlterShareGroupOffsetsRequest,
 ) (*kmsg.AlterShareGroupOffsetsResponse, *share.Error) {
 	var res *kmsg.AlterShareGroupOffsetsResponse
-	change, err := g.changeShareState(ctx, q.GroupID, group.ShareCreate, func(s *share.Step) (err *share.Error) {
+	change, err := g.changeShareState(ctx, q.GroupID, group.ShareCreate, g.admitShare(ctx, q.GroupID, q), func(s *share.Step) (err *share.Error) {
 		res, err = s.AlterOffsets(q)
 		return err
 	})
@@ -79,7 +79,7 @@ func (g *Groups) DeleteShareOffsets(
 	ctx context.Context, q *kmsg.DeleteShareGroupOffsetsRequest,
 ) (*kmsg.DeleteShareGroupOffsetsResponse, *share.Error) {
 	var res *kmsg.DeleteShareGroupOffsetsResponse
-	change, err := g.changeShareState(ctx, q.GroupID, group.ShareExisting, func(s *share.Step) (err *share.Error) {
+	change, err := g.changeShareState(ctx, q.GroupID, group.ShareExisting, nil, func(s *share.Step) (err *share.Error) {
 		res, err = s.DeleteOffsets(q)
 		return err
 	})
@@ -92,7 +92,7 @@ func (g *Groups) DeleteShareOffsets(
 
 // deleteShareGroup deletes a share group's state, and then the group.
 func (g *Groups) deleteShareGroup(ctx context.Context, id string) *kerr.Error {
-	change, err := g.changeShareState(ctx, id, group.ShareExisting, (*share.Step).DeleteGroup)
+	change, err := g.changeShareState(ctx, id, group.ShareExisting, nil, (*share.Step).DeleteGroup)
 	if err == nil {
 		err = change.Failure()
 	}
@@ -105,11 +105,11 @@ func (g *Groups) deleteShareGroup(ctx context.Context, id string) *kerr.Error {
 // changeShareState runs an operator's request to its end, and returns the Change with its results. It waits for the
 // group's previous Change for at most the commit timeout.
 func (g *Groups) changeShareState(
-	ctx context.Context, id string, lookup group.ShareLookup, decide func(*share.Step) *share.Error,
+	ctx context.Context, id string, lookup group.ShareLookup, admit admission, decide func(*share.Step) *share.Error,
 ) (*share.Change, *share.Error) {
 	for until := g.o.Clock.Now().Add(g.o.Timeout); ; {
 		done, change := make(shareOutcome, 1), &share.Change{}
-		g.stepShare(id, lookup, decide, func(c *committedChange, err *share.Error) {
+		g.stepShare(id, lookup, admit, decide, func(c *committedChange, err *share.Error) {
 			if c == nil {
 				done <- err
 				return
@@ -146,14 +146,14 @@ func (g *Groups) carryOut(id string, c *committedChange, done func(*share.Error)
 			c.Results = g.o.ShareState.Delete(c.leading, c.Delete)
 		}
 		finish := func(s *share.Step) *share.Error { return s.Finish(c.Change) }
-		g.stepShare(id, group.ShareExisting, finish, func(_ *committedChange, err *share.Error) { done(err) })
+		g.stepShare(id, group.ShareExisting, nil, finish, func(_ *committedChange, err *share.Error) { done(err) })
 	})
 }
 
 // stepShare has a share group take a step. done is called once, when the step is committed or has failed, and must not
 // block. It gets a Change only without an error, and must then pass it to carryOut.
 func (g *Groups) stepShare(
-	id string, lookup group.ShareLookup, decide func(*share.Step) *share.Error, done func(*committedChange, *share.Error),
+	id string, lookup group.ShareLookup, admit admission, decide func(*share.Step) *share.Error, done func(*committedChange, *share.Error),
 ) {
 	var change *committedChange
 	var refused *share.Error
@@ -169,6 +169,12 @@ func (g *Groups) stepShare(
 		done(change, refused)
 	}
 	g.rt.Submit(g.Partition(id), "share group", func(m *member, v groupView) (groupResult, error) {
+		if admit != nil {
+			if err := admit(m, v); err != nil {
+				end(err)
+				return groupResult{}, nil
+			}
+		}
 		var begun *share.Change
 		r, err := g.decide(m, v, func(s group.Step) (r group.Result) {
 			r, begun, refused = m.core.StepShare(s, id, lookup, decide)

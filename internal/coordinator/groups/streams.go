@@ -21,7 +21,7 @@ func (g *Groups) StreamsHeartbeat(
 		return streams.Refused(q.Version, err), nil
 	}
 	var missing []topology.InternalTopic // read only after the step's response
-	r, err := g.ask(ctx, q.Group, "streams heartbeat", func(c *group.Core, s group.Step, to classic.Waiter) (out group.Result) {
+	r, err := g.ask(ctx, q.Group, q, "streams heartbeat", func(c *group.Core, s group.Step, to classic.Waiter) (out group.Result) {
 		out, missing = c.StreamsHeartbeat(s, q, from, to)
 		return out
 	})

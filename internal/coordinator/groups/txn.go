@@ -33,6 +33,9 @@ func (g *Groups) TxnCommit(ctx context.Context, q *kmsg.TxnOffsetCommitRequest, 
 	}
 	// From v5 on the commit itself makes the partition part of the transaction.
 	add := q.Version >= 5
+	if err := g.admitProducer(ctx, q); err != nil {
+		return group.TxnCommitRefused(q, err)
+	}
 	guard := producer.NoGuard
 	if verify || add {
 		var err *kerr.Error
@@ -40,7 +43,7 @@ func (g *Groups) TxnCommit(ctx context.Context, q *kmsg.TxnOffsetCommitRequest, 
 			return group.TxnCommitRefused(q, err)
 		}
 	}
-	r, err := g.ask(ctx, q.Group, "commit in transaction", func(c *group.Core, s group.Step, to classic.Waiter) group.Result {
+	r, err := g.ask(ctx, q.Group, q, "commit in transaction", func(c *group.Core, s group.Step, to classic.Waiter) group.Result {
 		out := c.TxnCommit(s, q, uint64(guard), to)
 		for i := range out.Records {
 			out.Records[i].Unverified = !verify && !add

@@ -102,6 +102,7 @@ func (t *Txn) with(more []TopicPartition) []TopicPartition {
 type State struct {
 	// invariant: open holds those of ids that are Ongoing or ending.
 	ids, open *immutable.SortedMap[string, *Txn]
+	bytes     int64
 }
 
 // NewState is the state before the first record.
@@ -132,6 +133,7 @@ func (s *State) Apply(recs []Record) *State {
 	n := *s
 	for i := range recs {
 		r := &recs[i]
+		n.bytes += r.Txn.Bytes() - n.Txn(r.ID).Bytes()
 		if r.Txn == nil {
 			n.ids, n.open = n.ids.Delete(r.ID), n.open.Delete(r.ID)
 			continue

@@ -13,6 +13,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/clockguard"
+	"weir/internal/base/limit"
 	"weir/internal/coordinator"
 	"weir/internal/coordinator/txn"
 	"weir/internal/metadata/image"
@@ -46,6 +47,8 @@ type Options struct {
 	Logger  *slog.Logger
 	// ClockGuard bounds the times by which transactional ids expire; nil trusts Clock.
 	ClockGuard *clockguard.Guard
+	// Pool limits the bytes of all transactional ids; nil is unlimited.
+	Pool *limit.Pool
 }
 
 // Coordinator is the transactional ids whose partition of __transaction_state this
@@ -68,6 +71,8 @@ type member struct {
 	// spare is a producer id that nobody has, -1 for none; wanting: one is on its way.
 	spare   int64
 	wanting bool
+	ledger  *limit.Ledger
+	newest  *txn.State // for the ledger
 }
 
 type (
@@ -85,8 +90,8 @@ func New(o Options) *Coordinator {
 	c.rt = coordinator.New(coordinator.Options[*member, *txn.State, txn.Record]{
 		Topic: Topic, Codec: codec{}, LoadBuffer: o.LoadBuffer, Compression: batch.None, BaseSequence: batch.NoSequence,
 		Buffers: o.Buffers, Clock: o.Clock, Logger: o.Logger,
-		Program: func(int32, func(string, write)) coordinator.Program[*member, *txn.State, txn.Record] {
-			return c.program(&member{core: txn.New(o.Config), spare: txn.NoProducerID})
+		Program: func(_ int32, post func(string, write)) coordinator.Program[*member, *txn.State, txn.Record] {
+			return c.program(&member{core: txn.New(o.Config), spare: txn.NoProducerID}, post)
 		},
 	})
 	return c
@@ -97,18 +102,26 @@ func (c *Coordinator) connect(node int32, purpose string) Node {
 	return c.o.Connect(node, "broker-"+strconv.Itoa(int(c.o.NodeID))+purpose)
 }
 
-func (c *Coordinator) program(m *member) coordinator.Program[*member, *txn.State, txn.Record] {
+func (c *Coordinator) program(m *member, post func(string, write)) coordinator.Program[*member, *txn.State, txn.Record] {
+	m.ledger = limit.NewLedger(c.o.Pool, func(id string) int64 { return m.newest.Txn(id).Bytes() })
 	return coordinator.Program[*member, *txn.State, txn.Record]{
 		Core: m, Initial: txn.NewState(),
 		Apply: func(s *txn.State, b statemachine.Batch[txn.Record]) (*txn.State, error) {
-			return s.Apply(b.Records), nil
+			s = s.Apply(b.Records)
+			m.count(s)
+			return s, nil
 		},
 		Activate: func(v view) (result, error) {
+			post("open the ledger", m.openLedger)
 			return c.decide(m, v, m.spare, m.core.Activate), nil
 		},
-		Lost: func() { m.over.Store(true); m.core.Lost() },
+		Lost: func() { m.over.Store(true); m.ledger.Close(); m.core.Lost() },
 		Due: func() (time.Time, string, write) {
-			return m.core.Next(), "deadline", func(v view) (result, error) { return c.decide(m, v, m.spare, m.core.Due), nil }
+			at := m.core.Next()
+			if w := m.ledger.Next(); !w.IsZero() && (at.IsZero() || w.Before(at)) {
+				return w, "settle the ledger", m.settleLedger
+			}
+			return at, "deadline", func(v view) (result, error) { return c.decide(m, v, m.spare, m.core.Due), nil }
 		},
 	}
 }

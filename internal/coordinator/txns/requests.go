@@ -98,6 +98,9 @@ func (c *Coordinator) Init(ctx context.Context, id string, timeoutMs int32, was 
 		timeout = time.Duration(timeoutMs) * time.Millisecond
 	}
 	a, err := ask(ctx, c, id, "init", timeout, func(m *member, s txn.Step) (txn.Result, identified) {
+		if err := m.admit(ctx, s, id, s.State.InitDemand(id)); err != nil {
+			return txn.Result{}, identified{err: err}
+		}
 		r, is, err := m.core.Init(s, id, timeoutMs, was)
 		return r, identified{is, err}
 	})
@@ -110,6 +113,9 @@ func (c *Coordinator) Add(ctx context.Context, id string, producerID int64, epoc
 		return kerr.InvalidRequest
 	}
 	refused, err := ask(ctx, c, id, "add", c.o.Timeout, func(m *member, s txn.Step) (txn.Result, *kerr.Error) {
+		if err := m.admit(ctx, s, id, s.State.AddDemand(id, partitions)); err != nil {
+			return txn.Result{}, err
+		}
 		return m.core.Add(s, id, producerID, epoch, partitions, version)
 	})
 	return first(err, refused)

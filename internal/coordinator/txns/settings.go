@@ -1,6 +1,9 @@
 package txns
 
 import (
+	"cmp"
+
+	"weir/internal/base/limit"
 	"weir/internal/config"
 	"weir/internal/coordinator/txn"
 )
@@ -16,4 +19,15 @@ func (o Options) WithSettings(s *config.Static) Options {
 	o.Partitions, o.LoadBuffer = s.Int("transaction.state.log.num.partitions"), int(s.Int("transaction.state.log.load.buffer.size"))
 	o.Timeout = s.Millis("request.timeout.ms")
 	return o
+}
+
+// memoryDivisor gives the default limit as a part of the node's memory.
+const memoryDivisor = 80
+
+// NewPool registers the limit on the transactional ids of a node with that much memory.
+func NewPool(set *limit.Set, s *config.Static, memory int64) *limit.Pool {
+	return limit.NewPool(set, limit.Spec{
+		Name: "transactional_id_bytes", Max: cmp.Or(s.Long("weir.transactional.ids.max.bytes"), memory/memoryDivisor),
+		Setting: "weir.transactional.ids.max.bytes or transactional.id.expiration.ms", Effect: "clients that keep creating transactional ids are refused",
+	})
 }

@@ -24,8 +24,9 @@ type Group struct {
 	protocol     *string
 	topics       map[string]bool // the subscribed topics; nil if unknown
 
-	members  membership
-	reserved map[string]bool
+	members       membership
+	reserved      map[string]bool
+	reservedBytes int64
 
 	// While gathering:
 	grew        bool      // a member was admitted since the deadline was set
@@ -159,11 +160,14 @@ func (g *Group) Valid() error {
 			return fmt.Errorf("member %s has a held request that nothing ends in %v", m.ID, g.State())
 		}
 		n++
+		recount.bytes += m.bytes()
 		recount.joined += oneIf(m.join != nil)
 		recount.unsynced += oneIf(m.owesSync)
 		recount.count(m.Protocols, +1)
 	}
 	switch {
+	case recount.bytes != l.bytes:
+		return fmt.Errorf("the members take %d bytes, counted as %d", recount.bytes, l.bytes)
 	case n != l.size() || recount.joined != l.joined || recount.unsynced != l.unsynced || !maps.Equal(recount.offering, l.offering):
 		return fmt.Errorf("the counts do not match the %d members", n)
 	case g.State() != PreparingRebalance && (n == 0) != (g.phase == empty):

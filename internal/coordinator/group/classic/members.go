@@ -59,6 +59,7 @@ type membership struct {
 	offering    map[string]int // how many members offer each protocol
 	joined      int            // members with a held join
 	unsynced    int            // members that owe a sync
+	bytes       int64          // see Group.Bytes
 }
 
 func (l *membership) size() int { return len(l.byID) }
@@ -85,6 +86,7 @@ func (l *membership) add(m *Member) {
 	}
 	m.prev, l.last = l.last, m
 	l.byID[m.ID] = m
+	l.bytes += m.bytes()
 	if m.InstanceID != nil {
 		l.byInstance[*m.InstanceID] = m
 	}
@@ -104,6 +106,7 @@ func (l *membership) remove(m *Member) {
 		m.next.prev = m.prev
 	}
 	m.prev, m.next = nil, nil
+	l.bytes -= m.bytes()
 	if l.leader == m {
 		l.leader = l.first
 	}
@@ -117,6 +120,7 @@ func (l *membership) remove(m *Member) {
 
 func (l *membership) rename(m *Member, id string) {
 	delete(l.byID, m.ID)
+	l.bytes += int64(len(id) - len(m.ID))
 	m.ID, l.byID[id] = id, m
 }
 
@@ -125,6 +129,7 @@ func (l *membership) setOffer(m *Member, o offer) {
 		l.count(m.Protocols, -1)
 		l.count(o.protocols, +1)
 	}
+	l.bytes += offerBytes(o.protocols) - offerBytes(m.Protocols)
 	m.Protocols, m.SessionTimeout, m.RebalanceTimeout = o.protocols, o.session, o.rebalance
 }
 

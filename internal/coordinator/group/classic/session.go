@@ -33,6 +33,7 @@ func (g *Group) reserve(s *Step, id string, timeout time.Duration) {
 		g.reserved = map[string]bool{}
 	}
 	g.reserved[id] = true
+	g.reservedBytes += int64(reservedBytes + len(id))
 	g.expireAfter(s, id, timeout)
 }
 
@@ -42,6 +43,7 @@ func (g *Group) unreserve(s *Step, id string) bool {
 		return false
 	}
 	delete(g.reserved, id)
+	g.reservedBytes -= int64(reservedBytes + len(id))
 	s.Timers.Cancel(g.timer(session, id))
 	return true
 }
