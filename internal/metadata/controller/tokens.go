@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/limit"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
@@ -21,11 +22,21 @@ type TokenOptions struct {
 	MaxLifetimeMs   int64
 	ExpiryMs        int64 // the longest time between renewals
 	CheckIntervalMs int64
-	Random          io.Reader // of token ids; must be secure
+	Random          io.Reader    // of token ids; must be secure
+	Limit           *limit.Limit // of the bytes of all tokens; nil is unlimited
 }
 
 // maxExpiredPerTick bounds the tokens that one tick removes.
 const maxExpiredPerTick = 1000
+
+// Limits on tokens, which need no ACL.
+const (
+	maxRenewers   = 100
+	maxTokenBytes = 32 << 10
+	// Beyond TokenOptions.Limit, a requester may hold this part of it, until all tokens take tokenCeiling times the limit.
+	requesterDivisor = 64
+	tokenCeiling     = 2
+)
 
 // MayUseTokens reports whether a client may create, renew, expire or describe tokens: it has logged in, and not with a token.
 func MayUseTokens(who principal.Principal) bool {
@@ -82,6 +93,9 @@ func (c *Core) CreateDelegationToken(s Step, req *kmsg.CreateDelegationTokenRequ
 		return Result{Response: RefuseToken(req, s.Principal, err.Code), Err: refuseCode(err)}
 	}
 	t.ID = uuid.Random(c.o.Tokens.Random).String()
+	if err := c.admitToken(s.Image, t); err != nil {
+		return Result{Response: RefuseToken(req, s.Principal, err.Code), Err: err}
+	}
 	t.MaxMs = timeAfter(s.WallMs, atMost(req.MaxLifetimeMillis, c.o.Tokens.MaxLifetimeMs))
 	t.ExpiresMs = min(t.MaxMs, timeAfter(s.WallMs, c.o.Tokens.ExpiryMs))
 	mac := t.HMAC(c.o.Tokens.Secret)
@@ -93,6 +107,20 @@ func (c *Core) CreateDelegationToken(s Step, req *kmsg.CreateDelegationTokenRequ
 		TokenRequesterPrincipalType: t.Requester.Type, TokenRequesterPrincipalName: t.Requester.Name,
 		IssueTimestamp: t.IssuedMs, ExpiryTimestamp: t.ExpiresMs, MaxTimestamp: t.MaxMs, TokenID: t.ID, HMAC: mac,
 	}}
+}
+
+func (c *Core) admitToken(img *image.Image, t image.DelegationToken) *Error {
+	n := t.Bytes()
+	if len(t.Renewers) > maxRenewers || n > maxTokenBytes {
+		return refuse(kerr.InvalidRequest, "%s asked for a delegation token with %d renewers and %d bytes; the limits are %d and %d",
+			t.Requester, len(t.Renewers), n, maxRenewers, maxTokenBytes)
+	}
+	most, total := c.o.Tokens.Limit.Status().Max, img.DelegationTokenBytes()+n
+	if most <= 0 || total <= most || total/tokenCeiling < most && img.DelegationTokenBytesOf(t.Requester)+n <= most/requesterDivisor {
+		return nil
+	}
+	c.o.Tokens.Limit.Report(t.Requester.String())
+	return refuse(kerr.PolicyViolation, "no room for another delegation token of %s", t.Requester)
 }
 
 // RenewDelegationToken moves a token's expiry to at most delegation.token.expiry.time.ms from now.

@@ -60,6 +60,7 @@ type Image struct {
 	acls       acl.Set // indexes aclRecords
 	scram      stored[scramKey]
 	tokens     stored[string]
+	tokenUse   tokenUse
 	unknown    stored[int] // records of types that Weir does not know, in order of arrival, for snapshots to carry on
 
 	beforeTxn *Image // non-nil while a metadata transaction is open: the state that readers still see
@@ -80,6 +81,7 @@ func New() *Image {
 		aclRecords:     newStored(uuid.UUID.Compare),
 		scram:          newStored(compareScramKeys),
 		tokens:         newStored(strings.Compare),
+		tokenUse:       tokenUse{byRequester: immutable.NewSortedMap[string, int64](stringOrder{})},
 		unknown:        newStored(cmp.Compare[int]),
 	}
 }

@@ -284,8 +284,11 @@ func (d *Delta) store(v records.Versioned) {
 	case *records.RemoveUserScramCredentialRecord:
 		next.scram.remove(scramKey{r.Mechanism, r.Name})
 	case *records.DelegationTokenRecord:
+		next.countToken(r.TokenID, -1)
 		next.tokens.set(r.TokenID, v)
+		next.countToken(r.TokenID, +1)
 	case *records.RemoveDelegationTokenRecord:
+		next.countToken(r.TokenID, -1)
 		next.tokens.remove(r.TokenID)
 	default:
 		next.unknown.set(next.unknown.m.Len(), v)
