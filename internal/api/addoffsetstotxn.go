@@ -24,11 +24,11 @@ type AddOffsetsToTxn struct {
 func (*AddOffsetsToTxn) Key() kmsg.Key { return kmsg.AddOffsetsToTxn }
 
 // Handle passes the request on.
-func (h *AddOffsetsToTxn) Handle(ctx context.Context, _ *Call, r kmsg.Request) wire.Response {
+func (h *AddOffsetsToTxn) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
 	req := as[*kmsg.AddOffsetsToTxnRequest](r)
 	res := responseTo[*kmsg.AddOffsetsToTxnResponse](r)
 	p := txn.TopicPartition{Topic: groups.OffsetsTopic, Partition: h.Groups.Partition(req.Group)}
-	err := h.Txns.Add(ctx, req.TransactionalID, req.ProducerID, req.ProducerEpoch, []txn.TopicPartition{p}, 0)
+	err := h.Txns.Add(c.creating(ctx), req.TransactionalID, req.ProducerID, req.ProducerEpoch, []txn.TopicPartition{p}, 0)
 	res.ErrorCode = fencedBefore(err, req.Version, 2)
 	return reply(res)
 }

@@ -30,7 +30,7 @@ type AddPartitionsToTxn struct {
 func (*AddPartitionsToTxn) Key() kmsg.Key { return kmsg.AddPartitionsToTxn }
 
 // Handle asks the coordinator for each transaction, for all at once.
-func (h *AddPartitionsToTxn) Handle(ctx context.Context, _ *Call, r kmsg.Request) wire.Response {
+func (h *AddPartitionsToTxn) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
 	req := as[*kmsg.AddPartitionsToTxnRequest](r)
 	res := responseTo[*kmsg.AddPartitionsToTxnResponse](r)
 	if req.Version < 4 {
@@ -40,7 +40,7 @@ func (h *AddPartitionsToTxn) Handle(ctx context.Context, _ *Call, r kmsg.Request
 		for _, t := range req.Topics {
 			one.Topics = append(one.Topics, kmsg.AddPartitionsToTxnRequestTransactionTopic(t))
 		}
-		for _, t := range h.transaction(ctx, req.Version, &one).Topics {
+		for _, t := range h.transaction(c.creating(ctx), req.Version, &one).Topics {
 			row := kmsg.NewAddPartitionsToTxnResponseTopic()
 			row.Topic = t.Topic
 			for _, p := range t.Partitions {

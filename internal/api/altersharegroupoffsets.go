@@ -21,7 +21,7 @@ var errEmptyShareGroupID = refuse(kerr.InvalidGroupID, "The group id is invalid.
 func (*AlterShareGroupOffsets) Key() kmsg.Key { return kmsg.AlterShareGroupOffsets }
 
 // Handle calls the coordinator.
-func (h *AlterShareGroupOffsets) Handle(ctx context.Context, _ *Call, r kmsg.Request) wire.Response {
+func (h *AlterShareGroupOffsets) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
 	req := as[*kmsg.AlterShareGroupOffsetsRequest](r)
 	switch {
 	case !h.enabled():
@@ -29,7 +29,7 @@ func (h *AlterShareGroupOffsets) Handle(ctx context.Context, _ *Call, r kmsg.Req
 	case req.GroupID == "":
 		return reply(refusedShareAlter(req, errEmptyShareGroupID))
 	}
-	res, err := h.Offsets.AlterShareOffsets(ctx, req)
+	res, err := h.Offsets.AlterShareOffsets(c.creating(ctx), req)
 	if err != nil {
 		res = &kmsg.AlterShareGroupOffsetsResponse{Version: req.Version, ErrorCode: err.Kind.Code, ErrorMessage: err.Message()}
 	}

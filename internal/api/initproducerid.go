@@ -28,7 +28,7 @@ func (*InitProducerID) Key() kmsg.Key { return kmsg.InitProducerID }
 
 // Handle gives an idempotent producer a fresh id with epoch 0, whatever it had before,
 // and one with a transactional id what its coordinator says.
-func (h *InitProducerID) Handle(ctx context.Context, _ *Call, r kmsg.Request) wire.Response {
+func (h *InitProducerID) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
 	req := as[*kmsg.InitProducerIDRequest](r)
 	res := responseTo[*kmsg.InitProducerIDResponse](r)
 	res.ProducerID, res.ProducerEpoch = -1, -1
@@ -41,7 +41,7 @@ func (h *InitProducerID) Handle(ctx context.Context, _ *Call, r kmsg.Request) wi
 		if req.Version >= 3 {
 			was = txn.Identity{ProducerID: req.ProducerID, Epoch: req.ProducerEpoch}
 		}
-		is, err := h.Txns.Init(ctx, *req.TransactionalID, req.TransactionTimeoutMillis, was)
+		is, err := h.Txns.Init(c.creating(ctx), *req.TransactionalID, req.TransactionTimeoutMillis, was)
 		res.ProducerID, res.ProducerEpoch, res.ErrorCode = is.ProducerID, is.Epoch, fencedBefore(err, req.Version, 4)
 	default:
 		id, err := h.IDs.Next(ctx)

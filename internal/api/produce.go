@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/limit"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/uuid"
@@ -235,9 +236,13 @@ func (d *produced) appendOne(ctx context.Context, t *image.Topic, q *kmsg.Produc
 	}
 	replica.Stats().ProduceRequests.Add(1)
 	if d.req.Version >= 3 {
-		if _, err := batch.Single(q.Records, d.req.Version); err != nil {
-			d.fail(rp, err)
+		b, err := batch.Single(q.Records, d.req.Version)
+		if err == nil && d.verified[q] == nil { // a verification begins with its admission
+			err = d.c.admitProducer(replica, b)
+		}
+		if err != nil {
 			rp.ErrorMessage = unreadable(err)
+			d.fail(rp, err)
 			return
 		}
 	}
@@ -340,6 +345,10 @@ func unreadable(err error) *string {
 func (d *produced) fail(rp *kmsg.ProduceResponseTopicPartition, err error) {
 	d.failed = true
 	rp.ErrorCode = code(err)
+	if errors.As(err, new(*limit.FullError)) {
+		// All clients retry this code and know that nothing was written. librdkafka does not retry THROTTLING_QUOTA_EXCEEDED.
+		rp.ErrorCode, rp.ErrorMessage = kerr.NotEnoughReplicas.Code, new(err.Error())
+	}
 	var invalid *batch.InvalidRecordError
 	if errors.As(err, &invalid) && len(invalid.RecordErrors) > 0 {
 		rp.ErrorMessage = &invalid.Message

@@ -51,10 +51,10 @@ type verification struct {
 
 // verifying is one partition with a transactional batch.
 type verifying struct {
-	tp       txn.TopicPartition
-	topic    *image.Topic
-	sequence int32
-	row      *verified
+	tp    txn.TopicPartition
+	topic *image.Topic
+	batch batch.Batch
+	row   *verified
 }
 
 // verify is called before the appends of a request with a transactional id. An
@@ -104,7 +104,7 @@ func (x *verification) collect() error {
 			x.is = is
 			row := &verified{}
 			x.rows[q] = row
-			x.parts = append(x.parts, verifying{tp: txn.TopicPartition{Topic: topic.Name, Partition: q.Partition}, topic: topic, sequence: b.BaseSequence(), row: row})
+			x.parts = append(x.parts, verifying{tp: txn.TopicPartition{Topic: topic.Name, Partition: q.Partition}, topic: topic, batch: b, row: row})
 		}
 	}
 	return nil
@@ -120,7 +120,10 @@ func (x *verification) round(ctx context.Context) (concurrent bool) {
 		*p.row = verified{}
 		var replica *partition.Replica
 		if replica, p.row.err = find(x.d.img, x.d.p.Replicas, p.topic, p.tp.Partition); p.row.err == nil {
-			p.row.guard, p.row.err = replica.StartVerification(x.is.ProducerID, p.sequence, x.is.Epoch, x.add)
+			p.row.err = x.d.c.admitProducer(replica, p.batch)
+		}
+		if p.row.err == nil {
+			p.row.guard, p.row.err = replica.StartVerification(x.is.ProducerID, p.batch.BaseSequence(), x.is.Epoch, x.add)
 		}
 		if p.row.err == nil && p.row.guard != producer.NoGuard {
 			ask, rows = append(ask, p.tp), append(rows, p.row)

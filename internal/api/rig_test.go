@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/limit"
 	"weir/internal/base/vfs/memfs"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
@@ -30,11 +31,12 @@ import (
 // that tests change, and real replicas on a file system in memory.
 type rig struct {
 	*testing.T
-	clock    clock.Clock
-	fs       *memfs.FS
-	images   *fakeImages
-	replicas *fakeReplicas
-	sessions *Sessions
+	producerIDs *limit.Pool
+	clock       clock.Clock
+	fs          *memfs.FS
+	images      *fakeImages
+	replicas    *fakeReplicas
+	sessions    *Sessions
 }
 
 var rigTopic = uuid.UUID{15: 200}
@@ -76,6 +78,7 @@ func (r *rig) open(p int32) *partition.Replica {
 	}
 	log, err := storage.Open(storage.Options{
 		FS: r.fs, Dir: "/data/t-" + string(rune('0'+p)), Topic: "t", Partition: p, HadCleanShutdown: true, Clock: r.clock, Logger: slog.New(slog.DiscardHandler),
+		Producer: producer.Config{Pool: r.producerIDs},
 		Config: &config.Topic{
 			SegmentBytes: 1 << 20, SegmentMs: math.MaxInt64, RetentionMs: -1, RetentionBytes: -1, IndexIntervalBytes: 4096, SegmentIndexBytes: 1 << 20,
 			FlushMessages: math.MaxInt64, FlushMs: math.MaxInt64, CleanupDelete: true, MaxMessageBytes: 1 << 20, FileDeleteDelayMs: 60_000, MinInsyncReplicas: 1,

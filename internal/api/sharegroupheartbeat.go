@@ -76,7 +76,7 @@ func (h *ShareGroupHeartbeat) Handle(ctx context.Context, c *Call, r kmsg.Reques
 	if !h.enabled() {
 		return reply(refusedShareHeartbeat(req, kerr.UnsupportedVersion))
 	}
-	res, err := h.Members.ShareHeartbeat(ctx, req, member(c))
+	res, err := h.Members.ShareHeartbeat(c.creating(ctx), req, member(c))
 	if err != nil {
 		res = &kmsg.ShareGroupHeartbeatResponse{Version: req.Version, ErrorCode: err.Kind.Code, ErrorMessage: err.Message()}
 	}

@@ -20,12 +20,12 @@ type SyncGroup struct{ Groups Members }
 func (*SyncGroup) Key() kmsg.Key { return kmsg.SyncGroup }
 
 // Handle waits for the leader.
-func (h *SyncGroup) Handle(ctx context.Context, _ *Call, r kmsg.Request) wire.Response {
+func (h *SyncGroup) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
 	req := as[*kmsg.SyncGroupRequest](r)
 	if lacksProtocol(req) {
 		return reply(refusedSync(req, kerr.InconsistentGroupProtocol))
 	}
-	return reply(h.Groups.Sync(ctx, req))
+	return reply(h.Groups.Sync(c.creating(ctx), req))
 }
 
 func lacksProtocol(req *kmsg.SyncGroupRequest) bool {

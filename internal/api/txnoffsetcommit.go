@@ -26,7 +26,7 @@ type TxnOffsetCommit struct {
 func (*TxnOffsetCommit) Key() kmsg.Key { return kmsg.TxnOffsetCommit }
 
 // Handle refuses what does not exist and passes the rest on.
-func (h *TxnOffsetCommit) Handle(ctx context.Context, _ *Call, r kmsg.Request) wire.Response {
+func (h *TxnOffsetCommit) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
 	req := as[*kmsg.TxnOffsetCommitRequest](r)
 	res := responseTo[*kmsg.TxnOffsetCommitResponse](r)
 	res.Topics = []kmsg.TxnOffsetCommitResponseTopic{}
@@ -62,7 +62,7 @@ func (h *TxnOffsetCommit) Handle(ctx context.Context, _ *Call, r kmsg.Request) w
 	}
 	if len(known) > 0 {
 		req.Topics = known // the request is ours alone
-		for _, row := range h.Groups.TxnCommit(ctx, req, h.Configs.Effective().Bool(verificationKey)).Topics {
+		for _, row := range h.Groups.TxnCommit(c.creating(ctx), req, h.Configs.Effective().Bool(verificationKey)).Topics {
 			add(row)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"weir/internal/coordinator/txn"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/wire"
+	"weir/internal/security/acl"
 )
 
 // oneTxn gives every producer the same identity.
@@ -36,7 +37,7 @@ func TestInitProducerID6(t *testing.T) {
 		b = binary.BigEndian.AppendUint16(b, uint16(epoch))
 		return append(b, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0)
 	}
-	h := &InitProducerID{Txns: oneTxn{}}
+	h := anonymousInit{&InitProducerID{Txns: oneTxn{}}}
 	table := NewTable(slog.New(slog.DiscardHandler), h)
 	for _, c := range []struct {
 		name string
@@ -85,4 +86,12 @@ func TestControllerReportsUnstableMetadataVersionOnlyWithUnstableAPIs(t *testing
 			t.Errorf("unstable APIs %t: reports %d, want %d; the node's own range is %v", unstable, got, want, supported[0])
 		}
 	}
+}
+
+// anonymousInit serves calls that have no connection.
+type anonymousInit struct{ *InitProducerID }
+
+func (h anonymousInit) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
+	c.client = new(acl.Subject)
+	return h.InitProducerID.Handle(ctx, c, r)
 }

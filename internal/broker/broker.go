@@ -80,6 +80,7 @@ type Broker struct {
 	logger  *slog.Logger
 	buffers *batch.Pool
 	limits  *limit.Set
+	state   stateLimits
 
 	cleaner   *cleaner.Cleaner
 	dirs      *dirs.Set
@@ -137,6 +138,7 @@ func newBroker(o Options) *Broker {
 		o: o, clock: o.Clock, logger: o.Loggers.Logger(loggers.Broker), buffers: new(batch.Pool), failed: make(chan struct{}), lastEpoch: -1,
 	}
 	b.limits = cmp.Or(o.Limits, limit.NewSet(b.clock.Now, b.logger))
+	b.state = newStateLimits(b.limits, o.Static, o.Node)
 	if o.Node.MetricsListener != nil {
 		b.counters = new(observe.Counters)
 	}

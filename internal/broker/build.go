@@ -37,9 +37,11 @@ func (b *Broker) openDirs(ctx context.Context) error {
 			if b.replicas != nil { // dynamic values are known by now, and none was while logs were loaded
 				now, current = b.replicas.TopicDefaults(), b.eff()
 			}
+			producers := producer.ConfigOf(current)
+			producers.Pool = b.state.producers
 			return storage.Options{
 				Config: now, Files: files, Buffers: buffers, Rand: rng.System(), DeletionTime: b.deletionTime,
-				Producer: producer.ConfigOf(current),
+				Producer: producers,
 			}
 		},
 		Offline: b.dirOffline, Loaded: b.logLoaded,

@@ -81,6 +81,7 @@ func (b *Broker) openQuorum() error {
 	b.security.Attach(b.dirs.ClusterID(), b.metalog, b.quorum.Images())
 	b.quorum.Subscribe(quotas.Updater{Quotas: b.quotas, Logger: b.logger})
 	b.quorum.Subscribe(b.silence)
+	b.quorum.Subscribe(b.state.tokens)
 	if b.liveness != nil {
 		b.quorum.Subscribe(b.liveness)
 	}
@@ -96,7 +97,7 @@ func (b *Broker) controllerCore() (*controller.Core, error) {
 	return controller.New(quorum.WithCoreSettings(controller.Options{
 		NodeID: n.NodeID, ClusterID: b.dirs.ClusterID(), BrokerHere: n.Broker,
 		Supported: b.served(), Bootstrap: bootstrap, BootstrapSource: "bootstrap.checkpoint",
-		Tokens: controller.TokenOptions{Random: rand.Reader}, Raise: statetopics.Raised(s),
+		Tokens: controller.TokenOptions{Random: rand.Reader, Limit: b.state.tokens.Limit}, Raise: statetopics.Raised(s),
 	}, s)), nil
 }
 

@@ -23,6 +23,7 @@ func (b *Broker) openTxns() {
 			return b.markers.Write(ctx, q)
 		},
 		Buffers: b.buffers, Clock: b.clock, ClockGuard: b.clockGuard, Logger: b.logger,
+		Pool: b.state.txns,
 	}.WithSettings(b.o.Static))
 }
 

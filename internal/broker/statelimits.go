@@ -1,0 +1,25 @@
+package broker
+
+import (
+	"weir/internal/base/limit"
+	"weir/internal/config"
+	"weir/internal/coordinator/groups"
+	"weir/internal/coordinator/txns"
+	"weir/internal/metadata/quorum"
+	"weir/internal/storage/producer"
+)
+
+// stateLimits bound the state that clients create and the node keeps. A node that is only a controller has no pools.
+type stateLimits struct {
+	producers, txns, groups *limit.Pool
+	tokens                  quorum.TokenLimit
+}
+
+func newStateLimits(set *limit.Set, s *config.Static, n *config.Node) stateLimits {
+	memory := limit.Memory()
+	l := stateLimits{tokens: quorum.NewTokenLimit(set, s, memory)}
+	if n.Broker {
+		l.producers, l.txns, l.groups = producer.NewPool(set, s, memory), txns.NewPool(set, s, memory), groups.NewPool(set, s, memory)
+	}
+	return l
+}
