@@ -49,6 +49,9 @@ func (c *Core) deleteConsumer(s Step, g *consumer.Group) (Result, *kerr.Error) {
 // topics that nobody reads, and the groups without members that are left with none.
 // more tells that it has not looked at all groups.
 func (c *Core) expireConsumers(s Step, r *Result) (more bool) {
+	for id := range c.soft.consumers {
+		c.prune(s, id) // a record of another kind of group can end one unnoticed
+	}
 	for id, g := range s.State.Consumers() {
 		if left := c.expireUnread(s, id, g, r); !left && g.Size() == 0 {
 			r.Records = append(r.Records, wrap(g.Tombstones())...)

@@ -14,7 +14,7 @@ import (
 func (c *Core) consumerStep(s Step, id string) *consumer.Step {
 	return &consumer.Step{
 		Now: s.Now, Rand: c.rand, Config: &c.config.Consumer, Settings: c.config.Settings(s.Image, id),
-		Image: s.Image, NewTopicsAt: s.NewTopicsAt, Timers: &c.soft.members,
+		Image: s.Image, TopicsAt: s.TopicsAt, Hashes: &c.soft.hashes, NewTopicsAt: s.NewTopicsAt, Timers: &c.soft.members,
 	}
 }
 
@@ -253,24 +253,6 @@ func (c *Core) leaveConsumer(s Step, g *consumer.Group, members []kmsg.LeaveGrou
 	c.fence(s, st, g, out, r)
 	r.takeConsumer(c, st)
 	return rows
-}
-
-// TopicsChanged has the consumer groups that read any of the topics look at them
-// again when a member's next heartbeat comes.
-func (c *Core) TopicsChanged(s Step, topics []string) {
-	for id, f := range c.soft.consumers {
-		g := s.State.Consumer(id)
-		if g == nil {
-			delete(c.soft.consumers, id) // a change of the group that ended it does not tell
-			continue
-		}
-		for _, t := range topics {
-			if g.Subscribed(t) {
-				f.TopicsChanged()
-				break
-			}
-		}
-	}
 }
 
 // RegexResolved takes what became of Result.Resolve; found is nil when it failed.

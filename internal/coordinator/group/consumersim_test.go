@@ -60,11 +60,10 @@ func (s *sim) topic(name string, partitions int) {
 	if !known {
 		s.newTopics = at.Offset
 	}
-	s.core.TopicsChanged(s.now0(), []string{name})
 }
 
 func (s *sim) now0() Step {
-	return Step{Now: s.now, State: s.state, Image: s.image, NewTopicsAt: s.newTopics}
+	return Step{Now: s.now, State: s.state, Image: s.image, TopicsAt: s.image.Offset, NewTopicsAt: s.newTopics}
 }
 
 // parts shows partitions by topic name: "t:0,1 u:3".

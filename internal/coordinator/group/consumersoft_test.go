@@ -29,7 +29,7 @@ func TestConsumersThatAreNotThere(t *testing.T) {
 	s.beat(args{kv: map[string]string{"group": "z", "topics": "t"}}, "b")
 	s.wantSoft(t, "a group", 1)
 	s.state = NewState() // as a record of another step makes it
-	s.topic("t", 2)
+	s.core.expireConsumers(s.now0(), &Result{})
 	s.wantSoft(t, "a group that is gone", 0)
 }
 

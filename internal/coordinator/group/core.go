@@ -54,6 +54,7 @@ type soft struct {
 	bytes  int64            // the sum of sizes
 	// consumers has what is not stored of consumer groups that have been used.
 	consumers map[string]*consumer.Soft
+	hashes    consumer.Hashes
 	shares    softShares
 	streams   softStreams
 	timers    deadline.Queue[classic.Timer]
@@ -84,6 +85,8 @@ type Step struct {
 	Wall  clockguard.Bounds // for timestamps and expiry
 	State *State            // all that has been appended, committed or not
 	Image *image.Image
+	// TopicsAt changes whenever the hash of any topic may have changed.
+	TopicsAt int64
 	// NewTopicsAt is the offset of the newest image in which a topic was created.
 	NewTopicsAt int64
 }

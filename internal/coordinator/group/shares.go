@@ -82,7 +82,10 @@ func (c *Core) shareStep(s Step, g *share.Group) *share.Step {
 	if all.groups[g.ID] == nil {
 		all.groups[g.ID] = &share.Soft{}
 	}
-	return &share.Step{Now: s.Now, Config: &c.config.Share, Image: s.Image, Timers: &all.sessions, Soft: all.groups[g.ID], Group: g}
+	return &share.Step{
+		Now: s.Now, Config: &c.config.Share, Image: s.Image, TopicsAt: s.TopicsAt, Hashes: &c.soft.hashes,
+		Timers: &all.sessions, Soft: all.groups[g.ID], Group: g,
+	}
 }
 
 func (r *Result) takeShare(c *Core, id string, st *share.Step) {

@@ -51,6 +51,7 @@ type softStreams struct {
 func (c *Core) streamsStep(s Step, id string) *streams.Step {
 	st := &streams.Step{
 		Now: s.Now, Settings: c.config.Streams(s.Image, id), Image: s.Image, Timers: &c.soft.streams.timers, Soft: c.soft.streams.groups[id],
+		TopicsAt: s.TopicsAt, Hashes: &c.soft.hashes,
 	}
 	if st.Soft == nil {
 		st.Soft = &streams.Soft{}

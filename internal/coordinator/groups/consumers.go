@@ -11,7 +11,6 @@ import (
 	"weir/internal/coordinator/group"
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/group/consumer"
-	"weir/internal/metadata/image"
 )
 
 // ConsumerHeartbeat is the heartbeat of a member of a consumer group, by which it
@@ -61,38 +60,4 @@ func (g *Groups) resolve(q *consumer.Resolve) {
 			}
 		})
 	})
-}
-
-// see takes a new image and returns the topics that have changed, by name.
-func (g *Groups) see(img *image.Image, d *image.Delta) (names []string) {
-	g.seen.Store(img)
-	created := g.newTopics.Load() == 0 // nothing is known of the time before
-	for _, id := range d.ChangedTopics() {
-		if t, ok := img.TopicByID(id); ok {
-			names = append(names, t.Name)
-		}
-		if _, existed := d.Base().TopicByID(id); !existed {
-			created = true
-		}
-	}
-	if created {
-		g.newTopics.Store(img.Provenance.Offset)
-	}
-	for _, t := range d.DeletedTopics() {
-		names = append(names, t.Name)
-	}
-	return names
-}
-
-// topicsChanged tells the consumer groups of partitions which topics have changed.
-func (g *Groups) topicsChanged(names []string, ids []int32) {
-	if len(names) == 0 {
-		return
-	}
-	for _, id := range ids {
-		g.rt.Submit(id, "topics changed", func(m *member, v groupView) (groupResult, error) {
-			m.core.TopicsChanged(g.step(v), names)
-			return groupResult{}, nil
-		}, func(any, error) {}) // who does not lead has nothing to look at
-	}
 }

@@ -8,8 +8,7 @@ import (
 	"weir/internal/metadata/image"
 )
 
-// Apply is quorum.Subscriber's: offsets of deleted topics are forgotten, and consumer
-// groups look at the topics that have changed.
+// Apply is quorum.Subscriber's: offsets of deleted topics are forgotten, and groups see the new image.
 func (g *Groups) Apply(img *image.Image, d *image.Delta) {
 	var gone, goneAfterLoad []group.DeletedTopic
 	for _, t := range d.DeletedTopics() {
@@ -18,10 +17,7 @@ func (g *Groups) Apply(img *image.Image, d *image.Delta) {
 		_, reused := img.Topic(t.Name)
 		goneAfterLoad = append(goneAfterLoad, group.DeletedTopic{Name: t.Name, ID: t.ID, OnlyByID: reused})
 	}
-	// A partition that becomes active after it was asked for has to see this image.
-	names := g.see(img, d)
-	ids, _ := g.rt.Active()
-	g.topicsChanged(names, ids)
+	g.seen.Store(g.seen.Load().next(img, d))
 	if len(gone) > 0 {
 		g.rt.SubmitAll(deleteOffsetsWrite, g.deleteOffsetsOf(gone), g.deleteOffsetsOf(goneAfterLoad))
 	}

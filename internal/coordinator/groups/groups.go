@@ -53,11 +53,8 @@ type Options struct {
 type Groups struct {
 	o  Options
 	rt *coordinator.Runtime[*member, *group.State, group.Record]
-	// seen is the image that Apply was given last: consumer groups are told of what
-	// has changed in it, and then must not see an older one. newTopics is the offset
-	// of the newest image in which a topic was created.
-	seen      atomic.Pointer[image.Image]
-	newTopics atomic.Int64
+	// seen is the image that Apply was given last.
+	seen atomic.Pointer[topicView]
 	// resolving is held while regular expressions are looked up: those of one group at
 	// a time, as each may take much memory.
 	resolving chan struct{}
@@ -222,15 +219,8 @@ func (g *Groups) decide(m *member, v groupView, step func(group.Step) group.Resu
 
 // step is the moment of a view.
 func (g *Groups) step(v groupView) group.Step {
-	return group.Step{Now: v.Now, Wall: g.o.ClockGuard.Bounds(), State: v.State, Image: g.image(), NewTopicsAt: g.newTopics.Load()}
-}
-
-// image is the cluster as consumer groups see it.
-func (g *Groups) image() *image.Image {
-	if img := g.seen.Load(); img != nil {
-		return img
-	}
-	return g.o.Image()
+	t := g.topics()
+	return group.Step{Now: v.Now, Wall: g.o.ClockGuard.Bounds(), State: v.State, Image: t.image, TopicsAt: t.changedAt, NewTopicsAt: t.createdAt}
 }
 
 // logWaiting says whom a rebalance waits for, since when and until when.

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"weir/internal/coordinator/group/assignor"
+	"weir/internal/coordinator/group/subscription"
+	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
 )
 
@@ -36,14 +38,14 @@ func (u *update) computeTargets() error {
 
 func (u *update) assignorMembers() []assignor.Member {
 	members := make([]assignor.Member, 0, u.Size()+1)
-	var last *Member
-	var topics []uuid.UUID
+	lists := map[[2]*string][]uuid.UUID{}
 	for id, m := range all(u.members) {
-		// Most members have the same subscription, and share one list.
-		if last == nil || m.regex() != last.regex() || !slices.Equal(m.Topics, last.Topics) {
-			last, topics = m, u.s.topicIDs(u.subscription(m))
+		named, matched := u.topicsOf(m)
+		key := [2]*string{subscription.Identity(named), subscription.Identity(matched)}
+		if lists[key] == nil {
+			lists[key] = TopicIDs(u.s.Image, subscription.Sorted(slices.Concat(named, matched)))
 		}
-		members = append(members, assignor.Member{ID: id, InstanceID: m.InstanceID, Topics: topics, Had: u.Target(id)})
+		members = append(members, assignor.Member{ID: id, InstanceID: m.InstanceID, Topics: lists[key], Had: u.Target(id)})
 	}
 	if u.Member(u.next.ID) == nil { // it says nothing that needs a member record
 		members = append(members, assignor.Member{ID: u.next.ID})
@@ -51,11 +53,11 @@ func (u *update) assignorMembers() []assignor.Member {
 	return members
 }
 
-// topicIDs returns the ids of the topics that exist.
-func (s *Step) topicIDs(names []string) []uuid.UUID {
+// TopicIDs returns the ids of the topics that exist. It is never nil.
+func TopicIDs(img *image.Image, names []string) []uuid.UUID {
 	ids := make([]uuid.UUID, 0, len(names))
 	for _, name := range names {
-		if t, ok := s.Image.Topic(name); ok {
+		if t, ok := img.Topic(name); ok {
 			ids = append(ids, t.ID)
 		}
 	}

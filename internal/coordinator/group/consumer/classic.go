@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/coordinator/group/classic"
+	"weir/internal/coordinator/group/subscription"
 	"weir/internal/protocol/records"
 )
 
@@ -89,7 +90,7 @@ func (m *Member) readJoin(q *kmsg.JoinGroupRequest, sub *records.ConsumerProtoco
 }
 
 func (m *Member) readSubscription(sub *records.ConsumerProtocolSubscription) {
-	m.Topics, m.Regex = unique(sub.Topics), new(string)
+	m.Topics, m.Regex = subscription.Sorted(sub.Topics), new(string)
 	if sub.RackID != nil && *sub.RackID != "" {
 		m.RackID = sub.RackID
 	}

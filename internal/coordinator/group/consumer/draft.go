@@ -30,7 +30,7 @@ func (d *draft) deleteIfUnused(pattern string) {
 // raiseEpoch starts the next group epoch if the event gives a reason for one or the subscribed topics have changed.
 // It reports whether it did.
 func (d *draft) raiseEpoch(reason string) bool {
-	hash := MetadataHash(d.s.Image, keys(d.names))
+	hash := d.s.Hashes.Sum(d.s.Image, d.names.Names())
 	if reason == "" {
 		if hash == d.MetadataHash {
 			return false
@@ -44,13 +44,13 @@ func (d *draft) raiseEpoch(reason string) bool {
 
 // checkTopics completes a topic check if one is due, or if the request gives a reason for a new epoch.
 func (d *draft) checkTopics(soft *Soft, reason string) {
-	if reason == "" && soft.checked > 0 && d.Epoch >= soft.checked {
+	if reason == "" && soft.checked > 0 && d.Epoch >= soft.checked && soft.topicsAt == d.s.TopicsAt {
 		return
 	}
 	if d.raiseEpoch(reason) {
 		d.s.Rebalances++
 	}
-	soft.checked = d.Epoch
+	soft.checked, soft.topicsAt = d.Epoch, d.s.TopicsAt
 	if d.oldMetadata {
 		d.apply(Record{Kind: KindPartitionMetadata, Group: d.ID})
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"weir/internal/coordinator/group/assignor"
+	"weir/internal/coordinator/group/subscription"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
 )
@@ -28,16 +29,12 @@ type Group struct {
 	regexes *table[*Resolved]
 	owned   *owners
 
-	names     *table[subscribers] // of each topic
-	patterns  *table[int]         // members with each regular expression
-	assignors *table[int]         // members that prefer each assignor
-	classic   int                 // members of the classic protocol
-	protocols *table[int]         // classic members that support each protocol
+	names     subscription.Index // the members' names and the patterns' results
+	patterns  *table[int]        // members with each regular expression
+	assignors *table[int]        // members that prefer each assignor
+	classic   int                // members of the classic protocol
+	protocols *table[int]        // classic members that support each protocol
 }
-
-// subscribers counts who subscribes to a topic: members that name it, and regular
-// expressions that match it.
-type subscribers struct{ byName, byRegex int }
 
 // Resolved is the topics that a regular expression matched.
 type Resolved struct {
@@ -91,10 +88,7 @@ func (g *Group) Member(id string) *Member {
 }
 
 // Subscribed tells whether any member reads a topic.
-func (g *Group) Subscribed(topic string) bool {
-	_, ok := get(g.names, topic)
-	return ok
-}
+func (g *Group) Subscribed(topic string) bool { return g.names.Has(topic) }
 
 // Target is what a member shall have.
 func (g *Group) Target(id string) assignor.Assignment {
@@ -119,6 +113,14 @@ func (g *Group) resolved(regex string) *Resolved {
 	return r
 }
 
+// matched returns the topics of a pattern's stored result.
+func (g *Group) matched(regex string) []string {
+	if r := g.resolved(regex); r != nil {
+		return r.Topics
+	}
+	return nil
+}
+
 // Apply returns the group after a record, nil when it is gone. g is nil when there
 // was no such group; a tombstone then changes nothing. It keeps the record's value.
 func Apply(g *Group, r *Record) *Group {
@@ -135,15 +137,15 @@ func Apply(g *Group, r *Record) *Group {
 	case *records.ConsumerGroupPartitionMetadataValue:
 		n.oldMetadata = true
 	case *records.ConsumerGroupMemberMetadataValue:
-		n.put(n.orNew(r.Of).withMetadata(v))
+		n.putMetadata(n.orNew(r.Of).withMetadata(v))
 	case *records.ConsumerGroupTargetAssignmentMetadataValue:
 		n.AssignmentEpoch, n.AssignmentMs = v.AssignmentEpoch, v.AssignmentTimestamp
 	case *records.ConsumerGroupTargetAssignmentMemberValue:
 		n.targets = set(n.targets, r.Of, targetFrom(v))
 	case *records.ConsumerGroupCurrentMemberAssignmentValue:
-		n.put(n.orNew(r.Of).withCurrent(v))
+		n.putCurrent(n.orNew(r.Of).withCurrent(v))
 	case *records.ConsumerGroupRegularExpressionValue:
-		n.resolve(r.Of, &Resolved{Topics: unique(v.Topics), Version: v.Version, TimestampMs: v.Timestamp})
+		n.resolve(r.Of, &Resolved{Topics: subscription.Sorted(v.Topics), Version: v.Version, TimestampMs: v.Timestamp})
 	case nil:
 		if r.Kind == KindGroup {
 			return nil
@@ -172,7 +174,7 @@ func (g *Group) bury(r *Record) {
 		if m := g.Member(r.Of); m != nil {
 			left := *m
 			left.Epoch, left.PreviousEpoch, left.Assigned, left.Revoking = LeaveEpoch, LeaveEpoch, nil, nil
-			g.put(&left)
+			g.putCurrent(&left)
 		}
 	case KindRegex:
 		g.resolve(r.Of, nil)
@@ -205,35 +207,35 @@ func targetRecord(group, member string, a assignor.Assignment) Record {
 	return Record{Kind: KindTargetMember, Group: group, Of: member, Value: &v}
 }
 
-// put makes a member part of the group, in the place of the one of its id. Only
-// Apply may: g is its working copy.
-func (g *Group) put(m *Member) {
-	if old := g.Member(m.ID); old != nil {
-		g.tally(old, -1)
-		g.release(old)
-		g.leaveInstance(old) // it may have another one now
-	}
-	g.members = set(g.members, m.ID, m)
+// putMetadata stores a member whose partitions are unchanged. Like the other methods that change g, it is only for
+// Apply's working copy.
+func (g *Group) putMetadata(m *Member) {
+	old := g.orNew(m.ID)
+	g.names, m.Topics = g.names.Replace(old.Topics, m.Topics)
+	g.tally(old, -1)
 	g.tally(m, 1)
-	for _, owned := range []Owned{m.Assigned, m.Revoking} {
-		for topic, ps := range owned {
-			for p := range ps {
-				id := image.PartitionID{Topic: topic, Partition: p}
-				if was, ok := get(g.owned, id); !ok || was < m.Epoch {
-					g.owned = setOwner(g.owned, id, m.Epoch)
-				}
-			}
-		}
-	}
-	if m.InstanceID != nil {
+	g.leaveInstance(old) // it may have another one now
+	g.put(m)
+}
+
+// putCurrent stores a member whose metadata is unchanged.
+func (g *Group) putCurrent(m *Member) {
+	g.movePartitions(g.orNew(m.ID), m)
+	g.put(m)
+}
+
+func (g *Group) put(m *Member) {
+	g.members = set(g.members, m.ID, m)
+	if m.InstanceID != nil && g.staticMember(m.InstanceID) != m {
 		g.static = set(g.static, *m.InstanceID, m.ID)
 	}
 }
 
-// drop takes a member out. Only Apply may.
+// drop takes a member out.
 func (g *Group) drop(m *Member) {
+	g.names, _ = g.names.Replace(m.Topics, nil)
 	g.tally(m, -1)
-	g.release(m)
+	g.movePartitions(m, &Member{})
 	g.members = remove(g.members, m.ID)
 	g.leaveInstance(m)
 }
@@ -248,25 +250,26 @@ func (g *Group) leaveInstance(m *Member) {
 	}
 }
 
-// release frees what a member owns, unless another has it by now.
-func (g *Group) release(m *Member) {
-	for _, owned := range []Owned{m.Assigned, m.Revoking} {
-		for topic, ps := range owned {
+// movePartitions counts the difference between what a member held and what it holds now.
+func (g *Group) movePartitions(old, now *Member) {
+	countMissing := func(these, from Owned, by int) {
+		for topic, ps := range these {
+			others := from[topic]
 			for p := range ps {
-				id := image.PartitionID{Topic: topic, Partition: p}
-				if epoch, ok := get(g.owned, id); ok && epoch == m.Epoch {
-					g.owned = remove(g.owned, id)
+				if _, both := others[p]; !both {
+					g.owned = countHolders(g.owned, image.PartitionID{Topic: topic, Partition: p}, by)
 				}
 			}
 		}
 	}
+	countMissing(now.Assigned, old.Assigned, 1)
+	countMissing(now.Revoking, old.Revoking, 1)
+	countMissing(old.Assigned, now.Assigned, -1)
+	countMissing(old.Revoking, now.Revoking, -1)
 }
 
-// tally counts what a member says, or takes it back.
+// tally counts a member's pattern, assignor and protocols, or takes them back.
 func (g *Group) tally(m *Member, by int) {
-	for _, t := range m.Topics {
-		g.names = addSubscribers(g.names, t, subscribers{byName: by})
-	}
 	if r := m.regex(); r != "" {
 		g.patterns = count(g.patterns, r, by)
 	}
@@ -285,29 +288,15 @@ func (g *Group) tally(m *Member, by int) {
 	}
 }
 
-func addSubscribers(m *table[subscribers], topic string, by subscribers) *table[subscribers] {
-	n, _ := get(m, topic)
-	n.byName, n.byRegex = n.byName+by.byName, n.byRegex+by.byRegex
-	if n.byName <= 0 && n.byRegex <= 0 {
-		return remove(m, topic)
-	}
-	return set(m, topic, n)
-}
-
 // resolve replaces what a regular expression matches, nil for nothing known.
 func (g *Group) resolve(regex string, r *Resolved) {
-	if old := g.resolved(regex); old != nil {
-		for _, t := range old.Topics {
-			g.names = addSubscribers(g.names, t, subscribers{byRegex: -1})
-		}
-	}
+	had := g.matched(regex)
 	if r == nil {
+		g.names, _ = g.names.Replace(had, nil)
 		g.regexes = remove(g.regexes, regex)
 		return
 	}
-	for _, t := range r.Topics {
-		g.names = addSubscribers(g.names, t, subscribers{byRegex: 1})
-	}
+	g.names, r.Topics = g.names.Replace(had, r.Topics)
 	g.regexes = set(g.regexes, regex, r)
 }
 
@@ -335,15 +324,17 @@ func (g *Group) tombstones(ids []string) []Record {
 func (g *Group) Valid() error {
 	n := New(g.ID)
 	for _, m := range all(g.members) {
-		n.put(m)
+		n.putMetadata(new(*m))
+		n.movePartitions(&Member{}, m)
 	}
 	for regex, r := range all(g.regexes) {
-		n.resolve(regex, r)
+		n.resolve(regex, new(*r))
 	}
 	switch {
 	case n.classic != g.classic:
 		return fmt.Errorf("%d classic members, counted as %d", n.classic, g.classic)
-	case !same(n.names, g.names), !same(n.patterns, g.patterns), !same(n.assignors, g.assignors), !same(n.protocols, g.protocols):
+	case !slices.Equal(n.names.Names(), g.names.Names()), !same(n.patterns, g.patterns),
+		!same(n.assignors, g.assignors), !same(n.protocols, g.protocols):
 		return fmt.Errorf("what the members of %s say is counted wrongly", g.ID)
 	case !same(n.static, g.static):
 		return fmt.Errorf("the static members of %s are not what they say", g.ID)

@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"encoding/binary"
+	"maps"
 	"slices"
 	"unicode/utf16"
 
@@ -10,18 +11,49 @@ import (
 	"weir/internal/metadata/image"
 )
 
-// MetadataHash is the hash of all topics that a group subscribes to and that exist
+// Hashes caches the hashes of topics for the groups of one coordinator partition. The zero value is empty.
+type Hashes struct {
+	topics map[string]cachedHash
+	racks  map[int32]string // of the brokers, when topics was filled
+}
+
+// cachedHash holds while images share the topic.
+type cachedHash struct {
+	of   *image.Topic
+	hash uint64
+}
+
+// dropStale empties the cache if a rack has changed, or if most of its topics have been deleted.
+func (h *Hashes) dropStale(img *image.Image) {
+	racks := make(map[int32]string, len(h.racks))
+	for b := range img.Brokers() {
+		if b.Rack != nil {
+			racks[b.ID] = *b.Rack
+		}
+	}
+	if h.topics == nil || len(h.topics) > 2*img.NumTopics() || !maps.Equal(racks, h.racks) {
+		h.topics, h.racks = map[string]cachedHash{}, racks
+	}
+}
+
+// Sum is the hash of all topics that a group subscribes to and that exist
 // (Kafka's Utils.computeGroupHash): it changes when one of them comes, goes, or
 // changes its partitions or their racks. topics are the names, ascending.
 //
 //	8 bytes for each topic by name: its hash          XXH3, 64 bits, seed 0
 //
 // All numbers are little-endian.
-func MetadataHash(img *image.Image, topics []string) int64 {
-	var buf []byte
+func (h *Hashes) Sum(img *image.Image, topics []string) int64 {
+	h.dropStale(img)
+	buf := make([]byte, 0, 8*len(topics))
 	for _, name := range topics {
 		if t, ok := img.Topic(name); ok {
-			buf = binary.LittleEndian.AppendUint64(buf, topicHash(img, t))
+			cached := h.topics[name]
+			if cached.of != t {
+				cached = cachedHash{t, topicHash(img, t)}
+				h.topics[t.Name] = cached
+			}
+			buf = binary.LittleEndian.AppendUint64(buf, cached.hash)
 		}
 	}
 	if len(buf) == 0 {

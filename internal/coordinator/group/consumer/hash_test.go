@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"encoding/binary"
+	"slices"
 	"testing"
 
 	"weir/internal/metadata/image"
@@ -62,10 +63,37 @@ func TestMetadataHash(t *testing.T) {
 			t.Errorf("%s: %d, Apache Kafka %d", name, got, want)
 		}
 	}
-	if got := MetadataHash(img, []string{"big", "bär", "foo", "gone"}); got != -6315536634754973307 {
+	if got := new(Hashes).Sum(img, []string{"big", "bär", "foo", "gone"}); got != -6315536634754973307 {
 		t.Errorf("of all: %d", got)
 	}
-	if got := MetadataHash(img, []string{"gone"}); got != 0 {
+	if got := new(Hashes).Sum(img, []string{"gone"}); got != 0 {
 		t.Errorf("of none: %d", got)
+	}
+}
+
+func TestHashesFollowTheImage(t *testing.T) {
+	id, names := uuid.UUID{15: 1}, []string{"t"}
+	img := imageOf(t, []string{"r1", "r2"}, topicOf{"t", 0, 1, slices.Repeat([][]int32{{1}}, 1000)})
+	var cache Hashes
+	previous := cache.Sum(img, names)
+	if n := testing.AllocsPerRun(1, func() { cache.Sum(img, names) }); n > 20 {
+		t.Errorf("%v allocations for a topic that has not changed", n)
+	}
+	for _, r := range []records.Metadata{
+		&records.RegisterBrokerRecord{BrokerID: 1, Rack: new("other")},
+		&records.PartitionRecord{TopicID: id, PartitionID: 0, Replicas: []int32{2}},
+		&records.PartitionRecord{TopicID: id, PartitionID: 1000, Replicas: []int32{2}},
+		&records.RemoveTopicRecord{TopicID: id},
+	} {
+		d := image.NewDelta(img)
+		if err := d.Replay(records.Versioned{Record: r}); err != nil {
+			t.Fatal(err)
+		}
+		img = d.Image()
+		got := cache.Sum(img, names)
+		if want := new(Hashes).Sum(img, names); got != want || got == previous {
+			t.Errorf("after %+v the hash is %d, want %d; it was %d", r, got, want, previous)
+		}
+		previous = got
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/coordinator/group/classic"
+	"weir/internal/coordinator/group/subscription"
 )
 
 // Heartbeat handles a valid ConsumerGroupHeartbeat with an epoch of at least 0.
@@ -72,7 +73,7 @@ func (m *Member) readHeartbeat(q *kmsg.ConsumerGroupHeartbeatRequest, from class
 	m.InstanceID, m.RackID = cmp.Or(q.InstanceID, m.InstanceID), cmp.Or(q.RackID, m.RackID)
 	m.Regex, m.Assignor = cmp.Or(q.SubscribedTopicRegex, m.Regex), cmp.Or(q.ServerAssignor, m.Assignor)
 	if q.SubscribedTopicNames != nil {
-		m.Topics = unique(q.SubscribedTopicNames)
+		m.Topics = subscription.Sorted(q.SubscribedTopicNames)
 	}
 	if q.RebalanceTimeoutMillis != -1 {
 		m.RebalanceTimeout = q.RebalanceTimeoutMillis

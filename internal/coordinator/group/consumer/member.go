@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"weir/internal/coordinator/group/subscription"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 )
@@ -36,7 +37,7 @@ type Member struct {
 	ID                   string
 	InstanceID, RackID   *string
 	ClientID, ClientHost string
-	Topics               []string // that it names, each once, in the order of its record
+	Topics               []string // that it names, sorted and shared
 	Regex                *string  // null and empty: none
 	RebalanceTimeout     int32    // ms, -1 when not told
 	Assignor             *string  // that it prefers
@@ -68,7 +69,7 @@ func (m *Member) reconciled(epoch int32) bool { return m.State == Stable && m.Ep
 // sameMetadata tells whether a member record of both would be equal.
 func (m *Member) sameMetadata(o *Member) bool {
 	return equal(m.InstanceID, o.InstanceID) && equal(m.RackID, o.RackID) && m.ClientID == o.ClientID && m.ClientHost == o.ClientHost &&
-		sameNames(m.Topics, o.Topics) && equal(m.Regex, o.Regex) && m.RebalanceTimeout == o.RebalanceTimeout &&
+		subscription.Equal(m.Topics, o.Topics) && equal(m.Regex, o.Regex) && m.RebalanceTimeout == o.RebalanceTimeout &&
 		equal(m.Assignor, o.Assignor) && sameClassic(m.Classic, o.Classic)
 }
 
@@ -80,16 +81,6 @@ func (m *Member) sameAssignment(o *Member) bool {
 
 func equal(a, b *string) bool {
 	return a == b || a != nil && b != nil && *a == *b
-}
-
-func sameNames(a, b []string) bool {
-	if len(a) != len(b) {
-		return false
-	}
-	if slices.Equal(a, b) {
-		return true
-	}
-	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
 }
 
 func sameClassic(a, b *records.ConsumerGroupMemberMetadataValueClassicMemberMetadata) bool {
@@ -117,7 +108,7 @@ func (o Owned) has(id uuid.UUID, p int32) bool {
 func (m *Member) metadataRecord(group string) Record {
 	v := records.NewConsumerGroupMemberMetadataValue()
 	v.InstanceID, v.RackID, v.ClientID, v.ClientHost = m.InstanceID, m.RackID, m.ClientID, m.ClientHost
-	v.SubscribedTopicNames, v.SubscribedTopicRegex = slices.Sorted(slices.Values(m.Topics)), m.Regex
+	v.SubscribedTopicNames, v.SubscribedTopicRegex = m.Topics, m.Regex
 	v.RebalanceTimeoutMs, v.ServerAssignor, v.ClassicMemberMetadata = m.RebalanceTimeout, m.Assignor, m.Classic
 	return Record{Kind: KindMember, Group: group, Of: m.ID, Value: &v}
 }
@@ -147,7 +138,7 @@ func (o Owned) rows() []records.ConsumerGroupCurrentMemberAssignmentValueTopicPa
 func (m *Member) withMetadata(v *records.ConsumerGroupMemberMetadataValue) *Member {
 	n := *m
 	n.InstanceID, n.RackID, n.ClientID, n.ClientHost = v.InstanceID, v.RackID, v.ClientID, v.ClientHost
-	n.Topics, n.Regex, n.RebalanceTimeout = unique(v.SubscribedTopicNames), v.SubscribedTopicRegex, v.RebalanceTimeoutMs
+	n.Topics, n.Regex, n.RebalanceTimeout = subscription.Sorted(v.SubscribedTopicNames), v.SubscribedTopicRegex, v.RebalanceTimeoutMs
 	n.Assignor, n.Classic = v.ServerAssignor, v.ClassicMemberMetadata
 	return &n
 }
@@ -176,19 +167,6 @@ func ownedOf(rows []records.ConsumerGroupCurrentMemberAssignmentValueTopicPartit
 			}
 		}
 		out[t.TopicID] = ps
-	}
-	return out
-}
-
-// unique drops names that come again.
-func unique(names []string) []string {
-	out := make([]string, 0, len(names))
-	seen := make(map[string]bool, len(names))
-	for _, n := range names {
-		if !seen[n] {
-			seen[n] = true
-			out = append(out, n)
-		}
 	}
 	return out
 }

@@ -5,6 +5,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/coordinator/group/assignor"
+	"weir/internal/coordinator/group/subscription"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
 )
@@ -55,7 +56,7 @@ func (u *update) move(resubscribed bool) *Error {
 	}
 	goal := u.subscribedPart(source)
 	lost := m.Assigned.filter(func(t uuid.UUID, p int32) bool { return !goal.has(t, p) })
-	if paused && len(lost) == 0 && (len(u.subscription(m)) > 0 || len(m.Revoking) > 0) {
+	if named, matched := u.topicsOf(m); paused && len(lost) == 0 && (len(named)+len(matched) > 0 || len(m.Revoking) > 0) {
 		return nil
 	}
 
@@ -74,12 +75,11 @@ func (u *update) move(resubscribed bool) *Error {
 
 // subscribedPart returns the partitions whose topics exist and are subscribed by the sender, as granted at the target epoch.
 func (u *update) subscribedPart(a assignor.Assignment) Owned {
-	part, subscribed := Owned{}, map[string]bool{}
-	for _, name := range u.subscription(&u.next) {
-		subscribed[name] = true
-	}
+	part := Owned{}
+	named, matched := u.topicsOf(&u.next)
 	for _, t := range a {
-		if topic, ok := u.s.Image.TopicByID(t.Topic); ok && subscribed[topic.Name] {
+		topic, ok := u.s.Image.TopicByID(t.Topic)
+		if ok && (subscription.Contains(named, topic.Name) || subscription.Contains(matched, topic.Name)) {
 			for _, p := range t.Partitions {
 				part.add(t.Topic, p, u.AssignmentEpoch)
 			}

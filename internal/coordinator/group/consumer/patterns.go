@@ -3,12 +3,12 @@ package consumer
 import (
 	"errors"
 	"regexp/syntax"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/internal/base/pattern"
+	"weir/internal/coordinator/group/subscription"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
 )
@@ -33,12 +33,12 @@ func (g *Group) usesPattern(text string) bool {
 	return ok
 }
 
-// subscription returns the topics that a member names or that its pattern matched. The caller must not change them.
-func (g *Group) subscription(m *Member) []string {
-	if r := g.resolved(m.regex()); r != nil && m.regex() != "" {
-		return unique(slices.Concat(m.Topics, r.Topics))
+// topicsOf returns the lists of a member's subscription: the topics that it names, and those that its pattern matched.
+func (g *Group) topicsOf(m *Member) (named, matched []string) {
+	if m.regex() == "" {
+		return m.Topics, nil
 	}
-	return m.Topics
+	return m.Topics, g.matched(m.regex())
 }
 
 // lookupDue reports whether the update starts a lookup. newPattern is set if it brought a pattern that was not in use.
@@ -96,7 +96,7 @@ func (g *Group) RegexResolved(s *Step, soft *Soft, found map[string]*Resolved) {
 		if old := g.resolved(text); old != nil {
 			had = old.Topics
 		}
-		if stale[text] || !sameNames(had, r.Topics) {
+		if stale[text] || !subscription.Equal(had, r.Topics) {
 			reason = "a pattern matches other topics"
 		}
 		v := records.NewConsumerGroupRegularExpressionValue()
@@ -105,6 +105,6 @@ func (g *Group) RegexResolved(s *Step, soft *Soft, found map[string]*Resolved) {
 	}
 	if d.raiseEpoch(reason) {
 		s.Rebalances++
-		soft.checked = d.Epoch
+		soft.checked, soft.topicsAt = d.Epoch, s.TopicsAt
 	}
 }

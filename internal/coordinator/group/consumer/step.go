@@ -60,11 +60,9 @@ type Soft struct {
 	// checked is the group epoch that the last topic check arrived at, or 0 if a check is due. A group below it has lost
 	// that check's append.
 	checked   int32
-	resolving bool // a lookup is running
+	topicsAt  int64 // Step.TopicsAt of that check
+	resolving bool  // a lookup is running
 }
-
-// TopicsChanged makes a topic check due.
-func (f *Soft) TopicsChanged() { f.checked = 0 }
 
 // Timer is a deadline of a member.
 type Timer struct {
@@ -92,6 +90,9 @@ type Step struct {
 	// Settings are those of the group.
 	Settings Settings
 	Image    *image.Image
+	// TopicsAt changes whenever the hash of any topic may have changed.
+	TopicsAt int64
+	Hashes   *Hashes
 	// NewTopicsAt is the offset of the newest image in which a topic was created.
 	NewTopicsAt int64
 	Timers      *deadline.Queue[Timer]

@@ -12,8 +12,8 @@ import (
 // Persistent maps, of which nil is the empty one.
 type (
 	table[V any] = immutable.SortedMap[string, V]
-	// owners has for each partition the epoch of the member that has it.
-	owners = immutable.SortedMap[image.PartitionID, int32]
+	// owners counts the holders of each partition. Only a compacted log can make them more than one.
+	owners = immutable.SortedMap[image.PartitionID, int]
 )
 
 func get[K, V any](m *immutable.SortedMap[K, V], k K) (v V, ok bool) {
@@ -30,11 +30,15 @@ func set[V any](m *table[V], k string, v V) *table[V] {
 	return m.Set(k, v)
 }
 
-func setOwner(m *owners, k image.PartitionID, epoch int32) *owners {
-	if m == nil {
-		m = immutable.NewSortedMap[image.PartitionID, int32](partitionOrder{})
+func countHolders(m *owners, k image.PartitionID, by int) *owners {
+	n, _ := get(m, k)
+	if n += by; n <= 0 {
+		return remove(m, k)
 	}
-	return m.Set(k, epoch)
+	if m == nil {
+		m = immutable.NewSortedMap[image.PartitionID, int](partitionOrder{})
+	}
+	return m.Set(k, n)
 }
 
 func remove[K, V any](m *immutable.SortedMap[K, V], k K) *immutable.SortedMap[K, V] {

@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/internal/coordinator/group/classic"
+	"weir/internal/coordinator/group/subscription"
 	"weir/internal/protocol/uuid"
 )
 
@@ -39,7 +40,7 @@ func (u *update) takeOver(id string) {
 // run writes what follows from u.next, in the order of the batch: member, pattern, epoch, targets, current.
 func (u *update) run(soft *Soft) *Error {
 	m := &u.next
-	renamed, repatterned := !sameNames(m.Topics, u.old.Topics), m.regex() != u.old.regex()
+	renamed, repatterned := !subscription.Equal(m.Topics, u.old.Topics), m.regex() != u.old.regex()
 	newPattern := repatterned && m.regex() != "" && !u.usesPattern(m.regex())
 	if newPattern {
 		if err := checkPattern(m.regex()); err != nil {

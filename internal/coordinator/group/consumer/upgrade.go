@@ -50,7 +50,7 @@ func Upgrade(s *Step, old *classic.Group) (*Group, *Error) {
 	// An unfinished rebalance leaves assignments that may not fit the members. Without a hash, the topic check raises the epoch.
 	var hash int64
 	if old.State() == classic.Stable {
-		hash = MetadataHash(s.Image, keys(d.names))
+		hash = s.Hashes.Sum(s.Image, d.names.Names())
 	}
 	d.apply(epochRecord(d.ID, epoch, hash))
 	for _, id := range order {

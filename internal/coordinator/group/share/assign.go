@@ -13,7 +13,7 @@ const assignorName = "simple"
 
 // subscriber is a member as the assignor sees it.
 type subscriber struct {
-	topics   []uuid.UUID
+	topics   []uuid.UUID // members with the same topics should share one list
 	previous Partitions
 }
 
@@ -60,15 +60,35 @@ func assign(subscribers []subscriber, ready Partitions) []Partitions {
 	return targets
 }
 
-func buildPools(subscribers []subscriber, ready Partitions) []*pool {
-	readers, holders := map[uuid.UUID][]int{}, map[image.PartitionID][]int{}
+// groupSubscribers returns the classes of subscribers that share a list of topics, and for each topic its classes.
+func groupSubscribers(subscribers []subscriber) (classes [][]int, readers map[uuid.UUID][]int) {
+	byList, readers := map[*uuid.UUID]int{}, map[uuid.UUID][]int{}
 	for i, s := range subscribers {
-		for _, topic := range s.topics {
-			for _, p := range s.previous[topic] {
-				id := image.PartitionID{Topic: topic, Partition: p}
-				holders[id] = append(holders[id], len(readers[topic]))
+		if len(s.topics) == 0 {
+			continue
+		}
+		class, known := byList[&s.topics[0]]
+		if !known || len(subscribers[classes[class][0]].topics) != len(s.topics) {
+			class, classes = len(classes), append(classes, nil)
+			byList[&s.topics[0]] = class
+			for _, topic := range s.topics {
+				readers[topic] = append(readers[topic], class)
 			}
-			readers[topic] = append(readers[topic], i)
+		}
+		classes[class] = append(classes[class], i)
+	}
+	return classes, readers
+}
+
+func buildPools(subscribers []subscriber, ready Partitions) []*pool {
+	classes, readers := groupSubscribers(subscribers)
+	holders := map[image.PartitionID][]int{}
+	for i, s := range subscribers {
+		for topic, partitions := range s.previous {
+			for _, p := range partitions {
+				id := image.PartitionID{Topic: topic, Partition: p}
+				holders[id] = append(holders[id], i)
+			}
 		}
 	}
 	var pools []*pool
@@ -78,20 +98,34 @@ func buildPools(subscribers []subscriber, ready Partitions) []*pool {
 			continue
 		}
 		var key []byte
-		for _, i := range readers[topic] {
-			key = binary.AppendUvarint(key, uint64(i))
+		for _, class := range readers[topic] {
+			key = binary.AppendUvarint(key, uint64(class))
 		}
 		p := byReaders[string(key)]
 		if p == nil {
-			p = &pool{members: readers[topic]}
+			p = &pool{}
+			for _, class := range readers[topic] {
+				p.members = append(p.members, classes[class]...)
+			}
+			slices.Sort(p.members)
 			byReaders[string(key)], pools = p, append(pools, p)
 		}
 		for _, n := range partitions {
 			id := image.PartitionID{Topic: topic, Partition: n}
-			p.partitions, p.holders = append(p.partitions, id), append(p.holders, holders[id])
+			p.partitions, p.holders = append(p.partitions, id), append(p.holders, p.positions(holders[id]))
 		}
 	}
 	return pools
+}
+
+// positions returns where subscribers are in the pool's members, leaving out those that are not.
+func (p *pool) positions(subscribers []int) (out []int) {
+	for _, i := range subscribers {
+		if at, ok := slices.BinarySearch(p.members, i); ok {
+			out = append(out, at)
+		}
+	}
+	return out
 }
 
 // spread returns a bin for each item, such that the sizes of the bins differ by at most one. previous lists the bins that

@@ -8,6 +8,7 @@ import (
 
 	"github.com/benbjohnson/immutable"
 
+	"weir/internal/coordinator/group/subscription"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 )
@@ -33,6 +34,7 @@ type Group struct {
 	assignmentMs    int64 // when the targets were computed; 0 if unknown
 	members         *immutable.SortedMap[string, *member]
 	targets         *immutable.SortedMap[string, Partitions] // in a compacted log a target can precede its member
+	names           subscription.Index                       // of the members' topics
 	ledger          *ledger
 }
 
@@ -41,7 +43,7 @@ type member struct {
 	rack          *string
 	clientID      string
 	clientHost    string
-	topics        []string // sorted
+	topics        []string // sorted and shared
 	epoch         int32
 	previousEpoch int32
 	assigned      Partitions
@@ -84,18 +86,6 @@ func (g *Group) target(id string) Partitions {
 	return t
 }
 
-// subscribedTopics returns the sorted names that any member subscribes to.
-func (g *Group) subscribedTopics() []string {
-	var names, last []string
-	for _, m := range all(g.members) {
-		if !slices.Equal(m.topics, last) {
-			names, last = append(names, m.topics...), m.topics
-		}
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
-}
-
 // Apply returns the group after a record, or nil if it is gone. g is nil if there was no such group. Compaction leaves
 // any subset of a group's records, so each one creates what it refers to, and a tombstone of something missing is ignored.
 func Apply(g *Group, r *Record) *Group {
@@ -123,7 +113,8 @@ func Apply(g *Group, r *Record) *Group {
 		n.targets = n.targets.Set(r.Member, target)
 	case *records.ShareGroupMemberMetadataValue:
 		m := n.editMember(r.Member)
-		m.rack, m.clientID, m.clientHost, m.topics = v.RackID, v.ClientID, v.ClientHost, sortedSet(v.SubscribedTopicNames)
+		m.rack, m.clientID, m.clientHost = v.RackID, v.ClientID, v.ClientHost
+		n.names, m.topics = n.names.Replace(m.topics, subscription.Sorted(v.SubscribedTopicNames))
 	case *records.ShareGroupCurrentMemberAssignmentValue:
 		m := n.editMember(r.Member)
 		m.epoch, m.previousEpoch, m.assigned = v.MemberEpoch, v.PreviousMemberEpoch, Partitions{}
@@ -139,7 +130,10 @@ func Apply(g *Group, r *Record) *Group {
 func (g *Group) applyTombstone(r *Record) {
 	switch r.Kind {
 	case KindMember:
-		g.members = g.members.Delete(r.Member)
+		if m := g.member(r.Member); m != nil {
+			g.names, _ = g.names.Replace(m.topics, nil)
+			g.members = g.members.Delete(r.Member)
+		}
 	case KindTarget:
 		g.assignmentEpoch, g.assignmentMs = -1, 0
 	case KindTargetMember:
@@ -162,12 +156,6 @@ func (g *Group) editMember(id string) *member {
 	}
 	g.members = g.members.Set(id, m)
 	return m
-}
-
-func sortedSet(names []string) []string {
-	sorted := append([]string{}, names...)
-	slices.Sort(sorted)
-	return slices.Compact(sorted)
 }
 
 // all yields a map in the order of its keys.

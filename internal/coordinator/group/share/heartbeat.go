@@ -14,6 +14,7 @@ import (
 
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/group/consumer"
+	"weir/internal/coordinator/group/subscription"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 )
@@ -116,7 +117,7 @@ func (s *Step) admit(m *member, q *kmsg.ShareGroupHeartbeatRequest) *Error {
 func (s *Step) updateMember(old *member, q *kmsg.ShareGroupHeartbeatRequest, from classic.Client) (resubscribed bool) {
 	topics := old.topics
 	if q.SubscribedTopicNames != nil {
-		topics = sortedSet(q.SubscribedTopicNames)
+		topics = subscription.Sorted(q.SubscribedTopicNames)
 		resubscribed = !slices.Equal(topics, old.topics)
 	}
 	newRack := q.RackID != nil && (old.rack == nil || *old.rack != *q.RackID)
@@ -129,24 +130,29 @@ func (s *Step) updateMember(old *member, q *kmsg.ShareGroupHeartbeatRequest, fro
 }
 
 // checkTopics raises the group epoch if the targets are out of date, and returns the partitions to initialize now.
-// It takes constant time unless the group or the cluster has changed.
+// It takes constant time unless the group or some topic has changed.
 func (s *Step) checkTopics(resubscribed bool) (missing Partitions) {
-	current := func() inputs { return inputs{s.Group.Epoch, s.Group.ledger, s.Image.Provenance.Offset} }
+	g, last := s.Group, &s.Soft.checked
 	mayInitialize := s.Soft.change == nil && !s.Now.Before(s.Soft.retryAt)
-	if !resubscribed && s.Soft.checked == current() && (!s.Soft.uninitialized || !mayInitialize) {
+	settled := !resubscribed && last.epoch == g.Epoch && last.ledger == g.ledger && (!s.Soft.uninitialized || !mayInitialize)
+	if settled && last.topicsAt == s.TopicsAt {
 		return nil
 	}
-	g, topics := s.Group, s.Group.subscribedTopics()
+	topics := g.names.Names()
+	hash := s.Hashes.Sum(s.Image, topics)
+	if settled && hash == g.metadataHash { // only other groups' topics have changed
+		last.topicsAt = s.TopicsAt
+		return nil
+	}
 	missing, ready := s.splitByState(topics)
 	s.Soft.uninitialized = len(missing) > 0
 	if !mayInitialize {
 		missing = nil
 	}
-	hash := consumer.MetadataHash(s.Image, topics)
 	if resubscribed || hash != g.metadataHash || g.ledger.attempted(missing) || g.assignmentEpoch >= g.Epoch && !g.targeted().equal(ready) {
 		s.raiseEpoch(hash)
 	}
-	s.Soft.checked = current()
+	*last = inputs{s.Group.Epoch, s.Group.ledger, s.TopicsAt}
 	return missing
 }
 
@@ -189,17 +195,16 @@ func (s *Step) targetsDue(interval time.Duration) bool {
 // computeTargets runs the assignor and writes the targets that are new.
 func (s *Step) computeTargets() {
 	g := s.Group
-	_, ready := s.splitByState(g.subscribedTopics())
+	_, ready := s.splitByState(g.names.Names())
 	var ids []string
 	var subscribers []subscriber
+	lists := map[*string][]uuid.UUID{}
 	for id, m := range all(g.members) {
-		sub := subscriber{previous: g.target(id)}
-		for _, name := range m.topics {
-			if t, ok := s.Image.Topic(name); ok {
-				sub.topics = append(sub.topics, t.ID)
-			}
+		key := subscription.Identity(m.topics)
+		if lists[key] == nil {
+			lists[key] = consumer.TopicIDs(s.Image, m.topics)
 		}
-		ids, subscribers = append(ids, id), append(subscribers, sub)
+		ids, subscribers = append(ids, id), append(subscribers, subscriber{topics: lists[key], previous: g.target(id)})
 	}
 	for i, target := range assign(subscribers, ready) {
 		if old, stored := g.targets.Get(ids[i]); !stored || !old.equal(target) {
@@ -248,6 +253,6 @@ func (s *Step) remove(id, why string) {
 	for _, kind := range []Kind{KindCurrent, KindTargetMember, KindMember} {
 		s.write(kind, id, nil)
 	}
-	s.raiseEpoch(consumer.MetadataHash(s.Image, s.Group.subscribedTopics()))
+	s.raiseEpoch(s.Hashes.Sum(s.Image, s.Group.names.Names()))
 	s.Timers.Set(Timer{s.Group.ID, id}, s.Now.Add(removeAgain))
 }

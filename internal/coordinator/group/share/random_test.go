@@ -65,6 +65,7 @@ func (w *world) chance(oneIn int) bool { return w.faults && w.rand.IntN(oneIn) =
 // step runs a decision and appends its records, unless the log refuses them. It reports whether both succeeded.
 func (w *world) step(decide func(*Step) *Error) bool {
 	s := &Step{Now: w.now, Config: &testConfig, Image: w.image, Timers: w.timers, Soft: w.soft, Group: w.group}
+	s.TopicsAt, s.Hashes = w.image.Offset, &consumer.Hashes{}
 	if s.Group == nil {
 		s.Group = New("g")
 	}

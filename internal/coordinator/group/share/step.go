@@ -45,9 +45,9 @@ type Soft struct {
 
 // inputs identifies all that a look at the subscribed topics depends on. Every change of a subscription raises the epoch.
 type inputs struct {
-	epoch  int32
-	ledger *ledger
-	image  int64
+	epoch    int32
+	ledger   *ledger
+	topicsAt int64
 }
 
 // Step is one decision about one group. A method that returns an error has changed nothing.
@@ -55,8 +55,11 @@ type Step struct {
 	Now    time.Time
 	Config *Config
 	Image  *image.Image
-	Timers *deadline.Queue[Timer]
-	Soft   *Soft
+	// TopicsAt changes whenever the hash of any topic may have changed.
+	TopicsAt int64
+	Hashes   *consumer.Hashes
+	Timers   *deadline.Queue[Timer]
+	Soft     *Soft
 	// Group is the working copy, with Records applied. It is nil once the group is deleted.
 	Group *Group
 

@@ -29,28 +29,52 @@ func (g *Group) endpointEpoch() int32 {
 	return max(1, int32((g.endpoints+uint32(g.meta.MetadataHash))>>1))
 }
 
-// partitionsByEndpoint lists the input partitions of each member that serves interactive queries.
-func (g *Group) partitionsByEndpoint(img *image.Image) []kmsg.StreamsGroupHeartbeatResponsePartitionsByUserEndpoint {
+type endpointRow = kmsg.StreamsGroupHeartbeatResponsePartitionsByUserEndpoint
+
+// endpointCache holds the endpoint information that was last sent. Responses share it, so its slices never change.
+type endpointCache struct {
+	epoch   int32
+	rows    []endpointRow
+	members []*member // of each row
+}
+
+// table lists the input partitions of each member that serves interactive queries. It builds only the rows that changed.
+func (c *endpointCache) table(g *Group, img *image.Image) []endpointRow {
+	if c.rows != nil && c.epoch == g.endpointEpoch() {
+		return c.rows
+	}
+	old, at := *c, 0
+	*c = endpointCache{epoch: g.endpointEpoch(), rows: make([]endpointRow, 0, len(old.rows)+1), members: make([]*member, 0, len(old.rows)+1)}
+	for id, m := range g.members.Scan {
+		if m.meta.UserEndpoint == nil {
+			continue
+		}
+		for at < len(old.members) && old.members[at].id < id {
+			at++
+		}
+		if at < len(old.members) && old.members[at].id == id && old.members[at].digest == m.digest {
+			c.rows = append(c.rows, old.rows[at])
+		} else {
+			c.rows = append(c.rows, g.buildEndpointRow(img, m))
+		}
+		c.members = append(c.members, m)
+	}
+	return c.rows
+}
+
+func (g *Group) buildEndpointRow(img *image.Image, m *member) endpointRow {
 	type (
 		activeRow  = kmsg.StreamsGroupHeartbeatResponsePartitionsByUserEndpointActivePartition
 		standbyRow = kmsg.StreamsGroupHeartbeatResponsePartitionsByUserEndpointStandbyPartition
 	)
-	out := []kmsg.StreamsGroupHeartbeatResponsePartitionsByUserEndpoint{}
-	for _, m := range g.members.Scan {
-		e := m.meta.UserEndpoint
-		if e == nil {
-			continue
-		}
-		row := kmsg.StreamsGroupHeartbeatResponsePartitionsByUserEndpoint{UserEndpoint: kmsg.Endpoint{Host: e.Host, Port: e.Port}}
-		g.eachInput(img, m.assigned, active, func(topic string, partitions []int32) {
-			row.ActivePartitions = append(row.ActivePartitions, activeRow{Topic: topic, Partitions: partitions})
-		})
-		g.eachInput(img, m.assigned, standby, func(topic string, partitions []int32) {
-			row.StandbyPartitions = append(row.StandbyPartitions, standbyRow{Topic: topic, Partitions: partitions})
-		})
-		out = append(out, row)
-	}
-	return out
+	row := endpointRow{UserEndpoint: kmsg.Endpoint{Host: m.meta.UserEndpoint.Host, Port: m.meta.UserEndpoint.Port}}
+	g.eachInput(img, m.assigned, active, func(topic string, partitions []int32) {
+		row.ActivePartitions = append(row.ActivePartitions, activeRow{Topic: topic, Partitions: partitions})
+	})
+	g.eachInput(img, m.assigned, standby, func(topic string, partitions []int32) {
+		row.StandbyPartitions = append(row.StandbyPartitions, standbyRow{Topic: topic, Partitions: partitions})
+	})
+	return row
 }
 
 // eachInput calls f with the existing partitions that the tasks of a role read from each topic.

@@ -39,6 +39,7 @@ type member struct {
 	phase         phase
 	assigned      tasks
 	revoking      tasks
+	digest        uint32 // endpointDigest; replace sets it
 }
 
 // phase is a member's progress towards its target, as it is stored. Other values come from a newer version.
@@ -202,21 +203,32 @@ func (g *Group) deletePart(r *Record) {
 
 // replace sets a member of Apply's working copy, or removes it if m is nil.
 func (g *Group) replace(id string, m *member) {
-	g.members, g.holdings = g.members.Copy(), g.holdings.Copy()
-	if old, ok := g.members.Delete(id); ok {
-		g.endpoints -= old.endpointDigest()
-		for _, t := range slices.Concat(old.assigned, old.revoking) {
+	old := cmp.Or(g.member(id), &member{})
+	if g.members = g.members.Copy(); m == nil {
+		g.members.Delete(id)
+		m = &member{}
+	} else {
+		m.digest = m.endpointDigest()
+		g.members.Set(id, m)
+	}
+	g.endpoints += m.digest - old.digest
+	if slices.Equal(old.assigned, m.assigned) && slices.Equal(old.revoking, m.revoking) {
+		return
+	}
+	g.holdings = g.holdings.Copy()
+	for _, t := range slices.Concat(old.assigned, old.revoking) {
+		if !m.holds(t) {
 			g.holdings.Delete(holding{t.subtopology, t.partition, t.role, id})
 		}
 	}
-	if m != nil {
-		g.members.Set(id, m)
-		g.endpoints += m.endpointDigest()
-		for _, t := range slices.Concat(m.assigned, m.revoking) {
+	for _, t := range slices.Concat(m.assigned, m.revoking) {
+		if !old.holds(t) {
 			g.holdings.Set(holding{t.subtopology, t.partition, t.role, id})
 		}
 	}
 }
+
+func (m *member) holds(t task) bool { return m.assigned.has(t) || m.revoking.has(t) }
 
 // Tombstones returns the records that delete a group without members. Kafka checks their order when it loads them.
 func (g *Group) Tombstones() (out []Record) {

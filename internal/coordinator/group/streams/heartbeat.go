@@ -60,7 +60,7 @@ func (g *Group) Heartbeat(s *Step, q *request, from classic.Client) (*response, 
 		r.ActiveTasks, r.StandbyTasks, r.WarmupTasks = m.assigned.rows(active), m.assigned.rows(standby), m.assigned.rows(warmup)
 	}
 	if r.EndpointInformationEpoch = d.endpointEpoch(); r.EndpointInformationEpoch != q.EndpointInformationEpoch {
-		r.PartitionsByUserEndpoint = d.partitionsByEndpoint(s.Image)
+		r.PartitionsByUserEndpoint = layout.endpoints.table(d.Group, s.Image)
 	}
 	return r, nil
 }

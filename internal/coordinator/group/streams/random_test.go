@@ -14,6 +14,7 @@ import (
 
 	"weir/internal/coordinator/deadline"
 	"weir/internal/coordinator/group/classic"
+	"weir/internal/coordinator/group/consumer"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
@@ -68,7 +69,7 @@ func (w *world) must(err error) {
 }
 
 func (w *world) step() *Step {
-	return &Step{Now: w.now, Settings: w.settings, Image: w.image, Timers: w.timers, Soft: w.soft}
+	return &Step{Now: w.now, Settings: w.settings, Image: w.image, Timers: w.timers, Soft: w.soft, Hashes: &consumer.Hashes{}}
 }
 
 // store appends records as they are read back from their bytes.
@@ -122,6 +123,9 @@ func (w *world) send(c *thread) *response {
 		return Refused(0, err)
 	}
 	w.store(s.Records)
+	if got := r.PartitionsByUserEndpoint; got != nil && !reflect.DeepEqual(got, new(endpointCache).table(w.group, w.image)) {
+		w.Fatalf("%s got stale endpoint information: %+v", c.id, got)
+	}
 	return r
 }
 
@@ -215,7 +219,7 @@ func (w *world) settle() {
 	processes := map[string]bool{}
 	for _, c := range w.threads {
 		processes[c.process] = true
-		if !reflect.DeepEqual(c.hosts, w.group.partitionsByEndpoint(w.image)) {
+		if !reflect.DeepEqual(c.hosts, new(endpointCache).table(w.group, w.image)) {
 			w.Errorf("%s has stale endpoint information", c.id)
 		}
 	}

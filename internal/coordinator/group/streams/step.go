@@ -2,7 +2,6 @@ package streams
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -53,6 +52,9 @@ type Step struct {
 	Now      time.Time
 	Settings Settings
 	Image    *image.Image
+	// TopicsAt changes whenever the hash of any topic may have changed.
+	TopicsAt int64
+	Hashes   *consumer.Hashes
 	Timers   *deadline.Queue[Timer]
 	Soft     *Soft
 
@@ -72,26 +74,25 @@ type Soft struct {
 // resolution is a topology's layout for the topics as they were last seen.
 type resolution struct {
 	topology.Layout
-	err    error
-	hash   int64
-	of     *topology.Topology
-	topics []*image.Topic
+	err      error
+	hash     int64
+	of       *topology.Topology
+	topicsAt int64
+	// endpoints is derived from the layout and the members.
+	endpoints endpointCache
 }
 
-// resolve returns the layout of t. Images share unchanged topics, so it is computed again only if one of them has changed.
+// resolve returns the layout of t, which is computed again only if one of its topics has changed.
 func (s *Step) resolve(t *topology.Topology) *resolution {
 	r := &s.Soft.resolved
-	current := r.of == t && slices.EqualFunc(t.Topics, r.topics, func(name string, seen *image.Topic) bool {
-		now, _ := s.Image.Topic(name)
-		return now == seen
-	})
-	if !current {
-		*r = resolution{of: t, hash: consumer.MetadataHash(s.Image, t.Topics), topics: make([]*image.Topic, len(t.Topics))}
-		for i, name := range t.Topics {
-			r.topics[i], _ = s.Image.Topic(name)
-		}
+	if r.of == t && r.topicsAt == s.TopicsAt {
+		return r
+	}
+	if hash := s.Hashes.Sum(s.Image, t.Topics); r.of != t || r.hash != hash {
+		*r = resolution{of: t, hash: hash}
 		r.Layout, r.err = t.Resolve(partitionsIn(s.Image))
 	}
+	r.topicsAt = s.TopicsAt
 	return r
 }
 
