@@ -30,19 +30,25 @@ const faultsEvery = 50 * time.Millisecond
 // The file beside it that ends in .seen says what has been taken up. Operations and patterns are those of package errfs. Without the variable, or
 // the file, nothing goes wrong.
 func openDisk() vfs.FS {
-	disk := errfs.Wrap(vfs.OS())
-	if path := os.Getenv("WEIR_FAULTS"); path != "" {
-		go followFaults(disk, path, setFaults(disk, path, "nothing yet"))
+	path := os.Getenv("WEIR_FAULTS")
+	if path == "" {
+		return fillable{vfs.OS()}
 	}
+	disk := errfs.Wrap(vfs.OS())
+	go followFaults(disk, path, setFaults(disk, path, "nothing yet"))
 	return fillable{disk}
 }
 
 type fillable struct{ vfs.FS }
 
-// Free implements vfs.FS.
+// Free implements vfs.FS. A volume with room for the tests is reported as at most half full, so that their results do not
+// depend on what else the host stores there.
 func (f fillable) Free(dir string) (free, total uint64, err error) {
 	if free, total, err = f.FS.Free(dir); errors.Is(err, syscall.ENOSPC) {
 		return 0, 1 << 30, nil
+	}
+	if free > 1<<30 {
+		total = min(total, 2*free)
 	}
 	return free, total, err
 }

@@ -56,7 +56,7 @@ var binary = sync.OnceValues(func() (string, error) {
 	if path := os.Getenv("WEIR_BIN"); path != "" {
 		return filepath.Abs(path)
 	}
-	return buildWeir("weir-under-test")
+	return faultyBinary()
 })
 
 // FaultyBinary is a weir whose disk can be made to fail (-tags faults).
@@ -69,17 +69,17 @@ func FaultyBinary(t testing.TB) string {
 	return path
 }
 
-var faultyBinary = sync.OnceValues(func() (string, error) { return buildWeir("weir-with-faults", "-tags", "faults") })
+var faultyBinary = sync.OnceValues(buildWeir)
 
 // buildWeir builds to a name of its own and renames it, since several test packages may do this at the same time.
-func buildWeir(name string, flags ...string) (string, error) {
+func buildWeir() (string, error) {
 	root, err := Root()
 	if err != nil {
 		return "", err
 	}
-	path := filepath.Join(root, "bin", name)
+	path := filepath.Join(root, "bin", "weir-under-test")
 	fresh := path + "." + strconv.Itoa(os.Getpid())
-	build := exec.Command("go", append(append([]string{"build"}, flags...), "-o", fresh, "./cmd/weir")...)
+	build := exec.Command("go", "build", "-tags", "faults", "-o", fresh, "./cmd/weir")
 	build.Dir = root
 	if out, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("go build ./cmd/weir: %w\n%s", err, out)
