@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"os"
-	"runtime/pprof"
 	"syscall"
 	"testing"
 	"time"
@@ -254,13 +252,6 @@ func startOrdeal(ctx context.Context, t *testing.T) *ordeal {
 		}
 	}
 	t.Cleanup(l.stop)
-	stuck := time.AfterFunc(25*time.Second, func() {
-		f, _ := os.Create(fmt.Sprintf("/tmp/cfdump.%d", time.Now().UnixNano()))
-		for i, s := range l.seats[:3] { s.dbg.mu.Lock(); for _, x := range s.dbg.lines { fmt.Fprintln(f, "M", i, x.at.Format("05.000"), x.msg, x.kv) }; s.dbg.mu.Unlock() }
-		pprof.Lookup("goroutine").WriteTo(f, 1)
-		f.Close()
-	})
-	t.Cleanup(func() { stuck.Stop() })
 	x.groups = l
 	l.wait(t)
 	x.copies.moves(t)

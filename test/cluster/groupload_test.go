@@ -161,7 +161,6 @@ type seat struct {
 	instance string        // group.instance.id, empty for a dynamic member
 	modern   bool          // by the consumer protocol (KIP-848): the coordinator assigns
 	session  time.Duration // memberSession when 0
-	dbg *dbgLog
 	stop     func()
 	acked    atomic.Int64 // commits
 }
@@ -177,8 +176,7 @@ func (s *seat) sit(ctx context.Context, c *commits, addrs ...string) error {
 	}
 	opts = append(opts, silence...)
 	if s.modern {
-		s.dbg = &dbgLog{}
-		opts = append(opts, kgo.ServerSideBalancer(), kgo.WithLogger(s.dbg))
+		opts = append(opts, kgo.ServerSideBalancer())
 	}
 	if s.instance != "" {
 		opts = append(opts, kgo.InstanceID(s.instance))
@@ -264,8 +262,3 @@ func (c *commits) simple(ctx context.Context, addr, group, topic string, partiti
 		cl.Close()
 	}, nil
 }
-
-type dbgLine struct{at time.Time; msg string; kv []any}
-type dbgLog struct{mu sync.Mutex; lines []dbgLine}
-func (*dbgLog) Level() kgo.LogLevel { return kgo.LogLevelInfo }
-func (d *dbgLog) Log(_ kgo.LogLevel, m string, kv ...any) { d.mu.Lock(); if len(d.lines)<3000 {d.lines=append(d.lines,dbgLine{time.Now(),m,kv})}; d.mu.Unlock() }
