@@ -24,6 +24,10 @@ func Validate(q *kmsg.ConsumerGroupHeartbeatRequest, assignors []string) *Error 
 		problem = "InstanceId can't be empty."
 	case blank(q.RackID):
 		problem = "RackId can't be empty."
+	case join && q.RebalanceTimeoutMillis == -1 && q.Topics == nil && q.SubscribedTopicNames != nil:
+		// librdkafka sends only its new subscription if it has left during a revocation. INVALID_REQUEST is fatal to it; after this
+		// error it joins properly.
+		return refuse(kerr.UnknownMemberID, "A request to join must have RebalanceTimeoutMs and empty TopicPartitions.")
 	case join && q.RebalanceTimeoutMillis == -1:
 		problem = "RebalanceTimeoutMs must be provided in first request."
 	case join && (q.Topics == nil || len(q.Topics) > 0):
