@@ -91,7 +91,7 @@ func TestControllerReportsUnstableMetadataVersionOnlyWithUnstableAPIs(t *testing
 // anonymousInit serves calls that have no connection.
 type anonymousInit struct{ *InitProducerID }
 
-func (h anonymousInit) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
+func (h anonymousInit) HandleUnstable(ctx context.Context, c *Call, r *rule) wire.Response {
 	c.client = new(acl.Subject)
-	return h.InitProducerID.Handle(ctx, c, r)
+	return h.InitProducerID.HandleUnstable(ctx, c, r)
 }

@@ -100,7 +100,7 @@ func TestAClientThatLeaksGroupsIsRefusedAlone(t *testing.T) {
 				if r.follow(); pool.Used() != 0 || pool.Lent() != 0 {
 					r.Errorf("a follower uses %d and has borrowed %d", pool.Used(), pool.Lent())
 				}
-				if r.lead(1); pool.Used() < testLimit/2 {
+				if r.lead(1); pool.Used() < int64(made)<<10 { // classic members that have not synced are not stored
 					r.Errorf("the load has counted %d bytes", pool.Used())
 				}
 				time.Sleep(time.Minute) // the members expire
