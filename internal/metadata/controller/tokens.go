@@ -94,7 +94,11 @@ func (c *Core) CreateDelegationToken(s Step, req *kmsg.CreateDelegationTokenRequ
 	}
 	t.ID = uuid.Random(c.o.Tokens.Random).String()
 	if err := c.admitToken(s.Image, t); err != nil {
-		return Result{Response: RefuseToken(req, s.Principal, err.Code), Err: err}
+		res := Result{Response: RefuseToken(req, s.Principal, err.Code), Err: err}
+		if err.Message != "" { // the response has no field for it
+			res.Notes = []string{err.Message}
+		}
+		return res
 	}
 	t.MaxMs = timeAfter(s.WallMs, atMost(req.MaxLifetimeMillis, c.o.Tokens.MaxLifetimeMs))
 	t.ExpiresMs = min(t.MaxMs, timeAfter(s.WallMs, c.o.Tokens.ExpiryMs))
@@ -112,15 +116,15 @@ func (c *Core) CreateDelegationToken(s Step, req *kmsg.CreateDelegationTokenRequ
 func (c *Core) admitToken(img *image.Image, t image.DelegationToken) *Error {
 	n := t.Bytes()
 	if len(t.Renewers) > maxRenewers || n > maxTokenBytes {
-		return refuse(kerr.InvalidRequest, "%s asked for a delegation token with %d renewers and %d bytes; the limits are %d and %d",
-			t.Requester, len(t.Renewers), n, maxRenewers, maxTokenBytes)
+		return refuse(kerr.InvalidRequest, "refused a delegation token of %q with %d renewers and %d bytes; the limits are %d and %d",
+			t.Requester.String(), len(t.Renewers), n, maxRenewers, maxTokenBytes)
 	}
 	most, total := c.o.Tokens.Limit.Status().Max, img.DelegationTokenBytes()+n
 	if most <= 0 || total <= most || total/tokenCeiling < most && img.DelegationTokenBytesOf(t.Requester)+n <= most/requesterDivisor {
 		return nil
 	}
 	c.o.Tokens.Limit.Report(t.Requester.String())
-	return refuse(kerr.PolicyViolation, "no room for another delegation token of %s", t.Requester)
+	return refuseCode(kerr.PolicyViolation)
 }
 
 // RenewDelegationToken moves a token's expiry to at most delegation.token.expiry.time.ms from now.
