@@ -22,6 +22,8 @@ type rule struct {
 	refuse func(req kmsg.Request, err error) kmsg.Response
 	// public APIs need no permission, and so no ACLs.
 	public bool
+	// exempt picks the requests of another API that need none either. It may be nil.
+	exempt func(c *Call, req kmsg.Request) bool
 }
 
 // executor is a handler, or the part of one that a rule guards.
@@ -40,7 +42,7 @@ var errACLsNotLoaded = errors.New("the ACLs are not loaded yet, and the client i
 // enforce runs a request under the rule.
 func (r *rule) enforce(ctx context.Context, c *Call, req kmsg.Request, next executor) wire.Response {
 	switch {
-	case c.authorizer == nil, r.public:
+	case c.authorizer == nil, r.public, r.exempt != nil && r.exempt(c, req):
 		return next.Handle(ctx, c, req)
 	case c.authorizer.Ready(c.Subject()):
 		return r.guard(ctx, c, req, next)
@@ -85,6 +87,12 @@ func listing() rule {
 // refusing returns the rule with a response for requests that fail as a whole.
 func (r rule) refusing(refuse func(req kmsg.Request, err error) kmsg.Response) rule {
 	r.refuse = refuse
+	return r
+}
+
+// exempting returns the rule with an exception for the requests that exempt picks.
+func (r rule) exempting(exempt func(c *Call, req kmsg.Request) bool) rule {
+	r.exempt = exempt
 	return r
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/network/peer"
 	"weir/internal/protocol/wire"
 )
 
@@ -49,7 +50,17 @@ func (*DescribeConfigs) rule() rule {
 			res.Resources = append(res.Resources, row(&q, err))
 		}
 		return res
-	})
+	}).exempting(asksIdentity)
+}
+
+// asksIdentity recognizes a node that verifies whom it has reached. That must work with any principal and before the ACLs are
+// loaded. Any client can pose as such a node, and learns only this node's id and its size limit for requests.
+func asksIdentity(c *Call, req kmsg.Request) bool {
+	if !peer.IsIdentityRequest(as[*kmsg.DescribeConfigsRequest](req)) {
+		return false
+	}
+	software := c.Conn.Software()
+	return peer.IsOwnSoftware(software.Name, software.Version)
 }
 
 func (*ListConfigResources) rule() rule {

@@ -30,6 +30,7 @@ func (b *Broker) openQuorum() error {
 	meta := b.dirs.MetadataDir()
 	voters := quorum.StaticVoters(n)
 	book := quorum.NewBook(n.ControllerListeners[0], voters)
+	b.peers.SetCluster(b.dirs.ClusterID())
 	b.silence = b.peers.NewSilenceMonitor(book, func() {
 		if b.running() { // other phases have their own pace
 			b.lifecycle.Wake()
@@ -69,7 +70,8 @@ func (b *Broker) openQuorum() error {
 			NodeID: n.NodeID, Routes: b.peers.LivenessRoutes, Active: func() bool { return b.quorum.Active() },
 			Fence: func(ctx context.Context, dead []controller.BrokerRef) error { return b.quorum.FenceDead(ctx, dead) },
 			Clock: b.clock, Logger: b.log(loggers.Lifecycle),
-			Failures: b.peers.Brokers().Failures,
+			ClusterID: b.dirs.ClusterID(),
+			Failures:  b.peers.Brokers().Failures,
 		})
 		o.Activated = b.liveness.Lead
 		o.AskBroker = b.peers.AskBroker

@@ -26,6 +26,7 @@ func (r *reader) probeFenced(ctx context.Context) error {
 		wg.Go(func() {
 			c := peer.New(peer.Options{
 				Node:        b.ID,
+				Cluster:     r.ID,
 				ClientID:    "weir-doctor",
 				Addresses:   func() []string { return []string{b.Address} },
 				Security:    peer.Probing(r.protocol()),

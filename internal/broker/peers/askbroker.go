@@ -18,6 +18,7 @@ func (d *Dialer) AskBroker(to *image.Broker, req kmsg.Request, done func(kmsg.Re
 	routes := d.requestRoutes(d.o.Image(), to)
 	c := peer.New(peer.Options{
 		Node:        to.ID,
+		Cluster:     d.cluster,
 		ClientID:    "controller-" + strconv.Itoa(int(d.o.Node.NodeID)) + "-recovery",
 		Routes:      func() []peer.Route { return routes },
 		Failures:    d.brokers.Failures,

@@ -45,6 +45,7 @@ type Logins interface {
 // answered.
 type Dialer struct {
 	o        Options
+	cluster  string
 	mu       sync.Mutex
 	answered map[int32]*peer.Answered
 	tracked  openPeers
@@ -52,8 +53,11 @@ type Dialer struct {
 	peerSecurity
 }
 
-// New returns a Dialer. Call LoadCredentials before it connects.
+// New returns a Dialer. Call LoadCredentials and SetCluster before it connects.
 func New(o Options) *Dialer { return &Dialer{o: o, tracked: openPeers{self: o.Node.NodeID}} }
+
+// SetCluster names the cluster whose nodes the connections must reach.
+func (d *Dialer) SetCluster(id string) { d.cluster = id }
 
 // Apply implements quorum.Subscriber: it aborts overdue requests to brokers whose registration has changed.
 func (d *Dialer) Apply(img *image.Image, delta *image.Delta) { d.tracked.Apply(img, delta) }
@@ -90,7 +94,7 @@ func (d *Dialer) peerOptions(node int32, who string) peer.Options {
 	}
 	d.mu.Unlock()
 	return peer.Options{
-		Node: node, ClientID: who, Answered: seen, Clock: d.o.Clock, Logger: d.o.PeerLogger,
+		Node: node, Cluster: d.cluster, ClientID: who, Answered: seen, Clock: d.o.Clock, Logger: d.o.PeerLogger,
 		Addresses: func() []string { return d.Addresses(node) },
 		Gone:      func() { d.o.Refused(node) }, // it may be a voter as well
 		Security:  d.brokers.Security,
@@ -125,22 +129,21 @@ func everyAddress(r *image.Broker) []string {
 // registered. This node's own listeners do not count: they are bound already, and
 // accept nobody before this broker is registered.
 func (d *Dialer) Answers(ctx context.Context, r *image.Broker, own []image.Endpoint) bool {
-	for _, e := range r.Endpoints {
-		if slices.ContainsFunc(own, func(o image.Endpoint) bool { return o.Host == e.Host && o.Port == e.Port }) {
-			continue
-		}
-		c := peer.New(peer.Options{
-			Node: r.ID, ClientID: "broker-" + strconv.Itoa(int(r.ID)) + "-probe", DialTimeout: probeTimeout, Clock: d.o.Clock, Logger: d.o.PeerLogger,
-			Addresses: func() []string { return []string{AddressOf(e)} },
-			Security:  peer.Probing(e.Protocol),
-		})
-		err := c.Connect(ctx)
-		c.Close()
-		if err == nil {
-			return true
-		}
-	}
-	return false
+	others := slices.DeleteFunc(slices.Clone(r.Endpoints), func(e image.Endpoint) bool {
+		return slices.ContainsFunc(own, func(o image.Endpoint) bool { return o.Host == e.Host && o.Port == e.Port })
+	})
+	c := peer.New(peer.Options{
+		Node:        r.ID,
+		Cluster:     d.cluster,
+		ClientID:    "broker-" + strconv.Itoa(int(r.ID)) + "-probe",
+		Routes:      func() []peer.Route { return d.probeRoutes(others) },
+		Failures:    d.brokers.Failures,
+		DialTimeout: probeTimeout,
+		Clock:       d.o.Clock,
+		Logger:      d.o.PeerLogger,
+	})
+	defer c.Close()
+	return c.Connect(ctx) == nil
 }
 
 // probeTimeout is how long a process that is alive may take to answer.
@@ -151,6 +154,7 @@ func (d *Dialer) ForWatchdog(addresses func(int32) []string, via Listener) func(
 	return func(node int32) watchdog.Conn {
 		return peer.New(peer.Options{
 			Node:      node,
+			Cluster:   d.cluster,
 			ClientID:  fmt.Sprintf("broker-%d-watchdog", d.o.Node.NodeID),
 			Addresses: func() []string { return addresses(node) },
 			Security:  via.Security,

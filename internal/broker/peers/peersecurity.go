@@ -147,15 +147,23 @@ func (d *Dialer) warnOfNoLogin(at *image.Broker) {
 		"give controllers the brokers' inter.broker.listener.name, its listener.Security.protocol.map entry, and its ssl.* and sasl.* settings")
 }
 
-// LivenessRoutes prefers a login, whose connection may stay open. Probes at every listener follow, because an exit must be noticed
-// without credentials too.
-func (d *Dialer) LivenessRoutes(of *image.Broker) []peer.Route {
-	var routes []peer.Route
-	for _, e := range of.Endpoints {
-		if d.canLogIn(e) {
-			routes = slices.Insert(routes, 0, peer.Route{Address: AddressOf(e), Security: d.brokers.Security})
+// LivenessRoutes returns the routes on which a controller watches for a broker's exit.
+func (d *Dialer) LivenessRoutes(of *image.Broker) []peer.Route { return d.probeRoutes(of.Endpoints) }
+
+// probeRoutes prefers the inter-broker listener, with a login if it needs one: that connection may stay open, and shows whom it has
+// reached. Probes at every listener follow, because life and exit must be noticed without credentials too.
+func (d *Dialer) probeRoutes(endpoints []image.Endpoint) []peer.Route {
+	var preferred, probes []peer.Route
+	for _, e := range endpoints {
+		probe := peer.Route{Address: AddressOf(e), Security: peer.Probing(e.Protocol)}
+		switch {
+		case d.canLogIn(e):
+			preferred = append(preferred, peer.Route{Address: AddressOf(e), Security: d.brokers.Security})
+		case e.Name == d.o.Node.InterBroker && e.Protocol == peer.ProtocolPlaintext:
+			preferred = append(preferred, probe)
+			continue
 		}
-		routes = append(routes, peer.Route{Address: AddressOf(e), Security: peer.Probing(e.Protocol)})
+		probes = append(probes, probe)
 	}
-	return routes
+	return append(preferred, probes...)
 }

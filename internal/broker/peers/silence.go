@@ -65,17 +65,21 @@ func (m *SilenceMonitor) Watch(ctx context.Context, q *quorum.Node) error {
 }
 
 // ask sends the probes of a secured listener without credentials: a login that is refused, or waits for a token or a ticket,
-// must not pass for silence.
+// must not pass for silence. The connection with credentials tells beside them whether the right node responds.
 func (m *SilenceMonitor) ask(ctx context.Context, to detector.Peer, req kmsg.Request) (kmsg.Response, error) {
 	link := silenceLink{to: to, probing: req.Key() == int16(kmsg.ApiVersions) && m.secured(to)}
 	c := m.client(link)
 	switch {
 	case c == nil:
 		return nil, context.Canceled
-	case link.probing:
-		return req.ResponseKind(), c.Probe(ctx)
+	case !link.probing:
+		return c.Do(ctx, req)
 	}
-	return c.Do(ctx, req)
+	loggedIn := m.client(silenceLink{to: to})
+	if loggedIn == nil {
+		return nil, context.Canceled
+	}
+	return req.ResponseKind(), c.ProbeVerified(ctx, loggedIn)
 }
 
 // secured reports whether a peer is reached through a secured listener. It takes no lock of the metadata log.
@@ -96,6 +100,7 @@ func (m *SilenceMonitor) client(link silenceLink) *peer.Client {
 	}
 	o := peer.Options{
 		Node:        link.to.ID,
+		Cluster:     m.d.cluster,
 		ClientID:    "node-" + strconv.Itoa(int(m.d.o.Node.NodeID)) + "-detector",
 		Routes:      func() []peer.Route { return m.routes(link) },
 		DialTimeout: liveness.ProbeTimeout,

@@ -4,7 +4,7 @@
 // the broker is dialed again. The one proof of death is a refused connection
 // (ECONNREFUSED) at an address that has answered in the same broker epoch: the
 // operating system says that nobody listens there any more. Silence, an
-// unreachable host or a name that does not resolve prove nothing. They are left to
+// unreachable host, a name that does not resolve or another node at the address prove nothing. They are left to
 // the Monitor (silence.go), which drives package detector.
 //
 // The active controller fences what is dead, all of it in one batch. A broker
@@ -31,8 +31,9 @@ import (
 
 // Options is what a Watch is made of.
 type Options struct {
-	NodeID int32 // this controller's, whose own broker is not watched
-	// Routes lists the ways to connect to b, best first. No request is sent, so they may be probing ones.
+	NodeID    int32 // this controller's, whose own broker is not watched
+	ClusterID string
+	// Routes lists the ways to connect to b, best first. They may be probing ones.
 	Routes func(b *image.Broker) []peer.Route
 	// Failures may be nil.
 	Failures *peer.Failures
@@ -153,6 +154,7 @@ func (w *Watch) watchLocked(b *image.Broker) {
 	routes := w.o.Routes(b)
 	x.client = peer.New(peer.Options{
 		Node: b.ID, ClientID: "liveness", Routes: func() []peer.Route { return routes }, Clock: w.o.Clock, Logger: w.o.Logger,
+		Cluster:  w.o.ClusterID,
 		Failures: w.o.Failures,
 		Dial: func(ctx context.Context, address string) (net.Conn, error) {
 			c, err := w.o.Dial(ctx, address)

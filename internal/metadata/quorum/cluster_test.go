@@ -59,6 +59,9 @@ type member struct {
 	from []Origin
 }
 
+// maxRequest is the socket.request.max.bytes that members report.
+const maxRequest = 1 << 20
+
 // serve answers a request as package api does.
 func (m *member) serve(h wire.Header, req kmsg.Request) []byte {
 	if res := m.answer(m.ctx, req); res != nil {
@@ -79,6 +82,8 @@ func (m *member) answer(ctx context.Context, req kmsg.Request) kmsg.Response {
 		res := q.ResponseKind().(*kmsg.DescribeClusterResponse)
 		res.ClusterID = m.tr.o.ClusterID
 		return res
+	case *kmsg.DescribeConfigsRequest:
+		return peertest.Identity(q, m.id, maxRequest)
 	case *kmsg.EnvelopeRequest:
 		return m.envelope(ctx, q)
 	case *kmsg.VoteRequest, *kmsg.BeginQuorumEpochRequest, *kmsg.EndQuorumEpochRequest, *kmsg.FetchSnapshotRequest, *kmsg.FetchRequest:
@@ -451,7 +456,7 @@ func TestMisconfiguredBrokerEnds(t *testing.T) {
 		w.Set(brokerPort, peertest.Serves(func(h wire.Header, req kmsg.Request) []byte {
 			res, ok := active.answer(t.Context(), req).(*kmsg.ApiVersionsResponse)
 			if !ok {
-				return nil
+				return active.serve(h, req)
 			}
 			res.ApiKeys = slices.DeleteFunc(res.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == int16(kmsg.Vote) })
 			return wire.AppendResponse(nil, h, res)

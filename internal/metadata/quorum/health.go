@@ -1,7 +1,6 @@
 package quorum
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -23,6 +22,7 @@ type health struct {
 	heard   bool              // a node of this cluster has answered
 	since   time.Time         // when the leader was lost; zero while there is one
 	told    time.Time
+	misled  time.Time  // when a dial last reached the wrong node
 	wrong   chan error // gets one error when this node belongs elsewhere
 }
 
@@ -70,6 +70,9 @@ func (t *Transport) failed(k linkKey, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.health.errs[k.String()] = err.Error()
+	if peer.KindOf(err) == peer.WrongPeer {
+		t.health.misled = t.o.Clock.Now()
+	}
 	t.reportLeaderLocked()
 }
 
@@ -99,6 +102,9 @@ func (t *Transport) explainLocked() string {
 	const lost = "if a majority of the voters is permanently lost, see weir recover-quorum --help"
 	if len(t.health.brokers) > 0 {
 		return useControllerPort
+	}
+	if t.o.Clock.Now().Sub(t.health.misled) < sayEvery {
+		return "a voter's address leads to another node; wait for DNS to catch up, or correct the address"
 	}
 	set, version := t.log.Voters()
 	if version == 0 && set.Len() == 0 && len(t.o.Endpoints) > 0 && t.log.LogEnd() > 0 {
@@ -138,12 +144,7 @@ func tried(errs map[string]string) string {
 // foreign notes that a node belongs to another cluster. When nobody of this
 // node's cluster has ever answered and all the others that it may ask belong
 // elsewhere, then it is this one that does not belong: it gives up.
-func (t *Transport) foreign(ctx context.Context, k linkKey, c *peer.Client) {
-	id, err := clusterOf(ctx, c)
-	if err != nil {
-		t.failed(k, fmt.Errorf("it belongs to another cluster than %s, and does not say to which: %w", t.o.ClusterID, err))
-		return
-	}
+func (t *Transport) foreign(k linkKey, id string) {
 	t.failed(k, fmt.Errorf("it belongs to cluster %s, this node to cluster %s", id, t.o.ClusterID))
 	t.mu.Lock()
 	defer t.mu.Unlock()

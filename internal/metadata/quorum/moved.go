@@ -2,6 +2,7 @@ package quorum
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -47,7 +48,10 @@ func (b *Book) setMoved(id int32, found string) {
 	b.moved[id] = move{stale: stale, found: found}
 }
 
-// fromAnotherNode reports whether a response proves that the request for node reached a different one.
+var errAnotherNode = errors.New("its address leads to another node, or to one with another disk")
+
+// fromAnotherNode reports whether a response proves that the request for node reached a different one. A new connection does not
+// show that if only the directory id differs, or if the peer does not tell its id.
 func fromAnotherNode(node int32, body kraft.ResponseBody) bool {
 	switch r := body.(type) {
 	case kraft.VoteResponse:
@@ -61,14 +65,12 @@ func fromAnotherNode(node int32, body kraft.ResponseBody) bool {
 }
 
 // followMove handles the outcome of a request to a voter, and returns the response for the core.
-func (t *Transport) followMove(k linkKey, s kraft.Send, body kraft.ResponseBody) kraft.ResponseBody {
+func (t *Transport) followMove(k linkKey, s kraft.Send, body kraft.ResponseBody, misdirected bool) kraft.ResponseBody {
 	if _, version := t.log.Voters(); version == 0 || k.node == kraft.None {
 		return body
 	}
-	misdirected := fromAnotherNode(k.node, body)
 	if misdirected {
 		t.o.Book.setMoved(k.node, "")
-		t.disconnect(k)
 	}
 	q, isVote := s.Body.(kraft.VoteRequest)
 	if !isVote || q.Voter.Dir == uuid.Zero || body != nil && !misdirected || !t.claimSearch(k.node) {
@@ -124,6 +126,9 @@ func (t *Transport) offerVote(addr string, q kraft.VoteRequest) (kraft.VoteRespo
 		t.failed(k, err)
 	}
 	r, ok := body.(kraft.VoteResponse)
+	if ok && r.Code != kraft.OK {
+		t.expire(k, c)
+	}
 	return r, ok && r.Code == kraft.OK
 }
 

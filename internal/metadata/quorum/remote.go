@@ -85,6 +85,7 @@ func (n *Node) controllerClient(node int32, l lane) *peer.Client {
 		Node: node, ClientID: strconv.Itoa(int(n.o.NodeID)), Dial: n.o.Dial, DialTimeout: n.o.RequestTimeout,
 		Addresses: func() []string { return n.o.Book.Addresses(node) }, Answered: n.o.Book.Answered(node),
 		Gone: func() { n.o.Log.Refused(node) }, Clock: n.o.Clock, Logger: n.o.Logger,
+		Cluster:  n.o.ClusterID,
 		Security: n.o.Security,
 		Failures: n.o.Failures,
 	})

@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
@@ -65,8 +64,9 @@ type Transport struct {
 	closed bool
 	health health
 
-	searched  map[int32]time.Time // when each voter was last searched for (moved.go)
-	following atomic.Bool         // the last fetch succeeded
+	searched  map[int32]time.Time   // when each voter was last searched for (moved.go)
+	expired   map[linkKey]time.Time // when each link to a bootstrap server was last dropped
+	following atomic.Bool           // the last fetch succeeded
 }
 
 // linkKey names one connection: to a node, or to an address whose node is not known.
@@ -78,7 +78,7 @@ type linkKey struct {
 
 // NewTransport makes a Transport; Bind completes it.
 func NewTransport(o TransportOptions) *Transport {
-	t := &Transport{o: o, links: map[linkKey]*peer.Client{}, searched: map[int32]time.Time{}}
+	t := &Transport{o: o, links: map[linkKey]*peer.Client{}, searched: map[int32]time.Time{}, expired: map[linkKey]time.Time{}}
 	t.life, t.end = context.WithCancel(context.Background())
 	t.health.init(o.Clock.Now())
 	return t
@@ -136,6 +136,10 @@ func (t *Transport) ask(s kraft.Send) kraft.ResponseBody {
 	ctx, cancel := context.WithTimeout(t.life, t.o.RequestTimeout)
 	defer cancel()
 	body, nodes, err := t.exchange(ctx, c, s.Body)
+	if err == nil && k.node != kraft.None && fromAnotherNode(k.node, body) {
+		c.Disconnect()
+		err = errAnotherNode
+	}
 	for _, n := range nodes {
 		t.o.Book.learn(n.ID, n.Host, n.Port)
 	}
@@ -146,21 +150,24 @@ func (t *Transport) ask(s kraft.Send) kraft.ResponseBody {
 			t.noteFetchResponse(k, r)
 		}
 	}
-	var refused *rpc.ResponseError
+	wrong, _ := errors.AsType[*peer.Mismatch](err)
 	switch {
 	case err == nil:
 		t.heard(k)
 		if t.o.Contacts != nil {
 			t.o.Contacts.ControllerResponded(k.node)
 		}
-	case errors.As(err, &refused) && refused.Code == kerr.InconsistentClusterID.Code:
-		t.foreign(ctx, k, c)
-	case errors.Is(err, errBrokerListener):
+	case errors.Is(err, errBrokerListener), wrong != nil && wrong.BrokerListener:
 		t.brokerListener(k)
+	case wrong != nil && wrong.Cluster != "":
+		t.foreign(k, wrong.Cluster)
 	default:
 		t.failed(k, err)
 	}
-	return t.followMove(k, s, body)
+	if r, ok := body.(kraft.FetchResponse); ok && r.Code != kraft.OK {
+		t.expire(k, c)
+	}
+	return t.followMove(k, s, body, wrong != nil || errors.Is(err, errAnotherNode))
 }
 
 func (t *Transport) exchange(ctx context.Context, c *peer.Client, body kraft.RequestBody) (kraft.ResponseBody, []rpc.Node, error) {
@@ -225,6 +232,7 @@ func (t *Transport) link(k linkKey) *peer.Client {
 	}
 	o := peer.Options{
 		Node: k.node, ClientID: fmt.Sprintf("raft-client-%d", t.o.NodeID), Dial: t.o.Dial, DialTimeout: t.o.RequestTimeout,
+		Cluster:   t.o.ClusterID,
 		Addresses: func() []string { return []string{k.address} }, Clock: t.o.Clock, Logger: t.o.Logger,
 		Security: t.o.Security,
 		Failures: t.o.Failures,
@@ -239,14 +247,23 @@ func (t *Transport) link(k linkKey) *peer.Client {
 	return c
 }
 
-// clusterOf asks a controller listener for the id of its cluster.
-func clusterOf(ctx context.Context, c *peer.Client) (string, error) {
-	req := kmsg.NewPtrDescribeClusterRequest()
-	req.EndpointType = 2
-	r, err := c.Do(ctx, req)
-	if err != nil {
-		return "", err
+// bootstrapLifetime is how long a connection to a bootstrap server is kept while it leads to no leader or voter.
+const bootstrapLifetime = time.Second
+
+// expire has the name of a bootstrap server resolved again from time to time. No id is expected there, so nothing else shows that
+// the name has moved to another controller.
+func (t *Transport) expire(k linkKey, c *peer.Client) {
+	if k.node != kraft.None {
+		return
 	}
-	res := r.(*kmsg.DescribeClusterResponse)
-	return res.ClusterID, kerr.ErrorForCode(res.ErrorCode)
+	t.mu.Lock()
+	now := t.o.Clock.Now()
+	due := now.Sub(t.expired[k]) >= bootstrapLifetime
+	if due {
+		t.expired[k] = now
+	}
+	t.mu.Unlock()
+	if due {
+		c.Disconnect()
+	}
 }

@@ -101,6 +101,7 @@ func (t *Transport) leaderAt(ctx context.Context, addr string) (kraft.LeaderAndE
 	c := peer.New(peer.Options{
 		Node: kraft.None, ClientID: fmt.Sprintf("raft-client-%d", t.o.NodeID), Dial: t.o.Dial, DialTimeout: t.o.RequestTimeout,
 		Addresses: func() []string { return []string{addr} }, Clock: t.o.Clock, Logger: t.o.Logger, Security: t.o.Security,
+		Cluster: t.o.ClusterID,
 	})
 	defer c.Close()
 	ctx, cancel := clock.WithTimeout(ctx, t.o.Clock, t.o.RequestTimeout)

@@ -79,6 +79,7 @@ func (n *Node) candidate(ctx context.Context, v kraft.Voter, early bool) (kraft.
 	c := peer.New(peer.Options{
 		Node: v.ID, ClientID: "raft-client-add-voter", Dial: n.o.Dial, DialTimeout: n.o.RequestTimeout,
 		Addresses: func() []string { return []string{address(e.Host, e.Port)} }, Clock: n.o.Clock, Logger: n.o.Logger,
+		Cluster:  n.o.ClusterID,
 		Security: n.o.Security,
 		Failures: n.o.Failures,
 	})

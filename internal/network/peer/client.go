@@ -16,8 +16,10 @@ import (
 
 // Options is what a Client is made of. Fields without a stated default are required.
 type Options struct {
-	// Node is the id of the node, for errors; -1 when it is not known yet.
+	// Node is the id of the node; -1 when it is not known yet.
 	Node int32
+	// Cluster is the id of the node's cluster. Each new connection verifies it and Node. Empty, for tools: whoever responds will do.
+	Cluster string
 	// Addresses lists where the node listens, as host:port, best first. It is asked
 	// at each dial and must not block.
 	Addresses func() []string
@@ -72,6 +74,7 @@ type Client struct {
 	conn   *conn // the last one made; may have died
 	dial   *dial // under way, nil: none
 	closed bool
+	wrong  error // of the last dial, if that reached another node
 }
 
 // dial is one attempt to connect, which several requests may wait for.
@@ -126,6 +129,7 @@ func (c *Client) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error
 		}
 		res, err := n.do(ctx, req)
 		if err == nil {
+			n.dropIfDoubted(res)
 			err = n.checkRights(ctx, res)
 		}
 		if err == nil {
@@ -227,7 +231,10 @@ func (c *Client) runDial(ctx context.Context, d *dial) {
 	defer d.cancel(nil)
 	d.conn, d.err = c.open(ctx)
 	c.mu.Lock()
-	c.conn, c.dial = d.conn, nil
+	c.conn, c.dial, c.wrong = d.conn, nil, nil
+	if reachedAnother(d.err) {
+		c.wrong = d.err
+	}
 	closed := c.closed
 	c.mu.Unlock()
 	if closed && d.conn != nil {

@@ -39,6 +39,10 @@ type conn struct {
 
 	// versions is what the peer serves. It is set before others get the connection.
 	versions map[int16]wire.Range
+	// maxRequest is the peer's socket.request.max.bytes, if positive. It is set at the same time.
+	maxRequest int32
+	// doubtedSince is when the peer refused to confirm its cluster; zero if it did confirm it.
+	doubtedSince time.Time
 
 	// turn is held (by taking its element) while a request is written, so that the
 	// order of pending is that of the wire.
@@ -76,6 +80,8 @@ func (c *Client) newConn(nc, stream net.Conn, addr string, route Route) *conn {
 	}
 }
 
+func (n *conn) target() target { return target{n.route.Address, n.addr} }
+
 func (n *conn) died() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -100,7 +106,7 @@ func (n *conn) fail(k Kind, err error) {
 	n.mu.Unlock()
 	close(n.ended)
 	if k == Disconnected && len(pending) > 0 && n.unproven.Load() { // as a SASL listener treats a request without a login
-		n.client.o.Failures.record(why, n.client.o.Clock.Now())
+		n.client.o.Failures.record(n.target(), why, n.client.o.Clock.Now())
 	}
 	if err := n.nc.Close(); err != nil {
 		n.client.o.Logger.Debug("closing a connection", "address", n.addr, "err", err)
@@ -169,7 +175,41 @@ func (n *conn) prepare(req kmsg.Request) (q *call, frame []byte, err error) {
 	req.SetVersion(v)
 	defer req.SetVersion(own)
 	q = &call{res: req.ResponseKind(), done: make(chan struct{}), started: n.client.o.Clock.Now()}
-	return q, n.client.format.AppendRequest(nil, req, 0), nil
+	frame = n.client.format.AppendRequest(nil, req, 0)
+	if size := len(frame) - 4; n.maxRequest > 0 && size > int(n.maxRequest) { // the peer would close the connection
+		why := fmt.Errorf("%s has %d bytes, and %s is %d there", wire.Name(req.Key()), size, keyMaxRequest, n.maxRequest)
+		return nil, nil, n.client.fail(TooLarge, n.addr, why)
+	}
+	return q, frame, nil
+}
+
+// pipeline is roundTrip for several requests, which are sent without waiting for each other's responses.
+func (n *conn) pipeline(ctx context.Context, reqs []kmsg.Request) (responses []kmsg.Response, err error) {
+	calls, frames := make([]*call, len(reqs)), make([][]byte, len(reqs))
+	for i, req := range reqs {
+		if calls[i], frames[i], err = n.prepare(req); err != nil {
+			return nil, err
+		}
+	}
+	stop := context.AfterFunc(ctx, func() { n.fail(ended(ctx), errors.New("no response to the first requests in time")) })
+	defer stop()
+	var writer sync.WaitGroup // the peer may not read on until its first response is read
+	defer writer.Wait()
+	writer.Go(func() {
+		for i, q := range calls {
+			n.write(q, frames[i])
+		}
+	})
+	for _, q := range calls {
+		if n.client.o.Lend {
+			n.readOne()
+		}
+		if <-q.done; q.err != nil {
+			return nil, q.err
+		}
+		responses = append(responses, q.res)
+	}
+	return responses, nil
 }
 
 // exchange writes a request, calls written and waits for the response. The end of ctx is the end of the connection.
@@ -259,7 +299,7 @@ func (n *conn) deliver(frame []byte) error {
 	}
 	if n.unproven.Load() {
 		n.unproven.Store(false)
-		n.client.o.Failures.clear(n.addr, true)
+		n.client.o.Failures.clear(n.target(), true)
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()

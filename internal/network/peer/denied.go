@@ -105,18 +105,34 @@ func controllerErrorIn(res kmsg.Response) int16 {
 
 // deny logs a denial once for each address and API.
 func (f *Failures) deny(e *Error, key int16, now time.Time) {
-	if f == nil {
-		return
-	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	d := denial{e.Addr, key}
-	if last, seen := f.denied[d]; !seen || now.Sub(last) > forgetAfter {
-		f.forgetLocked(now)
+	if f.noteDenial(denial{e.Addr, key}, now) {
 		f.warn("another node denies this node's requests", "node", e.Node, "address", e.Addr, "err", e.Err, "hint",
 			"list this node's principal in super.users on every node, or allow it "+rightsFor(kmsg.Key(key), e.Err))
 	}
+}
+
+// warnUnverified logs once for each address that its node does not tell its id.
+func (f *Failures) warnUnverified(node int32, addr string, err error, now time.Time) {
+	if f.noteDenial(denial{addr, int16(kmsg.DescribeConfigs)}, now) {
+		f.warn("cannot verify that a connection reached the right node; using it anyway", "node", node, "address", addr, "err", err, "hint",
+			"list this node's principal in super.users on every node, or allow it DESCRIBE_CONFIGS on the cluster")
+	}
+}
+
+// noteDenial reports whether a denial is new.
+func (f *Failures) noteDenial(d denial, now time.Time) bool {
+	if f == nil {
+		return false
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	last, seen := f.denied[d]
+	isNew := !seen || now.Sub(last) > forgetAfter
+	if isNew {
+		f.forgetLocked(now)
+	}
 	f.denied[d] = now
+	return isNew
 }
 
 func rightsFor(key kmsg.Key, err error) string {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"sync"
 	"syscall"
 
@@ -39,47 +40,48 @@ func (a *Answered) Has(addr string) bool {
 	return a.seen[addr]
 }
 
-// open tries the addresses one after another until one answers ApiVersions.
-func (c *Client) open(ctx context.Context) (*conn, error) {
-	var worst *Error   // what proves least: silence rather than refusal
-	var waiting *Error // the last failure at an address that is not tried again yet
-	gone := false
-	note := func(e *Error) {
-		if e.Kind == Refused && c.o.Answered.Has(e.Addr) {
-			gone = true
-		}
-		if worst == nil || worst.Kind == Refused || worst.Kind == Unreachable && e.Kind != Refused {
-			worst = e
-		}
+func (a *Answered) remove(addr string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	delete(a.seen, addr)
+}
+
+// attempts collects the failures of one dial.
+type attempts struct {
+	worst   *Error   // what proves least: silence rather than refusal
+	waiting *Error   // the last failure at an address that is not tried again yet
+	gone    bool     // an address that had answered refused the connection
+	wrong   []string // IP addresses at which another node was found
+}
+
+func (a *attempts) note(e *Error) {
+	if a.worst == nil || doubt(e.Kind) > doubt(a.worst.Kind) {
+		a.worst = e
 	}
+}
+
+// maybeThere is the doubt of a failure at an address where the node may be running.
+const maybeThere = 3
+
+// doubt ranks failures by how little they say against the node being alive.
+func doubt(k Kind) int {
+	switch k {
+	case Refused:
+		return 0
+	case Unreachable:
+		return 1
+	case WrongPeer:
+		return 2
+	}
+	return maybeThere
+}
+
+// open tries the addresses one after another until the node responds at one.
+func (c *Client) open(ctx context.Context) (*conn, error) {
+	var a attempts
 	for _, route := range c.routes() {
-		address := route.Address
-		host, port, err := net.SplitHostPort(address)
-		if err != nil {
-			note(c.fail(Unreachable, address, err))
-			continue
-		}
-		ips, err := c.resolve(ctx, host)
-		if err != nil {
-			note(c.fail(Unreachable, address, err))
-			continue
-		}
-		for _, ip := range ips {
-			addr, failures := net.JoinHostPort(ip, port), c.o.Failures
-			if route.Security.probing() {
-				failures = nil
-			}
-			if e := failures.admit(addr, c.o.Clock.Now()); e != nil {
-				waiting = e
-				continue
-			}
-			n, e := c.openOne(ctx, route, host, addr)
-			if e == nil {
-				failures.clear(addr, route.Security.SASL != nil)
-				return n, nil
-			}
-			failures.record(e, c.o.Clock.Now())
-			note(e)
+		if n := c.openRoute(ctx, route, &a); n != nil {
+			return n, nil
 		}
 	}
 	switch {
@@ -87,13 +89,54 @@ func (c *Client) open(ctx context.Context) (*conn, error) {
 		return nil, c.fail(Canceled, "", errAborted)
 	case ctx.Err() != nil:
 		return nil, c.fail(ClientClosed, "", nil)
-	case worst == nil && waiting != nil:
-		return nil, c.fail(waiting.Kind, waiting.Addr, waiting.Err)
-	case worst == nil:
+	case a.worst == nil && a.waiting != nil:
+		a.waiting.Node = c.o.Node
+		return nil, a.waiting
+	case a.worst == nil:
 		return nil, c.fail(Unreachable, "", errors.New("no address is known"))
 	}
-	worst.Gone = gone && (worst.Kind == Refused || worst.Kind == Unreachable)
-	return nil, worst
+	a.worst.Gone = a.gone && doubt(a.worst.Kind) < maybeThere
+	return nil, a.worst
+}
+
+// openRoute tries the IP addresses of one route. It returns nil if none leads to the node.
+func (c *Client) openRoute(ctx context.Context, route Route, a *attempts) *conn {
+	var ips []string
+	host, port, err := net.SplitHostPort(route.Address)
+	if err == nil {
+		ips, err = c.resolve(ctx, host)
+	}
+	if err != nil {
+		a.note(c.fail(Unreachable, route.Address, err))
+		return nil
+	}
+	for _, ip := range ips {
+		to, failures := target{route.Address, net.JoinHostPort(ip, port)}, c.o.Failures
+		if route.Security.probing() {
+			if slices.Contains(a.wrong, ip) { // a probe would take the other node for this one
+				continue
+			}
+			failures = nil
+		}
+		e := failures.admit(c.o.Node, to, c.o.Clock.Now())
+		if e != nil {
+			a.waiting = e
+		} else {
+			var n *conn
+			if n, e = c.openOne(ctx, route, host, to.addr); e == nil {
+				failures.clear(to, route.Security.SASL != nil)
+				return n
+			}
+			failures.record(to, e, c.o.Clock.Now())
+			a.gone = a.gone || e.Kind == Refused && c.o.Answered.Has(to.addr)
+			a.note(e)
+		}
+		if reachedAnother(e) {
+			a.wrong = append(a.wrong, ip)
+			c.o.Answered.remove(to.addr) // the other node's exit must not pass for this one's
+		}
+	}
+	return nil
 }
 
 func (c *Client) resolve(ctx context.Context, host string) ([]string, error) {
@@ -121,7 +164,7 @@ func (c *Client) openOne(ctx context.Context, route Route, host, addr string) (*
 	}
 	n := c.newConn(nc, cmp.Or(stream, nc), addr, route)
 	if err != nil {
-		err = c.tlsError(ctx, addr, err)
+		err = c.tlsError(ctx, host, addr, err)
 	} else {
 		err = n.begin(ctx, stream == nil)
 	}
@@ -142,7 +185,7 @@ func (c *Client) openOne(ctx context.Context, route Route, host, addr string) (*
 }
 
 // tlsError tells a failure of TLS from one of the connection below it.
-func (c *Client) tlsError(ctx context.Context, addr string, err error) *Error {
+func (c *Client) tlsError(ctx context.Context, host, addr string, err error) *Error {
 	var op *net.OpError
 	switch {
 	case ctx.Err() != nil:
@@ -151,7 +194,9 @@ func (c *Client) tlsError(ctx context.Context, addr string, err error) *Error {
 		errors.As(err, &op) && (op.Op == "read" || op.Op == "write"):
 		return c.fail(Disconnected, addr, fmt.Errorf("TLS handshake: %w", err))
 	}
-	return c.fail(Rejected, addr, explainTLS(err))
+	e := c.fail(Rejected, addr, explainTLS(err))
+	e.otherHost = certifiesAnotherHost(err, host)
+	return e
 }
 
 // begin makes a new connection ready for its user. With an abandoned TLS handshake it can only be watched.
@@ -167,16 +212,24 @@ func (n *conn) begin(ctx context.Context, abandoned bool) error {
 			return err
 		}
 	}
-	c.o.Answered.add(n.addr)
 	switch {
 	case s.probing():
+		c.o.Answered.add(n.addr)
 		n.holdProbe()
+		return nil
 	case s.SASL != nil:
-		return n.login(ctx)
+		if err := n.login(ctx); err != nil {
+			c.o.Answered.add(n.addr) // an exit must be noticed without credentials too
+			return err
+		}
 	default:
 		n.unproven.Store(true)
 	}
-	return nil
+	err := n.verify(ctx)
+	if KindOf(err) != WrongPeer {
+		c.o.Answered.add(n.addr)
+	}
+	return err
 }
 
 func dialKind(ctx context.Context, err error) Kind {

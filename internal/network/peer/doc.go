@@ -1,12 +1,14 @@
 // Package peer is how a node speaks to another one: as a client of Kafka's
 // protocol, over one TCP connection.
 //
-//	Client.Do ─▶ dial (client.go, dial.go) ─▶ TLS (security.go) ─▶ ApiVersions ─▶ SASL (login.go) ─▶ request, answer (conn.go)
+//	Client.Do ─▶ dial (client.go, dial.go) ─▶ TLS (security.go) ─▶ ApiVersions ─▶ SASL (login.go)
+//	          ─▶ node and cluster id (identity.go) ─▶ request, answer (conn.go)
 //
 // A [Client] holds one connection to one node. It dials when the first request
 // comes, and again at the first request after the connection has died: how long
 // to wait between attempts is the caller's matter, since only the caller knows
-// what the request is worth. Names are resolved anew at each dial.
+// what the request is worth. Names are resolved anew at each dial, and a connection
+// that reaches another node or cluster is dropped before it carries a request.
 //
 // Requests leave in the order in which Do was called and are answered in that
 // order, as Kafka promises; several may be under way. What must not wait behind

@@ -34,11 +34,15 @@ const (
 	Rejected
 	// Denied: the peer does not authorize this node's principal. The request had no effect.
 	Denied
+	// WrongPeer: the address leads to another node or cluster; the cause is a *Mismatch. Nothing was sent.
+	WrongPeer
+	// TooLarge: the request exceeds the peer's socket.request.max.bytes. Nothing was sent.
+	TooLarge
 )
 
 func (k Kind) String() string {
 	names := [...]string{"no error", "connection refused", "unreachable", "timed out", "canceled", "disconnected",
-		"unsupported version", "bad response", "client closed", "authentication failed", "not authorized"}
+		"unsupported version", "bad response", "client closed", "authentication failed", "not authorized", "wrong peer", "request too large"}
 	if int(k) < len(names) {
 		return names[k]
 	}
@@ -54,6 +58,8 @@ type Error struct {
 	// and none was merely silent: the node's process has ended (availability C3).
 	Gone bool
 	Err  error // what the system said; may be nil
+
+	otherHost bool // the peer's certificate is for another host name
 }
 
 func (e *Error) Error() string {
@@ -77,7 +83,7 @@ func (e *Error) Unwrap() error { return e.Err }
 // Sent tells whether the request may have reached the peer and taken effect.
 func (e *Error) Sent() bool {
 	switch e.Kind {
-	case Refused, Unreachable, UnsupportedVersion, ClientClosed, Rejected, Denied:
+	case Refused, Unreachable, UnsupportedVersion, ClientClosed, Rejected, Denied, WrongPeer, TooLarge:
 		return false
 	}
 	return true

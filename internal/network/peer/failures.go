@@ -2,6 +2,7 @@ package peer
 
 import (
 	"log/slog"
+	"maps"
 	"sync"
 	"time"
 )
@@ -12,6 +13,8 @@ const (
 	// because a proxy does the same for as long as its node is down.
 	cutsFor    = time.Second
 	cutBackoff = 250 * time.Millisecond
+	// wrongBackoff is the longest pause before an address that led to another node is tried again. The name is resolved at each dial.
+	wrongBackoff = time.Second
 	// forgetAfter is how long a failure that does not recur is remembered.
 	forgetAfter = 10 * time.Minute
 )
@@ -23,8 +26,21 @@ type Failures struct {
 	maxBackoff time.Duration
 
 	mu      sync.Mutex
-	failing map[string]*failure  // by ip:port
+	failing map[target]*failure
+	wrong   map[misdirection]*failure
 	denied  map[denial]time.Time // when it was last seen
+}
+
+// target is where a dial goes. The name is a part of it, because a certificate may fit one name of an address and not another.
+type target struct {
+	name string // host:port
+	addr string // ip:port
+}
+
+// misdirection is a target that is wrong for one node. It may be right for another.
+type misdirection struct {
+	node int32
+	target
 }
 
 type failure struct {
@@ -38,20 +54,29 @@ type failure struct {
 
 // NewFailures returns a Failures that logs to logger, and whose backoff doubles up to maxBackoff.
 func NewFailures(logger *slog.Logger, maxBackoff time.Duration) *Failures {
-	return &Failures{logger: logger, maxBackoff: maxBackoff, failing: map[string]*failure{}, denied: map[denial]time.Time{}}
+	return &Failures{
+		logger:     logger,
+		maxBackoff: maxBackoff,
+		failing:    map[target]*failure{},
+		wrong:      map[misdirection]*failure{},
+		denied:     map[denial]time.Time{},
+	}
 }
 
 // warn does not wait: clients are used while the log's disk hangs.
 func (f *Failures) warn(message string, args ...any) { go f.logger.Warn(message, args...) }
 
-// admit returns the last failure at addr if it is too early for another attempt.
-func (f *Failures) admit(addr string, now time.Time) *Error {
+// admit returns the last failure at a target if it is too early for another attempt.
+func (f *Failures) admit(node int32, to target, now time.Time) *Error {
 	if f == nil {
 		return nil
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	x := f.failing[addr]
+	if x := f.wrong[misdirection{node, to}]; x != nil && now.Before(x.retryAt) {
+		return new(x.err)
+	}
+	x := f.failing[to]
 	if x == nil {
 		return nil
 	}
@@ -65,13 +90,17 @@ func (f *Failures) admit(addr string, now time.Time) *Error {
 }
 
 // record notes a failed dial or handshake.
-func (f *Failures) record(e *Error, now time.Time) {
+func (f *Failures) record(to target, e *Error, now time.Time) {
 	if f == nil {
 		return
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	x := f.failing[e.Addr]
+	if e.Kind == WrongPeer {
+		f.recordWrongLocked(to, e, now)
+		return
+	}
+	x := f.failing[to]
 	if e.Kind != Rejected && e.Kind != Disconnected {
 		if x != nil && e.Kind == Refused { // the next process may have other settings
 			x.first, x.retryAt, x.backoff = time.Time{}, time.Time{}, 0
@@ -81,7 +110,7 @@ func (f *Failures) record(e *Error, now time.Time) {
 	if x == nil {
 		f.forgetLocked(now)
 		x = &failure{}
-		f.failing[e.Addr] = x
+		f.failing[to] = x
 	}
 	if x.first.IsZero() || now.Sub(x.last) > 2*f.maxBackoff {
 		x.first, x.backoff = now, 0
@@ -109,6 +138,25 @@ func (f *Failures) record(e *Error, now time.Time) {
 	}
 }
 
+// recordWrongLocked logs each wrong peer once for as long as it keeps being reached.
+func (f *Failures) recordWrongLocked(to target, e *Error, now time.Time) {
+	const episodeGap = time.Minute
+	key := misdirection{e.Node, to}
+	x := f.wrong[key]
+	if x == nil || now.Sub(x.last) > episodeGap {
+		f.forgetLocked(now)
+		x = &failure{}
+		f.wrong[key] = x
+	}
+	x.backoff = min(max(2*x.backoff, firstBackoff), wrongBackoff)
+	x.err, x.last, x.retryAt = *e, now, now.Add(x.backoff)
+	if cause := e.Err.Error(); cause != x.logged {
+		x.logged = cause
+		f.warn("a connection reached the wrong node; dropping it and resolving the name again",
+			"node", e.Node, "name", to.name, "address", to.addr, "err", cause, "hint", wrongPeerHint(to.name))
+	}
+}
+
 // causeOf leaves out the details, which may hold the time or a request id.
 func causeOf(err error) string {
 	const enough = 64
@@ -116,25 +164,22 @@ func causeOf(err error) string {
 	return text[:min(len(text), enough)]
 }
 
-// clear forgets the failures at addr. A listener that responds to ApiVersions may still close the connection at the first
+// clear forgets the failures at a target. A listener that responds to ApiVersions may still close the connection at the first
 // request, so cut connections are forgotten only when proven is set.
-func (f *Failures) clear(addr string, proven bool) {
+func (f *Failures) clear(to target, proven bool) {
 	if f == nil {
 		return
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if x := f.failing[addr]; x != nil && (proven || x.err.Kind == Rejected) {
-		delete(f.failing, addr)
+	if x := f.failing[to]; x != nil && (proven || x.err.Kind == Rejected) {
+		delete(f.failing, to)
 	}
 }
 
 func (f *Failures) forgetLocked(now time.Time) {
-	for addr, x := range f.failing {
-		if now.Sub(x.last) > forgetAfter {
-			delete(f.failing, addr)
-		}
-	}
+	maps.DeleteFunc(f.failing, func(_ target, x *failure) bool { return now.Sub(x.last) > forgetAfter })
+	maps.DeleteFunc(f.wrong, func(_ misdirection, x *failure) bool { return now.Sub(x.last) > forgetAfter })
 	for d, last := range f.denied {
 		if now.Sub(last) > forgetAfter {
 			delete(f.denied, d)

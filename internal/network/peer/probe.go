@@ -7,6 +7,8 @@ import (
 	"net"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"weir/internal/base/clock"
 )
 
@@ -35,6 +37,42 @@ func (c *Client) Probe(ctx context.Context) error {
 		n.fail(Canceled, errProbeEnded)
 	}
 	return err
+}
+
+// identityWait is how long a probe that got a response waits to learn who sent it.
+const identityWait = 100 * time.Millisecond
+
+// ProbeVerified is Probe, except that a response does not count when loggedIn, a client of the same node with credentials, finds
+// another node there. A login that fails or takes long changes nothing, so that it does not pass for silence.
+func (c *Client) ProbeVerified(ctx context.Context, loggedIn *Client) error {
+	checked := make(chan struct{})
+	go func() {
+		defer close(checked)
+		loggedIn.refresh()
+	}()
+	if err := c.Probe(ctx); err != nil {
+		return err
+	}
+	over, stop := clock.After(c.o.Clock, identityWait)
+	defer stop()
+	select {
+	case <-checked:
+	case <-over:
+	}
+	loggedIn.mu.Lock()
+	defer loggedIn.mu.Unlock()
+	return loggedIn.wrong
+}
+
+// refresh replaces a connection whose other end has vanished, which only a request shows.
+func (c *Client) refresh() {
+	ctx, cancel := clock.WithTimeout(c.life, c.o.Clock, c.o.DialTimeout)
+	defer cancel()
+	for range 2 {
+		if _, err := c.Do(ctx, &kmsg.ApiVersionsRequest{Version: 2}); KindOf(err) != Disconnected {
+			return
+		}
+	}
 }
 
 // holdProbe keeps a probing connection open for a while, so that its user notices a hang-up.

@@ -6,11 +6,14 @@ package peertest
 import (
 	"context"
 	"encoding/binary"
+	"fmt"
 	"io"
 	"net"
+	"strconv"
 	"sync"
 	"syscall"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/protocol/wire"
@@ -173,4 +176,20 @@ func Versions(h wire.Header, req kmsg.Request, list map[kmsg.Key]wire.Range) []b
 		res.ApiKeys = append(res.ApiKeys, row)
 	}
 	return wire.AppendResponse(nil, h, res)
+}
+
+// Identity responds to a DescribeConfigs of a broker resource as the node with this id and socket.request.max.bytes does.
+func Identity(req *kmsg.DescribeConfigsRequest, id int32, maxRequest int) kmsg.Response {
+	res := req.ResponseKind().(*kmsg.DescribeConfigsResponse)
+	for _, q := range req.Resources {
+		row := kmsg.DescribeConfigsResponseResource{ResourceType: q.ResourceType, ResourceName: q.ResourceName}
+		if q.ResourceName == strconv.Itoa(int(id)) {
+			row.Configs = []kmsg.DescribeConfigsResponseResourceConfig{{Name: "socket.request.max.bytes", Value: new(strconv.Itoa(maxRequest))}}
+		} else {
+			row.ErrorCode = kerr.InvalidRequest.Code
+			row.ErrorMessage = new(fmt.Sprintf("Unexpected broker id, expected %d or empty string, but received %s", id, q.ResourceName))
+		}
+		res.Resources = append(res.Resources, row)
+	}
+	return res
 }
