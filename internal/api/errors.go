@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"weir/internal/metadata/quorum"
 	"weir/internal/protocol/batch"
 	"weir/internal/replication"
 	"weir/internal/replication/partition"
@@ -105,6 +106,8 @@ func kindOfSentinel(err error) *kerr.Error {
 		return kerr.TransactionCoordinatorFenced
 	case errors.Is(err, statemachine.ErrNotLeader):
 		return kerr.NotController
+	case errors.Is(err, quorum.ErrTooLargeToForward):
+		return kerr.MessageTooLarge
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled), errors.Is(err, storage.ErrStillSearching):
 		return kerr.RequestTimedOut
 	}

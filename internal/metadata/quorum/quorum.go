@@ -92,6 +92,8 @@ type Node struct {
 		closed bool
 	}
 
+	lanes forwardingLanes
+
 	leader  atomic.Pointer[kraft.LeaderAndEpoch]
 	changes struct { // closed and replaced when the leader, or who is active, changes
 		sync.Mutex
@@ -120,6 +122,7 @@ func New(o Options) *Node {
 		o.AtomicBytes = 1 << 20
 	}
 	n := &Node{o: o, images: newImages(o.Log.HighWatermark), loader: image.NewLoader(image.New())}
+	n.lanes.taken = make(chan struct{}, maxForwarded)
 	n.feed.wake = make(chan struct{}, 1)
 	n.snapshot.due = make(chan *image.Image, 1)
 	n.changes.c = make(chan struct{})

@@ -39,8 +39,8 @@ const (
 	heartbeats lane = iota // registration and heartbeats
 	partitions             // AlterPartition
 	duties                 // directories, producer ids, registration of controllers
-	forwarding             // requests of clients
 	catchingUp             // the fetches of CatchUp
+	forwarding             // the first of the lanes for requests of clients (forward.go)
 )
 
 func laneOf(req kmsg.Request) lane {
@@ -131,15 +131,17 @@ const (
 // waits for its committed answer. A controller that says that it is none any more,
 // or whose connection ends, is asked again, or its successor, until ctx ends; so,
 // as with Kafka's brokers, a request may be executed twice when its answer was
-// lost.
+// lost. A forwarded request is never repeated because of another one.
 //
 // The error is a *peer.Error when the controller does not serve the request, one
-// of statemachine's when this node stops, or wraps that of ctx.
+// of statemachine's when this node stops, or wraps ErrTooLargeToForward or that of ctx.
 func (n *Node) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	var last error
+	hangUps := map[kraft.LeaderAndEpoch]int{}
 	for wait := retryFirst; ; wait = min(2*wait, retryMost) {
 		changed := n.leaderChanged()
-		leader := n.Leader().ID
+		asked := n.Leader()
+		leader := asked.ID
 		var res kmsg.Response
 		var err error
 		switch {
@@ -164,6 +166,11 @@ func (n *Node) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) 
 		if !again(err) && !n.wasReplaced(err) {
 			return nil, err
 		}
+		if errors.Is(err, errHungUp) {
+			if hangUps[asked]++; hangUps[asked] == maxHangUps {
+				return nil, fmt.Errorf("giving up after %d attempts; the controller's log says why: %w", maxHangUps, err)
+			}
+		}
 		if last = err; ctx.Err() != nil {
 			return nil, fmt.Errorf("%w: %v", context.Cause(ctx), last)
 		}
@@ -179,6 +186,8 @@ func again(err error) bool {
 	switch peer.KindOf(err) {
 	case peer.UnsupportedVersion, peer.ClientClosed:
 		return false
+	case peer.TooLarge: // the node's own requests must get through, once the controller's limit is raised
+		return !errors.Is(err, ErrTooLargeToForward)
 	case 0:
 		return errors.Is(err, statemachine.ErrNotLeader) || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
 	}
@@ -223,35 +232,10 @@ func (n *Node) remote(ctx context.Context, leader int32, req kmsg.Request) (kmsg
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go n.leaveOld(ctx, leader, laneOf(req), cancel)
-	c := n.controllerClient(leader, laneOf(req))
-	from, forwarded := originOf(ctx)
-	if !forwarded || !Forwardable(kmsg.Key(req.Key())) {
-		return c.Do(ctx, req)
+	if l := laneOf(req); l != forwarding {
+		return n.controllerClient(leader, l).Do(ctx, req)
 	}
-	v, err := innerVersion(ctx, c, req)
-	if err != nil {
-		return nil, err
-	}
-	r, err := c.Do(ctx, wrap(from, req, v))
-	if err != nil {
-		return nil, err
-	}
-	env := r.(*kmsg.EnvelopeResponse)
-	switch env.ErrorCode {
-	case 0:
-		return unwrap(req, v, env)
-	case kerr.NotController.Code:
-		return nil, &NotControllerError{Leader: leader}
-	}
-	return nil, fmt.Errorf("the controller refused the envelope of %s: %w", kmsg.NameForKey(req.Key()), kerr.ErrorForCode(env.ErrorCode))
-}
-
-// innerVersion is the version of the request inside an envelope: the client's,
-// unless the controller is an Apache node that no longer knows one so old.
-func innerVersion(ctx context.Context, c *peer.Client, req kmsg.Request) (int16, error) {
-	own := req.GetVersion()
-	low, high, err := c.Range(ctx, req.Key())
-	return max(low, min(own, high)), err
+	return n.forward(ctx, leader, req)
 }
 
 // leaveOld ends a request to a leader that has not answered although another one

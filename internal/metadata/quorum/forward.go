@@ -1,0 +1,130 @@
+package quorum
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/base/clock"
+	"weir/internal/network/peer"
+)
+
+// A controller executes the requests of a connection one after another, and the only way to stop waiting for one is to close the
+// connection. So each forwarded request has a connection to itself: whatever happens to it, no other request waits or is repeated.
+
+const (
+	// maxForwarded is how many requests a node forwards at once. Further ones wait in order, each until its own timeout.
+	maxForwarded = 16
+	// abandonedWait is how long a connection waits for a response that its client no longer wants. Closing it at once would let
+	// a client with a short timeout cause a handshake and a login for each request.
+	abandonedWait = time.Second
+	// maxHangUps is how often the leader of one epoch may close the connection on an Envelope before the request fails.
+	maxHangUps = 3
+)
+
+// errHungUp marks an Envelope whose connection the controller closed without a response.
+var errHungUp = errors.New("the controller closed the connection without a response")
+
+// forwardingLanes hands out the lanes from forwarding on, each to one request at a time.
+type forwardingLanes struct {
+	taken chan struct{} // one element for each busy lane
+
+	mu   sync.Mutex
+	busy [maxForwarded]bool
+}
+
+// acquire returns the lowest free lane, so that a quiet node keeps one connection.
+func (f *forwardingLanes) acquire(ctx context.Context) (lane, error) {
+	select {
+	case f.taken <- struct{}{}:
+	case <-ctx.Done():
+		return 0, fmt.Errorf("%w while %d other requests were waiting for the controller", ctx.Err(), maxForwarded)
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	i := slices.Index(f.busy[:], false)
+	f.busy[i] = true
+	return forwarding + lane(i), nil
+}
+
+func (f *forwardingLanes) release(l lane) {
+	f.mu.Lock()
+	f.busy[l-forwarding] = false
+	f.mu.Unlock()
+	<-f.taken
+}
+
+// forward sends a request to the leader on a lane of its own, in an Envelope if it is a client's.
+func (n *Node) forward(ctx context.Context, leader int32, req kmsg.Request) (kmsg.Response, error) {
+	l, err := n.lanes.acquire(ctx)
+	if err != nil {
+		return nil, err
+	}
+	c := n.controllerClient(leader, l)
+	from, forwarded := originOf(ctx)
+	if !forwarded || !Forwardable(kmsg.Key(req.Key())) {
+		defer n.lanes.release(l)
+		return c.Do(ctx, req)
+	}
+	v, err := innerVersion(ctx, c, req)
+	if err != nil {
+		n.lanes.release(l)
+		return nil, err
+	}
+	env, err := n.sendEnvelope(ctx, c, l, wrap(from, req, v))
+	switch {
+	case peer.KindOf(err) == peer.TooLarge:
+		return nil, fmt.Errorf("%w: %w", ErrTooLargeToForward, err)
+	case peer.KindOf(err) == peer.Disconnected:
+		return nil, fmt.Errorf("%w: %w", errHungUp, err)
+	case err != nil:
+		return nil, err
+	case env.ErrorCode == 0:
+		return unwrap(req, v, env)
+	case env.ErrorCode == kerr.NotController.Code:
+		return nil, &NotControllerError{Leader: leader}
+	}
+	return nil, fmt.Errorf("the controller refused the envelope of %s: %w", kmsg.NameForKey(req.Key()), kerr.ErrorForCode(env.ErrorCode))
+}
+
+// ErrTooLargeToForward refuses a request that, inside its Envelope, exceeds the controller's socket.request.max.bytes.
+var ErrTooLargeToForward = errors.New("the request is too large to forward to the controller; split it")
+
+// sendEnvelope returns when the response arrives or ctx ends. It releases the lane once its connection is free again.
+func (n *Node) sendEnvelope(ctx context.Context, c *peer.Client, l lane, env *kmsg.EnvelopeRequest) (*kmsg.EnvelopeResponse, error) {
+	var res kmsg.Response
+	var err error
+	sending, finish := context.WithCancel(context.WithoutCancel(ctx))
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		defer finish()
+		defer n.lanes.release(l)
+		res, err = c.Do(sending, env)
+	}()
+	select {
+	case <-done:
+		response, _ := res.(*kmsg.EnvelopeResponse)
+		return response, err
+	case <-ctx.Done():
+		go func() {
+			clock.Sleep(sending, n.o.Clock, abandonedWait)
+			finish()
+		}()
+		return nil, fmt.Errorf("%w while waiting for the controller's response", ctx.Err())
+	}
+}
+
+// innerVersion is the version of the request inside an envelope: the client's,
+// unless the controller is an Apache node that no longer knows one so old.
+func innerVersion(ctx context.Context, c *peer.Client, req kmsg.Request) (int16, error) {
+	own := req.GetVersion()
+	low, high, err := c.Range(ctx, req.Key())
+	return max(low, min(own, high)), err
+}
