@@ -60,12 +60,12 @@ func isEnsemble(text []byte) bool {
 	return err == nil && keys["dataDir"] != "" && keys["process.roles"] == "" && keys["zookeeper.connect"] == ""
 }
 
-func readEnsemble(file string, overrides []string, logger *slog.Logger) (*config.Ensemble, *config.Node, error) {
+func readEnsemble(file string, overrides []string, logger *slog.Logger) (*bootstrap.Ensemble, *config.Node, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return nil, nil, err
 	}
-	ensemble, warnings, err := client.Host().LoadEnsemble(file, text, overrides, func(dataDir string) (string, error) {
+	ensemble, warnings, err := bootstrap.LoadEnsemble(client.Host(), file, text, overrides, func(dataDir string) (string, error) {
 		myID, err := os.ReadFile(filepath.Join(dataDir, "myid"))
 		return string(myID), err
 	})

@@ -12,6 +12,11 @@ import (
 // This file translates the settings of a ZooKeeper-mode broker into today's.
 
 const (
+	// EnsembleBaseID plus myid is the node id of a controller started from zookeeper.properties. Brokers' ids lie below it.
+	EnsembleBaseID = 2_000_000_000
+	// EnsembleListener is the name of its controller listener. ZooKeeper-mode brokers often had a listener named CONTROLLER.
+	EnsembleListener = "QUORUM"
+
 	keyConnect    = "zookeeper.connect"
 	keyGenerateID = "broker.id.generation.enable"
 	keyReservedID = "reserved.broker.max.id"
@@ -154,7 +159,7 @@ func (s *Static) Joined(id int32, c Controllers) *Static {
 	}
 	delete(out.settings, "controller.quorum.voters")
 	delete(out.settings, "controller.quorum.bootstrap.servers")
-	key, value := quorumSetting(c.Voters, c.Dynamic)
+	key, value := QuorumSetting(c.Voters, c.Dynamic)
 	for _, other := range c.Others {
 		if c.Dynamic && !slices.Contains(splitList(value), other) {
 			value += "," + other
@@ -165,8 +170,8 @@ func (s *Static) Joined(id int32, c Controllers) *Static {
 	return out
 }
 
-// quorumSetting returns the key and value that name the voters.
-func quorumSetting(voters []Voter, dynamic bool) (key, value string) {
+// QuorumSetting returns the key and value that name the voters.
+func QuorumSetting(voters []Voter, dynamic bool) (key, value string) {
 	var addresses, withIDs []string
 	for _, v := range voters {
 		addresses = append(addresses, v.String())

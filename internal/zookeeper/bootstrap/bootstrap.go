@@ -4,6 +4,7 @@
 //	bootstrap.go  inspecting and formatting directories; retries
 //	broker.go     a broker with zookeeper.connect
 //	settings.go   the settings in a broker's file that controllers decide today
+//	properties.go the translation of zookeeper.properties
 //	ensemble.go   a controller from zookeeper.properties, and how the members of a new quorum get one cluster id
 //	members.go    the requests between those members
 package bootstrap

@@ -18,7 +18,7 @@ import (
 // The member with the lowest id founds a quorum, as its only voter, and only when every other member reports an empty
 // directory too. All others copy the cluster id from a running member and start without a vote, which they get once they have
 // caught up (controller.quorum.auto.join.enable). So an emptied member can neither found a second cluster nor vote without its log.
-func (b Bootstrap) Controller(ctx context.Context, e *config.Ensemble, node *config.Node) error {
+func (b Bootstrap) Controller(ctx context.Context, e *Ensemble, node *config.Node) error {
 	if e.DataLogDir != "" {
 		if _, err := b.inspect([]string{e.DataLogDir}); err != nil {
 			return err

@@ -1,4 +1,4 @@
-package config
+package bootstrap
 
 import (
 	"cmp"
@@ -12,16 +12,12 @@ import (
 	"strings"
 
 	"weir/internal/base/textfile"
+	"weir/internal/config"
 )
 
 // This file translates zookeeper.properties into the settings of a controller.
 
 const (
-	// EnsembleBaseID plus myid is the node id of a controller started from zookeeper.properties. Brokers' ids lie below it.
-	EnsembleBaseID = 2_000_000_000
-	// EnsembleListener is the name of its controller listener. ZooKeeper-mode brokers often had a listener named CONTROLLER.
-	EnsembleListener = "QUORUM"
-
 	maxMyID           = 99_999_999
 	defaultClientPort = 2181
 	// controllerPortOffset makes 2888, ZooKeeper's usual quorum port, of 2181.
@@ -32,56 +28,60 @@ const (
 
 // Ensemble is a controller described by zookeeper.properties.
 type Ensemble struct {
-	Static     *Static
-	Members    []Voter // by id; nil for a standalone controller
-	DataLogDir string  // where ZooKeeper kept its transaction log; "" if not set
+	Static     *config.Static
+	Members    []config.Voter // by id; nil for a standalone controller
+	DataLogDir string         // where ZooKeeper kept its transaction log; "" if not set
 }
 
 // member is a server.N line.
 type member struct {
-	Voter
+	config.Voter
 	clientHost string
 	clientPort int // 0 if the line has none
 }
 
 // ensembleLoader consumes ZooKeeper's keys.
 type ensembleLoader struct {
-	loader
 	file     string
-	own      map[string]setting // ZooKeeper's keys that are translated
+	own      map[string]config.Setting // ZooKeeper's keys that are translated
 	members  map[int32]member
-	rest     []setting // Kafka's keys
+	rest     []config.Setting // Kafka's keys
 	noEffect []string
 }
 
 // LoadEnsemble reads zookeeper.properties. It may also hold Kafka's keys for the controller, which win over the translation.
 // readMyID returns the text of the file myid in a directory.
-func (h Host) LoadEnsemble(name string, text []byte, overrides []string, readMyID func(string) (string, error)) (*Ensemble, []Warning, error) {
-	all, err := parseSettings(name, text, overrides)
+func LoadEnsemble(
+	h config.Host, name string, text []byte, overrides []string, readMyID func(string) (string, error),
+) (*Ensemble, []config.Warning, error) {
+	all, err := config.ParseSettings(name, text, overrides)
 	if err != nil {
 		return nil, nil, err
 	}
-	l := &ensembleLoader{file: name, own: map[string]setting{}, members: map[int32]member{}}
+	l := &ensembleLoader{file: name, own: map[string]config.Setting{}, members: map[int32]member{}}
 	for _, s := range all {
 		if err := l.classify(s); err != nil {
 			return nil, nil, err
 		}
 	}
+	var warnings []config.Warning
 	if l.noEffect != nil {
-		l.warn(setting{file: name}, "these ZooKeeper settings have no effect on a controller: %s", strings.Join(l.noEffect, ", "))
+		message := "these ZooKeeper settings have no effect on a controller: " + config.OneLine(strings.Join(l.noEffect, ", "))
+		warnings = append(warnings, config.Warning{File: name, Message: message})
 	}
-	e := &Ensemble{DataLogDir: l.own["dataLogDir"].value}
+	e := &Ensemble{DataLogDir: l.own["dataLogDir"].Value}
 	values, err := l.translate(e, readMyID)
 	if err != nil {
-		return nil, l.warnings, err
+		return nil, warnings, err
 	}
 	for _, key := range slices.Sorted(maps.Keys(values)) {
-		if !slices.ContainsFunc(l.rest, func(s setting) bool { return s.key == key }) {
-			l.rest = append(l.rest, setting{key: key, value: values[key], file: name})
+		if !slices.ContainsFunc(l.rest, func(s config.Setting) bool { return s.Key == key }) {
+			l.rest = append(l.rest, config.Setting{Key: key, Value: values[key], File: name})
 		}
 	}
-	e.Static, _, err = l.build(h, l.rest)
-	return e, l.warnings, err
+	static, more, err := h.LoadSettings(l.rest)
+	e.Static = static
+	return e, append(warnings, more...), err
 }
 
 var (
@@ -89,33 +89,34 @@ var (
 		`enforce\.auth\..*|sslQuorum|quorum\.auth\..*|(client\.)?portUnification|DigestAuthenticationProvider\.superDigest|superUser)$`)
 	zooKeeperTuningKey = regexp.MustCompile(`^([a-z]+[A-Z]\w*|(admin|autopurge|4lw|metricsProvider|audit|snapshot|jute|fsync|quorum|kerberos|` +
 		`digest)\.[\w.]+|ssl\.(quorum\..*|[a-z]+[A-Z][\w.]*)|(group|weight)\.\d+)$`)
+	serverKey  = regexp.MustCompile(`^server\.\d+$`)
 	serverLine = regexp.MustCompile(`^(\[[^]]+]|[^:;|\[\]]+):(\d{1,5})(?::\d+)?(?::(participant|observer))?(?:;(?:(.+):)?(\d{1,5}))?$`)
 )
 
-func (l *ensembleLoader) classify(s setting) error {
-	s.value = strings.TrimSpace(s.value)
-	key := strings.TrimPrefix(s.key, "zookeeper.")
+func (l *ensembleLoader) classify(s config.Setting) error {
+	s.Value = strings.TrimSpace(s.Value)
+	key := strings.TrimPrefix(s.Key, "zookeeper.")
 	switch {
-	case slices.Contains([]string{"dataDir", "dataLogDir", "clientPort", "clientPortAddress", "quorumListenOnAllIPs", keyControllerPort}, s.key):
-		l.own[s.key] = s
-		if s.key == "dataLogDir" {
-			l.noEffect = append(l.noEffect, s.key)
+	case slices.Contains([]string{"dataDir", "dataLogDir", "clientPort", "clientPortAddress", "quorumListenOnAllIPs", keyControllerPort}, s.Key):
+		l.own[s.Key] = s
+		if s.Key == "dataLogDir" {
+			l.noEffect = append(l.noEffect, s.Key)
 		}
-	case strings.HasPrefix(s.key, "server.") && digits(s.key[len("server."):]):
+	case serverKey.MatchString(s.Key):
 		return l.addMember(s)
 	case zooKeeperSecurityKey.MatchString(key):
-		if !strings.EqualFold(s.value, "false") {
+		if !strings.EqualFold(s.Value, "false") {
 			return refuseKey(s, "Weir's ZooKeeper listener has no TLS or authentication; to secure a cluster, see docs/operate/security.md")
 		}
-	case s.key == "dynamicConfigFile":
+	case s.Key == "dynamicConfigFile":
 		return refuseKey(s, "write its server.N lines into this file")
-	case s.key == "peerType" && s.value == "observer":
+	case s.Key == "peerType" && s.Value == "observer":
 		return refuseKey(s, "every member votes; observers are not supported")
 	case slices.Contains([]string{"process.roles", "node.id", "broker.id", "log.dirs", "log.dir", "controller.quorum.voters",
-		"controller.quorum.bootstrap.servers", "controller.listener.names", keyConnect}, s.key):
+		"controller.quorum.bootstrap.servers", "controller.listener.names", "zookeeper.connect"}, s.Key):
 		return refuseKey(s, "it follows from ZooKeeper's keys here; a Kafka node's file is started by kafka-server-start.sh")
 	case zooKeeperTuningKey.MatchString(key):
-		l.noEffect = append(l.noEffect, s.key)
+		l.noEffect = append(l.noEffect, s.Key)
 	default:
 		l.rest = append(l.rest, s)
 	}
@@ -123,16 +124,16 @@ func (l *ensembleLoader) classify(s setting) error {
 }
 
 // refuseKey leaves out the value, which may be a secret.
-func refuseKey(s setting, reason string) error {
-	return &Error{File: s.file, Line: s.line, Reason: oneLine(s.key) + ": " + reason}
+func refuseKey(s config.Setting, reason string) error {
+	return &config.Error{File: s.File, Line: s.Line, Reason: config.OneLine(s.Key) + ": " + reason}
 }
 
-func (l *ensembleLoader) addMember(s setting) error {
-	myID, err := strconv.Atoi(strings.TrimPrefix(s.key, "server."))
+func (l *ensembleLoader) addMember(s config.Setting) error {
+	myID, err := strconv.Atoi(strings.TrimPrefix(s.Key, "server."))
 	if err != nil || myID > maxMyID {
 		return refuseKey(s, fmt.Sprintf("the number is above %d", maxMyID))
 	}
-	parts := serverLine.FindStringSubmatch(s.value)
+	parts := serverLine.FindStringSubmatch(s.Value)
 	if parts == nil {
 		return refuseKey(s, "not of the form host:2888:3888 or host:2888:3888;2181")
 	}
@@ -144,10 +145,10 @@ func (l *ensembleLoader) addMember(s setting) error {
 	case parts[3] == "observer":
 		return refuseKey(s, "every member votes; observers are not supported")
 	}
-	voter := Voter{ID: int32(EnsembleBaseID + myID), HostPort: HostPort{strings.Trim(parts[1], "[]"), port}}
+	voter := config.Voter{ID: int32(config.EnsembleBaseID + myID), HostPort: config.HostPort{Host: strings.Trim(parts[1], "[]"), Port: port}}
 	for _, other := range l.members {
 		if other.ID != voter.ID && other.HostPort == voter.HostPort {
-			return refuseKey(s, fmt.Sprintf("server.%d has the same host and first port", other.ID-EnsembleBaseID))
+			return refuseKey(s, fmt.Sprintf("server.%d has the same host and first port", other.ID-config.EnsembleBaseID))
 		}
 	}
 	l.members[voter.ID] = member{Voter: voter, clientHost: strings.Trim(parts[4], "[]"), clientPort: clientPort}
@@ -165,7 +166,7 @@ func (l *ensembleLoader) port(key string, fallback int) (int, error) {
 	if !set {
 		return fallback, nil
 	}
-	port, ok := parsePort(s.value)
+	port, ok := parsePort(s.Value)
 	if !ok {
 		return 0, refuseKey(s, "not a port number from 1 to 65535")
 	}
@@ -185,24 +186,24 @@ func (l *ensembleLoader) findSelf(dataDir string, readMyID func(string) (string,
 		text, err = textfile.Decode([]byte(text))
 	}
 	if err != nil {
-		return member{}, &Error{File: l.file, Reason: "server.N lines need this member's N in the file myid in dataDir: " + err.Error()}
+		return member{}, &config.Error{File: l.file, Reason: "server.N lines need this member's N in the file myid in dataDir: " + err.Error()}
 	}
 	text = strings.TrimSpace(text)
 	myID, err := strconv.Atoi(text)
 	if err == nil && myID >= 0 && myID <= maxMyID {
-		if m, ok := l.members[int32(EnsembleBaseID+myID)]; ok {
+		if m, ok := l.members[int32(config.EnsembleBaseID+myID)]; ok {
 			return m, nil
 		}
 	}
-	return member{}, &Error{File: l.file, Reason: fmt.Sprintf("%s/myid holds %q, and no server.N line has that number", dataDir, oneLine(text))}
+	return member{}, &config.Error{File: l.file, Reason: fmt.Sprintf("%s/myid holds %q, and no server.N line has that number", dataDir, config.OneLine(text))}
 }
 
 // translate returns the controller's settings.
 func (l *ensembleLoader) translate(e *Ensemble, readMyID func(string) (string, error)) (map[string]string, error) {
-	dataDir := l.own["dataDir"].value
+	dataDir := l.own["dataDir"].Value
 	switch {
 	case dataDir == "":
-		return nil, &Error{File: l.file, Reason: "dataDir is not set; example: dataDir=/var/lib/zookeeper"}
+		return nil, &config.Error{File: l.file, Reason: "dataDir is not set; example: dataDir=/var/lib/zookeeper"}
 	case strings.Contains(dataDir, ","):
 		return nil, refuseKey(l.own["dataDir"], "the path must not contain a comma")
 	}
@@ -210,15 +211,15 @@ func (l *ensembleLoader) translate(e *Ensemble, readMyID func(string) (string, e
 	if err != nil {
 		return nil, err
 	}
-	client := HostPort{Host: cmp.Or(strings.Trim(l.own["clientPortAddress"].value, "[]"), self.clientHost)}
+	client := config.HostPort{Host: cmp.Or(strings.Trim(l.own["clientPortAddress"].Value, "[]"), self.clientHost)}
 	if client.Port, err = l.port("clientPort", cmp.Or(self.clientPort, defaultClientPort)); err != nil {
 		return nil, err
 	}
 	values := map[string]string{
-		"process.roles": "controller", "log.dirs": dataDir, "controller.listener.names": EnsembleListener,
-		"listener.security.protocol.map": EnsembleListener + ":PLAINTEXT", "weir.zookeeper.listener": client.String(),
+		"process.roles": "controller", "log.dirs": dataDir, "controller.listener.names": config.EnsembleListener,
+		"listener.security.protocol.map": config.EnsembleListener + ":PLAINTEXT", "weir.zookeeper.listener": client.String(),
 	}
-	voters := []Voter{self.Voter}
+	voters := []config.Voter{self.Voter}
 	if len(l.members) > 1 {
 		if e.Members, err = l.voters(); err != nil {
 			return nil, err
@@ -231,25 +232,25 @@ func (l *ensembleLoader) translate(e *Ensemble, readMyID func(string) (string, e
 		}
 		voters[0] = dialable(self.Voter)
 	}
-	key, value := quorumSetting(voters, e.Members != nil)
+	key, value := config.QuorumSetting(voters, e.Members != nil)
 	values[key], values["node.id"] = value, strconv.Itoa(int(self.ID))
-	listener := Listener{Name: EnsembleListener, Host: self.Host, Port: self.Port}
-	if wildcard(listener.Host) || listener.Host == "::" {
+	listener := config.Listener{Name: config.EnsembleListener, Host: self.Host, Port: self.Port}
+	if listener.Host == "0.0.0.0" || listener.Host == "::" {
 		listener.Host = ""
 	}
 	values["advertised.listeners"] = listener.String()
-	if strings.EqualFold(l.own["quorumListenOnAllIPs"].value, "true") {
+	if strings.EqualFold(l.own["quorumListenOnAllIPs"].Value, "true") {
 		listener.Host = ""
 	}
 	values["listeners"] = listener.String()
 	return values, nil
 }
 
-func (l *ensembleLoader) voters() ([]Voter, error) {
+func (l *ensembleLoader) voters() ([]config.Voter, error) {
 	if s, set := l.own[keyControllerPort]; set {
 		return nil, refuseKey(s, "with server.N lines the controller port is the first port of this member's line")
 	}
-	var out []Voter
+	var out []config.Voter
 	for _, id := range slices.Sorted(maps.Keys(l.members)) {
 		out = append(out, dialable(l.members[id].Voter))
 	}
@@ -257,22 +258,22 @@ func (l *ensembleLoader) voters() ([]Voter, error) {
 }
 
 // dialable replaces the address of all interfaces, which a list of voters must not hold.
-func dialable(v Voter) Voter {
-	if v.Host == "" || v.Host == "::" || wildcard(v.Host) {
+func dialable(v config.Voter) config.Voter {
+	if v.Host == "" || v.Host == "::" || v.Host == "0.0.0.0" {
 		v.Host = "localhost"
 	}
 	return v
 }
 
 // standalone completes the id and address of a controller without other members. It listens where its clients' listener does.
-func (l *ensembleLoader) standalone(line Voter, client HostPort) (Voter, error) {
+func (l *ensembleLoader) standalone(line config.Voter, client config.HostPort) (config.Voter, error) {
 	derived := client.Port + controllerPortOffset
 	if derived > maxPort {
 		derived = client.Port - controllerPortOffset
 	}
 	port, err := l.port(keyControllerPort, cmp.Or(line.Port, derived))
 	if err == nil && port == client.Port {
-		err = &Error{File: l.file, Reason: fmt.Sprintf("clientPort and the controller port are both %d", port)}
+		err = &config.Error{File: l.file, Reason: fmt.Sprintf("clientPort and the controller port are both %d", port)}
 	}
-	return Voter{cmp.Or(line.ID, EnsembleBaseID+1), HostPort{client.Host, port}}, err
+	return config.Voter{ID: cmp.Or(line.ID, config.EnsembleBaseID+1), HostPort: config.HostPort{Host: client.Host, Port: port}}, err
 }
