@@ -1,6 +1,7 @@
 // Package broker wires a node together. Its parts are one ordered list, in parts.go, which the start, Preflight and every kind
-// of stop walk through (sequence.go). The other files build their options. What is a job of its own is in the packages
-// below: preflight, secure, authorizer, peers and observe.
+// of stop walk through (sequence.go). The other files connect them; each part reads its own settings.
+// What is a job of its own is in the packages below:
+// preflight, secure, authorizer, quotas, peers, zklistener and observe.
 //
 // The listeners for clients accept connections only when the broker is unfenced
 // and its image has caught up: no client is told that a topic does not exist
@@ -26,6 +27,7 @@ import (
 	"weir/internal/broker/observe"
 	"weir/internal/broker/peers"
 	"weir/internal/broker/secure"
+	"weir/internal/broker/zklistener"
 	"weir/internal/config"
 	"weir/internal/coordinator/groups"
 	"weir/internal/coordinator/sharestore"
@@ -114,7 +116,7 @@ type Broker struct {
 	telemetry  clientTelemetry
 
 	authorizer *authorizer.Authorizer // nil without authorizer.class.name
-	zooKeeper  *zooKeeperListener     // nil without weir.zookeeper.listener
+	zooKeeper  *zklistener.Listener   // nil without weir.zookeeper.listener
 
 	started []part // those whose start was called, in order
 	cancel  context.CancelFunc

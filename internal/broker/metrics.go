@@ -19,7 +19,7 @@ func (b *Broker) openMetrics() error {
 		b.authorizer.RegisterMetrics(r)
 	}
 	if b.zooKeeper != nil {
-		b.zooKeeper.registerMetrics(r)
+		b.zooKeeper.RegisterMetrics(r)
 	}
 	r.RegisterTLS(b.security.TLSMetrics)
 	b.telemetry.registerMetrics(r)
