@@ -258,7 +258,8 @@ const unresolved = "<unresolved config provider reference>"
 // dynamicSecret resolves a dynamic value, with the providers and limits of server.properties only. Kafka also lets the
 // request declare providers, with which its sender can read every file of the node.
 func (e *Effective) dynamicSecret(name, value string, dynamic map[string]string) (string, error) {
-	if k, _, ok := settingKey(name); !ok || !k.Sensitive {
+	k, _, ok := settingKey(name)
+	if !ok || !k.Sensitive {
 		return value, nil
 	}
 	declared := splitList(dynamic[keyProviders])
@@ -268,7 +269,10 @@ func (e *Effective) dynamicSecret(name, value string, dynamic map[string]string)
 				oneLine(name), oneLine(r.provider), keyProviders)
 		}
 	}
-	expanded, _, err := e.static.providers.expand(value)
+	expanded, provided, err := e.static.providers.expand(value)
+	if err == nil {
+		err = e.static.providers.checkUndisclosed(k, value, expanded, provided)
+	}
 	if err != nil {
 		return unresolved, fmt.Errorf("%s: %w", oneLine(name), err)
 	}
