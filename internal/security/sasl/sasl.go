@@ -17,6 +17,12 @@ type Mechanism interface {
 	Begin() Exchange
 }
 
+// Poller is a Mechanism with credentials that it reloads. Its listener calls Poll every second or so.
+type Poller interface {
+	// Poll does not block. What it starts ends with ctx.
+	Poll(ctx context.Context)
+}
+
 // Exchange is one authentication in progress.
 type Exchange interface {
 	// Step takes the client's next message, which is valid only during the call. Any error ends the exchange.

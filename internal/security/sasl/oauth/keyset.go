@@ -1,40 +1,43 @@
 package oauth
 
 import (
+	"cmp"
 	"context"
-	"crypto/rsa"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
+
+	"weir/internal/base/escape"
 )
 
 const (
-	maxKeys    = 256
-	minRSABits = 2048
 	// unknownKeyInterval limits the reloads that clients can cause with key ids of their choice.
 	unknownKeyInterval = 10 * time.Second
 	// fileInterval is the longest time for which a key file is not read again.
 	fileInterval = time.Second
 	// reloadWait is how long a login waits for a reload before it uses the old keys.
 	reloadWait = 3 * time.Second
+	// warningInterval is how often a lasting failure is logged.
+	warningInterval = time.Minute
 )
 
-// KeySet holds the public keys of an identity provider (RFC 7517). Logins trigger its reloads, so it needs no Close.
+// KeySet holds the public keys of an identity provider (RFC 7517). Poll and logins trigger its reloads, so it needs no Close.
 // It keeps the old keys when a reload fails.
 type KeySet struct {
 	endpoint Endpoint
 	refresh  time.Duration
 	logger   *slog.Logger
+	skipped  []skippedKey // at the last load, which has logged them
 
 	mu        sync.Mutex
 	keys      []jose.JSONWebKey
 	attempted time.Time     // when the last load ended
+	warned    time.Time     // when a failure was last logged
 	backoff   time.Duration // zero if the last load succeeded
 	loading   chan struct{} // closed when the running reload ends; nil if none runs
 }
@@ -53,7 +56,11 @@ func LoadKeySet(ctx context.Context, e Endpoint, refresh time.Duration, logger *
 		return nil, err
 	}
 	if len(k.keys) == 0 {
-		return nil, fmt.Errorf("%s has no public signing key (RSA of at least %d bits, ECDSA or Ed25519)", e, minRSABits)
+		err = fmt.Errorf("%s has no public signing key (RSA of at least %d bits, ECDSA or Ed25519)", e, minRSABits)
+		if len(k.skipped) > 0 {
+			err = fmt.Errorf("%w; its first key is skipped: %s", err, escape.Text(k.skipped[0].cause))
+		}
+		return nil, err
 	}
 	k.attempted = e.Clock.Now()
 	return k, nil
@@ -81,47 +88,71 @@ func (k *KeySet) matching(id string) []jose.JSONWebKey {
 	return (&jose.JSONWebKeySet{Keys: k.keys}).Key(id)
 }
 
-// reloadIfDue returns the reload to wait for, or nil.
+// Poll starts a reload if one is due, and does not wait for it. Without it a listener with rare logins would check the next one
+// against keys of any age.
+func (k *KeySet) Poll(ctx context.Context) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.due(k.refresh) {
+		k.startReload(ctx)
+	}
+}
+
+// due reports whether interval has passed since the last load, or the backoff if that failed. The caller holds mu.
+func (k *KeySet) due(interval time.Duration) bool {
+	return k.endpoint.Clock.Now().Sub(k.attempted) >= cmp.Or(k.backoff, interval)
+}
+
+// reloadIfDue returns the reload that a login should wait for, or nil.
 func (k *KeySet) reloadIfDue(ctx context.Context, id string) <-chan struct{} {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	known, failing := len(k.matching(id)) > 0, k.backoff > 0
-	interval := k.refresh
-	if failing {
-		interval = k.backoff
-	} else if !known {
+	known, interval := len(k.matching(id)) > 0, k.refresh
+	if !known {
 		interval = min(interval, unknownKeyInterval)
 	}
-	if k.endpoint.Clock.Now().Sub(k.attempted) < interval {
+	if !k.due(interval) {
 		return nil
 	}
+	done := k.startReload(context.WithoutCancel(ctx)) // the endpoint's timeout ends it
+	if known && k.backoff > 0 {
+		return nil // an outage of the provider must not slow logins down
+	}
+	return done
+}
+
+// startReload returns the channel that is closed when the running or new reload ends. The caller holds mu.
+func (k *KeySet) startReload(ctx context.Context) <-chan struct{} {
 	if k.loading == nil {
 		k.loading = make(chan struct{})
-		go k.reload(context.WithoutCancel(ctx)) // the endpoint's timeout ends it
-	}
-	if known && failing {
-		return nil // an outage of the provider must not slow logins down
+		go k.reload(ctx)
 	}
 	return k.loading
 }
 
 func (k *KeySet) reload(ctx context.Context) {
 	keys, err := k.load(ctx)
-	if err != nil {
-		k.logger.Warn("cannot reload the OAuth key set; keeping the old keys", "err", err)
-	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if err != nil {
-		k.backoff = k.endpoint.nextBackoff(k.backoff)
-	} else {
-		k.keys, k.backoff = keys, 0
-	}
 	k.attempted = k.endpoint.Clock.Now()
+	switch {
+	case err == nil:
+		if k.backoff > 0 {
+			k.logger.Info("reloaded the OAuth key set after a failure")
+		}
+		k.keys, k.backoff = keys, 0
+	case ctx.Err() == nil:
+		if k.backoff == 0 || k.attempted.Sub(k.warned) >= warningInterval {
+			k.warned = k.attempted
+			k.logger.Warn("cannot reload the OAuth key set; keeping the old keys", "err", err)
+		}
+		k.backoff = k.endpoint.nextBackoff(k.backoff)
+	}
 	close(k.loading)
 	k.loading = nil
 }
 
+// load never runs twice at a time.
 func (k *KeySet) load(ctx context.Context) ([]jose.JSONWebKey, error) {
 	var document []byte
 	var err error
@@ -133,34 +164,19 @@ func (k *KeySet) load(ctx context.Context) ([]jose.JSONWebKey, error) {
 	if err != nil {
 		return nil, err
 	}
-	keys, err := parseKeys(document)
+	keys, skipped, err := parseKeys(document)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", k.endpoint, err)
 	}
-	return keys, nil
-}
-
-// parseKeys skips keys that cannot verify signatures, as RFC 7517 section 5 asks.
-func parseKeys(document []byte) ([]jose.JSONWebKey, error) {
-	var set struct {
-		Keys []json.RawMessage `json:"keys"`
-	}
-	if json.Unmarshal(document, &set) != nil || set.Keys == nil {
-		return nil, errors.New(`not a JSON object with an array "keys"`)
-	}
-	if len(set.Keys) > maxKeys {
-		return nil, fmt.Errorf("%d keys are more than the limit of %d", len(set.Keys), maxKeys)
-	}
-	var keys []jose.JSONWebKey
-	for _, raw := range set.Keys {
-		var key jose.JSONWebKey
-		if key.UnmarshalJSON(raw) != nil || key.Use != "" && key.Use != "sig" {
-			continue
+	for _, s := range skipped {
+		level := slog.LevelWarn
+		if s.cause == notForSignatures {
+			level = slog.LevelInfo
 		}
-		key = key.Public() // invalid for a symmetric key
-		if public, isRSA := key.Key.(*rsa.PublicKey); key.Valid() && (!isRSA || public.N.BitLen() >= minRSABits) {
-			keys = append(keys, key)
+		if !slices.Contains(k.skipped, s) {
+			k.logger.Log(ctx, level, "skipping a key of the OAuth key set", "position", s.position, "kid", escape.Text(s.id), "cause", escape.Text(s.cause))
 		}
 	}
+	k.skipped = skipped
 	return keys, nil
 }

@@ -42,6 +42,13 @@ func NewServer(v Validator) sasl.Mechanism { return server{v} }
 
 func (server) Name() string { return Name }
 
+// Poll implements sasl.Poller.
+func (s server) Poll(ctx context.Context) {
+	if signed, ok := s.validator.(Signed); ok {
+		signed.Keys.Poll(ctx)
+	}
+}
+
 func (s server) Begin() sasl.Exchange { return &exchange{validator: s.validator} }
 
 type exchange struct {

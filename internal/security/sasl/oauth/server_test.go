@@ -222,7 +222,7 @@ func FuzzProviderResponses(f *testing.F) {
 	f.Add(keySetJSON(f, key, key.Public()))
 	f.Add([]byte(`{"access_token":"` + unsignedToken(f, nil) + `","expires_in":"60"}`))
 	f.Fuzz(func(t *testing.T, document []byte) {
-		keys, _ := parseKeys(document)
+		keys, _, _ := parseKeys(document)
 		for _, key := range keys {
 			if !key.IsPublic() {
 				t.Errorf("kept a key of type %T", key.Key)

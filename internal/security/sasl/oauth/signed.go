@@ -56,10 +56,7 @@ func (s Signed) Validate(ctx context.Context, token string) (Identity, error) {
 }
 
 func (s Signed) verify(ctx context.Context, token string) (claims, error) {
-	// Public-key algorithms only: with HMAC, anyone could sign with a published key.
-	signature, err := jose.ParseSignedCompact(token, []jose.SignatureAlgorithm{
-		jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512, jose.ES256, jose.ES384, jose.ES512, jose.EdDSA,
-	})
+	signature, err := jose.ParseSignedCompact(token, signatureAlgorithms())
 	if err != nil {
 		return nil, errors.New("it is not a JWT signed with RSA, ECDSA or EdDSA")
 	}
