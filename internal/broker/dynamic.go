@@ -76,22 +76,20 @@ func (b *Broker) limit(eff *config.Effective) {
 }
 
 // relisten opens and closes listeners of clients as the configuration now names
-// them. As in Kafka a name that stays keeps its address; what the registration tells
-// others is not changed by it; and one that cannot be opened (its port is taken, say)
-// is told of in the log alone. It is tried again at the next change.
+// them, and reopens one whose protocol has changed. The registration stays as it is.
+// A listener that cannot be opened (its port is taken, say) is logged, and tried again
+// at the next change.
 func (b *Broker) relisten(eff *config.Effective) {
 	if b.clients == nil {
 		return
 	}
-	now, err := eff.Listening()
+	want, err := b.security.ClientListeners(eff)
 	if err != nil {
 		b.logger.Error("cannot update listeners; keeping the previous ones", "err", err)
 		return
 	}
-	want := now.DataListeners()
-	have := b.clients.Listeners()
-	for _, name := range have {
-		if slices.ContainsFunc(want, func(l config.Listener) bool { return l.Name == name }) {
+	for _, name := range b.clients.Listeners() {
+		if slices.ContainsFunc(want, func(l config.Listener) bool { return l.Name == name && b.security.IsOpen(l) }) {
 			continue
 		}
 		if err := b.clients.Remove(name); err != nil {
@@ -101,6 +99,7 @@ func (b *Broker) relisten(eff *config.Effective) {
 		b.security.Forget(name)
 		b.logger.Info("listener closed", "listener", name)
 	}
+	have := b.clients.Listeners()
 	for _, l := range want {
 		if slices.Contains(have, l.Name) {
 			continue

@@ -58,7 +58,7 @@ func (e *Effective) checkListening(next *Effective) error {
 		return notReconfigured(fmt.Sprintf("Advertised listeners '%s' must be a subset of listeners '%s'", javaNames(was.Advertised), javaNames(want.Listeners)))
 	}
 	for _, l := range want.Listeners {
-		if old := find(was.Listeners, l.Name); old != nil && old.Protocol != l.Protocol {
+		if old := find(was.Listeners, l.Name); old != nil && old.Protocol != l.Protocol && !e.serves(l) {
 			return notReconfigured(fmt.Sprintf("Security protocol cannot be updated for existing listener %s", javaName(l.Name)))
 		}
 	}

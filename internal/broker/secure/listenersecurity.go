@@ -50,10 +50,7 @@ func (sec *Security) ForListener(c *config.Effective, l config.Listener) (networ
 	if l.TLS() || l.SASL() {
 		s.FailureDelay = ms(int64(c.Int("connection.failed.authentication.delay.ms")))
 	}
-	if sec.logins.inUse == nil {
-		sec.logins.inUse = map[string]map[string]string{}
-	}
-	sec.logins.inUse[l.Name] = loginSettings(c, l)
+	sec.open.set(openListener{Listener: l, login: loginSettings(c, l), mechanisms: s.Mechanisms})
 	return s, nil
 }
 

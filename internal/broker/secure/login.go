@@ -25,9 +25,8 @@ type logins struct {
 	saltKey []byte
 	saltErr error
 
-	mu    sync.Mutex                   // held while listeners change, once the node runs
-	inUse map[string]map[string]string // by listener: its loginSettings when it was built
-	final bool                         // stored settings are no longer taken
+	mu    sync.Mutex // held while listeners change, once the node runs
+	final bool       // stored settings are no longer taken
 }
 
 // serverMechanisms returns the SASL mechanisms that a listener accepts.

@@ -31,6 +31,7 @@ type Security struct {
 	o      Options
 	tls    tlsSources
 	logins logins
+	open   openListeners
 
 	clusterID string
 	metalog   *metalog.Log
@@ -48,9 +49,10 @@ func (sec *Security) Attach(clusterID string, log *metalog.Log, images *quorum.I
 // while nothing else changes them, and warn for each login setting that does not take effect. Clients is nil on a controller.
 func (sec *Security) Reconfigure(c *config.Effective, clients *network.Server, relisten func(*config.Effective), warn func(key, value, why string)) {
 	sec.logins.mu.Lock()
+	defer sec.logins.mu.Unlock()
 	relisten(c)
+	sec.warnOfListenerChanges(c, warn)
 	sec.warnOfLoginChanges(c, clients, warn)
-	sec.logins.mu.Unlock()
 	sec.updateTLS(c)
 }
 

@@ -44,26 +44,31 @@ func (sec *Security) betweenNodes(listener string) bool {
 }
 
 // ApplyStored runs once the broker has caught up, before it accepts clients. Serving with the file's settings instead of
-// stored ones could admit a client that was locked out, so that needs the operator's consent.
-func (sec *Security) ApplyStored(clients *network.Server) error {
+// stored ones could admit a client that was locked out, so that needs the operator's consent. Relisten is as for Reconfigure.
+func (sec *Security) ApplyStored(clients *network.Server, relisten func(*config.Effective)) error {
 	if !sec.o.Static.Bool(config.KeyDynamicSecurity) {
 		sec.o.Logger.Warn("stored TLS and SASL configs are ignored", "reason", config.KeyDynamicSecurity+"=false")
 	}
-	if err := sec.checkStoredTLS(); err != nil {
-		return withRepairHint(err)
-	}
 	sec.logins.mu.Lock()
 	defer sec.logins.mu.Unlock()
-	sec.logins.final = true
 	c := sec.o.Config()
-	for _, name := range clients.Listeners() {
-		l, _ := findListener(sec.servedListeners(c), name)
-		if sec.betweenNodes(name) || maps.Equal(loginSettings(c, l), sec.logins.inUse[name]) {
+	relisten(c)
+	sec.logins.final = true
+	if err := sec.takeStored(c); err != nil {
+		return withRepairHint(err)
+	}
+	for _, l := range sec.servedListeners(c) {
+		open := sec.open.get(l.Name)
+		_, inFile := findListener(sec.o.Node.Listeners, l.Name)
+		// An added listener that could not be opened stays closed, as it does while the node runs.
+		if sec.betweenNodes(l.Name) || open.Name == "" && !inFile || open.Name != "" && maps.Equal(loginSettings(c, l), open.login) {
 			continue
 		}
 		security, err := sec.ForListener(c, l)
-		if err == nil {
-			err = clients.SetSecurity(name, security)
+		if err == nil && open.Name == "" {
+			err = fmt.Errorf("listener %s cannot be opened; the log has the cause", l)
+		} else if err == nil {
+			err = clients.SetSecurity(l.Name, security)
 		}
 		if err != nil {
 			return withRepairHint(fmt.Errorf("dynamic configuration of %w", err))
@@ -72,17 +77,26 @@ func (sec *Security) ApplyStored(clients *network.Server) error {
 	return nil
 }
 
+// takeStored checks the stored listeners, and loads their stored TLS settings.
+func (sec *Security) takeStored(c *config.Effective) error {
+	if err := sec.checkStoredListeners(c); err != nil {
+		return err
+	}
+	sec.updateTLS(c)
+	return sec.checkStoredTLS()
+}
+
 // CheckStored loads the stored keys and login settings that ApplyStored would use. It follows CheckListeners.
 func (sec *Security) CheckStored(img *image.Image) []error {
 	own := img.Configs(image.ResourceBroker, strconv.Itoa(int(sec.o.Node.NodeID)))
 	stored := config.NewEffective(sec.o.Static, img.Configs(image.ResourceBroker, ""), own)
-	sec.updateTLS(stored)
-	if err := sec.checkStoredTLS(); err != nil {
+	if err := sec.takeStored(stored); err != nil {
 		return []error{withRepairHint(err)}
 	}
 	var errs []error
-	for _, l := range sec.o.Node.DataListeners() {
-		if sec.betweenNodes(l.Name) || maps.Equal(loginSettings(stored, l), sec.logins.inUse[l.Name]) {
+	for _, l := range sec.servedListeners(stored) {
+		open := sec.open.get(l.Name)
+		if open.Name == "" || sec.betweenNodes(l.Name) || open.Protocol == l.Protocol && maps.Equal(loginSettings(stored, l), open.login) {
 			continue
 		}
 		if _, err := sec.ForListener(stored, l); err != nil {
@@ -112,7 +126,7 @@ func (sec *Security) warnOfLoginChanges(c *config.Effective, clients *network.Se
 		}
 		l, _ := findListener(sec.servedListeners(c), name)
 		settings := loginSettings(c, l)
-		for _, key := range changedKeys(settings, sec.logins.inUse[name]) {
+		for _, key := range changedKeys(settings, sec.open.get(name).login) {
 			full := "listener.name." + strings.ToLower(name) + "." + key
 			warn(full, settings[key], why)
 		}
@@ -127,20 +141,23 @@ func (sec *Security) Validate(values map[string]string, perBroker bool) error {
 		defaults, own = values, img.Configs(image.ResourceBroker, strconv.Itoa(int(sec.o.Node.NodeID)))
 	}
 	next := config.NewEffective(sec.o.Static, defaults, own)
+	if err := sec.validateProtocols(next); err != nil {
+		return err
+	}
 	if err := sec.validateTLS(next); err != nil {
 		return err
 	}
 	if err := next.CheckSecurityPlugins(); err != nil {
 		return refuseReconfiguration(err.Error())
 	}
-	listening, err := next.Listening()
+	listening, err := sec.ClientListeners(next)
 	if err != nil {
 		return nil //nolint:nilerr // ValidateOwn has refused a change that causes this
 	}
-	for _, l := range listening.DataListeners() {
+	for _, l := range listening {
 		settings := loginSettings(next, l)
-		_, exists := findListener(sec.servedListeners(sec.o.Config()), l.Name)
-		if sec.betweenNodes(l.Name) || exists && maps.Equal(settings, loginSettings(sec.o.Config(), l)) {
+		old, _ := findListener(sec.servedListeners(sec.o.Config()), l.Name)
+		if sec.betweenNodes(l.Name) || old.Protocol == l.Protocol && maps.Equal(settings, loginSettings(sec.o.Config(), l)) {
 			continue
 		}
 		if err := sec.addLogin(new(network.Security), next, l); err != nil {

@@ -44,18 +44,20 @@ func (t *tlsSources) open(listener string, settings map[string]string, o tlsconf
 	return source, nil
 }
 
-// Forget drops the TLS configuration of a listener that was closed, or could not be opened.
+// Forget drops the keys and login settings of a listener that was closed, or could not be opened.
 func (sec *Security) Forget(listener string) {
+	sec.open.remove(listener)
 	t := &sec.tls
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	delete(t.byListener, listener)
 }
 
-// WatchFiles reloads changed files until ctx ends.
+// WatchFiles reloads changed stores and OAuth key sets until ctx ends.
 func (sec *Security) WatchFiles(ctx context.Context) error {
 	for ctx.Err() == nil {
 		clock.Sleep(ctx, sec.o.Clock, tlsconfig.PollInterval)
+		sec.pollLogins(ctx)
 		for _, source := range sec.tls.all() {
 			source.Poll()
 		}
@@ -117,14 +119,6 @@ func tlsSettings(c *config.Effective, l config.Listener) map[string]string {
 	return settings
 }
 
-// servedListeners returns the node's listeners under a configuration: those of its file, and those added since.
-func (sec *Security) servedListeners(c *config.Effective) []config.Listener {
-	if now, err := c.Listening(); err == nil { // relisten reports the error
-		return slices.Concat(now.Listeners, sec.o.Node.Listeners)
-	}
-	return sec.o.Node.Listeners
-}
-
 // updateTLS hands the dynamic configuration to the sources. They log what they cannot take.
 func (sec *Security) updateTLS(c *config.Effective) {
 	served := sec.servedListeners(c)
@@ -150,7 +144,7 @@ func (sec *Security) validateTLS(next *config.Effective) error {
 		}
 	}
 	for _, l := range served {
-		if _, exists := findListener(present, l.Name); exists || !l.TLS() {
+		if old, _ := findListener(present, l.Name); old.Protocol == l.Protocol || !l.TLS() {
 			continue
 		}
 		if err := tlsconfig.Check(tlsSettings(next, l), sec.tlsOptions(l.Name, true)); err != nil {

@@ -1,0 +1,38 @@
+package secure
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"weir/internal/base/clock"
+	"weir/internal/config"
+	"weir/internal/security/sasl"
+	"weir/internal/security/tlsconfig"
+)
+
+type polledMechanism struct {
+	sasl.Mechanism
+	polls chan struct{}
+}
+
+func (m polledMechanism) Poll(context.Context) { m.polls <- struct{}{} }
+
+func TestMechanismsArePolledUntilTheirListenerCloses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, m := clock.NewManual(time.Now()), polledMechanism{polls: make(chan struct{}, 10)}
+		sec := New(Options{Clock: c})
+		sec.open.set(openListener{Listener: config.Listener{Name: "A"}, mechanisms: []sasl.Mechanism{m}})
+		go sec.WatchFiles(t.Context())
+		for range 2 {
+			synctest.Wait()
+			c.Advance(tlsconfig.PollInterval)
+			synctest.Wait()
+			if len(m.polls) != 1 {
+				t.Errorf("%d polls, want 1", len(m.polls))
+			}
+			sec.Forget("A")
+		}
+	})
+}
