@@ -15,7 +15,7 @@ func (b *Broker) openGroups() error {
 	o, err := groups.Options{
 		Image: b.image, Txns: b.txns, ShareState: b.shareState.Client,
 		Buffers: b.buffers, Clock: b.clock, ClockGuard: b.clockGuard, Rand: rng.System(), Logger: b.log(loggers.Coordinator),
-		Pool: b.state.groups,
+		Pool: b.state.groups, Limits: b.limits,
 	}.WithSettings(b.o.Static, b.eff)
 	if err != nil {
 		return err

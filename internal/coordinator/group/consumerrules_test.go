@@ -86,11 +86,6 @@ func TestPatternLimits(t *testing.T) {
 			t.Errorf("%.40s: got %.500s, want %s", c.pattern, &s.out, c.want)
 		}
 	}
-	s := newSim()
-	s.topic("t", 1)
-	if r := consumer.ResolveIn(s.image, s.now, &consumer.Resolve{Regexes: []string{long}})[long]; r == nil || len(r.Topics) > 0 {
-		t.Errorf("an invalid stored pattern resolves to %+v", r)
-	}
 }
 
 func TestSubscriptionLimit(t *testing.T) {

@@ -150,6 +150,9 @@ func (c *Core) fence(s Step, st *consumer.Step, g *consumer.Group, out []*consum
 	}
 	if !g.Downgrades(st, out) {
 		g.Remove(st, out)
+		if soft := c.soft.consumers[g.ID]; soft != nil && len(out) == g.Size() {
+			soft.ForgetLookup()
+		}
 		r.Then = func(s Step, failed *kerr.Error) Result {
 			if failed != nil {
 				for _, m := range out {
@@ -255,18 +258,23 @@ func (c *Core) leaveConsumer(s Step, g *consumer.Group, members []kmsg.LeaveGrou
 	return rows
 }
 
-// RegexResolved takes what became of Result.Resolve; found is nil when it failed.
-func (c *Core) RegexResolved(s Step, id string, found map[string]*consumer.Resolved) Result {
+// RegexResolved takes the outcome of Result.Resolve.
+func (c *Core) RegexResolved(s Step, id string, found *consumer.Lookup) Result {
 	var r Result
-	f := c.softOf(id)
-	f.ResolveEnded()
 	g := s.State.Consumer(id)
 	if g == nil {
 		c.prune(s, id)
 		return r
 	}
-	st := c.consumerStep(s, id)
-	g.RegexResolved(st, f, found)
+	st, soft := c.consumerStep(s, id), c.softOf(id)
+	oneBatch := g.RegexResolved(st, soft, found)
 	r.takeConsumer(c, st)
+	r.Atomic = r.Atomic && oneBatch
+	r.Then = func(_ Step, failed *kerr.Error) Result {
+		if failed != nil {
+			soft.LookupLost()
+		}
+		return Result{}
+	}
 	return r
 }

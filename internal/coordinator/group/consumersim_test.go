@@ -242,7 +242,7 @@ func (s *sim) resolve(q *consumer.Resolve) {
 		s.printf("lookup of %q started\n", q.Regexes)
 		return
 	}
-	found := consumer.ResolveIn(s.image, s.now, q)
+	found := s.lookUp(q)
 	s.printf("looked up %q\n", q.Regexes)
 	s.step(func(st Step) Result { return s.core.RegexResolved(st, q.Group, found) })
 }

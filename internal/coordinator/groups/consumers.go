@@ -6,8 +6,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/clock"
-	"weir/internal/coordinator"
 	"weir/internal/coordinator/group"
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/group/consumer"
@@ -43,21 +41,4 @@ func (g *Groups) DescribeConsumer(ctx context.Context, id string) kmsg.ConsumerG
 	d := kmsg.NewConsumerGroupDescribeResponseGroup()
 	d.Group, d.ErrorCode = id, err.Code
 	return d
-}
-
-// resolve looks up the topics of regular expressions, which may take long, and
-// brings them back to the group.
-func (g *Groups) resolve(q *consumer.Resolve) {
-	clock.Go(g.o.Clock, func() {
-		g.resolving <- struct{}{}
-		found := consumer.ResolveIn(g.image(), g.o.Clock.Now(), q)
-		<-g.resolving
-		g.rt.Submit(g.Partition(q.Group), "regular expressions", func(m *member, v groupView) (groupResult, error) {
-			return g.decide(m, v, func(s group.Step) group.Result { return m.core.RegexResolved(s, q.Group, found) })
-		}, func(_ any, err error) {
-			if kind := coordinator.KindOf(err); kind != nil && kind != kerr.NotCoordinator {
-				g.o.Logger.Error("group coordinator: what regular expressions match is not stored", "group", q.Group, "err", err)
-			}
-		})
-	})
 }

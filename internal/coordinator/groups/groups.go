@@ -45,7 +45,8 @@ type Options struct {
 	// ClockGuard bounds the times by which offsets and groups expire; nil trusts Clock.
 	ClockGuard *clockguard.Guard
 	// Pool limits the bytes of all groups and offsets; nil is unlimited.
-	Pool *limit.Pool
+	Pool   *limit.Pool
+	Limits *limit.Set // may be nil
 }
 
 // Groups is the group coordinator of this broker: the groups whose partition of
@@ -54,15 +55,13 @@ type Groups struct {
 	o  Options
 	rt *coordinator.Runtime[*member, *group.State, group.Record]
 	// seen is the image that Apply was given last.
-	seen atomic.Pointer[topicView]
-	// resolving is held while regular expressions are looked up: those of one group at
-	// a time, as each may take much memory.
-	resolving chan struct{}
+	seen    atomic.Pointer[topicView]
+	matcher *matcher
 }
 
 // New makes a coordinator that leads nothing yet.
 func New(o Options) *Groups {
-	g := &Groups{o: o, resolving: make(chan struct{}, 1)}
+	g := &Groups{o: o, matcher: newMatcher(o.Clock, o.Limits)}
 	dice := make(chan *rng.Source, 1) // whoever starts a partition takes its own dice out of it
 	dice <- o.Rand
 	g.rt = coordinator.New(coordinator.Options[*member, *group.State, group.Record]{
@@ -179,9 +178,6 @@ func (g *Groups) program(m *member) coordinator.Program[*member, *group.State, g
 func (g *Groups) decide(m *member, v groupView, step func(group.Step) group.Result) (groupResult, error) {
 	r := step(g.step(v))
 	m.count(v.State)
-	if r.Resolve != nil {
-		g.resolve(r.Resolve)
-	}
 	for _, line := range r.Notes {
 		g.o.Logger.Info("group coordinator: " + line)
 	}
@@ -191,8 +187,11 @@ func (g *Groups) decide(m *member, v groupView, step func(group.Step) group.Resu
 	for i := range r.Records {
 		r.Records[i].Delta = int32(i)
 	}
-	answers, then := r.Answers, r.Then
+	answers, then, lookup := r.Answers, r.Then, r.Resolve
 	return groupResult{Records: r.Records, Atomic: r.Atomic, Done: g.await(m, v, func(err error) {
+		if lookup != nil { // only now does the committed state have its patterns
+			clock.Go(g.o.Clock, func() { g.resolve(m, lookup) })
+		}
 		refused := coordinator.KindOf(err)
 		for _, a := range answers {
 			if refused != nil {

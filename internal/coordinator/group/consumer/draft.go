@@ -22,7 +22,7 @@ func (d *draft) deleteMember(id string) {
 
 // deleteIfUnused deletes a pattern that a member has just given up, if that was its last user.
 func (d *draft) deleteIfUnused(pattern string) {
-	if pattern != "" && !d.usesPattern(pattern) {
+	if pattern != "" && !d.UsesPattern(pattern) {
 		d.apply(Record{Kind: KindRegex, Group: d.ID, Of: pattern})
 	}
 }

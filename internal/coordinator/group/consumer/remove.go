@@ -52,7 +52,7 @@ func (g *Group) Remove(s *Step, out []*Member) {
 	for _, m := range out {
 		d.deleteMember(m.ID)
 		s.cancelTimers(g, m.ID)
-		if !d.usesPattern(m.regex()) {
+		if !d.UsesPattern(m.regex()) {
 			unused = append(unused, m.regex())
 		}
 	}

@@ -59,9 +59,9 @@ func refuse(kind *kerr.Error, format string, args ...any) *Error {
 type Soft struct {
 	// checked is the group epoch that the last topic check arrived at, or 0 if a check is due. A group below it has lost
 	// that check's append.
-	checked   int32
-	topicsAt  int64 // Step.TopicsAt of that check
-	resolving bool  // a lookup is running
+	checked  int32
+	topicsAt int64 // Step.TopicsAt of that check
+	lookups  lookups
 }
 
 // Timer is a deadline of a member.
@@ -105,15 +105,6 @@ type Step struct {
 	// Rebalances counts the group epochs that were begun for other topics or
 	// subscribers, as Kafka's metric does.
 	Rebalances int
-}
-
-// Resolve is a request to resolve regular expressions.
-type Resolve struct {
-	Group   string
-	Regexes []string
-	// Include, if set, limits the results to topics that the member whose request started the lookup may describe. As in Kafka,
-	// they then hold for all members.
-	Include func(topic string) bool
 }
 
 func (s *Step) note(format string, args ...any) {

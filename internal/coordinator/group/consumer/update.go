@@ -41,7 +41,10 @@ func (u *update) takeOver(id string) {
 func (u *update) run(soft *Soft) *Error {
 	m := &u.next
 	renamed, repatterned := !subscription.Equal(m.Topics, u.old.Topics), m.regex() != u.old.regex()
-	newPattern := repatterned && m.regex() != "" && !u.usesPattern(m.regex())
+	newPattern := repatterned && m.regex() != "" && !u.UsesPattern(m.regex())
+	if err := soft.lookups.checkResolvable(u.s.Now, m.regex()); err != nil {
+		return err
+	}
 	if newPattern {
 		if err := checkPattern(m.regex()); err != nil {
 			return err
@@ -75,8 +78,8 @@ func (u *update) run(soft *Soft) *Error {
 	if !m.sameAssignment(u.old) {
 		u.s.write(m.currentRecord(u.ID)) // no later rule reads it
 	}
-	if u.lookupDue(soft, newPattern) {
-		soft.resolving, u.s.Resolve = true, &Resolve{Group: u.ID, Regexes: keys(u.patterns), Include: u.sender.MayDescribe}
+	if u.lookupDue(&soft.lookups, newPattern) {
+		u.startLookup(&soft.lookups)
 	}
 	return nil
 }

@@ -1,0 +1,176 @@
+package consumer
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/internal/coordinator/group/classic"
+	"weir/internal/coordinator/group/subscription"
+	"weir/internal/protocol/records"
+)
+
+const (
+	// lookupPause is the least time between a group's results and its next lookup.
+	lookupPause = 10 * time.Second
+	// failurePause is how long the members of a failed pattern are refused, before it is tried again.
+	failurePause = time.Minute
+	// batchOverhead is more than a batch needs beside the key and value of a record.
+	batchOverhead = 128
+)
+
+// Resolve is a request to match patterns against the topics. That can take long, so it runs outside the core.
+type Resolve struct {
+	Group   string
+	Regexes []string
+	// Sender started the lookup. Results are limited to the topics that it may describe. As in Kafka, they then hold
+	// for all members.
+	Sender classic.Client
+	// Previous is the group's last lookup, or nil. For its patterns only newer topics need to be matched.
+	Previous *Lookup
+}
+
+// Lookup is the immutable outcome of a Resolve.
+type Lookup struct {
+	Version     int64 // the offset of the image that was used
+	TimestampMs int64
+	MaxBatch    int // max.message.bytes of the group's log
+	// Results lacks the patterns that failed, and may lack those that are no longer in use.
+	Results map[string]Matches
+	// Failures says why patterns have no result.
+	Failures map[string]string
+}
+
+// Matches are the sorted names that a pattern matches.
+type Matches struct {
+	All     []string
+	Visible []string // those that the sender may describe
+}
+
+// lookups is what a group remembers of its lookups.
+type lookups struct {
+	running bool
+	last    *Lookup // nil in a new or just loaded group
+	lost    bool    // the records of last may not have been stored
+	failed  map[string]failure
+}
+
+type failure struct {
+	why   string
+	until time.Time
+}
+
+// checkResolvable refuses a member whose pattern has failed recently.
+func (l *lookups) checkResolvable(now time.Time, text string) *Error {
+	if f, ok := l.failed[text]; ok && now.Before(f.until) {
+		return refuse(kerr.InvalidRegularExpression, "SubscribedTopicRegex cannot be resolved: %s.", f.why)
+	}
+	return nil
+}
+
+func (l *lookups) fail(s *Step, group, text, why string) {
+	if l.failed == nil {
+		l.failed = map[string]failure{}
+	}
+	l.failed[text] = failure{why, s.Now.Add(failurePause)}
+	s.note("group %s: refusing the members with the pattern %.100q: %s", group, text, why)
+}
+
+// lookupDue reports whether the update starts a lookup. newPattern is set if it brought a pattern that was not in use.
+func (u *update) lookupDue(l *lookups, newPattern bool) bool {
+	if size(u.patterns) == 0 || l.running {
+		return false
+	}
+	if size(u.before.regexes) == 0 && !l.lost {
+		return true
+	}
+	var version, atMs int64
+	if l.last != nil {
+		version, atMs = l.last.Version, l.last.TimestampMs
+	} else {
+		_, first, _ := u.before.regexes.Iterator().Next()
+		version, atMs = first.Version, first.TimestampMs
+	}
+	lifetime := max(lookupPause, u.s.Config.RegexRefresh)
+	if newPattern || size(u.patterns) != size(u.before.regexes) || u.s.NewTopicsAt > version || l.lost || len(l.failed) > 0 {
+		lifetime = lookupPause
+	}
+	age := u.s.Now.UnixMilli() - atMs
+	return age < 0 || age > lifetime.Milliseconds()
+}
+
+// startLookup requests a lookup of the patterns that have not failed recently.
+func (u *update) startLookup(l *lookups) {
+	maps.DeleteFunc(l.failed, func(_ string, f failure) bool { return !u.s.Now.Before(f.until) })
+	texts := slices.DeleteFunc(keys(u.patterns), func(text string) bool { _, failed := l.failed[text]; return failed })
+	if len(texts) > 0 {
+		l.running, u.s.Resolve = true, &Resolve{Group: u.ID, Regexes: texts, Sender: u.sender, Previous: l.last}
+	}
+}
+
+// LookupLost has the last lookup repeated after the pause, because its records were not committed.
+func (f *Soft) LookupLost() { f.lookups.lost = f.lookups.last != nil }
+
+// ForgetLookup frees the last lookup of a group that has no members left.
+func (f *Soft) ForgetLookup() { f.lookups.last, f.lookups.lost = nil, false }
+
+// RegexResolved stores the results that have changed, for the patterns that are still in use. It reports whether the
+// records fit into one batch. If not, they may be split anywhere.
+func (g *Group) RegexResolved(s *Step, soft *Soft, found *Lookup) (oneBatch bool) {
+	l := &soft.lookups
+	l.running, l.last, l.lost = false, found, false
+	// A member that changed to an unresolved pattern started no epoch, and still has the target of its old subscription.
+	stale := map[string]bool{}
+	for id, m := range all(g.members) {
+		if g.resolved(m.regex()) == nil && len(g.Target(id)) > 0 {
+			stale[m.regex()] = true
+		}
+	}
+	d, reason := draft{g, s}, ""
+	for text := range all(g.patterns) {
+		if why, failed := found.Failures[text]; failed {
+			l.fail(s, g.ID, text, why)
+		}
+		matches, ok := found.Results[text]
+		changed := !subscription.Equal(g.matched(text), matches.Visible)
+		if !ok || !changed && g.resolved(text) != nil {
+			continue
+		}
+		v := records.NewConsumerGroupRegularExpressionValue()
+		v.Topics, v.Version, v.Timestamp = matches.Visible, found.Version, found.TimestampMs
+		r := Record{Kind: KindRegex, Group: g.ID, Of: text, Value: &v}
+		if batchSize(r) > found.MaxBatch {
+			const tooLarge = "the names of its %d topics exceed max.message.bytes of __consumer_offsets (%d)"
+			l.fail(s, g.ID, text, fmt.Sprintf(tooLarge, len(v.Topics), found.MaxBatch))
+			continue
+		}
+		if d.apply(r); changed || stale[text] {
+			reason = "a pattern matches other topics"
+		}
+	}
+	raised := d.raiseEpoch(reason)
+	if raised {
+		s.Rebalances++
+		soft.checked, soft.topicsAt = d.Epoch, s.TopicsAt
+	}
+	if batchSize(s.Records...) <= found.MaxBatch {
+		return true
+	}
+	// Results that a failover kept without their epoch would count as unchanged, and never be assigned.
+	if last := len(s.Records) - 1; raised {
+		s.Records = slices.Concat(s.Records[last:], s.Records[:last])
+	}
+	return false
+}
+
+// batchSize returns an upper bound for the size of a batch.
+func batchSize(recs ...Record) (n int) {
+	for i := range recs {
+		key, value := recs[i].Append(nil)
+		n += len(key) + len(value) + batchOverhead
+	}
+	return n
+}
