@@ -3,6 +3,7 @@ package api
 import (
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/internal/quota"
@@ -71,7 +72,7 @@ func TestThrottledShareFetchStillAcknowledgesAndStartsTheGroup(t *testing.T) {
 			r.Errorf("throttled for %d ms", res.ThrottleMillis)
 		}
 		r.expectError(a.acknowledge(0, 0, share.Accept), nil)
-		time.Sleep(time.Second)
+		synctest.Wait()
 		r.append(1)
 		time.Sleep(time.Hour)
 		r.expect(a.fetch(1), "p1 1-1x1 [1]")
