@@ -34,7 +34,7 @@ func (d *fetching) convertDown(p *fetchPart, fp *wire.FetchPartition, got partit
 		magic = 1
 	}
 	p.replica.Stats().FetchConversions.Add(1)
-	buf := d.f.Buffers.Get()
+	buf := d.f.Buffers.GetFor("a fetch in an old format")
 	defer d.f.Buffers.Put(buf)
 	fp.Bytes, err = d.downConvert(raw, magic, p.offset, buf)
 	return err

@@ -259,6 +259,7 @@ func (d *produced) appendOne(ctx context.Context, t *image.Topic, q *kmsg.Produc
 	}
 	r := partition.AppendRequest{
 		Records: q.Records, Version: d.req.Version, Acks: d.acks, Quiet: true, Guard: guard, Unverified: d.unverified,
+		Client: d.c.Conn.Address(),
 	}
 	a, err := replica.AppendAsLeader(r)
 	if d.early(ctx, t, err) {

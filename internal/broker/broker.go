@@ -141,6 +141,7 @@ func newBroker(o Options) *Broker {
 	}
 	b.limits = cmp.Or(o.Limits, limit.NewSet(b.clock.Now, b.logger))
 	b.state = newStateLimits(b.limits, o.Static, o.Node)
+	b.buffers.Readers.SetBudget(b.limits, "decompression", min(max(network.DefaultBudget()/2, 32<<20), 1<<30))
 	if o.Node.MetricsListener != nil {
 		b.counters = new(observe.Counters)
 	}

@@ -13,7 +13,7 @@ import (
 // openCleaner makes the log cleaner. It cleans the logs of replicas: their topics' configurations are known.
 func (b *Broker) openCleaner() {
 	b.cleaner = cleaner.New(cleaner.Options{
-		Clock: b.clock, Logger: b.log(loggers.Storage), Checkpoints: b.dirs, Paused: b.replicas.Moving,
+		Clock: b.clock, Logger: b.log(loggers.Storage), Checkpoints: b.dirs, Batches: b.buffers, Paused: b.replicas.Moving,
 		DeletionTime: b.deletionTime, StampTime: b.stampTime,
 		Config: func() cleaner.Config { return cleaner.ConfigOf(b.replicas.Effective()) },
 		Each: func(visit func(checkpoint.TopicPartition, *storage.Log)) {

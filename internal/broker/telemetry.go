@@ -27,7 +27,7 @@ func (b *Broker) openTelemetry(node *api.Node) error {
 	if err != nil {
 		return err
 	}
-	o := telemetry.Options{Random: rand.Reader, Clock: b.clock, Logger: b.log(loggers.Network)}.WithSettings(b.o.Static)
+	o := telemetry.Options{Random: rand.Reader, Readers: &b.buffers.Readers, Clock: b.clock, Logger: b.log(loggers.Network)}.WithSettings(b.o.Static)
 	if collector.Endpoint != nil {
 		b.telemetry.exporter = otlp.New(collector)
 		o.Exporter = b.telemetry.exporter

@@ -25,6 +25,7 @@ const produceKey = 0
 type Conn struct {
 	srv      *Server
 	listener string
+	address  string
 	socket   net.Conn        // a *net.TCPConn, or a pipe in tests
 	nc       net.Conn        // what frames are read from and written to: socket, or tls
 	raw      syscall.RawConn // nil unless bytes may go to the socket as they are
@@ -86,6 +87,7 @@ type Software struct{ Name, Version string }
 
 func newConn(s *Server, l *boundListener, nc net.Conn) (*Conn, error) {
 	c := &Conn{srv: s, listener: l.name, socket: nc, nc: nc, security: &l.security, handshakeSlots: l.handshakeSlots}
+	c.address = addrOf(nc.RemoteAddr()).String()
 	if len(l.security.Mechanisms) > 0 {
 		c.session = &session{security: c.security}
 	}
@@ -132,6 +134,14 @@ func (c *Conn) Listener() string { return c.listener }
 
 // RemoteAddr is the peer's address.
 func (c *Conn) RemoteAddr() net.Addr { return c.nc.RemoteAddr() }
+
+// Address is the peer's IP address as text, by which limits name a client. It is empty for a nil or zero Conn.
+func (c *Conn) Address() string {
+	if c == nil {
+		return ""
+	}
+	return c.address
+}
 
 // LocalAddr is the address the peer connected to.
 func (c *Conn) LocalAddr() net.Addr { return c.nc.LocalAddr() }

@@ -31,6 +31,7 @@ type Log struct {
 	rand      Dice // guarded by mu
 	logger    *slog.Logger
 	buffers   *segment.Buffers
+	batches   *batch.Pool // may be nil
 	files     *FileLimiter
 	lowered   func(recoveryPoint int64) error
 	deleting  func(remaining []int64) error

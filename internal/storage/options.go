@@ -7,6 +7,7 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/base/vfs"
 	"weir/internal/config"
+	"weir/internal/protocol/batch"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage/audit"
 	"weir/internal/storage/epoch"
@@ -27,6 +28,7 @@ type Options struct {
 	Partition int32
 	TopicID   uuid.UUID // Zero when unknown; else stored in, or compared with, partition.metadata
 	Config    *config.Topic
+	Batches   *batch.Pool // bounds decompression; may be nil
 
 	// Checkpointed by storage/dirs; 0 when the checkpoint has no entry.
 	RecoveryPoint int64

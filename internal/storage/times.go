@@ -68,7 +68,9 @@ func (l *Log) maxTimestamp(v *view) (*TimestampOffset, error) {
 // findTimestamp looks in one segment, from an offset on, as Kafka does; nil when
 // nothing is found there.
 func (l *Log) findTimestamp(v *view, seg *segment.Segment, ts, from int64) (*TimestampOffset, error) {
-	f, found, err := seg.FindTimestamp(ts, from, nil)
+	buf := l.batches.GetFor("a lookup by time in " + l.topic)
+	defer l.batches.Put(buf)
+	f, found, err := seg.FindTimestamp(ts, from, buf)
 	if err != nil {
 		return nil, l.readError(seg, seg.BaseOffset(), err)
 	}

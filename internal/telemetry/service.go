@@ -31,6 +31,7 @@ type Options struct {
 	Random   io.Reader // for instance ids; safe for concurrent use
 	Clock    clock.Clock
 	Logger   *slog.Logger
+	Readers  *compress.Pool // bounds decompression; may be nil
 }
 
 // Stats are the counters of a Service.
@@ -54,13 +55,14 @@ type Service struct {
 
 	// exporting lets one push at a time expand, which bounds the memory however many clients push.
 	exporting sync.Mutex
-	readers   sync.Pool // of *compress.Reader
 }
 
 // New returns a service without subscriptions: see Apply.
 func New(o Options) *Service {
 	s := &Service{o: o, lines: loggers.NewLimiter(10, 0.1)}
-	s.readers.New = func() any { return new(compress.Reader) }
+	if o.Readers == nil {
+		s.o.Readers = new(compress.Pool)
+	}
 	s.subscriptions.Store(newSubscriptions(0, nil, o.Logger))
 	return s
 }
@@ -174,12 +176,11 @@ func (s *Service) export(c Client, codec compress.Codec, metrics []byte) (err er
 }
 
 func (s *Service) decompress(codec compress.Codec, data []byte) ([]byte, error) {
-	r := s.readers.Get().(*compress.Reader)
-	defer s.readers.Put(r)
-	defer r.Release()
-	if err := r.Reset(codec, data, false); err != nil {
+	r, err := s.o.Readers.Open("client telemetry", codec, data, false)
+	if err != nil {
 		return nil, err
 	}
+	defer s.o.Readers.Close(r)
 	plain, err := io.ReadAll(io.LimitReader(r, int64(s.o.MaxBytes)+1))
 	if len(plain) > s.o.MaxBytes {
 		return nil, fmt.Errorf("the result exceeds telemetry.max.bytes=%d", s.o.MaxBytes)

@@ -41,24 +41,41 @@ type Buffers struct {
 //
 // A record that has to be held whole may inflate to MaxRecord out of a few bytes. Of all Buffers of a pool only one at a
 // time holds a record beyond keepWindow; others that come to one wait. So a goroutine must not use a second Buffers of the
-// pool while it iterates with one.
+// pool while it iterates with one. A nil Pool lends new Buffers without any limit.
 type Pool struct {
+	// Readers bounds the memory of decompression, once it has a budget.
+	Readers compress.Pool
+
 	p     sync.Pool
 	large sync.Mutex
 }
 
-// Get takes a Buffers out of the pool, or makes one.
-func (p *Pool) Get() *Buffers {
-	if b, ok := p.p.Get().(*Buffers); ok {
-		return b
+// Get is GetFor the node's own work.
+func (p *Pool) Get() *Buffers { return p.GetFor("") }
+
+// GetFor takes a Buffers out of the pool, or makes one. If it has to wait for memory, the warning names client.
+func (p *Pool) GetFor(client string) *Buffers {
+	if p == nil {
+		return new(Buffers)
 	}
-	b := new(Buffers)
-	b.win.large = &p.large
+	b, ok := p.p.Get().(*Buffers)
+	if !ok {
+		b = new(Buffers)
+	}
+	b.win.pool, b.win.client = p, client
 	return b
 }
 
 // Put gives it back. Nothing obtained through it (records, keys, values) may be used afterwards; batches may.
-func (p *Pool) Put(b *Buffers) { p.p.Put(b) }
+func (p *Pool) Put(b *Buffers) {
+	if p == nil {
+		return
+	}
+	if len(b.win.buf) > windowLen { // any number of Buffers may be waiting for a Reader
+		b.win.buf = nil
+	}
+	p.p.Put(b)
+}
 
 // builder lends the pooled builder, started with o.
 func (b *Buffers) builder(o Options) *Builder {

@@ -3,7 +3,6 @@ package batch
 import (
 	"errors"
 	"io"
-	"sync"
 
 	"weir/internal/protocol/batch/compress"
 )
@@ -17,31 +16,48 @@ const (
 
 // window reads compressed records as a stream through a small buffer, which grows only as the bytes of one record really arrive.
 type window struct {
-	src  compress.Reader
+	src  *compress.Reader // between reset and release
 	buf  []byte
 	r, w int // buf[r:w] is unread
 
-	large *sync.Mutex // held while buf is larger than keepWindow; nil: no limit
-	held  bool
+	pool   *Pool            // nil: no limit
+	client string           // for whom the pool is charged
+	own    *compress.Reader // used without a pool
+	held   bool             // pool.large, while buf is larger than keepWindow
 }
 
-func (win *window) reset(c Codec, src []byte, brokenLz4 bool) error {
+func (win *window) reset(c Codec, src []byte, brokenLz4 bool) (err error) {
+	if win.pool != nil {
+		win.src, err = win.pool.Readers.Open(win.client, c, src, brokenLz4)
+	} else {
+		if win.own == nil {
+			win.own = new(compress.Reader)
+		}
+		win.src, err = win.own, win.own.Reset(c, src, brokenLz4)
+	}
 	if win.buf == nil {
 		win.buf = make([]byte, windowLen)
 	}
 	win.r, win.w = 0, 0
-	return win.src.Reset(c, src, brokenLz4)
+	return err
 }
 
 // release lets go of the source and of a buffer that is too large to keep.
 func (win *window) release() {
-	win.src.Release()
+	switch {
+	case win.src == nil:
+	case win.pool != nil:
+		win.pool.Readers.Close(win.src)
+	default:
+		win.src.Release()
+	}
+	win.src = nil
 	if len(win.buf) > keepWindow {
 		win.buf = nil
 	}
 	if win.held {
 		win.held = false
-		win.large.Unlock()
+		win.pool.large.Unlock()
 	}
 }
 
@@ -53,8 +69,8 @@ func (win *window) fill(want int) error {
 	}
 	if win.w == len(win.buf) {
 		size := min(2*len(win.buf), max(want, len(win.buf)+windowLen))
-		if size > keepWindow && win.large != nil && !win.held {
-			win.large.Lock()
+		if size > keepWindow && win.pool != nil && !win.held {
+			win.pool.large.Lock()
 			win.held = true
 		}
 		bigger := make([]byte, size)

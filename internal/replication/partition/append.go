@@ -37,6 +37,8 @@ type AppendRequest struct {
 	// InEpoch, when set, refuses the append in any other leader epoch. It is for
 	// records that were decided on from what the log held in that epoch.
 	InEpoch *int32
+	// Client names the producer if its batch has to wait for memory to be decompressed.
+	Client string
 }
 
 // Appended is what AppendAsLeader did.
@@ -54,7 +56,7 @@ func (r *Replica) AppendAsLeader(q AppendRequest) (Appended, error) {
 		return Appended{}, r.notLeader(s)
 	}
 	cfg := r.Log().Config()
-	buf := r.buffers.Get()
+	buf := r.buffers.GetFor(q.Client)
 	defer r.buffers.Put(buf)
 	policy := r.policy(cfg, q)
 	checked, err := r.check(q, &policy, buf)

@@ -13,6 +13,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/config"
+	"weir/internal/protocol/batch"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/segment"
@@ -68,6 +69,8 @@ type Options struct {
 	Clock  clock.Clock
 	Logger *slog.Logger
 	Config func() Config
+	// Batches bounds decompression. It may be nil.
+	Batches *batch.Pool
 	// DeletionTime returns the wall time for decisions that remove something: whether a delete horizon has passed, the
 	// compaction lags, and the retention that a run has delayed. nil means Clock.Now.
 	DeletionTime func() time.Time
@@ -325,9 +328,11 @@ func (c *Cleaner) do(ctx context.Context, cfg Config, j job) bool {
 	}()
 	keys := c.takeTable()
 	defer c.returnTable(keys)
+	scratch := c.o.Batches.GetFor("the log cleaner")
+	defer c.o.Batches.Put(scratch)
 	r := run{
 		ctx: ctx, c: j.c, topic: j.log.Config(), cfg: cfg, throttle: &c.throttle, keys: keys, backlog: j.backlog, nowMs: j.now,
-		stampMs: c.o.StampTime().UnixMilli(),
+		stampMs: c.o.StampTime().UnixMilli(), scratch: scratch,
 		rate:    func() float64 { return c.o.Config().sane().MaxBytesPerSecond },
 		durable: func(upTo int64) error { return c.o.Checkpoints.SaveRecoveryPoint(j.p, upTo) },
 	}

@@ -109,14 +109,14 @@ func (w *rewriter) copyBatch(from *source, e segment.Entry) error {
 
 // sift applies the rules to a batch. An error means that its records are unreadable.
 func (w *rewriter) sift(e batch.Entry, oldSegment bool) (batch.Filtered, *segment.AbortedTxn, error) {
-	control, err := controlTypeOf(e, &w.scratch)
+	control, err := controlTypeOf(e, w.scratch)
 	if err != nil {
 		return batch.Filtered{}, nil, err
 	}
 	role, abort := w.roles.next(e, control)
 	w.current = w.sieve.traits(e, role, oldSegment)
 	w.filter.Empty, w.filter.Marker = w.sieve.keepsHeader(e), role == markerUnused
-	kept, err := w.filter.Apply(e, &w.scratch)
+	kept, err := w.filter.Apply(e, w.scratch)
 	return kept, abort, err
 }
 

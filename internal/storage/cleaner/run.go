@@ -33,7 +33,7 @@ type run struct {
 
 	result
 	learned map[*segment.Segment]*fingerprint
-	scratch batch.Buffers
+	scratch *batch.Buffers
 	unpaid  int // bytes read and written since the last pace
 }
 
@@ -118,7 +118,7 @@ func (r *run) learnBatch(seg *segment.Segment, e segment.Entry, aborts abortList
 	r.indexBytes += int64(e.Len())
 	var err error
 	if b, v2 := e.Batch(); v2 && b.IsControl() {
-		_, err = controlTypeOf(e.Entry, &r.scratch) // finds a damaged marker before any segment is replaced
+		_, err = controlTypeOf(e.Entry, r.scratch) // finds a damaged marker before any segment is replaced
 	} else if _, aborted := aborts.find(e.Entry); !aborted {
 		err = r.learnKeys(e.Entry)
 	}
@@ -133,7 +133,7 @@ func (r *run) learnBatch(seg *segment.Segment, e segment.Entry, aborts abortList
 }
 
 func (r *run) learnKeys(e batch.Entry) error {
-	for rec, err := range e.Records(&r.scratch) {
+	for rec, err := range e.Records(r.scratch) {
 		if err != nil {
 			return err
 		}

@@ -34,6 +34,8 @@ type Reader struct {
 	big  bool // zs holds an unusually large window: drop it
 	lz   lz4Reader
 	sn   snappyReader
+
+	lease lease // zero unless a Pool has lent it
 }
 
 // Reset starts reading src, which must not change until the next Reset or Release. brokenLz4 accepts the frame header checksum that
@@ -101,11 +103,10 @@ func (g *gzipMembers) Read(p []byte) (int, error) {
 }
 
 func (r *Reader) resetZstd(src []byte) error {
-	window, err := r.zsrc.reset(src)
-	if err != nil {
+	if err := r.zsrc.reset(src); err != nil {
 		return err
 	}
-	r.big = window > keepWindow
+	r.big = largestZstdWindow(src) > keepWindow
 	if r.zs == nil {
 		d, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxWindow(maxWindow))
 		if err != nil {

@@ -29,7 +29,6 @@ var errSnappy = errors.New("compress: corrupt snappy data")
 
 type snappyReader struct {
 	src    []byte
-	framed bool
 	began  bool
 	strict bool   // see Reader.Strict
 	block  []byte // memory of the current block
@@ -58,46 +57,75 @@ func (s *snappyReader) Read(p []byte) (int, error) {
 
 // next inflates the next block into s.unread.
 func (s *snappyReader) next() error {
-	if !s.began {
-		s.began = true
-		if len(s.src) == 0 {
-			return io.ErrUnexpectedEOF
-		}
-		s.framed = bytes.HasPrefix(s.src, []byte(xerialMagic))
+	block, err := s.nextBlock()
+	if err != nil {
+		return err
 	}
-	if len(s.src) == 0 {
-		return io.EOF
-	}
-	block := s.src
-	if !s.framed {
-		s.src = nil
-		return s.inflate(block)
-	}
-	if bytes.HasPrefix(s.src, []byte(xerialMagic)) {
-		if len(s.src) < xerialHeaderLen {
-			return io.ErrUnexpectedEOF
-		}
-		if v := binary.BigEndian.Uint32(s.src[8:]); v < 1 {
-			return fmt.Errorf("compress: snappy framing version %d", v)
-		}
-		s.src = s.src[xerialHeaderLen:]
-		return nil
-	}
-	if len(s.src) < 4 {
-		return io.ErrUnexpectedEOF
-	}
-	n := binary.BigEndian.Uint32(s.src)
-	if uint64(n) > uint64(len(s.src)-4) {
-		return io.ErrUnexpectedEOF
-	}
-	block, s.src = s.src[4:4+n], s.src[4+n:]
 	return s.inflate(block)
 }
 
-func (s *snappyReader) inflate(block []byte) error {
+// nextBlock returns the next compressed block, or io.EOF.
+func (s *snappyReader) nextBlock() (block []byte, err error) {
+	if !s.began {
+		s.began = true
+		if len(s.src) == 0 {
+			return nil, io.ErrUnexpectedEOF
+		}
+		if !bytes.HasPrefix(s.src, []byte(xerialMagic)) {
+			block, s.src = s.src, nil
+			return block, nil
+		}
+	}
+	for bytes.HasPrefix(s.src, []byte(xerialMagic)) {
+		if len(s.src) < xerialHeaderLen {
+			return nil, io.ErrUnexpectedEOF
+		}
+		if v := binary.BigEndian.Uint32(s.src[8:]); v < 1 {
+			return nil, fmt.Errorf("compress: snappy framing version %d", v)
+		}
+		s.src = s.src[xerialHeaderLen:]
+	}
+	if len(s.src) == 0 {
+		return nil, io.EOF
+	}
+	if len(s.src) < 4 {
+		return nil, io.ErrUnexpectedEOF
+	}
+	n := binary.BigEndian.Uint32(s.src)
+	if uint64(n) > uint64(len(s.src)-4) {
+		return nil, io.ErrUnexpectedEOF
+	}
+	block, s.src = s.src[4:4+n], s.src[4+n:]
+	return block, nil
+}
+
+// largestSnappyBlock returns the largest block that a Reader allocates for src.
+func largestSnappyBlock(src []byte) (largest uint64) {
+	for s := (snappyReader{src: src}); ; {
+		block, err := s.nextBlock()
+		if err != nil {
+			return largest
+		}
+		n, err := inflatedLen(block)
+		if err != nil {
+			return largest
+		}
+		largest = max(largest, uint64(n))
+	}
+}
+
+func inflatedLen(block []byte) (int, error) {
 	n, err := snappy.DecodedLen(block)
 	if err != nil || n > maxBlock || n > len(block)*snappyMaxRatio {
-		return errSnappy
+		return 0, errSnappy
+	}
+	return n, nil
+}
+
+func (s *snappyReader) inflate(block []byte) error {
+	n, err := inflatedLen(block)
+	if err != nil {
+		return err
 	}
 	if cap(s.block) < n {
 		s.block = make([]byte, n)

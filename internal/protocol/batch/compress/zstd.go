@@ -3,7 +3,6 @@ package compress
 import (
 	"bytes"
 	"fmt"
-	"io"
 	"math/bits"
 
 	"github.com/klauspost/compress/zstd"
@@ -31,56 +30,79 @@ type zstdSource struct {
 	tail bytes.Reader
 }
 
-// reset prepares src and returns the window that its first frame will have.
-func (z *zstdSource) reset(src []byte) (window uint64, err error) {
+// reset prepares src, and lowers the window of its first frame.
+func (z *zstdSource) reset(src []byte) error {
 	z.left = nil
 	z.tail.Reset(src)
-	var h zstd.Header
-	if h.Decode(src) != nil || h.Skippable || h.WindowSize <= keepWindow {
-		return 0, nil // the decoder finds what is wrong
+	f, ok := readZstdFrame(src)
+	if !ok {
+		return nil // the decoder finds what is wrong
 	}
-	most := zstdMost(src[h.HeaderSize:])
-	if h.SingleSegment && h.FrameContentSize > most {
-		return 0, io.ErrUnexpectedEOF
+	if f.lowered < f.window {
+		n := copy(z.head[:], src[:f.headerLen])
+		z.head[zstdWindowDescriptor] = byte(bits.Len64(f.lowered-1)-zstdMinWindowLog) << 3
+		z.left = z.head[:n]
+		z.tail.Reset(src[n:])
 	}
-	window = h.WindowSize
-	if !h.SingleSegment && most < window {
-		log := max(bits.Len64(max(most, zstdMaxBlock)-1), zstdMinWindowLog)
-		if w := uint64(1) << log; w < window {
-			window = w
-			n := copy(z.head[:], src[:h.HeaderSize])
-			z.head[zstdWindowDescriptor] = byte(log-zstdMinWindowLog) << 3
-			z.left = z.head[:n]
-			z.tail.Reset(src[n:])
-		}
+	if f.lowered > maxWindow {
+		return fmt.Errorf("compress: zstd window of %d bytes is more than %d", f.lowered, maxWindow)
 	}
-	if window > maxWindow {
-		return 0, fmt.Errorf("compress: zstd window of %d bytes is more than %d", window, maxWindow)
-	}
-	return window, nil
+	return nil
 }
 
-// zstdMost is an upper bound of what the blocks of a frame inflate to.
-func zstdMost(b []byte) (most uint64) {
-	for len(b) >= 3 {
-		head := uint32(b[0]) | uint32(b[1])<<8 | uint32(b[2])<<16
-		size := int(head >> 3)
-		b = b[3:]
-		switch head >> 1 & 3 {
+// largestZstdWindow returns the largest window that a Reader allocates for the frames of src.
+func largestZstdWindow(src []byte) (largest uint64) {
+	f, ok := readZstdFrame(src)
+	for f.window = f.lowered; ok && f.window <= maxWindow; f, ok = readZstdFrame(f.rest) {
+		largest = max(largest, f.window)
+	}
+	return largest
+}
+
+// zstdFrame is what the headers of a frame and of its blocks say.
+type zstdFrame struct {
+	headerLen int
+	window    uint64 // as claimed
+	lowered   uint64 // a power of two that holds all of the frame, if that is less than window; else window
+	rest      []byte // after the frame
+}
+
+// readZstdFrame walks the frame at the start of src. It returns false if there is no valid header.
+func readZstdFrame(src []byte) (f zstdFrame, ok bool) {
+	var h zstd.Header
+	if h.Decode(src) != nil {
+		return f, false
+	}
+	f.headerLen, f.rest = h.HeaderSize, src[h.HeaderSize:]
+	skip := func(n uint64) { f.rest = f.rest[min(n, uint64(len(f.rest))):] }
+	if h.Skippable {
+		skip(uint64(h.SkippableSize))
+		return f, true
+	}
+	var most uint64 // that the blocks inflate to
+	for last := false; !last && len(f.rest) >= 3; {
+		head := uint64(f.rest[0]) | uint64(f.rest[1])<<8 | uint64(f.rest[2])<<16
+		size := head >> 3
+		switch last = head&1 != 0; head >> 1 & 3 {
 		case 0: // stored
-			most += uint64(size)
+			most += size
 		case 1: // one byte repeated
-			most += uint64(size)
+			most += size
 			size = 1
 		default:
 			most += zstdMaxBlock
 		}
-		if head&1 != 0 || size > len(b) {
-			break
-		}
-		b = b[size:]
+		skip(3 + size)
 	}
-	return most
+	if h.HasCheckSum {
+		skip(4)
+	}
+	if h.SingleSegment {
+		f.window, f.lowered = h.FrameContentSize, h.FrameContentSize
+	} else {
+		f.window, f.lowered = h.WindowSize, min(h.WindowSize, 1<<bits.Len64(max(most, zstdMaxBlock)-1))
+	}
+	return f, true
 }
 
 func (z *zstdSource) Read(p []byte) (int, error) {
