@@ -68,7 +68,7 @@ func Listen(o Options, c Cluster) (*Server, error) {
 	o.Limits = cmp.Or(o.Limits, limit.NewSet(time.Now, o.Logger))
 	s := &Server{
 		options: o, cluster: c, exposure: e, origins: http.NewCrossOriginProtection(),
-		router:   newRouter(web.Options{ReadOnly: o.ReadOnly, Demo: o.Demo, Logger: o.Logger}),
+		router:   newRouter(web.Options{ReadOnly: o.ReadOnly, Demo: o.Demo, Logger: o.Logger, Limits: o.Limits}),
 		requests: make(slots, maxRequests), posts: make(slots, maxPosts),
 		visitors: make(slots, maxVisitors), signIns: make(slots, maxSignIns),
 		sessions: newSessions(), throttle: newThrottle(),

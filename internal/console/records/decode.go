@@ -91,7 +91,8 @@ func controlKind(b batch.Batch) kind {
 // decode visits the span's records in a response, inflating one at a time. It returns false if there was no whole batch.
 func (rd *reader) decode(ctx context.Context, s *span, p *kmsg.FetchResponseTopicPartition, visit visitor) (found bool) {
 	transactions := newAbortedSet(p.AbortedTransactions)
-	var buffers batch.Buffers
+	buffers := rd.buffers.GetFor("a viewer of " + rd.topic.Name)
+	defer rd.buffers.Put(buffers)
 	for rest := p.RecordBatches; len(rest) > 0 && !s.done(); {
 		entry, after, err := batch.NextEntry(rest)
 		if errors.Is(err, batch.ErrShort) {
@@ -111,7 +112,7 @@ func (rd *reader) decode(ctx context.Context, s *span, p *kmsg.FetchResponseTopi
 		}
 		found = true
 		hidden := rd.committed && (r.kind == aborted || r.kind.isControl())
-		if !hidden && !visitEntry(ctx, s, &r, &buffers, visit) {
+		if !hidden && !visitEntry(ctx, s, &r, buffers, visit) {
 			break
 		}
 		s.next = min(entry.LastOffset()+1, s.end)

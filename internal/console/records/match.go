@@ -3,9 +3,11 @@ package records
 import (
 	"bytes"
 	"context"
+	"errors"
 	"regexp"
 	"regexp/syntax"
 
+	"weir/internal/base/pattern"
 	"weir/internal/console/web"
 )
 
@@ -13,6 +15,9 @@ const (
 	maxQueryBytes = 1000
 	// Matching takes time in proportion to the pattern's compiled size, which repetition such as {1000} multiplies.
 	maxPatternSize = 2000
+	// A pattern whose estimate is larger is not compiled.
+	maxPatternBytes = 8 << 20
+	maxCompiles     = 2 // at a time
 	// Larger input is matched in a slower way that can be cancelled.
 	maxUninterruptedBytes = 64 << 10
 )
@@ -41,13 +46,21 @@ func newMatcher(query, mode, in string) (*matcher, error) {
 	default:
 		return nil, web.Invalid("The kind of match is fold or regex, not %.40q.", mode)
 	}
+	tooComplex := web.Invalid("The regular expression is too complex. Use smaller repetition counts.")
+	size, err := pattern.Size(query)
+	if bad, ok := errors.AsType[*syntax.Error](err); ok && bad.Code == syntax.ErrLarge || size > maxPatternBytes {
+		return nil, tooComplex
+	}
+	var parsed *syntax.Regexp
 	var program *syntax.Prog
-	parsed, err := syntax.Parse(query, syntax.Perl)
+	if err == nil {
+		parsed, err = syntax.Parse(query, syntax.Perl)
+	}
 	if err == nil {
 		program, err = syntax.Compile(parsed.Simplify())
 	}
 	if err == nil && len(program.Inst) > maxPatternSize {
-		return nil, web.Invalid("The regular expression is too complex. Use smaller repetition counts.")
+		return nil, tooComplex
 	}
 	if err == nil {
 		m.pattern, err = regexp.Compile(query)

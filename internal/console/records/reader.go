@@ -14,6 +14,7 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/console/topics"
 	"weir/internal/console/web"
+	"weir/internal/protocol/batch"
 )
 
 // A broker exceeds these sizes only to return a single larger batch.
@@ -54,13 +55,14 @@ type reader struct {
 	client    *client.Client
 	topic     *topics.Topic
 	fetches   semaphore
+	buffers   *batch.Pool
 	committed bool          // return only what a read_committed consumer gets
 	retryFor  time.Duration // how long a partition may fail before it is given up
 	retrying  bool          // a partition failed in this read
 }
 
 func (a *area) newReader(r *web.Request, t *topics.Topic, retryFor time.Duration) *reader {
-	return &reader{client: r.Client, topic: t, fetches: a.fetches, committed: r.Value("committed") != "", retryFor: retryFor}
+	return &reader{client: r.Client, topic: t, fetches: a.fetches, buffers: &a.buffers, committed: r.Value("committed") != "", retryFor: retryFor}
 }
 
 func (rd *reader) offsets(ctx context.Context, partitions []topics.Partition, q topics.Query) map[int32]topics.Offset {

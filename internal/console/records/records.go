@@ -17,7 +17,9 @@ import (
 	"context"
 	_ "embed"
 
+	"weir/internal/base/limit"
 	"weir/internal/console/web"
+	"weir/internal/protocol/batch"
 )
 
 //go:embed records.css
@@ -30,26 +32,33 @@ const (
 	maxDownloads = 2
 )
 
+const maxDecompressionBytes = 24 << 20
+
 type area struct {
 	fetches   semaphore
 	searches  semaphore
 	downloads semaphore
+	compiles  *limit.Limit
+	buffers   batch.Pool // apart from the node's, because a search holds a window while it matches
 }
 
-func newArea() *area {
-	return &area{fetches: make(semaphore, maxFetches), searches: make(semaphore, maxSearches), downloads: make(semaphore, maxDownloads)}
+func newArea(limits *limit.Set) *area {
+	a := &area{fetches: make(semaphore, maxFetches), searches: make(semaphore, maxSearches), downloads: make(semaphore, maxDownloads)}
+	a.compiles = limits.Register(limit.Spec{Name: "console_patterns", Max: maxCompiles, Effect: "searches in the console wait for each other"})
+	a.buffers.Readers.SetBudget(limits, "console_decompression", maxDecompressionBytes)
+	return a
 }
 
 // Register adds the area's pages.
 func Register(r *web.Router) {
-	a := newArea()
+	a := newArea(r.Limits())
 	r.Asset("/assets/records.css", stylesheet)
 	r.Page("/records", a.browsePage)
 	r.Page("/records/record", a.recordPage)
 	r.Download("/records/download", a.download)
 	r.Page("/records/follow", followPage)
 	r.Stream("/records/follow/events", a.follow)
-	r.Page("/records/search", searchPage)
+	r.Page("/records/search", a.searchPage)
 	r.Stream("/records/search/events", a.search)
 	r.Change("/records/produce", produceForm, planProduce)
 }

@@ -32,14 +32,18 @@ type search struct {
 	matches int
 }
 
-func parseSearch(r *web.Request, t *topics.Topic) (*search, error) {
+func (a *area) parseSearch(r *web.Request, t *topics.Topic) (*search, error) {
+	if err := a.compiles.Acquire(r.Ctx, r.Address(), 1); err != nil {
+		return nil, err
+	}
+	defer a.compiles.Release(r.Address(), 1)
 	m, matchErr := newMatcher(r.Value("q"), r.Value("match"), r.Value("in"))
 	partitions, partitionErr := selectPartitions(t, r.Value("partition"))
 	from, startErr := parseStart(r, r.Value("after"), 0)
 	return &search{matcher: m, partitions: partitions, from: from}, cmp.Or(matchErr, partitionErr, startErr)
 }
 
-func searchPage(r *web.Request) (web.Page, error) {
+func (a *area) searchPage(r *web.Request) (web.Page, error) {
 	t, err := loadTopic(r)
 	if err != nil {
 		return web.Page{}, err
@@ -55,7 +59,7 @@ func searchPage(r *web.Request) (web.Page, error) {
 	var body g.Node
 	if r.Value("q") == "" {
 		body = ui.Empty("Search this topic", "A search reads every record up to the newest. On a large topic, start at a time.")
-	} else if _, err := parseSearch(r, t); err != nil {
+	} else if _, err := a.parseSearch(r, t); err != nil {
 		body = web.ErrorNode(err)
 	} else {
 		body = ui.Stream("search", "/records/search/events?"+r.URL.Query().Encode(),
@@ -71,7 +75,7 @@ func (a *area) search(r *web.Request, stream *web.Stream) error {
 	if err != nil {
 		return err
 	}
-	s, err := parseSearch(r, t)
+	s, err := a.parseSearch(r, t)
 	if err != nil {
 		return err
 	}

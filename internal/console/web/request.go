@@ -3,6 +3,7 @@ package web
 import (
 	"context"
 	"errors"
+	"net"
 	"net/url"
 	"strconv"
 	"strings"
@@ -23,6 +24,12 @@ type Request struct {
 
 	remote string
 	posted bool
+}
+
+// Address returns the viewer's IP address.
+func (r *Request) Address() string {
+	host, _, _ := net.SplitHostPort(r.remote) // a TCP address always has a port
+	return host
 }
 
 // Value returns a query parameter or form field, or "".

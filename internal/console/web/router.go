@@ -27,6 +27,8 @@ import (
 	"time"
 
 	g "maragu.dev/gomponents"
+
+	"weir/internal/base/limit"
 )
 
 // requestTimeout bounds the context of every handler except a stream's.
@@ -37,6 +39,7 @@ type Options struct {
 	ReadOnly bool
 	Demo     Demo // nil outside weir demo
 	Logger   *slog.Logger
+	Limits   *limit.Set // may be nil
 }
 
 // Router maps exact paths to handlers. Names of topics, groups and so on belong in query parameters.
@@ -74,6 +77,9 @@ func NewRouter(o Options) *Router {
 
 // PageFunc renders a page.
 type PageFunc func(*Request) (Page, error)
+
+// Limits returns the set in which areas register their limits.
+func (rt *Router) Limits() *limit.Set { return rt.options.Limits }
 
 // Page serves a whole page. With an error, the page's title and section are still used if the handler returns them.
 func (rt *Router) Page(path string, page PageFunc) {
