@@ -120,6 +120,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} uses over 90 % of its file descriptors."
           action: "Look for a client that leaks connections, or raise the limit and restart the node."
+      - alert: WeirLimitReached
+        expr: increase(weir_limit_reached_total[5m]) > 0 or weir_limit_used / weir_limit_max >= 0.9
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Clients keep the limit {{ $labels.limit }} of {{ $labels.instance }} full or nearly full."
+          action: "Run weir doctor, or search the node's log for 'a limit is reached'. Both name the client and the setting."
       - alert: WeirConsumerStalled
         expr: >-
           kafka_consumergroup_lag > 100

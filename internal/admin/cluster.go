@@ -18,6 +18,7 @@ import (
 
 	"weir/internal/admin/client"
 	"weir/internal/base/clockguard"
+	"weir/internal/base/limit"
 	"weir/internal/protocol/logend"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage/salvage"
@@ -54,6 +55,7 @@ type Broker struct {
 	Truncated salvage.Report
 	Damage    salvage.DamageReport
 	Clock     Clock
+	Limits    []limit.Pressure
 
 	Rejection string // why the TLS handshake or login with it failed
 

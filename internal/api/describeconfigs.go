@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clockguard"
+	"weir/internal/base/limit"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/network"
@@ -32,6 +33,7 @@ type DescribeConfigs struct {
 	Loggers    Loggers
 	NodeID     int32
 	ClockGuard *clockguard.Guard // may be nil
+	Limits     *limit.Set        // may be nil
 }
 
 // Key is DescribeConfigs.

@@ -9,6 +9,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/clockguard"
+	"weir/internal/base/limit"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
 	"weir/internal/quota/clients"
@@ -37,6 +38,7 @@ type Node struct {
 	KRaft      func() int16 // level of kraft.version
 	Clock      clock.Clock
 	ClockGuard *clockguard.Guard // may be nil
+	Limits     *limit.Set        // may be nil
 	Buffers    *batch.Pool
 	Logger     *slog.Logger
 	Loggers    Loggers // whose levels clients may change
@@ -107,7 +109,7 @@ func (n *Node) BrokerTable() *Table {
 		&OffsetForLeaderEpoch{Images: n.Images, Replicas: n.Replicas},
 		&DeleteRecords{Images: n.Images, Replicas: n.Replicas, Clock: n.Clock},
 		&DescribeProducers{Images: n.Images, Replicas: n.Replicas},
-		&DescribeConfigs{Images: n.Images, Configs: n.Configs, NodeID: n.NodeID, Loggers: n.Loggers, ClockGuard: n.ClockGuard},
+		&DescribeConfigs{Images: n.Images, Configs: n.Configs, NodeID: n.NodeID, Loggers: n.Loggers, ClockGuard: n.ClockGuard, Limits: n.Limits},
 		&ListConfigResources{Images: n.Images},
 		&GetTelemetrySubscriptions{n.Telemetry},
 		&PushTelemetry{n.Telemetry},

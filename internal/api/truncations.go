@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clockguard"
+	"weir/internal/base/limit"
 	"weir/internal/config"
 	"weir/internal/storage/salvage"
 )
@@ -17,7 +18,7 @@ type logReporter interface {
 	Damage() (salvage.DamageReport, error)
 }
 
-// withReports adds salvage.ReportKey, salvage.DamageKey and clockguard.ReportKey to a broker's entries if the request names them.
+// withReports adds the reports that weir doctor reads to a broker's entries if the request names them.
 func (h *DescribeConfigs) withReports(entries []config.Entry, names []string) ([]config.Entry, error) {
 	reporter, ok := h.Configs.(logReporter)
 	if !ok {
@@ -33,6 +34,7 @@ func (h *DescribeConfigs) withReports(entries []config.Entry, names []string) ([
 		},
 		{salvage.DamageKey, "Damage that this broker has found in its logs.", func() (any, error) { return reporter.Damage() }},
 		{clockguard.ReportKey, "This broker's wall clock, and whether it deletes by it.", h.clockReport},
+		{limit.ReportKey, "The limits that clients have filled on this broker.", func() (any, error) { return h.Limits.Pressures(), nil }},
 	} {
 		if !slices.Contains(names, r.key) {
 			continue

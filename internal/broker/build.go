@@ -40,7 +40,7 @@ func (b *Broker) openDirs(ctx context.Context) error {
 			producers := producer.ConfigOf(current)
 			producers.Pool = b.state.producers
 			return storage.Options{
-				Config: now, Files: files, Buffers: buffers, Rand: rng.System(), DeletionTime: b.deletionTime,
+				Config: now, Files: files, Buffers: buffers, Batches: b.buffers, Rand: rng.System(), DeletionTime: b.deletionTime,
 				Producer: producers,
 			}
 		},
@@ -123,7 +123,7 @@ func (b *Broker) openNetwork() error {
 		Here: b.quorum.Here(), Raft: b.quorum,
 		Configs: b.configs, Quorum: b.quorum, Leader: func() int32 { return b.quorum.Leader().ID },
 		Supported: b.served(), KRaft: b.kraftVersion, Clock: b.clock, Buffers: b.buffers, Logger: b.log(loggers.Network), Loggers: b.o.Loggers,
-		Quotas: b.quotas, ClockGuard: b.clockGuard,
+		Quotas: b.quotas, ClockGuard: b.clockGuard, Limits: b.limits,
 	}
 	if b.authorizer != nil {
 		node.Authorizer = b.authorizer

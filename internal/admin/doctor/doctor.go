@@ -28,7 +28,7 @@ var checks = []func(*Cluster) []Finding{
 	stalledDisks, cutLinks, unequalAccess,
 	deadBrokers, silentBrokers, unreachableBrokers, damagedReplicas, damagedRecords,
 	leaderless, failedDirs, shortOfInSync, lagging, deadControllers, laggingControllers, fullDisks,
-	unequalClocks, doubtedClocks, endangeredState,
+	unequalClocks, doubtedClocks, endangeredState, reachedLimits,
 	hangingTransactions, idleGroups, troubledShareGroups, unreadyStreamsGroups,
 	singleReplicas, noSpareReplica, weakAcks, uncleanAllowed,
 	singleController, evenControllers, orphanThrottles, strayLeaders,

@@ -116,8 +116,8 @@ func unreachableBrokers(c *Cluster) []Finding {
 		}
 		out = append(out, Finding{
 			Severity: Broken, Title: fmt.Sprintf("broker %d does not answer", id),
-			Why:   "it has just died, or cannot be reached from here; it still counts as in sync for " + some(inSync[id]),
-			Cures: []Cure{{What: fmt.Sprintf("start broker %d; if it runs, check its advertised.listeners and the network", id)}},
+			Why:   "it has just died, has no room for more connections, or cannot be reached from here; it still counts as in sync for " + some(inSync[id]),
+			Cures: []Cure{{What: fmt.Sprintf("start broker %d; if it runs, check its log for limits, its advertised.listeners and the network", id)}},
 		})
 	}
 	return out

@@ -12,14 +12,17 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/base/clock"
 	"weir/internal/base/clockguard"
+	"weir/internal/base/limit"
 	"weir/internal/storage/salvage"
 )
 
-// truncations reads what each broker has truncated or found damaged, and its clock. Apache Kafka does not know the keys and returns nothing.
+// truncations reads what each broker has truncated or found damaged, its clock and its limits.
+// Apache Kafka does not know the keys and returns nothing.
 func (r *reader) truncations(ctx context.Context) error {
 	for _, id := range r.Living() {
 		req, x := kmsg.NewPtrDescribeConfigsRequest(), kmsg.NewDescribeConfigsRequestResource()
-		x.ResourceType, x.ResourceName, x.ConfigNames = brokerEntity, strconv.Itoa(int(id)), []string{salvage.ReportKey, salvage.DamageKey, clockguard.ReportKey}
+		x.ResourceType, x.ResourceName = brokerEntity, strconv.Itoa(int(id))
+		x.ConfigNames = []string{salvage.ReportKey, salvage.DamageKey, clockguard.ReportKey, limit.ReportKey}
 		req.Resources = append(req.Resources, x)
 		resp, err := client.AskNode[*kmsg.DescribeConfigsResponse](ctx, r.Client, "describeConfigs", id, req)
 		if err != nil {
@@ -34,6 +37,8 @@ func (r *reader) truncations(ctx context.Context) error {
 					err = json.Unmarshal([]byte(*c.Value), &r.broker(id).Truncated)
 				case c.Name == salvage.DamageKey:
 					err = json.Unmarshal([]byte(*c.Value), &r.broker(id).Damage)
+				case c.Name == limit.ReportKey:
+					err = json.Unmarshal([]byte(*c.Value), &r.broker(id).Limits)
 				case c.Name == clockguard.ReportKey:
 					theirs := &r.broker(id).Clock
 					err = json.Unmarshal([]byte(*c.Value), &theirs.Verdict)

@@ -1,0 +1,31 @@
+package doctor
+
+import "fmt"
+
+// reachedLimits reports what clients have filled on a broker.
+func reachedLimits(c *Cluster) []Finding {
+	var out []Finding
+	for _, b := range c.Brokers {
+		for _, l := range b.Limits {
+			f := Finding{
+				Severity: Advice, Title: fmt.Sprintf("broker %d has recently reached its limit %s", b.ID, l.Name),
+				Why:   fmt.Sprintf("%d of %d are in use; at the limit, %s", l.Used, l.Max, l.Effect),
+				Cures: []Cure{{What: "fix the client, if it uses more than it should; docs/reference/limits.md describes the limit"}},
+			}
+			if l.Full {
+				f.Severity, f.Title = Risk, fmt.Sprintf("broker %d is at or near its limit %s", b.ID, l.Name)
+			}
+			if l.Holders != "" {
+				f.Why += "; the largest holders are " + l.Holders
+			}
+			if l.Client != "" {
+				f.Why += fmt.Sprintf("; it was reached %s, last by %s", count(int(l.Reached), "time"), l.Client)
+			}
+			if l.Setting != "" {
+				f.Cures = append(f.Cures, Cure{What: "or change " + l.Setting})
+			}
+			out = append(out, f)
+		}
+	}
+	return out
+}
