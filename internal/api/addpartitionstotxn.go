@@ -21,9 +21,10 @@ import (
 //	v4  from brokers: several transactions, which may be to verify only (KIP-890)
 //	v5  of clients under transaction.version 2
 type AddPartitionsToTxn struct {
-	Images Images
-	Txns   TxnProducers
-	Clock  clock.Clock
+	Images   Images
+	Replicas Replicas
+	Txns     TxnProducers
+	Clock    clock.Clock
 }
 
 // Key is AddPartitionsToTxn.
@@ -130,6 +131,10 @@ func (h *AddPartitionsToTxn) answer(ctx context.Context, version int16, q *kmsg.
 				out[i] = row.Code
 			}
 		}
+		return out
+	}
+	if !h.admitProducer(ctx, img, q, ps) {
+		fill(kerr.CoordinatorLoadInProgress)
 		return out
 	}
 	clientVersion := int16(0)

@@ -3,7 +3,11 @@ package api
 import (
 	"context"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"weir/internal/base/limit"
+	"weir/internal/coordinator/txn"
+	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
 	"weir/internal/replication/partition"
 )
@@ -25,4 +29,23 @@ func (c *Call) admitProducer(r *partition.Replica, b batch.Batch) error {
 		return nil
 	}
 	return r.Log().AdmitProducer(c.creator, b.ProducerID(), b.ProducerEpoch(), b.BaseSequence())
+}
+
+// admitProducer reports whether this node's replicas of the partitions have room for a client's producer. Refusing its
+// batches is not enough: the marker, which cannot be refused, adds the producer to every partition of the transaction.
+func (h *AddPartitionsToTxn) admitProducer(
+	ctx context.Context, img *image.Image, q *kmsg.AddPartitionsToTxnRequestTransaction, ps []txn.TopicPartition,
+) bool {
+	client, ok := limit.ClientOf(ctx)
+	if !ok {
+		return true // a leader asks, which has admitted the producer
+	}
+	for _, p := range ps {
+		t, _ := img.Topic(p.Topic)
+		r, elsewhere := h.Replicas.Replica(t.ID, p.Partition)
+		if elsewhere == nil && r.Log().AdmitProducer(func() limit.Client { return client }, q.ProducerID, q.ProducerEpoch, batch.NoSequence) != nil {
+			return false
+		}
+	}
+	return true
 }

@@ -11,6 +11,7 @@ import (
 	"weir/internal/base/limit"
 	"weir/internal/base/vfs/memfs"
 	"weir/internal/protocol/batch"
+	"weir/internal/protocol/wire"
 	"weir/internal/replication/isr"
 )
 
@@ -42,10 +43,18 @@ func TestAClientThatLeaksProducersIsRefusedAlone(t *testing.T) {
 	produce("leaky", 3, 1, nil)
 	produce("bystander", 66, 0, nil)
 
+	add, c := &kmsg.AddPartitionsToTxnRequest{Version: 3, TransactionalID: "a", ProducerID: 67}, r.call()
+	add.Topics, c.Header.ClientID = []kmsg.AddPartitionsToTxnRequestTopic{{Topic: "t", Partitions: []int32{0}}}, new("leaky")
+	res := (&AddPartitionsToTxn{Images: r.images, Replicas: r.replicas}).Handle(t.Context(), c, add).(wire.Message).Response
+	if code := res.(*kmsg.AddPartitionsToTxnResponse).Topics[0].Partitions[0].ErrorCode; code != kerr.CoordinatorLoadInProgress.Code {
+		t.Errorf("a transaction whose marker would add the producer: code %d", code)
+	}
+
 	r.replica(0).Log().ExpireProducers(time.UnixMilli(2000), 1)
 	produce("leaky", 65, 1, kerr.NotEnoughReplicas) // it was in flight behind the refused batch
 	produce("leaky", 65, 0, nil)
 	produce("leaky", 65, 1, nil)
+	produce("leaky", 67, 0, nil)
 	r.replica(0).Log().ExpireProducers(time.UnixMilli(2000), 1)
 	produce("leaky", 65, 2, nil)
 }

@@ -160,7 +160,7 @@ func (n *Node) groups() []Handler {
 func (n *Node) transactions() []Handler {
 	return []Handler{
 		&InitProducerID{n.IDs, n.Txns},
-		&AddPartitionsToTxn{n.Images, n.Txns, n.Clock},
+		&AddPartitionsToTxn{n.Images, n.Replicas, n.Txns, n.Clock},
 		&AddOffsetsToTxn{n.Txns, n.Groups},
 		&EndTxn{n.Txns},
 		&TxnOffsetCommit{n.Images, n.Groups, n.Configs},

@@ -51,7 +51,7 @@ func TestAddManyTransactions(t *testing.T) {
 			x.Topics = []kmsg.AddPartitionsToTxnRequestTransactionTopic{{Topic: "t", Partitions: []int32{0}}}
 			req.Transactions = append(req.Transactions, x)
 		}
-		res := (&AddPartitionsToTxn{r.images, txns, clock.System{}}).Handle(t.Context(), r.call(), req).(wire.Message).Response.(*kmsg.AddPartitionsToTxnResponse)
+		res := (&AddPartitionsToTxn{r.images, r.replicas, txns, clock.System{}}).Handle(t.Context(), r.call(), req).(wire.Message).Response.(*kmsg.AddPartitionsToTxnResponse)
 		if txns.most != addAtOnce || len(txns.added) != len(req.Transactions) {
 			t.Errorf("%d at once, %d in all", txns.most, len(txns.added))
 		}
@@ -72,7 +72,7 @@ func TestAddRepeatedPartitions(t *testing.T) {
 		req.Version = version
 		var got []int32
 		synctest.Test(t, func(t *testing.T) {
-			h := &AddPartitionsToTxn{r.images, txns, clock.System{}}
+			h := &AddPartitionsToTxn{r.images, r.replicas, txns, clock.System{}}
 			if version < 4 {
 				req.Topics = []kmsg.AddPartitionsToTxnRequestTopic{{Topic: "t", Partitions: []int32{1, 1, 2}}, {Topic: "t", Partitions: []int32{2, 0}}}
 			} else {

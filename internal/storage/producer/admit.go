@@ -1,6 +1,9 @@
 package producer
 
-import "weir/internal/base/limit"
+import (
+	"weir/internal/base/limit"
+	"weir/internal/protocol/batch"
+)
 
 // entryBytes is about the memory that one producer takes on one partition.
 const entryBytes = 256
@@ -24,7 +27,7 @@ type refusal struct {
 }
 
 // Admit decides whether a client's batch or verification may add its producer to the log. A known producer is always
-// admitted. The error is a *limit.FullError.
+// admitted. A request without a batch has no sequence. The error is a *limit.FullError.
 func (s *State) Admit(c limit.Client, id int64, epoch int16, sequence int32) error {
 	if s.cfg.Pool == nil || s.holds(id) {
 		return nil
@@ -38,7 +41,7 @@ func (s *State) Admit(c limit.Client, id int64, epoch int16, sequence int32) err
 	}
 	loan, err := s.cfg.Pool.Admit(c, 1)
 	switch {
-	case err != nil:
+	case err != nil && sequence != batch.NoSequence:
 		if s.usage.refused == nil {
 			s.usage.refused = new([refusalSlots]refusal)
 		}
