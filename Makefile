@@ -158,7 +158,7 @@ bench: build $(if $(BASELINE)$(filter weir,$(SYSTEM)),,kafka) ## the same loads 
 
 bench-limits: interop-deps ## failover and stop times against their promised values; wants an idle machine
 	WEIR_TIMED=1 $(GO) test -count=1 -v -timeout 60m -p 1 -parallel 1 ./test/cluster ./test/clients \
-	  -run '^TestThreeNodes$$/(C3|C5_unclean)|^Test(QuorumLeader.*|SecuredClusterFailsOver|Frozen.*|RestartedContainers.*|SlowFsyncs.*|KilledAndBack|StopUnderLoad|StopDuringLongPoll|Gaps)$$'
+	  -run '^TestThreeNodes$$/(C3|C5_unclean)|^Test(QuorumLeader.*|SecuredClusterFailsOver|Frozen.*|RestartedContainers.*|SlowFsyncs.*|KilledAndBack|CoordinatorFaults|StopUnderLoad|StopDuringLongPoll|Gaps)$$'
 	WEIR_TIMED=1 WEIR_FULL=1 $(GO) test -count=1 -v ./test/damage -run '^TestBitRot$$'
 	WEIR_TIMED=1 $(GO) test -count=1 -v ./test/console -run '^TestOverviewShowsKilledLeader$$'
 

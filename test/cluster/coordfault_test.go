@@ -70,9 +70,7 @@ func TestCoordinatorFaults(t *testing.T) {
 		if !strike.passes {
 			heal()
 		}
-		if groups > patientSession {
-			t.Errorf("round %d: %s of the coordinator of a %s: some member commits only after %v", round, strike.name, kind, groups)
-		}
+		testnode.CheckDuration(t, fmt.Sprintf("round %d: all members commit again", round), groups, patientSession)
 		t.Logf("round %d: %s, node %d, coordinator of a %s: others coordinate after %v, groups go on %v later, transactions %v", round, strike.name, n.ID, kind, taken.Sub(struck), groups, copying)
 		name := strike.name + ", of a " + kind
 		if counts[name] == nil {

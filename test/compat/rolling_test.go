@@ -142,7 +142,7 @@ func startLoad(t *testing.T, c *testnode.Cluster) *load {
 			kgo.AutoCommitInterval(100 * time.Millisecond),
 		}
 		if group == "consumer" {
-			opts = append(opts, kgo.ServerSideBalancer())
+			opts = append(opts, kgo.ServerSideBalancer(), kgo.MetadataMaxAge(time.Second)) // see the known client faults in docs/use/clients.md
 		}
 		client := c.Client(t, opts...)
 		readers.Go(func() {

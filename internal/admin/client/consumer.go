@@ -219,6 +219,10 @@ func (s *settings) member(c *Consumer, group string) []kgo.Opt {
 		if s.word("group.remote.assignor", "uniform", "uniform", "range") == "range" {
 			balancer = kgo.RangeBalancer()
 		}
+		if _, set := s.get("metadata.max.age.ms"); !set {
+			// franz-go keeps asking a dead coordinator for offsets, without heartbeats, until the metadata is refreshed.
+			out = append(out, kgo.MetadataMaxAge(10*time.Second))
+		}
 		return append(out, kgo.ServerSideBalancer(), kgo.Balancers(balancer))
 	}
 	names := s.classes("partition.assignment.strategy", []string{"RangeAssignor", "CooperativeStickyAssignor"},
