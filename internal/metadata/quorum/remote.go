@@ -39,8 +39,7 @@ const (
 	heartbeats lane = iota // registration and heartbeats
 	partitions             // AlterPartition
 	duties                 // directories, producer ids, registration of controllers
-	catchingUp             // the fetches of CatchUp
-	forwarding             // the first of the lanes for requests of clients (forward.go)
+	forwarding             // the first of the lanes for what clients wait for (forward.go)
 )
 
 func laneOf(req kmsg.Request) lane {
@@ -51,8 +50,6 @@ func laneOf(req kmsg.Request) lane {
 		return partitions
 	case *kmsg.AllocateProducerIDsRequest, *kmsg.AssignReplicasToDirsRequest, *kmsg.ControllerRegistrationRequest:
 		return duties
-	case *kmsg.FetchRequest:
-		return catchingUp
 	}
 	return forwarding
 }
