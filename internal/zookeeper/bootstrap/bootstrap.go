@@ -6,6 +6,7 @@
 //	settings.go   the settings in a broker's file that controllers decide today
 //	properties.go the translation of zookeeper.properties
 //	ensemble.go   a controller from zookeeper.properties, and how the members of a new quorum get one cluster id
+//	ownaddress.go the address of a member whose own line says 0.0.0.0
 //	members.go    the requests between those members
 package bootstrap
 

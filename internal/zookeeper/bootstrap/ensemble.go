@@ -31,6 +31,11 @@ func (b Bootstrap) Controller(ctx context.Context, e *Ensemble, node *config.Nod
 	case stored.dir != "" && stored.nodeID != node.NodeID:
 		return fmt.Errorf("%s belongs to node %d, but this file and myid describe node %d (%d plus myid; standalone, myid is 1)",
 			stored.dir, stored.nodeID, node.NodeID, config.EnsembleBaseID)
+	}
+	if err := b.completeAddress(ctx, e.Members, node); err != nil {
+		return err
+	}
+	switch {
 	case stored.dir != "":
 		return nil
 	case e.Members == nil:
