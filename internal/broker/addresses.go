@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"weir/internal/config"
 	"weir/internal/metadata/image"
 )
 
@@ -35,9 +36,14 @@ func (a *addressReporter) report(self *image.Broker, brokers iter.Seq[*image.Bro
 }
 
 func (a *addressReporter) findConflict(self, other *image.Broker) string {
-	if _, ok := other.Endpoint(a.interBroker); !ok {
+	theirs, ok := other.Endpoint(a.interBroker)
+	if !ok {
 		return fmt.Sprintf("broker %d does not advertise the inter-broker listener %s, so this broker cannot replicate from it; "+
 			"use the same listener names on all brokers", other.ID, a.interBroker)
+	}
+	if own, ok := self.Endpoint(a.interBroker); ok && config.LocalOnly(theirs.Host) && !config.LocalOnly(own.Host) {
+		return fmt.Sprintf("broker %d advertises the host %s for the inter-broker listener %s, which is valid only on its own machine; "+
+			"unless all brokers share that machine, correct its advertised.listeners", other.ID, theirs.Host, a.interBroker)
 	}
 	for _, own := range self.Endpoints {
 		if e, ok := other.Endpoint(own.Name); ok && e.Port == own.Port && strings.EqualFold(e.Host, own.Host) {

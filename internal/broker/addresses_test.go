@@ -25,3 +25,17 @@ func TestAddressConflictsAreLoggedOnce(t *testing.T) {
 		t.Error(log.String())
 	}
 }
+
+func TestLocalAddressAmongRoutableOnesIsReported(t *testing.T) {
+	broker := func(id int32, host string) *image.Broker {
+		return &image.Broker{ID: id, Endpoints: []image.Endpoint{{Name: "A", Host: host, Port: uint16(id)}}}
+	}
+	a := addressReporter{interBroker: "A"}
+	for hosts, want := range map[[2]string]bool{
+		{"a", "localhost"}: true, {"a", "127.0.1.1"}: true, {"a", "::"}: true, {"a", "b"}: false, {"127.0.0.1", "localhost"}: false,
+	} {
+		if got := a.findConflict(broker(1, hosts[0]), broker(2, hosts[1])); strings.Contains(got, "only on its own machine") != want {
+			t.Errorf("%v: %q", hosts, got)
+		}
+	}
+}

@@ -209,6 +209,7 @@ func (s *Static) nodeListeners(n *Node) error {
 			n.ControllerAddresses = append(n.ControllerAddresses, l)
 		}
 	}
+	n.completeControllerAddresses()
 	return nil
 }
 

@@ -24,6 +24,7 @@ type Book struct {
 	mu        sync.Mutex
 	voters    func() kraft.VoterSet // nil until the log is open
 	learned   map[int32]string      // from answers and from leaders' announcements
+	reached   map[int32]string      // bootstrap servers that turned out to be the node
 	strangers []int32               // those of learned or answered that were no voters then, the last one met at the end
 	answered  map[int32]*peer.Answered
 	moved     map[int32]move // voters found elsewhere than the log says
@@ -37,7 +38,7 @@ const (
 // NewBook makes a book. static is controller.quorum.voters, nil with dynamic voters.
 func NewBook(listener string, static []kraft.Voter) *Book {
 	b := &Book{listener: listener, static: map[int32]string{}, learned: map[int32]string{}, answered: map[int32]*peer.Answered{}}
-	b.moved = map[int32]move{}
+	b.moved, b.reached = map[int32]move{}, map[int32]string{}
 	for _, v := range static {
 		b.static[v.ID] = address(v.Endpoints[0].Host, v.Endpoints[0].Port)
 	}
@@ -67,6 +68,16 @@ func (b *Book) learn(id int32, host string, port uint16) {
 	defer b.mu.Unlock()
 	b.meetLocked(id, voter)
 	b.learned[id] = address(host, port)
+}
+
+// noteReached keeps the bootstrap server's address at which a node has responded, in case the address that it advertises is valid
+// only on its own machine or network.
+func (b *Book) noteReached(id int32, addr string) {
+	voter := b.isVoter(id)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.meetLocked(id, voter)
+	b.reached[id] = addr
 }
 
 // routable tells whether a host may be dialed: a name or an address, not that of
@@ -107,6 +118,7 @@ func (b *Book) meetLocked(id int32, voter bool) {
 	b.strangers = append(b.strangers, id)
 	if len(b.strangers) > maxStrangers {
 		delete(b.learned, b.strangers[0])
+		delete(b.reached, b.strangers[0])
 		delete(b.answered, b.strangers[0])
 		b.strangers = slices.Delete(b.strangers, 0, 1)
 	}
@@ -115,7 +127,7 @@ func (b *Book) meetLocked(id int32, voter bool) {
 // Addresses lists where a node may be reached, the newest knowledge first.
 func (b *Book) Addresses(id int32) []string {
 	b.mu.Lock()
-	learned, moved := b.learned[id], b.moved[id]
+	learned, moved, reached := b.learned[id], b.moved[id], b.reached[id]
 	b.mu.Unlock()
 	stored := b.storedAddress(id)
 	var out []string
@@ -130,6 +142,7 @@ func (b *Book) Addresses(id int32) []string {
 	add(learned)
 	add(stored)
 	add(b.static[id])
+	add(reached)
 	return out
 }
 

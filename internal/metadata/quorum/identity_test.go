@@ -1,10 +1,14 @@
 package quorum
 
 import (
+	"log/slog"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"weir/internal/base/clock"
+	"weir/internal/metadata/kraft"
 	"weir/internal/network/peer/peertest"
 )
 
@@ -36,6 +40,36 @@ func TestQuorumFormsOnceSwappedAddressesAreRight(t *testing.T) {
 		}
 		for _, m := range all {
 			w.stop(m)
+		}
+	})
+}
+
+func TestLeaderStaysReachableAtItsBootstrapAddress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newNet(t)
+		w.voters = 1
+		active := leader(t, w.start(1, cluster, newDisk(t)))
+		defer w.stop(active)
+		observer := w.start(2, cluster, newDisk(t)) // supplies a log
+		defer w.stop(observer)
+		const public = "192.0.2.1:9093"
+		w.Set(public, peertest.Serves(active.serve))
+		book := NewBook("CONTROLLER", nil)
+		tr := NewTransport(TransportOptions{
+			NodeID:         2,
+			ClusterID:      cluster,
+			Book:           book,
+			Bootstrap:      []string{public},
+			RequestTimeout: 2 * time.Second,
+			Dial:           w.Dial,
+			Clock:          clock.System{},
+			Logger:         slog.New(slog.DiscardHandler),
+		})
+		defer tr.Close()
+		tr.Bind(observer.log)
+		tr.ask(kraft.Send{To: kraft.None, Body: kraft.FetchRequest{Replica: kraft.Replica{ID: 2}, Epoch: active.log.Leader().Epoch, MaxBytes: 1}})
+		if got := book.Addresses(1); !slices.Equal(got, []string{active.addr, public}) {
+			t.Errorf("the leader's addresses are %v", got)
 		}
 	})
 }

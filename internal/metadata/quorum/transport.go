@@ -149,6 +149,9 @@ func (t *Transport) ask(s kraft.Send) kraft.ResponseBody {
 		if ok {
 			t.noteFetchResponse(k, r)
 		}
+		if ok && r.Code == kraft.OK && k.node == kraft.None { // only the leader responds with OK
+			t.o.Book.noteReached(r.Leader.ID, k.address)
+		}
 	}
 	wrong, _ := errors.AsType[*peer.Mismatch](err)
 	switch {
