@@ -28,7 +28,7 @@ export GOFLAGS += -trimpath
 override WEIR_ORACLE := $(abspath $(or $(WEIR_ORACLE),test/kafka/run))
 export WEIR_ORACLE
 
-.PHONY: build install uninstall dist test-packaging vet check test race lint kafka interop-deps interop-short interop interop-full suites soak \
+.PHONY: build install uninstall dist test-addresses test-packaging vet check test race lint kafka interop-deps interop-short interop interop-full suites soak \
 	sim sim-mutations fuzz bench bench-console bench-limits bench-faults soak-detector bench-go generate clean portable test-long newest-librdkafka race-faults full-internal
 .NOTPARALLEL:
 
@@ -55,6 +55,9 @@ dist: build ## archives, deb, rpm, container images and checksums for TARGETS, i
 test-packaging: build ## installs and runs the packages, image, samples, compose file and chart; needs root (go doc ./test/packaging)
 	$(GO) -C packaging vet ./...
 	WEIR_PACKAGING=1 WEIR_BIN=$(abspath $(BIN)) $(IN_NAMESPACES) ./test/packaging
+
+test-addresses: build ## nodes in network namespaces that swap addresses under late DNS; needs root, iproute2 and nftables
+	WEIR_BIN=$(abspath $(BIN)) $(IN_NAMESPACES) -parallel 13 ./test/addresses
 
 vet: ## formatting and go vet
 	@files=$$($$($(GO) env GOROOT)/bin/gofmt -l cmd internal weirtest test bench packaging) && test -z "$$files" || { echo run: gofmt -w $$files; exit 1; }
@@ -130,8 +133,8 @@ full-%: interop-deps ## the long form of one folder of test/
 	WEIR_FULL=1 $(TEST) -timeout 180m ./test/$*
 
 # Every folder of test/ with tests is a part, so a new one cannot be forgotten. Without WEIR_SUITES, full-suites skips its tests.
-FOLDERS := $(filter-out long packaging,$(sort $(patsubst test/%/,%,$(dir $(wildcard test/*/*_test.go)))))
-PARTS   ?= sim sim-mutations fuzz race-faults full-internal $(FOLDERS:%=full-%) newest-librdkafka test-packaging
+FOLDERS := $(filter-out addresses long packaging,$(sort $(patsubst test/%/,%,$(dir $(wildcard test/*/*_test.go)))))
+PARTS   ?= sim sim-mutations fuzz race-faults full-internal $(FOLDERS:%=full-%) newest-librdkafka test-addresses test-packaging
 
 test-long: ## everything that CI leaves out, for hours; continues after a failure, resumes, and ends with a table; PARTS="A B" runs some
 	@MAKE='$(MAKE)' $(if $(WEIR_SUITES),WEIR_SUITES='$(abspath $(WEIR_SUITES))') test/long/run $(PARTS)

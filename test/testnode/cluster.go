@@ -50,6 +50,7 @@ type ClusterOptions struct {
 	Stock   bool     // Apache Kafka runs as its users do, with the heap of its own start script; see Options.Stock
 	Wired   bool     // the network between nodes, and to clients, can be cut: see Wires
 	Hosts   bool     // each node has its own network namespace: see Hosts
+	Named   bool     // with Hosts: nodes listen on all interfaces and are known by names, which a DNS server of the test resolves
 	// Security is nil for plaintext listeners. Props are applied after it.
 	Security *Security
 }
@@ -80,7 +81,7 @@ func NewCluster(t testing.TB, o ClusterOptions) *Cluster {
 		c.Wires = newWires(t)
 	}
 	if o.Hosts {
-		c.Hosts = newHosts(t)
+		c.Hosts = newHosts(t, o.Named)
 	}
 	var voters, servers, initial []string
 	alone := slices.ContainsFunc(o.Members, func(m Member) bool { return m.First })

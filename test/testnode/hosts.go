@@ -1,8 +1,11 @@
 package testnode
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"strings"
@@ -22,13 +25,15 @@ const (
 type Hosts struct {
 	subnet int32 // node N is 10.subnet.N.2
 	nodes  []int32
+	named  bool            // see ClusterOptions.Named
+	places map[int32]int32 // by node: the node whose first address it has now
 }
 
 // NeedsNamespaces skips a test that was not started in its own network and mount namespaces.
 func NeedsNamespaces(t testing.TB) {
 	t.Helper()
 	if os.Getenv("WEIR_NAMESPACES") == "" {
-		t.Skip("needs root and an idle machine: make bench-faults")
+		t.Skip("needs root: make bench-faults or make test-addresses")
 	}
 	if err := setUpRouter(); err != nil {
 		t.Fatal(err)
@@ -72,10 +77,15 @@ func mustRunShell(t testing.TB, script string, args ...string) {
 
 var lastSubnet atomic.Int32
 
-func newHosts(t testing.TB) *Hosts {
+func newHosts(t testing.TB, named bool) *Hosts {
 	t.Helper()
 	NeedsNamespaces(t)
-	h := &Hosts{subnet: lastSubnet.Add(1)}
+	h := &Hosts{subnet: lastSubnet.Add(1), named: named, places: map[int32]int32{}}
+	if named {
+		if err := startDNS(); err != nil {
+			t.Fatal(err)
+		}
+	}
 	mustRunShell(t, `nft "table ip $1 {
 		chain arriving { type filter hook prerouting priority 0; }
 		chain leaving { type filter hook postrouting priority 0; }
@@ -86,30 +96,76 @@ func newHosts(t testing.TB) *Hosts {
 func (h *Hosts) table() string          { return fmt.Sprintf("cluster%d", h.subnet) }
 func (h *Hosts) name(id int32) string   { return fmt.Sprintf("c%dn%d", h.subnet, id) }
 func (h *Hosts) prefix(id int32) string { return fmt.Sprintf("10.%d.%d", h.subnet, id) }
-func (h *Hosts) ip(id int32) string     { return h.prefix(id) + ".2" }
+func (h *Hosts) ip(id int32) string     { return h.prefix(cmp.Or(h.places[id], id)) + ".2" }
 
-// add moves a node's listeners to a new host.
-func (h *Hosts) add(t testing.TB, n *Node) {
+// HostName returns the name of a node in the DNS of a Named cluster.
+func (h *Hosts) HostName(id int32) string { return h.name(id) + ".test" }
+
+// create makes a host and returns its namespace.
+func (h *Hosts) create(t testing.TB, id int32) string {
 	t.Helper()
-	h.nodes = append(h.nodes, n.ID)
-	n.namespace = h.name(n.ID)
+	h.nodes = append(h.nodes, id)
 	mustRunShell(t, `ip netns add $1
 		ip link add $1 up type veth peer name eth0 netns $1
 		ip address add $2.1/24 dev $1
 		ip -n $1 address add $2.2/24 dev eth0
 		ip -n $1 link set lo up
 		ip -n $1 link set eth0 up
-		ip -n $1 route add default via $2.1`, n.namespace, h.prefix(n.ID))
+		ip -n $1 route add default via $2.1`, h.name(id), h.prefix(id))
+	h.UpdateDNS()
+	return h.name(id)
+}
+
+// add moves a node's listeners to a new host.
+func (h *Hosts) add(t testing.TB, n *Node) {
+	t.Helper()
+	n.namespace = h.create(t, n.ID)
+	host := h.ip(n.ID)
+	if h.named {
+		host = h.HostName(n.ID)
+	}
 	var listeners []string
 	if n.Addr != "" {
-		n.Addr = fmt.Sprintf("%s:%d", h.ip(n.ID), BrokerPort)
+		n.Addr = fmt.Sprintf("%s:%d", host, BrokerPort)
 		listeners = append(listeners, "PLAINTEXT://"+n.Addr)
 	}
 	if n.Controller != "" {
-		n.Controller = fmt.Sprintf("%s:%d", h.ip(n.ID), ControllerPort)
+		n.Controller = fmt.Sprintf("%s:%d", host, ControllerPort)
 		listeners = append(listeners, "CONTROLLER://"+n.Controller)
 	}
 	n.props["listeners"] = strings.Join(listeners, ",")
+	if h.named {
+		n.props["advertised.listeners"] = n.props["listeners"]
+		n.props["listeners"] = strings.ReplaceAll(n.props["listeners"], host, "")
+	}
+}
+
+// Move gives a node of a Named cluster, which must be down, the address that the node with the id place had first. DNS does not
+// follow before UpdateDNS.
+func (h *Hosts) Move(n *Node, place int32) {
+	h.places[n.ID], n.namespace = place, h.name(place)
+}
+
+// UpdateDNS makes every node's name resolve to its present address.
+func (h *Hosts) UpdateDNS() {
+	for _, id := range h.nodes {
+		setDNS(h.HostName(id), h.ip(id))
+	}
+}
+
+// Dialer returns a dial function for clients that know the nodes' present addresses, whatever DNS says.
+func (h *Hosts) Dialer() func(ctx context.Context, network, address string) (net.Conn, error) {
+	ips := map[string]string{}
+	for _, id := range h.nodes {
+		ips[h.HostName(id)] = h.ip(id)
+	}
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		host, port, err := net.SplitHostPort(address)
+		if err != nil {
+			return nil, err
+		}
+		return new(net.Dialer).DialContext(ctx, network, net.JoinHostPort(cmp.Or(ips[host], host), port))
+	}
 }
 
 // Disconnect drops all packets from and to a node, those of clients too.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -70,6 +71,51 @@ func NewZooKeeperEra(t testing.TB, o ZooKeeperEraOptions) (controller, broker *N
 		t.Cleanup(func() { n.cleanup(t) })
 	}
 	return controller, broker
+}
+
+// NewZooKeeperEraHosts returns three named hosts, each with a member of an ensemble and a broker. It starts nothing. A member's
+// file has ownHost in its own server.N line, and the names of the others.
+func NewZooKeeperEraHosts(t testing.TB, ownHost string) (controllers, brokers *Cluster) {
+	t.Helper()
+	const size, ensembleBaseID, quorumPort = 3, 2000000000, 2888
+	h := newHosts(t, true)
+	controllers, brokers = &Cluster{Hosts: h}, &Cluster{Hosts: h}
+	var connect []string
+	for id := int32(1); id <= size; id++ {
+		connect = append(connect, h.HostName(id)+":2181")
+	}
+	for id := int32(1); id <= size; id++ {
+		member := &Node{ID: ensembleBaseID + id, Dir: TempDir(t), roles: ControllerOnly, command: "zookeeper-server"}
+		member.Controller = fmt.Sprintf("%s:%d", h.HostName(id), quorumPort)
+		member.LogDirs = []string{TempDir(t)}
+		member.props = map[string]string{"dataDir": member.LogDirs[0], "clientPort": "2181"}
+		for other := int32(1); other <= size; other++ {
+			host := h.HostName(other)
+			if other == id {
+				host = ownHost
+			}
+			member.props[fmt.Sprintf("server.%d", other)] = fmt.Sprintf("%s:%d:3888", host, quorumPort)
+		}
+		if err := os.WriteFile(filepath.Join(member.LogDirs[0], "myid"), fmt.Appendln(nil, id), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		broker := &Node{ID: id, Dir: TempDir(t), roles: BrokerOnly, Addr: fmt.Sprintf("%s:%d", h.HostName(id), BrokerPort)}
+		broker.LogDirs = []string{filepath.Join(broker.Dir, "data-1")}
+		broker.props = map[string]string{
+			"broker.id":         fmt.Sprint(id),
+			"listeners":         "PLAINTEXT://" + broker.Addr,
+			"log.dirs":          broker.LogDirs[0],
+			"zookeeper.connect": strings.Join(connect, ",") + "/kafka",
+		}
+		namespace := h.create(t, id)
+		for _, n := range []*Node{member, broker} {
+			n.system, n.binary, n.namespace = Ours, Binary(t), namespace
+			n.writeProps(t)
+			t.Cleanup(func() { n.cleanup(t) })
+		}
+		controllers.Nodes, brokers.Nodes = append(controllers.Nodes, member), append(brokers.Nodes, broker)
+	}
+	return controllers, brokers
 }
 
 func awaitPort(t testing.TB, address string) (ln net.Listener) {
