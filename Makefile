@@ -20,7 +20,7 @@ PROCESSES := -p 2 -parallel 4
 # Links, routes and mounts of these tests end with the test process.
 IN_NAMESPACES := WEIR_NAMESPACES=1 $(GO) test -exec 'unshare --net --mount' -count=1 -v -timeout 180m
 # The tests of test/cluster that use Apache Kafka or its tools.
-CLUSTER_INTEROP := '^Test(Growing|BalancingApacheKafka|VotersChange|CompactedTopics|RecoveryComparesApacheKafkaReplicas|SecuredClusterWithApacheKafka)$$'
+CLUSTER_INTEROP := '^Test(Growing|BalancingApacheKafka|VotersChange|CompactedTopics|RecoveryComparesApacheKafkaReplicas|SecuredClusterWithApacheKafka|PeerIdentityOfApacheKafka)$$'
 
 # Tests are compiled like the binary that ships, and share its build cache.
 export CGO_ENABLED := 0
