@@ -378,7 +378,8 @@ func (empty) Handle(_ context.Context, _ *network.Conn, h wire.Header, _ []byte)
 }
 
 func (n *node) listens() {
-	s, err := n.listen(n.o.Node.DataListeners(), n.o.Node.InterBroker, empty{})
+	// No inter-broker listener: a full one asks the quorum for other brokers, and this node has no quorum.
+	s, err := n.listen(n.o.Node.DataListeners(), "", empty{})
 	if err != nil {
 		n.t.Fatal(err)
 	}
