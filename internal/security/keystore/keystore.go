@@ -1,4 +1,4 @@
-// Package keystore reads the keys and certificates of TLS from the files that Kafka's settings name: JKS and PKCS12, as
+// Package keystore reads the keys and certificates of TLS from the files that Kafka's settings name: JKS, JCEKS and PKCS12, as
 // keytool writes them, and PEM. Which of them a file is shows in its first bytes, as Java's own keystores do it: a file of
 // type JKS may well be PKCS12.
 //
@@ -54,7 +54,7 @@ func (f File) read() (store, error) {
 	case len(f.Text) == 0:
 		return store{}, errors.New("the file is empty")
 	case !slices.Contains([]string{"", "PEM", "JKS", "JCEKS", "PKCS12"}, kind):
-		return store{}, fmt.Errorf("type %s: JKS, PKCS12 and PEM can be read, and JCEKS", f.Type)
+		return store{}, fmt.Errorf("type %s: JCEKS, JKS, PKCS12 and PEM can be read", f.Type)
 	case isPEM(f.Text):
 		return readPEM(f.Text)
 	case kind == "PEM":

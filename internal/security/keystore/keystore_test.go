@@ -60,7 +60,7 @@ func TestRefusals(t *testing.T) {
 		{File{Path: "trust.jks", Password: "wrong"}, "the password is wrong"},
 		{File{Path: "trust.p12", Password: "wrong"}, "the password is wrong"},
 		{File{Path: "trust.p12", Type: "PEM"}, "its type is to be PEM, but it is not"},
-		{File{Path: "trust.p12", Type: "BCFKS"}, "type BCFKS: JKS, PKCS12 and PEM can be read"},
+		{File{Path: "trust.p12", Type: "BCFKS"}, "type BCFKS: JCEKS, JKS, PKCS12 and PEM can be read"},
 	} {
 		c.file.Text = content(t, c.file.Path)
 		if _, _, err := c.file.Trusted(); err == nil || !strings.Contains(err.Error(), c.want) {
