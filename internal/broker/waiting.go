@@ -50,12 +50,12 @@ func (b *Broker) watchStalls(ctx context.Context) {
 	alarm := clock.NewAlarm(b.clock, reportInterval)
 	defer alarm.Stop()
 	stalls := observe.StallReporter{Logger: b.log(loggers.Storage)}
-	addresses := addressReporter{logger: b.logger, interBroker: b.o.Node.InterBroker}
+	addresses := observe.AddressReporter{Logger: b.logger, InterBroker: b.o.Node.InterBroker}
 	for clock.Select(ctx, b.clock, alarm.C, nil, nil) != nil {
 		stalls.Check(b.replicas, b.clock.Now())
 		img := b.quorum.Images().Image()
 		if self, ok := img.Broker(b.o.Node.NodeID); ok {
-			addresses.report(self, img.Brokers())
+			addresses.Report(self, img.Brokers())
 		}
 		alarm.Set(reportInterval)
 	}

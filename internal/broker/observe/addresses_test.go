@@ -1,4 +1,4 @@
-package broker
+package observe
 
 import (
 	"log/slog"
@@ -16,9 +16,9 @@ func TestAddressConflictsAreLoggedOnce(t *testing.T) {
 	brokers := []*image.Broker{broker(1, "A", 1), broker(2, "A", 2), broker(3, "A", 1), broker(4, "B", 4), broker(5, "A", 1)}
 	brokers[4].Fenced = true // a replacement may take the address of a dead broker
 	var log strings.Builder
-	a := addressReporter{logger: slog.New(slog.NewTextHandler(&log, nil)), interBroker: "A"}
-	a.report(brokers[0], slices.Values(brokers))
-	a.report(brokers[0], slices.Values(brokers))
+	a := AddressReporter{Logger: slog.New(slog.NewTextHandler(&log, nil)), InterBroker: "A"}
+	a.Report(brokers[0], slices.Values(brokers))
+	a.Report(brokers[0], slices.Values(brokers))
 	lines := slices.Collect(strings.Lines(log.String()))
 	if len(lines) != 2 || !strings.Contains(lines[0], "broker 3 advertises the same address as this broker, A://localhost:1") ||
 		!strings.Contains(lines[1], "broker 4 does not advertise the inter-broker listener A") {
@@ -30,7 +30,7 @@ func TestLocalAddressAmongRoutableOnesIsReported(t *testing.T) {
 	broker := func(id int32, host string) *image.Broker {
 		return &image.Broker{ID: id, Endpoints: []image.Endpoint{{Name: "A", Host: host, Port: uint16(id)}}}
 	}
-	a := addressReporter{interBroker: "A"}
+	a := AddressReporter{InterBroker: "A"}
 	for hosts, want := range map[[2]string]bool{
 		{"a", "localhost"}: true, {"a", "127.0.1.1"}: true, {"a", "::"}: true, {"a", "b"}: false, {"127.0.0.1", "localhost"}: false,
 	} {
