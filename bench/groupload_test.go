@@ -111,12 +111,13 @@ func measureStart(t *testing.T, node oneNode, system testnode.System, members in
 	return cost
 }
 
-// loaderSeconds returns the CPU time of the threads in which Apache Kafka loads its coordinators.
+// loaderSeconds returns the CPU time of Apache Kafka's scheduler threads. One of them is the loader; the others do the
+// same in a start without the group.
 func loaderSeconds(t *testing.T, pid int) (seconds float64) {
 	t.Helper()
 	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", pid))
 	for _, dir := range threads {
-		if name, err := os.ReadFile(filepath.Join(dir, "comm")); err != nil || !strings.HasPrefix(string(name), "coordinator") {
+		if name, err := os.ReadFile(filepath.Join(dir, "comm")); err != nil || !strings.HasPrefix(string(name), "kafka-scheduler") {
 			continue // another thread, or one that has ended
 		}
 		var nanoseconds float64
