@@ -79,10 +79,7 @@ type search struct {
 // match returns the names that match. It fails with errTooSlow, errUnwanted or the cause of ctx's end.
 func (m *matcher) match(ctx context.Context, s *search) ([]string, error) {
 	done := true // unless there is a name
-	for range s.names("") {
-		done = false
-		break
-	}
+	s.names("")(func(string) bool { done = false; return false })
 	for l := &m.quick; !done; l = &m.slow {
 		if s.spent > matchLimit {
 			m.memory.Report(s.client)
