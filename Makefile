@@ -159,11 +159,12 @@ bench: build $(if $(BASELINE)$(filter weir,$(SYSTEM)),,kafka) ## the same loads 
 	  -only '$(ONLY)' -system '$(SYSTEM)' -lock '$(LOCK)' -baseline '$(abspath $(BASELINE))' -set '$(SET)' \
 	  $(if $(SMALL),-small='$(SMALL)') $(if $(QUICK),-quick='$(QUICK)') $(if $(REPLACE),-replace='$(REPLACE)') $(if $(ROUNDS),-rounds '$(ROUNDS)')
 
-bench-limits: interop-deps ## failover and stop times against their promised values; wants an idle machine
+bench-limits: interop-deps ## failover and stop times against their promised values, and a group's load against Apache Kafka's; wants an idle machine
 	WEIR_TIMED=1 $(GO) test -count=1 -v -timeout 60m -p 1 -parallel 1 ./test/cluster ./test/clients \
 	  -run '^TestThreeNodes$$/(C3|C5_unclean)|^Test(QuorumLeader.*|SecuredClusterFailsOver|Frozen.*|RestartedContainers.*|SlowFsyncs.*|KilledAndBack|CoordinatorFaults|StopUnderLoad|StopDuringLongPoll|Gaps)$$'
 	WEIR_TIMED=1 WEIR_FULL=1 $(GO) test -count=1 -v ./test/damage -run '^TestBitRot$$'
 	WEIR_TIMED=1 $(GO) test -count=1 -v ./test/console -run '^TestOverviewShowsKilledLeader$$'
+	$(GO) test -count=1 -v -timeout 30m ./bench -run '^TestGroupLoad$$' -group-load
 
 bench-console: build ## the web console's pages with 10,000 partitions and 1,000 groups, and its idle load; needs Chromium and an idle machine
 	WEIR_TIMED=1 WEIR_BIN=$(abspath $(BIN)) $(GO) test -count=1 -v -timeout 30m ./test/console -run '^TestPagesAndIdleLoad$$' -partitions 10000 -groups 1000
