@@ -1,16 +1,16 @@
 package cleaner
 
 import (
-	"crypto/sha256"
 	"encoding/binary"
-	"hash"
 	"math/bits"
+
+	"github.com/dchest/siphash"
 
 	"weir/internal/base/rng"
 )
 
 // A keyTable stores a digest in place of each key, so two keys with one digest would supersede each other. The digest is
-// SHA-256 of the key and a secret that changes with every run and never leaves the process. A client can therefore neither
+// SipHash-128 with a secret that changes with every run and never leaves the process. A client can therefore neither
 // construct a collision nor crowd its keys into one bucket.
 //
 // Slots come in buckets of eight, which fill from the front and overflow into the next bucket. One word per bucket holds a tag
@@ -24,18 +24,25 @@ const (
 	takenBits        = 0x80 * everyTag // a free slot has tag 0
 )
 
-// keyDigest identifies a key by the 127 bits in tag and rest, and by its bucket.
-type keyDigest struct {
-	bucket int
-	tag    uint64
-	rest   [15]byte
+// keyDigest identifies a key. high chooses its bucket, and the lowest byte of low is its tag.
+type keyDigest struct{ high, low uint64 }
+
+func (d keyDigest) tag() uint64 { return d.low&0x7f | 0x80 }
+
+// keyEntry is a digest without its tag, and an offset. A struct of integers would be padded.
+type keyEntry [23]byte
+
+func (e *keyEntry) setDigest(d keyDigest) {
+	binary.LittleEndian.PutUint64(e[7:], d.low) // high overwrites the tag
+	binary.LittleEndian.PutUint64(e[:], d.high)
 }
 
-// keyEntry has only byte arrays, because an int64 would add padding.
-type keyEntry struct {
-	rest   [15]byte
-	offset [8]byte
+func (e *keyEntry) hasDigest(d keyDigest) bool {
+	return binary.LittleEndian.Uint64(e[:]) == d.high && binary.LittleEndian.Uint64(e[7:])>>8 == d.low>>8
 }
+
+func (e *keyEntry) setOffset(offset int64) { binary.LittleEndian.PutUint64(e[15:], uint64(offset)) }
+func (e *keyEntry) offset() int64          { return int64(binary.LittleEndian.Uint64(e[15:])) }
 
 // keyTable knows the newest offset of a bounded number of keys. It is not safe for concurrent use.
 type keyTable struct {
@@ -43,10 +50,7 @@ type keyTable struct {
 	entries []keyEntry
 	// Invariant: keys <= maxKeys < len(entries), so every search reaches a free slot.
 	keys, maxKeys int
-
-	secret [16]byte
-	hasher hash.Hash
-	sum    [sha256.Size]byte
+	secret        [16]byte
 }
 
 // prepare empties the table for a run that learns at most the given number of records. It takes up to budget bytes, rounded up
@@ -62,7 +66,7 @@ func (t *keyTable) prepare(budget int64, load float64, records int64) {
 		t.tags, t.entries = t.tags[:buckets], t.entries[:buckets*bucketSlots]
 		clear(t.tags) // an entry without a tag is never read
 	}
-	t.secret, t.hasher = rng.Secret(), sha256.New()
+	t.secret = rng.Secret()
 }
 
 // full reports whether learning must end.
@@ -76,39 +80,36 @@ func (t *keyTable) learn(key []byte, offset int64) {
 	d := t.digest(key)
 	slot, known := t.search(d)
 	if !known {
-		t.tags[slot/bucketSlots] |= d.tag << (slot % bucketSlots * 8)
-		t.entries[slot].rest = d.rest
+		t.tags[slot/bucketSlots] |= d.tag() << (slot % bucketSlots * 8)
+		t.entries[slot].setDigest(d)
 		t.keys++
 	}
-	binary.LittleEndian.PutUint64(t.entries[slot].offset[:], uint64(offset))
+	t.entries[slot].setOffset(offset)
 }
 
 // supersedes reports whether the key was learned at a higher offset.
 func (t *keyTable) supersedes(key []byte, offset int64) bool {
 	slot, known := t.search(t.digest(key))
-	return known && int64(binary.LittleEndian.Uint64(t.entries[slot].offset[:])) > offset
+	return known && t.entries[slot].offset() > offset
 }
 
 func (t *keyTable) digest(key []byte) keyDigest {
-	t.hasher.Reset()
-	t.hasher.Write(t.secret[:])
-	t.hasher.Write(key)
-	sum := t.hasher.Sum(t.sum[:0])
-	bucket, _ := bits.Mul64(binary.LittleEndian.Uint64(sum[16:]), uint64(len(t.tags)))
-	return keyDigest{bucket: int(bucket), tag: uint64(sum[15] | 0x80), rest: [15]byte(sum)}
+	high, low := siphash.Hash128(binary.LittleEndian.Uint64(t.secret[:]), binary.LittleEndian.Uint64(t.secret[8:]), key)
+	return keyDigest{high, low}
 }
 
 // search returns the slot that has a digest, or else the free one that it would get.
 func (t *keyTable) search(d keyDigest) (slot int, known bool) {
-	for b := d.bucket; ; b++ {
+	home, _ := bits.Mul64(d.high, uint64(len(t.tags)))
+	for b := int(home); ; b++ {
 		if b == len(t.tags) {
 			b = 0
 		}
 		// Equal tags leave a zero byte in diff. Adding 0x7f to the low bits of a byte sets its top bit unless they are all zero.
 		tags := t.tags[b]
-		diff := tags ^ d.tag*everyTag
+		diff := tags ^ d.tag()*everyTag
 		for equal := takenBits &^ (diff | (diff&^takenBits + ^takenBits)); equal != 0; equal &= equal - 1 {
-			if slot = b*bucketSlots + bits.TrailingZeros64(equal)/8; t.entries[slot].rest == d.rest {
+			if slot = b*bucketSlots + bits.TrailingZeros64(equal)/8; t.entries[slot].hasDigest(d) {
 				return slot, true
 			}
 		}

@@ -69,10 +69,10 @@ func TestKeyTableKeepsNewestOffsetsOfOneRun(t *testing.T) {
 // A client that could predict digests could search for two keys that share one.
 func TestDigestsDifferBetweenRuns(t *testing.T) {
 	var a, b keyTable
-	seen := map[[15]byte]bool{}
+	seen := map[keyDigest]bool{}
 	for _, table := range []*keyTable{&a, &a, &b} {
 		table.prepare(1000*slotBytes, 0.9, 1000)
-		seen[table.digest([]byte("key")).rest] = true
+		seen[table.digest([]byte("key"))] = true
 	}
 	if len(seen) != 3 {
 		t.Errorf("three runs have %d digests for one key", len(seen))
@@ -82,21 +82,22 @@ func TestDigestsDifferBetweenRuns(t *testing.T) {
 func TestSearchComparesTheWholeDigestAndWrapsAround(t *testing.T) {
 	var table keyTable
 	table.prepare(16*slotBytes, 1, 100)
-	table.tags[1] = 0x81 * everyTag
-	for i := range bucketSlots {
-		table.entries[bucketSlots+i].rest[14] = byte(i)
+	last := keyDigest{high: math.MaxUint64, low: math.MaxUint64}
+	table.tags[1] = last.tag() * everyTag // the last bucket is full
+	table.entries[15].setDigest(last)
+	table.entries[15].setOffset(0)
+	if slot, known := table.search(last); slot != 15 || !known {
+		t.Errorf("slot %d, known %v", slot, known)
 	}
-	for name, c := range map[string]struct {
-		digest keyDigest
-		slot   int
-		known  bool
-	}{
-		"equal":        {keyDigest{bucket: 1, tag: 0x81, rest: [15]byte{14: 7}}, 15, true},
-		"another tag":  {keyDigest{bucket: 1, tag: 0x80, rest: [15]byte{14: 7}}, 0, false},
-		"another rest": {keyDigest{bucket: 1, tag: 0x81, rest: [15]byte{14: 8}}, 0, false},
-	} {
-		if slot, known := table.search(c.digest); slot != c.slot || known != c.known {
-			t.Errorf("%s: slot %d, known %v", name, slot, known)
+	for bit := range 64 {
+		others := []keyDigest{{last.high ^ 1<<bit, last.low}}
+		if bit != 7 { // a tag has no space for it
+			others = append(others, keyDigest{last.high, last.low ^ 1<<bit})
+		}
+		for _, d := range others {
+			if slot, known := table.search(d); slot != 0 || known {
+				t.Errorf("%x: slot %d, known %v", d, slot, known)
+			}
 		}
 	}
 }
