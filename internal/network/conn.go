@@ -132,8 +132,13 @@ func newConn(s *Server, l *boundListener, nc net.Conn) (*Conn, error) {
 // advertised for it.
 func (c *Conn) Listener() string { return c.listener }
 
-// RemoteAddr is the peer's address.
-func (c *Conn) RemoteAddr() net.Addr { return c.nc.RemoteAddr() }
+// RemoteAddr is the peer's address. It is nil for a zero Conn, which the simulation uses.
+func (c *Conn) RemoteAddr() net.Addr {
+	if c.nc == nil {
+		return nil
+	}
+	return c.nc.RemoteAddr()
+}
 
 // Address is the peer's IP address as text, by which limits name a client. It is empty for a nil or zero Conn.
 func (c *Conn) Address() string {
