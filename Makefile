@@ -29,7 +29,7 @@ override WEIR_ORACLE := $(abspath $(or $(WEIR_ORACLE),test/kafka/run))
 export WEIR_ORACLE
 
 .PHONY: build install uninstall dist test-addresses test-packaging vet check test race lint kafka interop-deps interop-short interop interop-full suites soak \
-	sim sim-mutations fuzz bench bench-console bench-limits bench-faults soak-detector bench-go generate clean portable test-long newest-librdkafka race-faults full-internal
+	sim sim-mutations fuzz bench bench-console bench-limits bench-faults soak-detector bench-go generate clean portable test-long newest-librdkafka race-faults full-internal full-overload
 .NOTPARALLEL:
 
 build: ## one static binary in bin/
@@ -128,6 +128,9 @@ full-internal: kafka
 # The fault runs need no client libraries.
 full-cluster full-compat full-damage full-fuzz: full-%: kafka
 	WEIR_FULL=1 CGO_ENABLED=1 $(TEST) -timeout 240m ./test/$*
+
+full-overload: ## one small node under every load that clients can cause, for WEIR_OVERLOAD_MINUTES (20)
+	WEIR_FULL=1 $(GO) test -count=1 -vet=off -v -timeout 180m ./test/overload
 
 full-%: interop-deps ## the long form of one folder of test/
 	WEIR_FULL=1 $(TEST) -timeout 180m ./test/$*
