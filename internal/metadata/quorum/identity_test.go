@@ -3,13 +3,17 @@ package quorum
 import (
 	"log/slog"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"weir/internal/base/clock"
 	"weir/internal/metadata/kraft"
 	"weir/internal/network/peer/peertest"
+	"weir/internal/protocol/wire"
 )
 
 // Connections that were made while the addresses were mixed up must not outlive that.
@@ -21,8 +25,15 @@ func TestQuorumFormsOnceSwappedAddressesAreRight(t *testing.T) {
 			all = append(all, w.start(id+1, cluster, newDisk(t)))
 		}
 		synctest.Wait()
+		var misdirected atomic.Int32
 		for i, m := range all {
-			w.Set(m.addr, peertest.Serves(all[(i+1)%len(all)].serve))
+			wrong := all[(i+1)%len(all)]
+			w.Set(m.addr, peertest.Serves(func(h wire.Header, req kmsg.Request) []byte {
+				if vote, ok := req.(*kmsg.VoteRequest); ok && len(vote.Topics) > 0 || req.Key() == int16(kmsg.Fetch) {
+					misdirected.Add(1)
+				}
+				return wrong.serve(h, req)
+			}))
 		}
 		w.HangUpAll()
 		time.Sleep(30 * time.Second) // synctest's clock
@@ -31,6 +42,9 @@ func TestQuorumFormsOnceSwappedAddressesAreRight(t *testing.T) {
 				t.Errorf("node %d leads with the votes of the wrong nodes", m.id)
 			}
 			w.Set(m.addr, peertest.Serves(m.serve))
+		}
+		if n := misdirected.Load(); n > 0 {
+			t.Errorf("%d votes and fetches reached the wrong node", n)
 		}
 		leader(t, all...)
 		for _, m := range all {
