@@ -70,9 +70,8 @@ test: build check ## and recorded transcripts, and clusters of real processes
 	$(TEST) -short -timeout 20m $(PROCESSES) ./test/... ./bench
 
 # Large records, the simulation and test/damage take minutes under the race detector; `make soak` races the last two.
-# Child processes use the ordinary binary: another build with cgo would find no more races.
-race: build ## every package that starts goroutines, under the race detector; needs a C compiler
-	CGO_ENABLED=1 WEIR_BIN=$(abspath $(BIN)) WEIR_SEEDS=5 $(TEST) -short -race -skip '^TestLargeRecord' \
+race: ## every package that starts goroutines, under the race detector; needs a C compiler
+	CGO_ENABLED=1 WEIR_SEEDS=5 $(TEST) -short -race -skip '^TestLargeRecord' \
 	  $$(grep -rlE --include='*.go' '^\s*go \w|\.(Go|AfterFunc)\(' ./cmd ./internal ./weirtest | xargs dirname | sort -u | grep -vx ./internal/sim)
 
 portable: ## the code that macOS uses instead of Linux's fast paths, with real nodes; needs ps

@@ -80,7 +80,7 @@ func buildWeir() (string, error) {
 	path := filepath.Join(root, "bin", "weir-under-test")
 	fresh := path + "." + strconv.Itoa(os.Getpid())
 	build := exec.Command("go", "build", "-tags", "faults", "-o", fresh, "./cmd/weir")
-	build.Dir = root
+	build.Dir, build.Env = root, append(os.Environ(), "CGO_ENABLED=0") // also under the race detector, which needs cgo
 	if out, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("go build ./cmd/weir: %w\n%s", err, out)
 	}
