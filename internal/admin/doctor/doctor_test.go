@@ -162,6 +162,21 @@ func TestOnlyTheMostCompleteReplicaIsRecommended(t *testing.T) {
 	}
 }
 
+func TestReassignmentExcusesOnlyTheReplicasThatItAdds(t *testing.T) {
+	c := healthy()
+	p := &c.Topics[0].Partitions[0]
+	p.Replicas = []int32{1, 2, 3, 4}
+	c.Brokers = append(c.Brokers, Broker{ID: 4, State: admin.Up})
+	c.Reassignments = []Reassignment{{Partition: *p, Adding: []int32{4}}}
+	if found := lagging(c); len(found) != 0 {
+		t.Errorf("with all original replicas in sync: %+v", found)
+	}
+	p.InSync = []int32{1, 2}
+	if found := lagging(c); len(found) != 1 || found[0].Title != "broker 3 does not keep up with 1 partition" {
+		t.Errorf("with broker 3 out of sync: %+v", found)
+	}
+}
+
 func TestGrowingOntoDeadBrokersRefusesWrites(t *testing.T) {
 	c := healthy()
 	p := &c.Topics[0].Partitions[0]

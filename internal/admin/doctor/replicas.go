@@ -114,11 +114,11 @@ func shortOfInSync(c *Cluster) []Finding {
 func lagging(c *Cluster) []Finding {
 	behind := map[int32][]Partition{}
 	c.EachPartition(func(t Topic, p Partition) {
-		if _, moving := c.Reassignment(p); moving || c.Health(t, p) >= admin.BelowMinISR {
+		if c.Health(t, p) != admin.UnderReplicated {
 			return
 		}
 		for _, id := range c.blockers(p) {
-			if !slices.Contains(p.Damaged, id) {
+			if !slices.Contains(p.Damaged, id) && !c.comes(p, id) {
 				behind[id] = append(behind[id], p)
 			}
 		}
