@@ -117,7 +117,7 @@ var table = [...]desc{
 	{"kafka_server_brokertopicmetrics_replicationbytesout_total", "Bytes fetched by followers.", noLabels},
 	{"kafka_server_replicamanager_partitioncount", "Partitions on this broker.", noLabels},
 	{"kafka_server_replicamanager_leadercount", "Partitions this broker leads.", noLabels},
-	{"kafka_server_replicamanager_underreplicatedpartitions", "Led partitions whose ISR is smaller than their replicas.", noLabels},
+	{"kafka_server_replicamanager_underreplicatedpartitions", "Led partitions whose ISR is smaller than their replicas, less those being added.", noLabels},
 	{"kafka_server_replicamanager_underminisrpartitioncount", "Led partitions whose ISR is smaller than min.insync.replicas.", noLabels},
 	{"kafka_server_replicamanager_atminisrpartitioncount", "Led partitions whose ISR is exactly min.insync.replicas.", noLabels},
 	{"kafka_server_replicamanager_offlinereplicacount", "Replicas in offline log directories.", noLabels},

@@ -17,6 +17,8 @@ type Log struct {
 	StartOffset int64
 	EndOffset   int64
 	Num         int64 // segments
+
+	UnderReplicated bool // only with Leads
 }
 
 var logColumns = []column[Log]{
@@ -28,8 +30,8 @@ var logColumns = []column[Log]{
 		onLeader(func(l *Log) int64 { return int64(l.Replicas) })},
 	{"kafka_cluster_partition_insyncreplicascount", "In-sync replicas of a partition; on its leader.",
 		onLeader(func(l *Log) int64 { return int64(l.InSync) })},
-	{"kafka_cluster_partition_underreplicated", "1 while a replica is out of the ISR; on the leader.",
-		onLeader(func(l *Log) int64 { return oneIf(l.InSync < l.Replicas) })},
+	{"kafka_cluster_partition_underreplicated", "1 while the ISR is smaller than the replicas, less those being added; on the leader.",
+		onLeader(func(l *Log) int64 { return oneIf(l.UnderReplicated) })},
 	{"kafka_cluster_partition_atminisr", "1 while the ISR is exactly min.insync.replicas; on the leader.",
 		onLeader(func(l *Log) int64 { return oneIf(l.InSync == l.MinISR) })},
 	{"kafka_cluster_partition_underminisr", "1 while the ISR is smaller than min.insync.replicas; on the leader.",

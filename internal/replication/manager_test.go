@@ -327,6 +327,18 @@ func TestDirectoryIsToldToTheController(t *testing.T) {
 	}
 }
 
+func TestAddedReplicasDoNotCountAsUnderReplicated(t *testing.T) {
+	for want, isr := range [][]int32{{1, 2}, {1}} {
+		e := newEnv(t)
+		p := part(t1, 0, 1, 0, dirA, 1, 2, 3).(*records.PartitionRecord)
+		p.ISR, p.AddingReplicas = isr, []int32{3}
+		e.replay(topic("a", t1), p)
+		if c := e.Counts(); c.UnderReplicated != want || c.Reassigning != 1 {
+			t.Errorf("ISR %v: %+v", isr, c)
+		}
+	}
+}
+
 func TestFailedDirectoryTakesItsReplicasOffline(t *testing.T) {
 	e := newEnv(t)
 	e.replay(topic("a", t1), part(t1, 0, 1, 0, dirA, 1), part(t1, 1, 1, 0, dirB, 1))

@@ -304,7 +304,7 @@ func (m *Manager) Counts() Counts {
 			return
 		}
 		c.Leaders++
-		c.UnderReplicated += one(h.InSync < h.Replicas)
+		c.UnderReplicated += one(m.UnderReplicated(r, h))
 		c.UnderMinISR += one(h.InSync < h.Need)
 		c.AtMinISR += one(h.InSync == h.Need)
 		p := img.Partition(image.PartitionID{Topic: r.TopicID(), Partition: r.ID()})
@@ -313,6 +313,12 @@ func (m *Manager) Counts() Counts {
 	c.ISRShrinks, c.ISRExpands, c.ISRRefused = m.stats.Shrinks.Load(), m.stats.Expands.Load(), m.stats.Refused.Load()
 	c.Truncated = m.stats.Truncated.Load()
 	return c
+}
+
+// UnderReplicated reports whether a led partition has fewer replicas in sync than it had before any reassignment (KIP-352).
+func (m *Manager) UnderReplicated(r *partition.Replica, h partition.Health) bool {
+	p := m.image.Load().Partition(replicaKey(r).id())
+	return p != nil && h.InSync < h.Replicas-len(p.Adding)
 }
 
 func one(b bool) int {
