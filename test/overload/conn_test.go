@@ -14,9 +14,9 @@ import (
 	"weir/test/testnode"
 )
 
-// dial connects from the loads' own loopback address. The connection closes when ctx ends.
-func dial(ctx context.Context, address string) (net.Conn, error) {
-	d := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(loadAddress)}, Timeout: testnode.Patience}
+// dial connects from a loopback address in loadNetwork. The connection closes when ctx ends.
+func dial(ctx context.Context, from, address string) (net.Conn, error) {
+	d := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(from)}, Timeout: testnode.Patience}
 	nc, err := d.DialContext(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
@@ -36,9 +36,9 @@ func (c stoppingConn) Close() error {
 
 // conn is a client of one broker that never retries or backs off. It connects again after an error.
 type conn struct {
-	ctx     context.Context
-	address string
-	nc      net.Conn
+	ctx           context.Context
+	from, address string
+	nc            net.Conn
 }
 
 // ask sends a request in the version that it has.
@@ -63,7 +63,7 @@ func (c *conn) close() {
 }
 
 func (c *conn) logIn() (err error) {
-	if c.nc, err = dial(c.ctx, c.address); err != nil {
+	if c.nc, err = dial(c.ctx, c.from, c.address); err != nil {
 		return err
 	}
 	if _, err := exchange[kmsg.Response](c.nc, &kmsg.SASLHandshakeRequest{Version: 1, Mechanism: "PLAIN"}); err != nil {

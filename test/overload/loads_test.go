@@ -47,6 +47,7 @@ func (w *world) loads() []load {
 		{"new groups", 1, 30 * ms, commitOffset, []error{nil}},
 		{"forwarded timeouts of 1 ms", 1, 20 * ms, createHastily, nil},
 		{"slow patterns", 1, 10 * time.Second, subscriber("slow", slowPattern), []error{nil}},
+		{"large patterns", 8, 20 * time.Second, subscriber("large", largePattern), []error{nil}},
 		{"many patterns", 1, 100 * ms, subscriber("many", func(i int) string { return fmt.Sprintf("(?:[a-z]{20}){10}-%d", i) }), []error{nil}},
 	}
 }
@@ -65,7 +66,7 @@ func (w *world) leakMetrics() func(*conn, int) error {
 	var open leaked
 	requests := []string{"", "GET /metr", "GET /livez HTTP/1.1\r\nHost: node\r\nContent-Length: 1\r\n\r\n"}
 	return func(c *conn, i int) error {
-		nc, err := dial(c.ctx, w.metrics)
+		nc, err := dial(c.ctx, c.from, w.metrics)
 		if err != nil {
 			return err
 		}
@@ -78,7 +79,7 @@ func (w *world) leakMetrics() func(*conn, int) error {
 func leakLogins() func(*conn, int) error {
 	var open leaked
 	return func(c *conn, i int) error {
-		forgotten := conn{ctx: c.ctx, address: c.address}
+		forgotten := conn{ctx: c.ctx, from: c.from, address: c.address}
 		_, err := ask[kmsg.Response](&forgotten, &kmsg.ApiVersionsRequest{})
 		open.keep(i, forgotten.nc)
 		return err
@@ -184,6 +185,8 @@ func subscriber(prefix string, pattern func(i int) string) func(*conn, int) erro
 	}
 }
 
+func largePattern(i int) string { return fmt.Sprintf("(?:%s){1000}|%d", strings.Repeat("ab", 100), i) }
+
 func slowPattern(i int) string {
 	words := make([]string, 2000)
 	for n := range words {
@@ -222,7 +225,7 @@ func signIn(console string) (*http.Client, error) {
 	jar, _ := cookiejar.New(nil)
 	browser := &http.Client{Jar: jar, Timeout: time.Minute, Transport: &http.Transport{
 		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
-			return dial(context.WithoutCancel(ctx), address)
+			return dial(context.WithoutCancel(ctx), loadNetwork+"100", address)
 		},
 	}}
 	res, err := browser.PostForm("http://"+console+"/sign-in", url.Values{"mechanism": {"PLAIN"}, "user": {loadUser}, "secret": {testnode.Password(loadUser)}})

@@ -30,7 +30,7 @@ import (
 const (
 	memoryLimit    = 512 << 20
 	openFiles      = 1024
-	loadAddress    = "127.0.0.77"
+	loadNetwork    = "127.0.77." // each load has an address of its own
 	loadUser       = "careless"
 	bystander      = "bystander"
 	widePartitions = 100
@@ -55,8 +55,8 @@ func TestAllLoadsAtOnce(t *testing.T) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer cancel()
-	for _, l := range w.loads() {
-		running.Go(func() { w.run(ctx, t, l) })
+	for i, l := range w.loads() {
+		running.Go(func() { w.run(ctx, t, l, fmt.Sprint(loadNetwork, i+1)) })
 	}
 	for name, probe := range w.probes(t) {
 		running.Go(func() { watch(ctx, t, cancel, name, probe) })
@@ -160,14 +160,14 @@ func (w *world) createTopics(t *testing.T) {
 }
 
 // run applies a load until ctx ends, and logs its results.
-func (w *world) run(ctx context.Context, t *testing.T, l load) {
+func (w *world) run(ctx context.Context, t *testing.T, l load, from string) {
 	var steps atomic.Int64
 	var mu sync.Mutex
 	results := map[string]int{}
 	var workers sync.WaitGroup
 	for range l.workers {
 		workers.Go(func() {
-			c := &conn{ctx: ctx, address: w.node.Addr}
+			c := &conn{ctx: ctx, from: from, address: w.node.Addr}
 			for ctx.Err() == nil {
 				next := time.Now().Add(l.interval)
 				result := describe(l.step(c, int(steps.Add(1))))
@@ -303,7 +303,7 @@ func (w *world) checkVisible(t *testing.T) {
 	for _, name := range []string{
 		"client_connections", "metrics_connections", "decompression_large_bytes", "producer_ids", "transactional_id_bytes", "group_bytes",
 	} {
-		if !regexp.MustCompile(`limit=` + name + ` .*` + loadAddress).MatchString(log) {
+		if !regexp.MustCompile(`limit=` + name + ` .*` + regexp.QuoteMeta(loadNetwork)).MatchString(log) {
 			t.Errorf("no warning names %s and the client", name)
 		}
 		if !regexp.MustCompile(`weir_limit_reached_total\{limit="` + name + `"\} [1-9]`).MatchString(metrics) {
