@@ -206,3 +206,18 @@ func TestLargeAndInvalidPatternsAvoidTheQuickLane(t *testing.T) {
 		}
 	})
 }
+
+func TestPauseOfTheProcessFailsNoPattern(t *testing.T) {
+	inPatternRig(t, 100, 1<<20, func(r *patternRig) {
+		r.groups.matcher.test = func(re *regexp.Regexp, name string) bool {
+			if name == "topic-005" {
+				time.Sleep(2 * matchLimit)
+			}
+			return re.MatchString(name)
+		}
+		m := &subscriber{group: "g", id: "a", pattern: "topic-00."}
+		r.send(m)
+		time.Sleep(2*matchLimit + time.Second)
+		r.wantPartitions(m, 10)
+	})
+}

@@ -117,7 +117,8 @@ func (m *matcher) takeTurn(ctx context.Context, l *lane, s *search) (done bool, 
 	began, elapsed := m.clock.Now(), time.Duration(0)
 	for name := range s.names(s.next) {
 		if elapsed >= l.turn || ctx.Err() != nil {
-			s.next, s.spent = name, s.spent+elapsed
+			// A turn that lasts much longer than it should has met a pause of the process, which is not the pattern's fault.
+			s.next, s.spent = name, s.spent+min(elapsed, 2*l.turn)
 			return false, context.Cause(ctx)
 		}
 		if m.test(re, name) {
