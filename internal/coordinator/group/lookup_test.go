@@ -63,3 +63,24 @@ func TestLookupIsRepeatedAfterItsAppendFailed(t *testing.T) {
 		}
 	}
 }
+
+// After a load, one record says how old all results are.
+func TestSplitLookupIsCompletedAfterAFailover(t *testing.T) {
+	for kept := range 4 {
+		s := newSim()
+		s.runScript(t, "topic t1 partitions=1; topic u1 partitions=1; beat a regex=t.; beat b regex=u.; after 11s; beat a")
+		s.runScript(t, "topic t2 partitions=1; topic u2 partitions=1; after 11s; hold-lookups; beat a; beat b")
+		found := s.lookUp(s.lookups[0])
+		found.MaxBatch = 200
+		r := s.core.RegexResolved(s.now0(), "g", found)
+		if r.Atomic || len(r.Records) != 3 {
+			t.Fatalf("%d records, atomic %t", len(r.Records), r.Atomic)
+		}
+		s.step(func(Step) Result { return Result{Records: r.Records[:kept]} })
+		s.holdLookups = false
+		s.runScript(t, "restart; after 11s"+strings.Repeat("; beat a own=none; beat b own=none", 3))
+		if a, b := len(s.has["a"]), len(s.has["b"]); a != 2 || b != 2 {
+			t.Errorf("with %d records kept, the members read %d and %d topics, want 2 each", kept, a, b)
+		}
+	}
+}

@@ -151,18 +151,16 @@ func (g *Group) RegexResolved(s *Step, soft *Soft, found *Lookup) (oneBatch bool
 			reason = "a pattern matches other topics"
 		}
 	}
-	raised := d.raiseEpoch(reason)
-	if raised {
+	if d.raiseEpoch(reason) {
 		s.Rebalances++
 		soft.checked, soft.topicsAt = d.Epoch, s.TopicsAt
 	}
 	if batchSize(s.Records...) <= found.MaxBatch {
 		return true
 	}
-	// Results that a failover kept without their epoch would count as unchanged, and never be assigned.
-	if last := len(s.Records) - 1; raised {
-		s.Records = slices.Concat(s.Records[last:], s.Records[:last])
-	}
+	// A failover keeps any prefix. The epoch must be first, or the kept results would count as unchanged and never be assigned.
+	// The alphabetically first result must be last, because after a load it says how old all of them are.
+	slices.Reverse(s.Records)
 	return false
 }
 
