@@ -110,6 +110,12 @@ func (s Step) consumerDemand(q *kmsg.ConsumerGroupHeartbeatRequest, clientID str
 		})
 }
 
+// PatternDemand is the growth of a consumer group by storing the topics that a pattern matches.
+func (s *State) PatternDemand(group, pattern string, topics []string) int64 {
+	return recordBytes(group, pattern, &records.ConsumerGroupRegularExpressionValue{Topics: topics}) -
+		s.sizes.get(group, int16(consumer.KindRegex), pattern)
+}
+
 func (s Step) shareDemand(q *kmsg.ShareGroupHeartbeatRequest, clientID string) int64 {
 	if q.MemberEpoch < 0 {
 		return 0

@@ -4,9 +4,11 @@ import (
 	"errors"
 	"iter"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"weir/internal/base/limit"
 	"weir/internal/coordinator"
 	"weir/internal/coordinator/group"
 	"weir/internal/coordinator/group/consumer"
@@ -14,26 +16,14 @@ import (
 	"weir/internal/metadata/image"
 )
 
+// maxHidden is how many more hidden than visible names a result keeps for the next lookup. No limit counts their memory.
+const maxHidden = 256
+
 // resolve looks up a group's patterns and hands the outcome to the core that asked. It ends with that core's leadership.
 func (g *Groups) resolve(asker *member, q *consumer.Resolve) {
-	topics := g.topics()
-	found := &consumer.Lookup{Version: topics.image.Offset, Results: map[string]consumer.Matches{}, Failures: map[string]string{}}
-	client := q.Sender.ID + " at " + q.Sender.Host
-	for _, text := range q.Regexes {
-		known, fresh := topics.splitKnown(q.Previous, text)
-		matched, err := g.matcher.match(asker.leading, &search{
-			pattern: text, names: fresh, client: client,
-			wanted: func() bool { return g.usesPattern(asker.partition, q.Group, text) },
-		})
-		switch {
-		case err == nil:
-			all := subscription.Sorted(append(known, matched...))
-			found.Results[text] = consumer.Matches{All: all, Visible: visibleTo(q.Sender.MayDescribe, all)}
-		case errors.Is(err, errTooSlow):
-			found.Failures[text] = err.Error()
-		case !errors.Is(err, errUnwanted):
-			return // the leadership has ended
-		}
+	found := g.lookUp(asker, q)
+	if found == nil {
+		return
 	}
 	replica, err := g.rt.Replica(asker.partition)
 	if err != nil { // no longer the coordinator
@@ -44,12 +34,86 @@ func (g *Groups) resolve(asker *member, q *consumer.Resolve) {
 		if m != asker { // the partition was loaded again
 			return groupResult{}, nil
 		}
+		m.admitResults(v, q, found)
 		return g.decide(m, v, func(s group.Step) group.Result { return m.core.RegexResolved(s, q.Group, found) })
 	}, func(_ any, err error) {
 		if kind := coordinator.KindOf(err); kind != nil && kind != kerr.NotCoordinator && kind != kerr.CoordinatorLoadInProgress {
 			g.o.Logger.Error("group coordinator: what regular expressions match is not stored", "group", q.Group, "err", err)
 		}
 	})
+}
+
+// lookUp returns nil if the leadership ends. What the results would add to the group counts in the node's limit meanwhile.
+func (g *Groups) lookUp(asker *member, q *consumer.Resolve) *consumer.Lookup {
+	stored, err := g.rt.Committed(asker.partition)
+	if err != nil {
+		return nil
+	}
+	var held int64
+	ledger := limit.NewLedger(g.o.Pool, func(string) int64 { return held })
+	ledger.Open()
+	defer ledger.Close()
+
+	topics := g.topics()
+	found := &consumer.Lookup{Version: topics.image.Offset, Results: map[string]consumer.Matches{}, Failures: map[string]string{}}
+	for _, text := range q.Regexes {
+		if found.Incomplete && stored.PatternDemand(q.Group, text, nil) > 0 {
+			continue // there is no room for a first result
+		}
+		matches, err := g.matchPattern(asker, q, topics, text)
+		switch growth := stored.PatternDemand(q.Group, text, matches.Visible); {
+		case errors.Is(err, errTooSlow):
+			found.Failures[text] = err.Error()
+		case errors.Is(err, errUnwanted):
+		case err != nil:
+			return nil
+		case ledger.Admit(clientOfLookup(q), q.Group, growth, g.o.Clock.Now()) != nil:
+			found.Incomplete = true
+		default:
+			found.Results[text], held = matches, held+max(growth, 0)
+			ledger.Count(held)
+		}
+	}
+	return found
+}
+
+func (g *Groups) matchPattern(asker *member, q *consumer.Resolve, topics *topicView, text string) (consumer.Matches, error) {
+	known, fresh := topics.splitKnown(q.Previous, text)
+	matched, err := g.matcher.match(asker.leading, &search{
+		pattern: text, names: fresh, client: q.Sender.ID + " at " + q.Sender.Host,
+		wanted: func() bool { return g.usesPattern(asker.partition, q.Group, text) },
+	})
+	if err != nil {
+		return consumer.Matches{}, err
+	}
+	all := subscription.Sorted(append(known, matched...))
+	visible := visibleTo(q.Sender.MayDescribe, all)
+	if len(all) > 2*len(visible)+maxHidden {
+		all = nil
+	}
+	return consumer.Matches{All: all, Visible: visible}, nil
+}
+
+// admitResults removes the results that the node's limit has no room for. A later lookup tries them again.
+func (m *member) admitResults(v groupView, q *consumer.Resolve, found *consumer.Lookup) {
+	m.newest = v.State
+	var admitted int64
+	for _, text := range q.Regexes {
+		matches, ok := found.Results[text]
+		growth := v.State.PatternDemand(q.Group, text, matches.Visible)
+		switch {
+		case !ok || growth <= 0:
+		case m.ledger.Admit(clientOfLookup(q), q.Group, admitted+growth, v.Now) == nil:
+			admitted += growth
+		default:
+			delete(found.Results, text)
+			found.Incomplete = true
+		}
+	}
+}
+
+func clientOfLookup(q *consumer.Resolve) limit.Client {
+	return limit.Client{Principal: "a pattern's consumer", Address: strings.TrimPrefix(q.Sender.Host, "/"), ID: q.Sender.ID}
 }
 
 func (g *Groups) usesPattern(partition int32, id, text string) bool {
@@ -61,8 +125,8 @@ func (g *Groups) usesPattern(partition int32, id, text string) bool {
 func (v *topicView) splitKnown(previous *consumer.Lookup, text string) (known []string, fresh nameSource) {
 	deleted := func(name string) bool { _, ok := v.image.Topic(name); return !ok }
 	if previous != nil {
-		matches, resolved := previous.Results[text]
-		if created, complete := v.createdAfter(previous.Version); resolved && complete {
+		matches := previous.Results[text]
+		if created, complete := v.createdAfter(previous.Version); matches.All != nil && complete {
 			created = slices.DeleteFunc(slices.Compact(created), deleted)
 			return slices.DeleteFunc(slices.Clone(matches.All), deleted), func(first string) iter.Seq[string] {
 				i, _ := slices.BinarySearch(created, first)
@@ -81,5 +145,11 @@ func visibleTo(mayDescribe func(topic string) bool, names []string) []string {
 	if mayDescribe == nil {
 		return names
 	}
-	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !mayDescribe(name) })
+	var visible []string
+	for _, name := range names {
+		if mayDescribe(name) {
+			visible = append(visible, name)
+		}
+	}
+	return visible
 }

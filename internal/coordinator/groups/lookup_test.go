@@ -26,7 +26,7 @@ type patternRig struct {
 	tested atomic.Int64 // names
 }
 
-func inPatternRig(t *testing.T, topics int, maxBatch int32, f func(r *patternRig)) {
+func inPatternRig(t *testing.T, topics int, maxBatch int32, f func(r *patternRig), options ...func(*Options)) {
 	inRig(t, func(plain *rig) {
 		r := &patternRig{rig: plain}
 		r.max = maxBatch
@@ -34,6 +34,9 @@ func inPatternRig(t *testing.T, topics int, maxBatch int32, f func(r *patternRig
 		r.reconfigure(func(o *Options) {
 			o.Image = image.New
 			o.Config.Settings = func(*image.Image, string) consumer.Settings { return consumer.Settings{Session: time.Hour} }
+			for _, change := range options {
+				change(o)
+			}
 		})
 		r.groups.matcher.test = func(re *regexp.Regexp, name string) bool {
 			if r.tested.Add(1); strings.Contains(re.String(), "slow") {
@@ -219,5 +222,47 @@ func TestPauseOfTheProcessFailsNoPattern(t *testing.T) {
 		r.send(m)
 		time.Sleep(2*matchLimit + time.Second)
 		r.wantPartitions(m, 10)
+	})
+}
+
+func TestResultsOfPatternsWaitForRoom(t *testing.T) {
+	const limitBytes = 2 << 20
+	pool := limit.NewPool(nil, limit.Spec{Max: limitBytes})
+	inPatternRig(t, 1000, 1<<20, func(r *patternRig) {
+		var members []*subscriber
+		for i := range 90 {
+			members = append(members, &subscriber{group: "g", id: fmt.Sprint(i), pattern: fmt.Sprintf("topic-.*|replies-%02d", i)})
+			r.send(members[i])
+		}
+		for range 20 {
+			time.Sleep(11 * time.Second)
+			r.send(members[0])
+		}
+		if used := pool.Used(); used < limitBytes || used > limitBytes*25/16 {
+			r.Errorf("the group has grown to %d bytes, with a limit of %d", used, limitBytes)
+		}
+		r.wantPartitions(&subscriber{group: "other", id: "a", pattern: "topic-00.", from: classic.Client{ID: "bystander"}}, 10)
+		for _, m := range members[:89] {
+			m.epoch = consumer.LeaveEpoch
+			r.send(m)
+		}
+		time.Sleep(11 * time.Second)
+		r.wantPartitions(members[89], 1000)
+	}, func(o *Options) { o.Pool, o.Config.Consumer.MaxSize = pool, 100 })
+}
+
+func TestLookupForgetsManyHiddenTopics(t *testing.T) {
+	const topics = maxHidden + 10
+	inPatternRig(t, topics, 1<<20, func(r *patternRig) {
+		m, allowed := &subscriber{group: "g", id: "a", pattern: ".*"}, "topic-000"
+		m.from.MayDescribe = func(topic string) bool { return topic <= allowed }
+		r.wantPartitions(m, 1)
+		allowed = "topic-001"
+		r.publish(creating("unseen")...)
+		time.Sleep(11 * time.Second)
+		r.wantPartitions(m, 2)
+		if n := r.tested.Load(); n != 2*topics+1 {
+			r.Errorf("%d names were tested in two lookups of %d topics", n, topics)
+		}
 	})
 }

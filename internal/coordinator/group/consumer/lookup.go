@@ -42,19 +42,22 @@ type Lookup struct {
 	Results map[string]Matches
 	// Failures says why patterns have no result.
 	Failures map[string]string
+	// Incomplete is set if results were left out because the node has no room for them.
+	Incomplete bool
 }
 
 // Matches are the sorted names that a pattern matches.
 type Matches struct {
-	All     []string
 	Visible []string // those that the sender may describe
+	// All is nil if it is not worth keeping. The next lookup then matches every topic again.
+	All []string
 }
 
 // lookups is what a group remembers of its lookups.
 type lookups struct {
 	running bool
 	last    *Lookup // nil in a new or just loaded group
-	lost    bool    // the records of last may not have been stored
+	lost    bool    // some results of last may not have been stored
 	failed  map[string]failure
 }
 
@@ -121,7 +124,7 @@ func (f *Soft) ForgetLookup() { f.lookups.last, f.lookups.lost = nil, false }
 // records fit into one batch. If not, they may be split anywhere.
 func (g *Group) RegexResolved(s *Step, soft *Soft, found *Lookup) (oneBatch bool) {
 	l := &soft.lookups
-	l.running, l.last, l.lost = false, found, false
+	l.running, l.last, l.lost = false, found, found.Incomplete
 	// A member that changed to an unresolved pattern started no epoch, and still has the target of its old subscription.
 	stale := map[string]bool{}
 	for id, m := range all(g.members) {
