@@ -2,6 +2,7 @@ package keystore
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/des"
@@ -72,14 +73,13 @@ func (e encryptedInfo) decrypt(password string) ([]byte, error) {
 	return e.decryptLegacy(password)
 }
 
-// decryptPBES2 follows RFC 8018, section 6.2.
-func (e encryptedInfo) decryptPBES2(password string) ([]byte, error) {
-	var scheme struct{ Derivation, Cipher pkix.AlgorithmIdentifier }
-	if _, err := asn1.Unmarshal(e.Algorithm.Parameters.FullBytes, &scheme); err != nil {
-		return nil, err
-	}
-	if scheme.Derivation.Algorithm.String() != oidPBKDF2 {
-		return nil, unsupported(scheme.Derivation)
+// pbkdf2Scheme is a key derivation with the cipher (PBES2) or MAC (PBMAC1) that uses the key. See RFC 8018, appendix A.
+type pbkdf2Scheme struct{ Derivation, Use pkix.AlgorithmIdentifier }
+
+// deriveKey returns a key of the given size, or of the stored size if that is 0.
+func (s pbkdf2Scheme) deriveKey(password string, size int) ([]byte, error) {
+	if s.Derivation.Algorithm.String() != oidPBKDF2 {
+		return nil, unsupported(s.Derivation)
 	}
 	var params struct {
 		Salt       []byte
@@ -87,24 +87,38 @@ func (e encryptedInfo) decryptPBES2(password string) ([]byte, error) {
 		KeyLength  int                      `asn1:"optional"`
 		PRF        pkix.AlgorithmIdentifier `asn1:"optional"`
 	}
-	if _, err := asn1.Unmarshal(scheme.Derivation.Parameters.FullBytes, &params); err != nil {
+	if _, err := asn1.Unmarshal(s.Derivation.Parameters.FullBytes, &params); err != nil {
 		return nil, err
 	}
-	prf, c := hmacs[params.PRF.Algorithm.String()], pbes2Ciphers[scheme.Cipher.Algorithm.String()]
+	prf := hmacs[params.PRF.Algorithm.String()]
 	if prf == nil {
 		return nil, unsupported(params.PRF)
-	}
-	if c.create == nil {
-		return nil, unsupported(scheme.Cipher)
 	}
 	if err := checkIterations(params.Iterations); err != nil {
 		return nil, err
 	}
-	key, err := pbkdf2.Key(prf, password, params.Salt, params.Iterations, c.keySize)
+	// A short key of a MAC could be guessed (RFC 9579, section 9).
+	if size == 0 && (params.KeyLength < sha1.Size || params.KeyLength > sha512.Size) {
+		return nil, fmt.Errorf("its MAC has a key of %d bytes, outside %d to %d", params.KeyLength, sha1.Size, sha512.Size)
+	}
+	return pbkdf2.Key(prf, password, params.Salt, params.Iterations, cmp.Or(size, params.KeyLength))
+}
+
+// decryptPBES2 follows RFC 8018, section 6.2.
+func (e encryptedInfo) decryptPBES2(password string) ([]byte, error) {
+	var scheme pbkdf2Scheme
+	if _, err := asn1.Unmarshal(e.Algorithm.Parameters.FullBytes, &scheme); err != nil {
+		return nil, err
+	}
+	c, ok := pbes2Ciphers[scheme.Use.Algorithm.String()]
+	if !ok {
+		return nil, unsupported(scheme.Use)
+	}
+	key, err := scheme.deriveKey(password, c.keySize)
 	if err != nil {
 		return nil, err
 	}
-	return c.decrypt(key, scheme.Cipher.Parameters.Bytes, e.Data)
+	return c.decrypt(key, scheme.Use.Parameters.Bytes, e.Data)
 }
 
 func (c blockCipher) decrypt(key, iv, data []byte) ([]byte, error) {
@@ -137,7 +151,7 @@ func requireSequence(plain []byte) ([]byte, error) {
 
 func checkIterations(n int) error {
 	if n < 1 || n > maxIterations {
-		return fmt.Errorf("its encryption has %d iterations, outside 1 to %d", n, maxIterations)
+		return fmt.Errorf("its key derivation has %d iterations, outside 1 to %d", n, maxIterations)
 	}
 	return nil
 }

@@ -156,17 +156,21 @@ func TestJavaFormatsAndPasswords(t *testing.T) {
 	}
 }
 
+func TestJKSKeysAreInTheOrderOfTheirAliases(t *testing.T) {
+	ca := testcert.NewCA(t, "ca")
+	text := ca.Issue(testcert.Spec{Name: "z"}).KeystoreBytes(testcert.JKS, ca.Issue(testcert.Spec{Name: "a"}))
+	text = bytes.Replace(text, []byte("key0"), []byte("key9"), 1)
+	keys, _, err := File{Text: text, KeyPassword: testcert.Password}.Identities()
+	if err != nil || keys[0].Leaf.Subject.CommonName != "a" {
+		t.Errorf("the key with the first alias is not the first: %v", err)
+	}
+}
+
 func FuzzJKS(f *testing.F) {
 	ca := testcert.NewCA(f, "ca")
 	f.Add(ca.TruststoreBytes(testcert.JKS))
 	f.Add(ca.Issue(testcert.Spec{}).KeystoreBytes(testcert.JKS))
 	f.Fuzz(func(t *testing.T, text []byte) {
-		file := File{Text: text, KeyPassword: testcert.Password} // without a password the digest does not stop the fuzzer
-		if keys, _, err := file.Identities(); (err == nil) != (len(keys) > 0) {
-			t.Errorf("%d keys with %v", len(keys), err)
-		}
-		if certs, _, err := file.Trusted(); (err == nil) != (len(certs) > 0) {
-			t.Errorf("%d certificates with %v", len(certs), err)
-		}
+		checkAnyStore(t, File{Text: text, KeyPassword: testcert.Password}) // without a password the digest does not stop the fuzzer
 	})
 }

@@ -2,6 +2,7 @@ package keystore
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha1"
 	"crypto/subtle"
 	"encoding/binary"
@@ -67,6 +68,8 @@ func readJKS(text []byte, password string) (store, error) {
 	if password != "" && !slices.ContainsFunc(jksPasswords(password), matches) {
 		return store{}, errPassword
 	}
+	// The first of equally good keys is served, and the order in the file is that of Java's hash table.
+	slices.SortStableFunc(s.keys, func(a, b keyEntry) int { return cmp.Compare(a.alias, b.alias) })
 	return s, nil
 }
 
@@ -94,7 +97,7 @@ func (r *jksReader) readEntry(s *store) error {
 		if !ok || !r.rest.ReadUint32(&count) {
 			return errDamagedJKS
 		}
-		key := keyEntry{name: name, open: func(password string) (any, error) { return decryptKey(encrypted, password) }}
+		key := keyEntry{name: name, alias: string(alias), open: func(password string) (any, error) { return decryptKey(encrypted, password) }}
 		for range count {
 			c, err := r.readCertificate(name)
 			if err != nil {

@@ -5,7 +5,7 @@
 //	keystore.go  Trusted and Identities
 //	store.go     the entries of any format, and which of them can be used
 //	jks.go       Java's old formats
-//	pkcs12.go    Java's present format; ber.go: its looser encoding
+//	pkcs12.go    Java's present format; ber.go: its looser encoding; mac.go: its integrity
 //	pem.go       PEM, encrypted keys included
 //	decrypt.go   encryption with a password; legacy.go and rc2.go: its schemes before PBES2
 package keystore

@@ -68,9 +68,9 @@ var pkcs12Ciphers = map[string]blockCipher{
 
 func (p legacyParams) decryptPKCS12(c blockCipher, password, data []byte) ([]byte, error) {
 	const forKey, forIV = 1, 2
-	key := p.derivePKCS12(forKey, password, c.keySize)
+	key := p.derivePKCS12(sha1.New(), forKey, password, c.keySize)
 	if c.create != nil {
-		return c.decrypt(key, p.derivePKCS12(forIV, password, legacyIVSize), data)
+		return c.decrypt(key, p.derivePKCS12(sha1.New(), forIV, password, legacyIVSize), data)
 	}
 	stream, err := rc4.NewCipher(key)
 	if err != nil {
@@ -104,9 +104,9 @@ func (p legacyParams) deriveJCEKS(password string) []byte {
 	return append(p.iterate(md5.New(), p.Salt[:half], []byte(password)), p.iterate(md5.New(), p.Salt[half:], []byte(password))...)
 }
 
-// derivePKCS12 follows RFC 7292, appendix B.2, with SHA-1.
-func (p legacyParams) derivePKCS12(purpose byte, password []byte, size int) []byte {
-	const block = sha1.BlockSize
+// derivePKCS12 follows RFC 7292, appendix B.2.
+func (p legacyParams) derivePKCS12(h hash.Hash, purpose byte, password []byte, size int) []byte {
+	block := h.BlockSize()
 	fillBlocks := func(b []byte) []byte {
 		out := make([]byte, (len(b)+block-1)/block*block)
 		for i := range out {
@@ -117,7 +117,7 @@ func (p legacyParams) derivePKCS12(purpose byte, password []byte, size int) []by
 	input := append(fillBlocks(p.Salt), fillBlocks(password)...)
 	var out []byte
 	for len(out) < size {
-		sum := p.iterate(sha1.New(), append(bytes.Repeat([]byte{purpose}, block), input...), nil)
+		sum := p.iterate(h, append(bytes.Repeat([]byte{purpose}, block), input...), nil)
 		out = append(out, sum...)
 		addend := fillBlocks(sum)
 		for number := range slices.Chunk(input, block) { // number += addend + 1

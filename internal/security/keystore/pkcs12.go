@@ -7,13 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-
-	"software.sslmate.com/src/go-pkcs12"
 )
 
 // The PKCS12 library reads a store with one key, or one with only trusted certificates, and fails at the first entry that Go
-// cannot parse. keytool also writes several keys, and keys beside trusted certificates. So the library checks the password, and
-// the entries are listed here (RFC 7292).
+// cannot parse. keytool also writes several keys, and keys beside trusted certificates. It has no call that only verifies
+// the MAC, lacks some of Java's digests, and does not limit iterations. So the format is read here (RFC 7292).
 
 type pfx struct {
 	Version int
@@ -90,22 +88,27 @@ func (b safeBag) certificate(name string) (certEntry, error) {
 
 func readPKCS12(text []byte, password string) (store, error) {
 	var file pfx
-	der, _, err := toDER(text)
+	var content []byte
+	err := unmarshalBER(text, &file)
 	if err == nil {
-		_, err = asn1.Unmarshal(der, &file)
+		_, err = asn1.Unmarshal(file.Content.Content.Bytes, &content)
 	}
 	if err != nil {
 		return store{}, errors.New("it is not a complete JKS, PKCS12 or PEM file")
 	}
-	// The library verifies the MAC first. Its other objections are to what the store holds.
-	if _, err := pkcs12.DecodeTrustStore(der, password); errors.Is(err, pkcs12.ErrIncorrectPassword) {
-		return store{}, errPassword
+	var s store
+	if err := verifyMAC(file.MAC.FullBytes, content, password); errors.Is(err, errUnknownMAC) {
+		s.skipped = []string{err.Error()} // earlier versions of Weir loaded such a store
+	} else if err != nil {
+		return store{}, err
 	}
-	bags, err := listBags(file.Content.Content.Bytes, password)
+	bags, err := listBags(content, password)
+	if errors.Is(err, errKeyPassword) {
+		err = errPassword
+	}
 	if err != nil {
 		return store{}, err
 	}
-	var s store
 	for i, bag := range bags {
 		switch bag.Type.String() {
 		case oidKeyBag:
@@ -129,12 +132,8 @@ func readPKCS12(text []byte, password string) (store, error) {
 	return s, nil
 }
 
-func listBags(der []byte, password string) ([]safeBag, error) {
-	var content []byte
+func listBags(content []byte, password string) ([]safeBag, error) {
 	var safes []contentInfo
-	if _, err := asn1.Unmarshal(der, &content); err != nil {
-		return nil, err
-	}
 	if err := unmarshalBER(content, &safes); err != nil {
 		return nil, err
 	}

@@ -18,6 +18,8 @@ type store struct {
 	keys  []keyEntry
 	// ordered says that the certificates of a single key are its chain as written, cross-signed ones included.
 	ordered bool
+	// skipped describes the parts other than entries that cannot be used.
+	skipped []string
 }
 
 type certEntry struct {
@@ -30,6 +32,7 @@ type certEntry struct {
 
 type keyEntry struct {
 	name  string
+	alias string // only in JKS
 	open  func(password string) (any, error)
 	chain []certEntry // nil if the format does not link certificates to keys
 }
@@ -77,7 +80,7 @@ func (s store) trusted() (certs []*x509.Certificate, skipped []string, err error
 	}
 	switch {
 	case certs != nil:
-		return certs, skipped, nil
+		return certs, append(skipped, s.skipped...), nil
 	case skipped != nil:
 		return nil, nil, errors.New("no certificate in it can be used: " + skipped[0])
 	case s.certs != nil:
@@ -113,7 +116,7 @@ func (s store) identities(password string) (keys []tls.Certificate, skipped []st
 	}
 	switch {
 	case keys != nil:
-		return keys, skipped, nil
+		return keys, append(skipped, s.skipped...), nil
 	case skipped != nil:
 		return nil, nil, errors.New("no private key in it can be used: " + skipped[0])
 	}

@@ -3,7 +3,6 @@ package keystore
 import (
 	"bytes"
 	"crypto/x509"
-	"encoding/asn1"
 	"errors"
 	"os"
 	"os/exec"
@@ -11,6 +10,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	ber "github.com/go-asn1-ber/asn1-ber"
+	"software.sslmate.com/src/go-pkcs12"
+
+	"weir/internal/security/testcert"
 )
 
 // workshop runs keytool and openssl in a temporary directory.
@@ -119,24 +123,36 @@ func FuzzPEM(f *testing.F) {
 		if blocks, err := decodePEM(text); err == nil && len(blocks) != bytes.Count(text, []byte("-----BEGIN ")) {
 			t.Error("a block was skipped")
 		}
+		checkAnyStore(t, File{Text: text})
 	})
 }
 
 func FuzzPKCS12(f *testing.F) {
-	for _, name := range []string{"trust.p12", "identity.p12"} {
-		text, err := os.ReadFile("testdata/" + name)
-		if err != nil {
-			f.Fatal(err)
+	own := testcert.NewCA(f, "ca").Issue(testcert.Spec{})
+	for _, encoder := range []*pkcs12.Encoder{pkcs12.Modern2023, pkcs12.Modern2026, pkcs12.LegacyRC2, pkcs12.Passwordless} {
+		for _, password := range []string{"", "secret"} { // without a password the MAC does not stop the fuzzer
+			if password != "" && encoder == pkcs12.Passwordless {
+				continue
+			}
+			text, err := encoder.WithIterations(1).Encode(own.Key, own.Leaf, own.Chain[1:], password)
+			if err != nil {
+				f.Fatal(err)
+			}
+			f.Add(text, password)
+			f.Add(loosen(ber.DecodePacket(text), false), password)
 		}
-		var store pfx
-		if _, err := asn1.Unmarshal(text, &store); err != nil {
-			f.Fatal(err)
-		}
-		f.Add(store.Content.Content.Bytes)
 	}
-	f.Fuzz(func(t *testing.T, content []byte) {
-		if bags, err := listBags(content, "store-secret"); err != nil && bags != nil {
-			t.Errorf("entries despite %v", err)
-		}
+	f.Fuzz(func(t *testing.T, text []byte, password string) {
+		checkAnyStore(t, File{Text: text, Password: password})
 	})
+}
+
+func checkAnyStore(t *testing.T, file File) {
+	t.Helper()
+	if keys, _, err := file.Identities(); (err == nil) != (len(keys) > 0) {
+		t.Errorf("%d keys with %v", len(keys), err)
+	}
+	if certs, _, err := file.Trusted(); (err == nil) != (len(certs) > 0) {
+		t.Errorf("%d certificates with %v", len(certs), err)
+	}
 }
