@@ -103,6 +103,7 @@ func (sec *Security) tlsOptions(listener string, serves bool) tlsconfig.Options 
 	return tlsconfig.Options{
 		Serves:      serves,
 		InterBroker: sec.o.Node.Broker && listener == sec.o.Node.InterBroker,
+		ClientsOnly: serves && !sec.betweenNodes(listener),
 		Clock:       sec.o.Clock,
 		Environment: tlsconfig.Environment{JavaProperties: sec.o.JavaProperties, Logger: sec.o.TLSLogger.With("listener", listener)},
 	}

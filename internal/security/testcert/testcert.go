@@ -77,7 +77,13 @@ func SelfSigned(t testing.TB, spec Spec) *Cert {
 // Intermediate returns an authority below this one.
 func (ca *CA) Intermediate(name string, usages ...x509.ExtKeyUsage) *CA {
 	ca.t.Helper()
-	return &CA{*create(ca.t, Spec{Name: name, Hosts: []string{}, Usages: usages}, &ca.Cert, true)}
+	return ca.IssueCA(Spec{Name: name, Hosts: []string{}, Usages: usages})
+}
+
+// IssueCA is Intermediate for any Spec.
+func (ca *CA) IssueCA(spec Spec) *CA {
+	ca.t.Helper()
+	return &CA{*create(ca.t, spec, &ca.Cert, true)}
 }
 
 // Issue returns a certificate with a new key.

@@ -26,6 +26,20 @@ func (s settings) useJavaStore(properties map[string]string, property, locationK
 	s[prefix+"type"], s[prefix+"password"] = properties[property+"Type"], properties[property+"Password"]
 }
 
+// verifiesPeers reports whether Java's properties about trust matter to a listener. They are set for a whole machine or image, so
+// they must not stop a listener that has no use for them.
+func (o Options) verifiesPeers(s map[string]string) bool {
+	clientAuth := strings.TrimSpace(s[keyClientAuth])
+	return !o.ClientsOnly || clientAuth != "" && !strings.EqualFold(clientAuth, "none")
+}
+
+func (o Options) selectSettings(all map[string]string) settings {
+	if !o.verifiesPeers(all) {
+		return Environment{}.selectSettings(all)
+	}
+	return o.Environment.selectSettings(all)
+}
+
 // checkJavaProperties returns the properties that would change Java's TLS and have no effect here. The error is for those
 // with which Java would refuse a peer that Weir accepts.
 func checkJavaProperties(properties map[string]string) (ignored []string, err error) {

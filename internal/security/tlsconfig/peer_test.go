@@ -42,14 +42,24 @@ func TestClientCertificateVerdicts(t *testing.T) {
 		return ca.Issue(testcert.Spec{Extensions: []pkix.Extension{{Id: id, Critical: true, Value: []byte(value)}}}).TLS()
 	}
 	const userPrincipalName = "\x30\x13\xa0\x11\x06\x0a\x2b\x06\x01\x04\x01\x82\x37\x14\x02\x03\xa0\x03\x0c\x01a"
+	netscape := func(value string) tls.Certificate {
+		return ca.Issue(testcert.Spec{Extensions: []pkix.Extension{{Id: oidNetscapeType, Value: []byte(value)}}}).TLS()
+	}
+	const onlyUserB = "\x30\x17\xa0\x15\x30\x13\xa0\x11\x06\x0a\x2b\x06\x01\x04\x01\x82\x37\x14\x02\x03\xa0\x03\x0c\x01b"
+	constrained := ca.IssueCA(testcert.Spec{Name: "issuer", Extensions: []pkix.Extension{{Id: oidConstraints, Value: []byte(onlyUserB)}}})
+	userA := testcert.Spec{Extensions: []pkix.Extension{{Id: oidAltName, Critical: true, Value: []byte(userPrincipalName)}}}
+	expired := testcert.Spec{Name: "old", NotAfter: time.Now().Add(-time.Hour)}
 	serverOnly := []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
 	cases := map[string]struct {
 		cert tls.Certificate
 		want string
 	}{
 		"keyEncipherment only":       {with(oidKeyUsage, "\x03\x02\x05\x20"), "digitalSignature"},
-		"Netscape server":            {with(oidNetscapeType, "\x03\x02\x06\x40"), "Netscape"},
-		"Netscape client":            {with(oidNetscapeType, "\x03\x02\x07\x80"), ""},
+		"Netscape server":            {netscape("\x03\x02\x06\x40"), "Netscape"},
+		"Netscape client":            {netscape("\x03\x02\x07\x80"), ""},
+		"critical Netscape type":     {with(oidNetscapeType, "\x03\x02\x07\x80"), "critical extension"},
+		"constrained otherName":      {constrained.Issue(userA).TLS(), "name constraints"},
+		"expired issuer":             {ca.IssueCA(expired).Issue(testcert.Spec{}).TLS(), "expired"},
 		"critical otherName":         {with(oidAltName, userPrincipalName), ""},
 		"unknown critical extension": {with(asn1.ObjectIdentifier{1, 2, 3}, "\x05\x00"), "critical extension"},
 		"negative serial number":     {withNegativeSerial(t, ca.Issue(testcert.Spec{}), ca), ""},
@@ -131,5 +141,9 @@ func TestJavaProperties(t *testing.T) {
 		expect(t, "listener", Check(keys, options), "-D"+property)
 		_, err := Client(nil, options.Environment)
 		expect(t, "client", err, "-D"+property)
+		forClients := options
+		forClients.ClientsOnly = true
+		expect(t, "listener that verifies nobody", Check(keys, forClients), "")
+		expect(t, "listener that verifies clients", Check(merge(keys, required), forClients), "-D"+property)
 	}
 }

@@ -32,6 +32,8 @@ type Options struct {
 	Serves bool
 	// InterBroker requires that the truststore accepts the keystore, as Kafka does on the inter-broker listener.
 	InterBroker bool
+	// ClientsOnly is set if the node never connects to the listener. Without ssl.client.auth it then verifies no certificate.
+	ClientsOnly bool
 	Clock       clock.Clock
 	Environment
 }
@@ -239,7 +241,7 @@ func (s *Source) partialReload(old *state, f files) *state {
 }
 
 func (o Options) load(s settings, f files) (*state, error) {
-	if _, err := checkJavaProperties(o.JavaProperties); err != nil {
+	if _, err := checkJavaProperties(o.JavaProperties); err != nil && o.verifiesPeers(s) {
 		return nil, err
 	}
 	p, err := parsePolicy(s)
