@@ -84,4 +84,8 @@ func TestStoredProtocolSurvivesARestart(t *testing.T) {
 		}
 	})
 	run("", func(*broker.Broker, *logBuffer) {})
+	// The stored listeners lack one that the file has gained, but they restrict none of the file's.
+	const added = ",NEW://127.0.0.1:0"
+	run("listeners="+others+client+added+"\n"+mapKey+"="+protocols+"PLAINTEXT,NEW:PLAINTEXT\n"+strings.TrimSpace(hidden)+added,
+		func(_ *broker.Broker, logs *logBuffer) { awaitLog(t, logs, "do not fit the configuration file") })
 }

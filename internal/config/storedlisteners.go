@@ -32,13 +32,12 @@ func (e *Effective) ServedListeners(file *Node) (served []Listener, conflicts []
 	}
 	stored, err := e.listening()
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, fmt.Errorf("the stored listeners or %s do not fit the configuration file; delete both in one request: %w", protocolMap, err)
 	}
 	enabled := e.static.Bool(KeyDynamicSecurity)
 	for _, l := range stored.Listeners {
 		if own := find(file.Listeners, l.Name); own != nil && *own != l {
-			published := file.isController(l.Name) || l.Name == file.InterBroker || find(file.Advertised, l.Name) != nil
-			if published || !enabled || own.onlyAddsTo(l) {
+			if file.publishes(l.Name) || !enabled || own.onlyAddsTo(l) {
 				unsafe := enabled && own.Protocol != l.Protocol && !own.onlyAddsTo(l)
 				conflicts, l = append(conflicts, ListenerConflict{File: *own, Stored: l, Unsafe: unsafe}), *own
 			}
@@ -46,6 +45,24 @@ func (e *Effective) ServedListeners(file *Node) (served []Listener, conflicts []
 		served = append(served, l)
 	}
 	return served, conflicts, nil
+}
+
+// publishes reports whether other nodes or clients learn of a listener, so that it cannot be removed while the node runs.
+func (n *Node) publishes(listener string) bool {
+	return n.isController(listener) || listener == n.InterBroker || find(n.Advertised, listener) != nil
+}
+
+// RestrictsListeners reports whether stored values close, move or may protect one of the file's listeners. If they do not, the
+// file's listeners are safe to use when ServedListeners fails, as it does after the file has gained a listener.
+func (e *Effective) RestrictsListeners(file *Node) bool {
+	protocols, err := parseProtocolMap(e.asStatic())
+	return err != nil || slices.ContainsFunc(file.Listeners, func(own Listener) bool {
+		if p := protocols[own.Name]; p != "" && p != own.Protocol && !own.onlyAddsTo(Listener{Protocol: p}) {
+			return true
+		}
+		kept := slices.ContainsFunc(e.List("listeners"), func(entry string) bool { return strings.EqualFold(entry, own.String()) })
+		return !kept && !file.publishes(own.Name)
+	})
 }
 
 // onlyAddsTo reports whether l's protocol has all the protection of other's, and more. Certificates and SASL admit different users.

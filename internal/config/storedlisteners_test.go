@@ -61,6 +61,40 @@ listener.security.protocol.map=`
 	}
 }
 
+func TestStoredListenersThatDoNotFitTheFile(t *testing.T) {
+	const old, protocols = "IN://a:1,CONTROLLER://a:4", "IN:PLAINTEXT,CONTROLLER:PLAINTEXT,HIDDEN:"
+	static, _, err := Load("f", []byte(`process.roles=broker,controller
+node.id=1
+advertised.listeners=IN://a:1,NEW://a:2
+inter.broker.listener.name=IN
+controller.listener.names=CONTROLLER
+controller.quorum.voters=1@a:4
+log.dirs=/data
+listeners=NEW://a:2,HIDDEN://a:3,`+old+"\n"+protocolMap+"=NEW:SSL,"+protocols+"SASL_PLAINTEXT"), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	node, err := static.Node()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		listeners, protocol string
+		restricts           bool
+	}{
+		{",HIDDEN://a:3", "SASL_PLAINTEXT", false},
+		{",HIDDEN://a:3", "PLAINTEXT", false},
+		{",HIDDEN://a:3", "SASL_SSL", true},
+		{",HIDDEN://localhost:3", "SASL_PLAINTEXT", true},
+		{"", "SASL_PLAINTEXT", true},
+	} {
+		e := NewEffective(static, nil, map[string]string{"listeners": old + c.listeners, protocolMap: protocols + c.protocol})
+		if _, _, err := e.ServedListeners(node); err == nil || e.RestrictsListeners(node) != c.restricts {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}
+
 func TestIgnoredSecurityValuesAreErrors(t *testing.T) {
 	static, _, err := Load("f", nil, nil)
 	if err != nil {

@@ -91,8 +91,11 @@ func (sec *Security) checkStoredListeners(c *config.Effective) error {
 	if !sec.o.Static.Bool(config.KeyDynamicSecurity) {
 		return nil
 	}
-	served, conflicts, err := c.ServedListeners(sec.o.Node)
-	errs := []error{err, c.CheckIgnoredSecurity(served)}
+	errs := []error{c.CheckIgnoredSecurity(sec.servedListeners(c))}
+	_, conflicts, err := c.ServedListeners(sec.o.Node)
+	if err != nil && c.RestrictsListeners(sec.o.Node) { // otherwise relisten reports the error
+		errs = append(errs, err)
+	}
 	for _, conflict := range conflicts {
 		if conflict.Unsafe {
 			errs = append(errs, conflict)
