@@ -27,6 +27,7 @@ import (
 	"weir/internal/cli"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
+	"weir/internal/network"
 	"weir/internal/storage/dirs"
 )
 
@@ -140,7 +141,7 @@ func runNode(ctx context.Context, f serverFlags, args []string, prepare prepareF
 	applyMemoryLimit(static, logger)
 	limits := limit.NewSet(time.Now, logs.Logger(loggers.Broker))
 	f.console.options.Limits = limits
-	f.console.options.MaxConnections = broker.DivideSockets(connections(), static, node, f.console.enabled).Console
+	f.console.options.MaxConnections = network.DivideSockets(connections(), static, node, f.console.enabled).Console
 	web, err := f.console.listen(static, node, logger)
 	if err != nil {
 		return err

@@ -1,11 +1,10 @@
 // Package broker wires a node together. Its parts are one ordered list, in parts.go, which the start, Preflight and every kind
 // of stop walk through (sequence.go). The other files connect them; each part reads its own settings.
-// What is a job of its own is in the packages below:
-// preflight, secure, authorizer, quotas, peers, zklistener and observe.
+// Decisions are made in the packages below it: preflight, secure, authorizer, quotas, peers, zklistener and observe.
 //
 // The listeners for clients accept connections only when the broker is unfenced
 // and its image has caught up: no client is told that a topic does not exist
-// because this node has not heard of it yet (pain P23).
+// because this node has not heard of it yet.
 package broker
 
 import (

@@ -11,6 +11,7 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/base/loggers"
 	"weir/internal/broker"
+	"weir/internal/network"
 )
 
 func TestConnectionsAreHeldToTheirShareOfDescriptors(t *testing.T) {
@@ -59,7 +60,7 @@ func TestConnectionsAreHeldToTheirShareOfDescriptors(t *testing.T) {
 func TestAllPortsFitTheSockets(t *testing.T) {
 	static, node := settings(t, nodeProperties+"\nweir.metrics.listener=127.0.0.1:0\nweir.zookeeper.listener=127.0.0.1:0\n")
 	for _, total := range []int{64, 448, 30720, 1 << 19} {
-		s := broker.DivideSockets(total, static, node, true)
+		s := network.DivideSockets(total, static, node, true)
 		if min(s.Clients, s.Controller, s.Metrics, s.ZooKeeper, s.Console) < 1 || s.Clients+s.Controller+s.Metrics+s.ZooKeeper+s.Console > total {
 			t.Errorf("%d sockets: %+v", total, s)
 		}

@@ -7,7 +7,6 @@ import (
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/quorum"
-	"weir/internal/network"
 	"weir/internal/storage/dirs"
 )
 
@@ -30,8 +29,10 @@ func (d dynamic) Apply(img *image.Image, delta *image.Delta) {
 		return
 	}
 	eff := d.b.eff()
-	d.b.security.Reconfigure(eff, d.b.clients, d.b.relisten, d.warnOnce)
-	d.b.limit(eff)
+	d.b.security.Reconfigure(eff, d.b.clients, d.warnOnce)
+	if d.b.clients != nil {
+		d.b.clients.UpdateLimits(eff, d.b.logger)
+	}
 	d.b.maxSkew.set(quorum.MaxClockSkewMs(eff))
 	d.b.dirs.SetCordoned(dirs.CordonedOf(eff))
 	if d.b.cleaner != nil {
@@ -56,64 +57,4 @@ func (d dynamic) warnOnce(name, value, why string) {
 	}
 	d.told[name] = value
 	d.b.logger.Warn("a dynamic configuration has no effect", "key", name, "reason", why)
-}
-
-// limit gives the listeners of clients, if any, their limits. A value that does not
-// resolve (a host name in max.connections.per.ip.overrides) leaves the old ones.
-func (b *Broker) limit(eff *config.Effective) {
-	if b.clients == nil {
-		return
-	}
-	if err := b.clients.SetLimits(network.LimitsOf(eff)); err != nil {
-		b.logger.Error("cannot update connection limits; keeping the previous ones", "err", err)
-	}
-	for _, name := range b.clients.Listeners() {
-		own := eff.Listener(name)
-		if err := b.clients.SetListenerLimits(name, int(own.MaxConnections), int(own.MaxCreationRate)); err != nil {
-			b.logger.Error("cannot update a listener's connection limits; keeping the previous ones", "listener", name, "err", err)
-		}
-	}
-}
-
-// relisten opens and closes listeners of clients as the configuration now names
-// them, and reopens one whose protocol has changed. The registration stays as it is.
-// A listener that cannot be opened (its port is taken, say) is logged, and tried again
-// at the next change.
-func (b *Broker) relisten(eff *config.Effective) {
-	if b.clients == nil {
-		return
-	}
-	want, err := b.security.ClientListeners(eff)
-	if err != nil {
-		b.logger.Error("cannot update listeners; keeping the previous ones", "err", err)
-		return
-	}
-	for _, name := range b.clients.Listeners() {
-		if slices.ContainsFunc(want, func(l config.Listener) bool { return l.Name == name && b.security.IsOpen(l) }) {
-			continue
-		}
-		if err := b.clients.Remove(name); err != nil {
-			b.logger.Error("cannot close a listener", "listener", name, "err", err)
-			continue
-		}
-		b.security.Forget(name)
-		b.logger.Info("listener closed", "listener", name)
-	}
-	have := b.clients.Listeners()
-	for _, l := range want {
-		if slices.Contains(have, l.Name) {
-			continue
-		}
-		o, err := b.listenerOptions(eff, l)
-		if err == nil {
-			err = b.clients.Add(o)
-		}
-		if err != nil {
-			b.security.Forget(l.Name)
-			b.logger.Error("cannot open a listener", "listener", l.String(), "err", err)
-			continue
-		}
-		b.logger.Info("listener opened", "listener", l.Name, "address", b.clients.Addr(l.Name))
-		b.security.WarnIfOpen(o, b.clients.Addr(l.Name))
-	}
 }

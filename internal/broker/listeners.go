@@ -19,7 +19,7 @@ func (b *Broker) listen(list []config.Listener, interBroker string, h network.Ha
 	eff := b.eff()
 	o := network.Options{Handler: h, Logger: b.log(loggers.Network), Clock: b.clock}.WithSettings(eff)
 	for _, l := range list {
-		one, err := b.listenerOptions(eff, l)
+		one, err := b.security.BuildListener(eff, l)
 		if err != nil {
 			return nil, err
 		}
@@ -42,18 +42,6 @@ func (b *Broker) listen(list []config.Listener, interBroker string, h network.Ha
 		b.security.WarnIfOpen(l, s.Addr(l.Name))
 	}
 	return s, nil
-}
-
-func (b *Broker) listenerOptions(c *config.Effective, l config.Listener) (network.Listener, error) {
-	security, err := b.security.ForListener(c, l)
-	if err != nil {
-		return network.Listener{}, err
-	}
-	own := c.Listener(l.Name)
-	return network.Listener{
-		Name: l.Name, Host: l.Host, Port: l.Port, Security: security,
-		MaxConnections: int(own.MaxConnections), MaxCreationRate: int(own.MaxCreationRate),
-	}, nil
 }
 
 // reachable makes endpoints of what is told to others: a port that was left to

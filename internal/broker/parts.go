@@ -59,7 +59,7 @@ func (b *Broker) parts() []part {
 		{skip: !broker, check: b.checkStoredPlugins, start: try(func() error { return b.security.CheckStoredPlugins(b.image()) })},
 		{skip: !broker || !b.o.Static.Authorizer(), start: do(func() { b.authorizer.MarkLoaded() })},
 		{check: b.checkSecurity},
-		{skip: !broker, start: try(func() error { return b.security.ApplyStored(b.clients, b.relisten) })},
+		{skip: !broker, start: try(func() error { return b.security.ApplyStored(b.clients) })},
 		{skip: !broker, start: do(func() { format.WarnOfUnserved(b.served(), b.image(), b.logger) })},
 		{skip: !broker, start: do(func() { statetopics.WarnOfFragile(b.image(), b.logger) })},
 		{start: do(func() { b.metalog.KeepReserve(reserveBytes) })}, // before clients can take the space

@@ -27,7 +27,8 @@
 //
 // # Full listeners
 //
-// admission.go counts connections and makes new ones wait. displace.go decides which connection is closed to end that wait.
+// sockets.go divides the open file limit among a node's ports. admission.go counts connections and makes new ones wait.
+// displace.go decides which connection is closed to end that wait.
 //
 // # Lock order
 //

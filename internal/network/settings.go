@@ -1,17 +1,41 @@
 package network
 
-import "weir/internal/config"
+import (
+	"log/slog"
+
+	"weir/internal/config"
+)
 
 // WithSettings returns o with the configured settings of connections and sockets.
 func (o Options) WithSettings(c *config.Effective) Options {
-	o.Limits, o.IdleTimeout = LimitsOf(c), c.Millis("connections.max.idle.ms")
+	o.Limits, o.IdleTimeout = limitsOf(c), c.Millis("connections.max.idle.ms")
 	o.MaxRequestBytes, o.QueuedMaxBytes = c.Int("socket.request.max.bytes"), c.Long("queued.max.request.bytes")
 	o.SendBuffer, o.ReceiveBuffer = socketBuffer(c, "socket.send.buffer.bytes"), socketBuffer(c, "socket.receive.buffer.bytes")
 	return o
 }
 
-// LimitsOf returns the configured limits of connections, which may change while the node runs.
-func LimitsOf(c *config.Effective) Limits {
+// WithSettings returns l with the configured limits of its connections.
+func (l Listener) WithSettings(c *config.Effective) Listener {
+	own := c.Listener(l.Name)
+	l.MaxConnections, l.MaxCreationRate = int(own.MaxConnections), int(own.MaxCreationRate)
+	return l
+}
+
+// UpdateLimits applies changed limits of connections. Limits that cannot be applied, as when a host name in
+// max.connections.per.ip.overrides does not resolve, are logged, and the old ones stay.
+func (s *Server) UpdateLimits(c *config.Effective, logger *slog.Logger) {
+	if err := s.SetLimits(limitsOf(c)); err != nil {
+		logger.Error("cannot update connection limits; keeping the previous ones", "err", err)
+	}
+	for _, name := range s.Listeners() {
+		l := Listener{Name: name}.WithSettings(c)
+		if err := s.SetListenerLimits(name, l.MaxConnections, l.MaxCreationRate); err != nil {
+			logger.Error("cannot update a listener's connection limits; keeping the previous ones", "listener", name, "err", err)
+		}
+	}
+}
+
+func limitsOf(c *config.Effective) Limits {
 	return Limits{
 		MaxConnections: int(c.Int("max.connections")), MaxConnectionsPerIP: int(c.Int("max.connections.per.ip")),
 		PerIPOverrides: c.ConnectionOverrides(), MaxCreationRate: int(c.Int("max.connection.creation.rate")),

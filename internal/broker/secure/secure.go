@@ -1,4 +1,4 @@
-// Package secure builds the TLS and SASL of a node's listeners and of its connections to other nodes, and keeps them in step
+// Package secure builds the TLS and SASL of a node's listeners and of its connections to other nodes, and keeps both in step
 // with changed files and the dynamic configuration.
 package secure
 
@@ -45,12 +45,12 @@ func (sec *Security) Attach(clusterID string, log *metalog.Log, images *quorum.I
 	sec.clusterID, sec.metalog, sec.logins.credentials.images = clusterID, log, images
 }
 
-// Reconfigure takes a changed dynamic configuration. It calls relisten, which may open and close the listeners of clients,
-// while nothing else changes them, and warn for each login setting that does not take effect. Clients is nil on a controller.
-func (sec *Security) Reconfigure(c *config.Effective, clients *network.Server, relisten func(*config.Effective), warn func(key, value, why string)) {
+// Reconfigure takes a changed dynamic configuration. It opens and closes the listeners of clients, and calls warn for each
+// setting that does not take effect. Clients is nil on a controller.
+func (sec *Security) Reconfigure(c *config.Effective, clients *network.Server, warn func(key, value, why string)) {
 	sec.logins.mu.Lock()
 	defer sec.logins.mu.Unlock()
-	relisten(c)
+	sec.relisten(c, clients)
 	sec.warnOfListenerChanges(c, warn)
 	sec.warnOfLoginChanges(c, clients, warn)
 	sec.updateTLS(c)

@@ -44,15 +44,15 @@ func (sec *Security) betweenNodes(listener string) bool {
 }
 
 // ApplyStored runs once the broker has caught up, before it accepts clients. Serving with the file's settings instead of
-// stored ones could admit a client that was locked out, so that needs the operator's consent. Relisten is as for Reconfigure.
-func (sec *Security) ApplyStored(clients *network.Server, relisten func(*config.Effective)) error {
+// stored ones could admit a client that was locked out, so that needs the operator's consent.
+func (sec *Security) ApplyStored(clients *network.Server) error {
 	if !sec.o.Static.Bool(config.KeyDynamicSecurity) {
 		sec.o.Logger.Warn("stored TLS and SASL configs are ignored", "reason", config.KeyDynamicSecurity+"=false")
 	}
 	sec.logins.mu.Lock()
 	defer sec.logins.mu.Unlock()
 	c := sec.o.Config()
-	relisten(c)
+	sec.relisten(c, clients)
 	sec.logins.final = true
 	if err := sec.takeStored(c); err != nil {
 		return withRepairHint(err)
