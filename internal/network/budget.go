@@ -119,9 +119,5 @@ func DefaultBudget() int64 {
 	if limit := debug.SetMemoryLimit(-1); limit != math.MaxInt64 && os.Getenv("GOMEMLIMIT") != "" {
 		return limit / 4
 	}
-	total, ok := platform.Memory()
-	if !ok {
-		total = 1 << 30
-	}
-	return total / 8
+	return platform.Memory() / 8
 }

@@ -6,14 +6,5 @@ import (
 	"weir/internal/base/platform"
 )
 
-// assumedMemory stands in where the system does not tell.
-const assumedMemory = 1 << 30
-
 // Memory returns the bytes from which default limits are derived: those of the machine or container, but at most twice GOMEMLIMIT.
-func Memory() int64 {
-	total, ok := platform.Memory()
-	if !ok {
-		total = assumedMemory
-	}
-	return 2 * min(total/2, debug.SetMemoryLimit(-1))
-}
+func Memory() int64 { return 2 * min(platform.Memory()/2, debug.SetMemoryLimit(-1)) }

@@ -1,6 +1,7 @@
 package platform
 
 import (
+	"cmp"
 	"io/fs"
 	"path"
 	"slices"
@@ -14,11 +15,8 @@ type MemoryLimit struct {
 	Source string
 }
 
-// Memory returns the bytes of FindMemoryLimit.
-func Memory() (size int64, ok bool) {
-	size = FindMemoryLimit().Bytes
-	return size, size > 0
-}
+// Memory returns the bytes of FindMemoryLimit, or 1 GiB if they are unknown.
+func Memory() int64 { return cmp.Or(FindMemoryLimit().Bytes, 1<<30) }
 
 func (m *MemoryLimit) lower(bytes int64, source string) {
 	if bytes > 0 && (m.Bytes == 0 || bytes < m.Bytes) {

@@ -17,9 +17,9 @@ func must(t *testing.T, err error) {
 }
 
 func TestMemory(t *testing.T) {
-	total, ok := Memory()
-	if used := ResidentBytes(os.Getpid()); !ok || used < 1<<20 || used > total {
-		t.Errorf("%d bytes resident of %d (known: %t)", used, total, ok)
+	total := FindMemoryLimit().Bytes
+	if used := ResidentBytes(os.Getpid()); used < 1<<20 || used > total {
+		t.Errorf("%d bytes resident of %d", used, total)
 	}
 }
 
