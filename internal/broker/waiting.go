@@ -45,8 +45,8 @@ func (b *Broker) awaitUnfenced(ctx context.Context) error {
 	}
 }
 
-// watchStalls logs the partitions whose retention or compaction cannot make progress, and unreachable brokers, until ctx ends.
-func (b *Broker) watchStalls(ctx context.Context) {
+// watchProblems logs the partitions whose retention or compaction cannot make progress, and unreachable brokers, until ctx ends.
+func (b *Broker) watchProblems(ctx context.Context) {
 	alarm := clock.NewAlarm(b.clock, reportInterval)
 	defer alarm.Stop()
 	stalls := observe.StallReporter{Logger: b.log(loggers.Storage)}

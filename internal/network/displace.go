@@ -14,12 +14,12 @@ import (
 const (
 	// unusedAfter is the time without a request from which a connection gives up its place at once.
 	unusedAfter = time.Second
-	// patience is how long a listener must have been full before connections that are in use give up their places.
-	patience = 2 * time.Second
-	// calmAfter is the time without a waiting connection after which patience starts again.
-	calmAfter = time.Minute
-	// retryRoom is the interval at which a waiting connection tries again to displace another.
-	retryRoom = 50 * time.Millisecond
+	// evictActiveAfter is how long a listener must have been full before connections that are in use give up their places.
+	evictActiveAfter = 2 * time.Second
+	// resetFullAfter is the time without a waiting connection after which evictActiveAfter is counted anew.
+	resetFullAfter = time.Minute
+	// displaceInterval is the interval at which a waiting connection tries again to displace another.
+	displaceInterval = 50 * time.Millisecond
 	// displaceShare is the share of all connections that one search may close, so that its cost per connection is constant.
 	displaceShare = 256
 )
@@ -32,7 +32,7 @@ func (s *Server) admitDisplacing(l *boundListener, ip netip.Addr) (full bool, er
 	fullSince := s.o.Clock.Now()
 	if len(s.admission.blockers(l.name, ip)) > 0 {
 		s.admission.usage.Report(ip.String() + " on " + l.name)
-		if fullSince.Sub(l.lastFull) < calmAfter {
+		if fullSince.Sub(l.lastFull) < resetFullAfter {
 			fullSince = l.fullSince
 		}
 		l.fullSince = fullSince
@@ -43,8 +43,8 @@ func (s *Server) admitDisplacing(l *boundListener, ip netip.Addr) (full bool, er
 	var try func()
 	try = func() {
 		if !admitted.Load() {
-			s.makeRoom(l.name, ip, s.o.Clock.Now().Sub(fullSince) >= patience)
-			s.o.Clock.AfterFunc(retryRoom, try) // even if there is room now: another listener may take it first
+			s.makeRoom(l.name, ip, s.o.Clock.Now().Sub(fullSince) >= evictActiveAfter)
+			s.o.Clock.AfterFunc(displaceInterval, try) // even if there is room now: another listener may take it first
 		}
 	}
 	try()

@@ -230,8 +230,7 @@ func (m *Manager) altered(list []proposed, res *kmsg.AlterPartitionResponse) {
 }
 
 // settle gives a replica the outcome of its proposal; false when there is none yet.
-// Only a member that may not be in the ISR
-// proves that the proposal was not and will not be committed. Any other refusal may
+// Only a member that may not be in the ISR proves that the proposal was not and will not be committed. Any other refusal may
 // answer a second copy of a proposal whose first was committed: until the image
 // tells, its members count.
 func (m *Manager) settle(p proposed, row *kmsg.AlterPartitionResponseTopicPartition) (settled bool) {

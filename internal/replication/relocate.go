@@ -11,8 +11,7 @@ import (
 )
 
 // relocation finds a place within the leader's log for a partition whose own is
-// outside of it: where the leader's log
-// ends, if that is before ours, as after an unclean election; else where it begins, if
+// outside of it: where the leader's log ends, if that is before ours, as after an unclean election; else where it begins, if
 // all that would come next here is gone there.
 type relocation struct {
 	action follower.Action

@@ -53,14 +53,14 @@ func (node *Node) cleanerMetrics(r *metrics.Registry) {
 		return float64(s.MaxDelayMs.Load()) / 1000
 	})
 	r.Gauge(runs+"max_clean_time_secs", "How long the last run took.", func() float64 { return s.LastRun().Round(time.Millisecond).Seconds() })
-	r.Gauge(runs+"max_buffer_utilization_percent", "Share of the offset map that the last run used.", func() float64 { return 100 * s.BufferUtilization() })
+	r.Gauge(runs+"max_buffer_utilization_percent", "Share of the key table that the last run used.", func() float64 { return 100 * s.BufferUtilization() })
 	r.Gauge(runs+"cleaner_recopy_percent", "Bytes written per bytes read in the last run.", func() float64 { return 100 * s.RecopyRatio() })
 	r.Counter("weir_log_cleaner_runs_total", "Logs compacted.", func() float64 { return float64(s.Runs.Load()) })
 	r.Counter("weir_log_cleaner_failures_total", "Compactions that ended in an error.", func() float64 { return float64(s.Failures.Load()) })
 	r.Counter("weir_log_cleaner_aborts_total", "Compactions discarded because the log changed.", func() float64 {
 		return float64(s.Aborts.Load())
 	})
-	r.Counter("weir_log_cleaner_read_bytes_total", "Bytes read, offset maps included.", func() float64 {
+	r.Counter("weir_log_cleaner_read_bytes_total", "Bytes read, including those read to build key tables.", func() float64 {
 		return float64(s.BytesRead.Load() + s.IndexBytesRead.Load())
 	})
 	r.Counter("weir_log_cleaner_written_bytes_total", "Bytes of compacted segments.", func() float64 { return float64(s.BytesWritten.Load()) })

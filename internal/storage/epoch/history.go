@@ -19,7 +19,7 @@ type History []Entry
 func Build(entries []Entry) History {
 	h := make(History, 0, len(entries))
 	for _, e := range entries {
-		if kept, news := h.place(e); news {
+		if kept, isNew := h.place(e); isNew {
 			h = append(h[:kept], e)
 		}
 	}
@@ -29,14 +29,14 @@ func Build(entries []Entry) History {
 // Begin returns the history after an epoch has begun. The new entry replaces those that contradict it, as after an unclean
 // election. Beginning the last epoch again at a later offset changes nothing, nor does a negative epoch or offset.
 func (h History) Begin(e Entry) History {
-	if kept, news := h.place(e); news {
+	if kept, isNew := h.place(e); isNew {
 		return append(h[:kept:kept], e)
 	}
 	return h
 }
 
 // place returns how many entries can precede e, and whether e adds anything.
-func (h History) place(e Entry) (kept int, news bool) {
+func (h History) place(e Entry) (kept int, isNew bool) {
 	last, _ := h.Last()
 	continues := e.Epoch == last.Epoch && e.StartOffset >= last.StartOffset
 	kept = sort.Search(len(h), func(i int) bool { return h[i].Epoch >= e.Epoch || h[i].StartOffset >= e.StartOffset })
