@@ -164,7 +164,7 @@ func (c *Client) openOne(ctx context.Context, route Route, host, addr string) (*
 	}
 	n := c.newConn(nc, cmp.Or(stream, nc), addr, route)
 	if err != nil {
-		err = c.tlsError(ctx, host, addr, err)
+		err = c.tlsError(ctx, addr, err)
 	} else {
 		err = n.begin(ctx, stream == nil)
 	}
@@ -185,7 +185,7 @@ func (c *Client) openOne(ctx context.Context, route Route, host, addr string) (*
 }
 
 // tlsError tells a failure of TLS from one of the connection below it.
-func (c *Client) tlsError(ctx context.Context, host, addr string, err error) *Error {
+func (c *Client) tlsError(ctx context.Context, addr string, err error) *Error {
 	var op *net.OpError
 	switch {
 	case ctx.Err() != nil:
@@ -195,7 +195,7 @@ func (c *Client) tlsError(ctx context.Context, host, addr string, err error) *Er
 		return c.fail(Disconnected, addr, fmt.Errorf("TLS handshake: %w", err))
 	}
 	e := c.fail(Rejected, addr, explainTLS(err))
-	e.otherHost = certifiesAnotherHost(err, host)
+	e.otherHost = certifiesAnotherHost(err)
 	return e
 }
 

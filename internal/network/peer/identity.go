@@ -2,7 +2,7 @@ package peer
 
 import (
 	"context"
-	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -54,7 +54,7 @@ func IsIdentityRequest(req *kmsg.DescribeConfigsRequest) bool {
 }
 
 // verify returns a WrongPeer error if the peer is another node or belongs to another cluster. A peer that does not tell is
-// accepted, since Apache Kafka tells its id only to those who may read its settings. The caller holds the turn.
+// accepted, since telling the id needs a permission that this node may lack. The caller holds the turn.
 //
 // ApiVersions v5 (KIP-1242) has the peer compare both ids. Once hello sends them, this is needed only for older peers.
 func (n *conn) verify(ctx context.Context) error {
@@ -144,6 +144,10 @@ func (n *conn) readIdentity(res *kmsg.DescribeConfigsResponse) int32 {
 				return parseNumber(match[1])
 			}
 		}
+	case kerr.UnknownServerError.Code:
+		if !n.doubtedSince.IsZero() { // a controller that has not loaded its ACLs: no permission is missing, and dropIfDoubted follows
+			return -1
+		}
 	}
 	o.Failures.warnUnverified(o.Node, n.addr, kerr.ErrorForCode(r.ErrorCode), o.Clock.Now())
 	return -1
@@ -168,10 +172,10 @@ func (n *conn) controllerCluster(ctx context.Context) string {
 	return ""
 }
 
-// certifiesAnotherHost reports whether a TLS handshake failed on a certificate that does not name host.
-func certifiesAnotherHost(err error, host string) bool {
-	failed, ok := errors.AsType[*tls.CertificateVerificationError](err)
-	return ok && len(failed.UnverifiedCertificates) > 0 && failed.UnverifiedCertificates[0].VerifyHostname(host) != nil
+// certifiesAnotherHost reports whether a TLS handshake failed on the name in a certificate. Only the verifier can say so: it may
+// accept a common name, or check no name at all.
+func certifiesAnotherHost(err error) bool {
+	return errors.As(err, new(x509.HostnameError))
 }
 
 // reachedAnother reports whether err shows that a dial reached someone else than the intended node.

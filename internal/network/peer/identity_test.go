@@ -3,6 +3,7 @@ package peer
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"net"
 	"strings"
 	"sync/atomic"
@@ -216,6 +217,15 @@ func TestCertificateOfAnotherHostIsAnotherNode(t *testing.T) {
 	}
 	if err := s.client(t, "broker.example", trusting(nil)).Connect(t.Context()); KindOf(err) != Rejected || reachedAnother(err) {
 		t.Errorf("an unknown authority: %v", err)
+	}
+	expired := Security{TLS: func(string) *tls.Config {
+		return &tls.Config{InsecureSkipVerify: true, VerifyConnection: func(state tls.ConnectionState) error {
+			cause := x509.CertificateInvalidError{Cert: state.PeerCertificates[0], Reason: x509.Expired}
+			return &tls.CertificateVerificationError{UnverifiedCertificates: state.PeerCertificates, Err: cause}
+		}}
+	}}
+	if err := s.client(t, "other.example", expired).Connect(t.Context()); KindOf(err) != Rejected || reachedAnother(err) {
+		t.Errorf("an expired certificate where names are not checked: %v", err)
 	}
 }
 

@@ -159,11 +159,17 @@ func TestServerIsVerified(t *testing.T) {
 		"IP as common name":      {ca.Issue(testcert.Spec{Name: "127.0.0.1", Hosts: []string{}}), "127.0.0.1", "https", "use SANs instead"},
 		"foreign":                {other.Issue(testcert.Spec{}), "localhost", "https", "unknown authority"},
 		"foreign, unchecked":     {other.Issue(testcert.Spec{}), "localhost", "", "unknown authority"},
-		"expired, unchecked":     {ca.Issue(expired), "localhost", "", "expired"},
+		"expired, unchecked":     {ca.Issue(expired), "b.test", "", "expired"},
+		"expired common name":    {ca.Issue(testcert.Spec{Name: "b.test", Hosts: []string{}, NotAfter: expired.NotAfter}), "b.test", "https", "expired"},
+		"foreign, other name":    {other.Issue(testcert.Spec{}), "b.test", "https", "not b.test"},
 	} {
 		client := newClient(t, c.host, ca.Truststore(testcert.PEM), props{keyHostCheck: c.algorithm})
 		_, err := handshake(t, newListener(t, false, c.cert.Keystore(testcert.PEM)).Server(), client)
 		expect(t, name, err, c.want)
+		misnamed := strings.HasPrefix(c.want, "not ") || c.want == "use SANs instead"
+		if errors.As(err, new(x509.HostnameError)) != misnamed {
+			t.Errorf("%s: %v; want a HostnameError: %t", name, err, misnamed)
+		}
 	}
 }
 
