@@ -22,7 +22,7 @@ type rule struct {
 	refuse func(req kmsg.Request, err error) kmsg.Response
 	// public APIs need no permission, and so no ACLs.
 	public bool
-	// exempt picks the requests of another API that need none either. It may be nil.
+	// exempt picks requests that bypass guard. It may be nil.
 	exempt func(c *Call, req kmsg.Request) bool
 }
 

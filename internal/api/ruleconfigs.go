@@ -53,14 +53,11 @@ func (*DescribeConfigs) rule() rule {
 	}).exempting(asksIdentity)
 }
 
-// asksIdentity recognizes a node that verifies whom it has reached. That must work with any principal and before the ACLs are
-// loaded. Any client can pose as such a node, and learns only this node's id and its size limit for requests.
+// asksIdentity recognizes a node that verifies whom it has reached. It needs no DESCRIBE_CONFIGS: CLUSTER_ACTION already lets it read
+// the whole metadata log.
 func asksIdentity(c *Call, req kmsg.Request) bool {
-	if !peer.IsIdentityRequest(as[*kmsg.DescribeConfigsRequest](req)) {
-		return false
-	}
-	software := c.Conn.Software()
-	return peer.IsOwnSoftware(software.Name, software.Version)
+	return peer.IsIdentityRequest(as[*kmsg.DescribeConfigsRequest](req)) && c.authorizer.Ready(c.Subject()) &&
+		c.permitsCluster(kmsg.ACLOperationClusterAction)
 }
 
 func (*ListConfigResources) rule() rule {
