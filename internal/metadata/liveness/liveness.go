@@ -15,6 +15,7 @@ package liveness
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"math"
 	"net"
@@ -153,7 +154,8 @@ func (w *Watch) watchLocked(b *image.Broker) {
 	x := &watched{ref: ref}
 	routes := w.o.Routes(b)
 	x.client = peer.New(peer.Options{
-		Node: b.ID, ClientID: "liveness", Routes: func() []peer.Route { return routes }, Clock: w.o.Clock, Logger: w.o.Logger,
+		Node: b.ID, Routes: func() []peer.Route { return routes }, Clock: w.o.Clock, Logger: w.o.Logger,
+		ClientID: fmt.Sprintf("controller-%d-liveness", w.o.NodeID), // a full listener recognizes nodes by this form
 		Cluster:  w.o.ClusterID,
 		Failures: w.o.Failures,
 		Dial: func(ctx context.Context, address string) (net.Conn, error) {

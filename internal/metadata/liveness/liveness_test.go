@@ -272,3 +272,17 @@ func TestSilenceIsCheap(t *testing.T) {
 		}
 	})
 }
+
+func TestConnectionHasTheClientIDOfANode(t *testing.T) {
+	bubble(t, func(t *testing.T, e *env) {
+		ids := make(chan string, 1)
+		e.Set(address(2), peertest.Serves(func(h wire.Header, req kmsg.Request) []byte {
+			ids <- *h.ClientID
+			return answers(h, req)
+		}))
+		e.register(7, 2)
+		if id := <-ids; id != "controller-1-liveness" {
+			t.Errorf("client id %q", id)
+		}
+	})
+}
