@@ -100,14 +100,15 @@ func (l *Limit) Admit(client string, n int64) bool {
 	return ok
 }
 
-// Acquire takes n for client, and waits for it in order of arrival until ctx ends. An amount above the maximum is granted
-// when nothing else is held. A caller must not wait while it holds a part of the same limit.
+// Acquire takes n for client, and waits for it until ctx ends. So that no client queues behind another one's backlog, the client that
+// holds least goes first, then the order of arrival, and the last quarter is only for clients that hold nothing. An amount above the
+// maximum is granted when nothing else is held. A caller must not wait while it holds a part of the same limit.
 func (l *Limit) Acquire(ctx context.Context, client string, n int64) error {
 	if l == nil {
 		return nil
 	}
 	l.mu.Lock()
-	if len(l.waiters) == 0 && (l.used == 0 || l.fitsLocked(n)) {
+	if l.grantsLocked(client, n) && (len(l.waiters) == 0 || l.holders[client] < l.holders[l.waiters[l.nextLocked()].client]) {
 		l.addLocked(client, n)
 		l.mu.Unlock()
 		return nil
@@ -272,10 +273,33 @@ func (l *Limit) addLocked(client string, n int64) {
 	}
 }
 
+// grantsLocked reports whether Acquire has room for n more of client.
+func (l *Limit) grantsLocked(client string, n int64) bool {
+	if l.holders[client] > 0 {
+		n += l.spec.Max / 4
+	}
+	return l.used == 0 || l.fitsLocked(n)
+}
+
+// nextLocked returns the index of the waiter whose turn it is. There must be one.
+func (l *Limit) nextLocked() int {
+	next, least := 0, l.holders[l.waiters[0].client]
+	for i := 1; i < len(l.waiters) && least > 0; i++ {
+		if held := l.holders[l.waiters[i].client]; held < least {
+			next, least = i, held
+		}
+	}
+	return next
+}
+
 func (l *Limit) grantLocked() {
-	for len(l.waiters) > 0 && (l.used == 0 || l.fitsLocked(l.waiters[0].amount)) {
-		w := l.waiters[0]
-		l.waiters[0], l.waiters = nil, l.waiters[1:]
+	for len(l.waiters) > 0 {
+		i := l.nextLocked()
+		w := l.waiters[i]
+		if !l.grantsLocked(w.client, w.amount) {
+			return
+		}
+		l.waiters = slices.Delete(l.waiters, i, i+1)
 		l.addLocked(w.client, w.amount)
 		close(w.granted)
 	}

@@ -74,3 +74,26 @@ func TestAcquireWaitsInOrder(t *testing.T) {
 		expect(11)
 	})
 }
+
+func TestAcquireServesOthersBeforeOneClientsBacklog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := (*Set)(nil).Register(Spec{Max: 4})
+		for _, client := range append(slices.Repeat([]string{"greedy"}, 20), "first", "second") {
+			go l.Acquire(t.Context(), client, 1)
+			synctest.Wait()
+		}
+		expect := func(want ...Holder) {
+			t.Helper()
+			synctest.Wait()
+			if got := l.TopHolders(4); !slices.Equal(got, want) {
+				t.Fatalf("holders %v, want %v", got, want)
+			}
+		}
+		expect(Holder{"greedy", 3}, Holder{"first", 1})
+		l.Release("greedy", 1)
+		expect(Holder{"greedy", 2}, Holder{"first", 1}, Holder{"second", 1})
+		l.Release("first", 1)
+		l.Release("second", 1)
+		expect(Holder{"greedy", 3})
+	})
+}
