@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/limit"
 	"weir/internal/network/peer"
 )
 
@@ -19,8 +20,9 @@ import (
 // connection. So each forwarded request has a connection to itself: whatever happens to it, no other request waits or is repeated.
 
 const (
-	// maxForwarded is how many requests a node forwards at once. Further ones wait in order, each until its own timeout.
-	maxForwarded = 16
+	// maxForwarded is how many requests a node forwards at once. Further ones wait, each until its own timeout. With 1,024 files,
+	// a combined node has 32 controller connections, which must hold the lanes and all other connections of two nodes.
+	maxForwarded = 8
 	// abandonedWait is how long a connection waits for a response that its client no longer wants. Closing it at once would let
 	// a client with a short timeout cause a handshake and a login for each request.
 	abandonedWait = time.Second
@@ -33,51 +35,55 @@ var errHungUp = errors.New("the controller closed the connection without a respo
 
 // forwardingLanes hands out the lanes from forwarding on, each to one request at a time.
 type forwardingLanes struct {
-	taken chan struct{} // one element for each busy lane
+	turns *limit.Limit // shares the lanes among clients
 
 	mu   sync.Mutex
 	busy [maxForwarded]bool
 }
 
 // acquire returns the lowest free lane, so that a quiet node keeps one connection.
-func (f *forwardingLanes) acquire(ctx context.Context) (lane, error) {
-	select {
-	case f.taken <- struct{}{}:
-	case <-ctx.Done():
-		return 0, fmt.Errorf("%w while %d other requests were waiting for the controller", ctx.Err(), maxForwarded)
+func (f *forwardingLanes) acquire(ctx context.Context) (l lane, release func(), err error) {
+	var client string
+	if from, ok := originOf(ctx); ok {
+		client = from.Principal.String() + " " + string(from.Host)
+	}
+	if err := f.turns.Acquire(ctx, client, 1); err != nil {
+		return 0, nil, fmt.Errorf("%w while other requests were waiting for the controller", err)
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	i := slices.Index(f.busy[:], false)
 	f.busy[i] = true
-	return forwarding + lane(i), nil
-}
-
-func (f *forwardingLanes) release(l lane) {
-	f.mu.Lock()
-	f.busy[l-forwarding] = false
-	f.mu.Unlock()
-	<-f.taken
+	return forwarding + lane(i), func() {
+		f.mu.Lock()
+		f.busy[i] = false
+		f.mu.Unlock()
+		f.turns.Release(client, 1)
+	}, nil
 }
 
 // forward sends a request to the leader on a lane of its own, in an Envelope if it is a client's.
 func (n *Node) forward(ctx context.Context, leader int32, req kmsg.Request) (kmsg.Response, error) {
-	l, err := n.lanes.acquire(ctx)
+	l, release, err := n.lanes.acquire(ctx)
 	if err != nil {
 		return nil, err
 	}
 	c := n.controllerClient(leader, l)
 	from, forwarded := originOf(ctx)
-	if !forwarded || !Forwardable(kmsg.Key(req.Key())) {
-		defer n.lanes.release(l)
+	switch {
+	case !forwarded:
+		defer release()
 		return c.Do(ctx, req)
+	case !Forwardable(kmsg.Key(req.Key())): // the node's own request, for a client that may leave
+		return n.sendPatiently(ctx, c, req, release)
 	}
 	v, err := innerVersion(ctx, c, req)
 	if err != nil {
-		n.lanes.release(l)
+		release()
 		return nil, err
 	}
-	env, err := n.sendEnvelope(ctx, c, l, wrap(from, req, v))
+	res, err := n.sendPatiently(ctx, c, wrap(from, req, v), release)
+	env, _ := res.(*kmsg.EnvelopeResponse)
 	switch {
 	case peer.KindOf(err) == peer.TooLarge:
 		return nil, fmt.Errorf("%w: %w", ErrTooLargeToForward, err)
@@ -96,8 +102,9 @@ func (n *Node) forward(ctx context.Context, leader int32, req kmsg.Request) (kms
 // ErrTooLargeToForward refuses a request that, inside its Envelope, exceeds the controller's socket.request.max.bytes.
 var ErrTooLargeToForward = errors.New("the request is too large to forward to the controller; split it")
 
-// sendEnvelope returns when the response arrives or ctx ends. It releases the lane once its connection is free again.
-func (n *Node) sendEnvelope(ctx context.Context, c *peer.Client, l lane, env *kmsg.EnvelopeRequest) (*kmsg.EnvelopeResponse, error) {
+// sendPatiently returns when the response arrives or ctx ends. It calls release once the connection is free again, and may use req
+// until then.
+func (n *Node) sendPatiently(ctx context.Context, c *peer.Client, req kmsg.Request, release func()) (kmsg.Response, error) {
 	var res kmsg.Response
 	var err error
 	sending, finish := context.WithCancel(context.WithoutCancel(ctx))
@@ -105,13 +112,12 @@ func (n *Node) sendEnvelope(ctx context.Context, c *peer.Client, l lane, env *km
 	go func() {
 		defer close(done)
 		defer finish()
-		defer n.lanes.release(l)
-		res, err = c.Do(sending, env)
+		defer release()
+		res, err = c.Do(sending, req)
 	}()
 	select {
 	case <-done:
-		response, _ := res.(*kmsg.EnvelopeResponse)
-		return response, err
+		return res, err
 	case <-ctx.Done():
 		go func() {
 			clock.Sleep(sending, n.o.Clock, abandonedWait)

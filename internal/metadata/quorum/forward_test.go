@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -20,7 +21,8 @@ import (
 // At a name that starts with "close" it closes its connections.
 type forwardingRig struct {
 	*netw
-	broker *member
+	broker     *member
+	fetchDelay atomic.Int64
 
 	mu       sync.Mutex
 	executed map[string]int // by topic name
@@ -35,6 +37,9 @@ func withForwardingRig(t *testing.T, test func(t *testing.T, r *forwardingRig)) 
 		r.Set(active.addr, peertest.Serves(func(h wire.Header, req kmsg.Request) []byte {
 			if env, ok := req.(*kmsg.EnvelopeRequest); ok {
 				return r.execute(active, h, env)
+			}
+			if _, ok := req.(*kmsg.FetchRequest); ok {
+				time.Sleep(time.Duration(r.fetchDelay.Load())) // synctest's clock
 			}
 			return active.serve(h, req)
 		}))
@@ -67,7 +72,11 @@ func (r *forwardingRig) execute(active *member, h wire.Header, env *kmsg.Envelop
 }
 
 func (r *forwardingRig) create(name string, timeout time.Duration) error {
-	ctx, cancel := context.WithTimeout(OnBehalf(context.Background(), Origin{Host: []byte{10, 1, 2, 3}}), timeout)
+	return r.createFrom(Origin{Host: []byte{10, 1, 2, 3}}, name, timeout)
+}
+
+func (r *forwardingRig) createFrom(from Origin, name string, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(OnBehalf(context.Background(), from), timeout)
 	defer cancel()
 	_, err := r.broker.Do(ctx, &kmsg.CreateTopicsRequest{Version: 7, Topics: []kmsg.CreateTopicsRequestTopic{{Topic: name}}})
 	return err
@@ -128,6 +137,43 @@ func TestSlowForwardedRequestsHoldUpNoOthers(t *testing.T) {
 		}
 		slow.Wait()
 		r.wantExecuted("1m-patient", 1)
+	})
+}
+
+func TestOneClientCannotTakeEveryLane(t *testing.T) {
+	withForwardingRig(t, func(t *testing.T, r *forwardingRig) {
+		var greedy sync.WaitGroup
+		for range 5 * maxForwarded {
+			greedy.Go(func() {
+				if err := r.create("1s-greedy", time.Hour); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		synctest.Wait()
+		if err := r.createFrom(Origin{Host: []byte{10, 1, 2, 4}}, "0s-bystander", time.Millisecond); err != nil {
+			t.Error(err)
+		}
+		greedy.Wait()
+		r.wantExecuted("1s-greedy", 5*maxForwarded)
+	})
+}
+
+func TestClientThatLeavesDuringCatchUpCostsNoConnection(t *testing.T) {
+	withForwardingRig(t, func(t *testing.T, r *forwardingRig) {
+		r.fetchDelay.Store(int64(5 * time.Millisecond))
+		dials := len(r.Dials())
+		for range 20 {
+			ctx, cancel := context.WithTimeout(OnBehalf(t.Context(), Origin{}), time.Millisecond)
+			if err := r.broker.CatchUp(ctx); !errors.Is(err, context.DeadlineExceeded) {
+				t.Error(err)
+			}
+			cancel()
+			time.Sleep(10 * time.Millisecond) // synctest's clock
+		}
+		if dials = len(r.Dials()) - dials; dials > 0 {
+			t.Errorf("%d new connections", dials)
+		}
 	})
 }
 

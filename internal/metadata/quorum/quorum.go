@@ -23,6 +23,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/clockguard"
+	"weir/internal/base/limit"
 	"weir/internal/base/rng"
 	"weir/internal/metadata/controller"
 	"weir/internal/metadata/image"
@@ -122,7 +123,7 @@ func New(o Options) *Node {
 		o.AtomicBytes = 1 << 20
 	}
 	n := &Node{o: o, images: newImages(o.Log.HighWatermark), loader: image.NewLoader(image.New())}
-	n.lanes.taken = make(chan struct{}, maxForwarded)
+	n.lanes.turns = (*limit.Set)(nil).Register(limit.Spec{Max: maxForwarded}) // not reported: waiting here is ordinary
 	n.feed.wake = make(chan struct{}, 1)
 	n.snapshot.due = make(chan *image.Image, 1)
 	n.changes.c = make(chan struct{})
