@@ -10,13 +10,14 @@ import (
 
 // The parts of a pool's limit that are admitted beyond it.
 const (
-	reserveDivisor = 4  // for all clients
-	hostDivisor    = 16 // for one principal at one address: many clients number their client ids
+	reserveDivisor = 4 // for all clients
 	clientDivisor  = 64
 	growthDivisor  = 2 // for state that exists and grows
-	// ceilingFactor ends all admission. Loaded and replicated state is never refused, so the use can be far above the limit.
-	ceilingFactor = 4
 )
+
+// hostDivisor gives the part of the reserve for one principal at one address, since many clients number their client ids. It is a
+// part of what the other hosts have left, so n hosts that leak together stop at 1/(n+3) each, and a newcomer still finds room.
+const hostDivisor = 4
 
 // maxClientIDBytes bounds what an account keeps of a client id.
 const maxClientIDBytes = 128
@@ -50,7 +51,8 @@ func (e *FullError) Error() string {
 
 // Pool limits state that outlives its client's connection, and whose owner is not stored. Up to the limit it admits everyone
 // and records no owners. Beyond it, each client may borrow a little from a reserve, so the one that keeps creating state is
-// refused and the others are not. It is safe for concurrent use. A nil Pool admits everything.
+// refused and the others are not. The reserve stays open however far loaded or replicated state exceeds the limit.
+// It is safe for concurrent use. A nil Pool admits everything.
 type Pool struct {
 	limit  *Limit
 	spec   Spec
@@ -100,10 +102,8 @@ func (p *Pool) admit(c Client, n int64, grows bool) (*Loan, error) {
 		return nil, nil
 	}
 	c.ID = c.ID[:min(len(c.ID), maxClientIDBytes)]
-	if after/ceilingFactor < p.spec.Max {
-		if loan := p.lend(c, n); loan != nil {
-			return loan, nil
-		}
+	if loan := p.lend(c, n); loan != nil {
+		return loan, nil
 	}
 	p.limit.Report(c.String())
 	return nil, p.Refusal()
@@ -115,7 +115,8 @@ func (p *Pool) Refusal() error { return &FullError{p.spec} }
 func (p *Pool) lend(c Client, n int64) *Loan {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.lent+n > p.part(reserveDivisor) || p.hosts[c.host()]+n > p.part(hostDivisor) || p.accounts[c]+n > p.part(clientDivisor) {
+	held, free := p.hosts[c.host()], p.part(reserveDivisor)-p.lent
+	if n > free || held+n > max((free+p.capHost(held))/hostDivisor, 1) || p.accounts[c]+n > p.part(clientDivisor) {
 		return nil
 	}
 	c.ID = strings.Clone(c.ID)
@@ -125,11 +126,14 @@ func (p *Pool) lend(c Client, n int64) *Loan {
 
 func (p *Pool) part(divisor int64) int64 { return max(p.spec.Max/divisor, 1) }
 
+// capHost returns how much of a host's loans counts as lent.
+func (p *Pool) capHost(held int64) int64 { return min(held, p.part(reserveDivisor*hostDivisor)) }
+
 func (c Client) host() Client { return Client{Principal: c.Principal, Address: c.Address} }
 
 func (p *Pool) bookLocked(c Client, n int64) {
-	before, most := p.hosts[c.host()], p.part(hostDivisor)
-	p.lent += min(before+n, most) - min(before, most)
+	before := p.hosts[c.host()]
+	p.lent += p.capHost(before+n) - p.capHost(before)
 	addOrDelete(p.hosts, c.host(), n)
 	addOrDelete(p.accounts, c, n)
 }

@@ -56,15 +56,32 @@ func TestAFullPoolRefusesOnlyThoseWhoKeepCreating(t *testing.T) {
 	}
 }
 
-func TestLoadedStateAboveTheLimitLeavesTheReserveUpToTheCeiling(t *testing.T) {
+func TestLoadedStateFarAboveTheLimitLeavesTheReserve(t *testing.T) {
 	p := NewPool(nil, Spec{Max: 6400})
-	p.Add(3 * 6400)
-	if _, err := p.Admit(Client{ID: "a"}, 1); err != nil || !p.HasFilled() {
-		t.Errorf("at three times the limit: %v", err)
+	p.Add(100 * 6400)
+	if loans := fill(t, p, func(int) Client { return Client{ID: "leaky"} }); len(loans) != 100 || !p.HasFilled() {
+		t.Errorf("a client got %d of its 100", len(loans))
 	}
-	p.Add(6400)
-	if _, err := p.Admit(Client{ID: "b"}, 1); err == nil {
-		t.Error("admitted at four times the limit")
+	if _, err := p.Admit(Client{ID: "bystander"}, 1); err != nil {
+		t.Error(err)
+	}
+}
+
+// An application that leaks runs on many hosts, and the Java client numbers its client ids.
+func TestManyLeakingHostsLeaveRoomForABystander(t *testing.T) {
+	const most, reserve = 64_000, 16_000
+	for _, hosts := range []int{4, 20, 100} {
+		p := NewPool(nil, Spec{Max: most})
+		p.Add(most)
+		for i := range 2 * reserve {
+			if _, err := p.Admit(Client{Address: strconv.Itoa(i % hosts), ID: strconv.Itoa(i)}, 1); err == nil {
+				p.Add(1)
+			}
+		}
+		got := len(fill(t, p, func(i int) Client { return Client{Address: "bystander", ID: strconv.Itoa(i)} }))
+		if got < reserve/(hosts+3)/2 || p.Used() > most+reserve {
+			t.Errorf("beside %d hosts a bystander got %d, and %d is used", hosts, got, p.Used())
+		}
 	}
 }
 

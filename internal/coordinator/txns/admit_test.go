@@ -44,3 +44,23 @@ func TestAClientThatLeaksTransactionalIDsIsRefusedAlone(t *testing.T) {
 		}
 	})
 }
+
+func TestTransactionsRunAfterAnUpgradeFarAboveTheLimit(t *testing.T) {
+	inRig(t, func(r *rig) {
+		const most = 32 << 10
+		r.c.o.Pool = limit.NewPool(nil, limit.Spec{Max: most})
+		r.lead(1)
+		for i := range 5 * most / 256 { // without a client, nothing is refused
+			if _, err := r.init(fmt.Sprint(i), txn.NoIdentity()); err != nil {
+				r.Fatal(err)
+			}
+		}
+		r.ctx = limit.WithClient(r.ctx, limit.Client{ID: "bystander"})
+		for range 20 { // more than its allowance, unless each transaction returns its loan
+			if _, err := r.c.End(r.ctx, "0", r.begun("0"), true, 2); err != nil {
+				r.Fatal(err)
+			}
+			synctest.Wait()
+		}
+	})
+}
