@@ -68,3 +68,17 @@ func TestACopyThatSucceedsAClosedLogIsCounted(t *testing.T) {
 		t.Errorf("counted %d of 2", pool.Used())
 	}
 }
+
+func TestAKnownProducerIsAdmittedWithoutNamingItsClient(t *testing.T) {
+	e := newEnv(t, nil)
+	e.producerIDs = limit.NewPool(nil, limit.Spec{Max: 1})
+	e.reopen(true)
+	e.append(spec{id: 1})
+	for id, want := range []bool{false, true} { // the batch's producer id is 0
+		named := false
+		err := e.log.AdmitProducer(func() limit.Client { named = true; return limit.Client{} }, int64(id), 0, 1)
+		if err != nil || named != want {
+			t.Errorf("producer %d: named %v, %v", id, named, err)
+		}
+	}
+}

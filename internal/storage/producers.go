@@ -94,15 +94,14 @@ func (l *Log) HasLateTransaction(nowMs int64) bool {
 }
 
 // AdmitProducer decides whether a client may append a batch of a producer, or start its verification; see producer.State.Admit.
-// It takes no lock and does not call client until the node's limit has been reached.
+// It takes no lock until the node's limit has been reached.
 func (l *Log) AdmitProducer(client func() limit.Client, id int64, epoch int16, sequence int32) error {
 	if !l.producerIDs.HasFilled() {
 		return nil
 	}
-	c := client()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.mu.producers.Admit(c, id, epoch, sequence)
+	return l.mu.producers.Admit(client, id, epoch, sequence)
 }
 
 // StartVerification begins the verification of a transactional batch and

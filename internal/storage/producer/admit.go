@@ -27,8 +27,8 @@ type refusal struct {
 }
 
 // Admit decides whether a client's batch or verification may add its producer to the log. A known producer is always
-// admitted. A request without a batch has no sequence. The error is a *limit.FullError.
-func (s *State) Admit(c limit.Client, id int64, epoch int16, sequence int32) error {
+// admitted, without a call of client. A request without a batch has no sequence. The error is a *limit.FullError.
+func (s *State) Admit(client func() limit.Client, id int64, epoch int16, sequence int32) error {
 	if s.cfg.Pool == nil || s.holds(id) {
 		return nil
 	}
@@ -39,7 +39,7 @@ func (s *State) Admit(c limit.Client, id int64, epoch int16, sequence int32) err
 	if s.usage.loans[id] != nil {
 		return nil // its earlier append failed
 	}
-	loan, err := s.cfg.Pool.Admit(c, 1)
+	loan, err := s.cfg.Pool.Admit(client(), 1)
 	switch {
 	case err != nil && sequence != batch.NoSequence:
 		if s.usage.refused == nil {
