@@ -42,8 +42,8 @@ func (w *replicaWarning) Log(_ kgo.LogLevel, message string, fields ...any) {
 	}
 	if len(w.refused) == 0 {
 		w.env.Errorf("WARN Got error produce response, retrying. Error: NOT_ENOUGH_REPLICAS\n%s", notEnoughReplicas)
-		w.env.Hint("fewer replicas are in sync than min.insync.replicas; records are retried until delivery.timeout.ms " +
-			"or --message-send-max-retries is reached")
+		w.env.Hint("fewer replicas are in sync than min.insync.replicas, or the broker has reached its limit on producer ids " +
+			"('weir doctor' shows which); records are retried until delivery.timeout.ms or --message-send-max-retries is reached")
 	}
 	w.refused[broker] = true
 }
