@@ -86,6 +86,34 @@ func TestShareFetchWaitsForASlowStore(t *testing.T) {
 	})
 }
 
+func TestShortShareLocksMakeProgressWithASlowStore(t *testing.T) {
+	shareTest(t, 1, 1, func(r *shareRig, a, _ *shareMember) {
+		r.configure("share.record.lock.duration.ms", "15000")
+		r.store.latency = 4 * time.Second
+		r.expect(a.fetch(1, 0), "p0 0-0x1 [0]")
+		r.expectError(a.acknowledge(0, 0, share.Accept), nil)
+	})
+}
+
+// A client that gives up closes its connection, which releases all records that it is working on.
+func TestShareFetchWithLongLocksEndsBeforeItsClientGivesUp(t *testing.T) {
+	const clientTimeout = 10 * time.Second // of franz-go, beyond the fetch's wait time
+	shareTest(t, 1, 2, func(r *shareRig, a, _ *shareMember) {
+		r.configure("share.record.lock.duration.ms", "60000")
+		r.expect(a.fetch(1, 0), "p0 0-0x1 [0]")
+		time.Sleep(2 * time.Second)
+		r.store.change(func() { r.store.failure = kerr.CoordinatorNotAvailable })
+		began := time.Now()
+		if r.expect(a.fetch(1), ""); time.Since(began) >= clientTimeout {
+			r.Errorf("the fetch took %v", time.Since(began))
+		}
+		r.store.change(func() { r.store.failure = nil })
+		time.Sleep(2 * time.Second)
+		r.expectError(a.acknowledge(0, 0, share.Accept), nil)
+		r.expect(a.fetch(1), "p0 1-1x1 [1]")
+	})
+}
+
 func TestUnconfirmedShareDeliveryIsNotCounted(t *testing.T) {
 	for name, fault := range map[string]func(*shareStore){
 		"failing": func(s *shareStore) { s.failure = kerr.CoordinatorNotAvailable },

@@ -26,6 +26,7 @@ type shareStore struct {
 	updates   []sharestate.Update
 	failure   *kerr.Error
 	held      chan struct{} // writes wait until it is closed
+	latency   time.Duration // of each write
 }
 
 func (s *shareStore) change(f func()) {
@@ -48,9 +49,10 @@ func (s *shareStore) Read(key sharestate.Key, _ int32, done func(sharestate.Resu
 
 func (s *shareStore) Write(u sharestate.Update, done func(sharestate.Result)) {
 	var held chan struct{}
-	s.change(func() { held = s.held })
+	var latency time.Duration
+	s.change(func() { held, latency = s.held, s.latency })
 	go func() {
-		if held != nil {
+		if time.Sleep(latency); held != nil {
 			<-held
 		}
 		s.change(func() {

@@ -17,6 +17,10 @@ import (
 // Acknowledgements keep a busy partition confirmed, so it needs no further writes.
 const Lease = 200 * time.Millisecond
 
+// maxConfirmWait bounds a fetch's wait for that write. A client that gives up closes its session, which releases all its records,
+// and franz-go does so ten seconds after the fetch's wait time. A store that always takes longer than this lets nothing be delivered.
+const maxConfirmWait = 7 * time.Second
+
 // longAgo is the time of a write that has not happened.
 const longAgo = math.MinInt64
 
@@ -33,7 +37,7 @@ func (f *fetch) confirm(ctx context.Context) {
 			waiting = append(waiting, row)
 		}
 	}
-	late, stop := clock.After(f.s.m.o.Clock, f.lockDuration()/4) // the member may hold earlier records, and cannot acknowledge them
+	late, stop := clock.After(f.s.m.o.Clock, maxConfirmWait)
 	defer stop()
 	timedOut := false
 	for !f.s.isClosed() && slices.ContainsFunc(waiting, func(row *Row) bool { return row.queue.undecided(row, since) }) {
