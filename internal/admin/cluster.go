@@ -57,7 +57,9 @@ type Broker struct {
 	Clock     Clock
 	Limits    []limit.Pressure
 
-	Rejection string // why the TLS handshake or login with it failed
+	Rejection  string // why the TLS handshake or login with it failed
+	LeadsTo    string // the node that responds at its address, if that is another one
+	Unresolved bool   // looking up its host name failed
 
 	Responds    bool // it is fenced, but responds at its address
 	Unreachable bool // it is fenced, and its address neither responds nor refuses connections

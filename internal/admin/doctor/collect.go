@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -96,7 +95,7 @@ func (r *reader) controllersOnly(ctx context.Context) error {
 	return ctx.Err()
 }
 
-var errUnresponsive = errors.New("it is not fenced, but does not respond")
+var errUnresponsive = errors.New("it is not fenced, but does not respond at its address")
 
 // read runs one part of the examination, whose failure does not end the others.
 func (r *reader) read(ctx context.Context, what string, part func(context.Context) error) {
@@ -117,26 +116,6 @@ func (r *reader) metadata(ctx context.Context) error {
 		r.read(ctx, "hidden topics", func(ctx context.Context) error { return r.CheckTopicsVisible(ctx, ids[0]) })
 	}
 	return r.topics(ctx)
-}
-
-// probe finds the brokers that are dead but not fenced: the controller has not noticed yet, or there is none.
-func (r *reader) probe(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
-	defer cancel()
-	var wg sync.WaitGroup
-	for _, id := range r.Living() {
-		b := r.broker(id)
-		wg.Go(func() {
-			_, err := r.Broker(int(id)).Request(ctx, kmsg.NewPtrDescribeClusterRequest())
-			if err != nil {
-				b.State = admin.Silent
-			}
-			if client.IsRejection(err) {
-				b.Rejection = err.Error()
-			}
-		})
-	}
-	wg.Wait()
 }
 
 // askLiving sends what any broker answers or forwards to one that lives: the client's own choice may be a dead one.

@@ -2,7 +2,6 @@ package doctor
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -106,18 +105,26 @@ func unreachableBrokers(c *Cluster) []Finding {
 		}
 	})
 	var out []Finding
-	for _, id := range slices.Sorted(maps.Keys(inSync)) {
-		if i := slices.IndexFunc(c.Brokers, func(b Broker) bool { return b.ID == id && b.Rejection != "" }); i >= 0 {
+	for _, b := range c.Brokers {
+		if f, found := c.addressFault(b); found && b.State == admin.Silent {
+			out = append(out, f)
+			continue
+		}
+		if len(inSync[b.ID]) == 0 {
+			continue
+		}
+		if b.Rejection != "" {
 			out = append(out, Finding{
-				Severity: Broken, Title: fmt.Sprintf("the TLS handshake or login with broker %d fails", id), Why: c.Brokers[i].Rejection,
+				Severity: Broken, Title: fmt.Sprintf("the TLS handshake or login with broker %d fails", b.ID), Why: b.Rejection,
 				Cures: []Cure{{What: "compare its certificate and its ssl.* and sasl.* settings with those of the other brokers"}},
 			})
 			continue
 		}
 		out = append(out, Finding{
-			Severity: Broken, Title: fmt.Sprintf("broker %d does not answer", id),
-			Why:   "it has just died, has no room for more connections, or cannot be reached from here; it still counts as in sync for " + some(inSync[id]),
-			Cures: []Cure{{What: fmt.Sprintf("start broker %d; if it runs, check its log for limits, its advertised.listeners and the network", id)}},
+			Severity: Broken, Title: fmt.Sprintf("broker %d does not answer", b.ID),
+			Why: fmt.Sprintf("it has just died, has no room for more connections, or cannot be reached at %q from here; "+
+				"it still counts as in sync for %s", b.Address, some(inSync[b.ID])),
+			Cures: []Cure{{What: fmt.Sprintf("start broker %d; if it runs, check its log for limits, its advertised.listeners and the network", b.ID)}},
 		})
 	}
 	return out

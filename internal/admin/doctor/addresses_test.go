@@ -1,0 +1,71 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// reached is what a connection to a broker's address finds.
+type reached struct {
+	err         error
+	cluster     string
+	configsCode int16
+}
+
+func (r reached) Request(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
+	switch {
+	case r.err != nil:
+		return nil, r.err
+	case req.Key() == kmsg.DescribeCluster.Int16():
+		return &kmsg.DescribeClusterResponse{ClusterID: r.cluster}, nil
+	}
+	return &kmsg.DescribeConfigsResponse{Resources: []kmsg.DescribeConfigsResponseResource{{ErrorCode: r.configsCode}}}, nil
+}
+
+func TestWrongAdvertisedAddressIsNamed(t *testing.T) {
+	refused := reached{err: syscall.ECONNREFUSED}
+	for name, x := range map[string]struct {
+		others, address string
+		found           reached
+		want            string
+	}{
+		"right":           {"node1:9092", "node3:9092", reached{cluster: "ours"}, ""},
+		"id denied":       {"node1:9092", "node3:9092", reached{cluster: "ours", configsCode: kerr.ClusterAuthorizationFailed.Code}, ""},
+		"swapped":         {"node1:9092", "node2:9092", reached{cluster: "ours", configsCode: kerr.InvalidRequest.Code}, "another broker of this"},
+		"another cluster": {"node1:9092", "other:9092", reached{cluster: "theirs"}, "a node of cluster theirs"},
+		"unknown name":    {"node1:9092", "nod3:9092", reached{err: fmt.Errorf("dial: %w", &net.DNSError{})}, "cannot be resolved"},
+		"localhost":       {"node1:9092", "localhost:9092", refused, "only on its own machine"},
+		"one machine":     {"127.0.0.1:9092", "localhost:9094", refused, "does not answer"},
+		"dead":            {"node1:9092", "node3:9092", refused, "does not answer"},
+	} {
+		c := healthy()
+		c.ID, c.Brokers[0].Address, c.Brokers[1].Address, c.Brokers[2].Address = "ours", x.others, x.others, x.address
+		c.probeBroker(t.Context(), &c.Brokers[2], x.found)
+		text := fmt.Sprint(Check(c))
+		if x.want == "" {
+			if text != "[]" {
+				t.Errorf("%s: %s", name, text)
+			}
+			continue
+		}
+		if c.Alive(3) || !strings.Contains(text, x.want) || !strings.Contains(text, x.address) {
+			t.Errorf("%s: alive %t, %s", name, c.Alive(3), text)
+		}
+	}
+}
+
+func TestWrongAddressOfABrokerWithoutReplicasIsNamed(t *testing.T) {
+	c := healthy()
+	c.Topics = nil
+	c.probeBroker(t.Context(), &c.Brokers[2], reached{cluster: "theirs"})
+	if text := fmt.Sprint(Check(c)); !strings.Contains(text, "the address of broker 3 leads to another node") {
+		t.Error(text)
+	}
+}
