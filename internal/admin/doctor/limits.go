@@ -22,7 +22,9 @@ func reachedLimits(c *Cluster) []Finding {
 				f.Why += fmt.Sprintf("; it was reached %s, last by %s", count(int(l.Reached), "time"), l.Client)
 			}
 			if l.Setting != "" {
-				f.Cures = append(f.Cures, Cure{What: "or change " + l.Setting})
+				f.Cures = append(f.Cures, Cure{
+					What: "or change " + l.Setting, Cost: "a restart of the broker, unless the key is dynamic (docs/reference/configuration.md)",
+				})
 			}
 			out = append(out, f)
 		}
