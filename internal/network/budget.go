@@ -114,10 +114,10 @@ func (ch *charge) release() {
 }
 
 // DefaultBudget is the budget when queued.max.request.bytes does not give one: a quarter of GOMEMLIMIT, or else an
-// eighth of the machine's or the container's memory.
+// eighth of the machine's or the container's memory. A GOMEMLIMIT above that memory counts only up to it.
 func DefaultBudget() int64 {
 	if limit := debug.SetMemoryLimit(-1); limit != math.MaxInt64 && os.Getenv("GOMEMLIMIT") != "" {
-		return limit / 4
+		return min(limit, platform.Memory()) / 4
 	}
 	return platform.Memory() / 8
 }
