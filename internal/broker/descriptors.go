@@ -5,22 +5,33 @@ import (
 	"weir/internal/network"
 )
 
+// A smaller share than these gets a warning at start. With 1,024 open files, every share is at least as large.
+const (
+	fewClientConnections     = 100
+	fewControllerConnections = 32
+)
+
 func (b *Broker) sockets() network.Sockets {
 	return network.DivideSockets(b.o.Connections, b.o.Static, b.o.Node, b.o.Console)
 }
 
 // boundConnections gives the controller's listeners, or the broker's, their share of the sockets.
 func (b *Broker) boundConnections(o *network.Options, controller bool) {
-	name, interBroker := "client_connections", o.InterBroker
+	name, interBroker, few := "client_connections", o.InterBroker, fewClientConnections
 	o.MaxSockets = b.sockets().Clients
 	o.ServesNodes = func(listener string) bool { return listener == interBroker && b.hasOtherBrokers() }
 	if controller {
+		few = fewControllerConnections
 		name, o.MaxSockets, o.ServesNodes = "controller_connections", b.sockets().Controller, func(string) bool { return true }
 	}
 	o.Usage = b.limits.Register(limit.Spec{
 		Name: name, Setting: "ulimit -n, or max.connections of the node or the listener", Effect: "new connections displace others or wait",
 	})
-	if o.MaxSockets > 0 && (o.Limits.MaxConnections <= 0 || o.Limits.MaxConnections > o.MaxSockets) {
+	switch {
+	case o.MaxSockets <= 0 || o.Limits.MaxConnections > 0 && o.Limits.MaxConnections <= o.MaxSockets:
+	case o.MaxSockets < few:
+		b.logger.Warn("the open file limit leaves room for few connections; raise ulimit -n", "connections", o.MaxSockets, "controller", controller)
+	default:
 		b.logger.Info("the open file limit caps max.connections", "connections", o.MaxSockets, "controller", controller)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"strings"
 	"testing"
 	"time"
 
@@ -16,12 +17,13 @@ import (
 
 func TestConnectionsAreHeldToTheirShareOfDescriptors(t *testing.T) {
 	static, node := settings(t, nodeProperties)
+	logged := new(logBuffer)
 	b, err := broker.Start(t.Context(), broker.Options{
 		Static:      static,
 		Node:        node,
 		FS:          formatted(t, nodeProperties),
 		Clock:       clock.System{},
-		Loggers:     loggers.New(slog.DiscardHandler, slog.LevelInfo),
+		Loggers:     loggers.New(slog.NewTextHandler(logged, nil), slog.LevelInfo),
 		OpenFiles:   100,
 		Connections: 8, // half of them for the controller
 	})
@@ -29,6 +31,9 @@ func TestConnectionsAreHeldToTheirShareOfDescriptors(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer stopNode(t, b)
+	if !strings.Contains(logged.String(), `raise ulimit -n" logger=broker connections=4 controller=false`) {
+		t.Errorf("no warning of so few connections:\n%s", logged)
+	}
 	var idle []net.Conn
 	for range 4 {
 		conn, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", b.Addresses()[0].Port))
