@@ -136,10 +136,11 @@ full-%: interop-deps ## the long form of one folder of test/
 
 # Every folder of test/ with tests is a part, so a new one cannot be forgotten. Without WEIR_SUITES, full-suites skips its tests.
 FOLDERS := $(filter-out addresses long packaging,$(sort $(patsubst test/%/,%,$(dir $(wildcard test/*/*_test.go)))))
-PARTS   ?= sim sim-mutations fuzz race-faults full-internal $(FOLDERS:%=full-%) newest-librdkafka test-addresses test-packaging
+ALL_PARTS := sim sim-mutations fuzz race-faults full-internal $(FOLDERS:%=full-%) newest-librdkafka test-addresses test-packaging
+PARTS ?= $(ALL_PARTS)
 
 test-long: ## everything that CI leaves out, for hours; continues after a failure, resumes, and ends with a table; PARTS="A B" runs some
-	@MAKE='$(MAKE)' $(if $(WEIR_SUITES),WEIR_SUITES='$(abspath $(WEIR_SUITES))') test/long/run $(PARTS)
+	@MAKE='$(MAKE)' ALL_PARTS='$(ALL_PARTS)' $(if $(WEIR_SUITES),WEIR_SUITES='$(abspath $(WEIR_SUITES))') test/long/run $(PARTS)
 
 sim: ## 2,000 seeds of a whole cluster in one goroutine; seeds of the power-cut and scenario runs beyond the fixed ones
 	WEIR_SEEDS=2000 $(GO) test -count=1 -timeout 60m -run 'TestSeeds$$' -v ./internal/sim

@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 )
 
@@ -44,6 +45,12 @@ func TestContinuesAfterAFailureAndResumes(t *testing.T) {
 	write(".gitignore", "test\nran\nmended\n")
 	if out, err := run("sh", "-c", "git init -q && git add . && git -c user.name=t -c user.email=t@example.com commit -qm t"); err != nil {
 		t.Fatal(err, out)
+	}
+	for _, typo := range []string{"goo", "full-good"} {
+		out, err := run(script, "good", typo)
+		if _, statErr := os.Stat(filepath.Join(dir, "ran")); err == nil || statErr == nil || !strings.Contains(out, "there is no part "+typo) {
+			t.Fatalf("%s: error %v, the file of parts that ran: %v, output:\n%s", typo, err, statErr, out)
+		}
 	}
 	expect(false, `bad +FAILED +0:\d\d +0\ngood +passed +0:\d\d +2\n`, "bad\ngood\n")
 	write("mended", "")
