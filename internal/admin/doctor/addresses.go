@@ -71,6 +71,8 @@ func (c *Cluster) addressFault(b Broker) (Finding, bool) {
 	correct := Cure{What: fmt.Sprintf("correct advertised.listeners of broker %d, and restart it", b.ID)}
 	f := Finding{Severity: Broken}
 	switch {
+	case b.State != admin.Silent:
+		return Finding{}, false
 	case b.LeadsTo != "":
 		f.Title = fmt.Sprintf("the address of broker %d leads to another node", b.ID)
 		f.Why = fmt.Sprintf("it advertises %q, where %s responds", b.Address, b.LeadsTo)

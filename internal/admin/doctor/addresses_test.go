@@ -69,3 +69,13 @@ func TestWrongAddressOfABrokerWithoutReplicasIsNamed(t *testing.T) {
 		t.Error(text)
 	}
 }
+
+func TestBrokerWithAWrongAddressIsNotCalledDown(t *testing.T) {
+	c := healthy()
+	c.Topics[0].Partitions[0].Leader, c.Topics[0].Partitions[0].InSync = 3, []int32{3}
+	c.probeBroker(t.Context(), &c.Brokers[2], reached{cluster: "theirs"})
+	text := fmt.Sprint(Check(c))
+	if strings.Count(text, "leads to another node") != 1 || strings.Contains(text, "is down") || strings.Contains(text, "start broker") {
+		t.Error(text)
+	}
+}

@@ -37,6 +37,10 @@ func deadBrokers(c *Cluster) []Finding {
 		if b.Alive() {
 			continue
 		}
+		if f, found := c.addressFault(b); found { // advice to start or replace a broker that runs would mislead
+			out = append(out, f)
+			continue
+		}
 		var offline, readOnly, short []Partition
 		c.EachPartition(func(t Topic, p Partition) {
 			switch {
@@ -106,11 +110,7 @@ func unreachableBrokers(c *Cluster) []Finding {
 	})
 	var out []Finding
 	for _, b := range c.Brokers {
-		if f, found := c.addressFault(b); found && b.State == admin.Silent {
-			out = append(out, f)
-			continue
-		}
-		if len(inSync[b.ID]) == 0 {
+		if _, explained := c.addressFault(b); explained || len(inSync[b.ID]) == 0 {
 			continue
 		}
 		if b.Rejection != "" {
