@@ -105,6 +105,9 @@ func (c *Client) openRoute(ctx context.Context, route Route, a *attempts) *conn 
 	host, port, err := net.SplitHostPort(route.Address)
 	if err == nil {
 		ips, err = c.resolve(ctx, host)
+		if ctx.Err() == nil && !route.Security.probing() {
+			c.o.Failures.recordLookup(c.o.Node, route.Address, err, c.o.Clock.Now())
+		}
 	}
 	if err != nil {
 		a.note(c.fail(Unreachable, route.Address, err))

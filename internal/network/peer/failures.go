@@ -15,6 +15,8 @@ const (
 	cutBackoff = 250 * time.Millisecond
 	// wrongBackoff is the longest pause before an address that led to another node is tried again. The name is resolved at each dial.
 	wrongBackoff = time.Second
+	// unresolvedFor is how long the lookups of a name fail before that is logged. A pod's name is briefly absent at each restart.
+	unresolvedFor = 5 * time.Second
 	// forgetAfter is how long a failure that does not recur is remembered.
 	forgetAfter = 10 * time.Minute
 )
@@ -28,6 +30,7 @@ type Failures struct {
 	mu      sync.Mutex
 	failing map[target]*failure
 	wrong   map[misdirection]*failure
+	lookups map[string]*failure  // by host:port
 	denied  map[denial]time.Time // when it was last seen
 }
 
@@ -59,6 +62,7 @@ func NewFailures(logger *slog.Logger, maxBackoff time.Duration) *Failures {
 		maxBackoff: maxBackoff,
 		failing:    map[target]*failure{},
 		wrong:      map[misdirection]*failure{},
+		lookups:    map[string]*failure{},
 		denied:     map[denial]time.Time{},
 	}
 }
@@ -157,6 +161,30 @@ func (f *Failures) recordWrongLocked(to target, e *Error, now time.Time) {
 	}
 }
 
+// recordLookup notes the result of resolving the host of name, and logs once when that keeps failing.
+func (f *Failures) recordLookup(node int32, name string, err error, now time.Time) {
+	if f == nil {
+		return
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if err == nil {
+		delete(f.lookups, name)
+		return
+	}
+	x := f.lookups[name]
+	if x == nil || now.Sub(x.last) > forgetAfter {
+		f.forgetLocked(now)
+		x = &failure{first: now}
+		f.lookups[name] = x
+	}
+	if x.last = now; x.logged == "" && now.Sub(x.first) >= unresolvedFor {
+		x.logged = "unresolved"
+		f.warn("cannot resolve the name of another node; retrying", "node", node, "name", name, "err", err,
+			"hint", "if that node runs, check DNS, its advertised.listeners and the controllers' addresses")
+	}
+}
+
 // causeOf leaves out the details, which may hold the time or a request id.
 func causeOf(err error) string {
 	const enough = 64
@@ -180,6 +208,7 @@ func (f *Failures) clear(to target, proven bool) {
 func (f *Failures) forgetLocked(now time.Time) {
 	maps.DeleteFunc(f.failing, func(_ target, x *failure) bool { return now.Sub(x.last) > forgetAfter })
 	maps.DeleteFunc(f.wrong, func(_ misdirection, x *failure) bool { return now.Sub(x.last) > forgetAfter })
+	maps.DeleteFunc(f.lookups, func(_ string, x *failure) bool { return now.Sub(x.last) > forgetAfter })
 	for d, last := range f.denied {
 		if now.Sub(last) > forgetAfter {
 			delete(f.denied, d)
