@@ -13,6 +13,8 @@ const makefile = `good:
 	@echo good >>ran; echo '=== SKIP: test/x TestA (0.00s)'; echo '    --- SKIP: TestB/case (0.00s)'; echo '--- SKIP: TestA (0.00s)'
 bad:
 	@echo bad >>ran; test -e mended
+stopped:
+	@echo stopped >>ran; kill $$(cat pid); false
 `
 
 func TestContinuesAfterAFailureAndResumes(t *testing.T) {
@@ -42,7 +44,7 @@ func TestContinuesAfterAFailureAndResumes(t *testing.T) {
 		write("ran", "")
 	}
 	write("Makefile", makefile)
-	write(".gitignore", "test\nran\nmended\n")
+	write(".gitignore", "test\nran\nmended\npid\n")
 	if out, err := run("sh", "-c", "git init -q && git add . && git -c user.name=t -c user.email=t@example.com commit -qm t"); err != nil {
 		t.Fatal(err, out)
 	}
@@ -52,6 +54,11 @@ func TestContinuesAfterAFailureAndResumes(t *testing.T) {
 			t.Fatalf("%s: error %v, the file of parts that ran: %v, output:\n%s", typo, err, statErr, out)
 		}
 	}
+	out, err := run("sh", "-c", `echo $$ >pid; exec "$0" stopped good`, script)
+	if ran, _ := os.ReadFile(filepath.Join(dir, "ran")); err == nil || string(ran) != "stopped\n" || !strings.Contains(out, "interrupted") {
+		t.Fatalf("error %v, ran %q, output:\n%s", err, ran, out)
+	}
+	write("ran", "")
 	expect(false, `bad +FAILED +0:\d\d +0\ngood +passed +0:\d\d +2\n`, "bad\ngood\n")
 	write("mended", "")
 	expect(true, `bad +passed .*\ngood +passed `, "bad\n")
