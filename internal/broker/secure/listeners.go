@@ -62,15 +62,14 @@ func (sec *Security) pollLogins(ctx context.Context) {
 	}
 }
 
-// ClientListeners returns the listeners for clients that should be open under a configuration.
-func (sec *Security) ClientListeners(c *config.Effective) ([]config.Listener, error) {
+// clientListeners returns the listeners for clients that should be open under a configuration.
+func (sec *Security) clientListeners(c *config.Effective) ([]config.Listener, error) {
 	served, _, err := c.ServedListeners(sec.o.Node)
 	return slices.DeleteFunc(served, func(l config.Listener) bool { return slices.Contains(sec.o.Node.ControllerListeners, l.Name) }), err
 }
 
-// IsOpen reports whether the open listener of that name can stay as l. As in Kafka, a name keeps its address while the node serves.
-// It is for the relisten function of Reconfigure and ApplyStored.
-func (sec *Security) IsOpen(l config.Listener) bool {
+// canStayOpen reports whether the open listener of that name can stay as l. As in Kafka, a name keeps its address while the node serves.
+func (sec *Security) canStayOpen(l config.Listener) bool {
 	open := sec.open.get(l.Name)
 	return open.Listener == l || sec.logins.final && open.Protocol == l.Protocol
 }

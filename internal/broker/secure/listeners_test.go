@@ -32,7 +32,7 @@ func TestMechanismsArePolledUntilTheirListenerCloses(t *testing.T) {
 			if len(m.polls) != 1 {
 				t.Errorf("%d polls, want 1", len(m.polls))
 			}
-			sec.Forget("A")
+			sec.forget("A")
 		}
 	})
 }

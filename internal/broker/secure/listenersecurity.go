@@ -33,8 +33,8 @@ func ProtocolOf(l config.Listener) network.Protocol {
 	return network.Plaintext
 }
 
-// ForListener builds the encryption and authentication of a listener.
-func (sec *Security) ForListener(c *config.Effective, l config.Listener) (network.Security, error) {
+// buildSecurity builds the encryption and authentication of a listener.
+func (sec *Security) buildSecurity(c *config.Effective, l config.Listener) (network.Security, error) {
 	var s network.Security
 	if l.TLS() {
 		if err := sec.addTLS(&s, c, l); err != nil {
@@ -143,7 +143,7 @@ func (sec *Security) CheckListeners() []error {
 	file := sec.o.Config()
 	var errs []error
 	for _, l := range sec.o.Node.Listeners {
-		if _, err := sec.ForListener(file, l); err != nil {
+		if _, err := sec.buildSecurity(file, l); err != nil {
 			errs = append(errs, err)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 
 // BuildListener returns a listener's options, with its encryption and authentication.
 func (sec *Security) BuildListener(c *config.Effective, l config.Listener) (network.Listener, error) {
-	security, err := sec.ForListener(c, l)
+	security, err := sec.buildSecurity(c, l)
 	if err != nil {
 		return network.Listener{}, err
 	}
@@ -24,20 +24,20 @@ func (sec *Security) relisten(c *config.Effective, clients *network.Server) {
 		return
 	}
 	logger := sec.o.Logger
-	want, err := sec.ClientListeners(c)
+	want, err := sec.clientListeners(c)
 	if err != nil {
 		logger.Error("cannot update listeners; keeping the previous ones", "err", err)
 		return
 	}
 	for _, name := range clients.Listeners() {
-		if slices.ContainsFunc(want, func(l config.Listener) bool { return l.Name == name && sec.IsOpen(l) }) {
+		if slices.ContainsFunc(want, func(l config.Listener) bool { return l.Name == name && sec.canStayOpen(l) }) {
 			continue
 		}
 		if err := clients.Remove(name); err != nil {
 			logger.Error("cannot close a listener", "listener", name, "err", err)
 			continue
 		}
-		sec.Forget(name)
+		sec.forget(name)
 		logger.Info("listener closed", "listener", name)
 	}
 	have := clients.Listeners()
@@ -50,7 +50,7 @@ func (sec *Security) relisten(c *config.Effective, clients *network.Server) {
 			err = clients.Add(o)
 		}
 		if err != nil {
-			sec.Forget(l.Name)
+			sec.forget(l.Name)
 			logger.Error("cannot open a listener", "listener", l.String(), "err", err)
 			continue
 		}

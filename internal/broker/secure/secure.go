@@ -40,7 +40,7 @@ type Security struct {
 // New reads no file: keys and login settings are loaded when a listener or a peer first needs them.
 func New(o Options) *Security { return &Security{o: o} }
 
-// Attach provides the metadata that holds SCRAM credentials and tokens. It must precede ForListener and Validate.
+// Attach provides the metadata that holds SCRAM credentials and tokens. It must precede BuildListener and Validate.
 func (sec *Security) Attach(clusterID string, log *metalog.Log, images *quorum.Images) {
 	sec.clusterID, sec.metalog, sec.logins.credentials.images = clusterID, log, images
 }

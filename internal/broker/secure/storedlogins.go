@@ -64,7 +64,7 @@ func (sec *Security) ApplyStored(clients *network.Server) error {
 		if sec.betweenNodes(l.Name) || open.Name == "" && !inFile || open.Name != "" && maps.Equal(loginSettings(c, l), open.login) {
 			continue
 		}
-		security, err := sec.ForListener(c, l)
+		security, err := sec.buildSecurity(c, l)
 		if err == nil && open.Name == "" {
 			err = fmt.Errorf("listener %s cannot be opened; the log has the cause", l)
 		} else if err == nil {
@@ -99,7 +99,7 @@ func (sec *Security) CheckStored(img *image.Image) []error {
 		if open.Name == "" || sec.betweenNodes(l.Name) || open.Protocol == l.Protocol && maps.Equal(loginSettings(stored, l), open.login) {
 			continue
 		}
-		if _, err := sec.ForListener(stored, l); err != nil {
+		if _, err := sec.buildSecurity(stored, l); err != nil {
 			errs = append(errs, withRepairHint(fmt.Errorf("dynamic configuration of %w", err)))
 		}
 	}
@@ -150,7 +150,7 @@ func (sec *Security) Validate(values map[string]string, perBroker bool) error {
 	if err := next.CheckSecurityPlugins(); err != nil {
 		return refuseReconfiguration(err.Error())
 	}
-	listening, err := sec.ClientListeners(next)
+	listening, err := sec.clientListeners(next)
 	if err != nil {
 		return nil //nolint:nilerr // ValidateOwn has refused a change that causes this
 	}

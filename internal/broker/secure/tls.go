@@ -44,8 +44,8 @@ func (t *tlsSources) open(listener string, settings map[string]string, o tlsconf
 	return source, nil
 }
 
-// Forget drops the keys and login settings of a listener that was closed, or could not be opened.
-func (sec *Security) Forget(listener string) {
+// forget drops the keys and login settings of a listener that was closed, or could not be opened.
+func (sec *Security) forget(listener string) {
 	sec.open.remove(listener)
 	t := &sec.tls
 	t.mu.Lock()
