@@ -86,20 +86,6 @@ func (l *Limit) TryAcquire(client string, n int64) bool {
 	return ok
 }
 
-// Admit is TryAcquire without the taking, for state that is counted with Add when its record is applied.
-func (l *Limit) Admit(client string, n int64) bool {
-	if l == nil {
-		return true
-	}
-	l.mu.Lock()
-	ok := l.fitsLocked(n)
-	l.mu.Unlock()
-	if !ok {
-		l.Report(client)
-	}
-	return ok
-}
-
 // Acquire takes n for client, and waits for it until ctx ends. So that no client queues behind another one's backlog, the client that
 // holds least goes first, then the order of arrival, and the last quarter is only for clients that hold nothing. An amount above the
 // maximum is granted when nothing else is held. A caller must not wait while it holds a part of the same limit.

@@ -16,7 +16,7 @@ func TestRefusalWarnsOnceAMinute(t *testing.T) {
 	now := time.Unix(1000, 0)
 	set := NewSet(func() time.Time { return now }, slog.New(slog.NewTextHandler(&log, nil)))
 	l := set.Register(Spec{Name: "things", Max: 10, Setting: "max.things", Effect: "new things are refused"})
-	if !l.TryAcquire("a", 7) || !l.TryAcquire("b", 3) || l.TryAcquire("c", 1) || l.Admit("c", 1) {
+	if !l.TryAcquire("a", 7) || !l.TryAcquire("b", 3) || l.TryAcquire("c", 1) || l.TryAcquire("c", 1) {
 		t.Fatalf("wrong admissions: %+v", l.Status())
 	}
 	want := `new things are refused" limit=things used=10 max=10 times=1 setting=max.things client=c holders="a (7), b (3)"`

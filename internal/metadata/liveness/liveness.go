@@ -4,8 +4,8 @@
 // the broker is dialed again. The one proof of death is a refused connection
 // (ECONNREFUSED) at an address that has answered in the same broker epoch: the
 // operating system says that nobody listens there any more. Silence, an
-// unreachable host, a name that does not resolve or another node at the address prove nothing. They are left to
-// the Monitor (silence.go), which drives package detector.
+// unreachable host, a name that does not resolve or another node at the address
+// prove nothing. They are left to the Monitor (silence.go), which drives package detector.
 //
 // The active controller fences what is dead, all of it in one batch. A broker
 // that was fenced so and comes back in the same epoch was alive: for a while only

@@ -75,14 +75,14 @@ func (n *Node) forward(ctx context.Context, leader int32, req kmsg.Request) (kms
 		defer release()
 		return c.Do(ctx, req)
 	case !Forwardable(kmsg.Key(req.Key())): // the node's own request, for a client that may leave
-		return n.sendPatiently(ctx, c, req, release)
+		return n.sendOnLane(ctx, c, req, release)
 	}
 	v, err := innerVersion(ctx, c, req)
 	if err != nil {
 		release()
 		return nil, err
 	}
-	res, err := n.sendPatiently(ctx, c, wrap(from, req, v), release)
+	res, err := n.sendOnLane(ctx, c, wrap(from, req, v), release)
 	env, _ := res.(*kmsg.EnvelopeResponse)
 	switch {
 	case peer.KindOf(err) == peer.TooLarge:
@@ -102,9 +102,9 @@ func (n *Node) forward(ctx context.Context, leader int32, req kmsg.Request) (kms
 // ErrTooLargeToForward refuses a request that, inside its Envelope, exceeds the controller's socket.request.max.bytes.
 var ErrTooLargeToForward = errors.New("the request is too large to forward to the controller; split it")
 
-// sendPatiently returns when the response arrives or ctx ends. It calls release once the connection is free again, and may use req
+// sendOnLane returns when the response arrives or ctx ends. It calls release once the connection is free again, and may use req
 // until then.
-func (n *Node) sendPatiently(ctx context.Context, c *peer.Client, req kmsg.Request, release func()) (kmsg.Response, error) {
+func (n *Node) sendOnLane(ctx context.Context, c *peer.Client, req kmsg.Request, release func()) (kmsg.Response, error) {
 	var res kmsg.Response
 	var err error
 	sending, finish := context.WithCancel(context.WithoutCancel(ctx))

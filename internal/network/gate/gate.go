@@ -83,7 +83,7 @@ func (l *Listener) makeRoom(address string) bool {
 		case victim == nil:
 			return false
 		case idle >= grace || waited:
-			victim.Close()
+			_ = victim.Close() // its place is free whatever the socket reports
 			return true
 		}
 		clock.Sleep(context.Background(), l.clock, grace-idle)

@@ -129,7 +129,7 @@ func (c *Client) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error
 		}
 		res, err := n.do(ctx, req)
 		if err == nil {
-			n.dropIfDoubted(res)
+			n.dropIfUnconfirmed(res)
 			err = n.checkRights(ctx, res)
 		}
 		if err == nil {

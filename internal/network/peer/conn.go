@@ -41,8 +41,8 @@ type conn struct {
 	versions map[int16]wire.Range
 	// maxRequest is the peer's socket.request.max.bytes, if positive. It is set at the same time.
 	maxRequest int32
-	// doubtedSince is when the peer refused to confirm its cluster; zero if it did confirm it.
-	doubtedSince time.Time
+	// unconfirmedSince is when the peer refused to confirm its cluster; zero if it did confirm it.
+	unconfirmedSince time.Time
 
 	// turn is held (by taking its element) while a request is written, so that the
 	// order of pending is that of the wire.

@@ -55,16 +55,16 @@ type attempts struct {
 }
 
 func (a *attempts) note(e *Error) {
-	if a.worst == nil || doubt(e.Kind) > doubt(a.worst.Kind) {
+	if a.worst == nil || rankFailure(e.Kind) > rankFailure(a.worst.Kind) {
 		a.worst = e
 	}
 }
 
-// maybeThere is the doubt of a failure at an address where the node may be running.
+// maybeThere is the rank of a failure at an address where the node may be running.
 const maybeThere = 3
 
-// doubt ranks failures by how little they say against the node being alive.
-func doubt(k Kind) int {
+// rankFailure ranks failures by how little they say against the node being alive.
+func rankFailure(k Kind) int {
 	switch k {
 	case Refused:
 		return 0
@@ -95,7 +95,7 @@ func (c *Client) open(ctx context.Context) (*conn, error) {
 	case a.worst == nil:
 		return nil, c.fail(Unreachable, "", errors.New("no address is known"))
 	}
-	a.worst.Gone = a.gone && doubt(a.worst.Kind) < maybeThere
+	a.worst.Gone = a.gone && rankFailure(a.worst.Kind) < maybeThere
 	return nil, a.worst
 }
 

@@ -85,7 +85,7 @@ func (n *conn) verify(ctx context.Context) error {
 		case *kmsg.VoteResponse:
 			found.OtherCluster = res.ErrorCode == kerr.InconsistentClusterID.Code
 			if res.ErrorCode != kerr.InvalidRequest.Code {
-				n.doubtedSince = o.Clock.Now()
+				n.unconfirmedSince = o.Clock.Now()
 			}
 		case *kmsg.DescribeClusterResponse:
 			if res.ErrorCode == 0 && res.ClusterID != o.Cluster {
@@ -104,11 +104,11 @@ func (n *conn) verify(ctx context.Context) error {
 	return nil
 }
 
-// dropIfDoubted ends a connection to a controller that did not confirm its cluster and still refuses requests: another cluster's
+// dropIfUnconfirmed ends a connection to a controller that did not confirm its cluster and still refuses requests: another cluster's
 // ACLs deny this node before its id is compared. The interval keeps a lack of rights from causing a login for each request.
-func (n *conn) dropIfDoubted(res kmsg.Response) {
+func (n *conn) dropIfUnconfirmed(res kmsg.Response) {
 	const interval = time.Second
-	if n.doubtedSince.IsZero() || n.client.o.Clock.Now().Sub(n.doubtedSince) < interval {
+	if n.unconfirmedSince.IsZero() || n.client.o.Clock.Now().Sub(n.unconfirmedSince) < interval {
 		return
 	}
 	if code, _ := denialIn(res); code != 0 {
@@ -145,7 +145,7 @@ func (n *conn) readIdentity(res *kmsg.DescribeConfigsResponse) int32 {
 			}
 		}
 	case kerr.UnknownServerError.Code:
-		if !n.doubtedSince.IsZero() { // a controller that has not loaded its ACLs: no permission is missing, and dropIfDoubted follows
+		if !n.unconfirmedSince.IsZero() { // a controller that has not loaded its ACLs: no permission is missing, and dropIfUnconfirmed follows
 			return -1
 		}
 	}
