@@ -52,6 +52,7 @@ func (s *shareStore) Write(u sharestate.Update, done func(sharestate.Result)) {
 	var latency time.Duration
 	s.change(func() { held, latency = s.held, s.latency })
 	go func() {
+		// lint: the rig runs inside synctest, so this is fake time
 		if time.Sleep(latency); held != nil {
 			<-held
 		}
