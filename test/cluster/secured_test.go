@@ -91,7 +91,7 @@ func TestControllerWithoutBrokerCredentials(t *testing.T) {
 			controller.Start(t, "--log-level", "debug")
 			s.Node(1).Start(t)
 			s.Node(2).Start(t)
-			says(t, controller, 0, "connected", "node=1 ", "client=liveness")
+			says(t, controller, 0, "connected", "node=1 ", "client=controller-3-liveness")
 			says(t, controller, 0, "cannot log in at brokers", "inter.broker.listener.name")
 			s.Node(1).Kill(t)
 			says(t, controller, 0, "a broker's process has ended", "broker=1 ")
