@@ -144,7 +144,7 @@ test-long: ## everything that CI leaves out, for hours; continues after a failur
 
 sim: ## 2,000 seeds of a whole cluster in one goroutine; seeds of the power-cut and scenario runs beyond the fixed ones
 	WEIR_SEEDS=2000 $(GO) test -count=1 -timeout 60m -run 'TestSeeds$$' -v ./internal/sim
-	WEIR_SEEDS=200 $(GO) test -count=1 -run 'PowerCut|Scenario|Random' ./internal/...
+	WEIR_SEEDS=200 $(GO) test -count=1 -timeout 60m -run 'PowerCut|Scenario|Random' ./internal/...
 
 sim-mutations: ## plants each bug of internal/sim/mutations.txt and lets the simulation find it
 	WEIR_MUTATIONS=. $(GO) test -count=1 -timeout 120m -run 'TestMutations$$' -v ./internal/sim

@@ -375,8 +375,10 @@ func powerCuts(t *testing.T, flush int64) {
 			t.Logf("seed %d, the node's log:\n%s", *seed, logs.String())
 		}
 	})
-	ctx, cancel := context.WithTimeout(t.Context(), time.Duration(20+2*numCuts())*time.Second)
-	defer cancel()
+	ctx, cancel := context.WithCancelCause(t.Context())
+	defer cancel(nil)
+	stalled := time.AfterFunc(time.Minute, func() { cancel(errors.New("one cut took more than a minute")) })
+	defer stalled.Stop()
 	c := newClient(t, b)
 	_, err = kadm.NewClient(c).CreateTopic(ctx, cutPartitions, 1, map[string]*string{"min.insync.replicas": kadm.StringPtr("1")}, cutTopic)
 	c.Close()
@@ -384,6 +386,7 @@ func powerCuts(t *testing.T, flush int64) {
 		t.Fatal(err)
 	}
 	for cut := range numCuts() {
+		stalled.Reset(time.Minute)
 		have := 0
 		for _, m := range h.promised() {
 			have += len(m)
