@@ -2,6 +2,7 @@ package wire
 
 import (
 	"regexp"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -169,7 +170,8 @@ func consumerEmptyPattern(s *session) {
 	end := s.logEnd("__consumer_offsets", s.partitionOf(g))
 	s.eventually("the new pattern is resolved", func() bool {
 		s.ask(owning(g, "a", 3, id), 1)
-		return s.logEnd("__consumer_offsets", s.partitionOf(g)) > end
+		r := s.ask(fetch(0, 1, part{topic: "__consumer_offsets", n: s.partitionOf(g), offset: end}), 12).(*kmsg.FetchResponse)
+		return strings.Contains(string(r.Topics[0].Partitions[0].RecordBatches), g) // other cases write to this partition too
 	})
 	s.ask(owning(g, "a", 3, id), 1)
 	s.ask(owning(g, "b", 3, id), 1)
