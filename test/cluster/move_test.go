@@ -39,7 +39,7 @@ func (r *rawReader) pass(ctx context.Context) (int64, error) {
 	if end.Err != nil {
 		return 0, end.Err
 	}
-	r.sessionID, r.epoch = 0, 0
+	r.epoch = 0 // with the old id, this replaces the last pass's session, which would otherwise stay in the cache
 	at, silent := int64(0), 0
 	for at < end.Offset {
 		next, err := r.fetch(ctx, at)
