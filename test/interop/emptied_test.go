@@ -131,7 +131,7 @@ func TestEmptyControlBatch(t *testing.T) {
 	put("rolls, and the one before is cleaned")
 	s.until("compaction by Weir", func() error {
 		b, _, err := batch.Next(s.fetchFrom(topic, end-1, 0).RecordBatches)
-		if err == nil && b.LastOffset() < end {
+		if err == nil && b.LastOffset() < end && b.Count() > 0 { // Weir keeps an empty batch at the end of a leader epoch
 			err = fmt.Errorf("offset %d is still there", b.LastOffset())
 		}
 		return err
