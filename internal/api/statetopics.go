@@ -11,50 +11,50 @@ import (
 
 // offsetsTopic returns how __consumer_offsets is created.
 func offsetsTopic(s *config.Static) InternalTopic {
-	t := InternalTopic{
+	return InternalTopic{
 		Name: groups.OffsetsTopic, Partitions: s.Int("offsets.topic.num.partitions"),
+		Replicas: explicitReplicas(s, "offsets.topic.replication.factor"),
 		Configs: map[string]string{
 			"cleanup.policy": "compact", "compression.type": "producer",
 			"segment.bytes": strconv.Itoa(int(s.Int("offsets.topic.segment.bytes"))),
 		},
 	}
-	if _, set := s.Raw("offsets.topic.replication.factor"); set {
-		t.Replicas = int16(s.Int("offsets.topic.replication.factor"))
-	}
-	return t
 }
 
 // txnTopic returns how __transaction_state is created.
 func txnTopic(s *config.Static) InternalTopic {
-	t := InternalTopic{
+	return InternalTopic{
 		Name: txns.Topic, Partitions: s.Int("transaction.state.log.num.partitions"),
+		Replicas: explicitReplicas(s, "transaction.state.log.replication.factor"),
 		Configs: map[string]string{
 			"cleanup.policy": "compact", "compression.type": "uncompressed", "unclean.leader.election.enable": "false",
 			"min.insync.replicas": strconv.Itoa(int(s.Int("transaction.state.log.min.isr"))),
 			"segment.bytes":       strconv.Itoa(int(s.Int("transaction.state.log.segment.bytes"))),
 		},
 	}
-	if _, set := s.Raw("transaction.state.log.replication.factor"); set {
-		t.Replicas = int16(s.Int("transaction.state.log.replication.factor"))
-	}
-	return t
 }
 
 // ShareStateTopic returns how __share_group_state is created. Only the coordinator may delete from it.
 func ShareStateTopic(s *config.Static) InternalTopic {
 	t := InternalTopic{
 		Name: sharestore.Topic, Partitions: s.Int("share.coordinator.state.topic.num.partitions"),
+		Replicas: explicitReplicas(s, "share.coordinator.state.topic.replication.factor"),
 		Configs: map[string]string{
 			"cleanup.policy": "delete", "compression.type": "producer", "retention.ms": "-1",
 			"min.insync.replicas": strconv.Itoa(int(s.Int("share.coordinator.state.topic.min.isr"))),
 			"segment.bytes":       strconv.Itoa(int(s.Int("share.coordinator.state.topic.segment.bytes"))),
 		},
 	}
-	if _, set := s.Raw("share.coordinator.state.topic.replication.factor"); set {
-		t.Replicas = int16(s.Int("share.coordinator.state.topic.replication.factor"))
-	}
 	if s.Long("log.retention.bytes") >= 0 {
 		t.Configs["retention.bytes"] = "-1"
 	}
 	return t
+}
+
+// explicitReplicas returns the replication factor under key, or 0 if the configuration leaves it at its default.
+func explicitReplicas(s *config.Static, key string) int16 {
+	if _, set := s.Raw(key); !set {
+		return 0
+	}
+	return int16(s.Int(key))
 }
