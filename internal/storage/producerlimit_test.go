@@ -13,14 +13,14 @@ import (
 // Each producer writes one batch at most, so the test knows how many verifications are pending.
 func TestCountOfProducerIDsDoesNotDrift(t *testing.T) {
 	for seed := range uint64(10) {
-		dice, pool, e := rng.New(seed), limit.NewPool(nil, limit.Spec{Max: 8}), newEnv(t, nil)
+		random, pool, e := rng.New(seed), limit.NewPool(nil, limit.Spec{Max: 8}), newEnv(t, nil)
 		e.producerIDs = pool
 		e.reopen(true)
 		var pending int
 		for id := int64(1); id <= 200; id++ {
 			admitted := e.log.AdmitProducer(func() limit.Client { return limit.Client{Address: fmt.Sprint(id % 3)} }, id-1, 0, 0) == nil
 			var err error
-			switch k := dice.IntN(40); {
+			switch k := random.IntN(40); {
 			case k == 0:
 				e.clock.Advance(time.Second)
 				e.log.ExpireProducers(e.clock.Now(), 1)
@@ -28,13 +28,13 @@ func TestCountOfProducerIDsDoesNotDrift(t *testing.T) {
 					t.Fatalf("seed %d: %d is lent to expired producers", seed, pool.Lent())
 				}
 			case k == 1:
-				_, err = e.log.Truncate(int64(dice.IntN(int(e.log.LogEnd()) + 1)))
+				_, err = e.log.Truncate(int64(random.IntN(int(e.log.LogEnd()) + 1)))
 			case k == 2:
 				err = e.log.RestartAt(e.log.LogEnd() + 1)
 				e.checkpoint()
 			case k == 3:
 				pending = 0
-				e.reopen(dice.IntN(2) == 0)
+				e.reopen(random.IntN(2) == 0)
 			case k < 10: // never refused
 				b := build(spec{id: id, at: e.log.LogEnd()})
 				_, err = e.log.Append(b, Append{Origin: producer.OriginReplication})

@@ -23,7 +23,7 @@ const (
 	partitions  = 3
 	dnsDelay    = 30 * time.Second
 	resumeLimit = 5 * time.Second
-	patience    = 3 * testnode.Patience
+	waitLimit   = 3 * testnode.Patience
 )
 
 func TestEveryPermutationOfAddressesWithLateDNS(t *testing.T) {
@@ -110,7 +110,7 @@ func TestZooKeeperMembersThatCallThemselvesTheWildcard(t *testing.T) {
 func createTopic(t *testing.T, c *testnode.Cluster, name string) {
 	t.Helper()
 	admin := kadm.NewClient(c.Client(t))
-	testnode.Until(t, patience, "topic "+name, func() error {
+	testnode.Until(t, waitLimit, "topic "+name, func() error {
 		_, err := admin.CreateTopic(t.Context(), partitions, 3, map[string]*string{"min.insync.replicas": new("2")}, name)
 		if errors.Is(err, kerr.TopicAlreadyExists) { // an earlier attempt whose response was lost
 			return nil
@@ -173,13 +173,13 @@ func (l *ledger) write(ctx context.Context, t *testing.T) error {
 
 func (l *ledger) awaitWrites(t *testing.T) {
 	t.Helper()
-	testnode.Until(t, patience, "a write to every partition", func() error { return l.write(t.Context(), t) })
+	testnode.Until(t, waitLimit, "a write to every partition", func() error { return l.write(t.Context(), t) })
 }
 
 func (l *ledger) awaitFullISRs(t *testing.T) {
 	t.Helper()
 	admin := kadm.NewClient(l.client(t, kgo.MetadataMinAge(100*time.Millisecond)))
-	testnode.Until(t, patience, "full ISRs", func() error {
+	testnode.Until(t, waitLimit, "full ISRs", func() error {
 		topics, err := admin.ListTopics(t.Context(), topic)
 		for p := range int32(partitions) {
 			if isr := topics[topic].Partitions[p].ISR; err == nil && len(isr) != 3 {
@@ -194,7 +194,7 @@ func (l *ledger) awaitFullISRs(t *testing.T) {
 func (l *ledger) check(t *testing.T) {
 	t.Helper()
 	client := l.client(t, kgo.ConsumeTopics(topic))
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
 	defer cancel()
 	missing := maps.Clone(l.acked)
 	for len(missing) > 0 && ctx.Err() == nil {
