@@ -1,6 +1,7 @@
 package epoch
 
 import (
+	"math"
 	"slices"
 	"sort"
 )
@@ -74,6 +75,14 @@ func (h History) Last() (Entry, bool) {
 func (h History) At(offset int64) (int32, bool) {
 	e, ok := h.upTo(offset).Last()
 	return e.Epoch, ok
+}
+
+// Next returns where the first epoch after an offset starts, or math.MaxInt64.
+func (h History) Next(offset int64) int64 {
+	if i := len(h.upTo(offset)); i < len(h) {
+		return h[i].StartOffset
+	}
+	return math.MaxInt64
 }
 
 // End says how far a log can agree with another one whose last record has a given epoch.
