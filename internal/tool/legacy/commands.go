@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"weir/internal/admin"
 	"weir/internal/cli"
 )
 
@@ -13,10 +14,41 @@ func runRewritten(ctx context.Context, e *cli.Env, c, configs cli.Command, l lin
 	switch {
 	case c.Name == "topics" && l.has("alter") && l.has("topic") && (l.has("config") || l.has("delete-config")):
 		return alterTopicConfigs(ctx, e, c, configs, l)
+	case c.Name == "topics" && l.has("delete") && l.has("topic"):
+		if err := refuseInternalTopics(ctx, e, c, l); err != nil {
+			return err
+		}
 	case c.Name == "consumer-groups" && l.has("delete") && l.has("topic"): // it deleted only that topic's offsets
 		l = append(l.without("delete"), newSwitch("delete-offsets"))
 	}
 	return c.Run(ctx, e, l.args())
+}
+
+// listTopics returns the topics that the line's --topic matches.
+func listTopics(ctx context.Context, e *cli.Env, topics cli.Command, l line) ([]string, error) {
+	var listed strings.Builder
+	quiet := *e
+	quiet.Stdout = &listed
+	err := topics.Run(ctx, &quiet, append(l.only("bootstrap-server", "command-config", "topic"), newSwitch("list")).args())
+	return strings.Fields(listed.String()), err
+}
+
+// refuseInternalTopics keeps the promise of the old tool, on which runbooks with patterns such as '.*' rely.
+func refuseInternalTopics(ctx context.Context, e *cli.Env, topics cli.Command, l line) error {
+	names, err := listTopics(ctx, e, topics, l)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		if admin.InternalContent(name) != "" {
+			return &cli.Failure{
+				Text: "Topic " + name + " is a kafka internal topic and is not allowed to be marked for deletion.",
+				Hint: "no topic was deleted; name the others with --topic 'a|b'",
+				Code: 1,
+			}
+		}
+	}
+	return nil
 }
 
 // alterTopicConfigs is topics --alter with --config or --delete-config, for every topic that matches.
@@ -32,13 +64,10 @@ func alterTopicConfigs(ctx context.Context, e *cli.Env, topics, configs cli.Comm
 		return err
 	}
 	connection := l.only("bootstrap-server", "command-config")
-	var listed strings.Builder
-	quiet := *e
-	quiet.Stdout = &listed
-	if err := topics.Run(ctx, &quiet, slices.Concat(connection, l.only("topic"), line{newSwitch("list")}).args()); err != nil {
+	names, err := listTopics(ctx, e, topics, l)
+	if err != nil {
 		return err
 	}
-	names := strings.Fields(listed.String())
 	if len(names) == 0 && !l.has("if-exists") {
 		return cli.Failf("Topic '%s' does not exist as expected", l.values("topic")[0])
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
 	"strings"
 	"testing"
 
@@ -76,5 +77,35 @@ func TestTopicConfigsBecomeConfigsFlags(t *testing.T) {
 	changes, err := configChanges(line{newFlag("config", "a=x,y"), newFlag("delete-config", "c"), newFlag("config", "b=1")})
 	if got := strings.Join(changes.args(), " "); err != nil || got != "--delete-config c --add-config a=[x,y],b=1" {
 		t.Errorf("got %q, %v", got, err)
+	}
+}
+
+func TestDeleteWithZooKeeperRefusesInternalTopics(t *testing.T) {
+	address := serveCluster(t)
+	for _, c := range []struct {
+		flags, matches string
+		deletes        bool
+	}{
+		{"--zookeeper " + address + "/k", "a b", true},
+		{"--zookeeper " + address + "/k", "__consumer_offsets a", false},
+		{"--zookeeper " + address + "/k", "__transaction_state", false},
+		{"--bootstrap-server b:1", "__consumer_offsets", true},
+	} {
+		deleted := false
+		syntax := &cli.Jopt{Options: []cli.Option{{Name: "topic", Arg: "name"}, {Name: "bootstrap-server", Arg: "address"}}}
+		tool := Wrap(cli.Command{Name: "topics", Syntax: syntax, Run: func(_ context.Context, e *cli.Env, args []string) error {
+			if slices.Contains(args, "--list") {
+				for name := range strings.FieldsSeq(c.matches) {
+					e.Println(name)
+				}
+			}
+			deleted = deleted || slices.Contains(args, "--delete")
+			return nil
+		}}, cli.Command{})
+		var out strings.Builder
+		code := cli.Main(t.Context(), &cli.Env{Stdout: &out, Stderr: &out}, tool, strings.Fields(c.flags+" --delete --topic .*"))
+		if deleted != c.deletes || (code == 0) != c.deletes || strings.Contains(out.String(), "internal topic") == c.deletes {
+			t.Errorf("%s on %q: deleted %v, exit code %d, output %q", c.flags, c.matches, deleted, code, out.String())
+		}
 	}
 }
