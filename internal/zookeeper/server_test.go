@@ -275,6 +275,7 @@ func TestFourLetterWords(t *testing.T) {
 		"ruok": "imok",
 		"srvr": "Zookeeper version: 3.4.14-Weir-1.2\nReceived: 0\n",
 		"stat": "Zxid: 0x1\nMode: leader\n",
+		"mntr": "zk_packets_received\t0\n",
 		"dump": "dump is not executed",
 	} {
 		c := f.dial()

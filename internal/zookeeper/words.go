@@ -12,6 +12,8 @@ import (
 // protocolRelease is the release that version checks see. Later ones have operations that this server lacks.
 const protocolRelease = "3.4.14"
 
+const notServing = "This ZooKeeper instance is not currently serving requests\n"
+
 // isWord reports whether a connection starts with a four-letter command. As a length, four letters exceed every limit.
 func isWord(start []byte) bool {
 	return !slices.ContainsFunc(start, func(b byte) bool { return b < 'a' || b > 'z' })
@@ -22,9 +24,13 @@ func (c *conn) runWord(word string) error {
 	switch word {
 	case "ruok":
 		text = "imok"
-	case "srvr", "stat":
+	case "srvr", "stat", "mntr":
 		session := c.server.opts.Backend.Open(c.client)
-		text = c.server.status(session.Snapshot(), word == "stat")
+		if word == "mntr" {
+			text = c.server.measurements(session.Snapshot())
+		} else {
+			text = c.server.status(session.Snapshot(), word == "stat")
+		}
 		session.Close()
 	default:
 		text = word + " is not executed because it is not in the whitelist.\n"
@@ -43,18 +49,30 @@ func (s *Server) status(snapshot Snapshot, withClients bool) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Zookeeper version: %s-Weir-%s\n", protocolRelease, s.opts.Version)
 	if snapshot == nil {
-		return b.String() + "This ZooKeeper instance is not currently serving requests\n"
+		return b.String() + notServing
 	}
 	if withClients {
 		fmt.Fprintf(&b, "Clients:\n%s\n", strings.Join(s.describeClients(), ""))
 	}
-	mode := "standalone"
-	if s.opts.Mode != nil {
-		mode = s.opts.Mode()
-	}
 	fmt.Fprintf(&b, "Received: %d\nSent: %d\nConnections: %d\n", s.received.Load(), s.sent.Load(), s.Connections())
-	fmt.Fprintf(&b, "Zxid: %#x\nMode: %s\n", snapshot.Zxid(), mode)
+	fmt.Fprintf(&b, "Zxid: %#x\nMode: %s\n", snapshot.Zxid(), s.mode())
 	return b.String()
+}
+
+// measurements is the response to mntr. It omits the figures that this server does not measure.
+func (s *Server) measurements(snapshot Snapshot) string {
+	if snapshot == nil {
+		return notServing
+	}
+	return fmt.Sprintf("zk_version\t%s-Weir-%s\nzk_packets_received\t%d\nzk_packets_sent\t%d\nzk_num_alive_connections\t%d\nzk_server_state\t%s\n",
+		protocolRelease, s.opts.Version, s.received.Load(), s.sent.Load(), s.Connections(), s.mode())
+}
+
+func (s *Server) mode() string {
+	if s.opts.Mode == nil {
+		return "standalone"
+	}
+	return s.opts.Mode()
 }
 
 func (s *Server) describeClients() []string {
