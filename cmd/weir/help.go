@@ -25,7 +25,7 @@ func commandGroups() []commandGroup {
 		{"Run a node or a cluster:", []string{"server", "demo", "server-start", "server-stop"}},
 		{"Everyday work:", []string{"produce", "consume", "topic", "group", "cluster"}},
 		{"Commands of the ZooKeeper era:", []string{
-			"zookeeper-server", "zookeeper-server-start", "zookeeper-server-stop", "zookeeper-shell", "preferred-replica-election",
+			"zookeeper-server", "zookeeper-server-start", "zookeeper-server-stop", "zookeeper-shell", "zkServer", "zkCli", "preferred-replica-election",
 		}},
 		{"Operate a cluster:", []string{"console", "doctor", "safe-to-stop", "rebalance", "decommission", "plan"}},
 		{"Topics and records:", []string{"topics", "configs", "console-producer", "console-consumer", "console-share-consumer", "get-offsets", "delete-records"}},

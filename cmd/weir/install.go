@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"weir/internal/cli"
 	"weir/internal/tool/install"
 )
 
@@ -30,6 +31,11 @@ that call Apache Kafka's tools then call these. What is not Weir's is not touche
 			}
 			var names []string
 			for _, c := range tools() {
+				// A real ZooKeeper's scripts may live in the same folder, and serve other applications.
+				if cli.IsZooKeeperScript(c.Name) && install.IsTaken(dir, exe, c.Name) {
+					fmt.Fprintf(os.Stderr, "hint: %s.sh is not Weir's and was left alone; Weir's is weir %s\n", c.Name, c.Name)
+					continue
+				}
 				names = append(names, c.Name)
 			}
 			made, err := install.Links(dir, exe, names)

@@ -40,7 +40,7 @@ func TestCommandReference(t *testing.T) {
 			if regexp.MustCompile(`(?m)^ +(-\w, )?--output[ ,]`).MatchString(help) {
 				output = "yes"
 			}
-			fmt.Fprintf(&index, "| [%s](#weir-%s) | %s | %s | %s |\n", name, name, cmd.Short, script, output)
+			fmt.Fprintf(&index, "| [%s](#weir-%s) | %s | %s | %s |\n", name, strings.ToLower(name), cmd.Short, script, output)
 			fmt.Fprintf(&details, "\n## weir %s\n\n```text\n%s\n```\n", name, help)
 		}
 	}

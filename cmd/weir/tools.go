@@ -88,6 +88,8 @@ func tools() []cli.Command {
 		zooKeeperStartCommand(),
 		stop.ZooKeeperCommand(),
 		zkshell.Command(),
+		zkServerCommand(),
+		zkshell.CLICommand(),
 	}
 }
 

@@ -108,7 +108,7 @@ func (e *Env) Hint(format string, args ...any) {
 // ToolName is the command that a program name stands for: kafka-topics and kafka-topics.sh are "topics".
 func ToolName(argv0 string) (string, bool) {
 	program := strings.TrimSuffix(filepath.Base(argv0), ".sh")
-	if strings.HasPrefix(program, "zookeeper-") {
+	if hasOwnName(program) {
 		return program, true
 	}
 	return strings.CutPrefix(program, "kafka-")
@@ -116,10 +116,17 @@ func ToolName(argv0 string) (string, bool) {
 
 // ProgramName is the reverse of ToolName, without ".sh".
 func ProgramName(tool string) string {
-	if strings.HasPrefix(tool, "zookeeper-") {
+	if hasOwnName(tool) {
 		return tool
 	}
 	return "kafka-" + tool
+}
+
+// IsZooKeeperScript reports whether a tool is named after one of ZooKeeper's own scripts, which Apache Kafka does not ship.
+func IsZooKeeperScript(tool string) bool { return tool == "zkServer" || tool == "zkCli" }
+
+func hasOwnName(tool string) bool {
+	return strings.HasPrefix(tool, "zookeeper-") || IsZooKeeperScript(tool)
 }
 
 // Main runs a command and returns the exit code of the process. A command whose output was lost has failed.

@@ -22,22 +22,7 @@ func (t *Taken) Error() string {
 // Links makes kafka-NAME and kafka-NAME.sh in dir lead to the program exe, for each of the tools. Links of an earlier Weir are
 // renewed; everything else that has such a name is refused before anything is done. It returns how many links are new.
 func Links(dir, exe string, tools []string) (made int, err error) {
-	var missing, old []string
-	taken := &Taken{}
-	for _, tool := range tools {
-		for _, name := range []string{cli.ProgramName(tool), cli.ProgramName(tool) + ".sh"} {
-			path := filepath.Join(dir, name)
-			target, err := os.Readlink(path)
-			switch {
-			case errors.Is(err, fs.ErrNotExist):
-				missing = append(missing, path)
-			case err != nil || filepath.Base(target) != filepath.Base(exe):
-				taken.Paths = append(taken.Paths, path)
-			case target != exe:
-				old = append(old, path)
-			}
-		}
-	}
+	missing, old, taken := classify(dir, exe, tools)
 	if len(taken.Paths) > 0 {
 		return 0, taken
 	}
@@ -56,6 +41,31 @@ func Links(dir, exe string, tools []string) (made int, err error) {
 		made++
 	}
 	return made, nil
+}
+
+// IsTaken reports whether one of a tool's names in dir belongs to something else.
+func IsTaken(dir, exe, tool string) bool {
+	_, _, taken := classify(dir, exe, []string{tool})
+	return len(taken.Paths) > 0
+}
+
+func classify(dir, exe string, tools []string) (missing, old []string, taken *Taken) {
+	taken = &Taken{}
+	for _, tool := range tools {
+		for _, name := range []string{cli.ProgramName(tool), cli.ProgramName(tool) + ".sh"} {
+			path := filepath.Join(dir, name)
+			target, err := os.Readlink(path)
+			switch {
+			case errors.Is(err, fs.ErrNotExist):
+				missing = append(missing, path)
+			case err != nil || filepath.Base(target) != filepath.Base(exe):
+				taken.Paths = append(taken.Paths, path)
+			case target != exe:
+				old = append(old, path)
+			}
+		}
+	}
+	return missing, old, taken
 }
 
 // OnPath says whether a shell looks for programs in dir.

@@ -2,6 +2,7 @@
 // results and events go to standard output; failures and "Created" go to standard error.
 //
 //	zkshell.go   the command line, the session and reading lines
+//	zkcli.go     the command line of zkCli
 //	commands.go  the shell's commands
 package zkshell
 
