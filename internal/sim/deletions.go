@@ -14,8 +14,12 @@ func (w *World) deleteSometimes() {
 	}
 	w.after(w.between(30, 200), w.deleteSometimes)
 	t := w.check.parts[1+w.dice.IntN(len(w.check.parts)-1)] // the first partition keeps all its records
+	kept := 6
+	if w.set.Shares { // the group reads on, so some records go before, some during and some after their delivery
+		t, kept = w.check.parts[1], 40
+	}
 	if to, _ := w.leaderOf(t.id); to > 0 {
-		w.deleteRecords(t, to, max(t.end()-int64(w.dice.IntN(6)), 0), func(error) {})
+		w.deleteRecords(t, to, max(t.end()-int64(w.dice.IntN(kept)), 0), func(error) {})
 	}
 }
 

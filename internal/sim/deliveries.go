@@ -14,7 +14,7 @@ import (
 
 // deliveries checks the promises of a share group. It looks at requests and responses at the brokers, since either can be lost.
 //
-//   - The start offset passes a record only after a member has accepted or rejected it, or its last delivery.
+//   - The start offset passes a record only after a member has accepted or rejected it, or its last delivery, or its deletion.
 //   - A delivery count is never above the limit or the number of real deliveries, and rises within a leader epoch.
 //   - A locked record goes to nobody else within a leader epoch.
 //   - A record whose accept or reject was confirmed is not delivered again. An earlier leader that has not yet learned
@@ -224,13 +224,20 @@ func (d *deliveries) sentOffsets(n *node, p *kmsg.ShareFetchResponseTopicPartiti
 // passed checks the records below a stored start offset.
 func (d *deliveries) passed(partition int32, start int64) {
 	for ; d.starts[partition] < start; d.starts[partition]++ {
-		if r := d.record(partition, d.starts[partition]); r.times == 0 || r.verdicts == 0 && !r.exhausted {
+		if r := d.record(partition, d.starts[partition]); d.deleted(partition, d.starts[partition]) && !r.owedLetter() {
+			continue
+		} else if r.times == 0 || r.verdicts == 0 && !r.exhausted {
 			d.broken(partition, d.starts[partition], "is lost: the start offset is %d, and nobody has accepted or rejected it in %d deliveries",
 				start, r.times)
 		} else if d.w.set.DeadLetters && r.letter.missing() {
 			d.broken(partition, d.starts[partition], "is lost: the start offset is %d, and it is neither accepted nor in the dead-letter queue", start)
 		}
 	}
+}
+
+// deleted reports whether a record may have been deleted.
+func (d *deliveries) deleted(partition int32, offset int64) bool {
+	return offset < d.w.check.byID[d.w.inputs[partition].id].deleted
 }
 
 // drained reports whether the start offsets have passed every record.

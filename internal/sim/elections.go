@@ -65,6 +65,10 @@ func (c *checker) electedUncleanly(n *node, t *truth, log *storage.Log, epoch in
 		c.w.count.Lossless++
 		return
 	}
+	if !t.wild && c.w.set.coordinated() && !c.void {
+		c.void = true
+		c.w.count.Void++
+	}
 	t.cut = epoch
 	t.committed = slices.DeleteFunc(t.committed, func(e entry) bool { return e.last >= winner.committed })
 	if len(t.committed) == 0 {

@@ -11,7 +11,8 @@ import (
 // The promises of a dead-letter queue, which deliveries checks:
 //
 //   - The start offset passes a record that nobody has accepted only when the queue has committed it.
-//   - A letter has the content of a record that was rejected or exhausted, and that record is not delivered again.
+//   - A letter has the content of a record that was rejected or exhausted, or none if it was deleted. That record is not
+//     delivered again.
 //   - A confirmed reject reaches the queue even if no member fetches any more.
 
 const queueTopic = "dlq.sim"
@@ -24,6 +25,9 @@ type letterHistory struct {
 }
 
 func (l letterHistory) missing() bool { return !l.accepted && l.writtenAt.IsZero() }
+
+// owedLetter reports whether a confirmed reject has not reached the queue yet.
+func (r *shared) owedLetter() bool { return r.confirmed >= 0 && r.letter.missing() }
 
 // learn looks at a batch that has just been committed.
 func (d *deliveries) learn(in part, b batch.Batch) {
@@ -54,7 +58,7 @@ func (d *deliveries) checkLetter(headers batch.Headers, content string) {
 	switch r := d.record(partition, offset); {
 	case r.verdicts == 0 && !r.exhausted:
 		d.broken(partition, offset, "is in the dead-letter queue, but was neither rejected nor exhausted")
-	case content != r.letter.content:
+	case content != r.letter.content && (content != "=" || !d.deleted(partition, offset)):
 		d.broken(partition, offset, "is %q, but its dead letter is %q", r.letter.content, content)
 	case r.letter.writtenAt.IsZero():
 		r.letter.writtenAt = d.w.clock.Now()
@@ -92,7 +96,7 @@ func (d *deliveries) keepsMembersAway() bool {
 func (d *deliveries) owesLetters() bool {
 	for _, records := range d.records {
 		for _, r := range records {
-			if r.confirmed >= 0 && r.letter.missing() {
+			if r.owedLetter() {
 				return true
 			}
 		}

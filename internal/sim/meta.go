@@ -225,10 +225,6 @@ func (c *checker) partition(t *truth, p *image.Partition, at int64) {
 	t.unclean, t.rivals = p.LeaderEpoch, c.rivals(t)
 	t.uncleanRun++
 	c.w.count.Unclean++
-	if !t.wild && c.w.set.coordinated() && !c.void {
-		c.void = true
-		c.w.count.Void++
-	}
 }
 
 // joined: whoever has joined the ISR holds everything that is committed, unless it has

@@ -19,16 +19,16 @@ const (
 	shareLockMs = 1000 // the lowest that the key allows
 )
 
-// drawShares gives some runs a share group. Like workers, it goes without the hazards that lose committed records.
+// drawShares gives some runs a share group. Its promises end if an unclean election loses committed records.
 func (s *Settings) drawShares(d *rng.Source) {
 	if s.Workers || s.Detection.scripted() || d.IntN(8) > 0 {
 		return
 	}
 	s.Shares, s.Deliveries, s.SnapshotEvery = true, 2+d.IntN(4), []int{0, 3, 500}[d.IntN(3)]
 	s.DeadLetters = d.IntN(3) > 0
-	s.Nodes, s.Producers, s.MinISR, s.Length = 3, 1, 2, 2500*time.Millisecond
+	s.Producers, s.MinISR, s.Length = 1, 2, 2500*time.Millisecond
 	s.FaultEvery, s.DelayMs = time.Duration(200+100*d.IntN(3))*time.Millisecond, min(s.DelayMs, 5)
-	s.Deletes, s.Damage, s.Standing, s.Balance, s.Distant, s.Blackouts, s.Ending = false, false, false, false, 0, 0, ""
+	s.Standing, s.Distant, s.Ending = false, 0, ""
 }
 
 // coordinated reports whether the run has clients of coordinators.
