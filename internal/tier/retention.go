@@ -1,0 +1,102 @@
+package tier
+
+import "slices"
+
+// Expiry is what retention asks of a leader.
+type Expiry struct {
+	// Start is the log start to set. It is never lower than the present one.
+	Start int64
+	// Roll means that the active segment is all that is left and has expired. It can go once it is closed.
+	Roll bool
+	// Due is when the next segment expires by its age.
+	Due int64
+}
+
+// Expire applies retention.ms and retention.bytes to both tiers. Like local retention it keeps the newest segments that
+// it takes to reach the size, and everything from the high watermark on.
+func (l *Log) Expire(retention Limits, nowMs int64) Expiry {
+	e := Expiry{Start: l.startAfterDeletions(), Due: Never}
+	if retention.Ms < 0 && retention.Bytes < 0 {
+		return e
+	}
+	pieces := l.pieces()
+	var newer int64
+	for _, p := range pieces {
+		newer += p.Size
+	}
+	for i, p := range pieces {
+		newer -= p.Size
+		active := i == len(pieces)-1
+		if p.Next > l.HighWatermark || active && p.Size == 0 {
+			break
+		}
+		if due := addTime(addTime(p.Timestamp, retention.Ms), 1); nowMs < due && (retention.Bytes < 0 || newer < retention.Bytes) {
+			e.Due = due
+			break
+		}
+		if e.Roll = active; !active {
+			e.Start = max(e.Start, p.Next)
+		}
+	}
+	return e
+}
+
+// pieces returns the log from its start as segments that do not overlap, so that no byte counts twice. Failed copies and
+// the segments of other histories are not among them.
+func (l *Log) pieces() []Local {
+	var pieces []Local
+	end, local := l.Start, l.localStart()
+	for s := range l.Remote.From(l.Epochs, l.Start) {
+		p := Local{Base: max(s.StartOffset, end), Next: min(s.Last+1, local), Size: s.Size, Timestamp: s.MaxTimestamp}
+		if p.Base >= p.Next {
+			break
+		}
+		if all := s.EndOffset + 1 - s.StartOffset; p.Next-p.Base < all {
+			p.Size = int64(float64(s.Size) * float64(p.Next-p.Base) / float64(all))
+		}
+		pieces, end = append(pieces, p), p.Next
+	}
+	first := slices.IndexFunc(l.Local, func(s Local) bool { return s.Next > l.Start })
+	if first < 0 {
+		first = len(l.Local) - 1
+	}
+	return append(pieces, l.Local[first:]...)
+}
+
+// startAfterDeletions returns the log start, raised above the first offsets if an earlier leader has deleted them and this
+// replica missed its log start. Segments that are merely unknown raise nothing.
+func (l *Log) startAfterDeletions() int64 {
+	if from, to, found := l.Gap(); found && from == l.Start {
+		return max(from, min(to, l.Remote.expired, l.HighWatermark))
+	}
+	return l.Start
+}
+
+// Garbage returns the remote segments that the log does not need, given a log start that the other replicas have too.
+// due is when the next one becomes so by waiting.
+//
+// A segment of another history stays until it has expired by itself: a replica with that history may be elected again.
+// An unfinished copy stays until others hold its records: its leader may finish it at the last moment, and replicas would
+// then delete their own.
+func (l *Log) Garbage(start, retentionMs, nowMs int64) (garbage []*Segment, due int64) {
+	due = Never
+	for _, s := range l.Remote.segments {
+		if s.State == DeleteStarted || s.EndOffset < start {
+			garbage = append(garbage, s)
+			continue
+		}
+		last, agreed := s.Epochs[len(s.Epochs)-1], s.Agrees(l.Epochs)
+		switch {
+		case len(l.Epochs) == 0 || last.Epoch > l.LeaderEpoch: // this leader cannot judge it
+		case agreed >= s.StartOffset:
+			if s.State == CopyStarted && l.Remote.Covered(l.Epochs, max(s.StartOffset, start)) > agreed {
+				garbage = append(garbage, s)
+			}
+		case addTime(s.MaxTimestamp, retentionMs) < nowMs:
+			garbage = append(garbage, s)
+		default:
+			due = min(due, addTime(addTime(s.MaxTimestamp, retentionMs), 1))
+		}
+	}
+	return garbage, due
+}
