@@ -71,6 +71,16 @@ var recordRules = []noticeRule{
 		fix:    "if it fell behind the log start, keep records longer or make it faster; auto.offset.reset=earliest skips the least",
 	},
 	{
+		kind: notice.RemoteReadFailed, title: "old records of %s cannot be read from remote storage",
+		effect: "their consumers wait and retry; local records are still served",
+		fix:    "remove the cause, such as a store that is down or refuses the broker's credentials",
+	},
+	{
+		kind: notice.RemoteSegmentDamaged, lasting: true, title: "a remote segment of %s is damaged or missing",
+		effect: "consumers wait before records that no other segment holds; a damaged offset or time index only slows reads",
+		fix:    "restore the segment's objects from a backup or an older version in the bucket, or move the consumers past it",
+	},
+	{
 		kind: notice.ProducerStateLost, least: repeated, title: "%s refuses records that do not continue their producer's sequence",
 		effect: "the producer retries, fails or aborts its transaction",
 		fix:    "fix any error that the producer got before; if it pauses for longer than producer.id.expiration.ms, raise that",

@@ -43,6 +43,8 @@ const (
 	ProducerStateLost     Kind = "producer_state_lost"
 	InternalTopicMissing  Kind = "internal_topic_missing"
 	ReplicaPromoted       Kind = "replica_promoted"
+	RemoteReadFailed      Kind = "remote_read_failed"
+	RemoteSegmentDamaged  Kind = "remote_segment_damaged"
 
 	TransactionTimedOut       Kind = "transaction_timed_out"
 	TransactionTimeoutRefused Kind = "transaction_timeout_refused"
@@ -123,6 +125,8 @@ var specs = map[Kind]spec{
 	OffsetOutOfRange:      warning(Topic, "a consumer asked for an offset that the partition does not have"),
 	ProducerStateLost:     routine(Topic, "records were refused because they do not continue their producer's sequence"),
 	InternalTopicMissing:  warning(Topic, "an internal topic could not be created: retrying on the next request"),
+	RemoteReadFailed:      warning(Topic, "records cannot be read from remote storage"),
+	RemoteSegmentDamaged:  {scope: Topic, message: "a remote segment is damaged or missing", level: slog.LevelError},
 	ReplicaPromoted: {
 		scope: Topic, level: slog.LevelError, everyLine: true,
 		message: "a log was lost during its move; its unfinished copy takes its place and may lack the newest records",
