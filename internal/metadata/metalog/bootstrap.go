@@ -43,11 +43,7 @@ func ReadFirstSnapshot(fsys vfs.FS, dir string) ([]records.Versioned, error) {
 }
 
 func readRecords(fsys vfs.FS, name string) ([]records.Versioned, error) {
-	var out []records.Versioned
-	_, err := readFile(fsys, name, 0, func(r records.Versioned) bool {
-		out = append(out, r)
-		return true
-	})
+	out, err := ReadSnapshotFile(fsys, name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
