@@ -46,6 +46,14 @@ const (
 	RemoteReadFailed      Kind = "remote_read_failed"
 	RemoteSegmentDamaged  Kind = "remote_segment_damaged"
 
+	RemoteStoreUnusable       Kind = "remote_store_unusable"
+	RemoteCopyFailed          Kind = "remote_copy_failed"
+	RemoteDeleteFailed        Kind = "remote_delete_failed"
+	RemoteMetadataUnavailable Kind = "remote_metadata_unavailable"
+	RemoteMetadataDamaged     Kind = "remote_metadata_damaged"
+	RemoteSegmentsUnknown     Kind = "remote_segments_unknown"
+	RemoteOrphans             Kind = "remote_orphans"
+
 	TransactionTimedOut       Kind = "transaction_timed_out"
 	TransactionTimeoutRefused Kind = "transaction_timeout_refused"
 	TransactionalIDExpired    Kind = "transactional_id_expired"
@@ -68,6 +76,7 @@ const (
 	Principal       Scope = "principal"
 	Client          Scope = "client"
 	Listener        Scope = "listener"
+	Store           Scope = "store" // of tiered storage, or a part of it
 )
 
 type spec struct {
@@ -131,6 +140,14 @@ var specs = map[Kind]spec{
 		scope: Topic, level: slog.LevelError, everyLine: true,
 		message: "a log was lost during its move; its unfinished copy takes its place and may lack the newest records",
 	},
+
+	RemoteStoreUnusable:       {scope: Store, message: "the store of tiered storage cannot be used", level: slog.LevelError},
+	RemoteCopyFailed:          warning(Topic, "a segment cannot be copied to remote storage: retrying"),
+	RemoteDeleteFailed:        warning(Topic, "a remote segment cannot be deleted: retrying"),
+	RemoteMetadataUnavailable: warning(Topic, "the list of remote segments cannot be read or written: retrying"),
+	RemoteMetadataDamaged:     {scope: Topic, message: "the list of remote segments has lost records or has invalid ones", level: slog.LevelError},
+	RemoteSegmentsUnknown:     {scope: Topic, message: "offsets are neither on the disk nor in a known remote segment", level: slog.LevelError},
+	RemoteOrphans:             {scope: Store, message: "remote segments belong to a topic that no longer exists", level: slog.LevelWarn, interval: keep},
 
 	TransactionTimedOut:       {scope: TransactionalID, message: "a transaction was aborted by its timeout", level: slog.LevelWarn, everyLine: true},
 	TransactionTimeoutRefused: warning(TransactionalID, "a producer was refused because its transaction timeout is out of range"),

@@ -1,0 +1,41 @@
+package doctor
+
+import "weir/internal/base/notice"
+
+var tierNoticeRules = []noticeRule{
+	{
+		kind: notice.RemoteStoreUnusable, severity: Risk, state: true, title: "the store of tiered storage cannot be used: %s",
+		effect: "nothing is uploaded, so the local disks fill, and remote records cannot be read",
+		fix:    "correct the address or the credentials, create the bucket, or bring the store back",
+	},
+	{
+		kind: notice.RemoteCopyFailed, severity: Risk, title: "segments of %s cannot be copied to remote storage",
+		effect: "they and all later ones stay on the local disks",
+		fix:    "remove the cause that is named",
+	},
+	{
+		kind: notice.RemoteDeleteFailed, title: "remote segments of %s cannot be deleted",
+		effect: "their objects stay in the store, and consumers no longer see them",
+		fix:    "remove the cause, such as credentials that may not delete",
+	},
+	{
+		kind: notice.RemoteMetadataUnavailable, severity: Risk, title: "tiered storage waits for %s",
+		effect: "nothing is uploaded or deleted for the partitions that it describes, and their remote records may be unreadable",
+		fix:    "bring its replicas back, or allow the brokers to read and write it",
+	},
+	{
+		kind: notice.RemoteMetadataDamaged, severity: Risk, lasting: true, title: "%s has lost records or has invalid ones",
+		effect: "remote segments may be unknown; their objects are kept",
+		fix:    "let only brokers write to it; weir restore can rebuild topics from the store",
+	},
+	{
+		kind: notice.RemoteSegmentsUnknown, severity: Risk, state: true, title: "old records of %s are in neither tier",
+		effect: "consumers cannot read past them; their objects may still be in the store",
+		fix:    "rebuild the topic with weir restore, or give the records up with kafka-delete-records",
+	},
+	{
+		kind: notice.RemoteOrphans, state: true, title: "remote segments of a deleted topic are left over: %s",
+		effect: "they take space in the store, and no broker will delete them",
+		fix:    "delete the objects whose names have that topic id, unless you want to restore the topic",
+	},
+}
