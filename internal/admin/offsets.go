@@ -39,6 +39,8 @@ type Query int64
 const (
 	HighWatermark Query = -1
 	LogStart      Query = -2
+	LocalLogStart Query = -4
+	LastUploaded  Query = -5   // to remote storage; -1 before the first upload
 	LastStable    Query = -100 // not a value of the protocol
 )
 

@@ -11,6 +11,7 @@ import (
 
 	"weir/internal/admin/client"
 	"weir/internal/protocol/uuid"
+	"weir/internal/tier"
 )
 
 // ErrNoTopic means that no topic has a name.
@@ -98,7 +99,7 @@ func DeleteTopic(ctx context.Context, c *client.Client, id uuid.UUID) error {
 
 // NewTopic returns the topic that a Metadata response describes, without its settings.
 func NewTopic(name string, described kmsg.MetadataResponseTopic) Topic {
-	t := Topic{Name: name, ID: described.TopicID, Internal: described.IsInternal}
+	t := Topic{Name: name, ID: described.TopicID, Internal: described.IsInternal || name == tier.MetadataTopic}
 	for _, p := range described.Partitions {
 		t.Partitions = append(t.Partitions, Partition{
 			Topic: name, ID: p.Partition, Leader: p.Leader, Epoch: p.LeaderEpoch, Replicas: p.Replicas, InSync: p.ISR, Offline: p.OfflineReplicas,
@@ -125,6 +126,8 @@ func InternalContent(topic string) string {
 		return "all transactional ids are lost, and transactions that were open must be aborted with weir transactions"
 	case "__share_group_state":
 		return "all share groups have lost their delivery state"
+	case tier.MetadataTopic:
+		return "the records that are only in remote storage cannot be read until weir restore rebuilds their topics"
 	}
 	return ""
 }

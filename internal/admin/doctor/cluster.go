@@ -40,6 +40,7 @@ type Cluster struct {
 	Open          []txn.Open
 	Groups        []Group // in order of their ids
 	Logs          map[client.Partition]Log
+	Remote        admin.RemoteUsage
 	Later         *Cluster // the topics after the groups were read; nil if they were not read again
 	Settings      map[int32]Settings
 	TopicSettings map[string]Settings

@@ -22,7 +22,7 @@ import (
 // Log is what the checks of groups know of a partition's records. What was not read is zero.
 type Log struct {
 	Start   int64
-	Bytes   int64         // of its largest replica
+	Bytes   int64         // of its largest replica, and of what is only in remote storage
 	Markers []int64       // offsets that are known to hold a transaction marker
 	Open    *txn.Producer // has the earliest open transaction, which begins at the last stable offset
 	Oldest  time.Time     // the timestamp of its first record

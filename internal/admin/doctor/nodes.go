@@ -186,6 +186,9 @@ func (c *Cluster) shortenRetention(name string) []Cure {
 	if t == nil || !t.Cleanup.Delete || config.IsStateTopic(name) {
 		return nil
 	}
+	if c.isTiered(name) && !config.IsTrue(c.TopicSettings[name][copyDisabledKey].Value) {
+		return c.shortenLocalRetention(t)
+	}
 	keep := 24 * time.Hour
 	if ms := t.Cleanup.RetentionMs; ms >= 0 && ms <= keep.Milliseconds() {
 		keep = time.Duration(ms/2) * time.Millisecond

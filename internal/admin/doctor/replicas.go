@@ -144,7 +144,7 @@ func singleReplicas(c *Cluster) []Finding {
 	if len(targets) < 2 {
 		return nil
 	}
-	const internalRisk = "consumer groups, share groups or transactions stop when one broker does"
+	const internalRisk = "consumer groups, share groups, transactions or tiered topics stop when one broker does"
 	var out []Finding
 	if names, alone := c.unreplicated(func(t Topic) bool { return t.Internal && !c.gainsReplicas(t) }); alone != nil {
 		out = append(out, Finding{

@@ -7,6 +7,7 @@ import (
 
 	"weir/internal/cli"
 	"weir/internal/config"
+	"weir/internal/tier"
 )
 
 // Setting is the value of a key.
@@ -43,7 +44,7 @@ var factorKeys = map[string]string{
 }
 
 func brokerKeys() []string {
-	keys := append([]string{config.KeyFastDetection, maxRequestKey, autoRaiseKey, "process.roles"}, slowingKeys...)
+	keys := append([]string{config.KeyFastDetection, maxRequestKey, autoRaiseKey, "process.roles", tier.StoreKey}, slowingKeys...)
 	for _, key := range factorKeys {
 		keys = append(keys, key)
 	}
@@ -54,6 +55,7 @@ const maxDecompressedKey = "max.decompressed.message.bytes"
 
 var topicKeys = []string{
 	"min.insync.replicas", uncleanKey, timestampTypeKey, timestampAgeKey, "message.timestamp.after.max.ms", maxBatchKey, maxDecompressedKey,
+	config.TieredKey, localRetentionKey, copyDisabledKey,
 }
 
 // slowFailover has nothing to say about a single broker, which has no other to fail over to.

@@ -48,7 +48,7 @@ func (id ID) String() string { return id.Topic + "-" + strconv.Itoa(int(id.Parti
 // Partition is the current state of a partition. The zero value stands for one that does not exist.
 type Partition struct {
 	ID
-	Bytes    int64 // of one replica
+	Bytes    int64 // of one replica on its disk; a move does not copy what is only in remote storage
 	Leader   int32 // negative: none
 	Replicas []int32
 	ISR      []int32
