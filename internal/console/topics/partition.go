@@ -46,10 +46,10 @@ func partitionPage(r *web.Request) (web.Page, error) {
 	return web.Page{Title: t.Name + "-" + number, Body: g.Group{
 		ui.PageHeader(ui.Header{Crumbs: t.Crumbs(), Title: "Partition " + number, Actions: []g.Node{records}}),
 		live(r, "partition", refreshInterval,
-			ui.Stats(healthStat(status), leader, inSync,
-				ui.Stat{Label: "Log start", Value: ui.NumberOrDash(s.starts[p.ID].At)},
-				ui.Stat{Label: "Size", Value: ui.SizeOrDash(s.storage.size(t.Name, p))}),
-			ui.Card("Log ends of the replicas", s.bars(p)), s.storage.note()),
+			ui.Stats(append([]ui.Stat{healthStat(status), leader, inSync,
+				{Label: "Log start", Value: ui.NumberOrDash(s.starts[p.ID].At)},
+				{Label: s.tiers.sizeTitle(), Value: ui.SizeOrDash(s.storage.size(t.Name, p))}}, s.tiers.stats(p)...)...),
+			ui.Card("Log ends of the replicas", s.bars(p)), s.storage.note(), s.tiers.note()),
 		ui.Card("Diagnosis", ui.Live("diagnosis", t.link("/topics/diagnosis", "partition", number), diagnosisInterval)),
 	}}, nil
 }

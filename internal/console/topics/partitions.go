@@ -20,7 +20,8 @@ const refreshInterval = 2 * time.Second
 type state struct {
 	*Topic
 	storage    storage
-	minISR     int // 0 if unknown
+	tiers      *tiers // nil unless the topic is tiered
+	minISR     int    // 0 if unknown
 	starts     map[int32]admin.Offset
 	watermarks map[int32]admin.Offset
 	ends       admin.BrokerOffsets
@@ -34,6 +35,7 @@ func loadState(r *web.Request, t *Topic, partitions []Partition) *state {
 	wg.Go(func() { s.watermarks = admin.LeaderOffsets(r.Ctx, r.Client, partitions, admin.HighWatermark) })
 	wg.Go(func() { s.ends = t.logEnds(r.Ctx, r.Client, partitions) })
 	wg.Go(func() { s.minISR = loadMinISR(r, t) })
+	wg.Go(func() { s.tiers = loadTiers(r, t, partitions) })
 	wg.Wait()
 	return s
 }
@@ -82,25 +84,26 @@ func partitionsPage(r *web.Request) (web.Page, error) {
 		factor.Note = "min.insync.replicas=" + ui.ID(s.minISR)
 	}
 	return t.Page(r, live(r, "partitions", refreshInterval,
-		ui.Stats(status, ui.Stat{Label: "Partitions", Value: ui.Number(len(t.Partitions))}, factor,
-			ui.Stat{Label: "Records", Value: ui.NumberOrDash(offsetSpan(s.starts, s.watermarks)), Note: "at most, counted by offsets"},
-			ui.Stat{Label: "Size", Value: ui.SizeOrDash(summary.size), Note: "of one replica each"}),
+		ui.Stats(append([]ui.Stat{status, {Label: "Partitions", Value: ui.Number(len(t.Partitions))}, factor,
+			{Label: "Records", Value: ui.NumberOrDash(offsetSpan(s.starts, s.watermarks)), Note: "at most, counted by offsets"},
+			{Label: s.tiers.sizeTitle(), Value: ui.SizeOrDash(summary.size), Note: "of one replica each"}}, s.tiers.totals()...)...),
 		s.storage.progress(t),
 		ui.CardWith("Partitions", h.Span(h.Class("muted watermark-key"), g.Text("High watermark")), s.table(r).Render(t.Partitions)),
-		s.storage.note(),
+		s.storage.note(), s.tiers.note(),
 		h.P(h.Class("muted small"), g.Text("Topic id "), ui.Code(t.ID.String())),
 	)), nil
 }
 
+func offsetColumn(title string, of map[int32]admin.Offset) ui.Column[Partition] {
+	return ui.Column[Partition]{Title: title, Numeric: true, Compare: ui.By(func(p Partition) int64 { return of[p.ID].At }),
+		Cell: func(p Partition) g.Node { return ui.Text(ui.NumberOrDash(of[p.ID].At)) }}
+}
+
 func (s *state) table(r *web.Request) ui.Table[Partition] {
-	offset := func(title string, of map[int32]admin.Offset) ui.Column[Partition] {
-		return ui.Column[Partition]{Title: title, Numeric: true, Compare: ui.By(func(p Partition) int64 { return of[p.ID].At }),
-			Cell: func(p Partition) g.Node { return ui.Text(ui.NumberOrDash(of[p.ID].At)) }}
-	}
 	return ui.Table[Partition]{
 		URL: pageURL(r), Noun: "partitions", Sort: "partition",
 		RowID: func(p Partition) string { return ui.ID(p.ID) },
-		Columns: []ui.Column[Partition]{
+		Columns: append([]ui.Column[Partition]{
 			{Title: "Partition", Compare: ui.By(func(p Partition) int32 { return p.ID }), Cell: func(p Partition) g.Node {
 				number := ui.ID(p.ID)
 				return h.A(h.ID("partition-"+number), h.Href(web.PartitionURL(s.Name, p.ID)), g.Text(number))
@@ -109,11 +112,11 @@ func (s *state) table(r *web.Request) ui.Table[Partition] {
 				return h.A(h.Href(web.PartitionURL(s.Name, p.ID)), healthBadge(s.health(p)))
 			}},
 			{Title: "Log ends of the replicas", Cell: s.bars},
-			offset("Log start", s.starts),
-			offset("High watermark", s.watermarks),
-			{Title: "Size", Numeric: true, Compare: ui.By(func(p Partition) int64 { return s.storage.size(s.Name, p) }),
+			offsetColumn("Log start", s.starts),
+			offsetColumn("High watermark", s.watermarks),
+			{Title: s.tiers.sizeTitle(), Numeric: true, Compare: ui.By(func(p Partition) int64 { return s.storage.size(s.Name, p) }),
 				Cell: func(p Partition) g.Node { return ui.Text(ui.SizeOrDash(s.storage.size(s.Name, p))) }},
-		},
+		}, s.tiers.columns()...),
 	}
 }
 

@@ -110,12 +110,12 @@ func configure(ctx context.Context, s *short.Session, name string, edits []short
 	return s.Configure(ctx, short.TopicResource(name), "topic "+name, current, edits)
 }
 
-// findOwn finds topics and refuses those of the coordinators.
+// findOwn finds topics and refuses the internal ones.
 func findOwn(ctx context.Context, s *short.Session, names ...string) ([]admin.Topic, error) {
 	topics, err := short.FindTopics(ctx, s.Client, names...)
 	for _, t := range topics {
 		if t.Internal || admin.InternalContent(t.Name) != "" {
-			return nil, cli.Failf("%s holds the state of the coordinators, so this command does not change it", t.Name)
+			return nil, cli.Failf("%s holds the state of the brokers, so this command does not change it", t.Name)
 		}
 	}
 	return topics, err

@@ -11,6 +11,7 @@ import (
 	"weir/internal/admin"
 	"weir/internal/admin/reader"
 	"weir/internal/cli"
+	"weir/internal/config"
 	"weir/internal/tool/internal/short"
 )
 
@@ -38,13 +39,18 @@ func Describe(ctx context.Context, s *short.Session, names []string) error {
 		return err
 	}
 	var failures []error
-	data := cli.Table{Columns: []string{"topic", "id", "replicas", "partitions", "settings"}}
+	data := cli.Table{Columns: []string{"topic", "id", "replicas", "partitions", "settings", "tiers"}}
 	for i, t := range topics {
 		all, err := short.Settings(ctx, s.Client, short.TopicResource(t.Name))
 		if err != nil {
 			failures = append(failures, fmt.Errorf("the settings of %s are unknown: %w", t.Name, err))
 		}
+		var tiers cli.Table
 		for _, setting := range all {
+			if setting.Name == config.TieredKey && setting.Value != nil && config.IsTrue(*setting.Value) {
+				tiers, err = tierTable(ctx, s, t)
+				failures = append(failures, err)
+			}
 			if setting.Name == "min.insync.replicas" && setting.Value != nil {
 				t.MinInSync, _ = strconv.Atoi(*setting.Value) // 0 means unknown
 			}
@@ -53,7 +59,7 @@ func Describe(ctx context.Context, s *short.Session, names []string) error {
 		partitions, offsetsErr := partitionTable(ctx, s, t)
 		failures = append(failures, err, offsetsErr)
 		if s.IsData() {
-			data.Add(t.Name, t.ID.String(), t.ReplicationFactor(), short.Objects(partitions), short.Objects(settings))
+			data.Add(t.Name, t.ID.String(), t.ReplicationFactor(), short.Objects(partitions), short.Objects(settings), short.Objects(tiers))
 			continue
 		}
 		if i > 0 {
@@ -61,9 +67,11 @@ func Describe(ctx context.Context, s *short.Session, names []string) error {
 		}
 		s.Printf("Topic %s (id %s): %s, %s\n\n", t.Name, t.ID, short.Count(len(t.Partitions), "partition"), short.Count(t.ReplicationFactor(), "replica"))
 		failures = append(failures, s.Print(partitions))
-		if len(settings.Rows) > 0 {
-			s.Println()
-			failures = append(failures, s.Print(settings))
+		for _, table := range []cli.Table{tiers, settings} {
+			if len(table.Rows) > 0 {
+				s.Println()
+				failures = append(failures, s.Print(table))
+			}
 		}
 	}
 	if s.IsData() {
