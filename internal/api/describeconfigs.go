@@ -17,6 +17,7 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/network"
 	"weir/internal/protocol/wire"
+	"weir/internal/tier"
 )
 
 // Configs gives the broker's configuration as it is now, dynamic values included.
@@ -36,6 +37,7 @@ type DescribeConfigs struct {
 	ClockGuard *clockguard.Guard // may be nil
 	Limits     *limit.Set        // may be nil
 	Notices    *notice.Journal   // may be nil
+	Tiers      RemoteReporter    // may be nil
 }
 
 // Key is DescribeConfigs.
@@ -47,6 +49,7 @@ func (h *DescribeConfigs) Handle(_ context.Context, c *Call, r kmsg.Request) wir
 	res := responseTo[*kmsg.DescribeConfigsResponse](r)
 	img, eff := h.Images.Image(), h.Configs.Effective()
 	broker := brokerEntries{own: sync.OnceValue(eff.DescribeBroker), defaults: sync.OnceValue(eff.DescribeClusterDefault), call: c}
+	broker.remote = sync.OnceValue(h.remoteUsageByTopic)
 	for i := range req.Resources {
 		q := &req.Resources[i]
 		row := kmsg.NewDescribeConfigsResponseResource()
@@ -75,6 +78,7 @@ func (h *DescribeConfigs) Handle(_ context.Context, c *Call, r kmsg.Request) wir
 // brokerEntries builds the hundreds of broker keys once, however often a request names the broker.
 type brokerEntries struct {
 	own, defaults func() []config.Entry
+	remote        func() map[string][]tier.Usage
 	call          *Call
 }
 
@@ -103,7 +107,8 @@ func (h *DescribeConfigs) entries(img *image.Image, broker brokerEntries, q *kms
 		if _, ok := img.Topic(q.ResourceName); !ok {
 			return nil, kerr.UnknownTopicOrPartition
 		}
-		return eff.DescribeTopic(img.Configs(image.ResourceTopic, q.ResourceName)), nil
+		entries := eff.DescribeTopic(img.Configs(image.ResourceTopic, q.ResourceName))
+		return withRemoteUsage(entries, q.ConfigNames, func() []tier.Usage { return broker.remote()[q.ResourceName] })
 	case kmsg.ConfigResourceTypeBroker:
 		if q.ResourceName == "" {
 			return broker.defaults(), nil

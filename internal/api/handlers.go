@@ -42,6 +42,7 @@ type Node struct {
 	ClockGuard *clockguard.Guard // may be nil
 	Limits     *limit.Set        // may be nil
 	Notices    *notice.Journal   // may be nil
+	Tiers      RemoteReporter
 	Buffers    *batch.Pool
 	Logger     *slog.Logger
 	Loggers    Loggers // whose levels clients may change
@@ -114,6 +115,7 @@ func (n *Node) BrokerTable() *Table {
 		&DescribeProducers{Images: n.Images, Replicas: n.Replicas},
 		&DescribeConfigs{
 			Images: n.Images, Configs: n.Configs, NodeID: n.NodeID, Loggers: n.Loggers, ClockGuard: n.ClockGuard, Limits: n.Limits, Notices: n.Notices,
+			Tiers: n.Tiers,
 		},
 		&ListConfigResources{Images: n.Images},
 		&GetTelemetrySubscriptions{n.Telemetry},

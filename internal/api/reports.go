@@ -45,20 +45,22 @@ func (h *DescribeConfigs) withReports(c *Call, entries []config.Entry, names []s
 		if err != nil {
 			return nil, err
 		}
-		raw, err := json.Marshal(report)
+		entry, err := jsonEntry(r.key, r.doc, report)
 		if err != nil {
 			return nil, err
 		}
-		entries = append(entries, config.Entry{
-			Name:     r.key,
-			Value:    new(string(raw)),
-			Source:   int8(kmsg.ConfigSourceDefaultConfig),
-			Type:     int8(kmsg.ConfigTypeString),
-			ReadOnly: true,
-			Doc:      r.doc,
-		})
+		entries = append(entries, entry)
 	}
-	return entries, nil
+	return h.withRemoteStore(entries, names), nil
+}
+
+func jsonEntry(key, doc string, report any) (config.Entry, error) {
+	raw, err := json.Marshal(report)
+	return reportEntry(key, doc, string(raw)), err
+}
+
+func reportEntry(key, doc, value string) config.Entry {
+	return config.Entry{Name: key, Value: &value, Source: int8(kmsg.ConfigSourceDefaultConfig), Type: int8(kmsg.ConfigTypeString), ReadOnly: true, Doc: doc}
 }
 
 func (h *DescribeConfigs) clockReport() (any, error) {
