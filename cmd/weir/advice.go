@@ -128,6 +128,8 @@ func planCommand() *cobra.Command {
 				return errors.New("--broker-capacity is missing: the size of one broker's disks; example: --broker-capacity 2TB")
 			case data == 0 && (rate == 0 || retention == 0):
 				return errors.New("how much is to be kept? --data 10TB, or --rate 50MB/s with --retention 7d")
+			case l.Local > l.Retention:
+				return errors.New("--local-retention needs a --retention that is at least as long")
 			case headroom >= 1:
 				return errors.New("--headroom: nothing of the disks is left")
 			case l.Replicas < 1 || l.Failures < 0 || l.Consumers < 0:
@@ -140,6 +142,7 @@ func planCommand() *cobra.Command {
 	f.Var(&data, "data", "what is kept, one copy of it")
 	f.Var(&rate, "rate", "what is written each second")
 	f.Var(&retention, "retention", "for how long it is kept")
+	f.Var((*amount.Span)(&l.Local), "local-retention", "with tiered storage: for how long it stays on the brokers' disks")
 	f.Var(&capacity, "broker-capacity", "the size of one broker's disks")
 	f.Var((*amount.Bytes)(&l.DiskSize), "disk-size", "the size of one disk, to count them")
 	f.Var(&network, "broker-network", "what one broker's network carries each second, one way: 10Gbit, 125MB")

@@ -16,6 +16,7 @@ type Load struct {
 	Data      float64 // bytes that are kept, one copy; 0: Rate × Retention
 	Rate      float64 // bytes a second that are written
 	Retention float64 // seconds for which they are kept
+	Local     float64 // seconds for which they stay on the brokers' disks with tiered storage; 0: not tiered
 	Capacity  float64 // bytes that one broker's disks hold
 	DiskSize  float64 // bytes that one disk holds; 0: disks are not counted
 	Network   float64 // bytes a second that one broker's network carries one way; 0: not looked at
@@ -39,6 +40,10 @@ func (l Load) Brokers(w io.Writer) int {
 		fmt.Fprintf(w, "growth      %s × %.2f = %s\n", bytes(data), 1+l.Growth, bytes(data*(1+l.Growth)))
 		data *= 1 + l.Growth
 	}
+	if l.Local > 0 {
+		fmt.Fprintf(w, "local       %s × %s / %s = %s\n", bytes(data), amount.FormatSpan(l.Local), amount.FormatSpan(l.Retention), bytes(data*l.localShare()))
+		data *= l.localShare()
+	}
 	total := data * float64(l.Replicas)
 	fmt.Fprintf(w, "replicas    %s × %d = %s\n", bytes(data), l.Replicas, bytes(total))
 	usable := l.Capacity * (1 - l.Headroom)
@@ -48,9 +53,12 @@ func (l Load) Brokers(w io.Writer) int {
 	n := ceil(total / usable)
 	fmt.Fprintf(w, "disks       %s / %s = %s\n", bytes(total), bytes(usable), brokers(n))
 	if l.Rate > 0 && l.Network > 0 {
-		// In comes every replica's copy; out go the copies for the followers and what consumers read.
+		// In comes every replica's copy; out go the copies for the followers and what consumers read, and one more to the store.
 		rate := l.Rate * (1 + l.Growth)
 		in, out := rate*float64(l.Replicas), rate*float64(l.Replicas-1+l.Consumers)
+		if l.Local > 0 {
+			out += rate
+		}
 		m := ceil(max(in, out) / l.Network)
 		fmt.Fprintf(w, "network     in %s/s, out %s/s / %s/s = %s\n", bytes(in), bytes(out), bytes(l.Network), brokers(m))
 		n = max(n, m)
@@ -66,12 +74,23 @@ func (l Load) Brokers(w io.Writer) int {
 	return n
 }
 
+// kept returns the bytes of one copy, after growth.
+func (l Load) kept() float64 { return cmp.Or(l.Data, l.Rate*l.Retention) * (1 + l.Growth) }
+
+// localShare returns the part of the records that is on the brokers' disks.
+func (l Load) localShare() float64 {
+	if l.Local == 0 {
+		return 1
+	}
+	return l.Local / l.Retention
+}
+
 // Disks is how many disks give one broker its capacity. DiskSize must be set.
 func (l Load) Disks() int { return ceil(l.Capacity / l.DiskSize) }
 
 // Print shows the plan: with its arithmetic, or the result alone in a format.
 func (l Load) Print(e *cli.Env, format cli.Format) error {
-	if l.Data > 0 && l.Retention > 0 {
+	if l.Data > 0 && l.Retention > 0 && l.Local == 0 {
 		e.Hint("--retention is ignored because --data is given; --rate × --retention would be %s", bytes(l.Rate*l.Retention))
 	}
 	if l.Network > 0 && l.Rate == 0 {
@@ -82,12 +101,15 @@ func (l Load) Print(e *cli.Env, format cli.Format) error {
 	}
 	if format != "" {
 		n := l.Brokers(io.Discard)
-		var each, all any
+		var each, all, remote any
+		if l.Local > 0 {
+			remote = int64(min(l.kept(), 1<<62))
+		}
 		if l.DiskSize > 0 {
 			each, all = l.Disks(), n*l.Disks()
 		}
-		t := cli.Table{Columns: []string{"brokers", "controllers", "disksPerBroker", "disks"}}
-		t.Add(n, Controllers(l.Failures), each, all)
+		t := cli.Table{Columns: []string{"brokers", "controllers", "disksPerBroker", "disks", "remoteBytes"}}
+		t.Add(n, Controllers(l.Failures), each, all, remote)
 		return e.Show(format, t)
 	}
 	n := l.Brokers(e.Stdout)
@@ -95,10 +117,13 @@ func (l Load) Print(e *cli.Env, format cli.Format) error {
 	if l.DiskSize > 0 {
 		e.Printf("disks: %s / %s = %d in each broker, %d in all\n", bytes(l.Capacity), bytes(l.DiskSize), l.Disks(), n*l.Disks())
 	}
+	if l.Local > 0 {
+		e.Printf("remote storage: %s, one copy of everything\n", bytes(l.kept()))
+	}
 	if l.Failures >= l.Replicas {
 		e.Hint("%d replicas survive the loss of %s, not of %d", l.Replicas, brokers(l.Replicas-1), l.Failures)
 	}
-	stored := cmp.Or(l.Data, l.Rate*l.Retention) * (1 + l.Growth) * float64(l.Replicas)
+	stored := l.kept() * l.localShare() * float64(l.Replicas)
 	if used := stored / (float64(n) * l.Capacity); l.Headroom == 0 && used > 0.8 {
 		e.Hint("the disks are %.0f %% full then; --headroom 20%% leaves space for a busy day and for moving replicas", used*100)
 	}

@@ -20,6 +20,8 @@ func TestBrokers(t *testing.T) {
 		{"growth and headroom", Load{Data: 10 * tb, Capacity: 4 * tb, Replicas: 3, Growth: 0.5, Headroom: 0.25}, 15, "4 TB with 25 % kept free = 3 TB"},
 		{"failures", Load{Data: 10 * tb, Capacity: 2 * tb, Replicas: 2, Failures: 1}, 11, "10 + 1"},
 		{"no fewer than replicas", Load{Data: 1e9, Capacity: tb, Replicas: 3}, 3, "on 3 brokers"},
+		{"tiered", Load{Rate: 50e6, Retention: 7 * 86400, Local: 2 * 86400, Capacity: 4 * tb, Replicas: 3}, 7, "30.24 TB × 2 days / 7 days = 8.64 TB"},
+		{"uploads", Load{Rate: 1e9, Retention: 60, Local: 6, Capacity: tb, Replicas: 3, Consumers: 2, Network: 1e9}, 5, "out 5 GB/s"},
 		{"network", Load{Rate: 1e9, Retention: 60, Capacity: tb, Replicas: 3, Consumers: 2, Network: 1.25e9}, 4, "in 3 GB/s, out 4 GB/s / 1.25 GB/s = 4 brokers"},
 	} {
 		t.Run(x.name, func(t *testing.T) {
