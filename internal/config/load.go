@@ -194,6 +194,7 @@ func (l *loader) assemble(h Host, all []setting) *Static {
 		l.ignore(s, "log.dir has no effect, because log.dirs is set")
 	}
 	l.aliasIDs()
+	l.resolveTiering()
 	s := &Static{settings: l.settings, providers: l.providers, offline: l.offline, refused: refused}
 	s.resolveSettings()
 	l.warnOfGroupSettings(s)
@@ -282,6 +283,8 @@ func (l *loader) check(s setting) error {
 	case strings.HasPrefix(s.key, providerPrefix):
 		l.checkProviderKey(s)
 		return nil
+	case !ok && l.isTieringPluginKey(s.key):
+		return nil
 	case !ok || k.DynamicOnly:
 		l.unknown(s)
 		return nil
@@ -295,6 +298,9 @@ func (l *loader) check(s setting) error {
 		e.Allowed, e.Example = k.allowed()
 		return e
 	}
+	if s.key == KeyStoreURL && holdsCredentials(s.value) {
+		return s.refuse("the URL must not hold credentials, because clients can read it; put them in " + storeAccessKey + " and " + storeSecretKey)
+	}
 	if why := k.pluginRefusal(s.value); why != "" && !l.offline {
 		return s.refuse(why)
 	}
@@ -307,7 +313,7 @@ func (l *loader) check(s setting) error {
 	case k.ByDesign != "":
 		message := oneLine(s.key) + " has no effect: " + k.ByDesign
 		l.harmless = append(l.harmless, Warning{File: s.file, Line: s.line, Key: s.key, Message: message, Ignored: true})
-	case s.key == "remote.log.storage.system.enable": // not without effect: the broker refuses to start
+	case s.key == keyTiering, s.key == KeyStoreURL: // not without effect: the broker refuses to start
 	case listener != "" && !k.perListener:
 		l.ignore(s, "%s: Weir does not honour this setting of a single listener yet; it has no effect", s.key)
 	case listener != strings.ToLower(listener):

@@ -83,6 +83,7 @@ func (s *Static) Node() (*Node, error) {
 		found.add(s.nodeSecurityPlugins(n))
 		found.add(s.nodeMechanisms(n))
 	}
+	found.add(s.checkTiering())
 	found.add(s.checkLimits())
 	if len(found) > 0 {
 		return nil, found.err()

@@ -22,7 +22,7 @@ func (s setting) shown() string {
 	_, retired := zooKeeperKeys()[s.key]
 	safe := known && !k.Sensitive || isAuthorizerKey(s.key) || retired && !strings.HasSuffix(s.key, "password")
 	switch {
-	case !safe || secretIn(s.value) != "":
+	case !safe || secretIn(s.value) != "" || s.key == KeyStoreURL && holdsCredentials(s.value):
 		return hidden
 	case s.source != nil:
 		return s.source.written
@@ -65,6 +65,11 @@ func secretIn(text string) string {
 			return k.Name
 		}
 	}
+	for _, name := range []string{"aws.secret.access.key", "aws.session.token"} {
+		if _, rest, ok := strings.Cut(text, name); ok && strings.IndexAny(rest, "=: \t") == 0 {
+			return name
+		}
+	}
 	return ""
 }
 
@@ -80,7 +85,7 @@ func checkJoinedSecret(s setting) error {
 
 var (
 	dottedName = regexp.MustCompile(`^[\w-]+(\.[\w-]+)+$`)
-	secretWord = regexp.MustCompile(`(?i)pass(word|phrase)|secret|jaas|keystore\.key|store\.certificate|otlp\.headers`)
+	secretWord = regexp.MustCompile(`(?i)pass(word|phrase)|secret|jaas|keystore\.key|store\.certificate|otlp\.headers|session\.token`)
 )
 
 // isFragment reports whether a setting's key may be a piece of a secret: a line of a PEM key or JAAS entry whose

@@ -35,7 +35,8 @@ func (e *Effective) StoredTopic(overrides map[string]string) (t *Topic, skipped 
 		t = newTopic(values)
 		t.CleanupSuspended = true
 	}
-	for _, name := range []string{"cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms", "min.compaction.lag.ms"} {
+	t.RemoteStorage = Tiered(overrides)
+	for _, name := range []string{"cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms", "min.compaction.lag.ms", TieredKey} {
 		if _, ok := valid[name]; ok {
 			continue
 		}

@@ -40,6 +40,15 @@ type Topic struct {
 
 	MinInsyncReplicas int32
 	UncleanElection   bool
+
+	RemoteStorage         bool // remote.storage.enable; the fields below count only with it
+	RemoteCopyDisabled    bool
+	RemoteDeleteOnDisable bool
+	LocalRetentionMs      int64 // -1: no limit; never -2, which is resolved to RetentionMs
+	LocalRetentionBytes   int64 // likewise
+	// A closed segment is copied once either lag is reached. 0: at once; -1: this lag is never reached, because it
+	// follows a local retention without limit.
+	RemoteCopyLagMs, RemoteCopyLagBytes int64
 }
 
 // Compacts reports whether the cleaner may compact the topic's logs.
@@ -81,6 +90,7 @@ func newTopic(v map[string]value) *Topic {
 	if s := v["internal.segment.bytes"]; !s.null {
 		t.SegmentBytes = int32(s.n)
 	}
+	t.setTiering(v)
 	return t
 }
 
@@ -104,8 +114,8 @@ func validateTopic(r resolved, overrides map[string]string) error {
 	if low, high := v["min.compaction.lag.ms"].n, v["max.compaction.lag.ms"].n; low > high {
 		return &Invalid{Message: fmt.Sprintf("conflict topic config setting min.compaction.lag.ms (%d) > max.compaction.lag.ms (%d)", low, high)}
 	}
-	if v["remote.storage.enable"].b {
-		return &Invalid{Message: "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage."}
+	if v[TieredKey].b {
+		return validateTiering(r, v)
 	}
 	return nil
 }
