@@ -344,7 +344,7 @@ func (m *Manager) open(img *image.Image, p *placement, c *config.Topic) (*partit
 	} else if err := log.AssignTopicID(t.ID); err != nil {
 		return nil, err
 	}
-	log.SetConfig(c)
+	m.configureLog(log, c)
 	if err := m.checkCopy(name, log, dir); err != nil {
 		return nil, err
 	}
@@ -361,6 +361,12 @@ func (m *Manager) open(img *image.Image, p *placement, c *config.Topic) (*partit
 		poke(m.moves)
 	}
 	return r, nil
+}
+
+// configureLog gives a log that no replica uses yet its topic's configuration.
+func (m *Manager) configureLog(log *storage.Log, c *config.Topic) {
+	log.SetRemote(m.o.Remote)
+	log.SetConfig(c)
 }
 
 // mayStandOffline refuses to make an empty log for a partition that was here before, when the controller does not know

@@ -209,6 +209,7 @@ func (m *Manager) move(ctx context.Context, p checkpoint.TopicPartition) error {
 		return sourceError{s.cause}
 	}
 	r.Log().AbortCompaction() // see Moving
+	future.SetRemote(m.o.Remote)
 	// Swapping nothing waits for the end of a truncation that has just restarted the copy.
 	if _, err := r.SwapLog(func(*storage.Log) (*storage.Log, error) { return nil, nil }); err != nil {
 		return err
@@ -326,7 +327,7 @@ func divergence(from, to *storage.Log) int64 {
 // cutCopy cuts a copy at offset, or where the batch that holds it begins: else
 // the records before offset in it would be missing.
 func cutCopy(to *storage.Log, offset int64) error {
-	got, err := to.Read(max(offset, to.LogStart()), 1, to.LogEnd(), true)
+	got, err := to.Read(max(offset, to.LocalStart()), 1, to.LogEnd(), true)
 	if err != nil {
 		return err
 	}
@@ -346,15 +347,22 @@ func holdsOtherEpoch(from, to *storage.Log) bool {
 // copyChunk copies what follows the end of the copy. more is false when the copy
 // has caught up.
 func copyChunk(from, to *storage.Log, buf *[]byte) (more bool, err error) {
+	cfg := from.Config()
+	if to.Config() != cfg || to.Tiered() != from.Tiered() { // the copy rolls as its topic asks
+		to.SetConfig(cfg)
+	}
 	if err := agree(from, to); err != nil {
 		return false, err
 	}
-	start, end := from.LogStart(), from.LogEnd()
+	start, end := from.LocalStart(), from.LogEnd()
 	at := to.LogEnd()
 	if at > end { // it was truncated, and knows no leader epochs
 		return true, cutCopy(to, end)
 	}
-	if at < start || at == start && holdsOtherEpoch(from, to) {
+	if start > from.LogStart() && (at < start || to.LogStart() > from.LogStart()) {
+		return true, copyHead(from, to)
+	}
+	if at < start || at == start && start == from.LogStart() && holdsOtherEpoch(from, to) {
 		if err := to.RestartAt(start); err != nil {
 			return false, err
 		}
@@ -363,9 +371,8 @@ func copyChunk(from, to *storage.Log, buf *[]byte) (more bool, err error) {
 	if at == end {
 		return false, nil
 	}
-	cfg := from.Config()
 	got, err := from.Read(at, min(cmp.Or(cap(*buf), moveChunk), int(cfg.SegmentBytes)), end, true)
-	if gone := new(storage.OutOfRangeError); errors.As(err, &gone) && from.LogStart() > at {
+	if err != nil && from.LocalStart() > at {
 		return true, nil // retention or DeleteRecords was faster
 	}
 	if err != nil {
@@ -379,9 +386,6 @@ func copyChunk(from, to *storage.Log, buf *[]byte) (more bool, err error) {
 		}
 	}
 	*buf = b
-	if to.Config() != cfg { // the copy rolls as its topic asks
-		to.SetConfig(cfg)
-	}
 	a, err := appendCopy(to, b)
 	if early := new(storage.UnexpectedOffsetError); errors.As(err, &early) && early.First < at && to.LogStart() == at {
 		// The log starts inside this batch, as it may after DeleteRecords: the copy begins with the whole of it (KAFKA-6975).
@@ -394,6 +398,18 @@ func copyChunk(from, to *storage.Log, buf *[]byte) (more bool, err error) {
 		err = sourceError{fmt.Errorf("no whole batch at offset %d of %s", at, from.Dir())}
 	}
 	return true, err
+}
+
+// copyHead restarts a copy at the local start of a tiered log.
+func copyHead(from, to *storage.Log) error {
+	head, err := from.Head()
+	switch {
+	case errors.Is(err, storage.ErrChanged):
+		return nil
+	case err != nil:
+		return sourceError{err}
+	}
+	return to.RestartAfter(head)
 }
 
 // appendCopy appends batches of the present log, which are believed whatever

@@ -37,9 +37,11 @@ import (
 	"weir/internal/replication/isr"
 	"weir/internal/replication/partition"
 	"weir/internal/replication/repair"
+	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/dirs"
 	"weir/internal/storage/salvage"
+	"weir/internal/tier"
 )
 
 // NotHostedError says that this broker has no replica of the partition.
@@ -98,6 +100,11 @@ type Options struct {
 	// StampTime returns the wall time from which a kept copy's age counts; nil: the Clock's.
 	StampTime func() time.Time
 	Pace      Pace
+
+	// Remote knows the remote segments. Without it the replicas of tiered topics stay offline.
+	Remote storage.Remote
+	// RemoteState returns the leader epoch checkpoint and the producer snapshot of a remote segment. It may block until ctx ends.
+	RemoteState func(ctx context.Context, s *tier.Segment) (epochs, producers []byte, err error)
 }
 
 // Pace fits background work into the short runs of a simulation. A broker uses the zero value.

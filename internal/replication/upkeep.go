@@ -88,6 +88,10 @@ func (m *Manager) Tick(now time.Time) {
 		if r.Log().HasSuspects() {
 			m.repairer.Wake()
 		}
+		settled, err := r.Log().SettleHead()
+		if m.report(r, err); settled && r.Log().Audit(r.Status().LeaderEpoch).Damage != nil {
+			m.ledger.retryLater(replicaKey(r))
+		}
 	})
 	m.reclaim(now)
 	m.o.Dirs.Tick(now)

@@ -49,8 +49,8 @@ func (s *state) explain() error {
 	case s.reasons.Has(fitness.Recovering):
 		return ErrRecovering
 	case s.reasons.Has(fitness.Tiered):
-		return errors.New("the topic uses tiered storage (remote.storage.enable), which Weir does not serve: " +
-			"the replica is left untouched; reassign it to an Apache Kafka broker")
+		return errors.New("the topic uses tiered storage (remote.storage.enable), which is not configured on this broker: " +
+			"the replica is left untouched; configure it, or reassign the replica")
 	case s.reasons.Has(fitness.Broken):
 		return fmt.Errorf("%w; offline until the broker restarts", s.cause)
 	}
@@ -77,10 +77,15 @@ func (m *Manager) findReason(img *image.Image, p *placement) (fitness.Reasons, e
 	switch {
 	case m.o.Dirs.Loading(name):
 		return fitness.Recovering, nil
-	case tiered(img, name.Topic):
+	case m.o.Remote == nil && tiered(img, name.Topic):
 		return fitness.Tiered, nil
 	}
 	if log, _ := m.o.Dirs.Log(name); log != nil {
+		if r, _ := m.Replica(p.topic.ID, p.id); r == nil && m.o.Remote != nil && log.TopicID() == p.topic.ID {
+			c, _ := m.Effective().StoredTopic(img.Configs(image.ResourceTopic, name.Topic)) // open logs what is skipped
+			c.ProtectState(name.Topic)
+			m.configureLog(log, c) // the audit depends on whether the log is tiered
+		}
 		report := log.Audit(p.part.LeaderEpoch)
 		switch {
 		case report.Damage == nil:

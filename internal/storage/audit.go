@@ -20,9 +20,14 @@ type Report struct {
 }
 
 // Audit reports how the log differed from its past when it was opened, apart from records that have been deleted or truncated
-// since. leaderEpoch is the partition's current one. It takes no lock and reads no file.
+// since. leaderEpoch is the partition's current one. It takes no lock and reads no file. The head of a tiered log counts as
+// missing only after SettleHead.
 func (l *Log) Audit(leaderEpoch int32) Report {
+	unsettled := l.view.Load().tiering == headUnsettled
 	r := Report{Findings: l.openFindings()}
+	if unsettled {
+		r.Findings = slices.DeleteFunc(r.Findings, func(f audit.Finding) bool { return f.Kind == audit.MissingHead })
+	}
 	if a := l.audited.Load(); a != nil {
 		r.Findings = append(r.Findings, audit.CheckEpoch(a.newestEpoch, leaderEpoch)...)
 	}
@@ -37,12 +42,12 @@ func (l *Log) Audit(leaderEpoch int32) Report {
 	return r
 }
 
-// AcceptLoss makes what the log holds now the measure of later audits. It is for the only usable copy of a partition
-// whose topic is not tiered.
+// AcceptLoss makes what the log holds now the measure of later audits. It is for the only usable copy of a partition.
 func (l *Log) AcceptLoss() error {
 	l.mu.Lock()
 	missing := l.missingSegments()
 	l.audited.Store(nil)
+	l.acceptMissingHeadLocked()
 	l.recordExtentLocked()
 	var err error
 	for _, base := range missing {
@@ -78,6 +83,18 @@ func (l *Log) missingSegments() (bases []int64) {
 		}
 	}
 	return bases
+}
+
+// reviseFindingsLocked replaces the findings. revise may change its argument.
+func (l *Log) reviseFindingsLocked(revise func(audit.Findings) audit.Findings) {
+	var result auditResult
+	a := l.audited.Load()
+	if a != nil {
+		result = *a
+	}
+	if result.findings = revise(slices.Clone(result.findings)); a != nil || len(result.findings) > 0 {
+		l.audited.Store(&result)
+	}
 }
 
 // truncateFindingsLocked forgets the findings about offsets from end on, which a truncation removes.

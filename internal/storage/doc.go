@@ -16,13 +16,13 @@
 //
 // # Offsets
 //
-//	logStart <= highWatermark <= logEnd
+//	logStart <= localStart <= highWatermark <= logEnd
 //	logStart <= lastStable    <= highWatermark
 //	recoveryPoint <= what is fsynced in log, indexes, snapshots, epoch file
 //
 // logStart and the recovery point are checkpointed by storage/dirs, which hands
 // them back to Open. A log start is stored before it takes effect (logstart.go).
-// The high watermark is set by the partition.
+// The high watermark is set by the partition. localStart differs from logStart only in a tiered log (tiers.go).
 //
 // # Damage
 //

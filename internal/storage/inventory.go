@@ -23,7 +23,7 @@ type Inventory struct {
 func (l *Log) Inventory() Inventory {
 	v := l.view.Load()
 	inv := Inventory{
-		TopicID: l.TopicID(), LogStart: l.StoredLogStart(), Epochs: l.epochsChecksum(l.NextLogStart(), v.logEnd), Segments: l.missingSegments(),
+		TopicID: l.TopicID(), LogStart: l.StoredLogStart(), Epochs: l.epochsChecksum(l.StoredLogStart(), v.logEnd), Segments: l.missingSegments(),
 	}
 	for _, s := range v.segments {
 		if s.Size() > 0 {
@@ -70,9 +70,9 @@ func (ld *loader) checkInventory() error {
 }
 
 // epochsChanged reports whether the epoch file is no longer that of the clean shutdown, although the log is.
-func (ld *loader) epochsChanged(start, end int64) bool {
+func (ld *loader) epochsChanged(end int64) bool {
 	inv := ld.o.Inventory
-	if inv == nil || end != ld.o.RecoveryPoint || start != inv.LogStart || inv.Epochs == ld.l.epochsChecksum(start, end) {
+	if inv == nil || end != ld.o.RecoveryPoint || ld.o.LogStart != inv.LogStart || inv.Epochs == ld.l.epochsChecksum(inv.LogStart, end) {
 		return false
 	}
 	ld.l.logger.Warn("rebuilding leader epochs that changed since the clean shutdown",

@@ -88,6 +88,7 @@ type Log struct {
 
 		producers *producer.State
 		replica   Replica // nil until SetReplica
+		remote    Remote  // nil until SetRemote
 		snapshots snapshotFiles
 		jitterMs  int64  // taken off segment.ms of the active segment
 		aborts    uint64 // truncations and calls of AbortCompaction so far, see Compaction
@@ -110,7 +111,7 @@ type Log struct {
 // view is one immutable picture of the log.
 //
 // Invariant: logStart <= hw <= logEnd; segments are in offset order and at
-// least one; segments[0].BaseOffset() <= logStart unless the log was emptied.
+// least one; segments[0].BaseOffset() <= logStart unless the log is tiered, and then <= hw.
 type view struct {
 	segments  []*segment.Segment // the last one is active
 	logStart  int64
@@ -119,6 +120,7 @@ type view struct {
 	unstable  int64 // first offset of the oldest undecided transaction, -1 when none
 	activeEnd int64 // bytes of the active segment below logEnd
 	gone      error // ErrClosed, or why the log cannot be used any more
+	tiering   tiering
 
 	fresh [2]appendMark // the older one first
 }
@@ -173,7 +175,7 @@ func (l *Log) publishLocked() {
 			l.name, v.logStart, v.hw, v.logEnd, l.recovery.Load(), len(v.segments))
 	}
 	l.recordExtentLocked()
-	l.view.Store(&v)
+	l.wakeRemoteLocked(l.view.Swap(&v), &v)
 }
 
 // updateUnstableLocked takes over the first unstable offset, which is never
@@ -200,8 +202,9 @@ func (l *Log) Dir() string { return l.dir.Path() }
 
 // Offsets returns offsets that belong together. Takes no lock, as do the
 // single ones below.
-func (l *Log) Offsets() Offsets {
-	v := l.view.Load()
+func (l *Log) Offsets() Offsets { return l.view.Load().offsets() }
+
+func (v *view) offsets() Offsets {
 	return Offsets{LogStart: v.logStart, HighWatermark: v.hw, LastStable: v.lastStable(), LogEnd: v.logEnd, FirstUnstable: v.unstable}
 }
 
@@ -250,17 +253,18 @@ func (l *Log) SetConfig(c *config.Topic) {
 	for _, s := range l.mu.view.segments {
 		s.SetConfig(c.IndexIntervalBytes, c.SegmentIndexBytes)
 	}
+	l.switchTieringLocked(c)
 	l.wakeTickLocked()
 }
 
-// SetHighWatermark moves the high watermark, clamped to [log start, log end],
+// SetHighWatermark moves the high watermark, clamped to [local start, log end],
 // and returns what it became. It may fall: a new leader or a follower after
 // truncation knows less.
 func (l *Log) SetHighWatermark(hw int64) int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	v := &l.mu.view
-	hw = min(max(hw, v.logStart), v.logEnd)
+	hw = min(max(hw, v.localStart()), v.logEnd)
 	if v.gone == nil && hw != v.hw {
 		v.hw = hw
 		l.mu.producers.Release(hw)

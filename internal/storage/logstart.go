@@ -139,8 +139,12 @@ func (l *Log) raiseLogStartLocked(offset int64) {
 
 // StoredLogStart returns the offset that belongs in the log start checkpoint.
 func (l *Log) StoredLogStart() int64 {
-	start := l.NextLogStart()
-	if i := l.inferred.Load(); i != nil && i.offset == start {
+	inferred := l.inferred.Load() // first: a log that becomes tiered lowers its start, and then forgets this
+	return inferred.stored(l.NextLogStart())
+}
+
+func (i *inferredStart) stored(start int64) int64 {
+	if i != nil && i.offset == start {
 		return i.checkpointed
 	}
 	return start

@@ -293,7 +293,7 @@ func (ld *loader) finish(end int64, rebuildEpochs bool) error {
 		point = end
 	}
 	l.recovery.Store(point)
-	if rebuildEpochs || ld.epochsChanged(v.logStart, end) || ld.epochsMisplaced(v) {
+	if rebuildEpochs || ld.epochsChanged(end) || ld.epochsMisplaced(v) {
 		if err := l.rebuildEpochs(*v); err != nil {
 			return err
 		}
@@ -308,7 +308,7 @@ func (ld *loader) finish(end int64, rebuildEpochs bool) error {
 	} else {
 		l.trimEpochs(v.logStart)
 	}
-	if err := ld.finishProducers(end); err != nil {
+	if err := ld.finishProducers(l.inferred.Load().stored(v.logStart), end); err != nil {
 		return err
 	}
 	l.mu.jitterMs = l.dice()
@@ -322,7 +322,7 @@ func (ld *loader) finish(end int64, rebuildEpochs bool) error {
 
 // finishProducers brings the producer state to the log end. A clean close
 // leaves a snapshot there; if that is missing, the log may still have producers.
-func (ld *loader) finishProducers(end int64) error {
+func (ld *loader) finishProducers(logStart, end int64) error {
 	l, v := ld.l, &ld.l.mu.view
 	if err := l.removeInnerSnapshotsLocked(v.segments); err != nil {
 		return err
@@ -330,5 +330,5 @@ func (ld *loader) finishProducers(end int64) error {
 	if ld.resumed {
 		return nil
 	}
-	return l.restoreProducersLocked(v.segments, v.logStart, ld.producersAt, end)
+	return l.restoreProducersLocked(v.segments, logStart, ld.producersAt, end)
 }

@@ -14,7 +14,7 @@ import (
 // maxBytes.
 //
 // An offset at upTo or above, up to the log end, gives an empty result; outside
-// [log start, log end] *OutOfRangeError. A hole that compaction left is passed
+// [log start, log end] *OutOfRangeError; below the local start *MovedError. A hole that compaction left is passed
 // over. A read ends before a damaged batch, and one that begins there gets a
 // *CorruptError. Read takes none of the locks that writers hold.
 func (l *Log) Read(from int64, maxBytes int, upTo int64, minOne bool) (ReadResult, error) {
@@ -41,6 +41,9 @@ func onView[T any](l *Log, read func(v *view) (T, error)) (T, error) {
 func (l *Log) readView(v *view, from int64, maxBytes int, upTo int64, minOne bool, walk *batchWalk) (ReadResult, error) {
 	if from < v.logStart || from > v.logEnd {
 		return ReadResult{}, &OutOfRangeError{Name: l.name, Offset: from, Start: v.logStart, End: v.logEnd}
+	}
+	if from < v.localStart() {
+		return ReadResult{}, &MovedError{Name: l.name, Offset: from, LocalStart: v.localStart()}
 	}
 	empty := ReadResult{FirstBatchOffset: from}
 	upTo = min(upTo, v.logEnd)

@@ -57,6 +57,9 @@ func (s *Scan) rebuildAborted(ctx context.Context) error {
 		return err
 	}
 	var txns txnScan
+	if txns.open, err = s.l.openInHead(v); err != nil {
+		return err
+	}
 	s.skipped = func(int64) { clear(txns.open) }
 	earlier := walk{l: s.l, seg: v.segments[0], next: v.segments[0].BaseOffset(), skipped: s.skipped}
 	err = earlier.until(v, s.seg.BaseOffset(), func(e segment.Entry) error {

@@ -34,8 +34,17 @@ func (d *doomed) paths(dir string) []string {
 // policy has delete, those that retention.bytes or retention.ms let go; the
 // active one too when all of it is old enough. Nothing above the high watermark
 // goes. It returns the number of segments; their files are renamed now and
-// deleted by Tick later.
+// deleted by Tick later. A tiered log follows local.retention.* instead, see retainlocal.go.
 func (l *Log) Retain(now time.Time) (int, error) {
+	n, err := l.retainTotal(now)
+	if err != nil {
+		return n, err
+	}
+	local, err := l.retainLocal(now)
+	return n + local, err
+}
+
+func (l *Log) retainTotal(now time.Time) (int, error) {
 	plan, planErr := l.requestRetention(now)
 	if plan.total() == 0 {
 		return 0, planErr
@@ -121,7 +130,7 @@ func (p *retentionPlan) keepLast() {
 // planRetention changes nothing. If a segment's age cannot be read, it returns that segment and a plan without expired ones.
 func (v *view) planRetention(cfg *config.Topic, nowMs int64, follows bool) (retentionPlan, *segment.Segment, error) {
 	p := retentionPlan{belowStart: v.floor(v.logStart)}
-	if !cfg.CleanupDelete || cfg.CleanupSuspended {
+	if !cfg.CleanupDelete || cfg.CleanupSuspended || cfg.RemoteStorage {
 		return p, nil, nil
 	}
 	committed := v.floor(v.hw) // how many segments lie wholly below the high watermark
@@ -158,11 +167,17 @@ func segmentExpired(s *segment.Segment, nowMs, limit int64) (bool, error) {
 	if t, err := s.LargestTimestamp(); err != nil || t.Timestamp >= 0 && nowMs-t.Timestamp <= limit {
 		return false, err
 	}
+	ts, err := retentionTimestamp(s)
+	return err == nil && nowMs-ts > limit, err
+}
+
+// retentionTimestamp returns the largest timestamp of a segment or, if its records have none, the time of its last change.
+func retentionTimestamp(s *segment.Segment) (int64, error) {
 	ts, err := s.RetentionTimestamp()
 	if err == nil && ts < 0 {
-		ts, err = s.LastModifiedMs()
+		return s.LastModifiedMs()
 	}
-	return err == nil && nowMs-ts > limit, err
+	return ts, err
 }
 
 // dropBelowStart removes the segments below the log start, and returns their number. plan says why, for the log message.

@@ -58,12 +58,36 @@ func segmentMs(cfg *config.Topic) int64 {
 
 // Roll starts a new segment at the log end, unless the active one is empty.
 func (l *Log) Roll() error {
+	return l.rollIf("requested", func(*view) (bool, error) { return true, nil })
+}
+
+// RollAged is Roll if the active segment and its first record are both older than segment.ms. Otherwise only an append rolls it.
+func (l *Log) RollAged() error {
+	return l.rollIf("age", func(v *view) (bool, error) {
+		if v.activeEnd == 0 {
+			return false, nil
+		}
+		active, err := v.active().Usage()
+		since, nowMs := active.CreatedMs, l.nowMs()
+		if active.FirstTimestamp <= nowMs {
+			since = max(since, active.FirstTimestamp)
+		}
+		return err == nil && nowMs-since > segmentMs(l.cfg.Load())-l.mu.jitterMs, l.diskLocked("roll", err)
+	})
+}
+
+// rollIf calls due with the append lock held.
+func (l *Log) rollIf(why string, due func(*view) (bool, error)) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if err := l.mu.view.gone; err != nil {
+	v := &l.mu.view
+	if v.gone != nil {
+		return v.gone
+	}
+	if ok, err := due(v); !ok {
 		return err
 	}
-	return l.rollLocked(l.mu.view.logEnd, "requested")
+	return l.rollLocked(v.logEnd, why)
 }
 
 // rollForRetention is the reason of a roll whose old segment has expired.

@@ -90,6 +90,8 @@ type Scan struct {
 	indexes *segment.IndexCheck // nil if some batches were skipped
 	txns    txnScan
 	last    batchPlace // of the last batch that was verified
+
+	visit func(segment.Entry) error // is given each verified batch; may be nil
 }
 
 // batchPlace is a batch's position, and the offset after its predecessor.
@@ -176,6 +178,9 @@ func (s *Scan) verify(maxBytes int64) (searched int64, err error) {
 		}
 		s.txns.add(e.Entry, s.seg)
 		s.last = batchPlace{e.Pos, s.next}
+		if s.visit != nil {
+			return s.visit(e)
+		}
 		return nil
 	})
 	if err != nil {

@@ -39,7 +39,7 @@ func (l *Log) CleanupStall(now time.Time) (Stall, bool) {
 	case cfg.Compacts() && v.unstable >= 0 && v.unstable < active:
 		return Stall{Kind: notice.RetentionBlocked, Reason: stallTransaction, Offset: v.unstable}, true
 	}
-	if deletes && cfg.RetentionMs >= 0 {
+	if deletes && cfg.RetentionMs >= 0 && !cfg.RemoteStorage {
 		if stall, ok := findFuture(v.segments[:1], now, stallRetention); ok {
 			return stall, true
 		}

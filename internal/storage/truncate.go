@@ -10,7 +10,7 @@ import (
 
 // Truncate removes every batch that holds offset to or a later one, and
 // reports whether there were any. When the log starts above to it is emptied
-// and starts there.
+// and starts there. A cut within the head of a tiered log empties it at its log start.
 //
 // The cut is durable when Truncate returns, and so are a recovery point and a
 // log start that fell with it; on a full disk, before the next append. The caller sees to it that nothing is
@@ -41,7 +41,8 @@ func (l *Log) cut(end int64, all bool) (bool, error) {
 	if done, err := l.cutLocked(end, all); err != nil || !done {
 		return done, err
 	}
-	l.checkpointsHigh = l.checkpointsHigh || l.recovery.Load() < before || l.StoredLogStart() < startBefore
+	l.checkpointsHigh = l.checkpointsHigh || l.recovery.Load() < before || l.StoredLogStart() < startBefore ||
+		l.Tiered() && l.StoredLogStart() > startBefore // the name of a tiered log's first segment does not show its start
 	l.cutUnsaved.Store(true)
 	if err := l.saveCutHeld(); !Transient(err) {
 		return true, err
@@ -111,6 +112,9 @@ func (l *Log) cutLocked(end int64, all bool) (bool, error) {
 	l.mu.aborts++
 	v := &l.mu.view
 	keep := 0
+	if !all && end >= l.NextLogStart() && end < v.localStart() { // the producer state there is unknown
+		end, all = l.NextLogStart(), true
+	}
 	if !all && end >= l.NextLogStart() { // otherwise only deleted records would remain, and no checkpoint would hide them
 		keep = v.floor(end) + 1
 	}
@@ -167,6 +171,9 @@ func (l *Log) endAtLocked(end int64, keep int, size int64) error {
 		l.durableStart.Store(nil)
 		l.inferred.Store(nil)
 		l.audited.Store(nil)
+		if v.tiering == headUnsettled {
+			v.tiering = headSettled
+		}
 	}
 	l.truncateFindingsLocked(end)
 

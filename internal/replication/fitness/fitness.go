@@ -19,7 +19,7 @@ type Reasons uint16
 const (
 	// Recovering means that its log is not loaded yet.
 	Recovering Reasons = 1 << iota
-	// Tiered means that its topic uses tiered storage.
+	// Tiered means that its topic uses tiered storage, and this broker does not.
 	Tiered
 	// Broken means that its log failed while in use, and cannot be judged before the next start.
 	Broken

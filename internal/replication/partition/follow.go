@@ -30,7 +30,7 @@ type FollowerAppend struct {
 func (r *Replica) StartFollowing(leaderEpoch int32) (Place, error) {
 	return r.following(leaderEpoch, func(log *storage.Log) error {
 		// A high watermark at the log start is what a missing checkpoint leaves: it does not show that records are uncommitted.
-		if _, ok := log.LatestEpoch(); ok || log.HighWatermark() == log.LogStart() {
+		if _, ok := log.LatestEpoch(); ok || log.HighWatermark() == log.LocalStart() {
 			return nil
 		}
 		return r.truncate(log, log.HighWatermark(), 0)
@@ -41,7 +41,7 @@ func (r *Replica) StartFollowing(leaderEpoch int32) (Place, error) {
 // history that an unclean election has dropped. It is for a follower that no clean election can choose.
 func (r *Replica) DropUnprovenStart(leaderEpoch int32) (Place, error) {
 	return r.following(leaderEpoch, func(log *storage.Log) error {
-		if _, known := log.LatestEpoch(); known || log.LogEnd() == 0 || log.LogStart() < log.LogEnd() {
+		if _, known := log.LatestEpoch(); known || log.LogEnd() == 0 || log.LocalStart() < log.LogEnd() {
 			return nil
 		}
 		return log.RestartAt(0)
@@ -192,7 +192,7 @@ func (r *Replica) StartAt(leaderEpoch int32, offset int64) (at Place, lost int64
 
 // keep gives the owner the chance to copy the records from an offset on, which are about to be removed.
 func (r *Replica) keep(log *storage.Log, from int64, refetch bool) error {
-	if r.truncating == nil || max(from, log.LogStart()) >= log.LogEnd() {
+	if r.truncating == nil || max(from, log.LocalStart()) >= log.LogEnd() {
 		return nil
 	}
 	return r.truncating(r, from, refetch)

@@ -1,6 +1,8 @@
 package partition
 
 import (
+	"errors"
+
 	"weir/internal/replication/isr"
 	"weir/internal/storage"
 )
@@ -78,7 +80,7 @@ func onLog[T any](r *Replica, read func(log *storage.Log) (T, error)) (T, error)
 }
 
 // Read reads from the leader's log, or a follower's with AnyReplica. Errors: *NotLeaderError, *EpochError,
-// *storage.OutOfRangeError, storage errors.
+// *storage.OutOfRangeError, storage errors. With a *storage.MovedError the offsets of the Read are set.
 func (r *Replica) Read(q ReadRequest) (Read, error) {
 	epoch, err := r.checkRole(q.CurrentLeaderEpoch, q.AnyReplica)
 	if err != nil {
@@ -122,6 +124,9 @@ func (r *Replica) readLog(log *storage.Log, q ReadRequest) (Read, error) {
 	}
 	var err error
 	if out.ReadResult, err = log.Read(q.Offset, q.MaxBytes, upTo, q.MinOne); err != nil {
+		if errors.As(err, new(*storage.MovedError)) {
+			return out, err
+		}
 		return Read{}, err
 	}
 	if q.Isolation == ReadCommitted && out.Size > 0 {

@@ -186,6 +186,14 @@ func (m *Repairer) repairSegment(ctx context.Context, job *job, base int64, s *s
 		s.state, s.pause, s.shared = errors.New("the repair is under way"), 0, false
 		m.publishDamage()
 	}
+	if dropped, err := job.log.DropDamaged(base); dropped {
+		m.repaired.Add(1)
+		m.o.Logger.Warn("removed a damaged segment; its copy in remote storage is served instead", "partition", job.replica.String(), "segment", base)
+		*s = suspectSegment{}
+		return
+	} else if !errors.As(err, new(*storage.CorruptError)) {
+		m.o.Host.Report(job.replica, err)
+	}
 	offered := m.askReplicas(ctx, job, s.damage)
 	s.shared = !offered.helps() && (s.shared || offered.damagedToo) && s.damage.Offset < job.log.HighWatermark()
 	s.unfit = s.unfit || offered.patch == nil && offered.helps()

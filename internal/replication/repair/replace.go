@@ -61,7 +61,7 @@ func (m *Repairer) await(ctx context.Context, holds func() bool) {
 func (m *Repairer) readWhole(ctx context.Context, job *job, id int32) error {
 	peer := m.o.Host.Connect(id)
 	defer peer.Close()
-	for next, end := job.log.LogStart(), job.log.HighWatermark(); next < end; {
+	for next, end := job.log.LocalStart(), job.log.HighWatermark(); next < end; {
 		raw, err := m.fetchCommitted(ctx, peer, job.replica, next)
 		if errors.Is(err, errNoRecords) {
 			return nil // its high watermark is behind, or compaction has left nothing

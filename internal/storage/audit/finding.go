@@ -16,7 +16,7 @@ const (
 	ShortTail Kind = "short tail"
 	// Diverged means that the log has other records below its high watermark than were committed.
 	Diverged Kind = "diverged"
-	// MissingHead means that the oldest segments are gone, although no deletion explains it. In a tiered topic that is normal.
+	// MissingHead means that the oldest segments are gone, although no deletion explains it. For a tiered log see SettleHead.
 	MissingHead Kind = "missing head"
 	// Gap means that records are missing between two segments, although compaction does not explain it.
 	Gap Kind = "gap"
@@ -31,7 +31,7 @@ type Finding struct {
 	Kind        Kind
 	Offset, End int64 // the range that differs; End is exclusive
 	Detail      string
-	// Inferred means that only the leader epoch file shows a missing head, as after a removal on purpose.
+	// Inferred means that only the leader epoch file or the remote segments show a missing head, as after a removal on purpose.
 	Inferred bool
 }
 

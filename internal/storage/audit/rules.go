@@ -94,12 +94,27 @@ func missingHead(e *Expected, f *Found) Findings {
 	case len(bases) > 0:
 	case fewerSegments(e, f) && f.epochsBeginBelow(f.first()):
 		bases = []int64{e.LogStart}
-	case e.Clean && f.epochsBeginBelow(f.first()-1):
+	case e.Clean && e.Inventory == nil && f.epochsBeginBelow(f.first()-1): // an inventory would have named them
 		found := missing(MissingHead, []int64{e.LogStart}, f.first())
 		found[0].Inferred = true
 		return found
 	}
 	return missing(MissingHead, bases, f.first())
+}
+
+// SettleHead judges the missing head of a tiered log whose first segment starts at localStart. If some of the offsets below
+// that are remote, remoteEnd is the offset after the last of them. Remote offsets are no loss, and neither are those before
+// them, which have expired. Offsets between the two tiers are.
+func SettleHead(all Findings, remoteEnd int64, some bool, localStart int64) Findings {
+	switch {
+	case some && remoteEnd >= localStart:
+		return slices.DeleteFunc(all, func(f Finding) bool { return f.Kind == MissingHead })
+	case some && !all.Has(MissingHead):
+		found := missing(MissingHead, []int64{remoteEnd}, localStart)
+		found[0].Inferred = true
+		return append(found, all...)
+	}
+	return all
 }
 
 func gaps(e *Expected, f *Found) Findings {

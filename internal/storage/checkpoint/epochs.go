@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"strconv"
+	"strings"
 
 	"weir/internal/base/vfs"
 )
@@ -19,8 +20,21 @@ type EpochEntry struct {
 // ReadEpochs reads a leader-epoch-checkpoint, entries in the order of the file. Whether they make sense together is
 // for the log to judge.
 func ReadEpochs(fsys vfs.FS, path string) ([]EpochEntry, error) {
+	lines, err := readLines(fsys, path)
+	if err != nil {
+		return nil, err
+	}
+	return parseEpochs(path, lines)
+}
+
+// DecodeEpochs is ReadEpochs for the content of such a file.
+func DecodeEpochs(data []byte) ([]EpochEntry, error) {
+	return parseEpochs(LeaderEpochFile, strings.Split(string(data), "\n"))
+}
+
+func parseEpochs(path string, lines []string) ([]EpochEntry, error) {
 	var out []EpochEntry
-	err := readTable(fsys, path, 2, func(f []string) error {
+	err := parseTable(path, lines, 2, func(f []string) error {
 		epoch, err := strconv.ParseInt(f[0], 10, 32)
 		if err != nil {
 			return errors.New("no valid leader epoch")
@@ -40,7 +54,7 @@ func ReadEpochs(fsys vfs.FS, path string) ([]EpochEntry, error) {
 
 // WriteEpochs replaces a leader-epoch-checkpoint.
 func WriteEpochs(fsys vfs.FS, path string, entries []EpochEntry) error {
-	return vfs.WriteFileAtomic(fsys, path, encodeEpochs(entries))
+	return vfs.WriteFileAtomic(fsys, path, EncodeEpochs(entries))
 }
 
 // sector is what a disk writes whole or not at all.
@@ -51,7 +65,7 @@ const sector = 512
 // entries is wrong, which is refused by ReadEpochs and then made anew from the log. A larger one (staged) waits for
 // vfs.CommitStaged and another sync.
 func StageEpochs(fsys vfs.FS, path string, entries []EpochEntry) (staged bool, err error) {
-	data := encodeEpochs(entries)
+	data := EncodeEpochs(entries)
 	f, err := fsys.Open(path, os.O_RDWR, 0)
 	if len(data) > sector || errors.Is(err, fs.ErrNotExist) {
 		if err == nil {
@@ -79,7 +93,8 @@ func notMissing(err error) error {
 	return err
 }
 
-func encodeEpochs(entries []EpochEntry) []byte {
+// EncodeEpochs returns the content of a leader-epoch-checkpoint.
+func EncodeEpochs(entries []EpochEntry) []byte {
 	var b []byte
 	for _, e := range entries {
 		b = fmt.Appendf(b, "%d %d\n", e.Epoch, e.StartOffset)

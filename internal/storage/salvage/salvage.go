@@ -69,7 +69,7 @@ func (s *Store) Keep(log *storage.Log, topic string, partition int32, from int64
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	dir, o := filepath.Dir(log.Dir()), log.Offsets()
-	from = max(from, o.LogStart)
+	from = max(from, log.LocalStart())
 	c := Copy{Topic: topic, Partition: partition, From: from, End: o.LogEnd, KeptEnd: from, Time: s.Now(), Refetched: refetch}
 	c.Committed = max(0, o.HighWatermark-from)
 	seed := crc64.Checksum(fmt.Append(nil, c, log.TopicID(), log.Epochs()), crc64.MakeTable(crc64.ISO))

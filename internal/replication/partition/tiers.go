@@ -1,0 +1,69 @@
+package partition
+
+import (
+	"context"
+
+	"weir/internal/storage"
+)
+
+// OpenUpload is storage.Log.OpenUpload on the log of the leader in the given epoch. Damage is reported to the repair.
+func (r *Replica) OpenUpload(ctx context.Context, leaderEpoch int32, base int64) (*storage.Upload, error) {
+	u, err := r.Log().OpenUpload(ctx, base)
+	if err != nil {
+		r.report(err)
+		return nil, err
+	}
+	// Checked afterwards, because a follower's log may have been truncated and refilled meanwhile.
+	if err := r.CheckEpoch(leaderEpoch); err != nil {
+		u.Close()
+		return nil, err
+	}
+	return u, nil
+}
+
+// RaiseLogStart durably raises the log start for the retention of a tiered log, if this replica leads in the given epoch.
+// Errors are those of DeleteRecords, and *EpochError.
+func (r *Replica) RaiseLogStart(leaderEpoch int32, offset int64) error {
+	r.role.RLock()
+	err := r.CheckEpoch(leaderEpoch)
+	if err == nil {
+		err = r.Log().RequestLogStart(offset)
+	}
+	r.role.RUnlock()
+	if err != nil {
+		return err
+	}
+	return r.CommitLogStart()
+}
+
+// Roll closes the active segment unless it is empty: with force at once, otherwise when it is older than segment.ms.
+func (r *Replica) Roll(force bool) error {
+	r.role.RLock()
+	roll := r.Log().RollAged
+	if force {
+		roll = r.Log().Roll
+	}
+	err := roll()
+	r.role.RUnlock()
+	r.report(err)
+	return err
+}
+
+// RestartAfter empties a follower's log and continues it after records that are in remote storage. Local records that are not
+// known to be there are treated as in a truncation.
+func (r *Replica) RestartAfter(leaderEpoch int32, h storage.Head) (Place, error) {
+	return r.following(leaderEpoch, func(log *storage.Log) error {
+		if h.End <= log.LogEnd() {
+			return nil
+		}
+		if err := r.keep(log, log.CopiedFrom(max(log.LocalStart(), h.LogStart)), false); err != nil {
+			return err
+		}
+		defer r.notify(Readable)
+		if err := log.RestartAfter(h); err != nil {
+			return err
+		}
+		r.protectedIn.Store(leaderEpoch) // as any log that began empty in this epoch
+		return nil
+	})
+}

@@ -1,0 +1,130 @@
+package storage
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"time"
+
+	"weir/internal/config"
+	"weir/internal/storage/segment"
+)
+
+// A tiered log has two retentions. The leader applies retention.ms and retention.bytes to both tiers by raising the log start
+// (package tier/manager). Every replica applies local.retention.* to the segments that have a remote copy.
+
+// retainLocal removes the segments that local retention lets go, and returns their number. If it would let the active one go
+// too, that is closed, so that it can be uploaded.
+func (l *Log) retainLocal(now time.Time) (int, error) {
+	v, cfg := l.view.Load(), l.cfg.Load()
+	if v.gone != nil || v.tiering != headSettled || cfg.CleanupSuspended {
+		return 0, nil
+	}
+	due, err := l.countLocallyDue(v, cfg, now.UnixMilli())
+	if due == 0 {
+		return 0, err
+	}
+	n, dropErr := l.dropCopied(v.segments[min(due, len(v.segments)-1)].BaseOffset(), "local retention")
+	if dropErr == nil && due == len(v.segments) && n == due-1 && !cfg.RemoteCopyDisabled {
+		dropErr = l.rollIf("local retention", func(current *view) (bool, error) { return current.logEnd == v.logEnd, nil })
+	}
+	return n, cmp.Or(dropErr, err)
+}
+
+// countLocallyDue returns how many of the oldest segments exceed local retention. With an error it may still be some.
+func (l *Log) countLocallyDue(v *view, cfg *config.Topic, nowMs int64) (int, error) {
+	excess := v.size() - cfg.LocalRetentionBytes
+	for i, s := range v.segments {
+		if i+1 == len(v.segments) && v.activeEnd == 0 {
+			return i, nil
+		}
+		if excess -= v.end(i); cfg.LocalRetentionBytes >= 0 && excess >= 0 {
+			continue
+		}
+		if cfg.LocalRetentionMs < 0 {
+			return i, nil
+		}
+		ts, err := retentionTimestamp(s)
+		if err == nil && ts > nowMs { // the records stay readable, so a producer's wrong clock need not fill the disk
+			ts, err = s.LastModifiedMs()
+		}
+		if err != nil && slices.Contains(l.Segments(), s) {
+			return i, l.segmentError(l.Dir(), "retention", s, s.BaseOffset(), err)
+		}
+		if err != nil || nowMs-ts <= cfg.LocalRetentionMs {
+			return i, nil
+		}
+	}
+	return len(v.segments), nil
+}
+
+// DropDamaged removes the closed segment that holds a damaged offset, and all before it, if they all have a remote copy.
+// It reports whether it did.
+func (l *Log) DropDamaged(base int64) (bool, error) {
+	v := l.view.Load()
+	i := v.floor(base)
+	if i+1 == len(v.segments) || l.deletableBelow() < v.nextOffset(i) {
+		return false, nil
+	}
+	_, err := l.dropCopied(v.nextOffset(i), "damage")
+	return l.LocalStart() > base, err
+}
+
+// deletableBelow returns the offset below which segments are not needed locally.
+func (l *Log) deletableBelow() int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.deletableBelowLocked()
+}
+
+func (l *Log) deletableBelowLocked() int64 {
+	v, remote := &l.mu.view, l.remoteViewLocked()
+	if remote == nil || v.tiering != headSettled || l.mu.retentionPaused {
+		return 0
+	}
+	// Below the recovery point the leader epochs and snapshots that replace the records are durable.
+	unindexed, _ := l.producersSuspendedAt()
+	return min(remote.Covered(l.epochs.History(), v.localStart()), v.hw, l.recovery.Load(), unindexed)
+}
+
+// dropCopied removes those segments below an offset that have a remote copy. It leaves the log start and the leader epochs alone.
+func (l *Log) dropCopied(below int64, why string) (int, error) {
+	v := l.view.Load()
+	var failed error
+	// The new first segment needs its producer snapshot. If a full disk has no room for it, an earlier one makes room.
+	for n := v.floor(min(below, l.deletableBelow())); n > 0; n-- {
+		first := v.segments[n]
+		_, err := l.snapshotAt(first.BaseOffset())
+		switch {
+		case err == nil:
+			dropped, err := l.dropBefore(first, why)
+			return dropped, cmp.Or(err, failed)
+		case errors.Is(err, ErrChanged):
+			return 0, nil
+		case !diskFull(err):
+			return 0, err
+		}
+		failed = err
+	}
+	return 0, failed
+}
+
+func (l *Log) dropBefore(first *segment.Segment, why string) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	v := &l.mu.view
+	n := slices.Index(v.segments, first)
+	if n <= 0 || first.BaseOffset() > l.deletableBelowLocked() {
+		return 0, v.gone
+	}
+	removed := v.segments[:n]
+	v.segments = slices.Clone(v.segments[n:])
+	l.publishLocked()
+	l.logger.Info("deleting local segments that are in remote storage",
+		"partition", l.name, "segments", n, "localStart", first.BaseOffset(), "reason", why)
+	if err := l.doomLocked(removed, noSnapshot); err != nil {
+		return 0, l.failLocked("retention", err)
+	}
+	l.wakeTickLocked()
+	return n, nil
+}

@@ -1,0 +1,215 @@
+package storage
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"math"
+
+	"weir/internal/base/vfs"
+	"weir/internal/storage/checkpoint"
+	"weir/internal/storage/epoch"
+	"weir/internal/storage/segment"
+)
+
+// ErrNoEpochs means that a segment cannot be uploaded, because remote segments are described by their leader epochs.
+var ErrNoEpochs = errors.New("its records have no leader epochs (formats v0 and v1), so it and all later segments " +
+	"stay local until retention or weir delete-records removes it")
+
+// LocalSegment describes one local segment.
+type LocalSegment struct {
+	Base, End int64 // End is the next segment's base offset, or the log end
+	Size      int64
+	// TimestampMs is the one that retention goes by. It is math.MaxInt64 while damage hides it.
+	TimestampMs int64
+}
+
+// LocalSegments lists the segments that reach above the log start, and always the active one, which is last.
+func (l *Log) LocalSegments() ([]LocalSegment, error) {
+	return onView(l, func(v *view) (list []LocalSegment, err error) {
+		for i := v.floor(v.logStart); i < len(v.segments); i++ {
+			seg := v.segments[i]
+			ts, err := retentionTimestamp(seg)
+			if err != nil {
+				if err = l.readError(seg, seg.BaseOffset(), err); !errors.As(err, new(*CorruptError)) {
+					return nil, err
+				}
+				ts = math.MaxInt64
+			}
+			list = append(list, LocalSegment{Base: seg.BaseOffset(), End: v.nextOffset(i), Size: v.end(i), TimestampMs: ts})
+		}
+		return list, nil
+	})
+}
+
+// Upload is a closed segment that has been verified for a copy to remote storage. It reads as the log file, even if the segment
+// is deleted or moved meanwhile. If the bytes are no longer the verified ones, the last Read fails instead of returning them.
+type Upload struct {
+	LocalSegment
+	Epochs epoch.History // of the segment's offsets
+
+	OffsetIndex, TimeIndex []byte
+	TxnIndex               []byte // nil if no transaction was aborted in the segment
+	ProducerSnapshot       []byte // the state at End
+	EpochCheckpoint        []byte // all leader epochs below End, in the format of leader-epoch-checkpoint
+
+	scan     *Scan
+	file     vfs.Region
+	verified checksum
+	sent     checksum
+}
+
+// checksum covers the first bytes of a file.
+type checksum struct {
+	bytes int64
+	crc   uint32
+}
+
+func (c *checksum) add(p []byte) {
+	c.bytes, c.crc = c.bytes+int64(len(p)), crc32.Update(c.crc, crc32.IEEETable, p)
+}
+
+// OpenUpload flushes and verifies the closed segment with a base offset, which must lie below the last stable offset. It reads
+// the whole segment, and blocks neither readers nor writers. Errors: ErrChanged if there is no such segment any more,
+// ErrNoEpochs, a *CorruptError, which has made the segment a suspect, and a *DiskError.
+func (l *Log) OpenUpload(ctx context.Context, base int64) (*Upload, error) {
+	s := l.NewScan(base)
+	if s == nil {
+		return nil, ErrChanged
+	}
+	v, i, err := s.locate()
+	if err != nil || i+1 == len(v.segments) || v.nextOffset(i) > v.lastStable() {
+		return nil, ErrChanged
+	}
+	defer l.closeAgain(v.segments[i : i+1])()
+	u := &Upload{LocalSegment: LocalSegment{Base: base, End: v.nextOffset(i), Size: v.end(i)}, scan: s}
+	history := l.epochs.History().Below(u.End)
+	if _, known := history.At(max(base, v.logStart)); !known {
+		return nil, fmt.Errorf("segment %d of %s: %w", base, l.name, ErrNoEpochs)
+	}
+	u.Epochs, u.EpochCheckpoint = history.From(base), checkpoint.EncodeEpochs(epochLines(history))
+	if err := l.Flush(u.End); err != nil && !Transient(err) { // a full disk is what uploads relieve
+		return nil, s.classify("upload", err)
+	}
+	if err := u.verify(ctx); err != nil {
+		return nil, err
+	}
+	if u.ProducerSnapshot, err = l.snapshotAt(u.End); u.ProducerSnapshot == nil || err != nil && !Transient(err) {
+		return nil, s.classify("upload", err)
+	}
+	if u.file, err = s.seg.Region(0, u.Size); err == nil {
+		_, _, err = s.locate()
+	}
+	if err != nil {
+		u.Close()
+		return nil, s.classify("upload", err)
+	}
+	return u, nil
+}
+
+// verify scans the segment. It reads the indexes before and after, so that those which it keeps are the ones that were checked.
+func (u *Upload) verify(ctx context.Context) error {
+	s := u.scan
+	before, err := s.readIndexes()
+	if err != nil {
+		return s.classify("upload", err)
+	}
+	s.visit = func(e segment.Entry) error {
+		err := u.passOver(e.Pos)
+		u.verified.add(e.Entry)
+		return err
+	}
+	for done := false; !done; {
+		if _, done, err = s.Step(examineStep); err != nil || ctx.Err() != nil {
+			return cmp.Or(err, context.Cause(ctx))
+		}
+	}
+	if bad := s.l.suspects.txnIndex(u.Base); bad != nil {
+		return bad
+	}
+	after, err := s.readIndexes()
+	if err = cmp.Or(err, u.passOver(u.Size)); err == nil {
+		u.TimestampMs, err = retentionTimestamp(s.seg)
+	}
+	if err != nil {
+		return s.classify("upload", err)
+	}
+	for i := range before {
+		if !bytes.Equal(before[i], after[i]) {
+			return ErrChanged
+		}
+	}
+	u.OffsetIndex, u.TimeIndex, u.TxnIndex = after[0], after[1], after[2]
+	return nil
+}
+
+// passOver adds the bytes below a position that the scan has skipped, which it does only with damage below the log start.
+func (u *Upload) passOver(pos int64) error {
+	for u.verified.bytes < pos {
+		raw, err := u.scan.seg.ReadRaw(u.verified.bytes, min(pos-u.verified.bytes, examineStep))
+		if err != nil {
+			return err
+		}
+		u.verified.add(raw)
+	}
+	return nil
+}
+
+// readIndexes returns the entries of the offset, time and transaction index.
+func (s *Scan) readIndexes() (files [3][]byte, err error) {
+	offsets, times, err := s.seg.IndexSizes()
+	if err == nil {
+		err = s.seg.WriteOut()
+	}
+	if err != nil {
+		return files, err
+	}
+	sizes := [3]int64{offsets, times, math.MaxInt64}
+	for i, ext := range [3]string{segment.ExtIndex, segment.ExtTimeIndex, segment.ExtTxnIndex} {
+		raw, err := vfs.ReadFile(s.l.fs, segment.Path(s.l.Dir(), s.seg.BaseOffset(), ext, ""))
+		if ignoreMissing(err) != nil {
+			return files, err
+		}
+		if files[i] = raw[:min(int64(len(raw)), sizes[i])]; len(raw) == 0 {
+			files[i] = nil
+		}
+	}
+	return files, nil
+}
+
+// Read implements io.Reader.
+func (u *Upload) Read(p []byte) (int, error) {
+	if u.sent.bytes == u.Size {
+		return 0, cmp.Or(u.compare(), io.EOF)
+	}
+	p = p[:min(int64(len(p)), u.Size-u.sent.bytes)]
+	if n, err := u.file.ReadAt(p, u.sent.bytes); n < len(p) {
+		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+			return 0, u.compare()
+		}
+		return 0, u.scan.classify("upload", err)
+	}
+	if u.sent.add(p); u.sent.bytes == u.Size {
+		if err := u.compare(); err != nil {
+			return 0, err
+		}
+	}
+	return len(p), nil
+}
+
+func (u *Upload) compare() error {
+	if u.sent == u.verified {
+		return nil
+	}
+	return u.scan.classify("upload", &segment.CorruptError{File: u.scan.seg.LogPath(), Reason: "it has changed since it was verified"})
+}
+
+// Close releases the log file.
+func (u *Upload) Close() {
+	u.file.Release()
+	u.file = vfs.Region{}
+}
