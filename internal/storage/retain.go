@@ -91,7 +91,9 @@ func (l *Log) requestRetention(now time.Time) (retentionPlan, error) {
 			return retentionPlan{}, err
 		}
 	}
-	l.requestLogStartLocked(v.segments[plan.total()].BaseOffset())
+	if plan.total() > plan.belowStart { // the first segment of a tiered log lies above its start
+		l.requestLogStartLocked(v.segments[plan.total()].BaseOffset())
+	}
 	return plan, err
 }
 

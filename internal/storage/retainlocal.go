@@ -109,22 +109,75 @@ func (l *Log) dropCopied(below int64, why string) (int, error) {
 	return 0, failed
 }
 
-func (l *Log) dropBefore(first *segment.Segment, why string) (int, error) {
+// dropBefore removes the segments before first, one at a time: a power cut that undid only an earlier removal would leave a gap.
+func (l *Log) dropBefore(first *segment.Segment, why string) (n int, err error) {
+	l.mu.Lock()
+	allowed, cuts := first.BaseOffset() <= l.deletableBelowLocked() && slices.Contains(l.mu.view.segments, first), l.mu.cuts
+	l.mu.Unlock()
+	if allowed { // the last removal may not be durable, if its fsync met a shortage
+		err = l.syncNames()
+	}
+	for allowed && err == nil {
+		if allowed, err = l.dropOldest(first, cuts); allowed {
+			n++
+		}
+	}
+	if n > 0 {
+		l.logger.Info("deleting local segments that are in remote storage", "partition", l.name, "segments", n, "localStart", l.LocalStart(), "reason", why)
+	}
+	return n, err
+}
+
+func (l *Log) syncNames() error {
+	l.flushMu.Lock()
+	defer l.flushMu.Unlock()
+	return l.syncNamesHeld()
+}
+
+// syncNamesHeld syncs the directory; flushMu is held. Any error but a shortage makes the log unusable.
+func (l *Log) syncNamesHeld() error {
+	if gone := l.view.Load().gone; gone != nil {
+		return gone
+	}
+	err := syncError(l.fs.SyncDir(l.Dir()))
+	if err == nil || shortage(err) {
+		return diskError(l.Dir(), "retention", err)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.failLocked("retention", err)
+}
+
+// dropOldest durably removes the oldest segment if that is before first, and the log has not been truncated since it had that many cuts.
+func (l *Log) dropOldest(first *segment.Segment, cuts uint64) (bool, error) {
+	l.flushMu.Lock()
+	defer l.flushMu.Unlock()
+	if dropped, err := l.doomOldest(first, cuts); !dropped {
+		return false, err
+	}
+	if err := l.syncNamesHeld(); err != nil {
+		return true, err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	// Only now, because a segment that came back would need its snapshot.
+	err := l.removeSnapshotsLocked(func(offset int64) bool { return offset < l.mu.view.segments[0].BaseOffset() })
+	return true, l.diskLocked("retention", err)
+}
+
+func (l *Log) doomOldest(first *segment.Segment, cuts uint64) (bool, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	v := &l.mu.view
-	n := slices.Index(v.segments, first)
-	if n <= 0 || first.BaseOffset() > l.deletableBelowLocked() {
-		return 0, v.gone
+	oldest := v.segments[:1]
+	if v.gone != nil || v.tiering != headSettled || l.mu.cuts != cuts || oldest[0].BaseOffset() >= first.BaseOffset() {
+		return false, v.gone
 	}
-	removed := v.segments[:n]
-	v.segments = slices.Clone(v.segments[n:])
+	v.segments = slices.Clone(v.segments[1:])
 	l.publishLocked()
-	l.logger.Info("deleting local segments that are in remote storage",
-		"partition", l.name, "segments", n, "localStart", first.BaseOffset(), "reason", why)
-	if err := l.doomLocked(removed, noSnapshot); err != nil {
-		return 0, l.failLocked("retention", err)
+	if err := l.doomLocked(oldest, oldest[0].BaseOffset()); err != nil {
+		return false, l.failLocked("retention", err)
 	}
 	l.wakeTickLocked()
-	return n, nil
+	return true, nil
 }

@@ -115,6 +115,9 @@ func (l *Log) OpenUpload(ctx context.Context, base int64) (*Upload, error) {
 func (u *Upload) verify(ctx context.Context) error {
 	s := u.scan
 	before, err := s.readIndexes()
+	if err == nil {
+		s.indexes, err = s.seg.CheckIndexes() // the scan has started, so its first step will not
+	}
 	if err != nil {
 		return s.classify("upload", err)
 	}
