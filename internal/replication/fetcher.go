@@ -48,7 +48,7 @@ type fetcher struct {
 	quiet bool // the leader's silence was told of
 	// astray are partitions whose place is outside of the leader's log. The first is
 	// being asked about: nothing else is asked meanwhile.
-	astray   []*relocation
+	astray   []inquiry
 	adopting []adoption
 }
 
@@ -71,6 +71,11 @@ type copied struct {
 	replica *partition.Replica
 	epoch   int32
 	inSync  bool // it has all that the leader knows to be committed
+
+	// Of a start from remote storage, see remotestart.go.
+	loading       *headLoad
+	triedRemote   bool
+	remoteFailure string // the last one that was logged
 }
 
 // firstBackoff is the pause after a first failure: most end within milliseconds,
@@ -229,6 +234,9 @@ func (f *fetcher) takeChanges() {
 	f.mu.Unlock()
 	for _, c := range list {
 		f.core.Remove(c.key)
+		if old := f.parts[c.key]; old != nil && old.loading != nil {
+			old.loading.cancel()
+		}
 		if c.replica == nil {
 			delete(f.parts, c.key)
 			if c.moving {
@@ -290,6 +298,10 @@ func (f *fetcher) do(a follower.Action) {
 	p := f.parts[a.Key]
 	if p == nil {
 		f.core.Done(f.nowMs(), follower.Outcome{Action: a, Stop: true})
+		return
+	}
+	if a.Kind == follower.StartRemote || a.Kind == follower.Append && f.prefersRemote(a, p) {
+		f.startRemote(a, p)
 		return
 	}
 	var at partition.Place

@@ -89,9 +89,17 @@ func (l *fakeLeader) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, e
 		p := kmsg.NewListOffsetsResponseTopicPartition()
 		if p.Offset = l.Log().LogEnd(); q.Topics[0].Partitions[0].Timestamp == -2 {
 			p.Offset = l.Log().LogStart()
+		} else if q.Topics[0].Partitions[0].Timestamp == askLocalStart {
+			p.Offset = l.Log().LocalStart()
 		}
 		res.Topics = append(res.Topics, kmsg.ListOffsetsResponseTopic{Topic: "a", Partitions: []kmsg.ListOffsetsResponseTopicPartition{p}})
 		return res, nil
+	case *kmsg.OffsetForLeaderEpochRequest:
+		asked := q.Topics[0].Partitions[0]
+		end, err := l.EndOffsetForEpoch(asked.CurrentLeaderEpoch, asked.LeaderEpoch)
+		return &kmsg.OffsetForLeaderEpochResponse{Topics: []kmsg.OffsetForLeaderEpochResponseTopic{{
+			Partitions: []kmsg.OffsetForLeaderEpochResponseTopicPartition{{LeaderEpoch: end.Epoch, EndOffset: end.EndOffset}},
+		}}}, err
 	}
 	return nil, errors.New("unexpected request")
 }
@@ -141,6 +149,9 @@ func (l *fakeLeader) read(p kmsg.FetchRequestTopicPartition) kmsg.FetchResponseT
 		return rp
 	case errors.As(err, &out):
 		rp.ErrorCode = kerr.OffsetOutOfRange.Code
+		return rp
+	case errors.As(err, new(*storage.MovedError)):
+		rp.ErrorCode = kerr.OffsetMovedToTieredStorage.Code
 		return rp
 	case err != nil:
 		rp.ErrorCode = kerr.NotLeaderForPartition.Code

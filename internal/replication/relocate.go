@@ -10,6 +10,13 @@ import (
 	"weir/internal/replication/partition"
 )
 
+// inquiry is a series of requests to the leader about one partition that is astray.
+type inquiry interface {
+	request(f *fetcher) kmsg.Request
+	// take is given the response, or why there is none. Unless there is more to ask, it ends the partition's action.
+	take(f *fetcher, res kmsg.Response, err error) (more bool)
+}
+
 // relocation finds a place within the leader's log for a partition whose own is
 // outside of it: where the leader's log ends, if that is before ours, as after an unclean election; else where it begins, if
 // all that would come next here is gone there.
@@ -27,17 +34,21 @@ const (
 )
 
 // request asks the leader for its log's end, or its start once that is known.
-func (x *relocation) request(f *fetcher) *kmsg.ListOffsetsRequest {
+func (x *relocation) request(f *fetcher) kmsg.Request {
+	if x.end >= 0 {
+		return f.listOffsets(x.part, askStart)
+	}
+	return f.listOffsets(x.part, askEnd)
+}
+
+func (f *fetcher) listOffsets(p *copied, timestamp int64) *kmsg.ListOffsetsRequest {
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.SetVersion(f.m.image.Load().Features().ListOffsetsVersion())
 	req.ReplicaID = f.m.o.NodeID
 	t := kmsg.NewListOffsetsRequestTopic()
-	t.Topic = x.part.replica.Topic()
+	t.Topic = p.replica.Topic()
 	rp := kmsg.NewListOffsetsRequestTopicPartition()
-	rp.Partition, rp.CurrentLeaderEpoch, rp.Timestamp = x.part.replica.ID(), x.part.epoch, askEnd
-	if x.end >= 0 {
-		rp.Timestamp = askStart
-	}
+	rp.Partition, rp.CurrentLeaderEpoch, rp.Timestamp = p.replica.ID(), p.epoch, timestamp
 	t.Partitions = append(t.Partitions, rp)
 	req.Topics = append(req.Topics, t)
 	return req
@@ -46,7 +57,12 @@ func (x *relocation) request(f *fetcher) *kmsg.ListOffsetsRequest {
 // placed takes the answer about the first partition that is astray, or that there is
 // none. It stays the first while there is more to ask.
 func (f *fetcher) placed(res kmsg.Response, err error) {
-	x := f.astray[0]
+	if !f.astray[0].take(f, res, err) {
+		f.astray = f.astray[1:]
+	}
+}
+
+func (x *relocation) take(f *fetcher, res kmsg.Response, err error) (more bool) {
 	var offset int64
 	if err == nil {
 		offset, err = offsetIn(res.(*kmsg.ListOffsetsResponse))
@@ -55,13 +71,12 @@ func (f *fetcher) placed(res kmsg.Response, err error) {
 	var lost int64
 	end := x.part.replica.Log().LogEnd()
 	if err == nil {
-		var more bool
 		if at, lost, more, err = f.place(x, offset); more {
-			return
+			return true
 		}
 	}
-	f.astray = f.astray[1:]
 	f.done(x.action, x.part, at, err, cut{end, lost})
+	return false
 }
 
 // place moves the log as what the leader told demands; more: it does not yet.

@@ -6,7 +6,7 @@
 //	                       ├─▶ verdicts.go, ledger.go ─▶ fitness: may it serve? ─▶ assign.go: to the controller
 //	                       ├─▶ partition.Replica (Lead, Follow, Retire, SetConfig)
 //	                       └─▶ fetchers.go: which leader to copy each partition from
-//	leaders ─────▶ fetcher.go ─▶ follower.Core, partition.Replica (append, truncate)
+//	leaders ─────▶ fetcher.go ─▶ follower.Core, partition.Replica (append, truncate); remotestart.go for tiered logs
 //	clock ───────▶ upkeep.go ─▶ flush, retention, checkpoints
 //	               package repair ─▶ repairhost.go ─▶ ledger.go
 //	followers ───▶ isr.go ─▶ ISR changes, to the controller
@@ -103,7 +103,8 @@ type Options struct {
 
 	// Remote knows the remote segments. Without it the replicas of tiered topics stay offline.
 	Remote storage.Remote
-	// RemoteState returns the leader epoch checkpoint and the producer snapshot of a remote segment. It may block until ctx ends.
+	// RemoteState returns the leader epoch checkpoint and the producer snapshot of a remote segment.
+	// It may block until ctx ends, which is after Fetch.Timeout.
 	RemoteState func(ctx context.Context, s *tier.Segment) (epochs, producers []byte, err error)
 }
 

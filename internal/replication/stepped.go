@@ -28,7 +28,7 @@ func (m *Manager) Fetchers() []Fetcher {
 // Leader is whom the fetcher copies from.
 func (x Fetcher) Leader() int32 { return x.f.key.leader }
 
-// Next returns what to ask the leader now, a Fetch or ListOffsets. Nil: nothing before
+// Next returns what to ask the leader now, a Fetch, ListOffsets or OffsetForLeaderEpoch. Nil: nothing before
 // at, which is zero when not before something else happens.
 func (x Fetcher) Next() (req kmsg.Request, at time.Time) {
 	req, ms, ended := x.f.next()

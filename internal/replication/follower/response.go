@@ -19,6 +19,8 @@ const (
 	// Relocate: our place is outside the leader's log. The driver asks the leader
 	// where its log begins and ends (ListOffsets), and truncates or starts anew.
 	Relocate
+	// StartRemote: the leader has our next offset only in remote storage. The driver restarts the log after a remote segment.
+	StartRemote
 )
 
 // Action is one thing to do with a partition's log. Its outcome goes to Done.
@@ -109,6 +111,8 @@ func (c *Core) take(nowMs int64, p *part, rp *kmsg.FetchResponseTopicPartition) 
 		a.Kind, a.Records = Append, rp.RecordBatches
 	case kerr.OffsetOutOfRange.Code:
 		a.Kind = Relocate
+	case kerr.OffsetMovedToTieredStorage.Code:
+		a.Kind = StartRemote
 	case kerr.FencedLeaderEpoch.Code: // the image will tell of the next leader epoch
 		c.leaveSession(p)
 		p.state = failed

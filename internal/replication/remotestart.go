@@ -1,0 +1,235 @@
+package replication
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/base/clock"
+	"weir/internal/replication/follower"
+	"weir/internal/replication/partition"
+	"weir/internal/storage"
+	"weir/internal/tier"
+)
+
+// A follower does not copy what its leader has only in remote storage (KIP-405). It restarts its log after a remote segment,
+// with that segment's leader epochs and producer snapshot:
+//
+//  1. remoteStart asks the leader for its log start and local start, and picks a segment whose last epoch the leader confirms.
+//  2. A task reads the segment's state from the store. The partition meanwhile backs off as after any failed fetch, so the
+//     fetcher never waits for the store.
+//  3. The first fetch response that finds the task done restarts the log.
+
+// askLocalStart is the timestamp for which ListOffsets returns the local start.
+const askLocalStart int64 = -4
+
+// defaultHeadTimeout applies to a stepped Manager without a fetch timeout.
+const defaultHeadTimeout = 30 * time.Second
+
+// errHeadPending makes a partition back off without a log message.
+var errHeadPending = errors.New("waiting for the state of a remote segment")
+
+// remoteStart is step 1.
+type remoteStart struct {
+	action follower.Action
+	part   *copied
+	last   bool // skip all that is uploaded, not only what the leader has deleted (KIP-1023)
+
+	logStart, localStart int64           // the leader's; -1 until it has told them
+	candidates           []*tier.Segment // the best one first
+	epochEnds            map[int32]int64 // in the leader's log; -1 for an epoch that it lacks
+}
+
+// headLoad is step 2.
+type headLoad struct {
+	cancel context.CancelFunc
+	done   chan struct{} // closed when head and err are set
+	head   storage.Head
+	err    error
+}
+
+// startRemote takes a response after which the partition has to start from remote storage.
+func (f *fetcher) startRemote(a follower.Action, p *copied) {
+	if p.loading == nil {
+		f.astray = append(f.astray, &remoteStart{
+			action: a, part: p, last: f.skipsUploaded(p), logStart: -1, localStart: -1, epochEnds: map[int32]int64{},
+		})
+		return
+	}
+	select {
+	case <-p.loading.done:
+	default:
+		f.retryRemote(a, p, errHeadPending)
+		return
+	}
+	loaded, end := p.loading, p.replica.Log().LogEnd()
+	if p.loading = nil; loaded.err != nil {
+		f.retryRemote(a, p, loaded.err)
+		return
+	}
+	at, err := p.replica.RestartAfter(a.LeaderEpoch, loaded.head)
+	if err == nil {
+		p.remoteFailure = ""
+		f.m.o.Logger.Info("continuing after the records in remote storage", "partition", p.replica.String(), "leader", f.key.leader,
+			"log_end", end, "start", at.Offset)
+	}
+	f.done(a, p, at, err, cut{})
+}
+
+// skipsUploaded reports whether follower.fetch.last.tiered.offset.enable applies to a partition.
+func (f *fetcher) skipsUploaded(p *copied) bool {
+	log := p.replica.Log()
+	return log.Tiered() && log.LogStart() == log.LogEnd() && f.m.Effective().Bool("follower.fetch.last.tiered.offset.enable")
+}
+
+// prefersRemote reports whether a partition starts from remote storage although its leader has sent records. It tries that once.
+func (f *fetcher) prefersRemote(a follower.Action, p *copied) bool {
+	if p.loading != nil {
+		return true
+	}
+	if p.triedRemote || len(a.Records) == 0 || !f.skipsUploaded(p) || f.electable(a.Key) {
+		return false
+	}
+	p.triedRemote = true
+	segments, _ := f.remoteSegments(p.replica, p.replica.Log().LogEnd())
+	return len(segments) > 0
+}
+
+// remoteSegments returns the readable segments that reach up to an offset or beyond, by start offset.
+func (f *fetcher) remoteSegments(r *partition.Replica, offset int64) ([]*tier.Segment, error) {
+	if !r.Log().Tiered() {
+		return nil, errors.New("the topic does not use tiered storage on this broker")
+	}
+	view, loaded := f.m.o.Remote.View(r.TopicID(), r.ID())
+	if !loaded {
+		return nil, errors.New("the metadata of remote segments is not loaded yet")
+	}
+	return slices.DeleteFunc(slices.Clone(cmp.Or(view, &tier.View{}).Segments()), func(s *tier.Segment) bool {
+		return s.State != tier.CopyFinished || s.EndOffset < offset || len(s.Epochs) == 0
+	}), nil
+}
+
+// retryRemote lets a partition back off, and logs why unless that is no news.
+func (f *fetcher) retryRemote(a follower.Action, p *copied, err error) {
+	if !errors.Is(err, errHeadPending) && err.Error() != p.remoteFailure {
+		p.remoteFailure = err.Error()
+		f.m.o.Logger.Warn("cannot start a replica from remote storage yet; retrying", "partition", p.replica.String(), "leader", f.key.leader, "err", err)
+	}
+	at := p.replica.Place()
+	f.core.Done(f.nowMs(), follower.Outcome{Action: a, Offset: at.Offset, LastEpoch: at.LastEpoch, LogStart: at.LogStart, Failed: true})
+}
+
+func lastEpoch(s *tier.Segment) int32 {
+	e, _ := s.Epochs.Last()
+	return e.Epoch
+}
+
+func (x *remoteStart) request(f *fetcher) kmsg.Request {
+	switch {
+	case x.logStart < 0:
+		return f.listOffsets(x.part, askStart)
+	case x.localStart < 0:
+		return f.listOffsets(x.part, askLocalStart)
+	}
+	req, rp := kmsg.NewPtrOffsetForLeaderEpochRequest(), kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
+	req.SetVersion(4)
+	rp.Partition, rp.CurrentLeaderEpoch, rp.LeaderEpoch = x.part.replica.ID(), x.part.epoch, lastEpoch(x.candidates[0])
+	req.ReplicaID = f.m.o.NodeID
+	req.Topics = []kmsg.OffsetForLeaderEpochRequestTopic{{
+		Topic: x.part.replica.Topic(), Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{rp},
+	}}
+	return req
+}
+
+func (x *remoteStart) take(f *fetcher, res kmsg.Response, err error) (more bool) {
+	if err == nil {
+		err = x.learn(f, res)
+	}
+	if err == nil && x.localStart < 0 {
+		return true
+	}
+	// Two logs that have a record of the same epoch at the same offset are equal up to it.
+	for ; err == nil && len(x.candidates) > 0; x.candidates = x.candidates[1:] {
+		s := x.candidates[0]
+		end, known := x.epochEnds[lastEpoch(s)]
+		if !known {
+			return true
+		}
+		if end > s.EndOffset {
+			x.part.loading, err = f.loadHead(s, x.logStart), errHeadPending
+		}
+	}
+	f.retryRemote(x.action, x.part, cmp.Or(err, fmt.Errorf("no known remote segment of the leader's log reaches its local start %d", x.localStart)))
+	return false
+}
+
+// learn takes the response to the last request.
+func (x *remoteStart) learn(f *fetcher, res kmsg.Response) error {
+	switch res := res.(type) {
+	case *kmsg.ListOffsetsResponse:
+		offset, err := offsetIn(res)
+		switch {
+		case err != nil:
+			return err
+		case offset < 0:
+			return errors.New("the leader does not know where its log starts")
+		case x.logStart < 0:
+			x.logStart = offset
+			return nil
+		}
+		x.localStart = offset
+		return x.listCandidates(f)
+	case *kmsg.OffsetForLeaderEpochResponse:
+		if len(res.Topics) != 1 || len(res.Topics[0].Partitions) != 1 {
+			return errors.New("the leader's response to OffsetForLeaderEpoch names another partition")
+		}
+		got, asked := res.Topics[0].Partitions[0], lastEpoch(x.candidates[0])
+		if x.epochEnds[asked] = got.EndOffset; got.LeaderEpoch != asked {
+			x.epochEnds[asked] = -1
+		}
+		return kerr.ErrorForCode(got.ErrorCode)
+	}
+	return fmt.Errorf("unexpected response %T", res)
+}
+
+// listCandidates finds the segments after which the leader has everything locally.
+func (x *remoteStart) listCandidates(f *fetcher) (err error) {
+	ours := x.part.replica.Log().LogEnd()
+	if !x.last && x.localStart <= max(ours, x.logStart) {
+		return errHeadPending // the leader's log has changed; the next fetch shows how
+	}
+	x.candidates, err = f.remoteSegments(x.part.replica, max(x.localStart-1, x.logStart, ours))
+	if x.last {
+		slices.Reverse(x.candidates)
+	} else { // a segment that starts later would skip records that may be only on the leader
+		x.candidates = slices.DeleteFunc(x.candidates, func(s *tier.Segment) bool { return s.StartOffset > x.localStart })
+	}
+	return err
+}
+
+// loadHead starts the task that reads a segment's state.
+func (f *fetcher) loadHead(s *tier.Segment, logStart int64) *headLoad {
+	ctx, cancel := clock.WithTimeout(f.all.life, f.m.o.Clock, cmp.Or(f.m.o.Fetch.Timeout, defaultHeadTimeout))
+	l := &headLoad{cancel: cancel, done: make(chan struct{})}
+	clock.Go(f.m.o.Clock, func() {
+		defer cancel()
+		epochs, producers, err := f.m.o.RemoteState(ctx, s)
+		if err == nil {
+			l.head, err = storage.NewHead(logStart, s.EndOffset+1, epochs, producers)
+		}
+		if last, _ := l.head.Epochs.Last(); err == nil && last.Epoch != lastEpoch(s) {
+			err = fmt.Errorf("its leader epochs end with %d, its metadata with %d", last.Epoch, lastEpoch(s))
+		}
+		if err != nil {
+			l.err = fmt.Errorf("reading the state of remote segment %d: %w", s.StartOffset, err)
+		}
+		close(l.done)
+	})
+	return l
+}
