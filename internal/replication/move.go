@@ -208,6 +208,9 @@ func (m *Manager) move(ctx context.Context, p checkpoint.TopicPartition) error {
 	if s := m.ledger.get(replicaKey(r)); s.reasons.Has(fitness.Partial) { // nothing would show that in the copy
 		return sourceError{s.cause}
 	}
+	if !r.Log().Tiers().Settled { // nor would the copy's head be compared with the remote segments
+		return sourceError{errors.New("the metadata of its remote segments is not loaded yet")}
+	}
 	r.Log().AbortCompaction() // see Moving
 	future.SetRemote(m.o.Remote)
 	// Swapping nothing waits for the end of a truncation that has just restarted the copy.

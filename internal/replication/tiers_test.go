@@ -2,6 +2,7 @@ package replication
 
 import (
 	"context"
+	"errors"
 	"io"
 	"slices"
 	"sync"
@@ -308,5 +309,9 @@ func TestMoveOfATieredLogKeepsItsHead(t *testing.T) {
 			t.Fatalf("in %s with epochs %v", mine.Log().Dir(), mine.Log().Epochs())
 		}
 		e.restartTiered(r, func() {}, part(t1, 0, 1, 1, dirB, 1))
+	}
+	e.noError(e.Move("a", 0, "/a"))
+	if err := e.move(t.Context(), checkpoint.TopicPartition{Topic: "a"}); !errors.As(err, new(sourceError)) {
+		t.Errorf("a move before the head is settled: %v", err)
 	}
 }
