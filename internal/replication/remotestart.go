@@ -15,7 +15,6 @@ import (
 	"weir/internal/replication/follower"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
-	"weir/internal/tier"
 )
 
 // A follower does not copy what its leader has only in remote storage (KIP-405). It restarts its log after a remote segment,
@@ -41,9 +40,9 @@ type remoteStart struct {
 	part   *copied
 	last   bool // skip all that is uploaded, not only what the leader has deleted (KIP-1023)
 
-	logStart, localStart int64           // the leader's; -1 until it has told them
-	candidates           []*tier.Segment // the best one first
-	epochEnds            map[int32]int64 // in the leader's log; -1 for an epoch that it lacks
+	logStart, localStart int64                   // the leader's; -1 until it has told them
+	candidates           []storage.RemoteSegment // the best one first
+	epochEnds            map[int32]int64         // in the leader's log; -1 for an epoch that it lacks
 }
 
 // headLoad is step 2.
@@ -101,8 +100,8 @@ func (f *fetcher) prefersRemote(a follower.Action, p *copied) bool {
 	return len(segments) > 0
 }
 
-// remoteSegments returns the readable segments that reach up to an offset or beyond, by start offset.
-func (f *fetcher) remoteSegments(r *partition.Replica, offset int64) ([]*tier.Segment, error) {
+// remoteSegments returns the copies that end above an offset, by base offset.
+func (f *fetcher) remoteSegments(r *partition.Replica, offset int64) ([]storage.RemoteSegment, error) {
 	if !r.Log().Tiered() {
 		return nil, errors.New("the topic does not use tiered storage on this broker")
 	}
@@ -110,8 +109,8 @@ func (f *fetcher) remoteSegments(r *partition.Replica, offset int64) ([]*tier.Se
 	if !loaded {
 		return nil, errors.New("the metadata of remote segments is not loaded yet")
 	}
-	return slices.DeleteFunc(slices.Clone(cmp.Or(view, &tier.View{}).Segments()), func(s *tier.Segment) bool {
-		return s.State != tier.CopyFinished || s.EndOffset < offset || len(s.Epochs) == 0
+	return slices.DeleteFunc(view.Copies(), func(s storage.RemoteSegment) bool {
+		return s.End <= offset || len(s.Epochs) == 0
 	}), nil
 }
 
@@ -125,7 +124,7 @@ func (f *fetcher) retryRemote(a follower.Action, p *copied, err error) {
 	f.core.Done(f.nowMs(), follower.Outcome{Action: a, Offset: at.Offset, LastEpoch: at.LastEpoch, LogStart: at.LogStart, Failed: true})
 }
 
-func lastEpoch(s *tier.Segment) int32 {
+func lastEpoch(s storage.RemoteSegment) int32 {
 	e, _ := s.Epochs.Last()
 	return e.Epoch
 }
@@ -161,8 +160,8 @@ func (x *remoteStart) take(f *fetcher, res kmsg.Response, err error) (more bool)
 		if !known {
 			return true
 		}
-		if end > s.EndOffset {
-			x.part.loading, err = f.loadHead(s, x.logStart), errHeadPending
+		if end >= s.End {
+			x.part.loading, err = f.loadHead(x.part.replica, s, x.logStart), errHeadPending
 		}
 	}
 	f.retryRemote(x.action, x.part, cmp.Or(err, fmt.Errorf("no known remote segment of the leader's log reaches its local start %d", x.localStart)))
@@ -208,26 +207,26 @@ func (x *remoteStart) listCandidates(f *fetcher) (err error) {
 	if x.last {
 		slices.Reverse(x.candidates)
 	} else { // a segment that starts later would skip records that may be only on the leader
-		x.candidates = slices.DeleteFunc(x.candidates, func(s *tier.Segment) bool { return s.StartOffset > x.localStart })
+		x.candidates = slices.DeleteFunc(x.candidates, func(s storage.RemoteSegment) bool { return s.Base > x.localStart })
 	}
 	return err
 }
 
 // loadHead starts the task that reads a segment's state.
-func (f *fetcher) loadHead(s *tier.Segment, logStart int64) *headLoad {
+func (f *fetcher) loadHead(r *partition.Replica, s storage.RemoteSegment, logStart int64) *headLoad {
 	ctx, cancel := clock.WithTimeout(f.all.life, f.m.o.Clock, cmp.Or(f.m.o.Fetch.Timeout, defaultHeadTimeout))
 	l := &headLoad{cancel: cancel, done: make(chan struct{})}
 	clock.Go(f.m.o.Clock, func() {
 		defer cancel()
-		epochs, producers, err := f.m.o.RemoteState(ctx, s)
+		epochs, producers, err := f.m.o.Remote.ReadState(ctx, r.TopicID(), r.ID(), s)
 		if err == nil {
-			l.head, err = storage.NewHead(logStart, s.EndOffset+1, epochs, producers)
+			l.head, err = storage.NewHead(logStart, s.End, epochs, producers)
 		}
 		if last, _ := l.head.Epochs.Last(); err == nil && last.Epoch != lastEpoch(s) {
 			err = fmt.Errorf("its leader epochs end with %d, its metadata with %d", last.Epoch, lastEpoch(s))
 		}
 		if err != nil {
-			l.err = fmt.Errorf("reading the state of remote segment %d: %w", s.StartOffset, err)
+			l.err = fmt.Errorf("reading the state of remote segment %d: %w", s.Base, err)
 		}
 		close(l.done)
 	})

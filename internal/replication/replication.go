@@ -41,7 +41,6 @@ import (
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/dirs"
 	"weir/internal/storage/salvage"
-	"weir/internal/tier"
 )
 
 // NotHostedError says that this broker has no replica of the partition.
@@ -103,9 +102,6 @@ type Options struct {
 
 	// Remote knows the remote segments. Without it the replicas of tiered topics stay offline.
 	Remote storage.Remote
-	// RemoteState returns the leader epoch checkpoint and the producer snapshot of a remote segment.
-	// It may block until ctx ends, which is after Fetch.Timeout.
-	RemoteState func(ctx context.Context, s *tier.Segment) (epochs, producers []byte, err error)
 }
 
 // Pace fits background work into the short runs of a simulation. A broker uses the zero value.

@@ -21,6 +21,7 @@ import (
 	"weir/internal/storage/epoch"
 	"weir/internal/storage/segment"
 	"weir/internal/tier"
+	"weir/internal/tier/logview"
 )
 
 // fakeRemote is the remote storage of one partition.
@@ -72,11 +73,11 @@ func (r *fakeRemote) uploadActive(t *testing.T, leader *partition.Replica) {
 	if _, err := io.Copy(io.Discard, u); err != nil {
 		t.Fatal(err)
 	}
-	s := &tier.Segment{StartOffset: u.Base, EndOffset: u.End - 1, Epochs: u.Epochs, State: tier.CopyFinished}
+	s := &tier.Segment{ID: uuid.UUID{1}, StartOffset: u.Base, EndOffset: u.End - 1, Epochs: u.Epochs, State: tier.CopyFinished}
 	r.set(func() { r.segments, r.uploads[s] = append(r.segments, s), u })
 }
 
-func (e *env) useRemote(r *fakeRemote) { e.o.Remote, e.o.RemoteState = r, r.state }
+func (e *env) useRemote(r *fakeRemote) { e.o.Remote = logview.Remote{Source: r, State: r.state} }
 
 func newRemote() *fakeRemote { return &fakeRemote{uploads: map[*tier.Segment]*storage.Upload{}} }
 
@@ -90,7 +91,7 @@ func tieredTopic(more ...records.Metadata) []records.Metadata {
 func (l *fakeLeader) tier(r *fakeRemote, localBytes int64) {
 	c := *l.Log().Config()
 	c.RemoteStorage, c.LocalRetentionMs, c.LocalRetentionBytes = true, -1, localBytes
-	l.Log().SetRemote(r)
+	l.Log().SetRemote(logview.Remote{Source: r})
 	l.SetConfig(&c)
 }
 

@@ -2,14 +2,15 @@ package storage
 
 import (
 	"cmp"
+	"context"
 	"fmt"
+	"iter"
 	"slices"
 
 	"weir/internal/config"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage/audit"
 	"weir/internal/storage/epoch"
-	"weir/internal/tier"
 )
 
 // A tiered log starts below its first segment: the offsets from the log start to the local start, its head, are only in remote
@@ -18,12 +19,31 @@ import (
 // Open cannot know that a log is tiered, so it takes a head for segments that are missing (inferredStart). SetConfig gives the
 // head back, and SettleHead later compares it with the remote segments. Until then the log is served, but deletes nothing.
 
-// Remote knows the remote segments of all partitions. Its methods must not block, and may be called with a log's locks held.
+// Remote knows the remote segments of all partitions. View and Wake must not block, and may be called with a log's locks held.
 type Remote interface {
 	// View returns the remote segments of a partition, and whether their metadata has been read to its end.
-	View(topicID uuid.UUID, partition int32) (view *tier.View, loaded bool)
+	View(topicID uuid.UUID, partition int32) (view RemoteView, loaded bool)
 	// Wake is called when a log has a new closed segment below its last stable offset, a new log start, or a settled head.
 	Wake(topicID uuid.UUID, partition int32)
+	// ReadState returns the leader epoch checkpoint and the producer snapshot of a segment. It may block until ctx ends.
+	ReadState(ctx context.Context, topicID uuid.UUID, partition int32, s RemoteSegment) (epochs, producers []byte, err error)
+}
+
+// RemoteView is an immutable set of the finished copies of one partition's segments.
+type RemoteView interface {
+	// Covered returns the end of the unbroken run, from an offset on, of copies that fit a history as a whole.
+	Covered(h epoch.History, from int64) int64
+	// Ranges yields, by base offset, the part of each copy that fits a history, unless that ends at or below from.
+	Ranges(h epoch.History, from int64) iter.Seq2[int64, int64]
+	// Copies returns a new list of all copies by base offset, whatever their epochs.
+	Copies() []RemoteSegment
+}
+
+// RemoteSegment is a finished copy of the offsets from Base up to, but without, End.
+type RemoteSegment struct {
+	ID        uuid.UUID
+	Base, End int64
+	Epochs    epoch.History
 }
 
 // tiering is whether a log is tiered, and whether its head has been compared with the remote segments.
@@ -127,13 +147,13 @@ func (l *Log) forgetInferredHeadLocked() {
 }
 
 // remoteView returns the log's remote segments, or nil if it is not tiered or they are not known yet.
-func (l *Log) remoteView() *tier.View {
+func (l *Log) remoteView() RemoteView {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.remoteViewLocked()
 }
 
-func (l *Log) remoteViewLocked() *tier.View {
+func (l *Log) remoteViewLocked() RemoteView {
 	if v := &l.mu.view; v.gone != nil || v.tiering == localOnly {
 		return nil
 	}
@@ -141,7 +161,7 @@ func (l *Log) remoteViewLocked() *tier.View {
 	if !loaded {
 		return nil
 	}
-	return cmp.Or(remote, &tier.View{})
+	return remote
 }
 
 // SettleHead compares the head of a log that has just become tiered with the remote segments, once those are known, and
@@ -188,23 +208,23 @@ func (l *Log) judgeHead() bool {
 }
 
 // remoteEnd returns the offset after the last remote record of a log between two offsets, and whether there is any.
-func remoteEnd(remote *tier.View, h epoch.History, from, to int64) (end int64, some bool) {
-	for s := range remote.Spans(h, from) {
-		if s.StartOffset >= to {
+func remoteEnd(remote RemoteView, h epoch.History, from, to int64) (end int64, some bool) {
+	for base, next := range remote.Ranges(h, from) {
+		if base >= to {
 			break
 		}
-		end, some = max(end, min(s.Last+1, to)), true
+		end, some = max(end, min(next, to)), true
 	}
 	return end, some
 }
 
 // restoreEpochs extends a history that was rebuilt from the local segments by the epochs of the remote ones. Where those
 // contradict each other, as after an unclean election, the later epoch counts.
-func restoreEpochs(local epoch.History, remote *tier.View, localStart int64) epoch.History {
+func restoreEpochs(local epoch.History, remote RemoteView, localStart int64) epoch.History {
 	var entries []epoch.Entry
-	for _, s := range remote.Segments() {
+	for _, s := range remote.Copies() {
 		for _, e := range s.Epochs.Below(localStart) {
-			if s.State == tier.CopyFinished && (len(local) == 0 || e.Epoch <= local[0].Epoch) {
+			if len(local) == 0 || e.Epoch <= local[0].Epoch {
 				entries = append(entries, e)
 			}
 		}
@@ -230,11 +250,11 @@ func (l *Log) CopiedFrom(from int64) int64 {
 	if remote == nil || len(h) == 0 || from < h[0].StartOffset {
 		return from
 	}
-	for s := range remote.Spans(h, from) {
-		if s.StartOffset > from {
+	for base, end := range remote.Ranges(h, from) {
+		if base > from {
 			break
 		}
-		from = max(from, s.Last+1)
+		from = max(from, end)
 	}
 	return from
 }

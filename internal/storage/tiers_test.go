@@ -2,8 +2,10 @@ package storage
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"io"
+	"iter"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -29,10 +31,31 @@ type tieredEnv struct {
 	wakes    int
 }
 
-func (e *tieredEnv) View(uuid.UUID, int32) (*tier.View, bool) {
-	return tier.NewView(e.segments...), !e.unloaded
+func (e *tieredEnv) View(uuid.UUID, int32) (RemoteView, bool) {
+	return testView{tier.NewView(e.segments...)}, !e.unloaded
 }
+
 func (e *tieredEnv) Wake(uuid.UUID, int32) { e.wakes++ }
+
+func (e *tieredEnv) ReadState(context.Context, uuid.UUID, int32, RemoteSegment) (epochs, producers []byte, err error) {
+	panic("a log does not read from the store")
+}
+
+// testView stands in for package tier/logview, which imports this one.
+type testView struct{ *tier.View }
+
+func (v testView) Ranges(h epoch.History, from int64) iter.Seq2[int64, int64] {
+	return func(yield func(int64, int64) bool) {
+		v.Spans(h, from)(func(s tier.Span) bool { return yield(s.StartOffset, s.Last+1) })
+	}
+}
+
+func (v testView) Copies() (copies []RemoteSegment) {
+	for _, s := range v.Segments() {
+		copies = append(copies, RemoteSegment{Base: s.StartOffset, End: s.EndOffset + 1, Epochs: s.Epochs})
+	}
+	return copies
+}
 
 // newTieredEnv returns a log with three closed segments and an empty one. The transaction of producer 0 begins at offset 1 and
 // is aborted at offset 4.

@@ -1,0 +1,72 @@
+// Package logview shows remote segments to logs and followers, through the interfaces of package storage.
+package logview
+
+import (
+	"context"
+	"errors"
+	"iter"
+
+	"weir/internal/protocol/uuid"
+	"weir/internal/storage"
+	"weir/internal/storage/epoch"
+	"weir/internal/tier"
+)
+
+// Source knows the remote segments of all partitions; *manager.Manager.
+type Source interface {
+	View(topicID uuid.UUID, partition int32) (view *tier.View, loaded bool)
+	Wake(topicID uuid.UUID, partition int32)
+}
+
+// Remote implements storage.Remote.
+type Remote struct {
+	Source
+	// State returns the leader epoch checkpoint and the producer snapshot of a segment. Only followers need it.
+	State func(ctx context.Context, s *tier.Segment) (epochs, producers []byte, err error)
+}
+
+// View implements storage.Remote.
+func (r Remote) View(topicID uuid.UUID, partition int32) (storage.RemoteView, bool) {
+	return r.load(topicID, partition)
+}
+
+func (r Remote) load(topicID uuid.UUID, partition int32) (view, bool) {
+	v, loaded := r.Source.View(topicID, partition)
+	if v == nil {
+		v = tier.NewView()
+	}
+	return view{v}, loaded
+}
+
+// ReadState implements storage.Remote.
+func (r Remote) ReadState(ctx context.Context, topicID uuid.UUID, partition int32, s storage.RemoteSegment) (epochs, producers []byte, err error) {
+	v, _ := r.load(topicID, partition)
+	found := v.Lookup(s.Base, s.ID)
+	if found == nil || found.State != tier.CopyFinished {
+		return nil, nil, errors.New("it has been deleted")
+	}
+	return r.State(ctx, found)
+}
+
+type view struct{ *tier.View }
+
+// Ranges implements storage.RemoteView.
+func (v view) Ranges(h epoch.History, from int64) iter.Seq2[int64, int64] {
+	return func(yield func(base, end int64) bool) {
+		for s := range v.Spans(h, from) {
+			if !yield(s.StartOffset, s.Last+1) {
+				return
+			}
+		}
+	}
+}
+
+// Copies implements storage.RemoteView.
+func (v view) Copies() (copies []storage.RemoteSegment) {
+	for _, s := range v.Segments() {
+		if s.State == tier.CopyFinished {
+			copies = append(copies, storage.RemoteSegment{ID: s.ID, Base: s.StartOffset, End: s.EndOffset + 1, Epochs: s.Epochs})
+		}
+	}
+	return copies
+}
