@@ -1,0 +1,52 @@
+// Package store keeps objects under keys, for tiered storage. Directory keeps them in files, and package s3 in a bucket.
+//
+// A call that fails or times out may still take effect, also later. Callers therefore never put two contents under one key.
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+)
+
+// The causes that callers can tell apart with errors.Is.
+var (
+	ErrNotFound    = errors.New("no such object")
+	ErrNoBucket    = errors.New("the bucket or directory does not exist")
+	ErrDenied      = errors.New("the store denies access")
+	ErrUnreachable = errors.New("the store is unreachable")
+)
+
+// Store is safe for concurrent use. Keys are paths with slashes.
+type Store interface {
+	// Put stores all of body and returns its size. After a success the object is durable. It never appears in part.
+	Put(ctx context.Context, key string, body io.Reader) (int64, error)
+	// Get returns length bytes from offset, or fewer if the object ends before. It allocates only what it returns.
+	Get(ctx context.Context, key string, offset, length int64) ([]byte, error)
+	// Delete removes an object, and what an unfinished Put left of it. A missing object is no error.
+	Delete(ctx context.Context, key string) error
+	// List visits the objects whose keys start with prefix, in the order of their keys, until visit fails.
+	List(ctx context.Context, prefix string, visit func(Object) error) error
+	// Probe checks that the store exists and accepts the credentials. It changes nothing.
+	Probe(ctx context.Context) error
+}
+
+// Object is an entry of a listing.
+type Object struct {
+	Key      string
+	Size     int64
+	Modified time.Time
+}
+
+// CheckKey refuses a key that a file system or a proxy could resolve to another place.
+func CheckKey(key string) error {
+	for part := range strings.SplitSeq(key, "/") {
+		if part == "" || part == "." || part == ".." || strings.ContainsFunc(part, func(r rune) bool { return r < ' ' }) {
+			return fmt.Errorf(`the key %q has a part that is empty, "." or "..", or a control character`, key)
+		}
+	}
+	return nil
+}
