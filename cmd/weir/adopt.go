@@ -23,6 +23,7 @@ import (
 func adoptCommand() *cobra.Command {
 	var server serverFlags
 	var format cli.Format
+	var export string
 	cmd := &cobra.Command{
 		Use:   "adopt server.properties",
 		Short: "Check whether Weir can take over a node of Apache Kafka; changes nothing",
@@ -41,7 +42,13 @@ See docs/operate/migration.md.`,
 		Run: func(cmd *cobra.Command, args []string) {
 			runAndExit(cmd, func(ctx context.Context, e *cli.Env) error {
 				var report adopt.Report
-				if err := examineNode(ctx, &report, server, args[0]); err != nil { // an interrupted check must not pass
+				var err error
+				if cmd.Flags().Changed("export") {
+					err = exportCluster(ctx, &report, server, args[0], export)
+				} else {
+					err = examineNode(ctx, &report, server, args[0])
+				}
+				if err != nil { // an interrupted check must not pass
 					return &cli.Failure{Text: "interrupted", Code: int(adopt.Broken)}
 				}
 				return report.Print(e, format)
@@ -49,6 +56,7 @@ See docs/operate/migration.md.`,
 		},
 	}
 	cmd.Flags().StringArrayVar(&server.overrides, "override", nil, "set one key, as for weir server: key=value (repeatable)")
+	cmd.Flags().StringVar(&export, "export", "", "write the metadata of a stopped ZooKeeper-mode cluster to this `file`")
 	outputFlag(cmd, &format)
 	cmd.SetFlagErrorFunc(exitOnBadFlag)
 	return cmd

@@ -49,6 +49,7 @@ func (r *Report) CheckCluster(ctx context.Context, c Cluster) *convert.Export {
 
 // ExportCluster writes the metadata of a stopped cluster to a file, and returns it. It returns nil if it refused.
 func (r *Report) ExportCluster(ctx context.Context, c Cluster, path string) *convert.Export {
+	r.outcome = "Stop: the export is not complete."
 	session := r.openSession(ctx, c)
 	if session == nil {
 		return nil
@@ -87,6 +88,7 @@ func (r *Report) exportTree(result convert.Result, trees [2]*convert.Node, fsys 
 		r.add(Broken, "the export cannot be written", "%v", err)
 		return nil
 	}
+	r.outcome = fmt.Sprintf("Exported to %s. Keep the brokers stopped, and convert every node with this file.", path)
 	return result.Export
 }
 

@@ -34,6 +34,7 @@ type finding struct {
 // Report collects findings. The zero value is ready for use.
 type Report struct {
 	summary  string
+	outcome  string // what a step has done; it replaces the verdict
 	findings []finding
 }
 
@@ -59,6 +60,11 @@ func (r *Report) AddSettings(c *config.Report) {
 
 // Skip records what could not be examined.
 func (r *Report) Skip(what string) { r.add(Risk, "not examined", "%s", what) }
+
+// Refused reports whether a finding stops the takeover.
+func (r *Report) Refused() bool {
+	return slices.ContainsFunc(r.findings, func(f finding) bool { return f.severity == Broken })
+}
 
 // LogHandler turns the warnings and errors that a start would log into findings.
 func (r *Report) LogHandler() slog.Handler { return &logHandler{report: r} }
@@ -133,11 +139,11 @@ func (r *Report) printText(e *cli.Env, found []finding, worst doctor.Severity) {
 			e.Printf("\n")
 		}
 	}
-	e.Printf("%s\n", [...]string{
+	e.Printf("%s\n", cmp.Or(r.outcome, [...]string{
 		Advice: "Go: Weir can take over this node.",
 		Risk:   "Caution: Weir would start on this node, but read the risks above first.",
 		Broken: "Stop: Weir cannot take over this node as it is.",
-	}[worst])
+	}[worst]))
 }
 
 // abbreviate lists the first few names in order.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"strings"
 
 	"weir/internal/config"
@@ -26,6 +27,14 @@ func (s *Settings) UsesTLS() bool { return s.tls != nil }
 
 // NewSettings connects as a broker with these settings and this JVM would.
 func NewSettings(broker map[string]string, host config.Host, log *slog.Logger) (*Settings, error) {
+	broker = maps.Clone(broker)
+	maps.DeleteFunc(broker, func(key, _ string) bool { // the other keys may need a provider that Weir lacks
+		return !strings.HasPrefix(key, "zookeeper.") && !strings.HasPrefix(key, "config.providers")
+	})
+	broker, err := host.Resolve(broker)
+	if err != nil {
+		return nil, err
+	}
 	connect, err := discover.Parse(broker["zookeeper.connect"])
 	if err != nil {
 		return nil, fmt.Errorf("zookeeper.connect: %w", err)

@@ -1,0 +1,44 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"weir/internal/admin/client"
+	"weir/internal/cli"
+	"weir/internal/config"
+	"weir/internal/tool/adopt"
+)
+
+// readCluster reads a ZooKeeper-mode broker's file without judging it: ZooKeeper can be read with settings that Weir refuses.
+func readCluster(f serverFlags, file string) (adopt.Cluster, error) {
+	c := adopt.Cluster{FS: openDisk(), Settings: map[string]string{}, Host: client.Host()}
+	in, err := readInput(f, []string{file})
+	if err != nil {
+		return c, err
+	}
+	settings, err := config.ParseSettings(in.Name, in.Text, in.Overrides)
+	if err != nil {
+		return c, err
+	}
+	for _, s := range settings {
+		c.Settings[s.Key] = s.Value
+	}
+	if c.Settings["zookeeper.connect"] == "" {
+		return c, fmt.Errorf("%s has no zookeeper.connect, so it is not the file of a ZooKeeper-mode broker", cli.HideSecret(file))
+	}
+	return c, nil
+}
+
+// exportCluster is weir adopt --export. It returns an error only when ctx ends.
+func exportCluster(ctx context.Context, report *adopt.Report, f serverFlags, file, path string) error {
+	if path == "" {
+		report.Refuse(errors.New("--export needs the name of a file"))
+	} else if c, err := readCluster(f, file); err != nil {
+		report.Refuse(err)
+	} else {
+		report.ExportCluster(ctx, c, path)
+	}
+	return ctx.Err()
+}
