@@ -1,0 +1,194 @@
+package archive
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"crypto/rsa"
+	"errors"
+	"io"
+	"reflect"
+	"strings"
+	"sync"
+	"testing"
+	"testing/iotest"
+
+	"weir/internal/base/rng"
+	"weir/internal/base/vfs/memfs"
+	"weir/internal/protocol/uuid"
+	"weir/internal/storage/epoch"
+	"weir/internal/tier"
+	"weir/internal/tier/layout"
+	"weir/internal/tier/store"
+)
+
+var keyring = sync.OnceValue(func() *layout.Keyring {
+	key, _ := rsa.GenerateKey(rand.Reader, 2048)
+	return &layout.Keyring{Active: "k:1", Pairs: map[string]*rsa.PrivateKey{"k:1": key}, Random: rand.Reader}
+})
+
+func eachLayout(t *testing.T, run func(t *testing.T, a *Archive)) {
+	for name, o := range map[string]Options{
+		"plain": {}, "compressed": {Compress: true, SkipCompressed: true}, "encrypted": {Keys: keyring()},
+		"both": {Compress: true, Keys: keyring()}, "local": {Layout: Local},
+	} {
+		o.Prefix, o.ChunkBytes = "p/", 100
+		t.Run(name, func(t *testing.T) { run(t, New(store.NewDirectory(memfs.New(), "/"), o)) })
+	}
+}
+
+func sample(size int) (*tier.Segment, []byte, Indexes) {
+	dice := rng.New(uint64(size))
+	log := make([]byte, size)
+	dice.Read(log[size/2:])
+	s := &tier.Segment{Partition: tier.Partition{TopicID: uuid.Random(dice), Topic: "a-1.b", Index: 3}, ID: uuid.Random(dice),
+		StartOffset: int64(size), EndOffset: int64(size) + 9, MaxTimestamp: 7, Size: int64(size), Broker: 2, EventTime: 8,
+		Epochs: epoch.History{{Epoch: 2, StartOffset: int64(size)}, {Epoch: 10, StartOffset: int64(size) + 4}}}
+	return s, log, Indexes{TimeIndex: []byte("time"), ProducerSnapshot: []byte("producers"), LeaderEpochs: []byte("epochs"), TxnIndex: make([]byte, size%2)}
+}
+
+func mustCopy(t *testing.T, a *Archive, size int) (*tier.Segment, []byte, Indexes) {
+	t.Helper()
+	s, log, indexes := sample(size)
+	copied, err := a.Copy(t.Context(), s, Data{Log: bytes.NewReader(log), Indexes: indexes})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Custom = copied.Custom
+	return s, log, indexes
+}
+
+func listAll(t *testing.T, a *Archive) (all []Listed) {
+	t.Helper()
+	if err := a.List(t.Context(), func(l Listed) error { all = append(all, l); return nil }); err != nil {
+		t.Fatal(err)
+	}
+	return all
+}
+
+func TestSegmentsReadBack(t *testing.T) {
+	eachLayout(t, func(t *testing.T, a *Archive) {
+		for _, size := range []int{0, 1, 100, 101, 400, 777} {
+			s, log, indexes := mustCopy(t, a, size)
+			r, err := a.Open(t.Context(), s)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for from := 0; from <= size; from += 50 {
+				for _, n := range []int{1, 100, 251, 9999} {
+					if got, err := r.ReadLog(t.Context(), int64(from), int64(n)); err != nil || !bytes.Equal(got, log[from:min(from+n, size)]) {
+						t.Fatalf("%d bytes at %d of %d: %v", n, from, size, err)
+					}
+				}
+			}
+			for kind, want := range indexes {
+				if got, err := r.Index(t.Context(), IndexKind(kind)); err != nil || !bytes.Equal(got, want) {
+					t.Errorf("index %d: %q, %v", kind, got, err)
+				}
+			}
+			listed := listAll(t, a)
+			if len(listed) != 1 || !listed[0].Complete {
+				t.Fatalf("%+v", listed)
+			}
+			if _, described, err := a.OpenListed(t.Context(), listed[0]); err != nil || a.o.Layout == Aiven && !reflect.DeepEqual(described, s) {
+				t.Errorf("%+v, %v", described, err)
+			}
+			if err := errors.Join(a.Delete(t.Context(), s), a.Delete(t.Context(), s)); err != nil || listAll(t, a) != nil {
+				t.Fatal("not deleted", err)
+			}
+			if _, err := r.Index(t.Context(), TxnIndex); a.o.Layout == Local && !errors.Is(err, store.ErrNotFound) {
+				t.Errorf("a deleted segment seems to have no aborts: %v", err)
+			}
+		}
+	})
+}
+
+func TestCopyFailsWithItsLog(t *testing.T) {
+	eachLayout(t, func(t *testing.T, a *Archive) {
+		s, log, indexes := sample(200)
+		failsAtEnd := func() io.Reader { return io.MultiReader(bytes.NewReader(log), iotest.ErrReader(errors.New("bad CRC"))) }
+		for i, r := range []io.Reader{bytes.NewReader(log[:100]), bytes.NewReader(append(log, 0)), failsAtEnd(), iotest.DataErrReader(failsAtEnd())} {
+			if _, err := a.Copy(t.Context(), s, Data{Log: r, Indexes: indexes}); err == nil || listAll(t, a) != nil {
+				t.Errorf("log %d was stored: %v", i, err)
+			}
+		}
+	})
+}
+
+// failing lets a number of changes through.
+type failing struct {
+	store.Store
+	left int
+}
+
+func (f *failing) Put(ctx context.Context, key string, body io.Reader) (int64, error) {
+	if f.left--; f.left < 0 {
+		return 0, store.ErrUnreachable
+	}
+	return f.Store.Put(ctx, key, body)
+}
+
+func TestInterruptedCopyIsIncomplete(t *testing.T) {
+	eachLayout(t, func(t *testing.T, a *Archive) {
+		s, log, indexes := sample(201)
+		for puts := 1; puts < len(a.suffixes()); puts++ {
+			_, err := New(&failing{a.store, puts}, a.o).Copy(t.Context(), s, Data{Log: bytes.NewReader(log), Indexes: indexes})
+			if listed := listAll(t, a); !errors.Is(err, store.ErrUnreachable) || len(listed) != 1 || listed[0].Complete {
+				t.Errorf("after %d puts: %v, %+v", puts, err, listed)
+			}
+		}
+	})
+}
+
+func TestDamagedLogIsCorrupt(t *testing.T) {
+	eachLayout(t, func(t *testing.T, a *Archive) {
+		s, _, _ := mustCopy(t, a, 400)
+		r, _ := a.Open(t.Context(), s)
+		stored, _ := a.store.Get(t.Context(), r.stem+logSuffix, 0, 9999)
+		damaged := [][]byte{stored[:len(stored)-1]}
+		if r.isTransformed() { // otherwise the batches' CRCs tell
+			damaged = append(damaged, bytes.Clone(stored))
+			damaged[1][len(stored)-20]++
+		}
+		for _, content := range damaged {
+			a.store.Put(t.Context(), r.stem+logSuffix, bytes.NewReader(content))
+			if _, err := r.ReadLog(t.Context(), 0, 400); !errors.Is(err, ErrCorrupt) {
+				t.Error(err)
+			}
+		}
+	})
+}
+
+func TestCustomMetadataOutlastsThePrefix(t *testing.T) {
+	objects := store.NewDirectory(memfs.New(), "/")
+	s, _, _ := mustCopy(t, New(objects, Options{Prefix: "old/", RecordBytes: true, RecordPrefix: true, RecordKey: true}), 10)
+	a := New(objects, Options{Prefix: "new/"})
+	if _, err := a.Open(t.Context(), s); err != nil {
+		t.Error(err)
+	}
+	for _, custom := range []layout.Custom{{Stem: new("other")}, {Prefix: new("../")}} {
+		if s.Custom = custom.Encode(); a.Delete(t.Context(), s) == nil {
+			t.Errorf("%q led a deletion elsewhere", s.Custom)
+		}
+	}
+}
+
+func TestMissingKeyPairIsNamed(t *testing.T) {
+	objects := store.NewDirectory(memfs.New(), "/")
+	s, _, _ := mustCopy(t, New(objects, Options{Keys: keyring()}), 10)
+	if _, err := New(objects, Options{}).Open(t.Context(), s); !errors.Is(err, layout.ErrNoKey) || !strings.Contains(err.Error(), `"k:1"`) {
+		t.Error(err)
+	}
+}
+
+func TestCompressedBatchesAreNotCompressedAgain(t *testing.T) {
+	a := New(store.NewDirectory(memfs.New(), "/"), Options{Compress: true, SkipCompressed: true})
+	for codec, want := range map[byte]int64{0: 200, 4: 1} {
+		s, log, indexes := sample(200)
+		log[22] = codec
+		a.Copy(t.Context(), s, Data{Log: bytes.NewReader(log), Indexes: indexes})
+		if r, err := a.Open(t.Context(), s); err != nil || r.ChunkBytes() != want {
+			t.Errorf("codec %d: %+v, %v", codec, r, err)
+		}
+	}
+}
