@@ -1,0 +1,71 @@
+package reader
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"weir/internal/replication/partition"
+	"weir/internal/tier"
+	"weir/internal/tier/archive"
+)
+
+// LogStart returns the first offset of a replica's log in either tier, or ErrNotLoaded.
+func LogStart(replica *partition.Replica) (int64, error) {
+	t := replica.Log().Tiers()
+	if !t.Settled {
+		return -1, ErrNotLoaded
+	}
+	return t.LogStart, nil
+}
+
+// Highest returns the last offset of a replica's log that is in the remote tier, or -1 (KIP-1005).
+func (r *Reader) Highest(replica *partition.Replica) (int64, error) {
+	src, err := r.sourceOf(replica)
+	if err != nil {
+		return -1, err
+	}
+	return src.view.Highest(src.history), nil
+}
+
+// OffsetsBefore is Replica.OffsetsBefore for both tiers. A remote segment's largest timestamp stands for the time of its last change.
+func (r *Reader) OffsetsBefore(replica *partition.Replica, timestamp int64, limit int) ([]int64, error) {
+	offsets, err := replica.OffsetsBefore(timestamp, limit)
+	if err != nil || len(offsets) == limit || !HasRemote(replica) {
+		return offsets, err
+	}
+	src, err := r.sourceOf(replica)
+	if err != nil {
+		return nil, err
+	}
+	below, logStart := src.localStart, replica.Log().LogStart()
+	if len(offsets) > 0 {
+		below = offsets[len(offsets)-1]
+	}
+	for _, s := range slices.Backward(slices.Collect(src.view.From(src.history, logStart))) {
+		if start := max(s.StartOffset, logStart); start < below && len(offsets) < limit && (len(offsets) > 0 || s.MaxTimestamp <= timestamp) {
+			offsets, below = append(offsets, start), start
+		}
+	}
+	return offsets, nil
+}
+
+// State returns the leader epoch checkpoint and the producer snapshot of a segment, for a follower that starts after it.
+// It calls the store itself, so that a follower never waits behind consumers.
+func (r *Reader) State(ctx context.Context, s *tier.Segment) (epochs, producers []byte, err error) {
+	remote, err := r.o.Archive.Open(ctx, s)
+	if err == nil {
+		epochs, err = remote.Index(ctx, archive.LeaderEpochs)
+	}
+	if err == nil {
+		producers, err = remote.Index(ctx, archive.ProducerSnapshot)
+	}
+	if err != nil {
+		if err = classify("manifest or index", err); !errors.Is(context.Cause(ctx), context.Canceled) {
+			r.report(s, err)
+		}
+		return nil, nil, fmt.Errorf("%w: %s: %w", ErrUnavailable, describe(s), err)
+	}
+	return epochs, producers, nil
+}

@@ -1,0 +1,191 @@
+package reader
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"weir/internal/storage"
+	"weir/internal/storage/producer"
+	"weir/internal/tier"
+)
+
+// markerPieces is how many later pieces are searched for the marker of a transaction. Markers have checksums, which
+// transaction indexes lack, so an index is asked only about longer transactions.
+const markerPieces = 2
+
+// abortedRange is an aborted transaction, as far as one piece shows it.
+type abortedRange struct {
+	producer int64
+	first    int64 // the offset of its first batch in the piece
+	marker   int64 // math.MaxInt64 if that is in the local log
+}
+
+// txnSearch finds the outcomes of the transactions that have batches in a piece. It goes on where it has had to wait.
+type txnSearch struct {
+	leaderEpoch int32 // an unclean election can change the outcomes
+	aborted     []abortedRange
+	open        map[int64]int64 // first offsets by producer, of those without a marker below next
+	next        int64
+	pieces      int // searched after its own
+}
+
+// scan takes the markers of a piece from batch i on, and with begin also the transactions that begin there.
+func (t *txnSearch) scan(at place, i int, begin bool) {
+	for ; i < at.end; i++ {
+		b, ok := at.piece.batch(i).Batch()
+		if !ok || !b.IsTransactional() {
+			continue
+		}
+		id := b.ProducerID()
+		if _, open := t.open[id]; b.IsControl() && open {
+			if marker, abort := producer.IsMarker(b); abort {
+				t.abort(id, b.LastOffset())
+			} else if marker {
+				delete(t.open, id)
+			}
+		} else if !b.IsControl() && !open && begin {
+			t.open[id] = b.BaseOffset()
+		}
+	}
+	t.next = at.next
+}
+
+func (t *txnSearch) abort(producer, marker int64) {
+	t.aborted = append(t.aborted, abortedRange{producer, t.open[producer], marker})
+	delete(t.open, producer)
+}
+
+// searchRemote continues a piece's search up to the local log. mu is held.
+func (r *Reader) searchRemote(src source, at place) (*txnSearch, error) {
+	t := at.piece.txns
+	if t == nil || t.leaderEpoch != src.leaderEpoch {
+		t = &txnSearch{leaderEpoch: src.leaderEpoch, open: map[int64]int64{}}
+		t.scan(at, 0, true)
+		at.piece.txns = t
+	}
+	src.urgent = true
+	for len(t.open) > 0 && t.next < src.localStart {
+		if end, isGap := src.gapEnd(t.next); isGap {
+			t.next = end
+			continue
+		}
+		search, other := r.searchPiece, r.searchIndex
+		if t.pieces >= markerPieces {
+			search, other = other, search
+		}
+		err := search(src, t)
+		if isDamage(err) {
+			err = other(src, t)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return t, nil
+}
+
+// searchPiece applies the markers of the piece that holds t.next.
+func (r *Reader) searchPiece(src source, t *txnSearch) error {
+	later, err := r.locate(src, t.next)
+	if err != nil {
+		return err
+	}
+	t.scan(later, later.first, false)
+	if t.pieces++; later.urgent && later.asker != nil { // it was loaded for this search
+		later.asker, later.heldUntil = nil, time.Time{}
+	}
+	return nil
+}
+
+// searchIndex applies the transaction index of the segment that holds t.next.
+func (r *Reader) searchIndex(src source, t *txnSearch) error {
+	err := inAnyCopy(src, t.next, func(s tier.Span) error {
+		if s.TxnIndexEmpty {
+			t.next = s.Last + 1
+			return nil
+		}
+		e, err := r.demand(src, key{segment: s.ID, kind: abortsKind}, func() *entry { return r.newAborts(s.Segment) })
+		if err != nil {
+			return err
+		}
+		newest := slices.Max(slices.Collect(maps.Values(t.open)))
+		from, _ := slices.BinarySearchFunc(e.aborts, t.next, compareMarker)
+		for _, a := range e.aborts[from:] {
+			if a.LastOffset > s.Last {
+				break
+			}
+			if first, open := t.open[a.ProducerID]; open && a.FirstOffset <= first {
+				t.abort(a.ProducerID, a.LastOffset)
+			}
+			if a.Stable() > newest {
+				clear(t.open) // they were committed before this marker
+				break
+			}
+		}
+		t.next = s.Last + 1
+		return nil
+	})
+	if errors.Is(err, ErrPending) {
+		r.prefetchAborts(src, t.next)
+	}
+	return err
+}
+
+// prefetchAborts loads the next indexes, because a search ends only at an abort, and older metadata does not say which segments have none.
+func (r *Reader) prefetchAborts(src source, from int64) {
+	left := r.o.ReadAhead
+	for s := range src.view.From(src.history, from) {
+		if left--; left < 0 || s.StartOffset >= src.localStart {
+			return
+		}
+		if !s.TxnIndexEmpty && r.entries[key{segment: s.ID, kind: abortsKind}] == nil && !r.prefetch(r.newAborts(s.Segment)) {
+			return
+		}
+	}
+}
+
+// outcomes is the part of a search that concerns one read, copied so that the local log can be asked without mu.
+type outcomes struct {
+	aborted []abortedRange
+	open    map[int64]int64
+	next    int64
+}
+
+// overlapping returns what concerns the offsets from (inclusive) to upTo (exclusive).
+func (t *txnSearch) overlapping(from, upTo int64) outcomes {
+	o := outcomes{open: maps.Clone(t.open), next: t.next}
+	maps.DeleteFunc(o.open, func(_, first int64) bool { return first >= upTo })
+	for _, a := range t.aborted {
+		if a.first < upTo && a.marker >= from {
+			o.aborted = append(o.aborted, a)
+		}
+	}
+	return o
+}
+
+// errMoved means that the local log has lost segments during a read, which must begin again.
+var errMoved = errors.New("the local log start has moved")
+
+// complete looks up the open transactions in the local log, and returns all aborted ones by first offset.
+func (o outcomes) complete(log *storage.Log, upTo int64) ([]abortedRange, error) {
+	if len(o.open) > 0 {
+		local, err := log.AbortedTransactions(o.next, upTo)
+		if log.LocalStart() > o.next {
+			return nil, errMoved
+		}
+		if err != nil {
+			return nil, err
+		}
+		for _, a := range local {
+			if first, open := o.open[a.ProducerID]; open && a.FirstOffset <= first {
+				o.aborted = append(o.aborted, abortedRange{a.ProducerID, first, math.MaxInt64})
+			}
+		}
+	}
+	slices.SortFunc(o.aborted, func(a, b abortedRange) int { return cmp.Compare(a.first, b.first) })
+	return o.aborted, nil
+}
