@@ -94,6 +94,10 @@ func (c *Conn) Reserve(n int64) error {
 	return c.chargeWork(c.ctx, &c.running, c.running.work+n)
 }
 
+// Charge counts n bytes of a cache against the budget of requests; a negative n returns them. It never waits, so the cache must
+// stay within a quarter of the budget.
+func (s *Server) Charge(n int64) { s.budget.general.add(n) }
+
 // reclaim makes a stalled request return its lease: a parked one responds early, and a slow peer is disconnected.
 func (c *Conn) reclaim() {
 	if c.transfers.Load() == 0 {

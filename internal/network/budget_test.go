@@ -146,3 +146,20 @@ func TestOnlyTheConfiguredSizeLimitsAFrame(t *testing.T) {
 		newBudgetRig(t, 1<<20, echo).wantResponse(time.Millisecond, syncKey, 9<<20)
 	})
 }
+
+func TestCacheCountsAgainstTheBudget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newBudgetRig(t, 16<<20, park)
+		r.Charge(4 << 20)
+		r.send(request(joinKey, 1, 0, 2<<20)) // the one overdraft
+		waiting := r.send(request(joinKey, 1, 7, 2<<20))
+		if waits := r.stats.BudgetWaits.Load(); waits != 1 {
+			t.Errorf("%d requests wait", waits)
+		}
+		r.Charge(-4 << 20)
+		if err := waiting.SetReadDeadline(time.Now().Add(stallLimit / 2)); err != nil {
+			t.Fatal(err)
+		}
+		wantAnswers(t, waiting, 7)
+	})
+}

@@ -120,6 +120,20 @@ func (l *lease) release() {
 	}
 	p.stats.BudgetUsed.Add(-l.size)
 	delete(p.leases, l)
+	p.grantWaiters()
+}
+
+// add counts memory that no request holds, and never waits. A negative n returns it.
+func (p *memoryPool) add(n int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.used += n
+	p.stats.BudgetUsed.Add(n)
+	p.grantWaiters()
+}
+
+// grantWaiters grants the leases that fit now. mu is held.
+func (p *memoryPool) grantWaiters() {
 	waiting := p.waiters[:0]
 	for _, w := range p.waiters {
 		if p.grant(w) {
