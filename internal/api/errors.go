@@ -12,6 +12,7 @@ import (
 	"weir/internal/replication/partition"
 	"weir/internal/statemachine"
 	"weir/internal/storage"
+	"weir/internal/tier/reader"
 )
 
 // refusal is an error this package makes itself: a code and the text that the
@@ -53,6 +54,7 @@ func kind(err error) *kerr.Error {
 		few      *partition.NotEnoughReplicasError
 		notYet   *partition.OffsetNotAvailableError
 		outRange *storage.OutOfRangeError
+		tiered   *storage.MovedError
 		disk     *storage.DiskError
 		damaged  *storage.CorruptError
 		large    *storage.TooLargeError
@@ -84,6 +86,8 @@ func kind(err error) *kerr.Error {
 		return kerr.OffsetNotAvailable
 	case errors.As(err, &outRange):
 		return kerr.OffsetOutOfRange
+	case errors.As(err, &tiered):
+		return kerr.OffsetMovedToTieredStorage
 	case errors.As(err, &large):
 		return kerr.RecordListTooLarge
 	case errors.As(err, &hosted), errors.Is(err, replication.ErrRecovering):
@@ -104,6 +108,10 @@ func kindOfSentinel(err error) *kerr.Error {
 		return kerr.InvalidTxnState
 	case errors.Is(err, storage.ErrCoordinatorFenced):
 		return kerr.TransactionCoordinatorFenced
+	case errors.Is(err, reader.ErrNotLoaded):
+		return kerr.ReplicaNotAvailable
+	case errors.Is(err, reader.ErrUnavailable): // before the errors of contexts: a consumer cannot handle a timeout in a fetch
+		return kerr.KafkaStorageError
 	case errors.Is(err, statemachine.ErrNotLeader):
 		return kerr.NotController
 	case errors.Is(err, quorum.ErrTooLargeToForward):

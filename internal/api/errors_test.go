@@ -18,6 +18,7 @@ import (
 	"weir/internal/replication/partition"
 	"weir/internal/statemachine"
 	"weir/internal/storage"
+	"weir/internal/tier/reader"
 )
 
 func TestErrorCodes(t *testing.T) {
@@ -39,6 +40,9 @@ func TestErrorCodes(t *testing.T) {
 		{&partition.NotEnoughReplicasError{AfterAppend: true}, kerr.NotEnoughReplicasAfterAppend},
 		{&partition.OffsetNotAvailableError{}, kerr.OffsetNotAvailable},
 		{&storage.OutOfRangeError{}, kerr.OffsetOutOfRange},
+		{&storage.MovedError{}, kerr.OffsetMovedToTieredStorage},
+		{reader.ErrNotLoaded, kerr.ReplicaNotAvailable},
+		{errors.Join(reader.ErrUnavailable, context.DeadlineExceeded), kerr.KafkaStorageError},
 		{&storage.TooLargeError{}, kerr.RecordListTooLarge},
 		{&replication.NotHostedError{}, kerr.NotLeaderForPartition},
 		{&replication.OfflineError{Err: io.EOF}, kerr.KafkaStorageError},

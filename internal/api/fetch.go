@@ -21,6 +21,7 @@ import (
 	"weir/internal/replication/isr"
 	"weir/internal/replication/partition"
 	"weir/internal/security/acl"
+	"weir/internal/tier/reader"
 )
 
 // Fetch reads record batches (API key 1), versions 0–18.
@@ -34,6 +35,7 @@ import (
 //	v11     rack of the consumer, which may be sent to a follower near it (KIP-392), see fetchnear.go
 //	v12     flexible; last fetched epoch, diverging epoch (KIP-595)
 //	v13     topics by id (KIP-516)
+//	v14     OFFSET_MOVED_TO_TIERED_STORAGE for followers (KIP-405), see fetchremote.go
 //	v15     replica state instead of replica id (KIP-903)
 //	v16     addresses of new leaders (KIP-951)
 //	v18     follower's high watermark (KIP-1166)
@@ -53,6 +55,8 @@ type Fetch struct {
 	Starts Starts
 	// Followers is notified of each follower's fetch; it may be nil.
 	Followers Followers
+	// Remote is nil without tiered storage.
+	Remote *reader.Reader
 }
 
 // Followers tracks which brokers reach this one. Fetched reports false if the sender's broker epoch is not the registered one.
@@ -96,6 +100,7 @@ type fetching struct {
 	spent    bool  // there is more than may be read: waiting brings nothing
 	urgent   bool  // an error or a divergence: answer now
 	waited   bool
+	remote   remoteFetch
 	held     map[*fetchPart]error // see early
 	results  map[*fetchPart]*wire.FetchPartition
 	order    []*fetchPart
@@ -146,6 +151,7 @@ func (f *Fetch) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Respon
 	}
 	d.readNews()
 	d.wait(ctx)
+	d.awaitStore(ctx)
 	return d.answer()
 }
 
@@ -154,7 +160,7 @@ func (d *fetching) wait(ctx context.Context) {
 	if d.enough() || d.req.MaxWaitMillis <= 0 || len(d.s.parts) == 0 {
 		return
 	}
-	limit := time.Duration(d.req.MaxWaitMillis) * time.Millisecond
+	limit := d.limitWait(time.Duration(d.req.MaxWaitMillis) * time.Millisecond)
 	var begins <-chan struct{}
 	// The id is what a client says: only those of brokers are noted.
 	if _, registered := d.img.Broker(d.follower); registered && d.f.Starts != nil {
@@ -178,6 +184,7 @@ func (d *fetching) wait(ctx context.Context) {
 			d.img, d.waited = d.settled(ctx), true
 			d.readNews()
 		case late:
+			d.remote.waited = limit
 			d.readNews() // a high watermark that did not wake
 			return
 		}
@@ -226,6 +233,7 @@ func (d *fetching) enough() bool {
 // Those it did not reach stay on the list.
 func (d *fetching) readNews() {
 	news := d.s.take()
+	d.remote.pending = false
 	var rest, more []*fetchPart
 	for _, p := range news {
 		switch d.read(p) {
@@ -281,7 +289,7 @@ func (d *fetching) read(p *fetchPart) readOutcome {
 		d.fail(p, kerr.UnknownServerError) // Kafka's read throws
 		return readMore
 	}
-	if limit <= 0 && d.size > 0 {
+	if limit <= 0 && d.size > 0 || d.remote.held >= maxRemoteHeld {
 		d.spent = true
 		d.note(p, old)
 		return readNoBudget
@@ -295,16 +303,12 @@ func (d *fetching) read(p *fetchPart) readOutcome {
 		d.send(p, id)
 		return readMore
 	}
-	got, err := p.replica.Read(partition.ReadRequest{
+	got, err := d.readTiers(p, partition.ReadRequest{
 		Offset: p.offset, MaxBytes: limit, MinOne: d.size == 0, Isolation: d.isolation(),
 		CurrentLeaderEpoch: p.leaderEpoch, LastFetchedEpoch: p.epochFor, AnyReplica: d.follower < 0 && d.req.Version >= 11,
 	})
 	if err != nil {
-		if d.early(p, err) {
-			return readEnd
-		}
-		d.fail(p, err)
-		return readMore
+		return d.readFailed(p, got, err)
 	}
 	d.spent = d.spent || got.FirstBatchCut && limit == d.left
 	d.spent = d.spent || got.LaterSegment && !throttled
@@ -449,8 +453,11 @@ func (d *fetching) take(p *fetchPart, got partition.Read) readOutcome {
 	n := fp.Size()
 	d.size += n
 	d.left -= int(n)
-	if n > 0 || got.FirstBatchCut {
+	if n > 0 {
 		return readMore
+	}
+	if got.FirstBatchCut {
+		return readNoBudget // only the first partition of a response may exceed the limits
 	}
 	return readEnd
 }

@@ -17,6 +17,7 @@ import (
 	"weir/internal/quota/clients"
 	"weir/internal/share/delivery"
 	"weir/internal/telemetry"
+	"weir/internal/tier/reader"
 )
 
 // Node is what the handlers of one node are wired to.
@@ -74,6 +75,8 @@ type Node struct {
 	Delivery        *delivery.Manager
 
 	ShareGroups ShareGroups
+	// Remote is nil without tiered storage.
+	Remote *reader.Reader
 
 	Gone, Doubted    func(*image.Broker) bool // see Metadata
 	Throttle         Throttle                 // of leaders, see Fetch
@@ -101,9 +104,9 @@ func (n *Node) BrokerTable() *Table {
 		&Fetch{
 			Images: n.Images, Replicas: n.Replicas, Sessions: NewSessions(n.Clock, n.SessionSlots),
 			Clock: n.Clock, Buffers: n.Buffers, MaxBytes: n.FetchMaxBytes, NearRacks: n.NearRacks, Throttle: n.Throttle, Starts: n.Starts,
-			Followers: n.Followers,
+			Followers: n.Followers, Remote: n.Remote,
 		},
-		&ListOffsets{Images: n.Images, Replicas: n.Replicas},
+		&ListOffsets{Images: n.Images, Replicas: n.Replicas, Remote: n.Remote, Clock: n.Clock},
 		&Metadata{
 			Images: n.Images, Controller: n.Controller, ClusterID: n.ClusterID, Gone: n.Gone, Doubted: n.Doubted,
 			AutoCreate: n.AutoCreateTopics, Created: n.CreatedTopics, Internal: []InternalTopic{n.GroupTopic, n.TxnTopic, n.ShareStateTopic},

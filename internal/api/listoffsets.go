@@ -3,13 +3,17 @@ package api
 import (
 	"context"
 	"errors"
+	"math"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clock"
 	"weir/internal/protocol/wire"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
+	"weir/internal/tier/reader"
 )
 
 // ListOffsets finds offsets by time (API key 2), versions 0–11.
@@ -21,14 +25,27 @@ import (
 //	v7   -3: the record with the largest timestamp (KIP-734)
 //	v8   -4: earliest local (KIP-405)
 //	v9   -5: latest tiered (KIP-1005)
-//	v10  timeout
+//	v10  how long to wait for remote storage (KIP-1075)
 //	v11  -6: earliest pending upload (KIP-1023)
 //
-// Without tiered storage -4 is the log start offset and -5 is answered with -1,
-// as Kafka does.
+// Without tiered storage -4 is the log start offset, and -5 and -6 are -1, as in Kafka.
 type ListOffsets struct {
 	Images   Images
 	Replicas Replicas
+	// Remote is nil without tiered storage, and Clock is then not needed.
+	Remote *reader.Reader
+	Clock  clock.Clock
+}
+
+// parallelLookups is how many partitions of one request wait for the store at a time.
+const parallelLookups = 64
+
+// remoteLookup is a row of a response that may have to wait for the store.
+type remoteLookup struct {
+	replica *partition.Replica
+	query   *kmsg.ListOffsetsRequestTopicPartition
+	topic   int // the row's place in the response
+	row     int
 }
 
 // debuggingReplica is the replica id of tools that ask each replica, not the leader.
@@ -65,10 +82,11 @@ func specialSince(ts int64) (int16, bool) {
 func (*ListOffsets) Key() kmsg.Key { return kmsg.ListOffsets }
 
 // Handle answers each partition on its own.
-func (l *ListOffsets) Handle(_ context.Context, c *Call, r kmsg.Request) wire.Response {
+func (l *ListOffsets) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
 	req := as[*kmsg.ListOffsetsRequest](r)
 	res := responseTo[*kmsg.ListOffsetsResponse](r)
 	twice := duplicateOffsets(req)
+	var remote []remoteLookup
 	for i := range req.Topics {
 		t := &req.Topics[i]
 		rt := kmsg.NewListOffsetsResponseTopic()
@@ -80,7 +98,12 @@ func (l *ListOffsets) Handle(_ context.Context, c *Call, r kmsg.Request) wire.Re
 			rp.Offset, rp.Timestamp, rp.LeaderEpoch = -1, -1, -1
 			var err error
 			if told, dup := twice[partKey{topic: t.Topic, partition: q.Partition}]; !dup {
-				err = l.one(req, t.Topic, q, &rp)
+				var replica *partition.Replica
+				if replica, err = l.resolve(req, t.Topic, q); err == nil && l.mayWait(req, replica, q) {
+					remote = append(remote, remoteLookup{replica, q, len(res.Topics), len(rt.Partitions)})
+				} else if err == nil {
+					err = l.one(ctx, req, replica, q, &rp)
+				}
 			} else if told {
 				continue // one row for all
 			} else {
@@ -100,7 +123,30 @@ func (l *ListOffsets) Handle(_ context.Context, c *Call, r kmsg.Request) wire.Re
 			res.Topics = append(res.Topics, rt)
 		}
 	}
+	l.awaitRemote(ctx, req, res, remote)
 	return reply(res)
+}
+
+func (l *ListOffsets) mayWait(req *kmsg.ListOffsetsRequest, r *partition.Replica, q *kmsg.ListOffsetsRequestTopicPartition) bool {
+	return l.Remote != nil && req.Version > 0 && (q.Timestamp >= 0 || q.Timestamp == tsMax) && reader.HasRemote(r)
+}
+
+// awaitRemote fills in the rows that need the store. Those that are not found in time get REQUEST_TIMED_OUT.
+func (l *ListOffsets) awaitRemote(ctx context.Context, req *kmsg.ListOffsetsRequest, res *kmsg.ListOffsetsResponse, lookups []remoteLookup) {
+	if len(lookups) == 0 {
+		return
+	}
+	timeout := l.Remote.LookupTimeout()
+	if req.Version >= 10 && req.TimeoutMillis > 0 {
+		timeout = time.Duration(req.TimeoutMillis) * time.Millisecond
+	}
+	ctx, cancel := clock.WithTimeout(ctx, l.Clock, timeout)
+	defer cancel()
+	clock.All(l.Clock, len(lookups), parallelLookups, func(i int) {
+		x := lookups[i]
+		rp := &res.Topics[x.topic].Partitions[x.row]
+		rp.ErrorCode = code(l.one(ctx, req, x.replica, x.query, rp))
+	})
 }
 
 // duplicateOffsets lists partitions that a request names more than once (K18);
@@ -119,27 +165,31 @@ func duplicateOffsets(req *kmsg.ListOffsetsRequest) map[partKey]bool {
 	return twice
 }
 
-func (l *ListOffsets) one(req *kmsg.ListOffsetsRequest, topic string, q *kmsg.ListOffsetsRequestTopicPartition, rp *kmsg.ListOffsetsResponseTopicPartition) error {
+// resolve checks a partition's query, and finds its replica.
+func (l *ListOffsets) resolve(req *kmsg.ListOffsetsRequest, topic string, q *kmsg.ListOffsetsRequestTopicPartition) (*partition.Replica, error) {
 	if since, known := specialSince(q.Timestamp); !known || req.Version < since {
-		return kerr.UnsupportedVersion
+		return nil, kerr.UnsupportedVersion
 	}
 	img := l.Images.Image()
 	t, ok := img.Topic(topic)
 	if !ok {
-		return errUnknownPartition
+		return nil, errUnknownPartition
 	}
-	replica, err := find(img, l.Replicas, t, q.Partition)
-	if err != nil {
-		return err
-	}
+	return find(img, l.Replicas, t, q.Partition)
+}
+
+func (l *ListOffsets) one(
+	ctx context.Context, req *kmsg.ListOffsetsRequest, replica *partition.Replica,
+	q *kmsg.ListOffsetsRequestTopicPartition, rp *kmsg.ListOffsetsResponseTopicPartition,
+) (err error) {
 	if req.Version == 0 {
 		if err := replica.CheckEpoch(partition.None); err != nil {
 			return err
 		}
-		rp.OldStyleOffsets, err = oldStyle(replica, q.Timestamp, int(q.MaxNumOffsets))
+		rp.OldStyleOffsets, err = l.oldStyle(replica, q.Timestamp, int(q.MaxNumOffsets))
 		return err
 	}
-	found, ok, err := lookup(req, replica, q)
+	found, ok, err := l.lookup(ctx, req, replica, q)
 	if err != nil || !ok {
 		return oldClientCode(req.Version, err)
 	}
@@ -156,7 +206,9 @@ func oldClientCode(version int16, err error) error {
 	return err
 }
 
-func lookup(req *kmsg.ListOffsetsRequest, r *partition.Replica, q *kmsg.ListOffsetsRequestTopicPartition) (storage.TimestampOffset, bool, error) {
+func (l *ListOffsets) lookup(
+	ctx context.Context, req *kmsg.ListOffsetsRequest, r *partition.Replica, q *kmsg.ListOffsetsRequestTopicPartition,
+) (storage.TimestampOffset, bool, error) {
 	isolation := partition.ReadUncommitted
 	switch {
 	case req.ReplicaID == debuggingReplica:
@@ -183,26 +235,49 @@ func lookup(req *kmsg.ListOffsetsRequest, r *partition.Replica, q *kmsg.ListOffs
 			t.LeaderEpoch = r.Status().LeaderEpoch
 		}
 		return t, ok, err
-	case tsEarliest, tsEarliestLocal:
-		return at(r.Log().LogStart(), r.CheckEpoch(q.CurrentLeaderEpoch))
-	case tsLatestTiered, tsEarliestPendingUpload:
-		return storage.TimestampOffset{}, false, r.CheckEpoch(q.CurrentLeaderEpoch)
 	case tsMax:
-		return r.MaxTimestamp(q.CurrentLeaderEpoch, isolation)
+		return l.Remote.MaxTimestamp(ctx, r, q.CurrentLeaderEpoch, isolation)
+	case tsEarliest, tsEarliestLocal, tsLatestTiered, tsEarliestPendingUpload:
+		if err := r.CheckEpoch(q.CurrentLeaderEpoch); err != nil {
+			return storage.TimestampOffset{}, false, err
+		}
+		return at(l.boundary(r, q.Timestamp))
 	}
-	return r.OffsetForTimestamp(q.Timestamp, q.CurrentLeaderEpoch, isolation)
+	return l.Remote.OffsetForTimestamp(ctx, r, q.Timestamp, q.CurrentLeaderEpoch, isolation)
+}
+
+// boundary returns where the log or one of its tiers begins or ends, or -1.
+func (l *ListOffsets) boundary(r *partition.Replica, which int64) (int64, error) {
+	switch {
+	case which == tsEarliest:
+		return reader.LogStart(r)
+	case which == tsEarliestLocal:
+		return r.Log().LocalStart(), nil
+	case l.Remote == nil || !r.Log().Tiered():
+		return -1, nil
+	}
+	highest, err := l.Remote.Highest(r)
+	if err != nil || which == tsLatestTiered {
+		return highest, err
+	}
+	start, err := reader.LogStart(r)
+	return max(highest+1, start), err
 }
 
 // oldStyle answers v0: segment starts, newest first.
-func oldStyle(r *partition.Replica, ts int64, n int) ([]int64, error) {
+func (l *ListOffsets) oldStyle(r *partition.Replica, ts int64, n int) ([]int64, error) {
 	if n < 1 {
 		return []int64{}, nil
 	}
 	switch ts {
 	case tsEarliest:
-		return []int64{r.Log().LogStart()}, nil
+		start, err := reader.LogStart(r)
+		if err != nil {
+			return nil, err
+		}
+		return []int64{start}, nil
 	case tsLatest:
-		return r.OffsetsBefore(1<<63-1, n)
+		ts = math.MaxInt64
 	}
-	return r.OffsetsBefore(ts, n)
+	return l.Remote.OffsetsBefore(r, ts, n)
 }

@@ -25,6 +25,7 @@ import (
 	"weir/internal/security/principal"
 	"weir/internal/storage"
 	"weir/internal/storage/producer"
+	"weir/internal/tier/reader"
 )
 
 // rig is a broker with node id 1 without network, controller and disk: an image
@@ -37,6 +38,7 @@ type rig struct {
 	images      *fakeImages
 	replicas    *fakeReplicas
 	sessions    *Sessions
+	remote      *reader.Reader
 }
 
 var rigTopic = uuid.UUID{15: 200}
@@ -131,7 +133,7 @@ func records1() []byte {
 }
 
 func (r *rig) fetcher() *Fetch {
-	return &Fetch{Images: r.images, Replicas: r.replicas, Sessions: r.sessions, Clock: r.clock, Buffers: new(batch.Pool), MaxBytes: 50 << 20}
+	return &Fetch{Images: r.images, Replicas: r.replicas, Sessions: r.sessions, Clock: r.clock, Buffers: new(batch.Pool), MaxBytes: 50 << 20, Remote: r.remote}
 }
 
 func (r *rig) call() *Call {

@@ -67,6 +67,7 @@ func (h *ShareFetch) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.R
 	account, lockMs := c.account(quota.Fetch), int32(s.LockDuration().Milliseconds())
 	var maxBytes int
 	var throttleMs int32
+	var held int64
 	if !final && !req.IsRenewAck {
 		maxBytes, throttleMs = account.Room(min(max(int(req.MaxBytes), 0), h.MaxBytes), min(maxShareThrottleMs, lockMs/4))
 		for _, fetched := range s.Fetch(ctx, delivery.Request{
@@ -75,10 +76,16 @@ func (h *ShareFetch) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.R
 			RangeSize: int64(req.BatchSize), Exact: req.ShareAcquireMode == acquireExactly, All: req.ShareSessionEpoch == 0,
 			Arrived: arrived, Resolve: x.resolve,
 		}) {
-			x.row(fetched.ID).fetched = &fetched
+			x.row(fetched.ID).fetched, held = &fetched, held+fetched.Held
 		}
 	}
 	res, size := x.fetchResponse(req.Version)
+	if held > 0 {
+		if err := c.Conn.Reserve(held); err != nil {
+			res.Release()
+			return wire.Fail{Err: err} // the end of the connection releases the member's records
+		}
+	}
 	if throttleMs == 0 { // polling must not keep a client in debt
 		account.Spend(size)
 	}

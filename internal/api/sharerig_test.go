@@ -96,7 +96,12 @@ type shareRig struct {
 }
 
 func newShareRig(t *testing.T, partitions int32) *shareRig {
-	r := &shareRig{rig: newRig(t, partitions, 1), store: &shareStore{starts: map[int32]int64{}}}
+	return shareRigOn(newRig(t, partitions, 1))
+}
+
+func shareRigOn(base *rig) *shareRig {
+	t := base.T
+	r := &shareRig{rig: base, store: &shareStore{starts: map[int32]int64{}}}
 	r.queues = &queueBroker{}
 	level := records.NewFeatureLevelRecord()
 	level.Name, level.FeatureLevel = image.FeatureShare, 1
@@ -105,7 +110,7 @@ func newShareRig(t *testing.T, partitions int32) *shareRig {
 	logger := r.notices.Attach(slog.New(slog.DiscardHandler))
 	r.node = &Node{Images: r.images, Replicas: r.replicas, Clock: r.clock, FetchMaxBytes: 1 << 20, Delivery: delivery.New(delivery.Options{
 		Store: r.store, Image: r.images.Image, Config: brokerConfigs(t, nil).Effective, MaxSessions: 3, Clock: r.clock, Logger: logger,
-		Connect: func(int32) coordinator.Node { return r.queues }, Controller: r.queues,
+		Connect: func(int32) coordinator.Node { return r.queues }, Controller: r.queues, Remote: r.remote,
 	})}
 	t.Cleanup(r.node.Delivery.Stop)
 	r.table = NewTable(logger, r.node.shareDelivery()...)

@@ -45,6 +45,7 @@ import (
 	"weir/internal/protocol/batch"
 	"weir/internal/replication/partition"
 	"weir/internal/share"
+	"weir/internal/tier/reader"
 )
 
 // Store is the share coordinator. Each call ends with one call of done, within a timeout of the store's own.
@@ -63,6 +64,7 @@ type Options struct {
 	// Connect returns a connection to a broker, which may be this one.
 	Connect    func(node int32) coordinator.Node
 	Controller Controller
+	Remote     *reader.Reader // nil without tiered storage
 	Buffers    *batch.Pool
 	Clock      clock.Clock
 	Logger     *slog.Logger

@@ -9,6 +9,7 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/replication/partition"
 	"weir/internal/share"
+	"weir/internal/tier/reader"
 )
 
 // Request is what a fetch asks for.
@@ -31,6 +32,7 @@ type Row struct {
 	ID      image.PartitionID
 	Err     error // only without records
 	Regions []vfs.Region
+	Held    int64 // the memory that Regions keep alive; see reader.Held
 	claim   share.Claim
 	// Where the records were acquired; nil without records.
 	queue *queue
@@ -50,9 +52,12 @@ type fetch struct {
 	rows    []Row
 	rowOf   map[*slot]int
 	size    int64
+	held    int64
 	records int64
 	full    bool // no further batch fits
 	urgent  bool // respond without waiting
+	// storeFailed makes the fetch wait although every partition fails, because clients would retry at once.
+	storeFailed bool
 }
 
 // Fetch acquires records, and waits for them if there are too few.
@@ -122,7 +127,7 @@ func (f *fetch) pass(first bool) {
 			failing++
 		}
 	}
-	f.urgent = f.urgent || failing == len(s.slots)
+	f.urgent = f.urgent || failing == len(s.slots) && !f.storeFailed
 }
 
 // visit acquires from one partition, and notes its row if there is something to report.
@@ -138,7 +143,7 @@ func (f *fetch) visit(sl *slot) {
 	row.Err = f.acquire(sl, &row)
 	// An error that the client knows does not end the wait for other partitions.
 	f.urgent = f.urgent || row.Err != nil && !sl.failing
-	sl.failing = row.Err != nil
+	sl.failing, f.storeFailed = row.Err != nil, f.storeFailed || reader.Unavailable(row.Err)
 	if len(row.Regions) > 0 {
 		row.Err = nil // the records are locked for this member, and the next fetch meets the error again
 	}

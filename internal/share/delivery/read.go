@@ -10,10 +10,14 @@ import (
 	"weir/internal/replication/partition"
 	"weir/internal/share"
 	"weir/internal/storage"
+	"weir/internal/tier/reader"
 )
 
 // maxReads bounds the time that one partition takes of a fetch when its records are scattered or aborted.
 const maxReads = 128
+
+// maxHeld ends a fetch that holds this much memory of remote reads.
+const maxHeld = 8 << 20
 
 // acquire adds to a row what the fetch may have of the queue. more says that it has stopped although there may be more.
 func (q *queue) acquire(f *fetch, sl *slot, row *Row) (more bool, err error) {
@@ -25,13 +29,16 @@ func (q *queue) acquire(f *fetch, sl *slot, row *Row) (more bool, err error) {
 			return false, err
 		}
 		var read storage.ReadResult
-		read, q.infos, err = q.replica.ReadBatches(q.replica.Status().LeaderEpoch, query, q.infos)
+		read, q.infos, err = q.m.o.Remote.ReadBatches(q.replica, q.replica.Status().LeaderEpoch, query, q.infos)
 		if _, moved := errors.AsType[*partition.EpochError](err); moved || !q.leads() {
 			read.Release()
 			continue // the next plan finds out whether the leadership lasts
 		}
 		if _, overtaken := errors.AsType[*storage.OutOfRangeError](err); overtaken {
 			continue // the log start has moved
+		}
+		if errors.Is(err, reader.ErrPending) {
+			return false, nil // the replica announces the records
 		}
 		if err != nil {
 			return false, err
@@ -54,9 +61,12 @@ func (q *queue) acquire(f *fetch, sl *slot, row *Row) (more bool, err error) {
 			}
 		}
 		q.mu.Unlock()
-		f.size += q.addRegions(row, read.Regions[0].File)
+		if added := q.addRegions(row, read.Regions[0].File); added > 0 {
+			held := reader.Held(read.Regions)
+			f.size, f.held, row.Held = f.size+added, f.held+held, row.Held+held
+		}
 		read.Release()
-		if f.full = f.size > 0 && f.size >= int64(f.MaxBytes); f.full || row.claim.Satisfied() {
+		if f.full = f.size > 0 && f.size >= int64(f.MaxBytes) || f.held >= maxHeld; f.full || row.claim.Satisfied() {
 			break
 		}
 	}

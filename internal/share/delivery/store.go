@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"weir/internal/coordinator/sharestate"
 	"weir/internal/replication/partition"
 	"weir/internal/share"
+	"weir/internal/tier/reader"
 )
 
 const (
@@ -156,14 +158,14 @@ func (q *queue) makeCore(stored sharestate.Result) (*share.Partition, error) {
 // resetOffset applies share.auto.offset.reset.
 func (q *queue) resetOffset() (int64, error) {
 	if q.settings.Reset == resetEarliest {
-		return q.replica.Log().LogStart(), nil
+		return reader.LogStart(q.replica)
 	}
 	latest, err := q.replica.Latest(q.epoch.Load(), partition.ReadUncommitted)
 	if err != nil || q.settings.Reset == resetLatest {
 		return latest, err
 	}
 	since := max(q.m.o.Clock.Now().UnixMilli()-q.settings.ResetAge.Milliseconds(), 0)
-	t, found, err := q.replica.OffsetForTimestamp(since, q.epoch.Load(), partition.ReadUncommitted)
+	t, found, err := q.m.o.Remote.OffsetForTimestamp(q.ctx, q.replica, since, q.epoch.Load(), partition.ReadUncommitted)
 	if found {
 		return t.Offset, nil
 	}
@@ -261,7 +263,7 @@ func superseded(err error) bool {
 
 // clientError returns what a member is told of a failed load or write.
 func clientError(err error) error {
-	if _, early := errors.AsType[*partition.OffsetNotAvailableError](err); early {
+	if _, early := errors.AsType[*partition.OffsetNotAvailableError](err); early || reader.Unavailable(err) || errors.Is(err, context.Canceled) {
 		return kerr.CoordinatorNotAvailable
 	}
 	e, ok := errors.AsType[*storeError](err)
