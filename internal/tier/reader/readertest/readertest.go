@@ -147,7 +147,7 @@ func (x *Tier) Offload(r *partition.Replica) (copies []*tier.Segment) {
 	for _, s := range local[:len(local)-1] {
 		copies = append(copies, x.Upload(r, s.Base))
 	}
-	_, err = r.Log().Retain(time.Now().Add(time.Hour))
+	_, err = r.Log().Retain(time.Date(3000, 1, 1, 0, 0, 0, 0, time.UTC))
 	if x.check(err); r.Log().LocalStart() != active {
 		x.t.Fatalf("the local log starts at %d, want %d", r.Log().LocalStart(), active)
 	}
