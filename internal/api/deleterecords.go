@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/config"
 	"weir/internal/protocol/wire"
 	"weir/internal/replication/isr"
 	"weir/internal/replication/partition"
@@ -75,8 +76,8 @@ func (h *DeleteRecords) prepare(topic string, q *kmsg.DeleteRecordsRequestTopicP
 	if !ok {
 		return nil, 0, errUnknownPartition
 	}
-	if internal(topic) {
-		return nil, 0, kerr.InvalidTopicException // the coordinators rebuild their state from these records
+	if config.HoldsState(topic) {
+		return nil, 0, kerr.InvalidTopicException // brokers rebuild their state from these records
 	}
 	replica, err := find(img, h.Replicas, t, q.Partition)
 	if err != nil {

@@ -1,10 +1,11 @@
 package config
 
-// The topics in which coordinators keep their state.
+// The topics in which coordinators and tiered storage keep their state.
 const (
 	offsetsTopic    = "__consumer_offsets"
 	txnTopic        = "__transaction_state"
 	shareStateTopic = "__share_group_state"
+	remoteLogTopic  = "__remote_log_metadata"
 )
 
 // IsStateTopic reports whether a coordinator keeps its state in the topic.
@@ -12,11 +13,19 @@ func IsStateTopic(name string) bool {
 	return name == offsetsTopic || name == txnTopic || name == shareStateTopic
 }
 
+// HoldsState reports whether brokers depend on the topic's records: it is a state topic, or lists the remote segments. As in
+// Apache Kafka, clients do not see the latter as internal.
+func HoldsState(name string) bool { return IsStateTopic(name) || name == remoteLogTopic }
+
 // ProtectState undoes the settings that would delete a coordinator's state from the named topic, wherever they were set,
 // and returns them. Call it before t is shared.
 func (t *Topic) ProtectState(name string) (ignored []Warning) {
-	if !IsStateTopic(name) {
+	if !HoldsState(name) {
 		return nil
+	}
+	t.RemoteStorage = false // Apache Kafka accepts the setting, and ignores it too
+	if name == remoteLogTopic {
+		t.FlushMessages = 1 // replicas delete their segments because of its records, so a power cut must not take them back
 	}
 	const deletes = "retention would delete state that the coordinator needs"
 	if t.CleanupDelete && t.RetentionMs >= 0 {
@@ -25,8 +34,8 @@ func (t *Topic) ProtectState(name string) (ignored []Warning) {
 	if t.CleanupDelete && t.RetentionBytes >= 0 {
 		ignored = append(ignored, Warning{Key: "retention.bytes", Message: deletes})
 	}
-	if name == shareStateTopic {
-		if t.CleanupCompact { // its updates have the same key and build on each other
+	if name == shareStateTopic || name == remoteLogTopic {
+		if t.CleanupCompact { // their updates have the same key, or none, and build on each other
 			ignored = append(ignored, Warning{Key: "cleanup.policy", Message: "compaction would delete state that the coordinator needs"})
 		}
 		t.CleanupCompact, t.RetentionMs, t.RetentionBytes = false, -1, -1
@@ -38,7 +47,7 @@ func (t *Topic) ProtectState(name string) (ignored []Warning) {
 
 // SafeStateSettings returns topic settings with which ProtectState has nothing to undo.
 func SafeStateSettings(name string) string {
-	if name == shareStateTopic {
+	if name == shareStateTopic || name == remoteLogTopic {
 		return "cleanup.policy=delete,retention.ms=-1,retention.bytes=-1"
 	}
 	return "cleanup.policy=compact"

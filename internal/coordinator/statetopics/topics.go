@@ -3,6 +3,9 @@
 package statetopics
 
 import (
+	"cmp"
+	"strconv"
+
 	"weir/internal/config"
 	"weir/internal/metadata/controller"
 )
@@ -26,5 +29,17 @@ func Raised(s *config.Static) []controller.RaisedTopic {
 			out = append(out, controller.RaisedTopic{Name: t.name, Target: factor})
 		}
 	}
+	if factor := remoteLogReplicas(s); factor > 1 {
+		out = append(out, controller.RaisedTopic{Name: "__remote_log_metadata", Target: factor})
+	}
 	return out
+}
+
+// remoteLogReplicas returns 0 on a node without tiered storage, and for an invalid value, with which no broker starts.
+func remoteLogReplicas(s *config.Static) int {
+	if !s.Tiering() {
+		return 0
+	}
+	factor, _ := strconv.Atoi(cmp.Or(s.MetadataManagerSettings()["remote.log.metadata.topic.replication.factor"], "3"))
+	return factor
 }

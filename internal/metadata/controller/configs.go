@@ -245,6 +245,9 @@ func (c *Core) alterResource(img *image.Image, res image.Resource, ops []configO
 	if err := c.o.Config.Validate(res, after); err != nil {
 		return nil, invalidConfig(err)
 	}
+	if err := checkTiering(res, current, after); err != nil {
+		return nil, err
+	}
 	return recs, nil
 }
 

@@ -82,6 +82,8 @@ func (c *Core) addPartitions(s Step, img *image.Image, rt *kmsg.CreatePartitions
 		return nil, refuse(kerr.InvalidPartitions, "The topic %s currently has %d partition(s); %d would not be an increase.", rt.Topic, have, rt.Count)
 	case config.IsStateTopic(t.Name):
 		return nil, refuse(kerr.InvalidPartitions, "The number of partitions of %s cannot change: its coordinators would no longer find their state.", t.Name)
+	case config.HoldsState(t.Name):
+		return nil, refuse(kerr.InvalidPartitions, "The number of partitions of %s cannot change: brokers would no longer find the remote segments.", t.Name)
 	case rt.Assignment != nil && int(additional) != len(rt.Assignment):
 		return nil, refuse(kerr.InvalidReplicaAssignment, "Attempted to add %d additional partition(s), but only %d assignment(s) were specified.", additional, len(rt.Assignment))
 	}

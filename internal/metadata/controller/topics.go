@@ -387,7 +387,9 @@ func (c *Core) DeleteTopics(s Step, req *kmsg.DeleteTopicsRequest) Result {
 			err = refuse(kerr.InvalidRequest, "The provided topic name maps to an ID that was already supplied.")
 		case err == nil:
 			answer.Topic, answer.TopicID = &t.Name, t.ID
-			err = s.takeMutations(t.NumPartitions())
+			if err = checkTieredDeletion(s.Image, t); err == nil {
+				err = s.takeMutations(t.NumPartitions())
+			}
 		}
 		if err != nil {
 			answer.ErrorCode, answer.ErrorMessage = err.Code, err.text()
