@@ -81,13 +81,13 @@ func (l *Log) startAfterDeletions() int64 {
 func (l *Log) Garbage(start, retentionMs, nowMs int64) (garbage []*Segment, due int64) {
 	due = Never
 	for _, s := range l.Remote.segments {
-		if s.State == DeleteStarted || s.EndOffset < start {
-			garbage = append(garbage, s)
-			continue
-		}
 		last, agreed := s.Epochs[len(s.Epochs)-1], s.Agrees(l.Epochs)
 		switch {
-		case len(l.Epochs) == 0 || last.Epoch > l.LeaderEpoch: // this leader cannot judge it
+		case s.State == DeleteStarted:
+			garbage = append(garbage, s)
+		case len(l.Epochs) == 0 || last.Epoch > l.LeaderEpoch: // a later leader's, whose offsets may mean other records
+		case s.EndOffset < start:
+			garbage = append(garbage, s)
 		case agreed >= s.StartOffset:
 			if s.State == CopyStarted && l.Remote.Covered(l.Epochs, max(s.StartOffset, start)) > agreed {
 				garbage = append(garbage, s)

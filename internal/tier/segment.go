@@ -27,6 +27,11 @@ const (
 	DeleteFinished
 )
 
+// Precedes reports whether Apache Kafka's reader accepts a change from this state to another one.
+func (s State) Precedes(next State) bool {
+	return next == s+1 || s == CopyStarted && next == DeleteStarted
+}
+
 // Segment is what the metadata topic says about one attempt to copy a segment. It is immutable once it is in a View.
 type Segment struct {
 	Partition Partition

@@ -1,0 +1,99 @@
+package manager
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"weir/internal/base/clock"
+	"weir/internal/base/notice"
+	"weir/internal/metadata/image"
+	"weir/internal/tier"
+)
+
+// health is what the last probe or upload has shown of the store.
+type health struct {
+	probing   bool
+	down      bool
+	nextTrial time.Time // of an upload while it is down
+	successes int       // lets a probe see that an upload has overtaken it
+}
+
+// suspectStore probes the store until it works.
+func (m *Manager) suspectStore(ctx context.Context) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	h := &m.mu.health
+	if h.probing {
+		return
+	}
+	h.probing = true
+	successes := h.successes
+	m.start(func() {
+		for r := (retry{}); m.probe(ctx, successes); {
+			m.postpone(&r, m.o.Backoff, m.o.MaxBackoff)
+			clock.Sleep(ctx, m.o.Clock, r.at.Sub(m.o.Clock.Now()))
+		}
+	})
+}
+
+// probe reports whether another one is needed.
+func (m *Manager) probe(ctx context.Context, successes int) bool {
+	probing, cancel := clock.WithTimeout(ctx, m.o.Clock, min(m.o.StoreTimeout, m.patience()))
+	err := m.o.Archive.Probe(probing)
+	cancel()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	h := &m.mu.health
+	current := ctx.Err() == nil && h.successes == successes
+	if current {
+		m.setStoreErrorLocked(err)
+	}
+	h.probing = current && err != nil
+	return h.probing
+}
+
+func (m *Manager) setStoreError(err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.setStoreErrorLocked(err)
+}
+
+func (m *Manager) setStoreErrorLocked(err error) {
+	h := &m.mu.health
+	if err != nil {
+		h.down = true
+		notice.Report(m.o.Logger, notice.RemoteStoreUnusable, m.o.Store, "err", err)
+		return
+	}
+	if h.successes++; h.down {
+		h.down = false
+		notice.Forget(m.o.Logger, notice.RemoteStoreUnusable, m.o.Store)
+		m.o.Logger.Info("the store of tiered storage works again", "store", m.o.Store)
+		poke(m.wake)
+	}
+}
+
+// orphanGraces is how long segments without a topic must have been left alone, in units of Grace.
+const orphanGraces = 10
+
+// reportOrphans tells of segments whose topic was deleted without this broker seeing it. It does not delete them, because a
+// topic can also be missing after the cluster's metadata was restored from an older copy.
+func (m *Manager) reportOrphans(now time.Time) {
+	m.mu.Lock()
+	img, feeds := m.mu.image, sortedValues(m.mu.feeds)
+	m.mu.Unlock()
+	before := now.Add(-orphanGraces * m.o.Grace).UnixMilli()
+	for _, f := range feeds {
+		for _, p := range f.partitions() {
+			if _, exists := img.TopicByID(p.TopicID); exists {
+				continue
+			}
+			view := f.view(image.PartitionID{Topic: p.TopicID, Partition: p.Index})
+			if view != nil && len(view.Segments()) > 0 && !slices.ContainsFunc(view.Segments(), func(s *tier.Segment) bool { return s.EventTime > before }) {
+				notice.Report(m.o.Logger, notice.RemoteOrphans, fmt.Sprintf("%s-%s", p.Topic, p.TopicID), "partition", p.Index, "segments", len(view.Segments()))
+			}
+		}
+	}
+}

@@ -1,0 +1,345 @@
+package manager
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weir/internal/base/notice"
+	"weir/internal/config"
+	"weir/internal/coordinator"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/uuid"
+	"weir/internal/replication/partition"
+	"weir/internal/tier"
+)
+
+// Manager is a broker's side of tiered storage, except for reads. It implements logview.Source and replication.Leaderships.
+type Manager struct {
+	o       Options
+	wake    chan struct{}
+	tasks   atomic.Int64
+	ended   chan struct{} // a task has ended
+	running atomic.Bool
+
+	// These belong to Run.
+	followers    map[int32]*follower
+	topicMissing bool
+	creation     retry
+	nextTick     time.Time
+	nextOrphans  time.Time
+
+	// publishing keeps an older view from replacing a newer one. It is taken before mu and a feed's lock.
+	publishing sync.Mutex
+
+	// mu is taken with a log's locks held, so nothing that takes those is called under it.
+	mu struct {
+		sync.Mutex
+		image     *image.Image
+		topic     metadataTopic
+		members   map[image.PartitionID]*member
+		feeds     map[image.PartitionID]*feed
+		reassign  bool // the feeds or their leaders may have changed
+		leading   map[image.PartitionID]leadership
+		jobs      map[image.PartitionID]*job
+		dirty     []*job
+		pools     [lanes]pool
+		health    health
+		quota     debt
+		writers   map[int32][]coordinator.Node
+		activity  map[string]tier.Activity
+		unfetched []*member // have joined a feed, and lack its view
+	}
+}
+
+// member is a local replica that may have remote segments. Its fields are guarded by Manager.mu.
+type member struct {
+	id   image.PartitionID
+	name tier.Partition
+	feed *feed      // nil while the metadata topic does not exist
+	view *tier.View // nil until the feed is loaded
+	// removed is set when the topic has been deleted. The member then stays until its segments are gone.
+	removed bool
+	// rank is the replica's place in the order in which the replicas try to delete them. The last leader has 0.
+	rank int
+}
+
+type leadership struct {
+	replica *partition.Replica
+	epoch   int32
+}
+
+// New returns a manager that has seen no image. It starts nothing.
+func New(o Options) *Manager {
+	m := &Manager{o: o, wake: make(chan struct{}, 1), ended: make(chan struct{}, 1), followers: map[int32]*follower{}}
+	m.mu.image, m.mu.members, m.mu.feeds = image.New(), map[image.PartitionID]*member{}, map[image.PartitionID]*feed{}
+	m.mu.leading, m.mu.jobs = map[image.PartitionID]leadership{}, map[image.PartitionID]*job{}
+	m.mu.writers, m.mu.activity = map[int32][]coordinator.Node{}, map[string]tier.Activity{}
+	return m
+}
+
+// View returns a local replica's remote segments, and whether their metadata has been read to its end.
+func (m *Manager) View(topicID uuid.UUID, index int32) (view *tier.View, loaded bool) {
+	if m == nil {
+		return nil, false
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if p := m.mu.members[image.PartitionID{Topic: topicID, Partition: index}]; p != nil {
+		return p.view, p.view != nil
+	}
+	return nil, false
+}
+
+// Wake has a partition looked at soon, if this broker leads it.
+func (m *Manager) Wake(topicID uuid.UUID, index int32) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.markLocked(m.mu.jobs[image.PartitionID{Topic: topicID, Partition: index}])
+}
+
+// Leads implements replication.Leaderships.
+func (m *Manager) Leads(r *partition.Replica, leaderEpoch int32) {
+	id := image.PartitionID{Topic: r.TopicID(), Partition: r.ID()}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.mu.leading[id] = leadership{r, leaderEpoch}
+	m.assignJobLocked(id)
+}
+
+// LeadsNot implements replication.Leaderships.
+func (m *Manager) LeadsNot(r *partition.Replica) {
+	id := image.PartitionID{Topic: r.TopicID(), Partition: r.ID()}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.mu.leading[id].replica == r {
+		delete(m.mu.leading, id)
+		m.assignJobLocked(id)
+	}
+}
+
+// Apply follows the image. It must see each delta before the replicas do.
+func (m *Manager) Apply(img *image.Image, d *image.Delta) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.mu.image = img
+	m.followTopicLocked(d)
+	// A snapshot that lacks a topic is evidence only if the broker was up to date before it.
+	removed := d.RemovedTopics()
+	if m.running.Load() {
+		removed = slices.Concat(removed, d.DeletedTopics())
+	}
+	for _, t := range removed {
+		m.removeTopicLocked(t, d.Base())
+	}
+	for _, t := range d.DeletedTopics() {
+		delete(m.mu.activity, t.Name)
+		m.updateTopicLocked(t)
+	}
+	for _, id := range d.ChangedTopics() {
+		for _, index := range d.ChangedPartitions(id) {
+			m.updateMemberLocked(image.PartitionID{Topic: id, Partition: index})
+		}
+	}
+	for _, res := range d.ChangedConfigs() {
+		if t, ok := img.Topic(res.Name); ok && res.Type == image.ResourceTopic {
+			m.updateTopicLocked(t)
+		}
+	}
+	if m.mu.reassign {
+		poke(m.wake)
+	}
+}
+
+func (m *Manager) image() *image.Image {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.mu.image
+}
+
+// followTopicLocked starts over when the metadata topic appears or goes.
+func (m *Manager) followTopicLocked(d *image.Delta) {
+	var now metadataTopic
+	if t, ok := m.mu.image.Topic(tier.MetadataTopic); ok {
+		now = metadataTopic{t.ID, min(int32(t.NumPartitions()), m.o.Partitions)}
+		changed := slices.Contains(d.ChangedTopics(), t.ID)
+		if m.mu.reassign = m.mu.reassign || changed; changed && t.NumPartitions() > int(now.partitions) {
+			notice.Report(m.o.Logger, notice.RemoteMetadataDamaged, tier.MetadataTopic, "partitions", t.NumPartitions(), "used", now.partitions,
+				"cause", "it has more partitions than rlmm.config.remote.log.metadata.topic.num.partitions")
+		}
+	}
+	if now == m.mu.topic {
+		return
+	}
+	if m.running.Load() && len(m.mu.feeds) > 0 {
+		notice.Report(m.o.Logger, notice.RemoteMetadataDamaged, tier.MetadataTopic, "cause", "it was deleted or has got more partitions")
+	}
+	m.mu.topic, m.mu.reassign = now, true
+	clear(m.mu.feeds)
+	for _, p := range sortedValues(m.mu.members) {
+		m.joinFeedLocked(p)
+	}
+}
+
+// mayHaveSegments reports whether a topic is tiered, or may have to delete what it has tiered before.
+func mayHaveSegments(img *image.Image, topic string) bool {
+	overrides := img.Configs(image.ResourceTopic, topic)
+	return !config.HoldsState(topic) &&
+		(config.Tiered(overrides) || strings.EqualFold(config.Trim(overrides["remote.log.delete.on.disable"]), "true"))
+}
+
+func (m *Manager) updateTopicLocked(t *image.Topic) {
+	for index := range t.Partitions() {
+		m.updateMemberLocked(image.PartitionID{Topic: t.ID, Partition: index})
+	}
+}
+
+// updateMemberLocked makes a partition a member or not, as the image says. One that was tiered stays a member as long as its
+// replica is here, so that its segments still expire.
+func (m *Manager) updateMemberLocked(id image.PartitionID) {
+	img := m.mu.image
+	p, state := m.mu.members[id], img.Partition(id)
+	switch {
+	case state == nil && p != nil && p.removed:
+	case state == nil || !slices.Contains(state.Replicas, m.o.NodeID):
+		m.dropMemberLocked(p)
+	case p != nil:
+		p.removed = false // a restore may bring a topic id back
+		m.mu.reassign = m.mu.reassign || p.feed == nil
+	default:
+		if t, _ := img.TopicByID(id.Topic); mayHaveSegments(img, t.Name) {
+			m.addMemberLocked(t, id.Partition)
+		}
+	}
+	m.assignJobLocked(id)
+}
+
+// removeTopicLocked keeps the local replicas of a deleted topic as members. Each of them can finish the deletion, so it does
+// not depend on one broker.
+func (m *Manager) removeTopicLocked(t *image.Topic, before *image.Image) {
+	if _, exists := m.mu.image.TopicByID(t.ID); exists {
+		return
+	}
+	_, known := before.TopicByID(t.ID) // otherwise its settings came and went within the delta
+	for index, state := range t.Partitions() {
+		id := image.PartitionID{Topic: t.ID, Partition: index}
+		p, place := m.mu.members[id], slices.Index(state.Replicas, m.o.NodeID)
+		if p == nil && place >= 0 && !known && m.mu.topic.partitions > 0 {
+			p = m.addMemberLocked(t, index)
+		}
+		if p == nil {
+			continue
+		}
+		if p.removed, p.rank = true, max(place, 0)+1; state.Leader == m.o.NodeID {
+			p.rank = 0
+		}
+		m.assignJobLocked(id)
+	}
+}
+
+func (m *Manager) addMemberLocked(t *image.Topic, index int32) *member {
+	p := &member{id: image.PartitionID{Topic: t.ID, Partition: index}, name: tier.Partition{TopicID: t.ID, Topic: t.Name, Index: index}}
+	m.mu.members[p.id] = p
+	m.joinFeedLocked(p)
+	return p
+}
+
+func (m *Manager) joinFeedLocked(p *member) {
+	p.feed, p.view, m.mu.reassign = nil, nil, true
+	m.markLocked(m.mu.jobs[p.id])
+	if m.mu.topic.partitions == 0 {
+		return
+	}
+	id := image.PartitionID{Topic: m.mu.topic.id, Partition: tier.MetadataPartition(p.id.Topic, p.id.Partition, m.mu.topic.partitions)}
+	if p.feed = m.mu.feeds[id]; p.feed == nil {
+		p.feed = newFeed(id)
+		m.mu.feeds[id] = p.feed
+	}
+	p.feed.members[p.id] = p
+	m.mu.unfetched = append(m.mu.unfetched, p)
+}
+
+func (m *Manager) dropMemberLocked(p *member) {
+	if p == nil || m.mu.members[p.id] != p {
+		return
+	}
+	delete(m.mu.members, p.id)
+	m.mu.reassign = true
+	if f := p.feed; f != nil {
+		if delete(f.members, p.id); len(f.members) == 0 {
+			delete(m.mu.feeds, f.id)
+		}
+	}
+}
+
+// assignJobLocked starts or ends a partition's job, after its member or its leadership has changed.
+func (m *Manager) assignJobLocked(id image.PartitionID) {
+	p, lead, old := m.mu.members[id], m.mu.leading[id], m.mu.jobs[id]
+	if p != nil && p.removed {
+		lead = leadership{}
+	}
+	wanted := p != nil && (p.removed || lead.replica != nil)
+	if old != nil && wanted && old.member == p && old.leadership == lead {
+		m.markLocked(old)
+		return
+	}
+	if old != nil {
+		old.cancel()
+		delete(m.mu.jobs, id)
+	}
+	if wanted {
+		j := &job{member: p, leadership: lead, changed: m.o.Clock.Now(), expiresMs: tier.Never, attempts: map[uuid.UUID]attempt{}}
+		j.ctx, j.cancel = context.WithCancel(context.Background())
+		m.mu.jobs[id] = j
+		m.markLocked(j)
+	}
+}
+
+// publish hands the views of some or all of a feed's partitions to their members.
+func (m *Manager) publish(f *feed, ids []image.PartitionID, all bool) {
+	var members []*member
+	m.mu.Lock()
+	if all {
+		members = sortedValues(f.members)
+	}
+	for _, id := range ids {
+		if p := f.members[id]; p != nil {
+			members = append(members, p)
+		}
+	}
+	m.mu.Unlock()
+	for _, p := range members {
+		m.refresh(p)
+	}
+}
+
+// refresh gives a member the view of its feed. Building a view takes time, so mu is not held for it.
+func (m *Manager) refresh(p *member) {
+	m.publishing.Lock()
+	defer m.publishing.Unlock()
+	f := m.feedOf(p)
+	if f == nil {
+		return
+	}
+	view := f.view(p.id)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if p.feed != f || p.view == view {
+		return
+	}
+	p.view = view
+	if j := m.mu.jobs[p.id]; j != nil {
+		j.changed = m.o.Clock.Now()
+		m.markLocked(j)
+	}
+}
+
+// feedOf returns nil while the metadata topic does not exist.
+func (m *Manager) feedOf(p *member) *feed {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return p.feed
+}
