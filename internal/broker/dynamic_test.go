@@ -76,6 +76,11 @@ func elsewhere() map[string]string {
 		"errors.deadletterqueue.auto.create.topics.enable": "../../test/cluster/deadletters_test.go",
 		"errors.deadletterqueue.topic.name.prefix":         "../../test/cluster/deadletters_test.go",
 		"errors.deadletterqueue.group.enable":              "../api/shareletters_test.go",
+
+		"remote.fetch.max.wait.ms":                      "../tier/reader/cache_test.go",
+		"remote.list.offsets.request.timeout.ms":        "../tier/reader/cache_test.go",
+		"remote.log.manager.fetch.max.bytes.per.second": "../tier/reader/cache_test.go",
+		"remote.log.reader.threads":                     "../tier/reader/cache_test.go",
 	}
 }
 

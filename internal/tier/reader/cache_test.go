@@ -123,7 +123,8 @@ func TestSlowReaderAdvancesBesideBusyOnes(t *testing.T) {
 }
 
 func TestHungStoreOccupiesOnlyTheWorkersUntilTheTimeout(t *testing.T) {
-	withRig(t, setup{archive: &archive.Options{Layout: archive.Aiven}, config: "remote.log.reader.threads=2"}, func(t *testing.T, r *rig) {
+	withRig(t, setup{archive: &archive.Options{Layout: archive.Aiven}}, func(t *testing.T, r *rig) {
+		r.configure(map[string]string{"remote.log.reader.threads": "2"})
 		logs := []*testLog{r.newLog(), r.newLog(), r.newLog()}
 		r.OnGet(readertest.Hang)
 		for _, l := range logs {
@@ -147,13 +148,24 @@ func TestHungStoreOccupiesOnlyTheWorkersUntilTheTimeout(t *testing.T) {
 
 func TestFetchQuota(t *testing.T) {
 	const bytesPerSecond = 1000
-	withRig(t, setup{config: "remote.log.manager.fetch.max.bytes.per.second=1000"}, func(t *testing.T, r *rig) {
+	withRig(t, setup{}, func(t *testing.T, r *rig) {
 		l := r.newLog().fill(1000)
 		l.offload()
+		l.wantAll(999)
+		r.configure(map[string]string{"remote.log.manager.fetch.max.bytes.per.second": "1000"})
 		began := time.Now()
 		l.wantAll(0)
 		if rate := 1000 * batchLen / time.Since(began).Seconds(); rate > 1.2*bytesPerSecond || rate < 0.8*bytesPerSecond {
 			t.Errorf("%.0f bytes per second", rate)
+		}
+	})
+}
+
+func TestWaitsFollowTheConfiguration(t *testing.T) {
+	withRig(t, setup{}, func(t *testing.T, r *rig) {
+		r.configure(map[string]string{"remote.fetch.max.wait.ms": "7", "remote.list.offsets.request.timeout.ms": "9"})
+		if fetch, lookup := r.reader.MaxWait(), r.reader.LookupTimeout(); fetch != 7*time.Millisecond || lookup != 9*time.Millisecond {
+			t.Errorf("%v and %v", fetch, lookup)
 		}
 	})
 }

@@ -35,6 +35,8 @@ type rig struct {
 	charged atomic.Int64
 	peak    atomic.Int64
 	logs    int32
+	config  atomic.Pointer[config.Effective]
+	static  *config.Static
 }
 
 type setup struct {
@@ -51,8 +53,10 @@ func withRig(t *testing.T, s setup, test func(*testing.T, *rig)) {
 			s.archive = &archive.Options{Layout: archive.Local}
 		}
 		r := &rig{T: t, Tier: readertest.New(t, *s.archive), notices: notice.NewJournal(time.Now)}
-		effective, o := config.NewEffective(static, nil, nil), DefaultOptions(0)
-		o.Archive, o.View, o.Config = r.Archive, r.View, func() *config.Effective { return effective }
+		o := DefaultOptions(0)
+		r.static = static
+		r.configure(nil)
+		o.Archive, o.View, o.Config = r.Archive, r.View, r.config.Load
 		o.Clock, o.Buffers, o.Logger = clock.System{}, new(batch.Pool), r.notices.Attach(slog.New(slog.DiscardHandler))
 		o.PieceBytes, o.Charge = 1000, func(n int64) { r.peak.Store(max(r.peak.Load(), r.charged.Add(n))) }
 		if s.change != nil {
@@ -62,6 +66,10 @@ func withRig(t *testing.T, s setup, test func(*testing.T, *rig)) {
 		defer r.reader.Stop()
 		test(t, r)
 	})
+}
+
+func (r *rig) configure(dynamic map[string]string) {
+	r.config.Store(config.NewEffective(r.static, nil, dynamic))
 }
 
 func check(t testing.TB, err error) {
