@@ -151,3 +151,20 @@ func (c *converter) convertBrokerConfig(res image.Resource, name, key, value str
 		c.setConfig(res, owner, key, value, cmp.Or(config.ValidateBroker(one, perBroker), config.CheckPlugins(one)))
 	}
 }
+
+// checkMinISR reports the topics on which KRaft applies min.insync.replicas differently.
+func (c *converter) checkMinISR() {
+	const key, title = "min.insync.replicas", "min.insync.replicas applies differently"
+	img := c.export.Image
+	fallback := cmp.Or(img.Configs(image.ResourceBroker, "")[key], c.export.Settings[key])
+	for t := range img.Topics() {
+		first, _ := t.Partition(0)
+		switch minISR, err := strconv.Atoi(config.Trim(cmp.Or(img.Configs(image.ResourceTopic, t.Name)[key], fallback))); {
+		case err != nil || minISR < 2:
+		case minISR > len(first.Replicas):
+			c.report(Advice, title, t.Name, "it is now limited to the number of replicas, so that writes with acks=all succeed")
+		default:
+			c.report(Advice, title, t.Name, "with fewer in-sync replicas, consumers do not see new records, as from Kafka 3.7 on")
+		}
+	}
+}

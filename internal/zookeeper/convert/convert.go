@@ -93,6 +93,7 @@ func Convert(root *Node, opts Options) Result {
 	if !c.blocked {
 		c.export.Image = c.delta.Image()
 		c.result.Export = &c.export
+		c.checkMinISR()
 	}
 	return c.result
 }
