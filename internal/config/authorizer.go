@@ -11,6 +11,23 @@ const (
 
 const standardAuthorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
+// CurrentAuthorizer returns today's class for one of Kafka's ZooKeeper authorizers, and any other class as it is.
+func CurrentAuthorizer(class string) string {
+	switch strings.TrimSpace(class) {
+	case "kafka.security.authorizer.AclAuthorizer", "kafka.security.auth.SimpleAclAuthorizer":
+		return standardAuthorizer
+	}
+	return class
+}
+
+// translateAuthorizer lets a broker with zookeeper.connect keep the class that its file has always named.
+func (l *loader) translateAuthorizer() {
+	if s, set := l.settings[keyAuthorizer]; set && joins(l.settings) {
+		s.value = CurrentAuthorizer(s.value)
+		l.settings[keyAuthorizer] = s
+	}
+}
+
 func isAuthorizerKey(key string) bool { return key == keySuperUsers || key == keyAllowIfNoACL }
 
 // Authorizer reports whether ACLs are enforced.

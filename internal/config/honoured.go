@@ -30,7 +30,7 @@ func NotTaken(name string) string {
 	switch {
 	case strings.HasPrefix(name, "weir.balancing."), strings.HasPrefix(name, "weir.balancer.stalled."): // the balancer's own records
 		return ""
-	case name == KeyUncleanFromFiles:
+	case name == KeyUncleanFromFiles, name == KeyAdoptedExport:
 		return ""
 	case !ok && strings.HasPrefix(name, "weir."):
 		if near := nearest(name); near != "" {

@@ -21,6 +21,8 @@ const (
 	KeyUnclean = "unclean.leader.election.enable"
 	// KeyUncleanFromFiles is stored beside a cluster-wide KeyUnclean that came from a broker's file and not from an operator.
 	KeyUncleanFromFiles = "weir.unclean.election.from.files"
+	// KeyAdoptedExport is stored cluster-wide, and names the export of ZooKeeper's data with which the metadata began.
+	KeyAdoptedExport = "weir.adopted.export"
 
 	keyConnect    = "zookeeper.connect"
 	keyGenerateID = "broker.id.generation.enable"

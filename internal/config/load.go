@@ -183,6 +183,7 @@ func (l *loader) assemble(h Host, all []setting) *Static {
 			refused[s.key] = true
 		}
 	}
+	l.translateAuthorizer()
 	translated, err := l.translateAddressKeys()
 	l.problems.add(err)
 	for _, s := range all {

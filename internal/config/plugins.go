@@ -44,10 +44,10 @@ func (k *Key) pluginRefusal(value string) string {
 		}
 	}
 	if k.Name == keyAuthorizer {
-		switch strings.TrimSpace(value) {
-		case standardAuthorizer:
+		switch {
+		case strings.TrimSpace(value) == standardAuthorizer:
 			return ""
-		case "kafka.security.authorizer.AclAuthorizer", "kafka.security.auth.SimpleAclAuthorizer":
+		case CurrentAuthorizer(value) == standardAuthorizer:
 			return "this authorizer kept its ACLs in ZooKeeper; write " + standardAuthorizer + " instead"
 		}
 	}

@@ -1,9 +1,16 @@
 package config
 
 // MigrationAdvice is the way from a cluster that runs on ZooKeeper to Weir.
-const MigrationAdvice = "To keep that cluster, upgrade it to Apache Kafka 3.9 and migrate it to KRaft; " +
-	"Weir can then take over its nodes one by one (docs/operate/zookeeper.md). " +
+const MigrationAdvice = "To keep that cluster, convert each of its brokers and ZooKeeper servers with weir adopt " +
+	"(docs/operate/migration.md, \"From ZooKeeper mode\"). " +
 	"For a new cluster, run Weir's zookeeper-server-start.sh and brokers on empty directories"
+
+// IsRetired reports whether a key belongs to ZooKeeper mode or has been removed from Apache Kafka.
+func IsRetired(key string) bool {
+	_, zooKeeper := zooKeeperKeys()[key]
+	_, removed := removedKeys()[key]
+	return zooKeeper || removed
+}
 
 // zooKeeperKeys lists a ZooKeeper-mode broker's own keys. The value is why a broker that joins through zookeeper.connect
 // cannot start with the key set to true, or "".
@@ -12,7 +19,7 @@ func zooKeeperKeys() map[string]string {
 		keyConnect:                            "",
 		keyGenerateID:                         "",
 		keyReservedID:                         "",
-		"zookeeper.metadata.migration.enable": "Weir does not migrate from ZooKeeper. " + MigrationAdvice,
+		"zookeeper.metadata.migration.enable": "Weir does not migrate from a running ZooKeeper. " + MigrationAdvice,
 		"zookeeper.set.acl":                   "znodes have no ACLs of their own in Weir; use Kafka's ACLs (docs/operate/security.md)",
 		"zookeeper.ssl.client.enable":         "Weir's ZooKeeper listener has no TLS; set process.roles and secure the controller listener instead",
 	}
