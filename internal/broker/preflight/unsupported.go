@@ -43,7 +43,7 @@ type localMetadata struct {
 // Refuse fails the start of a node whose data Weir would damage. It only reads.
 func (d Data) Refuse() error {
 	local := d.peekMetadata()
-	err := errors.Join(d.checkTieredStorage(local.tiered), d.checkLevels(local))
+	err := errors.Join(d.checkTieredStorage(local.tiered), d.checkLevels(local), d.checkConversion())
 	if d.Node.Controller { // a broker's copy may be outdated, and the controller decides whether it may join
 		err = errors.Join(err, d.checkClusterState(local))
 	}
@@ -53,7 +53,7 @@ func (d Data) Refuse() error {
 // Check returns the results of Refuse's checks, nil for each that passes. It judges the cluster's state on a broker too.
 func (d Data) Check() []error {
 	local := d.peekMetadata()
-	return []error{d.checkTieredStorage(local.tiered), d.checkLevels(local), d.checkClusterState(local)}
+	return []error{d.checkTieredStorage(local.tiered), d.checkLevels(local), d.checkConversion(), d.checkClusterState(local)}
 }
 
 func (d Data) peekMetadata() localMetadata {
@@ -106,8 +106,6 @@ func (d Data) checkClusterState(local localMetadata) error {
 	dir := d.Node.MetadataDir
 	served, _ := image.SupportedRange(d.Served, image.FeatureMetadata)
 	switch {
-	case d.writtenInZooKeeperMode():
-		return fmt.Errorf("%s was written by a broker in ZooKeeper mode; nothing was changed there. %s", dir, config.MigrationAdvice)
 	case local.migration != migrationNone && local.migration != migrationFinished:
 		return fmt.Errorf("%s: the migration from ZooKeeper is not finished; finish it with Apache Kafka 3.9 (docs/operate/migration.md)", dir)
 	case local.version != 0 && local.version < served.Min:
@@ -116,6 +114,14 @@ func (d Data) checkClusterState(local localMetadata) error {
 			"raise it on Apache Kafka with kafka-features upgrade", dir, local.version, oldest.Name, oldest.Level)
 	}
 	return nil
+}
+
+// checkConversion refuses the directories of a ZooKeeper-mode broker until weir adopt has converted them.
+func (d Data) checkConversion() error {
+	if d.writtenInZooKeeperMode() {
+		return fmt.Errorf("%s was written by a broker in ZooKeeper mode; nothing was changed there. %s", d.Node.MetadataDir, config.MigrationAdvice)
+	}
+	return format.CheckAdoption(d.FS, d.Node.MetadataDir, d.Static.Authorizer())
 }
 
 // writtenInZooKeeperMode needs both signs, because a migrated broker may keep meta.properties at version 0.

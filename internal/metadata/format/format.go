@@ -10,10 +10,13 @@
 //
 // The second file also holds kraft.version 1 and the first voters of a dynamic quorum.
 //
+// Directories that weir adopt converts from ZooKeeper mode hold a record of that (adoption.go).
+//
 // The command line is in tool/storage; weir server calls Format for a data directory of its own.
 package format
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -219,6 +222,9 @@ func (o *Options) inspect() ([]*directory, error) {
 		meta, err := checkpoint.ReadMetaProperties(o.FS, file)
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
+			if begun, err := ReadAdoption(o.FS, p); err != nil || begun != nil {
+				return nil, cmp.Or(err, interrupted(p))
+			}
 			dirs = append(dirs, &directory{path: p})
 			continue
 		case err != nil:
@@ -334,7 +340,7 @@ func (o *Options) writeFirstSnapshot(d *directory, recs []records.Versioned) err
 		controllers = []InitialController{{ID: o.NodeID, Host: a.Host, Port: a.Port, Directory: d.meta.DirectoryID}}
 	}
 	if len(controllers) > 0 {
-		set, err := voterSet(controllers, o.Quorum.Listener)
+		set, err := VoterSet(controllers, o.Quorum.Listener)
 		if err != nil {
 			return err
 		}

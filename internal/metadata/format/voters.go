@@ -81,8 +81,8 @@ func parseController(s string) (c InitialController, err error) {
 	return c, nil
 }
 
-// voterSet makes the quorum's first voters. listener is the first name in controller.listener.names.
-func voterSet(cs []InitialController, listener string) (kraft.VoterSet, error) {
+// VoterSet makes the quorum's first voters. listener is the first name in controller.listener.names.
+func VoterSet(cs []InitialController, listener string) (kraft.VoterSet, error) {
 	var voters []kraft.Voter
 	for _, c := range cs {
 		voters = append(voters, kraft.Voter{

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/kraft"
 	"weir/internal/protocol/records"
@@ -49,6 +50,10 @@ func (l *Log) checkLineage(in *install) error {
 
 // contradiction says what no sequence of records could have changed between two states; "" when there is nothing.
 func contradiction(earlier, later *image.Image) string {
+	ours := earlier.Configs(image.ResourceBroker, "")[config.KeyAdoptedExport]
+	if theirs := later.Configs(image.ResourceBroker, "")[config.KeyAdoptedExport]; ours != "" && theirs != "" && ours != theirs {
+		return fmt.Sprintf("began with the ZooKeeper export %s, this node's metadata with %s", config.OneLine(theirs), config.OneLine(ours))
+	}
 	for b := range later.Brokers() {
 		// A broker epoch is the offset of the registration.
 		was, ok := earlier.Broker(b.ID)

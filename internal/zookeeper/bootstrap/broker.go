@@ -26,6 +26,9 @@ func (b Bootstrap) Broker(ctx context.Context, static *config.Static) (*config.S
 	if err != nil {
 		return nil, nil, err
 	}
+	if err := format.CheckAdoption(b.FS, node.MetadataDir, static.Authorizer()); err != nil {
+		return nil, nil, err
+	}
 	stored, err := b.inspect(directories(node))
 	if err != nil {
 		return nil, nil, err
@@ -68,7 +71,8 @@ func (b Bootstrap) findCluster(ctx context.Context, connect discover.Connect, st
 		cluster, err = discover.Read(ctx, connect)
 		if err == nil && stored.dir != "" && stored.clusterID != cluster.ID {
 			return fmt.Errorf("the cluster there is %s, but %s belongs to cluster %s; nothing was changed. "+
-				"Check the address, and see docs/operate/zookeeper.md if the controllers' dataDir was lost", cluster.ID, stored.dir, stored.clusterID)
+				"Check the address, and see docs/operate/zookeeper.md if the controllers' dataDir was lost. "+
+				"If this broker was converted with weir adopt, the controllers must be converted too", cluster.ID, stored.dir, stored.clusterID)
 		}
 		if err == nil && cluster.Unrooted {
 			if err = discover.CreateChroot(ctx, connect); err == nil {

@@ -19,12 +19,13 @@ import (
 // directory too. All others copy the cluster id from a running member and start without a vote, which they get once they have
 // caught up (controller.quorum.auto.join.enable). So an emptied member can neither found a second cluster nor vote without its log.
 func (b Bootstrap) Controller(ctx context.Context, e *Ensemble, node *config.Node) error {
-	if e.DataLogDir != "" {
-		if _, err := b.inspect([]string{e.DataLogDir}); err != nil {
-			return err
-		}
+	if err := format.CheckAdoption(b.FS, node.MetadataDir, e.Static.Authorizer()); err != nil {
+		return err
 	}
 	stored, err := b.inspect(directories(node))
+	if err == nil && stored.dir == "" && e.DataLogDir != "" { // after a conversion, ZooKeeper's files are still there
+		_, err = b.inspect([]string{e.DataLogDir})
+	}
 	switch {
 	case err != nil:
 		return err
@@ -53,6 +54,20 @@ func (b Bootstrap) Controller(ctx context.Context, e *Ensemble, node *config.Nod
 		return b.format(node, uuid.Random(b.Rand).String(), format.Choice{Standalone: true})
 	}
 	return b.format(node, clusterID, format.Choice{None: true})
+}
+
+// Voters returns the members of an ensemble at the addresses that other nodes can use, and nil for a standalone controller.
+func (b Bootstrap) Voters(ctx context.Context, e *Ensemble, node *config.Node) ([]config.Voter, error) {
+	if err := b.completeAddress(ctx, e.Members, node); err != nil {
+		return nil, err
+	}
+	voters := slices.Clone(e.Members)
+	for i, own := range voters {
+		if at := node.ControllerAddresses[0]; own.ID == node.NodeID {
+			voters[i].HostPort = config.HostPort{Host: at.Host, Port: at.Port}
+		}
+	}
+	return voters, nil
 }
 
 // awaitMembers returns the cluster id of the running members, or "" when this member is to found the cluster.
