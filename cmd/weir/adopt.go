@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -20,46 +21,92 @@ import (
 	"weir/internal/tool/adopt"
 )
 
+// adoptFlags choose the step of weir adopt; without any it is the check.
+type adoptFlags struct {
+	server                 serverFlags
+	format                 cli.Format
+	export, convert, kraft string
+	undo                   bool
+}
+
 func adoptCommand() *cobra.Command {
-	var server serverFlags
-	var format cli.Format
-	var export string
+	var f adoptFlags
 	cmd := &cobra.Command{
 		Use:   "adopt server.properties",
-		Short: "Check whether Weir can take over a node of Apache Kafka; changes nothing",
+		Short: "Check whether Weir can take over a node of Apache Kafka; convert one from ZooKeeper mode",
 		Long: `Checks a node's configuration and directories as a start would, and reports what
-would stop working on Weir. It takes no lock and writes nothing, so Kafka may be running.
-Run it on every node, with the user, working directory and KAFKA_OPTS of the node.
+would stop working on Weir. The check takes no lock and writes nothing, so Kafka may be
+running. Run it on every node, with the user, working directory and KAFKA_OPTS of the node.
+
+A cluster in ZooKeeper mode is converted in one stop: --export once, then --convert on
+every node, with the file that the node will start with. That is a broker's
+server.properties, a zookeeper.properties, or a file that --kraft has printed.
 
 The exit code is 0 for go, 1 when something in use would stop working or could not be
 examined, 2 when Weir cannot take over the node, and 64 for a wrong command line.
-See docs/operate/migration.md.`,
-		Example: "  weir adopt /etc/kafka/server.properties\n  weir adopt server.properties --output json",
+After 0 and 1, a step has been carried out. See docs/operate/migration.md.`,
+		Example: `  weir adopt /etc/kafka/server.properties
+  weir adopt server.properties --output json
+  weir adopt server.properties --export cluster.export
+  weir adopt zookeeper.properties --convert cluster.export
+  weir adopt server.properties --kraft 0@kafka0:9093,1@kafka1:9093,2@kafka2:9093`,
 		Args: func(cmd *cobra.Command, args []string) error {
-			exitOnMisuse(cmp.Or(oneArg(cmd, args), format.Valid()))
+			exitOnMisuse(cmp.Or(oneArg(cmd, args), f.format.Valid(), f.check(cmd)))
 			return nil
 		},
 		Run: func(cmd *cobra.Command, args []string) {
-			runAndExit(cmd, func(ctx context.Context, e *cli.Env) error {
-				var report adopt.Report
-				var err error
-				if cmd.Flags().Changed("export") {
-					err = exportCluster(ctx, &report, server, args[0], export)
-				} else {
-					err = examineNode(ctx, &report, server, args[0])
-				}
-				if err != nil { // an interrupted check must not pass
-					return &cli.Failure{Text: "interrupted", Code: int(adopt.Broken)}
-				}
-				return report.Print(e, format)
-			})
+			runAndExit(cmd, func(ctx context.Context, e *cli.Env) error { return f.run(ctx, e, args[0]) })
 		},
 	}
-	cmd.Flags().StringArrayVar(&server.overrides, "override", nil, "set one key, as for weir server: key=value (repeatable)")
-	cmd.Flags().StringVar(&export, "export", "", "write the metadata of a stopped ZooKeeper-mode cluster to this `file`")
-	outputFlag(cmd, &format)
+	cmd.Flags().StringArrayVar(&f.server.overrides, "override", nil, "set one key, as for weir server: key=value (repeatable)")
+	cmd.Flags().StringVar(&f.export, "export", "", "write the metadata of a stopped ZooKeeper-mode cluster to this `file`")
+	cmd.Flags().StringVar(&f.convert, "convert", "", "convert this stopped node with the export in this `file`")
+	cmd.Flags().BoolVar(&f.undo, "undo", false, "undo the conversion of a node that has not started")
+	cmd.Flags().StringVar(&f.kraft, "kraft", "", "print this ZooKeeper-mode broker's file for KRaft mode, with these `controllers`: ID@HOST:PORT,...")
+	outputFlag(cmd, &f.format)
 	cmd.SetFlagErrorFunc(exitOnBadFlag)
 	return cmd
+}
+
+func (f *adoptFlags) check(cmd *cobra.Command) error {
+	var given []string
+	for _, name := range []string{"export", "convert", "undo", "kraft"} {
+		if flag := cmd.Flags().Lookup(name); flag.Changed {
+			if given = append(given, "--"+name); flag.Value.String() == "" {
+				return fmt.Errorf("--%s needs a value", name)
+			}
+		}
+	}
+	if f.kraft != "" && f.format != "" {
+		given = append(given, "--output")
+	}
+	if len(given) > 1 {
+		return fmt.Errorf("%s cannot be combined", strings.Join(given, " and "))
+	}
+	return nil
+}
+
+func (f *adoptFlags) run(ctx context.Context, e *cli.Env, file string) error {
+	var report adopt.Report
+	var err error
+	switch {
+	case f.kraft != "":
+		return printKRaftFile(e, f.server, file, f.kraft)
+	case f.export != "":
+		err = exportCluster(ctx, &report, f.server, file, f.export)
+	case f.convert != "":
+		convertNode(ctx, &report, f.server, file, f.convert)
+	case f.undo:
+		if n, _ := readAdoptedNode(&report, f.server, file); n != nil {
+			report.Undo(*n)
+		}
+	default:
+		err = examineNode(ctx, &report, f.server, file)
+	}
+	if err != nil { // an interrupted check must not pass
+		return &cli.Failure{Text: "interrupted", Code: int(adopt.Broken)}
+	}
+	return report.Print(e, f.format)
 }
 
 // examineNode returns an error only when ctx ends.
@@ -71,11 +118,7 @@ func examineNode(ctx context.Context, report *adopt.Report, f serverFlags, file 
 		return ctx.Err()
 	}
 	if static.JoinsByZooKeeper() {
-		if err := newBootstrap(fsys, nil, logs.Logger(loggers.Root)).CheckDirectories(node); err != nil {
-			report.Refuse(err)
-		} else {
-			report.Skip("the cluster at zookeeper.connect, which must be served by Weir (docs/operate/zookeeper.md)")
-		}
+		examineJoiningBroker(ctx, report, f, file, adopt.Node{FS: fsys, Static: static, Config: node, User: adopt.CurrentUser()})
 		return ctx.Err()
 	}
 	o := broker.Options{Static: static, Node: node, FS: fsys, Clock: clock.System{}, Loggers: logs, JavaProperties: client.Host().Properties}

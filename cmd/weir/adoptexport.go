@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"weir/internal/admin/client"
@@ -33,9 +32,7 @@ func readCluster(f serverFlags, file string) (adopt.Cluster, error) {
 
 // exportCluster is weir adopt --export. It returns an error only when ctx ends.
 func exportCluster(ctx context.Context, report *adopt.Report, f serverFlags, file, path string) error {
-	if path == "" {
-		report.Refuse(errors.New("--export needs the name of a file"))
-	} else if c, err := readCluster(f, file); err != nil {
+	if c, err := readCluster(f, file); err != nil {
 		report.Refuse(err)
 	} else {
 		report.ExportCluster(ctx, c, path)

@@ -30,6 +30,7 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/network"
 	"weir/internal/storage/dirs"
+	"weir/internal/tool/adopt"
 )
 
 type serverFlags struct {
@@ -174,7 +175,7 @@ func runNode(ctx context.Context, f serverFlags, args []string, prepare prepareF
 		if signals.Err() != nil {
 			return nil // asked to stop before it was up
 		}
-		return withOtherErrors(advise(err, node, args), options)
+		return withOtherErrors(advise(adopt.ExplainConflict(fsys, node, err), node, args), options)
 	}
 	logger.Info("serving", "node", node.NodeID, "cluster", b.ClusterID(), "listeners", addresses(b.Addresses()),
 		"pid", os.Getpid(), "took", time.Since(start).Round(time.Millisecond))
@@ -199,7 +200,7 @@ func runNode(ctx context.Context, f serverFlags, args []string, prepare prepareF
 	leave, cancel := context.WithTimeout(context.Background(), stopTimeout)
 	defer cancel()
 	if err := b.Shutdown(leave); err != nil {
-		return err
+		return adopt.ExplainConflict(fsys, node, err)
 	}
 	logger.Info("stopped")
 	return nil

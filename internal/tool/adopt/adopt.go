@@ -1,10 +1,19 @@
 // Package adopt is weir adopt: it reports whether Weir can take over a node of Apache Kafka, and what would stop working.
-// It takes no lock and writes nothing, so Kafka may be running on the directories.
+// The check takes no lock and writes nothing, so Kafka may be running on the directories.
 //
 //	report.go    findings, the verdict and their output
 //	metadata.go  features, plug-ins and stored configurations
 //	logs.go      old message formats
 //	owner.go     file ownership and permissions
+//
+// A cluster in ZooKeeper mode is exported once, and each node is converted with that export:
+//
+//	cluster.go     checking and exporting ZooKeeper's tree; exportfile.go: the export's file
+//	plan.go        whose the directories are, and how far a conversion has come
+//	partitions.go  the logs, compared with the export
+//	settings.go    the settings that must reach the controllers
+//	convert.go     the writes and their order; undo.go: the way back
+//	kraftfile.go   a broker's file for KRaft mode
 //
 // What makes a start fail is decided by the server's own checks, which the caller passes in.
 package adopt

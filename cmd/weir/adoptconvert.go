@@ -1,0 +1,102 @@
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"io"
+	"log/slog"
+	"os"
+
+	"weir/internal/admin/client"
+	"weir/internal/cli"
+	"weir/internal/metadata/format"
+	"weir/internal/tool/adopt"
+	"weir/internal/zookeeper/bootstrap"
+)
+
+// examineJoiningBroker checks a broker with zookeeper.connect, which is in ZooKeeper mode or has Weir's controllers there.
+func examineJoiningBroker(ctx context.Context, report *adopt.Report, f serverFlags, file string, n adopt.Node) {
+	if err := format.CheckAdoption(n.FS, n.Config.MetadataDir, n.Static.Authorizer()); err != nil {
+		report.Refuse(err)
+		return
+	}
+	refusal := newBootstrap(n.FS, nil, slog.New(report.LogHandler())).CheckDirectories(n.Config)
+	if refusal == nil {
+		report.Skip("the cluster at zookeeper.connect, which must be served by Weir (docs/operate/zookeeper.md)")
+		return
+	}
+	switch cluster, err := readCluster(f, file); {
+	case err != nil:
+		report.Refuse(err)
+	case adopt.IsWeir(ctx, cluster):
+		report.Refuse(refusal)
+	default:
+		report.CheckNode(ctx, n, report.CheckCluster(ctx, cluster))
+	}
+}
+
+// readAdoptedNode reads a server.properties, or a zookeeper.properties, for which it also returns the ensemble.
+// It returns no node if the file cannot be used.
+func readAdoptedNode(report *adopt.Report, f serverFlags, file string) (*adopt.Node, *bootstrap.Ensemble) {
+	n := &adopt.Node{FS: openDisk(), User: adopt.CurrentUser()}
+	if text, err := os.ReadFile(file); err != nil || !isEnsemble(text) {
+		if n.Static, n.Config = examineSettings(report, f, file); report.Refused() {
+			return nil, nil
+		}
+		return n, nil
+	}
+	ensemble, node, err := readEnsemble(file, f.overrides, slog.New(report.LogHandler()))
+	if err == nil {
+		err = absolute(node)
+	}
+	if err != nil {
+		report.Refuse(err)
+		return nil, nil
+	}
+	n.Static, n.Config = ensemble.Static, node
+	return n, ensemble
+}
+
+// convertNode is weir adopt --convert.
+func convertNode(ctx context.Context, report *adopt.Report, f serverFlags, file, path string) {
+	n, ensemble := readAdoptedNode(report, f, file)
+	if n == nil {
+		return
+	}
+	c := adopt.Conversion{Node: *n, Rand: rand.Reader}
+	export, err := adopt.ReadExport(n.FS, path)
+	if err == nil {
+		var info os.FileInfo
+		if info, err = n.FS.Stat(path); err == nil {
+			c.ExportedAt = info.ModTime()
+		}
+	}
+	if err == nil && ensemble != nil {
+		waiting := slog.New(slog.NewTextHandler(os.Stderr, nil))
+		c.Members, err = newBootstrap(n.FS, nil, waiting).Voters(ctx, ensemble, n.Config)
+	}
+	if err != nil {
+		report.Refuse(err)
+		return
+	}
+	report.Convert(c, export)
+}
+
+// printKRaftFile is weir adopt --kraft. Only the file goes to standard output.
+func printKRaftFile(e *cli.Env, f serverFlags, file, voters string) error {
+	fail := func(err error) error { return &cli.Failure{Text: err.Error(), Code: int(adopt.Broken)} }
+	in, err := readInput(f, []string{file})
+	if err != nil {
+		return fail(err)
+	}
+	checked := client.Host().Check(in)
+	if checked.Node == nil {
+		return fail(checked.Err())
+	}
+	text, err := adopt.KRaftFile(client.Host(), adopt.Node{FS: openDisk(), Static: checked.Static, Config: checked.Node}, in, voters)
+	if err != nil {
+		return fail(err)
+	}
+	_, err = io.WriteString(e.Stdout, text)
+	return err
+}
