@@ -37,8 +37,9 @@ type cluster struct {
 
 func newCluster(t *testing.T, o testnode.ClusterOptions) *cluster {
 	c := &cluster{Cluster: testnode.NewCluster(t, o), steps: readBlocks(t, "migration.md")}
-	if len(c.steps) != stepCount {
-		t.Fatalf("the page has %d shell blocks, this test knows %d", len(c.steps), stepCount)
+	const conversionSteps = 6 // they follow, and test/zookeeper runs them
+	if len(c.steps) != stepCount+conversionSteps {
+		t.Fatalf("the page has %d shell blocks, the tests know %d", len(c.steps), stepCount+conversionSteps)
 	}
 	c.announceStop = func(*testing.T, *testnode.Node) func() { return func() {} }
 	if c.Secured != nil {

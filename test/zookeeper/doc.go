@@ -4,4 +4,6 @@
 // Python's kazoo, which make interop-deps installs or checks. Each runs with one controller, and with three of which one is killed.
 //
 // TestSecuredCluster checks the listeners of a cluster with SASL and an authorizer, and writes during a controller failover.
+//
+// TestConversionWalk runs "From ZooKeeper mode" of docs/operate/migration.md on a real ZooKeeper and Kafka 1.0.2.
 package zookeeper
