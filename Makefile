@@ -179,6 +179,7 @@ bench-limits: interop-deps ## failover and stop times against their promised val
 	WEIR_TIMED=1 $(GO) test -count=1 -v -timeout 60m -p 1 -parallel 1 ./test/cluster ./test/clients \
 	  -run '^TestThreeNodes$$/(C3|C5_unclean)|^Test(QuorumLeader.*|SecuredClusterFailsOver|Frozen.*|RestartedContainers.*|SlowFsyncs.*|KilledAndBack|CoordinatorFaults|StopUnderLoad|StopDuringLongPoll|Gaps)$$'
 	WEIR_TIMED=1 WEIR_FULL=1 $(GO) test -count=1 -v ./test/damage -run '^TestBitRot$$'
+	WEIR_TIMED=1 $(GO) test -count=1 -v ./bench -run '^TestConversion$$' -conversion
 	WEIR_TIMED=1 $(GO) test -count=1 -v ./test/console -run '^TestOverviewShowsKilledLeader$$'
 	$(GO) test -count=1 -v -timeout 30m ./bench -run '^TestGroupLoad$$' -group-load
 
