@@ -1,0 +1,115 @@
+package s3
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/netip"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"weir/internal/tier/store"
+)
+
+// Keys are secret.
+type Keys struct{ AccessKey, SecretKey, SessionToken string }
+
+// Source is one of the places where Amazon's clients look for credentials.
+type Source string
+
+// The sources, in the order in which they are tried.
+const (
+	Environment Source = "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
+	Profile     Source = "the shared credentials file"
+	// Role is a web identity or a container's role if their variables are set, and otherwise the instance's role.
+	Role Source = "the role of the pod, container or instance"
+)
+
+// Credentials say where keys come from. The zero value tries every Source.
+type Credentials struct {
+	// Keys is called before each request, and replaces the sources.
+	Keys func() (Keys, error)
+	// Only restricts the search to one source.
+	Only Source
+}
+
+// sources leaves out roles for a server on this machine. A role's keys are of no use there, and so no test, whose servers
+// are all on loopback, can reach a metadata service.
+func (c Credentials) sources(endpoint *url.URL) []Source {
+	address, _ := netip.ParseAddr(endpoint.Hostname())
+	local := address.IsLoopback() || address.IsUnspecified() || strings.EqualFold(endpoint.Hostname(), "localhost")
+	assigned := os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") + os.Getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") + os.Getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI")
+	noRole := local || assigned == "" && strings.EqualFold(os.Getenv("AWS_EC2_METADATA_DISABLED"), "true")
+	return slices.DeleteFunc([]Source{Environment, Profile, Role}, func(s Source) bool {
+		return c.Only != "" && s != c.Only || s == Role && noRole
+	})
+}
+
+// chain differs from minio's in that it reports why it found nothing, instead of sending requests unsigned.
+// credentials.Credentials serializes its calls.
+type chain struct {
+	keys    func() (Keys, error)
+	sources []Source
+	region  string
+	current credentials.Provider
+}
+
+func (c Credentials) newChain(endpoint *url.URL, region string) *chain {
+	return &chain{keys: c.Keys, sources: c.sources(endpoint), region: region}
+}
+
+func (c *chain) IsExpired() bool { return c.current == nil || c.current.IsExpired() }
+
+func (c *chain) Retrieve() (credentials.Value, error) {
+	return c.RetrieveWithCredContext(&credentials.CredContext{})
+}
+
+func (c *chain) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
+	if c.keys != nil {
+		k, err := c.keys()
+		if err != nil {
+			return credentials.Value{}, fmt.Errorf("%w: %w", store.ErrDenied, err)
+		}
+		return credentials.Value{AccessKeyID: k.AccessKey, SecretAccessKey: k.SecretKey, SessionToken: k.SessionToken, SignerType: credentials.SignatureV4}, nil
+	}
+	limited := *cc
+	if limited.Context == nil {
+		limited.Context = context.Background()
+	}
+	ctx, cancel := context.WithTimeout(limited.Context, 5*time.Second) // outside a cloud the metadata address is silent
+	defer cancel()
+	limited.Context = ctx
+	tried := []string{"rsm.config.storage.aws.access.key.id"}
+	for _, source := range c.sources {
+		provider := c.newProvider(source)
+		value, err := provider.RetrieveWithCredContext(&limited)
+		switch {
+		case err == nil && value.AccessKeyID != "" && value.SecretAccessKey != "":
+			c.current = provider
+			return value, nil
+		case err == nil || source == Profile && errors.Is(err, fs.ErrNotExist):
+			tried = append(tried, string(source))
+		case source == Profile: // the parser's error may quote a secret
+			tried = append(tried, string(source)+" (unreadable, or without the profile)")
+		default:
+			tried = append(tried, fmt.Sprintf("%s (%.300q)", source, err.Error()))
+		}
+	}
+	return credentials.Value{}, fmt.Errorf("%w: there are no credentials in %s", store.ErrDenied, strings.Join(tried, ", nor in "))
+}
+
+func (c *chain) newProvider(source Source) credentials.Provider {
+	switch source {
+	case Environment:
+		return &credentials.EnvAWS{}
+	case Profile:
+		return &credentials.FileAWSCredentials{}
+	}
+	return &credentials.IAM{Region: c.region}
+}
