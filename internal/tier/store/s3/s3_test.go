@@ -1,0 +1,116 @@
+package s3
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"weir/internal/tier/store"
+)
+
+// serve returns a store whose server is handle. test/seaweed has the tests against a real server.
+func serve(t *testing.T, c Credentials, handle http.HandlerFunc) *Store {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Last-Modified", "Mon, 02 Jan 2006 15:04:05 GMT")
+		handle(w, r)
+	}))
+	t.Cleanup(server.Close)
+	endpoint, _ := url.Parse(server.URL)
+	s, err := New(Options{Bucket: "bucket", Endpoint: endpoint, Region: "r", Credentials: c})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+func staticKeys() Credentials {
+	return Credentials{Keys: func() (Keys, error) { return Keys{AccessKey: "a", SecretKey: "s"}, nil }}
+}
+
+func TestPutSendsChecksumAndReadsSizeBack(t *testing.T) {
+	s := serve(t, staticKeys(), func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodHead {
+			w.Header().Set("Content-Length", "4")
+		} else if body, _ := io.ReadAll(r.Body); string(body) != "hello" || r.Header.Get("Content-MD5") != "XUFAKrxLKna5cZ2REBfFkg==" {
+			t.Errorf("%q with %v", body, r.Header)
+		}
+	})
+	if _, err := s.Put(t.Context(), "k", strings.NewReader("hello")); !strings.Contains(fmt.Sprint(err), "the object has 4") {
+		t.Error(err)
+	}
+}
+
+func TestWrongBytesAreNotReturned(t *testing.T) {
+	s := serve(t, staticKeys(), func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Length", "5")
+		io.WriteString(w, "he")
+	})
+	if _, err := s.Get(t.Context(), "k", 1, 9); !strings.Contains(fmt.Sprint(err), "ignores the range") {
+		t.Error(err)
+	}
+	if _, err := s.Get(t.Context(), "k", 0, 9); !errors.Is(err, store.ErrUnreachable) {
+		t.Error(err)
+	}
+}
+
+func TestCancelledCallsReturnTheCause(t *testing.T) {
+	ctx, cancel := context.WithCancelCause(t.Context())
+	cause := errors.New("deadline")
+	s := serve(t, staticKeys(), func(_ http.ResponseWriter, r *http.Request) {
+		cancel(cause)
+		<-r.Context().Done()
+	})
+	for _, err := range []error{s.List(ctx, "", nil), s.Probe(ctx), s.Delete(ctx, "k")} {
+		if !errors.Is(err, cause) {
+			t.Error(err)
+		}
+	}
+}
+
+func TestCredentialsComeFromEnvironmentThenFile(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "credentials")
+	for _, name := range []string{"AWS_ACCESS_KEY_ID", "AWS_ACCESS_KEY", "AWS_PROFILE"} {
+		t.Setenv(name, "")
+	}
+	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", file)
+	t.Setenv("AWS_CONFIG_FILE", file+"-config")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "s")
+	signer := func() (string, error) {
+		data, err := serve(t, Credentials{}, func(w http.ResponseWriter, r *http.Request) {
+			io.WriteString(w, r.Header.Get("Authorization"))
+		}).Get(t.Context(), "k", 0, 999)
+		return string(data), err
+	}
+	if _, err := signer(); !errors.Is(err, store.ErrDenied) || !strings.Contains(err.Error(), "no credentials") {
+		t.Error(err)
+	}
+	os.WriteFile(file, []byte("[default]\naws_access_key_id = in-file\naws_secret_access_key = s\n"), 0o600)
+	if got, err := signer(); !strings.Contains(got, "=in-file/") {
+		t.Error(got, err)
+	}
+	t.Setenv("AWS_ACCESS_KEY_ID", "in-environment")
+	if got, err := signer(); !strings.Contains(got, "=in-environment/") {
+		t.Error(got, err)
+	}
+}
+
+// This test only lists the sources, and sends nothing.
+func TestNoRoleIsAskedForAServerOnLoopback(t *testing.T) {
+	t.Setenv("AWS_EC2_METADATA_DISABLED", "")
+	for host, want := range map[string]bool{"127.0.0.1:1": false, "127.3.2.1": false, "[::1]:1": false, "LOCALHOST:1": false, "s3.example": true} {
+		for _, c := range []Credentials{{}, {Only: Role}} {
+			if got := slices.Contains(c.sources(&url.URL{Host: host}), Role); got != want {
+				t.Errorf("%s: %v", host, got)
+			}
+		}
+	}
+}
