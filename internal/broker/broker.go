@@ -99,6 +99,7 @@ type Broker struct {
 
 	shareState *sharestore.Coordinator
 	delivery   *delivery.Manager
+	tiering    tiering
 
 	lifecycle  *lifecycle.Lifecycle
 	liveness   *liveness.Watch

@@ -91,7 +91,7 @@ func (b *Broker) dirOffline(d *dirs.Dir, logs []*storage.Log, err error) {
 
 // openReplicas makes the replica manager follow the image.
 func (b *Broker) openReplicas() {
-	b.replicas = replication.New(b.replicaOptions())
+	b.replicas = replication.New(b.withTiering(b.replicaOptions()))
 	b.configs = b.replicas
 	b.quorum.Subscribe(b.replicas)
 	b.openMarkers()
@@ -145,6 +145,7 @@ func (b *Broker) openNetwork() error {
 	node.Groups, node.ShareGroups = b.groups, b.shareGroupAPIs()
 	node.Txns, node.IDs, node.Markers = b.txns, b.ids, b.markers
 	node.ShareState, node.Delivery = b.shareState, b.delivery
+	node.Remote, node.Tiers = b.tiering.reader, &b.tiering
 	node.Gone, node.Doubted, node.Throttle = served.Gone, b.replicas.Doubted, b.replicas.LeaderThrottle()
 	node.Starts, node.Followers, node.FencedItself = b.replicas, b.watchdog, served.FencedItself
 	if err := b.openTelemetry(node); err != nil {

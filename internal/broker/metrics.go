@@ -21,6 +21,9 @@ func (b *Broker) openMetrics() error {
 	if b.zooKeeper != nil {
 		b.zooKeeper.RegisterMetrics(r)
 	}
+	if t := &b.tiering; t.manager != nil {
+		r.RegisterTiering(func() []metrics.TieredTopic { return observe.TieredTopics(b.image(), t.manager, t.reader) })
+	}
 	r.RegisterTLS(b.security.TLSMetrics)
 	b.telemetry.registerMetrics(r)
 	var err error

@@ -14,9 +14,12 @@ import (
 // part exists, so an entry reaches another part's value through a method of Broker or a closure.
 func (b *Broker) parts() []part {
 	broker, controller := b.o.Node.Broker, b.o.Node.Controller
+	tiered := broker && b.o.Static.Tiering()
 	return []part{
 		// Data that Weir would damage is refused before any file changes.
 		{check: func(*image.Image) []error { return b.data().Check() }, start: try(func() error { return b.data().Refuse() })},
+		// Before the disks are observed, because a slow store is no reason to give up partitions.
+		{skip: !tiered, check: b.checkTiering, start: try(b.openStore)},
 		{start: do(b.openClockGuard), run: b.watchClock},
 		{start: do(b.observeDisks)},
 		{start: do(func() { observe.WarnOfSettings(b.o.Static, b.o.Node, b.logger) })},
@@ -35,6 +38,7 @@ func (b *Broker) parts() []part {
 		// From here on, the order is also that in which the parts see a new image.
 		{skip: !b.o.Static.Authorizer(), check: b.checkAuthorizer, start: try(b.openAuthorizer)},
 		{skip: broker, start: do(b.openControllerConfigs)},
+		{skip: !tiered, start: do(b.openTiering), run: b.runTiering, stop: stops{disconnecting: b.closeTiering}},
 		{
 			skip: !broker, check: b.checkCoordinators, start: try(b.openCoordinators),
 			stop: stops{draining: b.drainCoordinators, closing: b.closeCoordinators},
@@ -66,6 +70,7 @@ func (b *Broker) parts() []part {
 		{skip: !broker, start: do(func() { statetopics.WarnOfFragile(b.image(), b.logger) })},
 		{start: do(func() { b.metalog.KeepReserve(reserveBytes) })}, // before clients can take the space
 		{skip: !broker, start: do(func() { b.clients.Start() })},
+		{skip: !tiered, start: do(func() { close(b.tiering.caughtUp) })},
 	}
 }
 

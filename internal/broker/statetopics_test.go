@@ -34,7 +34,7 @@ func TestNoSettingDeletesTheStateOfCoordinators(t *testing.T) {
 			}
 		},
 	} {
-		for _, topic := range []string{"__consumer_offsets", "__transaction_state", "__share_group_state", "ordinary"} {
+		for _, topic := range []string{"__consumer_offsets", "__transaction_state", "__share_group_state", "__remote_log_metadata", "ordinary"} {
 			n := newNode(t, begin)
 			r := n.topic(topic, nil)
 			for _, s := range settings(topic) {
@@ -47,8 +47,8 @@ func TestNoSettingDeletesTheStateOfCoordinators(t *testing.T) {
 			if deleted := r.Log().LogStart() > 0; deleted != (topic == "ordinary") {
 				t.Errorf("%s, %s: the log starts at %d", name, topic, r.Log().LogStart())
 			}
-			if topic == "__share_group_state" && r.Log().Config().Compacts() {
-				t.Errorf("%s: share state is compacted", name)
+			if (topic == "__share_group_state" || topic == "__remote_log_metadata") && r.Log().Config().Compacts() {
+				t.Errorf("%s: %s is compacted", name, topic)
 			}
 		}
 	}

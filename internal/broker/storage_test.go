@@ -62,7 +62,7 @@ func storeSetting(t *testing.T, disk vfs.FS, key, value string) {
 	}
 }
 
-func TestTieredStorageIsRefusedBeforeAnyWrite(t *testing.T) {
+func TestTieredStorageThatCannotBeServedIsRefusedBeforeAnyWrite(t *testing.T) {
 	disk := diskWithTopic(t)
 	refused := func(properties, want string) {
 		var rules []errfs.Rule
@@ -77,7 +77,8 @@ func TestTieredStorageIsRefusedBeforeAnyWrite(t *testing.T) {
 			t.Errorf("start: %v, want an error that names %s", err, want)
 		}
 	}
-	refused(nodeProperties+"remote.log.storage.system.enable=true\n", "remote.log.storage.system.enable")
+	refused(nodeProperties+"remote.log.storage.system.enable=true\nremote.log.storage.manager.class.name=a.Plugin\n", "a.Plugin")
+	refused(nodeProperties+"weir.remote.storage.url=file:///bucket\nremote.log.metadata.manager.class.name=a.Plugin\n", "remote.log.metadata.manager.class.name")
 	storeSetting(t, disk, "remote.storage.enable", "true")
 	refused(nodeProperties, "/t-0")
 	storeSetting(t, disk, "remote.storage.enable", "false")

@@ -6,6 +6,14 @@ import (
 	"weir/internal/config"
 )
 
+// BudgetOf returns the bytes that a server's requests and responses may hold.
+func BudgetOf(s *config.Static) int64 {
+	if n := s.Long("queued.max.request.bytes"); n > 0 {
+		return n
+	}
+	return DefaultBudget()
+}
+
 // WithSettings returns o with the configured settings of connections and sockets.
 func (o Options) WithSettings(c *config.Effective) Options {
 	o.Limits, o.IdleTimeout = limitsOf(c), c.Millis("connections.max.idle.ms")

@@ -1,0 +1,41 @@
+package observe
+
+import (
+	"maps"
+	"slices"
+
+	"weir/internal/metadata/image"
+	"weir/internal/metrics"
+	"weir/internal/tier/manager"
+	"weir/internal/tier/reader"
+)
+
+// TieredTopics sums up a broker's tiered storage by topic.
+func TieredTopics(img *image.Image, m *manager.Manager, r *reader.Reader) []metrics.TieredTopic {
+	byName := map[string]metrics.TieredTopic{}
+	for _, u := range m.Usage() {
+		t := byName[u.Topic]
+		t.StoredBytes, t.StoredSegments = t.StoredBytes+u.Stored.Bytes, t.StoredSegments+u.Stored.Segments
+		t.PendingBytes, t.PendingSegments = t.PendingBytes+u.Pending.Bytes, t.PendingSegments+u.Pending.Segments
+		t.ExpiredBytes, t.ExpiredSegments = t.ExpiredBytes+u.Expired.Bytes, t.ExpiredSegments+u.Expired.Segments
+		t.WaitSeconds = max(t.WaitSeconds, u.WaitMs/1000)
+		byName[u.Topic] = t
+	}
+	for name, a := range m.Activity() {
+		t := byName[name]
+		t.Copies, t.CopiedBytes, t.CopyErrors, t.Deletes, t.DeleteErrors = a.Copies, a.CopiedBytes, a.CopyErrors, a.Deletes, a.DeleteErrors
+		byName[name] = t
+	}
+	for name, s := range r.Stats(func(topic string) bool { _, ok := img.Topic(topic); return ok }).Topics {
+		t := byName[name]
+		t.Fetches, t.FetchedBytes, t.FetchErrors = s.Requests, s.Bytes, s.Errors
+		byName[name] = t
+	}
+	var all []metrics.TieredTopic
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		t := byName[name]
+		t.Topic = name
+		all = append(all, t)
+	}
+	return all
+}

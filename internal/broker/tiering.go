@@ -1,0 +1,100 @@
+package broker
+
+import (
+	"context"
+	"errors"
+
+	"weir/internal/api"
+	"weir/internal/base/loggers"
+	"weir/internal/base/rng"
+	"weir/internal/coordinator"
+	"weir/internal/metadata/image"
+	"weir/internal/network"
+	"weir/internal/replication"
+	"weir/internal/tier"
+	"weir/internal/tier/archive"
+	"weir/internal/tier/backend"
+	"weir/internal/tier/logview"
+	"weir/internal/tier/manager"
+	"weir/internal/tier/reader"
+)
+
+// tiering is a broker's tiered storage. Without it all fields are zero.
+type tiering struct {
+	store    string
+	archive  *archive.Archive
+	topic    manager.Topic
+	manager  *manager.Manager
+	reader   *reader.Reader
+	caughtUp chan struct{}
+}
+
+// RemoteStore implements api.RemoteReporter.
+func (t *tiering) RemoteStore() string { return t.store }
+
+// RemoteUsage implements api.RemoteReporter.
+func (t *tiering) RemoteUsage() []tier.Usage {
+	if t.manager == nil {
+		return nil
+	}
+	return t.manager.Usage()
+}
+
+func (b *Broker) checkTiering(*image.Image) []error { return []error{b.openStore()} }
+
+// openStore refuses settings that Weir cannot serve. It does not contact the store, which may be down.
+func (b *Broker) openStore() error {
+	topic, topicErr := manager.TopicOf(b.o.Static)
+	settings, err := backend.Parse(b.o.Static)
+	if err := errors.Join(err, topicErr); err != nil {
+		return err
+	}
+	for _, w := range settings.Warnings {
+		b.logger.Warn("a setting of tiered storage has no effect", "reason", w)
+	}
+	b.tiering = tiering{store: settings.String(), topic: topic, caughtUp: make(chan struct{})}
+	b.tiering.archive, err = settings.Open(b.o.FS)
+	return err
+}
+
+func (b *Broker) openTiering() {
+	t, logger := &b.tiering, b.log(loggers.Storage)
+	topic := api.NewCoordinated(nil, api.InternalTopic{
+		Name: tier.MetadataTopic, Partitions: t.topic.Partitions, Replicas: t.topic.Replicas, Configs: t.topic.Configs,
+	})
+	t.manager = manager.New(manager.Options{
+		NodeID: b.o.Node.NodeID, Archive: t.archive, Store: t.store, Config: b.eff, CatchUp: b.quorum.CatchUp, DeletionTime: b.deletionTime,
+		Connect:     func(node int32, clientID string) coordinator.Node { return b.peers.Connect(node, clientID) },
+		CreateTopic: func() { topic.CreateTopic(b.quorum.Images(), b.quorum, logger) },
+		Clock:       b.clock, Rand: rng.System(), Logger: logger, Buffers: b.buffers,
+	}.WithSettings(b.o.Static))
+	b.quorum.Subscribe(t.manager)
+
+	o := reader.DefaultOptions(network.BudgetOf(b.o.Static))
+	o.Archive, o.View, o.Config = t.archive, t.manager.View, b.currentConfig
+	o.Clock, o.Buffers, o.Logger, o.Charge = b.clock, b.buffers, logger, func(n int64) { b.clients.Charge(n) }
+	t.reader = reader.New(o)
+	logger.Info("tiered storage is on", "store", t.store)
+}
+
+// withTiering lets the replicas see the remote segments, and the manager their leaderships.
+func (b *Broker) withTiering(o replication.Options) replication.Options {
+	if t := &b.tiering; t.manager != nil {
+		o.Remote, o.Leaderships = logview.Remote{Source: t.manager, State: t.reader.State}, leaderships{o.Leaderships, t.manager}
+	}
+	return o
+}
+
+func (b *Broker) runTiering(ctx context.Context) error {
+	select {
+	case <-b.tiering.caughtUp:
+		b.tiering.manager.Run(ctx)
+	case <-ctx.Done():
+	}
+	return nil
+}
+
+func (b *Broker) closeTiering(context.Context, ending) error {
+	b.tiering.reader.Stop()
+	return nil
+}
