@@ -50,7 +50,7 @@ func (b *Broker) openStore() error {
 		return err
 	}
 	for _, w := range settings.Warnings {
-		b.logger.Warn("a setting of tiered storage has no effect", "reason", w)
+		b.logger.Warn("a setting of tiered storage has no effect", "key", w.Key, "reason", w.Message)
 	}
 	b.tiering = tiering{store: settings.String(), topic: topic, caughtUp: make(chan struct{})}
 	b.tiering.archive, err = settings.Open(b.o.FS)

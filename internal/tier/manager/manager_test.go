@@ -365,7 +365,7 @@ func TestTopicOf(t *testing.T) {
 	if err != nil || got.Partitions != 7 || got.Replicas != 2 || got.Configs["min.insync.replicas"] != "1" || got.Configs["retention.ms"] != "-1" {
 		t.Errorf("%+v, %v", got, err)
 	}
-	for _, key := range []string{prefix + "num.partitions", "remote.log.metadata.manager.class.name"} {
+	for _, key := range []string{prefix + "num.partitions", prefix + "min.isr"} {
 		if _, err := read(key + "=0\n"); err == nil || !strings.Contains(err.Error(), key) {
 			t.Errorf("%s: %v", key, err)
 		}

@@ -78,10 +78,6 @@ type Topic struct {
 
 // TopicOf reads the keys behind rlmm.config.
 func TopicOf(s *config.Static) (t Topic, err error) {
-	const class = "remote.log.metadata.manager.class.name"
-	if s.String(class) != "org.apache.kafka.server.log.remote.metadata.storage.TopicBasedRemoteLogMetadataManager" {
-		err = s.Refuse(class, "Weir reads the list of remote segments only from "+tier.MetadataTopic+", as Apache Kafka's default class does")
-	}
 	set := s.MetadataManagerSettings()
 	number := func(name string, fallback, low, high int64) int64 {
 		name = "remote.log.metadata.topic." + name
