@@ -89,6 +89,8 @@ func printKRaftFile(e *cli.Env, f serverFlags, file, voters string) error {
 	if err != nil {
 		return fail(err)
 	}
+	// These stop a broker that keeps its file, but the new file lacks them.
+	in.Overrides = append(in.Overrides, "zookeeper.set.acl=false", "zookeeper.ssl.client.enable=false")
 	checked := client.Host().Check(in)
 	if checked.Node == nil {
 		return fail(checked.Err())

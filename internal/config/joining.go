@@ -60,7 +60,9 @@ func (l *loader) checkZooKeeperKey(s setting) error {
 		if n, err := strconv.Atoi(value); err != nil || n < 0 || n >= EnsembleBaseID {
 			return s.refuse(fmt.Sprintf("not a number from 0 to %d", EnsembleBaseID-1))
 		}
-	case refusal == "":
+	case s.key == "zookeeper.set.acl" && Trim(l.settings[keyAuthorizer].value) != "":
+		l.ignore(s, "%s has no effect: Kafka's ACLs decide what ZooKeeper clients may read and change", s.key)
+	case refusal == "" || l.offline:
 		l.ignore(s, "%s has no effect: the broker uses zookeeper.connect only to find the controllers", s.key)
 	case value != "false":
 		return s.refuse(refusal)
@@ -175,6 +177,12 @@ func (s *Static) Joined(id int32, c Controllers) *Static {
 		set("node.id", strconv.Itoa(int(id)))
 	}
 	set("controller.listener.names", c.Listener)
+	// An old file has no mechanism for controllers, and the default of GSSAPI fits only a broker that uses Kerberos.
+	const mechanismKey = "sasl.mechanism.controller.protocol"
+	mechanism, named := s.Raw("sasl.mechanism.inter.broker.protocol")
+	if _, given := s.Raw(mechanismKey); named && !given && !slices.Contains(s.List("sasl.enabled.mechanisms"), "GSSAPI") {
+		set(mechanismKey, mechanism)
+	}
 	const mapKey = "listener.security.protocol.map"
 	protocols := splitMap(s.String(mapKey))
 	if !slices.ContainsFunc(protocols, func(p string) bool { return strings.HasPrefix(strings.ToUpper(p), c.Listener+":") }) {

@@ -44,6 +44,8 @@ func TestJoiningBrokerProperties(t *testing.T) {
 		{connect + "port=1\nlisteners=PLAINTEXT://:2", "b:2: port has no effect"},
 		{connect + "port=x", "error b:2: port is not a port number"},
 		{connect + "zookeeper.set.acl=true", "error b:2: zookeeper.set.acl=true: "},
+		{connect + "zookeeper.set.acl=true\nauthorizer.class.name=kafka.security.auth.SimpleAclAuthorizer", "name=" + standardAuthorizer + "\n"},
+		{connect + "sasl.enabled.mechanisms=PLAIN\nsasl.mechanism.inter.broker.protocol=PLAIN", "sasl.mechanism.controller.protocol=PLAIN\n"},
 		{connect + "zookeeper.ssl.client.enable=true", "error b:2: zookeeper.ssl.client.enable=true: "},
 		{connect + kraft, "b:1: zookeeper.connect has no effect"},
 	} {

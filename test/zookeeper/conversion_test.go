@@ -210,7 +210,7 @@ func TestConvertedBrokerRefusesAnEmptyController(t *testing.T) {
 	address := freeAddress(t)
 	c.write("controller.properties", fmt.Sprintf("process.roles=controller\nnode.id=9\ncontroller.quorum.voters=9@%s\nlisteners=CONTROLLER://%[1]s\n"+
 		"controller.listener.names=CONTROLLER\nlog.dirs=empty\n", address))
-	c.write("server.properties", fmt.Sprintf("listeners=PLAINTEXT://%s\nlog.dirs=data\nzookeeper.connect=unused\n", c.addresses[0]))
+	c.write("server.properties", fmt.Sprintf("listeners=PLAINTEXT://%s\nlog.dirs=data\nzookeeper.connect=unused\nzookeeper.set.acl=true\n", c.addresses[0]))
 	c.write("kraft.properties", c.weir("adopt", "server.properties", "--kraft", "9@"+address).succeed(""))
 	c.weir("server", "kraft.properties").fail("written by a broker in ZooKeeper mode")
 	c.convertWith("right", "kraft.properties")

@@ -286,7 +286,7 @@ func TestConvertJudgesSettings(t *testing.T) {
 	const old = "authorizer.class.name=kafka.security.auth.SimpleAclAuthorizer\n"
 	for _, c := range []struct{ want, exported, file string }{
 		{"broken: StandardAuthorizer", old, brokerFile},
-		{"advice: defaults", old, brokerFile + old},
+		{"risk: would wait at their start", old, brokerFile + old},
 		{"broken: StandardAuthorizer", old, controllerFile},
 		{"broken: example.Rules", "authorizer.class.name=example.Rules", controllerFile + withAuthorizer},
 		{"broken: super.users=User:a;User:b", old + "super.users=User:a;User:b", controllerFile + withAuthorizer + "super.users=User:a"},

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"weir/internal/admin/doctor"
 	"weir/internal/admin/profile"
 	"weir/internal/config"
@@ -26,6 +28,8 @@ const (
 	keyTimestampGap = "log.message.timestamp.difference.max.ms"
 	keyPastLimit    = "log.message.timestamp.before.max.ms"
 	keyFutureLimit  = "log.message.timestamp.after.max.ms"
+
+	anonymous = "User:ANONYMOUS"
 
 	titleControllerLacks = "settings of the brokers that this controller's file lacks"
 )
@@ -145,6 +149,10 @@ func (r *Report) checkAuthorizer(p *plan) {
 	case !p.Static.Authorizer():
 		r.add(Broken, "the cluster has ACLs or an authorizer, and without this line every client could do everything", "%s=%s", keyAuthorizer, standard)
 	}
+	if p.Static.JoinsByZooKeeper() && p.Static.Authorizer() && !mayListControllers(p) {
+		r.add(Risk, "brokers would wait at their start", "they read zookeeper.connect as User:ANONYMOUS. Once the controllers run, "+
+			`allow that user to describe the cluster, as in docs/operate/zookeeper.md, "SASL and ACLs"`)
+	}
 	if !p.Config.Controller || class == "" {
 		return
 	}
@@ -158,10 +166,26 @@ func (r *Report) checkAuthorizer(p *plan) {
 	if open != p.Static.AllowIfNoACL() {
 		r.add(Broken, titleControllerLacks, "%s=%t", keyAllowIfNoACL, open)
 	}
-	if p.Config.ControllerProtocol == "PLAINTEXT" && !open && !slices.Contains(own, "User:ANONYMOUS") {
+	if p.Config.ControllerProtocol == "PLAINTEXT" && !open && !slices.Contains(own, anonymous) {
 		r.add(Risk, "brokers may be unable to register", "on a PLAINTEXT controller listener they are User:ANONYMOUS. "+
 			`Do not make that a super user; give them a login, as in docs/operate/zookeeper.md, "SASL and ACLs"`)
 	}
+}
+
+// mayListControllers reports whether an anonymous client on some host may describe the cluster.
+func mayListControllers(p *plan) bool {
+	open := p.Static.AllowIfNoACL()
+	for e := range p.export.Image.ACLs().All() {
+		if e.ResourceType != kmsg.ACLResourceTypeCluster {
+			continue
+		}
+		open = false
+		if (e.Principal == anonymous || e.Principal == "User:*") && e.Permission == kmsg.ACLPermissionTypeAllow &&
+			slices.Contains([]kmsg.ACLOperation{kmsg.ACLOperationDescribe, kmsg.ACLOperationAlter, kmsg.ACLOperationAll}, e.Operation) {
+			return true
+		}
+	}
+	return open || slices.Contains(p.Static.SuperUsers(), anonymous)
 }
 
 // checkControllerKeys compares a controller's file with the keys that cannot be stored in the metadata.
