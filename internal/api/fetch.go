@@ -494,6 +494,9 @@ func (d *fetching) fail(p *fetchPart, err error) {
 	}
 	fp := d.result(p)
 	fp.ErrorCode, fp.HighWatermark = code(err), -1
+	if d.req.Version < 6 && fp.ErrorCode == kerr.KafkaStorageError.Code { // these clients do not know it, and would not retry
+		fp.ErrorCode = kerr.NotLeaderForPartition.Code
+	}
 	d.urgent = true
 	p.sentHW, p.sentLogStart = -1, -1
 	if d.req.Version < 16 {

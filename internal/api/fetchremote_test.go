@@ -100,6 +100,19 @@ func TestEveryFetchVersionReadsRemoteRecords(t *testing.T) {
 	}
 }
 
+func TestOldClientsGetAnErrorThatTheyRetry(t *testing.T) {
+	tieredTest(t, 1, func(t *testing.T, r *tieredRig) {
+		r.tier.OnGet(func(context.Context, string) error { return store.ErrUnreachable })
+		for version, want := range map[int16]*kerr.Error{5: kerr.NotLeaderForPartition, 6: kerr.KafkaStorageError} {
+			req := fetchQuery{order: all(1)}.request()
+			req.Version, req.Topics[0].Topic = version, "t"
+			if got, _ := r.timedFetch(req); got[0].ErrorCode != want.Code {
+				t.Errorf("v%d: %+v", version, got[0])
+			}
+		}
+	})
+}
+
 func TestFollowerLearnsThatAnOffsetHasMoved(t *testing.T) {
 	tieredTest(t, 1, func(t *testing.T, r *tieredRig) {
 		if err := r.replica(0).RaiseLogStart(5, 1); err != nil {

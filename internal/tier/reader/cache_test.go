@@ -100,9 +100,10 @@ func TestSlowReaderAdvancesBesideBusyOnes(t *testing.T) {
 		var busy sync.WaitGroup
 		defer busy.Wait()
 		defer stop()
-		logs := []*testLog{r.newLog(), r.newLog(), r.newLog(), r.newLog()}
-		for _, l := range logs {
-			l.fill(200).offload()
+		logs := make([]*testLog, 20)
+		for i := range logs {
+			logs[i] = r.newLog().fill(40)
+			logs[i].offload()
 		}
 		for _, l := range logs {
 			busy.Go(func() {
@@ -111,7 +112,7 @@ func TestSlowReaderAdvancesBesideBusyOnes(t *testing.T) {
 				}
 			})
 		}
-		for range 12 {
+		for range 20 {
 			got, err := r.reader.Read(slow.Replica, request(0))
 			if got.Release(); err == nil {
 				return
