@@ -32,6 +32,18 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, "flood:", runFlood(spec))
 		os.Exit(1)
 	}
+	if server := os.Getenv(proxyVariable); server != "" {
+		fmt.Fprintln(os.Stderr, "proxy:", serveProxy(server))
+		os.Exit(1)
+	}
+	if spec := os.Getenv(replayVariable); spec != "" {
+		if err := runReplay(spec); err != nil {
+			fmt.Fprintln(os.Stderr, "replay:", err)
+			os.Exit(1)
+		}
+		sleepUntil(time.Now().Add(clusterLimit)) // the benchmark ends it
+		os.Exit(1)
+	}
 	m.Run()
 }
 

@@ -147,12 +147,12 @@ type topic struct {
 	preferred  []bool   // the first replica leads, by partition
 }
 
-// createTopic makes a topic and waits for its leaders.
-func createTopic(t testing.TB, s System, name string, partitions int32, replicas int16) topic {
+// createTopic makes a topic and waits for its leaders. Each of configs is KEY=VALUE.
+func createTopic(t testing.TB, s System, name string, partitions int32, replicas int16, configs ...string) topic {
 	t.Helper()
 	c := mustDial(t, s)
 	defer c.close()
-	if err := c.createTopic(name, partitions, replicas); err != nil {
+	if err := c.createTopic(name, partitions, replicas, configs...); err != nil {
 		t.Fatalf("creating %s: %v", name, err)
 	}
 	var made topic
@@ -167,11 +167,15 @@ func createTopic(t testing.TB, s System, name string, partitions int32, replicas
 }
 
 // createTopic makes a topic and waits for nothing but the answer.
-func (c *conn) createTopic(name string, partitions int32, replicas int16) error {
+func (c *conn) createTopic(name string, partitions int32, replicas int16, configs ...string) error {
 	req := kmsg.NewCreateTopicsRequest()
 	req.Version, req.TimeoutMillis = createTopicsVersion, int32(patience/time.Millisecond)
 	nt := kmsg.NewCreateTopicsRequestTopic()
 	nt.Topic, nt.NumPartitions, nt.ReplicationFactor = name, partitions, replicas
+	for _, pair := range configs {
+		key, value, _ := strings.Cut(pair, "=")
+		nt.Configs = append(nt.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
+	}
 	req.Topics = append(req.Topics, nt)
 	resp := kmsg.NewCreateTopicsResponse()
 	if err := c.ask(&req, &resp); err != nil {
@@ -255,14 +259,17 @@ func mustDial(t testing.TB, s System) *conn {
 }
 
 // ends asks the leaders for the log ends of a topic's partitions.
-func (tp topic) ends() ([]int64, error) {
+func (tp topic) ends() ([]int64, error) { return tp.offsets(-1) }
+
+// offsets asks the leaders for the offsets of a timestamp.
+func (tp topic) offsets(timestamp int64) ([]int64, error) {
 	out := make([]int64, tp.partitions)
 	for _, group := range tp.byLeader() {
 		c, err := dial(tp.leaders[group[0]])
 		if err != nil {
 			return nil, err
 		}
-		err = c.ends(tp, group, out)
+		err = c.offsets(tp, group, timestamp, out)
 		c.close()
 		if err != nil {
 			return nil, err
@@ -271,15 +278,15 @@ func (tp topic) ends() ([]int64, error) {
 	return out, nil
 }
 
-// ends asks for the log ends of some partitions of a topic and puts them into out.
-func (c *conn) ends(tp topic, partitions []int32, out []int64) error {
+// offsets asks for the offsets of a timestamp in some partitions of a topic and puts them into out.
+func (c *conn) offsets(tp topic, partitions []int32, timestamp int64, out []int64) error {
 	req := kmsg.NewListOffsetsRequest()
 	req.Version = listOffsetsVersion
 	rt := kmsg.NewListOffsetsRequestTopic()
 	rt.Topic = tp.name
 	for _, p := range partitions {
 		rp := kmsg.NewListOffsetsRequestTopicPartition()
-		rp.Partition, rp.Timestamp = p, -1
+		rp.Partition, rp.Timestamp = p, timestamp
 		rt.Partitions = append(rt.Partitions, rp)
 	}
 	req.Topics = append(req.Topics, rt)

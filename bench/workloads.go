@@ -1,8 +1,10 @@
 package bench
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -265,6 +267,12 @@ func largeWorkloads() []workload {
 		prepare: eachRound(scaling), rounds: 3, noWarmUp: true, weirOnly: true,
 		about: "How many times as much a new node spends on 3,000 partitions as on 300 (created and written once), on 2,000 connections as " +
 			"on 200 (ten writes each), and on 1 GB as on 0.1 GB (written and read), with built-in clients. Linear growth gives 10.",
+	}, {
+		name: "tiered", title: "Tiered storage",
+		prepare: eachRound(tiered), rounds: 1, noWarmUp: true, weirOnly: true, optional: true, needs: cmp.Or(os.Getenv("WEIR_SEAWEED"), "weed"),
+		about: "Three new nodes upload 10 GB in three partitions with segments of 128 MiB to SeaweedFS, behind a proxy that adds 50 ms to " +
+			"each request. One franz-go consumer with its defaults reads one partition from there, while built-in producers write 5 MB/s " +
+			"for 5 s, three times each. Then a node starts with an empty disk. Store, proxy and consumer share the cores with the nodes.",
 	}}
 }
 
