@@ -24,8 +24,12 @@ func (l *Log) offsetFor(v *view, ts int64) (*TimestampOffset, error) {
 				return nil, l.readError(seg, seg.BaseOffset(), err)
 			}
 		}
-		if largest >= ts {
-			return l.findTimestamp(v, seg, ts, v.logStart)
+		if largest < ts {
+			continue
+		}
+		// The segment's newest record may lie below the log start.
+		if found, err := l.findTimestamp(v, seg, ts, v.logStart); found != nil || err != nil {
+			return found, err
 		}
 	}
 	return nil, nil
