@@ -24,7 +24,7 @@ type Report struct {
 // missing only after SettleHead.
 func (l *Log) Audit(leaderEpoch int32) Report {
 	unsettled := l.view.Load().tiering == headUnsettled
-	r := Report{Findings: l.openFindings()}
+	r := Report{Findings: append(l.openFindings(), l.headStateFindings()...)}
 	if unsettled {
 		r.Findings = slices.DeleteFunc(r.Findings, func(f audit.Finding) bool { return f.Kind == audit.MissingHead })
 	}
@@ -55,7 +55,7 @@ func (l *Log) AcceptLoss() error {
 	}
 	l.mu.Unlock()
 	l.ConfirmLocal()
-	return diskError(l.Dir(), "open", err)
+	return errors.Join(diskError(l.Dir(), "open", err), l.acceptLostHeadState())
 }
 
 // auditResult is what Open found. It is immutable.

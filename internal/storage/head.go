@@ -143,6 +143,9 @@ func (l *Log) snapshotAt(base int64) ([]byte, error) {
 	if err != nil {
 		return nil, diskError(l.Dir(), "load producers", err)
 	}
+	if producers == nil && l.missHeadState() {
+		return nil, ErrChanged
+	}
 	if from < base {
 		if producers, err = l.deriveProducers(v, producers, from, base); err != nil {
 			return nil, err
@@ -231,6 +234,9 @@ func (l *Log) openInHead(v *view) (map[int64]int64, error) {
 		return nil, nil
 	}
 	_, producers, err := l.findSnapshot([]int64{first}, first, first)
+	if err == nil && producers == nil && l.missHeadState() {
+		return nil, ErrChanged
+	}
 	open := map[int64]int64{}
 	for _, p := range producers {
 		if p.InTxn() {

@@ -59,11 +59,12 @@ type Log struct {
 	// nextTick is when Tick has something to do, in ms; far away when idle.
 	nextTick atomic.Int64
 
-	audited     atomic.Pointer[auditResult] // nil without findings; written under mu
-	searched    searchedTxns
-	suspects    suspects
-	repairs     atomic.Int64          // see Repairs
-	suspendedAt atomic.Pointer[int64] // see producersSuspendedAt
+	audited       atomic.Pointer[auditResult] // nil without findings; written under mu
+	searched      searchedTxns
+	suspects      suspects
+	repairs       atomic.Int64          // see Repairs
+	suspendedAt   atomic.Pointer[int64] // see producersSuspendedAt
+	headStateLost atomic.Bool           // see headstate.go
 	// recoveredEpoch is the highest epoch that recovery found in a batch but not in the epoch file. It is fixed after Open.
 	recoveredEpoch epoch.Entry
 

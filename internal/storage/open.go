@@ -106,6 +106,7 @@ func (ld *loader) load() error {
 		return err
 	}
 	l.mu.producers = producer.New(o.Producer)
+	l.mu.snapshots.headPossible = ld.o.MaybeTiered
 	if err := l.listSnapshotsLocked(); err != nil {
 		return err
 	}

@@ -40,6 +40,12 @@ func (l *Log) rebuildProducersLocked(segs []*segment.Segment, logStart, end int6
 	if err != nil {
 		return err
 	}
+	if first := end; producers == nil {
+		if len(segs) > 0 {
+			first = segs[0].BaseOffset()
+		}
+		l.missHeadStateLocked(logStart, first)
+	}
 	l.mu.producers.Load(producers, l.producerExpiryMs(0))
 	l.mu.snapshots.loaded = from
 	if len(segs) > 0 && from < end {
@@ -186,6 +192,7 @@ func (l *Log) producersUnchangedLocked(offset int64) bool {
 func (l *Log) resetProducersLocked(start int64) error {
 	l.mu.producers.Load(nil, l.nowMs())
 	l.suspendedAt.Store(nil)
+	l.headStateLost.Store(false)
 	l.mu.snapshots.floor, l.mu.snapshots.loaded, l.mu.unsyncedSnapshots = start, start, nil
 	return l.removeSnapshotsLocked(func(int64) bool { return true })
 }

@@ -16,6 +16,8 @@ type snapshotFiles struct {
 	offsets []int64 // ascending
 	floor   int64   // the log start at the last restore: the state there is empty and needs no file
 	loaded  int64   // the offset at which the state was last loaded
+	// headPossible is false once the log is known not to be tiered.
+	headPossible bool
 }
 
 func snapshotPath(dir string, offset int64, suffix string) string {
@@ -46,7 +48,7 @@ func (l *Log) snapshotLocked(offset int64) {
 // writeSnapshotLocked stores the producer state, which is that at offset, if a snapshot is needed there. The next flush syncs it.
 func (l *Log) writeSnapshotLocked(offset int64) error {
 	s := &l.mu.snapshots
-	if n := len(s.offsets); l.mu.producers.Suspended() || offset <= s.floor || n > 0 && offset <= s.offsets[n-1] {
+	if n := len(s.offsets); l.mu.producers.Suspended() || l.headStateLost.Load() || offset <= s.floor || n > 0 && offset <= s.offsets[n-1] {
 		return nil
 	}
 	path := snapshotPath(l.Dir(), offset, "")

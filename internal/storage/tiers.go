@@ -114,7 +114,11 @@ func (l *Log) SetRemote(r Remote) {
 // switchTieringLocked follows remote.storage.enable.
 func (l *Log) switchTieringLocked(c *config.Topic) {
 	v := &l.mu.view
-	switch wanted := c.RemoteStorage && l.mu.remote != nil; {
+	wanted := c.RemoteStorage && l.mu.remote != nil
+	if l.mu.snapshots.headPossible = wanted; !wanted {
+		l.headStateLost.Store(false)
+	}
+	switch {
 	case v.gone != nil:
 		return
 	case wanted && v.tiering == localOnly:

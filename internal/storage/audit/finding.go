@@ -18,6 +18,8 @@ const (
 	Diverged Kind = "diverged"
 	// MissingHead means that the oldest segments are gone, although no deletion explains it. For a tiered log see SettleHead.
 	MissingHead Kind = "missing head"
+	// HeadState means that a tiered log has lost the producer state of the records that it has left to remote storage.
+	HeadState Kind = "missing producer state"
 	// Gap means that records are missing between two segments, although compaction does not explain it.
 	Gap Kind = "gap"
 	// Surplus means that the log holds more than it can have held: files of two different times were mixed.

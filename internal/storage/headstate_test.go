@@ -1,0 +1,51 @@
+package storage
+
+import (
+	"errors"
+	"testing"
+
+	"weir/internal/storage/audit"
+)
+
+// lostHeadState returns a log that starts locally at offset 4, and whose snapshot there is damaged.
+func lostHeadState(t *testing.T) *tieredEnv {
+	e := newTieredEnv(t)
+	e.offload(0, 2)
+	e.want(0, 4)
+	e.flipBit(snapshotPath(testDir, 4, ""), 8*20)
+	return e
+}
+
+func (e *tieredEnv) wantHeadStateLost(want bool) {
+	e.t.Helper()
+	if r := e.log.Audit(3); r.Findings.Has(audit.HeadState) != want || (r.Damage != nil) != want {
+		e.t.Fatalf("the audit reports %+v", r)
+	}
+}
+
+func TestLostHeadStateIsReportedAtEachStartUntilAccepted(t *testing.T) {
+	e := lostHeadState(t)
+	e.stop()
+	check(t, e.fs.Remove(snapshotPath(testDir, 6, "")))
+	for range 2 {
+		e.restart(e.fs)
+		e.wantHeadStateLost(true)
+		e.stop()
+	}
+	e.restart(e.fs)
+	e.settle()
+	check(t, e.log.AcceptLoss())
+	e.wantHeadStateLost(false)
+	e.stop()
+	e.restart(e.fs)
+	e.wantHeadStateLost(false)
+}
+
+func TestLostHeadStateIsNotMadeUp(t *testing.T) {
+	e := lostHeadState(t)
+	e.wantHeadStateLost(false)
+	if _, err := e.log.Head(); !errors.Is(err, ErrChanged) || e.log.Tiers().Settled {
+		t.Fatalf("error %v, %+v", err, e.log.Tiers())
+	}
+	e.wantHeadStateLost(true)
+}
