@@ -69,6 +69,9 @@ func (n *node) startBackground(recovering bool) {
 			n.replicas.SendAssignments(ctx)
 		}
 	})
+	if n.w.set.Tiered {
+		start(n.runTiering)
+	}
 	if recovering {
 		start(func(ctx context.Context) {
 			clock.Sleep(ctx, n.clock, n.w.between(0, 150))

@@ -16,7 +16,7 @@ import (
 type backup struct {
 	files *memfs.FS
 	ids   map[string]uuid.UUID // by directory
-	notes []replicaNotes       // by ledger
+	notes map[*ledger]replicaNotes
 	// unlisted means that the recovery points are damaged, or lack a compacted log. Copied over its later segments, a log
 	// would look as if it had been compacted.
 	unlisted bool
@@ -41,7 +41,7 @@ func (n *node) saveVolumes() {
 		return
 	}
 	n.logger.Info("- backup taken")
-	b := &backup{files: memfs.New(), ids: map[string]uuid.UUID{}}
+	b := &backup{files: memfs.New(), ids: map[string]uuid.UUID{}, notes: map[*ledger]replicaNotes{}}
 	for _, v := range n.volumes {
 		b.ids[v.path] = v.id
 		n.w.must(copyFiles(b.files, n.disk, v.path, true))
@@ -54,7 +54,7 @@ func (n *node) saveVolumes() {
 	for _, l := range n.w.ledgers {
 		notes := *l.notes(n)
 		notes.written = maps.Clone(notes.written)
-		b.notes = append(b.notes, notes)
+		b.notes[l] = notes
 	}
 	n.saved = b
 }
@@ -80,8 +80,8 @@ func (n *node) restoreVolumes() {
 		w.must(copyFiles(n.disk, b.files, v.path, keepTimes))
 		v.id = b.ids[v.path]
 	}
-	for i, l := range w.ledgers {
-		notes, then := l.notes(n), b.notes[i]
+	for _, l := range w.ledgers {
+		notes, then := l.notes(n), b.notes[l]
 		notes.missedDeletion, notes.wrongAborts = true, notes.wrongAborts || then.wrongAborts
 		notes.overwritten = notes.overwritten || then.overwritten || over
 		notes.flipped, notes.corrupt = notes.flipped || then.flipped || over, notes.corrupt || then.corrupt || over // old and new segments may overlap

@@ -158,7 +158,7 @@ func (w *World) createTopics() *kmsg.CreateTopicsRequest {
 		if name == queueTopic {
 			set("errors.deadletterqueue.group.enable", "true")
 			set("internal.segment.bytes", "2000") // so that it refuses some batches as too large
-		} else if w.set.SegmentBytes < 1<<20 && name != sharestore.Topic { // a snapshot of share state can exceed a small segment
+		} else if w.set.SegmentBytes < 1<<20 && name != sharestore.Topic && name != string(copiesTopic) { // a snapshot of share state can exceed a small segment
 			set("internal.segment.bytes", fmt.Sprint(w.set.SegmentBytes))
 		}
 		if w.set.Storage && name == wildTopic {

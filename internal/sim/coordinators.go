@@ -109,7 +109,7 @@ func (l link) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 			l.n.w.check.sendsMarker(l.n, m)
 		}
 	}
-	if _, ok := req.(*kmsg.ProduceRequest); ok {
+	if _, ok := req.(*kmsg.ProduceRequest); ok && l.n.w.set.Shares {
 		l.n.w.check.shares.disturbLetters(l.n, l.n.w.node(l.to))
 	}
 	a, err := l.n.w.wait(ctx, &l.n.tasks, laneKey{l.n.id, l.to, l.who}, req)

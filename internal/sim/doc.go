@@ -43,6 +43,17 @@
 //	ledger.go      feeds the model, and checks offsets and acknowledgements after every step
 //	served.go      compares what in-sync replicas serve with the model
 //
+// # Tiered runs
+//
+// Every sixteenth seed is a storage run with tiered topics, the real manager, archive and reader, and the real metadata topic.
+//
+//	tiersettings.go  the settings; tiernode.go: the wiring
+//	bucket.go     the store: it fails, hangs, is slow, loses responses and applies requests late
+//	copies.go     checks the metadata topic and the objects against each other and the model
+//	tiers.go      what leaves a disk has a finished copy; epochs and producers survive a start from the remote tier
+//	tierreads.go  reads and lookups by time through the handlers
+//	tierrun.go    changes of settings, deletion of topics, and the progress that is required once faults end
+//
 // # What stands in for the product
 //
 // The connections (packages peer and network) and the wiring of package broker are this
@@ -55,6 +66,7 @@
 //	go test ./internal/sim                                        200 fixed seeds
 //	go test ./internal/sim -v -run 'TestSeeds$' -from 1 -seeds 500  a range; lists all seeds that fail
 //	go test ./internal/sim -v -run 'TestSeeds$' -only Damage:true   the seeds with such settings
+//	go test ./internal/sim -v -run 'TestSeeds$' -only Tiered:true -seeds 160000  10,000 tiered seeds
 //	go test ./internal/sim -v -run 'TestSeed$' -seed 77           one seed, with its log
 //	make sim                                                      2,000 seeds and how often what happened
 //	make sim-mutations                                            plants the bugs of mutations.txt and finds them

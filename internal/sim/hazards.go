@@ -27,6 +27,11 @@ const (
 	clockHazard    hazard = "clock"    // a wall clock is wrong by hours or weeks
 	moveHazard     hazard = "move"     // to another log directory
 	deleteHazard   hazard = "delete"   // DeleteRecords
+
+	// Only in tiered runs.
+	storeHazard    hazard = "store"
+	settingsHazard hazard = "settings" // tiering is turned on, off or read-only
+	topicHazard    hazard = "topic"    // the second one is deleted
 )
 
 // allHazards lists flips twice, because they have the most cases.
@@ -90,6 +95,14 @@ func (w *World) hit(n *node) {
 		w.move(n)
 	case deleteHazard:
 		w.anyLedger().deleteSome()
+	case storeHazard:
+		w.disturbStore(n)
+	case settingsHazard:
+		oneOf(w.random(), w.tieredLedgers()...).switchTiering(oneOf(w.random(), tieringOn, tieringOn, tieringReadOnly, tieringOff))
+	case topicHazard:
+		if l := w.ledgers[1]; l.kind != copiesTopic && w.oneIn(4) {
+			l.retire()
+		}
 	}
 }
 

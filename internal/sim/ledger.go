@@ -19,6 +19,9 @@ type ledger struct {
 	kind  topicKind
 	nodes []replicaNotes // by index of node
 
+	remote  *remoteTier // nil unless the topic is tiered
+	retired bool        // the topic is deleted
+
 	highestStart    int64     // of any replica, in any history
 	forkedAt        int64     // where the log of the last unclean leader ended
 	leaderlessSince time.Time // see unblockElection
@@ -34,6 +37,11 @@ type replicaNotes struct {
 	flipped        bool                   // a file that the replica depends on is damaged
 	corrupt        bool                   // that file holds records
 	wrongAborts    bool                   // that file is a transaction index
+
+	// Of a tiered topic.
+	offsets storage.Tiers // at the last check
+	seenIn  int           // the process of the last check
+	read    readResult
 }
 
 // writtenBatch is what a node wrote last at an offset. The model learns from these, because a log may have been damaged
@@ -45,9 +53,12 @@ type writtenBatch struct {
 }
 
 func newLedger(w *World, t *truth, kind topicKind) *ledger {
-	l := &ledger{model: newModel(w.set.Logs.policy(kind), 0), w: w, t: t, kind: kind, nodes: make([]replicaNotes, len(w.nodes))}
+	l := &ledger{model: newModel(w.set.policy(kind), 0), w: w, t: t, kind: kind, nodes: make([]replicaNotes, len(w.nodes))}
 	for i := range l.nodes {
 		l.nodes[i].written = map[int64]writtenBatch{}
+	}
+	if w.set.tiers(kind) {
+		l.remote = &remoteTier{written: map[epochOffset]batch.Batch{}}
 	}
 	return l
 }
@@ -58,12 +69,15 @@ func (l *ledger) notes(n *node) *replicaNotes { return &l.nodes[n.id-1] }
 func (l *ledger) noteWrite(n *node, raw []byte) {
 	for b, rest, err := batch.Next(slices.Clone(raw)); err == nil && b.CheckCRC(); b, rest, err = batch.Next(rest) {
 		l.notes(n).written[b.BaseOffset()] = writtenBatch{b, l.w.clock.Now(), n.run}
+		if l.remote != nil {
+			l.remote.noteWrite(b)
+		}
 	}
 }
 
 // replicaOn returns the node's replica if it is usable and belongs to the partition's present history.
 func (l *ledger) replicaOn(n *node) *partition.Replica {
-	if !n.up {
+	if !n.up || l.retired {
 		return nil
 	}
 	r, err := n.replicas.Replica(l.t.id.Topic, l.t.id.Partition)
@@ -88,7 +102,7 @@ func (l *ledger) inSync(n *node) *partition.Replica {
 // observe checks a node's replica.
 func (l *ledger) observe(n *node) {
 	w, notes, r := l.w, l.notes(n), l.replicaOn(n)
-	if log := n.logOf(l.t); log != nil && l.t.wild {
+	if log := n.logOf(l.t); log != nil && l.t.wild && log.Tiers().Settled {
 		// What retention deletes in a history that an unclean election discards stays deleted up to where the two diverge.
 		l.highestStart = max(l.highestStart, log.LogStart())
 		l.mayStart = max(l.mayStart, min(l.highestStart, l.forkedAt))
@@ -100,40 +114,59 @@ func (l *ledger) observe(n *node) {
 	s, log := r.Status(), r.Log()
 	if s.Leading {
 		w.check.leads(n, l.t, s.LeaderEpoch)
-		if l.t.cut < l.t.unclean {
+		if l.t.cut < l.t.unclean && (!l.t.wild || log.Tiers().Settled) {
 			l.electedUncleanly(n, log, s.LeaderEpoch)
 		}
 	}
 	if l.t.cut < l.t.unclean {
 		return
 	}
-	o := log.Offsets()
+	o := log.Tiers()
 	if s.Leading || notes.ledIn == n.run {
 		l.learn(n, o.HighWatermark)
 	}
 	if notes.ledIn = 0; s.Leading {
 		notes.ledIn = n.run
 	}
-	justified := o.LogStart <= l.mayStart || l.allowStart(o.LogStart, notes.bytes(o.LogStart, o.LogEnd), w.clock.Now())
+	if l.remote != nil {
+		l.countTierChanges(n, o)
+		l.allowDropping(n)
+	}
+	justified := !o.Settled || l.justify(n, log)
 	joined := !notes.inSync
 	if notes.inSync = l.inSync(n) != nil; !notes.inSync {
 		return
 	}
 	notes.overwritten = false
-	if notes.missedDeletion && s.Leading { // elected from outside the ISR
+	if notes.missedDeletion && s.Leading && o.Settled { // elected from outside the ISR
 		l.mustStart = min(l.mustStart, o.LogStart)
 	}
-	notes.missedDeletion = notes.missedDeletion && o.LogStart < l.mustStart
+	notes.missedDeletion = notes.missedDeletion && (!o.Settled || o.LogStart < l.mustStart)
 	switch {
 	case !justified:
 		w.fail("node %d: %s starts at %d, but only records below %d were allowed to go", n.id, l.t.name, o.LogStart, l.mayStart)
 	case o.LogEnd < l.end():
 		w.fail("node %d is in sync, but %s ends at %d; committed is all below %d", n.id, l.t.name, o.LogEnd, l.end())
-	case s.Leading && s.LeaderEpoch == l.t.newest.LeaderEpoch && o.LogStart < l.mustStart:
+	case o.Settled && s.Leading && s.LeaderEpoch == l.t.newest.LeaderEpoch && o.LogStart < l.mustStart:
 		w.fail("node %d leads %s from offset %d; deleting below %d was acknowledged", n.id, l.t.name, o.LogStart, l.mustStart)
 	case joined:
 		l.checkJoined(n)
 	}
+	if l.remote != nil && o.Settled {
+		l.observeTiers(n, o)
+	}
+}
+
+// justify reports whether a replica's log start is allowed, and notes it.
+func (l *ledger) justify(n *node, log *storage.Log) bool {
+	o := log.Offsets()
+	if o.LogStart <= l.mayStart {
+		return true
+	}
+	if l.remote == nil {
+		return l.allowStart(o.LogStart, l.notes(n).bytes(o.LogStart, o.LogEnd), l.w.clock.Now())
+	}
+	return l.allowStart(o.LogStart, l.bytesInTiers(log, o.LogStart, o.LogEnd), l.w.clock.Now())
 }
 
 // checkJoined reads a replica that has joined the ISR, and often makes it the next victim: what it has just done is least durable.
@@ -175,11 +208,19 @@ func (l *ledger) learn(n *node, highWatermark int64) {
 			l.w.fail("node %d: %s has the high watermark %d, but no batch was written at %d", n.id, l.t.name, highWatermark, l.end())
 		} else if b.LastOffset() >= highWatermark {
 			break // a restarted replica's high watermark may be its log start
-		} else if err := l.commit(b.Batch, l.w.clock.Now()); err != nil {
+		} else if err := l.accept(b.Batch); err != nil {
 			l.w.fail("node %d: %s: %v", n.id, l.t.name, err)
 		}
 	}
 	l.t.floor = l.end()
+}
+
+// accept commits a batch, and follows the remote segments if it describes some.
+func (l *ledger) accept(b batch.Batch) error {
+	if err := l.commit(b, l.w.clock.Now()); err != nil || l.kind != copiesTopic {
+		return err
+	}
+	return l.w.copies.learn(b)
 }
 
 // electedUncleanly begins the model again with the winner's log if the topic allows losses. For other topics the fault
@@ -190,7 +231,10 @@ func (l *ledger) electedUncleanly(n *node, log *storage.Log, epoch int32) {
 		return
 	}
 	o, first := log.Offsets(), log.LogStart()
-	if r, err := log.Read(first, 1, o.LogEnd, true); err == nil && r.Size > 0 { // the log may start inside a batch
+	if l.remote != nil {
+		first = l.adoptRemote(n, log)
+	}
+	if r, err := log.Read(log.LocalStart(), 1, o.LogEnd, true); err == nil && r.Size > 0 { // the log may start inside a batch
 		first = min(first, r.FirstBatchOffset)
 		r.Release()
 	}

@@ -58,6 +58,7 @@ const (
 type committedData struct {
 	sentBatch
 	base, last  int64
+	leaderEpoch int32
 	timestampMs int64
 	committedAt time.Time
 	visibility  visibility
@@ -99,7 +100,10 @@ func identify(b batch.Batch) sentBatch {
 
 // commit appends the batch that begins at the model's end.
 func (m *model) commit(b batch.Batch, now time.Time) error {
-	d := &committedData{sentBatch: identify(b), base: b.BaseOffset(), last: b.LastOffset(), timestampMs: b.MaxTimestamp(), committedAt: now}
+	d := &committedData{
+		sentBatch: identify(b), base: b.BaseOffset(), last: b.LastOffset(), leaderEpoch: b.LeaderEpoch(),
+		timestampMs: b.MaxTimestamp(), committedAt: now,
+	}
 	if b.IsControl() {
 		d.visibility = marker
 	} else if err := m.checkSequence(d); err != nil {
@@ -142,6 +146,9 @@ func outcomeOf(marker batch.Batch) visibility {
 
 // checkSequence requires a producer's batches to be stored once each and in order.
 func (m *model) checkSequence(d *committedData) error {
+	if d.pid < 0 {
+		return nil
+	}
 	var want int32
 	if last := m.last[d.pid]; last != nil && last.epoch == d.epoch {
 		want = last.seq + int32(last.last-last.base+1)

@@ -85,6 +85,7 @@ type node struct {
 	replicas     *replication.Manager
 	tasks        tasks
 	coordinators *coordinators // nil without workers or a share group
+	tiering      tiering
 	member       *lifecycle.Lifecycle
 	watchdog     *watchdog.Watchdog
 	observed     *watchdog.FS
@@ -211,8 +212,11 @@ func (n *node) open() error {
 		n.coordinators = n.openCoordinators()
 		o.Leaderships = n.coordinators
 	}
-	n.replicas = replication.New(o)
 	n.q.Subscribe(watcher{n})
+	if w.set.Tiered {
+		n.openTiering(&o)
+	}
+	n.replicas = replication.New(o)
 	n.q.Subscribe(n.replicas)
 	if w.set.coordinated() {
 		n.q.Subscribe(n.coordinators.shareState)

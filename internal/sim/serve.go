@@ -74,6 +74,7 @@ func (n *node) openHandlers() {
 		LogDirs:       n.replicas,
 		KRaft:         func() int16 { return 0 },
 		Starts:        n.replicas,
+		Remote:        n.tiering.reader,
 		Clock:         n.clock,
 		Buffers:       n.w.batches,
 		Logger:        n.logger,

@@ -48,7 +48,9 @@ func (l *ledger) sample(n *node, whole bool) {
 	if w.oneIn(4) {
 		isolation = partition.ReadUncommitted
 	}
-	if err := l.read(n, r, from, isolation); err != nil && !errors.Is(err, errUnreadable) {
+	if l.remote != nil {
+		l.readTiers(n, r, from, l.end(), isolation, func(error) {})
+	} else if err := l.read(n, r, from, isolation); err != nil && !errors.Is(err, errUnreadable) {
 		w.fail("node %d: %s: %v", n.id, l.t.name, err)
 	}
 	w.touch(n)

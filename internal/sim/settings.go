@@ -11,6 +11,7 @@ import (
 // Settings is what a seed decides before anything happens.
 type Settings struct {
 	Storage      bool          // a run of the logs' maintenance under overlapping faults, as Logs describes
+	Tiered       bool          // a storage run with tiered topics, as Tier describes
 	Nodes        int           // the first three are voters and brokers, a fourth is a broker alone
 	Length       time.Duration // of the time of faults
 	DelayMs      int           // a message takes up to this long
@@ -49,6 +50,7 @@ type Settings struct {
 	SnapshotEvery int  // updates between two snapshots of a share partition
 
 	Logs LogSettings
+	Tier TierSettings
 }
 
 // ending is what happens to the cluster once it has recovered.
@@ -58,11 +60,16 @@ const (
 	endDeletion ending = "deletion"
 	endNewVoter ending = "new voter"
 	endFork     ending = "fork"
+	endTopic    ending = "topic deleted"
+	endTiering  ending = "tiering off"
 )
 
 // draw returns a seed's settings and the random source for the rest of its run. Even seeds are storage runs.
 func draw(seed uint64) (Settings, *rng.Source) {
 	d := rng.New(seed)
+	if seed%tieredEvery == 0 {
+		return drawTiered(d), d
+	}
 	if seed%2 == 0 {
 		return drawStorage(d), d
 	}
@@ -120,9 +127,13 @@ func (s *Settings) drawHazards(d *rng.Source) {
 
 func (s Settings) String() string {
 	type fields Settings // without this method
-	text, logs, _ := strings.Cut(fmt.Sprintf("%+v", fields(s)), " Logs:")
+	text, rest, _ := strings.Cut(fmt.Sprintf("%+v", fields(s)), " Logs:")
+	logs, tiers, _ := strings.Cut(rest, " Tier:")
 	if s.Storage {
 		text += " " + strings.Trim(logs, "{}")
+	}
+	if s.Tiered {
+		text += " " + strings.Trim(tiers, "{}")
 	}
 	return strings.Trim(text, "{}")
 }
@@ -199,6 +210,9 @@ type Counters struct {
 	Compactions, Repairs, Reindexed, ScrubPasses, Moves int
 	Flips, LostDisks, Restores, Tripped                 int
 	Absences, WrongClocks                               int
+
+	Uploads, LocalDeletions, RemoteReads, RemoteLookups, RemoteStarts, RemoteDeletions          int
+	FailedCopies, LateUploads, StaleUpdates, StoreFaults, Outages, TierSwitches, TopicDeletions int
 }
 
 // counts are the counters with their names, in the order in which they are told.
@@ -247,6 +261,19 @@ func (c *Counters) counts() []named {
 		{"kills between two file operations", &c.Tripped},
 		{"long absences", &c.Absences},
 		{"wall clocks wrong by hours or weeks", &c.WrongClocks},
+		{"uploaded segments", &c.Uploads},
+		{"local deletions of uploaded segments", &c.LocalDeletions},
+		{"remote reads", &c.RemoteReads},
+		{"remote lookups by time", &c.RemoteLookups},
+		{"starts from the remote tier", &c.RemoteStarts},
+		{"deleted remote segments", &c.RemoteDeletions},
+		{"deleted unfinished copies", &c.FailedCopies},
+		{"uploads after their deletion", &c.LateUploads},
+		{"repeated or overtaken segment updates", &c.StaleUpdates},
+		{"disturbed requests to the store", &c.StoreFaults},
+		{"failovers while the store was down", &c.Outages},
+		{"requests to switch tiering", &c.TierSwitches},
+		{"topics deleted in tiered runs", &c.TopicDeletions},
 	}
 }
 

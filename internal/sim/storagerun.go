@@ -12,6 +12,7 @@ import (
 	"weir/internal/base/rng"
 	"weir/internal/replication/partition"
 	"weir/internal/storage/checkpoint"
+	"weir/internal/tier"
 )
 
 // topicKind is the name of a topic with one partition, and says how it is configured and written.
@@ -25,10 +26,15 @@ const (
 	compactTxnTopic topicKind = "compacttxn" // compaction and transactions
 	mixedTopic      topicKind = "mixed"      // compaction, transactions and retention by time
 	lossyTopic      topicKind = wildTopic    // retention by size, min.insync.replicas=1 and unclean elections
+
+	// Only in tiered runs.
+	agedTxnTopic  topicKind = "agedtxn"
+	sizedTxnTopic topicKind = "sizedtxn"
+	copiesTopic   topicKind = tier.MetadataTopic
 )
 
 func (k topicKind) transactional() bool {
-	return k == txnTopic || k == compactTxnTopic || k == mixedTopic
+	return k == txnTopic || k == compactTxnTopic || k == mixedTopic || k == agedTxnTopic || k == sizedTxnTopic
 }
 
 // LogSettings is what a seed decides for a storage run.
@@ -80,14 +86,18 @@ func drawStorage(d *rng.Source) Settings {
 	return s
 }
 
-func (s LogSettings) policy(k topicKind) (p policy) {
-	switch k {
-	case agedTopic, mixedTopic:
-		p.retention = 1200 * time.Millisecond
-	case sizedTopic, lossyTopic:
-		p.retentionBytes = 1500
+func (s Settings) policy(k topicKind) (p policy) {
+	age, size := 1200*time.Millisecond, int64(1500)
+	if s.Tiered {
+		age, size = tieredRetention, tieredRetentionBytes
 	}
-	p.compacted, p.deleteRetention = k == compactTopic || k == compactTxnTopic || k == mixedTopic, s.DeleteRetention
+	switch k {
+	case agedTopic, agedTxnTopic, mixedTopic:
+		p.retention = age
+	case sizedTopic, sizedTxnTopic, lossyTopic:
+		p.retentionBytes = size
+	}
+	p.compacted, p.deleteRetention = k == compactTopic || k == compactTxnTopic || k == mixedTopic, s.Logs.DeleteRetention
 	return p
 }
 
@@ -97,7 +107,7 @@ func (w *World) configureStorageTopic(t *kmsg.CreateTopicsRequestTopic) {
 		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: new(fmt.Sprint(value))})
 	}
 	kind := topicKind(t.Topic)
-	p := w.set.Logs.policy(kind)
+	p := w.set.policy(kind)
 	t.NumPartitions = 1
 	set("index.interval.bytes", 150)
 	set("file.delete.delay.ms", w.set.Logs.FileDeleteDelay.Milliseconds())
@@ -106,6 +116,15 @@ func (w *World) configureStorageTopic(t *kmsg.CreateTopicsRequestTopic) {
 	}
 	if p.retentionBytes > 0 {
 		set("retention.bytes", p.retentionBytes)
+	}
+	if kind == copiesTopic {
+		set("internal.segment.bytes", 16<<10) // one batch may update many segments
+		set("retention.ms", -1)
+	}
+	if w.set.tiers(kind) && !w.set.Tier.StartsLocal {
+		for _, c := range w.set.tierConfigs(tieringOn) {
+			set(c[0], c[1])
+		}
 	}
 	if !p.compacted {
 		return
@@ -124,6 +143,9 @@ func (w *World) startWriters() {
 	for _, t := range w.check.parts {
 		l := newLedger(w, t, topicKind(t.topic))
 		w.ledgers = append(w.ledgers, l)
+		if l.kind == copiesTopic {
+			continue
+		}
 		for i := range 2 {
 			c := &writer{w: w, l: l, lanes: -10 - int32(len(w.writers)), transactional: l.kind.transactional() && (i == 0 || w.oneIn(2))}
 			w.writers = append(w.writers, c)
@@ -143,6 +165,9 @@ func (w *World) runStorage() {
 	w.pass(w.set.Length)
 	w.endHazards()
 	w.heal()
+	if w.set.Tiered {
+		w.resumeTiering()
+	}
 	var stable []int64
 	for _, l := range w.ledgers {
 		stable = append(stable, l.lastStable())
@@ -155,22 +180,30 @@ func (w *World) runStorage() {
 		}
 		return nil
 	})
+	if w.set.Tiered {
+		w.exerciseTiers()
+	}
 	w.draining = true
-	w.awaitProgress(func() error {
-		if i := slices.IndexFunc(w.writers, func(c *writer) bool { return !c.done }); i >= 0 {
-			return fmt.Errorf("a writer of %s does not finish: %w", w.writers[i].l.t.name, w.writers[i].lastErr)
-		}
-		var errs []error
-		for _, l := range w.ledgers {
-			errs = append(errs, l.checkEach(l.checkSettled))
-		}
-		return errors.Join(errs...)
-	})
+	w.awaitProgress(w.checkAllSettled)
+	if w.set.Tiered {
+		w.finishTiers()
+	}
 	for _, n := range w.nodes {
 		if n.up {
 			n.countBackgroundWork()
 		}
 	}
+}
+
+func (w *World) checkAllSettled() error {
+	if i := slices.IndexFunc(w.writers, func(c *writer) bool { return !c.done }); i >= 0 {
+		return fmt.Errorf("a writer of %s does not finish: %w", w.writers[i].l.t.name, w.writers[i].lastErr)
+	}
+	var errs []error
+	for _, l := range w.ledgers {
+		errs = append(errs, l.checkEach(l.checkSettled))
+	}
+	return errors.Join(errs...)
 }
 
 // awaitProgress lets time pass until check succeeds.
@@ -226,7 +259,7 @@ func (l *ledger) checkBackgroundWork(n *node, r *partition.Replica, offset int64
 	case l.retention > 0 && l.w.badClock == nil && !l.w.controllerAwaitsWitness() && log.LogStart() == 0 && offset > 0:
 		return errors.New("retention deletes nothing")
 	}
-	return l.checkReadable(n, r)
+	return l.checkReadable(n, r, offset)
 }
 
 // controllerAwaitsWitness reports whether the active controller was elected again after a restart and has heard no other clock.
@@ -243,11 +276,15 @@ func (l *ledger) checkSettled(n *node, r *partition.Replica) error {
 	if o.LogEnd != l.end() || o.HighWatermark != l.end() || o.LastStable < l.lastStable() || o.LogStart < l.mustStart {
 		return fmt.Errorf("it has %+v; the model starts at %d, is stable below %d and ends at %d", o, l.mustStart, l.lastStable(), l.end())
 	}
-	return l.checkReadable(n, r)
+	return l.checkReadable(n, r, l.end())
 }
 
-// checkReadable returns a replica's refusal to serve, and fails the run if it serves something wrong.
-func (l *ledger) checkReadable(n *node, r *partition.Replica) error {
+// checkReadable returns a replica's refusal to serve, and fails the run if it serves something wrong. A tiered one takes
+// several calls, and must have been read up to end.
+func (l *ledger) checkReadable(n *node, r *partition.Replica, end int64) error {
+	if l.remote != nil {
+		return l.checkReadInTiers(n, r, end)
+	}
 	l.w.touch(n)
 	err := l.read(n, r, r.Log().LogStart(), partition.ReadCommitted)
 	if err != nil && !errors.Is(err, errUnreadable) {

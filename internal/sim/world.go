@@ -60,6 +60,11 @@ type World struct {
 	clockError  time.Duration // of badClock, now
 	badClock    *node         // whose clock is or was wrong
 
+	// Of a tiered run.
+	bucket  *bucket
+	copies  *copies
+	retired []*ledger // of deleted topics
+
 	producers []*producer
 	consumers []*consumer
 	admin     *admin
@@ -172,15 +177,16 @@ func Run(seed uint64, logger *slog.Logger) (c Counters, err error) {
 	if err != nil {
 		return c, err
 	}
+	set := w.set // as drawn; an operator may change some
 	defer w.end()
 	defer func() {
 		if p := recover(); p != nil {
-			c, err = w.count, fmt.Errorf("seed %d (%s): at %s: %v\n%s", seed, w.set, w.clock.Now().Sub(begin), p, debug.Stack())
+			c, err = w.count, fmt.Errorf("seed %d (%s): at %s: %v\n%s", seed, set, w.clock.Now().Sub(begin), p, debug.Stack())
 		}
 	}()
 	w.live()
 	if w.err != nil {
-		return w.count, fmt.Errorf("seed %d (%s): %w", seed, w.set, w.err)
+		return w.count, fmt.Errorf("seed %d (%s): %w", seed, set, w.err)
 	}
 	return w.count, nil
 }
@@ -310,6 +316,10 @@ func (w *World) configure() (err error) {
 		fmt.Sprintf("group.share.record.lock.duration.ms=%d\ngroup.share.min.record.lock.duration.ms=%[1]d\n", shareLockMs)
 	if w.set.Storage { // a segment counts as 128 KiB, and the scrub's second is shortened by speedup
 		text += fmt.Sprintf("transaction.partition.verification.enable=false\nweir.scrub.bytes.per.second=%d\n", (128<<10)*time.Second/speedup/w.set.Logs.ScrubEvery)
+	}
+	if w.set.Tiered {
+		text += w.set.Tier.properties()
+		w.openBucket()
 	}
 	if w.static, _, err = config.Load("sim", []byte(text), nil); err != nil {
 		return err

@@ -34,7 +34,7 @@ type pendingBatch struct {
 func (c *writer) run() {
 	w := c.w
 	c.renew()
-	for pace := int(w.set.Pace.Milliseconds()); !w.draining; w.pause(pace/2, pace*2) {
+	for pace := int(w.set.Pace.Milliseconds()); !w.draining && !c.l.retired; w.pause(pace/2, pace*2) {
 		var batches []pendingBatch
 		for range 1 + w.random().IntN(w.set.Window) {
 			batches = append(batches, c.build())
@@ -96,6 +96,9 @@ func (c *writer) send(batches []pendingBatch) (stored bool) {
 		if len(errs) == 0 {
 			continue
 		}
+		if c.l.retired {
+			return false
+		}
 		if c.lastErr = errs[0]; c.lastErr == kerr.OutOfOrderSequenceNumber && w.check.present(c.l.t.id, to) {
 			if refusals++; c.l.mayForget(c.next.pid) {
 				return false
@@ -144,7 +147,7 @@ func (c *writer) endTxn(commit, bump bool) {
 		c.l.ending[c.next.pid] = shown
 	}
 	defer delete(c.l.ending, c.next.pid)
-	for ; ; w.pause(10, 50) {
+	for ; !c.l.retired; w.pause(10, 50) {
 		to, _ := w.leaderOf(c.l.t.id)
 		if to < 0 {
 			continue
@@ -180,7 +183,7 @@ func (w *World) call(key laneKey, req kmsg.Request, check func(*node, kmsg.Respo
 func (l *ledger) deleteSome() {
 	w, m := l.w, l.model
 	to, _ := w.leaderOf(l.t.id)
-	if to < 0 || l.kind == compactTopic || l.kind == compactTxnTopic {
+	if to < 0 || l.kind == compactTopic || l.kind == compactTxnTopic || l.kind == copiesTopic {
 		return
 	}
 	before := max(m.end()-int64(w.random().IntN(20)), 0)

@@ -1,0 +1,207 @@
+package sim
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/internal/tier/store"
+)
+
+// bucket is the object store of a tiered run. Its own methods respond at once and never fail; nodes use it through a storeLink.
+type bucket struct {
+	w       *World
+	objects map[string][]byte
+	faults  []storeFault // by index of node
+}
+
+// storeFate is what becomes of one request to the store.
+type storeFate string
+
+const (
+	storeWorks   storeFate = ""
+	storeSlow    storeFate = "slow"    // at times slower than the caller's timeout
+	storeRefuses storeFate = "refuses" // an error, without effect
+	storeHangs   storeFate = "hangs"   // no response and no effect
+	storeForgets storeFate = "forgets" // it takes effect, and the response is lost
+	storeDelays  storeFate = "delays"  // it takes effect long after the caller has given up
+	storeMixed   storeFate = "mixed"   // any of these for each request
+)
+
+// storeFault is how the store treats one node for a while.
+type storeFault struct {
+	fate  storeFate
+	until time.Time
+}
+
+var errStore = errors.New("internal error of the store")
+
+func newBucket(w *World) *bucket {
+	return &bucket{w: w, objects: map[string][]byte{}, faults: make([]storeFault, w.set.Nodes)}
+}
+
+// Put implements store.Store.
+func (b *bucket) Put(_ context.Context, key string, body io.Reader) (int64, error) {
+	raw, err := io.ReadAll(body)
+	if err == nil {
+		b.w.copies.checkPut(key, raw)
+		b.objects[key] = raw
+	}
+	return int64(len(raw)), err
+}
+
+// Get implements store.Store.
+func (b *bucket) Get(_ context.Context, key string, offset, length int64) ([]byte, error) {
+	raw, ok := b.objects[key]
+	if !ok {
+		return nil, store.ErrNotFound
+	}
+	raw = raw[min(offset, int64(len(raw))):]
+	return slices.Clone(raw[:min(length, int64(len(raw)))]), nil
+}
+
+// Delete implements store.Store.
+func (b *bucket) Delete(_ context.Context, key string) error {
+	if _, ok := b.objects[key]; ok {
+		b.w.copies.checkDelete(key)
+		delete(b.objects, key)
+	}
+	return nil
+}
+
+// List implements store.Store.
+func (b *bucket) List(_ context.Context, prefix string, visit func(store.Object) error) error {
+	for _, key := range b.keys() {
+		if !strings.HasPrefix(key, prefix) {
+			continue
+		}
+		if err := visit(store.Object{Key: key, Size: int64(len(b.objects[key]))}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Probe implements store.Store.
+func (*bucket) Probe(context.Context) error { return nil }
+
+func (b *bucket) keys() []string { return slices.Sorted(maps.Keys(b.objects)) }
+
+// disturb gives the requests of one node, or with nil of all, a fate for a while.
+func (b *bucket) disturb(only *node, f storeFate, d time.Duration) {
+	for i, n := range b.w.nodes {
+		if only == nil || only == n {
+			n.logger.Info("- store disturbed", "fate", f, "for", d)
+			b.faults[i] = storeFault{f, b.w.clock.Now().Add(d)}
+		}
+	}
+}
+
+func (b *bucket) fateOf(n *node) storeFate {
+	w, f := b.w, b.faults[n.id-1]
+	if !w.clock.Now().Before(f.until) {
+		if w.healed || w.random().IntN(100) >= w.set.Tier.FailPercent {
+			return storeWorks
+		}
+		f.fate = storeMixed
+	}
+	if f.fate == storeMixed {
+		return oneOf(w.random(), storeWorks, storeWorks, storeSlow, storeRefuses, storeHangs, storeForgets, storeDelays)
+	}
+	return f.fate
+}
+
+// storeLink is the store as one node reaches it.
+type storeLink struct{ n *node }
+
+// send has a request arrive at the store, where it does effect, and waits for the response.
+func (s storeLink) send(ctx context.Context, effect func() error) error {
+	n, w := s.n, s.n.w
+	if n.cut {
+		return errPowerOff
+	}
+	if err := context.Cause(ctx); err != nil {
+		return err
+	}
+	f, there := w.bucket.fateOf(n), w.between(0, w.set.Tier.LatencyMs)
+	back, err, responded := there, store.ErrUnreachable, false
+	switch f {
+	case storeSlow:
+		there, back = w.between(20, storeMs), w.between(20, storeMs)
+	case storeDelays:
+		there = w.between(50, 1500)
+	}
+	if f != storeWorks {
+		w.count.StoreFaults++
+	}
+	respond := func() { responded = true; w.touch(n) }
+	if f != storeRefuses && f != storeHangs {
+		w.after(there, func() {
+			if result := effect(); f == storeWorks || f == storeSlow {
+				err = result
+				w.after(back, respond)
+			}
+		})
+	}
+	if f == storeRefuses || (f == storeForgets || f == storeDelays) && w.oneIn(2) {
+		err = oneOf(w.random(), errStore, errStore, store.ErrUnreachable, store.ErrDenied)
+		w.after(2*back, respond)
+	}
+	if n.tasks.Until(func() bool { return responded || ctx.Err() != nil }); !responded {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+// Put implements store.Store. It often waits in the middle of the body, so that the log can change during an upload.
+func (s storeLink) Put(ctx context.Context, key string, body io.Reader) (int64, error) {
+	w, raw := s.n.w, &bytes.Buffer{}
+	_, err := io.CopyN(raw, body, 1+w.random().Int64N(int64(4*w.set.SegmentBytes)))
+	if err == nil {
+		err = s.Probe(ctx)
+	}
+	if err == nil {
+		_, err = raw.ReadFrom(body)
+	}
+	if err != nil && err != io.EOF {
+		return 0, err
+	}
+	size := int64(raw.Len())
+	return size, s.send(ctx, func() error {
+		_, err := w.bucket.Put(ctx, key, raw)
+		return err
+	})
+}
+
+// Get implements store.Store.
+func (s storeLink) Get(ctx context.Context, key string, offset, length int64) ([]byte, error) {
+	var raw []byte
+	if err := s.send(ctx, func() (err error) {
+		raw, err = s.n.w.bucket.Get(ctx, key, offset, length)
+		return err
+	}); err != nil {
+		return nil, err
+	}
+	return raw, nil
+}
+
+// Delete implements store.Store.
+func (s storeLink) Delete(ctx context.Context, key string) error {
+	return s.send(ctx, func() error { return s.n.w.bucket.Delete(ctx, key) })
+}
+
+// List implements store.Store.
+func (s storeLink) List(ctx context.Context, prefix string, visit func(store.Object) error) error {
+	if err := s.Probe(ctx); err != nil {
+		return err
+	}
+	return s.n.w.bucket.List(ctx, prefix, visit)
+}
+
+// Probe implements store.Store.
+func (s storeLink) Probe(ctx context.Context) error { return s.send(ctx, func() error { return nil }) }

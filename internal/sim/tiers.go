@@ -1,0 +1,166 @@
+package sim
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/batch"
+	"weir/internal/protocol/uuid"
+	"weir/internal/storage"
+	"weir/internal/tier"
+)
+
+// remoteTier is what a ledger knows about the remote part of its partition. Its promise is that finished copies hold the
+// model's records from the justified log start up to the local start of every in-sync replica.
+type remoteTier struct {
+	copies []*remoteCopy // by start offset
+	// written is every batch that any leader has written, under each of its offsets.
+	written map[epochOffset]batch.Batch
+	// neededBelow is the highest local start of an in-sync replica in the model's history.
+	neededBelow int64
+}
+
+// epochOffset identifies a record across all histories of a partition.
+type epochOffset struct {
+	epoch  int32
+	offset int64
+}
+
+func (r *remoteTier) add(c *remoteCopy) {
+	i, _ := slices.BinarySearchFunc(r.copies, c, func(a, b *remoteCopy) int { return cmp.Compare(a.StartOffset, b.StartOffset) })
+	r.copies = slices.Insert(r.copies, i, c)
+}
+
+func (r *remoteTier) noteWrite(b batch.Batch) {
+	for offset := b.BaseOffset(); offset <= b.LastOffset(); offset++ {
+		r.written[epochOffset{b.LeaderEpoch(), offset}] = b
+	}
+}
+
+// ledgerByID returns the ledger of a topic, which may have been deleted, or nil.
+func (w *World) ledgerByID(topic uuid.UUID) *ledger {
+	for _, l := range slices.Concat(w.ledgers, w.retired) {
+		if l.t.id.Topic == topic {
+			return l
+		}
+	}
+	return nil
+}
+
+// copiedFrom returns the first offset at or after from that no finished copy holds.
+func (l *ledger) copiedFrom(from int64) int64 {
+	for _, c := range l.remote.copies {
+		if c.State == tier.CopyFinished && c.StartOffset <= from && c.EndOffset >= from {
+			from = max(from, c.agreesUpTo(l.model))
+		}
+	}
+	return from
+}
+
+func (l *ledger) checkCovered() error {
+	if l.retired || l.t.cut < l.t.unclean && l.t.wild {
+		return nil
+	}
+	if gap := l.copiedFrom(l.mayStart); gap < l.remote.neededBelow {
+		return fmt.Errorf("offset %d of %s has no remote copy, although a replica's local log starts at %d and only records below %d may go",
+			gap, l.t.name, l.remote.neededBelow, l.mayStart)
+	}
+	return nil
+}
+
+// allowDropping lets all that was uploaded go while a node sees tiering turned off. That includes records which are still
+// local: the deletion of their copies may be recorded only when tiering is on again, and replicas have relied on them.
+func (l *ledger) allowDropping(n *node) {
+	if n.q.Images().Image().Configs(image.ResourceTopic, l.t.topic)[deleteOnDisableKey] != "true" {
+		return
+	}
+	for _, c := range l.remote.copies {
+		if c.batches != nil {
+			l.mayStart = max(l.mayStart, min(c.EndOffset+1, l.end()))
+		}
+	}
+}
+
+// observeTiers checks where the local log of an in-sync replica starts.
+func (l *ledger) observeTiers(n *node, o storage.Tiers) {
+	if o.LocalStart <= max(o.LogStart, l.remote.neededBelow) {
+		return
+	}
+	l.remote.neededBelow = o.LocalStart
+	if err := l.checkCovered(); err != nil {
+		l.w.fail("node %d: %v", n.id, err)
+	}
+}
+
+// countTierChanges compares a replica's offsets with those of the last step.
+func (l *ledger) countTierChanges(n *node, o storage.Tiers) {
+	notes := l.notes(n)
+	if was := notes.offsets; notes.seenIn == n.run && o.LocalStart > max(o.LogStart, was.LocalStart) {
+		if o.LocalStart > was.LogEnd {
+			n.logger.Info("- starts from the remote tier", "partition", l.t.name, "start", o.LogStart, "local_start", o.LocalStart)
+			l.w.count.RemoteStarts++
+		} else {
+			l.w.count.LocalDeletions++
+		}
+	}
+	notes.offsets, notes.seenIn = o, n.run
+}
+
+// bytesInTiers returns the size of a replica's batches between two offsets, wherever they are.
+func (l *ledger) bytesInTiers(log *storage.Log, from, end int64) (size int64) {
+	for from < end {
+		b := l.batchOf(log, from)
+		if b == nil {
+			break
+		}
+		size, from = size+int64(b.Len()), b.NextOffset()
+	}
+	return size
+}
+
+// batchOf returns the batch that a log has at an offset according to its leader epochs, or nil.
+func (l *ledger) batchOf(log *storage.Log, offset int64) batch.Batch {
+	if epoch, ok := log.EpochAt(offset); ok {
+		return l.remote.written[epochOffset{epoch, offset}]
+	}
+	return nil
+}
+
+// adoptRemote lets the model learn the remote records of a leader that was elected uncleanly. It returns their first offset.
+func (l *ledger) adoptRemote(n *node, log *storage.Log) (first int64) {
+	o := log.Tiers()
+	first, l.remote.neededBelow = o.LogStart, 0
+	for offset := o.LogStart; offset < o.LocalStart; offset++ {
+		b := l.batchOf(log, offset)
+		if b == nil {
+			l.w.fail("node %d: %s: no leader wrote offset %d in the epoch that %v gives", n.id, l.t.name, offset, log.Epochs())
+			break
+		}
+		first, l.notes(n).written[b.BaseOffset()] = min(first, b.BaseOffset()), writtenBatch{Batch: b}
+	}
+	return first
+}
+
+// checkHead requires an in-sync replica to know the leader epochs and the producers of records that it may never have had.
+func (l *ledger) checkHead(log *storage.Log) error {
+	o := log.Tiers()
+	for offset := max(o.LogStart, l.mayStart); offset < o.LocalStart; offset++ {
+		r, ok := l.at(offset)
+		if epoch, known := log.EpochAt(offset); ok && (!known || epoch != r.batch.leaderEpoch) {
+			return fmt.Errorf("offset %d is of leader epoch %d, but the replica has %v", offset, r.batch.leaderEpoch, log.Epochs())
+		}
+	}
+	known := log.ActiveProducers()
+	for _, pid := range slices.Sorted(maps.Keys(l.last)) {
+		last := l.last[pid]
+		i := slices.IndexFunc(known, func(p storage.ProducerState) bool { return p.ProducerID == pid })
+		if l.mayForget(pid) || i >= 0 && cmp.Or(cmp.Compare(known[i].ProducerEpoch, int32(last.epoch)), cmp.Compare(known[i].LastSequence, last.seq)) >= 0 {
+			continue
+		}
+		return fmt.Errorf("it has forgotten %+v of offset %d; its local log starts at %d", last.sentBatch, last.base, o.LocalStart)
+	}
+	return nil
+}
