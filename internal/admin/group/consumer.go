@@ -88,7 +88,7 @@ func describeConsumers(ctx context.Context, c *client.Client, ids []string) ([]C
 		if m := modern[id]; m != nil {
 			g = fromModern(m)
 		} else if g, err = fromClassic(classic[id]); err != nil {
-			if errors.Is(err, kerr.GroupIDNotFound) && refused[id] != nil {
+			if errors.Is(err, kerr.GroupIDNotFound) && errors.Is(refused[id], kerr.GroupIDNotFound) {
 				err = refused[id] // of a share group, "not a classic group" would mislead
 			}
 			return nil, err
