@@ -115,6 +115,7 @@ func examineNode(ctx context.Context, report *adopt.Report, f serverFlags, file 
 	static, node := examineSettings(report, f, file)
 	if node == nil {
 		report.Skip("the directories, because the configuration cannot be used")
+		examineSecuredZooKeeper(ctx, report, f, file)
 		return ctx.Err()
 	}
 	if static.JoinsByZooKeeper() {

@@ -39,3 +39,12 @@ func exportCluster(ctx context.Context, report *adopt.Report, f serverFlags, fil
 	}
 	return ctx.Err()
 }
+
+// examineSecuredZooKeeper checks the tree of a broker that secures its ZooKeeper. Weir refuses those settings, but they can be
+// removed only after the export.
+func examineSecuredZooKeeper(ctx context.Context, report *adopt.Report, f serverFlags, file string) {
+	c, err := readCluster(f, file) // the caller has reported what is wrong with the file
+	if err == nil && (config.IsTrue(c.Settings["zookeeper.set.acl"]) || config.IsTrue(c.Settings["zookeeper.ssl.client.enable"])) {
+		report.CheckCluster(ctx, c)
+	}
+}

@@ -47,12 +47,12 @@ func (f *goFile) findLookups() []Problem {
 	return out
 }
 
-// findConfigInCore reports a core's import of package config. The two cores that validate and show stored configurations
+// findConfigInCore reports a core's import of package config. The cores that validate, show or convert stored configurations
 // may use its rules, but not the configuration of a node.
 func (f *goFile) findConfigInCore() []Problem {
 	const path, advice = module + "/internal/config", "a core gets typed options from the settings.go of the runtime that steps it"
 	var out []Problem
-	if f.pkg != "internal/metadata/controller" && f.pkg != "internal/zookeeper/znodes" {
+	if !slices.Contains([]string{"internal/metadata/controller", "internal/zookeeper/znodes", "internal/zookeeper/convert"}, f.pkg) {
 		for _, spec := range f.ast.Imports {
 			if strings.Trim(spec.Path.Value, `"`) == path {
 				out = append(out, f.problem(spec.Pos(), "must not import config: %s", advice)...)

@@ -4,11 +4,11 @@ import (
 	"crypto/sha256"
 	"crypto/sha512"
 	"encoding/base64"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"maps"
 	"math"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,13 +20,21 @@ import (
 	"weir/internal/security/principal"
 )
 
-// unescape reverses the percent-encoding of names.
+// unescape reverses the percent-encoding of names, in which a plus is a space.
 func unescape(text string) (string, error) {
-	name, err := url.QueryUnescape(text)
-	if err != nil || !utf8.ValidString(name) || len(name) > maxText {
+	parts := strings.Split(strings.ReplaceAll(text, "+", " "), "%")
+	name, valid := []byte(parts[0]), true
+	for _, part := range parts[1:] {
+		b, err := hex.DecodeString(part[:min(2, len(part))])
+		if valid = err == nil && len(b) == 1; !valid {
+			break
+		}
+		name = append(append(name, b[0]), part[2:]...)
+	}
+	if !valid || !utf8.Valid(name) || len(name) > maxText {
 		return "", errors.New("a name is not percent-encoded UTF-8, or is too long")
 	}
-	return name, nil
+	return string(name), nil
 }
 
 // entities calls visit for each child of a znode whose children are users, client ids or addresses.
