@@ -72,6 +72,21 @@ func TestSettingsHoldUploadsBack(t *testing.T) {
 	})
 }
 
+func TestBrokerDefaultsApply(t *testing.T) {
+	run(t, "", func(r *rig) {
+		r.setOnBroker("log.remote.copy.lag.ms", "60000", "log.remote.copy.lag.bytes", "500", "log.local.retention.bytes", "1500")
+		r.fill(3)
+		if r.want(0, 1); r.dropLocal() != 1 {
+			r.Errorf("the local log starts at %d", r.dropLocal())
+		}
+		r.setOnBroker("log.local.retention.ms", "1")
+		r.pass(time.Second)
+		if r.want(0, 1, 2); r.dropLocal() != 3 {
+			r.Errorf("the local log starts at %d", r.dropLocal())
+		}
+	})
+}
+
 func TestCopyQuota(t *testing.T) {
 	run(t, "", func(r *rig) {
 		r.setOnBroker("remote.log.manager.copy.max.bytes.per.second", "100")

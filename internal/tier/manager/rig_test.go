@@ -137,8 +137,14 @@ func (r *rig) set(settings string) {
 	r.replica.SetConfig(c)
 }
 
-func (r *rig) setOnBroker(key, value string) {
-	r.locked(func() { r.effective = config.NewEffective(r.static, map[string]string{key: value}, nil) })
+// setOnBroker replaces the broker's dynamic settings by pairs of a key and a value.
+func (r *rig) setOnBroker(pairs ...string) {
+	values := map[string]string{}
+	for pair := range slices.Chunk(pairs, 2) {
+		values[pair[0]] = pair[1]
+	}
+	r.locked(func() { r.effective = config.NewEffective(r.static, values, nil) })
+	r.set("")
 }
 
 func (r *rig) lead(epoch int32, replicas ...int32) {
