@@ -19,7 +19,7 @@ func endangeredState(c *Cluster) []Finding {
 		for _, w := range settings.ProtectState(t.Name) {
 			keys = append(keys, w.Key)
 		}
-		if len(keys) == 0 {
+		if len(keys) == 0 || !config.IsStateTopic(t.Name) { // the list of remote segments has its own finding
 			continue
 		}
 		out = append(out, Finding{

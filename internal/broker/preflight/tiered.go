@@ -23,7 +23,7 @@ func (d Data) checkTieredStorage(topics map[string]bool) error {
 			topic, _, kind, err := storage.ParseDirName(e.Name())
 			if err == nil && topics[topic] && (kind == storage.Current || kind == storage.Future) {
 				return fmt.Errorf("%s: topic %s has remote.storage.enable=true, but tiered storage is off on this node; no file was changed. "+
-					"Set %s to the cluster's store (docs/operate/tiering.md)", filepath.Join(dir, e.Name()), topic, config.KeyStoreURL)
+					"Set %s to the cluster's store", filepath.Join(dir, e.Name()), topic, config.KeyStoreURL)
 			}
 		}
 	}

@@ -47,6 +47,19 @@ func TestCure(t *testing.T) {
 	}
 }
 
+func TestListOfRemoteSegmentsRisesToo(t *testing.T) {
+	const tiered = "weir.remote.storage.url=file:///bucket\n"
+	for text, want := range map[string]bool{tiered: true, tiered + "rlmm.config.remote.log.metadata.topic.replication.factor=1": false} {
+		s, _, err := config.Load("f", []byte(text), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := Raised(s); slices.Contains(got, controller.RaisedTopic{Name: "__remote_log_metadata", Target: 3}) != want {
+			t.Errorf("%q: %v", text, got)
+		}
+	}
+}
+
 func TestInternalTopicsRiseToTheConfiguredFactor(t *testing.T) {
 	s, _, err := config.Load("f", []byte("offsets.topic.replication.factor=2\nshare.coordinator.state.topic.replication.factor=1"), nil)
 	if err != nil {

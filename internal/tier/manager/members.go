@@ -249,7 +249,7 @@ func (m *Manager) addMemberLocked(t *image.Topic, index int32) *member {
 
 func (m *Manager) joinFeedLocked(p *member) {
 	p.feed, p.view, m.mu.reassign = nil, nil, true
-	m.markLocked(m.mu.jobs[p.id])
+	m.noteViewLocked(p)
 	if m.mu.topic.partitions == 0 {
 		return
 	}
@@ -331,6 +331,11 @@ func (m *Manager) refresh(p *member) {
 		return
 	}
 	p.view = view
+	m.noteViewLocked(p)
+}
+
+// noteViewLocked tells a member's job that its view has changed.
+func (m *Manager) noteViewLocked(p *member) {
 	if j := m.mu.jobs[p.id]; j != nil {
 		j.changed = m.o.Clock.Now()
 		m.markLocked(j)
