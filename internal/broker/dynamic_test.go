@@ -43,7 +43,7 @@ type effect struct {
 
 // elsewhere names the file that proves the effect of a key which is not one of these parts.
 func elsewhere() map[string]string {
-	const tls = "../security/tlsconfig/source_test.go"
+	const tls, tiering = "../security/tlsconfig/source_test.go", "../tier/manager/manager_test.go"
 	return map[string]string{
 		"unclean.leader.election.enable":                 "../metadata/controller/testdata/unclean_dynamic.txt",
 		"replica.alter.log.dirs.io.max.bytes.per.second": "../replication/throttle_test.go",
@@ -76,6 +76,22 @@ func elsewhere() map[string]string {
 		"errors.deadletterqueue.auto.create.topics.enable": "../../test/cluster/deadletters_test.go",
 		"errors.deadletterqueue.topic.name.prefix":         "../../test/cluster/deadletters_test.go",
 		"errors.deadletterqueue.group.enable":              "../api/shareletters_test.go",
+
+		"remote.storage.enable":                          tiering,
+		"remote.log.copy.disable":                        tiering,
+		"remote.log.delete.on.disable":                   tiering,
+		"remote.copy.lag.ms":                             tiering,
+		"remote.copy.lag.bytes":                          tiering,
+		"log.remote.copy.lag.ms":                         tiering,
+		"log.remote.copy.lag.bytes":                      tiering,
+		"local.retention.ms":                             tiering,
+		"local.retention.bytes":                          tiering,
+		"log.local.retention.ms":                         tiering,
+		"log.local.retention.bytes":                      tiering,
+		"remote.log.manager.copier.thread.pool.size":     tiering,
+		"remote.log.manager.expiration.thread.pool.size": tiering,
+		"remote.log.manager.copy.max.bytes.per.second":   tiering,
+		"follower.fetch.last.tiered.offset.enable":       "../replication/tiers_test.go",
 
 		"remote.fetch.max.wait.ms":                      "../tier/reader/cache_test.go",
 		"remote.list.offsets.request.timeout.ms":        "../tier/reader/cache_test.go",

@@ -151,6 +151,9 @@ func (e *Effective) ValidateOwn(overrides map[string]string, perBroker bool) err
 	if reason := e.checkThreads(next); reason != "" {
 		return notReconfigured(reason)
 	}
+	if reason := next.checkLocalLimits(); reason != "" && e.checkLocalLimits() == "" {
+		return notReconfigured(reason)
+	}
 	if reason := e.checkCleanerThreads(next); reason != "" {
 		return notReconfigured(reason)
 	}

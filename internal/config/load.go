@@ -314,7 +314,6 @@ func (l *loader) check(s setting) error {
 	case k.ByDesign != "":
 		message := oneLine(s.key) + " has no effect: " + k.ByDesign
 		l.harmless = append(l.harmless, Warning{File: s.file, Line: s.line, Key: s.key, Message: message, Ignored: true})
-	case s.key == keyTiering, s.key == KeyStoreURL: // not without effect: the broker refuses to start
 	case listener != "" && !k.perListener:
 		l.ignore(s, "%s: Weir does not honour this setting of a single listener yet; it has no effect", s.key)
 	case listener != strings.ToLower(listener):

@@ -101,7 +101,7 @@ func TestLoadWarnings(t *testing.T) {
 			"f:1: zookeeper.session.timeout.ms has no effect: it belongs to a broker with zookeeper.connect and without process.roles"},
 		{"zookeeper.connect=z\nzookeeper.session.timeout.ms=1",
 			"f:2: zookeeper.session.timeout.ms has no effect: the broker uses zookeeper.connect only to find the controllers"},
-		{"remote.log.reader.threads=3", "f:1: remote.log.reader.threads=3: Weir does not honour this key yet; it has no effect"},
+		{"controller.socket.timeout.ms=3", "f:1: controller.socket.timeout.ms=3: Weir does not honour this key yet; it has no effect"},
 		{"ssl.key.password=secret\nlistener.name.a.ssl.key.password=secret\nlistener.name.a.plain.sasl.jaas.config=secret", ""},
 		{"listener.name.a.oauthbearer.sasl.oauthbearer.expected.issuer=x", ""},
 		{"log.cleaner.enable=true", ""}, // the default: nothing is lost

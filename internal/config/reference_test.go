@@ -184,10 +184,6 @@ func referenceMeaning(k *Key) string {
 
 func referenceRefusal(k *Key) string {
 	switch {
-	case k.Name == KeyStoreURL:
-		return "a URL stops the start"
-	case k.Name == keyTiering:
-		return "`true` stops the start"
 	case withoutPlugin(k.Name) != "":
 		return "a class of your own stops the start"
 	case tlsPluginRefusal(k.Name, "com.example.Class") != "" || k.Name == "security.providers":

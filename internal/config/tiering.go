@@ -153,3 +153,27 @@ func ValidateTopicChange(before, after map[string]string) error {
 	}
 	return nil
 }
+
+// checkLocalLimits compares a broker's defaults for tiered topics with each other. The texts are Kafka's.
+func (r resolved) checkLocalLimits() string {
+	if !r.Tiering() {
+		return ""
+	}
+	const invalid = "Invalid value %d for configuration %s: "
+	for _, unit := range []string{"ms", "bytes"} {
+		totalKey, localKey, lagKey := "log.retention."+unit, "log.local.retention."+unit, "log.remote.copy.lag."+unit
+		total, local, lag := r.firstTime(r.topicValue("retention."+unit)), r.Long(localKey), r.Long(lagKey)
+		if local == sameAsRetention {
+			local = total
+		}
+		switch {
+		case total >= 0 && local == -1:
+			return fmt.Sprintf(invalid+"Value must not be -1 as %s value is set as %d.", local, localKey, totalKey, total)
+		case total >= 0 && local > total:
+			return fmt.Sprintf(invalid+"Value must not be more than %s property value: %d", local, localKey, totalKey, total)
+		case local >= 0 && lag > local:
+			return fmt.Sprintf(invalid+"Value must not exceed %s (effective value: %d)", lag, lagKey, localKey, local)
+		}
+	}
+	return ""
+}

@@ -97,3 +97,17 @@ func TestTieredTopicRules(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestBrokerRefusesLocalLimitsAboveTheTotal(t *testing.T) {
+	s, _ := loadTiered(t, KeyStoreURL+"=s3://b/p\nprocess.roles=broker\nlisteners=PLAINTEXT://:9092\n")
+	for key, want := range map[string]string{
+		"log.local.retention.ms":    "Value must not be more than log.retention.ms property value: 604800000",
+		"log.remote.copy.lag.ms":    "Value must not exceed log.local.retention.ms (effective value: 604800000)",
+		"log.local.retention.bytes": "",
+	} {
+		err := NewEffective(s, nil, nil).ValidateOwn(map[string]string{key: "999999999"}, false)
+		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %q", key, err, want)
+		}
+	}
+}

@@ -15,10 +15,10 @@ func TestConfiguration(t *testing.T) {
 	edit := settingsOf(1).EditURL
 	list := func(broker, key string) string { return configPath + "?id=" + broker + "&q=" + key }
 
-	c.Await(list("1", "remote.log.reader.threads"), "Weir ignores this key.")
-	for key, text := range map[string]string{"ssl.keystore.password": "(hidden)", "node.id": "Broker file", "remote.log.reader.threads": "Number of"} {
+	c.Await(list("1", "remote.log.manager.follower.thread.pool.size"), "Weir ignores this key.")
+	for key, text := range map[string]string{"ssl.keystore.password": "(hidden)", "node.id": "Broker file", "remote.log.manager.follower.thread.pool.size": "Number of"} {
 		page := c.Get(list("1", key))
-		if c.Expect(page, text); strings.Contains(page, secret) || key != "remote.log.reader.threads" && strings.Contains(page, "key="+key) {
+		if c.Expect(page, text); strings.Contains(page, secret) || key != "remote.log.manager.follower.thread.pool.size" && strings.Contains(page, "key="+key) {
 			t.Errorf("%s: %s", key, page)
 		}
 	}
