@@ -304,7 +304,11 @@ func (r *Reader) finish(e *entry, c content, err error, began time.Time) {
 	}
 	r.announce(e)
 	r.adopt(e, err, now)
-	r.evict(e, r.limit(e), now)
+	size := r.limit(e)
+	if e.key.kind == pieceKind { // finished pieces help only a reader close behind another, and must not grow the heap
+		size = min(size, r.unread+size/4)
+	}
+	r.evict(e, size, now)
 	r.dispatch(now)
 	r.setTimer(now, r.o.Idle/2)
 }

@@ -170,3 +170,14 @@ func TestWaitsFollowTheConfiguration(t *testing.T) {
 		}
 	})
 }
+
+func TestOneReaderLeavesMostOfTheCacheFree(t *testing.T) {
+	const cacheBytes = 200_000
+	withRig(t, setup{change: func(o *Options) { o.CacheBytes = cacheBytes }}, func(t *testing.T, r *rig) {
+		l := r.newLog().fill(2000)
+		l.offload()
+		if l.wantAll(0); r.peak.Load() > cacheBytes/2 {
+			t.Errorf("the cache took %d bytes", r.peak.Load())
+		}
+	})
+}
