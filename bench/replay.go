@@ -13,10 +13,12 @@ import (
 // delay the producers whose latency is measured.
 const replayVariable = "WEIR_BENCH_REPLAY"
 
-// replay describes a franz-go consumer with default settings that reads partition 0 of a topic from its start.
+// replay describes a franz-go consumer with default settings that reads one partition.
 type replay struct {
 	Brokers        []string
 	Topic          string
+	Partition      int32
+	From           int64
 	End            int64         // it stops at this offset
 	Length         time.Duration // or after this time
 	BytesPerSecond float64       // 0 for as fast as it can
@@ -29,7 +31,7 @@ func runReplay(spec string) error {
 		return err
 	}
 	start := time.Now()
-	from := map[string]map[int32]kgo.Offset{r.Topic: {0: kgo.NewOffset().AtStart()}}
+	from := map[string]map[int32]kgo.Offset{r.Topic: {r.Partition: kgo.NewOffset().At(r.From)}}
 	c, err := kgo.NewClient(kgo.SeedBrokers(r.Brokers...), kgo.ConsumePartitions(from))
 	if err != nil {
 		return err
@@ -37,8 +39,8 @@ func runReplay(spec string) error {
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), r.Length+patience)
 	defer cancel()
-	var next, bytes int64
-	for next == 0 || next < r.End && time.Since(start) < r.Length {
+	next, bytes := r.From, int64(0)
+	for bytes == 0 || next < r.End && time.Since(start) < r.Length {
 		fetches := c.PollFetches(ctx)
 		if err := fetches.Err(); err != nil {
 			return err
@@ -47,7 +49,7 @@ func runReplay(spec string) error {
 			if record.Offset != next {
 				return fmt.Errorf("got offset %d instead of %d", record.Offset, next)
 			}
-			if next++; next == 1 {
+			if next++; next == r.From+1 {
 				fmt.Println("started")
 			}
 			bytes += int64(len(record.Value))

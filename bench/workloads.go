@@ -272,7 +272,8 @@ func largeWorkloads() []workload {
 		prepare: eachRound(tiered), rounds: 1, noWarmUp: true, weirOnly: true, optional: true, needs: cmp.Or(os.Getenv("WEIR_SEAWEED"), "weed"),
 		about: "Three new nodes upload 10 GB in three partitions with segments of 128 MiB to SeaweedFS, behind a proxy that adds 50 ms to " +
 			"each request. One franz-go consumer with its defaults reads one partition from there, while built-in producers write 5 MB/s " +
-			"for 5 s, three times each. Then a node starts with an empty disk. Store, proxy and consumer share the cores with the nodes.",
+			"for 5 s, three times each. Then a node starts with an empty disk. Store, proxy and consumer share the cores with the nodes, " +
+			"at the lowest priority.",
 	}}
 }
 
