@@ -80,6 +80,7 @@ func (r *Report) checkSettings(p *plan) {
 	}
 	if p.Config.Controller {
 		r.checkControllerKeys(p)
+		r.checkControllerPort(p)
 	}
 	if !p.Config.Broker {
 		return
@@ -89,7 +90,7 @@ func (r *Report) checkSettings(p *plan) {
 		own, set := p.Static.Raw(key)
 		switch {
 		case !stored:
-		case set && !strings.EqualFold(config.Trim(own), value) || !set && key == keyMinISR && value != "1":
+		case set && !strings.EqualFold(config.Trim(own), value) || !set && (key == config.KeyUnclean || key == keyMinISR && value != "1"):
 			r.add(Risk, "settings in which the brokers' files differ", "the cluster gets %s=%s, by the file that the export was made with, "+
 				"but this broker's file has %s", key, value, cmp.Or(config.OneLine(own), "the default"))
 		default:
@@ -112,6 +113,7 @@ type changedDefault struct{ key, now, before string }
 // could shorten a retention, so they are only reported.
 func changedDefaults() []changedDefault {
 	return []changedDefault{
+		{"delete.topic.enable", "true", "false before Kafka 1.0"},
 		{"offsets.retention.minutes", "10080", "1440 before Kafka 2.0"},
 		{keyHostCheck, "https", "empty before Kafka 2.0"},
 		{"group.max.session.timeout.ms", "1800000", "300000 before Kafka 2.3"},
@@ -169,6 +171,20 @@ func (r *Report) checkAuthorizer(p *plan) {
 	if p.Config.ControllerProtocol == "PLAINTEXT" && !open && !slices.Contains(own, anonymous) {
 		r.add(Risk, "brokers may be unable to register", "on a PLAINTEXT controller listener they are User:ANONYMOUS. "+
 			`Do not make that a super user; give them a login, as in docs/operate/zookeeper.md, "SASL and ACLs"`)
+	}
+}
+
+// checkControllerPort warns if the controller's listener is a way around the logins of a secured cluster.
+func (r *Report) checkControllerPort(p *plan) {
+	secured := needsAuthorizer(p.export)
+	for v := range p.export.Image.Records {
+		_, login := v.Record.(*records.UserScramCredentialRecord)
+		secured = secured || login
+	}
+	open := !p.Static.Authorizer() || p.Static.AllowIfNoACL() || slices.Contains(p.Static.SuperUsers(), anonymous)
+	if secured && open && p.Config.ControllerProtocol == "PLAINTEXT" {
+		r.add(Risk, "the controller port is open to clients without a login", "on a PLAINTEXT listener they are User:ANONYMOUS, who with "+
+			`these settings may be able to delete topics and create users. Secure it, as in docs/operate/zookeeper.md, "SASL and ACLs"`)
 	}
 }
 
