@@ -54,7 +54,7 @@ func TestConversion(t *testing.T) {
 	}
 	write("data/meta.properties", "version=0\nbroker.id=0\n")
 	write("data/.kafka_cleanshutdown", "")
-	file, export := write("server.properties", "zookeeper.connect=unused\nlog.dirs="+dir+"/data\n"), filepath.Join(dir, "export")
+	file, export := write("server.properties", fmt.Sprintf("zookeeper.connect=127.0.0.1:%d\nlog.dirs=%s/data\n", testnode.FreePort(t), dir)), filepath.Join(dir, "export")
 	must(adopt.WriteExport(vfs.OS(), export, &convert.Export{ClusterID: "bench", Image: delta.Image()}))
 	testnode.Binary(t)
 	for _, step := range []struct {

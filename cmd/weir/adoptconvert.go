@@ -63,13 +63,11 @@ func convertNode(ctx context.Context, report *adopt.Report, f serverFlags, file,
 	if n == nil {
 		return
 	}
-	c := adopt.Conversion{Node: *n, Rand: rand.Reader}
-	export, err := adopt.ReadExport(n.FS, path)
-	if err == nil {
-		var info os.FileInfo
-		if info, err = n.FS.Stat(path); err == nil {
-			c.ExportedAt = info.ModTime()
-		}
+	export, origin, err := adopt.ReadExportFile(n.FS, path)
+	c := adopt.Conversion{Node: *n, Rand: rand.Reader, ExportedAt: origin.Time}
+	cluster := adopt.Cluster{FS: n.FS, Host: client.Host()}
+	if err == nil && ensemble == nil && n.Static.JoinsByZooKeeper() {
+		cluster, err = readCluster(f, file)
 	}
 	if err == nil && ensemble != nil {
 		waiting := slog.New(slog.NewTextHandler(os.Stderr, nil))
@@ -79,6 +77,7 @@ func convertNode(ctx context.Context, report *adopt.Report, f serverFlags, file,
 		report.Refuse(err)
 		return
 	}
+	report.CheckExport(ctx, cluster, export, origin)
 	report.Convert(c, export)
 }
 

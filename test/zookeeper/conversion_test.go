@@ -97,6 +97,11 @@ func TestConversionWalk(t *testing.T) {
 	c.weir("zookeeper-server", "zookeeper.properties").fail("weir adopt")
 	c.bash(blocks[blockExport]+blocks[blockConvert]).succeed("", "Converted.")
 	c.launch(oracle, "kafka-server-start", "server.properties").fail("")
+
+	// A conversion that was cut off before its last step lets Kafka start, which outdates the export.
+	c.bash("cp a/meta.properties.zookeeper a/meta.properties; cp b/meta.properties.zookeeper b/meta.properties").succeed("")
+	runKafka("half").terminate()
+	c.weir("adopt", "server.properties", "--convert", "cluster.export").fail("the export is outdated")
 	c.bash(blocks[blockUndo]).succeed("", "Undone.")
 
 	kafka = runKafka("second")
@@ -107,16 +112,16 @@ func TestConversionWalk(t *testing.T) {
 	zooKeeper.terminate()
 
 	c.controllers = []*process{c.bash(blocks[blockStart] + "trap 'kill %2; wait %2; kill %1; wait' TERM; wait")}
-	c.requireRecords("first", "second")
+	c.requireRecords("first", "half", "second")
 	c.appendRecord("third")
-	c.requireRecords("first", "second", "third")
+	c.requireRecords("first", "half", "second", "third")
 	c.controllers[0].terminate()
 	c.bash(blocks[blockUndo]).fail("this node has started")
 
 	kraft := regexp.MustCompile(`0@\S+`).ReplaceAllString(blocks[blockKRaft], "1001@"+freeAddress(t))
 	c.bash("cd kraft\n"+kraft).succeed("", "Converted.")
 	c.brokers[0] = c.launch("env", "-C", filepath.Join(c.dir, "kraft"), "KAFKA_VERSION=3.9.2", oracle, "kafka-server-start", "kraft.properties")
-	c.requireRecords("first", "second")
+	c.requireRecords("first", "half", "second")
 }
 
 // writeExport writes the export of a cluster whose broker 0 has the only replica of orders-0. Its content depends on the variant.

@@ -9,6 +9,7 @@
 // A cluster in ZooKeeper mode is exported once, and each node is converted with that export:
 //
 //	cluster.go     checking and exporting ZooKeeper's tree; exportfile.go: the export's file
+//	outdated.go    whether the cluster has changed since the export
 //	plan.go        whose the directories are, and how far a conversion has come
 //	partitions.go  the logs, compared with the export
 //	settings.go    the settings that must reach the controllers

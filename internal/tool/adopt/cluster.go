@@ -24,7 +24,7 @@ type Cluster struct {
 
 // IsWeir reports whether Weir's controllers listen at zookeeper.connect.
 func IsWeir(ctx context.Context, c Cluster) bool {
-	connect, err := discover.Parse(c.Settings["zookeeper.connect"])
+	connect, err := discover.Parse(c.Settings[keyConnect])
 	return err == nil && slices.ContainsFunc(connect.Servers, func(server string) bool {
 		status, err := discover.Status(ctx, server)
 		version, _, _ := strings.Cut(status, "\n")
@@ -62,10 +62,10 @@ func (r *Report) ExportCluster(ctx context.Context, c Cluster, path string) *con
 			return nil
 		}
 	}
-	return r.exportTree(r.convertTree(session, trees[1], c), trees, c.FS, path)
+	return r.exportTree(r.convertTree(session, trees[1], c), trees, c, path)
 }
 
-func (r *Report) exportTree(result convert.Result, trees [2]*convert.Node, fsys vfs.FS, path string) *convert.Export {
+func (r *Report) exportTree(result convert.Result, trees [2]*convert.Node, c Cluster, path string) *convert.Export {
 	if len(result.LiveBrokers) > 0 {
 		r.add(Broken, "brokers are running", "%s: stop them with SIGTERM; a killed broker stays registered until its ZooKeeper session expires",
 			abbreviate(result.LiveBrokers))
@@ -78,9 +78,9 @@ func (r *Report) exportTree(result convert.Result, trees [2]*convert.Node, fsys 
 	if result.Export == nil {
 		return nil
 	}
-	err := WriteExport(fsys, path, result.Export)
+	err := writeExport(c.FS, path, result.Export, c.Settings[keyConnect])
 	if err == nil && len(result.Offsets) > 0 {
-		if err = writeOffsets(fsys, path+offsetsSuffix, result.Offsets); err == nil {
+		if err = writeOffsets(c.FS, path+offsetsSuffix, result.Offsets); err == nil {
 			r.add(Advice, "offsets of the old consumers", "they are in %s", path+offsetsSuffix)
 		}
 	}

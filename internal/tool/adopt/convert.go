@@ -40,7 +40,7 @@ type Conversion struct {
 	// Members are the servers of a ZooKeeper ensemble, which become a dynamic quorum; nil for every other node.
 	Members []config.Voter
 	Rand    io.Reader
-	// ExportedAt is when the export's file was written; zero if that is unknown.
+	// ExportedAt is when the export was made; zero if that is unknown.
 	ExportedAt time.Time
 }
 

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"weir/internal/base/rng"
 	"weir/internal/base/vfs"
@@ -225,16 +224,6 @@ func TestConvertStampsOnlyAssignedLogsAndReadsNoRecords(t *testing.T) {
 	}
 }
 
-func TestConvertWarnsOfAnExportOlderThanTheStop(t *testing.T) {
-	b := newStoppedBroker()
-	fsys, e := b.build(t)
-	exported := time.Unix(1e9, 0)
-	must(t, fsys.SetModTime("/a/.kafka_cleanshutdown", exported.Add(time.Hour)))
-	var r Report
-	r.Convert(Conversion{Node: loadNode(t, fsys, b.file), Rand: rng.System(), ExportedAt: exported}, e)
-	requireFinding(t, &r, "risk: the broker on /a stopped after the export")
-}
-
 func TestConvertAndUndoRefuseARunningNodeAnotherExportAndAStartedNode(t *testing.T) {
 	b := newStoppedBroker()
 	fsys, e := b.build(t)
@@ -292,6 +281,10 @@ func TestConvertJudgesSettings(t *testing.T) {
 		{"broken: super.users=User:a;User:b", old + "super.users=User:a;User:b", controllerFile + withAuthorizer + "super.users=User:a"},
 		{"broken: allow.everyone.if.no.acl.found=false", old, controllerFile + withAuthorizer + "allow.everyone.if.no.acl.found=true"},
 		{"risk: User:ANONYMOUS", old, controllerFile + withAuthorizer},
+		{"risk: port is open", old + "super.users=User:ANONYMOUS", controllerFile + withAuthorizer + "super.users=User:ANONYMOUS"},
+		{"risk: port is open", old + keyAllowIfNoACL + "=true", controllerFile + withAuthorizer + keyAllowIfNoACL + "=true"},
+		{"risk: the cluster gets unclean.leader.election.enable=true", "unclean.leader.election.enable=true", brokerFile},
+		{"advice: delete.topic.enable is true, and was false", "", brokerFile},
 		{"broken: delete.topic.enable=false", "delete.topic.enable=false", controllerFile},
 		{"risk: default.replication.factor=3", "default.replication.factor=3", controllerFile},
 		{"broken: invalid min.insync.replicas", "min.insync.replicas=two", controllerFile},
@@ -314,6 +307,13 @@ func TestConvertJudgesSettings(t *testing.T) {
 	fsys, e := b.build(t)
 	requireFinding(t, runConvert(t, fsys, b.file, e), "broken: ssl.keystore.password: add it")
 	requireFinding(t, runConvert(t, fsys, b.file+"ssl.keystore.password=x", e), "risk: ssl.keystore.password: check")
+}
+
+func TestConvertWarnsOfAnOpenControllerInAClusterWithUsers(t *testing.T) {
+	b := newStoppedBroker()
+	b.extra = []records.Versioned{{Record: &records.UserScramCredentialRecord{Name: "alice", Mechanism: image.ScramSHA256, Iterations: 4096}}}
+	fsys, e := b.build(t)
+	requireFinding(t, runConvert(t, fsys, controllerFile, e), "risk: port is open")
 }
 
 func TestACLsNeedAnAuthorizerInTheCommandAndAtTheStart(t *testing.T) {

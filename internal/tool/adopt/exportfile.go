@@ -8,33 +8,48 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 
 	"weir/internal/base/vfs"
 	"weir/internal/metadata/metalog"
+	"weir/internal/protocol/records"
 	"weir/internal/zookeeper/convert"
 )
 
 // offsetsSuffix turns the name of an export into that of the old consumers' offsets.
 const offsetsSuffix = ".offsets.csv"
 
+const partSuffix = ".part"
+
 // ReadExport reads a file that WriteExport wrote.
 func ReadExport(fsys vfs.FS, path string) (*convert.Export, error) {
+	e, _, err := ReadExportFile(fsys, path)
+	return e, err
+}
+
+// ReadExportFile also returns where and when the export was made.
+func ReadExportFile(fsys vfs.FS, path string) (*convert.Export, Origin, error) {
 	recs, err := metalog.ReadSnapshotFile(fsys, path)
 	if errors.As(err, new(*fs.PathError)) {
-		return nil, err
+		return nil, Origin{}, err
 	} else if err != nil {
-		return nil, fmt.Errorf("%s is not a whole export: %w", path, err)
+		return nil, Origin{}, fmt.Errorf("%s is not a whole export: %w", path, err)
 	}
+	origin, recs := cutOrigin(recs)
 	e, err := convert.FromRecords(recs)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
+		return nil, Origin{}, fmt.Errorf("%s: %w", path, err)
 	}
-	return e, nil
+	return e, origin, nil
 }
 
 // WriteExport writes an export in Kafka's snapshot format. It succeeds if the file holds the same export, and replaces no other.
 func WriteExport(fsys vfs.FS, path string, e *convert.Export) error {
+	return writeExport(fsys, path, e, "")
+}
+
+func writeExport(fsys vfs.FS, path string, e *convert.Export, connect string) error {
 	switch old, err := ReadExport(fsys, path); {
 	case errors.Is(err, fs.ErrNotExist):
 	case err != nil:
@@ -45,7 +60,12 @@ func WriteExport(fsys vfs.FS, path string, e *convert.Export) error {
 		return fsys.SyncDir(filepath.Dir(path))
 	}
 	return writePrivate(fsys, path, func(f vfs.File) error {
-		return metalog.WriteSnapshotTo(f, metalog.Content{TimestampMs: e.TimestampMs, Records: e.Records})
+		created, err := fsys.Stat(path + partSuffix) // the time will be compared with those of other files
+		if err != nil {
+			return err
+		}
+		recs := slices.AppendSeq([]records.Versioned{Origin{Connect: connect, Time: created.ModTime()}.record()}, e.Records)
+		return metalog.WriteSnapshotTo(f, metalog.Content{TimestampMs: e.TimestampMs, Records: slices.Values(recs)})
 	})
 }
 
@@ -74,7 +94,7 @@ func writeOffsets(fsys vfs.FS, path string, offsets []convert.Offset) error {
 
 // writePrivate atomically creates a file that only its owner can read: an export holds SCRAM credentials.
 func writePrivate(fsys vfs.FS, path string, write func(vfs.File) error) error {
-	part := path + ".part"
+	part := path + partSuffix
 	if err := fsys.Remove(part); err != nil && !errors.Is(err, fs.ErrNotExist) { // a leftover may have another mode
 		return err
 	}

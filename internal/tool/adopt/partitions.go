@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"weir/internal/admin/doctor"
 	"weir/internal/config"
@@ -172,19 +171,15 @@ func (c *census) findMissing(p *plan) (missing []string) {
 	return missing
 }
 
-// checkStop judges how and when the broker stopped. Epochs do not show every outdated export: a sole replica restarts in the same one.
+// checkStop judges how and when the broker stopped.
 func (r *Report) checkStop(p *plan) {
-	const clockSkew = time.Minute
 	scan := &logScan{fs: p.FS, oldFormat: map[string]bool{}}
 	for _, d := range p.directories {
 		if !d.formatted || d.meta.Version > 0 { // an earlier run has checked it
 			continue
 		}
-		marker, err := p.FS.Stat(filepath.Join(d.path, checkpoint.CleanShutdownFile))
-		if err == nil && !p.ExportedAt.IsZero() && marker.ModTime().Sub(p.ExportedAt) > clockSkew {
-			r.add(Risk, "the export may be outdated", "by the time of its files, the broker on %s stopped after the export was made. "+
-				"If any broker has run since then, undo all conversions and export again", d.path)
-		}
+		r.checkLastRun(p, d)
+		_, err := p.FS.Stat(filepath.Join(d.path, checkpoint.CleanShutdownFile))
 		if errors.Is(err, fs.ErrNotExist) {
 			err = scan.scanEnds(d)
 		}
