@@ -97,8 +97,8 @@ func TestListAndSettings(t *testing.T) {
 		c.Await("/topics?sort=-records&refresh=1", text)
 	}
 
-	c.Await("/topics/config?name=a&q=remote.storage.enable", `Weir ignores this key.</strong></div></td>`)
-	c.Await("/topics/config?name=a&q=remote.storage.enable", `<td class="actions"><div class="row"></div></td>`)
+	c.Await("/topics/config?name=a&q=preallocate", `Weir ignores this key.</strong></div></td>`)
+	c.Await("/topics/config?name=a&q=preallocate", `<td class="actions"><div class="row"></div></td>`)
 	c.Expect(c.Get("/topics/config?name=a&q=retention.ms"), `class="description"`, "key=retention.ms")
 	c.Expect(c.Get("/topics/configure?name=a&key=retention.ms"), `value="7d"`, "such as 7d")
 	c.Expect(c.Post("/topics/configure", "name", "a", "key", "retention.bytes", "value", "10GiB"), "retention.bytes=10737418240", "(10GiB)")
