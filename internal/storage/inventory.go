@@ -70,9 +70,12 @@ func (ld *loader) checkInventory() error {
 }
 
 // epochsChanged reports whether the epoch file is no longer that of the clean shutdown, although the log is.
-func (ld *loader) epochsChanged(end int64) bool {
+func (ld *loader) epochsChanged(first, end int64) bool {
 	inv := ld.o.Inventory
 	if inv == nil || end != ld.o.RecoveryPoint || ld.o.LogStart != inv.LogStart || inv.Epochs == ld.l.epochsChecksum(inv.LogStart, end) {
+		return false
+	}
+	if inv.Epochs == ld.l.epochsChecksum(first, end) { // releases without tiered storage left the head out
 		return false
 	}
 	ld.l.logger.Warn("rebuilding leader epochs that changed since the clean shutdown",

@@ -294,7 +294,7 @@ func (ld *loader) finish(end int64, rebuildEpochs bool) error {
 		point = end
 	}
 	l.recovery.Store(point)
-	if rebuildEpochs || ld.epochsChanged(end) || ld.epochsMisplaced(v) {
+	if rebuildEpochs || ld.epochsChanged(v.logStart, end) || ld.epochsMisplaced(v) {
 		if err := l.rebuildEpochs(*v); err != nil {
 			return err
 		}
