@@ -51,7 +51,7 @@ func (n *node) openTiering(o *replication.Options) {
 		Archive: objects, View: t.manager.View, Config: effective, Clock: n.clock, Buffers: w.batches, Logger: n.logger,
 		CacheBytes: w.set.Tier.CacheBytes, PieceBytes: 400, ReadAhead: 4, Timeout: storeMs * ms, Backoff: 50 * ms, Hold: 100 * ms, Idle: time.Second,
 	})
-	o.Remote, o.Leaderships = logview.Remote{Source: t.manager, State: t.reader.State}, t.manager
+	o.Remote, o.Leaderships = logview.Remote{Source: t.manager, State: t.reader.State, Delay: 800 * ms}, t.manager
 	o.Fetch.Timeout = 2 * storeMs * ms // of a follower's read from the store
 	n.q.Subscribe(t.manager)
 }

@@ -90,6 +90,7 @@ type Log struct {
 		producers *producer.State
 		replica   Replica // nil until SetReplica
 		remote    Remote  // nil until SetRemote
+		doubt     *doubt  // nil unless tiering has been turned off
 		snapshots snapshotFiles
 		jitterMs  int64  // taken off segment.ms of the active segment
 		aborts    uint64 // truncations and calls of AbortCompaction so far, see Compaction

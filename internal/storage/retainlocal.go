@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/internal/config"
+	"weir/internal/protocol/uuid"
 	"weir/internal/storage/segment"
 )
 
@@ -79,12 +80,51 @@ func (l *Log) deletableBelow() int64 {
 
 func (l *Log) deletableBelowLocked() int64 {
 	v, remote := &l.mu.view, l.remoteViewLocked()
-	if remote == nil || v.tiering != headSettled || l.mu.retentionPaused {
+	if remote == nil || v.tiering != headSettled || l.mu.retentionPaused || l.doubtsLocked(remote) {
 		return 0
 	}
 	// Below the recovery point the leader epochs and snapshots that replace the records are durable.
 	unindexed, _ := l.producersSuspendedAt()
 	return min(remote.Covered(l.epochs.History(), v.localStart()), v.hw, l.recovery.Load(), unindexed)
+}
+
+// doubt is what a log knows after its topic gave up the remote segments (KIP-950). If tiering is turned on again, copies that
+// still look finished may be on their way out: the record of their deletion may be unwritten, or not read yet.
+type doubt struct {
+	copies map[uuid.UUID]bool
+	until  time.Time
+}
+
+// doubtCopiesLocked notes the copies that are left from before tiering was turned off.
+func (l *Log) doubtCopiesLocked() {
+	if l.mu.doubt == nil {
+		return
+	}
+	d := &doubt{copies: map[uuid.UUID]bool{}, until: l.clock.Now().Add(l.mu.remote.DeletionDelay())}
+	if remote, loaded := l.mu.remote.View(l.mu.topicID, l.partition); loaded {
+		for _, s := range remote.Copies() {
+			d.copies[s.ID] = true
+		}
+	}
+	l.mu.doubt = d
+}
+
+// doubtsLocked reports whether any copy may still be deleted because tiering was off. That ends when those copies are gone,
+// or when the delay has passed and a newer copy shows that the view is not stuck in that time.
+func (l *Log) doubtsLocked(remote RemoteView) bool {
+	d := l.mu.doubt
+	if d == nil {
+		return false
+	}
+	var old, newer bool
+	for _, s := range remote.Copies() {
+		old, newer = old || d.copies[s.ID], newer || !d.copies[s.ID]
+	}
+	if old && (!newer || l.clock.Now().Before(d.until)) {
+		return true
+	}
+	l.mu.doubt = nil
+	return false
 }
 
 // dropCopied removes those segments below an offset that have a remote copy. It leaves the log start and the leader epochs alone.

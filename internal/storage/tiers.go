@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"time"
 
 	"weir/internal/config"
 	"weir/internal/protocol/uuid"
@@ -27,6 +28,8 @@ type Remote interface {
 	Wake(topicID uuid.UUID, partition int32)
 	// ReadState returns the leader epoch checkpoint and the producer snapshot of a segment. It may block until ctx ends.
 	ReadState(ctx context.Context, topicID uuid.UUID, partition int32, s RemoteSegment) (epochs, producers []byte, err error)
+	// DeletionDelay is how long the record of a deletion that a leader has decided on may take to reach the metadata.
+	DeletionDelay() time.Duration
 }
 
 // RemoteView is an immutable set of the finished copies of one partition's segments.
@@ -123,6 +126,7 @@ func (l *Log) switchTieringLocked(c *config.Topic) {
 		return
 	case wanted && v.tiering == localOnly:
 		l.forgetInferredHeadLocked()
+		l.doubtCopiesLocked()
 		if i := l.inferred.Load(); i != nil && i.offset == l.NextLogStart() {
 			v.logStart = i.checkpointed
 		}
@@ -131,9 +135,10 @@ func (l *Log) switchTieringLocked(c *config.Topic) {
 		}
 	case !wanted && v.tiering != localOnly: // the controller allows this only with remote.log.delete.on.disable
 		l.raiseLogStartLocked(v.localStart())
-		v.tiering = localOnly
+		v.tiering, l.mu.doubt = localOnly, &doubt{}
 	case !wanted && c.RemoteDeleteOnDisable: // it may have been turned off while this node was down
 		l.forgetInferredHeadLocked()
+		l.mu.doubt = &doubt{}
 		return
 	default:
 		return

@@ -37,6 +37,8 @@ func (e *tieredEnv) View(uuid.UUID, int32) (RemoteView, bool) {
 
 func (e *tieredEnv) Wake(uuid.UUID, int32) { e.wakes++ }
 
+func (e *tieredEnv) DeletionDelay() time.Duration { return time.Minute }
+
 func (e *tieredEnv) ReadState(context.Context, uuid.UUID, int32, RemoteSegment) (epochs, producers []byte, err error) {
 	panic("a log does not read from the store")
 }
@@ -52,7 +54,7 @@ func (v testView) Ranges(h epoch.History, from int64) iter.Seq2[int64, int64] {
 
 func (v testView) Copies() (copies []RemoteSegment) {
 	for _, s := range v.Segments() {
-		copies = append(copies, RemoteSegment{Base: s.StartOffset, End: s.EndOffset + 1, Epochs: s.Epochs})
+		copies = append(copies, RemoteSegment{ID: s.ID, Base: s.StartOffset, End: s.EndOffset + 1, Epochs: s.Epochs})
 	}
 	return copies
 }
@@ -115,7 +117,9 @@ func (e *tieredEnv) upload(base int64) *Upload {
 	if check(e.t, err); !bytes.Equal(raw, e.content(segment.Path(testDir, base, segment.ExtLog, ""))) {
 		e.t.Fatalf("segment %d reads as %d other bytes", base, len(raw))
 	}
-	e.segments = append(e.segments, &tier.Segment{StartOffset: base, EndOffset: u.End - 1, Epochs: u.Epochs, State: tier.CopyFinished})
+	e.segments = append(e.segments, &tier.Segment{
+		ID: uuid.Random(rng.New(uint64(base))), StartOffset: base, EndOffset: u.End - 1, Epochs: u.Epochs, State: tier.CopyFinished,
+	})
 	return u
 }
 

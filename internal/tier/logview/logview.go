@@ -2,9 +2,11 @@
 package logview
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"iter"
+	"time"
 
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
@@ -23,7 +25,15 @@ type Remote struct {
 	Source
 	// State returns the leader epoch checkpoint and the producer snapshot of a segment. Only followers need it.
 	State func(ctx context.Context, s *tier.Segment) (epochs, producers []byte, err error)
+	// Delay replaces defaultDelay in a simulation.
+	Delay time.Duration
 }
+
+// defaultDelay is far above the timeout of a write to the metadata topic.
+const defaultDelay = time.Minute
+
+// DeletionDelay implements storage.Remote.
+func (r Remote) DeletionDelay() time.Duration { return cmp.Or(r.Delay, defaultDelay) }
 
 // View implements storage.Remote.
 func (r Remote) View(topicID uuid.UUID, partition int32) (storage.RemoteView, bool) {
