@@ -76,6 +76,7 @@ type copied struct {
 	loading       *headLoad
 	triedRemote   bool
 	remoteFailure string // the last one that was logged
+	gap           gapWait
 }
 
 // firstBackoff is the pause after a first failure: most end within milliseconds,

@@ -35,6 +35,7 @@ type fakeLeader struct {
 	err     error // every request fails with it
 	fetches int
 	changed chan struct{}
+	remote  *fakeRemote // nil unless its log is tiered
 	hungUp  atomic.Bool // it has closed the connection, and no request has failed yet
 }
 
@@ -91,6 +92,9 @@ func (l *fakeLeader) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, e
 			p.Offset = l.Log().LogStart()
 		} else if q.Topics[0].Partitions[0].Timestamp == askLocalStart {
 			p.Offset = l.Log().LocalStart()
+		} else if q.Topics[0].Partitions[0].Timestamp == askLastTiered {
+			view, _ := l.remote.View(t1, 0)
+			p.Offset = view.Highest(l.Log().Tiers().Epochs)
 		}
 		res.Topics = append(res.Topics, kmsg.ListOffsetsResponseTopic{Topic: "a", Partitions: []kmsg.ListOffsetsResponseTopicPartition{p}})
 		return res, nil

@@ -42,6 +42,7 @@ type remoteStart struct {
 
 	logStart, localStart int64                   // the leader's; -1 until it has told them
 	candidates           []storage.RemoteSegment // the best one first
+	listed               []storage.RemoteSegment // all that were considered
 	epochEnds            map[int32]int64         // in the leader's log; -1 for an epoch that it lacks
 }
 
@@ -56,6 +57,10 @@ type headLoad struct {
 // startRemote takes a response after which the partition has to start from remote storage.
 func (f *fetcher) startRemote(a follower.Action, p *copied) {
 	if p.loading == nil {
+		if _, err := f.remoteView(p.replica); err != nil { // questions to the leader would only hold up the other partitions
+			f.retryRemote(a, p, err)
+			return
+		}
 		f.astray = append(f.astray, &remoteStart{
 			action: a, part: p, last: f.skipsUploaded(p), logStart: -1, localStart: -1, epochEnds: map[int32]int64{},
 		})
@@ -67,12 +72,17 @@ func (f *fetcher) startRemote(a follower.Action, p *copied) {
 		f.retryRemote(a, p, errHeadPending)
 		return
 	}
-	loaded, end := p.loading, p.replica.Log().LogEnd()
+	loaded := p.loading
 	if p.loading = nil; loaded.err != nil {
 		f.retryRemote(a, p, loaded.err)
 		return
 	}
-	at, err := p.replica.RestartAfter(a.LeaderEpoch, loaded.head)
+	f.restartAfter(a, p, loaded.head)
+}
+
+func (f *fetcher) restartAfter(a follower.Action, p *copied, head storage.Head) {
+	end := p.replica.Log().LogEnd()
+	at, err := p.replica.RestartAfter(a.LeaderEpoch, head)
 	if err == nil {
 		p.remoteFailure = ""
 		f.m.o.Logger.Info("continuing after the records in remote storage", "partition", p.replica.String(), "leader", f.key.leader,
@@ -100,14 +110,22 @@ func (f *fetcher) prefersRemote(a follower.Action, p *copied) bool {
 	return len(segments) > 0
 }
 
-// remoteSegments returns the copies that end above an offset, by base offset.
-func (f *fetcher) remoteSegments(r *partition.Replica, offset int64) ([]storage.RemoteSegment, error) {
+func (f *fetcher) remoteView(r *partition.Replica) (storage.RemoteView, error) {
 	if !r.Log().Tiered() {
 		return nil, errors.New("the topic does not use tiered storage on this broker")
 	}
 	view, loaded := f.m.o.Remote.View(r.TopicID(), r.ID())
 	if !loaded {
 		return nil, errors.New("the metadata of remote segments is not loaded yet")
+	}
+	return view, nil
+}
+
+// remoteSegments returns the copies that end above an offset, by base offset.
+func (f *fetcher) remoteSegments(r *partition.Replica, offset int64) ([]storage.RemoteSegment, error) {
+	view, err := f.remoteView(r)
+	if err != nil {
+		return nil, err
 	}
 	return slices.DeleteFunc(view.Copies(), func(s storage.RemoteSegment) bool {
 		return s.End <= offset || len(s.Epochs) == 0
@@ -136,14 +154,26 @@ func (x *remoteStart) request(f *fetcher) kmsg.Request {
 	case x.localStart < 0:
 		return f.listOffsets(x.part, askLocalStart)
 	}
+	return f.epochEnd(x.part, lastEpoch(x.candidates[0]))
+}
+
+func (f *fetcher) epochEnd(p *copied, leaderEpoch int32) kmsg.Request {
 	req, rp := kmsg.NewPtrOffsetForLeaderEpochRequest(), kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
 	req.SetVersion(4)
-	rp.Partition, rp.CurrentLeaderEpoch, rp.LeaderEpoch = x.part.replica.ID(), x.part.epoch, lastEpoch(x.candidates[0])
+	rp.Partition, rp.CurrentLeaderEpoch, rp.LeaderEpoch = p.replica.ID(), p.epoch, leaderEpoch
 	req.ReplicaID = f.m.o.NodeID
 	req.Topics = []kmsg.OffsetForLeaderEpochRequestTopic{{
-		Topic: x.part.replica.Topic(), Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{rp},
+		Topic: p.replica.Topic(), Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{rp},
 	}}
 	return req
+}
+
+func epochEndIn(res *kmsg.OffsetForLeaderEpochResponse) (storage.EpochEnd, error) {
+	if len(res.Topics) != 1 || len(res.Topics[0].Partitions) != 1 {
+		return storage.EpochEnd{}, errors.New("the leader's response to OffsetForLeaderEpoch names another partition")
+	}
+	got := res.Topics[0].Partitions[0]
+	return storage.EpochEnd{Epoch: got.LeaderEpoch, EndOffset: got.EndOffset}, kerr.ErrorForCode(got.ErrorCode)
 }
 
 func (x *remoteStart) take(f *fetcher, res kmsg.Response, err error) (more bool) {
@@ -163,6 +193,9 @@ func (x *remoteStart) take(f *fetcher, res kmsg.Response, err error) (more bool)
 		if end >= s.End {
 			x.part.loading, err = f.loadHead(x.part.replica, s, x.logStart), errHeadPending
 		}
+	}
+	if err == nil && f.skipGap(x) {
+		return false
 	}
 	f.retryRemote(x.action, x.part, cmp.Or(err, fmt.Errorf("no known remote segment of the leader's log reaches its local start %d", x.localStart)))
 	return false
@@ -185,14 +218,12 @@ func (x *remoteStart) learn(f *fetcher, res kmsg.Response) error {
 		x.localStart = offset
 		return x.listCandidates(f)
 	case *kmsg.OffsetForLeaderEpochResponse:
-		if len(res.Topics) != 1 || len(res.Topics[0].Partitions) != 1 {
-			return errors.New("the leader's response to OffsetForLeaderEpoch names another partition")
-		}
-		got, asked := res.Topics[0].Partitions[0], lastEpoch(x.candidates[0])
-		if x.epochEnds[asked] = got.EndOffset; got.LeaderEpoch != asked {
+		got, err := epochEndIn(res)
+		asked := lastEpoch(x.candidates[0])
+		if x.epochEnds[asked] = got.EndOffset; got.Epoch != asked {
 			x.epochEnds[asked] = -1
 		}
-		return kerr.ErrorForCode(got.ErrorCode)
+		return err
 	}
 	return fmt.Errorf("unexpected response %T", res)
 }
@@ -204,17 +235,29 @@ func (x *remoteStart) listCandidates(f *fetcher) (err error) {
 		return errHeadPending // the leader's log has changed; the next fetch shows how
 	}
 	x.candidates, err = f.remoteSegments(x.part.replica, max(x.localStart-1, x.logStart, ours))
+	x.listed = slices.Clone(x.candidates)
+	// A segment that starts after a break would skip records that may be only on the leader.
+	reach := x.localStart
+	for i, s := range x.candidates {
+		if s.Base > reach {
+			x.candidates = x.candidates[:i]
+			break
+		}
+		if x.last {
+			reach = max(reach, s.End)
+		}
+	}
 	if x.last {
 		slices.Reverse(x.candidates)
-	} else { // a segment that starts later would skip records that may be only on the leader
-		x.candidates = slices.DeleteFunc(x.candidates, func(s storage.RemoteSegment) bool { return s.Base > x.localStart })
 	}
 	return err
 }
 
+func (f *fetcher) headTimeout() time.Duration { return cmp.Or(f.m.o.Fetch.Timeout, defaultHeadTimeout) }
+
 // loadHead starts the task that reads a segment's state.
 func (f *fetcher) loadHead(r *partition.Replica, s storage.RemoteSegment, logStart int64) *headLoad {
-	ctx, cancel := clock.WithTimeout(f.all.life, f.m.o.Clock, cmp.Or(f.m.o.Fetch.Timeout, defaultHeadTimeout))
+	ctx, cancel := clock.WithTimeout(f.all.life, f.m.o.Clock, f.headTimeout())
 	l := &headLoad{cancel: cancel, done: make(chan struct{})}
 	clock.Go(f.m.o.Clock, func() {
 		defer cancel()

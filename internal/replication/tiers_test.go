@@ -91,6 +91,7 @@ func tieredTopic(more ...records.Metadata) []records.Metadata {
 func (l *fakeLeader) tier(r *fakeRemote, localBytes int64) {
 	c := *l.Log().Config()
 	c.RemoteStorage, c.LocalRetentionMs, c.LocalRetentionBytes = true, -1, localBytes
+	l.remote = r
 	l.Log().SetRemote(logview.Remote{Source: r})
 	l.SetConfig(&c)
 }

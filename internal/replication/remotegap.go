@@ -1,0 +1,140 @@
+package replication
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/replication/follower"
+	"weir/internal/storage"
+	"weir/internal/storage/epoch"
+	"weir/internal/storage/producer"
+)
+
+// After a loss or an unclean election, no remote segment of the leader's log may end at or above its local start. The next
+// upload would, but below min.insync.replicas the leader commits nothing that it could upload. So a follower that has waited
+// in vain starts at the leader's local start, with the leader's epochs and no producers.
+
+// askLastTiered is the timestamp for which ListOffsets returns the last offset in remote storage, from lastTieredVersion on.
+const (
+	askLastTiered     int64 = -5
+	lastTieredVersion int16 = 9
+)
+
+// gapWait is since when a follower has found no segment for a local start of its leader.
+type gapWait struct {
+	localStart int64
+	since      time.Time
+}
+
+// gapStart asks the leader for the epochs of its head, the newest first, and then for its last remote offset.
+type gapStart struct {
+	action follower.Action
+	part   *copied
+
+	logStart, localStart int64            // the leader's
+	newer                storage.EpochEnd // the epoch whose start is asked for next; its end is -1 at first
+	entries              []epoch.Entry    // the newest first
+	complete             bool
+	rejected             []storage.RemoteSegment
+}
+
+// skipGap takes an inquiry that found no segment, and reports whether a gapStart continues it.
+func (f *fetcher) skipGap(x *remoteStart) bool {
+	p, now := x.part, f.m.o.Clock.Now()
+	if x.localStart <= max(p.replica.Log().LogEnd(), x.logStart) {
+		return false
+	}
+	if p.gap.localStart != x.localStart {
+		p.gap = gapWait{x.localStart, now}
+	}
+	if now.Sub(p.gap.since) < f.headTimeout() || f.m.image.Load().Features().ListOffsetsVersion() < lastTieredVersion {
+		return false
+	}
+	p.gap.since = now
+	f.astray = append(f.astray, &gapStart{
+		action: x.action, part: p, logStart: x.logStart, localStart: x.localStart, rejected: x.listed,
+		newer: storage.EpochEnd{Epoch: p.epoch + 1, EndOffset: -1},
+	})
+	return true
+}
+
+func (x *gapStart) request(f *fetcher) kmsg.Request {
+	if x.complete {
+		return f.listOffsets(x.part, askLastTiered)
+	}
+	return f.epochEnd(x.part, x.newer.Epoch-1)
+}
+
+func (x *gapStart) take(f *fetcher, res kmsg.Response, err error) (more bool) {
+	if err == nil {
+		switch res := res.(type) {
+		case *kmsg.OffsetForLeaderEpochResponse:
+			if err = x.learnEpoch(res); err == nil {
+				return true
+			}
+		case *kmsg.ListOffsetsResponse:
+			err = x.restart(f, res)
+		default:
+			err = fmt.Errorf("unexpected response %T", res)
+		}
+	}
+	if err != nil {
+		f.retryRemote(x.action, x.part, err)
+	}
+	return false
+}
+
+// learnEpoch takes the end of an epoch, which is the start of the one after it.
+func (x *gapStart) learnEpoch(res *kmsg.OffsetForLeaderEpochResponse) error {
+	got, err := epochEndIn(res)
+	switch {
+	case err != nil:
+		return err
+	case got.Epoch < 0 || got.Epoch >= x.newer.Epoch || got.EndOffset < 0:
+		return errors.New("the leader does not know the epochs of its remote records")
+	case got.EndOffset == x.newer.EndOffset && len(x.entries) > 0: // every epoch before a history ends where that begins
+		x.complete = true
+		return nil
+	case x.newer.EndOffset >= 0:
+		x.entries = append(x.entries, epoch.Entry{Epoch: x.newer.Epoch, StartOffset: got.EndOffset})
+	}
+	x.newer, x.complete = got, got.EndOffset <= x.logStart || got.Epoch == 0
+	if got.Epoch == 0 && got.EndOffset > x.logStart {
+		x.entries = append(x.entries, epoch.Entry{StartOffset: x.logStart})
+	}
+	return nil
+}
+
+// restart ends the action, unless the leader knows of later remote records than this broker: then the view is merely behind.
+func (x *gapStart) restart(f *fetcher, res *kmsg.ListOffsetsResponse) error {
+	last, err := offsetIn(res)
+	if err != nil {
+		return err
+	}
+	view, err := f.remoteView(x.part.replica)
+	if err != nil {
+		return err
+	}
+	now := slices.DeleteFunc(view.Copies(), func(s storage.RemoteSegment) bool { return s.End < x.localStart })
+	if !slices.EqualFunc(now, x.rejected, func(a, b storage.RemoteSegment) bool { return a.ID == b.ID }) {
+		return errHeadPending // the next attempt may find a segment
+	}
+	slices.Reverse(x.entries)
+	history, known := epoch.Build(x.entries), x.logStart
+	for _, end := range view.Ranges(history, x.logStart) {
+		known = max(known, end)
+	}
+	if known <= last {
+		return fmt.Errorf("the leader's remote segments reach offset %d, and this broker has not read of them yet", last)
+	}
+	f.m.o.Logger.Warn("no remote segment reaches the leader's local start; starting there without the state of earlier producers",
+		"partition", x.part.replica.String(), "leader", f.key.leader, "start", x.localStart)
+	f.restartAfter(x.action, x.part, storage.Head{
+		LogStart: x.logStart, End: x.localStart, Epochs: history.Below(x.localStart), Producers: producer.Encode(nil),
+	})
+	return nil
+}
