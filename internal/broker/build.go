@@ -29,6 +29,10 @@ func (b *Broker) openDirs(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	adoption, err := format.ReadAdoption(b.o.FS, b.o.Node.MetadataDir)
+	if err != nil {
+		return err
+	}
 	files, buffers := storage.NewFileLimiter(b.o.OpenFiles), segment.NewBuffers()
 	b.dirs, err = dirs.Open(dirs.Options{
 		FS: b.o.FS, Clock: b.clock, Rand: rng.System(), Logger: b.log(loggers.Storage),
@@ -44,7 +48,7 @@ func (b *Broker) openDirs(ctx context.Context) error {
 				Producer: producers,
 			}
 		},
-		Offline: b.dirOffline, Loaded: b.logLoaded,
+		Offline: b.dirOffline, Loaded: b.logLoaded, Adopted: adoption != nil,
 	}.WithSettings(initial, b.o.Node))
 	if err != nil {
 		return err

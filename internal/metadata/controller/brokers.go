@@ -30,10 +30,12 @@ func (c *Core) RegisterBroker(s Step, req *kmsg.BrokerRegistrationRequest) Resul
 		b.Epoch, b.Fenced = s.NextOffset, true
 		c.renew(b.ID, b.Epoch, s.NowMs)
 		c.soft.registeredMs[b.ID] = s.NowMs
-		lossy := !stoppedCleanly(req, stored)
-		recs = c.changeAll(img, brokerLeft{id: b.ID, lossy: lossy}, inISR(img, b.ID))
-		if lossy {
-			recs = append(recs, c.revokeEligibility(img, b.ID)...)
+		if !arrivesComplete(img, req) {
+			lossy := !stoppedCleanly(req, stored)
+			recs = c.changeAll(img, brokerLeft{id: b.ID, lossy: lossy}, inISR(img, b.ID))
+			if lossy {
+				recs = append(recs, c.revokeEligibility(img, b.ID)...)
+			}
 		}
 	}
 	resp.BrokerEpoch = b.Epoch

@@ -44,7 +44,7 @@ type candidate struct {
 type tally struct {
 	reported []int32
 	silent   []int32 // could lead, but have not reported
-	absent   []int32 // registered, but cannot lead now
+	absent   []int32 // registered or awaited, but cannot lead now
 	expected bool    // a live replica may still report
 }
 
@@ -114,7 +114,7 @@ func (c *Core) count(img *image.Image, p *image.Partition, r *recovery, nowMs in
 		b, registered := img.Broker(id)
 		if !acceptable(img, p, id) {
 			delete(r.replicas, id)
-			if registered {
+			if registered || awaitsArrival(img, p, id) {
 				t.absent, t.expected = append(t.absent, id), t.expected || c.starting(id)
 			}
 			continue

@@ -223,6 +223,26 @@ func TestDifferentBrokerEpochsAreUnclean(t *testing.T) {
 	}
 }
 
+func TestShutdownInZooKeeperModeHasEpochZero(t *testing.T) {
+	for _, c := range []struct {
+		adopted bool
+		clean   []string
+		want    int64
+	}{{true, []string{"/a", "/b"}, 0}, {true, []string{"/a"}, -1}, {false, []string{"/a", "/b"}, -1}} {
+		n := newNode(t)
+		for _, dir := range c.clean {
+			if err := vfs.WriteFileAtomic(n.disk, dir+"/"+checkpoint.CleanShutdownFile, nil); err != nil {
+				t.Fatal(err)
+			}
+		}
+		o := n.options()
+		o.Adopted = c.adopted
+		if s, err := Open(o); err != nil || s.PreviousBrokerEpoch() != c.want {
+			t.Errorf("%+v: %v, %v", c, s, err)
+		}
+	}
+}
+
 func TestLocks(t *testing.T) {
 	n := newNode(t)
 	s := n.start()

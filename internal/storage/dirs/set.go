@@ -31,10 +31,12 @@ type Options struct {
 	RecoveryThreads int
 	// Sequential loads and closes one directory after another, so that a simulation replays exactly.
 	Sequential bool
-	Cordoned   []string // cordoned.log.dirs
-	Clock      clock.Clock
-	Rand       io.Reader // for ids and unique names; the Set calls it from one goroutine at a time
-	Logger     *slog.Logger
+	// Adopted is set on a node that was converted from ZooKeeper mode. Its clean shutdown there counts as one in broker epoch 0.
+	Adopted  bool
+	Cordoned []string // cordoned.log.dirs
+	Clock    clock.Clock
+	Rand     io.Reader // for ids and unique names; the Set calls it from one goroutine at a time
+	Logger   *slog.Logger
 	// Log gives the options that a partition's log is opened with. The Set itself fills in FS, Dir, Topic, Partition,
 	// RecoveryPoint, LogStart, HadCleanShutdown, Clock, Logger, Lowered and Progress.
 	Log func(p checkpoint.TopicPartition) storage.Options
@@ -378,6 +380,9 @@ func (s *Set) PreviousBrokerEpoch() int64 {
 			return -1
 		}
 		c, err := checkpoint.ReadCleanShutdown(s.o.FS, filepath.Join(d.Path, checkpoint.CleanShutdownFile))
+		if s.o.Adopted {
+			c.BrokerEpoch = max(c.BrokerEpoch, 0)
+		}
 		if err != nil || c.BrokerEpoch < 0 || epoch >= 0 && epoch != c.BrokerEpoch {
 			return -1
 		}

@@ -1,0 +1,27 @@
+package controller
+
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/config"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/uuid"
+)
+
+// A cluster that was converted from ZooKeeper mode begins with partitions whose brokers have never registered.
+
+func isAdopted(img *image.Image) bool {
+	return img.Configs(image.ResourceBroker, "")[config.KeyAdoptedExport] != ""
+}
+
+// arrivesComplete reports whether this is the first registration of a broker that stopped cleanly in ZooKeeper mode, and so
+// still is what ZooKeeper's ISRs say. Such a broker gives the previous epoch 0, which no registration has.
+func arrivesComplete(img *image.Image, req *kmsg.BrokerRegistrationRequest) bool {
+	_, registered := img.Broker(req.BrokerID)
+	return !registered && req.Version >= 3 && req.PreviousBrokerEpoch == 0 && isAdopted(img)
+}
+
+// awaitsArrival reports whether an unregistered broker's replica dates from ZooKeeper mode, and may hold records that no other has.
+func awaitsArrival(img *image.Image, p *image.Partition, broker int32) bool {
+	return p.Directory(broker) == uuid.DirMigrating && isAdopted(img)
+}

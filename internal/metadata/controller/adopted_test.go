@@ -1,0 +1,61 @@
+package controller
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"weir/internal/config"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/logend"
+	"weir/internal/protocol/records"
+	"weir/internal/protocol/uuid"
+)
+
+// newAdoptedEnv returns a converted cluster: topic t has replicas on three brokers, none of which has registered.
+func newAdoptedEnv(t *testing.T, isr ...int32) *recoveryEnv {
+	e := &recoveryEnv{env: newEnv(21, false), t: t, logs: map[int32]logend.Report{}}
+	e.do("cluster unclean=300000 metadata=21 no-elr")
+	id := uuid.UUID{15: 9}
+	p := &image.Partition{Replicas: []int32{1, 2, 3}, Directories: slices.Repeat([]uuid.UUID{uuid.DirMigrating}, 3), ISR: isr, Leader: image.NoLeader}
+	e.apply(Result{Records: []records.Versioned{
+		image.ConfigRecord(image.Resource{Type: image.ResourceBroker}, config.KeyAdoptedExport, new("export")),
+		{Record: &records.TopicRecord{Name: "t", TopicID: id}}, p.Record(image.PartitionID{Topic: id}, e.img.Features()),
+	}})
+	e.do("failover")
+	return e
+}
+
+// arrive starts brokers that stopped cleanly in ZooKeeper mode.
+func (e *recoveryEnv) arrive(ids ...int32) {
+	for _, id := range ids {
+		e.do(fmt.Sprintf("register %d prev=0", id), fmt.Sprintf("heartbeat brokers=%d", id))
+	}
+}
+
+func TestAdoptedPartitionWaitsForItsInSyncReplica(t *testing.T) {
+	e := newAdoptedEnv(t, 3)
+	e.holds(1, -1, 500) // longer, but not in sync
+	e.holds(2, -1, 90)
+	e.arrive(1, 2)
+	e.expect(longMs, -1)
+	e.arrive(3) // leads without a report of its log
+	e.expect(0, 3)
+}
+
+func TestAnyInSyncReplicaLeadsAnAdoptedPartition(t *testing.T) {
+	e := newAdoptedEnv(t, 1, 2, 3)
+	e.arrive(2)
+	e.expect(0, 2)
+}
+
+func TestAdoptedReplicaThatCrashedIsCompared(t *testing.T) {
+	e := newAdoptedEnv(t, 3)
+	e.holds(1, 0, 100)
+	e.holds(2, 0, 90)
+	e.holds(3, 0, 0)
+	e.start(3)
+	e.expect(longMs, -1)
+	e.arrive(1, 2)
+	e.expect(1000, 1)
+}
