@@ -5,6 +5,7 @@ import (
 	"maps"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"runtime/debug"
 	"slices"
 	"testing"
@@ -30,6 +31,7 @@ type options struct {
 	only     []string // names of groups and workloads; all when empty
 	sides    []side
 	baseline string            // the binary of baselineSide
+	weir     string            // the binary of weirSide, if there is a baseline
 	props    map[string]string // added to every server.properties
 	rounds   int               // replaces each workload's number, unless 0
 	quick    bool              // the stock clients on three nodes, in three rounds of a third of the size
@@ -66,6 +68,9 @@ func (r *runner) run(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if r.baseline != "" {
+		r.weir, r.baseline = copyBinary(t, testnode.Binary(t)), copyBinary(t, r.baseline)
+	}
 	if !r.short {
 		reserveMemory(t)
 	}
@@ -78,6 +83,23 @@ func (r *runner) run(t *testing.T) {
 		}
 		logf("group %s took %.0f s", g.name, time.Since(start).Seconds())
 	}
+}
+
+// copyBinary returns a fresh copy. How a file came into the page cache changes the resident memory of its processes by up to 15 MB.
+func copyBinary(t *testing.T, name string) string {
+	t.Helper()
+	path, err := exec.LookPath(name)
+	var content []byte
+	if err == nil {
+		content, err = os.ReadFile(path)
+	}
+	if path = filepath.Join(t.TempDir(), "weir"); err == nil {
+		err = os.WriteFile(path, content, 0o755)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return path
 }
 
 // checkPrograms finds a missing program before the first measurement.
@@ -266,6 +288,9 @@ func (b *Bench) kind() testnode.System {
 func (b *Bench) binary() string {
 	if b.side == baselineSide {
 		return b.baseline
+	}
+	if b.weir != "" {
+		return b.weir
 	}
 	return testnode.Binary(b.T)
 }
