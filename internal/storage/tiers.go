@@ -202,12 +202,15 @@ func (l *Log) judgeHead() bool {
 	if remote == nil || local == v.logStart {
 		return remote != nil
 	}
-	if h := l.epochs.History(); len(h) == 0 || h[0].StartOffset >= local {
+	// Weir always stores the log start. Epochs that begin above it are damaged then, and must not let remote segments go.
+	if h := l.epochs.History(); len(h) == 0 || h[0].StartOffset >= local || l.afterWeir && h[0].StartOffset > v.logStart {
 		l.epochs.Update(func(h epoch.History) epoch.History { return restoreEpochs(h, remote, local).From(v.logStart - 1) })
 	}
 	h := l.epochs.History()
 	end, some := remoteEnd(remote, h, v.logStart, local)
-	l.reviseFindingsLocked(func(all audit.Findings) audit.Findings { return audit.SettleHead(all, end, some, local) })
+	l.reviseFindingsLocked(func(all audit.Findings) audit.Findings {
+		return append(audit.SettleHead(all, end, some, local), contradictions(remote, h, v.logStart, local)...)
+	})
 	// Apache Kafka may leave the log start out of its checkpoint, but it has cut the leader epochs there.
 	if len(h) > 0 && (some || h[0].StartOffset <= local) && !l.openFindings().Has(audit.MissingHead) {
 		l.requestLogStartLocked(min(h[0].StartOffset, local))
@@ -225,6 +228,32 @@ func remoteEnd(remote RemoteView, h epoch.History, from, to int64) (end int64, s
 		end, some = max(end, min(next, to)), true
 	}
 	return end, some
+}
+
+// contradictions reports the first offset of a head that is in remote storage, but only with other leader epochs. The epoch
+// file has no checksum, and a leader would take such offsets for lost and let consumers skip them.
+func contradictions(remote RemoteView, h epoch.History, from, to int64) audit.Findings {
+	if len(h) == 0 {
+		return nil
+	}
+	copies := remote.Copies()
+	inGap := func(end int64) audit.Findings {
+		for _, s := range copies {
+			if at := max(s.Base, from); at < min(s.End, end) {
+				detail := fmt.Sprintf("the remote copy of offset %d has other leader epochs than the log", at)
+				return audit.Findings{{Kind: audit.MissingHead, Offset: at, End: end, Detail: detail, Inferred: true}}
+			}
+		}
+		return nil
+	}
+	from = max(from, h[0].StartOffset)
+	for base, next := range remote.Ranges(h, from) {
+		if end := min(base, to); from < end && inGap(end) != nil {
+			return inGap(end)
+		}
+		from = max(from, next)
+	}
+	return inGap(to)
 }
 
 // restoreEpochs extends a history that was rebuilt from the local segments by the epochs of the remote ones. Where those
