@@ -144,7 +144,7 @@ func (l *ledger) observe(n *node) {
 	notes.missedDeletion = notes.missedDeletion && (!o.Settled || o.LogStart < l.mustStart)
 	switch {
 	case !justified:
-		w.fail("node %d: %s starts at %d, but only records below %d were allowed to go", n.id, l.t.name, o.LogStart, l.mayStart)
+		w.fail("node %d: %s starts at %d and ends at %d, but only records below %d were allowed to go", n.id, l.t.name, o.LogStart, o.LogEnd, l.mayStart)
 	case o.LogEnd < l.end():
 		w.fail("node %d is in sync, but %s ends at %d; committed is all below %d", n.id, l.t.name, o.LogEnd, l.end())
 	case o.Settled && s.Leading && s.LeaderEpoch == l.t.newest.LeaderEpoch && o.LogStart < l.mustStart:
@@ -166,7 +166,15 @@ func (l *ledger) justify(n *node, log *storage.Log) bool {
 	if l.remote == nil {
 		return l.allowStart(o.LogStart, l.notes(n).bytes(o.LogStart, o.LogEnd), l.w.clock.Now())
 	}
-	return l.allowStart(o.LogStart, l.bytesInTiers(log, o.LogStart, o.LogEnd), l.w.clock.Now())
+	size := l.bytesInTiers(log, o.LogStart, o.LogEnd)
+	for offset := o.LogStart - 1; l.w.badClock != nil; offset-- { // a segment of markers that a slow clock has stamped goes by age
+		r, ok := l.at(offset)
+		if !ok || r.batch.visibility != marker {
+			break
+		}
+		size += int64(l.remote.written[epochOffset{r.batch.leaderEpoch, offset}].Len())
+	}
+	return l.allowStart(o.LogStart, size, l.w.clock.Now())
 }
 
 // checkJoined reads a replica that has joined the ISR, and often makes it the next victim: what it has just done is least durable.
@@ -228,6 +236,7 @@ func (l *ledger) accept(b batch.Batch) error {
 func (l *ledger) electedUncleanly(n *node, log *storage.Log, epoch int32) {
 	l.t.cut = epoch
 	if !l.t.wild {
+		l.checkSuperseded(log)
 		return
 	}
 	o, first := log.Offsets(), log.LogStart()
@@ -245,6 +254,16 @@ func (l *ledger) electedUncleanly(n *node, log *storage.Log, epoch int32) {
 		l.nodes[i].ledIn = 0
 	}
 	n.logger.Info("- model rewound", "partition", l.t.name, "start", o.LogStart, "end", o.LogEnd)
+}
+
+// checkSuperseded ends the run if the winner holds a record of a later epoch in place of the last committed one. No log
+// shows that this epoch was discarded when nothing was written since; docs/internals/unclean-recovery.md lists the limit.
+func (l *ledger) checkSuperseded(log *storage.Log) {
+	last, ok := l.at(l.end() - 1)
+	if epoch, known := log.EpochAt(l.end() - 1); ok && known && epoch > last.batch.leaderEpoch && l.kind == copiesTopic && l.w.err == nil {
+		l.w.count.Void++
+		l.w.err = errVoid
+	}
 }
 
 // checkAck requires that a batch that is acknowledged to its producer is committed, and at the offset given.

@@ -180,7 +180,7 @@ type Counters struct {
 	Committed      int // transactions of workers, as they know
 	Zombies        int // workers that died or hung
 	Shown          int // batches read with read_committed
-	Runs, Void     int // with workers; those with workers or a share group in which an unclean election may have lost records
+	Runs, Void     int // with workers; those in which an unclean election may have lost records
 	Blackouts      int
 	Wipes          int
 	Rollbacks      int

@@ -43,7 +43,7 @@ func (l *ledger) readTiers(n *node, r *partition.Replica, from, end int64, isola
 			err = t.lookUpTime()
 		}
 		if err == nil && t.current() && r.Log().Tiers().Settled {
-			err = l.checkHead(r.Log())
+			err = l.checkHead(n, r.Log())
 		}
 		if err != nil && !errors.Is(err, errUnreadable) {
 			l.w.fail("node %d: %s: %v", n.id, l.t.name, err)

@@ -145,13 +145,16 @@ func (l *ledger) adoptRemote(n *node, log *storage.Log) (first int64) {
 }
 
 // checkHead requires an in-sync replica to know the leader epochs and the producers of records that it may never have had.
-func (l *ledger) checkHead(log *storage.Log) error {
+func (l *ledger) checkHead(n *node, log *storage.Log) error {
 	o := log.Tiers()
 	for offset := max(o.LogStart, l.mayStart); offset < o.LocalStart; offset++ {
 		r, ok := l.at(offset)
 		if epoch, known := log.EpochAt(offset); ok && (!known || epoch != r.batch.leaderEpoch) {
 			return fmt.Errorf("offset %d is of leader epoch %d, but the replica has %v", offset, r.batch.leaderEpoch, log.Epochs())
 		}
+	}
+	if l.notes(n).corrupt { // the producer state may wait for a repair
+		return nil
 	}
 	known := log.ActiveProducers()
 	for _, pid := range slices.Sorted(maps.Keys(l.last)) {
