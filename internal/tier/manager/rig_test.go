@@ -50,7 +50,6 @@ type rig struct {
 	effective *config.Effective
 	batches   []batch.Batch // of the metadata topic
 	appended  chan struct{}
-	puts      int
 	created   int
 	frozen    time.Time // the deletion time, if it stands still
 	onStore   func(ctx context.Context, op string) error
@@ -223,7 +222,6 @@ func (r *rig) fault(ctx context.Context, op string) error {
 }
 
 func (r *rig) Put(ctx context.Context, key string, body io.Reader) (int64, error) {
-	r.locked(func() { r.puts++ })
 	if err := r.fault(ctx, "put "+key[strings.LastIndex(key, "."):]); err != nil {
 		return 0, err
 	}
