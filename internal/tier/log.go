@@ -65,14 +65,6 @@ func (l *Log) Copyable(lag Limits, nowMs int64) (ready []Local, due int64) {
 	return rest[:len(rest)-1], Never
 }
 
-// EpochsOf returns the leader epochs of a local segment, or nil if some of its records have none.
-func (l *Log) EpochsOf(s Local) epoch.History {
-	if _, ok := l.Epochs.At(max(s.Base, l.Start)); !ok {
-		return nil
-	}
-	return l.Epochs.From(s.Base).Below(s.Next)
-}
-
 // Gap returns the first range of the log, end exclusive, that is in neither tier.
 func (l *Log) Gap() (from, to int64, found bool) {
 	from, to = l.Start, l.localStart()

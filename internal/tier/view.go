@@ -15,9 +15,7 @@ import (
 type View struct {
 	segments []*Segment // by start offset, end offset and id
 	reach    []int64    // reach[i] is the largest end offset in segments[:i+1]
-	size     int64
-	readable int
-	expired  int64 // the offset after the last readable segment that has been deleted
+	expired  int64      // the offset after the last readable segment that has been deleted
 }
 
 // NewView returns the view of the given segments, which must not change afterwards.
@@ -33,19 +31,12 @@ func NewView(segments ...*Segment) *View {
 	for i, s := range v.segments {
 		reach = max(reach, s.EndOffset)
 		v.reach[i] = reach
-		if s.State == CopyFinished {
-			v.size += s.Size
-			v.readable++
-		}
 	}
 	return v
 }
 
 // Segments returns all segments by start offset. The caller must not change the slice.
 func (v *View) Segments() []*Segment { return v.segments }
-
-// Size returns the bytes and the number of the readable segments, whatever their epochs.
-func (v *View) Size() (bytes int64, segments int) { return v.size, v.readable }
 
 // Lookup returns the segment with that start offset and id, or nil.
 func (v *View) Lookup(start int64, id uuid.UUID) *Segment {
@@ -105,26 +96,6 @@ func (v *View) From(h epoch.History, offset int64) iter.Seq[Span] {
 			s, ok = v.Next(h, s.Last+1)
 		}
 	}
-}
-
-// Since yields those segments of From that have a timestamp at or after the given one. The record that has it may lie
-// below from or beyond Last, so a search may need more than the first.
-func (v *View) Since(h epoch.History, from, timestamp int64) iter.Seq[Span] {
-	return func(yield func(Span) bool) {
-		for s := range v.From(h, from) {
-			if s.MaxTimestamp >= timestamp && !yield(s) {
-				return
-			}
-		}
-	}
-}
-
-// Start returns the start offset of the log's first readable segment.
-func (v *View) Start(h epoch.History) (int64, bool) {
-	for s := range v.Spans(h, 0) {
-		return s.StartOffset, true
-	}
-	return -1, false
 }
 
 // Highest returns the log's last offset in a readable segment, or -1 (KIP-1005).
