@@ -101,15 +101,15 @@ func (l Load) Print(e *cli.Env, format cli.Format) error {
 	}
 	if format != "" {
 		n := l.Brokers(io.Discard)
-		var each, all, remote any
-		if l.Local > 0 {
-			remote = int64(min(l.kept(), 1<<62))
-		}
+		var each, all any
 		if l.DiskSize > 0 {
 			each, all = l.Disks(), n*l.Disks()
 		}
-		t := cli.Table{Columns: []string{"brokers", "controllers", "disksPerBroker", "disks", "remoteBytes"}}
-		t.Add(n, Controllers(l.Failures), each, all, remote)
+		t := cli.Table{Columns: []string{"brokers", "controllers", "disksPerBroker", "disks"}}
+		t.Add(n, Controllers(l.Failures), each, all)
+		if l.Local > 0 {
+			t.Columns, t.Rows[0] = append(t.Columns, "remoteBytes"), append(t.Rows[0], int64(min(l.kept(), 1<<62)))
+		}
 		return e.Show(format, t)
 	}
 	n := l.Brokers(e.Stdout)

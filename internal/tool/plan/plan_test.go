@@ -33,6 +33,16 @@ func TestBrokers(t *testing.T) {
 	}
 }
 
+func TestPrintNamesTheRemoteSize(t *testing.T) {
+	for format, want := range map[cli.Format]string{"": "remote storage: 10 TB", "json": `"remoteBytes": 10000000000000`} {
+		var b strings.Builder
+		err := Load{Data: 1e13, Retention: 100, Local: 1, Capacity: 1e12, Replicas: 3}.Print(&cli.Env{Stdout: &b, Stderr: &b}, format)
+		if err != nil || !strings.Contains(b.String(), want) || strings.Contains(b.String(), "ignored") || strings.Contains(b.String(), "full") {
+			t.Errorf("%v\n%s", err, &b)
+		}
+	}
+}
+
 func TestPrint(t *testing.T) {
 	for format, want := range map[cli.Format]string{"": "3 in each broker, 9 in all", "json": `"disks": 9`} {
 		var b strings.Builder
