@@ -14,6 +14,7 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
+	"weir/internal/protocol/uuid"
 )
 
 // newNode returns a node whose log directory holds the given files.
@@ -90,6 +91,27 @@ func TestOwnership(t *testing.T) {
 		n.User = c.user
 		r.checkOwnership(t.Context(), n)
 		requireFindings(t, &r, c.want...)
+	}
+}
+
+func TestTieredTopicNeedsAStore(t *testing.T) {
+	d := image.NewDelta(image.New())
+	for _, record := range []records.Metadata{
+		&records.TopicRecord{Name: "orders", TopicID: uuid.UUID{1, 2}},
+		&records.ConfigRecord{ResourceType: image.ResourceTopic, ResourceName: "orders", Name: config.TieredKey, Value: new("true")},
+	} {
+		if err := d.Replay(records.Versioned{Record: record}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for text, want := range map[string][]string{"": {"risk: this node has no store for tiered storage: orders"}, config.KeyStoreURL + "=file:///remote": nil} {
+		s, _, err := config.Load("f", []byte(text), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var r Report
+		r.checkTopicConfigs(Node{Static: s, Config: &config.Node{}}, d.Image())
+		requireFindings(t, &r, want...)
 	}
 }
 

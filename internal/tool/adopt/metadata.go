@@ -129,8 +129,8 @@ func (r *Report) checkTopicConfigs(n Node, img *image.Image) {
 			tiered = append(tiered, topic.Name)
 		}
 	}
-	if len(tiered) > 0 {
-		r.add(Risk, "topics with tiered storage", "%s: their replicas must stay on Apache Kafka brokers", abbreviate(tiered))
+	if len(tiered) > 0 && !n.Static.Tiering() {
+		r.add(Risk, "this node has no store for tiered storage", "%s: give it the store of the other nodes, or it cannot serve or alter these topics", abbreviate(tiered))
 	}
 	if len(suspended) > 0 {
 		r.add(Risk, "retention and compaction would be suspended", "%s: correct the invalid setting", abbreviate(suspended))
