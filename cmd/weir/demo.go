@@ -40,6 +40,7 @@ is in a temporary directory, removed at the end, unless --data says otherwise.`,
 	cmd.Flags().IntVar(&o.Nodes, "nodes", 3, "how many nodes")
 	cmd.Flags().StringVar(&o.Dir, "data", "", "where the data goes (default: a temporary directory, removed at the end)")
 	cmd.Flags().IntVar(&o.Rate, "rate", 1000, "records per second")
+	cmd.Flags().BoolVar(&o.Tiered, "tiered", false, "move old segments to remote storage, which is a folder beside the nodes")
 	cmd.Flags().StringVar(&o.Console, "console-listen", "", "the console's loopback address (default: "+console.DefaultAddress+", or a free port)")
 	return cmd
 }

@@ -29,6 +29,7 @@ const stopTimeout = 5 * time.Second
 type cluster struct {
 	exe   string
 	nodes []*node
+	store string // the folder of remote storage; empty without it
 
 	mu sync.Mutex // guards the nodes' fields that change
 }
@@ -43,8 +44,14 @@ type node struct {
 }
 
 // newCluster lays out directories and settings, and formats.
-func newCluster(exe, dir string, n int) (*cluster, error) {
+func newCluster(exe, dir string, n int, tiered bool) (*cluster, error) {
 	c := &cluster{exe: exe}
+	if tiered {
+		c.store = filepath.Join(dir, "remote")
+		if err := os.MkdirAll(c.store, 0o750); err != nil {
+			return nil, err
+		}
+	}
 	var voters []string
 	for i := 1; i <= n; i++ {
 		port, err := freePort(firstPort + i - 1)
@@ -93,6 +100,9 @@ default.replication.factor=%d
 offsets.topic.replication.factor=%d
 group.initial.rebalance.delay.ms=0
 `, x.id, x.port, x.control, strings.Join(voters, ","), filepath.Join(x.dir, "data"), factor, factor)
+	if c.store != "" {
+		properties += tieringProperties(c.store, factor)
+	}
 	if err := os.WriteFile(x.settings(), []byte(properties), 0o644); err != nil {
 		return err
 	}

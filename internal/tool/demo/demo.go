@@ -4,6 +4,7 @@
 //
 //	cluster.go  the nodes, each a process of its own: weir server FILE
 //	load.go     a producer and a consumer group, and what they see
+//	tiers.go    tiered storage
 //	view.go     the table
 //	console.go  the web console, and its controls for the nodes
 //
@@ -31,8 +32,10 @@ type Options struct {
 	// Dir is where the data goes; empty: a temporary directory, removed at the end.
 	Dir  string
 	Rate int // records per second
-	In   io.Reader
-	Out  io.Writer
+	// Tiered moves old segments to a store in Dir.
+	Tiered bool
+	In     io.Reader
+	Out    io.Writer
 	// Console is the address of the web console; empty: the default, or a free port if that is taken.
 	Console string
 	Screen  bool // Out is a terminal: the table is redrawn in place
@@ -61,7 +64,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	} else if o.Dir, err = filepath.Abs(o.Dir); err != nil {
 		return err
 	}
-	c, err := newCluster(o.Exe, o.Dir, o.Nodes)
+	c, err := newCluster(o.Exe, o.Dir, o.Nodes, o.Tiered)
 	if err != nil {
 		return err
 	}
@@ -83,6 +86,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	if err != nil {
 		return err
 	}
+	l.tiered = o.Tiered
 	defer func() {
 		cancel() // first, or the consumer waits to leave its group on nodes that may be dead
 		l.close()

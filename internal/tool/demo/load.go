@@ -29,6 +29,7 @@ type load struct {
 	readers *kgo.Client
 	nodes   int
 	rate    int
+	tiered  bool
 
 	mu       sync.Mutex
 	acked    int64
@@ -69,6 +70,9 @@ func (l *load) prepare(ctx context.Context) error {
 		c := kmsg.NewCreateTopicsRequestTopicConfig()
 		c.Name, c.Value = "min.insync.replicas", &two
 		t.Configs = append(t.Configs, c)
+	}
+	if l.tiered {
+		t.Configs = append(t.Configs, tieringConfigs()...)
 	}
 	req.Topics = append(req.Topics, t)
 	for {
@@ -173,6 +177,7 @@ func (l *load) resetGap() {
 // topicView is the topic as the table shows it.
 type topicView struct {
 	partitions    []kmsg.MetadataResponseTopicPartition
+	tiers         map[int32]string // by partition; nil without tiered storage
 	controller    int32
 	acked, failed int64
 	writes, reads float64 // per second
@@ -193,6 +198,9 @@ func (l *load) look(ctx context.Context) topicView {
 		v.partitions = res.Topics[0].Partitions
 	}
 	v.controller = l.controller(ctx)
+	if l.tiered {
+		v.tiers = l.describeTiers(ctx)
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := counts{at: time.Now(), acked: l.acked, read: l.read}

@@ -64,13 +64,17 @@ func (v view) write(out io.Writer) {
 		}
 		fmt.Fprintf(t, "%d\t127.0.0.1:%d\t%s\t%s\t%s\t%d\t%s\n", n.id, n.port, pid, n.state, memory, v.leads(n.id), role)
 	}
-	fmt.Fprintln(t, "\nPARTITION\tLEADER\tREPLICAS\tIN SYNC\t")
+	tiers := ""
+	if v.topic.tiers != nil {
+		tiers = "OFFSETS"
+	}
+	fmt.Fprintln(t, "\nPARTITION\tLEADER\tREPLICAS\tIN SYNC\t"+tiers)
 	for _, p := range v.topic.partitions {
 		leader := fmt.Sprint(p.Leader)
 		if p.Leader < 0 {
 			leader = "none"
 		}
-		fmt.Fprintf(t, "%s-%d\t%s\t%s\t%s\t\n", topic, p.Partition, leader, list(p.Replicas), list(p.ISR))
+		fmt.Fprintf(t, "%s-%d\t%s\t%s\t%s\t%s\n", topic, p.Partition, leader, list(p.Replicas), list(p.ISR), v.topic.tiers[p.Partition])
 	}
 	_ = t.Flush() // the table goes where the rest goes
 	w := v.topic
