@@ -1,6 +1,7 @@
 package topics
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -12,6 +13,18 @@ import (
 )
 
 const typeName = `name="confirm"`
+
+func TestBothTiersAreShown(t *testing.T) {
+	cluster := weirtest.Start(t, weirtest.Setting("weir.remote.storage.url", "file://"+t.TempDir()),
+		weirtest.Topic("cold", 1, "remote.storage.enable=true"), weirtest.Topic("plain", 1))
+	c := pagetest.New(t, cluster.Bootstrap(), Register)
+	c.Await("/topics/topic?name=cold", "Remote size")
+	c.Await("/topics/partition?name=cold&partition=0", "Last uploaded")
+	c.Await("/topics/topic?name=__remote_log_metadata", "Internal")
+	if page := c.Get("/topics/topic?name=plain"); strings.Contains(page, "Remote size") || strings.Contains(page, "Local size") {
+		t.Error("a topic that is not tiered shows tiers")
+	}
+}
 
 func TestChanges(t *testing.T) {
 	cluster := weirtest.Start(t, weirtest.Nodes(3))
