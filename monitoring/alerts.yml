@@ -88,6 +88,21 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has given up compacting {{ $value }} partitions."
           action: "Find the partition and the cause in the log of the broker before its disk fills up."
+      - alert: WeirUploadsLate
+        expr: weir_remote_upload_wait_seconds > 15 * 60
+        labels:
+          severity: warning
+        annotations:
+          summary: "A segment of {{ $labels.topic }} on {{ $labels.instance }} has waited for over 15 minutes for its upload."
+          action: "Run weir doctor for the cause, and remove it before the disks fill up (docs/operate/tiering.md)."
+      - alert: WeirRemoteReadsFail
+        expr: increase(kafka_server_brokertopicmetrics_remotefetcherrors_total[5m]) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} keeps failing to read {{ $labels.topic }} from remote storage."
+          action: "Run weir doctor, which tells a failing store from a damaged segment."
       - alert: WeirHangingTransaction
         expr: kafka_server_replicamanager_partitionswithlatetransactionscount > 0
         for: 5m

@@ -23,6 +23,7 @@ func (b *Broker) openMetrics() error {
 	}
 	if t := &b.tiering; t.manager != nil {
 		r.RegisterTiering(func() []metrics.TieredTopic { return observe.TieredTopics(b.image(), t.manager, t.reader) })
+		observe.RemoteReader(r, t.reader)
 	}
 	r.RegisterTLS(b.security.TLSMetrics)
 	b.telemetry.registerMetrics(r)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"strings"
 	"testing"
@@ -16,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/test/testnode"
+	"weir/test/tierload"
 )
 
 const metricsKey = "weir.metrics.listener"
@@ -36,6 +38,8 @@ func check(t *testing.T, errs ...error) {
 func freeAddress(t *testing.T) string { return fmt.Sprintf("127.0.0.1:%d", testnode.FreePort(t)) }
 
 func startCluster(t *testing.T, o testnode.ClusterOptions) *cluster {
+	maps.Copy(o.Props, tierload.Props(1))
+	o.Props["weir.remote.storage.url"] = "file://" + testnode.TempDir(t)
 	c := &cluster{Cluster: testnode.NewCluster(t, o)}
 	for _, n := range c.Nodes {
 		n.SetProp(t, metricsKey, freeAddress(t))
@@ -72,16 +76,16 @@ func (c *cluster) commit(t *testing.T, group, topic string, partitions int32, of
 	testnode.Until(t, testnode.Patience, "commit", func() error { return c.admin.CommitAllOffsets(t.Context(), group, offsets) })
 }
 
-// load leaves the topic orders with three partitions of 10, 11 and 12 flushed records, of which the group billing has
+// load leaves the tiered topic orders with three partitions of 10, 11 and 12 flushed records, of which the group billing has
 // consumed 4 each, and causes one error.
 func (c *cluster) load(t *testing.T, replicas int16) {
-	c.createTopic(t, "orders", 3, replicas, map[string]*string{"flush.messages": new("1")})
+	c.createTopic(t, "orders", 3, replicas, map[string]*string{"flush.messages": new("1"), "remote.storage.enable": new("true")})
 	for p := range int32(3) {
 		c.produce(t, "orders", p, 10+int(p))
 	}
 	c.commit(t, "billing", "orders", 3, 4)
-	if _, err := c.admin.CreateTopic(t.Context(), 1, 1, nil, "orders"); !errors.Is(err, kerr.TopicAlreadyExists) {
-		t.Fatalf("creating a topic twice: %v", err)
+	if _, err := c.admin.CreateTopic(t.Context(), 1, 1, nil, "no spaces"); !errors.Is(err, kerr.InvalidTopicException) {
+		t.Fatalf("creating a topic with an invalid name: %v", err)
 	}
 }
 

@@ -46,7 +46,7 @@ func (c *cluster) testValues(t *testing.T) {
 			all.one(3, "kafka_topic_partitions", "topic", "orders"),
 			all.one(6+7+8, "kafka_consumergroup_lag_sum", "consumergroup", "billing"),
 			all.one(3, "kafka_consumergroup_lag", "consumergroup", `"caf\xe9\n\"\\"`),
-			all.one(1, "kafka_network_requestmetrics_errors_total", "request", "CreateTopics", "error", "TOPIC_ALREADY_EXISTS"),
+			all.one(1, "kafka_network_requestmetrics_errors_total", "request", "CreateTopics", "error", "INVALID_TOPIC_EXCEPTION"),
 			all.one(1, "kafka_server_raftmetrics_current_state", "current_state", "leader"),
 			all.positive("kafka_server_raftmetrics_current_state", "current_state", "observer"),
 			all.positive("kafka_log_logflushstats_logflushrateandtimems"),
@@ -111,7 +111,7 @@ func (c *cluster) testFollowerLag(t *testing.T) {
 }
 
 func (c *cluster) testLimit(t *testing.T) {
-	const wide, others, commits = 66, 5, 4
+	const wide, others, commits = 66, 8, 4
 	c.createTopic(t, "wide", wide, 1, nil)
 	c.commit(t, "wide", "wide", wide, 0)
 	c.until(t, "a cut at the limit", c.Nodes, func(all scraped) []error {

@@ -39,3 +39,12 @@ func TieredTopics(img *image.Image, m *manager.Manager, r *reader.Reader) []metr
 	}
 	return all
 }
+
+// RemoteReader shows the queue, the cache and the quota of remote reads.
+func RemoteReader(r *metrics.Registry, remote *reader.Reader) {
+	stats := func() reader.Stats { return remote.Stats(func(string) bool { return true }) }
+	r.Gauge("kafka_log_remote_remotestoragethreadpool_remotelogreadertaskqueuesize", "Reads that wait for their turn at the store.",
+		func() float64 { return float64(stats().Queued) })
+	r.Gauge("weir_remote_cache_bytes", "Memory that the cache of remote reads holds.", func() float64 { return float64(stats().CacheBytes) })
+	r.Counter("weir_remote_throttled_reads_total", "Remote reads that the fetch quota has delayed.", func() float64 { return float64(stats().Throttled) })
+}
