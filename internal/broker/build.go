@@ -35,7 +35,7 @@ func (b *Broker) openDirs(ctx context.Context) error {
 	}
 	files, buffers := storage.NewFileLimiter(b.o.OpenFiles), segment.NewBuffers()
 	b.dirs, err = dirs.Open(dirs.Options{
-		FS: b.o.FS, Clock: b.clock, Rand: rng.System(), Logger: b.log(loggers.Storage),
+		FS: b.o.FS, Clock: b.clock, Rand: rng.System(), Logger: b.log(loggers.Storage), Tiering: b.o.Static.Tiering(),
 		Log: func(checkpoint.TopicPartition) storage.Options {
 			now, current := defaults, initial
 			if b.replicas != nil { // dynamic values are known by now, and none was while logs were loaded

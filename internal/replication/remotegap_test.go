@@ -3,6 +3,7 @@ package replication
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/internal/metadata/image"
@@ -30,7 +31,7 @@ func TestFollowerJoinsALeaderWithoutASegmentToStartAfter(t *testing.T) {
 				time.Sleep(20 * time.Second) // virtual
 				mine := e.get(t1, 0)
 				wantTiers(t, mine, 0, 0, 0)
-				time.Sleep(20 * time.Second)
+				time.Sleep(20 * time.Second) // virtual
 				wantTiers(t, mine, 0, 4, 6)
 				if got, want := mine.Log().Epochs(), l.Log().Epochs(); !slices.Equal(got, want) {
 					t.Errorf("epochs %v, want %v", got, want)
@@ -48,7 +49,7 @@ func TestFollowerWaitsForMetadataThatItsLeaderHas(t *testing.T) {
 		time.Sleep(2 * time.Minute) // virtual
 		wantTiers(t, e.get(t1, 0), 0, 0, 0)
 		r.set(func() { r.segments = l.remote.segments })
-		time.Sleep(5 * time.Second)
+		time.Sleep(5 * time.Second) // virtual
 		wantTiers(t, e.get(t1, 0), 0, 4, 6)
 	})
 }
@@ -80,14 +81,14 @@ func TestPartitionsThatWaitForRemoteStorageDoNotDelayOthers(t *testing.T) {
 				p.PartitionID = id + 1
 				e.replay(p)
 			}
-			time.Sleep(5 * time.Second)
+			time.Sleep(5 * time.Second) // virtual
 			before := l.count()
-			time.Sleep(10 * time.Second)
+			time.Sleep(10 * time.Second) // virtual
 			if n := l.count() - before; n > 10*waiting {
 				t.Errorf("unloaded %v: %d requests in ten seconds", unloaded, n)
 			}
 			l.produce(t, "e")
-			time.Sleep(time.Millisecond)
+			synctest.Wait()
 			if end := e.get(t1, 0).Log().LogEnd(); end != 7 || e.get(t1, waiting).Log().LogEnd() != 0 {
 				t.Errorf("unloaded %v: the partition that is in sync ends at %d", unloaded, end)
 			}

@@ -31,6 +31,8 @@ type Options struct {
 	RecoveryThreads int
 	// Sequential loads and closes one directory after another, so that a simulation replays exactly.
 	Sequential bool
+	// Tiering means that the node has tiered storage, so that leader epochs may begin before a log's first segment.
+	Tiering bool
 	// Adopted is set on a node that was converted from ZooKeeper mode. Its clean shutdown there counts as one in broker epoch 0.
 	Adopted  bool
 	Cordoned []string // cordoned.log.dirs

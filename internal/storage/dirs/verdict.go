@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"weir/internal/storage"
+	"weir/internal/storage/audit"
 	"weir/internal/storage/checkpoint"
 )
 
@@ -97,7 +98,11 @@ func (l *loading) lossesSinceKill() (losses []error) {
 func (l *loading) loss(p checkpoint.TopicPartition, end int64) error {
 	now := int64(0)
 	if log, dir := l.set.Log(p); log != nil {
-		if findings := log.Audit(math.MaxInt32).Findings; dir == l.dir && len(findings) > 0 {
+		findings := log.Audit(math.MaxInt32).Findings
+		if l.set.o.Tiering { // Apache Kafka leaves every tiered log like that; a local one is still judged before it serves
+			findings = slices.DeleteFunc(findings, func(f audit.Finding) bool { return f.Inferred })
+		}
+		if dir == l.dir && len(findings) > 0 {
 			return fmt.Errorf("%s: %s", p, findings)
 		}
 		now = log.LogEnd()
