@@ -80,7 +80,7 @@ func Convert(root *Node, opts Options) Result {
 		return c.result
 	}
 	c.emit(records.Versioned{Record: &records.FeatureLevelRecord{Name: image.FeatureMetadata, FeatureLevel: MetadataVersion}})
-	c.checkLayout(root, layout(), "")
+	c.checkLayout(root, Needed(), "")
 	c.checkOperations()
 	c.convertTopics()
 	c.convertTopicConfigs()

@@ -65,9 +65,6 @@ func Changed(a, b *Node) (path string, changed bool) {
 // Selection is known, but only its name matters.
 type Selection map[string]Selection
 
-// Needed returns the selection for a cluster's chroot.
-func Needed() Selection { return layout() }
-
 // Child returns nil if the child need not be read.
 func (s Selection) Child(name string) Selection {
 	child, _ := s.lookup(name)
@@ -81,7 +78,8 @@ func (s Selection) lookup(name string) (child Selection, known bool) {
 	return child, known
 }
 
-func layout() Selection {
+// Needed returns the selection for a cluster's chroot.
+func Needed() Selection {
 	leaf, names := Selection{}, Selection{"*": nil}
 	leaves := Selection{"*": leaf}
 	return Selection{
