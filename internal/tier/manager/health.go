@@ -40,7 +40,7 @@ func (m *Manager) suspectStore(ctx context.Context) {
 
 // probe reports whether another one is needed.
 func (m *Manager) probe(ctx context.Context, successes int) bool {
-	probing, cancel := clock.WithTimeout(ctx, m.o.Clock, min(m.o.StoreTimeout, m.patience()))
+	probing, cancel := clock.WithTimeout(ctx, m.o.Clock, min(m.o.StoreTimeout, m.reportDelay()))
 	err := m.o.Archive.Probe(probing)
 	cancel()
 	m.mu.Lock()
@@ -78,7 +78,7 @@ func (m *Manager) setStoreErrorLocked(err error) {
 // orphanGraces is how long segments without a topic must have been left alone, in units of Grace.
 const orphanGraces = 10
 
-// reportOrphans tells of segments whose topic was deleted without this broker seeing it. It does not delete them, because a
+// reportOrphans logs segments whose topic was deleted without this broker seeing it. It does not delete them, because a
 // topic can also be missing after the cluster's metadata was restored from an older copy.
 func (m *Manager) reportOrphans(now time.Time) {
 	m.mu.Lock()

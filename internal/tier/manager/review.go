@@ -122,7 +122,7 @@ func (m *Manager) wait(j *job, now time.Time, cause error) {
 		return
 	}
 	j.usage = nil
-	switch late := j.changed.Add(m.patience()); {
+	switch late := j.changed.Add(m.reportDelay()); {
 	case j.feed == nil && j.replica == nil:
 		m.retireLocked(j, now)
 	case j.feed == nil: // its creation reports for itself
@@ -174,7 +174,7 @@ func (m *Manager) visitInterval(c *config.Topic) time.Duration {
 	return min(m.o.Interval, clock.Duration(c.SegmentMs, time.Millisecond)/4)
 }
 
-// visit looks after the active segment, whose growth wakes nobody. It closes one that is older than segment.ms, so that the
+// visit checks the active segment, whose growth does not call Wake. It closes one that is older than segment.ms, so that the
 // records of an idle partition reach the store too.
 func (m *Manager) visit(j *job, now time.Time) {
 	log := j.replica.Log()
@@ -190,7 +190,7 @@ func (m *Manager) visit(j *job, now time.Time) {
 	}
 }
 
-// reportGap tells of offsets that the log should have and that no segment is known for.
+// reportGap logs offsets that the log should have and that no segment is known for.
 func (m *Manager) reportGap(j *job, s *snapshot) {
 	from, to, found := s.Gap()
 	switch {

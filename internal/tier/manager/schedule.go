@@ -83,10 +83,11 @@ func (m *Manager) postponeLocked(r *retry, first, most time.Duration) {
 
 // isLasting reports whether failed requests to a broker are more than an election explains.
 func (m *Manager) isLasting(r *retry, err error) bool {
-	return errors.Is(err, kerr.TopicAuthorizationFailed) || peer.KindOf(err) == peer.Denied || m.o.Clock.Now().Sub(r.since) >= m.patience()
+	return errors.Is(err, kerr.TopicAuthorizationFailed) || peer.KindOf(err) == peer.Denied || m.o.Clock.Now().Sub(r.since) >= m.reportDelay()
 }
 
-func (m *Manager) patience() time.Duration { return 2 * m.o.RequestTimeout }
+// reportDelay is how long a failure or a wait may last before it is reported.
+func (m *Manager) reportDelay() time.Duration { return 2 * m.o.RequestTimeout }
 
 func poke(c chan struct{}) {
 	select {
