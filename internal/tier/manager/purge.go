@@ -102,10 +102,8 @@ func (m *Manager) purge(ctx context.Context, j *job) error {
 	first := j.retries[purging].failures % len(due)
 	m.mu.Unlock()
 	due = slices.Concat(due[first:], due[:first])[:min(len(due), purgeBatch)]
-	if s.givesUpAll() {
-		if err := m.confirmGivenUp(j); err != nil {
-			return err
-		}
+	if err := m.confirm(j, s); err != nil {
+		return err
 	}
 	if err := m.update(j, s.feed, tier.DeleteStarted, due...); err != nil {
 		return err
@@ -132,16 +130,16 @@ func (m *Manager) purge(ctx context.Context, j *job) error {
 	return err
 }
 
-// confirmGivenUp checks with a fresh image that the segments which were chosen before the call are still unwanted. A broker
-// that is cut off from the controller would otherwise delete what others upload after tiering is turned on again.
-func (m *Manager) confirmGivenUp(j *job) error {
+// confirm checks with a fresh image that the job may still delete the segments that it chose by a snapshot. A broker that is
+// cut off from the controller would otherwise delete what its successor keeps, or uploads after tiering is turned on again.
+func (m *Manager) confirm(j *job, chosenBy *snapshot) error {
 	ctx, cancel := clock.WithTimeout(j.ctx, m.o.Clock, m.o.RequestTimeout)
 	defer cancel()
 	if err := m.o.CatchUp(ctx); err != nil {
 		return err
 	}
 	s, err := m.snapshot(j)
-	if err == nil && !s.givesUpAll() {
+	if err == nil && chosenBy.givesUpAll() && !s.givesUpAll() {
 		return errUnsettled
 	}
 	return err
