@@ -92,14 +92,14 @@ func (f *adoptFlags) run(ctx context.Context, e *cli.Env, file string) error {
 	switch {
 	case f.kraft != "":
 		return printKRaftFile(e, f.server, file, f.kraft)
+	case f.convert == "" && !f.undo && isEnsembleFile(file):
+		report.Stop("this step needs a broker's server.properties", fmt.Errorf("%s is ZooKeeper's file, which takes only --convert and --undo", file))
 	case f.export != "":
 		err = exportCluster(ctx, &report, f.server, file, f.export)
 	case f.convert != "":
 		convertNode(ctx, &report, f.server, file, f.convert)
 	case f.undo:
-		if n, _ := readAdoptedNode(&report, f.server, file); n != nil {
-			report.Undo(*n)
-		}
+		undoNode(&report, f.server, file)
 	default:
 		err = examineNode(ctx, &report, f.server, file)
 	}

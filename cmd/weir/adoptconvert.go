@@ -3,11 +3,13 @@ package main
 import (
 	"context"
 	"crypto/rand"
+	"fmt"
 	"io"
 	"log/slog"
 	"os"
 
 	"weir/internal/admin/client"
+	"weir/internal/base/vfs"
 	"weir/internal/cli"
 	"weir/internal/metadata/format"
 	"weir/internal/tool/adopt"
@@ -22,6 +24,9 @@ func examineJoiningBroker(ctx context.Context, report *adopt.Report, f serverFla
 	}
 	refusal := newBootstrap(n.FS, nil, slog.New(report.LogHandler())).CheckDirectories(n.Config)
 	if refusal == nil {
+		if err := checkPresent(n); err != nil {
+			report.Skip("the directories, because " + err.Error())
+		}
 		report.Skip("the cluster at zookeeper.connect, which must be served by Weir (docs/operate/zookeeper.md)")
 		return
 	}
@@ -35,11 +40,39 @@ func examineJoiningBroker(ctx context.Context, report *adopt.Report, f serverFla
 	}
 }
 
+// checkPresent catches a relative path that is resolved in the wrong directory, which would otherwise look like a new node.
+func checkPresent(n adopt.Node) error {
+	exists, err := vfs.Exists(n.FS, n.Config.MetadataDir)
+	if err == nil && !exists {
+		err = fmt.Errorf("%s does not exist: check the file, the working directory and the mounts", n.Config.MetadataDir)
+	}
+	return err
+}
+
+// undoNode is weir adopt --undo.
+func undoNode(report *adopt.Report, f serverFlags, file string) {
+	n, _ := readAdoptedNode(report, f, file)
+	if n == nil {
+		return
+	}
+	if err := checkPresent(*n); err != nil {
+		report.Stop("the conversion cannot be undone", err)
+		return
+	}
+	report.Undo(*n)
+}
+
+// isEnsembleFile leaves it to the reader of a broker's file to report one that cannot be read.
+func isEnsembleFile(file string) bool {
+	text, err := os.ReadFile(file)
+	return err == nil && isEnsemble(text)
+}
+
 // readAdoptedNode reads a server.properties, or a zookeeper.properties, for which it also returns the ensemble.
 // It returns no node if the file cannot be used.
 func readAdoptedNode(report *adopt.Report, f serverFlags, file string) (*adopt.Node, *bootstrap.Ensemble) {
 	n := &adopt.Node{FS: openDisk(), User: adopt.CurrentUser()}
-	if text, err := os.ReadFile(file); err != nil || !isEnsemble(text) {
+	if !isEnsembleFile(file) {
 		if n.Static, n.Config = examineSettings(report, f, file); report.Refused() {
 			return nil, nil
 		}
@@ -64,9 +97,19 @@ func convertNode(ctx context.Context, report *adopt.Report, f serverFlags, file,
 		return
 	}
 	export, origin, err := adopt.ReadExportFile(n.FS, path)
+	if err != nil {
+		report.Stop("the export cannot be read", err)
+		return
+	}
+	if ensemble != nil {
+		if err := checkPresent(*n); err != nil {
+			report.Stop("ZooKeeper's dataDir was not found", fmt.Errorf("%w. On a new machine, create it", err))
+			return
+		}
+	}
 	c := adopt.Conversion{Node: *n, Rand: rand.Reader, ExportedAt: origin.Time}
 	cluster := adopt.Cluster{FS: n.FS, Host: client.Host()}
-	if err == nil && ensemble == nil && n.Static.JoinsByZooKeeper() {
+	if ensemble == nil && n.Static.JoinsByZooKeeper() {
 		cluster, err = readCluster(f, file)
 	}
 	if err == nil && ensemble != nil {

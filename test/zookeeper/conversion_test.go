@@ -237,6 +237,7 @@ func TestConvertedNodesNeedTheAuthorizer(t *testing.T) {
 	const key = "authorizer.class.name"
 	c := newStoppedCluster(t)
 	c.writeExport("secured", 1, map[string]string{key: "kafka.security.auth.SimpleAclAuthorizer"})
+	c.write("zk/version-2/snapshot.0", "ZooKeeper's")
 	c.write("zookeeper.properties", fmt.Sprintf("dataDir=zk\nclientPort=%d\nclientPortAddress=127.0.0.1\n", testnode.FreePort(t)))
 	c.write("server.properties", fmt.Sprintf("listeners=PLAINTEXT://%s\nlog.dirs=data\nzookeeper.connect=%s\n", c.addresses[0], freeAddress(t)))
 	for command, file := range map[string]string{"server": "server.properties", "zookeeper-server": "zookeeper.properties"} {
@@ -246,4 +247,19 @@ func TestConvertedNodesNeedTheAuthorizer(t *testing.T) {
 	}
 	c.write("kraft.properties", c.weir("adopt", "server.properties", "--kraft", "9@"+freeAddress(t)).succeed(""))
 	c.weir("server", "kraft.properties").fail("without " + key)
+}
+
+func TestConversionNamesWrongFilesAndDirectories(t *testing.T) {
+	t.Parallel()
+	c := newStoppedCluster(t)
+	c.write("zookeeper.properties", "dataDir=elsewhere\n")
+	c.write("server.properties", "log.dirs=elsewhere\nzookeeper.connect=unused\n")
+	const missing = "elsewhere does not exist"
+	c.weir("adopt", "server.properties").fail(missing)
+	c.weir("adopt", "server.properties", "--undo").fail(missing)
+	c.weir("adopt", "zookeeper.properties", "--convert", "right").fail(missing)
+	c.weir("adopt", "zookeeper.properties", "--undo").fail(missing)
+	c.weir("adopt", "zookeeper.properties").fail("takes only --convert and --undo")
+	c.weir("adopt", "zookeeper.properties", "--export", "new").fail("takes only --convert and --undo")
+	c.weir("adopt", "server.properties", "--convert", "zookeeper.properties").fail("not a file that --export wrote")
 }

@@ -34,7 +34,7 @@ func ReadExportFile(fsys vfs.FS, path string) (*convert.Export, Origin, error) {
 	if errors.As(err, new(*fs.PathError)) {
 		return nil, Origin{}, err
 	} else if err != nil {
-		return nil, Origin{}, fmt.Errorf("%s is not a whole export: %w", path, err)
+		return nil, Origin{}, fmt.Errorf("%s is incomplete, damaged or not a file that --export wrote (%w)", path, err)
 	}
 	origin, recs := cutOrigin(recs)
 	e, err := convert.FromRecords(recs)

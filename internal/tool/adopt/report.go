@@ -45,6 +45,12 @@ func (r *Report) add(s doctor.Severity, title, format string, args ...any) {
 // Refuse adds a reason why the node would not start.
 func (r *Report) Refuse(err error) { r.add(Broken, "Weir cannot run this node", "%v", err) }
 
+// Stop adds the reason why a step was not begun.
+func (r *Report) Stop(title string, err error) {
+	r.add(Broken, title, "%v", err)
+	r.outcome = outcomeUnchanged
+}
+
 // AddSettings adds the result of the server's configuration check.
 func (r *Report) AddSettings(c *config.Report) {
 	for _, problem := range c.Problems {

@@ -54,7 +54,8 @@ func checkUndo(n Node, all []*directory) error {
 		return errors.New("this node has started, so its logs may hold leader epochs and producer ids that ZooKeeper does not know. " +
 			"Apache Kafka can take it over in KRaft mode (docs/operate/migration.md)")
 	case started:
-		return errors.New("this controller has started. ZooKeeper's own files are unchanged, but they are outdated once any broker has started")
+		return errors.New("this controller has started. ZooKeeper's own files are unchanged, but they are outdated once any broker has started. " +
+			"If none has, move everything but ZooKeeper's files (version-2 and myid) out of " + n.Config.MetadataDir + ", hidden files included")
 	}
 	for _, d := range all {
 		switch {

@@ -21,7 +21,8 @@ const (
 type ForeignError struct{ Server string }
 
 func (e *ForeignError) Error() string {
-	return fmt.Sprintf("%s is a real ZooKeeper, which Weir does not use; nothing was changed there. %s", e.Server, config.MigrationAdvice)
+	return fmt.Sprintf("%s is a real ZooKeeper, which Weir does not use; nothing was changed there. "+
+		"If all nodes are converted, stop it and start Weir's controllers in its place. %s", e.Server, config.MigrationAdvice)
 }
 
 // Status sends ZooKeeper's srvr command and returns the response.
