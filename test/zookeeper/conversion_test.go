@@ -263,3 +263,21 @@ func TestConversionNamesWrongFilesAndDirectories(t *testing.T) {
 	c.weir("adopt", "zookeeper.properties", "--export", "new").fail("takes only --convert and --undo")
 	c.weir("adopt", "server.properties", "--convert", "zookeeper.properties").fail("not a file that --export wrote")
 }
+
+func TestConvertedBrokerTurnsUncleanElectionsOffBeforeItServes(t *testing.T) {
+	t.Parallel()
+	c := newStoppedCluster(t)
+	c.writeExport("unclean", 1, map[string]string{"unclean.leader.election.enable": "true"})
+	c.servers = []string{freeAddress(t)}
+	c.write("zk/version-2/snapshot.0", "ZooKeeper's")
+	c.write("zookeeper.properties", fmt.Sprintf("dataDir=zk\nclientPortAddress=%s\nweir.controller.port=%d\n",
+		strings.Replace(c.servers[0], ":", "\nclientPort=", 1), testnode.FreePort(t)))
+	c.write("server.properties", fmt.Sprintf("listeners=PLAINTEXT://%s\nlog.dirs=data\nzookeeper.connect=%s\n", c.addresses[0], c.connectString()))
+	c.convertWith("unclean", "server.properties")
+	c.convertWith("unclean", "zookeeper.properties")
+	c.controllers, c.brokers[0] = []*process{c.weir("zookeeper-server", "zookeeper.properties")}, c.weir("server", "server.properties")
+	c.brokers[0].waitFor("msg=serving")
+	if before, _, _ := strings.Cut(c.brokers[0].output(), "msg=serving"); !strings.Contains(before, "removed the cluster's unclean") {
+		t.Errorf("the broker registered while unclean elections were on:\n%s", before)
+	}
+}

@@ -196,6 +196,8 @@ func describeSettings(ctx context.Context, v config.Voter) (controllerSettings, 
 	for _, entry := range resp.Resources[0].Configs {
 		if c.explicit[entry.Name] = entry.Source != kmsg.ConfigSourceDefaultConfig; entry.Value != nil {
 			c.values[entry.Name] = *entry.Value
+		} else if c.explicit[entry.Name] { // the value is hidden, as that of config.KeyUncleanFromFiles is
+			c.values[entry.Name] = ""
 		}
 		for _, s := range entry.ConfigSynonyms {
 			if s.Name == config.KeyUnclean && s.Source == kmsg.ConfigSourceStaticBrokerConfig && s.Value != nil {
