@@ -32,7 +32,7 @@ func commandGroups() []commandGroup {
 		{"Groups and transactions:", []string{"groups", "consumer-groups", "share-groups", "streams-groups", "streams-application-reset", "transactions"}},
 		{"Nodes and replicas:", []string{"log-dirs", "reassign-partitions", "leader-election", "metadata-quorum", "features", "broker-api-versions", "replica-verification"}},
 		{"Access and clients:", []string{"acls", "delegation-tokens", "client-metrics"}},
-		{"Files of a node:", []string{"storage", "dump-log", "metadata-shell", "recover-quorum", "adopt"}},
+		{"Files of a node:", []string{"storage", "dump-log", "metadata-shell", "recover-quorum", "restore", "adopt"}},
 		{"Measure and test:", []string{"producer-perf-test", "consumer-perf-test", "share-consumer-perf-test", "e2e-latency", "verifiable-producer", "verifiable-consumer", "jmx"}},
 		{"This program:", []string{"profile", "install-tools", "run-class", "completion", "man-pages", "version", "help"}},
 	}

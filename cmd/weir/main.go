@@ -60,7 +60,7 @@ func rootCommand() *cobra.Command {
 	}
 	root.AddCommand(toolCommands()...)
 	root.AddCommand(serverCommand(), demoCommand(), doctorCommand(), safeCommand(), planCommand(), installCommand(), completionCommand())
-	root.AddCommand(rebalanceCommand(), decommissionCommand(), recoverQuorumCommand(), zooKeeperServerCommand())
+	root.AddCommand(rebalanceCommand(), decommissionCommand(), recoverQuorumCommand(), restoreCommand(), zooKeeperServerCommand())
 	root.AddCommand(versionCommand(), adoptCommand(), consoleCommand())
 	root.AddCommand(profileCommand(), manPagesCommand())
 	addShortCommands(root)

@@ -1,0 +1,136 @@
+package restore
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+
+	"weir/internal/config"
+	"weir/internal/metadata/format"
+	"weir/internal/metadata/image"
+	"weir/internal/metadata/kraft"
+	"weir/internal/metadata/metalog"
+	"weir/internal/protocol/records"
+	"weir/internal/protocol/uuid"
+	"weir/internal/tier"
+)
+
+// Clients and records beyond the copies may hold later epochs and producer ids than the store shows, so these many are skipped.
+const (
+	epochGap      = 10_000
+	producerIDGap = 1_000_000_000
+)
+
+const keyMinISR = "min.insync.replicas"
+
+// formatted is the position of the snapshot that formatting writes.
+var formatted = kraft.Position{}
+
+// digest is equal on nodes that restore the same segments in the same way.
+func (p *plan) digest() [sha256.Size]byte {
+	h := sha256.New()
+	fmt.Fprintln(h, p.replicas, p.metadataTopic.Partitions)
+	for _, t := range p.topics {
+		for _, part := range t.partitions {
+			fmt.Fprintln(h, t.id, part.Partition, part.start, part.end)
+			for _, s := range part.segments {
+				fmt.Fprintln(h, s.ID)
+			}
+		}
+	}
+	return [sha256.Size]byte(h.Sum(nil))
+}
+
+// metadataTopicID also serves as the plan's name.
+func (p *plan) metadataTopicID() uuid.UUID { return uuid.Random(rand.NewChaCha8(p.digest())) }
+
+// leaderEpoch is the epoch of the records that the restore adds to a partition.
+func (p *partition) leaderEpoch() int32 { return max(lastEpoch(p.epochs), 0) + epochGap }
+
+// writeSnapshot adds the topics to what formatting has chosen: features, users and voters.
+func (n *node) writeSnapshot(p *plan, o Options) error {
+	bootstrap, err := metalog.ReadBootstrap(n.fs, n.MetadataDir)
+	if err == nil && len(bootstrap) == 0 {
+		bootstrap, err = format.DefaultBootstrap()
+	}
+	if err != nil {
+		return err
+	}
+	d := image.NewDelta(image.New())
+	for _, r := range bootstrap {
+		if err := d.Replay(r); err != nil {
+			return err
+		}
+	}
+	base := d.Image()
+	recs := slices.Concat(slices.Collect[records.Versioned](base.Records), p.records(base.Features()))
+	if _, set := base.Configs(image.ResourceBroker, "")[keyMinISR]; !set && base.Features().ELR() { // as in every new cluster
+		recs = append(recs, image.ConfigRecord(image.Resource{Type: image.ResourceBroker}, keyMinISR, new(strconv.Itoa(int(o.Static.Int(keyMinISR))))))
+	}
+	content := metalog.Content{ID: positionOf(recs), TimestampMs: o.Now.UnixMilli(), Version: n.stored.Version, Records: slices.Values(recs)}
+	if n.stored.Version > 0 {
+		content.Voters = &n.stored.Voters
+	}
+	return metalog.InstallSnapshot(n.fs, n.MetadataDir, content, o.Now.UnixMilli())
+}
+
+// positionOf depends on the records, because Raft takes equal positions for equal content. It is far above the position
+// of a cluster that controllers without a restore have founded. Either mistake then shows as two metadata histories.
+func positionOf(recs []records.Versioned) kraft.Position {
+	const lowest = 1_000_000_000
+	h := sha256.New()
+	for _, r := range recs {
+		if _, salted := r.Record.(*records.UserScramCredentialRecord); !salted { // each node's format draws its own salt
+			h.Write(records.AppendMetadata(nil, r))
+		}
+	}
+	return kraft.Position{Offset: lowest + int64(binary.BigEndian.Uint64(h.Sum(nil))%lowest), Epoch: 1}
+}
+
+func (p *plan) records(f image.Features) (recs []records.Versioned) {
+	placed := 0
+	addTopic := func(name string, id uuid.UUID, configs map[string]string, leaderEpochs []int32) {
+		recs = append(recs, records.Versioned{Record: &records.TopicRecord{Name: name, TopicID: id}})
+		for _, key := range slices.Sorted(maps.Keys(configs)) {
+			recs = append(recs, image.ConfigRecord(image.Resource{Type: image.ResourceTopic, Name: name}, key, new(configs[key])))
+		}
+		for i, leaderEpoch := range leaderEpochs {
+			preferred := placed % len(p.replicas)
+			placed++
+			part := image.Partition{
+				Replicas: slices.Concat(p.replicas[preferred:], p.replicas[:preferred]), ISR: p.replicas[:1],
+				Directories: slices.Repeat([]uuid.UUID{uuid.DirMigrating}, len(p.replicas)), Leader: image.NoLeader,
+				LeaderEpoch: leaderEpoch + 1, // no record may carry the epoch of a partition without a leader
+			}
+			recs = append(recs, part.Record(image.PartitionID{Topic: id, Partition: int32(i)}, f))
+		}
+	}
+	addTopic(tier.MetadataTopic, p.metadataTopicID(), p.metadataTopicConfigs(), make([]int32, p.metadataTopic.Partitions))
+	// The old retention is unknown, and any default might delete the restored records at once.
+	keepAll := map[string]string{config.TieredKey: "true", "cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1"}
+	var usedID int64
+	for _, t := range p.topics {
+		var leaderEpochs []int32
+		for _, part := range t.partitions {
+			leaderEpochs = append(leaderEpochs, part.leaderEpoch())
+			for _, producer := range part.producers {
+				usedID = max(usedID, producer.ID)
+			}
+		}
+		addTopic(t.name, t.id, keepAll, leaderEpochs)
+	}
+	return append(recs, records.Versioned{Record: &records.ProducerIdsRecord{BrokerID: -1, BrokerEpoch: -1, NextProducerID: usedID + producerIDGap}})
+}
+
+func (p *plan) metadataTopicConfigs() map[string]string {
+	configs := maps.Clone(p.metadataTopic.Configs)
+	configs["retention.bytes"] = "-1" // a controller's file need not show the brokers' default
+	if minISR, err := strconv.Atoi(configs[keyMinISR]); err == nil && minISR > len(p.replicas) {
+		configs[keyMinISR] = strconv.Itoa(len(p.replicas))
+	}
+	return configs
+}

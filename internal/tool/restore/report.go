@@ -1,0 +1,51 @@
+package restore
+
+import (
+	"time"
+
+	"weir/internal/cli"
+)
+
+func (s *survey) print(e *cli.Env, o Options) error {
+	e.Printf("Store: %s\nLast upload: %s\n\n", o.Store, formatTime(s.lastUpload))
+	table := cli.Table{Columns: []string{"topic", "topicId", "partition", "firstOffset", "lastOffset", "newestRecord", "segments", "bytes", "openTransactions"}}
+	for _, t := range s.topics {
+		for _, p := range t.partitions {
+			if len(p.segments) == 0 {
+				table.Add(t.name, t.id.String(), p.Index, "-", "-", "-", 0, 0, 0)
+				continue
+			}
+			var size, newest int64
+			for _, segment := range p.segments {
+				size, newest = size+segment.Size, max(newest, segment.MaxTimestamp)
+			}
+			table.Add(t.name, t.id.String(), p.Index, p.start, p.end-1, formatTime(time.UnixMilli(newest)), len(p.segments), size, len(p.openTransactions()))
+		}
+	}
+	if err := e.Show("table", table); err != nil {
+		return err
+	}
+	e.Printf("\nLater records were never uploaded, and open transactions are aborted.\n")
+	e.Printf("A topic may have had more partitions, if those uploaded nothing.\n")
+	if s.incomplete+s.unused > 0 {
+		e.Printf("Left in the store unused: %d incomplete segments, and %d that are expired, truncated or repeated.\n", s.incomplete, s.unused)
+	}
+	for _, loss := range s.losses {
+		e.Printf("Lost: %s\n", loss)
+	}
+	if len(s.losses) > 0 {
+		e.Printf("The earlier records of a transaction that was aborted in a gap may be read as committed.\n")
+	}
+	return nil
+}
+
+func (p *plan) printOutcome(e *cli.Env, o Options) {
+	e.Printf("\nNode %d is ready, with plan %s.\n", o.Node.NodeID, p.metadataTopicID())
+	if len(o.Replicas) > 0 {
+		e.Printf("Start no node until every controller and broker %d have printed this plan.\n", p.replicas[0])
+	}
+	e.Printf("The topics keep their records without limit until you set retention.ms or retention.bytes.\n")
+	e.Printf("Never start the old cluster again: it would delete segments of this one.\n")
+}
+
+func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }

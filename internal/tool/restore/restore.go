@@ -1,0 +1,130 @@
+// Package restore is weir restore, which rebuilds tiered topics in a new cluster from the store alone.
+//
+// It only reads the store. On controllers it writes a metadata snapshot with the topics under their old ids. On the first
+// of the replicas it writes the topic of remote segments, and for each partition a log that begins where the copies end.
+// That broker is the only one in sync, and its logs are the most complete if the controller compares them.
+//
+//	survey.go    chooses topics and segments
+//	describe.go  reads what one segment holds
+//	node.go      checks that the node is new, and keeps it from starting while it is half written
+//	metadata.go  the snapshot
+//	logs.go      the logs
+//	report.go    prints the plan
+package restore
+
+import (
+	"context"
+	"reflect"
+	"slices"
+	"time"
+
+	"weir/internal/base/vfs"
+	"weir/internal/cli"
+	"weir/internal/config"
+	"weir/internal/tier/archive"
+	"weir/internal/tier/manager"
+)
+
+// quietPeriod is how long nothing must have been uploaded before the old cluster is taken for stopped.
+const quietPeriod = 15 * time.Minute
+
+// Options are the command's flags and the node that it works on.
+type Options struct {
+	FS      vfs.FS
+	Static  *config.Static
+	Node    *config.Node
+	Archive *archive.Archive
+	Store   string // names it
+	Now     time.Time
+
+	Topics, Exclude []string // names or ids
+	Replicas        []int32  // empty: this node, if it is the whole cluster
+	Execute         bool
+	AllowGaps       bool
+	Force           bool // go on although the store has recent uploads
+}
+
+// plan is everything that the nodes must agree on.
+type plan struct {
+	*survey
+	replicas      []int32
+	metadataTopic manager.Topic
+}
+
+// Run shows the plan and, with Options.Execute, carries it out.
+func Run(ctx context.Context, e *cli.Env, o Options) (err error) {
+	p := new(plan)
+	if p.metadataTopic, err = manager.TopicOf(o.Static); err != nil {
+		return err
+	}
+	var n *node
+	if o.Execute {
+		if n, err = openNode(o.FS, o.Node); err != nil {
+			return err
+		}
+		defer n.unlock()
+		if p.replicas, err = chooseReplicas(o, n.stored.Voters.Len()); err != nil {
+			return err
+		}
+	}
+	listed, err := list(ctx, o)
+	if err != nil {
+		return err
+	}
+	if p.survey, err = newSurvey(ctx, o, listed); err != nil {
+		return err
+	}
+	if err := p.print(e, o); err != nil {
+		return err
+	}
+	if !o.Execute {
+		e.Hint("nothing was changed; stop the old cluster for good, then add --execute")
+		return nil
+	}
+	if err := p.check(o); err != nil {
+		return err
+	}
+	if again, err := list(ctx, o); err != nil {
+		return err
+	} else if !reflect.DeepEqual(again, listed) {
+		return cli.Failf("the store changed while it was read, so a running cluster uses it; stop that cluster. Nothing was changed")
+	}
+	if err := n.restore(p, o); err != nil {
+		return cli.Failf("the restore is incomplete; remove the cause and run it again: %v", err)
+	}
+	p.printOutcome(e, o)
+	return nil
+}
+
+func chooseReplicas(o Options, formattedVoters int) ([]int32, error) {
+	if len(o.Replicas) == 0 {
+		if !o.Node.Broker || !o.Node.Controller || max(formattedVoters, len(o.Node.QuorumVoters), len(o.Node.QuorumBootstrap)) > 1 {
+			return nil, cli.Failf("--replicas is missing: name the brokers that get the topics, in the same order on every node, as in --replicas 1,2,3")
+		}
+		return []int32{o.Node.NodeID}, nil
+	}
+	if sorted := slices.Sorted(slices.Values(o.Replicas)); sorted[0] < 0 || len(slices.Compact(sorted)) < len(o.Replicas) {
+		return nil, cli.Failf("--replicas must be different ids of brokers")
+	}
+	if !o.Node.Broker && slices.Contains(o.Replicas, o.Node.NodeID) {
+		return nil, cli.Failf("--replicas names node %d, which is not a broker", o.Node.NodeID)
+	}
+	return o.Replicas, nil
+}
+
+// check refuses a plan that needs a decision of the operator.
+func (p *plan) check(o Options) error {
+	for i, t := range p.topics[1:] {
+		if other := p.topics[i]; other.name == t.name {
+			return cli.Failf("the store has two topics named %s, with the ids %s and %s; leave one out with --exclude ID", t.name, other.id, t.id)
+		}
+	}
+	if len(p.losses) > 0 && !o.AllowGaps {
+		return cli.Failf("records are missing or damaged, as listed above; to restore the rest, add --allow-gaps")
+	}
+	if o.Now.Sub(p.lastUpload) < quietPeriod && !o.Force {
+		return cli.Failf("the last upload was less than %.0f minutes ago, so the old cluster may still run, and the two would delete "+
+			"each other's segments; if it is stopped for good, add --force", quietPeriod.Minutes())
+	}
+	return nil
+}

@@ -1,0 +1,3 @@
+// Package restore tests weir restore with real nodes. WEIR_TIERED_SAMPLE may name an archive whose folder bucket was written
+// by Apache Kafka with Aiven's plug-in, and has a topic t with 20,080 committed records.
+package restore
