@@ -108,7 +108,7 @@ interop-short: kafka ## the part of interop that does not depend on other projec
 
 interop: interop-deps ## comparisons with the real Apache Kafka, its tools and real clients
 	$(TEST) -tags interop -run Interop ./internal/protocol/records ./internal/tool/storage
-	$(TEST) ./internal/security/... ./weirtest ./test/seaweed
+	$(TEST) ./internal/security/... ./weirtest ./test/seaweed ./test/restore
 	$(TEST) -timeout 40m -p 1 ./test/testnode ./test/wire ./test/interop ./test/clients ./test/quota ./test/security ./test/zookeeper ./test/monitoring ./test/sharestate ./test/tiering
 	$(TEST) -timeout 40m ./test/migration
 	$(TEST) -timeout 30m ./test/console
