@@ -133,12 +133,21 @@ func TestCluster(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			props := withStore(map[string]string{storeKey: "file://" + testnode.TempDir(t) + "?layout=local"})
 			want := fill(t, props)
+			props["unclean.leader.election.enable"] = "true"
 			c := testnode.NewCluster(t, testnode.ClusterOptions{Members: members, Props: props})
 			restore(t, c.Node(1), 1, "--replicas is missing", "--execute")
 			for _, n := range c.Nodes {
 				restore(t, n, 0, "is ready", "--execute", "--force", "--replicas", "2,3")
 			}
-			c.Start(t)
+			// The empty replica comes first, and must not lead.
+			(&testnode.Cluster{Nodes: []*testnode.Node{c.Node(1), c.Node(3)}}).Start(t)
+			testnode.Until(t, testnode.Patience, "the controller waits for broker 2", func() error {
+				if !strings.Contains(c.Node(1).LogText(t)+c.Node(3).LogText(t), "no leader until brokers [2]") {
+					return errors.New("not logged")
+				}
+				return nil
+			})
+			c.Node(2).Start(t)
 			expect(t, c.Node(3), want)
 			admin := kadm.NewClient(c.Client(t))
 			testnode.Until(t, testnode.Patience, "both replicas in sync", func() error {

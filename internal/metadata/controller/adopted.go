@@ -8,7 +8,7 @@ import (
 	"weir/internal/protocol/uuid"
 )
 
-// A cluster that was converted from ZooKeeper mode begins with partitions whose brokers have never registered.
+// A cluster that was converted from ZooKeeper mode, or restored from tiered storage, begins with partitions whose brokers have never registered.
 
 func isAdopted(img *image.Image) bool {
 	return img.Configs(image.ResourceBroker, "")[config.KeyAdoptedExport] != ""

@@ -95,6 +95,7 @@ func (p *plan) records(f image.Features) (recs []records.Versioned) {
 	placed := 0
 	addTopic := func(name string, id uuid.UUID, configs map[string]string, leaderEpochs []int32) {
 		recs = append(recs, records.Versioned{Record: &records.TopicRecord{Name: name, TopicID: id}})
+		configs[config.KeyUnclean] = "false" // or an empty replica that starts first would lead
 		for _, key := range slices.Sorted(maps.Keys(configs)) {
 			recs = append(recs, image.ConfigRecord(image.Resource{Type: image.ResourceTopic, Name: name}, key, new(configs[key])))
 		}
@@ -123,6 +124,9 @@ func (p *plan) records(f image.Features) (recs []records.Versioned) {
 		}
 		addTopic(t.name, t.id, keepAll, leaderEpochs)
 	}
+	// As after a conversion from ZooKeeper mode, this makes elections wait for replicas whose brokers have never registered.
+	origin := "restore-" + p.metadataTopicID().String()
+	recs = append(recs, image.ConfigRecord(image.Resource{Type: image.ResourceBroker}, config.KeyAdoptedExport, &origin))
 	return append(recs, records.Versioned{Record: &records.ProducerIdsRecord{BrokerID: -1, BrokerEpoch: -1, NextProducerID: usedID + producerIDGap}})
 }
 
