@@ -100,6 +100,10 @@ func (d *dump) file(path string) error {
 	if i := strings.LastIndexByte(name, '.'); i >= 0 {
 		stem, kind = name[:i], name[i:]
 	}
+	const offsetDigits, idLength = 20, 22
+	if len(stem) == offsetDigits+1+idLength && stem[offsetDigits] == '-' { // an object of tiered storage
+		stem = stem[:offsetDigits]
+	}
 	switch kind {
 	case ".log":
 		start, err := strconv.ParseInt(stem, 10, 64)

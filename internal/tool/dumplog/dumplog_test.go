@@ -3,7 +3,9 @@ package dumplog
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -45,6 +47,19 @@ func printed(t *testing.T, dir, out, errs string, code int) string {
 		text += fmt.Sprintf("exit code %d\n", code)
 	}
 	return text
+}
+
+func TestObjectOfTieredStorage(t *testing.T) {
+	segment, err := os.ReadFile("testdata/__remote_log_metadata-0/00000000000000000000.log")
+	path := filepath.Join(t.TempDir(), "00000000000000000000-s-bNjt10QOOzsibv49lFrA.log")
+	if err := errors.Join(err, os.WriteFile(path, segment, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	var out bytes.Buffer
+	code := cli.Main(t.Context(), &cli.Env{Stdout: &out, Stderr: &out}, Command(), []string{"--files", path})
+	if code != 0 || !strings.Contains(out.String(), "Log starting offset: 0\nbaseOffset: 0 ") {
+		t.Errorf("exit code %d:\n%s", code, &out)
+	}
 }
 
 func TestText(t *testing.T) {
