@@ -38,7 +38,7 @@ func check(t *testing.T, errs ...error) {
 func freeAddress(t *testing.T) string { return fmt.Sprintf("127.0.0.1:%d", testnode.FreePort(t)) }
 
 func startCluster(t *testing.T, o testnode.ClusterOptions) *cluster {
-	maps.Copy(o.Props, tierload.Props(1))
+	maps.Copy(o.Props, tierload.Props(3))
 	o.Props["weir.remote.storage.url"] = "file://" + testnode.TempDir(t)
 	c := &cluster{Cluster: testnode.NewCluster(t, o)}
 	for _, n := range c.Nodes {
