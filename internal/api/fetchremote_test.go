@@ -273,7 +273,7 @@ func TestDeadLetterCopiesARemoteRecord(t *testing.T) {
 		a := r.member("a")
 		r.expect(a.fetch(1, 0), "p0 0-0x1 [0]")
 		clock.Sleep(t.Context(), r.clock, 55*time.Second) // the cache is released
-		r.expectError(a.acknowledge(0, 0, int8(share.Reject)), nil)
+		r.expectError(a.acknowledge(0, 0, share.Reject), nil)
 		r.expectLetters(1, "k=v t 0 0 g 1 "+rejectedText)
 	})
 }

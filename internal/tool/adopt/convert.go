@@ -89,7 +89,7 @@ func lockDirs(fsys vfs.FS, dirs []string) (unlock func(), err error) {
 	var locks []io.Closer
 	unlock = func() {
 		for _, l := range locks {
-			l.Close()
+			_ = l.Close() // nothing was written to a lock file
 		}
 	}
 	for _, dir := range dirs {

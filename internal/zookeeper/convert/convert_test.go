@@ -147,7 +147,7 @@ func TestGeneratedIDsDependOnlyOnTheTree(t *testing.T) {
 		return topic.ID.String()
 	}
 	text := smallest + `/kafka-acl/Topic/t {"acls":[{"principal":"User:a","permissionType":"Allow","operation":"Read","host":"*"}]}`
-	if export(parseTree(text)).Digest() != export(parseTree(text)).Digest() {
+	if first, second := export(parseTree(text)), export(parseTree(text)); first.Digest() != second.Digest() {
 		t.Error("two exports of one tree differ")
 	}
 	if export(parseTree(text)).Digest() == export(parseTree(smallest)).Digest() {
