@@ -322,6 +322,9 @@ func TestTurningTieringOffRaisesTheLogStart(t *testing.T) {
 			e.replay(off...)
 		}
 		wantTiers(t, e.get(t1, 0), 2, 2, 3)
+		if low := e.get(t1, 0).LowWatermark(func(int32) (isr.Broker, bool) { return isr.Broker{}, false }); low != 2 {
+			t.Errorf("the leader's low watermark is %d", low)
+		}
 		e.replay(topicSetting("a", "remote.storage.enable", "true"))
 		if wantTiers(t, e.get(t1, 0), 2, 2, 3); !e.get(t1, 0).Log().Tiered() {
 			t.Error("the log is not tiered again")

@@ -281,6 +281,7 @@ func (r *Replica) SwapLog(promote func(old *storage.Log) (*storage.Log, error)) 
 func (r *Replica) SetConfig(c *config.Topic) {
 	r.role.RLock() // or SwapLog might take the old configuration over
 	defer r.role.RUnlock()
+	start := r.Log().LogStart()
 	r.Log().SetConfig(c)
 	r.mu.Lock()
 	moved := r.mu.leader != nil && r.mu.leader.SetMinISR(c.MinInsyncReplicas)
@@ -290,6 +291,9 @@ func (r *Replica) SetConfig(c *config.Topic) {
 	r.mu.Unlock()
 	if moved {
 		r.notify(Readable)
+	}
+	if r.Log().LogStart() > start { // tiering was turned off
+		logOwner{r}.AnnounceLogStart()
 	}
 }
 
