@@ -97,7 +97,11 @@ func (n *node) maintainLogs() {
 	if n.chores%2 == 0 {
 		n.replicas.Retain(n.replicas.DeletionTime())
 	}
-	if every := n.w.set.Logs.CheckpointEvery; err == nil && n.chores%every == 0 {
+	every := n.w.set.Logs.CheckpointEvery
+	if n.w.set.Tiered && n.w.healed { // the start that turning tiering off gives a log counts once it is stored
+		every = min(every, 12)
+	}
+	if err == nil && n.chores%every == 0 {
 		err = n.dirs.WriteLogStarts()
 	} else if err == nil && n.chores%every == 1 {
 		err = n.dirs.WriteRecoveryPoints()

@@ -129,6 +129,9 @@ func (s storeLink) send(ctx context.Context, effect func() error) error {
 		return err
 	}
 	f, there := w.bucket.fateOf(n), w.between(0, w.set.Tier.LatencyMs)
+	if w.healed { // a slow store cannot keep up with the writers
+		there = min(there, time.Millisecond)
+	}
 	back, err, responded := there, store.ErrUnreachable, false
 	switch f {
 	case storeSlow:

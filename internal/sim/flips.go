@@ -225,3 +225,14 @@ func (l *ledger) unblockElection() {
 		}
 	}
 }
+
+// deposeDamagedLeader stops the only in-sync replica if it has damaged records. When those were never replicated, nobody can
+// repair them or fetch past them until an eligible replica leads.
+func (l *ledger) deposeDamagedLeader() {
+	if p := l.t.newest; p.Leader > 0 && len(p.ISR) == 1 && len(p.ELR) > 0 {
+		if n := l.w.node(p.Leader); n.serving() && l.notes(n).corrupt && n.logOf(l.t) != nil && n.logOf(l.t).HasSuspects() {
+			n.logger.Info("- operator stops a damaged leader", "partition", l.t.name)
+			n.halt(false, 2*sessionMs*time.Millisecond)
+		}
+	}
+}

@@ -114,7 +114,7 @@ func (l *ledger) observe(n *node) {
 	s, log := r.Status(), r.Log()
 	if s.Leading {
 		w.check.leads(n, l.t, s.LeaderEpoch)
-		if l.t.cut < l.t.unclean && (!l.t.wild || log.Tiers().Settled) {
+		if l.t.cut < l.t.unclean {
 			l.electedUncleanly(n, log, s.LeaderEpoch)
 		}
 	}
@@ -167,6 +167,9 @@ func (l *ledger) justify(n *node, log *storage.Log) bool {
 		return l.allowStart(o.LogStart, l.notes(n).bytes(o.LogStart, o.LogEnd), l.w.clock.Now())
 	}
 	size := l.bytesInTiers(log, o.LogStart, o.LogEnd)
+	if l.remote.overlaps() { // the size of a part of a remote segment is estimated from its offsets
+		size += int64(l.w.set.SegmentBytes / 4)
+	}
 	for offset := o.LogStart - 1; l.w.badClock != nil; offset-- { // a segment of markers that a slow clock has stamped goes by age
 		r, ok := l.at(offset)
 		if !ok || r.batch.visibility != marker {

@@ -225,6 +225,9 @@ func (w *World) awaitProgress(check func() error) {
 		}
 		for _, l := range w.ledgers {
 			l.unblockElection()
+			if waited > recoveryTimeout/2 {
+				l.deposeDamagedLeader()
+			}
 		}
 		w.settle()
 		w.pass(100 * time.Millisecond)

@@ -119,13 +119,14 @@ func (w *World) exerciseTiers() {
 }
 
 // forceRemoteStart removes the log of a follower whenever the cluster is well, until one has started from the remote tier.
+// The other replicas have been read by then, so earlier damage no longer counts against the fault budget.
 func (l *ledger) forceRemoteStart() error {
 	w, p := l.w, l.t.newest
 	if w.count.RemoteStarts > 0 {
 		return nil
 	}
 	if leader := w.node(max(p.Leader, 1)).logOf(l.t); w.fullISRs() && leader != nil && leader.LocalStart() > leader.LogStart() {
-		if n := w.node(oneOf(w.random(), p.Replicas...)); n.id != p.Leader && w.mayDestroy(n) {
+		if n := w.node(oneOf(w.random(), p.Replicas...)); n.id != p.Leader {
 			n.halt(false, time.Millisecond)
 			for _, v := range n.volumes {
 				w.must(n.disk.RemoveAll(path.Join(v.path, l.t.name)))

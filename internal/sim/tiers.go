@@ -133,7 +133,10 @@ func (l *ledger) batchOf(log *storage.Log, offset int64) batch.Batch {
 func (l *ledger) adoptRemote(n *node, log *storage.Log) (first int64) {
 	o := log.Tiers()
 	first, l.remote.neededBelow = o.LogStart, 0
-	for offset := o.LogStart; offset < o.LocalStart; offset++ {
+	if !o.Settled && len(o.Epochs) > 0 { // its log start may still rise to where its epochs begin
+		first = min(max(first, o.Epochs[0].StartOffset), o.LocalStart)
+	}
+	for offset := first; offset < o.LocalStart; offset++ {
 		b := l.batchOf(log, offset)
 		if b == nil {
 			l.w.fail("node %d: %s: no leader wrote offset %d in the epoch that %v gives", n.id, l.t.name, offset, log.Epochs())
@@ -142,6 +145,28 @@ func (l *ledger) adoptRemote(n *node, log *storage.Log) (first int64) {
 		first, l.notes(n).written[b.BaseOffset()] = min(first, b.BaseOffset()), writtenBatch{Batch: b}
 	}
 	return first
+}
+
+// onlyInSnapshot reports whether a leader may rightly fail to recognize the retry of a committed batch: a producer snapshot
+// holds only each producer's last batch.
+func (l *ledger) onlyInSnapshot(b sentBatch) bool {
+	offset, committed := l.sent[b]
+	return l.remote != nil && committed && offset < l.remote.neededBelow && l.last[b.pid].sentBatch != b
+}
+
+// overlaps reports whether two finished copies have ever shared an offset.
+func (r *remoteTier) overlaps() bool {
+	end := int64(-1)
+	for _, c := range r.copies {
+		if c.batches == nil {
+			continue
+		}
+		if c.StartOffset <= end {
+			return true
+		}
+		end = c.EndOffset
+	}
+	return false
 }
 
 // checkHead requires an in-sync replica to know the leader epochs and the producers of records that it may never have had.

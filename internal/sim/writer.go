@@ -100,7 +100,7 @@ func (c *writer) send(batches []pendingBatch) (stored bool) {
 			return false
 		}
 		if c.lastErr = errs[0]; c.lastErr == kerr.OutOfOrderSequenceNumber && w.check.present(c.l.t.id, to) {
-			if refusals++; c.l.mayForget(c.next.pid) {
+			if refusals++; c.l.mayForget(c.next.pid) || c.l.onlyInSnapshot(batches[0].sentBatch) {
 				return false
 			}
 		}
