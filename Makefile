@@ -157,6 +157,9 @@ sim: ## 2,000 seeds of a whole cluster in one goroutine; seeds of the power-cut 
 	WEIR_SEEDS=2000 $(GO) test -count=1 -timeout 60m -run 'TestSeeds$$' -v ./internal/sim
 	WEIR_SEEDS=200 $(GO) test -count=1 -timeout 60m -run 'PowerCut|Scenario|Random' ./internal/...
 
+sim-tiered: ## 10,000 seeds with tiered storage on a store that fails
+	$(GO) test -count=1 -timeout 120m -run 'TestSeeds$$' -v ./internal/sim -only Tiered:true -seeds 160000
+
 sim-mutations: ## plants each bug of internal/sim/mutations.txt and lets the simulation find it
 	WEIR_MUTATIONS=. $(GO) test -count=1 -timeout 120m -run 'TestMutations$$' -v ./internal/sim
 

@@ -29,7 +29,7 @@ var (
 	fromFlag  = flag.Uint64("from", 1, "the first seed of TestSeeds")
 )
 
-// defaultSeeds is 100 storage runs and 100 others.
+// defaultSeeds is 100 storage runs, 12 of them tiered, and 100 others.
 const defaultSeeds = 200
 
 // TestSeed runs one seed with its log.
@@ -92,7 +92,11 @@ func requireEveryCase(t *testing.T, total Counters, last uint64) {
 		if seed > last+2*defaultSeeds {
 			t.Fatalf("no seed had any %s: the simulation has lost that case", counts[i].name)
 		}
-		total.Add(runSeeds(t, []uint64{seed, seed + 1}))
+		more := []uint64{seed, seed + 1}
+		if i >= slices.IndexFunc(counts, func(x named) bool { return x.n == &total.Uploads }) { // the cases of tiered runs come last
+			more = []uint64{seed * tieredEvery}
+		}
+		total.Add(runSeeds(t, more))
 	}
 }
 
@@ -154,11 +158,12 @@ func byName(c Counters) map[string]int {
 	return out
 }
 
-// TestSameSeedSameRun: a seed replays exactly, down to the log. The seeds include one with a share group.
+// TestSameSeedSameRun: a seed replays exactly, down to the log. The seeds include one with a share group and a tiered one.
 func TestSameSeedSameRun(t *testing.T) {
-	shares := false
-	for seed := uint64(1); seed <= uint64(max(*seedsFlag, 4)) || !shares; seed++ {
-		if shares = shares || settingsOf(seed).Shares; !shares && seed > uint64(max(*seedsFlag, 4)) {
+	shares, last := false, uint64(max(*seedsFlag, 4))
+	for seed := uint64(1); seed <= max(last, tieredEvery) || !shares; seed++ {
+		firstShares := !shares && settingsOf(seed).Shares
+		if shares = shares || firstShares; !firstShares && seed > last && seed != tieredEvery {
 			continue
 		}
 		var logs [2]bytes.Buffer
