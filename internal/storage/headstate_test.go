@@ -4,7 +4,9 @@ import (
 	"errors"
 	"testing"
 
+	"weir/internal/base/vfs"
 	"weir/internal/storage/audit"
+	"weir/internal/storage/segment"
 )
 
 // lostHeadState returns a log that starts locally at offset 4, and whose snapshot there is damaged.
@@ -48,4 +50,15 @@ func TestLostHeadStateIsNotMadeUp(t *testing.T) {
 		t.Fatalf("error %v, %+v", err, e.log.Tiers())
 	}
 	e.wantHeadStateLost(true)
+}
+
+func TestEmptySegmentBeforeTheLocalLogIsAGap(t *testing.T) {
+	e := newTieredEnv(t)
+	e.offload(0, 2)
+	e.stop()
+	check(t, vfs.WriteFileAtomic(e.fs, segment.Path(testDir, 1, segment.ExtLog, ""), nil))
+	e.restart(e.fs)
+	if r := e.log.Audit(3); !r.Findings.Has(audit.Gap) {
+		t.Errorf("the audit reports %+v", r)
+	}
 }

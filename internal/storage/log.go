@@ -15,6 +15,7 @@ import (
 	"weir/internal/config"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/uuid"
+	"weir/internal/storage/audit"
 	"weir/internal/storage/epoch"
 	"weir/internal/storage/producer"
 	"weir/internal/storage/segment"
@@ -93,9 +94,10 @@ type Log struct {
 		remote    Remote  // nil until SetRemote
 		doubt     *doubt  // nil unless tiering has been turned off
 		snapshots snapshotFiles
-		jitterMs  int64  // taken off segment.ms of the active segment
-		aborts    uint64 // truncations and calls of AbortCompaction so far, see Compaction
-		cuts      uint64 // truncations so far
+		ifTiered  audit.Findings // of Open; they count once the log is known to be tiered
+		jitterMs  int64          // taken off segment.ms of the active segment
+		aborts    uint64         // truncations and calls of AbortCompaction so far, see Compaction
+		cuts      uint64         // truncations so far
 		doomed    []doomed
 		// producedFrom is the offset from which every batch came from a producer since Open, if produced is set.
 		producedFrom int64

@@ -117,7 +117,8 @@ func (l *Log) SetRemote(r Remote) {
 // switchTieringLocked follows remote.storage.enable.
 func (l *Log) switchTieringLocked(c *config.Topic) {
 	v := &l.mu.view
-	wanted := c.RemoteStorage && l.mu.remote != nil
+	wanted, ifTiered := c.RemoteStorage && l.mu.remote != nil, l.mu.ifTiered
+	l.mu.ifTiered = nil
 	if l.mu.snapshots.headPossible = wanted; !wanted {
 		l.headStateLost.Store(false)
 	}
@@ -125,6 +126,7 @@ func (l *Log) switchTieringLocked(c *config.Topic) {
 	case v.gone != nil:
 		return
 	case wanted && v.tiering == localOnly:
+		l.reviseFindingsLocked(func(all audit.Findings) audit.Findings { return append(all, ifTiered...) })
 		l.forgetInferredHeadLocked()
 		l.doubtCopiesLocked()
 		if i := l.inferred.Load(); i != nil && i.offset == l.NextLogStart() {

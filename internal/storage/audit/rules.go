@@ -117,6 +117,15 @@ func SettleHead(all Findings, remoteEnd int64, some bool, localStart int64) Find
 	return all
 }
 
+// EmptyFirst returns the gap that an empty first segment hides in a log that was never compacted. A backup of a tiered log leaves
+// it when it is copied over a replica that has just been emptied: its segments may begin above the log start.
+func EmptyFirst(e Expected, f Found) Findings {
+	if len(f.Segments) < 2 || !f.Segments[0].Empty || e.Cleaned > 0 || f.Segments[1].Base <= e.LogStart {
+		return nil
+	}
+	return missing(Gap, []int64{f.first()}, f.Segments[1].Base)
+}
+
 func gaps(e *Expected, f *Found) Findings {
 	if !NeedsEnds(*e, *f) {
 		return nil
