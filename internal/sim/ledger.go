@@ -167,7 +167,7 @@ func (l *ledger) justify(n *node, log *storage.Log) bool {
 		return l.allowStart(o.LogStart, l.notes(n).bytes(o.LogStart, o.LogEnd), l.w.clock.Now())
 	}
 	size := l.bytesInTiers(log, o.LogStart, o.LogEnd)
-	if l.remote.overlaps() { // the size of a part of a remote segment is estimated from its offsets
+	if l.remote.overlaps(log.LocalStart()) { // the size of a part of a remote segment is estimated from its offsets
 		size += int64(l.w.set.SegmentBytes / 4)
 	}
 	for offset := o.LogStart - 1; l.w.badClock != nil; offset-- { // a segment of markers that a slow clock has stamped goes by age

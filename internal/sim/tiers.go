@@ -154,14 +154,14 @@ func (l *ledger) onlyInSnapshot(b sentBatch) bool {
 	return l.remote != nil && committed && offset < l.remote.neededBelow && l.last[b.pid].sentBatch != b
 }
 
-// overlaps reports whether two finished copies have ever shared an offset.
-func (r *remoteTier) overlaps() bool {
+// overlaps reports whether a finished copy has ever shared an offset with another, or lies across a local start.
+func (r *remoteTier) overlaps(localStart int64) bool {
 	end := int64(-1)
 	for _, c := range r.copies {
 		if c.batches == nil {
 			continue
 		}
-		if c.StartOffset <= end {
+		if c.StartOffset <= end || c.StartOffset < localStart && localStart <= c.EndOffset {
 			return true
 		}
 		end = c.EndOffset

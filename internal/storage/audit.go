@@ -138,7 +138,7 @@ func (ld *loader) audit(v *view) (audit.Findings, error) {
 		}
 	}
 	findings := audit.Compare(expected, found)
-	l.mu.ifTiered = audit.EmptyFirst(expected, found)
+	l.mu.ifTiered = audit.EmptySegments(expected, found)
 	if len(findings) > 0 || l.recoveredEpoch.Epoch > 0 {
 		l.audited.Store(&auditResult{findings: findings, newestEpoch: audit.Epoch(l.recoveredEpoch)})
 	}

@@ -52,13 +52,15 @@ func TestLostHeadStateIsNotMadeUp(t *testing.T) {
 	e.wantHeadStateLost(true)
 }
 
-func TestEmptySegmentBeforeTheLocalLogIsAGap(t *testing.T) {
-	e := newTieredEnv(t)
-	e.offload(0, 2)
-	e.stop()
-	check(t, vfs.WriteFileAtomic(e.fs, segment.Path(testDir, 1, segment.ExtLog, ""), nil))
-	e.restart(e.fs)
-	if r := e.log.Audit(3); !r.Findings.Has(audit.Gap) {
-		t.Errorf("the audit reports %+v", r)
+func TestEmptySegmentOfATieredLogIsAGap(t *testing.T) {
+	for _, base := range []int64{1, 5} {
+		e := newTieredEnv(t)
+		e.offload(0, 2)
+		e.stop()
+		check(t, vfs.WriteFileAtomic(e.fs, segment.Path(testDir, base, segment.ExtLog, ""), nil))
+		e.restart(e.fs)
+		if r := e.log.Audit(3); !r.Findings.Has(audit.Gap) {
+			t.Errorf("segment %d: the audit reports %+v", base, r)
+		}
 	}
 }

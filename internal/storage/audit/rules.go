@@ -117,13 +117,15 @@ func SettleHead(all Findings, remoteEnd int64, some bool, localStart int64) Find
 	return all
 }
 
-// EmptyFirst returns the gap that an empty first segment hides in a log that was never compacted. A backup of a tiered log leaves
-// it when it is copied over a replica that has just been emptied: its segments may begin above the log start.
-func EmptyFirst(e Expected, f Found) Findings {
-	if len(f.Segments) < 2 || !f.Segments[0].Empty || e.Cleaned > 0 || f.Segments[1].Base <= e.LogStart {
-		return nil
+// EmptySegments returns the gaps that empty closed segments hide in a log that was never compacted. A backup leaves one when
+// it is copied over a replica that was emptied to start from remote storage.
+func EmptySegments(e Expected, f Found) (all Findings) {
+	for i, next := range f.Segments[1:] {
+		if s := f.Segments[i]; s.Empty && e.Cleaned <= 0 && next.Base > e.LogStart {
+			all = append(all, missing(Gap, []int64{s.Base}, next.Base)...)
+		}
 	}
-	return missing(Gap, []int64{f.first()}, f.Segments[1].Base)
+	return all
 }
 
 func gaps(e *Expected, f *Found) Findings {
