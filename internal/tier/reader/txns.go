@@ -30,7 +30,8 @@ type txnSearch struct {
 	aborted     []abortedRange
 	open        map[int64]int64 // first offsets by producer, of those without a marker below next
 	next        int64
-	pieces      int // searched after its own
+	scanned     int64 // all markers below it were seen; next may be further, because an index shows only aborts
+	pieces      int   // searched after its own
 }
 
 // scan takes the markers of a piece from batch i on, and with begin also the transactions that begin there.
@@ -51,7 +52,7 @@ func (t *txnSearch) scan(at place, i int, begin bool) {
 			t.open[id] = b.BaseOffset()
 		}
 	}
-	t.next = at.next
+	t.next, t.scanned = at.next, at.next
 }
 
 func (t *txnSearch) abort(producer, marker int64) {
@@ -70,6 +71,9 @@ func (r *Reader) searchRemote(src source, at place) (*txnSearch, error) {
 	src.urgent = true
 	for len(t.open) > 0 && t.next < src.localStart {
 		if end, isGap := src.gapEnd(t.next); isGap {
+			if t.scanned == t.next {
+				t.scanned = end
+			}
 			t.next = end
 			continue
 		}
@@ -88,9 +92,10 @@ func (r *Reader) searchRemote(src source, at place) (*txnSearch, error) {
 	return t, nil
 }
 
-// searchPiece applies the markers of the piece that holds t.next.
+// searchPiece applies the markers of the piece that holds t.scanned. From t.next on it could miss a commit, and take the
+// producer's next abort for the outcome.
 func (r *Reader) searchPiece(src source, t *txnSearch) error {
-	later, err := r.locate(src, t.next)
+	later, err := r.locate(src, t.scanned)
 	if err != nil {
 		return err
 	}

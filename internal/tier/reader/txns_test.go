@@ -150,3 +150,20 @@ func TestMarkersAndIndexesStandInForEachOther(t *testing.T) {
 		})
 	}
 }
+
+// An index does not show a commit. The search for markers must therefore not take over where the indexes have ended.
+func TestLaterAbortDoesNotHideACommittedTransaction(t *testing.T) {
+	withRig(t, setup{}, func(t *testing.T, r *rig) {
+		l := r.newLog()
+		l.transact(1)
+		l.fill(40).end(1, false)
+		l.roll().transact(1)
+		l.end(1, true)
+		r.Change(l.offload()[1], ".txnindex", func(b []byte) []byte { return b[:len(b)-1] })
+		for _, read := range []func(int64) ([]int64, error){l.consumeCommitted, l.shareCommitted} {
+			if got, err := read(0); err != nil || !isRun(got, 0, 41) {
+				t.Errorf("%v, %v", got, err)
+			}
+		}
+	})
+}
