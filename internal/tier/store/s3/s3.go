@@ -19,6 +19,7 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
+	"weir/internal/base/clock"
 	"weir/internal/tier/store"
 )
 
@@ -124,15 +125,23 @@ func (s *Store) Probe(ctx context.Context) error {
 	})
 }
 
-// List implements store.Store.
+// List implements store.Store. A listing may take long, so the timeout applies to the wait for each object.
 func (s *Store) List(ctx context.Context, prefix string, visit func(store.Object) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	stalled := clock.System{}.AfterFunc(s.o.RequestTimeout, func() {
+		cancel(fmt.Errorf("%w: the listing has made no progress for %v", store.ErrUnreachable, s.o.RequestTimeout))
+	})
+	defer stalled.Stop()
 	for object := range s.client.ListObjectsIter(ctx, s.o.Bucket, minio.ListObjectsOptions{Prefix: prefix, Recursive: true}) {
+		stalled.Stop()
 		if object.Err != nil {
 			return s.explain(ctx, prefix, object.Err)
 		}
 		if err := visit(store.Object{Key: object.Key, Size: object.Size, Modified: object.LastModified}); err != nil {
 			return err
 		}
+		stalled.Reset(s.o.RequestTimeout)
 	}
 	return s.explain(ctx, prefix, ctx.Err()) // the iterator may end silently
 }

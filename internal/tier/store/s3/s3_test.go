@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"weir/internal/tier/store"
 )
@@ -112,5 +113,17 @@ func TestNoRoleIsAskedForAServerOnLoopback(t *testing.T) {
 				t.Errorf("%s: %v", host, got)
 			}
 		}
+	}
+}
+
+func TestListingThatStandsStillEnds(t *testing.T) {
+	s := serve(t, staticKeys(), func(w http.ResponseWriter, r *http.Request) {
+		io.WriteString(w, "<ListBucketResult>")
+		http.NewResponseController(w).Flush()
+		<-r.Context().Done()
+	})
+	s.o.RequestTimeout = 50 * time.Millisecond
+	if err := s.List(t.Context(), "", nil); !errors.Is(err, store.ErrUnreachable) {
+		t.Error(err)
 	}
 }
