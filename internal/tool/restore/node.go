@@ -44,7 +44,8 @@ func (n *node) dirs() []string {
 }
 
 func (n *node) open() error {
-	for _, dir := range n.dirs() {
+	var clusterID string
+	for i, dir := range n.dirs() {
 		meta, err := checkpoint.ReadMetaProperties(n.fs, filepath.Join(dir, checkpoint.MetaFile))
 		if dir == n.MetadataDir {
 			if n.resumed = errors.Is(err, fs.ErrNotExist); n.resumed {
@@ -59,7 +60,10 @@ func (n *node) open() error {
 			return err
 		case meta.NodeID != n.NodeID:
 			return cli.Failf("%s belongs to node %d, but node.id is %d", dir, meta.NodeID, n.NodeID)
+		case i > 0 && meta.ClusterID != clusterID: // a repeated restore would delete that cluster's logs
+			return cli.Failf("%s and %s belong to different clusters; a restore needs newly formatted directories", n.dirs()[0], dir)
 		}
+		clusterID = meta.ClusterID
 		lock, err := n.fs.Lock(filepath.Join(dir, ".lock"))
 		if errors.Is(err, vfs.ErrLocked) {
 			return cli.Failf("%s is in use; a restore needs a new cluster that has never started", dir)

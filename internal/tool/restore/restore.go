@@ -119,6 +119,11 @@ func (p *plan) check(o Options) error {
 			return cli.Failf("the store has two topics named %s, with the ids %s and %s; leave one out with --exclude ID", t.name, other.id, t.id)
 		}
 	}
+	const recoveryTimeout = "weir.unclean.recovery.timeout.ms"
+	if o.Node.Controller && len(p.replicas) > 2 && o.Static.Long(recoveryTimeout) > 0 {
+		return cli.Failf("with %s, an empty replica would lead if broker %d starts late; remove that setting until all replicas are in sync",
+			recoveryTimeout, p.replicas[0])
+	}
 	if len(p.losses) > 0 && !o.AllowGaps {
 		return cli.Failf("records are missing or damaged, as listed above; to restore the rest, add --allow-gaps")
 	}

@@ -234,3 +234,32 @@ func TestPowerCut(t *testing.T) {
 		}
 	}
 }
+
+func (r *rig) configure(text string) {
+	report := config.Host{}.Check(config.Input{Text: []byte(text)})
+	must(r.T, report.Err())
+	r.Static, r.Node = report.Static, report.Node
+}
+
+func TestMajorityOfEmptyReplicasMustNotElect(t *testing.T) {
+	r := newRig(t, archive.Aiven)
+	r.upload(0, 1, 0, 0)
+	r.configure(properties + "\nweir.unclean.recovery.timeout.ms=1000")
+	r.Replicas = []int32{1, 2, 3}
+	r.expect("an empty replica would lead")
+	r.Replicas = []int32{1, 2}
+	r.expect("is ready")
+}
+
+func TestRepeatedRestoreKeepsTheLogsOfAnotherCluster(t *testing.T) {
+	r := newRig(t, archive.Aiven)
+	r.upload(0, 1, 0, 0)
+	must(t, r.FS.Rename("/data/"+checkpoint.MetaFile, "/data/"+parkedMeta))
+	must(t, format.Format(format.Options{FS: r.FS, Rand: rng.New(3), ClusterID: "5L6g3nShT-eMCtK--X86sw", NodeID: 1,
+		LogDirs: []string{"/old"}, Quorum: format.Quorum{Static: true}}))
+	must(t, r.FS.MkdirAll("/old/orders-0", 0o755))
+	r.configure(strings.Replace(properties, "log.dirs=/data", "log.dirs=/data,/old", 1))
+	r.expect("different clusters")
+	_, err := r.FS.Stat("/old/orders-0")
+	must(t, err)
+}
