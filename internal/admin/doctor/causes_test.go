@@ -317,6 +317,14 @@ func TestOneFencedMemberIsAdvice(t *testing.T) {
 	}
 }
 
+func TestUnreadableRemoteRecordsAreARisk(t *testing.T) {
+	for _, kind := range []notice.Kind{notice.RemoteReadFailed, notice.RemoteSegmentDamaged} {
+		if f := findingFor(t, kind); f.Severity != Risk {
+			t.Errorf("%s: %+v", kind, f)
+		}
+	}
+}
+
 func TestCertificateIsARiskOnItsLastDay(t *testing.T) {
 	for left, want := range map[time.Duration]Severity{time.Hour: Risk, 48 * time.Hour: Advice} {
 		c := healthy()

@@ -71,14 +71,15 @@ var recordRules = []noticeRule{
 		fix:    "if it fell behind the log start, keep records longer or make it faster; auto.offset.reset=earliest skips the least",
 	},
 	{
-		kind: notice.RemoteReadFailed, title: "old records of %s cannot be read from remote storage",
+		kind: notice.RemoteReadFailed, severity: Risk, riskFrom: repeated, title: "old records of %s cannot be read from remote storage",
 		effect: "their consumers wait and retry; local records are still served",
 		fix:    "remove the cause, such as a store that is down or refuses the broker's credentials",
 	},
 	{
-		kind: notice.RemoteSegmentDamaged, lasting: true, title: "a remote segment of %s is damaged or missing",
+		kind: notice.RemoteSegmentDamaged, severity: Risk, lasting: true, title: "a remote segment of %s is damaged or missing",
 		effect: "consumers wait before records that no other segment holds; a damaged offset or time index only slows reads",
-		fix:    "restore the segment's objects from a backup or an older version in the bucket, or move the consumers past it",
+		fix: "if objects are missing, check first that the store's address has not changed and that its directory is mounted; " +
+			"otherwise restore them from a backup or an older version in the bucket, or move the consumers past the segment",
 	},
 	{
 		kind: notice.ProducerStateLost, least: repeated, title: "%s refuses records that do not continue their producer's sequence",
