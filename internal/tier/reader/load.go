@@ -22,7 +22,13 @@ type damageError struct {
 	err  error
 }
 
-func (e *damageError) Error() string { return fmt.Sprintf("damaged %s: %v", e.part, e.err) }
+func (e *damageError) Error() string {
+	if errors.Is(e.err, store.ErrNotFound) {
+		return fmt.Sprintf("missing %s: %v", e.part, e.err)
+	}
+	return fmt.Sprintf("damaged %s: %v", e.part, e.err)
+}
+
 func (e *damageError) Unwrap() error { return e.err }
 
 // classify tells damage from a store that fails.

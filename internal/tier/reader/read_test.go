@@ -100,6 +100,9 @@ func TestAnotherCopyReplacesADamagedOne(t *testing.T) {
 				if l.wantAll(0); r.noticed(notice.RemoteSegmentDamaged) == "" {
 					t.Error("no notice")
 				}
+				if n := r.noticed(notice.RemoteSegmentDamaged); strings.Contains(n, "missing log") != (name == "missing") {
+					t.Errorf("the notice is %q", n)
+				}
 			})
 		})
 	}
