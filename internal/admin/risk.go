@@ -36,7 +36,7 @@ func DataLossRisk(key, old string, value *string) string {
 	case "unclean.leader.election.enable":
 		return riskIf(old != "true" && mayBe(value, "true"), "A replica that lacks acknowledged records can lead. They are then lost.")
 	case "remote.storage.enable":
-		return riskIf(old == "true" && mayBe(value, "false"), "Records in remote storage can be deleted.")
+		return riskIf(old == "true" && mayBe(value, "false"), "All records that are only in remote storage will be deleted. To keep them, set remote.log.copy.disable=true instead.")
 	}
 	return ""
 }

@@ -25,6 +25,7 @@ func TestDataLossRisk(t *testing.T) {
 		{"cleanup.policy", "compact,delete", "delete", ""},
 		{"unclean.leader.election.enable", "false", "TRUE", "lost"},
 		{"unclean.leader.election.enable", "true", "false", ""},
+		{"remote.storage.enable", "true", "false", "will be deleted"},
 		{"max.message.bytes", "100", "1", ""},
 	} {
 		value := &tc.value
