@@ -32,6 +32,9 @@ type txnSearch struct {
 	next        int64
 	scanned     int64 // all markers below it were seen; next may be further, because an index shows only aborts
 	pieces      int   // searched after its own
+	// last has the offset of each one's last batch in the piece. An index is compared with that, because a replica that began at
+	// the log start knows no earlier batch, while the piece may have one.
+	last map[int64]int64
 }
 
 // scan takes the markers of a piece from batch i on, and with begin also the transactions that begin there.
@@ -48,8 +51,10 @@ func (t *txnSearch) scan(at place, i int, begin bool) {
 			} else if marker {
 				delete(t.open, id)
 			}
-		} else if !b.IsControl() && !open && begin {
-			t.open[id] = b.BaseOffset()
+		} else if !b.IsControl() && begin {
+			if t.last[id] = b.BaseOffset(); !open {
+				t.open[id] = b.BaseOffset()
+			}
 		}
 	}
 	t.next, t.scanned = at.next, at.next
@@ -64,7 +69,7 @@ func (t *txnSearch) abort(producer, marker int64) {
 func (r *Reader) searchRemote(src source, at place) (*txnSearch, error) {
 	t := at.piece.txns
 	if t == nil || t.leaderEpoch != src.leaderEpoch {
-		t = &txnSearch{leaderEpoch: src.leaderEpoch, open: map[int64]int64{}}
+		t = &txnSearch{leaderEpoch: src.leaderEpoch, open: map[int64]int64{}, last: map[int64]int64{}}
 		t.scan(at, 0, true)
 		at.piece.txns = t
 	}
@@ -117,13 +122,13 @@ func (r *Reader) searchIndex(src source, t *txnSearch) error {
 		if err != nil {
 			return err
 		}
-		newest := slices.Max(slices.Collect(maps.Values(t.open)))
+		newest := slices.Max(slices.Collect(maps.Values(t.last)))
 		from, _ := slices.BinarySearchFunc(e.aborts, t.next, compareMarker)
 		for _, a := range e.aborts[from:] {
 			if a.LastOffset > s.Last {
 				break
 			}
-			if first, open := t.open[a.ProducerID]; open && a.FirstOffset <= first {
+			if _, open := t.open[a.ProducerID]; open && a.FirstOffset <= t.last[a.ProducerID] {
 				t.abort(a.ProducerID, a.LastOffset)
 			}
 			if a.Stable() > newest {
@@ -157,12 +162,13 @@ func (r *Reader) prefetchAborts(src source, from int64) {
 type outcomes struct {
 	aborted []abortedRange
 	open    map[int64]int64
+	last    map[int64]int64 // not changed any more
 	next    int64
 }
 
 // overlapping returns what concerns the offsets from (inclusive) to upTo (exclusive).
 func (t *txnSearch) overlapping(from, upTo int64) outcomes {
-	o := outcomes{open: maps.Clone(t.open), next: t.next}
+	o := outcomes{open: maps.Clone(t.open), last: t.last, next: t.next}
 	maps.DeleteFunc(o.open, func(_, first int64) bool { return first >= upTo })
 	for _, a := range t.aborted {
 		if a.first < upTo && a.marker >= from {
@@ -186,7 +192,7 @@ func (o outcomes) complete(log *storage.Log, upTo int64) ([]abortedRange, error)
 			return nil, err
 		}
 		for _, a := range local {
-			if first, open := o.open[a.ProducerID]; open && a.FirstOffset <= first {
+			if first, open := o.open[a.ProducerID]; open && a.FirstOffset <= o.last[a.ProducerID] {
 				o.aborted = append(o.aborted, abortedRange{a.ProducerID, first, math.MaxInt64})
 			}
 		}

@@ -167,3 +167,19 @@ func TestLaterAbortDoesNotHideACommittedTransaction(t *testing.T) {
 		}
 	})
 }
+
+// A replica that began at the log start indexes a transaction from there, although a remote segment has earlier batches of it.
+func TestAbortThatIsIndexedFromTheLogStart(t *testing.T) {
+	withRig(t, setup{}, func(t *testing.T, r *rig) {
+		l := r.newLog()
+		l.transact(1)
+		l.transact(1)
+		l.fill(1).roll().fill(40).end(1, true)
+		r.Change(l.offload()[1], ".txnindex", func(b []byte) []byte { b[17] = 1; return b })
+		_, err := l.Log().SetLogStart(1)
+		check(t, err)
+		if got, err := l.consumeCommitted(1); err != nil || len(got) == 0 || got[0] != 2 {
+			t.Errorf("%v, %v", got, err)
+		}
+	})
+}
