@@ -226,13 +226,19 @@ func (l *ledger) unblockElection() {
 	}
 }
 
-// deposeDamagedLeader stops the only in-sync replica if it has damaged records. When those were never replicated, nobody can
-// repair them or fetch past them until an eligible replica leads.
+// deposeDamagedLeader stops a leader with damaged records that nobody repairs: they were never replicated and keep the
+// followers out of the ISR, or they lie below the log start and keep their segment from being uploaded.
 func (l *ledger) deposeDamagedLeader() {
-	if p := l.t.newest; p.Leader > 0 && len(p.ISR) == 1 && len(p.ELR) > 0 {
-		if n := l.w.node(p.Leader); n.serving() && l.notes(n).corrupt && n.logOf(l.t) != nil && n.logOf(l.t).HasSuspects() {
-			n.logger.Info("- operator stops a damaged leader", "partition", l.t.name)
-			n.halt(false, 2*sessionMs*time.Millisecond)
-		}
+	p := l.t.newest
+	n := l.w.node(max(p.Leader, 1))
+	log := n.logOf(l.t)
+	if n.id != p.Leader || log == nil || !n.serving() || !l.notes(n).corrupt {
+		return
+	}
+	alone := len(p.ISR) == 1 && len(p.ELR) > 0 && log.HasSuspects()
+	stuck := l.remote != nil && len(p.ISR) > 1 && log.LogStart() < log.ActiveBase() && l.copiedFrom(log.LogStart()) == log.LogStart()
+	if alone || stuck {
+		n.logger.Info("- operator stops a damaged leader", "partition", l.t.name)
+		n.halt(false, 2*sessionMs*time.Millisecond)
 	}
 }

@@ -64,3 +64,13 @@ func TestEmptySegmentOfATieredLogIsAGap(t *testing.T) {
 		}
 	}
 }
+
+func TestDamageBelowTheLogStartIsNotUploaded(t *testing.T) {
+	e := newTieredEnv(t)
+	_, err := e.log.SetLogStart(1)
+	check(t, err)
+	e.flipBit(firstFile(segment.ExtLog), 8*65)
+	if _, err := e.log.OpenUpload(t.Context(), 0); !errors.As(err, new(*CorruptError)) {
+		t.Errorf("error %v", err)
+	}
+}

@@ -122,7 +122,7 @@ func (u *Upload) verify(ctx context.Context) error {
 		return s.classify("upload", err)
 	}
 	s.visit = func(e segment.Entry) error {
-		err := u.passOver(e.Pos)
+		err := u.requireReached(e.Pos)
 		u.verified.add(e.Entry)
 		return err
 	}
@@ -135,7 +135,7 @@ func (u *Upload) verify(ctx context.Context) error {
 		return bad
 	}
 	after, err := s.readIndexes()
-	if err = cmp.Or(err, u.passOver(u.Size)); err == nil {
+	if err = cmp.Or(err, u.requireReached(u.Size)); err == nil {
 		u.TimestampMs, err = retentionTimestamp(s.seg)
 	}
 	if err != nil {
@@ -150,14 +150,11 @@ func (u *Upload) verify(ctx context.Context) error {
 	return nil
 }
 
-// passOver adds the bytes below a position that the scan has skipped, which it does only with damage below the log start.
-func (u *Upload) passOver(pos int64) error {
-	for u.verified.bytes < pos {
-		raw, err := u.scan.seg.ReadRaw(u.verified.bytes, min(pos-u.verified.bytes, examineStep))
-		if err != nil {
-			return err
-		}
-		u.verified.add(raw)
+// requireReached fails if the scan has skipped bytes below a position, which it does with damage below the log start. A reader
+// of the copy could not get past them.
+func (u *Upload) requireReached(pos int64) error {
+	if u.verified.bytes < pos {
+		return &segment.CorruptError{File: u.scan.seg.LogPath(), Pos: u.verified.bytes, Reason: "it is damaged below the log start; another leader can upload it"}
 	}
 	return nil
 }
