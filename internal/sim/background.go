@@ -123,6 +123,11 @@ func (n *node) countBackgroundWork() {
 	}
 }
 
+// needsRestart also covers a directory that stays offline, because its damaged identity could not be written on a full disk.
+func (n *node) needsRestart() bool {
+	return n.waitsToReplace() || n.up && n.identityFlipped && len(n.dirs.OfflineDirs()) > 0
+}
+
 // waitsToReplace reports whether the process has damage that it will repair by fetching the whole log, but not yet.
 func (n *node) waitsToReplace() bool {
 	if !n.up || n.replicas.RepairCounts().Repaired == 0 {

@@ -219,7 +219,7 @@ func (w *World) awaitProgress(check func() error) {
 			w.fail("no progress after %v without faults: %v\n  %s", recoveryTimeout, err, w.illness())
 		}
 		// A process fetches a whole log again at most once an hour. The operator does not wait for that.
-		if i := slices.IndexFunc(w.nodes, (*node).waitsToReplace); i >= 0 && waited > recoveryTimeout/2 && !restarted {
+		if i := slices.IndexFunc(w.nodes, (*node).needsRestart); i >= 0 && waited > recoveryTimeout/2 && !restarted {
 			restarted = true
 			w.nodes[i].shutDown()
 		}
