@@ -51,7 +51,7 @@ func TestEveryToolIsCompared(t *testing.T) {
 		switch name {
 		case "kafka-server-start", "kafka-server-stop", "kafka-jmx", "kafka-storage", "kafka-metadata-shell", "kafka-run-class": // see their own tests
 			continue
-		case "zookeeper-server-start", "zookeeper-server-stop", "zookeeper-shell", "kafka-preferred-replica-election":
+		case "zookeeper-server-start", "zookeeper-server-stop", "zookeeper-shell", "zkServer", "zkCli", "kafka-preferred-replica-election":
 			continue // Apache Kafka 4 has none of them; see test/zookeeper
 		}
 		if runs[name] < 6 || help[name] > 1 {
