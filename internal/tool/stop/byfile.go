@@ -3,7 +3,6 @@ package stop
 import (
 	"context"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -56,14 +55,11 @@ func findByFile(file string, processes func() ([]process, error)) ([]node, error
 			if strings.HasPrefix(arg, "-") {
 				return false
 			}
-			if !filepath.IsAbs(arg) {
-				dir, err := p.cwd()
-				if err != nil {
-					return false
-				}
-				arg = dir + "/" + arg
+			path, err := resolvePath(p.cwd, arg)
+			if err != nil {
+				return false
 			}
-			got, err := os.Stat(arg)
+			got, err := os.Stat(path)
 			return err == nil && os.SameFile(got, want)
 		})
 	})

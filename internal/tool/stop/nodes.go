@@ -71,6 +71,18 @@ func served(args []string) ([]string, bool) {
 	return nil, false
 }
 
+// resolvePath returns a path to the file that another process's argument names.
+func resolvePath(cwd func() (string, error), arg string) (string, error) {
+	if filepath.IsAbs(arg) {
+		return arg, nil
+	}
+	dir, err := cwd()
+	if err != nil {
+		return "", err
+	}
+	return dir + "/" + arg, nil // not Join: it would resolve ".." before a link is followed
+}
+
 // read takes id and roles from the node's file and what the command line sets beside it. A Weir without a file has both roles
 // and the id 1.
 func (n *node) read(cwd func() (string, error), args []string) {
@@ -79,16 +91,13 @@ func (n *node) read(cwd func() (string, error), args []string) {
 	for i := 0; i < len(args); i++ {
 		arg := args[i]
 		if !strings.HasPrefix(arg, "-") {
-			if !filepath.IsAbs(arg) {
-				dir, err := cwd()
-				if err != nil {
-					return
-				}
-				arg = dir + "/" + arg // not Join: it would resolve ".." before a link is followed
+			path, err := resolvePath(cwd, arg)
+			if err != nil {
+				return
 			}
-			text, err := os.ReadFile(arg)
+			text, err := os.ReadFile(path)
 			if err == nil {
-				settings, err = config.Properties(arg, string(text))
+				settings, err = config.Properties(path, string(text))
 			}
 			if err != nil { // of another user, say: it may be stopped by those who can, but not by its id
 				return
