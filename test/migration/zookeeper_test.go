@@ -47,7 +47,7 @@ func TestTakeOverZooKeeperCluster(t *testing.T) {
 	}
 }
 
-// copyTree keeps the files' times, by which weir adopt tells whether a broker has run since the export.
+// copyTree keeps the files' times, by which weir adopt detects whether a broker has run since the export.
 func copyTree(t *testing.T, from, to string) {
 	if out, err := exec.CommandContext(t.Context(), "cp", "-a", from, to).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)

@@ -38,10 +38,10 @@ func eachLayout(t *testing.T, run func(t *testing.T, a *Archive)) {
 }
 
 func sample(size int) (*tier.Segment, []byte, Indexes) {
-	dice := rng.New(uint64(size))
+	random := rng.New(uint64(size))
 	log := make([]byte, size)
-	dice.Read(log[size/2:])
-	s := &tier.Segment{Partition: tier.Partition{TopicID: uuid.Random(dice), Topic: "a-1.b", Index: 3}, ID: uuid.Random(dice),
+	random.Read(log[size/2:])
+	s := &tier.Segment{Partition: tier.Partition{TopicID: uuid.Random(random), Topic: "a-1.b", Index: 3}, ID: uuid.Random(random),
 		StartOffset: int64(size), EndOffset: int64(size) + 9, MaxTimestamp: 7, Size: int64(size), Broker: 2, EventTime: 8,
 		Epochs: epoch.History{{Epoch: 2, StartOffset: int64(size)}, {Epoch: 10, StartOffset: int64(size) + 4}}}
 	return s, log, Indexes{TimeIndex: []byte("time"), ProducerSnapshot: []byte("producers"), LeaderEpochs: []byte("epochs"), TxnIndex: make([]byte, size%2)}

@@ -41,7 +41,7 @@ type rig struct {
 	*testing.T
 	Options
 	objects   store.Store
-	dice      *rng.Source
+	random    *rng.Source
 	partition tier.Partition
 }
 
@@ -53,7 +53,7 @@ func must(t *testing.T, err error) {
 }
 
 func newRig(t *testing.T, kind layout.Kind) *rig {
-	r := &rig{T: t, dice: rng.New(1)}
+	r := &rig{T: t, random: rng.New(1)}
 	bucket := memfs.New()
 	bucket.SetNow(func() time.Time { return time.Unix(1000, 0) })
 	r.objects = store.NewDirectory(bucket, "/")
@@ -61,7 +61,7 @@ func newRig(t *testing.T, kind layout.Kind) *rig {
 	must(t, report.Err())
 	r.Options = Options{Static: report.Static, Node: report.Node, Now: time.Unix(9000, 0), Execute: true,
 		Archive: archive.New(r.objects, archive.Options{Layout: kind})}
-	r.partition = tier.Partition{TopicID: uuid.Random(r.dice), Topic: "t", Index: 1}
+	r.partition = tier.Partition{TopicID: uuid.Random(r.random), Topic: "t", Index: 1}
 	r.format()
 	return r
 }
@@ -90,7 +90,7 @@ func (r *rig) upload(start, end int64, pairs ...int64) *tier.Segment {
 		b.Append(5000, nil, make([]byte, offset/100*700_000), nil)
 		log = append(log, b.Build()...)
 	}
-	s := &tier.Segment{Partition: r.partition, ID: uuid.Random(r.dice), StartOffset: start, EndOffset: end, MaxTimestamp: 5000,
+	s := &tier.Segment{Partition: r.partition, ID: uuid.Random(r.random), StartOffset: start, EndOffset: end, MaxTimestamp: 5000,
 		Epochs: history.From(start), Size: int64(len(log))}
 	_, err := r.Archive.Copy(r.Context(), s, archive.Data{Log: bytes.NewReader(log),
 		Indexes: archive.Indexes{archive.LeaderEpochs: checkpoint.EncodeEpochs(lines), archive.ProducerSnapshot: producer.Encode(nil)}})
@@ -154,7 +154,7 @@ func TestDamagedLastSegmentNeedsConsent(t *testing.T) {
 		r := newRig(t, kind)
 		r.upload(0, 1, 0, 0)
 		stem, _ := kind.Stem(r.upload(2, 3, 0, 0))
-		r.objects.Put(t.Context(), stem+suffix, strings.NewReader("rubbish"))
+		r.objects.Put(t.Context(), stem+suffix, strings.NewReader("garbage"))
 		if got := r.chosen(); got != "[0,2) 0-1 lost 1" {
 			t.Errorf("%s: %s", suffix, got)
 		}
@@ -168,7 +168,7 @@ func TestRecreatedTopicNeedsAChoice(t *testing.T) {
 	r := newRig(t, archive.Aiven)
 	r.expect("no complete segment")
 	r.upload(0, 1, 0, 0)
-	r.partition.TopicID = uuid.Random(r.dice)
+	r.partition.TopicID = uuid.Random(r.random)
 	r.upload(0, 5, 0, 0)
 	r.expect("two topics named t")
 	r.Exclude = []string{"typo"}
