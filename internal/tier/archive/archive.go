@@ -7,6 +7,7 @@ package archive
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -118,6 +119,18 @@ func (a *Archive) locate(s *tier.Segment) (string, error) {
 
 // Probe checks that the store exists and accepts the credentials.
 func (a *Archive) Probe(ctx context.Context) error { return a.store.Probe(ctx) }
+
+// Has reports whether the store holds a segment's log.
+func (a *Archive) Has(ctx context.Context, s *tier.Segment) (bool, error) {
+	stem, err := a.locate(s)
+	if err == nil {
+		_, err = a.store.Get(ctx, stem+logSuffix, 0, 1)
+	}
+	if errors.Is(err, store.ErrNotFound) {
+		return false, nil
+	}
+	return err == nil, err
+}
 
 // Delete removes what exists of a segment.
 func (a *Archive) Delete(ctx context.Context, s *tier.Segment) error {

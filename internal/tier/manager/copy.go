@@ -62,7 +62,10 @@ func (m *Manager) copyNext(ctx context.Context, j *job) error {
 	if len(ready) == 0 {
 		return nil
 	}
-	u, err := j.replica.OpenUpload(j.ctx, j.epoch, ready[0].Base)
+	var u *storage.Upload
+	if err = m.checkSameStore(ctx, j, s); err == nil {
+		u, err = j.replica.OpenUpload(j.ctx, j.epoch, ready[0].Base)
+	}
 	if err == nil {
 		err = m.copySegment(ctx, j, s.feed, u)
 		u.Close()

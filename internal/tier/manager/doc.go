@@ -4,7 +4,7 @@
 //	image ─▶ members.go: the local replicas that may have remote segments, and which of them lead
 //	         follow.go ─▶ feed.go: the metadata partitions that describe them ─▶ View
 //	Wake ──▶ schedule.go ─▶ review.go: roll, raise the log start, find work; never calls the store
-//	                     ├─▶ copy.go, purge.go: bounded workers ─▶ the store, write.go
+//	                     ├─▶ copy.go, purge.go: bounded workers ─▶ samestore.go, the store, write.go
 //	                     └─▶ health.go: probes a failing store; usage.go: counters
 //
 // Three rules keep records safe from lost responses and deposed leaders:

@@ -52,6 +52,7 @@ type Manager struct {
 		writers   map[int32][]coordinator.Node
 		activity  map[string]tier.Activity
 		unfetched []*member // have joined a feed, and lack its view
+		witness   *member   // the last to have been seen with a finished copy
 	}
 }
 
@@ -330,7 +331,9 @@ func (m *Manager) refresh(p *member) {
 	if p.feed != f || p.view == view {
 		return
 	}
-	p.view = view
+	if p.view = view; newestCopy(view) != nil {
+		m.mu.witness = p
+	}
 	m.noteViewLocked(p)
 }
 

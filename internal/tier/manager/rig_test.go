@@ -128,12 +128,16 @@ func (r *rig) createTopic(name string, id uuid.UUID) {
 
 // set takes settings of the topic as key=value, separated by spaces.
 func (r *rig) set(settings string) {
-	for pair := range strings.FieldsSeq(settings) {
-		key, value, _ := strings.Cut(pair, "=")
-		r.replay(&records.ConfigRecord{ResourceType: image.ResourceTopic, ResourceName: "t", Name: key, Value: &value})
-	}
+	r.setOn("t", settings)
 	c, _ := r.effective.StoredTopic(r.img.Configs(image.ResourceTopic, "t"))
 	r.replica.SetConfig(c)
+}
+
+func (r *rig) setOn(topic, settings string) {
+	for pair := range strings.FieldsSeq(settings) {
+		key, value, _ := strings.Cut(pair, "=")
+		r.replay(&records.ConfigRecord{ResourceType: image.ResourceTopic, ResourceName: topic, Name: key, Value: &value})
+	}
 }
 
 // setOnBroker replaces the broker's dynamic settings by pairs of a key and a value.

@@ -20,6 +20,7 @@ import (
 type Archive interface {
 	Copy(ctx context.Context, s *tier.Segment, d archive.Data) (archive.Copied, error)
 	Delete(ctx context.Context, s *tier.Segment) error
+	Has(ctx context.Context, s *tier.Segment) (bool, error)
 	Probe(ctx context.Context) error
 }
 

@@ -1,0 +1,90 @@
+package manager
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"weir/internal/base/notice"
+	"weir/internal/protocol/uuid"
+	"weir/internal/storage/epoch"
+	"weir/internal/tier"
+	"weir/internal/tier/store"
+)
+
+// hide removes the objects whose keys contain a text, and returns a function that puts them back.
+func (r *rig) hide(text string) (restore func()) {
+	hidden := map[string]string{}
+	r.check(r.List(r.Context(), "", func(o store.Object) error {
+		data, err := r.Get(r.Context(), o.Key, 0, o.Size)
+		if strings.Contains(o.Key, text) {
+			hidden[o.Key] = string(data)
+		}
+		return err
+	}))
+	if len(hidden) == 0 {
+		r.Fatalf("no key contains %q", text)
+	}
+	for key := range hidden {
+		r.check(r.Delete(r.Context(), key))
+	}
+	return func() {
+		for key, data := range hidden {
+			_, err := r.Put(r.Context(), key, strings.NewReader(data))
+			r.check(err)
+		}
+	}
+}
+
+func TestNothingIsUploadedToAnotherStore(t *testing.T) {
+	run(t, "", func(r *rig) {
+		r.fill(2)
+		restore, records := r.hide(""), r.records()
+		r.fill(1)
+		r.pass(time.Hour)
+		if r.objects() != 0 || r.records() != records || !r.noticed(notice.RemoteCopyFailed, "below offset 2") {
+			r.Fatalf("%d objects, %d new records, notices %v", r.objects(), r.records()-records, r.notices.Notices())
+		}
+		restore()
+		r.pass(time.Minute)
+		r.want(0, 1, 2)
+	})
+}
+
+func TestUploadsResumeWhenLostRecordsAreGivenUp(t *testing.T) {
+	run(t, "", func(r *rig) {
+		r.fill(2)
+		r.hide("")
+		r.fill(1)
+		r.check(r.replica.RaiseLogStart(0, 2))
+		r.pass(time.Minute)
+		r.want(2)
+	})
+}
+
+func TestOneLostSegmentDoesNotStopUploads(t *testing.T) {
+	run(t, "", func(r *rig) {
+		r.fill(2)
+		restore := r.hide("00000000000000000001-")
+		r.fill(1)
+		restore()
+		r.want(0, 1, 2)
+	})
+}
+
+func TestFirstUploadChecksAnotherPartition(t *testing.T) {
+	run(t, "", func(r *rig) {
+		other := tier.Partition{TopicID: uuid.UUID{3}, Topic: "u"}
+		r.createTopic(other.Topic, other.TopicID)
+		r.setOn(other.Topic, "remote.storage.enable=true")
+		s := tier.Segment{Partition: other, ID: uuid.UUID{4}, EndOffset: 6, Size: 1, Epochs: epoch.History{{}}}
+		for _, s.State = range []tier.State{tier.CopyStarted, tier.CopyFinished} {
+			r.appendRecord(tier.AppendRecord(nil, &s))
+		}
+		r.pass(time.Second)
+		r.fill(1)
+		if r.objects() != 0 || !r.noticed(notice.RemoteCopyFailed, "below offset 7") {
+			r.Fatalf("%d objects, notices %v", r.objects(), r.notices.Notices())
+		}
+	})
+}
