@@ -52,7 +52,7 @@ func (l *Log) checkLineage(in *install) error {
 func contradiction(earlier, later *image.Image) string {
 	ours := earlier.Configs(image.ResourceBroker, "")[config.KeyAdoptedExport]
 	if theirs := later.Configs(image.ResourceBroker, "")[config.KeyAdoptedExport]; ours != "" && theirs != "" && ours != theirs {
-		return fmt.Sprintf("began with the ZooKeeper export %s, this node's metadata with %s", config.OneLine(theirs), config.OneLine(ours))
+		return fmt.Sprintf("began with the ZooKeeper export or restore plan %s, this node's metadata with %s", config.OneLine(theirs), config.OneLine(ours))
 	}
 	for b := range later.Brokers() {
 		// A broker epoch is the offset of the registration.
