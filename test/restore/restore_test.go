@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,6 +17,7 @@ import (
 
 	"weir/test/seaweed"
 	"weir/test/testnode"
+	"weir/test/tierload"
 )
 
 const storeKey = "weir.remote.storage.url"
@@ -111,6 +113,31 @@ func TestOneNode(t *testing.T) {
 
 func TestFromS3(t *testing.T) {
 	restoreOneNode(t, testnode.Options{Props: withStore(seaweed.Start(t).Settings("a/b"))})
+}
+
+func TestApacheKafkaServesARestoredNode(t *testing.T) {
+	if out, err := exec.CommandContext(t.Context(), testnode.Oracle(t), "tiered").CombinedOutput(); err != nil {
+		t.Fatalf("fetching LocalTieredStorage: %v\n%s", err, out)
+	}
+	props := withStore(tierload.Props(1))
+	maps.Copy(props, map[string]string{
+		"remote.log.storage.system.enable":          "true",
+		"remote.log.storage.manager.class.name":     "org.apache.kafka.server.log.remote.storage.LocalTieredStorage",
+		"remote.log.metadata.manager.listener.name": "PLAINTEXT",
+		"rsm.config.dir":                            testnode.TempDir(t),
+	})
+	want := fill(t, props)
+	n := testnode.New(t, testnode.Options{Props: props})
+	restore(t, n, 0, "is ready", "--execute", "--force")
+	n.Start(t)
+	expect(t, n, want)
+	n.Stop(t)
+	n.Become(t, testnode.Apache)
+	n.Start(t)
+	// Apache Kafka fails remote reads with a fatal error until it has loaded the remote metadata.
+	first := n.Client(t, kgo.ConsumeTopics("t"))
+	testnode.Until(t, testnode.Patience, "the first remote read", func() error { return first.PollFetches(t.Context()).Err() })
+	expect(t, n, append(want, "new"))
 }
 
 func TestHalfRestoredNodeDoesNotStart(t *testing.T) {
