@@ -28,6 +28,7 @@ type changes struct {
 	configs     map[Resource]struct{}
 	brokers     map[int32]struct{}
 	controllers map[int32]struct{}
+	mirrors     map[string]struct{} // keys; nil without any
 	features    bool
 	producerIDs bool
 	stored      bool // any record that Delta.store takes
@@ -51,6 +52,7 @@ func (c *changes) clone() *changes {
 	n.removed = slices.Clone(c.removed)
 	n.deleted, n.configs = maps.Clone(c.deleted), maps.Clone(c.configs)
 	n.brokers, n.controllers = maps.Clone(c.brokers), maps.Clone(c.controllers)
+	n.mirrors = maps.Clone(c.mirrors)
 	return &n
 }
 
@@ -95,6 +97,9 @@ func (d *Delta) FinishSnapshot() {
 	diff(d.base.configs, d.next.configs, func(r Resource) { c.configs[r] = struct{}{} }, maps.Equal[map[string]string])
 	diff(d.base.brokers, d.next.brokers, func(id int32) { c.brokers[id] = struct{}{} }, (*Broker).Equal)
 	diff(d.base.controllers, d.next.controllers, func(id int32) { c.controllers[id] = struct{}{} }, (*Controller).Equal)
+	for key := range d.base.mirrors.Diff(d.next.mirrors) {
+		c.touchMirrors(key)
+	}
 	c.features = !d.base.features.Equal(d.next.features)
 	c.producerIDs = d.base.nextProducerID != d.next.nextProducerID
 	c.stored, c.quotas = true, true
@@ -133,7 +138,7 @@ func (d *Delta) Apply(p Provenance) *Image {
 // IsEmpty reports whether nothing changed.
 func (d *Delta) IsEmpty() bool {
 	c := &d.changed
-	return len(c.topics)+len(c.deleted)+len(c.configs)+len(c.brokers)+len(c.controllers) == 0 &&
+	return len(c.topics)+len(c.deleted)+len(c.configs)+len(c.brokers)+len(c.controllers)+len(c.mirrors) == 0 &&
 		!c.features && !c.producerIDs && !c.stored
 }
 

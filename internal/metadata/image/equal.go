@@ -45,6 +45,9 @@ func (i *Image) Equal(j *Image) bool {
 	if !same {
 		return false
 	}
+	for range i.mirrors.Diff(j.mirrors) {
+		return false
+	}
 	differs := func() { same = false }
 	diff(i.brokers, j.brokers, func(int32) { differs() }, (*Broker).Equal)
 	diff(i.controllers, j.controllers, func(int32) { differs() }, (*Controller).Equal)

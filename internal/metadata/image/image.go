@@ -9,6 +9,7 @@ import (
 
 	"github.com/benbjohnson/immutable"
 
+	"weir/internal/mirror"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 	"weir/internal/security/acl"
@@ -52,6 +53,7 @@ type Image struct {
 	configs     *immutable.SortedMap[Resource, map[string]string]
 	placed      *immutable.Map[int32, partitionSet] // the partitions of each broker, and the sets of index.go
 	partitions  int
+	mirrors     mirror.Set
 
 	nextProducerID int64 // -1 until a block has been handed out
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/benbjohnson/immutable"
 
+	"weir/internal/mirror"
 	"weir/internal/protocol/records"
 )
 
@@ -250,6 +251,11 @@ func (d *Delta) clearELR(r *records.ClearElrRecord) error {
 
 func (d *Delta) config(r *records.ConfigRecord) {
 	res := Resource{r.ResourceType, r.ResourceName}
+	if res == (Resource{Type: ResourceBroker}) && mirror.IsKey(r.Name) {
+		d.next.mirrors = d.next.mirrors.With(mirror.Edit{Key: r.Name, Value: r.Value})
+		d.changed.touchMirrors(r.Name)
+		return
+	}
 	m := maps.Clone(d.next.Configs(res.Type, res.Name))
 	if r.Value == nil {
 		delete(m, r.Name)

@@ -10,7 +10,7 @@ import "weir/internal/protocol/records"
 func (i *Image) Records(yield func(records.Versioned) bool) {
 	i = i.Visible()
 	_ = i.writeFeatures(yield) && i.writeCluster(yield) && i.writeTopics(yield) && i.writeConfigs(yield) &&
-		i.quotas.write(yield) && i.writeProducerIDs(yield) &&
+		i.writeMirrors(yield) && i.quotas.write(yield) && i.writeProducerIDs(yield) &&
 		i.aclRecords.write(yield) && i.scram.write(yield) && i.tokens.write(yield) && i.unknown.write(yield)
 }
 

@@ -1,0 +1,15 @@
+// Package mirror is the state of mirroring: the links to other clusters, the topics that they copy, and the changes that are
+// allowed. The controller enforces the rules, brokers read the state from their image, and tools from DescribeConfigs.
+//
+// The state is stored in cluster-wide broker configs whose keys begin with [Prefix], because Apache Kafka keeps those in its
+// snapshots. The image keeps them apart from the other configs, as a [Set].
+//
+//	keys.go    the keys and the limits
+//	link.go    Link, its selection of topics and groups, and its Source
+//	topic.go   Topic, its states and their order
+//	cuts.go    offsets for each partition of a topic
+//	set.go     Set, the parsed value of all keys
+//	status.go  what brokers report
+//
+// Values that a Set returns are shared and never change. To change one, copy it with Next and send its Edits.
+package mirror

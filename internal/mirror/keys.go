@@ -1,0 +1,89 @@
+package mirror
+
+import (
+	"encoding/json"
+	"strconv"
+	"strings"
+
+	"weir/internal/protocol/uuid"
+)
+
+// Prefix begins every key of mirroring.
+const Prefix = "weir.mirror."
+
+// The keys that are stored. Each is followed by a link's name or a topic's id.
+const (
+	linkPrefix   = Prefix + "link."
+	sourcePrefix = Prefix + "source."
+	topicPrefix  = Prefix + "topic."
+	cutsPrefix   = Prefix + "cuts."
+	startsPrefix = Prefix + "starts."
+	// RetiredKey holds Set.RetiredBelow. Only the controller writes it.
+	RetiredKey = Prefix + "retired.producer.ids"
+)
+
+// The keys that are never stored.
+const (
+	// StateKey, named in DescribeConfigs of the default broker, returns a row with this name and a row for each of Set.Public.
+	// A broker that cannot mirror returns none.
+	StateKey = Prefix + "state"
+	// StatusKey, named in DescribeConfigs of a topic, returns a JSON list with the Status of each partition that the broker leads.
+	// For a broker it returns a JSON list with the LinkStatus of each link that the broker runs.
+	StatusKey = Prefix + "status"
+	// CreateKey, as a config in CreateTopics, makes the new topic a mirror. See CreateValue.
+	CreateKey = Prefix + "create"
+	// growPrefix adds partitions. See Grow.
+	growPrefix = Prefix + "partitions."
+)
+
+// The limits.
+const (
+	MaxLinks      = 32
+	MaxNameLength = 64
+	// MaxValueBytes is the limit of any config's value.
+	MaxValueBytes = 1<<15 - 1
+)
+
+// IsKey reports whether a config's key belongs to mirroring.
+func IsKey(key string) bool { return strings.HasPrefix(key, Prefix) }
+
+// Edit sets a config of the default broker, or deletes it if Value is nil. The edits of one IncrementalAlterConfigs request are
+// applied together or not at all. If a counter is not the stored one plus one, the error is INVALID_UPDATE_VERSION.
+type Edit struct {
+	Key   string
+	Value *string
+}
+
+// Grow returns the edit that raises a mirror topic's partitions to count, which CreatePartitions refuses to do. It does nothing
+// if the topic has that many, and does not change the topic's counter.
+func Grow(id uuid.UUID, count int32) Edit {
+	return set(growPrefix+id.String(), strconv.Itoa(int(count)))
+}
+
+// creation is the value of CreateKey.
+type creation struct {
+	Link     string    `json:"link"`
+	SourceID uuid.UUID `json:"sourceId,omitzero"`
+}
+
+// CreateValue returns the value of CreateKey. The topic begins in the state Mirroring. sourceID is zero if the source has no ids.
+func CreateValue(link string, sourceID uuid.UUID) string { return encode(creation{link, sourceID}) }
+
+func set(key, value string) Edit { return Edit{key, &value} }
+
+// encode is for this package's types, which always have a JSON form.
+func encode(v any) string {
+	var text strings.Builder
+	e := json.NewEncoder(&text)
+	e.SetEscapeHTML(false)
+	if err := e.Encode(v); err != nil {
+		panic(err)
+	}
+	return strings.TrimSuffix(text.String(), "\n")
+}
+
+// parseID accepts only the form that String returns, so that a topic has one key.
+func parseID(text string) (uuid.UUID, bool) {
+	id, err := uuid.Parse(text)
+	return id, err == nil && !id.IsZero() && id.String() == text
+}
