@@ -54,6 +54,8 @@ type Options struct {
 	MaxAnswer int32
 	Clock     clock.Clock
 	Logger    *slog.Logger
+
+	foreign bool // see Open
 }
 
 const (

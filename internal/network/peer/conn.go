@@ -2,6 +2,7 @@ package peer
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -12,7 +13,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/protocol/wire"
@@ -31,6 +31,9 @@ type conn struct {
 
 	// unproven is set from the handshake until the first response, if there was no login.
 	unproven atomic.Bool
+
+	// rawTokens is set while SASL tokens travel without headers, as they did before Kafka 1.0.
+	rawTokens atomic.Bool
 
 	// Of the goroutine that reads.
 	in        *bufio.Reader
@@ -235,7 +238,9 @@ func (n *conn) exchange(ctx context.Context, q *call, frame []byte, written func
 func (n *conn) write(q *call, frame []byte) {
 	n.last++
 	q.id = n.last
-	binary.BigEndian.PutUint32(frame[correlationAt:], uint32(q.id))
+	if !n.rawTokens.Load() {
+		binary.BigEndian.PutUint32(frame[correlationAt:], uint32(q.id))
+	}
 	n.mu.Lock()
 	if n.err != nil {
 		q.err = n.err
@@ -269,7 +274,7 @@ func (n *conn) readOne() bool {
 		n.fail(BadAnswer, err)
 		return false
 	case errors.Is(err, errPlaintextAgainstTLS):
-		n.fail(Rejected, err)
+		n.fail(Rejected, tlsFailure{fmt.Errorf("%w; check %s", err, n.client.protocolKeys())})
 		return false
 	case err != nil:
 		n.fail(Disconnected, err)
@@ -294,7 +299,11 @@ func (n *conn) deliver(frame []byte) error {
 	q := n.pending[0]
 	n.mu.Unlock()
 	// Only this goroutine takes from the front, so q stays there while it is decoded.
-	if err := decode(frame, q.id, q.res); err != nil {
+	if n.rawTokens.Load() {
+		q.res.(*kmsg.SASLAuthenticateResponse).SASLAuthBytes = bytes.Clone(frame)
+	} else if err := n.checkFootprint(frame, q.res); err != nil {
+		return err
+	} else if err := decode(frame, q.id, q.res); err != nil {
 		return err
 	}
 	if n.unproven.Load() {
@@ -348,7 +357,7 @@ func readSize(r io.Reader, limit int32) (int32, error) {
 	if size > limit && startsTLSAlert(size) {
 		return 0, errPlaintextAgainstTLS
 	}
-	if size < 4 || size > limit {
+	if size < 0 || size > limit {
 		return 0, &answerError{fmt.Sprintf("a response of %d bytes; the limit is %d", size, limit)}
 	}
 	return size, nil
@@ -393,8 +402,8 @@ func decode(frame []byte, id int32, res kmsg.Response) (err error) {
 	if got != id {
 		return &answerError{fmt.Sprintf("correlation id %d where %d was expected", got, id)}
 	}
-	if res.Key() == int16(kmsg.ApiVersions) && len(body) >= 2 && int16(binary.BigEndian.Uint16(body)) == kerr.UnsupportedVersion.Code {
-		res.SetVersion(0) // KIP-511
+	if refusesVersion(res, body) {
+		res.SetVersion(0)
 	}
 	defer func() {
 		if p := recover(); p != nil {

@@ -178,7 +178,7 @@ func (c *Client) openOne(ctx context.Context, route Route, host, addr string) (*
 		}
 		n.fail(e.Kind, e.Err)
 		if e.Kind == Disconnected && isAlert(e) { // TLS 1.3 refuses a client's certificate after the handshake
-			e = c.fail(Rejected, addr, explainTLS(e.Err))
+			e = c.fail(Rejected, addr, tlsFailure{c.explainTLS(e.Err)})
 		}
 		return nil, e
 	}
@@ -197,7 +197,7 @@ func (c *Client) tlsError(ctx context.Context, addr string, err error) *Error {
 		errors.As(err, &op) && (op.Op == "read" || op.Op == "write"):
 		return c.fail(Disconnected, addr, fmt.Errorf("TLS handshake: %w", err))
 	}
-	e := c.fail(Rejected, addr, explainTLS(err))
+	e := c.fail(Rejected, addr, tlsFailure{c.explainTLS(err)})
 	e.otherHost = certifiesAnotherHost(err)
 	return e
 }

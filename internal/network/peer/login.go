@@ -32,6 +32,7 @@ var errNotRenewed = errors.New("the SASL session could not be renewed")
 // login authenticates the connection. The caller holds the turn.
 func (n *conn) login(ctx context.Context) error {
 	mechanism := n.route.Security.SASL
+	defer n.rawTokens.Store(false)
 	if err := n.chooseMechanism(ctx, mechanism.Name()); err != nil {
 		return err
 	}
@@ -42,7 +43,7 @@ func (n *conn) login(ctx context.Context) error {
 	done := false
 	for range maxLoginSteps {
 		sent := n.client.o.Clock.Now()
-		r, err := n.roundTrip(ctx, &kmsg.SASLAuthenticateRequest{SASLAuthBytes: message})
+		r, err := n.sendToken(ctx, message)
 		if err != nil {
 			return err
 		}
@@ -68,7 +69,8 @@ func (n *conn) login(ctx context.Context) error {
 }
 
 func (n *conn) chooseMechanism(ctx context.Context, name string) error {
-	if v, err := n.version(int16(kmsg.SASLHandshake), 1); err != nil || v != 1 {
+	v, err := n.version(int16(kmsg.SASLHandshake), 1)
+	if err != nil || v != 1 && !n.client.o.foreign {
 		return n.reject("the peer does not serve SaslHandshake v1")
 	}
 	r, err := n.roundTrip(ctx, &kmsg.SASLHandshakeRequest{Version: 1, Mechanism: name})
@@ -77,12 +79,12 @@ func (n *conn) chooseMechanism(ctx context.Context, name string) error {
 	}
 	switch res := r.(*kmsg.SASLHandshakeResponse); res.ErrorCode {
 	case 0:
+		n.rawTokens.Store(v == 0)
 		return nil
 	case kerr.UnsupportedSaslMechanism.Code:
-		return n.reject("the listener enables the SASL mechanisms %q, not %s; check sasl.mechanism.inter.broker.protocol and "+
-			"sasl.mechanism.controller.protocol", res.SupportedMechanisms, name)
+		return n.reject("the listener enables the SASL mechanisms %q, not %s; check %s", res.SupportedMechanisms, name, n.client.mechanismKeys())
 	case kerr.IllegalSaslState.Code:
-		return n.reject("the listener does not use SASL; check listener.security.protocol.map on both nodes")
+		return n.reject("the listener does not use SASL; check %s", n.client.protocolKeys())
 	default:
 		return n.reject("SaslHandshake: %s", describe(res.ErrorCode, nil))
 	}

@@ -89,11 +89,11 @@ func isAlert(err error) bool {
 }
 
 // explainTLS adds the settings to check to an error of crypto/tls.
-func explainTLS(err error) error {
+func (c *Client) explainTLS(err error) error {
 	var notTLS tls.RecordHeaderError
 	switch text := err.Error(); {
 	case errors.As(err, &notTLS):
-		return fmt.Errorf("the listener does not use TLS; check listener.security.protocol.map on both nodes: %w", err)
+		return fmt.Errorf("the listener does not use TLS; check %s: %w", c.protocolKeys(), err)
 	case isAlert(err) && strings.Contains(text, "certificate"):
 		return fmt.Errorf("the peer refused this node's certificate; check ssl.keystore.* here and ssl.truststore.* there: %w", err)
 	case isAlert(err):
@@ -102,7 +102,7 @@ func explainTLS(err error) error {
 	return fmt.Errorf("TLS with the peer failed; check its certificate, its advertised name and ssl.truststore.* here: %w", err)
 }
 
-var errPlaintextAgainstTLS = errors.New("the listener uses TLS and this node does not; check listener.security.protocol.map on both nodes")
+var errPlaintextAgainstTLS = errors.New("the listener uses TLS and this node does not")
 
 // startsTLSAlert reports whether the size of a response is really the header of a TLS alert record.
 func startsTLSAlert(size int32) bool { return size>>16 == 0x1503 }

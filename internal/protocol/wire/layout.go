@@ -11,7 +11,7 @@ import (
 // layout describes an encoded value well enough to skip it.
 type layout struct {
 	kind  layoutKind
-	size  int      // of a fixedValue
+	size  int      // of a fixedValue; the memory that an element of an arrayValue takes
 	parts []layout // the untagged fields of a struct; the element of an array or of a nullable struct
 }
 
@@ -41,9 +41,12 @@ var requestLayouts = sync.OnceValue(func() [][]layout {
 	return all
 })
 
+// message is a request or a response.
+type message interface{ AppendTo([]byte) []byte }
+
 // probeLayout finds the layout of v, a part of req that holds its default, by changing it and comparing the encodings. It
 // reports false for a field that the version lacks (nothing changes) and for a tagged field (a tag appears with the value).
-func probeLayout(req kmsg.Request, v reflect.Value) (layout, bool) {
+func probeLayout(req message, v reflect.Value) (layout, bool) {
 	t := v.Type()
 	if t.Kind() == reflect.Struct {
 		l := layout{kind: structValue}
@@ -79,7 +82,7 @@ func probeLayout(req kmsg.Request, v reflect.Value) (layout, bool) {
 		one := growth()
 		elem, _ := probeLayout(req, v.Index(0))
 		v.Set(reflect.Append(v, v.Index(0)))
-		return layout{kind: arrayValue, parts: []layout{elem}}, one > 0 && growth() == 2*one
+		return layout{kind: arrayValue, size: int(t.Elem().Size()), parts: []layout{elem}}, one > 0 && growth() == 2*one
 	case t.Kind() == reflect.Bool:
 		v.SetBool(!v.Bool())
 	case v.CanInt():

@@ -63,6 +63,7 @@ type scanner struct {
 	limit    int
 	names    int // bytes in the names of the enclosing structs
 	expanded int
+	memory   int // that the decoded arrays and tagged fields take
 	err      error
 }
 
@@ -78,6 +79,7 @@ func (s *scanner) skipValue(l *layout) {
 		s.take(s.readLength(4))
 	case arrayValue:
 		n := s.readLength(4)
+		s.memory += n * l.size
 		for s.count(n); n > 0 && s.err == nil; n-- {
 			s.skipValue(&l.parts[0])
 		}
@@ -104,7 +106,9 @@ func (s *scanner) skipTags() {
 	const uuidLen = 16 // the only arrays in tagged fields are of UUIDs
 	for n := s.readUvarint(); n > 0 && s.err == nil; n-- {
 		s.readUvarint()
-		s.count(max(len(s.take(s.readUvarint()))/uuidLen, 1))
+		size := len(s.take(s.readUvarint()))
+		s.memory += (size + 1) * taggedByteMemory
+		s.count(max(size/uuidLen, 1))
 	}
 }
 

@@ -2,6 +2,7 @@ package login
 
 import (
 	"fmt"
+	"strings"
 
 	kgosasl "github.com/twmb/franz-go/pkg/sasl"
 
@@ -40,6 +41,13 @@ func (s *setup) kerberosOptions() (kerberos.Options, error) {
 	module, err := s.entry.only(kerberosModule)
 	if err != nil {
 		return kerberos.Options{}, fmt.Errorf("%w for GSSAPI, which is the default mechanism", err)
+	}
+	for _, file := range [][2]string{{"useKeyTab", "keyTab"}, {"useTicketCache", "ticketCache"}} {
+		if strings.EqualFold(module[file[0]], "true") {
+			if err := s.checkFile(file[1], module[file[1]]); err != nil {
+				return kerberos.Options{}, err
+			}
+		}
 	}
 	return kerberos.Options{
 		Module: module, Settings: s.settings, Properties: s.Properties, Clock: s.Clock, Logger: s.Logger, Replays: s.Replays,

@@ -23,6 +23,7 @@ const (
 	assertionFileKey  = "sasl.oauthbearer.assertion.file"
 	privateKeyFileKey = "sasl.oauthbearer.assertion.private.key.file"
 	templateFileKey   = "sasl.oauthbearer.assertion.template.file"
+	keystoreKey       = "ssl.keystore.location"
 	allowedFiles      = "org.apache.kafka.sasl.oauthbearer.allowed.files"
 )
 
@@ -152,6 +153,11 @@ func (s *setup) assertion() (oauth.Source, error) {
 	for _, key := range []string{assertionFileKey, privateKeyFileKey, templateFileKey} {
 		if err := s.checkAllowed(allowedFiles, key); err != nil {
 			return nil, err
+		}
+		if path := valueOr(s.settings, key, ""); path != "" {
+			if err := s.checkFile(key, path); err != nil {
+				return nil, err
+			}
 		}
 	}
 	v := values{from: s.settings}

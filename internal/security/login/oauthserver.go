@@ -127,6 +127,14 @@ func (s *setup) endpoint(key, backoffKey, maxBackoffKey string, tlsSettings map[
 		MaxBackoff:     v.duration(maxBackoffKey, 10_000, time.Millisecond),
 		Clock:          s.Clock,
 	}
+	if e.IsFile() {
+		err = s.checkFile(key, e.Path())
+	} else if path := strings.TrimSpace(tlsSettings[keystoreKey]); path != "" {
+		err = s.checkFile(keystoreKey, path)
+	}
+	if err != nil {
+		return oauth.Endpoint{}, err
+	}
 	e.RedirectPost = s.tool
 	https := tlsconfig.Environment{JavaProperties: s.Properties, HTTPS: true, Logger: s.Logger}
 	switch {

@@ -42,6 +42,13 @@ func Client(settings map[string]string, env Environment) (kgosasl.Mechanism, err
 	return client, nil
 }
 
+func (s *setup) checkFile(key, path string) error {
+	if s.CheckFile == nil {
+		return nil
+	}
+	return s.CheckFile(key, path)
+}
+
 // toolEntry takes sasl.jaas.config, or else the file's section KafkaClient. Without either the entry is empty.
 func (s *setup) toolEntry(class string) (entry, error) {
 	text := strings.TrimSpace(s.settings[jaasKey])

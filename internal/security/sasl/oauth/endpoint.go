@@ -42,7 +42,8 @@ type Endpoint struct {
 // IsFile reports whether the URL names a local file.
 func (e Endpoint) IsFile() bool { return e.URL.Scheme == "file" }
 
-func (e Endpoint) path() string {
+// Path returns the file that a file URL names.
+func (e Endpoint) Path() string {
 	if e.URL.Host == "localhost" {
 		return e.URL.Path
 	}

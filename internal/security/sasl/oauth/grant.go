@@ -28,7 +28,7 @@ type Grant struct {
 // EndpointSource returns the tokens that an endpoint issues for a grant. For a file URL it is FileSource.
 func EndpointSource(e Endpoint, g Grant) Source {
 	if e.IsFile() {
-		return FileSource(e.path())
+		return FileSource(e.Path())
 	}
 	return func(ctx context.Context) (Token, error) {
 		var body []byte

@@ -157,7 +157,7 @@ func (k *KeySet) load(ctx context.Context) ([]jose.JSONWebKey, error) {
 	var document []byte
 	var err error
 	if k.endpoint.IsFile() {
-		document, err = readFile(k.endpoint.path())
+		document, err = readFile(k.endpoint.Path())
 	} else {
 		document, err = k.endpoint.send(ctx, request{method: http.MethodGet})
 	}
