@@ -47,7 +47,7 @@ func (n *node) saveVolumes() {
 		n.w.must(copyFiles(b.files, n.disk, v.path, true))
 		points, err := checkpoint.ReadOffsets(b.files, path.Join(v.path, checkpoint.RecoveryPointFile))
 		for _, l := range n.w.ledgers {
-			_, listed := points[checkpoint.TopicPartition{Topic: l.t.topic}]
+			_, listed := points[l.t.key()]
 			b.unlisted = b.unlisted || b.holds(v, l) && (errors.As(err, new(*checkpoint.Error)) || l.compacted && !listed)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"weir/internal/metadata/kraft"
 	"weir/internal/protocol/batch"
 	"weir/internal/replication/partition"
+	"weir/internal/storage/checkpoint"
 )
 
 // The topics: of one, nothing may be lost; of the other, leaders may be elected uncleanly. With workers there is no
@@ -51,6 +52,10 @@ type part struct {
 	topic string
 	name  string
 	wild  bool
+}
+
+func (p part) key() checkpoint.TopicPartition {
+	return checkpoint.TopicPartition{Topic: p.topic, Partition: p.id.Partition}
 }
 
 // admin makes the topics, and then changes the metadata now and then.

@@ -168,7 +168,7 @@ func (l *ledger) checkpointedHighWatermark(n *node, file string) int64 {
 	if err != nil { // missing or damaged, for the start too
 		return 0
 	}
-	return offsets[checkpoint.TopicPartition{Topic: l.t.topic}]
+	return offsets[l.t.key()]
 }
 
 // staysInGap reports whether a batch would still lie between its neighbours with another base offset.
@@ -216,7 +216,7 @@ func (l *ledger) unblockElection() {
 		if !n.serving() || !l.notes(n).flipped && n.saved == nil {
 			continue
 		}
-		if _, err := n.replicas.Replica(l.t.id.Topic, 0); errors.As(err, new(*storage.CorruptError)) {
+		if _, err := n.replicas.Replica(l.t.id.Topic, l.t.id.Partition); errors.As(err, new(*storage.CorruptError)) {
 			n.logger.Info("- operator removes a damaged log", "partition", l.t.name)
 			n.halt(false, time.Millisecond)
 			for _, v := range n.volumes {

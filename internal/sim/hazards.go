@@ -8,7 +8,6 @@ import (
 	"weir/internal/base/rng"
 	"weir/internal/base/vfs/errfs"
 	"weir/internal/protocol/uuid"
-	"weir/internal/storage/checkpoint"
 )
 
 // hazard is a kind of fault, or of an operator's action, in a storage run.
@@ -303,11 +302,11 @@ func (w *World) move(n *node) {
 	if !n.serving() || n.pausedUntil.After(w.clock.Now()) || l.replicaOn(n) == nil {
 		return
 	}
-	if _, at := n.dirs.Log(checkpoint.TopicPartition{Topic: l.t.topic}); at != nil && at.Path == to.path && !w.oneIn(4) {
+	if _, at := n.dirs.Log(l.t.key()); at != nil && at.Path == to.path && !w.oneIn(4) {
 		to = n.volumes[(slices.Index(n.volumes, to)+1)%len(n.volumes)] // naming the present directory cancels a move
 	}
 	w.count.Moves++
-	n.logger.Info("- move requested", "partition", l.t.name, "to", to.path, "err", n.replicas.Move(l.t.topic, 0, to.path))
+	n.logger.Info("- move requested", "partition", l.t.name, "to", to.path, "err", n.replicas.Move(l.t.topic, l.t.id.Partition, to.path))
 	w.touch(n)
 }
 

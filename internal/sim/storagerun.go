@@ -11,7 +11,6 @@ import (
 	"weir/internal/base/clockguard"
 	"weir/internal/base/rng"
 	"weir/internal/replication/partition"
-	"weir/internal/storage/checkpoint"
 	"weir/internal/tier"
 )
 
@@ -250,7 +249,7 @@ func (l *ledger) checkEach(check func(*node, *partition.Replica) error) error {
 
 // checkBackgroundWork requires that moves end, damage is repaired, and compaction and retention pass an offset.
 func (l *ledger) checkBackgroundWork(n *node, r *partition.Replica, offset int64) error {
-	name, log := checkpoint.TopicPartition{Topic: l.t.topic}, r.Log()
+	name, log := l.t.key(), r.Log()
 	cleaned, _ := n.dirs.Cleaned(name)
 	switch future, _ := n.dirs.FutureLog(name); {
 	case future != nil:

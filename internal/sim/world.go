@@ -19,12 +19,22 @@ import (
 	"weir/internal/storage/segment"
 )
 
-// World is one cluster, its network, its clients and its time.
+// timeline is the time and the outcome of a run, which its clusters share.
+type timeline struct {
+	clock  *clock.Manual
+	queue  events
+	seq    uint64
+	worlds []*World
+	idle   []*task // coroutines that nobody uses
+	err    error   // the first thing that must not happen
+}
+
+// World is one cluster, its network and its clients.
 type World struct {
+	*timeline
 	seed      uint64
 	set       Settings
 	dice      *rng.Source
-	clock     *clock.Manual
 	static    *config.Static
 	effective *config.Effective
 	topic     *config.Topic
@@ -35,19 +45,16 @@ type World struct {
 	frame     wire.Gather
 	conn      network.Conn // stands for every connection
 
-	queue   events
-	seq     uint64
 	nodes   []*node // node i has id i+1
 	dirty   []bool  // by index of node
 	lanes   map[laneKey]*lane
 	blocked map[route]bool
 	slow    map[route]time.Duration
 
-	idle                    []*task // coroutines that nobody uses
-	clients                 tasks   // that are not on a node
-	slots                   []slot  // workers
-	members                 int     // of consumer and share groups, so far
-	producerID              int64   // that was given out last
+	clients                 tasks  // that are not on a node
+	slots                   []slot // workers
+	members                 int    // of consumer and share groups, so far
+	producerID              int64  // that was given out last
 	inputs                  []part
 	output, offsets, states image.PartitionID // that workers use
 	stalled                 int32             // the node whose coordinator stalls, while other faults pause; 0: none
@@ -73,7 +80,6 @@ type World struct {
 	draining  bool // producers make no new batches
 	check     *checker
 	count     Counters
-	err       error // the first thing that must not happen
 }
 
 // event is something that happens at a time; events of one time in the order in which
@@ -164,15 +170,22 @@ func (w *World) await(done func() bool, complaint string) bool {
 func (w *World) settle() {
 	for again := true; again && w.err == nil; {
 		again = false
-		for i, n := range w.nodes {
-			if w.dirty[i] {
-				w.dirty[i] = false
-				again = true
-				n.poll()
-			}
+		for _, each := range w.worlds {
+			again = each.step() || again
 		}
-		again = w.clients.step() || again
 	}
+}
+
+// step polls the cluster's nodes and clients once, and reports whether any had work.
+func (w *World) step() (some bool) {
+	for i, n := range w.nodes {
+		if w.dirty[i] {
+			w.dirty[i] = false
+			some = true
+			n.poll()
+		}
+	}
+	return w.clients.step() || some
 }
 
 // Run makes a world out of seed and lets it live. The error says what was wrong.
@@ -197,10 +210,12 @@ func Run(seed uint64, logger *slog.Logger) (c Counters, err error) {
 
 // end lets go of all coroutines.
 func (w *World) end() {
-	w.clients.kill()
-	for _, n := range w.nodes {
-		n.cut = true
-		n.tasks.kill()
+	for _, each := range w.worlds {
+		each.clients.kill()
+		for _, n := range each.nodes {
+			n.cut = true
+			n.tasks.kill()
+		}
 	}
 	for _, t := range w.idle {
 		t.stop()
@@ -209,11 +224,15 @@ func (w *World) end() {
 
 func newWorld(seed uint64, logger *slog.Logger) (*World, error) {
 	set, source := draw(seed)
+	return (&timeline{clock: clock.NewManual(begin)}).addWorld(seed, set, source, logger)
+}
+
+func (t *timeline) addWorld(seed uint64, set Settings, source *rng.Source, logger *slog.Logger) (*World, error) {
 	w := &World{
-		seed: seed, set: set, dice: source, clock: clock.NewManual(begin), buffers: segment.NewBuffers(),
+		timeline: t, seed: seed, set: set, dice: source, buffers: segment.NewBuffers(),
 		lanes: map[laneKey]*lane{}, blocked: map[route]bool{}, slow: map[route]time.Duration{}, batches: new(batch.Pool),
 	}
-	w.clients.idle = &w.idle
+	w.clients.idle, t.worlds = &w.idle, append(t.worlds, w)
 	w.logger = slog.New(timed{logger.Handler(), w.clock})
 	w.check = newChecker(w)
 	if err := w.configure(); err != nil {

@@ -123,7 +123,9 @@ func (c *writer) produce(to int32, batches []pendingBatch) []error {
 	for i, b := range batches {
 		req := kmsg.NewPtrProduceRequest()
 		req.Version, req.Acks, req.TimeoutMillis = 11, -1, requestMs*2/3
-		req.Topics = []kmsg.ProduceRequestTopic{{Topic: c.l.t.topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: slices.Clone(b.raw)}}}}
+		req.Topics = []kmsg.ProduceRequestTopic{{Topic: c.l.t.topic, Partitions: []kmsg.ProduceRequestTopicPartition{
+			{Partition: c.l.t.id.Partition, Records: slices.Clone(b.raw)},
+		}}}
 		if c.transactional {
 			req.TransactionID = new("writer")
 		}
@@ -155,7 +157,7 @@ func (c *writer) endTxn(commit, bump bool) {
 		req, responded := kmsg.NewPtrWriteTxnMarkersRequest(), false
 		req.Version, req.Markers = 1, []kmsg.WriteTxnMarkersRequestMarker{{
 			ProducerID: c.next.pid, ProducerEpoch: c.next.epoch, Committed: commit,
-			Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: c.l.t.topic, Partitions: []int32{0}}},
+			Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: c.l.t.topic, Partitions: []int32{c.l.t.id.Partition}}},
 		}}
 		w.call(laneKey{c.lanes, to, "produce"}, req, func(_ *node, res kmsg.Response) int16 {
 			return res.(*kmsg.WriteTxnMarkersResponse).Markers[0].Topics[0].Partitions[0].ErrorCode
@@ -189,7 +191,9 @@ func (l *ledger) deleteSome() {
 	before := max(m.end()-int64(w.random().IntN(20)), 0)
 	req := kmsg.NewPtrDeleteRecordsRequest()
 	req.Version, req.TimeoutMillis = req.MaxVersion(), 2*patientMs
-	req.Topics = []kmsg.DeleteRecordsRequestTopic{{Topic: l.t.topic, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: before}}}}
+	req.Topics = []kmsg.DeleteRecordsRequestTopic{{Topic: l.t.topic, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{
+		{Partition: l.t.id.Partition, Offset: before},
+	}}}
 	w.count.Deletions++
 	w.logger.Info("- deleting", "partition", l.t.name, "before", before, "leader", to)
 	w.ask(laneKey{-2, to, deleteKind}, func(dst *node, reply func(any)) {
