@@ -28,7 +28,8 @@ type Link struct {
 	ExcludeTopics string `json:"excludeTopics,omitempty"`
 	Groups        string `json:"groups,omitempty"`
 	ExcludeGroups string `json:"excludeGroups,omitempty"`
-	ACLs          bool   `json:"acls,omitempty"`
+	// ACLs is a pattern of principals, such as User:app-.*. The link adds and removes their ACLs.
+	ACLs string `json:"acls,omitempty"`
 	// BytesPerSecond limits what each broker copies; 0 is no limit.
 	BytesPerSecond int64 `json:"bytesPerSecond,omitempty"`
 	// Paused holds up the topics that are Mirroring, and the link creates no topics.
@@ -41,7 +42,7 @@ type Link struct {
 	// Err says why the stored link cannot be used. Such a link selects nothing, and nothing is copied for it.
 	Err error `json:"-"`
 
-	topics, groups selection
+	topics, groups, principals selection
 }
 
 // Next returns a copy with the next counter, for the caller to change.
@@ -71,6 +72,9 @@ func (l *Link) SelectsTopic(name string) bool { return !IsInternal(name) && l.to
 // SelectsGroup reports whether a link of a Set copies the group's offsets.
 func (l *Link) SelectsGroup(name string) bool { return l.groups.has(name) }
 
+// SelectsPrincipal reports whether a link of a Set copies the principal's ACLs.
+func (l *Link) SelectsPrincipal(name string) bool { return l.principals.has(name) }
+
 // IsInternal reports whether a topic holds a cluster's own state.
 func IsInternal(topic string) bool { return config.HoldsState(topic) || topic == "__cluster_metadata" }
 
@@ -85,7 +89,7 @@ func CheckName(name string) error {
 	return nil
 }
 
-// Compile checks the link, and prepares SelectsTopic and SelectsGroup. The links of a Set are compiled.
+// Compile checks the link, and prepares its Selects methods. The links of a Set are compiled.
 func (l *Link) Compile() error {
 	if err := CheckName(l.Name); err != nil {
 		return err
@@ -101,7 +105,11 @@ func (l *Link) Compile() error {
 	if err != nil {
 		return err
 	}
-	l.topics, l.groups = topics, groups
+	principals, err := compileSelection("principals", l.ACLs, "")
+	if err != nil {
+		return err
+	}
+	l.topics, l.groups, l.principals = topics, groups, principals
 	return nil
 }
 

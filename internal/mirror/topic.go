@@ -77,9 +77,11 @@ type Topic struct {
 	State           State  `json:"state"`
 	// Counter is 1 for a new mirror, and grows by one with each change.
 	Counter int64 `json:"counter"`
+	// SinceMs is when the topic was created or last entered Truncating, by the controller's wall clock. The controller sets it.
+	SinceMs int64 `json:"sinceMs,omitempty"`
 	// How is set from Draining or Stopping on.
 	How Ending `json:"how,omitempty"`
-	// AcceptGaps lets a partition continue at the source's log start, if that is at most this offset.
+	// AcceptGaps has an offset for some partitions, below which missing records and tombstones do not stop them.
 	AcceptGaps map[int32]int64 `json:"acceptGaps,omitempty"`
 
 	// Starts has an entry for each partition that the topic had when it last entered Truncating, and stays in all later states.

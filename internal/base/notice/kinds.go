@@ -54,6 +54,16 @@ const (
 	RemoteSegmentsUnknown     Kind = "remote_segments_unknown"
 	RemoteOrphans             Kind = "remote_orphans"
 
+	MirrorSourceFailing    Kind = "mirror_source_failing"
+	MirrorLinkFailing      Kind = "mirror_link_failing"
+	MirrorTopicConflict    Kind = "mirror_topic_conflict"
+	MirrorPartitionStopped Kind = "mirror_partition_stopped"
+	MirrorGapSkipped       Kind = "mirror_gap_skipped"
+	MirrorRecordsDropped   Kind = "mirror_records_dropped"
+	MirrorWriteRefused     Kind = "mirror_write_refused"
+	TooFewRacks            Kind = "too_few_racks"
+	RackRuleIgnored        Kind = "rack_rule_ignored"
+
 	TransactionTimedOut       Kind = "transaction_timed_out"
 	TransactionTimeoutRefused Kind = "transaction_timeout_refused"
 	TransactionalIDExpired    Kind = "transactional_id_expired"
@@ -77,6 +87,8 @@ const (
 	Client          Scope = "client"
 	Listener        Scope = "listener"
 	Store           Scope = "store" // of tiered storage, or a part of it
+	Link            Scope = "link"  // of mirroring
+	Broker          Scope = "broker"
 )
 
 type spec struct {
@@ -148,6 +160,16 @@ var specs = map[Kind]spec{
 	RemoteMetadataDamaged:     {scope: Topic, message: "the list of remote segments has lost records or has invalid ones", level: slog.LevelError},
 	RemoteSegmentsUnknown:     {scope: Topic, message: "offsets are neither on the disk nor in a known remote segment", level: slog.LevelError},
 	RemoteOrphans:             {scope: Store, message: "remote segments belong to a topic that no longer exists", level: slog.LevelWarn, interval: keep},
+
+	MirrorSourceFailing:    warning(Link, "records cannot be fetched from the source of a link: retrying"),
+	MirrorLinkFailing:      warning(Link, "a link cannot copy topics, configs, groups or ACLs: retrying"),
+	MirrorTopicConflict:    warning(Topic, "a selected topic exists here already and is not mirrored"),
+	MirrorPartitionStopped: {scope: Topic, message: "mirroring of a partition has stopped", level: slog.LevelError},
+	MirrorGapSkipped:       {scope: Topic, message: "a mirror skipped records that its source has deleted", level: slog.LevelWarn, everyLine: true},
+	MirrorRecordsDropped:   {scope: Topic, message: "records were dropped to turn a topic into a mirror", level: slog.LevelWarn, everyLine: true},
+	MirrorWriteRefused:     warning(Topic, "a mirror topic refused a producer"),
+	TooFewRacks:            warning(Broker, "partitions are in sync in fewer racks than weir.min.insync.racks"),
+	RackRuleIgnored:        warning(Broker, "weir.min.insync.racks is set in this broker's file, but not for the cluster"),
 
 	TransactionTimedOut:       {scope: TransactionalID, message: "a transaction was aborted by its timeout", level: slog.LevelWarn, everyLine: true},
 	TransactionTimeoutRefused: warning(TransactionalID, "a producer was refused because its transaction timeout is out of range"),

@@ -1,0 +1,51 @@
+package doctor
+
+import "weir/internal/base/notice"
+
+var siteNoticeRules = []noticeRule{
+	{
+		kind: notice.MirrorSourceFailing, severity: Risk, title: "the link %s cannot fetch from its source",
+		effect: "its mirror topics fall behind, and a failover would lose what they lack",
+		fix:    "bring the source back, or correct the link's address, credentials or permissions",
+	},
+	{
+		kind: notice.MirrorLinkFailing, severity: Risk, title: "the link %s cannot copy topics, configs, groups or ACLs",
+		effect: "after a failover they would be missing or out of date",
+		fix:    "remove the cause that is named",
+	},
+	{
+		kind: notice.MirrorTopicConflict, title: "%s exists already, so it is not mirrored",
+		effect: "this cluster has no copy of the source's topic with that name",
+		fix:    "delete the topic here, or exclude it from the link",
+	},
+	{
+		kind: notice.MirrorPartitionStopped, severity: Risk, state: true, title: "mirroring of a partition of %s has stopped",
+		effect: "it gets no more records from the source",
+		fix:    "remove the cause that is named and resume the mirror, or delete the topic here to copy it again",
+	},
+	{
+		kind: notice.MirrorGapSkipped, title: "the mirror %s lacks records that its source has deleted",
+		effect: "its consumers skip those offsets",
+		fix:    "keep records on the source for longer than the mirror may lag",
+	},
+	{
+		kind: notice.MirrorRecordsDropped, title: "%s dropped records to become a mirror",
+		effect: "the other cluster never got them, and consumers no longer see them",
+		fix:    "produce them again from the copy that is named, if they are needed",
+	},
+	{
+		kind: notice.MirrorWriteRefused, title: "a producer was refused by the mirror topic %s",
+		effect: "its records are not written",
+		fix:    "send it to the source or end the mirror; if the mirror has ended, restart the producer",
+	},
+	{
+		kind: notice.TooFewRacks, severity: Risk, state: true, title: "partitions of broker %s are in sync in too few racks",
+		effect: "the loss of one more site can lose acknowledged records, or writes are refused",
+		fix:    "bring the brokers of the other racks back, or place replicas there",
+	},
+	{
+		kind: notice.RackRuleIgnored, severity: Risk, state: true, title: "weir.min.insync.racks is set only in the file of broker %s",
+		effect: "writes may be acknowledged within one rack",
+		fix:    "set it for the whole cluster",
+	},
+}
