@@ -39,6 +39,7 @@ import (
 	"weir/internal/metadata/quorum"
 	"weir/internal/metrics"
 	"weir/internal/network"
+	"weir/internal/network/window"
 	"weir/internal/protocol/batch"
 	"weir/internal/quota/clients"
 	"weir/internal/replication"
@@ -81,6 +82,7 @@ type Broker struct {
 	clock   clock.Clock
 	logger  *slog.Logger
 	buffers *batch.Pool
+	windows *window.Budget // shared by everything that fetches from other nodes
 	limits  *limit.Set
 	notices *notice.Journal
 	state   stateLimits
@@ -144,6 +146,7 @@ func newBroker(o Options) *Broker {
 	b.logger = b.log(loggers.Broker)
 	b.limits = cmp.Or(o.Limits, limit.NewSet(b.clock.Now, b.logger))
 	b.state = newStateLimits(b.limits, o.Static, o.Node)
+	b.windows = window.NewBudget(network.BudgetOf(o.Static) / 2)
 	b.buffers.Readers.SetBudget(b.limits, "decompression", min(max(network.DefaultBudget()/2, 32<<20), 1<<30))
 	if o.Node.MetricsListener != nil {
 		b.counters = new(observe.Counters)

@@ -145,7 +145,7 @@ func (m *Manager) configure(img *image.Image, d *image.Delta) {
 	if all {
 		m.setEffective(config.NewEffective(m.o.Static, img.Configs(image.ResourceBroker, ""), img.Configs(image.ResourceBroker, node)))
 		m.limit()
-		m.fetchers.resize(int(m.effective.Load().Int("num.replica.fetchers")))
+		m.fetchers.resize()
 	}
 	if !all && len(topics) == 0 {
 		return

@@ -15,6 +15,7 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/metadata/image"
 	"weir/internal/network/peer"
+	"weir/internal/network/window"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/follower"
 	"weir/internal/replication/partition"
@@ -44,6 +45,7 @@ type fetcher struct {
 	// Of the goroutine.
 	core  *follower.Core
 	peer  Peer
+	size  *window.Window
 	parts map[follower.Key]*copied
 	quiet bool // the leader's silence was told of
 	// astray are partitions whose place is outside of the leader's log. The first is
@@ -110,7 +112,9 @@ func (f *fetcher) empty() bool {
 func (f *fetcher) open() {
 	s := f.m.o.Fetch
 	f.parts = map[follower.Key]*copied{}
+	f.size = f.m.o.Window.Open(s.PartitionMax)
 	f.core = follower.New(follower.Options{
+		MaxBytesGrows: s.MaxBytesGrows, PartitionMaxGrows: s.PartitionMaxGrows,
 		Self: f.m.o.NodeID, MaxWaitMs: int32(s.MaxWait.Milliseconds()), MinBytes: s.MinBytes, MaxBytes: s.MaxBytes, PartitionMax: s.PartitionMax,
 		BackoffMs: firstBackoff.Milliseconds(), BackoffMaxMs: s.Backoff.Milliseconds(),
 	})
@@ -129,6 +133,7 @@ func (f *fetcher) runConnection(ctx context.Context) bool {
 	defer abandon(nil)
 	p := f.m.o.Connect(f.key.leader, f.name)
 	defer p.Close()
+	defer f.size.Close()
 	f.all.mu.Lock()
 	f.peer, f.abandon = p, abandon
 	f.all.mu.Unlock()
@@ -141,11 +146,14 @@ func (f *fetcher) runConnection(ctx context.Context) bool {
 			f.wait(ctx, at)
 			continue
 		}
+		sent := f.m.o.Clock.Now()
 		res, err := f.ask(ctx, req)
 		switch {
 		case err == nil:
 			f.abandoned.Store(false)
+			f.measure(res, f.m.o.Clock.Now().Sub(sent))
 			f.answered(res)
+			f.timeRoundTrip(ctx)
 		case ctx.Err() == nil:
 			f.lost(err)
 		case context.Cause(ctx) == errReconnect:
@@ -153,6 +161,35 @@ func (f *fetcher) runConnection(ctx context.Context) bool {
 		}
 	}
 	return false
+}
+
+// measure adapts the size of fetches to the link.
+func (f *fetcher) measure(res kmsg.Response, elapsed time.Duration) {
+	fetched, ok := res.(*kmsg.FetchResponse)
+	if !ok {
+		return
+	}
+	bytes := 0
+	for i := range fetched.Topics {
+		t := &fetched.Topics[i]
+		for j := range t.Partitions {
+			bytes += len(t.Partitions[j].RecordBatches)
+		}
+	}
+	if f.size.Observe(bytes, elapsed); f.size.Long() {
+		f.all.noteLongLink()
+	}
+}
+
+// timeRoundTrip measures the link with a request that the leader responds to at once. The next fetch reports a failure.
+func (f *fetcher) timeRoundTrip(ctx context.Context) {
+	if !f.size.WantsRoundTrip() {
+		return
+	}
+	sent := f.m.o.Clock.Now()
+	if _, err := f.ask(ctx, &kmsg.ApiVersionsRequest{Version: 2}); err == nil {
+		f.size.SetRoundTrip(f.m.o.Clock.Now().Sub(sent))
+	}
 }
 
 // next takes up what was changed and returns what to ask the leader now. Nil: nothing
@@ -168,6 +205,7 @@ func (f *fetcher) next() (req kmsg.Request, atMs int64, ended bool) {
 	}
 	q, at := f.core.Request(f.nowMs(), follower.Version{
 		Fetch: f.m.image.Load().Features().FetchVersion(), BrokerEpoch: f.m.o.Epoch(), Hold: f.hold(),
+		Window: f.size.Size(), Throttled: f.throttled,
 	})
 	if q == nil {
 		return nil, at, false
@@ -201,10 +239,12 @@ func (f *fetcher) hold() func(follower.Key) bool {
 	if !f.m.throttles.follower.Exceeded() {
 		return nil
 	}
-	return func(k follower.Key) bool {
-		p := f.parts[k]
-		return p != nil && !p.inSync && p.replica.ThrottledFollower()
-	}
+	return f.throttled
+}
+
+func (f *fetcher) throttled(k follower.Key) bool {
+	p := f.parts[k]
+	return p != nil && !p.inSync && p.replica.ThrottledFollower()
 }
 
 func (f *fetcher) nowMs() int64 { return clock.Millis(f.m.o.Clock.Now()) }
@@ -278,6 +318,7 @@ func (f *fetcher) lost(err error) {
 		return
 	}
 	closed := !f.quiet && peer.KindOf(err) == peer.Disconnected
+	f.size.Close()                 // the response may have been too large for the timeout
 	f.core.Lost(f.nowMs(), closed) // a dial tells at once whether the process is there
 	f.all.see(f.key.leader, err)
 	if !f.quiet {

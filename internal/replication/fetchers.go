@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/network/peer"
 	"weir/internal/replication/follower"
@@ -25,7 +26,8 @@ type fetchers struct {
 
 	mu        sync.Mutex
 	closed    bool
-	slots     int // num.replica.fetchers
+	slots     int  // connections to each leader
+	longLink  bool // a fetcher has met one
 	set       map[fetcherKey]*fetcher
 	following map[follower.Key]*following
 	doubts    map[int32]doubt // leaders that may be gone, as far as their fetchers saw
@@ -84,11 +86,30 @@ func slotOf(k follower.Key, n int) int {
 	return int(h % uint32(max(n, 1)))
 }
 
-// resize spreads what is copied over n connections to each leader, from the next
-// apply on.
-func (f *fetchers) resize(n int) {
+// longLinkSlots takes the place of the default of num.replica.fetchers on a broker that copies much over a long link.
+const longLinkSlots = 4
+
+// noteLongLink adds connections, unless their number is configured.
+func (f *fetchers) noteLongLink() {
+	f.mu.Lock()
+	known := f.longLink
+	f.longLink = true
+	f.mu.Unlock()
+	if !known {
+		f.resize()
+		f.apply()
+	}
+}
+
+// resize spreads what is copied over num.replica.fetchers connections to each leader, from the next apply on.
+func (f *fetchers) resize() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	settings := f.m.effective.Load()
+	n := int(settings.Int("num.replica.fetchers"))
+	if e, _ := settings.Describe("num.replica.fetchers"); f.longLink && e.Source == config.SourceDefault {
+		n = longLinkSlots
+	}
 	if n == f.slots {
 		return
 	}

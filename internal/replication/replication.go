@@ -32,6 +32,7 @@ import (
 	"weir/internal/base/vfs"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
+	"weir/internal/network/window"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/isr"
@@ -89,6 +90,8 @@ type Options struct {
 	// Connect makes a connection to the leader with that id, named for logs by who.
 	Connect func(leader int32, who string) Peer
 	Fetch   FetchSettings
+	// Window is the memory by which fetches over long links may grow; nil: they keep their configured sizes.
+	Window *window.Budget
 	// Contact reports how recently a follower has fetched; nil: only MaxLag applies.
 	Contact func(broker int32) isr.Contact
 	// Stepped starts no goroutine for what copies from leaders: the owner steps
@@ -129,6 +132,9 @@ type FetchSettings struct {
 	PartitionMax int32         // replica.fetch.max.bytes
 	Backoff      time.Duration // replica.fetch.backoff.ms: the longest pause after a failure
 	Timeout      time.Duration // replica.socket.timeout.ms
+
+	// A limit that is not configured grows on a long link.
+	MaxBytesGrows, PartitionMaxGrows bool
 }
 
 // Intervals are how often the logs are looked after.

@@ -39,6 +39,8 @@ type Options struct {
 	MinBytes     int32 // replica.fetch.min.bytes
 	MaxBytes     int32 // replica.fetch.response.max.bytes
 	PartitionMax int32 // replica.fetch.max.bytes
+	// Version.Window raises only the limits that the operator has left at their defaults.
+	MaxBytesGrows, PartitionMaxGrows bool
 	// BackoffMs is the first pause after a failure; it doubles up to BackoffMaxMs
 	// (replica.fetch.backoff.ms).
 	BackoffMs, BackoffMaxMs int64
@@ -62,6 +64,7 @@ type Core struct {
 	asked   bool    // a request is under way
 	retryAt int64   // the leader did not answer: not before
 	pause   int64   // the last pause of the whole conversation
+	round   int64   // responses so far
 }
 
 // state is what a partition waits for.
@@ -87,6 +90,8 @@ type part struct {
 	inSession bool // the leader's session has it
 	again     int64
 	pause     int64 // the last one, 0 after a success
+	// heavyUntil is the round until which it counts as having a backlog.
+	heavyUntil int64
 }
 
 // New makes a Core without partitions.
@@ -153,6 +158,11 @@ type Version struct {
 	// Hold tells of a partition whether it must not be asked for now, because a
 	// limit is exceeded; it is asked again after holdMs. Nil: none.
 	Hold func(Key) bool
+	// Window is the size of a response that fills the link.
+	Window int32
+	// Throttled, if set, names the partitions that keep their configured size. A throttle acts between fetches, so a larger
+	// one would overshoot it.
+	Throttled func(Key) bool
 }
 
 // holdMs is how long a partition is put aside that a limit holds back.
@@ -230,7 +240,8 @@ func (c *Core) build(v Version) *kmsg.FetchRequest {
 	} else {
 		req.ReplicaID = c.o.Self
 	}
-	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = c.o.MaxWaitMs, c.o.MinBytes, c.o.MaxBytes
+	maxBytes, partitionMax := c.limits(v.Window)
+	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = c.o.MaxWaitMs, c.o.MinBytes, maxBytes
 	req.SessionID, req.SessionEpoch = c.session.id, c.session.epoch
 	var rows wire.ByTopic[kmsg.FetchRequestTopic]
 	for _, p := range c.send {
@@ -239,13 +250,41 @@ func (c *Core) build(v Version) *kmsg.FetchRequest {
 		t.TopicID = p.key.Topic
 		rp := kmsg.NewFetchRequestTopicPartition()
 		rp.Partition, rp.CurrentLeaderEpoch, rp.FetchOffset = p.key.Partition, p.at.LeaderEpoch, p.at.Offset
-		rp.LastFetchedEpoch, rp.LogStartOffset, rp.PartitionMaxBytes = p.at.LastEpoch, p.at.LogStart, c.o.PartitionMax
+		rp.LastFetchedEpoch, rp.LogStartOffset, rp.PartitionMaxBytes = p.at.LastEpoch, p.at.LogStart, partitionMax
+		if partitionMax != c.o.PartitionMax && v.Throttled != nil && v.Throttled(p.key) {
+			rp.PartitionMaxBytes = c.o.PartitionMax
+		}
 		t.Partitions = append(t.Partitions, rp)
 	}
 	req.Topics = rows.Topics
 	c.send = c.send[:0]
 	c.forgetIn(req)
 	return req
+}
+
+// heavyRounds is for how many responses a partition keeps its share of the window after it has sent much.
+const heavyRounds = 8
+
+// limits returns the limits of a response and of each partition in it. Partitions with a backlog share the window, or
+// each would take a whole response in turn while all others wait.
+func (c *Core) limits(window int32) (maxBytes, partitionMax int32) {
+	maxBytes, partitionMax = c.o.MaxBytes, c.o.PartitionMax
+	if window <= partitionMax {
+		return maxBytes, partitionMax
+	}
+	if c.o.MaxBytesGrows {
+		maxBytes = max(maxBytes, window)
+	}
+	if c.o.PartitionMaxGrows {
+		var heavy int32
+		for _, p := range c.parts {
+			if p.heavyUntil > c.round {
+				heavy++
+			}
+		}
+		partitionMax = max(partitionMax, min(window, maxBytes)/max(heavy, 1))
+	}
+	return maxBytes, partitionMax
 }
 
 // forgetIn takes partitions out of the session, but not those that were added again.

@@ -456,3 +456,32 @@ func TestHeldPartitions(t *testing.T) {
 	c.Response(50, answer(99))
 	c.must(t, 100, "1@10")
 }
+
+func TestWindowRaisesDefaultLimits(t *testing.T) {
+	const mib = 1 << 20
+	heavy := string(make([]byte, mib))
+	for name, c := range map[string]struct {
+		maxBytesGrows, partitionMaxGrows, throttled bool
+		maxBytes, partitionMax                      int32
+	}{
+		"defaults":               {true, true, false, 32 * mib, 16 * mib},
+		"response limit is set":  {false, true, false, 10 * mib, 5 * mib},
+		"partition limit is set": {true, false, false, 32 * mib, mib},
+		"throttled":              {true, true, true, 32 * mib, mib},
+	} {
+		o := options()
+		o.MaxBytesGrows, o.PartitionMaxGrows = c.maxBytesGrows, c.partitionMaxGrows
+		core := New(o)
+		for n := range byte(3) {
+			core.Add(k(n), Start{})
+		}
+		core.must(t, 0, "0@0", "1@0", "2@0")
+		for _, a := range core.Response(0, answer(1, row(0, 0, heavy), row(1, 0, heavy), row(2, 0, "light"))) {
+			core.Done(0, Outcome{Action: a, Offset: 1})
+		}
+		req, _ := core.Request(0, Version{Fetch: 18, Window: 32 * mib, Throttled: func(Key) bool { return c.throttled }})
+		if got := req.Topics[0].Partitions[0].PartitionMaxBytes; req.MaxBytes != c.maxBytes || got != c.partitionMax {
+			t.Errorf("%s: asks for %d bytes, and %d of a partition", name, req.MaxBytes, got)
+		}
+	}
+}

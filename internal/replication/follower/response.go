@@ -59,6 +59,7 @@ func (c *Core) Response(nowMs int64, res *kmsg.FetchResponse) []Action {
 		return nil
 	}
 	c.pause, c.retryAt = 0, 0
+	c.round++
 	switch {
 	case res.SessionID == 0: // none was granted, or it ended because it had become empty
 		c.session.id, c.session.epoch = 0, 0
@@ -109,6 +110,9 @@ func (c *Core) take(nowMs int64, p *part, rp *kmsg.FetchResponseTopicPartition) 
 			break
 		}
 		a.Kind, a.Records = Append, rp.RecordBatches
+		if len(a.Records) >= int(c.o.PartitionMax)/2 {
+			p.heavyUntil = c.round + heavyRounds
+		}
 	case kerr.OffsetOutOfRange.Code:
 		a.Kind = Relocate
 	case kerr.OffsetMovedToTieredStorage.Code:
