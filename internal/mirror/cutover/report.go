@@ -1,0 +1,120 @@
+package cutover
+
+import (
+	"cmp"
+	"slices"
+
+	"weir/internal/mirror"
+	"weir/internal/mirror/survey"
+	"weir/internal/protocol/uuid"
+)
+
+// Report is where a run has got to.
+type Report struct {
+	Topics []TopicReport // by name
+	Waits  []Wait        // empty when the goal is reached
+	Link   mirror.LinkStatus
+}
+
+// TopicReport is a topic of a run.
+type TopicReport struct {
+	Name       string
+	ID         uuid.UUID
+	State      mirror.State
+	How        mirror.Ending
+	Partitions []PartitionReport
+}
+
+// PartitionReport is the last that a run has learned of a partition. Unknown numbers are -1.
+type PartitionReport struct {
+	Partition int32
+	// Cut is where the mirrored records end, or would end now.
+	Cut int64
+	// SourceEnd is the source's end ContactAgeMs before the status was read. What was written later is in no report.
+	SourceEnd    int64
+	ContactAgeMs int64
+	// Open are the transactions that are open at Cut, and that a failover aborts.
+	Open []mirror.Transaction
+	// Dropped counts the offsets that a reversal has dropped on the leader, which keeps them in DroppedPath.
+	Leader      int32
+	Dropped     int64
+	DroppedPath string
+}
+
+// Missing returns how many offsets of the source are known to be missing, or -1.
+func (p PartitionReport) Missing() int64 {
+	if p.Cut < 0 || p.SourceEnd < 0 {
+		return -1
+	}
+	return max(0, p.SourceEnd-p.Cut)
+}
+
+// Split is a producer whose transaction is open at the cut. The source may have committed it, and its other partitions may have
+// the commit.
+type Split struct {
+	ProducerID int64
+	Topic      string
+	Partition  int32
+	From       int64
+}
+
+// Splits returns the open transactions, by producer.
+func (r Report) Splits() (splits []Split) {
+	for _, t := range r.Topics {
+		for _, p := range t.Partitions {
+			for _, open := range p.Open {
+				splits = append(splits, Split{open.ProducerID, t.Name, p.Partition, open.FirstOffset})
+			}
+		}
+	}
+	slices.SortStableFunc(splits, func(a, b Split) int { return cmp.Compare(a.ProducerID, b.ProducerID) })
+	return splits
+}
+
+// Preview returns the report for topics as they are now.
+func Preview(topics []survey.Topic) Report { return Report{}.update(topics) }
+
+// update returns the report after another view. It keeps what leaders no longer say, as when a topic has ended.
+func (r Report) update(topics []survey.Topic) Report {
+	earlier := map[uuid.UUID][]PartitionReport{}
+	for _, t := range r.Topics {
+		earlier[t.ID] = t.Partitions
+	}
+	r.Topics = nil
+	for _, t := range topics {
+		if t.Mirror == nil {
+			continue
+		}
+		out := TopicReport{Name: t.String(), ID: t.ID, State: t.Mirror.State, How: t.Mirror.How}
+		for i, p := range t.Partitions {
+			known := PartitionReport{Partition: p.ID, Cut: -1, SourceEnd: -1, ContactAgeMs: -1, Leader: -1}
+			if i < len(earlier[t.ID]) {
+				known = earlier[t.ID][i]
+			}
+			if known.learn(t.Mirror, p); i < len(t.Mirror.Cuts) {
+				known.Cut = t.Mirror.Cuts[i].Offset
+			}
+			out.Partitions = append(out.Partitions, known)
+		}
+		r.Topics = append(r.Topics, out)
+	}
+	return r
+}
+
+func (r *PartitionReport) learn(t *mirror.Topic, p survey.Partition) {
+	s := p.Status
+	if s == nil {
+		return
+	}
+	if !t.State.HasCuts() && !s.State.HasCuts() { // afterwards End includes the markers, and a new leader may know no transaction
+		r.Cut, r.Open = s.End, s.Open
+	} else if len(r.Open) == 0 && s.State.HasCuts() {
+		r.Open = s.Open
+	}
+	if s.SourceEnd >= 0 {
+		r.SourceEnd, r.ContactAgeMs = s.SourceEnd, s.ContactAgeMs
+	}
+	if s.Dropped > 0 {
+		r.Leader, r.Dropped, r.DroppedPath = p.Leader, s.Dropped, s.DroppedPath
+	}
+}

@@ -1,0 +1,88 @@
+package cutover
+
+import (
+	"fmt"
+
+	"weir/internal/mirror"
+	"weir/internal/mirror/survey"
+)
+
+// Reversal is the plan for one topic that the other cluster has mirrored from this one.
+type Reversal struct {
+	Topic string
+	// Refusal says why the topic cannot be reversed.
+	Refusal string
+	// Next makes the topic a mirror; the records from its Starts on are dropped. With Begun, it is the stored state.
+	Next  mirror.Topic
+	Begun bool
+}
+
+// PlanReverse returns a plan, by name, for the topics of the cluster local that remote has mirrored. selects is nil for all.
+// A topic that only remote has needs no plan, because the link creates it.
+func PlanReverse(local, remote *survey.View, link string, selects func(topic string) bool) (plan []Reversal) {
+	for _, theirs := range remote.Topics {
+		ours := local.Topic(theirs.Name)
+		if theirs.Name == "" || ours == nil || theirs.Mirror == nil || theirs.Mirror.SourceClusterID != local.ClusterID {
+			continue
+		}
+		if selects == nil || selects(theirs.Name) {
+			plan = append(plan, planTopic(*ours, theirs, link))
+		}
+	}
+	return plan
+}
+
+func planTopic(ours, theirs survey.Topic, link string) Reversal {
+	r, old, cuts := Reversal{Topic: ours.Name}, ours.Mirror, theirs.Mirror.Cuts
+	switch {
+	case !old.Writable() && old.Link == link && old.SourceID == theirs.ID:
+		r.Next, r.Begun = *old, true
+	case !old.Writable():
+		r.Refusal = "it is a mirror of link " + old.Link
+	case theirs.Mirror.State != mirror.Ended:
+		r.Refusal = "the other cluster still mirrors it; promote it or fail over there first"
+	case theirs.Mirror.SourceID != ours.ID:
+		r.Refusal = "the other cluster has not recorded this topic's id as its source; delete the topic here to have it copied whole"
+	case len(ours.Partitions) > len(theirs.Partitions):
+		r.Refusal = fmt.Sprintf("it has %d partitions here and %d there; add the others there first", len(ours.Partitions), len(theirs.Partitions))
+	case old != nil && old.SourceID == theirs.ID && endsLater(old.Cuts, cuts):
+		r.Refusal = "this cluster took it over last, so it is the other cluster that must be reversed"
+	default:
+		r.Next = mirror.Topic{ID: ours.ID, Link: link, SourceID: theirs.ID, State: mirror.Truncating, Counter: 1}
+		if old != nil {
+			r.Next.Counter = old.Counter + 1
+		}
+		r.Next.Starts = make([]mirror.Cut, len(ours.Partitions)) // a partition without a cut has nothing in common
+		for i := range min(len(cuts), len(ours.Partitions)) {
+			r.Next.Starts[i].Offset = cuts[i].Offset
+		}
+	}
+	return r
+}
+
+func endsLater(ours, theirs []mirror.Cut) bool {
+	for i, cut := range ours {
+		if i >= len(theirs) && cut.Offset > 0 || i < len(theirs) && cut.Offset > theirs[i].Offset {
+			return true
+		}
+	}
+	return false
+}
+
+// reverse stores the planned state only over the one that the plan was made from.
+func reverse(s *step, t survey.Topic, planned mirror.Topic) {
+	var counter int64
+	if t.Mirror != nil {
+		counter = t.Mirror.Counter
+	}
+	switch {
+	case counter == planned.Counter-1 && t.Mirror.Writable() && planned.State == mirror.Truncating:
+		s.topics = append(s.topics, planned)
+	case counter < planned.Counter:
+		s.wait(t, "the brokers have not seen the change yet")
+	case t.Mirror.Writable() || t.Mirror.Link != planned.Link:
+		s.giveUp(t, "another command has changed it")
+	case t.Mirror.State == mirror.Truncating && s.isDone(t):
+		s.move(t, mirror.Mirroring, "")
+	}
+}

@@ -1,0 +1,111 @@
+package cutover
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/internal/base/clock"
+	"weir/internal/mirror"
+	"weir/internal/mirror/survey"
+)
+
+// ErrBlocked means that the goal cannot be reached without an operator. The Final waits of the report say why.
+var ErrBlocked = errors.New("some topics cannot continue")
+
+const (
+	// maxEdits keeps a request below the controller's limit of records in one batch.
+	maxEdits = 2000
+	// maxRefusals is how often the controller may refuse in a row. A refusal can come from a view that was out of date.
+	maxRefusals = 50
+)
+
+// Cluster is a *survey.Reader.
+type Cluster interface {
+	Read(context.Context) (*survey.View, error)
+	Write(context.Context, []mirror.Edit) error
+}
+
+// Options describe a run.
+type Options struct {
+	Goal Goal
+	Link string
+	// Selects chooses among the link's topics. With nil, all are ended and the link is closed.
+	Selects func(topic string) bool
+	Plan    []Reversal
+	// Quiet is how long the source must have no new records before a promotion.
+	Quiet time.Duration
+
+	Clock    clock.Clock
+	Interval time.Duration // between readings
+	Progress func(Report)  // called after each reading; may be nil
+}
+
+// Run works until the goal is reached, it is blocked, or ctx ends. It retries while the cluster does not respond.
+func Run(ctx context.Context, c Cluster, o Options) (Report, error) {
+	ctx, cancel := context.WithCancel(ctx) // ends the requests to slow brokers
+	defer cancel()
+	p, refusals := newPlanner(o), 0
+	var report Report
+	for ctx.Err() == nil {
+		began := o.Clock.Now()
+		v, err := c.Read(ctx)
+		if err == nil {
+			s := p.decide(v, o.Clock.Now())
+			report = report.update(p.chosen(v))
+			report.Waits, report.Link = s.waits, v.Links[o.Link]
+			if finished, outcome := p.isFinished(s); finished {
+				return report, outcome
+			}
+			err = p.write(ctx, c, s)
+		}
+		if refusals++; !survey.IsFinal(err) || errors.Is(err, kerr.InvalidUpdateVersion) {
+			refusals = 0
+		}
+		if refusals >= maxRefusals || errors.Is(err, kerr.ClusterAuthorizationFailed) {
+			return report, err
+		}
+		if err != nil && ctx.Err() == nil {
+			report.Waits = []Wait{{Topic: "the cluster", Partition: -1, Why: err.Error()}}
+		}
+		if o.Progress != nil {
+			o.Progress(report)
+		}
+		// A large cluster is read less often.
+		clock.Sleep(ctx, o.Clock, min(max(o.Interval, o.Clock.Now().Sub(began)), 10*o.Interval))
+	}
+	return report, context.Cause(ctx)
+}
+
+// isFinished lets other topics finish before it gives up on one, unless they wait for it, as in a promotion.
+func (p *planner) isFinished(s step) (bool, error) {
+	waitsHelp := slices.ContainsFunc(s.waits, func(w Wait) bool { return !w.Final })
+	blocked := slices.ContainsFunc(s.waits, func(w Wait) bool { return w.Final })
+	if blocked && (p.Goal == Promote || !waitsHelp && s.link == nil && s.topics == nil) {
+		return true, ErrBlocked
+	}
+	return s.isEmpty(), nil
+}
+
+// write stores a step in as few requests as possible.
+func (p *planner) write(ctx context.Context, c Cluster, s step) error {
+	var edits []mirror.Edit
+	if s.link != nil {
+		edits = s.link.Edits()
+	}
+	for rest := s.topics; len(rest) > 0 || len(edits) > 0; edits = nil {
+		n := 0
+		for ; n < len(rest) && len(edits) < maxEdits; n++ {
+			edits = append(edits, rest[n].Edits()...)
+		}
+		if err := c.Write(ctx, edits); err != nil {
+			return err
+		}
+		p.wrote(rest[:n])
+		rest = rest[n:]
+	}
+	return nil
+}

@@ -1,0 +1,361 @@
+package survey
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/base/clock"
+	"weir/internal/mirror"
+	"weir/internal/protocol/uuid"
+)
+
+// AnyBroker stands for whichever broker responds. Only requests that change nothing are sent to it.
+const AnyBroker int32 = -1
+
+var (
+	// ErrUnsupported means that the cluster runs Apache Kafka, or a release of Weir without mirroring.
+	ErrUnsupported = errors.New("no broker of this cluster can mirror")
+	// ErrNoLeader is the Err of a partition without a leader.
+	ErrNoLeader = errors.New("it has no leader")
+
+	errSilent     = errors.New("no response yet")
+	errUnreported = errors.New("its leader has not reported on it")
+)
+
+// Refusal is a response with an error code. errors.Is compares it with the errors of package kerr.
+type Refusal struct {
+	Code    int16
+	Message string
+}
+
+func (r *Refusal) Error() string { return r.Message }
+
+func (r *Refusal) Unwrap() error { return kerr.ErrorForCode(r.Code) }
+
+func refusal(code int16, message *string) error {
+	if code == 0 {
+		return nil
+	}
+	if message == nil || *message == "" {
+		return &Refusal{code, kerr.ErrorForCode(code).Error()}
+	}
+	return &Refusal{code, *message}
+}
+
+// Options configure a Reader.
+type Options struct {
+	// Do sends a request to a broker. Calls overlap.
+	Do    func(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error)
+	Clock clock.Clock
+	// Timeout limits each request.
+	Timeout time.Duration
+	// Wait is how long Read waits for the brokers' reports. A later Read uses those that arrive afterwards. 0 means Timeout.
+	Wait time.Duration
+}
+
+// Reader reads one cluster repeatedly, so that a broker that does not respond delays only what it leads. It is for one goroutine.
+type Reader struct {
+	o       Options
+	home    int32 // the broker that has last reached the controller for Write, and so is likely to be up to date
+	writers []int32
+	failed  int // writes without a response from the controller; each moves on to the next of writers
+	pending map[int32]chan report
+	reports map[int32]report
+}
+
+// report is a broker's response to a request for its status.
+type report struct {
+	asked     time.Time
+	err       error
+	canMirror bool
+	links     []mirror.LinkStatus
+	statuses  map[partitionID]*mirror.Status
+	refused   map[string]error // by topic
+}
+
+type partitionID struct {
+	topic     uuid.UUID
+	partition int32
+}
+
+// NewReader returns a reader. It sends nothing yet.
+func NewReader(o Options) *Reader {
+	return &Reader{o: o, home: AnyBroker, pending: map[int32]chan report{}, reports: map[int32]report{}}
+}
+
+func ask[R kmsg.Response](ctx context.Context, o Options, broker int32, req kmsg.Request) (R, error) {
+	ctx, cancel := clock.WithTimeout(ctx, o.Clock, o.Timeout)
+	defer cancel()
+	resp, err := o.Do(ctx, broker, req)
+	if err != nil && errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
+		err = fmt.Errorf("no response within %s: %w", o.Timeout, context.DeadlineExceeded)
+	}
+	typed, _ := resp.(R)
+	return typed, err
+}
+
+func describe(kind kmsg.ConfigResourceType, name, key string) kmsg.DescribeConfigsRequestResource {
+	return kmsg.DescribeConfigsRequestResource{ResourceType: kind, ResourceName: name, ConfigNames: []string{key}}
+}
+
+// State returns the stored state as one broker has it, or ErrUnsupported if that broker cannot mirror.
+func (r *Reader) State(ctx context.Context, broker int32) (mirror.Set, error) {
+	req := kmsg.NewPtrDescribeConfigsRequest()
+	req.Resources = append(req.Resources, describe(kmsg.ConfigResourceTypeBroker, "", mirror.StateKey))
+	resp, err := ask[*kmsg.DescribeConfigsResponse](ctx, r.o, broker, req)
+	if err != nil {
+		return mirror.Set{}, err
+	}
+	values, supported := map[string]string{}, false
+	for _, resource := range resp.Resources {
+		if err := refusal(resource.ErrorCode, resource.ErrorMessage); err != nil {
+			return mirror.Set{}, err
+		}
+		for _, entry := range resource.Configs {
+			if supported = supported || entry.Name == mirror.StateKey; entry.Value != nil {
+				values[entry.Name] = *entry.Value
+			}
+		}
+	}
+	if !supported {
+		return mirror.Set{}, ErrUnsupported
+	}
+	return mirror.Parse(values), nil
+}
+
+// Read returns the cluster as it is now. Requests to slow brokers continue until ctx ends.
+func (r *Reader) Read(ctx context.Context) (*View, error) {
+	v, err := r.readStored(ctx)
+	if err != nil {
+		r.home = AnyBroker
+		return nil, err
+	}
+	r.collect(ctx, v)
+	r.join(v)
+	return v, context.Cause(ctx)
+}
+
+func (r *Reader) readStored(ctx context.Context) (*View, error) {
+	state, stateErr := r.State(ctx, r.home)
+	if stateErr != nil && !errors.Is(stateErr, ErrUnsupported) {
+		return nil, stateErr
+	}
+	metadata, err := ask[*kmsg.MetadataResponse](ctx, r.o, r.home, kmsg.NewPtrMetadataRequest())
+	if err != nil {
+		return nil, err
+	}
+	v := &View{State: state, Links: map[string]mirror.LinkStatus{}}
+	if metadata.ClusterID != nil {
+		v.ClusterID = *metadata.ClusterID
+	}
+	for _, b := range metadata.Brokers {
+		v.Brokers = append(v.Brokers, Broker{ID: b.NodeID})
+	}
+	slices.SortFunc(v.Brokers, func(a, b Broker) int { return cmp.Compare(a.ID, b.ID) })
+	for i := 0; stateErr != nil && i < len(v.Brokers); i++ { // a mixed cluster
+		if state, err := r.State(ctx, v.Brokers[i].ID); err == nil {
+			v.State, stateErr, r.home = state, nil, v.Brokers[i].ID
+		}
+	}
+	v.Topics = topicsOf(metadata, v.State)
+	return v, stateErr
+}
+
+func byName(a, b Topic) int { return cmp.Compare(a.Name, b.Name) }
+
+func topicsOf(metadata *kmsg.MetadataResponse, state mirror.Set) (topics []Topic) {
+	listed := map[uuid.UUID]bool{}
+	for _, described := range metadata.Topics {
+		if described.Topic == nil || described.ErrorCode != 0 {
+			continue
+		}
+		t := Topic{Name: *described.Topic, ID: described.TopicID, Mirror: state.Topic(described.TopicID)}
+		for _, p := range described.Partitions {
+			t.Partitions = append(t.Partitions, Partition{ID: p.Partition, Leader: p.Leader, LeaderEpoch: p.LeaderEpoch})
+		}
+		slices.SortFunc(t.Partitions, func(a, b Partition) int { return cmp.Compare(a.ID, b.ID) })
+		topics, listed[t.ID] = append(topics, t), true
+	}
+	for m := range state.Topics() {
+		if !listed[m.ID] {
+			topics = append(topics, Topic{ID: m.ID, Mirror: m})
+		}
+	}
+	slices.SortStableFunc(topics, byName)
+	return topics
+}
+
+// collect asks each broker that has no request outstanding. It does not wait again for one that was late, or has failed.
+func (r *Reader) collect(ctx context.Context, v *View) {
+	led := map[int32][]string{}
+	for _, t := range v.Topics {
+		for _, p := range t.Partitions {
+			if names := led[p.Leader]; !t.Mirror.Writable() && (names == nil || names[len(names)-1] != t.Name) {
+				led[p.Leader] = append(names, t.Name)
+			}
+		}
+	}
+	var awaited []int32
+	for _, b := range v.Brokers {
+		select {
+		case r.reports[b.ID] = <-r.pending[b.ID]:
+		default:
+			if r.pending[b.ID] != nil {
+				continue
+			}
+		}
+		result := make(chan report, 1)
+		if r.pending[b.ID] = result; r.reports[b.ID].err == nil {
+			awaited = append(awaited, b.ID)
+		}
+		clock.Go(r.o.Clock, func() { result <- readReport(ctx, r.o, b.ID, led[b.ID]) })
+	}
+	late, stop := clock.After(r.o.Clock, cmp.Or(r.o.Wait, r.o.Timeout))
+	defer stop()
+	for _, id := range awaited {
+		if result, err := clock.Receive(ctx, r.o.Clock, r.pending[id], late); err == nil {
+			r.reports[id], r.pending[id] = result, nil
+		} else if len(r.pending[id]) > 0 { // it has arrived while another broker used up the time
+			r.reports[id], r.pending[id] = <-r.pending[id], nil
+		}
+	}
+}
+
+func readReport(ctx context.Context, o Options, broker int32, topics []string) report {
+	out := report{asked: o.Clock.Now(), statuses: map[partitionID]*mirror.Status{}, refused: map[string]error{}}
+	req := kmsg.NewPtrDescribeConfigsRequest()
+	req.Resources = append(req.Resources, describe(kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(broker)), mirror.StatusKey))
+	for _, name := range topics {
+		req.Resources = append(req.Resources, describe(kmsg.ConfigResourceTypeTopic, name, mirror.StatusKey))
+	}
+	resp, err := ask[*kmsg.DescribeConfigsResponse](ctx, o, broker, req)
+	if err != nil {
+		return report{err: err}
+	}
+	for _, resource := range resp.Resources {
+		if err := out.add(resource); err != nil && resource.ResourceType == kmsg.ConfigResourceTypeBroker {
+			return report{err: err}
+		} else if err != nil {
+			out.refused[resource.ResourceName] = err
+		}
+	}
+	return out
+}
+
+func (r *report) add(resource kmsg.DescribeConfigsResponseResource) error {
+	for _, entry := range resource.Configs {
+		if entry.Name != mirror.StatusKey || entry.Value == nil {
+			continue
+		}
+		if resource.ResourceType == kmsg.ConfigResourceTypeBroker {
+			r.canMirror = true
+			return json.Unmarshal([]byte(*entry.Value), &r.links)
+		}
+		var statuses []mirror.Status
+		if err := json.Unmarshal([]byte(*entry.Value), &statuses); err != nil {
+			return fmt.Errorf("%s: %w", mirror.StatusKey, err)
+		}
+		for i, s := range statuses {
+			statuses[i].Topic = resource.ResourceName
+			r.statuses[partitionID{s.TopicID, s.Partition}] = &statuses[i]
+		}
+	}
+	return refusal(resource.ErrorCode, resource.ErrorMessage)
+}
+
+// join enters the newest report of each broker in a view.
+func (r *Reader) join(v *View) {
+	r.writers = nil
+	for i, b := range v.Brokers {
+		reported := r.latest(b.ID)
+		v.Brokers[i].CanMirror, v.Brokers[i].Err = reported.canMirror, reported.err
+		if reported.canMirror {
+			r.writers = append(r.writers, b.ID)
+		}
+		for _, s := range reported.links {
+			if old, ok := v.Links[s.Link]; !ok || isNewer(s, old) {
+				v.Links[s.Link] = s
+			}
+		}
+	}
+	for _, t := range v.Topics {
+		for i := range t.Partitions {
+			if !t.Mirror.Writable() {
+				r.joinPartition(t, &t.Partitions[i])
+			}
+		}
+	}
+}
+
+// isNewer chooses between two brokers that run a link during a handover.
+func isNewer(a, b mirror.LinkStatus) bool {
+	if a.Counter != b.Counter {
+		return a.Counter > b.Counter
+	}
+	return a.ContactAgeMs >= 0 && (b.ContactAgeMs < 0 || a.ContactAgeMs < b.ContactAgeMs)
+}
+
+func (r *Reader) latest(broker int32) report {
+	if reported, ok := r.reports[broker]; ok {
+		return reported
+	}
+	return report{err: errSilent}
+}
+
+func (r *Reader) joinPartition(t Topic, p *Partition) {
+	reported := r.latest(p.Leader)
+	switch status := reported.statuses[partitionID{t.ID, p.ID}]; {
+	case p.Leader < 0:
+		p.Err = ErrNoLeader
+	case status != nil:
+		p.Status, p.Asked = status, reported.asked
+	case reported.err == nil && !reported.canMirror:
+		p.Err = fmt.Errorf("its leader, broker %d, cannot mirror", p.Leader)
+	default:
+		p.Err = fmt.Errorf("broker %d: %w", p.Leader, cmp.Or(reported.err, reported.refused[t.Name], errUnreported))
+	}
+}
+
+// Write applies all edits or none, through a broker that has responded to Read. After an error that is no Refusal, or one that
+// can be retried, they may still be applied.
+func (r *Reader) Write(ctx context.Context, edits []mirror.Edit) error {
+	if len(r.writers) == 0 {
+		return errors.New("no broker that can mirror has responded")
+	}
+	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker}
+	for _, e := range edits {
+		change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: e.Key, Op: kmsg.IncrementalAlterConfigOpSet, Value: e.Value}
+		if e.Value == nil {
+			change.Op = kmsg.IncrementalAlterConfigOpDelete
+		}
+		resource.Configs = append(resource.Configs, change)
+	}
+	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	req.Resources = append(req.Resources, resource)
+	broker := r.writers[r.failed%len(r.writers)]
+	resp, err := ask[*kmsg.IncrementalAlterConfigsResponse](ctx, r.o, broker, req)
+	if err == nil && len(resp.Resources) != 1 {
+		err = fmt.Errorf("the response has %d results instead of one", len(resp.Resources))
+	} else if err == nil {
+		err = refusal(resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
+	}
+	if r.home = broker; err != nil && !IsFinal(err) {
+		r.home, r.failed = AnyBroker, r.failed+1
+	}
+	return err
+}
+
+// IsFinal reports whether a request was refused, and would be refused again unless the cluster changes.
+func IsFinal(err error) bool {
+	_, refused := errors.AsType[*Refusal](err)
+	return refused && !kerr.IsRetriable(err)
+}

@@ -1,0 +1,161 @@
+// Package survey reads and changes a cluster's mirrors as a client, for commands, the doctor, the console and the simulation.
+//
+//	view.go    View: the stored state, joined with the metadata and with what brokers report
+//	reader.go  Reader: the requests
+package survey
+
+import (
+	"slices"
+	"time"
+
+	"weir/internal/mirror"
+	"weir/internal/protocol/uuid"
+)
+
+// View is one reading of a cluster. Its parts come from different brokers, so any of them may be out of date.
+type View struct {
+	ClusterID string
+	State     mirror.Set
+	Brokers   []Broker // those that are not fenced, by id
+	// Topics are all that this client may describe, by name. Mirrors that the metadata lacks come first, without name or partitions.
+	Topics []Topic
+	// Links has the status of each link that a broker has reported on.
+	Links map[string]mirror.LinkStatus
+}
+
+// Broker is a broker that was asked for its status.
+type Broker struct {
+	ID        int32
+	CanMirror bool
+	Err       error // why it is not known whether it can
+}
+
+// Topic is a topic of the cluster.
+type Topic struct {
+	Name       string
+	ID         uuid.UUID
+	Mirror     *mirror.Topic // nil if it never was one
+	Partitions []Partition   // by number
+}
+
+// Partition is a partition with its leader's report. Only those of mirrors that have not ended have a Status or an Err.
+type Partition struct {
+	ID          int32
+	Leader      int32 // -1 for none
+	LeaderEpoch int32
+	Status      *mirror.Status
+	Asked       time.Time // when the request for Status was sent
+	Err         error     // why there is no Status
+}
+
+// Unable returns the brokers that have responded and cannot mirror.
+func (v *View) Unable() (ids []int32) {
+	for _, b := range v.Brokers {
+		if b.Err == nil && !b.CanMirror {
+			ids = append(ids, b.ID)
+		}
+	}
+	return ids
+}
+
+// Topic returns the topic with a name, or nil.
+func (v *View) Topic(name string) *Topic {
+	if i, ok := slices.BinarySearchFunc(v.Topics, Topic{Name: name}, byName); ok {
+		return &v.Topics[i]
+	}
+	return nil
+}
+
+// Mirrors returns the topics that a link copies or has copied.
+func (v *View) Mirrors(link string) (topics []Topic) {
+	for _, t := range v.Topics {
+		if t.Mirror != nil && t.Mirror.Link == link {
+			topics = append(topics, t)
+		}
+	}
+	return topics
+}
+
+// String returns the name, or the id of a topic without one.
+func (t Topic) String() string {
+	if t.Name == "" {
+		return t.ID.String()
+	}
+	return t.Name
+}
+
+// Current returns a partition's status if it is about the topic's present state and comes from the present leader, or else nil.
+func (t Topic) Current(p Partition) *mirror.Status {
+	if s := p.Status; s != nil && s.Counter == t.Mirror.Counter && s.LeaderEpoch == p.LeaderEpoch {
+		return s
+	}
+	return nil
+}
+
+// Lag returns by how many offsets the source was last seen to be ahead, or -1 if that is unknown.
+func (p Partition) Lag() int64 {
+	if p.Status == nil || p.Status.SourceEnd < 0 {
+		return -1
+	}
+	return max(0, p.Status.SourceEnd-p.Status.End)
+}
+
+// Problem returns why the partition has stopped or retries.
+func (p Partition) Problem() (problem mirror.Problem, stopped bool) {
+	switch {
+	case p.Status == nil:
+		return mirror.Problem{}, false
+	case p.Status.Stop.Cause != "":
+		return p.Status.Stop, true
+	}
+	return p.Status.Retry, false
+}
+
+// Summary sums up partitions.
+type Summary struct {
+	Partitions int
+	Stopped    int
+	Unknown    int   // partitions whose lag is not known
+	Lag        int64 // of the others
+	LagMs      int64 // the highest
+}
+
+// Summarize sums up the mirrors among topics that have not ended.
+func Summarize(topics ...Topic) (s Summary) {
+	for _, t := range topics {
+		if t.Mirror.Writable() {
+			continue
+		}
+		for _, p := range t.Partitions {
+			s.Partitions++
+			if _, stopped := p.Problem(); stopped {
+				s.Stopped++
+			}
+			if p.Lag() < 0 {
+				s.Unknown++
+			} else {
+				s.Lag, s.LagMs = s.Lag+p.Lag(), max(s.LagMs, p.Status.LagMs)
+			}
+		}
+	}
+	return s
+}
+
+// Phase returns the word for a mirror's state that operators see.
+func (v *View) Phase(t *mirror.Topic) string {
+	switch link := v.State.Link(t.Link); {
+	case t.State == mirror.Ended && t.How == mirror.Promote:
+		return "promoted"
+	case t.State == mirror.Ended:
+		return "failed-over"
+	case t.State.IsEnding() && t.How == mirror.Promote:
+		return "promoting"
+	case t.State.IsEnding():
+		return "failing-over"
+	case t.State == mirror.Truncating:
+		return "reversing"
+	case t.State == mirror.Mirroring && link != nil && link.Paused:
+		return string(mirror.Paused)
+	}
+	return string(t.State)
+}
