@@ -83,6 +83,10 @@ type Topic struct {
 	How Ending `json:"how,omitempty"`
 	// AcceptGaps has an offset for some partitions, below which missing records and tombstones do not stop them.
 	AcceptGaps map[int32]int64 `json:"acceptGaps,omitempty"`
+	// DropWithoutCopy lets a replica drop the records beyond Starts although it cannot keep all of them aside.
+	DropWithoutCopy bool `json:"dropWithoutCopy,omitempty"`
+	// RetiredBelow is Set.RetiredBelow from when the topic last became a mirror. The controller fills it in.
+	RetiredBelow int64 `json:"retiredBelow,omitempty"`
 
 	// Starts has an entry for each partition that the topic had when it last entered Truncating, and stays in all later states.
 	// Records from Offset on with a leader epoch below Epoch must be dropped. The controller raises the leader epochs, and sets Epoch.
@@ -110,6 +114,9 @@ func (t *Topic) Next(state State) Topic {
 	next.State, next.Counter, next.Err = state, t.Counter+1, nil
 	if !state.HasCuts() {
 		next.Cuts = nil
+	}
+	if t.State == Ended { // the acceptance was for other records
+		next.DropWithoutCopy = false
 	}
 	if !state.IsEnding() && state != Ended {
 		next.How = ""
