@@ -36,7 +36,7 @@ func (o *OffsetForLeaderEpoch) Handle(_ context.Context, _ *Call, r kmsg.Request
 			rp.Partition, rp.LeaderEpoch, rp.EndOffset = q.Partition, -1, -1
 			err := error(errUnknownPartition)
 			if topic, ok := img.Topic(t.Topic); ok {
-				rp.LeaderEpoch, rp.EndOffset, err = o.one(topic.ID, q)
+				rp.LeaderEpoch, rp.EndOffset, err = o.one(topic.ID, q, req.ReplicaID >= 0)
 				if _, exists := topic.Partition(q.Partition); !exists {
 					err = errUnknownPartition
 				}
@@ -49,11 +49,15 @@ func (o *OffsetForLeaderEpoch) Handle(_ context.Context, _ *Call, r kmsg.Request
 	return reply(res)
 }
 
-func (o *OffsetForLeaderEpoch) one(topic [16]byte, q *kmsg.OffsetForLeaderEpochRequestTopicPartition) (int32, int64, error) {
+func (o *OffsetForLeaderEpoch) one(topic [16]byte, q *kmsg.OffsetForLeaderEpochRequestTopicPartition, follower bool) (int32, int64, error) {
 	replica, err := o.Replicas.Replica(topic, q.Partition)
 	if err != nil {
 		return -1, -1, err
 	}
-	end, err := replica.EndOffsetForEpoch(q.CurrentLeaderEpoch, q.LeaderEpoch)
+	find := replica.EndOffsetForConsumer
+	if follower {
+		find = replica.EndOffsetForEpoch
+	}
+	end, err := find(q.CurrentLeaderEpoch, q.LeaderEpoch)
 	return end.Epoch, end.EndOffset, err
 }

@@ -95,7 +95,24 @@ func kind(err error) *kerr.Error {
 	case errors.As(err, &disk), errors.As(err, &damaged), errors.As(err, &offline), errors.Is(err, storage.ErrClosed):
 		return kerr.KafkaStorageError
 	}
+	if k := kindOfMirror(err); k != nil {
+		return k
+	}
 	return kindOfSentinel(err)
+}
+
+// kindOfMirror returns nil unless mirroring has refused a write.
+func kindOfMirror(err error) *kerr.Error {
+	refused, ok := errors.AsType[*partition.MirrorError](err)
+	switch {
+	case ok && refused.Retriable: // all clients retry this code and know that nothing was written
+		return kerr.NotEnoughReplicas
+	case ok:
+		return kerr.PolicyViolation
+	case errors.As(err, new(*partition.RetiredProducerError)):
+		return kerr.ProducerFenced
+	}
+	return nil
 }
 
 func kindOfSentinel(err error) *kerr.Error {

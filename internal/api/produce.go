@@ -235,6 +235,11 @@ func (d *produced) appendOne(ctx context.Context, t *image.Topic, q *kmsg.Produc
 		return
 	}
 	replica.Stats().ProduceRequests.Add(1)
+	if err := replica.CheckWritable(q.Records); err != nil {
+		replica.Stats().FailedProduce.Add(1)
+		d.fail(rp, err)
+		return
+	}
 	if d.req.Version >= 3 {
 		b, err := batch.Single(q.Records, d.req.Version)
 		if err == nil && d.verified[q] == nil { // a verification begins with its admission
@@ -352,6 +357,9 @@ func (d *produced) fail(rp *kmsg.ProduceResponseTopicPartition, err error) {
 		// All clients retry this code and know that nothing was written. librdkafka does not retry THROTTLING_QUOTA_EXCEEDED.
 		rp.ErrorCode, rp.ErrorMessage = kerr.NotEnoughReplicas.Code, new(err.Error())
 	}
+	if kindOfMirror(err) != nil {
+		rp.ErrorMessage = new(err.Error())
+	}
 	var invalid *batch.InvalidRecordError
 	if errors.As(err, &invalid) && len(invalid.RecordErrors) > 0 {
 		rp.ErrorMessage = &invalid.Message
@@ -378,6 +386,9 @@ func (d *produced) fail(rp *kmsg.ProduceResponseTopicPartition, err error) {
 func (d *produced) firstError() string {
 	for _, t := range d.res.Topics {
 		for _, p := range t.Partitions {
+			if p.ErrorCode == kerr.PolicyViolation.Code && p.ErrorMessage != nil {
+				return *p.ErrorMessage
+			}
 			if p.ErrorCode != 0 {
 				return kerr.ErrorForCode(p.ErrorCode).Error()
 			}

@@ -115,6 +115,10 @@ func (w *Markers) one(img *image.Image, m *kmsg.WriteTxnMarkersRequestMarker, to
 		Records: markerBatch(m, w.Clock.Now().UnixMilli()), Version: markerProduce, Acks: partition.AcksAll,
 		Origin: producer.OriginCoordinator, TxnVersion: version,
 	})
+	if kindOfMirror(err) != nil { // the transaction has no records here; coordinators take this code for done, and administrators see it
+		*code = kerr.UnsupportedForMessageFormat.Code
+		return nil
+	}
 	if err != nil {
 		*code = kind(err).Code
 		return nil

@@ -27,6 +27,7 @@ func (m *Manager) Apply(img *image.Image, d *image.Delta) {
 	defer m.applying.Unlock()
 	m.image.Store(img)
 	m.configure(img, d)
+	m.setMirrors(img, d)
 	defer m.fetchers.apply()
 	if !m.joined.Load() {
 		m.deleteRemoved(d)
@@ -353,6 +354,7 @@ func (m *Manager) open(img *image.Image, p *placement, c *config.Topic) (*partit
 	o.Topic, o.TopicID, o.ID, o.Log = t.Name, t.ID, id, log
 	r := partition.New(o)
 	m.throttle(img, r)
+	r.SetMirror(img.Mirrors().Topic(t.ID))
 	m.update(k, func(s *state) { s.replica, s.home, s.reasons = r, dir.ID, s.reasons&^fitness.Unavailable })
 	m.mu.Lock()
 	m.replicas[k] = &entry{replica: r}

@@ -48,8 +48,8 @@ type Appended struct {
 }
 
 // AppendAsLeader validates the batch by the topic's rules and appends it.
-// Errors: *NotLeaderError, *NotEnoughReplicasError, *batch.InvalidRecordError,
-// *batch.CorruptError, producer and storage errors. Nothing is appended with an
+// Errors: *NotLeaderError, *NotEnoughReplicasError, *MirrorError, *RetiredProducerError,
+// *batch.InvalidRecordError, *batch.CorruptError, producer and storage errors. Nothing is appended with an
 // error.
 func (r *Replica) AppendAsLeader(q AppendRequest) (Appended, error) {
 	if s := r.status.Load(); !s.Leading {
@@ -77,6 +77,11 @@ func (r *Replica) StartVerification(id int64, sequence int32, epoch int16, epoch
 	if s := r.status.Load(); !s.Leading {
 		return producer.NoGuard, r.notLeader(s)
 	}
+	if m := r.mirror.Load(); m != nil {
+		if err := r.admit(m, writer{id: id, sequence: sequence, epoch: epoch, transactional: true}); err != nil {
+			return producer.NoGuard, err
+		}
+	}
 	return r.Log().StartVerification(id, sequence, epoch, epochBump)
 }
 
@@ -88,12 +93,21 @@ func (r *Replica) append(q AppendRequest, checked batch.Checked) (Appended, erro
 	if !s.Leading || q.InEpoch != nil && *q.InEpoch != s.LeaderEpoch {
 		return Appended{}, r.notLeader(s)
 	}
+	m := r.mirror.Load()
+	if m != nil {
+		if err := r.admit(m, writerOf(checked.Batch)); err != nil {
+			return Appended{}, err
+		}
+	}
 	if q.Acks == AcksAll {
 		if err := r.enough(); err != nil {
 			return Appended{}, err
 		}
 	}
 	a, err := r.Log().Append(checked.Batch, storage.Append{LeaderEpoch: s.LeaderEpoch, Origin: q.Origin, Assign: true, Guard: q.Guard, TxnVersion: q.TxnVersion, Unverified: q.Unverified})
+	if err == nil && a.Duplicate && m != nil {
+		err = r.checkDuplicate(m, checked.Batch.ProducerID(), a.LastOffset)
+	}
 	if err != nil {
 		return Appended{}, err
 	}

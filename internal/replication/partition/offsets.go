@@ -119,6 +119,9 @@ func (r *Replica) PrepareDeleteRecords(before int64) (int64, error) {
 	if s := r.status.Load(); !s.Leading {
 		return 0, r.notLeader(s)
 	}
+	if t := r.Mirror(); !t.Writable() {
+		return 0, &MirrorError{Topic: r.topic, Link: t.Link, State: t.State}
+	}
 	log := r.Log()
 	o := log.Offsets()
 	if before == DeleteToHighWatermark {

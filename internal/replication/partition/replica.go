@@ -12,6 +12,8 @@
 //   - follow.go: a follower appends what the leader sent, and truncates to it;
 //   - offsets.go: offsets by time and by leader epoch, and deletion of records.
 //
+// The leader of a mirror takes its batches from another cluster: mirror.go.
+//
 // A Replica has no goroutine and no timer. Who waits for something to change
 // registers a Watcher.
 //
@@ -104,6 +106,8 @@ type Replica struct {
 
 	role   sync.RWMutex
 	status atomic.Pointer[Status] // written under role and mu, read anywhere
+	// mirror is nil unless the topic is or was a mirror; written under role.
+	mirror atomic.Pointer[mirrored]
 
 	mu struct {
 		sync.Mutex

@@ -1,0 +1,263 @@
+package partition
+
+import (
+	"errors"
+	"fmt"
+	"math"
+
+	"weir/internal/protocol/batch"
+	"weir/internal/storage"
+	"weir/internal/storage/producer"
+)
+
+const (
+	// maxGap bounds the missing offsets between two batches, because each batch.MaxSpan of them takes a segment.
+	maxGap = 64 * int64(batch.MaxSpan)
+	// maxOffset leaves room for what follows the mirrored records.
+	maxOffset = math.MaxInt64 - 1<<48
+)
+
+// UnmirrorableError refuses a batch that can never follow a mirror's log.
+type UnmirrorableError struct {
+	Offset int64
+	Reason string
+	// LostMarker means that the source has removed the marker of a transaction that is open here.
+	LostMarker bool
+}
+
+func (e *UnmirrorableError) Error() string {
+	return fmt.Sprintf("the source's log cannot be copied from offset %d on: %s", e.Offset, e.Reason)
+}
+
+// AppendMirrored appends what the source returned for a fetch that began at or below the log end. Batches keep their offsets and
+// all that their CRC covers, and get this leader's epoch, patched into records. Message sets become batches v2, and empty batches
+// cover the offsets that the source lacks. What lies below the log end, and a cut entry at the end, are left out.
+//
+// Errors: *NotLeaderError, *MirrorError, *NotEnoughReplicasError, *UnmirrorableError, *batch.CorruptError,
+// *storage.BadBatchError, storage errors. The batches before a bad one may have been appended.
+func (r *Replica) AppendMirrored(epoch int32, records []byte) error {
+	return r.mirroring(epoch, copies, func(log *storage.Log, m *mirrored) error {
+		if err := r.enough(); err != nil {
+			return err
+		}
+		if err := checkOrder(records); err != nil {
+			return err
+		}
+		w := r.newMirrorWriter(log, m, epoch)
+		if err := w.copy(records); err != nil {
+			return err
+		}
+		return w.flush()
+	})
+}
+
+// checkOrder refuses entries whose offsets, which no CRC covers, contradict each other. It comes before any append, since
+// a damaged offset looks like a gap until the next entry is seen.
+func checkOrder(records []byte) error {
+	for next := int64(0); ; {
+		e, rest, err := batch.NextEntry(records)
+		if errors.Is(err, batch.ErrShort) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		first, last := e.LastOffset(), e.LastOffset()
+		if b, ok := e.Batch(); ok {
+			first = b.BaseOffset()
+		}
+		if first < next || last < first || last > maxOffset {
+			return &batch.CorruptError{Offset: first, Reason: fmt.Sprintf("offsets %d to %d cannot follow offset %d", first, last, next-1)}
+		}
+		records, next = rest, last+1
+	}
+}
+
+// mirrorWriter collects consecutive batches into few writes. It copies none until a batch has to be put between them.
+type mirrorWriter struct {
+	r     *Replica
+	m     *mirrored
+	log   *storage.Log
+	epoch int32
+	limit int // bytes of one write
+
+	pending     []byte // a part of the caller's bytes, unless owned
+	owned       bool
+	first, next int64 // the offsets of pending
+	count       int64 // its records
+}
+
+func (r *Replica) newMirrorWriter(log *storage.Log, m *mirrored, epoch int32) mirrorWriter {
+	end := log.LogEnd()
+	return mirrorWriter{r: r, m: m, log: log, epoch: epoch, limit: int(log.Config().SegmentBytes), first: end, next: end}
+}
+
+func (w *mirrorWriter) copy(records []byte) error {
+	for {
+		e, rest, err := batch.NextEntry(records)
+		if err != nil {
+			return nil // the end, or a cut entry: checkOrder has seen the rest
+		}
+		b, v2 := e.Batch()
+		switch {
+		case e.LastOffset() < w.next:
+		case v2 && b.BaseOffset() >= w.next:
+			err = w.add(b, records)
+		default:
+			if b, rest, err = w.reframe(records); err == nil {
+				err = w.add(b, nil)
+			}
+		}
+		if err != nil {
+			return err
+		}
+		records = rest
+	}
+}
+
+func (w *mirrorWriter) reframe(records []byte) (batch.Batch, []byte, error) {
+	buf := w.r.buffers.GetFor("the mirror of " + w.r.topic)
+	defer w.r.buffers.Put(buf)
+	b, rest, err := batch.Reframe(records, w.next, buf)
+	if invalid, ok := errors.AsType[*batch.InvalidRecordError](err); ok {
+		err = &UnmirrorableError{Offset: w.next, Reason: invalid.Message}
+	}
+	w.r.stats.ProduceConversions.Add(1)
+	return b, rest, err
+}
+
+// add takes the next batch. within is the caller's bytes from b on, or nil if b is not a part of them.
+func (w *mirrorWriter) add(b batch.Batch, within []byte) error {
+	if b.IsControl() && b.Count() == 0 {
+		if err := w.checkEmptyMarker(b); err != nil {
+			return err
+		}
+	}
+	if err := w.fill(b.BaseOffset()); err != nil {
+		return err
+	}
+	if err := w.makeRoom(len(b), b.LastOffset()); err != nil {
+		return err
+	}
+	b.SetLeaderEpoch(w.epoch)
+	switch {
+	case within != nil && len(w.pending) == 0:
+		w.pending, w.owned = within[:len(b)], false
+	case within != nil && !w.owned:
+		w.pending = w.pending[:len(w.pending)+len(b)]
+	default:
+		w.own()
+		w.pending = append(w.pending, b...)
+	}
+	w.next, w.count = b.NextOffset(), w.count+int64(max(b.Count(), 0))
+	return nil
+}
+
+// checkEmptyMarker refuses what compaction has left of a marker that this log needs: it no longer says commit or abort.
+func (w *mirrorWriter) checkEmptyMarker(b batch.Batch) error {
+	if err := w.flush(); err != nil {
+		return err
+	}
+	if p, _ := w.log.Producer(b.ProducerID()); p.InTxn() && b.CheckCRC() {
+		reason := fmt.Sprintf("compaction has removed the marker of the transaction that producer %d began at offset %d", p.ID, p.TxnStart)
+		return &UnmirrorableError{Offset: b.BaseOffset(), Reason: reason, LostMarker: true}
+	}
+	return nil
+}
+
+// fill covers the offsets below end with empty batches.
+func (w *mirrorWriter) fill(end int64) error {
+	if end-w.next > maxGap {
+		return &UnmirrorableError{Offset: w.next, Reason: fmt.Sprintf("its next offset is %d, and at most %d may be missing", end, maxGap)}
+	}
+	for w.next < end {
+		span := min(end-w.next, batch.MaxSpan)
+		if err := w.makeRoom(batch.HeaderLen, w.next+span-1); err != nil {
+			return err
+		}
+		w.own()
+		w.pending = batch.AppendEmpty(w.pending, w.next, int32(span), w.epoch)
+		w.next += span
+	}
+	return nil
+}
+
+func (w *mirrorWriter) own() {
+	if !w.owned {
+		w.pending, w.owned = append([]byte(nil), w.pending...), true
+	}
+}
+
+// makeRoom ends the write if one segment could not take it together with the next batch.
+func (w *mirrorWriter) makeRoom(bytes int, last int64) error {
+	if len(w.pending)+bytes > w.limit || last-w.first >= batch.MaxSpan {
+		return w.flush()
+	}
+	return nil
+}
+
+// flush appends as a follower would: the source's leader has applied the rules for producers.
+func (w *mirrorWriter) flush() error {
+	if len(w.pending) == 0 {
+		return nil
+	}
+	r, bytes := w.r, int64(len(w.pending))
+	_, err := w.log.Append(w.pending, storage.Append{LeaderEpoch: w.epoch, Origin: producer.OriginReplication, TxnVersion: -1})
+	if errors.Is(err, producer.ErrInvalidTxnState) {
+		return &UnmirrorableError{Offset: w.first, Reason: err.Error(), LostMarker: true}
+	}
+	if w.log.LogEnd() == w.next { // also if only the fsync has failed
+		w.m.Lock()
+		w.m.backlog.trim(w.epoch, w.log.HighWatermark())
+		w.m.backlog.add(w.next, bytes)
+		w.m.Unlock()
+		r.appended()
+		r.Tell()
+		r.stats.MessagesIn.Add(w.count)
+		r.stats.BytesIn.Add(bytes)
+	}
+	w.pending, w.owned, w.first, w.count = nil, false, w.next, 0
+	return err
+}
+
+// SkipTo moves the log end up to the source's log start. The errors are those of AppendMirrored.
+//
+// An empty batch covers the way, so that the new end is committed like any other. If one batch cannot, or a transaction is open
+// whose marker may have been deleted, the log starts over there. That removes only records that the source has deleted.
+func (r *Replica) SkipTo(epoch int32, start int64) error {
+	return r.mirroring(epoch, copies, func(log *storage.Log, m *mirrored) error {
+		if start <= log.LogEnd() {
+			return nil
+		}
+		if start > maxOffset {
+			return &UnmirrorableError{Offset: start, Reason: "its log start is too large"}
+		}
+		if err := r.enough(); err != nil {
+			return err
+		}
+		if start-log.LogEnd() <= batch.MaxSpan && !hasOpenTransaction(log.Offsets()) {
+			w := r.newMirrorWriter(log, m, epoch)
+			if err := w.fill(start); err != nil {
+				return err
+			}
+			return w.flush()
+		}
+		if err := log.RestartAt(start); err != nil {
+			return err
+		}
+		log.AssignEpoch(epoch, start)
+		r.appended()
+		logOwner{r}.AnnounceLogStart()
+		return nil
+	})
+}
+
+// FollowLogStart requests the source's log start, as far as the high watermark allows. It takes effect with CommitLogStart.
+func (r *Replica) FollowLogStart(epoch int32, start int64) error {
+	if log := r.Log(); min(start, log.HighWatermark()) <= log.NextLogStart() {
+		return nil
+	}
+	return r.mirroring(epoch, copies, func(log *storage.Log, _ *mirrored) error {
+		return log.RequestLogStart(min(start, log.HighWatermark()))
+	})
+}
