@@ -24,6 +24,9 @@ func CheckAddresses(list string) error {
 	return out
 }
 
+// Addresses returns the host:port addresses of a list of bootstrap servers.
+func Addresses(list string) ([]string, error) { return addresses(list) }
+
 // addressForm is an optional listener name, which has no effect, a host with or without brackets, and a port.
 var addressForm = lazy.Regexp(`^(?:[\w.%+-]*://)?(?:\[([\w.%:-]*)\]|([\w.%:-]*)):(\d+)$`)
 

@@ -60,7 +60,9 @@ func Run(ctx context.Context, c Cluster, o Options) (Report, error) {
 			if finished, outcome := p.isFinished(s); finished {
 				return report, outcome
 			}
-			err = p.write(ctx, c, s)
+			var stored int
+			stored, err = Store(ctx, c, s.link, s.topics)
+			p.wrote(s.topics[:stored])
 		}
 		if refusals++; !survey.IsFinal(err) || errors.Is(err, kerr.InvalidUpdateVersion) {
 			refusals = 0
@@ -90,22 +92,22 @@ func (p *planner) isFinished(s step) (bool, error) {
 	return s.isEmpty(), nil
 }
 
-// write stores a step in as few requests as possible.
-func (p *planner) write(ctx context.Context, c Cluster, s step) error {
+// Store writes a link, which may be nil, and the states of topics in as few requests as possible. It returns how many of the
+// topics it has stored.
+func Store(ctx context.Context, c Cluster, link *mirror.Link, topics []mirror.Topic) (stored int, err error) {
 	var edits []mirror.Edit
-	if s.link != nil {
-		edits = s.link.Edits()
+	if link != nil {
+		edits = link.Edits()
 	}
-	for rest := s.topics; len(rest) > 0 || len(edits) > 0; edits = nil {
-		n := 0
-		for ; n < len(rest) && len(edits) < maxEdits; n++ {
-			edits = append(edits, rest[n].Edits()...)
+	for ; stored < len(topics) || len(edits) > 0; edits = nil {
+		n := stored
+		for ; n < len(topics) && len(edits) < maxEdits; n++ {
+			edits = append(edits, topics[n].Edits()...)
 		}
 		if err := c.Write(ctx, edits); err != nil {
-			return err
+			return stored, err
 		}
-		p.wrote(rest[:n])
-		rest = rest[n:]
+		stored = n
 	}
-	return nil
+	return stored, nil
 }

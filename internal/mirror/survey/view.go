@@ -1,7 +1,8 @@
 // Package survey reads and changes a cluster's mirrors as a client, for commands, the doctor, the console and the simulation.
 //
-//	view.go    View: the stored state, joined with the metadata and with what brokers report
-//	reader.go  Reader: the requests
+//	view.go      View: the stored state, joined with the metadata and with what brokers report
+//	problems.go  what is wrong, in words
+//	reader.go    Reader: the requests
 package survey
 
 import (
@@ -120,6 +121,14 @@ type Summary struct {
 	LagMs      int64 // the highest
 }
 
+// KnownLag returns Lag and LagMs, or -1 for both unless all partitions have reported theirs.
+func (s Summary) KnownLag() (records, ms int64) {
+	if s.Unknown > 0 || s.Partitions == 0 {
+		return -1, -1
+	}
+	return s.Lag, s.LagMs
+}
+
 // Summarize sums up the mirrors among topics that have not ended.
 func Summarize(topics ...Topic) (s Summary) {
 	for _, t := range topics {
@@ -142,8 +151,8 @@ func Summarize(topics ...Topic) (s Summary) {
 }
 
 // Phase returns the word for a mirror's state that operators see.
-func (v *View) Phase(t *mirror.Topic) string {
-	switch link := v.State.Link(t.Link); {
+func Phase(state mirror.Set, t *mirror.Topic) string {
+	switch link := state.Link(t.Link); {
 	case t.State == mirror.Ended && t.How == mirror.Promote:
 		return "promoted"
 	case t.State == mirror.Ended:
@@ -158,4 +167,24 @@ func (v *View) Phase(t *mirror.Topic) string {
 		return string(mirror.Paused)
 	}
 	return string(t.State)
+}
+
+// LinkPhase returns the word for a link's state that operators see.
+func (v *View) LinkPhase(link *mirror.Link) string {
+	active := false
+	for _, t := range v.Mirrors(link.Name) {
+		if t.Mirror.State.IsEnding() || t.Mirror.State == mirror.Truncating {
+			return Phase(v.State, t.Mirror)
+		}
+		active = active || !t.Mirror.Writable()
+	}
+	switch {
+	case link.Err != nil:
+		return string(mirror.Invalid)
+	case link.Closed && !active:
+		return string(mirror.Ended)
+	case link.Paused:
+		return string(mirror.Paused)
+	}
+	return string(mirror.Mirroring)
 }

@@ -4,14 +4,19 @@ package topic
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/internal/admin"
 	"weir/internal/admin/reader"
 	"weir/internal/cli"
 	"weir/internal/config"
+	"weir/internal/mirror"
+	"weir/internal/mirror/survey"
 	"weir/internal/tool/internal/short"
 )
 
@@ -39,7 +44,11 @@ func Describe(ctx context.Context, s *short.Session, names []string) error {
 		return err
 	}
 	var failures []error
-	data := cli.Table{Columns: []string{"topic", "id", "replicas", "partitions", "settings", "tiers"}}
+	data := cli.Table{Columns: []string{"topic", "id", "replicas", "partitions", "settings", "tiers", "mirror"}}
+	mirrors, err := admin.ReadMirrorState(ctx, s.Client)
+	if !errors.Is(err, kerr.ClusterAuthorizationFailed) { // describing a topic needs no right on the cluster
+		failures = append(failures, err)
+	}
 	for i, t := range topics {
 		all, err := short.Settings(ctx, s.Client, short.TopicResource(t.Name))
 		if err != nil {
@@ -59,13 +68,18 @@ func Describe(ctx context.Context, s *short.Session, names []string) error {
 		partitions, offsetsErr := partitionTable(ctx, s, t)
 		failures = append(failures, err, offsetsErr)
 		if s.IsData() {
-			data.Add(t.Name, t.ID.String(), t.ReplicationFactor(), short.Objects(partitions), short.Objects(settings), short.Objects(tiers))
+			data.Add(t.Name, t.ID.String(), t.ReplicationFactor(), short.Objects(partitions), short.Objects(settings), short.Objects(tiers),
+				mirrorCell(mirrors, t))
 			continue
 		}
 		if i > 0 {
 			s.Println()
 		}
-		s.Printf("Topic %s (id %s): %s, %s\n\n", t.Name, t.ID, short.Count(len(t.Partitions), "partition"), short.Count(t.ReplicationFactor(), "replica"))
+		s.Printf("Topic %s (id %s): %s, %s\n", t.Name, t.ID, short.Count(len(t.Partitions), "partition"), short.Count(t.ReplicationFactor(), "replica"))
+		if m := mirrors.Topic(t.ID); !m.Writable() {
+			s.Printf("It is a mirror (%s) and refuses producers: see weir mirror --describe --name %s\n", survey.Phase(mirrors, m), m.Link)
+		}
+		s.Println()
 		failures = append(failures, s.Print(partitions))
 		for _, table := range []cli.Table{tiers, settings} {
 			if len(table.Rows) > 0 {
@@ -78,6 +92,15 @@ func Describe(ctx context.Context, s *short.Session, names []string) error {
 		failures = append(failures, s.Print(data))
 	}
 	return short.Failures(failures...)
+}
+
+// mirrorCell is nil for a topic that takes writes.
+func mirrorCell(mirrors mirror.Set, t admin.Topic) map[string]string {
+	m := mirrors.Topic(t.ID)
+	if m.Writable() {
+		return nil
+	}
+	return map[string]string{"link": m.Link, "state": survey.Phase(mirrors, m)}
 }
 
 func partitionTable(ctx context.Context, s *short.Session, t admin.Topic) (cli.Table, error) {

@@ -1,0 +1,71 @@
+package survey
+
+import (
+	"fmt"
+	"strings"
+
+	"weir/internal/mirror"
+)
+
+// Problems returns, as clauses, what keeps a link from copying all that it selects. Those of single partitions are left out.
+func (v *View) Problems(link *mirror.Link) (problems []string) {
+	add := func(applies bool, format string, args ...any) {
+		if applies {
+			problems = append(problems, fmt.Sprintf(format, args...))
+		}
+	}
+	if link.Closed && Summarize(v.Mirrors(link.Name)...).Partitions == 0 {
+		return nil // it has no work left
+	}
+	status, reported := v.Links[link.Name]
+	add(link.Err != nil, "the stored link is invalid: %v", link.Err)
+	add(len(v.Unable()) > 0, "some brokers cannot mirror: %s", firstFew(v.Unable()))
+	add(!reported && link.Err == nil, "no broker has reported on the link")
+	add(status.Problem.Cause != "", "%s", Explain(status.Problem))
+	for i, p := range []mirror.Progress{status.Topics, status.Configs, status.Groups, status.ACLs} {
+		what := [...]string{"topics", "configs", "group offsets", "ACLs"}[i]
+		add(p.Problem.Cause != "" && status.Problem.Cause == "", "%s are not all copied: %s", what, p.Problem.Message)
+	}
+	add(len(status.Conflicts) > 0, "topics that exist here already are not mirrored: %s", firstFew(status.Conflicts))
+	add(len(status.Denied) > 0, "the link needs READ, DESCRIBE and DESCRIBE_CONFIGS on these topics of the source: %s", firstFew(status.Denied))
+	return problems
+}
+
+// Explain returns a problem with the source as a clause.
+func Explain(p mirror.Problem) string {
+	lead, known := map[mirror.Cause]string{
+		mirror.Unreachable: "the brokers cannot reach the source",
+		mirror.TLSFailed:   "the TLS handshake with the source fails",
+		mirror.LoginFailed: "the login to the source fails",
+		mirror.Denied:      "the link lacks rights on the source",
+		mirror.BadLink:     "the link's settings cannot be used",
+	}[p.Cause]
+	if !known {
+		return p.Message
+	}
+	return lead + ": " + p.Message
+}
+
+// Trouble returns why a partition is not copied now, or "".
+func (p Partition) Trouble() string {
+	switch problem, stopped := p.Problem(); {
+	case p.Err != nil:
+		return p.Err.Error()
+	case stopped:
+		return fmt.Sprintf("stopped (%s): %s", problem.Cause, problem.Message)
+	default:
+		return Explain(problem)
+	}
+}
+
+func firstFew[T any](all []T) string {
+	const shown = 10
+	var names []string
+	for _, x := range all[:min(shown, len(all))] {
+		names = append(names, fmt.Sprint(x))
+	}
+	if len(all) > shown {
+		names = append(names, "and more")
+	}
+	return strings.Join(names, ", ")
+}

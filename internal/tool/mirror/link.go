@@ -1,0 +1,233 @@
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/internal/admin/client"
+	"weir/internal/cli"
+	"weir/internal/mirror"
+	"weir/internal/mirror/survey"
+	"weir/internal/security/tlsconfig"
+	"weir/internal/tool/internal/short"
+)
+
+func (s *session) create(ctx context.Context) error {
+	if s.view.State.Link(s.o.Name) != nil {
+		return withHint(fmt.Errorf("link %s exists already", s.o.Name), "--describe shows it, and --alter changes it")
+	}
+	link := mirror.Link{Name: s.o.Name, Counter: 1, Groups: ".*"}
+	if err := s.applyFlags(&link); err != nil {
+		return err
+	}
+	if err := s.open(ctx, link); err != nil {
+		return err
+	}
+	s.Reportf("Created link %s from %s.", link.Name, link.Bootstrap)
+	return s.reportStart(ctx)
+}
+
+func (s *session) alter(ctx context.Context) error {
+	old, err := s.link()
+	if err != nil {
+		return err
+	}
+	link := old.Next()
+	if err := s.applyFlags(&link); err != nil {
+		return err
+	}
+	if s.o.Topics != nil {
+		link.Closed = false
+	}
+	if err := s.reader.Write(ctx, link.Edits()); err != nil {
+		return err
+	}
+	s.Reportf("Changed link %s.", link.Name)
+	if link.Paused || link.Closed {
+		return nil // the brokers may have no reason to contact the source
+	}
+	if err := s.awaitContact(ctx, link); err != nil {
+		return fmt.Errorf("the change is stored, but %w", err)
+	}
+	return s.reportStart(ctx)
+}
+
+// applyFlags changes a link as the command line says.
+func (s *session) applyFlags(link *mirror.Link) error {
+	for field, flag := range map[*string]*string{
+		&link.Topics: s.o.Topics, &link.ExcludeTopics: s.o.ExcludeTopics,
+		&link.Groups: s.o.Groups, &link.ExcludeGroups: s.o.ExcludeGroups, &link.ACLs: s.o.ACLs,
+	} {
+		if flag != nil {
+			*field = alternatives(*flag)
+		}
+	}
+	if s.o.Throttle != nil {
+		link.BytesPerSecond = *s.o.Throttle
+	}
+	if err := compile(link); err != nil || s.o.Source == nil && s.o.SourceConfig == nil {
+		return err
+	}
+	var err error
+	if link.Source, err = s.loadSource(*cmp.Or(s.o.Source, &link.Bootstrap)); err == nil {
+		link.Bootstrap = strings.Join(link.Source.Bootstrap(), ",")
+	}
+	return err
+}
+
+// loadSource puts the contents of key stores into the properties, because the brokers do not have this machine's files.
+func (s *session) loadSource(bootstrap string) (mirror.Source, error) {
+	addresses, err := client.Addresses(bootstrap)
+	if err != nil {
+		return mirror.Source{}, cli.Wrap("--source-bootstrap-server: ", err)
+	}
+	properties, err := client.Load(*cmp.Or(s.o.SourceConfig, new("")), nil)
+	if err == nil {
+		properties.HintUnknown(s.Env)
+		properties, err = tlsconfig.Inline(properties)
+	}
+	if err != nil {
+		return mirror.Source{}, cli.Wrap("--source-command-config: ", err)
+	}
+	return mirror.NewSource(addresses, properties)
+}
+
+// open stores a link and waits until the brokers have used it. It removes a new one that does not work, so that the corrected
+// command can be run.
+func (s *session) open(ctx context.Context, link mirror.Link) error {
+	for _, b := range s.view.Brokers {
+		if b.Err != nil {
+			return fmt.Errorf("it is not known whether broker %d can mirror: %w", b.ID, b.Err)
+		}
+	}
+	if unable := s.view.Unable(); unable != nil {
+		return withHint(fmt.Errorf("these brokers cannot mirror, and would let producers write to the copies: %s", cli.Join(unable, ", ")),
+			"upgrade them to this release of Weir first")
+	}
+	if err := s.reader.Write(ctx, link.Edits()); err != nil {
+		return err
+	}
+	err := s.awaitContact(ctx, link)
+	if err == nil || link.Counter > 1 {
+		return err
+	}
+	ctx = context.WithoutCancel(ctx) // also after Ctrl-C
+	if kept := s.reader.Write(ctx, mirror.DeleteLink(link.Name)); kept != nil {
+		return withHint(err, "the link remains; --describe shows it, and --alter corrects it")
+	}
+	return withHint(err, "no link was created; it is the brokers that connect to --source-bootstrap-server, with the settings in --source-command-config")
+}
+
+// awaitContact waits for the link's first round, and fixes the source's cluster id, so that no other cluster can take its place.
+func (s *session) awaitContact(ctx context.Context, link mirror.Link) error {
+	s.Status("waiting for the brokers to reach the source …")
+	defer s.Status("")
+	for {
+		var status mirror.LinkStatus
+		var stored *mirror.Link
+		err := s.await(ctx, func() bool {
+			status, stored = s.view.Links[link.Name], s.view.State.Link(link.Name)
+			return stored != nil && stored.Counter >= link.Counter && status.Counter >= link.Counter &&
+				(status.Problem.Cause != "" || status.Topics.AgeMs >= 0 || status.Topics.Problem.Cause != "")
+		})
+		switch {
+		case err != nil:
+			return fmt.Errorf("no broker has reported a contact with %s: %w", link.Bootstrap, err)
+		case status.Problem.Cause != "":
+			return errors.New(survey.Explain(status.Problem))
+		case stored.SourceClusterID != "" || status.SourceClusterID == "":
+			return nil
+		}
+		pinned := stored.Next()
+		pinned.SourceClusterID = status.SourceClusterID
+		if err := s.reader.Write(ctx, pinned.Edits()); err == nil {
+			link = pinned
+		} else if !errors.Is(err, kerr.InvalidUpdateVersion) {
+			return err
+		}
+	}
+}
+
+// reportStart waits until the leaders have tried to fetch, and fails if something that the link selects is not copied.
+func (s *session) reportStart(ctx context.Context) error {
+	var topics []survey.Topic
+	var status mirror.LinkStatus
+	s.Status("waiting for the first fetches …")
+	err := s.await(ctx, func() bool {
+		topics, status = s.view.Mirrors(s.o.Name), s.view.Links[s.o.Name]
+		created := len(topics)+len(status.Conflicts)+len(status.Denied) >= status.Matched
+		return len(status.Conflicts)+len(status.Denied) > 0 || status.Topics.Problem.Cause != "" ||
+			created && !slices.ContainsFunc(topics, s.isStarting)
+	})
+	s.Status("")
+	link, missing := s.link()
+	if missing != nil {
+		return missing
+	}
+	sum := survey.Summarize(topics...)
+	s.Reportf("It mirrors %s with %s; the lag is %s.", short.Count(countActive(topics), "topic"),
+		short.Count(sum.Partitions, "partition"), short.Count(sum.Lag, "record"))
+	if status.Matched == 0 && status.Topics.Problem.Cause == "" {
+		s.Errorf("The pattern %s matches no topic that the link may describe on the source. Later ones will be mirrored.", cli.Quote(link.Topics))
+	}
+	problems := slices.Concat(s.view.Problems(link), troubles(topics))
+	s.warnOfFirst(problems)
+	if err != nil || len(problems) > 0 {
+		return withHint(errors.New("the link is stored, but it does not copy all that it selects"), "it keeps trying; --describe shows its state")
+	}
+	return nil
+}
+
+func (s *session) isStarting(t survey.Topic) bool {
+	return s.view.State.Copies(t.Mirror) && (t.Name == "" || slices.ContainsFunc(t.Partitions, func(p survey.Partition) bool {
+		problem, _ := p.Problem()
+		return p.Status == nil || p.Status.ContactAgeMs < 0 && problem.Cause == ""
+	}))
+}
+
+func countActive(topics []survey.Topic) (n int) {
+	for _, t := range topics {
+		if !t.Mirror.Writable() {
+			n++
+		}
+	}
+	return n
+}
+
+func troubles(topics []survey.Topic) (lines []string) {
+	for _, t := range topics {
+		for _, p := range t.Partitions {
+			if trouble := p.Trouble(); trouble != "" {
+				lines = append(lines, fmt.Sprintf("%s-%d: %s", t, p.ID, trouble))
+			}
+		}
+	}
+	return lines
+}
+
+func (s *session) delete(ctx context.Context) error {
+	link, err := s.link()
+	if err != nil {
+		return err
+	}
+	topics := s.view.Mirrors(link.Name)
+	if n := countActive(topics); n > 0 {
+		return withHint(fmt.Errorf("link %s still mirrors %s", link.Name, short.Count(n, "topic")),
+			"to keep them, --promote or --failover first; otherwise --pause the link and delete them")
+	}
+	s.Reportf("Link %s from %s will be deleted with its credentials. No topic is deleted.", link.Name, link.Bootstrap)
+	if s.isPreview("delete it") {
+		return nil
+	}
+	if err := s.reader.Write(ctx, mirror.DeleteLink(link.Name)); err != nil {
+		return err
+	}
+	s.Reportf("Deleted link %s.", link.Name)
+	return s.await(ctx, func() bool { return s.view.State.Link(link.Name) == nil })
+}

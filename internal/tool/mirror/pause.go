@@ -1,0 +1,126 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"weir/internal/cli"
+	"weir/internal/mirror"
+	"weir/internal/mirror/cutover"
+	"weir/internal/mirror/survey"
+	"weir/internal/tool/internal/short"
+)
+
+func (s *session) pause(ctx context.Context) error {
+	link, err := s.link()
+	if err != nil {
+		return err
+	}
+	topics, selects, err := s.chosen()
+	if err != nil {
+		return err
+	}
+	if selects == nil {
+		if err := s.setPaused(ctx, link, true); err != nil {
+			return err
+		}
+		s.Reportf("Paused link %s. Its lag grows, and the source may delete what it has not copied.", link.Name)
+		return nil
+	}
+	var changes []mirror.Topic
+	for _, t := range topics {
+		if t.Mirror.State == mirror.Mirroring {
+			changes = append(changes, t.Mirror.Next(mirror.Paused))
+		} else if t.Mirror.State != mirror.Paused {
+			s.Errorf("%s is not paused, because its state is %s.", t, survey.Phase(s.view.State, t.Mirror))
+		}
+	}
+	if err := s.change(ctx, changes); err != nil {
+		return err
+	}
+	s.Reportf("Paused %s.", short.Count(len(changes), "topic"))
+	return nil
+}
+
+func (s *session) setPaused(ctx context.Context, link *mirror.Link, paused bool) error {
+	if link.Paused == paused {
+		return nil
+	}
+	next := link.Next()
+	next.Paused = paused
+	if err := s.reader.Write(ctx, next.Edits()); err != nil {
+		return err
+	}
+	return s.await(ctx, func() bool {
+		stored := s.view.State.Link(link.Name)
+		return stored == nil || stored.Counter >= next.Counter
+	})
+}
+
+// change stores the states of topics, and waits until s.view has them.
+func (s *session) change(ctx context.Context, changes []mirror.Topic) error {
+	if _, err := cutover.Store(ctx, s.reader, nil, changes); err != nil {
+		return err
+	}
+	return s.await(ctx, func() bool {
+		return !slices.ContainsFunc(changes, func(t mirror.Topic) bool {
+			stored := s.view.State.Topic(t.ID)
+			return stored != nil && stored.Counter < t.Counter
+		})
+	})
+}
+
+func (s *session) resume(ctx context.Context) error {
+	link, err := s.link()
+	if err != nil {
+		return err
+	}
+	topics, selects, err := s.chosen()
+	if err != nil {
+		return err
+	}
+	if selects != nil && link.Paused {
+		return withHint(errors.New("the whole link is paused"), "resume it without --topics")
+	}
+	if s.o.AcceptGaps {
+		if err := s.Print(gapTable(topics)); err != nil || s.isPreview("continue without these records") {
+			return err
+		}
+	}
+	var changes []mirror.Topic
+	for _, t := range topics {
+		if next := cutover.Resume(t, s.o.AcceptGaps); next != nil {
+			changes = append(changes, *next)
+		}
+	}
+	if err := s.change(ctx, changes); err != nil {
+		return err
+	}
+	if err := s.setPaused(ctx, link, false); err != nil {
+		return err
+	}
+	if link.Paused {
+		s.Reportf("Resumed link %s.", link.Name)
+	} else {
+		s.Reportf("Resumed %s.", short.Count(len(changes), "topic"))
+	}
+	if slices.ContainsFunc(topics, func(t survey.Topic) bool { return slices.ContainsFunc(t.Partitions, cutover.HasGap) }) && !s.o.AcceptGaps {
+		s.Hint("a partition whose records the source has deleted stops again; --accept-gaps lets it continue without them")
+	} else if survey.Summarize(topics...).Stopped > 0 {
+		s.Hint("a partition stops again if its cause remains; --describe shows that")
+	}
+	return nil
+}
+
+func gapTable(topics []survey.Topic) cli.Table {
+	table := cli.Table{Columns: []string{"topic", "partition", "end", "sourceStart", "cause", "problem"}}
+	for _, t := range topics {
+		for _, p := range t.Partitions {
+			if cutover.HasGap(p) {
+				table.Add(t.Name, p.ID, p.Status.End, short.Number(p.Status.SourceStart), p.Status.Stop.Cause, p.Status.Stop.Message)
+			}
+		}
+	}
+	return table
+}

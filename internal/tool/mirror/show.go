@@ -1,0 +1,107 @@
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"weir/internal/cli"
+	"weir/internal/mirror"
+	"weir/internal/mirror/survey"
+	"weir/internal/tool/internal/short"
+)
+
+func (s *session) list(context.Context) error {
+	t := cli.Table{Columns: []string{"name", "source", "state", "topics", "partitions", "stopped", "lag", s.spanColumn("lagTime"), "problems"}}
+	for link := range s.view.State.Links() {
+		topics := s.view.Mirrors(link.Name)
+		sum := survey.Summarize(topics...)
+		lag, lagMs := sum.KnownLag()
+		t.Add(link.Name, link.Bootstrap, s.view.LinkPhase(link), countActive(topics), sum.Partitions, sum.Stopped,
+			short.Number(lag), s.span(lagMs), len(s.view.Problems(link))+len(troubles(topics)))
+	}
+	if len(t.Rows) == 0 {
+		s.Hint("this cluster has no links; weir mirror --create makes one")
+	}
+	return s.Print(t)
+}
+
+func (s *session) describe(context.Context) error {
+	link, err := s.link()
+	if err != nil {
+		return err
+	}
+	topics, _, err := s.chosen()
+	if err != nil {
+		return err
+	}
+	status, reported := s.view.Links[link.Name]
+	if !reported {
+		status.Groups.AgeMs = -1
+	}
+	partitions, problems := s.partitionTable(topics), s.view.Problems(link)
+	if s.IsData() {
+		t := cli.Table{Columns: []string{
+			"name", "source", "sourceClusterId", "state", "topics", "excludeTopics", "groups", "excludeGroups", "acls", "throttle",
+			"groupsCopied", "groupsAgeMs", "activeGroups", "problems", "partitions",
+		}}
+		t.Add(link.Name, link.Bootstrap, optional(link.SourceClusterID), s.view.LinkPhase(link), link.Topics, optional(link.ExcludeTopics),
+			optional(link.Groups), optional(link.ExcludeGroups), optional(link.ACLs), link.BytesPerSecond,
+			status.Groups.Count, short.Number(status.Groups.AgeMs), short.List(status.ActiveGroups), short.List(problems), short.Objects(partitions))
+		return s.Print(t)
+	}
+	s.Printf("Link %s from %s (cluster %s): %s\n", link.Name, link.Bootstrap, cmp.Or(link.SourceClusterID, "unknown"), s.view.LinkPhase(link))
+	s.printSelection(link)
+	if status.Groups.AgeMs >= 0 {
+		s.Printf("The offsets of %s were copied %s ago.\n", short.Count(status.Groups.Count, "group"), s.span(status.Groups.AgeMs))
+	}
+	if len(status.ActiveGroups) > 0 {
+		s.Printf("Groups with members here keep their own offsets: %s\n", strings.Join(status.ActiveGroups, ", "))
+	}
+	for _, problem := range problems {
+		s.Printf("Problem: %s\n", problem)
+	}
+	s.Println()
+	return s.Print(partitions)
+}
+
+func (s *session) printSelection(link *mirror.Link) {
+	selection := func(include, exclude string) string {
+		if include != "" && exclude != "" {
+			return include + " except " + exclude
+		}
+		return cmp.Or(include, "none")
+	}
+	throttle := "none"
+	if link.BytesPerSecond > 0 {
+		throttle = cli.Size(link.BytesPerSecond) + "/s per broker"
+	}
+	s.Reportf("Topics: %s; groups: %s; ACLs: %s; throttle: %s", selection(link.Topics, link.ExcludeTopics),
+		selection(link.Groups, link.ExcludeGroups), selection(link.ACLs, ""), throttle)
+}
+
+// partitionTable shows, as the end of a mirror that has ended, its cut.
+func (s *session) partitionTable(topics []survey.Topic) cli.Table {
+	table := cli.Table{Columns: []string{"topic", "partition", "state", "end", "sourceEnd", "lag", s.spanColumn("lagTime"), "problem"}}
+	for _, t := range topics {
+		if t.Name == "" {
+			table.Add(t.String(), nil, survey.Phase(s.view.State, t.Mirror), nil, nil, nil, nil, "this client may not describe the topic")
+		}
+		for i, p := range t.Partitions {
+			status := *cmp.Or(p.Status, &mirror.Status{End: -1, SourceEnd: -1, LagMs: -1})
+			if i < len(t.Mirror.Cuts) {
+				status.End = t.Mirror.Cuts[i].Offset
+			}
+			state, trouble := survey.Phase(s.view.State, t.Mirror), p.Trouble()
+			if _, stopped := p.Problem(); stopped && slices.Contains([]mirror.State{mirror.Mirroring, mirror.Paused}, t.Mirror.State) {
+				state = "stopped"
+			} else if t.Mirror.Err != nil {
+				trouble = t.Mirror.Err.Error()
+			}
+			table.Add(t.Name, p.ID, state, short.Number(status.End), short.Number(status.SourceEnd), short.Number(p.Lag()),
+				s.span(status.LagMs), optional(trouble))
+		}
+	}
+	return table
+}
