@@ -41,14 +41,14 @@ func (l *Log) isFresh(v *view, i int, pos int64) bool {
 // Damage after the first batch shortens the read; the next one reports it. next is the offset after the batches whose
 // transactions it has compared with the indexes, or 0 for fresh bytes.
 func (l *Log) verifyRead(v *view, i int, offset int64, first segment.Position, n int64, walk *batchWalk) (size, next int64, err error) {
-	if l.isFresh(v, i, first.Pos) {
-		return n, 0, walk.scan(v.segments[i], first.Pos, first.Pos+n)
-	}
 	seg := v.segments[i]
-	if first.BaseOffset > offset {
+	if first.BaseOffset > offset { // even if that batch is fresh, the skipped ones need not be
 		if err := l.verifySkipped(v, i, offset, first.Pos); err != nil {
 			return 0, 0, err
 		}
+	}
+	if l.isFresh(v, i, first.Pos) {
+		return n, 0, walk.scan(seg, first.Pos, first.Pos+n)
 	}
 	txns := txnScan{from: offset}
 	end, err := l.verifyBatches(v, i, first.Pos, first.Pos+n, func(e segment.Entry) error {

@@ -29,6 +29,18 @@ func TestReadDoesNotSkipABatchWhoseLengthIsDamagedInUse(t *testing.T) {
 	}
 }
 
+func TestReadDoesNotSkipADamagedBatchBeforeAFreshOne(t *testing.T) {
+	e := newEnv(t, func(c *config.Topic) { c.IndexIntervalBytes = 10 }) // the lookup begins at the damaged batch
+	e.append(spec{})
+	e.append(spec{})
+	e.reopen(true)
+	e.append(spec{})
+	e.flipBit(firstFile(".log"), 8*(len(build(spec{}))+7)) // offset 1 becomes 0
+	if r, err := e.log.Read(1, 1<<20, 3, true); !errors.As(err, new(*CorruptError)) {
+		t.Errorf("read from offset %d: %v", r.FirstBatchOffset, err)
+	}
+}
+
 func TestReadDoesNotWaitAtABatchWhoseEndIsDamaged(t *testing.T) {
 	e := rotting(t, 6, 4096)
 	check(t, e.log.Roll())
