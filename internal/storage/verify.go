@@ -2,6 +2,7 @@ package storage
 
 import (
 	"fmt"
+	"math"
 	"slices"
 
 	"weir/internal/base/clock"
@@ -72,18 +73,29 @@ func (l *Log) verifyRead(v *view, i int, offset int64, first segment.Position, n
 	return n, txns.next, err
 }
 
-// checkLastBatch detects a damaged base offset in the last batch of a cleanly closed log, which no successor would show.
+// checkLastBatch detects damaged offsets in the last batch of a cleanly closed log, which no successor would show.
 func (ld *loader) checkLastBatch(s *segment.Segment, end int64) error {
 	if !ld.o.HadCleanShutdown || end == ld.o.RecoveryPoint {
 		return nil
 	}
-	p, ok, err := s.Position(end - 1)
-	if err != nil || !ok {
+	pos, err := s.IndexedBefore(math.MaxInt64)
+	if err != nil {
 		return err
 	}
-	next, err := s.OffsetAfter(p.Pos)
-	if err == nil && next+end-p.BaseOffset == ld.o.RecoveryPoint {
-		return &segment.CorruptError{File: s.LogPath(), Pos: p.Pos, Reason: fmt.Sprintf("it has offset %d instead of %d", p.BaseOffset, next)}
+	var base int64
+	intact, found := true, false
+	for e, err := range s.Batches(pos, s.Size()) {
+		if err != nil {
+			return err
+		}
+		pos, base, intact, found = e.Pos, firstOffset(e.Entry), e.CheckCRC(), true
+	}
+	if !intact {
+		return &segment.CorruptError{File: s.LogPath(), Pos: pos, Reason: "the CRC is wrong"}
+	}
+	next, err := s.OffsetAfter(pos)
+	if err == nil && found && next+end-base == ld.o.RecoveryPoint {
+		return &segment.CorruptError{File: s.LogPath(), Pos: pos, Reason: fmt.Sprintf("it has offset %d instead of %d", base, next)}
 	}
 	return err
 }

@@ -51,6 +51,22 @@ func TestReadDoesNotWaitAtABatchWhoseEndIsDamaged(t *testing.T) {
 	}
 }
 
+func TestDamagedLastOffsetDoesNotBecomeTheLogEnd(t *testing.T) {
+	const lastOffsetDelta = 23
+	for _, bit := range []int{8*lastOffsetDelta + 4, 8 * (lastOffsetDelta + 3)} {
+		e := newEnv(t, nil)
+		e.append(spec{})
+		e.append(spec{n: 2})
+		check(t, e.log.Close())
+		e.checkpoint()
+		e.clean = true
+		e.flipBit(firstFile(".log"), 8*len(build(spec{}))+bit)
+		if _, err := Open(e.options()); !errors.As(err, new(*CorruptError)) {
+			t.Errorf("bit %d: %v", bit, err)
+		}
+	}
+}
+
 // A partition whose state in ZooKeeper was lost counted its epochs from the start again. The epoch file then drops the higher ones.
 func TestEpochsThatStartedAgainAreNoDamage(t *testing.T) {
 	e := newEnv(t, nil)
