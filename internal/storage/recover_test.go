@@ -328,6 +328,29 @@ func TestIndexDamagedInUse(t *testing.T) {
 	}
 }
 
+func TestAppendFollowsATruncationOverADamagedIndex(t *testing.T) {
+	for ext, entryLen := range map[string]int{".index": 8, ".timeindex": 12} {
+		for bit := range 8 * 3 * entryLen {
+			e := newEnv(t, func(c *config.Topic) { c.IndexIntervalBytes = 10 })
+			for i := range int64(4) {
+				e.append(spec{ts: 1 + i})
+			}
+			e.reopen(true)
+			e.flipBit(firstFile(ext), bit)
+			if ext == ".index" { // it is searched by both fields
+				e.flipBit(firstFile(ext), bit^(8*4+1))
+			}
+			_, err := e.log.Truncate(3)
+			if err == nil {
+				_, err = e.tryAppend(spec{ts: 9})
+			}
+			if err != nil {
+				t.Fatalf("bit %d of %s: %v", bit, ext, err)
+			}
+		}
+	}
+}
+
 // Damage that is found after a clean stop, because an index is missing, is told of, and not taken for durable.
 func TestDamageAfterACleanStop(t *testing.T) {
 	e := newEnv(t, nil)

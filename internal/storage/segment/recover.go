@@ -63,7 +63,7 @@ func (s *Segment) truncateIndexes(offset, size int64) error {
 	if err != nil {
 		return err
 	}
-	if err := s.offsets.keep(offsets, min(n, m)); err != nil {
+	if err := s.cutIndex(&s.offsets, min(n, m), func(e pair) bool { return e.key >= offset || e.value >= size }); err != nil {
 		return err
 	}
 	times, err := s.times.load()
@@ -73,7 +73,17 @@ func (s *Segment) truncateIndexes(offset, size int64) error {
 	if n, _, err = s.times.upTo(times, offset-1, byValue); err != nil {
 		return err
 	}
-	return s.times.keep(times, n)
+	return s.cutIndex(&s.times, n, func(e pair) bool { return e.value >= offset })
+}
+
+// cutIndex keeps at most n entries. The search for n may have met a damaged entry, and appends rely on the last one.
+func (s *Segment) cutIndex(x *sparse, n int, beyond func(pair) bool) error {
+	for ; ; n-- {
+		if err := x.keep(x.view.Load(), n); err != nil || n == 0 || !beyond(x.view.Load().last) {
+			return err
+		}
+		s.bypass(x.corrupt("its entries are out of order"))
+	}
 }
 
 // reloadLargest finds the largest timestamp after a truncation: the last index entry, or a batch behind it.
