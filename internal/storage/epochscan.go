@@ -16,6 +16,9 @@ type epochScan struct {
 	held    epochBatch   // the last batch, until its successor is known
 	next    int64        // the offset after it
 	odd     []int64      // the segments of batches that did not count
+	// start is that of the first batch with an epoch. If that batch does not count, the first epoch that does must still
+	// cover it, or nothing would show its damage.
+	start int64
 }
 
 type epochBatch struct {
@@ -28,6 +31,9 @@ func (s *epochScan) add(e batch.Entry, seg *segment.Segment, intact bool) {
 	b := epochBatch{epoch: e.LeaderEpoch(), start: s.next, segment: seg.BaseOffset()}
 	if s.next = math.MaxInt64; intact {
 		b.start, s.next = min(b.start, firstOffset(e)), e.LastOffset()+1
+	}
+	if b.epoch != -1 {
+		s.start = min(s.start, b.start)
 	}
 	if b.epoch >= 0 && b.start < math.MaxInt64 {
 		s.release(b.epoch)
@@ -55,7 +61,7 @@ func (s *epochScan) release(following int32) {
 func (l *Log) rebuildEpochs(log view) error {
 	l.epochs.Replace(nil) // keeps the walk from comparing with them
 	log.logStart = 0      // the epoch before the log start is needed too
-	scan := epochScan{held: epochBatch{epoch: -1}, next: log.segments[0].BaseOffset()}
+	scan := epochScan{held: epochBatch{epoch: -1}, start: math.MaxInt64, next: log.segments[0].BaseOffset()}
 	for i, seg := range log.segments {
 		w := walk{l: l, i: i, seg: seg, next: seg.BaseOffset()}
 		for w.pos < log.end(i) {
@@ -76,6 +82,9 @@ func (l *Log) rebuildEpochs(log view) error {
 	entries := make([]epoch.Entry, len(scan.batches))
 	for i, b := range scan.batches {
 		entries[i] = epoch.Entry{Epoch: b.epoch, StartOffset: b.start}
+	}
+	if len(entries) > 0 {
+		entries[0].StartOffset = scan.start
 	}
 	l.epochs.Replace(epoch.Build(entries))
 	for _, base := range scan.odd {

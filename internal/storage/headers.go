@@ -35,7 +35,7 @@ const checkedEpochs = 4
 
 // epochsMisplaced reports whether an epoch does not begin or end where the epoch file says.
 func (ld *loader) epochsMisplaced(v *view) bool {
-	if ld.o.HadCleanShutdown {
+	if ld.o.HadCleanShutdown && v.logEnd == ld.o.RecoveryPoint { // see epochsChanged
 		return false
 	}
 	entries, end := ld.l.epochs.History(), v.logEnd
@@ -103,6 +103,13 @@ type placedBatch struct {
 	pos       int64
 	expected  int64 // the end of the batch before
 	base, end int64
+
+	epoch          int32
+	continuesEpoch bool // the batch before it in its segment has the same
+}
+
+func (b placedBatch) offsetDamage() string {
+	return fmt.Sprintf("it has offset %d instead of %d", b.base, b.expected)
 }
 
 // errCutEarlier means that cutBefore has cut the segment itself, which has to be recovered again.
@@ -121,7 +128,7 @@ func (ld *loader) prepareCut(s *segment.Segment, last placedBatch, from, to int6
 	if following != last.expected+last.end-last.base {
 		return ld.setAsideFrom(s, from, to)
 	}
-	return ld.cutBefore(s, last, to)
+	return ld.cutBefore(s, last, to, last.offsetDamage())
 }
 
 // setAsideFrom sets aside what the log loses when the bytes [from, to) of s are cut. The later segments go before the cut: if
@@ -135,15 +142,29 @@ func (ld *loader) setAsideFrom(s *segment.Segment, from, to int64) error {
 	return ld.setAsideTail(s, from, to)
 }
 
-// endsInDoubt reports whether last, with which a log ends that has lost committed records, may have a damaged base offset:
-// it is one bit away from the expected one, and the batches that could confirm it are gone.
-func (ld *loader) endsInDoubt(last placedBatch) bool {
-	return bits.OnesCount64(uint64(last.base^last.expected)) == 1 && last.expected >= ld.o.RecoveryPoint && last.end < ld.o.HighWatermark
+// cutUnconfirmed cuts last, with which a log ends that has lost committed records, if its base offset or leader epoch is one
+// bit away from the expected one. The batches that could confirm it are gone.
+func (ld *loader) cutUnconfirmed(s *segment.Segment, last placedBatch) error {
+	if last.end == 0 || last.expected < ld.o.RecoveryPoint || last.end >= ld.o.HighWatermark {
+		return nil
+	}
+	if bits.OnesCount64(uint64(last.base^last.expected)) == 1 {
+		return ld.cutBefore(s, last, s.Size(), last.offsetDamage())
+	}
+	committed := last.epoch
+	for _, c := range ld.o.Committed {
+		if c.StartOffset <= last.base {
+			committed = c.Epoch
+		}
+	}
+	if !last.continuesEpoch && bits.OnesCount32(uint32(last.epoch^committed)) == 1 {
+		return ld.cutBefore(s, last, s.Size(), fmt.Sprintf("it has leader epoch %d instead of %d", last.epoch, committed))
+	}
+	return nil
 }
 
-// cutBefore sets aside and cuts the bytes from last, whose base offset is wrong, up to position to. It returns errCutEarlier.
-func (ld *loader) cutBefore(s *segment.Segment, last placedBatch, to int64) error {
-	reason := fmt.Sprintf("it has offset %d instead of %d", last.base, last.expected)
+// cutBefore sets aside and cuts the bytes from last, whose header is wrong, up to position to. It returns errCutEarlier.
+func (ld *loader) cutBefore(s *segment.Segment, last placedBatch, to int64, reason string) error {
 	if last.expected < ld.o.RecoveryPoint {
 		return &segment.CorruptError{File: s.LogPath(), Pos: last.pos, Reason: reason}
 	}

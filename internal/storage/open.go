@@ -85,6 +85,11 @@ type loader struct {
 
 	neverFlushed bool // there is no epoch file, which the first flush writes
 
+	// The leader epoch and the end of the batch that recovery has read last.
+	lastEpoch    int32
+	lastEpochEnd int64
+	epochsFall   bool // a batch has a lower epoch than the one before it, so one of the two may be damaged
+
 	producersAt int64 // the offset that the producer state has reached; -1: unknown
 }
 
@@ -294,7 +299,7 @@ func (ld *loader) finish(end int64, rebuildEpochs bool) error {
 		point = end
 	}
 	l.recovery.Store(point)
-	if rebuildEpochs || ld.epochsChanged(v.logStart, end) || ld.epochsMisplaced(v) {
+	if rebuildEpochs || ld.epochsFall || ld.epochsChanged(v.logStart, end) || ld.epochsMisplaced(v) {
 		if err := l.rebuildEpochs(*v); err != nil {
 			return err
 		}

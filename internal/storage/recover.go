@@ -100,21 +100,24 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 	visit := func(e segment.Entry) error {
 		if b, ok := e.Batch(); ok {
 			ld.holes = ld.holes || next > base && b.BaseOffset() > next
-			last = placedBatch{pos: e.Pos, expected: next, base: b.BaseOffset(), end: b.LastOffset() + 1}
+			last = placedBatch{
+				pos: e.Pos, expected: next, base: b.BaseOffset(), end: b.LastOffset() + 1,
+				epoch: b.LeaderEpoch(), continuesEpoch: next > base && b.LeaderEpoch() == last.epoch,
+			}
 		}
 		if err := ld.checkBaseOffset(e, next); err != nil {
 			return err
 		}
 		if unsafe {
-			l.agreeOnEpoch(e.Entry, next)
+			ld.agreeOnEpoch(e.Entry, next)
 		}
 		next = e.LastOffset() + 1
 		return l.replayOne(e.Entry, s)
 	}
 	size := s.Size()
 	r, err := s.Recover(func(from, to int64) error { return ld.prepareCut(s, last, from, to) }, visit)
-	if err == nil && unsafe && i == len(ld.segments)-1 && ld.endsInDoubt(last) {
-		err = ld.cutBefore(s, last, s.Size())
+	if err == nil && unsafe && i == len(ld.segments)-1 {
+		err = ld.cutUnconfirmed(s, last)
 	}
 	if errors.Is(err, errCutEarlier) { // the producer state has taken the batch that is gone now
 		ld.producersAt, ld.changed = -1, true
@@ -238,11 +241,14 @@ func (ld *loader) dropFrom(i int) error {
 // agreeOnEpoch makes the epochs agree with one batch of a log that an unclean
 // stop has left. What the file tells stays where it is not refuted: compaction
 // may have removed the record that an epoch begins with.
-func (l *Log) agreeOnEpoch(e batch.Entry, from int64) {
+func (ld *loader) agreeOnEpoch(e batch.Entry, from int64) {
+	l := ld.l
 	b, ok := e.Batch()
 	if !ok || b.LeaderEpoch() < 0 {
 		return
 	}
+	ld.epochsFall = ld.epochsFall || from >= ld.lastEpochEnd && b.LeaderEpoch() < ld.lastEpoch // a segment may be read twice
+	ld.lastEpoch, ld.lastEpochEnd = b.LeaderEpoch(), b.NextOffset()
 	first, known := l.epochs.History().At(b.BaseOffset())
 	last, _ := l.epochs.History().At(b.LastOffset())
 	if !known || first != b.LeaderEpoch() || last != b.LeaderEpoch() {

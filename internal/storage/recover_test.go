@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"errors"
 	"log/slog"
 	"os"
 	"slices"
@@ -9,6 +10,7 @@ import (
 
 	"weir/internal/base/vfs"
 	"weir/internal/config"
+	"weir/internal/storage/audit"
 	"weir/internal/storage/epoch"
 	"weir/internal/storage/producer"
 )
@@ -147,6 +149,54 @@ func TestWrongOffsetBeforeALostTailIsCut(t *testing.T) {
 			t.Errorf("with %d torn bytes the log ends at %d", torn, l.LogEnd())
 		}
 		check(t, l.Close())
+	}
+}
+
+// An election would prefer the log with the damaged epoch to a complete one.
+func TestWrongEpochBeforeALostTailIsCut(t *testing.T) {
+	for committed, end := range map[int32]int64{0: 1, 1: 2} {
+		e := newEnv(t, nil)
+		e.append(spec{})
+		e.append(spec{leader: 1})
+		e.log.Abandon()
+		o := e.options()
+		o.HighWatermark, o.Committed = 10, []audit.Epoch{{Epoch: committed, StartOffset: int64(committed)}}
+		l, err := Open(o)
+		check(t, err)
+		if last, _ := l.LatestEpoch(); l.LogEnd() != end || last != committed {
+			t.Errorf("with committed epoch %d the log ends at %d in epoch %d", committed, l.LogEnd(), last)
+		}
+	}
+}
+
+func TestDamagedEpochOfAnEarlyBatchIsFoundAfterACrash(t *testing.T) {
+	for damaged := range 2 {
+		e := newEnv(t, nil)
+		for _, leader := range []int32{0, 0, 0, 1, 2, 3, 4} {
+			e.append(spec{leader: leader})
+		}
+		want := e.log.Epochs()
+		check(t, e.log.Flush(-1))
+		e.flipBit(firstFile(".log"), 8*(damaged*len(build(spec{}))+15)+3)
+		e.reopen(false)
+		if _, err := e.fetch(int64(damaged)); !slices.Equal(e.log.Epochs(), want) || !errors.As(err, new(*CorruptError)) {
+			t.Errorf("batch %d: epochs %v, error %v", damaged, e.log.Epochs(), err)
+		}
+	}
+}
+
+// The checksum in the inventory covers the epochs up to the recovery point.
+func TestWrongEpochIsRebuiltIfTheRecoveryPointIsWrongToo(t *testing.T) {
+	e := newEnv(t, nil)
+	e.append(spec{})
+	e.append(spec{})
+	check(t, e.log.Close())
+	e.write("leader-epoch-checkpoint", "0\n1\n1 0\n")
+	o := e.options()
+	o.HadCleanShutdown, o.RecoveryPoint, o.Inventory = true, 0, new(e.log.Inventory())
+	l, err := Open(o)
+	if check(t, err); !slices.Equal(l.Epochs(), []epoch.Entry{{}}) {
+		t.Errorf("epochs %v", l.Epochs())
 	}
 }
 

@@ -60,7 +60,7 @@ func (ld *loader) visitResumed(e segment.Entry, s *segment.Segment, from int64) 
 	if b, ok := e.Batch(); ok && (b.IsControl() || b.IsTransactional()) {
 		return errControl
 	}
-	ld.l.agreeOnEpoch(e.Entry, from)
+	ld.agreeOnEpoch(e.Entry, from)
 	return ld.l.replayUnchecked(e, s, from)
 }
 
