@@ -264,7 +264,7 @@ func TestFirstStartOnKafkasTieredLogIsClean(t *testing.T) {
 	}
 }
 
-func TestMoveKeepsTheDoubtAboutOldCopies(t *testing.T) {
+func TestMovedLogStillWaitsForOldCopies(t *testing.T) {
 	e, r := tieredLeader(t)
 	r.uploadActive(t, e.get(t1, 0))
 	e.replay(topicSetting("a", "remote.storage.enable", "false"), topicSetting("a", "remote.log.delete.on.disable", "true"))

@@ -41,7 +41,7 @@ func (l *Log) inheritFrom(source *Log) (bool, error) {
 		return false, fmt.Errorf("%s: the copy ends at %d, its source at %d", l.name, end, source.mu.view.logEnd)
 	}
 	l.epochs.Replace(source.epochs.History())
-	l.mu.doubt = source.mu.doubt
+	l.mu.oldCopies = source.mu.oldCopies
 	producers := source.mu.producers.Sorted()
 	// A suspended state ends at damage that the copy does not have.
 	if source.mu.producers.Suspended() || bytes.Equal(producer.Encode(producers), producer.Encode(l.mu.producers.Sorted())) {

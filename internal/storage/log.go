@@ -90,9 +90,9 @@ type Log struct {
 		view           view // the working copy; publish makes it visible
 
 		producers *producer.State
-		replica   Replica // nil until SetReplica
-		remote    Remote  // nil until SetRemote
-		doubt     *doubt  // nil unless tiering has been turned off
+		replica   Replica    // nil until SetReplica
+		remote    Remote     // nil until SetRemote
+		oldCopies *oldCopies // nil unless tiering has been turned off
 		snapshots snapshotFiles
 		ifTiered  audit.Findings // of Open; they count once the log is known to be tiered
 		jitterMs  int64          // taken off segment.ms of the active segment

@@ -80,7 +80,7 @@ func (l *Log) deletableBelow() int64 {
 
 func (l *Log) deletableBelowLocked() int64 {
 	v, remote := &l.mu.view, l.remoteViewLocked()
-	if remote == nil || v.tiering != headSettled || l.mu.retentionPaused || l.doubtsLocked(remote) {
+	if remote == nil || v.tiering != headSettled || l.mu.retentionPaused || l.awaitsOldCopiesLocked(remote) {
 		return 0
 	}
 	// Below the recovery point the leader epochs and snapshots that replace the records are durable.
@@ -88,42 +88,42 @@ func (l *Log) deletableBelowLocked() int64 {
 	return min(remote.Covered(l.epochs.History(), v.localStart()), v.hw, l.recovery.Load(), unindexed)
 }
 
-// doubt is what a log knows after its topic gave up the remote segments (KIP-950). If tiering is turned on again, copies that
+// oldCopies is what a log knows after its topic gave up the remote segments (KIP-950). If tiering is turned on again, copies that
 // still look finished may be on their way out: the record of their deletion may be unwritten, or not read yet.
-type doubt struct {
-	copies map[uuid.UUID]bool
-	until  time.Time
+type oldCopies struct {
+	ids   map[uuid.UUID]bool
+	until time.Time
 }
 
-// doubtCopiesLocked notes the copies that are left from before tiering was turned off.
-func (l *Log) doubtCopiesLocked() {
-	if l.mu.doubt == nil {
+// noteOldCopiesLocked notes the copies that are left from before tiering was turned off.
+func (l *Log) noteOldCopiesLocked() {
+	if l.mu.oldCopies == nil {
 		return
 	}
-	d := &doubt{copies: map[uuid.UUID]bool{}, until: l.clock.Now().Add(l.mu.remote.DeletionDelay())}
+	d := &oldCopies{ids: map[uuid.UUID]bool{}, until: l.clock.Now().Add(l.mu.remote.DeletionDelay())}
 	if remote, loaded := l.mu.remote.View(l.mu.topicID, l.partition); loaded {
 		for _, s := range remote.Copies() {
-			d.copies[s.ID] = true
+			d.ids[s.ID] = true
 		}
 	}
-	l.mu.doubt = d
+	l.mu.oldCopies = d
 }
 
-// doubtsLocked reports whether any copy may still be deleted because tiering was off. That ends when those copies are gone,
+// awaitsOldCopiesLocked reports whether any copy may still be deleted because tiering was off. That ends when those copies are gone,
 // or when the delay has passed and a newer copy shows that the view is not stuck in that time.
-func (l *Log) doubtsLocked(remote RemoteView) bool {
-	d := l.mu.doubt
+func (l *Log) awaitsOldCopiesLocked(remote RemoteView) bool {
+	d := l.mu.oldCopies
 	if d == nil {
 		return false
 	}
 	var old, newer bool
 	for _, s := range remote.Copies() {
-		old, newer = old || d.copies[s.ID], newer || !d.copies[s.ID]
+		old, newer = old || d.ids[s.ID], newer || !d.ids[s.ID]
 	}
 	if old && (!newer || l.clock.Now().Before(d.until)) {
 		return true
 	}
-	l.mu.doubt = nil
+	l.mu.oldCopies = nil
 	return false
 }
 

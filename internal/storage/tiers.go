@@ -128,7 +128,7 @@ func (l *Log) switchTieringLocked(c *config.Topic) {
 	case wanted && v.tiering == localOnly:
 		l.reviseFindingsLocked(func(all audit.Findings) audit.Findings { return append(all, ifTiered...) })
 		l.forgetInferredHeadLocked()
-		l.doubtCopiesLocked()
+		l.noteOldCopiesLocked()
 		if i := l.inferred.Load(); i != nil && i.offset == l.NextLogStart() {
 			v.logStart = i.checkpointed
 		}
@@ -137,10 +137,10 @@ func (l *Log) switchTieringLocked(c *config.Topic) {
 		}
 	case !wanted && v.tiering != localOnly: // the controller allows this only with remote.log.delete.on.disable
 		l.raiseLogStartLocked(v.localStart())
-		v.tiering, l.mu.doubt = localOnly, &doubt{}
+		v.tiering, l.mu.oldCopies = localOnly, &oldCopies{}
 	case !wanted && c.RemoteDeleteOnDisable: // it may have been turned off while this node was down
 		l.forgetInferredHeadLocked()
-		l.mu.doubt = &doubt{}
+		l.mu.oldCopies = &oldCopies{}
 		return
 	default:
 		return
@@ -178,7 +178,7 @@ func (l *Log) remoteViewLocked() RemoteView {
 // SettleHead compares the head of a log that has just become tiered with the remote segments, once those are known, and
 // reports whether it did. Audit may then report a missing head. With nothing to do it costs one atomic load.
 func (l *Log) SettleHead() (bool, error) {
-	if l.view.Load().tiering != headUnsettled || !l.judgeHead() {
+	if l.view.Load().tiering != headUnsettled || !l.compareHeadWithRemote() {
 		return false, nil
 	}
 	if l.LogStartPending() {
@@ -195,8 +195,8 @@ func (l *Log) SettleHead() (bool, error) {
 	return true, nil
 }
 
-// judgeHead reports whether the remote segments are known.
-func (l *Log) judgeHead() bool {
+// compareHeadWithRemote revises the epochs, the findings and the log start. It returns false if the remote segments are not known yet.
+func (l *Log) compareHeadWithRemote() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	remote, v := l.remoteViewLocked(), &l.mu.view
