@@ -24,11 +24,15 @@ func (l *Log) missHeadStateLocked(logStart, first int64) bool {
 	return true
 }
 
-// missHeadState is missHeadStateLocked for a log that is in use.
-func (l *Log) missHeadState() bool {
+// missHeadState is missHeadStateLocked for a log that is in use. It also returns true if the first segment of the view that was
+// searched is gone, because its snapshot goes with it.
+func (l *Log) missHeadState(searched *view) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	v := &l.mu.view
+	if v.segments[0] != searched.segments[0] {
+		return true
+	}
 	lost := v.gone == nil && l.missHeadStateLocked(v.logStart, v.segments[0].BaseOffset())
 	if lost {
 		l.publishLocked()
@@ -46,13 +50,28 @@ func (l *Log) headStateFindings() audit.Findings {
 	return audit.Findings{{Kind: audit.HeadState, Offset: first, End: first, Detail: detail}}
 }
 
-// acceptLostHeadState stores that the head has no known producers.
+// AbortedSnapshot returns a producer snapshot that has only these transactions open. It stands in for a snapshot that is not to
+// be had: with it, their markers still get entries in the transaction indexes.
+func AbortedSnapshot(txns []AbortedTxn) []byte {
+	producers := make([]*producer.Producer, len(txns))
+	for i, t := range txns {
+		producers[i] = producer.InTxnSince(t.ProducerID, t.FirstOffset)
+	}
+	return producer.Encode(producers)
+}
+
+// acceptLostHeadState stores that the head has no known producers but those whose aborts the transaction indexes list.
 func (l *Log) acceptLostHeadState() error {
 	if !l.headStateLost.Swap(false) {
 		return nil
 	}
 	l.mu.Lock()
-	first, cuts := l.mu.view.segments[0].BaseOffset(), l.mu.cuts
+	v, cuts := l.view.Load(), l.mu.cuts
 	l.mu.Unlock()
-	return l.storeSnapshot(first, producer.Encode(nil), cuts)
+	first := v.segments[0].BaseOffset()
+	txns, err := l.abortedIn(v, first, first)
+	if err != nil {
+		l.logger.Error("transactions that were aborted across the local start may count as committed", "partition", l.name, "err", err)
+	}
+	return l.storeSnapshot(first, AbortedSnapshot(txns), cuts)
 }

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"errors"
+	"slices"
 	"testing"
 
 	"weir/internal/base/vfs"
@@ -73,4 +74,58 @@ func TestDamageBelowTheLogStartIsNotUploaded(t *testing.T) {
 	if _, err := e.log.OpenUpload(t.Context(), 0); !errors.As(err, new(*CorruptError)) {
 		t.Errorf("error %v", err)
 	}
+}
+
+func (e *tieredEnv) wantAbortFromTheHead() {
+	e.t.Helper()
+	if start, got, err := e.log.AbortedInHead(); start != 4 || err != nil || !slices.Equal(got, []AbortedTxn{{FirstOffset: 1}}) {
+		e.t.Fatalf("at offset %d: %v, %v", start, got, err)
+	}
+}
+
+func TestAbortFromTheHeadDoesNotDependOnAnUncheckedIndex(t *testing.T) {
+	for bit := range 8 * 34 {
+		e := newTieredEnv(t)
+		e.offload(0, 2)
+		e.wantAbortFromTheHead()
+		e.stop()
+		e.flipBit(segment.Path(testDir, 4, segment.ExtTxnIndex, ""), bit)
+		e.restart(e.fs)
+		e.wantAbortFromTheHead()
+	}
+}
+
+func TestAbortFromTheHeadIsForgottenWithItsMarker(t *testing.T) {
+	e := newTieredEnv(t)
+	e.offload(0, 2)
+	e.stop()
+	e.restart(e.fs)
+	e.wantAbortFromTheHead()
+	_, err := e.log.Truncate(4)
+	check(t, err)
+	if _, got, err := e.log.AbortedInHead(); err != nil || len(got) > 0 {
+		t.Errorf("%v, %v", got, err)
+	}
+}
+
+func TestAbortFromTheHeadOutlastsTheLossOfItsSnapshot(t *testing.T) {
+	e := lostHeadState(t)
+	e.stop()
+	e.restart(e.fs)
+	if _, _, err := e.log.AbortedInHead(); !errors.Is(err, ErrChanged) {
+		t.Fatalf("error %v", err)
+	}
+	check(t, e.log.AcceptLoss())
+	e.wantAbortFromTheHead()
+}
+
+func TestSnapshotThatWentWithItsSegmentIsNoLoss(t *testing.T) {
+	e := newTieredEnv(t)
+	e.offload(0)
+	before := e.log.view.Load()
+	e.offload(2)
+	if _, err := e.log.openInHead(before); !errors.Is(err, ErrChanged) {
+		t.Fatalf("error %v", err)
+	}
+	e.wantHeadStateLost(false)
 }

@@ -62,6 +62,8 @@ type Log struct {
 
 	audited       atomic.Pointer[auditResult] // nil without findings; written under mu
 	searched      searchedTxns
+	headAborts    atomic.Pointer[headAborts]
+	endAtOpen     int64
 	suspects      suspects
 	repairs       atomic.Int64          // see Repairs
 	suspendedAt   atomic.Pointer[int64] // see producersSuspendedAt

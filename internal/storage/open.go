@@ -291,7 +291,7 @@ func (ld *loader) finish(end int64, rebuildEpochs bool) error {
 	v := &l.mu.view
 	v.segments = ld.segments
 	v.activeEnd = v.active().Size()
-	v.logEnd = end
+	v.logEnd, l.endAtOpen = end, end
 	v.logStart = max(ld.o.LogStart, v.segments[0].BaseOffset())
 	v.hw = v.logStart
 	point := min(ld.o.RecoveryPoint, end)

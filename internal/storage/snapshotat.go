@@ -27,7 +27,7 @@ func (l *Log) snapshotAt(base int64) ([]byte, error) {
 	if err != nil {
 		return nil, diskError(l.Dir(), "load producers", err)
 	}
-	if producers == nil && l.missHeadState() {
+	if producers == nil && l.missHeadState(v) {
 		return nil, ErrChanged
 	}
 	if from < base {
@@ -109,23 +109,4 @@ func (l *Log) storeSnapshot(offset int64, raw []byte, cuts uint64) error {
 		l.mu.snapshots.offsets = slices.Insert(l.mu.snapshots.offsets, i, offset)
 	}
 	return nil
-}
-
-// openInHead returns the first offsets, by producer, of the transactions that began in the head and are open at the first segment.
-func (l *Log) openInHead(v *view) (map[int64]int64, error) {
-	first := v.segments[0].BaseOffset()
-	if first <= v.logStart {
-		return nil, nil
-	}
-	_, producers, err := l.findSnapshot([]int64{first}, first, first)
-	if err == nil && producers == nil && l.missHeadState() {
-		return nil, ErrChanged
-	}
-	open := map[int64]int64{}
-	for _, p := range producers {
-		if p.InTxn() {
-			open[p.ID] = p.TxnStart
-		}
-	}
-	return open, err
 }

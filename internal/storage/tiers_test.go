@@ -277,9 +277,7 @@ func TestRebuiltIndexKeepsAnAbortFromTheHead(t *testing.T) {
 	e := newTieredEnv(t)
 	e.offload(0, 2)
 	check(t, e.log.NewScan(4).rebuildIndex(t.Context(), segment.Name(4, segment.ExtTxnIndex, "")))
-	if got, err := e.log.AbortedTransactions(0, 2); err != nil || !slices.Equal(got, []AbortedTxn{{FirstOffset: 1}}) {
-		t.Errorf("%v, %v", got, err)
-	}
+	e.wantAbortFromTheHead()
 }
 
 func TestEpochsOfTheHeadAreRestored(t *testing.T) {

@@ -45,6 +45,13 @@ func unknown(id int64) Producer {
 	return Producer{ID: id, TimestampMs: none, TxnStart: none, CoordinatorEpoch: none, Epoch: none}
 }
 
+// InTxnSince returns a producer of which only the first offset of its open transaction is known.
+func InTxnSince(id, offset int64) *Producer {
+	p := unknown(id)
+	p.TxnStart = offset
+	return &p
+}
+
 // Last returns the newest data batch of the producer's epoch. Without one, its offset and sequence are -1.
 func (p *Producer) Last() (w Written, ok bool) {
 	if p.count == 0 {

@@ -106,7 +106,7 @@ func (r *Reader) readRemote(replica *partition.Replica, q storage.BatchQuery) (r
 	sel, err := r.selectBatches(src, q)
 	r.unlock()
 	if err == nil && q.FindAborted {
-		found.aborted, err = sel.outcomes.complete(replica.Log(), sel.next)
+		found.aborted, err = sel.outcomes.complete(replica.Log())
 	}
 	switch {
 	case errors.Is(err, ErrPending):
@@ -157,6 +157,11 @@ func (r *Reader) selectBatches(src source, q storage.BatchQuery) (selection, err
 	}
 	p := at.piece
 	wanted := min(at.end, p.find(q.UpTo), p.find(max(q.Last, q.First))+1)
+	if q.FindAborted { // only a local read checks the outcome of a transaction that begins locally
+		if wanted = min(wanted, p.find(src.localStart)); p.find(src.localStart) <= at.first {
+			return selection{next: src.localStart}, nil
+		}
+	}
 	end := at.first + sort.Search(wanted-at.first, func(n int) bool { return int(p.starts[at.first+n+1]-p.starts[at.first]) > q.MaxBytes })
 	if end == at.first && wanted > end && q.MinOne {
 		end++

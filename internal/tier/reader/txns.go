@@ -181,14 +181,16 @@ func (t *txnSearch) overlapping(from, upTo int64) outcomes {
 // errMoved means that the local log has lost segments during a read, which must begin again.
 var errMoved = errors.New("the local log start has moved")
 
-// complete looks up the open transactions in the local log, and returns all aborted ones by first offset.
-func (o outcomes) complete(log *storage.Log, upTo int64) ([]abortedRange, error) {
+// complete looks up the open transactions, which began below the local start, in the local log, and returns all aborted ones by first offset.
+func (o outcomes) complete(log *storage.Log) ([]abortedRange, error) {
 	if len(o.open) > 0 {
-		local, err := log.AbortedTransactions(o.next, upTo)
-		if log.LocalStart() > o.next {
+		start, local, err := log.AbortedInHead()
+		switch {
+		case start > o.next || start != log.LocalStart():
 			return nil, errMoved
-		}
-		if err != nil {
+		case errors.Is(err, storage.ErrChanged):
+			return nil, ErrNotLoaded
+		case err != nil:
 			return nil, err
 		}
 		for _, a := range local {
