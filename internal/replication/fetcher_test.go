@@ -84,6 +84,9 @@ func (l *fakeLeader) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, e
 	}
 	switch q := req.(type) {
 	case *kmsg.FetchRequest:
+		if q.IsolationLevel == int8(partition.ReadCommitted) {
+			return l.readCommitted(q.Topics[0].Partitions[0].FetchOffset)
+		}
 		return l.fetch(ctx, q)
 	case *kmsg.ListOffsetsRequest:
 		res := q.ResponseKind().(*kmsg.ListOffsetsResponse)

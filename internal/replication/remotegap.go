@@ -1,22 +1,25 @@
 package replication
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/replication/follower"
+	"weir/internal/replication/partition"
 	"weir/internal/storage"
 	"weir/internal/storage/epoch"
-	"weir/internal/storage/producer"
 )
 
 // After a loss or an unclean election, no remote segment of the leader's log may end at or above its local start. The next
 // upload would, but below min.insync.replicas the leader commits nothing that it could upload. So a follower that has waited
-// in vain starts at the leader's local start, with the leader's epochs and no producers.
+// in vain starts at the leader's local start, with the leader's epochs. Of the earlier producers it learns only those
+// whose transactions were aborted across that offset.
 
 // askLastTiered is the timestamp for which ListOffsets returns the last offset in remote storage, from lastTieredVersion on.
 const (
@@ -30,7 +33,8 @@ type gapWait struct {
 	since      time.Time
 }
 
-// gapStart asks the leader for the epochs of its head, the newest first, and then for its last remote offset.
+// gapStart asks the leader for the epochs of its head, the newest first, then for the aborted transactions at its local
+// start, and then for its last remote offset.
 type gapStart struct {
 	action follower.Action
 	part   *copied
@@ -40,6 +44,10 @@ type gapStart struct {
 	entries              []epoch.Entry    // the newest first
 	complete             bool
 	rejected             []storage.RemoteSegment
+
+	fetched      bool // the leader has responded to the read at its local start
+	abortedKnown bool // that response had a batch, and so lists the aborts
+	aborted      []storage.AbortedTxn
 }
 
 // skipGap takes an inquiry that found no segment, and reports whether a gapStart continues it.
@@ -63,10 +71,41 @@ func (f *fetcher) skipGap(x *remoteStart) bool {
 }
 
 func (x *gapStart) request(f *fetcher) kmsg.Request {
-	if x.complete {
-		return f.listOffsets(x.part, askLastTiered)
+	switch {
+	case !x.complete:
+		return f.epochEnd(x.part, x.newer.Epoch-1)
+	case !x.fetched:
+		return x.readCommitted(f)
 	}
-	return f.epochEnd(x.part, x.newer.Epoch-1)
+	return f.listOffsets(x.part, askLastTiered)
+}
+
+// readCommitted asks for the first local batch as a consumer does, because a follower gets no list of aborted transactions.
+func (x *gapStart) readCommitted(f *fetcher) kmsg.Request {
+	r, req, p := x.part.replica, kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
+	req.SetVersion(f.m.image.Load().Features().FetchVersion())
+	p.Partition, p.CurrentLeaderEpoch, p.FetchOffset, p.PartitionMaxBytes = r.ID(), x.part.epoch, x.localStart, 1
+	req.ReplicaID, req.IsolationLevel, req.MaxBytes = -1, int8(partition.ReadCommitted), 1
+	req.Topics = []kmsg.FetchRequestTopic{{Topic: r.Topic(), TopicID: r.TopicID(), Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+	return req
+}
+
+// learnAborted goes on without the list if the leader cannot give one: it may need this follower to commit the batch.
+func (x *gapStart) learnAborted(res *kmsg.FetchResponse) error {
+	if len(res.Topics) != 1 || len(res.Topics[0].Partitions) != 1 {
+		return cmp.Or(kerr.ErrorForCode(res.ErrorCode), errors.New("the leader's response to Fetch names another partition"))
+	}
+	got := res.Topics[0].Partitions[0]
+	if err := kerr.ErrorForCode(got.ErrorCode); err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {
+		return err
+	}
+	x.fetched, x.abortedKnown = true, len(got.RecordBatches) > 0
+	for _, t := range got.AbortedTransactions {
+		if t.FirstOffset < x.localStart {
+			x.aborted = append(x.aborted, storage.AbortedTxn{ProducerID: t.ProducerID, FirstOffset: t.FirstOffset})
+		}
+	}
+	return nil
 }
 
 func (x *gapStart) take(f *fetcher, res kmsg.Response, err error) (more bool) {
@@ -74,6 +113,10 @@ func (x *gapStart) take(f *fetcher, res kmsg.Response, err error) (more bool) {
 		switch res := res.(type) {
 		case *kmsg.OffsetForLeaderEpochResponse:
 			if err = x.learnEpoch(res); err == nil {
+				return true
+			}
+		case *kmsg.FetchResponse:
+			if err = x.learnAborted(res); err == nil {
 				return true
 			}
 		case *kmsg.ListOffsetsResponse:
@@ -132,9 +175,9 @@ func (x *gapStart) restart(f *fetcher, res *kmsg.ListOffsetsResponse) error {
 		return fmt.Errorf("the leader's remote segments reach offset %d, and this broker has not read of them yet", last)
 	}
 	f.m.o.Logger.Warn("no remote segment reaches the leader's local start; starting there without the state of earlier producers",
-		"partition", x.part.replica.String(), "leader", f.key.leader, "start", x.localStart)
+		"partition", x.part.replica.String(), "leader", f.key.leader, "start", x.localStart, "aborted_transactions_known", x.abortedKnown)
 	f.restartAfter(x.action, x.part, storage.Head{
-		LogStart: x.logStart, End: x.localStart, Epochs: history.Below(x.localStart), Producers: producer.Encode(nil),
+		LogStart: x.logStart, End: x.localStart, Epochs: history.Below(x.localStart), Producers: storage.AbortedSnapshot(x.aborted),
 	})
 	return nil
 }

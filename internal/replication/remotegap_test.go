@@ -6,9 +6,15 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"weir/internal/metadata/image"
+	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
+	"weir/internal/replication/partition"
+	"weir/internal/storage"
 	"weir/internal/storage/epoch"
+	"weir/internal/storage/producer"
 	"weir/internal/tier"
 )
 
@@ -39,6 +45,33 @@ func TestFollowerJoinsALeaderWithoutASegmentToStartAfter(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestFollowerWithoutASegmentToStartAfterIndexesAnAbortFromTheHead(t *testing.T) {
+	followTiered(t, 1, func(t *testing.T, e *env, l *fakeLeader, r *fakeRemote) {
+		write := func(control bool, key []byte) {
+			b := batch.NewBuilder(batch.Options{ProducerID: 7, Transactional: true, Control: control})
+			b.Append(1, key, make([]byte, 6), nil)
+			_, err := l.Log().Append(b.Build(), storage.Append{LeaderEpoch: 4, Assign: true, Origin: producer.OriginReplication, TxnVersion: 1})
+			e.noError(err)
+		}
+		write(false, nil)
+		e.noError(l.Log().Roll())
+		write(true, make([]byte, 4))
+		l.produce(t, "e")
+		r.upload(t, l.Replica, 4)
+		_, err := l.Log().Retain(time.Now())
+		e.noError(err)
+		r.segments = nil
+		e.replay(tieredTopic(latestVersion(), outOfSync(4))...)
+		time.Sleep(time.Minute) // virtual
+		mine := e.get(t1, 0)
+		wantTiers(t, mine, 0, 7, 9)
+		_, got, err := mine.Log().AbortedInHead()
+		if err != nil || !slices.Equal(got, []storage.AbortedTxn{{ProducerID: 7, FirstOffset: 6}}) || mine.Log().LastStable() != 9 {
+			t.Errorf("aborted %v, last stable offset %d, %v", got, mine.Log().LastStable(), err)
+		}
+	})
 }
 
 func TestFollowerWaitsForMetadataThatItsLeaderHas(t *testing.T) {
@@ -94,4 +127,20 @@ func TestPartitionsThatWaitForRemoteStorageDoNotDelayOthers(t *testing.T) {
 			}
 		})
 	}
+}
+
+// readCommitted is the leader's response to a consumer.
+func (l *fakeLeader) readCommitted(offset int64) (kmsg.Response, error) {
+	got, err := l.Read(partition.ReadRequest{
+		Offset: offset, MinOne: true, Isolation: partition.ReadCommitted, CurrentLeaderEpoch: partition.None, LastFetchedEpoch: partition.None,
+	})
+	defer got.Release()
+	var p kmsg.FetchResponseTopicPartition
+	for _, t := range got.Aborted {
+		p.AbortedTransactions = append(p.AbortedTransactions, kmsg.FetchResponseTopicPartitionAbortedTransaction{ProducerID: t.ProducerID, FirstOffset: t.FirstOffset})
+	}
+	for _, region := range got.Regions {
+		p.RecordBatches, err = region.AppendTo(p.RecordBatches)
+	}
+	return &kmsg.FetchResponse{Topics: []kmsg.FetchResponseTopic{{Partitions: []kmsg.FetchResponseTopicPartition{p}}}}, err
 }

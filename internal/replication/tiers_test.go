@@ -65,6 +65,11 @@ func (r *fakeRemote) uploadActive(t *testing.T, leader *partition.Replica) {
 	if err := leader.Roll(true); err != nil {
 		t.Fatal(err)
 	}
+	r.upload(t, leader, base)
+}
+
+func (r *fakeRemote) upload(t *testing.T, leader *partition.Replica, base int64) {
+	t.Helper()
 	u, err := leader.OpenUpload(t.Context(), leader.Status().LeaderEpoch, base)
 	if err != nil {
 		t.Fatal(err)
