@@ -204,8 +204,7 @@ func (l *Log) compareHeadWithRemote() bool {
 	if remote == nil || local == v.logStart {
 		return remote != nil
 	}
-	// Weir always stores the log start. Epochs that begin above it are damaged then, and must not let remote segments go.
-	if h := l.epochs.History(); len(h) == 0 || h[0].StartOffset >= local || l.afterWeir && h[0].StartOffset > v.logStart {
+	if h := l.epochs.History(); len(h) == 0 || h[0].StartOffset >= local || !l.mayStartAt(h[0].StartOffset, v.logStart, remote) {
 		l.epochs.Update(func(h epoch.History) epoch.History { return restoreEpochs(h, remote, local).From(v.logStart - 1) })
 	}
 	h := l.epochs.History()
@@ -219,6 +218,14 @@ func (l *Log) compareHeadWithRemote() bool {
 	}
 	l.recordExtentLocked()
 	return true
+}
+
+// mayStartAt reports whether the start of the leader epochs can be taken for the log start, given the stored one. Weir always
+// stores that, so its epochs are damaged if they begin later. Apache Kafka's may be right, but the file has no checksum, and so
+// must not cause the deletion of a remote segment.
+func (l *Log) mayStartAt(offset, stored int64, remote RemoteView) bool {
+	deleted := func(s RemoteSegment) bool { return s.End > stored && s.End <= offset }
+	return offset <= stored || !l.afterWeir && !slices.ContainsFunc(remote.Copies(), deleted)
 }
 
 // remoteEnd returns the offset after the last remote record of a log between two offsets, and whether there is any.
