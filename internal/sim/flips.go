@@ -227,7 +227,7 @@ func (l *ledger) unblockElection() {
 }
 
 // deposeDamagedLeader stops a leader with damaged records that nobody repairs: they were never replicated and keep the
-// followers out of the ISR, or they lie below the log start and keep their segment from being uploaded.
+// followers out of the ISR.
 func (l *ledger) deposeDamagedLeader() {
 	p := l.t.newest
 	n := l.w.node(max(p.Leader, 1))
@@ -235,9 +235,7 @@ func (l *ledger) deposeDamagedLeader() {
 	if n.id != p.Leader || log == nil || !n.serving() || !l.notes(n).corrupt {
 		return
 	}
-	alone := len(p.ISR) == 1 && len(p.ELR) > 0 && log.HasSuspects()
-	stuck := l.remote != nil && len(p.ISR) > 1 && log.LogStart() < log.ActiveBase() && l.copiedFrom(log.LogStart()) == log.LogStart()
-	if alone || stuck {
+	if len(p.ISR) == 1 && len(p.ELR) > 0 && log.HasSuspects() {
 		n.logger.Info("- operator stops a damaged leader", "partition", l.t.name)
 		n.halt(false, 2*sessionMs*time.Millisecond)
 	}

@@ -1,7 +1,9 @@
 package storage
 
 import (
+	"bytes"
 	"errors"
+	"io"
 	"slices"
 	"testing"
 
@@ -66,13 +68,27 @@ func TestEmptySegmentOfATieredLogIsAGap(t *testing.T) {
 	}
 }
 
-func TestDamageBelowTheLogStartIsNotUploaded(t *testing.T) {
+func TestUploadBeginsAfterDamageBelowTheLogStart(t *testing.T) {
 	e := newTieredEnv(t)
-	_, err := e.log.SetLogStart(1)
+	size := len(build(spec{}))
+	for range 4 {
+		e.append(spec{leader: 3})
+	}
+	e.log.SetHighWatermark(10)
+	check(t, e.log.Roll())
+	_, err := e.log.SetLogStart(8)
 	check(t, err)
-	e.flipBit(firstFile(segment.ExtLog), 8*65)
-	if _, err := e.log.OpenUpload(t.Context(), 0); !errors.As(err, new(*CorruptError)) {
-		t.Errorf("error %v", err)
+	path := segment.Path(testDir, 6, segment.ExtLog, "")
+	e.flipBit(path, 8*(size+65))
+	u, err := e.log.OpenUpload(t.Context(), 6)
+	check(t, err)
+	defer u.Close()
+	raw, err := io.ReadAll(u)
+	if check(t, err); u.Base != 8 || u.End != 10 || u.Size != int64(2*size) || !bytes.Equal(raw, e.content(path)[2*size:]) {
+		t.Errorf("%+v reads as %d bytes", u.LocalSegment, len(raw))
+	}
+	if want := []byte{0, 0, 0, 1, 0, 0, 0, byte(size)}; !bytes.Equal(u.OffsetIndex, want) || u.TimestampMs != start.UnixMilli() {
+		t.Errorf("offset index %v, timestamp %d", u.OffsetIndex, u.TimestampMs)
 	}
 }
 

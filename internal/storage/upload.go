@@ -48,6 +48,7 @@ func (l *Log) LocalSegments() ([]LocalSegment, error) {
 
 // Upload is a closed segment that has been verified for a copy to remote storage. It reads as the log file, even if the segment
 // is deleted or moved meanwhile. If the bytes are no longer the verified ones, the last Read fails instead of returning them.
+// If the segment is damaged below the log start, which nothing repairs, the upload begins after the damage.
 type Upload struct {
 	LocalSegment
 	Epochs epoch.History // of the segment's offsets
@@ -58,6 +59,8 @@ type Upload struct {
 	EpochCheckpoint        []byte // all leader epochs below End, in the format of leader-epoch-checkpoint
 
 	scan     *Scan
+	from     int64            // the position of the first byte in the log file
+	suffix   *segment.Indexes // nil unless from is above 0
 	file     vfs.Region
 	verified checksum
 	sent     checksum
@@ -91,17 +94,17 @@ func (l *Log) OpenUpload(ctx context.Context, base int64) (*Upload, error) {
 	if _, known := history.At(max(base, v.logStart)); !known {
 		return nil, fmt.Errorf("segment %d of %s: %w", base, l.name, ErrNoEpochs)
 	}
-	u.Epochs, u.EpochCheckpoint = history.From(base), checkpoint.EncodeEpochs(epochLines(history))
 	if err := l.Flush(u.End); err != nil && !Transient(err) { // a full disk is what uploads relieve
 		return nil, s.classify("upload", err)
 	}
 	if err := u.verify(ctx); err != nil {
 		return nil, err
 	}
+	u.Epochs, u.EpochCheckpoint = history.From(u.Base), checkpoint.EncodeEpochs(epochLines(history))
 	if u.ProducerSnapshot, err = l.snapshotAt(u.End); u.ProducerSnapshot == nil || err != nil && !Transient(err) {
 		return nil, s.classify("upload", err)
 	}
-	if u.file, err = s.seg.Region(0, u.Size); err == nil {
+	if u.file, err = s.seg.Region(u.from, u.Size); err == nil {
 		_, _, err = s.locate()
 	}
 	if err != nil {
@@ -121,21 +124,23 @@ func (u *Upload) verify(ctx context.Context) error {
 	if err != nil {
 		return s.classify("upload", err)
 	}
-	s.visit = func(e segment.Entry) error {
-		err := u.requireReached(e.Pos)
-		u.verified.add(e.Entry)
-		return err
-	}
+	s.visit = u.take
 	for done := false; !done; {
 		if _, done, err = s.Step(examineStep); err != nil || ctx.Err() != nil {
 			return cmp.Or(err, context.Cause(ctx))
 		}
 	}
-	if bad := s.l.suspects.txnIndex(u.Base); bad != nil {
+	if bad := s.l.suspects.txnIndex(s.seg.BaseOffset()); bad != nil {
 		return bad
 	}
+	if u.from+u.verified.bytes < s.end { // the log start has passed the segment
+		return ErrChanged
+	}
+	if u.suffix != nil {
+		return s.classify("upload", u.describeSuffix())
+	}
 	after, err := s.readIndexes()
-	if err = cmp.Or(err, u.requireReached(u.Size)); err == nil {
+	if err == nil {
 		u.TimestampMs, err = retentionTimestamp(s.seg)
 	}
 	if err != nil {
@@ -150,13 +155,26 @@ func (u *Upload) verify(ctx context.Context) error {
 	return nil
 }
 
-// requireReached fails if the scan has skipped bytes below a position, which it does with damage below the log start. A reader
-// of the copy could not get past them.
-func (u *Upload) requireReached(pos int64) error {
-	if u.verified.bytes < pos {
-		return &segment.CorruptError{File: u.scan.seg.LogPath(), Pos: u.verified.bytes, Reason: "it is damaged below the log start; another leader can upload it"}
+// take adds a verified batch. The scan skips damage below the log start, and a reader of the copy could not get past that.
+func (u *Upload) take(e segment.Entry) error {
+	if e.Pos > u.from+u.verified.bytes {
+		u.Base, u.from, u.Size, u.verified = u.scan.next, e.Pos, u.scan.end-e.Pos, checksum{}
+		u.suffix = u.scan.seg.NewSuffixIndexes(u.Base, u.from)
+	}
+	if u.verified.add(e.Entry); u.suffix != nil {
+		u.suffix.Add(e)
 	}
 	return nil
+}
+
+// describeSuffix sets the indexes and the timestamp of an upload that begins within its segment.
+func (u *Upload) describeSuffix() error {
+	txns, _, err := u.scan.seg.Aborted(u.Base, math.MaxInt64)
+	u.TxnIndex = segment.EncodeAborted(txns)
+	if u.OffsetIndex, u.TimeIndex, u.TimestampMs = u.suffix.Encode(); err == nil && u.TimestampMs < 0 {
+		u.TimestampMs, err = u.scan.seg.LastModifiedMs()
+	}
+	return err
 }
 
 // readIndexes returns the entries of the offset, time and transaction index.

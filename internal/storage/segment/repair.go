@@ -94,17 +94,36 @@ func (c *IndexCheck) Result() error {
 // Indexes are a segment's offset index and time index, rebuilt in memory.
 type Indexes struct {
 	seg            *Segment
+	base, from     int64 // the offset and the position that the entries are relative to
 	offsets, times view
 	largest        TimestampOffset
 	sinceIndex     int64
 }
 
 // NewIndexes returns empty indexes, to which all batches must be added in order.
-func (s *Segment) NewIndexes() *Indexes {
+func (s *Segment) NewIndexes() *Indexes { return s.NewSuffixIndexes(s.base, 0) }
+
+// NewSuffixIndexes is NewIndexes for a copy of the segment from a position on, which gets another base offset. They must not be
+// installed.
+func (s *Segment) NewSuffixIndexes(base, from int64) *Indexes {
 	return &Indexes{
-		seg: s, offsets: view{last: offsetEntry.none(s.base)}, times: view{last: timeEntry.none(s.base)},
-		largest: TimestampOffset{Timestamp: -1, Offset: s.base},
+		seg: s, base: base, from: from, offsets: view{last: offsetEntry.none(base)}, times: view{last: timeEntry.none(base)},
+		largest: TimestampOffset{Timestamp: -1, Offset: base},
 	}
+}
+
+// Encode returns the contents of the two index files, and the largest timestamp or -1.
+func (x *Indexes) Encode() (offsets, times []byte, largest int64) {
+	x.addLargest()
+	return x.offsets.tail, x.times.tail, x.largest.Timestamp
+}
+
+// EncodeAborted returns the contents of a transaction index.
+func EncodeAborted(txns []AbortedTxn) (raw []byte) {
+	for _, t := range txns {
+		raw = appendTxn(raw, t)
+	}
+	return raw
 }
 
 // Add takes the next batch.
@@ -113,8 +132,8 @@ func (x *Indexes) Add(e Entry) {
 		x.largest = TimestampOffset{Timestamp: ts, Offset: e.LastOffset()}
 	}
 	if x.sinceIndex > int64(x.seg.interval.Load()) {
-		x.offsets.last = pair{e.LastOffset(), e.Pos}
-		x.offsets.tail = offsetEntry.append(x.offsets.tail, x.offsets.last, x.seg.base)
+		x.offsets.last = pair{e.LastOffset(), e.Pos - x.from}
+		x.offsets.tail = offsetEntry.append(x.offsets.tail, x.offsets.last, x.base)
 		x.addLargest()
 		x.sinceIndex = 0
 	}
@@ -124,7 +143,7 @@ func (x *Indexes) Add(e Entry) {
 func (x *Indexes) addLargest() {
 	if x.largest.Timestamp > x.times.last.key {
 		x.times.last = pair{x.largest.Timestamp, x.largest.Offset}
-		x.times.tail = timeEntry.append(x.times.tail, x.times.last, x.seg.base)
+		x.times.tail = timeEntry.append(x.times.tail, x.times.last, x.base)
 	}
 }
 
