@@ -199,6 +199,16 @@ func (r *replicaNotes) bytes(from, end int64) (size int64) {
 	return size
 }
 
+// wrote reports whether the replica has written an offset in an epoch.
+func (r *replicaNotes) wrote(offset int64, epoch int32) bool {
+	for _, b := range r.written {
+		if b.BaseOffset() <= offset && offset <= b.LastOffset() && b.LeaderEpoch() == epoch {
+			return true
+		}
+	}
+	return false
+}
+
 // outcomeAhead returns how a marker that a replica holds beyond the committed records ends a producer's transaction.
 // A restart takes that for decided, and so it is: a coordinator stores the outcome before it sends markers.
 func (l *ledger) outcomeAhead(n *node, pid, end int64) visibility {
@@ -263,7 +273,9 @@ func (l *ledger) electedUncleanly(n *node, log *storage.Log, epoch int32) {
 // shows that this epoch was discarded when nothing was written since; docs/internals/unclean-recovery.md lists the limit.
 func (l *ledger) checkSuperseded(log *storage.Log) {
 	last, ok := l.at(l.end() - 1)
-	if epoch, known := log.EpochAt(l.end() - 1); ok && known && epoch > last.batch.leaderEpoch && l.kind == copiesTopic && l.w.err == nil {
+	epoch, known := log.EpochAt(l.end() - 1)
+	written := slices.ContainsFunc(l.nodes, func(n replicaNotes) bool { return n.wrote(l.end()-1, epoch) }) // and is no flipped bit
+	if ok && known && written && epoch > last.batch.leaderEpoch && l.kind == copiesTopic && l.w.err == nil {
 		l.w.count.Void++
 		l.w.err = errVoid
 	}

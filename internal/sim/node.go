@@ -206,6 +206,9 @@ func (n *node) open() error {
 	if w.set.Storage {
 		o.Clock, o.Connect = n.clock, n.connectForRepair
 		o.Pace = replication.Pace{Speedup: speedup, MoveChunk: 300, MovePause: 20 * time.Millisecond}
+		if w.set.Tiered { // a move must be faster than the writes to the metadata topic, which reach 11 KB/s
+			o.Pace.MoveChunk = 900
+		}
 		o.Fetch.PartitionMax = oneOf[int32](w.random(), 400, 1<<20)
 	}
 	if w.set.coordinated() {
