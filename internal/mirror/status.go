@@ -72,7 +72,7 @@ const (
 	Failed Cause = "failed" // anything else, also in this cluster
 )
 
-// LinkStatus is a link as the broker that runs it sees it.
+// LinkStatus is a link as the broker that runs it sees it. A list of names has at most 100.
 type LinkStatus struct {
 	Link string `json:"link"`
 	// Counter is that of the Link that the broker has acted on.
@@ -96,6 +96,12 @@ type LinkStatus struct {
 	Denied []string `json:"denied,omitempty"`
 	// ActiveGroups are not copied, because they have members here.
 	ActiveGroups []string `json:"activeGroups,omitempty"`
+	// ShareGroups are selected groups of the source whose positions are not copied.
+	ShareGroups []string `json:"shareGroups,omitempty"`
+	// Skipped describes the configs and ACLs that are left out, with the reason.
+	Skipped []string `json:"skipped,omitempty"`
+	// Overrun counts the offsets that the source has beyond the cuts of each Syncing topic that is Synced. They are not copied.
+	Overrun map[uuid.UUID]int64 `json:"overrun,omitempty"`
 	// Synced has the counter of each Draining or Syncing topic whose work for that state is done, from requests that were sent to
 	// the source after the state was seen: in Draining it has all the source's partitions, in Syncing the groups' last offsets.
 	Synced map[uuid.UUID]int64 `json:"synced,omitempty"`
