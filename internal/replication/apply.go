@@ -252,6 +252,7 @@ func (m *Manager) placeAll(img *image.Image, list []placement) {
 		m.cast(p.replica, p.part)
 	}
 	m.starts.tell(m.o.Clock.Now(), img)
+	m.startDrops()
 }
 
 // openers is how many logs are made at a time.
@@ -283,6 +284,9 @@ func (m *Manager) openAll(img *image.Image, list []*placement) {
 func (m *Manager) cast(r *partition.Replica, p *image.Partition) {
 	r.Log().SetSoleReplica(len(p.Replicas) == 1)
 	s := m.updateOpen(r, func(s *state) { s.active = s.active || p.Leader != partition.None })
+	if m.holdForDrop(r) {
+		return
+	}
 	if p.Leader != m.o.NodeID {
 		r.Follow(p.Leader, p.LeaderEpoch, p.PartitionEpoch)
 		m.leadsNot(r)
@@ -305,6 +309,9 @@ func (m *Manager) cast(r *partition.Replica, p *image.Partition) {
 		Replicas: p.Replicas, ISR: p.ISR, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch, Recovering: p.Recovering,
 	}, m.o.Clock.Now())
 	m.isrs.add(r)
+	if before.LeaderEpoch != p.LeaderEpoch {
+		m.abortLeftovers(r, p.LeaderEpoch)
+	}
 	if m.o.Leaderships != nil {
 		m.o.Leaderships.Leads(r, p.LeaderEpoch)
 	}
@@ -355,6 +362,7 @@ func (m *Manager) open(img *image.Image, p *placement, c *config.Topic) (*partit
 	r := partition.New(o)
 	m.throttle(img, r)
 	r.SetMirror(img.Mirrors().Topic(t.ID))
+	m.recallDropped(r)
 	m.update(k, func(s *state) { s.replica, s.home, s.reasons = r, dir.ID, s.reasons&^fitness.Unavailable })
 	m.mu.Lock()
 	m.replicas[k] = &entry{replica: r}

@@ -1,6 +1,12 @@
 package replication
 
-import "weir/internal/metadata/image"
+import (
+	"slices"
+
+	"weir/internal/metadata/image"
+	"weir/internal/mirror"
+	"weir/internal/replication/partition"
+)
 
 // setMirrors gives replicas their topics' changed mirror states. It comes before any change of role, so that a new leader never
 // acts on an older state than its predecessor.
@@ -15,5 +21,33 @@ func (m *Manager) setMirrors(img *image.Image, d *image.Delta) {
 				r.SetMirror(img.Mirrors().Topic(id))
 			}
 		}
+	}
+}
+
+// abortLeftovers is for a new leader of a topic whose mirror has ended. After a power cut or an unclean election it may lack the
+// markers that ended the source's open transactions, and no coordinator would ever write them.
+func (m *Manager) abortLeftovers(r *partition.Replica, epoch int32) {
+	if t := r.Mirror(); t == nil || t.State != mirror.Syncing && t.State != mirror.Ended || r.Log().FirstUnstable() < 0 {
+		return
+	}
+	aborted, err := r.AbortOpen(epoch)
+	if err != nil {
+		m.o.Logger.Error("cannot look for open transactions of an ended mirror", "partition", r.String(), "err", err)
+	} else if len(aborted) > 0 {
+		m.o.Logger.Warn("aborted the source's open transactions again", "partition", r.String(), "transactions", len(aborted))
+	}
+}
+
+// inISRAt reports whether the image has this replica in the ISR during a leader epoch.
+func (m *Manager) inISRAt(r *partition.Replica, leaderEpoch int32) bool {
+	p := m.image.Load().Partition(replicaKey(r).id())
+	return p != nil && p.LeaderEpoch == leaderEpoch && slices.Contains(p.ISR, m.o.NodeID)
+}
+
+// trimProducers expires a mirror's producers ahead of the periodic check. A first copy meets the producers of weeks within minutes,
+// and they would use up weir.producer.ids.max.
+func (m *Manager) trimProducers(r *partition.Replica) {
+	if !r.Mirror().Writable() {
+		r.TrimProducers(m.DeletionTime(), m.Effective().Long("producer.id.expiration.ms"))
 	}
 }

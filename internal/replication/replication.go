@@ -6,6 +6,7 @@
 //	                       ├─▶ verdicts.go, ledger.go ─▶ fitness: may it serve? ─▶ assign.go: to the controller
 //	                       ├─▶ partition.Replica (Lead, Follow, Retire, SetConfig)
 //	                       └─▶ fetchers.go: which leader to copy each partition from
+//	                           mirrors.go, reverse.go: a mirror's state, and the records that it drops before it takes a role
 //	leaders ─────▶ fetcher.go ─▶ follower.Core, partition.Replica (append, truncate); remotestart.go for tiered logs
 //	clock ───────▶ upkeep.go ─▶ flush, retention, checkpoints
 //	               package repair ─▶ repairhost.go ─▶ ledger.go
@@ -178,6 +179,7 @@ type Manager struct {
 	salvage  *salvage.Store
 	repairer *repair.Repairer
 	starts   starts
+	drops    drops
 	// pausedMoves are the errors that were last logged for moves that wait; of the goroutine that moves.
 	pausedMoves map[checkpoint.TopicPartition]string
 	// proposals belongs to the goroutine that sends ISR changes.
@@ -237,6 +239,7 @@ func New(o Options) *Manager {
 	m.setEffective(config.NewEffective(o.Static, nil, nil))
 	m.common = partition.Options{
 		Self: o.NodeID, Clock: o.Clock, Buffers: o.Buffers, Failed: m.report, Due: m.isrs.add, Truncating: m.prepareTruncation, AllowRefetch: m.allowRefetch,
+		InISR: m.inISRAt,
 	}
 	return m
 }

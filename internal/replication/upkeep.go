@@ -88,6 +88,7 @@ func (m *Manager) Tick(now time.Time) {
 		if r.Log().HasSuspects() {
 			m.repairer.Wake()
 		}
+		m.trimProducers(r)
 		settled, err := r.Log().SettleHead()
 		if m.report(r, err); settled && r.Log().Audit(r.Status().LeaderEpoch).Damage != nil {
 			m.ledger.retryLater(replicaKey(r))
@@ -96,6 +97,7 @@ func (m *Manager) Tick(now time.Time) {
 	m.reclaim(now)
 	m.o.Dirs.Tick(now)
 	m.placeAgain(m.ledger.takeRetries())
+	m.startDrops()
 }
 
 // DeletionTime returns the time to pass to Retain and ExpireProducers.

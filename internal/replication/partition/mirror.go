@@ -3,6 +3,7 @@ package partition
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"weir/internal/mirror"
 	"weir/internal/storage"
@@ -18,18 +19,20 @@ import (
 
 // mirrored is what a replica holds once its topic is or was a mirror.
 type mirrored struct {
-	topic *mirror.Topic // immutable, like the other fields that are not behind shared
+	topic *mirror.Topic
 	*shared
 }
 
 // shared outlives the changes of a mirror's state.
 type shared struct {
-	appending sync.Mutex // held by each of a mirror's own writes; taken after role
+	appending sync.Mutex   // held by each of a mirror's own writes; taken after role
+	producers atomic.Int64 // after the last TrimProducers
 
 	sync.Mutex // guards the rest; no other lock is taken under it
 	backlog    backlog
 	retries    retries
 	dropped    Dropped
+	droppedFor mirror.Cut
 }
 
 // SetMirror takes the topic's mirror state, which is nil for a topic that never was a mirror. When it returns, no append that
@@ -75,12 +78,21 @@ func isMirrored(log *storage.Log, offset int64, cut mirror.Cut) bool {
 	return offset < cut.Offset
 }
 
+// leadsMirror is leadsIn, but also refuses the last leadership from before the topic became a mirror, which is about to end and
+// may have records to drop. role is held.
+func (r *Replica) leadsMirror(epoch int32) error {
+	if start, ok := r.MirrorStart(); ok && epoch < start.Epoch {
+		return &NotLeaderError{Topic: r.topic, Partition: r.id, Leader: None, LeaderEpoch: epoch}
+	}
+	return r.leadsIn(epoch)
+}
+
 // mirroring runs a write of a mirror's leader, unless the epoch or the state is another.
 func (r *Replica) mirroring(epoch int32, allows func(mirror.State) bool, write func(*storage.Log, *mirrored) error) error {
 	err := func() error {
 		r.role.RLock()
 		defer r.role.RUnlock()
-		if err := r.leadsIn(epoch); err != nil {
+		if err := r.leadsMirror(epoch); err != nil {
 			return err
 		}
 		m := r.mirror.Load()
@@ -119,7 +131,7 @@ type MirrorProgress struct {
 func (r *Replica) MirrorProgress(epoch int32) (MirrorProgress, error) {
 	r.role.RLock()
 	defer r.role.RUnlock()
-	if err := r.leadsIn(epoch); err != nil {
+	if err := r.leadsMirror(epoch); err != nil {
 		return MirrorProgress{}, err
 	}
 	log := r.Log()

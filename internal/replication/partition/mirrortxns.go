@@ -3,6 +3,7 @@ package partition
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"weir/internal/mirror"
 	"weir/internal/protocol/batch"
@@ -92,4 +93,19 @@ func (r *Replica) AbortedAtCut() ([]mirror.Transaction, error) {
 	list = slices.DeleteFunc(list, func(x mirror.Transaction) bool { return x.FirstOffset >= cut.Offset })
 	slices.SortFunc(list, func(a, b mirror.Transaction) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })
 	return slices.Compact(list), nil
+}
+
+// fewProducers is how many producers a mirror may gain before TrimProducers looks at them.
+const fewProducers = 64
+
+// TrimProducers expires a mirror's producers if their number has doubled since it last did. Open transactions never expire.
+func (r *Replica) TrimProducers(now time.Time, afterMs int64) {
+	m, log := r.mirror.Load(), r.Log()
+	if m == nil {
+		return
+	}
+	if int64(log.ProducerCount()) > 2*m.producers.Load()+fewProducers {
+		log.ExpireProducers(now, afterMs)
+		m.producers.Store(int64(log.ProducerCount()))
+	}
 }

@@ -69,6 +69,8 @@ type Options struct {
 	// AllowRefetch, if set, reports whether a follower that may have missed deletions may empty its log now. lagging means that
 	// the log ends below the leader's high watermark.
 	AllowRefetch func(r *Replica, lagging bool) bool
+	// InISR, if set, reports whether the replica is known to have been in the ISR during a leader epoch.
+	InISR func(r *Replica, leaderEpoch int32) bool
 }
 
 // Stats counts what happened to one replica since it was opened.
@@ -97,6 +99,7 @@ type Replica struct {
 
 	truncating   func(*Replica, int64, bool) error
 	allowRefetch func(*Replica, bool) bool
+	inISR        func(*Replica, int32) bool
 	announced    atomic.Pointer[announced] // see checkHole
 	// protectedIn is the leader epoch whose leader keeps every tombstone and marker that this follower lacks; see stale.go.
 	protectedIn atomic.Int32
@@ -156,6 +159,7 @@ func New(o Options) *Replica {
 	r := &Replica{
 		topic: o.Topic, topicID: o.TopicID, id: o.ID, self: o.Self,
 		clock: o.Clock, buffers: o.Buffers, failed: o.Failed, due: o.Due, truncating: o.Truncating, allowRefetch: o.AllowRefetch,
+		inISR: o.InISR,
 	}
 	r.log.Store(o.Log)
 	r.protectedIn.Store(None)

@@ -44,7 +44,7 @@ func (r *Replica) mayLackDeletions(log *storage.Log, q FollowerAppend) bool {
 		return false
 	}
 	o := log.Offsets()
-	if o.LogStart == o.LogEnd && !hasOpenTransaction(o) {
+	if o.LogStart == o.LogEnd && !hasOpenTransaction(o) || r.keepsUpWithMirror(o, q) {
 		r.protectedIn.Store(q.LeaderEpoch)
 		return false
 	}
@@ -58,6 +58,13 @@ func (r *Replica) mayLackDeletions(log *storage.Log, q FollowerAppend) bool {
 	}
 	lastMs, err := log.LastTimestamp()
 	return err != nil || !isRecent(lastMs, nowMs, log.Config()) // an unreadable batch is not known to be recent
+}
+
+// keepsUpWithMirror reports whether the gaps ahead of a mirror's follower are the source's, which are usual and come with old
+// timestamps. Only committed records are compacted here. A member of the ISR has those of earlier epochs, and within an epoch the
+// high watermark does not fall.
+func (r *Replica) keepsUpWithMirror(o storage.Offsets, q FollowerAppend) bool {
+	return r.Mirror() != nil && o.LogEnd >= q.HighWatermark && r.inISR != nil && r.inISR(r, q.LeaderEpoch)
 }
 
 func hasOpenTransaction(o storage.Offsets) bool { return o.FirstUnstable >= 0 }

@@ -45,9 +45,11 @@ type Copy struct {
 	Path      string    `json:"path"`
 	Refetched bool      `json:"refetched,omitempty"` // the follower fetched the records again
 
+	// Cause is set for evidence, and for records that an operator has had dropped.
+	Cause string `json:"cause,omitempty"`
+
 	// Only of evidence.
-	Cause    string `json:"cause,omitempty"`
-	WholeLog bool   `json:"wholeLog,omitempty"` // it may be the last copy of some records, so it does not expire
+	WholeLog bool `json:"wholeLog,omitempty"` // it may be the last copy of some records, so it does not expire
 }
 
 // Store holds the copies of one broker. It is safe for concurrent use.

@@ -1,0 +1,220 @@
+package replication
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"weir/internal/base/clock"
+	"weir/internal/mirror"
+	"weir/internal/protocol/uuid"
+	"weir/internal/replication/partition"
+	"weir/internal/storage"
+	"weir/internal/storage/salvage"
+)
+
+// A replica whose topic has become a mirror takes no role until it has dropped the records that the source lacks; see
+// partition/mirrorcut.go. Their copy can take long, so a task makes it and not the goroutine that applies images.
+
+// dropPause is how long a replica that could not drop its records waits, unless its topic's state changes.
+const dropPause = 10 * time.Second
+
+// drops are the replicas that have yet to drop records.
+type drops struct {
+	mu      sync.Mutex
+	pending map[key]*drop // nil until the first
+	running bool          // a task works on them
+}
+
+// drop is one replica's work. The task alone uses kept; drops.mu guards the fields below it.
+type drop struct {
+	replica *partition.Replica
+	start   mirror.Cut
+	kept    bool
+
+	tried   *mirror.Topic // the state of the last attempt
+	retryAt time.Time
+	err     error
+}
+
+// holdForDrop reports whether a replica must not take its role yet. If so, it ends the present one and starts the work.
+func (m *Manager) holdForDrop(r *partition.Replica) bool {
+	start, ok := r.MirrorStart()
+	if !ok {
+		return false
+	}
+	s, k := &m.drops, replicaKey(r)
+	s.mu.Lock()
+	d := s.pending[k]
+	s.mu.Unlock()
+	if d != nil && d.replica == r {
+		return true
+	}
+	if !r.MustDrop() {
+		return false
+	}
+	r.Retire(&partition.NotLeaderError{Topic: r.Topic(), Partition: r.ID(), Leader: partition.None, LeaderEpoch: r.Status().LeaderEpoch})
+	m.leadsNot(r)
+	m.fetchers.stop(r)
+	s.mu.Lock()
+	if s.pending == nil {
+		s.pending = map[key]*drop{}
+	}
+	s.pending[k] = &drop{replica: r, start: start}
+	s.mu.Unlock()
+	return true
+}
+
+// startDrops starts the task if some work is due.
+func (m *Manager) startDrops() {
+	s := &m.drops
+	s.mu.Lock()
+	var due []*drop
+	if !s.running && len(s.pending) > 0 {
+		now := m.o.Clock.Now()
+		for _, k := range slices.SortedFunc(maps.Keys(s.pending), key.compare) {
+			if d := s.pending[k]; d.tried != d.replica.Mirror() || !now.Before(d.retryAt) {
+				due = append(due, d)
+			}
+		}
+		s.running = len(due) > 0
+	}
+	s.mu.Unlock()
+	if len(due) > 0 {
+		clock.Go(m.o.Clock, func() { m.runDrops(due) })
+	}
+}
+
+// runDrops ends early by the errors of closed logs. The next Tick gives the replicas that are done their roles.
+func (m *Manager) runDrops(due []*drop) {
+	var done []*drop
+	for _, d := range due {
+		if m.attemptDrop(d) {
+			done = append(done, d)
+		}
+	}
+	if len(done) > 0 { // a crash must not bring back a high watermark that covers other records
+		if err := m.o.Dirs.WriteHighWatermarks(); err != nil && !errors.Is(err, storage.ErrClosed) {
+			m.o.Logger.Error("cannot write the high watermarks", "err", err)
+		}
+	}
+	s := &m.drops
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, d := range done {
+		if k := replicaKey(d.replica); s.pending[k] == d {
+			delete(s.pending, k)
+			m.ledger.retryLater(k)
+		}
+	}
+	s.running = false
+}
+
+// attemptDrop reports whether the work is done, or no longer needed.
+func (m *Manager) attemptDrop(d *drop) bool {
+	r := d.replica
+	t := r.Mirror()
+	if start, _ := r.MirrorStart(); start != d.start || t == nil || !m.isOpen(r) {
+		return true
+	}
+	err := m.dropRecords(d, t.DropWithoutCopy)
+	if err == nil || errors.Is(err, storage.ErrClosed) && !m.isOpen(r) {
+		return true
+	}
+	m.drops.mu.Lock()
+	repeated := d.err != nil && d.tried == t
+	d.tried, d.retryAt, d.err = t, m.o.Clock.Now().Add(m.paced(dropPause)), err
+	m.drops.mu.Unlock()
+	if !repeated && !errors.Is(err, storage.ErrClosed) {
+		m.o.Logger.Error("the replica is unavailable until it can drop the records that its mirror's source lacks; see weir mirror --describe",
+			"partition", r.String(), "from", d.start.Offset, "err", err)
+	}
+	return false
+}
+
+func (m *Manager) dropRecords(d *drop, withoutCopy bool) error {
+	r, from := d.replica, d.start.Offset
+	end := r.Log().LogEnd()
+	if !d.kept {
+		if err := m.keepDropped(r, d.start, withoutCopy); err != nil {
+			return fmt.Errorf("the records from offset %d on cannot be kept aside: %w", from, err)
+		}
+		d.kept = true
+	}
+	if err := r.Drop(from); err != nil {
+		return err
+	}
+	m.o.Logger.Info("dropped the records that the mirror's source lacks", "partition", r.String(), "from", from, "to", end-1, "log_end", r.Log().LogEnd())
+	return nil
+}
+
+func (m *Manager) keepDropped(r *partition.Replica, start mirror.Cut, withoutCopy bool) error {
+	log := r.Log()
+	from := max(start.Offset, log.LogStart())
+	if from >= log.LogEnd() {
+		return nil
+	}
+	c, err := m.salvage.KeepDropped(log, from, dropCause(r, start), withoutCopy)
+	if err != nil {
+		return err
+	}
+	dropped := partition.Dropped{Offsets: c.End - from}
+	if c.Bytes > 0 {
+		dropped.Path = c.Path
+		m.o.Logger.Info("kept a copy of the records to be dropped; read its files with weir dump-log --print-data-log --files FILE",
+			"partition", r.String(), "from", c.From, "to", c.KeptEnd-1, "dir", c.Path, "kept_for", salvage.Retention)
+	}
+	if withoutCopy && (from < c.From || c.KeptEnd < c.End) {
+		m.o.Logger.Warn("dropping records without a whole copy, as the operator has accepted", "partition", r.String(), "from", from, "to", c.End-1)
+	}
+	r.SetDropped(start, dropped)
+	return nil
+}
+
+// dropCause marks the copies that one reversal has made of a topic.
+func dropCause(r *partition.Replica, start mirror.Cut) string {
+	return fmt.Sprintf("topic id %s became a mirror in leader epoch %d", r.TopicID(), start.Epoch)
+}
+
+// recallDropped finds what a replica has dropped in an earlier run.
+func (m *Manager) recallDropped(r *partition.Replica) {
+	start, ok := r.MirrorStart()
+	if !ok {
+		return
+	}
+	c, err := m.salvage.FindDropped(r.Log(), dropCause(r, start))
+	if err != nil {
+		m.o.Logger.Warn("cannot list the copies of dropped records", "partition", r.String(), "err", err)
+	}
+	dropped := partition.Dropped{Offsets: c.End - c.From}
+	if c.Bytes > 0 {
+		dropped.Path = c.Path
+	}
+	r.SetDropped(start, dropped)
+}
+
+// MirrorBlocked reports the partitions of a topic that this broker should lead, but that have records to drop first.
+func (m *Manager) MirrorBlocked(topic uuid.UUID) (list []mirror.Status) {
+	img, s := m.image.Load(), &m.drops
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for k, d := range s.pending {
+		p, t := img.Partition(k.id()), d.replica.Mirror()
+		if k.topic != topic || p == nil || t == nil || p.Leader != m.o.NodeID {
+			continue
+		}
+		status := mirror.Status{
+			Topic: d.replica.Topic(), TopicID: topic, Partition: k.partition, LeaderEpoch: p.LeaderEpoch, Counter: t.Counter, State: t.State,
+			End: min(d.start.Offset, d.replica.Log().HighWatermark()), SourceStart: -1, SourceEnd: -1, ContactAgeMs: -1,
+		}
+		if d.err != nil && d.tried == t {
+			status.Stop = mirror.Problem{Cause: mirror.Failed, Message: d.err.Error()}
+		}
+		list = append(list, status)
+	}
+	slices.SortFunc(list, func(a, b mirror.Status) int { return int(a.Partition - b.Partition) })
+	return list
+}

@@ -1,0 +1,52 @@
+package storage
+
+import "errors"
+
+// errCleaning is a failure of Clear that ends by itself.
+var errCleaning = errors.New("a compaction of the log has not stopped yet")
+
+// DropFrom is Truncate for records that all replicas give up at once. The cut is durable when it returns nil, and the audit does
+// not take an interrupted one for a loss. After an error it may be called again.
+func (l *Log) DropFrom(offset int64) error {
+	l.withdrawExtent()
+	if _, err := l.Truncate(offset); err != nil {
+		return err
+	}
+	return l.saveCut()
+}
+
+// Clear empties the log and restarts it at offset 0, on the terms of DropFrom. Unlike RestartAt it removes the oldest records
+// first, so that a crash leaves either no record or the old log end.
+func (l *Log) Clear() error {
+	l.AbortCompaction()
+	if err := l.Roll(); err != nil {
+		return err
+	}
+	if _, err := l.SetLogStart(l.SetHighWatermark(l.LogEnd())); err != nil {
+		return err
+	}
+	if _, err := l.dropBelowStart(retentionPlan{}); err != nil {
+		return err
+	}
+	if l.NumSegments() > 1 {
+		return errCleaning
+	}
+	if err := syncError(l.fs.SyncDir(l.Dir())); err != nil {
+		return diskError(l.Dir(), "truncate", err)
+	}
+	l.withdrawExtent()
+	if err := l.RestartAt(0); err != nil {
+		return err
+	}
+	return l.saveCut()
+}
+
+// withdrawExtent records that nothing is known about the log, until its next change.
+func (l *Log) withdrawExtent() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if s := &l.extent; s.recorder != nil {
+		s.recorded = Extent{}
+		s.recorder.Record(l.mu.topicID, s.recorded)
+	}
+}
