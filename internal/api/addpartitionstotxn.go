@@ -108,6 +108,8 @@ func (h *AddPartitionsToTxn) answer(ctx context.Context, version int16, q *kmsg.
 	for i, p := range ps {
 		if !existing(img, p) {
 			out[i], missing = kerr.UnknownTopicOrPartition.Code, true
+		} else if err := refuseMirror(img, p.Topic); err != nil && !q.VerifyOnly {
+			out[i], missing = err.Code, true
 		}
 	}
 	if missing {

@@ -26,6 +26,7 @@ type AlterConfigs struct {
 	NodeID  int32
 	Configs Configs // nil: values of this broker are not judged here
 	Loggers Loggers
+	Leader  func() int32 // the active controller; may be nil
 	// ValidateSecurity checks dynamic values, this broker's or the defaults, against its secured listeners; it may be nil.
 	ValidateSecurity func(values map[string]string, perBroker bool) error
 	// OnController is set on controller listeners.
@@ -81,9 +82,7 @@ func (h *AlterConfigs) Handle(ctx context.Context, c *Call, r kmsg.Request) wire
 				own[i] = h.changeLoggers(&x, loggers[x.ResourceName] > 1, req.ValidateOnly)
 				continue
 			}
-			if err := h.check(x.ResourceType, x.ResourceName, func(current map[string]string) (map[string]string, error) {
-				return changed(current, x.Configs)
-			}); err != nil {
+			if err := h.checkIncremental(&x); err != nil {
 				own[i] = err
 			} else {
 				rest.Resources = append(rest.Resources, x)

@@ -38,6 +38,7 @@ type DescribeConfigs struct {
 	Limits     *limit.Set        // may be nil
 	Notices    *notice.Journal   // may be nil
 	Tiers      RemoteReporter    // may be nil
+	Mirrors    MirrorReporter    // may be nil
 }
 
 // Key is DescribeConfigs.
@@ -67,7 +68,9 @@ func (h *DescribeConfigs) Handle(_ context.Context, c *Call, r kmsg.Request) wir
 		}
 		// Keys that are filtered out were built all the same: charging for them limits the time that a request takes.
 		const filteredKeyCost = 32
-		if err := c.Conn.Reserve(wire.PrepareResponse(&row) + int64(len(entries)-len(row.Configs))*filteredKeyCost); err != nil {
+		filtered := int64(len(entries) - len(row.Configs))
+		row.Configs = append(row.Configs, mirrorState(img, req, q)...)
+		if err := c.Conn.Reserve(wire.PrepareResponse(&row) + filtered*filteredKeyCost); err != nil {
 			return refuseConfigs(req, err)
 		}
 		res.Resources = append(res.Resources, row)
@@ -104,10 +107,14 @@ func (h *DescribeConfigs) entries(img *image.Image, broker brokerEntries, q *kms
 		if reason := config.InvalidTopicName(q.ResourceName); reason != "" {
 			return nil, refuse(kerr.InvalidTopicException, reason)
 		}
-		if _, ok := img.Topic(q.ResourceName); !ok {
+		t, ok := img.Topic(q.ResourceName)
+		if !ok {
 			return nil, kerr.UnknownTopicOrPartition
 		}
-		entries := eff.DescribeTopic(img.Configs(image.ResourceTopic, q.ResourceName))
+		entries, err := h.withMirrorStatus(eff.DescribeTopic(img.Configs(image.ResourceTopic, q.ResourceName)), q.ConfigNames, t.ID)
+		if err != nil {
+			return nil, err
+		}
 		return withRemoteUsage(entries, q.ConfigNames, func() []tier.Usage { return broker.remote()[q.ResourceName] })
 	case kmsg.ConfigResourceTypeBroker:
 		if q.ResourceName == "" {
@@ -120,7 +127,11 @@ func (h *DescribeConfigs) entries(img *image.Image, broker brokerEntries, q *kms
 		if int32(id) != h.NodeID {
 			return nil, refuse(kerr.InvalidRequest, fmt.Sprintf("Unexpected broker id, expected %d or empty string, but received %s", h.NodeID, q.ResourceName))
 		}
-		return h.withReports(broker.call, withDetectionKey(eff, broker.own(), q.ConfigNames), q.ConfigNames)
+		entries, err := h.withLinkStatus(withDetectionKey(eff, broker.own(), q.ConfigNames), q.ConfigNames)
+		if err != nil {
+			return nil, err
+		}
+		return h.withReports(broker.call, entries, q.ConfigNames)
 	case kmsg.ConfigResourceTypeGroupConfig:
 		if q.ResourceName == "" {
 			return nil, refuse(kerr.InvalidRequest, "Group name must not be empty")

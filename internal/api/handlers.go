@@ -44,6 +44,7 @@ type Node struct {
 	Limits     *limit.Set        // may be nil
 	Notices    *notice.Journal   // may be nil
 	Tiers      RemoteReporter
+	Mirrors    MirrorReporter // may be nil
 	Buffers    *batch.Pool
 	Logger     *slog.Logger
 	Loggers    Loggers // whose levels clients may change
@@ -118,7 +119,7 @@ func (n *Node) BrokerTable() *Table {
 		&DescribeProducers{Images: n.Images, Replicas: n.Replicas},
 		&DescribeConfigs{
 			Images: n.Images, Configs: n.Configs, NodeID: n.NodeID, Loggers: n.Loggers, ClockGuard: n.ClockGuard, Limits: n.Limits, Notices: n.Notices,
-			Tiers: n.Tiers,
+			Tiers: n.Tiers, Mirrors: n.Mirrors,
 		},
 		&ListConfigResources{Images: n.Images},
 		&GetTelemetrySubscriptions{n.Telemetry},
@@ -131,7 +132,7 @@ func (n *Node) BrokerTable() *Table {
 	for _, k := range []kmsg.Key{kmsg.AlterConfigs, kmsg.IncrementalAlterConfigs} {
 		handlers = append(handlers, &AlterConfigs{
 			Forward: *n.forwardChange(k, n.Controller), NodeID: n.NodeID, Configs: n.Configs, Loggers: n.Loggers,
-			ValidateSecurity: n.ValidateSecurity,
+			ValidateSecurity: n.ValidateSecurity, Leader: n.Leader,
 		})
 	}
 	handlers = append(handlers, n.groups()...)

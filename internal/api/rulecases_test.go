@@ -288,7 +288,7 @@ func TestGroupsAndTransactionsShowOnlyDescribableTopics(t *testing.T) {
 
 func TestIdempotenceNeedsWriteOnAnyTopicOrIdempotentWrite(t *testing.T) {
 	r := newSecuredRig(t)
-	r.node.IDs = &ProducerIDs{last: 10}
+	r.node.IDs = &ProducerIDs{Images: r.node.Images, Clock: r.clock, last: 10}
 	r.grants.allow("writer", "WRITE TOPIC another")
 	r.grants.allow("old", "IDEMPOTENT_WRITE CLUSTER")
 	r.grants.allow("reader", "READ TOPIC t")

@@ -113,11 +113,11 @@ type configResource struct {
 
 // withholdChanges removes the denied resources from a request, and returns their rows of the response.
 func withholdChanges[T any](
-	h *AlterConfigs, c *Call, rows *[]T, key func(*T) configResource, values func(*T) map[string]string,
+	h *AlterConfigs, c *Call, rows *[]T, key func(*T) configResource, values func(*T) map[string]string, check func(*T) error,
 ) []kmsg.AlterConfigsResponseResource {
 	queues := newQueueRule(c, h.Images)
 	refused := withhold(rows, func(q *T) error {
-		if err := h.checkChange(c, key(q).kind, key(q).name); err != nil || key(q).kind != kmsg.ConfigResourceTypeGroupConfig {
+		if err := check(q); err != nil || key(q).kind != kmsg.ConfigResourceTypeGroupConfig {
 			return err
 		}
 		return queues.check(key(q).name, values(q))
@@ -140,7 +140,9 @@ func withholdChanges[T any](
 func (h *AlterConfigs) guardReplace(ctx context.Context, c *Call, req *kmsg.AlterConfigsRequest, next executor) wire.Response {
 	rows := withholdChanges(h, c, &req.Resources, func(q *kmsg.AlterConfigsRequestResource) configResource {
 		return configResource{q.ResourceType, q.ResourceName}
-	}, replacingValues)
+	}, replacingValues, func(q *kmsg.AlterConfigsRequestResource) error {
+		return h.checkChange(c, q.ResourceType, q.ResourceName)
+	})
 	return handleRest(ctx, c, req, len(req.Resources), next, func(res *kmsg.AlterConfigsResponse) {
 		res.Resources = append(res.Resources, rows...)
 	})
@@ -151,7 +153,15 @@ func (h *AlterConfigs) guardIncremental(
 ) wire.Response {
 	rows := withholdChanges(h, c, &req.Resources, func(q *kmsg.IncrementalAlterConfigsRequestResource) configResource {
 		return configResource{q.ResourceType, q.ResourceName}
-	}, incrementalValues)
+	}, incrementalValues, func(q *kmsg.IncrementalAlterConfigsRequestResource) error {
+		if h.isLinkWork(c, q) {
+			return nil
+		}
+		if err := h.checkChange(c, q.ResourceType, q.ResourceName); err != nil {
+			return err
+		}
+		return c.checkMirrorEdits(h.Images, q)
+	})
 	return handleRest(ctx, c, req, len(req.Resources), next, func(res *kmsg.IncrementalAlterConfigsResponse) {
 		for _, row := range rows {
 			res.Resources = append(res.Resources, kmsg.IncrementalAlterConfigsResponseResource(row))

@@ -37,7 +37,7 @@ func guardCreateTopics(ctx context.Context, c *Call, req *kmsg.CreateTopicsReque
 		if t.Topic == rpc.Topic {
 			return refuse(kerr.InvalidRequest, "Creation of internal topic "+rpc.Topic+" is prohibited.")
 		}
-		return unless(c.checkCreate(t.Topic) == nil, errCreateDenied)
+		return unless(c.checkCreateTopic(t) == nil, errCreateDenied)
 	})
 	return handleRest(ctx, c, req, len(req.Topics), next, func(res *kmsg.CreateTopicsResponse) {
 		for i := range res.Topics {

@@ -15,6 +15,7 @@ import (
 func (b *Broker) openTxns() {
 	b.ids = &api.ProducerIDs{
 		Controller: b.quorum, NodeID: b.o.Node.NodeID, Epoch: func() int64 { return b.lifecycle.Epoch() }, Images: b.quorum.Images(),
+		Clock: b.clock,
 	}
 	b.txns = txns.New(txns.Options{
 		NodeID: b.o.Node.NodeID, Image: b.image, NewID: b.ids.Next,

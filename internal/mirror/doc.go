@@ -9,6 +9,8 @@
 //	topic.go   Topic, its states and their order
 //	cuts.go    offsets for each partition of a topic
 //	set.go     Set, the parsed value of all keys
+//	proposal.go  what a request asks for
+//	change.go  the checks of a change against the stored state
 //	status.go  what brokers report
 //
 // Values that a Set returns are shared and never change. To change one, copy it with Next and send its Edits.

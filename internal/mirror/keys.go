@@ -40,6 +40,8 @@ const (
 const (
 	MaxLinks      = 32
 	MaxNameLength = 64
+	// MaxEdits limits one request. A topic needs one edit, and one more for each 1,000 of its starts and of its cuts.
+	MaxEdits = 10_000
 	// MaxValueBytes is the limit of any config's value.
 	MaxValueBytes = 1<<15 - 1
 )

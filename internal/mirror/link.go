@@ -23,6 +23,8 @@ type Link struct {
 	Bootstrap string `json:"bootstrap"`
 	// SourceClusterID is empty until the source was reached. Afterwards it cannot change.
 	SourceClusterID string `json:"sourceClusterId,omitempty"`
+	// FirstProducerID is where the cluster's producer ids continued when the link was created. The controller sets it.
+	FirstProducerID int64 `json:"firstProducerId,omitempty"`
 
 	Topics        string `json:"topics"`
 	ExcludeTopics string `json:"excludeTopics,omitempty"`
@@ -143,7 +145,9 @@ func parseLink(name, value string, source *string) *Link {
 	if err == nil {
 		err = l.Compile()
 	}
-	l.Err = err
+	if err != nil {
+		l.Counter, l.Err = max(l.Counter, 0), err
+	}
 	return l
 }
 
@@ -161,6 +165,8 @@ func NewSource(bootstrap []string, properties map[string]string) (Source, error)
 	return parseSource(encode(sourceFields{bootstrap, properties}))
 }
 
+var errSourceForm = errors.New("the source is not a JSON object with bootstrap and properties")
+
 // parseSource quotes nothing of the value in its errors.
 func parseSource(value string) (Source, error) {
 	var f sourceFields
@@ -168,7 +174,7 @@ func parseSource(value string) (Source, error) {
 		return Source{}, fmt.Errorf("the source's addresses and properties take %d bytes, and the limit is %d", len(value), MaxValueBytes)
 	}
 	if json.Unmarshal([]byte(value), &f) != nil {
-		return Source{}, errors.New("the source is not a JSON object with bootstrap and properties")
+		return Source{}, errSourceForm
 	}
 	if len(f.Bootstrap) == 0 {
 		return Source{}, errors.New("the source has no address")

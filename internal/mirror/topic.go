@@ -126,9 +126,9 @@ func (t *Topic) Next(state State) Topic {
 
 // Edits returns the edits that store the topic. The controller deletes the keys that it no longer needs.
 func (t *Topic) Edits() []Edit {
-	edits := []Edit{set(topicPrefix+t.ID.String(), encode(storedTopic{t, len(t.Starts), len(t.Cuts)}))}
-	edits = appendCuts(edits, startsPrefix, t.ID, t.Starts)
-	return appendCuts(edits, cutsPrefix, t.ID, t.Cuts)
+	edits := appendCuts(nil, startsPrefix, t.ID, t.Starts)
+	edits = appendCuts(edits, cutsPrefix, t.ID, t.Cuts)
+	return append(edits, set(topicPrefix+t.ID.String(), encode(storedTopic{t, len(t.Starts), len(t.Cuts)})))
 }
 
 // parseTopic always returns a topic. lookup returns the values of other keys.

@@ -91,6 +91,8 @@ type Step struct {
 	Level int16
 	// NewID is a producer id that nobody has, -1 when none is at hand.
 	NewID int64
+	// RetiredBelow bounds the producer ids that mirrored records may also have.
+	RetiredBelow int64
 }
 
 func (s Step) ms() int64 { return s.Wall.StampMs(s.Now) }

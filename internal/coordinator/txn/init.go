@@ -58,7 +58,8 @@ func (c *Core) Init(s Step, id string, timeoutMs int32, was Identity) (Result, I
 // producer id.
 func (c *Core) bump(s Step, t *Txn, timeoutMs int32, was Identity) (Result, Identity, *kerr.Error) {
 	known := was != NoIdentity()
-	if exhausted(t.Epoch) {
+	// A running producer keeps a retired id, because its repeated request could not be told from that of a fenced one.
+	if exhausted(t.Epoch) || !known && t.ProducerID < s.RetiredBelow {
 		switch {
 		case known && was.Epoch != t.Epoch:
 			// Kafka fails on an assertion here.

@@ -157,8 +157,10 @@ func (c *Coordinator) decide(m *member, v view, id int64, take func(txn.Step) tx
 }
 
 func (c *Coordinator) step(v view, id int64) txn.Step {
+	img := c.o.Image()
 	return txn.Step{
-		Now: c.o.Clock.Now(), Wall: c.o.ClockGuard.Bounds(), State: v.State, Level: c.o.Image().Features().Level(image.FeatureTransaction), NewID: id,
+		Now: c.o.Clock.Now(), Wall: c.o.ClockGuard.Bounds(), State: v.State, Level: img.Features().Level(image.FeatureTransaction), NewID: id,
+		RetiredBelow: img.Mirrors().RetiredBelow(),
 	}
 }
 

@@ -102,7 +102,7 @@ func (c *Core) incremental(s Step, res image.Resource, configs []kmsg.Incrementa
 		return nil, err
 	}
 	slices.SortFunc(ops, func(a, b configOp) int { return strings.Compare(a.key, b.key) })
-	return c.alterKnown(s, res, ops, nil)
+	return c.alterWithMirrors(s, res, ops)
 }
 
 // AlterConfigs replaces all values of resources: keys that the request does not name go back to their defaults. Deprecated by
@@ -188,6 +188,9 @@ func checkResourceName(res image.Resource) *Error {
 
 // alterKnown is alterResource for a resource that must be there.
 func (c *Core) alterKnown(s Step, res image.Resource, ops []configOp, dropped []string) ([]records.Versioned, *Error) {
+	if err := refuseMirrorOps(res, ops); err != nil {
+		return nil, err
+	}
 	recs, err := c.alterResource(s.Image, res, ops, dropped)
 	if err == nil && s.Direct {
 		err = refuseNewCordons(s.Image, recs)

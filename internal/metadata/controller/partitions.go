@@ -40,7 +40,9 @@ func (c *Core) CreatePartitions(s Step, req *kmsg.CreatePartitionsRequest) Resul
 		case tooMany:
 			err = refuse(kerr.PolicyViolation, "Excessively large number of additional partitions per request.")
 		default:
-			added, err = c.addPartitions(s, d.Image(), rt)
+			if err = checkOwnPartitions(s.Image, rt.Topic); err == nil {
+				added, err = c.addPartitions(s, d.Image(), rt)
+			}
 		}
 		if err == nil {
 			err = s.takeMutations(len(added))

@@ -135,6 +135,7 @@ func (c *Core) createTopic(s Step, img *image.Image, rt *kmsg.CreateTopicsReques
 	if err := checkNewTopic(img, rt.Topic); err != nil {
 		return nil, none, err
 	}
+	rt, mirrored := withoutCreateKey(rt)
 	configs, configRecords, err := c.newTopicConfigs(img, rt)
 	if err != nil {
 		return nil, none, err
@@ -149,7 +150,13 @@ func (c *Core) createTopic(s Step, img *image.Image, rt *kmsg.CreateTopicsReques
 	id := uuid.Random(s.Rand)
 	topic := records.NewTopicRecord()
 	topic.Name, topic.TopicID = rt.Topic, id
-	recs := append([]records.Versioned{{Record: &topic}}, configRecords...)
+	var recs []records.Versioned
+	if mirrored != nil {
+		if recs, err = newMirror(s, rt.Topic, id, *mirrored); err != nil {
+			return nil, none, err
+		}
+	}
+	recs = append(append(recs, records.Versioned{Record: &topic}), configRecords...)
 	for i, p := range parts {
 		recs = append(recs, p.Record(image.PartitionID{Topic: id, Partition: int32(i)}, img.Features()))
 	}
@@ -403,6 +410,7 @@ func (c *Core) DeleteTopics(s Step, req *kmsg.DeleteTopicsRequest) Result {
 		r := records.NewRemoveTopicRecord()
 		r.TopicID = t.ID
 		recs = append(recs, records.Versioned{Record: &r})
+		recs = append(recs, mirrorRecords(s.Image.Mirrors().DeleteTopic(t.ID))...)
 	}
 	return Result{Records: recs, Response: resp, Atomic: true}
 }

@@ -1,6 +1,7 @@
 package image
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
@@ -43,4 +44,26 @@ func (i *Image) writeMirrors(sink recordSink) bool {
 		}
 	}
 	return true
+}
+
+// MirrorFeature is the range with which a node that can mirror registers. It is never finalized, so that Apache Kafka can
+// join again once the mirrors have ended.
+func MirrorFeature() FeatureRange { return FeatureRange{Name: "weir.mirror.version", Max: 1} }
+
+// SupportsMirrors reports whether a registration has MirrorFeature.
+func SupportsMirrors(ranges []FeatureRange) bool {
+	_, listed := SupportedRange(ranges, MirrorFeature().Name)
+	return listed
+}
+
+// CheckMirrorSupport returns an error if a node is registered without MirrorFeature.
+func (i *Image) CheckMirrorSupport(node int32) error {
+	const why = "is Apache Kafka or an older Weir, which cannot mirror; upgrade it, or unregister it if it is gone"
+	if b, ok := i.Broker(node); ok && !SupportsMirrors(b.Features) {
+		return fmt.Errorf("broker %d %s", node, why)
+	}
+	if c, ok := i.Controller(node); ok && !SupportsMirrors(c.Features) {
+		return fmt.Errorf("controller %d %s", node, why)
+	}
+	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -55,6 +56,11 @@ func (o *ControllerOptions) due(i *image.Image) bool {
 	return i.Features().ControllerRegistrations() && (!ok || c.Incarnation != o.Incarnation)
 }
 
+// withMirrors adds what only registrations say: clients cannot finalize it, so ApiVersions does not list it.
+func withMirrors(features []image.FeatureRange) []image.FeatureRange {
+	return append(slices.Clip(features), image.MirrorFeature())
+}
+
 func (o *ControllerOptions) register(ctx context.Context) (again bool, err error) {
 	req := kmsg.NewPtrControllerRegistrationRequest()
 	req.ControllerID, req.IncarnationID = o.NodeID, o.Incarnation
@@ -63,7 +69,7 @@ func (o *ControllerOptions) register(ctx context.Context) (again bool, err error
 		l.Name, l.Host, l.Port, l.SecurityProtocol = e.Name, e.Host, e.Port, e.Protocol
 		req.Listeners = append(req.Listeners, l)
 	}
-	for _, f := range o.Features {
+	for _, f := range withMirrors(o.Features) {
 		n := kmsg.NewControllerRegistrationRequestFeature()
 		n.Name, n.MinSupportedVersion, n.MaxSupportedVersion = f.Name, f.Min, f.Max
 		req.Features = append(req.Features, n)

@@ -1,0 +1,105 @@
+package api
+
+import (
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/config"
+	"weir/internal/metadata/image"
+	"weir/internal/mirror"
+	"weir/internal/protocol/uuid"
+)
+
+// MirrorReporter describes what a broker does for mirrors.
+type MirrorReporter interface {
+	// MirrorStatus returns the partitions of a mirror topic that the broker leads.
+	MirrorStatus(topic uuid.UUID) []mirror.Status
+	// LinkStatus returns the links that the broker runs.
+	LinkStatus() []mirror.LinkStatus
+}
+
+// withMirrorStatus adds the status of a topic's partitions to its entries if the request names it.
+func (h *DescribeConfigs) withMirrorStatus(entries []config.Entry, names []string, topic uuid.UUID) ([]config.Entry, error) {
+	if h.Mirrors == nil || !slices.Contains(names, mirror.StatusKey) {
+		return entries, nil
+	}
+	entry, err := jsonEntry(mirror.StatusKey, "How the partitions that this broker leads are mirrored.", h.Mirrors.MirrorStatus(topic))
+	return append(entries, entry), err
+}
+
+// withLinkStatus adds the status of a broker's links to its entries if the request names it.
+func (h *DescribeConfigs) withLinkStatus(entries []config.Entry, names []string) ([]config.Entry, error) {
+	if h.Mirrors == nil || !slices.Contains(names, mirror.StatusKey) {
+		return entries, nil
+	}
+	entry, err := jsonEntry(mirror.StatusKey, "The mirror links that this broker runs.", h.Mirrors.LinkStatus())
+	return append(slices.Clip(entries), entry), err
+}
+
+// mirrorState returns the rows that mirror.StateKey stands for, if the request names it.
+func mirrorState(img *image.Image, req *kmsg.DescribeConfigsRequest, q *kmsg.DescribeConfigsRequestResource) []kmsg.DescribeConfigsResponseResourceConfig {
+	if q.ResourceType != kmsg.ConfigResourceTypeBroker || q.ResourceName != "" || !slices.Contains(q.ConfigNames, mirror.StateKey) {
+		return nil
+	}
+	rows := []kmsg.DescribeConfigsResponseResourceConfig{configRow(req, reportEntry(mirror.StateKey, "The version of the keys of mirroring.", "1"))}
+	for key, value := range img.Mirrors().Public() {
+		entry := reportEntry(key, "", value)
+		entry.Source = config.SourceClusterDefault
+		rows = append(rows, configRow(req, entry))
+	}
+	return rows
+}
+
+// mirrorEdits returns the edits of mirroring in a resource, and whether it has nothing else.
+func mirrorEdits(q *kmsg.IncrementalAlterConfigsRequestResource) (edits []mirror.Edit, only bool) {
+	if q.ResourceType != kmsg.ConfigResourceTypeBroker || q.ResourceName != "" {
+		return nil, false
+	}
+	for _, kv := range q.Configs {
+		switch {
+		case !mirror.IsKey(kv.Name):
+		case kv.Op == kmsg.IncrementalAlterConfigOpDelete:
+			edits = append(edits, mirror.Edit{Key: kv.Name})
+		default:
+			edits = append(edits, mirror.Edit{Key: kv.Name, Value: kv.Value})
+		}
+	}
+	return edits, len(edits) > 0 && len(edits) == len(q.Configs)
+}
+
+// checkIncremental is check, except that only the controller validates mirrors. One that cannot would store any value.
+func (h *AlterConfigs) checkIncremental(q *kmsg.IncrementalAlterConfigsRequestResource) error {
+	edits, only := mirrorEdits(q)
+	if len(edits) > 0 && h.Leader != nil {
+		if err := h.Images.Image().CheckMirrorSupport(h.Leader()); err != nil {
+			return refuse(kerr.PolicyViolation, err.Error())
+		}
+	}
+	if only {
+		return nil
+	}
+	return h.check(q.ResourceType, q.ResourceName, func(current map[string]string) (map[string]string, error) {
+		return changed(current, q.Configs)
+	})
+}
+
+// refuseMirror returns the error with which a transaction may not add a partition of this topic, or nil. Clients retry the one
+// for a mirror that is about to end.
+func refuseMirror(img *image.Image, topic string) *kerr.Error {
+	if img.Mirrors().NumActive() == 0 {
+		return nil
+	}
+	t, ok := img.Topic(topic)
+	if !ok {
+		return nil
+	}
+	switch state := img.Mirrors().Topic(t.ID); {
+	case state.Writable():
+		return nil
+	case state.State.IsEnding():
+		return kerr.CoordinatorLoadInProgress
+	}
+	return kerr.PolicyViolation
+}

@@ -1,0 +1,68 @@
+package api
+
+import (
+	"context"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/base/clock"
+	"weir/internal/metadata/image"
+)
+
+// ProducerIDs hands out single producer ids from blocks that the controller allocates to this broker.
+type ProducerIDs struct {
+	Controller Controller
+	NodeID     int32
+	// Epoch is this broker's registered epoch.
+	Epoch  func() int64
+	Images Images
+	Clock  clock.Clock
+
+	once       sync.Once
+	turn       chan struct{} // holds a token while nobody uses the block; the simulation cannot wait for a mutex
+	next, last int64         // [next, last) is left of the block
+}
+
+// Next returns an id that no other producer has. It asks the controller for a new block when the present one is used up, or a
+// new mirror link has retired it.
+func (p *ProducerIDs) Next(ctx context.Context) (int64, error) {
+	p.once.Do(func() {
+		p.turn = make(chan struct{}, 1)
+		p.turn <- struct{}{}
+	})
+	if _, err := clock.Receive(ctx, p.Clock, p.turn, nil); err != nil {
+		return 0, err
+	}
+	defer func() { p.turn <- struct{}{} }()
+	for p.next == p.last || p.next < p.Images.Image().Mirrors().RetiredBelow() {
+		if err := p.refill(ctx); err != nil {
+			return 0, err
+		}
+	}
+	id := p.next
+	p.next++
+	return id, nil
+}
+
+func (p *ProducerIDs) refill(ctx context.Context) error {
+	req := kmsg.NewPtrAllocateProducerIDsRequest()
+	req.BrokerID, req.BrokerEpoch = p.NodeID, p.Epoch()
+	r, err := p.Controller.Do(ctx, req)
+	if err != nil {
+		return err
+	}
+	res := r.(*kmsg.AllocateProducerIDsResponse)
+	if err := kerr.ErrorForCode(res.ErrorCode); err != nil {
+		return err
+	}
+	// The block is used only once this broker has seen it committed, so that an id is never given out twice.
+	end := res.ProducerIDStart + int64(res.ProducerIDLen)
+	img := p.Images.WaitFor(ctx, func(i *image.Image) bool { return i.NextProducerID() >= end })
+	if img.NextProducerID() < end {
+		return context.Cause(ctx)
+	}
+	p.next, p.last = res.ProducerIDStart, end
+	return nil
+}

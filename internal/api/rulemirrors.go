@@ -1,0 +1,73 @@
+package api
+
+import (
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/metadata/image"
+	"weir/internal/mirror"
+)
+
+// Rules for links and mirror topics. The broker that runs a link needs only CLUSTER_ACTION to manage its topics, since that
+// already lets it act in anybody's name.
+
+func (c *Call) isBroker() bool { return c.permitsCluster(kmsg.ACLOperationClusterAction) }
+
+// checkCreateTopic is checkCreate, and knows mirror topics.
+func (c *Call) checkCreateTopic(t *kmsg.CreateTopicsRequestTopic) error {
+	if slices.ContainsFunc(t.Configs, func(kv kmsg.CreateTopicsRequestTopicConfig) bool { return kv.Name == mirror.CreateKey }) {
+		if c.isBroker() {
+			return nil
+		}
+		if err := c.checkCluster(kmsg.ACLOperationAlterConfigs); err != nil {
+			return err
+		}
+	}
+	return c.checkCreate(t.Topic)
+}
+
+// isLinkWork reports whether a broker changes only keys of mirroring, or the configs of a mirror topic.
+func (h *AlterConfigs) isLinkWork(c *Call, q *kmsg.IncrementalAlterConfigsRequestResource) bool {
+	if q.ResourceType == kmsg.ConfigResourceTypeTopic {
+		img := h.Images.Image()
+		t, ok := img.Topic(q.ResourceName)
+		return ok && !img.Mirrors().Topic(t.ID).Writable() && c.isBroker()
+	}
+	_, only := mirrorEdits(q)
+	return only && c.isBroker()
+}
+
+// checkMirrorEdits asks for the permissions that an edit would otherwise bypass: a link that copies ACLs can grant anything,
+// and a reversal deletes records.
+func (c *Call) checkMirrorEdits(images Images, q *kmsg.IncrementalAlterConfigsRequestResource) error {
+	edits, _ := mirrorEdits(q)
+	if len(edits) == 0 {
+		return nil
+	}
+	p, err := mirror.ParseEdits(edits)
+	if err != nil {
+		return refuse(kerr.InvalidConfig, err.Error())
+	}
+	for _, l := range p.Links {
+		if l.ACLs != "" && c.checkCluster(kmsg.ACLOperationAlter) != nil {
+			return refuse(kerr.ClusterAuthorizationFailed, "A link that copies ACLs needs ALTER on the cluster.")
+		}
+	}
+	return c.checkReversals(images.Image(), p.Topics)
+}
+
+func (c *Call) checkReversals(img *image.Image, topics []*mirror.Topic) error {
+	for _, t := range topics {
+		if t.State != mirror.Truncating {
+			continue
+		}
+		if err := c.checkTopicID(kmsg.ACLOperationDelete, img, t.ID); kind(err) == kerr.TopicAuthorizationFailed {
+			return refuse(kerr.TopicAuthorizationFailed, "Turning a topic into a mirror needs DELETE on it.")
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
