@@ -102,6 +102,7 @@ type Broker struct {
 	shareState *sharestore.Coordinator
 	delivery   *delivery.Manager
 	tiering    tiering
+	mirroring  mirroring
 
 	lifecycle  *lifecycle.Lifecycle
 	liveness   *liveness.Watch

@@ -95,7 +95,7 @@ func (b *Broker) dirOffline(d *dirs.Dir, logs []*storage.Log, err error) {
 
 // openReplicas makes the replica manager follow the image.
 func (b *Broker) openReplicas() {
-	b.replicas = replication.New(b.withTiering(b.replicaOptions()))
+	b.replicas = replication.New(b.withMirroring(b.withTiering(b.replicaOptions())))
 	b.configs = b.replicas
 	b.quorum.Subscribe(b.replicas)
 	b.openMarkers()

@@ -43,6 +43,7 @@ func (b *Broker) parts() []part {
 			skip: !broker, check: b.checkCoordinators, start: try(b.openCoordinators),
 			stop: stops{draining: b.drainCoordinators, closing: b.closeCoordinators},
 		},
+		{skip: !broker, start: do(b.openMirroring), run: b.runCopier},
 		{skip: !broker, start: do(b.openReplicas), run: func(ctx context.Context) error { return b.replicas.Run(ctx) }},
 		{skip: !broker, start: do(b.openCleaner), run: b.runCleaner},
 		{run: func(ctx context.Context) error { b.watchProblems(ctx); return nil }},
@@ -71,6 +72,7 @@ func (b *Broker) parts() []part {
 		{start: do(func() { b.metalog.KeepReserve(reserveBytes) })}, // before clients can take the space
 		{skip: !broker, start: do(func() { b.clients.Start() })},
 		{skip: !tiered, start: do(func() { close(b.tiering.caughtUp) })},
+		{skip: !broker, start: do(func() { close(b.mirroring.caughtUp) })},
 	}
 }
 

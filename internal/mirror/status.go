@@ -46,6 +46,8 @@ type Transaction struct {
 type Problem struct {
 	Cause   Cause  `json:"cause"`
 	Message string `json:"message"` // never with credentials
+	// Offset is the value for Topic.AcceptGaps that accepts a Gap or Tombstones; 0 if the stop cannot be accepted.
+	Offset int64 `json:"offset,omitempty"`
 }
 
 // Cause is a kind of Problem.

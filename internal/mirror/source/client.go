@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/mirror"
 )
 
 // AnyBroker stands for whichever broker responds.
@@ -67,7 +68,7 @@ func (c *Client) Brokers() []int32 {
 
 // Metadata describes the named topics, or all if topics is nil. It never creates one.
 func (c *Client) Metadata(ctx context.Context, topics []string) (*kmsg.MetadataResponse, error) {
-	res, err := c.Do(ctx, AnyBroker, newMetadataRequest(topics))
+	res, err := c.Do(ctx, AnyBroker, NewMetadataRequest(topics))
 	if err != nil {
 		return nil, err
 	}
@@ -79,7 +80,8 @@ func (c *Client) Metadata(ctx context.Context, topics []string) (*kmsg.MetadataR
 	return m, nil
 }
 
-func newMetadataRequest(topics []string) *kmsg.MetadataRequest {
+// NewMetadataRequest returns the request that Metadata sends.
+func NewMetadataRequest(topics []string) *kmsg.MetadataRequest {
 	req := kmsg.NewPtrMetadataRequest()
 	req.AllowAutoTopicCreation = false
 	if topics != nil {
@@ -256,10 +258,7 @@ func (c *Client) dialAny(ctx context.Context) (Conn, error) {
 }
 
 // Lasting reports whether err needs an operator.
-func Lasting(err error) bool {
-	lasting := []error{ErrSelf, ErrOtherCluster, ErrTooOld, ErrTLS, ErrLogin, ErrSettings}
-	return slices.ContainsFunc(lasting, func(kind error) bool { return errors.Is(err, kind) })
-}
+func Lasting(err error) bool { return Classify(err) != mirror.Unreachable }
 
 // dial returns a connection that leads to the source's cluster.
 func (c *Client) dial(ctx context.Context, to Endpoint) (Conn, error) {
@@ -274,7 +273,7 @@ func (c *Client) dial(ctx context.Context, to Endpoint) (Conn, error) {
 		err = errors.New("it is not a broker's listener")
 	} else if conn.MaxVersion(kmsg.Fetch) < minFetch || conn.MaxVersion(kmsg.Metadata) < minMetadata {
 		err = ErrTooOld
-	} else if res, err = Call(ctx, c.o.Clock, c.o.Timeout, conn, newMetadataRequest([]string{})); err == nil {
+	} else if res, err = Call(ctx, c.o.Clock, c.o.Timeout, conn, NewMetadataRequest([]string{})); err == nil {
 		err = c.learn(res.(*kmsg.MetadataResponse))
 	}
 	if err != nil {

@@ -17,6 +17,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/escape"
+	"weir/internal/mirror"
 )
 
 // Conn is one connection to a broker of the source. After Do has returned an error, its user closes it.
@@ -61,6 +62,25 @@ var (
 	ErrLogin        = errors.New("the login at the source failed")
 	ErrSettings     = errors.New("the source's client properties are not usable")
 )
+
+// Classify returns the cause that stands for an error of this package.
+func Classify(err error) mirror.Cause {
+	switch {
+	case errors.Is(err, ErrSelf):
+		return mirror.SameCluster
+	case errors.Is(err, ErrOtherCluster):
+		return mirror.WrongSource
+	case errors.Is(err, ErrTooOld):
+		return mirror.TooOld
+	case errors.Is(err, ErrTLS):
+		return mirror.TLSFailed
+	case errors.Is(err, ErrLogin):
+		return mirror.LoginFailed
+	case errors.Is(err, ErrSettings):
+		return mirror.BadLink
+	}
+	return mirror.Unreachable
+}
 
 var errClosed = errors.New("the client of the source is closed")
 

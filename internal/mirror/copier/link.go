@@ -1,0 +1,347 @@
+package copier
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/base/clock"
+	"weir/internal/base/notice"
+	"weir/internal/mirror"
+	"weir/internal/mirror/source"
+	"weir/internal/protocol/uuid"
+)
+
+// longLinkConnections is the number of connections to each leader across a long link, where socket buffers limit each one.
+const longLinkConnections = 8
+
+// maxWitnesses is how many of the source's brokers are asked who leads a partition that is being drained.
+const maxWitnesses = 3
+
+// link finds fetchers for the partitions that one source supplies.
+type link struct {
+	c         *Copier
+	name      string
+	source    mirror.Source
+	clusterID string
+	end       context.CancelFunc
+	wake      chan struct{}
+	throttle  throttle
+	long      atomic.Bool
+
+	// Of its task. Fetchers are started after client is set.
+	client    *source.Client
+	rotatedAt time.Time
+
+	mu         sync.Mutex
+	added      []*part
+	fetchers   map[fetcherKey]*fetcher
+	reportedAt time.Time
+}
+
+func startLink(ctx context.Context, c *Copier, settings *mirror.Link) *link {
+	l := &link{
+		c: c, name: settings.Name, source: settings.Source, clusterID: settings.SourceClusterID,
+		wake: make(chan struct{}, 1), fetchers: map[fetcherKey]*fetcher{},
+	}
+	l.throttle.setRate(settings.BytesPerSecond)
+	ctx, l.end = context.WithCancel(ctx)
+	c.start(func() { l.run(ctx) })
+	return l
+}
+
+func (l *link) add(p *part) {
+	l.mu.Lock()
+	l.added = append(l.added, p)
+	l.mu.Unlock()
+	poke(l.wake)
+}
+
+// report logs a lasting failure, at most once in each MaxBackoff however many partitions have it.
+func (l *link) report(p *part, problem mirror.Problem) {
+	o := &l.c.o
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if now := o.Clock.Now(); now.Sub(l.reportedAt) >= o.MaxBackoff {
+		l.reportedAt = now
+		clock.Go(o.Clock, func() {
+			notice.Report(o.Logger, notice.MirrorSourceFailing, l.name, "partition", p.replica.String(), "cause", string(problem.Cause), "reason", problem.Message)
+		})
+	}
+}
+
+// lookup is a partition whose leader is to be found.
+type lookup struct {
+	*part
+	turn     int
+	draining bool
+	failing  bool
+}
+
+func (l *link) run(ctx context.Context) {
+	o := &l.c.o
+	var parts []*part
+	refreshAt, spread := o.Clock.Now().Add(o.Refresh), false
+	for ctx.Err() == nil {
+		l.mu.Lock()
+		parts, l.added = append(parts, l.added...), nil
+		l.mu.Unlock()
+		now := o.Clock.Now()
+		all := !now.Before(refreshAt) || spread != l.long.Load()
+		if all {
+			refreshAt, spread = now.Add(o.Refresh), l.long.Load()
+		}
+		var due []lookup
+		var next time.Time
+		if parts, due, next = l.findDue(parts, now, all, refreshAt); len(due) > 0 {
+			l.locate(ctx, due, all)
+			clock.Sleep(ctx, o.Clock, o.MinBackoff)
+			continue
+		}
+		over, stop := clock.After(o.Clock, next.Sub(now))
+		clock.Select(ctx, o.Clock, l.wake, over, nil)
+		stop()
+	}
+	if l.client != nil {
+		l.client.Close()
+	}
+}
+
+// findDue returns the partitions that still belong to the link, those to look up now, and when to look again, at the latest at next.
+func (l *link) findDue(parts []*part, now time.Time, all bool, next time.Time) ([]*part, []lookup, time.Time) {
+	var due []lookup
+	parts = slices.DeleteFunc(parts, func(p *part) bool {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		switch {
+		case p.link != l:
+			if p.listed == l {
+				p.listed = nil
+			}
+			return true
+		case p.core.Stop().Cause != "", p.fetcher != nil && !all:
+		case p.fetcher != nil || !now.Before(p.notBefore):
+			due = append(due, lookup{p, p.turn, p.topic.State == mirror.Draining, p.backoff > l.c.o.MinBackoff})
+		case p.notBefore.Before(next):
+			next = p.notBefore
+		}
+		return false
+	})
+	return parts, due, next
+}
+
+// locate asks the source who leads the partitions, and gives each to a fetcher.
+func (l *link) locate(ctx context.Context, due []lookup, refresh bool) {
+	o := &l.c.o
+	var names []string
+	for _, x := range due {
+		names = append(names, x.replica.Topic())
+	}
+	slices.Sort(names)
+	names = slices.Compact(names)
+	// One broker's metadata can be stale for as long as it is cut off from its controller.
+	suspect := refresh || slices.ContainsFunc(due, func(x lookup) bool { return x.failing })
+	if now := o.Clock.Now(); suspect && l.client != nil && now.Sub(l.rotatedAt) >= o.MaxBackoff {
+		l.rotatedAt = now
+		l.client.Rotate()
+	}
+	view, err := l.describe(ctx, names)
+	var witnesses []leaders
+	var witnessErr error
+	if err == nil && slices.ContainsFunc(due, func(x lookup) bool { return x.draining }) {
+		witnesses, witnessErr = l.askWitnesses(ctx, names)
+	}
+	if ctx.Err() != nil {
+		return
+	}
+	for _, x := range due {
+		var to route
+		var problem mirror.Problem
+		switch {
+		case err != nil:
+			problem = problemOf(err)
+		case x.draining && witnessErr != nil:
+			problem = problemOf(witnessErr)
+		default:
+			to, problem = view.find(x.replica.Topic(), x.replica.ID())
+		}
+		if problem.Cause == "" && x.draining {
+			to, problem = confirm(to, witnesses, x.replica.Topic(), x.replica.ID())
+		}
+		l.assign(ctx, x, to, problem)
+	}
+}
+
+func problemOf(err error) mirror.Problem {
+	return mirror.Problem{Cause: source.Classify(err), Message: source.Text(err.Error())}
+}
+
+func (l *link) describe(ctx context.Context, topics []string) (leaders, error) {
+	if o := &l.c.o; l.client == nil {
+		dial, err := o.Connect(l.source)
+		if err != nil {
+			return nil, err
+		}
+		l.client = source.New(source.Options{
+			Bootstrap: l.source.Bootstrap(), Dial: dial, ClusterID: l.clusterID, OwnClusterID: o.ClusterID, Timeout: o.Timeout, Clock: o.Clock,
+		})
+	}
+	m, err := l.client.Metadata(ctx, topics)
+	if err != nil {
+		return nil, err
+	}
+	return leadersOf(m), nil
+}
+
+// askWitnesses returns the views of a majority of some brokers. A deposed leader that does not know it would show no lag.
+func (l *link) askWitnesses(ctx context.Context, topics []string) ([]leaders, error) {
+	brokers := l.client.Brokers()
+	brokers = brokers[:min(len(brokers), maxWitnesses)]
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	responses := make(chan *kmsg.MetadataResponse, len(brokers))
+	for _, broker := range brokers {
+		l.c.start(func() {
+			res, _ := l.client.Do(ctx, broker, source.NewMetadataRequest(topics)) // a failure counts as no response
+			m, _ := res.(*kmsg.MetadataResponse)
+			responses <- m
+		})
+	}
+	var views []leaders
+	for range brokers {
+		if m, _ := clock.Receive(ctx, l.c.o.Clock, responses, nil); m != nil {
+			if views = append(views, leadersOf(m)); 2*len(views) > len(brokers) {
+				return views, nil
+			}
+		}
+	}
+	return nil, errors.New("too few of the source's brokers respond to confirm who leads the partition")
+}
+
+// confirm returns a route unless a witness knows a newer one, or differs where epochs cannot decide.
+func confirm(to route, witnesses []leaders, topic string, partition int32) (route, mirror.Problem) {
+	for _, w := range witnesses {
+		other, problem := w.find(topic, partition)
+		switch {
+		case problem.Cause != "":
+			return route{}, problem
+		case other.id != to.id || other.leader != to.leader && (other.epoch < 0 || to.epoch < 0):
+			return route{}, mirror.Problem{Cause: mirror.Failed, Message: "the source's brokers disagree on who leads the partition"}
+		case other.epoch > to.epoch:
+			to = other
+		}
+	}
+	return to, mirror.Problem{}
+}
+
+// assign acts on the result of a lookup. A partition that has a fetcher keeps it unless there is a better one.
+func (l *link) assign(ctx context.Context, x lookup, to route, problem mirror.Problem) {
+	p := x.part
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.turn != x.turn {
+		return
+	}
+	if want := p.topic.SourceID; problem.Cause == "" && want != uuid.Zero && to.id != uuid.Zero && to.id != want {
+		p.core.Doubt(l.c.o.Clock.Now(), mirror.Problem{Cause: mirror.Recreated, Message: fmt.Sprintf(
+			"the source's topic was created again: its id is %s, and was %s", to.id, want)})
+		p.retryLocked()
+		return
+	}
+	if problem.Cause == "" && to.id != uuid.Zero && to.id == p.route.id && to.epoch < p.route.epoch {
+		problem = mirror.Problem{Cause: mirror.Failed, Message: fmt.Sprintf(
+			"the source reports leader epoch %d after %d", to.epoch, p.route.epoch)}
+	}
+	if l.long.Load() {
+		to.slot = slotOf(p.replica.TopicID(), p.replica.ID())
+	}
+	switch {
+	case p.fetcher != nil && (problem.Cause != "" || to == p.route):
+	case problem.Cause != "":
+		p.failLocked(problem)
+	default:
+		if p.fetcher != nil {
+			p.leaveLocked()
+		}
+		p.route, p.fetcher = to, l.give(ctx, fetcherKey{to.leader, to.slot, to.id != uuid.Zero}, p)
+	}
+}
+
+func slotOf(topic uuid.UUID, partition int32) int {
+	return (int(topic[15]) + int(partition)) % longLinkConnections
+}
+
+// give hands a partition to a fetcher, which it starts if need be.
+func (l *link) give(ctx context.Context, k fetcherKey, p *part) *fetcher {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	f := l.fetchers[k]
+	if f == nil {
+		f = newFetcher(l, k)
+		l.fetchers[k] = f
+		l.c.start(func() { f.run(ctx) })
+	}
+	f.inbox = append(f.inbox, p)
+	poke(f.wake)
+	return f
+}
+
+// leaders is a Metadata response by topic.
+type leaders map[string]topicLeaders
+
+type topicLeaders struct {
+	code       int16
+	partitions map[int32]route
+}
+
+func leadersOf(m *kmsg.MetadataResponse) leaders {
+	const epochVersion = 7
+	all := make(leaders, len(m.Topics))
+	for _, t := range m.Topics {
+		if t.Topic == nil {
+			continue
+		}
+		routes := make(map[int32]route, len(t.Partitions))
+		for _, p := range t.Partitions {
+			to := route{leader: p.Leader, epoch: -1, id: t.TopicID}
+			if m.Version >= epochVersion {
+				to.epoch = max(p.LeaderEpoch, -1)
+			}
+			routes[p.Partition] = to
+		}
+		all[*t.Topic] = topicLeaders{t.ErrorCode, routes}
+	}
+	return all
+}
+
+func (all leaders) find(topic string, partition int32) (route, mirror.Problem) {
+	t := all[topic]
+	to, ok := t.partitions[partition]
+	switch {
+	case t.code != 0:
+		return route{}, refusal(t.code)
+	case !ok:
+		return route{}, refusal(kerr.UnknownTopicOrPartition.Code)
+	case to.leader < 0:
+		return route{}, mirror.Problem{Cause: mirror.Unreachable, Message: "the partition has no leader at the source"}
+	}
+	return to, mirror.Problem{}
+}
+
+// refusal explains an error code for a topic or partition.
+func refusal(code int16) mirror.Problem {
+	switch code {
+	case kerr.TopicAuthorizationFailed.Code:
+		return mirror.Problem{Cause: mirror.Denied, Message: "the source denies access to the topic; the link needs READ and DESCRIBE"}
+	case kerr.UnknownTopicOrPartition.Code, kerr.UnknownTopicID.Code:
+		return mirror.Problem{Cause: mirror.Missing, Message: "the source has no such topic or partition"}
+	}
+	return mirror.Problem{Cause: mirror.Failed, Message: "the source responds with " + kerr.TypedErrorForCode(code).Message}
+}

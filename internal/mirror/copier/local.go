@@ -1,0 +1,126 @@
+package copier
+
+import (
+	"errors"
+	"time"
+
+	"weir/internal/base/clock"
+	"weir/internal/mirror"
+	"weir/internal/mirror/source"
+	"weir/internal/mirror/track"
+	"weir/internal/protocol/batch"
+	"weir/internal/replication/partition"
+	"weir/internal/storage"
+)
+
+// tailRead is how many bytes of the log are read at a time.
+const tailRead = 1 << 20
+
+func (p *part) log() track.Log {
+	l := p.replica.Log()
+	o := l.Offsets()
+	return track.Log{
+		Start: o.LogStart, LocalStart: l.LocalStart(), Committed: o.HighWatermark, End: o.LogEnd,
+		DeleteRetention: clock.Duration(l.Config().DeleteRetentionMs, time.Millisecond),
+	}
+}
+
+func (p *part) hasOpenTransaction() bool { return p.replica.Log().FirstUnstable() >= 0 }
+
+// readTail reads the log's entries from one offset to another.
+func (p *part) readTail(from, end int64) (*track.Tail, error) {
+	buf := p.c.o.Buffers.Get()
+	defer p.c.o.Buffers.Put(buf)
+	tail := new(track.Tail)
+	var data []byte
+	for from < end {
+		read, err := p.replica.Read(partition.ReadRequest{
+			Offset: from, MaxBytes: tailRead, MinOne: true, Isolation: partition.ReadLogEnd, CurrentLeaderEpoch: p.epoch, LastFetchedEpoch: partition.None,
+		})
+		data = data[:0]
+		for i := 0; err == nil && i < len(read.Regions); i++ {
+			data, err = read.Regions[i].AppendTo(data)
+		}
+		if read.Release(); err != nil {
+			return nil, err
+		}
+		began := from
+		for e, rest, cut := batch.NextEntry(data); cut == nil; e, rest, cut = batch.NextEntry(rest) {
+			if err := tail.Add(e, buf); err != nil {
+				return nil, err
+			}
+			from = e.LastOffset() + 1
+		}
+		if from <= began { // compaction has left nothing more
+			break
+		}
+	}
+	return tail, nil
+}
+
+// write carries out a step on a log that ends at end.
+func (p *part) write(step track.Step, end int64) error {
+	// An append covers a gap too, but it cannot end the transactions before it, nor be of any length.
+	if step.SkipTo > end && (step.Append == nil || p.hasOpenTransaction() || step.SkipTo-end > batch.MaxSpan) {
+		if err := p.replica.SkipTo(p.epoch, step.SkipTo); err != nil {
+			return err
+		}
+	}
+	if step.Append == nil {
+		return nil
+	}
+	return p.replica.AppendMirrored(p.epoch, step.Append)
+}
+
+// explainWrite returns the problem that an error of write stands for, and whether a retry is useless.
+func explainWrite(err error) (problem mirror.Problem, lasting bool) {
+	problem = mirror.Problem{Cause: mirror.Failed, Message: source.Text(err.Error())}
+	refused, lasting := errors.AsType[*partition.UnmirrorableError](err)
+	switch {
+	case lasting && refused.LostMarker:
+		problem.Cause = mirror.Tombstones
+	case lasting, errors.As(err, new(*batch.CorruptError)), errors.As(err, new(*storage.BadBatchError)):
+		problem.Cause = mirror.Corrupt
+	}
+	return problem, lasting
+}
+
+// tend does the writes that need no source. It returns false if some are left for later. A new log start needs commitLogStart.
+func (p *part) tend() bool {
+	p.mu.Lock()
+	state, start, copies := p.topic.State, p.core.DeleteBefore(), p.link != nil && p.core.Stop().Cause == ""
+	p.mu.Unlock()
+	switch log := p.replica.Log(); {
+	case state == mirror.Aborting:
+		_, err := p.replica.AbortOpen(p.epoch)
+		return p.noteLocal(err)
+	case copies && start > log.LogStart():
+		p.noteLocal(p.replica.FollowLogStart(p.epoch, start))
+		return false
+	}
+	return true
+}
+
+func (p *part) commitLogStart() {
+	if p.replica.Log().LogStartPending() {
+		p.noteLocal(p.replica.CommitLogStart())
+	}
+}
+
+// noteLocal shows an error in the status, unless it only means that the replica has not seen the same image. It returns err == nil.
+func (p *part) noteLocal(err error) bool {
+	if err != nil && !errors.As(err, new(*partition.MirrorError)) && !errors.As(err, new(*partition.NotLeaderError)) {
+		p.mu.Lock()
+		p.problem = mirror.Problem{Cause: mirror.Failed, Message: err.Error()}
+		p.mu.Unlock()
+	}
+	return err == nil
+}
+
+// mustWaitLocked reports whether the followers have to catch up before the next fetch. Once they do, they must have everything:
+// one that is always a little behind would drop out of the ISR.
+func (p *part) mustWaitLocked() bool {
+	progress, err := p.replica.MirrorProgress(p.epoch)
+	p.ahead = progress.Unreplicated > 0 && (p.ahead || progress.Unreplicated-p.lastWrite > p.c.o.MaxUnreplicated)
+	return err != nil || p.writing || p.ahead || !progress.Enough
+}

@@ -1,0 +1,20 @@
+// Package track decides what a mirror partition fetches from its source, what it may append, and when it must stop.
+//
+// A [Partition] owns no clock, connection or log. Its driver carries out what [Partition.Next] asks, and hands in the result.
+// A [Session] turns the fetches of many partitions into the requests of one connection.
+//
+// # Divergence
+//
+// Records are appended only if they continue the history that the log holds. The proof is the anchor: the source's batch at the
+// log's last offset, known by its offset, leader epoch and checksum. After any error, reconnect or change of leader the anchor is
+// fetched again. A source without topic ids or leader epochs can change between two fetches unnoticed, so there every fetch of
+// new records has to show the anchor.
+//
+// If the anchor is unknown, as on a new leader, or compaction has changed it, the last batches are compared record by record
+// (compare.go). Nothing is stored: a new leader finds each stop again from the two logs.
+//
+// # Missed deletions
+//
+// Compaction removes a tombstone or marker no earlier than delete.retention.ms after it was written. A hole in the source is
+// therefore harmless if it was written more recently, or if the copy began more recently (holes.go).
+package track

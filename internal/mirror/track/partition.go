@@ -1,0 +1,347 @@
+package track
+
+import (
+	"fmt"
+	"time"
+
+	"weir/internal/mirror"
+	"weir/internal/protocol/batch"
+)
+
+// Log is the destination's log at one moment.
+type Log struct {
+	Start      int64
+	LocalStart int64 // records below it are only in remote storage
+	Committed  int64
+	End        int64
+	// DeleteRetention is the topic's delete.retention.ms, which the link copies from the source.
+	DeleteRetention time.Duration
+}
+
+// Kind is what an Ask wants.
+type Kind uint8
+
+// The kinds of Ask, with the methods that take their results.
+const (
+	Nothing   Kind = iota // the partition has stopped
+	Fetch                 // from the source at Offset: Receive or OutOfRange
+	Locate                // the source's log start: Located
+	ReadLocal             // the destination's log from Offset to its end: a Tail for Compare
+)
+
+// Ask is a partition's next step.
+type Ask struct {
+	Kind   Kind
+	Offset int64
+	// Peek says that the records will not be appended, so that the fetch should return as few as possible.
+	Peek bool
+}
+
+// Response is the source's response to a Fetch without an error.
+type Response struct {
+	Ask           Ask
+	Records       []byte
+	HighWatermark int64
+	LogStart      int64 // -1 if the source does not say
+	// Fenced is set if the request named a topic id and a leader epoch, so that any change of history is an error.
+	Fenced  bool
+	AskedAt time.Time
+}
+
+// Step is what to do with the log. If it is not zero, Appended or Fail follows.
+type Step struct {
+	SkipTo int64  // the source has deleted what lies between the log's end and this offset
+	Append []byte // whole entries, of which the first may begin below the log's end
+}
+
+// Settings is what the operator has decided for a partition.
+type Settings struct {
+	// Accepted is the offset below which missing records are accepted.
+	Accepted int64
+	// Draining asks for proof that the source has no more records.
+	Draining bool
+	// Since is when the copy began with an empty log; zero if it did not, or that is unknown.
+	Since time.Time
+}
+
+type phase uint8
+
+const (
+	unverified phase = iota
+	reading          // the log's tail, to compare it
+	comparing
+	anchoring
+	following
+	waiting  // for the source's high watermark to reach the log's end
+	locating // after an offset was out of range
+	probing  // beyond the log's end, where the source must have nothing
+)
+
+// never is an offset at which no log ends.
+const never int64 = -1
+
+// Partition is the state of one partition in one leader epoch of the destination. It is not safe for concurrent use.
+type Partition struct {
+	grace    time.Duration
+	settings Settings
+
+	phase    phase
+	verified bool  // the last response continued the log
+	fenced   bool  // as in the last response
+	floor    int64 // the source's log start, if Located has given it since the last Reset
+	refused  int64 // the offset that was out of range
+	span     int64 // offsets in the tail to compare
+	compare  *comparison
+
+	anchor    fingerprint
+	anchorAt  int64       // the log's end that anchor belongs to
+	appending fingerprint // the anchor after the Step
+	// peeked is the source's batch at the log's end. It is proven once the anchor was seen afterwards, which helps where no
+	// response can hold both, as at the end of a segment.
+	peeked fingerprint
+	proven bool
+
+	probedAt  int64 // the source had no record beyond this log end, not even an uncommitted one
+	drainedAt int64 // and continued the log afterwards
+
+	followed               bool // the source had the offset at the log's end
+	sourceStart, sourceEnd int64
+	deleteBefore           int64
+	contact                time.Time
+	history                history
+
+	doubtSince  time.Time
+	stop, retry mirror.Problem
+}
+
+// New returns a partition that has verified nothing. What stale metadata could explain must last for grace before it stops.
+func New(grace time.Duration) *Partition {
+	return &Partition{grace: grace, anchorAt: never, probedAt: never, drainedAt: never, sourceStart: -1, sourceEnd: -1}
+}
+
+// Configure takes new settings, and checks a stopped partition again.
+func (p *Partition) Configure(s Settings) {
+	p.settings, p.drainedAt = s, never
+	p.stop, p.retry = mirror.Problem{}, mirror.Problem{}
+	p.Reset()
+}
+
+// Reset notes that the source may have changed. Results of earlier asks must not be handed in afterwards.
+func (p *Partition) Reset() {
+	p.floor, p.probedAt, p.peeked = 0, never, fingerprint{}
+	p.unverify()
+}
+
+func (p *Partition) unverify() {
+	p.phase, p.verified, p.proven, p.compare = unverified, false, false, nil
+}
+
+// Fail is Reset for a failure that the driver will retry.
+func (p *Partition) Fail(problem mirror.Problem) {
+	p.retry = problem
+	p.Reset()
+}
+
+// Doubt is Fail for evidence that also stale metadata or a deposed leader could give. If it lasts, the partition stops.
+func (p *Partition) Doubt(now time.Time, problem mirror.Problem) {
+	if p.doubtSince.IsZero() {
+		p.doubtSince = now
+	}
+	p.Fail(problem)
+	if now.Sub(p.doubtSince) >= p.grace {
+		p.Halt(problem)
+	}
+}
+
+// Halt stops the partition until the next Configure.
+func (p *Partition) Halt(problem mirror.Problem) {
+	p.stop, p.retry, p.drainedAt = problem, mirror.Problem{}, never
+	p.Reset()
+}
+
+// Stop returns why the partition has stopped; the cause is empty if it has not.
+func (p *Partition) Stop() mirror.Problem { return p.stop }
+
+// Verified reports whether the last response continued the log.
+func (p *Partition) Verified() bool { return p.verified }
+
+// DeleteBefore returns the log start of the source when it last continued the log.
+func (p *Partition) DeleteBefore() int64 { return p.deleteBefore }
+
+// bare reports whether the two logs have no offset in common.
+func (p *Partition) bare(log Log) bool { return max(log.Start, p.floor) >= log.End }
+
+// Next returns what the partition needs now.
+func (p *Partition) Next(log Log) Ask {
+	if p.stop.Cause != "" {
+		return Ask{}
+	}
+	switch {
+	case p.phase == unverified && p.bare(log):
+		p.phase = following
+	case p.phase == unverified && p.anchorAt == log.End:
+		p.phase = anchoring
+	case p.phase == unverified:
+		p.phase, p.span = reading, firstSpan
+	case p.phase == following && p.settings.Draining && p.verified && p.sourceEnd == log.End && p.probedAt != log.End:
+		p.phase = probing
+	}
+	switch p.phase {
+	case reading:
+		return Ask{Kind: ReadLocal, Offset: p.tailStart(log)}
+	case comparing:
+		return Ask{Kind: Fetch, Offset: p.compare.cursor}
+	case anchoring:
+		return Ask{Kind: Fetch, Offset: log.End - 1}
+	case waiting:
+		return Ask{Kind: Fetch, Offset: log.End, Peek: true}
+	case locating:
+		return Ask{Kind: Locate}
+	case probing:
+		return Ask{Kind: Fetch, Offset: log.End + 1, Peek: true}
+	}
+	return Ask{Kind: Fetch, Offset: max(log.End, p.floor), Peek: !p.fenced && !p.bare(log) && p.sourceEnd <= log.End}
+}
+
+// OutOfRange takes the source's refusal of a Fetch.
+func (p *Partition) OutOfRange(ask Ask, log Log) {
+	probed := p.phase == probing
+	p.unverify()
+	if probed {
+		p.probedAt = log.End
+	} else {
+		p.phase, p.refused = locating, ask.Offset
+	}
+}
+
+// Located takes the source's log start. It returns false if the driver should find the leader again and retry after a pause.
+func (p *Partition) Located(now time.Time, log Log, start int64) bool {
+	p.sourceStart, p.contact = start, now
+	firstCopy := log.End == 0 && !p.followed
+	switch {
+	case start <= p.refused:
+		p.Doubt(now, mirror.Problem{Cause: mirror.Diverged, Message: fmt.Sprintf(
+			"the source's log ends before offset %d, where the mirror's does: it has lost records, or the topic was created again", log.End)})
+		return false
+	case start > log.End && start > p.settings.Accepted && !firstCopy:
+		p.sourceEnd = max(p.sourceEnd, start)
+		p.Halt(mirror.Problem{Cause: mirror.Gap, Offset: start, Message: fmt.Sprintf(
+			"the source has deleted offsets %d to %d, which were not copied", log.End, start-1)})
+	default:
+		p.floor, p.phase = start, unverified
+	}
+	return true
+}
+
+// Receive takes the response to a Fetch. An error means that the response is invalid.
+func (p *Partition) Receive(now time.Time, log Log, r Response, buf *batch.Buffers) (Step, error) {
+	if r.HighWatermark < 0 || r.HighWatermark > maxOffset || r.LogStart > r.HighWatermark {
+		return Step{}, fmt.Errorf("its log start is %d, and its high watermark %d", r.LogStart, r.HighWatermark)
+	}
+	got, err := cutEntries(r.Records, r.Ask.Offset, r.HighWatermark)
+	if err != nil {
+		return Step{}, err
+	}
+	p.fenced, p.contact, p.sourceEnd = r.Fenced, now, r.HighWatermark
+	p.sourceStart = max(r.LogStart, p.floor)
+	if r.HighWatermark < log.End {
+		p.unverify()
+		p.phase, p.retry = waiting, mirror.Problem{Cause: mirror.Failed, Message: fmt.Sprintf(
+			"the source's high watermark is %d, below the mirror's end at %d", r.HighWatermark, log.End)}
+		return Step{}, nil
+	}
+	p.history.note(r.HighWatermark, r.AskedAt, log.Committed)
+	switch p.phase {
+	case waiting:
+		p.unverify()
+	case probing: // the source has more, which may not be committed yet
+		if r.HighWatermark > log.End {
+			p.phase = following
+		}
+	case comparing:
+		return Step{}, p.compareWith(now, log, got, buf)
+	case anchoring:
+		if len(got.bytes) == 0 { // other partitions have filled the response
+			break
+		}
+		if got.first != p.anchor {
+			p.anchorAt = never
+			p.unverify()
+			break
+		}
+		p.proven = true
+		return p.accept(now, log, r, got.from(log.End), buf)
+	case following:
+		if r.Fenced || p.bare(log) || r.HighWatermark == log.End || len(got.bytes) > 0 && p.proven && got.first == p.peeked {
+			return p.accept(now, log, r, got, buf)
+		}
+		if len(got.bytes) > 0 || r.Ask.Peek {
+			p.peeked = got.first
+			p.unverify()
+		}
+	}
+	return Step{}, nil
+}
+
+// accept takes entries that are known to continue the log.
+func (p *Partition) accept(now time.Time, log Log, r Response, got entries, buf *batch.Buffers) (Step, error) {
+	if p.bare(log) { // the source's log start is about to remove whatever a missed deletion could affect
+		p.history.begin(r.AskedAt)
+	} else if at, err := p.findLateHole(now, log, got.bytes, buf); err != nil {
+		return Step{}, err
+	} else if at != never {
+		p.Halt(p.missedDeletions(at))
+		return Step{}, nil
+	}
+	p.phase, p.verified, p.followed, p.deleteBefore = following, true, true, p.sourceStart
+	p.retry, p.doubtSince = mirror.Problem{}, time.Time{}
+	switch {
+	case len(got.bytes) > 0:
+		p.appending = got.last
+		return Step{SkipTo: min(p.floor, got.base()), Append: got.bytes}, nil
+	case p.floor > log.End && r.HighWatermark == p.floor:
+		p.appending = fingerprint{}
+		return Step{SkipTo: p.floor}, nil
+	case r.HighWatermark == log.End && p.probedAt == log.End:
+		p.drainedAt = log.End
+	}
+	return Step{}, nil
+}
+
+// Appended notes that a Step has succeeded, and the log now ends at end. It may follow a Reset.
+func (p *Partition) Appended(end int64) {
+	p.anchor, p.anchorAt, p.peeked, p.proven = p.appending, never, fingerprint{}, false
+	if p.appending.size > 0 {
+		p.anchorAt, p.history.lastStampMs = end, p.appending.stampMs
+	}
+	if !p.fenced && p.phase == following {
+		p.phase = unverified
+	}
+}
+
+// Heard notes that a request sent at askedAt found the source unchanged since the last response.
+func (p *Partition) Heard(askedAt, at time.Time, log Log) {
+	if at.After(p.contact) {
+		p.contact = at
+		if p.sourceEnd >= log.End {
+			p.history.note(p.sourceEnd, askedAt, log.Committed)
+		}
+	}
+}
+
+// Drained reports whether the source, asked after Configure, had exactly the log's records.
+func (p *Partition) Drained(log Log) bool { return p.drainedAt == log.End && p.sourceEnd <= log.End }
+
+// Describe fills in what the partition knows of its source. connected says that a fetch for it is waiting there.
+func (p *Partition) Describe(now time.Time, log Log, connected bool, s *mirror.Status) {
+	s.SourceStart, s.SourceEnd, s.Stop, s.Retry, s.ContactAgeMs = p.sourceStart, p.sourceEnd, p.stop, p.retry, -1
+	if !p.contact.IsZero() {
+		s.ContactAgeMs = now.Sub(p.contact).Milliseconds()
+	}
+	if connected && p.sourceEnd == log.Committed {
+		return
+	}
+	if age, known := p.age(now, log.Committed, p.history.lastStampMs); known {
+		s.LagMs = max(age.Milliseconds(), 0)
+	}
+}
