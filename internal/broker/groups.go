@@ -13,7 +13,7 @@ import (
 // openGroups makes the group coordinator. It leads what package replication tells it.
 func (b *Broker) openGroups() error {
 	o, err := groups.Options{
-		Image: b.image, Txns: b.txns, ShareState: b.shareState.Client,
+		Image: b.image, CatchUp: b.quorum.CatchUp, Txns: b.txns, ShareState: b.shareState.Client,
 		Buffers: b.buffers, Clock: b.clock, ClockGuard: b.clockGuard, Rand: rng.System(), Logger: b.log(loggers.Coordinator),
 		Pool: b.state.groups, Limits: b.limits,
 	}.WithSettings(b.o.Static, b.eff)

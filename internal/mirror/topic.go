@@ -79,6 +79,8 @@ type Topic struct {
 	Counter int64 `json:"counter"`
 	// SinceMs is when the topic was created or last entered Truncating, by the controller's wall clock. The controller sets it.
 	SinceMs int64 `json:"sinceMs,omitempty"`
+	// EndedMs is when the topic last entered Ended, by the same clock. The controller sets it.
+	EndedMs int64 `json:"endedMs,omitempty"`
 	// How is set from Draining or Stopping on.
 	How Ending `json:"how,omitempty"`
 	// AcceptGaps has an offset for some partitions, below which missing records and tombstones do not stop them.

@@ -36,6 +36,13 @@ func (c *Core) expireOffsetsOf(s Step, g offsetOwner, r *Result) (left bool) {
 		if g.sinceMs >= 0 {
 			base = g.sinceMs
 		}
+		// Consumers cannot move to a mirror before it ends, so the retention counts from then.
+		if m := mirrorOf(s.Image, tp.Topic); !m.Writable() {
+			left = true
+			continue
+		} else if m != nil {
+			base = max(base, m.EndedMs)
+		}
 		remaining := retention - (now - base)
 		if now < base { // the difference must not overflow
 			remaining = retention

@@ -43,6 +43,8 @@ type Options struct {
 	Clock       clock.Clock
 	Rand        *rng.Source
 	Logger      *slog.Logger
+	// CatchUp waits until Image has all that the controller had committed before the call; nil if Image never lags.
+	CatchUp func(context.Context) error
 	// ClockGuard bounds the times by which offsets and groups expire; nil trusts Clock.
 	ClockGuard *clockguard.Guard
 	// Pool limits the bytes of all groups and offsets; nil is unlimited.

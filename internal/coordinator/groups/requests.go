@@ -14,6 +14,7 @@ import (
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/group/consumer"
 	"weir/internal/coordinator/group/streams"
+	"weir/internal/mirror"
 )
 
 // Join waits until the member's rebalance has come to its end.
@@ -58,7 +59,13 @@ func (g *Groups) Leave(ctx context.Context, q *kmsg.LeaveGroupRequest) kmsg.Resp
 
 // Commit stores offsets.
 func (g *Groups) Commit(ctx context.Context, q *kmsg.OffsetCommitRequest) *kmsg.OffsetCommitResponse {
-	r, err := g.ask(ctx, q.Group, q, "commit", func(c *group.Core, s group.Step, to classic.Waiter) group.Result { return c.Commit(s, q, to) })
+	var r kmsg.Response
+	var err *kerr.Error
+	if mirror.IsCommit(q.MemberID, q.Generation) {
+		r, err = g.commitMirrored(ctx, q)
+	} else {
+		r, err = g.ask(ctx, q.Group, q, "commit", func(c *group.Core, s group.Step, to classic.Waiter) group.Result { return c.Commit(s, q, to) })
+	}
 	if err != nil {
 		return group.CommitRefused(q, err)
 	}

@@ -1,0 +1,69 @@
+package group
+
+import (
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/coordinator/group/classic"
+	"weir/internal/metadata/image"
+	"weir/internal/mirror"
+)
+
+// CommitMirrored stores the offsets that a link has copied from its source, or none of them; see mirror.IsCommit.
+//
+// The caller takes the state before, then catches up with the controller, and then takes the step. If a topic has not ended in
+// the step's image, all commits in before were made while it was a mirror. So a late request cannot replace a commit that a consumer
+// made after the end, even on a coordinator whose image lags.
+func (c *Core) CommitMirrored(s Step, q *kmsg.OffsetCommitRequest, before *State, to classic.Waiter) Result {
+	plain := *q
+	plain.MemberID, plain.Generation, plain.InstanceID, plain.Topics = "", -1, nil, slices.Clone(q.Topics)
+	for i := range plain.Topics {
+		t := &plain.Topics[i]
+		t.Partitions = slices.Clone(t.Partitions)
+		for j := range t.Partitions {
+			t.Partitions[j].LeaderEpoch = -1
+		}
+	}
+	err := checkMirrored(s, q, before)
+	if err == nil {
+		if _, refused := c.mayCommit(s, &plain); refused != nil { // it has members, or is a share group
+			err = kerr.NonEmptyGroup
+		}
+	}
+	if err != nil {
+		return Result{Answers: []classic.Answer{{To: to, Response: CommitRefused(q, err)}}}
+	}
+	return c.Commit(s, &plain, to)
+}
+
+func checkMirrored(s Step, q *kmsg.OffsetCommitRequest, before *State) *kerr.Error {
+	for _, t := range q.Topics {
+		m := s.Image.Mirrors().Topic(t.TopicID)
+		for _, p := range t.Partitions {
+			tp := TopicPartition{t.Topic, p.Partition}
+			switch {
+			case m.Writable() || m.CommitEpoch() != p.LeaderEpoch:
+				return kerr.FencedLeaderEpoch
+			case s.State.Unstable(q.Group, tp):
+				return kerr.UnstableOffsetCommit
+			case s.State.Offset(q.Group, tp) != before.Offset(q.Group, tp):
+				return kerr.CoordinatorLoadInProgress
+			}
+		}
+	}
+	return nil
+}
+
+// mirrorOf returns the state of a topic that is or was a mirror, or nil. img may be nil.
+func mirrorOf(img *image.Image, topic string) *mirror.Topic {
+	if img == nil || img.Mirrors().IsEmpty() {
+		return nil
+	}
+	t, ok := img.Topic(topic)
+	if !ok {
+		return nil
+	}
+	return img.Mirrors().Topic(t.ID)
+}
