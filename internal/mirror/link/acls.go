@@ -1,0 +1,103 @@
+package link
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/mirror/plan"
+	"weir/internal/mirror/source"
+	"weir/internal/security/acl"
+)
+
+const aclsPerRequest = 500
+
+func (r *runner) copyACLs(ctx context.Context, x *round) error {
+	if !plan.CopiesACLs(x.img, x.link) {
+		r.next.ACLs.Count, r.next.skippedACLs = 0, nil
+		return nil
+	}
+	req := kmsg.NewPtrDescribeACLsRequest()
+	req.ResourceType, req.ResourcePatternType = kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny
+	req.Operation, req.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
+	res, err := ask[*kmsg.DescribeACLsResponse](ctx, r, source.AnyBroker, req)
+	if err != nil {
+		return err
+	}
+	if err := errorOf(res.ErrorCode, res.ErrorMessage); err != nil {
+		return sourceError{fmt.Errorf("read the source's ACLs: %w", err)}
+	}
+	entries := plan.SourceACLs(res)
+	p := plan.CompareACLs(x.img, x.link, entries, r.o.OpenWithoutACLs)
+	if !p.IsEmpty() {
+		img, err := r.confirm(ctx, x)
+		if err != nil {
+			return err
+		}
+		if !plan.CopiesACLs(img, x.link) {
+			return errAgain
+		}
+		p = plan.CompareACLs(img, x.link, entries, r.o.OpenWithoutACLs)
+	}
+	r.next.ACLs.Count, r.next.skippedACLs = p.Count, shown(p.Skipped)
+	return r.applyACLs(ctx, p)
+}
+
+// applyACLs revokes as much as it can, and grants only if all of that has succeeded.
+func (r *runner) applyACLs(ctx context.Context, p plan.ACLs) error {
+	var failed failures
+	r.addACLs(ctx, p.AddDeny, &failed)
+	r.removeACLs(ctx, p.RemoveAllow, &failed)
+	if failed.err() == nil {
+		r.addACLs(ctx, p.AddAllow, &failed)
+		r.removeACLs(ctx, p.RemoveDeny, &failed)
+	}
+	if !p.IsEmpty() && failed.err() == nil {
+		r.o.Logger.Info("copied the source's ACLs", "link", r.name,
+			"added", len(p.AddDeny)+len(p.AddAllow), "removed", len(p.RemoveAllow)+len(p.RemoveDeny))
+	}
+	return failed.err()
+}
+
+func (r *runner) addACLs(ctx context.Context, all []acl.Entry, failed *failures) {
+	for entries := range slices.Chunk(all, aclsPerRequest) {
+		req := kmsg.NewPtrCreateACLsRequest()
+		for _, e := range entries {
+			req.Creations = append(req.Creations, kmsg.CreateACLsRequestCreation{
+				ResourceType: e.ResourceType, ResourceName: e.ResourceName, ResourcePatternType: e.Pattern,
+				Principal: e.Principal, Host: e.Host, Operation: e.Operation, PermissionType: e.Permission,
+			})
+		}
+		res, err := call[*kmsg.CreateACLsResponse](ctx, r, r.o.Controller, req)
+		if failed.add(err); err != nil {
+			return
+		}
+		for i, row := range res.Results {
+			failed.addFor("add an ACL for", entries[i].Principal, errorOf(row.ErrorCode, row.ErrorMessage))
+		}
+	}
+}
+
+func (r *runner) removeACLs(ctx context.Context, all []acl.Entry, failed *failures) {
+	for entries := range slices.Chunk(all, aclsPerRequest) {
+		req := kmsg.NewPtrDeleteACLsRequest()
+		for _, e := range entries {
+			req.Filters = append(req.Filters, kmsg.DeleteACLsRequestFilter{
+				ResourceType: e.ResourceType, ResourceName: &e.ResourceName, ResourcePatternType: e.Pattern,
+				Principal: &e.Principal, Host: &e.Host, Operation: e.Operation, PermissionType: e.Permission,
+			})
+		}
+		res, err := call[*kmsg.DeleteACLsResponse](ctx, r, r.o.Controller, req)
+		if failed.add(err); err != nil {
+			return
+		}
+		for i, row := range res.Results {
+			failed.addFor("remove an ACL of", entries[i].Principal, errorOf(row.ErrorCode, row.ErrorMessage))
+			for _, m := range row.MatchingACLs {
+				failed.addFor("remove an ACL of", m.Principal, errorOf(m.ErrorCode, m.ErrorMessage))
+			}
+		}
+	}
+}

@@ -1,0 +1,121 @@
+package link
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/metadata/image"
+	"weir/internal/mirror"
+	"weir/internal/mirror/plan"
+	"weir/internal/mirror/source"
+)
+
+// sourceConfigs is the source's response to DescribeConfigs, by topic.
+type sourceConfigs struct {
+	version int16
+	topics  map[string]*kmsg.DescribeConfigsResponseResource
+}
+
+func (r *runner) readConfigs(ctx context.Context, topics []string) (sourceConfigs, error) {
+	req, names := kmsg.NewPtrDescribeConfigsRequest(), plan.ConfigNames()
+	for _, t := range topics {
+		req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{
+			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t, ConfigNames: names,
+		})
+	}
+	res, err := ask[*kmsg.DescribeConfigsResponse](ctx, r, source.AnyBroker, req)
+	if err != nil {
+		return sourceConfigs{}, err
+	}
+	out := sourceConfigs{res.Version, map[string]*kmsg.DescribeConfigsResponseResource{}}
+	for i, row := range res.Resources {
+		out.topics[row.ResourceName] = &res.Resources[i]
+	}
+	return out, nil
+}
+
+func (c sourceConfigs) compare(topic string, current map[string]string) (plan.Configs, error) {
+	row := c.topics[topic]
+	switch {
+	case row == nil:
+		return plan.Configs{}, errors.New("the source's response leaves the topic out")
+	case row.ErrorCode == kerr.UnknownTopicOrPartition.Code:
+		return plan.Configs{}, errAgain
+	case row.ErrorCode != 0:
+		return plan.Configs{}, sourceError{errorOf(row.ErrorCode, row.ErrorMessage)}
+	}
+	return plan.CompareConfigs(current, row.Configs, c.version)
+}
+
+func (r *runner) copyConfigs(ctx context.Context, x *round) error {
+	var failed failures
+	var denied, skipped []string
+	for mirrors := range slices.Chunk(x.topics.Copying, topicsPerRequest) {
+		var names []string
+		for _, m := range mirrors {
+			names = append(names, m.Topic.Name)
+		}
+		configs, err := r.readConfigs(ctx, names)
+		if err != nil {
+			return err
+		}
+		var changed []plan.Mirror
+		edits := map[string][]mirror.Edit{}
+		for _, m := range mirrors {
+			name := m.Topic.Name
+			p, err := configs.compare(name, x.img.Configs(image.ResourceTopic, name))
+			if failed.addFor("read the configs of topic", name, err); isDenied(err) {
+				denied = append(denied, name)
+			}
+			for _, text := range p.Skipped {
+				skipped = append(skipped, "topic "+name+": "+text)
+			}
+			if len(p.Edits) > 0 {
+				changed, edits[name] = append(changed, m), p.Edits
+			}
+		}
+		failed.add(r.alterTopics(ctx, x, changed, edits))
+	}
+	r.next.Configs.Count, r.next.deniedMirrors, r.next.skippedConfigs = len(x.topics.Copying), shown(denied), shown(skipped)
+	return failed.err()
+}
+
+func (r *runner) alterTopics(ctx context.Context, x *round, mirrors []plan.Mirror, edits map[string][]mirror.Edit) error {
+	mirrors, err := r.keepUnchanged(ctx, mirrors)
+	if err != nil || len(mirrors) == 0 {
+		return err
+	}
+	img, err := r.confirm(ctx, x)
+	if err != nil {
+		return err
+	}
+	req, set := kmsg.NewPtrIncrementalAlterConfigsRequest(), img.Mirrors()
+	for _, m := range mirrors {
+		if set.Copies(set.Topic(m.Topic.ID)) {
+			req.Resources = append(req.Resources, alterResource(kmsg.ConfigResourceTypeTopic, m.Topic.Name, edits[m.Topic.Name]))
+		}
+	}
+	if len(req.Resources) == 0 {
+		return nil
+	}
+	res, err := call[*kmsg.IncrementalAlterConfigsResponse](ctx, r, r.o.Controller, req)
+	if err != nil {
+		return err
+	}
+	var failed failures
+	for _, row := range res.Resources {
+		if failed.addFor("change the configs of topic", row.ResourceName, errorOf(row.ErrorCode, row.ErrorMessage)); row.ErrorCode != 0 {
+			continue
+		}
+		var keys []string
+		for _, e := range edits[row.ResourceName] {
+			keys = append(keys, e.Key)
+		}
+		r.o.Logger.Info("copied configs to a mirror topic", "link", r.name, "topic", row.ResourceName, "keys", keys)
+	}
+	return failed.err()
+}

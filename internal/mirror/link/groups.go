@@ -1,0 +1,204 @@
+package link
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/coordinator"
+	"weir/internal/coordinator/groups"
+	"weir/internal/metadata/image"
+	"weir/internal/mirror/plan"
+	"weir/internal/protocol/uuid"
+)
+
+// resendRounds is after how many intervals unchanged offsets are committed again, in case someone has changed them here.
+const resendRounds = 150
+
+// groupMemory is what a runner knows about groups from earlier rounds. Without it, it only does more work.
+type groupMemory struct {
+	committed      map[string]plan.Committed // has each group with offsets in mirrors
+	resendAt       time.Time
+	lastPass       plan.Pass
+	offsetsOffline bool
+}
+
+// copyGroups copies the groups' offsets, and reports the Final topics for which that is complete.
+func (r *runner) copyGroups(ctx context.Context, x *round) error {
+	pass, earlier := plan.NewPass(x.topics.Final), r.groups.lastPass
+	r.groups.lastPass = nil
+	if x.link.Groups == "" || len(x.topics.Copying)+len(x.topics.Final) == 0 {
+		r.groups, earlier = groupMemory{}, pass
+		r.next.Groups.Count, r.next.ActiveGroups, r.next.ShareGroups = 0, nil, nil
+	} else if err := r.copyOffsets(ctx, x, pass); err != nil {
+		return err
+	}
+	r.groups.lastPass = pass
+	var settled []plan.Mirror
+	for _, m := range x.topics.Final {
+		switch {
+		case pass.Repeats(earlier, m.Topic.ID):
+			settled = append(settled, m)
+		case r.next.Synced[m.Topic.ID] != m.State.Counter:
+			x.unfinished = true
+		}
+	}
+	// The ends are read after the offsets. So if a transaction that moved an offset wrote beyond a cut, that is reported.
+	overrun, err := r.readOverrun(ctx, settled)
+	if err != nil {
+		return err
+	}
+	s := &r.next
+	s.Synced, s.Overrun = maps.Clone(s.Synced), maps.Clone(s.Overrun)
+	for _, m := range settled {
+		id := m.Topic.ID
+		if s.Synced[id] = m.State.Counter; overrun[id] > s.Overrun[id] {
+			s.Overrun[id] = overrun[id]
+			r.o.Logger.Warn("the source has records beyond the end of a promoted topic, which are not copied",
+				"link", r.name, "topic", m.Topic.Name, "offsets", overrun[id])
+		}
+	}
+	return nil
+}
+
+func (r *runner) copyOffsets(ctx context.Context, x *round, pass plan.Pass) error {
+	topics := map[string]plan.Mirror{}
+	for _, m := range slices.Concat(x.topics.Copying, x.topics.Final) {
+		topics[m.Topic.Name] = m
+	}
+	var failed failures
+	offsets := r.readOffsets(ctx, x, topics, &failed)
+	ends, err := r.readEnds(ctx, x, offsets)
+	failed.add(err)
+	r.groups.prepare(x, offsets, r.o.Clock.Now(), resendRounds*r.o.Interval)
+
+	var active []string
+	unreachable := map[int32]bool{}
+	for _, name := range slices.Sorted(maps.Keys(offsets)) {
+		limited := ends.Limit(offsets[name])
+		pass.Add(name, limited)
+		switch err := r.commit(ctx, x, name, r.groups.committed[name].Changed(limited), unreachable); {
+		case errors.Is(err, kerr.NonEmptyGroup):
+			active = append(active, name)
+			clear(r.groups.committed[name])
+		default:
+			failed.addFor("commit the offsets of group", name, err)
+		}
+	}
+	r.next.Groups.Count, r.next.ActiveGroups = len(r.groups.committed)-len(active), shown(active)
+	return failed.err()
+}
+
+// prepare makes committed list the groups that have offsets now, or had some and could not be read.
+func (g *groupMemory) prepare(x *round, offsets map[string][]plan.Offset, now time.Time, resend time.Duration) {
+	if g.committed == nil {
+		g.committed = map[string]plan.Committed{}
+	}
+	due := !now.Before(g.resendAt)
+	if due {
+		g.resendAt = now.Add(resend)
+	}
+	for name, c := range g.committed {
+		if some, read := offsets[name]; read && len(some) == 0 || !x.link.SelectsGroup(name) {
+			delete(g.committed, name)
+		} else if due {
+			clear(c)
+		}
+	}
+	for name, some := range offsets {
+		if len(some) > 0 && g.committed[name] == nil {
+			g.committed[name] = plan.Committed{}
+		}
+	}
+}
+
+// readEnds returns the ends of the topics in which groups have offsets. A partition without a leader has none, and waits.
+func (r *runner) readEnds(ctx context.Context, x *round, offsets map[string][]plan.Offset) (plan.Ends, error) {
+	used := map[uuid.UUID]bool{}
+	for _, some := range offsets {
+		for _, o := range some {
+			used[o.Topic] = true
+		}
+	}
+	ends := plan.Ends{}
+	for _, m := range x.topics.Final {
+		ends.AddCuts(m)
+	}
+	mirrors := slices.DeleteFunc(slices.Clone(x.topics.Copying), func(m plan.Mirror) bool { return !used[m.Topic.ID] })
+	statuses, err := r.readStatuses(ctx, mirrors)
+	for _, m := range mirrors {
+		for _, s := range statuses[m.Topic.Name] {
+			ends.AddStatus(m, s)
+		}
+	}
+	return ends, err
+}
+
+// commit stores offsets in this cluster. It skips the brokers that have failed in this round, and adds to them.
+func (r *runner) commit(ctx context.Context, x *round, group string, offsets []plan.Offset, unreachable map[int32]bool) error {
+	if len(offsets) == 0 {
+		return nil
+	}
+	broker, exists := coordinatorOf(r.o.Image(), group)
+	switch {
+	case unreachable[broker]:
+		return errAgain
+	case !exists:
+		unreachable[broker] = true
+		return r.createOffsetsTopic(ctx, group)
+	case broker == image.NoLeader:
+		return kerr.CoordinatorNotAvailable
+	}
+	res, err := call[*kmsg.OffsetCommitResponse](ctx, r, r.node(broker), plan.CommitRequest(x.img, group, offsets))
+	if err != nil {
+		unreachable[broker] = true
+		return err
+	}
+	for _, t := range res.Topics {
+		for _, p := range t.Partitions {
+			switch err := kerr.ErrorForCode(p.ErrorCode); err {
+			case nil:
+			case kerr.FencedLeaderEpoch, kerr.UnknownTopicID, kerr.NotCoordinator, kerr.CoordinatorLoadInProgress:
+				return errAgain
+			default:
+				return err
+			}
+		}
+	}
+	for _, o := range offsets {
+		r.groups.committed[group][o.PartitionID] = o
+	}
+	return nil
+}
+
+func coordinatorOf(img *image.Image, group string) (broker int32, exists bool) {
+	t, ok := img.Topic(groups.OffsetsTopic)
+	if !ok {
+		return image.NoLeader, false
+	}
+	p, ok := t.Partition(coordinator.PartitionOf(group, int32(t.NumPartitions())))
+	if !ok {
+		return image.NoLeader, true
+	}
+	return p.Leader, true
+}
+
+// createOffsetsTopic looks for a coordinator as a consumer would, which makes the broker create the topic.
+func (r *runner) createOffsetsTopic(ctx context.Context, group string) error {
+	req := &kmsg.FindCoordinatorRequest{CoordinatorKeys: []string{group}}
+	res, err := call[*kmsg.FindCoordinatorResponse](ctx, r, r.node(r.o.NodeID), req)
+	if err != nil {
+		return err
+	}
+	for _, c := range res.Coordinators {
+		if err := errorOf(c.ErrorCode, c.ErrorMessage); isDenied(err) {
+			return err
+		}
+	}
+	return errAgain
+}

@@ -1,0 +1,240 @@
+package link
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/coordinator/groups"
+	"weir/internal/mirror/plan"
+	"weir/internal/mirror/source"
+	"weir/internal/protocol/uuid"
+)
+
+const (
+	groupsPerRequest = 100
+	// lastFetchByName is the last version of OffsetFetch that names topics, and firstFetchOfMany the first for several groups.
+	lastFetchByName, firstFetchOfMany = 9, 8
+	// lastFindOfOne is the last version of FindCoordinator for a single group.
+	lastFindOfOne = 3
+	// latestOffset asks ListOffsets for the high watermark.
+	latestOffset = -1
+)
+
+// ask sends req to a broker of the source.
+func ask[R kmsg.Response](ctx context.Context, r *runner, broker int32, req kmsg.Request) (res R, err error) {
+	got, err := r.client.Do(ctx, broker, req)
+	if err != nil {
+		return res, sourceError{fmt.Errorf("%s at the source: %w", kmsg.NameForKey(req.Key()), err)}
+	}
+	r.next.contact = r.o.Clock.Now()
+	return got.(R), nil
+}
+
+// hasOfflineOffsets reports whether the source has groups that no broker lists. Its ACLs may hide that.
+func hasOfflineOffsets(meta *kmsg.MetadataResponse) bool {
+	return slices.ContainsFunc(meta.Topics, func(t kmsg.MetadataResponseTopic) bool {
+		return t.Topic != nil && *t.Topic == groups.OffsetsTopic &&
+			slices.ContainsFunc(t.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader < 0 })
+	})
+}
+
+// listGroups returns the source's brokers that list each selected group. A group that moves can be listed twice.
+func (r *runner) listGroups(ctx context.Context, x *round, failed *failures) map[string][]int32 {
+	listed := map[string][]int32{}
+	var shareGroups []string
+	for _, broker := range r.client.Brokers() {
+		res, err := ask[*kmsg.ListGroupsResponse](ctx, r, broker, kmsg.NewPtrListGroupsRequest())
+		if err == nil && res.ErrorCode != 0 {
+			err = sourceError{kerr.ErrorForCode(res.ErrorCode)}
+		}
+		if err != nil {
+			failed.add(fmt.Errorf("list the groups of the source's broker %d: %w", broker, err))
+			continue
+		}
+		for _, g := range res.Groups {
+			switch {
+			case !x.link.SelectsGroup(g.Group):
+			case g.ProtocolType == "share":
+				shareGroups = append(shareGroups, g.Group)
+			default:
+				listed[g.Group] = append(listed[g.Group], broker)
+			}
+		}
+	}
+	slices.Sort(shareGroups)
+	r.next.ShareGroups = shown(slices.Compact(shareGroups))
+	if r.groups.offsetsOffline {
+		failed.add(errors.New("a partition of the source's " + groups.OffsetsTopic + " has no leader"))
+	}
+	return listed
+}
+
+// findGroups returns the selected groups by their coordinator. It also looks for the groups that had offsets in the last round,
+// because no broker lists a group while its coordinator changes.
+func (r *runner) findGroups(ctx context.Context, x *round, failed *failures) map[int32][]string {
+	listed := r.listGroups(ctx, x, failed)
+	for name := range r.groups.committed {
+		if _, ok := listed[name]; !ok && x.link.SelectsGroup(name) && failed.count == 0 {
+			listed[name] = nil
+		}
+	}
+	byBroker := map[int32][]string{}
+	for _, name := range slices.Sorted(maps.Keys(listed)) {
+		if brokers := listed[name]; len(brokers) == 1 {
+			byBroker[brokers[0]] = append(byBroker[brokers[0]], name)
+			continue
+		}
+		req := &kmsg.FindCoordinatorRequest{Version: lastFindOfOne, CoordinatorKey: name}
+		res, err := ask[*kmsg.FindCoordinatorResponse](ctx, r, source.AnyBroker, req)
+		switch {
+		case err != nil:
+			failed.add(err)
+			return byBroker
+		case res.ErrorCode == 0:
+			byBroker[res.NodeID] = append(byBroker[res.NodeID], name)
+		default:
+			if err = errorOf(res.ErrorCode, nil); isDenied(err) {
+				delete(r.groups.committed, name) // the source no longer shares it
+			}
+			failed.addFor("find the source's coordinator of group", name, sourceError{err})
+		}
+	}
+	return byBroker
+}
+
+// readOffsets returns the offsets in mirrors of each group whose offsets could be read. For final topics they must be stable, which
+// means that no transaction is about to change them. Otherwise the last committed ones do, or a busy group would never be copied.
+func (r *runner) readOffsets(ctx context.Context, x *round, topics map[string]plan.Mirror, failed *failures) map[string][]plan.Offset {
+	out := map[string][]plan.Offset{}
+	byBroker := r.findGroups(ctx, x, failed)
+	for _, broker := range slices.Sorted(maps.Keys(byBroker)) {
+		for names := byBroker[broker]; len(names) > 0; {
+			rows, err := r.fetchOffsets(ctx, broker, names[:min(len(names), groupsPerRequest)], len(x.topics.Final) > 0)
+			if failed.add(err); err != nil {
+				break
+			}
+			for _, g := range rows {
+				if err := checkGroup(&g, topics); err != nil {
+					failed.addFor("read the offsets of group", g.Group, sourceError{err})
+				} else {
+					out[g.Group] = plan.MirroredOffsets(topics, g.Topics)
+				}
+			}
+			names = names[len(rows):]
+		}
+	}
+	return out
+}
+
+// checkGroup returns the first error that matters. It removes the unstable offsets of topics that are not final.
+func checkGroup(g *kmsg.OffsetFetchResponseGroup, topics map[string]plan.Mirror) error {
+	if g.ErrorCode == kerr.GroupIDNotFound.Code {
+		g.Topics = nil
+		return nil
+	}
+	if g.ErrorCode != 0 {
+		return kerr.ErrorForCode(g.ErrorCode)
+	}
+	for _, t := range g.Topics {
+		m, mirrored := topics[t.Topic]
+		for i, p := range t.Partitions {
+			switch {
+			case !mirrored || p.ErrorCode == 0:
+			case p.ErrorCode == kerr.UnstableOffsetCommit.Code && !m.State.State.HasCuts():
+				t.Partitions[i].Offset = -1
+			default:
+				return kerr.ErrorForCode(p.ErrorCode)
+			}
+		}
+	}
+	return nil
+}
+
+// fetchOffsets returns a row for each of the first names: all of them, or one if the source is older than Kafka 3.0.
+func (r *runner) fetchOffsets(ctx context.Context, broker int32, names []string, stable bool) ([]kmsg.OffsetFetchResponseGroup, error) {
+	req := &kmsg.OffsetFetchRequest{Version: lastFetchByName, Group: names[0], RequireStable: stable}
+	for _, name := range names {
+		g := kmsg.NewOffsetFetchRequestGroup()
+		g.Group = name
+		req.Groups = append(req.Groups, g)
+	}
+	res, err := ask[*kmsg.OffsetFetchResponse](ctx, r, broker, req)
+	if err != nil {
+		return nil, err
+	}
+	if res.Version < firstFetchOfMany {
+		g := kmsg.OffsetFetchResponseGroup{Group: names[0], ErrorCode: res.ErrorCode}
+		for _, t := range res.Topics {
+			row := kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic}
+			for _, p := range t.Partitions {
+				row.Partitions = append(row.Partitions, kmsg.OffsetFetchResponseGroupTopicPartition(p))
+			}
+			g.Topics = append(g.Topics, row)
+		}
+		return []kmsg.OffsetFetchResponseGroup{g}, nil
+	}
+	rows := make([]kmsg.OffsetFetchResponseGroup, len(names))
+	for i, name := range names {
+		at := slices.IndexFunc(res.Groups, func(g kmsg.OffsetFetchResponseGroup) bool { return g.Group == name })
+		if at < 0 {
+			return nil, fmt.Errorf("the source's response leaves out group %s", source.Text(name))
+		}
+		rows[i] = res.Groups[at]
+	}
+	return rows, nil
+}
+
+// readOverrun counts the offsets that the source has beyond the cuts, which are there if its producers were not stopped.
+func (r *runner) readOverrun(ctx context.Context, final []plan.Mirror) (map[uuid.UUID]int64, error) {
+	requests, topics, missing := map[int32]*kmsg.ListOffsetsRequest{}, map[string]plan.Mirror{}, 0
+	for _, m := range final {
+		topics[m.Topic.Name] = m
+		for _, p := range m.Source.Partitions {
+			if p.Leader < 0 {
+				return nil, fmt.Errorf("the source's partition %s-%d has no leader", m.Topic.Name, p.Partition)
+			}
+			if requests[p.Leader] == nil {
+				requests[p.Leader] = kmsg.NewPtrListOffsetsRequest()
+			}
+			req := requests[p.Leader]
+			if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != m.Topic.Name {
+				req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: m.Topic.Name})
+			}
+			row := kmsg.NewListOffsetsRequestTopicPartition()
+			row.Partition, row.Timestamp = p.Partition, latestOffset
+			last := &req.Topics[len(req.Topics)-1]
+			last.Partitions = append(last.Partitions, row)
+			missing++
+		}
+	}
+	overrun := map[uuid.UUID]int64{}
+	for _, leader := range slices.Sorted(maps.Keys(requests)) {
+		res, err := ask[*kmsg.ListOffsetsResponse](ctx, r, leader, requests[leader])
+		if err != nil {
+			return nil, err
+		}
+		for _, t := range res.Topics {
+			m, asked := topics[t.Topic]
+			for _, p := range t.Partitions {
+				if p.ErrorCode != 0 {
+					err = kerr.ErrorForCode(p.ErrorCode)
+					return nil, sourceError{fmt.Errorf("read the end of the source's partition %s-%d: %w", source.Text(t.Topic), p.Partition, err)}
+				}
+				if asked {
+					missing--
+					overrun[m.Topic.ID] += m.Beyond(p.Partition, p.Offset)
+				}
+			}
+		}
+	}
+	if missing != 0 {
+		return nil, errors.New("the source's response to ListOffsets does not match the request")
+	}
+	return overrun, nil
+}

@@ -1,0 +1,299 @@
+package link
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"weir/internal/base/clock"
+	"weir/internal/base/notice"
+	"weir/internal/coordinator"
+	"weir/internal/metadata/image"
+	"weir/internal/mirror"
+	"weir/internal/mirror/plan"
+	"weir/internal/mirror/source"
+	"weir/internal/protocol/uuid"
+)
+
+const (
+	// slowRounds is how many intervals lie between two copies of configs and ACLs, unless a state changes.
+	slowRounds = 5
+	// restFactor keeps a large link from loading the source: it rests this many times as long as its last round took, up to maxRest
+	// intervals.
+	restFactor, maxRest = 4, 15
+	// maxNames bounds each list in a status.
+	maxNames = 100
+)
+
+// runner runs one link with one source.
+type runner struct {
+	o      *Options
+	name   string
+	link   *mirror.Link // guarded by Manager.mu
+	cancel context.CancelFunc
+	wake   chan struct{}
+	ended  chan struct{}
+
+	// Only the task uses these.
+	client    *source.Client
+	nodes     map[int32]coordinator.Node
+	next      report
+	slowAt    time.Time  // when configs and ACLs are due
+	slowSet   mirror.Set // the state for which they were copied last
+	groups    groupMemory
+	conflicts []string
+
+	mu        sync.Mutex
+	published report
+}
+
+// report is a LinkStatus with times in place of ages. Its lists and maps are replaced, never changed.
+type report struct {
+	mirror.LinkStatus
+	contact, topics, configs, groups, acls time.Time
+	skippedConfigs, skippedACLs            []string
+	deniedNew, deniedMirrors               []string
+}
+
+// round is what one round works from.
+type round struct {
+	img    *image.Image
+	link   *mirror.Link
+	topics plan.Topics
+	// unfinished asks for the next round soon.
+	unfinished bool
+}
+
+func startRunner(o *Options, l *mirror.Link) *runner {
+	ctx, cancel := context.WithCancel(context.Background())
+	r := &runner{
+		o: o, name: l.Name, link: l, cancel: cancel, wake: make(chan struct{}, 1), ended: make(chan struct{}),
+		nodes: map[int32]coordinator.Node{},
+	}
+	r.next.Link = l.Name
+	r.published = r.next
+	clock.Go(o.Clock, func() { r.run(ctx, l) })
+	return r
+}
+
+// serves reports whether l still has the source that the runner was started for.
+func (r *runner) serves(l *mirror.Link) bool {
+	old := r.link
+	return l.Source == old.Source && l.Counter >= old.Counter && (old.SourceClusterID == "" || l.SourceClusterID == old.SourceClusterID)
+}
+
+func (r *runner) wakeUp() {
+	select {
+	case r.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (r *runner) hasEnded() bool {
+	select {
+	case <-r.ended:
+		return true
+	default:
+		return false
+	}
+}
+
+func (r *runner) run(ctx context.Context, first *mirror.Link) {
+	defer close(r.ended)
+	defer r.close()
+	retry := r.o.RetryInterval
+	for ctx.Err() == nil {
+		began := r.o.Clock.Now()
+		x := &round{img: r.o.Image()}
+		if x.link = x.img.Mirrors().Link(r.name); x.link != nil && x.link.Source == first.Source {
+			r.runRound(ctx, x)
+		} else {
+			x.unfinished = true // Image and Apply differ for a moment
+		}
+		pause := max(r.o.Interval, min(restFactor*r.o.Clock.Now().Sub(began), maxRest*r.o.Interval))
+		if x.unfinished {
+			pause, retry = retry, min(2*retry, r.o.Interval)
+		} else {
+			retry = r.o.RetryInterval
+		}
+		due, stop := clock.After(r.o.Clock, pause)
+		if clock.Select(ctx, r.o.Clock, r.wake, due, nil) == r.wake {
+			retry = r.o.RetryInterval
+		}
+		stop()
+	}
+}
+
+func (r *runner) close() {
+	if r.client != nil {
+		r.client.Close()
+	}
+	for _, id := range slices.Sorted(maps.Keys(r.nodes)) {
+		r.nodes[id].Close()
+	}
+	notice.Forget(r.o.Logger, notice.MirrorLinkFailing, r.name)
+	r.reportConflicts(nil)
+}
+
+func (r *runner) runRound(ctx context.Context, x *round) {
+	s := &r.next
+	if s.Counter != x.link.Counter { // the patterns may have changed
+		s.Counter, s.topics, s.Topics, s.Problem = x.link.Counter, time.Time{}, mirror.Progress{}, mirror.Problem{}
+	}
+	defer r.reportProblems(ctx)
+	if isFinished(x.img, x.link) {
+		*s = report{LinkStatus: mirror.LinkStatus{Link: r.name, Counter: s.Counter, SourceClusterID: x.link.SourceClusterID}, contact: s.contact}
+		r.reportConflicts(nil)
+		r.publish()
+		return
+	}
+	err := r.readTopics(ctx, x)
+	if s.Problem = problemOf(err); err != nil {
+		x.unfinished = !source.Lasting(err)
+		r.publish()
+		return
+	}
+	if x.link.SourceClusterID == "" {
+		// Topics are created only for a known source. The new counter starts the next round.
+		if err := r.storeClusterID(ctx, x.link); err != nil {
+			s.Problem = problemOf(err)
+			r.publish()
+		}
+		x.unfinished = true
+		return
+	}
+	r.finish(x, &s.Topics, &s.topics, r.copyTopics(ctx, x))
+	if now := r.o.Clock.Now(); !now.Before(r.slowAt) || r.slowSet != x.img.Mirrors() {
+		r.slowAt, r.slowSet = now.Add(slowRounds*r.o.Interval), x.img.Mirrors()
+		configsErr, aclsErr := r.copyConfigs(ctx, x), r.copyACLs(ctx, x)
+		r.finish(x, &s.Configs, &s.configs, configsErr)
+		r.finish(x, &s.ACLs, &s.acls, aclsErr)
+		if configsErr != nil || aclsErr != nil {
+			r.slowAt = now
+		}
+	}
+	r.markDrainable(x)
+	r.publish()
+	r.finish(x, &s.Groups, &s.groups, r.copyGroups(ctx, x))
+	r.publish()
+}
+
+// isFinished reports whether a link has no more use for its source.
+func isFinished(img *image.Image, l *mirror.Link) bool {
+	if !l.Closed {
+		return false
+	}
+	for t := range img.Mirrors().Topics() {
+		if t.Link == l.Name && !t.Writable() {
+			return false
+		}
+	}
+	return true
+}
+
+// errAgain ends a step that the next round will complete, and is no failure.
+var errAgain = errors.New("the state has changed")
+
+// finish records the result of one step.
+func (r *runner) finish(x *round, p *mirror.Progress, at *time.Time, err error) {
+	switch {
+	case err == nil:
+		p.Problem, *at = mirror.Problem{}, r.o.Clock.Now()
+	case errors.Is(err, errAgain):
+		p.Problem, x.unfinished = mirror.Problem{}, true
+	default:
+		p.Problem, x.unfinished = problemOf(err), true
+	}
+}
+
+func (r *runner) storeClusterID(ctx context.Context, l *mirror.Link) error {
+	next := l.Next()
+	next.SourceClusterID, next.Source = r.client.ClusterID(), mirror.Source{}
+	if err := r.editState(ctx, next.Edits()); err != nil && !errors.Is(err, errAgain) {
+		return fmt.Errorf("store the source's cluster id: %w", err)
+	}
+	return nil
+}
+
+// markDrainable reports the Draining topics that have all of the source's partitions, and forgets reports about earlier states.
+func (r *runner) markDrainable(x *round) {
+	synced, overrun := map[uuid.UUID]int64{}, map[uuid.UUID]int64{}
+	for _, m := range x.topics.Copying {
+		if m.State.State == mirror.Draining && !m.LacksPartitions() {
+			synced[m.Topic.ID] = m.State.Counter
+		}
+	}
+	for _, m := range x.topics.Final {
+		if id := m.Topic.ID; r.next.Synced[id] == m.State.Counter {
+			if synced[id] = m.State.Counter; r.next.Overrun[id] > 0 {
+				overrun[id] = r.next.Overrun[id]
+			}
+		}
+	}
+	r.next.Synced, r.next.Overrun = synced, overrun
+}
+
+func (r *runner) publish() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.published = r.next
+}
+
+func (r *runner) status() mirror.LinkStatus {
+	r.mu.Lock()
+	p := r.published
+	r.mu.Unlock()
+	now := r.o.Clock.Now()
+	age := func(t time.Time) int64 {
+		if t.IsZero() {
+			return -1
+		}
+		return now.Sub(t).Milliseconds()
+	}
+	s := p.LinkStatus
+	s.ContactAgeMs, s.Topics.AgeMs, s.Configs.AgeMs = age(p.contact), age(p.topics), age(p.configs)
+	s.Groups.AgeMs, s.ACLs.AgeMs = age(p.groups), age(p.acls)
+	s.Skipped = slices.Concat(p.skippedConfigs, p.skippedACLs)
+	s.Denied = slices.Concat(p.deniedNew, p.deniedMirrors)
+	s.Skipped, s.Denied = s.Skipped[:min(len(s.Skipped), maxNames)], s.Denied[:min(len(s.Denied), maxNames)]
+	return s
+}
+
+// shown returns the first of some texts from the source, in a form that is safe to show.
+func shown(texts []string) (out []string) {
+	for _, text := range texts[:min(len(texts), maxNames)] {
+		out = append(out, source.Text(text))
+	}
+	return out
+}
+
+func (r *runner) reportProblems(ctx context.Context) {
+	s := &r.next
+	for _, p := range []mirror.Problem{s.Problem, s.Topics.Problem, s.Configs.Problem, s.Groups.Problem, s.ACLs.Problem} {
+		if p.Cause != "" && ctx.Err() == nil {
+			notice.Report(r.o.Logger, notice.MirrorLinkFailing, r.name, "cause", string(p.Cause), "err", p.Message)
+			return
+		}
+	}
+	notice.Forget(r.o.Logger, notice.MirrorLinkFailing, r.name)
+}
+
+func (r *runner) reportConflicts(names []string) {
+	for _, name := range r.conflicts {
+		if !slices.Contains(names, name) {
+			notice.Forget(r.o.Logger, notice.MirrorTopicConflict, name)
+		}
+	}
+	for _, name := range names {
+		if slices.Contains(r.conflicts, name) {
+			notice.Remember(r.o.Logger, notice.MirrorTopicConflict, name, "link", r.name)
+		} else {
+			notice.Report(r.o.Logger, notice.MirrorTopicConflict, name, "link", r.name)
+		}
+	}
+	r.conflicts = names
+}

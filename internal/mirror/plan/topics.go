@@ -1,0 +1,136 @@
+package plan
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/metadata/image"
+	"weir/internal/mirror"
+	"weir/internal/protocol/uuid"
+)
+
+// Mirror is a topic of this cluster together with the source's topic that it copies.
+type Mirror struct {
+	Topic  *image.Topic
+	State  *mirror.Topic
+	Source *kmsg.MetadataResponseTopic
+}
+
+// LacksPartitions reports whether the source has more partitions.
+func (m Mirror) LacksPartitions() bool { return len(m.Source.Partitions) > m.Topic.NumPartitions() }
+
+// Topics compares the source's topics with this cluster's. All lists are sorted by name.
+type Topics struct {
+	// Create lists the selected topics whose names are free.
+	Create []*kmsg.MetadataResponseTopic
+	// Copying lists the mirrors that follow the source's partitions, configs and groups now.
+	Copying []Mirror
+	// Final lists the mirrors that wait for the last copy of the groups' offsets.
+	Final []Mirror
+	// Absent names the Draining and Syncing topics that the source does not show, or shows with another id.
+	Absent []string
+	// Conflicts names the selected topics whose names are taken.
+	Conflicts []string
+	// Matched counts the selected topics.
+	Matched int
+}
+
+// CompareTopics takes the source's metadata of all topics. A mirror continues even if the link no longer selects it.
+func CompareTopics(img *image.Image, l *mirror.Link, source []kmsg.MetadataResponseTopic) Topics {
+	var p Topics
+	set, found := img.Mirrors(), map[uuid.UUID]bool{}
+	for _, s := range usable(source) {
+		name := *s.Topic
+		t, exists := img.Topic(name)
+		var state *mirror.Topic
+		if exists {
+			state = set.Topic(t.ID)
+		}
+		own := belongs(state, l)
+		if l.SelectsTopic(name) {
+			p.Matched++
+			switch {
+			case l.Closed:
+			case exists && !own:
+				p.Conflicts = append(p.Conflicts, name)
+			case !exists && !l.Paused:
+				p.Create = append(p.Create, s)
+			}
+		}
+		if !own || !SameTopic(state, s) {
+			continue
+		}
+		found[t.ID] = true
+		if set.Copies(state) {
+			p.Copying = append(p.Copying, Mirror{t, state, s})
+		} else if state.State == mirror.Syncing {
+			p.Final = append(p.Final, Mirror{t, state, s})
+		}
+	}
+	for state := range set.Topics() {
+		if t, ok := img.TopicByID(state.ID); ok && belongs(state, l) && WaitsForLink(state) && !found[t.ID] {
+			p.Absent = append(p.Absent, t.Name)
+		}
+	}
+	slices.Sort(p.Absent)
+	return p
+}
+
+// usable returns each name once, without the topics that the source is creating or keeps for itself.
+func usable(source []kmsg.MetadataResponseTopic) []*kmsg.MetadataResponseTopic {
+	var out []*kmsg.MetadataResponseTopic
+	for i := range source {
+		if s := &source[i]; s.Topic != nil && s.ErrorCode == 0 && !s.IsInternal && len(s.Partitions) > 0 {
+			out = append(out, s)
+		}
+	}
+	slices.SortStableFunc(out, func(a, b *kmsg.MetadataResponseTopic) int { return cmp.Compare(*a.Topic, *b.Topic) })
+	return slices.CompactFunc(out, func(a, b *kmsg.MetadataResponseTopic) bool { return *a.Topic == *b.Topic })
+}
+
+// belongs reports whether a topic is or was a mirror of l. An ended one may be from an earlier link of the same name.
+func belongs(t *mirror.Topic, l *mirror.Link) bool {
+	return t != nil && t.Link == l.Name && (t.SourceClusterID == "" || t.SourceClusterID == l.SourceClusterID)
+}
+
+// SameTopic reports whether s can be the topic that t copies. Without ids, only the partitions' leaders can find out.
+func SameTopic(t *mirror.Topic, s *kmsg.MetadataResponseTopic) bool {
+	return t.SourceID.IsZero() || s.TopicID == uuid.Zero || s.TopicID == t.SourceID
+}
+
+// WaitsForLink reports whether a promotion cannot continue before the link reports the topic as synced.
+func WaitsForLink(t *mirror.Topic) bool {
+	return t.State == mirror.Draining || t.State == mirror.Syncing
+}
+
+// Differs reports whether a partition's leader has found that the source's offsets may mean other records.
+func Differs(s mirror.Status) bool {
+	causes := []mirror.Cause{mirror.Diverged, mirror.Recreated, mirror.Missing}
+	return slices.Contains(causes, s.Stop.Cause) || slices.Contains(causes, s.Retry.Cause)
+}
+
+// ReplicationFactor returns that of a new mirror; -1 leaves it to the controller. configured is default.replication.factor if this
+// broker's file sets it, or 0. Otherwise the mirror is as safe as its source, as far as this cluster has brokers.
+func ReplicationFactor(img *image.Image, configured int16, s *kmsg.MetadataResponseTopic) int16 {
+	if configured > 0 {
+		return configured
+	}
+	n := img.NumBrokers()
+	for _, p := range s.Partitions {
+		n = min(n, len(p.Replicas)) // a reassignment raises the number for some partitions
+	}
+	if n <= 1 {
+		return -1
+	}
+	return int16(min(n, 1<<15-1))
+}
+
+// Beyond returns how far an offset of the source lies beyond the cut of a Final topic. A later partition has no cut.
+func (m Mirror) Beyond(partition int32, offset int64) int64 {
+	if partition >= 0 && int(partition) < len(m.State.Cuts) {
+		offset -= m.State.Cuts[partition].Offset
+	}
+	return max(offset, 0)
+}
