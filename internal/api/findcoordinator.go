@@ -14,6 +14,7 @@ import (
 	"weir/internal/base/notice"
 	"weir/internal/coordinator/sharestate"
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/racks"
 	"weir/internal/protocol/uuid"
 	"weir/internal/protocol/wire"
 )
@@ -204,7 +205,7 @@ func (t *InternalTopic) request(img *image.Image) *kmsg.CreateTopicsRequest {
 				one.ReplicationFactor++
 			}
 		}
-		one.ReplicationFactor = max(one.ReplicationFactor, 1)
+		one.ReplicationFactor = max(one.ReplicationFactor, 1, int16(racks.InternalReplicas(img)))
 	}
 	for k, v := range t.Configs {
 		c := kmsg.NewCreateTopicsRequestTopicConfig()

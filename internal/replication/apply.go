@@ -26,6 +26,7 @@ func (m *Manager) Apply(img *image.Image, d *image.Delta) {
 	m.applying.Lock()
 	defer m.applying.Unlock()
 	m.image.Store(img)
+	m.applyRacks(img, d)
 	m.configure(img, d)
 	m.setMirrors(img, d)
 	defer m.fetchers.apply()
@@ -307,6 +308,7 @@ func (m *Manager) cast(r *partition.Replica, p *image.Partition) {
 	}
 	r.Lead(isr.Assignment{
 		Replicas: p.Replicas, ISR: p.ISR, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch, Recovering: p.Recovering,
+		Racks: m.racks.rule,
 	}, m.o.Clock.Now())
 	m.isrs.add(r)
 	if before.LeaderEpoch != p.LeaderEpoch {

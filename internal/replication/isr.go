@@ -163,6 +163,7 @@ func (m *Manager) due() (out []proposed) {
 	list := slices.Collect(maps.Keys(set))
 	if all {
 		list = m.list()
+		m.reportRacks()
 	}
 	for _, r := range m.ordered(list) {
 		ask(r)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/racks"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/fitness"
 	"weir/internal/replication/partition"
@@ -105,7 +106,7 @@ func (m *Manager) updateOpen(r *partition.Replica, change func(*state)) state {
 func (m *Manager) facts(img *image.Image, p *image.Partition, s *state) fitness.Facts {
 	f := fitness.Facts{Self: m.o.NodeID, Partition: p, Reasons: s.reasons, Home: s.home, Active: s.active, Witness: s.witness}
 	if s.reasons != 0 {
-		f.Returning = s.unseen != uuid.Zero
+		f.Returning, f.Racks = s.unseen != uuid.Zero, racks.Of(img)
 		f.MinISR, f.CanReport = m.MinISR(img, s.topic), img.Features().Directories()
 		f.Uptime = m.o.Clock.Now().Sub(m.began) * time.Duration(max(m.o.Pace.Speedup, 1))
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/racks"
 	"weir/internal/replication/fitness"
 	"weir/internal/storage/checkpoint"
 )
@@ -71,5 +72,5 @@ func (m *Manager) shared(img *image.Image, t *image.Topic, id int32) bool {
 		b, ok := img.Broker(other)
 		return ok && !b.Fenced
 	}
-	return ok && fitness.CountOthers(p, m.o.NodeID, 1, unfenced).Complete > 0
+	return ok && fitness.CountOthers(p, m.o.NodeID, 1, racks.Rule{}, unfenced).Complete > 0
 }

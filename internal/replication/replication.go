@@ -184,6 +184,7 @@ type Manager struct {
 	pausedMoves map[checkpoint.TopicPartition]string
 	// proposals belongs to the goroutine that sends ISR changes.
 	proposals proposals
+	racks     rackState
 	// throttles bound what is copied while replicas catch up.
 	throttles struct{ leader, follower, logDirs *Throttle }
 	image     atomic.Pointer[image.Image]

@@ -16,6 +16,7 @@ import (
 	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/metadata/balance"
+	"weir/internal/metadata/racks"
 )
 
 const (
@@ -97,6 +98,11 @@ func (r *runner) readCluster(ctx context.Context) (*balance.Cluster, []int32, er
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), int(a.Partition-b.Partition))
 	}
 	c := &balance.Cluster{Brokers: brokers, Partitions: slices.SortedFunc(maps.Values(partitions), order)}
+	settings, err := r.readConfigs(ctx, "")
+	if err != nil {
+		return nil, nil, err
+	}
+	c.MinRacks = racks.Parse(settings[""], nil).Min
 	dirs := map[int32]*kmsg.DescribeLogDirsResponse{}
 	for _, id := range live {
 		if dirs[id], err = r.readDirs(ctx, id, nil); err != nil {

@@ -70,6 +70,7 @@ type Cluster struct {
 	Brokers    []Broker
 	Partitions []Partition
 	Stalls     []Stall
+	MinRacks   int // weir.min.insync.racks, or 0 if that is off
 }
 
 // Measure fills in sizes, free space and cordons from the brokers' responses. An open broker without one is closed.

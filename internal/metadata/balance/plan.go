@@ -58,6 +58,7 @@ const (
 	TooFewBrokers Obstacle = "too few live, uncordoned brokers remain for the replication factor"
 	Stalled       Obstacle = "its last move copied nothing"
 	NoSpace       Obstacle = "the remaining brokers lack disk space"
+	SiteNeeded    Obstacle = "weir.min.insync.racks needs the replica's rack, and no broker there can take it"
 )
 
 // Stuck is a partition that keeps a replica on a leaving broker.
@@ -129,11 +130,14 @@ type part struct {
 	small    bool  // too small to matter for bytes
 	healthy  bool  // it may move for the sake of balance alone
 	obstacle Obstacle
+
+	needsSite bool // it keeps a leaving broker for the sake of that one's rack
 }
 
 type planner struct {
 	goal      Goal
 	tolerance float64
+	minRacks  int
 	nodes     []*node
 	open      []*node
 	parts     []*part
@@ -147,7 +151,7 @@ func NewPlan(c *Cluster, goal Goal, tolerance float64) Plan {
 }
 
 func newPlanner(c *Cluster, goal Goal, tolerance float64) *planner {
-	pl := &planner{goal: goal, tolerance: tolerance}
+	pl := &planner{goal: goal, tolerance: tolerance, minRacks: c.MinRacks}
 	byID, racks := map[int32]*node{}, map[string]int{}
 	for i, b := range c.Brokers {
 		racks[b.Rack] = cmp.Or(racks[b.Rack], i+1)
@@ -242,21 +246,41 @@ func (pl *planner) drain(p *part) (weight int64) {
 		if from.Role != Leaving {
 			continue
 		}
-		if to := pl.destination(p, from); to != nil {
+		switch to := pl.destination(p, from); {
+		case to == nil:
+			p.healthy = false
+		case !pl.keepsSites(p, from, to):
+			p.healthy, p.needsSite = false, true
+		default:
 			p.move(from, to)
 			weight += p.weight
-		} else {
-			p.healthy = false
 		}
 	}
 	return weight
 }
 
+// keepsSites reports whether a partition spans enough racks after a replica has moved, or as many as it can. Otherwise a long
+// outage of a site would move all its replicas to another one.
+func (pl *planner) keepsSites(p *part, from, to *node) bool {
+	if pl.minRacks == 0 || from.Rack == "" {
+		return true
+	}
+	sites := map[string]bool{to.Rack: true}
+	for _, n := range p.on {
+		if n.Role != Leaving {
+			sites[n.Rack] = true
+		}
+	}
+	delete(sites, "")
+	return sites[from.Rack] || len(sites) >= pl.minRacks
+}
+
+// spreadOverRacks moves replicas to racks that have none. Between sites it also evens them out, since any one may be lost.
 func (pl *planner) spreadOverRacks(p *part) {
 	for {
 		var from *node
 		for _, n := range p.on {
-			if n.Role == Open && p.inRack(n.rack, n) > 0 && (from == nil || n.load > from.load) {
+			if n.Role == Open && p.inRack(n.rack, n) > 0 && (from == nil || pl.leavesFirst(p, n, from)) {
 				from = n
 			}
 		}
@@ -264,11 +288,21 @@ func (pl *planner) spreadOverRacks(p *part) {
 			return
 		}
 		to := pl.destination(p, from)
-		if to == nil || p.inRack(to.rack, from) > 0 {
+		if to == nil {
+			return
+		}
+		if there := p.inRack(to.rack, from); there > 0 && (pl.minRacks == 0 || there >= p.inRack(from.rack, from)) {
 			return
 		}
 		p.move(from, to)
 	}
+}
+
+func (pl *planner) leavesFirst(p *part, a, b *node) bool {
+	if more := p.inRack(a.rack, a) - p.inRack(b.rack, b); pl.minRacks > 0 && more != 0 {
+		return more > 0
+	}
+	return a.load > b.load
 }
 
 // destination returns the lightest broker in the racks that the partition uses least, or nil.
@@ -278,7 +312,11 @@ func (pl *planner) destination(p *part, from *node) (best *node) {
 		if !pl.fits(p, n) {
 			continue
 		}
-		if shared := p.inRack(n.rack, from); best == nil || shared < least || shared == least && n.load < best.load {
+		shared := p.inRack(n.rack, from)
+		if pl.minRacks > 0 && n.Rack == "" {
+			shared += len(p.on)
+		}
+		if best == nil || shared < least || shared == least && n.load < best.load {
 			best, least = n, shared
 		}
 	}
@@ -292,6 +330,9 @@ func (pl *planner) fits(p *part, to *node) bool {
 
 // allows reports whether a replica can move without crowding a rack.
 func (pl *planner) allows(p *part, from, to *node) bool {
+	if pl.minRacks > 0 && to.Rack == "" && from.Rack != "" { // it would count for no site
+		return false
+	}
 	return pl.fits(p, to) && (from.rack == to.rack || p.inRack(to.rack, from) <= p.inRack(from.rack, from))
 }
 
@@ -341,6 +382,9 @@ func (pl *planner) result(parts []*part) (plan Plan) {
 			obstacle := TooFewBrokers
 			if slices.ContainsFunc(pl.open, func(n *node) bool { return !slices.Contains(p.on, n) }) {
 				obstacle = NoSpace
+			}
+			if p.needsSite {
+				obstacle = SiteNeeded
 			}
 			plan.Stuck = append(plan.Stuck, Stuck{p.ID, cmp.Or(p.obstacle, obstacle)})
 		}

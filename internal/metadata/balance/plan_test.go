@@ -303,3 +303,34 @@ func TestBatchesAreBounded(t *testing.T) {
 		}
 	}
 }
+
+// Even brokers are in one site, and odd ones in the other.
+func TestSites(t *testing.T) {
+	for name, test := range map[string]struct {
+		replicas, leaving []int32
+		inSecondSite      int
+		obstacle          Obstacle
+	}{
+		"a lost site keeps its replicas":    {[]int32{0, 2, 1, 3}, []int32{1, 3, 5, 7}, 2, SiteNeeded},
+		"a broker is replaced in its site":  {[]int32{0, 2, 1, 3}, []int32{1}, 2, ""},
+		"a site that is too small gives up": {[]int32{0, 2, 1, 3}, []int32{1, 5, 7}, 1, ""},
+		"three and one become two and two":  {[]int32{0, 2, 4, 1}, nil, 2, ""},
+	} {
+		c := newCluster(8, 2)
+		c.MinRacks = 2
+		p := c.add(megabyte, test.replicas...)
+		for _, id := range test.leaving {
+			c.Brokers[id].Role = Leaving
+		}
+		plan := NewPlan(c, Even, DefaultTolerance)
+		c.apply(plan)
+		var obstacle Obstacle
+		for _, s := range plan.Stuck {
+			obstacle = s.Obstacle
+		}
+		odd := slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return id%2 == 0 })
+		if len(odd) != test.inSecondSite || obstacle != test.obstacle {
+			t.Errorf("%s: replicas %v, obstacle %q", name, p.Replicas, obstacle)
+		}
+	}
+}

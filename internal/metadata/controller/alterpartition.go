@@ -8,6 +8,7 @@ import (
 
 	"weir/internal/base/invariant"
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/racks"
 	"weir/internal/protocol/records"
 )
 
@@ -129,6 +130,9 @@ func checkISR(img *image.Image, p *image.Partition, broker int32, rp *kmsg.Alter
 		if !ok || !b.Active() || m.epoch != -1 && m.epoch != b.Epoch {
 			return kerr.IneligibleReplica.Code
 		}
+	}
+	if !racks.Of(img).Keeps(p.ISR, isr) { // the leader does not know the rule, or not yet
+		return kerr.IneligibleReplica.Code
 	}
 	return 0
 }

@@ -228,6 +228,9 @@ func (c *Core) alterResource(img *image.Image, res image.Resource, ops []configO
 		if err := featuresForbid(img.Features(), res, op.key, value); err != nil {
 			return nil, err
 		}
+		if err := checkRackSetting(img, res, op.key, value); err != nil {
+			return nil, err
+		}
 		if value == nil {
 			delete(after, op.key)
 		} else {
@@ -323,7 +326,8 @@ func (c *Core) electSoon(s Step, recs []records.Versioned) {
 	}
 }
 
-// clearELR follows each changed min.insync.replicas with the record that forgets the eligible leaders chosen under the old one.
+// clearELR follows each changed min.insync.replicas or rule about racks with the record that forgets the eligible leaders
+// chosen under the old one.
 func clearELR(img *image.Image, recs []records.Versioned) []records.Versioned {
 	if !img.Features().ELR() {
 		return nil
@@ -331,7 +335,7 @@ func clearELR(img *image.Image, recs []records.Versioned) []records.Versioned {
 	var out []records.Versioned
 	for _, v := range recs {
 		r, ok := v.Record.(*records.ConfigRecord)
-		if !ok || r.Name != keyMinISR {
+		if !ok || r.Name != keyMinISR && !isRackKey(r.Name) {
 			continue
 		}
 		clear := records.NewClearElrRecord()

@@ -3,9 +3,11 @@ package controller
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/racks"
 	"weir/internal/protocol/records"
 )
 
@@ -28,25 +30,29 @@ const (
 
 // raise begins to add replicas to internal topics that have fewer than they should and could.
 func (c *Core) raise(s Step, img *image.Image) (recs []records.Versioned, notes []string) {
-	brokers := c.settled(s, img)
+	brokers, rule := c.settled(s, img), racks.Of(img)
 	for _, want := range c.o.Raise {
 		t, ok := img.Topic(want.Name)
 		if !ok {
 			continue
 		}
 		factor := min(want.Target, len(brokers))
-		begun, before, least := 0, len(recs), factor
+		begun, before, least, most := 0, len(recs), math.MaxInt, 0
 		load, preferred := topicLoad(t)
 		for i, p := range t.Partitions() {
 			if len(p.Adding)+len(p.Removing) > 0 {
 				begun++
 				continue
 			}
-			if len(p.Replicas) >= factor || begun >= raiseAtATime {
+			if len(p.Replicas) >= factor && !rule.On() || begun >= raiseAtATime {
 				continue
 			}
-			least = min(least, len(p.Replicas))
-			target := lead(extend(p.Replicas, factor, brokers, load), preferred)
+			target := extend(spreadOverSites(rule, p.Replicas, brokers, load), factor, brokers, load)
+			if len(target) == len(p.Replicas) {
+				continue
+			}
+			least, most = min(least, len(p.Replicas)), max(most, len(target))
+			target = lead(target, preferred)
 			if checkMove(img, p, target, true) != nil {
 				continue // a replica stands on a broker that was unregistered: to move it is for people to decide
 			}
@@ -56,7 +62,7 @@ func (c *Core) raise(s Step, img *image.Image) (recs []records.Versioned, notes 
 			}
 		}
 		if len(recs) > before {
-			notes = append(notes, fmt.Sprintf("topic %s has partitions with %d replica(s): adding replicas, as %d are possible; weir.internal.topics.auto.raise=false keeps it from that", t.Name, least, factor))
+			notes = append(notes, fmt.Sprintf("topic %s has partitions with %d replica(s): adding replicas, as %d are possible; weir.internal.topics.auto.raise=false keeps it from that", t.Name, least, most))
 		}
 	}
 	return recs, notes

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/racks"
 )
 
 // SilentBroker is a failure detector's verdict: the broker has sent no heartbeat and responded to no probe.
@@ -16,7 +17,8 @@ type SilentBroker struct {
 }
 
 // FenceSilent fences silent brokers before their sessions end. The verdict may be wrong, so it must not take any partition
-// below min.insync.replicas. A broker that some partition needs stays unfenced, and leaves only the other partitions.
+// below min.insync.replicas, or below a strict weir.min.insync.racks. A broker that some partition needs stays unfenced, and
+// leaves only the other partitions.
 func (c *Core) FenceSilent(s Step, silent []SilentBroker) Result {
 	d := image.NewDelta(s.Image)
 	var res Result
@@ -46,17 +48,20 @@ func (c *Core) FenceSilent(s Step, silent []SilentBroker) Result {
 // splitByNeed divides the partitions in whose ISR a broker is into those that stay writable without it and the rest.
 // One responsive member must remain: a failing one may never return, while this broker does.
 func (c *Core) splitByNeed(img *image.Image, broker int32, failing []int32) (spare, needed []image.PartitionID) {
+	rule := racks.Of(img)
+	var others []int32
 	for _, id := range inISR(img, broker) {
 		t, _ := img.TopicByID(id.Topic)
-		p, others, successor := img.Partition(id), 0, false
+		p, successor := img.Partition(id), false
+		others = others[:0]
 		for _, member := range p.ISR {
 			if member != broker && acceptable(img, p, member) {
-				others++
+				others = append(others, member)
 				ses := c.soft.brokers[member]
 				successor = successor || !slices.Contains(failing, member) && (ses == nil || ses.presence != sidelined)
 			}
 		}
-		if successor && others >= c.minISR(img, t) {
+		if successor && len(others) >= c.minISR(img, t) && rule.Accepts(others) {
 			spare = append(spare, id)
 		} else {
 			needed = append(needed, id)

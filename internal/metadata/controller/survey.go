@@ -9,6 +9,7 @@ import (
 
 	"weir/internal/metadata/balance"
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/racks"
 )
 
 // Survey asks the driver to send DescribeLogDirs to Brokers, call Plan, and pass the outcome to Core.Planned.
@@ -62,6 +63,7 @@ func (b *balanceStep) newSurvey(idle bool) *Survey {
 // Plan may be called once, from any goroutine.
 func (s *Survey) Plan(dirs map[int32]*kmsg.DescribeLogDirsResponse) (out Schedule) {
 	c := balance.Cluster{Brokers: s.roles, Stalls: balance.ReadStalls(s.image.Configs(image.ResourceBroker, ""))}
+	c.MinRacks = racks.Of(s.image).Min
 	for t := range s.image.Topics() {
 		for i, p := range t.Partitions() {
 			c.Partitions = append(c.Partitions, partitionState(balance.ID{Topic: t.Name, Partition: i}, p))

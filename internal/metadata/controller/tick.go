@@ -18,6 +18,7 @@ func (c *Core) Tick(s Step) Result {
 	}
 	d := image.NewDelta(s.Image)
 	var res Result
+	c.storeRackSettings(d, &res)
 	for _, ref := range c.expired(s.NowMs) {
 		img := d.Image()
 		c.died(c.soft.brokers[ref.ID], s.NowMs)

@@ -12,6 +12,7 @@ import (
 	"weir/internal/config"
 	"weir/internal/metadata/controller/placement"
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/racks"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 )
@@ -231,6 +232,7 @@ func (c *Core) newPartitions(s Step, img *image.Image, rt *kmsg.CreateTopicsRequ
 
 // placed lets the placer choose and makes the partitions.
 func placed(s Step, img *image.Image, req placement.Request) ([]*image.Partition, *Error) {
+	req.Sites = racks.Of(img).On()
 	assignments, err := placement.Place(req, candidates(img), s.Rand)
 	if err != nil {
 		var reason *placement.Error
@@ -241,6 +243,9 @@ func placed(s Step, img *image.Image, req placement.Request) ([]*image.Partition
 	}
 	out := make([]*image.Partition, 0, len(assignments))
 	for _, replicas := range assignments {
+		if err := checkRacks(img, replicas); err != nil {
+			return nil, refuse(kerr.InvalidReplicationFactor, "%s", err.Message)
+		}
 		p := newPartition(img, replicas)
 		if p == nil {
 			return nil, refuse(kerr.InvalidReplicationFactor, "Unable to replicate the partition %d time(s): All brokers are currently fenced or in controlled shutdown.", req.ReplicationFactor)
@@ -334,7 +339,7 @@ func checkAssignment(img *image.Image, replicas []int32, factor int) *Error {
 		return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes a partition with %d replica(s), but this is not consistent with previous partitions, which have %d replica(s).",
 			len(replicas), factor)
 	}
-	return nil
+	return checkRacks(img, replicas)
 }
 
 func (c *Core) policy(rt *kmsg.CreateTopicsRequestTopic, parts []*image.Partition, configs map[string]string) *Error {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/racks"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 )
@@ -39,17 +40,20 @@ func (c *Core) change(img *image.Image, topic *image.Topic, i int32, p *image.Pa
 	t := &transition{core: c, img: img, features: img.Features(), topic: topic, stored: p, next: *p,
 		left: nobody, unfenced: nobody, lossyID: nobody, winner: nobody}
 	e.propose(t)
-	n, hasELR := &t.next, t.features.ELR()
+	n, hasELR, rule := &t.next, t.features.ELR(), racks.Of(img)
 	if len(p.ISR) == 1 && t.lossy(p.ISR[0]) && len(p.Replicas) > 1 && (!hasELR || p.Leader == image.NoLeader) {
 		t.untrusted = true
 	}
 
-	if n.IsReassigning() && !t.holdMove && moveFinished(n) {
+	if n.IsReassigning() && !t.holdMove && moveFinished(n) && keepsRacks(rule, n) {
 		n.Replicas, n.ISR, n.Adding, n.Removing = without(n.Replicas, n.Removing...), without(n.ISR, n.Removing...), nil, nil
 	}
 	n.ELR = nil
 	if len(n.ISR) == 0 || hasELR && len(n.ISR) < c.minISR(img, topic) {
 		n.ELR = t.reserve()
+	} else if hasELR && !rule.Accepts(n.ISR) {
+		// Only the controller removes a rack, so the leader learns of that from an image that also has the rule.
+		n.ELR = slices.DeleteFunc(t.reserve(), func(id int32) bool { return !rule.Adds(id, n.ISR) })
 	}
 
 	if t.onlyFirst && !t.candidate(p.Replicas[0]) {

@@ -1,5 +1,7 @@
 package detector
 
+import "slices"
+
 // Role is the capacity in which a node is watched. Each has its own listener.
 type Role string
 
@@ -28,6 +30,15 @@ type View struct {
 	// Brokers are the unfenced brokers, this node's included. They are given only on controllers.
 	Brokers []Target
 	Active  bool // this node is the active controller
+	// Sites are the brokers' racks in a cluster that is meant to outlive one (weir.min.insync.racks), and otherwise nil.
+	Sites map[int32]string
+}
+
+// oneSite reports whether the brokers, of which there is at least one, are in the same site, and another site is left.
+func (v View) oneSite(brokers []int32) bool {
+	site := v.Sites[brokers[0]]
+	return site != "" && !slices.ContainsFunc(brokers, func(id int32) bool { return v.Sites[id] != site }) &&
+		slices.ContainsFunc(v.Brokers, func(t Target) bool { return v.Sites[t.ID] != site })
 }
 
 // Probe asks the driver to send a request and to pass the outcome to Core.Probed within a bounded time.
@@ -195,14 +206,15 @@ func (c *Core) Step(nowMs int64, v View) Output {
 		switch p := c.track(t, &out); {
 		case v.Active:
 			c.judge(p, &out)
-		case leader != nil && leader.ID == t.ID && leader.state != responsive && p.consent == OptedIn:
+		case leader != nil && (leader.ID == t.ID || v.Sites != nil) && leader.state != responsive && p.consent == OptedIn:
 			// A standby probes the broker of a suspect leader, so that it has a verdict as soon as it is elected.
+			// If the leader's whole site may be gone, it probes all brokers.
 			c.judge(p, &out)
 			c.suspect(p, &out)
 		}
 	}
 	if v.Active {
-		c.report(len(v.Brokers), &out)
+		c.report(v, &out)
 	}
 	switch {
 	case leader == nil || leader.consent == OptedOut:
@@ -263,8 +275,9 @@ func (c *Core) suspect(p *peer, out *Output) {
 }
 
 // report lists the silent brokers, unless more than a third of all are failing: one rack of three may fail as a whole.
-func (c *Core) report(unfenced int, out *Output) {
-	total := unfenced
+// So may one site of any size.
+func (c *Core) report(v View, out *Output) {
+	total := len(v.Brokers)
 	for _, p := range c.peers {
 		switch waited, judged := c.now-p.suspectMs, p.step == c.step; {
 		case p.state == reported:
@@ -278,7 +291,7 @@ func (c *Core) report(unfenced int, out *Output) {
 			out.Failing = append(out.Failing, p.ID)
 		}
 	}
-	tooMany := len(out.Failing) > max(1, total/3)
+	tooMany := len(out.Failing) > max(1, total/3) && !v.oneSite(out.Failing)
 	for _, p := range c.watched {
 		switch {
 		case tooMany && p.state == silent:

@@ -237,3 +237,25 @@ func TestHeartbeatJoinsOtherTraffic(t *testing.T) {
 		}
 	}
 }
+
+func TestOneSiteOfAnySizeIsFenced(t *testing.T) {
+	sites := map[int32]string{1: "a", 2: "a", 3: "b", 4: "b"}
+	c := newCluster(t, 4)
+	c.view.Sites, c.frozen = sites, map[int32]bool{3: true, 4: true}
+	c.run(900, 3, 4)
+
+	c = newCluster(t, 4)
+	c.view.Sites, c.frozen = sites, map[int32]bool{2: true, 3: true}
+	c.run(3000)
+}
+
+func TestSuccessorFencesTheOldLeadersSiteAtOnce(t *testing.T) {
+	c := newCluster(t, 4)
+	c.view.Active, c.view.Leader = false, &Target{Peer{Leader, 3}, 7}
+	c.view.Sites = map[int32]string{1: "a", 2: "a", 3: "b", 4: "b"}
+	c.run(1000)
+	c.frozen = map[int32]bool{3: true, 4: true}
+	c.run(900)
+	c.view.Active, c.view.Leader = true, nil
+	c.run(100, 3, 4)
+}

@@ -3,6 +3,7 @@ package liveness
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"weir/internal/metadata/detector"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/kraft"
+	"weir/internal/metadata/racks"
 )
 
 // Quorum is what a Monitor needs of this node's quorum.Node.
@@ -59,6 +61,7 @@ type Monitor struct {
 	mu      sync.Mutex
 	core    *detector.Core
 	brokers []detector.Target
+	sites   map[int32]string
 
 	// Used by Run alone.
 	leader  *detector.Target
@@ -83,8 +86,12 @@ func (m *Monitor) scheduleAndUnlock() {
 
 // Apply implements quorum.Subscriber.
 func (m *Monitor) Apply(img *image.Image, d *image.Delta) {
-	if !m.o.FenceBrokers || len(d.ChangedBrokers()) == 0 {
+	if !m.o.FenceBrokers || len(d.ChangedBrokers()) == 0 && !slices.Contains(d.ChangedConfigs(), image.Resource{Type: image.ResourceBroker}) {
 		return
+	}
+	var sites map[int32]string
+	if racks.Of(img).On() {
+		sites = racks.ByBroker(img)
 	}
 	var brokers []detector.Target
 	for b := range img.Brokers() {
@@ -93,7 +100,7 @@ func (m *Monitor) Apply(img *image.Image, d *image.Delta) {
 		}
 	}
 	m.mu.Lock()
-	m.brokers = brokers
+	m.brokers, m.sites = brokers, sites
 	m.mu.Unlock()
 	select {
 	case m.wake <- struct{}{}:
@@ -155,7 +162,7 @@ func (m *Monitor) step(q Quorum) detector.Output {
 	}
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
-	return m.core.Step(m.nowMs(), detector.View{Leader: m.leader, Brokers: m.brokers, Active: active})
+	return m.core.Step(m.nowMs(), detector.View{Leader: m.leader, Brokers: m.brokers, Active: active, Sites: m.sites})
 }
 
 // reportLeader repeats the verdict on the leader while it stands, and reports its end once.

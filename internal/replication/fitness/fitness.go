@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/racks"
 	"weir/internal/protocol/uuid"
 )
 
@@ -73,6 +74,7 @@ type Facts struct {
 	Self      int32
 	Partition *image.Partition
 	MinISR    int
+	Racks     racks.Rule
 	CanReport bool // the metadata version has directories
 	Uptime    time.Duration
 
@@ -104,16 +106,24 @@ type Others struct {
 	Complete int // in the ISR or the ELR, so with all committed records
 	Online   int // all of them
 	Need     int // how many in-sync replicas a write needs
+
+	// Under weir.min.insync.racks.
+	losesRack     bool // no leader could shrink the ISR to those in sync
+	inSyncRefused bool // the strict rule does not accept those in sync
+	onlineRefused bool // nor all of them
 }
 
 // CountOthers counts the replicas that are not in the LOST directory, on the brokers other than self that are usable.
-func CountOthers(p *image.Partition, self int32, minISR int, usable func(broker int32) bool) Others {
+func CountOthers(p *image.Partition, self int32, minISR int, rule racks.Rule, usable func(broker int32) bool) Others {
 	o := Others{Need: max(min(minISR, len(p.Replicas)), 1)}
+	var online []int32
 	for _, id := range p.Replicas {
 		if id == self || p.Directory(id) == uuid.DirLost || !usable(id) {
 			continue
 		}
-		o.Online++
+		if o.Online++; rule.On() {
+			online = append(online, id)
+		}
 		if slices.Contains(p.ISR, id) {
 			o.InSync++
 			o.Complete++
@@ -121,8 +131,17 @@ func CountOthers(p *image.Partition, self int32, minISR int, usable func(broker 
 			o.Complete++
 		}
 	}
+	o.onlineRefused = !rule.Accepts(online)
+	inSync := slices.DeleteFunc(online, func(id int32) bool { return !slices.Contains(p.ISR, id) })
+	o.losesRack, o.inSyncRefused = !rule.Keeps(p.ISR, inSync), !rule.Accepts(inSync)
 	return o
 }
 
 // TakeWrites reports whether the partition accepts writes with these replicas alone.
-func (o Others) TakeWrites() bool { return o.InSync >= o.Need }
+func (o Others) TakeWrites() bool { return o.InSync >= o.Need && !o.inSyncRefused }
+
+// CouldTakeWrites reports whether it does once all of them are in sync.
+func (o Others) CouldTakeWrites() bool { return o.Online >= o.Need && !o.onlineRefused }
+
+// Suffice reports whether a replica that still works may leave: they take writes, and the ISR keeps its racks.
+func (o Others) Suffice() bool { return o.TakeWrites() && !o.losesRack }

@@ -109,7 +109,7 @@ type situation struct {
 }
 
 func newSituation(f Facts, previous Verdict) *situation {
-	return &situation{f, previous, CountOthers(f.Partition, f.Self, f.MinISR, func(int32) bool { return true })}
+	return &situation{f, previous, CountOthers(f.Partition, f.Self, f.MinISR, f.Racks, func(int32) bool { return true })}
 }
 
 func (s *situation) matches(r rule) bool {
@@ -155,7 +155,7 @@ func both(a, b func(*situation) bool) func(*situation) bool {
 }
 
 func (s *situation) replaceable() bool {
-	return s.CanReport && s.others.TakeWrites() && slices.Contains(s.Partition.ISR, s.Witness) && !s.Reasons.Has(HandedOver)
+	return s.CanReport && s.others.Suffice() && slices.Contains(s.Partition.ISR, s.Witness) && !s.Reasons.Has(HandedOver)
 }
 
 func (s *situation) readyToReplace() bool { return s.replaceable() && s.dispensable() }
@@ -167,5 +167,5 @@ func (s *situation) mustGiveWay() bool {
 // mayRest lets a replica leave only a full ISR. If all left at once while a broker is down, the partition would wait for that broker.
 func (s *situation) mayRest() bool {
 	p := s.Partition
-	return s.CanReport && s.others.TakeWrites() && p.Leader != image.NoLeader && (s.previous.Lost() || len(p.ISR) == len(p.Replicas))
+	return s.CanReport && s.others.Suffice() && p.Leader != image.NoLeader && (s.previous.Lost() || len(p.ISR) == len(p.Replicas))
 }

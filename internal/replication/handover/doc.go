@@ -3,6 +3,7 @@
 //   - link.go: which brokers cannot reach this one, and when to show them that we can reach them
 //   - disk.go: whether a directory's disk is hung, very slow or full
 //   - plan.go: what to hand over, so that no partition becomes less available
+//   - sites.go: which of two sites hands over when they are cut from each other
 //   - backoff.go: how long to stay away
 //
 // Time is counted in Ticks, so a period in which the process did not run counts once however long it was.

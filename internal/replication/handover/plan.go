@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/racks"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/fitness"
 )
@@ -26,6 +27,8 @@ type Situation struct {
 	Metadata Fault   // of the metadata directory
 	Active   Brokers // unfenced and not shutting down
 	Silent   Brokers // active, but unable to reach this broker
+	Racks    racks.Rule
+	Waited   Ticks // since the trouble last changed
 }
 
 // Plan is what to hand over: everything, by fencing the broker, or single replicas.
@@ -42,10 +45,10 @@ func (s *Situation) Plan(healthy Brokers) (plan Plan) {
 	impaired, all := s.impaired(), true
 	for _, r := range s.Replicas {
 		badDisk := impaired || r.Fault != Healthy
-		switch {
-		case !badDisk && !s.cutOff(r), !s.replaceable(r, healthy):
+		switch yields := s.yields(r, healthy); {
+		case !yields && (!badDisk && !s.cutOff(r) || !s.replaceable(r, healthy)):
 			all = false
-		case r.Directory(s.Self) != uuid.DirLost && (badDisk || r.Leader == s.Self):
+		case r.Directory(s.Self) != uuid.DirLost && (badDisk || r.Leader == s.Self || yields && slices.Contains(r.ISR, s.Self)):
 			plan.Release = append(plan.Release, r.ID)
 		}
 	}
@@ -57,14 +60,15 @@ func (s *Situation) Plan(healthy Brokers) (plan Plan) {
 
 // Troubled reports whether there is a reason to stay away.
 func (s *Situation) Troubled() bool {
-	return s.impaired() || slices.ContainsFunc(s.Replicas, func(r Replica) bool { return r.Fault != Healthy || s.cutOff(r) })
+	return s.impaired() ||
+		slices.ContainsFunc(s.Replicas, func(r Replica) bool { return r.Fault != Healthy || s.cutOff(r) || s.separated(r) })
 }
 
 // Needed returns the partitions that are better off with this broker despite its trouble, because others have failed.
 func (s *Situation) Needed() (ids []image.PartitionID) {
 	for _, r := range s.Replicas {
 		onlyHope := r.Leader == image.NoLeader && (slices.Contains(r.ISR, s.Self) || slices.Contains(r.ELR, s.Self))
-		if active := s.others(r, s.Active); onlyHope || r.writable() && active.Online < active.Need {
+		if active := s.others(r, s.Active); onlyHope || r.writable() && !active.CouldTakeWrites() {
 			ids = append(ids, r.ID)
 		}
 	}
@@ -78,11 +82,11 @@ func (s *Situation) impaired() bool {
 }
 
 // cutOff reports whether too few followers reach this broker for it to lead r. One silent follower never suffices:
-// the fault is as likely to be on its side.
+// the fault is as likely to be on its side. A cut between sites has its own rule, in sites.go.
 func (s *Situation) cutOff(r Replica) bool {
 	active, silent := s.others(r, s.Active), s.others(r, s.Silent).Online
 	heard := active.Online - silent
-	return silent > 1 && (heard == 0 || 1+heard < active.Need)
+	return silent > 1 && (heard == 0 || 1+heard < active.Need) && (!s.separated(r) || s.isolated())
 }
 
 // replaceable reports whether the partition takes writes without this broker. One that takes none now can afford
@@ -90,14 +94,14 @@ func (s *Situation) cutOff(r Replica) bool {
 func (s *Situation) replaceable(r Replica, healthy Brokers) bool {
 	others := s.others(r, healthy)
 	if r.writable() && !(r.Leader == s.Self && s.cutOff(r)) {
-		return others.TakeWrites()
+		return others.Suffice()
 	}
-	return others.InSync > 0 && others.Online >= others.Need
+	return others.InSync > 0 && others.CouldTakeWrites()
 }
 
 func (r Replica) writable() bool { return r.Fault == Healthy || r.Fault == Slow }
 
 // others counts the other replicas of r that are on the given brokers.
 func (s *Situation) others(r Replica, on Brokers) fitness.Others {
-	return fitness.CountOthers(r.Partition, s.Self, r.MinISR, func(id int32) bool { return on[id] })
+	return fitness.CountOthers(r.Partition, s.Self, r.MinISR, s.Racks, func(id int32) bool { return on[id] })
 }

@@ -1,5 +1,7 @@
 package isr
 
+import "slices"
+
 // Contact is how recently a broker's fetches, for any partition or none, have reached this one.
 type Contact uint8
 
@@ -30,7 +32,17 @@ func (l *Leader) silentFollowers(brokers Brokers) (silent []int32) {
 	if remaining < l.Need() || remaining == 1 && l.countUnheard(brokers) > 1 {
 		return nil
 	}
+	if len(silent) > 0 && l.racks.On() && !l.racks.Keeps(l.a.ISR, l.listHeard(brokers)) {
+		return nil // a site that is cut off stays whole, since it may have to take over
+	}
 	return silent
+}
+
+func (l *Leader) listHeard(brokers Brokers) []int32 {
+	return slices.DeleteFunc(slices.Clone(l.a.ISR), func(id int32) bool {
+		b, _ := brokers(id)
+		return id != l.self && b.Contact != Heard
+	})
 }
 
 func (l *Leader) countUnheard(brokers Brokers) (n int) {

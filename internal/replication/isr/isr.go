@@ -10,6 +10,8 @@
 //     within replica.lag.time.max.ms or is silent, and who may join them.
 //   - whether the ISR is large enough to accept a write with acks=all.
 //
+// Under weir.min.insync.racks the last two obey package racks.
+//
 // The ISR itself is owned by the controller. The leader proposes a change
 // (AlterPartition) and, while the proposal is in flight, assumes the worst of
 // both outcomes: the maximal ISR is the committed ISR together with the
@@ -31,6 +33,7 @@ import (
 	"time"
 
 	"weir/internal/base/invariant"
+	"weir/internal/metadata/racks"
 )
 
 // Assignment is what the controller has decided about a partition, as far as
@@ -43,6 +46,8 @@ type Assignment struct {
 	// Recovering is set after an unclean election (leaderRecoveryState 1) until
 	// the leader proposes an ISR in the state RECOVERED.
 	Recovering bool
+	// Racks is the rule with which a leader epoch begins. SetRacks changes it.
+	Racks racks.Rule
 }
 
 // Broker tells what the image knows of a broker that wants to join an ISR.
@@ -128,6 +133,8 @@ type Leader struct {
 	epochStart    int64 // log end when this leader epoch began
 	highWatermark int64
 	minISR        int32
+	racks         racks.Rule
+	tooFewRacks   bool // the rule does not accept the committed ISR
 }
 
 // Start is the state in which a replica takes over leadership.
@@ -148,7 +155,7 @@ func NewLeader(s Start) *Leader {
 		self: s.Self, a: s.Assignment,
 		followers: make(map[int32]*progress, len(s.Assignment.Replicas)),
 		logStart:  s.LogStart, logEnd: s.LogEnd, epochStart: s.LogEnd,
-		highWatermark: min(s.HighWatermark, s.LogEnd), minISR: s.MinISR,
+		highWatermark: min(s.HighWatermark, s.LogEnd), minISR: s.MinISR, racks: s.Assignment.Racks,
 	}
 	l.trackFollowers(s.Now)
 	l.recomputeMaximal()
@@ -175,6 +182,7 @@ func (l *Leader) trackFollowers(now time.Time) {
 }
 
 func (l *Leader) recomputeMaximal() {
+	l.tooFewRacks = !l.racks.Accepts(l.a.ISR)
 	l.maximal = append(l.maximal[:0], l.a.ISR...)
 	if l.pending != nil {
 		for _, m := range l.pending.ISR {
@@ -206,8 +214,8 @@ func (l *Leader) InFlight(p *Proposal) bool { return p != nil && l.pending == p 
 // min(min.insync.replicas, replication factor).
 func (l *Leader) Need() int { return min(int(l.minISR), len(l.a.Replicas)) }
 
-// Enough tells whether the committed ISR satisfies Need.
-func (l *Leader) Enough() bool { return len(l.a.ISR) >= l.Need() }
+// Enough tells whether the committed ISR satisfies Need and the rule about racks.
+func (l *Leader) Enough() bool { return len(l.a.ISR) >= l.Need() && !l.tooFewRacks }
 
 // SetMinISR takes a changed min.insync.replicas; the high watermark may move.
 func (l *Leader) SetMinISR(n int32) (moved bool) {
@@ -348,28 +356,33 @@ func (l *Leader) Propose(now time.Time, maxLag time.Duration, brokers Brokers) *
 	if l.pending != nil {
 		return nil
 	}
-	keep := make([]Member, 0, len(l.a.Replicas))
-	changed := l.a.Recovering
-	var changes []Change
+	var leaving, joining []int32
 	silent := l.silentFollowers(brokers)
 	for _, id := range l.a.ISR {
 		if id != l.self && (l.outOfSync(id, now, maxLag) || slices.Contains(silent, id)) {
-			c := l.change(id, false, now)
-			c.Silent = slices.Contains(silent, id)
-			changed, changes = true, append(changes, c)
-			continue
+			leaving = append(leaving, id)
 		}
-		keep = append(keep, l.member(id, brokers))
 	}
 	for _, id := range l.a.Replicas {
 		if l.eligible(id, now, maxLag, brokers) && l.reached(id) {
-			changed = true
-			changes = append(changes, l.change(id, true, now))
-			keep = append(keep, l.member(id, brokers))
+			joining = append(joining, id)
 		}
 	}
-	if !changed {
+	if leaving = l.keepRacks(leaving, joining, brokers); len(leaving)+len(joining) == 0 && !l.a.Recovering {
 		return nil
+	}
+	var keep []Member
+	var changes []Change
+	for _, id := range slices.Concat(l.a.ISR, joining) {
+		leaves := slices.Contains(leaving, id)
+		if leaves || slices.Contains(joining, id) {
+			c := l.change(id, !leaves, now)
+			c.Silent = slices.Contains(silent, id)
+			changes = append(changes, c)
+		}
+		if !leaves {
+			keep = append(keep, l.member(id, brokers))
+		}
 	}
 	slices.SortFunc(keep, func(a, b Member) int { return cmp.Compare(a.ID, b.ID) })
 	l.pending = &Proposal{ISR: keep, LeaderEpoch: l.a.LeaderEpoch, PartitionEpoch: l.a.PartitionEpoch, Recovered: true, Changes: changes}

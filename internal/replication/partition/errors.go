@@ -38,12 +38,18 @@ type NotEnoughReplicasError struct {
 	ISR         []int32
 	Need        int
 	AfterAppend bool
+	// Racks is how many racks the ISR spans, and NeedRacks how many it must. Both are 0 unless it spans too few.
+	Racks, NeedRacks int
 }
 
 func (e *NotEnoughReplicasError) Error() string {
 	after := ""
 	if e.AfterAppend {
 		after = "; the records were appended before the ISR shrank"
+	}
+	if e.NeedRacks > 0 {
+		return fmt.Sprintf("%s-%d: the in-sync replicas %v are in %d rack(s), acks=all needs %d (weir.min.insync.racks.strict)%s",
+			e.Topic, e.Partition, e.ISR, e.Racks, e.NeedRacks, after)
 	}
 	return fmt.Sprintf("%s-%d: the in-sync replicas are %v, acks=all needs %d of them%s", e.Topic, e.Partition, e.ISR, e.Need, after)
 }

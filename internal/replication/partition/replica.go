@@ -40,6 +40,7 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/base/invariant"
 	"weir/internal/config"
+	"weir/internal/metadata/racks"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/isr"
@@ -305,6 +306,9 @@ func (r *Replica) SetConfig(c *config.Topic) {
 	}
 }
 
+// SetRacks gives a leader a changed rule about racks. A later leadership gets it with its assignment.
+func (r *Replica) SetRacks(rule racks.Rule) { r.stepLeader(func(l *isr.Leader) { l.SetRacks(rule) }) }
+
 // SetThrottled tells whether replication throttles hold for this replica, as
 // leader and as follower (KIP-73).
 func (r *Replica) SetThrottled(leader, follower bool) {
@@ -457,9 +461,12 @@ func (r *Replica) failWaitsLocked(err error) {
 }
 
 func (r *Replica) notEnoughLocked(after bool) error {
-	return &NotEnoughReplicasError{
-		Topic: r.topic, Partition: r.id, ISR: r.mu.leader.ISR(), Need: r.mu.leader.Need(), AfterAppend: after,
+	l := r.mu.leader
+	e := &NotEnoughReplicasError{Topic: r.topic, Partition: r.id, ISR: l.ISR(), Need: l.Need(), AfterAppend: after}
+	if rule := l.Racks(); !rule.Accepts(l.ISR()) {
+		e.Racks, e.NeedRacks = rule.Count(l.ISR()), rule.Min
 	}
+	return e
 }
 
 // report passes errors of the disk on to the owner; others are the caller's

@@ -9,6 +9,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/racks"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/handover"
 )
@@ -42,6 +43,7 @@ var errNoSuccessor = errors.New("too few other replicas are healthy and in sync"
 type actor struct {
 	*Watchdog
 	backoff   handover.Backoff
+	since     handover.Ticks // when the current cause began
 	fenceSent bool
 	resigned  int32                      // the quorum epoch given up because of the current fault; 0: none
 	confirmed map[image.PartitionID]bool // the replicas in State.Released whose release the controller has confirmed
@@ -54,14 +56,15 @@ func newActor(w *Watchdog) *actor {
 func (a *actor) run(ctx context.Context, trouble <-chan struct{}) {
 	for a.await(ctx, trouble) {
 		a.resigned = 0
-		cause, since, logged := "", a.Health().now, false
+		cause, logged := "", false
+		a.since = a.Health().now
 		for ctx.Err() == nil && (a.Health().cause() != "" || a.State().HandedOver()) {
 			h, pause := a.Health(), handover.Ticks(1)
 			if h.cause() != cause {
-				cause, since, logged = h.cause(), h.now, false
+				cause, a.since, logged = h.cause(), h.now, false
 			}
 			err := a.step(ctx, h)
-			if h.now-since > urgentFor {
+			if h.now-a.since > urgentFor {
 				pause = relaxedEvery
 				if err != nil && !logged {
 					logged = true
@@ -115,6 +118,8 @@ func (a *actor) assess(h *Health, img *image.Image) *handover.Situation {
 		Metadata: h.MetadataFault(),
 		Active:   handover.Brokers{},
 		Silent:   handover.Brokers{},
+		Racks:    racks.Of(img),
+		Waited:   h.now - a.since,
 	}
 	for b := range img.Brokers() {
 		if b.ID != s.Self && b.Active() {

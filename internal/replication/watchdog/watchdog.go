@@ -27,6 +27,7 @@ import (
 	"weir/internal/base/vfs"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/kraft"
+	"weir/internal/metadata/racks"
 	"weir/internal/replication/handover"
 )
 
@@ -81,6 +82,7 @@ type Options struct {
 type Health struct {
 	Dirs   []DirHealth
 	Silent []int32 // active brokers that do not reach this one
+	sites  bool    // weir.min.insync.racks is on, so one silent broker can stop writes
 	now    handover.Ticks
 }
 
@@ -107,7 +109,7 @@ func (h *Health) cause() string {
 			causes = append(causes, fmt.Sprintf("the disk of %s is %s", d.Path, d.Fault))
 		}
 	}
-	if len(h.Silent) > 1 {
+	if len(h.Silent) > 1 || len(h.Silent) == 1 && h.sites {
 		causes = append(causes, fmt.Sprintf("brokers %v cannot reach this broker", h.Silent))
 	}
 	return strings.Join(causes, "; ")
@@ -174,7 +176,8 @@ func (w *Watchdog) Run(ctx context.Context) {
 			h.Dirs = append(h.Dirs, w.checkDisk(d))
 		}
 		if w.o.DetectCuts {
-			h.Silent = w.checkLinks(ctx, w.o.Image())
+			img := w.o.Image()
+			h.Silent, h.sites = w.checkLinks(ctx, img), racks.Of(img).On()
 		}
 		w.health.Store(h)
 		if len(h.Silent) > 0 {

@@ -33,6 +33,9 @@ type Request struct {
 	ReplicationFactor int
 	// Existing holds the replicas of the topic's partitions that exist already, when partitions are added; they count as the topic's own.
 	Existing [][]int32
+	// Sites says that racks must outlive each other (weir.min.insync.racks). A fenced broker is then taken for the sake of its
+	// rack, or a topic that is created while a site is down would never be there. Brokers without a rack come last.
+	Sites bool
 }
 
 // Error says why nothing can be placed (Kafka's InvalidReplicationFactorException); its text is sent to clients.
@@ -80,10 +83,11 @@ type placer struct {
 	loads []*load
 	byID  map[int32]*load
 	dice  Rand
+	sites bool
 }
 
 func newPlacer(req Request, brokers []Broker, dice Rand) *placer {
-	p := &placer{byID: make(map[int32]*load, len(brokers)), dice: dice}
+	p := &placer{byID: make(map[int32]*load, len(brokers)), dice: dice, sites: req.Sites}
 	for _, b := range brokers {
 		l := &load{Broker: b}
 		p.loads = append(p.loads, l)
@@ -112,7 +116,7 @@ func (p *placer) partition(factor int) []int32 {
 	for len(chosen) < factor {
 		var best *load
 		for _, l := range p.loads {
-			if !slices.Contains(chosen, l) && (best == nil || before(l, best, onRack)) {
+			if !slices.Contains(chosen, l) && (best == nil || p.before(l, best, onRack, len(chosen) == 0)) {
 				best = l
 			}
 		}
@@ -138,8 +142,13 @@ func (p *placer) partition(factor int) []int32 {
 }
 
 // before reports whether a is a better place than b for the next replica of a partition.
-func before(a, b *load, onRack map[string]int) bool {
-	switch {
+// The first one must be able to lead.
+func (p *placer) before(a, b *load, onRack map[string]int, first bool) bool {
+	switch sites := p.sites && (!first || a.Fenced == b.Fenced); {
+	case sites && (a.Rack == "") != (b.Rack == ""):
+		return b.Rack == ""
+	case sites && onRack[a.Rack] != onRack[b.Rack]:
+		return onRack[a.Rack] < onRack[b.Rack]
 	case a.Fenced != b.Fenced:
 		return !a.Fenced
 	case onRack[a.Rack] != onRack[b.Rack]:

@@ -1,0 +1,98 @@
+package replication
+
+import (
+	"strconv"
+
+	"weir/internal/base/notice"
+	"weir/internal/config"
+	"weir/internal/metadata/image"
+	"weir/internal/metadata/racks"
+	"weir/internal/replication/partition"
+)
+
+// rackState is weir.min.insync.racks as this broker applies it.
+type rackState struct {
+	rule    racks.Rule // guarded by Manager.applying
+	ignored bool       // the notice about the file stands; guarded by Manager.applying
+	short   RackCounts // last reported; of the goroutine that sends ISR changes
+}
+
+// RackCounts counts the led partitions that are in sync in fewer racks than weir.min.insync.racks.
+type RackCounts struct {
+	OutOfSync int // their replicas span enough racks
+	Misplaced int // they do not
+}
+
+// applyRacks gives the leaders the image's rule. It runs before they get the image's ISRs, which the controller chose by it.
+func (m *Manager) applyRacks(img *image.Image, d *image.Delta) {
+	if len(d.ChangedBrokers()) > 0 || len(d.ChangedConfigs()) > 0 {
+		if rule := racks.Copy(img); !rule.Equal(m.racks.rule) {
+			m.racks.rule = rule
+			for _, r := range m.ordered(m.list()) {
+				r.SetRacks(rule)
+			}
+			m.isrs.everyone()
+		}
+	}
+	if m.joined.Load() {
+		m.checkRackSettings(img)
+	}
+}
+
+// checkRackSettings reports settings in the file that have no effect, because the controllers' files lack them.
+func (m *Manager) checkRackSettings(img *image.Image) {
+	cluster := img.Configs(image.ResourceBroker, "")
+	_, minSet := cluster[config.KeyMinRacks]
+	_, strictSet := cluster[config.KeyMinRacksStrict]
+	ignored := !minSet && m.o.Static.Int(config.KeyMinRacks) > 1 || !strictSet && m.o.Static.Bool(config.KeyMinRacksStrict)
+	if ignored == m.racks.ignored {
+		return
+	}
+	if m.racks.ignored = ignored; ignored {
+		notice.Report(m.o.Logger, notice.RackRuleIgnored, m.subject())
+	} else {
+		notice.Forget(m.o.Logger, notice.RackRuleIgnored, m.subject())
+	}
+}
+
+func (m *Manager) subject() string { return strconv.Itoa(int(m.o.NodeID)) }
+
+// CountShortOfRacks walks all replicas, if the rule is on.
+func (m *Manager) CountShortOfRacks() (c RackCounts) {
+	img := m.image.Load()
+	rule := racks.Of(img)
+	if !rule.On() {
+		return c
+	}
+	m.Each(func(r *partition.Replica) {
+		switch p := img.Partition(image.PartitionID{Topic: r.TopicID(), Partition: r.ID()}); {
+		case p == nil || p.Leader != m.o.NodeID || rule.Met(p.ISR):
+		case rule.Met(p.Replicas):
+			c.OutOfSync++
+		default:
+			c.Misplaced++
+		}
+	})
+	return c
+}
+
+// reportRacks keeps the notice about partitions in too few racks current.
+func (m *Manager) reportRacks() {
+	short, before := m.CountShortOfRacks(), m.racks.short
+	m.racks.short = short
+	switch {
+	case short != RackCounts{}:
+		writes := "continue"
+		if racks.Of(m.image.Load()).Strict {
+			writes = "refused"
+		}
+		report := notice.Report
+		if short == before {
+			report = notice.Remember
+		}
+		report(m.o.Logger, notice.TooFewRacks, m.subject(), "out_of_sync", short.OutOfSync, "misplaced", short.Misplaced, "writes", writes)
+	case before != short:
+		notice.Forget(m.o.Logger, notice.TooFewRacks, m.subject())
+		m.o.Logger.Info("all partitions that this broker leads are in sync in enough racks again")
+	}
+}
