@@ -149,7 +149,7 @@ func (b *Broker) openNetwork() error {
 	node.Groups, node.ShareGroups = b.groups, b.shareGroupAPIs()
 	node.Txns, node.IDs, node.Markers = b.txns, b.ids, b.markers
 	node.ShareState, node.Delivery = b.shareState, b.delivery
-	node.Remote, node.Tiers = b.tiering.reader, &b.tiering
+	node.Remote, node.Tiers, node.Mirrors = b.tiering.reader, &b.tiering, &b.mirroring
 	node.Gone, node.Doubted, node.Throttle = served.Gone, b.replicas.Doubted, b.replicas.LeaderThrottle()
 	node.Starts, node.Followers, node.FencedItself = b.replicas, b.watchdog, served.FencedItself
 	if err := b.openTelemetry(node); err != nil {

@@ -2,10 +2,13 @@ package broker
 
 import (
 	"context"
+	"fmt"
 
 	"weir/internal/base/loggers"
+	"weir/internal/coordinator"
 	"weir/internal/mirror"
 	"weir/internal/mirror/copier"
+	"weir/internal/mirror/link"
 	"weir/internal/mirror/source"
 	"weir/internal/mirror/source/connect"
 	"weir/internal/protocol/uuid"
@@ -14,23 +17,42 @@ import (
 
 // mirroring is a broker's part in copying other clusters.
 type mirroring struct {
-	copier *copier.Copier
+	copier   *copier.Copier
+	links    *link.Manager
+	replicas func() *replication.Manager
 	// caughtUp is closed when the image is current. An older one may name a source that was replaced.
 	caughtUp chan struct{}
 }
 
 // MirrorStatus implements api.MirrorReporter.
-func (m *mirroring) MirrorStatus(topic uuid.UUID) []mirror.Status { return m.copier.Status(topic) }
+func (m *mirroring) MirrorStatus(topic uuid.UUID) []mirror.Status {
+	return append(m.copier.Status(topic), m.replicas().MirrorBlocked(topic)...)
+}
 
 // LinkStatus implements api.MirrorReporter.
-func (m *mirroring) LinkStatus() []mirror.LinkStatus { return nil }
+func (m *mirroring) LinkStatus() []mirror.LinkStatus { return m.links.LinkStatus() }
 
 func (b *Broker) openMirroring() {
-	b.mirroring = mirroring{caughtUp: make(chan struct{}), copier: copier.New(copier.Options{
+	m, logger := &b.mirroring, b.log(loggers.Replication)
+	m.caughtUp, m.replicas = make(chan struct{}), func() *replication.Manager { return b.replicas }
+	m.copier = copier.New(copier.Options{
 		ClusterID: b.dirs.ClusterID(), Connect: b.connectToSource, Windows: b.windows, Buffers: b.buffers,
-		Clock: b.clock, Logger: b.log(loggers.Replication), Tuning: copier.DefaultTuning(),
-	})}
-	b.quorum.Subscribe(b.mirroring.copier)
+		Clock: b.clock, Logger: logger, Tuning: copier.DefaultTuning(),
+	})
+	m.links = link.New(link.Options{
+		NodeID: b.o.Node.NodeID, ClusterID: b.dirs.ClusterID(), Dial: b.connectToSource, Controller: b.quorum, Image: b.image, CatchUp: b.quorum.CatchUp,
+		Connect: func(node int32) coordinator.Node {
+			return b.peers.Connect(node, fmt.Sprintf("broker-%d-mirror", b.o.Node.NodeID))
+		},
+		Clock: b.clock, Logger: logger,
+	}.WithSettings(b.o.Static))
+	b.quorum.Subscribe(m.copier)
+	b.quorum.Subscribe(m.links)
+}
+
+func (b *Broker) stopLinks(ctx context.Context, _ ending) error {
+	b.mirroring.links.Stop(ctx)
+	return nil
 }
 
 func (b *Broker) connectToSource(s mirror.Source) (source.Dialer, error) {

@@ -43,7 +43,7 @@ func (b *Broker) parts() []part {
 			skip: !broker, check: b.checkCoordinators, start: try(b.openCoordinators),
 			stop: stops{draining: b.drainCoordinators, closing: b.closeCoordinators},
 		},
-		{skip: !broker, start: do(b.openMirroring), run: b.runCopier},
+		{skip: !broker, start: do(b.openMirroring), run: b.runCopier, stop: stops{endingTasks: b.stopLinks}},
 		{skip: !broker, start: do(b.openReplicas), run: func(ctx context.Context) error { return b.replicas.Run(ctx) }},
 		{skip: !broker, start: do(b.openCleaner), run: b.runCleaner},
 		{run: func(ctx context.Context) error { b.watchProblems(ctx); return nil }},

@@ -91,7 +91,7 @@ func (p *part) tend() bool {
 	state, start, copies := p.topic.State, p.core.DeleteBefore(), p.link != nil && p.core.Stop().Cause == ""
 	p.mu.Unlock()
 	switch log := p.replica.Log(); {
-	case state == mirror.Aborting:
+	case state.HasCuts():
 		_, err := p.replica.AbortOpen(p.epoch)
 		return p.noteLocal(err)
 	case copies && start > log.LogStart():
