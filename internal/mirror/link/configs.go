@@ -55,11 +55,7 @@ func (r *runner) copyConfigs(ctx context.Context, x *round) error {
 	var failed failures
 	var denied, skipped []string
 	for mirrors := range slices.Chunk(x.topics.Copying, topicsPerRequest) {
-		var names []string
-		for _, m := range mirrors {
-			names = append(names, m.Topic.Name)
-		}
-		configs, err := r.readConfigs(ctx, names)
+		configs, err := r.readConfigs(ctx, namesOf(mirrors))
 		if err != nil {
 			return err
 		}

@@ -125,16 +125,26 @@ func (r *runner) readEnds(ctx context.Context, x *round, offsets map[string][]pl
 			used[o.Topic] = true
 		}
 	}
-	ends := plan.Ends{}
-	for _, m := range x.topics.Final {
-		ends.AddCuts(m)
+	asked := slices.DeleteFunc(slices.Concat(x.topics.Copying, x.topics.Final), func(m plan.Mirror) bool { return !used[m.Topic.ID] })
+	same, err := r.keepSameID(ctx, asked)
+	if err != nil {
+		return nil, err
 	}
-	mirrors := slices.DeleteFunc(slices.Clone(x.topics.Copying), func(m plan.Mirror) bool { return !used[m.Topic.ID] })
-	statuses, err := r.readStatuses(ctx, mirrors)
-	for _, m := range mirrors {
+	ends := plan.Ends{}
+	var copying []plan.Mirror
+	for _, m := range same {
+		if ends.AddCuts(m); !m.State.State.HasCuts() {
+			copying = append(copying, m)
+		}
+	}
+	statuses, err := r.readStatuses(ctx, copying)
+	for _, m := range copying {
 		for _, s := range statuses[m.Topic.Name] {
 			ends.AddStatus(m, s)
 		}
+	}
+	if err == nil && len(same) < len(asked) {
+		err = errAgain
 	}
 	return ends, err
 }

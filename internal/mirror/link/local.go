@@ -128,17 +128,24 @@ func parseStatuses(row kmsg.DescribeConfigsResponseResource) (out []mirror.Statu
 // keepUnchanged returns the mirrors whose source is still the topic that they copy. A change that was meant for a new topic of the
 // same name, such as a short retention, could delete the only copy of the old one.
 func (r *runner) keepUnchanged(ctx context.Context, mirrors []plan.Mirror) ([]plan.Mirror, error) {
-	var names []string
-	var withoutID []plan.Mirror
-	for _, m := range mirrors {
-		if names = append(names, m.Topic.Name); m.State.SourceID.IsZero() {
-			withoutID = append(withoutID, m)
-		}
+	mirrors, err := r.keepSameID(ctx, mirrors)
+	if err != nil {
+		return nil, err
 	}
-	if len(names) == 0 {
+	withoutID := slices.DeleteFunc(slices.Clone(mirrors), func(m plan.Mirror) bool { return !m.State.SourceID.IsZero() })
+	statuses, err := r.readStatuses(ctx, withoutID)
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(mirrors, func(m plan.Mirror) bool { return slices.ContainsFunc(statuses[m.Topic.Name], plan.Differs) }), nil
+}
+
+// keepSameID asks the source for some topics again, after something was read from it by their names.
+func (r *runner) keepSameID(ctx context.Context, mirrors []plan.Mirror) ([]plan.Mirror, error) {
+	if len(mirrors) == 0 {
 		return nil, nil
 	}
-	meta, err := r.client.Metadata(ctx, names)
+	meta, err := r.client.Metadata(ctx, namesOf(mirrors))
 	if err != nil {
 		return nil, sourceError{err}
 	}
@@ -148,12 +155,15 @@ func (r *runner) keepUnchanged(ctx context.Context, mirrors []plan.Mirror) ([]pl
 			now[*t.Topic] = &meta.Topics[i]
 		}
 	}
-	statuses, err := r.readStatuses(ctx, withoutID)
-	if err != nil {
-		return nil, err
-	}
 	return slices.DeleteFunc(slices.Clone(mirrors), func(m plan.Mirror) bool {
 		s := now[m.Topic.Name]
-		return s == nil || !plan.SameTopic(m.State, s) || slices.ContainsFunc(statuses[m.Topic.Name], plan.Differs)
+		return s == nil || !plan.SameTopic(m.State, s)
 	}), nil
+}
+
+func namesOf(mirrors []plan.Mirror) (names []string) {
+	for _, m := range mirrors {
+		names = append(names, m.Topic.Name)
+	}
+	return names
 }

@@ -33,7 +33,7 @@ func (e Ends) AddStatus(m Mirror, s mirror.Status) {
 	}
 }
 
-// AddCuts adds the partitions of a Final topic.
+// AddCuts adds the partitions that have a cut.
 func (e Ends) AddCuts(m Mirror) {
 	for p, cut := range m.State.Cuts {
 		e[image.PartitionID{Topic: m.Topic.ID, Partition: int32(p)}] = cut.Offset

@@ -1,0 +1,104 @@
+package link
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/mirror"
+)
+
+func at(offset int64) *sourceGroup {
+	return &sourceGroup{protocol: "consumer", offsets: map[string]int64{"orders": offset, "local": 5}}
+}
+
+func TestOffsetsFollowUpToWhatIsCommittedHere(t *testing.T) {
+	inRig(t, func(r *rig) {
+		r.src.topics["local"] = &sourceTopic{partitions: 1}
+		r.change(func() { r.addTopicLocked("local", 1, 1) })
+		r.src.groups = map[string]*sourceGroup{"behind": at(40), "ahead": at(150), "busy": at(1), "excluded": at(1), "queue": {protocol: "share"}}
+		r.src.groups["behind"].unstable, r.active = true, "busy"
+		s := r.start(mirror.Link{Topics: ".*", Groups: ".*", ExcludeGroups: "excluded"})
+		if got := fmt.Sprint(s.Groups.Count, s.ActiveGroups, s.ShareGroups); got != "2 [busy] [queue]" || s.Groups.AgeMs < 0 {
+			t.Errorf("the status is %+v", s)
+		}
+		r.wantOffsets("ahead orders:100 behind orders:40 note")
+		r.change(func() {
+			if r.commits != 2 {
+				t.Errorf("%d commits for two groups that did not move", r.commits)
+			}
+			r.end, r.active = 200, ""
+		})
+		r.src.change(func() { r.src.groups["behind"].offsets["orders"] = 10 })
+		r.wantOffsets("ahead orders:150 note behind orders:10 note busy orders:1 note")
+
+		r.enter(mirror.Ended)
+		r.src.change(func() { r.src.groups["behind"].offsets["orders"] = 20 })
+		r.wantOffsets("ahead orders:150 note behind orders:10 note busy orders:1 note")
+	})
+}
+
+func TestOffsetsOfAnOldSourceAreReadOneGroupAtATime(t *testing.T) {
+	inRig(t, func(r *rig) {
+		r.src.old, r.src.groups = true, map[string]*sourceGroup{"a": at(1), "b": at(2), "c": at(3)}
+		r.start(mirror.Link{Topics: ".*", Groups: ".*"})
+		r.wantOffsets("a orders:1 b orders:2 c orders:3")
+	})
+}
+
+func TestTheLastCopyWaitsForEveryGroup(t *testing.T) {
+	for name, block := range map[string]func(*fakeSource, bool){
+		"open transaction": func(s *fakeSource, on bool) { s.groups["g"].unstable = on },
+		"no list": func(s *fakeSource, on bool) {
+			s.listErr = map[bool]int16{true: kerr.CoordinatorLoadInProgress.Code}[on]
+		},
+		"no source": func(s *fakeSource, on bool) { s.down = on },
+		"denied": func(s *fakeSource, on bool) {
+			s.groups["g"].err = map[bool]*kerr.Error{true: kerr.GroupAuthorizationFailed}[on]
+		},
+		"coordinator moves": func(s *fakeSource, on bool) {
+			s.groups["g"].unlisted, s.groups["g"].err = on, map[bool]*kerr.Error{true: kerr.NotCoordinator}[on]
+		},
+		"offsets keep moving": func(s *fakeSource, on bool) {
+			if s.after, s.groups["g"].offsets["orders"] = nil, 90; on {
+				s.after = func(req kmsg.Request) {
+					if req.Key() == kmsg.OffsetFetch.Int16() {
+						s.change(func() { s.groups["g"].offsets["orders"] ^= 1 })
+					}
+				}
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inRig(t, func(r *rig) {
+				r.src.groups["g"] = at(40)
+				r.start(mirror.Link{Topics: ".*", Groups: ".*"})
+				r.src.change(func() { r.src.groups["g"].offsets["orders"] = 90; block(r.src, true) })
+				id, counter := r.enter(mirror.Syncing)
+				if s := r.status(); len(s.Synced) > 0 {
+					t.Errorf("the status is %+v", s)
+				}
+				r.src.change(func() { block(r.src, false) })
+				if s := r.status(); s.Synced[id] != counter || len(s.Overrun) > 0 || s.Groups.Problem.Cause != "" {
+					t.Errorf("the status is %+v", s)
+				}
+				r.wantOffsets("g orders:90 note")
+			})
+		})
+	}
+}
+
+func TestRecordsBeyondTheCutAreReported(t *testing.T) {
+	for _, groups := range []string{"", ".*"} {
+		inRig(t, func(r *rig) {
+			r.start(mirror.Link{Topics: ".*", Groups: groups})
+			r.src.change(func() { r.src.topics["orders"].end = 103 })
+			id, counter := r.enter(mirror.Syncing)
+			if s := r.status(); s.Synced[id] != counter || s.Overrun[id] != 6 {
+				t.Errorf("the status is %+v", s)
+			}
+		})
+	}
+}

@@ -1,0 +1,126 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/metadata/image"
+	"weir/internal/mirror"
+	"weir/internal/protocol/records"
+	"weir/internal/protocol/uuid"
+	"weir/internal/security/acl"
+)
+
+// parseACLs takes entries such as "allow app topic shop.+", where a trailing + marks a prefix.
+func parseACLs(t *testing.T, texts []string) (out []acl.Entry) {
+	for i, text := range texts {
+		f := strings.Fields(text)
+		e := acl.Entry{ID: uuid.UUID{0: 1, 15: byte(i)}, Principal: "User:" + f[1], Host: "*", Operation: kmsg.ACLOperationRead}
+		if e.Permission.UnmarshalText([]byte(f[0])) != nil || e.ResourceType.UnmarshalText([]byte(f[2])) != nil {
+			t.Fatal(text)
+		}
+		name, prefixed := strings.CutSuffix(f[3], "+")
+		if e.ResourceName, e.Pattern = name, kmsg.ACLResourcePatternTypeLiteral; prefixed {
+			e.Pattern = kmsg.ACLResourcePatternTypePrefixed
+		}
+		out = append(out, e)
+	}
+	return out
+}
+
+// shopImage has the mirror shop.orders, the local topics shop.local and payroll, and an internal topic.
+func shopImage(t *testing.T, state mirror.State, acls []acl.Entry) *image.Image {
+	var all []records.Versioned
+	for i, name := range []string{"shop.orders", "shop.local", "payroll", "__consumer_offsets"} {
+		all = append(all, records.Versioned{Record: &records.TopicRecord{Name: name, TopicID: uuid.UUID{0: 2, 15: byte(i)}}})
+	}
+	m := mirror.Topic{ID: uuid.UUID{0: 2}, Link: "dr", State: state, Counter: 1}
+	if state.HasCuts() {
+		m.Cuts = []mirror.Cut{{}}
+	}
+	for _, e := range append(m.Edits(), (&mirror.Link{Name: "dr", Counter: 1}).Edits()...) {
+		all = append(all, image.ConfigRecord(image.Resource{Type: image.ResourceBroker}, e.Key, e.Value))
+	}
+	for _, e := range acls {
+		all = append(all, image.ACLRecord(e))
+	}
+	d := image.NewDelta(image.New())
+	for _, r := range all {
+		if err := d.Replay(r); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return d.Image()
+}
+
+func aclLink(t *testing.T, principals string) *mirror.Link {
+	l := &mirror.Link{Name: "dr", Counter: 1, ACLs: principals}
+	if err := l.Compile(); err != nil {
+		t.Fatal(err)
+	}
+	return l
+}
+
+func TestCompareACLs(t *testing.T) {
+	type list = []string
+	for name, c := range map[string]struct {
+		principals         string
+		open               bool
+		source, here, want list
+		skipped            int
+	}{
+		"selected principals, and the denials that limit them": {
+			source: list{"allow app topic shop.orders", "allow app group g+", "allow app transactional_id tx", "allow other topic shop.orders",
+				"allow app cluster kafka-cluster", "deny * group g1", "deny other group g2", "allow * group g3"},
+			want: list{"+deny * g1", "+allow app shop.orders", "+allow app g", "+allow app tx"},
+		},
+		"a grant to all needs all denials": {
+			principals: `User:\*`, source: list{"allow * group g", "deny other group g"}, want: list{"+deny other g", "+allow * g"},
+		},
+		"no grant on a local topic": {
+			source: list{"allow app topic payroll", "allow app topic shop.+", "allow app topic *", "allow app topic shop.o+", "allow app topic __+"},
+			want:   list{"+allow app __", "+allow app shop.o"}, skipped: 3,
+		},
+		"a grant stays when a local topic appears under it": {source: list{"allow app topic shop.+"}, here: list{"allow app topic shop.+"}},
+		"removals": {
+			source: list{"deny app group new", "allow app group new+"},
+			here:   list{"allow app topic shop.+", "deny app topic shop.orders", "allow other topic shop.orders", "allow app cluster kafka-cluster"},
+			want:   list{"+deny app new", "-allow app shop.", "+allow app new", "-deny app shop.orders"},
+		},
+		"ACLs that guard local topics stay": {
+			here: list{"allow app topic payroll", "deny app topic pay+", "deny app topic shop.+"}, skipped: 1,
+		},
+		"the last ACL keeps a resource closed": {
+			open: true, here: list{"allow app group g", "deny app group g"}, want: list{"-deny app g"}, skipped: 1,
+		},
+	} {
+		if c.principals == "" {
+			c.principals = "User:app"
+		}
+		p := CompareACLs(shopImage(t, mirror.Mirroring, parseACLs(t, c.here)), aclLink(t, c.principals), parseACLs(t, c.source), c.open)
+		var got list
+		for i, step := range [][]acl.Entry{p.AddDeny, p.RemoveAllow, p.AddAllow, p.RemoveDeny} {
+			for _, e := range step {
+				got = append(got, fmt.Sprintf("%c%s %s %s", "+-"[i%2], strings.ToLower(e.Permission.String()), e.Principal[5:], e.ResourceName))
+			}
+		}
+		if !slices.Equal(got, c.want) || len(p.Skipped) != c.skipped {
+			t.Errorf("%s: got %q, want %q; skipped %q", name, got, c.want, p.Skipped)
+		}
+	}
+}
+
+func TestACLsAreCopiedOnlyWhileATopicIs(t *testing.T) {
+	for state, want := range map[mirror.State]bool{mirror.Mirroring: true, mirror.Draining: true, mirror.Paused: false, mirror.Ended: false} {
+		if got := CopiesACLs(shopImage(t, state, nil), aclLink(t, ".*")); got != want {
+			t.Errorf("%s: got %v", state, got)
+		}
+	}
+	if CopiesACLs(shopImage(t, mirror.Mirroring, nil), aclLink(t, "")) {
+		t.Error("ACLs are copied by default")
+	}
+}
