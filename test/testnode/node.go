@@ -1,6 +1,7 @@
 package testnode
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -22,7 +23,7 @@ const (
 	Apache System = "kafka"
 )
 
-// ClusterID is the cluster id of every node that New formats.
+// ClusterID is the cluster id of every node, unless Options.ClusterID names another.
 const ClusterID = "4L6g3nShT-eMCtK--X86sw"
 
 // Options say what node to make. The zero value is a Weir node with id 1, one log directory and a static voter.
@@ -32,6 +33,7 @@ type Options struct {
 	ID         int32             // node.id; 1 when 0
 	LogDirs    int               // how many log.dirs; 1 when 0
 	Dynamic    bool              // kraft.version 1: formatted with --standalone, found by controller.quorum.bootstrap.servers
+	ClusterID  string            // the constant ClusterID when empty
 	FormatArgs []string          // more arguments for `storage format`
 	Binary     string            // the weir to run; that of Binary when empty
 	Props      map[string]string // more keys of server.properties, also to replace the ones that New writes
@@ -54,6 +56,7 @@ type Node struct {
 	roles   Roles
 	binary  string
 	command string // the subcommand that runs a Weir node; "server" when empty
+	cluster string // its cluster id; ClusterID when empty
 	stock   bool
 	props   map[string]string
 	started int // how many processes have been started
@@ -70,7 +73,7 @@ type Node struct {
 // failed, the end of the node's log is shown.
 func New(t testing.TB, o Options) *Node {
 	t.Helper()
-	n := &Node{ID: max(o.ID, 1), Dir: TempDir(t), system: o.System, roles: Both, binary: o.Binary, stock: o.Stock}
+	n := &Node{ID: max(o.ID, 1), Dir: TempDir(t), system: o.System, roles: Both, binary: o.Binary, stock: o.Stock, cluster: o.ClusterID}
 	if n.system == "" {
 		n.system = Ours
 	}
@@ -152,7 +155,7 @@ func writeProperties(t testing.TB, path string, props map[string]string) {
 
 func (n *Node) format(t testing.TB, by System, args []string) {
 	t.Helper()
-	args = append([]string{"format", "-t", ClusterID, "-c", n.Properties()}, args...)
+	args = append([]string{"format", "-t", cmp.Or(n.cluster, ClusterID), "-c", n.Properties()}, args...)
 	var out Output
 	switch by {
 	case Ours:
