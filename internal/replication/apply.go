@@ -312,7 +312,7 @@ func (m *Manager) cast(r *partition.Replica, p *image.Partition) {
 	}, m.o.Clock.Now())
 	m.isrs.add(r)
 	if before.LeaderEpoch != p.LeaderEpoch {
-		m.abortLeftovers(r, p.LeaderEpoch)
+		m.abortLeftovers(r)
 	}
 	if m.o.Leaderships != nil {
 		m.o.Leaderships.Leads(r, p.LeaderEpoch)

@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"errors"
 	"slices"
 
 	"weir/internal/metadata/image"
@@ -19,22 +20,24 @@ func (m *Manager) setMirrors(img *image.Image, d *image.Delta) {
 		for p := range t.Partitions() {
 			if r, err := m.Replica(id, p); err == nil {
 				r.SetMirror(img.Mirrors().Topic(id))
+				m.abortLeftovers(r)
 			}
 		}
 	}
 }
 
-// abortLeftovers is for a new leader of a topic whose mirror has ended. After a power cut or an unclean election it may lack the
-// markers that ended the source's open transactions, and no coordinator would ever write them.
-func (m *Manager) abortLeftovers(r *partition.Replica, epoch int32) {
-	if t := r.Mirror(); t == nil || t.State != mirror.Syncing && t.State != mirror.Ended || r.Log().FirstUnstable() < 0 {
+// abortLeftovers is for the leader of a topic whose mirror has ended. After a power cut, an unclean election or a change of state
+// by hand it may lack the markers for the source's open transactions, and no coordinator would ever write them.
+func (m *Manager) abortLeftovers(r *partition.Replica) {
+	t, s := r.Mirror(), r.Status()
+	if t == nil || !s.Leading || t.State != mirror.Syncing && t.State != mirror.Ended || r.Log().FirstUnstable() < 0 {
 		return
 	}
-	aborted, err := r.AbortOpen(epoch)
-	if err != nil {
+	aborted, err := r.AbortOpen(s.LeaderEpoch)
+	if err != nil && !errors.As(err, new(*partition.NotLeaderError)) {
 		m.o.Logger.Error("cannot look for open transactions of an ended mirror", "partition", r.String(), "err", err)
 	} else if len(aborted) > 0 {
-		m.o.Logger.Warn("aborted the source's open transactions again", "partition", r.String(), "transactions", len(aborted))
+		m.o.Logger.Warn("aborted open transactions that an ended mirror had left", "partition", r.String(), "transactions", len(aborted))
 	}
 }
 

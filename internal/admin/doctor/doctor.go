@@ -35,7 +35,7 @@ var checks = []func(*Cluster) []Finding{
 	singleReplicas, noSpareReplica, weakAcks, uncleanAllowed,
 	votelessControllers, singleController, evenControllers, orphanThrottles, strayLeaders,
 	unfinishedBalancing, emptyBrokers, cordonedBrokers,
-	lostRecords, repairedRecords, strayFolders, disabledFeatures,
+	lostRecords, droppedRecords, repairedRecords, strayFolders, disabledFeatures,
 	weakDefaultAcks, unmetMinimum, slowFailover, unreachableSizes, uncreatableOffsets,
 	deletedUnread, missedTombstones, missingTopics, emptySubscriptions, slowRebalances, laggingGroups, idleMembers,
 	unknownNotices,

@@ -41,6 +41,9 @@ func TestFindings(t *testing.T) {
 			c.Brokers[0].Truncated = salvage.NewReport([]salvage.Copy{{End: 5}})
 			c.Brokers[1].Truncated = salvage.NewReport([]salvage.Copy{{End: 5}, {End: 5, Committed: 1}})
 		}, "risk: committed records were lost: broker 2 had to truncate them\nadvice: broker 1 truncated records that the new leader did not have"},
+		{func(c *Cluster) {
+			c.Brokers[0].Truncated = salvage.NewReport([]salvage.Copy{{End: 5, KeptEnd: 5, Bytes: 99, Cause: "reversal"}})
+		}, "advice: broker 1 keeps records that were dropped when a topic became a mirror"},
 		{func(c *Cluster) { c.Throttles = throttles }, "risk: replication is throttled, although no reassignment goes on"},
 		{func(c *Cluster) { c.Throttles, c.Brokers[0].Dirs[0].Receiving = throttles, true }, ""},
 		{func(c *Cluster) { kill(c, 3, true); c.Quorum = Quorum{Lost: true} }, "broken: the controllers have no leader"},

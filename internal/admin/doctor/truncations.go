@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -58,11 +59,36 @@ func (r *reader) truncations(ctx context.Context) error {
 	return nil
 }
 
+// isDropped reports whether a copy is of records that the reversal of a mirror has dropped.
+func isDropped(c salvage.Copy) bool { return c.Cause != "" }
+
+// droppedRecords names the copies that reversals have made, because they expire.
+func droppedRecords(c *Cluster) []Finding {
+	var out []Finding
+	for _, b := range c.Brokers {
+		i := slices.IndexFunc(b.Truncated.Copies, func(x salvage.Copy) bool { return isDropped(x) && x.Bytes > 0 })
+		if i < 0 {
+			continue
+		}
+		x := b.Truncated.Copies[i]
+		out = append(out, Finding{
+			Severity: Advice,
+			Title:    fmt.Sprintf("broker %d keeps records that were dropped when a topic became a mirror", b.ID),
+			Why:      fmt.Sprintf("the mirror's source does not have them, and their copies are deleted after %d days", salvage.Retention/(24*time.Hour)),
+			Cures: []Cure{{
+				What:    fmt.Sprintf("on broker %d, read copies such as that of %s-%d offsets %d to %d", b.ID, x.Topic, x.Partition, x.From, x.KeptEnd-1),
+				Command: dumpCommand(x.Path),
+			}},
+		})
+	}
+	return out
+}
+
 // lostRecords reports what brokers had to truncate because a new leader lacked it.
 func lostRecords(c *Cluster) []Finding {
 	var out []Finding
 	for _, b := range c.Brokers {
-		copies := b.Truncated.Copies
+		copies := slices.DeleteFunc(slices.Clone(b.Truncated.Copies), isDropped)
 		if len(copies) == 0 {
 			continue
 		}
@@ -85,7 +111,7 @@ func lostRecords(c *Cluster) []Finding {
 				})
 			}
 		}
-		if more := b.Truncated.Total - len(shown); more > 0 {
+		if more := b.Truncated.Total - len(b.Truncated.Copies) + len(copies) - len(shown); more > 0 {
 			f.Why += fmt.Sprintf("; and %d more", more)
 		}
 		f.Cures = append(f.Cures, Cure{What: fmt.Sprintf("remove folders such as %s to clear this finding; they are deleted after %d days",

@@ -12,21 +12,22 @@ import (
 )
 
 // KeepDropped durably copies the records from an offset on, which an operator has asked to drop, whatever the store's limit. It
-// fails unless the copy is whole. With partial it keeps what it can, as Keep does. The copy gets the cause.
+// fails unless the copy is whole. With partial it keeps what it can, as Keep does. The copy gets the cause, and counts no
+// committed records, because they are not lost by a fault.
 func (s *Store) KeepDropped(log *storage.Log, from int64, cause string, partial bool) (Copy, error) {
 	dir, o := filepath.Dir(log.Dir()), log.Tiers()
 	if max(from, o.LogStart) < o.LocalStart && !partial {
 		return Copy{}, fmt.Errorf("those below offset %d are only in tiered storage", o.LocalStart)
 	}
 	from = max(from, o.LocalStart)
+	// This also loads the notes before another is written.
+	if c, err := s.FindDropped(log, cause); err != nil || c.From <= from && c.KeptEnd >= o.LogEnd && c.Bytes > 0 {
+		return c, err // made before a crash
+	}
 	c := Copy{Topic: log.Topic(), Partition: log.Partition(), From: from, End: o.LogEnd, KeptEnd: from, Time: s.Now(), Cause: cause}
-	c.Committed = max(0, o.HighWatermark-from)
 	seed := crc64.Checksum(fmt.Append(nil, c), crc64.MakeTable(crc64.ISO))
 	c.Path = filepath.Join(dir, storage.RenamedDirName(c.Topic, c.Partition, storage.Stray, rng.New(seed)))
 	free, _, err := s.FS.Free(dir)
-	if err == nil {
-		_, err = s.List(dir) // loads the notes before this one is written
-	}
 	if err != nil {
 		return c, err
 	}
@@ -83,7 +84,7 @@ func checkWhole(c *Copy, log *storage.Log) error {
 	return err
 }
 
-// FindDropped returns the longest copy that KeepDropped has made of a log for this cause.
+// FindDropped returns the longest copy that KeepDropped has made of a log for this cause, and that still exists.
 func (s *Store) FindDropped(log *storage.Log, cause string) (found Copy, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -91,7 +92,9 @@ func (s *Store) FindDropped(log *storage.Log, cause string) (found Copy, err err
 	err = s.load(dir)
 	for _, c := range s.byDir[dir] {
 		if c.Cause == cause && c.Partition == log.Partition() && c.End-c.From > found.End-found.From {
-			found = c
+			if _, gone := s.FS.Stat(s.notePath(c.Path)); gone == nil {
+				found = c
+			}
 		}
 	}
 	return found, err
