@@ -51,6 +51,8 @@ type ClusterOptions struct {
 	Wired   bool     // the network between nodes, and to clients, can be cut: see Wires
 	Hosts   bool     // each node has its own network namespace: see Hosts
 	Named   bool     // with Hosts: nodes listen on all interfaces and are known by names, which a DNS server of the test resolves
+	// ClusterID is the constant of that name when empty.
+	ClusterID string
 	// Security is nil for plaintext listeners. Props are applied after it.
 	Security *Security
 }
@@ -87,7 +89,7 @@ func NewCluster(t testing.TB, o ClusterOptions) *Cluster {
 	alone := slices.ContainsFunc(o.Members, func(m Member) bool { return m.First })
 	for i, m := range o.Members {
 		n := newMember(t, int32(i+1), m)
-		n.stock = o.Stock
+		n.stock, n.cluster = o.Stock, o.ClusterID
 		c.Nodes = append(c.Nodes, n)
 		if o.Wired {
 			n.wire(t, c.Wires)
