@@ -7,7 +7,7 @@ import (
 	"weir/internal/storage/epoch"
 )
 
-// withEpochs returns a log that starts locally at offset 4, after a kill and a change of its epoch file.
+// withEpochs returns a log that starts locally at offset 4, after a change of its epoch file. Nothing shows that Weir wrote it.
 func withEpochs(t *testing.T, change func([]epoch.Entry)) *tieredEnv {
 	e, epochs := newTieredEnv(t), allEpochs()
 	e.offload(0, 2)
@@ -15,7 +15,7 @@ func withEpochs(t *testing.T, change func([]epoch.Entry)) *tieredEnv {
 	change(epochs)
 	check(t, writeEpochs(e.log, testDir, epochs))
 	o := e.options()
-	o.Config, o.MaybeTiered, o.RanUnderWeir = topicConfig(), true, true
+	o.Config, o.MaybeTiered = topicConfig(), true
 	var err error
 	e.log, err = Open(o)
 	check(t, err)

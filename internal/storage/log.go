@@ -67,7 +67,6 @@ type Log struct {
 	suspects      suspects
 	repairs       atomic.Int64          // see Repairs
 	suspendedAt   atomic.Pointer[int64] // see producersSuspendedAt
-	afterWeir     bool                  // Weir was the last to use the files
 	headStateLost atomic.Bool           // see headstate.go
 	// recoveredEpoch is the highest epoch that recovery found in a batch but not in the epoch file. It is fixed after Open.
 	recoveredEpoch epoch.Entry

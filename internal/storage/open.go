@@ -111,7 +111,7 @@ func (ld *loader) load() error {
 		return err
 	}
 	l.mu.producers = producer.New(o.Producer)
-	l.mu.snapshots.headPossible, l.afterWeir = ld.o.MaybeTiered, ld.o.RanUnderWeir || ld.o.Inventory != nil
+	l.mu.snapshots.headPossible = ld.o.MaybeTiered
 	if err := l.listSnapshotsLocked(); err != nil {
 		return err
 	}

@@ -204,7 +204,8 @@ func (l *Log) compareHeadWithRemote() bool {
 	if remote == nil || local == v.logStart {
 		return remote != nil
 	}
-	if h := l.epochs.History(); len(h) == 0 || h[0].StartOffset >= local || !l.mayStartAt(h[0].StartOffset, v.logStart, remote) {
+	// The epoch file has no checksum. If it begins above the stored log start, that must not let remote records go.
+	if h := l.epochs.History(); len(h) == 0 || h[0].StartOffset > v.logStart {
 		l.epochs.Update(func(h epoch.History) epoch.History { return restoreEpochs(h, remote, local).From(v.logStart - 1) })
 	}
 	h := l.epochs.History()
@@ -212,20 +213,12 @@ func (l *Log) compareHeadWithRemote() bool {
 	l.reviseFindingsLocked(func(all audit.Findings) audit.Findings {
 		return append(audit.SettleHead(all, end, some, local), contradictions(remote, h, v.logStart, local)...)
 	})
-	// Apache Kafka may leave the log start out of its checkpoint, but it has cut the leader epochs there.
+	// Apache Kafka may leave the log start out of its checkpoint. The epochs now reach back as far as the remote segments do.
 	if len(h) > 0 && (some || h[0].StartOffset <= local) && !l.openFindings().Has(audit.MissingHead) {
 		l.requestLogStartLocked(min(h[0].StartOffset, local))
 	}
 	l.recordExtentLocked()
 	return true
-}
-
-// mayStartAt reports whether the start of the leader epochs can be taken for the log start, given the stored one. Weir always
-// stores that, so its epochs are damaged if they begin later. Apache Kafka's may be right, but the file has no checksum, and so
-// must not cause the deletion of a remote segment.
-func (l *Log) mayStartAt(offset, stored int64, remote RemoteView) bool {
-	deleted := func(s RemoteSegment) bool { return s.End > stored && s.End <= offset }
-	return offset <= stored || !l.afterWeir && !slices.ContainsFunc(remote.Copies(), deleted)
 }
 
 // remoteEnd returns the offset after the last remote record of a log between two offsets, and whether there is any.

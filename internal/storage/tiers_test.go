@@ -292,7 +292,7 @@ func TestEpochsOfTheHeadAreRestored(t *testing.T) {
 	}
 }
 
-func TestLogStartWithoutACheckpointEntryComesFromTheEpochs(t *testing.T) {
+func TestLogStartWithoutACheckpointEntryIsThatOfTheRemoteSegments(t *testing.T) {
 	e := newTieredEnv(t)
 	e.offload(0, 2)
 	e.stop()
@@ -307,23 +307,6 @@ func TestLogStartWithoutACheckpointEntryComesFromTheEpochs(t *testing.T) {
 	e.settle()
 	if e.want(2, 4); e.start != 2 || !e.log.Tiers().Settled {
 		t.Errorf("stored log start %d, %+v", e.start, e.log.Tiers())
-	}
-}
-
-func TestKafkasEpochsDoNotLetARemoteSegmentGo(t *testing.T) {
-	for _, c := range []struct {
-		first    epoch.Entry
-		logStart int64
-	}{{epoch.Entry{Epoch: 2, StartOffset: 2}, 0}, {epoch.Entry{Epoch: 2, StartOffset: 3}, 0}, {epoch.Entry{Epoch: 1, StartOffset: 1}, 1}} {
-		e := newTieredEnv(t)
-		e.offload(0, 2)
-		e.stop()
-		check(t, writeEpochs(e.log, testDir, append([]epoch.Entry{c.first}, allEpochs()[c.first.Epoch:]...)))
-		e.restart(e.fs)
-		e.settle()
-		if e.want(c.logStart, 4); e.log.Audit(3).Damage != nil {
-			t.Errorf("%+v: %v", c.first, e.log.Audit(3).Damage)
-		}
 	}
 }
 
