@@ -139,7 +139,17 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 	// The process that made the files may have died before it synced their names.
 	l.mu.unsyncedNames = true
 	ld.progress(Progress{Dir: ld.o.Dir, Remaining: remaining - 1, Segment: base, Size: s.Size(), Offset: r.NextOffset, Read: size})
-	return r.Cut > 0 || ld.endsAtGap(i, r.NextOffset), nil
+	return r.Cut > 0 || ld.overlapsNext(i, last) || ld.endsAtGap(i, r.NextOffset), nil
+}
+
+// overlapsNext reports whether the last batch of segment i reaches into the next segment, although the batch before it confirms its
+// offsets. The segments are then from two histories, as when a backup was copied over a log that had been truncated since.
+func (ld *loader) overlapsNext(i int, last placedBatch) bool {
+	if i+1 == len(ld.segments) || ld.o.CheckpointLost || last.base != last.expected || last.end <= ld.segments[i+1].BaseOffset() {
+		return false
+	}
+	ld.l.logger.Warn("two segments hold the same offsets", "partition", ld.l.name, "from", ld.segments[i+1].BaseOffset(), "to", last.end)
+	return true
 }
 
 // endsAtGap reports whether the log ends with segment i, whose records end at offset end, because a power cut has taken whole

@@ -152,6 +152,24 @@ func TestWrongOffsetBeforeALostTailIsCut(t *testing.T) {
 	}
 }
 
+func TestSegmentsOfALaterHistoryDoNotContinueABackup(t *testing.T) {
+	e := newEnv(t, nil)
+	for range 3 {
+		e.append(spec{})
+	}
+	backup := e.content(firstFile(".log"))
+	_, err := e.log.Truncate(1)
+	check(t, err)
+	e.append(spec{leader: 1})
+	check(t, e.log.Roll())
+	e.append(spec{n: 5, leader: 1})
+	e.write("00000000000000000000.log", string(backup))
+	e.reopen(false)
+	if last, _ := e.log.LatestEpoch(); e.log.LogEnd() != 3 || last != 0 {
+		t.Errorf("the log ends at %d in epoch %d", e.log.LogEnd(), last)
+	}
+}
+
 // An election would prefer the log with the damaged epoch to a complete one.
 func TestWrongEpochBeforeALostTailIsCut(t *testing.T) {
 	for committed, end := range map[int32]int64{0: 1, 1: 2} {
