@@ -192,7 +192,7 @@ func (r *runner) measure(t *testing.T, w workload, all []*Bench, ownNodes bool) 
 		slices.Reverse(turns)
 	}
 	res.Seconds, res.OthersPercent = rounded(time.Since(start).Seconds()), rounded(100*others.share(t, all))
-	res.CompilerPercent = compilerPercent()
+	res.CompilerPercent = max(res.CompilerPercent, compilerPercent()) // a workload with its own nodes may have set it
 	logf("%s took %.0f s; other processes used %.0f %% of the CPU time", w.name, res.Seconds, res.OthersPercent)
 	return res
 }

@@ -274,6 +274,13 @@ func largeWorkloads() []workload {
 			"each request. One franz-go consumer with its defaults reads one partition from there, while built-in producers write 5 MB/s " +
 			"for 5 s, three times each. Then a node starts with an empty disk. Store, proxy and consumer share the cores with the nodes, " +
 			"at the lowest priority.",
+	}, {
+		name: "mirror", title: "Mirroring, beside MirrorMaker 2",
+		prepare: eachRound(mirroring), rounds: 1, noWarmUp: true, optional: true, needs: "java",
+		about: "One Weir node mirrors 12 partitions from another on loopback. On the other side MirrorMaker 2 copies them from such a node " +
+			"to one Apache Kafka node. All have default settings. CPU and memory are those of " +
+			"the destination and MirrorMaker together. Three times, built-in producers write 0.3 GB in 16 KiB batches, and then 5 MB/s " +
+			"for 5 s. The lag runs from when a write to the source is due until a consumer of the destination has it.",
 	}}
 }
 
