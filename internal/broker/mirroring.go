@@ -13,6 +13,7 @@ import (
 	"weir/internal/mirror/source/connect"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication"
+	"weir/internal/replication/partition"
 )
 
 // mirroring is a broker's part in copying other clusters.
@@ -37,6 +38,9 @@ func (b *Broker) openMirroring() {
 	m.caughtUp, m.replicas = make(chan struct{}), func() *replication.Manager { return b.replicas }
 	m.copier = copier.New(copier.Options{
 		ClusterID: b.dirs.ClusterID(), Connect: b.connectToSource, Windows: b.windows, Buffers: b.buffers,
+		Read: func(r *partition.Replica, q partition.ReadRequest) (partition.Read, error) {
+			return b.tiering.reader.Read(r, q)
+		},
 		Clock: b.clock, Logger: logger, Tuning: copier.DefaultTuning(),
 	})
 	m.links = link.New(link.Options{

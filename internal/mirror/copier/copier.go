@@ -34,6 +34,8 @@ import (
 type Options struct {
 	ClusterID string // of this cluster
 	Connect   func(mirror.Source) (source.Dialer, error)
+	// Read reads a replica in both tiers, and does not wait for the remote store; nil: there is only the local log.
+	Read func(*partition.Replica, partition.ReadRequest) (partition.Read, error)
 	// Windows is the memory by which fetches may grow on a long link; nil: they do not.
 	Windows *window.Budget
 	Buffers *batch.Pool
@@ -84,6 +86,9 @@ type Copier struct {
 
 // New returns a Copier without partitions.
 func New(o Options) *Copier {
+	if o.Read == nil {
+		o.Read = (*partition.Replica).Read
+	}
 	return &Copier{
 		o: o, wake: make(chan struct{}, 1), ended: make(chan struct{}, 1),
 		parts: map[uuid.UUID]map[int32]*part{}, links: map[string]*link{},

@@ -34,7 +34,7 @@ func (p *part) readTail(from, end int64) (*track.Tail, error) {
 	tail := new(track.Tail)
 	var data []byte
 	for from < end {
-		read, err := p.replica.Read(partition.ReadRequest{
+		read, err := p.c.o.Read(p.replica, partition.ReadRequest{
 			Offset: from, MaxBytes: tailRead, MinOne: true, Isolation: partition.ReadLogEnd, CurrentLeaderEpoch: p.epoch, LastFetchedEpoch: partition.None,
 		})
 		data = data[:0]

@@ -156,10 +156,17 @@ type comparison struct {
 }
 
 func (p *Partition) tailFloor(log Log) int64 {
-	return min(max(log.Start, log.LocalStart, p.floor), log.End)
+	return min(max(log.Start, p.floor), log.End)
 }
 
-func (p *Partition) tailStart(log Log) int64 { return max(log.End-p.span, p.tailFloor(log)) }
+// tailStart stays in the local log until that has proved too short, so that a mirror seldom depends on its remote store.
+func (p *Partition) tailStart(log Log) int64 {
+	from := max(log.End-p.span, p.tailFloor(log))
+	if !p.remote {
+		from = min(max(from, log.LocalStart), log.End)
+	}
+	return from
+}
 
 // Compare takes the result of ReadLocal.
 func (p *Partition) Compare(log Log, ask Ask, t *Tail) {
@@ -181,6 +188,10 @@ func (p *Partition) Compare(log Log, ask Ask, t *Tail) {
 }
 
 func (p *Partition) growSpan(log Log) {
+	if !p.remote && log.End-p.span <= log.LocalStart {
+		p.phase, p.compare, p.remote = reading, nil, true
+		return
+	}
 	p.phase, p.compare, p.span = reading, nil, min(p.span, log.End/spanGrowth+1)*spanGrowth
 }
 

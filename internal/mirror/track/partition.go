@@ -91,6 +91,7 @@ type Partition struct {
 	floor    int64 // the source's log start, if Located has given it since the last Reset
 	refused  int64 // the offset that was out of range
 	span     int64 // offsets in the tail to compare
+	remote   bool  // the tail may reach into remote storage
 	compare  *comparison
 
 	anchor    fingerprint
@@ -182,7 +183,7 @@ func (p *Partition) Next(log Log) Ask {
 	case p.phase == unverified && p.anchorAt == log.End:
 		p.phase = anchoring
 	case p.phase == unverified:
-		p.phase, p.span = reading, firstSpan
+		p.phase, p.span, p.remote = reading, firstSpan, false
 	case p.phase == following && p.settings.Draining && p.verified && p.sourceEnd == log.End && p.probedAt != log.End:
 		p.phase = probing
 	}

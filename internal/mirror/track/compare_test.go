@@ -1,0 +1,46 @@
+package track
+
+import (
+	"testing"
+	"time"
+
+	"weir/internal/mirror"
+	"weir/internal/protocol/batch"
+)
+
+// valuesAt returns batches of one record each, from one offset to another.
+func valuesAt(from, end int64, value string) (raw []byte) {
+	for offset := from; offset < end; offset++ {
+		o := batch.NewOptions()
+		o.BaseOffset = offset
+		b := batch.NewBuilder(o)
+		b.Append(1000, nil, []byte(value), nil)
+		raw = append(raw, b.Build()...)
+	}
+	return raw
+}
+
+func TestTailReachesIntoRemoteStorageOnlyIfTheLocalLogIsShort(t *testing.T) {
+	const end = 100
+	for _, c := range []struct{ localStart, wantFrom int64 }{{end - minBatches, end - minBatches}, {end - 1, end - firstSpan}, {end, end - firstSpan}} {
+		log, buf := Log{LocalStart: c.localStart, Committed: end, End: end}, new(batch.Pool).Get()
+		p := New(time.Second)
+		ask := p.Next(log)
+		for ; ask.Kind == ReadLocal; ask = p.Next(log) {
+			tail := new(Tail)
+			for e := range each(valuesAt(ask.Offset, end, "ours")) {
+				if err := tail.Add(e, buf); err != nil {
+					t.Fatal(err)
+				}
+			}
+			p.Compare(log, ask, tail)
+		}
+		if ask.Kind != Fetch || ask.Offset != c.wantFrom {
+			t.Fatalf("with a local log from %d the comparison begins with %+v, want offset %d", c.localStart, ask, c.wantFrom)
+		}
+		step, err := p.Receive(time.UnixMilli(2000), log, Response{Ask: ask, Records: valuesAt(ask.Offset, end+1, "theirs"), HighWatermark: end + 1}, buf)
+		if err != nil || step.Append != nil || p.Stop().Cause != mirror.Diverged {
+			t.Errorf("with a local log from %d another history gives %+v, %v and the stop %+v", c.localStart, step, err, p.Stop())
+		}
+	}
+}
