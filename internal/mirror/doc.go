@@ -2,7 +2,7 @@
 // allowed. The controller enforces the rules, brokers read the state from their image, and tools from DescribeConfigs.
 //
 // The state is stored in cluster-wide broker configs whose keys begin with [Prefix], because Apache Kafka keeps those in its
-// snapshots. The image keeps them apart from the other configs, as a [Set].
+// snapshots (docs/internals/format/mirror.md). The image keeps them apart from the other configs, as a [Set].
 //
 //	keys.go    the keys and the limits
 //	link.go    Link, its selection of topics and groups, and its Source

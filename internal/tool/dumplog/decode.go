@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"weir/internal/cli"
+	"weir/internal/mirror"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/records/schema"
@@ -157,6 +158,9 @@ func (p metadata) parse(r batch.Record) (key, value *string, err error) {
 	if m, version, err := framed(p.messages, "metadata", r.Value); err != nil {
 		text = fmt.Sprintf("Error at %d, skipping. %v", r.Offset, err)
 	} else {
+		if config, ok := m.(*records.ConfigRecord); ok {
+			config.Value = mirror.Redact(config.Name, config.Value)
+		}
 		text = fmt.Sprintf(`{"type":"%s","version":%d,"data":%s}`, records.TypeName(m.(records.Metadata)), version, m.AppendJSON(nil, version))
 	}
 	return nil, &text, nil

@@ -9,6 +9,7 @@ import (
 
 	"weir/internal/metadata/format"
 	"weir/internal/metadata/image"
+	"weir/internal/mirror"
 	"weir/internal/protocol/records"
 )
 
@@ -82,7 +83,7 @@ func (t tree) add(r records.Metadata) {
 		}
 		value := ""
 		if r.Value != nil {
-			value = *r.Value
+			value = *mirror.Redact(r.Name, r.Value)
 		}
 		t.dir("configs", resource(r.ResourceType, r.ResourceName)).value(r.Name, value)
 	case *records.ClientQuotaRecord:
