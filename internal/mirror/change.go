@@ -64,6 +64,9 @@ func (s Set) AcceptTopic(t *Topic, epochs []int32, wallMs int64) error {
 			return errors.New("an accepted gap has a negative offset, or is in a partition that does not exist")
 		}
 	}
+	if t.EndedMs = old.EndedMs; t.State == Ended {
+		t.EndedMs = wallMs
+	}
 	if !s.Begins(t) {
 		return s.acceptStep(old, t, epochs)
 	}

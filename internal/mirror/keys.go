@@ -42,6 +42,8 @@ const (
 	MaxNameLength = 64
 	// MaxEdits limits one request. A topic needs one edit, and one more for each 1,000 of its starts and of its cuts.
 	MaxEdits = 10_000
+	// maxPatternBytes limits the compiled patterns of a link, which every node holds. The longest list of names needs half of it.
+	maxPatternBytes = 8 << 20
 	// MaxValueBytes is the limit of any config's value.
 	MaxValueBytes = 1<<15 - 1
 )

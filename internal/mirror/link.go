@@ -99,6 +99,15 @@ func (l *Link) Compile() error {
 	if l.Counter < 1 || l.BytesPerSecond < 0 {
 		return errors.New("the counter must be at least 1, and the limit of bytes at least 0")
 	}
+	var total int64
+	for _, text := range []string{l.Topics, l.ExcludeTopics, l.Groups, l.ExcludeGroups, l.ACLs} {
+		if size, err := pattern.Size(text); err == nil { // compiling reports the others
+			total += size
+		}
+	}
+	if total > maxPatternBytes {
+		return fmt.Errorf("its patterns would take more than %d MiB when compiled", maxPatternBytes>>20)
+	}
 	topics, err := compileSelection("topics", l.Topics, l.ExcludeTopics)
 	if err != nil {
 		return err

@@ -27,7 +27,7 @@ func (c *Core) admit(s Step, clusterID string, b *image.Broker) *Error {
 	case b.MigratingZk:
 		return refuse(kerr.BrokerIDNotRegistered, "Controller does not support registering ZK brokers.")
 	}
-	return cmp.Or(admitDisks(s.Image, b), admitRanges(s.Image.Features(), b.Features), admitToMirrors(s.Image, b))
+	return cmp.Or(admitDisks(s.Image, b), admitRanges(s.Image.Features(), b.Features))
 }
 
 // admitDisks requires that a broker has directories, and that each id names one directory in the whole cluster.

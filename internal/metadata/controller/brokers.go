@@ -21,6 +21,11 @@ func (c *Core) RegisterBroker(s Step, req *kmsg.BrokerRegistrationRequest) Resul
 		return Result{Response: resp, Err: err}
 	}
 
+	if err := admitToMirrors(img, b); err != nil {
+		resp.ErrorCode = err.Code
+		return Result{Response: resp, Err: err, Warnings: []string{err.Message}} // the response has no room for the cause
+	}
+
 	var recs []records.Versioned
 	stored, known := img.Broker(b.ID)
 	if known && stored.Incarnation == b.Incarnation {

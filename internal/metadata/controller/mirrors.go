@@ -162,7 +162,7 @@ func admitToMirrors(img *image.Image, b *image.Broker) *Error {
 		return nil
 	}
 	return refuse(kerr.UnsupportedVersion, "Broker %d is Apache Kafka or an older Weir, and would accept writes to mirror topics. "+
-		"End the mirrors and delete the links first.", b.ID)
+		"It cannot register: end the mirrors and delete the links first.", b.ID)
 }
 
 // skipProducerIDs retires all producer ids that were handed out, and returns the next one.

@@ -44,6 +44,9 @@ func (e *mirrorEnv) join(id int32, mirrors bool) *Error {
 	}
 	heartbeat := &kmsg.BrokerHeartbeatRequest{Version: 2, BrokerID: id, BrokerEpoch: e.offset, CurrentMetadataOffset: e.offset}
 	r := e.core.RegisterBroker(e.step(), req)
+	if r.Err != nil && !slices.Contains(r.Warnings, r.Err.Message) {
+		e.t.Errorf("not logged: %v", r.Err)
+	}
 	e.commit(r)
 	e.commit(e.core.Heartbeat(e.step(), heartbeat))
 	return r.Err
@@ -91,7 +94,9 @@ func (e *mirrorEnv) alter(broker string, want *kerr.Error, text string, edits ..
 		}
 		resource.Configs = append(resource.Configs, kv)
 	}
-	r := e.core.IncrementalAlterConfigs(e.step(), &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}})
+	s := e.step()
+	s.WallMs = 1000 * e.offset
+	r := e.core.IncrementalAlterConfigs(s, &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}})
 	row := r.Response.(*kmsg.IncrementalAlterConfigsResponse).Resources[0]
 	if e.check(row.ErrorCode, row.ErrorMessage, want, text); want != nil && len(r.Records) > 0 || !r.Atomic {
 		e.t.Errorf("%d records, atomic: %t", len(r.Records), r.Atomic)
@@ -155,7 +160,7 @@ func TestMirrorEndsOnlyThroughItsStates(t *testing.T) {
 	e.invalid("cannot change", e.next(mirror.Ended, cutAt(0, 5, 8))...)
 	e.alter("", kerr.PolicyViolation, "its topic m is aborting", mirror.DeleteLink("east")...)
 	e.must(append(e.next(mirror.Ended), mirror.DeleteLink("east")...)...)
-	if got := e.img.Mirrors().Topic(e.m); !got.Writable() || got.Cuts[1].Offset != 7 || e.img.Mirrors().NumLinks() != 0 || got.RetiredBelow == 0 {
+	if got := e.img.Mirrors().Topic(e.m); !got.Writable() || got.Cuts[1].Offset != 7 || e.img.Mirrors().NumLinks() != 0 || got.EndedMs == 0 {
 		t.Errorf("ended %+v", got)
 	}
 	e.commit(e.core.DeleteTopics(e.step(), &kmsg.DeleteTopicsRequest{TopicNames: []string{"m"}}))
@@ -213,6 +218,7 @@ func TestLinkChanges(t *testing.T) {
 	e.alter("", kerr.InvalidUpdateVersion, "next counter is 2", e.link("east").Edits()...)
 	e.invalid("another cluster", change(func(l *mirror.Link) { l.SourceClusterID = "" })...)
 	e.invalid("pattern of topics", change(func(l *mirror.Link) { l.Topics = "(" })...)
+	e.invalid("8 MiB", change(func(l *mirror.Link) { l.Groups = strings.Repeat("a{999}", 100) })...)
 	e.create("other", mirror.CreateValue("east", uuid.Zero), kerr.InvalidConfig)
 	e.create("m2", mirror.CreateValue("west", uuid.Zero), kerr.InvalidConfig)
 	before := *e.img.Mirrors().Link("east")

@@ -71,6 +71,7 @@ func (r *Report) checkBrokerConfigs(n Node, img *image.Image) {
 		}
 	}
 	r.checkTelemetry(effective, img)
+	r.checkMirrors(img)
 	for _, key := range n.Static.Names() {
 		if value, _ := n.Static.Raw(key); strings.HasSuffix(key, "interceptor.classes") && strings.TrimSpace(value) != "" {
 			r.add(Risk, "Java plug-ins that would not run", "%s", key)
@@ -89,6 +90,19 @@ func (r *Report) checkBrokerConfigs(n Node, img *image.Image) {
 				r.add(Advice, "stored broker settings without effect", "%s: %s", key, why)
 			}
 		}
+	}
+}
+
+// checkMirrors reports topics that Apache Kafka treats as ordinary ones, and Weir would mirror again.
+func (r *Report) checkMirrors(img *image.Image) {
+	var names []string
+	for state := range img.Mirrors().Topics() {
+		if topic, ok := img.TopicByID(state.ID); ok && !state.Writable() {
+			names = append(names, topic.Name)
+		}
+	}
+	if slices.Sort(names); len(names) > 0 {
+		r.add(Risk, "mirror topics would refuse writes", "%s: their mirrors have not ended; see weir mirror", abbreviate(names))
 	}
 }
 
