@@ -103,6 +103,38 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} keeps failing to read {{ $labels.topic }} from remote storage."
           action: "Run weir doctor, which tells a failing store from a damaged segment."
+      - alert: WeirMirrorStopped
+        expr: sum by (job, link, topic) (weir_mirror_stopped_partitions) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value }} partitions of the mirror {{ $labels.topic }} are no longer copied."
+          action: "Run weir mirror --describe for the cause (docs/operate/mirroring.md)."
+      - alert: WeirMirrorLagging
+        expr: max by (job, link) (weir_mirror_lag_seconds) > 60
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The link {{ $labels.link }} is {{ $value }} seconds behind its source."
+          action: "Run weir doctor, which tells an unreachable source from a slow or paused link."
+      - alert: WeirMirrorIncomplete
+        expr: max by (job, link) (weir_mirror_link_failing + weir_mirror_left_out_topics) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The link {{ $labels.link }} does not copy all the topics, configs, groups or ACLs that it selects."
+          action: "Run weir mirror --describe, and remove the problems that it lists."
+      - alert: WeirMirrorCutoverUnfinished
+        expr: sum by (job, link) (weir_mirror_cutover_partitions) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A promotion, failover or reversal of the link {{ $labels.link }} is unfinished."
+          action: "Run weir doctor, which prints the command that finishes it."
       - alert: WeirHangingTransaction
         expr: kafka_server_replicamanager_partitionswithlatetransactionscount > 0
         for: 5m

@@ -36,7 +36,8 @@ func mirrorActions() []mirrorAction {
 		{mirror.Resume, "name", "topics accept-gaps execute timeout", "continue after a pause, and check stopped partitions again"},
 		{mirror.Promote, "name", "topics quiet-period cancel execute timeout", "wait until the source's producers have stopped and all is copied, then take writes"},
 		{mirror.Failover, "name", "topics cancel execute timeout", "take writes now, without the source; what is not copied is missing"},
-		{mirror.Reverse, "name source-bootstrap-server", linkFlags + " execute timeout", "on the old source: drop what the other cluster lacks, and mirror from it"},
+		{mirror.Reverse, "name source-bootstrap-server", linkFlags + " drop-without-copy execute timeout",
+			"on the old source: drop what the other cluster lacks, and mirror from it"},
 		{mirror.Delete, "name", "execute timeout", "delete a link whose mirrors have all ended"},
 	}
 }
@@ -89,6 +90,7 @@ func addMirrorFlags(cmd *cobra.Command, o *mirror.Options, throttle *amount.Byte
 	f.BoolVar(&o.Execute, "execute", false, "carry out the preview, or continue an unfinished run")
 	f.BoolVar(&o.Cancel, "cancel", false, "with --promote or --failover: go back to mirroring, unless the topics are already cut")
 	f.BoolVar(&o.AcceptGaps, "accept-gaps", false, "with --resume: continue without the records and tombstones that the source has deleted")
+	f.BoolVar(&o.DropWithoutCopy, "drop-without-copy", false, "with --reverse: also drop records that cannot be kept aside, such as those only in remote storage")
 	f.DurationVar(&o.Quiet, "quiet-period", 5*time.Second, "with --promote: how long the source must have no new records")
 	f.DurationVar(&o.Timeout, "timeout", 0, "how long to wait; 0 for no limit (default: 1m, and no limit for --promote)")
 	addClusterFlags(cmd)

@@ -17,6 +17,7 @@ import (
 	"weir/internal/admin/decode"
 	"weir/internal/console/brokers"
 	"weir/internal/console/groups"
+	"weir/internal/console/mirrors"
 	"weir/internal/console/overview"
 	"weir/internal/console/records"
 	"weir/internal/console/security"
@@ -47,6 +48,7 @@ func newRouter(o web.Options, decoder *decode.Decoder) *web.Router {
 	records.Register(r, decoder)
 	groups.Register(r)
 	transactions.Register(r)
+	mirrors.Register(r)
 	brokers.Register(r)
 	security.Register(r)
 	return r

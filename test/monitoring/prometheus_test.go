@@ -53,6 +53,13 @@ func TestPrometheus(t *testing.T) {
 	testnode.Until(t, time.Minute, "the alerts end", func() error { return p.hasData(`absent(ALERTS)`) })
 }
 
+func TestAlertsOnGivenSeries(t *testing.T) {
+	testnode.NeedsInterop(t)
+	if out, err := exec.CommandContext(t.Context(), "promtool", "test", "rules", "testdata/alerts_test.yml").CombinedOutput(); err != nil {
+		t.Fatalf("promtool, of the Debian package prometheus: %v\n%s", err, out)
+	}
+}
+
 // TestAlertsUseKnownMetrics catches a misspelled name, with which a rule would never fire.
 func TestAlertsUseKnownMetrics(t *testing.T) {
 	manual, err := os.ReadFile(manualFile)

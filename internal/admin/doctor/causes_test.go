@@ -212,7 +212,7 @@ func (x cause) matches(f Finding) bool {
 }
 
 func TestEachCauseIsNamedWithItsEvidence(t *testing.T) {
-	for _, x := range slices.Concat(groupCauses, dataCauses, nodeCauses, tierCauses) {
+	for _, x := range slices.Concat(groupCauses, dataCauses, nodeCauses, tierCauses, mirrorCauses) {
 		c := healthy()
 		x.harm(c)
 		if found := Check(c); len(found) != 1 || !x.matches(found[0]) {

@@ -14,6 +14,7 @@ import (
 	"weir/internal/base/escape"
 	"weir/internal/base/notice"
 	"weir/internal/metadata/balance"
+	"weir/internal/mirror/survey"
 )
 
 // The model's types, which every check uses.
@@ -41,7 +42,8 @@ type Cluster struct {
 	Groups        []Group // in order of their ids
 	Logs          map[client.Partition]Log
 	Remote        admin.RemoteUsage
-	Later         *Cluster // the topics after the groups were read; nil if they were not read again
+	Mirrors       *survey.View // nil without links
+	Later         *Cluster     // the topics after the groups were read; nil if they were not read again
 	Settings      map[int32]Settings
 	TopicSettings map[string]Settings
 	Notices       map[notice.Kind]map[string]Notice // by kind and subject

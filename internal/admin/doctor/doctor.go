@@ -7,7 +7,7 @@
 //	nodes.go, addresses.go, votes.go, clocks.go    checks of brokers, controllers and disks
 //	replicas.go, durability.go, reassignments.go, damage.go    checks of partitions
 //	membership.go, progress.go, positions.go, share.go, streams.go    checks of groups: who reads, how fast, and what may be missed
-//	coordinators.go, statetopics.go, transactions.go, settings.go, features.go, tiering.go    other checks
+//	coordinators.go, statetopics.go, transactions.go, settings.go, features.go, tiering.go, mirrors.go    other checks
 //	notices.go    events that brokers report;  grouprules.go, recordrules.go, clientrules.go  what each kind means
 //	commands.go   the commands that cure, ready to paste
 //	partition.go  weir doctor partition T-3: who may lead, and what each choice loses
@@ -29,7 +29,7 @@ var checks = []func(*Cluster) []Finding{
 	sharedAddresses, deadBrokers, silentBrokers, unreachableBrokers, damagedReplicas, damagedRecords,
 	leaderless, failedDirs, shortOfInSync, stoppedCoordinators, lagging, deadControllers, laggingControllers, fullDisks,
 	unequalClocks, doubtedClocks, endangeredState, reachedLimits,
-	unequalStores, unsafeRemoteMetadata, lateUploads,
+	unequalStores, unsafeRemoteMetadata, lateUploads, troubledMirrors,
 	hangingTransactions, openTransactions, shareGroupsWithoutState, unreadyStreamsGroups,
 	blockedGroups, stalledGroups, wrongAssignments, commitsBeyondEnd, expiringUnread, crowdedOutUnread,
 	singleReplicas, noSpareReplica, weakAcks, uncleanAllowed,

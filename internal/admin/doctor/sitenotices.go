@@ -7,11 +7,13 @@ var siteNoticeRules = []noticeRule{
 		kind: notice.MirrorSourceFailing, severity: Risk, title: "the link %s cannot fetch from its source",
 		effect: "its mirror topics fall behind, and a failover would lose what they lack",
 		fix:    "bring the source back, or correct the link's address, credentials or permissions",
+		refine: refineLinkFailure,
 	},
 	{
 		kind: notice.MirrorLinkFailing, severity: Risk, title: "the link %s cannot copy topics, configs, groups or ACLs",
 		effect: "after a failover they would be missing or out of date",
 		fix:    "remove the cause that is named",
+		refine: refineLinkFailure,
 	},
 	{
 		kind: notice.MirrorTopicConflict, title: "%s exists already, so it is not mirrored",
@@ -22,6 +24,7 @@ var siteNoticeRules = []noticeRule{
 		kind: notice.MirrorPartitionStopped, severity: Risk, state: true, title: "mirroring of a partition of %s has stopped",
 		effect: "it gets no more records from the source",
 		fix:    "remove the cause that is named and resume the mirror, or delete the topic here to copy it again",
+		refine: refineStoppedMirror,
 	},
 	{
 		kind: notice.MirrorGapSkipped, title: "the mirror %s lacks records that its source has deleted",

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
 )
 
@@ -42,10 +43,34 @@ func FindHanging(ctx context.Context, c *client.Client, broker int32, ps []clien
 		return nil, err
 	}
 	old = slices.DeleteFunc(old, func(o Hanging) bool { return slices.Contains(known[o.ProducerID], o.Partition) })
+	if old, err = withoutMirrors(ctx, c, old); err != nil {
+		return nil, err
+	}
 	slices.SortFunc(old, func(a, b Hanging) int {
 		return cmp.Or(a.Compare(b.Partition), cmp.Compare(a.CurrentTxnStartOffset, b.CurrentTxnStartOffset))
 	})
 	return old, nil
+}
+
+// withoutMirrors leaves out the transactions of mirror topics, which only their source or a failover ends. A client that may not
+// read the cluster's configs keeps them; brokers refuse to abort them.
+func withoutMirrors(ctx context.Context, c *client.Client, found []Hanging) ([]Hanging, error) {
+	if len(found) == 0 {
+		return found, nil
+	}
+	state, err := admin.ReadMirrorState(ctx, c)
+	if err != nil && !client.IsUnauthorized(err) {
+		return nil, err
+	}
+	if state.NumActive() == 0 {
+		return found, nil
+	}
+	topics, err := c.AllTopics(ctx, false)
+	mirrors := map[string]bool{}
+	for _, t := range topics {
+		mirrors[*t.Topic] = !state.Topic(t.TopicID).Writable()
+	}
+	return slices.DeleteFunc(found, func(h Hanging) bool { return mirrors[h.Topic] }), err
 }
 
 // coordinated are the partitions that coordinators will end transactions of producers on.

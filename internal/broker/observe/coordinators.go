@@ -54,7 +54,7 @@ func (node *Node) txnMetrics(r *metrics.Registry) {
 			t.OldestOpen = now - s.Oldest.StartMs
 		}
 		node.Replicas.Each(func(r *partition.Replica) {
-			if r.Log().HasLateTransaction(now) {
+			if r.Log().HasLateTransaction(now) && r.Mirror().Writable() { // a mirror's transactions are the source's to end
 				t.Late++
 			}
 		})

@@ -26,7 +26,7 @@ func (s *RiskReporter) CheckPartitions(replicas *replication.Manager, now time.T
 	var hanging, weak partitionCount
 	replicas.Each(func(r *partition.Replica) {
 		h, leads := r.Health()
-		if leads && r.Log().HasLateTransaction(now.UnixMilli()) {
+		if leads && r.Log().HasLateTransaction(now.UnixMilli()) && r.Mirror().Writable() {
 			hanging.add(r)
 		}
 		if leads && h.Replicas >= 3 && h.Need == 1 {

@@ -12,6 +12,7 @@ import (
 	"weir/internal/admin"
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
+	"weir/internal/mirror"
 )
 
 const refreshInterval = 2 * time.Second
@@ -20,8 +21,9 @@ const refreshInterval = 2 * time.Second
 type state struct {
 	*Topic
 	storage    storage
-	tiers      *tiers // nil unless the topic is tiered
-	minISR     int    // 0 if unknown
+	tiers      *tiers        // nil unless the topic is tiered
+	mirror     *mirror.Topic // nil unless the topic is known to be one
+	minISR     int           // 0 if unknown
 	starts     map[int32]admin.Offset
 	watermarks map[int32]admin.Offset
 	ends       admin.BrokerOffsets
@@ -36,8 +38,26 @@ func loadState(r *web.Request, t *Topic, partitions []Partition) *state {
 	wg.Go(func() { s.ends = t.logEnds(r.Ctx, r.Client, partitions) })
 	wg.Go(func() { s.minISR = loadMinISR(r, t) })
 	wg.Go(func() { s.tiers = loadTiers(r, t, partitions) })
+	wg.Go(func() { s.mirror = loadMirror(r, t) })
 	wg.Wait()
 	return s
+}
+
+// loadMirror returns nil if the viewer may not read the cluster's configuration, or it is not available in time.
+func loadMirror(r *web.Request, t *Topic) *mirror.Topic {
+	state, err := web.Cached(r, "mirrors.state", refreshInterval, admin.ReadMirrorState)
+	if err != nil {
+		return nil
+	}
+	return state.Topic(t.ID)
+}
+
+func (s *state) mirrorNotice() g.Node {
+	if s.mirror.Writable() {
+		return nil
+	}
+	return ui.Notice(ui.Info, "This topic is a mirror, and refuses producers",
+		h.P(g.Text("Its records come from the link "), h.A(h.Href("/mirrors"), ui.Text(s.mirror.Link)), g.Text(".")))
 }
 
 // loadMinISR returns 0 if the viewer may not read the configuration, or it is not available in time.
@@ -87,7 +107,7 @@ func partitionsPage(r *web.Request) (web.Page, error) {
 		ui.Stats(append([]ui.Stat{status, {Label: "Partitions", Value: ui.Number(len(t.Partitions))}, factor,
 			{Label: "Records", Value: ui.NumberOrDash(offsetSpan(s.starts, s.watermarks)), Note: "at most, counted by offsets"},
 			{Label: s.tiers.sizeTitle(), Value: ui.SizeOrDash(summary.size), Note: "of one replica each"}}, s.tiers.totals()...)...),
-		s.storage.progress(t),
+		s.mirrorNotice(), s.storage.progress(t),
 		ui.CardWith("Partitions", h.Span(h.Class("muted watermark-key"), g.Text("High watermark")), s.table(r).Render(t.Partitions)),
 		s.storage.note(), s.tiers.note(),
 		h.P(h.Class("muted small"), g.Text("Topic id "), ui.Code(t.ID.String())),

@@ -28,6 +28,7 @@ func sections() []ui.Section {
 		{Label: "Topics", URL: "/topics", Icon: ui.IconTopics, Key: "t"},
 		{Label: "Groups", URL: "/groups", Icon: ui.IconGroups, Key: "g"},
 		{Label: "Transactions", URL: "/transactions", Icon: ui.IconTransactions, Key: "x"},
+		{Label: "Mirrors", URL: "/mirrors", Icon: ui.IconMirrors, Key: "m"},
 		{Label: "Brokers", URL: "/brokers", Icon: ui.IconBrokers, Key: "b"},
 		{Label: "Security", URL: "/security", Icon: ui.IconSecurity, Key: "s"},
 	}

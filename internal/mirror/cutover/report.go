@@ -13,7 +13,8 @@ import (
 type Report struct {
 	Topics []TopicReport // by name
 	Waits  []Wait        // empty when the goal is reached
-	Link   mirror.LinkStatus
+	// Link is the link's last status before all topics had ended.
+	Link mirror.LinkStatus
 }
 
 // TopicReport is a topic of a run.
@@ -23,6 +24,8 @@ type TopicReport struct {
 	State      mirror.State
 	How        mirror.Ending
 	Partitions []PartitionReport
+	// Overrun counts the offsets that the source got after the cut of a promotion, from producers that had not stopped.
+	Overrun int64
 }
 
 // PartitionReport is the last that a run has learned of a partition. Unknown numbers are -1.
@@ -72,13 +75,15 @@ func (r Report) Splits() (splits []Split) {
 }
 
 // Preview returns the report for topics as they are now.
-func Preview(topics []survey.Topic) Report { return Report{}.update(topics) }
+func Preview(topics []survey.Topic, link mirror.LinkStatus) Report {
+	return Report{}.update(topics, link)
+}
 
 // update returns the report after another view. It keeps what leaders no longer say, as when a topic has ended.
-func (r Report) update(topics []survey.Topic) Report {
-	earlier := map[uuid.UUID][]PartitionReport{}
+func (r Report) update(topics []survey.Topic, link mirror.LinkStatus) Report {
+	earlier := map[uuid.UUID]TopicReport{}
 	for _, t := range r.Topics {
-		earlier[t.ID] = t.Partitions
+		earlier[t.ID] = t
 	}
 	r.Topics = nil
 	for _, t := range topics {
@@ -86,10 +91,14 @@ func (r Report) update(topics []survey.Topic) Report {
 			continue
 		}
 		out := TopicReport{Name: t.String(), ID: t.ID, State: t.Mirror.State, How: t.Mirror.How}
+		out.Overrun = max(earlier[t.ID].Overrun, link.Overrun[t.ID])
+		if !t.Mirror.Writable() {
+			r.Link = link
+		}
 		for i, p := range t.Partitions {
 			known := PartitionReport{Partition: p.ID, Cut: -1, SourceEnd: -1, ContactAgeMs: -1, Leader: -1}
-			if i < len(earlier[t.ID]) {
-				known = earlier[t.ID][i]
+			if i < len(earlier[t.ID].Partitions) {
+				known = earlier[t.ID].Partitions[i]
 			}
 			if known.learn(t.Mirror, p); i < len(t.Mirror.Cuts) {
 				known.Cut = t.Mirror.Cuts[i].Offset

@@ -70,18 +70,23 @@ func endsLater(ours, theirs []mirror.Cut) bool {
 }
 
 // reverse stores the planned state only over the one that the plan was made from.
-func reverse(s *step, t survey.Topic, planned mirror.Topic) {
+func reverse(s *step, t survey.Topic, planned mirror.Topic, withoutCopy bool) {
 	var counter int64
 	if t.Mirror != nil {
 		counter = t.Mirror.Counter
 	}
 	switch {
 	case counter == planned.Counter-1 && t.Mirror.Writable() && planned.State == mirror.Truncating:
+		planned.DropWithoutCopy = withoutCopy
 		s.topics = append(s.topics, planned)
 	case counter < planned.Counter:
 		s.wait(t, "the brokers have not seen the change yet")
 	case t.Mirror.Writable() || t.Mirror.Link != planned.Link:
 		s.giveUp(t, "another command has changed it")
+	case t.Mirror.State == mirror.Truncating && withoutCopy && !t.Mirror.DropWithoutCopy:
+		next := t.Mirror.Next(mirror.Truncating)
+		next.DropWithoutCopy = true
+		s.topics = append(s.topics, next)
 	case t.Mirror.State == mirror.Truncating && s.isDone(t):
 		s.move(t, mirror.Mirroring, "")
 	}

@@ -65,3 +65,24 @@ func TestReverse(t *testing.T) {
 		m.wantHistory("a", "truncating mirroring stopping aborting ended")
 	})
 }
+
+func TestReverseDropsWithoutACopyOnlyWithConsent(t *testing.T) {
+	inBubble(t, "", func(t *testing.T, m *model) {
+		m.state = mirror.Set{}
+		m.adjust = func(t *mirror.Topic, _ string, p *survey.Partition) {
+			if !t.DropWithoutCopy {
+				p.Status.Done, p.Status.Stop = false, mirror.Problem{Cause: mirror.Failed, Message: "no space"}
+			}
+		}
+		local, remote := afterFailover()
+		o := Options{Goal: Reverse, Plan: PlanReverse(local, remote, "dr", nil)}
+		if report, err := m.run(t.Context(), o); !errors.Is(err, ErrBlocked) || !strings.Contains(fmt.Sprint(report.Waits), "no space") {
+			t.Fatal(err, report)
+		}
+		o.DropWithoutCopy = true
+		if _, err := m.run(t.Context(), o); err != nil {
+			t.Fatal(err)
+		}
+		m.wantHistory("a", "truncating truncating mirroring")
+	})
+}

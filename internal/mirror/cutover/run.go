@@ -36,6 +36,8 @@ type Options struct {
 	// Selects chooses among the link's topics. With nil, all are ended and the link is closed.
 	Selects func(topic string) bool
 	Plan    []Reversal
+	// DropWithoutCopy lets a reversal drop records that the replicas cannot keep aside.
+	DropWithoutCopy bool
 	// Quiet is how long the source must have no new records before a promotion.
 	Quiet time.Duration
 
@@ -55,8 +57,8 @@ func Run(ctx context.Context, c Cluster, o Options) (Report, error) {
 		v, err := c.Read(ctx)
 		if err == nil {
 			s := p.decide(v, o.Clock.Now())
-			report = report.update(p.chosen(v))
-			report.Waits, report.Link = s.waits, v.Links[o.Link]
+			report = report.update(p.chosen(v), v.Links[o.Link])
+			report.Waits = s.waits
 			if finished, outcome := p.isFinished(s); finished {
 				return report, outcome
 			}

@@ -31,6 +31,7 @@ type model struct {
 	adjust  func(t *mirror.Topic, topic string, p *survey.Partition)
 	written func()
 	refuse  error
+	overrun int64
 	history map[string][]mirror.State
 }
 
@@ -48,7 +49,7 @@ func (m *model) set(t mirror.Topic) { m.state = m.state.With(t.Edits()...) }
 func (m *model) topic(name string) *mirror.Topic { return m.state.Topic(idOf(name)) }
 
 func (m *model) Read(context.Context) (*survey.View, error) {
-	link := mirror.LinkStatus{Link: "dr", Synced: map[uuid.UUID]int64{}}
+	link := mirror.LinkStatus{Link: "dr", Synced: map[uuid.UUID]int64{}, Overrun: map[uuid.UUID]int64{}}
 	v := &survey.View{State: m.state, Links: map[string]mirror.LinkStatus{"dr": link}}
 	for _, name := range names {
 		t := survey.Topic{Name: name, ID: idOf(name), Mirror: m.topic(name)}
@@ -56,6 +57,9 @@ func (m *model) Read(context.Context) (*survey.View, error) {
 			p := survey.Partition{ID: id, Leader: 1, LeaderEpoch: 7, Asked: time.Now()}
 			if !t.Mirror.Writable() {
 				link.Synced[t.ID] = t.Mirror.Counter
+				if t.Mirror.State == mirror.Syncing {
+					link.Overrun[t.ID] = m.overrun
+				}
 				p.Status = &mirror.Status{LeaderEpoch: 7, Counter: t.Mirror.Counter, State: t.Mirror.State, Done: true, End: 10, SourceEnd: 10}
 				if m.adjust != nil {
 					m.adjust(t.Mirror, name, &p)
@@ -224,6 +228,15 @@ func TestFailoverReportsLossesAndGoesOnWithoutALeaderlessPartition(t *testing.T)
 		m.wantHistory("b", "stopping")
 		if p := report.Topics[0].Partitions[1]; p.Cut != 10 || p.Missing() != 4 || !slices.Equal(report.Splits(), []Split{{3, "a", 1, 8}}) {
 			t.Errorf("%+v", report)
+		}
+	})
+}
+
+func TestPromoteReportsWhatTheSourceGotAfterTheCut(t *testing.T) {
+	inBubble(t, "", func(t *testing.T, m *model) {
+		m.overrun = 2
+		if report, err := m.run(t.Context(), Options{Goal: Promote}); err != nil || report.Topics[0].Overrun != 2 {
+			t.Errorf("%v: %+v", err, report)
 		}
 	})
 }

@@ -77,7 +77,7 @@ func (s *step) isDone(t survey.Topic) bool {
 	}
 	for _, p := range t.Partitions {
 		if status := t.Current(p); status == nil || !status.Done {
-			stopped := status != nil && status.Stop.Cause != "" && t.Mirror.State == mirror.Draining
+			stopped := status != nil && status.Stop.Cause != "" && (t.Mirror.State == mirror.Draining || t.Mirror.State == mirror.Truncating)
 			s.waits = append(s.waits, Wait{Topic: t.Name, Partition: p.ID, Why: explain(t, p), Final: stopped})
 		}
 	}
@@ -185,7 +185,7 @@ func (p *planner) decide(v *survey.View, now time.Time) (s step) {
 		}
 	case Reverse:
 		for _, t := range topics {
-			reverse(&s, t, p.planned[t.ID].Next)
+			reverse(&s, t, p.planned[t.ID].Next, p.DropWithoutCopy)
 		}
 	}
 	return s

@@ -31,6 +31,20 @@ func (v *View) Problems(link *mirror.Link) (problems []string) {
 	return problems
 }
 
+// Omissions returns, as clauses, what a link leaves out by design.
+func Omissions(status mirror.LinkStatus) (clauses []string) {
+	if len(status.ActiveGroups) > 0 {
+		clauses = append(clauses, "groups that have members here keep their own offsets: "+firstFew(status.ActiveGroups))
+	}
+	if len(status.ShareGroups) > 0 {
+		clauses = append(clauses, "the positions of share groups are not copied: "+firstFew(status.ShareGroups))
+	}
+	if len(status.Skipped) > 0 {
+		clauses = append(clauses, "some configs or ACLs are not copied: "+firstFew(status.Skipped))
+	}
+	return clauses
+}
+
 // Explain returns a problem with the source as a clause.
 func Explain(p mirror.Problem) string {
 	lead, known := map[mirror.Cause]string{

@@ -116,6 +116,7 @@ func (p Partition) Problem() (problem mirror.Problem, stopped bool) {
 type Summary struct {
 	Partitions int
 	Stopped    int
+	Failing    int   // partitions whose leaders retry
 	Unknown    int   // partitions whose lag is not known
 	Lag        int64 // of the others
 	LagMs      int64 // the highest
@@ -137,13 +138,16 @@ func Summarize(topics ...Topic) (s Summary) {
 		}
 		for _, p := range t.Partitions {
 			s.Partitions++
-			if _, stopped := p.Problem(); stopped {
+			if problem, stopped := p.Problem(); stopped {
 				s.Stopped++
+			} else if problem.Cause != "" {
+				s.Failing++
 			}
-			if p.Lag() < 0 {
+			if s.Lag += max(0, p.Lag()); p.Lag() < 0 {
 				s.Unknown++
-			} else {
-				s.Lag, s.LagMs = s.Lag+p.Lag(), max(s.LagMs, p.Status.LagMs)
+			}
+			if p.Status != nil {
+				s.LagMs = max(s.LagMs, p.Status.LagMs)
 			}
 		}
 	}

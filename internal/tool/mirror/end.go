@@ -48,10 +48,11 @@ func (s *session) end(ctx context.Context) error {
 }
 
 func (s *session) previewEnd(link *mirror.Link, topics []survey.Topic) error {
-	report, n := cutover.Preview(topics), countActive(topics)
+	report, n := cutover.Preview(topics, s.view.Links[link.Name]), countActive(topics)
 	if err := s.Print(s.cutTable(report)); err != nil {
 		return err
 	}
+	s.printOmissions(report.Link)
 	s.warnOfFirst(slices.Concat(s.view.Problems(link), troubles(topics)))
 	if s.o.Action == Promote {
 		s.Reportf("\nStop the producers and consumers on the source. Once it has had no new records for %s and all are copied, %s will take writes here.",
@@ -120,6 +121,8 @@ func (s *session) explain(report cutover.Report, err error) error {
 	switch {
 	case s.o.Cancel:
 		hint = "finish those topics with --promote or --failover"
+	case s.o.Action == Reverse && errors.Is(err, cutover.ErrBlocked):
+		hint += "; --drop-without-copy gives up records that cannot be kept"
 	case s.o.Action == Promote:
 		hint += "; --promote --cancel goes back to mirroring, and --failover ends without the source"
 	}
@@ -135,8 +138,24 @@ func (s *session) showEnd(link *mirror.Link, report cutover.Report) error {
 	} else {
 		s.Reportf("\nDone: %s of link %s can be written. Point the clients at this cluster.", short.Count(n, "topic"), link.Name)
 	}
+	s.printOmissions(report.Link)
 	if s.o.Action == Failover {
 		s.reportLosses(report, "are")
+		return nil
+	}
+	var missed []string
+	for _, t := range report.Topics {
+		if t.Overrun > 0 {
+			missed = append(missed, fmt.Sprintf("%s: the source got %s after the cut, from a producer that had not stopped", t.Name, short.Count(t.Overrun, "record")))
+		}
+	}
+	if s.o.Topics == nil {
+		for _, name := range slices.Concat(report.Link.Conflicts, report.Link.Denied) {
+			missed = append(missed, name+": the link selects it, but has not mirrored it")
+		}
+	}
+	if s.warnOfFirst(missed); missed != nil {
+		return withHint(errors.New("this cluster lacks records of the source"), "they are still there; copy them before you give the source up")
 	}
 	return nil
 }

@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"weir/internal/admin/client"
 	"weir/internal/cli"
 	"weir/internal/mirror"
@@ -124,34 +122,24 @@ func (s *session) open(ctx context.Context, link mirror.Link) error {
 	return withHint(err, "no link was created; it is the brokers that connect to --source-bootstrap-server, with the settings in --source-command-config")
 }
 
-// awaitContact waits for the link's first round, and fixes the source's cluster id, so that no other cluster can take its place.
+// awaitContact waits for the link's first round.
 func (s *session) awaitContact(ctx context.Context, link mirror.Link) error {
 	s.Status("waiting for the brokers to reach the source …")
 	defer s.Status("")
-	for {
-		var status mirror.LinkStatus
-		var stored *mirror.Link
-		err := s.await(ctx, func() bool {
-			status, stored = s.view.Links[link.Name], s.view.State.Link(link.Name)
-			return stored != nil && stored.Counter >= link.Counter && status.Counter >= link.Counter &&
-				(status.Problem.Cause != "" || status.Topics.AgeMs >= 0 || status.Topics.Problem.Cause != "")
-		})
-		switch {
-		case err != nil:
-			return fmt.Errorf("no broker has reported a contact with %s: %w", link.Bootstrap, err)
-		case status.Problem.Cause != "":
-			return errors.New(survey.Explain(status.Problem))
-		case stored.SourceClusterID != "" || status.SourceClusterID == "":
-			return nil
-		}
-		pinned := stored.Next()
-		pinned.SourceClusterID = status.SourceClusterID
-		if err := s.reader.Write(ctx, pinned.Edits()); err == nil {
-			link = pinned
-		} else if !errors.Is(err, kerr.InvalidUpdateVersion) {
-			return err
-		}
+	var status mirror.LinkStatus
+	err := s.await(ctx, func() bool {
+		status = s.view.Links[link.Name]
+		stored := s.view.State.Link(link.Name)
+		return stored != nil && stored.Counter >= link.Counter && status.Counter >= link.Counter &&
+			(status.Problem.Cause != "" || status.Topics.AgeMs >= 0 || status.Topics.Problem.Cause != "")
+	})
+	switch {
+	case err != nil:
+		return fmt.Errorf("no broker has reported a contact with %s: %w", link.Bootstrap, err)
+	case status.Problem.Cause != "":
+		return errors.New(survey.Explain(status.Problem))
 	}
+	return nil
 }
 
 // reportStart waits until the leaders have tried to fetch, and fails if something that the link selects is not copied.
@@ -176,6 +164,7 @@ func (s *session) reportStart(ctx context.Context) error {
 	if status.Matched == 0 && status.Topics.Problem.Cause == "" {
 		s.Errorf("The pattern %s matches no topic that the link may describe on the source. Later ones will be mirrored.", cli.Quote(link.Topics))
 	}
+	s.printOmissions(status)
 	problems := slices.Concat(s.view.Problems(link), troubles(topics))
 	s.warnOfFirst(problems)
 	if err != nil || len(problems) > 0 {

@@ -55,6 +55,7 @@ type Options struct {
 	Throttle              *int64
 
 	Execute, Cancel, AcceptGaps bool
+	DropWithoutCopy             bool
 	Quiet                       time.Duration
 	Timeout                     time.Duration // 0 for none
 	Output                      cli.Format

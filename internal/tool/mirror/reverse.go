@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/cli"
+	"weir/internal/config"
 	"weir/internal/mirror"
 	"weir/internal/mirror/cutover"
 	"weir/internal/mirror/survey"
@@ -32,13 +34,17 @@ func (s *session) reverse(ctx context.Context) error {
 	if err := s.checkPlan(plan, remote); err != nil {
 		return err
 	}
+	tails, err := s.readTails(ctx, plan)
 	if !s.o.Execute {
-		return s.previewReverse(ctx, &link, plan)
+		return short.Failures(s.previewReverse(&link, len(plan), tails), err, s.checkTails(tails))
+	}
+	if err := cmp.Or(err, s.checkTails(tails)); err != nil {
+		return err
 	}
 	if err := s.open(ctx, link); err != nil {
 		return err
 	}
-	report, err := s.drive(ctx, cutover.Options{Goal: cutover.Reverse, Plan: plan})
+	report, err := s.drive(ctx, cutover.Options{Goal: cutover.Reverse, Plan: plan, DropWithoutCopy: s.o.DropWithoutCopy})
 	table := cli.Table{Columns: []string{"topic", "partition", "dropped", "broker", "keptIn"}}
 	for _, t := range report.Topics {
 		for _, p := range t.Partitions {
@@ -115,10 +121,18 @@ func (s *session) checkPlan(plan []cutover.Reversal, remote *survey.View) error 
 	return nil
 }
 
-func (s *session) previewReverse(ctx context.Context, link *mirror.Link, plan []cutover.Reversal) error {
-	table := cli.Table{Columns: []string{"topic", "partition", "cut", "end", "dropped"}}
-	var total int64
-	var failure error
+// tail is what a reversal drops from one partition.
+type tail struct {
+	topic     string
+	partition int
+	cut, end  int64 // end is -1 if unknown
+	// compacted logs with a tail are copied whole, because the cleaner may have removed older values for those in the tail.
+	compacted  bool
+	onlyRemote bool // no disk has its beginning, so it cannot be kept
+}
+
+// readTails returns what it can, and the first failure.
+func (s *session) readTails(ctx context.Context, plan []cutover.Reversal) (tails []tail, failure error) {
 	for _, r := range plan {
 		if r.Begun && r.Next.State != mirror.Truncating {
 			continue
@@ -127,25 +141,61 @@ func (s *session) previewReverse(ctx context.Context, link *mirror.Link, plan []
 		for _, p := range s.view.Topic(r.Topic).Partitions {
 			partitions = append(partitions, admin.Partition{Topic: r.Topic, ID: p.ID, Leader: p.Leader})
 		}
-		ends := admin.LeaderOffsets(ctx, s.Client, partitions, admin.HighWatermark)
-		for i, start := range r.Next.Starts {
-			end, dropped := ends[int32(i)], int64(-1)
-			if end.Err == nil {
-				dropped = max(0, end.At-start.Offset)
-				total += dropped
-			} else if failure == nil {
-				failure = fmt.Errorf("the end of %s-%d is unknown: %w", r.Topic, i, end.Err)
-			}
-			table.Add(r.Topic, i, start.Offset, short.Number(end.At), short.Number(dropped))
+		settings, err := short.Settings(ctx, s.Client, short.TopicResource(r.Topic))
+		has := func(key, word string) bool {
+			return slices.ContainsFunc(settings, func(x short.Setting) bool {
+				return x.Name == key && x.Value != nil && strings.Contains(strings.ToLower(*x.Value), word)
+			})
 		}
+		ends := admin.LeaderOffsets(ctx, s.Client, partitions, admin.HighWatermark)
+		var starts, localStarts map[int32]admin.Offset
+		if has(config.TieredKey, "true") {
+			starts = admin.LeaderOffsets(ctx, s.Client, partitions, admin.LogStart)
+			localStarts = admin.LeaderOffsets(ctx, s.Client, partitions, admin.LocalLogStart)
+		}
+		for i, cut := range r.Next.Starts {
+			id := int32(i)
+			if err := cmp.Or(err, ends[id].Err, starts[id].Err, localStarts[id].Err); err != nil && failure == nil && !r.Begun {
+				failure = fmt.Errorf("what %s-%d would drop is unknown: %w", r.Topic, i, err)
+			}
+			tails = append(tails, tail{r.Topic, i, cut.Offset, ends[id].At, has("cleanup.policy", "compact"), localStarts[id].At > max(cut.Offset, starts[id].At)})
+		}
+	}
+	return tails, failure
+}
+
+// checkTails refuses before anything changes what the brokers would refuse afterwards.
+func (s *session) checkTails(tails []tail) error {
+	i := slices.IndexFunc(tails, func(t tail) bool { return t.onlyRemote })
+	if i < 0 || s.o.DropWithoutCopy {
+		return nil
+	}
+	return withHint(fmt.Errorf("some records of %s-%d from offset %d on are only in remote storage, so they cannot be kept aside",
+		tails[i].topic, tails[i].partition, tails[i].cut), "save them with weir consume if they are needed, then add --drop-without-copy")
+}
+
+func (s *session) previewReverse(link *mirror.Link, topics int, tails []tail) error {
+	table := cli.Table{Columns: []string{"topic", "partition", "cut", "end", "dropped", "note"}}
+	var total int64
+	for _, t := range tails {
+		dropped, note := max(0, t.end-t.cut), ""
+		switch total += dropped; {
+		case t.end < 0:
+			dropped = -1
+		case t.onlyRemote:
+			note = "cannot be kept: only in remote storage"
+		case t.compacted && dropped > 0:
+			note = "compacted: emptied and copied whole"
+		}
+		table.Add(t.topic, t.partition, t.cut, short.Number(t.end), short.Number(dropped), optional(note))
 	}
 	if err := s.Print(table); err != nil {
 		return err
 	}
-	s.Reportf("\n%s here will refuse producers and mirror from %s.", short.Count(len(plan), "topic"), link.Bootstrap)
+	s.Reportf("\n%s here will refuse producers and mirror from %s.", short.Count(topics, "topic"), link.Bootstrap)
 	s.printSelection(link)
 	s.Reportf("To be dropped: %s that the other cluster never got, and any that are written until then.", short.Count(total, "record"))
 	s.Reportf("Each replica keeps them for %d days in a folder TOPIC-PARTITION.ID-stray of its log directory.", salvage.Retention/(24*time.Hour))
 	s.isPreview("reverse")
-	return failure
+	return nil
 }

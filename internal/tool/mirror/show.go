@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 
 	"weir/internal/cli"
 	"weir/internal/mirror"
@@ -44,11 +43,11 @@ func (s *session) describe(context.Context) error {
 	if s.IsData() {
 		t := cli.Table{Columns: []string{
 			"name", "source", "sourceClusterId", "state", "topics", "excludeTopics", "groups", "excludeGroups", "acls", "throttle",
-			"groupsCopied", "groupsAgeMs", "activeGroups", "problems", "partitions",
+			"groupsCopied", "groupsAgeMs", "notes", "problems", "partitions",
 		}}
 		t.Add(link.Name, link.Bootstrap, optional(link.SourceClusterID), s.view.LinkPhase(link), link.Topics, optional(link.ExcludeTopics),
 			optional(link.Groups), optional(link.ExcludeGroups), optional(link.ACLs), link.BytesPerSecond,
-			status.Groups.Count, short.Number(status.Groups.AgeMs), short.List(status.ActiveGroups), short.List(problems), short.Objects(partitions))
+			status.Groups.Count, short.Number(status.Groups.AgeMs), short.List(survey.Omissions(status)), short.List(problems), short.Objects(partitions))
 		return s.Print(t)
 	}
 	s.Printf("Link %s from %s (cluster %s): %s\n", link.Name, link.Bootstrap, cmp.Or(link.SourceClusterID, "unknown"), s.view.LinkPhase(link))
@@ -56,14 +55,18 @@ func (s *session) describe(context.Context) error {
 	if status.Groups.AgeMs >= 0 {
 		s.Printf("The offsets of %s were copied %s ago.\n", short.Count(status.Groups.Count, "group"), s.span(status.Groups.AgeMs))
 	}
-	if len(status.ActiveGroups) > 0 {
-		s.Printf("Groups with members here keep their own offsets: %s\n", strings.Join(status.ActiveGroups, ", "))
-	}
+	s.printOmissions(status)
 	for _, problem := range problems {
 		s.Printf("Problem: %s\n", problem)
 	}
 	s.Println()
 	return s.Print(partitions)
+}
+
+func (s *session) printOmissions(status mirror.LinkStatus) {
+	for _, omission := range survey.Omissions(status) {
+		s.Reportf("Note: %s", omission)
+	}
 }
 
 func (s *session) printSelection(link *mirror.Link) {

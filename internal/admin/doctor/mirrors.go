@@ -1,0 +1,146 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"weir/internal/admin"
+	"weir/internal/base/escape"
+	"weir/internal/base/notice"
+	"weir/internal/cli"
+	"weir/internal/mirror"
+	"weir/internal/mirror/survey"
+)
+
+// lateMirror is also the limit of the alert WeirMirrorLagging.
+const lateMirror = time.Minute
+
+func (r *reader) mirrors(ctx context.Context) error {
+	state, err := admin.ReadMirrorState(ctx, r.Client)
+	if err == nil && (state.NumLinks() > 0 || state.NumActive() > 0) {
+		r.Mirrors, err = admin.MirrorReader(r.Client, probeTimeout).Read(ctx)
+	}
+	return err
+}
+
+func (c *Cluster) mirrorCommand(link, flags string) string {
+	return command("weir mirror %s --name=%s ", c.ConnectFlags, link) + flags
+}
+
+// troubledMirrors finds what no broker reports as a notice.
+func troubledMirrors(c *Cluster) (out []Finding) {
+	if c.Mirrors == nil {
+		return nil
+	}
+	if unable := c.Mirrors.Unable(); unable != nil {
+		out = append(out, Finding{
+			Severity: Risk, Title: "this cluster has mirrors, and " + count(len(unable), "broker") + " cannot mirror",
+			Why:   "a mirror partition that is led by " + cli.Join(unable, " or ") + " is not copied, and accepts producers",
+			Cures: []Cure{{What: "stop such a broker, and start it with this release of Weir"}},
+		})
+	}
+	for link := range c.Mirrors.State.Links() {
+		groups := map[string][]survey.Topic{}
+		for _, t := range c.Mirrors.Mirrors(link.Name) {
+			phase := survey.Phase(c.Mirrors.State, t.Mirror)
+			groups[phase] = append(groups[phase], t)
+		}
+		for _, unfinished := range []struct{ phase, noun, flags string }{
+			{"promoting", "promotion", "--promote"}, {"failing-over", "failover", "--failover"}, {"reversing", "reversal", "--reverse"},
+		} {
+			if topics := groups[unfinished.phase]; topics != nil {
+				out = append(out, c.unfinishedCutover(link, topics, unfinished.noun, unfinished.flags))
+			}
+		}
+		out = append(out, c.stalledMirrors(link, groups)...)
+	}
+	return out
+}
+
+// unfinishedCutover names the topics in its command unless the whole link is ending, so that it ends no others.
+func (c *Cluster) unfinishedCutover(link *mirror.Link, topics []survey.Topic, noun, flags string) Finding {
+	f := Finding{
+		Severity: Broken, Title: fmt.Sprintf("the %s of link %s is unfinished", noun, link.Name),
+		Why: "unless its command is still running, these topics stay as they are, and take no writes: " + some(topics),
+	}
+	if topics[0].Mirror.State == mirror.Truncating {
+		f.Severity = Risk
+		f.Cures = []Cure{{What: "run the same weir mirror --reverse --execute again"}}
+		return f
+	}
+	if all := survey.Summarize(c.Mirrors.Mirrors(link.Name)...); all.Partitions > survey.Summarize(topics...).Partitions {
+		var names []string
+		for _, t := range topics[:min(len(topics), maxCommandItems)] {
+			names = append(names, strings.ReplaceAll(t.String(), ".", `\.`))
+		}
+		flags += " --topics=" + cli.Quote(strings.Join(names, ","))
+	}
+	f.Cures = []Cure{{What: "finish it" + inParts(len(topics), maxCommandItems), Command: c.mirrorCommand(link.Name, flags+" --execute")}}
+	if !topics[0].Mirror.State.HasCuts() {
+		f.Severity = Risk
+		f.Cures = append(f.Cures, Cure{What: "or go back to mirroring", Command: c.mirrorCommand(link.Name, flags+" --cancel")})
+	}
+	return f
+}
+
+func (c *Cluster) stalledMirrors(link *mirror.Link, byPhase map[string][]survey.Topic) (out []Finding) {
+	if invalid := byPhase[string(mirror.Invalid)]; invalid != nil {
+		out = append(out, Finding{
+			Severity: Risk, Title: fmt.Sprintf("link %s has mirrors whose stored state is invalid", link.Name),
+			Why:   some(invalid) + " are neither copied nor writable: " + escape.Text(fmt.Sprint(invalid[0].Mirror.Err)),
+			Cures: []Cure{{What: "delete those topics to copy them again, or end them with weir mirror --failover --topics"}},
+		})
+	}
+	if paused := byPhase[string(mirror.Paused)]; paused != nil {
+		out = append(out, Finding{
+			Severity: Advice, Title: fmt.Sprintf("link %s has paused mirrors", link.Name),
+			Why:   "the source may delete records before they are copied to " + some(paused),
+			Cures: []Cure{{What: "resume them", Command: c.mirrorCommand(link.Name, "--resume")}},
+		})
+	}
+	var late []survey.Topic
+	for _, t := range byPhase[string(mirror.Mirroring)] {
+		if sum := survey.Summarize(t); sum.Stopped == 0 && sum.LagMs >= lateMirror.Milliseconds() {
+			late = append(late, t)
+		}
+	}
+	if n, failing := c.Notices[notice.MirrorSourceFailing][link.Name]; late == nil || failing && n.AgeMs < lateMirror.Milliseconds() {
+		return out // that notice names the cause
+	}
+	sum, fix := survey.Summarize(late...), "wait if this is the first copy; otherwise check the network, and the source's quotas for the link"
+	if link.BytesPerSecond > 0 {
+		fix = "raise its --throttle of " + cli.Size(link.BytesPerSecond) + "/s, or " + fix
+	}
+	return append(out, Finding{
+		Severity: Risk, Title: fmt.Sprintf("link %s is %s behind its source", link.Name, span(sum.LagMs)),
+		Why:   fmt.Sprintf("a failover now would lose at least %s of %s", count(int(sum.Lag), "record"), some(late)),
+		Cures: []Cure{{What: fix}, {What: "see each partition", Command: c.mirrorCommand(link.Name, "--describe")}},
+	})
+}
+
+// refineStoppedMirror adds the commands, and drops the finding once no partition of the topic is stopped.
+func refineStoppedMirror(c *Cluster, n Notice, f *Finding) bool {
+	if c.Mirrors == nil {
+		return true
+	}
+	t := c.Mirrors.Topic(n.Subject)
+	if t == nil || t.Mirror.Writable() {
+		return false
+	}
+	f.Cures = append(f.Cures, Cure{What: "see the cause for each partition", Command: c.mirrorCommand(t.Mirror.Link, "--describe")},
+		Cure{What: "check them again", Command: c.mirrorCommand(t.Mirror.Link, "--resume --topics="+cli.Quote(strings.ReplaceAll(t.Name, ".", `\.`)))})
+	sum := survey.Summarize(*t)
+	return sum.Stopped+sum.Unknown > 0
+}
+
+// refineLinkFailure drops the finding about a link that was deleted or has ended, as after a failover.
+func refineLinkFailure(c *Cluster, n Notice, f *Finding) bool {
+	if c.Mirrors == nil {
+		return true
+	}
+	link := c.Mirrors.State.Link(n.Subject)
+	f.Cures = append(f.Cures, Cure{What: "see its state", Command: c.mirrorCommand(n.Subject, "--describe")})
+	return link != nil && len(c.Mirrors.Problems(link))+survey.Summarize(c.Mirrors.Mirrors(n.Subject)...).Failing > 0
+}

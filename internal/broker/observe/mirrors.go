@@ -1,0 +1,64 @@
+package observe
+
+import (
+	"weir/internal/metrics"
+	"weir/internal/mirror"
+	"weir/internal/protocol/uuid"
+)
+
+// MirrorTopics sums up, by topic, the partitions that a broker leads. status returns those of one topic.
+func MirrorTopics(state mirror.Set, name func(uuid.UUID) string, status func(uuid.UUID) []mirror.Status) (all []metrics.MirrorTopic) {
+	for stored := range state.Topics() {
+		if stored.Writable() {
+			continue
+		}
+		partitions := status(stored.ID)
+		if len(partitions) == 0 {
+			continue
+		}
+		t, known := metrics.MirrorTopic{Link: stored.Link, Topic: name(stored.ID), LagSeconds: metrics.Unknown}, true
+		for _, s := range partitions {
+			t.LagRecords, known = t.LagRecords+max(0, s.SourceEnd-s.End), known && s.SourceEnd >= 0
+			if s.LagMs >= 0 {
+				t.LagSeconds = max(t.LagSeconds, s.LagMs/1000)
+			}
+			if s.Stop.Cause != "" || stored.State == mirror.Invalid {
+				t.Stopped++
+			}
+		}
+		if stored.State.IsEnding() || stored.State == mirror.Truncating {
+			t.InCutover = int64(len(partitions))
+		}
+		if !known {
+			t.LagRecords = metrics.Unknown
+		}
+		all = append(all, t)
+	}
+	return all
+}
+
+// MirrorLinks converts the statuses of the links that a broker runs. It leaves out those that have ended.
+func MirrorLinks(state mirror.Set, statuses []mirror.LinkStatus) (all []metrics.MirrorLink) {
+	active := map[string]bool{}
+	if len(statuses) > 0 {
+		for t := range state.Topics() {
+			active[t.Link] = active[t.Link] || !t.Writable()
+		}
+	}
+	for _, s := range statuses {
+		if link := state.Link(s.Link); link == nil || link.Closed && !active[s.Link] {
+			continue
+		}
+		l := metrics.MirrorLink{Link: s.Link, LeftOut: int64(len(s.Conflicts) + len(s.Denied)), GroupsAgeSeconds: metrics.Unknown}
+		for _, p := range []mirror.Problem{s.Problem, s.Topics.Problem, s.Configs.Problem, s.Groups.Problem, s.ACLs.Problem} {
+			if p.Cause != "" {
+				l.Failing = 1
+			}
+		}
+		if s.Groups.AgeMs >= 0 {
+			l.GroupsAgeSeconds = s.Groups.AgeMs / 1000
+		}
+		all = append(all, l)
+	}
+	return all
+}

@@ -1,0 +1,30 @@
+# Cases for promtool test rules. Each series has one sample a minute.
+rule_files: [../../../monitoring/alerts.yml]
+tests:
+  - name: mirrors
+    interval: 1m
+    input_series:
+      - {series: 'weir_mirror_lag_seconds{job="b", instance="1", link="dr", topic="late"}', values: "0+60x30"}
+      - {series: 'weir_mirror_lag_seconds{job="b", instance="2", link="dr", topic="late"}', values: "0+60x30"}
+      - {series: 'weir_mirror_lag_seconds{job="b", instance="1", link="brief", topic="t"}', values: "0 90 90 0x27"}
+      - {series: 'weir_mirror_stopped_partitions{job="b", instance="1", link="dr", topic="gap"}', values: "0x4 1x10 0x14"}
+      - {series: 'weir_mirror_cutover_partitions{job="b", instance="1", link="dr", topic="t"}', values: "3x30"}
+      - {series: 'weir_mirror_link_failing{job="b", instance="1", link="dr"}', values: "1x10 0x19"}
+      - {series: 'weir_mirror_left_out_topics{job="b", instance="1", link="dr"}', values: "0x10 0x19"}
+      - {series: 'weir_mirror_link_failing{job="b", instance="1", link="clash"}', values: "0x30"}
+      - {series: 'weir_mirror_left_out_topics{job="b", instance="1", link="clash"}', values: "2x30"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 4m, exp_samples: []}
+      - expr: count by (alertname, link) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="WeirMirrorLagging", link="dr"}', value: 1}
+          - {labels: '{alertname="WeirMirrorStopped", link="dr"}', value: 1}
+          - {labels: '{alertname="WeirMirrorIncomplete", link="dr"}', value: 1}
+          - {labels: '{alertname="WeirMirrorIncomplete", link="clash"}', value: 1}
+      - expr: count by (alertname, link) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples:
+          - {labels: '{alertname="WeirMirrorLagging", link="dr"}', value: 1}
+          - {labels: '{alertname="WeirMirrorCutoverUnfinished", link="dr"}', value: 1}
+          - {labels: '{alertname="WeirMirrorIncomplete", link="clash"}', value: 1}
