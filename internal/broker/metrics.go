@@ -25,6 +25,9 @@ func (b *Broker) openMetrics() error {
 		r.RegisterTiering(func() []metrics.TieredTopic { return observe.TieredTopics(b.image(), t.manager, t.reader) })
 		observe.RemoteReader(r, t.reader)
 	}
+	if m := &b.mirroring; m.copier != nil {
+		observe.Mirrors(r, b.image, m.MirrorStatus, m.LinkStatus)
+	}
 	r.RegisterTLS(b.security.TLSMetrics)
 	b.telemetry.registerMetrics(r)
 	var err error

@@ -1,13 +1,27 @@
 package observe
 
 import (
+	"weir/internal/metadata/image"
 	"weir/internal/metrics"
 	"weir/internal/mirror"
 	"weir/internal/protocol/uuid"
 )
 
-// MirrorTopics sums up, by topic, the partitions that a broker leads. status returns those of one topic.
-func MirrorTopics(state mirror.Set, name func(uuid.UUID) string, status func(uuid.UUID) []mirror.Status) (all []metrics.MirrorTopic) {
+// Mirrors shows the mirror partitions that a broker leads and the links that it runs.
+func Mirrors(r *metrics.Registry, current func() *image.Image, status func(uuid.UUID) []mirror.Status, links func() []mirror.LinkStatus) {
+	r.RegisterMirrors(func() []metrics.MirrorTopic {
+		img := current()
+		return mirrorTopics(img.Mirrors(), func(id uuid.UUID) string {
+			if t, ok := img.TopicByID(id); ok {
+				return t.Name
+			}
+			return id.String()
+		}, status)
+	}, func() []metrics.MirrorLink { return mirrorLinks(current().Mirrors(), links()) })
+}
+
+// mirrorTopics sums up, by topic, the partitions that a broker leads. status returns those of one topic.
+func mirrorTopics(state mirror.Set, name func(uuid.UUID) string, status func(uuid.UUID) []mirror.Status) (all []metrics.MirrorTopic) {
 	for stored := range state.Topics() {
 		if stored.Writable() {
 			continue
@@ -37,8 +51,8 @@ func MirrorTopics(state mirror.Set, name func(uuid.UUID) string, status func(uui
 	return all
 }
 
-// MirrorLinks converts the statuses of the links that a broker runs. It leaves out those that have ended.
-func MirrorLinks(state mirror.Set, statuses []mirror.LinkStatus) (all []metrics.MirrorLink) {
+// mirrorLinks converts the statuses of the links that a broker runs. It leaves out those that have ended.
+func mirrorLinks(state mirror.Set, statuses []mirror.LinkStatus) (all []metrics.MirrorLink) {
 	active := map[string]bool{}
 	if len(statuses) > 0 {
 		for t := range state.Topics() {

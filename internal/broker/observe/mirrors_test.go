@@ -28,7 +28,7 @@ func TestMirrorMetrics(t *testing.T) {
 		'b': {{SourceEnd: -1, LagMs: 3000}, {SourceEnd: 5}},
 		'd': {{}},
 	}
-	topics := MirrorTopics(state, func(id uuid.UUID) string { return string(id[:1]) }, func(id uuid.UUID) []mirror.Status { return statuses[id[0]] })
+	topics := mirrorTopics(state, func(id uuid.UUID) string { return string(id[:1]) }, func(id uuid.UUID) []mirror.Status { return statuses[id[0]] })
 	if want := []metrics.MirrorTopic{
 		{Link: "dr", Topic: "a", LagRecords: 4, LagSeconds: 9, Stopped: 1},
 		{Link: "dr", Topic: "b", LagRecords: metrics.Unknown, LagSeconds: 3, InCutover: 2},
@@ -36,7 +36,7 @@ func TestMirrorMetrics(t *testing.T) {
 		t.Errorf("got %+v, want %+v", topics, want)
 	}
 	failing := mirror.Progress{AgeMs: 7000, Problem: mirror.Problem{Cause: mirror.Denied}}
-	links := MirrorLinks(state, []mirror.LinkStatus{{Link: "dr", Groups: failing, Conflicts: []string{"x"}}, {Link: "ended", Groups: failing}})
+	links := mirrorLinks(state, []mirror.LinkStatus{{Link: "dr", Groups: failing, Conflicts: []string{"x"}}, {Link: "ended", Groups: failing}})
 	if want := []metrics.MirrorLink{{Link: "dr", Failing: 1, LeftOut: 1, GroupsAgeSeconds: 7}}; !slices.Equal(links, want) {
 		t.Errorf("got %+v, want %+v", links, want)
 	}

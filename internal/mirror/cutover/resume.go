@@ -8,7 +8,7 @@ import (
 // HasGap reports whether a partition has stopped because the source has deleted what it needs, which an operator can accept.
 func HasGap(p survey.Partition) bool {
 	problem, stopped := p.Problem()
-	return stopped && (problem.Cause == mirror.Gap || problem.Cause == mirror.Tombstones)
+	return stopped && problem.Offset > 0
 }
 
 // Resume returns the change that lets a paused topic continue and makes its stopped partitions check again, or nil if it needs
@@ -25,8 +25,12 @@ func Resume(t survey.Topic, acceptGaps bool) *mirror.Topic {
 	if acceptGaps {
 		next.AcceptGaps = map[int32]int64{}
 		for _, p := range t.Partitions {
+			accepted := t.Mirror.AcceptGaps[p.ID]
 			if HasGap(p) {
-				next.AcceptGaps[p.ID] = max(p.Status.SourceStart, p.Status.End)
+				accepted = max(accepted, p.Status.Stop.Offset)
+			}
+			if accepted > 0 && (p.Status == nil || accepted >= p.Status.End) { // older entries would fill the stored value
+				next.AcceptGaps[p.ID] = accepted
 			}
 		}
 	}

@@ -267,14 +267,15 @@ func TestOnlyLastingRefusalsEndARun(t *testing.T) {
 
 func TestResumeAcceptsOnlyReportedGaps(t *testing.T) {
 	topic := survey.Topic{Mirror: &mirror.Topic{State: mirror.Mirroring, Counter: 4}, Partitions: []survey.Partition{
-		{ID: 0, Status: &mirror.Status{End: 5, SourceStart: 9, Stop: mirror.Problem{Cause: mirror.Gap}}},
+		{ID: 0, Status: &mirror.Status{End: 5, SourceStart: 9, Stop: mirror.Problem{Cause: mirror.Gap, Offset: 9}}},
 		{ID: 1, Status: &mirror.Status{End: 5, SourceStart: 9, Stop: mirror.Problem{Cause: mirror.Diverged}}},
 		{ID: 2, Status: &mirror.Status{End: 5}},
 	}}
 	if next := Resume(topic, false); next.Counter != 5 || next.AcceptGaps != nil {
 		t.Errorf("%+v", next)
 	}
-	if next := Resume(topic, true); fmt.Sprint(next.AcceptGaps) != "map[0:9]" {
+	topic.Mirror.AcceptGaps = map[int32]int64{1: 4, 2: 8}
+	if next := Resume(topic, true); fmt.Sprint(next.AcceptGaps) != "map[0:9 2:8]" {
 		t.Errorf("%+v", next)
 	}
 	if topic.Partitions = topic.Partitions[2:]; Resume(topic, true) != nil {
