@@ -27,6 +27,7 @@ func TestMetrics(t *testing.T) {
 	c.load(t, 1)
 	t.Run("values", c.testValues)
 	t.Run("names", c.testNames)
+	t.Run("mirror", c.testMirror)
 	t.Run("manual", c.testManual)
 	t.Run("follower lag", c.testFollowerLag)
 	t.Run("limit", c.testLimit)
@@ -91,6 +92,27 @@ func (c *cluster) testNames(t *testing.T) {
 	}
 }
 
+// testMirror leaves a mirror of one partition, so that the manual lists its metrics.
+func (c *cluster) testMirror(t *testing.T) {
+	source := testnode.New(t, testnode.Options{ClusterID: "BBBBBBBBQBCBBBBBBBBBBA"})
+	source.Start(t)
+	_, err := source.Admin(t).CreateTopic(t.Context(), 1, 1, nil, "copied")
+	check(t, err)
+	out := testnode.Weir(t, "", "mirror", "-b", c.Node(1).Addr, "--command-config", c.Secured.ClientProperties(testnode.AdminUser),
+		"--create", "--name", "dr", "--source-bootstrap-server", source.Addr, "--topics", "copied")
+	if out.Code != 0 {
+		t.Fatal(out)
+	}
+	c.until(t, "a healthy link", c.Nodes, func(all scraped) []error {
+		return []error{all.one(0, "weir_mirror_lag_records", "link", "dr", "topic", "copied"), all.one(0, "weir_mirror_link_failing", "link", "dr")}
+	})
+	source.Kill(t)
+	c.until(t, "a lost source", c.Nodes, func(all scraped) []error {
+		return []error{all.positive("weir_mirror_lag_seconds"), all.positive("weir_mirror_group_offsets_age_seconds"),
+			all.one(1, "weir_mirror_link_failing", "link", "dr")}
+	})
+}
+
 // testFollowerLag adds a replica that a throttle keeps from catching up.
 func (c *cluster) testFollowerLag(t *testing.T) {
 	const records = 30
@@ -111,7 +133,7 @@ func (c *cluster) testFollowerLag(t *testing.T) {
 }
 
 func (c *cluster) testLimit(t *testing.T) {
-	const wide, others, commits = 66, 8, 4
+	const wide, others, commits = 66, 9, 4
 	c.createTopic(t, "wide", wide, 1, nil)
 	c.commit(t, "wide", "wide", wide, 0)
 	c.until(t, "a cut at the limit", c.Nodes, func(all scraped) []error {

@@ -1,0 +1,61 @@
+package mirror
+
+import (
+	"strings"
+	"testing"
+
+	"weir/internal/cli"
+	"weir/internal/mirror"
+	"weir/internal/mirror/cutover"
+	"weir/internal/mirror/survey"
+	"weir/internal/tool/internal/short"
+)
+
+func TestAlternatives(t *testing.T) {
+	for list, want := range map[string]string{"": "", "a, b.*": "a|b.*", "a{1,2},[x,y]": "a{1,2}|[x,y]", `a\,b,\[,c\`: `a\,b|\[|c\`} {
+		if got := alternatives(list); got != want {
+			t.Errorf("%s became %s, want %s", list, got, want)
+		}
+	}
+}
+
+func FuzzAlternatives(f *testing.F) {
+	f.Add(`a{1,2},\,[`)
+	f.Fuzz(func(t *testing.T, list string) {
+		if got := alternatives(list); len(got) > len(list) || !strings.Contains(list, ",") && got != strings.TrimSpace(list) {
+			t.Errorf("%q became %q", list, got)
+		}
+	})
+}
+
+func newSession(o Options) (*session, *strings.Builder) {
+	var out strings.Builder
+	return &session{Session: &short.Session{Env: &cli.Env{Name: "weir mirror", Stdout: &out, Stderr: &out}}, o: o, view: &survey.View{}}, &out
+}
+
+func TestPromotionFailsIfTheSourceHasMore(t *testing.T) {
+	s, out := newSession(Options{Action: Promote})
+	err := s.showEnd(&mirror.Link{Name: "dr"}, cutover.Report{
+		Topics: []cutover.TopicReport{{Name: "late", State: mirror.Ended, Overrun: 2}}, Link: mirror.LinkStatus{Denied: []string{"secret"}},
+	})
+	if err == nil || !strings.Contains(out.String(), "late: the source got 2 records") || !strings.Contains(out.String(), "secret: the link selects it") {
+		t.Errorf("%v: %s", err, out)
+	}
+}
+
+func TestRemoteTailNeedsConsent(t *testing.T) {
+	for _, consent := range []bool{false, true} {
+		s, _ := newSession(Options{DropWithoutCopy: consent})
+		if err := s.checkTails([]tail{{topic: "a"}, {topic: "b", onlyRemote: true}}); (err == nil) != consent {
+			t.Errorf("with consent=%t: %v", consent, err)
+		}
+	}
+}
+
+func TestNoLinkIsStoredWhileABrokerCannotMirror(t *testing.T) {
+	s, _ := newSession(Options{})
+	s.view.Brokers = []survey.Broker{{ID: 1, CanMirror: true}, {ID: 2}}
+	if err := s.open(t.Context(), mirror.Link{}); err == nil || !strings.HasSuffix(err.Error(), "write to the copies: 2") {
+		t.Error(err)
+	}
+}
