@@ -15,6 +15,11 @@ import (
 
 // MirrorReader returns a reader of a cluster's mirrors that waits for slow brokers only so long.
 func MirrorReader(c *client.Client, wait time.Duration) *survey.Reader {
+	return survey.NewReader(MirrorOptions(c, wait))
+}
+
+// MirrorOptions returns the options of MirrorReader.
+func MirrorOptions(c *client.Client, wait time.Duration) survey.Options {
 	do := func(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error) {
 		call := kmsg.NameForKey(req.Key())
 		if broker != survey.AnyBroker {
@@ -28,7 +33,7 @@ func MirrorReader(c *client.Client, wait time.Duration) *survey.Reader {
 		})
 	}
 	timeout := c.Props.Duration("request.timeout.ms", 10*time.Second)
-	return survey.NewReader(survey.Options{Do: do, Clock: clock.System{}, Timeout: timeout, Wait: wait})
+	return survey.Options{Do: do, Clock: clock.System{}, Timeout: timeout, Wait: wait}
 }
 
 // ReadMirrorState returns the stored links and mirrors. They are empty if the broker that responds cannot mirror.

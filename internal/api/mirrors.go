@@ -2,6 +2,7 @@ package api
 
 import (
 	"slices"
+	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -43,7 +44,8 @@ func mirrorState(img *image.Image, req *kmsg.DescribeConfigsRequest, q *kmsg.Des
 	if q.ResourceType != kmsg.ConfigResourceTypeBroker || q.ResourceName != "" || !slices.Contains(q.ConfigNames, mirror.StateKey) {
 		return nil
 	}
-	rows := []kmsg.DescribeConfigsResponseResourceConfig{configRow(req, reportEntry(mirror.StateKey, "The version of the keys of mirroring.", "1"))}
+	offset := reportEntry(mirror.StateKey, "The offset of the metadata that the other rows show.", strconv.FormatInt(img.Offset, 10))
+	rows := []kmsg.DescribeConfigsResponseResourceConfig{configRow(req, offset)}
 	for key, value := range img.Mirrors().Public() {
 		entry := reportEntry(key, "", value)
 		entry.Source = config.SourceClusterDefault

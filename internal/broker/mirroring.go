@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"weir/internal/base/loggers"
 	"weir/internal/coordinator"
@@ -27,7 +28,7 @@ type mirroring struct {
 
 // MirrorStatus implements api.MirrorReporter.
 func (m *mirroring) MirrorStatus(topic uuid.UUID) []mirror.Status {
-	return append(m.copier.Status(topic), m.replicas().MirrorBlocked(topic)...)
+	return slices.Concat(m.copier.Status(topic), m.replicas().MirrorBlocked(topic), m.replicas().MirrorFailedOver(topic))
 }
 
 // LinkStatus implements api.MirrorReporter.

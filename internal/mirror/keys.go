@@ -25,7 +25,7 @@ const (
 // The keys that are never stored.
 const (
 	// StateKey, named in DescribeConfigs of the default broker, returns a row with this name and a row for each of Set.Public.
-	// A broker that cannot mirror returns none.
+	// The first has the offset of the broker's image. A broker that cannot mirror returns none.
 	StateKey = Prefix + "state"
 	// StatusKey, named in DescribeConfigs of a topic, returns a JSON list with the Status of each partition that the broker leads.
 	// For a broker it returns a JSON list with the LinkStatus of each link that the broker runs.

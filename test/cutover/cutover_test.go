@@ -36,6 +36,7 @@ func TestFailoverReverseAndPromote(t *testing.T) {
 	backup.ok(dr+"--failover", "on orders-0 from offset 2", "nothing was changed")
 	backup.ok(dr+"--failover --execute", "orders 0 failed-over 3 ", "on orders-0 from offset 2")
 	backup.send(backup.client(), "orders", "c")
+	backup.eventually(dr+"--failover --execute", "on orders-0 from offset 2", "the source's end is not known")
 	backup.wantRecords("orders", "0:a 1:b 4:c")
 
 	main.Start(t)
@@ -125,7 +126,7 @@ func TestCreateNamesWhatIsWrong(t *testing.T) {
 	create := dr + "--create --topics orders --source-bootstrap-server "
 	backup.fails(create+fmt.Sprint("127.0.0.1:", testnode.FreePort(t)), "the brokers cannot reach the source", "no link was created")
 	backup.fails(create+backup.Addr, "this cluster", "no link was created")
-	backup.fails(create+main.Addr+settings("reader", "wrong"), "the login to the source fails", "no link was created")
+	backup.fails(create+main.Addr+settings("reader", "wrong"), "the login at the source failed", "no link was created")
 
 	backup.ok(create+main.Addr+settings("reader", testnode.Password("reader")), "matches no topic that the link may describe")
 	created, err := main.Admin(t).CreateACLs(t.Context(), kadm.NewACLs().Allow("User:reader").AllowHosts().Topics("orders").

@@ -37,7 +37,8 @@ type PartitionReport struct {
 	SourceEnd    int64
 	ContactAgeMs int64
 	// Open are the transactions that are open at Cut, and that a failover aborts.
-	Open []mirror.Transaction
+	Open      []mirror.Transaction
+	OpenKnown bool
 	// Dropped counts the offsets that a reversal has dropped on the leader, which keeps them in DroppedPath.
 	Leader      int32
 	Dropped     int64
@@ -100,9 +101,10 @@ func (r Report) update(topics []survey.Topic, link mirror.LinkStatus) Report {
 			if i < len(earlier[t.ID].Partitions) {
 				known = earlier[t.ID].Partitions[i]
 			}
-			if known.learn(t.Mirror, p); i < len(t.Mirror.Cuts) {
-				known.Cut = t.Mirror.Cuts[i].Offset
+			if i < len(t.Mirror.Cuts) && known.Cut != t.Mirror.Cuts[i].Offset { // what is known is about another offset
+				known.Cut, known.Open, known.OpenKnown = t.Mirror.Cuts[i].Offset, nil, false
 			}
+			known.learn(t.Mirror, p)
 			out.Partitions = append(out.Partitions, known)
 		}
 		r.Topics = append(r.Topics, out)
@@ -115,10 +117,10 @@ func (r *PartitionReport) learn(t *mirror.Topic, p survey.Partition) {
 	if s == nil {
 		return
 	}
-	if !t.State.HasCuts() && !s.State.HasCuts() { // afterwards End includes the markers, and a new leader may know no transaction
-		r.Cut, r.Open = s.End, s.Open
-	} else if len(r.Open) == 0 && s.State.HasCuts() {
-		r.Open = s.Open
+	if !t.State.HasCuts() && !s.State.HasCuts() { // afterwards End includes the markers
+		r.Cut, r.Open, r.OpenKnown = s.End, s.Open, true
+	} else if s.State.HasCuts() && s.Done {
+		r.Open, r.OpenKnown = s.Open, true
 	}
 	if s.SourceEnd >= 0 {
 		r.SourceEnd, r.ContactAgeMs = s.SourceEnd, s.ContactAgeMs

@@ -23,7 +23,7 @@ const (
 	maxRefusals = 50
 )
 
-// Cluster is a *survey.Reader.
+// Cluster is a *survey.Reader, whose views never have an older state than those before.
 type Cluster interface {
 	Read(context.Context) (*survey.View, error)
 	Write(context.Context, []mirror.Edit) error
@@ -64,7 +64,10 @@ func Run(ctx context.Context, c Cluster, o Options) (Report, error) {
 			}
 			var stored int
 			stored, err = Store(ctx, c, s.link, s.topics)
-			p.wrote(s.topics[:stored])
+			if err != nil && stored == 0 {
+				s.link = nil // it goes with the first request
+			}
+			p.wrote(s.link, s.topics[:stored])
 		}
 		if refusals++; !survey.IsFinal(err) || errors.Is(err, kerr.InvalidUpdateVersion) {
 			refusals = 0

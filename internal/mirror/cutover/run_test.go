@@ -214,10 +214,11 @@ func TestFailoverReportsLossesAndGoesOnWithoutALeaderlessPartition(t *testing.T)
 			switch {
 			case topic == "b" && p.ID == 0:
 				p.Status, p.Err = nil, survey.ErrNoLeader
-			case t.State == mirror.Aborting: // a new leader, after the marker
-				p.Status.End, p.Status.SourceEnd = 11, -1
 			case topic == "a" && p.ID == 1:
 				p.Status.SourceEnd, p.Status.Open = 14, []mirror.Transaction{{ProducerID: 3, FirstOffset: 8}}
+			}
+			if t.State == mirror.Aborting { // a new leader, after the marker
+				p.Status.End, p.Status.SourceEnd = 11, -1
 			}
 		}
 		report, err := m.run(t.Context(), Options{Goal: Failover})
@@ -239,6 +240,36 @@ func TestPromoteReportsWhatTheSourceGotAfterTheCut(t *testing.T) {
 			t.Errorf("%v: %+v", err, report)
 		}
 	})
+}
+
+// lagging shows an old state for its first reads.
+type lagging struct {
+	*model
+	old   mirror.Set
+	reads int
+}
+
+func (l *lagging) Read(ctx context.Context) (*survey.View, error) {
+	if l.reads++; l.reads > 3 {
+		return l.model.Read(ctx)
+	}
+	return (&model{state: l.old}).Read(ctx)
+}
+
+func TestNoSuccessOnAnOldView(t *testing.T) {
+	for _, hasLink := range []bool{false, true} {
+		inBubble(t, fmt.Sprint(hasLink), func(t *testing.T, m *model) {
+			c := &lagging{model: m}
+			if hasLink {
+				c.old = m.state
+			}
+			m.set(m.topic("a").Next(mirror.Draining))
+			if _, err := Run(t.Context(), c, Options{Goal: Cancel, Link: "dr", Clock: clock.System{}, Interval: time.Second}); err != nil {
+				t.Fatal(err)
+			}
+			m.wantHistory("a", "mirroring")
+		})
+	}
 }
 
 func TestSomeTopicsLeaveTheLinkOpen(t *testing.T) {

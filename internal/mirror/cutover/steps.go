@@ -94,7 +94,7 @@ func explain(t survey.Topic, p survey.Partition) string {
 		return "its leader has not seen the change yet"
 	case state == mirror.Truncating && problem.Cause == "":
 		return "its leader is dropping records"
-	case state == mirror.Stopping || state == mirror.Aborting:
+	case (state == mirror.Stopping || state == mirror.Aborting) && problem.Cause != mirror.Failed:
 		return "its last records are not committed; it needs enough replicas in sync"
 	case stopped:
 		return "it has stopped: " + problem.Message
@@ -130,6 +130,11 @@ type planner struct {
 	begun   map[uuid.UUID]int64 // the highest counter at which each topic was on its way to the goal
 	growth  map[uuid.UUID]growth
 	planned map[uuid.UUID]Reversal
+	// selected are the topics that Selects has chosen. A later view may lack their names.
+	selected map[uuid.UUID]bool
+	// stored are the counters that the run has written. A view that has them is not older than the run.
+	stored     map[uuid.UUID]int64
+	storedLink int64
 }
 
 // growth is since when a topic has had no new records.
@@ -139,7 +144,10 @@ type growth struct {
 }
 
 func newPlanner(o Options) *planner {
-	p := &planner{Options: o, begun: map[uuid.UUID]int64{}, growth: map[uuid.UUID]growth{}, planned: map[uuid.UUID]Reversal{}}
+	p := &planner{
+		Options: o, begun: map[uuid.UUID]int64{}, growth: map[uuid.UUID]growth{}, planned: map[uuid.UUID]Reversal{},
+		selected: map[uuid.UUID]bool{}, stored: map[uuid.UUID]int64{},
+	}
 	for _, r := range o.Plan {
 		if r.Refusal == "" {
 			p.planned[r.Next.ID] = r
@@ -153,15 +161,37 @@ func (p *planner) chosen(v *survey.View) []survey.Topic {
 	if p.Goal == Reverse {
 		return slices.DeleteFunc(slices.Clone(v.Topics), func(t survey.Topic) bool { return p.planned[t.ID].Topic == "" })
 	}
-	return slices.DeleteFunc(v.Mirrors(p.Link), func(t survey.Topic) bool { return p.Selects != nil && !p.Selects(t.Name) })
+	return slices.DeleteFunc(v.Mirrors(p.Link), func(t survey.Topic) bool {
+		p.selected[t.ID] = p.selected[t.ID] || p.Selects == nil || p.Selects(t.Name)
+		return !p.selected[t.ID]
+	})
 }
 
-// wrote notes that changes were stored.
-func (p *planner) wrote(topics []mirror.Topic) {
+// wrote notes that changes were stored. link may be nil.
+func (p *planner) wrote(link *mirror.Link, topics []mirror.Topic) {
+	if link != nil {
+		p.storedLink = link.Counter
+	}
 	for _, t := range topics {
-		if t.State.IsEnding() {
+		if p.stored[t.ID] = t.Counter; t.State.IsEnding() {
 			p.begun[t.ID] = max(p.begun[t.ID], t.Counter)
 		}
+	}
+}
+
+// confirm keeps a run from succeeding on the view of a broker that is behind. A run that has written nothing changes the link's
+// counter, which the controller accepts only from a current link, and reads again.
+func (p *planner) confirm(s *step, v *survey.View, topics []survey.Topic) {
+	link := v.State.Link(p.Link)
+	behind := link != nil && link.Counter < p.storedLink || link == nil && len(topics) == 0 && p.storedLink == 0
+	for _, t := range topics {
+		behind = behind || t.Mirror == nil || t.Mirror.Counter < p.stored[t.ID]
+	}
+	switch {
+	case behind || p.Goal == Reverse && len(topics) < len(p.planned):
+		s.waits = []Wait{{Topic: "link " + p.Link, Partition: -1, Why: "the broker that responds lacks it, one of its topics, or a change"}}
+	case link != nil && link.Err == nil && p.storedLink == 0 && len(p.stored) == 0:
+		s.link = new(link.Next())
 	}
 }
 
@@ -187,6 +217,9 @@ func (p *planner) decide(v *survey.View, now time.Time) (s step) {
 		for _, t := range topics {
 			reverse(&s, t, p.planned[t.ID].Next, p.DropWithoutCopy)
 		}
+	}
+	if s.isEmpty() {
+		p.confirm(&s, v, topics)
 	}
 	return s
 }

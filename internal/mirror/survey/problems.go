@@ -49,10 +49,7 @@ func Omissions(status mirror.LinkStatus) (clauses []string) {
 func Explain(p mirror.Problem) string {
 	lead, known := map[mirror.Cause]string{
 		mirror.Unreachable: "the brokers cannot reach the source",
-		mirror.TLSFailed:   "the TLS handshake with the source fails",
-		mirror.LoginFailed: "the login to the source fails",
 		mirror.Denied:      "the link lacks rights on the source",
-		mirror.BadLink:     "the link's settings cannot be used",
 	}[p.Cause]
 	if !known {
 		return p.Message

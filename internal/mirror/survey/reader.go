@@ -27,6 +27,7 @@ var (
 	// ErrNoLeader is the Err of a partition without a leader.
 	ErrNoLeader = errors.New("it has no leader")
 
+	errBehind     = errors.New("the brokers that respond have out-of-date metadata")
 	errSilent     = errors.New("no response yet")
 	errUnreported = errors.New("its leader has not reported on it")
 )
@@ -60,12 +61,15 @@ type Options struct {
 	Timeout time.Duration
 	// Wait is how long Read waits for the brokers' reports. A later Read uses those that arrive afterwards. 0 means Timeout.
 	Wait time.Duration
+	// FailedOver also asks about topics whose failover is complete, for the transactions that it aborted.
+	FailedOver bool
 }
 
 // Reader reads one cluster repeatedly, so that a broker that does not respond delays only what it leads. It is for one goroutine.
 type Reader struct {
 	o       Options
-	home    int32 // the broker that has last reached the controller for Write, and so is likely to be up to date
+	home    int32 // is read from; after a Write, the broker that has reached the controller
+	offset  int64 // of the newest state that was returned
 	writers []int32
 	failed  int // writes without a response from the controller; each moves on to the next of writers
 	pending map[int32]chan report
@@ -107,7 +111,8 @@ func describe(kind kmsg.ConfigResourceType, name, key string) kmsg.DescribeConfi
 	return kmsg.DescribeConfigsRequestResource{ResourceType: kind, ResourceName: name, ConfigNames: []string{key}}
 }
 
-// State returns the stored state as one broker has it, or ErrUnsupported if that broker cannot mirror.
+// State returns the stored state as one broker has it, or ErrUnsupported if that broker cannot mirror. It never returns an older
+// state than before.
 func (r *Reader) State(ctx context.Context, broker int32) (mirror.Set, error) {
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	req.Resources = append(req.Resources, describe(kmsg.ConfigResourceTypeBroker, "", mirror.StateKey))
@@ -115,20 +120,25 @@ func (r *Reader) State(ctx context.Context, broker int32) (mirror.Set, error) {
 	if err != nil {
 		return mirror.Set{}, err
 	}
-	values, supported := map[string]string{}, false
+	values := map[string]string{}
 	for _, resource := range resp.Resources {
 		if err := refusal(resource.ErrorCode, resource.ErrorMessage); err != nil {
 			return mirror.Set{}, err
 		}
 		for _, entry := range resource.Configs {
-			if supported = supported || entry.Name == mirror.StateKey; entry.Value != nil {
+			if entry.Value != nil {
 				values[entry.Name] = *entry.Value
 			}
 		}
 	}
-	if !supported {
+	offset, err := strconv.ParseInt(values[mirror.StateKey], 10, 64)
+	switch {
+	case err != nil:
 		return mirror.Set{}, ErrUnsupported
+	case offset < r.offset:
+		return mirror.Set{}, errBehind
 	}
+	r.offset = offset
 	return mirror.Parse(values), nil
 }
 
@@ -145,15 +155,18 @@ func (r *Reader) Read(ctx context.Context) (*View, error) {
 }
 
 func (r *Reader) readStored(ctx context.Context) (*View, error) {
-	state, stateErr := r.State(ctx, r.home)
-	if stateErr != nil && !errors.Is(stateErr, ErrUnsupported) {
-		return nil, stateErr
+	state, err := r.State(ctx, r.home)
+	if errors.Is(err, ErrUnsupported) || errors.Is(err, errBehind) {
+		state, err = r.moveHome(ctx, err)
+	}
+	if err != nil {
+		return nil, err
 	}
 	metadata, err := ask[*kmsg.MetadataResponse](ctx, r.o, r.home, kmsg.NewPtrMetadataRequest())
 	if err != nil {
 		return nil, err
 	}
-	v := &View{State: state, Links: map[string]mirror.LinkStatus{}}
+	v := &View{State: state, Topics: topicsOf(metadata, state), Links: map[string]mirror.LinkStatus{}}
 	if metadata.ClusterID != nil {
 		v.ClusterID = *metadata.ClusterID
 	}
@@ -161,13 +174,29 @@ func (r *Reader) readStored(ctx context.Context) (*View, error) {
 		v.Brokers = append(v.Brokers, Broker{ID: b.NodeID})
 	}
 	slices.SortFunc(v.Brokers, func(a, b Broker) int { return cmp.Compare(a.ID, b.ID) })
-	for i := 0; stateErr != nil && i < len(v.Brokers); i++ { // a mixed cluster
-		if state, err := r.State(ctx, v.Brokers[i].ID); err == nil {
-			v.State, stateErr, r.home = state, nil, v.Brokers[i].ID
+	return v, nil
+}
+
+// moveHome looks for a broker that has the state. Without one it returns the cause for which the last was of no use.
+func (r *Reader) moveHome(ctx context.Context, cause error) (mirror.Set, error) {
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics = []kmsg.MetadataRequestTopic{} // nil means all
+	metadata, err := ask[*kmsg.MetadataResponse](ctx, r.o, r.home, req)
+	if err != nil {
+		return mirror.Set{}, err
+	}
+	for _, b := range metadata.Brokers {
+		if state, err := r.State(ctx, b.NodeID); err == nil {
+			r.home = b.NodeID
+			return state, nil
 		}
 	}
-	v.Topics = topicsOf(metadata, v.State)
-	return v, stateErr
+	return mirror.Set{}, cause
+}
+
+// asksAbout reports whether a topic's leaders are asked for their status.
+func (r *Reader) asksAbout(t Topic) bool {
+	return !t.Mirror.Writable() || r.o.FailedOver && t.Mirror != nil && t.Mirror.How == mirror.Failover
 }
 
 func byName(a, b Topic) int { return cmp.Compare(a.Name, b.Name) }
@@ -199,7 +228,7 @@ func (r *Reader) collect(ctx context.Context, v *View) {
 	led := map[int32][]string{}
 	for _, t := range v.Topics {
 		for _, p := range t.Partitions {
-			if names := led[p.Leader]; !t.Mirror.Writable() && (names == nil || names[len(names)-1] != t.Name) {
+			if names := led[p.Leader]; r.asksAbout(t) && (names == nil || names[len(names)-1] != t.Name) {
 				led[p.Leader] = append(names, t.Name)
 			}
 		}
@@ -289,7 +318,7 @@ func (r *Reader) join(v *View) {
 	}
 	for _, t := range v.Topics {
 		for i := range t.Partitions {
-			if !t.Mirror.Writable() {
+			if r.asksAbout(t) {
 				r.joinPartition(t, &t.Partitions[i])
 			}
 		}
@@ -314,10 +343,11 @@ func (r *Reader) latest(broker int32) report {
 func (r *Reader) joinPartition(t Topic, p *Partition) {
 	reported := r.latest(p.Leader)
 	switch status := reported.statuses[partitionID{t.ID, p.ID}]; {
-	case p.Leader < 0:
-		p.Err = ErrNoLeader
 	case status != nil:
 		p.Status, p.Asked = status, reported.asked
+	case t.Mirror.Writable():
+	case p.Leader < 0:
+		p.Err = ErrNoLeader
 	case reported.err == nil && !reported.canMirror:
 		p.Err = fmt.Errorf("its leader, broker %d, cannot mirror", p.Leader)
 	default:

@@ -20,6 +20,7 @@ import (
 type fake struct {
 	delay  map[int32]time.Duration
 	unable map[int32]bool
+	behind map[int32]int
 }
 
 func (f *fake) do(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error) {
@@ -40,7 +41,7 @@ func (f *fake) do(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Res
 	resp := &kmsg.DescribeConfigsResponse{}
 	for _, asked := range describe.Resources {
 		out := kmsg.DescribeConfigsResponseResource{ResourceType: asked.ResourceType, ResourceName: asked.ResourceName}
-		for _, e := range rows(broker, asked.ResourceName) {
+		for _, e := range f.rows(broker, asked.ResourceName) {
 			if !unable {
 				out.Configs = append(out.Configs, kmsg.DescribeConfigsResponseResourceConfig{Name: e.Key, Value: e.Value})
 			}
@@ -50,10 +51,10 @@ func (f *fake) do(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Res
 	return resp, nil
 }
 
-func rows(broker int32, resource string) []mirror.Edit {
+func (f *fake) rows(broker int32, resource string) []mirror.Edit {
 	switch resource {
 	case "":
-		rows := []mirror.Edit{{Key: mirror.StateKey}}
+		rows := []mirror.Edit{{Key: mirror.StateKey, Value: new(fmt.Sprint(100 - f.behind[broker]))}}
 		for _, id := range []uuid.UUID{{1}, {2}} {
 			rows = append(rows, (&mirror.Topic{ID: id, Link: "dr", State: mirror.Mirroring, Counter: 1}).Edits()...)
 		}
@@ -66,12 +67,12 @@ func rows(broker int32, resource string) []mirror.Edit {
 }
 
 func (f *fake) reader() *Reader {
-	return NewReader(Options{Do: f.do, Clock: clock.System{}, Timeout: time.Minute, Wait: time.Second})
+	return NewReader(Options{Do: f.do, Clock: clock.System{}, Timeout: time.Hour, Wait: time.Minute})
 }
 
 func TestSlowBrokerDelaysOneReadAndIsUsedLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r, began := (&fake{delay: map[int32]time.Duration{2: 10 * time.Second}}).reader(), time.Now()
+		r, began := (&fake{delay: map[int32]time.Duration{2: 10 * time.Minute}}).reader(), time.Now()
 		read := func(want Summary) {
 			t.Helper()
 			v, err := r.Read(t.Context())
@@ -85,10 +86,10 @@ func TestSlowBrokerDelaysOneReadAndIsUsedLater(t *testing.T) {
 		for range 3 {
 			read(Summary{Partitions: 3, Unknown: 1, Lag: 4})
 		}
-		if waited := time.Since(began); waited != time.Second {
+		if waited := time.Since(began); waited != time.Minute {
 			t.Errorf("three reads took %s of the bubble's time", waited)
 		}
-		time.Sleep(time.Minute)
+		time.Sleep(time.Hour)
 		read(Summary{Partitions: 3, Lag: 6})
 	})
 }
@@ -103,5 +104,19 @@ func TestBrokersThatCannotMirrorAreNamed(t *testing.T) {
 	}
 	if _, err := (&fake{unable: map[int32]bool{1: true, 2: true, 3: true}}).reader().Read(t.Context()); !errors.Is(err, ErrUnsupported) {
 		t.Error(err)
+	}
+}
+
+func TestReadNeverGoesBack(t *testing.T) {
+	f := &fake{}
+	r := f.reader()
+	for _, step := range []struct {
+		behind map[int32]int
+		want   error
+	}{{nil, nil}, {map[int32]int{1: 1, 2: 1}, nil}, {map[int32]int{1: 1, 2: 1, 3: 1}, errBehind}} {
+		f.behind = step.behind
+		if _, err := r.Read(t.Context()); !errors.Is(err, step.want) {
+			t.Errorf("with %v: %v", step.behind, err)
+		}
 	}
 }

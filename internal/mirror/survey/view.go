@@ -39,7 +39,7 @@ type Topic struct {
 	Partitions []Partition   // by number
 }
 
-// Partition is a partition with its leader's report. Only those of mirrors that have not ended have a Status or an Err.
+// Partition is a partition with its leader's report. A mirror that has not ended has a Status or an Err.
 type Partition struct {
 	ID          int32
 	Leader      int32 // -1 for none

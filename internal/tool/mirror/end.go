@@ -35,7 +35,7 @@ func (s *session) end(ctx context.Context) error {
 		o.Goal = cutover.Cancel
 		report, err := s.drive(ctx, o)
 		if err == nil {
-			s.Reportf("Cancelled. %s of link %s stay mirrors.", short.Count(countActive(topics), "topic"), link.Name)
+			s.Reportf("Cancelled. Link %s goes on mirroring.", link.Name)
 		}
 		return s.explain(report, err)
 	case !s.o.Execute:
@@ -84,6 +84,9 @@ func (s *session) drive(ctx context.Context, o cutover.Options) (cutover.Report,
 		line := "waiting for " + r.Waits[0].String()
 		if len(r.Waits) > 1 {
 			line += fmt.Sprintf(" (and %d more)", len(r.Waits)-1)
+		}
+		if s.o.Action == Promote && r.Link.Problem.Cause != "" {
+			line += "; --failover ends without the source"
 		}
 		if n := countEnded(r); n > 0 {
 			line = fmt.Sprintf("%d of %d topics take writes; %s", n, len(r.Topics), line)
@@ -134,7 +137,7 @@ func (s *session) showEnd(link *mirror.Link, report cutover.Report) error {
 		return err
 	}
 	if n := countEnded(report); n < len(report.Topics) {
-		s.Reportf("\n%d of %s take writes.", n, short.Count(len(report.Topics), "topic"))
+		s.Reportf("\nTopics that take writes: %d of %d.", n, len(report.Topics))
 	} else {
 		s.Reportf("\nDone: %s of link %s can be written. Point the clients at this cluster.", short.Count(n, "topic"), link.Name)
 	}
@@ -166,7 +169,9 @@ func (s *session) cutTable(report cutover.Report) cli.Table {
 		state := survey.Phase(s.view.State, &mirror.Topic{Link: s.o.Name, State: t.State, How: t.How})
 		for _, p := range t.Partitions {
 			var open any = len(p.Open)
-			if s.IsData() {
+			if !p.OpenKnown {
+				open = nil
+			} else if s.IsData() {
 				open = short.List(p.Open)
 			}
 			table.Add(t.Name, p.Partition, state, short.Number(p.Cut), short.Number(p.SourceEnd), short.Number(p.Missing()), s.span(p.ContactAgeMs), open)
@@ -176,17 +181,26 @@ func (s *session) cutTable(report cutover.Report) cli.Table {
 }
 
 func (s *session) reportLosses(report cutover.Report, tense string) {
-	var missing, unknown int64
+	var missing, unknown, unlisted int64
 	for _, t := range report.Topics {
+		if t.State == mirror.Ended && t.How == mirror.Promote {
+			continue
+		}
 		for _, p := range t.Partitions {
-			if missing += max(0, p.Missing()); p.Missing() < 0 && t.How != mirror.Promote {
+			if missing += max(0, p.Missing()); p.Missing() < 0 {
 				unknown++
+			}
+			if !p.OpenKnown {
+				unlisted++
 			}
 		}
 	}
 	s.Reportf("Missing here: %s that the source was seen to have, and all that it took after the last contact.", short.Count(missing, "record"))
 	if unknown > 0 {
 		s.Reportf("For %s the source's end is not known.", short.Count(unknown, "partition"))
+	}
+	if unlisted > 0 {
+		s.Reportf("For %s it is not known which transactions were open.", short.Count(unlisted, "partition"))
 	}
 	splits := report.Splits()
 	if len(splits) > 0 {

@@ -83,11 +83,11 @@ func Run(ctx context.Context, e *cli.Env, cluster client.Options, o Options) err
 		return err
 	}
 	defer c.Close()
-	wait := reportWait
-	if o.Execute && (o.Action == Promote || o.Action == Failover) {
-		wait = cutoverWait
+	reading := admin.MirrorOptions(c, reportWait)
+	if reading.FailedOver = o.Action == Failover; o.Execute && (o.Action == Promote || o.Action == Failover) {
+		reading.Wait = cutoverWait
 	}
-	s := &session{Session: &short.Session{Env: e, Client: c, Output: o.Output}, o: o, reader: admin.MirrorReader(c, wait)}
+	s := &session{Session: &short.Session{Env: e, Client: c, Output: o.Output}, o: o, reader: survey.NewReader(reading)}
 	if err = s.read(ctx); err == nil {
 		err = map[Action]func(context.Context) error{
 			Create: s.create, List: s.list, Describe: s.describe, Alter: s.alter, Pause: s.pause, Resume: s.resume,

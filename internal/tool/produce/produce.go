@@ -202,6 +202,8 @@ func (t *tally) result(topic string, inputErr error) error {
 		switch {
 		case errors.Is(t.failure, kerr.InvalidRecord):
 			failure.Hint = "a compacted topic needs a key in every record; weir topic config shows cleanup.policy"
+		case errors.Is(t.failure, kerr.PolicyViolation):
+			failure.Hint = "a mirror topic refuses producers; weir topic describe shows whether this is one"
 		case errors.Is(t.failure, kerr.MessageTooLarge):
 			failure.Hint = "the limit is the topic's max.message.bytes, unless the client's settings have max.request.size or buffer.memory"
 		}
