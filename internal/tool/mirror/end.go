@@ -63,7 +63,7 @@ func (s *session) previewEnd(link *mirror.Link, topics []survey.Topic) error {
 	s.Reportf("\n%s will stop copying and take writes here.", short.Count(n, "topic"))
 	s.reportLosses(report, "will be")
 	if age := s.view.Links[link.Name].ContactAgeMs; age >= 0 && age < recentContact.Milliseconds() && len(s.view.Problems(link)) == 0 {
-		s.Hint("the source still responds, and --promote would lose nothing")
+		s.Hint("the source responded a moment ago; if it is still there, --promote loses nothing")
 	}
 	s.isPreview("fail over")
 	return nil

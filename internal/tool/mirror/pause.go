@@ -9,6 +9,7 @@ import (
 	"weir/internal/mirror"
 	"weir/internal/mirror/cutover"
 	"weir/internal/mirror/survey"
+	"weir/internal/protocol/uuid"
 	"weir/internal/tool/internal/short"
 )
 
@@ -58,15 +59,19 @@ func (s *session) setPaused(ctx context.Context, link *mirror.Link, paused bool)
 	})
 }
 
-// change stores the states of topics, and waits until s.view has them.
+// change stores the states of topics, and waits until the leaders that report have acted on them.
 func (s *session) change(ctx context.Context, changes []mirror.Topic) error {
 	if _, err := cutover.Store(ctx, s.reader, nil, changes); err != nil {
 		return err
 	}
+	counters := map[uuid.UUID]int64{}
+	for _, t := range changes {
+		counters[t.ID] = t.Counter
+	}
 	return s.await(ctx, func() bool {
-		return !slices.ContainsFunc(changes, func(t mirror.Topic) bool {
-			stored := s.view.State.Topic(t.ID)
-			return stored != nil && stored.Counter < t.Counter
+		return !slices.ContainsFunc(s.view.Mirrors(s.o.Name), func(t survey.Topic) bool {
+			return t.Mirror.Counter < counters[t.ID] ||
+				slices.ContainsFunc(t.Partitions, func(p survey.Partition) bool { return p.Status != nil && p.Status.Counter < counters[t.ID] })
 		})
 	})
 }
