@@ -94,6 +94,9 @@ func (p Properties) Protocol() string {
 	return strings.ToUpper(config.Trim(p.Or("security.protocol", "PLAINTEXT")))
 }
 
+// Inline returns the settings with the contents of their key stores, for use on another machine.
+func (p Properties) Inline() (Properties, error) { return tlsconfig.Inline(p) }
+
 func (p Properties) tls() (*tls.Config, error) {
 	return tlsconfig.Tool(p, tlsconfig.Environment{JavaProperties: Host().Properties, Logger: stderrLogger()})
 }

@@ -76,6 +76,8 @@ func reverse(s *step, t survey.Topic, planned mirror.Topic, withoutCopy bool) {
 		counter = t.Mirror.Counter
 	}
 	switch {
+	case counter < planned.Counter && t.Mirror.Writable() && len(t.Partitions) > len(planned.Starts):
+		s.giveUp(t, "it has got more partitions since the plan was made")
 	case counter == planned.Counter-1 && t.Mirror.Writable() && planned.State == mirror.Truncating:
 		planned.DropWithoutCopy = withoutCopy
 		s.topics = append(s.topics, planned)

@@ -66,6 +66,17 @@ func TestReverse(t *testing.T) {
 	})
 }
 
+func TestReverseGivesUpOnAPlanForFewerPartitions(t *testing.T) {
+	inBubble(t, "", func(t *testing.T, m *model) {
+		m.state = mirror.Set{}
+		local, remote := afterFailover()
+		local.Topics[0].Partitions = local.Topics[0].Partitions[:1]
+		if _, err := m.run(t.Context(), Options{Goal: Reverse, Plan: PlanReverse(local, remote, "dr", nil)}); !errors.Is(err, ErrBlocked) {
+			t.Error(err)
+		}
+	})
+}
+
 func TestReverseDropsWithoutACopyOnlyWithConsent(t *testing.T) {
 	inBubble(t, "", func(t *testing.T, m *model) {
 		m.state = mirror.Set{}

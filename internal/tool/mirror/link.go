@@ -12,7 +12,6 @@ import (
 	"weir/internal/cli"
 	"weir/internal/mirror"
 	"weir/internal/mirror/survey"
-	"weir/internal/security/tlsconfig"
 	"weir/internal/tool/internal/short"
 )
 
@@ -88,7 +87,7 @@ func (s *session) loadSource(bootstrap string) (mirror.Source, error) {
 	properties, err := client.Load(*cmp.Or(s.o.SourceConfig, new("")), nil)
 	if err == nil {
 		properties.HintUnknown(s.Env)
-		properties, err = tlsconfig.Inline(properties)
+		properties, err = properties.Inline()
 	}
 	if err != nil {
 		return mirror.Source{}, cli.Wrap("--source-command-config: ", err)
