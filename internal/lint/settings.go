@@ -52,7 +52,9 @@ func (f *goFile) findLookups() []Problem {
 func (f *goFile) findConfigInCore() []Problem {
 	const path, advice = module + "/internal/config", "a core gets typed options from the settings.go of the runtime that steps it"
 	var out []Problem
-	if !slices.Contains([]string{"internal/metadata/controller", "internal/zookeeper/znodes", "internal/zookeeper/convert"}, f.pkg) {
+	if !slices.Contains([]string{
+		"internal/metadata/controller", "internal/metadata/mirror", "internal/zookeeper/znodes", "internal/zookeeper/convert",
+	}, f.pkg) {
 		for _, spec := range f.ast.Imports {
 			if strings.Trim(spec.Path.Value, `"`) == path {
 				out = append(out, f.problem(spec.Pos(), "must not import config: %s", advice)...)

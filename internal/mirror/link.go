@@ -4,8 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"log/slog"
-	"net"
 	"regexp"
 	"strconv"
 	"strings"
@@ -189,16 +187,23 @@ func parseSource(value string) (Source, error) {
 		return Source{}, errors.New("the source has no address")
 	}
 	for i, address := range f.Bootstrap {
-		host, port, err := net.SplitHostPort(address)
-		n, portErr := strconv.ParseUint(port, 10, 16)
-		if err != nil || portErr != nil || n == 0 || host == "" || strings.ContainsFunc(host, notInHost) {
+		if !isAddress(address) {
 			return Source{}, fmt.Errorf("address %d of the source is not HOST:PORT", i+1)
 		}
 	}
 	return Source{value}, nil
 }
 
-func notInHost(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune("@/,", r) }
+var addressForm = regexp.MustCompile(`\A(?:[\w.-]+|\[[\w.:%-]+\]):(\d+)\z`)
+
+func isAddress(text string) bool {
+	match := addressForm.FindStringSubmatch(text)
+	if match == nil {
+		return false
+	}
+	port, err := strconv.ParseUint(match[1], 10, 16)
+	return err == nil && port > 0
+}
 
 func (s Source) fields() (f sourceFields) {
 	if json.Unmarshal([]byte(s.value), &f) != nil {
@@ -215,8 +220,5 @@ func (s Source) Properties() map[string]string { return s.fields().Properties }
 
 const hidden = "[hidden]"
 
-// Format hides the source from every verb of package fmt.
+// Format hides the source from every verb of package fmt, and so from logs.
 func (Source) Format(f fmt.State, _ rune) { _, _ = fmt.Fprint(f, hidden) }
-
-// LogValue hides the source from logs.
-func (Source) LogValue() slog.Value { return slog.StringValue(hidden) }
