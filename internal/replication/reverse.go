@@ -40,10 +40,10 @@ type drop struct {
 	err     error
 }
 
-// holdForDrop reports whether a replica must not take its role yet. If so, it ends the present one and starts the work.
+// holdForDrop reports whether a replica must not take its role yet, and notes the work. It ends a role from before the start.
 func (m *Manager) holdForDrop(r *partition.Replica) bool {
 	start, ok := r.MirrorStart()
-	if !ok {
+	if !ok || r.Status().LeaderEpoch >= start.Epoch {
 		return false
 	}
 	s, k := &m.drops, replicaKey(r)
@@ -53,12 +53,12 @@ func (m *Manager) holdForDrop(r *partition.Replica) bool {
 	if d != nil && d.replica == r {
 		return true
 	}
-	if !r.MustDrop() {
-		return false
-	}
 	r.Retire(&partition.NotLeaderError{Topic: r.Topic(), Partition: r.ID(), Leader: partition.None, LeaderEpoch: r.Status().LeaderEpoch})
 	m.leadsNot(r)
 	m.fetchers.stop(r)
+	if !r.MustDrop() {
+		return false
+	}
 	s.mu.Lock()
 	if s.pending == nil {
 		s.pending = map[key]*drop{}

@@ -163,9 +163,7 @@ func TestReversalBelowTheLogStart(t *testing.T) {
 		e.noError(err)
 		e.replay(withMirror(reversedAt(1), part(t1, 0, 1, 1, dirA, 1))...)
 		e.finishDrops()
-		if p, err := e.wantDropped(1, "", "4").MirrorProgress(1); err != nil || !p.Fresh {
-			t.Errorf("%+v, %v", p, err)
-		}
+		e.wantDropped(1, "", "4")
 	})
 }
 

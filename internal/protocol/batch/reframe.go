@@ -11,6 +11,9 @@ const MaxSpan = math.MaxInt32
 // runBytes is about how much of a run of plain messages goes into one batch.
 const runBytes = 16 << 10
 
+// maxReframed keeps a batch that compresses worse than its entry within the length that its header can state.
+const maxReframed = 1 << 30
+
 // AppendEmpty appends to dst a batch without records, producer or timestamp that covers span offsets from base on.
 func AppendEmpty(dst []byte, base int64, span, leaderEpoch int32) []byte {
 	dst = append(dst, make([]byte, HeaderLen)...)
@@ -124,6 +127,9 @@ func (f *reframer) add(e Entry) error {
 		delta := r.Offset - f.options.BaseOffset
 		if delta < 0 || delta >= MaxSpan {
 			return &CorruptError{Offset: e.LastOffset(), Reason: "a record lies outside the offsets that one batch can cover"}
+		}
+		if f.out.Len() > maxReframed {
+			return invalid("The entry at offset %d takes more than %d bytes as a batch", e.LastOffset(), maxReframed)
 		}
 		f.out.copyRecord(int32(delta), r.Timestamp, &r)
 	}

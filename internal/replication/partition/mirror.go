@@ -123,8 +123,6 @@ type MirrorProgress struct {
 	// Settled means that every replica that can be elected cleanly has exactly this log. A committed log end alone does not show
 	// that: a follower that has not fetched from this leader may hold a longer tail of an earlier one.
 	Settled bool
-	// Fresh means that the log has held no record, so that it may begin anywhere.
-	Fresh bool
 }
 
 // MirrorProgress describes the leader of an epoch. The error is a *NotLeaderError.
@@ -134,16 +132,11 @@ func (r *Replica) MirrorProgress(epoch int32) (MirrorProgress, error) {
 	if err := r.leadsMirror(epoch); err != nil {
 		return MirrorProgress{}, err
 	}
-	log := r.Log()
 	r.mu.Lock()
-	l, o := r.mu.leader, log.Offsets()
-	p := MirrorProgress{Topic: r.Mirror(), LogEnd: o.LogEnd, Committed: l.HighWatermark(), Enough: l.Enough()}
+	l := r.mu.leader
+	p := MirrorProgress{Topic: r.Mirror(), LogEnd: r.Log().LogEnd(), Committed: l.HighWatermark(), Enough: l.Enough()}
 	p.Settled = p.Enough && p.Committed == p.LogEnd && len(l.Holders(p.LogEnd)) == len(l.ISR())-1
 	r.mu.Unlock()
-	if o.LogStart == o.LogEnd {
-		_, deleted := log.EpochAt(o.LogStart - 1)
-		p.Fresh = !deleted
-	}
 	if m := r.mirror.Load(); m != nil {
 		m.Lock()
 		defer m.Unlock()
@@ -202,6 +195,9 @@ func (r *Replica) coverMirrored(end storage.EpochEnd, asked int32) storage.Epoch
 			return end
 		}
 		mirroredEnd = min(max(cut.Offset, o.LogStart), o.LogEnd)
+	}
+	if start, ok := r.cutOf(t.Starts); ok && asked < start.Epoch { // the consumer may have read records that were dropped
+		mirroredEnd = min(mirroredEnd, max(start.Offset, o.LogStart))
 	}
 	if end.EndOffset > mirroredEnd {
 		return end

@@ -141,7 +141,7 @@ func TestMirrorKeepsBatchesAndCoversGaps(t *testing.T) {
 			source = source[1:]
 		}
 	}
-	if p := e.progress(t); p.Committed != 11 || !p.Settled || p.Fresh || e.Stats().MessagesIn.Load() != 4 {
+	if p := e.progress(t); p.Committed != 11 || !p.Settled || e.Stats().MessagesIn.Load() != 4 {
 		t.Errorf("%+v", p)
 	}
 }
@@ -245,17 +245,6 @@ func TestSkippedOffsetsEndOpenTransactions(t *testing.T) {
 	}
 }
 
-func TestLogIsFreshOnlyUntilItsFirstRecord(t *testing.T) {
-	e := newMirror(t, nil)
-	if err := e.SkipTo(1, 1<<40); err != nil || !e.progress(t).Fresh {
-		t.Fatalf("%+v, %v", e.progress(t), err)
-	}
-	e.copy(t, stored(1<<40, 0, 1, "a"))
-	if err := errors.Join(e.FollowLogStart(1, 1<<41), e.CommitLogStart()); err != nil || e.Log().LogStart() != 1<<40+1 || e.progress(t).Fresh {
-		t.Fatalf("%+v, %v", e.progress(t), err)
-	}
-}
-
 func TestMirrorAppendsOnlyInItsEpochAndState(t *testing.T) {
 	e := newMirror(t, nil)
 	if err := e.AppendMirrored(0, stored(0, 0, 1, "a")); !errors.As(err, new(*NotLeaderError)) {
@@ -334,6 +323,10 @@ func TestSourcesEpochsDoNotTruncateConsumers(t *testing.T) {
 	e.enter(mirror.Ended)
 	e.produce(t, AcksAll, "c")
 	check(map[int32]int64{1: 5, 3: 6, 70: 5})
+	e.SetMirror(&mirror.Topic{State: mirror.Mirroring, Starts: []mirror.Cut{{Offset: 6, Epoch: 4}}})
+	e.lead(4, 1)
+	e.copy(t, stored(6, 0, 3, "d"))
+	check(map[int32]int64{1: 6, 3: 6, 4: 9, 70: 9})
 }
 
 func TestInSyncFollowerOfAMirrorAcceptsTheSourcesGaps(t *testing.T) {

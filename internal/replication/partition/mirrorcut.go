@@ -49,10 +49,11 @@ func (r *Replica) MirrorStart() (mirror.Cut, bool) {
 	return mirror.Cut{}, false
 }
 
-// MustDrop reports whether the log reaches beyond the mirror's start from before that was set.
+// MustDrop reports whether the log reaches beyond the mirror's start from before that was set. The replica must have no role,
+// or a follower's append could outdate the result.
 func (r *Replica) MustDrop() bool {
 	start, ok := r.MirrorStart()
-	if !ok || r.status.Load().LeaderEpoch >= start.Epoch {
+	if !ok {
 		return false
 	}
 	log := r.Log()
