@@ -123,10 +123,19 @@ func (cs *copies) checkFinished(c *remoteCopy) error {
 	case next != c.EndOffset+1:
 		return fmt.Errorf("its records end at %d", next)
 	case l.t.wild || l.retired: // the model may have been rewound or stopped since the upload began
-	case c.agreesUpTo(l.model) < next || l.lastStable() < next:
-		return fmt.Errorf("only offsets below %d are committed and decided", min(c.agreesUpTo(l.model), l.lastStable()))
+	case c.agreesUpTo(l.model) < next || l.firstUndecided() < next:
+		return fmt.Errorf("only offsets below %d are committed and decided", min(c.agreesUpTo(l.model), l.firstUndecided()))
 	}
 	return nil
+}
+
+// firstUndecided is lastStable without the records that may be deleted, which a replica that began at the log start never had.
+func (m *model) firstUndecided() int64 {
+	offset := max(m.lastStable(), m.mayStart)
+	for r, ok := m.at(offset); ok && r.batch.visibility != pending; r, ok = m.at(offset) {
+		offset++
+	}
+	return offset
 }
 
 // download returns the records of a copy, and requires its indexes to be readable.
