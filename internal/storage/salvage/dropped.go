@@ -24,7 +24,7 @@ func (s *Store) KeepDropped(log *storage.Log, from int64, cause string, partial 
 	if c, err := s.FindDropped(log, cause); err != nil || c.From <= from && c.KeptEnd >= o.LogEnd && c.Bytes > 0 {
 		return c, err // made before a crash
 	}
-	c := Copy{Topic: log.Topic(), Partition: log.Partition(), From: from, End: o.LogEnd, KeptEnd: from, Time: s.Now(), Cause: cause}
+	c := Copy{Topic: log.Topic(), Partition: log.Partition(), From: from, End: o.LogEnd, KeptEnd: from, Time: s.Now().Round(0), Cause: cause}
 	seed := crc64.Checksum(fmt.Append(nil, c), crc64.MakeTable(crc64.ISO))
 	c.Path = filepath.Join(dir, storage.RenamedDirName(c.Topic, c.Partition, storage.Stray, rng.New(seed)))
 	free, _, err := s.FS.Free(dir)

@@ -30,7 +30,7 @@ func (s *Store) KeepDamaged(topic string, partition int32, d *storage.Damage, p 
 	if c.Bytes > room || len(s.byDir[dir]) >= maxEvidence {
 		return "", fmt.Errorf("%s has no room for more evidence", dir)
 	}
-	c.Time, c.Cause = s.Now(), d.Error()
+	c.Time, c.Cause = s.Now().Round(0), d.Error()
 	seed := crc64.Checksum(fmt.Append(nil, c, len(s.byDir[dir])), crc64.MakeTable(crc64.ISO))
 	c.Path = filepath.Join(dir, storage.RenamedDirName(topic, partition, storage.Stray, rng.New(seed)))
 	err = s.FS.MkdirAll(c.Path, 0o755)

@@ -72,7 +72,7 @@ func (s *Store) Keep(log *storage.Log, topic string, partition int32, from int64
 	defer s.mu.Unlock()
 	dir, o := filepath.Dir(log.Dir()), log.Offsets()
 	from = max(from, log.LocalStart())
-	c := Copy{Topic: topic, Partition: partition, From: from, End: o.LogEnd, KeptEnd: from, Time: s.Now(), Refetched: refetch}
+	c := Copy{Topic: topic, Partition: partition, From: from, End: o.LogEnd, KeptEnd: from, Time: s.Now().Round(0), Refetched: refetch}
 	c.Committed = max(0, o.HighWatermark-from)
 	seed := crc64.Checksum(fmt.Append(nil, c, log.TopicID(), log.Epochs()), crc64.MakeTable(crc64.ISO))
 	c.Path = filepath.Join(dir, storage.RenamedDirName(topic, partition, storage.Stray, rng.New(seed)))
