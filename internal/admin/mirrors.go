@@ -9,7 +9,7 @@ import (
 
 	"weir/internal/admin/client"
 	"weir/internal/base/clock"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/survey"
 )
 

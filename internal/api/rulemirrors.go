@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/metadata/image"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 )
 
 // Rules for links and mirror topics. The broker that runs a link needs only CLUSTER_ACTION to manage its topics, since that

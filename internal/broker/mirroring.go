@@ -7,7 +7,7 @@ import (
 
 	"weir/internal/base/loggers"
 	"weir/internal/coordinator"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/copier"
 	"weir/internal/mirror/link"
 	"weir/internal/mirror/source"

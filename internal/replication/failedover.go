@@ -1,7 +1,7 @@
 package replication
 
 import (
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/uuid"
 )
 

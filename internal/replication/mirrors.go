@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"weir/internal/metadata/image"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/replication/partition"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weir/internal/base/clock"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"

@@ -13,7 +13,7 @@ import (
 	"weir/internal/base/vfs/errfs"
 	"weir/internal/base/vfs/memfs"
 	"weir/internal/metadata/image"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
 	"weir/internal/replication/partition"

@@ -10,7 +10,7 @@ import (
 	"weir/internal/base/escape"
 	"weir/internal/base/notice"
 	"weir/internal/cli"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/survey"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"weir/internal/base/notice"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/survey"
 )
 

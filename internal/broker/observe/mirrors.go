@@ -2,8 +2,8 @@ package observe
 
 import (
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/mirror"
 	"weir/internal/metrics"
-	"weir/internal/mirror"
 	"weir/internal/protocol/uuid"
 )
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"weir/internal/metadata/mirror"
 	"weir/internal/metrics"
-	"weir/internal/mirror"
 	"weir/internal/protocol/uuid"
 )
 

@@ -14,7 +14,7 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/survey"
 )
 

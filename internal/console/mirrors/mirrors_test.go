@@ -7,7 +7,7 @@ import (
 	"weir/internal/console/pagetest"
 	"weir/internal/console/topics"
 	"weir/internal/console/web"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/weirtest"
 )
 

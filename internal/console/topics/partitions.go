@@ -12,7 +12,7 @@ import (
 	"weir/internal/admin"
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 )
 
 const refreshInterval = 2 * time.Second

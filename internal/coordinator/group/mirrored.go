@@ -8,7 +8,7 @@ import (
 
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/metadata/image"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 )
 
 // CommitMirrored stores the offsets that a link has copied from its source, or none of them; see mirror.IsCommit.

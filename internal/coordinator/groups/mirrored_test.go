@@ -12,7 +12,7 @@ import (
 
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/metadata/image"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
 )

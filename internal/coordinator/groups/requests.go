@@ -14,7 +14,7 @@ import (
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/group/consumer"
 	"weir/internal/coordinator/group/streams"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 )
 
 // Join waits until the member's rebalance has come to its end.

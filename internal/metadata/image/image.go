@@ -9,7 +9,7 @@ import (
 
 	"github.com/benbjohnson/immutable"
 
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 	"weir/internal/security/acl"

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/uuid"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/uuid"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/benbjohnson/immutable"
 
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/records"
 )
 

@@ -22,7 +22,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/metadata/image"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/source"
 	"weir/internal/network/window"
 	"weir/internal/protocol/batch"

@@ -11,7 +11,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/notice"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/source"
 	"weir/internal/mirror/track"
 	"weir/internal/network/window"

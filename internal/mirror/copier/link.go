@@ -14,7 +14,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/notice"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/source"
 	"weir/internal/protocol/uuid"
 )

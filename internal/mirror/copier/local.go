@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"weir/internal/base/clock"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/source"
 	"weir/internal/mirror/track"
 	"weir/internal/protocol/batch"

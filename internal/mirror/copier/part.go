@@ -6,7 +6,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/notice"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/track"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/partition"

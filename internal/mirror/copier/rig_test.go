@@ -14,7 +14,7 @@ import (
 	"weir/internal/base/vfs/memfs"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/source"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/uuid"

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/survey"
 	"weir/internal/protocol/uuid"
 )

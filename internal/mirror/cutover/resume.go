@@ -1,7 +1,7 @@
 package cutover
 
 import (
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/survey"
 )
 

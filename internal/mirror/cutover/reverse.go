@@ -3,7 +3,7 @@ package cutover
 import (
 	"fmt"
 
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/survey"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/survey"
 	"weir/internal/protocol/uuid"
 )

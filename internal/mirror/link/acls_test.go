@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 )
 
 // setACLs gives the source an ALLOW for one group and a DENY for another, in the form of version 0.

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 )
 
 func at(offset int64) *sourceGroup {

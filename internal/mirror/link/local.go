@@ -13,7 +13,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/metadata/image"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/plan"
 )
 

@@ -16,7 +16,7 @@ import (
 	"weir/internal/config"
 	"weir/internal/coordinator"
 	"weir/internal/metadata/image"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/source"
 )
 

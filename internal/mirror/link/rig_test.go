@@ -19,7 +19,7 @@ import (
 	"weir/internal/coordinator"
 	"weir/internal/coordinator/groups"
 	"weir/internal/metadata/image"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/source"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"

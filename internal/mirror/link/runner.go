@@ -13,7 +13,7 @@ import (
 	"weir/internal/base/notice"
 	"weir/internal/coordinator"
 	"weir/internal/metadata/image"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/plan"
 	"weir/internal/mirror/source"
 	"weir/internal/protocol/uuid"

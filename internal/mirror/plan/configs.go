@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/config"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 )
 
 // configRule says how one topic config follows the source. Keys without a rule are never copied: placement, throttles, tiering,

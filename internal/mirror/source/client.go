@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 )
 
 // AnyBroker stands for whichever broker responds.

@@ -17,7 +17,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/escape"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 )
 
 // Conn is one connection to a broker of the source. After Do has returned an error, its user closes it.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 )
 
 // Problems returns, as clauses, what keeps a link from copying all that it selects. Those of single partitions are left out.

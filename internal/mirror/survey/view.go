@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/uuid"
 )
 

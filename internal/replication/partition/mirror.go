@@ -5,7 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/storage"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"weir/internal/config"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
 	"weir/internal/replication/isr"

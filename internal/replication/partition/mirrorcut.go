@@ -3,7 +3,7 @@ package partition
 import (
 	"errors"
 
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/storage"
 )
 

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"testing"
 
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
 	"weir/internal/storage/producer"

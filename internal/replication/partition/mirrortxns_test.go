@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/records"
 	"weir/internal/storage"
 )

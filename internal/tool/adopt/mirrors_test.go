@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"weir/internal/metadata/image"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 )

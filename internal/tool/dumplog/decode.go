@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"weir/internal/cli"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/records/schema"

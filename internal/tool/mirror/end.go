@@ -10,7 +10,7 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/base/escape"
 	"weir/internal/cli"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/cutover"
 	"weir/internal/mirror/survey"
 	"weir/internal/tool/internal/short"

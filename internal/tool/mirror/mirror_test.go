@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"weir/internal/cli"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/cutover"
 	"weir/internal/mirror/survey"
 	"weir/internal/tool/internal/short"

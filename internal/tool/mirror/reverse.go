@@ -13,7 +13,7 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/cli"
 	"weir/internal/config"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/cutover"
 	"weir/internal/mirror/survey"
 	"weir/internal/storage/salvage"

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"weir/internal/cli"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/survey"
 	"weir/internal/tool/internal/short"
 )

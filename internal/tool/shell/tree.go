@@ -9,7 +9,7 @@ import (
 
 	"weir/internal/metadata/format"
 	"weir/internal/metadata/image"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/records"
 )
 

@@ -15,7 +15,7 @@ import (
 	"weir/internal/admin/reader"
 	"weir/internal/cli"
 	"weir/internal/config"
-	"weir/internal/mirror"
+	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/survey"
 	"weir/internal/tool/internal/short"
 )
