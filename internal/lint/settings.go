@@ -53,7 +53,8 @@ func (f *goFile) findConfigInCore() []Problem {
 	const path, advice = module + "/internal/config", "a core gets typed options from the settings.go of the runtime that steps it"
 	var out []Problem
 	if !slices.Contains([]string{
-		"internal/metadata/controller", "internal/metadata/mirror", "internal/zookeeper/znodes", "internal/zookeeper/convert",
+		"internal/metadata/controller", "internal/metadata/mirror", "internal/metadata/racks", "internal/mirror/plan",
+		"internal/zookeeper/znodes", "internal/zookeeper/convert",
 	}, f.pkg) {
 		for _, spec := range f.ast.Imports {
 			if strings.Trim(spec.Path.Value, `"`) == path {

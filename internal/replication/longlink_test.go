@@ -20,7 +20,7 @@ type distantLeader struct {
 }
 
 func (l *distantLeader) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-	time.Sleep(l.roundTrip)
+	time.Sleep(l.roundTrip) // virtual
 	fetch, ok := req.(*kmsg.FetchRequest)
 	if !ok {
 		return req.ResponseKind(), nil
@@ -30,7 +30,7 @@ func (l *distantLeader) Do(ctx context.Context, req kmsg.Request) (kmsg.Response
 		l.mu.Lock()
 		l.largest = max(l.largest, fetch.Topics[0].Partitions[0].PartitionMaxBytes)
 		l.mu.Unlock()
-		time.Sleep(time.Duration(len(res.(*kmsg.FetchResponse).Topics[0].Partitions[0].RecordBatches)) * time.Microsecond)
+		time.Sleep(time.Duration(len(res.(*kmsg.FetchResponse).Topics[0].Partitions[0].RecordBatches)) * time.Microsecond) // virtual
 	}
 	return res, err
 }
@@ -58,7 +58,7 @@ func TestFollowerFillsALongLink(t *testing.T) {
 				l.lead(3)
 				l.produce(t, slices.Repeat([]string{strings.Repeat("v", 930)}, backlog)...)
 				e.replay(topic("a", t1), part(t1, 0, 2, 3, dirA, 2, 1))
-				time.Sleep(6 * time.Second)
+				time.Sleep(6 * time.Second) // virtual: long enough only if the link is filled
 				l.mu.Lock()
 				grown := distant.largest > floor
 				l.mu.Unlock()

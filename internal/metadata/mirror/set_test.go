@@ -36,7 +36,7 @@ func TestLargestTopicSurvivesItsKeys(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := Parse(maps.Collect(Set{}.With(edits...).Public()))
-	if got := s.Topic(someID); !reflect.DeepEqual(got, want) || s.NumActive() != 0 {
+	if got := s.Topic(someID); !reflect.DeepEqual(got, want) || s.NumActive() != 0 { //nolint:govet // want has no error
 		t.Errorf("state %s, error %v, %d active", got.State, got.Err, s.NumActive())
 	}
 	if s = s.With(s.DeleteTopic(someID)...); s != (Set{}) {
