@@ -20,7 +20,7 @@ type distantLeader struct {
 }
 
 func (l *distantLeader) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-	time.Sleep(l.roundTrip) // virtual
+	time.Sleep(l.roundTrip) // virtual time, since follow runs in a bubble
 	fetch, ok := req.(*kmsg.FetchRequest)
 	if !ok {
 		return req.ResponseKind(), nil
@@ -30,7 +30,7 @@ func (l *distantLeader) Do(ctx context.Context, req kmsg.Request) (kmsg.Response
 		l.mu.Lock()
 		l.largest = max(l.largest, fetch.Topics[0].Partitions[0].PartitionMaxBytes)
 		l.mu.Unlock()
-		time.Sleep(time.Duration(len(res.(*kmsg.FetchResponse).Topics[0].Partitions[0].RecordBatches)) * time.Microsecond) // virtual
+		time.Sleep(time.Duration(len(res.(*kmsg.FetchResponse).Topics[0].Partitions[0].RecordBatches)) * time.Microsecond) // the transfer, in virtual time
 	}
 	return res, err
 }

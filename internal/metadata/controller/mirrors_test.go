@@ -218,7 +218,7 @@ func TestLinkChanges(t *testing.T) {
 	e.alter("", kerr.InvalidUpdateVersion, "next counter is 2", e.link("east").Edits()...)
 	e.invalid("another cluster", change(func(l *mirror.Link) { l.SourceClusterID = "" })...)
 	e.invalid("pattern of topics", change(func(l *mirror.Link) { l.Topics = "(" })...)
-	e.invalid("8 MiB", change(func(l *mirror.Link) { l.Groups = strings.Repeat("a{999}", 100) })...)
+	e.invalid("8 MiB", change(func(l *mirror.Link) { l.Groups = strings.Repeat("a{999}", 50) })...)
 	e.create("other", mirror.CreateValue("east", uuid.Zero), kerr.InvalidConfig)
 	e.create("m2", mirror.CreateValue("west", uuid.Zero), kerr.InvalidConfig)
 	before := *e.img.Mirrors().Link("east")
