@@ -90,14 +90,7 @@ func (h *AlterConfigs) checkIncremental(q *kmsg.IncrementalAlterConfigsRequestRe
 // refuseMirror returns the error with which a transaction may not add a partition of this topic, or nil. Clients retry the one
 // for a mirror that is about to end.
 func refuseMirror(img *image.Image, topic string) *kerr.Error {
-	if img.Mirrors().NumActive() == 0 {
-		return nil
-	}
-	t, ok := img.Topic(topic)
-	if !ok {
-		return nil
-	}
-	switch state := img.Mirrors().Topic(t.ID); {
+	switch state := img.MirrorOf(topic); {
 	case state.Writable():
 		return nil
 	case state.State.IsEnding():

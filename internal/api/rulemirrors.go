@@ -31,9 +31,7 @@ func (c *Call) checkCreateTopic(t *kmsg.CreateTopicsRequestTopic) error {
 // isLinkWork reports whether a broker changes only keys of mirroring, or the configs of a mirror topic.
 func (h *AlterConfigs) isLinkWork(c *Call, q *kmsg.IncrementalAlterConfigsRequestResource) bool {
 	if q.ResourceType == kmsg.ConfigResourceTypeTopic {
-		img := h.Images.Image()
-		t, ok := img.Topic(q.ResourceName)
-		return ok && !img.Mirrors().Topic(t.ID).Writable() && c.isBroker()
+		return !h.Images.Image().MirrorOf(q.ResourceName).Writable() && c.isBroker()
 	}
 	_, only := mirrorEdits(q)
 	return only && c.isBroker()

@@ -103,6 +103,7 @@ type Broker struct {
 	delivery   *delivery.Manager
 	tiering    tiering
 	mirroring  mirroring
+	caughtUp   chan struct{} // closed at the end of a broker's start, when its image is current
 
 	lifecycle  *lifecycle.Lifecycle
 	liveness   *liveness.Watch
@@ -147,6 +148,7 @@ func newBroker(o Options) *Broker {
 	b.logger = b.log(loggers.Broker)
 	b.limits = cmp.Or(o.Limits, limit.NewSet(b.clock.Now, b.logger))
 	b.state = newStateLimits(b.limits, o.Static, o.Node)
+	b.caughtUp = make(chan struct{})
 	b.windows = window.NewBudget(network.BudgetOf(o.Static) / 2)
 	b.buffers.Readers.SetBudget(b.limits, "decompression", min(max(network.DefaultBudget()/2, 32<<20), 1<<30))
 	if o.Node.MetricsListener != nil {

@@ -22,8 +22,6 @@ type mirroring struct {
 	copier   *copier.Copier
 	links    *link.Manager
 	replicas func() *replication.Manager
-	// caughtUp is closed when the image is current. An older one may name a source that was replaced.
-	caughtUp chan struct{}
 }
 
 // MirrorStatus implements api.MirrorReporter.
@@ -36,7 +34,7 @@ func (m *mirroring) LinkStatus() []mirror.LinkStatus { return m.links.LinkStatus
 
 func (b *Broker) openMirroring() {
 	m, logger := &b.mirroring, b.log(loggers.Replication)
-	m.caughtUp, m.replicas = make(chan struct{}), func() *replication.Manager { return b.replicas }
+	m.replicas = func() *replication.Manager { return b.replicas }
 	m.copier = copier.New(copier.Options{
 		ClusterID: b.dirs.ClusterID(), Connect: b.connectToSource, Windows: b.windows, Buffers: b.buffers,
 		Read: func(r *partition.Replica, q partition.ReadRequest) (partition.Read, error) {
@@ -71,11 +69,7 @@ func (b *Broker) withMirroring(o replication.Options) replication.Options {
 	return o
 }
 
+// runCopier waits for a current image, because an older one may name a source that was replaced.
 func (b *Broker) runCopier(ctx context.Context) error {
-	select {
-	case <-b.mirroring.caughtUp:
-		b.mirroring.copier.Run(ctx)
-	case <-ctx.Done():
-	}
-	return nil
+	return b.runOnceCaughtUp(ctx, b.mirroring.copier.Run)
 }

@@ -71,9 +71,18 @@ func (b *Broker) parts() []part {
 		{skip: !broker, start: do(func() { statetopics.WarnOfFragile(b.image(), b.logger) })},
 		{start: do(func() { b.metalog.KeepReserve(reserveBytes) })}, // before clients can take the space
 		{skip: !broker, start: do(func() { b.clients.Start() })},
-		{skip: !tiered, start: do(func() { close(b.tiering.caughtUp) })},
-		{skip: !broker, start: do(func() { close(b.mirroring.caughtUp) })},
+		{skip: !broker, start: do(func() { close(b.caughtUp) })},
 	}
+}
+
+// runOnceCaughtUp runs a task that must not act on an old image.
+func (b *Broker) runOnceCaughtUp(ctx context.Context, task func(context.Context)) error {
+	select {
+	case <-b.caughtUp:
+		task(ctx)
+	case <-ctx.Done():
+	}
+	return nil
 }
 
 // openCoordinators makes the coordinators and share delivery. Each is made after those that it calls.

@@ -21,12 +21,11 @@ import (
 
 // tiering is a broker's tiered storage. Without it all fields are zero.
 type tiering struct {
-	store    string
-	archive  *archive.Archive
-	topic    manager.Topic
-	manager  *manager.Manager
-	reader   *reader.Reader
-	caughtUp chan struct{}
+	store   string
+	archive *archive.Archive
+	topic   manager.Topic
+	manager *manager.Manager
+	reader  *reader.Reader
 }
 
 // RemoteStore implements api.RemoteReporter.
@@ -52,7 +51,7 @@ func (b *Broker) openStore() error {
 	for _, w := range settings.Warnings {
 		b.logger.Warn("a setting of tiered storage has no effect", "key", w.Key, "reason", w.Message)
 	}
-	b.tiering = tiering{store: settings.String(), topic: topic, caughtUp: make(chan struct{})}
+	b.tiering = tiering{store: settings.String(), topic: topic}
 	b.tiering.archive, err = settings.Open(b.o.FS)
 	return err
 }
@@ -86,12 +85,7 @@ func (b *Broker) withTiering(o replication.Options) replication.Options {
 }
 
 func (b *Broker) runTiering(ctx context.Context) error {
-	select {
-	case <-b.tiering.caughtUp:
-		b.tiering.manager.Run(ctx)
-	case <-ctx.Done():
-	}
-	return nil
+	return b.runOnceCaughtUp(ctx, b.tiering.manager.Run)
 }
 
 func (b *Broker) closeTiering(context.Context, ending) error {

@@ -1,2 +1,2 @@
-// Package cutover tests weir mirror between two nodes of Weir. It needs only Go; test/mirroring has Apache Kafka as the source.
+// Package cutover tests weir mirror between two nodes of Weir. It needs only Go.
 package cutover

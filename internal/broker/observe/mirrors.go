@@ -64,10 +64,8 @@ func mirrorLinks(state mirror.Set, statuses []mirror.LinkStatus) (all []metrics.
 			continue
 		}
 		l := metrics.MirrorLink{Link: s.Link, LeftOut: int64(len(s.Conflicts) + len(s.Denied)), GroupsAgeSeconds: metrics.Unknown}
-		for _, p := range []mirror.Problem{s.Problem, s.Topics.Problem, s.Configs.Problem, s.Groups.Problem, s.ACLs.Problem} {
-			if p.Cause != "" {
-				l.Failing = 1
-			}
+		if s.FirstProblem().Cause != "" {
+			l.Failing = 1
 		}
 		if s.Groups.AgeMs >= 0 {
 			l.GroupsAgeSeconds = s.Groups.AgeMs / 1000

@@ -58,12 +58,8 @@ func checkMirrored(s Step, q *kmsg.OffsetCommitRequest, before *State) *kerr.Err
 
 // mirrorOf returns the state of a topic that is or was a mirror, or nil. img may be nil.
 func mirrorOf(img *image.Image, topic string) *mirror.Topic {
-	if img == nil || img.Mirrors().IsEmpty() {
+	if img == nil {
 		return nil
 	}
-	t, ok := img.Topic(topic)
-	if !ok {
-		return nil
-	}
-	return img.Mirrors().Topic(t.ID)
+	return img.MirrorOf(topic)
 }

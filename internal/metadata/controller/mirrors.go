@@ -304,7 +304,7 @@ func newMirror(s Step, name string, id uuid.UUID, value string) ([]records.Versi
 
 // checkOwnPartitions refuses to give a mirror topic partitions that its source lacks.
 func checkOwnPartitions(img *image.Image, name string) *Error {
-	if t, ok := img.Topic(name); ok && !img.Mirrors().Topic(t.ID).Writable() {
+	if !img.MirrorOf(name).Writable() {
 		return refuse(kerr.PolicyViolation, "%s is a mirror, and gets its partitions from the source; add them there.", name)
 	}
 	return nil

@@ -67,3 +67,15 @@ func (i *Image) CheckMirrorSupport(node int32) error {
 	}
 	return nil
 }
+
+// MirrorOf returns the state of the topic with this name, or nil if it does not exist or never was a mirror.
+func (i *Image) MirrorOf(topic string) *mirror.Topic {
+	if i.Mirrors().IsEmpty() {
+		return nil
+	}
+	t, ok := i.Topic(topic)
+	if !ok {
+		return nil
+	}
+	return i.Mirrors().Topic(t.ID)
+}

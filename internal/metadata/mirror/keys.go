@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"weir/internal/protocol/uuid"
 )
 
@@ -64,6 +66,19 @@ func Redact(key string, value *string) *string {
 type Edit struct {
 	Key   string
 	Value *string
+}
+
+// AlterResource returns the resource of an IncrementalAlterConfigs request that makes the edits.
+func AlterResource(kind kmsg.ConfigResourceType, name string, edits []Edit) kmsg.IncrementalAlterConfigsRequestResource {
+	res := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kind, ResourceName: name}
+	for _, e := range edits {
+		op := kmsg.IncrementalAlterConfigOpSet
+		if e.Value == nil {
+			op = kmsg.IncrementalAlterConfigOpDelete
+		}
+		res.Configs = append(res.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: e.Key, Op: op, Value: e.Value})
+	}
+	return res
 }
 
 // Grow returns the edit that raises a mirror topic's partitions to count, which CreatePartitions refuses to do. It does nothing

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"weir/internal/base/lazy"
 	"weir/internal/base/pattern"
 	"weir/internal/config"
 )
@@ -194,10 +195,10 @@ func parseSource(value string) (Source, error) {
 	return Source{value}, nil
 }
 
-var addressForm = regexp.MustCompile(`\A(?:[\w.-]+|\[[\w.:%-]+\]):(\d+)\z`)
+var addressForm = lazy.Regexp(`\A(?:[\w.-]+|\[[\w.:%-]+\]):(\d+)\z`)
 
 func isAddress(text string) bool {
-	match := addressForm.FindStringSubmatch(text)
+	match := addressForm().FindStringSubmatch(text)
 	if match == nil {
 		return false
 	}

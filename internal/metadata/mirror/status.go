@@ -118,3 +118,13 @@ type Progress struct {
 	// Problem is that of the last round.
 	Problem Problem `json:"problem,omitzero"`
 }
+
+// FirstProblem returns the failure of the link as a whole, or else of the first of its steps. Its cause is empty if there is none.
+func (s *LinkStatus) FirstProblem() Problem {
+	for _, p := range []Problem{s.Problem, s.Topics.Problem, s.Configs.Problem, s.Groups.Problem, s.ACLs.Problem} {
+		if p.Cause != "" {
+			return p
+		}
+	}
+	return Problem{}
+}

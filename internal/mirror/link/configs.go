@@ -92,7 +92,7 @@ func (r *runner) alterTopics(ctx context.Context, x *round, mirrors []plan.Mirro
 	req, set := kmsg.NewPtrIncrementalAlterConfigsRequest(), img.Mirrors()
 	for _, m := range mirrors {
 		if set.Copies(set.Topic(m.Topic.ID)) {
-			req.Resources = append(req.Resources, alterResource(kmsg.ConfigResourceTypeTopic, m.Topic.Name, edits[m.Topic.Name]))
+			req.Resources = append(req.Resources, mirror.AlterResource(kmsg.ConfigResourceTypeTopic, m.Topic.Name, edits[m.Topic.Name]))
 		}
 	}
 	if len(req.Resources) == 0 {

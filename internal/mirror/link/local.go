@@ -53,22 +53,10 @@ func (r *runner) confirm(ctx context.Context, x *round) (*image.Image, error) {
 	return img, nil
 }
 
-func alterResource(kind kmsg.ConfigResourceType, name string, edits []mirror.Edit) kmsg.IncrementalAlterConfigsRequestResource {
-	res := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kind, ResourceName: name}
-	for _, e := range edits {
-		op := kmsg.IncrementalAlterConfigOpSet
-		if e.Value == nil {
-			op = kmsg.IncrementalAlterConfigOpDelete
-		}
-		res.Configs = append(res.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: e.Key, Op: op, Value: e.Value})
-	}
-	return res
-}
-
 // editState changes keys of mirroring.
 func (r *runner) editState(ctx context.Context, edits []mirror.Edit) error {
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
-	req.Resources = append(req.Resources, alterResource(kmsg.ConfigResourceTypeBroker, "", edits))
+	req.Resources = append(req.Resources, mirror.AlterResource(kmsg.ConfigResourceTypeBroker, "", edits))
 	res, err := call[*kmsg.IncrementalAlterConfigsResponse](ctx, r, r.o.Controller, req)
 	if err != nil {
 		return err

@@ -272,12 +272,9 @@ func shown(texts []string) (out []string) {
 }
 
 func (r *runner) reportProblems(ctx context.Context) {
-	s := &r.next
-	for _, p := range []mirror.Problem{s.Problem, s.Topics.Problem, s.Configs.Problem, s.Groups.Problem, s.ACLs.Problem} {
-		if p.Cause != "" && ctx.Err() == nil {
-			notice.Report(r.o.Logger, notice.MirrorLinkFailing, r.name, "cause", string(p.Cause), "err", p.Message)
-			return
-		}
+	if p := r.next.FirstProblem(); p.Cause != "" && ctx.Err() == nil {
+		notice.Report(r.o.Logger, notice.MirrorLinkFailing, r.name, "cause", string(p.Cause), "err", p.Message)
+		return
 	}
 	notice.Forget(r.o.Logger, notice.MirrorLinkFailing, r.name)
 }

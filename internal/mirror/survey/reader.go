@@ -361,16 +361,8 @@ func (r *Reader) Write(ctx context.Context, edits []mirror.Edit) error {
 	if len(r.writers) == 0 {
 		return errors.New("no broker that can mirror has responded")
 	}
-	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker}
-	for _, e := range edits {
-		change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: e.Key, Op: kmsg.IncrementalAlterConfigOpSet, Value: e.Value}
-		if e.Value == nil {
-			change.Op = kmsg.IncrementalAlterConfigOpDelete
-		}
-		resource.Configs = append(resource.Configs, change)
-	}
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
-	req.Resources = append(req.Resources, resource)
+	req.Resources = append(req.Resources, mirror.AlterResource(kmsg.ConfigResourceTypeBroker, "", edits))
 	broker := r.writers[r.failed%len(r.writers)]
 	resp, err := ask[*kmsg.IncrementalAlterConfigsResponse](ctx, r.o, broker, req)
 	if err == nil && len(resp.Resources) != 1 {

@@ -9,8 +9,8 @@ import (
 // Under weir.min.insync.racks no leader removes a site from an ISR. A cut between two sites that both reach the controller
 // therefore stops writes until one of them hands over. Both see the same thing, so the order of their names decides.
 
-// Patience is how long a site waits for the other one to hand over. The other may see no fault, or be unable to.
-const Patience Ticks = 8
+// SiteTimeout is how long a site waits for the other one to hand over. The other may see no fault, or be unable to.
+const SiteTimeout Ticks = 8
 
 // sides divides the replicas of a partition that are online. One in a third rack that reaches this broker is on both sides.
 type sides struct {
@@ -65,5 +65,5 @@ func (s *Situation) yields(r Replica, healthy Brokers) bool {
 		far[id] = healthy[id]
 	}
 	later := slices.ContainsFunc(d.far, func(id int32) bool { return s.Silent[id] && s.Racks.Rack(id) < s.Racks.Rack(s.Self) })
-	return s.others(r, far).TakeWrites() && (later || s.Waited >= Patience || s.Racks.Keeps(d.all, d.far))
+	return s.others(r, far).TakeWrites() && (later || s.Waited >= SiteTimeout || s.Racks.Keeps(d.all, d.far))
 }

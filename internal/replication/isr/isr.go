@@ -214,7 +214,7 @@ func (l *Leader) InFlight(p *Proposal) bool { return p != nil && l.pending == p 
 // min(min.insync.replicas, replication factor).
 func (l *Leader) Need() int { return min(int(l.minISR), len(l.a.Replicas)) }
 
-// Enough tells whether the committed ISR satisfies Need and the rule about racks.
+// Enough reports whether the committed ISR satisfies Need and the rule about racks.
 func (l *Leader) Enough() bool { return len(l.a.ISR) >= l.Need() && !l.tooFewRacks }
 
 // SetMinISR takes a changed min.insync.replicas; the high watermark may move.

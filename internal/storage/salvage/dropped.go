@@ -3,10 +3,8 @@ package salvage
 import (
 	"errors"
 	"fmt"
-	"hash/crc64"
 	"path/filepath"
 
-	"weir/internal/base/rng"
 	"weir/internal/base/vfs"
 	"weir/internal/storage"
 )
@@ -25,8 +23,7 @@ func (s *Store) KeepDropped(log *storage.Log, from int64, cause string, partial 
 		return c, err // made before a crash
 	}
 	c := Copy{Topic: log.Topic(), Partition: log.Partition(), From: from, End: o.LogEnd, KeptEnd: from, Time: s.Now().Round(0), Cause: cause}
-	seed := crc64.Checksum(fmt.Append(nil, c), crc64.MakeTable(crc64.ISO))
-	c.Path = filepath.Join(dir, storage.RenamedDirName(c.Topic, c.Partition, storage.Stray, rng.New(seed)))
+	c.Path = strayPath(dir, c)
 	free, _, err := s.FS.Free(dir)
 	if err != nil {
 		return c, err

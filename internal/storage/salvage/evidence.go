@@ -3,10 +3,8 @@ package salvage
 import (
 	"errors"
 	"fmt"
-	"hash/crc64"
 	"path/filepath"
 
-	"weir/internal/base/rng"
 	"weir/internal/base/vfs"
 	"weir/internal/storage"
 )
@@ -31,8 +29,7 @@ func (s *Store) KeepDamaged(topic string, partition int32, d *storage.Damage, p 
 		return "", fmt.Errorf("%s has no room for more evidence", dir)
 	}
 	c.Time, c.Cause = s.Now().Round(0), d.Error()
-	seed := crc64.Checksum(fmt.Append(nil, c, len(s.byDir[dir])), crc64.MakeTable(crc64.ISO))
-	c.Path = filepath.Join(dir, storage.RenamedDirName(topic, partition, storage.Stray, rng.New(seed)))
+	c.Path = strayPath(dir, c, len(s.byDir[dir]))
 	err = s.FS.MkdirAll(c.Path, 0o755)
 	if err == nil {
 		err = vfs.WriteFileAtomic(s.FS, filepath.Join(c.Path, fmt.Sprintf("%s.%d.damaged", d.File, p.Pos)), p.Damaged)

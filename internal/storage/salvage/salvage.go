@@ -74,8 +74,7 @@ func (s *Store) Keep(log *storage.Log, topic string, partition int32, from int64
 	from = max(from, log.LocalStart())
 	c := Copy{Topic: topic, Partition: partition, From: from, End: o.LogEnd, KeptEnd: from, Time: s.Now().Round(0), Refetched: refetch}
 	c.Committed = max(0, o.HighWatermark-from)
-	seed := crc64.Checksum(fmt.Append(nil, c, log.TopicID(), log.Epochs()), crc64.MakeTable(crc64.ISO))
-	c.Path = filepath.Join(dir, storage.RenamedDirName(topic, partition, storage.Stray, rng.New(seed)))
+	c.Path = strayPath(dir, c, log.TopicID(), log.Epochs())
 	room, err := s.room(dir, refetch)
 	if err != nil {
 		return c, err
@@ -226,4 +225,10 @@ func (s *Store) Expire(dir string, now time.Time) error {
 	}
 	_, refresh := s.List(dir)
 	return errors.Join(err, refresh)
+}
+
+// strayPath names a copy's folder after the copy and whatever else sets it apart, so that a simulation can repeat a run.
+func strayPath(dir string, c Copy, distinct ...any) string {
+	seed := crc64.Checksum(fmt.Append(nil, append([]any{c}, distinct...)...), crc64.MakeTable(crc64.ISO))
+	return filepath.Join(dir, storage.RenamedDirName(c.Topic, c.Partition, storage.Stray, rng.New(seed)))
 }

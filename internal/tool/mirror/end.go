@@ -21,11 +21,7 @@ const recentContact = 5 * time.Second
 
 // end is --promote and --failover.
 func (s *session) end(ctx context.Context) error {
-	link, err := s.link()
-	if err != nil {
-		return err
-	}
-	topics, selects, err := s.chosen()
+	link, topics, selects, err := s.chosen()
 	if err != nil {
 		return err
 	}

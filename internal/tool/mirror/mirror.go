@@ -154,21 +154,25 @@ func (s *session) link() (*mirror.Link, error) {
 	return nil, short.NotFound("link", s.o.Name, known, "weir mirror --list shows the links; they are on the cluster that has the copies")
 }
 
-// chosen returns the link's topics that --topics selects, and that selection, which is nil without the flag.
-func (s *session) chosen() ([]survey.Topic, func(string) bool, error) {
+// chosen returns the link, those of its topics that --topics selects, and that selection, which is nil without the flag.
+func (s *session) chosen() (*mirror.Link, []survey.Topic, func(string) bool, error) {
+	link, err := s.link()
+	if err != nil {
+		return nil, nil, nil, err
+	}
 	topics := s.view.Mirrors(s.o.Name)
 	if s.o.Topics == nil {
-		return topics, nil, nil
+		return link, topics, nil, nil
 	}
 	selection := mirror.Link{Name: s.o.Name, Counter: 1, Topics: alternatives(*s.o.Topics)}
 	if err := compile(&selection); err != nil {
-		return nil, nil, err
+		return nil, nil, nil, err
 	}
 	topics = slices.DeleteFunc(topics, func(t survey.Topic) bool { return !selection.SelectsTopic(t.Name) })
 	if len(topics) == 0 {
-		return nil, nil, cli.Failf("--topics %s matches no topic of link %s", cli.Quote(*s.o.Topics), s.o.Name)
+		return nil, nil, nil, cli.Failf("--topics %s matches no topic of link %s", cli.Quote(*s.o.Topics), s.o.Name)
 	}
-	return topics, selection.SelectsTopic, nil
+	return link, topics, selection.SelectsTopic, nil
 }
 
 func compile(link *mirror.Link) error {

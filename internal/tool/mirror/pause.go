@@ -14,11 +14,7 @@ import (
 )
 
 func (s *session) pause(ctx context.Context) error {
-	link, err := s.link()
-	if err != nil {
-		return err
-	}
-	topics, selects, err := s.chosen()
+	link, topics, selects, err := s.chosen()
 	if err != nil {
 		return err
 	}
@@ -77,11 +73,7 @@ func (s *session) change(ctx context.Context, changes []mirror.Topic) error {
 }
 
 func (s *session) resume(ctx context.Context) error {
-	link, err := s.link()
-	if err != nil {
-		return err
-	}
-	topics, selects, err := s.chosen()
+	link, topics, selects, err := s.chosen()
 	if err != nil {
 		return err
 	}

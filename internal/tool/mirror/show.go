@@ -27,11 +27,7 @@ func (s *session) list(context.Context) error {
 }
 
 func (s *session) describe(context.Context) error {
-	link, err := s.link()
-	if err != nil {
-		return err
-	}
-	topics, _, err := s.chosen()
+	link, topics, _, err := s.chosen()
 	if err != nil {
 		return err
 	}
