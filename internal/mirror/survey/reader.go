@@ -122,6 +122,9 @@ func (r *Reader) State(ctx context.Context, broker int32) (mirror.Set, error) {
 	}
 	values := map[string]string{}
 	for _, resource := range resp.Resources {
+		if resp.Version == 0 && resource.ErrorCode == kerr.InvalidRequest.Code { // before Kafka 1.1 there is no default broker
+			return mirror.Set{}, ErrUnsupported
+		}
 		if err := refusal(resource.ErrorCode, resource.ErrorMessage); err != nil {
 			return mirror.Set{}, err
 		}

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
@@ -117,6 +118,20 @@ func TestReadNeverGoesBack(t *testing.T) {
 		f.behind = step.behind
 		if _, err := r.Read(t.Context()); !errors.Is(err, step.want) {
 			t.Errorf("with %v: %v", step.behind, err)
+		}
+	}
+}
+
+// Apache Kafka 1.0.2 refuses the default broker. A newer broker gives the same code for a response that is too large.
+func TestOnlyAnOldBrokersRefusalMeansUnsupported(t *testing.T) {
+	for version, want := range []error{ErrUnsupported, kerr.InvalidRequest} {
+		do := func(context.Context, int32, kmsg.Request) (kmsg.Response, error) {
+			rows := []kmsg.DescribeConfigsResponseResource{{ErrorCode: kerr.InvalidRequest.Code}}
+			return &kmsg.DescribeConfigsResponse{Version: int16(version), Resources: rows}, nil
+		}
+		r := NewReader(Options{Do: do, Clock: clock.System{}, Timeout: time.Hour})
+		if _, err := r.State(t.Context(), AnyBroker); !errors.Is(err, want) {
+			t.Errorf("version %d: %v, want %v", version, err, want)
 		}
 	}
 }
