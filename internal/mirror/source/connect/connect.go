@@ -13,6 +13,7 @@ import (
 	"net"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"weir/internal/base/clock"
@@ -52,15 +53,21 @@ func NewDialer(properties map[string]string, o Options) (source.Dialer, error) {
 	if clientID == "" {
 		clientID = defaultClientID
 	}
+	var current atomic.Pointer[peer.Security]
+	current.Store(&security)
 	return func(ctx context.Context, to source.Endpoint) (source.Conn, error) {
 		conn, err := peer.Open(ctx, peer.Options{
-			Addresses: func() []string { return []string{to.Address} }, Security: security, ClientID: clientID, Lend: to.Bulk,
+			Addresses: func() []string { return []string{to.Address} }, Security: *current.Load(), ClientID: clientID, Lend: to.Bulk,
 			Dial: o.Dial, DialTimeout: dialTimeout, Clock: o.Clock, Logger: o.Logger,
 		})
 		switch {
 		case err == nil:
 			return conn, nil
 		case peer.IsTLS(err):
+			// A file may hold a renewed certificate by now. If it cannot be read, the last settings stay.
+			if renewed, err := o.tls(properties); err == nil {
+				current.Store(&peer.Security{TLS: renewed, SASL: security.SASL})
+			}
 			return nil, fmt.Errorf("%w: %s", source.ErrTLS, source.Text(err.Error()))
 		case peer.KindOf(err) == peer.Rejected:
 			return nil, fmt.Errorf("%w: %s", source.ErrLogin, source.Text(err.Error()))
@@ -69,32 +76,45 @@ func NewDialer(properties map[string]string, o Options) (source.Dialer, error) {
 	}, nil
 }
 
+func protocolOf(properties map[string]string) string {
+	return strings.ToUpper(strings.TrimSpace(properties["security.protocol"]))
+}
+
 func (o Options) security(properties map[string]string) (s peer.Security, err error) {
+	if s.TLS, err = o.tls(properties); err == nil && strings.HasPrefix(protocolOf(properties), "SASL") {
+		s.SASL, err = login.Client(properties, login.Environment{Properties: o.shared(), CheckFile: o.checkFile, Clock: o.Clock, Logger: o.Logger})
+	}
+	return s, err
+}
+
+// tls returns nil for a protocol without TLS.
+func (o Options) tls(properties map[string]string) (func(host string) *tls.Config, error) {
+	switch protocol := protocolOf(properties); protocol {
+	case "", "PLAINTEXT", "SASL_PLAINTEXT":
+		return nil, nil
+	case "SSL", "SASL_SSL":
+	default:
+		return nil, fmt.Errorf("security.protocol is %s, but it can be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", source.Text(protocol))
+	}
+	if path := strings.TrimSpace(properties[keyKeystore]); path != "" {
+		if err := o.checkFile(keyKeystore, path); err != nil {
+			return nil, err
+		}
+	}
+	config, err := tlsconfig.Tool(properties, tlsconfig.Environment{JavaProperties: o.shared(), Logger: o.Logger})
+	if err != nil {
+		return nil, err
+	}
+	return func(host string) *tls.Config { return tlsconfig.ForHost(config, host) }, nil
+}
+
+// shared returns the Java properties without those that name the broker's credentials.
+func (o Options) shared() map[string]string {
 	java := maps.Clone(o.JavaProperties)
 	maps.DeleteFunc(java, func(name, _ string) bool {
 		return name == jaas.FileProperty || strings.HasPrefix(name, "javax.net.ssl.keyStore")
 	})
-	protocol := strings.ToUpper(strings.TrimSpace(properties["security.protocol"]))
-	switch protocol {
-	case "", "PLAINTEXT", "SASL_PLAINTEXT":
-	case "SSL", "SASL_SSL":
-		if path := strings.TrimSpace(properties[keyKeystore]); path != "" {
-			if err := o.checkFile(keyKeystore, path); err != nil {
-				return s, err
-			}
-		}
-		config, err := tlsconfig.Tool(properties, tlsconfig.Environment{JavaProperties: java, Logger: o.Logger})
-		if err != nil {
-			return s, err
-		}
-		s.TLS = func(host string) *tls.Config { return tlsconfig.ForHost(config, host) }
-	default:
-		return s, fmt.Errorf("security.protocol is %s, but it can be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", source.Text(protocol))
-	}
-	if strings.HasPrefix(protocol, "SASL") {
-		s.SASL, err = login.Client(properties, login.Environment{Properties: java, CheckFile: o.checkFile, Clock: o.Clock, Logger: o.Logger})
-	}
-	return s, err
+	return java
 }
 
 // checkFile refuses a file of credentials that is not meant for links.
