@@ -4,7 +4,8 @@
 //	part.go     one partition: its core (package track), where it is fetched from, and its status
 //	local.go    reads and writes of its replica
 //	link.go     one task for each link finds the source's leaders
-//	fetcher.go  one task for each connection fetches and appends
+//	fetcher.go  one task for each connection plans and sends the fetches
+//	results.go  what it does with their results
 //
 // A partition that fails leaves its fetcher, and its link finds it one again after a pause of its own. The order of locks is
 // part, then link or Copier. None is held during a request or a write.
@@ -63,7 +64,7 @@ type Tuning struct {
 func DefaultTuning() Tuning {
 	return Tuning{
 		Timeout: 30 * time.Second, MaxWait: 500 * time.Millisecond, MinBackoff: 10 * time.Millisecond, MaxBackoff: time.Second,
-		Refresh: 10 * time.Second, Grace: 10 * time.Second, MinFetch: 2 << 20, MaxUnreplicated: 16 << 20,
+		Refresh: 30 * time.Second, Grace: 10 * time.Second, MinFetch: 2 << 20, MaxUnreplicated: 16 << 20,
 	}
 }
 

@@ -206,3 +206,48 @@ func TestRefusesAnotherCluster(t *testing.T) {
 		}
 	})
 }
+
+func TestSilentLeaderShowsAsLagAndIsReplaced(t *testing.T) {
+	eachRelease(t, func(r *rig) {
+		r.start()
+		if r.change(func() { r.source.hung = 1 }); r.status().LagMs < 2000 {
+			r.Fatalf("%+v", r.status())
+		}
+		r.change(func() { r.source.leader, r.log.epoch = 2, 1; r.fill(1) })
+		r.wantSame()
+	})
+}
+
+func TestDeposedLeaderDoesNotEndADrain(t *testing.T) {
+	eachRelease(t, func(r *rig) {
+		r.fill(3)
+		r.start()
+		r.change(func() {
+			r.source.stale, r.source.staleLog = 1, new(*r.log)
+			r.source.leader, r.log.epoch = 2, 1
+			r.fill(1)
+		})
+		if r.enter(mirror.Draining); r.status().Done && r.status().End < 4 {
+			r.Fatalf("%+v", r.status())
+		}
+		if r.change(func() { r.source.stale = 0 }); !r.status().Done {
+			r.Fatalf("%+v", r.status())
+		}
+		r.wantSame()
+	})
+}
+
+func TestLongLinkGetsLargerFetchesAndMoreConnections(t *testing.T) {
+	withRig(t, kafka4, 4, func(r *rig) {
+		r.source.roundTrip, r.tuning.MinFetch = 80*time.Millisecond, 1000
+		r.fill(5000) // 400 fetches of the smallest size
+		r.start()
+		r.wantCaughtUp()
+		l := r.copier.parts[topicID][0].link
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if len(l.fetchers) < 4 {
+			r.Fatalf("%d connections", len(l.fetchers))
+		}
+	})
+}

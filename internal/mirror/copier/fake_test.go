@@ -68,7 +68,7 @@ func (l *sourceLog) compact(from, to int64) {
 	l.batches = slices.DeleteFunc(l.batches, func(b batch.Batch) bool { return b.BaseOffset() >= from && b.BaseOffset() < to })
 }
 
-// fakeSource is a cluster of one broker with the topic "t".
+// fakeSource is a cluster with the topic "t". All its brokers have the same logs.
 type fakeSource struct {
 	release
 	mu      sync.Mutex
@@ -76,7 +76,12 @@ type fakeSource struct {
 	id      uuid.UUID
 	logs    []*sourceLog
 	down    bool
-	life    int // connections of an earlier one are dead
+	leader  int32
+	// hung is a broker that takes fetches and never responds; stale one whose metadata says that it leads in epoch 0.
+	hung, stale int32
+	staleLog    *sourceLog
+	roundTrip   time.Duration
+	life        int // connections of an earlier one are dead
 	// throttleMs answers the next fetch, which is then empty.
 	throttleMs int32
 
@@ -94,18 +99,19 @@ func (s *fakeSource) change(f func()) {
 
 var errDown = errors.New("the source is down")
 
-func (s *fakeSource) dial(context.Context, source.Endpoint) (source.Conn, error) {
+func (s *fakeSource) dial(_ context.Context, to source.Endpoint) (source.Conn, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.dials++; s.down {
 		return nil, errDown
 	}
-	return &fakeConn{s: s, life: s.life}, nil
+	return &fakeConn{s: s, life: s.life, broker: int32(to.Address[len("source")] - '0')}, nil
 }
 
 type fakeConn struct {
 	s       *fakeSource
 	life    int
+	broker  int32
 	session map[int32]*cached
 }
 
@@ -117,12 +123,23 @@ type cached struct {
 
 func (c *fakeConn) Close() {}
 
+func (c *fakeConn) hangs() bool {
+	c.s.mu.Lock()
+	defer c.s.mu.Unlock()
+	return c.s.hung == c.broker
+}
+
 func (c *fakeConn) MaxVersion(key kmsg.Key) int16 {
 	return map[kmsg.Key]int16{kmsg.Fetch: c.s.fetch, kmsg.Metadata: c.s.metadata, kmsg.ListOffsets: 2}[key]
 }
 
 func (c *fakeConn) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	s := c.s
+	time.Sleep(s.roundTrip)
+	if _, fetch := req.(*kmsg.FetchRequest); fetch && c.hangs() {
+		<-ctx.Done()
+		return nil, context.Cause(ctx)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.down || c.life != s.life {
@@ -143,11 +160,15 @@ func (c *fakeConn) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, err
 		t.TopicID = s.id
 	}
 	for i, l := range s.logs {
-		t.Partitions = append(t.Partitions, kmsg.MetadataResponseTopicPartition{Partition: int32(i), Leader: 1, LeaderEpoch: l.epoch})
+		p := kmsg.MetadataResponseTopicPartition{Partition: int32(i), Leader: s.leader, LeaderEpoch: l.epoch}
+		if c.broker == s.stale {
+			p.Leader, p.LeaderEpoch = c.broker, 0
+		}
+		t.Partitions = append(t.Partitions, p)
 	}
 	return &kmsg.MetadataResponse{
 		Version: s.metadata, ClusterID: new("source"), Topics: []kmsg.MetadataResponseTopic{t},
-		Brokers: []kmsg.MetadataResponseBroker{{NodeID: 1, Host: "source", Port: 9092}},
+		Brokers: []kmsg.MetadataResponseBroker{{NodeID: 1, Host: "source1", Port: 9092}, {NodeID: 2, Host: "source2", Port: 9092}},
 	}, nil
 }
 
@@ -208,6 +229,9 @@ func (c *fakeConn) read(req *kmsg.FetchRequest, order []int32) (all []kmsg.Fetch
 	total := 0
 	for _, i := range order {
 		q, l := c.session[i], c.s.logs[i]
+		if c.broker == c.s.stale {
+			l = c.s.staleLog
+		}
 		p := kmsg.FetchResponseTopicPartition{Partition: i, ErrorCode: l.code, HighWatermark: l.end - l.uncommitted, LogStartOffset: l.start}
 		switch {
 		case req.Version >= 13 && q.id != c.s.id:

@@ -19,8 +19,11 @@ import (
 	"weir/internal/protocol/uuid"
 )
 
-// longLinkConnections is the number of connections to each leader across a long link, where socket buffers limit each one.
-const longLinkConnections = 8
+// On a long link socket buffers limit each connection, so a backlog is spread over several to each leader.
+const (
+	longRoundTrip       = 4 * time.Millisecond
+	longLinkConnections = 8
+)
 
 // maxWitnesses is how many of the source's brokers are asked who leads a partition that is being drained.
 const maxWitnesses = 3
@@ -88,19 +91,19 @@ type lookup struct {
 func (l *link) run(ctx context.Context) {
 	o := &l.c.o
 	var parts []*part
-	refreshAt, spread := o.Clock.Now().Add(o.Refresh), false
+	refreshedAt, spread := o.Clock.Now(), false
 	for ctx.Err() == nil {
 		l.mu.Lock()
 		parts, l.added = append(parts, l.added...), nil
 		l.mu.Unlock()
 		now := o.Clock.Now()
-		all := !now.Before(refreshAt) || spread != l.long.Load()
+		next := l.nextRefresh(now, refreshedAt)
+		all := !now.Before(next) || spread != l.long.Load()
 		if all {
-			refreshAt, spread = now.Add(o.Refresh), l.long.Load()
+			refreshedAt, spread, next = now, l.long.Load(), now.Add(o.Refresh)
 		}
 		var due []lookup
-		var next time.Time
-		if parts, due, next = l.findDue(parts, now, all, refreshAt); len(due) > 0 {
+		if parts, due, next = l.findDue(parts, now, all, next); len(due) > 0 {
 			l.locate(ctx, due, all)
 			clock.Sleep(ctx, o.Clock, o.MinBackoff)
 			continue
@@ -112,6 +115,28 @@ func (l *link) run(ctx context.Context) {
 	if l.client != nil {
 		l.client.Close()
 	}
+}
+
+// nextRefresh returns when to look up all leaders, or to decide that again. A broker whose machine has died sends no error, so an
+// overdue response brings that time forward.
+func (l *link) nextRefresh(now, refreshedAt time.Time) time.Time {
+	o := &l.c.o
+	next := refreshedAt.Add(o.Refresh)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, f := range l.fetchers {
+		since := now
+		if asked := f.waitingSince.Load(); asked != nil {
+			since = *asked
+		}
+		if refreshedAt.After(since) {
+			since = refreshedAt
+		}
+		if overdue := since.Add(o.MaxWait + 2*o.MaxBackoff); overdue.Before(next) {
+			next = overdue
+		}
+	}
+	return next
 }
 
 // findDue returns the partitions that still belong to the link, those to look up now, and when to look again, at the latest at next.

@@ -27,7 +27,17 @@ func (p *part) log() track.Log {
 
 func (p *part) hasOpenTransaction() bool { return p.replica.Log().FirstUnstable() >= 0 }
 
-// readTail reads the log's entries from one offset to another.
+// beganEmpty reports whether the log holds nothing from before the topic became a mirror.
+func (p *part) beganEmpty(t *mirror.Topic) bool {
+	if int(p.replica.ID()) >= len(t.Starts) {
+		return true
+	}
+	l := p.replica.Log()
+	epoch, known := l.EpochAt(l.LogStart())
+	return l.LogStart() == l.LogEnd() || known && epoch >= t.Starts[p.replica.ID()].Epoch
+}
+
+// readTail reads the log's entries from one offset to another. It fails with reader.ErrPending while remote ones are loaded.
 func (p *part) readTail(from, end int64) (*track.Tail, error) {
 	buf := p.c.o.Buffers.Get()
 	defer p.c.o.Buffers.Put(buf)

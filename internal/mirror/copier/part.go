@@ -66,7 +66,7 @@ func (p *part) configure(t *mirror.Topic, l *link, problem mirror.Problem) {
 	if l != nil && t.Counter != p.checked {
 		p.checked = t.Counter
 		s := track.Settings{Accepted: t.AcceptGaps[p.replica.ID()], Draining: t.State == mirror.Draining}
-		if t.SinceMs > 0 && int(p.replica.ID()) >= len(t.Starts) {
+		if t.SinceMs > 0 && p.beganEmpty(t) {
 			s.Since = time.UnixMilli(t.SinceMs)
 		}
 		p.core.Configure(s)
@@ -141,7 +141,7 @@ func (p *part) status() (mirror.Status, bool) {
 		Counter: p.topic.Counter, State: p.topic.State, End: progress.Committed,
 	}
 	open, log := p.hasOpenTransaction(), p.log()
-	p.core.Describe(p.c.o.Clock.Now(), log, p.watched, &s)
+	p.core.Describe(p.c.o.Clock.Now(), log, 4*p.c.o.MaxWait, &s)
 	if p.problem.Cause != "" || p.link == nil {
 		s.Retry = p.problem
 	}

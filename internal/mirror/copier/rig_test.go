@@ -16,6 +16,7 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/source"
+	"weir/internal/network/window"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/isr"
@@ -51,7 +52,7 @@ func eachRelease(t *testing.T, test func(r *rig)) {
 func withRig(t *testing.T, v release, partitions int, test func(r *rig)) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &rig{T: t, img: image.New(), tuning: DefaultTuning(), isr: []int32{1}, stop: func() {}}
-		r.source = &fakeSource{release: v, id: sourceID, changed: make(chan struct{})}
+		r.source = &fakeSource{release: v, id: sourceID, leader: 1, changed: make(chan struct{})}
 		fs := memfs.New()
 		r.check(fs.MkdirAll("/data", 0o755))
 		for i := range partitions {
@@ -71,7 +72,7 @@ func withRig(t *testing.T, v release, partitions int, test func(r *rig)) {
 			r.source.logs = append(r.source.logs, &sourceLog{})
 		}
 		r.log = r.source.logs[0]
-		from, err := mirror.NewSource([]string{"source:9092"}, nil)
+		from, err := mirror.NewSource([]string{"source1:9092"}, nil)
 		r.check(err)
 		topic := mirror.Topic{ID: topicID, Link: "l", State: mirror.Mirroring, Counter: 1, SinceMs: time.Now().UnixMilli()}
 		if v == kafka4 {
@@ -120,7 +121,7 @@ func (r *rig) start() {
 	r.epoch++
 	r.copier = New(Options{
 		ClusterID: "destination", Connect: func(mirror.Source) (source.Dialer, error) { return r.source.dial, nil },
-		Buffers: new(batch.Pool), Clock: clock.System{}, Logger: slog.New(slog.DiscardHandler), Tuning: r.tuning,
+		Windows: window.NewBudget(1 << 20), Buffers: new(batch.Pool), Clock: clock.System{}, Logger: slog.New(slog.DiscardHandler), Tuning: r.tuning,
 	})
 	r.copier.Apply(r.img, image.NewDelta(r.img))
 	for _, replica := range r.replicas {

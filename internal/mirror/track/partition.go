@@ -85,14 +85,15 @@ type Partition struct {
 	grace    time.Duration
 	settings Settings
 
-	phase    phase
-	verified bool  // the last response continued the log
-	fenced   bool  // as in the last response
-	floor    int64 // the source's log start, if Located has given it since the last Reset
-	refused  int64 // the offset that was out of range
-	span     int64 // offsets in the tail to compare
-	remote   bool  // the tail may reach into remote storage
-	compare  *comparison
+	phase        phase
+	verified     bool  // the last response continued the log
+	fenced       bool  // as in the last response
+	floor        int64 // the source's log start, if Located has given it since the last Reset
+	refused      int64 // the offset that was out of range
+	probeRefused bool  // it was beyond the log's end
+	span         int64 // offsets in the tail to compare
+	remote       bool  // the tail may reach into remote storage
+	compare      *comparison
 
 	anchor    fingerprint
 	anchorAt  int64       // the log's end that anchor belongs to
@@ -205,14 +206,10 @@ func (p *Partition) Next(log Log) Ask {
 }
 
 // OutOfRange takes the source's refusal of a Fetch.
-func (p *Partition) OutOfRange(ask Ask, log Log) {
-	probed := p.phase == probing
+func (p *Partition) OutOfRange(ask Ask) {
+	p.probeRefused = p.phase == probing
 	p.unverify()
-	if probed {
-		p.probedAt = log.End
-	} else {
-		p.phase, p.refused = locating, ask.Offset
-	}
+	p.phase, p.refused = locating, ask.Offset
 }
 
 // Located takes the source's log start. It returns false if the driver should find the leader again and retry after a pause.
@@ -220,7 +217,9 @@ func (p *Partition) Located(now time.Time, log Log, start int64) bool {
 	p.sourceStart, p.contact = start, now
 	firstCopy := log.End == 0 && !p.followed
 	switch {
-	case start <= p.refused:
+	case p.probeRefused && start <= log.End: // only a leader says where its log begins, but a follower may refuse a fetch too
+		p.probedAt, p.floor, p.phase = log.End, start, unverified
+	case !p.probeRefused && start <= p.refused:
 		p.Doubt(now, mirror.Problem{Cause: mirror.Diverged, Message: fmt.Sprintf(
 			"the source's log ends before offset %d, where the mirror's does: it has lost records, or the topic was created again", log.End)})
 		return false
@@ -333,13 +332,13 @@ func (p *Partition) Heard(askedAt, at time.Time, log Log) {
 // Drained reports whether the source, asked after Configure, had exactly the log's records.
 func (p *Partition) Drained(log Log) bool { return p.drainedAt == log.End && p.sourceEnd <= log.End }
 
-// Describe fills in what the partition knows of its source. connected says that a fetch for it is waiting there.
-func (p *Partition) Describe(now time.Time, log Log, connected bool, s *mirror.Status) {
+// Describe fills in what the partition knows of its source. If it was caught up less than slack ago, it has no lag.
+func (p *Partition) Describe(now time.Time, log Log, slack time.Duration, s *mirror.Status) {
 	s.SourceStart, s.SourceEnd, s.Stop, s.Retry, s.ContactAgeMs = p.sourceStart, p.sourceEnd, p.stop, p.retry, -1
 	if !p.contact.IsZero() {
 		s.ContactAgeMs = now.Sub(p.contact).Milliseconds()
 	}
-	if connected && p.sourceEnd == log.Committed {
+	if p.sourceEnd == log.Committed && now.Sub(p.contact) < slack {
 		return
 	}
 	if age, known := p.age(now, log.Committed, p.history.lastStampMs); known {
