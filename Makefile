@@ -31,7 +31,7 @@ override WEIR_ORACLE := $(abspath $(or $(WEIR_ORACLE),test/kafka/run))
 export WEIR_ORACLE
 
 .PHONY: build install uninstall dist test-addresses test-packaging vet check test race lint kafka kafka-diff interop-deps interop-short interop interop-full suites soak \
-	sim sim-mutations fuzz bench bench-console bench-limits bench-faults soak-detector bench-go generate clean portable test-long newest-librdkafka race-faults full-internal full-overload
+	sim sim-mirror sim-mutations fuzz bench bench-console bench-limits bench-faults soak-detector bench-go generate clean portable test-long newest-librdkafka race-faults full-internal full-overload
 .NOTPARALLEL:
 
 build: ## one static binary in bin/
@@ -147,7 +147,7 @@ full-%: interop-deps ## the long form of one folder of test/
 
 # Every folder of test/ with tests is a part, so a new one cannot be forgotten. Without WEIR_SUITES, full-suites skips its tests.
 FOLDERS := $(filter-out addresses long packaging,$(sort $(patsubst test/%/,%,$(dir $(wildcard test/*/*_test.go)))))
-ALL_PARTS := kafka-diff sim sim-mutations fuzz race-faults full-internal $(FOLDERS:%=full-%) newest-librdkafka test-addresses test-packaging
+ALL_PARTS := kafka-diff sim sim-mirror sim-mutations fuzz race-faults full-internal $(FOLDERS:%=full-%) newest-librdkafka test-addresses test-packaging
 PARTS ?= $(ALL_PARTS)
 
 test-long: ## everything that CI leaves out, for hours; continues after a failure, resumes, and ends with a table; PARTS="A B" runs some
@@ -159,6 +159,9 @@ sim: ## 2,000 seeds of a whole cluster in one goroutine; seeds of the power-cut 
 
 sim-tiered: ## 10,000 seeds with tiered storage on a store that fails
 	$(GO) test -count=1 -timeout 120m -run 'TestSeeds$$' -v ./internal/sim -only Tiered:true -seeds 160000
+
+sim-mirror: ## 5,000 seeds with two clusters, of which one mirrors the other and takes over
+	$(GO) test -count=1 -timeout 120m -run 'TestMirrorSeeds$$' -v ./internal/sim -seeds 5000
 
 sim-mutations: ## plants each bug of internal/sim/mutations.txt and lets the simulation find it
 	WEIR_MUTATIONS=. $(GO) test -count=1 -timeout 120m -run 'TestMutations$$' -v ./internal/sim

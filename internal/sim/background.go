@@ -72,6 +72,9 @@ func (n *node) startBackground(recovering bool) {
 	if n.w.set.Tiered {
 		start(n.runTiering)
 	}
+	if n.w.set.Mirrored {
+		start(n.runMirroring)
+	}
 	if recovering {
 		start(func(ctx context.Context) {
 			clock.Sleep(ctx, n.clock, n.w.between(0, 150))
@@ -93,6 +96,7 @@ func (n *node) stopBackground() {
 
 // maintainLogs runs retention and writes checkpoints. The product only logs a failed write, and tries again.
 func (n *node) maintainLogs() {
+	n.checkStops()
 	err := n.dirs.WriteHighWatermarks()
 	if n.chores%2 == 0 {
 		n.replicas.Retain(n.replicas.DeletionTime())

@@ -124,7 +124,9 @@ func (a *admin) lookAt(img *image.Image) {
 			parts = append(parts, part{id: id, topic: name, name: fmt.Sprintf("%s-%d", name, p), wild: name == wildTopic})
 		}
 	}
-	a.ready = true
+	if a.ready = true; a.w.side != nil { // it follows all topics
+		return
+	}
 	a.w.check.follow(parts)
 	if a.w.set.Storage {
 		a.w.startWriters()

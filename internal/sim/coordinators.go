@@ -42,7 +42,10 @@ func (n *node) openCoordinators() *coordinators {
 	c.txns = txns.New(txns.Options{
 		Config: &txn.Config{MaxTimeout: time.Minute, AbortEvery: 50 * time.Millisecond, Expiration: time.Hour, ExpireEvery: time.Hour},
 		NodeID: n.id, Partitions: 1, LoadBuffer: 300, Timeout: timeout, Image: images.Image,
-		NewID: func(context.Context) (int64, error) {
+		NewID: func(ctx context.Context) (int64, error) {
+			if w.set.Mirrored {
+				return n.mirroring.ids.Next(ctx)
+			}
 			w.producerID++
 			return w.producerID, nil
 		},
@@ -63,7 +66,7 @@ func (n *node) openCoordinators() *coordinators {
 			Share:    share.Config{MaxSize: 100, InitializeRetry: memberMs * time.Millisecond, Settings: members},
 		},
 		Partitions: 1, Timeout: timeout, LoadBuffer: 300, Image: images.Image, Txns: c.txns, ShareState: c.shareState.Client,
-		Buffers: w.batches, Clock: stallingClock{n.clock, &w.offsets}, Rand: w.dice.Split(), Logger: n.logger,
+		Buffers: w.batches, Clock: stallingClock{n.clock, &w.offsets}, Rand: w.dice.Split(), Logger: n.logger, CatchUp: n.catchUp,
 	})
 	c.markers.Groups = c.groups
 	return c

@@ -61,7 +61,7 @@ func (cs *copies) apply(s *tier.Segment) error {
 	w, c := cs.w, cs.byID[s.ID.String()]
 	switch {
 	case c == nil && s.State == tier.CopyStarted:
-		c = &remoteCopy{Segment: *s, l: w.ledgerByID(s.Partition.TopicID)}
+		c = &remoteCopy{Segment: *s, l: w.ledgerByID(s.Partition.TopicID, s.Partition.Index)}
 		if c.l == nil || c.l.remote == nil || c.l.t.name != s.Partition.String() {
 			return fmt.Errorf("%v belongs to no tiered topic", c)
 		}

@@ -54,6 +54,21 @@
 //	tierreads.go  reads and lookups by time through the handlers
 //	tierrun.go    changes of settings, deletion of topics, and the progress that is required once faults end
 //
+// # Mirror runs
+//
+// Seeds from [FirstMirrorSeed] on run two clusters on one timeline, each with the faults of a storage run, real coordinators and
+// real producer ids. The second mirrors the first with the real copier and link, and an operator runs the real cutover.
+//
+//	mirrorsettings.go  the settings and the cases that must occur; mirrornode.go: the wiring
+//	mirrorlink.go      connections to the other cluster, with the API versions of old releases, and their faults
+//	mirrorrun.go       the story, changes of the source's topics, and the progress that is required once faults end
+//	operator.go        promote, failover and reverse, also killed midway or run twice; pauses and accepted gaps
+//	publishers.go      producers whose ids collide, transactions over several partitions, and writes that a mirror must refuse
+//	mirrormodel.go     compares each committed batch with the source's model, and requires a reason for each stop
+//	branches.go        the histories of a source with unclean elections
+//	reversal.go        what a reversal drops and keeps
+//	mirroroffsets.go   a consumer, and the offsets that the link copies
+//
 // # What stands in for the product
 //
 // The connections (packages peer and network) and the wiring of package broker are this
@@ -69,5 +84,6 @@
 //	go test ./internal/sim -v -run 'TestSeeds$' -only Tiered:true -seeds 160000  10,000 tiered seeds
 //	go test ./internal/sim -v -run 'TestSeed$' -seed 77           one seed, with its log
 //	make sim                                                      2,000 seeds and how often what happened
+//	make sim-mirror                                               5,000 seeds with two clusters
 //	make sim-mutations                                            plants the bugs of mutations.txt and finds them
 package sim

@@ -22,6 +22,11 @@ type ledger struct {
 	remote  *remoteTier // nil unless the topic is tiered
 	retired bool        // the topic is deleted
 
+	// Of a run with two clusters.
+	mirror   *mirrored // nil unless the partition is or was a mirror
+	branches branches  // nil without unclean elections
+	closed   bool      // producers leave it alone
+
 	highestStart    int64     // of any replica, in any history
 	forkedAt        int64     // where the log of the last unclean leader ended
 	leaderlessSince time.Time // see unblockElection
@@ -81,7 +86,7 @@ func (l *ledger) replicaOn(n *node) *partition.Replica {
 		return nil
 	}
 	r, err := n.replicas.Replica(l.t.id.Topic, l.t.id.Partition)
-	if err != nil || r.Status().LeaderEpoch < l.t.unclean {
+	if err != nil || r.Status().LeaderEpoch < l.t.unclean || l.mirror.holdsDropped(r.Log()) {
 		return nil
 	}
 	return r
@@ -107,6 +112,9 @@ func (l *ledger) observe(n *node) {
 		l.highestStart = max(l.highestStart, log.LogStart())
 		l.mayStart = max(l.mayStart, min(l.highestStart, l.forkedAt))
 	}
+	if w.side != nil {
+		l.observeMirroring(n)
+	}
 	if r == nil {
 		notes.inSync = false
 		return
@@ -124,6 +132,9 @@ func (l *ledger) observe(n *node) {
 	o := log.Tiers()
 	if s.Leading || notes.ledIn == n.run {
 		l.learn(n, o.HighWatermark)
+	}
+	if l.isMirror() {
+		l.mirror.allowStart()
 	}
 	if notes.ledIn = 0; s.Leading {
 		notes.ledIn = n.run
@@ -223,6 +234,9 @@ func (l *ledger) outcomeAhead(n *node, pid, end int64) visibility {
 
 // learn commits what a leader holds below its high watermark.
 func (l *ledger) learn(n *node, highWatermark int64) {
+	if l.isMirror() && !l.mirror.followRestart(n, highWatermark) {
+		return
+	}
 	for l.end() < highWatermark && l.w.err == nil {
 		b, ok := l.notes(n).written[l.end()]
 		if !ok {
@@ -238,16 +252,27 @@ func (l *ledger) learn(n *node, highWatermark int64) {
 
 // accept commits a batch, and follows the remote segments if it describes some.
 func (l *ledger) accept(b batch.Batch) error {
-	if err := l.commit(b, l.w.clock.Now()); err != nil || l.kind != copiesTopic {
-		return err
+	if l.mirror != nil {
+		return l.mirror.accept(b)
 	}
-	return l.w.copies.learn(b)
+	err := l.commit(b, l.w.clock.Now())
+	switch {
+	case err == nil && l.kind == copiesTopic:
+		return l.w.copies.learn(b)
+	case err == nil && l.kind == offsetsTopic:
+		return l.w.side.learnOffsets(b)
+	}
+	return err
 }
 
 // electedUncleanly begins the model again with the winner's log if the topic allows losses. For other topics the fault
 // budget has kept a complete replica, so every guarantee holds.
 func (l *ledger) electedUncleanly(n *node, log *storage.Log, epoch int32) {
 	l.t.cut = epoch
+	if l.mirror != nil && l.mirror.dropping {
+		l.mirror.rewind(log)
+		return
+	}
 	if !l.t.wild {
 		l.checkSuperseded(log)
 		return
@@ -275,7 +300,7 @@ func (l *ledger) checkSuperseded(log *storage.Log) {
 	last, ok := l.at(l.end() - 1)
 	epoch, known := log.EpochAt(l.end() - 1)
 	written := slices.ContainsFunc(l.nodes, func(n replicaNotes) bool { return n.wrote(l.end()-1, epoch) }) // and is no flipped bit
-	if ok && known && written && epoch > last.batch.leaderEpoch && l.kind == copiesTopic && l.w.err == nil {
+	if ok && known && written && epoch > last.batch.leaderEpoch && (l.kind == copiesTopic || l.w.set.Mirrored) && l.w.err == nil {
 		l.w.count.Void++
 		l.w.err = errVoid
 	}

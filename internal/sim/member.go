@@ -20,10 +20,10 @@ func (n *node) join(previousEpoch int64) {
 	incarnation := uuid.Random(n.w.dice)
 	n.member = lifecycle.New(lifecycle.Options{
 		NodeID:        n.id,
-		ClusterID:     clusterID,
+		ClusterID:     n.w.clusterID(),
 		Incarnation:   incarnation,
 		Before:        n.dirs.TakeOver(incarnation),
-		Endpoints:     []image.Endpoint{{Name: "P", Host: "sim", Port: uint16(9000 + n.id)}},
+		Endpoints:     n.endpoints(),
 		Features:      func() []image.FeatureRange { return format.Served(false) },
 		Dirs:          idsOf(n.dirs.Dirs()),
 		Cordoned:      n.dirs.Cordoned,

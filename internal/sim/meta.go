@@ -128,6 +128,9 @@ func (c *checker) metaBatch(b metalog.Batch) error {
 		c.partition(s.t, s.p, s.offset)
 	}
 	m.steps, m.arrived = nil, nil
+	if c.w.side != nil {
+		c.w.side.follow(m.image)
+	}
 	c.members(m.image, b.Last)
 	return nil
 }

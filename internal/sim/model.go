@@ -41,6 +41,7 @@ type policy struct {
 type record struct {
 	key, value string
 	tombstone  bool
+	absent     bool // a mirror lacks it
 	batch      *committedData
 }
 
@@ -62,11 +63,20 @@ type committedData struct {
 	timestampMs int64
 	committedAt time.Time
 	visibility  visibility
+	decidedAt   int64 // the offset of its marker
+
+	copied   bool           // from another cluster, so it may lack offsets
+	original *committedData // in that cluster
 }
 
 func (r record) String() string {
 	state := [...]string{"committed", "undecided", "aborted", "a marker"}[r.batch.visibility]
 	return fmt.Sprintf("%q=%q (%s, producer %d)", r.key, r.value, state, r.batch.pid)
+}
+
+// is reports whether a record of a batch has this content and producer.
+func (r record) is(b batch.Batch, got batch.Record) bool {
+	return r.key == string(got.Key) && r.value == string(got.Value) && r.tombstone == (got.Value == nil) && r.batch.sentBatch == identify(b)
 }
 
 func newModel(p policy, first int64) *model {
@@ -98,32 +108,52 @@ func identify(b batch.Batch) sentBatch {
 	return sentBatch{pid: b.ProducerID(), epoch: b.ProducerEpoch(), seq: b.BaseSequence()}
 }
 
-// commit appends the batch that begins at the model's end.
-func (m *model) commit(b batch.Batch, now time.Time) error {
+func describe(b batch.Batch, now time.Time) *committedData {
 	d := &committedData{
 		sentBatch: identify(b), base: b.BaseOffset(), last: b.LastOffset(), leaderEpoch: b.LeaderEpoch(),
 		timestampMs: b.MaxTimestamp(), committedAt: now,
 	}
 	if b.IsControl() {
 		d.visibility = marker
-	} else if err := m.checkSequence(d); err != nil {
-		return err
 	}
+	return d
+}
+
+// commit appends the batch that begins at the model's end.
+func (m *model) commit(b batch.Batch, now time.Time) error {
+	d := describe(b, now)
+	if !b.IsControl() {
+		if err := m.checkSequence(d); err != nil {
+			return err
+		}
+	}
+	return m.add(b, d)
+}
+
+// leaveOut extends a copied batch up to an offset without records.
+func (m *model) leaveOut(end int64, d *committedData) {
+	for d.copied && m.end() < end {
+		m.records = append(m.records, record{absent: true, batch: d})
+	}
+}
+
+func (m *model) add(b batch.Batch, d *committedData) error {
 	for r, err := range b.Records(nil) {
 		if err != nil {
 			return err
 		}
+		m.leaveOut(r.Offset, d)
 		m.records = append(m.records, record{key: string(r.Key), value: string(r.Value), tombstone: r.Value == nil, batch: d})
 		if !b.IsControl() {
 			m.byKey[string(r.Key)] = append(m.byKey[string(r.Key)], r.Offset)
 			continue
 		}
 		for _, data := range m.open[d.pid] {
-			data.visibility = outcomeOf(b)
+			data.visibility, data.decidedAt = outcomeOf(b), r.Offset
 		}
 		delete(m.open, d.pid)
 	}
-	if m.end() != d.last+1 {
+	if m.leaveOut(d.last+1, d); m.end() != d.last+1 {
 		return fmt.Errorf("the batch at offset %d was compacted before it was committed", d.base)
 	}
 	if b.IsTransactional() && !b.IsControl() {
@@ -184,6 +214,9 @@ func (m *model) outcome(d *committedData) visibility {
 	if v, ok := m.ending[d.pid]; ok && d.visibility == pending {
 		return v
 	}
+	if d.original != nil && d.visibility == pending {
+		return d.original.visibility
+	}
 	return d.visibility
 }
 
@@ -192,6 +225,8 @@ func (m *model) mayLack(offset int64, now time.Time) bool {
 	r, _ := m.at(offset)
 	expired := now.Sub(r.batch.committedAt) >= m.deleteRetention-time.Millisecond // horizons are whole milliseconds
 	switch v := m.outcome(r.batch); {
+	case r.absent:
+		return true
 	case !m.compacted || v == pending:
 		return false
 	case v == marker:

@@ -92,7 +92,7 @@ func TestMutationsFit(t *testing.T) {
 	for _, m := range list {
 		t.Run(m.name, func(t *testing.T) {
 			m.plant(t)
-			m.lastSeed(t, minSeeds)
+			m.rangeLength(t, minSeeds)
 		})
 	}
 }
@@ -121,18 +121,27 @@ const (
 	huntRange, minSeeds = 200_000, 100
 )
 
-// described caches the settings of the seeds from 1 on.
-var described []string
+// described caches the settings of seeds.
+var described = map[int]string{}
 
-// lastSeed returns the end of the range in which at most limit seeds have the mutation's settings.
-func (m mutation) lastSeed(t *testing.T, limit int) int {
+// firstSeed returns where the search begins.
+func (m mutation) firstSeed() int {
+	if strings.HasPrefix(m.only, "Mirrored:true") {
+		return FirstMirrorSeed
+	}
+	return 1
+}
+
+// rangeLength returns the length of the range in which at most limit seeds have the mutation's settings.
+func (m mutation) rangeLength(t *testing.T, limit int) int {
 	t.Helper()
 	only, matches, seed := regexp.MustCompile(m.only), 0, 0
 	for ; seed < huntRange && matches < limit; seed++ {
-		if seed == len(described) {
-			described = append(described, settingsOf(uint64(seed+1)).String())
+		number := m.firstSeed() + seed
+		if described[number] == "" {
+			described[number] = settingsOf(uint64(number)).String()
 		}
-		if only.MatchString(described[seed]) {
+		if only.MatchString(described[number]) {
 			matches++
 		}
 	}
@@ -166,8 +175,8 @@ func (m mutation) hunt(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
-	out, err := exec.CommandContext(ctx, bin, "-test.run", "^TestSeeds$", "-stop",
-		"-seeds", strconv.Itoa(m.lastSeed(t, huntSeeds)), "-only", m.only).CombinedOutput()
+	out, err := exec.CommandContext(ctx, bin, "-test.run", "^TestSeeds$", "-stop", "-from", strconv.Itoa(m.firstSeed()),
+		"-seeds", strconv.Itoa(m.rangeLength(t, huntSeeds)), "-only", m.only).CombinedOutput()
 	var exit *exec.ExitError
 	switch found := verdict.FindSubmatch(out); {
 	case err == nil:

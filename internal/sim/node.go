@@ -86,6 +86,7 @@ type node struct {
 	tasks        tasks
 	coordinators *coordinators // nil without workers or a share group
 	tiering      tiering
+	mirroring    mirroring
 	member       *lifecycle.Lifecycle
 	watchdog     *watchdog.Watchdog
 	observed     *watchdog.FS
@@ -211,7 +212,7 @@ func (n *node) open() error {
 		}
 		o.Fetch.PartitionMax = oneOf[int32](w.random(), 400, 1<<20)
 	}
-	if w.set.coordinated() {
+	if w.set.coordinated() || w.set.Mirrored {
 		n.coordinators = n.openCoordinators()
 		o.Leaderships = n.coordinators
 	}
@@ -219,11 +220,17 @@ func (n *node) open() error {
 	if w.set.Tiered {
 		n.openTiering(&o)
 	}
+	if w.set.Mirrored {
+		n.openMirroring(&o)
+	}
 	n.replicas = replication.New(o)
 	n.q.Subscribe(n.replicas)
-	if w.set.coordinated() {
+	if n.coordinators != nil {
 		n.q.Subscribe(n.coordinators.shareState)
 		n.q.Subscribe(n.coordinators.groups)
+	}
+	if w.set.Mirrored {
+		n.q.Subscribe(n.mirroring.links)
 	}
 	n.openWatchdog()
 	n.openHandlers()
@@ -263,7 +270,7 @@ func (n *node) openQuorum() (err error) {
 	}
 	if n.id <= voters {
 		o.Core = controller.New(controller.Options{
-			NodeID: n.id, ClusterID: clusterID, BrokerHere: true, FastDetection: set.Detection != "",
+			NodeID: n.id, ClusterID: w.clusterID(), BrokerHere: true, FastDetection: set.Detection != "",
 			SessionTimeoutMs: w.timeoutMs(sessionMs, 9000), NoOpIntervalMs: w.timeoutMs(noOpMs, 500), UncleanIntervalMs: uncleanMs,
 			RebalanceIntervalMs: 400, RebalanceAfterReturnMs: 200, Balancer: set.balancerOptions(),
 			DefaultPartitions: 1, DefaultReplicationFactor: 3, Supported: format.Served(false),

@@ -91,6 +91,9 @@ func (n *node) openHandlers() {
 		wiring.Groups, wiring.Txns, wiring.Markers = c.groups, c.txns, c.markers
 		wiring.ShareState, wiring.Delivery = c.shareState, c.delivery
 	}
+	if n.w.set.Mirrored {
+		n.wireMirroring(&wiring)
+	}
 	n.handlers = map[kmsg.Key]api.Handler{}
 	for _, h := range wiring.BrokerTable().Handlers() {
 		n.handlers[h.Key()] = h
@@ -118,7 +121,7 @@ func (w *World) request(key laneKey, req kmsg.Request, then func(answer, error))
 
 // serve handles a request in a task and checks what a coordinator acknowledges.
 func (n *node) serve(req kmsg.Request) answer {
-	if n.coordinators == nil {
+	if !n.w.set.coordinated() {
 		return answer{res: n.handle(req)}
 	}
 	if n.w.check.shares != nil {
@@ -176,7 +179,10 @@ func (n *node) handle(req kmsg.Request) kmsg.Response {
 // transmit encodes a fetch response and decodes it as its receiver does. It returns nil if the records cannot be read
 // any more, because the log was truncated meanwhile.
 func (n *node) transmit(r wire.RegionResponse, res kmsg.Response) kmsg.Response {
-	const headerLen = 9 // size, correlation id and no tagged fields
+	headerLen := 8 // size and correlation id
+	if res.IsFlexible() {
+		headerLen++ // no tagged fields
+	}
 	defer r.Release()
 	g := &n.w.frame
 	n.w.must(r.Encode(g, wire.Header{Key: res.Key(), Version: res.GetVersion()}))

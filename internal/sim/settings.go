@@ -12,6 +12,7 @@ import (
 type Settings struct {
 	Storage      bool          // a run of the logs' maintenance under overlapping faults, as Logs describes
 	Tiered       bool          // a storage run with tiered topics, as Tier describes
+	Mirrored     bool          // a storage run with a second cluster that mirrors the first, as Mirror describes
 	Nodes        int           // the first three are voters and brokers, a fourth is a broker alone
 	Length       time.Duration // of the time of faults
 	DelayMs      int           // a message takes up to this long
@@ -49,8 +50,9 @@ type Settings struct {
 	DeadLetters   bool // the share group has a dead-letter queue
 	SnapshotEvery int  // updates between two snapshots of a share partition
 
-	Logs LogSettings
-	Tier TierSettings
+	Logs   LogSettings
+	Tier   TierSettings
+	Mirror MirrorSettings
 }
 
 // ending is what happens to the cluster once it has recovered.
@@ -67,6 +69,9 @@ const (
 // draw returns a seed's settings and the random source for the rest of its run. Even seeds are storage runs.
 func draw(seed uint64) (Settings, *rng.Source) {
 	d := rng.New(seed)
+	if seed >= FirstMirrorSeed {
+		return drawMirrored(d), d
+	}
 	if seed%tieredEvery == 0 {
 		return drawTiered(d), d
 	}
@@ -129,11 +134,15 @@ func (s Settings) String() string {
 	type fields Settings // without this method
 	text, rest, _ := strings.Cut(fmt.Sprintf("%+v", fields(s)), " Logs:")
 	logs, tiers, _ := strings.Cut(rest, " Tier:")
+	tiers, mirrors, _ := strings.Cut(tiers, " Mirror:")
 	if s.Storage {
 		text += " " + strings.Trim(logs, "{}")
 	}
-	if s.Tiered {
+	if s.Tiered || s.Mirror.MirrorTiered {
 		text += " " + strings.Trim(tiers, "{}")
+	}
+	if s.Mirrored {
+		text += " " + strings.Trim(mirrors, "{}")
 	}
 	return strings.Trim(text, "{}")
 }
@@ -213,10 +222,14 @@ type Counters struct {
 
 	Uploads, LocalDeletions, RemoteReads, RemoteLookups, RemoteStarts, RemoteDeletions          int
 	FailedCopies, LateUploads, StaleUpdates, StoreFaults, Outages, TierSwitches, TopicDeletions int
+
+	MirrorCounters
 }
 
 // counts are the counters with their names, in the order in which they are told.
-func (c *Counters) counts() []named {
+func (c *Counters) counts() []named { return append(c.clusterCounts(), c.mirrorCounts()...) }
+
+func (c *Counters) clusterCounts() []named {
 	return []named{
 		{"truncations by epoch", &c.Truncations}, {"ISR shrinks while AlterPartition in flight", &c.Shrinks}, {"ISR expands while AlterPartition in flight", &c.Expands},
 		{"unclean elections", &c.Unclean}, {"restarts that lost unsynced data", &c.Lost}, {"snapshot transfers", &c.Snapshots},

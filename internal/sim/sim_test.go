@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
 	"flag"
 	"fmt"
 	"log/slog"
@@ -31,6 +32,8 @@ var (
 
 // defaultSeeds is 100 storage runs, 12 of them tiered, and 100 others.
 const defaultSeeds = 200
+
+const defaultMirrorSeeds = 20
 
 // TestSeed runs one seed with its log.
 func TestSeed(t *testing.T) {
@@ -63,6 +66,15 @@ func TestSeeds(t *testing.T) {
 			seeds = append(seeds, seed)
 		}
 	}
+	total := measureSeeds(t, seeds, "sim")
+	if *seedsFlag == 0 && *onlyFlag == "" && n >= defaultSeeds {
+		requireEveryCase(t, total, seeds[len(seeds)-1])
+	}
+}
+
+// measureSeeds runs seeds and logs what happened. A long run stores that under a name.
+func measureSeeds(t *testing.T, seeds []uint64, name string) Counters {
+	t.Helper()
 	if len(seeds) == 0 {
 		t.Fatalf("no seed matches %q", *onlyFlag)
 	}
@@ -71,11 +83,29 @@ func TestSeeds(t *testing.T) {
 	total := runSeeds(t, seeds)
 	each := ((processorTime(t) - before) / time.Duration(len(seeds))).Round(10 * time.Microsecond)
 	t.Logf("%d seeds, each %v of a processor\n%s", len(seeds), each, total)
-	if *seedsFlag == 0 && *onlyFlag == "" && n >= defaultSeeds {
-		requireEveryCase(t, total, seeds[len(seeds)-1])
-	}
 	if len(seeds) >= 2000 && !t.Failed() {
-		testnode.WriteResult(t, "sim", time.Since(began), map[string]any{"seeds": len(seeds), "cpu_ms_each": float64(each.Microseconds()) / 1000, "happened": byName(total)})
+		testnode.WriteResult(t, name, time.Since(began), map[string]any{"seeds": len(seeds), "cpu_ms_each": float64(each.Microseconds()) / 1000, "happened": byName(total)})
+	}
+	return total
+}
+
+// TestMirrorSeeds runs a few seeds with two clusters, or -seeds of them from the -from-th on. A run of many must reach every case.
+func TestMirrorSeeds(t *testing.T) {
+	var seeds []uint64
+	only := regexp.MustCompile(*onlyFlag)
+	for i := range uint64(cmp.Or(*seedsFlag, defaultMirrorSeeds)) {
+		if seed := FirstMirrorSeed + *fromFlag - 1 + i; only.MatchString(settingsOf(seed).String()) {
+			seeds = append(seeds, seed)
+		}
+	}
+	total := measureSeeds(t, seeds, "sim-mirror")
+	for _, x := range total.mirrorCounts() {
+		if *x.n == 0 && *onlyFlag == "" && len(seeds) >= 1000 {
+			t.Errorf("no seed had any %s: the simulation has lost that case", x.name)
+		}
+	}
+	if *onlyFlag == "" && (total.Copied == 0 || total.Promotions+total.Failovers == 0) {
+		t.Error("no seed has mirrored records and ended its mirror")
 	}
 }
 
@@ -84,7 +114,7 @@ func TestSeeds(t *testing.T) {
 func requireEveryCase(t *testing.T, total Counters, last uint64) {
 	t.Helper()
 	for seed := last + 1; ; seed += 2 {
-		counts := total.counts()
+		counts := total.clusterCounts()
 		i := slices.IndexFunc(counts, func(x named) bool { return *x.n == 0 && x.n != &total.Void })
 		if i < 0 {
 			return
@@ -158,7 +188,7 @@ func byName(c Counters) map[string]int {
 	return out
 }
 
-// TestSameSeedSameRun: a seed replays exactly, down to the log. The seeds include one with a share group and a tiered one.
+// TestSameSeedSameRun: a seed replays exactly, down to the log. The seeds include a share group, tiers and mirrors.
 func TestSameSeedSameRun(t *testing.T) {
 	shares, last := false, uint64(max(*seedsFlag, 4))
 	for seed := uint64(1); seed <= max(last, tieredEvery) || !shares; seed++ {
@@ -166,17 +196,25 @@ func TestSameSeedSameRun(t *testing.T) {
 		if shares = shares || firstShares; !firstShares && seed > last && seed != tieredEvery {
 			continue
 		}
-		var logs [2]bytes.Buffer
-		for i := range logs {
-			c, err := Run(seed, slog.New(slog.NewTextHandler(&logs[i], nil)))
-			fmt.Fprintln(&logs[i], c, err) // a seed that fails must replay too; TestSeeds reports it
-		}
-		first, second := strings.Split(logs[0].String(), "\n"), strings.Split(logs[1].String(), "\n")
-		for i := range min(len(first), len(second)) { // both end with an empty line, so a shorter log differs too
-			if first[i] != second[i] {
-				t.Errorf("seed %d had two runs; line %d:\n%s\n%s", seed, i+1, first[i], second[i])
-				break
-			}
+		requireReplay(t, seed)
+	}
+	for i := range last {
+		requireReplay(t, FirstMirrorSeed+i)
+	}
+}
+
+func requireReplay(t *testing.T, seed uint64) {
+	t.Helper()
+	var logs [2]bytes.Buffer
+	for i := range logs {
+		c, err := Run(seed, slog.New(slog.NewTextHandler(&logs[i], nil)))
+		fmt.Fprintln(&logs[i], c, err) // a seed that fails must replay too; TestSeeds reports it
+	}
+	first, second := strings.Split(logs[0].String(), "\n"), strings.Split(logs[1].String(), "\n")
+	for i := range min(len(first), len(second)) { // both end with an empty line, so a shorter log differs too
+		if first[i] != second[i] {
+			t.Errorf("seed %d had two runs; line %d:\n%s\n%s", seed, i+1, first[i], second[i])
+			break
 		}
 	}
 }

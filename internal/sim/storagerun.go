@@ -87,10 +87,12 @@ func drawStorage(d *rng.Source) Settings {
 
 func (s Settings) policy(k topicKind) (p policy) {
 	age, size := 1200*time.Millisecond, int64(1500)
-	if s.Tiered {
+	if s.Tiered || s.Mirror.MirrorTiered {
 		age, size = tieredRetention, tieredRetentionBytes
 	}
 	switch k {
+	case offsetsTopic, statesTopic:
+		return policy{compacted: true, deleteRetention: 24 * time.Hour}
 	case agedTopic, agedTxnTopic, mixedTopic:
 		p.retention = age
 	case sizedTopic, sizedTxnTopic, lossyTopic:
@@ -207,7 +209,7 @@ func (w *World) checkAllSettled() error {
 
 // awaitProgress lets time pass until check succeeds.
 func (w *World) awaitProgress(check func() error) {
-	began, restarted := w.clock.Now(), false
+	began, restarted := w.clock.Now(), map[*World]bool{}
 	for w.err == nil {
 		err := check()
 		if err == nil {
@@ -218,14 +220,17 @@ func (w *World) awaitProgress(check func() error) {
 			w.fail("no progress after %v without faults: %v\n  %s", recoveryTimeout, err, w.illness())
 		}
 		// A process fetches a whole log again at most once an hour. The operator does not wait for that.
-		if i := slices.IndexFunc(w.nodes, (*node).needsRestart); i >= 0 && waited > recoveryTimeout/2 && !restarted {
-			restarted = true
-			w.nodes[i].shutDown()
-		}
-		for _, l := range w.ledgers {
-			l.unblockElection()
-			if waited > recoveryTimeout/2 {
-				l.deposeDamagedLeader()
+		for _, each := range w.worlds {
+			if i := slices.IndexFunc(each.nodes, (*node).needsRestart); i >= 0 && waited > recoveryTimeout/2 && !restarted[each] {
+				restarted[each] = true
+				each.nodes[i].shutDown()
+			}
+			for _, l := range each.ledgers {
+				l.unblockElection()
+				if waited > recoveryTimeout/2 {
+					l.deposeDamagedLeader()
+					l.removeDamagedLogs()
+				}
 			}
 		}
 		w.settle()

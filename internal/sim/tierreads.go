@@ -126,7 +126,7 @@ func (t tierRead) consume(from int64, isolation partition.Isolation) error {
 // fetch returns nil if the handler closes the connection.
 func (t tierRead) fetch(offset int64, maxBytes int32, isolation partition.Isolation) *kmsg.FetchResponseTopicPartition {
 	req, p := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
-	p.FetchOffset, p.PartitionMaxBytes = offset, maxBytes
+	p.Partition, p.FetchOffset, p.PartitionMaxBytes = t.l.t.id.Partition, offset, maxBytes
 	req.Version, req.IsolationLevel, req.MinBytes, req.MaxWaitMillis = req.MaxVersion(), int8(isolation), 1, fetchWaitMs
 	req.Topics = []kmsg.FetchRequestTopic{{TopicID: t.l.t.id.Topic, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
 	if res, ok := t.n.handle(req).(*kmsg.FetchResponse); ok {
@@ -143,11 +143,11 @@ func (t tierRead) lookUpTime() error {
 	}
 	asked := o.LogStart + l.w.random().Int64N(o.HighWatermark-o.LogStart)
 	r, ok := l.at(asked)
-	if !ok || l.notes(t.n).flipped && asked >= o.LocalStart { // a lookup trusts a local time index until the scrub has seen it
+	if !ok || r.absent || l.notes(t.n).flipped && asked >= o.LocalStart { // a lookup trusts a local time index until the scrub has seen it
 		return nil
 	}
 	req, p := kmsg.NewPtrListOffsetsRequest(), kmsg.NewListOffsetsRequestTopicPartition()
-	p.Timestamp = r.batch.timestampMs
+	p.Partition, p.Timestamp = l.t.id.Partition, r.batch.timestampMs
 	req.Version, req.ReplicaID, req.TimeoutMillis = req.MaxVersion(), -1, 4*storeMs
 	req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: l.t.topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}}}
 	row := t.n.handle(req).(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0]

@@ -40,10 +40,10 @@ func (r *remoteTier) noteWrite(b batch.Batch) {
 	}
 }
 
-// ledgerByID returns the ledger of a topic, which may have been deleted, or nil.
-func (w *World) ledgerByID(topic uuid.UUID) *ledger {
+// ledgerByID returns the ledger of a partition, which may have been deleted, or nil.
+func (w *World) ledgerByID(topic uuid.UUID, partition int32) *ledger {
 	for _, l := range slices.Concat(w.ledgers, w.retired) {
-		if l.t.id.Topic == topic {
+		if l.t.id.Topic == topic && l.t.id.Partition == partition {
 			return l
 		}
 	}

@@ -54,7 +54,7 @@ func (n *node) formatDir(dir string, id uuid.UUID) error {
 }
 
 func (n *node) writeIdentity(dir string, id uuid.UUID) error {
-	meta := checkpoint.MetaProperties{Version: 1, ClusterID: clusterID, NodeID: n.id, DirectoryID: id}
+	meta := checkpoint.MetaProperties{Version: 1, ClusterID: n.w.clusterID(), NodeID: n.id, DirectoryID: id}
 	return checkpoint.WriteMetaProperties(n.disk, path.Join(dir, checkpoint.MetaFile), meta)
 }
 

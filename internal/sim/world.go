@@ -21,12 +21,13 @@ import (
 
 // timeline is the time and the outcome of a run, which its clusters share.
 type timeline struct {
-	clock  *clock.Manual
-	queue  events
-	seq    uint64
-	worlds []*World
-	idle   []*task // coroutines that nobody uses
-	err    error   // the first thing that must not happen
+	clock   *clock.Manual
+	queue   events
+	seq     uint64
+	worlds  []*World
+	idle    []*task // coroutines that nobody uses
+	clients tasks   // that are not on a node
+	err     error   // the first thing that must not happen
 }
 
 // World is one cluster, its network and its clients.
@@ -51,7 +52,6 @@ type World struct {
 	blocked map[route]bool
 	slow    map[route]time.Duration
 
-	clients                 tasks  // that are not on a node
 	slots                   []slot // workers
 	members                 int    // of consumer and share groups, so far
 	producerID              int64  // that was given out last
@@ -72,6 +72,8 @@ type World struct {
 	bucket  *bucket
 	copies  *copies
 	retired []*ledger // of deleted topics
+
+	side *side // of a run with two clusters
 
 	producers []*producer
 	consumers []*consumer
@@ -127,6 +129,9 @@ var errVoid = errors.New("nothing is promised any more")
 
 // fail notes the first violation.
 func (w *World) fail(format string, args ...any) {
+	if w.side != nil {
+		format = w.side.name + ": " + format
+	}
 	if w.err == nil {
 		w.err = fmt.Errorf("at %s: %s", w.clock.Now().Sub(begin), fmt.Sprintf(format, args...))
 	}
@@ -210,8 +215,8 @@ func Run(seed uint64, logger *slog.Logger) (c Counters, err error) {
 
 // end lets go of all coroutines.
 func (w *World) end() {
+	w.clients.kill()
 	for _, each := range w.worlds {
-		each.clients.kill()
 		for _, n := range each.nodes {
 			n.cut = true
 			n.tasks.kill()
@@ -223,14 +228,21 @@ func (w *World) end() {
 }
 
 func newWorld(seed uint64, logger *slog.Logger) (*World, error) {
+	t := &timeline{clock: clock.NewManual(begin)}
+	if seed >= FirstMirrorSeed {
+		return t.addSides(seed, logger)
+	}
 	set, source := draw(seed)
-	return (&timeline{clock: clock.NewManual(begin)}).addWorld(seed, set, source, logger)
+	return t.addWorld(seed, set, source, logger, nil)
 }
 
-func (t *timeline) addWorld(seed uint64, set Settings, source *rng.Source, logger *slog.Logger) (*World, error) {
+func (t *timeline) addWorld(seed uint64, set Settings, source *rng.Source, logger *slog.Logger, s *side) (*World, error) {
 	w := &World{
-		timeline: t, seed: seed, set: set, dice: source, buffers: segment.NewBuffers(),
+		timeline: t, side: s, seed: seed, set: set, dice: source, buffers: segment.NewBuffers(),
 		lanes: map[laneKey]*lane{}, blocked: map[route]bool{}, slow: map[route]time.Duration{}, batches: new(batch.Pool),
+	}
+	if s != nil {
+		s.w = w
 	}
 	w.clients.idle, t.worlds = &w.idle, append(t.worlds, w)
 	w.logger = slog.New(timed{logger.Handler(), w.clock})
@@ -252,12 +264,12 @@ func (t *timeline) addWorld(seed uint64, set Settings, source *rng.Source, logge
 // live is the story: nodes start, topics are made, clients and faults come, faults end,
 // and all must be well.
 func (w *World) live() {
-	w.healed = w.set.Detection.scripted() || w.set.Standing
-	for _, n := range w.nodes {
-		w.after(w.between(0, 30), n.start)
+	if w.side != nil {
+		w.side.runMirrored()
+		return
 	}
-	w.admin = &admin{w: w}
-	w.after(20*time.Millisecond, w.admin.step)
+	w.healed = w.set.Detection.scripted() || w.set.Standing
+	w.boot()
 	if !w.set.Storage {
 		w.startClients()
 	}
@@ -302,6 +314,15 @@ func (w *World) live() {
 	}
 }
 
+// boot starts the nodes, and the admin who creates the topics.
+func (w *World) boot() {
+	for _, n := range w.nodes {
+		w.after(w.between(0, 30), n.start)
+	}
+	w.admin = &admin{w: w}
+	w.after(20*time.Millisecond, w.admin.step)
+}
+
 // heal ends all faults.
 func (w *World) heal() {
 	w.healed = true
@@ -339,6 +360,10 @@ func (w *World) configure() (err error) {
 		fmt.Sprintf("group.share.record.lock.duration.ms=%d\ngroup.share.min.record.lock.duration.ms=%[1]d\n", shareLockMs)
 	if w.set.Storage { // a segment counts as 128 KiB, and the scrub's second is shortened by speedup
 		text += fmt.Sprintf("transaction.partition.verification.enable=false\nweir.scrub.bytes.per.second=%d\n", (128<<10)*time.Second/speedup/w.set.Logs.ScrubEvery)
+	}
+	if w.set.Mirrored { // for the topics that a link creates
+		text += fmt.Sprintf("min.insync.replicas=%d\nlog.index.interval.bytes=150\nlog.segment.delete.delay.ms=%d\nlog.cleaner.min.cleanable.ratio=0.01\n",
+			w.set.MinISR, w.set.Logs.FileDeleteDelay.Milliseconds())
 	}
 	if w.set.Tiered {
 		text += w.set.Tier.properties()

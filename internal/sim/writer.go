@@ -131,6 +131,9 @@ func (c *writer) produce(to int32, batches []pendingBatch) []error {
 		}
 		c.w.call(laneKey{c.lanes, to, "produce"}, req, func(n *node, res kmsg.Response) int16 {
 			row := res.(*kmsg.ProduceResponse).Topics[0].Partitions[0]
+			if c.l.mirror != nil && !n.cut {
+				c.l.mirror.checkResponse(n, b.sentBatch, row.ErrorCode, row.BaseOffset)
+			}
 			c.l.checkAck(n, b.sentBatch, row.ErrorCode, row.BaseOffset)
 			return row.ErrorCode
 		}, func(err error) { errs[i], waiting = err, waiting-1 })
@@ -162,7 +165,7 @@ func (c *writer) endTxn(commit, bump bool) {
 		w.call(laneKey{c.lanes, to, "produce"}, req, func(_ *node, res kmsg.Response) int16 {
 			return res.(*kmsg.WriteTxnMarkersResponse).Markers[0].Topics[0].Partitions[0].ErrorCode
 		}, func(err error) { c.lastErr, responded = err, true })
-		if w.clients.Until(func() bool { return responded }); c.lastErr == nil {
+		if w.clients.Until(func() bool { return responded }); c.lastErr == nil || c.lastErr == kerr.UnsupportedForMessageFormat && c.l.needsNoMarker(c.next.pid) {
 			c.inTxn = false
 			return
 		}
@@ -185,7 +188,7 @@ func (w *World) call(key laneKey, req kmsg.Request, check func(*node, kmsg.Respo
 func (l *ledger) deleteSome() {
 	w, m := l.w, l.model
 	to, _ := w.leaderOf(l.t.id)
-	if to < 0 || l.kind == compactTopic || l.kind == compactTxnTopic || l.kind == copiesTopic {
+	if to < 0 || l.kind == compactTopic || l.kind == compactTxnTopic || l.kind.internal() || l.isMirror() {
 		return
 	}
 	before := max(m.end()-int64(w.random().IntN(20)), 0)

@@ -1,0 +1,95 @@
+package sim
+
+import (
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/coordinator/group"
+	"weir/internal/protocol/batch"
+)
+
+const mirroredGroup = "readers"
+
+// groupOffset is the position of the mirrored group in one partition of one cluster.
+type groupOffset struct {
+	sent   int64 // the highest of the cluster's own consumer
+	stored int64 // the last committed record in the coordinator's log
+	lowest int64 // of those since the last promotion began; a commit that timed out may arrive after a later one
+	own    bool  // the cluster's own consumer has written one since the partition last became a mirror
+}
+
+func (s *side) group(partition string) *groupOffset {
+	g := s.offsets[partition]
+	if g == nil {
+		g = &groupOffset{sent: -1, lowest: -1, stored: -1}
+		s.offsets[partition] = g
+	}
+	return g
+}
+
+// commitOffsets is a consumer without membership. It commits rising offsets with a leader epoch, which mirrored ones lack.
+func (s *side) commitOffsets() {
+	w := s.w
+	c := &client{w: w, lanes: s.newLanes()}
+	for ; s.writing; w.pause(60, 200) {
+		targets := s.writable()
+		if len(targets) == 0 {
+			continue
+		}
+		l := oneOf(w.random(), targets...)
+		g := s.group(l.t.name)
+		p := kmsg.NewOffsetCommitRequestTopicPartition()
+		p.Partition, p.Offset, p.LeaderEpoch, p.Metadata = l.t.id.Partition, max(g.sent, l.end()-int64(w.random().IntN(4)), 0), 0, &s.name
+		req := kmsg.NewPtrOffsetCommitRequest()
+		req.Version, req.Group, req.Generation = 9, mirroredGroup, -1
+		req.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: l.t.topic, Partitions: []kmsg.OffsetCommitRequestTopicPartition{p}}}
+		g.sent = p.Offset
+		c.ask(w.offsets, "group", req) // the checks read the outcome from the log
+	}
+}
+
+// learnOffsets checks a committed batch of the group coordinator.
+func (s *side) learnOffsets(b batch.Batch) error {
+	for r, err := range b.Records(nil) {
+		var parsed group.Record
+		if err == nil {
+			parsed, err = group.ParseRecord(b.ProducerID(), r.Key, r.Value)
+		}
+		if err == nil && parsed.Offset != nil {
+			err = s.learnOffset(parsed.Offset)
+		}
+		if err != nil {
+			return fmt.Errorf("offset %d: %w", r.Offset, err)
+		}
+	}
+	return nil
+}
+
+func (s *side) learnOffset(r *group.OffsetRecord) error {
+	name := fmt.Sprintf("%s-%d", r.Key.Topic, r.Key.Partition)
+	g, l, v := s.group(name), s.ledger(name), r.Value
+	if v == nil {
+		g.stored = -1
+		return nil
+	}
+	g.stored, g.lowest = v.Offset, min(g.lowest, v.Offset)
+	if v.LeaderEpoch >= 0 && v.Metadata == s.name {
+		if g.own = l != nil && !l.mirror.active(); g.own && l.mirror != nil {
+			s.w.count.LaterCommits++
+		}
+		return nil
+	}
+	s.w.count.SyncedOffsets++
+	switch theirs := s.other.group(name); {
+	case l == nil || l.mirror == nil || v.LeaderEpoch >= 0:
+		return fmt.Errorf("%+v is stored for %s, which is no mirror, or with a leader epoch of the source", *v, name)
+	case g.own:
+		return fmt.Errorf("the mirrored offset %d of %s replaces one that was committed after the mirror ended", v.Offset, name)
+	case v.Offset > l.end():
+		return fmt.Errorf("the mirrored offset %d of %s lies beyond its committed records, which end at %d", v.Offset, name, l.end())
+	case v.Offset > max(theirs.sent, g.sent):
+		return fmt.Errorf("the mirrored offset %d of %s lies beyond the consumer, which has reached %d", v.Offset, name, theirs.sent)
+	}
+	return nil
+}
