@@ -47,7 +47,11 @@ func TestWritesToAMirrorAreRefused(t *testing.T) {
 		res := markers.Write(t.Context(), &kmsg.WriteTxnMarkersRequest{Markers: []kmsg.WriteTxnMarkersRequestMarker{
 			{ProducerID: 5, Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: "t", Partitions: []int32{0}}}},
 		}})
-		if got := res.Markers[0].Topics[0].Partitions[0].ErrorCode; got != kerr.UnsupportedForMessageFormat.Code || r.replica(0).Log().LogEnd() != 1 {
+		want := kerr.UnsupportedForMessageFormat
+		if x.state.IsEnding() { // a deposed leader must not tell a coordinator that its marker is needless
+			want = kerr.NotEnoughReplicas
+		}
+		if got := res.Markers[0].Topics[0].Partitions[0].ErrorCode; got != want.Code || r.replica(0).Log().LogEnd() != 1 {
 			t.Errorf("%s: a marker gets code %d, and the log ends at %d", x.state, got, r.replica(0).Log().LogEnd())
 		}
 		if _, err := r.replica(0).PrepareDeleteRecords(1); (code(err) == kerr.PolicyViolation.Code) == (x.state == mirror.Ended) {

@@ -115,7 +115,9 @@ func (w *Markers) one(img *image.Image, m *kmsg.WriteTxnMarkersRequestMarker, to
 		Records: markerBatch(m, w.Clock.Now().UnixMilli()), Version: markerProduce, Acks: partition.AcksAll,
 		Origin: producer.OriginCoordinator, TxnVersion: version,
 	})
-	if kindOfMirror(err) != nil { // the transaction has no records here; coordinators take this code for done, and administrators see it
+	// The transaction has no records in a mirror; coordinators take this code for done, and administrators see it. But one that is
+	// ending may have ended, with another leader that has taken the transaction's records.
+	if refused := kindOfMirror(err); refused != nil && !refused.Retriable {
 		*code = kerr.UnsupportedForMessageFormat.Code
 		return nil
 	}
