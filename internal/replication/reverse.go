@@ -124,11 +124,15 @@ func (m *Manager) attemptDrop(d *drop) bool {
 	if err == nil || errors.Is(err, storage.ErrClosed) && !m.isOpen(r) {
 		return true
 	}
+	pause, cleaning := m.paced(dropPause), errors.Is(err, storage.ErrCleaning)
+	if cleaning { // it stops within moments
+		pause = 0
+	}
 	m.drops.mu.Lock()
-	repeated := d.err != nil && d.tried == t
-	d.tried, d.retryAt, d.err = t, m.o.Clock.Now().Add(m.paced(dropPause)), err
+	repeated := d.err != nil && d.tried == t && !errors.Is(d.err, storage.ErrCleaning)
+	d.tried, d.retryAt, d.err = t, m.o.Clock.Now().Add(pause), err
 	m.drops.mu.Unlock()
-	if !repeated && !errors.Is(err, storage.ErrClosed) {
+	if !repeated && !cleaning && !errors.Is(err, storage.ErrClosed) {
 		m.o.Logger.Error("the replica is unavailable until it can drop the records that its mirror's source lacks; see weir mirror --describe",
 			"partition", r.String(), "from", d.start.Offset, "err", err)
 	}
@@ -210,7 +214,9 @@ func (m *Manager) MirrorBlocked(topic uuid.UUID) (list []mirror.Status) {
 			Topic: d.replica.Topic(), TopicID: topic, Partition: k.partition, LeaderEpoch: p.LeaderEpoch, Counter: t.Counter, State: t.State,
 			End: min(d.start.Offset, d.replica.Log().HighWatermark()), SourceStart: -1, SourceEnd: -1, ContactAgeMs: -1,
 		}
-		if d.err != nil && d.tried == t {
+		if errors.Is(d.err, storage.ErrCleaning) {
+			status.Retry = mirror.Problem{Cause: mirror.Failed, Message: d.err.Error()}
+		} else if d.err != nil && d.tried == t {
 			status.Stop = mirror.Problem{Cause: mirror.Failed, Message: d.err.Error()}
 		}
 		list = append(list, status)

@@ -167,6 +167,21 @@ func TestReversalBelowTheLogStart(t *testing.T) {
 	})
 }
 
+func TestReversalWaitsForACompactionWithoutStopping(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := newEnv(t)
+		resume := e.fill(topicSetting("a", "cleanup.policy", "compact")).Log().PauseRetention()
+		e.replay(withMirror(reversedAt(3), part(t1, 0, 1, 1, dirA, 1))...)
+		e.finishDrops()
+		if blocked := e.MirrorBlocked(t1); len(blocked) != 1 || blocked[0].Stop.Cause != "" || blocked[0].Retry.Cause == "" {
+			t.Fatalf("blocked: %+v", blocked)
+		}
+		e.noError(resume(e.clock.Now()))
+		e.finishDrops()
+		e.wantDropped(0, "", "34")
+	})
+}
+
 func TestReversalDropsTheWholeBatchAtTheCut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newEnv(t)

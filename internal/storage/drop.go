@@ -2,8 +2,8 @@ package storage
 
 import "errors"
 
-// errCleaning is a failure of Clear that ends by itself.
-var errCleaning = errors.New("a compaction of the log has not stopped yet")
+// ErrCleaning is a failure of Clear that ends by itself.
+var ErrCleaning = errors.New("a compaction of the log has not stopped yet")
 
 // DropFrom is Truncate for records that all replicas give up at once. The cut is durable when it returns nil, and the audit does
 // not take an interrupted one for a loss. After an error it may be called again.
@@ -29,7 +29,7 @@ func (l *Log) Clear() error {
 		return err
 	}
 	if l.NumSegments() > 1 {
-		return errCleaning
+		return ErrCleaning
 	}
 	if err := syncError(l.fs.SyncDir(l.Dir())); err != nil {
 		return diskError(l.Dir(), "truncate", err)
