@@ -24,13 +24,17 @@ func (f *fetcher) receive(r *track.Result[*member], x exchange) {
 		return
 	}
 	p.unwatchLocked()
-	log := p.log()
 	if r.Code == kerr.OffsetOutOfRange.Code {
 		f.withdraw(m)
 		p.core.OutOfRange(r.Ask)
 		return
 	} else if r.Code != 0 {
 		p.failLocked(refusal(r.Code))
+		return
+	}
+	log, err := p.logWithTransactions()
+	if err != nil {
+		p.failLocked(mirror.Problem{Cause: mirror.Failed, Message: "cannot list the open transactions: " + err.Error()})
 		return
 	}
 	buf := f.o.Buffers.Get()

@@ -16,5 +16,6 @@
 // # Missed deletions
 //
 // Compaction removes a tombstone or marker no earlier than delete.retention.ms after it was written. A hole in the source is
-// therefore harmless if it was written more recently, or if the copy began more recently (holes.go).
+// therefore harmless if it was written more recently, or if the copy began more recently (holes.go). An operator
+// can accept any other hole, unless it may hide the marker of a transaction that is open in the log (markers.go).
 package track

@@ -66,12 +66,15 @@ func (p *Partition) age(now time.Time, offset, stampMs int64) (age time.Duration
 	return age, known
 }
 
-// isLate reports whether the source may have removed a tombstone or marker at offset. An eighth of the retention allows for
-// different clocks, and for timestamps that producers have put into the future.
+// isLate reports whether the source may have removed a tombstone or marker at offset.
 func (p *Partition) isLate(now time.Time, log Log, offset, stampMs int64) bool {
 	age, known := p.age(now, offset, stampMs)
-	return !known || age >= log.DeleteRetention-log.DeleteRetention/8
+	return !known || log.isTooOld(age)
 }
+
+// isTooOld reports whether compaction may remove a tombstone of that age. An eighth of the retention allows for different clocks,
+// and for timestamps that producers have put into the future.
+func (l Log) isTooOld(age time.Duration) bool { return age >= l.DeleteRetention-l.DeleteRetention/8 }
 
 // findLateHole returns an offset from which the entries lack records that may have been deletions, or never.
 func (p *Partition) findLateHole(now time.Time, log Log, whole []byte, buf *batch.Buffers) (int64, error) {

@@ -16,6 +16,9 @@ type Log struct {
 	End        int64
 	// DeleteRetention is the topic's delete.retention.ms, which the link copies from the source.
 	DeleteRetention time.Duration
+	// InTransaction is set if a transaction has no marker in the log. TransactionStart is the first offset of the oldest one.
+	InTransaction    bool
+	TransactionStart int64
 }
 
 // Kind is what an Ask wants.
@@ -111,6 +114,7 @@ type Partition struct {
 	deleteBefore           int64
 	contact                time.Time
 	history                history
+	copies                 []mark // when this leader fetched the offsets from each end on, at the earliest
 
 	doubtSince  time.Time
 	stop, retry mirror.Problem
@@ -285,19 +289,30 @@ func (p *Partition) Receive(now time.Time, log Log, r Response, buf *batch.Buffe
 
 // accept takes entries that are known to continue the log.
 func (p *Partition) accept(now time.Time, log Log, r Response, got entries, buf *batch.Buffers) (Step, error) {
-	if p.bare(log) { // the source's log start is about to remove whatever a missed deletion could affect
+	// Skipping to the source's log start empties a log that has open transactions.
+	inTransaction := log.InTransaction && min(p.floor, got.base()) <= log.End
+	if len(got.bytes) > 0 && inTransaction && p.hasOldTransaction(now, log) {
+		if got = p.beforeLostMarker(now, log, got); len(got.bytes) == 0 {
+			p.Halt(lostMarker(log))
+			return Step{}, nil
+		}
+	}
+	if !p.bare(log) {
+		if at, err := p.findLateHole(now, log, got.bytes, buf); err != nil {
+			return Step{}, err
+		} else if at != never {
+			p.Halt(p.missedDeletions(at))
+			return Step{}, nil
+		}
+	} else if !inTransaction { // the source's log start is about to remove whatever a missed deletion could affect
 		p.history.begin(r.AskedAt)
-	} else if at, err := p.findLateHole(now, log, got.bytes, buf); err != nil {
-		return Step{}, err
-	} else if at != never {
-		p.Halt(p.missedDeletions(at))
-		return Step{}, nil
 	}
 	p.phase, p.verified, p.followed, p.deleteBefore = following, true, true, p.sourceStart
 	p.retry, p.doubtSince = mirror.Problem{}, time.Time{}
 	switch {
 	case len(got.bytes) > 0:
 		p.appending = got.last
+		p.noteCopy(r.AskedAt, log)
 		return Step{SkipTo: min(p.floor, got.base()), Append: got.bytes}, nil
 	case p.floor > log.End && r.HighWatermark == p.floor:
 		p.appending = fingerprint{}
