@@ -21,7 +21,7 @@ func (p *part) log() track.Log {
 	o := l.Offsets()
 	return track.Log{
 		Start: o.LogStart, LocalStart: l.LocalStart(), Committed: o.HighWatermark, End: o.LogEnd,
-		DeleteRetention: clock.Duration(l.Config().DeleteRetentionMs, time.Millisecond),
+		DeleteRetention: clock.Duration(l.Config().DeleteRetentionMs, time.Millisecond), RetentionMs: l.Config().RetentionMs,
 	}
 }
 

@@ -65,7 +65,7 @@ func (p *part) configure(t *mirror.Topic, l *link, problem mirror.Problem) {
 	// A stop is checked again only by a state that copies, so that a failover still shows it.
 	if l != nil && t.Counter != p.checked {
 		p.checked = t.Counter
-		s := track.Settings{Accepted: t.AcceptGaps[p.replica.ID()], Draining: t.State == mirror.Draining}
+		s := track.Settings{Accepted: t.AcceptGaps[p.replica.ID()], HasTopicID: !t.SourceID.IsZero(), Draining: t.State == mirror.Draining}
 		if t.SinceMs > 0 && p.beganEmpty(t) {
 			s.Since = time.UnixMilli(t.SinceMs)
 		}

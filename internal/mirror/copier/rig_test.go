@@ -24,7 +24,10 @@ import (
 	"weir/internal/storage"
 )
 
-const deleteRetention = time.Hour
+const (
+	deleteRetention = time.Hour
+	retention       = 24 * time.Hour
+)
 
 var topicID, sourceID = uuid.UUID{1}, uuid.UUID{2}
 
@@ -59,7 +62,7 @@ func withRig(t *testing.T, v release, partitions int, test func(r *rig)) {
 			l, err := storage.Open(storage.Options{
 				FS: fs, Dir: fmt.Sprint("/data/t-", i), Topic: "t", Partition: int32(i), HadCleanShutdown: true, Clock: clock.System{},
 				Logger: slog.New(slog.DiscardHandler), Config: &config.Topic{
-					SegmentBytes: 1 << 20, SegmentMs: math.MaxInt64, RetentionMs: -1, RetentionBytes: -1, IndexIntervalBytes: 4096,
+					SegmentBytes: 1 << 20, SegmentMs: math.MaxInt64, RetentionMs: retention.Milliseconds(), RetentionBytes: -1, IndexIntervalBytes: 4096,
 					SegmentIndexBytes: 4096, FlushMessages: math.MaxInt64, FlushMs: math.MaxInt64, MinInsyncReplicas: 1,
 					DeleteRetentionMs: deleteRetention.Milliseconds(),
 				},

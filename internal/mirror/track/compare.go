@@ -170,6 +170,10 @@ func (p *Partition) tailStart(log Log) int64 {
 
 // Compare takes the result of ReadLocal.
 func (p *Partition) Compare(log Log, ask Ask, t *Tail) {
+	if log.isEmpty() { // retention has just emptied it
+		p.unverify()
+		return
+	}
 	canGrow := ask.Offset > p.tailFloor(log) && len(t.digests) < maxDigests && t.bytes < maxTailBytes
 	if canGrow && t.batches < minBatches {
 		p.growSpan(log)
@@ -204,8 +208,7 @@ func (p *Partition) compareWith(now time.Time, log Log, got entries, buf *batch.
 			return err
 		}
 		if differs != never {
-			p.Halt(mirror.Problem{Cause: mirror.Diverged, Message: fmt.Sprintf(
-				"the source has another record at offset %d: it has lost records, or the topic was created again", differs)})
+			p.Halt(differsAt(differs))
 			return nil
 		}
 		if c.cursor < log.End {
@@ -219,7 +222,8 @@ func (p *Partition) compareWith(now time.Time, log Log, got entries, buf *batch.
 			return nil
 		}
 		if len(c.owed) == 0 {
-			p.anchor, p.anchorAt, p.phase, p.compare = c.anchor, log.End, anchoring, nil
+			p.setAnchor(c.anchor, log.End)
+			p.phase, p.compare = anchoring, nil
 			return nil
 		}
 	}
@@ -227,6 +231,11 @@ func (p *Partition) compareWith(now time.Time, log Log, got entries, buf *batch.
 		p.Halt(p.explainOwed(now, log))
 	}
 	return nil
+}
+
+func differsAt(offset int64) mirror.Problem {
+	return mirror.Problem{Cause: mirror.Diverged, Message: fmt.Sprintf(
+		"the source has another record at offset %d: it has lost records, or the topic was created again", offset)}
 }
 
 // add compares one entry of the source. It returns the offset of a record that differs, or never.

@@ -11,7 +11,8 @@
 // new records has to show the anchor.
 //
 // If the anchor is unknown, as on a new leader, or compaction has changed it, the last batches are compared record by record
-// (compare.go). Nothing is stored: a new leader finds each stop again from the two logs.
+// (compare.go). Nothing is stored: a new leader finds each stop again from the two logs. A log that retention has emptied has
+// less to go by (empty.go).
 //
 // # Missed deletions
 //

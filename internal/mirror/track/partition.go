@@ -16,10 +16,13 @@ type Log struct {
 	End        int64
 	// DeleteRetention is the topic's delete.retention.ms, which the link copies from the source.
 	DeleteRetention time.Duration
+	RetentionMs     int64 // the topic's retention.ms
 	// InTransaction is set if a transaction has no marker in the log. TransactionStart is the first offset of the oldest one.
 	InTransaction    bool
 	TransactionStart int64
 }
+
+func (l Log) isEmpty() bool { return l.Start >= l.End }
 
 // Kind is what an Ask wants.
 type Kind uint8
@@ -61,6 +64,8 @@ type Step struct {
 type Settings struct {
 	// Accepted is the offset below which missing records are accepted.
 	Accepted int64
+	// HasTopicID is set if the driver stops the partition when the source's topic has another id.
+	HasTopicID bool
 	// Draining asks for proof that the source has no more records.
 	Draining bool
 	// Since is when the copy began with an empty log; zero if it did not, or that is unknown.
@@ -98,9 +103,10 @@ type Partition struct {
 	remote       bool  // the tail may reach into remote storage
 	compare      *comparison
 
-	anchor    fingerprint
-	anchorAt  int64       // the log's end that anchor belongs to
-	appending fingerprint // the anchor after the Step
+	anchor        fingerprint
+	anchorAt      int64       // the log's end that anchor belongs to
+	anchorChanged bool        // the source has something else there, so that the tail has to be compared
+	appending     fingerprint // the anchor after the Step
 	// peeked is the source's batch at the log's end. It is proven once the anchor was seen afterwards, which helps where no
 	// response can hold both, as at the end of a segment.
 	peeked fingerprint
@@ -174,8 +180,8 @@ func (p *Partition) Verified() bool { return p.verified }
 // DeleteBefore returns the log start of the source when it last continued the log.
 func (p *Partition) DeleteBefore() int64 { return p.deleteBefore }
 
-// bare reports whether the two logs have no offset in common.
-func (p *Partition) bare(log Log) bool { return max(log.Start, p.floor) >= log.End }
+// bare reports whether the source has nothing below the log's end, so that there is no history to check.
+func (p *Partition) bare(log Log) bool { return p.floor >= log.End }
 
 // Next returns what the partition needs now.
 func (p *Partition) Next(log Log) Ask {
@@ -185,7 +191,7 @@ func (p *Partition) Next(log Log) Ask {
 	switch {
 	case p.phase == unverified && p.bare(log):
 		p.phase = following
-	case p.phase == unverified && p.anchorAt == log.End:
+	case p.phase == unverified && (log.isEmpty() || p.anchorAt == log.End && !p.anchorChanged):
 		p.phase = anchoring
 	case p.phase == unverified:
 		p.phase, p.span, p.remote = reading, firstSpan, false
@@ -247,6 +253,9 @@ func (p *Partition) Receive(now time.Time, log Log, r Response, buf *batch.Buffe
 		return Step{}, err
 	}
 	p.fenced, p.contact, p.sourceEnd = r.Fenced, now, r.HighWatermark
+	if !r.Fenced && r.LogStart >= 0 && r.LogStart < p.floor { // it may be another topic by now
+		p.Reset()
+	}
 	p.sourceStart = max(r.LogStart, p.floor)
 	if r.HighWatermark < log.End {
 		p.unverify()
@@ -265,16 +274,11 @@ func (p *Partition) Receive(now time.Time, log Log, r Response, buf *batch.Buffe
 	case comparing:
 		return Step{}, p.compareWith(now, log, got, buf)
 	case anchoring:
-		if len(got.bytes) == 0 { // other partitions have filled the response
-			break
+		// The response is empty if other partitions have filled it.
+		if len(got.bytes) > 0 && p.checkAnchor(now, log, r, got) {
+			p.proven = true
+			return p.accept(now, log, r, got.from(log.End), buf)
 		}
-		if got.first != p.anchor {
-			p.anchorAt = never
-			p.unverify()
-			break
-		}
-		p.proven = true
-		return p.accept(now, log, r, got.from(log.End), buf)
 	case following:
 		if r.Fenced || p.bare(log) || r.HighWatermark == log.End || len(got.bytes) > 0 && p.proven && got.first == p.peeked {
 			return p.accept(now, log, r, got, buf)
@@ -287,6 +291,28 @@ func (p *Partition) Receive(now time.Time, log Log, r Response, buf *batch.Buffe
 	return Step{}, nil
 }
 
+// checkAnchor reports whether the first entry shows that the source continues the log.
+func (p *Partition) checkAnchor(now time.Time, log Log, r Response, got entries) bool {
+	switch {
+	case p.anchorAt == log.End && got.first == p.anchor:
+		return true
+	case !log.isEmpty():
+		p.anchorChanged = true
+		p.unverify()
+		return false
+	}
+	if problem := p.checkEmptyLog(now, log, r, got); problem.Cause != "" {
+		p.Halt(problem)
+		return false
+	}
+	p.setAnchor(got.first, log.End)
+	return true
+}
+
+func (p *Partition) setAnchor(f fingerprint, end int64) {
+	p.anchor, p.anchorAt, p.anchorChanged = f, end, false
+}
+
 // accept takes entries that are known to continue the log.
 func (p *Partition) accept(now time.Time, log Log, r Response, got entries, buf *batch.Buffers) (Step, error) {
 	// Skipping to the source's log start empties a log that has open transactions.
@@ -297,14 +323,14 @@ func (p *Partition) accept(now time.Time, log Log, r Response, got entries, buf 
 			return Step{}, nil
 		}
 	}
-	if !p.bare(log) {
+	if !p.bare(log) && !log.isEmpty() {
 		if at, err := p.findLateHole(now, log, got.bytes, buf); err != nil {
 			return Step{}, err
 		} else if at != never {
 			p.Halt(p.missedDeletions(at))
 			return Step{}, nil
 		}
-	} else if !inTransaction { // the source's log start is about to remove whatever a missed deletion could affect
+	} else if !inTransaction { // the log keeps nothing that a missed deletion could affect
 		p.history.begin(r.AskedAt)
 	}
 	p.phase, p.verified, p.followed, p.deleteBefore = following, true, true, p.sourceStart
@@ -325,9 +351,10 @@ func (p *Partition) accept(now time.Time, log Log, r Response, got entries, buf 
 
 // Appended notes that a Step has succeeded, and the log now ends at end. It may follow a Reset.
 func (p *Partition) Appended(end int64) {
-	p.anchor, p.anchorAt, p.peeked, p.proven = p.appending, never, fingerprint{}, false
+	p.anchorAt, p.peeked, p.proven = never, fingerprint{}, false
 	if p.appending.size > 0 {
-		p.anchorAt, p.history.lastStampMs = end, p.appending.stampMs
+		p.setAnchor(p.appending, end)
+		p.history.lastStampMs = p.appending.stampMs
 	}
 	if !p.fenced && p.phase == following {
 		p.phase = unverified
