@@ -251,3 +251,21 @@ func TestLongLinkGetsLargerFetchesAndMoreConnections(t *testing.T) {
 		}
 	})
 }
+
+func TestCopiesFromTheLeaderOfASourceThatPrefersFollowers(t *testing.T) {
+	eachRelease(t, func(r *rig) {
+		r.source.redirects = true
+		r.fill(3)
+		r.start()
+		r.wantSame()
+	})
+}
+
+func TestIgnoresTheLeaderEpochsOfOldMetadata(t *testing.T) {
+	withRig(t, release{"2.3", 11, 8}, 1, func(r *rig) {
+		r.log.epoch, r.source.epochLag = 5, 1
+		r.fill(3)
+		r.start()
+		r.wantSame()
+	})
+}

@@ -80,6 +80,8 @@ type fakeSource struct {
 	// hung is a broker that takes fetches and never responds; stale one whose metadata says that it leads in epoch 0.
 	hung, stale int32
 	staleLog    *sourceLog
+	epochLag    int32 // of the epochs in metadata
+	redirects   bool  // consumers to a follower, in the versions that can
 	roundTrip   time.Duration
 	life        int // connections of an earlier one are dead
 	// throttleMs answers the next fetch, which is then empty.
@@ -160,7 +162,7 @@ func (c *fakeConn) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, err
 		t.TopicID = s.id
 	}
 	for i, l := range s.logs {
-		p := kmsg.MetadataResponseTopicPartition{Partition: int32(i), Leader: s.leader, LeaderEpoch: l.epoch}
+		p := kmsg.MetadataResponseTopicPartition{Partition: int32(i), Leader: s.leader, LeaderEpoch: l.epoch - s.epochLag}
 		if c.broker == s.stale {
 			p.Leader, p.LeaderEpoch = c.broker, 0
 		}
@@ -233,10 +235,15 @@ func (c *fakeConn) read(req *kmsg.FetchRequest, order []int32) (all []kmsg.Fetch
 			l = c.s.staleLog
 		}
 		p := kmsg.FetchResponseTopicPartition{Partition: i, ErrorCode: l.code, HighWatermark: l.end - l.uncommitted, LogStartOffset: l.start}
+		p.PreferredReadReplica = -1
 		switch {
+		case req.Version >= 11 && c.s.redirects:
+			p.PreferredReadReplica = 2
+			all, ready = append(all, p), true
+			continue
 		case req.Version >= 13 && q.id != c.s.id:
 			p.ErrorCode = kerr.UnknownTopicID.Code
-		case req.Version >= 9 && q.CurrentLeaderEpoch != l.epoch:
+		case req.Version >= 9 && q.CurrentLeaderEpoch >= 0 && q.CurrentLeaderEpoch != l.epoch:
 			p.ErrorCode = kerr.FencedLeaderEpoch.Code
 		case l.code == 0 && (q.FetchOffset < l.start || q.FetchOffset > l.end):
 			p.ErrorCode = kerr.OffsetOutOfRange.Code
@@ -262,7 +269,7 @@ func (c *fakeConn) read(req *kmsg.FetchRequest, order []int32) (all []kmsg.Fetch
 func (c *fakeConn) keepChanged(all []kmsg.FetchResponseTopicPartition) (topics []kmsg.FetchResponseTopic) {
 	for _, p := range all {
 		q := c.session[p.Partition]
-		if p.ErrorCode != 0 || len(p.RecordBatches) > 0 || p.HighWatermark != q.highWatermark || p.LogStartOffset != q.logStart {
+		if p.ErrorCode != 0 || p.PreferredReadReplica >= 0 || len(p.RecordBatches) > 0 || p.HighWatermark != q.highWatermark || p.LogStartOffset != q.logStart {
 			topics = append(topics, kmsg.FetchResponseTopic{Topic: "t", TopicID: q.id, Partitions: []kmsg.FetchResponseTopicPartition{p}})
 		}
 		q.highWatermark, q.logStart = p.HighWatermark, p.LogStartOffset

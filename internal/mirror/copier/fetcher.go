@@ -80,9 +80,7 @@ func (f *fetcher) run(ctx context.Context) {
 		defer f.conn.Close()
 		f.size = f.o.Windows.Open(f.o.MinFetch)
 		defer f.size.Close()
-		if f.version = f.conn.MaxVersion(kmsg.Fetch); !f.key.byID {
-			f.version = min(f.version, track.TopicIDVersion-1)
-		}
+		f.version = f.chooseVersion()
 		f.session = track.NewSession[*member](f.version)
 	}
 	for err == nil && ctx.Err() == nil {
@@ -91,9 +89,23 @@ func (f *fetcher) run(ctx context.Context) {
 		}
 		err = f.step(ctx)
 	}
+	if errors.Is(err, track.ErrRedirected) {
+		f.link.redirects.Store(true)
+	}
 	if ctx.Err() == nil {
 		f.abandon(problemOf(err))
 	}
+}
+
+func (f *fetcher) chooseVersion() int16 {
+	version := f.conn.MaxVersion(kmsg.Fetch)
+	switch {
+	case f.link.redirects.Load(): // only a leader can show that a partition is drained
+		return min(version, track.FollowerVersion-1)
+	case !f.key.byID:
+		return min(version, track.TopicIDVersion-1)
+	}
+	return version
 }
 
 // abandon returns all partitions to the link.

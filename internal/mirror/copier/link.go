@@ -38,6 +38,7 @@ type link struct {
 	wake      chan struct{}
 	throttle  throttle
 	long      atomic.Bool
+	redirects atomic.Bool // the source has sent a fetch to a follower
 
 	// Of its task. Fetchers are started after client is set.
 	client    *source.Client
@@ -327,7 +328,8 @@ type topicLeaders struct {
 }
 
 func leadersOf(m *kmsg.MetadataResponse) leaders {
-	const epochVersion = 7
+	// Versions 7 and 8 have epochs too, but those brokers report stale ones during a reassignment, and then refuse every fetch.
+	const epochVersion = 9
 	all := make(leaders, len(m.Topics))
 	for _, t := range m.Topics {
 		if t.Topic == nil {

@@ -2,6 +2,7 @@ package track
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -16,9 +17,14 @@ import (
 // Versions of Fetch.
 const (
 	sessionVersion = 7
+	// FollowerVersion is the first in which a leader can send a consumer to another replica (KIP-392).
+	FollowerVersion = 11
 	// TopicIDVersion is the first that names topics by id.
 	TopicIDVersion = 13
 )
+
+// ErrRedirected is a response that names another replica instead of returning records.
+var ErrRedirected = errors.New("the source sends its consumers to a follower")
 
 // partitionMax leaves the size of a response to the request's limit, which can change without naming every partition again.
 const partitionMax = 64 << 20
@@ -219,6 +225,9 @@ func (s *Session[T]) appendResult(results []Result[T], t *kmsg.FetchResponseTopi
 	e := s.entries[k]
 	if e == nil || e.round == s.round {
 		return nil, fmt.Errorf("the source's fetch response has a partition %d that was not asked for, or has it twice", p.Partition)
+	}
+	if s.version >= FollowerVersion && p.ErrorCode == 0 && p.PreferredReadReplica >= 0 && len(p.RecordBatches) == 0 {
+		return nil, ErrRedirected
 	}
 	e.round, e.highWatermark, e.logStart = s.round, p.HighWatermark, p.LogStartOffset
 	if p.ErrorCode != 0 {

@@ -84,6 +84,9 @@ func namedIn(req *kmsg.FetchRequest) (partitions []int32) {
 }
 
 func responseOf(session int32, partitions ...kmsg.FetchResponseTopicPartition) *kmsg.FetchResponse {
+	for i := range partitions {
+		partitions[i].PreferredReadReplica = -1
+	}
 	return &kmsg.FetchResponse{SessionID: session, Topics: []kmsg.FetchResponseTopic{{Topic: "t", Partitions: partitions}}}
 }
 
