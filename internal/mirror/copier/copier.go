@@ -185,18 +185,6 @@ func (c *Copier) Status(topic uuid.UUID) []mirror.Status {
 	return all
 }
 
-// Statuses is Status for all topics, by id.
-func (c *Copier) Statuses() []mirror.Status {
-	c.mu.Lock()
-	topics := c.topicsLocked()
-	c.mu.Unlock()
-	var all []mirror.Status
-	for _, id := range topics {
-		all = append(all, c.Status(id)...)
-	}
-	return all
-}
-
 // Run copies until ctx ends, and returns when nothing is written any more.
 func (c *Copier) Run(ctx context.Context) {
 	var pause <-chan struct{}
@@ -209,12 +197,7 @@ func (c *Copier) Run(ctx context.Context) {
 		if changed {
 			c.updateLinks(mirrors)
 		}
-		for _, p := range due {
-			c.update(ctx, p, mirrors)
-		}
-		for _, p := range due { // one write stores the log starts of a directory
-			p.commitLogStart()
-		}
+		c.updateParts(ctx, due, mirrors)
 		if waiting && pause == nil {
 			pause, stop = clock.After(c.o.Clock, c.o.MaxWait/5)
 		}
@@ -267,8 +250,30 @@ func (c *Copier) updateLinks(mirrors mirror.Set) {
 	}
 }
 
-// update brings a partition up to its topic's state, and does the work that needs no source.
-func (c *Copier) update(ctx context.Context, p *part, mirrors mirror.Set) {
+// updateParts brings partitions up to their topics' states, and does the work that needs no source.
+func (c *Copier) updateParts(ctx context.Context, due []*part, mirrors mirror.Set) {
+	type result struct {
+		part *part
+		done bool
+		err  error
+	}
+	var results []result
+	for _, p := range due {
+		if c.update(ctx, p, mirrors) {
+			done, err := p.tend()
+			results = append(results, result{p, done, err})
+		}
+	}
+	for _, r := range results { // one write stores the log starts of a directory
+		err := cmp.Or(r.part.commitLogStart(), r.err)
+		if r.part.setLocalError(err); !r.done || err != nil {
+			c.postpone(r.part)
+		}
+	}
+}
+
+// update configures a partition, and reports whether it is still a mirror that is led here.
+func (c *Copier) update(ctx context.Context, p *part, mirrors mirror.Set) bool {
 	id := p.replica.TopicID()
 	c.mu.Lock()
 	current, stale := c.parts[id][p.replica.ID()] == p, c.mirrors != mirrors
@@ -279,7 +284,7 @@ func (c *Copier) update(ctx context.Context, p *part, mirrors mirror.Set) {
 	c.mu.Unlock()
 	if !current || topic.Writable() {
 		p.configure(nil, nil, mirror.Problem{})
-		return
+		return false
 	}
 	var l *link
 	var problem mirror.Problem
@@ -298,7 +303,5 @@ func (c *Copier) update(ctx context.Context, p *part, mirrors mirror.Set) {
 		}
 	}
 	p.configure(topic, l, problem)
-	if !p.tend() {
-		c.postpone(p)
-	}
+	return true
 }

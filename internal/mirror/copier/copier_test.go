@@ -107,7 +107,7 @@ func TestFailoverNeedsNoSource(t *testing.T) {
 		if s := r.status(); !s.Done || s.End != 4 || len(s.Open) != 1 || s.Open[0].FirstOffset != 2 {
 			r.Fatalf("%+v", s)
 		}
-		if r.enter(mirror.Ended); len(r.copier.Statuses()) > 0 {
+		if r.enter(mirror.Ended); len(r.copier.Status(topicID)) > 0 {
 			r.Fatal("an ended mirror has a status")
 		}
 	})
@@ -124,7 +124,7 @@ func TestBadPartitionsDoNotDelayOthers(t *testing.T) {
 				r.wantSame()
 				r.pass(70 * time.Millisecond)
 			}
-			if all := r.copier.Statuses(); all[1].Retry.Cause != mirror.Denied || all[2].Retry.Cause != mirror.Failed {
+			if all := r.copier.Status(topicID); all[1].Retry.Cause != mirror.Denied || all[2].Retry.Cause != mirror.Failed {
 				r.Fatalf("%+v", all)
 			}
 		})
@@ -140,7 +140,7 @@ func TestIdlePartitionsAreNotNamedAgain(t *testing.T) {
 		if s := r.source; s.named != 1 || s.fetches > 130 {
 			r.Fatalf("%d fetches named %d partitions", s.fetches, s.named)
 		}
-		if s := r.copier.Statuses()[199]; s.ContactAgeMs < 0 || s.ContactAgeMs > 500 || s.LagMs != 0 {
+		if s := r.copier.Status(topicID)[199]; s.ContactAgeMs < 0 || s.ContactAgeMs > 500 || s.LagMs != 0 {
 			r.Fatalf("%+v", s)
 		}
 	})
@@ -267,5 +267,21 @@ func TestIgnoresTheLeaderEpochsOfOldMetadata(t *testing.T) {
 		r.fill(3)
 		r.start()
 		r.wantSame()
+	})
+}
+
+func TestStoresTheLogStartOnceTheDiskHasSpace(t *testing.T) {
+	withRig(t, kafka4, 1, func(r *rig) {
+		r.fill(10)
+		r.start()
+		r.diskFull.Store(true)
+		if r.change(func() { r.log.start = 5 }); !strings.Contains(r.status().Retry.Message, "space") {
+			r.Fatalf("%+v", r.status())
+		}
+		r.diskFull.Store(false)
+		r.settle()
+		if r.wantSame(); r.replicas[0].Log().DurableLogStart() != 5 {
+			r.Fatal("the log start is not stored")
+		}
 	})
 }

@@ -12,6 +12,7 @@ import (
 func (r *rig) expire() {
 	log := r.replicas[0].Log()
 	r.check(log.RequestLogStart(log.LogEnd()))
+	r.check(log.CommitLogStart())
 }
 
 func (r *rig) recreate(batches int) {

@@ -109,36 +109,37 @@ func explainWrite(err error) (problem mirror.Problem, lasting bool) {
 	return problem, lasting
 }
 
-// tend does the writes that need no source. It returns false if some are left for later. A new log start needs commitLogStart.
-func (p *part) tend() bool {
+// tend does the writes that need no source, and reports whether none is left for later. A new log start needs commitLogStart.
+func (p *part) tend() (done bool, err error) {
 	p.mu.Lock()
 	state, start, copies := p.topic.State, p.core.DeleteBefore(), p.link != nil && p.core.Stop().Cause == ""
 	p.mu.Unlock()
 	switch log := p.replica.Log(); {
 	case state.HasCuts():
 		_, err := p.replica.AbortOpen(p.epoch)
-		return p.noteLocal(err)
+		return err == nil, err
 	case copies && start > log.LogStart():
-		p.noteLocal(p.replica.FollowLogStart(p.epoch, start))
-		return false
+		return false, p.replica.FollowLogStart(p.epoch, start)
 	}
-	return true
+	return true, nil
 }
 
-func (p *part) commitLogStart() {
-	if p.replica.Log().LogStartPending() {
-		p.noteLocal(p.replica.CommitLogStart())
+func (p *part) commitLogStart() error {
+	if !p.replica.Log().LogStartPending() {
+		return nil
 	}
+	return p.replica.CommitLogStart()
 }
 
-// noteLocal shows an error in the status, unless it only means that the replica has not seen the same image. It returns err == nil.
-func (p *part) noteLocal(err error) bool {
-	if err != nil && !errors.As(err, new(*partition.MirrorError)) && !errors.As(err, new(*partition.NotLeaderError)) {
-		p.mu.Lock()
-		p.problem = mirror.Problem{Cause: mirror.Failed, Message: err.Error()}
-		p.mu.Unlock()
+// setLocalError sets the result of the last writes that need no source. An error is not shown if it only means that the replica
+// has not seen the same image.
+func (p *part) setLocalError(err error) {
+	if errors.As(err, new(*partition.MirrorError)) || errors.As(err, new(*partition.NotLeaderError)) {
+		err = nil
 	}
-	return err == nil
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.localErr = err
 }
 
 // mustWaitLocked reports whether the followers have to catch up before the next fetch. Once they do, they must have everything:

@@ -19,15 +19,16 @@ type part struct {
 	epoch     int32
 	postponed bool // guarded by Copier.mu
 
-	mu      sync.Mutex
-	core    *track.Partition
-	topic   *mirror.Topic  // the state that was acted on; nil before that, and after the end
-	checked int64          // the topic's counter that the core was configured for
-	problem mirror.Problem // why it cannot have a link, or why tend has failed
-	link    *link          // nil unless it is to be copied
-	listed  *link          // whose list has it
-	fetcher *fetcher       // nil while its link looks for one
-	route   route
+	mu       sync.Mutex
+	core     *track.Partition
+	topic    *mirror.Topic  // the state that was acted on; nil before that, and after the end
+	checked  int64          // the topic's counter that the core was configured for
+	problem  mirror.Problem // why it cannot have a link
+	localErr error          // of the last writes that need no source
+	link     *link          // nil unless it is to be copied
+	listed   *link          // whose list has it
+	fetcher  *fetcher       // nil while its link looks for one
+	route    route
 	// turn grows whenever the core is reset. What was asked in an earlier turn is void.
 	turn int
 	// watched is set while the fetcher's session has the partition, so that its silence means that nothing has changed.
@@ -144,6 +145,9 @@ func (p *part) status() (mirror.Status, bool) {
 	p.core.Describe(p.c.o.Clock.Now(), log, 4*p.c.o.MaxWait, &s)
 	if p.problem.Cause != "" || p.link == nil {
 		s.Retry = p.problem
+	}
+	if p.localErr != nil {
+		s.Retry = mirror.Problem{Cause: mirror.Failed, Message: p.localErr.Error()}
 	}
 	drained := p.core.Drained(log)
 	p.mu.Unlock()

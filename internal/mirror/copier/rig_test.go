@@ -6,6 +6,8 @@ import (
 	"log/slog"
 	"math"
 	"slices"
+	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -43,6 +45,7 @@ type rig struct {
 	epoch    int32
 	copier   *Copier
 	stop     func()
+	diskFull atomic.Bool // for the checkpoint of log starts
 }
 
 // eachRelease runs a test against each kind of source, with one partition.
@@ -61,6 +64,12 @@ func withRig(t *testing.T, v release, partitions int, test func(r *rig)) {
 		for i := range partitions {
 			l, err := storage.Open(storage.Options{
 				FS: fs, Dir: fmt.Sprint("/data/t-", i), Topic: "t", Partition: int32(i), HadCleanShutdown: true, Clock: clock.System{},
+				SaveLogStart: func(int64) error {
+					if r.diskFull.Load() {
+						return syscall.ENOSPC
+					}
+					return nil
+				},
 				Logger: slog.New(slog.DiscardHandler), Config: &config.Topic{
 					SegmentBytes: 1 << 20, SegmentMs: math.MaxInt64, RetentionMs: retention.Milliseconds(), RetentionBytes: -1, IndexIntervalBytes: 4096,
 					SegmentIndexBytes: 4096, FlushMessages: math.MaxInt64, FlushMs: math.MaxInt64, MinInsyncReplicas: 1,
@@ -70,7 +79,11 @@ func withRig(t *testing.T, v release, partitions int, test func(r *rig)) {
 			r.check(err)
 			r.replicas = append(r.replicas, partition.New(partition.Options{
 				Topic: "t", TopicID: topicID, ID: int32(i), Self: 1, Log: l, Clock: clock.System{}, Buffers: new(batch.Pool),
-				Failed: func(_ *partition.Replica, err error) { t.Error(err) },
+				Failed: func(_ *partition.Replica, err error) {
+					if !r.diskFull.Load() {
+						t.Error(err)
+					}
+				},
 			}))
 			r.source.logs = append(r.source.logs, &sourceLog{})
 		}
