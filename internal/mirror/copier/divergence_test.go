@@ -220,3 +220,19 @@ func TestDamagedBatchIsNotCopied(t *testing.T) {
 		r.wantSame()
 	})
 }
+
+func TestTimestampFromTheFutureDoesNotHideALateHole(t *testing.T) {
+	eachRelease(t, func(r *rig) {
+		b := batch.NewBuilder(batch.NewOptions())
+		b.Append(time.Now().Add(2*deleteRetention).UnixMilli(), []byte("k0"), []byte("value"), nil)
+		r.log.batches, r.log.end = []batch.Batch{b.Build()}, 1
+		r.start()
+		r.enter(mirror.Paused)
+		r.change(func() { r.log.add("k0"); r.fill(1) })
+		r.pass(2 * deleteRetention)
+		r.change(func() { r.log.compact(1, 2) })
+		if r.enter(mirror.Mirroring); r.status().Stop.Cause != mirror.Tombstones {
+			r.Fatalf("%+v", r.status())
+		}
+	})
+}

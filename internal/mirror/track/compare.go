@@ -186,7 +186,7 @@ func (p *Partition) Compare(log Log, ask Ask, t *Tail) {
 	markNeeded(t.digests)
 	ours := slices.DeleteFunc(t.digests, func(d digest) bool { return d.offset < from })
 	p.phase, p.compare = comparing, &comparison{ours: ours, cursor: from, canGrow: canGrow, owed: map[uint64]int64{}}
-	if t.batches > 0 {
+	if t.batches > 0 && p.anchorAt != log.End { // otherwise Appended has judged that timestamp
 		p.history.lastStampMs = t.stampMs
 	}
 }

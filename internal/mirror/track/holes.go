@@ -33,6 +33,13 @@ func (h *history) begin(at time.Time) {
 	}
 }
 
+// setLastStamp takes the timestamp of a batch that was fetched at a time. One from the future would later pass for a recent one.
+func (h *history) setLastStamp(stampMs int64, fetchedAt time.Time) {
+	if h.lastStampMs = stampMs; stampMs > fetchedAt.Add(stampSlack).UnixMilli() {
+		h.lastStampMs = 0
+	}
+}
+
 func (h *history) note(end int64, at time.Time, committed int64) {
 	kept := h.marks[:0]
 	for i, m := range h.marks {

@@ -354,7 +354,7 @@ func (p *Partition) Appended(end int64) {
 	p.anchorAt, p.peeked, p.proven = never, fingerprint{}, false
 	if p.appending.size > 0 {
 		p.setAnchor(p.appending, end)
-		p.history.lastStampMs = p.appending.stampMs
+		p.history.setLastStamp(p.appending.stampMs, p.contact)
 	}
 	if !p.fenced && p.phase == following {
 		p.phase = unverified
