@@ -276,7 +276,7 @@ func (l *link) assign(ctx context.Context, x lookup, to route, problem mirror.Pr
 		return
 	}
 	if want := p.topic.SourceID; problem.Cause == "" && want != uuid.Zero && to.id != uuid.Zero && to.id != want {
-		p.core.Doubt(l.c.o.Clock.Now(), mirror.Problem{Cause: mirror.Recreated, Message: fmt.Sprintf(
+		p.core.Suspect(l.c.o.Clock.Now(), mirror.Problem{Cause: mirror.Recreated, Message: fmt.Sprintf(
 			"the source's topic was created again: its id is %s, and was %s", to.id, want)})
 		p.retryLocked()
 		return

@@ -151,7 +151,7 @@ type comparison struct {
 	cursor  int64
 	canGrow bool
 	matched bool
-	owed    map[uint64]int64 // offsets of needed records that the source lacks, by key
+	missing map[uint64]int64 // offsets of needed records that the source lacks, by key
 	anchor  fingerprint
 }
 
@@ -185,7 +185,7 @@ func (p *Partition) Compare(log Log, ask Ask, t *Tail) {
 	}
 	markNeeded(t.digests)
 	ours := slices.DeleteFunc(t.digests, func(d digest) bool { return d.offset < from })
-	p.phase, p.compare = comparing, &comparison{ours: ours, cursor: from, canGrow: canGrow, owed: map[uint64]int64{}}
+	p.phase, p.compare = comparing, &comparison{ours: ours, cursor: from, canGrow: canGrow, missing: map[uint64]int64{}}
 	if t.batches > 0 && p.anchorAt != log.End { // otherwise Appended has judged that timestamp
 		p.history.lastStampMs = t.stampMs
 	}
@@ -221,14 +221,14 @@ func (p *Partition) compareWith(now time.Time, log Log, got entries, buf *batch.
 			p.growSpan(log)
 			return nil
 		}
-		if len(c.owed) == 0 {
+		if len(c.missing) == 0 {
 			p.setAnchor(c.anchor, log.End)
 			p.phase, p.compare = anchoring, nil
 			return nil
 		}
 	}
 	if c.cursor >= p.sourceEnd {
-		p.Halt(p.explainOwed(now, log))
+		p.Halt(p.explainMissing(now, log))
 	}
 	return nil
 }
@@ -250,10 +250,10 @@ func (c *comparison) add(e batch.Entry, accepted int64, h *xxh3.Hasher, buf *bat
 		if r.Offset < c.cursor {
 			continue
 		}
-		c.passTo(r.Offset, accepted)
+		c.advanceTo(r.Offset, accepted)
 		theirs := digestOf(e, &r, h)
 		if theirs.kind == value || theirs.kind == tombstone {
-			delete(c.owed, theirs.key)
+			delete(c.missing, theirs.key)
 		}
 		if len(c.ours) > 0 && c.ours[0].offset == r.Offset {
 			if c.ours[0].sum != theirs.sum {
@@ -263,26 +263,26 @@ func (c *comparison) add(e batch.Entry, accepted int64, h *xxh3.Hasher, buf *bat
 		}
 	}
 	c.cursor = e.LastOffset() + 1
-	c.passTo(c.cursor, accepted)
+	c.advanceTo(c.cursor, accepted)
 	return never, nil
 }
 
-// passTo notes that the source lacks our remaining records below offset.
-func (c *comparison) passTo(offset, accepted int64) {
+// advanceTo notes that the source lacks our remaining records below offset.
+func (c *comparison) advanceTo(offset, accepted int64) {
 	for ; len(c.ours) > 0 && c.ours[0].offset < offset; c.ours = c.ours[1:] {
 		if d := c.ours[0]; d.needed && d.offset >= accepted {
-			c.owed[d.key] = d.offset
+			c.missing[d.key] = d.offset
 		}
 	}
 }
 
-// explainOwed returns why the source has no record of a key that the log has.
-func (p *Partition) explainOwed(now time.Time, log Log) mirror.Problem {
+// explainMissing returns why the source has no record of a key that the log has.
+func (p *Partition) explainMissing(now time.Time, log Log) mirror.Problem {
 	if p.sourceEnd > log.End && p.isLate(now, log, log.End, p.history.lastStampMs) {
 		return p.missedDeletions(log.End)
 	}
 	first := log.End
-	for _, offset := range p.compare.owed {
+	for _, offset := range p.compare.missing {
 		first = min(first, offset)
 	}
 	return mirror.Problem{Cause: mirror.Diverged, Message: fmt.Sprintf(

@@ -122,8 +122,8 @@ type Partition struct {
 	history                history
 	copies                 []mark // when this leader fetched the offsets from each end on, at the earliest
 
-	doubtSince  time.Time
-	stop, retry mirror.Problem
+	suspectSince time.Time
+	stop, retry  mirror.Problem
 }
 
 // New returns a partition that has verified nothing. What stale metadata could explain must last for grace before it stops.
@@ -154,13 +154,13 @@ func (p *Partition) Fail(problem mirror.Problem) {
 	p.Reset()
 }
 
-// Doubt is Fail for evidence that also stale metadata or a deposed leader could give. If it lasts, the partition stops.
-func (p *Partition) Doubt(now time.Time, problem mirror.Problem) {
-	if p.doubtSince.IsZero() {
-		p.doubtSince = now
+// Suspect is Fail for evidence that also stale metadata or a deposed leader could give. If it lasts, the partition stops.
+func (p *Partition) Suspect(now time.Time, problem mirror.Problem) {
+	if p.suspectSince.IsZero() {
+		p.suspectSince = now
 	}
 	p.Fail(problem)
-	if now.Sub(p.doubtSince) >= p.grace {
+	if now.Sub(p.suspectSince) >= p.grace {
 		p.Halt(problem)
 	}
 }
@@ -180,8 +180,8 @@ func (p *Partition) Verified() bool { return p.verified }
 // DeleteBefore returns the log start of the source when it last continued the log.
 func (p *Partition) DeleteBefore() int64 { return p.deleteBefore }
 
-// bare reports whether the source has nothing below the log's end, so that there is no history to check.
-func (p *Partition) bare(log Log) bool { return p.floor >= log.End }
+// sourceLacksHistory reports whether the source has nothing below the log's end, so that there is no history to check.
+func (p *Partition) sourceLacksHistory(log Log) bool { return p.floor >= log.End }
 
 // Next returns what the partition needs now.
 func (p *Partition) Next(log Log) Ask {
@@ -189,7 +189,7 @@ func (p *Partition) Next(log Log) Ask {
 		return Ask{}
 	}
 	switch {
-	case p.phase == unverified && p.bare(log):
+	case p.phase == unverified && p.sourceLacksHistory(log):
 		p.phase = following
 	case p.phase == unverified && (log.isEmpty() || p.anchorAt == log.End && !p.anchorChanged):
 		p.phase = anchoring
@@ -212,7 +212,7 @@ func (p *Partition) Next(log Log) Ask {
 	case probing:
 		return Ask{Kind: Fetch, Offset: log.End + 1, Peek: true}
 	}
-	return Ask{Kind: Fetch, Offset: max(log.End, p.floor), Peek: !p.fenced && !p.bare(log) && p.sourceEnd <= log.End}
+	return Ask{Kind: Fetch, Offset: max(log.End, p.floor), Peek: !p.fenced && !p.sourceLacksHistory(log) && p.sourceEnd <= log.End}
 }
 
 // OutOfRange takes the source's refusal of a Fetch.
@@ -230,7 +230,7 @@ func (p *Partition) Located(now time.Time, log Log, start int64) bool {
 	case p.probeRefused && start <= log.End: // only a leader says where its log begins, but a follower may refuse a fetch too
 		p.probedAt, p.floor, p.phase = log.End, start, unverified
 	case !p.probeRefused && start <= p.refused:
-		p.Doubt(now, mirror.Problem{Cause: mirror.Diverged, Message: fmt.Sprintf(
+		p.Suspect(now, mirror.Problem{Cause: mirror.Diverged, Message: fmt.Sprintf(
 			"the source's log ends before offset %d, where the mirror's does: it has lost records, or the topic was created again", log.End)})
 		return false
 	case start > log.End && start > p.settings.Accepted && !firstCopy:
@@ -280,7 +280,7 @@ func (p *Partition) Receive(now time.Time, log Log, r Response, buf *batch.Buffe
 			return p.accept(now, log, r, got.from(log.End), buf)
 		}
 	case following:
-		if r.Fenced || p.bare(log) || r.HighWatermark == log.End || len(got.bytes) > 0 && p.proven && got.first == p.peeked {
+		if r.Fenced || p.sourceLacksHistory(log) || r.HighWatermark == log.End || len(got.bytes) > 0 && p.proven && got.first == p.peeked {
 			return p.accept(now, log, r, got, buf)
 		}
 		if len(got.bytes) > 0 || r.Ask.Peek {
@@ -323,7 +323,7 @@ func (p *Partition) accept(now time.Time, log Log, r Response, got entries, buf 
 			return Step{}, nil
 		}
 	}
-	if !p.bare(log) && !log.isEmpty() {
+	if !p.sourceLacksHistory(log) && !log.isEmpty() {
 		if at, err := p.findLateHole(now, log, got.bytes, buf); err != nil {
 			return Step{}, err
 		} else if at != never {
@@ -334,7 +334,7 @@ func (p *Partition) accept(now time.Time, log Log, r Response, got entries, buf 
 		p.history.begin(r.AskedAt)
 	}
 	p.phase, p.verified, p.followed, p.deleteBefore = following, true, true, p.sourceStart
-	p.retry, p.doubtSince = mirror.Problem{}, time.Time{}
+	p.retry, p.suspectSince = mirror.Problem{}, time.Time{}
 	switch {
 	case len(got.bytes) > 0:
 		p.appending = got.last
