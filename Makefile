@@ -111,6 +111,7 @@ interop: interop-deps ## comparisons with the real Apache Kafka, its tools and r
 	$(TEST) ./internal/security/... ./weirtest ./test/seaweed ./test/restore
 	$(TEST) -timeout 40m -p 1 ./test/testnode ./test/wire ./test/interop ./test/clients ./test/quota ./test/security ./test/zookeeper ./test/monitoring ./test/sharestate ./test/tiering
 	$(TEST) -timeout 40m ./test/migration
+	$(TEST) -timeout 30m ./test/mirroring
 	$(TEST) -timeout 30m ./test/console
 	$(TEST) ./test/cluster -run $(CLUSTER_INTEROP)
 
