@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/metadata/image"
 	"weir/internal/mirror/plan"
 	"weir/internal/mirror/source"
 	"weir/internal/security/acl"
@@ -14,15 +15,19 @@ import (
 
 const aclsPerRequest = 500
 
+func (r *runner) readACLs(ctx context.Context, kind kmsg.ACLResourceType) (*kmsg.DescribeACLsResponse, error) {
+	req := kmsg.NewPtrDescribeACLsRequest()
+	req.ResourceType, req.ResourcePatternType = kind, kmsg.ACLResourcePatternTypeAny
+	req.Operation, req.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
+	return ask[*kmsg.DescribeACLsResponse](ctx, r, source.AnyBroker, req)
+}
+
 func (r *runner) copyACLs(ctx context.Context, x *round) error {
 	if !plan.CopiesACLs(x.img, x.link) {
 		r.next.ACLs.Count, r.next.skippedACLs = 0, nil
 		return nil
 	}
-	req := kmsg.NewPtrDescribeACLsRequest()
-	req.ResourceType, req.ResourcePatternType = kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny
-	req.Operation, req.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
-	res, err := ask[*kmsg.DescribeACLsResponse](ctx, r, source.AnyBroker, req)
+	res, err := r.readACLs(ctx, kmsg.ACLResourceTypeAny)
 	if err != nil {
 		return err
 	}
@@ -30,8 +35,16 @@ func (r *runner) copyACLs(ctx context.Context, x *round) error {
 		return sourceError{fmt.Errorf("read the source's ACLs: %w", err)}
 	}
 	entries := plan.SourceACLs(res)
-	p := plan.CompareACLs(x.img, x.link, entries, r.o.OpenWithoutACLs)
-	if !p.IsEmpty() {
+	var failed failures
+	p := r.compareACLs(x.img, x, entries)
+	// An earlier listing is good enough for changing nothing.
+	if now := r.o.Clock.Now(); !p.IsEmpty() || !now.Before(r.listAt) {
+		if r.local, err = r.listLocal(ctx); err != nil {
+			failed.add(fmt.Errorf("list this cluster's groups and transactional ids: %w", err))
+			r.listAt = now
+		} else {
+			r.listAt = now.Add(resendRounds * r.o.Interval)
+		}
 		img, err := r.confirm(ctx, x)
 		if err != nil {
 			return err
@@ -39,10 +52,17 @@ func (r *runner) copyACLs(ctx context.Context, x *round) error {
 		if !plan.CopiesACLs(img, x.link) {
 			return errAgain
 		}
-		p = plan.CompareACLs(img, x.link, entries, r.o.OpenWithoutACLs)
+		p = r.compareACLs(img, x, entries)
 	}
 	r.next.ACLs.Count, r.next.skippedACLs = p.Count, shown(p.Skipped)
-	return r.applyACLs(ctx, p)
+	failed.add(r.applyACLs(ctx, p))
+	return failed.err()
+}
+
+func (r *runner) compareACLs(img *image.Image, x *round, entries []acl.Entry) plan.ACLs {
+	local := r.local
+	local.Copied, local.OpenWithoutACLs = r.groups.committed, r.o.OpenWithoutACLs
+	return plan.CompareACLs(img, x.link, entries, local)
 }
 
 // applyACLs revokes as much as it can, and grants only if all of that has succeeded.

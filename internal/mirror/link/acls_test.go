@@ -54,3 +54,49 @@ func TestACLsGrantOnlyAfterAllThatRevokes(t *testing.T) {
 		want("", "[]")
 	})
 }
+
+func TestACLsOpenNoLocalGroupOrTransactionalID(t *testing.T) {
+	inRig(t, func(r *rig) {
+		grant := func(kind kmsg.ACLResourceType, names ...string) {
+			r.src.change(func() {
+				for _, name := range names {
+					r.src.acls.Resources = append(r.src.acls.Resources, kmsg.DescribeACLsResponseResource{
+						ResourceType: kind, ResourceName: name, ACLs: []kmsg.DescribeACLsResponseResourceACL{
+							{Principal: "User:app", Host: "*", Operation: kmsg.ACLOperationAll, PermissionType: kmsg.ACLPermissionTypeAllow},
+						},
+					})
+				}
+			})
+		}
+		want := func(cause mirror.Cause, log string, skipped int) {
+			t.Helper()
+			s := r.status()
+			r.change(func() {
+				if got := fmt.Sprint(r.aclLog); got != log || s.ACLs.Problem.Cause != cause || len(s.Skipped) != skipped {
+					t.Errorf("got %s, %+v and %q; want %s, %q and %d skipped", got, s.ACLs.Problem, s.Skipped, log, cause, skipped)
+				}
+			})
+		}
+		r.src.groups["copied"] = at(1)
+		r.change(func() { r.addTopicLocked(transactionsTopic, 1, 1) })
+		r.start(mirror.Link{Topics: ".*", Groups: ".*", ACLs: ".*"})
+
+		r.change(func() { r.active, r.offsets["idle payroll"] = "busy", "1" })
+		grant(kmsg.ACLResourceTypeGroup, "*", "busy", "copied", "idle")
+		grant(kmsg.ACLResourceTypeTransactionalId, "own", "theirs")
+		want("", "[+copied +theirs]", 4)
+
+		r.change(func() { clear(r.asked) })
+		r.settle()
+		r.change(func() {
+			if n := r.asked[kmsg.ListGroups]; n > 0 {
+				t.Errorf("the groups were listed %d times without a change", n)
+			}
+			r.txnErr = kerr.TransactionalIDAuthorizationFailed.Code
+		})
+		grant(kmsg.ACLResourceTypeTransactionalId, "new")
+		want(mirror.Failed, "[+copied +theirs]", 5)
+		r.change(func() { r.txnErr = 0 })
+		want("", "[+copied +theirs +new]", 4)
+	})
+}

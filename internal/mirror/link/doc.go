@@ -8,13 +8,14 @@
 // state that allow it, and the group coordinator accepts an offset only for the topic's current state. Changes of configs and ACLs
 // have no such check, so they are sent only after the broker has caught up with the controller, and the next round corrects them.
 //
-//	manager.go  which links this broker runs
-//	runner.go   the rounds of one link, and its status
-//	topics.go   topics and partitions
-//	configs.go  topic configs
-//	groups.go   the groups' offsets in this cluster
-//	read.go     the groups' offsets and the log ends at the source
-//	acls.go     ACLs
-//	local.go    requests to this cluster
-//	problem.go  errors, and their causes in a status
+//	manager.go    which links this broker runs
+//	runner.go     the rounds of one link, and its status
+//	topics.go     topics and partitions
+//	configs.go    topic configs
+//	groups.go     the groups' offsets in this cluster
+//	read.go       the groups' offsets and the log ends at the source
+//	acls.go       ACLs
+//	inventory.go  this cluster's groups and transactional ids, which copied ACLs must not open
+//	local.go      requests to this cluster
+//	problem.go    errors, and their causes in a status
 package link

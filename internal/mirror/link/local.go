@@ -20,11 +20,13 @@ import (
 // topicsPerRequest bounds the size of requests and responses.
 const topicsPerRequest = 200
 
-// call sends req to the controller or a broker of this cluster.
+// call sends req to the controller or a broker of this cluster, at the newest version unless it has one.
 func call[R kmsg.Response](ctx context.Context, r *runner, to Controller, req kmsg.Request) (res R, err error) {
 	ctx, cancel := clock.WithTimeout(ctx, r.o.Clock, r.o.Timeout)
 	defer cancel()
-	req.SetVersion(req.MaxVersion())
+	if req.GetVersion() == 0 {
+		req.SetVersion(req.MaxVersion())
+	}
 	got, err := to.Do(ctx, req)
 	if err != nil {
 		return res, fmt.Errorf("%s in this cluster: %w", kmsg.NameForKey(req.Key()), err)

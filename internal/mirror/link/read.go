@@ -24,6 +24,8 @@ const (
 	lastFindOfOne = 3
 	// latestOffset asks ListOffsets for the high watermark.
 	latestOffset = -1
+	// shareProtocol is the protocol type of share groups.
+	shareProtocol = "share"
 )
 
 // ask sends req to a broker of the source.
@@ -60,7 +62,7 @@ func (r *runner) listGroups(ctx context.Context, x *round, failed *failures) map
 		for _, g := range res.Groups {
 			switch {
 			case !x.link.SelectsGroup(g.Group):
-			case g.ProtocolType == "share":
+			case g.ProtocolType == shareProtocol:
 				shareGroups = append(shareGroups, g.Group)
 			default:
 				listed[g.Group] = append(listed[g.Group], broker)
@@ -156,15 +158,20 @@ func checkGroup(g *kmsg.OffsetFetchResponseGroup, topics map[string]plan.Mirror)
 	return nil
 }
 
-// fetchOffsets returns a row for each of the first names: all of them, or one if the source is older than Kafka 3.0.
-func (r *runner) fetchOffsets(ctx context.Context, broker int32, names []string, stable bool) ([]kmsg.OffsetFetchResponseGroup, error) {
+// offsetsRequest asks for all offsets of some groups.
+func offsetsRequest(names []string, stable bool) *kmsg.OffsetFetchRequest {
 	req := &kmsg.OffsetFetchRequest{Version: lastFetchByName, Group: names[0], RequireStable: stable}
 	for _, name := range names {
 		g := kmsg.NewOffsetFetchRequestGroup()
 		g.Group = name
 		req.Groups = append(req.Groups, g)
 	}
-	res, err := ask[*kmsg.OffsetFetchResponse](ctx, r, broker, req)
+	return req
+}
+
+// fetchOffsets returns a row for each of the first names: all of them, or one if the source is older than Kafka 3.0.
+func (r *runner) fetchOffsets(ctx context.Context, broker int32, names []string, stable bool) ([]kmsg.OffsetFetchResponseGroup, error) {
+	res, err := ask[*kmsg.OffsetFetchResponse](ctx, r, broker, offsetsRequest(names, stable))
 	if err != nil {
 		return nil, err
 	}

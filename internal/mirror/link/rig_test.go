@@ -44,11 +44,13 @@ type rig struct {
 	aclLog  []string
 	aclErr  int16  // of added DENYs
 	catchUp func() // runs once
+	txnErr  int16  // of DescribeTransactions
+	asked   map[kmsg.Key]int
 }
 
 func inRig(t *testing.T, f func(r *rig)) {
 	synctest.Test(t, func(t *testing.T) {
-		r := &rig{T: t, img: image.New(), end: 100, offsets: map[string]string{}}
+		r := &rig{T: t, img: image.New(), end: 100, offsets: map[string]string{}, asked: map[kmsg.Key]int{}}
 		r.src = &fakeSource{groups: map[string]*sourceGroup{}, topics: map[string]*sourceTopic{
 			"orders": {id: uuid.UUID{0: 9}, partitions: 2, end: 100, retention: "5000"},
 		}}
@@ -170,7 +172,16 @@ func (r *rig) Close() {}
 func (r *rig) Do(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.asked[kmsg.Key(req.Key())]++
 	switch req := req.(type) {
+	case *kmsg.ListGroupsRequest:
+		return r.listGroupsLocked(), nil
+	case *kmsg.OffsetFetchRequest:
+		return r.fetchLocked(req), nil
+	case *kmsg.DescribeTransactionsRequest:
+		return &kmsg.DescribeTransactionsResponse{TransactionStates: []kmsg.DescribeTransactionsResponseTransactionState{{ErrorCode: r.txnErr}}}, nil
+	case *kmsg.ListTransactionsRequest:
+		return &kmsg.ListTransactionsResponse{TransactionStates: []kmsg.ListTransactionsResponseTransactionState{{TransactionalID: "own"}}}, nil
 	case *kmsg.CreateTopicsRequest:
 		for _, t := range req.Topics {
 			r.createLocked(t)
@@ -261,6 +272,31 @@ func (r *rig) commitLocked(req *kmsg.OffsetCommitRequest) kmsg.Response {
 	}
 	r.commits++
 	return req.ResponseKind()
+}
+
+func (r *rig) listGroupsLocked() kmsg.Response {
+	res := &kmsg.ListGroupsResponse{}
+	for key := range r.offsets {
+		res.Groups = append(res.Groups, kmsg.ListGroupsResponseGroup{Group: strings.Fields(key)[0], GroupState: "Empty"})
+	}
+	if r.active != "" {
+		res.Groups = append(res.Groups, kmsg.ListGroupsResponseGroup{Group: r.active, GroupState: "Stable"})
+	}
+	return res
+}
+
+func (r *rig) fetchLocked(req *kmsg.OffsetFetchRequest) kmsg.Response {
+	res := &kmsg.OffsetFetchResponse{}
+	for _, g := range req.Groups {
+		row := kmsg.OffsetFetchResponseGroup{Group: g.Group}
+		for key := range r.offsets {
+			if topic, ok := strings.CutPrefix(key, g.Group+" "); ok {
+				row.Topics = append(row.Topics, kmsg.OffsetFetchResponseGroupTopic{Topic: topic})
+			}
+		}
+		res.Groups = append(res.Groups, row)
+	}
+	return res
 }
 
 func (r *rig) addACLsLocked(req *kmsg.CreateACLsRequest) kmsg.Response {

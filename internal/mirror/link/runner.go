@@ -46,6 +46,8 @@ type runner struct {
 	slowSet   mirror.Set // the state for which they were copied last
 	groups    groupMemory
 	conflicts []string
+	local     plan.Local // as last listed
+	listAt    time.Time  // when that is due again
 
 	mu        sync.Mutex
 	published report

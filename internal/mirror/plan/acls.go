@@ -3,8 +3,8 @@ package plan
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -48,54 +48,86 @@ func CopiesACLs(img *image.Image, l *mirror.Link) bool {
 }
 
 // CompareACLs makes the selected principals' ACLs on topics, groups and transactional ids equal to the source's. An ACL does not say
-// who created it, so the link owns all of these, except where that would affect a topic that it does not mirror. It also adds
-// the DENYs of other principals that limit a copied ALLOW. openWithoutACLs is allow.everyone.if.no.acl.found.
-func CompareACLs(img *image.Image, l *mirror.Link, source []acl.Entry, openWithoutACLs bool) ACLs {
+// who created it, so the link owns all of these, except where that would affect what belongs to this cluster or to another link.
+func CompareACLs(img *image.Image, l *mirror.Link, source []acl.Entry, local Local) ACLs {
 	var p ACLs
-	here, cover := img.ACLs(), coverage{img, l, map[resource]covered{}}
+	here, cover := img.ACLs(), newCoverage(img, l, local)
 	wanted := map[acl.Entry]bool{}
-	for _, e := range sortedACLs(source) {
-		deny := e.Permission == kmsg.ACLPermissionTypeDeny
-		limits := deny && (e.Principal == everyone || l.SelectsPrincipal(everyone))
-		if !l.SelectsPrincipal(e.Principal) && !limits {
-			continue
-		}
+	for _, e := range p.selectACLs(l, source) {
 		wanted[e] = true
-		p.Count++
 		switch {
 		case here.Contains(e):
-		case deny:
+		case isDeny(e):
 			p.AddDeny = append(p.AddDeny, e)
-		case cover.of(e).local != "":
-			p.skip(e, "is not added, because it also covers the local topic "+cover.of(e).local)
+		case cover.of(e).foreign != "":
+			p.skip(e, "is not added, because "+cover.of(e).foreign)
 		default:
 			p.AddAllow = append(p.AddAllow, e)
 		}
 	}
-	left := map[resource]int{}
+	left := map[span]int{}
 	for e := range here.All() {
-		left[resourceOf(e)]++
+		left[spanOf(e)]++
 	}
 	for _, e := range sortedACLs(slices.Collect(here.All())) {
 		if wanted[e] || !l.SelectsPrincipal(e.Principal) {
 			continue
 		}
-		deny, c := e.Permission == kmsg.ACLPermissionTypeDeny, cover.of(e)
-		switch {
-		case c.local != "" && !c.mirror: // this cluster's own
-		case c.local != "" && deny:
-			p.skip(e, "is not removed, because it also covers the local topic "+c.local)
-		case openWithoutACLs && left[resourceOf(e)] == 1:
+		switch c := cover.of(e); {
+		case c.unsure, c.foreign != "" && c.mirror && isDeny(e):
+			p.skip(e, "is not removed, because "+c.foreign)
+		case c.foreign != "" && !c.mirror: // this cluster's own
+		case local.OpenWithoutACLs && left[spanOf(e)] == 1:
 			p.skip(e, "is not removed, because allow.everyone.if.no.acl.found would open the resource to all")
-		case deny:
+		case isDeny(e):
 			p.RemoveDeny = append(p.RemoveDeny, e)
-			left[resourceOf(e)]--
+			left[spanOf(e)]--
 		default:
 			p.RemoveAllow = append(p.RemoveAllow, e)
-			left[resourceOf(e)]--
+			left[spanOf(e)]--
 		}
 	}
 	return p
+}
+
+func isDeny(e acl.Entry) bool { return e.Permission == kmsg.ACLPermissionTypeDeny }
+
+// selectACLs returns the ACLs of the selected principals, and the DENYs that limit their ALLOWs. A DENY for everyone becomes one
+// for each of them, because it would also lock out this cluster's own users, and the link could never remove it.
+func (p *ACLs) selectACLs(l *mirror.Link, source []acl.Entry) []acl.Entry {
+	var selected, denials []acl.Entry
+	allowed, selectsEveryone := map[span][]string{}, l.SelectsPrincipal(everyone)
+	for _, e := range sortedACLs(source) {
+		switch {
+		case l.SelectsPrincipal(e.Principal):
+			if selected = append(selected, e); !isDeny(e) {
+				allowed[spanOf(e)] = append(allowed[spanOf(e)], e.Principal)
+			}
+		case isDeny(e) && (e.Principal == everyone || selectsEveryone):
+			denials = append(denials, e)
+		case e.Principal == everyone:
+			p.skip(e, "is not added, because the link does not select that principal")
+		}
+	}
+	spans := slices.SortedFunc(maps.Keys(allowed), span.compare)
+	for _, e := range denials {
+		denied := map[string]bool{}
+		for _, s := range spanOf(e).overlapping(spans) {
+			for _, principal := range allowed[s] {
+				if e.Principal == everyone {
+					denied[principal] = true
+				} else if principal == everyone {
+					denied[e.Principal] = true
+				}
+			}
+		}
+		for e.Principal = range denied {
+			selected = append(selected, e)
+		}
+	}
+	selected = sortedACLs(selected)
+	p.Count = len(selected)
+	return selected
 }
 
 func (p *ACLs) skip(e acl.Entry, reason string) {
@@ -117,50 +149,6 @@ func sortedACLs(all []acl.Entry) []acl.Entry {
 			cmp.Compare(a.Principal, b.Principal), cmp.Compare(a.Host, b.Host), cmp.Compare(a.Operation, b.Operation), cmp.Compare(a.Permission, b.Permission))
 	})
 	return slices.Compact(out)
-}
-
-type resource struct {
-	kind    kmsg.ACLResourceType
-	pattern kmsg.ACLResourcePatternType
-	name    string
-}
-
-func resourceOf(e acl.Entry) resource { return resource{e.ResourceType, e.Pattern, e.ResourceName} }
-
-// covered describes the topics of this cluster that an ACL applies to.
-type covered struct {
-	mirror bool   // one of them is or was a mirror of the link
-	local  string // one that is neither that nor internal
-}
-
-type coverage struct {
-	img   *image.Image
-	link  *mirror.Link
-	known map[resource]covered
-}
-
-func (c coverage) of(e acl.Entry) covered {
-	r := resourceOf(e)
-	out, ok := c.known[r]
-	if ok || r.kind != kmsg.ACLResourceTypeTopic {
-		return out
-	}
-	prefix, exact := r.name, r.pattern != kmsg.ACLResourcePatternTypePrefixed
-	if exact && r.name == acl.Wildcard {
-		prefix, exact = "", false
-	}
-	for t := range c.img.TopicsFrom(prefix) {
-		if !strings.HasPrefix(t.Name, prefix) || exact && t.Name != prefix || out.mirror && out.local != "" {
-			break
-		}
-		if belongs(c.img.Mirrors().Topic(t.ID), c.link) {
-			out.mirror = true
-		} else if !mirror.IsInternal(t.Name) && out.local == "" {
-			out.local = t.Name
-		}
-	}
-	c.known[r] = out
-	return out
 }
 
 // SourceACLs returns the entries of a response. Before version 1 all patterns are literal.

@@ -33,7 +33,7 @@ func parseACLs(t *testing.T, texts []string) (out []acl.Entry) {
 }
 
 // shopImage has the mirror shop.orders, the local topics shop.local and payroll, and an internal topic.
-func shopImage(t *testing.T, state mirror.State, acls []acl.Entry) *image.Image {
+func shopImage(t *testing.T, state mirror.State, acls []acl.Entry, more ...mirror.Edit) *image.Image {
 	var all []records.Versioned
 	for i, name := range []string{"shop.orders", "shop.local", "payroll", "__consumer_offsets"} {
 		all = append(all, records.Versioned{Record: &records.TopicRecord{Name: name, TopicID: uuid.UUID{0: 2, 15: byte(i)}}})
@@ -42,7 +42,7 @@ func shopImage(t *testing.T, state mirror.State, acls []acl.Entry) *image.Image 
 	if state.HasCuts() {
 		m.Cuts = []mirror.Cut{{}}
 	}
-	for _, e := range append(m.Edits(), (&mirror.Link{Name: "dr", Counter: 1}).Edits()...) {
+	for _, e := range slices.Concat(m.Edits(), (&mirror.Link{Name: "dr", Counter: 1}).Edits(), more) {
 		all = append(all, image.ConfigRecord(image.Resource{Type: image.ResourceBroker}, e.Key, e.Value))
 	}
 	for _, e := range acls {
@@ -57,8 +57,19 @@ func shopImage(t *testing.T, state mirror.State, acls []acl.Entry) *image.Image 
 	return d.Image()
 }
 
+// shopClients has one group that only the link uses, and one for each way to belong to this cluster.
+var shopClients = Local{
+	Groups: []LocalGroup{
+		{Name: "own.reader", Topics: []string{"shop.orders"}}, {Name: "own.busy", InUse: true, Topics: []string{"shop.orders"}},
+		{Name: "own.mixed", Topics: []string{"shop.orders", "payroll"}}, {Name: "own.payroll", Topics: []string{"payroll"}},
+		{Name: "copied", Topics: []string{"shop.orders"}},
+	},
+	TransactionalIDs: []string{"own.tx"},
+	Copied:           map[string]Committed{"copied": {}, "own.busy": {}, "own.mixed": {}},
+}
+
 func aclLink(t *testing.T, principals string) *mirror.Link {
-	l := &mirror.Link{Name: "dr", Counter: 1, ACLs: principals}
+	l := &mirror.Link{Name: "dr", Counter: 1, Topics: "shop.*", ACLs: principals}
 	if err := l.Compile(); err != nil {
 		t.Fatal(err)
 	}
@@ -68,22 +79,52 @@ func aclLink(t *testing.T, principals string) *mirror.Link {
 func TestCompareACLs(t *testing.T) {
 	type list = []string
 	for name, c := range map[string]struct {
-		principals         string
-		open               bool
+		principals, second string // of this link, and of another
+		open, unlisted     bool
 		source, here, want list
 		skipped            int
 	}{
 		"selected principals, and the denials that limit them": {
 			source: list{"allow app topic shop.orders", "allow app group g+", "allow app transactional_id tx", "allow other topic shop.orders",
 				"allow app cluster kafka-cluster", "deny * group g1", "deny other group g2", "allow * group g3"},
-			want: list{"+deny * g1", "+allow app shop.orders", "+allow app g", "+allow app tx"},
+			want: list{"+deny app g1", "+allow app shop.orders", "+allow app g", "+allow app tx"}, skipped: 1,
 		},
-		"a grant to all needs all denials": {
-			principals: `User:\*`, source: list{"allow * group g", "deny other group g"}, want: list{"+deny other g", "+allow * g"},
+		"a denial for everyone reaches only the principals that it limits": {
+			principals: "User:[abc]",
+			source: list{"deny * topic *", "deny * group g+", "deny * group h", "deny * transactional_id t",
+				"allow a topic shop.orders", "allow b group g1", "allow c group h+", "allow c transactional_id tx"},
+			want: list{"+deny a *", "+deny b g", "+deny c h", "+allow a shop.orders", "+allow b g1", "+allow c h", "+allow c tx"},
+		},
+		"a denial for everyone is lifted": {
+			source: list{"allow app group g"}, here: list{"allow app group g", "deny app group g+"}, want: list{"-deny app g"},
+		},
+		"no grant on a local group or transactional id": {
+			source: list{"allow app group *", "allow app group own+", "allow app group own.busy", "allow app group own.mixed",
+				"allow app group own.reader", "allow app group copied", "allow app transactional_id own+", "allow app transactional_id own"},
+			want: list{"+allow app copied", "+allow app own"}, skipped: 6,
+		},
+		"ACLs that guard local groups and transactional ids stay": {
+			here: list{"allow app group own.payroll", "deny app group own.payroll", "deny app group *", "deny app transactional_id own.tx"}, skipped: 1,
+		},
+		"a grant on a group that reads mirrors is revoked": {here: list{"allow app group own.busy"}, want: list{"-allow app own.busy"}},
+		"without a listing, groups get only denials": {
+			unlisted: true, source: list{"allow app group a", "deny app group b", "allow app topic shop.orders"}, here: list{"deny app group c"},
+			want: list{"+deny app b", "+allow app shop.orders"}, skipped: 2,
+		},
+		"a topic that the link does not select": {
+			source: list{"allow app topic billing", "allow app topic shop.new"}, here: list{"deny app topic secrets"},
+			want: list{"+allow app shop.new"}, skipped: 1,
+		},
+		"two links do not undo each other": {
+			second: "User:.*", source: list{"allow app topic shop.orders", "allow app group copied", "allow app transactional_id mine"},
+			here: list{"deny app transactional_id theirs"}, want: list{"+allow app shop.orders", "+allow app copied"}, skipped: 2,
+		},
+		"a grant to all needs the denials of others": {
+			principals: `User:\*`, source: list{"allow * group g", "deny other group g", "deny other group h"}, want: list{"+deny other g", "+allow * g"},
 		},
 		"no grant on a local topic": {
 			source: list{"allow app topic payroll", "allow app topic shop.+", "allow app topic *", "allow app topic shop.o+", "allow app topic __+"},
-			want:   list{"+allow app __", "+allow app shop.o"}, skipped: 3,
+			want:   list{"+allow app shop.o"}, skipped: 4,
 		},
 		"a grant stays when a local topic appears under it": {source: list{"allow app topic shop.+"}, here: list{"allow app topic shop.+"}},
 		"removals": {
@@ -101,7 +142,10 @@ func TestCompareACLs(t *testing.T) {
 		if c.principals == "" {
 			c.principals = "User:app"
 		}
-		p := CompareACLs(shopImage(t, mirror.Mirroring, parseACLs(t, c.here)), aclLink(t, c.principals), parseACLs(t, c.source), c.open)
+		img := shopImage(t, mirror.Mirroring, parseACLs(t, c.here), (&mirror.Link{Name: "second", Counter: 1, ACLs: c.second}).Edits()...)
+		local := shopClients
+		local.Listed, local.OpenWithoutACLs = !c.unlisted, c.open
+		p := CompareACLs(img, aclLink(t, c.principals), parseACLs(t, c.source), local)
 		var got list
 		for i, step := range [][]acl.Entry{p.AddDeny, p.RemoveAllow, p.AddAllow, p.RemoveDeny} {
 			for _, e := range step {
