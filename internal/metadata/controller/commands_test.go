@@ -42,7 +42,7 @@ var commands = map[string]func(e *env, t *testing.T, d *datadriven.TestData){
 		topic.Name, topic.TopicID = "half-made", uuid.UUID{15: 9}
 		e.apply(Result{Records: []records.Versioned{{Record: &begin}, {Record: &topic}}})
 	},
-	// register ID [incarnation=N] [dirs=N] [rack=R] [prev=EPOCH] [version=4] [cluster=c] [max=30]
+	// register ID [incarnation=N] [dirs=N] [rack=R] [weir] [prev=EPOCH] [version=4] [cluster=c] [max=30]
 	"register": func(e *env, t *testing.T, d *datadriven.TestData) {
 		a := args{t, d}
 		id := atoi(t, d, a.first())
@@ -63,6 +63,9 @@ var commands = map[string]func(e *env, t *testing.T, d *datadriven.TestData){
 				x.MaxSupportedVersion = int16(a.int("max", 30))
 			}
 			r.Features = append(r.Features, x)
+		}
+		if f := image.MirrorFeature(); a.has("weir") {
+			r.Features = append(r.Features, kmsg.BrokerRegistrationRequestFeature{Name: f.Name, MaxSupportedVersion: f.Max})
 		}
 		l := kmsg.NewBrokerRegistrationRequestListener()
 		l.Name, l.Host, l.Port = "PLAINTEXT", fmt.Sprintf("host%d", id), 9092

@@ -1,7 +1,6 @@
 package controller
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -18,7 +17,7 @@ import (
 
 func isRackKey(key string) bool { return key == config.KeyMinRacks || key == config.KeyMinRacksStrict }
 
-// checkRackSetting refuses a value for one broker, and more racks than the cluster has.
+// checkRackSetting refuses a value for one broker, and a rule that the brokers cannot keep.
 func checkRackSetting(img *image.Image, res image.Resource, key string, value *string) *Error {
 	if res.Type != image.ResourceBroker || !isRackKey(key) || value == nil {
 		return nil
@@ -34,7 +33,21 @@ func checkRackSetting(img *image.Image, res image.Resource, key string, value *s
 		return refuse(kerr.InvalidConfig, "%s=%d needs as many racks, but the brokers are in %d: set broker.rack on each broker first.",
 			key, wanted, have)
 	}
+	for b := range img.Brokers() {
+		if wanted > 1 && !keepsRule(img, []int32{b.ID}) {
+			return refuse(kerr.InvalidConfig, "Broker %d is Apache Kafka or an older Weir, which ignores %s: upgrade it, or unregister it if it is gone.",
+				b.ID, key)
+		}
+	}
 	return nil
+}
+
+// keepsRule reports whether the brokers obey the rule as leaders. It came in the same version as mirrors.
+func keepsRule(img *image.Image, brokers []int32) bool {
+	return !slices.ContainsFunc(brokers, func(id int32) bool {
+		b, ok := img.Broker(id)
+		return !ok || !image.SupportsMirrors(b.Features)
+	})
 }
 
 // checkRacks refuses replicas that the strict rule would never let take a write.
@@ -79,25 +92,3 @@ func keepsRacks(rule racks.Rule, p *image.Partition) bool {
 
 // siteSurvivors is how many replicas of an internal topic outlive any site. Transactions and share groups need two by default.
 const siteSurvivors = 2
-
-// spreadOverSites adds brokers to replicas until enough racks hold one and enough outlive any site, as far as brokers allow.
-func spreadOverSites(rule racks.Rule, replicas []int32, brokers []*image.Broker, load map[int32]int) []int32 {
-	for rule.On() {
-		survivors, worst := rule.Survivors(replicas)
-		useful := slices.DeleteFunc(slices.Clone(brokers), func(b *image.Broker) bool {
-			rack := rule.Rack(b.ID)
-			helps := !rule.Met(replicas) && rule.Adds(b.ID, replicas) || survivors < siteSurvivors && rack != "" && rack != worst
-			return !helps || slices.Contains(replicas, b.ID)
-		})
-		if len(useful) == 0 {
-			break
-		}
-		best := slices.MinFunc(useful, func(a, b *image.Broker) int {
-			spanned := func(id int32) int { return rule.Count(append(slices.Clone(replicas), id)) }
-			return cmp.Or(spanned(b.ID)-spanned(a.ID), load[a.ID]-load[b.ID])
-		})
-		replicas = append(slices.Clone(replicas), best.ID)
-		load[best.ID]++
-	}
-	return replicas
-}

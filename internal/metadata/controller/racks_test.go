@@ -23,7 +23,7 @@ func newSitesEnv(t *testing.T, sites string) *recoveryEnv {
 	e := &recoveryEnv{env: newEnv(30, true), t: t, logs: map[int32]logend.Report{}}
 	e.do("cluster unclean=300000 raise=internal")
 	for i, site := range sites {
-		e.do(strings.TrimSuffix(fmt.Sprintf("register %d rack=%c", i+1, site), " rack= "), fmt.Sprintf("heartbeat brokers=%d", i+1))
+		e.do(strings.TrimSuffix(fmt.Sprintf("register %d weir rack=%c", i+1, site), " rack= "), fmt.Sprintf("heartbeat brokers=%d", i+1))
 	}
 	e.core.o.Config = rulesWithRacks{}
 	e.expectOutput(twoRacks, "NONE")
@@ -85,6 +85,13 @@ func TestStrictRuleKeepsACutSiteEligible(t *testing.T) {
 	e.expectState(4, []int32{3, 4}, []int32{1, 2})
 	e.do(strictOff) // writes resume without them
 	e.expectState(4, []int32{3, 4}, nil)
+}
+
+func TestLeaderThatIgnoresTheRuleLeavesNoSiteEligible(t *testing.T) {
+	e := newSitesEnv(t, "aabb")
+	e.do(strictOn, "register 5 rack=a", "heartbeat brokers=5", "create t assign0=(5,1,3)\nmin.insync.replicas=2", "dead brokers=3")
+	e.expectState(5, []int32{5, 1}, nil)
+	e.expectOutput(twoRacks, "Broker 5 is Apache Kafka or an older Weir")
 }
 
 func TestReassignmentWaitsForASecondRack(t *testing.T) {

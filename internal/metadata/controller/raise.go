@@ -31,6 +31,10 @@ const (
 // raise begins to add replicas to internal topics that have fewer than they should and could.
 func (c *Core) raise(s Step, img *image.Image) (recs []records.Versioned, notes []string) {
 	brokers, rule := c.settled(s, img), racks.Of(img)
+	var ids []int32
+	for _, b := range brokers {
+		ids = append(ids, b.ID)
+	}
 	for _, want := range c.o.Raise {
 		t, ok := img.Topic(want.Name)
 		if !ok {
@@ -47,7 +51,7 @@ func (c *Core) raise(s Step, img *image.Image) (recs []records.Versioned, notes 
 			if len(p.Replicas) >= factor && !rule.On() || begun >= raiseAtATime {
 				continue
 			}
-			target := extend(spreadOverSites(rule, p.Replicas, brokers, load), factor, brokers, load)
+			target := extend(rule.Spread(p.Replicas, ids, siteSurvivors, load), factor, brokers, load)
 			if len(target) == len(p.Replicas) {
 				continue
 			}

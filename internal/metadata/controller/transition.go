@@ -51,7 +51,7 @@ func (c *Core) change(img *image.Image, topic *image.Topic, i int32, p *image.Pa
 	n.ELR = nil
 	if len(n.ISR) == 0 || hasELR && len(n.ISR) < c.minISR(img, topic) {
 		n.ELR = t.reserve()
-	} else if hasELR && !rule.Accepts(n.ISR) {
+	} else if hasELR && !rule.Accepts(n.ISR) && keepsRule(img, n.ISR) {
 		// Only the controller removes a rack, so the leader learns of that from an image that also has the rule.
 		n.ELR = slices.DeleteFunc(t.reserve(), func(id int32) bool { return !rule.Adds(id, n.ISR) })
 	}

@@ -12,6 +12,7 @@
 package racks
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -140,6 +141,26 @@ func (r Rule) Survivors(brokers []int32) (n int, worst string) {
 		}
 	}
 	return named - counts[worst], worst
+}
+
+// Spread adds brokers to replicas until they span enough racks and so many outlive any one rack, as far as the brokers allow.
+// It prefers a new rack, and then the broker with the least load, which it counts up.
+func (r Rule) Spread(replicas, brokers []int32, survivors int, load map[int32]int) []int32 {
+	for r.On() {
+		left, worst := r.Survivors(replicas)
+		useful := slices.DeleteFunc(slices.Clone(brokers), func(id int32) bool {
+			helps := !r.Met(replicas) && r.Adds(id, replicas) || left < survivors && r.Rack(id) != "" && r.Rack(id) != worst
+			return !helps || slices.Contains(replicas, id)
+		})
+		if len(useful) == 0 {
+			break
+		}
+		with := func(id int32) []int32 { return append(slices.Clone(replicas), id) }
+		best := slices.MinFunc(useful, func(a, b int32) int { return cmp.Or(r.Count(with(b))-r.Count(with(a)), load[a]-load[b]) })
+		replicas = with(best)
+		load[best]++
+	}
+	return replicas
 }
 
 // InternalReplicas returns the replication factor with which an internal topic spans enough racks and keeps two replicas
