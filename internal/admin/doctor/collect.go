@@ -92,6 +92,7 @@ func (r *reader) controllersOnly(ctx context.Context) error {
 	}
 	r.ID, r.ControllersOnly = resp.ClusterID, true
 	r.read(ctx, "controllers", r.quorum)
+	r.read(ctx, "the racks of the controllers", r.controllerRacks)
 	r.Unread = append(r.Unread, "brokers, partitions and groups, which need --bootstrap-server")
 	return ctx.Err()
 }

@@ -51,6 +51,7 @@ func (c *Cluster) without(id int32) []string {
 	if len(readOnly) > 0 {
 		out = append(out, fmt.Sprintf("%s would refuse acks=all (min.insync.replicas) and show consumers no new records: %s", count(len(readOnly), "partition"), some(readOnly)))
 	}
+	out = append(out, c.lastOfRack(id)...)
 	voters := c.Quorum.Voters
 	if slices.ContainsFunc(voters, func(v Voter) bool { return v.ID == id }) {
 		dead := slices.Concat(c.deadVoters(), c.laggingVoters())

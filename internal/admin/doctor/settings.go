@@ -45,6 +45,7 @@ var factorKeys = map[string]string{
 
 func brokerKeys() []string {
 	keys := append([]string{config.KeyFastDetection, maxRequestKey, autoRaiseKey, "process.roles", tier.StoreKey}, slowingKeys...)
+	keys = append(keys, rackKeys...)
 	for _, key := range factorKeys {
 		keys = append(keys, key)
 	}

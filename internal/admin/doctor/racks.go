@@ -1,0 +1,188 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/admin/client"
+	"weir/internal/config"
+	"weir/internal/metadata/racks"
+)
+
+const rackKey = "broker.rack"
+
+var rackKeys = []string{config.KeyMinRacks, config.KeyMinRacksStrict, rackKey}
+
+// controllerRacks reads the racks of the voters, which only their own listeners tell.
+func (r *reader) controllerRacks(ctx context.Context) error {
+	var failed failures
+	r.Settings = map[int32]Settings{}
+	for _, v := range r.Quorum.Voters {
+		if slices.Contains(r.deadVoters(), v) {
+			continue
+		}
+		name := strconv.Itoa(int(v.ID))
+		req := kmsg.NewPtrDescribeConfigsRequest()
+		req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: brokerEntity, ResourceName: name, ConfigNames: rackKeys}}
+		resp, err := client.AskNode[*kmsg.DescribeConfigsResponse](ctx, r.Client, "describeConfigs", v.ID, req)
+		if err != nil {
+			failed.add(name, err)
+			continue
+		}
+		for _, x := range resp.Resources {
+			if err := client.Refused(x.ErrorCode, x.ErrorMessage); err != nil {
+				failed.add(name, err)
+			}
+			r.Settings[v.ID] = settingsOf(x)
+		}
+	}
+	return failed.err()
+}
+
+// rackRule returns weir.min.insync.racks with the racks of all nodes that are known. A value in a file is not in force.
+func (c *Cluster) rackRule() racks.Rule {
+	cluster, byNode := map[string]string{}, map[int32]string{}
+	for _, id := range slices.Sorted(maps.Keys(c.Settings)) {
+		byNode[id] = c.Settings[id][rackKey].Value
+		for key, s := range c.Settings[id] {
+			if slices.Contains(rackKeys, key) && !s.InFile {
+				cluster[key] = s.Value
+			}
+		}
+	}
+	for _, b := range c.Brokers {
+		byNode[b.ID] = b.Rack
+	}
+	return racks.Parse(cluster, byNode)
+}
+
+func brokersWithoutRack(c *Cluster) []Finding {
+	rule := c.rackRule()
+	ids := slices.DeleteFunc(c.Living(), func(id int32) bool { return rule.Rack(id) != "" })
+	if !rule.On() || len(ids) == 0 {
+		return nil
+	}
+	return []Finding{{
+		Severity: Risk, Title: fmt.Sprintf("brokers %v have no rack", ids),
+		Why:   "their replicas count for no site under " + config.KeyMinRacks,
+		Cures: []Cure{{What: "set broker.rack in their files, and restart them one at a time"}},
+	}}
+}
+
+// replicasByRack reports partitions that are placed so that they cannot outlive a site.
+func replicasByRack(c *Cluster) (out []Finding) {
+	rule := c.rackRule()
+	var few, fragile []Partition
+	c.EachPartition(func(t Topic, p Partition) {
+		_, moving := c.Reassignment(p)
+		survivors, _ := rule.Survivors(p.Replicas)
+		switch {
+		case !rule.On() || moving:
+		case !rule.Met(p.Replicas):
+			few = append(few, p)
+		case survivors < t.Need(p):
+			fragile = append(fragile, p)
+		}
+	})
+	if len(few) > 0 {
+		f := Finding{
+			Severity: Risk, Title: fmt.Sprintf("the replicas of %s are in fewer than %d racks", count(len(few), "partition"), rule.Min),
+			Why: "fewer sites acknowledge their writes than " + config.KeyMinRacks + " asks for: " + some(few), Cures: c.spreadOverSites(rule, few),
+		}
+		if rule.Strict {
+			f.Severity, f.Why = Broken, "the rule about racks is strict, so they refuse acks=all: "+some(few)
+		}
+		out = append(out, f)
+	}
+	if len(fragile) > 0 {
+		survivors, site := rule.Survivors(fragile[0].Replicas)
+		out = append(out, Finding{
+			Severity: Risk, Title: count(len(fragile), "partition") + " would refuse acks=all after the loss of one site",
+			Why: fmt.Sprintf("fewer than min.insync.replicas would remain; %s keeps %s without rack %q: %s",
+				fragile[0], count(survivors, "replica"), site, some(fragile)),
+			Cures: c.spreadOverSites(rule, fragile),
+		})
+	}
+	return out
+}
+
+// spreadOverSites adds the replicas that the partitions lack.
+func (c *Cluster) spreadOverSites(rule racks.Rule, partitions []Partition) []Cure {
+	living, load := c.Living(), map[int32]int{}
+	spread := func(p Partition) []int32 { return rule.Spread(p.Replicas, living, c.Topic(p.Topic).MinInSync, load) }
+	partitions = slices.DeleteFunc(slices.Clone(partitions), func(p Partition) bool { return len(spread(p)) == len(p.Replicas) })
+	if clear(load); len(partitions) == 0 {
+		return []Cure{{What: "start more brokers in the other sites, and give these partitions replicas there"}}
+	}
+	return []Cure{{
+		What: "add replicas in other sites" + inParts(len(partitions), maxCommandItems), Cost: "network and disk while they are copied",
+		Command: c.reassign("--execute", partitions, spread),
+	}}
+}
+
+// shortOfRacks reports the partitions that the strict rule has stopped. Brokers report those that go on in a notice.
+func shortOfRacks(c *Cluster) []Finding {
+	rule := c.rackRule()
+	var stopped []Partition
+	c.EachPartition(func(_ Topic, p Partition) {
+		if p.Leader >= 0 && !rule.Accepts(p.InSync) && rule.Met(p.Replicas) {
+			stopped = append(stopped, p)
+		}
+	})
+	if len(stopped) == 0 {
+		return nil
+	}
+	return []Finding{{
+		Severity: Broken,
+		Title:    fmt.Sprintf("%s %s acks=all until another site is in sync", count(len(stopped), "partition"), verbFor(len(stopped), "refuses", "refuse")),
+		Why:      fmt.Sprintf("%s=%d is strict: %s; %s", config.KeyMinRacks, rule.Min, some(stopped), stalledWatermark),
+		Cures: []Cure{{What: "bring the other site back"}, {
+			What: "or let writes continue without it", Cost: "records that only the remaining site has are lost with it",
+			Command: c.setDefault(config.KeyMinRacksStrict + "=false"),
+		}},
+	}}
+}
+
+// votersByRack reports a site without which the controllers have no majority. It judges the voters whose racks are known.
+func votersByRack(c *Cluster) []Finding {
+	rule := c.rackRule()
+	var voters []int32
+	for _, v := range c.Quorum.Voters {
+		voters = append(voters, v.ID)
+	}
+	_, site := rule.Survivors(voters)
+	there := slices.DeleteFunc(slices.Clone(voters), func(id int32) bool { return rule.Rack(id) != site })
+	if site == "" || 2*(len(voters)-len(there)) > len(voters) {
+		return nil
+	}
+	return []Finding{{
+		Severity: Risk, Title: fmt.Sprintf("the controllers have no majority without rack %q", site),
+		Why:   fmt.Sprintf("it has %d of %d voters, nodes %v, so no other site could take over if it is lost", len(there), len(voters), there),
+		Cures: []Cure{{What: "spread the voters over three sites; the third needs only a small node with process.roles=controller"}},
+	}}
+}
+
+// lastOfRack returns why stopping a broker would take a rack out of ISRs that need it, or nothing.
+func (c *Cluster) lastOfRack(id int32) []string {
+	rule := c.rackRule()
+	var short []Partition
+	c.EachPartition(func(_ Topic, p Partition) {
+		others := slices.DeleteFunc(slices.Clone(p.InSync), func(other int32) bool { return other == id || !c.Alive(other) })
+		if slices.Contains(p.InSync, id) && len(others) > 0 && !rule.Keeps(append(slices.Clone(others), id), others) {
+			short = append(short, p)
+		}
+	})
+	if len(short) == 0 {
+		return nil
+	}
+	effect := "be acknowledged by too few sites"
+	if rule.Strict {
+		effect = "refuse acks=all"
+	}
+	return []string{fmt.Sprintf("%s would %s (%s): %s", count(len(short), "partition"), effect, config.KeyMinRacks, some(short))}
+}
