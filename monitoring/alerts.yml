@@ -34,6 +34,22 @@ groups:
         annotations:
           summary: "{{ $value }} partitions of {{ $labels.topic }} are below min.insync.replicas and refuse writes with acks=all."
           action: "Bring back the brokers that kafka-topics --describe --under-min-isr-partitions shows outside the ISR."
+      - alert: WeirUnderMinRacks
+        expr: sum by (job) (weir_under_min_racks_partitions) > 0
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value }} partitions are in sync in fewer racks than weir.min.insync.racks."
+          action: "Bring the missing site back. Until it is in sync, new records are in too few sites, or writes are refused."
+      - alert: WeirTooFewRacks
+        expr: sum by (job) (weir_too_few_racks_partitions) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The replicas of {{ $value }} partitions span fewer racks than weir.min.insync.racks."
+          action: "Run weir doctor, which prints the reassignment that adds replicas in other sites."
       - alert: WeirUnderReplicated
         expr: sum by (job) (kafka_server_replicamanager_underreplicatedpartitions) > 0
         for: 10m

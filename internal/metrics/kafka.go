@@ -50,6 +50,7 @@ type Traffic struct{ ReplicationBytesIn, ReplicationBytesOut int64 }
 // Replicas is the state of this broker's partitions (Kafka's ReplicaManager).
 type Replicas struct {
 	Partitions, Leaders, UnderReplicated, UnderMinISR, AtMinISR, Offline, Reassigning int64
+	UnderMinRacks, InTooFewRacks                                                      int64
 	ISRShrinks, ISRExpands, FailedISRUpdates, Truncated                               int64 // counters
 }
 
@@ -125,6 +126,8 @@ var table = [...]desc{
 	{"kafka_server_replicamanager_isrshrinks_total", "ISR changes that took a replica out.", noLabels},
 	{"kafka_server_replicamanager_isrexpands_total", "ISR changes that took a replica in.", noLabels},
 	{"kafka_server_replicamanager_failedisrupdates_total", "ISR changes that the controller refused.", noLabels},
+	{"weir_under_min_racks_partitions", "Led partitions whose ISR spans fewer racks than weir.min.insync.racks, although their replicas span enough.", noLabels},
+	{"weir_too_few_racks_partitions", "Led partitions whose replicas span fewer racks than weir.min.insync.racks.", noLabels},
 	{"weir_replication_truncated_records_total", "Records cut from logs of followers because their leaders did not have them.", noLabels},
 	{"kafka_controller_kafkacontroller_activecontrollercount", "1 on the active controller, else 0.", noLabels},
 	{"kafka_controller_kafkacontroller_activebrokercount", "Registered brokers that are not fenced.", noLabels},
@@ -216,6 +219,8 @@ func (e emitter) replicas(r Replicas) {
 	e.gauge(prefix+"underreplicatedpartitions", r.UnderReplicated)
 	e.gauge(prefix+"underminisrpartitioncount", r.UnderMinISR)
 	e.gauge(prefix+"atminisrpartitioncount", r.AtMinISR)
+	e.gauge("weir_under_min_racks_partitions", r.UnderMinRacks)
+	e.gauge("weir_too_few_racks_partitions", r.InTooFewRacks)
 	e.gauge(prefix+"offlinereplicacount", r.Offline)
 	e.gauge(prefix+"reassigningpartitions", r.Reassigning)
 	e.counter(prefix+"isrshrinks_total", r.ISRShrinks)

@@ -90,8 +90,9 @@ func (node *Node) replicaCounts() metrics.Replicas {
 	if node.Replicas == nil {
 		return metrics.Replicas{}
 	}
-	c := node.Replicas.Counts()
+	c, short := node.Replicas.Counts(), node.Replicas.CountShortOfRacks()
 	return metrics.Replicas{
+		UnderMinRacks: int64(short.OutOfSync), InTooFewRacks: int64(short.Misplaced),
 		Partitions: int64(c.Partitions), Leaders: int64(c.Leaders), Offline: int64(c.Offline),
 		UnderReplicated: int64(c.UnderReplicated), UnderMinISR: int64(c.UnderMinISR), AtMinISR: int64(c.AtMinISR), Reassigning: int64(c.Reassigning),
 		ISRShrinks: c.ISRShrinks, ISRExpands: c.ISRExpands, FailedISRUpdates: c.ISRRefused, Truncated: c.Truncated,

@@ -28,3 +28,16 @@ tests:
           - {labels: '{alertname="WeirMirrorLagging", link="dr"}', value: 1}
           - {labels: '{alertname="WeirMirrorCutoverUnfinished", link="dr"}', value: 1}
           - {labels: '{alertname="WeirMirrorIncomplete", link="clash"}', value: 1}
+  - name: racks
+    interval: 1m
+    input_series:
+      - {series: 'weir_under_min_racks_partitions{job="b", instance="1"}', values: "0 4x3 0x15"}
+      - {series: 'weir_under_min_racks_partitions{job="b", instance="2"}', values: "0 2x3 0x15"}
+      - {series: 'weir_too_few_racks_partitions{job="b", instance="1"}', values: "1x20"}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{labels: '{alertname="WeirUnderMinRacks"}', value: 1}]
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples: [{labels: '{alertname="WeirTooFewRacks"}', value: 1}]
