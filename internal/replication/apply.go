@@ -291,7 +291,7 @@ func (m *Manager) cast(r *partition.Replica, p *image.Partition) {
 	if p.Leader != m.o.NodeID {
 		r.Follow(p.Leader, p.LeaderEpoch, p.PartitionEpoch)
 		m.leadsNot(r)
-		m.fetchers.follow(r, p.Leader, p.LeaderEpoch)
+		m.fetchers.follow(r, p.Leader, p.LeaderEpoch, !slices.Contains(p.ISR, m.o.NodeID))
 		return
 	}
 	m.fetchers.stop(r)

@@ -39,6 +39,7 @@ type fetcher struct {
 	ready   bool // changes are to be taken up now
 
 	fetched   atomic.Bool             // see TakeFetched
+	spread    atomic.Bool             // see fetchers.spreadsLocked
 	abandoned atomic.Bool             // see Reconnect
 	abandon   context.CancelCauseFunc // ends the current connection; guarded by all.mu
 
@@ -113,6 +114,12 @@ func (f *fetcher) open() {
 	s := f.m.o.Fetch
 	f.parts = map[follower.Key]*copied{}
 	f.size = f.m.o.Window.Open(s.PartitionMax)
+	if !s.MaxBytesGrows {
+		f.size.Limit(s.MaxBytes)
+	}
+	if !s.MaxBytesGrows && !s.PartitionMaxGrows {
+		f.size.Limit(s.PartitionMax)
+	}
 	f.core = follower.New(follower.Options{
 		MaxBytesGrows: s.MaxBytesGrows, PartitionMaxGrows: s.PartitionMaxGrows,
 		Self: f.m.o.NodeID, MaxWaitMs: int32(s.MaxWait.Milliseconds()), MinBytes: s.MinBytes, MaxBytes: s.MaxBytes, PartitionMax: s.PartitionMax,
@@ -177,14 +184,24 @@ func (f *fetcher) measure(res kmsg.Response, elapsed time.Duration) {
 		}
 	}
 	if f.size.Observe(bytes, elapsed); f.size.Long() {
-		f.all.noteLongLink()
+		f.all.noteLongLink(f.key.leader)
 	}
 }
 
-// timeRoundTrip measures the link with a request that the leader responds to at once. The next fetch reports a failure.
+// timedPeer is a Peer whose kernel measures the link. It returns 0 if that is unknown.
+type timedPeer interface{ RoundTrip() time.Duration }
+
+// timeRoundTrip asks the kernel, because a busy leader nearby responds as late as a distant one. Where the kernel does not know,
+// it times a request that the leader responds to at once. The next fetch reports a failure.
 func (f *fetcher) timeRoundTrip(ctx context.Context) {
 	if !f.size.WantsRoundTrip() {
 		return
+	}
+	if p, ok := f.peer.(timedPeer); ok {
+		if d := p.RoundTrip(); d > 0 {
+			f.size.SetRoundTrip(d)
+			return
+		}
 	}
 	sent := f.m.o.Clock.Now()
 	if _, err := f.ask(ctx, &kmsg.ApiVersionsRequest{Version: 2}); err == nil {
@@ -205,7 +222,7 @@ func (f *fetcher) next() (req kmsg.Request, atMs int64, ended bool) {
 	}
 	q, at := f.core.Request(f.nowMs(), follower.Version{
 		Fetch: f.m.image.Load().Features().FetchVersion(), BrokerEpoch: f.m.o.Epoch(), Hold: f.hold(),
-		Window: f.size.Size(), Throttled: f.throttled,
+		Window: f.size.Size(), Spread: f.spread.Load(), Throttled: f.throttled,
 	})
 	if q == nil {
 		return nil, at, false

@@ -26,8 +26,9 @@ type fetchers struct {
 
 	mu        sync.Mutex
 	closed    bool
-	slots     int  // connections to each leader
-	longLink  bool // a fetcher has met one
+	slots     int            // connections to each leader
+	maySpread bool           // the settings allow more of them to a distant leader
+	distant   map[int32]bool // leaders that have sent much over a long link
 	set       map[fetcherKey]*fetcher
 	following map[follower.Key]*following
 	doubts    map[int32]doubt // leaders that may be gone, as far as their fetchers saw
@@ -43,11 +44,15 @@ type following struct {
 	replica *partition.Replica
 	epoch   int32
 	fetcher *fetcher
+	behind  bool // it is outside the ISR
 	moving  bool // its fetcher is to give it up for another of the same leader
 }
 
 func newFetchers(m *Manager) *fetchers {
-	f := &fetchers{m: m, slots: m.o.Fetch.Fetchers, set: map[fetcherKey]*fetcher{}, following: map[follower.Key]*following{}, doubts: map[int32]doubt{}}
+	f := &fetchers{
+		m: m, slots: m.o.Fetch.Fetchers, distant: map[int32]bool{},
+		set: map[fetcherKey]*fetcher{}, following: map[follower.Key]*following{}, doubts: map[int32]doubt{},
+	}
 	f.life, f.end = context.WithCancel(context.Background())
 	return f
 }
@@ -57,7 +62,7 @@ func keyOf(r *partition.Replica) follower.Key {
 }
 
 // follow lets r be copied from leader in leaderEpoch, from the next apply on.
-func (f *fetchers) follow(r *partition.Replica, leader, leaderEpoch int32) {
+func (f *fetchers) follow(r *partition.Replica, leader, leaderEpoch int32, behind bool) {
 	if leader == partition.None {
 		f.stop(r)
 		return
@@ -66,15 +71,40 @@ func (f *fetchers) follow(r *partition.Replica, leader, leaderEpoch int32) {
 	defer f.mu.Unlock()
 	k := keyOf(r)
 	old := f.following[k]
-	if f.closed || old != nil && old.replica == r && old.epoch == leaderEpoch {
+	if f.closed {
 		return
 	}
-	to := f.fetcherLocked(fetcherKey{leader, slotOf(k, f.slots)})
+	if old != nil && old.replica == r && old.epoch == leaderEpoch {
+		old.behind = behind
+		f.placeLocked(k, old)
+		return
+	}
+	to := f.fetcherLocked(fetcherKey{leader, f.slotLocked(k, leader, behind)})
 	if old != nil && old.fetcher != to {
 		old.fetcher.change(change{key: k})
 	}
-	f.following[k] = &following{replica: r, epoch: leaderEpoch, fetcher: to}
+	f.following[k] = &following{replica: r, epoch: leaderEpoch, fetcher: to, behind: behind}
 	to.change(change{key: k, replica: r, epoch: leaderEpoch})
+}
+
+// slotLocked chooses a partition's connection. Over a long link, a response for replicas that catch up takes most of a second,
+// and writes that wait for the other replicas must not queue behind it.
+func (f *fetchers) slotLocked(k follower.Key, leader int32, behind bool) int {
+	switch {
+	case !f.spreadsLocked(leader):
+		return slotOf(k, f.slots)
+	case behind:
+		return longLinkSlots + slotOf(k, longLinkSlots)
+	}
+	return slotOf(k, longLinkSlots)
+}
+
+// placeLocked begins to move a partition that is on the wrong connection.
+func (f *fetchers) placeLocked(k follower.Key, x *following) {
+	if f.slotLocked(k, x.fetcher.key.leader, x.behind) != x.fetcher.key.slot && !x.moving {
+		x.moving = true
+		x.fetcher.change(change{key: k, moving: true})
+	}
 }
 
 // slotOf spreads partitions over the connections to one leader.
@@ -86,14 +116,17 @@ func slotOf(k follower.Key, n int) int {
 	return int(h % uint32(max(n, 1)))
 }
 
-// longLinkSlots takes the place of the default of num.replica.fetchers on a broker that copies much over a long link.
+// longLinkSlots takes the place of the default of num.replica.fetchers for a leader that sends much over a long link.
 const longLinkSlots = 4
 
-// noteLongLink adds connections, unless their number is configured.
-func (f *fetchers) noteLongLink() {
+// spreadsLocked reports whether a leader's partitions use more connections than num.replica.fetchers.
+func (f *fetchers) spreadsLocked(leader int32) bool { return f.maySpread && f.distant[leader] }
+
+// noteLongLink adds connections to a leader, if the settings allow it.
+func (f *fetchers) noteLongLink(leader int32) {
 	f.mu.Lock()
-	known := f.longLink
-	f.longLink = true
+	known := f.distant[leader]
+	f.distant[leader] = true
 	f.mu.Unlock()
 	if !known {
 		f.resize()
@@ -107,18 +140,17 @@ func (f *fetchers) resize() {
 	defer f.mu.Unlock()
 	settings := f.m.effective.Load()
 	n := int(settings.Int("num.replica.fetchers"))
-	if e, _ := settings.Describe("num.replica.fetchers"); f.longLink && e.Source == config.SourceDefault {
-		n = longLinkSlots
-	}
-	if n == f.slots {
+	if n == f.slots && len(f.distant) == 0 {
 		return
 	}
-	f.slots = n
+	// An operator who sets the number of connections, or the size of their responses, has bounded their memory.
+	e, _ := settings.Describe("num.replica.fetchers")
+	f.slots, f.maySpread = n, e.Source == config.SourceDefault && f.m.o.Fetch.MaxBytesGrows
+	for k, x := range f.set {
+		x.spread.Store(f.spreadsLocked(k.leader))
+	}
 	for k, x := range f.following {
-		if slotOf(k, n) != x.fetcher.key.slot && !x.moving {
-			x.moving = true
-			x.fetcher.change(change{key: k, moving: true})
-		}
+		f.placeLocked(k, x)
 	}
 }
 
@@ -131,7 +163,7 @@ func (f *fetchers) moved(from *fetcher, k follower.Key) {
 		f.mu.Unlock()
 		return
 	}
-	x.fetcher, x.moving = f.fetcherLocked(fetcherKey{from.key.leader, slotOf(k, f.slots)}), false
+	x.fetcher, x.moving = f.fetcherLocked(fetcherKey{from.key.leader, f.slotLocked(k, from.key.leader, x.behind)}), false
 	x.fetcher.change(change{key: k, replica: x.replica, epoch: x.epoch})
 	to := x.fetcher
 	f.mu.Unlock()
@@ -176,6 +208,7 @@ func (f *fetchers) fetcherLocked(k fetcherKey) *fetcher {
 	}
 	x := &fetcher{m: f.m, all: f, key: k, wake: make(chan struct{}, 1)}
 	x.name = fmt.Sprintf("broker-%d-fetcher-%d", f.m.o.NodeID, k.slot)
+	x.spread.Store(f.spreadsLocked(k.leader))
 	x.open()
 	f.set[k] = x
 	delete(f.doubts, k.leader) // of an earlier fetcher

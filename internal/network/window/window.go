@@ -63,6 +63,7 @@ func (b *Budget) grant(w *Window, wanted int64) {
 type Window struct {
 	budget    *Budget
 	floor     int64
+	ceiling   int64
 	extra     int64         // taken from the budget
 	wanting   bool          // counted by the budget
 	roundTrip time.Duration // the shortest exchange so far; 0 before the first
@@ -72,7 +73,12 @@ type Window struct {
 }
 
 // Open returns a window whose size starts at floor, and never falls below it.
-func (b *Budget) Open(floor int32) *Window { return &Window{budget: b, floor: int64(floor)} }
+func (b *Budget) Open(floor int32) *Window {
+	return &Window{budget: b, floor: int64(floor), ceiling: maxSize}
+}
+
+// Limit keeps the size from growing beyond what the caller may ask for.
+func (w *Window) Limit(size int32) { w.ceiling = min(int64(size), maxSize) }
 
 // Close returns the window's memory to the budget, as after a failure. If it is used again, it starts from its floor.
 func (w *Window) Close() { w.resize(0) }
@@ -89,7 +95,7 @@ func (w *Window) WantsRoundTrip() bool {
 	return w.budget != nil && w.roundTrip >= longRoundTrip && (!w.timed && w.full > 0 || w.full >= remeasureEvery)
 }
 
-// SetRoundTrip takes the duration of that request.
+// SetRoundTrip takes the duration of that request, or the round trip as the kernel has measured it.
 func (w *Window) SetRoundTrip(d time.Duration) {
 	w.noteExchange(d)
 	w.timed, w.full = true, 0
@@ -114,7 +120,7 @@ func (w *Window) Observe(recordBytes int, elapsed time.Duration) {
 		if w.timed {
 			transfer := max(elapsed-w.roundTrip, time.Millisecond)
 			ideal := float64(bytes) * float64(min(roundTrips*w.roundTrip, maxTransfer)) / float64(transfer)
-			w.resize(int64(min(ideal, float64(maxGrowth*size), maxSize)))
+			w.resize(int64(min(ideal, float64(maxGrowth*size))))
 		}
 	case bytes >= size/8:
 		w.quiet = 0
@@ -127,7 +133,7 @@ func (w *Window) Observe(recordBytes int, elapsed time.Duration) {
 }
 
 func (w *Window) resize(size int64) {
-	if wanted := max(size-w.floor, 0); w.budget != nil && (wanted > 0 || w.wanting) {
+	if wanted := max(min(size, w.ceiling)-w.floor, 0); w.budget != nil && (wanted > 0 || w.wanting) {
 		w.budget.grant(w, wanted)
 	}
 }

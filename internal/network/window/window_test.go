@@ -88,3 +88,12 @@ func TestShrinksAgain(t *testing.T) {
 		t.Errorf("size %d when idle", w.Size())
 	}
 }
+
+func TestTakesNoMoreThanItsLimit(t *testing.T) {
+	b, l := NewBudget(1<<30), link{80 * time.Millisecond, 60e6}
+	w := b.Open(mib)
+	w.Limit(3 * mib)
+	if l.fetch(w, 6); w.Size() != 3*mib || b.used != 2*mib {
+		t.Errorf("size %d, with %d bytes of the budget", w.Size(), b.used)
+	}
+}

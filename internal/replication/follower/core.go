@@ -160,6 +160,9 @@ type Version struct {
 	Hold func(Key) bool
 	// Window is the size of a response that fills the link.
 	Window int32
+	// Spread says that the leader's partitions use more connections than are configured. A response is then no larger than
+	// Window, so that the additional connections take only the memory that their windows account for.
+	Spread bool
 	// Throttled, if set, names the partitions that keep their configured size. A throttle acts between fetches, so a larger
 	// one would overshoot it.
 	Throttled func(Key) bool
@@ -240,7 +243,7 @@ func (c *Core) build(v Version) *kmsg.FetchRequest {
 	} else {
 		req.ReplicaID = c.o.Self
 	}
-	maxBytes, partitionMax := c.limits(v.Window)
+	maxBytes, partitionMax := c.limits(v.Window, v.Spread)
 	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = c.o.MaxWaitMs, c.o.MinBytes, maxBytes
 	req.SessionID, req.SessionEpoch = c.session.id, c.session.epoch
 	var rows wire.ByTopic[kmsg.FetchRequestTopic]
@@ -267,8 +270,11 @@ const heavyRounds = 8
 
 // limits returns the limits of a response and of each partition in it. Partitions with a backlog share the window, or
 // each would take a whole response in turn while all others wait.
-func (c *Core) limits(window int32) (maxBytes, partitionMax int32) {
+func (c *Core) limits(window int32, spread bool) (maxBytes, partitionMax int32) {
 	maxBytes, partitionMax = c.o.MaxBytes, c.o.PartitionMax
+	if spread {
+		maxBytes = min(maxBytes, window)
+	}
 	if window <= partitionMax {
 		return maxBytes, partitionMax
 	}
