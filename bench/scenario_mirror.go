@@ -14,7 +14,9 @@ import (
 const (
 	sourceClusterID = "bWlycm9yLXNvdXJjZS0wMQ"
 	// Each of twelve producers sends ten records of 1 KiB per interval, which makes 5 MB/s.
-	mirrorInterval = 24 * time.Millisecond
+	mirrorInterval  = 24 * time.Millisecond
+	mirrorBurst     = 0.3 * gb
+	mirrorWarmLimit = 2 * time.Minute
 )
 
 // copying is a destination together with the process that copies to it, if that is another one.
@@ -39,13 +41,13 @@ func mirroring(b *Bench) {
 	defer slow.close()
 	copyBurst := func() (w work) {
 		w.took = time.Duration(float64(time.Second) * timed(func() {
-			w = fast.run(b.T, amount[int64](b, 0.3*gb, 2<<20), inFlight, nil).work
+			w = fast.run(b.T, amount[int64](b, mirrorBurst, 2<<20), inFlight, nil).work
 			b.awaitCopy(from, to)
 		}))
 		return w
 	}
-	rounds, steady := b.warmUp(func() { copyBurst() }, warming{minRounds: 3, flat: 1, limit: 45 * time.Second})
-	b.paced(slow, to, mirrorInterval, amount(b, 5*time.Second, mirrorInterval))
+	rounds, steady := b.warmUp(func() { copyBurst() }, warming{minRounds: warmBytes / mirrorBurst, flat: 2, limit: mirrorWarmLimit})
+	b.paced(slow, to, mirrorInterval, amount(b, 15*time.Second, mirrorInterval)) // small requests and fetches run other code
 	compilerPercent := b.watchCompilers()
 	for range amount(b, 3, 1) {
 		b.quiesce()
