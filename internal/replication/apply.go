@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"weir/internal/base/wake"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
@@ -121,14 +122,6 @@ func (m *Manager) join(img *image.Image) {
 	}
 	m.placeAll(img, mine)
 	m.joined.Store(true)
-}
-
-// poke wakes a goroutine that waits on c; one wake is enough for many.
-func poke(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
 }
 
 // configure takes changed broker and topic configurations.
@@ -370,7 +363,7 @@ func (m *Manager) open(img *image.Image, p *placement, c *config.Topic) (*partit
 	m.replicas[k] = &entry{replica: r}
 	m.mu.Unlock()
 	if m.Moving(name) { // a copy that was begun earlier goes on
-		poke(m.moves)
+		wake.Signal(m.moves)
 	}
 	return r, nil
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"weir/internal/base/notice"
+	"weir/internal/base/wake"
 	"weir/internal/replication/fitness"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
@@ -81,7 +82,7 @@ func (m *Manager) restartCopy(name checkpoint.TopicPartition) error {
 	if _, _, err := m.o.Dirs.Create(name, topicID, dir.ID, true); err != nil && !errors.Is(err, dirs.ErrExists) {
 		m.o.Logger.Error("moving a replica failed: its present log stays in use", "partition", name.String(), "err", err)
 	}
-	poke(m.moves)
+	wake.Signal(m.moves)
 	return nil
 }
 

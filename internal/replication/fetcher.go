@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/wake"
 	"weir/internal/metadata/image"
 	"weir/internal/network/peer"
 	"weir/internal/network/window"
@@ -98,7 +99,7 @@ func (f *fetcher) apply() {
 	defer f.mu.Unlock()
 	if len(f.changes) > 0 {
 		f.ready = true
-		poke(f.wake)
+		wake.Signal(f.wake)
 	}
 }
 

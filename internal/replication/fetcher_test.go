@@ -18,6 +18,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/vfs/memfs"
+	"weir/internal/base/wake"
 	"weir/internal/network/peer"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
@@ -58,7 +59,7 @@ func newLeader(t *testing.T, c clock.Clock) *fakeLeader {
 	return l
 }
 
-func (l *fakeLeader) Changed(*partition.Replica, partition.News) { poke(l.changed) }
+func (l *fakeLeader) Changed(*partition.Replica, partition.News) { wake.Signal(l.changed) }
 func (l *fakeLeader) Closed() bool                               { return l.hungUp.Load() }
 func (l *fakeLeader) Close()                                     {}
 

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/wake"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
 	"weir/internal/protocol/wire"
@@ -47,7 +48,7 @@ func (d *dueSet) add(r *partition.Replica) {
 	}
 	d.set[r] = struct{}{}
 	d.mu.Unlock()
-	poke(d.wake)
+	wake.Signal(d.wake)
 }
 
 // everyone puts all replicas on the list.
@@ -55,7 +56,7 @@ func (d *dueSet) everyone() {
 	d.mu.Lock()
 	d.all = true
 	d.mu.Unlock()
-	poke(d.wake)
+	wake.Signal(d.wake)
 }
 
 func (d *dueSet) take() (set map[*partition.Replica]struct{}, all bool) {

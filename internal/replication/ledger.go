@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/base/wake"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/racks"
 	"weir/internal/protocol/uuid"
@@ -86,7 +87,7 @@ func (m *Manager) update(k key, change func(*state)) state {
 	s.verdict = fitness.Decide(m.facts(img, p, s), s.verdict)
 	if s.mustSend(p, m.o.NodeID) {
 		l.unsent[k] = struct{}{}
-		poke(l.assigned)
+		wake.Signal(l.assigned)
 	}
 	if s.verdict.Action == fitness.SetAside {
 		l.retry[k] = struct{}{}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/wake"
 	"weir/internal/config"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/fitness"
@@ -75,7 +76,7 @@ func (m *Manager) Move(topic string, p int32, dir string) error {
 		return err
 	}
 	m.o.Logger.Info("moving a replica to another log directory", "partition", name.String(), "from", at.Path, "to", d.Path)
-	poke(m.moves)
+	wake.Signal(m.moves)
 	return nil
 }
 
@@ -155,7 +156,7 @@ func (e sourceError) Unwrap() error { return e.error }
 func (m *Manager) moveFailed(p checkpoint.TopicPartition, copied *storage.Log, err error) {
 	if now, _ := m.o.Dirs.FutureLog(p); now == nil || now != copied {
 		m.o.Logger.Info("the move of a replica was cancelled", "partition", p.String(), "because", err)
-		poke(m.moves) // to where it goes instead
+		wake.Signal(m.moves) // to where it goes instead
 		return
 	}
 	r := m.find(p)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"weir/internal/base/wake"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/racks"
 	"weir/internal/replication/fitness"
@@ -37,7 +38,7 @@ func (m *Manager) Loaded(p checkpoint.TopicPartition) {
 		m.fetchers.apply()
 	}
 	if m.Moving(p) { // the copy may have been opened after its replica
-		poke(m.moves)
+		wake.Signal(m.moves)
 	}
 }
 

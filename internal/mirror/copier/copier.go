@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/wake"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/source"
@@ -96,13 +97,6 @@ func New(o Options) *Copier {
 	}
 }
 
-func poke(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 // Apply takes the state of the mirrors from an image.
 func (c *Copier) Apply(img *image.Image, d *image.Delta) {
 	c.mu.Lock()
@@ -119,7 +113,7 @@ func (c *Copier) Apply(img *image.Image, d *image.Delta) {
 	for _, id := range topics {
 		c.due = append(c.due, c.partsLocked(id)...)
 	}
-	poke(c.wake)
+	wake.Signal(c.wake)
 }
 
 func (c *Copier) topicsLocked() []uuid.UUID {
@@ -147,7 +141,7 @@ func (c *Copier) Leads(r *partition.Replica, leaderEpoch int32) {
 	}
 	p := newPart(c, r, leaderEpoch)
 	c.parts[r.TopicID()][r.ID()], c.due = p, append(c.due, p)
-	poke(c.wake)
+	wake.Signal(c.wake)
 }
 
 // LeadsNot implements replication.Leaderships.
@@ -168,7 +162,7 @@ func (c *Copier) removeLocked(p *part) {
 		delete(c.parts, id)
 	}
 	c.due = append(c.due, p)
-	poke(c.wake)
+	wake.Signal(c.wake)
 }
 
 // Status returns the partitions of a mirror topic that this broker leads, in order.
@@ -220,7 +214,7 @@ func (c *Copier) Run(ctx context.Context) {
 func (c *Copier) start(task func()) {
 	c.tasks.Add(1)
 	clock.Go(c.o.Clock, func() {
-		defer poke(c.ended)
+		defer wake.Signal(c.ended)
 		defer c.tasks.Add(-1)
 		task()
 	})
@@ -232,7 +226,7 @@ func (c *Copier) postpone(p *part) {
 	defer c.mu.Unlock()
 	if !p.postponed {
 		if p.postponed, c.later = true, append(c.later, p); len(c.later) == 1 {
-			poke(c.wake)
+			wake.Signal(c.wake)
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/wake"
 	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/source"
 	"weir/internal/mirror/track"
@@ -71,7 +72,7 @@ func (f *fetcher) notify(p *part) {
 	f.link.mu.Lock()
 	f.inbox = append(f.inbox, p)
 	f.link.mu.Unlock()
-	poke(f.wake)
+	wake.Signal(f.wake)
 }
 
 func (f *fetcher) run(ctx context.Context) {
@@ -339,7 +340,7 @@ func (f *fetcher) measure(ctx context.Context, bytes int, x exchange) error {
 	}
 	// Small socket buffers at the source can make a connection so slow that its fetches never grow.
 	if f.size.SetRoundTrip(x.at.Sub(x.askedAt)); f.roundTrip >= longRoundTrip && !f.link.long.Swap(true) {
-		poke(f.link.wake)
+		wake.Signal(f.link.wake)
 	}
 	return nil
 }

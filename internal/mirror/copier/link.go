@@ -14,6 +14,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/notice"
+	"weir/internal/base/wake"
 	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/source"
 	"weir/internal/protocol/uuid"
@@ -65,7 +66,7 @@ func (l *link) add(p *part) {
 	l.mu.Lock()
 	l.added = append(l.added, p)
 	l.mu.Unlock()
-	poke(l.wake)
+	wake.Signal(l.wake)
 }
 
 // report logs a lasting failure, at most once in each MaxBackoff however many partitions have it.
@@ -315,7 +316,7 @@ func (l *link) give(ctx context.Context, k fetcherKey, p *part) *fetcher {
 		l.c.start(func() { f.run(ctx) })
 	}
 	f.inbox = append(f.inbox, p)
-	poke(f.wake)
+	wake.Signal(f.wake)
 	return f
 }
 

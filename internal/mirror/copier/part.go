@@ -6,6 +6,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/notice"
+	"weir/internal/base/wake"
 	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/track"
 	"weir/internal/protocol/uuid"
@@ -88,7 +89,7 @@ func (p *part) leaveLocked() {
 	p.turn++
 	p.core.Reset()
 	if p.link != nil {
-		poke(p.link.wake)
+		wake.Signal(p.link.wake)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/wake"
 	"weir/internal/metadata/image"
 	"weir/internal/replication/handover"
 	"weir/internal/replication/isr"
@@ -110,7 +111,7 @@ func (l *link) step(fetchSent bool) {
 		l.fetchReceived.Store(false)
 	}
 	if keepalive {
-		signal(l.due)
+		wake.Signal(l.due)
 	}
 }
 

@@ -25,6 +25,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/vfs"
+	"weir/internal/base/wake"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/kraft"
 	"weir/internal/metadata/racks"
@@ -184,7 +185,7 @@ func (w *Watchdog) Run(ctx context.Context) {
 			w.o.Replicas.CheckISRs()
 		}
 		if h.cause() != "" {
-			signal(trouble)
+			wake.Signal(trouble)
 		}
 		alarm.Set(w.o.Interval)
 	}
@@ -207,13 +208,6 @@ func (w *Watchdog) log(level slog.Level, msg string, attrs ...slog.Attr) {
 // await receives from c, and reports false when ctx ends.
 func (w *Watchdog) await(ctx context.Context, c <-chan struct{}) bool {
 	return clock.Select(ctx, w.o.Clock, c, nil, nil) != nil && ctx.Err() == nil
-}
-
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
 }
 
 func (w *Watchdog) duration(t handover.Ticks) time.Duration { return time.Duration(t) * w.o.Interval }

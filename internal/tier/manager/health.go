@@ -6,6 +6,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/notice"
+	"weir/internal/base/wake"
 )
 
 // health is what the last probe or upload has shown of the store.
@@ -67,6 +68,6 @@ func (m *Manager) setStoreErrorLocked(err error) {
 		h.down = false
 		notice.Forget(m.o.Logger, notice.RemoteStoreUnusable, m.o.Store)
 		m.o.Logger.Info("the store of tiered storage works again", "store", m.o.Store)
-		poke(m.wake)
+		wake.Signal(m.wake)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/internal/base/notice"
+	"weir/internal/base/wake"
 	"weir/internal/config"
 	"weir/internal/coordinator"
 	"weir/internal/metadata/image"
@@ -151,7 +152,7 @@ func (m *Manager) Apply(img *image.Image, d *image.Delta) {
 		}
 	}
 	if m.mu.reassign {
-		poke(m.wake)
+		wake.Signal(m.wake)
 	}
 }
 

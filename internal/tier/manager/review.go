@@ -7,6 +7,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/notice"
+	"weir/internal/base/wake"
 	"weir/internal/config"
 	"weir/internal/replication/isr"
 	"weir/internal/tier"
@@ -141,7 +142,7 @@ func (m *Manager) retireLocked(j *job, now time.Time) {
 	} else if m.mu.jobs[j.id] == j {
 		m.dropMemberLocked(j.member)
 		m.assignJobLocked(j.id)
-		poke(m.wake)
+		wake.Signal(m.wake)
 	}
 }
 

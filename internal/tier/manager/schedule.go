@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/wake"
 	"weir/internal/config"
 	"weir/internal/network/peer"
 	"weir/internal/protocol/uuid"
@@ -89,18 +90,11 @@ func (m *Manager) isLasting(r *retry, err error) bool {
 // reportDelay is how long a failure or a wait may last before it is reported.
 func (m *Manager) reportDelay() time.Duration { return 2 * m.o.RequestTimeout }
 
-func poke(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 // markLocked has a job reviewed. The job may be nil.
 func (m *Manager) markLocked(j *job) {
 	if j != nil && !j.dirty {
 		j.dirty, m.mu.dirty = true, append(m.mu.dirty, j)
-		poke(m.wake)
+		wake.Signal(m.wake)
 	}
 }
 
@@ -110,7 +104,7 @@ func (m *Manager) start(task func()) {
 	clock.Go(m.o.Clock, func() {
 		task()
 		m.tasks.Add(-1)
-		poke(m.ended)
+		wake.Signal(m.ended)
 	})
 }
 
@@ -255,7 +249,7 @@ func (m *Manager) work(ctx context.Context, j *job, l lane) {
 	j.busy[l] = false
 	m.mu.pools[l].workers--
 	m.markLocked(j)
-	poke(m.wake)
+	wake.Signal(m.wake)
 }
 
 // stop ends the tasks. It waits only briefly for them, because a store may hang.
