@@ -2,6 +2,7 @@ package copier
 
 import (
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -11,6 +12,8 @@ import (
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
 	"weir/internal/replication/isr"
+	"weir/internal/replication/partition"
+	"weir/internal/tier/reader"
 )
 
 func transactional(producer int64) batch.Options {
@@ -283,5 +286,27 @@ func TestStoresTheLogStartOnceTheDiskHasSpace(t *testing.T) {
 		if r.wantSame(); r.replicas[0].Log().DurableLogStart() != 5 {
 			r.Fatal("the log start is not stored")
 		}
+	})
+}
+
+func TestWaitsForATailInRemoteStorage(t *testing.T) {
+	withRig(t, kafka4, 1, func(r *rig) {
+		r.fill(3)
+		r.start()
+		r.stop()
+		var loaded atomic.Bool
+		r.read = func(replica *partition.Replica, q partition.ReadRequest) (partition.Read, error) {
+			if !loaded.Load() {
+				return partition.Read{}, reader.ErrPending
+			}
+			return replica.Read(q)
+		}
+		r.fill(1)
+		if r.start(); r.status().End != 3 || r.status().Retry.Cause != "" {
+			r.Fatalf("%+v", r.status())
+		}
+		loaded.Store(true)
+		r.settle()
+		r.wantSame()
 	})
 }

@@ -137,7 +137,7 @@ func (c *fakeConn) MaxVersion(key kmsg.Key) int16 {
 
 func (c *fakeConn) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	s := c.s
-	time.Sleep(s.roundTrip)
+	time.Sleep(s.roundTrip) // in the fake time of the rig's synctest bubble
 	if _, fetch := req.(*kmsg.FetchRequest); fetch && c.hangs() {
 		<-ctx.Done()
 		return nil, context.Cause(ctx)

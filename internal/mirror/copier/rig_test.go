@@ -43,6 +43,7 @@ type rig struct {
 	replicas []*partition.Replica
 	isr      []int32
 	epoch    int32
+	read     func(*partition.Replica, partition.ReadRequest) (partition.Read, error)
 	copier   *Copier
 	stop     func()
 	diskFull atomic.Bool // for the checkpoint of log starts
@@ -137,7 +138,7 @@ func (r *rig) start() {
 	r.epoch++
 	r.copier = New(Options{
 		ClusterID: "destination", Connect: func(mirror.Source) (source.Dialer, error) { return r.source.dial, nil },
-		Windows: window.NewBudget(1 << 20), Buffers: new(batch.Pool), Clock: clock.System{}, Logger: slog.New(slog.DiscardHandler), Tuning: r.tuning,
+		Read: r.read, Windows: window.NewBudget(1 << 20), Buffers: new(batch.Pool), Clock: clock.System{}, Logger: slog.New(slog.DiscardHandler), Tuning: r.tuning,
 	})
 	r.copier.Apply(r.img, image.NewDelta(r.img))
 	for _, replica := range r.replicas {
