@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/notice"
 	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/partition"
@@ -29,11 +30,12 @@ type drops struct {
 	running bool          // a task works on them
 }
 
-// drop is one replica's work. The task alone uses kept; drops.mu guards the fields below it.
+// drop is one replica's work. The task alone notes what is kept; drops.mu guards the fields below that.
 type drop struct {
 	replica *partition.Replica
 	start   mirror.Cut
-	kept    bool
+
+	keptTail, keptWhole bool
 
 	tried   *mirror.Topic // the state of the last attempt
 	retryAt time.Time
@@ -142,30 +144,43 @@ func (m *Manager) attemptDrop(d *drop) bool {
 func (m *Manager) dropRecords(d *drop, withoutCopy bool) error {
 	r, from := d.replica, d.start.Offset
 	end := r.Log().LogEnd()
-	if !d.kept {
-		if err := m.keepDropped(r, d.start, withoutCopy); err != nil {
+	if !d.keptTail {
+		dropped, err := m.keepDropped(r, from, dropCause(r, d.start), withoutCopy)
+		if err != nil {
 			return fmt.Errorf("the records from offset %d on cannot be kept aside: %w", from, err)
 		}
-		d.kept = true
+		if d.keptTail = true; dropped.Offsets > 0 {
+			r.SetDropped(d.start, dropped)
+		}
 	}
-	if err := r.Drop(from); err != nil {
+	// A compacted log is emptied: the dropped records may have replaced older values, here or on a leader from which this replica
+	// has copied the log. The source has the rest, but may be lost before it is copied. The tail has the first claim on space.
+	whole := r.Log().Config().CleanupCompact
+	if whole && !d.keptWhole && r.Log().LogStart() < from {
+		if _, err := m.keepDropped(r, 0, dropCause(r, d.start)+", and its compacted log was emptied", withoutCopy); err != nil {
+			return fmt.Errorf("the compacted log, which must be emptied, cannot be kept aside: %w", err)
+		}
+		d.keptWhole = true
+	}
+	if err := r.Drop(from, whole); err != nil {
 		return err
 	}
-	m.o.Logger.Info("dropped the records that the mirror's source lacks", "partition", r.String(), "from", from, "to", end-1, "log_end", r.Log().LogEnd())
+	notice.Report(m.o.Logger, notice.MirrorRecordsDropped, r.Topic(), "partition", r.ID(), "from", from, "to", end-1, "log_end", r.Log().LogEnd())
 	return nil
 }
 
-func (m *Manager) keepDropped(r *partition.Replica, start mirror.Cut, withoutCopy bool) error {
+// keepDropped copies the log from an offset on.
+func (m *Manager) keepDropped(r *partition.Replica, from int64, cause string, withoutCopy bool) (dropped partition.Dropped, err error) {
 	log := r.Log()
-	from := max(start.Offset, log.LogStart())
+	from = max(from, log.LogStart())
 	if from >= log.LogEnd() {
-		return nil
+		return dropped, nil
 	}
-	c, err := m.salvage.KeepDropped(log, from, dropCause(r, start), withoutCopy)
+	c, err := m.salvage.KeepDropped(log, from, cause, withoutCopy)
 	if err != nil {
-		return err
+		return dropped, err
 	}
-	dropped := partition.Dropped{Offsets: c.End - from}
+	dropped.Offsets = c.End - from
 	if c.Bytes > 0 {
 		dropped.Path = c.Path
 		m.o.Logger.Info("kept a copy of the records to be dropped; read its files with weir dump-log --print-data-log --files FILE",
@@ -174,8 +189,7 @@ func (m *Manager) keepDropped(r *partition.Replica, start mirror.Cut, withoutCop
 	if withoutCopy && (from < c.From || c.KeptEnd < c.End) {
 		m.o.Logger.Warn("dropping records without a whole copy, as the operator has accepted", "partition", r.String(), "from", from, "to", c.End-1)
 	}
-	r.SetDropped(start, dropped)
-	return nil
+	return dropped, nil
 }
 
 // dropCause marks the copies that one reversal has made of a topic.

@@ -182,6 +182,58 @@ func TestReversalWaitsForACompactionWithoutStopping(t *testing.T) {
 	})
 }
 
+// copiesKept returns the values of each copy, the shortest first.
+func (e *env) copiesKept() (values []string) {
+	e.t.Helper()
+	copies, err := e.salvage.List("/a")
+	e.noError(err)
+	for _, c := range copies {
+		values = append(values, e.valuesIn(c.Path))
+	}
+	slices.SortFunc(values, func(a, b string) int { return len(a) - len(b) })
+	return values
+}
+
+// roomForOneCopy is a disk that reports no free space after the first time.
+type roomForOneCopy struct {
+	vfs.FS
+	asked int
+}
+
+func (d *roomForOneCopy) Free(dir string) (free, total uint64, err error) {
+	if d.asked++; d.asked > 1 {
+		return 0, 1 << 30, nil
+	}
+	return d.FS.Free(dir)
+}
+
+// The source may be lost before the emptied log is copied again.
+func TestReversalKeepsAllOfACompactedLog(t *testing.T) {
+	for consent, want := range map[bool][]string{false: {"34", "01234"}, true: {"", "34"}} {
+		synctest.Test(t, func(t *testing.T) {
+			e, state := newEnv(t), reversedAt(3)
+			r := e.fill(topicSetting("a", "cleanup.policy", "compact"))
+			e.salvage.FS = &roomForOneCopy{FS: e.fs}
+			e.replay(withMirror(state, part(t1, 0, 1, 1, dirA, 1))...)
+			e.finishDrops()
+			if e.wantBlocked("the compacted log"); e.valuesIn(r.Log().Dir()) != "01234" {
+				t.Fatalf("the log holds %q", e.valuesIn(r.Log().Dir()))
+			}
+			if consent {
+				state.Counter, state.DropWithoutCopy = 2, true
+				e.replay(withMirror(state)...)
+			} else {
+				e.salvage.FS = e.fs
+				e.clock.Advance(dropPause)
+			}
+			e.finishDrops()
+			if e.wantDropped(0, "", "34"); !slices.Equal(e.copiesKept(), want) {
+				t.Errorf("with consent %t, kept are %q", consent, e.copiesKept())
+			}
+		})
+	}
+}
+
 func TestReversalDropsTheWholeBatchAtTheCut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newEnv(t)
@@ -308,7 +360,9 @@ func crashReversal(t *testing.T, policy, remain string, power bool, step int) (r
 		e.replay(withMirror(reversedAt(1), topic("a", t1), setting, part(t1, 0, 1, 2, dirA, 1))...)
 		e.finishDrops()
 	}
-	e.wantDropped(int64(len(remain)), remain, "1234")
+	if e.wantDropped(int64(len(remain)), remain, "1234"); remain == "" && !slices.Contains(e.copiesKept(), "01234") {
+		t.Errorf("of the emptied log, kept are %q", e.copiesKept())
+	}
 	return reached
 }
 

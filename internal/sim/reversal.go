@@ -58,7 +58,7 @@ func (m *mirrored) checkDropped(n *node) {
 func (m *mirrored) rewind(log *storage.Log) {
 	l, o := m.l, log.Offsets()
 	m.dropping = false
-	if err := m.checkKept(); err != nil {
+	if err := m.checkKept(min(m.start.Offset, o.LogEnd)); err != nil {
 		l.w.fail("%s: %v", l.t.name, err)
 	}
 	l.w.count.Reversals++
@@ -94,8 +94,8 @@ func (m *model) prefix(end int64) *model {
 	return p
 }
 
-// checkKept requires that some disk has each committed record beyond the cut, unless compaction or retention had removed it.
-func (m *mirrored) checkKept() error {
+// checkKept requires that some disk has each committed record from an offset on, unless compaction or retention had removed it.
+func (m *mirrored) checkKept(from int64) error {
 	l, kept := m.l, map[int64]bool{}
 	// The first leader has made a copy. If that may be gone or damaged, a replica that has yet to make its own counts too.
 	harmed := l.w.count.LostDisks+l.w.count.Restores > m.disksLost || l.t.unclean > m.start.Epoch || l.isDamaged()
@@ -104,7 +104,7 @@ func (m *mirrored) checkKept() error {
 			return err
 		}
 	}
-	for offset := max(m.start.Offset, l.mayStart); offset < l.end(); offset++ {
+	for offset := max(from, l.mayStart); offset < l.end(); offset++ {
 		r, _ := l.at(offset)
 		if kept[offset] {
 			l.w.count.Dropped++

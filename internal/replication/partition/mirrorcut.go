@@ -65,10 +65,9 @@ func (r *Replica) MustDrop() bool {
 	return log.LogEnd() > start.Offset && epoch < start.Epoch
 }
 
-// Drop removes the records from an offset on, with the whole batch that holds it. The replica must have no role, and the caller
-// must have kept a copy. A compacted log is emptied: the dropped records may have replaced older values, here or on a leader
-// from which this replica has copied the log.
-func (r *Replica) Drop(from int64) error {
+// Drop removes the records from an offset on, with the whole batch that holds it, or with whole all records. The replica must
+// have no role, and the caller must have kept a copy.
+func (r *Replica) Drop(from int64, whole bool) error {
 	err := func() error {
 		r.role.RLock() // or SwapLog might bring the records back
 		defer r.role.RUnlock()
@@ -76,7 +75,7 @@ func (r *Replica) Drop(from int64) error {
 			return &EpochError{Topic: r.topic, Partition: r.id, Asked: None, Have: s.LeaderEpoch}
 		}
 		log := r.Log()
-		if log.Config().CleanupCompact {
+		if whole {
 			return log.Clear()
 		}
 		to, err := batchStart(log, from)
