@@ -3,6 +3,7 @@ package sim
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"weir/internal/storage"
 )
@@ -25,10 +26,11 @@ func (bs branches) observe(epoch int32, o storage.Offsets, written map[int64]wri
 	b, known := bs[epoch]
 	if !known {
 		b = &branch{batches: map[int64]entry{}, inherited: o.LogEnd, end: o.LogStart}
-		for base := o.LogStart; base >= max(o.LogStart-maxRecords, 0); base-- { // the log may start inside a batch
-			if w, ok := written[base]; ok && w.LastOffset() >= o.LogStart {
-				b.end = base
-				break
+		// The log may start inside a batch, and the node may have written others there in a history that it has left.
+		var newest time.Time
+		for base := o.LogStart; base >= max(o.LogStart-maxRecords, 0); base-- {
+			if w, ok := written[base]; ok && w.LastOffset() >= o.LogStart && w.at.After(newest) {
+				b.end, newest = base, w.at
 			}
 		}
 		bs[epoch] = b

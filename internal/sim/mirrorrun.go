@@ -323,7 +323,8 @@ func (m *mirrored) checkCaughtUp() error {
 	}
 	if cause := s.Stop.Cause; cause != "" {
 		// A gap cannot be accepted if it may hide the marker of an open transaction.
-		if (cause == mirror.Gap || cause == mirror.Tombstones && len(l.open) == 0) && l.w.set.Mirror.SkipGaps && !source.retired {
+		acceptable := s.Stop.Offset > 0 || cause == mirror.Gap || cause == mirror.Tombstones && len(l.open) == 0
+		if acceptable && l.w.set.Mirror.SkipGaps && !source.retired {
 			return fmt.Errorf("it does not continue after the gap: %+v", s)
 		}
 		return nil

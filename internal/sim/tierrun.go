@@ -170,7 +170,13 @@ func (l *ledger) checkTiered(_ *node, r *partition.Replica) error {
 	if limit := set.Tier.LocalBytes + 3*int64(set.SegmentBytes); log.Size() > limit {
 		return fmt.Errorf("it keeps %d bytes locally, from offset %d on", log.Size(), log.LocalStart())
 	}
-	if size := l.bytesInTiers(log, log.LogStart(), log.LogEnd()); l.retentionBytes > 0 && size > l.retentionBytes+3*int64(set.SegmentBytes) {
+	slack := 3 * int64(set.SegmentBytes)
+	for _, c := range l.w.copies.all { // a mirror may fill its first segment before the operator has set their size
+		if l.mirror != nil && c.l == l && c.StartOffset <= log.LogStart() && log.LogStart() <= c.EndOffset {
+			slack = max(slack, 2*int64(set.SegmentBytes)+c.Size)
+		}
+	}
+	if size := l.bytesInTiers(log, log.LogStart(), log.LogEnd()); l.retentionBytes > 0 && size > l.retentionBytes+slack {
 		return fmt.Errorf("retention leaves %d bytes in both tiers", size)
 	}
 	return nil
