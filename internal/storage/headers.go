@@ -143,7 +143,8 @@ func (ld *loader) setAsideFrom(s *segment.Segment, from, to int64) error {
 }
 
 // cutUnconfirmed cuts last, with which a log ends that has lost committed records, if its base offset or leader epoch is one
-// bit away from the expected one. The batches that could confirm it are gone.
+// bit away from the expected one. The batches that could confirm it are gone. If the gap is real, the leader that compacted it has
+// flushed the batch. The inventory says which epoch is expected only if no other program has run since it was written.
 func (ld *loader) cutUnconfirmed(s *segment.Segment, last placedBatch) error {
 	if last.end == 0 || last.expected < ld.o.RecoveryPoint || last.end >= ld.o.HighWatermark {
 		return nil
@@ -157,7 +158,7 @@ func (ld *loader) cutUnconfirmed(s *segment.Segment, last placedBatch) error {
 			committed = c.Epoch
 		}
 	}
-	if !last.continuesEpoch && bits.OnesCount32(uint32(last.epoch^committed)) == 1 {
+	if ld.o.RanUnderWeir && !last.continuesEpoch && bits.OnesCount32(uint32(last.epoch^committed)) == 1 {
 		return ld.cutBefore(s, last, s.Size(), fmt.Sprintf("it has leader epoch %d instead of %d", last.epoch, committed))
 	}
 	return nil

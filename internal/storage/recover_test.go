@@ -172,17 +172,21 @@ func TestSegmentsOfALaterHistoryDoNotContinueABackup(t *testing.T) {
 
 // An election would prefer the log with the damaged epoch to a complete one.
 func TestWrongEpochBeforeALostTailIsCut(t *testing.T) {
-	for committed, end := range map[int32]int64{0: 1, 1: 2} {
+	for _, c := range []struct {
+		committed, last int32
+		current         bool // otherwise Apache Kafka has run since the inventory was written
+		end             int64
+	}{{0, 0, true, 1}, {1, 1, true, 2}, {0, 1, false, 2}} {
 		e := newEnv(t, nil)
 		e.append(spec{})
 		e.append(spec{leader: 1})
 		e.log.Abandon()
 		o := e.options()
-		o.HighWatermark, o.Committed = 10, []audit.Epoch{{Epoch: committed, StartOffset: int64(committed)}}
+		o.HighWatermark, o.RanUnderWeir, o.Committed = 10, c.current, []audit.Epoch{{Epoch: c.committed, StartOffset: int64(c.committed)}}
 		l, err := Open(o)
 		check(t, err)
-		if last, _ := l.LatestEpoch(); l.LogEnd() != end || last != committed {
-			t.Errorf("with committed epoch %d the log ends at %d in epoch %d", committed, l.LogEnd(), last)
+		if last, _ := l.LatestEpoch(); l.LogEnd() != c.end || last != c.last {
+			t.Errorf("with %+v the log ends at %d in epoch %d", c, l.LogEnd(), last)
 		}
 	}
 }

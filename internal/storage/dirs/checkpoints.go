@@ -85,14 +85,23 @@ func (s *Set) writeHeld(d *Dir, name string, change func(checkpoint.Offsets)) er
 	}
 	s.mu.Unlock()
 	change(offsets)
+	// Recovery takes the inventory's epochs for those of all records below the checkpoint, so new ones are stored first.
+	// Epochs that replace committed ones are stored last, or they would confirm the old high watermark.
+	epochsDue := name == checkpoint.HighWatermarkFile && s.committedEpochsChanged(d, offsets)
+	if epochsDue && s.keepsCommitted(d, offsets) {
+		if err := s.saveCommittedEpochs(d, offsets); err != nil {
+			return err
+		}
+		epochsDue = false
+	}
 	if err := checkpoint.WriteOffsets(s.o.FS, filepath.Join(d.Path, name), offsets); err != nil {
 		return fmt.Errorf("writing %s of %s: %w", name, d.Path, err)
 	}
 	d.onDisk[name] = offsets
-	switch name {
-	case checkpoint.LogStartFile:
+	switch {
+	case name == checkpoint.LogStartFile:
 		return s.copyLogStarts(d, offsets)
-	case checkpoint.HighWatermarkFile:
+	case epochsDue:
 		return s.saveCommittedEpochs(d, offsets)
 	}
 	return nil

@@ -28,19 +28,50 @@ func epochsBelow(log *storage.Log, high int64) committedEpochs {
 	return slices.Clone(c[max(0, len(c)-maxCommittedEpochs):])
 }
 
-// saveCommittedEpochs follows each write of the high watermarks, and writes only if the epochs have changed; writeMu is held.
-func (s *Set) saveCommittedEpochs(d *Dir, highs checkpoint.Offsets) error {
-	// Comparing first avoids building a map of all logs every few seconds.
-	count, same := 0, true
+// committedEpochsChanged avoids building a map of all logs every few seconds; writeMu is held.
+func (s *Set) committedEpochsChanged(d *Dir, highs checkpoint.Offsets) bool {
+	count := 0
 	for name, c := range s.committedIn(d, highs) {
-		saved, ok := d.saved.Committed[name]
-		if count, same = count+1, ok && slices.Equal(c, saved); !same {
-			break
+		if saved, ok := d.saved.Committed[name]; !ok || !slices.Equal(c, saved) {
+			return true
+		}
+		count++
+	}
+	return count != len(d.saved.Committed)
+}
+
+// keepsCommitted reports whether every log still has the history that the checkpoint on disk calls committed; writeMu is held.
+func (s *Set) keepsCommitted(d *Dir, highs checkpoint.Offsets) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for p, was := range d.onDisk[checkpoint.HighWatermarkFile] {
+		e, saved := s.current[p], d.saved.Committed[p.String()]
+		if highs[p] < was {
+			return false
+		}
+		if e == nil || e.dir != d {
+			continue
+		}
+		if epoch, known := e.log.EpochAt(was - 1); known {
+			if committed, listed := saved.at(was - 1); listed && epoch != committed {
+				return false
+			}
 		}
 	}
-	if same && count == len(d.saved.Committed) {
-		return nil
+	return true
+}
+
+func (c committedEpochs) at(offset int64) (epoch int32, listed bool) {
+	for _, e := range c {
+		if e.StartOffset <= offset {
+			epoch, listed = e.Epoch, true
+		}
 	}
+	return epoch, listed
+}
+
+// saveCommittedEpochs goes with a write of the high watermarks; writeMu is held.
+func (s *Set) saveCommittedEpochs(d *Dir, highs checkpoint.Offsets) error {
 	inv := d.saved
 	inv.Committed = make(map[string]committedEpochs, len(highs))
 	maps.Insert(inv.Committed, s.committedIn(d, highs))

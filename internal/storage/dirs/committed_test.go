@@ -2,11 +2,14 @@ package dirs
 
 import (
 	"path/filepath"
+	"syscall"
 	"testing"
 
+	"weir/internal/base/vfs/errfs"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
 )
 
 // nodeWithEpochs returns a running node whose log t-0 has one record for each of the epochs.
@@ -15,13 +18,18 @@ func nodeWithEpochs(t *testing.T, epochs ...int32) (*node, *storage.Log) {
 	n := newNode(t)
 	n.start().RecordExtents(7)
 	log, _ := n.create(tp("t", 0), uuid.UUID{0: 1, 15: 9})
+	appendInEpochs(t, n, log, epochs...)
+	return n, log
+}
+
+func appendInEpochs(t *testing.T, n *node, log *storage.Log, epochs ...int32) {
+	t.Helper()
 	for _, epoch := range epochs {
 		b := batch.NewBuilder(batch.NewOptions())
 		b.Append(n.clock.Now().UnixMilli(), nil, []byte("v"), nil)
 		_, err := log.Append(b.Build(), storage.Append{Assign: true, LeaderEpoch: epoch, TxnVersion: -1})
 		noError(t, err)
 	}
-	return n, log
 }
 
 func TestRestoredFolderKeepsHighWatermarkOnlyForCommittedRecords(t *testing.T) {
@@ -67,4 +75,44 @@ func TestRestoredFolderKeepsHighWatermarkOnlyForCommittedRecords(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A checkpoint that stops at the inventory must not make recovery take a new epoch for a damaged one.
+func TestInterruptedCheckpointCostsNoIntactBatch(t *testing.T) {
+	n, log := nodeWithEpochs(t, 1, 1, 3, 3)
+	log.SetHighWatermark(2)
+	noError(t, n.set.WriteHighWatermarks(), n.set.WriteRecoveryPoints())
+	interruptCheckpoint(t, n, log, 4, storage.InventoryFile)
+	file := filepath.Join(log.Dir(), "00000000000000000000.log")
+	raw := n.read(file)
+	n.write(file, raw[:len(raw)/4*3])
+	if log, _ = n.start().Log(tp("t", 0)); log.LogEnd() != 3 {
+		t.Errorf("the log ends at %d", log.LogEnd())
+	}
+}
+
+func TestInterruptedCheckpointDoesNotCommitAnotherHistory(t *testing.T) {
+	n, log := nodeWithEpochs(t, 1, 1, 1)
+	log.SetHighWatermark(3)
+	noError(t, n.set.WriteHighWatermarks())
+	_, err := log.Truncate(1)
+	noError(t, err)
+	appendInEpochs(t, n, log, 2, 2, 2)
+	interruptCheckpoint(t, n, log, 4, checkpoint.HighWatermarkFile)
+	if log, _ = n.start().Log(tp("t", 0)); log.HighWatermark() != 1 {
+		t.Errorf("the high watermark is %d", log.HighWatermark())
+	}
+}
+
+// interruptCheckpoint stops the node when a checkpoint of this high watermark reaches a file.
+func interruptCheckpoint(t *testing.T, n *node, log *storage.Log, high int64, file string) {
+	t.Helper()
+	log.SetHighWatermark(high)
+	n.fs.Set(errfs.Rule{Path: filepath.Join(filepath.Dir(log.Dir()), file+"*"), Err: syscall.EIO})
+	_ = n.set.WriteHighWatermarks() // it takes the directory offline
+	if len(n.told) == 0 {
+		t.Fatalf("the checkpoint has not written %s", file)
+	}
+	n.fs.Set()
+	noError(t, n.set.Crash())
 }
