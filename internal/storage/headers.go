@@ -30,12 +30,12 @@ func (ld *loader) checkBaseOffset(e segment.Entry, next int64) error {
 	return &segment.CorruptError{File: last.LogPath(), Pos: e.Pos, Reason: fmt.Sprintf("it has offset %d instead of %d", b.BaseOffset(), next)}
 }
 
-// checkedEpochs is how many of the newest epochs a start after a crash compares with the log. Followers ask about these.
+// checkedEpochs is how many of the newest epochs a start without an inventory compares with the log. Followers ask about these.
 const checkedEpochs = 4
 
 // epochsMisplaced reports whether an epoch does not begin or end where the epoch file says.
 func (ld *loader) epochsMisplaced(v *view) bool {
-	if ld.o.HadCleanShutdown && v.logEnd == ld.o.RecoveryPoint { // see epochsChanged
+	if ld.o.HadCleanShutdown && ld.o.Inventory != nil && v.logEnd == ld.o.RecoveryPoint { // see epochsChanged
 		return false
 	}
 	entries, end := ld.l.epochs.History(), v.logEnd

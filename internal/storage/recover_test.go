@@ -222,6 +222,21 @@ func TestWrongEpochIsRebuiltIfTheRecoveryPointIsWrongToo(t *testing.T) {
 	}
 }
 
+// A follower whose last epoch is unknown to its leader would never catch up.
+func TestWrongEpochIsRebuiltAfterACleanStopWithoutInventory(t *testing.T) {
+	e := newEnv(t, nil)
+	e.append(spec{})
+	e.append(spec{leader: 1})
+	check(t, e.log.Close())
+	e.write("leader-epoch-checkpoint", "0\n2\n0 0\n9 1\n")
+	o := e.options()
+	o.HadCleanShutdown, o.RecoveryPoint, o.Inventory = true, 2, nil
+	l, err := Open(o)
+	if check(t, err); !slices.Equal(l.Epochs(), []epoch.Entry{{}, {Epoch: 1, StartOffset: 1}}) {
+		t.Errorf("epochs %v", l.Epochs())
+	}
+}
+
 // An epoch of the file that starts too late is put right by the batches.
 func TestEpochThatStartsTooLate(t *testing.T) {
 	e := newEnv(t, nil)
