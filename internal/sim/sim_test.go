@@ -104,8 +104,16 @@ func TestMirrorSeeds(t *testing.T) {
 			t.Errorf("no seed had any %s: the simulation has lost that case", x.name)
 		}
 	}
-	if *onlyFlag == "" && (total.Copied == 0 || total.Promotions+total.Failovers == 0) {
-		t.Error("no seed has mirrored records and ended its mirror")
+	if *onlyFlag != "" || *seedsFlag != 0 {
+		return
+	}
+	// Any change of the product moves cases to other seeds, so the short run continues while a main one is missing.
+	main := []*int{&total.Promotions, &total.Failovers, &total.Aborted, &total.Reversals, &total.Collisions, &total.SourceLosses}
+	for seed := seeds[len(seeds)-1] + 1; slices.ContainsFunc(main, func(n *int) bool { return *n == 0 }); seed++ {
+		if seed > seeds[0]+defaultSeeds {
+			t.Fatalf("the simulation has lost one of its main cases:\n%s", total)
+		}
+		total.Add(runSeeds(t, []uint64{seed}))
 	}
 }
 
