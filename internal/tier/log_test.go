@@ -57,9 +57,14 @@ func TestLookupsFollowTheLeaderEpochs(t *testing.T) {
 	if _, found := v.Find(h, 27); found || v.Highest(h) != 24 {
 		t.Errorf("found offset 27: %t; highest %d", found, v.Highest(h))
 	}
-	for from, want := range map[int64]int64{0: 10, 12: 25, 30: 30} {
+	for from, want := range map[int64]int64{0: 25, 12: 25, 30: 30} {
 		if got := v.Covered(h, from); got != want {
 			t.Errorf("covered from %d to %d, want %d", from, got, want)
+		}
+	}
+	for name, after := range map[string]*Segment{"a gap": segment(16, 24, 2, 16), "an unfinished copy": in(CopyStarted, segment(15, 24, 2, 15))} {
+		if got := NewView(segment(0, 9, 0, 0), segment(10, 19, 0, 10), after).Covered(h, 0); got != 10 {
+			t.Errorf("a segment that fits in part, with %s after it, covers up to %d", name, got)
 		}
 	}
 	if got := v.Covered(history(0, 5), 0); got != 0 {

@@ -111,18 +111,21 @@ func (v *View) Highest(h epoch.History) int64 {
 	return highest
 }
 
-// Covered returns the first offset at or after from that has no remote copy: all offsets in between are in readable
-// segments that fit the history as a whole. From the local log start, it is the limit of local deletion and the place
-// where uploads continue.
+// Covered returns the first offset at or after from that has no remote copy. From the local log start, it is the limit
+// of local deletion and the place where uploads continue.
+//
+// A segment that fits the history only in part counts once a whole one follows it. Until then a leader that has those
+// records uploads them again. Afterwards none will, and a follower that waited for it would fill its disk.
 func (v *View) Covered(h epoch.History, from int64) int64 {
 	if len(h) == 0 || from < h[0].StartOffset {
 		return from // nothing shows that a remote segment holds the same records
 	}
-	end := from
+	end, readable := from, from
 	for s := range v.Spans(h, from) {
-		if s.StartOffset > end {
+		if s.StartOffset > readable {
 			break
 		}
+		readable = max(readable, s.Last+1)
 		if s.Whole() {
 			end = max(end, s.Last+1)
 		}
