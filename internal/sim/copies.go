@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"math"
+	"math/bits"
 	"path"
 	"slices"
 
@@ -123,16 +125,36 @@ func (cs *copies) checkFinished(c *remoteCopy) error {
 	case next != c.EndOffset+1:
 		return fmt.Errorf("its records end at %d", next)
 	case l.t.wild || l.retired: // the model may have been rewound or stopped since the upload began
-	case c.agreesUpTo(l.model) < next || l.firstUndecided() < next:
-		return fmt.Errorf("only offsets below %d are committed and decided", min(c.agreesUpTo(l.model), l.firstUndecided()))
+	case l.hasFlippedEpoch(c):
+		cs.w.count.Void++
+		cs.w.err = errVoid
+	case c.agreesUpTo(l.model) < next || l.firstUndecided(c) < next:
+		return fmt.Errorf("only offsets below %d are committed and decided", min(c.agreesUpTo(l.model), l.firstUndecided(c)))
 	}
 	return nil
 }
 
-// firstUndecided is lastStable without the records that may be deleted, which a replica that began at the log start never had.
-func (m *model) firstUndecided() int64 {
-	offset := max(m.lastStable(), m.mayStart)
-	for r, ok := m.at(offset); ok && r.batch.visibility != pending; r, ok = m.at(offset) {
+// hasFlippedEpoch reports whether a copy first differs from the model in one bit of a leader epoch, and not in the records.
+// Recovery cannot always notice that; docs/internals/damage.md lists the limit.
+func (l *ledger) hasFlippedEpoch(c *remoteCopy) bool {
+	offset := c.agreesUpTo(l.model)
+	r, ok := l.at(offset)
+	if !ok || offset > c.EndOffset {
+		return false
+	}
+	epoch, _ := c.Epochs.At(offset)
+	copied, committed := l.remote.written[epochOffset{epoch, offset}], l.remote.written[epochOffset{r.batch.leaderEpoch, offset}]
+	return copied != nil && committed != nil && copied.CRC() == committed.CRC() && bits.OnesCount32(uint32(epoch^r.batch.leaderEpoch)) == 1
+}
+
+// firstUndecided returns the first offset of a transaction whose outcome the sender of a copy cannot know. It leaves out
+// the records below the copy that may be deleted, which a replica that began at the log start never had.
+func (l *ledger) firstUndecided(c *remoteCopy) int64 {
+	offset, sender := max(l.lastStable(), min(l.mayStart, c.StartOffset)), l.w.node(c.Broker)
+	for r, ok := l.at(offset); ok; r, ok = l.at(offset) {
+		if r.batch.visibility == pending && l.outcomeAhead(sender, r.batch.pid, math.MaxInt64) == pending {
+			break
+		}
 		offset++
 	}
 	return offset
