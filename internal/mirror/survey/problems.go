@@ -2,6 +2,7 @@ package survey
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"weir/internal/metadata/mirror"
@@ -14,7 +15,7 @@ func (v *View) Problems(link *mirror.Link) (problems []string) {
 			problems = append(problems, fmt.Sprintf(format, args...))
 		}
 	}
-	if link.Closed && Summarize(v.Mirrors(link.Name)...).Partitions == 0 {
+	if link.Closed && !slices.ContainsFunc(v.Mirrors(link.Name), func(t Topic) bool { return !t.Mirror.Writable() }) {
 		return nil // it has no work left
 	}
 	status, reported := v.Links[link.Name]
@@ -40,7 +41,7 @@ func Omissions(status mirror.LinkStatus) (clauses []string) {
 		clauses = append(clauses, "the positions of share groups are not copied: "+firstFew(status.ShareGroups))
 	}
 	if len(status.Skipped) > 0 {
-		clauses = append(clauses, "some configs or ACLs are not copied: "+firstFew(status.Skipped))
+		clauses = append(clauses, "some groups, configs or ACLs are not copied: "+firstFew(status.Skipped))
 	}
 	return clauses
 }

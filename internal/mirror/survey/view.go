@@ -117,7 +117,7 @@ type Summary struct {
 	Partitions int
 	Stopped    int
 	Failing    int   // partitions whose leaders retry
-	Unknown    int   // partitions whose lag is not known
+	Unknown    int   // partitions whose lag is not known, and topics whose partitions are not
 	Lag        int64 // of the others
 	LagMs      int64 // the highest
 }
@@ -135,6 +135,9 @@ func Summarize(topics ...Topic) (s Summary) {
 	for _, t := range topics {
 		if t.Mirror.Writable() {
 			continue
+		}
+		if len(t.Partitions) == 0 { // this client may not describe it
+			s.Unknown++
 		}
 		for _, p := range t.Partitions {
 			s.Partitions++
