@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/test/testnode"
 )
@@ -21,6 +20,8 @@ import (
 const (
 	trimmed = "trimmed"
 	group   = "reader"
+	// localName is a group and a transactional id of the destination.
+	localName = "local"
 	// oldLZ4 has the format v0, whose LZ4 frames have a checksum that franz-go refuses. It can read only the mirror.
 	oldLZ4 = "format-v0-lz4"
 	// sourceRetention is a default of the sources, in milliseconds. The destination's is shorter.
@@ -71,6 +72,7 @@ func TestFromSecuredKafka4(t *testing.T) {
 	source.addACLs(t,
 		kadm.NewACLs().Allow("User:mirror").Topics("*").Operations(kadm.OpRead, kadm.OpDescribeConfigs),
 		kadm.NewACLs().Allow("User:mirror").Groups("*").Operations(kadm.OpDescribe),
+		kadm.NewACLs().Allow("User:app").Groups(localName).TransactionalIDs(localName, "first").Operations(kadm.OpAll),
 		kadm.NewACLs().Allow("User:app").Topics(events, state).Groups(group).Operations(kadm.OpRead),
 		kadm.NewACLs().Allow("User:app").Clusters().Operations(kadm.OpAlter),
 		kadm.NewACLs().Deny("User:*").Topics(state).Operations(kadm.OpDelete))
@@ -78,16 +80,8 @@ func TestFromSecuredKafka4(t *testing.T) {
 	places, want := mirrorAndPromote(t, source, target, nodes, func() {
 		target.link(t, source, "--source-command-config", c.Secured.ClientProperties("mirror"))
 		target.awaitOffsets(t, source)
-
-		source.addACLs(t, kadm.NewACLs().Allow("User:mirror").Clusters().Operations(kadm.OpDescribe))
-		target.mirror(t, "--alter", "--acls", "User:app")
-		target.awaitACLs(t, "ALLOW READ events", "ALLOW READ reader", "ALLOW READ state", "DENY DELETE state")
-		source.administer(t, "a removed ACL", func(ctx context.Context, admin *kadm.Client) error {
-			_, err := admin.DeleteACLs(ctx, kadm.NewACLs().Allow("User:app").AllowHosts().Topics(state).
-				Operations(kadm.OpRead).ResourcePatternType(kadm.ACLPatternLiteral))
-			return err
-		})
-		target.awaitACLs(t, "ALLOW READ events", "ALLOW READ reader", "DENY DELETE state")
+		checkHiddenGroups(t, source, target)
+		checkACLs(t, source, target)
 	})
 	for _, n := range nodes.Nodes {
 		if strings.Contains(n.LogText(t), testnode.Password("mirror")) {
@@ -353,39 +347,4 @@ func (s *site) wantTransaction(t *testing.T, value string) {
 		}
 		return fetches.Err()
 	}, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{events: {0: kgo.NewOffset().At(r.Offset)}}), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
-}
-
-func (s *site) addACLs(t *testing.T, all ...*kadm.ACLBuilder) {
-	for _, b := range all {
-		s.administer(t, "ACLs", func(ctx context.Context, admin *kadm.Client) error {
-			results, err := admin.CreateACLs(ctx, b.ResourcePatternType(kadm.ACLPatternLiteral))
-			for _, r := range results {
-				err = errors.Join(err, r.Err)
-			}
-			return err
-		})
-	}
-}
-
-func (s *site) awaitACLs(t *testing.T, want ...string) {
-	t.Helper()
-	s.retry(t, "the copied ACLs", func(ctx context.Context, client *kgo.Client) error {
-		res, err := (&kmsg.DescribeACLsRequest{
-			ResourceType: kmsg.ACLResourceTypeAny, ResourcePatternType: kmsg.ACLResourcePatternTypeAny,
-			Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny,
-		}).RequestWith(ctx, client)
-		if err != nil {
-			return err
-		}
-		var got []string
-		for _, r := range res.Resources {
-			for _, a := range r.ACLs {
-				got = append(got, fmt.Sprintf("%s %s %s", a.PermissionType, a.Operation, r.ResourceName))
-			}
-		}
-		if slices.Sort(got); !slices.Equal(got, want) {
-			return fmt.Errorf("got %q, want %q", got, want)
-		}
-		return nil
-	})
 }

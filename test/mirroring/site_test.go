@@ -149,18 +149,23 @@ func (s *site) stop(t *testing.T) {
 	}
 }
 
-// mirror runs weir mirror for the link dr, and requires success.
-func (s *site) mirror(t *testing.T, args ...string) string {
+// runMirror runs weir mirror for the link dr.
+func (s *site) runMirror(t *testing.T, args ...string) testnode.Output {
 	t.Helper()
 	args = append([]string{"mirror", "--bootstrap-server", strings.Join(s.servers, ","), "--name", "dr"}, args...)
 	if s.secured != nil {
 		args = append(args, "--command-config", s.secured.ClientProperties(testnode.AdminUser))
 	}
-	out := testnode.OwnToolFor(t, patience+time.Minute, "", "weir", args...)
-	if t.Logf("weir %s\n%s%s", strings.Join(args, " "), out.Stdout, out.Stderr); out.Code != 0 {
+	return testnode.OwnToolFor(t, patience+time.Minute, "", "weir", args...)
+}
+
+// mirror is runMirror, and requires success.
+func (s *site) mirror(t *testing.T, args ...string) {
+	t.Helper()
+	out := s.runMirror(t, args...)
+	if t.Logf("weir mirror %s\n%s%s", strings.Join(args, " "), out.Stdout, out.Stderr); out.Code != 0 {
 		t.Fatalf("the exit code is %d", out.Code)
 	}
-	return out.Stdout + out.Stderr
 }
 
 func (s *site) link(t *testing.T, source *site, more ...string) {
@@ -169,7 +174,7 @@ func (s *site) link(t *testing.T, source *site, more ...string) {
 		"--timeout", patience.String()}, more...)...)
 }
 
-func (s *site) promote(t *testing.T) string {
+func (s *site) promote(t *testing.T) {
 	t.Helper()
-	return s.mirror(t, "--promote", "--execute", "--quiet-period", "1s", "--timeout", patience.String())
+	s.mirror(t, "--promote", "--execute", "--quiet-period", "1s", "--timeout", patience.String())
 }

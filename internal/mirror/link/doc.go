@@ -14,6 +14,7 @@
 //	configs.go    topic configs
 //	groups.go     the groups' offsets in this cluster
 //	read.go       the groups' offsets and the log ends at the source
+//	hidden.go     whether the source's ACLs hide groups
 //	acls.go       ACLs
 //	inventory.go  this cluster's groups and transactional ids, which copied ACLs must not open
 //	local.go      requests to this cluster

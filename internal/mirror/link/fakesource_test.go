@@ -38,6 +38,8 @@ type fakeSource struct {
 	acls     kmsg.DescribeACLsResponse
 	listErr  int16
 	requests int
+	// hides is set if the link may describe only the groups that exist.
+	hides bool
 	// after is called when a response is ready, before the link gets it.
 	after func(kmsg.Request)
 }
@@ -134,17 +136,27 @@ func (s *fakeSource) configs(req *kmsg.DescribeConfigsRequest) *kmsg.DescribeCon
 	return res
 }
 
+func (s *fakeSource) group(name string) *sourceGroup {
+	switch {
+	case s.groups[name] != nil:
+		return s.groups[name]
+	case s.hides:
+		return &sourceGroup{err: kerr.GroupAuthorizationFailed}
+	}
+	return &sourceGroup{}
+}
+
 func (s *fakeSource) offsets(req *kmsg.OffsetFetchRequest) *kmsg.OffsetFetchResponse {
 	if s.old {
 		res := &kmsg.OffsetFetchResponse{Version: 3}
-		for topic, offset := range s.groups[req.Group].offsets {
+		for topic, offset := range s.group(req.Group).offsets {
 			res.Topics = append(res.Topics, kmsg.OffsetFetchResponseTopic{Topic: topic, Partitions: []kmsg.OffsetFetchResponseTopicPartition{{Offset: offset}}})
 		}
 		return res
 	}
 	res := &kmsg.OffsetFetchResponse{Version: req.Version}
 	for _, q := range req.Groups {
-		g, row := s.groups[q.Group], kmsg.OffsetFetchResponseGroup{Group: q.Group}
+		g, row := s.group(q.Group), kmsg.OffsetFetchResponseGroup{Group: q.Group}
 		if g.err != nil {
 			row.ErrorCode = g.err.Code
 		}

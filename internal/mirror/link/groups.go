@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clock"
 	"weir/internal/coordinator"
 	"weir/internal/coordinator/groups"
 	"weir/internal/metadata/image"
@@ -26,6 +27,8 @@ type groupMemory struct {
 	resendAt       time.Time
 	lastPass       plan.Pass
 	offsetsOffline bool
+	probed         int64 // the link's counter at the last check for hidden groups
+	probeAt        time.Time
 }
 
 // copyGroups copies the groups' offsets, and reports the Final topics for which that is complete.
@@ -34,7 +37,7 @@ func (r *runner) copyGroups(ctx context.Context, x *round) error {
 	r.groups.lastPass = nil
 	if x.link.Groups == "" || len(x.topics.Copying)+len(x.topics.Final) == 0 {
 		r.groups, earlier = groupMemory{}, pass
-		r.next.Groups.Count, r.next.ActiveGroups, r.next.ShareGroups = 0, nil, nil
+		r.next.Groups.Count, r.next.ActiveGroups, r.next.ShareGroups, r.next.skippedGroups = 0, nil, nil, nil
 	} else if err := r.copyOffsets(ctx, x, pass); err != nil {
 		return err
 	}
@@ -73,25 +76,59 @@ func (r *runner) copyOffsets(ctx context.Context, x *round, pass plan.Pass) erro
 	}
 	var failed failures
 	offsets := r.readOffsets(ctx, x, topics, &failed)
+	r.groups.prepare(x, offsets, r.o.Clock.Now(), resendRounds*r.o.Interval)
+	if len(x.topics.Final) == 0 { // a pass needs all offsets; otherwise an idle group needs no end
+		for name, some := range offsets {
+			offsets[name] = r.groups.committed[name].Changed(some)
+		}
+	}
 	ends, err := r.readEnds(ctx, x, offsets)
 	failed.add(err)
-	r.groups.prepare(x, offsets, r.o.Clock.Now(), resendRounds*r.o.Interval)
 
-	var active []string
-	unreachable := map[int32]bool{}
+	var commits []commit
 	for _, name := range slices.Sorted(maps.Keys(offsets)) {
 		limited := ends.Limit(offsets[name])
 		pass.Add(name, limited)
-		switch err := r.commit(ctx, x, name, r.groups.committed[name].Changed(limited), unreachable); {
-		case errors.Is(err, kerr.NonEmptyGroup):
-			active = append(active, name)
-			clear(r.groups.committed[name])
+		if changed := r.groups.committed[name].Changed(limited); len(changed) > 0 {
+			commits = append(commits, commit{group: name, offsets: changed})
+		}
+	}
+	r.sendCommits(ctx, x, commits)
+	var active []string
+	for _, c := range commits {
+		switch committed := r.groups.committed[c.group]; {
+		case c.err == nil:
+			for _, o := range c.offsets {
+				committed[o.PartitionID] = o
+			}
+		case errors.Is(c.err, kerr.NonEmptyGroup):
+			active = append(active, c.group)
+			clear(committed)
 		default:
-			failed.addFor("commit the offsets of group", name, err)
+			failed.addFor("commit the offsets of group", c.group, c.err)
 		}
 	}
 	r.next.Groups.Count, r.next.ActiveGroups = len(r.groups.committed)-len(active), shown(active)
 	return failed.err()
+}
+
+// commit is one group's changed offsets, and the result of storing them.
+type commit struct {
+	group   string
+	offsets []plan.Offset
+	err     error
+}
+
+// sendCommits uses more connections as the groups get more, because each commit waits for the controller and for replication.
+func (r *runner) sendCommits(ctx context.Context, x *round, commits []commit) {
+	const leastPerLane = 4
+	lanes := min(concurrency, (len(commits)+leastPerLane-1)/leastPerLane)
+	clock.All(r.o.Clock, lanes, lanes, func(lane int) {
+		unreachable := map[int32]bool{}
+		for i := lane; i < len(commits); i += lanes {
+			commits[i].err = r.sendCommit(ctx, x, lane, commits[i], unreachable)
+		}
+	})
 }
 
 // prepare makes committed list the groups that have offsets now, or had some and could not be read.
@@ -149,22 +186,19 @@ func (r *runner) readEnds(ctx context.Context, x *round, offsets map[string][]pl
 	return ends, err
 }
 
-// commit stores offsets in this cluster. It skips the brokers that have failed in this round, and adds to them.
-func (r *runner) commit(ctx context.Context, x *round, group string, offsets []plan.Offset, unreachable map[int32]bool) error {
-	if len(offsets) == 0 {
-		return nil
-	}
-	broker, exists := coordinatorOf(r.o.Image(), group)
+// sendCommit stores offsets in this cluster. It skips the brokers that have failed in this round, and adds to them.
+func (r *runner) sendCommit(ctx context.Context, x *round, lane int, c commit, unreachable map[int32]bool) error {
+	broker, exists := coordinatorOf(r.o.Image(), c.group)
 	switch {
 	case unreachable[broker]:
 		return errAgain
 	case !exists:
 		unreachable[broker] = true
-		return r.createOffsetsTopic(ctx, group)
+		return r.createOffsetsTopic(ctx, lane, c.group)
 	case broker == image.NoLeader:
 		return kerr.CoordinatorNotAvailable
 	}
-	res, err := call[*kmsg.OffsetCommitResponse](ctx, r, r.node(broker), plan.CommitRequest(x.img, group, offsets))
+	res, err := call[*kmsg.OffsetCommitResponse](ctx, r, r.nodeOn(lane, broker), plan.CommitRequest(x.img, c.group, c.offsets))
 	if err != nil {
 		unreachable[broker] = true
 		return err
@@ -179,9 +213,6 @@ func (r *runner) commit(ctx context.Context, x *round, group string, offsets []p
 				return err
 			}
 		}
-	}
-	for _, o := range offsets {
-		r.groups.committed[group][o.PartitionID] = o
 	}
 	return nil
 }
@@ -199,9 +230,9 @@ func coordinatorOf(img *image.Image, group string) (broker int32, exists bool) {
 }
 
 // createOffsetsTopic looks for a coordinator as a consumer would, which makes the broker create the topic.
-func (r *runner) createOffsetsTopic(ctx context.Context, group string) error {
+func (r *runner) createOffsetsTopic(ctx context.Context, lane int, group string) error {
 	req := &kmsg.FindCoordinatorRequest{CoordinatorKeys: []string{group}}
-	res, err := call[*kmsg.FindCoordinatorResponse](ctx, r, r.node(r.o.NodeID), req)
+	res, err := call[*kmsg.FindCoordinatorResponse](ctx, r, r.nodeOn(lane, r.o.NodeID), req)
 	if err != nil {
 		return err
 	}

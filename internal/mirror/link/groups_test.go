@@ -3,6 +3,7 @@ package link
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -64,7 +65,7 @@ func TestTheLastCopyWaitsForEveryGroup(t *testing.T) {
 		"offsets keep moving": func(s *fakeSource, on bool) {
 			if s.after, s.groups["g"].offsets["orders"] = nil, 90; on {
 				s.after = func(req kmsg.Request) {
-					if req.Key() == kmsg.OffsetFetch.Int16() {
+					if q, ok := req.(*kmsg.OffsetFetchRequest); ok && q.Group == "g" {
 						s.change(func() { s.groups["g"].offsets["orders"] ^= 1 })
 					}
 				}
@@ -101,4 +102,63 @@ func TestRecordsBeyondTheCutAreReported(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestGroupsThatTheSourceHidesAreNotTakenForAbsent(t *testing.T) {
+	inRig(t, func(r *rig) {
+		r.src.hides, r.src.acls.ErrorCode = true, kerr.ClusterAuthorizationFailed.Code
+		r.start(mirror.Link{Topics: ".*", Groups: ".*"})
+		id, counter := r.enter(mirror.Syncing)
+		if s := r.status(); len(s.Synced) > 0 || s.Groups.Problem.Cause != mirror.Denied {
+			t.Errorf("without a visible group: %+v", s)
+		}
+		r.src.change(func() { r.src.groups["g"] = at(1) })
+		if s := r.status(); s.Synced[id] != counter || s.Groups.Problem.Cause != "" || len(s.Skipped) != 1 {
+			t.Errorf("with a visible group: %+v", s)
+		}
+		r.src.change(func() { r.src.acls.ErrorCode = 0 })
+		if s := r.status(); len(s.Skipped) > 0 {
+			t.Errorf("with DESCRIBE on the cluster: %+v", s)
+		}
+	})
+}
+
+func TestSampleGroup(t *testing.T) {
+	for pattern, want := range map[string]string{".*": probeName, "app-.*": "app-" + probeName, "billing": "billing", "a|b": probeName} {
+		l := &mirror.Link{Name: "dr", Counter: 1, Groups: pattern}
+		if err := l.Compile(); err != nil || sampleGroup(l) != want {
+			t.Errorf("%s: got %s, %v", pattern, sampleGroup(l), err)
+		}
+	}
+}
+
+// The clock is that of synctest.
+func TestRoundTripsForManyGroupsOverlap(t *testing.T) {
+	inRig(t, func(r *rig) {
+		const count = 1000
+		for i := range count {
+			r.src.groups[fmt.Sprint(i)] = at(1)
+		}
+		r.src.old, r.src.after, r.delay = true, func(kmsg.Request) { time.Sleep(80 * time.Millisecond) }, 80*time.Millisecond
+		r.start(mirror.Link{Topics: ".*", Groups: ".*"})
+		r.change(func() {
+			if len(r.offsets) != count {
+				t.Errorf("%d groups are copied", len(r.offsets))
+			}
+		})
+	})
+}
+
+func TestIdleGroupsNeedNoRequestInThisCluster(t *testing.T) {
+	inRig(t, func(r *rig) {
+		r.src.groups["g"] = at(1)
+		r.start(mirror.Link{Topics: ".*", Groups: ".*"})
+		r.change(func() { clear(r.asked) })
+		r.settle()
+		r.change(func() {
+			if len(r.asked) > 0 {
+				t.Errorf("the link sent %v", r.asked)
+			}
+		})
+	})
 }

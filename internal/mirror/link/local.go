@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/coordinator"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/plan"
@@ -34,11 +35,17 @@ func call[R kmsg.Response](ctx context.Context, r *runner, to Controller, req km
 	return got.(R), nil
 }
 
-func (r *runner) node(id int32) Controller {
-	if r.nodes[id] == nil {
-		r.nodes[id] = r.o.Connect(id)
+func (r *runner) node(id int32) Controller { return r.nodeOn(0, id) }
+
+// nodeOn returns one of several connections to a broker. Each lane is for one task at a time.
+func (r *runner) nodeOn(lane int, id int32) Controller {
+	if r.lanes[lane] == nil {
+		r.lanes[lane] = map[int32]coordinator.Node{}
 	}
-	return r.nodes[id]
+	if r.lanes[lane][id] == nil {
+		r.lanes[lane][id] = r.o.Connect(id)
+	}
+	return r.lanes[lane][id]
 }
 
 // confirm returns an image with all that the controller has committed, if the link is unchanged there and this broker still runs it.

@@ -1,6 +1,7 @@
 package link
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clock"
 	"weir/internal/coordinator/groups"
 	"weir/internal/mirror/plan"
 	"weir/internal/mirror/source"
@@ -18,6 +20,8 @@ import (
 
 const (
 	groupsPerRequest = 100
+	// concurrency is how many requests about groups overlap, so that their round trips do not add up.
+	concurrency = 16
 	// lastFetchByName is the last version of OffsetFetch that names topics, and firstFetchOfMany the first for several groups.
 	lastFetchByName, firstFetchOfMany = 9, 8
 	// lastFindOfOne is the last version of FindCoordinator for a single group.
@@ -34,6 +38,8 @@ func ask[R kmsg.Response](ctx context.Context, r *runner, broker int32, req kmsg
 	if err != nil {
 		return res, sourceError{fmt.Errorf("%s at the source: %w", kmsg.NameForKey(req.Key()), err)}
 	}
+	r.mu.Lock() // requests overlap
+	defer r.mu.Unlock()
 	r.next.contact = r.o.Clock.Now()
 	return got.(R), nil
 }
@@ -50,8 +56,13 @@ func hasOfflineOffsets(meta *kmsg.MetadataResponse) bool {
 func (r *runner) listGroups(ctx context.Context, x *round, failed *failures) map[string][]int32 {
 	listed := map[string][]int32{}
 	var shareGroups []string
-	for _, broker := range r.client.Brokers() {
-		res, err := ask[*kmsg.ListGroupsResponse](ctx, r, broker, kmsg.NewPtrListGroupsRequest())
+	brokers := r.client.Brokers()
+	responses, errs := make([]*kmsg.ListGroupsResponse, len(brokers)), make([]error, len(brokers))
+	clock.All(r.o.Clock, len(brokers), concurrency, func(i int) {
+		responses[i], errs[i] = ask[*kmsg.ListGroupsResponse](ctx, r, brokers[i], kmsg.NewPtrListGroupsRequest())
+	})
+	for i, broker := range brokers {
+		res, err := responses[i], errs[i]
 		if err == nil && res.ErrorCode != 0 {
 			err = sourceError{kerr.ErrorForCode(res.ErrorCode)}
 		}
@@ -73,6 +84,9 @@ func (r *runner) listGroups(ctx context.Context, x *round, failed *failures) map
 	r.next.ShareGroups = shown(slices.Compact(shareGroups))
 	if r.groups.offsetsOffline {
 		failed.add(errors.New("a partition of the source's " + groups.OffsetsTopic + " has no leader"))
+	}
+	if failed.err() == nil {
+		failed.add(r.checkHidden(ctx, x, len(listed)+len(shareGroups)))
 	}
 	return listed
 }
@@ -115,23 +129,42 @@ func (r *runner) findGroups(ctx context.Context, x *round, failed *failures) map
 func (r *runner) readOffsets(ctx context.Context, x *round, topics map[string]plan.Mirror, failed *failures) map[string][]plan.Offset {
 	out := map[string][]plan.Offset{}
 	byBroker := r.findGroups(ctx, x, failed)
-	for _, broker := range slices.Sorted(maps.Keys(byBroker)) {
-		for names := byBroker[broker]; len(names) > 0; {
-			rows, err := r.fetchOffsets(ctx, broker, names[:min(len(names), groupsPerRequest)], len(x.topics.Final) > 0)
-			if failed.add(err); err != nil {
-				break
+	brokers := slices.Sorted(maps.Keys(byBroker))
+	rows, errs := make([][]kmsg.OffsetFetchResponseGroup, len(brokers)), make([]error, len(brokers))
+	clock.All(r.o.Clock, len(brokers), concurrency, func(i int) {
+		rows[i], errs[i] = r.fetchAllOffsets(ctx, brokers[i], byBroker[brokers[i]], len(x.topics.Final) > 0)
+	})
+	for i := range brokers {
+		failed.add(errs[i])
+		for _, g := range rows[i] {
+			if err := checkGroup(&g, topics); err != nil {
+				failed.addFor("read the offsets of group", g.Group, sourceError{err})
+			} else {
+				out[g.Group] = plan.MirroredOffsets(topics, g.Topics)
 			}
-			for _, g := range rows {
-				if err := checkGroup(&g, topics); err != nil {
-					failed.addFor("read the offsets of group", g.Group, sourceError{err})
-				} else {
-					out[g.Group] = plan.MirroredOffsets(topics, g.Topics)
-				}
-			}
-			names = names[len(rows):]
 		}
 	}
 	return out
+}
+
+// fetchAllOffsets returns a row for each of a broker's groups, or for some and an error. The first response shows how many groups
+// the broker takes at once.
+func (r *runner) fetchAllOffsets(ctx context.Context, broker int32, names []string, stable bool) ([]kmsg.OffsetFetchResponseGroup, error) {
+	all, err := r.fetchOffsets(ctx, broker, names[:min(len(names), groupsPerRequest)], stable)
+	if err != nil {
+		return nil, err
+	}
+	for wave := range slices.Chunk(slices.Collect(slices.Chunk(names[len(all):], len(all))), concurrency) {
+		rows, errs := make([][]kmsg.OffsetFetchResponseGroup, len(wave)), make([]error, len(wave))
+		clock.All(r.o.Clock, len(wave), concurrency, func(i int) { rows[i], errs[i] = r.fetchOffsets(ctx, broker, wave[i], stable) })
+		if all = append(all, slices.Concat(rows...)...); cmp.Or(errs...) != nil {
+			return all, cmp.Or(errs...)
+		}
+	}
+	if len(all) < len(names) { // an older release has replaced the broker
+		return all, errAgain
+	}
+	return all, nil
 }
 
 // checkGroup returns the first error that matters. It removes the unstable offsets of topics that are not final.

@@ -42,9 +42,10 @@ type rig struct {
 	offsets map[string]string // "GROUP TOPIC" has "OFFSET METADATA"
 	commits int
 	aclLog  []string
-	aclErr  int16  // of added DENYs
-	catchUp func() // runs once
-	txnErr  int16  // of DescribeTransactions
+	aclErr  int16         // of added DENYs
+	catchUp func()        // runs once
+	txnErr  int16         // of DescribeTransactions
+	delay   time.Duration // of each request; set before the link starts
 	asked   map[kmsg.Key]int
 }
 
@@ -170,6 +171,7 @@ func (r *rig) addTopicLocked(name string, partitions int32, replicas int16) uuid
 func (r *rig) Close() {}
 
 func (r *rig) Do(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
+	time.Sleep(r.delay)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.asked[kmsg.Key(req.Key())]++

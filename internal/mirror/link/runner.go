@@ -40,7 +40,7 @@ type runner struct {
 
 	// Only the task uses these.
 	client    *source.Client
-	nodes     map[int32]coordinator.Node
+	lanes     [concurrency]map[int32]coordinator.Node
 	next      report
 	slowAt    time.Time  // when configs and ACLs are due
 	slowSet   mirror.Set // the state for which they were copied last
@@ -56,9 +56,9 @@ type runner struct {
 // report is a LinkStatus with times in place of ages. Its lists and maps are replaced, never changed.
 type report struct {
 	mirror.LinkStatus
-	contact, topics, configs, groups, acls time.Time
-	skippedConfigs, skippedACLs            []string
-	deniedNew, deniedMirrors               []string
+	contact, topics, configs, groups, acls     time.Time
+	skippedGroups, skippedConfigs, skippedACLs []string
+	deniedNew, deniedMirrors                   []string
 }
 
 // round is what one round works from.
@@ -74,7 +74,6 @@ func startRunner(o *Options, l *mirror.Link) *runner {
 	ctx, cancel := context.WithCancel(context.Background())
 	r := &runner{
 		o: o, name: l.Name, link: l, cancel: cancel, wake: make(chan struct{}, 1), ended: make(chan struct{}),
-		nodes: map[int32]coordinator.Node{},
 	}
 	r.next.Link = l.Name
 	r.published = r.next
@@ -116,9 +115,12 @@ func (r *runner) run(ctx context.Context, first *mirror.Link) {
 		} else {
 			x.unfinished = true // Image and Apply differ for a moment
 		}
-		pause := max(r.o.Interval, min(restFactor*r.o.Clock.Now().Sub(began), maxRest*r.o.Interval))
+		pause := r.o.Interval
+		if r.next.Problem.Cause == "" { // otherwise the time went on waiting for the source
+			pause = max(pause, min(restFactor*r.o.Clock.Now().Sub(began), maxRest*r.o.Interval))
+		}
 		if x.unfinished {
-			pause, retry = retry, min(2*retry, r.o.Interval)
+			pause, retry = min(retry, pause), min(2*retry, maxRest*r.o.Interval)
 		} else {
 			retry = r.o.RetryInterval
 		}
@@ -134,8 +136,10 @@ func (r *runner) close() {
 	if r.client != nil {
 		r.client.Close()
 	}
-	for _, id := range slices.Sorted(maps.Keys(r.nodes)) {
-		r.nodes[id].Close()
+	for _, nodes := range r.lanes {
+		for _, id := range slices.Sorted(maps.Keys(nodes)) {
+			nodes[id].Close()
+		}
 	}
 	notice.Forget(r.o.Logger, notice.MirrorLinkFailing, r.name)
 	r.reportConflicts(nil)
@@ -171,17 +175,23 @@ func (r *runner) runRound(ctx context.Context, x *round) {
 	r.finish(x, &s.Topics, &s.topics, r.copyTopics(ctx, x))
 	if now := r.o.Clock.Now(); !now.Before(r.slowAt) || r.slowSet != x.img.Mirrors() {
 		r.slowAt, r.slowSet = now.Add(slowRounds*r.o.Interval), x.img.Mirrors()
-		configsErr, aclsErr := r.copyConfigs(ctx, x), r.copyACLs(ctx, x)
-		r.finish(x, &s.Configs, &s.configs, configsErr)
-		r.finish(x, &s.ACLs, &s.acls, aclsErr)
-		if configsErr != nil || aclsErr != nil {
-			r.slowAt = now
-		}
+		r.runSlowStep(ctx, x, &s.Configs, &s.configs, r.copyConfigs)
+		r.runSlowStep(ctx, x, &s.ACLs, &s.acls, r.copyACLs)
 	}
 	r.markDrainable(x)
 	r.publish()
 	r.finish(x, &s.Groups, &s.groups, r.copyGroups(ctx, x))
 	r.publish()
+}
+
+// runSlowStep repeats a step in the next round after it has begun to fail. A failure that lasts waits for the usual time.
+func (r *runner) runSlowStep(ctx context.Context, x *round, p *mirror.Progress, at *time.Time, step func(context.Context, *round) error) {
+	err := step(ctx, x)
+	if err != nil && !errors.Is(err, errAgain) && p.Problem.Cause != "" {
+		p.Problem = problemOf(err)
+	} else if r.finish(x, p, at, err); err != nil {
+		r.slowAt = time.Time{}
+	}
 }
 
 // isFinished reports whether a link has no more use for its source.
@@ -224,8 +234,11 @@ func (r *runner) storeClusterID(ctx context.Context, l *mirror.Link) error {
 // markDrainable reports the Draining topics that have all of the source's partitions, and forgets reports about earlier states.
 func (r *runner) markDrainable(x *round) {
 	synced, overrun := map[uuid.UUID]int64{}, map[uuid.UUID]int64{}
+	// A promotion of all topics closes the link, which then would never create those that it still lacks.
+	incomplete := len(x.topics.Create) > 0 &&
+		!slices.ContainsFunc(x.topics.Copying, func(m plan.Mirror) bool { return m.State.State != mirror.Draining })
 	for _, m := range x.topics.Copying {
-		if m.State.State == mirror.Draining && !m.LacksPartitions() {
+		if m.State.State == mirror.Draining && !m.LacksPartitions() && !incomplete {
 			synced[m.Topic.ID] = m.State.Counter
 		}
 	}
@@ -259,7 +272,7 @@ func (r *runner) status() mirror.LinkStatus {
 	s := p.LinkStatus
 	s.ContactAgeMs, s.Topics.AgeMs, s.Configs.AgeMs = age(p.contact), age(p.topics), age(p.configs)
 	s.Groups.AgeMs, s.ACLs.AgeMs = age(p.groups), age(p.acls)
-	s.Skipped = slices.Concat(p.skippedConfigs, p.skippedACLs)
+	s.Skipped = slices.Concat(p.skippedGroups, p.skippedConfigs, p.skippedACLs)
 	s.Denied = slices.Concat(p.deniedNew, p.deniedMirrors)
 	s.Skipped, s.Denied = s.Skipped[:min(len(s.Skipped), maxNames)], s.Denied[:min(len(s.Denied), maxNames)]
 	return s

@@ -3,7 +3,9 @@ package link
 import (
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -144,6 +146,43 @@ func TestALinkRunsOnOneActiveBroker(t *testing.T) {
 		r.change(func() { r.editLocked(mirror.DeleteLink("dr")...) })
 		if r.settle(); len(r.m.LinkStatus()) > 0 {
 			t.Error("a deleted link runs")
+		}
+	})
+}
+
+func TestAPromotionOfAllTopicsWaitsForThoseThatAreNotCreated(t *testing.T) {
+	inRig(t, func(r *rig) {
+		r.src.topics["late"] = &sourceTopic{partitions: 1, retention: "1", denied: true}
+		r.start(mirror.Link{Topics: ".*"})
+		id, counter := r.enter(mirror.Draining)
+		if s := r.status(); len(s.Synced) > 0 || s.Topics.Problem.Cause != mirror.Denied {
+			t.Errorf("without the topic: %+v", s)
+		}
+		r.src.change(func() { r.src.topics["late"].denied = false })
+		if s := r.status(); s.Synced[id] != counter || r.topic("late") == nil {
+			t.Errorf("with the topic: %+v", s)
+		}
+	})
+}
+
+func TestALastingFailureAddsNoLoadOnTheSource(t *testing.T) {
+	inRig(t, func(r *rig) {
+		var requests atomic.Int64
+		r.src.after = func(kmsg.Request) {
+			requests.Add(1)
+			time.Sleep(time.Second)
+		}
+		count := func() int64 {
+			time.Sleep(time.Minute)
+			requests.Store(0)
+			time.Sleep(10 * time.Minute)
+			return requests.Load()
+		}
+		r.start(mirror.Link{Topics: ".*"})
+		healthy := count()
+		r.src.change(func() { r.src.topics["orders"].denied = true })
+		if failing := count(); failing > healthy+healthy/10 || r.status().Configs.Problem.Cause != mirror.Denied {
+			t.Errorf("%d requests instead of %d: %+v", failing, healthy, r.status())
 		}
 	})
 }
