@@ -53,8 +53,23 @@ func (o *operator) run() {
 	if set.Return {
 		o.end(mirror.Promote)
 		o.wait(w.between(200, 400))
+		o.repeatReversal()
 	}
 	o.done = true
+}
+
+// repeatReversal requires that the old command does not drop what was written since the return. A plan from an outdated view
+// has an outdated counter.
+func (o *operator) repeatReversal() {
+	local, remote := o.target.view(), o.source.view()
+	if local == nil || remote == nil {
+		return
+	}
+	for _, r := range cutover.PlanReverse(local, remote, linkName, nil) {
+		if r.Refusal == "" && r.Next.Counter > o.target.mirrors().Topic(r.Next.ID).Counter {
+			o.target.w.fail("%s would be reversed again, although this cluster took it over last: %+v", r.Topic, r.Next)
+		}
+	}
 }
 
 func (o *operator) wait(d time.Duration) {

@@ -87,6 +87,9 @@ type Topic struct {
 	AcceptGaps map[int32]int64 `json:"acceptGaps,omitempty"`
 	// DropWithoutCopy lets a replica drop the records beyond Starts although it cannot keep all of them aside.
 	DropWithoutCopy bool `json:"dropWithoutCopy,omitempty"`
+	// Reversals is one more than the source's when the topic last entered Truncating. Of two topics that have mirrored each
+	// other, the one with more has taken over last.
+	Reversals int64 `json:"reversals,omitempty"`
 	// RetiredBelow is Set.RetiredBelow from when the topic last became a mirror. The controller fills it in.
 	RetiredBelow int64 `json:"retiredBelow,omitempty"`
 

@@ -45,10 +45,10 @@ func planTopic(ours, theirs survey.Topic, link string) Reversal {
 		r.Refusal = "the other cluster has not recorded this topic's id as its source; delete the topic here to have it copied whole"
 	case len(ours.Partitions) > len(theirs.Partitions):
 		r.Refusal = fmt.Sprintf("it has %d partitions here and %d there; add the others there first", len(ours.Partitions), len(theirs.Partitions))
-	case old != nil && old.SourceID == theirs.ID && endsLater(old.Cuts, cuts):
+	case old != nil && old.SourceID == theirs.ID && old.Reversals >= theirs.Mirror.Reversals:
 		r.Refusal = "this cluster took it over last, so it is the other cluster that must be reversed"
 	default:
-		r.Next = mirror.Topic{ID: ours.ID, Link: link, SourceID: theirs.ID, State: mirror.Truncating, Counter: 1}
+		r.Next = mirror.Topic{ID: ours.ID, Link: link, SourceID: theirs.ID, State: mirror.Truncating, Counter: 1, Reversals: theirs.Mirror.Reversals + 1}
 		if old != nil {
 			r.Next.Counter = old.Counter + 1
 		}
@@ -58,15 +58,6 @@ func planTopic(ours, theirs survey.Topic, link string) Reversal {
 		}
 	}
 	return r
-}
-
-func endsLater(ours, theirs []mirror.Cut) bool {
-	for i, cut := range ours {
-		if i >= len(theirs) && cut.Offset > 0 || i < len(theirs) && cut.Offset > theirs[i].Offset {
-			return true
-		}
-	}
-	return false
 }
 
 // reverse stores the planned state only over the one that the plan was made from.

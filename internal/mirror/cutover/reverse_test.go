@@ -26,7 +26,7 @@ func TestReverseDropsNothingOnAGuess(t *testing.T) {
 		"3 partitions here":       func(ours, _ *survey.Topic) { ours.Partitions = make([]survey.Partition, 3) },
 		"is a mirror of link the": func(ours, _ *survey.Topic) { ours.Mirror = &mirror.Topic{Link: "the", State: mirror.Paused} },
 		"took it over last": func(ours, theirs *survey.Topic) {
-			ours.Mirror = &mirror.Topic{State: mirror.Ended, SourceID: theirs.ID, Cuts: []mirror.Cut{{Offset: 11}}}
+			ours.Mirror = &mirror.Topic{State: mirror.Ended, SourceID: theirs.ID, Reversals: 1, Cuts: []mirror.Cut{{Offset: 11}}}
 		},
 	} {
 		local, remote := afterFailover()
@@ -38,6 +38,25 @@ func TestReverseDropsNothingOnAGuess(t *testing.T) {
 	local, remote := afterFailover()
 	if local.ClusterID = "third"; PlanReverse(local, remote, "dr", nil) != nil {
 		t.Error("a topic that came from another cluster is in the plan")
+	}
+}
+
+// The cuts cannot show which cluster took over last: they are equal if nobody wrote in between.
+func TestOnlyTheClusterThatWasReplacedLastIsReversed(t *testing.T) {
+	local, remote := afterFailover()
+	remote.ClusterID = "new"
+	for round := range 4 {
+		plan := PlanReverse(local, remote, "dr", nil)
+		if len(plan) != 1 || plan[0].Refusal != "" {
+			t.Fatalf("round %d: %+v", round, plan)
+		}
+		ended := plan[0].Next.Next(mirror.Ended)
+		ended.SourceClusterID, ended.Cuts = remote.ClusterID, ended.Starts
+		local.Topics[0].Mirror = &ended
+		if again := PlanReverse(local, remote, "dr", nil); len(again) != 1 || !strings.Contains(again[0].Refusal, "took it over last") {
+			t.Fatalf("round %d, repeated: %+v", round, again)
+		}
+		local, remote = remote, local
 	}
 }
 
