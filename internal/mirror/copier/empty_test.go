@@ -75,3 +75,15 @@ func TestEmptyMirrorContinuesItsOwnTopic(t *testing.T) {
 		}
 	}
 }
+
+func TestEmptyMirrorDoesNotFetchDeletedOffsets(t *testing.T) {
+	eachRelease(t, func(r *rig) {
+		r.fill(10)
+		r.start()
+		r.change(func() { r.log.start = 10 })
+		r.start()
+		if r.wantSame(); r.source.outOfRange > 0 {
+			r.Fatalf("%d fetches were out of range", r.source.outOfRange)
+		}
+	})
+}

@@ -87,7 +87,7 @@ type fakeSource struct {
 	// throttleMs answers the next fetch, which is then empty.
 	throttleMs int32
 
-	fetches, named, bytes, dials int
+	outOfRange, fetches, named, bytes, dials int
 }
 
 // change runs f with the source locked, and wakes the fetches that wait.
@@ -247,6 +247,7 @@ func (c *fakeConn) read(req *kmsg.FetchRequest, order []int32) (all []kmsg.Fetch
 			p.ErrorCode = kerr.FencedLeaderEpoch.Code
 		case l.code == 0 && (q.FetchOffset < l.start || q.FetchOffset > l.end):
 			p.ErrorCode = kerr.OffsetOutOfRange.Code
+			c.s.outOfRange++
 		}
 		for _, b := range l.batches {
 			if p.ErrorCode != 0 || b.LastOffset() < q.FetchOffset {

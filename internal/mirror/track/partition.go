@@ -81,7 +81,7 @@ const (
 	anchoring
 	following
 	waiting  // for the source's high watermark to reach the log's end
-	locating // after an offset was out of range
+	locating // for an empty log, or after an offset was out of range
 	probing  // beyond the log's end, where the source must have nothing
 )
 
@@ -97,6 +97,7 @@ type Partition struct {
 	verified     bool  // the last response continued the log
 	fenced       bool  // as in the last response
 	floor        int64 // the source's log start, if Located has given it since the last Reset
+	located      bool  // it has
 	refused      int64 // the offset that was out of range
 	probeRefused bool  // it was beyond the log's end
 	span         int64 // offsets in the tail to compare
@@ -140,7 +141,7 @@ func (p *Partition) Configure(s Settings) {
 
 // Reset notes that the source may have changed. Results of earlier asks must not be handed in afterwards.
 func (p *Partition) Reset() {
-	p.floor, p.probedAt, p.peeked = 0, never, fingerprint{}
+	p.floor, p.located, p.probedAt, p.peeked = 0, false, never, fingerprint{}
 	p.unverify()
 }
 
@@ -191,6 +192,8 @@ func (p *Partition) Next(log Log) Ask {
 	switch {
 	case p.phase == unverified && p.sourceLacksHistory(log):
 		p.phase = following
+	case p.phase == unverified && log.isEmpty() && !p.located: // a fetch would mostly be out of range, which sources report
+		p.phase, p.refused, p.probeRefused = locating, never, false
 	case p.phase == unverified && (log.isEmpty() || p.anchorAt == log.End && !p.anchorChanged):
 		p.phase = anchoring
 	case p.phase == unverified:
@@ -224,7 +227,7 @@ func (p *Partition) OutOfRange(ask Ask) {
 
 // Located takes the source's log start. It returns false if the driver should find the leader again and retry after a pause.
 func (p *Partition) Located(now time.Time, log Log, start int64) bool {
-	p.sourceStart, p.contact = start, now
+	p.sourceStart, p.contact, p.located = start, now, true
 	firstCopy := log.End == 0 && !p.followed
 	switch {
 	case p.probeRefused && start <= log.End: // only a leader says where its log begins, but a follower may refuse a fetch too
