@@ -3,7 +3,9 @@ package link
 import (
 	"context"
 	"errors"
+	"reflect"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -12,6 +14,7 @@ import (
 	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/plan"
 	"weir/internal/mirror/source"
+	"weir/internal/protocol/uuid"
 )
 
 // sourceConfigs is the source's response to DescribeConfigs, by topic.
@@ -54,6 +57,8 @@ func (c sourceConfigs) compare(topic string, current map[string]string) (plan.Co
 func (r *runner) copyConfigs(ctx context.Context, x *round) error {
 	var failed failures
 	var denied, skipped []string
+	pending := map[uuid.UUID]pendingEdits{}
+	defer func() { r.pending = pending }()
 	for mirrors := range slices.Chunk(x.topics.Copying, topicsPerRequest) {
 		configs, err := r.readConfigs(ctx, namesOf(mirrors))
 		if err != nil {
@@ -74,10 +79,51 @@ func (r *runner) copyConfigs(ctx context.Context, x *round) error {
 				changed, edits[name] = append(changed, m), p.Edits
 			}
 		}
+		changed, err = r.keepVerified(ctx, changed, edits, pending)
+		failed.add(err)
 		failed.add(r.alterTopics(ctx, x, changed, edits))
 	}
 	r.next.Configs.Count, r.next.deniedMirrors, r.next.skippedConfigs = len(x.topics.Copying), shown(denied), shown(skipped)
 	return failed.err()
+}
+
+// pendingEdits are changes of a topic's configs that wait for its partitions' leaders.
+type pendingEdits struct {
+	edits []mirror.Edit
+	since time.Time
+	// contacts counts the rounds in which the leaders had heard from the source again.
+	contacts int
+}
+
+// keepVerified returns the mirrors whose edits may be applied, and enters the others in pending. Without topic ids, only the
+// leaders can notice that the edits are those of a new topic, and after an outage they may reach the source later than the link.
+// They must have done so twice, because a comparison only begins with the first response.
+func (r *runner) keepVerified(
+	ctx context.Context, mirrors []plan.Mirror, edits map[string][]mirror.Edit, pending map[uuid.UUID]pendingEdits,
+) ([]plan.Mirror, error) {
+	asked := r.o.Clock.Now()
+	statuses, err := r.readStatuses(ctx, withoutID(mirrors))
+	var failed failures
+	failed.add(err)
+	mirrors = slices.DeleteFunc(mirrors, func(m plan.Mirror) bool {
+		if !m.State.SourceID.IsZero() {
+			return false
+		}
+		if slices.ContainsFunc(statuses[m.Topic.Name], plan.Differs) {
+			return true
+		}
+		p := r.pending[m.Topic.ID]
+		if !reflect.DeepEqual(p.edits, edits[m.Topic.Name]) {
+			p = pendingEdits{edits: edits[m.Topic.Name], since: asked}
+		} else if err == nil && plan.HeardWithin(statuses[m.Topic.Name], asked.Sub(p.since)) {
+			p.since, p.contacts = r.o.Clock.Now(), p.contacts+1
+		}
+		if pending[m.Topic.ID] = p; p.contacts < 2 {
+			failed.add(errAgain)
+		}
+		return p.contacts < 2
+	})
+	return mirrors, failed.err()
 }
 
 func (r *runner) alterTopics(ctx context.Context, x *round, mirrors []plan.Mirror, edits map[string][]mirror.Edit) error {

@@ -129,12 +129,15 @@ func (r *runner) keepUnchanged(ctx context.Context, mirrors []plan.Mirror) ([]pl
 	if err != nil {
 		return nil, err
 	}
-	withoutID := slices.DeleteFunc(slices.Clone(mirrors), func(m plan.Mirror) bool { return !m.State.SourceID.IsZero() })
-	statuses, err := r.readStatuses(ctx, withoutID)
+	statuses, err := r.readStatuses(ctx, withoutID(mirrors))
 	if err != nil {
 		return nil, err
 	}
 	return slices.DeleteFunc(mirrors, func(m plan.Mirror) bool { return slices.ContainsFunc(statuses[m.Topic.Name], plan.Differs) }), nil
+}
+
+func withoutID(mirrors []plan.Mirror) []plan.Mirror {
+	return slices.DeleteFunc(slices.Clone(mirrors), func(m plan.Mirror) bool { return !m.State.SourceID.IsZero() })
 }
 
 // keepSameID asks the source for some topics again, after something was read from it by their names.

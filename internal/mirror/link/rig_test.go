@@ -33,20 +33,21 @@ type rig struct {
 	src *fakeSource
 	m   *Manager
 
-	mu      sync.Mutex
-	img     *image.Image
-	ids     byte
-	end     int64 // of each partition
-	stop    mirror.Problem
-	active  string            // a group with members
-	offsets map[string]string // "GROUP TOPIC" has "OFFSET METADATA"
-	commits int
-	aclLog  []string
-	aclErr  int16         // of added DENYs
-	catchUp func()        // runs once
-	txnErr  int16         // of DescribeTransactions
-	delay   time.Duration // of each request; set before the link starts
-	asked   map[kmsg.Key]int
+	mu       sync.Mutex
+	img      *image.Image
+	ids      byte
+	end      int64 // of each partition
+	silentMs int64 // since each partition has heard from the source
+	stop     mirror.Problem
+	active   string            // a group with members
+	offsets  map[string]string // "GROUP TOPIC" has "OFFSET METADATA"
+	commits  int
+	aclLog   []string
+	aclErr   int16         // of added DENYs
+	catchUp  func()        // runs once
+	txnErr   int16         // of DescribeTransactions
+	delay    time.Duration // of each request; set before the link starts
+	asked    map[kmsg.Key]int
 }
 
 func inRig(t *testing.T, f func(r *rig)) {
@@ -248,7 +249,9 @@ func (r *rig) describeLocked(req *kmsg.DescribeConfigsRequest) kmsg.Response {
 		t, _ := r.img.Topic(q.ResourceName)
 		var all []mirror.Status
 		for p := range t.Partitions() {
-			all = append(all, mirror.Status{TopicID: t.ID, Partition: p, Counter: r.img.Mirrors().Topic(t.ID).Counter, End: r.end, Stop: r.stop})
+			all = append(all, mirror.Status{
+				TopicID: t.ID, Partition: p, Counter: r.img.Mirrors().Topic(t.ID).Counter, End: r.end, Stop: r.stop, ContactAgeMs: r.silentMs,
+			})
 		}
 		text, _ := json.Marshal(all)
 		res.Resources = append(res.Resources, kmsg.DescribeConfigsResponseResource{

@@ -46,6 +46,7 @@ type runner struct {
 	slowSet   mirror.Set // the state for which they were copied last
 	groups    groupMemory
 	conflicts []string
+	pending   map[uuid.UUID]pendingEdits
 	local     plan.Local // as last listed
 	listAt    time.Time  // when that is due again
 

@@ -186,3 +186,19 @@ func TestALastingFailureAddsNoLoadOnTheSource(t *testing.T) {
 		}
 	})
 }
+
+func TestConfigsWithoutTopicIDsWaitUntilTheLeadersHaveHeardFromTheSource(t *testing.T) {
+	inRig(t, func(r *rig) {
+		r.src.old = true
+		r.start(mirror.Link{Topics: ".*"})
+		r.change(func() { r.silentMs = time.Hour.Milliseconds() })
+		r.src.change(func() { r.src.topics["orders"].retention = "1" })
+		if r.settle(); r.retention("orders") != "5000" {
+			t.Error("the retention may be that of another topic")
+		}
+		r.change(func() { r.silentMs = 0 })
+		if r.settle(); r.retention("orders") != "1" {
+			t.Error("the retention does not follow")
+		}
+	})
+}

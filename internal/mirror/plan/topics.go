@@ -3,6 +3,7 @@ package plan
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -109,6 +110,20 @@ func WaitsForLink(t *mirror.Topic) bool {
 func Differs(s mirror.Status) bool {
 	causes := []mirror.Cause{mirror.Diverged, mirror.Recreated, mirror.Missing}
 	return slices.Contains(causes, s.Stop.Cause) || slices.Contains(causes, s.Retry.Cause)
+}
+
+// HeardWithin reports whether some of a topic's partitions are being copied, and all of these have had a response within age.
+func HeardWithin(statuses []mirror.Status, age time.Duration) bool {
+	heard := false
+	for _, s := range statuses {
+		if s.Stop.Cause != "" || s.Retry.Cause != "" {
+			continue
+		}
+		if heard = true; s.ContactAgeMs < 0 || s.ContactAgeMs >= age.Milliseconds() {
+			return false
+		}
+	}
+	return heard
 }
 
 // ReplicationFactor returns that of a new mirror; -1 leaves it to the controller. configured is default.replication.factor if this
