@@ -139,7 +139,7 @@ func TestRoundTripsForManyGroupsOverlap(t *testing.T) {
 		for i := range count {
 			r.src.groups[fmt.Sprint(i)] = at(1)
 		}
-		r.src.old, r.src.after, r.delay = true, func(kmsg.Request) { time.Sleep(80 * time.Millisecond) }, 80*time.Millisecond
+		r.src.old, r.src.after, r.delay = true, func(kmsg.Request) { elapse(80 * time.Millisecond) }, 80*time.Millisecond
 		r.start(mirror.Link{Topics: ".*", Groups: ".*"})
 		r.change(func() {
 			if len(r.offsets) != count {

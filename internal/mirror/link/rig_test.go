@@ -92,6 +92,9 @@ func (r *rig) image() (img *image.Image) {
 	return img
 }
 
+// elapse waits on the clock of synctest.
+func elapse(d time.Duration) { time.Sleep(d) }
+
 // settle lets every kind of round happen.
 func (r *rig) settle() {
 	time.Sleep(30 * time.Second)

@@ -170,12 +170,12 @@ func TestALastingFailureAddsNoLoadOnTheSource(t *testing.T) {
 		var requests atomic.Int64
 		r.src.after = func(kmsg.Request) {
 			requests.Add(1)
-			time.Sleep(time.Second)
+			elapse(time.Second)
 		}
 		count := func() int64 {
-			time.Sleep(time.Minute)
+			elapse(time.Minute)
 			requests.Store(0)
-			time.Sleep(10 * time.Minute)
+			elapse(10 * time.Minute)
 			return requests.Load()
 		}
 		r.start(mirror.Link{Topics: ".*"})
