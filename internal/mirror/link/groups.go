@@ -89,8 +89,8 @@ func (r *runner) copyOffsets(ctx context.Context, x *round, pass plan.Pass) erro
 	for _, name := range slices.Sorted(maps.Keys(offsets)) {
 		limited := ends.Limit(offsets[name])
 		pass.Add(name, limited)
-		if changed := r.groups.committed[name].Changed(limited); len(changed) > 0 {
-			commits = append(commits, commit{group: name, offsets: changed})
+		for _, part := range plan.SplitCommit(name, r.groups.committed[name].Changed(limited)) {
+			commits = append(commits, commit{group: name, offsets: part})
 		}
 	}
 	r.sendCommits(ctx, x, commits)
@@ -108,11 +108,12 @@ func (r *runner) copyOffsets(ctx context.Context, x *round, pass plan.Pass) erro
 			failed.addFor("commit the offsets of group", c.group, c.err)
 		}
 	}
+	active = slices.Compact(active)
 	r.next.Groups.Count, r.next.ActiveGroups = len(r.groups.committed)-len(active), shown(active)
 	return failed.err()
 }
 
-// commit is one group's changed offsets, and the result of storing them.
+// commit is some of a group's changed offsets, and the result of storing them.
 type commit struct {
 	group   string
 	offsets []plan.Offset

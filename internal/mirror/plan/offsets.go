@@ -89,6 +89,23 @@ func (c Committed) Changed(offsets []Offset) []Offset {
 	return slices.DeleteFunc(slices.Clone(offsets), func(o Offset) bool { old, ok := c[o.PartitionID]; return ok && old == o })
 }
 
+// maxCommitBytes keeps a commit, which is stored as one batch, well below the default of max.message.bytes.
+const maxCommitBytes = 256 << 10
+
+// SplitCommit divides a group's offsets into commits. At the source, each member commits only its own share of them.
+func SplitCommit(group string, offsets []Offset) (parts [][]Offset) {
+	const overhead = 320 // of a record with the longest topic name
+	size := maxCommitBytes
+	for _, o := range offsets {
+		n := overhead + len(group) + len(o.Metadata)
+		if size += n; size > maxCommitBytes {
+			parts, size = append(parts, nil), n
+		}
+		parts[len(parts)-1] = append(parts[len(parts)-1], o)
+	}
+	return parts
+}
+
 // CommitRequest returns the request that stores a group's offsets, which are in order and whose topics are in img.
 func CommitRequest(img *image.Image, group string, offsets []Offset) *kmsg.OffsetCommitRequest {
 	req := kmsg.NewPtrOffsetCommitRequest()
