@@ -292,8 +292,11 @@ func (m *mirrored) checkEnded() error {
 	if open := l.openProducers(); len(open) > 0 {
 		return fmt.Errorf("it has ended with open transactions of the producers %v", open)
 	}
-	got, want := l.w.side.group(l.t.name).stored, m.source.w.side.group(l.t.name).lowest
-	if got > l.end() || m.promised() && got < min(want, l.end()) {
+	g := l.w.side.group(l.t.name)
+	got, want := g.stored, m.source.w.side.group(l.t.name).lowest
+	// An offset from before a reversal stays until the link replaces it, which only a promotion waits for. The manual lists this limit.
+	left := m.start != nil && !g.copied && (!m.promised() || want < 0)
+	if got > l.end() && !left || m.promised() && got < min(want, l.end()) {
 		return fmt.Errorf("it has ended at offset %d with the group at %d; at the source the group had reached %d", l.end(), got, want)
 	}
 	clear(l.open)
@@ -312,6 +315,9 @@ func (m *mirrored) checkEnded() error {
 func (m *mirrored) checkStop(s mirror.Status, logEnd int64) error {
 	count, source := &m.l.w.count, m.source
 	var counter *int
+	if m.state.State.HasCuts() { // the status includes the markers that followed
+		s.End = min(s.End, m.state.Cuts[s.Partition].Offset)
+	}
 	switch cause := s.Stop.Cause; {
 	case source.retired:
 		counter = &count.Recreated

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -122,7 +123,7 @@ type reporter struct{ n *node }
 // MirrorStatus implements api.MirrorReporter.
 func (r reporter) MirrorStatus(topic uuid.UUID) []mirror.Status {
 	n := r.n
-	statuses := append(n.mirroring.copier.Status(topic), n.replicas.MirrorBlocked(topic)...)
+	statuses := slices.Concat(n.mirroring.copier.Status(topic), n.replicas.MirrorBlocked(topic), n.replicas.MirrorFailedOver(topic))
 	for _, s := range statuses {
 		l := n.w.ledgerByID(topic, s.Partition)
 		if log := n.logOf(l.t); s.Stop.Cause != "" && log != nil && !n.cut && !l.mirror.dropping {

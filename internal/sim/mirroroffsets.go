@@ -16,6 +16,7 @@ type groupOffset struct {
 	sent   int64 // the highest of the cluster's own consumer
 	stored int64 // the last committed record in the coordinator's log
 	lowest int64 // of those since the last promotion began; a commit that timed out may arrive after a later one
+	copied bool  // the link has stored it since the partition last became a mirror
 	own    bool  // the cluster's own consumer has written one since the partition last became a mirror
 }
 
@@ -74,7 +75,7 @@ func (s *side) learnOffset(r *group.OffsetRecord) error {
 		return nil
 	}
 	g.stored, g.lowest = v.Offset, min(g.lowest, v.Offset)
-	if v.LeaderEpoch >= 0 && v.Metadata == s.name {
+	if g.copied = v.LeaderEpoch < 0 || v.Metadata != s.name; !g.copied {
 		if g.own = l != nil && !l.mirror.active(); g.own && l.mirror != nil {
 			s.w.count.LaterCommits++
 		}

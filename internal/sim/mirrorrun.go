@@ -112,7 +112,8 @@ func (s *side) beginMirror(l *ledger, state *mirror.Topic) {
 		return
 	}
 	l.mirror = &mirrored{l: l, source: source, state: state, producers: map[int64]bool{}}
-	s.group(l.t.name).own = false
+	g := s.group(l.t.name)
+	g.own, g.copied = false, false
 }
 
 func (s *side) followState(l *ledger, state *mirror.Topic) error {

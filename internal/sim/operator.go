@@ -250,7 +250,7 @@ func (s *side) runCommand(ctx context.Context, options cutover.Options) (cutover
 			cancel()
 		})
 	}
-	report, err := cutover.Run(ctx, s.newReader(), options)
+	report, err := cutover.Run(ctx, s.newReader(options.Goal), options)
 	if err != nil || options.Goal == cutover.Cancel {
 		return report, err
 	}
@@ -353,7 +353,7 @@ func (s *side) configureMirror(l *ledger) {
 func (s *side) change(edit func(*survey.View) []mirror.Edit) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	r := s.newReader()
+	r := s.newReader("")
 	v, err := r.Read(ctx)
 	if err == nil {
 		if edits := edit(v); len(edits) > 0 {
@@ -375,7 +375,8 @@ func (s *side) view() (v *survey.View) {
 	return v
 }
 
-func (s *side) newReader() *survey.Reader {
+// newReader connects a command. The goal is empty unless it is a cutover.
+func (s *side) newReader(goal cutover.Goal) *survey.Reader {
 	w, lanes := s.w, s.newLanes()
 	do := func(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error) {
 		if ctx.Err() != nil {
@@ -391,7 +392,9 @@ func (s *side) newReader() *survey.Reader {
 		a, err := w.wait(ctx, &w.clients, laneKey{lanes, broker, "command"}, req)
 		return a.res, err
 	}
-	return survey.NewReader(survey.Options{Do: do, Clock: clientClock{&w.clients, w}, Timeout: requestMs * time.Millisecond, Wait: 40 * time.Millisecond})
+	return survey.NewReader(survey.Options{
+		Do: do, Clock: clientClock{&w.clients, w}, Timeout: requestMs * time.Millisecond, Wait: 40 * time.Millisecond, FailedOver: goal == cutover.Failover,
+	})
 }
 
 // clientClock is the clock of the product's code where it runs among the clients.
