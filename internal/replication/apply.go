@@ -27,6 +27,9 @@ func (m *Manager) Apply(img *image.Image, d *image.Delta) {
 	m.applying.Lock()
 	defer m.applying.Unlock()
 	m.image.Store(img)
+	if len(d.ChangedConfigs()) > 0 {
+		m.stopDeposed(img, d)
+	}
 	m.applyRacks(img, d)
 	m.configure(img, d)
 	m.setMirrors(img, d)
@@ -48,6 +51,21 @@ func (m *Manager) Apply(img *image.Image, d *image.Delta) {
 		m.deleteRemoved(d)
 	}
 	m.placeKeys(img, m.listAffected(img, d))
+}
+
+// stopDeposed ends the leaderships that a delta gives to others, before it changes what a commit needs. A leader that was
+// cut off may learn of both at once, and must not commit under the weaker rule what its successor lacks.
+func (m *Manager) stopDeposed(img *image.Image, d *image.Delta) {
+	for _, id := range d.ChangedTopics() {
+		for _, i := range d.ChangedPartitions(id) {
+			p := img.Partition(image.PartitionID{Topic: id, Partition: i})
+			r, err := m.Replica(id, i)
+			if err != nil || p == nil || p.Leader == m.o.NodeID || !r.Status().Leading {
+				continue
+			}
+			r.Retire(&partition.NotLeaderError{Topic: r.Topic(), Partition: i, Leader: p.Leader, LeaderEpoch: p.LeaderEpoch})
+		}
+	}
 }
 
 // listAffected returns the partitions whose role or verdict a delta may have changed.

@@ -27,6 +27,7 @@ type RackCounts struct {
 func (m *Manager) applyRacks(img *image.Image, d *image.Delta) {
 	if len(d.ChangedBrokers()) > 0 || len(d.ChangedConfigs()) > 0 {
 		if rule := racks.Copy(img); !rule.Equal(m.racks.rule) {
+			m.stopDeposed(img, d)
 			m.racks.rule = rule
 			for _, r := range m.ordered(m.list()) {
 				r.SetRacks(rule)

@@ -2,12 +2,15 @@ package replication
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
 	"weir/internal/config"
+	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
+	"weir/internal/replication/isr"
 	"weir/internal/replication/partition"
 )
 
@@ -37,6 +40,39 @@ func TestLeadersFollowTheRuleAboutRacks(t *testing.T) {
 	for p := range int32(2) {
 		if err := write(p); !errors.As(err, new(*partition.NotEnoughReplicasError)) || !strings.Contains(err.Error(), "in 1 rack(s), acks=all needs 2") {
 			t.Errorf("strict, partition %d: %v", p, err)
+		}
+	}
+}
+
+func TestDeposedLeaderCommitsNothingUnderAWeakerRule(t *testing.T) {
+	strict := []records.Metadata{brokerSetting("", config.KeyMinRacks, "2"), brokerSetting("", config.KeyMinRacksStrict, "true")}
+	for name, c := range map[string]struct {
+		before []records.Metadata
+		weaker records.Metadata
+	}{
+		"min.insync.replicas": {[]records.Metadata{topicSetting("a", "min.insync.replicas", "3")}, topicSetting("a", "min.insync.replicas", "1")},
+		"strict":              {strict, brokerSetting("", config.KeyMinRacksStrict, "false")},
+		"another rack":        {strict, brokerInRack(3, "c")},
+	} {
+		for _, deposed := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, "/deposed=", deposed), func(t *testing.T) {
+				e := newEnv(t)
+				e.replay(brokerInRack(1, "a"), brokerInRack(2, "b"), brokerInRack(3, "a"), topic("a", t1), part(t1, 0, 1, 3, dirA, 1, 2, 3))
+				e.replay(c.before...)
+				r := e.get(t1, 0)
+				e.produce(r, "not in site b")
+				r.Fetched(isr.Fetch{Follower: 3, LeaderEpoch: 3, BrokerEpoch: -1, Offset: 1, Now: start})
+				lost := records.NewPartitionChangeRecord()
+				lost.TopicID, lost.PartitionID, lost.ISR = t1, 0, []int32{1, 3}
+				e.replay(&lost)
+				want, delta := int64(1), []records.Metadata{c.weaker}
+				if deposed {
+					want, delta = 0, []records.Metadata{elect(t1, 0, image.NoLeader), c.weaker}
+				}
+				if e.replay(delta...); r.Log().HighWatermark() != want {
+					t.Errorf("high watermark %d, want %d", r.Log().HighWatermark(), want)
+				}
+			})
 		}
 	}
 }
