@@ -184,6 +184,8 @@ func (f *fetcher) measure(res kmsg.Response, elapsed time.Duration) {
 			bytes += len(t.Partitions[j].RecordBatches)
 		}
 	}
+	// Of several replicas that catch up, one may join the ISR during the next response.
+	f.size.SetUrgent(!f.spread.Load() || f.key.slot < longLinkSlots || len(f.parts) > 1)
 	if f.size.Observe(bytes, elapsed); f.size.Long() {
 		f.all.noteLongLink(f.key.leader)
 	}

@@ -1,10 +1,10 @@
 // Package window sizes the fetches of a connection so that they fill a long link.
 //
 // A fetch names the offset at which the previous response ended, so the link is idle for one round trip between two
-// responses. A response that takes nine round trips to arrive keeps it 90 % busy. On a short link the configured size
-// already does that, and the size stays as it is.
+// responses, and TCP often loses another one or two when it starts again. A response that takes 19 round trips to arrive
+// makes up for that. On a short link the configured size already does, and the size stays as it is.
 //
-// Sizes follow the measured rate. Connections that share a link therefore hold less than a second of its traffic together,
+// Sizes follow the measured rate. Connections that share a link therefore hold at most 1.5 s of its traffic together,
 // however many they are. A Budget is the hard limit. The package has no clock and starts no goroutine.
 package window
 
@@ -20,8 +20,10 @@ const (
 	veryLongRoundTrip = 20 * time.Millisecond
 	// roundTrips is how long a response should take to arrive, but never more than maxTransfer: the other partitions of
 	// the connection wait for it.
-	roundTrips  = 9
-	maxTransfer = 1500 * time.Millisecond
+	roundTrips = 19
+	// urgentRoundTrips takes its place where writes may wait too.
+	urgentRoundTrips = 9
+	maxTransfer      = 1500 * time.Millisecond
 	// maxGrowth bounds one step, because a small response that fits into the socket buffers overstates the rate.
 	maxGrowth = 4
 	// maxSize is below the default of fetch.max.bytes, beyond which no broker responds.
@@ -64,7 +66,8 @@ type Window struct {
 	budget    *Budget
 	floor     int64
 	ceiling   int64
-	extra     int64         // taken from the budget
+	extra     int64 // taken from the budget
+	urgent    bool
 	wanting   bool          // counted by the budget
 	roundTrip time.Duration // the shortest exchange so far; 0 before the first
 	timed     bool          // by SetRoundTrip: a fetch alone may have waited for records or for a disk
@@ -79,6 +82,17 @@ func (b *Budget) Open(floor int32) *Window {
 
 // Limit keeps the size from growing beyond what the caller may ask for.
 func (w *Window) Limit(size int32) { w.ceiling = min(int64(size), maxSize) }
+
+// SetUrgent says whether writes may wait for a response. It is then kept shorter, which leaves more of the link idle.
+func (w *Window) SetUrgent(urgent bool) { w.urgent = urgent }
+
+// transferTime returns how long a response should take to arrive.
+func (w *Window) transferTime() time.Duration {
+	if w.urgent {
+		return min(urgentRoundTrips*w.roundTrip, maxTransfer)
+	}
+	return min(roundTrips*w.roundTrip, maxTransfer)
+}
 
 // Close returns the window's memory to the budget, as after a failure. If it is used again, it starts from its floor.
 func (w *Window) Close() { w.resize(0) }
@@ -119,7 +133,7 @@ func (w *Window) Observe(recordBytes int, elapsed time.Duration) {
 		w.full++
 		if w.timed {
 			transfer := max(elapsed-w.roundTrip, time.Millisecond)
-			ideal := float64(bytes) * float64(min(roundTrips*w.roundTrip, maxTransfer)) / float64(transfer)
+			ideal := float64(bytes) * float64(w.transferTime()) / float64(transfer)
 			w.resize(int64(min(ideal, float64(maxGrowth*size))))
 		}
 	case bytes >= size/8:

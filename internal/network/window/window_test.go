@@ -30,9 +30,17 @@ func (l link) fetch(w *Window, n int) (busy float64) {
 func TestFillsALongLink(t *testing.T) {
 	for _, l := range []link{{80 * time.Millisecond, 12e6}, {80 * time.Millisecond, 60e6}, {10 * time.Millisecond, 400e6}} {
 		w := NewBudget(1 << 30).Open(mib)
+		w.SetUrgent(true)
 		if busy := l.fetch(w, 6); busy < 0.89 || busy > 0.91 || w.Long() != (l.roundTrip >= veryLongRoundTrip) {
 			t.Errorf("%+v: %.0f %% busy with fetches of %d bytes", l, 100*busy, w.Size())
 		}
+	}
+}
+
+func TestFillsMoreIfNoWriteWaits(t *testing.T) {
+	w := NewBudget(1 << 30).Open(mib)
+	if busy := (link{80 * time.Millisecond, 30e6}).fetch(w, 6); busy < 0.94 || busy > 0.96 {
+		t.Errorf("%.0f %% busy with fetches of %d bytes", 100*busy, w.Size())
 	}
 }
 
@@ -78,7 +86,7 @@ func TestShrinksAgain(t *testing.T) {
 	w := NewBudget(1 << 30).Open(mib)
 	l.fetch(w, 6)
 	l.rate /= 10
-	if busy := l.fetch(w, 2); busy > 0.91 {
+	if busy := l.fetch(w, 2); busy > 0.96 {
 		t.Errorf("size %d on a link that has become slow", w.Size())
 	}
 	for range maxQuiet {
