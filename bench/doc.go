@@ -9,6 +9,7 @@
 //	floor.go        a server that only copies, as a lower bound
 //	flood.go        connections that never log in; child.go runs it and the floor as processes
 //	slowproxy.go    delays the requests to an object store; replay.go a consumer of old records
+//	gapwriter.go    writers that measure how long a fault stops writes
 //	report.go       results, and the table for the terminal
 //	results.go      saving them; page.go, pauses.go and chart.go generate RESULTS.md and docs/reference/performance.md
 //	system.go       one node; trio.go three nodes; secured.go SASL_SSL

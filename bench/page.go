@@ -72,6 +72,9 @@ func renderDocs(f resultFile) (map[string]string, error) {
 	fmt.Fprintf(&b, tablesIntroduction, conditions)
 	b.WriteString(strings.ReplaceAll(method, "´", "`"))
 	for _, g := range groups() {
+		if g.privileged && !slices.ContainsFunc(g.workloads, func(w workload) bool { return f.find(w.name) != nil }) {
+			continue
+		}
 		fmt.Fprintf(&b, "\n## %s\n", g.title)
 		for _, w := range g.workloads {
 			if res := f.find(w.name); res != nil || !w.optional {

@@ -21,7 +21,9 @@ type group struct {
 	start     func(*Bench)
 	warmUp    production // one round
 	warmLimit time.Duration
-	workloads []workload
+	// privileged groups need root and namespaces of their own, so they run only when they or their workloads are named.
+	privileged bool
+	workloads  []workload
 }
 
 // workload is one table of RESULTS.md.
@@ -82,6 +84,9 @@ func groups() []group {
 	}, {
 		name: "large", title: "Large sizes",
 		workloads: largeWorkloads(),
+	}, {
+		name: "sites", title: "Sites",
+		workloads: siteWorkloads(), privileged: true,
 	}}
 }
 
@@ -284,6 +289,34 @@ func largeWorkloads() []workload {
 	}}
 }
 
+func siteWorkloads() []workload {
+	const links = "Each node has a network namespace, and the links between sites carry 250 Mbit/s with a round trip of 80 ms. "
+	all := []workload{{
+		name: "site-loss", title: "Losing a site of a stretch cluster", prepare: eachRound(siteLoss),
+		about: links + "With `weir.min.insync.racks=2`, each of three sites is cut off ten times, and the link between two sites " +
+			"with brokers four times. A row is the longest time without an acknowledged write on any " +
+			"partition, including the site's return. The built-in producers reach both sides, and offer an overdue record to every " +
+			"broker. The benchmark fails if an acknowledged record is missing afterwards.",
+	}, {
+		name: "site-failover", title: "Losing the source of a mirror", prepare: eachRound(mirrorFailover),
+		about: "Over the same links, three nodes mirror six partitions from another site, which is cut off ten times. The time runs from " +
+			"the start of `weir mirror --failover --execute` until a new franz-go client has written to every partition. The " +
+			"source takes 600 records a second throughout. The benchmark fails unless the mirror has them at their offsets without a " +
+			"gap up to the cut, followed by the new ones, and the source has them all.",
+	}, {
+		name: "site-followers", title: "Followers on a long link", prepare: eachRound(longLinkFollowers),
+		about: "A broker with default settings copies 0.6 GB from another site, timed from the reassignment until it is in sync. " +
+			"The benchmark fails if the full link causes an election, a fenced broker or a shrinking ISR.",
+	}, {
+		name: "site-mirrors", title: "Mirrors on a long link", prepare: eachRound(longLinkMirrors),
+		about: "Three nodes with default settings mirror 0.6 GB from another site.",
+	}}
+	for i := range all {
+		all[i].rounds, all[i].noWarmUp, all[i].weirOnly, all[i].needs = 1, true, true, "nft"
+	}
+	return all
+}
+
 // selectGroups returns the groups with only the workloads that the options select.
 func (o options) selectGroups() ([]group, error) {
 	var selected []group
@@ -293,7 +326,7 @@ func (o options) selectGroups() ([]group, error) {
 		var kept []workload
 		for _, w := range g.workloads {
 			known = append(known, w.name)
-			byGroup := (len(o.only) == 0 || slices.Contains(o.only, g.name)) && (w.quick || !o.quick) && (!w.optional || o.short)
+			byGroup := (len(o.only) == 0 && !g.privileged || slices.Contains(o.only, g.name)) && (w.quick || !o.quick) && (!w.optional || o.short)
 			runnable := (!o.goOnly || w.needs == "") && (!w.weirOnly || slices.Contains(o.sides, weirSide))
 			if (byGroup || slices.Contains(o.only, w.name)) && runnable {
 				kept = append(kept, w)

@@ -1,0 +1,10 @@
+//go:build !linux
+
+package testnode
+
+import (
+	"errors"
+	"os"
+)
+
+func openTunnel(string) (*os.File, error) { return nil, errors.ErrUnsupported }
