@@ -31,7 +31,7 @@ override WEIR_ORACLE := $(abspath $(or $(WEIR_ORACLE),test/kafka/run))
 export WEIR_ORACLE
 
 .PHONY: build install uninstall dist test-addresses test-packaging vet check test race lint kafka kafka-diff interop-deps interop-short interop interop-full suites soak \
-	sim sim-mirror sim-mutations fuzz bench bench-console bench-limits bench-faults soak-detector bench-go generate clean portable test-long newest-librdkafka race-faults full-internal full-overload
+	sim sim-mirror sim-sites sim-mutations fuzz bench bench-console bench-limits bench-faults soak-detector bench-go generate clean portable test-long newest-librdkafka race-faults full-internal full-overload
 .NOTPARALLEL:
 
 build: ## one static binary in bin/
@@ -148,7 +148,7 @@ full-%: interop-deps ## the long form of one folder of test/
 
 # Every folder of test/ with tests is a part, so a new one cannot be forgotten. Without WEIR_SUITES, full-suites skips its tests.
 FOLDERS := $(filter-out addresses long packaging,$(sort $(patsubst test/%/,%,$(dir $(wildcard test/*/*_test.go)))))
-ALL_PARTS := kafka-diff sim sim-mirror sim-mutations fuzz race-faults full-internal $(FOLDERS:%=full-%) newest-librdkafka test-addresses test-packaging
+ALL_PARTS := kafka-diff sim sim-mirror sim-sites sim-mutations fuzz race-faults full-internal $(FOLDERS:%=full-%) newest-librdkafka test-addresses test-packaging
 PARTS ?= $(ALL_PARTS)
 
 test-long: ## everything that CI leaves out, for hours; continues after a failure, resumes, and ends with a table; PARTS="A B" runs some
@@ -164,6 +164,9 @@ sim-tiered: ## 10,000 seeds with tiered storage on a store that fails
 sim-mirror: ## 5,000 seeds with two clusters, of which one mirrors the other and takes over
 	$(GO) test -count=1 -timeout 120m -run 'TestMirrorSeeds$$' -v ./internal/sim -seeds 5000
 
+sim-sites: ## 1,000 seeds of a cluster that spans sites, and loses one
+	$(GO) test -count=1 -timeout 60m -run 'TestSeeds$$' -v ./internal/sim -only Sites:a -seeds 16000
+
 sim-mutations: ## plants each bug of internal/sim/mutations.txt and lets the simulation find it
 	WEIR_MUTATIONS=. $(GO) test -count=1 -timeout 120m -run 'TestMutations$$' -v ./internal/sim
 
@@ -178,7 +181,8 @@ bench: export KAFKA_VERSION ?= 4.3.1
 bench: build $(if $(BASELINE)$(filter weir,$(SYSTEM)),,kafka) ## the same loads on Weir and Apache Kafka (45 minutes, QUICK=1 five); needs kcat; writes docs/reference/performance.md
 	@mkdir -p bin && $(GO) test -c -o bin/weir-bench ./bench
 	@data=$$(mktemp -d) && trap 'rm -rf "$$data"' EXIT && trap 'exit 130' INT TERM HUP && cd bench && \
-	  TMPDIR=$$data WEIR_BIN=$(abspath $(BIN)) ../bin/weir-bench -test.run '^TestBench$$' -test.timeout 120m -full \
+	  TMPDIR=$$data WEIR_BIN=$(abspath $(BIN)) $(if $(findstring site,$(ONLY)),WEIR_NAMESPACES=1 unshare --net --mount) \
+	  ../bin/weir-bench -test.run '^TestBench$$' -test.timeout 120m -full \
 	  -only '$(ONLY)' -system '$(SYSTEM)' -lock '$(LOCK)' -baseline '$(abspath $(BASELINE))' -set '$(SET)' \
 	  $(if $(SMALL),-small='$(SMALL)') $(if $(QUICK),-quick='$(QUICK)') $(if $(REPLACE),-replace='$(REPLACE)') $(if $(ROUNDS),-rounds '$(ROUNDS)')
 

@@ -37,6 +37,7 @@ type truth struct {
 	unclean   int32              // leader epoch of the last unclean election, -1
 	cut       int32              // leader epoch whose leader's log committed was cut to, -1
 	views     []view
+	reached   []int64 // the highest log end that each node has ever had
 
 	floor      int64   // where committed begins: above 0 if an uncleanly elected leader had deleted what is below
 	rivals     []int32 // the replicas that the last unclean election had to consider
@@ -99,6 +100,7 @@ func newChecker(w *World) *checker {
 func (c *checker) follow(parts []part) {
 	for _, p := range parts {
 		t := &truth{part: p, leaders: map[int32]int32{}, sequences: map[int64]sequence{}, newest: c.meta.image.Partition(p.id), unclean: -1, cut: -1, views: make([]view, len(c.w.nodes))}
+		t.reached = make([]int64, len(c.w.nodes))
 		c.parts = append(c.parts, t)
 		c.byID[p.id] = t
 	}
@@ -157,6 +159,7 @@ func (c *checker) node(n *node) {
 // replica compares what is new on one replica.
 func (c *checker) replica(n *node, t *truth, r *partition.Replica) {
 	v, s, o, log := &t.views[n.id-1], r.Status(), r.Log().Offsets(), r.Log()
+	t.reached[n.id-1] = max(t.reached[n.id-1], o.LogEnd)
 	if t.pruned && o.LogStart > t.deleted {
 		c.w.count.SharePruned++
 		if t.deleted = o.LogStart; t.deleted > t.end() { // committed and deleted within one step
@@ -341,6 +344,7 @@ func (c *checker) learn(n *node, t *truth, e entry, b batch.Batch) {
 		}
 		t.sequences[e.pid] = want.after(e)
 	}
+	c.checkSitesHold(n, t, e)
 	t.committed = append(t.committed, e)
 	if c.w.set.DeadLetters {
 		c.shares.learn(t.part, b)

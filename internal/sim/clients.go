@@ -88,7 +88,7 @@ func (a *admin) step() {
 	switch active := activeBrokers(img); {
 	case a.ready:
 		req = a.change()
-	case active < 3:
+	case active < 3 || !w.readyForTopics(img):
 		return
 	case w.set.Shares && len(img.Configs(image.ResourceGroup, shareGroup)) == 0:
 		req = w.configureShareGroup()
@@ -153,7 +153,7 @@ func (w *World) createTopics() *kmsg.CreateTopicsRequest {
 	req.Version, req.TimeoutMillis = req.MaxVersion(), 1000
 	for i, name := range w.topics() {
 		t := kmsg.NewCreateTopicsRequestTopic()
-		t.Topic, t.NumPartitions, t.ReplicationFactor = name, 1, 3
+		t.Topic, t.NumPartitions, t.ReplicationFactor = name, 1, w.set.replicas()
 		if i == 0 {
 			t.NumPartitions = 2
 		}

@@ -28,6 +28,7 @@
 //	  silence.go  silent nodes are replaced in time; pauses and slow links cause no verdict
 //	  handover.go writes resume in time after a partial cut or a full disk
 //	  progress.go every ISR becomes full under load; a standing fault changes it only a few times
+//	  sites.go    every sixteenth seed spans sites, which fail too; sitelosses.go: the loss of one for good
 //
 // # Storage runs
 //

@@ -42,7 +42,7 @@ func (w *World) fault() {
 		return
 	}
 	w.after(w.gap(), w.fault)
-	if w.stalled > 0 {
+	if w.stalled > 0 || w.siteFault() {
 		return
 	}
 	n := w.anyNode()

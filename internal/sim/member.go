@@ -24,6 +24,7 @@ func (n *node) join(previousEpoch int64) {
 		Incarnation:   incarnation,
 		Before:        n.dirs.TakeOver(incarnation),
 		Endpoints:     n.endpoints(),
+		Rack:          n.rack(),
 		Features:      func() []image.FeatureRange { return format.Served(false) },
 		Dirs:          idsOf(n.dirs.Dirs()),
 		Cordoned:      n.dirs.Cordoned,

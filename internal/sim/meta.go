@@ -113,6 +113,12 @@ func (c *checker) metaBatch(b metalog.Batch) error {
 			m.steps, m.arrived = nil, nil
 		case *records.RegisterBrokerRecord:
 			m.arrived = append(m.arrived, r.BrokerID)
+		case *records.ClearElrRecord:
+			for _, t := range c.parts {
+				if p := m.image.Partition(t.id); p != d.Base().Partition(t.id) {
+					m.steps = append(m.steps, metaStep{t, at, p})
+				}
+			}
 		case *records.PartitionChangeRecord:
 			id := image.PartitionID{Topic: r.TopicID, Partition: r.PartitionID}
 			if t := c.byID[id]; t != nil {

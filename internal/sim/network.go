@@ -61,7 +61,8 @@ func (w *World) drops(from, to int32, kind string) bool {
 	if from < 0 && to == w.stalled {
 		return true // a further write would fail, and so tell the coordinator that it was deposed
 	}
-	return w.blocked[route{from, to, ""}] || w.blocked[route{from, to, kind}]
+	all, one := route{from, to, ""}, route{from, to, kind}
+	return w.blocked[all] || w.blocked[one] || w.severed[all] || w.severed[one]
 }
 
 // ask sends a request. deliver runs at the receiver; then is called once, unless the

@@ -484,6 +484,7 @@ func (n *node) stepAlter() {
 	if req == nil {
 		return
 	}
+	w.checkProposal(n, req)
 	a := &alteration{of: map[image.PartitionID]bool{}}
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {

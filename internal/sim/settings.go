@@ -44,6 +44,8 @@ type Settings struct {
 	Ending       ending
 	Detection    detection
 	Balance      bool // the controller moves replicas by itself
+	Sites        layout
+	Strict       strictness
 
 	Shares        bool // a share group reads, too
 	Deliveries    int  // its delivery limit
@@ -77,6 +79,9 @@ func draw(seed uint64) (Settings, *rng.Source) {
 	}
 	if seed%2 == 0 {
 		return drawStorage(d), d
+	}
+	if seed%sitesEvery == sitesRemainder {
+		return drawSites(d), d
 	}
 	return drawCluster(d), d
 }
@@ -207,6 +212,9 @@ type Counters struct {
 	PartialFaults  int
 	Replaced       int
 	Hiccups        int
+	SiteFaults     int
+	SiteLosses     int
+	OneSite        int
 	ShareRuns      int
 	ShareConfirmed int
 	ShareExhausted int
@@ -255,6 +263,9 @@ func (c *Counters) clusterCounts() []named {
 		{"handovers", &c.Handovers},
 		{"partial cuts and full disks survived in time", &c.PartialFaults},
 		{"runs of hiccups without a verdict", &c.Hiccups},
+		{"faults of whole sites", &c.SiteFaults},
+		{"sites lost or cut for good", &c.SiteLosses},
+		{"batches committed by one site", &c.OneSite},
 		{"runs with a share group", &c.ShareRuns},
 		{"confirmed accepts and rejects", &c.ShareConfirmed},
 		{"records at their delivery limit", &c.ShareExhausted},

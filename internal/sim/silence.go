@@ -22,10 +22,11 @@ const (
 	detectOutages detection = "outages"
 	detectHiccups detection = "hiccups"
 	detectPartial detection = "partial"
+	detectSites   detection = "sites"
 )
 
 func (d detection) scripted() bool {
-	return d == detectOutages || d == detectHiccups || d == detectPartial
+	return d == detectOutages || d == detectHiccups || d == detectPartial || d == detectSites
 }
 
 func (s *Settings) drawDetection(d *rng.Source) {
@@ -125,6 +126,8 @@ func (w *World) runDetectionScript() {
 		w.injectOutages()
 	case detectPartial:
 		w.injectPartialFault()
+	case detectSites:
+		w.injectSiteFault()
 	default:
 		w.injectHiccups()
 	}

@@ -50,6 +50,7 @@ type World struct {
 	dirty   []bool  // by index of node
 	lanes   map[laneKey]*lane
 	blocked map[route]bool
+	severed map[route]bool // like blocked, but the end of an earlier fault does not open them
 	slow    map[route]time.Duration
 
 	slots                   []slot // workers
@@ -239,7 +240,8 @@ func newWorld(seed uint64, logger *slog.Logger) (*World, error) {
 func (t *timeline) addWorld(seed uint64, set Settings, source *rng.Source, logger *slog.Logger, s *side) (*World, error) {
 	w := &World{
 		timeline: t, side: s, seed: seed, set: set, dice: source, buffers: segment.NewBuffers(),
-		lanes: map[laneKey]*lane{}, blocked: map[route]bool{}, slow: map[route]time.Duration{}, batches: new(batch.Pool),
+		lanes: map[laneKey]*lane{}, blocked: map[route]bool{}, severed: map[route]bool{},
+		slow: map[route]time.Duration{}, batches: new(batch.Pool),
 	}
 	if s != nil {
 		s.w = w
@@ -299,6 +301,7 @@ func (w *World) live() {
 	if w.set.Balance {
 		w.replaceBroker()
 	}
+	w.loseSite()
 	w.draining = true
 	w.finish()
 	if w.err != nil {
@@ -327,6 +330,7 @@ func (w *World) boot() {
 func (w *World) heal() {
 	w.healed = true
 	clear(w.blocked)
+	clear(w.severed)
 	clear(w.slow)
 	for _, n := range w.nodes {
 		n.errfs.Set()
@@ -369,7 +373,7 @@ func (w *World) configure() (err error) {
 		text += w.set.Tier.properties()
 		w.openBucket()
 	}
-	if w.static, _, err = config.Load("sim", []byte(text), nil); err != nil {
+	if w.static, _, err = config.Load("sim", []byte(text+w.set.siteProperties()), nil); err != nil {
 		return err
 	}
 	w.rules = quorum.NewConfigRules(w.static)
