@@ -157,7 +157,7 @@ func (f *fetcher) planPart(p *part) (again bool) {
 	defer p.mu.Unlock()
 	m := f.members[p]
 	if m != nil && m.turn != p.turn {
-		f.withdraw(m)
+		f.session.Drop(m.key, m)
 		delete(f.members, p)
 		m = nil
 	}
@@ -176,10 +176,9 @@ func (f *fetcher) planPart(p *part) (again bool) {
 	switch ask := p.core.Next(log); ask.Kind {
 	case track.Fetch:
 		m.waited = false
-		owner, _ := f.session.Owner(m.key)
-		f.session.Put(m.key, m, ask, m.route.epoch, owner != m)
+		f.session.Put(m.key, m, ask, m.route.epoch)
 	case track.Locate:
-		f.withdraw(m)
+		f.session.Drop(m.key, m)
 		f.locating = append(f.locating, m)
 	case track.ReadLocal:
 		p.mu.Unlock()
@@ -202,7 +201,7 @@ func (f *fetcher) planPart(p *part) (again bool) {
 
 // hold takes a member out of the session until its followers have caught up, or its remote records are loaded.
 func (f *fetcher) hold(m *member) {
-	f.withdraw(m)
+	f.session.Drop(m.key, m)
 	if !m.held {
 		m.held, f.held = true, append(f.held, m.part)
 	}
@@ -240,13 +239,6 @@ func (f *fetcher) join(p *part) *member {
 	}
 	f.members[p] = m
 	return m
-}
-
-// withdraw ends a member's fetch, unless the same partition of a later leader epoch has taken its place.
-func (f *fetcher) withdraw(m *member) {
-	if owner, _ := f.session.Owner(m.key); owner == m {
-		f.session.Drop(m.key)
-	}
 }
 
 // step sends one request, or waits. An error ends the connection.

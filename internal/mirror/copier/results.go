@@ -25,7 +25,7 @@ func (f *fetcher) receive(r *track.Result[*member], x exchange) {
 	}
 	p.unwatchLocked()
 	if r.Code == kerr.OffsetOutOfRange.Code {
-		f.withdraw(m)
+		f.session.Drop(m.key, m)
 		p.core.OutOfRange(r.Ask)
 		return
 	} else if r.Code != 0 {

@@ -67,7 +67,7 @@ type entry[T any] struct {
 
 // Session holds the fetches of one connection. Where the source has fetch sessions (KIP-227), a request names only the
 // partitions that have changed. T is the driver's value for a partition.
-type Session[T any] struct {
+type Session[T comparable] struct {
 	version   int16
 	id, epoch int32
 	entries   map[Key]*entry[T]
@@ -79,7 +79,7 @@ type Session[T any] struct {
 }
 
 // NewSession returns an empty session for requests of a version.
-func NewSession[T any](version int16) *Session[T] {
+func NewSession[T comparable](version int16) *Session[T] {
 	return &Session[T]{version: version, entries: map[Key]*entry[T]{}}
 }
 
@@ -88,7 +88,7 @@ func (s *Session[T]) Len() int { return s.live }
 
 // Put sets a partition's fetch, and the source's leader epoch or -1. If the fetch or the owner is new, the next response has a
 // Result for it.
-func (s *Session[T]) Put(k Key, owner T, ask Ask, epoch int32, newOwner bool) {
+func (s *Session[T]) Put(k Key, owner T, ask Ask, epoch int32) {
 	e := s.entries[k]
 	if e == nil {
 		e = &entry[T]{key: k, dropped: true, highWatermark: -1}
@@ -96,24 +96,16 @@ func (s *Session[T]) Put(k Key, owner T, ask Ask, epoch int32, newOwner bool) {
 	}
 	if e.dropped {
 		s.live++
-	} else if e.ask == ask && e.epoch == epoch && !newOwner {
+	} else if e.ask == ask && e.epoch == epoch && e.owner == owner {
 		return
 	}
 	e.owner, e.ask, e.epoch, e.dropped = owner, ask, epoch, false
 	s.queue(e)
 }
 
-// Owner returns the owner of a partition's fetch.
-func (s *Session[T]) Owner(k Key) (owner T, ok bool) {
-	if e := s.entries[k]; e != nil && !e.dropped {
-		return e.owner, true
-	}
-	return owner, false
-}
-
-// Drop ends a partition's fetch.
-func (s *Session[T]) Drop(k Key) {
-	if e := s.entries[k]; e != nil && !e.dropped {
+// Drop ends a partition's fetch, unless another owner has taken it over.
+func (s *Session[T]) Drop(k Key, owner T) {
+	if e := s.entries[k]; e != nil && !e.dropped && e.owner == owner {
 		e.dropped = true
 		s.live--
 		s.queue(e)

@@ -93,7 +93,7 @@ func responseOf(session int32, partitions ...kmsg.FetchResponseTopicPartition) *
 func sessionOf(version int16) *Session[int32] {
 	s := NewSession[int32](version)
 	for i := range int32(3) {
-		s.Put(Key{Topic: "t", Partition: i}, i, Ask{Kind: Fetch}, -1, true)
+		s.Put(Key{Topic: "t", Partition: i}, i, Ask{Kind: Fetch}, -1)
 	}
 	s.Request(0, 0)
 	return s
@@ -102,8 +102,8 @@ func sessionOf(version int16) *Session[int32] {
 func TestSessionRepeatsWhatTheSourceLeavesOut(t *testing.T) {
 	s := sessionOf(11)
 	s.Response(responseOf(5, kmsg.FetchResponseTopicPartition{Partition: 1, HighWatermark: 7}))
-	s.Put(Key{Topic: "t", Partition: 1}, 9, Ask{Kind: Fetch, Offset: 7}, -1, true)
-	s.Drop(Key{Topic: "t", Partition: 2})
+	s.Put(Key{Topic: "t", Partition: 1}, 9, Ask{Kind: Fetch, Offset: 7}, -1)
+	s.Drop(Key{Topic: "t", Partition: 2}, 2)
 	if req, _ := s.Request(0, 0); req.SessionID != 5 || req.SessionEpoch != 1 || !slices.Equal(namedIn(req), []int32{1}) || len(req.ForgottenTopics) != 1 {
 		t.Fatalf("%+v", req)
 	}
