@@ -254,7 +254,7 @@ func (c *Copier) updateParts(ctx context.Context, due []*part, mirrors mirror.Se
 	var results []result
 	for _, p := range due {
 		if c.update(ctx, p, mirrors) {
-			done, err := p.tend()
+			done, err := p.maintain()
 			results = append(results, result{p, done, err})
 		}
 	}

@@ -31,8 +31,8 @@ type fetcher struct {
 	key   fetcherKey
 	wake  chan struct{}
 	inbox []*part // given to it or taken from it; guarded by link.mu
-	// heard is the last exchange in which the source would have reported any change.
-	heard        atomic.Pointer[exchange]
+	// lastComplete is the last exchange in which the source would have reported any change.
+	lastComplete atomic.Pointer[exchange]
 	waitingSince atomic.Pointer[time.Time] // for a response
 
 	// Of its task.
@@ -53,15 +53,15 @@ type fetcher struct {
 
 type exchange struct{ askedAt, at time.Time }
 
-// member is a partition during one turn at a fetcher.
+// member is a partition at a fetcher, during one of its generations.
 type member struct {
 	*part
-	turn   int
-	order  int
-	key    track.Key
-	route  route
-	held   bool // it is in the list
-	waited bool // it was held at the last look
+	generation int
+	order      int
+	key        track.Key
+	route      route
+	held       bool // it is in the list
+	waited     bool // it was held at the last look
 }
 
 func newFetcher(l *link, k fetcherKey) *fetcher {
@@ -156,7 +156,7 @@ func (f *fetcher) planPart(p *part) (again bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	m := f.members[p]
-	if m != nil && m.turn != p.turn {
+	if m != nil && m.generation != p.generation {
 		f.session.Drop(m.key, m)
 		delete(f.members, p)
 		m = nil
@@ -173,26 +173,26 @@ func (f *fetcher) planPart(p *part) (again bool) {
 		return false
 	}
 	log := p.log()
-	switch ask := p.core.Next(log); ask.Kind {
+	switch query := p.core.Next(log); query.Kind {
 	case track.Fetch:
 		m.waited = false
-		f.session.Put(m.key, m, ask, m.route.epoch)
+		f.session.Put(m.key, m, query, m.route.epoch)
 	case track.Locate:
 		f.session.Drop(m.key, m)
 		f.locating = append(f.locating, m)
 	case track.ReadLocal:
 		p.mu.Unlock()
-		tail, err := p.readTail(ask.Offset, log.End)
+		tail, err := p.readTail(query.Offset, log.End)
 		p.mu.Lock()
 		switch {
-		case m.turn != p.turn:
+		case m.generation != p.generation:
 		case errors.Is(err, reader.ErrPending):
 			f.hold(m)
 			return false
 		case err != nil:
 			p.failLocked(mirror.Problem{Cause: mirror.Failed, Message: "cannot read the mirror's last records: " + err.Error()})
 		default:
-			p.core.Compare(log, ask, tail)
+			p.core.Compare(log, query, tail)
 		}
 		return true
 	}
@@ -233,7 +233,7 @@ func (f *fetcher) takeHeld() []*part {
 
 func (f *fetcher) join(p *part) *member {
 	f.joined++
-	m := &member{part: p, turn: p.turn, order: f.joined, route: p.route, key: track.Key{Topic: p.replica.Topic(), Partition: p.replica.ID()}}
+	m := &member{part: p, generation: p.generation, order: f.joined, route: p.route, key: track.Key{Topic: p.replica.Topic(), Partition: p.replica.ID()}}
 	if f.version >= track.TopicIDVersion {
 		m.key.Topic, m.key.ID = "", p.route.id
 	}
@@ -249,7 +249,7 @@ func (f *fetcher) step(ctx context.Context) error {
 	case wait > 0:
 		clock.Sleep(ctx, f.o.Clock, min(wait, f.o.MaxWait))
 	case len(f.locating) > 0:
-		return f.locate(ctx)
+		return f.readLogStarts(ctx)
 	case f.session.Len() > 0:
 		return f.fetch(ctx)
 	case len(f.held) > 0:
@@ -259,13 +259,13 @@ func (f *fetcher) step(ctx context.Context) error {
 	case len(f.members) == 0: // after an error its partitions often come back, and a new connection costs a login
 		over, stop := clock.After(f.o.Clock, 2*f.o.MaxBackoff)
 		defer stop()
-		for clock.Select(ctx, f.o.Clock, f.wake, over, nil) == f.wake && !f.hasMail() {
+		for clock.Select(ctx, f.o.Clock, f.wake, over, nil) == f.wake && !f.hasNewParts() {
 		}
 	}
 	return nil
 }
 
-func (f *fetcher) hasMail() bool {
+func (f *fetcher) hasNewParts() bool {
 	f.link.mu.Lock()
 	defer f.link.mu.Unlock()
 	return len(f.inbox) > 0
@@ -305,7 +305,7 @@ func (f *fetcher) fetch(ctx context.Context) error {
 		f.receive(&results[i], x)
 	}
 	if complete {
-		f.heard.Store(&x)
+		f.lastComplete.Store(&x)
 	}
 	f.link.throttle.charge(x.at, bytes)
 	if !changed && x.at.Sub(x.askedAt) < maxWait/2 && !f.advanced(results) { // the source does not hold the fetch
@@ -317,7 +317,7 @@ func (f *fetcher) fetch(ctx context.Context) error {
 // advanced reports whether a response has given the next request something new to ask.
 func (f *fetcher) advanced(results []track.Result[*member]) bool {
 	return slices.ContainsFunc(results, func(r track.Result[*member]) bool {
-		return r.Code != 0 || r.Owner.log().End > r.Ask.Offset || r.Ask.Peek && r.HighWatermark > r.Ask.Offset
+		return r.Code != 0 || r.Owner.log().End > r.Query.Offset || r.Query.Peek && r.HighWatermark > r.Query.Offset
 	})
 }
 

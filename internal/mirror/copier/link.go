@@ -85,9 +85,9 @@ func (l *link) report(p *part, problem mirror.Problem) {
 // lookup is a partition whose leader is to be found.
 type lookup struct {
 	*part
-	turn     int
-	draining bool
-	failing  bool
+	generation int
+	draining   bool
+	failing    bool
 }
 
 func (l *link) run(ctx context.Context) {
@@ -106,7 +106,7 @@ func (l *link) run(ctx context.Context) {
 		}
 		var due []lookup
 		if parts, due, next = l.findDue(parts, now, all, next); len(due) > 0 {
-			l.locate(ctx, due, all)
+			l.findLeaders(ctx, due, all)
 			clock.Sleep(ctx, o.Clock, o.MinBackoff)
 			continue
 		}
@@ -153,9 +153,9 @@ func (l *link) findDue(parts []*part, now time.Time, all bool, next time.Time) (
 				p.listed = nil
 			}
 			return true
-		case p.core.Stop().Cause != "", p.fetcher != nil && !all:
+		case p.core.StopReason().Cause != "", p.fetcher != nil && !all:
 		case p.fetcher != nil || !now.Before(p.notBefore):
-			due = append(due, lookup{p, p.turn, p.topic.State == mirror.Draining, p.backoff > l.c.o.MinBackoff})
+			due = append(due, lookup{p, p.generation, p.topic.State == mirror.Draining, p.backoff > l.c.o.MinBackoff})
 		case p.notBefore.Before(next):
 			next = p.notBefore
 		}
@@ -164,8 +164,8 @@ func (l *link) findDue(parts []*part, now time.Time, all bool, next time.Time) (
 	return parts, due, next
 }
 
-// locate asks the source who leads the partitions, and gives each to a fetcher.
-func (l *link) locate(ctx context.Context, due []lookup, refresh bool) {
+// findLeaders asks the source who leads the partitions, and gives each to a fetcher.
+func (l *link) findLeaders(ctx context.Context, due []lookup, refresh bool) {
 	o := &l.c.o
 	var names []string
 	for _, x := range due {
@@ -200,7 +200,7 @@ func (l *link) locate(ctx context.Context, due []lookup, refresh bool) {
 			to, problem = view.find(x.replica.Topic(), x.replica.ID())
 		}
 		if problem.Cause == "" && x.draining {
-			to, problem = confirm(to, witnesses, x.replica.Topic(), x.replica.ID())
+			to, problem = confirmRoute(to, witnesses, x.replica.Topic(), x.replica.ID())
 		}
 		l.assign(ctx, x, to, problem)
 	}
@@ -252,8 +252,8 @@ func (l *link) askWitnesses(ctx context.Context, topics []string) ([]leaders, er
 	return nil, errors.New("too few of the source's brokers respond to confirm who leads the partition")
 }
 
-// confirm returns a route unless a witness knows a newer one, or differs where epochs cannot decide.
-func confirm(to route, witnesses []leaders, topic string, partition int32) (route, mirror.Problem) {
+// confirmRoute returns a route unless a witness knows a newer one, or differs where epochs cannot decide.
+func confirmRoute(to route, witnesses []leaders, topic string, partition int32) (route, mirror.Problem) {
 	for _, w := range witnesses {
 		other, problem := w.find(topic, partition)
 		switch {
@@ -273,7 +273,7 @@ func (l *link) assign(ctx context.Context, x lookup, to route, problem mirror.Pr
 	p := x.part
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.turn != x.turn {
+	if p.generation != x.generation {
 		return
 	}
 	if want := p.topic.SourceID; problem.Cause == "" && want != uuid.Zero && to.id != uuid.Zero && to.id != want {
@@ -297,7 +297,7 @@ func (l *link) assign(ctx context.Context, x lookup, to route, problem mirror.Pr
 		if p.fetcher != nil {
 			p.leaveLocked()
 		}
-		p.route, p.fetcher = to, l.give(ctx, fetcherKey{to.leader, to.slot, to.id != uuid.Zero}, p)
+		p.route, p.fetcher = to, l.handToFetcher(ctx, fetcherKey{to.leader, to.slot, to.id != uuid.Zero}, p)
 	}
 }
 
@@ -305,8 +305,8 @@ func slotOf(topic uuid.UUID, partition int32) int {
 	return (int(topic[15]) + int(partition)) % longLinkConnections
 }
 
-// give hands a partition to a fetcher, which it starts if need be.
-func (l *link) give(ctx context.Context, k fetcherKey, p *part) *fetcher {
+// handToFetcher gives a partition to a fetcher, which it starts if need be.
+func (l *link) handToFetcher(ctx context.Context, k fetcherKey, p *part) *fetcher {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	f := l.fetchers[k]

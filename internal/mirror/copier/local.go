@@ -109,10 +109,10 @@ func explainWrite(err error) (problem mirror.Problem, lasting bool) {
 	return problem, lasting
 }
 
-// tend does the writes that need no source, and reports whether none is left for later. A new log start needs commitLogStart.
-func (p *part) tend() (done bool, err error) {
+// maintain does the writes that need no source, and reports whether none is left for later. A new log start needs commitLogStart.
+func (p *part) maintain() (done bool, err error) {
 	p.mu.Lock()
-	state, start, copies := p.topic.State, p.core.DeleteBefore(), p.link != nil && p.core.Stop().Cause == ""
+	state, start, copies := p.topic.State, p.core.DeleteBefore(), p.link != nil && p.core.StopReason().Cause == ""
 	p.mu.Unlock()
 	switch log := p.replica.Log(); {
 	case state.HasCuts():

@@ -30,8 +30,8 @@ type part struct {
 	listed   *link          // whose list has it
 	fetcher  *fetcher       // nil while its link looks for one
 	route    route
-	// turn grows whenever the core is reset. What was asked in an earlier turn is void.
-	turn int
+	// generation grows whenever the core is reset. The results of earlier generations are ignored.
+	generation int
 	// watched is set while the fetcher's session has the partition, so that its silence means that nothing has changed.
 	watched bool
 	writing bool
@@ -86,25 +86,25 @@ func (p *part) leaveLocked() {
 		p.fetcher.notify(p)
 	}
 	p.fetcher = nil
-	p.turn++
+	p.generation++
 	p.core.Reset()
 	if p.link != nil {
 		wake.Signal(p.link.wake)
 	}
 }
 
-// hearLocked credits the partition with its fetcher's responses that did not mention it.
-func (p *part) hearLocked() {
+// noteUnchangedLocked credits the partition with its fetcher's responses that did not mention it.
+func (p *part) noteUnchangedLocked() {
 	if !p.watched {
 		return
 	}
-	if last := p.fetcher.heard.Load(); last != nil {
-		p.core.Heard(last.askedAt, last.at, p.log())
+	if last := p.fetcher.lastComplete.Load(); last != nil {
+		p.core.NoteUnchanged(last.askedAt, last.at, p.log())
 	}
 }
 
 func (p *part) unwatchLocked() {
-	p.hearLocked()
+	p.noteUnchangedLocked()
 	p.watched = false
 }
 
@@ -121,7 +121,7 @@ func (p *part) retryLocked() {
 	p.backoff = min(max(2*p.backoff, p.c.o.MinBackoff), p.c.o.MaxBackoff)
 	p.notBefore = p.c.o.Clock.Now().Add(p.backoff)
 	p.leaveLocked()
-	if stop := p.core.Stop(); stop.Cause != "" {
+	if stop := p.core.StopReason(); stop.Cause != "" {
 		clock.Go(p.c.o.Clock, func() { // a log line may wait for a disk
 			notice.Report(p.c.o.Logger, notice.MirrorPartitionStopped, p.replica.Topic(),
 				"partition", p.replica.ID(), "cause", string(stop.Cause), "reason", stop.Message)
@@ -137,7 +137,7 @@ func (p *part) status() (mirror.Status, bool) {
 		p.mu.Unlock()
 		return mirror.Status{}, false
 	}
-	p.hearLocked()
+	p.noteUnchangedLocked()
 	s := mirror.Status{
 		Topic: p.replica.Topic(), TopicID: p.replica.TopicID(), Partition: p.replica.ID(), LeaderEpoch: p.epoch,
 		Counter: p.topic.Counter, State: p.topic.State, End: progress.Committed,

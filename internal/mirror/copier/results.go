@@ -20,13 +20,13 @@ func (f *fetcher) receive(r *track.Result[*member], x exchange) {
 	f.dirty = append(f.dirty, p)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if m.turn != p.turn {
+	if m.generation != p.generation {
 		return
 	}
 	p.unwatchLocked()
 	if r.Code == kerr.OffsetOutOfRange.Code {
 		f.session.Drop(m.key, m)
-		p.core.OutOfRange(r.Ask)
+		p.core.ReceiveOutOfRange(r.Query)
 		return
 	} else if r.Code != 0 {
 		p.failLocked(refusal(r.Code))
@@ -39,14 +39,14 @@ func (f *fetcher) receive(r *track.Result[*member], x exchange) {
 	}
 	buf := f.o.Buffers.Get()
 	step, err := p.core.Receive(x.at, log, track.Response{
-		Ask: r.Ask, Records: r.Records, HighWatermark: r.HighWatermark, LogStart: r.LogStart, AskedAt: x.askedAt,
+		Query: r.Query, Records: r.Records, HighWatermark: r.HighWatermark, LogStart: r.LogStart, AskedAt: x.askedAt,
 		Fenced: f.version >= track.TopicIDVersion && m.route.epoch >= 0,
 	}, buf)
 	f.o.Buffers.Put(buf)
 	switch {
 	case err != nil:
 		p.failLocked(mirror.Problem{Cause: mirror.Corrupt, Message: "the source's response is invalid: " + source.Text(err.Error())})
-	case p.core.Stop().Cause != "":
+	case p.core.StopReason().Cause != "":
 		p.retryLocked()
 	case step.Append != nil || step.SkipTo > 0:
 		p.watched = true
@@ -73,23 +73,23 @@ func (f *fetcher) write(m *member, step track.Step, before track.Log) {
 	p.mu.Lock()
 	p.writing = false
 	if err == nil {
-		p.core.Appended(p.log().End)
+		p.core.NoteAppend(p.log().End)
 		p.backoff, p.lastWrite = 0, int64(len(step.Append))
 		return
 	}
-	if m.turn != p.turn {
+	if m.generation != p.generation {
 		return
 	}
 	if problem, lasting := explainWrite(err); lasting {
-		p.core.Halt(problem)
+		p.core.Stop(problem)
 		p.retryLocked()
 	} else {
 		p.failLocked(problem)
 	}
 }
 
-// locate asks where the logs begin whose fetches were out of range.
-func (f *fetcher) locate(ctx context.Context) error {
+// readLogStarts asks the source where the logs of the locating members begin.
+func (f *fetcher) readLogStarts(ctx context.Context) error {
 	const (
 		earliest = -2
 		version  = 7 // later ones add only lookups in remote storage
@@ -127,22 +127,22 @@ func (f *fetcher) locate(ctx context.Context) error {
 	for _, m := range members {
 		q, ok := found[track.Key{Topic: m.replica.Topic(), Partition: m.replica.ID()}]
 		f.dirty = append(f.dirty, m.part)
-		m.located(q, ok, x.at)
+		m.receiveLogStart(q, ok, x.at)
 	}
 	return nil
 }
 
-func (m *member) located(q kmsg.ListOffsetsResponseTopicPartition, ok bool, now time.Time) {
+func (m *member) receiveLogStart(q kmsg.ListOffsetsResponseTopicPartition, ok bool, now time.Time) {
 	p := m.part
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch log := p.log(); {
-	case m.turn != p.turn || p.core.Next(log).Kind != track.Locate:
+	case m.generation != p.generation || p.core.Next(log).Kind != track.Locate:
 	case q.ErrorCode != 0:
 		p.failLocked(refusal(q.ErrorCode))
 	case !ok || q.Offset < 0:
 		p.failLocked(mirror.Problem{Cause: mirror.Corrupt, Message: "the source does not say where its log begins"})
-	case !p.core.Located(now, log, q.Offset) || p.core.Stop().Cause != "":
+	case !p.core.ReceiveLogStart(now, log, q.Offset) || p.core.StopReason().Cause != "":
 		p.retryLocked()
 	}
 }

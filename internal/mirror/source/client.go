@@ -36,7 +36,7 @@ type Client struct {
 	cluster string
 	brokers map[int32]string // addresses, from the last metadata
 	shared  map[int32]*shared
-	turn    int // where the search for any broker begins
+	next    int // where the search for any broker begins
 	closed  bool
 }
 
@@ -73,7 +73,7 @@ func (c *Client) Metadata(ctx context.Context, topics []string) (*kmsg.MetadataR
 		return nil, err
 	}
 	m := res.(*kmsg.MetadataResponse)
-	if err := c.learn(m); err != nil {
+	if err := c.updateCluster(m); err != nil {
 		c.Rotate()
 		return nil, err
 	}
@@ -106,7 +106,7 @@ func (c *Client) Rotate() {
 // Do sends req to a broker, or to AnyBroker. Versions are chosen as by Conn.Do, and the response is the caller's.
 func (c *Client) Do(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error) {
 	for retried := false; ; retried = true {
-		s, fresh, err := c.share(ctx, broker)
+		s, fresh, err := c.sharedConn(ctx, broker)
 		if err != nil {
 			return nil, err
 		}
@@ -134,7 +134,7 @@ func (c *Client) Do(ctx context.Context, broker int32, req kmsg.Request) (kmsg.R
 
 // MaxVersion is Conn.MaxVersion for a broker, or for AnyBroker. It connects if need be.
 func (c *Client) MaxVersion(ctx context.Context, broker int32, key kmsg.Key) (int16, error) {
-	s, _, err := c.share(ctx, broker)
+	s, _, err := c.sharedConn(ctx, broker)
 	if err != nil {
 		return -1, err
 	}
@@ -143,7 +143,7 @@ func (c *Client) MaxVersion(ctx context.Context, broker int32, key kmsg.Key) (in
 
 // Open returns a bulk connection to a broker, which the caller closes.
 func (c *Client) Open(ctx context.Context, broker int32) (Conn, error) {
-	address, err := c.find(ctx, broker)
+	address, err := c.addressOf(ctx, broker)
 	if err != nil {
 		return nil, err
 	}
@@ -173,8 +173,8 @@ func (c *Client) drop(broker int32, s *shared) {
 	}
 }
 
-// share returns the Client's connection to a broker, and whether it was just opened.
-func (c *Client) share(ctx context.Context, broker int32) (s *shared, fresh bool, err error) {
+// sharedConn returns the Client's connection to a broker, and whether it was just opened.
+func (c *Client) sharedConn(ctx context.Context, broker int32) (s *shared, fresh bool, err error) {
 	c.mu.Lock()
 	s, address, closed := c.shared[broker], c.brokers[broker], c.closed
 	c.mu.Unlock()
@@ -189,7 +189,7 @@ func (c *Client) share(ctx context.Context, broker int32) (s *shared, fresh bool
 	s = &shared{}
 	if broker == AnyBroker {
 		s.Conn, err = c.dialAny(ctx)
-	} else if s.address, err = c.find(ctx, broker); err == nil {
+	} else if s.address, err = c.addressOf(ctx, broker); err == nil {
 		s.Conn, err = c.dial(ctx, Endpoint{Address: s.address})
 	}
 	if err != nil {
@@ -212,8 +212,8 @@ func (c *Client) share(ctx context.Context, broker int32) (s *shared, fresh bool
 	return s, true, nil
 }
 
-// find returns a broker's address.
-func (c *Client) find(ctx context.Context, broker int32) (string, error) {
+// addressOf returns a broker's address.
+func (c *Client) addressOf(ctx context.Context, broker int32) (string, error) {
 	for asked := false; ; asked = true {
 		c.mu.Lock()
 		address, ok := c.brokers[broker]
@@ -243,8 +243,8 @@ func (c *Client) dialAny(ctx context.Context) (Conn, error) {
 	worst := errors.New("the source has no address")
 	for i := range addresses {
 		c.mu.Lock()
-		address := addresses[c.turn%len(addresses)]
-		c.turn++
+		address := addresses[c.next%len(addresses)]
+		c.next++
 		c.mu.Unlock()
 		conn, err := c.dial(ctx, Endpoint{Address: address})
 		if err == nil || ctx.Err() != nil {
@@ -274,7 +274,7 @@ func (c *Client) dial(ctx context.Context, to Endpoint) (Conn, error) {
 	} else if conn.MaxVersion(kmsg.Fetch) < minFetch || conn.MaxVersion(kmsg.Metadata) < minMetadata {
 		err = ErrTooOld
 	} else if res, err = Call(ctx, c.o.Clock, c.o.Timeout, conn, NewMetadataRequest([]string{})); err == nil {
-		err = c.learn(res.(*kmsg.MetadataResponse))
+		err = c.updateCluster(res.(*kmsg.MetadataResponse))
 	}
 	if err != nil {
 		conn.Close()
@@ -283,8 +283,8 @@ func (c *Client) dial(ctx context.Context, to Endpoint) (Conn, error) {
 	return conn, nil
 }
 
-// learn checks the cluster id in a response, and takes over its brokers.
-func (c *Client) learn(m *kmsg.MetadataResponse) error {
+// updateCluster checks the cluster id in a response, and takes over its brokers.
+func (c *Client) updateCluster(m *kmsg.MetadataResponse) error {
 	switch {
 	case m.ErrorCode != 0:
 		return fmt.Errorf("the source's metadata: %w", kerr.ErrorForCode(m.ErrorCode))

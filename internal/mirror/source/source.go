@@ -53,7 +53,7 @@ type Options struct {
 	Clock   clock.Clock
 }
 
-// Errors that retrying does not cure.
+// Errors that a retry does not fix.
 var (
 	ErrSelf         = errors.New("the source is this cluster itself")
 	ErrOtherCluster = errors.New("the source's address leads to another cluster")

@@ -169,24 +169,24 @@ func (p *Partition) tailStart(log Log) int64 {
 }
 
 // Compare takes the result of ReadLocal.
-func (p *Partition) Compare(log Log, ask Ask, t *Tail) {
+func (p *Partition) Compare(log Log, query Query, t *Tail) {
 	if log.isEmpty() { // retention has just emptied it
 		p.unverify()
 		return
 	}
-	canGrow := ask.Offset > p.tailFloor(log) && len(t.digests) < maxDigests && t.bytes < maxTailBytes
+	canGrow := query.Offset > p.tailFloor(log) && len(t.digests) < maxDigests && t.bytes < maxTailBytes
 	if canGrow && t.batches < minBatches {
 		p.growSpan(log)
 		return
 	}
-	from := min(ask.Offset, log.End-1)
+	from := min(query.Offset, log.End-1)
 	if t.cut {
 		from = max(from, t.digests[0].offset)
 	}
 	markNeeded(t.digests)
 	ours := slices.DeleteFunc(t.digests, func(d digest) bool { return d.offset < from })
 	p.phase, p.compare = comparing, &comparison{ours: ours, cursor: from, canGrow: canGrow, missing: map[uint64]int64{}}
-	if t.batches > 0 && p.anchorAt != log.End { // otherwise Appended has judged that timestamp
+	if t.batches > 0 && p.anchorAt != log.End { // otherwise NoteAppend has judged that timestamp
 		p.history.lastStampMs = t.stampMs
 	}
 }
@@ -208,7 +208,7 @@ func (p *Partition) compareWith(now time.Time, log Log, got entries, buf *batch.
 			return err
 		}
 		if differs != never {
-			p.Halt(differsAt(differs))
+			p.Stop(differsAt(differs))
 			return nil
 		}
 		if c.cursor < log.End {
@@ -228,7 +228,7 @@ func (p *Partition) compareWith(now time.Time, log Log, got entries, buf *batch.
 		}
 	}
 	if c.cursor >= p.sourceEnd {
-		p.Halt(p.explainMissing(now, log))
+		p.Stop(p.explainMissing(now, log))
 	}
 	return nil
 }

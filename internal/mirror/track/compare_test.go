@@ -25,22 +25,22 @@ func TestTailReachesIntoRemoteStorageOnlyIfTheLocalLogIsShort(t *testing.T) {
 	for _, c := range []struct{ localStart, wantFrom int64 }{{end - minBatches, end - minBatches}, {end - 1, end - firstSpan}, {end, end - firstSpan}} {
 		log, buf := Log{LocalStart: c.localStart, Committed: end, End: end}, new(batch.Pool).Get()
 		p := New(time.Second)
-		ask := p.Next(log)
-		for ; ask.Kind == ReadLocal; ask = p.Next(log) {
+		query := p.Next(log)
+		for ; query.Kind == ReadLocal; query = p.Next(log) {
 			tail := new(Tail)
-			for e := range each(valuesAt(ask.Offset, end, "ours")) {
+			for e := range each(valuesAt(query.Offset, end, "ours")) {
 				if err := tail.Add(e, buf); err != nil {
 					t.Fatal(err)
 				}
 			}
-			p.Compare(log, ask, tail)
+			p.Compare(log, query, tail)
 		}
-		if ask.Kind != Fetch || ask.Offset != c.wantFrom {
-			t.Fatalf("with a local log from %d the comparison begins with %+v, want offset %d", c.localStart, ask, c.wantFrom)
+		if query.Kind != Fetch || query.Offset != c.wantFrom {
+			t.Fatalf("with a local log from %d the comparison begins with %+v, want offset %d", c.localStart, query, c.wantFrom)
 		}
-		step, err := p.Receive(time.UnixMilli(2000), log, Response{Ask: ask, Records: valuesAt(ask.Offset, end+1, "theirs"), HighWatermark: end + 1}, buf)
-		if err != nil || step.Append != nil || p.Stop().Cause != mirror.Diverged {
-			t.Errorf("with a local log from %d another history gives %+v, %v and the stop %+v", c.localStart, step, err, p.Stop())
+		step, err := p.Receive(time.UnixMilli(2000), log, Response{Query: query, Records: valuesAt(query.Offset, end+1, "theirs"), HighWatermark: end + 1}, buf)
+		if err != nil || step.Append != nil || p.StopReason().Cause != mirror.Diverged {
+			t.Errorf("with a local log from %d another history gives %+v, %v and the stop %+v", c.localStart, step, err, p.StopReason())
 		}
 	}
 }

@@ -22,14 +22,14 @@ type mark struct {
 
 // history knows when the source's offsets were written.
 type history struct {
-	level       time.Time // of the newest mark that the destination has committed, or when the copy began
+	caughtUpAt  time.Time // of the newest mark that the destination has committed, or when the copy began
 	marks       []mark    // in order
 	lastStampMs int64     // of the log's last batch; 0 or less if unknown
 }
 
-func (h *history) begin(at time.Time) {
-	if at.After(h.level) {
-		h.level = at
+func (h *history) markCaughtUp(at time.Time) {
+	if at.After(h.caughtUpAt) {
+		h.caughtUpAt = at
 	}
 }
 
@@ -44,7 +44,7 @@ func (h *history) note(end int64, at time.Time, committed int64) {
 	kept := h.marks[:0]
 	for i, m := range h.marks {
 		if m.end <= committed {
-			h.begin(m.at)
+			h.markCaughtUp(m.at)
 		} else if m.end < end && (len(h.marks) < maxMarks || i%2 == 0) {
 			kept = append(kept, m)
 		}
@@ -61,7 +61,7 @@ func (p *Partition) age(now time.Time, offset, stampMs int64) (age time.Duration
 		}
 	}
 	consider(p.settings.Since)
-	consider(p.history.level)
+	consider(p.history.caughtUpAt)
 	for _, m := range p.history.marks {
 		if m.end <= offset {
 			consider(m.at)

@@ -24,19 +24,19 @@ type Log struct {
 
 func (l Log) isEmpty() bool { return l.Start >= l.End }
 
-// Kind is what an Ask wants.
+// Kind is what a Query wants.
 type Kind uint8
 
-// The kinds of Ask, with the methods that take their results.
+// The kinds of Query, with the methods that take their results.
 const (
 	Nothing   Kind = iota // the partition has stopped
-	Fetch                 // from the source at Offset: Receive or OutOfRange
-	Locate                // the source's log start: Located
+	Fetch                 // from the source at Offset: Receive or ReceiveOutOfRange
+	Locate                // the source's log start: ReceiveLogStart
 	ReadLocal             // the destination's log from Offset to its end: a Tail for Compare
 )
 
-// Ask is a partition's next step.
-type Ask struct {
+// Query is a partition's next step.
+type Query struct {
 	Kind   Kind
 	Offset int64
 	// Peek says that the records will not be appended, so that the fetch should return as few as possible.
@@ -45,7 +45,7 @@ type Ask struct {
 
 // Response is the source's response to a Fetch without an error.
 type Response struct {
-	Ask           Ask
+	Query         Query
 	Records       []byte
 	HighWatermark int64
 	LogStart      int64 // -1 if the source does not say
@@ -54,7 +54,7 @@ type Response struct {
 	AskedAt time.Time
 }
 
-// Step is what to do with the log. If it is not zero, Appended or Fail follows.
+// Step is what to do with the log. If it is not zero, NoteAppend or Fail follows.
 type Step struct {
 	SkipTo int64  // the source has deleted what lies between the log's end and this offset
 	Append []byte // whole entries, of which the first may begin below the log's end
@@ -96,7 +96,7 @@ type Partition struct {
 	phase        phase
 	verified     bool  // the last response continued the log
 	fenced       bool  // as in the last response
-	floor        int64 // the source's log start, if Located has given it since the last Reset
+	floor        int64 // the source's log start, if ReceiveLogStart has given it since the last Reset
 	located      bool  // it has
 	refused      int64 // the offset that was out of range
 	probeRefused bool  // it was beyond the log's end
@@ -139,7 +139,7 @@ func (p *Partition) Configure(s Settings) {
 	p.Reset()
 }
 
-// Reset notes that the source may have changed. Results of earlier asks must not be handed in afterwards.
+// Reset notes that the source may have changed. Results of earlier queries must not be handed in afterwards.
 func (p *Partition) Reset() {
 	p.floor, p.located, p.probedAt, p.peeked = 0, false, never, fingerprint{}
 	p.unverify()
@@ -162,18 +162,18 @@ func (p *Partition) Suspect(now time.Time, problem mirror.Problem) {
 	}
 	p.Fail(problem)
 	if now.Sub(p.suspectSince) >= p.grace {
-		p.Halt(problem)
+		p.Stop(problem)
 	}
 }
 
-// Halt stops the partition until the next Configure.
-func (p *Partition) Halt(problem mirror.Problem) {
+// Stop halts the partition until the next Configure.
+func (p *Partition) Stop(problem mirror.Problem) {
 	p.stop, p.retry, p.drainedAt = problem, mirror.Problem{}, never
 	p.Reset()
 }
 
-// Stop returns why the partition has stopped; the cause is empty if it has not.
-func (p *Partition) Stop() mirror.Problem { return p.stop }
+// StopReason returns why the partition has stopped; the cause is empty if it has not.
+func (p *Partition) StopReason() mirror.Problem { return p.stop }
 
 // Verified reports whether the last response continued the log.
 func (p *Partition) Verified() bool { return p.verified }
@@ -185,9 +185,9 @@ func (p *Partition) DeleteBefore() int64 { return p.deleteBefore }
 func (p *Partition) sourceLacksHistory(log Log) bool { return p.floor >= log.End }
 
 // Next returns what the partition needs now.
-func (p *Partition) Next(log Log) Ask {
+func (p *Partition) Next(log Log) Query {
 	if p.stop.Cause != "" {
-		return Ask{}
+		return Query{}
 	}
 	switch {
 	case p.phase == unverified && p.sourceLacksHistory(log):
@@ -203,30 +203,30 @@ func (p *Partition) Next(log Log) Ask {
 	}
 	switch p.phase {
 	case reading:
-		return Ask{Kind: ReadLocal, Offset: p.tailStart(log)}
+		return Query{Kind: ReadLocal, Offset: p.tailStart(log)}
 	case comparing:
-		return Ask{Kind: Fetch, Offset: p.compare.cursor}
+		return Query{Kind: Fetch, Offset: p.compare.cursor}
 	case anchoring:
-		return Ask{Kind: Fetch, Offset: log.End - 1}
+		return Query{Kind: Fetch, Offset: log.End - 1}
 	case waiting:
-		return Ask{Kind: Fetch, Offset: log.End, Peek: true}
+		return Query{Kind: Fetch, Offset: log.End, Peek: true}
 	case locating:
-		return Ask{Kind: Locate}
+		return Query{Kind: Locate}
 	case probing:
-		return Ask{Kind: Fetch, Offset: log.End + 1, Peek: true}
+		return Query{Kind: Fetch, Offset: log.End + 1, Peek: true}
 	}
-	return Ask{Kind: Fetch, Offset: max(log.End, p.floor), Peek: !p.fenced && !p.sourceLacksHistory(log) && p.sourceEnd <= log.End}
+	return Query{Kind: Fetch, Offset: max(log.End, p.floor), Peek: !p.fenced && !p.sourceLacksHistory(log) && p.sourceEnd <= log.End}
 }
 
-// OutOfRange takes the source's refusal of a Fetch.
-func (p *Partition) OutOfRange(ask Ask) {
+// ReceiveOutOfRange takes the source's refusal of a Fetch.
+func (p *Partition) ReceiveOutOfRange(query Query) {
 	p.probeRefused = p.phase == probing
 	p.unverify()
-	p.phase, p.refused = locating, ask.Offset
+	p.phase, p.refused = locating, query.Offset
 }
 
-// Located takes the source's log start. It returns false if the driver should find the leader again and retry after a pause.
-func (p *Partition) Located(now time.Time, log Log, start int64) bool {
+// ReceiveLogStart takes the source's log start. It returns false if the driver should find the leader again and retry after a pause.
+func (p *Partition) ReceiveLogStart(now time.Time, log Log, start int64) bool {
 	p.sourceStart, p.contact, p.located = start, now, true
 	firstCopy := log.End == 0 && !p.followed
 	switch {
@@ -238,7 +238,7 @@ func (p *Partition) Located(now time.Time, log Log, start int64) bool {
 		return false
 	case start > log.End && start > p.settings.Accepted && !firstCopy:
 		p.sourceEnd = max(p.sourceEnd, start)
-		p.Halt(mirror.Problem{Cause: mirror.Gap, Offset: start, Message: fmt.Sprintf(
+		p.Stop(mirror.Problem{Cause: mirror.Gap, Offset: start, Message: fmt.Sprintf(
 			"the source has deleted offsets %d to %d, which were not copied", log.End, start-1)})
 	default:
 		p.floor, p.phase = start, unverified
@@ -251,7 +251,7 @@ func (p *Partition) Receive(now time.Time, log Log, r Response, buf *batch.Buffe
 	if r.HighWatermark < 0 || r.HighWatermark > maxOffset || r.LogStart > r.HighWatermark {
 		return Step{}, fmt.Errorf("its log start is %d, and its high watermark %d", r.LogStart, r.HighWatermark)
 	}
-	got, err := cutEntries(r.Records, r.Ask.Offset, r.HighWatermark)
+	got, err := cutEntries(r.Records, r.Query.Offset, r.HighWatermark)
 	if err != nil {
 		return Step{}, err
 	}
@@ -286,7 +286,7 @@ func (p *Partition) Receive(now time.Time, log Log, r Response, buf *batch.Buffe
 		if r.Fenced || p.sourceLacksHistory(log) || r.HighWatermark == log.End || len(got.bytes) > 0 && p.proven && got.first == p.peeked {
 			return p.accept(now, log, r, got, buf)
 		}
-		if len(got.bytes) > 0 || r.Ask.Peek {
+		if len(got.bytes) > 0 || r.Query.Peek {
 			p.peeked = got.first
 			p.unverify()
 		}
@@ -305,7 +305,7 @@ func (p *Partition) checkAnchor(now time.Time, log Log, r Response, got entries)
 		return false
 	}
 	if problem := p.checkEmptyLog(now, log, r, got); problem.Cause != "" {
-		p.Halt(problem)
+		p.Stop(problem)
 		return false
 	}
 	p.setAnchor(got.first, log.End)
@@ -322,7 +322,7 @@ func (p *Partition) accept(now time.Time, log Log, r Response, got entries, buf 
 	inTransaction := log.InTransaction && min(p.floor, got.base()) <= log.End
 	if len(got.bytes) > 0 && inTransaction && p.hasOldTransaction(now, log) {
 		if got = p.beforeLostMarker(now, log, got); len(got.bytes) == 0 {
-			p.Halt(lostMarker(log))
+			p.Stop(lostMarker(log))
 			return Step{}, nil
 		}
 	}
@@ -330,11 +330,11 @@ func (p *Partition) accept(now time.Time, log Log, r Response, got entries, buf 
 		if at, err := p.findLateHole(now, log, got.bytes, buf); err != nil {
 			return Step{}, err
 		} else if at != never {
-			p.Halt(p.missedDeletions(at))
+			p.Stop(p.missedDeletions(at))
 			return Step{}, nil
 		}
 	} else if !inTransaction { // the log keeps nothing that a missed deletion could affect
-		p.history.begin(r.AskedAt)
+		p.history.markCaughtUp(r.AskedAt)
 	}
 	p.phase, p.verified, p.followed, p.deleteBefore = following, true, true, p.sourceStart
 	p.retry, p.suspectSince = mirror.Problem{}, time.Time{}
@@ -352,8 +352,8 @@ func (p *Partition) accept(now time.Time, log Log, r Response, got entries, buf 
 	return Step{}, nil
 }
 
-// Appended notes that a Step has succeeded, and the log now ends at end. It may follow a Reset.
-func (p *Partition) Appended(end int64) {
+// NoteAppend records that a Step has succeeded, and the log now ends at end. It may follow a Reset.
+func (p *Partition) NoteAppend(end int64) {
 	p.anchorAt, p.peeked, p.proven = never, fingerprint{}, false
 	if p.appending.size > 0 {
 		p.setAnchor(p.appending, end)
@@ -364,8 +364,8 @@ func (p *Partition) Appended(end int64) {
 	}
 }
 
-// Heard notes that a request sent at askedAt found the source unchanged since the last response.
-func (p *Partition) Heard(askedAt, at time.Time, log Log) {
+// NoteUnchanged records that a request sent at askedAt found the source unchanged since the last response.
+func (p *Partition) NoteUnchanged(askedAt, at time.Time, log Log) {
 	if at.After(p.contact) {
 		p.contact = at
 		if p.sourceEnd >= log.End {

@@ -43,7 +43,7 @@ func compareKeys(a, b Key) int {
 // Result is what a response says of one partition.
 type Result[T any] struct {
 	Owner                   T
-	Ask                     Ask
+	Query                   Query
 	Code                    int16
 	Records                 []byte
 	HighWatermark, LogStart int64
@@ -52,7 +52,7 @@ type Result[T any] struct {
 type entry[T any] struct {
 	key   Key
 	owner T
-	ask   Ask
+	query Query
 	epoch int32
 
 	known   bool // to the source's session
@@ -88,7 +88,7 @@ func (s *Session[T]) Len() int { return s.live }
 
 // Put sets a partition's fetch, and the source's leader epoch or -1. If the fetch or the owner is new, the next response has a
 // Result for it.
-func (s *Session[T]) Put(k Key, owner T, ask Ask, epoch int32) {
+func (s *Session[T]) Put(k Key, owner T, query Query, epoch int32) {
 	e := s.entries[k]
 	if e == nil {
 		e = &entry[T]{key: k, dropped: true, highWatermark: -1}
@@ -96,10 +96,10 @@ func (s *Session[T]) Put(k Key, owner T, ask Ask, epoch int32) {
 	}
 	if e.dropped {
 		s.live++
-	} else if e.ask == ask && e.epoch == epoch && e.owner == owner {
+	} else if e.query == query && e.epoch == epoch && e.owner == owner {
 		return
 	}
-	e.owner, e.ask, e.epoch, e.dropped = owner, ask, epoch, false
+	e.owner, e.query, e.epoch, e.dropped = owner, query, epoch, false
 	s.queue(e)
 }
 
@@ -140,18 +140,18 @@ func (s *Session[T]) Request(maxWaitMs, maxBytes int32) (req *kmsg.FetchRequest,
 		slices.SortFunc(s.named, func(a, b *entry[T]) int { return cmp.Or(cmp.Compare(a.served, b.served), compareKeys(a.key, b.key)) })
 	}
 	for _, e := range s.named {
-		e.known, req.Topics = true, appendFetch(req.Topics, e.key, e.ask, e.epoch)
+		e.known, req.Topics = true, appendFetch(req.Topics, e.key, e.query, e.epoch)
 	}
 	return req, changed
 }
 
-func appendFetch(topics []kmsg.FetchRequestTopic, k Key, ask Ask, epoch int32) []kmsg.FetchRequestTopic {
+func appendFetch(topics []kmsg.FetchRequestTopic, k Key, query Query, epoch int32) []kmsg.FetchRequestTopic {
 	if n := len(topics); n == 0 || topics[n-1].Topic != k.Topic || topics[n-1].TopicID != k.ID {
 		topics = append(topics, kmsg.FetchRequestTopic{Topic: k.Topic, TopicID: k.ID})
 	}
 	p := kmsg.NewFetchRequestTopicPartition()
-	p.Partition, p.CurrentLeaderEpoch, p.FetchOffset, p.PartitionMaxBytes = k.Partition, epoch, ask.Offset, partitionMax
-	if ask.Peek {
+	p.Partition, p.CurrentLeaderEpoch, p.FetchOffset, p.PartitionMaxBytes = k.Partition, epoch, query.Offset, partitionMax
+	if query.Peek {
 		p.PartitionMaxBytes = 1
 	}
 	t := &topics[len(topics)-1]
@@ -198,7 +198,7 @@ func (s *Session[T]) Response(res *kmsg.FetchResponse) (results []Result[T], com
 		if e.round != s.round && incremental && throttled {
 			s.queue(e)
 		} else if e.round != s.round && incremental && e.highWatermark >= 0 {
-			results = append(results, Result[T]{Owner: e.owner, Ask: e.ask, HighWatermark: e.highWatermark, LogStart: e.logStart})
+			results = append(results, Result[T]{Owner: e.owner, Query: e.query, HighWatermark: e.highWatermark, LogStart: e.logStart})
 		}
 	}
 	if s.version < sessionVersion || res.SessionID == 0 || !incremental && throttled {
@@ -230,6 +230,6 @@ func (s *Session[T]) appendResult(results []Result[T], t *kmsg.FetchResponseTopi
 		e.served = s.served
 	}
 	return append(results, Result[T]{
-		Owner: e.owner, Ask: e.ask, Code: p.ErrorCode, Records: p.RecordBatches, HighWatermark: p.HighWatermark, LogStart: p.LogStartOffset,
+		Owner: e.owner, Query: e.query, Code: p.ErrorCode, Records: p.RecordBatches, HighWatermark: p.HighWatermark, LogStart: p.LogStartOffset,
 	}), nil
 }

@@ -30,7 +30,7 @@ func TestOnlyCommittedWholeBatchesAreAppended(t *testing.T) {
 	committed := batchAt(0, "a", "b")
 	for name, rest := range map[string][]byte{"above the high watermark": batchAt(2, "c", "d"), "cut": batchAt(2, "c")[:30], "backwards": committed} {
 		p, log := New(time.Second), Log{}
-		step, err := p.Receive(now, log, Response{Ask: p.Next(log), Records: slices.Concat(committed, rest), HighWatermark: 3}, nil)
+		step, err := p.Receive(now, log, Response{Query: p.Next(log), Records: slices.Concat(committed, rest), HighWatermark: 3}, nil)
 		if err != nil || !slices.Equal(step.Append, committed) {
 			t.Errorf("%s: %d bytes, %v", name, len(step.Append), err)
 		}
@@ -60,11 +60,11 @@ func FuzzReceive(f *testing.F) {
 		}
 		p.Compare(log, p.Next(log), &tail)
 		for _, records := range [][]byte{first, first, second} {
-			ask := p.Next(log)
-			if ask.Kind != Fetch {
+			query := p.Next(log)
+			if query.Kind != Fetch {
 				return
 			}
-			step, _ := p.Receive(now, log, Response{Ask: ask, Records: records, HighWatermark: highWatermark, Fenced: fenced}, nil)
+			step, _ := p.Receive(now, log, Response{Query: query, Records: records, HighWatermark: highWatermark, Fenced: fenced}, nil)
 			for e := range each(step.Append) {
 				if e.LastOffset() < log.End || e.LastOffset() >= highWatermark {
 					t.Fatalf("offset %d is appended", e.LastOffset())
@@ -93,7 +93,7 @@ func responseOf(session int32, partitions ...kmsg.FetchResponseTopicPartition) *
 func sessionOf(version int16) *Session[int32] {
 	s := NewSession[int32](version)
 	for i := range int32(3) {
-		s.Put(Key{Topic: "t", Partition: i}, i, Ask{Kind: Fetch}, -1)
+		s.Put(Key{Topic: "t", Partition: i}, i, Query{Kind: Fetch}, -1)
 	}
 	s.Request(0, 0)
 	return s
@@ -102,7 +102,7 @@ func sessionOf(version int16) *Session[int32] {
 func TestSessionRepeatsWhatTheSourceLeavesOut(t *testing.T) {
 	s := sessionOf(11)
 	s.Response(responseOf(5, kmsg.FetchResponseTopicPartition{Partition: 1, HighWatermark: 7}))
-	s.Put(Key{Topic: "t", Partition: 1}, 9, Ask{Kind: Fetch, Offset: 7}, -1)
+	s.Put(Key{Topic: "t", Partition: 1}, 9, Query{Kind: Fetch, Offset: 7}, -1)
 	s.Drop(Key{Topic: "t", Partition: 2}, 2)
 	if req, _ := s.Request(0, 0); req.SessionID != 5 || req.SessionEpoch != 1 || !slices.Equal(namedIn(req), []int32{1}) || len(req.ForgottenTopics) != 1 {
 		t.Fatalf("%+v", req)
