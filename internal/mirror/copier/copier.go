@@ -3,9 +3,11 @@
 //	copier.go   follows the image and the leaderships; one task does what needs no source
 //	part.go     one partition: its core (package track), where it is fetched from, and its status
 //	local.go    reads and writes of its replica
-//	link.go     one task for each link finds the source's leaders
+//	link.go     one task for each link gives its partitions to fetchers
+//	leaders.go  who leads them at the source
 //	fetcher.go  one task for each connection plans and sends the fetches
 //	results.go  what it does with their results
+//	problem.go  errors, and their causes in a status
 //
 // A partition that fails leaves its fetcher, and its link finds it one again after a pause of its own. The order of locks is
 // part, then link or Copier. None is held during a request or a write.
@@ -117,7 +119,7 @@ func (c *Copier) Apply(img *image.Image, d *image.Delta) {
 }
 
 func (c *Copier) topicsLocked() []uuid.UUID {
-	return slices.SortedFunc(maps.Keys(c.parts), func(a, b uuid.UUID) int { return slices.Compare(a[:], b[:]) })
+	return slices.SortedFunc(maps.Keys(c.parts), uuid.UUID.Compare)
 }
 
 func (c *Copier) partsLocked(id uuid.UUID) []*part {

@@ -3,6 +3,7 @@ package copier
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -115,12 +116,7 @@ func (f *fetcher) abandon(problem mirror.Problem) {
 	delete(f.link.fetchers, f.key)
 	parts := f.inbox
 	f.link.mu.Unlock()
-	members := make([]*member, 0, len(f.members))
-	for _, m := range f.members {
-		members = append(members, m)
-	}
-	slices.SortFunc(members, func(a, b *member) int { return a.order - b.order })
-	for _, m := range members {
+	for _, m := range slices.SortedFunc(maps.Values(f.members), func(a, b *member) int { return a.order - b.order }) {
 		parts = append(parts, m.part)
 	}
 	for _, p := range parts {

@@ -6,11 +6,9 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/metadata/mirror"
-	"weir/internal/mirror/source"
 	"weir/internal/mirror/track"
 	"weir/internal/protocol/batch"
 	"weir/internal/replication/partition"
-	"weir/internal/storage"
 )
 
 // tailRead is how many bytes of the log are read at a time.
@@ -94,19 +92,6 @@ func (p *part) write(step track.Step, end int64) error {
 		return nil
 	}
 	return p.replica.AppendMirrored(p.epoch, step.Append)
-}
-
-// explainWrite returns the problem that an error of write stands for, and whether a retry is useless.
-func explainWrite(err error) (problem mirror.Problem, lasting bool) {
-	problem = mirror.Problem{Cause: mirror.Failed, Message: source.Text(err.Error())}
-	refused, lasting := errors.AsType[*partition.UnmirrorableError](err)
-	switch {
-	case lasting && refused.LostMarker:
-		problem.Cause = mirror.Tombstones
-	case lasting, errors.As(err, new(*batch.CorruptError)), errors.As(err, new(*storage.BadBatchError)):
-		problem.Cause = mirror.Corrupt
-	}
-	return problem, lasting
 }
 
 // maintain does the writes that need no source, and reports whether none is left for later. A new log start needs commitLogStart.

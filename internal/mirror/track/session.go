@@ -37,7 +37,7 @@ type Key struct {
 }
 
 func compareKeys(a, b Key) int {
-	return cmp.Or(cmp.Compare(a.Topic, b.Topic), slices.Compare(a.ID[:], b.ID[:]), cmp.Compare(a.Partition, b.Partition))
+	return cmp.Or(cmp.Compare(a.Topic, b.Topic), a.ID.Compare(b.ID), cmp.Compare(a.Partition, b.Partition))
 }
 
 // Result is what a response says of one partition.
