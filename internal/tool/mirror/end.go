@@ -28,19 +28,104 @@ func (s *session) end(ctx context.Context) error {
 	o := cutover.Options{Goal: cutover.Goal(s.o.Action), Selects: selects, Quiet: s.o.Quiet}
 	switch {
 	case s.o.Cancel:
-		o.Goal = cutover.Cancel
-		report, err := s.drive(ctx, o)
-		if err == nil {
-			s.Reportf("Cancelled. Link %s goes on mirroring.", link.Name)
-		}
-		return s.explain(report, err)
+		return s.cancel(ctx, o)
+	case len(topics) == 0:
+		s.warnOfFirst(s.view.Problems(link))
+		return withHint(fmt.Errorf("link %s has mirrored no topic, so there is nothing to take over", link.Name), "--describe shows the link, and --delete removes it")
 	case !s.o.Execute:
-		return s.previewEnd(link, topics)
-	case o.Goal == cutover.Promote && link.Paused && selects == nil && !link.Closed:
-		return withHint(errors.New("the link is paused, so it may lack new topics of the source"), "--resume it first, or choose the topics with --topics")
+		return short.Failures(s.previewEnd(link, topics), s.checkPromotion(link))
+	}
+	if err := s.checkPromotion(link); err != nil {
+		return err
+	}
+	// A link stops reporting the topics that it leaves out once it is closed, which a cutover does before it ends.
+	status := s.view.Links[link.Name]
+	o.Progress = func(r cutover.Report) {
+		if slices.ContainsFunc(r.Topics, func(t cutover.TopicReport) bool { return t.State == mirror.Draining }) && r.Link.Topics.AgeMs >= 0 {
+			status = r.Link
+		}
 	}
 	report, err := s.drive(ctx, o)
-	return short.Failures(s.showEnd(link, report), s.explain(report, err))
+	shown := s.showEnd(link, report, s.leftOut(status))
+	switch {
+	case err != nil:
+	case countActive(topics) == 0:
+		s.Hint("these topics had ended before this command; what the source has got since then is neither copied nor counted")
+	case s.o.Action == Failover && s.sourceResponds(link):
+		s.Hint("the source responded a moment ago; stop its clients, because what they write there is not copied")
+	}
+	return short.Failures(shown, s.explain(report, err))
+}
+
+// checkPromotion refuses to promote a whole link that lacks topics of the source.
+func (s *session) checkPromotion(link *mirror.Link) error {
+	if s.o.Action != Promote || s.o.Topics != nil || link.Closed {
+		return nil
+	}
+	if link.Paused {
+		return withHint(errors.New("the link is paused, so it may lack new topics of the source"), "--resume it first, or choose the topics with --topics")
+	}
+	missed := s.leftOut(s.view.Links[link.Name])
+	if s.warnOfFirst(missed); missed == nil {
+		return nil
+	}
+	return withHint(errors.New("the link lacks topics that it selects, so a promotion would leave their records behind"),
+		"remove the cause, leave them out with --alter --exclude-topics, or choose the topics to promote with --topics")
+}
+
+// leftOut describes the selected topics that have no mirror. They do not matter to a command with --topics.
+func (s *session) leftOut(status mirror.LinkStatus) (lines []string) {
+	if s.o.Topics != nil {
+		return nil
+	}
+	for _, name := range status.Conflicts {
+		lines = append(lines, name+": the link selects it, but has not mirrored it, because this cluster has another topic with that name")
+	}
+	for _, name := range status.Denied {
+		if t := s.view.Topic(name); t == nil || t.Mirror == nil {
+			lines = append(lines, name+": the link selects it, but has not mirrored it, because it lacks rights on the source")
+		}
+	}
+	if problem := status.Topics.Problem; lines == nil && problem.Cause != "" && status.Matched > len(s.view.Mirrors(s.o.Name)) {
+		lines = append(lines, "some selected topics are not mirrored: "+problem.Message)
+	}
+	return lines
+}
+
+func (s *session) sourceResponds(link *mirror.Link) bool {
+	status, reported := s.view.Links[link.Name]
+	return reported && status.Problem.Cause == "" && status.ContactAgeMs >= 0 && status.ContactAgeMs < recentContact.Milliseconds()
+}
+
+// cancel also opens the link again, because a failover closes it at its start, and a closed link mirrors no new topics.
+func (s *session) cancel(ctx context.Context, o cutover.Options) error {
+	o.Goal = cutover.Cancel
+	report, err := s.drive(ctx, o)
+	if err != nil {
+		return s.explain(report, err)
+	}
+	ended := countEnded(report)
+	if ended > 0 && ended == len(report.Topics) {
+		return withHint(errors.New("it is too late to cancel: the topics have ended, and take writes here"),
+			"to move back, --reverse on the old source and --promote there")
+	}
+	if err := s.read(ctx); err != nil {
+		return err
+	}
+	link, err := s.link()
+	if err != nil {
+		return err
+	}
+	if link.Closed && o.Selects == nil {
+		if err := s.changeLink(ctx, link, func(next *mirror.Link) { next.Closed = false }); err != nil {
+			return err
+		}
+	}
+	s.Reportf("Cancelled. Link %s goes on mirroring %s.", link.Name, short.Count(len(report.Topics)-ended, "topic"))
+	if ended > 0 {
+		s.Reportf("It was too late for %s, which can be written here.", short.Count(ended, "topic"))
+	}
+	return nil
 }
 
 func (s *session) previewEnd(link *mirror.Link, topics []survey.Topic) error {
@@ -50,15 +135,24 @@ func (s *session) previewEnd(link *mirror.Link, topics []survey.Topic) error {
 	}
 	s.printOmissions(report.Link)
 	s.warnOfFirst(slices.Concat(s.view.Problems(link), troubles(topics)))
+	if n == 0 {
+		s.Reportf("\nThese topics have ended, and take writes here.")
+		if s.o.Action == Failover {
+			s.reportLosses(report, "are")
+		}
+		return nil
+	}
 	if s.o.Action == Promote {
 		s.Reportf("\nStop the producers and consumers on the source. Once it has had no new records for %s and all are copied, %s will take writes here.",
 			s.o.Quiet, short.Count(n, "topic"))
+		s.reportGroups(link, report.Link)
 		s.isPreview("promote")
 		return nil
 	}
 	s.Reportf("\n%s will stop copying and take writes here.", short.Count(n, "topic"))
 	s.reportLosses(report, "will be")
-	if age := s.view.Links[link.Name].ContactAgeMs; age >= 0 && age < recentContact.Milliseconds() && len(s.view.Problems(link)) == 0 {
+	s.reportGroups(link, report.Link)
+	if s.sourceResponds(link) {
 		s.Hint("the source responded a moment ago; if it is still there, --promote loses nothing")
 	}
 	s.isPreview("fail over")
@@ -73,7 +167,11 @@ func (s *session) drive(ctx context.Context, o cutover.Options) (cutover.Report,
 	defer s.Status("")
 	nextLine := time.Now().Add(logInterval / 2)
 	o.Link, o.Clock, o.Interval = s.o.Name, clock.System{}, pollInterval
+	observe := o.Progress
 	o.Progress = func(r cutover.Report) {
+		if observe != nil {
+			observe(r)
+		}
 		if len(r.Waits) == 0 {
 			return
 		}
@@ -122,13 +220,15 @@ func (s *session) explain(report cutover.Report, err error) error {
 		hint = "finish those topics with --promote or --failover"
 	case s.o.Action == Reverse && errors.Is(err, cutover.ErrBlocked):
 		hint += "; --drop-without-copy gives up records that cannot be kept"
+	case s.o.Action == Promote && errors.Is(err, cutover.ErrBlocked):
+		hint = "remove the cause, or end those topics as they are with --failover --topics, and run the command again; --promote --cancel goes back to mirroring"
 	case s.o.Action == Promote:
 		hint += "; --promote --cancel goes back to mirroring, and --failover ends without the source"
 	}
 	return withHint(fmt.Errorf("--%s is unfinished: %w", s.o.Action, err), hint)
 }
 
-func (s *session) showEnd(link *mirror.Link, report cutover.Report) error {
+func (s *session) showEnd(link *mirror.Link, report cutover.Report, missed []string) error {
 	if err := s.Print(s.cutTable(report)); err != nil {
 		return err
 	}
@@ -140,17 +240,12 @@ func (s *session) showEnd(link *mirror.Link, report cutover.Report) error {
 	s.printOmissions(report.Link)
 	if s.o.Action == Failover {
 		s.reportLosses(report, "are")
+		s.warnOfFirst(missed)
 		return nil
 	}
-	var missed []string
 	for _, t := range report.Topics {
 		if t.Overrun > 0 {
 			missed = append(missed, fmt.Sprintf("%s: the source got %s after the cut, from a producer that had not stopped", t.Name, short.Count(t.Overrun, "record")))
-		}
-	}
-	if s.o.Topics == nil {
-		for _, name := range slices.Concat(report.Link.Conflicts, report.Link.Denied) {
-			missed = append(missed, name+": the link selects it, but has not mirrored it")
 		}
 	}
 	if s.warnOfFirst(missed); missed != nil {
@@ -177,11 +272,14 @@ func (s *session) cutTable(report cutover.Report) cli.Table {
 }
 
 func (s *session) reportLosses(report cutover.Report, tense string) {
+	report.Topics = slices.DeleteFunc(slices.Clone(report.Topics), func(t cutover.TopicReport) bool {
+		return t.State == mirror.Ended && t.How == mirror.Promote
+	})
+	if len(report.Topics) == 0 {
+		return
+	}
 	var missing, unknown, unlisted int64
 	for _, t := range report.Topics {
-		if t.State == mirror.Ended && t.How == mirror.Promote {
-			continue
-		}
 		for _, p := range t.Partitions {
 			if missing += max(0, p.Missing()); p.Missing() < 0 {
 				unknown++

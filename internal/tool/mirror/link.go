@@ -50,7 +50,7 @@ func (s *session) alter(ctx context.Context) error {
 		return nil // the brokers may have no reason to contact the source
 	}
 	if err := s.awaitContact(ctx, link); err != nil {
-		return fmt.Errorf("the change is stored, but %w", err)
+		return withHint(fmt.Errorf("the change is stored, but %w", err), "nothing is copied until another --alter corrects it; "+s.contactAdvice())
 	}
 	return s.reportStart(ctx)
 }
@@ -118,7 +118,7 @@ func (s *session) open(ctx context.Context, link mirror.Link) error {
 	if kept := s.reader.Write(ctx, mirror.DeleteLink(link.Name)); kept != nil {
 		return withHint(err, "the link remains; --describe shows it, and --alter corrects it")
 	}
-	return withHint(err, "no link was created; it is the brokers that connect to --source-bootstrap-server, with the settings in --source-command-config")
+	return withHint(err, "no link was created; "+s.contactAdvice())
 }
 
 // awaitContact waits for the link's first round.
@@ -161,11 +161,18 @@ func (s *session) reportStart(ctx context.Context) error {
 	s.Reportf("It mirrors %s with %s; the lag is %s.", short.Count(countActive(topics), "topic"),
 		short.Count(sum.Partitions, "partition"), short.Count(sum.Lag, "record"))
 	if status.Matched == 0 && status.Topics.Problem.Cause == "" {
-		s.Errorf("The pattern %s matches no topic that the link may describe on the source. Later ones will be mirrored.", cli.Quote(link.Topics))
+		s.Errorf("The selection %s matches no topic that the link may describe on the source. Later ones will be mirrored.",
+			cli.Quote(selection(link.Topics, link.ExcludeTopics)))
 	}
 	s.printOmissions(status)
+	for _, note := range selectionNotes(link, topics) {
+		s.Reportf("Note: %s", note)
+	}
 	problems := slices.Concat(s.view.Problems(link), troubles(topics))
 	s.warnOfFirst(problems)
+	if advice := s.emptyLinkAdvice(link, status); advice != "" {
+		s.Hint("%s", advice)
+	}
 	if err != nil || len(problems) > 0 {
 		return withHint(errors.New("the link is stored, but it does not copy all that it selects"), "it keeps trying; --describe shows its state")
 	}

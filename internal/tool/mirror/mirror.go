@@ -4,7 +4,8 @@
 //	link.go     --create, --alter and --delete
 //	show.go     --list and --describe
 //	pause.go    --pause and --resume
-//	end.go      --promote and --failover
+//	end.go      --promote, --failover and --cancel
+//	advice.go   the likely mistakes behind a result
 //	reverse.go  --reverse
 package mirror
 

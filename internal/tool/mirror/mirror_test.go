@@ -36,8 +36,8 @@ func newSession(o Options) (*session, *strings.Builder) {
 func TestPromotionFailsIfTheSourceHasMore(t *testing.T) {
 	s, out := newSession(Options{Action: Promote})
 	err := s.showEnd(&mirror.Link{Name: "dr"}, cutover.Report{
-		Topics: []cutover.TopicReport{{Name: "late", State: mirror.Ended, Overrun: 2}}, Link: mirror.LinkStatus{Denied: []string{"secret"}},
-	})
+		Topics: []cutover.TopicReport{{Name: "late", State: mirror.Ended, Overrun: 2}},
+	}, s.leftOut(mirror.LinkStatus{Denied: []string{"secret"}}))
 	if err == nil || !strings.Contains(out.String(), "late: the source got 2 records") || !strings.Contains(out.String(), "secret: the link selects it") {
 		t.Errorf("%v: %s", err, out)
 	}
@@ -57,5 +57,42 @@ func TestNoLinkIsStoredWhileABrokerCannotMirror(t *testing.T) {
 	s.view.Brokers = []survey.Broker{{ID: 1, CanMirror: true}, {ID: 2}}
 	if err := s.open(t.Context(), mirror.Link{}); err == nil || !strings.HasSuffix(err.Error(), "write to the copies: 2") {
 		t.Error(err)
+	}
+}
+
+func TestPromotionNeedsEverySelectedTopic(t *testing.T) {
+	failed := mirror.Progress{Problem: mirror.Problem{Cause: mirror.Failed, Message: "too few brokers"}}
+	for name, test := range map[string]struct {
+		status  mirror.LinkStatus
+		refused bool
+	}{
+		"a name that is taken":        {mirror.LinkStatus{Matched: 2, Conflicts: []string{"b"}}, true},
+		"no rights":                   {mirror.LinkStatus{Matched: 2, Denied: []string{"b"}}, true},
+		"a creation that fails":       {mirror.LinkStatus{Matched: 2, Topics: failed}, true},
+		"no rights for a mirror":      {mirror.LinkStatus{Matched: 1, Denied: []string{"a"}}, false},
+		"a failure with all mirrored": {mirror.LinkStatus{Matched: 1, Topics: failed}, false},
+	} {
+		s, _ := newSession(Options{Action: Promote, Name: "dr"})
+		s.view.Topics = []survey.Topic{{Name: "a", Mirror: &mirror.Topic{Link: "dr", State: mirror.Mirroring}}}
+		s.view.Links = map[string]mirror.LinkStatus{"dr": test.status}
+		if err := s.checkPromotion(&mirror.Link{Name: "dr"}); (err != nil) != test.refused {
+			t.Errorf("%s: %v", name, err)
+		}
+		s.o.Topics = new("a")
+		if err := s.checkPromotion(&mirror.Link{Name: "dr"}); err != nil {
+			t.Errorf("%s, with --topics: %v", name, err)
+		}
+	}
+}
+
+func TestPrincipalWithoutTypeIsNoted(t *testing.T) {
+	for pattern, want := range map[string]int{"": 0, ".*": 0, "User:app": 0, "app-.*": 1} {
+		link := mirror.Link{Name: "dr", Counter: 1, ACLs: pattern}
+		if err := link.Compile(); err != nil {
+			t.Fatal(err)
+		}
+		if notes := selectionNotes(&link, nil); len(notes) != want {
+			t.Errorf("%q: %q", pattern, notes)
+		}
 	}
 }

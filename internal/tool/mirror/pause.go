@@ -3,6 +3,7 @@ package mirror
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"weir/internal/cli"
@@ -19,10 +20,13 @@ func (s *session) pause(ctx context.Context) error {
 		return err
 	}
 	if selects == nil {
+		if phase := s.view.LinkPhase(link); phase != string(mirror.Mirroring) && phase != string(mirror.Paused) {
+			return withHint(fmt.Errorf("link %s cannot be paused, because its state is %s", link.Name, phase), "--describe shows its topics")
+		}
 		if err := s.setPaused(ctx, link, true); err != nil {
 			return err
 		}
-		s.Reportf("Paused link %s. Its lag grows, and the source may delete what it has not copied.", link.Name)
+		s.Reportf("Paused link %s. It does not see the source's new records, and the source may delete them before they are copied.", link.Name)
 		return nil
 	}
 	var changes []mirror.Topic
@@ -44,8 +48,13 @@ func (s *session) setPaused(ctx context.Context, link *mirror.Link, paused bool)
 	if link.Paused == paused {
 		return nil
 	}
+	return s.changeLink(ctx, link, func(next *mirror.Link) { next.Paused = paused })
+}
+
+// changeLink stores a change, and waits until it can be read.
+func (s *session) changeLink(ctx context.Context, link *mirror.Link, change func(*mirror.Link)) error {
 	next := link.Next()
-	next.Paused = paused
+	change(&next)
 	if err := s.reader.Write(ctx, next.Edits()); err != nil {
 		return err
 	}
@@ -80,8 +89,15 @@ func (s *session) resume(ctx context.Context) error {
 	if selects != nil && link.Paused {
 		return withHint(errors.New("the whole link is paused"), "resume it without --topics")
 	}
+	if !link.Paused && len(topics) > 0 && countActive(topics) == 0 {
+		return withHint(errors.New("the topics have ended, and cannot mirror again"), "--describe shows their cuts; --reverse on the old source copies in the other direction")
+	}
 	if s.o.AcceptGaps {
-		if err := s.Print(gapTable(topics)); err != nil || s.isPreview("continue without these records") {
+		gaps := gapTable(topics)
+		if len(gaps.Rows) == 0 {
+			s.Errorf("No partition has stopped at a gap that can be accepted.")
+		}
+		if err := s.Print(gaps); err != nil || s.isPreview("continue without these records") {
 			return err
 		}
 	}

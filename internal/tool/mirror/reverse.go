@@ -26,6 +26,9 @@ func (s *session) reverse(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := s.checkDirection(remote); err != nil {
+		return err
+	}
 	link, err := s.reverseLink(remote)
 	if err != nil {
 		return err
@@ -36,6 +39,10 @@ func (s *session) reverse(ctx context.Context) error {
 	}
 	tails, err := s.readTails(ctx, plan)
 	if !s.o.Execute {
+		if len(tails) == 0 && err == nil {
+			s.Reportf("The reversal is complete: link %s mirrors %s from %s.", link.Name, short.Count(len(plan), "topic"), link.Bootstrap)
+			return nil
+		}
 		return short.Failures(s.previewReverse(&link, len(plan), tails), err, s.checkTails(tails))
 	}
 	if err := cmp.Or(err, s.checkTails(tails)); err != nil {
@@ -116,7 +123,7 @@ func (s *session) checkPlan(plan []cutover.Reversal, remote *survey.View) error 
 	}
 	if s.warnOfFirst(refusals); refusals != nil {
 		return withHint(fmt.Errorf("%s cannot be reversed, and nothing was changed", short.Count(len(refusals), "topic")),
-			"--topics or --exclude-topics leaves them out")
+			"check that --bootstrap-server names the cluster that the clients have left; --topics or --exclude-topics leaves topics out")
 	}
 	return nil
 }

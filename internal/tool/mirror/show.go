@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"weir/internal/cli"
 	"weir/internal/metadata/mirror"
@@ -36,6 +37,7 @@ func (s *session) describe(context.Context) error {
 		status.Groups.AgeMs = -1
 	}
 	partitions, problems := s.partitionTable(topics), s.view.Problems(link)
+	notes := slices.Concat(survey.Omissions(status), selectionNotes(link, topics))
 	if s.IsData() {
 		t := cli.Table{Columns: []string{
 			"name", "source", "sourceClusterId", "state", "topics", "excludeTopics", "groups", "excludeGroups", "acls", "throttle",
@@ -43,20 +45,32 @@ func (s *session) describe(context.Context) error {
 		}}
 		t.Add(link.Name, link.Bootstrap, optional(link.SourceClusterID), s.view.LinkPhase(link), link.Topics, optional(link.ExcludeTopics),
 			optional(link.Groups), optional(link.ExcludeGroups), optional(link.ACLs), link.BytesPerSecond,
-			status.Groups.Count, short.Number(status.Groups.AgeMs), short.List(survey.Omissions(status)), short.List(problems), short.Objects(partitions))
+			status.Groups.Count, short.Number(status.Groups.AgeMs), short.List(notes), short.List(problems), short.Objects(partitions))
 		return s.Print(t)
 	}
 	s.Printf("Link %s from %s (cluster %s): %s\n", link.Name, link.Bootstrap, cmp.Or(link.SourceClusterID, "unknown"), s.view.LinkPhase(link))
 	s.printSelection(link)
-	if status.Groups.AgeMs >= 0 {
-		s.Printf("The offsets of %s were copied %s ago.\n", short.Count(status.Groups.Count, "group"), s.span(status.Groups.AgeMs))
+	s.reportGroups(link, status)
+	for _, note := range notes {
+		s.Reportf("Note: %s", note)
 	}
-	s.printOmissions(status)
 	for _, problem := range problems {
 		s.Printf("Problem: %s\n", problem)
 	}
 	s.Println()
 	return s.Print(partitions)
+}
+
+// reportGroups names the right that is needed, because a source hides the other groups without an error.
+func (s *session) reportGroups(link *mirror.Link, status mirror.LinkStatus) {
+	if _, reported := s.view.Links[link.Name]; !reported || status.Groups.AgeMs < 0 || link.Paused {
+		return
+	}
+	age := (time.Duration(status.Groups.AgeMs) * time.Millisecond).Round(100 * time.Millisecond)
+	s.Reportf("The offsets of %s were copied %s ago.", short.Count(status.Groups.Count, "group"), age)
+	if status.Groups.Count == 0 && link.Groups != "" {
+		s.Hint("the link sees only the groups on which it has DESCRIBE")
+	}
 }
 
 func (s *session) printOmissions(status mirror.LinkStatus) {
@@ -65,13 +79,14 @@ func (s *session) printOmissions(status mirror.LinkStatus) {
 	}
 }
 
-func (s *session) printSelection(link *mirror.Link) {
-	selection := func(include, exclude string) string {
-		if include != "" && exclude != "" {
-			return include + " except " + exclude
-		}
-		return cmp.Or(include, "none")
+func selection(include, exclude string) string {
+	if include != "" && exclude != "" {
+		return include + " except " + exclude
 	}
+	return cmp.Or(include, "none")
+}
+
+func (s *session) printSelection(link *mirror.Link) {
 	throttle := "none"
 	if link.BytesPerSecond > 0 {
 		throttle = cli.Size(link.BytesPerSecond) + "/s per broker"

@@ -1,0 +1,74 @@
+package mirror
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"weir/internal/metadata/mirror"
+	"weir/internal/mirror/survey"
+	"weir/internal/tool/internal/short"
+)
+
+// contactAdvice says what to check when the brokers cannot use the source.
+func (s *session) contactAdvice() string {
+	const connects = "it is the brokers that connect to --source-bootstrap-server, with the settings in --source-command-config"
+	switch s.view.Links[s.o.Name].Problem.Cause {
+	case mirror.SameCluster:
+		return "--bootstrap-server and --source-bootstrap-server must name two clusters with different cluster ids"
+	case mirror.Unreachable:
+		return connects + "; a listener disconnects them if security.protocol is not its own"
+	default:
+		return connects
+	}
+}
+
+// emptyLinkAdvice names the likely mistake of a link that mirrors nothing, or returns "".
+func (s *session) emptyLinkAdvice(link *mirror.Link, status mirror.LinkStatus) string {
+	if len(s.view.Mirrors(link.Name)) > 0 {
+		return ""
+	}
+	own := func(t survey.Topic) bool { return t.Mirror.Writable() && link.SelectsTopic(t.Name) }
+	switch {
+	case slices.ContainsFunc(s.view.Topics, own):
+		return "this cluster has such topics itself; if it is the source, --delete the link and swap the addresses: " +
+			"--bootstrap-server names the cluster that gets the copies"
+	case status.Matched == 0 && strings.Count(link.Topics, "*") > strings.Count(link.Topics, ".*"):
+		return "a pattern is a regular expression, in which .* stands for any text; --alter --topics changes it"
+	}
+	return ""
+}
+
+// selectionNotes returns, as clauses, where a link does not do what its patterns suggest.
+func selectionNotes(link *mirror.Link, topics []survey.Topic) (notes []string) {
+	var unselected []string
+	for _, t := range topics {
+		if t.Name != "" && !t.Mirror.Writable() && link.Err == nil && !link.SelectsTopic(t.Name) {
+			unselected = append(unselected, t.Name)
+		}
+	}
+	if unselected != nil {
+		notes = append(notes, fmt.Sprintf("the link goes on copying %s that it no longer selects, such as %s; end or delete a mirror to stop that",
+			short.Count(len(unselected), "topic"), unselected[0]))
+	}
+	if link.Closed && countActive(topics) > 0 {
+		notes = append(notes, "a promotion or failover has closed the link, so it copies no new topics and no ACLs")
+	}
+	if link.ACLs != "" && !strings.Contains(link.ACLs, ":") && !link.SelectsPrincipal("User:a") {
+		notes = append(notes, "the pattern of --acls lacks a type; a principal is written like User:app")
+	}
+	return notes
+}
+
+// checkDirection refuses a reversal on the cluster that has the mirrors.
+func (s *session) checkDirection(remote *survey.View) error {
+	mirrors := func(v *survey.View, source string) bool {
+		return slices.ContainsFunc(v.Topics, func(t survey.Topic) bool { return t.Mirror != nil && t.Mirror.SourceClusterID == source })
+	}
+	if mirrors(remote, s.view.ClusterID) || !mirrors(s.view, remote.ClusterID) {
+		return nil
+	}
+	return withHint(errors.New("this cluster has mirrored the other one, so it is the other cluster that must be reversed"),
+		"swap the addresses: --bootstrap-server names the old source, and --source-bootstrap-server the cluster that took over")
+}
