@@ -141,7 +141,7 @@ func (r *reader) brokers(ctx context.Context) error {
 	r.ID = resp.ClusterID
 	for _, b := range resp.Brokers {
 		known := r.broker(b.NodeID)
-		known.Address = net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
+		known.Address, known.Rack = net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))), *cmp.Or(b.Rack, new(""))
 		if !b.IsFenced {
 			known.State = admin.Up
 		}
