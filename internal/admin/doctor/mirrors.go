@@ -3,6 +3,8 @@ package doctor
 import (
 	"context"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -11,6 +13,7 @@ import (
 	"weir/internal/base/notice"
 	"weir/internal/cli"
 	"weir/internal/metadata/mirror"
+	"weir/internal/mirror/cutover"
 	"weir/internal/mirror/survey"
 )
 
@@ -27,6 +30,15 @@ func (r *reader) mirrors(ctx context.Context) error {
 
 func (c *Cluster) mirrorCommand(link, flags string) string {
 	return command("weir mirror %s --name=%s ", c.ConnectFlags, link) + flags
+}
+
+// topicsFlag selects the first topics, as many as fit a command.
+func topicsFlag(topics []survey.Topic) string {
+	var names []string
+	for _, t := range topics[:min(len(topics), maxCommandItems)] {
+		names = append(names, regexp.QuoteMeta(t.String()))
+	}
+	return " --topics=" + cli.Quote(strings.Join(names, ","))
 }
 
 // troubledMirrors finds what no broker reports as a notice.
@@ -71,11 +83,7 @@ func (c *Cluster) unfinishedCutover(link *mirror.Link, topics []survey.Topic, no
 		return f
 	}
 	if all := survey.Summarize(c.Mirrors.Mirrors(link.Name)...); all.Partitions > survey.Summarize(topics...).Partitions {
-		var names []string
-		for _, t := range topics[:min(len(topics), maxCommandItems)] {
-			names = append(names, strings.ReplaceAll(t.String(), ".", `\.`))
-		}
-		flags += " --topics=" + cli.Quote(strings.Join(names, ","))
+		flags += topicsFlag(topics)
 	}
 	f.Cures = []Cure{{What: "finish it" + inParts(len(topics), maxCommandItems), Command: c.mirrorCommand(link.Name, flags+" --execute")}}
 	if !topics[0].Mirror.State.HasCuts() {
@@ -129,10 +137,26 @@ func refineStoppedMirror(c *Cluster, n Notice, f *Finding) bool {
 	if t == nil || t.Mirror.Writable() {
 		return false
 	}
-	f.Cures = append(f.Cures, Cure{What: "see the cause for each partition", Command: c.mirrorCommand(t.Mirror.Link, "--describe")},
-		Cure{What: "check them again", Command: c.mirrorCommand(t.Mirror.Link, "--resume --topics="+cli.Quote(strings.ReplaceAll(t.Name, ".", `\.`)))})
+	forTopic := func(flags string) string { return c.mirrorCommand(t.Mirror.Link, flags+topicsFlag([]survey.Topic{*t})) }
+	f.Cures = append(f.Cures, Cure{What: "see the cause for each partition", Command: forTopic("--describe")},
+		Cure{What: "check them again", Command: forTopic("--resume")})
+	if slices.ContainsFunc(t.Partitions, cutover.HasGap) {
+		f.Cures = append(f.Cures, Cure{What: "or see what it would lack if it continued", Command: forTopic("--resume --accept-gaps")})
+	}
+	f.Cures = append(f.Cures, Cure{What: "or keep the topic as it is, and end its mirroring; this shows a preview", Command: forTopic("--failover")},
+		Cure{What: "or delete the topic here to copy it again", Cost: "the records that the source no longer has"})
 	sum := survey.Summarize(*t)
 	return sum.Stopped+sum.Unknown > 0
+}
+
+// refineConflict says so if the link mirrors nothing, as when its two clusters were swapped.
+func refineConflict(c *Cluster, n Notice, f *Finding) bool {
+	if link := n.Details["link"]; c.Mirrors != nil && c.Mirrors.State.Link(link) != nil && len(c.Mirrors.Mirrors(link)) == 0 {
+		f.Cures = append(f.Cures, Cure{
+			What: "the link mirrors nothing; if this cluster is the source, remove it, and create it on the other one", Command: c.mirrorCommand(link, "--delete"),
+		})
+	}
+	return true
 }
 
 // refineLinkFailure drops the finding about a link that was deleted or has ended, as after a failover.
@@ -142,5 +166,14 @@ func refineLinkFailure(c *Cluster, n Notice, f *Finding) bool {
 	}
 	link := c.Mirrors.State.Link(n.Subject)
 	f.Cures = append(f.Cures, Cure{What: "see its state", Command: c.mirrorCommand(n.Subject, "--describe")})
+	missing := slices.DeleteFunc(c.Mirrors.Mirrors(n.Subject), func(t survey.Topic) bool {
+		return !slices.ContainsFunc(t.Partitions, func(p survey.Partition) bool { return p.Status != nil && p.Status.Retry.Cause == mirror.Missing })
+	})
+	if len(missing) > 0 && n.Kind == notice.MirrorSourceFailing {
+		f.Cures = append(f.Cures, Cure{
+			What:    "if the source has deleted " + some(missing) + ", delete the mirror too, or keep it as an ordinary topic; this shows a preview",
+			Command: c.mirrorCommand(n.Subject, "--failover"+topicsFlag(missing)),
+		})
+	}
 	return link != nil && len(c.Mirrors.Problems(link))+survey.Summarize(c.Mirrors.Mirrors(n.Subject)...).Failing > 0
 }

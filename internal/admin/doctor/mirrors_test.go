@@ -2,6 +2,8 @@ package doctor
 
 import (
 	"errors"
+	"fmt"
+	"strings"
 	"testing"
 
 	"weir/internal/base/notice"
@@ -48,4 +50,37 @@ func TestNoticesOfMirrorsEndWithTheirCause(t *testing.T) {
 	c.Mirrors.Topics[0].Partitions[0].Status.Stop.Cause = mirror.Diverged
 	*c.Mirrors.Topics[1].Partitions[0].Status = mirror.Status{LagMs: 90_000, Retry: mirror.Problem{Cause: mirror.Unreachable}}
 	wantTitles(t, c, "the link dr cannot fetch from its source", "mirroring of a partition of t has stopped")
+}
+
+// A mirror can have the only copy of its records, and a topic in conflict can be the original.
+func TestDeletingATopicIsNeverTheFirstCure(t *testing.T) {
+	c := healthy()
+	c.addMirrors(mirror.Mirroring, "")
+	c.Mirrors.Topics[0].Partitions[0].Status.Stop = mirror.Problem{Cause: mirror.Gap, Offset: 8}
+	var stopped Finding
+	refineStoppedMirror(c, Notice{Notice: notice.Notice{Subject: "t"}}, &stopped)
+	last := len(stopped.Cures) - 1
+	if others := fmt.Sprint(stopped.Cures[:last]); !strings.Contains(others, "--accept-gaps --topics=t") || !strings.Contains(others, "--failover --topics=t") {
+		t.Errorf("the cures that keep the records are %s", others)
+	}
+	if cure := stopped.Cures[last]; !strings.Contains(cure.What, "delete") || cure.Cost == "" {
+		t.Errorf("the last cure is %+v", cure)
+	}
+
+	c.Mirrors.Topics = nil
+	var conflict Finding
+	refineConflict(c, Notice{Notice: notice.Notice{Subject: "t", Details: map[string]string{"link": "dr"}}}, &conflict)
+	if cures := fmt.Sprint(conflict.Cures); !strings.Contains(cures, "--name=dr --delete") {
+		t.Errorf("the cures for a link that points the wrong way are %s", cures)
+	}
+}
+
+func TestTopicThatTheSourceLacksCanBeKept(t *testing.T) {
+	c := healthy()
+	c.addMirrors(mirror.Mirroring, "").Partitions[0].Status.Retry.Cause = mirror.Missing
+	var f Finding
+	shown := refineLinkFailure(c, Notice{Notice: notice.Notice{Kind: notice.MirrorSourceFailing, Subject: "dr"}}, &f)
+	if cures := fmt.Sprint(f.Cures); !shown || !strings.Contains(cures, `--failover --topics='t\.2'`) {
+		t.Errorf("shown=%t, with the cures %s", shown, cures)
+	}
 }

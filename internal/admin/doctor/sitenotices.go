@@ -16,14 +16,15 @@ var siteNoticeRules = []noticeRule{
 		refine: refineLinkFailure,
 	},
 	{
-		kind: notice.MirrorTopicConflict, title: "%s exists already, so it is not mirrored",
+		kind: notice.MirrorTopicConflict, severity: Risk, title: "%s exists already, so it is not mirrored",
 		effect: "this cluster has no copy of the source's topic with that name",
-		fix:    "delete the topic here, or exclude it from the link",
+		fix:    "exclude it from the link; delete it here only if nobody needs its records, and the link does not point the wrong way",
+		refine: refineConflict,
 	},
 	{
 		kind: notice.MirrorPartitionStopped, severity: Risk, state: true, title: "mirroring of a partition of %s has stopped",
 		effect: "it gets no more records from the source",
-		fix:    "remove the cause that is named and resume the mirror, or delete the topic here to copy it again",
+		fix:    "remove the cause that is named; this cluster may have the only copy of some records",
 		refine: refineStoppedMirror,
 	},
 	{
