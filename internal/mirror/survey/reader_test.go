@@ -85,13 +85,13 @@ func TestSlowBrokerDelaysOneReadAndIsUsedLater(t *testing.T) {
 			}
 		}
 		for range 3 {
-			read(Summary{Partitions: 3, Unknown: 2, Lag: 4}) // one mirror is not in the metadata
+			read(Summary{Partitions: 3, Unknown: 2, Unreported: 2, Lag: 4}) // one mirror is not in the metadata
 		}
 		if waited := time.Since(began); waited != time.Minute {
 			t.Errorf("three reads took %s of the bubble's time", waited)
 		}
 		time.Sleep(time.Hour)
-		read(Summary{Partitions: 3, Unknown: 1, Lag: 6})
+		read(Summary{Partitions: 3, Unknown: 1, Unreported: 1, Lag: 6})
 	})
 }
 

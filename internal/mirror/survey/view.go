@@ -118,14 +118,18 @@ type Summary struct {
 	Stopped    int
 	Failing    int   // partitions whose leaders retry
 	Unknown    int   // partitions whose lag is not known, and topics whose partitions are not
+	Unreported int   // those of them without a status
 	Lag        int64 // of the others
 	LagMs      int64 // the highest
 }
 
-// KnownLag returns Lag and LagMs, or -1 for both unless all partitions have reported theirs.
+// KnownLag returns Lag and LagMs, each -1 unless all partitions have reported it. A leader knows the time without the source.
 func (s Summary) KnownLag() (records, ms int64) {
-	if s.Unknown > 0 || s.Partitions == 0 {
+	switch {
+	case s.Unreported > 0 || s.Partitions == 0:
 		return -1, -1
+	case s.Unknown > 0:
+		return -1, s.LagMs
 	}
 	return s.Lag, s.LagMs
 }
@@ -137,6 +141,7 @@ func Summarize(topics ...Topic) (s Summary) {
 			continue
 		}
 		if len(t.Partitions) == 0 { // this client may not describe it
+			s.Unreported++
 			s.Unknown++
 		}
 		for _, p := range t.Partitions {
@@ -151,6 +156,8 @@ func Summarize(topics ...Topic) (s Summary) {
 			}
 			if p.Status != nil {
 				s.LagMs = max(s.LagMs, p.Status.LagMs)
+			} else {
+				s.Unreported++
 			}
 		}
 	}
