@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/coordinator/group/streams/topology"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/records"
@@ -125,6 +126,18 @@ func TestPermissionsForMirrors(t *testing.T) {
 				t.Errorf("%s, %s: codes %v", user, what, codes)
 			}
 		}
+	}
+}
+
+func TestStreamsTopologyNeedsTheRightToCreateAMirror(t *testing.T) {
+	r := newSecuredRig(t)
+	r.grants.allow("alice", "CREATE CLUSTER")
+	h := &StreamsGroupHeartbeat{Controller: halfRefusingController{}}
+	create := records.StreamsGroupTopologyValueTopicConfig{Key: mirror.CreateKey, Value: mirror.CreateValue("east", uuid.Zero)}
+	topic := topology.InternalTopic{Name: "a"}
+	topic.TopicConfigs = append(topic.TopicConfigs, create)
+	if got := h.createTopics(t.Context(), r.callAs("alice", h.Key().Request()), []topology.InternalTopic{topic}); got == "" {
+		t.Error("the mirror was created")
 	}
 }
 

@@ -67,7 +67,7 @@ const internalTopicsWait = 2 * time.Second
 func (h *StreamsGroupHeartbeat) createTopics(ctx context.Context, c *Call, missing []topology.InternalTopic) string {
 	var forbidden []string
 	for i := range missing {
-		if c.checkCreate(missing[i].Name) != nil {
+		if row := internalTopicRow(missing[i]); c.checkCreateTopic(&row) != nil { // a controller in this process checks no rights
 			forbidden = append(forbidden, missing[i].Name)
 		}
 	}
@@ -111,12 +111,16 @@ func internalTopicsRequest(missing []topology.InternalTopic) *kmsg.CreateTopicsR
 		if partitions += int(topic.Partitions); partitions > maxCreated && i > 0 {
 			break
 		}
-		t := kmsg.NewCreateTopicsRequestTopic()
-		t.Topic, t.NumPartitions, t.ReplicationFactor = topic.Name, topic.Partitions, cmp.Or(topic.ReplicationFactor, -1)
-		for _, c := range topic.TopicConfigs {
-			t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: c.Key, Value: new(c.Value)})
-		}
-		req.Topics = append(req.Topics, t)
+		req.Topics = append(req.Topics, internalTopicRow(topic))
 	}
 	return req
+}
+
+func internalTopicRow(topic topology.InternalTopic) kmsg.CreateTopicsRequestTopic {
+	t := kmsg.NewCreateTopicsRequestTopic()
+	t.Topic, t.NumPartitions, t.ReplicationFactor = topic.Name, topic.Partitions, cmp.Or(topic.ReplicationFactor, -1)
+	for _, c := range topic.TopicConfigs {
+		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: c.Key, Value: new(c.Value)})
+	}
+	return t
 }
