@@ -93,6 +93,8 @@ type Step struct {
 	NewID int64
 	// RetiredBelow bounds the producer ids that mirrored records may also have.
 	RetiredBelow int64
+	// Reversed reports whether a partition has become a mirror since a producer id was handed out; nil if none has.
+	Reversed func(p TopicPartition, producerID int64) bool
 }
 
 func (s Step) ms() int64 { return s.Wall.StampMs(s.Now) }
@@ -400,12 +402,20 @@ func busy(s Step, id string) bool {
 	return t != nil && t.Status.ending()
 }
 
+// replaced reports whether Init has given a retired id's successor another id, which fences it as a higher epoch would.
+func replaced(s Step, t *Txn, producerID int64) bool {
+	return t != nil && producerID >= 0 && producerID < s.RetiredBelow && producerID < t.ProducerID
+}
+
 // known finds the state that a request of a producer is about.
 func known(s Step, id string, producerID int64) (*Txn, *kerr.Error) {
 	if id == "" {
 		return nil, kerr.InvalidRequest
 	}
 	t := s.State.Txn(id)
+	if replaced(s, t, producerID) {
+		return t, kerr.ProducerFenced
+	}
 	if t == nil || t.ProducerID != producerID {
 		return t, kerr.InvalidProducerIDMapping
 	}

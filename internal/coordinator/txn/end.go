@@ -2,6 +2,7 @@ package txn
 
 import (
 	"math"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -12,11 +13,28 @@ func (c *Core) End(s Step, id string, is Identity, commit bool, version int16) (
 	if busy(s, id) {
 		return Result{}, NoIdentity(), kerr.ConcurrentTransactions
 	}
+	if t := s.State.Txn(id); commit && s.Reversed != nil && t != nil && t.Status == Ongoing && is == (Identity{t.ProducerID, t.Epoch}) {
+		if i := slices.IndexFunc(t.Partitions, func(p TopicPartition) bool { return s.Reversed(p, t.ProducerID) }); i >= 0 {
+			return abortReversed(s, t, t.Partitions[i])
+		}
+	}
 	if version < 2 {
 		r, err := c.endV1(s, id, is, commit)
 		return r, NoIdentity(), err
 	}
 	return c.endV2(s, id, is, commit)
+}
+
+// abortReversed ends a transaction as a timeout would. Its records in p are dropped, or the mirror's source has aborted them.
+func abortReversed(s Step, t *Txn, p TopicPartition) (Result, Identity, *kerr.Error) {
+	n, ok := fence(s, t)
+	if !ok {
+		return Result{WantID: true}, NoIdentity(), nil
+	}
+	var r Result
+	r.store(s, n)
+	r.note("transaction of %q aborted: its topic %s has become a mirror; producer id %d epoch %d is fenced", t.ID, p.Topic, t.ProducerID, t.Epoch)
+	return r, NoIdentity(), kerr.ProducerFenced
 }
 
 func (c *Core) endV1(s Step, id string, is Identity, commit bool) (Result, *kerr.Error) {
@@ -64,6 +82,9 @@ func (c *Core) endV2(s Step, id string, is Identity, commit bool) (Result, Ident
 		return r, NoIdentity(), kerr.InvalidProducerIDMapping
 	}
 	renamed := t.Previous == is.ProducerID && is.Epoch == math.MaxInt16-1 && t.Epoch == 0
+	if !renamed && replaced(s, t, is.ProducerID) {
+		return r, NoIdentity(), kerr.ProducerFenced
+	}
 	if t.ProducerID != is.ProducerID && !renamed {
 		return r, NoIdentity(), kerr.InvalidProducerIDMapping
 	}

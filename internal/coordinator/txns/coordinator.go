@@ -158,10 +158,16 @@ func (c *Coordinator) decide(m *member, v view, id int64, take func(txn.Step) tx
 
 func (c *Coordinator) step(v view, id int64) txn.Step {
 	img := c.o.Image()
-	return txn.Step{
+	s := txn.Step{
 		Now: c.o.Clock.Now(), Wall: c.o.ClockGuard.Bounds(), State: v.State, Level: img.Features().Level(image.FeatureTransaction), NewID: id,
 		RetiredBelow: img.Mirrors().RetiredBelow(),
 	}
+	if s.RetiredBelow > 0 {
+		s.Reversed = func(p txn.TopicPartition, producerID int64) bool {
+			return img.MirrorOf(p.Topic).ReversedSince(p.Partition, producerID)
+		}
+	}
+	return s
 }
 
 // unused tells that a step had a producer id and did not take it.

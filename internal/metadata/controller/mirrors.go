@@ -225,14 +225,23 @@ func (m *mirrorChange) storeTopic(next *mirror.Topic) error {
 	for _, p := range t.Partitions() {
 		epochs = append(epochs, p.LeaderEpoch)
 	}
-	set := m.mirrors()
-	if err := set.AcceptTopic(next, epochs, m.step.WallMs); err != nil {
+	if m.mirrors().Begins(next) {
+		err = m.beginReversal(t)
+	}
+	if err == nil {
+		err = m.mirrors().AcceptTopic(next, epochs, m.step.WallMs)
+	}
+	if err != nil {
 		return fmt.Errorf("topic %s: %w", t.Name, err)
 	}
-	if set.Begins(next) {
-		m.raiseEpochs(t)
-	}
-	return m.edit(set.StoreTopic(next)...)
+	return m.edit(m.mirrors().StoreTopic(next)...)
+}
+
+// beginReversal retires the producer ids that may have written to the topic, so that none of their transactions commits without
+// the records that are dropped. A link that is used again has not done that.
+func (m *mirrorChange) beginReversal(t *image.Topic) error {
+	m.raiseEpochs(t)
+	return m.edit(mirror.Retire(m.delta.Image().NextProducerID()))
 }
 
 // raiseEpochs separates the records that a topic has from those that it will mirror.

@@ -265,7 +265,12 @@ func TestReversalRaisesLeaderEpochs(t *testing.T) {
 	e.alter("", kerr.InvalidUpdateVersion, "2 partitions", reverse(e.own, mirror.Truncating, 1, 1)...)
 	e.m = e.own
 	for round := range int32(2) {
+		b, _ := e.img.Broker(1)
+		e.commit(e.core.AllocateProducerIDs(e.step(), &kmsg.AllocateProducerIDsRequest{BrokerID: 1, BrokerEpoch: b.Epoch}))
 		e.must(reverse(e.m, mirror.Truncating, int64(1+5*round), 2)...)
+		if got, next := e.img.Mirrors().Topic(e.m), e.img.NextProducerID(); !got.ReversedSince(1, next-1) || got.ReversedSince(1, next) {
+			t.Errorf("ids are retired below %d, and continue at %d", got.RetiredBelow, next)
+		}
 		e.must(e.next(mirror.Truncating)...) // a retry must not drop what was mirrored since
 		got, p := e.img.Mirrors().Topic(e.m), e.img.Partition(image.PartitionID{Topic: e.m, Partition: 1})
 		if p.LeaderEpoch != round+1 || p.Leader != 1 || got.Starts[1] != (mirror.Cut{Offset: 4, Epoch: round + 1}) ||

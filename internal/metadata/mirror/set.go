@@ -147,7 +147,7 @@ func (s Set) Copies(t *Topic) bool {
 	return l != nil && l.Err == nil && (t.State == Draining || t.State == Mirroring && !l.Paused)
 }
 
-// RetiredBelow returns the first producer id after the last jump, or 0. A lower id may also occur in mirrored records.
+// RetiredBelow returns the first producer id after the last new link or reversal, or 0. A lower id may also occur in mirrored records.
 func (s Set) RetiredBelow() int64 { return s.retiredBelow }
 
 // Stored yields all keys in order, with their values. These include credentials.

@@ -113,6 +113,11 @@ type storedTopic struct {
 // Writable reports whether producers may write. t is nil for a topic that never was a mirror.
 func (t *Topic) Writable() bool { return t == nil || t.State == Ended }
 
+// ReversedSince reports whether a partition was turned into a mirror after a producer id was handed out. t may be nil.
+func (t *Topic) ReversedSince(partition int32, producerID int64) bool {
+	return t != nil && int(partition) < len(t.Starts) && producerID < t.RetiredBelow
+}
+
 // Next returns a copy in the given state with the next counter, for the caller to complete. Its maps and slices are shared.
 func (t *Topic) Next(state State) Topic {
 	next := *t
