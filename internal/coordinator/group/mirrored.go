@@ -1,8 +1,6 @@
 package group
 
 import (
-	"slices"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -11,21 +9,14 @@ import (
 	"weir/internal/metadata/mirror"
 )
 
-// CommitMirrored stores the offsets that a link has copied from its source, or none of them; see mirror.IsCommit.
+// CommitMirrored stores the offsets that a link has copied from its source, or none of them; see mirror.CommitMember.
 //
 // The caller takes the state before, then catches up with the controller, and then takes the step. If a topic has not ended in
 // the step's image, all commits in before were made while it was a mirror. So a late request cannot replace a commit that a consumer
 // made after the end, even on a coordinator whose image lags.
 func (c *Core) CommitMirrored(s Step, q *kmsg.OffsetCommitRequest, before *State, to classic.Waiter) Result {
 	plain := *q
-	plain.MemberID, plain.Generation, plain.InstanceID, plain.Topics = "", -1, nil, slices.Clone(q.Topics)
-	for i := range plain.Topics {
-		t := &plain.Topics[i]
-		t.Partitions = slices.Clone(t.Partitions)
-		for j := range t.Partitions {
-			t.Partitions[j].LeaderEpoch = -1
-		}
-	}
+	plain.MemberID, plain.Generation, plain.InstanceID = "", -1, nil
 	err := checkMirrored(s, q, before)
 	if err == nil {
 		if _, refused := c.mayCommit(s, &plain); refused != nil { // it has members, or is a share group
@@ -44,8 +35,8 @@ func checkMirrored(s Step, q *kmsg.OffsetCommitRequest, before *State) *kerr.Err
 		for _, p := range t.Partitions {
 			tp := TopicPartition{t.Topic, p.Partition}
 			switch {
-			case m.Writable() || m.CommitEpoch() != p.LeaderEpoch:
-				return kerr.FencedLeaderEpoch
+			case m.Writable() || m.Generation() != q.Generation:
+				return kerr.StaleMemberEpoch
 			case s.State.Unstable(q.Group, tp):
 				return kerr.UnstableOffsetCommit
 			case s.State.Offset(q.Group, tp) != before.Offset(q.Group, tp):

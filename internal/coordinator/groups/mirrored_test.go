@@ -52,8 +52,8 @@ func (r *rig) publishMirror(state mirror.State, counter int64) {
 func (r *rig) wantMirrorCommit(offset int64, counter int32, want error) {
 	r.Helper()
 	q := commitRequest(offset)
-	q.MemberID, q.Generation = mirror.CommitMember, mirror.CommitGeneration
-	q.Topics[0].TopicID, q.Topics[0].Partitions[0].LeaderEpoch = firstID, counter
+	q.MemberID, q.Generation = mirror.CommitMember, counter
+	q.Topics[0].TopicID, q.Topics[0].Partitions[0].LeaderEpoch = firstID, -1
 	if got := kerr.ErrorForCode(r.groups.Commit(r.ctx, q).Topics[0].Partitions[0].ErrorCode); got != want {
 		r.Errorf("offset %d for counter %d: got %v, want %v", offset, counter, got, want)
 	}
@@ -68,10 +68,10 @@ func TestLinkCommitsOnlyForTheCurrentState(t *testing.T) {
 		}
 		r.publishMirror(mirror.Syncing, 5)
 		r.wantMirrorCommit(30, 5, nil)
-		r.wantMirrorCommit(20, 1, kerr.FencedLeaderEpoch)
+		r.wantMirrorCommit(20, 1, kerr.StaleMemberEpoch)
 		r.publishMirror(mirror.Ended, 6)
-		r.wantMirrorCommit(25, 5, kerr.FencedLeaderEpoch)
-		r.wantMirrorCommit(25, 6, kerr.FencedLeaderEpoch)
+		r.wantMirrorCommit(25, 5, kerr.StaleMemberEpoch)
+		r.wantMirrorCommit(25, 6, kerr.StaleMemberEpoch)
 		r.wantOffset(0, 30)
 	})
 }
@@ -85,7 +85,7 @@ func TestLateLinkCommitKeepsAConsumersProgress(t *testing.T) {
 		*catchUp = func() error { return errors.New("no controller") }
 		r.wantMirrorCommit(100, 1, kerr.CoordinatorNotAvailable)
 		*catchUp = func() error { r.publishMirror(mirror.Ended, 2); return nil }
-		r.wantMirrorCommit(100, 1, kerr.FencedLeaderEpoch)
+		r.wantMirrorCommit(100, 1, kerr.StaleMemberEpoch)
 		r.wantOffset(0, 200)
 	})
 }

@@ -208,7 +208,7 @@ func (r *runner) sendCommit(ctx context.Context, x *round, lane int, c commit, u
 		for _, p := range t.Partitions {
 			switch err := kerr.ErrorForCode(p.ErrorCode); err {
 			case nil:
-			case kerr.FencedLeaderEpoch, kerr.UnknownTopicID, kerr.NotCoordinator, kerr.CoordinatorLoadInProgress:
+			case kerr.StaleMemberEpoch, kerr.UnknownTopicID, kerr.NotCoordinator, kerr.CoordinatorLoadInProgress:
 				return errAgain
 			default:
 				return err

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/metadata/mirror"
+	"weir/internal/protocol/uuid"
 )
 
 func at(offset int64) *sourceGroup {
@@ -38,6 +39,18 @@ func TestOffsetsFollowUpToWhatIsCommittedHere(t *testing.T) {
 		r.enter(mirror.Ended)
 		r.src.change(func() { r.src.groups["behind"].offsets["orders"] = 20 })
 		r.wantOffsets("ahead orders:150 note behind orders:10 note busy orders:1 note")
+	})
+}
+
+func TestOffsetsOfTopicsInDifferentStatesAreCopied(t *testing.T) {
+	inRig(t, func(r *rig) {
+		r.src.topics["local"] = &sourceTopic{id: uuid.UUID{0: 8}, partitions: 1, retention: "5000"}
+		r.src.groups["g"] = at(40)
+		r.start(mirror.Link{Topics: ".*", Groups: ".*"})
+		r.wantOffsets("g local:5 note g orders:40 note")
+		r.enter(mirror.Draining)
+		r.src.change(func() { r.src.groups["g"].offsets = map[string]int64{"orders": 41, "local": 6} })
+		r.wantOffsets("g local:6 note g orders:41 note")
 	})
 }
 

@@ -273,8 +273,8 @@ func (r *rig) commitLocked(req *kmsg.OffsetCommitRequest) kmsg.Response {
 	}
 	for _, t := range req.Topics {
 		p := t.Partitions[0]
-		if !mirror.IsCommit(req.MemberID, req.Generation) || p.LeaderEpoch != r.img.Mirrors().Topic(t.TopicID).CommitEpoch() {
-			return refuse(kerr.FencedLeaderEpoch)
+		if req.MemberID != mirror.CommitMember || p.LeaderEpoch != -1 || req.Generation != r.img.Mirrors().Topic(t.TopicID).Generation() {
+			return refuse(kerr.StaleMemberEpoch)
 		}
 		r.offsets[req.Group+" "+t.Topic] = strings.TrimSpace(fmt.Sprint(p.Offset, " ", *p.Metadata))
 	}

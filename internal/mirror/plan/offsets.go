@@ -17,10 +17,10 @@ import (
 // Offset is a group's position in one partition of a mirror.
 type Offset struct {
 	image.PartitionID
-	// Epoch is the topic's CommitEpoch when the link asked the source.
-	Epoch    int32
-	Offset   int64
-	Metadata string
+	// Generation is that of the topic when the link asked the source.
+	Generation int32
+	Offset     int64
+	Metadata   string
 }
 
 // Ends has the offset up to which this cluster has committed the source's records, for the partitions that may take offsets.
@@ -53,7 +53,7 @@ func MirroredOffsets(topics map[string]Mirror, rows []kmsg.OffsetFetchResponseGr
 			if _, exists := m.Topic.Partition(p.Partition); !exists || p.Offset < 0 {
 				continue
 			}
-			o := Offset{PartitionID: image.PartitionID{Topic: m.Topic.ID, Partition: p.Partition}, Epoch: m.State.CommitEpoch(), Offset: p.Offset}
+			o := Offset{PartitionID: image.PartitionID{Topic: m.Topic.ID, Partition: p.Partition}, Generation: m.State.Generation(), Offset: p.Offset}
 			if p.Metadata != nil {
 				o.Metadata = *p.Metadata
 			}
@@ -92,13 +92,14 @@ func (c Committed) Changed(offsets []Offset) []Offset {
 // maxCommitBytes keeps a commit, which is stored as one batch, well below the default of max.message.bytes.
 const maxCommitBytes = 256 << 10
 
-// SplitCommit divides a group's offsets into commits. At the source, each member commits only its own share of them.
+// SplitCommit divides a group's offsets into commits of one generation each. At the source, each member commits only its own share.
 func SplitCommit(group string, offsets []Offset) (parts [][]Offset) {
 	const overhead = 320 // of a record with the longest topic name
 	size := maxCommitBytes
-	for _, o := range offsets {
+	offsets = slices.SortedStableFunc(slices.Values(offsets), func(a, b Offset) int { return cmp.Compare(a.Generation, b.Generation) })
+	for i, o := range offsets {
 		n := overhead + len(group) + len(o.Metadata)
-		if size += n; size > maxCommitBytes {
+		if size += n; size > maxCommitBytes || o.Generation != offsets[i-1].Generation {
 			parts, size = append(parts, nil), n
 		}
 		parts[len(parts)-1] = append(parts[len(parts)-1], o)
@@ -106,17 +107,17 @@ func SplitCommit(group string, offsets []Offset) (parts [][]Offset) {
 	return parts
 }
 
-// CommitRequest returns the request that stores a group's offsets, which are in order and whose topics are in img.
+// CommitRequest returns the request that stores one part from SplitCommit, whose topics are in img.
 func CommitRequest(img *image.Image, group string, offsets []Offset) *kmsg.OffsetCommitRequest {
 	req := kmsg.NewPtrOffsetCommitRequest()
-	req.Version, req.Group, req.MemberID, req.Generation = req.MaxVersion(), group, mirror.CommitMember, mirror.CommitGeneration
+	req.Version, req.Group, req.MemberID, req.Generation = req.MaxVersion(), group, mirror.CommitMember, offsets[0].Generation
 	for i, o := range offsets {
 		if i == 0 || offsets[i-1].Topic != o.Topic {
 			t, _ := img.TopicByID(o.Topic)
 			req.Topics = append(req.Topics, kmsg.OffsetCommitRequestTopic{Topic: t.Name, TopicID: t.ID})
 		}
 		p := kmsg.NewOffsetCommitRequestTopicPartition()
-		p.Partition, p.Offset, p.LeaderEpoch, p.Metadata = o.Partition, o.Offset, o.Epoch, &o.Metadata
+		p.Partition, p.Offset, p.Metadata = o.Partition, o.Offset, &o.Metadata
 		last := &req.Topics[len(req.Topics)-1]
 		last.Partitions = append(last.Partitions, p)
 	}
