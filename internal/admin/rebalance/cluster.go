@@ -16,7 +16,6 @@ import (
 	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/metadata/balance"
-	"weir/internal/metadata/racks"
 )
 
 const (
@@ -97,12 +96,7 @@ func (r *runner) readCluster(ctx context.Context) (*balance.Cluster, []int32, er
 	order := func(a, b balance.Partition) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), int(a.Partition-b.Partition))
 	}
-	c := &balance.Cluster{Brokers: brokers, Partitions: slices.SortedFunc(maps.Values(partitions), order)}
-	settings, err := r.readConfigs(ctx, "")
-	if err != nil {
-		return nil, nil, err
-	}
-	c.MinRacks = racks.Parse(settings[""], nil).Min
+	c := &balance.Cluster{Brokers: brokers, Partitions: slices.SortedFunc(maps.Values(partitions), order), MinRacks: r.minRacks}
 	dirs := map[int32]*kmsg.DescribeLogDirsResponse{}
 	for _, id := range live {
 		if dirs[id], err = r.readDirs(ctx, id, nil); err != nil {

@@ -12,6 +12,7 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/cli"
 	"weir/internal/metadata/balance"
+	"weir/internal/metadata/racks"
 )
 
 // Options describe a run.
@@ -28,6 +29,8 @@ type runner struct {
 	e     *cli.Env
 	o     Options
 	owner balance.Owner
+	// minRacks comes with the journal. A change of the replication factor reads neither, as it needs no DESCRIBE_CONFIGS.
+	minRacks int
 }
 
 func newRunner(ctx context.Context, e *cli.Env, c *client.Client, o Options) (*runner, state, error) {
@@ -37,6 +40,7 @@ func newRunner(ctx context.Context, e *cli.Env, c *client.Client, o Options) (*r
 		return nil, state{}, err
 	}
 	s, err := r.readState(ctx)
+	r.minRacks = racks.Parse(s.defaults, nil).Min
 	return r, s, err
 }
 
