@@ -144,6 +144,7 @@ func TestStreamsTopologyNeedsTheRightToCreateAMirror(t *testing.T) {
 func TestLinksAreNotSentToAControllerThatCannotCheckThem(t *testing.T) {
 	r := newSecuredRig(t)
 	r.node.Controller, r.node.Leader = new(obedient), func() int32 { return 3 }
+	r.change(records.Versioned{Record: &records.FeatureLevelRecord{Name: image.FeatureMetadata, FeatureLevel: image.MetadataControllers}})
 	r.change((&image.Controller{ID: 3}).Record())
 	r.expect("Kafka", r.ask("root", mirrorEditRequest(r.linkEdits("")...)), kerr.PolicyViolation.Code)
 	r.change((&image.Controller{ID: 3, Features: []image.FeatureRange{image.MirrorFeature()}}).Record())

@@ -72,6 +72,8 @@ type mirrorChange struct {
 	delta *image.Delta
 	recs  []records.Versioned
 	grown int
+
+	nodesChecked bool
 }
 
 func (c *Core) alterMirrors(s Step, edits []mirror.Edit) ([]records.Versioned, *Error) {
@@ -132,7 +134,7 @@ func (m *mirrorChange) storeLink(l *mirror.Link) error {
 	case l.SourceClusterID == m.core.o.ClusterID:
 		err = errors.New("its source is this cluster")
 	case l.FirstProducerID == 0:
-		if err = checkAllMirror(m.step); err == nil {
+		if err = m.checkNodes(); err == nil {
 			l.FirstProducerID, err = m.skipProducerIDs()
 		}
 	}
@@ -142,7 +144,16 @@ func (m *mirrorChange) storeLink(l *mirror.Link) error {
 	return m.edit(l.Edits()...)
 }
 
-// checkAllMirror refuses mirrors while a node would accept writes to them, or change their state unchecked.
+// checkNodes is checkAllMirror, once for a request.
+func (m *mirrorChange) checkNodes() error {
+	if m.nodesChecked {
+		return nil
+	}
+	m.nodesChecked = true // an error ends the request
+	return checkAllMirror(m.step)
+}
+
+// checkAllMirror refuses new links and mirrors while a node would accept writes to them, or change their state unchecked.
 func checkAllMirror(s Step) error {
 	nodes := slices.Clone(s.Quorum.Voters)
 	for b := range s.Image.Brokers() {
@@ -240,6 +251,9 @@ func (m *mirrorChange) storeTopic(next *mirror.Topic) error {
 // beginReversal retires the producer ids that may have written to the topic, so that none of their transactions commits without
 // the records that are dropped. A link that is used again has not done that.
 func (m *mirrorChange) beginReversal(t *image.Topic) error {
+	if err := m.checkNodes(); err != nil {
+		return err
+	}
 	m.raiseEpochs(t)
 	return m.edit(mirror.Retire(m.delta.Image().NextProducerID()))
 }
@@ -302,6 +316,9 @@ func withoutCreateKey(rt *kmsg.CreateTopicsRequestTopic) (*kmsg.CreateTopicsRequ
 // newMirror returns the records that make a new topic a mirror.
 func newMirror(s Step, name string, id uuid.UUID, value string) ([]records.Versioned, *Error) {
 	t, err := mirror.ParseCreation(id, value)
+	if err == nil {
+		err = checkAllMirror(s)
+	}
 	if err == nil {
 		err = s.Image.Mirrors().AcceptCreation(&t, name, s.WallMs)
 	}

@@ -318,6 +318,23 @@ func TestNodesThatCannotMirror(t *testing.T) {
 	e.alter("", kerr.PolicyViolation, "controller 1 is", e.link("east").Edits()...)
 }
 
+func TestNoNewMirrorBesideANodeThatJoinedLater(t *testing.T) {
+	e := newMirrorEnv(t)
+	e.commit(e.core.RegisterController(e.step(), &kmsg.ControllerRegistrationRequest{ControllerID: 1}))
+	e.create("m2", mirror.CreateValue("east", uuid.Zero), kerr.PolicyViolation)
+	reversal := mirror.Topic{ID: e.own, Link: "east", State: mirror.Truncating, Counter: 1, Starts: make([]mirror.Cut, 2)}
+	e.alter("", kerr.PolicyViolation, "controller 1 is", reversal.Edits()...)
+	e.end()
+}
+
+func TestNoLinkWhileControllersCannotRegister(t *testing.T) {
+	e := &mirrorEnv{env: newEnv(image.MetadataControllers-1, false), t: t}
+	e.commit(e.core.Activate(e.step()))
+	e.alter("", kerr.PolicyViolation, "3.7-IV0", e.link("east").Edits()...)
+	e.join(1, true)
+	e.must(e.link("east").Edits()...)
+}
+
 func TestStateThatAnotherControllerStoredCanBeRepaired(t *testing.T) {
 	e := newMirrorEnv(t)
 	e.commit(Result{Records: mirrorRecords(e.link("unchecked").Edits())})

@@ -56,11 +56,15 @@ func SupportsMirrors(ranges []FeatureRange) bool {
 	return listed
 }
 
-// CheckMirrorSupport returns an error if a node is registered without MirrorFeature.
+// CheckMirrorSupport returns an error if a node is registered without MirrorFeature, or is a controller that cannot register.
 func (i *Image) CheckMirrorSupport(node int32) error {
 	const why = "is Apache Kafka or an older Weir, which cannot mirror; upgrade it, or unregister it if it is gone"
-	if b, ok := i.Broker(node); ok && !SupportsMirrors(b.Features) {
+	b, isBroker := i.Broker(node)
+	if isBroker && !SupportsMirrors(b.Features) {
 		return fmt.Errorf("broker %d %s", node, why)
+	}
+	if !isBroker && node >= 0 && !i.Features().ControllerRegistrations() {
+		return fmt.Errorf("controller %d cannot show that it can mirror until metadata.version is 3.7-IV0 or later; raise it with weir features", node)
 	}
 	if c, ok := i.Controller(node); ok && !SupportsMirrors(c.Features) {
 		return fmt.Errorf("controller %d %s", node, why)
