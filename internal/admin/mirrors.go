@@ -2,7 +2,9 @@ package admin
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -43,4 +45,40 @@ func ReadMirrorState(ctx context.Context, c *client.Client) (mirror.Set, error) 
 		err = nil
 	}
 	return state, err
+}
+
+// ReadMirrors returns those of some topics that are mirrors. It needs no right on the cluster, and leaves out the topics whose
+// configs the client may not describe.
+func ReadMirrors(ctx context.Context, c *client.Client, topics ...string) (map[string]*mirror.Summary, error) {
+	if len(topics) == 0 {
+		return nil, nil
+	}
+	req := kmsg.NewPtrDescribeConfigsRequest()
+	for _, name := range topics {
+		req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{
+			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name, ConfigNames: []string{mirror.StateKey},
+		})
+	}
+	resp, err := client.Ask[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", req)
+	if err != nil {
+		return nil, err
+	}
+	mirrors := map[string]*mirror.Summary{}
+	for _, topic := range resp.Resources {
+		for _, entry := range topic.Configs {
+			if entry.Name != mirror.StateKey || entry.Value == nil {
+				continue
+			}
+			mirrors[topic.ResourceName] = new(mirror.Summary)
+			if err := json.Unmarshal([]byte(*entry.Value), mirrors[topic.ResourceName]); err != nil {
+				return nil, fmt.Errorf("%s of topic %s: %w", mirror.StateKey, topic.ResourceName, err)
+			}
+		}
+	}
+	return mirrors, nil
+}
+
+// MirrorPhase returns the word with which tools show a mirror's state.
+func MirrorPhase(m *mirror.Summary) string {
+	return survey.Phase(mirror.Set{}, &mirror.Topic{State: m.State, How: m.How})
 }

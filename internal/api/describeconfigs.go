@@ -111,7 +111,7 @@ func (h *DescribeConfigs) entries(img *image.Image, broker brokerEntries, q *kms
 		if !ok {
 			return nil, kerr.UnknownTopicOrPartition
 		}
-		entries, err := h.withMirrorStatus(eff.DescribeTopic(img.Configs(image.ResourceTopic, q.ResourceName)), q.ConfigNames, t.ID)
+		entries, err := h.withMirror(eff.DescribeTopic(img.Configs(image.ResourceTopic, q.ResourceName)), q.ConfigNames, img.Mirrors(), t.ID)
 		if err != nil {
 			return nil, err
 		}

@@ -21,8 +21,15 @@ type MirrorReporter interface {
 	LinkStatus() []mirror.LinkStatus
 }
 
-// withMirrorStatus adds the status of a topic's partitions to its entries if the request names it.
-func (h *DescribeConfigs) withMirrorStatus(entries []config.Entry, names []string, topic uuid.UUID) ([]config.Entry, error) {
+// withMirror adds a topic's state and the status of its partitions to its entries if the request names them.
+func (h *DescribeConfigs) withMirror(entries []config.Entry, names []string, set mirror.Set, topic uuid.UUID) ([]config.Entry, error) {
+	if summary := set.Summary(topic); summary != nil && slices.Contains(names, mirror.StateKey) {
+		entry, err := jsonEntry(mirror.StateKey, "The link and the state of this mirror.", summary)
+		if err != nil {
+			return nil, err
+		}
+		entries = append(entries, entry)
+	}
 	if h.Mirrors == nil || !slices.Contains(names, mirror.StatusKey) {
 		return entries, nil
 	}

@@ -79,6 +79,9 @@ func TestMirrorsAreDescribedByNameAndWithoutCredentials(t *testing.T) {
 	if set := mirror.Parse(state); state[mirror.StateKey] == "" || set.Link("east").Err != nil || set.Topic(rigTopic).State != mirror.Paused {
 		t.Errorf("the state is %v", state)
 	}
+	if got := describe(topic, "t", mirror.StateKey)[mirror.StateKey]; got != `{"link":"east","state":"paused"}` {
+		t.Errorf("the topic's state is %s", got)
+	}
 	statuses := describe(topic, "t", mirror.StatusKey)[mirror.StatusKey] + describe(broker, "1", mirror.StatusKey)[mirror.StatusKey]
 	if !bytes.Contains([]byte(statuses), []byte(rigTopic.String())) || !bytes.Contains([]byte(statuses), []byte("east")) {
 		t.Errorf("the statuses are %s", statuses)

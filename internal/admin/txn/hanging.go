@@ -53,24 +53,15 @@ func FindHanging(ctx context.Context, c *client.Client, broker int32, ps []clien
 }
 
 // withoutMirrors leaves out the transactions of mirror topics, which only their source or a failover ends. A client that may not
-// read the cluster's configs keeps them; brokers refuse to abort them.
+// read a topic's configs keeps them; brokers refuse to abort them.
 func withoutMirrors(ctx context.Context, c *client.Client, found []Hanging) ([]Hanging, error) {
-	if len(found) == 0 {
-		return found, nil
+	var topics []string
+	for _, h := range found {
+		topics = append(topics, h.Topic)
 	}
-	state, err := admin.ReadMirrorState(ctx, c)
-	if err != nil && !client.IsUnauthorized(err) {
-		return nil, err
-	}
-	if state.NumActive() == 0 {
-		return found, nil
-	}
-	topics, err := c.AllTopics(ctx, false)
-	mirrors := map[string]bool{}
-	for _, t := range topics {
-		mirrors[*t.Topic] = !state.Topic(t.TopicID).Writable()
-	}
-	return slices.DeleteFunc(found, func(h Hanging) bool { return mirrors[h.Topic] }), err
+	slices.Sort(topics)
+	mirrors, err := admin.ReadMirrors(ctx, c, slices.Compact(topics)...)
+	return slices.DeleteFunc(found, func(h Hanging) bool { return mirrors[h.Topic] != nil }), err
 }
 
 // coordinated are the partitions that coordinators will end transactions of producers on.

@@ -21,9 +21,9 @@ const refreshInterval = 2 * time.Second
 type state struct {
 	*Topic
 	storage    storage
-	tiers      *tiers        // nil unless the topic is tiered
-	mirror     *mirror.Topic // nil unless the topic is known to be one
-	minISR     int           // 0 if unknown
+	tiers      *tiers          // nil unless the topic is tiered
+	mirror     *mirror.Summary // nil unless the topic is known to be one
+	minISR     int             // 0 if unknown
 	starts     map[int32]admin.Offset
 	watermarks map[int32]admin.Offset
 	ends       admin.BrokerOffsets
@@ -43,17 +43,17 @@ func loadState(r *web.Request, t *Topic, partitions []Partition) *state {
 	return s
 }
 
-// loadMirror returns nil if the viewer may not read the cluster's configuration, or it is not available in time.
-func loadMirror(r *web.Request, t *Topic) *mirror.Topic {
-	state, err := web.Cached(r, "mirrors.state", refreshInterval, admin.ReadMirrorState)
+// loadMirror returns nil if the viewer may not read the topic's configuration, or it is not available in time.
+func loadMirror(r *web.Request, t *Topic) *mirror.Summary {
+	mirrors, err := admin.ReadMirrors(r.Ctx, r.Client, t.Name)
 	if err != nil {
 		return nil
 	}
-	return state.Topic(t.ID)
+	return mirrors[t.Name]
 }
 
 func (s *state) mirrorNotice() g.Node {
-	if s.mirror.Writable() {
+	if s.mirror == nil {
 		return nil
 	}
 	return ui.Notice(ui.Info, "This topic is a mirror, and refuses producers",

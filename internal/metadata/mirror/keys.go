@@ -28,6 +28,7 @@ const (
 const (
 	// StateKey, named in DescribeConfigs of the default broker, returns a row with this name and a row for each of Set.Public.
 	// The first has the offset of the broker's image. A broker that cannot mirror returns none.
+	// For a topic that is a mirror it returns its Summary as JSON, so that showing a topic needs no right on the cluster.
 	StateKey = Prefix + "state"
 	// StatusKey, named in DescribeConfigs of a topic, returns a JSON list with the Status of each partition that the broker leads.
 	// For a broker it returns a JSON list with the LinkStatus of each link that the broker runs.

@@ -147,6 +147,27 @@ func (s Set) Copies(t *Topic) bool {
 	return l != nil && l.Err == nil && (t.State == Draining || t.State == Mirroring && !l.Paused)
 }
 
+// Summary is what those who may describe a mirror topic's configs learn about it.
+type Summary struct {
+	Link string `json:"link"`
+	// State is Paused also if the link is.
+	State State  `json:"state"`
+	How   Ending `json:"how,omitempty"`
+}
+
+// Summary returns nil if the topic takes writes.
+func (s Set) Summary(id uuid.UUID) *Summary {
+	t := s.Topic(id)
+	if t.Writable() {
+		return nil
+	}
+	out := &Summary{t.Link, t.State, t.How}
+	if l := s.Link(t.Link); l != nil && l.Paused && t.State == Mirroring {
+		out.State = Paused
+	}
+	return out
+}
+
 // RetiredBelow returns the first producer id after the last new link or reversal, or 0. A lower id may also occur in mirrored records.
 func (s Set) RetiredBelow() int64 { return s.retiredBelow }
 

@@ -4,19 +4,15 @@ package topic
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/internal/admin"
 	"weir/internal/admin/reader"
 	"weir/internal/cli"
 	"weir/internal/config"
 	"weir/internal/metadata/mirror"
-	"weir/internal/mirror/survey"
 	"weir/internal/tool/internal/short"
 )
 
@@ -45,14 +41,15 @@ func Describe(ctx context.Context, s *short.Session, names []string) error {
 	}
 	var failures []error
 	data := cli.Table{Columns: []string{"topic", "id", "replicas", "partitions", "settings", "tiers", "mirror"}}
-	mirrors, err := admin.ReadMirrorState(ctx, s.Client)
-	if !errors.Is(err, kerr.ClusterAuthorizationFailed) { // describing a topic needs no right on the cluster
-		failures = append(failures, err)
-	}
 	for i, t := range topics {
 		all, err := short.Settings(ctx, s.Client, short.TopicResource(t.Name))
 		if err != nil {
 			failures = append(failures, fmt.Errorf("the settings of %s are unknown: %w", t.Name, err))
+		}
+		var mirrors map[string]*mirror.Summary
+		if err == nil {
+			mirrors, err = admin.ReadMirrors(ctx, s.Client, t.Name)
+			failures = append(failures, err)
 		}
 		var tiers cli.Table
 		for _, setting := range all {
@@ -69,15 +66,15 @@ func Describe(ctx context.Context, s *short.Session, names []string) error {
 		failures = append(failures, err, offsetsErr)
 		if s.IsData() {
 			data.Add(t.Name, t.ID.String(), t.ReplicationFactor(), short.Objects(partitions), short.Objects(settings), short.Objects(tiers),
-				mirrorCell(mirrors, t))
+				mirrorCell(mirrors[t.Name]))
 			continue
 		}
 		if i > 0 {
 			s.Println()
 		}
 		s.Printf("Topic %s (id %s): %s, %s\n", t.Name, t.ID, short.Count(len(t.Partitions), "partition"), short.Count(t.ReplicationFactor(), "replica"))
-		if m := mirrors.Topic(t.ID); !m.Writable() {
-			s.Printf("It is a mirror (%s) and refuses producers: see weir mirror --describe --name %s\n", survey.Phase(mirrors, m), m.Link)
+		if m := mirrors[t.Name]; m != nil {
+			s.Printf("It is a mirror (%s) and refuses producers: see weir mirror --describe --name %s\n", admin.MirrorPhase(m), m.Link)
 		}
 		s.Println()
 		failures = append(failures, s.Print(partitions))
@@ -95,12 +92,11 @@ func Describe(ctx context.Context, s *short.Session, names []string) error {
 }
 
 // mirrorCell is nil for a topic that takes writes.
-func mirrorCell(mirrors mirror.Set, t admin.Topic) map[string]string {
-	m := mirrors.Topic(t.ID)
-	if m.Writable() {
+func mirrorCell(m *mirror.Summary) map[string]string {
+	if m == nil {
 		return nil
 	}
-	return map[string]string{"link": m.Link, "state": survey.Phase(mirrors, m)}
+	return map[string]string{"link": m.Link, "state": admin.MirrorPhase(m)}
 }
 
 func partitionTable(ctx context.Context, s *short.Session, t admin.Topic) (cli.Table, error) {
