@@ -27,6 +27,7 @@ func TestFailoverReverseAndPromote(t *testing.T) {
 	backup.eventually(dr+"--describe", "orders 0 mirroring 3 3 0")
 	backup.ok("topic describe orders", "It is a mirror (mirroring)")
 	backup.fails("produce orders x", "mirror")
+	backup.fails("configs --alter --topic orders --add-config retention.ms=1", "gets retention.ms from the source")
 	backup.fails(dr+"--delete --execute", "still mirrors 1 topic")
 
 	backup.ok(dr + "--pause --topics orders")

@@ -192,6 +192,9 @@ func (c *Core) alterKnown(s Step, res image.Resource, ops []configOp, dropped []
 		return nil, err
 	}
 	recs, err := c.alterResource(s.Image, res, ops, dropped)
+	if err == nil && s.Forwarded {
+		err = checkOwnConfigs(s.Image, res, recs)
+	}
 	if err == nil && s.Direct {
 		err = refuseNewCordons(s.Image, recs)
 	}

@@ -126,6 +126,7 @@ type Step struct {
 	NextOffset int64        // the offset that the next record will get
 	Quorum     Quorum
 	Direct     bool // a client sent the request to the controller itself, so no broker has validated it
+	Forwarded  bool // a broker passes the request on for a client, and does not make it itself
 	// Mutations is what the client's quota allows it to create or delete; nil: no limit.
 	Mutations *quota.Allowance
 }

@@ -335,3 +335,17 @@ func checkOwnPartitions(img *image.Image, name string) *Error {
 	}
 	return nil
 }
+
+// checkOwnConfigs refuses a client's change of a config that a mirror gets from its source. The link would undo it, but not before
+// a shorter retention or a compaction had removed records.
+func checkOwnConfigs(img *image.Image, res image.Resource, changes []records.Versioned) *Error {
+	if res.Type != image.ResourceTopic || img.MirrorOf(res.Name).Writable() {
+		return nil
+	}
+	for _, v := range changes {
+		if r, ok := v.Record.(*records.ConfigRecord); ok && mirror.FollowsSource(r.Name) {
+			return refuse(kerr.PolicyViolation, "%s is a mirror, and gets %s from the source; change it there.", res.Name, r.Name)
+		}
+	}
+	return nil
+}

@@ -302,6 +302,32 @@ func TestOnlyTheLinkAddsPartitions(t *testing.T) {
 	}
 }
 
+func TestOnlyTheLinkChangesCopiedConfigs(t *testing.T) {
+	e := newMirrorEnv(t)
+	set := func(forwarded bool, topic, key, value string, want *kerr.Error) {
+		t.Helper()
+		s := e.step()
+		s.Forwarded = forwarded
+		resource := mirror.AlterResource(kmsg.ConfigResourceTypeTopic, topic, []mirror.Edit{{Key: key, Value: &value}})
+		r := e.core.IncrementalAlterConfigs(s, &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}})
+		e.commit(r)
+		row := r.Response.(*kmsg.IncrementalAlterConfigsResponse).Resources[0]
+		e.check(row.ErrorCode, row.ErrorMessage, want, "")
+	}
+	set(false, "m", "retention.ms", "5000", nil)
+	set(true, "m", "retention.ms", "1", kerr.PolicyViolation)
+	set(true, "m", "retention.ms", "5000", nil)
+	set(true, "m", keyMinISR, "1", nil)
+	set(true, "own", "retention.ms", "1", nil)
+	s := e.step()
+	s.Forwarded = true
+	dropAll := kmsg.AlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "m"}
+	row := e.core.AlterConfigs(s, &kmsg.AlterConfigsRequest{Resources: []kmsg.AlterConfigsRequestResource{dropAll}}).Response.(*kmsg.AlterConfigsResponse).Resources[0]
+	e.check(row.ErrorCode, row.ErrorMessage, kerr.PolicyViolation, "gets retention.ms from the source")
+	e.end()
+	set(true, "m", "retention.ms", "1", nil)
+}
+
 func TestNodesThatCannotMirror(t *testing.T) {
 	e := newMirrorEnv(t)
 	if err := e.join(2, false); err == nil || err.Code != kerr.UnsupportedVersion.Code {

@@ -8,6 +8,8 @@
 //	link.go    Link, its selection of topics and groups, and its Source
 //	topic.go   Topic, its states and their order
 //	cuts.go    offsets for each partition of a topic
+//	configs.go  the topic configs that follow the source
+//	commit.go  how a link commits offsets
 //	set.go     Set, the parsed value of all keys
 //	proposal.go  what a request asks for
 //	change.go  the checks of a change against the stored state
