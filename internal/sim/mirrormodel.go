@@ -106,7 +106,9 @@ func (m *mirrored) accept(b batch.Batch) error {
 	case m.state.State.HasCuts():
 		return m.acceptAbort(b)
 	}
-	m.followRecreation()
+	if !m.isFromSource(b) { // a batch of the old topic may be committed after its deletion
+		m.followRecreation()
+	}
 	d := describe(b, l.w.clock.Now())
 	d.copied = true
 	if err := m.compare(b, d); err != nil {
@@ -117,6 +119,15 @@ func (m *mirrored) accept(b batch.Batch) error {
 		l.w.count.Copied++
 	}
 	return l.add(b, d)
+}
+
+// isFromSource reports whether the source's model has the batch's first record.
+func (m *mirrored) isFromSource(b batch.Batch) bool {
+	for r, err := range b.Records(nil) {
+		want, ok := m.source.at(r.Offset)
+		return err == nil && ok && want.is(b, r)
+	}
+	return false
 }
 
 // followRecreation lets a mirror continue with a new topic of the same name, if the source has no topic ids and no record is left

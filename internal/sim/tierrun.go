@@ -167,11 +167,15 @@ func (l *ledger) checkTiered(_ *node, r *partition.Replica) error {
 		return fmt.Errorf("it is uploaded below offset %d; its active segment begins at %d", copied, log.ActiveBase())
 	}
 	// A follower's segments need not end where the leader's do, so it may keep one more.
-	if limit := set.Tier.LocalBytes + 3*int64(set.SegmentBytes); log.Size() > limit {
+	// A mirror may fill its first segment before the operator has set their size.
+	slack := 3 * int64(set.SegmentBytes)
+	if l.mirror != nil {
+		slack = max(slack, 2*int64(set.SegmentBytes)+log.Segments()[0].Size())
+	}
+	if log.Size() > set.Tier.LocalBytes+slack {
 		return fmt.Errorf("it keeps %d bytes locally, from offset %d on", log.Size(), log.LocalStart())
 	}
-	slack := 3 * int64(set.SegmentBytes)
-	for _, c := range l.w.copies.all { // a mirror may fill its first segment before the operator has set their size
+	for _, c := range l.w.copies.all {
 		if l.mirror != nil && c.l == l && c.StartOffset <= log.LogStart() && log.LogStart() <= c.EndOffset {
 			slack = max(slack, 2*int64(set.SegmentBytes)+c.Size)
 		}
