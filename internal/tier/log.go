@@ -23,6 +23,8 @@ type Log struct {
 	Start, LastStable, HighWatermark int64
 	LeaderEpoch                      int32
 	Epochs                           epoch.History
+	// HighestStart is the highest log start of an in-sync replica.
+	HighestStart int64
 	// Local ends with the active segment, so it is never empty.
 	Local  []Local
 	Remote *View

@@ -118,7 +118,17 @@ func TestRetentionCountsEachOffsetOnce(t *testing.T) {
 	}
 }
 
-func TestOnlyARecordedDeletionClosesAGap(t *testing.T) {
+func TestAFollowersLogStartClosesOnlyAGap(t *testing.T) {
+	for highest, want := range map[int64]int64{0: 0, 12: 12, 25: 20} {
+		l := logOf([]int64{30, 35}, segment(20, 29, 0, 20))
+		l.HighestStart = highest
+		if start := l.Expire(Limits{-1, -1}, 0).Start; start != want {
+			t.Errorf("with a follower that starts at %d the log starts at %d, want %d", highest, start, want)
+		}
+	}
+}
+
+func TestARecordedDeletionClosesAGap(t *testing.T) {
 	var c Catalog
 	apply := func(s *Segment, states ...State) {
 		for _, state := range states {

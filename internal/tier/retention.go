@@ -63,11 +63,12 @@ func (l *Log) pieces() []Local {
 	return append(pieces, l.Local[first:]...)
 }
 
-// startAfterDeletions returns the log start, raised above the first offsets if an earlier leader has deleted them and this
-// replica missed its log start. Segments that are merely unknown raise nothing.
+// startAfterDeletions returns the log start, raised above missing first offsets if the metadata topic or a follower's log
+// start shows that they were deleted. This replica may have missed that, or have had no space to record it. Segments that
+// are merely unknown raise nothing.
 func (l *Log) startAfterDeletions() int64 {
 	if from, to, found := l.Gap(); found && from == l.Start {
-		return max(from, min(to, l.Remote.expired, l.HighWatermark))
+		return max(from, min(to, max(l.Remote.expired, l.HighestStart), l.HighWatermark))
 	}
 	return l.Start
 }

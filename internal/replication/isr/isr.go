@@ -255,6 +255,17 @@ func (l *Leader) LowWatermark(brokers Brokers) int64 {
 	return low
 }
 
+// HighestStart returns the highest log start among the leader and the followers in the ISR.
+func (l *Leader) HighestStart() int64 {
+	highest := l.logStart
+	for _, id := range l.a.ISR {
+		if p := l.followers[id]; p != nil {
+			highest = max(highest, p.start)
+		}
+	}
+	return highest
+}
+
 // SlowestFetch returns the lowest log end among the leader and the followers that have fetched in this epoch, alive or not.
 func (l *Leader) SlowestFetch() int64 {
 	slowest := l.logEnd

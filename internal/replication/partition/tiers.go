@@ -36,6 +36,16 @@ func (r *Replica) RaiseLogStart(leaderEpoch int32, offset int64) error {
 	return r.CommitLogStart()
 }
 
+// HighestLogStart returns the highest log start of an in-sync replica. A follower knows only its own.
+func (r *Replica) HighestLogStart() int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.mu.leader == nil {
+		return r.Log().LogStart()
+	}
+	return r.mu.leader.HighestStart()
+}
+
 // Roll closes the active segment unless it is empty: with force at once, otherwise when it is older than segment.ms.
 func (r *Replica) Roll(force bool) error {
 	r.role.RLock()

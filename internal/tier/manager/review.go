@@ -50,7 +50,7 @@ func (m *Manager) snapshot(j *job) (*snapshot, error) {
 		return nil, errNotLoaded
 	}
 	s.Start, s.LastStable, s.HighWatermark, s.end = t.LogStart, t.LastStable, t.HighWatermark, t.LogEnd
-	s.LeaderEpoch, s.Epochs = j.epoch, t.Epochs
+	s.LeaderEpoch, s.Epochs, s.HighestStart = j.epoch, t.Epochs, j.replica.HighestLogStart()
 	for _, l := range local {
 		s.Local = append(s.Local, tier.Local{Base: l.Base, Next: l.End, Size: l.Size, Timestamp: l.TimestampMs})
 	}
