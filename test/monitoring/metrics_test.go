@@ -92,17 +92,22 @@ func (c *cluster) testNames(t *testing.T) {
 	}
 }
 
-// testMirror leaves a mirror of one partition, so that the manual lists its metrics.
-func (c *cluster) testMirror(t *testing.T) {
+// startMirror mirrors the topic "copied" from a new node, which it returns. flags are for weir mirror.
+func (c *cluster) startMirror(t *testing.T, flags ...string) *testnode.Node {
 	source := testnode.New(t, testnode.Options{ClusterID: "BBBBBBBBQBCBBBBBBBBBBA"})
 	source.Start(t)
 	_, err := source.Admin(t).CreateTopic(t.Context(), 1, 1, nil, "copied")
 	check(t, err)
-	out := testnode.Weir(t, "", "mirror", "-b", c.Node(1).Addr, "--command-config", c.Secured.ClientProperties(testnode.AdminUser),
-		"--create", "--name", "dr", "--source-bootstrap-server", source.Addr, "--topics", "copied")
-	if out.Code != 0 {
+	create := []string{"mirror", "-b", c.Node(1).Addr, "--create", "--name", "dr", "--source-bootstrap-server", source.Addr, "--topics", "copied"}
+	if out := testnode.Weir(t, "", append(create, flags...)...); out.Code != 0 {
 		t.Fatal(out)
 	}
+	return source
+}
+
+// testMirror leaves a mirror of one partition, so that the manual lists its metrics.
+func (c *cluster) testMirror(t *testing.T) {
+	source := c.startMirror(t, "--command-config", c.Secured.ClientProperties(testnode.AdminUser))
 	c.until(t, "a healthy link", c.Nodes, func(all scraped) []error {
 		return []error{all.one(0, "weir_mirror_lag_records", "link", "dr", "topic", "copied"), all.one(0, "weir_mirror_link_failing", "link", "dr")}
 	})

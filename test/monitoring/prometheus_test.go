@@ -22,9 +22,12 @@ func TestPrometheus(t *testing.T) {
 	testnode.NeedsInterop(t)
 	c := startCluster(t, testnode.ClusterOptions{
 		Members: testnode.Nodes(3, testnode.Member{}),
-		Props:   map[string]string{"offsets.topic.replication.factor": "3", "offsets.topic.num.partitions": "3", "min.insync.replicas": "2"},
+		Props: map[string]string{
+			"offsets.topic.replication.factor": "3", "offsets.topic.num.partitions": "3", "min.insync.replicas": "2", "default.replication.factor": "3",
+		},
 	})
 	c.load(t, 3)
+	c.startMirror(t)
 	c.createTopic(t, "strict", 1, 3, map[string]*string{"min.insync.replicas": new("3")})
 	c.produce(t, "strict", 0, 1)
 	p := startPrometheus(t, c)
