@@ -10,6 +10,9 @@ import (
 	"weir/internal/admin/client"
 )
 
+// DeletionPolicy explains a POLICY_VIOLATION, for which the response has no message.
+const DeletionPolicy = "records can be deleted only if the topic's cleanup.policy includes delete, and it is not a mirror"
+
 // Deletion is the result of DeleteRecords for one partition.
 type Deletion struct {
 	client.Partition

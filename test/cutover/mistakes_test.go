@@ -27,6 +27,9 @@ func TestMistakesOfDirectionAndOrder(t *testing.T) {
 	for _, flags := range []string{"", " --execute"} {
 		backup.fails(dr+"--promote"+flags, "both: the link selects it", "would leave their records behind")
 	}
+	main.send(main.client(), "orders", "a")
+	backup.wantRecords("orders", "0:a")
+	backup.fails("topic empty orders --yes", "it is not a mirror")
 	backup.ok(dr+"--alter --topics later", "goes on copying 1 topic that it no longer selects")
 	backup.ok(dr + "--alter --topics orders,later")
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
@@ -124,6 +125,9 @@ func (t *Topic) deleteRecords(r *web.Request, extents []extent) error {
 	case 0:
 		return nil
 	case len(extents):
+		if errors.Is(failed[0].Err, kerr.PolicyViolation) {
+			return web.Invalid("Nothing was deleted: " + admin.DeletionPolicy + ".")
+		}
 		return web.Needs(failed[0].Err, "DELETE on topic %s", t.Name)
 	}
 	// Not wrapped, because a page would show only the cause.

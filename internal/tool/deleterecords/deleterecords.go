@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/cli"
@@ -55,6 +57,9 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 	out := admin.DeleteRecords(ctx, c, offsets)
 	if slices.ContainsFunc(out, func(d admin.Deletion) bool { return d.Err != nil }) {
 		e.MarkFailed()
+	}
+	if slices.ContainsFunc(out, func(d admin.Deletion) bool { return errors.Is(d.Err, kerr.PolicyViolation) }) {
+		e.Hint("%s", admin.DeletionPolicy)
 	}
 	if g.Output != "" {
 		return e.Show(g.Output, table(out))

@@ -200,7 +200,7 @@ func deleteRecords(ctx context.Context, s *short.Session, name string, offsets m
 	var failures []error
 	for _, d := range admin.DeleteRecords(ctx, s.Client, offsets) {
 		if errors.Is(d.Err, kerr.PolicyViolation) {
-			d.Err = errors.New("records can be deleted only if the topic's cleanup.policy includes delete")
+			d.Err = errors.New(admin.DeletionPolicy)
 		}
 		if d.Err != nil {
 			failures = append(failures, fmt.Errorf("%s: %w", d.Partition, d.Err))
