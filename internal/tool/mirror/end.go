@@ -21,7 +21,7 @@ const recentContact = 5 * time.Second
 
 // end is --promote and --failover.
 func (s *session) end(ctx context.Context) error {
-	link, topics, selects, err := s.chosen()
+	link, topics, selects, err := s.selectTopics()
 	if err != nil {
 		return err
 	}
@@ -31,7 +31,8 @@ func (s *session) end(ctx context.Context) error {
 		return s.cancel(ctx, o)
 	case len(topics) == 0:
 		s.warnOfFirst(s.view.Problems(link))
-		return withHint(fmt.Errorf("link %s has mirrored no topic, so there is nothing to take over", link.Name), "--describe shows the link, and --delete removes it")
+		return withHint(fmt.Errorf("link %s has mirrored no topic, so there is nothing to take over", link.Name),
+			"--describe shows the link, and --delete removes it")
 	case !s.o.Execute:
 		return short.Failures(s.previewEnd(link, topics), s.checkPromotion(link))
 	}
@@ -134,7 +135,7 @@ func (s *session) previewEnd(link *mirror.Link, topics []survey.Topic) error {
 		return err
 	}
 	s.printOmissions(report.Link)
-	s.warnOfFirst(slices.Concat(s.view.Problems(link), troubles(topics)))
+	s.warnOfFirst(slices.Concat(s.view.Problems(link), partitionProblems(topics)))
 	if n == 0 {
 		s.Reportf("\nThese topics have ended, and take writes here.")
 		if s.o.Action == Failover {
@@ -146,7 +147,7 @@ func (s *session) previewEnd(link *mirror.Link, topics []survey.Topic) error {
 		s.Reportf("\nStop the producers and consumers on the source. Once it has had no new records for %s and all are copied, %s will take writes here.",
 			s.o.Quiet, short.Count(n, "topic"))
 		s.reportGroups(link, report.Link)
-		s.isPreview("promote")
+		s.announcePreview("promote")
 		return nil
 	}
 	s.Reportf("\n%s will stop copying and take writes here.", short.Count(n, "topic"))
@@ -155,7 +156,7 @@ func (s *session) previewEnd(link *mirror.Link, topics []survey.Topic) error {
 	if s.sourceResponds(link) {
 		s.Hint("the source responded a moment ago; if it is still there, --promote loses nothing")
 	}
-	s.isPreview("fail over")
+	s.announcePreview("fail over")
 	return nil
 }
 
@@ -255,7 +256,7 @@ func (s *session) showEnd(link *mirror.Link, report cutover.Report, missed []str
 }
 
 func (s *session) cutTable(report cutover.Report) cli.Table {
-	table := cli.Table{Columns: []string{"topic", "partition", "state", "cut", "sourceEnd", "missing", s.spanColumn("lastContact"), "openTransactions"}}
+	table := cli.Table{Columns: []string{"topic", "partition", "state", "cut", "sourceEnd", "missing", s.durationColumn("lastContact"), "openTransactions"}}
 	for _, t := range report.Topics {
 		state := survey.Phase(s.view.State, &mirror.Topic{Link: s.o.Name, State: t.State, How: t.How})
 		for _, p := range t.Partitions {
@@ -265,7 +266,7 @@ func (s *session) cutTable(report cutover.Report) cli.Table {
 			} else if s.IsData() {
 				open = short.List(p.Open)
 			}
-			table.Add(t.Name, p.Partition, state, short.Number(p.Cut), short.Number(p.SourceEnd), short.Number(p.Missing()), s.span(p.ContactAgeMs), open)
+			table.Add(t.Name, p.Partition, state, short.Number(p.Cut), short.Number(p.SourceEnd), short.Number(p.Missing()), s.durationCell(p.ContactAgeMs), open)
 		}
 	}
 	return table

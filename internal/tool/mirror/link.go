@@ -23,7 +23,7 @@ func (s *session) create(ctx context.Context) error {
 	if err := s.applyFlags(&link); err != nil {
 		return err
 	}
-	if err := s.open(ctx, link); err != nil {
+	if err := s.storeLink(ctx, link); err != nil {
 		return err
 	}
 	s.Reportf("Created link %s from %s.", link.Name, link.Bootstrap)
@@ -95,9 +95,9 @@ func (s *session) loadSource(bootstrap string) (mirror.Source, error) {
 	return mirror.NewSource(addresses, properties)
 }
 
-// open stores a link and waits until the brokers have used it. It removes a new one that does not work, so that the corrected
+// storeLink stores a link and waits until the brokers have used it. It removes a new one that does not work, so that the corrected
 // command can be run.
-func (s *session) open(ctx context.Context, link mirror.Link) error {
+func (s *session) storeLink(ctx context.Context, link mirror.Link) error {
 	for _, b := range s.view.Brokers {
 		if b.Err != nil {
 			return fmt.Errorf("it is not known whether broker %d can mirror: %w", b.ID, b.Err)
@@ -168,7 +168,7 @@ func (s *session) reportStart(ctx context.Context) error {
 	for _, note := range selectionNotes(link, topics) {
 		s.Reportf("Note: %s", note)
 	}
-	problems := slices.Concat(s.view.Problems(link), troubles(topics))
+	problems := slices.Concat(s.view.Problems(link), partitionProblems(topics))
 	s.warnOfFirst(problems)
 	if advice := s.emptyLinkAdvice(link, status); advice != "" {
 		s.Hint("%s", advice)
@@ -195,7 +195,7 @@ func countActive(topics []survey.Topic) (n int) {
 	return n
 }
 
-func troubles(topics []survey.Topic) (lines []string) {
+func partitionProblems(topics []survey.Topic) (lines []string) {
 	for _, t := range topics {
 		for _, p := range t.Partitions {
 			if trouble := p.Trouble(); trouble != "" {
@@ -217,7 +217,7 @@ func (s *session) delete(ctx context.Context) error {
 			"to keep them, --promote or --failover first; otherwise --pause the link and delete them")
 	}
 	s.Reportf("Link %s from %s will be deleted with its credentials. No topic is deleted.", link.Name, link.Bootstrap)
-	if s.isPreview("delete it") {
+	if s.announcePreview("delete it") {
 		return nil
 	}
 	if err := s.reader.Write(ctx, mirror.DeleteLink(link.Name)); err != nil {

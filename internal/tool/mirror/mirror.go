@@ -155,8 +155,8 @@ func (s *session) link() (*mirror.Link, error) {
 	return nil, short.NotFound("link", s.o.Name, known, "weir mirror --list shows the links; they are on the cluster that has the copies")
 }
 
-// chosen returns the link, those of its topics that --topics selects, and that selection, which is nil without the flag.
-func (s *session) chosen() (*mirror.Link, []survey.Topic, func(string) bool, error) {
+// selectTopics returns the link, those of its topics that --topics selects, and that selection, which is nil without the flag.
+func (s *session) selectTopics() (*mirror.Link, []survey.Topic, func(string) bool, error) {
 	link, err := s.link()
 	if err != nil {
 		return nil, nil, nil, err
@@ -201,24 +201,24 @@ func alternatives(list string) string {
 	return strings.Join(append(patterns, strings.TrimSpace(list[start:])), "|")
 }
 
-// isPreview ends an action that lacks --execute.
-func (s *session) isPreview(what string) bool {
+// announcePreview says so, and returns true, if the action lacks --execute.
+func (s *session) announcePreview(what string) bool {
 	if s.AnnounceCluster(); !s.o.Execute {
 		s.Hint("nothing was changed; add --execute to %s", what)
 	}
 	return !s.o.Execute
 }
 
-// span returns a cell for milliseconds that are negative if unknown: a number in JSON, and otherwise text.
-func (s *session) span(ms int64) any {
+// durationCell returns a cell for milliseconds that are negative if unknown: a number in JSON, and otherwise text.
+func (s *session) durationCell(ms int64) any {
 	if ms < 0 || s.IsData() {
 		return short.Number(ms)
 	}
 	return (time.Duration(ms) * time.Millisecond).Round(100 * time.Millisecond).String()
 }
 
-// spanColumn names a column of span cells.
-func (s *session) spanColumn(name string) string {
+// durationColumn names a column of durations.
+func (s *session) durationColumn(name string) string {
 	if s.IsData() {
 		return name + "Ms"
 	}

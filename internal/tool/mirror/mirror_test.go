@@ -55,7 +55,7 @@ func TestRemoteTailNeedsConsent(t *testing.T) {
 func TestNoLinkIsStoredWhileABrokerCannotMirror(t *testing.T) {
 	s, _ := newSession(Options{})
 	s.view.Brokers = []survey.Broker{{ID: 1, CanMirror: true}, {ID: 2}}
-	if err := s.open(t.Context(), mirror.Link{}); err == nil || !strings.HasSuffix(err.Error(), "write to the copies: 2") {
+	if err := s.storeLink(t.Context(), mirror.Link{}); err == nil || !strings.HasSuffix(err.Error(), "write to the copies: 2") {
 		t.Error(err)
 	}
 }

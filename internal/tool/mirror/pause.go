@@ -15,7 +15,7 @@ import (
 )
 
 func (s *session) pause(ctx context.Context) error {
-	link, topics, selects, err := s.chosen()
+	link, topics, selects, err := s.selectTopics()
 	if err != nil {
 		return err
 	}
@@ -82,7 +82,7 @@ func (s *session) change(ctx context.Context, changes []mirror.Topic) error {
 }
 
 func (s *session) resume(ctx context.Context) error {
-	link, topics, selects, err := s.chosen()
+	link, topics, selects, err := s.selectTopics()
 	if err != nil {
 		return err
 	}
@@ -90,14 +90,15 @@ func (s *session) resume(ctx context.Context) error {
 		return withHint(errors.New("the whole link is paused"), "resume it without --topics")
 	}
 	if !link.Paused && len(topics) > 0 && countActive(topics) == 0 {
-		return withHint(errors.New("the topics have ended, and cannot mirror again"), "--describe shows their cuts; --reverse on the old source copies in the other direction")
+		return withHint(errors.New("the topics have ended, and cannot mirror again"),
+			"--describe shows their cuts; --reverse on the old source copies in the other direction")
 	}
 	if s.o.AcceptGaps {
 		gaps := gapTable(topics)
 		if len(gaps.Rows) == 0 {
 			s.Errorf("No partition has stopped at a gap that can be accepted.")
 		}
-		if err := s.Print(gaps); err != nil || s.isPreview("continue without these records") {
+		if err := s.Print(gaps); err != nil || s.announcePreview("continue without these records") {
 			return err
 		}
 	}

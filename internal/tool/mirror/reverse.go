@@ -48,7 +48,7 @@ func (s *session) reverse(ctx context.Context) error {
 	if err := cmp.Or(err, s.checkTails(tails)); err != nil {
 		return err
 	}
-	if err := s.open(ctx, link); err != nil {
+	if err := s.storeLink(ctx, link); err != nil {
 		return err
 	}
 	report, err := s.drive(ctx, cutover.Options{Goal: cutover.Reverse, Plan: plan, DropWithoutCopy: s.o.DropWithoutCopy})
@@ -203,6 +203,6 @@ func (s *session) previewReverse(link *mirror.Link, topics int, tails []tail) er
 	s.printSelection(link)
 	s.Reportf("To be dropped: %s that the other cluster never got, and any that are written until then.", short.Count(total, "record"))
 	s.Reportf("Each replica keeps them for %d days in a folder TOPIC-PARTITION.ID-stray of its log directory.", salvage.Retention/(24*time.Hour))
-	s.isPreview("reverse")
+	s.announcePreview("reverse")
 	return nil
 }

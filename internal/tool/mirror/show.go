@@ -13,13 +13,13 @@ import (
 )
 
 func (s *session) list(context.Context) error {
-	t := cli.Table{Columns: []string{"name", "source", "state", "topics", "partitions", "stopped", "lag", s.spanColumn("lagTime"), "problems"}}
+	t := cli.Table{Columns: []string{"name", "source", "state", "topics", "partitions", "stopped", "lag", s.durationColumn("lagTime"), "problems"}}
 	for link := range s.view.State.Links() {
 		topics := s.view.Mirrors(link.Name)
 		sum := survey.Summarize(topics...)
 		lag, lagMs := sum.KnownLag()
 		t.Add(link.Name, link.Bootstrap, s.view.LinkPhase(link), countActive(topics), sum.Partitions, sum.Stopped,
-			short.Number(lag), s.span(lagMs), len(s.view.Problems(link))+len(troubles(topics)))
+			short.Number(lag), s.durationCell(lagMs), len(s.view.Problems(link))+len(partitionProblems(topics)))
 	}
 	if len(t.Rows) == 0 {
 		s.Hint("this cluster has no links; weir mirror --create makes one")
@@ -28,7 +28,7 @@ func (s *session) list(context.Context) error {
 }
 
 func (s *session) describe(context.Context) error {
-	link, topics, _, err := s.chosen()
+	link, topics, _, err := s.selectTopics()
 	if err != nil {
 		return err
 	}
@@ -97,7 +97,7 @@ func (s *session) printSelection(link *mirror.Link) {
 
 // partitionTable shows, as the end of a mirror that has ended, its cut.
 func (s *session) partitionTable(topics []survey.Topic) cli.Table {
-	table := cli.Table{Columns: []string{"topic", "partition", "state", "end", "sourceEnd", "lag", s.spanColumn("lagTime"), "problem"}}
+	table := cli.Table{Columns: []string{"topic", "partition", "state", "end", "sourceEnd", "lag", s.durationColumn("lagTime"), "problem"}}
 	for _, t := range topics {
 		if t.Name == "" {
 			table.Add(t.String(), nil, survey.Phase(s.view.State, t.Mirror), nil, nil, nil, nil, "this client may not describe the topic")
@@ -114,7 +114,7 @@ func (s *session) partitionTable(topics []survey.Topic) cli.Table {
 				trouble = t.Mirror.Err.Error()
 			}
 			table.Add(t.Name, p.ID, state, short.Number(status.End), short.Number(status.SourceEnd), short.Number(p.Lag()),
-				s.span(status.LagMs), optional(trouble))
+				s.durationCell(status.LagMs), optional(trouble))
 		}
 	}
 	return table
