@@ -55,6 +55,8 @@ type Core struct {
 	// takes out of the session.
 	send   []*part
 	forget []*part
+	// ignored holds the partitions whose rows were not applied since the last request.
+	ignored map[Key]bool
 
 	session struct {
 		id    int32
@@ -96,7 +98,7 @@ type part struct {
 
 // New makes a Core without partitions.
 func New(o Options) *Core {
-	return &Core{o: o, parts: map[Key]*part{}}
+	return &Core{o: o, parts: map[Key]*part{}, ignored: map[Key]bool{}}
 }
 
 // Len is the number of partitions.
@@ -180,7 +182,12 @@ func (c *Core) Request(nowMs int64, v Version) (req *kmsg.FetchRequest, at int64
 	if nowMs < c.retryAt {
 		return nil, c.retryAt
 	}
-	if c.session.epoch == 0 {
+	for k := range c.ignored { // a session sends a high watermark or log start only once
+		if p := c.parts[k]; p != nil && p.state == fetching {
+			c.session.epoch = 0
+		}
+	}
+	if clear(c.ignored); c.session.epoch == 0 {
 		c.nameAll()
 	}
 	c.hold(nowMs, v.Hold)

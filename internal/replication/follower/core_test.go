@@ -120,6 +120,30 @@ func TestAnswerOfAnOlderEpochIsVoid(t *testing.T) {
 	c.must(t, 2, "1@9")
 }
 
+// The leader's session would not send the high watermark of an idle partition again.
+func TestIgnoredRowStartsANewSession(t *testing.T) {
+	for _, when := range []string{"never", "before the response", "before the outcome", "after a stop"} {
+		c := New(options())
+		c.Add(k(1), Start{LeaderEpoch: 3, Offset: 10})
+		c.must(t, 0, "1@10")
+		addIf := func(now string) {
+			if now == when {
+				c.Add(k(1), Start{LeaderEpoch: 4, Offset: 10})
+			}
+		}
+		addIf("before the response")
+		actions := c.Response(1, answer(99, row(1, 0, "")))
+		addIf("before the outcome")
+		for _, a := range actions {
+			c.Done(1, Outcome{Action: a, Offset: 10, Stop: when == "after a stop"})
+		}
+		c.Add(k(1), Start{LeaderEpoch: 5, Offset: 10})
+		if req := c.must(t, 1, "1@10"); (req.SessionEpoch == 0) != (when != "never") {
+			t.Errorf("with a row ignored %s, the session's epoch is %d", when, req.SessionEpoch)
+		}
+	}
+}
+
 func TestRefusedPartitionWaitsLongerEachTime(t *testing.T) {
 	c := New(options())
 	c.Add(k(1), Start{LeaderEpoch: 3, Offset: 10})

@@ -75,9 +75,13 @@ func (c *Core) Response(nowMs int64, res *kmsg.FetchResponse) []Action {
 		t := &res.Topics[i]
 		for j := range t.Partitions {
 			rp := &t.Partitions[j]
-			p := c.parts[Key{t.TopicID, rp.Partition}]
-			if p == nil || p.state != fetching || p.queued || !p.inSession {
-				continue // removed, added anew or put aside meanwhile
+			k := Key{t.TopicID, rp.Partition}
+			p := c.parts[k]
+			if p == nil || p.state != fetching || p.queued || !p.inSession { // removed, added again or put aside meanwhile
+				if rp.ErrorCode == 0 {
+					c.ignored[k] = true
+				}
+				continue
 			}
 			if a, ok := c.take(nowMs, p, rp); ok {
 				out = append(out, a)
@@ -145,6 +149,9 @@ type Outcome struct {
 // Done takes the outcome of an action.
 func (c *Core) Done(nowMs int64, o Outcome) {
 	p := o.Action.p
+	if p.state != busy || o.Stop {
+		c.ignored[p.key] = true
+	}
 	if p.state != busy {
 		return // removed or added anew meanwhile
 	}
