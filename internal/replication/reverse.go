@@ -221,7 +221,7 @@ func (m *Manager) MirrorBlocked(topic uuid.UUID) (list []mirror.Status) {
 	defer s.mu.Unlock()
 	for k, d := range s.pending {
 		p, t := img.Partition(k.id()), d.replica.Mirror()
-		if k.topic != topic || p == nil || t == nil || p.Leader != m.o.NodeID {
+		if k.topic != topic || p == nil || t == nil || p.Leader != m.o.NodeID || !m.isOpen(d.replica) {
 			continue
 		}
 		status := mirror.Status{

@@ -282,6 +282,21 @@ func TestReversalWaitsForRoomOrConsent(t *testing.T) {
 	}
 }
 
+func TestReplacedReplicaBlocksNoReversal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := newEnv(t)
+		e.fill()
+		e.salvage.FS = withoutRoom{e.fs}
+		e.replay(withMirror(reversedAt(3), part(t1, 0, 1, 1, dirA, 1))...)
+		e.finishDrops()
+		e.wantBlocked("free in /a")
+		e.replay(part(t1, 0, 2, 2, dirA, 2))
+		e.replay(part(t1, 0, 1, 3, dirA, 1))
+		e.finishDrops()
+		e.wantDropped(0, "", "")
+	})
+}
+
 func TestReversalNeedsConsentForRecordsThatItCannotRead(t *testing.T) {
 	for cause, prepare := range map[string]func(t *testing.T) *env{
 		"only in tiered storage": func(t *testing.T) *env { e, _ := tieredLeader(t); return e },

@@ -290,7 +290,7 @@ func (n *node) leave() {
 	n.up = false
 	n.run++
 	w.count.Stopped++
-	if err := n.dirs.Close(n.member.Epoch()); err != nil && !n.faulty && !n.diskTrouble() && !storage.Transient(err) {
+	if err := n.dirs.Close(n.member.Epoch()); err != nil && !n.faulty && !n.diskTrouble() && !storage.Transient(err) && !n.metDamage(err) {
 		w.fail("node %d: clean stop: %v", n.id, err)
 	}
 	if err := n.log.Close(); err != nil && !n.faulty {

@@ -119,6 +119,12 @@ func (l *ledger) isDamaged() bool {
 	return slices.ContainsFunc(l.nodes, func(notes replicaNotes) bool { return notes.corrupt })
 }
 
+// metDamage reports whether an error comes from records that the simulation has damaged on the node.
+func (n *node) metDamage(err error) bool {
+	corrupt, ok := errors.AsType[*storage.CorruptError](err)
+	return ok && slices.ContainsFunc(n.w.ledgers, func(l *ledger) bool { return l.notes(n).corrupt && path.Base(corrupt.Dir) == l.t.name })
+}
+
 // readKept adds the committed records that the node has set aside for a partition, and with orInLog those of its log.
 func (n *node) readKept(l *ledger, kept map[int64]bool, orInLog bool) (err error) {
 	visit := func(name string, _ fs.FileInfo) {
