@@ -23,9 +23,10 @@ type ledger struct {
 	retired bool        // the topic is deleted
 
 	// Of a run with two clusters.
-	mirror   *mirrored // nil unless the partition is or was a mirror
-	branches branches  // nil without unclean elections
-	closed   bool      // producers leave it alone
+	mirror    *mirrored // nil unless the partition is or was a mirror
+	branches  branches  // nil without unclean elections
+	closed    bool      // producers leave it alone
+	restarted bool      // see restartRefilling
 
 	highestStart    int64     // of any replica, in any history
 	forkedAt        int64     // where the log of the last unclean leader ended

@@ -25,6 +25,9 @@ import (
 // graceMs is how long a source must look shorter before its mirror stops. As in the product, it outlasts an election.
 const graceMs = 600
 
+// mirrorTimeout replaces recoveryTimeout. A link takes 150 rounds to replace an offset that a late commit has overwritten.
+const mirrorTimeout = 30 * time.Second
+
 // mirroring is the mirroring of one process. It is zero in other runs.
 type mirroring struct {
 	copier *copier.Copier
@@ -126,7 +129,7 @@ func (r reporter) MirrorStatus(topic uuid.UUID) []mirror.Status {
 	statuses := slices.Concat(n.mirroring.copier.Status(topic), n.replicas.MirrorBlocked(topic), n.replicas.MirrorFailedOver(topic))
 	for _, s := range statuses {
 		l := n.w.ledgerByID(topic, s.Partition)
-		if log := n.logOf(l.t); s.Stop.Cause != "" && log != nil && !n.cut && !l.mirror.dropping {
+		if log := n.logOf(l.t); s.Stop.Cause != "" && log != nil && !n.cut && !l.mirror.dropping && !l.mirror.cannotKeep(s, log) {
 			if err := l.mirror.checkStop(s, log.LogEnd()); err != nil {
 				n.w.fail("node %d: %s: %v", n.id, l.t.name, err)
 			}

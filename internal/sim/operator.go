@@ -160,7 +160,7 @@ func (o *operator) reverse() {
 			break
 		}
 		grown := slices.ContainsFunc(plan, func(r cutover.Reversal) bool { return len(r.Next.Starts) == 1 && old.ledger(r.Topic+"-1") != nil })
-		if c := old.w.count; !grown && c.Full+c.Flips+c.LostDisks+c.Restores == 0 {
+		if !grown && !old.w.hadDiskFaults() {
 			w.fail("a reversal gives up although no topic has grown and no disk has failed: %v: %v", err, o.last.Waits)
 		}
 		w.pause(100, 300)

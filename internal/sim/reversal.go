@@ -43,6 +43,16 @@ func (m *mirrored) holdsDropped(log *storage.Log) bool {
 	return known && epoch < m.start.Epoch || !known && m.dropping
 }
 
+// cannotKeep reports whether a stop is that of a later leader whose disk has kept it from making its copy.
+func (m *mirrored) cannotKeep(s mirror.Status, log *storage.Log) bool {
+	return s.Stop.Cause == mirror.Failed && m.holdsDropped(log) && m.l.w.hadDiskFaults()
+}
+
+func (w *World) hadDiskFaults() bool {
+	c := &w.count
+	return c.Full+c.Flips+c.LostDisks+c.Restores > 0
+}
+
 // checkDropped requires that no replica which may become the leader holds dropped records once the reversal is reported as done.
 func (m *mirrored) checkDropped(n *node) {
 	l, log := m.l, n.logOf(m.l.t)

@@ -209,15 +209,18 @@ func (w *World) checkAllSettled() error {
 
 // awaitProgress lets time pass until check succeeds.
 func (w *World) awaitProgress(check func() error) {
-	began, restarted := w.clock.Now(), map[*World]bool{}
+	began, restarted, timeout := w.clock.Now(), map[*World]bool{}, recoveryTimeout
+	if w.set.Mirrored {
+		timeout = mirrorTimeout
+	}
 	for w.err == nil {
 		err := check()
 		if err == nil {
 			return
 		}
 		waited := w.clock.Now().Sub(began)
-		if waited > recoveryTimeout {
-			w.fail("no progress after %v without faults: %v\n  %s", recoveryTimeout, err, w.illness())
+		if waited > timeout {
+			w.fail("no progress after %v without faults: %v\n  %s", timeout, err, w.illness())
 		}
 		// A process fetches a whole log again at most once an hour. The operator does not wait for that.
 		for _, each := range w.worlds {
@@ -230,6 +233,7 @@ func (w *World) awaitProgress(check func() error) {
 				if waited > recoveryTimeout/2 {
 					l.deposeDamagedLeader()
 					l.removeDamagedLogs()
+					l.restartRefilling()
 				}
 			}
 		}

@@ -163,8 +163,15 @@ func (w *World) endureOutage(l *ledger) {
 // keeps little on its disk.
 func (l *ledger) checkTiered(_ *node, r *partition.Replica) error {
 	log, set := r.Log(), l.w.set
-	if copied := l.copiedFrom(log.LogStart()); r.Status().Leading && copied < log.ActiveBase() {
-		return fmt.Errorf("it is uploaded below offset %d; its active segment begins at %d", copied, log.ActiveBase())
+	// A mirror that has stopped may keep a transaction open, and only decided segments are uploaded.
+	decided, undecidedBytes := log.ActiveBase(), int64(0)
+	for _, s := range slices.Backward(log.Segments()) {
+		if l.isMirror() && decided > l.lastStable() && s.BaseOffset() < decided {
+			decided, undecidedBytes = s.BaseOffset(), undecidedBytes+s.Size()
+		}
+	}
+	if copied := l.copiedFrom(log.LogStart()); r.Status().Leading && copied < decided {
+		return fmt.Errorf("it is uploaded below offset %d; its decided segments end at %d", copied, decided)
 	}
 	// A follower's segments need not end where the leader's do, so it may keep one more.
 	// A mirror may fill its first segment before the operator has set their size.
@@ -172,7 +179,7 @@ func (l *ledger) checkTiered(_ *node, r *partition.Replica) error {
 	if l.mirror != nil {
 		slack = max(slack, 2*int64(set.SegmentBytes)+log.Segments()[0].Size())
 	}
-	if log.Size() > set.Tier.LocalBytes+slack {
+	if log.Size() > set.Tier.LocalBytes+slack+undecidedBytes {
 		return fmt.Errorf("it keeps %d bytes locally, from offset %d on", log.Size(), log.LocalStart())
 	}
 	for _, c := range l.w.copies.all {
