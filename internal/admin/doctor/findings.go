@@ -84,7 +84,7 @@ func diagnose(c *Cluster) []Finding {
 	for _, check := range checks {
 		out = append(out, shorten(check(c))...)
 	}
-	for _, rule := range slices.Concat(recordRules, groupRules, clientRules, tierNoticeRules, siteNoticeRules) {
+	for _, rule := range slices.Concat(recordRules, groupRules, clientRules, tierNoticeRules, mirrorNoticeRules, rackNoticeRules) {
 		out = append(out, shorten(rule.check(c))...)
 	}
 	slices.SortStableFunc(out, worstFirst)

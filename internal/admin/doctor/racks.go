@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin/client"
+	"weir/internal/base/notice"
 	"weir/internal/config"
 	"weir/internal/metadata/racks"
 )
@@ -17,6 +18,19 @@ import (
 const rackKey = "broker.rack"
 
 var rackKeys = []string{config.KeyMinRacks, config.KeyMinRacksStrict, rackKey}
+
+var rackNoticeRules = []noticeRule{
+	{
+		kind: notice.TooFewRacks, severity: Risk, state: true, title: "partitions of broker %s are in sync in too few racks",
+		effect: "the loss of one more site can lose acknowledged records, or writes are refused",
+		fix:    "bring the brokers of the other racks back, or place replicas there",
+	},
+	{
+		kind: notice.RackRuleIgnored, severity: Risk, state: true, title: "weir.min.insync.racks is set only in the file of broker %s",
+		effect: "writes may be acknowledged within one rack",
+		fix:    "set it for the whole cluster",
+	},
+}
 
 // controllerRacks reads the racks of the voters, which only their own listeners tell.
 func (r *reader) controllerRacks(ctx context.Context) error {

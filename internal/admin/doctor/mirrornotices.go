@@ -2,7 +2,7 @@ package doctor
 
 import "weir/internal/base/notice"
 
-var siteNoticeRules = []noticeRule{
+var mirrorNoticeRules = []noticeRule{
 	{
 		kind: notice.MirrorSourceFailing, severity: Risk, title: "the link %s cannot fetch from its source",
 		effect: "its mirror topics fall behind, and a failover would lose what they lack",
@@ -41,15 +41,5 @@ var siteNoticeRules = []noticeRule{
 		kind: notice.MirrorWriteRefused, title: "a producer was refused by the mirror topic %s",
 		effect: "its records are not written",
 		fix:    "send it to the source or end the mirror; if the mirror has ended, restart the producer",
-	},
-	{
-		kind: notice.TooFewRacks, severity: Risk, state: true, title: "partitions of broker %s are in sync in too few racks",
-		effect: "the loss of one more site can lose acknowledged records, or writes are refused",
-		fix:    "bring the brokers of the other racks back, or place replicas there",
-	},
-	{
-		kind: notice.RackRuleIgnored, severity: Risk, state: true, title: "weir.min.insync.racks is set only in the file of broker %s",
-		effect: "writes may be acknowledged within one rack",
-		fix:    "set it for the whole cluster",
 	},
 }
