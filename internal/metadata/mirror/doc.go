@@ -4,16 +4,16 @@
 // The state is stored in cluster-wide broker configs whose keys begin with [Prefix], because Apache Kafka keeps those in its
 // snapshots (docs/internals/format/mirror.md). The image keeps them apart from the other configs, as a [Set].
 //
-//	keys.go    the keys and the limits
-//	link.go    Link, its selection of topics and groups, and its Source
-//	topic.go   Topic, its states and their order
-//	cuts.go    offsets for each partition of a topic
-//	configs.go  the topic configs that follow the source
-//	commit.go  how a link commits offsets
-//	set.go     Set, the parsed value of all keys
+//	keys.go      the keys and the limits
+//	link.go      Link, its selection of topics and groups, and its Source
+//	topic.go     Topic, its states and their order
+//	cuts.go      offsets for each partition of a topic
+//	configs.go   the topic configs that follow the source
+//	commit.go    how a link commits offsets
+//	set.go       Set, the parsed value of all keys
 //	proposal.go  what a request asks for
-//	change.go  the checks of a change against the stored state
-//	status.go  what brokers report
+//	change.go    the checks of a change against the stored state
+//	status.go    what brokers report
 //
 // Values that a Set returns are shared and never change. To change one, copy it with Next and send its Edits.
 package mirror
