@@ -75,8 +75,10 @@ func (b *Bench) assign(admin *kadm.Client, tp topic, brokers ...int32) {
 	})
 }
 
+const linkShare = "% of the link"
+
 func (b *Bench) putLinkShare(name string, bytes int64, seconds float64) {
-	b.put(figure{Name: name, Unit: "% of the link", More: true, limit: 75}, 100*float64(bytes)/seconds/siteRate)
+	b.put(figure{Name: name, Unit: linkShare, More: true, limit: 75}, 100*float64(bytes)/seconds/siteRate)
 }
 
 // longLinkFollowers also requires that the full link causes no verdict, election or change of an ISR.
@@ -96,6 +98,8 @@ func longLinkFollowers(b *Bench) {
 		deleteTopic(b.T, c.trio, tp)
 	}
 	b.put(figure{Name: "Slowest write to another topic meanwhile", Unit: "s"}, pause.Seconds())
+	seconds := timed(func() { b.check(c.Hosts.Stream(1, 2, b.backlogBytes())) })
+	b.put(figure{Name: "For comparison, one plain TCP stream", Unit: linkShare, More: true}, 100*float64(b.backlogBytes())/seconds/siteRate)
 	c.writers.verify(b.T, c.brokers)
 }
 

@@ -306,7 +306,7 @@ func siteWorkloads() []workload {
 	}, {
 		name: "site-followers", title: "Followers on a long link", prepare: eachRound(longLinkFollowers),
 		about: "A broker with default settings copies 0.6 GB from another site, timed from the reassignment until it is in sync. " +
-			"The benchmark fails if the full link causes an election, a fenced broker or a shrinking ISR.",
+			"The benchmark fails if the full link causes an election, a fenced broker or a shrinking ISR. One TCP stream then sends as much.",
 	}, {
 		name: "site-mirrors", title: "Mirrors on a long link", prepare: eachRound(longLinkMirrors),
 		about: "Three nodes with default settings mirror 0.6 GB from another site.",

@@ -3,6 +3,8 @@ package testnode
 import (
 	"bytes"
 	"fmt"
+	"io"
+	"net"
 	"net/netip"
 	"os"
 	"strconv"
@@ -161,4 +163,38 @@ func (s *Sites) deliver(l *longLink) {
 		time.Sleep(time.Until(p.due))  // this is the link's delay
 		_, _ = s.device.Write(p.bytes) // a packet that the kernel refuses is lost, as on any link
 	}
+}
+
+// Stream sends bytes from one host to another on a new TCP connection, and returns when all have arrived.
+func (h *Hosts) Stream(from, to int32, size int64) error {
+	var listener net.Listener
+	if err := within(h.name(from), func() (err error) {
+		listener, err = net.Listen("tcp", h.ip(from)+":0")
+		return err
+	}); err != nil {
+		return err
+	}
+	defer listener.Close()
+	var receiver net.Conn
+	if err := within(h.name(to), func() (err error) {
+		receiver, err = net.Dial("tcp", listener.Addr().String())
+		return err
+	}); err != nil {
+		return err
+	}
+	defer receiver.Close()
+	sender, err := listener.Accept()
+	if err != nil {
+		return err
+	}
+	go func() {
+		defer sender.Close()
+		for block := make([]byte, 1<<20); ; {
+			if _, err := sender.Write(block); err != nil { // the receiver has closed, or reports the failure
+				return
+			}
+		}
+	}()
+	_, err = io.CopyN(io.Discard, receiver, size)
+	return err
 }

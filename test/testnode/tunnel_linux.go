@@ -3,6 +3,7 @@ package testnode
 import (
 	"errors"
 	"os"
+	"runtime"
 
 	"golang.org/x/sys/unix"
 )
@@ -25,4 +26,28 @@ func openTunnel(name string) (*os.File, error) {
 		return nil, errors.Join(err, unix.Close(fd))
 	}
 	return os.NewFile(uintptr(fd), name), nil
+}
+
+// within calls f in a named network namespace. The sockets that f opens stay there.
+func within(namespace string, f func() error) error {
+	runtime.LockOSThread()
+	home, err := os.Open("/proc/thread-self/ns/net")
+	if err != nil {
+		runtime.UnlockOSThread()
+		return err
+	}
+	defer home.Close()
+	target, err := os.Open("/run/netns/" + namespace)
+	if err == nil {
+		err = errors.Join(unix.Setns(int(target.Fd()), unix.CLONE_NEWNET), target.Close())
+	}
+	if err == nil {
+		err = f()
+	}
+	// The thread must go on: the nodes that it has started would be killed with it.
+	if stuck := unix.Setns(int(home.Fd()), unix.CLONE_NEWNET); stuck != nil {
+		return errors.Join(err, stuck)
+	}
+	runtime.UnlockOSThread()
+	return err
 }

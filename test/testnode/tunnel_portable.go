@@ -8,3 +8,5 @@ import (
 )
 
 func openTunnel(string) (*os.File, error) { return nil, errors.ErrUnsupported }
+
+func within(string, func() error) error { return errors.ErrUnsupported }
