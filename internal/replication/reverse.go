@@ -165,7 +165,7 @@ func (m *Manager) dropRecords(d *drop, withoutCopy bool) error {
 	if err := r.Drop(from, whole); err != nil {
 		return err
 	}
-	notice.Report(m.o.Logger, notice.MirrorRecordsDropped, r.Topic(), "partition", r.ID(), "from", from, "to", end-1, "log_end", r.Log().LogEnd())
+	notice.Report(m.o.Logger, notice.MirrorRecordsDropped, r.Topic(), "partition", r.ID(), "from", min(from, end), "to", end-1, "log_end", r.Log().LogEnd())
 	return nil
 }
 

@@ -234,6 +234,19 @@ func TestReversalKeepsAllOfACompactedLog(t *testing.T) {
 	}
 }
 
+// Such a replica would win an unclean election against the emptied ones, and lack the values that dropped records had replaced.
+func TestReversalEmptiesACompactedLogThatIsBehind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := newEnv(t)
+		e.fill(topicSetting("a", "cleanup.policy", "compact"))
+		e.replay(withMirror(reversedAt(7), part(t1, 0, 1, 1, dirA, 1))...)
+		e.finishDrops()
+		if e.wantDropped(0, "", ""); !slices.Equal(e.copiesKept(), []string{"01234"}) {
+			t.Errorf("kept are %q", e.copiesKept())
+		}
+	})
+}
+
 func TestReversalDropsTheWholeBatchAtTheCut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newEnv(t)

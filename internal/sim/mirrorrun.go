@@ -264,7 +264,7 @@ func (l *ledger) removeDamagedLogs() {
 		if !w.set.Mirrored || log == nil || !l.notes(n).corrupt {
 			continue
 		}
-		if alone := n.id == p.Leader && len(p.ISR)+len(p.ELR) == 1; alone && log.HasSuspects() || n.id != p.Leader && l.mirror.holdsDropped(log) {
+		if alone := n.id == p.Leader && len(p.ISR)+len(p.ELR) == 1; alone && log.HasSuspects() || n.id != p.Leader && l.mirror.mustDrop(log) {
 			n.logger.Info("- operator removes a damaged log", "partition", l.t.name)
 			n.halt(false, time.Millisecond)
 			for _, v := range n.volumes {

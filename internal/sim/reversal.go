@@ -45,7 +45,12 @@ func (m *mirrored) holdsDropped(log *storage.Log) bool {
 
 // cannotKeep reports whether a stop is that of a later leader whose disk has kept it from making its copy.
 func (m *mirrored) cannotKeep(s mirror.Status, log *storage.Log) bool {
-	return s.Stop.Cause == mirror.Failed && m.holdsDropped(log) && m.l.w.hadDiskFaults()
+	return s.Stop.Cause == mirror.Failed && m.mustDrop(log) && m.l.w.hadDiskFaults()
+}
+
+// mustDrop is holdsDropped, and includes a compacted log that has stayed behind the cut. m may be nil.
+func (m *mirrored) mustDrop(log *storage.Log) bool {
+	return m.holdsDropped(log) || m.active() && m.start != nil && m.l.compacted && 0 < log.LogEnd() && log.LogEnd() < m.start.Offset
 }
 
 func (w *World) hadDiskFaults() bool {
@@ -72,9 +77,9 @@ func (m *mirrored) rewind(log *storage.Log) {
 		l.w.fail("%s: %v", l.t.name, err)
 	}
 	l.w.count.Reversals++
-	// The replicas of a compacted log empty it. One that was far behind then has the longest log, and may win an unclean election.
+	// The replicas of a compacted log empty it.
 	if o.LogEnd < min(m.start.Offset, l.end()) {
-		if l.w.count.Recopied++; !l.compacted || o.LogEnd > 0 && l.t.unclean == m.start.Epoch {
+		if l.w.count.Recopied++; !l.compacted || o.LogEnd > 0 {
 			l.w.fail("%s: a reversal from offset %d leaves the offsets %d to %d", l.t.name, m.start.Offset, o.LogStart, o.LogEnd)
 		}
 	}

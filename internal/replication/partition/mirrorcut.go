@@ -49,8 +49,8 @@ func (r *Replica) MirrorStart() (mirror.Cut, bool) {
 	return mirror.Cut{}, false
 }
 
-// MustDrop reports whether the log reaches beyond the mirror's start from before that was set. The replica must have no role,
-// or a follower's append could outdate the result.
+// MustDrop reports whether the log has records from before the mirror's start was set that have to go. The replica must have no
+// role, or a follower's append could outdate the result.
 func (r *Replica) MustDrop() bool {
 	start, ok := r.MirrorStart()
 	if !ok {
@@ -62,7 +62,9 @@ func (r *Replica) MustDrop() bool {
 		// Such a log may have taken its start from a leader of either history. A mirror's offsets can safely go back.
 		return log.LogEnd() > start.Offset && !r.Mirror().State.HasCuts()
 	}
-	return log.LogEnd() > start.Offset && epoch < start.Epoch
+	// A compacted log that ends earlier may be a part of a leader's, which had replaced older values with records beyond the start.
+	partial := log.LogEnd() < start.Offset && log.Config().CleanupCompact && !r.Mirror().State.HasCuts()
+	return (log.LogEnd() > start.Offset || partial) && epoch < start.Epoch
 }
 
 // Drop removes the records from an offset on, with the whole batch that holds it, or with whole all records. The replica must
