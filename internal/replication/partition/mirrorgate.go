@@ -91,6 +91,9 @@ func (r *Replica) admit(m *mirrored, w writer) error {
 	// The state after a marker does not show whose it is, so no transaction of a retired id may begin.
 	case w.control, w.transactional, known && (!hasData || isMirrored(log, last.LastOffset, cut)):
 		return &RetiredProducerError{r.topic, w.id}
+	// Followers may know of an open transaction in deleted records, and would refuse the batch for good.
+	case !known && log.LogStart() > 0:
+		return &RetiredProducerError{r.topic, w.id}
 	}
 	return nil
 }

@@ -121,6 +121,24 @@ func TestRetiredIDsAreFencedAfterTheEnd(t *testing.T) {
 	}
 }
 
+func TestUnknownRetiredIDIsFencedOnceRecordsAreDeleted(t *testing.T) {
+	e := newMirror(t, nil)
+	e.copy(t, produced(0, 5, 0, 0, false))
+	e.enter(mirror.Ended)
+	if _, err := e.write(produced(0, 7, 0, 0, false)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := e.Log().SetLogStart(e.Log().SetHighWatermark(1)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := e.write(produced(0, 8, 0, 0, false)); !errors.As(err, new(*RetiredProducerError)) {
+		t.Errorf("an unknown id: %v", err)
+	}
+	if _, err := e.write(produced(0, 7, 0, 1, false)); err != nil {
+		t.Errorf("an id that has written since the end: %v", err)
+	}
+}
+
 func TestMirroredBatchIsNeverTheOriginalOfARetiredID(t *testing.T) {
 	e := newMirror(t, nil)
 	e.copy(t, produced(0, 5, 0, 1, false))
