@@ -19,7 +19,7 @@ func (r *runner) readACLs(ctx context.Context, kind kmsg.ACLResourceType) (*kmsg
 	req := kmsg.NewPtrDescribeACLsRequest()
 	req.ResourceType, req.ResourcePatternType = kind, kmsg.ACLResourcePatternTypeAny
 	req.Operation, req.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
-	return ask[*kmsg.DescribeACLsResponse](ctx, r, source.AnyBroker, req)
+	return callSource[*kmsg.DescribeACLsResponse](ctx, r, source.AnyBroker, req)
 }
 
 func (r *runner) copyACLs(ctx context.Context, x *round) error {
@@ -45,7 +45,7 @@ func (r *runner) copyACLs(ctx context.Context, x *round) error {
 		} else {
 			r.listAt = now.Add(resendRounds * r.o.Interval)
 		}
-		img, err := r.confirm(ctx, x)
+		img, err := r.currentImage(ctx, x)
 		if err != nil {
 			return err
 		}
@@ -54,7 +54,7 @@ func (r *runner) copyACLs(ctx context.Context, x *round) error {
 		}
 		p = r.compareACLs(img, x, entries)
 	}
-	r.next.ACLs.Count, r.next.skippedACLs = p.Count, shown(p.Skipped)
+	r.next.ACLs.Count, r.next.skippedACLs = p.Count, sanitize(p.Skipped)
 	failed.add(r.applyACLs(ctx, p))
 	return failed.err()
 }
@@ -90,7 +90,7 @@ func (r *runner) addACLs(ctx context.Context, all []acl.Entry, failed *failures)
 				Principal: e.Principal, Host: e.Host, Operation: e.Operation, PermissionType: e.Permission,
 			})
 		}
-		res, err := call[*kmsg.CreateACLsResponse](ctx, r, r.o.Controller, req)
+		res, err := callLocal[*kmsg.CreateACLsResponse](ctx, r, r.o.Controller, req)
 		if failed.add(err); err != nil {
 			return
 		}
@@ -109,7 +109,7 @@ func (r *runner) removeACLs(ctx context.Context, all []acl.Entry, failed *failur
 				Principal: &e.Principal, Host: &e.Host, Operation: e.Operation, PermissionType: e.Permission,
 			})
 		}
-		res, err := call[*kmsg.DeleteACLsResponse](ctx, r, r.o.Controller, req)
+		res, err := callLocal[*kmsg.DeleteACLsResponse](ctx, r, r.o.Controller, req)
 		if failed.add(err); err != nil {
 			return
 		}

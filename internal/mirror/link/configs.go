@@ -30,7 +30,7 @@ func (r *runner) readConfigs(ctx context.Context, topics []string) (sourceConfig
 			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t, ConfigNames: names,
 		})
 	}
-	res, err := ask[*kmsg.DescribeConfigsResponse](ctx, r, source.AnyBroker, req)
+	res, err := callSource[*kmsg.DescribeConfigsResponse](ctx, r, source.AnyBroker, req)
 	if err != nil {
 		return sourceConfigs{}, err
 	}
@@ -83,7 +83,7 @@ func (r *runner) copyConfigs(ctx context.Context, x *round) error {
 		failed.add(err)
 		failed.add(r.alterTopics(ctx, x, changed, edits))
 	}
-	r.next.Configs.Count, r.next.deniedMirrors, r.next.skippedConfigs = len(x.topics.Copying), shown(denied), shown(skipped)
+	r.next.Configs.Count, r.next.deniedMirrors, r.next.skippedConfigs = len(x.topics.Copying), sanitize(denied), sanitize(skipped)
 	return failed.err()
 }
 
@@ -131,7 +131,7 @@ func (r *runner) alterTopics(ctx context.Context, x *round, mirrors []plan.Mirro
 	if err != nil || len(mirrors) == 0 {
 		return err
 	}
-	img, err := r.confirm(ctx, x)
+	img, err := r.currentImage(ctx, x)
 	if err != nil {
 		return err
 	}
@@ -144,7 +144,7 @@ func (r *runner) alterTopics(ctx context.Context, x *round, mirrors []plan.Mirro
 	if len(req.Resources) == 0 {
 		return nil
 	}
-	res, err := call[*kmsg.IncrementalAlterConfigsResponse](ctx, r, r.o.Controller, req)
+	res, err := callLocal[*kmsg.IncrementalAlterConfigsResponse](ctx, r, r.o.Controller, req)
 	if err != nil {
 		return err
 	}

@@ -109,7 +109,7 @@ func (r *runner) copyOffsets(ctx context.Context, x *round, pass plan.Pass) erro
 		}
 	}
 	active = slices.Compact(active)
-	r.next.Groups.Count, r.next.ActiveGroups = len(r.groups.committed)-len(active), shown(active)
+	r.next.Groups.Count, r.next.ActiveGroups = len(r.groups.committed)-len(active), sanitize(active)
 	return failed.err()
 }
 
@@ -199,7 +199,7 @@ func (r *runner) sendCommit(ctx context.Context, x *round, lane int, c commit, u
 	case broker == image.NoLeader:
 		return kerr.CoordinatorNotAvailable
 	}
-	res, err := call[*kmsg.OffsetCommitResponse](ctx, r, r.nodeOn(lane, broker), plan.CommitRequest(x.img, c.group, c.offsets))
+	res, err := callLocal[*kmsg.OffsetCommitResponse](ctx, r, r.nodeOn(lane, broker), plan.CommitRequest(x.img, c.group, c.offsets))
 	if err != nil {
 		unreachable[broker] = true
 		return err
@@ -233,7 +233,7 @@ func coordinatorOf(img *image.Image, group string) (broker int32, exists bool) {
 // createOffsetsTopic looks for a coordinator as a consumer would, which makes the broker create the topic.
 func (r *runner) createOffsetsTopic(ctx context.Context, lane int, group string) error {
 	req := &kmsg.FindCoordinatorRequest{CoordinatorKeys: []string{group}}
-	res, err := call[*kmsg.FindCoordinatorResponse](ctx, r, r.nodeOn(lane, r.o.NodeID), req)
+	res, err := callLocal[*kmsg.FindCoordinatorResponse](ctx, r, r.nodeOn(lane, r.o.NodeID), req)
 	if err != nil {
 		return err
 	}

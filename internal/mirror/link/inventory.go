@@ -64,7 +64,7 @@ func eachLeader(img *image.Image, topic string, f func(broker int32) error) erro
 }
 
 func (r *runner) listLocalGroups(ctx context.Context, broker int32) (out []plan.LocalGroup, err error) {
-	listed, err := call[*kmsg.ListGroupsResponse](ctx, r, r.node(broker), kmsg.NewPtrListGroupsRequest())
+	listed, err := callLocal[*kmsg.ListGroupsResponse](ctx, r, r.node(broker), kmsg.NewPtrListGroupsRequest())
 	if err != nil {
 		return nil, err
 	}
@@ -78,7 +78,7 @@ func (r *runner) listLocalGroups(ctx context.Context, broker int32) (out []plan.
 		}
 	}
 	for some := range slices.Chunk(names, groupsPerRequest) {
-		res, err := call[*kmsg.OffsetFetchResponse](ctx, r, r.node(broker), offsetsRequest(some, false))
+		res, err := callLocal[*kmsg.OffsetFetchResponse](ctx, r, r.node(broker), offsetsRequest(some, false))
 		if err != nil {
 			return nil, err
 		}
@@ -97,7 +97,7 @@ func (r *runner) listLocalGroups(ctx context.Context, broker int32) (out []plan.
 }
 
 func (r *runner) listTransactionalIDs(ctx context.Context, broker int32) (ids []string, err error) {
-	probe, err := call[*kmsg.DescribeTransactionsResponse](ctx, r, r.node(broker), &kmsg.DescribeTransactionsRequest{TransactionalIDs: []string{probeName}})
+	probe, err := callLocal[*kmsg.DescribeTransactionsResponse](ctx, r, r.node(broker), &kmsg.DescribeTransactionsRequest{TransactionalIDs: []string{probeName}})
 	if err != nil {
 		return nil, err
 	}
@@ -106,7 +106,7 @@ func (r *runner) listTransactionalIDs(ctx context.Context, broker int32) (ids []
 			return nil, kerr.TransactionalIDAuthorizationFailed
 		}
 	}
-	res, err := call[*kmsg.ListTransactionsResponse](ctx, r, r.node(broker), kmsg.NewPtrListTransactionsRequest())
+	res, err := callLocal[*kmsg.ListTransactionsResponse](ctx, r, r.node(broker), kmsg.NewPtrListTransactionsRequest())
 	if err != nil {
 		return nil, err
 	}

@@ -21,8 +21,8 @@ import (
 // topicsPerRequest bounds the size of requests and responses.
 const topicsPerRequest = 200
 
-// call sends req to the controller or a broker of this cluster, at the newest version unless it has one.
-func call[R kmsg.Response](ctx context.Context, r *runner, to Controller, req kmsg.Request) (res R, err error) {
+// callLocal sends req to the controller or a broker of this cluster, at the newest version unless it has one.
+func callLocal[R kmsg.Response](ctx context.Context, r *runner, to Controller, req kmsg.Request) (res R, err error) {
 	ctx, cancel := clock.WithTimeout(ctx, r.o.Clock, r.o.Timeout)
 	defer cancel()
 	if req.GetVersion() == 0 {
@@ -48,8 +48,8 @@ func (r *runner) nodeOn(lane int, id int32) Controller {
 	return r.lanes[lane][id]
 }
 
-// confirm returns an image with all that the controller has committed, if the link is unchanged there and this broker still runs it.
-func (r *runner) confirm(ctx context.Context, x *round) (*image.Image, error) {
+// currentImage returns an image with all that the controller has committed, if the link is unchanged there and this broker still runs it.
+func (r *runner) currentImage(ctx context.Context, x *round) (*image.Image, error) {
 	ctx, cancel := clock.WithTimeout(ctx, r.o.Clock, r.o.Timeout)
 	defer cancel()
 	if err := r.o.CatchUp(ctx); err != nil {
@@ -66,7 +66,7 @@ func (r *runner) confirm(ctx context.Context, x *round) (*image.Image, error) {
 func (r *runner) editState(ctx context.Context, edits []mirror.Edit) error {
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	req.Resources = append(req.Resources, mirror.AlterResource(kmsg.ConfigResourceTypeBroker, "", edits))
-	res, err := call[*kmsg.IncrementalAlterConfigsResponse](ctx, r, r.o.Controller, req)
+	res, err := callLocal[*kmsg.IncrementalAlterConfigsResponse](ctx, r, r.o.Controller, req)
 	if err != nil {
 		return err
 	}
@@ -96,7 +96,7 @@ func (r *runner) readStatuses(ctx context.Context, mirrors []plan.Mirror) (map[s
 	out := map[string][]mirror.Status{}
 	for _, leader := range slices.Sorted(maps.Keys(byLeader)) {
 		for rows := range slices.Chunk(byLeader[leader], topicsPerRequest) {
-			res, err := call[*kmsg.DescribeConfigsResponse](ctx, r, r.node(leader), &kmsg.DescribeConfigsRequest{Resources: rows})
+			res, err := callLocal[*kmsg.DescribeConfigsResponse](ctx, r, r.node(leader), &kmsg.DescribeConfigsRequest{Resources: rows})
 			if err != nil {
 				failed.add(fmt.Errorf("broker %d: %w", leader, err))
 				break

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/wake"
 	"weir/internal/config"
 	"weir/internal/coordinator"
 	"weir/internal/metadata/image"
@@ -73,7 +74,7 @@ type Manager struct {
 func New(o Options) *Manager {
 	o.Interval, o.RetryInterval = cmp.Or(o.Interval, 2*time.Second), cmp.Or(o.RetryInterval, 100*time.Millisecond)
 	o.Timeout = cmp.Or(o.Timeout, 15*time.Second)
-	return &Manager{o: o}
+	return &Manager{o: o, runners: map[string]*runner{}}
 }
 
 // Apply starts, wakes and ends the tasks of links. It does not wait.
@@ -97,12 +98,9 @@ func (m *Manager) Apply(img *image.Image, d *image.Delta) {
 	for l := range set.Links() {
 		if r := m.runners[l.Name]; r != nil {
 			if r.link = l; changed {
-				r.wakeUp()
+				wake.Signal(r.wake)
 			}
 		} else if brokerOf(img, l.Name) == m.o.NodeID {
-			if m.runners == nil {
-				m.runners = map[string]*runner{}
-			}
 			m.runners[l.Name] = startRunner(&m.o, l)
 		}
 	}

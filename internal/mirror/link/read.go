@@ -32,8 +32,8 @@ const (
 	shareProtocol = "share"
 )
 
-// ask sends req to a broker of the source.
-func ask[R kmsg.Response](ctx context.Context, r *runner, broker int32, req kmsg.Request) (res R, err error) {
+// callSource sends req to a broker of the source.
+func callSource[R kmsg.Response](ctx context.Context, r *runner, broker int32, req kmsg.Request) (res R, err error) {
 	got, err := r.client.Do(ctx, broker, req)
 	if err != nil {
 		return res, sourceError{fmt.Errorf("%s at the source: %w", kmsg.NameForKey(req.Key()), err)}
@@ -59,7 +59,7 @@ func (r *runner) listGroups(ctx context.Context, x *round, failed *failures) map
 	brokers := r.client.Brokers()
 	responses, errs := make([]*kmsg.ListGroupsResponse, len(brokers)), make([]error, len(brokers))
 	clock.All(r.o.Clock, len(brokers), concurrency, func(i int) {
-		responses[i], errs[i] = ask[*kmsg.ListGroupsResponse](ctx, r, brokers[i], kmsg.NewPtrListGroupsRequest())
+		responses[i], errs[i] = callSource[*kmsg.ListGroupsResponse](ctx, r, brokers[i], kmsg.NewPtrListGroupsRequest())
 	})
 	for i, broker := range brokers {
 		res, err := responses[i], errs[i]
@@ -81,7 +81,7 @@ func (r *runner) listGroups(ctx context.Context, x *round, failed *failures) map
 		}
 	}
 	slices.Sort(shareGroups)
-	r.next.ShareGroups = shown(slices.Compact(shareGroups))
+	r.next.ShareGroups = sanitize(slices.Compact(shareGroups))
 	if r.groups.offsetsOffline {
 		failed.add(errors.New("a partition of the source's " + groups.OffsetsTopic + " has no leader"))
 	}
@@ -107,7 +107,7 @@ func (r *runner) findGroups(ctx context.Context, x *round, failed *failures) map
 			continue
 		}
 		req := &kmsg.FindCoordinatorRequest{Version: lastFindOfOne, CoordinatorKey: name}
-		res, err := ask[*kmsg.FindCoordinatorResponse](ctx, r, source.AnyBroker, req)
+		res, err := callSource[*kmsg.FindCoordinatorResponse](ctx, r, source.AnyBroker, req)
 		switch {
 		case err != nil:
 			failed.add(err)
@@ -204,7 +204,7 @@ func offsetsRequest(names []string, stable bool) *kmsg.OffsetFetchRequest {
 
 // fetchOffsets returns a row for each of the first names: all of them, or one if the source is older than Kafka 3.0.
 func (r *runner) fetchOffsets(ctx context.Context, broker int32, names []string, stable bool) ([]kmsg.OffsetFetchResponseGroup, error) {
-	res, err := ask[*kmsg.OffsetFetchResponse](ctx, r, broker, offsetsRequest(names, stable))
+	res, err := callSource[*kmsg.OffsetFetchResponse](ctx, r, broker, offsetsRequest(names, stable))
 	if err != nil {
 		return nil, err
 	}
@@ -255,7 +255,7 @@ func (r *runner) readOverrun(ctx context.Context, final []plan.Mirror) (map[uuid
 	}
 	overrun := map[uuid.UUID]int64{}
 	for _, leader := range slices.Sorted(maps.Keys(requests)) {
-		res, err := ask[*kmsg.ListOffsetsResponse](ctx, r, leader, requests[leader])
+		res, err := callSource[*kmsg.ListOffsetsResponse](ctx, r, leader, requests[leader])
 		if err != nil {
 			return nil, err
 		}

@@ -22,9 +22,9 @@ import (
 const (
 	// slowRounds is how many intervals lie between two copies of configs and ACLs, unless a state changes.
 	slowRounds = 5
-	// restFactor keeps a large link from loading the source: it rests this many times as long as its last round took, up to maxRest
+	// pauseFactor keeps a large link from loading the source: it pauses this many times as long as its last round took, up to maxPause
 	// intervals.
-	restFactor, maxRest = 4, 15
+	pauseFactor, maxPause = 4, 15
 	// maxNames bounds each list in a status.
 	maxNames = 100
 )
@@ -88,13 +88,6 @@ func (r *runner) serves(l *mirror.Link) bool {
 	return l.Source == old.Source && l.Counter >= old.Counter && (old.SourceClusterID == "" || l.SourceClusterID == old.SourceClusterID)
 }
 
-func (r *runner) wakeUp() {
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
-}
-
 func (r *runner) hasEnded() bool {
 	select {
 	case <-r.ended:
@@ -118,10 +111,10 @@ func (r *runner) run(ctx context.Context, first *mirror.Link) {
 		}
 		pause := r.o.Interval
 		if r.next.Problem.Cause == "" { // otherwise the time went on waiting for the source
-			pause = max(pause, min(restFactor*r.o.Clock.Now().Sub(began), maxRest*r.o.Interval))
+			pause = max(pause, min(pauseFactor*r.o.Clock.Now().Sub(began), maxPause*r.o.Interval))
 		}
 		if x.unfinished {
-			pause, retry = min(retry, pause), min(2*retry, maxRest*r.o.Interval)
+			pause, retry = min(retry, pause), min(2*retry, maxPause*r.o.Interval)
 		} else {
 			retry = r.o.RetryInterval
 		}
@@ -173,7 +166,7 @@ func (r *runner) runRound(ctx context.Context, x *round) {
 		x.unfinished = true
 		return
 	}
-	r.finish(x, &s.Topics, &s.topics, r.copyTopics(ctx, x))
+	r.recordStep(x, &s.Topics, &s.topics, r.copyTopics(ctx, x))
 	if now := r.o.Clock.Now(); !now.Before(r.slowAt) || r.slowSet != x.img.Mirrors() {
 		r.slowAt, r.slowSet = now.Add(slowRounds*r.o.Interval), x.img.Mirrors()
 		r.runSlowStep(ctx, x, &s.Configs, &s.configs, r.copyConfigs)
@@ -181,7 +174,7 @@ func (r *runner) runRound(ctx context.Context, x *round) {
 	}
 	r.markDrainable(x)
 	r.publish()
-	r.finish(x, &s.Groups, &s.groups, r.copyGroups(ctx, x))
+	r.recordStep(x, &s.Groups, &s.groups, r.copyGroups(ctx, x))
 	r.publish()
 }
 
@@ -190,7 +183,7 @@ func (r *runner) runSlowStep(ctx context.Context, x *round, p *mirror.Progress, 
 	err := step(ctx, x)
 	if err != nil && !errors.Is(err, errAgain) && p.Problem.Cause != "" {
 		p.Problem = problemOf(err)
-	} else if r.finish(x, p, at, err); err != nil {
+	} else if r.recordStep(x, p, at, err); err != nil {
 		r.slowAt = time.Time{}
 	}
 }
@@ -211,8 +204,8 @@ func isFinished(img *image.Image, l *mirror.Link) bool {
 // errAgain ends a step that the next round will complete, and is no failure.
 var errAgain = errors.New("the state has changed")
 
-// finish records the result of one step.
-func (r *runner) finish(x *round, p *mirror.Progress, at *time.Time, err error) {
+// recordStep records the result of one step.
+func (r *runner) recordStep(x *round, p *mirror.Progress, at *time.Time, err error) {
 	switch {
 	case err == nil:
 		p.Problem, *at = mirror.Problem{}, r.o.Clock.Now()
@@ -279,8 +272,8 @@ func (r *runner) status() mirror.LinkStatus {
 	return s
 }
 
-// shown returns the first of some texts from the source, in a form that is safe to show.
-func shown(texts []string) (out []string) {
+// sanitize returns the first of some texts from the source, in a form that is safe to show.
+func sanitize(texts []string) (out []string) {
 	for _, text := range texts[:min(len(texts), maxNames)] {
 		out = append(out, source.Text(text))
 	}

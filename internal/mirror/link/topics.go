@@ -49,7 +49,7 @@ func (r *runner) readTopics(ctx context.Context, x *round) error {
 
 func (r *runner) copyTopics(ctx context.Context, x *round) error {
 	s, p := &r.next, &x.topics
-	s.Matched, s.Topics.Count, s.Conflicts = p.Matched, len(p.Copying), shown(p.Conflicts)
+	s.Matched, s.Topics.Count, s.Conflicts = p.Matched, len(p.Copying), sanitize(p.Conflicts)
 	r.reportConflicts(s.Conflicts)
 	var failed failures
 	failed.add(r.createTopics(ctx, x))
@@ -94,7 +94,7 @@ func (r *runner) createTopics(ctx context.Context, x *round) error {
 		}
 		r.sendCreate(ctx, rows, &failed)
 	}
-	r.next.deniedNew = shown(denied)
+	r.next.deniedNew = sanitize(denied)
 	return failed.err()
 }
 
@@ -114,7 +114,7 @@ func (r *runner) sendCreate(ctx context.Context, rows []kmsg.CreateTopicsRequest
 		return
 	}
 	req := &kmsg.CreateTopicsRequest{Topics: rows, TimeoutMillis: int32(r.o.Timeout.Milliseconds())}
-	res, err := call[*kmsg.CreateTopicsResponse](ctx, r, r.o.Controller, req)
+	res, err := callLocal[*kmsg.CreateTopicsResponse](ctx, r, r.o.Controller, req)
 	if failed.add(err); err != nil {
 		return
 	}

@@ -42,7 +42,7 @@ type Topics struct {
 func CompareTopics(img *image.Image, l *mirror.Link, source []kmsg.MetadataResponseTopic) Topics {
 	var p Topics
 	set, found := img.Mirrors(), map[uuid.UUID]bool{}
-	for _, s := range usable(source) {
+	for _, s := range usableTopics(source) {
 		name := *s.Topic
 		t, exists := img.Topic(name)
 		var state *mirror.Topic
@@ -71,7 +71,7 @@ func CompareTopics(img *image.Image, l *mirror.Link, source []kmsg.MetadataRespo
 		}
 	}
 	for state := range set.Topics() {
-		if t, ok := img.TopicByID(state.ID); ok && belongs(state, l) && WaitsForLink(state) && !found[t.ID] {
+		if t, ok := img.TopicByID(state.ID); ok && belongs(state, l) && waitsForLink(state) && !found[t.ID] {
 			p.Absent = append(p.Absent, t.Name)
 		}
 	}
@@ -79,8 +79,8 @@ func CompareTopics(img *image.Image, l *mirror.Link, source []kmsg.MetadataRespo
 	return p
 }
 
-// usable returns each name once, without the topics that the source is creating or keeps for itself.
-func usable(source []kmsg.MetadataResponseTopic) []*kmsg.MetadataResponseTopic {
+// usableTopics returns each name once, without the topics that the source is creating or keeps for itself.
+func usableTopics(source []kmsg.MetadataResponseTopic) []*kmsg.MetadataResponseTopic {
 	var out []*kmsg.MetadataResponseTopic
 	for i := range source {
 		if s := &source[i]; s.Topic != nil && s.ErrorCode == 0 && !s.IsInternal && len(s.Partitions) > 0 {
@@ -101,8 +101,8 @@ func SameTopic(t *mirror.Topic, s *kmsg.MetadataResponseTopic) bool {
 	return t.SourceID.IsZero() || s.TopicID == uuid.Zero || s.TopicID == t.SourceID
 }
 
-// WaitsForLink reports whether a promotion cannot continue before the link reports the topic as synced.
-func WaitsForLink(t *mirror.Topic) bool {
+// waitsForLink reports whether a promotion cannot continue before the link reports the topic as synced.
+func waitsForLink(t *mirror.Topic) bool {
 	return t.State == mirror.Draining || t.State == mirror.Syncing
 }
 
