@@ -9,7 +9,8 @@
 // have no such check, so they are sent only after the broker has caught up with the controller, and the next round corrects them.
 //
 //	manager.go    which links this broker runs
-//	runner.go     the rounds of one link, and its status
+//	runner.go     the rounds of one link
+//	status.go     its status and notices
 //	topics.go     topics and partitions
 //	configs.go    topic configs
 //	groups.go     the groups' offsets in this cluster

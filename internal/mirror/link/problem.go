@@ -11,6 +11,9 @@ import (
 	"weir/internal/mirror/source"
 )
 
+// errAgain ends a step that the next round will complete, and is no failure.
+var errAgain = errors.New("the state has changed")
+
 // sourceError is a failure of the source, or of the way to it.
 type sourceError struct{ error }
 

@@ -25,8 +25,6 @@ const (
 	// pauseFactor keeps a large link from loading the source: it pauses this many times as long as its last round took, up to maxPause
 	// intervals.
 	pauseFactor, maxPause = 4, 15
-	// maxNames bounds each list in a status.
-	maxNames = 100
 )
 
 // runner runs one link with one source.
@@ -52,14 +50,6 @@ type runner struct {
 
 	mu        sync.Mutex
 	published report
-}
-
-// report is a LinkStatus with times in place of ages. Its lists and maps are replaced, never changed.
-type report struct {
-	mirror.LinkStatus
-	contact, topics, configs, groups, acls     time.Time
-	skippedGroups, skippedConfigs, skippedACLs []string
-	deniedNew, deniedMirrors                   []string
 }
 
 // round is what one round works from.
@@ -201,9 +191,6 @@ func isFinished(img *image.Image, l *mirror.Link) bool {
 	return true
 }
 
-// errAgain ends a step that the next round will complete, and is no failure.
-var errAgain = errors.New("the state has changed")
-
 // recordStep records the result of one step.
 func (r *runner) recordStep(x *round, p *mirror.Progress, at *time.Time, err error) {
 	switch {
@@ -244,62 +231,4 @@ func (r *runner) markDrainable(x *round) {
 		}
 	}
 	r.next.Synced, r.next.Overrun = synced, overrun
-}
-
-func (r *runner) publish() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.published = r.next
-}
-
-func (r *runner) status() mirror.LinkStatus {
-	r.mu.Lock()
-	p := r.published
-	r.mu.Unlock()
-	now := r.o.Clock.Now()
-	age := func(t time.Time) int64 {
-		if t.IsZero() {
-			return -1
-		}
-		return now.Sub(t).Milliseconds()
-	}
-	s := p.LinkStatus
-	s.ContactAgeMs, s.Topics.AgeMs, s.Configs.AgeMs = age(p.contact), age(p.topics), age(p.configs)
-	s.Groups.AgeMs, s.ACLs.AgeMs = age(p.groups), age(p.acls)
-	s.Skipped = slices.Concat(p.skippedGroups, p.skippedConfigs, p.skippedACLs)
-	s.Denied = slices.Concat(p.deniedNew, p.deniedMirrors)
-	s.Skipped, s.Denied = s.Skipped[:min(len(s.Skipped), maxNames)], s.Denied[:min(len(s.Denied), maxNames)]
-	return s
-}
-
-// sanitize returns the first of some texts from the source, in a form that is safe to show.
-func sanitize(texts []string) (out []string) {
-	for _, text := range texts[:min(len(texts), maxNames)] {
-		out = append(out, source.Text(text))
-	}
-	return out
-}
-
-func (r *runner) reportProblems(ctx context.Context) {
-	if p := r.next.FirstProblem(); p.Cause != "" && ctx.Err() == nil {
-		notice.Report(r.o.Logger, notice.MirrorLinkFailing, r.name, "cause", string(p.Cause), "err", p.Message)
-		return
-	}
-	notice.Forget(r.o.Logger, notice.MirrorLinkFailing, r.name)
-}
-
-func (r *runner) reportConflicts(names []string) {
-	for _, name := range r.conflicts {
-		if !slices.Contains(names, name) {
-			notice.Forget(r.o.Logger, notice.MirrorTopicConflict, name)
-		}
-	}
-	for _, name := range names {
-		if slices.Contains(r.conflicts, name) {
-			notice.Remember(r.o.Logger, notice.MirrorTopicConflict, name, "link", r.name)
-		} else {
-			notice.Report(r.o.Logger, notice.MirrorTopicConflict, name, "link", r.name)
-		}
-	}
-	r.conflicts = names
 }
