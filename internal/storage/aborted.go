@@ -45,6 +45,7 @@ type txnScan struct {
 	open       map[int64]int64 // first offset by producer
 	ended      []txnSpan       // in order
 	stable     indexEntry      // of the entries below from, the one with the highest stable offset
+	deleted    int64           // batches below it open no transaction, because it may have ended without a marker
 }
 
 // add takes the next batch.
@@ -56,7 +57,7 @@ func (t *txnScan) add(e batch.Entry, seg *segment.Segment) {
 	}
 	if b.IsControl() {
 		t.addMarker(b, seg)
-	} else if _, open := t.open[b.ProducerID()]; !open {
+	} else if _, open := t.open[b.ProducerID()]; !open && t.next > t.deleted {
 		if t.open == nil {
 			t.open = map[int64]int64{}
 		}

@@ -68,6 +68,7 @@ type Log struct {
 	repairs       atomic.Int64          // see Repairs
 	suspendedAt   atomic.Pointer[int64] // see producersSuspendedAt
 	headStateLost atomic.Bool           // see headstate.go
+	mirroredEnd   atomic.Int64          // see SetMirroredEnd; written under mu
 	// recoveredEpoch is the highest epoch that recovery found in a batch but not in the epoch file. It is fixed after Open.
 	recoveredEpoch epoch.Entry
 
@@ -188,6 +189,7 @@ func (l *Log) publishLocked() {
 // below the log start.
 func (l *Log) updateUnstableLocked() {
 	v := &l.mu.view
+	l.mu.producers.EndBelow(l.deletedMirroredEnd(v))
 	v.unstable = -1
 	if o, ok := l.mu.producers.FirstUnstable(); ok {
 		v.unstable = max(o, v.logStart)

@@ -72,6 +72,9 @@ func (r *Replica) following(leaderEpoch int32, f func(*storage.Log) error) (at P
 // Both offsets are also taken if the records do not fit, since a higher log start is what frees a follower's disk.
 func (r *Replica) AppendAsFollower(q FollowerAppend) (Place, error) {
 	return r.following(q.LeaderEpoch, func(log *storage.Log) error {
+		if err := r.followDeletedTransactions(log, q); err != nil {
+			return err
+		}
 		if r.mayLackDeletions(log, q) {
 			return r.refetchStale(log, q)
 		}
@@ -87,18 +90,24 @@ func (r *Replica) AppendAsFollower(q FollowerAppend) (Place, error) {
 		} else if !storage.Transient(err) {
 			return err
 		}
-		before := log.Offsets()
-		if hw := min(q.HighWatermark, before.LogEnd); hw > before.HighWatermark {
-			log.SetHighWatermark(hw)
-		}
-		if start := min(logStart, log.HighWatermark()); start > before.LogStart {
-			if err := log.RequestLogStart(start); err != nil {
-				return err
-			}
+		if err := followOffsets(log, q.HighWatermark, logStart); err != nil {
+			return err
 		}
 		r.notify(Readable)
 		return err
 	})
+}
+
+// followOffsets takes over a high watermark and requests a log start, as far as the log reaches.
+func followOffsets(log *storage.Log, highWatermark, logStart int64) error {
+	before := log.Offsets()
+	if hw := min(highWatermark, before.LogEnd); hw > before.HighWatermark {
+		log.SetHighWatermark(hw)
+	}
+	if start := min(logStart, log.HighWatermark()); start > before.LogStart {
+		return log.RequestLogStart(start)
+	}
+	return nil
 }
 
 // startsInsideBatch reports whether an append failed because the log ends inside the batch and holds nothing at or above

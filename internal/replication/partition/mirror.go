@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -51,6 +52,19 @@ func (r *Replica) SetMirror(t *mirror.Topic) {
 	default:
 		r.mirror.Store(&mirrored{t, was.shared})
 	}
+	r.Log().SetMirroredEnd(r.mirroredEnd())
+}
+
+// mirroredEnd returns the offset from which no record is a copy.
+func (r *Replica) mirroredEnd() int64 {
+	switch t := r.Mirror(); {
+	case t == nil:
+		return 0
+	case t.State.HasCuts():
+		cut, _ := r.cutOf(t.Cuts)
+		return cut.Offset
+	}
+	return math.MaxInt64
 }
 
 // Mirror returns the state that SetMirror took last.

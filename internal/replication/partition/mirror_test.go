@@ -240,7 +240,7 @@ func TestSkippedOffsetsEndOpenTransactions(t *testing.T) {
 		t.Fatal(err)
 	}
 	e.copy(t, stored(2, 0, 1, "a"))
-	if o := e.Log().Offsets(); o.LogStart != 2 || o.LastStable != 3 {
+	if o := e.Log().Offsets(); o.LogStart != 1 || o.LastStable != 3 {
 		t.Errorf("%+v", o)
 	}
 }

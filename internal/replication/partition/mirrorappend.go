@@ -222,8 +222,9 @@ func (w *mirrorWriter) flush() error {
 
 // SkipTo moves the log end up to the source's log start. The errors are those of AppendMirrored.
 //
-// An empty batch covers the way, so that the new end is committed like any other. If one batch cannot, or a transaction is open
-// whose marker may have been deleted, the log starts over there. That removes only records that the source has deleted.
+// Empty batches cover the way, so that the new end is committed like any other, and the next leader can take it back. If a
+// transaction is open, whose marker may have been deleted, the log's records are deleted first, which ends it. The log starts over
+// only where neither helps. Both remove only records that the source has deleted.
 func (r *Replica) SkipTo(epoch int32, start int64) error {
 	return r.mirroring(epoch, copies, func(log *storage.Log, m *mirrored) error {
 		if start <= log.LogEnd() {
@@ -235,7 +236,14 @@ func (r *Replica) SkipTo(epoch int32, start int64) error {
 		if err := r.enough(); err != nil {
 			return err
 		}
-		if start-log.LogEnd() <= batch.MaxSpan && !hasOpenTransaction(log.Offsets()) {
+		if err := deleteOpenTransactions(log); err != nil {
+			return err
+		}
+		limit := maxGap
+		if log.LogEnd() == 0 { // a restart costs nothing, and saves segments
+			limit = batch.MaxSpan
+		}
+		if start-log.LogEnd() <= limit && !hasOpenTransaction(log.Offsets()) {
 			w := r.newMirrorWriter(log, m, epoch)
 			if err := w.fill(start); err != nil {
 				return err
@@ -250,6 +258,21 @@ func (r *Replica) SkipTo(epoch int32, start int64) error {
 		logOwner{r}.AnnounceLogStart()
 		return nil
 	})
+}
+
+var errUncommitted = errors.New("a gap cannot be skipped until the followers have the records before it")
+
+// deleteOpenTransactions deletes all records of a log that has an open transaction.
+func deleteOpenTransactions(log *storage.Log) error {
+	o := log.Offsets()
+	if !hasOpenTransaction(o) {
+		return nil
+	}
+	if o.HighWatermark < o.LogEnd {
+		return errUncommitted
+	}
+	_, err := log.SetLogStart(o.LogEnd)
+	return err
 }
 
 // FollowLogStart requests the source's log start, as far as the high watermark allows. It takes effect with CommitLogStart.

@@ -26,6 +26,19 @@ func transactions(open []producer.Producer) (list []mirror.Transaction) {
 	return list
 }
 
+// followDeletedTransactions applies the leader's log start before its records if that may end a mirrored transaction. Otherwise
+// the producer's next marker would decide about records whose own marker the leader has skipped.
+func (r *Replica) followDeletedTransactions(log *storage.Log, q FollowerAppend) error {
+	o := log.Offsets()
+	if len(q.Records) == 0 || !hasOpenTransaction(o) || o.FirstUnstable >= min(q.LogStart, r.mirroredEnd()) {
+		return nil
+	}
+	if err := followOffsets(log, q.HighWatermark, q.LogStart); err != nil {
+		return err
+	}
+	return log.CommitLogStart()
+}
+
 // AbortOpen appends an abort marker for each mirrored transaction that is still open, and returns those. The topic must have its
 // cuts. Any leader may repeat the call, also once producers write. Errors: *NotLeaderError, *MirrorError, storage errors.
 func (r *Replica) AbortOpen(epoch int32) (aborted []mirror.Transaction, err error) {

@@ -36,10 +36,22 @@ func (t *transactions) begin(n *node) {
 // end closes the transaction that n began at start. It returns the last stable offset for the transaction index.
 func (t *transactions) end(n *node, start, markerOffset int64) int64 {
 	unstable := start
+	if n.older != nil {
+		unstable = t.oldest.TxnStart
+	}
+	t.unlink(n)
+	t.ended = append(t.ended, ending{offset: markerOffset, unstable: unstable})
+	if t.oldest == nil {
+		return markerOffset + 1
+	}
+	return t.oldest.TxnStart
+}
+
+func (t *transactions) unlink(n *node) {
 	if n.older == nil {
 		t.oldest = n.newer
 	} else {
-		n.older.newer, unstable = n.newer, t.oldest.TxnStart
+		n.older.newer = n.newer
 	}
 	if n.newer == nil {
 		t.newest = n.older
@@ -47,11 +59,21 @@ func (t *transactions) end(n *node, start, markerOffset int64) int64 {
 		n.newer.older = n.older
 	}
 	n.older, n.newer = nil, nil
-	t.ended = append(t.ended, ending{offset: markerOffset, unstable: unstable})
-	if t.oldest == nil {
-		return markerOffset + 1
+}
+
+// EndBelow ends, without a marker, the open transactions whose batches are all known to lie below offset.
+func (s *State) EndBelow(offset int64) {
+	if s.suspended != nil {
+		return
 	}
-	return t.oldest.TxnStart
+	for next := s.txns.oldest; next != nil && next.TxnStart < offset; {
+		n := next
+		next = n.newer
+		if last, ok := n.Last(); ok && last.LastOffset < offset {
+			s.txns.unlink(n)
+			n.TxnStart = none
+		}
+	}
 }
 
 // Release forgets the ended transactions whose markers are below offset, which is the high watermark or the log start.
