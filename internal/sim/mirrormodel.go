@@ -17,13 +17,13 @@ type mirrored struct {
 	l, source *ledger
 	state     *mirror.Topic
 
-	batches   []entry        // that were copied, if the source has several histories
-	holds     bool           // some record was copied
-	producers map[int64]bool // of the copied batches
-	aborted   []int64        // the producers whose transactions a failover ended
-	deleted   int64          // the highest log start that the source was allowed
-	accepted  int64          // the operator has accepted a gap below this offset
-	stops     []mirror.Cause // that were counted
+	batches   []entry          // that were copied, if the source has several histories
+	holds     bool             // some record was copied
+	producers map[int64]bool   // of the copied batches
+	aborted   []*committedData // the last batches of the transactions that a failover ended
+	deleted   int64            // the highest log start that the source was allowed
+	accepted  int64            // the operator has accepted a gap below this offset
+	stops     []mirror.Cause   // that were counted
 	drain     drainPromise
 
 	switched       bool // it has continued with a new topic of the same name
@@ -146,12 +146,23 @@ func (m *mirrored) acceptAbort(b batch.Batch) error {
 	if !b.IsControl() || outcomeOf(b) != aborted || len(open) == 0 || m.state.How != mirror.Failover {
 		return fmt.Errorf("%v is committed after the cut of a %s, and aborts no open transaction of a failover", entryOf(b), m.state.How)
 	}
-	m.aborted = append(m.aborted, b.ProducerID())
+	m.aborted = append(m.aborted, open[len(open)-1])
 	l.w.count.Aborted++
 	if o := open[0].original; o != nil && o.visibility == shown {
 		l.w.count.Split++
 	}
 	return l.commit(b, l.w.clock.Now())
+}
+
+// mustReport lists the producers whose aborted transactions belong in the report of a failover. A leader need not know one whose
+// records are all deleted.
+func (m *mirrored) mustReport() (pids []int64) {
+	for _, d := range m.aborted {
+		if d.last >= m.l.mayStart {
+			pids = append(pids, d.pid)
+		}
+	}
+	return pids
 }
 
 // compare requires each offset of a batch to hold the source's record, or to lack it for a reason.
@@ -214,7 +225,7 @@ func (m *mirrored) checkHarmless(offset int64, r record) error {
 	if r.absent {
 		return nil
 	}
-	if open := l.open[r.batch.pid]; r.batch.visibility == marker && len(open) > 0 {
+	if open := l.open[r.batch.pid]; r.batch.visibility == marker && slices.Contains(l.openProducers(), r.batch.pid) {
 		return fmt.Errorf("the marker at offset %d is left out, so the transaction from offset %d stays open", offset, open[0].base)
 	}
 	if !r.tombstone || r.batch.visibility != shown || m.source.newest(r.key) != offset {

@@ -287,7 +287,7 @@ func (m *mirrored) checkReport(report cutover.Report, sawCut bool) error {
 	if sawCut && !p.OpenKnown {
 		return errors.New("does not know which transactions were open")
 	}
-	for _, pid := range m.aborted {
+	for _, pid := range m.mustReport() {
 		if p.OpenKnown && !slices.ContainsFunc(p.Open, func(t mirror.Transaction) bool { return t.ProducerID == pid }) {
 			return fmt.Errorf("lacks the aborted transaction of producer %d", pid)
 		}
