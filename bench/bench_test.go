@@ -101,13 +101,13 @@ func TestBench(t *testing.T) {
 	}
 }
 
-// TestSmoke runs every workload that needs only Go on Weir, with almost no load.
+// TestSmoke runs every workload that needs only Go and is no variant of another on Weir, with almost no load.
 func TestSmoke(t *testing.T) {
 	if *fullFlag {
 		t.Skip("the benchmark itself is running")
 	}
 	measured := map[string]bool{}
-	r := runner{options: options{sides: []side{weirSide}, short: true, goOnly: true}, save: func(t *testing.T, res *result) {
+	r := runner{options: options{sides: []side{weirSide}, short: true, smoke: true}, save: func(t *testing.T, res *result) {
 		measured[res.Name] = true
 		for _, r := range res.Rows {
 			// An idle node may not run at all in so short a time.
@@ -119,7 +119,7 @@ func TestSmoke(t *testing.T) {
 	r.run(t)
 	for _, g := range groups() {
 		for _, w := range g.workloads {
-			if w.needs == "" && !measured[w.name] {
+			if w.inSmokeTest() && !measured[w.name] {
 				t.Errorf("workload %s measured nothing", w.name)
 			}
 		}

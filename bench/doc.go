@@ -7,6 +7,7 @@
 //	warm.go         warming up, and keeping one round from affecting the next
 //	meter.go        what a round costs; proc.go reads it from the kernel
 //	floor.go        a server that only copies, as a lower bound
+//	cores.go        brokers and clients on separate cores
 //	flood.go        connections that never log in; child.go runs it and the floor as processes
 //	slowproxy.go    delays the requests to an object store; replay.go a consumer of old records
 //	gapwriter.go    writers that measure how long a fault stops writes

@@ -37,6 +37,8 @@ type goals struct {
 	rate   float64
 	cpu    float64
 	memory float64 // peak memory is reported only with a goal
+	// floorCPU is a ratio to the floor instead.
+	floorCPU float64
 }
 
 // meter returns what the side's processes spend while run does.
@@ -65,7 +67,10 @@ func (b *Bench) throughput(g goals, run func() work) cost {
 	var w work
 	c := b.meter(func() { w = run() })
 	b.put(figure{Name: rateRow, Unit: "records/s", More: true, goal: g.rate}, float64(w.records)/w.took.Seconds())
-	b.put(figure{Name: cpuRow, Unit: "s/GB", goal: g.cpu}, c.seconds/(float64(w.bytes)/gb))
+	b.put(figure{Name: cpuRow, Unit: "s/GB", goal: g.cpu, floorGoal: g.floorCPU}, c.seconds/(float64(w.bytes)/gb))
+	if b.brokerCores > 0 {
+		b.put(figure{Name: "Use of the broker's cores", Unit: "%", Neutral: true}, 100*c.seconds/w.took.Seconds()/float64(b.brokerCores))
+	}
 	if g.memory > 0 {
 		b.put(figure{Name: memoryRow, Unit: "MB", goal: g.memory}, c.peak/1e6)
 	}

@@ -33,8 +33,11 @@ var otherHighlights = []highlight{
 	{"Memory with 10,000 partitions, after a write to each", "many", "Memory after the writes"},
 	{"Memory with 10,000 partitions, after a node's restart", "many", "Memory at the end"},
 	{"Start to first response", "start", "Start to first response"},
-	{"Reading small compressed records, one node: rate", "consume-lz4", rateRow},
-	{"Reading small compressed records, one node: CPU", "consume-lz4", cpuRow},
+	{"Writing small JSON records with zstd, one node: CPU", "json-zstd", cpuRow},
+	{"Compaction: CPU", "compaction", cpuRow},
+	{"Reading records for the first time, one node: CPU", "consume-first", cpuRow},
+	{"Rereading small compressed records, one node: rate", "consume-lz4", rateRow},
+	{"Rereading small compressed records, one node: CPU", "consume-lz4", cpuRow},
 }
 
 func (f resultFile) row(workload, name string) *row {
@@ -62,8 +65,13 @@ func renderDocs(f resultFile) (map[string]string, error) {
 			return nil, fmt.Errorf("%s measured product code %s and %s measured %s: the page shows only one committed version",
 				results[0].Name, results[0].Product, r.Name, r.Product)
 		}
+		if r.Kafka != results[0].Kafka || r.Kafka == "" {
+			return nil, fmt.Errorf("%s measured Apache Kafka %q and %s measured %q: the page names one release",
+				results[0].Name, results[0].Kafka, r.Name, r.Kafka)
+		}
 	}
-	conditions := fmt.Sprintf(conditionsText, results[0].Commit, results[0].Date, f.Machine.CPUs, f.Machine.CPU, f.Machine.MemoryGB, f.Machine.Kernel)
+	conditions := fmt.Sprintf(conditionsText, results[0].Commit, results[0].Kafka, results[0].Date,
+		f.Machine.CPUs, f.Machine.CPU, f.Machine.MemoryGB, f.Machine.Kernel)
 	var summary, b strings.Builder
 	fmt.Fprintf(&summary, introduction, conditions)
 	writeSummary(&summary, f)
@@ -82,11 +90,22 @@ func renderDocs(f resultFile) (map[string]string, error) {
 			}
 		}
 	}
-	b.WriteString(strings.ReplaceAll(instructions, "´", "`"))
+	b.WriteString(strings.ReplaceAll(fmt.Sprintf(instructions, strings.Join(optionalNames(), "´, ´")), "´", "`"))
 	return map[string]string{summaryFile: summary.String(), chartFile: chart(f), tablesFile: b.String()}, nil
 }
 
-const conditionsText = `Weir at commit %s and Apache Kafka 4.3.1 ran under the same loads on %s.
+func optionalNames() (names []string) {
+	for _, g := range groups() {
+		for _, w := range g.workloads {
+			if w.optional {
+				names = append(names, w.name)
+			}
+		}
+	}
+	return names
+}
+
+const conditionsText = `Weir at commit %s and Apache Kafka %s ran under the same loads on %s.
 The machine had %d cores (%s), %d GB of memory and Linux %s.
 Brokers and clients all ran on it and talked over loopback, so the ratios say more than the absolute figures.
 `
@@ -121,6 +140,7 @@ them, which takes one more copy. Apache Kafka sends them unchecked.
 
 ´make bench´ measures these figures. The two systems take turns, with the same ´server.properties´, and Apache Kafka is warmed up first.
 Unless a row says otherwise, records have 1 KiB and are written with ´acks=all´. CPU is the brokers' time for each GB of record values.
+The Java and librdkafka consumers read cached records that have been read before.
 [The full results](../../bench/RESULTS.md) have the exact method, every load and the spread of its rounds. Keep these limits in mind:
 
 - Up to three JVMs and the clients share the cores. The ratios may differ on larger machines, which were not measured.
@@ -134,12 +154,12 @@ Unless a row says otherwise, records have 1 KiB and are written with ´acks=all�
   lowest and highest round in parentheses.
 - **Warm-up.** Apache Kafka first runs a write load of 3 GB or more, and then each table's own load. Each ends when its CPU time stops
   falling by 5 % and the JIT compilers take less than a tenth of it, or after the round that passes a time limit. That is 30–160 s for
-  the write load. For a table it is 7 s, or 20 s for the stock producers, offset commits, and the 16 KiB and latency loads on three nodes.
+  the write load. For a table it is 7 s, or 20 s for the stock producers, compaction, offset commits, and the 16 KiB and latency loads on three nodes.
   Weir gets one round of the write load.
 - **Between rounds** the topic is deleted, its files leave the disk and the page cache, and the system comes to rest. Up to 8 GiB of
   memory are written once before the run, because the first use of a page is slow on a virtual machine.
-- **Settings.** Both have the same ´server.properties´ and otherwise their defaults; neither syncs each write to the disk. Apache Kafka
-  has the heap (1 GiB) and the JVM options of its start script. Unless a table says otherwise, records have 1 KiB, are not
+- **Settings.** Both have the same ´server.properties´ and otherwise their defaults, with which neither syncs each write to the disk.
+  Apache Kafka has the heap (1 GiB) and the JVM options of its start script. Unless a table says otherwise, records have 1 KiB, are not
   compressed and are written with ´acks=all´, and on three nodes they have three replicas. The shared settings shorten the delays of
   deletion and of a group's first rebalance, and give the transaction log one replica. Except under "Large sizes", three nodes have
   one partition of offsets and no automatic leader balancing.
@@ -151,21 +171,26 @@ Unless a row says otherwise, records have 1 KiB and are written with ´acks=all�
 - **Latency** at a fixed rate counts from when a record was due, so a stall counts for every record that it delays.
 - **The floor** is a small Go server without a protocol. It reads requests of the same size from sockets, appends them to files and
   passes them to its replicas with ´sendfile´. It shows what the copies alone cost. It handles each request on its own, so a broker
-  that replicates several at once can cost less.
+  that replicates several at once can cost less. For JSON records the floor only decompresses the batches that the client
+  sent, in memory and with Weir's decompressors.
+- **Separate cores.** In the tables of that name, the node has half of the cores and the clients have the others. The rate is the node's
+  capacity only if its cores were close to fully used. Everywhere else, brokers and clients share all cores.
 `
 	instructions = `
 ## Running the benchmark
 
 ´make bench´ needs Linux, Java 17, Maven, kcat, 15 GB of free disk and an idle machine. It takes about 45 minutes on two cores.
-It writes this page, the summary in the manual, and the value of every round to ´test/results/bench.json´. The loads ´join´, ´latency´ and ´produce-lz4´ run only when they are named.
+It writes this page, the summary in the manual, and the value of every round to ´test/results/bench.json´.
+These loads run only when they are named: ´%s´.
 
 | option | effect |
 |---|---|
 | ´QUICK=1´ | the stock clients on three nodes in three shorter rounds, about 5 minutes; too short to warm Apache Kafka up |
-| ´ONLY=franz,commits´ | only these loads or groups (´three´, ´one´, ´tls´, ´large´); updates this page if the code is the same |
+| ´ONLY=franz,commits´ | only these loads or groups (´three´, ´one´, ´tls´, ´cores´, ´large´); updates this page if Weir's code and Apache Kafka's release are the same |
 | ´ONLY=… REPLACE=1´ | starts a new page with only these |
 | ´BASELINE=path/to/weir´ | compares with another Weir binary instead of Apache Kafka |
 | ´SYSTEM=weir´, ´ROUNDS=9´, ´SET=key=value,key=value´ | one system; a number of rounds; more broker settings, whose values cannot contain commas |
+| ´KAFKA_VERSION=4.3.1´ | another release of Apache Kafka than 4.4.0 |
 | ´SMALL=1´ | one tiny round of each load, to check that it runs |
 | ´LOCK=file´ | holds a ´flock´ on the file while a group runs, so that other jobs can wait for it |
 

@@ -38,7 +38,7 @@ func TestPage(t *testing.T) {
 
 func exampleResults() resultFile {
 	var f resultFile
-	f.Figures.Workloads = []*result{{Name: "java", Product: "a", Rounds: 3, WarmUpRounds: 2, Steady: true, Rows: []*row{
+	f.Figures.Workloads = []*result{{Name: "java", Product: "a", Kafka: "9.8.7", Rounds: 3, WarmUpRounds: 2, Steady: true, Rows: []*row{
 		{figure{Name: rateRow, Unit: "records/s", More: true, goal: 1.1}, map[side][]float64{weirSide: {9000, 1000, 2000}, kafkaSide: {4000}}},
 		{figure{Name: cpuRow, Unit: "s/GB", goal: 0.5}, map[side][]float64{weirSide: {1, 2}, kafkaSide: {6, 6}}},
 	}}}
@@ -56,6 +56,7 @@ func TestRenderDocs(t *testing.T) {
 		"| CPU | s/GB | 1.50 (1.00–2.00) | 6.00 (6.00–6.00) | 0.25 |\n",
 		"3 rounds; Apache Kafka stopped improving after 2 rounds of warm-up (`ONLY=java`).",
 		"Not measured in this run (`ONLY=franz`).",
+		"and Apache Kafka 9.8.7 ran",
 	} {
 		if !strings.Contains(files[tablesFile], want) {
 			t.Errorf("the page lacks %q", want)
@@ -67,9 +68,11 @@ func TestRenderDocs(t *testing.T) {
 	if !strings.Contains(files[chartFile], ">0.25×<") {
 		t.Error("the chart lacks the CPU ratio")
 	}
-	f.Figures.Workloads = append(f.Figures.Workloads, &result{Name: "franz", Product: "b"})
-	if _, err := renderDocs(f); err == nil {
-		t.Error("the page mixes results of different product code")
+	for _, other := range []*result{{Name: "franz", Product: "b", Kafka: "9.8.7"}, {Name: "franz", Product: "a", Kafka: "9.8.8"}} {
+		f.Figures.Workloads = append(f.Figures.Workloads[:1], other)
+		if _, err := renderDocs(f); err == nil {
+			t.Errorf("the page mixes in a result of product code %s and Apache Kafka %s", other.Product, other.Kafka)
+		}
 	}
 }
 
@@ -86,6 +89,17 @@ java
 `
 	if got := "\n" + out.String(); got != want {
 		t.Errorf("got%s\nwant%s", got, want)
+	}
+}
+
+func TestTableShowsGoalAgainstFloor(t *testing.T) {
+	cpu := &row{figure{Name: cpuRow, floorGoal: 1.25}, map[side][]float64{weirSide: {3}, floorSide: {2}}}
+	var out strings.Builder
+	if err := printTable(&out, []*result{{Rows: []*row{cpu}}}, kafkaSide); err != nil {
+		t.Fatal(err)
+	}
+	if want := "CPU ÷ the floor's 1.50 ≤ 1.25 missed"; !strings.HasSuffix(strings.Join(strings.Fields(out.String()), " "), want) {
+		t.Errorf("the table does not end with %q:\n%s", want, &out)
 	}
 }
 

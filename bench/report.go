@@ -17,6 +17,8 @@ type figure struct {
 	Neutral bool `json:"neutral,omitempty"`
 	// goal is the ratio of Weir to Apache Kafka to reach; 0 means none. Only the terminal shows it.
 	goal float64
+	// floorGoal is the largest ratio of Weir to the floor that is good enough; 0 means none.
+	floorGoal float64
 	// limit is the largest value of Weir's that is good enough; 0 means none.
 	limit float64
 }
@@ -31,7 +33,8 @@ type row struct {
 type result struct {
 	Name    string `json:"name"`
 	Commit  string `json:"commit"`
-	Product string `json:"product"` // see productHash
+	Product string `json:"product"`         // see productHash
+	Kafka   string `json:"kafka,omitempty"` // the release of Apache Kafka, if the run included it
 	Date    string `json:"date"`
 	Rounds  int    `json:"rounds"`
 	// WarmUpRounds are those of Apache Kafka. Steady is false if the time limit ended them.
@@ -107,6 +110,10 @@ func (r *row) verdict() (goal, outcome string) {
 	if !ok || bound == 0 {
 		return "", ""
 	}
+	return r.compare(value, bound)
+}
+
+func (r *row) compare(value, bound float64) (goal, outcome string) {
 	goal, met := "≤ "+number(bound), value <= bound
 	if r.More {
 		goal, met = "≥ "+number(bound), value >= bound
@@ -131,6 +138,10 @@ func printTable(w io.Writer, results []*result, other side) error {
 			lines = append(lines, []string{
 				"  " + r.Name, r.Unit, r.cell(weirSide, number), r.cell(other, number), ratio, goal, outcome, r.cell(floorSide, number),
 			})
+			if v, ok := r.ratio(floorSide); ok && r.floorGoal > 0 {
+				goal, outcome = r.compare(v, r.floorGoal)
+				lines = append(lines, []string{"  " + r.Name + " ÷ the floor's", "", "", "", number(v), goal, outcome})
+			}
 		}
 	}
 	if err := writeColumns(w, lines); err != nil {

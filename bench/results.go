@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -38,6 +39,7 @@ func (f resultFile) find(name string) *result {
 type version struct {
 	commit  string
 	product string
+	kafka   string // empty if Apache Kafka does not run
 }
 
 // uncommitted is the product of a tree with changes to the product code.
@@ -60,6 +62,17 @@ func readVersion(root string) (version, error) {
 		v.product = uncommitted
 	}
 	return v, errors.Join(errs...)
+}
+
+// readKafkaRelease asks the jars, because the environment can select any release or another runner.
+func readKafkaRelease(t testing.TB) string {
+	t.Helper()
+	out := testnode.Tool(t, "", "kafka-topics", "--version")
+	release := regexp.MustCompile(`(?m)^\d+\.\d+\.\d+\S*`).FindString(out.Stdout)
+	if release == "" {
+		t.Fatalf("kafka-topics --version names no release:\n%s%s", out.Stdout, out.Stderr)
+	}
+	return release
 }
 
 // productHash hashes the output of git ls-tree without the tests, so that a commit of tests or docs keeps results valid.
@@ -91,6 +104,9 @@ func openStore(t testing.TB, o options, replace bool) *store {
 	if s.version, err = readVersion(root); err != nil {
 		t.Fatal(err)
 	}
+	if slices.Contains(o.sides, kafkaSide) {
+		s.version.kafka = readKafkaRelease(t)
+	}
 	if !slices.Equal(o.sides, []side{weirSide, kafkaSide}) || o.quick || o.short || o.rounds > 0 || len(o.props) > 0 {
 		return s
 	}
@@ -105,10 +121,10 @@ func openStore(t testing.TB, o options, replace bool) *store {
 	if err := testnode.ReadResult(resultName, &published); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		t.Fatal(err)
 	}
-	if old := published.Figures.Workloads; len(old) > 0 && old[0].Product == s.version.product {
+	if old := published.Figures.Workloads; len(old) > 0 && old[0].Product == s.version.product && old[0].Kafka == s.version.kafka {
 		s.publish, s.all = true, old
 	} else {
-		logf("docs/reference/performance.md shows other product code and stays as it is; the results go to test/out/%s.json", resultName)
+		logf("docs/reference/performance.md shows another version of Weir or Apache Kafka and stays as it is; the results go to test/out/%s.json", resultName)
 	}
 	return s
 }
@@ -116,6 +132,7 @@ func openStore(t testing.TB, o options, replace bool) *store {
 func (s *store) save(t testing.TB, r *result) {
 	t.Helper()
 	r.Commit, r.Product, r.Date = s.version.commit, s.version.product, time.Now().UTC().Format(time.DateOnly)
+	r.Kafka = s.version.kafka
 	s.all = mergeResult(s.all, r)
 	testnode.WriteResult(t, resultName, time.Since(s.started), map[string]any{"workloads": s.all})
 	if !s.publish {

@@ -36,8 +36,9 @@ type options struct {
 	rounds   int               // replaces each workload's number, unless 0
 	quick    bool              // the stock clients on three nodes, in three rounds of a third of the size
 	short    bool              // one tiny round: shows that a workload runs, measures nothing
-	goOnly   bool              // leaves out workloads that need Java or kcat
+	smoke    bool              // leaves out variants, and workloads that need Java or kcat
 	lock     string            // a file that is held exclusively while a group runs
+	cores    unix.CPUSet       // those that the run may use
 }
 
 // Bench is one side of a group. T is the test of the workload that is running.
@@ -47,6 +48,8 @@ type Bench struct {
 	side   side
 	System System
 	floor  *floor // only on floorSide, which has no System
+	// brokerCores is how many cores the node has to itself; 0 if it shares all with the clients.
+	brokerCores int
 
 	workload string
 	result   *result // nil while warming up
@@ -64,6 +67,9 @@ func (r *runner) run(t *testing.T) {
 	selected, err := r.selectGroups()
 	if err == nil {
 		err = checkPrograms(selected, r.baseline)
+	}
+	if err == nil {
+		err = unix.SchedGetaffinity(0, &r.cores)
 	}
 	if err != nil {
 		t.Fatal(err)

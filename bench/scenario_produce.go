@@ -35,8 +35,12 @@ func (p production) sized(b *Bench) load {
 	return p.load
 }
 
-func (p production) round(b *Bench) {
-	tp := b.topic(p.shape.partitions, p.shape.replicas)
+func (p production) round(b *Bench) { p.roundWith(b) }
+
+func (p production) durableRound(b *Bench) { p.roundWith(b, "flush.messages=1") }
+
+func (p production) roundWith(b *Bench, topicConfigs ...string) {
+	tp := b.topic(p.shape.partitions, p.shape.replicas, topicConfigs...)
 	ps := newProducers(b.T, tp, p.sized(b), p.shape.clients)
 	ps.run(b.T, 1, 1, nil) // returns when the followers fetch the new topic, which can take half a second
 	b.throughput(p.goals, func() work { return ps.run(b.T, volume(b, p.bytes, 2<<20), inFlight, nil).work })
@@ -44,11 +48,11 @@ func (p production) round(b *Bench) {
 	b.drop(tp)
 }
 
-// topic creates a topic with a new name.
-func (b *Bench) topic(partitions int, replicas int16) topic {
+// topic creates a topic with a new name. Each of configs is KEY=VALUE.
+func (b *Bench) topic(partitions int, replicas int16, configs ...string) topic {
 	b.Helper()
 	b.topics++
-	return createTopic(b.T, b.System, fmt.Sprint("bench", b.topics), int32(partitions), replicas)
+	return createTopic(b.T, b.System, fmt.Sprint("bench", b.topics), int32(partitions), replicas, configs...)
 }
 
 // keptTopic creates a topic that lasts for all rounds of the workload.

@@ -3,7 +3,6 @@ package bench
 import (
 	"fmt"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/protocol/uuid"
@@ -19,7 +18,7 @@ func javaShareConsumer(b *Bench) func() {
 	return func() {
 		round++
 		group := fmt.Sprint(tp.name, "-share-", round)
-		b.startAtEarliest(group)
+		b.setConfig(kmsg.ConfigResourceTypeGroupConfig, group, "share.auto.offset.reset", "earliest")
 		args := []string{"--topic", tp.name, "--group", group, "--num-records", fmt.Sprint(written.records), "--timeout", "60000"}
 		cmd := b.javaTool("kafka-share-consumer-perf-test", append(args, "--bootstrap-server", b.System.Bootstrap()[0])...)
 		b.throughput(goals{rate: 1, cpu: 0.5}, func() work {
@@ -31,19 +30,4 @@ func javaShareConsumer(b *Bench) func() {
 			return atRate(written.records, 1000, b.find(out, columns+`([\d.]+),`))
 		})
 	}
-}
-
-// startAtEarliest makes a new share group read the records that exist already.
-func (b *Bench) startAtEarliest(group string) {
-	b.Helper()
-	c, err := dial(b.System.Bootstrap()[0])
-	b.check(err)
-	defer c.close()
-	req := &kmsg.IncrementalAlterConfigsRequest{Version: 1, Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
-		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group,
-		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "share.auto.offset.reset", Value: new("earliest")}},
-	}}}
-	var res kmsg.IncrementalAlterConfigsResponse
-	b.check(c.ask(req, &res))
-	b.check(kerr.ErrorForCode(res.Resources[0].ErrorCode))
 }

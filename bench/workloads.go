@@ -42,22 +42,27 @@ type workload struct {
 	needs      string // a client program outside Go
 	weirOnly   bool
 	noWarmUp   bool
+	variant    bool // runs another workload's code with other sizes, settings or cores
 }
+
+func (w workload) inSmokeTest() bool { return w.needs == "" && !w.variant }
 
 func eachRound(round func(*Bench)) func(*Bench) func() {
 	return func(b *Bench) func() { return func() { round(b) } }
 }
 
-var lz4Load = load{valueBytes: 1 << 10, batchBytes: javaBatch, codec: batch.Lz4, acks: -1}
+var zstdLoad = load{valueBytes: 185, batchBytes: 64 << 10, codec: batch.Zstd, acks: -1}
 
 // The rounds of the built-in producers.
 var (
-	clusterSmall = production{threeBrokers, defaultLoad, 0.25 * gb, goals{rate: 3, cpu: 0.25, memory: 0.125}}
-	clusterLarge = production{threeBrokers, largeLoad, 0.5 * gb, goals{}}
-	singleSmall  = production{oneBroker, defaultLoad, 0.75 * gb, goals{cpu: 0.5, memory: 1.0 / 6}}
-	singleLarge  = production{oneBroker, largeLoad, 1.5 * gb, goals{cpu: 0.5}}
-	singleLz4    = production{oneBroker, lz4Load, 0.75 * gb, goals{cpu: 0.5}}
-	securedSmall = production{oneBroker, load{valueBytes: 1 << 10, batchBytes: javaBatch, acks: 1}, 0.6 * gb, goals{rate: 1, cpu: 0.5}}
+	clusterSmall   = production{threeBrokers, defaultLoad, 0.25 * gb, goals{rate: 3, cpu: 0.25, memory: 0.125, floorCPU: 1.25}}
+	clusterDurable = production{threeBrokers, defaultLoad, 0.05 * gb, goals{rate: 1, cpu: 1}}
+	clusterLarge   = production{threeBrokers, largeLoad, 0.5 * gb, goals{}}
+	singleSmall    = production{oneBroker, defaultLoad, 0.75 * gb, goals{cpu: 0.5, memory: 1.0 / 6}}
+	singleLarge    = production{oneBroker, largeLoad, 1.5 * gb, goals{cpu: 0.5}}
+	capacitySmall  = production{oneBroker, defaultLoad, 0.75 * gb, goals{rate: 1, cpu: 0.5}}
+	capacityZstd   = production{oneBroker, zstdLoad, 0.3 * gb, goals{rate: 1, cpu: 0.5}}
+	securedSmall   = production{oneBroker, load{valueBytes: 1 << 10, batchBytes: javaBatch, acks: 1}, 0.6 * gb, goals{rate: 1, cpu: 0.5}}
 )
 
 // groups returns everything in the order of a run. Within a group, workloads that restart nodes come before the warm-up or last.
@@ -75,15 +80,20 @@ func groups() []group {
 		name: "one", title: "One node",
 		start:  func(b *Bench) { b.startNode(nil, nil) },
 		warmUp: singleSmall, warmLimit: 35 * time.Second,
-		workloads: slices.Concat(startWorkloads(), singleWorkloads(), sharedWorkloads()),
+		workloads: slices.Concat(startWorkloads(), singleWorkloads(), compressedWorkloads(), readWorkloads(), sharedWorkloads()),
 	}, {
 		name: "tls", title: "TLS",
 		start:  func(b *Bench) { b.startNode(nil, &testnode.Security{}) },
 		warmUp: securedSmall, warmLimit: 30 * time.Second,
 		workloads: securedWorkloads(),
 	}, {
+		name: "cores", title: "Separate cores",
+		start:  (*Bench).startNodeOnOwnCores,
+		warmUp: capacitySmall, warmLimit: 50 * time.Second,
+		workloads: capacityWorkloads(),
+	}, {
 		name: "large", title: "Large sizes",
-		workloads: largeWorkloads(),
+		workloads: slices.Concat(partitionWorkloads(), largeWorkloads()),
 	}, {
 		name: "sites", title: "Sites",
 		workloads: siteWorkloads(), privileged: true,
@@ -115,14 +125,19 @@ func clusterWorkloads() []workload {
 		about: "`kcat` with its defaults writes 300,000 lines of a file to 12 partitions.",
 	}, {
 		name: "cluster-large", title: "Replicating 512 KiB batches",
-		prepare: eachRound(clusterLarge.round), floor: clusterLarge.onFloor,
+		prepare: eachRound(clusterLarge.round), floor: clusterLarge.onFloor, variant: true,
 		about: "Six built-in producers write 0.5 GB to 18 partitions, three batches per request.",
+	}, {
+		name: "durable", title: "Durable writes",
+		prepare: eachRound(clusterDurable.durableRound), variant: true,
+		about: "Six built-in producers write 0.05 GB in 16 KiB batches to 18 partitions with `flush.messages=1`, so that every replica " +
+			"syncs its writes. The three nodes share one disk, and the result depends on how long it takes to sync.",
 	}, {
 		name: "franz-latency", title: "franz-go latency",
 		prepare: eachRound(franzLatency), longWarmUp: true, quick: true,
 		about: "One franz-go client writes 1,000 records per second to 12 partitions for 2 s, without linger or compression.",
 	}, {
-		name: "cluster-latency", title: "Latency at 5 MB/s",
+		name: "cluster-latency", title: "Latency at 5 MB/s", optional: true,
 		longWarmUp: true,
 		prepare:    latency(shape{2 * members, members, 2}, clusterInterval, 2*time.Second, 0.25),
 		about:      "Six built-in producers each send 10 records every 12 ms for 2 s, and a consumer waits on each of the six partitions.",
@@ -140,11 +155,11 @@ func recoveryWorkloads() []workload {
 		about: "The longest time without an acknowledged write on any of three partitions, for a built-in producer that retries " +
 			"every 2 ms. Stock clients add [their own timeouts](../docs/reference/performance.md#with-stock-clients).",
 	}, {
-		name: "refill", title: "Refilling an empty broker",
+		name: "refill", title: "Refilling an empty broker", optional: true,
 		prepare: refill, rounds: 2, noWarmUp: true,
 		about: "A node starts with an empty disk and copies 0.6 GB in 12 partitions from the other two. Its start is included.",
 	}, {
-		name: "group-load", title: "Loading 100,000 groups",
+		name: "group-load", title: "Loading 100,000 groups", optional: true,
 		prepare: loadGroups, rounds: 1, noWarmUp: true,
 		about: "A broker that has just restarted is elected coordinator of 100,000 groups with one offset each, all in one partition.",
 	}}
@@ -173,43 +188,65 @@ func singleWorkloads() []workload {
 		about: "Four built-in producers write 0.75 GB to 12 partitions, three batches per request.",
 	}, {
 		name: "produce-large", title: "Writing 512 KiB batches",
-		prepare: eachRound(singleLarge.round), floor: singleLarge.onFloor,
+		prepare: eachRound(singleLarge.round), floor: singleLarge.onFloor, variant: true,
 		about: "Four built-in producers write 1.5 GB to 12 partitions, three batches per request.",
-	}, {
-		name: "produce-lz4", title: "Writing compressed batches", optional: true,
-		prepare: eachRound(singleLz4.round),
-		about:   "Four built-in producers write 0.75 GB in 16 KiB batches, which lz4 shrinks to about a third.",
 	}, {
 		name: "java", title: "Java producer, one node",
 		prepare: eachRound(javaProducer), longWarmUp: true, needs: "java",
 		about: "`kafka-producer-perf-test` with its defaults generates 1,000,000 random records of 1,000 bytes for 12 partitions. " +
 			"Each round starts a new JVM. Generating the records takes much of the client's time.",
+	}}
+}
+
+func compressedWorkloads() []workload {
+	var all []workload
+	for _, codec := range []batch.Codec{batch.Lz4, batch.Snappy, batch.Zstd, batch.Gzip} {
+		p := &jsonProduction{codec: codec}
+		all = append(all, workload{
+			name: "json-" + codec.String(), title: "Writing small JSON records with " + codec.String(),
+			prepare: p.prepare, floor: p.onFloor, longWarmUp: true, needs: "kcat",
+			about: "`kcat` writes 600,000 JSON records of about 185 bytes to 12 partitions, in batches of up to 64 KiB before compression.",
+		})
+	}
+	return append(all, workload{
+		name: "compaction", title: "Compaction",
+		prepare: compaction, rounds: 3, longWarmUp: true, needs: "kcat",
+		about: "`kcat` writes 1.5 million such records with lz4 to one partition: three for each of 500,000 keys, in random order. " +
+			"Rate and CPU count from when compaction is turned on until it has finished. The cleaner looks for work every 100 ms.",
+	})
+}
+
+// readBefore ends the description of a load that reads the same records in every round.
+const readBefore = " All rounds read the same records, so except in the very first pass they have been read before."
+
+func readWorkloads() []workload {
+	return []workload{{
+		name: "consume-first", title: "Reading from the page cache for the first time",
+		prepare: eachRound(firstRead),
+		about:   "Four built-in consumers read 0.5 GB in 12 partitions once. The records were written a few seconds earlier, and have not been read before.",
 	}, {
 		name: "consume", title: "Reading from the page cache",
-		prepare: consumption(defaultLoad, 4, goals{cpu: 0.75}),
-		about:   "Four built-in consumers read 0.5 GB in 12 partitions four times.",
+		prepare: consumption(defaultLoad, 4, goals{cpu: 1}),
+		about:   "Four built-in consumers read 0.5 GB in 12 partitions four times." + readBefore,
 	}, {
 		name: "consume-lz4", title: "Reading small compressed records",
-		prepare: consumption(load{valueBytes: 100, batchBytes: javaBatch, codec: batch.Lz4, acks: 1}, 8, goals{cpu: 0.75}),
-		about:   "Four built-in consumers read 0.5 GB of 100-byte records in lz4 batches eight times, without decompressing them.",
+		prepare: consumption(load{valueBytes: 100, batchBytes: javaBatch, codec: batch.Lz4, acks: 1}, 8, goals{cpu: 1}), variant: true,
+		about:   "Four built-in consumers read 0.5 GB of 100-byte records in lz4 batches eight times, without decompressing them." + readBefore,
 	}, {
 		name: "java-consumer", title: "Java consumer",
 		prepare: javaConsumer, needs: "java",
 		about: "`kafka-consumer-perf-test` with its defaults reads 1 GB of 1,000-byte records from the page cache. " +
-			"Each round starts a new JVM and joins a new group.",
+			"Each round starts a new JVM and joins a new group." + readBefore,
 	}, {
-		name: "share", title: "Java share consumer",
+		name: "share", title: "Java share consumer", optional: true,
 		prepare: javaShareConsumer, rounds: 3, needs: "java",
 		about: "`kafka-share-consumer-perf-test` with its defaults reads and accepts 1 GB of 1,000-byte records from the page cache. " +
-			"Each round starts a new JVM and joins a new group. The rate includes the wait for its first assignment, one heartbeat interval of 5 s.",
+			"Each round starts a new JVM and joins a new group. The rate includes the wait for its first assignment, one heartbeat interval of 5 s." +
+			readBefore,
 	}, {
 		name: "kcat-consumer", title: "librdkafka consumer",
 		prepare: kcatConsumer, needs: "kcat",
-		about: "`kcat` with its defaults reads 0.5 GB in 12 partitions from the page cache.",
-	}, {
-		name: "latency", title: "Latency at 20 MB/s", optional: true,
-		prepare: latency(shape{clients, 1, clients}, interval, 2*time.Second, 0.5),
-		about:   "Four built-in producers each send 10 records every 2 ms for 2 s, and a consumer waits on each of the four partitions.",
+		about: "`kcat` with its defaults reads 0.5 GB in 12 partitions from the page cache." + readBefore,
 	}}
 }
 
@@ -234,7 +271,8 @@ func sharedWorkloads() []workload {
 		name: "catch-up", title: "Reading from disk beside live writes",
 		prepare: catchUp,
 		about: "Four built-in consumers read 0.5 GB that was dropped from the page cache, repeatedly, while others write and read 20 MB/s " +
-			"for 2 s. Rate and CPU are per old record read. The host of a virtual machine may cache the disk.",
+			"for 2 s. Rate and CPU are per old record read. The records have been read before, but are dropped from the cache before every " +
+			"pass. The host of a virtual machine may cache the disk.",
 	}}
 }
 
@@ -247,7 +285,7 @@ func securedWorkloads() []workload {
 	}, {
 		name: "tls-consume", title: "Reading over TLS",
 		prepare: consumption(securedSmall.load, 3, goals{rate: 1, cpu: 0.5}),
-		about:   "Four built-in consumers read 0.5 GB from that node's page cache three times.",
+		about:   "Four built-in consumers read 0.5 GB from that node's page cache three times." + readBefore,
 	}, {
 		name: "handshakes", title: "Unfinished handshakes",
 		prepare: handshakes, rounds: 3, weirOnly: true, noWarmUp: true,
@@ -257,9 +295,38 @@ func securedWorkloads() []workload {
 	}}
 }
 
+func capacityWorkloads() []workload {
+	return []workload{{
+		name: "cores-produce", title: "Capacity for 16 KiB batches",
+		prepare: eachRound(capacitySmall.round), variant: true,
+		about: "Four built-in producers write 0.75 GB to 12 partitions of one node.",
+	}, {
+		name: "cores-zstd", title: "Capacity for small compressed records",
+		prepare: eachRound(capacityZstd.round), variant: true,
+		about: "Four built-in producers write 0.3 GB of 185-byte records to that node, in zstd batches of 64 KiB before compression.",
+	}, {
+		name: "cores-consume", title: "Capacity for reads",
+		prepare: consumption(defaultLoad, 4, goals{rate: 1, cpu: 1}), variant: true,
+		about: "Four built-in consumers read 0.5 GB from that node's page cache four times." + readBefore,
+	}}
+}
+
+func partitionWorkloads() []workload {
+	const about = "Three new nodes with empty topics of 5,000 partitions and three replicas. After 30 s of rest, their idle CPU is measured " +
+		"for 60 s. Then a node that is not the active controller is killed and restarted three times, and the active controller once. " +
+		"The times include asking about every partition."
+	return []workload{{
+		name: "partitions-60k", title: "60,000 partitions", about: about,
+		prepare: idlePartitions(goalPartitions), rounds: 1, noWarmUp: true, weirOnly: true,
+	}, {
+		name: "partitions-200k", title: "200,000 partitions", about: about,
+		prepare: idlePartitions(200_000), rounds: 1, noWarmUp: true, weirOnly: true, optional: true, variant: true,
+	}}
+}
+
 func largeWorkloads() []workload {
 	return []workload{{
-		name: "many", title: "10,000 partitions",
+		name: "many", title: "10,000 partitions", optional: true,
 		prepare: eachRound(manyPartitions), rounds: 1, noWarmUp: true,
 		about: "Three new nodes with 10,000 partitions of three replicas each, and built-in clients. The systems run one after the other.",
 	}, {
@@ -327,7 +394,7 @@ func (o options) selectGroups() ([]group, error) {
 		for _, w := range g.workloads {
 			known = append(known, w.name)
 			byGroup := (len(o.only) == 0 && !g.privileged || slices.Contains(o.only, g.name)) && (w.quick || !o.quick) && (!w.optional || o.short)
-			runnable := (!o.goOnly || w.needs == "") && (!w.weirOnly || slices.Contains(o.sides, weirSide))
+			runnable := (!o.smoke || w.inSmokeTest()) && (!w.weirOnly || slices.Contains(o.sides, weirSide))
 			if (byGroup || slices.Contains(o.only, w.name)) && runnable {
 				kept = append(kept, w)
 			}
