@@ -1,8 +1,13 @@
 package bench
 
 import (
+	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"weir/test/testnode"
 )
@@ -46,7 +51,28 @@ func idlePartitions(count int) func(*Bench) func() {
 		}
 		c.killAndRestart("The active controller", c.sys.victim(b.T, true))
 		b.putMemory("Memory at the end", 0)
+		c.sys.Kill(b.T)
+		if os.Getenv("WEIR_KEEP") == "" {
+			b.check(removeLogs(c.sys))
+		}
 	})
+}
+
+// removeLogs empties the log directories in parallel. On a file system that waits for the disk at each deletion, the test's own
+// cleanup would take longer than the measurement.
+func removeLogs(sys trio) error {
+	var removals errgroup.Group
+	removals.SetLimit(64)
+	for _, n := range sys.Nodes {
+		entries, err := os.ReadDir(n.LogDirs[0])
+		if err != nil {
+			return errors.Join(err, removals.Wait())
+		}
+		for _, entry := range entries {
+			removals.Go(func() error { return os.RemoveAll(filepath.Join(n.LogDirs[0], entry.Name())) })
+		}
+	}
+	return removals.Wait()
 }
 
 func (c *largeCluster) create(topics, partitions int) {
