@@ -87,3 +87,14 @@ func TestEmptyMirrorDoesNotFetchDeletedOffsets(t *testing.T) {
 		}
 	})
 }
+
+func TestDrainEndsAfterASkipToTheEndOfAnEmptySource(t *testing.T) {
+	eachRelease(t, func(r *rig) {
+		r.fill(10)
+		r.log.start = 10
+		r.enter(mirror.Draining)
+		if r.start(); !r.status().Done || r.status().End != 10 {
+			r.Fatalf("%+v", r.status())
+		}
+	})
+}

@@ -50,6 +50,8 @@ func (f *fetcher) receive(r *track.Result[*member], x exchange) {
 		p.retryLocked()
 	case step.Append != nil || step.SkipTo > 0:
 		p.watched = true
+		// The next fetch needs a result for the changed log. After a skip it is the same fetch, which a session would leave out.
+		f.session.Drop(m.key, m)
 		f.write(m, step, log)
 	default:
 		if p.watched = true; p.core.Verified() && r.HighWatermark == log.End {
