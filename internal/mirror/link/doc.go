@@ -15,6 +15,7 @@
 //	configs.go    topic configs
 //	groups.go     the groups' offsets in this cluster
 //	read.go       the groups' offsets and the log ends at the source
+//	agree.go      whether the source's brokers agree on the coordinators
 //	hidden.go     whether the source's ACLs hide groups
 //	acls.go       ACLs
 //	inventory.go  this cluster's groups and transactional ids, which copied ACLs must not open

@@ -1,8 +1,10 @@
 package link
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -10,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/mirror/source"
 	"weir/internal/protocol/uuid"
 )
 
@@ -42,6 +45,15 @@ type fakeSource struct {
 	hides bool
 	// after is called when a response is ready, before the link gets it.
 	after func(kmsg.Request)
+	// peers are further brokers by address, each with its own view. brokers is what this one lists, if not only itself as
+	// broker 7, and coordinator is whom it names then.
+	peers       map[string]*fakeSource
+	brokers     []int32
+	coordinator int32
+}
+
+func (s *fakeSource) dial(_ context.Context, to source.Endpoint) (source.Conn, error) {
+	return cmp.Or(s.peers[to.Address], s), nil
 }
 
 func (s *fakeSource) change(f func()) {
@@ -83,7 +95,7 @@ func (s *fakeSource) respond(req kmsg.Request) (kmsg.Response, error) {
 		}
 		return res, nil
 	case *kmsg.FindCoordinatorRequest:
-		return &kmsg.FindCoordinatorResponse{NodeID: 7}, nil
+		return &kmsg.FindCoordinatorResponse{NodeID: cmp.Or(s.coordinator, 7)}, nil
 	case *kmsg.OffsetFetchRequest:
 		return s.offsets(req), nil
 	case *kmsg.ListOffsetsRequest:
@@ -107,6 +119,12 @@ func (s *fakeSource) metadata(req *kmsg.MetadataRequest) *kmsg.MetadataResponse 
 		panic("the link may create a topic at the source")
 	}
 	res := &kmsg.MetadataResponse{ClusterID: new("far"), Brokers: []kmsg.MetadataResponseBroker{{NodeID: 7, Host: "source", Port: 9092}}}
+	if s.brokers != nil {
+		res.Brokers = nil
+	}
+	for _, id := range s.brokers {
+		res.Brokers = append(res.Brokers, kmsg.MetadataResponseBroker{NodeID: id, Host: fmt.Sprint("source", id), Port: 9092})
+	}
 	for _, name := range slices.Sorted(maps.Keys(s.topics)) {
 		row := kmsg.MetadataResponseTopic{Topic: &name}
 		if !s.old {

@@ -175,3 +175,42 @@ func TestIdleGroupsNeedNoRequestInThisCluster(t *testing.T) {
 		})
 	})
 }
+
+// Broker 6, which the link has reached first, has lost its groups to broker 8 and does not know it.
+func TestOffsetsOfACutOffCoordinatorAreNotTaken(t *testing.T) {
+	for name, c := range map[string]struct {
+		stale, current []int32 // the brokers in the metadata
+		ends           bool
+	}{
+		"it is fenced":                    {[]int32{6, 7, 8}, []int32{7, 8}, true},
+		"it has never seen its successor": {[]int32{6, 7}, []int32{7, 8}, true},
+		"it is not fenced yet":            {[]int32{6, 7, 8}, []int32{6, 7, 8}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inRig(t, func(r *rig) {
+				other := &fakeSource{topics: r.src.topics, brokers: c.stale, coordinator: 6}
+				successor := &fakeSource{topics: r.src.topics, brokers: c.stale, coordinator: 6}
+				r.src.brokers, r.src.coordinator, r.src.groups["g"] = c.stale, 6, at(40)
+				r.src.peers = map[string]*fakeSource{"source7:9092": other, "source8:9092": successor}
+				r.start(mirror.Link{Topics: ".*", Groups: ".*"})
+				r.wantOffsets("g orders:40 note")
+
+				other.change(func() { other.brokers, other.coordinator = c.current, 8 })
+				successor.change(func() {
+					successor.brokers, successor.coordinator, successor.groups = c.current, 8, map[string]*sourceGroup{"g": at(90)}
+				})
+				id, counter := r.enter(mirror.Syncing)
+				if s := r.status(); (s.Synced[id] == counter) != c.ends {
+					t.Errorf("the status is %+v", s)
+				}
+				if !c.ends {
+					r.src.change(func() { r.src.coordinator = 8 })
+					if s := r.status(); s.Synced[id] != counter {
+						t.Errorf("once the brokers agree, the status is %+v", s)
+					}
+				}
+				r.wantOffsets("g orders:90 note")
+			})
+		})
+	}
+}

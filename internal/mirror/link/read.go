@@ -24,8 +24,6 @@ const (
 	concurrency = 16
 	// lastFetchByName is the last version of OffsetFetch that names topics, and firstFetchOfMany the first for several groups.
 	lastFetchByName, firstFetchOfMany = 9, 8
-	// lastFindOfOne is the last version of FindCoordinator for a single group.
-	lastFindOfOne = 3
 	// latestOffset asks ListOffsets for the high watermark.
 	latestOffset = -1
 	// shareProtocol is the protocol type of share groups.
@@ -88,6 +86,9 @@ func (r *runner) listGroups(ctx context.Context, x *round, failed *failures) map
 	if failed.err() == nil {
 		failed.add(r.checkHidden(ctx, x, len(listed)+len(shareGroups)))
 	}
+	if failed.err() == nil && len(x.topics.Final) > 0 {
+		failed.add(r.confirmBrokers(ctx, brokers))
+	}
 	return listed
 }
 
@@ -106,19 +107,17 @@ func (r *runner) findGroups(ctx context.Context, x *round, failed *failures) map
 			byBroker[brokers[0]] = append(byBroker[brokers[0]], name)
 			continue
 		}
-		req := &kmsg.FindCoordinatorRequest{Version: lastFindOfOne, CoordinatorKey: name}
-		res, err := callSource[*kmsg.FindCoordinatorResponse](ctx, r, source.AnyBroker, req)
-		switch {
-		case err != nil:
-			failed.add(err)
-			return byBroker
-		case res.ErrorCode == 0:
-			byBroker[res.NodeID] = append(byBroker[res.NodeID], name)
-		default:
-			if err = errorOf(res.ErrorCode, nil); isDenied(err) {
-				delete(r.groups.committed, name) // the source no longer shares it
-			}
-			failed.addFor("find the source's coordinator of group", name, sourceError{err})
+		broker, err := r.findCoordinator(ctx, name, listed[name])
+		if err == nil {
+			byBroker[broker] = append(byBroker[broker], name)
+			continue
+		}
+		failed.addFor("find the source's coordinator of group", name, err)
+		if isDenied(err) {
+			delete(r.groups.committed, name) // the source no longer shares it
+		}
+		if errors.As(err, new(sourceError)) && !errors.As(err, new(*kerr.Error)) { // each further group would wait for the same timeout
+			break
 		}
 	}
 	return byBroker

@@ -59,7 +59,7 @@ func inRig(t *testing.T, f func(r *rig)) {
 		r.m = New(Options{
 			NodeID: 1, ClusterID: "near", Controller: r, Connect: func(int32) coordinator.Node { return r }, Image: r.image,
 			Dial: func(mirror.Source) (source.Dialer, error) {
-				return func(context.Context, source.Endpoint) (source.Conn, error) { return r.src, nil }, nil
+				return r.src.dial, nil
 			},
 			CatchUp: func(context.Context) error {
 				r.change(func() {
