@@ -310,6 +310,9 @@ func (m *Manager) cast(r *partition.Replica, p *image.Partition) {
 		return
 	}
 	before := r.Status()
+	if p.Recovering && before.LeaderEpoch < p.LeaderEpoch && !m.truncateToCut(r) {
+		return
+	}
 	if before.LeaderEpoch != p.LeaderEpoch {
 		m.starts.note(p.Replicas)
 	}

@@ -7,6 +7,7 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/mirror"
 	"weir/internal/replication/partition"
+	"weir/internal/storage"
 )
 
 // setMirrors gives replicas their topics' changed mirror states. It comes before any change of role, so that a new leader never
@@ -24,6 +25,34 @@ func (m *Manager) setMirrors(img *image.Image, d *image.Delta) {
 			}
 		}
 	}
+}
+
+// truncateToCut is for the winner of an unclean election, before it leads. It removes the mirrored records that a failover has
+// reported as lost, as it would have done as a follower. It reports whether the replica may lead now.
+func (m *Manager) truncateToCut(r *partition.Replica) bool {
+	if t := r.Mirror(); t == nil || !t.State.HasCuts() {
+		return true
+	}
+	r.Retire(&partition.NotLeaderError{Topic: r.Topic(), Partition: r.ID(), Leader: partition.None, LeaderEpoch: r.Status().LeaderEpoch})
+	from, ok := r.TailBeyondCut()
+	if !ok {
+		return true
+	}
+	end := r.Log().LogEnd()
+	err := m.keepCopy(r, from, false)
+	if err == nil {
+		err = r.DropTail(from)
+	}
+	switch {
+	case err == nil:
+		m.o.Logger.Warn("truncated mirrored records beyond the cut", "partition", r.String(), "from", from, "to", end-1)
+	case storage.Transient(err):
+		m.ledger.retryLater(replicaKey(r))
+		return false
+	default: // the election was held to make the partition available, and the records are the source's
+		m.o.Logger.Error("cannot truncate mirrored records beyond the cut", "partition", r.String(), "from", from, "to", end-1, "err", err)
+	}
+	return m.isOpen(r)
 }
 
 // abortLeftovers is for the leader of a topic whose mirror has ended. After a power cut, an unclean election or a change of state

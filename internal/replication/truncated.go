@@ -17,6 +17,11 @@ func (m *Manager) keepTruncated(r *partition.Replica, from int64, refetch bool) 
 	if m.inISR(r) && from >= r.Log().HighWatermark() {
 		return nil
 	}
+	return m.keepCopy(r, from, refetch)
+}
+
+// keepCopy copies the records from an offset on, as far as the limits allow.
+func (m *Manager) keepCopy(r *partition.Replica, from int64, refetch bool) error {
 	c, err := m.salvage.Keep(r.Log(), r.Topic(), r.ID(), from, refetch)
 	if err != nil {
 		return fmt.Errorf("copying the records of %s before truncating them: %w", r, err)
