@@ -104,7 +104,7 @@ func (r Report) update(topics []survey.Topic, link mirror.LinkStatus) Report {
 			if i < len(t.Mirror.Cuts) && known.Cut != t.Mirror.Cuts[i].Offset { // what is known is about another offset
 				known.Cut, known.Open, known.OpenKnown = t.Mirror.Cuts[i].Offset, nil, false
 			}
-			known.learn(t.Mirror, p)
+			known.addStatus(t.Mirror, p)
 			out.Partitions = append(out.Partitions, known)
 		}
 		r.Topics = append(r.Topics, out)
@@ -112,7 +112,7 @@ func (r Report) update(topics []survey.Topic, link mirror.LinkStatus) Report {
 	return r
 }
 
-func (r *PartitionReport) learn(t *mirror.Topic, p survey.Partition) {
+func (r *PartitionReport) addStatus(t *mirror.Topic, p survey.Partition) {
 	s := p.Status
 	if s == nil {
 		return

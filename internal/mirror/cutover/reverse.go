@@ -80,7 +80,7 @@ func reverse(s *step, t survey.Topic, planned mirror.Topic, withoutCopy bool) {
 		next := t.Mirror.Next(mirror.Truncating)
 		next.DropWithoutCopy = true
 		s.topics = append(s.topics, next)
-	case t.Mirror.State == mirror.Truncating && s.isDone(t):
+	case t.Mirror.State == mirror.Truncating && s.checkDone(t):
 		s.move(t, mirror.Mirroring, "")
 	}
 }

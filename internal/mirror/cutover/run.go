@@ -57,7 +57,7 @@ func Run(ctx context.Context, c Cluster, o Options) (Report, error) {
 		v, err := c.Read(ctx)
 		if err == nil {
 			s := p.decide(v, o.Clock.Now())
-			report = report.update(p.chosen(v), v.Links[o.Link])
+			report = report.update(p.selectTopics(v), v.Links[o.Link])
 			report.Waits = s.waits
 			if finished, outcome := p.isFinished(s); finished {
 				return report, outcome
@@ -67,7 +67,7 @@ func Run(ctx context.Context, c Cluster, o Options) (Report, error) {
 			if err != nil && stored == 0 {
 				s.link = nil // it goes with the first request
 			}
-			p.wrote(s.link, s.topics[:stored])
+			p.noteStored(s.link, s.topics[:stored])
 		}
 		if refusals++; !survey.IsFinal(err) || errors.Is(err, kerr.InvalidUpdateVersion) {
 			refusals = 0

@@ -69,8 +69,8 @@ func (s *step) move(t survey.Topic, state mirror.State, how mirror.Ending) {
 	s.topics = append(s.topics, next)
 }
 
-// isDone reports whether all leaders have finished the work of a topic's state. Otherwise it notes what is missing.
-func (s *step) isDone(t survey.Topic) bool {
+// checkDone reports whether all leaders have finished the work of a topic's state. Otherwise it notes what is missing.
+func (s *step) checkDone(t survey.Topic) bool {
 	before := len(s.waits)
 	if len(t.Partitions) == 0 {
 		s.wait(t, "the topic is not in the metadata; this client needs DESCRIBE on it")
@@ -108,8 +108,8 @@ func explain(t survey.Topic, p survey.Partition) string {
 	return "the source has not confirmed its end yet"
 }
 
-// isSynced reports whether the link has finished its work for a topic's state. Otherwise it notes why not.
-func (s *step) isSynced(v *survey.View, t survey.Topic, work string) bool {
+// checkSynced reports whether the link has finished its work for a topic's state. Otherwise it notes why not.
+func (s *step) checkSynced(v *survey.View, t survey.Topic, work string) bool {
 	status := v.Links[t.Mirror.Link]
 	if status.Synced[t.ID] == t.Mirror.Counter {
 		return true
@@ -156,8 +156,8 @@ func newPlanner(o Options) *planner {
 	return p
 }
 
-// chosen returns the topics of the run.
-func (p *planner) chosen(v *survey.View) []survey.Topic {
+// selectTopics returns the topics of the run.
+func (p *planner) selectTopics(v *survey.View) []survey.Topic {
 	if p.Goal == Reverse {
 		return slices.DeleteFunc(slices.Clone(v.Topics), func(t survey.Topic) bool { return p.planned[t.ID].Topic == "" })
 	}
@@ -167,8 +167,8 @@ func (p *planner) chosen(v *survey.View) []survey.Topic {
 	})
 }
 
-// wrote notes that changes were stored. link may be nil.
-func (p *planner) wrote(link *mirror.Link, topics []mirror.Topic) {
+// noteStored notes that changes were stored. link may be nil.
+func (p *planner) noteStored(link *mirror.Link, topics []mirror.Topic) {
 	if link != nil {
 		p.storedLink = link.Counter
 	}
@@ -179,9 +179,9 @@ func (p *planner) wrote(link *mirror.Link, topics []mirror.Topic) {
 	}
 }
 
-// confirm keeps a run from succeeding on the view of a broker that is behind. A run that has written nothing changes the link's
+// confirmView keeps a run from succeeding on the view of a broker that is behind. A run that has written nothing changes the link's
 // counter, which the controller accepts only from a current link, and reads again.
-func (p *planner) confirm(s *step, v *survey.View, topics []survey.Topic) {
+func (p *planner) confirmView(s *step, v *survey.View, topics []survey.Topic) {
 	link := v.State.Link(p.Link)
 	behind := link != nil && link.Counter < p.storedLink || link == nil && len(topics) == 0 && p.storedLink == 0
 	for _, t := range topics {
@@ -196,12 +196,12 @@ func (p *planner) confirm(s *step, v *survey.View, topics []survey.Topic) {
 }
 
 func (p *planner) decide(v *survey.View, now time.Time) (s step) {
-	topics := p.chosen(v)
+	topics := p.selectTopics(v)
 	switch p.Goal {
 	case Promote:
-		p.promote(&s, v, p.unfinished(&s, topics), now)
+		p.promote(&s, v, p.collectUnfinished(&s, topics), now)
 	case Failover:
-		for _, t := range p.unfinished(&s, topics) {
+		for _, t := range p.collectUnfinished(&s, topics) {
 			failOver(&s, t)
 		}
 		p.closeLink(&s, v)
@@ -219,13 +219,13 @@ func (p *planner) decide(v *survey.View, now time.Time) (s step) {
 		}
 	}
 	if s.isEmpty() {
-		p.confirm(&s, v, topics)
+		p.confirmView(&s, v, topics)
 	}
 	return s
 }
 
-// unfinished returns the topics that are still to be ended. It does not begin again with one that somebody has taken back.
-func (p *planner) unfinished(s *step, topics []survey.Topic) (open []survey.Topic) {
+// collectUnfinished returns the topics that are still to be ended. It does not begin again with one that somebody has taken back.
+func (p *planner) collectUnfinished(s *step, topics []survey.Topic) (open []survey.Topic) {
 	for _, t := range topics {
 		m, begun := t.Mirror, p.begun[t.ID]
 		switch {
@@ -257,11 +257,11 @@ func (p *planner) closeLink(s *step, v *survey.View) {
 func failOver(s *step, t survey.Topic) {
 	switch t.Mirror.State {
 	case mirror.Stopping:
-		if s.isDone(t) {
+		if s.checkDone(t) {
 			s.move(t, mirror.Aborting, mirror.Failover)
 		}
 	case mirror.Aborting:
-		if s.isDone(t) {
+		if s.checkDone(t) {
 			s.move(t, mirror.Ended, mirror.Failover)
 		}
 	case mirror.Syncing:
@@ -280,15 +280,15 @@ func (p *planner) promote(s *step, v *survey.View, topics []survey.Topic, now ti
 		case m.State == mirror.Truncating:
 			s.giveUp(t, "its reversal is unfinished")
 		case m.State == mirror.Draining:
-			quiet := p.isQuiet(t, now)
-			if !s.isDone(t) || !s.isSynced(v, t, "the link has not checked the source for new partitions") {
+			quiet := p.observeQuiet(t, now)
+			if !s.checkDone(t) || !s.checkSynced(v, t, "the link has not checked the source for new partitions") {
 				continue
 			}
 			if drained = append(drained, t); !quiet {
 				s.wait(t, fmt.Sprintf("the source must go without new records for %s", p.Quiet))
 			}
 		case m.State == mirror.Stopping:
-			if !s.isDone(t) {
+			if !s.checkDone(t) {
 				continue
 			}
 			if stopped = append(stopped, t); slices.ContainsFunc(t.Partitions, isIncomplete) {
@@ -304,9 +304,9 @@ func (p *planner) promote(s *step, v *survey.View, topics []survey.Topic, now ti
 		p.advanceTogether(s, v, drained, stopped)
 	}
 	for _, t := range cut {
-		if t.Mirror.State == mirror.Aborting && s.isDone(t) {
+		if t.Mirror.State == mirror.Aborting && s.checkDone(t) {
 			s.move(t, mirror.Syncing, mirror.Promote)
-		} else if t.Mirror.State == mirror.Syncing && s.isSynced(v, t, "the link has not copied the groups' last offsets") {
+		} else if t.Mirror.State == mirror.Syncing && s.checkSynced(v, t, "the link has not copied the groups' last offsets") {
 			s.move(t, mirror.Ended, mirror.Promote)
 		}
 	}
@@ -328,9 +328,9 @@ func (p *planner) advanceTogether(s *step, v *survey.View, drained, stopped []su
 // has never heard from the source.
 func isIncomplete(p survey.Partition) bool { return p.Lag() != 0 || len(p.Status.Open) > 0 }
 
-// isQuiet reports whether every leader has heard from the source after the topic had not grown for Options.Quiet. A partition
+// observeQuiet reports whether every leader has heard from the source after the topic had not grown for Options.Quiet. A partition
 // that is drained says only that the mirror is faster than the producers.
-func (p *planner) isQuiet(t survey.Topic, now time.Time) bool {
+func (p *planner) observeQuiet(t survey.Topic, now time.Time) bool {
 	var offsets int64
 	for _, partition := range t.Partitions {
 		if partition.Status == nil {
