@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -69,13 +70,9 @@ func (c *sourceConn) Do(ctx context.Context, req kmsg.Request) (res kmsg.Respons
 	n.tasks.Until(func() bool { return done || c.broken || ctx.Err() != nil })
 	if res == nil {
 		c.Close()
-		return nil, firstError(context.Cause(ctx), err, errCut)
+		return nil, cmp.Or(context.Cause(ctx), err, errCut)
 	}
 	return res, nil
-}
-
-func firstError(errs ...error) error {
-	return errs[slices.IndexFunc(errs, func(err error) bool { return err != nil })]
 }
 
 // deliver serves a request, and strips its response of what the version lacks.

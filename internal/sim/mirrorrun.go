@@ -130,7 +130,7 @@ func (s *side) followState(l *ledger, state *mirror.Topic) error {
 	return nil
 }
 
-// runMirrored is the story of two clusters: the operator links them and ends the link while faults happen. When the faults have
+// runMirrored runs two clusters: the operator links them and ends the link while faults happen. When the faults have
 // ended, everything that was begun must finish.
 func (s *side) runMirrored() {
 	w, o := s.w, &operator{source: s, target: s.other}

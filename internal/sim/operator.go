@@ -92,7 +92,7 @@ func (o *operator) createLink() {
 	for s.mirrors().Link(linkName) == nil {
 		s.change(func(*survey.View) []mirror.Edit { return link.Edits() })
 	}
-	s.w.clients.Go(s.tendMirrors)
+	s.w.clients.Go(s.manageMirrors)
 }
 
 func (s *side) mirrors() mirror.Set { return s.w.check.meta.image.Mirrors() }
@@ -295,8 +295,8 @@ func (m *mirrored) checkReport(report cutover.Report, sawCut bool) error {
 	return nil
 }
 
-// tendMirrors configures new mirrors, pauses and resumes the link, and accepts gaps.
-func (s *side) tendMirrors() {
+// manageMirrors configures new mirrors, pauses and resumes the link, and accepts gaps.
+func (s *side) manageMirrors() {
 	w, set := s.w, s.w.set.Mirror
 	for ; ; w.pause(60, 200) {
 		link, hasGap := s.mirrors().Link(linkName), false
