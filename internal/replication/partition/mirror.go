@@ -22,11 +22,11 @@ import (
 // mirrored is what a replica holds once its topic is or was a mirror.
 type mirrored struct {
 	topic *mirror.Topic
-	*shared
+	*mirrorRuntime
 }
 
-// shared outlives the changes of a mirror's state.
-type shared struct {
+// mirrorRuntime outlives the changes of a mirror's state.
+type mirrorRuntime struct {
 	appending sync.Mutex   // held by each of a mirror's own writes; taken after role
 	producers atomic.Int64 // after the last TrimProducers
 
@@ -49,9 +49,9 @@ func (r *Replica) SetMirror(t *mirror.Topic) {
 	case t == nil:
 		r.mirror.Store(nil)
 	case was == nil:
-		r.mirror.Store(&mirrored{t, new(shared)})
+		r.mirror.Store(&mirrored{t, new(mirrorRuntime)})
 	default:
-		r.mirror.Store(&mirrored{t, was.shared})
+		r.mirror.Store(&mirrored{t, was.mirrorRuntime})
 	}
 	r.Log().SetMirroredEnd(r.mirroredEnd())
 }
@@ -102,8 +102,8 @@ func (r *Replica) leadsMirror(epoch int32) error {
 	return r.leadsIn(epoch)
 }
 
-// mirroring runs a write of a mirror's leader, unless the epoch or the state is another.
-func (r *Replica) mirroring(epoch int32, allows func(mirror.State) bool, write func(*storage.Log, *mirrored) error) error {
+// writeAsMirror runs a write of a mirror's leader, unless the epoch or the state is another.
+func (r *Replica) writeAsMirror(epoch int32, allows func(mirror.State) bool, write func(*storage.Log, *mirrored) error) error {
 	err := func() error {
 		r.role.RLock()
 		defer r.role.RUnlock()
@@ -124,7 +124,7 @@ func (r *Replica) mirroring(epoch int32, allows func(mirror.State) bool, write f
 	return err
 }
 
-func copies(s mirror.State) bool { return s == mirror.Mirroring || s == mirror.Draining }
+func isCopying(s mirror.State) bool { return s == mirror.Mirroring || s == mirror.Draining }
 
 // MirrorProgress is a mirror's leader at one moment.
 type MirrorProgress struct {

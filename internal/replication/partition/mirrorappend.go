@@ -36,7 +36,7 @@ func (e *UnmirrorableError) Error() string {
 // Errors: *NotLeaderError, *MirrorError, *NotEnoughReplicasError, *UnmirrorableError, *batch.CorruptError,
 // *storage.BadBatchError, storage errors. The batches before a bad one may have been appended.
 func (r *Replica) AppendMirrored(epoch int32, records []byte) error {
-	return r.mirroring(epoch, copies, func(log *storage.Log, m *mirrored) error {
+	return r.writeAsMirror(epoch, isCopying, func(log *storage.Log, m *mirrored) error {
 		if err := r.enough(); err != nil {
 			return err
 		}
@@ -226,7 +226,7 @@ func (w *mirrorWriter) flush() error {
 // transaction is open, whose marker may have been deleted, the log's records are deleted first, which ends it. The log starts over
 // only where neither helps. Both remove only records that the source has deleted.
 func (r *Replica) SkipTo(epoch int32, start int64) error {
-	return r.mirroring(epoch, copies, func(log *storage.Log, m *mirrored) error {
+	return r.writeAsMirror(epoch, isCopying, func(log *storage.Log, m *mirrored) error {
 		if start <= log.LogEnd() {
 			return nil
 		}
@@ -280,7 +280,7 @@ func (r *Replica) FollowLogStart(epoch int32, start int64) error {
 	if log := r.Log(); min(start, log.HighWatermark()) <= log.NextLogStart() {
 		return nil
 	}
-	return r.mirroring(epoch, copies, func(log *storage.Log, _ *mirrored) error {
+	return r.writeAsMirror(epoch, isCopying, func(log *storage.Log, _ *mirrored) error {
 		return log.RequestLogStart(min(start, log.HighWatermark()))
 	})
 }

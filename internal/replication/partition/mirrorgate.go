@@ -72,7 +72,7 @@ func (r *Replica) CheckWritable(records []byte) error {
 // admit decides about a write to a topic that is or was a mirror. The decision holds while role is held.
 func (r *Replica) admit(m *mirrored, w writer) error {
 	t := m.topic
-	if w.id != batch.NoProducerID && !w.control && r.holdsBack(m, w) {
+	if w.id != batch.NoProducerID && !w.control && r.holdBack(m, w) {
 		return &MirrorError{Topic: r.topic, Link: t.Link, State: t.State, Retriable: true}
 	}
 	if !t.Writable() {
@@ -122,8 +122,8 @@ type retries struct {
 	first       map[int64]writer
 }
 
-// holdsBack reports whether a batch must be retried, because the mirror is ending or an earlier batch has to come first.
-func (r *Replica) holdsBack(m *mirrored, w writer) bool {
+// holdBack notes a batch, and reports whether it must be retried, because the mirror is ending or an earlier batch has to come first.
+func (r *Replica) holdBack(m *mirrored, w writer) bool {
 	m.Lock()
 	defer m.Unlock()
 	q, ending := &m.retries, m.topic.State.IsEnding()

@@ -42,7 +42,7 @@ func (r *Replica) followDeletedTransactions(log *storage.Log, q FollowerAppend) 
 // AbortOpen appends an abort marker for each mirrored transaction that is still open, and returns those. The topic must have its
 // cuts. Any leader may repeat the call, also once producers write. Errors: *NotLeaderError, *MirrorError, storage errors.
 func (r *Replica) AbortOpen(epoch int32) (aborted []mirror.Transaction, err error) {
-	err = r.mirroring(epoch, mirror.State.HasCuts, func(log *storage.Log, m *mirrored) error {
+	err = r.writeAsMirror(epoch, mirror.State.HasCuts, func(log *storage.Log, m *mirrored) error {
 		cut, ok := r.cutOf(m.topic.Cuts)
 		if !ok {
 			return nil
