@@ -217,7 +217,7 @@ func compressedWorkloads() []workload {
 }
 
 // readBefore ends the description of a load that reads the same records in every round.
-const readBefore = " All rounds read the same records, so except in the very first pass they have been read before."
+const readBefore = " All rounds read the same records, so except in the very first pass they have been read before, less than a minute earlier."
 
 func readWorkloads() []workload {
 	return []workload{{
