@@ -1,8 +1,6 @@
 package api
 
 import (
-	"cmp"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -10,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/clock"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/partition"
@@ -252,165 +249,4 @@ func (p *fetchPart) lookup(img *image.Image) (*image.Topic, error) {
 		return t, nil
 	}
 	return nil, errUnknownPartition
-}
-
-// Sessions is the cache of fetch sessions of a broker
-// (max.incremental.fetch.session.cache.slots).
-type Sessions struct {
-	clock clock.Clock
-	slots int
-
-	mu   sync.Mutex
-	byID map[int32]*cachedSession
-}
-
-type cachedSession struct {
-	*fetchSession
-	used time.Time
-	size int
-}
-
-// evictAfter is how long a session is safe from being replaced by another
-// (FetchSessionCacheShard's evictionMs).
-const evictAfter = 2 * time.Minute
-
-// NewSessions makes a cache of so many slots; with none, no session is ever granted.
-func NewSessions(c clock.Clock, slots int) *Sessions {
-	return &Sessions{clock: c, slots: slots, byID: map[int32]*cachedSession{}}
-}
-
-// Len is the number of sessions in the cache.
-func (c *Sessions) Len() int {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return len(c.byID)
-}
-
-// begin finds or makes the session for a request and takes its busy lock. The
-// error is the answer's: nil, or one of the session errors.
-func (c *Sessions) begin(req *kmsg.FetchRequest, owner acl.Subject) (s *fetchSession, full bool, err error) {
-	if req.Version < 7 || req.SessionEpoch == sessionEpochFinal || req.SessionEpoch == sessionEpochNew {
-		if req.Version >= 7 && req.SessionID != 0 {
-			c.remove(req.SessionID, owner)
-		}
-		s = newFetchSession(asksAsFollower(req))
-		s.busy.Lock()
-		s.usesIDs, s.owner = req.Version >= 13, owner
-		return s, true, nil
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	cached := c.byID[req.SessionID]
-	switch {
-	case cached == nil, cached.owner != owner:
-		return nil, false, kerr.FetchSessionIDNotFound
-	case cached.usesIDs != (req.Version >= 13):
-		return nil, false, kerr.FetchSessionTopicIDError
-	case cached.epoch != req.SessionEpoch || !cached.busy.TryLock():
-		return nil, false, kerr.InvalidFetchSessionEpoch
-	}
-	cached.epoch = nextSessionEpoch(cached.epoch)
-	cached.used = c.clock.Now()
-	return cached.fetchSession, false, nil
-}
-
-// asksAsFollower tells a broker's fetch from a consumer's.
-func asksAsFollower(req *kmsg.FetchRequest) bool {
-	if req.Version >= 15 {
-		return req.ReplicaState.ID >= 0
-	}
-	return req.ReplicaID >= 0
-}
-
-// nextSessionEpoch counts from 1 and wraps to 1.
-func nextSessionEpoch(e int32) int32 { return max(e+1, 1) }
-
-// keep puts the session of a first fetch into the cache, if there is room. It
-// returns the id that the client is told, 0 for none.
-func (c *Sessions) keep(s *fetchSession) int32 {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	now := c.clock.Now()
-	if len(c.byID) >= c.slots && !c.evict(now, s.follower, len(s.parts)) {
-		return 0
-	}
-	for {
-		id := rand.Int32()
-		if id > 0 && c.byID[id] == nil {
-			s.id = id
-			break
-		}
-	}
-	s.epoch, s.created = 1, now
-	c.byID[s.id] = &cachedSession{fetchSession: s, used: now, size: len(s.parts)}
-	return s.id
-}
-
-// evict makes room by removing one session, as FetchSessionCacheShard.tryEvict
-// does: one that was not used for a while, else a smaller or less privileged one.
-func (c *Sessions) evict(now time.Time, follower bool, size int) bool {
-	if len(c.byID) == 0 {
-		return false
-	}
-	oldest := c.worst(func(a, b *cachedSession) int { return a.used.Compare(b.used) })
-	if now.Sub(oldest.used) > evictAfter {
-		c.drop(oldest)
-		return true
-	}
-	rank := func(follower bool, size int) int64 {
-		if follower {
-			return int64(size) + 1<<40
-		}
-		return int64(size)
-	}
-	least := c.worst(func(a, b *cachedSession) int {
-		return cmp.Compare(rank(a.follower, a.size), rank(b.follower, b.size))
-	})
-	mayGo := now.Sub(least.created) > evictAfter || (follower && !least.follower)
-	if mayGo && rank(follower, size) > rank(least.follower, least.size) {
-		c.drop(least)
-		return true
-	}
-	return false
-}
-
-func (c *Sessions) worst(compare func(a, b *cachedSession) int) (w *cachedSession) {
-	for _, s := range c.byID {
-		if w == nil || compare(s, w) < 0 {
-			w = s
-		}
-	}
-	return w
-}
-
-// drop removes a session; the fetch that is using it closes it when it ends.
-func (c *Sessions) drop(s *cachedSession) {
-	delete(c.byID, s.id)
-	if s.busy.TryLock() {
-		s.close()
-		s.busy.Unlock()
-	}
-}
-
-func (c *Sessions) remove(id int32, owner acl.Subject) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if s := c.byID[id]; s != nil && s.owner == owner {
-		c.drop(s)
-	}
-}
-
-// end releases a session after a fetch; one that is not in the cache is closed.
-func (c *Sessions) end(s *fetchSession) {
-	c.mu.Lock()
-	cached := c.byID[s.id]
-	inCache := cached != nil && cached.fetchSession == s
-	if inCache {
-		cached.size = len(s.parts)
-	}
-	if !inCache {
-		s.close()
-	}
-	s.busy.Unlock()
-	c.mu.Unlock()
 }
