@@ -167,7 +167,7 @@ type Manager struct {
 	// common are the options that all replicas share, so that their method values are allocated once.
 	common partition.Options
 
-	mu       sync.RWMutex
+	mu       stripedLock
 	replicas map[key]*entry
 	// preferred is where AlterReplicaLogDirs wants partitions to be created.
 	preferred map[checkpoint.TopicPartition]uuid.UUID
@@ -256,9 +256,11 @@ func (m *Manager) Effective() *config.Effective { return m.effective.Load() }
 
 // Replica finds a replica. *NotHostedError, *OfflineError.
 func (m *Manager) Replica(topic uuid.UUID, p int32) (*partition.Replica, error) {
-	m.mu.RLock()
-	e := m.replicas[key{topic, p}]
-	m.mu.RUnlock()
+	k := key{topic, p}
+	stripe := m.mu.stripeOf(k)
+	stripe.RLock()
+	e := m.replicas[k]
+	stripe.RUnlock()
 	switch {
 	case e == nil:
 		return nil, &NotHostedError{topic, p}
