@@ -28,3 +28,10 @@ func applyMemoryLimit(static *config.Static, logger *slog.Logger) {
 	}
 	logger.Info("memory limit", attrs...)
 }
+
+// usableCores returns the cores that fetchers and cleaners are sized for. A container often sees all cores of its host, but has
+// little memory. With this much for each core, their default buffers take less than a tenth of it.
+func usableCores(cores int, memory int64) int {
+	const memoryPerCore = 512 << 20
+	return int(min(int64(cores), memory/memoryPerCore))
+}

@@ -168,7 +168,7 @@ func runNode(ctx context.Context, f serverFlags, args []string, prepare prepareF
 	options := broker.Options{
 		Static: static, Node: node, FS: fsys, Clock: clock.System{}, Loggers: logs, OpenFiles: openFiles(), Connections: connections(),
 		JavaProperties: client.Host().Properties, Version: buildVersion(), Waiting: service.status,
-		Console: f.console.enabled, Limits: limits,
+		Console: f.console.enabled, Limits: limits, Cores: usableCores(runtime.GOMAXPROCS(0), limit.Memory()),
 	}
 	b, err := broker.Start(signals, options)
 	if err != nil {

@@ -63,6 +63,8 @@ type Options struct {
 	OpenFiles int
 	// Connections bounds the accepted connections of all listeners; 0 leaves it to max.connections.
 	Connections int
+	// Cores is how many cores fetchers, cleaners and log directories are sized for; 0 is like one.
+	Cores int
 	// Console says that the process also serves the web console, which takes a share of Connections.
 	Console bool
 	// Limits holds the limits of other parts of the process, to which the node adds its own. It may be nil.

@@ -15,7 +15,7 @@ func (b *Broker) openCleaner() {
 	b.cleaner = cleaner.New(cleaner.Options{
 		Clock: b.clock, Logger: b.log(loggers.Storage), Checkpoints: b.dirs, Batches: b.buffers, Paused: b.replicas.Moving,
 		DeletionTime: b.deletionTime, StampTime: b.stampTime,
-		Config: func() cleaner.Config { return cleaner.ConfigOf(b.replicas.Effective()) },
+		Config: func() cleaner.Config { return cleaner.ConfigOf(b.replicas.Effective(), b.o.Cores) },
 		Each: func(visit func(checkpoint.TopicPartition, *storage.Log)) {
 			b.replicas.Each(func(r *partition.Replica) {
 				visit(checkpoint.TopicPartition{Topic: r.Topic(), Partition: r.ID()}, r.Log())

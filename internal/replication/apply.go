@@ -26,12 +26,15 @@ import (
 func (m *Manager) Apply(img *image.Image, d *image.Delta) {
 	m.applying.Lock()
 	defer m.applying.Unlock()
-	m.image.Store(img)
+	before := m.image.Swap(img)
 	if len(d.ChangedConfigs()) > 0 {
 		m.stopDeposed(img, d)
 	}
 	m.applyRacks(img, d)
 	m.configure(img, d)
+	if img.NumBrokers() != before.NumBrokers() {
+		m.fetchers.resize()
+	}
 	m.setMirrors(img, d)
 	defer m.fetchers.apply()
 	if !m.joined.Load() {

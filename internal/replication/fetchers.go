@@ -116,6 +116,13 @@ func slotOf(k follower.Key, n int) int {
 	return int(h % uint32(max(n, 1)))
 }
 
+// defaultSlots takes the place of the default of num.replica.fetchers. The fetchers of all leaders together get half the cores,
+// so their memory and the sessions that they take do not grow with the cluster. Fenced brokers count, or a failure would move partitions.
+func defaultSlots(cores, brokers int) int {
+	const most = 8 // more would only make smaller fetches
+	return min(max(cores/2/max(brokers-1, 1), 1), most)
+}
+
 // longLinkSlots takes the place of the default of num.replica.fetchers for a leader that sends much over a long link.
 const longLinkSlots = 4
 
@@ -139,13 +146,16 @@ func (f *fetchers) resize() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	settings := f.m.effective.Load()
-	n := int(settings.Int("num.replica.fetchers"))
+	// An operator who sets the number of connections, or the size of their responses, has bounded their memory.
+	e, _ := settings.Describe("num.replica.fetchers")
+	n, mayGrow := int(settings.Int("num.replica.fetchers")), e.Source == config.SourceDefault && f.m.o.Fetch.MaxBytesGrows
+	if mayGrow {
+		n = defaultSlots(f.m.o.Cores, f.m.image.Load().NumBrokers())
+	}
 	if n == f.slots && len(f.distant) == 0 {
 		return
 	}
-	// An operator who sets the number of connections, or the size of their responses, has bounded their memory.
-	e, _ := settings.Describe("num.replica.fetchers")
-	f.slots, f.maySpread = n, e.Source == config.SourceDefault && f.m.o.Fetch.MaxBytesGrows
+	f.slots, f.maySpread = n, mayGrow
 	for k, x := range f.set {
 		x.spread.Store(f.spreadsLocked(k.leader))
 	}

@@ -91,6 +91,8 @@ type Options struct {
 	// Connect makes a connection to the leader with that id, named for logs by who.
 	Connect func(leader int32, who string) Peer
 	Fetch   FetchSettings
+	// Cores is how many cores the default number of fetchers is sized for; 0: one fetcher for each leader.
+	Cores int
 	// Window is the memory by which fetches over long links may grow; nil: they keep their configured sizes.
 	Window *window.Budget
 	// Contact reports how recently a follower has fetched; nil: only MaxLag applies.

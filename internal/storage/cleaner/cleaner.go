@@ -13,7 +13,6 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/notice"
-	"weir/internal/config"
 	"weir/internal/protocol/batch"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
@@ -47,16 +46,6 @@ func (c Config) sane() Config {
 
 // tableBytes is the memory of one key table.
 func (c Config) tableBytes() int64 { return min(c.DedupeBytes/int64(c.Threads), math.MaxInt32) }
-
-// ConfigOf reads the broker's keys.
-func ConfigOf(e *config.Effective) Config {
-	return Config{
-		Threads: int(e.Int("log.cleaner.threads")), DedupeBytes: e.Long("log.cleaner.dedupe.buffer.size"),
-		LoadFactor: e.Double("log.cleaner.io.buffer.load.factor"), IOBufferBytes: int(e.Int("log.cleaner.io.buffer.size")),
-		MaxBytesPerSecond: e.Double("log.cleaner.io.max.bytes.per.second"),
-		Backoff:           clock.Duration(e.Long("log.cleaner.backoff.ms"), time.Millisecond),
-	}
-}
 
 // Checkpoints keeps the cleaner's checkpoints; *dirs.Set does.
 type Checkpoints interface {

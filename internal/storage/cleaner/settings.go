@@ -1,6 +1,39 @@
 package cleaner
 
-import "weir/internal/config"
+import (
+	"time"
+
+	"weir/internal/base/clock"
+	"weir/internal/config"
+)
 
 // Enabled reports whether the cleaner should run.
 func Enabled(s *config.Static) bool { return s.Bool("log.cleaner.enable") }
+
+const (
+	coresPerThread    = 4
+	maxDefaultThreads = 8
+)
+
+// ConfigOf reads the broker's keys. The default number of threads follows the cores, and each thread then gets the default buffers:
+// a smaller key table would need more passes over a log. An operator who sets the memory of the tables has sized it for one thread.
+func ConfigOf(e *config.Effective, cores int) Config {
+	c := Config{
+		Threads: int(e.Int("log.cleaner.threads")), DedupeBytes: e.Long("log.cleaner.dedupe.buffer.size"),
+		LoadFactor: e.Double("log.cleaner.io.buffer.load.factor"), IOBufferBytes: int(e.Int("log.cleaner.io.buffer.size")),
+		MaxBytesPerSecond: e.Double("log.cleaner.io.max.bytes.per.second"),
+		Backoff:           clock.Duration(e.Long("log.cleaner.backoff.ms"), time.Millisecond),
+	}
+	isDefault := func(key string) bool {
+		entry, _ := e.Describe(key)
+		return entry.IsDefault
+	}
+	// The cores come first, because a run asks for its rate all the time.
+	if n := min(cores/coresPerThread, maxDefaultThreads); n > 1 && isDefault("log.cleaner.threads") && isDefault("log.cleaner.dedupe.buffer.size") {
+		c.Threads, c.DedupeBytes = n, c.DedupeBytes*int64(n)
+		if isDefault("log.cleaner.io.buffer.size") {
+			c.IOBufferBytes *= n
+		}
+	}
+	return c
+}
