@@ -48,7 +48,7 @@ func (b *Broker) openDirs(ctx context.Context) error {
 				Producer: producers,
 			}
 		},
-		Offline: b.dirOffline, Loaded: b.logLoaded, Adopted: adoption != nil,
+		Offline: b.dirOffline, Loaded: b.logLoaded, Adopted: adoption != nil, Cores: b.o.Cores,
 	}.WithSettings(initial, b.o.Node))
 	if err != nil {
 		return err

@@ -27,6 +27,7 @@ import (
 // is no proof: files may have been cut, removed or restored while the process was down.
 //
 // The file is an array of rows. The first is a header: the file's identity, the broker epoch and the number of rows.
+// On a large machine a directory has several; see extentFiles.
 const extentsFile = ".weir-extents"
 
 const (
@@ -77,23 +78,24 @@ func decodeRows(raw []byte) []row {
 }
 
 // extentsIdentity changes with the session, when the file is replaced by a copy, and when a backup is copied over the directory.
-func extentsIdentity(fsys vfs.FS, dir string) (rowKey, error) {
-	id, err := fsys.Session(filepath.Join(dir, extentsFile))
+func extentsIdentity(fsys vfs.FS, dir, name string) (string, error) {
+	id, err := fsys.Session(filepath.Join(dir, name))
 	if err != nil {
-		return rowKey{}, err
+		return "", err
 	}
 	info, err := fsys.Stat(filepath.Join(dir, checkpoint.MetaFile))
 	if err != nil {
-		return rowKey{}, err
+		return "", err
 	}
 	if st, ok := info.Sys().(*syscall.Stat_t); ok {
 		id += fmt.Sprint(platform.ChangeTime(st))
 	}
-	return keyOf(id), nil
+	return id, nil
 }
 
-// extents writes one directory's extentsFile. Until open it only collects rows, so the previous run's file stays valid.
+// extents writes one extentsFile. Until open it only collects rows, so the previous run's file stays valid.
 type extents struct {
+	part   extentPart
 	mu     sync.RWMutex // shared by logs that rewrite their own rows
 	rows   []byte       // without the header
 	free   []int
@@ -107,14 +109,16 @@ func (x *extents) open(fsys vfs.FS, log *slog.Logger, dir string, brokerEpoch in
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.fs, x.log, x.header.offset = fsys, log, brokerEpoch
-	file, err := fsys.Open(filepath.Join(dir, extentsFile), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
+	file, err := fsys.Open(filepath.Join(dir, x.part.name()), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
 	if err != nil {
 		return err
 	}
 	x.file = file
-	if x.header.key, err = extentsIdentity(fsys, dir); err != nil {
+	identity, err := extentsIdentity(fsys, dir, x.part.name())
+	if err != nil {
 		return err
 	}
+	x.header.key = keyOf(identity + x.part.label())
 	if _, err := file.WriteAt(x.rows, rowBytes); err != nil {
 		return err
 	}
@@ -219,7 +223,10 @@ func (s *Set) RecordExtents(brokerEpoch int64) {
 	loads := s.loads
 	s.mu.Unlock()
 	for _, l := range loads {
-		if x := &l.dir.extents; l.session != "" {
+		if l.session == "" {
+			continue
+		}
+		for _, x := range l.dir.extents.files {
 			x.discardOn(x.open(s.o.FS, s.log, l.dir.Path, brokerEpoch))
 		}
 	}
@@ -235,31 +242,49 @@ type recordedExtents struct {
 	err         error                     // why there is none
 }
 
+// readExtents uses a directory's files only if all are there, intact and of one run. The first says how many there are.
 func readExtents(fsys vfs.FS, dir string) recordedExtents {
-	path := filepath.Join(dir, extentsFile)
-	raw, err := vfs.ReadFile(fsys, path)
-	if err != nil {
-		return recordedExtents{err: err}
-	}
-	rows := decodeRows(raw)
-	if rows == nil {
-		return recordedExtents{err: errors.New(extentsFile + " is damaged")}
-	}
-	identity, err := extentsIdentity(fsys, dir)
-	info, statErr := fsys.Stat(path)
-	if err = errors.Join(err, statErr); err != nil {
-		return recordedExtents{err: err}
-	}
-	if rows[0].key != identity || backdated(info) {
-		return recordedExtents{err: errRestored}
-	}
-	r := recordedExtents{brokerEpoch: rows[0].offset, rows: make(map[rowKey]storage.Extent, len(rows))}
-	for _, row := range rows[1:] {
-		if row.offset >= r.rows[row.key].End {
-			r.rows[row.key] = storage.Extent{End: row.offset, Segments: row.count}
+	r := recordedExtents{rows: map[rowKey]storage.Extent{}}
+	for part := (extentPart{}); part.index <= part.last; part.index++ {
+		rows, last, err := readExtentFile(fsys, dir, part.index)
+		if err != nil {
+			return recordedExtents{err: err}
+		}
+		if part.index > 0 && (last != part.last || rows[0].offset != r.brokerEpoch) {
+			return recordedExtents{err: errRestored}
+		}
+		part.last, r.brokerEpoch = last, rows[0].offset
+		for _, row := range rows[1:] {
+			if row.offset >= r.rows[row.key].End {
+				r.rows[row.key] = storage.Extent{End: row.offset, Segments: row.count}
+			}
 		}
 	}
 	return r
+}
+
+// readExtentFile returns the rows of one file, and the index of the last file that was written with it.
+func readExtentFile(fsys vfs.FS, dir string, index int) (rows []row, last int, err error) {
+	name := extentPart{index: index}.name()
+	path := filepath.Join(dir, name)
+	raw, err := vfs.ReadFile(fsys, path)
+	if err != nil {
+		return nil, 0, err
+	}
+	if rows = decodeRows(raw); rows == nil {
+		return nil, 0, errors.New(name + " is damaged")
+	}
+	identity, err := extentsIdentity(fsys, dir, name)
+	info, statErr := fsys.Stat(path)
+	if err = errors.Join(err, statErr); err != nil {
+		return nil, 0, err
+	}
+	for last = index; last < maxExtentFiles && !backdated(info); last++ {
+		if rows[0].key == keyOf(identity+extentPart{index, last}.label()) {
+			return rows, last, nil
+		}
+	}
+	return nil, 0, errRestored
 }
 
 // backdated reports whether a file has changed since the time that it gives for its last write. A restore that overwrites the

@@ -29,6 +29,8 @@ type Options struct {
 	NodeID      int32
 	// RecoveryThreads is num.recovery.threads.per.data.dir; less than 1 is 1.
 	RecoveryThreads int
+	// Cores sizes what the appends of a directory share.
+	Cores int
 	// Sequential loads and closes one directory after another, so that a simulation replays exactly.
 	Sequential bool
 	// Tiering means that the node has tiered storage, so that leader epochs may begin before a log's first segment.
@@ -81,7 +83,7 @@ type Dir struct {
 	linked map[string]bool
 	// cleaned is what cleaner-offset-checkpoint says. Guarded by Set.mu once Find has returned.
 	cleaned checkpoint.Offsets
-	extents extents
+	extents extentFiles
 }
 
 // Set is the log directories of this node. Its methods may be used concurrently.
@@ -182,6 +184,9 @@ func (s *Set) nameDirs() error {
 			return fmt.Errorf("log directory %s is configured twice", path)
 		}
 		s.dirs = append(s.dirs, &Dir{Path: path, data: true, kept: map[string]checkpoint.Offsets{}, onDisk: map[string]checkpoint.Offsets{}})
+	}
+	for _, d := range s.dirs {
+		d.extents.files = newExtents(s.o.Cores, len(s.dirs))
 	}
 	s.metadata = s.dirs[0]
 	if s.o.MetadataDir != "" {
