@@ -54,7 +54,7 @@ func TestChargingDoesNotAllocate(t *testing.T) {
 	}
 }
 
-func BenchmarkRecordBytes(b *testing.B) {
+func BenchmarkSharedQuota(b *testing.B) {
 	w := quota.Window{Samples: 11, SampleMs: 1000}
 	q := New(clock.System{}, w, w)
 	q.Configure(perUser(quota.Produce, 1e12))
