@@ -70,7 +70,17 @@ type File interface {
 	Stat() (fs.FileInfo, error)
 	// Name is the name given to Open, also after a rename.
 	Name() string
+	// Stamp returns the file's present stamp, or false if that cannot be told.
+	Stamp() (Stamp, bool)
+	// Cached reports whether n bytes from off on are in the page cache. It reads nothing, and is false if that cannot be told.
+	Cached(off, n int64) bool
+	// AdviseSequential asks for more read-ahead, for as long as the file is open.
+	AdviseSequential()
 }
+
+// Stamp changes whenever any process writes or truncates a file, also if it restores the modification time. Two changes within
+// one tick of the file system's clock may leave the same stamp.
+type Stamp struct{ Size, Changed, Modified int64 }
 
 // ReadFile reads a whole file.
 func ReadFile(fsys FS, name string) ([]byte, error) {

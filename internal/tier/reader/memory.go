@@ -20,6 +20,9 @@ func (*memoryFile) Stat() (fs.FileInfo, error)         { return nil, errors.ErrU
 func (*memoryFile) Sync() error                        { return nil }
 func (*memoryFile) Close() error                       { return nil }
 func (*memoryFile) Name() string                       { return "remote segment" }
+func (*memoryFile) Stamp() (vfs.Stamp, bool)           { return vfs.Stamp{}, false }
+func (*memoryFile) Cached(_, _ int64) bool             { return true }
+func (*memoryFile) AdviseSequential()                  {}
 
 // newRegion returns batches of a piece that takes pieceSize bytes. A small part is copied, so that it does not keep the piece
 // in memory after its eviction.

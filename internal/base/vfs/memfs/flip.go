@@ -3,7 +3,7 @@ package memfs
 import "syscall"
 
 // FlipBit inverts one bit of a file as failing hardware does: for open handles too, beyond any power cut that the byte
-// survives, and without changing the file's times.
+// survives, and without changing the file's times. The byte leaves the page cache; see Cached.
 func (f *FS) FlipBit(name string, pos int64, bit uint) error {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
@@ -21,6 +21,7 @@ func (f *FS) FlipBit(name string, pos int64, bit uint) error {
 			b[at] ^= 1 << bit
 		}
 	}
+	n.flipped = append(n.flipped, pos)
 	flip(n.data, pos)
 	flip(n.durable, pos)
 	for _, op := range n.pending {

@@ -27,6 +27,8 @@ type node struct {
 	durable []byte   // what a power cut leaves for certain
 	pending []dataOp // what leads from durable to data, oldest first
 	mtime   time.Time
+	changes int64   // writes and truncations so far
+	flipped []int64 // positions of FlipBit
 }
 
 // dataOp is a write, or a truncation when data is nil.
@@ -90,6 +92,7 @@ func (n *node) write(p []byte, off int64) (int, error) {
 	n.data = apply(n.data, op)
 	n.pending = append(n.pending, op)
 	n.mtime = n.fs.now()
+	n.changes++
 	return len(op.data), err
 }
 
@@ -104,6 +107,7 @@ func (n *node) truncate(size int64) {
 	n.data = apply(n.data, op)
 	n.pending = append(n.pending, op)
 	n.mtime = n.fs.now()
+	n.changes++
 }
 
 func (n *node) sync() {
@@ -162,6 +166,7 @@ type file struct {
 	name               string
 	readable, writable bool
 	closed             atomic.Bool
+	loaded             map[int]bool // which of node.flipped it has read; guarded by node.mu
 }
 
 func (h *file) check(op string, allowed bool) error {
@@ -190,6 +195,7 @@ func (h *file) ReadAt(p []byte, off int64) (int, error) {
 		return 0, io.EOF
 	}
 	n := copy(p, h.node.data[off:])
+	h.loadLocked(off, int64(n))
 	if n < len(p) {
 		return n, io.EOF
 	}
