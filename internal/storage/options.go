@@ -149,7 +149,7 @@ type ReadResult struct {
 	SegmentBase, Position int64
 
 	segment     *segment.Segment // that Regions are in
-	verifiedEnd int64            // the offset after the verified batches; 0 if they were fresh
+	verifiedEnd int64            // the offset after the verified batches; 0 if the read verified none
 }
 
 // Release gives up all regions.

@@ -83,7 +83,7 @@ func (l *Log) readView(v *view, from int64, maxBytes int, upTo int64, minOne boo
 			return empty, nil
 		}
 		var verified int64
-		if r.Region.N, verified, err = l.verifyRead(v, i, from, r.First, r.Region.N, walk); err != nil {
+		if r.Region.N, verified, err = l.verifyRead(v, i, from, r, walk); err != nil {
 			r.Region.Release()
 			return ReadResult{}, l.readError(seg, from, err)
 		}

@@ -11,6 +11,7 @@ import (
 
 // Many clients check no CRC, and none can check an offset or a list of aborted transactions. So a read verifies what it
 // returns, unless that was appended a moment ago and has hardly left the page cache: readers at the log's end copy nothing.
+// Nor does a read repeat the work of a recent one; see segment.Check.
 
 // freshMs is for how long at most appended bytes are served unverified. They are for at least half of it.
 const freshMs = 1000
@@ -38,26 +39,36 @@ func (l *Log) isFresh(v *view, i int, pos int64) bool {
 	return slices.ContainsFunc(v.fresh[:], func(m appendMark) bool { return now < m.untilMs && pos >= m.pos })
 }
 
-// verifyRead checks the n bytes that a read from an offset found in segment i, and returns how many of them may be served.
+// verifyRead checks the bytes that a read from an offset found in segment i, and returns how many of them may be served.
 // Damage after the first batch shortens the read; the next one reports it. next is the offset after the batches whose
-// transactions it has compared with the indexes, or 0 for fresh bytes.
-func (l *Log) verifyRead(v *view, i int, offset int64, first segment.Position, n int64, walk *batchWalk) (size, next int64, err error) {
-	seg := v.segments[i]
+// transactions have been compared with the indexes, or 0 if it has verified nothing.
+func (l *Log) verifyRead(v *view, i int, offset int64, r segment.ReadResult, walk *batchWalk) (size, next int64, err error) {
+	seg, first, to := v.segments[i], r.First, r.First.Pos+r.Region.N
 	if first.BaseOffset > offset { // even if that batch is fresh, the skipped ones need not be
 		if err := l.verifySkipped(v, i, offset, first.Pos); err != nil {
 			return 0, 0, err
 		}
 	}
 	if l.isFresh(v, i, first.Pos) {
-		return n, 0, walk.scan(seg, first.Pos, first.Pos+n)
+		return r.Region.N, 0, walk.scan(seg, first.Pos, to)
 	}
+	check := seg.BeginCheck(r, clock.Millis(l.clock.Now()))
 	txns := txnScan{from: offset}
-	end, err := l.verifyBatches(v, i, first.Pos, first.Pos+n, func(e segment.Entry) error {
+	if check.From > first.Pos {
+		if err := walk.scan(seg, first.Pos, min(check.From, to)); err != nil || check.From >= to {
+			return r.Region.N, 0, err
+		}
+		txns = txnScan{from: check.Next, next: check.Next}
+	}
+	end, err := l.verifyBatches(v, i, check.From, to, func(e segment.Entry) error {
 		if e.Pos == first.Pos && (e.LastOffset() != first.LastOffset || int64(e.Len()) != first.Size) {
 			return &segment.CorruptError{File: seg.LogPath(), Pos: e.Pos, Reason: "its header has changed since it was written"}
 		}
+		if err := checkFollows(seg, e, check.Next); err != nil {
+			return err
+		}
 		txns.add(e.Entry, seg)
-		if e.Pos+int64(e.Len()) <= first.Pos+n {
+		if e.Pos+int64(e.Len()) <= to {
 			walk.add(e.Entry, e.Pos, int64(e.Len()))
 		}
 		return nil
@@ -67,10 +78,15 @@ func (l *Log) verifyRead(v *view, i int, offset int64, first segment.Position, n
 			return 0, 0, err
 		}
 		l.suspect(seg.BaseOffset())
-		n = end - first.Pos
+		to = end
 	}
-	_, err = l.checkTransactions(v, i, first.Pos, end, &txns)
-	return n, txns.next, err
+	if _, err := l.checkTransactions(v, i, check.From, end, &txns); err != nil {
+		return 0, 0, err
+	}
+	if _, again := seg.Unverified(check.From, end); !again {
+		check.Passed(end, txns.next)
+	}
+	return to - first.Pos, txns.next, nil
 }
 
 // checkLastBatch detects damaged offsets in the last batch of a cleanly closed log, which no successor would show.

@@ -51,8 +51,8 @@ func (w *walk) enter(v *view, i int) (err error) {
 func (w *walk) advance(v *view, to int64, visit func(segment.Entry) error) error {
 	var visitErr error
 	_, err := w.l.verifyBatches(v, w.i, w.pos, to, func(e segment.Entry) error {
-		if first := firstOffset(e.Entry); first < w.next { // verifyBatches does not know the batch before its first
-			return &segment.CorruptError{File: w.seg.LogPath(), Pos: e.Pos, Reason: fmt.Sprintf("offset %d cannot follow %d", first, w.next-1)}
+		if err := checkFollows(w.seg, e, w.next); err != nil {
+			return err
 		}
 		if e.LastOffset() >= w.from {
 			visitErr = visit(e)
@@ -75,6 +75,14 @@ func (w *walk) advance(v *view, to int64, visit func(segment.Entry) error) error
 		return nil
 	}
 	return err
+}
+
+// checkFollows checks that a batch begins at offset next or later. verifyBatches does not know the batch before its first.
+func checkFollows(seg *segment.Segment, e segment.Entry, next int64) error {
+	if first := firstOffset(e.Entry); first < next {
+		return &segment.CorruptError{File: seg.LogPath(), Pos: e.Pos, Reason: fmt.Sprintf("offset %d cannot follow %d", first, next-1)}
+	}
+	return nil
 }
 
 // skipTo moves on to an offset that the walk has not reached, unless the damage in between may hold that offset.

@@ -45,7 +45,7 @@ func (s *Segment) Append(b []byte, largestOffset int64) (pos int64, err error) {
 		}
 		s.mu.torn = false
 	}
-	if err := s.log.writeAt(b, pos, false); err != nil {
+	if err := s.writeEnd(b, pos); err != nil {
 		// Part of b may be in the file. A reader never looks there; the next append or start cuts it off if this fails.
 		s.mu.torn = s.log.truncate(pos) != nil
 		return 0, err

@@ -22,9 +22,9 @@
 //
 // One goroutine at a time changes a segment (Append, AppendAborted, TruncateTo, Recover, Deactivate, Rename, Delete,
 // Close, Abandon): the owner's append lock sees to that. Everything else may run at any time in any goroutine. Readers
-// take no lock that Append holds for longer than it takes to note where a batch stands (recent.go): they load the size
-// and an immutable view of each index. Flush holds the segment's lock only while it hands index entries to the page
-// cache, not while it syncs.
+// take no lock that Append holds for longer than it takes to note where a batch stands (recent.go) or to read the file's
+// stamp (intact.go): they load the size and an immutable view of each index. Flush holds the segment's lock only while it
+// hands index entries to the page cache, not while it syncs.
 //
 // Intact bytes below Size never change, except by TruncateTo and Recover: a reader that runs into those gets an error or
 // bytes that are no more, so the owner must not let anyone read above what it may cut (the high watermark).
@@ -46,5 +46,6 @@
 // Files by subject: append.go appends and Usage; read.go lookups by offset and timestamp; recent.go the batches
 // appended last; recover.go recovery, truncation and checks; lifecycle.go flush, rename, close, delete; index.go and
 // txnindex.go the index files; handle.go opening and closing; dir.go the directory; names.go; errors.go;
-// verify.go checks of batches; repair.go checks and replacement of indexes, and overwriting of damaged bytes.
+// verify.go checks of batches; intact.go the batches that were verified recently; repair.go checks and replacement of
+// indexes, and overwriting of damaged bytes.
 package segment

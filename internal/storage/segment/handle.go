@@ -153,6 +153,9 @@ func (h *handle) close() error {
 }
 
 func (h *handle) closeLocked() error {
+	if h.role == logFile {
+		defer h.seg.forgetIntact()
+	}
 	if s := h.shared.Swap(nil); s != nil {
 		return s.Release()
 	}

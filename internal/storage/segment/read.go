@@ -338,6 +338,7 @@ func (s *Segment) NextOffset() (int64, error) {
 }
 
 func (s *Segment) corruptLog(pos int64, err error) error {
+	s.forgetIntact()
 	return &CorruptError{File: s.log.pathNow(), Pos: pos, Reason: err.Error()}
 }
 
@@ -351,6 +352,8 @@ type window struct {
 	n    int     // bytes held
 	last batch.Entry
 	stop int64 // position at which reading ahead ends; 0: none
+
+	cached bool // the caller knows that the bytes are in the page cache
 }
 
 func newWindow(s *Segment, f *vfs.Shared) *window {
@@ -387,6 +390,9 @@ func (w *window) bytes(pos int64, n int, end int64) ([]byte, error) {
 	}
 	b := (*w.buf)[:min(int64(len(*w.buf)), end-pos)]
 	w.n = 0
+	if !w.cached {
+		w.seg.beforeRead(w.file.File(), pos, pos+int64(len(b)))
+	}
 	if m, err := w.file.File().ReadAt(b, pos); m < len(b) {
 		if err == nil || err == io.EOF {
 			return nil, w.seg.corruptLog(pos, errShortFile)

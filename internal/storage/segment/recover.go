@@ -24,6 +24,8 @@ func (s *Segment) TruncateAt(offset, size int64) (int64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.cuts.Add(1)
+	s.forgetIntact()
+	defer s.forgetIntact() // and what reads have verified meanwhile
 	cut := s.size.Load() - size
 	// Index entries first, then the size, then the bytes: a reader never follows an entry beyond the size.
 	s.recent.forget()
@@ -200,6 +202,7 @@ func (s *Segment) startRecovery() (int64, error) {
 		return 0, err
 	}
 	s.recent.forget()
+	s.forgetIntact()
 	s.size.Store(0)
 	// What a dead process wrote may not be on disk yet: the next Flush has to sync the bytes that are found.
 	s.log.dirty.Store(true)

@@ -55,6 +55,7 @@ type Segment struct {
 	cuts    atomic.Int64 // calls of TruncateTo
 
 	unverified unverified
+	intact     atomic.Pointer[intact] // nil while nothing is known
 	badIndex   func(error)
 	bypassed   atomic.Bool           // badIndex was called
 	hidden     atomic.Pointer[int64] // see RetentionTimestamp; nil before its scan, -1 if the time index hides nothing

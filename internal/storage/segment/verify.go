@@ -106,6 +106,9 @@ func (s *Segment) Verify(from, to, nextOffset int64, visit func(Entry, Successor
 			return pos, s.corruptLog(pos, fmt.Errorf("it ends with offset %d, and offset %d follows", h.LastOffset, limit))
 		}
 		if err := visit(e, after); err != nil {
+			if _, damaged := errors.AsType[*CorruptError](err); damaged {
+				s.forgetIntact()
+			}
 			return pos, err
 		}
 		pos, next = h.End(), h.LastOffset+1

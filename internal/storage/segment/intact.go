@@ -1,0 +1,216 @@
+package segment
+
+import (
+	"slices"
+	"sync"
+
+	"weir/internal/base/vfs"
+	"weir/internal/protocol/batch"
+)
+
+// A segment remembers which of its batches a read has found intact, so that later reads need not verify them. That holds only
+// for the copy in the page cache, so it forgets all of them when
+//
+//   - the file's stamp changes other than by Append: another program has written it;
+//   - a page of them has left the cache: it would come from the disk again;
+//   - it is truncated, recovered or overwritten, or damage is found in it;
+//   - the file is closed, which also bounds the memory by the number of open files.
+//
+// To forget is to drop the pointer. A read that is under way then adds its result to a value that no other read finds.
+
+// IntactMs is for how long at most verified batches are not verified again. They are not for at least half of it.
+const IntactMs = 60_000
+
+const (
+	maxIntactRanges = 8
+	// readAheadReach is how far beyond a read the kernel is assumed to load pages.
+	readAheadReach = 32 << 20
+	// bytesPerWatch is how many bytes can be verified in the time that it takes to compare the stamps around an append.
+	bytesPerWatch = 16 << 10
+)
+
+// intactRange holds whole batches. next is the offset after the last one.
+type intactRange struct{ from, to, next, untilMs int64 }
+
+// intactRanges may overlap. Unused ones are zero.
+type intactRanges [maxIntactRanges]intactRange
+
+// reach returns the last of the ranges that cover the bytes from pos on without a gap, or an empty one at pos.
+func (rs *intactRanges) reach(pos int64) intactRange {
+	last := intactRange{from: pos, to: pos}
+	for {
+		i := slices.IndexFunc(rs[:], func(r intactRange) bool { return r.from <= last.to && last.to < r.to })
+		if i < 0 {
+			return last
+		}
+		last = rs[i]
+	}
+}
+
+// add joins a range with those of about its age that it touches, and puts it in place of the shortest.
+func (rs *intactRanges) add(added intactRange) {
+	oldest, shortest := added.untilMs-IntactMs/2, 0
+	for i, r := range rs {
+		if r.from < r.to && r.from <= added.to && added.from <= r.to && r.untilMs >= oldest {
+			if r.to > added.to {
+				added.to, added.next = r.to, r.next
+			}
+			added.from, added.untilMs = min(added.from, r.from), min(added.untilMs, r.untilMs)
+			rs[i] = intactRange{}
+		}
+		if rs[i].to-rs[i].from < rs[shortest].to-rs[shortest].from {
+			shortest = i
+		}
+	}
+	rs[shortest] = added
+}
+
+func (rs *intactRanges) expire(nowMs int64) {
+	for i, r := range rs {
+		if r.untilMs <= nowMs {
+			rs[i] = intactRange{}
+		}
+	}
+}
+
+// intact is what is known about a log file while it has one stamp.
+type intact struct {
+	mu        sync.Mutex // held while the stamp is read, but for no read or write
+	stamp     vfs.Stamp
+	appending bool  // the stamp is out of date because of an Append, which has compared it
+	watches   int64 // how many more appends are worth following without a read
+	ranges    intactRanges
+}
+
+// forgetIntact makes the next reads verify again.
+func (s *Segment) forgetIntact() { s.intact.Store(nil) }
+
+// unchangedLocked reports whether only Append has changed the file.
+func (k *intact) unchangedLocked(f vfs.File) bool {
+	if k.appending {
+		return true
+	}
+	stamp, ok := f.Stamp()
+	return ok && stamp == k.stamp
+}
+
+// Check is the verification of one read. The batches below position From need none.
+type Check struct {
+	From int64
+	Next int64 // the offset after the batches below From; 0 if the read has none
+
+	seg   *Segment
+	file  vfs.File
+	known *intact // nil if the file cannot tell when it changes
+	nowMs int64
+}
+
+// BeginCheck finds out how much of a read is known to be intact. nowMs is monotonic. The Check is valid until the read's
+// region is released.
+func (s *Segment) BeginCheck(r ReadResult, nowMs int64) Check {
+	c := Check{From: r.First.Pos, seg: s, file: r.Region.File.File(), nowMs: nowMs}
+	if k := s.intact.Load(); k != nil {
+		k.mu.Lock()
+		unchanged := k.unchangedLocked(c.file)
+		k.ranges.expire(nowMs)
+		k.watches = r.Region.N / bytesPerWatch
+		for _, known := range k.ranges {
+			k.watches += (known.to - known.from) / bytesPerWatch
+		}
+		last := k.ranges.reach(c.From)
+		k.mu.Unlock()
+		covered := min(last.to-c.From, r.Region.N)
+		// The pointer is compared last: another reader may have missed these pages and loaded them meanwhile.
+		if unchanged && (covered == 0 || c.file.Cached(c.From, covered)) && s.intact.Load() == k {
+			if c.known = k; covered > 0 && s.isBatch(r, last) {
+				c.From, c.Next = last.to, last.next
+			}
+			return c
+		}
+		s.intact.CompareAndSwap(k, nil)
+	}
+	c.file.AdviseSequential() // so that the disk loads the next read while this one is sent
+	if stamp, ok := c.file.Stamp(); ok {
+		c.known = &intact{stamp: stamp, watches: r.Region.N / bytesPerWatch}
+		s.intact.CompareAndSwap(nil, c.known)
+	}
+	return c
+}
+
+// isBatch reports whether the first batch of a read fits among the intact ones that end with last. A damaged index can
+// lead to bytes that only look like a header.
+func (s *Segment) isBatch(r ReadResult, last intactRange) bool {
+	if r.First.End() >= last.to {
+		return r.First.End() == last.to && r.First.LastOffset+1 == last.next
+	}
+	w := newWindow(s, r.Region.File)
+	defer w.free()
+	w.stop = r.First.End() + batch.HeaderLen
+	after, ok, err := w.header(r.First.End(), last.to)
+	return err == nil && ok && r.First.LastOffset < after.BaseOffset && after.LastOffset < last.next // the check meets an error again
+}
+
+// Passed notes that the batches from From up to position to are intact, and that offset next follows them.
+func (c Check) Passed(to, next int64) {
+	if c.known == nil || to <= c.From {
+		return
+	}
+	if !c.file.Cached(to-1, 1) { // it has just been read, so this file system or kernel does not tell
+		c.seg.intact.CompareAndSwap(c.known, nil)
+		return
+	}
+	c.known.mu.Lock()
+	defer c.known.mu.Unlock()
+	c.known.ranges.add(intactRange{from: c.From, to: to, next: next, untilMs: c.nowMs + IntactMs})
+}
+
+// beforeRead notices if a read would load intact pages from the disk again. Afterwards they would look as if they had never
+// left the cache. A read of other pages may load them too, by read-ahead.
+func (s *Segment) beforeRead(f vfs.File, from, to int64) {
+	k := s.intact.Load()
+	if k == nil {
+		return
+	}
+	k.mu.Lock()
+	ranges := k.ranges
+	k.mu.Unlock()
+	if ranges.reach(from).to < to {
+		to += readAheadReach
+	}
+	for _, r := range ranges {
+		if lo, hi := max(from, r.from), min(to, r.to); lo < hi && !f.Cached(lo, hi-lo) {
+			s.intact.CompareAndSwap(k, nil)
+			return
+		}
+	}
+}
+
+// writeEnd writes an append. What is known stays valid if the file was unchanged up to the write.
+func (s *Segment) writeEnd(b []byte, pos int64) error {
+	k := s.intact.Load()
+	if k == nil {
+		return s.log.writeAt(b, pos, false)
+	}
+	f, err := s.log.acquire(false)
+	if err != nil {
+		return err
+	}
+	defer f.Release()
+	k.mu.Lock()
+	k.appending = k.watches > 0 && k.unchangedLocked(f.File())
+	k.watches--
+	valid := k.appending
+	k.mu.Unlock()
+	if !valid {
+		s.forgetIntact()
+		return s.log.writeAt(b, pos, false)
+	}
+	err = s.log.writeAt(b, pos, false)
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.appending = false
+	if k.stamp, valid = f.File().Stamp(); !valid || err != nil || k.stamp.Size != pos+int64(len(b)) {
+		s.forgetIntact()
+	}
+	return err
+}
