@@ -135,8 +135,8 @@ These are all the tables behind the manual's [summary](../docs/reference/perform
 // In these texts ´ stands for a backquote.
 const (
 	caveats = `
-Reading costs Weir more when the records are older than a second: it [verifies their checksums](../internals/damage.md#detection) before it sends
-them, which takes one more copy. Apache Kafka sends them unchecked.
+The first read of records that are older than a second costs Weir more: it [verifies their checksums](../internals/damage.md#detection), which
+takes one more copy. Reads in the next 30 to 60 s [share that check](../internals/damage.md#shared-checks). Apache Kafka sends records unchecked.
 
 ´make bench´ measures these figures. The two systems take turns, with the same ´server.properties´, and Apache Kafka is warmed up first.
 Unless a row says otherwise, records have 1 KiB and are written with ´acks=all´. CPU is the brokers' time for each GB of record values.
