@@ -281,3 +281,11 @@ func FuzzReader(f *testing.F) {
 		}
 	})
 }
+
+func TestZstdLevelIsCapped(t *testing.T) {
+	var w Writer
+	pack(t, &w, Zstd, 22, nil, []byte("text"), false)
+	if w.zsLvl != zstd.SpeedBestCompression {
+		t.Errorf("level 22 uses the encoder %q", w.zsLvl)
+	}
+}

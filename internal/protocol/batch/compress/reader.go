@@ -25,7 +25,7 @@ var errCodec = errors.New("compress: unknown codec")
 // Reader inflates one compressed block at a time as a stream. Its state is kept between Resets, so that a pooled
 // Reader allocates nothing. The zero value is ready for Reset.
 type Reader struct {
-	src  bytes.Reader
+	src  bytes.Buffer // gzip decodes a Buffer in place, but copies from a bytes.Reader
 	out  io.Reader
 	left int64
 	gz   *gzip.Reader
@@ -43,7 +43,7 @@ type Reader struct {
 func (r *Reader) Reset(c Codec, src []byte, brokenLz4 bool) error {
 	r.Release()
 	r.left = MaxInflated
-	r.src.Reset(src)
+	r.src = *bytes.NewBuffer(src)
 	switch c {
 	case None:
 		r.out = &r.src
@@ -123,7 +123,7 @@ func (r *Reader) resetZstd(src []byte) error {
 
 // Release lets go of the source and of memory that is too large to keep. The Reader may be Reset again.
 func (r *Reader) Release() {
-	r.src.Reset(nil)
+	r.src = bytes.Buffer{}
 	r.zsrc.left = nil
 	r.zsrc.tail.Reset(nil)
 	r.sn.release()

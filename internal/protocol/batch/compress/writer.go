@@ -71,7 +71,8 @@ func (w *Writer) resetZstd(level int) error {
 	if level == LevelDefault {
 		level = 3
 	}
-	lvl := zstd.EncoderLevelFromZstd(level)
+	// The level above this one is 5 to 40 times slower and takes 30 MB for each pooled encoder.
+	lvl := min(zstd.EncoderLevelFromZstd(level), zstd.SpeedBestCompression)
 	if w.zs != nil && w.zsLvl == lvl {
 		w.zs.Reset(&w.dst)
 		return nil
