@@ -34,7 +34,8 @@ type Buffers struct {
 	// wrap compresses the inside of a wrapper message, msg holds one message of it.
 	wrap compress.Writer
 	msg  []byte
-	keep []bool // decisions of a Filter
+	// chosen holds the decisions of a Filter.
+	chosen selection
 }
 
 // Pool lends Buffers. The zero value works; it is safe for concurrent use.
@@ -74,6 +75,7 @@ func (p *Pool) Put(b *Buffers) {
 	if len(b.win.buf) > windowLen { // any number of Buffers may be waiting for a Reader
 		b.win.buf = nil
 	}
+	b.chosen = selection{}
 	p.p.Put(b)
 }
 

@@ -29,35 +29,31 @@ func (f *Filter) Apply(e Entry, buf *Buffers) (Filtered, error) {
 		buf = new(Buffers)
 	}
 	var out Filtered
-	keep := buf.keep[:0]                // by record; a second pass over the records costs less than holding all of them
-	tombstone, first := false, int64(0) // of those that stay
+	chosen := &buf.chosen
+	chosen.reset()
 	for r, err := range e.Records(buf) {
 		if err != nil {
 			return Filtered{}, err
 		}
-		k := f.Keep(&r)
-		keep = append(keep, k)
-		if k {
-			if out.Kept++; out.Kept == 1 {
-				first = r.Offset
-			}
-			tombstone = tombstone || r.Value == nil
+		buf.rec = r // the address of r would escape, at the cost of an allocation for each record
+		if f.Keep(&buf.rec) {
+			chosen.add(&buf.rec)
+		} else {
+			chosen.skip()
 		}
 	}
-	out.Read, buf.keep = len(keep), keep
+	out.Read, out.Kept = len(chosen.keep), chosen.count
 	b, v2 := e.Batch()
 	had := v2 && b.HasDeleteHorizon()
 	horizon := int64(0)
 	if had {
 		horizon = b.BaseTimestamp()
-	} else if tombstone || f.Marker {
+	} else if chosen.tombstone || f.Marker {
 		horizon = max(f.HorizonMs, 0)
 	}
 	switch {
-	case out.Kept == 0 && v2 && f.Empty:
-		out.Bytes = Entry(b.emptied())
-		return out, nil
 	case out.Kept == 0:
+		out.Bytes = f.Remnant(e)
 		return out, nil
 	case v2 && out.Kept == out.Read && (had || horizon == 0):
 		out.Bytes = e
@@ -71,12 +67,20 @@ func (f *Filter) Apply(e Entry, buf *Buffers) (Filtered, error) {
 		if o.TimestampType == NoTimestampType {
 			o.TimestampType = CreateTime
 		}
-		o.BaseOffset = first
+		o.BaseOffset = chosen.first
 	}
 	o.DeleteHorizonMs = horizon
 	var err error
-	out.Bytes, err = e.keeping(keep, o, buf)
+	out.Bytes, err = e.keeping(o, buf)
 	return out, err
+}
+
+// Remnant returns what is left of an entry of which no record stays, without reading the records.
+func (f *Filter) Remnant(e Entry) Entry {
+	if b, v2 := e.Batch(); v2 && f.Empty {
+		return Entry(b.emptied())
+	}
+	return nil
 }
 
 // emptied is the batch without records, as Kafka's DefaultRecordBatch.writeEmptyHeader leaves it.
@@ -88,22 +92,14 @@ func (b Batch) emptied() Batch {
 	return out
 }
 
-// keeping builds a batch of the records that keep names.
-func (e Entry) keeping(keep []bool, o Options, buf *Buffers) (Entry, error) {
+// keeping builds a batch of the records in buf.chosen.
+func (e Entry) keeping(o Options, buf *Buffers) (Entry, error) {
+	if c := &buf.chosen; !c.rising || c.first < o.BaseOffset || c.last > e.LastOffset() {
+		return nil, &CorruptError{Offset: o.BaseOffset, Reason: "offsets of the records do not rise within the batch"}
+	}
 	w := buf.builder(o)
-	i, last := 0, o.BaseOffset-1
-	for r, err := range e.Records(buf) {
-		if err != nil {
-			return nil, err
-		}
-		if keep[i] {
-			if r.Offset <= last || r.Offset > e.LastOffset() {
-				return nil, &CorruptError{Offset: o.BaseOffset, Reason: "offsets of the records do not rise within the batch"}
-			}
-			last = r.Offset
-			w.copyRecord(int32(r.Offset-o.BaseOffset), r.Timestamp, &r)
-		}
-		i++
+	if err := buf.chosen.writeTo(w, e, buf); err != nil {
+		return nil, err
 	}
 	if b, v2 := e.Batch(); v2 {
 		return Entry(w.BuildUpTo(b.LastOffsetDelta())), nil
