@@ -28,7 +28,7 @@ func TestKeyTableCapacity(t *testing.T) {
 		{slots: 0, load: 0.9, records: many, keys: 1, bytes: 8 * 24},
 	} {
 		var table keyTable
-		table.prepare(c.slots*slotBytes, c.load, c.records)
+		table.prepare(c.slots*slotBytes, c.load, 0, c.records)
 		var keys int64
 		for ; !table.full(); keys++ {
 			table.learn(numberedKey(keys), keys)
@@ -48,13 +48,14 @@ func TestKeyTableCapacity(t *testing.T) {
 func TestKeyTableKeepsNewestOffsetsOfOneRun(t *testing.T) {
 	var table keyTable
 	for _, first := range []int64{math.MaxInt64 - 300, 0} { // the second run reuses the memory
-		table.prepare(1000*slotBytes, 0.5, 300)
+		table.prepare(1000*slotBytes, 0.5, first, 300)
 		if table.supersedes(numberedKey(1), -1) || table.occupancy() != 0 {
 			t.Fatal("a prepared table is not empty")
 		}
 		for i := range int64(300) {
 			table.learn(numberedKey(i%100), first+i)
 		}
+		table.flush()
 		for i := range int64(100) {
 			if newest := first + 200 + i; !table.supersedes(numberedKey(i), newest-1) || table.supersedes(numberedKey(i), newest) {
 				t.Fatalf("key %d is not at offset %d", i, newest)
@@ -71,7 +72,7 @@ func TestDigestsDifferBetweenRuns(t *testing.T) {
 	var a, b keyTable
 	seen := map[keyDigest]bool{}
 	for _, table := range []*keyTable{&a, &a, &b} {
-		table.prepare(1000*slotBytes, 0.9, 1000)
+		table.prepare(1000*slotBytes, 0.9, 0, 1000)
 		seen[table.digest([]byte("key"))] = true
 	}
 	if len(seen) != 3 {
@@ -81,7 +82,7 @@ func TestDigestsDifferBetweenRuns(t *testing.T) {
 
 func TestSearchComparesTheWholeDigestAndWrapsAround(t *testing.T) {
 	var table keyTable
-	table.prepare(16*slotBytes, 1, 100)
+	table.prepare(16*slotBytes, 1, 0, 100)
 	last := keyDigest{high: math.MaxUint64, low: math.MaxUint64}
 	table.tags[1] = last.tag() * everyTag // the last bucket is full
 	table.entries[15].setDigest(last)
@@ -104,7 +105,7 @@ func TestSearchComparesTheWholeDigestAndWrapsAround(t *testing.T) {
 
 func BenchmarkKeyTableLearn(b *testing.B) {
 	var table keyTable
-	table.prepare(128<<20, 0.9, 1<<20+1)
+	table.prepare(128<<20, 0.9, 0, 1<<20+1)
 	keys := make([][]byte, 1<<20)
 	for i := range keys {
 		keys[i] = numberedKey(int64(i))

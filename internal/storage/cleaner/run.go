@@ -73,7 +73,8 @@ func (r *run) clean() error {
 
 // learn fills the key table from the ready segments, and moves r.end past all that it has learned.
 func (r *run) learn(ready []*segment.Segment, aborts abortList) error {
-	r.keys.prepare(r.cfg.tableBytes(), r.cfg.LoadFactor, r.backlog.limit-r.backlog.dirty)
+	r.keys.prepare(r.cfg.tableBytes(), r.cfg.LoadFactor, r.backlog.dirty, r.backlog.limit-r.backlog.dirty)
+	defer r.keys.flush()
 	r.learned = map[*segment.Segment]*fingerprint{}
 	pass, err := r.c.NewPass(r.backlog.dirty, r.paceRead)
 	if err != nil {
@@ -129,10 +130,12 @@ func (r *run) learnBatch(seg *segment.Segment, e segment.Entry, aborts abortList
 		return r.damaged(seg, e.Pos, e.LastOffset(), err.Error())
 	}
 	r.end = e.LastOffset() + 1
+	r.keys.outdated.endBatch(e.LastOffset())
 	return nil
 }
 
 func (r *run) learnKeys(e batch.Entry) error {
+	last := e.LastOffset()
 	for rec, err := range e.Records(r.scratch) {
 		if err != nil {
 			return err
@@ -143,6 +146,7 @@ func (r *run) learnKeys(e batch.Entry) error {
 		if r.keys.full() {
 			return errTableFull
 		}
+		r.keys.outdated.checkOrder(rec.Offset, last)
 		r.keys.learn(rec.Key, rec.Offset)
 		r.end = rec.Offset + 1
 	}

@@ -25,6 +25,7 @@ type traits struct {
 	role          role
 	messageSet    bool // format v0 or v1
 	horizonPassed bool // a message set has no horizon: its segment is old
+	learned       bool // all its records were offered to the key table
 }
 
 // fate is the decision about one record.
@@ -38,12 +39,13 @@ const (
 
 func (s *sieve) traits(e batch.Entry, r role, oldSegment bool) traits {
 	fetched := e.LastOffset() < s.fetched
+	learned := s.newest.outdated.learnedWhole(e.LastOffset())
 	if b, v2 := e.Batch(); v2 {
 		// In the dirty range, a follower that begins during this run may still read the values that a tombstone deletes.
 		settled := fetched && e.LastOffset() < s.dirty
-		return traits{role: r, horizonPassed: settled && b.HasDeleteHorizon() && b.BaseTimestamp() <= s.nowMs}
+		return traits{role: r, learned: learned, horizonPassed: settled && b.HasDeleteHorizon() && b.BaseTimestamp() <= s.nowMs}
 	}
-	return traits{role: r, messageSet: true, horizonPassed: fetched && oldSegment}
+	return traits{role: r, learned: learned, messageSet: true, horizonPassed: fetched && oldSegment}
 }
 
 // fate decides about a record. The first matching case wins.
@@ -63,10 +65,27 @@ func (s *sieve) fate(t traits, r *batch.Record) fate {
 		return removedUnkeyed
 	case r.Value == nil && t.horizonPassed:
 		return removed
-	case s.newest.supersedes(r.Key, r.Offset):
+	case s.superseded(t, r):
 		return removed
 	}
 	return stays
+}
+
+// superseded reports whether a record's key was learned at a higher offset.
+func (s *sieve) superseded(t traits, r *batch.Record) bool {
+	if outdated := &s.newest.outdated; t.learned && outdated.covers(r.Offset) {
+		return outdated.has(r.Offset)
+	}
+	return s.newest.supersedes(r.Key, r.Offset)
+}
+
+// supersededWhole returns the number of records of a batch if it is known without reading them that all are superseded, else 0.
+func (s *sieve) supersededWhole(t traits, e batch.Entry) int {
+	b, v2 := e.Batch()
+	if v2 && t.learned && s.newest.outdated.count(b.BaseOffset(), b.LastOffset()) == int(b.Count()) {
+		return int(b.Count())
+	}
+	return 0
 }
 
 // keepsHeader reports whether a batch remains, empty, when none of its records stays.
