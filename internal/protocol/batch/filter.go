@@ -44,6 +44,9 @@ func (f *Filter) Apply(e Entry, buf *Buffers) (Filtered, error) {
 	}
 	out.Read, out.Kept = len(chosen.keep), chosen.count
 	b, v2 := e.Batch()
+	if v2 && int(b.LastOffsetDelta()) < min(out.Read, 1)-1 { // only a batch without records may cover no offset
+		return Filtered{}, &CorruptError{Offset: b.BaseOffset(), Reason: "the batch ends before its base offset"}
+	}
 	had := v2 && b.HasDeleteHorizon()
 	horizon := int64(0)
 	if had {

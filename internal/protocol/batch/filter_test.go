@@ -80,6 +80,10 @@ func FuzzFilter(f *testing.F) {
 	w.Append(2, []byte("b"), nil, nil)
 	b := w.Build()
 	f.Add([]byte(b))
+	f.Add(AppendEmpty(nil, 0, -5, 0)) // ends before it begins
+	for c := Gzip; c <= Zstd; c++ {
+		f.Add([]byte(benchBatch(c, 4)))
+	}
 	for magic := range int8(2) {
 		set, err := DownConvert(nil, b, magic, nil)
 		if err != nil {
