@@ -12,10 +12,11 @@ import (
 // Delta takes records one after another and becomes the next image. It is used by one goroutine and dropped after Apply.
 type Delta struct {
 	base    *Image
-	next    *Image // the working copy; only its own struct is written to, what it points to is shared
+	next    *Image // the working copy; only its own struct and what belongs to draft are written to
 	changed changes
 	atBegin *changes // what had changed when the open metadata transaction began in this delta
 
+	draft    *draft // nil until a partition changes after freeze
 	snapshot bool
 	shared   map[uint64]*Partition // see share
 }
@@ -130,9 +131,9 @@ func (d *Delta) Image() *Image { return d.Apply(d.base.Provenance) }
 
 // Apply returns the next image, which reaches up to the given place of the log.
 func (d *Delta) Apply(p Provenance) *Image {
-	n := *d.next
+	n := d.freeze()
 	n.Provenance = p
-	return &n
+	return n
 }
 
 // IsEmpty reports whether nothing changed.
@@ -192,20 +193,19 @@ func (c *changes) touch(id uuid.UUID, partition int32) { c.touchTopic(id)[partit
 // setPartition puts a partition's new state into the working copy.
 func (d *Delta) setPartition(t *Topic, i int32, p *Partition) {
 	p = d.share(p)
-	before, existed := t.Partition(i)
-	if !existed {
+	before := d.putPartition(t, i, p)
+	if before == nil {
 		d.next.partitions++
 	}
-	d.next.topics = d.next.topics.Set(t.Name, t.with(i, p))
 	d.next.reindex(PartitionID{t.ID, i}, before, p)
 	d.changed.touch(t.ID, i)
 }
 
 // begin, end and abort handle metadata transactions (KIP-868).
 func (d *Delta) begin() {
-	before := *d.next
+	before := d.freeze()
 	before.Provenance = d.base.Provenance
-	d.next.beforeTxn = &before
+	d.next.beforeTxn = before
 	d.atBegin = d.changed.clone()
 }
 

@@ -54,7 +54,9 @@ func (i *Image) Equal(j *Image) bool {
 	diff(i.configs, j.configs, func(Resource) { differs() }, maps.Equal[map[string]string])
 	diff(i.topics, j.topics, func(string) { differs() }, func(t, u *Topic) bool {
 		ok := t.ID == u.ID && t.Name == u.Name && t.NumPartitions() == u.NumPartitions()
-		diff(t.partitions, u.partitions, func(int32) { ok = false }, (*Partition).Equal)
+		diff(t.chunks, u.chunks, func(int32) { ok = false }, func(a, b *chunk) bool {
+			return slices.EqualFunc(a.partitions, b.partitions, (*Partition).Equal)
+		})
 		return ok
 	})
 	return same && i.equalIndex(j) && i.quotas.equal(&j.quotas) && i.aclRecords.equal(&j.aclRecords) &&

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"maps"
 
-	"github.com/benbjohnson/immutable"
-
 	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/records"
 )
@@ -156,7 +154,7 @@ func (d *Delta) topic(r *records.TopicRecord) error {
 	if old, ok := d.next.Topic(r.Name); ok {
 		return fmt.Errorf("topic %s exists with id %s, the record says %s", r.Name, old.ID, r.TopicID)
 	}
-	t := &Topic{Name: r.Name, ID: r.TopicID, partitions: immutable.NewSortedMap[int32, *Partition](int32Order{})}
+	t := &Topic{Name: r.Name, ID: r.TopicID, chunks: newChunks()}
 	d.next.topics = d.next.topics.Set(t.Name, t)
 	d.next.topicNames = d.next.topicNames.Set(t.ID, t.Name)
 	d.changed.touchTopic(t.ID)

@@ -2,7 +2,6 @@ package image
 
 import (
 	"fmt"
-	"iter"
 	"slices"
 
 	"github.com/benbjohnson/immutable"
@@ -19,31 +18,12 @@ type PartitionID struct {
 
 // Topic is one topic. Immutable.
 type Topic struct {
-	Name       string
-	ID         uuid.UUID
-	partitions *immutable.SortedMap[int32, *Partition]
-}
+	Name string
+	ID   uuid.UUID
 
-// Partition returns a partition by number.
-func (t *Topic) Partition(i int32) (*Partition, bool) { return t.partitions.Get(i) }
-
-// NumPartitions counts the partitions; they are numbered 0 … NumPartitions-1.
-func (t *Topic) NumPartitions() int { return t.partitions.Len() }
-
-// Partitions yields the partitions by ascending number.
-func (t *Topic) Partitions() iter.Seq2[int32, *Partition] {
-	return func(yield func(int32, *Partition) bool) {
-		for it := t.partitions.Iterator(); !it.Done(); {
-			i, p, ok := it.Next()
-			if !ok || !yield(i, p) {
-				return
-			}
-		}
-	}
-}
-
-func (t *Topic) with(i int32, p *Partition) *Topic {
-	return &Topic{Name: t.Name, ID: t.ID, partitions: t.partitions.Set(i, p)}
+	chunks *immutable.SortedMap[int32, *chunk] // by partition number divided by chunkSize
+	count  int
+	draft  *draft
 }
 
 // Partition is the state of one partition (Kafka's PartitionRegistration). Immutable once in an image: neither the struct nor its slices are written to.

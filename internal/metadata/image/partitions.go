@@ -1,0 +1,87 @@
+package image
+
+import (
+	"iter"
+	"slices"
+
+	"github.com/benbjohnson/immutable"
+)
+
+// A failover changes most partitions of most topics in one delta. To spare it a copy for each record, partitions are kept in
+// chunks, and a delta changes in place the topics and chunks that it has copied since it last handed out an image.
+
+// draft marks what one delta may still change in place. It has a size, so that each has its own address.
+type draft struct{ _ byte }
+
+const chunkSize = 64
+
+// chunk holds up to chunkSize partitions with consecutive numbers. Missing ones are nil.
+type chunk struct {
+	draft      *draft
+	partitions []*Partition
+}
+
+// Partition returns a partition by number.
+func (t *Topic) Partition(i int32) (*Partition, bool) {
+	c, ok := t.chunks.Get(i / chunkSize)
+	if !ok || i < 0 || int(i%chunkSize) >= len(c.partitions) {
+		return nil, false
+	}
+	p := c.partitions[i%chunkSize]
+	return p, p != nil
+}
+
+// NumPartitions counts the partitions; they are numbered 0 … NumPartitions-1.
+func (t *Topic) NumPartitions() int { return t.count }
+
+// Partitions yields the partitions by ascending number.
+func (t *Topic) Partitions() iter.Seq2[int32, *Partition] {
+	return func(yield func(int32, *Partition) bool) {
+		for it := t.chunks.Iterator(); !it.Done(); {
+			n, c, _ := it.Next()
+			for i, p := range c.partitions {
+				if p != nil && !yield(n*chunkSize+int32(i), p) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func newChunks() *immutable.SortedMap[int32, *chunk] {
+	return immutable.NewSortedMap[int32, *chunk](int32Order{})
+}
+
+// putPartition stores a partition in t, which is a topic of the working copy, and returns the one that it replaces.
+func (d *Delta) putPartition(t *Topic, i int32, p *Partition) (before *Partition) {
+	if d.draft == nil {
+		d.draft = new(draft)
+	}
+	if t.draft != d.draft {
+		t = &Topic{Name: t.Name, ID: t.ID, chunks: t.chunks, count: t.count, draft: d.draft}
+		d.next.topics = d.next.topics.Set(t.Name, t)
+	}
+	c, ok := t.chunks.Get(i / chunkSize)
+	if !ok || c.draft != d.draft {
+		copied := &chunk{draft: d.draft}
+		if ok {
+			copied.partitions = slices.Clone(c.partitions)
+		}
+		c, t.chunks = copied, t.chunks.Set(i/chunkSize, copied)
+	}
+	at := int(i % chunkSize)
+	for len(c.partitions) <= at {
+		c.partitions = append(c.partitions, nil)
+	}
+	if before, c.partitions[at] = c.partitions[at], p; before == nil {
+		t.count++
+	}
+	return before
+}
+
+// freeze returns a copy of the working image that later records do not change.
+func (d *Delta) freeze() *Image {
+	d.draft = nil
+	frozen := *d.next
+	return &frozen
+}
