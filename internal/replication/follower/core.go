@@ -62,7 +62,7 @@ type Core struct {
 		id    int32
 		epoch int32 // of the next request; 0 starts a new session
 	}
-	delayed []*part // in no order; few
+	delayed []*part // in no order; revive drops those that are gone
 	asked   bool    // a request is under way
 	retryAt int64   // the leader did not answer: not before
 	pause   int64   // the last pause of the whole conversation
@@ -82,7 +82,7 @@ const (
 
 // part is one partition.
 //
-// Invariant: queued and named in send are the same; inSession and not queued
+// Invariant: what is queued is in send, and after pruneSend nothing else; inSession and not queued
 // means that the leader knows place.
 type part struct {
 	key       Key
@@ -128,7 +128,6 @@ func (c *Core) Remove(k Key) {
 
 func (c *Core) drop(p *part) {
 	c.leaveSession(p)
-	c.delayed = slices.DeleteFunc(c.delayed, func(d *part) bool { return d == p })
 	p.state = gone
 }
 
@@ -143,10 +142,7 @@ func (c *Core) enqueue(p *part) {
 
 // leaveSession lets the next request forget p, unless it names it again.
 func (c *Core) leaveSession(p *part) {
-	if p.queued {
-		p.queued = false
-		c.send = slices.DeleteFunc(c.send, func(q *part) bool { return q == p })
-	}
+	p.queued = false
 	if p.inSession {
 		p.inSession = false
 		c.forget = append(c.forget, p)
@@ -178,6 +174,7 @@ const holdMs = 100
 // else happens.
 func (c *Core) Request(nowMs int64, v Version) (req *kmsg.FetchRequest, at int64) {
 	invariant.Check(!c.asked, "follower: a request while another is under way")
+	c.pruneSend()
 	c.revive(nowMs)
 	if nowMs < c.retryAt {
 		return nil, c.retryAt
@@ -207,13 +204,19 @@ func (c *Core) hold(nowMs int64, held func(Key) bool) {
 	if held == nil {
 		return
 	}
-	for _, p := range slices.Clone(c.send) {
+	for _, p := range c.send {
 		if held(p.key) {
 			c.leaveSession(p)
 			p.again, p.state = nowMs+holdMs, delayed
 			c.delayed = append(c.delayed, p)
 		}
 	}
+	c.pruneSend()
+}
+
+// pruneSend drops what leaveSession has unqueued, in one pass: a failover removes thousands of partitions at once.
+func (c *Core) pruneSend() {
+	c.send = slices.DeleteFunc(c.send, func(p *part) bool { return !p.queued })
 }
 
 // anything reports whether a request has a purpose: something to tell, or a
@@ -333,6 +336,9 @@ func longer(pause int64, o Options) int64 {
 // revive takes up what has been delayed long enough.
 func (c *Core) revive(nowMs int64) {
 	c.delayed = slices.DeleteFunc(c.delayed, func(p *part) bool {
+		if p.state == gone {
+			return true
+		}
 		if p.again > nowMs {
 			return false
 		}
