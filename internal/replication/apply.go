@@ -297,6 +297,7 @@ func (m *Manager) openAll(img *image.Image, list []*placement) {
 
 // cast gives a replica the role that the image says.
 func (m *Manager) cast(r *partition.Replica, p *image.Partition) {
+	m.racks.recount.Store(true)
 	r.Log().SetSoleReplica(len(p.Replicas) == 1)
 	s := m.updateOpen(r, func(s *state) { s.active = s.active || p.Leader != partition.None })
 	if m.holdForDrop(r) {
@@ -386,6 +387,7 @@ func (m *Manager) open(img *image.Image, p *placement, c *config.Topic) (*partit
 	m.mu.Lock()
 	m.replicas[k] = &entry{replica: r}
 	m.mu.Unlock()
+	m.changed.Add(log)
 	if m.Moving(name) { // a copy that was begun earlier goes on
 		wake.Signal(m.moves)
 	}

@@ -38,6 +38,24 @@ type dueSet struct {
 	set  map[*partition.Replica]struct{}
 	all  bool
 	wake chan struct{}
+	// unsettled are the replicas whose ISR may change by time or by a broker's state. Sweeps visit no others.
+	unsettled map[*partition.Replica]struct{}
+}
+
+func (d *dueSet) addUnsettled(r *partition.Replica) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.unsettled == nil {
+		d.unsettled = map[*partition.Replica]struct{}{}
+	}
+	d.unsettled[r] = struct{}{}
+}
+
+func (d *dueSet) isUnsettled(r *partition.Replica) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	_, ok := d.unsettled[r]
+	return ok
 }
 
 // add puts a replica on the list.
@@ -51,7 +69,7 @@ func (d *dueSet) add(r *partition.Replica) {
 	wake.Signal(d.wake)
 }
 
-// everyone puts all replicas on the list.
+// everyone puts all unsettled replicas on the list.
 func (d *dueSet) everyone() {
 	d.mu.Lock()
 	d.all = true
@@ -59,11 +77,16 @@ func (d *dueSet) everyone() {
 	wake.Signal(d.wake)
 }
 
+// take empties the list. After a sweep (all) the caller must Relist each replica.
 func (d *dueSet) take() (set map[*partition.Replica]struct{}, all bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	set, all = d.set, d.all
 	d.set, d.all = nil, false
+	if all && d.unsettled != nil {
+		maps.Copy(d.unsettled, set)
+		set, d.unsettled = d.unsettled, nil
+	}
 	return set, all
 }
 
@@ -88,7 +111,7 @@ func (m *Manager) runProposals(ctx context.Context) error {
 // proposals is the state of the one who sends ISR changes.
 type proposals struct {
 	open  []proposed // sent, outcome not known
-	sweep time.Time  // when all replicas are looked at again
+	sweep time.Time  // when all unsettled replicas are looked at again
 	// refused are replicas whose proposal was turned down; they propose nothing
 	// before again, or each fetch of a follower would bring another attempt.
 	refused map[*partition.Replica]struct{}
@@ -154,7 +177,7 @@ func (m *Manager) sleep(ctx context.Context, d time.Duration) bool {
 func (m *Manager) due() (out []proposed) {
 	set, all := m.isrs.take()
 	ask := func(r *partition.Replica) {
-		if _, wait := m.proposals.refused[r]; wait {
+		if _, wait := m.proposals.refused[r]; wait || r.Settled() {
 			return
 		}
 		if p := r.Propose(m.o.Clock.Now(), m.o.MaxLag, m.brokersOf(r)); p != nil {
@@ -163,11 +186,12 @@ func (m *Manager) due() (out []proposed) {
 	}
 	list := slices.Collect(maps.Keys(set))
 	if all {
-		list = m.list()
 		m.reportRacks()
 	}
 	for _, r := range m.ordered(list) {
-		ask(r)
+		if ask(r); all {
+			r.Relist()
+		}
 	}
 	return out
 }

@@ -21,6 +21,7 @@ func (m *Manager) setMirrors(img *image.Image, d *image.Delta) {
 		for p := range t.Partitions() {
 			if r, err := m.Replica(id, p); err == nil {
 				r.SetMirror(img.Mirrors().Topic(id))
+				m.changed.Add(r.Log()) // for trimProducers
 				m.abortLeftovers(r)
 			}
 		}

@@ -2,6 +2,7 @@ package replication
 
 import (
 	"strconv"
+	"sync/atomic"
 
 	"weir/internal/base/notice"
 	"weir/internal/config"
@@ -12,9 +13,10 @@ import (
 
 // rackState is weir.min.insync.racks as this broker applies it.
 type rackState struct {
-	rule    racks.Rule // guarded by Manager.applying
-	ignored bool       // the notice about the file stands; guarded by Manager.applying
-	short   RackCounts // last reported; of the goroutine that sends ISR changes
+	rule    racks.Rule  // guarded by Manager.applying
+	ignored bool        // the notice about the file stands; guarded by Manager.applying
+	recount atomic.Bool // the rule or a partition has changed since short was counted
+	short   RackCounts  // last reported; of the goroutine that sends ISR changes
 }
 
 // RackCounts counts the led partitions that are in sync in fewer racks than weir.min.insync.racks.
@@ -32,6 +34,7 @@ func (m *Manager) applyRacks(img *image.Image, d *image.Delta) {
 			for _, r := range m.ordered(m.list()) {
 				r.SetRacks(rule)
 			}
+			m.racks.recount.Store(true)
 			m.isrs.everyone()
 		}
 	}
@@ -79,6 +82,9 @@ func (m *Manager) CountShortOfRacks() (c RackCounts) {
 
 // reportRacks keeps the notice about partitions in too few racks current.
 func (m *Manager) reportRacks() {
+	if !m.racks.recount.Swap(false) && m.racks.short == (RackCounts{}) {
+		return
+	}
 	short, before := m.CountShortOfRacks(), m.racks.short
 	m.racks.short = short
 	switch {

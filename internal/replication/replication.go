@@ -175,8 +175,9 @@ type Manager struct {
 	preferred map[checkpoint.TopicPartition]uuid.UUID
 
 	ledger   ledger
-	moves    chan struct{} // a copy was begun
-	isrs     dueSet        // whose ISR may be due for a change
+	moves    chan struct{}    // a copy was begun
+	changed  *storage.Changes // the logs that the next Tick visits
+	isrs     dueSet           // whose ISR may be due for a change
 	fetchers *fetchers
 	salvage  *salvage.Store
 	repairer *repair.Repairer
@@ -230,6 +231,7 @@ func New(o Options) *Manager {
 	m.ledger = ledger{states: map[key]*state{}, unsent: map[key]struct{}{}, retry: map[key]struct{}{}, assigned: make(chan struct{}, 1)}
 	m.pausedMoves = map[checkpoint.TopicPartition]string{}
 	m.removed = map[checkpoint.TopicPartition][]uuid.UUID{}
+	m.changed = storage.NewChanges(storage.Upkeep)
 	m.isrs.wake = make(chan struct{}, 1)
 	m.salvage = &salvage.Store{FS: o.FS, Now: o.StampTime, Logger: o.Logger, Limit: o.Static.Long("weir.truncated.retention.bytes")}
 	m.repairer = m.newRepairer()
@@ -242,7 +244,7 @@ func New(o Options) *Manager {
 	m.setEffective(config.NewEffective(o.Static, nil, nil))
 	m.common = partition.Options{
 		Self: o.NodeID, Clock: o.Clock, Buffers: o.Buffers, Failed: m.report, Due: m.isrs.add, Truncating: m.prepareTruncation, AllowRefetch: m.allowRefetch,
-		InISR: m.inISRAt,
+		InISR: m.inISRAt, Unsettled: m.isrs.addUnsettled,
 	}
 	return m
 }

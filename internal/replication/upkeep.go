@@ -14,8 +14,7 @@ import (
 	"weir/internal/storage"
 )
 
-// upkeepEvery is how often logs are asked whether something is due. An idle log
-// answers from one atomic load.
+// upkeepEvery is how often the logs that have changed, or wait for something, are asked what is due.
 const upkeepEvery = 500 * time.Millisecond
 
 // duty is something that is done every so often.
@@ -83,7 +82,7 @@ func (m *Manager) duties(now time.Time) []duty {
 // Tick flushes what flush.ms asks for, and removes what was deleted long enough
 // ago.
 func (m *Manager) Tick(now time.Time) {
-	m.Each(func(r *partition.Replica) {
+	for _, r := range m.takeChanged() {
 		m.report(r, r.Log().Tick(now))
 		if r.Log().HasSuspects() {
 			m.repairer.Wake()
@@ -93,7 +92,10 @@ func (m *Manager) Tick(now time.Time) {
 		if m.report(r, err); settled && r.Log().Audit(r.Status().LeaderEpoch).Damage != nil {
 			m.ledger.retryLater(replicaKey(r))
 		}
-	})
+		if log := r.Log(); log.NeedsUpkeep() {
+			m.changed.Add(log)
+		}
+	}
 	m.reclaim(now)
 	m.o.Dirs.Tick(now)
 	m.placeAgain(m.ledger.takeRetries())

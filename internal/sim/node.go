@@ -513,6 +513,9 @@ func (n *node) upkeep() {
 	}
 	n.upkeepAt = now.Add(upkeepMs * time.Millisecond)
 	n.wakeAt(n.upkeepAt)
+	if err := n.replicas.CheckIdle(); err != nil {
+		n.w.fail("node %d: %v", n.id, err)
+	}
 	n.replicas.Tick(now)
 	n.q.CheckClock()
 	if n.chores++; n.w.set.Storage {

@@ -17,7 +17,7 @@ func (l *Log) LatestEpoch() (int32, bool) {
 // does with its log end before its first append. Nothing is written: the file
 // follows with the next flush, and batches carry their epoch.
 func (l *Log) AssignEpoch(leaderEpoch int32, start int64) {
-	l.epochs.Update(func(h epoch.History) epoch.History {
+	l.updateEpochs(func(h epoch.History) epoch.History {
 		return h.Begin(epoch.Entry{Epoch: leaderEpoch, StartOffset: start})
 	})
 }
@@ -40,12 +40,12 @@ func (l *Log) Epochs() []epoch.Entry {
 // trimEpochs forgets the epochs of deleted records, except the last record's. A follower that ends at the log start shares
 // no other record with this log, so only that epoch shows whether it has diverged.
 func (l *Log) trimEpochs(logStart int64) {
-	l.epochs.Update(func(h epoch.History) epoch.History { return h.From(logStart - 1) })
+	l.updateEpochs(func(h epoch.History) epoch.History { return h.From(logStart - 1) })
 }
 
 // cutEpochs forgets the epochs that start at offset end or later.
 func (l *Log) cutEpochs(end int64) {
-	l.epochs.Update(func(h epoch.History) epoch.History { return h.Below(end) })
+	l.updateEpochs(func(h epoch.History) epoch.History { return h.Below(end) })
 }
 
 // noteEpoch notes the leader epoch of a batch. from is the offset after the previous batch. A new epoch may have begun anywhere
@@ -58,4 +58,9 @@ func (l *Log) noteEpoch(e batch.Entry, from int64) {
 	if last, known := l.epochs.History().Last(); !known || last.Epoch != b.LeaderEpoch() {
 		l.AssignEpoch(b.LeaderEpoch(), min(from, b.BaseOffset()))
 	}
+}
+
+func (l *Log) updateEpochs(change func(epoch.History) epoch.History) {
+	l.epochs.Update(change)
+	l.noteChange()
 }

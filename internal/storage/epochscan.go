@@ -87,6 +87,7 @@ func (l *Log) rebuildEpochs(log view) error {
 		entries[0].StartOffset = scan.start
 	}
 	l.epochs.Replace(epoch.Build(entries))
+	l.noteChange()
 	for _, base := range scan.odd {
 		l.suspect(base)
 	}

@@ -196,12 +196,13 @@ func (l *Log) wakeTickLocked() {
 		at = min(at, clock.Millis(p.due))
 	}
 	l.nextTick.Store(at)
+	l.noteChange()
 }
 
 // Tick does what is due at now: it flushes rolled segments and, by flush.ms,
 // the active one, and deletes renamed files after file.delete.delay.ms. The
-// owner calls it for all its logs, once in a while; when nothing is due it
-// costs one atomic load.
+// owner calls it once in a while for as long as NeedsUpkeep says; when nothing
+// is due it costs one atomic load.
 func (l *Log) Tick(now time.Time) error {
 	if clock.Millis(now) < l.nextTick.Load() {
 		return nil

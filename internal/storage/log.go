@@ -59,6 +59,7 @@ type Log struct {
 	lastFlushMs atomic.Int64
 	// nextTick is when Tick has something to do, in ms; far away when idle.
 	nextTick atomic.Int64
+	watchers watchers
 
 	audited       atomic.Pointer[auditResult] // nil without findings; written under mu
 	searched      searchedTxns
@@ -183,6 +184,7 @@ func (l *Log) publishLocked() {
 	}
 	l.recordExtentLocked()
 	l.wakeRemoteLocked(l.view.Swap(&v), &v)
+	l.noteChange()
 }
 
 // updateUnstableLocked takes over the first unstable offset, which is never

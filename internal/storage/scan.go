@@ -63,6 +63,7 @@ func (l *Log) suspect(base int64) {
 	}
 	s.bases[base] = true
 	s.any.Store(true)
+	l.noteChange()
 }
 
 // HasSuspects reports whether TakeSuspects would return any.

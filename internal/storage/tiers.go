@@ -206,7 +206,7 @@ func (l *Log) compareHeadWithRemote() bool {
 	}
 	// The epoch file has no checksum. If it begins above the stored log start, that must not let remote records go.
 	if h := l.epochs.History(); len(h) == 0 || h[0].StartOffset > v.logStart {
-		l.epochs.Update(func(h epoch.History) epoch.History { return restoreEpochs(h, remote, local).From(v.logStart - 1) })
+		l.updateEpochs(func(h epoch.History) epoch.History { return restoreEpochs(h, remote, local).From(v.logStart - 1) })
 	}
 	h := l.epochs.History()
 	end, some := remoteEnd(remote, h, v.logStart, local)

@@ -144,6 +144,7 @@ func (l *Log) failLocked(op string, err error) error {
 	l.mu.view.gone = err
 	v := l.mu.view
 	l.view.Store(&v)
+	l.noteChange()
 	return err
 }
 

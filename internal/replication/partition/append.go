@@ -195,5 +195,5 @@ func (r *Replica) appended() {
 	if l := r.mu.leader; l != nil && l.Appended(r.Log().LogEnd(), r.clock.Now()) {
 		r.publishLocked()
 	}
-	r.mu.Unlock()
+	r.unlockChanged()
 }

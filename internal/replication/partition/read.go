@@ -177,7 +177,7 @@ func (r *Replica) Fetched(f isr.Fetch) bool {
 		r.publishLocked()
 	}
 	wants := ok && l.Wants(f.Follower)
-	r.mu.Unlock()
+	r.unlockChanged()
 	if moved {
 		r.notify(Committed)
 	}

@@ -64,6 +64,8 @@ type Options struct {
 	Failed func(r *Replica, err error)
 	// Due is told that an ISR change may be due now, with no lock held; nil: nobody.
 	Due func(r *Replica)
+	// Unsettled, if set, is told once that the replica needs ISR checks, and not again before Relist. It must only take a note.
+	Unsettled func(r *Replica)
 	// Truncating, if set, is called before a follower removes the records from an offset on. An error prevents the truncation.
 	// refetch means that the leader is not known to lack them: the follower only fetches them again.
 	Truncating func(r *Replica, from int64, refetch bool) error
@@ -98,6 +100,7 @@ type Replica struct {
 	failed  func(*Replica, error)
 	due     func(*Replica)
 
+	unsettled    func(*Replica)
 	truncating   func(*Replica, int64, bool) error
 	allowRefetch func(*Replica, bool) bool
 	inISR        func(*Replica, int32) bool
@@ -117,6 +120,7 @@ type Replica struct {
 		sync.Mutex
 		leader *isr.Leader // nil unless this replica leads
 		waits  commitQueue
+		listed bool // see Options.Unsettled
 	}
 	watch struct {
 		sync.Mutex
@@ -160,7 +164,7 @@ func New(o Options) *Replica {
 	r := &Replica{
 		topic: o.Topic, topicID: o.TopicID, id: o.ID, self: o.Self,
 		clock: o.Clock, buffers: o.Buffers, failed: o.Failed, due: o.Due, truncating: o.Truncating, allowRefetch: o.AllowRefetch,
-		inISR: o.InISR,
+		inISR: o.InISR, unsettled: o.Unsettled,
 	}
 	r.log.Store(o.Log)
 	r.protectedIn.Store(None)
@@ -214,7 +218,7 @@ func (r *Replica) Lead(a isr.Assignment, now time.Time) {
 	r.failWaitsLocked(&NotLeaderError{Topic: r.topic, Partition: r.id, Leader: r.self, LeaderEpoch: a.LeaderEpoch})
 	r.status.Store(&Status{Leader: r.self, LeaderEpoch: a.LeaderEpoch, PartitionEpoch: a.PartitionEpoch, Leading: true, EpochStart: end})
 	r.Log().SetHighWatermark(leader.HighWatermark())
-	r.mu.Unlock()
+	r.unlockChanged()
 	r.notify(Readable)
 }
 
@@ -227,7 +231,7 @@ func (r *Replica) take(a isr.Assignment, now time.Time) {
 		r.status.Store(&s)
 		r.publishLocked()
 	}
-	r.mu.Unlock()
+	r.unlockChanged()
 	r.notify(Readable)
 }
 
@@ -339,7 +343,7 @@ func (r *Replica) Propose(now time.Time, maxLag time.Duration, brokers isr.Broke
 // stepLeader runs step if this replica leads, and publishes the high watermark if it moved.
 func (r *Replica) stepLeader(step func(*isr.Leader)) {
 	r.mu.Lock()
-	defer r.mu.Unlock()
+	defer r.unlockChanged()
 	l := r.mu.leader
 	if l == nil {
 		return

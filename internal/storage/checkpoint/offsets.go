@@ -3,6 +3,7 @@ package checkpoint
 import (
 	"cmp"
 	"errors"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -68,17 +69,22 @@ func WriteOffsets(fsys vfs.FS, path string, o Offsets) error {
 
 // EncodeOffsets returns what WriteOffsets writes.
 func EncodeOffsets(o Offsets) []byte {
-	keys := make([]TopicPartition, 0, len(o))
-	size := 0
-	for p := range o {
-		keys, size = append(keys, p), size+len(p.Topic)+len(" 999 999999999\n")
-	}
+	keys := slices.AppendSeq(make([]TopicPartition, 0, len(o)), maps.Keys(o))
 	slices.SortFunc(keys, TopicPartition.Compare)
+	return EncodeOrdered(keys, func(p TopicPartition) int64 { return o[p] })
+}
+
+// EncodeOrdered is EncodeOffsets for a caller that has the partitions in order.
+func EncodeOrdered(keys []TopicPartition, offset func(TopicPartition) int64) []byte {
+	size := 0
+	for _, p := range keys {
+		size += len(p.Topic) + len(" 999 999999999\n")
+	}
 	b := make([]byte, 0, size)
 	for _, p := range keys {
 		b = append(append(b, p.Topic...), ' ')
 		b = append(strconv.AppendInt(b, int64(p.Partition), 10), ' ')
-		b = append(strconv.AppendInt(b, o[p], 10), '\n')
+		b = append(strconv.AppendInt(b, offset(p), 10), '\n')
 	}
-	return encodeTable(len(o), b)
+	return encodeTable(len(keys), b)
 }

@@ -2,7 +2,6 @@ package dirs
 
 import (
 	"errors"
-	"fmt"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -49,7 +48,7 @@ func (s *Set) writeAll(name string) error {
 	}
 	var errs []error
 	for _, d := range live {
-		if err := s.write(d, name); err != nil {
+		if err := s.refresh(d, name); err != nil {
 			s.Fail(d, err)
 			errs = append(errs, err)
 		}
@@ -70,8 +69,39 @@ func (s *Set) writeHeld(d *Dir, name string, change func(checkpoint.Offsets)) er
 	if name == checkpoint.RecoveryPointFile && d.pointsLost {
 		return nil // see restorePoints
 	}
-	offsets := make(checkpoint.Offsets, len(d.onDisk[name]))
 	s.mu.Lock()
+	offsets := s.collectLocked(d, name)
+	s.mu.Unlock()
+	change(offsets)
+	text := checkpoint.EncodeOffsets(offsets)
+	if t := d.tables[name]; t != nil {
+		t.valid, t.order, t.text = false, nil, text
+	}
+	// Recovery takes the inventory's epochs for those of all records below the checkpoint, so new ones are stored first.
+	// Epochs that replace committed ones are stored last, or they would confirm the old high watermark.
+	epochsDue := name == checkpoint.HighWatermarkFile && s.committedEpochsChanged(d, offsets)
+	if epochsDue && s.keepsCommitted(d, offsets) {
+		if err := s.saveCommittedEpochs(d, offsets); err != nil {
+			return err
+		}
+		epochsDue = false
+	}
+	if err := s.replaceFile(d, name, text); err != nil {
+		return err
+	}
+	d.onDisk[name] = offsets
+	switch {
+	case name == checkpoint.LogStartFile:
+		return s.copyLogStarts(d, offsets)
+	case epochsDue:
+		return s.saveCommittedEpochs(d, offsets)
+	}
+	return nil
+}
+
+// collectLocked reads the entries of one checkpoint file from every log in d; writeMu is held too.
+func (s *Set) collectLocked(d *Dir, name string) checkpoint.Offsets {
+	offsets := make(checkpoint.Offsets, len(d.onDisk[name]))
 	maps.Copy(offsets, d.kept[name])
 	for _, m := range []map[checkpoint.TopicPartition]*entry{s.current, s.future} {
 		for p, e := range m {
@@ -83,28 +113,7 @@ func (s *Set) writeHeld(d *Dir, name string, change func(checkpoint.Offsets)) er
 			}
 		}
 	}
-	s.mu.Unlock()
-	change(offsets)
-	// Recovery takes the inventory's epochs for those of all records below the checkpoint, so new ones are stored first.
-	// Epochs that replace committed ones are stored last, or they would confirm the old high watermark.
-	epochsDue := name == checkpoint.HighWatermarkFile && s.committedEpochsChanged(d, offsets)
-	if epochsDue && s.keepsCommitted(d, offsets) {
-		if err := s.saveCommittedEpochs(d, offsets); err != nil {
-			return err
-		}
-		epochsDue = false
-	}
-	if err := checkpoint.WriteOffsets(s.o.FS, filepath.Join(d.Path, name), offsets); err != nil {
-		return fmt.Errorf("writing %s of %s: %w", name, d.Path, err)
-	}
-	d.onDisk[name] = offsets
-	switch {
-	case name == checkpoint.LogStartFile:
-		return s.copyLogStarts(d, offsets)
-	case epochsDue:
-		return s.saveCommittedEpochs(d, offsets)
-	}
-	return nil
+	return offsets
 }
 
 // forget removes what the checkpoint files of d still say of a partition's earlier log: of a topic of the same name that

@@ -283,7 +283,7 @@ func (s *Set) enter(f found, log *storage.Log, d *Dir) error {
 		s.mu.Unlock()
 		return &OfflineError{d.Path, d.failed}
 	case other == nil:
-		into[f.p] = e
+		putLocked(into, f.p, e)
 		d.forgetKeptLocked(f.p)
 		if log.Unsecured() {
 			s.fresh = append(s.fresh, fresh{f.p, e})
@@ -298,7 +298,8 @@ func (s *Set) enter(f found, log *storage.Log, d *Dir) error {
 		return fmt.Errorf("duplicate log for this partition in %s: remove one of the two directories by hand", other.log.Dir())
 	}
 	if more := cmp.Or(cmp.Compare(log.LogEnd(), other.log.LogEnd()), cmp.Compare(other.dir.Path, d.Path)); more > 0 {
-		into[f.p], e, other = e, other, e // e is the one that goes
+		putLocked(into, f.p, e)
+		e, other = other, e // e is the one that goes
 	}
 	d.forgetKeptLocked(f.p)
 	s.mu.Unlock()
@@ -325,6 +326,7 @@ func giveUp(log *storage.Log, err error) error {
 
 // keepLocked keeps the checkpoint entries of a partition whose log is not open, so that writing the files does not lose them.
 func (l *loading) keepLocked(p checkpoint.TopicPartition) {
+	l.dir.layout++
 	for name, from := range map[string]checkpoint.Offsets{
 		checkpoint.RecoveryPointFile: l.recovery, checkpoint.LogStartFile: l.starts, checkpoint.HighWatermarkFile: l.highs,
 		checkpoint.CleanerOffsetFile: l.cleaned,

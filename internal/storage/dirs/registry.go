@@ -88,7 +88,7 @@ func (s *Set) Create(p checkpoint.TopicPartition, topicID, dirID uuid.UUID, futu
 	if e != nil && (s.closed || e.dir.failed != nil) {
 		err = &OfflineError{e.dir.Path, cmp.Or(e.dir.failed, storage.ErrClosed)}
 	} else if e != nil {
-		s.slotsLocked(future)[p] = e
+		putLocked(s.slotsLocked(future), p, e)
 		s.fresh = append(s.fresh, fresh{p, e})
 	}
 	s.created.Broadcast()
@@ -248,7 +248,7 @@ func (s *Set) retire(p checkpoint.TopicPartition, future bool, kind storage.Kind
 	}
 	s.mu.Lock()
 	e := from[p]
-	delete(from, p)
+	putLocked(from, p, nil)
 	s.mu.Unlock()
 	if e == nil {
 		_, err := s.retireFailed(p, future, kind)
@@ -268,7 +268,7 @@ func (s *Set) putBack(to map[checkpoint.TopicPartition]*entry, p checkpoint.Topi
 	s.mu.Lock()
 	failed := e.dir.failed != nil
 	if !failed {
-		to[p] = e
+		putLocked(to, p, e)
 	}
 	s.mu.Unlock()
 	if failed {
@@ -340,8 +340,8 @@ func (s *Set) Promote(p checkpoint.TopicPartition, future *storage.Log) error {
 		s.mu.Unlock()
 		return fmt.Errorf("%s is not the future log of partition %s any more", future.Dir(), p)
 	}
-	delete(s.future, p)
-	s.current[p] = next
+	putLocked(s.future, p, nil)
+	putLocked(s.current, p, next)
 	s.mu.Unlock()
 	// Without its recovery point on disk, a crash would cut the only copy at the first gap that compaction left.
 	err := s.write(next.dir, checkpoint.RecoveryPointFile)
@@ -359,7 +359,7 @@ func (s *Set) Promote(p checkpoint.TopicPartition, future *storage.Log) error {
 		err = s.judge(next.dir, err)
 		s.putBack(s.future, p, next)
 		s.mu.Lock()
-		delete(s.current, p)
+		putLocked(s.current, p, nil)
 		s.mu.Unlock()
 		if old != nil {
 			s.putBack(s.current, p, old)
@@ -491,7 +491,7 @@ func (s *Set) takeOffline(d *Dir, err error) {
 		for p, e := range m {
 			if e.dir == d {
 				logs = append(logs, e.log)
-				delete(m, p)
+				putLocked(m, p, nil)
 			}
 		}
 	}

@@ -92,12 +92,13 @@ func (s *Set) reopen(f Failure) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f.Dir.forgetKeptLocked(f.Partition)
-	s.current[f.Partition] = &entry{log, f.Dir}
+	putLocked(s.current, f.Partition, &entry{log, f.Dir})
 	return nil
 }
 
 // forgetKeptLocked drops the checkpoint entries that were kept for a log that could not be served.
 func (d *Dir) forgetKeptLocked(p checkpoint.TopicPartition) {
+	d.layout++
 	for _, offsets := range d.kept {
 		delete(offsets, p)
 	}

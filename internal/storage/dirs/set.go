@@ -74,6 +74,10 @@ type Dir struct {
 	kept map[string]checkpoint.Offsets // by file name
 	// onDisk is what the checkpoint files say, by file name. Guarded by writeMu once Find has returned.
 	onDisk map[string]checkpoint.Offsets
+	// tables speed up the periodic checkpoints, by file name. The map is fixed.
+	tables map[string]*table
+	// layout counts the changes of kept and of the set of logs in the directory. Guarded by Set.mu.
+	layout uint64
 	// saved is the inventory that the running node wrote last. Guarded by writeMu.
 	saved inventory
 	// pointsLost means that the recovery point checkpoint was missing or unreadable and must not be replaced yet; see
@@ -183,7 +187,9 @@ func (s *Set) nameDirs() error {
 		if s.byPath(path) != nil {
 			return fmt.Errorf("log directory %s is configured twice", path)
 		}
-		s.dirs = append(s.dirs, &Dir{Path: path, data: true, kept: map[string]checkpoint.Offsets{}, onDisk: map[string]checkpoint.Offsets{}})
+		s.dirs = append(s.dirs, &Dir{
+			Path: path, data: true, kept: map[string]checkpoint.Offsets{}, onDisk: map[string]checkpoint.Offsets{}, tables: newTables(),
+		})
 	}
 	for _, d := range s.dirs {
 		d.extents.files = newExtents(s.o.Cores, len(s.dirs))

@@ -1,0 +1,162 @@
+package dirs
+
+import (
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+
+	"weir/internal/base/vfs"
+	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
+)
+
+// The periodic checkpoints of high watermarks and recovery points read only the logs that have changed. The file is replaced
+// even if none has: that write reveals a failed disk under idle logs, and repairs a damaged file.
+
+// table is what a periodic checkpoint keeps between two writes. It is guarded by Dir.writeMu.
+type table struct {
+	changes *storage.Changes
+	// valid means that Dir.onDisk is right for every log that is not in changes, unless Dir.layout has moved past layout.
+	valid  bool
+	layout uint64
+	order  []checkpoint.TopicPartition // the sorted keys of Dir.onDisk; nil until needed
+	text   []byte                      // the file's content
+}
+
+func newTables() map[string]*table {
+	return map[string]*table{
+		checkpoint.HighWatermarkFile: {changes: storage.NewChanges(storage.HighWatermarks)},
+		checkpoint.RecoveryPointFile: {changes: storage.NewChanges(storage.RecoveryPoints)},
+	}
+}
+
+// putLocked is the only way to change s.current or s.future. A nil entry removes the partition.
+func putLocked(in map[checkpoint.TopicPartition]*entry, p checkpoint.TopicPartition, e *entry) {
+	if old := in[p]; old != nil {
+		old.dir.layout++
+	}
+	if e == nil {
+		delete(in, p)
+		return
+	}
+	in[p] = e
+	e.dir.layout++
+	for _, t := range e.dir.tables {
+		t.changes.Add(e.log)
+	}
+}
+
+// refresh is the periodic write of one checkpoint file.
+func (s *Set) refresh(d *Dir, name string) error {
+	d.writeMu.Lock()
+	defer d.writeMu.Unlock()
+	t := d.tables[name]
+	if t == nil {
+		return s.writeHeld(d, name, func(checkpoint.Offsets) {})
+	}
+	changed := t.changes.Take()
+	s.mu.Lock()
+	layout := d.layout
+	moved, patchable := s.compareLocked(d, name, changed)
+	s.mu.Unlock()
+	if patchable {
+		return s.patch(d, name, moved)
+	}
+	if err := s.writeHeld(d, name, func(checkpoint.Offsets) {}); err != nil {
+		return err
+	}
+	t.valid, t.layout = name != checkpoint.RecoveryPointFile || !d.pointsLost, layout
+	return nil
+}
+
+// compareLocked returns the offsets of these logs that differ from the file. It returns false if more than offsets has
+// changed: the set of logs, or the committed epochs. writeMu is held too.
+func (s *Set) compareLocked(d *Dir, name string, logs []*storage.Log) (moved checkpoint.Offsets, ok bool) {
+	if t := d.tables[name]; !t.valid || t.layout != d.layout {
+		return nil, false
+	}
+	moved = checkpoint.Offsets{}
+	for _, l := range logs {
+		p := checkpoint.TopicPartition{Topic: l.Topic(), Partition: l.Partition()}
+		current, future := s.current[p], s.future[p]
+		if (current == nil || current.log != l) && (future == nil || future.log != l) {
+			continue // it is being deleted
+		}
+		if future != nil && future.dir == d {
+			l = future.log // if both logs are here, the entry is the copy's
+		}
+		offset, _ := offsetFor(name, l)
+		if name == checkpoint.HighWatermarkFile && current != nil && current.dir == d &&
+			!slices.Equal(epochsBelow(current.log, offset), d.saved.Committed[p.String()]) {
+			return nil, false
+		}
+		if offset != d.onDisk[name][p] {
+			moved[p] = offset
+		}
+	}
+	return moved, true
+}
+
+// patch replaces the file with one in which only these offsets differ; writeMu is held.
+func (s *Set) patch(d *Dir, name string, moved checkpoint.Offsets) error {
+	t, offsets := d.tables[name], d.onDisk[name]
+	if len(moved) > 0 {
+		if t.order == nil {
+			t.order = slices.SortedFunc(maps.Keys(offsets), checkpoint.TopicPartition.Compare)
+		}
+		t.text = checkpoint.EncodeOrdered(t.order, func(p checkpoint.TopicPartition) int64 {
+			if offset, ok := moved[p]; ok {
+				return offset
+			}
+			return offsets[p]
+		})
+	}
+	if err := s.replaceFile(d, name, t.text); err != nil {
+		t.valid = false
+		return err
+	}
+	maps.Copy(offsets, moved)
+	return nil
+}
+
+func (s *Set) replaceFile(d *Dir, name string, text []byte) error {
+	if err := vfs.WriteFileAtomic(s.o.FS, filepath.Join(d.Path, name), text); err != nil {
+		return fmt.Errorf("writing %s of %s: %w", name, d.Path, err)
+	}
+	return nil
+}
+
+// CheckIdle returns an error if the next periodic checkpoint would miss a change. It visits every log, and is for tests and
+// simulations, in which nothing else runs meanwhile.
+func (s *Set) CheckIdle() error {
+	for _, d := range s.Dirs() {
+		for _, name := range checkpointFiles() {
+			if d.tables[name] != nil && !s.isCurrent(d, name) {
+				return fmt.Errorf("%s of %s is out of date for a log that is not queued", name, d.Path)
+			}
+		}
+	}
+	return nil
+}
+
+func (s *Set) isCurrent(d *Dir, name string) bool {
+	d.writeMu.Lock()
+	defer d.writeMu.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	t := d.tables[name]
+	if !t.valid || t.layout != d.layout {
+		return true
+	}
+	var idle []*storage.Log
+	for _, m := range []map[checkpoint.TopicPartition]*entry{s.current, s.future} {
+		for _, e := range m {
+			if e.dir == d && !t.changes.Has(e.log) {
+				idle = append(idle, e.log)
+			}
+		}
+	}
+	moved, ok := s.compareLocked(d, name, idle)
+	return ok && len(moved) == 0 && len(s.collectLocked(d, name)) == len(d.onDisk[name])
+}
