@@ -387,7 +387,7 @@ func (m *Manager) open(img *image.Image, p *placement, c *config.Topic) (*partit
 	m.mu.Lock()
 	m.replicas[k] = &entry{replica: r}
 	m.mu.Unlock()
-	m.changed.Add(log)
+	m.watchLog(log)
 	if m.Moving(name) { // a copy that was begun earlier goes on
 		wake.Signal(m.moves)
 	}

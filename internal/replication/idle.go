@@ -2,16 +2,46 @@ package replication
 
 import (
 	"fmt"
+	"time"
 
 	"weir/internal/replication/partition"
+	"weir/internal/storage"
 )
 
 // Tick and the ISR checks visit only replicas that may have work: logs report their changes to Manager.changed, and leaders
 // that are not settled list themselves in Manager.isrs.
 
-// takeChanged returns the replicas whose logs are queued for upkeep.
-func (m *Manager) takeChanged() (list []*partition.Replica) {
-	logs := m.changed.Take()
+// watchLog queues the log of a replica that Replica finds, now and after each change.
+func (m *Manager) watchLog(log *storage.Log) {
+	m.changed.Add(log)
+	m.stalls.queue.Add(log)
+}
+
+// stalls is the state of EachStall.
+type stalls struct {
+	queue  *storage.Changes
+	lastMs int64 // the wall time of the last call
+}
+
+// EachStall calls f for each replica whose retention or compaction cannot make progress. One goroutine calls it.
+func (m *Manager) EachStall(now time.Time, f func(*partition.Replica, storage.Stall)) {
+	list := m.takeChanged(m.stalls.queue)
+	if now.UnixMilli() < m.stalls.lastMs { // timestamps of unchanged logs may lie in the future now
+		list = m.list()
+	}
+	m.stalls.lastMs = now.UnixMilli()
+	for _, r := range list {
+		log := r.Log()
+		if stall, ok := log.CleanupStall(now); ok {
+			m.stalls.queue.Add(log)
+			f(r, stall)
+		}
+	}
+}
+
+// takeChanged returns the replicas whose logs are in a queue.
+func (m *Manager) takeChanged(queue *storage.Changes) (list []*partition.Replica) {
+	logs := queue.Take()
 	img := m.image.Load() // afterwards, so that it knows their topics
 	for _, log := range logs {
 		if t, ok := img.Topic(log.Topic()); ok {

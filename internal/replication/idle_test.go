@@ -79,3 +79,24 @@ func TestTickVisitsALogUntilItsWorkIsDone(t *testing.T) {
 		t.Fatal("a lost wake-up goes unnoticed")
 	}
 }
+
+func TestStallsAreFoundAfterAChangeOrAClockStep(t *testing.T) {
+	e := newEnv(t)
+	e.replay(topic("a", t1), part(t1, 0, 1, 0, dirA, 1))
+	r := e.get(t1, 0)
+	expect := func(now time.Time, want bool) {
+		t.Helper()
+		found := false
+		e.EachStall(now, func(*partition.Replica, storage.Stall) { found = true })
+		if queued := e.stalls.queue.Has(r.Log()); found != want || queued != want {
+			t.Fatalf("at %v: found %v, queued %v, want %v", now, found, queued, want)
+		}
+	}
+	early := start.Add(-time.Hour)
+	expect(early, false)
+	e.produce(r, "x")
+	expect(early, true)
+	expect(early, true)
+	expect(start, false)
+	expect(early, true)
+}

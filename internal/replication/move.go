@@ -246,7 +246,7 @@ func (m *Manager) move(ctx context.Context, p checkpoint.TopicPartition) error {
 			return err
 		}
 		if swapped {
-			m.changed.Add(future)
+			m.watchLog(future)
 			m.updateOpen(r, func(s *state) { s.home, s.reasons = d.ID, s.reasons&^fitness.HandedOver }) // that was about the old disk
 			return nil
 		}

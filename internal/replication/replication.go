@@ -177,7 +177,8 @@ type Manager struct {
 	ledger   ledger
 	moves    chan struct{}    // a copy was begun
 	changed  *storage.Changes // the logs that the next Tick visits
-	isrs     dueSet           // whose ISR may be due for a change
+	stalls   stalls
+	isrs     dueSet // whose ISR may be due for a change
 	fetchers *fetchers
 	salvage  *salvage.Store
 	repairer *repair.Repairer
@@ -231,7 +232,7 @@ func New(o Options) *Manager {
 	m.ledger = ledger{states: map[key]*state{}, unsent: map[key]struct{}{}, retry: map[key]struct{}{}, assigned: make(chan struct{}, 1)}
 	m.pausedMoves = map[checkpoint.TopicPartition]string{}
 	m.removed = map[checkpoint.TopicPartition][]uuid.UUID{}
-	m.changed = storage.NewChanges(storage.Upkeep)
+	m.changed, m.stalls.queue = storage.NewChanges(storage.Upkeep), storage.NewChanges(storage.Stalls)
 	m.isrs.wake = make(chan struct{}, 1)
 	m.salvage = &salvage.Store{FS: o.FS, Now: o.StampTime, Logger: o.Logger, Limit: o.Static.Long("weir.truncated.retention.bytes")}
 	m.repairer = m.newRepairer()

@@ -15,6 +15,8 @@ const (
 	HighWatermarks
 	// RecoveryPoints is their checkpoint.
 	RecoveryPoints
+	// Stalls is the look at CleanupStall.
+	Stalls
 	numChores
 )
 

@@ -34,10 +34,8 @@ type topicStall struct {
 // Check reports the partitions whose retention or compaction cannot make progress.
 func (s *StallReporter) Check(replicas *replication.Manager, now time.Time) {
 	current := map[topicPartition]storage.Stall{}
-	replicas.Each(func(r *partition.Replica) {
-		if stall, ok := r.Log().CleanupStall(now); ok {
-			current[topicPartition{r.Topic(), r.ID()}] = stall
-		}
+	replicas.EachStall(now, func(r *partition.Replica, stall storage.Stall) {
+		current[topicPartition{r.Topic(), r.ID()}] = stall
 	})
 	s.report(current)
 }
