@@ -2,6 +2,7 @@ package storage
 
 import (
 	"errors"
+	"io/fs"
 	"math"
 	"slices"
 
@@ -70,12 +71,8 @@ func sortByFate(files []logFile, end func(base int64) (int64, error)) (byFate [u
 }
 
 // settleLeftovers finishes or undoes the deletions and compactions that a crash interrupted.
-func (ld *loader) settleLeftovers() error {
-	fs, dir := ld.l.fs, ld.o.Dir
-	entries, err := fs.ReadDir(dir)
-	if err != nil {
-		return err
-	}
+func (ld *loader) settleLeftovers(entries []fs.DirEntry) error {
+	fsys, dir := ld.l.fs, ld.o.Dir
 	var files []logFile
 	for _, e := range entries {
 		if base, ext, suffix, ok := segment.ParseName(e.Name()); ok {
@@ -97,9 +94,9 @@ func (ld *loader) settleLeftovers() error {
 			path := segment.Path(dir, f.base, f.ext, f.suffix)
 			if fate(what) == promoted {
 				ld.l.logger.Info("installing a compacted file", "partition", ld.l.name, "file", path)
-				err = fs.Rename(path, segment.Path(dir, f.base, f.ext, ""))
+				err = fsys.Rename(path, segment.Path(dir, f.base, f.ext, ""))
 			} else {
-				err = fs.Remove(path)
+				err = fsys.Remove(path)
 			}
 			if err != nil {
 				return err
@@ -107,7 +104,7 @@ func (ld *loader) settleLeftovers() error {
 		}
 		// Removing .deleted and .cleaned files alone can be repeated after a power cut.
 		if len(files) > 0 && (fate(what) != obsolete || len(byFate[promoted]) > 0) {
-			if err := fs.SyncDir(dir); err != nil {
+			if err := fsys.SyncDir(dir); err != nil {
 				return err
 			}
 		}

@@ -107,14 +107,16 @@ func (ld *loader) load() error {
 	if err := ld.checkInventory(); err != nil {
 		return err
 	}
-	if err := ld.openSegments(); err != nil {
+	files, err := ld.listFiles()
+	if err != nil {
+		return err
+	}
+	if err := ld.openSegments(files); err != nil {
 		return err
 	}
 	l.mu.producers = producer.New(o.Producer)
 	l.mu.snapshots.headPossible = ld.o.MaybeTiered
-	if err := l.listSnapshotsLocked(); err != nil {
-		return err
-	}
+	l.listSnapshotsLocked(files)
 	rebuildEpochs, err := ld.loadEpochs()
 	if err != nil {
 		return err
@@ -168,19 +170,23 @@ func (ld *loader) loadTopicID() error {
 	return nil
 }
 
-// openSegments cleans up what an interrupted deletion or compaction has left
-// and opens the segments. Files of names that no log has are left alone.
-func (ld *loader) openSegments() error {
+// listFiles cleans up what an interrupted deletion or compaction has left, and returns the files that remain.
+func (ld *loader) listFiles() ([]fs.DirEntry, error) {
 	if ld.made {
-		return nil
-	}
-	if err := ld.settleLeftovers(); err != nil {
-		return err
+		return nil, nil
 	}
 	files, err := ld.l.fs.ReadDir(ld.o.Dir)
-	if err != nil {
-		return err
+	if err == nil {
+		err = ld.settleLeftovers(files)
 	}
+	if err != nil || len(ld.retiring) == 0 {
+		return files, err
+	}
+	return ld.l.fs.ReadDir(ld.o.Dir)
+}
+
+// openSegments opens the segments. Files of names that no log has are left alone.
+func (ld *loader) openSegments(files []fs.DirEntry) error {
 	logs := map[int64]bool{}
 	for _, f := range files {
 		if base, ext, suffix, ok := segment.ParseName(f.Name()); ok && ext == segment.ExtLog && suffix == "" {

@@ -24,17 +24,12 @@ func snapshotPath(dir string, offset int64, suffix string) string {
 	return segment.Path(dir, offset, segment.ExtSnapshot, suffix)
 }
 
-func (l *Log) listSnapshotsLocked() error {
-	files, err := l.fs.ReadDir(l.Dir())
-	if err != nil {
-		return err
-	}
+func (l *Log) listSnapshotsLocked(files []fs.DirEntry) {
 	for _, f := range files { // in name order, which is offset order
 		if offset, ext, suffix, ok := segment.ParseName(f.Name()); ok && ext == segment.ExtSnapshot && suffix == "" {
 			l.mu.snapshots.offsets = append(l.mu.snapshots.offsets, offset)
 		}
 	}
-	return nil
 }
 
 // snapshotLocked is writeSnapshotLocked where a failure must not stop the log: a snapshot only shortens a later recovery,
