@@ -197,7 +197,7 @@ func (d *Delta) setPartition(t *Topic, i int32, p *Partition) {
 	if before == nil {
 		d.next.partitions++
 	}
-	d.next.reindex(PartitionID{t.ID, i}, before, p)
+	d.reindex(PartitionID{t.ID, i}, before, p)
 	d.changed.touch(t.ID, i)
 }
 

@@ -71,7 +71,7 @@ func (i *Image) equalIndex(j *Image) bool {
 			return false
 		}
 		same := true
-		diff(s.words, t.words, func(PartitionID) { same = false }, func(a, b uint64) bool { return a == b })
+		diff(s.words, t.words, func(PartitionID) { same = false }, func(a, b *word) bool { return a.bits == b.bits })
 		if !same {
 			return false
 		}

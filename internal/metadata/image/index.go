@@ -31,10 +31,10 @@ func member(set int32, p *Partition) bool {
 }
 
 // reindex moves a partition between the sets of the index when it changes from before to after; nil means absent.
-func (i *Image) reindex(id PartitionID, before, after *Partition) {
+func (d *Delta) reindex(id PartitionID, before, after *Partition) {
 	for _, set := range [...]int32{setLeaderless, setImbalanced, setReassigning} {
 		if was, is := member(set, before), member(set, after); was != is {
-			i.put(set, id, is)
+			d.putInSet(set, id, is)
 		}
 	}
 	var old, replicas []int32
@@ -49,19 +49,20 @@ func (i *Image) reindex(id PartitionID, before, after *Partition) {
 	}
 	for _, b := range old {
 		if !slices.Contains(replicas, b) {
-			i.put(b, id, false)
+			d.putInSet(b, id, false)
 		}
 	}
 	for _, b := range replicas {
 		if !slices.Contains(old, b) {
-			i.put(b, id, true)
+			d.putInSet(b, id, true)
 		}
 	}
 }
 
-func (i *Image) put(set int32, id PartitionID, in bool) {
+func (d *Delta) putInSet(set int32, id PartitionID, in bool) {
+	i := d.next
 	s, _ := i.placed.Get(set)
-	if s = s.with(id, in); s.size == 0 {
+	if s = s.with(id, in, d.openDraft()); s.size == 0 {
 		i.placed = i.placed.Delete(set)
 		return
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // A failover changes most partitions of most topics in one delta. To spare it a copy for each record, partitions are kept in
-// chunks, and a delta changes in place the topics and chunks that it has copied since it last handed out an image.
+// chunks, and a delta changes in place the topics, chunks and index words that it has copied since it last handed out an image.
 
 // draft marks what one delta may still change in place. It has a size, so that each has its own address.
 type draft struct{ _ byte }
@@ -54,10 +54,7 @@ func newChunks() *immutable.SortedMap[int32, *chunk] {
 
 // putPartition stores a partition in t, which is a topic of the working copy, and returns the one that it replaces.
 func (d *Delta) putPartition(t *Topic, i int32, p *Partition) (before *Partition) {
-	if d.draft == nil {
-		d.draft = new(draft)
-	}
-	if t.draft != d.draft {
+	if t.draft != d.openDraft() {
 		t = &Topic{Name: t.Name, ID: t.ID, chunks: t.chunks, count: t.count, draft: d.draft}
 		d.next.topics = d.next.topics.Set(t.Name, t)
 	}
@@ -77,6 +74,13 @@ func (d *Delta) putPartition(t *Topic, i int32, p *Partition) (before *Partition
 		t.count++
 	}
 	return before
+}
+
+func (d *Delta) openDraft() *draft {
+	if d.draft == nil {
+		d.draft = new(draft)
+	}
+	return d.draft
 }
 
 // freeze returns a copy of the working image that later records do not change.

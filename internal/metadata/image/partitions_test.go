@@ -33,6 +33,9 @@ func TestImagesOfADeltaStayAsTheyWere(t *testing.T) {
 			}
 			next++
 		}
+		if wrong := img.checkIndex(); wrong != "" {
+			t.Errorf("image %d: %s", n, wrong)
+		}
 		if next != partitions || now.NumPartitions() != partitions {
 			t.Errorf("image %d lists %d of %d partitions", n, next, now.NumPartitions())
 		}

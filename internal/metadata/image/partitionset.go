@@ -8,8 +8,14 @@ import (
 
 // partitionSet is a persistent set of partitions, a bit for each. The zero value is empty.
 type partitionSet struct {
-	words *immutable.SortedMap[PartitionID, uint64] // by the first partition that a word covers; no word is zero
+	words *immutable.SortedMap[PartitionID, *word] // by the first partition that a word covers; no word is zero
 	size  int
+}
+
+// word is changed in place by the delta that holds its draft.
+type word struct {
+	draft *draft
+	bits  uint64
 }
 
 const wordBits = 64
@@ -23,24 +29,28 @@ func (s partitionSet) has(id PartitionID) bool {
 		return false
 	}
 	first, bit := locate(id)
-	word, _ := s.words.Get(first)
-	return word&bit != 0
+	w, ok := s.words.Get(first)
+	return ok && w.bits&bit != 0
 }
 
-// with returns the set with or without id.
-func (s partitionSet) with(id PartitionID, in bool) partitionSet {
+// with returns the set with or without id. It invalidates s if that was made with the same draft.
+func (s partitionSet) with(id PartitionID, in bool, d *draft) partitionSet {
 	if s.has(id) == in {
 		return s
 	}
 	if s.size == 0 {
-		s.words = immutable.NewSortedMap[PartitionID, uint64](partitionOrder{})
+		s.words = immutable.NewSortedMap[PartitionID, *word](partitionOrder{})
 	}
 	first, bit := locate(id)
-	word, _ := s.words.Get(first)
-	if word == bit {
+	switch w, ok := s.words.Get(first); {
+	case !ok:
+		s.words = s.words.Set(first, &word{d, bit})
+	case w.bits == bit:
 		s.words = s.words.Delete(first)
-	} else {
-		s.words = s.words.Set(first, word^bit)
+	case w.draft == d:
+		w.bits ^= bit
+	default:
+		s.words = s.words.Set(first, &word{d, w.bits ^ bit})
 	}
 	if in {
 		s.size++
@@ -56,9 +66,9 @@ func (s partitionSet) all(yield func(PartitionID) bool) {
 		return
 	}
 	for it := s.words.Iterator(); !it.Done(); {
-		first, word, _ := it.Next()
-		for ; word != 0; word &= word - 1 {
-			if !yield(PartitionID{first.Topic, first.Partition + int32(bits.TrailingZeros64(word))}) {
+		first, w, _ := it.Next()
+		for rest := w.bits; rest != 0; rest &= rest - 1 {
+			if !yield(PartitionID{first.Topic, first.Partition + int32(bits.TrailingZeros64(rest))}) {
 				return
 			}
 		}

@@ -18,7 +18,7 @@ func TestPartitionSetAgreesWithAMap(t *testing.T) {
 	for range 2000 {
 		before, members := set, slices.Collect(set.all)
 		id, in := PartitionID{uuid.UUID{byte(r.IntN(2))}, numbers[r.IntN(len(numbers))]}, r.IntN(3) == 0
-		if set = set.with(id, in); in {
+		if set = set.with(id, in, new(draft)); in {
 			model[id] = true
 		} else {
 			delete(model, id)

@@ -167,7 +167,7 @@ func (d *Delta) removeTopic(r *records.RemoveTopicRecord) error {
 		return fmt.Errorf("topic id %s does not exist", r.TopicID)
 	}
 	for i, p := range t.Partitions() {
-		d.next.reindex(PartitionID{t.ID, i}, p, nil)
+		d.reindex(PartitionID{t.ID, i}, p, nil)
 	}
 	d.next.partitions -= t.NumPartitions()
 	d.next.topics = d.next.topics.Delete(t.Name)
