@@ -76,6 +76,7 @@ func (s *Scrubber) plan(now time.Time) {
 	if len(replicas) == 0 {
 		return
 	}
+	replicas = slices.DeleteFunc(replicas, func(r *partition.Replica) bool { return r.Log().Size() == 0 }) // spares their sorting
 	slices.SortFunc(replicas, func(a, b *partition.Replica) int {
 		return cmp.Or(cmp.Compare(a.Topic(), b.Topic()), cmp.Compare(a.ID(), b.ID()))
 	})
