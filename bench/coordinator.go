@@ -51,7 +51,10 @@ func (b *Bench) coordinator(kind int8, key string) string {
 
 // passing tells whether an error of a coordinator goes by itself.
 func passing(err error) bool {
-	for _, e := range []error{kerr.CoordinatorLoadInProgress, kerr.CoordinatorNotAvailable, kerr.ConcurrentTransactions, kerr.NotCoordinator} {
+	for _, e := range []error{
+		kerr.CoordinatorLoadInProgress, kerr.CoordinatorNotAvailable, kerr.ConcurrentTransactions, kerr.NotCoordinator,
+		kerr.NotEnoughReplicas, // a leader's response to a transactional write while it cannot reach the coordinator
+	} {
 		if errors.Is(err, e) {
 			return true
 		}
