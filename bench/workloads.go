@@ -231,7 +231,7 @@ func readWorkloads() []workload {
 	}, {
 		name: "consume-lz4", title: "Reading small compressed records",
 		prepare: consumption(load{valueBytes: 100, batchBytes: javaBatch, codec: batch.Lz4, acks: 1}, 8, goals{cpu: 1}), variant: true,
-		about:   "Four built-in consumers read 0.5 GB of 100-byte records in lz4 batches eight times, without decompressing them." + readBefore,
+		about: "Four built-in consumers read 0.5 GB of 100-byte records in lz4 batches eight times, without decompressing them." + readBefore,
 	}, {
 		name: "java-consumer", title: "Java consumer",
 		prepare: javaConsumer, needs: "java",
