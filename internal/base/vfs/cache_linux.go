@@ -23,7 +23,7 @@ func (o OSFile) Cached(off, n int64) bool {
 		return true
 	}
 	var s unix.Cachestat_t
-	if unix.Cachestat(uint(o.f.Fd()), &unix.CachestatRange{Off: uint64(off), Len: uint64(n)}, &s, 0) != nil {
+	if !mayCallCachestat() || unix.Cachestat(uint(o.f.Fd()), &unix.CachestatRange{Off: uint64(off), Len: uint64(n)}, &s, 0) != nil {
 		return false
 	}
 	page := int64(os.Getpagesize())
