@@ -46,7 +46,7 @@ func (s *side) commitOffsets() {
 		req.Version, req.Group, req.Generation = 9, mirroredGroup, -1
 		req.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: l.t.topic, Partitions: []kmsg.OffsetCommitRequestTopicPartition{p}}}
 		g.sent = p.Offset
-		c.ask(w.offsets, "group", req) // the checks read the outcome from the log
+		_, _ = c.ask(w.offsets, "group", req) // the checks read the outcome from the log
 	}
 }
 

@@ -20,8 +20,10 @@ const (
 	threeSites layout = "abc"
 	// The third voter of twoAndAHalf stands for a controller alone: its broker has no rack, and so gets no replica.
 	twoAndAHalf layout = "ab-ab"
-	noRack             = '-'
 )
+
+// noRack marks a node without a site in a layout.
+const noRack = '-'
 
 // strictness is how a run uses weir.min.insync.racks.strict.
 type strictness string

@@ -167,7 +167,7 @@ func (s *session) writeCompacted() {
 // s2Batch returns a batch that is marked as snappy and compressed with S2, which format version 1 may hold.
 // Later releases refuse it and get plain snappy.
 func (r release) s2Batch(keys ...string) batch.Batch {
-	encode := s2.Encode
+	encode := s2.Encode //nolint:staticcheck // stored data may have this format
 	if r.extended() {
 		encode = s2.EncodeSnappy
 	}

@@ -36,7 +36,7 @@ func within(namespace string, f func() error) error {
 		runtime.UnlockOSThread()
 		return err
 	}
-	defer home.Close()
+	defer func() { _ = home.Close() }() // it is only read
 	target, err := os.Open("/run/netns/" + namespace)
 	if err == nil {
 		err = errors.Join(unix.Setns(int(target.Fd()), unix.CLONE_NEWNET), target.Close())

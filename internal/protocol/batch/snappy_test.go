@@ -17,7 +17,7 @@ func TestS2IsRefusedFromProducersAndReadFromLogs(t *testing.T) {
 	builder.Append(nowMs, []byte("old"), value, nil)
 	builder.Append(nowMs, []byte("new"), value, nil)
 	plain := builder.Build()
-	block := s2.Encode(nil, plain.RecordBytes())
+	block := s2.Encode(nil, plain.RecordBytes()) //nolint:staticcheck // the test needs this format
 	frame := binary.BigEndian.AppendUint32([]byte("\x82SNAPPY\x00\x00\x00\x00\x01\x00\x00\x00\x01"), uint32(len(block)))
 	for name, prefix := range map[string][]byte{"raw": nil, "xerial": frame} {
 		t.Run(name, func(t *testing.T) {
