@@ -130,7 +130,7 @@ func asksAsFollower(req *kmsg.FetchRequest) bool {
 func nextSessionEpoch(e int32) int32 { return max(e+1, 1) }
 
 // keep puts the session of a first fetch into the cache, if there is room. It
-// returns the id that the client is told, 0 for none.
+// returns the id for the response, 0 for none.
 func (c *Sessions) keep(s *fetchSession) int32 {
 	closeUnused(c.insert(s))
 	return s.id

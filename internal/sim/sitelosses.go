@@ -21,7 +21,7 @@ func (w *World) loseSite() {
 	}
 	unclean := w.countUncleanOfSafeTopics()
 	mustElect := true
-	switch story := w.dice.IntN(3); {
+	switch story := w.random().IntN(3); {
 	case story == 0 || w.set.Sites == threeSites && story == 1 || lost == noRack:
 	case story == 1:
 		mustElect = w.cutFirst(lost, other)
@@ -57,7 +57,7 @@ func (w *World) countUncleanOfSafeTopics() (n int) {
 // cutFirst cuts two sites from each other for longer than any timeout. It reports whether the other site must be able to lead:
 // always under the strict rule, and by default unless the controller has removed it.
 func (w *World) cutFirst(lost, other byte) bool {
-	w.cutOff(w.routes(lost, other, oneOf(w.dice, nil, []string{copyKind, keepaliveKind})...))
+	w.cutOff(w.routes(lost, other, oneOf(w.random(), nil, []string{copyKind, keepaliveKind})...))
 	w.pass(4 * lagMs * time.Millisecond)
 	if w.set.Detection == "" && !w.strict() && !w.severed[w.routes(lost, other)[0]] {
 		for _, t := range w.check.parts { // all brokers reach the controller, and none hands over
@@ -137,11 +137,11 @@ func (w *World) injectSiteFault() {
 	w.pass(2 * time.Second) // for the first keepalives
 	w.requireNoVerdict("a start over long links")
 	limit, fault := 3*time.Second, "the loss of a site"
-	if w.dice.IntN(2) == 0 {
+	if w.random().IntN(2) == 0 {
 		w.cutOff(w.routes(w.anyNode().site(), 0))
 	} else {
 		limit, fault = 4*time.Second, "a cut between two sites"
-		w.cutOff(w.routes('a', 'b', oneOf(w.dice, nil, []string{copyKind, keepaliveKind})...))
+		w.cutOff(w.routes('a', 'b', oneOf(w.random(), nil, []string{copyKind, keepaliveKind})...))
 	}
 	w.count.SiteLosses++
 	w.pass(inFlight)

@@ -110,12 +110,12 @@ func (w *World) routes(site, other byte, kinds ...string) (routes []route) {
 
 // siteFault sometimes takes the place of a fault of one node, and reports whether it did.
 func (w *World) siteFault() bool {
-	if w.set.Sites == "" || w.dice.IntN(3) > 0 {
+	if w.set.Sites == "" || w.random().IntN(3) > 0 {
 		return false
 	}
 	site, other, d := w.anyNode().site(), w.anyNode().site(), w.between(50, 900)
 	var routes []route
-	switch w.dice.IntN(6) {
+	switch w.random().IntN(6) {
 	case 0:
 		routes = w.routes(site, 0)
 	case 1:
@@ -130,7 +130,7 @@ func (w *World) siteFault() bool {
 		if w.set.Strict != sometimesStrict {
 			return false
 		}
-		w.setStrict(w.dice.IntN(3) > 0)
+		w.setStrict(w.random().IntN(3) > 0)
 	}
 	for _, r := range routes {
 		w.block(r, d)

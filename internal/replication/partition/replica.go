@@ -64,7 +64,7 @@ type Options struct {
 	Failed func(r *Replica, err error)
 	// Due is told that an ISR change may be due now, with no lock held; nil: nobody.
 	Due func(r *Replica)
-	// Unsettled, if set, is told once that the replica needs ISR checks, and not again before Relist. It must only take a note.
+	// Unsettled, if set, is called when the replica needs ISR checks, and not again before Relist. It must not block.
 	Unsettled func(r *Replica)
 	// Truncating, if set, is called before a follower removes the records from an offset on. An error prevents the truncation.
 	// refetch means that the leader is not known to lack them: the follower only fetches them again.
