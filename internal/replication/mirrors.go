@@ -2,6 +2,7 @@ package replication
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 
 	"weir/internal/metadata/image"
@@ -42,18 +43,18 @@ func (m *Manager) truncateToCut(r *partition.Replica) bool {
 	end := r.Log().LogEnd()
 	err := m.keepCopy(r, from, false)
 	if err == nil {
-		err = r.DropTail(from)
+		err = r.Drop(from, partition.DropTail)
 	}
 	switch {
 	case err == nil:
 		m.o.Logger.Warn("truncated mirrored records beyond the cut", "partition", r.String(), "from", from, "to", end-1)
+		return m.isOpen(r)
 	case storage.Transient(err):
 		m.ledger.retryLater(replicaKey(r))
-		return false
-	default: // the election was held to make the partition available, and the records are the source's
-		m.o.Logger.Error("cannot truncate mirrored records beyond the cut", "partition", r.String(), "from", from, "to", end-1, "err", err)
+	default:
+		m.withdraw(r, fmt.Errorf("cannot truncate the mirrored records beyond the cut at offset %d: %w", from, err))
 	}
-	return m.isOpen(r)
+	return false
 }
 
 // abortLeftovers is for the leader of a topic whose mirror has ended. After a power cut, an unclean election or a change of state

@@ -155,14 +155,19 @@ func (m *Manager) dropRecords(d *drop, withoutCopy bool) error {
 	}
 	// A compacted log is emptied: the dropped records may have replaced older values, here or on a leader from which this replica
 	// has copied the log. The source has the rest, but may be lost before it is copied. The tail has the first claim on space.
-	whole := r.Log().Config().CleanupCompact
-	if whole && !d.keptWhole && r.Log().LogStart() < from {
+	scope := partition.DropTail
+	if r.Log().Config().CleanupCompact {
+		scope = partition.DropAll
+	} else if withoutCopy {
+		scope = partition.DropTailOrAll
+	}
+	if scope == partition.DropAll && !d.keptWhole && r.Log().LogStart() < from {
 		if _, err := m.keepDropped(r, 0, dropCause(r, d.start)+", and its compacted log was emptied", withoutCopy); err != nil {
 			return fmt.Errorf("the compacted log, which must be emptied, cannot be kept aside: %w", err)
 		}
 		d.keptWhole = true
 	}
-	if err := r.Drop(from, whole); err != nil {
+	if err := r.Drop(from, scope); err != nil {
 		return err
 	}
 	notice.Report(m.o.Logger, notice.MirrorRecordsDropped, r.Topic(), "partition", r.ID(), "from", min(from, end), "to", end-1, "log_end", r.Log().LogEnd())

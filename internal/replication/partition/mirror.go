@@ -16,8 +16,7 @@ import (
 //	mirrorappend.go  the append that keeps offsets
 //	mirrorgate.go    what producers and coordinators may not write, also after the mirror has ended
 //	mirrortxns.go    the transactions that the source left open
-//	mirrorcut.go     dropping the records that the source lacks, when an ordinary topic becomes a mirror
-//	mirrortail.go    dropping the mirrored records beyond the cut, after an unclean election
+//	mirrorcut.go     dropping records when an ordinary topic becomes a mirror, and those beyond the cut after an unclean election
 
 // mirrored is what a replica holds once its topic is or was a mirror.
 type mirrored struct {

@@ -67,9 +67,32 @@ func (r *Replica) MustDrop() bool {
 	return (log.LogEnd() > start.Offset || partial) && epoch < start.Epoch
 }
 
-// Drop removes the records from an offset on, with the whole batch that holds it, or with whole all records. The replica must
-// have no role, and the caller must have kept a copy.
-func (r *Replica) Drop(from int64, whole bool) error {
+// TailBeyondCut returns the offset at which an ended mirror was cut, if the log ends with mirrored records beyond it. Only a
+// replica that was out of sync at the cut can have them. The replica must have no role.
+func (r *Replica) TailBeyondCut() (from int64, ok bool) {
+	t, log := r.Mirror(), r.Log()
+	if t == nil {
+		return 0, false
+	}
+	cut, ok := r.cutOf(t.Cuts)
+	end := log.LogEnd()
+	return cut.Offset, ok && end > max(cut.Offset, log.LogStart()) && isMirrored(log, end-1, cut)
+}
+
+// DropScope is how much of a log Drop may remove.
+type DropScope int
+
+const (
+	// DropTail is the records from the offset on, with the whole batch that holds it.
+	DropTail DropScope = iota
+	// DropTailOrAll is DropTail, or all records if damage hides where the tail begins.
+	DropTailOrAll
+	// DropAll is all records.
+	DropAll
+)
+
+// Drop removes records. The replica must have no role, and the caller must have kept a copy.
+func (r *Replica) Drop(from int64, scope DropScope) error {
 	err := func() error {
 		r.role.RLock() // or SwapLog might bring the records back
 		defer r.role.RUnlock()
@@ -77,15 +100,15 @@ func (r *Replica) Drop(from int64, whole bool) error {
 			return &EpochError{Topic: r.topic, Partition: r.id, Asked: None, Have: s.LeaderEpoch}
 		}
 		log := r.Log()
-		if whole {
+		if scope == DropAll {
 			return log.Clear()
 		}
 		to, err := batchStart(log, from)
 		if err == nil {
 			err = log.DropFrom(to)
 		}
-		if errors.As(err, new(*storage.CorruptError)) && !storage.Unusable(err) && r.Mirror().DropWithoutCopy {
-			return log.Clear() // damage hides the place, and no repair reaches a replica without a role
+		if scope == DropTailOrAll && errors.As(err, new(*storage.CorruptError)) && !storage.Unusable(err) {
+			return log.Clear() // no repair reaches a replica without a role
 		}
 		return err
 	}()
