@@ -12,6 +12,7 @@ import (
 	"weir/internal/base/wake"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/racks"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/fitness"
 	"weir/internal/replication/isr"
@@ -27,10 +28,20 @@ func (m *Manager) Apply(img *image.Image, d *image.Delta) {
 	m.applying.Lock()
 	defer m.applying.Unlock()
 	before := m.image.Swap(img)
-	if len(d.ChangedConfigs()) > 0 {
+	rule, reconfigured := m.racks.rule, len(d.ChangedConfigs()) > 0
+	if reconfigured || len(d.ChangedBrokers()) > 0 {
+		rule = racks.Copy(img)
+	}
+	newRule := !rule.Equal(m.racks.rule)
+	if reconfigured || newRule {
 		m.stopDeposed(img, d)
 	}
-	m.applyRacks(img, d)
+	if newRule {
+		m.setRackRule(rule)
+	}
+	if m.joined.Load() {
+		m.checkRackSettings(img)
+	}
 	m.configure(img, d)
 	if img.NumBrokers() != before.NumBrokers() {
 		m.fetchers.resize()

@@ -25,22 +25,14 @@ type RackCounts struct {
 	Misplaced int // they do not
 }
 
-// applyRacks gives the leaders the image's rule. It runs before they get the image's ISRs, which the controller chose by it.
-func (m *Manager) applyRacks(img *image.Image, d *image.Delta) {
-	if len(d.ChangedBrokers()) > 0 || len(d.ChangedConfigs()) > 0 {
-		if rule := racks.Copy(img); !rule.Equal(m.racks.rule) {
-			m.stopDeposed(img, d)
-			m.racks.rule = rule
-			for _, r := range m.ordered(m.list()) {
-				r.SetRacks(rule)
-			}
-			m.racks.recount.Store(true)
-			m.isrs.everyone()
-		}
+// setRackRule gives the leaders an image's rule. It runs before they get the image's ISRs, which the controller chose by it.
+func (m *Manager) setRackRule(rule racks.Rule) {
+	m.racks.rule = rule
+	for _, r := range m.ordered(m.list()) {
+		r.SetRacks(rule)
 	}
-	if m.joined.Load() {
-		m.checkRackSettings(img)
-	}
+	m.racks.recount.Store(true)
+	m.isrs.everyone()
 }
 
 // checkRackSettings reports settings in the file that have no effect, because the controllers' files lack them.
