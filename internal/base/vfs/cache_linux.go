@@ -32,5 +32,7 @@ func (o OSFile) Cached(off, n int64) bool {
 
 // AdviseSequential implements File. The kernel doubles its read-ahead window.
 func (o OSFile) AdviseSequential() {
-	_ = unix.Fadvise(int(o.f.Fd()), 0, 0, unix.FADV_SEQUENTIAL) // reads work without the advice
+	if mayCallFadvise() {
+		_ = unix.Fadvise(int(o.f.Fd()), 0, 0, unix.FADV_SEQUENTIAL) // reads work without the advice
+	}
 }

@@ -17,7 +17,7 @@ import (
 
 const actionVariable = "WEIR_TEST_SECCOMP_ACTION"
 
-func TestCachestatIsCalledOnlyIfTheFilterLetsTheProcessLive(t *testing.T) {
+func TestNewCallsAreMadeOnlyIfTheFilterLetsTheProcessLive(t *testing.T) {
 	if action := os.Getenv(actionVariable); action != "" {
 		askUnderFilter(t, action)
 		return
@@ -27,16 +27,17 @@ func TestCachestatIsCalledOnlyIfTheFilterLetsTheProcessLive(t *testing.T) {
 		unix.SECCOMP_RET_ERRNO | uint32(unix.EPERM): true,
 		unix.SECCOMP_RET_KILL_PROCESS:               false,
 		unix.SECCOMP_RET_KILL_THREAD:                false,
+		unix.SECCOMP_RET_TRAP:                       false,
 	} {
 		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
 		cmd.Env = append(os.Environ(), fmt.Sprint(actionVariable, "=", action))
-		if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), fmt.Sprint("calls it: ", want)) {
-			t.Errorf("action %#x: %v, want calls it: %t\n%s", action, err, want, out)
+		if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), fmt.Sprintln("calls:", want, want)) || strings.Contains(string(out), "SIGSYS") {
+			t.Errorf("action %#x: %v, want calls: %t\n%s", action, err, want, out)
 		}
 	}
 }
 
-// askUnderFilter gives this thread a filter with an action for cachestat, and asks whether a file is cached.
+// askUnderFilter gives this thread a filter with an action for cachestat and fadvise64, and uses both on a file.
 func askUnderFilter(t *testing.T, action string) {
 	t.Helper()
 	result, err := strconv.ParseUint(action, 10, 32)
@@ -45,7 +46,8 @@ func askUnderFilter(t *testing.T, action string) {
 	}
 	filter := []unix.SockFilter{
 		{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS},
-		{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: unix.SYS_CACHESTAT, Jf: 1},
+		{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: unix.SYS_CACHESTAT, Jt: 1},
+		{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: unix.SYS_FADVISE64, Jf: 1},
 		{Code: unix.BPF_RET | unix.BPF_K, K: uint32(result)},
 		{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_ALLOW},
 	}
@@ -63,7 +65,8 @@ func askUnderFilter(t *testing.T, action string) {
 	}
 	defer f.Close()
 	t.Log("cached:", OSFile{f: f}.Cached(0, 1))
-	if _, err := fmt.Fprintln(os.Stdout, "calls it:", mayCallCachestat()); err != nil {
+	OSFile{f: f}.AdviseSequential()
+	if _, err := fmt.Fprintln(os.Stdout, "calls:", mayCallCachestat(), mayCallFadvise()); err != nil {
 		t.Fatal(err)
 	}
 }
