@@ -24,14 +24,9 @@ func ConfigOf(e *config.Effective, cores int) Config {
 		MaxBytesPerSecond: e.Double("log.cleaner.io.max.bytes.per.second"),
 		Backoff:           clock.Duration(e.Long("log.cleaner.backoff.ms"), time.Millisecond),
 	}
-	isDefault := func(key string) bool {
-		entry, _ := e.Describe(key)
-		return entry.IsDefault
-	}
-	// The cores come first, because a run asks for its rate all the time.
-	if n := min(cores/coresPerThread, maxDefaultThreads); n > 1 && isDefault("log.cleaner.threads") && isDefault("log.cleaner.dedupe.buffer.size") {
+	if n := min(cores/coresPerThread, maxDefaultThreads); n > 1 && !e.IsSet("log.cleaner.threads") && !e.IsSet("log.cleaner.dedupe.buffer.size") {
 		c.Threads, c.DedupeBytes = n, c.DedupeBytes*int64(n)
-		if isDefault("log.cleaner.io.buffer.size") {
+		if !e.IsSet("log.cleaner.io.buffer.size") {
 			c.IOBufferBytes *= n
 		}
 	}
