@@ -28,6 +28,9 @@ func (m *Manager) Fetchers() []Fetcher {
 // Leader is whom the fetcher copies from.
 func (x Fetcher) Leader() int32 { return x.f.key.leader }
 
+// Slot is its number among the fetchers of that leader.
+func (x Fetcher) Slot() int { return x.f.key.slot }
+
 // Next returns what to ask the leader now, a Fetch, ListOffsets or OffsetForLeaderEpoch. Nil: nothing before
 // at, which is zero when not before something else happens.
 func (x Fetcher) Next() (req kmsg.Request, at time.Time) {

@@ -31,6 +31,7 @@ func (n *node) startBackground(recovering bool) {
 	ctx, cancel := context.WithCancel(context.Background())
 	b := &background{cancel: cancel}
 	n.background = b
+	threads := cleaner.ConfigOf(n.w.effective, n.w.set.Cores).Threads
 	b.cleaner = cleaner.New(cleaner.Options{
 		Clock: n.clock, Logger: n.logger, Checkpoints: n.dirs, Paused: n.replicas.Moving,
 		DeletionTime: n.guard.DeletionTime, StampTime: n.guard.StampTime,
@@ -38,7 +39,9 @@ func (n *node) startBackground(recovering bool) {
 			if n.w.healed { // slow settings cannot keep up with the writers
 				s.CleanerKeys, s.CleanerRate = 256, 0
 			}
-			return cleaner.Config{Threads: 1, DedupeBytes: int64(24 * s.CleanerKeys), LoadFactor: 0.9, IOBufferBytes: 1024, MaxBytesPerSecond: float64(s.CleanerRate)}
+			return cleaner.Config{
+				Threads: threads, DedupeBytes: int64(24 * s.CleanerKeys * threads), LoadFactor: 0.9, IOBufferBytes: 1024 * threads, MaxBytesPerSecond: float64(s.CleanerRate),
+			}
 		},
 		Each: func(visit func(checkpoint.TopicPartition, *storage.Log)) {
 			n.replicas.Each(func(r *partition.Replica) {
@@ -57,13 +60,9 @@ func (n *node) startBackground(recovering bool) {
 	for _, task := range n.replicas.Tasks() {
 		start(task)
 	}
-	start(func(ctx context.Context) {
-		for ctx.Err() == nil {
-			if !b.cleaner.Step(ctx) {
-				clock.Sleep(ctx, n.clock, s.CleanerBackoff)
-			}
-		}
-	})
+	for range threads {
+		start(func(ctx context.Context) { n.runCleaner(ctx, b.cleaner) })
+	}
 	start(func(ctx context.Context) {
 		for ; ctx.Err() == nil; clock.Sleep(ctx, n.clock, heartbeatMs*time.Millisecond) {
 			n.replicas.SendAssignments(ctx)
@@ -83,6 +82,18 @@ func (n *node) startBackground(recovering bool) {
 			}
 			n.w.touch(n)
 		})
+	}
+}
+
+// runCleaner is one thread of the cleaner.
+func (n *node) runCleaner(ctx context.Context, c *cleaner.Cleaner) {
+	for ctx.Err() == nil {
+		beside := c.Stats.Running.Load() > 0
+		if !c.Step(ctx) {
+			clock.Sleep(ctx, n.clock, n.w.set.Logs.CleanerBackoff)
+		} else if beside {
+			n.w.count.Overlapping++
+		}
 	}
 }
 

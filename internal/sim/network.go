@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -19,6 +20,20 @@ type lane struct {
 type laneKey struct {
 	from, to int32
 	kind     string
+}
+
+// numbered returns the kind of the nth lane for one purpose between two nodes.
+func numbered(kind string, n int) string {
+	if n == 0 {
+		return kind
+	}
+	return kind + "#" + strconv.Itoa(n)
+}
+
+// purpose returns a kind without its number.
+func purpose(kind string) string {
+	kind, _, _ = strings.Cut(kind, "#")
+	return kind
 }
 
 // copyKind is the kind of lanes on which followers fetch, joinKind of those on which
@@ -61,7 +76,7 @@ func (w *World) drops(from, to int32, kind string) bool {
 	if from < 0 && to == w.stalled {
 		return true // a further write would fail, and so tell the coordinator that it was deposed
 	}
-	all, one := route{from, to, ""}, route{from, to, kind}
+	all, one := route{from, to, ""}, route{from, to, purpose(kind)}
 	return w.blocked[all] || w.blocked[one] || w.severed[all] || w.severed[one]
 }
 
@@ -82,7 +97,7 @@ func (w *World) ask(key laneKey, deliver func(dst *node, reply func(any)), then 
 		return c
 	}
 	patience := requestMs * time.Millisecond
-	if key.kind == copyKind && (w.set.Late || w.set.Distant > 0) {
+	if purpose(key.kind) == copyKind && (w.set.Late || w.set.Distant > 0) {
 		patience = patientMs * time.Millisecond
 	}
 	if key.from > 0 {
@@ -110,7 +125,7 @@ func (w *World) arrival(last time.Time, key laneKey) time.Time {
 		d += w.between(20, 110)
 	}
 	d += w.slow[route{from: key.from, to: key.to}]
-	if key.kind == copyKind && (key.from == w.set.Distant || key.to == w.set.Distant) {
+	if purpose(key.kind) == copyKind && (key.from == w.set.Distant || key.to == w.set.Distant) {
 		d += distantMs * time.Millisecond
 	}
 	t := w.clock.Now().Add(d + 50*time.Microsecond)
@@ -172,7 +187,7 @@ func (c *call) back(res any, run int) {
 	if c.done || w.drops(key.to, key.from, key.kind) {
 		return
 	}
-	if key.kind == copyKind && w.set.Late && !w.healed && !c.kept && w.dice.IntN(8) == 0 {
+	if purpose(key.kind) == copyKind && w.set.Late && !w.healed && !c.kept && w.dice.IntN(8) == 0 {
 		c.kept = true
 		c.keep(res, run, w.leaderEpochs(key.from), w.clock.Now().Add(overtakenMs*time.Millisecond))
 		return

@@ -97,7 +97,7 @@ type node struct {
 	clock        *processClock
 	handlers     map[kmsg.Key]api.Handler
 	meta         *metaCheck
-	copying      map[int32]*copying
+	copying      map[laneKey]*copying
 	altering     *alteration
 	alterAt      time.Time
 	upkeepAt     time.Time
@@ -109,7 +109,7 @@ type node struct {
 	lost         map[string]int64
 }
 
-// copying is the conversation with one leader.
+// copying is the conversation of one fetcher.
 type copying struct{ call *call }
 
 // alteration is an AlterPartition under way.
@@ -142,7 +142,7 @@ func (n *node) start() {
 	n.clock = &processClock{tasks: &n.tasks, n: n, run: n.run}
 	n.errfs.Set()
 	n.faulty = false
-	n.copying, n.stopping, n.altering, n.failed = map[int32]*copying{}, false, nil, nil
+	n.copying, n.stopping, n.altering, n.failed = map[laneKey]*copying{}, false, nil, nil
 	n.alterAt, n.upkeepAt, n.wake = w.clock.Now(), w.clock.Now(), time.Time{}
 	if err := n.open(); err != nil || n.cut {
 		n.failStart(err)
@@ -159,7 +159,7 @@ func (n *node) openDirs() (recovering bool, err error) {
 	w := n.w
 	n.observed = watchdog.Observe(n.fs(), append([]string{logDir}, n.logDirs()...)...)
 	n.dirs, err = dirs.Open(dirs.Options{
-		FS: n.observed, LogDirs: n.logDirs(), MetadataDir: logDir, NodeID: n.id, RecoveryThreads: 1, Sequential: true,
+		FS: n.observed, LogDirs: n.logDirs(), MetadataDir: logDir, NodeID: n.id, RecoveryThreads: 1, Sequential: true, Cores: w.set.Cores,
 		Clock: n.wall, Rand: w.random().Split(), Logger: n.logger,
 		Log: func(checkpoint.TopicPartition) storage.Options {
 			return storage.Options{Config: w.topic, Buffers: w.buffers, Rand: w.dice.Split(), Producer: sequences.Config{ExpirationMs: 1 << 40, MaxTxnTimeoutMs: 900_000}}
@@ -204,6 +204,7 @@ func (n *node) open() error {
 		Contact:    func(id int32) isr.Contact { return n.watchdog.Contact(id) },
 		Fetch:      replication.FetchSettings{Fetchers: 1, MaxWait: fetchWaitMs * time.Millisecond, MinBytes: 1, MaxBytes: 1 << 20, PartitionMax: 1 << 20, Backoff: 40 * time.Millisecond},
 	}
+	o.Cores, o.Fetch.MaxBytesGrows = w.set.Cores, w.set.Cores > 1 // a limit that the operator has set keeps one fetcher
 	if w.set.Storage {
 		o.Clock, o.Connect = n.clock, n.connectForRepair
 		o.Pace = replication.Pace{Speedup: speedup, MoveChunk: 300, MovePause: 20 * time.Millisecond}
@@ -376,10 +377,11 @@ func (n *node) die(err error) {
 
 func (n *node) stepFetchers() {
 	for _, x := range n.replicas.Fetchers() {
-		c := n.copying[x.Leader()]
+		key := laneKey{n.id, x.Leader(), numbered(copyKind, x.Slot())}
+		c := n.copying[key]
 		if c == nil {
 			c = &copying{}
-			n.copying[x.Leader()] = c
+			n.copying[key] = c
 		}
 		if c.call != nil && !c.call.done {
 			continue
@@ -391,7 +393,10 @@ func (n *node) stepFetchers() {
 			}
 			continue
 		}
-		c.call = n.w.request(laneKey{n.id, x.Leader(), copyKind}, req, func(a answer, err error) {
+		if x.Slot() > 0 {
+			n.w.count.ExtraFetches++
+		}
+		c.call = n.w.request(key, req, func(a answer, err error) {
 			c.call = nil
 			if err != nil {
 				x.Lost(err)

@@ -46,6 +46,7 @@ type Settings struct {
 	Balance      bool // the controller moves replicas by itself
 	Sites        layout
 	Strict       strictness
+	Cores        int // what a broker sizes its fetchers, cleaners and files of extents for
 
 	Shares        bool // a share group reads, too
 	Deliveries    int  // its delivery limit
@@ -69,21 +70,21 @@ const (
 )
 
 // draw returns a seed's settings and the random source for the rest of its run. Even seeds are storage runs.
-func draw(seed uint64) (Settings, *rng.Source) {
-	d := rng.New(seed)
-	if seed >= FirstMirrorSeed {
-		return drawMirrored(d), d
+func draw(seed uint64) (s Settings, d *rng.Source) {
+	switch d = rng.New(seed); {
+	case seed >= FirstMirrorSeed:
+		s = drawMirrored(d)
+	case seed%tieredEvery == 0:
+		s = drawTiered(d)
+	case seed%2 == 0:
+		s = drawStorage(d)
+	case seed%sitesEvery == sitesRemainder:
+		s = drawSites(d)
+	default:
+		s = drawCluster(d)
 	}
-	if seed%tieredEvery == 0 {
-		return drawTiered(d), d
-	}
-	if seed%2 == 0 {
-		return drawStorage(d), d
-	}
-	if seed%sitesEvery == sitesRemainder {
-		return drawSites(d), d
-	}
-	return drawCluster(d), d
+	s.Cores = oneOf(rng.New(^seed), 1, 1, 1, 1, 1, 1, 8, 16) // from a source of its own, which leaves the other choices as they are
+	return s, d
 }
 
 func drawCluster(d *rng.Source) Settings {
@@ -207,6 +208,7 @@ type Counters struct {
 	Lossless       int
 	Forks          int
 	Incremental    int
+	ExtraFetches   int
 	Silences       int
 	Handovers      int
 	PartialFaults  int
@@ -223,6 +225,8 @@ type Counters struct {
 	Letters        int
 	LettersTwice   int
 	LettersLeft    int
+
+	Overlapping int // compactions
 
 	Compactions, Repairs, Reindexed, ScrubPasses, Moves int
 	Flips, LostDisks, Restores, Tripped                 int
@@ -258,6 +262,7 @@ func (c *Counters) clusterCounts() []named {
 		{"unclean recoveries that lost nothing", &c.Lossless},
 		{"second metadata histories", &c.Forks},
 		{"incremental fetches", &c.Incremental},
+		{"requests of further fetchers", &c.ExtraFetches},
 		{"silent nodes replaced in time", &c.Silences},
 		{"brokers emptied and refilled automatically", &c.Replaced},
 		{"handovers", &c.Handovers},
@@ -275,6 +280,7 @@ func (c *Counters) clusterCounts() []named {
 		{"dead letters that were written again", &c.LettersTwice},
 		{"dead letters left without members", &c.LettersLeft},
 		{"compactions", &c.Compactions},
+		{"compactions beside another", &c.Overlapping},
 		{"repairs of records", &c.Repairs},
 		{"rebuilt indexes", &c.Reindexed},
 		{"passes of the scrub", &c.ScrubPasses},
