@@ -15,6 +15,10 @@ import (
 // reportInterval is how often a start that waits is logged, and how often logs are checked for stalled cleanup.
 const reportInterval = 5 * time.Second
 
+// riskRounds is how many of those intervals lie between two checks of the partitions for risks. A check visits every replica, and
+// what it finds lasts far longer.
+const riskRounds = 12
+
 // awaitUnfenced waits until the broker may serve, and logs why it may not yet. After initial.broker.registration.timeout.ms
 // Kafka exits; this node logs errors and keeps trying, so that it serves as soon as the controllers are back.
 func (b *Broker) awaitUnfenced(ctx context.Context) error {
@@ -54,14 +58,16 @@ func (b *Broker) watchProblems(ctx context.Context) {
 	stalls := observe.StallReporter{Logger: b.log(loggers.Storage)}
 	addresses := observe.AddressReporter{Logger: b.logger, InterBroker: b.o.Node.InterBroker}
 	risks := observe.RiskReporter{Logger: b.logger}
-	for ; clock.Select(ctx, b.clock, alarm.C, nil, nil) != nil; alarm.Set(reportInterval) {
+	for round := 0; clock.Select(ctx, b.clock, alarm.C, nil, nil) != nil; alarm.Set(reportInterval) {
 		s := b.metalog.Stats()
 		risks.CheckVote(b.o.Node.Controller && s.Role == kraft.Follower && !s.Voter)
 		if !b.o.Node.Broker {
 			continue
 		}
 		stalls.Check(b.replicas, b.clock.Now())
-		risks.CheckPartitions(b.replicas, b.clock.Now())
+		if round++; round%riskRounds == 1 {
+			risks.CheckPartitions(b.replicas, b.clock.Now())
+		}
 		img := b.quorum.Images().Image()
 		if self, ok := img.Broker(b.o.Node.NodeID); ok {
 			addresses.Report(self, img.Brokers())
