@@ -77,8 +77,3 @@ func ReadMirrors(ctx context.Context, c *client.Client, topics ...string) (map[s
 	}
 	return mirrors, nil
 }
-
-// MirrorPhase returns the word with which tools show a mirror's state.
-func MirrorPhase(m *mirror.Summary) string {
-	return survey.Phase(mirror.Set{}, &mirror.Topic{State: m.State, How: m.How})
-}

@@ -112,7 +112,7 @@ func (b *Broker) running() bool { return b.lifecycle.Phase() == lifecycle.Runnin
 func (b *Broker) replicaOptions() replication.Options {
 	return replication.Options{
 		NodeID: b.o.Node.NodeID, FS: b.o.FS, Dirs: b.dirs, Clock: b.clock, Logger: b.log(loggers.Replication), Buffers: b.buffers,
-		Controller: b.quorum, Epoch: func() int64 { return b.lifecycle.Epoch() }, Leaderships: leaderships{b.groups, b.txns, b.shareState, b.delivery},
+		Controller: b.quorum, Epoch: func() int64 { return b.lifecycle.Epoch() }, Leaderships: replication.AllLeaderships{b.groups, b.txns, b.shareState, b.delivery},
 		Connect: b.peers.ConnectToLeader, Window: b.windows, Cores: b.o.Cores,
 		DeletionTime: b.deletionTime, StampTime: b.stampTime,
 		Contact: func(id int32) isr.Contact { return b.watchdog.Contact(id) },

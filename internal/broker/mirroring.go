@@ -65,7 +65,7 @@ func (b *Broker) connectToSource(s mirror.Source) (source.Dialer, error) {
 
 // withMirroring lets the copier see the leaderships.
 func (b *Broker) withMirroring(o replication.Options) replication.Options {
-	o.Leaderships = leaderships{o.Leaderships, b.mirroring.copier}
+	o.Leaderships = replication.AllLeaderships{o.Leaderships, b.mirroring.copier}
 	return o
 }
 

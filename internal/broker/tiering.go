@@ -79,7 +79,7 @@ func (b *Broker) openTiering() {
 // withTiering lets the replicas see the remote segments, and the manager their leaderships.
 func (b *Broker) withTiering(o replication.Options) replication.Options {
 	if t := &b.tiering; t.manager != nil {
-		o.Remote, o.Leaderships = logview.Remote{Source: t.manager, State: t.reader.State}, leaderships{o.Leaderships, t.manager}
+		o.Remote, o.Leaderships = logview.Remote{Source: t.manager, State: t.reader.State}, replication.AllLeaderships{o.Leaderships, t.manager}
 	}
 	return o
 }

@@ -7,8 +7,6 @@ import (
 
 	"weir/internal/api"
 	"weir/internal/coordinator/txns"
-	"weir/internal/replication"
-	"weir/internal/replication/partition"
 )
 
 // openTxns makes the transaction coordinator. It leads what package replication tells it.
@@ -32,21 +30,4 @@ func (b *Broker) openTxns() {
 func (b *Broker) openMarkers() {
 	b.markers = &api.Markers{Images: b.quorum.Images(), Replicas: b.replicas, Groups: b.groups, Clock: b.clock}
 	b.markers.Configure(b.o.Static)
-}
-
-// leaderships tells every coordinator which replicas lead.
-type leaderships []replication.Leaderships
-
-// Leads is replication.Leaderships'.
-func (l leaderships) Leads(r *partition.Replica, epoch int32) {
-	for _, x := range l {
-		x.Leads(r, epoch)
-	}
-}
-
-// LeadsNot is replication.Leaderships'.
-func (l leaderships) LeadsNot(r *partition.Replica) {
-	for _, x := range l {
-		x.LeadsNot(r)
-	}
 }

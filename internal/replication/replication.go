@@ -162,6 +162,23 @@ type Leaderships interface {
 	LeadsNot(r *partition.Replica)
 }
 
+// AllLeaderships passes each call on to all its elements, in order.
+type AllLeaderships []Leaderships
+
+// Leads implements Leaderships.
+func (all AllLeaderships) Leads(r *partition.Replica, leaderEpoch int32) {
+	for _, l := range all {
+		l.Leads(r, leaderEpoch)
+	}
+}
+
+// LeadsNot implements Leaderships.
+func (all AllLeaderships) LeadsNot(r *partition.Replica) {
+	for _, l := range all {
+		l.LeadsNot(r)
+	}
+}
+
 // Manager is all replicas of a broker.
 type Manager struct {
 	o     Options

@@ -19,7 +19,6 @@ import (
 	"weir/internal/mirror/source"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication"
-	"weir/internal/replication/partition"
 )
 
 // graceMs is how long a source must look shorter before its mirror stops. As in the product, it outlasts an election.
@@ -67,7 +66,7 @@ func (n *node) openMirroring(o *replication.Options) {
 		Connect: func(to int32) coordinator.Node { return link{n, to, "link"} }, Clock: n.clock, Logger: n.logger,
 		Interval: 150 * ms, RetryInterval: 20 * ms, Timeout: requestMs * ms,
 	})
-	leaders := leaderships{n.coordinators, m.copier}
+	leaders := replication.AllLeaderships{n.coordinators, m.copier}
 	if w.set.Tiered {
 		leaders = append(leaders, n.tiering.manager)
 	}
@@ -87,22 +86,6 @@ func (n *node) runMirroring(ctx context.Context) {
 	n.mirroring.listens = true
 	n.mirroring.copier.Run(ctx)
 	n.mirroring.links.Stop(context.Background())
-}
-
-type leaderships []replication.Leaderships
-
-// Leads implements replication.Leaderships.
-func (all leaderships) Leads(r *partition.Replica, epoch int32) {
-	for _, l := range all {
-		l.Leads(r, epoch)
-	}
-}
-
-// LeadsNot implements replication.Leaderships.
-func (all leaderships) LeadsNot(r *partition.Replica) {
-	for _, l := range all {
-		l.LeadsNot(r)
-	}
 }
 
 // forwarder carries requests of handlers and links to the active controller, once.

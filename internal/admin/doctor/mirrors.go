@@ -56,7 +56,7 @@ func troubledMirrors(c *Cluster) (out []Finding) {
 	for link := range c.Mirrors.State.Links() {
 		groups := map[string][]survey.Topic{}
 		for _, t := range c.Mirrors.Mirrors(link.Name) {
-			phase := survey.Phase(c.Mirrors.State, t.Mirror)
+			phase := c.Mirrors.State.Summarize(t.Mirror).Phase()
 			groups[phase] = append(groups[phase], t)
 		}
 		for _, unfinished := range []struct{ phase, noun, flags string }{

@@ -102,7 +102,7 @@ func topicTable(r *web.Request, v *survey.View, link string) ui.Table[survey.Top
 }
 
 func stateBadge(v *survey.View, t survey.Topic) g.Node {
-	switch phase, sum := survey.Phase(v.State, t.Mirror), survey.Summarize(t); {
+	switch phase, sum := v.State.Summarize(t.Mirror).Phase(), survey.Summarize(t); {
 	case sum.Stopped > 0:
 		return ui.Badge(ui.Bad, "stopped")
 	case t.Mirror.Writable():

@@ -1,6 +1,7 @@
 package topics
 
 import (
+	"context"
 	"slices"
 	"strconv"
 	"sync"
@@ -10,6 +11,7 @@ import (
 	h "maragu.dev/gomponents/html"
 
 	"weir/internal/admin"
+	"weir/internal/admin/client"
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
 	"weir/internal/metadata/mirror"
@@ -45,7 +47,9 @@ func loadState(r *web.Request, t *Topic, partitions []Partition) *state {
 
 // loadMirror returns nil if the viewer may not read the topic's configuration, or it is not available in time.
 func loadMirror(r *web.Request, t *Topic) *mirror.Summary {
-	mirrors, err := admin.ReadMirrors(r.Ctx, r.Client, t.Name)
+	mirrors, err := web.Cached(r, "topics/mirror "+t.Name, refreshInterval, func(ctx context.Context, c *client.Client) (map[string]*mirror.Summary, error) {
+		return admin.ReadMirrors(ctx, c, t.Name)
+	})
 	if err != nil {
 		return nil
 	}

@@ -155,13 +155,35 @@ type Summary struct {
 	How   Ending `json:"how,omitempty"`
 }
 
+// Phase returns the word for the state that operators see.
+func (s Summary) Phase() string {
+	switch {
+	case s.State == Ended && s.How == Promote:
+		return "promoted"
+	case s.State == Ended:
+		return "failed-over"
+	case s.State.IsEnding() && s.How == Promote:
+		return "promoting"
+	case s.State.IsEnding():
+		return "failing-over"
+	case s.State == Truncating:
+		return "reversing"
+	}
+	return string(s.State)
+}
+
 // Summary returns nil if the topic takes writes.
 func (s Set) Summary(id uuid.UUID) *Summary {
 	t := s.Topic(id)
 	if t.Writable() {
 		return nil
 	}
-	out := &Summary{t.Link, t.State, t.How}
+	return new(s.Summarize(t))
+}
+
+// Summarize describes any mirror, also one that has ended.
+func (s Set) Summarize(t *Topic) Summary {
+	out := Summary{t.Link, t.State, t.How}
 	if l := s.Link(t.Link); l != nil && l.Paused && t.State == Mirroring {
 		out.State = Paused
 	}

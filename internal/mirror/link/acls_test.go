@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/coordinator/txns"
 	"weir/internal/metadata/mirror"
 )
 
@@ -78,7 +79,7 @@ func TestACLsOpenNoLocalGroupOrTransactionalID(t *testing.T) {
 			})
 		}
 		r.src.groups["copied"] = at(1)
-		r.change(func() { r.addTopicLocked(transactionsTopic, 1, 1) })
+		r.change(func() { r.addTopicLocked(txns.Topic, 1, 1) })
 		r.start(mirror.Link{Topics: ".*", Groups: ".*", ACLs: ".*"})
 
 		r.change(func() { r.active, r.offsets["idle payroll"] = "busy", "1" })

@@ -9,16 +9,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/coordinator/groups"
+	"weir/internal/coordinator/txns"
 	"weir/internal/metadata/image"
 	"weir/internal/mirror/plan"
 )
 
-const (
-	transactionsTopic = "__transaction_state"
-	// probeName stands for any group or transactional id. A listing silently leaves out what its client may not describe, but a
-	// request for one name is refused.
-	probeName = "weir-mirror-probe"
-)
+// probeName stands for any group or transactional id. A listing silently leaves out what its client may not describe, but a
+// request for one name is refused.
+const probeName = "weir-mirror-probe"
 
 // listLocal returns all groups and transactional ids of this cluster, or none.
 func (r *runner) listLocal(ctx context.Context) (plan.Local, error) {
@@ -29,7 +27,7 @@ func (r *runner) listLocal(ctx context.Context) (plan.Local, error) {
 		return err
 	})
 	if err == nil {
-		err = eachLeader(img, transactionsTopic, func(broker int32) error {
+		err = eachLeader(img, txns.Topic, func(broker int32) error {
 			some, err := r.listTransactionalIDs(ctx, broker)
 			local.TransactionalIDs = append(local.TransactionalIDs, some...)
 			return err

@@ -164,31 +164,12 @@ func Summarize(topics ...Topic) (s Summary) {
 	return s
 }
 
-// Phase returns the word for a mirror's state that operators see.
-func Phase(state mirror.Set, t *mirror.Topic) string {
-	switch link := state.Link(t.Link); {
-	case t.State == mirror.Ended && t.How == mirror.Promote:
-		return "promoted"
-	case t.State == mirror.Ended:
-		return "failed-over"
-	case t.State.IsEnding() && t.How == mirror.Promote:
-		return "promoting"
-	case t.State.IsEnding():
-		return "failing-over"
-	case t.State == mirror.Truncating:
-		return "reversing"
-	case t.State == mirror.Mirroring && link != nil && link.Paused:
-		return string(mirror.Paused)
-	}
-	return string(t.State)
-}
-
 // LinkPhase returns the word for a link's state that operators see.
 func (v *View) LinkPhase(link *mirror.Link) string {
 	active := false
 	for _, t := range v.Mirrors(link.Name) {
 		if t.Mirror.State.IsEnding() || t.Mirror.State == mirror.Truncating {
-			return Phase(v.State, t.Mirror)
+			return v.State.Summarize(t.Mirror).Phase()
 		}
 		active = active || !t.Mirror.Writable()
 	}

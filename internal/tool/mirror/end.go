@@ -258,7 +258,7 @@ func (s *session) showEnd(link *mirror.Link, report cutover.Report, missed []str
 func (s *session) cutTable(report cutover.Report) cli.Table {
 	table := cli.Table{Columns: []string{"topic", "partition", "state", "cut", "sourceEnd", "missing", s.durationColumn("lastContact"), "openTransactions"}}
 	for _, t := range report.Topics {
-		state := survey.Phase(s.view.State, &mirror.Topic{Link: s.o.Name, State: t.State, How: t.How})
+		state := s.view.State.Summarize(&mirror.Topic{Link: s.o.Name, State: t.State, How: t.How}).Phase()
 		for _, p := range t.Partitions {
 			var open any = len(p.Open)
 			if !p.OpenKnown {

@@ -34,7 +34,7 @@ func (s *session) pause(ctx context.Context) error {
 		if t.Mirror.State == mirror.Mirroring {
 			changes = append(changes, t.Mirror.Next(mirror.Paused))
 		} else if t.Mirror.State != mirror.Paused {
-			s.Errorf("%s is not paused, because its state is %s.", t, survey.Phase(s.view.State, t.Mirror))
+			s.Errorf("%s is not paused, because its state is %s.", t, s.view.State.Summarize(t.Mirror).Phase())
 		}
 	}
 	if err := s.change(ctx, changes); err != nil {

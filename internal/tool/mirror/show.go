@@ -100,14 +100,14 @@ func (s *session) partitionTable(topics []survey.Topic) cli.Table {
 	table := cli.Table{Columns: []string{"topic", "partition", "state", "end", "sourceEnd", "lag", s.durationColumn("lagTime"), "problem"}}
 	for _, t := range topics {
 		if t.Name == "" {
-			table.Add(t.String(), nil, survey.Phase(s.view.State, t.Mirror), nil, nil, nil, nil, "this client may not describe the topic")
+			table.Add(t.String(), nil, s.view.State.Summarize(t.Mirror).Phase(), nil, nil, nil, nil, "this client may not describe the topic")
 		}
 		for i, p := range t.Partitions {
 			status := *cmp.Or(p.Status, &mirror.Status{End: -1, SourceEnd: -1, LagMs: -1})
 			if i < len(t.Mirror.Cuts) {
 				status.End = t.Mirror.Cuts[i].Offset
 			}
-			state, trouble := survey.Phase(s.view.State, t.Mirror), p.Trouble()
+			state, trouble := s.view.State.Summarize(t.Mirror).Phase(), p.Trouble()
 			if _, stopped := p.Problem(); stopped && slices.Contains([]mirror.State{mirror.Mirroring, mirror.Paused}, t.Mirror.State) {
 				state = "stopped"
 			} else if t.Mirror.Err != nil {

@@ -39,17 +39,13 @@ func Describe(ctx context.Context, s *short.Session, names []string) error {
 	if err != nil {
 		return err
 	}
-	var failures []error
+	mirrors, err := admin.ReadMirrors(ctx, s.Client, short.Unique(names)...)
+	failures := []error{err}
 	data := cli.Table{Columns: []string{"topic", "id", "replicas", "partitions", "settings", "tiers", "mirror"}}
 	for i, t := range topics {
 		all, err := short.Settings(ctx, s.Client, short.TopicResource(t.Name))
 		if err != nil {
 			failures = append(failures, fmt.Errorf("the settings of %s are unknown: %w", t.Name, err))
-		}
-		var mirrors map[string]*mirror.Summary
-		if err == nil {
-			mirrors, err = admin.ReadMirrors(ctx, s.Client, t.Name)
-			failures = append(failures, err)
 		}
 		var tiers cli.Table
 		for _, setting := range all {
@@ -74,7 +70,7 @@ func Describe(ctx context.Context, s *short.Session, names []string) error {
 		}
 		s.Printf("Topic %s (id %s): %s, %s\n", t.Name, t.ID, short.Count(len(t.Partitions), "partition"), short.Count(t.ReplicationFactor(), "replica"))
 		if m := mirrors[t.Name]; m != nil {
-			s.Printf("It is a mirror (%s) and refuses producers: see weir mirror --describe --name %s\n", admin.MirrorPhase(m), m.Link)
+			s.Printf("It is a mirror (%s) and refuses producers: see weir mirror --describe --name %s\n", m.Phase(), m.Link)
 		}
 		s.Println()
 		failures = append(failures, s.Print(partitions))
@@ -96,7 +92,7 @@ func mirrorCell(m *mirror.Summary) map[string]string {
 	if m == nil {
 		return nil
 	}
-	return map[string]string{"link": m.Link, "state": admin.MirrorPhase(m)}
+	return map[string]string{"link": m.Link, "state": m.Phase()}
 }
 
 func partitionTable(ctx context.Context, s *short.Session, t admin.Topic) (cli.Table, error) {
