@@ -61,21 +61,22 @@ func (s *Set) copyLogStarts(d *Dir, starts checkpoint.Offsets) error {
 	return s.updateInventory(d, inv)
 }
 
-// restoreLogStarts puts the inventory's copy back if the checkpoint is missing, is a part of it, or differs from it by one bit
-// without having been written since. Any other difference is taken for a later write.
+// restoreLogStarts puts the inventory's copy back if the checkpoint is missing, cannot be parsed, is a part of the copy, or differs
+// from it by one bit without having been written since. Any other difference is taken for a later write.
 func (l *loading) restoreLogStarts(inv *inventory) {
 	s, path, copied := l.set, filepath.Join(l.dir.Path, checkpoint.LogStartFile), inv.LogStarts
 	raw, err := vfs.ReadFile(s.o.FS, path)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) || len(raw) > len(copied) {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return // readOffsets reports the error
 	}
+	_, malformed := checkpoint.DecodeOffsets(raw)
 	flipped := 0
-	for i, b := range raw {
+	for i, b := range raw[:min(len(raw), len(copied))] {
 		flipped += bits.OnesCount8(b ^ copied[i])
 	}
 	was, now := inv.LogStartsStamp, s.readWriteStamp(l.dir)
 	rewritten := was != writeStamp{} && now.Meta == was.Meta && now.Checkpoint > was.Checkpoint
-	if cut := len(raw) < len(copied); cut && flipped == 0 || !cut && flipped == 1 && !rewritten {
+	if malformed != nil || len(raw) < len(copied) && flipped == 0 || len(raw) == len(copied) && flipped == 1 && !rewritten {
 		s.log.Warn("restoring a damaged checkpoint from its copy", "file", path)
 		if err := vfs.WriteFileAtomic(s.o.FS, path, []byte(copied)); err != nil {
 			s.log.Error("cannot restore a damaged checkpoint", "file", path, "err", err)

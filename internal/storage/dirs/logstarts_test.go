@@ -164,6 +164,15 @@ func TestCopyReplacesAFlippedBitButNotALaterWrite(t *testing.T) {
 	}
 }
 
+func TestCopyReplacesACheckpointThatCannotBeParsed(t *testing.T) {
+	for _, text := range []string{"garbage\n", strings.Repeat("\x00", 10), "0\n1\nt 0 3\nx\n"} {
+		n, l := committedLog(t)
+		n.setLogStart(l, 3)
+		n.write(startsFile, text)
+		n.restartsWith(3, 6)
+	}
+}
+
 func TestRequestedLogStartsShareOneWriteAndWaitForIt(t *testing.T) {
 	n := newNode(t)
 	n.start()
