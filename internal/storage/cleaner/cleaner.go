@@ -134,9 +134,13 @@ func (c *Cleaner) Run(ctx context.Context) error {
 	var runs sync.WaitGroup
 	defer runs.Wait()
 	ended := make(chan bool, 1) // whether the run was worth looking for more at once
-	active := 0
+	active, threads := 0, 1
 	for ctx.Err() == nil {
 		cfg := c.o.Config().sane()
+		if cfg.Threads != threads { // the description of the key does not show a default that follows the cores
+			threads = cfg.Threads
+			c.o.Logger.Info("number of log cleaners", "cleaners", threads, "table_bytes", cfg.tableBytes())
+		}
 		for active < cfg.Threads {
 			j, ok := c.next()
 			if !ok {
