@@ -83,7 +83,7 @@ func slowFailover(c *Cluster) []Finding {
 	return []Finding{{
 		Severity: Advice, Title: "a setting has turned fast failover off on " + count(len(brokers), "broker"),
 		Why: some(causes) + "; a timeout in the file counts even with its default value, " +
-			"so a frozen or cut-off node holds up its partitions for that long instead of about a second",
+			"so a frozen or cut-off node can hold up its partitions for that long instead of about a second",
 		Cures: []Cure{{What: "unless you want Apache Kafka's timing, remove these keys from server.properties on all nodes, and restart them one at a time"}},
 	}}
 }
