@@ -1,21 +1,19 @@
 package testnode
 
 import (
-	"bufio"
 	"context"
 	"errors"
-	"fmt"
-	"io"
+	"maps"
 	"net"
-	"os"
-	"path/filepath"
-	"strings"
 	"sync"
 	"testing"
 )
 
 // Clients stands for the test process itself as one end of a cut, beside the ids of nodes.
 const Clients int32 = 0
+
+// ClientIP is a source address that only the test's clients use. Dialing from it spares the proxies a search through /proc.
+var ClientIP = net.IPv4(127, 0, 0, 2)
 
 // Wires are the network of a wired Cluster: each listener stands behind a proxy, whose address the node advertises, so that
 // connections between chosen pairs can be cut. A cut is silent, as a network's is: bytes under way wait until it heals,
@@ -167,7 +165,10 @@ func (w *Wires) fail(err error) {
 func (w *Wires) serve(client net.Conn, to int32, target string) {
 	defer client.Close()
 	from, err := w.owner(client)
-	if err != nil { // it has closed already
+	if err != nil {
+		if !errors.Is(err, errSocketClosed) {
+			w.fail(err)
+		}
 		return
 	}
 	if !w.pass(from, to) {
@@ -212,50 +213,21 @@ func (w *Wires) carry(dst, src net.Conn, a, b int32) {
 
 // owner finds the node whose process holds the other end of a connection; Clients for others.
 func (w *Wires) owner(c net.Conn) (int32, error) {
-	inode, err := inodeOf(c.RemoteAddr().(*net.TCPAddr).Port, c.LocalAddr().(*net.TCPAddr).Port)
+	from := c.RemoteAddr().(*net.TCPAddr)
+	if from.IP.Equal(ClientIP) {
+		return Clients, nil
+	}
+	inode, err := findInode(from, c.LocalAddr().(*net.TCPAddr))
 	if err != nil {
 		return 0, err
 	}
 	w.mu.Lock()
-	defer w.mu.Unlock()
-	for id, pid := range w.pids {
-		fds, err := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid))
-		if err != nil {
-			return 0, err
-		}
-		for _, fd := range fds {
-			if to, err := os.Readlink(fd); err == nil && to == "socket:["+inode+"]" {
-				return id, nil
-			}
+	pids := maps.Clone(w.pids) // all traffic waits for the lock, and the search is slow
+	w.mu.Unlock()
+	for id, pid := range pids {
+		if holdsSocket(pid, inode) {
+			return id, nil
 		}
 	}
 	return Clients, nil
-}
-
-// inodeOf finds the socket from one loopback port to another in the kernel's tables.
-func inodeOf(from, to int) (string, error) {
-	for _, table := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
-		f, err := os.Open(table)
-		if err != nil {
-			continue // no IPv6
-		}
-		inode := findInode(f, fmt.Sprintf(":%04X", from), fmt.Sprintf(":%04X", to))
-		if err := f.Close(); err != nil {
-			return "", err
-		}
-		if inode != "" {
-			return inode, nil
-		}
-	}
-	return "", fmt.Errorf("no socket from port %d to %d", from, to)
-}
-
-func findInode(table io.Reader, from, to string) string {
-	for s := bufio.NewScanner(table); s.Scan(); {
-		f := strings.Fields(s.Text())
-		if len(f) > 9 && strings.HasSuffix(f[1], from) && strings.HasSuffix(f[2], to) && f[9] != "0" {
-			return f[9]
-		}
-	}
-	return ""
 }
