@@ -19,9 +19,9 @@ type Figures struct {
 	// Unconfirmed accepts and rejects have had an error that leaves their outcome open, and their records did not return.
 	Unconfirmed int `json:"unconfirmed"`
 	Exhausted   int `json:"at_delivery_limit"`
-	// LastLost records were released in all deliveries but the last, whose response has not arrived.
+	// LastLost records were released in every delivery that arrived, and the response of their last one was lost.
 	LastLost int `json:"last_delivery_lost"`
-	// ByDeposed deliveries came after a confirmation, in a period of Depose.
+	// ByDeposed deliveries came after a confirmation, as Depose or ExpectFaults allow.
 	ByDeposed int `json:"returned_by_deposed_leader"`
 	// DeadLetters are the records in the dead-letter queue, with duplicates.
 	DeadLetters int `json:"dead_letters,omitempty"`
@@ -41,6 +41,7 @@ type ledger struct {
 	newest    [Partitions]int // the highest confirmed number, plus one
 	deposed   [Partitions]bool
 	deposedAt time.Time
+	faulty    bool // see ExpectFaults
 	figures   Figures
 	errs      []error
 }
@@ -76,8 +77,8 @@ func unprocessable(n int) bool { return n%50 == 7 }
 // invalid records are rejected.
 func invalid(n int) bool { return n%10 == 4 }
 
-// deliver checks a delivery, and returns the record's number and its acknowledgement.
-func (l *ledger) deliver(r *kgo.Record) (int, kgo.AckStatus) {
+// deliver checks a delivery whose fetch was sent at the given time, and returns the record's number and its acknowledgement.
+func (l *ledger) deliver(r *kgo.Record, sent time.Time) (int, kgo.AckStatus) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	n, count := int(r.Offset)*Partitions+int(r.Partition), r.DeliveryCount()
@@ -89,9 +90,9 @@ func (l *ledger) deliver(r *kgo.Record) (int, kgo.AckStatus) {
 	h.count = max(h.count, count)
 	l.figures.Deliveries++
 	// The client fetches ahead, so a record may have waited in its buffer.
-	switch received := r.AcquisitionDeadline().Add(-lockDuration); {
+	switch received := receiveTime(r); {
 	case h.confirmed.IsZero() || received.Before(h.confirmed):
-	case l.deposed[r.Partition] && h.confirmed.After(l.deposedAt):
+	case l.deposed[r.Partition] && h.confirmed.After(l.deposedAt), l.faulty && sent.Before(h.confirmed.Add(deposedServes)):
 		l.figures.ByDeposed++
 	default:
 		l.failLocked("offset %d of partition %d returns with the delivery count %d, %v after its confirmation at %s",
@@ -146,7 +147,7 @@ func (l *ledger) audit() (Figures, error) {
 			f.Unconfirmed++
 		case h.count == deliveryLimit:
 			f.Exhausted++
-		case h.count == deliveryLimit-1 && unprocessable(n):
+		case unprocessable(n) && (h.count == deliveryLimit-1 || l.faulty && h.count > 0):
 			f.LastLost++
 		default:
 			l.failLocked("offset %d of partition %d is lost after the delivery count %d", n/Partitions, n%Partitions, h.count)

@@ -3,7 +3,7 @@
 // accept or reject.
 //
 // The exception is Kafka's too: a leader that has not yet learned of its successor can deliver what the successor has confirmed.
-// Tests announce such periods with Depose.
+// Tests announce such periods with Depose or ExpectFaults.
 package shareload
 
 import (
@@ -80,7 +80,7 @@ func StartAs(t *testing.T, c *testnode.Cluster, user string, pace time.Duration,
 	for range members {
 		m := &member{ledger: &l.ledger}
 		m.client = c.ClientAs(t, user, with(kgo.ShareGroup(Group), kgo.ConsumeTopics(Topic), kgo.ShareMaxRecords(50),
-			kgo.FetchMaxWait(200*time.Millisecond), kgo.ShareAckCallback(m.noteResults))...)
+			kgo.FetchMaxWait(200*time.Millisecond), kgo.ShareAckCallback(m.noteResults), kgo.WithHooks(&m.fetches))...)
 		running.Go(func() { m.run(t.Context()) })
 	}
 	var producing context.Context
@@ -164,6 +164,19 @@ func (l *Load) Depose(t *testing.T, n *testnode.Node) (end func()) {
 	return func() { l.ledger.depose([Partitions]bool{}) }
 }
 
+// ExpectFaults announces that from now on any leader may be deposed while it runs, and that responses may be lost. A confirmed
+// record may then return only in a fetch that was sent before the old leader had to stop. It needs EnableDeadLetters, because only
+// the queue shows what became of a record whose last deliveries were lost.
+func (l *Load) ExpectFaults(t *testing.T) {
+	t.Helper()
+	if l.queue == nil {
+		t.Fatal("shareload: ExpectFaults needs a dead-letter queue")
+	}
+	l.ledger.mu.Lock()
+	defer l.ledger.mu.Unlock()
+	l.ledger.faulty = true
+}
+
 // Finish stops the producer, waits until the group has no lag, and checks the history of each.
 func (l *Load) Finish(t *testing.T) Figures {
 	t.Helper()
@@ -208,8 +221,9 @@ func (l *Load) drained(ctx context.Context, end int64) error {
 
 // member is one consumer.
 type member struct {
-	client *kgo.Client
-	ledger *ledger
+	client  *kgo.Client
+	ledger  *ledger
+	fetches fetchLog
 
 	mu      sync.Mutex
 	results map[int32]error // of the acknowledgements since the last poll
@@ -222,7 +236,7 @@ func (m *member) run(ctx context.Context) {
 		m.takeResults()
 		verdicts := map[int32][]int{}
 		for _, r := range records {
-			n, status := m.ledger.deliver(r)
+			n, status := m.ledger.deliver(r, m.fetches.findSendTime(r))
 			if r.Ack(status); status != kgo.AckRelease {
 				verdicts[r.Partition] = append(verdicts[r.Partition], n)
 			}

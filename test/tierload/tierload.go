@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -51,6 +52,8 @@ type Load struct {
 	Admin *kadm.Client
 
 	cluster *testnode.Cluster
+	options []kgo.Opt
+	user    string
 	stop    func()
 
 	mu       sync.Mutex
@@ -60,17 +63,24 @@ type Load struct {
 
 // Start creates the topic and starts the producer, which runs until Stop or the end of the test.
 func Start(t *testing.T, c *testnode.Cluster, replicas int16) *Load {
-	l := &Load{cluster: c, Admin: kadm.NewClient(c.Client(t, kgo.MetadataMinAge(100*time.Millisecond)))}
+	return StartAs(t, c, testnode.AdminUser, replicas, nil)
+}
+
+// StartAs is Start with a producer and consumer that log in as user, with other values for the topic's configs, and with client options.
+func StartAs(t *testing.T, c *testnode.Cluster, user string, replicas int16, overrides map[string]*string, options ...kgo.Opt) *Load {
+	l := &Load{cluster: c, user: user, options: append([]kgo.Opt{kgo.MetadataMinAge(100 * time.Millisecond)}, options...)}
+	l.Admin = kadm.NewClient(c.Client(t, l.options...))
 	configs := map[string]*string{
 		"remote.storage.enable": new("true"), "segment.ms": new("500"), "local.retention.ms": new("1000"), "min.insync.replicas": new("1"),
 	}
+	maps.Copy(configs, overrides)
 	retry(t, "the tiered topic", func(ctx context.Context) error {
 		if _, err := l.Admin.CreateTopic(ctx, Partitions, replicas, configs, Topic); !errors.Is(err, kerr.TopicAlreadyExists) {
 			return err
 		}
 		return nil
 	})
-	opts := c.Client(t, kgo.TransactionalID(Topic), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(100*time.Millisecond)).Opts()
+	opts := l.newClient(t, kgo.TransactionalID(Topic), kgo.RecordPartitioner(kgo.ManualPartitioner())).Opts()
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -81,6 +91,10 @@ func Start(t *testing.T, c *testnode.Cluster, replicas int16) *Load {
 	l.stop = func() { cancel(); running.Wait() }
 	t.Cleanup(l.stop)
 	return l
+}
+
+func (l *Load) newClient(t *testing.T, opts ...kgo.Opt) *kgo.Client {
+	return l.cluster.ClientAs(t, l.user, append(opts, l.options...)...)
 }
 
 // Stop ends the producer.
@@ -131,6 +145,9 @@ func (l *Load) snapshot() []outcome {
 	defer l.mu.Unlock()
 	return slices.Clip(l.outcomes)
 }
+
+// Transactions returns how many transactions have ended.
+func (l *Load) Transactions() int { return len(l.snapshot()) }
 
 // AwaitCommits waits for five more commits.
 func (l *Load) AwaitCommits(t *testing.T) {
@@ -187,8 +204,7 @@ func (l *Load) Verify(t *testing.T) {
 	if starts := Offsets(t, l.Admin.ListStartOffsets); len(outcomes) == 0 || starts != [Partitions]int64{} {
 		t.Fatalf("%d transactions, and the log starts are %v", len(outcomes), starts)
 	}
-	consumer := l.cluster.Client(t, kgo.ConsumeTopics(Topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
-		kgo.FetchMaxWait(200*time.Millisecond), kgo.MetadataMinAge(100*time.Millisecond))
+	consumer := l.newClient(t, kgo.ConsumeTopics(Topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(200*time.Millisecond))
 	defer consumer.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
