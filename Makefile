@@ -31,7 +31,7 @@ override WEIR_ORACLE := $(abspath $(or $(WEIR_ORACLE),test/kafka/run))
 export WEIR_ORACLE
 
 .PHONY: build install uninstall dist test-addresses test-packaging vet check test race lint kafka kafka-diff interop-deps interop-short interop interop-full suites soak \
-	sim sim-mirror sim-sites sim-mutations fuzz bench bench-console bench-limits bench-faults soak-detector bench-go generate clean portable test-long newest-librdkafka race-faults full-internal full-overload
+	sim sim-tiered sim-mirror sim-sites sim-mutations fuzz bench bench-console bench-limits bench-faults soak-detector bench-go generate clean portable test-long newest-librdkafka race-faults full-internal full-overload full-endurance
 .NOTPARALLEL:
 
 build: ## one static binary in bin/
@@ -143,12 +143,15 @@ full-cluster full-compat full-damage full-fuzz: full-%: kafka
 full-overload: ## one small node under every load that clients can cause, for WEIR_OVERLOAD_MINUTES (20)
 	WEIR_FULL=1 $(GO) test -count=1 -vet=off -v -timeout 180m ./test/overload
 
+full-endurance: ## eight secured nodes and a mirror under every load and overlapping faults, for WEIR_ENDURANCE_MINUTES (60)
+	WEIR_FULL=1 $(GO) test -count=1 -vet=off -v -timeout 180m ./test/endurance
+
 full-%: interop-deps ## the long form of one folder of test/
 	WEIR_FULL=1 $(TEST) -timeout 180m ./test/$*
 
 # Every folder of test/ with tests is a part, so a new one cannot be forgotten. Without WEIR_SUITES, full-suites skips its tests.
 FOLDERS := $(filter-out addresses long packaging,$(sort $(patsubst test/%/,%,$(dir $(wildcard test/*/*_test.go)))))
-ALL_PARTS := kafka-diff sim sim-mirror sim-sites sim-mutations fuzz race-faults full-internal $(FOLDERS:%=full-%) newest-librdkafka test-addresses test-packaging
+ALL_PARTS := kafka-diff sim sim-tiered sim-mirror sim-sites sim-mutations fuzz race-faults full-internal $(FOLDERS:%=full-%) newest-librdkafka test-addresses test-packaging
 PARTS ?= $(ALL_PARTS)
 
 test-long: ## everything that CI leaves out, for hours; continues after a failure, resumes, and ends with a table; PARTS="A B" runs some
