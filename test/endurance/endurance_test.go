@@ -33,7 +33,7 @@ type world struct {
 	share       *shareload.Load
 	tiered      *tierload.Load
 
-	// Writers stop first, so that readers can catch up.
+	// Writers stop first, so that readers can catch up. Churn is among the readers, and the auditor needs the writers.
 	writers, readers *workers
 }
 
@@ -54,9 +54,10 @@ func TestEndurance(t *testing.T) {
 	out, timeline := w.prepareOutput()
 	w.startLoads()
 	w.awaitProgress()
+	await(t, "the configs of the state topics", w.main.rollStateTopics)
 	x := &injector{
 		t: t, main: w.main, other: w.other, store: store, log: timeline,
-		down: map[*testnode.Node]bool{}, cuts: map[[2]int32]int{}, counts: map[kind]int{},
+		down: map[*testnode.Node]bool{}, cuts: map[[2]int32]int{}, flipped: map[string]bool{}, counts: map[kind]int{},
 	}
 	await(t, "the partitions", func(ctx context.Context) (err error) {
 		x.placement, err = w.main.listPartitions(ctx)
@@ -74,11 +75,14 @@ func TestEndurance(t *testing.T) {
 		await(t, "full ISRs and the first placement", x.restorePlacement)
 		timeline.Print("all replicas are in sync")
 		w.awaitProgress()
+		await(t, "lasting full ISRs", x.restorePlacement) // the first response can be from a broker that had not caught up
 		s := measure(t, w.main.Node(survivor), time.Since(began), out)
 		samples = append(samples, s)
 		t.Logf("%5d %6.1f %5.0fs %7.0fs %14.1f", round, s.Minute, healed.Sub(struck).Seconds(), time.Since(healed).Seconds(), s.Values)
 	}
+	timeline.Print("stopping the loads")
 	records := w.finish()
+	timeline.Print("all records are accounted for")
 	x.checkNodes()
 	logCounts(t, fmt.Sprintf("faults, up to %d at a time", x.overlap), x.counts)
 	logCounts(t, "loads", records)
@@ -180,7 +184,7 @@ func (w *world) startLoads() {
 	t := w.t
 	w.writers, w.readers = newWorkers(t), newWorkers(t)
 	w.addSequence(w.main, nil, &sequence{topic: expiringTopic, cleanup: expiring, size: 2000})
-	w.addSequence(w.main, w.other, &sequence{topic: "main-table", cleanup: compacted, size: 50})
+	w.addSequence(w.main, w.other, &sequence{topic: tableTopic, cleanup: compacted, size: 50})
 	input := w.addSequence(w.main, w.other, &sequence{topic: "main-log", size: 50})
 	w.addProcessor(w.main, w.other, input, 2)
 	w.addProcessor(w.other, w.main, w.addSequence(w.other, w.main, &sequence{topic: "other-log", size: 50}), 1)
@@ -201,7 +205,7 @@ func (w *world) startLoads() {
 	w.share = shareload.StartAs(t, w.main.Cluster, appUser, 500*time.Millisecond, w.main.options...)
 	w.share.EnableDeadLetters(t)
 	w.share.ExpectFaults(t)
-	w.writers.repeat("churn", time.Second, w.churn.takeTurn)
+	w.readers.repeat("churn", time.Second, w.churn.takeTurn)
 
 	// These audits read old and remote records during the faults. They may have to wait for the end of a round.
 	w.writers.repeat("auditor", 2*time.Second, func(ctx context.Context) error {
@@ -323,8 +327,9 @@ func (w *world) finish() map[string]any {
 	}
 	w.readers.stop()
 	w.tiered.Stop()
+	began := time.Now()
 	w.tiered.Verify(t)
-	figures[tierload.Topic] = fmt.Sprintf("%d transactions", w.tiered.Transactions())
+	figures[tierload.Topic] = fmt.Sprintf("%d transactions, read again in %.1f s", w.tiered.Transactions(), time.Since(began).Seconds())
 	figures["group "+shareload.Group] = w.share.Finish(t)
 	figures["churn"] = fmt.Sprintf("%d topics", w.churn.turns.Load())
 	return figures

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -31,6 +32,7 @@ type injector struct {
 
 	down    map[*testnode.Node]bool // nodes that may have ended
 	cuts    map[[2]int32]int        // by how many faults a link is cut
+	flipped map[string]bool         // the folders that have had a bit flipped
 	counts  map[kind]int
 	overlap int // the most faults at one time
 }
@@ -252,8 +254,14 @@ func (x *injector) loseStore(fault) ([]step, error) {
 // flip changes a bit in a stored batch. The fault lasts until the broker has replaced that batch.
 func (x *injector) flip(f fault) ([]step, error) {
 	r := rand.New(rand.NewPCG(f.seed, 0))
-	files, err := filepath.Glob(filepath.Join(x.main.Node(f.node).LogDirs[0], []string{"main", "other"}[r.IntN(2)]+"-*-[0-9]", "*.log"))
-	check(x.t, err)
+	var files []string
+	for _, s := range []*site{x.main, x.other} {
+		found, err := filepath.Glob(filepath.Join(x.main.Node(f.node).LogDirs[0], s.name+"-*-[0-9]", "*.log"))
+		check(x.t, err)
+		files = append(files, found...)
+	}
+	// A broker fetches a whole log again at most once an hour, and the repair of a compacted one can need that.
+	files = slices.DeleteFunc(files, func(name string) bool { return x.flipped[filepath.Dir(name)] && strings.Contains(name, tableTopic) })
 	r.Shuffle(len(files), func(i, j int) { files[i], files[j] = files[j], files[i] })
 	for _, name := range files {
 		damaged, at, err := damageBatch(name, r)
@@ -261,6 +269,7 @@ func (x *injector) flip(f fault) ([]step, error) {
 			continue
 		}
 		check(x.t, err)
+		x.flipped[filepath.Dir(name)] = true
 		x.log.Printf("damaged the batch at byte %d of %s", at, name)
 		return []step{func() error {
 			now, err := os.ReadFile(name)

@@ -34,7 +34,7 @@ type gauge struct {
 }
 
 var gauges = []gauge{
-	{"live heap MiB", regexp.MustCompile(`(?m)^# HeapAlloc = (\S+)`), 1 << 20, 2},
+	{"live heap MiB", regexp.MustCompile(`(?m)^# HeapAlloc = (\S+)`), 1 << 20, 2}, // the list of remote segments grows by less, as it must
 	{"resident MiB", regexp.MustCompile(`(?m)^process_resident_memory_bytes (\S+)`), 1 << 20, 16},
 	{"goroutines", regexp.MustCompile(`(?m)^go_goroutines (\S+)`), 1, 10},
 	{"open files", regexp.MustCompile(`(?m)^process_open_fds (\S+)`), 1, 8},

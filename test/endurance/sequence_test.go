@@ -14,6 +14,7 @@ import (
 )
 
 const (
+	tableTopic    = "main-table"
 	expiringTopic = "expiring"
 	retention     = 40 * time.Second
 

@@ -62,7 +62,6 @@ func commonProps(replicas int) map[string]string {
 	for _, topic := range []string{"offsets.topic", "transaction.state.log", "share.coordinator.state.topic"} {
 		props[topic+".replication.factor"] = strconv.Itoa(replicas)
 		props[topic+".num.partitions"] = strconv.Itoa(partitions)
-		props[topic+".segment.bytes"] = "1048576"
 	}
 	for _, kind := range []string{"group.consumer.", "group.share.", "group.streams."} {
 		props[kind+"heartbeat.interval.ms"], props[kind+"min.heartbeat.interval.ms"] = "500", "500"
@@ -78,8 +77,6 @@ func startMain(t *testing.T, store string) *site {
 	maps.Copy(props, map[string]string{
 		"weir.remote.storage.url": "file://" + store, "remote.log.manager.task.interval.ms": "1000",
 		"weir.metrics.pprof.enable": "true", "weir.scrub.bytes.per.second": "16777216",
-		// A small budget makes the cache of remote reads small, so that it is full before growth is judged.
-		"queued.max.request.bytes": "33554432", "socket.request.max.bytes": "16777216",
 	})
 	return startSite(t, "main", 3, testnode.ClusterOptions{
 		Members: append(testnode.Nodes(brokers, testnode.Member{Roles: testnode.BrokerOnly}),
@@ -201,6 +198,16 @@ func (s *site) createTopic(t *testing.T, name string, configs map[string]*string
 		}
 		return nil
 	})
+}
+
+// rollStateTopics makes the coordinators' topics, which must exist, reach their steady number of segments during the warm-up.
+func (s *site) rollStateTopics(ctx context.Context) error {
+	results, err := s.admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: "segment.ms", Value: new("20000")}},
+		"__consumer_offsets", "__transaction_state", "__share_group_state")
+	for _, r := range results {
+		err = errors.Join(err, r.Err)
+	}
+	return err
 }
 
 // mirror links s to the topics and groups that are named after the source.
