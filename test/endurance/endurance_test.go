@@ -66,7 +66,7 @@ func TestEndurance(t *testing.T) {
 
 	var samples []sample
 	began := time.Now()
-	t.Logf("round minute faults recovery %14s %14s %14s %14s", gauges[0].name, gauges[1].name, gauges[2].name, gauges[3].name)
+	t.Logf("round minute faults recovery  %14s %14s %14s %14s", gauges[0].name, gauges[1].name, gauges[2].name, gauges[3].name)
 	for round := 0; time.Since(began) < length; round++ {
 		timeline.Printf("round %d", round)
 		struck := time.Now()
@@ -76,9 +76,10 @@ func TestEndurance(t *testing.T) {
 		timeline.Print("all replicas are in sync")
 		w.awaitProgress()
 		await(t, "lasting full ISRs", x.restorePlacement) // the first response can be from a broker that had not caught up
+		recovered := time.Now()
 		s := measure(t, w.main.Node(survivor), time.Since(began), out)
 		samples = append(samples, s)
-		t.Logf("%5d %6.1f %5.0fs %7.0fs %14.1f", round, s.Minute, healed.Sub(struck).Seconds(), time.Since(healed).Seconds(), s.Values)
+		t.Logf("%5d %6.1f %5.0fs %7.0fs %14.1f", round, s.Minute, healed.Sub(struck).Seconds(), recovered.Sub(healed).Seconds(), s.Values)
 	}
 	timeline.Print("stopping the loads")
 	records := w.finish()

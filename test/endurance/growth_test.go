@@ -11,8 +11,11 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/prometheus/procfs"
 
 	"weir/test/testnode"
 )
@@ -60,9 +63,30 @@ func get(n *testnode.Node, path string, timeout time.Duration) ([]byte, error) {
 	return body, err
 }
 
-// measure samples a node, and saves what shows the source of a leak. `go tool pprof -base` compares two heap profiles.
+// measure returns the lowest values of a few seconds, in which a node closes the segments and connections that the faults left.
 func measure(t *testing.T, n *testnode.Node, elapsed time.Duration, dir string) sample {
-	pages := map[string][]byte{}
+	lowest := readGauges(t, n, elapsed, dir)
+	for range 4 {
+		sleep(t.Context(), 2*time.Second)
+		for i, value := range readGauges(t, n, elapsed, dir).Values {
+			lowest.Values[i] = min(lowest.Values[i], value)
+		}
+	}
+	return lowest
+}
+
+func listOpenFiles(t *testing.T, n *testnode.Node) []byte {
+	process, err := procfs.NewProc(n.PID())
+	check(t, err)
+	targets, err := process.FileDescriptorTargets()
+	check(t, err)
+	slices.Sort(targets)
+	return []byte(strings.Join(targets, "\n"))
+}
+
+// readGauges also saves what shows the source of a leak. `go tool pprof -base` compares two heap profiles.
+func readGauges(t *testing.T, n *testnode.Node, elapsed time.Duration, dir string) sample {
+	pages := map[string][]byte{"files": listOpenFiles(t, n)}
 	for _, page := range [][2]string{
 		{"heap", "/debug/pprof/heap?gc=1"}, {"stats", "/debug/pprof/heap?gc=1&debug=1"}, // the second collection empties the pools
 		{"goroutines", "/debug/pprof/goroutine?debug=1"}, {"metrics", "/metrics"},
@@ -71,7 +95,7 @@ func measure(t *testing.T, n *testnode.Node, elapsed time.Duration, dir string) 
 		check(t, err)
 		pages[page[0]] = body
 	}
-	for _, name := range []string{"heap", "goroutines", "metrics"} {
+	for _, name := range []string{"heap", "goroutines", "metrics", "files"} {
 		check(t, os.WriteFile(filepath.Join(dir, fmt.Sprintf("%s-%05.0fs", name, elapsed.Seconds())), pages[name], 0o644))
 	}
 	s, text := sample{Minute: math.Round(elapsed.Minutes()*10) / 10}, slices.Concat(pages["stats"], pages["metrics"])
