@@ -64,10 +64,12 @@ func unwrittenDefaults() []unwrittenDefault {
 	const (
 		kernel  = "The kernel sizes the buffer."
 		fixed   = "The buffer has this size."
-		grows   = "The topic is created with one replica for each live broker, at most three, and grows as brokers join."
+		grows   = "The topic is created with one replica for each live broker, at most three unless ~weir.min.insync.racks~ needs more, and grows as brokers join."
 		exactly = "The topic is created with exactly this factor, so it cannot be created while there are fewer brokers."
 		decides = "The active controller's value applies to topics that this broker creates automatically."
 		own     = "This broker's value applies to them."
+		warns   = "A listener for signed OAuth tokens that expects no value for this claim starts with a warning."
+		refuses = "With ~false~, such a listener stops the start."
 	)
 	return []unwrittenDefault{
 		{"broker.session.timeout.ms", "A silent broker is fenced early.", "This controller fences no silent broker early, and this broker is not fenced early for silence."},
@@ -78,13 +80,19 @@ func unwrittenDefaults() []unwrittenDefault {
 		{"socket.send.buffer.bytes", kernel, fixed},
 		{"socket.receive.buffer.bytes", kernel, fixed},
 		{"num.replica.fetchers", "The number of fetchers [follows the cores](limits.md#large-machines) and the link.", "There are that many for each leader."},
+		{"replica.fetch.max.bytes", "A follower asks for more of a partition over a [long link](../operate/stretch.md#long-links).", "It never asks for more."},
+		{"replica.fetch.response.max.bytes", "Fetches grow over a long link, and the number of fetchers follows the cores and the link.",
+			"They do not grow, and there are ~num.replica.fetchers~ for each leader."},
 		{"log.cleaner.threads", "The number of cleaners [follows the cores](limits.md#large-machines).", "There are that many."},
 		{"log.cleaner.dedupe.buffer.size", "Each of those cleaners has a buffer of the default size.", "There is one cleaner, unless ~log.cleaner.threads~ is set."},
+		{"log.cleaner.io.buffer.size", "Each of those cleaners has a buffer of the default size.", "The cleaners share this size."},
 		{"offsets.topic.replication.factor", grows, exactly},
 		{"transaction.state.log.replication.factor", grows, exactly},
 		{"share.coordinator.state.topic.replication.factor", grows, exactly},
 		{"num.partitions", decides, own},
-		{"default.replication.factor", decides, own},
+		{"default.replication.factor", decides + " A mirror gets as many replicas as its source has.", own + " It applies to mirrors too."},
+		{"sasl.oauthbearer.allow.unverified.issuer", warns, refuses},
+		{"sasl.oauthbearer.allow.unverified.audience", warns, refuses},
 	}
 }
 

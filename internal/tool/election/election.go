@@ -25,7 +25,9 @@ func syntax() *cli.Jopt {
 			{Name: "bootstrap-server", Arg: "host:port,…", Help: "brokers to connect to"},
 			{Name: "command-config", Arg: "file", Help: "settings of the client, for example for TLS and SASL"},
 			{Name: "admin.config", Arg: "file", Help: "the old name of --command-config"},
-			{Name: "election-type", Arg: "type", Help: "preferred: the first replica leads again, when it is in sync. unclean: in a partition without a leader the first live replica is elected, and what only the others had is lost"},
+			{Name: "election-type", Arg: "type", Help: "preferred: the first replica leads again, when it is in sync. " +
+				"unclean: in a partition without a leader the most complete live replica is elected (by Apache Kafka, the first live one), " +
+				"and what only the others had is lost"},
 			{Name: "topic", Arg: "name", Help: "the topic of the one partition that is meant"},
 			{Name: "partition", Arg: "number", Help: "the number of a partition of --topic"},
 			{Name: "path-to-json-file", Arg: "file", Help: `the partitions that are meant: {"partitions": [{"topic": "orders", "partition": 0}]}`},
