@@ -41,6 +41,21 @@ func TestReadDoesNotSkipADamagedBatchBeforeAFreshOne(t *testing.T) {
 	}
 }
 
+func TestReadReturnsTheBatchesBeforeACut(t *testing.T) {
+	const batches, whole = 6, 4
+	e := rotting(t, batches, 4096)
+	size := len(e.content(firstFile(".log"))) / batches
+	f, err := e.fs.Open(firstFile(".log"), os.O_RDWR, 0)
+	check(t, err)
+	check(t, errors.Join(f.Truncate(int64(whole*size+size/2)), f.Close()))
+	if got, err := e.fetch(0); err != nil || len(got) != whole*size {
+		t.Errorf("%d bytes, want %d; error %v", len(got), whole*size, err)
+	}
+	if _, err := e.fetch(2 * whole); !errors.As(err, new(*CorruptError)) {
+		t.Errorf("the read at the cut returned %v", err)
+	}
+}
+
 func TestReadDoesNotWaitAtABatchWhoseEndIsDamaged(t *testing.T) {
 	e := rotting(t, 6, 4096)
 	check(t, e.log.Roll())

@@ -393,13 +393,14 @@ func (w *window) bytes(pos int64, n int, end int64) ([]byte, error) {
 	if !w.cached {
 		w.seg.beforeRead(w.file.File(), pos, pos+int64(len(b)))
 	}
-	if m, err := w.file.File().ReadAt(b, pos); m < len(b) {
-		if err == nil || err == io.EOF {
-			return nil, w.seg.corruptLog(pos, errShortFile)
-		}
+	m, err := w.file.File().ReadAt(b, pos)
+	switch {
+	case m < len(b) && err != nil && !errors.Is(err, io.EOF):
 		return nil, fmt.Errorf("%s at %d: %w", w.seg.log.pathNow(), pos, err)
+	case m < n: // a cut further on does not concern these bytes
+		return nil, w.seg.corruptLog(pos, errShortFile)
 	}
-	w.at, w.n = pos, len(b)
+	w.at, w.n = pos, m
 	return b[:n], nil
 }
 
