@@ -53,7 +53,7 @@ func limitsOf(c *config.Effective) Limits {
 // socketBuffer is the size that somebody has set for a buffer of sockets, or 0, which leaves it to the kernel. Kafka's default
 // of 100 KiB would turn the kernel's tuning off: large requests then take many reads, and distant clients are slow.
 func socketBuffer(c *config.Effective, key string) int {
-	if e, _ := c.Describe(key); e.Source == config.SourceDefault {
+	if !c.IsSet(key) {
 		return 0
 	}
 	return int(c.Int(key))

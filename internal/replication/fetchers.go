@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/network/peer"
 	"weir/internal/replication/follower"
@@ -147,13 +146,15 @@ func (f *fetchers) resize() {
 	defer f.mu.Unlock()
 	settings := f.m.effective.Load()
 	// An operator who sets the number of connections, or the size of their responses, has bounded their memory.
-	e, _ := settings.Describe("num.replica.fetchers")
-	n, mayGrow := int(settings.Int("num.replica.fetchers")), e.Source == config.SourceDefault && f.m.o.Fetch.MaxBytesGrows
+	n, mayGrow := int(settings.Int("num.replica.fetchers")), !settings.IsSet("num.replica.fetchers") && f.m.o.Fetch.MaxBytesGrows
 	if mayGrow {
 		n = defaultSlots(f.m.o.Cores, f.m.image.Load().NumBrokers())
 	}
 	if n == f.slots && len(f.distant) == 0 {
 		return
+	}
+	if n != max(f.slots, 1) {
+		f.m.o.Logger.Info("The number of fetchers for each leader has changed", "fetchers", n)
 	}
 	f.slots, f.maySpread = n, mayGrow
 	for k, x := range f.set {
