@@ -13,7 +13,7 @@
 //	       → conn.go    header, order, Handler.Handle
 //	       → owed.go    responses that wait for a commit, in order; burst.go wakes followers once for several requests
 //	       → answer.go  encode; throttle
-//	       → send.go    sendfile(2) for large regions, one write for the rest → socket
+//	       → send.go    sendfile(2) or splice(2) (pipes_linux.go) for large regions, one write for the rest → socket
 //
 // A connection closes after the earlier answers have left: on a bad frame, on wire.Fail, at the end of the peer's
 // stream. It closes at once when writing fails or the server's patience at shutdown ends.

@@ -27,6 +27,7 @@ type sendOp struct {
 	in   int   // sendfile: the file
 	off  int64 // sendfile: its offset, advanced
 	left int   // sendfile: how much
+	pipe *pipe // sendfile: used instead while it works; may be nil
 	cork bool  // TCP_CORK: the value
 	err  error
 }
@@ -235,7 +236,10 @@ func (c *Conn) sendfile(file int, off, n int64) (int64, error) {
 			return off - start, err
 		}
 		c.op = sendOp{in: file, off: off, left: int(min(n, writeChunk))}
+		lent := c.srv.pipes.take(c.op.left)
+		c.op.pipe = lent
 		err := c.raw.Write(c.sendfileFn)
+		c.srv.pipes.release(lent)
 		sent := c.op.off - off
 		c.srv.stats.BytesOut.Add(sent)
 		c.srv.stats.SendfileBytes.Add(sent)

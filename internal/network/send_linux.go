@@ -20,6 +20,10 @@ func (c *Conn) enableRawSends(tcp *net.TCPConn) (err error) {
 // sendfileStep sends c.op.left bytes; false means that the socket is full.
 func (c *Conn) sendfileStep(fd uintptr) bool {
 	op := &c.op
+	if op.pipe != nil && errors.Is(op.pipe.send(int(fd), op), unix.EAGAIN) {
+		return false
+	}
+	op.pipe = nil
 	for op.left > 0 {
 		before := op.off
 		_, err := unix.Sendfile(int(fd), op.in, &op.off, op.left)

@@ -12,3 +12,13 @@ func (*Conn) enableRawSends(*net.TCPConn) error { return nil }
 
 // setCork is never called, as c.raw is nil.
 func (*Conn) setCork(bool) error { return errors.ErrUnsupported }
+
+// pipes has nothing to lend without splice(2).
+type (
+	pipes struct{}
+	pipe  struct{}
+)
+
+func (*pipes) take(int) *pipe { return nil }
+func (*pipes) release(*pipe)  {}
+func (*pipes) close()         {}

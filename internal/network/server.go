@@ -30,6 +30,7 @@ type Server struct {
 	stats     Stats
 	budget    *budget
 	pool      buffers
+	pipes     pipes
 	hangups   *hangups
 	admission *admission
 	ipRates   ipRates
@@ -356,5 +357,6 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	if s.hangups != nil {
 		s.hangups.close()
 	}
+	s.pipes.close()
 	return err
 }

@@ -15,10 +15,14 @@ import (
 var (
 	mayCallCachestat = sync.OnceValue(func() bool { return survives(unix.SYS_CACHESTAT) })
 	mayCallFadvise   = sync.OnceValue(func() bool { return survives(unix.SYS_FADVISE64) })
+	mayCallSplice    = sync.OnceValue(func() bool { return survives(unix.SYS_PIPE2) && survives(unix.SYS_SPLICE) })
 )
 
-// survives reports whether the process outlives a system call whose first argument is a descriptor. Under a filter a child
-// process tries it.
+// MaySplice reports whether the process outlives pipe2(2) and splice(2).
+func MaySplice() bool { return mayCallSplice() }
+
+// survives reports whether the process outlives a system call. Under a filter a child process tries it, with an invalid
+// first argument.
 func survives(call uintptr) bool {
 	if mode, err := unix.PrctlRetInt(unix.PR_GET_SECCOMP, 0, 0, 0, 0); err != nil || mode == unix.SECCOMP_MODE_DISABLED {
 		return err == nil || errors.Is(err, unix.EINVAL) // a kernel without seccomp

@@ -31,13 +31,14 @@ func TestNewCallsAreMadeOnlyIfTheFilterLetsTheProcessLive(t *testing.T) {
 	} {
 		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
 		cmd.Env = append(os.Environ(), fmt.Sprint(actionVariable, "=", action))
-		if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), fmt.Sprintln("calls:", want, want)) || strings.Contains(string(out), "SIGSYS") {
+		if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), fmt.Sprintln("calls:", want, want, want)) || strings.Contains(string(out), "SIGSYS") {
 			t.Errorf("action %#x: %v, want calls: %t\n%s", action, err, want, out)
 		}
 	}
 }
 
-// askUnderFilter gives this thread a filter with an action for cachestat and fadvise64, and uses both on a file.
+// askUnderFilter gives this thread a filter with an action for cachestat, splice and fadvise64, and uses
+// the first and the last on a file.
 func askUnderFilter(t *testing.T, action string) {
 	t.Helper()
 	result, err := strconv.ParseUint(action, 10, 32)
@@ -46,7 +47,8 @@ func askUnderFilter(t *testing.T, action string) {
 	}
 	filter := []unix.SockFilter{
 		{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS},
-		{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: unix.SYS_CACHESTAT, Jt: 1},
+		{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: unix.SYS_CACHESTAT, Jt: 2},
+		{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: unix.SYS_SPLICE, Jt: 1},
 		{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: unix.SYS_FADVISE64, Jf: 1},
 		{Code: unix.BPF_RET | unix.BPF_K, K: uint32(result)},
 		{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_ALLOW},
@@ -66,7 +68,7 @@ func askUnderFilter(t *testing.T, action string) {
 	defer f.Close()
 	t.Log("cached:", OSFile{f: f}.Cached(0, 1))
 	OSFile{f: f}.AdviseSequential()
-	if _, err := fmt.Fprintln(os.Stdout, "calls:", mayCallCachestat(), mayCallFadvise()); err != nil {
+	if _, err := fmt.Fprintln(os.Stdout, "calls:", mayCallCachestat(), mayCallFadvise(), MaySplice()); err != nil {
 		t.Fatal(err)
 	}
 }
