@@ -146,7 +146,9 @@ func (s *Scan) Step(maxBytes int64) (read int64, done bool, err error) {
 	defer s.l.closeAgain([]*segment.Segment{s.seg})()
 	from := s.pos
 	if !s.started {
-		s.indexes, err = s.seg.CheckIndexes()
+		if err = s.seg.CheckPresent(); err == nil {
+			s.indexes, err = s.seg.CheckIndexes()
+		}
 	}
 	if err == nil {
 		read, err = s.verify(maxBytes)

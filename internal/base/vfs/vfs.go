@@ -168,6 +168,9 @@ func WriteFrom(fsys FS, name string, content io.Reader) error {
 	return nil
 }
 
+// SameFile reports whether two results of Stat describe one file. A file system other than OS identifies a file by Sys.
+func SameFile(a, b fs.FileInfo) bool { return os.SameFile(a, b) || a.Sys() == b.Sys() }
+
 // OutOfSpace reports whether the volume was full or a disk quota was exceeded.
 func OutOfSpace(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)

@@ -9,7 +9,7 @@ import (
 // succeeds proves nothing, whatever the errno was.
 var ErrWriteback = errors.New("written data may not have reached the disk")
 
-// ErrMissing marks a segment file that something other than this process removed.
+// ErrMissing marks a segment file that something other than this process removed or replaced.
 var ErrMissing = errors.New("segment file is missing")
 
 // CorruptError is a batch that cannot be one. From Batches, Position or Read it means that the log file is damaged

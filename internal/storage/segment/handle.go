@@ -77,6 +77,26 @@ func (h *handle) stat() (info fs.FileInfo, err error) {
 	return info, err
 }
 
+// checkName returns ErrMissing if the file is open and its name no longer leads to it. It skips files with a suffix:
+// they are short-lived, and two deleted segments can have the same name.
+func (h *handle) checkName() error {
+	return h.at(func(path string) error {
+		f := h.shared.Load() // stays open while mu is held
+		if f == nil || h.suffix != "" {
+			return nil
+		}
+		open, err := f.File().Stat()
+		if err != nil {
+			return err
+		}
+		named, err := h.seg.fs.Stat(path)
+		if err == nil && !vfs.SameFile(open, named) {
+			return fmt.Errorf("%w: %s has been replaced by another file", ErrMissing, path)
+		}
+		return err
+	})
+}
+
 func (h *handle) suffixNow() string {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -4,7 +4,7 @@ import "errors"
 
 // Flush makes everything appended before the call survive a power cut: log and indexes. The files' names are the
 // owner's business (vfs.FS.SyncDir). After an error nothing is known about what is on disk, and retrying does not help:
-// the directory has to be given up.
+// the directory has to be given up, or only the log if the error is that of CheckPresent.
 func (s *Segment) Flush() error {
 	s.flushMu.Lock()
 	defer s.flushMu.Unlock()
@@ -16,8 +16,12 @@ func (s *Segment) Flush() error {
 			return err
 		}
 	}
-	return nil
+	return s.CheckPresent()
 }
+
+// CheckPresent returns ErrMissing if another program has removed or replaced the open log file. Reads, writes and syncs of
+// such a file succeed, but its content is lost when it is closed.
+func (s *Segment) CheckPresent() error { return s.log.checkName() }
 
 // WriteOut writes index entries that are only in memory, and syncs nothing.
 func (s *Segment) WriteOut() error {

@@ -137,10 +137,11 @@ func (f *FS) give(back int64) {
 func (n *node) info(name string) fs.FileInfo {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return info{name: name, size: int64(len(n.data)), dir: n.dir, mtime: n.mtime}
+	return info{node: n, name: name, size: int64(len(n.data)), dir: n.dir, mtime: n.mtime}
 }
 
 type info struct {
+	node  *node
 	name  string
 	size  int64
 	dir   bool
@@ -151,7 +152,7 @@ func (i info) Name() string       { return i.name }
 func (i info) Size() int64        { return i.size }
 func (i info) ModTime() time.Time { return i.mtime }
 func (i info) IsDir() bool        { return i.dir }
-func (i info) Sys() any           { return nil }
+func (i info) Sys() any           { return i.node }
 func (i info) Mode() fs.FileMode {
 	if i.dir {
 		return fs.ModeDir | 0o755
