@@ -2,6 +2,7 @@ package storage
 
 import (
 	"errors"
+	"io/fs"
 	"path"
 	"testing"
 
@@ -110,6 +111,41 @@ func TestKilledBeforeSecuring(t *testing.T) {
 	}
 	if err := SecureAll(mem, "/data", []*Log{l}); err != nil || l.Unsecured() {
 		t.Fatalf("%v, unsecured %t", err, l.Unsecured())
+	}
+}
+
+// The staged file is the only copy of the id, so it must be whole between any two operations that write it again.
+func TestKilledWhileSecuring(t *testing.T) {
+	for name, secure := range map[string]func(*Log) error{
+		"SecureAll": func(l *Log) error { return SecureAll(l.fs, "/data", []*Log{l}) },
+		"CloseAll":  func(l *Log) error { return (&closing{fs: l.fs, dir: "/data", threads: 1}).together([]*Log{l}) },
+	} {
+		mem, logs, id, _ := fresh(t, 1)
+		file, operations := path.Join(logs[0].Dir(), checkpoint.PartitionFile), 0
+		logs[0].fs = errfs.Wrap(mem, errfs.Rule{Before: func() {
+			operations++
+			m, err := checkpoint.ReadPartitionMetadata(mem, file)
+			if errors.Is(err, fs.ErrNotExist) {
+				m, err = checkpoint.ReadPartitionMetadata(mem, vfs.StagedName(file))
+			}
+			if err != nil || m.TopicID != id {
+				t.Errorf("%s, before operation %d: topic id %s, %v", name, operations, m.TopicID, err)
+			}
+		}})
+		if err := secure(logs[0]); err != nil || operations == 0 {
+			t.Fatalf("%s, after %d operations: %v", name, operations, err)
+		}
+	}
+}
+
+func TestTopicIDReplacesLongerStagedFile(t *testing.T) {
+	mem, logs, id, _ := fresh(t, 1)
+	file := path.Join(logs[0].Dir(), checkpoint.PartitionFile)
+	if err := errors.Join(vfs.WriteStaged(mem, file, make([]byte, 100)), SecureAll(mem, "/data", logs)); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := vfs.ReadFile(mem, file); err != nil || string(got) != "version: 0\ntopic_id: "+id.String() {
+		t.Fatalf("%q, %v", got, err)
 	}
 }
 

@@ -3,6 +3,8 @@ package checkpoint
 import (
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 
 	"weir/internal/base/vfs"
@@ -57,12 +59,40 @@ func ReadPartitionMetadata(fsys vfs.FS, path string) (PartitionMetadata, error) 
 
 // WritePartitionMetadata replaces a partition.metadata.
 func WritePartitionMetadata(fsys vfs.FS, path string, m PartitionMetadata) error {
-	return vfs.WriteFileAtomic(fsys, path, m.encode())
+	if err := m.stage(fsys, path, true); err != nil {
+		return err
+	}
+	if err := vfs.CommitStaged(fsys, path); err != nil {
+		return err
+	}
+	return fsys.SyncDir(filepath.Dir(path))
 }
 
 // StagePartitionMetadata prepares a partition.metadata beside its place, see vfs.WriteStaged.
 func StagePartitionMetadata(fsys vfs.FS, path string, m PartitionMetadata) error {
-	return vfs.WriteStaged(fsys, path, m.encode())
+	return m.stage(fsys, path, false)
+}
+
+// stage writes over the staged file without emptying it first. That file may hold the only copy of the topic id, which a
+// kill must not destroy.
+func (m PartitionMetadata) stage(fsys vfs.FS, path string, sync bool) (err error) {
+	f, err := fsys.Open(vfs.StagedName(path), os.O_WRONLY|os.O_CREATE, 0o644)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	data := m.encode()
+	if _, err := f.WriteAt(data, 0); err != nil {
+		return err
+	}
+	info, err := f.Stat()
+	if err == nil && info.Size() > int64(len(data)) { // a needless truncation can wait for the disk
+		err = f.Truncate(int64(len(data)))
+	}
+	if err == nil && sync {
+		err = f.Sync()
+	}
+	return err
 }
 
 func (m PartitionMetadata) encode() []byte {
