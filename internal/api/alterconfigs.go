@@ -25,6 +25,7 @@ type AlterConfigs struct {
 	Forward
 	NodeID  int32
 	Configs Configs // nil: values of this broker are not judged here
+	Cores   int     // see Node
 	Loggers Loggers
 	Leader  func() int32 // the active controller; may be nil
 	// ValidateSecurity checks dynamic values, this broker's or the defaults, against its secured listeners; it may be nil.
@@ -142,7 +143,7 @@ func (h *AlterConfigs) check(kind kmsg.ConfigResourceType, name string, after fu
 	}
 	values, err := after(h.Images.Image().Configs(image.ResourceBroker, name))
 	if err == nil && values != nil {
-		err = h.Configs.Effective().ValidateOwn(values, name != "")
+		err = h.Configs.Effective().ValidateOwn(values, name != "", h.Cores)
 		if err == nil && h.ValidateSecurity != nil {
 			err = h.ValidateSecurity(values, name != "")
 		}

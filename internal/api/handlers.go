@@ -53,6 +53,8 @@ type Node struct {
 	Authorizer Authorizer
 	// BrokerOnly is set on a node without the controller role, which sends all forwarded requests in Envelopes.
 	BrokerOnly bool
+	// Cores is how many cores the default number of cleaners is sized for.
+	Cores int
 	// ValidateSecurity, see AlterConfigs.
 	ValidateSecurity func(values map[string]string, perBroker bool) error
 	// Quotas may be nil.
@@ -131,7 +133,7 @@ func (n *Node) BrokerTable() *Table {
 	}
 	for _, k := range []kmsg.Key{kmsg.AlterConfigs, kmsg.IncrementalAlterConfigs} {
 		handlers = append(handlers, &AlterConfigs{
-			Forward: *n.forwardChange(k, n.Controller), NodeID: n.NodeID, Configs: n.Configs, Loggers: n.Loggers,
+			Forward: *n.forwardChange(k, n.Controller), NodeID: n.NodeID, Configs: n.Configs, Cores: n.Cores, Loggers: n.Loggers,
 			ValidateSecurity: n.ValidateSecurity, Leader: n.Leader,
 		})
 	}

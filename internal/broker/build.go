@@ -127,7 +127,7 @@ func (b *Broker) openNetwork() error {
 		Here: b.quorum.Here(), Raft: b.quorum,
 		Configs: b.configs, Quorum: b.quorum, Leader: func() int32 { return b.quorum.Leader().ID },
 		Supported: b.served(), KRaft: b.kraftVersion, Clock: b.clock, Buffers: b.buffers, Logger: b.log(loggers.Network), Loggers: b.o.Loggers,
-		Quotas: b.quotas, ClockGuard: b.clockGuard, Limits: b.limits, Notices: b.notices,
+		Quotas: b.quotas, ClockGuard: b.clockGuard, Limits: b.limits, Notices: b.notices, Cores: b.o.Cores,
 	}
 	if b.authorizer != nil {
 		node.Authorizer = b.authorizer

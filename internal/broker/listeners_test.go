@@ -110,7 +110,7 @@ func TestRefusedListeners(t *testing.T) {
 		}
 		now := config.NewEffective(static, nil, map[string]string{"listeners": two, "listener.security.protocol.map": all})
 		got := ""
-		if err := now.ValidateOwn(map[string]string{"listeners": x.listeners, "listener.security.protocol.map": x.protocols}, true); err != nil {
+		if err := now.ValidateOwn(map[string]string{"listeners": x.listeners, "listener.security.protocol.map": x.protocols}, true, 1); err != nil {
 			got = err.Error()
 		}
 		if got != x.want {

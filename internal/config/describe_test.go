@@ -146,8 +146,8 @@ func TestDynamicValidation(t *testing.T) {
 	e := NewEffective(load(t, "static.properties"), nil, nil)
 	topic := func(kv map[string]string) error { return e.ValidateTopic(kv) }
 	group := func(kv map[string]string) error { return e.ValidateGroup(kv) }
-	broker := func(kv map[string]string) error { return e.ValidateOwn(kv, true) }
-	cluster := func(kv map[string]string) error { return e.ValidateOwn(kv, false) }
+	broker := func(kv map[string]string) error { return e.ValidateOwn(kv, true, 1) }
+	cluster := func(kv map[string]string) error { return e.ValidateOwn(kv, false, 1) }
 	// The node whose log.dirs are elsewhere, and whose threads and listeners are others, sees less.
 	foreign := func(kv map[string]string) error { return e.ValidateBroker(kv, true) }
 	for _, c := range []struct {

@@ -133,8 +133,8 @@ func (e *Effective) validate(overrides map[string]string, perBroker bool) (next 
 
 // ValidateOwn is ValidateBroker on the node that the configuration belongs to, for what depends on its present values,
 // its log directories and its listeners (DynamicBrokerConfig.validate, which Kafka's brokers call before they ask the
-// controller). The error is an *Invalid.
-func (e *Effective) ValidateOwn(overrides map[string]string, perBroker bool) error {
+// controller). cores is as for Cleaners. The error is an *Invalid.
+func (e *Effective) ValidateOwn(overrides map[string]string, perBroker bool, cores int) error {
 	next, err := e.validate(overrides, perBroker)
 	if err != nil {
 		return err
@@ -154,7 +154,7 @@ func (e *Effective) ValidateOwn(overrides map[string]string, perBroker bool) err
 	if reason := next.checkLocalLimits(); reason != "" && e.checkLocalLimits() == "" {
 		return notReconfigured(reason)
 	}
-	if reason := e.checkCleanerThreads(next); reason != "" {
+	if reason := e.checkCleanerThreads(next, cores); reason != "" {
 		return notReconfigured(reason)
 	}
 	if reason := e.checkListeners(next); reason != "" {
@@ -190,7 +190,8 @@ func checkCordoned(cordoned, dirs []string) string {
 	return ""
 }
 
-// checkThreads refuses to change a thread count by more than a factor of two at once, as Kafka does.
+// checkThreads refuses to change a thread count by more than a factor of two at once, as Kafka does. The rule does not
+// apply if the old or the new value is not the number in use.
 func (e *Effective) checkThreads(next *Effective) string {
 	for _, key := range []string{
 		"num.network.threads", "num.io.threads", "num.replica.fetchers", "num.recovery.threads.per.data.dir", "background.threads",
@@ -198,6 +199,8 @@ func (e *Effective) checkThreads(next *Effective) string {
 		was, want := e.Int(key), next.Int(key)
 		var how string
 		switch {
+		case key == keyFetchers && (!e.showsFetchers() || !next.showsFetchers()):
+			continue
 		case want > 2*was:
 			how = fmt.Sprintf("value should not be greater than double the current value %d", was)
 		case want < was/2:
@@ -212,11 +215,13 @@ func (e *Effective) checkThreads(next *Effective) string {
 
 // checkCleanerThreads is the same for log.cleaner.threads, in the words of Kafka's LogCleaner. None at all is refused;
 // Kafka, which divides by the number before it looks at it, says "/ by zero".
-func (e *Effective) checkCleanerThreads(next *Effective) string {
+func (e *Effective) checkCleanerThreads(next *Effective, cores int) string {
 	was, want := e.Int("log.cleaner.threads"), next.Int("log.cleaner.threads")
 	switch {
 	case want < 1:
 		return "Log cleaner threads should be at least 1"
+	case !e.showsCleaners(cores) || !next.showsCleaners(cores):
+		return ""
 	case want < was/2:
 		return fmt.Sprintf("Log cleaner threads cannot be reduced to less than half the current value %d", was)
 	case want > 2*was:

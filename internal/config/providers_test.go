@@ -126,7 +126,7 @@ func TestDynamicSecretsUseOnlyTheNodesProviders(t *testing.T) {
 		if err := base.ValidateBroker(c.dynamic, true); err != nil {
 			t.Errorf("%v: a controller cannot judge another node's references: %v", c.dynamic, err)
 		}
-		if err := base.ValidateOwn(c.dynamic, true); errors.As(err, new(*Invalid)) != (c.want == unresolved) {
+		if err := base.ValidateOwn(c.dynamic, true, 1); errors.As(err, new(*Invalid)) != (c.want == unresolved) {
 			t.Errorf("%v: %v", c.dynamic, err)
 		}
 		if got := NewEffective(static, nil, c.dynamic).ForListener("A")["ssl.key.password"]; got != c.want {

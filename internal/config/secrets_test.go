@@ -31,7 +31,7 @@ func allOutput(t *testing.T, lines string, overrides []string, dynamic map[strin
 	if err != nil {
 		t.Fatal(err)
 	}
-	return out + string(rows) + fmt.Sprint(e.Ignored(), e.ValidateOwn(dynamic, true), e.ValidateOwn(dynamic, false), CheckPlugins(dynamic))
+	return out + string(rows) + fmt.Sprint(e.Ignored(), e.ValidateOwn(dynamic, true, 1), e.ValidateOwn(dynamic, false, 1), CheckPlugins(dynamic))
 }
 
 func leaks(output string) bool {

@@ -55,7 +55,7 @@ listener.security.protocol.map=`
 		if err != nil || find(served, c.name).Protocol != c.want || (len(conflicts) == 0) != (c.want == c.stored) || unsafe != c.unsafe {
 			t.Errorf("%+v: %+v, %+v, %v", c, served, conflicts, err)
 		}
-		if err := e.ValidateOwn(nil, true); (err == nil) != (c.want == c.file) {
+		if err := e.ValidateOwn(nil, true, 1); (err == nil) != (c.want == c.file) {
 			t.Errorf("%+v: the stored map can be removed if that changes no running listener: %v", c, err)
 		}
 	}

@@ -39,7 +39,7 @@ func TestStoredValuesCannotDiscloseProvidedText(t *testing.T) {
 		{"ssl.truststore.certificates", begin + "MIIB${e:MY_SECRET}" + end, false},
 	} {
 		stored := map[string]string{"listener.name.a." + c.key: c.value}
-		err := NewEffective(static, nil, nil).ValidateOwn(stored, true)
+		err := NewEffective(static, nil, nil).ValidateOwn(stored, true, 1)
 		if (err == nil) != c.allowed || err != nil && strings.Contains(err.Error(), marker) {
 			t.Errorf("%s: %v", c.value, err)
 		}

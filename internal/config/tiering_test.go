@@ -105,7 +105,7 @@ func TestBrokerRefusesLocalLimitsAboveTheTotal(t *testing.T) {
 		"log.remote.copy.lag.ms":    "Value must not exceed log.local.retention.ms (effective value: 604800000)",
 		"log.local.retention.bytes": "",
 	} {
-		err := NewEffective(s, nil, nil).ValidateOwn(map[string]string{key: "999999999"}, false)
+		err := NewEffective(s, nil, nil).ValidateOwn(map[string]string{key: "999999999"}, false, 1)
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", key, err, want)
 		}

@@ -50,6 +50,7 @@ import (
 // KIND is topic, broker, group, client-metrics or a number; a broker without a name is the cluster's default. DIR in a
 // value is the node's folder.
 func TestConfigs(t *testing.T) {
+	t.Setenv("GOMAXPROCS", "2") // with many cores, the default number of cleaners is not Kafka's
 	systems := []testnode.System{testnode.Ours}
 	if f := flag.Lookup("rewrite"); f != nil && f.Value.String() == "true" {
 		systems = []testnode.System{testnode.Apache}

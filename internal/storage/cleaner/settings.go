@@ -10,13 +10,8 @@ import (
 // Enabled reports whether the cleaner should run.
 func Enabled(s *config.Static) bool { return s.Bool("log.cleaner.enable") }
 
-const (
-	coresPerThread    = 4
-	maxDefaultThreads = 8
-)
-
 // ConfigOf reads the broker's keys. The default number of threads follows the cores, and each thread then gets the default buffers:
-// a smaller key table would need more passes over a log. An operator who sets the memory of the tables has sized it for one thread.
+// a smaller key table would need more passes over a log.
 func ConfigOf(e *config.Effective, cores int) Config {
 	c := Config{
 		Threads: int(e.Int("log.cleaner.threads")), DedupeBytes: e.Long("log.cleaner.dedupe.buffer.size"),
@@ -24,7 +19,7 @@ func ConfigOf(e *config.Effective, cores int) Config {
 		MaxBytesPerSecond: e.Double("log.cleaner.io.max.bytes.per.second"),
 		Backoff:           clock.Duration(e.Long("log.cleaner.backoff.ms"), time.Millisecond),
 	}
-	if n := min(cores/coresPerThread, maxDefaultThreads); n > 1 && !e.IsSet("log.cleaner.threads") && !e.IsSet("log.cleaner.dedupe.buffer.size") {
+	if n := e.Cleaners(cores); n != c.Threads {
 		c.Threads, c.DedupeBytes = n, c.DedupeBytes*int64(n)
 		if !e.IsSet("log.cleaner.io.buffer.size") {
 			c.IOBufferBytes *= n
