@@ -41,10 +41,12 @@ the highest epoch, then offset; that takes a backup first. See docs/operate/reco
 			if file == "" {
 				return errors.New("--config is missing: the server.properties of the surviving node")
 			}
-			if _, err := os.Stat(file); err != nil { // readConfig would suggest starting a new node
+			text, err := os.ReadFile(file)
+			if err != nil { // readConfig would suggest starting a new node
 				return fmt.Errorf("--config: %w", err)
 			}
-			if o.Node, err = readSurvivor(server, file); err != nil {
+			o.Ensemble = isEnsemble(text)
+			if o.Node, err = readSurvivor(server, file, o.Ensemble); err != nil {
 				return err
 			}
 			if o.From != "" {
@@ -68,9 +70,9 @@ the highest epoch, then offset; that takes a backup first. See docs/operate/reco
 	return cmd
 }
 
-func readSurvivor(f serverFlags, file string) (*config.Node, error) {
+func readSurvivor(f serverFlags, file string, ensemble bool) (*config.Node, error) {
 	quiet := slog.New(slog.DiscardHandler) // warnings about unrelated keys are for the server's log
-	if text, err := os.ReadFile(file); err != nil || !isEnsemble(text) {
+	if !ensemble {
 		_, node, err := readConfig(f, []string{file}, quiet)
 		return node, err
 	}

@@ -29,6 +29,7 @@ type Options struct {
 	Node      *config.Node
 	Endpoints []kraft.Endpoint // the node's controller listeners, as other nodes reach them
 	From      string           // another node's metadata directory to recover from; "" for this node's
+	Ensemble  bool             // the node starts from a zookeeper.properties
 	Execute   bool
 	Undo      bool // restore the backup of an earlier run
 	Force     bool // go on although other nodes accept connections

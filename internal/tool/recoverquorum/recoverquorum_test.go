@@ -419,3 +419,17 @@ func TestUndoRefusesATruncatedBackup(t *testing.T) {
 		}
 	}
 }
+
+// A zookeeper.properties with a controller.quorum key is refused at the start.
+func TestEnsembleIsNotAskedForQuorumKeys(t *testing.T) {
+	for _, dynamic := range []bool{false, true} {
+		for _, ensemble := range []bool{false, true} {
+			o := options(survivor(t, dynamic))
+			o.Ensemble = ensemble
+			out, err := run(t, o)
+			if err != nil || strings.Contains(out, "controller.quorum.") == ensemble {
+				t.Errorf("dynamic %t, ensemble %t: %v\n%s", dynamic, ensemble, err, out)
+			}
+		}
+	}
+}

@@ -60,7 +60,10 @@ What may be lost
 func (r *recovery) printNextSteps() {
 	address := net.JoinHostPort(r.Endpoints[0].Host, strconv.Itoa(int(r.Endpoints[0].Port)))
 	setting := fmt.Sprintf("On every node, set controller.quorum.voters=%d@%s.", r.Node.NodeID, address)
-	if r.source.Version > 0 {
+	switch {
+	case r.Ensemble:
+		setting = "Leave zookeeper.properties and the brokers' files with zookeeper.connect unchanged."
+	case r.source.Version > 0:
 		setting = fmt.Sprintf("On every node, check that controller.quorum.bootstrap.servers lists %s.", address)
 	}
 	r.e.Printf(`
