@@ -54,6 +54,8 @@ type Options struct {
 	Login sasl.Mechanism
 	// AvoidSilent makes Ask look for a broker that responds, at the cost of a round trip, for requests that any can serve.
 	AvoidSilent bool
+	// Doctor is set by weir doctor, whose hints must not recommend it.
+	Doctor bool
 
 	consumer bool // set by NewConsumer
 }
@@ -116,6 +118,7 @@ func Open(o Options, props Properties, more ...kgo.Opt) (*Client, error) {
 		return nil, err
 	}
 	waits := newWaitReporter(o.Env, props)
+	waits.doctor = o.Doctor
 	d := newDialer(conf, seeds, waits)
 	hooks := kgo.WithHooks(d, waits, changeAnnouncer{env: o.Env, consumer: o.consumer})
 	opts = append(opts, kgo.OnRebootstrapRequired(waits.hintMisrouted))

@@ -77,7 +77,7 @@ func (c *Client) Explain(call string, err error) error {
 	case errors.As(err, &silent):
 		hint = silent.Error() + ": the node may be starting, frozen or unreachable"
 	case errors.Is(err, syscall.ECONNREFUSED) && c.waits.served.Load():
-		hint = fmt.Sprintf("nothing listens on %s (connection refused), where the cluster sent this request: "+
+		hint = c.waits.formatHint("nothing listens on %s (connection refused), where the cluster sent this request: "+
 			"that node is down or its advertised.listeners is wrong; weir doctor shows more", address)
 	case errors.Is(err, syscall.ECONNREFUSED):
 		hint = fmt.Sprintf("nothing listens on %s (connection refused): is the node running, and is this its address?", address)

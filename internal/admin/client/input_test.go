@@ -113,3 +113,21 @@ func TestSlowResponseIsReportedOnce(t *testing.T) {
 		}
 	})
 }
+
+func TestDoctorDoesNotRecommendItself(t *testing.T) {
+	for doctor, want := range map[bool]string{
+		false: "hint: waiting for the response of a:1 to a DescribeQuorum request; weir doctor examines the cluster\n",
+		true:  "hint: waiting for the response of a:1 to a DescribeQuorum request\n",
+	} {
+		var out strings.Builder
+		c, err := Open(Options{Bootstrap: "127.0.0.1:1", Env: &cli.Env{Stderr: &out}, Doctor: doctor}, Properties{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.waits.hintRequest(requestKind{"a", 1, kmsg.DescribeQuorum})
+		c.Close()
+		if out.String() != want {
+			t.Errorf("doctor %t: %q", doctor, out.String())
+		}
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,6 +24,7 @@ const hintDelay = 3 * time.Second
 // waitReporter says, once for each cause, why a tool is waiting.
 type waitReporter struct {
 	env       *cli.Env // nil for no hints
+	doctor    bool     // see Options.Doctor
 	fetchWait time.Duration
 	served    atomic.Bool // a node has responded
 
@@ -50,10 +52,19 @@ func newWaitReporter(e *cli.Env, props Properties) *waitReporter {
 	}
 }
 
+// formatHint leaves out a closing reference to the doctor if the doctor is the tool that prints the hint.
+func (w *waitReporter) formatHint(format string, args ...any) string {
+	text := fmt.Sprintf(format, args...)
+	if w.doctor {
+		text, _, _ = strings.Cut(text, "; weir doctor ")
+	}
+	return text
+}
+
 func (w *waitReporter) hint(format string, args ...any) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if text := fmt.Sprintf(format, args...); w.env != nil && !w.closed && !w.printed[text] {
+	if text := w.formatHint(format, args...); w.env != nil && !w.closed && !w.printed[text] {
 		w.printed[text] = true
 		w.env.Hint("%s", text)
 	}

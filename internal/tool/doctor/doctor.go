@@ -22,7 +22,7 @@ type Options struct {
 // Run examines a cluster and prints what it finds. The exit code is 2 when something is broken, 1 when something is at risk
 // or could not be examined.
 func Run(ctx context.Context, e *cli.Env, o Options) error {
-	o.Env = e
+	o.Env, o.Doctor = e, true
 	c, err := client.Connect(o.Options)
 	if err != nil {
 		return err
