@@ -20,6 +20,8 @@ const (
 	spliceMin = 128 << 10
 	// maxPipes bounds the descriptors, two for each pipe, and the use of the user's fs.pipe-user-pages-soft.
 	maxPipes = 16
+	// filesPerPipe keeps the pipes of a node's two servers within a quarter of the descriptors that it reserves.
+	filesPerPipe = 512
 )
 
 // pipe holds references to pages of a file that have not reached the socket yet.
@@ -48,12 +50,25 @@ func (ps *pipes) take(n int) *pipe {
 		return p
 	}
 	var fds [2]int
-	if ps.open >= min(2*runtime.GOMAXPROCS(0), maxPipes) || unix.Pipe2(fds[:], unix.O_CLOEXEC) != nil {
+	if ps.open >= pipeLimit() || unix.Pipe2(fds[:], unix.O_CLOEXEC) != nil {
 		return nil
 	}
 	ps.open++
-	_, _ = unix.FcntlInt(uintptr(fds[0]), unix.F_SETPIPE_SZ, pipeBytes) // beyond the user's limit the pipe stays small, and works
-	return &pipe{r: fds[0], w: fds[1]}
+	p := &pipe{r: fds[0], w: fds[1]}
+	if _, err := unix.FcntlInt(uintptr(p.r), unix.F_SETPIPE_SZ, pipeBytes); err != nil {
+		ps.closeLocked(p) // beyond the user's limit it has two pages, and would stay slower than sendfile for good
+		return nil
+	}
+	return p
+}
+
+// pipeLimit returns how many pipes a server may have open.
+func pipeLimit() int {
+	var files unix.Rlimit
+	if unix.Getrlimit(unix.RLIMIT_NOFILE, &files) != nil {
+		return 0
+	}
+	return min(2*runtime.GOMAXPROCS(0), int(min(files.Cur/filesPerPipe, maxPipes)))
 }
 
 // release takes back what take returned. A pipe that still holds bytes is closed, so that no other peer gets them.

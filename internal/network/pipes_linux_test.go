@@ -6,12 +6,17 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"errors"
 	"io"
 	"math/rand/v2"
 	"net"
 	"os"
 	"path/filepath"
+	"runtime"
 	"testing"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
 
 	"weir/internal/base/vfs"
 	"weir/internal/protocol/wire"
@@ -100,5 +105,94 @@ func TestAFileThatEndsInsideALargeRegionClosesTheConnection(t *testing.T) {
 	stop(t, s)
 	if err != nil || len(got) >= int(size) || !bytes.HasSuffix(got, want) || s.Stats().ShortRegions.Load() != 1 {
 		t.Errorf("got %d of %d bytes and %d short regions; error %v", len(got), size, s.Stats().ShortRegions.Load(), err)
+	}
+}
+
+// refuseCall makes a system call with that second argument fail with EPERM.
+// The filter is on the test's own thread, which ends with it.
+func refuseCall(t *testing.T, call, command uint32) {
+	t.Helper()
+	runtime.LockOSThread()
+	const secondArgument = 24 // its offset in struct seccomp_data
+	filter := []unix.SockFilter{
+		{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS},
+		{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: call, Jf: 3},
+		{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS, K: secondArgument},
+		{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: command, Jf: 1},
+		{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_ERRNO | uint32(unix.EPERM)},
+		{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_ALLOW},
+	}
+	program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
+	if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
+		t.Fatal(err)
+	}
+	if _, _, errno := unix.Syscall(unix.SYS_PRCTL, unix.PR_SET_SECCOMP, unix.SECCOMP_MODE_FILTER, uintptr(unsafe.Pointer(&program))); errno != 0 {
+		t.Fatal(errno)
+	}
+}
+
+// Beyond the user's fs.pipe-user-pages-soft, a new pipe has two pages and cannot grow.
+func TestAPipeThatCannotGrowIsNotUsed(t *testing.T) {
+	refuseCall(t, unix.SYS_FCNTL, unix.F_SETPIPE_SZ)
+	var ps pipes
+	defer ps.close()
+	p := ps.take(writeChunk)
+	defer ps.release(p)
+	if p != nil || ps.open != 0 {
+		t.Errorf("got the pipe %v, and %d are open", p, ps.open)
+	}
+}
+
+func TestPipesFitTheDescriptorLimit(t *testing.T) {
+	var before unix.Rlimit
+	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &before); err != nil {
+		t.Fatal(err)
+	}
+	if err := unix.Setrlimit(unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: 1024, Max: before.Max}); err != nil {
+		t.Fatal(err)
+	}
+	defer unix.Setrlimit(unix.RLIMIT_NOFILE, &before)
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(32))
+	var ps pipes
+	defer ps.close()
+	for range maxPipes {
+		defer ps.release(ps.take(writeChunk))
+	}
+	if ps.open != 2 {
+		t.Errorf("%d pipes are open", ps.open)
+	}
+}
+
+// A socket returns its error once, and EPIPE from then on.
+func TestTheSocketsErrorSurvivesTheFallbackToSendfile(t *testing.T) {
+	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	peer, dialErr := net.DialTCP("tcp", nil, l.Addr().(*net.TCPAddr))
+	file, openErr := os.Open(os.Args[0])
+	if err := errors.Join(dialErr, openErr); err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	socket, err := l.AcceptTCP()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer socket.Close()
+	var ps pipes
+	defer ps.close()
+	c := &Conn{op: sendOp{in: int(file.Fd()), left: spliceMin, pipe: ps.take(spliceMin)}}
+	defer ps.release(c.op.pipe)
+	if err := errors.Join(c.enableRawSends(socket), peer.SetLinger(0), peer.Close()); err != nil || c.op.pipe == nil {
+		t.Fatalf("pipe %v: %v", c.op.pipe, err)
+	}
+	err = c.raw.Read(func(fd uintptr) bool { // waits for the reset without taking its error
+		n, _ := unix.Poll([]unix.PollFd{{Fd: int32(fd)}}, 0)
+		return n > 0
+	})
+	if err = errors.Join(err, c.raw.Write(c.sendfileFn)); err != nil || !errors.Is(c.op.err, unix.ECONNRESET) {
+		t.Errorf("the send failed with %v; error %v", c.op.err, err)
 	}
 }

@@ -20,10 +20,13 @@ func (c *Conn) enableRawSends(tcp *net.TCPConn) (err error) {
 // sendfileStep sends c.op.left bytes; false means that the socket is full.
 func (c *Conn) sendfileStep(fd uintptr) bool {
 	op := &c.op
-	if op.pipe != nil && errors.Is(op.pipe.send(int(fd), op), unix.EAGAIN) {
-		return false
+	var spliceErr error
+	if op.pipe != nil {
+		if spliceErr = op.pipe.send(int(fd), op); errors.Is(spliceErr, unix.EAGAIN) {
+			return false
+		}
+		op.pipe = nil
 	}
-	op.pipe = nil
 	for op.left > 0 {
 		before := op.off
 		_, err := unix.Sendfile(int(fd), op.in, &op.off, op.left)
@@ -40,6 +43,9 @@ func (c *Conn) sendfileStep(fd uintptr) bool {
 			return false
 		case errors.Is(err, unix.EINVAL) || errors.Is(err, unix.ENOSYS) || errors.Is(err, unix.EOPNOTSUPP):
 			op.err = errNoSendfile
+			return true
+		case errors.Is(err, unix.EPIPE) && spliceErr != nil: // a socket returns the cause only once
+			op.err = spliceErr
 			return true
 		default:
 			op.err = err
