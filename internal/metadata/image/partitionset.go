@@ -35,14 +35,13 @@ func (s partitionSet) has(id PartitionID) bool {
 
 // with returns the set with or without id. It invalidates s if that was made with the same draft.
 func (s partitionSet) with(id PartitionID, in bool, d *draft) partitionSet {
-	if s.has(id) == in {
-		return s
-	}
 	if s.size == 0 {
 		s.words = immutable.NewSortedMap[PartitionID, *word](partitionOrder{})
 	}
 	first, bit := locate(id)
 	switch w, ok := s.words.Get(first); {
+	case in == (ok && w.bits&bit != 0):
+		return s
 	case !ok:
 		s.words = s.words.Set(first, &word{d, bit})
 	case w.bits == bit:

@@ -124,7 +124,9 @@ func (p *Partition) Merge(r *records.PartitionChangeRecord) (*Partition, error) 
 	if r.Directories != nil {
 		n.Directories = r.Directories
 	}
-	n.Directories = migratingUnlessSet(n.Directories, len(n.Replicas))
+	if r.Directories != nil || len(n.Directories) != len(n.Replicas) {
+		n.Directories = migratingUnlessSet(n.Directories, len(n.Replicas))
+	}
 	if len(n.Directories) != len(n.Replicas) {
 		return nil, fmt.Errorf("partition %s-%d: a change leaves %d directories for %d replicas", r.TopicID, r.PartitionID, len(n.Directories), len(n.Replicas))
 	}

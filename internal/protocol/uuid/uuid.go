@@ -6,6 +6,7 @@
 package uuid
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/binary"
 	"fmt"
@@ -80,15 +81,10 @@ func (u UUID) Reserved() bool {
 
 // Compare orders ids by their bytes as unsigned numbers.
 func (u UUID) Compare(v UUID) int {
-	for i := range u {
-		if u[i] != v[i] {
-			if u[i] < v[i] {
-				return -1
-			}
-			return 1
-		}
+	if n := cmp.Compare(binary.BigEndian.Uint64(u[:8]), binary.BigEndian.Uint64(v[:8])); n != 0 {
+		return n
 	}
-	return 0
+	return cmp.Compare(binary.BigEndian.Uint64(u[8:]), binary.BigEndian.Uint64(v[8:]))
 }
 
 // MarshalText implements encoding.TextMarshaler.

@@ -1,6 +1,7 @@
 package follower
 
 import (
+	"bytes"
 	"math"
 	"slices"
 
@@ -356,7 +357,7 @@ func (c *Core) nextRevival() int64 {
 }
 
 func compare(a, b Key) int {
-	if n := slices.Compare(a.Topic[:], b.Topic[:]); n != 0 {
+	if n := bytes.Compare(a.Topic[:], b.Topic[:]); n != 0 {
 		return n
 	}
 	return int(a.Partition) - int(b.Partition)

@@ -54,7 +54,15 @@ func (s *Set) Logs(f func(p checkpoint.TopicPartition, log *storage.Log, d *Dir,
 		all = append(all, item{p, e, true})
 	}
 	s.mu.Unlock()
-	slices.SortStableFunc(all, func(a, b item) int { return a.p.Compare(b.p) }) // simulations must replay exactly
+	slices.SortFunc(all, func(a, b item) int { // simulations must replay exactly
+		switch {
+		case a.p != b.p:
+			return a.p.Compare(b.p)
+		case a.future:
+			return 1
+		}
+		return -1
+	})
 	for _, i := range all {
 		if !f(i.p, i.e.log, i.e.dir, i.future) {
 			return
