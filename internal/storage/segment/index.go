@@ -383,6 +383,9 @@ func (x *sparse) check(deep bool, maxValue int64) error {
 	if !deep {
 		return nil
 	}
+	if info.Size() == 0 { // spares opening the file
+		x.view.CompareAndSwap(nil, &view{last: x.kind.none(x.base)})
+	}
 	v, err := x.load()
 	if err != nil {
 		return err

@@ -3,7 +3,6 @@ package segment
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 )
 
 // Resume takes the segment as a process that died left it, when it is known that nothing it wrote has been lost since:
@@ -46,11 +45,8 @@ func (s *Segment) Resume(visit func(Entry) error) (int64, error) {
 
 // noAborted fails when the segment has a transaction index, whose last entry may be missing: Recover makes it anew.
 func (s *Segment) noAborted() error {
-	info, err := s.fs.Stat(s.txns.h.pathNow())
-	if errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 {
-		return nil
-	}
-	if err != nil {
+	txns, err := s.txns.load()
+	if err != nil || txns.size == 0 && txns.broken == "" {
 		return err
 	}
 	return &CorruptIndexError{File: s.txns.h.pathNow(), Reason: "its last entry may be missing"}

@@ -286,6 +286,7 @@ func (x *txnIndex) reset() error {
 func (x *txnIndex) check(deep bool) error {
 	info, err := x.h.stat()
 	if errors.Is(err, fs.ErrNotExist) {
+		x.summary.CompareAndSwap(nil, &txnSummary{})
 		return nil
 	}
 	if err != nil {
