@@ -41,7 +41,6 @@ func putLocked(in map[checkpoint.TopicPartition]*entry, p checkpoint.TopicPartit
 		return
 	}
 	in[p] = e
-	e.dir.layout++
 	for _, t := range e.dir.tables {
 		t.changes.Add(e.log)
 	}
@@ -51,6 +50,11 @@ func putLocked(in map[checkpoint.TopicPartition]*entry, p checkpoint.TopicPartit
 func (s *Set) refresh(d *Dir, name string) error {
 	d.writeMu.Lock()
 	defer d.writeMu.Unlock()
+	return s.refreshHeld(d, name)
+}
+
+// refreshHeld is refresh by the holder of writeMu.
+func (s *Set) refreshHeld(d *Dir, name string) error {
 	t := d.tables[name]
 	if t == nil {
 		return s.writeHeld(d, name, func(checkpoint.Offsets) {})
@@ -70,8 +74,8 @@ func (s *Set) refresh(d *Dir, name string) error {
 	return nil
 }
 
-// compareLocked returns the offsets of these logs that differ from the file. It returns false if more than offsets has
-// changed: the set of logs, or the committed epochs. writeMu is held too.
+// compareLocked returns the offsets of these logs that differ from the file or are missing in it. It returns false if a log
+// has gone, or if the committed epochs have changed. writeMu is held too.
 func (s *Set) compareLocked(d *Dir, name string, logs []*storage.Log) (moved checkpoint.Offsets, ok bool) {
 	if t := d.tables[name]; !t.valid || t.layout != d.layout {
 		return nil, false
@@ -91,7 +95,7 @@ func (s *Set) compareLocked(d *Dir, name string, logs []*storage.Log) (moved che
 			!slices.Equal(epochsBelow(current.log, offset), d.saved.Committed[p.String()]) {
 			return nil, false
 		}
-		if offset != d.onDisk[name][p] {
+		if was, listed := d.onDisk[name][p]; !listed || offset != was {
 			moved[p] = offset
 		}
 	}
@@ -105,6 +109,13 @@ func (s *Set) patch(d *Dir, name string, moved checkpoint.Offsets) error {
 		if t.order == nil {
 			t.order = slices.SortedFunc(maps.Keys(offsets), checkpoint.TopicPartition.Compare)
 		}
+		var added []checkpoint.TopicPartition
+		for p := range moved {
+			if _, listed := offsets[p]; !listed {
+				added = append(added, p)
+			}
+		}
+		t.order = insertSorted(t.order, added)
 		t.text = checkpoint.EncodeOrdered(t.order, func(p checkpoint.TopicPartition) int64 {
 			if offset, ok := moved[p]; ok {
 				return offset
@@ -118,6 +129,19 @@ func (s *Set) patch(d *Dir, name string, moved checkpoint.Offsets) error {
 	}
 	maps.Copy(offsets, moved)
 	return nil
+}
+
+// insertSorted adds partitions to a sorted list, and moves each of its elements at most once.
+func insertSorted(list, added []checkpoint.TopicPartition) []checkpoint.TopicPartition {
+	slices.SortFunc(added, checkpoint.TopicPartition.Compare)
+	end := len(list)
+	list = append(list, added...)
+	for i, p := range slices.Backward(added) {
+		at, _ := slices.BinarySearchFunc(list[:end], p, checkpoint.TopicPartition.Compare)
+		copy(list[at+i+1:], list[at:end])
+		list[at+i], end = p, at
+	}
+	return list
 }
 
 func (s *Set) replaceFile(d *Dir, name string, text []byte) error {
@@ -158,5 +182,10 @@ func (s *Set) isCurrent(d *Dir, name string) bool {
 		}
 	}
 	moved, ok := s.compareLocked(d, name, idle)
-	return ok && len(moved) == 0 && len(s.collectLocked(d, name)) == len(d.onDisk[name])
+	wanted := s.collectLocked(d, name)
+	for p := range d.onDisk[name] {
+		_, stays := wanted[p]
+		ok = ok && stays
+	}
+	return ok && len(moved) == 0
 }

@@ -47,6 +47,19 @@ func TestPeriodicCheckpointsReadOnlyChangedLogs(t *testing.T) {
 	}
 	expect("0\n2\nfoo 0 2\nfoo 1 0\n")
 
+	for _, p := range []checkpoint.TopicPartition{tp("zoo", 0), tp("bar", 3), tp("foo", 7), tp("bar", 1)} {
+		n.create(p, d.ID)
+	}
+	expect("0\n6\nbar 1 0\nbar 3 0\nfoo 0 2\nfoo 1 0\nfoo 7 0\nzoo 0 0\n")
+	if table.order == nil {
+		t.Fatal("new logs made the checkpoint read every log")
+	}
+	for _, p := range []checkpoint.TopicPartition{tp("zoo", 0), tp("bar", 3), tp("foo", 7), tp("bar", 1)} {
+		if err := s.Delete(p, false); err != nil {
+			t.Fatal(err)
+		}
+	}
+
 	if err := s.Delete(tp("foo", 1), false); err != nil {
 		t.Fatal(err)
 	}

@@ -98,9 +98,11 @@ func (s *Set) reopen(f Failure) error {
 
 // forgetKeptLocked drops the checkpoint entries that were kept for a log that could not be served.
 func (d *Dir) forgetKeptLocked(p checkpoint.TopicPartition) {
-	d.layout++
 	for _, offsets := range d.kept {
-		delete(offsets, p)
+		if _, kept := offsets[p]; kept {
+			d.layout++
+			delete(offsets, p)
+		}
 	}
 }
 

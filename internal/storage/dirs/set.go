@@ -76,7 +76,7 @@ type Dir struct {
 	onDisk map[string]checkpoint.Offsets
 	// tables speed up the periodic checkpoints, by file name. The map is fixed.
 	tables map[string]*table
-	// layout counts the changes of kept and of the set of logs in the directory. Guarded by Set.mu.
+	// layout counts the changes of kept, and the logs that have left the directory. Guarded by Set.mu.
 	layout uint64
 	// saved is the inventory that the running node wrote last. Guarded by writeMu.
 	saved inventory

@@ -27,7 +27,7 @@ func (s *Set) listNew(d *Dir, logs []fresh) error {
 	defer d.writeMu.Unlock()
 	for _, f := range logs {
 		if _, listed := d.onDisk[checkpoint.RecoveryPointFile][f.p]; !listed {
-			return s.writeHeld(d, checkpoint.RecoveryPointFile, func(checkpoint.Offsets) {})
+			return s.refreshHeld(d, checkpoint.RecoveryPointFile)
 		}
 	}
 	return nil
