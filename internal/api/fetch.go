@@ -559,7 +559,7 @@ func (d *fetching) answer() wire.Response {
 	if !admitted {
 		d.withhold(r)
 	}
-	if tooManyUnknown(d.order) {
+	if tooManyUnknown(d.order, len(d.s.parts)) {
 		d.f.Sessions.remove(d.s.id, d.s.owner)
 	} else if admitted && d.full && d.req.Version >= 7 && d.req.SessionEpoch == sessionEpochNew {
 		r.SessionID = d.f.Sessions.keep(d.s)

@@ -190,16 +190,19 @@ func (s *fetchSession) update(req *kmsg.FetchRequest) {
 }
 
 // tooManyUnknown reports whether partitions that do not exist take too much memory for their session to be cached. Nothing else
-// limits them, as each request may add more. The client goes on with full fetches.
-func tooManyUnknown(parts []*fetchPart) bool {
+// limits them, as each request may add more. The client goes on with full fetches. Each partition that exists allows one more:
+// a follower that learns of a large topic before its leader would otherwise send all its partitions again at each retry.
+// read has every partition that does not exist, and total is the size of the session.
+func tooManyUnknown(read []*fetchPart, total int) bool {
 	const partSize, limit = 256, 128 << 10
-	size := 0
-	for _, p := range parts {
+	size, known := 0, total
+	for _, p := range read {
 		if p.missing != 0 {
 			size += partSize + len(p.key.topic)
+			known--
 		}
 	}
-	return size > limit
+	return size > limit+known*partSize
 }
 
 // close stops watching; busy is held and the session no longer used.

@@ -202,3 +202,18 @@ func TestFollowersSleepThroughHighWatermarks(t *testing.T) {
 		}
 	}
 }
+
+func TestSessionKeepsUnknownPartitionsInProportion(t *testing.T) {
+	for _, c := range []struct {
+		known, unknown int32
+		kept           bool
+	}{{1, 500, true}, {1, 600, false}, {600, 1100, true}, {600, 1200, false}} {
+		r := newRig(t, c.known, 1)
+		id := r.fetch(t.Context(), fetchQuery{inSession: true, order: all(c.known)}).SessionID
+		r.fetch(t.Context(), fetchQuery{inSession: true, session: id, epoch: 1, order: all(c.known + c.unknown)[c.known:]})
+		code := r.fetch(t.Context(), fetchQuery{inSession: true, session: id, epoch: 2}).ErrorCode
+		if kept := code != kerr.FetchSessionIDNotFound.Code; kept != c.kept {
+			t.Errorf("%d partitions and %d that do not exist: the session is kept: %t, want %t", c.known, c.unknown, kept, c.kept)
+		}
+	}
+}
