@@ -74,8 +74,8 @@ func (s *Set) refreshHeld(d *Dir, name string) error {
 	return nil
 }
 
-// compareLocked returns the offsets of these logs that differ from the file or are missing in it. It returns false if a log
-// has gone, or if the committed epochs have changed. writeMu is held too.
+// compareLocked returns the offsets of these logs that differ from the file or are missing in it. It returns false if the
+// table is not valid, or if the layout or the committed epochs have changed. writeMu is held too.
 func (s *Set) compareLocked(d *Dir, name string, logs []*storage.Log) (moved checkpoint.Offsets, ok bool) {
 	if t := d.tables[name]; !t.valid || t.layout != d.layout {
 		return nil, false
@@ -186,6 +186,10 @@ func (s *Set) isCurrent(d *Dir, name string) bool {
 	for p := range d.onDisk[name] {
 		_, stays := wanted[p]
 		ok = ok && stays
+	}
+	for p := range d.kept[name] {
+		_, listed := d.onDisk[name][p]
+		ok = ok && listed
 	}
 	return ok && len(moved) == 0
 }

@@ -70,3 +70,18 @@ func TestPeriodicCheckpointsReadOnlyChangedLogs(t *testing.T) {
 		t.Fatal("a lost wake-up goes unnoticed")
 	}
 }
+
+func TestNewLogsGetRecoveryPointsWithoutReadingOthers(t *testing.T) {
+	n := newNode(t)
+	s := n.start()
+	_, d := n.create(tp("foo", 0), uuid.Zero)
+	s.Secure()
+	n.create(tp("bar", 0), d.ID)
+	s.Secure()
+	if got, want := n.read("/a/"+checkpoint.RecoveryPointFile), "0\n2\nbar 0 0\nfoo 0 0\n"; got != want {
+		t.Fatalf("the checkpoint is %q, want %q", got, want)
+	}
+	if d.tables[checkpoint.RecoveryPointFile].order == nil {
+		t.Fatal("a new log made the checkpoint read every log")
+	}
+}
