@@ -202,8 +202,11 @@ func (s *site) createTopic(t *testing.T, name string, configs map[string]*string
 
 // rollStateTopics makes the coordinators' topics, which must exist, reach their steady number of segments during the warm-up.
 func (s *site) rollStateTopics(ctx context.Context) error {
-	results, err := s.admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: "segment.ms", Value: new("20000")}},
-		"__consumer_offsets", "__transaction_state", "__share_group_state")
+	results, err := s.admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{
+		{Name: "segment.ms", Value: new("20000")},
+		// Markers and tombstones otherwise stay for a day, and ever more segments wait for the dirty ratio.
+		{Name: "delete.retention.ms", Value: new("300000")},
+	}, "__consumer_offsets", "__transaction_state", "__share_group_state")
 	for _, r := range results {
 		err = errors.Join(err, r.Err)
 	}
