@@ -63,3 +63,18 @@ func TestGuardOfAReplacedLogIsRefused(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestReleaseFreesTheQueueOfAReplay(t *testing.T) {
+	const markers = 10_000
+	s := New(Config{})
+	for offset := range int64(markers) {
+		s.txns.ended = append(s.txns.ended, ending{offset: offset, unstable: offset - 1})
+	}
+	s.Release(markers - 1)
+	if first, ok := s.FirstUnstable(); !ok || first != markers-2 {
+		t.Errorf("the first unstable offset is %d, %t", first, ok)
+	}
+	if cap(s.txns.ended) > keptEndings {
+		t.Errorf("the queue keeps room for %d markers", cap(s.txns.ended))
+	}
+}

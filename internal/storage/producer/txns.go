@@ -84,13 +84,19 @@ func (s *State) Release(offset int64) {
 	for n < len(ended) && ended[n].offset < offset {
 		n++
 	}
-	// Moving the rest down keeps the capacity, and is done only when it costs no more than the loop above.
-	if rest := ended[n:]; len(rest) <= n {
-		t.ended = append(ended[:0], rest...)
-	} else {
+	// Moving the rest is done only when it costs no more than the loop above.
+	switch rest := ended[n:]; {
+	case len(rest) > n:
 		t.ended = rest
+	case cap(ended) > keptEndings:
+		t.ended = append([]ending(nil), rest...)
+	default:
+		t.ended = append(ended[:0], rest...)
 	}
 }
+
+// keptEndings is the largest capacity that Release keeps. A replay or a catch-up queues the markers of a whole log.
+const keptEndings = 64
 
 // FirstUnstable returns the smallest first offset of the transactions that are open, or ended but not released.
 func (s *State) FirstUnstable() (offset int64, ok bool) {
