@@ -71,6 +71,7 @@ func commonProps(replicas int) map[string]string {
 }
 
 func startMain(t *testing.T, store string) *site {
+	t.Setenv("GODEBUG", "memprofilerate=16384") // the default samples too little to show the source of 2 MiB
 	props := tierload.Props(3)
 	maps.Copy(props, shareload.Props())
 	maps.Copy(props, commonProps(3))
