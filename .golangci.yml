@@ -3,7 +3,7 @@
 version: "2"
 
 run:
-  timeout: 10m
+  timeout: 30m # .ci/run gives it only the processor time that the tests leave
   modules-download-mode: readonly
 
 linters:
