@@ -25,9 +25,12 @@ import (
 func (r *reader) probe(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	var wg sync.WaitGroup
+	var living []*Broker // found first, because the search reads brokers that the probes write
 	for _, id := range r.Living() {
-		b := r.broker(id)
+		living = append(living, r.broker(id))
+	}
+	var wg sync.WaitGroup
+	for _, b := range living {
 		wg.Go(func() {
 			c, err := r.OpenAt(b.Address)
 			if err != nil {
