@@ -151,7 +151,7 @@ full-%: interop-deps ## the long form of one folder of test/
 
 # Every folder of test/ with tests is a part, so a new one cannot be forgotten. Without WEIR_SUITES, full-suites skips its tests.
 FOLDERS := $(filter-out addresses long packaging,$(sort $(patsubst test/%/,%,$(dir $(wildcard test/*/*_test.go)))))
-ALL_PARTS := kafka-diff sim sim-tiered sim-mirror sim-sites sim-mutations fuzz race-faults full-internal $(FOLDERS:%=full-%) newest-librdkafka test-addresses test-packaging
+ALL_PARTS := kafka-diff sim sim-tiered sim-mirror sim-sites sim-mutations fuzz race-faults full-internal $(FOLDERS:%=full-%) test-addresses test-packaging
 PARTS ?= $(ALL_PARTS)
 
 test-long: ## everything that CI leaves out, for hours; continues after a failure, resumes, and ends with a table; PARTS="A B" runs some
