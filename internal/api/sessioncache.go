@@ -77,6 +77,10 @@ func (h *sessionHeap) Pop() any {
 // (FetchSessionCacheShard's evictionMs).
 const evictAfter = 2 * time.Minute
 
+// abandonedAfter is how long an unused session stays in a cache that has room. A client that dies does not end its session, which
+// would slow each write to its partitions and keep deleted logs in memory. A client that returns later starts a new session.
+const abandonedAfter = 10 * time.Minute
+
 // NewSessions makes a cache of so many slots; with none, no session is ever granted.
 func NewSessions(c clock.Clock, slots int) *Sessions {
 	return &Sessions{clock: c, slots: slots, byID: map[int32]*cachedSession{}}
@@ -132,8 +136,24 @@ func nextSessionEpoch(e int32) int32 { return max(e+1, 1) }
 // keep puts the session of a first fetch into the cache, if there is room. It
 // returns the id for the response, 0 for none.
 func (c *Sessions) keep(s *fetchSession) int32 {
+	for c.dropAbandoned() { // only new sessions add to the cache, so it needs no timer
+	}
 	closeUnused(c.insert(s))
 	return s.id
+}
+
+// dropAbandoned ends the least recently used session if it is abandoned, and reports whether it was.
+func (c *Sessions) dropAbandoned() bool {
+	var unused *fetchSession
+	c.mu.Lock()
+	oldest := c.byUse.Back()
+	abandoned := oldest != nil && c.clock.Now().Sub(oldest.Value.(*cachedSession).used) > abandonedAfter
+	if abandoned {
+		unused = c.dropLocked(oldest.Value.(*cachedSession))
+	}
+	c.mu.Unlock()
+	closeUnused(unused)
+	return abandoned
 }
 
 // insert gives s an id if there is room. It returns the result of dropLocked for a session that it has evicted.

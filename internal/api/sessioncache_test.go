@@ -1,8 +1,11 @@
 package api
 
 import (
+	"errors"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/internal/base/clock"
 	"weir/internal/security/acl"
@@ -44,6 +47,27 @@ func TestFullCacheEvictsByUseThenBySize(t *testing.T) {
 	}
 	if id := begun(t, c, 12, false, 20); id != 0 || c.Len() != 5 || c.byUse.Len() != 5 || len(c.byRank) != 5 {
 		t.Errorf("id %d, although the smallest session is young; %d, %d and %d sessions", id, c.Len(), c.byUse.Len(), len(c.byRank))
+	}
+}
+
+func TestNewSessionEndsAbandonedOnes(t *testing.T) {
+	m := clock.NewManual(time.UnixMilli(1e12))
+	c := NewSessions(m, 1000)
+	consumer, follower, slow := begun(t, c, 12, false, 5), begun(t, c, 12, true, 5), begun(t, c, 12, false, 5)
+	abandoned := []*cachedSession{c.byID[consumer], c.byID[follower]}
+	m.Advance(time.Millisecond)
+	resume(t, c, slow, 5)
+	m.Advance(abandonedAfter)
+
+	begun(t, c, 12, false, 1)
+	for _, s := range abandoned {
+		if _, _, err := c.begin(sessionRequest(12, s.id, 1), acl.Subject{}); !errors.Is(err, kerr.FetchSessionIDNotFound) || s.parts != nil {
+			t.Errorf("an abandoned session gives %v and has %d partitions", err, len(s.parts))
+		}
+	}
+	resume(t, c, slow, 5)
+	if c.Len() != 2 {
+		t.Errorf("%d sessions, want the slow one and the new one", c.Len())
 	}
 }
 
