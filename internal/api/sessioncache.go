@@ -136,24 +136,8 @@ func nextSessionEpoch(e int32) int32 { return max(e+1, 1) }
 // keep puts the session of a first fetch into the cache, if there is room. It
 // returns the id for the response, 0 for none.
 func (c *Sessions) keep(s *fetchSession) int32 {
-	for c.dropAbandoned() { // only new sessions add to the cache, so it needs no timer
-	}
 	closeUnused(c.insert(s))
 	return s.id
-}
-
-// dropAbandoned ends the least recently used session if it is abandoned, and reports whether it was.
-func (c *Sessions) dropAbandoned() bool {
-	var unused *fetchSession
-	c.mu.Lock()
-	oldest := c.byUse.Back()
-	abandoned := oldest != nil && c.clock.Now().Sub(oldest.Value.(*cachedSession).used) > abandonedAfter
-	if abandoned {
-		unused = c.dropLocked(oldest.Value.(*cachedSession))
-	}
-	c.mu.Unlock()
-	closeUnused(unused)
-	return abandoned
 }
 
 // insert gives s an id if there is room. It returns the result of dropLocked for a session that it has evicted.
@@ -226,23 +210,28 @@ func (c *Sessions) remove(id int32, owner acl.Subject) {
 
 // end releases a session after a fetch; one that is not in the cache is closed.
 func (c *Sessions) end(s *fetchSession) {
-	if s.id == 0 || !c.release(s) {
-		closeUnused(s)
+	if s.id != 0 {
+		s = c.release(s)
 	}
+	closeUnused(s)
 }
 
 // release unlocks a session for its next fetch, if it is in the cache. It does so under mu, or a drop could miss it.
-func (c *Sessions) release(s *fetchSession) bool {
+// It returns a session for closeUnused: s if that has been dropped, else one that is abandoned, so that no timer is needed.
+func (c *Sessions) release(s *fetchSession) (unused *fetchSession) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	cached := c.byID[s.id]
 	if cached == nil || cached.fetchSession != s {
-		return false
+		return s
 	}
 	if cached.size != len(s.parts) {
 		cached.size = len(s.parts)
 		heap.Fix(&c.byRank, cached.index)
 	}
 	s.busy.Unlock()
-	return true
+	if oldest := c.byUse.Back().Value.(*cachedSession); cached.used.Sub(oldest.used) > abandonedAfter {
+		return c.dropLocked(oldest)
+	}
+	return nil
 }

@@ -50,7 +50,7 @@ func TestFullCacheEvictsByUseThenBySize(t *testing.T) {
 	}
 }
 
-func TestNewSessionEndsAbandonedOnes(t *testing.T) {
+func TestFetchesEndAbandonedSessions(t *testing.T) {
 	m := clock.NewManual(time.UnixMilli(1e12))
 	c := NewSessions(m, 1000)
 	consumer, follower, slow := begun(t, c, 12, false, 5), begun(t, c, 12, true, 5), begun(t, c, 12, false, 5)
@@ -59,7 +59,10 @@ func TestNewSessionEndsAbandonedOnes(t *testing.T) {
 	resume(t, c, slow, 5)
 	m.Advance(abandonedAfter)
 
-	begun(t, c, 12, false, 1)
+	busy := begun(t, c, 12, false, 1)
+	for range 3 {
+		resume(t, c, busy, 1)
+	}
 	for _, s := range abandoned {
 		if _, _, err := c.begin(sessionRequest(12, s.id, 1), acl.Subject{}); !errors.Is(err, kerr.FetchSessionIDNotFound) || s.parts != nil {
 			t.Errorf("an abandoned session gives %v and has %d partitions", err, len(s.parts))
@@ -67,7 +70,7 @@ func TestNewSessionEndsAbandonedOnes(t *testing.T) {
 	}
 	resume(t, c, slow, 5)
 	if c.Len() != 2 {
-		t.Errorf("%d sessions, want the slow one and the new one", c.Len())
+		t.Errorf("%d sessions, want the slow one and the busy one", c.Len())
 	}
 }
 
