@@ -153,9 +153,11 @@ full-%: interop-deps ## the long form of one folder of test/
 FOLDERS := $(filter-out addresses long packaging,$(sort $(patsubst test/%/,%,$(dir $(wildcard test/*/*_test.go)))))
 ALL_PARTS := kafka-diff sim sim-tiered sim-mirror sim-sites sim-mutations fuzz race-faults full-internal $(FOLDERS:%=full-%) test-addresses test-packaging
 PARTS ?= $(ALL_PARTS)
+# A recipe that names MAKE itself would run even under `make -n`.
+PART_MAKE := $(MAKE)
 
 test-long: ## everything that CI leaves out, for hours; continues after a failure, resumes, and ends with a table; PARTS="A B" runs some
-	@MAKE='$(MAKE)' ALL_PARTS='$(ALL_PARTS)' $(if $(WEIR_SUITES),WEIR_SUITES='$(abspath $(WEIR_SUITES))') test/long/run $(PARTS)
+	@MAKE='$(PART_MAKE)' ALL_PARTS='$(ALL_PARTS)' $(if $(WEIR_SUITES),WEIR_SUITES='$(abspath $(WEIR_SUITES))') test/long/run $(PARTS)
 
 sim: ## 2,000 seeds of a whole cluster in one goroutine; seeds of the power-cut and scenario runs beyond the fixed ones
 	WEIR_SEEDS=2000 $(GO) test -count=1 -timeout 60m -run 'TestSeeds$$' -v ./internal/sim

@@ -25,7 +25,7 @@ func TestContinuesAfterAFailureAndResumes(t *testing.T) {
 	dir := t.TempDir()
 	run := func(name string, args ...string) (string, error) {
 		cmd := exec.Command(name, args...)
-		cmd.Dir, cmd.Env = dir, []string{"PATH=" + os.Getenv("PATH"), "HOME=" + dir}
+		cmd.Dir, cmd.Env = dir, []string{"PATH=" + os.Getenv("PATH"), "HOME=" + dir, "MAKEFLAGS=in"} // as after make -i -n
 		out, err := cmd.CombinedOutput()
 		return string(out), err
 	}
