@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -50,9 +51,9 @@ func reference(t *testing.T, suite string) []string {
 // suiteTime ends a script that hangs. The scripts have limits of their own, of about eight minutes a suite.
 const suiteTime = 20 * time.Minute
 
-// runScript runs a suite to its end and returns what it said of each test. Every process that it started is gone then.
-// The result is written as suites-LABEL.
-func runScript(t *testing.T, suite, label string, env ...string) map[string]outcome {
+// runScript runs a suite of the folder dir to its end and returns what it said of each test. Every process that it
+// started is gone then. The result is written as suites-LABEL.
+func runScript(t *testing.T, dir, suite, label string, env ...string) map[string]outcome {
 	t.Helper()
 	logs := cmp.Or(os.Getenv("WEIR_SUITES_LOGS"), filepath.Join("..", "out", "suites"))
 	if err := os.RemoveAll(filepath.Join(logs, label, suite)); err != nil { // an earlier run's results must not count
@@ -68,7 +69,7 @@ func runScript(t *testing.T, suite, label string, env ...string) map[string]outc
 	mark, tmp := "WEIR_SUITE_RUN="+t.TempDir(), t.TempDir()
 	ctx, cancel := context.WithTimeout(t.Context(), suiteTime)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, filepath.Join(folder(t), suite+".sh"))
+	cmd := exec.CommandContext(ctx, filepath.Join(dir, suite+".sh"))
 	cmd.Env = append(os.Environ(), append(env, "KEEP_LOG="+logs, "TMPDIR="+tmp, mark)...)
 	cmd.WaitDelay = 10 * time.Second
 	start := time.Now()
@@ -144,7 +145,7 @@ func TestFranzGo(t *testing.T) {
 		t.Run(fmt.Sprintf("nodes=%d", n), func(t *testing.T) {
 			seeds := nodes(t, n)
 			for range 2 {
-				judge(t, suite, ref, runScript(t, suite, fmt.Sprintf("%s-%d", suite, n), "BOOTSTRAP="+seeds))
+				judge(t, suite, ref, runScript(t, folder(t), suite, fmt.Sprintf("%s-%d", suite, n), "BOOTSTRAP="+seeds))
 			}
 		})
 	}
@@ -177,7 +178,41 @@ func TestKafka(t *testing.T) {
 	for _, name := range []string{"requests", "clients", "reassign", "tools", "quorum", "share", "streams"} {
 		suite := "kafka-it-" + name
 		t.Run(suite, func(t *testing.T) {
-			judge(t, suite, reference(t, suite), runScript(t, suite, suite, "KAFKA_SERVER_START="+binary+" server"))
+			ref, results := reference(t, suite), map[string]outcome{}
+			for i, names := range slices.Collect(slices.Chunk(ref, testsPerRun)) {
+				label := fmt.Sprintf("%s-%d", suite, i+1)
+				for name, how := range runScript(t, selectTests(t, suite, names), suite, label, "KAFKA_SERVER_START="+binary+" server") {
+					if results[name] != failed { // the cases of one method can be in two runs
+						results[name] = how
+					}
+				}
+			}
+			judge(t, suite, ref, results)
 		})
 	}
+}
+
+// testsPerRun keeps a run within its script's total time limit on a slow machine. Each test still has its own limit.
+const testsPerRun = 20
+
+// selectTests returns a folder of links to the suites, in which the list of one suite has only the given names.
+func selectTests(t *testing.T, suite string, names []string) string {
+	t.Helper()
+	from, dir, list := folder(t), t.TempDir(), suite+".pass"
+	entries, err := os.ReadDir(from)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, entry := range entries {
+		if entry.Name() == list {
+			continue
+		}
+		if err := os.Symlink(filepath.Join(from, entry.Name()), filepath.Join(dir, entry.Name())); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := os.WriteFile(filepath.Join(dir, list), []byte(strings.Join(names, "\n")+"\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return dir
 }
