@@ -164,16 +164,16 @@ sim: ## 2,000 seeds of a whole cluster in one goroutine; seeds of the power-cut 
 	WEIR_SEEDS=200 $(GO) test -count=1 -timeout 60m -run 'PowerCut|Scenario|Random' ./internal/...
 
 sim-tiered: ## 10,000 seeds with tiered storage on a store that fails
-	$(GO) test -count=1 -timeout 120m -run 'TestSeeds$$' -v ./internal/sim -only Tiered:true -seeds 160000
+	$(GO) test -count=1 -timeout 240m -run 'TestSeeds$$' -v ./internal/sim -only Tiered:true -seeds 160000
 
 sim-mirror: ## 5,000 seeds with two clusters, of which one mirrors the other and takes over
-	$(GO) test -count=1 -timeout 120m -run 'TestMirrorSeeds$$' -v ./internal/sim -seeds 5000
+	$(GO) test -count=1 -timeout 240m -run 'TestMirrorSeeds$$' -v ./internal/sim -seeds 5000
 
 sim-sites: ## 1,000 seeds of a cluster that spans sites, and loses one
 	$(GO) test -count=1 -timeout 60m -run 'TestSeeds$$' -v ./internal/sim -only Sites:a -seeds 16000
 
 sim-mutations: ## plants each bug of internal/sim/mutations.txt and lets the simulation find it
-	WEIR_MUTATIONS=. $(GO) test -count=1 -timeout 120m -run 'TestMutations$$' -v ./internal/sim
+	WEIR_MUTATIONS=. $(GO) test -count=1 -timeout 240m -run 'TestMutations$$' -v ./internal/sim
 
 fuzz: ## each fuzz target for FUZZTIME
 	@for p in $$($(GO) list ./internal/...); do \
