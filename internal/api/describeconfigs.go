@@ -70,7 +70,7 @@ func (h *DescribeConfigs) Handle(_ context.Context, c *Call, r kmsg.Request) wir
 		const filteredKeyCost = 32
 		filtered := int64(len(entries) - len(row.Configs))
 		row.Configs = append(row.Configs, mirrorState(img, req, q)...)
-		if err := c.Conn.Reserve(wire.PrepareResponse(&row) + filtered*filteredKeyCost); err != nil {
+		if err := c.Conn.Reserve(wire.PrepareResponse(&row).Total() + filtered*filteredKeyCost); err != nil {
 			return refuseConfigs(req, err)
 		}
 		res.Resources = append(res.Resources, row)

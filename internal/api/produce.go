@@ -369,7 +369,7 @@ func (d *produced) fail(rp *kmsg.ProduceResponseTopicPartition, err error) {
 			er.RelativeOffset, er.ErrorMessage = e.Index, &e.Message
 			rp.ErrorRecords = append(rp.ErrorRecords, er)
 		}
-		if d.c.Conn.Reserve(wire.PrepareResponse(rp)) != nil {
+		if d.c.Conn.Reserve(wire.PrepareResponse(rp).Total()) != nil {
 			rp.ErrorMessage, rp.ErrorRecords = nil, nil // no memory for details: the code must do
 		}
 	}

@@ -4,7 +4,7 @@ import "weir/internal/protocol/wire"
 
 // reserveRow charges a row of the response, given as a pointer, to the memory budget. Handlers call it for rows whose size
 // depends on the node's state, since a short request can ask for a large row many times.
-func (c *Call) reserveRow(row any) error { return c.Conn.Reserve(wire.PrepareResponse(row)) }
+func (c *Call) reserveRow(row any) error { return c.Conn.Reserve(wire.PrepareResponse(row).Total()) }
 
 // listingReserve is charged in advance for a response that lists the node's state in one step. It limits how many of those are
 // built while earlier ones wait for memory.

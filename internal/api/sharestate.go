@@ -56,6 +56,9 @@ func (n *Node) shareStateHandlers() []Handler {
 // maxShareKeyBytes bounds the group id's length times the rows of one request: the key of every row repeats the id.
 const maxShareKeyBytes = 16 << 20
 
+// shareRowCost is the memory that a row takes beyond the charge for every entry: it is a write of its own, with a timer and a result.
+const shareRowCost = 600
+
 // shareStateAPI is the handler of all five APIs.
 type shareStateAPI struct {
 	key         kmsg.Key
@@ -66,7 +69,7 @@ type shareStateAPI struct {
 func (h *shareStateAPI) Key() kmsg.Key { return h.key }
 
 // Handle runs each row of the request on its own. As in Apache Kafka, a malformed request gets a response without rows.
-func (h *shareStateAPI) Handle(ctx context.Context, _ *Call, req kmsg.Request) wire.Response {
+func (h *shareStateAPI) Handle(ctx context.Context, c *Call, req kmsg.Request) wire.Response {
 	reqs, wellFormed := sharestate.SplitRequest(req)
 	if !wellFormed {
 		return reply(req.ResponseKind())
@@ -75,6 +78,9 @@ func (h *shareStateAPI) Handle(ctx context.Context, _ *Call, req kmsg.Request) w
 		tooLarge := sharestate.Failure(kerr.InvalidRequest)
 		tooLarge.Message = fmt.Sprintf("The keys of the request take %d bytes; the limit is %d.", size, maxShareKeyBytes)
 		return reply(shareStateResponse(req, reqs, func(int) sharestate.Result { return tooLarge }))
+	}
+	if err := c.Conn.Reserve(int64(len(reqs)) * shareRowCost); err != nil {
+		return wire.Fail{Err: err}
 	}
 	results := h.coordinator.Serve(ctx, reqs)
 	return reply(shareStateResponse(req, reqs, func(i int) sharestate.Result { return results[i] }))
@@ -91,7 +97,7 @@ func (*shareStateAPI) rule() rule {
 // shareStateResponse has one row for each share partition. For one that is named twice it reports the first error,
 // where Apache Kafka reports the last result: a write that failed must not look stored.
 func shareStateResponse(req kmsg.Request, reqs []sharestate.Request, result func(i int) sharestate.Result) kmsg.Response {
-	var rows []sharestate.Row
+	rows := make([]sharestate.Row, 0, len(reqs))
 	index := map[sharestate.Key]int{}
 	for i := range reqs {
 		k := reqs[i].Key

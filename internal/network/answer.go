@@ -2,6 +2,7 @@ package network
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -38,7 +39,7 @@ func (c *Conn) complete(a answer, resp wire.Response) error {
 
 // chargeResponse takes the memory of a response, as far as its handler has not reserved it, before it is encoded.
 func (c *Conn) chargeResponse(a *answer, resp wire.Response) error {
-	var size int64
+	var size, encoded int64
 	switch r := resp.(type) {
 	case wire.Message:
 		// The charge for its entries covers the response to a Produce. Waiting here could deadlock: the requests that follow it
@@ -46,7 +47,8 @@ func (c *Conn) chargeResponse(a *answer, resp wire.Response) error {
 		if a.header.Key == produceKey {
 			return nil
 		}
-		size = wire.PrepareResponse(r.Response)
+		footprint := wire.PrepareResponse(r.Response)
+		size, encoded = footprint.Total(), footprint.Encoded
 	case wire.RegionResponse:
 		size = r.HeapSize()
 	default:
@@ -54,6 +56,9 @@ func (c *Conn) chargeResponse(a *answer, resp wire.Response) error {
 	}
 	if err := c.chargeWork(c.life, &a.frame.charge, size); err != nil {
 		return &failure{a.header, err}
+	}
+	if encoded > keepOut { // a buffer that grows in steps allocates five times its final size
+		c.out = slices.Grow(c.out, int(encoded))
 	}
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/protocol/batch"
 	"weir/internal/protocol/wire"
 	"weir/test/testnode"
 )
@@ -184,6 +185,25 @@ func TestOversizedResponsesAreRefused(t *testing.T) {
 	call[*kmsg.OffsetCommitResponse](t, n.Addr, commitRequest("g", strings.Repeat("m", 4096), 1))
 	wantRefused(t, n, &kmsg.OffsetFetchRequest{Version: 5, Group: "g", Topics: list(
 		kmsg.OffsetFetchRequestTopic{Topic: "t", Partitions: make([]int32, 100_000)},
+	)}, "response too large")
+}
+
+// Both requests would fit the limit if only the fields of their responses counted. Each would take twice as much memory.
+func TestEncodingsAndWritesCountAsMemory(t *testing.T) {
+	n := startWithTopic(t, nil)
+	for id := range int64(33) {
+		o := batch.NewOptions()
+		o.ProducerID, o.ProducerEpoch, o.BaseSequence = id, 0, 0
+		b := batch.NewBuilder(o)
+		b.Append(time.Now().UnixMilli(), nil, nil, nil)
+		must(t, n.produce("t", b.Build()))
+	}
+	wantRefused(t, n, &kmsg.DescribeProducersRequest{Topics: list(
+		kmsg.DescribeProducersRequestTopic{Topic: "t", Partitions: make([]int32, 110_000)},
+	)}, "response too large")
+	rows := make([]kmsg.InitializeShareGroupStateRequestTopicPartition, 400_000)
+	wantRefused(t, n, &kmsg.InitializeShareGroupStateRequest{GroupID: "g", Topics: list(
+		kmsg.InitializeShareGroupStateRequestTopic{Partitions: rows},
 	)}, "response too large")
 }
 

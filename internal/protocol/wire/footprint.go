@@ -5,40 +5,66 @@ import (
 	"strings"
 )
 
-// PrepareResponse makes a response, or a part of one, safe to encode and estimates the memory that it takes together with
-// its encoding. part is a pointer. Error messages that quote the request can outgrow a string; they are shortened.
-func PrepareResponse(part any) (footprint int64) { return prepare(reflect.ValueOf(part)) }
+// maxPrefix is the size of the longest length prefix.
+const maxPrefix = 5
 
-// prepare returns the footprint of what v refers to, without v itself.
-func prepare(v reflect.Value) (n int64) {
+// Footprint is the memory that a response takes while it is written.
+type Footprint struct {
+	Decoded int64 // its structs, arrays and strings
+	Encoded int64 // at least the size of its encoding, in any version
+}
+
+// Total returns the sum of both parts.
+func (f Footprint) Total() int64 { return f.Decoded + f.Encoded }
+
+// PrepareResponse makes a response, or a part of one, safe to encode and estimates its footprint. part is a pointer.
+// Error messages that quote the request can outgrow a string; they are shortened.
+func PrepareResponse(part any) (f Footprint) {
+	f.prepare(reflect.ValueOf(part))
+	return f
+}
+
+// prepare adds the encoding of v, and the memory that v refers to.
+func (f *Footprint) prepare(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.String:
-		return 2 * int64(v.Len())
+		f.Decoded += int64(v.Len())
+		f.Encoded += int64(v.Len()) + maxPrefix
 	case reflect.Pointer:
-		if !v.IsNil() {
-			return int64(v.Elem().Type().Size()) + prepare(v.Elem())
+		if v.IsNil() {
+			f.Encoded += maxPrefix
+			return
 		}
+		f.Decoded += int64(v.Elem().Type().Size())
+		f.prepare(v.Elem())
 	case reflect.Slice:
 		elem := v.Type().Elem()
-		n = int64(v.Len()) * int64(elem.Size())
+		// An append leaves up to as much unused as it has filled. More capacity than that belongs to an array that slices share.
+		f.Decoded += int64(min(v.Cap(), 2*v.Len())) * int64(elem.Size())
+		f.Encoded += maxPrefix
 		if k := elem.Kind(); k != reflect.Struct && k != reflect.String {
-			return 2 * n
+			f.Encoded += int64(v.Len()) * int64(elem.Size())
+			return
 		}
 		for i := range v.Len() {
-			n += prepare(v.Index(i))
+			f.prepare(v.Index(i))
 		}
 	case reflect.Struct:
 		for i := range v.NumField() {
-			f := v.Field(i)
-			size := prepare(f)
-			if size > 2*MaxString && f.Kind() == reflect.Pointer && v.Type().Field(i).Name == "ErrorMessage" {
-				f.Set(reflect.ValueOf(new(shorten(f.Elem().String()))))
-				size = prepare(f)
+			field := v.Field(i)
+			if isLongString(field) && v.Type().Field(i).Name == "ErrorMessage" {
+				field.Set(reflect.ValueOf(new(shorten(field.Elem().String()))))
 			}
-			n += size
+			f.prepare(field)
 		}
+	default:
+		f.Encoded += int64(v.Type().Size())
 	}
-	return n
+}
+
+// isLongString reports whether v points to a string that is too long to encode.
+func isLongString(v reflect.Value) bool {
+	return v.Kind() == reflect.Pointer && v.Elem().Kind() == reflect.String && v.Elem().Len() > MaxString
 }
 
 // shorten keeps both ends of a long message: the reason may come before the quoted text or after it.
