@@ -13,6 +13,7 @@ import (
 	"weir/internal/base/vfs/memfs"
 	"weir/internal/metadata/metalog"
 	"weir/internal/protocol/batch"
+	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
 )
@@ -222,6 +223,22 @@ func (l *ledger) unblockElection() {
 			for _, v := range n.volumes {
 				w.must(n.disk.RemoveAll(path.Join(v.path, l.t.name)))
 			}
+		}
+	}
+}
+
+// restartRefilling does what the manual leaves to an operator: an election waits for a replica that was being fetched again, until
+// its broker is restarted.
+func (l *ledger) restartRefilling() {
+	w, p := l.w, l.t.newest
+	if p.Leader >= 0 || len(p.ISR)+len(p.ELR) > 0 || l.restarted {
+		return
+	}
+	for _, n := range w.nodes {
+		if r := l.replicaOn(n); r != nil && p.Directory(n.id) == uuid.DirLost && r.Log().LogEnd() < l.end() {
+			n.logger.Info("- operator restarts a replica that was being fetched again", "partition", l.t.name)
+			l.restarted = true
+			n.shutDown()
 		}
 	}
 }

@@ -113,6 +113,12 @@ func (l *ledger) observe(n *node) {
 		l.highestStart = max(l.highestStart, log.LogStart())
 		l.mayStart = max(l.mayStart, min(l.highestStart, l.forkedAt))
 	}
+	if log := n.logOf(l.t); log != nil && l.remote != nil { // also while the partition waits for an election
+		l.allowDropping(n)
+		if start := log.LogStart(); log.DurableLogStart() < start {
+			l.unstoredStart = max(l.unstoredStart, start)
+		}
+	}
 	if w.side != nil {
 		l.observeMirroring(n)
 	}
@@ -142,7 +148,6 @@ func (l *ledger) observe(n *node) {
 	}
 	if l.remote != nil {
 		l.countTierChanges(n, o)
-		l.allowDropping(n)
 	}
 	justified := !o.Settled || l.justify(n, log)
 	joined := !notes.inSync

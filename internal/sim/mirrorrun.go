@@ -13,7 +13,6 @@ import (
 
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/mirror"
-	"weir/internal/protocol/uuid"
 )
 
 // side is what a cluster has in a run with two. The first begins as the source, and the second mirrors it.
@@ -270,22 +269,6 @@ func (l *ledger) removeDamagedLogs() {
 			for _, v := range n.volumes {
 				w.must(n.disk.RemoveAll(path.Join(v.path, l.t.name)))
 			}
-		}
-	}
-}
-
-// restartRefilling does what the manual leaves to an operator: an election waits for a replica that was being fetched again, until
-// its broker is restarted.
-func (l *ledger) restartRefilling() {
-	w, p := l.w, l.t.newest
-	if !w.set.Mirrored || p.Leader >= 0 || len(p.ISR)+len(p.ELR) > 0 || l.restarted {
-		return
-	}
-	for _, n := range w.nodes {
-		if r := l.replicaOn(n); r != nil && p.Directory(n.id) == uuid.DirLost && r.Log().LogEnd() < l.end() {
-			n.logger.Info("- operator restarts a replica that was being fetched again", "partition", l.t.name)
-			l.restarted = true
-			n.shutDown()
 		}
 	}
 }

@@ -234,6 +234,7 @@ func (w *World) awaitProgress(check func() error) {
 					l.deposeDamagedLeader()
 					l.removeDamagedLogs()
 					l.restartRefilling()
+					l.repeatDeletion()
 				}
 			}
 		}

@@ -191,7 +191,24 @@ func (l *ledger) deleteSome() {
 	if to < 0 || l.kind == compactTopic || l.kind == compactTxnTopic || l.kind.internal() || l.isMirror() {
 		return
 	}
-	before := max(m.end()-int64(w.random().IntN(20)), 0)
+	l.deleteBefore(to, max(m.end()-int64(w.random().IntN(20)), 0))
+}
+
+// repeatDeletion does what the manual leaves to an operator after a full disk and a crash have undone a part of a deletion.
+func (l *ledger) repeatDeletion() {
+	before := min(l.unstoredStart, l.mayStart)
+	remembers := func(n *node) bool { // the leader must take the start from such a replica by itself
+		r := l.inSync(n)
+		return r != nil && r.Log().LogStart() >= before
+	}
+	if to, _ := l.w.leaderOf(l.t.id); to >= 0 && !l.isMirror() && !slices.ContainsFunc(l.w.nodes, remembers) && before > 0 {
+		l.deleteBefore(to, before)
+	}
+}
+
+// deleteBefore sends a DeleteRecords request to a broker.
+func (l *ledger) deleteBefore(to int32, before int64) {
+	w := l.w
 	req := kmsg.NewPtrDeleteRecordsRequest()
 	req.Version, req.TimeoutMillis = req.MaxVersion(), 2*patientMs
 	req.Topics = []kmsg.DeleteRecordsRequestTopic{{Topic: l.t.topic, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{
@@ -201,7 +218,7 @@ func (l *ledger) deleteSome() {
 	w.logger.Info("- deleting", "partition", l.t.name, "before", before, "leader", to)
 	w.ask(laneKey{-2, to, deleteKind}, func(dst *node, reply func(any)) {
 		dst.tasks.Go(func() {
-			m = l.model // an unclean election may have replaced it
+			m := l.model // an unclean election may have replaced it since the request was sent
 			m.mayStart = max(m.mayStart, min(before, m.end()))
 			current := l.replicaOn(dst) != nil && l.t.cut >= l.t.unclean
 			res := dst.handle(req).(*kmsg.DeleteRecordsResponse)
