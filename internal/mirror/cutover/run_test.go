@@ -272,6 +272,43 @@ func TestNoSuccessOnAnOldView(t *testing.T) {
 	}
 }
 
+func TestNoGivingUpOnAnOldView(t *testing.T) {
+	for _, goal := range []Goal{Promote, Failover} {
+		inBubble(t, string(goal), func(t *testing.T, m *model) {
+			m.set(m.topic("a").Next(mirror.Draining))
+			c := &behindOnce{model: m, old: m.state}
+			m.set(m.topic("a").Next(mirror.Mirroring)) // a cancellation that one broker has not seen yet
+			if _, err := Run(t.Context(), c, Options{Goal: goal, Link: "dr", Clock: clock.System{}, Interval: time.Second}); err != nil {
+				t.Fatal(err)
+			}
+			if got := m.topic("a").State; got != mirror.Ended {
+				t.Errorf("a is %s", got)
+			}
+		})
+	}
+}
+
+// behindOnce shows an old state in its first read, and refuses a write of the topic that has changed since.
+type behindOnce struct {
+	*model
+	old   mirror.Set
+	reads int
+}
+
+func (b *behindOnce) Read(ctx context.Context) (*survey.View, error) {
+	if b.reads++; b.reads > 1 {
+		return b.model.Read(ctx)
+	}
+	return (&model{state: b.old}).Read(ctx)
+}
+
+func (b *behindOnce) Write(ctx context.Context, edits []mirror.Edit) error {
+	if b.reads == 1 && b.state.With(edits...).Topic(idOf("a")) != b.topic("a") {
+		return kerr.InvalidUpdateVersion
+	}
+	return b.model.Write(ctx, edits)
+}
+
 func TestSomeTopicsLeaveTheLinkOpen(t *testing.T) {
 	inBubble(t, "", func(t *testing.T, m *model) {
 		if _, err := m.run(t.Context(), Options{Goal: Promote, Selects: func(name string) bool { return name == "a" }}); err != nil {

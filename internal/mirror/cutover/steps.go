@@ -195,8 +195,20 @@ func (p *planner) confirmView(s *step, v *survey.View, topics []survey.Topic) {
 	}
 }
 
+// confirmEarlierWork keeps a run from continuing, or giving up on, another command's work that only a broker that is behind still
+// shows. Until the run has seen a write of its own, the step is that of confirmView.
+func (p *planner) confirmEarlierWork(s *step, v *survey.View, topics []survey.Topic) {
+	if p.Goal != Reverse && len(p.stored) == 0 &&
+		slices.ContainsFunc(topics, func(t survey.Topic) bool { return t.Mirror.State != mirror.Mirroring }) {
+		p.confirmView(s, v, topics)
+	}
+}
+
 func (p *planner) decide(v *survey.View, now time.Time) (s step) {
 	topics := p.selectTopics(v)
+	if p.confirmEarlierWork(&s, v, topics); !s.isEmpty() {
+		return s
+	}
 	switch p.Goal {
 	case Promote:
 		p.promote(&s, v, p.collectUnfinished(&s, topics), now)
