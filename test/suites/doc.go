@@ -6,7 +6,8 @@
 // here, and a test that passes and is not listed is reported. WEIR_SUITES_ADD=1 writes such names into the list (after
 // a look: only what passes reliably belongs there, and only what passes on Apache Kafka is ever added).
 //
-// A run takes about an hour and writes test/out/suites-NAME.json. Some tests depend on timing, so it needs a quiet machine.
+// A run takes about an hour and writes test/out/suites-NAME-N.json, one file for each run of a script.
+// Some tests depend on timing, so it needs a quiet machine.
 //
 // Environment:
 // WEIR_SUITES_LOGS (the folder for logs and results; test/out/suites otherwise), SUITES_HOME (where the scripts keep what
