@@ -72,6 +72,7 @@ func Run(ctx context.Context, c Cluster, o Options) (Report, error) {
 		if refusals++; !survey.IsFinal(err) || errors.Is(err, kerr.InvalidUpdateVersion) {
 			refusals = 0
 		}
+		p.refused = p.refused || refusals > 0
 		if refusals >= maxRefusals || errors.Is(err, kerr.ClusterAuthorizationFailed) {
 			return report, err
 		}

@@ -309,6 +309,27 @@ func (b *behindOnce) Write(ctx context.Context, edits []mirror.Edit) error {
 	return b.model.Write(ctx, edits)
 }
 
+// fixedLink refuses every change of the link, as the controller does if the link's stored source is damaged.
+type fixedLink struct{ *model }
+
+func (f fixedLink) Write(ctx context.Context, edits []mirror.Edit) error {
+	if f.state.With(edits...).Link("dr").Counter != f.state.Link("dr").Counter {
+		return &survey.Refusal{Code: kerr.InvalidConfig.Code}
+	}
+	return f.model.Write(ctx, edits)
+}
+
+func TestFailoverOfSomeTopicsNeedsNoChangeOfTheLink(t *testing.T) {
+	inBubble(t, "draining", func(t *testing.T, m *model) {
+		m.set(m.topic("a").Next(mirror.Draining))
+		o := Options{Goal: Failover, Link: "dr", Clock: clock.System{}, Interval: time.Second, Selects: func(name string) bool { return name == "a" }}
+		if _, err := Run(t.Context(), fixedLink{m}, o); err != nil {
+			t.Fatal(err)
+		}
+		m.wantHistory("a", "stopping aborting ended")
+	})
+}
+
 func TestSomeTopicsLeaveTheLinkOpen(t *testing.T) {
 	inBubble(t, "", func(t *testing.T, m *model) {
 		if _, err := m.run(t.Context(), Options{Goal: Promote, Selects: func(name string) bool { return name == "a" }}); err != nil {

@@ -135,6 +135,7 @@ type planner struct {
 	// stored are the counters that the run has written. A view that has them is not older than the run.
 	stored     map[uuid.UUID]int64
 	storedLink int64
+	refused    bool // the cluster has refused a request for a lasting reason
 }
 
 // growth is since when a topic has had no new records.
@@ -196,9 +197,10 @@ func (p *planner) confirmView(s *step, v *survey.View, topics []survey.Topic) {
 }
 
 // confirmEarlierWork keeps a run from continuing, or giving up on, another command's work that only a broker that is behind still
-// shows. Until the run has seen a write of its own, the step is that of confirmView.
+// shows. Until the run has seen a write of its own, the step is that of confirmView. A link that cannot be written must not
+// hold up a failover of its topics, so a refusal ends the attempt.
 func (p *planner) confirmEarlierWork(s *step, v *survey.View, topics []survey.Topic) {
-	if p.Goal != Reverse && len(p.stored) == 0 &&
+	if p.Goal != Reverse && len(p.stored) == 0 && !p.refused &&
 		slices.ContainsFunc(topics, func(t survey.Topic) bool { return t.Mirror.State != mirror.Mirroring }) {
 		p.confirmView(s, v, topics)
 	}
