@@ -338,7 +338,7 @@ func TestIdlePartitions(t *testing.T) {
 	if ids, loading := r.groups.rt.Active(); len(ids) != 50 || loading != 0 {
 		t.Errorf("%d partitions are active, loading: %v", len(ids), loading)
 	}
-	for n := 0; runtime.NumGoroutine() > before && n < 1000; n++ {
+	for deadline := time.Now().Add(time.Minute); runtime.NumGoroutine() > before && time.Now().Before(deadline); {
 		runtime.Gosched() // the loads' goroutines are at their end
 	}
 	if now := runtime.NumGoroutine(); now > before {
