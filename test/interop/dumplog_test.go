@@ -34,7 +34,10 @@ func dump(t *testing.T, n *testnode.Node, w *world) int {
 					data = append(data, path)
 				}
 			case ".index", ".timeindex":
-				data, sanity = append(data, path), append(sanity, path)
+				// Apache Kafka 4.4 leaves its metadata log's indexes preallocated even in a clean stop, and its own tool refuses them.
+				if !inMeta || n.System() == testnode.Ours {
+					data, sanity = append(data, path), append(sanity, path)
+				}
 			case ".snapshot", ".txnindex":
 				data = append(data, path)
 			}
