@@ -23,6 +23,7 @@ func consumerCases() []testCase {
 		{name: "K26-repeated-heartbeats", run: consumerEpochs},
 		{name: "consumer-static", run: consumerStatic},
 		{name: "consumer-regex", run: consumerRegex},
+		{name: "consumer-regex-internal", run: subscribeToInternalTopic},
 		{name: "consumer-offsets", run: consumerOffsets},
 		{name: "consumer-assignors", run: consumerAssignors, differs: "uniform also balances along a chain of members"},
 		{name: "consumer-upgrade", run: consumerUpgrade},
@@ -325,6 +326,16 @@ func consumerRegex(s *session) {
 	}
 	s.described("all have left", 1, g)
 	s.hiding("batch").groupRecords(s.partitionOf(g), g) // Kafka may put two writes into one
+}
+
+// subscribeToInternalTopic shows that the coordinator does not keep internal topics from a pattern.
+func subscribeToInternalTopic(s *session) {
+	g := s.consumerGroup("g")
+	s.beats("join", withPattern(entering(g, "a"), "__consumer_offsets"), 1)
+	s.eventually("the pattern is resolved", func() bool { return s.groupEpoch(g) == 2 })
+	s.beats("the member gets the partitions", beat(g, "a", 1), 1)
+	s.described("the assignment names the topic", 1, g)
+	s.ask(beat(g, "a", -1), 1)
 }
 
 // groupEpoch is the group epoch of a consumer group.
