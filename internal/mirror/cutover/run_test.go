@@ -245,21 +245,29 @@ func TestPromoteReportsWhatTheSourceGotAfterTheCut(t *testing.T) {
 // lagging shows an old state for its first reads.
 type lagging struct {
 	*model
-	old   mirror.Set
-	reads int
+	old      mirror.Set
+	oldReads int
 }
 
 func (l *lagging) Read(ctx context.Context) (*survey.View, error) {
-	if l.reads++; l.reads > 3 {
+	if l.oldReads--; l.oldReads < 0 {
 		return l.model.Read(ctx)
 	}
 	return (&model{state: l.old}).Read(ctx)
 }
 
+// Write refuses a topic's change that was made from the old state.
+func (l *lagging) Write(ctx context.Context, edits []mirror.Edit) error {
+	if next := l.state.With(edits...).Topic(idOf("a")); next != l.topic("a") && next.Counter <= l.topic("a").Counter {
+		return kerr.InvalidUpdateVersion
+	}
+	return l.model.Write(ctx, edits)
+}
+
 func TestNoSuccessOnAnOldView(t *testing.T) {
 	for _, hasLink := range []bool{false, true} {
 		inBubble(t, fmt.Sprint(hasLink), func(t *testing.T, m *model) {
-			c := &lagging{model: m}
+			c := &lagging{model: m, oldReads: 3}
 			if hasLink {
 				c.old = m.state
 			}
@@ -276,7 +284,7 @@ func TestNoGivingUpOnAnOldView(t *testing.T) {
 	for _, goal := range []Goal{Promote, Failover} {
 		inBubble(t, string(goal), func(t *testing.T, m *model) {
 			m.set(m.topic("a").Next(mirror.Draining))
-			c := &behindOnce{model: m, old: m.state}
+			c := &lagging{model: m, old: m.state, oldReads: 1}
 			m.set(m.topic("a").Next(mirror.Mirroring)) // a cancellation that one broker has not seen yet
 			if _, err := Run(t.Context(), c, Options{Goal: goal, Link: "dr", Clock: clock.System{}, Interval: time.Second}); err != nil {
 				t.Fatal(err)
@@ -286,27 +294,6 @@ func TestNoGivingUpOnAnOldView(t *testing.T) {
 			}
 		})
 	}
-}
-
-// behindOnce shows an old state in its first read, and refuses a write of the topic that has changed since.
-type behindOnce struct {
-	*model
-	old   mirror.Set
-	reads int
-}
-
-func (b *behindOnce) Read(ctx context.Context) (*survey.View, error) {
-	if b.reads++; b.reads > 1 {
-		return b.model.Read(ctx)
-	}
-	return (&model{state: b.old}).Read(ctx)
-}
-
-func (b *behindOnce) Write(ctx context.Context, edits []mirror.Edit) error {
-	if b.reads == 1 && b.state.With(edits...).Topic(idOf("a")) != b.topic("a") {
-		return kerr.InvalidUpdateVersion
-	}
-	return b.model.Write(ctx, edits)
 }
 
 // fixedLink refuses every change of the link, as the controller does if the link's stored source is damaged.
