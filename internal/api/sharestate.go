@@ -56,7 +56,7 @@ func (n *Node) shareStateHandlers() []Handler {
 // maxShareKeyBytes bounds the group id's length times the rows of one request: the key of every row repeats the id.
 const maxShareKeyBytes = 16 << 20
 
-// shareRowCost is the memory that a row takes beyond the charge for every entry: it is a write of its own, with a timer and a result.
+// shareRowCost is the memory that a row takes beyond the charge for every entry: it is an operation of its own, with a timer and a result.
 const shareRowCost = 600
 
 // shareStateAPI is the handler of all five APIs.

@@ -22,8 +22,9 @@ type answer struct {
 // complete writes the answer and gives back all memory of the request. The caller owns the socket's writing side. After
 // an error the connection must be cut, for a frame may have left in part.
 func (c *Conn) complete(a answer, resp wire.Response) error {
-	err := c.chargeResponse(&a, resp)
+	encoded, err := c.chargeResponse(&a, resp)
 	if err == nil {
+		c.growOutput(encoded)
 		c.progress.Add(1)
 		c.transfers.Add(1)
 		err = c.write(a.header, resp)
@@ -38,29 +39,27 @@ func (c *Conn) complete(a answer, resp wire.Response) error {
 }
 
 // chargeResponse takes the memory of a response, as far as its handler has not reserved it, before it is encoded.
-func (c *Conn) chargeResponse(a *answer, resp wire.Response) error {
-	var size, encoded int64
+// It returns the estimated size of the encoding, or 0 if it made no estimate.
+func (c *Conn) chargeResponse(a *answer, resp wire.Response) (encoded int64, err error) {
+	var size int64
 	switch r := resp.(type) {
 	case wire.Message:
 		// The charge for its entries covers the response to a Produce. Waiting here could deadlock: the requests that follow it
 		// on the connection hold memory until it is written.
 		if a.header.Key == produceKey {
-			return nil
+			return 0, nil
 		}
 		footprint := wire.PrepareResponse(r.Response)
 		size, encoded = footprint.Total(), footprint.Encoded
 	case wire.RegionResponse:
 		size = r.HeapSize()
 	default:
-		return nil
+		return 0, nil
 	}
 	if err := c.chargeWork(c.life, &a.frame.charge, size); err != nil {
-		return &failure{a.header, err}
+		return 0, &failure{a.header, err}
 	}
-	if encoded > keepOut { // a buffer that grows in steps allocates five times its final size
-		c.out = slices.Grow(c.out, int(encoded))
-	}
-	return nil
+	return encoded, nil
 }
 
 func (c *Conn) write(h wire.Header, resp wire.Response) error {
@@ -124,6 +123,13 @@ func (c *Conn) Mute(millis int32) {
 
 // keepOut is the largest encoding buffer a connection keeps between answers.
 const keepOut = 64 << 10
+
+// growOutput makes room for a large response at once: a buffer that grows in steps allocates five times its final size.
+func (c *Conn) growOutput(size int64) {
+	if size > keepOut {
+		c.out = slices.Grow(c.out, int(size))
+	}
+}
 
 // writeMessage encodes a response and sends it, unless it may wait for the next one.
 func (c *Conn) writeMessage(h wire.Header, r kmsg.Response) error {

@@ -11,7 +11,7 @@ const maxPrefix = 5
 // Footprint is the memory that a response takes while it is written.
 type Footprint struct {
 	Decoded int64 // its structs, arrays and strings
-	Encoded int64 // at least the size of its encoding, in any version
+	Encoded int64 // at least the size of its fields in any version; the header and unknown tags are not counted
 }
 
 // Total returns the sum of both parts.
