@@ -108,15 +108,14 @@ func (l *ledger) inSync(n *node) *partition.Replica {
 // observe checks a node's replica.
 func (l *ledger) observe(n *node) {
 	w, notes, r := l.w, l.notes(n), l.replicaOn(n)
-	if log := n.logOf(l.t); log != nil && l.t.wild && log.Tiers().Settled {
-		// What retention deletes in a history that an unclean election discards stays deleted up to where the two diverge.
-		l.highestStart = max(l.highestStart, log.LogStart())
-		l.mayStart = max(l.mayStart, min(l.highestStart, l.forkedAt))
-	}
-	if log := n.logOf(l.t); log != nil && l.remote != nil { // also while the partition waits for an election
-		l.allowDropping(n)
-		if start := log.LogStart(); log.DurableLogStart() < start {
-			l.unstoredStart = max(l.unstoredStart, start)
+	if log := n.logOf(l.t); log != nil { // also while the partition waits for an election
+		if l.t.wild && log.Tiers().Settled {
+			// What retention deletes in a history that an unclean election discards stays deleted up to where the two diverge.
+			l.highestStart = max(l.highestStart, log.LogStart())
+			l.mayStart = max(l.mayStart, min(l.highestStart, l.forkedAt))
+		}
+		if l.remote != nil {
+			l.allowDropping(n)
 		}
 	}
 	if w.side != nil {
@@ -127,6 +126,9 @@ func (l *ledger) observe(n *node) {
 		return
 	}
 	s, log := r.Status(), r.Log()
+	if start := log.LogStart(); l.remote != nil && log.DurableLogStart() < start {
+		l.unstoredStart = max(l.unstoredStart, start)
+	}
 	if s.Leading {
 		w.check.leads(n, l.t, s.LeaderEpoch)
 		if l.t.cut < l.t.unclean {

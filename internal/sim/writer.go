@@ -201,7 +201,12 @@ func (l *ledger) repeatDeletion() {
 		r := l.inSync(n)
 		return r != nil && r.Log().LogStart() >= before
 	}
-	if to, _ := l.w.leaderOf(l.t.id); to >= 0 && !l.isMirror() && !slices.ContainsFunc(l.w.nodes, remembers) && before > 0 {
+	hasGap := func(n *node) bool {
+		r := l.inSync(n)
+		return r != nil && l.copiedFrom(r.Log().LogStart()) < r.Log().Tiers().LocalStart
+	}
+	to, _ := l.w.leaderOf(l.t.id)
+	if to >= 0 && before > 0 && !l.isMirror() && slices.ContainsFunc(l.w.nodes, hasGap) && !slices.ContainsFunc(l.w.nodes, remembers) {
 		l.deleteBefore(to, before)
 	}
 }
