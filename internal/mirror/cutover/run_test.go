@@ -256,8 +256,11 @@ func (l *lagging) Read(ctx context.Context) (*survey.View, error) {
 	return (&model{state: l.old}).Read(ctx)
 }
 
-// Write refuses a topic's change that was made from the old state.
+// Write refuses a change of the link or of topic a that was made from the old state.
 func (l *lagging) Write(ctx context.Context, edits []mirror.Edit) error {
+	if link := l.state.With(edits...).Link("dr"); link != l.state.Link("dr") && link.Counter <= l.state.Link("dr").Counter {
+		return kerr.InvalidUpdateVersion
+	}
 	if next := l.state.With(edits...).Topic(idOf("a")); next != l.topic("a") && next.Counter <= l.topic("a").Counter {
 		return kerr.InvalidUpdateVersion
 	}
@@ -296,6 +299,46 @@ func TestNoGivingUpOnAnOldView(t *testing.T) {
 	}
 }
 
+func TestPromotionDoesNotClaimAFailover(t *testing.T) {
+	for state, how := range map[mirror.State]mirror.Ending{mirror.Mirroring: "", mirror.Draining: mirror.Promote, mirror.Stopping: mirror.Failover} {
+		inBubble(t, string(state), func(t *testing.T, m *model) {
+			first := m.topic("a").Next(state)
+			first.How = how
+			m.set(first)
+			c := &lagging{model: m, old: m.state, oldReads: 1}
+			if _, err := m.run(t.Context(), Options{Goal: Failover}); err != nil { // between the promotion's first read and its first write
+				t.Fatal(err)
+			}
+			o := Options{Goal: Promote, Link: "dr", Clock: clock.System{}, Interval: time.Second, Selects: func(name string) bool { return name == "a" }}
+			if _, err := Run(t.Context(), c, o); !errors.Is(err, ErrBlocked) {
+				t.Errorf("the promotion returned %v", err)
+			}
+			if _, err := Run(t.Context(), c, o); err != nil {
+				t.Errorf("a promotion after the failover returned %v", err)
+			}
+		})
+	}
+}
+
+func TestPromotionIgnoresAFailoverBeforeAReversal(t *testing.T) {
+	inBubble(t, "", func(t *testing.T, m *model) {
+		if _, err := m.run(t.Context(), Options{Goal: Failover}); err != nil {
+			t.Fatal(err)
+		}
+		c := &lagging{model: m, old: m.state}
+		reversed := m.topic("a").Next(mirror.Mirroring)
+		reversed.How = ""
+		m.set(reversed)
+		m.written = func() { c.oldReads = 1 } // each change is followed by a read from a broker that missed the reversal
+		if _, err := Run(t.Context(), c, Options{Goal: Promote, Link: "dr", Clock: clock.System{}, Interval: time.Second}); err != nil {
+			t.Fatal(err)
+		}
+		if a := m.topic("a"); a.State != mirror.Ended || a.How != mirror.Promote {
+			t.Errorf("a is %+v", a)
+		}
+	})
+}
+
 // fixedLink refuses every change of the link, as the controller does if the link's stored source is damaged.
 type fixedLink struct{ *model }
 
@@ -314,6 +357,18 @@ func TestFailoverOfSomeTopicsNeedsNoChangeOfTheLink(t *testing.T) {
 			t.Fatal(err)
 		}
 		m.wantHistory("a", "stopping aborting ended")
+	})
+}
+
+func TestFailoverEndsTopicsIfTheLinkCannotBeClosed(t *testing.T) {
+	inBubble(t, "", func(t *testing.T, m *model) {
+		_, err := Run(t.Context(), fixedLink{m}, Options{Goal: Failover, Link: "dr", Clock: clock.System{}, Interval: time.Second})
+		if !errors.Is(err, kerr.InvalidConfig) {
+			t.Errorf("the failover returned %v, although the link is still open", err)
+		}
+		for _, name := range names {
+			m.wantHistory(name, "stopping aborting ended")
+		}
 	})
 }
 

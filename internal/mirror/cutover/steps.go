@@ -128,6 +128,7 @@ func (s *step) checkSynced(v *survey.View, t survey.Topic, work string) bool {
 type planner struct {
 	Options
 	begun   map[uuid.UUID]int64 // the highest counter at which each topic was on its way to the goal
+	active  map[uuid.UUID]int64 // the highest counter at which a view showed each topic as not ended
 	growth  map[uuid.UUID]growth
 	planned map[uuid.UUID]Reversal
 	// selected are the topics that Selects has chosen. A later view may lack their names.
@@ -147,7 +148,7 @@ type growth struct {
 func newPlanner(o Options) *planner {
 	p := &planner{
 		Options: o, begun: map[uuid.UUID]int64{}, growth: map[uuid.UUID]growth{}, planned: map[uuid.UUID]Reversal{},
-		selected: map[uuid.UUID]bool{}, stored: map[uuid.UUID]int64{},
+		selected: map[uuid.UUID]bool{}, stored: map[uuid.UUID]int64{}, active: map[uuid.UUID]int64{},
 	}
 	for _, r := range o.Plan {
 		if r.Refusal == "" {
@@ -208,6 +209,11 @@ func (p *planner) confirmEarlierWork(s *step, v *survey.View, topics []survey.To
 
 func (p *planner) decide(v *survey.View, now time.Time) (s step) {
 	topics := p.selectTopics(v)
+	for _, t := range topics {
+		if !t.Mirror.Writable() {
+			p.active[t.ID] = max(p.active[t.ID], t.Mirror.Counter)
+		}
+	}
 	if p.confirmEarlierWork(&s, v, topics); !s.isEmpty() {
 		return s
 	}
@@ -218,7 +224,9 @@ func (p *planner) decide(v *survey.View, now time.Time) (s step) {
 		for _, t := range p.collectUnfinished(&s, topics) {
 			failOver(&s, t)
 		}
-		p.closeLink(&s, v)
+		if !p.refused || s.isEmpty() { // a link that cannot be written must not hold up its topics
+			p.closeLink(&s, v)
+		}
 	case Cancel:
 		for _, t := range topics {
 			if t.Mirror.State == mirror.Draining || t.Mirror.State == mirror.Stopping {
@@ -242,8 +250,9 @@ func (p *planner) decide(v *survey.View, now time.Time) (s step) {
 func (p *planner) collectUnfinished(s *step, topics []survey.Topic) (open []survey.Topic) {
 	for _, t := range topics {
 		m, begun := t.Mirror, p.begun[t.ID]
+		seen := max(begun, p.active[t.ID]) // an end with a higher counter came during this run
 		switch {
-		case p.Goal == Promote && m.How == mirror.Failover && (m.State != mirror.Ended || 0 < begun && begun < m.Counter):
+		case p.Goal == Promote && m.How == mirror.Failover && (m.State != mirror.Ended || 0 < seen && seen < m.Counter):
 			s.giveUp(t, "a failover of it has begun")
 		case m.State == mirror.Ended:
 			p.begun[t.ID] = max(begun, m.Counter)
