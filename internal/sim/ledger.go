@@ -126,7 +126,7 @@ func (l *ledger) observe(n *node) {
 		return
 	}
 	s, log := r.Status(), r.Log()
-	if start := log.LogStart(); l.remote != nil && log.DurableLogStart() < start {
+	if start := log.LogStart(); l.remote != nil && log.DurableLogStart() < start { // not of a discarded history
 		l.unstoredStart = max(l.unstoredStart, start)
 	}
 	if s.Leading {

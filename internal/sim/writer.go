@@ -194,7 +194,8 @@ func (l *ledger) deleteSome() {
 	l.deleteBefore(to, max(m.end()-int64(w.random().IntN(20)), 0))
 }
 
-// repeatDeletion does what the manual leaves to an operator after a full disk and a crash have undone a part of a deletion.
+// repeatDeletion does what the manual leaves to an operator after a full disk and a crash have undone a part of a deletion
+// and left a gap.
 func (l *ledger) repeatDeletion() {
 	before := min(l.unstoredStart, l.mayStart)
 	remembers := func(n *node) bool { // the leader must take the start from such a replica by itself

@@ -12,7 +12,7 @@ import (
 	"weir/test/testnode"
 )
 
-// dump has kafka-dump-log read every file of a node that is down, and holds what it finds in the logs against what the
+// dump has kafka-dump-log read the files of a node that is down, and holds what it finds in the logs against what the
 // node had shown. It returns how many records the tool saw.
 func dump(t *testing.T, n *testnode.Node, w *world) int {
 	t.Helper()
@@ -34,7 +34,7 @@ func dump(t *testing.T, n *testnode.Node, w *world) int {
 					data = append(data, path)
 				}
 			case ".index", ".timeindex":
-				// Apache Kafka 4.4 leaves its metadata log's indexes preallocated even in a clean stop, and its own tool refuses them.
+				// Apache Kafka may leave its metadata log's indexes preallocated even in a clean stop, and its own tool refuses them.
 				if !inMeta || n.System() == testnode.Ours {
 					data, sanity = append(data, path), append(sanity, path)
 				}

@@ -328,7 +328,7 @@ func consumerRegex(s *session) {
 	s.hiding("batch").groupRecords(s.partitionOf(g), g) // Kafka may put two writes into one
 }
 
-// subscribeToInternalTopic shows that the coordinator does not keep internal topics from a pattern.
+// subscribeToInternalTopic shows that a pattern can match an internal topic.
 func subscribeToInternalTopic(s *session) {
 	g := s.consumerGroup("g")
 	s.beats("join", withPattern(entering(g, "a"), "__consumer_offsets"), 1)
