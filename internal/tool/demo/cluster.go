@@ -113,7 +113,11 @@ group.initial.rebalance.delay.ms=0
 	return nil
 }
 
-func (x *node) settings() string { return filepath.Join(x.dir, "server.properties") }
+const settingsFile = "server.properties"
+
+func (x *node) settings() string { return filepath.Join(x.dir, settingsFile) }
+
+func (x *node) log() string { return filepath.Join(x.dir, "log") }
 
 // bootstrap lists the addresses of all nodes.
 func (c *cluster) bootstrap() []string {
@@ -142,7 +146,7 @@ func (c *cluster) start(id int) error {
 	if x.process != nil {
 		return fmt.Errorf("node %d runs already", id)
 	}
-	log, err := os.OpenFile(filepath.Join(x.dir, "log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+	log, err := os.OpenFile(x.log(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@
 // newcomer sees a failover in the first minute.
 //
 //	cluster.go  the nodes, each a process of its own: weir server FILE
+//	startup.go  the checks of the directory, and of the nodes' start
 //	load.go     a producer and a consumer group, and what they see
 //	tiers.go    tiered storage
 //	view.go     the table
@@ -64,6 +65,11 @@ func Run(ctx context.Context, o Options) (err error) {
 	} else if o.Dir, err = filepath.Abs(o.Dir); err != nil {
 		return err
 	}
+	lock, err := claimDir(o.Dir, o.Nodes)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, lock.Close()) }()
 	c, err := newCluster(o.Exe, o.Dir, o.Nodes, o.Tiered)
 	if err != nil {
 		return err
@@ -92,7 +98,7 @@ func Run(ctx context.Context, o Options) (err error) {
 		l.close()
 	}()
 	fmt.Fprintf(o.Out, "Starting %d nodes in %s …\n", o.Nodes, o.Dir)
-	if err := l.prepare(ctx); err != nil {
+	if err := c.awaitStart(ctx, l.prepare); err != nil {
 		return fmt.Errorf("%w; the nodes' logs are %s/node-*/log", err, o.Dir)
 	}
 	go l.produce(ctx)
