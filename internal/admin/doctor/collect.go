@@ -58,7 +58,7 @@ func Collect(ctx context.Context, c *client.Client, o Options) (*Cluster, error)
 	read("disks", r.disks)
 	read("controllers", r.quorum)
 	if r.Quorum.Lost {
-		r.Unread = append(r.Unread, "partitions, settings, transactions and groups: without a quorum, what brokers know is out of date")
+		r.Unread = append(r.Unread, unreadWithoutQuorum)
 		return r.Cluster, ctx.Err()
 	}
 	read("silent brokers", r.watchSilent)
@@ -81,7 +81,29 @@ func Collect(ctx context.Context, c *client.Client, o Options) (*Cluster, error)
 	read("transactions", r.transactions)
 	r.groups(o.Quick, read)
 	read("open transactions", r.openTransactions)
+	read("controllers again", r.confirmQuorum)
 	return r.Cluster, ctx.Err()
+}
+
+const unreadWithoutQuorum = "partitions, settings, transactions and groups: without a quorum, what brokers know is out of date"
+
+// confirmQuorum notices a quorum that was lost during the examination, or just before it: a leader takes seconds to give up.
+func (r *reader) confirmQuorum(ctx context.Context) error {
+	living := r.Living()
+	if len(r.Quorum.Voters) == 0 || len(living) == 0 { // other findings say so
+		return nil
+	}
+	// On the old connection, a request that has timed out could still block this one, which would look like a lost quorum.
+	c, err := r.OpenAt(r.broker(living[0]).Address)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	later := &reader{c, &Cluster{}}
+	if err = later.quorum(ctx); later.Quorum.Lost {
+		r.Quorum, r.Unread = later.Quorum, append(r.Unread, unreadWithoutQuorum)
+	}
+	return err
 }
 
 // controllersOnly examines the quorum, which is all that a controller's listener describes.
