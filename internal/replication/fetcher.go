@@ -393,7 +393,7 @@ func (f *fetcher) do(a follower.Action) {
 		}
 	case follower.Truncate:
 		at, lost, err = p.replica.TruncateToLeader(a.LeaderEpoch, storage.EpochEnd{Epoch: a.Epoch, EndOffset: a.Offset}, a.LogStart)
-		if err == nil {
+		if err == nil && at.Offset < end {
 			f.m.o.Logger.Info("truncated to the leader's log", "partition", p.replica.String(), "leader", f.key.leader, "epoch", a.Epoch, "leader_log_end", a.Offset,
 				"from", at.Offset, "to", end-1)
 		}
