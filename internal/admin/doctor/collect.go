@@ -89,21 +89,36 @@ const unreadWithoutQuorum = "partitions, settings, transactions and groups: with
 
 // confirmQuorum notices a quorum that was lost during the examination, or just before it: a leader takes seconds to give up.
 func (r *reader) confirmQuorum(ctx context.Context) error {
-	living := r.Living()
-	if len(r.Quorum.Voters) == 0 || len(living) == 0 { // other findings say so
+	if len(r.Quorum.Voters) == 0 { // other findings say so
 		return nil
 	}
-	// On the old connection, a request that has timed out could still block this one, which would look like a lost quorum.
-	c, err := r.OpenAt(r.broker(living[0]).Address)
+	const maxAsked = 3 // one broker may have died or frozen meanwhile; three timeouts fit into readTimeout
+	var failed error
+	living, lost := r.Living(), false
+	for _, id := range living[:min(len(living), maxAsked)] {
+		q, err := r.readQuorumAt(ctx, r.broker(id).Address)
+		if err == nil && !q.Lost {
+			return nil
+		}
+		lost, failed = lost || q.Lost, err
+	}
+	if !lost {
+		return failed
+	}
+	r.Quorum, r.Unread = Quorum{Lost: true}, append(r.Unread, unreadWithoutQuorum)
+	return nil
+}
+
+// readQuorumAt uses a new connection. On the old one, a request that has timed out could still block this one.
+func (r *reader) readQuorumAt(ctx context.Context, address string) (Quorum, error) {
+	c, err := r.OpenAt(address)
 	if err != nil {
-		return err
+		return Quorum{}, err
 	}
 	defer c.Close()
 	later := &reader{c, &Cluster{}}
-	if err = later.quorum(ctx); later.Quorum.Lost {
-		r.Quorum, r.Unread = later.Quorum, append(r.Unread, unreadWithoutQuorum)
-	}
-	return err
+	err = later.quorum(ctx)
+	return later.Quorum, err
 }
 
 // controllersOnly examines the quorum, which is all that a controller's listener describes.

@@ -1,10 +1,12 @@
 package doctor
 
 import (
+	"net"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
-	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/weirtest"
 )
@@ -24,36 +26,61 @@ func TestCollectReadsTheRacksOfBrokers(t *testing.T) {
 	}
 }
 
-func TestCollectNoticesAQuorumThatIsLostMeanwhile(t *testing.T) {
+// collectWithFault examines three nodes through node 3. Before the last step, it calls fault and waits until node 3 shows the result.
+func collectWithFault(t *testing.T, fault func(*weirtest.Cluster), shown func(Quorum) bool) []Finding {
+	t.Helper()
 	nodes := weirtest.Start(t, weirtest.Nodes(3))
-	c, err := client.Connect(client.Options{Bootstrap: nodes.Node(1).Addr()})
+	c, err := client.Connect(client.Options{Bootstrap: nodes.Node(3).Addr()})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
 	cluster, err := Collect(t.Context(), c, Options{Quick: true, Status: func(line string) {
-		if strings.Contains(line, "controllers again") {
-			nodes.Node(2).Kill()
-			nodes.Node(3).Kill()
-			awaitLostQuorum(t, c)
+		if !strings.Contains(line, "controllers again") {
+			return
+		}
+		fault(nodes)
+		for end := time.Now().Add(time.Minute); ; {
+			q, err := (&reader{Client: c}).readQuorumAt(t.Context(), nodes.Node(3).Addr())
+			if err == nil && shown(q) {
+				return
+			}
+			if time.Now().After(end) {
+				t.Fatalf("the quorum is %+v, error %v", q, err)
+			}
 		}
 	}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if found := Check(cluster); len(found) == 0 || found[0].Title != "the controllers have no leader" {
+	return Check(cluster)
+}
+
+const noLeaderTitle = "the controllers have no leader"
+
+func TestCollectNoticesAQuorumThatIsLostMeanwhile(t *testing.T) {
+	t.Parallel()
+	found := collectWithFault(t, func(nodes *weirtest.Cluster) {
+		nodes.Node(1).Kill()
+		nodes.Node(2).Kill()
+	}, func(q Quorum) bool { return q.Lost })
+	if len(found) == 0 || found[0].Title != noLeaderTitle {
 		t.Errorf("%+v", found)
 	}
 }
 
-// awaitLostQuorum returns when node 1 knows no leader of the controllers.
-func awaitLostQuorum(t *testing.T, c *client.Client) {
-	t.Helper()
-	r := &reader{c, &Cluster{}}
-	r.broker(1).State = admin.Up
-	for !r.Quorum.Lost {
-		if err := r.quorum(t.Context()); err != nil {
+func TestOneSilentBrokerIsNoLostQuorum(t *testing.T) {
+	t.Parallel()
+	found := collectWithFault(t, func(nodes *weirtest.Cluster) {
+		address := nodes.Node(1).Addr()
+		nodes.Node(1).Kill()
+		silent, err := net.Listen("tcp", address)
+		if err != nil {
 			t.Fatal(err)
 		}
+		t.Cleanup(func() { _ = silent.Close() })
+	}, func(q Quorum) bool { return q.Leader > 1 })
+	if slices.ContainsFunc(found, func(f Finding) bool { return f.Title == noLeaderTitle }) {
+		t.Errorf("%+v", found)
 	}
 }
