@@ -77,16 +77,17 @@ func (f *Forward) ask(ctx context.Context, req kmsg.Request) kmsg.Response {
 	}
 	// The broker that sent an Envelope waits for its own image.
 	if f.CatchUp != nil && quorum.HasOrigin(ctx) && !validatesOnly(req) {
-		f.awaitChange(ctx, req)
+		f.awaitCommitted(ctx, req, "responding to an admin request before this node shows its result")
 	}
 	return res
 }
 
-func (f *Forward) awaitChange(ctx context.Context, req kmsg.Request) {
+// awaitCommitted gives the image a part of the request's time to catch up, and logs the warning if it does not.
+func (f *Forward) awaitCommitted(ctx context.Context, req kmsg.Request, warning string) {
 	wait, cancel := context.WithTimeout(ctx, min(max(timeoutOf(req)/2, minCatchUpWait), maxCatchUpWait))
 	defer cancel()
 	if err := f.CatchUp(wait); err != nil && ctx.Err() == nil {
-		f.Logger.Warn("responding to an admin request before this node shows its result", "api", wire.Name(req.Key()), "err", err)
+		f.Logger.Warn(warning, "api", wire.Name(req.Key()), "err", err)
 	}
 }
 

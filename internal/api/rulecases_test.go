@@ -12,6 +12,7 @@ import (
 	"weir/internal/coordinator/txn"
 	"weir/internal/coordinator/txns"
 	"weir/internal/protocol/batch"
+	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 	"weir/internal/protocol/wire"
 	"weir/internal/security/acl"
@@ -156,6 +157,22 @@ func TestTopicsAreHiddenFromThoseWhoMayNotDescribeThem(t *testing.T) {
 			t.Errorf("Metadata shows the id of %s", name)
 		}
 		r.expect(name, r.ask("alice", &kmsg.DeleteTopicsRequest{TopicNames: []string{name}}), 29)
+	}
+}
+
+func TestDeletionIsAuthorizedWithCommittedTopics(t *testing.T) {
+	for _, req := range []*kmsg.DeleteTopicsRequest{
+		{TopicNames: []string{"new"}},
+		{Version: 6, Topics: []kmsg.DeleteTopicsRequestTopic{{Topic: new("new")}}},
+		{Version: 6, Topics: []kmsg.DeleteTopicsRequestTopic{{TopicID: uuid.UUID{9}}}},
+	} {
+		r := newSecuredRig(t)
+		r.grants.allow("alice", "DESCRIBE TOPIC new")
+		r.node.CatchUp = func(context.Context) error {
+			r.change(records.Versioned{Record: &records.TopicRecord{Name: "new", TopicID: uuid.UUID{9}}})
+			return nil
+		}
+		r.expect("a topic that the image lacks at first", r.ask("alice", req), kerr.TopicAuthorizationFailed.Code)
 	}
 }
 

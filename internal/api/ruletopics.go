@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -77,6 +78,9 @@ func (f *Forward) guardDeleteTopics(ctx context.Context, c *Call, req *kmsg.Dele
 	if c.permitsCluster(kmsg.ACLOperationDelete) {
 		return next.Handle(ctx, c, req)
 	}
+	if f.CatchUp != nil && !hasTopics(f.Images.Image(), req) { // a broker can show a new topic before the controller's own image does
+		f.awaitCommitted(ctx, req, "authorizing a deletion with metadata that may be out of date")
+	}
 	img := f.Images.Image()
 	refused := withhold(&req.Topics, func(t *kmsg.DeleteTopicsRequestTopic) error { return c.checkDeletion(img, t) })
 	for _, d := range withhold(&req.TopicNames, func(name *string) error { return c.checkDeletionByName(img, *name) }) {
@@ -102,6 +106,21 @@ func (f *Forward) guardDeleteTopics(ctx context.Context, c *Call, req *kmsg.Dele
 			row.ErrorCode, row.ErrorMessage = code(d.err), messageOf(d.err)
 			res.Topics = append(res.Topics, row)
 		}
+	})
+}
+
+// hasTopics reports whether img has every topic that the request names.
+func hasTopics(img *image.Image, req *kmsg.DeleteTopicsRequest) bool {
+	lacksName := func(name string) bool {
+		_, ok := img.Topic(name)
+		return !ok
+	}
+	return !slices.ContainsFunc(req.TopicNames, lacksName) && !slices.ContainsFunc(req.Topics, func(t kmsg.DeleteTopicsRequestTopic) bool {
+		if t.Topic != nil {
+			return lacksName(*t.Topic)
+		}
+		_, ok := img.TopicByID(t.TopicID)
+		return !ok
 	})
 }
 
