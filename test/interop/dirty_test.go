@@ -146,7 +146,22 @@ func (d *dirtyTopic) fill(transactions bool) {
 			d.roll(plain)
 		}
 	}
+	if transactions && d.seed%3 == 2 {
+		d.rollInAbortedTransaction(plain)
+		return
+	}
 	d.roll(plain)
+}
+
+// rollInAbortedTransaction makes aborted records the last that can be compacted. Their marker is in the active segment.
+func (d *dirtyTopic) rollInAbortedTransaction(plain *kgo.Client) {
+	d.Helper()
+	client := d.client(kgo.TransactionalID(fmt.Sprintf("last tx %d", d.seed)))
+	defer client.Close()
+	d.must(client.BeginTransaction(), "begin")
+	d.inTransaction(client, "aborted after the roll")
+	d.roll(plain)
+	d.must(client.EndTransaction(d.Context(), kgo.TryAbort), "end")
 }
 
 // roll makes the next record begin a segment.

@@ -115,7 +115,7 @@ func (w *rewriter) sift(e batch.Entry, oldSegment bool) (batch.Filtered, *segmen
 	}
 	role, abort := w.roles.next(e, control)
 	w.current = w.sieve.traits(e, role, oldSegment)
-	w.filter.Empty, w.filter.Marker = w.sieve.keepsHeader(e), role == markerUnused
+	w.filter.Empty, w.filter.Marker = w.sieve.keepsHeader(e, role), role == markerUnused
 	if n := w.sieve.supersededWhole(w.current, e); n > 0 {
 		return batch.Filtered{Bytes: w.filter.Remnant(e), Read: n}, abort, nil
 	}

@@ -296,3 +296,14 @@ func BenchmarkCompact(b *testing.B) {
 		})
 	}
 }
+
+func TestAbortedBatchAtTheLimitLeavesNoHeader(t *testing.T) {
+	e := newEnv(t, nil)
+	e.puts("a=1")
+	e.produce(spec{id: 1, txn: true, recs: []kv{{"b", "aborted"}}})
+	e.roll()
+	e.marker(1, 1, true)
+	e.log.SetHighWatermark(e.log.LogEnd())
+	e.clean()
+	e.expect("0-0[0:a=1] 2-2(control)[2:abort]")
+}

@@ -89,14 +89,14 @@ func (s *sieve) supersededWhole(t traits, e batch.Entry) int {
 }
 
 // keepsHeader reports whether a batch remains, empty, when none of its records stays.
-func (s *sieve) keepsHeader(e batch.Entry) bool {
+func (s *sieve) keepsHeader(e batch.Entry, r role) bool {
 	b, v2 := e.Batch()
 	if !v2 {
 		return false
 	}
 	p, known := s.producers[b.ProducerID()]
 	switch {
-	case b.LastOffset() == s.limit-1, s.changesEpochAt(b.BaseOffset()), s.changesEpochAt(b.LastOffset() + 1):
+	case b.LastOffset() == s.limit-1 && r != abortedData, s.changesEpochAt(b.BaseOffset()), s.changesEpochAt(b.LastOffset() + 1):
 		return true
 	case !known:
 		return false
