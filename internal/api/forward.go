@@ -3,10 +3,12 @@ package api
 import (
 	"context"
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/metadata/image"
 	"weir/internal/metadata/quorum"
 	"weir/internal/protocol/wire"
 )
@@ -80,6 +82,17 @@ func (f *Forward) ask(ctx context.Context, req kmsg.Request) kmsg.Response {
 		f.awaitCommitted(ctx, req, "responding to an admin request before this node shows its result")
 	}
 	return res
+}
+
+// committedImage returns a function that lets the image catch up on its first call. Authorization needs that, because a broker
+// can show a change before the controller's own image does.
+func (f *Forward) committedImage(ctx context.Context, req kmsg.Request) func() *image.Image {
+	return sync.OnceValue(func() *image.Image {
+		if f.CatchUp != nil {
+			f.awaitCommitted(ctx, req, "authorizing a request with metadata that may be out of date")
+		}
+		return f.Images.Image()
+	})
 }
 
 // awaitCommitted gives the image a part of the request's time to catch up, and logs the warning if it does not.

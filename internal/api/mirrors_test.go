@@ -184,3 +184,19 @@ func TestBrokerDropsARetiredBlockOfProducerIDs(t *testing.T) {
 		}
 	}
 }
+
+func TestMirrorConfigsAreAuthorizedWithCommittedMirrors(t *testing.T) {
+	r := newSecuredRig(t)
+	r.grants.allow("broker", "CLUSTER_ACTION CLUSTER")
+	r.node.Controller = new(obedient)
+	r.node.CatchUp = func(context.Context) error {
+		r.storeMirrorEdits(append(r.linkEdits(""), rigMirrorEdits(mirror.Paused)...)...)
+		return nil
+	}
+	req := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{
+		{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "t"},
+	}}
+	if codes := errorCodes(r.ask("broker", req)); len(codes) != 0 {
+		t.Errorf("codes %v", codes)
+	}
+}

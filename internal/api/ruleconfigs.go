@@ -113,9 +113,8 @@ type configResource struct {
 
 // withholdChanges removes the denied resources from a request, and returns their rows of the response.
 func withholdChanges[T any](
-	h *AlterConfigs, c *Call, rows *[]T, key func(*T) configResource, values func(*T) map[string]string, check func(*T) error,
+	h *AlterConfigs, queues queueRule, rows *[]T, key func(*T) configResource, values func(*T) map[string]string, check func(*T) error,
 ) []kmsg.AlterConfigsResponseResource {
-	queues := newQueueRule(c, h.Images)
 	refused := withhold(rows, func(q *T) error {
 		if err := check(q); err != nil || key(q).kind != kmsg.ConfigResourceTypeGroupConfig {
 			return err
@@ -138,7 +137,8 @@ func withholdChanges[T any](
 }
 
 func (h *AlterConfigs) guardReplace(ctx context.Context, c *Call, req *kmsg.AlterConfigsRequest, next executor) wire.Response {
-	rows := withholdChanges(h, c, &req.Resources, func(q *kmsg.AlterConfigsRequestResource) configResource {
+	queues := newQueueRule(c, h.committedImage(ctx, req))
+	rows := withholdChanges(h, queues, &req.Resources, func(q *kmsg.AlterConfigsRequestResource) configResource {
 		return configResource{q.ResourceType, q.ResourceName}
 	}, replacingValues, func(q *kmsg.AlterConfigsRequestResource) error {
 		return h.checkChange(c, q.ResourceType, q.ResourceName)
@@ -151,16 +151,18 @@ func (h *AlterConfigs) guardReplace(ctx context.Context, c *Call, req *kmsg.Alte
 func (h *AlterConfigs) guardIncremental(
 	ctx context.Context, c *Call, req *kmsg.IncrementalAlterConfigsRequest, next executor,
 ) wire.Response {
-	rows := withholdChanges(h, c, &req.Resources, func(q *kmsg.IncrementalAlterConfigsRequestResource) configResource {
+	committed := h.committedImage(ctx, req)
+	queues := newQueueRule(c, committed)
+	rows := withholdChanges(h, queues, &req.Resources, func(q *kmsg.IncrementalAlterConfigsRequestResource) configResource {
 		return configResource{q.ResourceType, q.ResourceName}
 	}, incrementalValues, func(q *kmsg.IncrementalAlterConfigsRequestResource) error {
-		if h.isLinkWork(c, q) {
+		if c.isLinkWork(committed, q) {
 			return nil
 		}
 		if err := h.checkChange(c, q.ResourceType, q.ResourceName); err != nil {
 			return err
 		}
-		return c.checkMirrorEdits(h.Images, q)
+		return c.checkMirrorEdits(committed, q)
 	})
 	return handleRest(ctx, c, req, len(req.Resources), next, func(res *kmsg.IncrementalAlterConfigsResponse) {
 		for _, row := range rows {

@@ -29,9 +29,10 @@ func (c *Call) checkCreateTopic(t *kmsg.CreateTopicsRequestTopic) error {
 }
 
 // isLinkWork reports whether a broker changes only keys of mirroring, or the configs of a mirror topic.
-func (h *AlterConfigs) isLinkWork(c *Call, q *kmsg.IncrementalAlterConfigsRequestResource) bool {
+func (c *Call) isLinkWork(committed func() *image.Image, q *kmsg.IncrementalAlterConfigsRequestResource) bool {
 	if q.ResourceType == kmsg.ConfigResourceTypeTopic {
-		return !h.Images.Image().MirrorOf(q.ResourceName).Writable() && c.isBroker()
+		allowedAnyway := c.delegated || c.permits(kmsg.ACLOperationAlterConfigs, kmsg.ACLResourceTypeTopic, q.ResourceName)
+		return !allowedAnyway && c.isBroker() && !committed().MirrorOf(q.ResourceName).Writable()
 	}
 	_, only := mirrorEdits(q)
 	return only && c.isBroker()
@@ -39,7 +40,7 @@ func (h *AlterConfigs) isLinkWork(c *Call, q *kmsg.IncrementalAlterConfigsReques
 
 // checkMirrorEdits asks for the permissions that an edit would otherwise bypass: a link that copies ACLs can grant anything,
 // and a reversal deletes records.
-func (c *Call) checkMirrorEdits(images Images, q *kmsg.IncrementalAlterConfigsRequestResource) error {
+func (c *Call) checkMirrorEdits(committed func() *image.Image, q *kmsg.IncrementalAlterConfigsRequestResource) error {
 	edits, _ := mirrorEdits(q)
 	if len(edits) == 0 {
 		return nil
@@ -53,15 +54,15 @@ func (c *Call) checkMirrorEdits(images Images, q *kmsg.IncrementalAlterConfigsRe
 			return refuse(kerr.ClusterAuthorizationFailed, "A link that copies ACLs needs ALTER on the cluster.")
 		}
 	}
-	return c.checkReversals(images.Image(), p.Topics)
+	return c.checkReversals(committed, p.Topics)
 }
 
-func (c *Call) checkReversals(img *image.Image, topics []*mirror.Topic) error {
+func (c *Call) checkReversals(committed func() *image.Image, topics []*mirror.Topic) error {
 	for _, t := range topics {
 		if t.State != mirror.Truncating {
 			continue
 		}
-		if err := c.checkTopicID(kmsg.ACLOperationDelete, img, t.ID); kind(err) == kerr.TopicAuthorizationFailed {
+		if err := c.checkTopicID(kmsg.ACLOperationDelete, committed(), t.ID); kind(err) == kerr.TopicAuthorizationFailed {
 			return refuse(kerr.TopicAuthorizationFailed, "Turning a topic into a mirror needs DELETE on it.")
 		} else if err != nil {
 			return err

@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -78,10 +77,7 @@ func (f *Forward) guardDeleteTopics(ctx context.Context, c *Call, req *kmsg.Dele
 	if c.permitsCluster(kmsg.ACLOperationDelete) {
 		return next.Handle(ctx, c, req)
 	}
-	if f.CatchUp != nil && !hasTopics(f.Images.Image(), req) { // a broker can show a new topic before the controller's own image does
-		f.awaitCommitted(ctx, req, "authorizing a deletion with metadata that may be out of date")
-	}
-	img := f.Images.Image()
+	img := f.committedImage(ctx, req)
 	refused := withhold(&req.Topics, func(t *kmsg.DeleteTopicsRequestTopic) error { return c.checkDeletion(img, t) })
 	for _, d := range withhold(&req.TopicNames, func(name *string) error { return c.checkDeletionByName(img, *name) }) {
 		refused = append(refused, denied[kmsg.DeleteTopicsRequestTopic]{kmsg.DeleteTopicsRequestTopic{Topic: &d.row}, d.err})
@@ -95,7 +91,7 @@ func (f *Forward) guardDeleteTopics(ctx context.Context, c *Call, req *kmsg.Dele
 	return handleRest(ctx, c, req, len(req.Topics)+len(req.TopicNames), next, func(res *kmsg.DeleteTopicsResponse) {
 		for d, repeated := range distinct(refused, key) {
 			row := kmsg.DeleteTopicsResponseTopic{Topic: d.row.Topic, TopicID: d.row.TopicID}
-			switch t, known := img.TopicByID(row.TopicID); {
+			switch t, known := f.Images.Image().TopicByID(row.TopicID); {
 			case repeated && row.Topic != nil:
 				d.err = errDuplicateName
 			case repeated:
@@ -109,27 +105,12 @@ func (f *Forward) guardDeleteTopics(ctx context.Context, c *Call, req *kmsg.Dele
 	})
 }
 
-// hasTopics reports whether img has every topic that the request names.
-func hasTopics(img *image.Image, req *kmsg.DeleteTopicsRequest) bool {
-	lacksName := func(name string) bool {
-		_, ok := img.Topic(name)
-		return !ok
-	}
-	return !slices.ContainsFunc(req.TopicNames, lacksName) && !slices.ContainsFunc(req.Topics, func(t kmsg.DeleteTopicsRequestTopic) bool {
-		if t.Topic != nil {
-			return lacksName(*t.Topic)
-		}
-		_, ok := img.TopicByID(t.TopicID)
-		return !ok
-	})
-}
-
-func (c *Call) checkDeletion(img *image.Image, t *kmsg.DeleteTopicsRequestTopic) error {
+func (c *Call) checkDeletion(img func() *image.Image, t *kmsg.DeleteTopicsRequestTopic) error {
 	switch byID := t.TopicID != uuid.Zero; {
 	case byID && t.Topic != nil:
 		return refuse(kerr.InvalidRequest, "You may not specify both topic name and topic id.")
 	case byID:
-		return c.checkTopicID(kmsg.ACLOperationDelete, img, t.TopicID)
+		return c.checkTopicID(kmsg.ACLOperationDelete, img(), t.TopicID)
 	case t.Topic == nil:
 		return refuse(kerr.InvalidRequest, "Neither topic name nor id were specified.")
 	}
@@ -137,12 +118,15 @@ func (c *Call) checkDeletion(img *image.Image, t *kmsg.DeleteTopicsRequestTopic)
 }
 
 // checkDeletionByName reveals that a topic does not exist only to a client that may describe it.
-func (c *Call) checkDeletionByName(img *image.Image, name string) error {
+func (c *Call) checkDeletionByName(img func() *image.Image, name string) error {
 	if err := c.checkTopic(kmsg.ACLOperationDescribe, name); err != nil {
 		return err
 	}
 	err := c.checkTopic(kmsg.ACLOperationDelete, name)
-	if _, exists := img.Topic(name); err != nil && !exists {
+	if err == nil {
+		return nil
+	}
+	if _, exists := img().Topic(name); !exists {
 		return errUnknownPartition
 	}
 	return err

@@ -25,14 +25,14 @@ var (
 // queueRule authorizes the dead-letter settings in one request. Brokers write dead letters with their own rights, so without it
 // ALTER_CONFIGS on a group would be enough to write to any queue, and to have the group's records copied to a topic that one can read.
 type queueRule struct {
-	c       *Call
-	images  Images
-	mayCopy func() bool
+	c         *Call
+	committed func() *image.Image
+	mayCopy   func() bool
 }
 
-func newQueueRule(c *Call, images Images) queueRule {
-	return queueRule{c, images, sync.OnceValue(func() bool {
-		return c.permitsCluster(kmsg.ACLOperationAlter) || c.readsEveryTopic(images.Image())
+func newQueueRule(c *Call, committed func() *image.Image) queueRule {
+	return queueRule{c, committed, sync.OnceValue(func() bool {
+		return c.permitsCluster(kmsg.ACLOperationAlter) || c.readsEveryTopic(committed())
 	})}
 }
 
@@ -58,7 +58,7 @@ func (r queueRule) check(group string, values map[string]string) error {
 	queue := strings.TrimSpace(config.Trim(values[queueNameKey])) // as the partition leaders read it
 	copies, named := values[queueCopyKey]
 	if !named && queue != "" {
-		copies = r.images.Image().Configs(image.ResourceGroup, group)[queueCopyKey]
+		copies = r.committed().Configs(image.ResourceGroup, group)[queueCopyKey]
 	}
 	switch {
 	case queue != "" && !r.c.allows(kmsg.ACLOperationWrite, kmsg.ACLResourceTypeTopic, queue):

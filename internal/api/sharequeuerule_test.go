@@ -70,3 +70,18 @@ func TestADeadLetterQueueGivesNoAccessToTopics(t *testing.T) {
 		check(h.guardReplace(t.Context(), call, replacing, agreeing{}), c.allowed || c.queue == "dlq.own" && c.copies == "") // it ends the copying
 	}
 }
+
+func TestADeadLetterQueueIsAuthorizedWithCommittedSettings(t *testing.T) {
+	r := newSecuredRig(t)
+	r.grants.allow("owner", "ALTER_CONFIGS GROUP *", "WRITE TOPIC dlq.own")
+	r.node.Controller = new(obedient)
+	r.node.CatchUp = func(context.Context) error {
+		r.change(image.ConfigRecord(image.Resource{Type: image.ResourceGroup, Name: "g"}, queueCopyKey, new("true")))
+		return nil
+	}
+	req := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "g",
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: queueNameKey, Value: new("dlq.own")}},
+	}}}
+	r.expect("copying that the image lacks at first", r.ask("owner", req), kerr.TopicAuthorizationFailed.Code)
+}

@@ -45,7 +45,7 @@ func (n *Node) fetchCommittedEnd(ctx context.Context, leader kraft.LeaderAndEpoc
 	case leader.ID == kraft.None:
 		return 0, &NotControllerError{Leader: kraft.None}
 	case leader.ID == n.o.NodeID && n.machine != nil:
-		return n.machine.Committed().Offset + 1, nil
+		return max(n.machine.Committed().Offset+1, n.o.Log.HighWatermark()), nil // brokers may learn of a commit before the machine
 	}
 	// A fetch beyond the end diverges, so the response comes at once and has no records.
 	req, _ := rpc.EncodeRequest(kraft.FetchRequest{
