@@ -71,8 +71,8 @@ func (r *reader) watchSilent(ctx context.Context) error {
 		return nil
 	}
 	clock.Sleep(ctx, clock.System{}, 2*fetchProof)
-	later := &reader{r.Client, &Cluster{Cluster: admin.Cluster{Brokers: slices.Clone(r.Brokers)}}}
-	err := later.quorum(ctx)
+	later := r.copyBrokers()
+	err := later.surveyQuorum(ctx)
 	for i, now := range later.Brokers {
 		b := &r.Brokers[i]
 		b.Fetches = b.State == admin.Silent && !b.Seen.IsZero() && now.Seen.Sub(b.Seen) > fetchProof

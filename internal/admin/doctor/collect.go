@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin"
@@ -56,7 +55,7 @@ func Collect(ctx context.Context, c *client.Client, o Options) (*Cluster, error)
 		}
 	}
 	read("disks", r.disks)
-	read("controllers", r.quorum)
+	read("controllers", r.surveyQuorum)
 	if r.Quorum.Lost {
 		r.Unread = append(r.Unread, unreadWithoutQuorum)
 		return r.Cluster, ctx.Err()
@@ -83,42 +82,6 @@ func Collect(ctx context.Context, c *client.Client, o Options) (*Cluster, error)
 	read("open transactions", r.openTransactions)
 	read("controllers again", r.confirmQuorum)
 	return r.Cluster, ctx.Err()
-}
-
-const unreadWithoutQuorum = "partitions, settings, transactions and groups: without a quorum, what brokers know is out of date"
-
-// confirmQuorum notices a quorum that was lost during the examination, or just before it: a leader takes seconds to give up.
-func (r *reader) confirmQuorum(ctx context.Context) error {
-	if len(r.Quorum.Voters) == 0 { // other findings say so
-		return nil
-	}
-	const maxAsked = 3 // one broker may have died or frozen meanwhile; three timeouts fit into readTimeout
-	var failed error
-	living, lost := r.Living(), false
-	for _, id := range living[:min(len(living), maxAsked)] {
-		q, err := r.readQuorumAt(ctx, r.broker(id).Address)
-		if err == nil && !q.Lost {
-			return nil
-		}
-		lost, failed = lost || q.Lost, err
-	}
-	if !lost {
-		return failed
-	}
-	r.Quorum, r.Unread = Quorum{Lost: true}, append(r.Unread, unreadWithoutQuorum)
-	return nil
-}
-
-// readQuorumAt uses a new connection. On the old one, a request that has timed out could still block this one.
-func (r *reader) readQuorumAt(ctx context.Context, address string) (Quorum, error) {
-	c, err := r.OpenAt(address)
-	if err != nil {
-		return Quorum{}, err
-	}
-	defer c.Close()
-	later := &reader{c, &Cluster{}}
-	err = later.quorum(ctx)
-	return later.Quorum, err
 }
 
 // controllersOnly examines the quorum, which is all that a controller's listener describes.
@@ -228,57 +191,6 @@ func (r *reader) addTopics(resp *kmsg.MetadataResponse) {
 	if err := failed.err(); err != nil {
 		r.skip("topics", err)
 	}
-}
-
-// quorum asks what the leader of the controllers knows. That there is none is a result, not an error.
-func (r *reader) quorum(ctx context.Context) error {
-	wait, cancel := context.WithTimeout(ctx, quorumTimeout)
-	defer cancel()
-	var p kmsg.DescribeQuorumResponseTopicPartition
-	resp, err := askLiving[*kmsg.DescribeQuorumResponse](wait, r, "describeMetadataQuorum", admin.QuorumRequest())
-	if err == nil {
-		p, err = admin.QuorumState(resp)
-	}
-	switch {
-	case err == nil:
-	case ctx.Err() == nil && (wait.Err() != nil || meansNoLeader(err)):
-		r.Quorum = Quorum{Lost: true}
-		return nil
-	default:
-		return err
-	}
-	r.Quorum = Quorum{Leader: p.LeaderID, HighWatermark: p.HighWatermark, Twins: twinsIn(resp)}
-	for _, v := range p.CurrentVoters {
-		voter := Voter{ID: v.ReplicaID, End: v.LogEndOffset, Seen: stamp(v.LastFetchTimestamp), CaughtUp: stamp(v.LastCaughtUpTimestamp)}
-		if id := uuid.UUID(v.ReplicaDirectoryID); !id.IsZero() {
-			voter.Directory = id.String()
-			for _, o := range p.Observers {
-				if o.ReplicaID == v.ReplicaID && o.ReplicaDirectoryID != v.ReplicaDirectoryID && o.LastFetchTimestamp > v.LastFetchTimestamp {
-					voter.Reformatted = true
-				}
-			}
-		}
-		r.Quorum.Voters = append(r.Quorum.Voters, voter)
-	}
-	newest := int64(0)
-	for _, v := range p.CurrentVoters {
-		newest = max(newest, v.LastFetchTimestamp)
-	}
-	for _, o := range p.Observers {
-		if newest-o.LastFetchTimestamp < silent.Milliseconds() && !slices.Contains(r.Quorum.Observers, o.ReplicaID) {
-			r.Quorum.Observers = append(r.Quorum.Observers, o.ReplicaID)
-		}
-	}
-	for _, o := range slices.Concat(p.CurrentVoters, p.Observers) {
-		if i := slices.IndexFunc(r.Brokers, func(b Broker) bool { return b.ID == o.ReplicaID }); i >= 0 {
-			r.Brokers[i].Seen = stamp(o.LastFetchTimestamp)
-		}
-	}
-	return nil
-}
-
-func meansNoLeader(err error) bool {
-	return errors.Is(err, kerr.RequestTimedOut) || errors.Is(err, kerr.NotLeaderForPartition) || errors.Is(err, kerr.NotController)
 }
 
 func stamp(ms int64) time.Time {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/weirtest"
 )
@@ -41,7 +42,9 @@ func collectWithFault(t *testing.T, fault func(*weirtest.Cluster), shown func(Qu
 		}
 		fault(nodes)
 		for end := time.Now().Add(time.Minute); ; {
-			q, err := (&reader{Client: c}).readQuorumAt(t.Context(), nodes.Node(3).Addr())
+			r := &reader{c, &Cluster{}}
+			err := r.setQuorum(describeQuorumAt(t.Context(), c, nodes.Node(3).Addr()))
+			q := r.Quorum
 			if err == nil && shown(q) {
 				return
 			}
@@ -82,5 +85,25 @@ func TestOneSilentBrokerIsNoLostQuorum(t *testing.T) {
 	}, func(q Quorum) bool { return q.Leader > 1 })
 	if slices.ContainsFunc(found, func(f Finding) bool { return f.Title == noLeaderTitle }) {
 		t.Errorf("%+v", found)
+	}
+}
+
+func TestSurveyTakesTheResponseOfABrokerThatKnowsTheLeader(t *testing.T) {
+	t.Parallel()
+	node := weirtest.Start(t).Bootstrap()
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer silent.Close()
+	c, err := client.Connect(client.Options{Bootstrap: node})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	r := &reader{c, &Cluster{}}
+	r.Brokers = []Broker{{ID: 0, State: admin.Up, Address: silent.Addr().String()}, {ID: 1, State: admin.Up, Address: node}}
+	if err := r.surveyQuorum(t.Context()); err != nil || r.Quorum.Leader != 1 || r.broker(1).Seen.IsZero() {
+		t.Errorf("quorum %+v, brokers %+v, error %v", r.Quorum, r.Brokers, err)
 	}
 }

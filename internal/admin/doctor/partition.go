@@ -54,7 +54,7 @@ func (r *reader) readPartition(ctx context.Context, topic string, id int32) ([]R
 	r.read(ctx, "offline replicas", r.damage)
 	r.read(ctx, "damaged records", r.truncations)
 	r.read(ctx, "log ends", r.logEnds)
-	r.read(ctx, "controllers", r.quorum)
+	r.read(ctx, "controllers", r.surveyQuorum)
 	return r.replicas(ctx, *p), nil
 }
 
