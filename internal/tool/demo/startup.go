@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"weir/internal/base/vfs"
+	"weir/internal/config"
 )
 
 // claimDir locks a demo's directory, and checks that data in it belongs to that many nodes. It must come before the nodes'
@@ -38,39 +39,49 @@ func claimDir(dir string, nodes int) (io.Closer, error) {
 
 // countVoters returns how many nodes the last demo in dir had, or 0 if there was none.
 func countVoters(dir string) (int, error) {
-	text, err := os.ReadFile(filepath.Join(dir, "node-1", settingsFile))
+	name := filepath.Join(dir, "node-1", settingsFile)
+	text, err := os.ReadFile(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return 0, nil
 	}
-	for line := range strings.Lines(string(text)) {
-		if voters, ok := strings.CutPrefix(line, "controller.quorum.voters="); ok {
-			return strings.Count(voters, "@"), nil
+	if err != nil {
+		return 0, err
+	}
+	settings, err := config.ParseSettings(name, text, nil)
+	if err != nil {
+		return 0, err
+	}
+	voters := 0
+	for _, s := range settings {
+		if s.Key == "controller.quorum.voters" {
+			voters = strings.Count(s.Value, "@")
 		}
 	}
-	return 0, err
+	if voters == 0 {
+		return 0, fmt.Errorf("%s lacks controller.quorum.voters, so the number of nodes is unknown; give --data another directory", name)
+	}
+	return voters, nil
 }
 
 // awaitStart calls prepare, and ends it early if one of the nodes, which have all been started, exits.
 func (c *cluster) awaitStart(ctx context.Context, prepare func(context.Context) error) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	exited := make(chan *node, len(c.nodes))
+	watched, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
 	for _, x := range c.nodes {
 		gone := x.gone
 		go func() {
 			select {
 			case <-gone:
-				exited <- x
-				cancel()
-			case <-ctx.Done():
+				cancel(x.explainExit())
+			case <-watched.Done():
 			}
 		}()
 	}
-	err := prepare(ctx)
-	if err == nil || len(exited) == 0 {
-		return err
+	err := prepare(watched)
+	if err != nil && watched.Err() != nil && ctx.Err() == nil {
+		return context.Cause(watched)
 	}
-	return (<-exited).explainExit()
+	return err
 }
 
 // explainExit quotes the last line of the node's log, which has the error that ended it.

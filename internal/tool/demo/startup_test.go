@@ -59,3 +59,18 @@ func TestRefusedDemoChangesNoSettings(t *testing.T) {
 	}
 	wantFailure(t, o, "has exited")
 }
+
+func TestEditedSettingsDoNotHideTheNumberOfNodes(t *testing.T) {
+	o := failingDemo(t)
+	wantFailure(t, o, "has exited")
+	o.Nodes = 1
+	for text, want := range map[string]string{
+		"controller.quorum.voters = 1@a:1,\\\n  2@a:2,3@a:3\n": "a demo with --nodes 3",
+		"node.id=1\n": "lacks controller.quorum.voters",
+	} {
+		if err := os.WriteFile(filepath.Join(o.Dir, "node-1", settingsFile), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		wantFailure(t, o, want)
+	}
+}
