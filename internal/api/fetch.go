@@ -71,12 +71,6 @@ type Starts interface {
 	Starts(follower int32) (next <-chan struct{}, just bool)
 }
 
-// Throttle is a limit on replication.
-type Throttle interface {
-	Exceeded() bool
-	Record(bytes int64)
-}
-
 // Key is Fetch.
 func (*Fetch) Key() kmsg.Key { return kmsg.Fetch }
 
@@ -152,6 +146,7 @@ func (f *Fetch) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Respon
 	d.readNews()
 	d.wait(ctx)
 	d.awaitStore(ctx)
+	d.countResponse()
 	return d.answer()
 }
 
@@ -295,16 +290,14 @@ func (d *fetching) read(p *fetchPart) readOutcome {
 		return readNoBudget
 	}
 	throttled := d.follower >= 0 && d.f.Throttle != nil && p.replica.ThrottledFor(d.follower)
-	if throttled && counted == 0 && d.f.Throttle.Exceeded() { // what is counted is also sent
-		d.note(p, old)
-		return readMore // with the next fetch
-	}
+	// Over the throttle only the records are withheld: the follower still learns the offsets, and may join the ISR.
+	withheld := throttled && counted == 0 && d.f.Throttle.Exceeded() // what is counted is also sent
 	if id, ok := d.nearer(p); ok {
 		d.send(p, id)
 		return readMore
 	}
 	got, err := d.readTiers(p, partition.ReadRequest{
-		Offset: p.offset, MaxBytes: limit, MinOne: d.size == 0, Isolation: d.isolation(),
+		Offset: p.offset, MaxBytes: limit, MinOne: d.size == 0, NoRecords: withheld, Isolation: d.isolation(),
 		CurrentLeaderEpoch: p.leaderEpoch, LastFetchedEpoch: p.epochFor, AnyReplica: d.follower < 0 && d.req.Version >= 11,
 	})
 	if err != nil {
@@ -316,19 +309,10 @@ func (d *fetching) read(p *fetchPart) readOutcome {
 	if d.follower >= 0 {
 		d.countReplication(p, d.results[p].Size()-counted)
 	}
+	if withheld {
+		return readMore
+	}
 	return outcome
-}
-
-// countReplication counts bytes for a follower. Those of in-sync followers are never held back, but they use up the leader's
-// throttle too, which limits the total.
-func (d *fetching) countReplication(p *fetchPart, n int64) {
-	if n <= 0 {
-		return
-	}
-	p.replica.Stats().ReplicationBytesOut.Add(n)
-	if d.f.Throttle != nil && p.replica.ThrottledLeader() {
-		d.f.Throttle.Record(n)
-	}
 }
 
 // resolve finds the replica of a partition that the client may read.

@@ -141,14 +141,17 @@ func TestThrottledFollowers(t *testing.T) {
 		q.ReplicaID = follower
 		return f.Handle(t.Context(), r.call(), q).(*wire.FetchResponse).Topics[0].Partitions[0]
 	}
-	if p := fetch(2); p.Size() == 0 || limit.passed != p.Size() {
+	if p := fetch(2); p.Size() == 0 || limit.passed != p.Size()+responseHeaderBytes {
 		t.Fatalf("%d bytes, %d counted", p.Size(), limit.passed)
 	}
-	limit.exceeded = true
+	*limit = fakeThrottle{exceeded: true}
 	if p := fetch(2); p.Size() != 0 || p.ErrorCode != 0 {
 		t.Fatalf("%d bytes, error %d over the limit", p.Size(), p.ErrorCode)
 	}
 	if p := fetch(-1); p.Size() == 0 {
 		t.Fatal("a consumer is throttled")
+	}
+	if limit.passed != responseHeaderBytes {
+		t.Errorf("%d bytes counted, want the header of the follower's empty response", limit.passed)
 	}
 }

@@ -170,8 +170,8 @@ func TestInSyncFollowersUseUpTheLeaderThrottle(t *testing.T) {
 		q.ReplicaID = 2
 		time.AfterFunc(time.Second, func() { r.append(0) }) // makes the fetch read the first batch again
 		got := f.Handle(t.Context(), r.call(), q).(*wire.FetchResponse).Size()
-		if want := int64(2 * len(records1())); got != want || limit.passed != want {
-			t.Errorf("%d bytes sent and %d counted, want %d", got, limit.passed, want)
+		if want := int64(2 * len(records1())); got != want || limit.passed != want+responseHeaderBytes {
+			t.Errorf("%d bytes sent and %d counted, want %d and a header", got, limit.passed, want)
 		}
 	})
 }

@@ -38,9 +38,9 @@ func newThrottle(c clock.Clock, samples int, sampleMs int64) *Throttle {
 	return t
 }
 
-// Record notes that n bytes of throttled replicas have passed.
+// Record counts n bytes of replication. It counts without a limit too, so that a new limit applies to the whole window.
 func (t *Throttle) Record(n int64) {
-	if n == 0 || t.limit.Load() == quota.Unlimited {
+	if n == 0 {
 		return
 	}
 	t.mu.Lock()

@@ -12,23 +12,21 @@ import (
 	"weir/test/testnode"
 )
 
-// At one byte per second, each replication throttle stops a copy after its first megabyte. The copy finishes when the rate is raised.
+// At 1,000 bytes per second, each replication throttle stops a copy after its first megabyte. The copy finishes when the rate is raised.
 func TestReplicationThrottles(t *testing.T) {
 	const batches, batchSize = 8, 900_000
-	cluster := testnode.NewCluster(t, testnode.ClusterOptions{Members: []testnode.Member{{LogDirs: 2}, {Roles: testnode.BrokerOnly}}})
-	cluster.Start(t)
-	source, admin := cluster.Node(1), kadm.NewClient(cluster.Client(t))
 	for i, key := range []string{
 		"leader.replication.throttled.rate", "follower.replication.throttled.rate", "replica.alter.log.dirs.io.max.bytes.per.second",
 	} {
 		t.Run(key, func(t *testing.T) {
-			topic, c := fmt.Sprint("copy", i), dial(t, source.Addr, "")
-			setRate(t, admin, cluster, key, "1")
+			cluster := testnode.NewCluster(t, testnode.ClusterOptions{Members: []testnode.Member{{LogDirs: 2}, {Roles: testnode.BrokerOnly}}})
+			cluster.Start(t)
+			source, admin := cluster.Node(1), kadm.NewClient(cluster.Client(t))
+			topic, c := "copy", dial(t, source.Addr, "")
+			setRate(t, admin, cluster, key, "1000")
 			c.createThrottled(topic)
 			for range batches {
-				testnode.Until(t, testnode.Patience, "the partition accepts records", func() error {
-					return kerr.ErrorForCode(c.do(produceRequest(topic, 1, batchSize)).(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode)
-				})
+				c.produceWhenReady(topic, batchSize)
 			}
 			original := replicas(t, admin, topic)[0]
 			if i < 2 {
@@ -61,6 +59,66 @@ func TestReplicationThrottles(t *testing.T) {
 			await(original.Size)
 		})
 	}
+}
+
+func TestPausedMove(t *testing.T) { checkPausedMove(t, testnode.Ours) }
+
+func TestPausedMoveOnKafka(t *testing.T) {
+	testnode.NeedsInterop(t)
+	checkPausedMove(t, testnode.Apache)
+}
+
+// Empty responses to followers use up the leader's throttle, so a very low one pauses a move. A move with nothing to copy still ends.
+func checkPausedMove(t *testing.T, system testnode.System) {
+	const key = "leader.replication.throttled.rate"
+	cluster := testnode.NewCluster(t, testnode.ClusterOptions{
+		Members: []testnode.Member{{System: system}, {System: system, Roles: testnode.BrokerOnly}},
+		Props:   map[string]string{"replication.quota.window.size.seconds": "1000"},
+	})
+	cluster.Start(t)
+	admin, c := kadm.NewClient(cluster.Client(t)), dial(t, cluster.Node(1).Addr, "")
+	for _, topic := range []string{"filled", "emptied"} {
+		c.createThrottled(topic)
+		c.produceWhenReady(topic, 100)
+	}
+	deleted, err := admin.DeleteRecords(t.Context(), kadm.Offsets{"emptied": {0: {Topic: "emptied", At: 1}}})
+	if err != nil || deleted.Error() != nil {
+		t.Fatal(deleted, err)
+	}
+	// The window allows 10,000 bytes. These responses stand for those that an idle follower gets in that time.
+	idle := kmsg.NewPtrFetchRequest()
+	idle.Version, idle.ReplicaID, idle.SessionEpoch = 12, 2, -1
+	for range 1000 {
+		c.check(c.do(idle).(*kmsg.FetchResponse).ErrorCode)
+	}
+	setRate(t, admin, cluster, key, "1")
+	startReassignment(t, admin, "filled")
+	startReassignment(t, admin, "emptied")
+	awaitReassigned(t, admin, "emptied")
+	time.Sleep(time.Second) // a real process gives no event for a copy that does not advance
+	if found := replicas(t, admin, "filled"); len(found) != 2 || min(found[0].Size, found[1].Size) != 0 {
+		t.Errorf("want an empty second replica, got %+v", found)
+	}
+	setRate(t, admin, cluster, key, "1000000000")
+	awaitReassigned(t, admin, "filled")
+}
+
+func awaitReassigned(t *testing.T, admin *kadm.Client, topic string) {
+	t.Helper()
+	testnode.Until(t, testnode.Patience, "the reassignment of "+topic+" ends", func() error {
+		running, err := admin.ListPartitionReassignments(t.Context(), kadm.TopicsSet{topic: {0: {}}})
+		if err == nil && len(running[topic]) > 0 {
+			return fmt.Errorf("running: %+v", running)
+		}
+		return err
+	})
+}
+
+func (c *client) produceWhenReady(topic string, size int) {
+	c.t.Helper()
+	testnode.Until(c.t, testnode.Patience, "the partition accepts records", func() error {
+		return kerr.ErrorForCode(c.do(produceRequest(topic, 1, size)).(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode)
+	})
 }
 
 // setRate returns when both brokers have the value.

@@ -32,6 +32,8 @@ type ReadRequest struct {
 	// AnyReplica lets a follower answer too: a consumer may read what it knows to
 	// be committed (KIP-392).
 	AnyReplica bool
+	// NoRecords asks only for the checks and the offsets.
+	NoRecords bool
 }
 
 // Read is what a read found. The caller releases it.
@@ -119,7 +121,7 @@ func (r *Replica) readLog(log *storage.Log, q ReadRequest) (Read, error) {
 	if q.Offset < o.LogStart || q.Offset > o.LogEnd {
 		return Read{}, &storage.OutOfRangeError{Name: r.String(), Offset: q.Offset, Start: o.LogStart, End: o.LogEnd}
 	}
-	if q.Offset >= upTo {
+	if q.Offset >= upTo || q.NoRecords {
 		return out, nil
 	}
 	var err error
