@@ -399,8 +399,30 @@ func (s *session) eventually(what string, ok func() bool) {
 	}
 }
 
-// create makes a topic and returns its id, when it can be written and read.
+// create makes a topic and returns its id, when it can be written and read, and the coordinators know it.
 func (s *session) create(topic string, partitions int32, configs ...string) [16]byte {
+	s.Helper()
+	id := s.createLed(topic, partitions, configs...)
+	s.awaitNextUpdate()
+	return id
+}
+
+// awaitNextUpdate makes Apache Kafka's broker apply one more metadata update. It applies them one after another, each first to
+// its metadata cache and partitions and only then to the coordinators, so an update that a response has shown is then complete.
+func (s *session) awaitNextUpdate() {
+	s.Helper()
+	if !s.node.kafka {
+		return
+	}
+	own := s.c
+	s.c = s.dial()
+	s.names.used["marker"]++
+	s.createLed(fmt.Sprintf("marker%d-%s", s.names.used["marker"], s.name), 1)
+	s.c = own
+}
+
+// createLed makes a topic and returns its id, when its partitions have leaders.
+func (s *session) createLed(topic string, partitions int32, configs ...string) [16]byte {
 	s.Helper()
 	req := kmsg.NewPtrCreateTopicsRequest()
 	t := kmsg.NewCreateTopicsRequestTopic()

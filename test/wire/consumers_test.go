@@ -145,13 +145,7 @@ func (s *session) partitions(a kmsg.Assignment) string {
 func (s *session) consumerGroup(suffix string) string {
 	s.Helper()
 	g := s.group(suffix)
-	if r := s.ask(incremental(32, g, change{"consumer.assignment.interval.ms", 0, "0"}), 1).(*kmsg.IncrementalAlterConfigsResponse); r.Resources[0].ErrorCode != 0 {
-		s.Fatalf("cannot configure %s: %d", g, r.Resources[0].ErrorCode)
-	}
-	s.eventually(g+" has its configuration", func() bool {
-		r := s.ask(describeConfigs(32, g, "consumer.assignment.interval.ms"), 4).(*kmsg.DescribeConfigsResponse)
-		return str(r.Resources[0].Configs[0].Value) == "0"
-	})
+	s.configureGroup(g, "consumer.assignment.interval.ms", "0")
 	return g
 }
 

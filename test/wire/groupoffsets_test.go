@@ -259,6 +259,7 @@ func (s *session) deleteTopic(name string) {
 		know.AllowAutoTopicCreation = false
 		return s.ask(know, 9).(*kmsg.MetadataResponse).Topics[0].ErrorCode != 0
 	})
+	s.awaitNextUpdate()
 }
 
 // deleteOffsets is OffsetDelete.

@@ -2,7 +2,6 @@ package wire
 
 import (
 	"slices"
-	"strconv"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -70,14 +69,6 @@ func (s *session) authenticate(message []byte) []byte {
 
 // awaitApplied waits until Apache Kafka's broker has applied all changes so far. Weir has done so when it responds.
 func (s *session) awaitApplied() {
-	if !s.node.kafka {
-		return
-	}
-	own := s.c
-	s.c = s.dial()
-	for range 2 { // the first topic may arrive together with the change, and be applied before it
-		s.names.used["marker"]++
-		s.create(s.topic("marker"+strconv.Itoa(s.names.used["marker"])), 1)
-	}
-	s.c = own
+	s.awaitNextUpdate() // it may arrive together with the change, and be applied before it
+	s.awaitNextUpdate()
 }

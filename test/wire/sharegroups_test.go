@@ -28,14 +28,8 @@ func shareGroupCases() []testCase {
 // shareGroupWith returns a group id with the given share.assignment.interval.ms.
 func (s *session) shareGroupWith(suffix, interval string) string {
 	s.Helper()
-	const key = "share.assignment.interval.ms"
 	g := s.group(suffix)
-	if r := s.ask(incremental(32, g, change{key, 0, interval}), 1).(*kmsg.IncrementalAlterConfigsResponse); r.Resources[0].ErrorCode != 0 {
-		s.Fatalf("cannot configure %s: %d", g, r.Resources[0].ErrorCode)
-	}
-	s.eventually(g+" has its configuration", func() bool {
-		return str(s.ask(describeConfigs(32, g, key), 4).(*kmsg.DescribeConfigsResponse).Resources[0].Configs[0].Value) == interval
-	})
+	s.configureGroup(g, "share.assignment.interval.ms", interval)
 	return g
 }
 

@@ -54,6 +54,7 @@ func (s *session) configureGroup(g string, configs ...string) {
 			return str(s.ask(describeConfigs(32, g, pair[0]), 4).(*kmsg.DescribeConfigsResponse).Resources[0].Configs[0].Value) == pair[1]
 		})
 	}
+	s.awaitNextUpdate()
 }
 
 func streamsBeat(group, member string, epoch int32) *streamsRequest {
