@@ -164,7 +164,7 @@ func goroutines(s *session) {
 	id := s.create(t, 1)
 	before := s.countGoroutines()
 	var open []*conn
-	for range 100 {
+	for range 200 {
 		c := s.dial()
 		req := inSession(fetch(60_000, 1, part{topic: t, id: id}), 0, 0)
 		req.SetVersion(13)
@@ -173,7 +173,8 @@ func goroutines(s *session) {
 		}
 		open = append(open, c)
 	}
-	s.eventually("all of them wait", func() bool { return s.countGoroutines() >= before+100 })
+	// The first count may include goroutines that were about to end, such as those of the previous case's 40 connections.
+	s.eventually("the fetches wait", func() bool { return s.countGoroutines() >= before+150 })
 	for _, c := range open {
 		c.Close()
 	}
