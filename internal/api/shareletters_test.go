@@ -290,6 +290,7 @@ func TestRetentionDoesNotCancelADeadLetter(t *testing.T) {
 		r.queues.set(kerr.NotEnoughReplicas, 0)
 		a.fetch(2, 0)
 		r.expectError(a.acknowledge(0, 0, share.Reject), nil)
+		synctest.Wait() // the first attempt, which still finds the record, must be refused
 		if _, err := r.replica(0).DeleteRecords(3); err != nil {
 			r.Fatal(err)
 		}
