@@ -68,13 +68,15 @@ func TestRollingRestarts(t *testing.T) {
 	s.Start(t)
 	l := s.mix(t)
 	l.flows(t)
-	l.churn.start(t, every/6)
+	cycle := every / 6
+	l.churn.start(t, cycle)
 	var samples []sample
 	start, beat := time.Now(), time.NewTicker(every)
 	defer beat.Stop()
 	for i, loaded := 0, 0; loaded < restarts; i++ {
 		<-beat.C
 		x := s.sample(t, start)
+		x.Handles = s.countLowestHandles(t, cycle)
 		if x.Paused = l.gate.lately(every); !x.Paused {
 			loaded++
 		}
@@ -122,15 +124,31 @@ func (s *cast) sample(t *testing.T, start time.Time) sample {
 	t.Helper()
 	x := sample{At: math.Round(time.Since(start).Minutes()*100) / 100}
 	for _, n := range s.Nodes {
-		fds, err := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", n.PID()))
-		if err != nil {
-			t.Fatal(err)
-		}
 		x.RSS = append(x.RSS, rss(t, n)>>20)
-		x.Handles = append(x.Handles, len(fds))
 		x.Goroutines = append(x.Goroutines, int(s.metric(t, n.ID, "go_goroutines")))
 	}
 	return x
+}
+
+// countLowestHandles returns each node's lowest number of open files during one cycle of the load. Compaction and the churn open up
+// to 10 % more for two seconds of every ten, and a single count each minute can fall into those seconds many times in a row.
+func (s *cast) countLowestHandles(t *testing.T, cycle time.Duration) []int {
+	t.Helper()
+	const counts = 10
+	lowest := slices.Repeat([]int{math.MaxInt}, len(s.Nodes))
+	tick := time.NewTicker(cycle / counts)
+	defer tick.Stop()
+	for range counts {
+		<-tick.C
+		for i, n := range s.Nodes {
+			fds, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", n.PID()))
+			if err != nil {
+				t.Fatal(err)
+			}
+			lowest[i] = min(lowest[i], len(fds))
+		}
+	}
+	return lowest
 }
 
 // total is a figure of all nodes together.
