@@ -5,10 +5,8 @@ import (
 	"maps"
 	"math"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -141,11 +139,7 @@ func (s *cast) countLowestHandles(t *testing.T, cycle time.Duration) []int {
 	for range counts {
 		<-tick.C
 		for i, n := range s.Nodes {
-			fds, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", n.PID()))
-			if err != nil {
-				t.Fatal(err)
-			}
-			lowest[i] = min(lowest[i], len(fds))
+			lowest[i] = min(lowest[i], openFiles(t, n))
 		}
 	}
 	return lowest
@@ -214,14 +208,8 @@ func (s *cast) returns(t *testing.T, before []sample) {
 			return fmt.Errorf("%.0f goroutines, and %.0f before", now, most)
 		}
 		for _, n := range s.Nodes {
-			fds, err := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", n.PID()))
-			if err != nil {
-				return err
-			}
-			for _, fd := range fds {
-				if file, err := os.Readlink(fd); err == nil && strings.HasSuffix(file, " (deleted)") {
-					return fmt.Errorf("node %d holds %s", n.ID, file)
-				}
+			if err := deletedFiles(n); err != nil {
+				return fmt.Errorf("node %d: %w", n.ID, err)
 			}
 		}
 		return nil
