@@ -65,7 +65,13 @@ func runShare(ctx context.Context, e *cli.Env, args []string) error {
 		return unknown(err)
 	}
 	// Stop releases the records that are not acknowledged here.
-	err = p.run(ctx, c, func(r *kgo.Record, err error) { r.Ack(acknowledgement(g, err)) })
+	err = p.run(ctx, c, func(r *kgo.Record, err error) {
+		if p.printed >= p.most {
+			// The client fetches ahead. It could acquire the released records again, which costs them a delivery attempt.
+			c.PauseFetchTopics(r.Topic)
+		}
+		r.Ack(acknowledgement(g, err))
+	})
 	if stopped := c.Stop(); err == nil {
 		err = stopped
 	}
