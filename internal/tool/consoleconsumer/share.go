@@ -64,13 +64,10 @@ func runShare(ctx context.Context, e *cli.Env, args []string) error {
 	if err != nil {
 		return unknown(err)
 	}
-	// Stop releases the records that are not acknowledged here.
 	err = p.run(ctx, c, func(r *kgo.Record, err error) {
-		if p.printed >= p.most {
-			// The client fetches ahead. It could acquire the released records again, which costs them a delivery attempt.
-			c.PauseFetchTopics(r.Topic)
+		if status := acknowledgement(g, err); !p.leavesToStop(status, err) {
+			r.Ack(status)
 		}
-		r.Ack(acknowledgement(g, err))
 	})
 	if stopped := c.Stop(); err == nil {
 		err = stopped
@@ -89,4 +86,10 @@ func acknowledgement(g *cli.Given, formatErr error) kgo.AckStatus {
 		return kgo.AckReject
 	}
 	return kgo.AckAccept
+}
+
+// leavesToStop reports whether a record needs no acknowledgement, because Stop comes next and releases it after the client's last
+// fetch. An earlier release could be sent with a fetch that acquires the record again, which costs it a delivery attempt.
+func (p *printer) leavesToStop(status kgo.AckStatus, formatErr error) bool {
+	return status == kgo.AckRelease && (formatErr != nil || p.printed >= p.most)
 }
