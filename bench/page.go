@@ -144,6 +144,7 @@ The Java and librdkafka consumers read cached records that have been read before
 [The full results](../../bench/RESULTS.md) have the exact method, every load and the spread of its rounds. Keep these limits in mind:
 
 - Up to three JVMs and the clients share the cores. The ratios may differ on larger machines, which were not measured.
+- The machine is virtual, and its speed varies. With the same broker code, a ratio of rates has been 0.8 in one run and 1.3 in another.
 - In some loads the JVM was still compiling, which favours Weir. The full results say where.
 - Apache Kafka's memory is mostly its heap of 1 GiB per node, which can be set lower.
 `
