@@ -2,7 +2,8 @@
 //
 //	consoleconsumer.go  flags and settings of the first
 //	share.go            those of the second
-//	flags.go            what both have
+//	acquired.go         reading a share group without fetching ahead
+//	flags.go            what both commands have
 //	print.go            reading and printing
 //	progress.go         why no records arrive
 package consoleconsumer

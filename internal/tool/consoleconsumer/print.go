@@ -25,6 +25,7 @@ type printer struct {
 	skipping string // how that is told
 	systest  bool
 	progress *progress
+	source   func(ctx context.Context, c *client.Consumer, most int) ([]*kgo.Record, error)
 
 	printed int
 	buf     []byte
@@ -46,7 +47,7 @@ func newPrinter(e *cli.Env, g *cli.Given) (*printer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &printer{e: e, format: f, most: most, progress: newProgress(e),
+	return &printer{e: e, format: f, most: most, progress: newProgress(e), source: pollRecords,
 		timeout: time.Duration(timeout) * time.Millisecond, systest: g.Has("enable-systest-events")}, nil
 }
 
@@ -110,8 +111,7 @@ func (p *printer) poll(ctx context.Context, c *client.Consumer) ([]*kgo.Record, 
 	}
 	defer cancel()
 	for {
-		f := c.PollRecords(limit, min(c.MaxPoll, p.most-p.printed))
-		switch records, err := f.Records(), client.FatalFetchError(f); {
+		switch records, err := p.source(limit, c, min(c.MaxPoll, p.most-p.printed)); {
 		case len(records) > 0:
 			return records, err
 		case ctx.Err() != nil:
@@ -122,6 +122,11 @@ func (p *printer) poll(ctx context.Context, c *client.Consumer) ([]*kgo.Record, 
 			return nil, errIdle
 		}
 	}
+}
+
+func pollRecords(ctx context.Context, c *client.Consumer, most int) ([]*kgo.Record, error) {
+	f := c.PollRecords(ctx, most)
+	return f.Records(), client.FatalFetchError(f)
 }
 
 // print writes the records of one poll at once. Only then is done told of them: what is committed must have been printed.

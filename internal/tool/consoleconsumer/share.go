@@ -59,19 +59,18 @@ func runShare(ctx context.Context, e *cli.Env, args []string) error {
 		return err
 	}
 	p.skip, p.skipping = g.Has("reject-message-on-error"), "rejecting this message"
+	records := &acquired{}
+	p.source = records.read
 	c, err := client.NewConsumer(e, client.Options{Bootstrap: g.Value("bootstrap-server"), Name: "console-share-consumer"}, props,
-		client.Subscription{Topic: g.Value("topic"), Share: true}, p.progress.options()...)
+		client.Subscription{Topic: g.Value("topic"), Share: true}, append(p.progress.options(), kgo.WithHooks(records))...)
 	if err != nil {
 		return unknown(err)
 	}
-	err = p.run(ctx, c, func(r *kgo.Record, err error) {
-		if status := acknowledgement(g, err); !p.leavesToStop(status, err) {
-			r.Ack(status)
-		}
-	})
+	err = p.run(ctx, c, func(r *kgo.Record, err error) { r.Ack(acknowledgement(g, err)) })
 	if stopped := c.Stop(); err == nil {
 		err = stopped
 	}
+	records.hintUnread(e)
 	return err
 }
 
@@ -86,10 +85,4 @@ func acknowledgement(g *cli.Given, formatErr error) kgo.AckStatus {
 		return kgo.AckReject
 	}
 	return kgo.AckAccept
-}
-
-// leavesToStop reports whether a record needs no acknowledgement, because Stop comes next and releases it after the client's last
-// fetch. An earlier release could be sent with a fetch that acquires the record again, which costs it a delivery attempt.
-func (p *printer) leavesToStop(status kgo.AckStatus, formatErr error) bool {
-	return status == kgo.AckRelease && (formatErr != nil || p.printed >= p.most)
 }

@@ -12,12 +12,59 @@ import (
 	"weir/test/testnode"
 )
 
-func TestShareMistakesAreExplained(t *testing.T) {
+func startShareNode(t *testing.T) string {
+	t.Helper()
 	c := testnode.NewCluster(t, testnode.ClusterOptions{Members: testnode.Nodes(1, testnode.Member{}), Props: map[string]string{
 		"offsets.topic.num.partitions": "1", "share.coordinator.state.topic.num.partitions": "1",
 		"group.share.min.heartbeat.interval.ms": "100", "group.share.heartbeat.interval.ms": "100",
 	}})
 	c.Start(t)
+	return c.Node(1).Addr
+}
+
+// A record that is acquired and not printed uses a delivery attempt, so repeated runs could make the group give it up unseen.
+func TestShareConsumerDoesNotFetchAhead(t *testing.T) {
+	address := startShareNode(t)
+	run := func(stdin, line string) testnode.Output {
+		t.Helper()
+		args := slices.Insert(strings.Fields(line), 1, "--bootstrap-server", address)
+		out := testnode.Weir(t, stdin, args...)
+		if out.Code != 0 {
+			t.Fatalf("%s: exit status %d: %s", line, out.Code, out.Stderr)
+		}
+		return out
+	}
+	run("", "topics --create --topic jobs")
+	padding := strings.Repeat("x", 300_000) // more than a pipe holds, so printing leaves time for a fetch
+	for _, name := range []string{"a", "b", "c"} {
+		run(name+padding+"\n", "console-producer --topic jobs")
+	}
+	const single = "--max-messages 1 --command-property max.poll.records=1"
+	for group, steps := range map[string][]struct {
+		flags, want string
+		unread      bool
+	}{
+		"singly": {{single, "1a", false}, {single + " --reject", "1b", false}, {single + " --release", "1c", false}, {single, "2c", false}},
+		"again":  {{"--release --max-messages 6", "1a 1b 1c 2a 2b 2c", false}, {"--max-messages 3", "3a 3b 3c", false}},
+		"part":   {{"--max-messages 1", "1a", true}, {"--max-messages 2", "2b 2c", false}},
+	} {
+		run("", "configs --alter --add-config share.auto.offset.reset=earliest --group "+group)
+		for _, step := range steps {
+			out := run("", "console-share-consumer --topic jobs --timeout-ms 20000 --formatter-property print.delivery=true --group "+
+				group+" "+step.flags)
+			got := strings.Fields(strings.NewReplacer("Delivery:", "", "\t", "", "x", "").Replace(out.Stdout))
+			if slices.Sort(got); strings.Join(got, " ") != step.want {
+				t.Fatalf("group %s, %s: got deliveries %v, want %s", group, step.flags, got, step.want)
+			}
+			if strings.Contains(out.Stderr, "fetched but not printed") != step.unread {
+				t.Errorf("group %s, %s: want a hint about unread records: %v, got %s", group, step.flags, step.unread, out.Stderr)
+			}
+		}
+	}
+}
+
+func TestShareMistakesAreExplained(t *testing.T) {
+	address := startShareNode(t)
 	const share, member = "console-share-consumer --topic jobs --group ", "console-consumer --topic jobs --timeout-ms 20000 --group "
 	for _, step := range []struct{ line, want string }{
 		{"topics --create --topic jobs", "Created"},
@@ -32,7 +79,7 @@ func TestShareMistakesAreExplained(t *testing.T) {
 		{"share-groups --describe --group workers", "--feature share.version=1"},
 		{"streams-groups --describe --group counts", "--feature streams.version=1"},
 	} {
-		expectOutput(t, slices.Insert(strings.Fields(step.line), 1, "--bootstrap-server", c.Node(1).Addr), step.want)
+		expectOutput(t, slices.Insert(strings.Fields(step.line), 1, "--bootstrap-server", address), step.want)
 	}
 }
 

@@ -1,0 +1,64 @@
+package consoleconsumer
+
+import (
+	"context"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/internal/admin/client"
+	"weir/internal/cli"
+)
+
+// acquired returns a share group's records while they are still in the client's buffer. A poll that empties the buffer starts the
+// next fetch, which uses a delivery attempt of each record that it acquires, even if the tool exits first. So the client is polled
+// only when every record has been returned and more are wanted.
+type acquired struct {
+	mu       sync.Mutex
+	records  []*kgo.Record // buffered by the client, and not yet returned
+	stopPoll func()        // cancels the latest poll and waits for it; nil before the first
+}
+
+// OnFetchRecordBuffered implements kgo.HookFetchRecordBuffered. A poll cannot take r until this returns.
+func (a *acquired) OnFetchRecordBuffered(r *kgo.Record) {
+	a.mu.Lock()
+	a.records = append(a.records, r)
+	stop := a.stopPoll
+	a.mu.Unlock()
+	if stop != nil {
+		stop()
+	}
+}
+
+// read returns up to most records, or none if it has to be called again. The caller must acknowledge them before its next call,
+// or the client accepts them.
+func (a *acquired) read(ctx context.Context, c *client.Consumer, most int) ([]*kgo.Record, error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	var err error
+	if len(a.records) == 0 && ctx.Err() == nil {
+		polling, cancel := context.WithCancel(ctx)
+		defer cancel()
+		done := make(chan struct{})
+		a.stopPoll = func() { cancel(); <-done }
+		a.mu.Unlock()
+		err = client.FatalFetchError(c.PollRecords(polling, 0)) // its records were all returned earlier
+		close(done)
+		a.mu.Lock()
+	}
+	n := min(most, len(a.records))
+	records := a.records[:n:n]
+	a.records = a.records[n:]
+	return records, err
+}
+
+// hintUnread reports the records that the closed client has released.
+func (a *acquired) hintUnread(e *cli.Env) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if n := len(a.records); n > 0 {
+		e.Hint("records that were fetched but not printed: %d. Each used a delivery attempt, and the group gives a record up after "+
+			"its last attempt. To fetch one at a time, add --command-property share.acquire.mode=record_limit "+
+			"--command-property max.poll.records=1", n)
+	}
+}
