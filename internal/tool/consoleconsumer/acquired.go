@@ -3,24 +3,30 @@ package consoleconsumer
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/internal/admin/client"
-	"weir/internal/cli"
 )
 
 // acquired returns a share group's records while they are still in the client's buffer. A poll that empties the buffer starts the
 // next fetch, which uses a delivery attempt of each record that it acquires, even if the tool exits first. So the client is polled
 // only when every record has been returned and more are wanted.
+//
+// franz-go does not document that a record can be acknowledged before it is polled, or that a poll cannot take it until the hook
+// returns. TestShareConsumerDoesNotFetchAhead checks both.
 type acquired struct {
+	total atomic.Int64 // records fetched so far
+
 	mu       sync.Mutex
 	records  []*kgo.Record // buffered by the client, and not yet returned
 	stopPoll func()        // cancels the latest poll and waits for it; nil before the first
 }
 
-// OnFetchRecordBuffered implements kgo.HookFetchRecordBuffered. A poll cannot take r until this returns.
+// OnFetchRecordBuffered implements kgo.HookFetchRecordBuffered. It waits for a running poll to end, which would otherwise take r.
 func (a *acquired) OnFetchRecordBuffered(r *kgo.Record) {
+	a.total.Add(1)
 	a.mu.Lock()
 	a.records = append(a.records, r)
 	stop := a.stopPoll
@@ -50,15 +56,4 @@ func (a *acquired) read(ctx context.Context, c *client.Consumer, most int) ([]*k
 	records := a.records[:n:n]
 	a.records = a.records[n:]
 	return records, err
-}
-
-// hintUnread reports the records that the closed client has released.
-func (a *acquired) hintUnread(e *cli.Env) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if n := len(a.records); n > 0 {
-		e.Hint("records that were fetched but not printed: %d. Each used a delivery attempt, and the group gives a record up after "+
-			"its last attempt. To fetch one at a time, add --command-property share.acquire.mode=record_limit "+
-			"--command-property max.poll.records=1", n)
-	}
 }

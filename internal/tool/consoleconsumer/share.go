@@ -24,6 +24,8 @@ func shareSyntax() *cli.Jopt {
 		Examples: []string{
 			"--bootstrap-server 127.0.0.1:9092 --topic jobs --group workers --formatter-property print.delivery=true",
 			"--bootstrap-server 127.0.0.1:9092 --topic jobs --group workers --release --max-messages 10",
+			"--bootstrap-server 127.0.0.1:9092 --topic jobs --group workers --max-messages 1 --command-property max.poll.records=1 " +
+				"--command-property share.acquire.mode=record_limit --command-property fetch.max.wait.ms=20",
 		},
 	}
 }
@@ -66,11 +68,18 @@ func runShare(ctx context.Context, e *cli.Env, args []string) error {
 	if err != nil {
 		return unknown(err)
 	}
-	err = p.run(ctx, c, func(r *kgo.Record, err error) { r.Ack(acknowledgement(g, err)) })
+	var handled int64
+	err = p.run(ctx, c, func(r *kgo.Record, err error) {
+		handled++
+		r.Ack(acknowledgement(g, err))
+	})
 	if stopped := c.Stop(); err == nil {
 		err = stopped
 	}
-	records.hintUnread(e)
+	if n := records.total.Load() - handled; n > 0 {
+		e.Hint("released %d of the fetched records without printing them. Each has used a delivery attempt, and the group gives up a "+
+			"record after its last one; the last example in --help fetches one record at a time", n)
+	}
 	return err
 }
 

@@ -40,13 +40,10 @@ func TestShareConsumerDoesNotFetchAhead(t *testing.T) {
 		run(name+padding+"\n", "console-producer --topic jobs")
 	}
 	const single = "--max-messages 1 --command-property max.poll.records=1"
-	for group, steps := range map[string][]struct {
-		flags, want string
-		unread      bool
-	}{
-		"singly": {{single, "1a", false}, {single + " --reject", "1b", false}, {single + " --release", "1c", false}, {single, "2c", false}},
-		"again":  {{"--release --max-messages 6", "1a 1b 1c 2a 2b 2c", false}, {"--max-messages 3", "3a 3b 3c", false}},
-		"part":   {{"--max-messages 1", "1a", true}, {"--max-messages 2", "2b 2c", false}},
+	for group, steps := range map[string][]struct{ flags, want, hint string }{
+		"singly": {{single, "1a", ""}, {single + " --reject", "1b", ""}, {single + " --release", "1c", ""}, {single, "2c", ""}},
+		"again":  {{"--release --max-messages 6", "1a 1b 1c 2a 2b 2c", ""}, {"--max-messages 3", "3a 3b 3c", ""}},
+		"part":   {{"--max-messages 1", "1a", "released 2 of"}, {"--max-messages 2", "2b 2c", ""}},
 	} {
 		run("", "configs --alter --add-config share.auto.offset.reset=earliest --group "+group)
 		for _, step := range steps {
@@ -56,8 +53,8 @@ func TestShareConsumerDoesNotFetchAhead(t *testing.T) {
 			if slices.Sort(got); strings.Join(got, " ") != step.want {
 				t.Fatalf("group %s, %s: got deliveries %v, want %s", group, step.flags, got, step.want)
 			}
-			if strings.Contains(out.Stderr, "fetched but not printed") != step.unread {
-				t.Errorf("group %s, %s: want a hint about unread records: %v, got %s", group, step.flags, step.unread, out.Stderr)
+			if strings.Contains(out.Stderr, "hint: released") != (step.hint != "") || !strings.Contains(out.Stderr, step.hint) {
+				t.Errorf("group %s, %s: want the hint %q, got %s", group, step.flags, step.hint, out.Stderr)
 			}
 		}
 	}
