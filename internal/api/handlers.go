@@ -101,7 +101,7 @@ func (n *Node) BrokerTable() *Table {
 	handlers := []Handler{
 		versions,
 		&Produce{
-			Images: n.Images, Replicas: n.Replicas, Clock: n.Clock, Doubted: n.Doubted,
+			Images: n.Images, Replicas: n.Replicas, Clock: n.Clock, Doubted: n.Doubted, CatchUp: n.CatchUp, QuorumLeader: n.Leader,
 			Verification: Verification{Txns: n.Txns, Configs: n.Configs, Backoff: n.TxnBackoff, BackoffMax: n.TxnBackoffMax, Clock: n.Clock},
 		},
 		&Fetch{

@@ -38,6 +38,9 @@ type Produce struct {
 	Clock        clock.Clock
 	Verification Verification
 	Doubted      func(*image.Broker) bool // see Metadata
+	// CatchUp (see Forward) and QuorumLeader (-1 if unknown) confirm that this broker still leads. Without CatchUp nothing is confirmed.
+	CatchUp      func(context.Context) error
+	QuorumLeader func() int32
 }
 
 // Key is Produce.
@@ -75,6 +78,7 @@ type produceWait struct {
 func (p *Produce) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
 	req := as[*kmsg.ProduceRequest](r)
 	d := &produced{p: p, c: c, req: req, res: responseTo[*kmsg.ProduceResponse](r), img: p.Images.Image(), acks: partition.Acks(req.Acks)}
+	began := d.img
 	var whole error
 	switch {
 	case req.TransactionID != nil:
@@ -83,6 +87,9 @@ func (p *Produce) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Resp
 		whole = kerr.TransactionalIDAuthorizationFailed
 	}
 	d.appendAll(ctx, whole)
+	if d.failed && req.Acks != 0 && p.CatchUp != nil {
+		d.confirmSequenceErrors(ctx, began)
+	}
 	switch {
 	case req.Acks == 0 && d.failed:
 		// There is no answer to put the error in: closing makes the client look (KafkaApis.handleProduceRequest).

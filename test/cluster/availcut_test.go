@@ -32,6 +32,7 @@ func TestControllersApart(t *testing.T) {
 		{"C7 a leader cut off from everybody", cutOff},
 		{"C7 a follower cut off from its leader", cutPair},
 		{"C7 the quorum's leader cut off", cutController},
+		{"a replaced leader reports no sequence gap", checkReplacedLeader},
 	} {
 		t.Run(x.name, func(t *testing.T) {
 			t.Parallel()

@@ -336,6 +336,12 @@ func truncates(t *testing.T, s *cast) {
 // direct produces one record to a node that leads and returns the code of its answer, without any look at other nodes.
 func (s *cast) direct(t *testing.T, node int32, topic, value string, acks int16, timeoutMs int32) (int16, error) {
 	t.Helper()
+	return s.produceBatch(t, node, topic, someBatch(value), acks, timeoutMs)
+}
+
+// produceBatch is direct with a given batch.
+func (s *cast) produceBatch(t *testing.T, node int32, topic string, records []byte, acks int16, timeoutMs int32) (int16, error) {
+	t.Helper()
 	level := map[int16]kgo.Acks{-1: kgo.AllISRAcks(), 1: kgo.LeaderAck()}[acks] // the client puts its own into the request
 	client, err := kgo.NewClient(kgo.SeedBrokers(s.Node(node).Addr), kgo.RequestRetries(0), kgo.RequiredAcks(level), kgo.DisableIdempotentWrite())
 	if err != nil {
@@ -355,7 +361,7 @@ func (s *cast) direct(t *testing.T, node int32, topic, value string, acks int16,
 		rt.TopicID = topics[topic].ID
 		return topics[topic].Err
 	})
-	rt.Topic, rp.Records = topic, someBatch(value)
+	rt.Topic, rp.Records = topic, records
 	rt.Partitions = append(rt.Partitions, rp)
 	req.Topics = append(req.Topics, rt)
 	raw, err := client.Broker(int(node)).Request(ctx, req)

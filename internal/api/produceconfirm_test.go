@@ -1,0 +1,68 @@
+package api
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/internal/protocol/batch"
+	"weir/internal/protocol/records"
+)
+
+func TestSequenceErrorNeedsConfirmedLeader(t *testing.T) {
+	current := func(context.Context, *rig) error { return nil }
+	replaced := func(_ context.Context, r *rig) error {
+		c := records.NewPartitionChangeRecord()
+		c.TopicID, c.PartitionID, c.Leader = rigTopic, 0, 2
+		r.change(records.Versioned{Record: &c})
+		return nil
+	}
+	silent := func(ctx context.Context, _ *rig) error { <-ctx.Done(); return ctx.Err() }
+	gap, notLeader := kerr.OutOfOrderSequenceNumber.Code, kerr.NotLeaderForPartition.Code
+	for name, c := range map[string]struct {
+		quorumLeader int32
+		catchUp      func(context.Context, *rig) error
+		want         [3]int16 // the last partition gets the right sequence
+		took         time.Duration
+	}{
+		"still the leader":  {9, current, [3]int16{gap, gap, 0}, 0},
+		"replaced":          {9, replaced, [3]int16{notLeader, gap, 0}, 0},
+		"silent controller": {9, silent, [3]int16{notLeader, notLeader, 0}, confirmTimeout},
+		"no controller":     {-1, silent, [3]int16{notLeader, notLeader, 0}, 0},
+	} {
+		for _, version := range []int16{12, 13} {
+			synctest.Test(t, func(t *testing.T) {
+				r := newRig(t, 3, 1)
+				p := &Produce{
+					Images: r.images, Replicas: r.replicas, Clock: r.clock, QuorumLeader: func() int32 { return c.quorumLeader },
+					CatchUp: func(ctx context.Context) error { return c.catchUp(ctx, r) },
+				}
+				produce := func(sequences ...int32) (codes [3]int16) {
+					req := produceRequest(-1, 0, 1, 2)
+					if req.Version = version; version >= 13 {
+						req.Topics[0].Topic, req.Topics[0].TopicID = "", rigTopic
+					}
+					for i, sequence := range sequences {
+						o := batch.NewOptions()
+						o.ProducerID, o.ProducerEpoch, o.BaseSequence = 7, 0, sequence
+						b := batch.NewBuilder(o)
+						b.Append(1000, nil, []byte("v"), nil)
+						req.Topics[0].Partitions[i].Records = b.Build()
+					}
+					for i, row := range r.rows(p.Handle(t.Context(), r.call(), req)) {
+						codes[i] = row.ErrorCode
+					}
+					return codes
+				}
+				began := time.Now()
+				first, second := produce(0, 0, 0), produce(2, 2, 1)
+				if took := time.Since(began); first != [3]int16{} || second != c.want || took != c.took {
+					t.Errorf("%s, v%d: got %v and %v after %v, want %v after %v", name, version, first, second, took, c.want, c.took)
+				}
+			})
+		}
+	}
+}
