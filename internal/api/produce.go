@@ -65,6 +65,8 @@ type produced struct {
 	commits partition.CommitGroup
 	waits   []produceWait
 	untold  []*partition.Replica // whose watchers are told when all is appended
+
+	sequenceErrors []sequenceError
 }
 
 // produceWait is a partition whose answer waits for the commit.
@@ -78,7 +80,6 @@ type produceWait struct {
 func (p *Produce) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
 	req := as[*kmsg.ProduceRequest](r)
 	d := &produced{p: p, c: c, req: req, res: responseTo[*kmsg.ProduceResponse](r), img: p.Images.Image(), acks: partition.Acks(req.Acks)}
-	began := d.img
 	var whole error
 	switch {
 	case req.TransactionID != nil:
@@ -87,8 +88,8 @@ func (p *Produce) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Resp
 		whole = kerr.TransactionalIDAuthorizationFailed
 	}
 	d.appendAll(ctx, whole)
-	if d.failed && req.Acks != 0 && p.CatchUp != nil {
-		d.confirmSequenceErrors(ctx, began)
+	if len(d.sequenceErrors) > 0 {
+		d.confirmSequenceErrors(ctx)
 	}
 	switch {
 	case req.Acks == 0 && d.failed:
@@ -280,8 +281,11 @@ func (d *produced) appendOne(ctx context.Context, t *image.Topic, q *kmsg.Produc
 	}
 	if err != nil {
 		replica.Stats().FailedProduce.Add(1)
-		reportAppend(d.c, replica, err)
-		d.fail(rp, err)
+		if d.fail(rp, err); rp.ErrorCode == kerr.OutOfOrderSequenceNumber.Code {
+			d.sequenceErrors = append(d.sequenceErrors, sequenceError{t, replica, rp, err})
+		} else {
+			reportAppend(d.c, replica, err)
+		}
 		if tellsLogStart(err) {
 			rp.LogStartOffset = replica.Log().LogStart()
 		}

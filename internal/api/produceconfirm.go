@@ -2,60 +2,62 @@ package api
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/metadata/image"
-	"weir/internal/protocol/uuid"
+	"weir/internal/replication/partition"
 )
 
 // confirmTimeout limits how long a Produce request, and so its connection, waits for the controller.
 const confirmTimeout = 2 * time.Second
 
-// confirmSequenceErrors keeps OUT_OF_ORDER_SEQUENCE_NUMBER only where this broker still leads in the epoch of began, the image at the
-// request's arrival. A leader that was replaced without knowing it lacks its successor's records. Producers would take its error for
-// data loss, and fail or write records twice.
-func (d *produced) confirmSequenceErrors(ctx context.Context, began *image.Image) {
-	var caughtUp, asked bool
-	for i := range d.res.Topics {
-		t := &d.res.Topics[i]
-		for j := range t.Partitions {
-			row := &t.Partitions[j]
-			if row.ErrorCode != kerr.OutOfOrderSequenceNumber.Code {
-				continue
-			}
-			if !asked {
-				caughtUp, asked = d.p.catchUp(ctx), true
-			}
-			if !caughtUp || d.findLeaderEpoch(began, t, row.Partition) != d.findLeaderEpoch(d.p.Images.Image(), t, row.Partition) {
-				row.ErrorCode, row.LogStartOffset = kerr.NotLeaderForPartition.Code, -1
-			}
+// sequenceError is a batch that was refused with OUT_OF_ORDER_SEQUENCE_NUMBER.
+type sequenceError struct {
+	topic   *image.Topic // as it was before the append
+	replica *partition.Replica
+	row     *kmsg.ProduceResponseTopicPartition
+	err     error
+}
+
+// confirmSequenceErrors keeps these errors only where the leader epoch has not changed. A leader that was replaced without knowing
+// it lacks its successor's records. Producers would take its error for data loss, and fail or write records twice.
+func (d *produced) confirmSequenceErrors(ctx context.Context) {
+	err := d.p.catchUp(ctx)
+	for _, e := range d.sequenceErrors {
+		if err == nil && e.hasSameEpoch(d.p.Images.Image()) {
+			reportAppend(d.c, e.replica, e.err)
+			continue
+		}
+		e.row.ErrorCode, e.row.LogStartOffset = kerr.NotLeaderForPartition.Code, -1
+		if err != nil {
+			e.row.ErrorMessage = new("The broker cannot confirm that it still leads the partition: " + err.Error())
 		}
 	}
 }
 
-// catchUp reports whether the image has everything that the controller had committed before the call.
-func (p *Produce) catchUp(ctx context.Context) bool {
-	if p.QuorumLeader() < 0 { // waiting for an election would hold up the connection's other writes
-		return false
+// catchUp returns when the image has everything that the controller had committed before the call.
+func (p *Produce) catchUp(ctx context.Context) error {
+	switch {
+	case p.CatchUp == nil:
+		return nil
+	case p.QuorumLeader() < 0: // waiting for an election would hold up the connection's other writes
+		return errors.New("it knows no leader of the metadata quorum")
 	}
 	wait, cancel := context.WithTimeout(ctx, confirmTimeout)
 	defer cancel()
-	return p.CatchUp(wait) == nil
+	return p.CatchUp(wait)
 }
 
-// findLeaderEpoch returns -1 if the image lacks the partition.
-func (d *produced) findLeaderEpoch(img *image.Image, t *kmsg.ProduceResponseTopic, partition int32) int32 {
-	topic, ok := img.Topic(t.Topic)
-	if d.req.Version >= 13 {
-		topic, ok = img.TopicByID(uuid.UUID(t.TopicID))
+func (e sequenceError) hasSameEpoch(img *image.Image) bool {
+	topic, ok := img.TopicByID(e.topic.ID)
+	if !ok {
+		return false
 	}
-	if ok {
-		if p, ok := topic.Partition(partition); ok {
-			return p.LeaderEpoch
-		}
-	}
-	return -1
+	before, _ := e.topic.Partition(e.row.Partition) // the append has found it
+	now, ok := topic.Partition(e.row.Partition)
+	return ok && now.LeaderEpoch == before.LeaderEpoch
 }

@@ -54,6 +54,9 @@ func TestSequenceErrorNeedsConfirmedLeader(t *testing.T) {
 					}
 					for i, row := range r.rows(p.Handle(t.Context(), r.call(), req)) {
 						codes[i] = row.ErrorCode
+						if unconfirmed := row.ErrorCode == notLeader && name != "replaced"; unconfirmed != (row.ErrorMessage != nil) {
+							t.Errorf("%s: partition %d has the message %v", name, i, row.ErrorMessage)
+						}
 					}
 					return codes
 				}
