@@ -90,6 +90,7 @@ func (s *session) beats(what string, req *kmsg.ConsumerGroupHeartbeatRequest, v 
 func (s *session) joins(what string, req *kmsg.JoinGroupRequest) *kmsg.JoinGroupResponse {
 	s.Helper()
 	r := s.ask(req, 9).(*kmsg.JoinGroupResponse)
+	s.awaitGroupCommit(req.Group)
 	shown := *r
 	shown.MemberID, shown.LeaderID = s.memberName(r.MemberID), s.memberName(r.LeaderID)
 	shown.Members = slices.Clone(r.Members)

@@ -185,7 +185,17 @@ func (s *session) newMember(req *kmsg.JoinGroupRequest, version int16) (id strin
 		s.Fatalf("cannot join %s: %d", req.Group, r.ErrorCode)
 	}
 	s.names.text(r.MemberID) // the order of answers is that of a hash table: the name is given here
+	s.awaitGroupCommit(req.Group)
 	return r.MemberID, r.Generation
+}
+
+// awaitGroupCommit waits for the records of a JoinGroup. Apache Kafka responds before they are committed, but lists and describes
+// only committed groups. It responds to a LeaveGroup, even of an unknown member, only after all earlier records are committed.
+func (s *session) awaitGroupCommit(group string) {
+	s.Helper()
+	if s.node.kafka {
+		s.ask(leaveGroup(group, leaver{member: "no member"}), 5)
+	}
 }
 
 // memberID is what a join v4 and later gets first.
@@ -193,6 +203,7 @@ func (s *session) memberID(group string) string {
 	s.Helper()
 	id := s.ask(joinGroup(group, ""), 9).(*kmsg.JoinGroupResponse).MemberID
 	s.names.text(id)
+	s.awaitGroupCommit(group)
 	return id
 }
 
