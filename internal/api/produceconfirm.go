@@ -17,7 +17,8 @@ const confirmTimeout = 2 * time.Second
 
 // sequenceError is a batch that was refused with OUT_OF_ORDER_SEQUENCE_NUMBER.
 type sequenceError struct {
-	topic   *image.Topic // as it was before the append
+	id      image.PartitionID
+	epoch   int32 // the leader epoch before the append
 	replica *partition.Replica
 	row     *kmsg.ProduceResponseTopicPartition
 	err     error
@@ -28,7 +29,7 @@ type sequenceError struct {
 func (d *produced) confirmSequenceErrors(ctx context.Context) {
 	err := d.p.catchUp(ctx)
 	for _, e := range d.sequenceErrors {
-		if err == nil && e.hasSameEpoch(d.p.Images.Image()) {
+		if now := d.p.Images.Image().Partition(e.id); err == nil && now != nil && now.LeaderEpoch == e.epoch {
 			reportAppend(d.c, e.replica, e.err)
 			continue
 		}
@@ -50,14 +51,4 @@ func (p *Produce) catchUp(ctx context.Context) error {
 	wait, cancel := context.WithTimeout(ctx, confirmTimeout)
 	defer cancel()
 	return p.CatchUp(wait)
-}
-
-func (e sequenceError) hasSameEpoch(img *image.Image) bool {
-	topic, ok := img.TopicByID(e.topic.ID)
-	if !ok {
-		return false
-	}
-	before, _ := e.topic.Partition(e.row.Partition) // the append has found it
-	now, ok := topic.Partition(e.row.Partition)
-	return ok && now.LeaderEpoch == before.LeaderEpoch
 }
