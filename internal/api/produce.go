@@ -281,7 +281,7 @@ func (d *produced) appendOne(ctx context.Context, t *image.Topic, q *kmsg.Produc
 	}
 	if err != nil {
 		replica.Stats().FailedProduce.Add(1)
-		if d.fail(rp, err); rp.ErrorCode == kerr.OutOfOrderSequenceNumber.Code {
+		if d.fail(rp, err); rp.ErrorCode == kerr.OutOfOrderSequenceNumber.Code && d.req.Acks != 0 {
 			before, _ := t.Partition(q.Partition) // find has checked that it exists
 			id := image.PartitionID{Topic: t.ID, Partition: q.Partition}
 			d.sequenceErrors = append(d.sequenceErrors, sequenceError{id, before.LeaderEpoch, replica, rp, err})

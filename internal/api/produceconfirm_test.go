@@ -10,7 +10,16 @@ import (
 
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
+	"weir/internal/protocol/wire"
 )
+
+func buildSequencedBatch(sequence int32) []byte {
+	o := batch.NewOptions()
+	o.ProducerID, o.ProducerEpoch, o.BaseSequence = 7, 0, sequence
+	b := batch.NewBuilder(o)
+	b.Append(1000, nil, []byte("v"), nil)
+	return b.Build()
+}
 
 func TestSequenceErrorNeedsConfirmedLeader(t *testing.T) {
 	current := func(context.Context, *rig) error { return nil }
@@ -46,11 +55,7 @@ func TestSequenceErrorNeedsConfirmedLeader(t *testing.T) {
 						req.Topics[0].Topic, req.Topics[0].TopicID = "", rigTopic
 					}
 					for i, sequence := range sequences {
-						o := batch.NewOptions()
-						o.ProducerID, o.ProducerEpoch, o.BaseSequence = 7, 0, sequence
-						b := batch.NewBuilder(o)
-						b.Append(1000, nil, []byte("v"), nil)
-						req.Topics[0].Partitions[i].Records = b.Build()
+						req.Topics[0].Partitions[i].Records = buildSequencedBatch(sequence)
 					}
 					for i, row := range r.rows(p.Handle(t.Context(), r.call(), req)) {
 						codes[i] = row.ErrorCode
@@ -67,5 +72,24 @@ func TestSequenceErrorNeedsConfirmedLeader(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+func TestSequenceErrorWithoutAcksIsNotConfirmed(t *testing.T) {
+	r := newRig(t, 1, 1)
+	p := &Produce{
+		Images: r.images, Replicas: r.replicas, Clock: r.clock, QuorumLeader: func() int32 { return 9 },
+		CatchUp: func(context.Context) error { t.Error("the request waited for the controller"); return nil },
+	}
+	produce := func(sequence int32) wire.Response {
+		req := produceRequest(0, 0)
+		req.Topics[0].Partitions[0].Records = buildSequencedBatch(sequence)
+		return p.Handle(t.Context(), r.call(), req)
+	}
+	if res := produce(0); res != (wire.NoAnswer{}) {
+		t.Fatalf("the first batch got a %T", res)
+	}
+	if _, closed := produce(2).(wire.Fail); !closed {
+		t.Error("a sequence gap with acks=0 must close the connection")
 	}
 }
