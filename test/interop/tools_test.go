@@ -243,6 +243,9 @@ func (s *stage) tool(t *testing.T, d *datadriven.TestData) string {
 		}
 	}
 	command, stdin, _ := strings.Cut(d.Input, "\n")
+	if s.cluster == testnode.Apache && len(s.nodes) > 1 && changesVoters.MatchString(command) {
+		s.refreshForwarding(t)
+	}
 	args := words(s.given(command))
 	if stdin != "" {
 		stdin += "\n"

@@ -1,0 +1,39 @@
+package interop
+
+import (
+	"regexp"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/test/testnode"
+)
+
+var changesVoters = regexp.MustCompile(`--bootstrap-server .*(add|remove)-controller`)
+
+// refreshForwarding makes every broker forward to the current leader of the metadata quorum. After an election, Apache Kafka's
+// brokers keep forwarding to the old leader while it runs. Its refusal of DescribeQuorum makes them switch, but its refusal of a
+// change of voters goes to the client as NOT_LEADER_OR_FOLLOWER. On a busy machine, a cluster has such elections as it starts.
+func (s *stage) refreshForwarding(t *testing.T) {
+	t.Helper()
+	for _, n := range s.nodes {
+		if !n.Running() {
+			continue
+		}
+		client := n.Client(t)
+		testnode.Until(t, testnode.Patience, "DescribeQuorum through "+n.Addr, func() error {
+			req := kmsg.NewPtrDescribeQuorumRequest()
+			req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
+			res, err := req.RequestWith(t.Context(), client.SeedBrokers()[0])
+			if err != nil {
+				return err
+			}
+			if err := kerr.ErrorForCode(res.ErrorCode); err != nil {
+				return err
+			}
+			return kerr.ErrorForCode(res.Topics[0].Partitions[0].ErrorCode)
+		})
+		client.Close()
+	}
+}
