@@ -4,9 +4,7 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
+	"weir/internal/admin"
 	"weir/test/testnode"
 )
 
@@ -23,16 +21,11 @@ func (s *stage) refreshForwarding(t *testing.T) {
 		}
 		client := n.Client(t)
 		testnode.Until(t, testnode.Patience, "DescribeQuorum through "+n.Addr, func() error {
-			req := kmsg.NewPtrDescribeQuorumRequest()
-			req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
-			res, err := req.RequestWith(t.Context(), client.SeedBrokers()[0])
-			if err != nil {
-				return err
+			res, err := admin.QuorumRequest().RequestWith(t.Context(), client.SeedBrokers()[0])
+			if err == nil {
+				_, err = admin.QuorumState(res)
 			}
-			if err := kerr.ErrorForCode(res.ErrorCode); err != nil {
-				return err
-			}
-			return kerr.ErrorForCode(res.Topics[0].Partitions[0].ErrorCode)
+			return err
 		})
 		client.Close()
 	}
