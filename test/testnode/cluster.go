@@ -14,9 +14,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/admin"
 )
 
 // Roles are the process.roles of a node.
@@ -313,20 +314,12 @@ func (c *Cluster) Quorum() (QuorumState, error) {
 // quorum asks one controller.
 func (n *Node) quorum() (QuorumState, error) {
 	var s QuorumState
-	req := kmsg.NewPtrDescribeQuorumRequest()
-	topic := kmsg.NewDescribeQuorumRequestTopic()
-	topic.Topic, topic.Partitions = "__cluster_metadata", []kmsg.DescribeQuorumRequestTopicPartition{{}}
-	req.Topics = append(req.Topics, topic)
-	r, err := n.askController(req)
+	r, err := n.askController(admin.QuorumRequest())
 	if err != nil {
 		return s, err
 	}
-	res := r.(*kmsg.DescribeQuorumResponse)
-	if err := kerr.ErrorForCode(res.ErrorCode); err != nil {
-		return s, err
-	}
-	p := &res.Topics[0].Partitions[0]
-	if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
+	p, err := admin.QuorumState(r.(*kmsg.DescribeQuorumResponse))
+	if err != nil {
 		return s, err
 	}
 	s = QuorumState{Leader: p.LeaderID, Epoch: p.LeaderEpoch, HighWatermark: p.HighWatermark, Voters: map[int32]int64{}, Observers: map[int32]int64{}}
