@@ -219,8 +219,11 @@ func (s *shard[C, S, R]) finish() {
 	}
 }
 
-// LogEnd is statemachine.Log's.
-func (s *shard[C, S, R]) LogEnd() int64 { return s.end }
+// LockEnd implements statemachine.Log. It needs no lock: the partition has no other regular writer, and Append detects one.
+func (s *shard[C, S, R]) LockEnd() int64 { return s.end }
+
+// UnlockEnd implements statemachine.Log.
+func (s *shard[C, S, R]) UnlockEnd() {}
 
 // Resign is statemachine.Log's.
 func (s *shard[C, S, R]) Resign(int32) { s.resign = true }

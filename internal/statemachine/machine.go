@@ -31,8 +31,10 @@ type Log[R any] interface {
 	// atomic, all are committed or none. An error that wraps ErrRefused concerns
 	// this append alone; after any other the machine gives up its epoch.
 	Append(epoch int32, recs []R, atomic bool) (last int64, err error)
-	// LogEnd is the offset that the next record gets.
-	LogEnd() int64
+	// LockEnd returns the offset that the next record gets, and keeps the log's other writers from taking it until UnlockEnd.
+	// A write may put that offset into its records or its soft state, and cannot run twice.
+	LockEnd() int64
+	UnlockEnd()
 	// Resign gives up the leadership of epoch.
 	Resign(epoch int32)
 }
@@ -382,15 +384,18 @@ func (m *Machine[S, R]) write(now time.Time, q request[S, R]) error {
 	if m.o.Observe != nil {
 		defer func() { m.o.Observe(q.name, now.Sub(q.queued), m.o.Clock.Now().Sub(now)) }()
 	}
-	view := View[S]{Now: now, State: m.appended, Epoch: epoch, NextOffset: m.o.Log.LogEnd()}
+	view := View[S]{Now: now, State: m.appended, Epoch: epoch, NextOffset: m.o.Log.LockEnd()}
 	r, err := q.write(view)
 	out := reply{done: q.done, response: r.Response}
 	if err == nil {
 		out.notify = r.Done
 	}
-	if err == nil && len(r.Records) > 0 {
+	if err != nil || len(r.Records) == 0 {
+		m.o.Log.UnlockEnd()
+	} else {
 		var last int64
 		last, err = m.o.Log.Append(epoch, r.Records, r.Atomic)
+		m.o.Log.UnlockEnd()
 		switch {
 		case err == nil:
 			return m.wrote(view, r.Records, last, out)

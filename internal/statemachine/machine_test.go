@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,6 +22,7 @@ type fakeLog struct {
 	epoch    int32 // that may append, -1 none
 	err      error
 	resigned []int32
+	end      sync.Mutex
 }
 
 func (l *fakeLog) Append(epoch int32, recs []string, _ bool) (int64, error) {
@@ -33,7 +35,14 @@ func (l *fakeLog) Append(epoch int32, recs []string, _ bool) (int64, error) {
 	l.recs = append(l.recs, recs...)
 	return int64(len(l.recs)) - 1, nil
 }
-func (l *fakeLog) LogEnd() int64      { return int64(len(l.recs)) }
+
+func (l *fakeLog) LockEnd() int64 {
+	if !l.end.TryLock() {
+		panic("an earlier write left the end of the log locked")
+	}
+	return int64(len(l.recs))
+}
+func (l *fakeLog) UnlockEnd()         { l.end.Unlock() }
 func (l *fakeLog) Resign(epoch int32) { l.resigned = append(l.resigned, epoch) }
 
 // fixture: the state is the list of records so far, joined by commas.

@@ -48,6 +48,17 @@ type ChangeResponse struct {
 	Text string
 }
 
+// ChangeRequest is a request for which a leader may append records. No other event makes it append inside its epoch.
+type ChangeRequest interface {
+	RequestBody
+	changeRequest()
+}
+
+func (AddVoterRequest) changeRequest()    {}
+func (RemoveVoterRequest) changeRequest() {}
+func (UpdateVoterRequest) changeRequest() {}
+func (UpgradeRequest) changeRequest()     {}
+
 func (AddVoterRequest) request()    {}
 func (RemoveVoterRequest) request() {}
 func (UpdateVoterRequest) request() {}

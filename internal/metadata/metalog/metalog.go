@@ -124,6 +124,10 @@ type Log struct {
 	listeners []Listener   // fixed from the first Poll on
 	wake      chan struct{}
 
+	// endMu orders a leader's two writers: the controller, from its decision to its Append, and a change of the voters.
+	// It is taken before mu.
+	endMu sync.Mutex
+
 	// mu orders everything that changes the log or the core. Under it there are
 	// page-cache writes, a rare trim, and the fsync of quorum-state: until that is durable no
 	// other step may be taken, so there is nothing that it could hold up. Never
@@ -221,6 +225,16 @@ func (l *Log) HighWatermark() int64 { return l.hw.Load() }
 
 // LogEnd is the offset that the next record gets.
 func (l *Log) LogEnd() int64 { return l.end.Load() }
+
+// LockEnd returns LogEnd and makes changes of the voters wait until UnlockEnd, so that the next Append gets that offset.
+// Fetches, votes and commits go on meanwhile.
+func (l *Log) LockEnd() int64 {
+	l.endMu.Lock()
+	return l.LogEnd()
+}
+
+// UnlockEnd ends a LockEnd.
+func (l *Log) UnlockEnd() { l.endMu.Unlock() }
 
 // Size is the bytes of the log's segments.
 func (l *Log) Size() int64 { return l.opened.Load().Size() }

@@ -427,6 +427,10 @@ func (l *Log) Resign(epoch int32) {
 // when the log was closed or waits for room on its disk) and, for a fetch, the batches; the receiver releases
 // the regions.
 func (l *Log) Request(from int32, body kraft.RequestBody, reply func(kraft.ResponseBody, []vfs.Region)) {
+	if _, appends := body.(kraft.ChangeRequest); appends {
+		l.endMu.Lock()
+		defer l.endMu.Unlock() // after unlock, which publishes the new end
+	}
 	l.mu.Lock()
 	defer l.unlock()
 	l.nextRef++

@@ -234,7 +234,8 @@ func (a appender) Append(epoch int32, recs []records.Versioned, atomic bool) (in
 	}
 	return last, err
 }
-func (a appender) LogEnd() int64      { return a.log.LogEnd() }
+func (a appender) LockEnd() int64     { return a.log.LockEnd() }
+func (a appender) UnlockEnd()         { a.log.UnlockEnd() }
 func (a appender) Resign(epoch int32) { a.log.Resign(epoch) }
 
 // apply is the state machine's: the image after a batch.
