@@ -241,7 +241,10 @@ func (c *Core) Step(nowMs int64, ev Event) Ready {
 	default:
 		invariant.Check(false, "kraft: unknown event %T", ev)
 	}
-	c.poll()
+	// A change of voters may still come back as Unwritten, so nothing acts on it before the next step. Deadline asks for one.
+	if b := c.ready.Control; b == nil || !b.Within {
+		c.poll()
+	}
 	return c.finish()
 }
 

@@ -2,6 +2,7 @@ package metalog
 
 import (
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -160,5 +161,23 @@ func TestNoRoomForAChangeOfVoters(t *testing.T) {
 	disk.Set()
 	if code := change(); code != kraft.OK || n.LogEnd() != end+1 {
 		t.Errorf("with room: code %d, log end %d, was %d", code, n.LogEnd(), end)
+	}
+
+	// With a silent observer as its second voter, the leader would have no majority and resign.
+	end = n.LogEnd()
+	observer := kraft.Voter{Replica: kraft.Replica{ID: 2, Dir: uuid.UUID{0: 8}}, MaxVersion: 1}
+	fetch := kraft.FetchRequest{Replica: observer.Replica, Epoch: n.Leader().Epoch, Offset: end, LastEpoch: n.Leader().Epoch, HighWatermark: -1}
+	n.Request(observer.ID, fetch, func(_ kraft.ResponseBody, regions []vfs.Region) {
+		for _, r := range regions {
+			r.Release()
+		}
+	})
+	n.clock.Advance(10 * time.Second)
+	disk.Set(fullAt["the epoch's records"])
+	var response kraft.ChangeResponse
+	n.Request(kraft.None, kraft.AddVoterRequest{Voter: observer}, func(b kraft.ResponseBody, _ []vfs.Region) { response = b.(kraft.ChangeResponse) })
+	n.poll()
+	if voters, _ := n.Voters(); !strings.Contains(response.Text, "no space") || voters.Len() != 1 || n.LogEnd() != end || n.Leader().ID != 1 {
+		t.Errorf("adding a silent observer on a full disk: %+v, voters %v, log end %d, was %d, leader %+v", response, voters, n.LogEnd(), end, n.Leader())
 	}
 }
