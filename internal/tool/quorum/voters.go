@@ -107,9 +107,10 @@ func explainAdd(err error) error {
 	f := &cli.Failure{Text: err.Error(), Code: 1, Cause: err}
 	switch {
 	case errors.Is(err, kerr.RequestTimedOut):
-		f.Hint = "the node must run and follow this quorum; one that was formatted with --standalone never does (docs/operate/routine.md)"
+		f.Hint = "try again in a few seconds. If it keeps failing, check that the node runs and follows this quorum; " +
+			"one that was formatted with --standalone never does (docs/operate/routine.md)"
 	case errors.Is(err, kerr.DuplicateVoter):
-		f.Hint = "if its disk was replaced, first run remove-controller with the old directory id"
+		f.Hint = "with the same directory id it is a voter already; if its disk was replaced, first run remove-controller with the old directory id"
 	default:
 		return err
 	}
