@@ -281,6 +281,7 @@ func (d *produced) appendOne(ctx context.Context, t *image.Topic, q *kmsg.Produc
 	}
 	if err != nil {
 		replica.Stats().FailedProduce.Add(1)
+		// With acks=0 any error closes the connection, so there is nothing to confirm.
 		if d.fail(rp, err); rp.ErrorCode == kerr.OutOfOrderSequenceNumber.Code && d.req.Acks != 0 {
 			before, _ := t.Partition(q.Partition) // find has checked that it exists
 			id := image.PartitionID{Topic: t.ID, Partition: q.Partition}

@@ -219,7 +219,8 @@ func (s *shard[C, S, R]) finish() {
 	}
 }
 
-// LockEnd implements statemachine.Log. It needs no lock: the partition has no other regular writer, and Append detects one.
+// LockEnd implements statemachine.Log. It takes no lock: only the shard should write to the partition, and Append fails if
+// anything else has.
 func (s *shard[C, S, R]) LockEnd() int64 { return s.end }
 
 // UnlockEnd implements statemachine.Log.

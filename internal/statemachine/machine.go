@@ -31,9 +31,10 @@ type Log[R any] interface {
 	// atomic, all are committed or none. An error that wraps ErrRefused concerns
 	// this append alone; after any other the machine gives up its epoch.
 	Append(epoch int32, recs []R, atomic bool) (last int64, err error)
-	// LockEnd returns the offset that the next record gets, and keeps the log's other writers from taking it until UnlockEnd.
-	// A write may put that offset into its records or its soft state, and cannot run twice.
+	// LockEnd returns the offset that the next record gets, and blocks the log's other writers until UnlockEnd.
+	// A Write may store that offset in records or soft state, so it cannot be retried at another one.
 	LockEnd() int64
+	// UnlockEnd releases the lock that LockEnd took.
 	UnlockEnd()
 	// Resign gives up the leadership of epoch.
 	Resign(epoch int32)
@@ -390,12 +391,13 @@ func (m *Machine[S, R]) write(now time.Time, q request[S, R]) error {
 	if err == nil {
 		out.notify = r.Done
 	}
-	if err != nil || len(r.Records) == 0 {
-		m.o.Log.UnlockEnd()
-	} else {
-		var last int64
+	var last int64
+	appends := err == nil && len(r.Records) > 0
+	if appends {
 		last, err = m.o.Log.Append(epoch, r.Records, r.Atomic)
-		m.o.Log.UnlockEnd()
+	}
+	m.o.Log.UnlockEnd()
+	if appends {
 		switch {
 		case err == nil:
 			return m.wrote(view, r.Records, last, out)

@@ -11,8 +11,8 @@ import (
 var changesVoters = regexp.MustCompile(`--bootstrap-server .*(add|remove)-controller`)
 
 // refreshForwarding makes every broker forward to the current leader of the metadata quorum. After an election, Apache Kafka's
-// brokers keep forwarding to the old leader while it runs. Its refusal of DescribeQuorum makes them switch, but its refusal of a
-// change of voters goes to the client as NOT_LEADER_OR_FOLLOWER. On a busy machine, a cluster has such elections as it starts.
+// brokers keep forwarding to the old leader as long as that node is up. They switch when it refuses DescribeQuorum, but pass
+// a refused voter change on to the client as NOT_LEADER_OR_FOLLOWER. On a busy machine, a cluster has such elections as it starts.
 func (s *stage) refreshForwarding(t *testing.T) {
 	t.Helper()
 	for _, n := range s.nodes {

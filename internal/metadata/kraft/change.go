@@ -48,7 +48,7 @@ type ChangeResponse struct {
 	Text string
 }
 
-// ChangeRequest is a request for which a leader may append records. No other event makes it append inside its epoch.
+// ChangeRequest is a request that may make a leader append voter records. The core appends nothing else after it has opened its epoch.
 type ChangeRequest interface {
 	RequestBody
 	changeRequest()

@@ -124,8 +124,7 @@ type Log struct {
 	listeners []Listener   // fixed from the first Poll on
 	wake      chan struct{}
 
-	// endMu orders a leader's two writers: the controller, from its decision to its Append, and a change of the voters.
-	// It is taken before mu.
+	// endMu keeps a change of voters from appending between the controller's decision and its Append. It is taken before mu.
 	endMu sync.Mutex
 
 	// mu orders everything that changes the log or the core. Under it there are
@@ -233,7 +232,7 @@ func (l *Log) LockEnd() int64 {
 	return l.LogEnd()
 }
 
-// UnlockEnd ends a LockEnd.
+// UnlockEnd releases the lock that LockEnd took.
 func (l *Log) UnlockEnd() { l.endMu.Unlock() }
 
 // Size is the bytes of the log's segments.

@@ -426,6 +426,8 @@ func (l *Log) Resign(epoch int32) {
 // once, from any goroutine, perhaps before Request returns, with the answer (nil
 // when the log was closed or waits for room on its disk) and, for a fetch, the batches; the receiver releases
 // the regions.
+//
+// A kraft.ChangeRequest waits for UnlockEnd. Replies may run under that lock, so reply must not call LockEnd or send a ChangeRequest.
 func (l *Log) Request(from int32, body kraft.RequestBody, reply func(kraft.ResponseBody, []vfs.Region)) {
 	if _, appends := body.(kraft.ChangeRequest); appends {
 		l.endMu.Lock()

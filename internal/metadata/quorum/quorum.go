@@ -224,19 +224,16 @@ func (n *Node) Run(ctx context.Context) error {
 }
 
 // appender lets the state machine write to the metadata log.
-type appender struct{ log *metalog.Log }
+type appender struct{ *metalog.Log }
 
 func (a appender) Append(epoch int32, recs []records.Versioned, atomic bool) (int64, error) {
-	last, err := a.log.Append(epoch, recs, atomic)
+	last, err := a.Log.Append(epoch, recs, atomic)
 	var large *metalog.TooLargeError
 	if errors.As(err, &large) || metalog.Transient(err) {
 		return last, fmt.Errorf("%w: %w", statemachine.ErrRefused, err)
 	}
 	return last, err
 }
-func (a appender) LockEnd() int64     { return a.log.LockEnd() }
-func (a appender) UnlockEnd()         { a.log.UnlockEnd() }
-func (a appender) Resign(epoch int32) { a.log.Resign(epoch) }
 
 // apply is the state machine's: the image after a batch.
 func apply(img *image.Image, b statemachine.Batch[records.Versioned]) (*image.Image, error) {

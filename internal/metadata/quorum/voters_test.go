@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/base/clock"
 	"weir/internal/metadata/controller"
 	"weir/internal/metadata/kraft"
 	"weir/internal/protocol/records"
@@ -14,16 +15,20 @@ import (
 func TestVotersDoNotChangeInsideADecision(t *testing.T) {
 	self := kraft.Voter{Replica: kraft.Replica{ID: 1, Dir: dir}, MaxVersion: 1, Endpoints: []kraft.Endpoint{{Name: "C", Host: "moved", Port: 1}}}
 	other := kraft.Voter{Replica: kraft.Replica{ID: 2, Dir: uuid.UUID{0: 2}}, MaxVersion: 1, Endpoints: []kraft.Endpoint{{Name: "C", Host: "new", Port: 2}}}
-	n := start(t, newDisk(t), 1<<20)
+	n := startWithClock(t, clock.NewManual(time.UnixMilli(1_800_000_000_000)), newDisk(t), 1<<20) // no timeout can end the leadership
 	defer n.stop(t)
 	n.register(t, 1)
 	epoch := n.Leader().Epoch
-	fetch := func() {
-		request := kraft.FetchRequest{Replica: other.Replica, Epoch: epoch, Offset: n.log.LogEnd(), LastEpoch: epoch, HighWatermark: -1}
-		_, regions := n.Answer(t.Context(), other.ID, request)
-		release(regions)
+	fetchUntil := func(done func() bool) { // while the other node is a voter, a commit needs its fetches
+		for {
+			request := kraft.FetchRequest{Replica: other.Replica, Epoch: epoch, Offset: n.log.LogEnd(), LastEpoch: epoch, HighWatermark: -1}
+			_, regions := n.Answer(t.Context(), other.ID, request)
+			if release(regions); done() {
+				return
+			}
+			time.Sleep(time.Millisecond) // not synctest, whose clock stops while a goroutine waits for a mutex
+		}
 	}
-	fetch()
 	for _, change := range []kraft.RequestBody{
 		kraft.UpgradeRequest{Version: 1},
 		kraft.UpdateVoterRequest{Epoch: epoch, Voter: self},
@@ -42,16 +47,11 @@ func TestVotersDoNotChangeInsideADecision(t *testing.T) {
 			}
 			return controller.Result{Records: []records.Versioned{{Record: &records.NoOpRecord{}}}}
 		}), func(_ any, err error) { decided <- err })
-		for len(changed) == 0 || len(decided) == 0 { // while the other node is a voter, a commit needs its fetches
-			if t.Failed() {
-				return
-			}
-			fetch()
-			time.Sleep(time.Millisecond) // synctest cannot advance its clock while a goroutine waits for a mutex
-		}
+		fetchUntil(func() bool { return len(decided) > 0 })
 		if err := <-decided; err != nil {
 			t.Fatalf("the decision during %T: %v", change, err)
 		}
+		fetchUntil(func() bool { return len(changed) > 0 })
 		if response, ok := (<-changed).(kraft.ChangeResponse); !ok || response.Code != kraft.OK {
 			t.Fatalf("%T: %+v", change, response)
 		}
