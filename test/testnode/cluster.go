@@ -14,10 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"weir/internal/admin"
 )
 
 // Roles are the process.roles of a node.
@@ -311,15 +310,23 @@ func (c *Cluster) Quorum() (QuorumState, error) {
 	return QuorumState{}, err
 }
 
-// quorum asks one controller.
+// quorum asks one controller. It cannot use package admin, because tests of packages that admin imports use testnode.
 func (n *Node) quorum() (QuorumState, error) {
 	var s QuorumState
-	r, err := n.askController(admin.QuorumRequest())
+	req := kmsg.NewPtrDescribeQuorumRequest()
+	topic := kmsg.NewDescribeQuorumRequestTopic()
+	topic.Topic, topic.Partitions = "__cluster_metadata", []kmsg.DescribeQuorumRequestTopicPartition{{}}
+	req.Topics = append(req.Topics, topic)
+	r, err := n.askController(req)
 	if err != nil {
 		return s, err
 	}
-	p, err := admin.QuorumState(r.(*kmsg.DescribeQuorumResponse))
-	if err != nil {
+	res := r.(*kmsg.DescribeQuorumResponse)
+	if err := kerr.ErrorForCode(res.ErrorCode); err != nil {
+		return s, err
+	}
+	p := &res.Topics[0].Partitions[0]
+	if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
 		return s, err
 	}
 	s = QuorumState{Leader: p.LeaderID, Epoch: p.LeaderEpoch, HighWatermark: p.HighWatermark, Voters: map[int32]int64{}, Observers: map[int32]int64{}}
