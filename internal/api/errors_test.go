@@ -54,6 +54,7 @@ func TestErrorCodes(t *testing.T) {
 		{storage.ErrInvalidTxnState, kerr.InvalidTxnState},
 		{storage.ErrCoordinatorFenced, kerr.TransactionCoordinatorFenced},
 		{statemachine.ErrNotLeader, kerr.NotController},
+		{statemachine.ErrStopped, kerr.NotController},
 		{context.DeadlineExceeded, kerr.RequestTimedOut},
 		{context.Canceled, kerr.RequestTimedOut},
 		{io.ErrUnexpectedEOF, kerr.UnknownServerError},

@@ -85,7 +85,7 @@ func (o *ControllerOptions) register(ctx context.Context) (again bool, err error
 	case err == nil:
 		o.Logger.Info("controller registered", "node", o.NodeID)
 		return false, nil
-	case kerr.IsRetriable(err), res.ErrorCode == kerr.UnsupportedVersion.Code:
+	case isTemporary(err), res.ErrorCode == kerr.UnsupportedVersion.Code:
 		return true, nil
 	default:
 		return false, fmt.Errorf("registration of controller %d refused: %w", o.NodeID, err)

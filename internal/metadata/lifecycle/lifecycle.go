@@ -282,7 +282,7 @@ func (l *Lifecycle) register(ctx context.Context) (time.Duration, error) {
 		return 0, fmt.Errorf("registration of node %d refused: %w Usually another broker is registered with the directory.id in "+
 			"this node's meta.properties, because the directory was copied or restored from that broker. In that case move the directory away, "+
 			`and follow "Replace a disk" in docs/operate/routine.md`, l.o.NodeID, err)
-	case kerr.IsRetriable(err):
+	case isTemporary(err):
 		l.waitFor("the controller refuses the registration for now: " + err.Error())
 		return retryAfter, nil
 	default:
