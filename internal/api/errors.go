@@ -129,7 +129,7 @@ func kindOfSentinel(err error) *kerr.Error {
 		return kerr.ReplicaNotAvailable
 	case errors.Is(err, reader.ErrUnavailable): // before the errors of contexts: a consumer cannot handle a timeout in a fetch
 		return kerr.KafkaStorageError
-	case errors.Is(err, statemachine.ErrNotLeader), errors.Is(err, statemachine.ErrStopped):
+	case errors.Is(err, statemachine.ErrNotLeader):
 		return kerr.NotController
 	case errors.Is(err, quorum.ErrTooLargeToForward):
 		return kerr.MessageTooLarge

@@ -30,7 +30,7 @@ func KindOf(err error) *kerr.Error {
 		return known
 	case errors.Is(err, ErrLoading):
 		return kerr.CoordinatorLoadInProgress
-	case errors.Is(err, ErrNotCoordinator), errors.Is(err, statemachine.ErrNotLeader), errors.Is(err, statemachine.ErrStopped),
+	case errors.Is(err, ErrNotCoordinator), errors.Is(err, statemachine.ErrNotLeader),
 		errors.As(err, &disk), errors.As(err, &damaged), errors.Is(err, storage.ErrNoSpace), errors.Is(err, storage.ErrClosed):
 		return kerr.NotCoordinator
 	case errors.Is(err, storage.ErrInvalidEpoch):

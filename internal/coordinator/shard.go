@@ -69,7 +69,7 @@ func newShard[C, S, R any](rt *Runtime[C, S, R], r *partition.Replica, epoch int
 // post queues a write from within the loop.
 func (s *shard[C, S, R]) post(name string, w statemachine.Write[S, R]) {
 	s.machine.Submit(name, w, func(_ any, err error) {
-		if err != nil && !errors.Is(err, statemachine.ErrNotLeader) && !errors.Is(err, statemachine.ErrStopped) {
+		if err != nil && !errors.Is(err, statemachine.ErrNotLeader) {
 			s.rt.o.Logger.Error("coordinator: a write failed", "partition", s.replica.String(), "write", name, "err", err)
 		}
 	})
@@ -100,7 +100,7 @@ func (s *shard[C, S, R]) bind(w Write[C, S, R]) statemachine.Write[S, R] {
 
 func (s *shard[C, S, R]) submit(name string, w Write[C, S, R], done func(any, error)) {
 	s.machine.Submit(name, s.bind(w), func(r any, err error) {
-		if errors.Is(err, statemachine.ErrStopped) || errors.Is(err, statemachine.ErrNotLeader) {
+		if errors.Is(err, statemachine.ErrNotLeader) {
 			err = ErrNotCoordinator
 		}
 		done(r, err)

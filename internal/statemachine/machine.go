@@ -19,7 +19,8 @@ var (
 	// not known. Another node leads: ask it.
 	ErrNotLeader = errors.New("not the leader")
 	// ErrStopped answers writes that the machine did not finish before it stopped.
-	ErrStopped = errors.New("stopped")
+	// It wraps ErrNotLeader, because the caller has to do the same: ask another node.
+	ErrStopped = fmt.Errorf("stopped: %w", ErrNotLeader)
 	// ErrRefused is wrapped by a Log.Append error after which nothing was written
 	// and the epoch goes on, as for a write that is too large.
 	ErrRefused = errors.New("refused by the log")
@@ -225,7 +226,7 @@ func (m *Machine[S, R]) Lead(epoch int32) {
 			return nil
 		}
 		return m.write(now, request[S, R]{name: "activate", queued: now, write: m.o.Activate, done: func(_ any, err error) {
-			if err != nil && !errors.Is(err, ErrNotLeader) && !errors.Is(err, ErrStopped) {
+			if err != nil && !errors.Is(err, ErrNotLeader) {
 				m.o.Logger.Error("cannot take over", "log", m.o.Name, "epoch", epoch, "err", err)
 				m.o.Log.Resign(epoch)
 			}
@@ -354,7 +355,7 @@ func (m *Machine[S, R]) fire(t timer[S, R]) error {
 	delete(m.timers, t.name)
 	now := m.o.Clock.Now()
 	return m.write(now, request[S, R]{name: t.name, queued: t.at, write: t.write, done: func(_ any, err error) {
-		if err != nil && !errors.Is(err, ErrNotLeader) && !errors.Is(err, ErrStopped) {
+		if err != nil && !errors.Is(err, ErrNotLeader) {
 			m.o.Logger.Error("timed write failed", "log", m.o.Name, "write", t.name, "err", err)
 		}
 	}})

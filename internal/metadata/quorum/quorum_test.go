@@ -24,7 +24,6 @@ import (
 	"weir/internal/metadata/metalog"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
-	"weir/internal/statemachine"
 )
 
 const cluster = "4L6g3nShT-eMCtK--X86sw"
@@ -282,7 +281,7 @@ func TestNoControllerIsAnErrorInTime(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		_, err := n.Do(ctx, kmsg.NewPtrCreateTopicsRequest())
-		if !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, statemachine.ErrStopped) {
+		if !errors.Is(err, context.DeadlineExceeded) {
 			t.Fatalf("got %v", err)
 		}
 	})
