@@ -229,6 +229,25 @@ func TestPeerGoneEndsLongPoll(t *testing.T) {
 	}
 }
 
+func TestShutdownCancelsRunningRequests(t *testing.T) {
+	var l logs
+	polling, cause := make(chan struct{}), make(chan error, 1)
+	s := start(t, options(func(ctx context.Context, _ *Conn, _ wire.Header, _ []byte) wire.Response {
+		close(polling)
+		<-ctx.Done()
+		cause <- context.Cause(ctx)
+		return wire.Fail{Err: context.Cause(ctx)}
+	}, &l))
+	write(t, dial(t, s), fetch(1))
+	<-polling
+	if err := s.Shutdown(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if err := <-cause; !errors.Is(err, context.Canceled) {
+		t.Errorf("the cause %q does not wrap context.Canceled", err)
+	}
+}
+
 func TestMaxConnectionsPerIP(t *testing.T) {
 	var l logs
 	o := options(echo, &l)

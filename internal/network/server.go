@@ -16,10 +16,11 @@ import (
 	"weir/internal/base/clock"
 )
 
-// Causes of a cancelled request context.
+// Causes of a cancelled request context. A stopping server still sends responses, so its cause wraps context.Canceled,
+// which handlers turn into an error code that clients retry.
 var (
 	errPeerClosed = errors.New("the peer closed the connection")
-	errStopping   = errors.New("the server is stopping")
+	errStopping   = fmt.Errorf("the server is stopping: %w", context.Canceled)
 	errEvicted    = errors.New("closed to make room (max.connections)")
 )
 
