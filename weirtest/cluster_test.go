@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"os"
 	"path/filepath"
@@ -43,6 +44,7 @@ func connect(t testing.TB, addrs []string, opts ...kgo.Opt) *kgo.Client {
 	client, err := kgo.NewClient(append([]kgo.Opt{
 		kgo.SeedBrokers(addrs...), kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.MetadataMinAge(10 * time.Millisecond), kgo.RetryBackoffFn(func(int) time.Duration { return 10 * time.Millisecond }),
+		kgo.RequestRetries(math.MaxInt), // the default of 20 would be used up in 200 ms; the retry timeout still applies
 		kgo.FetchMaxWait(50 * time.Millisecond), kgo.DisableClientMetrics(),
 	}, opts...)...)
 	must(t, err)

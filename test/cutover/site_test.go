@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"regexp"
 	"strings"
 	"testing"
@@ -73,6 +74,7 @@ func (s site) eventually(line string, texts ...string) {
 
 func (s site) client(opts ...kgo.Opt) *kgo.Client {
 	return s.Client(s.t, append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.UnknownTopicRetries(-1),
+		kgo.RequestRetries(math.MaxInt), // the default of 20 would be used up in 400 ms; the retry timeout still applies
 		kgo.MetadataMinAge(10*time.Millisecond), kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }))...)
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -43,6 +44,7 @@ func prepare(t *testing.T, victim int32) *prepared {
 	p.create(t, c, "compacted", "cleanup.policy=compact")
 	client, err := kgo.NewClient(kgo.SeedBrokers(p.layout[(victim+1)%3].addr), kgo.TransactionalID("x"), kgo.DisableClientMetrics(),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MetadataMinAge(20*time.Millisecond),
+		kgo.RequestRetries(math.MaxInt), // the default of 20 would be used up in 400 ms; the retry timeout still applies
 		kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }))
 	must(t, err)
 	defer client.Close()
