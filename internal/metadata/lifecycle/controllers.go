@@ -37,12 +37,12 @@ func RegisterController(ctx context.Context, o ControllerOptions) error {
 		if ctx.Err() != nil {
 			return nil
 		}
-		again, err := o.register(ctx)
+		pause, err := o.register(ctx)
 		if err != nil {
 			return err
 		}
-		if again {
-			clock.Sleep(ctx, o.Clock, retryAfter)
+		if pause > 0 {
+			clock.Sleep(ctx, o.Clock, pause)
 			continue
 		}
 		// Wait until the registration shows, so that it is not sent twice.
@@ -61,7 +61,8 @@ func withMirrors(features []image.FeatureRange) []image.FeatureRange {
 	return append(slices.Clip(features), image.MirrorFeature())
 }
 
-func (o *ControllerOptions) register(ctx context.Context) (again bool, err error) {
+// register returns the pause before the next attempt, or 0 when none is needed.
+func (o *ControllerOptions) register(ctx context.Context) (pause time.Duration, err error) {
 	req := kmsg.NewPtrControllerRegistrationRequest()
 	req.ControllerID, req.IncarnationID = o.NodeID, o.Incarnation
 	for _, e := range o.Endpoints {
@@ -78,18 +79,22 @@ func (o *ControllerOptions) register(ctx context.Context) (again bool, err error
 	defer cancel()
 	r, err := o.Controller.Do(ctx, req)
 	if err != nil {
-		return true, nil // no controller: try again
+		return retryAfter, nil // no controller: try again
 	}
 	res := r.(*kmsg.ControllerRegistrationResponse)
 	switch err := kerr.ErrorForCode(res.ErrorCode); {
 	case err == nil:
 		o.Logger.Info("controller registered", "node", o.NodeID)
-		return false, nil
+		return 0, nil
 	case isTemporary(err), res.ErrorCode == kerr.UnsupportedVersion.Code:
-		return true, nil
+		o.Logger.Warn("the active controller refused this controller's registration; retrying", "node", o.NodeID, "err", err)
+		return refusalPause, nil
 	default:
-		return false, fmt.Errorf("registration of controller %d refused: %w", o.NodeID, err)
+		return 0, fmt.Errorf("registration of controller %d refused: %w", o.NodeID, err)
 	}
 }
 
-const registerTimeout = 5 * time.Second
+const (
+	registerTimeout = 5 * time.Second
+	refusalPause    = time.Second // limits the warnings while a refusal lasts
+)

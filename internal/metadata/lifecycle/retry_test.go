@@ -3,6 +3,7 @@ package lifecycle
 import (
 	"context"
 	"log/slog"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -33,8 +34,9 @@ func TestControllerOutlastsAControllerThatStops(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		attempts := 0
+		var log strings.Builder
 		err := RegisterController(ctx, ControllerOptions{
-			NodeID: 1, Images: newImages(image.MetadataLatest), Clock: clock.System{}, Logger: slog.New(slog.DiscardHandler),
+			NodeID: 1, Images: newImages(image.MetadataLatest), Clock: clock.System{}, Logger: slog.New(slog.NewTextHandler(&log, nil)),
 			Controller: doFunc(func(kmsg.Request) (kmsg.Response, error) {
 				if attempts++; attempts == 1 {
 					return &kmsg.ControllerRegistrationResponse{ErrorCode: kerr.UnknownServerError.Code}, nil
@@ -44,6 +46,9 @@ func TestControllerOutlastsAControllerThatStops(t *testing.T) {
 		})
 		if err != nil || attempts != 2 {
 			t.Errorf("%d attempts, want 2: %v", attempts, err)
+		}
+		if !strings.Contains(log.String(), "UNKNOWN_SERVER_ERROR") {
+			t.Errorf("the log does not name the refusal:\n%s", log.String())
 		}
 	})
 }

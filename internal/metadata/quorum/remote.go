@@ -130,8 +130,8 @@ const (
 // as with Kafka's brokers, a request may be executed twice when its answer was
 // lost. A forwarded request is never repeated because of another one.
 //
-// The error is a *peer.Error when the controller does not serve the request, or
-// wraps ErrTooLargeToForward or that of ctx.
+// The error is a *peer.Error when the controller does not serve the request. Otherwise it
+// wraps ErrTooLargeToForward, that of ctx, or that of a write that this node's controller refused.
 func (n *Node) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	var last error
 	hangUps := map[kraft.LeaderAndEpoch]int{}
