@@ -2,6 +2,7 @@ package config
 
 import (
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -12,10 +13,10 @@ func TestLongLines(t *testing.T) {
 	for name, line := range map[string]string{
 		"key": long + "=1", "value of an unknown key": "no.such.key=" + long, "no value": long, "value": "log.cleaner.threads=" + long,
 	} {
-		began := time.Now()
+		before := cpuTime(t)
 		_, warnings, err := Load("server.properties", []byte("node.id=1\nprocess.roles=broker\n"+line+"\n"), nil)
-		if took := time.Since(began); took > 20*time.Second {
-			t.Errorf("%s: took %v", name, took)
+		if took := cpuTime(t) - before; took > 20*time.Second {
+			t.Errorf("%s: took %v of CPU time", name, took)
 		}
 		if err == nil && len(warnings) == 0 {
 			t.Errorf("%s: no word about it", name)
@@ -29,4 +30,14 @@ func TestLongLines(t *testing.T) {
 			}
 		}
 	}
+}
+
+// cpuTime returns the CPU time of this process. Unlike elapsed time, it does not grow with the load of other processes.
+func cpuTime(t *testing.T) time.Duration {
+	t.Helper()
+	var usage syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
+		t.Fatal(err)
+	}
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
