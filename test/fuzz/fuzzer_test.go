@@ -12,6 +12,8 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime/debug"
+	"runtime/metrics"
 	"slices"
 	"strconv"
 	"sync"
@@ -30,6 +32,8 @@ const (
 	clients = 6
 	// diskCap ends a round early.
 	diskCap = 1 << 30
+	// ownHeapCap is many times what the clients need.
+	ownHeapCap = 6 << 30
 )
 
 func TestRequestFuzzer(t *testing.T) {
@@ -42,6 +46,7 @@ func TestRequestFuzzer(t *testing.T) {
 	}
 	sinkPort := startSink(t) // outlives every node
 	testnode.Binary(t)
+	go watchOwnHeap(t.Context())
 	total := &totals{accepted: map[string]int{}, slowest: map[string]time.Duration{}}
 	for end := time.Now().Add(length); ; seed++ {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
@@ -53,6 +58,18 @@ func TestRequestFuzzer(t *testing.T) {
 		}
 	}
 	total.report(t)
+}
+
+// watchOwnHeap ends the test process with every goroutine's stack if its heap exceeds ownHeapCap. Otherwise the kernel would
+// kill it later, and nothing would show which request or response took the memory.
+func watchOwnHeap(ctx context.Context) {
+	heap := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
+	for tick := time.Tick(100 * time.Millisecond); ctx.Err() == nil; <-tick {
+		if metrics.Read(heap); heap[0].Value.Uint64() > ownHeapCap {
+			debug.SetTraceback("all")
+			panic(fmt.Sprintf("the fuzzer's own heap has reached %d MiB", heap[0].Value.Uint64()>>20))
+		}
+	}
 }
 
 // totals are the figures of a run.
@@ -196,7 +213,10 @@ func (r *round) fuzz(ctx context.Context, g *generator) {
 			g.Rand = rand.New(rand.NewPCG(order.Uint64(), 0)) // what one request draws does not shift the next
 			req := g.request(api)
 			if err := r.send(g, conns, api, req); err != nil {
-				r.t.Errorf("%v: %v\n%.600q", api, err, fmt.Sprintf("%+v", req))
+				r.t.Errorf("%v: %v", api, err)
+				if !g.bulk { // the text of a long array can take gigabytes
+					r.t.Logf("%.600q", fmt.Sprintf("%+v", req))
+				}
 				return
 			}
 		}

@@ -237,6 +237,9 @@ func (g *generator) uuid(name string, extreme bool) [16]byte {
 	return pick(g, g.topicIDs...)
 }
 
+// maxKeyBytes bounds the memory of the keys of one long array.
+const maxKeyBytes = 256 << 20
+
 // lengthen makes one array of the request very long, by repeating its first element as it is or with distinct keys.
 func (g *generator) lengthen(req kmsg.Request, v reflect.Value) {
 	var arrays []reflect.Value
@@ -256,6 +259,14 @@ func (g *generator) lengthen(req kmsg.Request, v reflect.Value) {
 		return // not in this version
 	}
 	n, distinct := max(min(pick(g, g.lengths...), g.maxBulkBytes/each), 1), g.chance(0.6)
+	if distinct {
+		// Each element gets its own copy of its keys, also of those that this version does not encode.
+		walk(array.Index(0), "", func(v reflect.Value, _ string) {
+			if v.Kind() == reflect.String && v.Len() > 0 {
+				n = min(n, maxKeyBytes/v.Len())
+			}
+		})
+	}
 	long := reflect.MakeSlice(array.Type(), n, n)
 	for i := range n {
 		if long.Index(i).Set(array.Index(0)); distinct && i > 0 {
