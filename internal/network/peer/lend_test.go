@@ -13,16 +13,15 @@ import (
 
 // filled answers fetches with a thousand equal bytes, others each time.
 func filled() func(h wire.Header, req kmsg.Request) []byte {
-	var fetches byte
+	var fetches atomic.Uint32 // an abandoned connection may still be served beside its successor
 	return func(h wire.Header, req kmsg.Request) []byte {
 		q, ok := req.(*kmsg.FetchRequest)
 		if !ok {
 			return polite(h, req)
 		}
-		fetches++
 		res := q.ResponseKind().(*kmsg.FetchResponse)
 		topic, row := kmsg.NewFetchResponseTopic(), kmsg.NewFetchResponseTopicPartition()
-		row.RecordBatches = bytes.Repeat([]byte{fetches}, 1000)
+		row.RecordBatches = bytes.Repeat([]byte{byte(fetches.Add(1))}, 1000)
 		topic.Partitions = append(topic.Partitions, row)
 		res.Topics = append(res.Topics, topic)
 		return wire.AppendResponse(nil, h, res)
