@@ -33,6 +33,7 @@ func TestLeadersAreDoubted(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		check(false, false)
 
+		synctest.Wait() // a held fetch can end at this very instant, and its successor must be counted first
 		before := l.count()
 		l.fail(&peer.Error{Kind: peer.Disconnected})
 		for l.count() == before { // until the fetch that is held ends
