@@ -2,9 +2,10 @@ package config
 
 import (
 	"strings"
-	"syscall"
 	"testing"
 	"time"
+
+	"weir/test/cputime"
 )
 
 // Whatever a file holds, messages about it stay short, and are made at once.
@@ -13,9 +14,9 @@ func TestLongLines(t *testing.T) {
 	for name, line := range map[string]string{
 		"key": long + "=1", "value of an unknown key": "no.such.key=" + long, "no value": long, "value": "log.cleaner.threads=" + long,
 	} {
-		before := cpuTime(t)
+		before := cputime.Read(t)
 		_, warnings, err := Load("server.properties", []byte("node.id=1\nprocess.roles=broker\n"+line+"\n"), nil)
-		if took := cpuTime(t) - before; took > 20*time.Second {
+		if took := cputime.Read(t) - before; took > 20*time.Second {
 			t.Errorf("%s: took %v of CPU time", name, took)
 		}
 		if err == nil && len(warnings) == 0 {
@@ -30,14 +31,4 @@ func TestLongLines(t *testing.T) {
 			}
 		}
 	}
-}
-
-// cpuTime returns the CPU time of this process. Unlike elapsed time, it does not grow with the load of other processes.
-func cpuTime(t *testing.T) time.Duration {
-	t.Helper()
-	var usage syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
-		t.Fatal(err)
-	}
-	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }

@@ -17,8 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sys/unix"
-
+	"weir/test/cputime"
 	"weir/test/testnode"
 )
 
@@ -79,9 +78,9 @@ func measureSeeds(t *testing.T, seeds []uint64, name string) Counters {
 		t.Fatalf("no seed matches %q", *onlyFlag)
 	}
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // worlds are small, and thrown away
-	began, before := time.Now(), processorTime(t)
+	began, before := time.Now(), cputime.Read(t)
 	total := runSeeds(t, seeds)
-	each := ((processorTime(t) - before) / time.Duration(len(seeds))).Round(10 * time.Microsecond)
+	each := ((cputime.Read(t) - before) / time.Duration(len(seeds))).Round(10 * time.Microsecond)
 	t.Logf("%d seeds, each %v of a processor\n%s", len(seeds), each, total)
 	if len(seeds) >= 2000 && !t.Failed() {
 		testnode.WriteResult(t, name, time.Since(began), map[string]any{"seeds": len(seeds), "cpu_ms_each": float64(each.Microseconds()) / 1000, "happened": byName(total)})
@@ -136,16 +135,6 @@ func requireEveryCase(t *testing.T, total Counters, last uint64) {
 		}
 		total.Add(runSeeds(t, more))
 	}
-}
-
-// processorTime is what this process has used so far.
-func processorTime(t *testing.T) time.Duration {
-	t.Helper()
-	var u unix.Rusage
-	if err := unix.Getrusage(unix.RUSAGE_SELF, &u); err != nil {
-		t.Fatal(err)
-	}
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
 // runSeeds runs seeds on all processors, each world on one.
