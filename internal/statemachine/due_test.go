@@ -86,7 +86,7 @@ func text(err error) string {
 		return "ok"
 	case errors.Is(err, ErrRefused):
 		return "refused"
-	case errors.Is(err, ErrNotLeader):
+	case isNotLeader(err):
 		return "not the leader"
 	}
 	return err.Error()

@@ -1,7 +1,6 @@
 package statemachine
 
 import (
-	"errors"
 	"testing"
 )
 
@@ -15,7 +14,7 @@ func TestSuccessorsBatchDoesNotCommitPendingWrites(t *testing.T) {
 		f.m.Commit(Batch[string]{Base: 1, Last: int64(len(theirs)), Epoch: 2, Records: theirs})
 		f.m.Follow()
 		f.poll()
-		if !kept.given || kept.err != nil || !errors.Is(truncated.err, ErrNotLeader) || f.lost != 1 {
+		if !kept.given || kept.err != nil || !isNotLeader(truncated.err) || f.lost != 1 {
 			t.Errorf("committed write: %+v; truncated write: %+v; leadership lost %d times", kept, truncated, f.lost)
 		}
 		f.committed(want)

@@ -126,7 +126,7 @@ func (f *fixture) committed(want string) {
 
 func TestAnsweredOnCommit(t *testing.T) {
 	f := newFixture(t, nil)
-	if a := f.write("x"); !errors.Is(a.err, ErrNotLeader) {
+	if a := f.write("x"); !isNotLeader(a.err) {
 		t.Fatalf("before leading: %+v", a)
 	}
 	f.lead(1)
@@ -165,7 +165,7 @@ func TestLostLeadership(t *testing.T) {
 	f.commit(2, 1) // a, and half of b
 	f.m.Follow()
 	f.poll()
-	if a.err != nil || !errors.Is(b.err, ErrNotLeader) || f.lost != 1 {
+	if a.err != nil || !isNotLeader(b.err) || f.lost != 1 {
 		t.Fatalf("a %+v b %+v lost %d", a, b, f.lost)
 	}
 	f.committed("a,b,")
@@ -192,10 +192,10 @@ func TestFailedAppend(t *testing.T) {
 	c := f.write("c")
 	f.log.err = errors.New("disk")
 	d := f.write("d")
-	if !errors.Is(d.err, ErrNotLeader) || !errors.Is(c.err, ErrNotLeader) || !errors.Is(a.err, ErrNotLeader) || len(f.log.resigned) != 1 {
+	if !isNotLeader(d.err) || !isNotLeader(c.err) || !isNotLeader(a.err) || len(f.log.resigned) != 1 {
 		t.Fatalf("a %+v c %+v d %+v", a, c, d)
 	}
-	if !errors.Is(b.err, ErrNotLeader) {
+	if !isNotLeader(b.err) {
 		t.Fatalf("b %+v", b)
 	}
 	f.log.err = nil
@@ -209,7 +209,7 @@ func TestSnapshotReplacesState(t *testing.T) {
 	a := f.write("a")
 	f.m.Load("snap,", 9, 4)
 	f.poll()
-	if f.committed("snap,"); !errors.Is(a.err, ErrNotLeader) || f.m.Epoch() != -1 {
+	if f.committed("snap,"); !isNotLeader(a.err) || f.m.Epoch() != -1 {
 		t.Fatalf("%+v", a)
 	}
 	f.m.Commit(Batch[string]{Base: 8, Last: 9, Records: []string{"old", "old"}})
@@ -376,4 +376,9 @@ func BenchmarkWrite(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
+}
+
+// isNotLeader excludes ErrStopped, which wraps ErrNotLeader: a machine that loses its leadership must keep running.
+func isNotLeader(err error) bool {
+	return errors.Is(err, ErrNotLeader) && !errors.Is(err, ErrStopped)
 }
