@@ -24,7 +24,7 @@ func TestReplicationThrottles(t *testing.T) {
 			source, admin := cluster.Node(1), kadm.NewClient(cluster.Client(t))
 			topic, c := "copy", dial(t, source.Addr, "")
 			setRate(t, admin, cluster, key, "1000")
-			c.createThrottled(topic)
+			c.createThrottled(cluster, topic)
 			for range batches {
 				c.produceWhenReady(topic, batchSize)
 			}
@@ -78,7 +78,7 @@ func checkPausedMove(t *testing.T, system testnode.System) {
 	cluster.Start(t)
 	admin, c := kadm.NewClient(cluster.Client(t)), dial(t, cluster.Node(1).Addr, "")
 	for _, topic := range []string{"filled", "emptied"} {
-		c.createThrottled(topic)
+		c.createThrottled(cluster, topic)
 		c.produceWhenReady(topic, 100)
 	}
 	deleted, err := admin.DeleteRecords(t.Context(), kadm.Offsets{"emptied": {0: {Topic: "emptied", At: 1}}})
@@ -144,8 +144,9 @@ func setRate(t *testing.T, admin *kadm.Client, cluster *testnode.Cluster, key, v
 	}
 }
 
-// createThrottled creates a topic on broker 1 whose replicas are all throttled.
-func (c *client) createThrottled(topic string) {
+// createThrottled creates a topic on broker 1 whose replicas are all throttled. It returns when every broker knows the topic,
+// because the admin client asks any of them for metadata.
+func (c *client) createThrottled(cluster *testnode.Cluster, topic string) {
 	c.t.Helper()
 	req, all := createRequest(7, topic, -1), "*"
 	row := &req.Topics[0]
@@ -154,6 +155,13 @@ func (c *client) createThrottled(topic string) {
 		{Name: "leader.replication.throttled.replicas", Value: &all}, {Name: "follower.replication.throttled.replicas", Value: &all},
 	}
 	c.check(c.do(req).(*kmsg.CreateTopicsResponse).Topics[0].ErrorCode)
+	metadata := &kmsg.MetadataRequest{Version: 12, Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}}
+	for _, n := range cluster.Nodes {
+		broker := dial(c.t, n.Addr, "")
+		testnode.Until(c.t, testnode.Patience, "the broker knows the topic", func() error {
+			return kerr.ErrorForCode(broker.do(metadata).(*kmsg.MetadataResponse).Topics[0].ErrorCode)
+		})
+	}
 }
 
 func replicas(t *testing.T, admin *kadm.Client, topic string) (found []kadm.DescribedLogDirPartition) {
