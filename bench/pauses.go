@@ -6,23 +6,24 @@ const writePauses = `
 ## Write pauses after a failure
 
 A pause is the longest time without an acknowledgement on any partition. All times are in seconds, and were measured on two cores
-at commit 26dd86c.
+at commit f0185ef.
 
 ### The cluster's own time
 
 | fault | Weir, median / worst of 10 | Apache Kafka 4.4.0 |
 |---|---:|---:|
-| killed process | 0.10 / 0.15 | 10.7 / 14.8 |
-| frozen process | 0.85 / 0.90 | 10.0 / 11.3 |
-| dead machine | 0.85 / 1.00 | 10.8 / 14.6 |
-| one-way network cut | 1.48 / 2.21 | 19.0 / over 20 |
-| leader cut off from its followers | 2.22 / 2.30 | over 20 / over 20 |
-| hung disk | 3.00 / 3.10 | 16.7 / over 20 |
-| full disk | 0.39 / 0.52 | 10.9 / 13.7 |
-| disk with 0.6 or 1 s per operation, until writes are steady | 2.5 / 3.7 | not measured |
+| killed process | 0.13 / 0.15 | 10.4 / 14.0 |
+| frozen process | 0.85 / 0.90 | 10.5 / 12.4 |
+| dead machine | 0.87 / 1.00 | 10.2 / 12.5 |
+| one-way network cut | 1.44 / 2.23 | 18.4 / over 20 |
+| leader cut off from its followers | 2.20 / 2.30 | over 20 / over 20 |
+| hung disk | 3.00 / 3.10 | 16.6 / over 20 |
+| full disk | 0.41 / 0.55 | 10.9 / 14.1 |
+| disk with 0.6 or 1 s per operation, until writes are steady | 2.8 / 3.8 | not measured |
 
-´make bench-faults´ measures these. Three nodes with default settings each have a network namespace and a file system, and four such
-clusters run at a time. Every second run hits the quorum leader, and a fault ends after 20 s. The client offers a record to every broker
+´make bench-faults´ measures these. Three nodes with default settings each have a network namespace and a file system. Two such
+clusters ran at a time instead of that command's four, because with four, Apache Kafka's nodes did not always start in time on this machine.
+Every second run hits the quorum leader, and a fault ends after 20 s. The client offers a record to every broker
 each 50 ms, so no client timeout is included. Afterwards every acknowledged record is read back.
 
 Every run of Weir met [its target](../operate/failures.md#what-each-failure-costs). Weir's timeouts grow with the delays that it
@@ -35,14 +36,15 @@ A real client adds its own timeouts. When a machine dies, they decide the pause 
 
 | client | killed process, defaults, best / worst of 4 | dead machine, defaults, worst of 2 | dead machine, short timeouts, median / worst of 10 |
 |---|---:|---:|---:|
-| Java 4.4.0 producer | 0.01 / 0.08 | 30 | 1.0 / 1.0 |
-| Java 4.4.0 consumer | not measured | 30 | 1.0 / 1.0 |
-| librdkafka 2.16 producer | 0.11 / 0.87 | 62 | 1.0 / 1.6 |
-| librdkafka 2.16 consumer | not measured | 62 | 1.7 / 2.0 |
-| franz-go producer | 0.03 / 3.45 | 20 | 1.6 / 2.1 |
-| franz-go consumer | not measured | 35 | 1.0 / 3.0 |
+| Java 4.4.0 producer | 0.02 / 0.10 | 30 | 1.0 / 1.1 |
+| Java 4.4.0 consumer | not measured | 30 | 1.0 / 1.2 |
+| librdkafka 2.16 producer | 0.02 / 0.71 | 62 | 1.0 / 1.5 |
+| librdkafka 2.16 consumer | not measured | 62 | 1.6 / 2.0 |
+| franz-go producer | 0.03 / 0.11 | 50 | 1.6 / 7.1 |
+| franz-go consumer | not measured | 25 | 1.3 / 1.6 |
 
 These clients ran against Weir. ´make bench-limits´ kills the process, on an idle machine, with faults 6 or 12 s apart. By default
 franz-go requests metadata at most every 5 s, which can add that much. ´make bench-faults´ makes one of three nodes drop all
 packets, with six partitions and consumers in a classic group. Transactional producers were not measured.
+The franz-go producer's worst case with short timeouts is [a fault of that client](../use/clients.md#known-client-faults), and exceeds the benchmark's limit of 3 s.
 `
