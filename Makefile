@@ -16,12 +16,12 @@ SAMPLES := $(notdir $(wildcard packaging/config/*.properties))
 COMPLETIONS := bash:bash-completion/completions/weir zsh:zsh/site-functions/_weir fish:fish/vendor_completions.d/weir.fish
 
 # go test, ending with every skipped test and its reason. `make vet` does the vetting.
-TEST := $(GO) tool -modfile=test/tools.mod gotestsum --format standard-quiet -- -count=1 -vet=off
+TEST := $(GO) tool -modfile=test/harness/tools.mod gotestsum --format standard-quiet -- -count=1 -vet=off
 # Tests that start processes mostly wait, so several run at a time.
 PROCESSES := -p 2 -parallel 4
 # Links, routes and mounts of these tests end with the test process.
 IN_NAMESPACES := WEIR_NAMESPACES=1 $(GO) test -exec 'unshare --net --mount' -count=1 -v -timeout 180m
-# The tests of test/cluster that use Apache Kafka or its tools.
+# The tests of test/process/cluster that use Apache Kafka or its tools.
 CLUSTER_INTEROP := '^Test(Growing|BalancingApacheKafka|VotersChange|CompactedTopics|RecoveryComparesApacheKafkaReplicas|SecuredClusterWithApacheKafka|PeerIdentityOfApacheKafka)$$'
 
 # Tests are compiled like the binary that ships, and share its build cache.
@@ -58,13 +58,13 @@ dist: build ## archives, deb, rpm, container images and checksums for TARGETS, i
 	rm -rf dist
 	$(GO) -C packaging run . -version '$(VERSION)' -weir '$(abspath $(BIN))' $(if $(MAINTAINER),-maintainer '$(MAINTAINER)') $(TARGETS)
 
-test-packaging: build ## installs and runs the packages, image, samples, compose file and chart; needs root (go doc ./test/packaging)
+test-packaging: build ## installs and runs the packages, image, samples, compose file and chart; needs root (go doc ./test/root/packaging)
 	$(GO) -C packaging vet ./...
 	$(GO) -C packaging test -vet=off ./shell
-	WEIR_PACKAGING=1 WEIR_BIN=$(abspath $(BIN)) $(IN_NAMESPACES) ./test/packaging
+	WEIR_PACKAGING=1 WEIR_BIN=$(abspath $(BIN)) $(IN_NAMESPACES) ./test/root/packaging
 
 test-addresses: build ## nodes in network namespaces that swap addresses under late DNS; needs root, iproute2 and nftables
-	WEIR_BIN=$(abspath $(BIN)) $(IN_NAMESPACES) -parallel 13 ./test/addresses
+	WEIR_BIN=$(abspath $(BIN)) $(IN_NAMESPACES) -parallel 13 ./test/root/addresses
 
 vet: ## formatting and go vet
 	@files=$$($$($(GO) env GOROOT)/bin/gofmt -l cmd internal weirtest test bench packaging) && test -z "$$files" || { echo run: gofmt -w $$files; exit 1; }
@@ -76,7 +76,7 @@ check: ## the quick one: architecture rules, unit, scenario and simulation tests
 test: build check ## and recorded transcripts, and clusters of real processes
 	$(TEST) -short -timeout 20m $(PROCESSES) ./test/... ./bench
 
-# Large records, the simulation and test/damage take minutes under the race detector; `make soak` races the last two.
+# Large records, the simulation and test/process/damage take minutes under the race detector; `make soak` races the last two.
 race: ## every package that starts goroutines, under the race detector; needs a C compiler
 	CGO_ENABLED=1 WEIR_SEEDS=5 $(TEST) -short -race -skip '^TestLargeRecord' \
 	  $$(grep -rlE --include='*.go' '^\s*go \w|\.(Go|AfterFunc)\(' ./cmd ./internal ./weirtest | xargs dirname | sort -u | grep -vx ./internal/sim)
@@ -98,40 +98,40 @@ kafka-diff: ## what the Kafka release KAFKA_VERSION has and Weir lacks; prints n
 	@KAFKA_FAST=1 $(GO) run ./internal/lint/kafkadiff $(WEIR_ORACLE) $(BIN)
 
 interop-deps: kafka ## and the client libraries and older Kafka releases
-	$(GO) test -count=1 -timeout 30m ./test/clients -run '^TestDownload$$' -download
+	$(GO) test -count=1 -timeout 30m ./test/kafka/clients -run '^TestDownload$$' -download
 
 interop-short: kafka ## the part of interop that does not depend on other projects' timing; needs kcat
 	$(TEST) -tags interop -run Interop ./internal/protocol/records
-	$(TEST) ./test/interop ./test/clients \
+	$(TEST) ./test/kafka/interop ./test/kafka/clients \
 	  -run '^TestToolsOfStaticVoters$$/kafka-on-weir|^Test(DataDirectory|JavaProducer|KcatLines|KcatKeysAndHeaders)$$'
-	$(TEST) ./test/security ./test/migration -run '^Test(ClientLoginsShort|TenSteps|(Tour|Concepts|FirstCluster)Page)$$'
+	$(TEST) ./test/process/security ./test/kafka/migration -run '^Test(ClientLoginsShort|TenSteps|(Tour|Concepts|FirstCluster)Page)$$'
 
 interop: interop-deps ## comparisons with the real Apache Kafka, its tools and real clients
 	$(TEST) -tags interop -run Interop ./internal/protocol/records ./internal/tool/storage
-	$(TEST) ./internal/security/... ./weirtest ./test/seaweed ./test/restore
-	$(TEST) -timeout 40m -p 1 ./test/testnode ./test/wire ./test/interop ./test/clients ./test/quota ./test/security ./test/zookeeper ./test/monitoring ./test/sharestate ./test/tiering
-	$(TEST) -timeout 40m ./test/migration
-	$(TEST) -timeout 30m ./test/mirroring
-	$(TEST) -timeout 30m ./test/console
-	$(TEST) ./test/cluster -run $(CLUSTER_INTEROP)
+	$(TEST) ./internal/security/... ./weirtest ./test/harness/seaweed ./test/process/restore
+	$(TEST) -timeout 40m -p 1 ./test/harness/testnode ./test/process/wire ./test/kafka/interop ./test/kafka/clients ./test/process/quota ./test/process/security ./test/process/zookeeper ./test/process/monitoring ./test/process/sharestate ./test/process/tiering
+	$(TEST) -timeout 40m ./test/kafka/migration
+	$(TEST) -timeout 30m ./test/kafka/mirroring
+	$(TEST) -timeout 30m ./test/browser/console
+	$(TEST) ./test/process/cluster -run $(CLUSTER_INTEROP)
 
 interop-full: interop-deps ## their long form, and the third-party suites if WEIR_SUITES is set
 	$(TEST) -tags interop -run Interop ./internal/protocol/records ./internal/tool/storage ./internal/tool/dumplog
-	WEIR_FULL=1 $(TEST) -timeout 180m -p 1 ./test/wire ./test/interop ./test/clients ./test/quota ./test/security ./test/zookeeper ./test/suites
-	$(TEST) ./test/cluster -run $(CLUSTER_INTEROP)
+	WEIR_FULL=1 $(TEST) -timeout 180m -p 1 ./test/process/wire ./test/kafka/interop ./test/kafka/clients ./test/process/quota ./test/process/security ./test/process/zookeeper ./test/kafka/suites
+	$(TEST) ./test/process/cluster -run $(CLUSTER_INTEROP)
 
 newest-librdkafka: interop-deps ## transactions of the librdkafka release that can hang when a coordinator dies (docs/use/clients.md)
-	$(TEST) ./test/clients -run '^TestConfluentTransactions$$' -newest-librdkafka
+	$(TEST) ./test/kafka/clients -run '^TestConfluentTransactions$$' -newest-librdkafka
 
 suites: ## third-party suites, from the folder WEIR_SUITES
-	@test -d "$(WEIR_SUITES)" || { echo 'set WEIR_SUITES to the folder of the suites (go doc ./test/suites)'; exit 1; }
+	@test -d "$(WEIR_SUITES)" || { echo 'set WEIR_SUITES to the folder of the suites (go doc ./test/kafka/suites)'; exit 1; }
 	@$(MAKE) --no-print-directory kafka
-	WEIR_SUITES=$(abspath $(WEIR_SUITES)) $(TEST) -timeout 120m ./test/suites
+	WEIR_SUITES=$(abspath $(WEIR_SUITES)) $(TEST) -timeout 120m ./test/kafka/suites
 
 soak: race-faults full-cluster full-compat full-damage full-fuzz full-internal ## the long fault runs
 
 race-faults:
-	CGO_ENABLED=1 WEIR_SEEDS=5 $(TEST) -short -race -timeout 30m ./internal/sim ./test/damage
+	CGO_ENABLED=1 WEIR_SEEDS=5 $(TEST) -short -race -timeout 30m ./internal/sim ./test/process/damage
 
 full-internal: kafka
 	WEIR_FULL=1 $(TEST) -tags interop -timeout 60m ./cmd/... ./internal/... ./weirtest
@@ -141,10 +141,10 @@ full-cluster full-compat full-damage full-fuzz: full-%: kafka
 	WEIR_FULL=1 CGO_ENABLED=1 $(TEST) -timeout 240m ./test/$*
 
 full-overload: ## one small node under every load that clients can cause, for WEIR_OVERLOAD_MINUTES (20)
-	WEIR_FULL=1 $(GO) test -count=1 -vet=off -v -timeout 180m ./test/overload
+	WEIR_FULL=1 $(GO) test -count=1 -vet=off -v -timeout 180m ./test/long/overload
 
 full-endurance: ## eight secured nodes and a mirror under every load and overlapping faults, for WEIR_ENDURANCE_MINUTES (60)
-	WEIR_FULL=1 $(GO) test -count=1 -vet=off -v -timeout 180m ./test/endurance
+	WEIR_FULL=1 $(GO) test -count=1 -vet=off -v -timeout 180m ./test/long/endurance
 
 full-%: interop-deps ## the long form of one folder of test/
 	WEIR_FULL=1 $(TEST) -timeout 180m ./test/$*
@@ -190,19 +190,19 @@ bench: build $(if $(BASELINE)$(filter weir,$(SYSTEM)),,kafka) ## the same loads 
 	  $(if $(SMALL),-small='$(SMALL)') $(if $(QUICK),-quick='$(QUICK)') $(if $(REPLACE),-replace='$(REPLACE)') $(if $(ROUNDS),-rounds '$(ROUNDS)')
 
 bench-limits: interop-deps ## failover and stop times against their promised values, and a group's load against Apache Kafka's; wants an idle machine
-	WEIR_TIMED=1 $(GO) test -count=1 -v -timeout 60m -p 1 -parallel 1 ./test/cluster ./test/clients \
+	WEIR_TIMED=1 $(GO) test -count=1 -v -timeout 60m -p 1 -parallel 1 ./test/process/cluster ./test/kafka/clients \
 	  -run '^TestThreeNodes$$/(C3|C5_unclean)|^Test(QuorumLeader.*|SecuredClusterFailsOver|Frozen.*|RestartedContainers.*|SlowFsyncs.*|KilledAndBack|CoordinatorFaults|StopUnderLoad|StopDuringLongPoll|Gaps)$$'
-	WEIR_TIMED=1 WEIR_FULL=1 $(GO) test -count=1 -v ./test/damage -run '^TestBitRot$$'
+	WEIR_TIMED=1 WEIR_FULL=1 $(GO) test -count=1 -v ./test/process/damage -run '^TestBitRot$$'
 	WEIR_TIMED=1 $(GO) test -count=1 -v ./bench -run '^TestConversion$$' -conversion
-	WEIR_TIMED=1 $(GO) test -count=1 -v ./test/console -run '^TestOverviewShowsKilledLeader$$'
+	WEIR_TIMED=1 $(GO) test -count=1 -v ./test/browser/console -run '^TestOverviewShowsKilledLeader$$'
 	$(GO) test -count=1 -v -timeout 30m ./bench -run '^TestGroupLoad$$' -group-load
 
 bench-console: build ## the web console's pages with 10,000 partitions and 1,000 groups, and its idle load; needs Chromium and an idle machine
-	WEIR_TIMED=1 WEIR_BIN=$(abspath $(BIN)) $(GO) test -count=1 -v -timeout 30m ./test/console -run '^TestPagesAndIdleLoad$$' -partitions 10000 -groups 1000
+	WEIR_TIMED=1 WEIR_BIN=$(abspath $(BIN)) $(GO) test -count=1 -v -timeout 30m ./test/browser/console -run '^TestPagesAndIdleLoad$$' -partitions 10000 -groups 1000
 
 bench-faults: interop-deps ## write gaps after silent faults, beside Apache Kafka's; needs root, iproute2, nftables and an idle machine
 	$(IN_NAMESPACES) -parallel 4 ./bench -run '^Test(Faults|SlowDisk|IdleCPU)$$'
-	$(IN_NAMESPACES) ./test/clients -run '^TestDeadMachine$$'
+	$(IN_NAMESPACES) ./test/kafka/clients -run '^TestDeadMachine$$'
 
 soak-detector: build ## no failover under overload, pauses or delays; 90 minutes, and needs the same
 	$(IN_NAMESPACES) ./bench -run '^TestNoFalseAlarms$$'

@@ -15,7 +15,7 @@ import (
 	"weir/internal/protocol/uuid"
 	"weir/internal/tool/adopt"
 	"weir/internal/zookeeper/convert"
-	"weir/test/testnode"
+	"weir/test/harness/testnode"
 )
 
 var conversionFlag = flag.Bool("conversion", false, "run TestConversion")

@@ -16,7 +16,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/test/testnode"
+	"weir/test/harness/testnode"
 )
 
 var stressTime = flag.Duration("stress", 30*time.Minute, "how long each case of TestNoFalseAlarms runs")

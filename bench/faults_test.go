@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"weir/test/testnode"
+	"weir/test/harness/testnode"
 )
 
 var faultRuns = flag.Int("runs", 10, "how often TestFaults injects each fault")

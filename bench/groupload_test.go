@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/test/testnode"
+	"weir/test/harness/testnode"
 )
 
 var groupLoadFlag = flag.Bool("group-load", false, "run TestGroupLoad")

@@ -3,7 +3,7 @@ package bench
 import (
 	"time"
 
-	"weir/test/testnode"
+	"weir/test/harness/testnode"
 )
 
 // Names of the rows that many workloads have.

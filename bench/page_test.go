@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"weir/test/testnode"
+	"weir/test/harness/testnode"
 )
 
-var pageFlag = flag.Bool("page", false, "regenerate RESULTS.md and docs/reference/performance.md from test/results/bench.json")
+var pageFlag = flag.Bool("page", false, "regenerate RESULTS.md and docs/reference/performance.md from bench/results/bench.json")
 
 // TestPage compares the page and its chart with the results that they show.
 func TestPage(t *testing.T) {
@@ -31,7 +31,7 @@ func TestPage(t *testing.T) {
 	}
 	for name, want := range files {
 		if got, err := os.ReadFile(filepath.Join(root, name)); err != nil || string(got) != want {
-			t.Errorf("%s does not match test/results/bench.json (%v); run: go test ./bench -run TestPage -page", name, err)
+			t.Errorf("%s does not match bench/results/bench.json (%v); run: go test ./bench -run TestPage -page", name, err)
 		}
 	}
 }

@@ -15,12 +15,12 @@ import (
 	"testing"
 	"time"
 
-	"weir/test/testnode"
+	"weir/test/harness/testnode"
 )
 
 const resultName = "bench"
 
-// resultFile is test/results/bench.json.
+// resultFile is bench/results/bench.json.
 type resultFile struct {
 	Machine testnode.Machine `json:"machine"`
 	Figures struct {
@@ -84,7 +84,7 @@ func productHash(tree string) string {
 	return fmt.Sprintf("%x", sum[:6])
 }
 
-// store saves the results after each workload: always in test/out, and for a standard run also in test/results and the page.
+// store saves the results after each workload: always in test/out, and for a standard run also in bench/results and the page.
 type store struct {
 	root    string
 	version version
@@ -148,7 +148,7 @@ func mergeResult(all []*result, r *result) []*result {
 	return append(slices.DeleteFunc(all, func(old *result) bool { return old.Name == r.Name }), r)
 }
 
-// publishSaved copies the results from test/out to test/results, and generates the page from them.
+// publishSaved copies the results from test/out to bench/results, and generates the page from them.
 func (s *store) publishSaved() error {
 	text, err := os.ReadFile(filepath.Join(s.root, "test", "out", resultName+".json"))
 	if err != nil {
@@ -161,7 +161,7 @@ func (s *store) publishSaved() error {
 	if err := writeDocs(s.root, f); err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(s.root, "test", "results", resultName+".json"), text, 0o644)
+	return os.WriteFile(filepath.Join(s.root, "bench", "results", resultName+".json"), text, 0o644)
 }
 
 func writeDocs(root string, f resultFile) error {

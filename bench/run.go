@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"weir/test/testnode"
+	"weir/test/harness/testnode"
 )
 
 // side is one party of a comparison.

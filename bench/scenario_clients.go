@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"weir/test/testnode"
+	"weir/test/harness/testnode"
 )
 
 // javaTool returns one of Apache Kafka's tools, with the JVM settings that its users have.

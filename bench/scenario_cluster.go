@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/test/testnode"
+	"weir/test/harness/testnode"
 )
 
 // threeBrokers has two producers at each broker, with three partitions each as those of one node have.

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"weir/test/testnode"
+	"weir/test/harness/testnode"
 )
 
 // segments returns the topic's log files on a node, including those that wait for deletion.

@@ -13,7 +13,7 @@ import (
 
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/batch/compress"
-	"weir/test/testnode"
+	"weir/test/harness/testnode"
 )
 
 // appendEvent appends a JSON record of about 185 bytes.

@@ -3,7 +3,7 @@ package bench
 import (
 	"fmt"
 
-	"weir/test/testnode"
+	"weir/test/harness/testnode"
 )
 
 // loadGroups makes a running broker the coordinator of 100,000 groups, all in one partition. It measures from the election

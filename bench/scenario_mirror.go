@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"weir/test/testnode"
+	"weir/test/harness/testnode"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"weir/test/testnode"
+	"weir/test/harness/testnode"
 )
 
 // The goals hold for goalPartitions, and grow in proportion to the number of partitions.

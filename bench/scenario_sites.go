@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"weir/internal/config"
-	"weir/test/testnode"
+	"weir/test/harness/testnode"
 )
 
 // The links between sites.

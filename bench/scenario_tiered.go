@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"weir/test/seaweed"
+	"weir/test/harness/seaweed"
 )
 
 // earliestLocal is the timestamp of ListOffsets for the local log start.

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/test/testnode"
+	"weir/test/harness/testnode"
 )
 
 // securedScheme precedes the address of a SASL_SSL listener.

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/test/testnode"
+	"weir/test/harness/testnode"
 )
 
 // TestSlowDisk measures how long writes stay slow. Some still succeed, so the longest gap would understate it.

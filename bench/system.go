@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/test/testnode"
+	"weir/test/harness/testnode"
 )
 
 // System is a cluster under test. Its methods fail the test when they cannot do what they say.

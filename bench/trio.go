@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/test/testnode"
+	"weir/test/harness/testnode"
 )
 
 // trio is three combined nodes, each broker and controller, that form one cluster.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"weir/internal/protocol/batch"
-	"weir/test/testnode"
+	"weir/test/harness/testnode"
 )
 
 // group is a list of workloads that share their nodes.

@@ -49,7 +49,7 @@ func elsewhere() map[string]string {
 		"replica.alter.log.dirs.io.max.bytes.per.second": "../replication/throttle_test.go",
 		"follower.replication.throttled.rate":            "../replication/throttle_test.go",
 		"num.replica.fetchers":                           "../replication/fetcher_test.go",
-		"transaction.partition.verification.enable":      "../../test/interop/testdata/tools-txn/hanging",
+		"transaction.partition.verification.enable":      "../../test/kafka/interop/testdata/tools-txn/hanging",
 		"group.share.assignment.interval.ms":             "../coordinator/groups/settings_test.go",
 		"group.streams.assignment.interval.ms":           "../coordinator/groups/settings_test.go",
 		"group.consumer.assignment.interval.ms":          "../config/groups_test.go",
@@ -73,8 +73,8 @@ func elsewhere() map[string]string {
 		"ssl.truststore.password":                        tls,
 		"ssl.truststore.type":                            tls,
 
-		"errors.deadletterqueue.auto.create.topics.enable": "../../test/cluster/deadletters_test.go",
-		"errors.deadletterqueue.topic.name.prefix":         "../../test/cluster/deadletters_test.go",
+		"errors.deadletterqueue.auto.create.topics.enable": "../../test/process/cluster/deadletters_test.go",
+		"errors.deadletterqueue.topic.name.prefix":         "../../test/process/cluster/deadletters_test.go",
 		"errors.deadletterqueue.group.enable":              "../api/shareletters_test.go",
 
 		"remote.storage.enable":                          tiering,

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/test/cputime"
+	"weir/test/harness/cputime"
 )
 
 // Whatever a file holds, messages about it stay short, and are made at once.

@@ -17,8 +17,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/test/cputime"
-	"weir/test/testnode"
+	"weir/test/harness/cputime"
+	"weir/test/harness/testnode"
 )
 
 var (

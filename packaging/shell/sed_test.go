@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// test/packaging compares the commands' results with those of GNU's tools.
+// test/root/packaging compares the commands' results with those of GNU's tools.
 func FuzzEdit(f *testing.F) {
 	f.Add(`s/\(a*\)[]b[:digit:]]\+$/\1&\//g`, "aab\n", false)
 	f.Add(`/^(a|b)\/$/d`, "b/", true)

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/test/testnode"
+	"weir/test/harness/testnode"
 )
 
 // trouble is caused on real nodes, and then ended by a command that the doctor prints.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/test/testnode"
+	"weir/test/harness/testnode"
 )
 
 func TestStuckGroupsOfBothProtocolsAreFound(t *testing.T) {

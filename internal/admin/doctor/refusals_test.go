@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/test/testnode"
+	"weir/test/harness/testnode"
 )
 
 // A real member is refused, the doctor names the cause, and a member that follows the advice gets its records.

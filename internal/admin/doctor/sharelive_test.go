@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/test/testnode"
+	"weir/test/harness/testnode"
 )
 
 func TestShareGroupsStreamsGroupsAndFeaturesAreExamined(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
-	"weir/test/testnode"
+	"weir/test/harness/testnode"
 )
 
 func TestLeaderlessPartitionHidesNoOther(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 
 	"weir/internal/admin/client"
 	"weir/internal/admin/rebalance"
-	"weir/test/testnode"
+	"weir/test/harness/testnode"
 )
 
 func TestPlanFactorNeedsOnlyDescribe(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"weir/internal/metadata/balance"
-	"weir/test/testnode"
+	"weir/test/harness/testnode"
 )
 
 func startTwoBrokers(t *testing.T) *testnode.Cluster {

@@ -15,7 +15,7 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/console/watch"
 	"weir/internal/console/web"
-	"weir/test/testnode"
+	"weir/test/harness/testnode"
 	"weir/weirtest"
 )
 

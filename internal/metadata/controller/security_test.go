@@ -10,7 +10,7 @@ import (
 	"weir/internal/security/principal"
 )
 
-// The responses that Apache Kafka gives are pinned in test/wire. These tests cover what a single node at the latest level cannot show.
+// The responses that Apache Kafka gives are pinned in test/process/wire. These tests cover what a single node at the latest level cannot show.
 
 func tokenEnv(metadata int16, secret string) *env {
 	e := newEnv(metadata, false)

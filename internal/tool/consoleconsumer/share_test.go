@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/test/testnode"
+	"weir/test/harness/testnode"
 )
 
 func startShareNode(t *testing.T) string {

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"weir/internal/base/clock"
-	"weir/test/testkdc"
-	"weir/test/testnode"
+	"weir/test/harness/testkdc"
+	"weir/test/harness/testnode"
 )
 
 func TestWithKDC(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 	"weir/internal/tier/store"
 )
 
-// serve returns a store whose server is handle. test/seaweed has the tests against a real server.
+// serve returns a store whose server is handle. test/harness/seaweed has the tests against a real server.
 func serve(t *testing.T, c Credentials, handle http.HandlerFunc) *Store {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Last-Modified", "Mon, 02 Jan 2006 15:04:05 GMT")

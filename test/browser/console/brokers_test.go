@@ -1,0 +1,153 @@
+package console
+
+import (
+	"fmt"
+	"os/exec"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/base/platform"
+	"weir/test/harness/testnode"
+)
+
+// startUneven returns three nodes whose only topic, orders, has its six partitions on broker 1.
+func startUneven(t *testing.T) *fixture {
+	f := start(t, testnode.ClusterOptions{})
+	topic := kmsg.NewCreateTopicsRequestTopic()
+	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = "orders", -1, -1
+	for p := range int32(6) {
+		topic.ReplicaAssignment = append(topic.ReplicaAssignment,
+			kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: p, Replicas: []int32{1}})
+	}
+	req := kmsg.NewPtrCreateTopicsRequest()
+	req.Topics = append(req.Topics, topic)
+	_, err := req.RequestWith(t.Context(), f.cluster.Client(t))
+	f.check(err)
+	f.appendRecords("orders", 6, 8, 500_000)
+	return f
+}
+
+func (f *fixture) waitReplicas(broker, want int) {
+	f.t.Helper()
+	f.open("/brokers")
+	f.until(fmt.Sprintf("%d replicas on broker %d", want, broker),
+		`(id, want) => document.querySelector("#row-" + id + ' [data-label="Replicas"]').textContent == want`, broker, want)
+}
+
+// waitThrottled waits until the cluster has, or has no, settings of a run.
+func (f *fixture) waitThrottled(want bool) {
+	f.t.Helper()
+	testnode.Until(f.t, testnode.Patience, fmt.Sprint("throttled is ", want), func() error {
+		var found string
+		for _, entity := range [][]string{{"brokers", "--entity-default"}, {"topics"}} {
+			args := []string{"configs", "--bootstrap-server", f.cluster.Node(1).Addr, "--describe", "--entity-type"}
+			out := testnode.Weir(f.t, "", append(args, entity...)...)
+			if out.Code != 0 {
+				return fmt.Errorf("%+v", out)
+			}
+			found += out.Stdout
+		}
+		if (strings.Contains(found, "throttled") || strings.Contains(found, "weir.balancing")) != want {
+			return fmt.Errorf("the settings are %s", found)
+		}
+		return nil
+	})
+}
+
+func (f *fixture) previewMoves(path, throttle string) {
+	f.t.Helper()
+	f.open(path)
+	f.fill("throttle", throttle)
+	f.click("Preview")
+}
+
+func TestBrokersRebalanceAndDecommission(t *testing.T) {
+	f := startUneven(t)
+	f.waitReplicas(1, 6)
+	f.waitText("% of ")
+	f.screenshot("brokers")
+	f.click("Broker 1")
+	f.waitText("should not be stopped", "6 partitions would be offline", "Online")
+	f.waitRow("orders-5", "Leader", "4 MB")
+	f.screenshot("broker")
+	f.open("/brokers/broker?id=3")
+	f.waitText("It can be stopped", "No replicas")
+
+	f.previewMoves("/brokers/rebalance", "20kB/s")
+	f.waitRow("Broker 2", "0 → 2")
+	f.screenshot("rebalance-preview")
+	f.confirm("")
+	f.click("Show progress")
+	f.waitText("A rebalance is running", "copied", "Current batch")
+	f.screenshot("rebalance-progress")
+	f.waitThrottled(true)
+	f.click("Cancel the run")
+	f.confirm("")
+	f.waitText("The run was cancelled")
+	f.waitThrottled(false)
+	f.waitReplicas(1, 6)
+
+	// No page is open while this one finishes.
+	f.previewMoves("/brokers/rebalance", "100MB/s")
+	f.confirm("")
+	f.waitText("has started")
+	f.waitThrottled(false)
+	f.click("Show progress")
+	f.waitText("A rebalance has finished", "Its throttles are removed")
+	f.waitReplicas(3, 2)
+
+	f.open("/brokers/broker?id=3")
+	f.click("Decommission")
+	f.screenshot("decommission")
+	f.click("Preview")
+	f.screenshot("decommission-preview")
+	f.confirm("3")
+	f.click("Show progress")
+	f.waitText("The decommission of broker 3 has finished", "cordon")
+	f.screenshot("decommission-finished")
+	f.waitReplicas(3, 0)
+	f.waitText("Cordoned")
+
+	f.previewMoves("/brokers/decommission?broker=2", "100 MB/s")
+	f.pasteCommand()
+	f.waitReplicas(1, 6)
+}
+
+func TestRunOfKilledProcessIsCancelledOrResumed(t *testing.T) {
+	f := startUneven(t)
+	abandon := func() {
+		cmd := exec.Command(testnode.Binary(t), "rebalance", "--bootstrap-server", bootstrap(f.cluster), "--execute", "--throttle", "20kB/s")
+		wait, err := platform.StartChild(cmd)
+		f.check(err)
+		f.open("/brokers/moves")
+		f.waitText("A rebalance is unfinished", "Current batch")
+		f.check(cmd.Process.Signal(syscall.SIGKILL))
+		if wait() == nil {
+			t.Fatal("the rebalance has finished before it was killed")
+		}
+	}
+	abandon()
+	f.screenshot("rebalance-unfinished")
+	f.click("Cancel the run")
+	f.confirm("")
+	f.waitText("The run was cancelled")
+	f.waitThrottled(false)
+
+	abandon()
+	f.click("Cancel the run")
+	f.pasteCommand()
+	f.waitThrottled(false)
+	f.open("/brokers/moves")
+	f.waitText("Nothing is being moved")
+
+	abandon()
+	f.click("Resume here")
+	f.click("Preview")
+	f.waitText("This takes over an unfinished run")
+	f.pasteCommand()
+	f.waitThrottled(false)
+	f.waitReplicas(1, 2)
+}

@@ -1,0 +1,92 @@
+package clients
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/test/harness/testnode"
+)
+
+var deadMachineRuns = flag.Int("runs", 10, "how often TestDeadMachine disconnects a node under clients with short timeouts")
+
+// The settings that docs/use/clients.md recommends.
+var (
+	javaTimeouts = []string{
+		"request.timeout.ms=1000", "socket.connection.setup.timeout.ms=500", "socket.connection.setup.timeout.max.ms=1000",
+	}
+	librdkafkaTimeouts = []string{
+		"socket.timeout.ms=1100", "socket.connection.setup.timeout.ms=1000", "topic.metadata.refresh.interval.ms=500",
+	}
+	franzTimeouts = []kgo.Opt{
+		kgo.ProduceRequestTimeout(500 * time.Millisecond), kgo.FetchMaxWait(500 * time.Millisecond),
+		kgo.RequestTimeoutOverhead(500 * time.Millisecond), kgo.DialTimeout(500 * time.Millisecond), kgo.MetadataMinAge(250 * time.Millisecond),
+		kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }),
+	}
+)
+
+// TestDeadMachine measures how long clients stall when a node's host drops all packets.
+func TestDeadMachine(t *testing.T) {
+	testnode.NeedsNamespaces(t)
+	options := testnode.ClusterOptions{Members: testnode.Nodes(3, testnode.Member{}), Hosts: true}
+	t.Run("defaults", func(t *testing.T) {
+		m := newMeter(t, options)
+		newFranzGauge(t, m.addrs, franzTimeouts...) // so that consumers do not wait for a stalled producer
+		m.gauges = map[string]gauge{
+			"java producer":       newJavaGauge(t, m.addrs),
+			"java consumer":       newJavaGauge(t, m.addrs, "group.id=java"),
+			"librdkafka producer": newLibrdkafkaGauge(t, m.addrs),
+			"librdkafka consumer": newLibrdkafkaGauge(t, m.addrs, "group.id=librdkafka"),
+			"franz-go producer":   newFranzGauge(t, m.addrs),
+			"franz-go consumer":   newFranzGauge(t, m.addrs, kgo.ConsumerGroup("franz-go")),
+		}
+		m.disconnectNodes(t, 2, gapPatience)
+	})
+	t.Run("short timeouts", func(t *testing.T) {
+		m := newMeter(t, options)
+		m.gauges = map[string]gauge{
+			"java producer":       newJavaGauge(t, m.addrs, javaTimeouts...),
+			"java consumer":       newJavaGauge(t, m.addrs, append(javaTimeouts, "group.id=java")...),
+			"librdkafka producer": newLibrdkafkaGauge(t, m.addrs, append(librdkafkaTimeouts, "enable.idempotence=true")...),
+			"librdkafka consumer": newLibrdkafkaGauge(t, m.addrs, append(librdkafkaTimeouts, "fetch.wait.max.ms=100", "group.id=librdkafka")...),
+			"franz-go producer":   newFranzGauge(t, m.addrs, franzTimeouts...),
+			"franz-go consumer":   newFranzGauge(t, m.addrs, append(franzTimeouts, kgo.ConsumerGroup("franz-go"))...),
+		}
+		m.disconnectNodes(t, *deadMachineRuns, 3*time.Second)
+	})
+}
+
+// disconnectNodes prints each client's median and worst gap. Every second run hits the quorum leader.
+func (m *meter) disconnectNodes(t *testing.T, runs int, limit time.Duration) {
+	gaps := map[string][]time.Duration{}
+	for run := range runs {
+		m.settle(t)
+		m.lookAll(t)
+		time.Sleep(5 * time.Second) // lets the clients' backoff from the last run expire
+		id := m.WaitLeader(t, testnode.Patience, -1).Leader
+		if run%2 == 0 {
+			id = id%3 + 1
+		}
+		m.lookAll(t)
+		m.Hosts.Disconnect(t, id)
+		for name, byPartition := range m.lookAll(t) {
+			gaps[name] = append(gaps[name], slices.Max(byPartition).Round(10*time.Millisecond))
+		}
+		time.Sleep(2 * time.Second) // a node that is back sooner counts as a false alarm, which raises its timeout
+		m.Hosts.Heal(t)
+	}
+	for _, name := range slices.Sorted(maps.Keys(gaps)) {
+		t.Log(name, gaps[name])
+		sorted := slices.Sorted(slices.Values(gaps[name]))
+		median, worst := (sorted[(runs-1)/2]+sorted[runs/2])/2, sorted[runs-1]
+		fmt.Printf("| %s | %.1f / %.1f |\n", name, median.Seconds(), worst.Seconds())
+		if worst > limit {
+			t.Errorf("%s stalled for %v; the limit is %v", name, worst, limit)
+		}
+	}
+}

@@ -1,0 +1,234 @@
+package clients
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/test/harness/testnode"
+)
+
+const (
+	confluentKafka = "confluent-kafka==2.16.1"
+
+	gapTopic      = "gaps"
+	gapPartitions = 6
+	gapPatience   = 90 * time.Second
+	gapLimit      = time.Second // the promise for default producers
+	// franz-go requests metadata at most this often, so a fault soon after another can cost it that much more.
+	franzMetadataAge = 5 * time.Second
+)
+
+// TestGaps measures for how long producers of each library cannot write when a node dies or stops: three combined nodes, the
+// topic with three replicas and min.insync.replicas=2, all client settings at their defaults.
+func TestGaps(t *testing.T) {
+	together(t)
+	systems := []testnode.System{testnode.Ours}
+	if testnode.Full() {
+		systems = append(systems, testnode.Apache)
+	}
+	for _, system := range systems {
+		t.Run(string(system), func(t *testing.T) {
+			if system == testnode.Apache {
+				testnode.Oracle(t)
+			}
+			m := newMeter(t, testnode.ClusterOptions{Members: testnode.Nodes(3, testnode.Member{System: system})})
+			if measuring() {
+				m.gauges["franz-go"] = newFranzGauge(t, m.addrs)
+				m.gauges["java"] = newJavaGauge(t, m.addrs)
+				m.gauges["librdkafka"] = newLibrdkafkaGauge(t, m.addrs)
+			} else {
+				m.gauges["franz-go"] = newFranzGauge(t, m.addrs, kgo.MetadataMinAge(250*time.Millisecond))
+			}
+			pauses := []time.Duration{0}
+			if measuring() {
+				pauses = []time.Duration{12 * time.Second, 6 * time.Second}
+			}
+			rounds := testnode.Rounds(1, 5)
+			if system == testnode.Apache {
+				rounds = 1
+			}
+			for _, m.pause = range pauses {
+				m.gaps = map[string]map[string][]int64{}
+				for range rounds {
+					m.round(t)
+				}
+				report(t, "gaps", fmt.Sprintf("%s, faults %v apart", system, m.pause), m.gaps)
+			}
+		})
+	}
+}
+
+// measuring reports whether all three libraries run, with their default settings.
+func measuring() bool { return testnode.Full() || testnode.Timed() }
+
+// meter is a cluster, and the clients that write to it.
+type meter struct {
+	*testnode.Cluster
+	admin  *kadm.Client
+	addrs  []string
+	gauges map[string]gauge
+	pause  time.Duration // between faults
+	// gaps are the longest of each strike in milliseconds: by fault, client, and whether the node struck had led the partition.
+	gaps map[string]map[string][]int64
+}
+
+func newMeter(t *testing.T, o testnode.ClusterOptions) *meter {
+	t.Helper()
+	m := &meter{gauges: map[string]gauge{}}
+	o.Props = map[string]string{"offsets.topic.replication.factor": "3"}
+	m.Cluster = testnode.NewCluster(t, o)
+	m.Start(t)
+	m.admin = kadm.NewClient(m.Client(t, kgo.MetadataMinAge(50*time.Millisecond), kgo.RequestTimeoutOverhead(2*time.Second)))
+	need := "2"
+	if _, err := m.admin.CreateTopic(t.Context(), gapPartitions, 3, map[string]*string{"min.insync.replicas": &need}, gapTopic); err != nil {
+		t.Fatal(err)
+	}
+	for _, n := range m.Nodes {
+		m.addrs = append(m.addrs, n.Addr)
+	}
+	return m
+}
+
+// round strikes each kind of node with each kind of end.
+func (m *meter) round(t *testing.T) {
+	t.Helper()
+	for _, x := range []struct {
+		fault string
+		how   func(*testnode.Node, testing.TB)
+	}{{"kill -9", (*testnode.Node).Kill}, {"SIGTERM", (*testnode.Node).Stop}} {
+		for _, active := range []bool{true, false} {
+			m.settle(t)
+			time.Sleep(m.pause) // the age of the clients' metadata is an input of the measurement
+			id := m.WaitLeader(t, testnode.Patience, -1).Leader
+			who := "the active controller"
+			if !active {
+				id, who = id%3+1, "another node"
+			}
+			m.strike(t, x.fault+" of "+who, id, func() { x.how(m.Node(id), t) })
+		}
+	}
+}
+
+// settle spreads the leaders and waits until all is in sync.
+func (m *meter) settle(t *testing.T) {
+	t.Helper()
+	testnode.Until(t, gapPatience, "all in sync, each led by its first replica", func() error {
+		list, err := m.partitions(t)
+		if err != nil {
+			return err
+		}
+		for _, p := range list {
+			if len(p.ISR) < 3 {
+				return fmt.Errorf("%+v", p)
+			}
+		}
+		for _, p := range list {
+			if p.Leader != p.Replicas[0] {
+				var all kadm.TopicsSet
+				for i := range int32(gapPartitions) {
+					all.Add(gapTopic, i)
+				}
+				_, err := m.admin.ElectLeaders(t.Context(), kadm.ElectPreferredReplica, all)
+				return errors.Join(fmt.Errorf("%+v", p), err)
+			}
+		}
+		return nil
+	})
+}
+
+func (m *meter) partitions(t *testing.T) ([]kadm.PartitionDetail, error) {
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	defer cancel()
+	topics, err := m.admin.ListTopics(ctx, gapTopic)
+	if err != nil {
+		return nil, err
+	}
+	list := topics[gapTopic].Partitions.Sorted()
+	if len(list) < gapPartitions {
+		return nil, fmt.Errorf("%d partitions", len(list))
+	}
+	return list, nil
+}
+
+// strike lets how end a node, and starts it again when every client writes.
+func (m *meter) strike(t *testing.T, fault string, id int32, how func()) {
+	t.Helper()
+	before, err := m.partitions(t)
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.lookAll(t)
+	struck := time.Now().UTC().Format("15:04:05.000")
+	how()
+	testnode.Until(t, gapPatience, "others lead", func() error {
+		list, err := m.partitions(t)
+		if err != nil {
+			return err
+		}
+		for _, p := range list {
+			if p.Leader < 0 || p.Leader == id || slices.Contains(p.ISR, id) {
+				return fmt.Errorf("%+v", p)
+			}
+		}
+		return nil
+	})
+	if m.gaps[fault] == nil {
+		m.gaps[fault] = map[string][]int64{}
+	}
+	for name, gaps := range m.lookAll(t) {
+		var led, others time.Duration
+		for _, p := range before {
+			if p.Leader == id {
+				led = max(led, gaps[p.Partition])
+			} else {
+				others = max(others, gaps[p.Partition])
+			}
+		}
+		t.Logf("%s (node %d) at %s: %s could not write to what it led for %v, to others for %v", fault, id, struck, name,
+			led.Round(time.Millisecond), others.Round(time.Millisecond))
+		for what, d := range map[string]time.Duration{name: led, name + ", led by others": others} {
+			m.gaps[fault][what] = append(m.gaps[fault][what], d.Milliseconds())
+			limit := gapLimit
+			if name == "franz-go" && m.pause <= 2*franzMetadataAge {
+				limit += franzMetadataAge
+			}
+			if m.Nodes[0].System() == testnode.Ours {
+				testnode.CheckDuration(t, fault+": "+what, d, limit)
+			}
+		}
+	}
+	m.Node(id).Start(t)
+}
+
+// lookAll looks at all gauges at once.
+func (m *meter) lookAll(t *testing.T) map[string][]time.Duration {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), gapPatience)
+	defer cancel()
+	var mu sync.Mutex
+	var work sync.WaitGroup
+	out, errs := map[string][]time.Duration{}, error(nil)
+	for name, g := range m.gauges {
+		work.Go(func() {
+			gaps, err := g.look(ctx)
+			mu.Lock()
+			defer mu.Unlock()
+			if out[name] = gaps; err != nil {
+				errs = errors.Join(errs, fmt.Errorf("%s: %w", name, err))
+			}
+		})
+	}
+	work.Wait()
+	if errs != nil {
+		t.Fatal(errs)
+	}
+	return out
+}

@@ -1,0 +1,114 @@
+package clients
+
+import (
+	"flag"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"weir/test/harness/clientlib"
+	"weir/test/harness/testnode"
+)
+
+// Clients are pinned to a version and installed into a folder that is kept. Only TestDownload uses the network.
+var download = flag.Bool("download", false, "let TestDownload install the client libraries")
+
+// TestDownload installs every client that the other tests use.
+func TestDownload(t *testing.T) {
+	if !*download {
+		t.Skip("make interop-deps runs it")
+	}
+	for program, pkg := range map[string]string{
+		"kcat": "kcat", "javac": "default-jdk-headless", "mvn": "maven", "npm": "npm", "python3": "python3-venv", "gcc": "gcc",
+		"/usr/share/zookeeper/bin/zkCli.sh": "zookeeper",
+	} {
+		if _, err := exec.LookPath(program); err != nil {
+			t.Errorf("%s is missing: install it (Debian and Ubuntu: apt-get install %s)", program, pkg)
+		}
+	}
+	if t.Failed() {
+		return
+	}
+	for _, packages := range [][]string{kafkaPython, pykafka, {confluentKafka}, {confluentKafkaTxn}} {
+		python(t, packages...)
+	}
+	python(t, "kazoo==2.10.0")                                                       // for test/process/zookeeper
+	python(t, "confluent-kafka[avro,json,protobuf]==2.16.1", "grpcio-tools==1.85.1") // for test/browser/console
+	node(t, "kafkajs.js", "kafkajs", "2.2.4")
+	javaLibrary(t, "kafka-clients", javaOld)
+	javaLibrary(t, "connect-file", connectVersion)
+	for _, artifact := range []string{"kafka-clients", "kafka-streams"} {
+		javaLibrary(t, artifact, javaNow)
+	}
+	for _, module := range []string{"sarama", "librdkafka"} {
+		clientlib.RunWithRetries(t, filepath.Join("testdata", module), "go", "mod", "download")
+	}
+	for _, version := range []string{"4.3.1", "4.0.0", olderApache, "1.0.2"} {
+		oracleVersion(t, version)
+		client(t, nil, testnode.Oracle(t), "install")
+	}
+}
+
+// fetchOnce is clientlib.Install for commands that use the network.
+func fetchOnce(t *testing.T, name string, files map[string]string, commands ...[]string) string {
+	t.Helper()
+	requireDownloaded(t, name)
+	return clientlib.Install(t, name, files, commands...)
+}
+
+func requireDownloaded(t *testing.T, name string) {
+	t.Helper()
+	if !clientlib.Installed(t, name) && !*download {
+		t.Fatalf("%s is not installed: run make interop-deps", name)
+	}
+}
+
+// python is an interpreter that has these packages (NAME==VERSION), in a virtual environment of their own.
+func python(t *testing.T, packages ...string) string {
+	t.Helper()
+	name := strings.ReplaceAll(strings.Join(packages, "+"), "==", "-")
+	bin := filepath.Join(clientlib.Dir(t, name), "bin", "python")
+	fetchOnce(t, name, nil,
+		[]string{"python3", "-m", "venv", "."},
+		append([]string{bin, "-m", "pip", "install", "--quiet", "--disable-pip-version-check"}, packages...))
+	return bin
+}
+
+// node is a Node.js command that finds one npm package.
+func node(t *testing.T, script, name, version string) *exec.Cmd {
+	t.Helper()
+	dir := fetchOnce(t, name+"-"+version, map[string]string{"package.json": "{}"},
+		[]string{"npm", "install", "--silent", "--no-audit", "--no-fund", name + "@" + version})
+	cmd := exec.Command("node", filepath.Join("testdata", script))
+	cmd.Env = append(os.Environ(), "NODE_PATH="+filepath.Join(dir, "node_modules"))
+	return cmd
+}
+
+// javaLibrary is a folder with one of Apache Kafka's libraries and all that it needs.
+func javaLibrary(t *testing.T, artifact, version string) string {
+	t.Helper()
+	requireDownloaded(t, artifact+"-"+version)
+	return clientlib.JavaLibrary(t, artifact, version)
+}
+
+// javaClient is the program testdata/java with a version of kafka-clients. poll is the folder with the one class that differs.
+func javaClient(t *testing.T, version, poll string, options ...string) *exec.Cmd {
+	t.Helper()
+	return clientlib.JavaProgram(t, javaLibrary(t, "kafka-clients", version), "Crew", []string{"testdata/java/Crew.java", filepath.Join("testdata/java", poll, "Poll.java")}, options...)
+}
+
+// goClient builds the program in a module of its own below testdata. Its go.sum pins the client.
+func goClient(t *testing.T, module string) *exec.Cmd {
+	t.Helper()
+	testnode.NeedsInterop(t)
+	bin := filepath.Join(t.TempDir(), module)
+	build := exec.CommandContext(t.Context(), "go", "build", "-o", bin, ".")
+	build.Dir = filepath.Join("testdata", module)
+	build.Env = append(os.Environ(), "GOWORK=off", "GOPROXY=off", "CGO_ENABLED=1")
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%s cannot be built (make interop-deps downloads it): %v\n%s", module, err, out)
+	}
+	return exec.Command(bin)
+}

@@ -1,0 +1,99 @@
+package compat
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// A release is a commit whose promises later versions keep. To add one, list it here and run the tests with -generate=COMMIT.
+type release struct {
+	commit string
+	format int // the version of its stored data
+}
+
+var releases = []release{
+	{commit: "0b27501", format: 1},
+	{commit: "d75e5c74", format: 2},
+}
+
+// extended reports whether the release has format version 2: security, share and streams state, ZooKeeper-era clusters and
+// the hints that prove a killed broker intact. The console came with them.
+func (r release) extended() bool { return r.format >= 2 }
+
+var generate = flag.String("generate", "", "rewrite the testdata of this release with its binary")
+
+func (r release) generating() bool { return *generate == r.commit }
+
+func TestMain(m *testing.M) {
+	flag.Parse()
+	if *generate != "" && !slices.ContainsFunc(releases, release.generating) {
+		fmt.Fprintf(os.Stderr, "-generate=%s: no such release\n", *generate)
+		os.Exit(2)
+	}
+	m.Run()
+}
+
+// source returns a directory with the release's files from git history: those below paths, or all.
+func (r release) source(t *testing.T, paths ...string) string {
+	t.Helper()
+	dir := t.TempDir()
+	archive := filepath.Join(dir, "source.tar")
+	r.prepare(t, append([]string{"git", "-C", "../../..", "archive", "-o", archive, r.commit}, paths...)...)
+	r.prepare(t, "tar", "-C", dir, "-xf", archive)
+	return dir
+}
+
+// binary returns the path of the released weir.
+func (r release) binary(t *testing.T) string {
+	t.Helper()
+	variable := "WEIR_RELEASE_BIN_" + r.commit
+	if path := os.Getenv(variable); path != "" {
+		path, err := filepath.Abs(path)
+		check(t, err)
+		if _, err := exec.LookPath(path); err != nil {
+			t.Fatalf("%s must name the binary of that commit: %v", variable, err)
+		}
+		return path
+	}
+	dir := r.source(t)
+	r.prepare(t, "go", "-C", dir, "build", "-buildvcs=false", "-o", "weir", "./cmd/weir")
+	return filepath.Join(dir, "weir")
+}
+
+func (r release) prepare(t *testing.T, args ...string) {
+	t.Helper()
+	if out, err := exec.CommandContext(t.Context(), args[0], args[1:]...).CombinedOutput(); err != nil {
+		t.Fatalf("cannot build release %s: fetch the full git history (git fetch --unshallow) or set WEIR_RELEASE_BIN_%[1]s to its binary\n"+
+			"%s: %v\n%s", r.commit, strings.Join(args, " "), err, out)
+	}
+}
+
+func (r release) testdata(name string) string { return filepath.Join("testdata", r.commit, name) }
+
+func (r release) readLines(t *testing.T, name string) []string {
+	t.Helper()
+	text, err := os.ReadFile(r.testdata(name))
+	check(t, err)
+	return strings.Split(strings.TrimSuffix(string(text), "\n"), "\n")
+}
+
+func (r release) writeLines(t *testing.T, name string, lines []string) {
+	t.Helper()
+	check(t, os.MkdirAll(r.testdata(""), 0o755))
+	check(t, os.WriteFile(r.testdata(name), []byte(strings.Join(lines, "\n")+"\n"), 0o644))
+}
+
+func check(t *testing.T, errs ...error) {
+	t.Helper()
+	for _, err := range errs {
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+}

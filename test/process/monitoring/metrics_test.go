@@ -1,0 +1,190 @@
+package monitoring
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"weir/test/harness/testnode"
+)
+
+const offsetsLimit = 20
+
+// TestMetrics uses one secured cluster, whose steps build on each other. Only node 1 is a controller, and no timeout fences a broker.
+func TestMetrics(t *testing.T) {
+	members := []testnode.Member{
+		{Props: map[string]string{"weir.zookeeper.listener": freeAddress(t)}}, {Roles: testnode.BrokerOnly}, {Roles: testnode.BrokerOnly},
+	}
+	c := startCluster(t, testnode.ClusterOptions{Members: members, Security: &testnode.Security{}, Props: map[string]string{
+		"weir.metrics.offsets.limit": strconv.Itoa(offsetsLimit), "offsets.topic.num.partitions": "1", "replica.fetch.max.bytes": "1024",
+		"weir.fast.failure.detection.enable": "false", "broker.session.timeout.ms": "600000", "controlled.shutdown.enable": "false",
+	}})
+	c.load(t, 1)
+	t.Run("values", c.testValues)
+	t.Run("names", c.testNames)
+	t.Run("mirror", c.testMirror)
+	t.Run("manual", c.testManual)
+	t.Run("follower lag", c.testFollowerLag)
+	t.Run("limit", c.testLimit)
+	t.Run("dead leader", c.testDeadLeader)
+}
+
+func (c *cluster) until(t *testing.T, what string, nodes []*testnode.Node, ok func(scraped) []error) {
+	t.Helper()
+	testnode.Until(t, testnode.Patience, what, func() error { return errors.Join(ok(scrape(t, nodes...))...) })
+}
+
+func (c *cluster) testValues(t *testing.T) {
+	c.commit(t, "caf\xe9\n\"\\", "orders", 1, 7)
+	c.until(t, "each value on one node", c.Nodes, func(all scraped) []error {
+		errs := []error{
+			all.one(1, "kafka_broker_info", "id", "2"),
+			all.one(3, "kafka_topic_partitions", "topic", "orders"),
+			all.one(6+7+8, "kafka_consumergroup_lag_sum", "consumergroup", "billing"),
+			all.one(3, "kafka_consumergroup_lag", "consumergroup", `"caf\xe9\n\"\\"`),
+			all.one(1, "kafka_network_requestmetrics_errors_total", "request", "CreateTopics", "error", "INVALID_TOPIC_EXCEPTION"),
+			all.one(1, "kafka_server_raftmetrics_current_state", "current_state", "leader"),
+			all.positive("kafka_server_raftmetrics_current_state", "current_state", "observer"),
+			all.positive("kafka_log_logflushstats_logflushrateandtimems"),
+			all.none("kafka_server_raftmetrics_current_state", "current_state", "follower"),
+		}
+		for _, name := range []string{"append_records_rate", "fetch_records_rate", "high_watermark"} {
+			errs = append(errs, all.positive("kafka_server_raftmetrics_"+name))
+		}
+		for _, name := range []string{"request", "response", "incoming_byte", "outgoing_byte"} {
+			errs = append(errs, all.positive("kafka_server_raftchannelmetrics_"+name+"_total"))
+		}
+		for i, p := range []string{"0", "1", "2"} {
+			errs = append(errs,
+				all.one(float64(10+i), "kafka_topic_partition_current_offset", "topic", "orders", "partition", p),
+				all.one(1, "kafka_cluster_partition_replicascount", "topic", "orders", "partition", p),
+				all.one(4, "kafka_consumergroup_current_offset", "consumergroup", "billing", "partition", p),
+				all.one(float64(6+i), "kafka_consumergroup_lag", "consumergroup", "billing", "partition", p))
+		}
+		return errs
+	})
+}
+
+func (c *cluster) testNames(t *testing.T) {
+	list, err := os.ReadFile("testdata/names.txt")
+	check(t, err)
+	all := scrape(t, c.Nodes...)
+	for line := range strings.Lines(string(list)) {
+		words := strings.Fields(line)
+		if words[0] == "#" {
+			continue
+		}
+		found := all.find(words[0])
+		if len(found) == 0 {
+			t.Errorf("%s is missing", words[0])
+			continue
+		}
+		for _, label := range words[1:] {
+			if _, ok := found[0].labels[label]; !ok {
+				t.Errorf("%s has no label %s", words[0], label)
+			}
+		}
+	}
+}
+
+// startMirror mirrors the topic "copied" from a new node, which it returns. flags are for weir mirror.
+func (c *cluster) startMirror(t *testing.T, flags ...string) *testnode.Node {
+	source := testnode.New(t, testnode.Options{ClusterID: "BBBBBBBBQBCBBBBBBBBBBA"})
+	source.Start(t)
+	_, err := source.Admin(t).CreateTopic(t.Context(), 1, 1, nil, "copied")
+	check(t, err)
+	create := []string{"mirror", "-b", c.Node(1).Addr, "--create", "--name", "dr", "--source-bootstrap-server", source.Addr, "--topics", "copied"}
+	if out := testnode.Weir(t, "", append(create, flags...)...); out.Code != 0 {
+		t.Fatal(out)
+	}
+	return source
+}
+
+// testMirror leaves a mirror of one partition, so that the manual lists its metrics.
+func (c *cluster) testMirror(t *testing.T) {
+	source := c.startMirror(t, "--command-config", c.Secured.ClientProperties(testnode.AdminUser))
+	c.until(t, "a healthy link", c.Nodes, func(all scraped) []error {
+		return []error{all.one(0, "weir_mirror_lag_records", "link", "dr", "topic", "copied"), all.one(0, "weir_mirror_link_failing", "link", "dr")}
+	})
+	source.Kill(t)
+	c.until(t, "a lost source", c.Nodes, func(all scraped) []error {
+		return []error{all.positive("weir_mirror_lag_seconds"), all.positive("weir_mirror_group_offsets_age_seconds"),
+			all.one(1, "weir_mirror_link_failing", "link", "dr")}
+	})
+}
+
+// testFollowerLag adds a replica that a throttle keeps from catching up.
+func (c *cluster) testFollowerLag(t *testing.T) {
+	const records = 30
+	c.createTopic(t, "moved", 1, 1, map[string]*string{"follower.replication.throttled.replicas": new("*")})
+	c.produce(t, "moved", 0, records)
+	leader := scrape(t, c.Nodes...).find("kafka_log_log_size", "topic", "moved")[0].node
+	follower := c.Node(leader%3 + 1)
+	_, err := c.admin.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Name: "follower.replication.throttled.rate", Value: new("1")}})
+	check(t, err)
+	var move kadm.AlterPartitionAssignmentsReq
+	move.Assign("moved", 0, []int32{leader, follower.ID})
+	res, err := c.admin.AlterPartitionAssignments(t.Context(), move)
+	check(t, err, res.Error())
+	c.until(t, "the follower's lag", []*testnode.Node{follower}, func(all scraped) []error {
+		const lag = "kafka_server_replicafetchermanager_maxlag"
+		return []error{all.positive(lag), all.one(records-all.find("kafka_log_log_logendoffset", "topic", "moved").sum(), lag)}
+	})
+}
+
+func (c *cluster) testLimit(t *testing.T) {
+	const wide, others, commits = 66, 9, 4
+	c.createTopic(t, "wide", wide, 1, nil)
+	c.commit(t, "wide", "wide", wide, 0)
+	c.until(t, "a cut at the limit", c.Nodes, func(all scraped) []error {
+		got := fmt.Sprint(len(all.find("kafka_consumergroup_lag")), all.find("weir_metrics_omitted", "kind", "committed_offsets").sum(),
+			len(all.find("kafka_topic_partition_replicas")), all.find("weir_metrics_omitted", "kind", "partitions").sum())
+		if want := fmt.Sprint(offsetsLimit, wide+commits-offsetsLimit, 3*offsetsLimit, wide+others-3*offsetsLimit); got != want {
+			return []error{fmt.Errorf("commits and partitions, shown and omitted: got %s, want %s", got, want)}
+		}
+		return []error{
+			all.none("kafka_consumergroup_lag_sum", "consumergroup", "wide"),
+			all.positive("kafka_consumergroup_lag_sum", "consumergroup", "billing"),
+		}
+	})
+	scrape(t, c.Nodes...)
+	if n := strings.Count(c.Node(1).LogText(t), "raise weir.metrics.offsets.limit"); n != 1 {
+		t.Errorf("the cut was logged %d times", n)
+	}
+	_, err := c.admin.DeleteTopic(t.Context(), "wide")
+	check(t, err)
+	c.until(t, "no series of a deleted topic", c.Nodes, func(all scraped) []error {
+		return []error{all.none("kafka_consumergroup_lag", "topic", "wide"), all.none("kafka_topic_partition_replicas", "topic", "wide")}
+	})
+}
+
+func (c *cluster) testDeadLeader(t *testing.T) {
+	before := scrape(t, c.Nodes...)
+	coordinator, victim := c.Node(before.find("kafka_consumergroup_lag")[0].node), c.Node(2)
+	if victim == coordinator {
+		victim = c.Node(3)
+	}
+	var partition string
+	for _, s := range before.find("kafka_topic_partition_leader", "topic", "orders") {
+		if s.node == victim.ID {
+			partition = s.labels["partition"]
+		}
+	}
+	unknown := func(all scraped) []error {
+		return []error{
+			all.one(4, "kafka_consumergroup_current_offset", "consumergroup", "billing", "partition", partition),
+			all.none("kafka_consumergroup_lag", "consumergroup", "billing", "partition", partition),
+			all.none("kafka_consumergroup_lag_sum", "consumergroup", "billing"),
+			all.one(1, "weir_consumergroup_lag_unknown_partitions", "consumergroup", "billing"),
+		}
+	}
+	victim.Pause(t)
+	c.until(t, "unknown lag while the leader is frozen", []*testnode.Node{coordinator}, unknown)
+	victim.Kill(t)
+	c.until(t, "unknown lag after the leader was killed", []*testnode.Node{coordinator}, unknown)
+}

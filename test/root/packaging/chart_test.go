@@ -1,0 +1,171 @@
+package packaging
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+
+	"weir/test/harness/testnode"
+)
+
+type probe struct {
+	HTTPGet struct{ Path string } `yaml:"httpGet"`
+}
+
+type podContainer struct {
+	Command []string
+	Env     []struct {
+		Name  string
+		Value string
+	}
+	Startup   probe `yaml:"startupProbe"`
+	Liveness  probe `yaml:"livenessProbe"`
+	Readiness probe `yaml:"readinessProbe"`
+}
+
+// renderChart returns the ConfigMap's data and the pods' container, for the release "weir" in the namespace "ns".
+func renderChart(t *testing.T, flags ...string) (data map[string]string, pod podContainer) {
+	t.Helper()
+	text := local.run(t, append([]string{"helm", "template", "weir", source(t, "packaging/helm/weir"), "-n", "ns"}, flags...)...)
+	for decoder := yaml.NewDecoder(strings.NewReader(text)); ; {
+		var object struct {
+			Kind string
+			Data map[string]string
+			Spec struct {
+				Template struct {
+					Spec struct{ Containers []podContainer }
+				}
+			}
+		}
+		err := decoder.Decode(&object)
+		if errors.Is(err, io.EOF) {
+			return data, pod
+		}
+		check(t, err)
+		switch object.Kind {
+		case "ConfigMap":
+			data = object.Data
+		case "StatefulSet":
+			pod = object.Spec.Template.Spec.Containers[0]
+		}
+	}
+}
+
+func TestChartValues(t *testing.T) {
+	needsSandbox(t)
+	chart := source(t, "packaging/helm/weir")
+	local.run(t, "helm", "lint", "--strict", chart)
+	data, _ := renderChart(t, "--set-json", `config={"log.retention.bytes":10737418240,"log.cleanup.policy":["compact","delete"]}`)
+	wantText(t, data["weir-0.properties"], "log.retention.bytes=10737418240\n")
+	wantText(t, data["weir-0.properties"], "log.cleanup.policy=compact,delete\n")
+	// Installed clusters depend on this derivation.
+	if want := local.sh(t, "printf ns/weir | sha256sum")[:21] + "A"; data["clusterId"] != want {
+		t.Errorf("cluster id %s, want %s", data["clusterId"], want)
+	}
+	for value, want := range map[string]string{
+		"replicas=1":              "at most replicas",
+		`config.node\.id=1`:       "sets node.id itself",
+		"config.num.partitions=3": "escape the dots",
+	} {
+		_, err := local.try("helm", "template", chart, "--set", value)
+		wantText(t, fmt.Sprint(err), want)
+	}
+}
+
+// Without an API server, the test puts the installed ConfigMap in the place of the lookup.
+func TestChartKeepsItsQuorum(t *testing.T) {
+	needsSandbox(t)
+	chart := newDir(t) + "/weir"
+	local.run(t, "cp", "-r", source(t, "packaging/helm/weir"), chart)
+	path := chart + "/templates/configmap.yaml"
+	write(t, path, strings.Replace(read(t, path), `lookup "v1" "ConfigMap" .Release.Namespace (include "weir.name" .)`,
+		`dict "data" (dict "clusterId" "old" "controllers" "3")`, 1))
+	for values, want := range map[string]string{
+		"clusterId=old,replicas=5":               "<nil>",
+		"clusterId=old,replicas=5,controllers=5": "controllers cannot change from 3 to 5",
+		"clusterId=new":                          "clusterId cannot change from old to new",
+	} {
+		_, err := local.try("helm", "template", chart, "--set", values)
+		wantText(t, fmt.Sprint(err), want)
+	}
+}
+
+func TestChartCluster(t *testing.T) {
+	needsSandbox(t)
+	data, spec := renderChart(t, "--set", "replicas=4", "--set-json", `config={"broker.rack":"${env:POD_NAME}"}`)
+	var names []string
+	for i := range 4 {
+		names = append(names, fmt.Sprintf("weir-%d.weir.ns.svc.cluster.local", i))
+	}
+	pods := newContainers(t, names...)
+	for _, c := range pods {
+		for name, text := range data {
+			write(t, c.root+"/etc/weir/"+name, text)
+		}
+		// A read-only root, and a volume as fsGroup leaves it.
+		local.sh(t, `mount --rbind "$1" "$1"; mount -o remount,bind,ro "$1"; mount -t tmpfs tmpfs "$1/tmp"
+			mount -t tmpfs -o gid=1000,mode=2775 tmpfs "$1/var/lib/kafka/data"; mkdir "$1/var/lib/kafka/data/lost+found"`, c.root)
+	}
+
+	startPod(t, pods[0], spec)
+	awaitProbe(t, pods[0], spec.Startup, "200")
+	awaitProbe(t, pods[0], spec.Liveness, "200")
+	awaitProbe(t, pods[0], spec.Readiness, "503")
+	startPod(t, pods[1], spec)
+	startPod(t, pods[2], spec)
+	stop := startPod(t, pods[3], spec)
+	for _, c := range pods {
+		awaitProbe(t, c, spec.Readiness, "200")
+	}
+	client, bootstrap := pods[0].with(), names[0]+":9092"
+	client.produceAndConsume(t, bootstrap, "--replication-factor", "4")
+	wantText(t, client.run(t, "weir", "broker-api-versions", "--bootstrap-server", bootstrap), "rack: weir-3")
+
+	// A restarted pod that reaches the controllers, but cannot replicate, must hold up a rollout.
+	stop()
+	rule := `ip -n "$1" rule "$2" ipproto tcp dport 9092 prohibit`
+	local.sh(t, rule, pods[3].network, "add")
+	startPod(t, pods[3], spec)
+	awaitProbe(t, pods[3], spec.Readiness, "503 replicas on this broker that are not in sync")
+	awaitProbe(t, pods[3], spec.Liveness, "200")
+	local.sh(t, rule, pods[3].network, "delete")
+	awaitProbe(t, pods[3], spec.Readiness, "200")
+}
+
+func startPod(t *testing.T, c container, spec podContainer) (stop func()) {
+	t.Helper()
+	name, _, _ := strings.Cut(c.name, ".")
+	var env, command []string
+	for _, e := range spec.Env {
+		if e.Name == "POD_NAME" {
+			e.Value = name
+		}
+		env = append(env, e.Name+"="+e.Value)
+	}
+	for _, arg := range spec.Command {
+		command = append(command, strings.ReplaceAll(arg, "$(POD_NAME)", name))
+	}
+	return c.with(env...).start(t, command...)
+}
+
+// awaitProbe waits until the status code and body start with want.
+func awaitProbe(t *testing.T, c container, p probe, want string) {
+	t.Helper()
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: testnode.Patience}
+	testnode.Until(t, 2*testnode.Patience, c.name+p.HTTPGet.Path, func() error {
+		response, err := client.Get("http://" + c.ip + ":9404" + p.HTTPGet.Path)
+		if err != nil {
+			return err
+		}
+		body, err := io.ReadAll(response.Body)
+		if got := fmt.Sprintf("%d %s", response.StatusCode, body); !strings.HasPrefix(got, want) {
+			err = fmt.Errorf("got %q, want %q", got, want)
+		}
+		return errors.Join(err, response.Body.Close())
+	})
+}
