@@ -267,12 +267,12 @@ func (s *cast) told(ctx context.Context, node int32, topic string) (kmsg.Metadat
 // A follower that only its leader cannot be reached from leaves the ISR, writes go on, and it returns.
 func cutPair(t *testing.T, s *cast) {
 	l := s.burden(t, "pairs", 3)
-	l.flows(t, testnode.Patience)
+	l.AwaitProgress(t, testnode.Patience)
 	s.Wires.Cut(4, 5)
 	s.until(t, testnode.Patience, "pairs", "the pair is not in one ISR", func(p kadm.PartitionDetail) bool {
 		return p.Leader == 6 || slices.Contains(p.ISR, 4) != slices.Contains(p.ISR, 5)
 	})
-	l.flows(t, testnode.Patience)
+	l.AwaitProgress(t, testnode.Patience)
 	s.Wires.Heal(4, 5)
 	l.end(t)
 }

@@ -19,10 +19,10 @@ func betweenDirs(t *testing.T, s *cast) {
 	n := s.Node(2)
 	s.place(t, "between", [][]int32{{2, 1, 3}, {1, 2, 3}}, "min.insync.replicas=2")
 	l := s.burdenOn(t, "between", 2)
-	l.flows(t, testnode.Patience)
+	l.AwaitProgress(t, testnode.Patience)
 	moveTo(t, n, "between", 2, n.LogDirs[1])
 	moveTo(t, n, "between", 2, n.LogDirs[0])
-	l.flows(t, testnode.Patience)
+	l.AwaitProgress(t, testnode.Patience)
 	s.full(t, "between")
 
 	var all kadm.TopicsSet
@@ -43,7 +43,7 @@ func betweenDirs(t *testing.T, s *cast) {
 	if testnode.Full() {
 		dirsByTool(t, s, n)
 	}
-	l.flows(t, testnode.Patience)
+	l.AwaitProgress(t, testnode.Patience)
 	l.end(t)
 }
 

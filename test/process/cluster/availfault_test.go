@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"weir/test/harness/load"
 	"weir/test/harness/testnode"
 )
 
@@ -30,8 +31,8 @@ const (
 // scene is a cluster under load, with a probe, to inflict faults on.
 type scene struct {
 	*cast
-	load  *pressure
-	probe *probe
+	load  *replicatedLoad
+	probe *load.Probe
 	gaps  []gap
 }
 
@@ -42,29 +43,29 @@ func (s *cast) scene(t *testing.T, name string, partitions int32) *scene {
 	s.topic(t, name+"-probe", probed, 3, "min.insync.replicas=2")
 	x := &scene{cast: s, load: s.burden(t, name, partitions)}
 	x.probe = s.watch(t, name+"-probe", probed)
-	x.load.flows(t, testnode.Patience)
+	x.load.AwaitProgress(t, testnode.Patience)
 	return x
 }
 
 // strike inflicts a fault on a node, which is not able to lead then, and measures how long each partition could not be written.
 func (x *scene) strike(t *testing.T, fault string, id int32, how func()) {
 	t.Helper()
-	x.full(t, x.load.topic+"-probe")
-	x.full(t, x.load.topic)
-	x.probe.begin(t, probed)
+	x.full(t, x.load.Topic+"-probe")
+	x.full(t, x.load.Topic)
+	x.probe.Reset(t)
 	how()
 	without := func(p kadm.PartitionDetail) bool {
 		return p.Leader >= 0 && p.Leader != id && !slices.Contains(p.ISR, id)
 	}
-	x.until(t, testnode.Patience, x.load.topic+"-probe", "others lead", without)
-	x.until(t, testnode.Patience, x.load.topic, "others lead", without)
-	g := gap{Fault: fault, MS: x.probe.gaps(t, probed, time.Now())}
+	x.until(t, testnode.Patience, x.load.Topic+"-probe", "others lead", without)
+	x.until(t, testnode.Patience, x.load.Topic, "others lead", without)
+	g := gap{Fault: fault, MS: x.probe.Measure(t)}
 	for _, d := range g.MS {
 		g.Each, g.Most = append(g.Each, d.Milliseconds()), max(g.Most, d.Milliseconds())
 	}
 	x.gaps = append(x.gaps, g)
 	t.Logf("%s of node %d: no write for %s", fault, id, words(g.MS))
-	x.load.flows(t, testnode.Patience)
+	x.load.AwaitProgress(t, testnode.Patience)
 }
 
 // kill, term and pause are faults; each leaves the node as it was.
@@ -117,7 +118,7 @@ func quickFaults(t *testing.T, s *cast) {
 	x.term(t, "SIGTERM of the quorum's leader", x.quorumLeader(t))
 	x.term(t, "SIGTERM of another node", s.brother(t, 0))
 	x.pause(t, "SIGSTOP of another node", s.brother(t, 0))
-	x.probe.stop()
+	x.probe.Stop()
 	x.load.end(t)
 	figures := map[string]any{}
 	for i, g := range x.gaps {

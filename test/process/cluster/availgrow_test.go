@@ -217,7 +217,7 @@ func (s *cast) move(t *testing.T, topic string, replicas ...int32) error {
 func reassign(t *testing.T, s *cast) {
 	s.place(t, "moved", [][]int32{{1}})
 	l := s.burdenOn(t, "moved", 1)
-	l.flows(t, testnode.Patience)
+	l.AwaitProgress(t, testnode.Patience)
 	for _, to := range [][]int32{{1, 3, 5}, {2, 4, 6}, {6}} {
 		if err := s.move(t, "moved", to...); err != nil {
 			t.Fatal(err)
@@ -225,14 +225,10 @@ func reassign(t *testing.T, s *cast) {
 		s.until(t, 60*time.Second, "moved", fmt.Sprintf("on %v", to), func(p kadm.PartitionDetail) bool {
 			return slices.Equal(p.Replicas, to) && len(p.ISR) == len(to) && slices.Contains(to, p.Leader)
 		})
-		l.flows(t, testnode.Patience)
+		l.AwaitProgress(t, testnode.Patience)
 	}
-	l.stop()
-	testnode.Until(t, 60*time.Second, "nothing acked is lost", func() error {
-		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-		defer cancel()
-		return l.check(ctx, s.Node(1), l.promised())
-	})
+	l.Stop(t)
+	l.Verify(t)
 }
 
 // E1: a target that is dead holds a move up and nothing else; the list says what is missing, and cancelling restores.

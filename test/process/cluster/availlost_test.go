@@ -186,13 +186,13 @@ func describePartition(ctx context.Context, s *cast, topic string) (kmsg.Describ
 // C6: a broker that comes back with an empty disk copies everything anew and truncates nobody, even when it was the leader.
 func emptyDisk(t *testing.T, s *cast) {
 	l := s.burden(t, "wiped", 2)
-	l.flows(t, testnode.Patience)
+	l.AwaitProgress(t, testnode.Patience)
 	id := s.leader(t, "wiped", 0)
 	s.Node(id).Kill(t)
-	l.flows(t, testnode.Patience)
+	l.AwaitProgress(t, testnode.Patience)
 	s.Node(id).Wipe(t)
 	s.Node(id).Start(t)
-	l.flows(t, testnode.Patience)
+	l.AwaitProgress(t, testnode.Patience)
 	l.end(t)
 }
 

@@ -29,13 +29,13 @@ func TestRecoveryIsToldOf(t *testing.T) {
 	})
 	s.Start(t)
 	l := s.burden(t, "recovered", 6)
-	l.flows(t, testnode.Patience)
+	l.AwaitProgress(t, testnode.Patience)
 	const id, others = 3, 6
 	n := s.Node(id)
 	s.place(t, "alone", slices.Repeat([][]int32{{id}}, others))
 	s.fill(t, "alone", others)
 	n.Kill(t)
-	l.flows(t, testnode.Patience)
+	l.AwaitProgress(t, testnode.Patience)
 	if err := os.Remove(filepath.Join(n.LogDirs[0], ".weir-session")); err != nil {
 		t.Fatal(err)
 	}
@@ -58,7 +58,7 @@ func TestRecoveryIsToldOf(t *testing.T) {
 			t.Errorf("node %d is unfenced before the logs that others lead are recovered", id)
 		}
 		s.absent(t, "recovered", id)
-		l.flows(t, testnode.Patience)
+		l.AwaitProgress(t, testnode.Patience)
 	}
 	n.WaitReady(t)
 	if !slices.Contains(s.ends(t, "alone"), "NOT_LEADER_FOR_PARTITION") {

@@ -56,12 +56,12 @@ func TestFaultRounds(t *testing.T) {
 		kind, id := kinds[round%len(kinds)], int32(1+dice.IntN(3))
 		x.full(t, "rounds")
 		x.full(t, "rounds-probe")
-		x.probe.begin(t, probed)
+		x.probe.Reset(t)
 		struck := time.Now()
 		plagues[kind](t, x, id)
-		x.load.flows(t, 60*time.Second)
+		x.load.AwaitProgress(t, 60*time.Second)
 		x.load.settle(t)
-		worst := slices.Max(x.probe.gaps(t, probed, time.Now()))
+		worst := slices.Max(x.probe.Measure(t))
 		t.Logf("round %d: %s on node %d: no write for %v, all well after %v", round+1, kind, id, worst, time.Since(struck).Round(time.Millisecond))
 		if counts[kind] == nil {
 			counts[kind] = &tally{}
@@ -72,9 +72,9 @@ func TestFaultRounds(t *testing.T) {
 			break
 		}
 	}
-	x.probe.stop()
+	x.probe.Stop()
 	x.load.end(t)
-	figures := map[string]any{"acked": x.load.numAcked(), "by fault": counts}
+	figures := map[string]any{"acked": x.load.NumAcked(), "by fault": counts}
 	t.Log(figures["acked"], "records acked")
 	if testnode.Full() && *faultKinds == "" {
 		testnode.WriteResult(t, "faults", time.Since(began), figures)
@@ -85,7 +85,7 @@ func TestFaultRounds(t *testing.T) {
 var plagues = map[string]func(t *testing.T, x *scene, id int32){
 	"kill -9": func(t *testing.T, x *scene, id int32) {
 		x.Node(id).Kill(t)
-		x.load.flows(t, testnode.Patience)
+		x.load.AwaitProgress(t, testnode.Patience)
 		x.Node(id).Start(t)
 	},
 	"kill -9 and back at once": func(t *testing.T, x *scene, id int32) {
@@ -95,12 +95,12 @@ var plagues = map[string]func(t *testing.T, x *scene, id int32){
 	"kill -9 of the quorum's leader": func(t *testing.T, x *scene, _ int32) {
 		id := x.quorumLeader(t)
 		x.Node(id).Kill(t)
-		x.load.flows(t, testnode.Patience)
+		x.load.AwaitProgress(t, testnode.Patience)
 		x.Node(id).Start(t)
 	},
 	"SIGTERM": func(t *testing.T, x *scene, id int32) {
 		x.Node(id).Stop(t)
-		x.load.flows(t, testnode.Patience)
+		x.load.AwaitProgress(t, testnode.Patience)
 		x.Node(id).Start(t)
 	},
 	"SIGSTOP, fenced, SIGCONT": func(t *testing.T, x *scene, id int32) {
@@ -111,31 +111,31 @@ var plagues = map[string]func(t *testing.T, x *scene, id int32){
 	"SIGSTOP and kill -9": func(t *testing.T, x *scene, id int32) {
 		x.Node(id).Pause(t)
 		x.Node(id).Kill(t)
-		x.load.flows(t, testnode.Patience)
+		x.load.AwaitProgress(t, testnode.Patience)
 		x.Node(id).Start(t)
 	},
 	"cut off from all": func(t *testing.T, x *scene, id int32) {
 		isolate(x.cast, id)
 		x.Wires.Cut(id, testnode.Clients)
 		x.without(t, id)
-		x.load.flows(t, testnode.Patience)
+		x.load.AwaitProgress(t, testnode.Patience)
 		x.Wires.HealAll()
 	},
 	"cut between two": func(t *testing.T, x *scene, id int32) {
 		x.Wires.Cut(id, id%3+1)
-		x.load.flows(t, testnode.Patience)
+		x.load.AwaitProgress(t, testnode.Patience)
 		x.Wires.HealAll()
 	},
 	"an empty disk": func(t *testing.T, x *scene, id int32) {
 		x.Node(id).Kill(t)
-		x.load.flows(t, testnode.Patience)
+		x.load.AwaitProgress(t, testnode.Patience)
 		x.Node(id).Wipe(t)
 		x.Node(id).Start(t)
 	},
 	"a slow disk": func(t *testing.T, x *scene, id int32) {
 		x.Node(id).Faults(t, "sync * 300ms", "write *.log 20ms")
-		x.load.flows(t, 60*time.Second)
-		x.load.flows(t, 60*time.Second)
+		x.load.AwaitProgress(t, 60*time.Second)
+		x.load.AwaitProgress(t, 60*time.Second)
 		x.Node(id).Faults(t)
 	},
 	"a failing disk": func(t *testing.T, x *scene, id int32) {
@@ -148,7 +148,7 @@ var plagues = map[string]func(t *testing.T, x *scene, id int32){
 			}
 			return nil
 		})
-		x.load.flows(t, testnode.Patience)
+		x.load.AwaitProgress(t, testnode.Patience)
 		x.Node(id).Faults(t)
 		x.Node(id).Start(t)
 	},
@@ -157,7 +157,7 @@ var plagues = map[string]func(t *testing.T, x *scene, id int32){
 // without waits until a node leads nothing and is in no ISR, as the others see it.
 func (x *scene) without(t *testing.T, id int32) {
 	t.Helper()
-	x.until(t, 60*time.Second, x.load.topic, fmt.Sprintf("without node %d", id), func(p kadm.PartitionDetail) bool {
+	x.until(t, 60*time.Second, x.load.Topic, fmt.Sprintf("without node %d", id), func(p kadm.PartitionDetail) bool {
 		return p.Leader >= 0 && p.Leader != id && !slices.Contains(p.ISR, id)
 	})
 }

@@ -115,13 +115,13 @@ func TestBalancingThreeSixFour(t *testing.T) {
 	for _, n := range s.Nodes[3:] {
 		n.Start(t)
 	}
-	load.flows(t, time.Minute)
+	load.AwaitProgress(t, time.Minute)
 	s.requireEvenAfter(t, "rebalance --execute", 6)
 	s.requireEvenAfter(t, "decommission 5 6 --execute", 4)
-	load.flows(t, time.Minute)
+	load.AwaitProgress(t, time.Minute)
 	load.end(t)
 	s.requireStored(t, 48)
-	t.Logf("%d records acknowledged under load", load.numAcked())
+	t.Logf("%d records acknowledged under load", load.NumAcked())
 }
 
 // balancingProps keep a slow machine from shrinking ISRs, and a fetch from carrying much before a throttle notices.

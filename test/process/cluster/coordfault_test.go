@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/test/harness/load"
 	"weir/test/harness/testnode"
 )
 
@@ -24,8 +24,7 @@ const patientSession = 10 * time.Second
 type ordeal struct {
 	*testnode.Cluster
 	groups *groupLoad
-	source *sourceOf
-	copies *copies
+	copies *load.Reader
 }
 
 // TestCoordinatorFaults strikes, by turns, the coordinator of a group and that of a transactional id: killed, stopped, cut off,
@@ -65,7 +64,7 @@ func TestCoordinatorFaults(t *testing.T) {
 		}
 		x.groups.wait(t)
 		groups := time.Since(taken)
-		x.copies.moves(t)
+		x.awaitCopying(t)
 		copying := time.Since(taken)
 		if !strike.passes {
 			heal()
@@ -83,10 +82,10 @@ func TestCoordinatorFaults(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	sent := x.source.end(t)
-	x.copies.complete(t, sent)
+	x.groups.source.Stop(t)
+	x.copies.AwaitAcked(t)
 	x.groups.stop()
-	figures := map[string]any{"rounds": rounds, "records": sent, "commits": x.groups.commits.numRequests(), "by fault": counts}
+	figures := map[string]any{"rounds": rounds, "records": x.groups.source.NumAcked(), "commits": x.groups.commits.numRequests(), "by fault": counts}
 	t.Log(figures)
 	if testnode.Full() {
 		testnode.WriteResult(t, "soak-coordinators", time.Since(began), figures)
@@ -235,9 +234,18 @@ func startOrdeal(ctx context.Context, t *testing.T) *ordeal {
 			t.Fatal(err)
 		}
 	}
-	x.source = x.pour(ctx, t)
-	x.copies = x.collect(ctx, t)
-	l := &groupLoad{commits: newCommits()}
+	l := &groupLoad{commits: newCommits(), source: load.Start(t, load.Config{
+		Topic: workTopic, Partitions: workPartitions, Client: x.Client(t, prompt...).Opts(), Writers: []load.Writer{{Sync: true}},
+		Batch: 2, Interval: 20 * time.Millisecond, Patience: 3 * testnode.Patience,
+	})}
+	x.copies = l.source.Follow(load.View{Copy: "copy"})
+	for i := range 2 {
+		go func() {
+			if err := x.copy(ctx, fmt.Sprint("copier-", i)); ctx.Err() == nil {
+				t.Errorf("copier %d has ended: %v", i, err)
+			}
+		}()
+	}
 	for _, name := range []string{"modern", "eager"} {
 		for range 3 {
 			l.seats = append(l.seats, &seat{group: name, topic: workTopic, balancer: kgo.RangeBalancer, modern: name == "modern", session: patientSession})
@@ -252,78 +260,8 @@ func startOrdeal(ctx context.Context, t *testing.T) *ordeal {
 	t.Cleanup(l.stop)
 	x.groups = l
 	l.wait(t)
-	x.copies.moves(t)
+	x.awaitCopying(t)
 	return x
-}
-
-// sourceOf is the producer of numbered records.
-type sourceOf struct {
-	stop context.CancelFunc
-	done chan int // how many were acked
-}
-
-func (x *ordeal) pour(ctx context.Context, t *testing.T) *sourceOf {
-	client := x.Client(t, append([]kgo.Opt{kgo.DefaultProduceTopic(workTopic)}, prompt...)...)
-	filling, stop := context.WithCancel(ctx)
-	s := &sourceOf{stop, make(chan int, 1)}
-	go func() {
-		pace := time.NewTicker(20 * time.Millisecond)
-		defer pace.Stop()
-		n := 0
-		for ; filling.Err() == nil; <-pace.C {
-			var records []*kgo.Record
-			for range 2 * workPartitions {
-				records = append(records, kgo.KeyStringRecord(fmt.Sprint(n), fmt.Sprint("record ", n)))
-				n++
-			}
-			if err := client.ProduceSync(ctx, records...).FirstErr(); err != nil && ctx.Err() == nil {
-				t.Error("produce: ", err)
-				break
-			}
-		}
-		s.done <- n
-	}()
-	return s
-}
-
-// end stops the producer and returns how many records there are.
-func (s *sourceOf) end(t *testing.T) int {
-	t.Helper()
-	s.stop()
-	return <-s.done
-}
-
-// copies is what two programs have copied, as those see it who read what is committed.
-type copies struct {
-	mu    sync.Mutex
-	times map[string]int
-	errs  []error
-}
-
-// collect starts the programs and a reader of what they write.
-func (x *ordeal) collect(ctx context.Context, t *testing.T) *copies {
-	t.Helper()
-	c := &copies{times: map[string]int{}}
-	for i := range 2 {
-		go func() {
-			if err := x.copy(ctx, fmt.Sprint("copier-", i)); ctx.Err() == nil {
-				c.fail(fmt.Errorf("copier %d has ended: %w", i, err))
-			}
-		}()
-	}
-	reader := x.Client(t, append([]kgo.Opt{kgo.ConsumeTopics("copy"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(100 * time.Millisecond)}, prompt...)...)
-	go func() {
-		for ctx.Err() == nil {
-			fs := reader.PollFetches(ctx)
-			c.mu.Lock()
-			for r := range fs.RecordsAll() {
-				c.times[string(r.Value)]++
-			}
-			c.mu.Unlock()
-		}
-	}()
-	return c
 }
 
 // copy is a program that copies until ctx ends. As programs do, it begins anew with its transactional id when it could not find
@@ -342,51 +280,14 @@ func (x *ordeal) copy(ctx context.Context, id string) error {
 	}
 }
 
-func (c *copies) fail(err error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.errs = append(c.errs, err)
-}
-
-func (c *copies) count(t *testing.T) int {
+// awaitCopying waits until more has been copied.
+func (x *ordeal) awaitCopying(t *testing.T) {
 	t.Helper()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if len(c.errs) > 0 {
-		t.Fatal(errors.Join(c.errs...))
-	}
-	return len(c.times)
-}
-
-// moves waits until more has been copied.
-func (c *copies) moves(t *testing.T) {
-	t.Helper()
-	before := c.count(t)
+	before := x.copies.Report().Deliveries
 	testnode.Until(t, 2*testnode.Patience, "transactions", func() error {
-		if c.count(t) == before {
+		if x.copies.Report().Deliveries == before {
 			return fmt.Errorf("%d records are copied, as before", before)
 		}
 		return nil
 	})
-}
-
-// complete waits until all is copied and fails unless each record is there once.
-func (c *copies) complete(t *testing.T, n int) {
-	t.Helper()
-	testnode.Until(t, 3*testnode.Patience, "all is copied", func() error {
-		if have := c.count(t); have < n {
-			return fmt.Errorf("%d of %d records", have, n)
-		}
-		return nil
-	})
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for value, times := range c.times {
-		if times != 1 {
-			t.Errorf("%s stands there %d times", value, times)
-		}
-	}
-	if len(c.times) != n {
-		t.Errorf("%d different records, not %d", len(c.times), n)
-	}
 }

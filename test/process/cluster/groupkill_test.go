@@ -10,11 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/internal/base/rng"
+	"weir/test/harness/load"
 	"weir/test/harness/testnode"
 )
 
 // groupLoad is several groups that read one topic, of every kind, and a committer that is no member of anything.
 type groupLoad struct {
+	source  *load.Load
 	commits *commits
 	seats   []*seat
 	places  []place // all that is committed
@@ -31,12 +33,10 @@ func startGroups(ctx context.Context, t *testing.T, n *testnode.Node) *groupLoad
 	t.Helper()
 	l := &groupLoad{commits: newCommits()}
 	createTopic(t, n, workTopic, workPartitions, nil)
-	work := newLedger(workTopic, workPartitions, true)
-	stop, err := work.steady(ctx, n.Addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	l.stops = append(l.stops, stop)
+	l.source = load.Start(t, load.Config{
+		Topic: workTopic, Partitions: workPartitions, Interval: 5 * time.Millisecond, Writers: []load.Writer{{Sync: true, MayFail: true}},
+		Client: []kgo.Opt{kgo.SeedBrokers(n.Addr), kgo.RetryBackoffFn(quickly), kgo.MetadataMinAge(memberHeartbeat)},
+	})
 	for _, g := range []struct {
 		name     string
 		members  int
@@ -63,7 +63,7 @@ func startGroups(ctx context.Context, t *testing.T, n *testnode.Node) *groupLoad
 		}
 	}
 	l.add("simple")
-	stop, err = l.commits.simple(ctx, n.Addr, "simple", workTopic, workPartitions)
+	stop, err := l.commits.simple(ctx, n.Addr, "simple", workTopic, workPartitions)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -78,24 +78,7 @@ func (l *groupLoad) add(group string) {
 	}
 }
 
-// steady is an idempotent producer of a record for each partition every few milliseconds.
-func (l *ledger) steady(ctx context.Context, addr string) (stop func(), err error) {
-	c, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.RetryBackoffFn(quickly), kgo.MetadataMinAge(memberHeartbeat))
-	return l.background(ctx, c, err, func(ctx context.Context, c *kgo.Client) {
-		pace := time.NewTicker(5 * time.Millisecond)
-		defer pace.Stop()
-		for ctx.Err() == nil {
-			<-pace.C
-			var recs []*kgo.Record
-			for p := range l.partitions {
-				recs = append(recs, l.next(p))
-			}
-			c.ProduceSync(ctx, recs...) // what fails is tried again, or the test has ended
-		}
-	})
-}
-
-// stop ends all members and producers, at the same time: each takes a moment.
+// stop ends all members and committers, at the same time: each takes a moment.
 func (l *groupLoad) stop() {
 	l.changes.Wait()
 	var done sync.WaitGroup
@@ -211,6 +194,8 @@ func killGroups(t *testing.T, rounds int, binary string) (figures map[string]any
 	}
 	seen.finish(t, n)
 	l.stop()
+	l.source.Stop(t)
+	l.source.Verify(t)
 	promised := l.commits.promised()
 	n.Restart(t)
 	if err := l.commits.check(ctx, n, promised); err != nil {

@@ -72,12 +72,12 @@ func TestQuorumLeaderWithBadDiskHandsOver(t *testing.T) {
 			t.Parallel()
 			s := startHandoverCluster(t, 1)
 			load := s.burdenOn(t, "t", 3)
-			load.flows(t, testnode.Patience)
+			load.AwaitProgress(t, testnode.Patience)
 			n := s.Node(s.WaitLeader(t, testnode.Patience, -1).Leader)
 
 			n.Faults(t, c.rule)
 			s.awaitInSync(t, n, "t", 0)
-			load.flows(t, testnode.Patience)
+			load.AwaitProgress(t, testnode.Patience)
 			says(t, n, 0, "handing over leadership", "is "+c.fault)
 			s.awaitReadiness(t, n, http.StatusServiceUnavailable, "is "+c.fault)
 			if s.metric(t, n.ID, fmt.Sprintf("weir_disk_fault{dir=%q,fault=%q}", n.LogDirs[0], c.fault)) != 1 {
@@ -112,12 +112,12 @@ func TestPartialCuts(t *testing.T) {
 
 	s.Wires.Cut(1, 2)
 	says(t, n, 0, "ISR changed", "2 has stopped fetching")
-	load.flows(t, testnode.Patience)
+	load.AwaitProgress(t, testnode.Patience)
 
 	s.Wires.Cut(1, 3)
 	s.awaitReadiness(t, n, http.StatusServiceUnavailable, "brokers [2 3] cannot reach this broker")
 	s.awaitInSync(t, n, "t", 0)
-	load.flows(t, testnode.Patience)
+	load.AwaitProgress(t, testnode.Patience)
 
 	s.Wires.HealAll()
 	s.awaitReadiness(t, n, http.StatusOK, "ok")
@@ -139,7 +139,7 @@ func TestFullDirectoryReleasesOnlyItsReplicas(t *testing.T) {
 
 	n.Faults(t, "write "+n.LogDirs[1]+"/* ENOSPC", "write "+n.LogDirs[1]+"/*/* ENOSPC")
 	s.awaitInSync(t, n, "t", 0)
-	load.flows(t, testnode.Patience)
+	load.AwaitProgress(t, testnode.Patience)
 	s.must(t, "other", "written")
 	if got, leader := s.read(t, "alone"), s.leader(t, "other", 0); len(got) != 1 || leader != n.ID {
 		t.Errorf("read %q from the only replica; node %d leads the partition in the healthy directory", got, leader)
@@ -167,5 +167,5 @@ func TestNoHandoverWhenAllDisksAreFull(t *testing.T) {
 	for _, n := range s.Nodes {
 		n.Faults(t)
 	}
-	load.flows(t, testnode.Patience)
+	load.AwaitProgress(t, testnode.Patience)
 }

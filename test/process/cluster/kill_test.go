@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,7 +10,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kversion"
+
 	"weir/internal/base/rng"
+	"weir/test/harness/load"
 	"weir/test/harness/testnode"
 )
 
@@ -24,81 +27,51 @@ func small() map[string]string {
 	}
 }
 
-// load is producers of all kinds, each with a topic of its own.
-type load struct {
-	ledgers []*ledger
-	stops   []func()
-}
+// loads are producers of all kinds, each with a topic of its own.
+type loads []*load.Load
 
-func startLoad(ctx context.Context, t *testing.T, n *testnode.Node) *load {
+func startLoads(t *testing.T, n *testnode.Node) loads {
 	t.Helper()
-	l := &load{}
-	all, one := newLedger("idempotent", 6, true), newLedger("leader", 3, false)
-	rawOne, rawAll := newLedger("counter-1", 2, true), newLedger("counter-all", 2, true)
-	l.ledgers = []*ledger{all, one, rawOne, rawAll}
-	for _, x := range l.ledgers {
-		createTopic(t, n, x.topic, x.partitions, nil)
-	}
-	for _, start := range []func() (func(), error){
-		func() (func(), error) { return all.idempotent(ctx, n.Addr) },
-		func() (func(), error) { return one.leaderOnly(ctx, n.Addr) },
-		func() (func(), error) { return rawOne.counter(ctx, n.Addr, 1) },
-		func() (func(), error) { return rawAll.counter(ctx, n.Addr, -1) },
-	} {
-		stop, err := start()
-		if err != nil {
-			t.Fatal(err)
-		}
-		l.stops = append(l.stops, stop)
-	}
-	t.Cleanup(l.stop)
-	return l
-}
-
-func (l *load) stop() {
-	for _, s := range l.stops {
-		s()
-	}
-	l.stops = nil
-}
-
-// wait waits until each producer was told of so many records more.
-func (l *load) wait(t *testing.T, more int) {
-	t.Helper()
-	for _, x := range l.ledgers {
-		want := x.numAcked() + more
-		testnode.Until(t, 30*time.Second, "records acked on "+x.topic, func() error {
-			if n := x.numAcked(); n < want {
-				return fmt.Errorf("%d, not %d", n, want)
-			}
-			return nil
-		})
-	}
-}
-
-func (l *load) promised() []map[spot]string {
-	var out []map[spot]string
-	for _, x := range l.ledgers {
-		out = append(out, x.promised())
-	}
-	return out
-}
-
-func (l *load) check(ctx context.Context, t *testing.T, n *testnode.Node, promised []map[spot]string) {
-	t.Helper()
-	for i, x := range l.ledgers {
-		if err := x.check(ctx, n, promised[i]); err != nil {
-			t.Fatal(err)
+	raw := func(acks kgo.Acks) load.Writer { // it never retries, so its records must be in order and stored at most once
+		return load.Writer{
+			Sync: true, MayFail: true,
+			Options: []kgo.Opt{kgo.RequiredAcks(acks), kgo.DisableIdempotentWrite(), kgo.RequestRetries(0), kgo.MaxVersions(kversion.V2_8_0())},
+			Send: func(ctx context.Context, c *kgo.Client, r *kgo.Record) (int64, error) {
+				return produceOne(ctx, c, r, -1) // the client puts its own acks into the request
+			},
 		}
 	}
+	return loads{
+		startNodeLoad(t, n, "idempotent", 6, load.Writer{}),
+		startNodeLoad(t, n, "leader", 3, load.Writer{Plain: true, MayFail: true, Options: []kgo.Opt{
+			kgo.RequiredAcks(kgo.LeaderAck()), kgo.RecordRetries(0), kgo.MaxBufferedRecords(200),
+		}}),
+		startNodeLoad(t, n, "counter-1", 2, raw(kgo.LeaderAck())),
+		startNodeLoad(t, n, "counter-all", 2, raw(kgo.AllISRAcks())),
+	}
 }
 
-func (l *load) acked() int {
-	sum := 0
-	for _, x := range l.ledgers {
-		sum += x.numAcked()
+func (ls loads) awaitAcks(t *testing.T, more int) {
+	t.Helper()
+	for _, l := range ls {
+		l.AwaitAcks(t, testnode.Patience, more)
 	}
-	return sum
+}
+
+func (ls loads) verify(t *testing.T) {
+	t.Helper()
+	for _, l := range ls {
+		l.Verify(t)
+	}
+}
+
+func (ls loads) stop(t *testing.T) (acked int) {
+	t.Helper()
+	for _, l := range ls {
+		l.Stop(t)
+		acked += l.NumAcked()
+	}
+	return acked
 }
 
 // TestKill kills the node under load, again and again. After each start every acked record is there, at the offset that
@@ -113,33 +86,29 @@ func TestKill(t *testing.T) {
 
 // killRounds returns how many records were acked and how long the slowest start took.
 func killRounds(t *testing.T, o testnode.Options, rounds int) (acked int, slowest time.Duration) {
-	ctx, cancel := context.WithTimeout(t.Context(), time.Duration(30+20*rounds)*time.Second)
-	defer cancel()
 	n := testnode.New(t, o)
 	n.Start(t)
-	l := startLoad(ctx, t, n)
+	l := startLoads(t, n)
 	dice := rng.New(uint64(rounds))
 	for range rounds {
-		l.wait(t, 20+dice.IntN(testnode.Rounds(200, 1000)))
+		l.awaitAcks(t, 20+dice.IntN(testnode.Rounds(200, 1000)))
 		n.Kill(t)
-		promised := l.promised()
 		began := time.Now()
 		n.Start(t)
 		slowest = max(slowest, time.Since(began))
-		l.check(ctx, t, n, promised)
+		l.verify(t)
 	}
-	l.wait(t, 1)
-	l.stop()
-	promised := l.promised()
-	l.check(ctx, t, n, promised)
+	l.awaitAcks(t, 1)
+	acked = l.stop(t)
+	l.verify(t)
 	n.Stop(t)
 	n.Start(t)
-	l.check(ctx, t, n, promised)
+	l.verify(t)
 	n.Stop(t)
 	if log := n.LogText(t); strings.Contains(log, "BUG:") || strings.Contains(log, "DATA RACE") || strings.Contains(log, "panic:") {
 		t.Error("the log tells of a bug")
 	}
-	return l.acked(), slowest
+	return acked, slowest
 }
 
 // TestKillWithRaceDetector is TestKill on a binary that finds data races.
@@ -171,25 +140,22 @@ func raceBinary(t *testing.T) string {
 
 // TestStopUnderLoad: SIGTERM under load ends the node in good order, and loses nothing.
 func TestStopUnderLoad(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
 	n := testnode.New(t, testnode.Options{Props: small()})
 	n.Start(t)
-	l := startLoad(ctx, t, n)
+	l := startLoads(t, n)
 	for range testnode.Rounds(2, 8) {
-		l.wait(t, 100)
+		l.awaitAcks(t, 100)
 		began := time.Now()
 		n.Stop(t)
 		testnode.CheckDuration(t, "a stop under load", time.Since(began), 5*time.Second)
 		if err := cleanShutdownMarker(n); err != nil {
 			t.Error(err)
 		}
-		promised := l.promised()
 		n.Start(t)
-		l.check(ctx, t, n, promised)
+		l.verify(t)
 	}
-	l.stop()
-	l.check(ctx, t, n, l.promised())
+	l.stop(t)
+	l.verify(t)
 	for line := range strings.Lines(n.LogText(t)) { // the metadata log has no mark of a clean stop, in Kafka neither
 		if strings.Contains(line, "recovering a segment") && !strings.Contains(line, "__cluster_metadata") {
 			t.Error("a start after a clean stop recovered a log: ", line)

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/test/harness/load"
 	"weir/test/harness/testnode"
 )
 
@@ -30,7 +31,7 @@ func TestManyPartitions(t *testing.T) {
 	m.Start(t)
 	m.topic(t, "beside", 3, 3)
 	p := m.watch(t, "beside", 3)
-	p.begin(t, 3)
+	p.Reset(t)
 	// A lone node that does all this takes two seconds; two busy cores must not fail the test.
 	limit := time.Duration(testnode.Rounds(60, 300)) * time.Second
 
@@ -76,17 +77,17 @@ type multitude struct {
 func (m *multitude) name(i int) string { return fmt.Sprintf("many-%d", i) }
 
 // measure times a phase, and how long the probe stood still meanwhile.
-func (m *multitude) measure(t *testing.T, p *probe, what string, work func()) {
+func (m *multitude) measure(t *testing.T, p *load.Probe, what string, work func()) {
 	t.Helper()
 	if p != nil {
-		p.begin(t, 3)
+		p.Reset(t)
 	}
 	m.began = time.Now()
 	work()
 	m.figure(t, what)
 	if p != nil {
 		worst := time.Duration(0)
-		for _, g := range p.gaps(t, 3, time.Now()) {
+		for _, g := range p.Measure(t) {
 			worst = max(worst, g)
 		}
 		m.figures[what+", longest pause beside"] = worst.Milliseconds()

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/protocol/batch"
+	"weir/test/harness/load"
 	"weir/test/harness/testnode"
 )
 
@@ -166,16 +167,10 @@ func TestMovesUnderLoad(t *testing.T) {
 	n.Start(t)
 	began, duration := time.Now(), time.Duration(testnode.Rounds(5, 180))*time.Second
 	const partitions = 3
-	l := newLedger("moved", partitions, true)
-	createTopic(t, n, l.topic, partitions, nil)
+	l := startNodeLoad(t, n, "moved", partitions, load.Writer{})
 	ctx, cancel := context.WithTimeout(t.Context(), duration+90*time.Second)
 	defer cancel()
-	stop, err := l.idempotent(ctx, n.Addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(stop)
-	details, err := n.Admin(t).ListTopics(ctx, l.topic)
+	details, err := n.Admin(t).ListTopics(ctx, l.Topic)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -183,7 +178,7 @@ func TestMovesUnderLoad(t *testing.T) {
 	over := make(chan struct{})
 	passes := make([]int64, partitions)
 	for p := range int32(partitions) {
-		r := &rawReader{c: n.Client(t, kgo.RequestRetries(0)), topic: l.topic, id: details[l.topic].ID, partition: p, session: p != 0}
+		r := &rawReader{c: n.Client(t, kgo.RequestRetries(0)), topic: l.Topic, id: details[l.Topic].ID, partition: p, session: p != 0}
 		wg.Go(func() {
 			for {
 				select {
@@ -202,18 +197,14 @@ func TestMovesUnderLoad(t *testing.T) {
 	moves := 0
 	for !t.Failed() && (moves < 4 || time.Since(began) < duration) {
 		moves++
-		moveTo(t, n, l.topic, partitions, n.LogDirs[moves%2])
+		moveTo(t, n, l.Topic, partitions, n.LogDirs[moves%2])
 	}
 	close(over)
 	wg.Wait()
-	stop()
-	if err := l.check(ctx, n, l.promised()); err != nil {
-		t.Fatal(err)
-	}
+	l.Stop(t)
+	l.Verify(t)
 	n.Stop(t)
 	n.Start(t)
-	if err := l.check(ctx, n, l.promised()); err != nil {
-		t.Fatal(err)
-	}
-	report(t, "moves under load", map[string]any{"moves": moves, "acked": l.numAcked(), "passes": passes, "seconds": int(time.Since(began).Seconds())})
+	l.Verify(t)
+	report(t, "moves under load", map[string]any{"moves": moves, "acked": l.NumAcked(), "passes": passes, "seconds": int(time.Since(began).Seconds())})
 }

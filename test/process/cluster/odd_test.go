@@ -26,6 +26,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"weir/internal/protocol/batch"
+	"weir/test/harness/load"
 	"weir/test/harness/testnode"
 )
 
@@ -138,37 +139,19 @@ func TestPausedProcess(t *testing.T) {
 	t.Parallel()
 	n := testnode.New(t, testnode.Options{Props: small()})
 	n.Start(t)
-	l := newLedger("paused", 3, true)
-	createTopic(t, n, l.topic, l.partitions, nil)
-	stop, err := l.idempotent(t.Context(), n.Addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(stop)
-	acked := func(more int) {
-		t.Helper()
-		want := l.numAcked() + more
-		testnode.Until(t, 60*time.Second, "records acked", func() error {
-			if got := l.numAcked(); got < want {
-				return fmt.Errorf("%d of %d", got, want)
-			}
-			return nil
-		})
-	}
+	l := startNodeLoad(t, n, "paused", 3, load.Writer{})
 	for range testnode.Rounds(1, 3) {
-		acked(100)
+		l.AwaitAcks(t, time.Minute, 100)
 		n.Signal(t, syscall.SIGSTOP)
 		select {
 		case <-time.After(20 * time.Second): // longer than a broker's session
 		case <-n.Gone():
 		}
 		n.Signal(t, syscall.SIGCONT)
-		acked(100)
+		l.AwaitAcks(t, time.Minute, 100)
 	}
-	stop()
-	if err := l.check(t.Context(), n, l.promised()); err != nil {
-		t.Fatal(err)
-	}
+	l.Stop(t)
+	l.Verify(t)
 	n.Stop(t)
 }
 

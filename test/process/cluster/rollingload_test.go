@@ -2,11 +2,8 @@ package cluster
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"maps"
-	"math/rand/v2"
 	"os"
 	"slices"
 	"strconv"
@@ -19,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/test/harness/load"
 	"weir/test/harness/testnode"
 )
 
@@ -57,9 +55,10 @@ func (g *gate) lately(d time.Duration) bool {
 type mixture struct {
 	*cast
 	gate    *gate
-	stream  *stream
-	kept    *pressure
-	latest  *latest
+	stream  *replicatedLoad
+	tail    *load.Reader // reads the stream before retention takes it
+	kept    *replicatedLoad
+	latest  *replicatedLoad
 	members []*seat
 	commits *commits
 	history *history
@@ -68,7 +67,7 @@ type mixture struct {
 }
 
 func (l *mixture) topics() []string {
-	return []string{l.stream.topic, l.kept.topic, l.latest.topic, offsetsTopic}
+	return []string{l.stream.Topic, l.kept.Topic, l.latest.Topic, offsetsTopic}
 }
 
 // mix starts all but the churn.
@@ -78,10 +77,15 @@ func (s *cast) mix(t *testing.T) *mixture {
 	s.topic(t, "stream", 6, 3, "min.insync.replicas=2", "segment.bytes=16777216", "retention.bytes=33554432")
 	s.topic(t, "kept", 3, 3, "min.insync.replicas=2")
 	s.topic(t, "latest", 2, 3, "min.insync.replicas=2", "cleanup.policy=compact", "segment.ms=10000", "min.cleanable.dirty.ratio=0.1")
-	l.stream = newStream(t, s, "stream", 6, l.gate)
-	l.kept = &pressure{ledger: newLedger("kept", 3, true), s: s, pace: 50 * time.Millisecond, idle: l.gate.shut}
-	l.kept.start(t)
-	l.latest = newLatest(t, s, "latest", 2, l.gate)
+	l.stream = s.startLoad(t, load.Config{ // about 2 MB a second
+		Topic: "stream", Partitions: 6, Batch: 8, Size: 1000, Interval: 25 * time.Millisecond, Paused: l.gate.shut, Patience: testnode.Patience,
+		Client: []kgo.Opt{kgo.ProducerLinger(5 * time.Millisecond), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MaxBufferedRecords(20_000)},
+	})
+	l.tail = l.stream.Follow(load.View{})
+	l.kept = s.startLoad(t, load.Config{Topic: "kept", Partitions: 3, Batch: 5, Interval: 150 * time.Millisecond, Paused: l.gate.shut})
+	l.latest = s.startLoad(t, load.Config{
+		Topic: "latest", Partitions: 2, Compacted: true, Interval: 40 * time.Millisecond, Paused: l.gate.shut, Patience: testnode.Patience,
+	})
 	for range 2 {
 		m := &seat{group: "readers", topic: "kept", balancer: kgo.CooperativeStickyBalancer}
 		if err := m.sit(t.Context(), l.commits, s.seeds()...); err != nil {
@@ -116,10 +120,11 @@ func (l *mixture) flows(t *testing.T) {
 		}
 		return nil
 	})
-	l.kept.flows(t, testnode.Patience)
+	l.kept.AwaitProgress(t, testnode.Patience)
 	l.commits.waitRequests(t, 5)
-	testnode.Until(t, testnode.Patience, "the stream flows", func() error { return l.stream.passed(600) })
-	testnode.Until(t, testnode.Patience, "the table is written", func() error { return l.latest.passed(50) })
+	l.stream.AwaitAcks(t, testnode.Patience, 600)
+	l.tail.AwaitAcked(t)
+	l.latest.AwaitAcks(t, testnode.Patience, 50)
 }
 
 // healthy fails the test for what must not happen at any time.
@@ -131,12 +136,11 @@ func (l *mixture) healthy(t *testing.T) {
 	l.history.mu.Lock()
 	errs = append(errs, l.history.errs...)
 	l.history.mu.Unlock()
-	l.kept.mu.Lock()
-	errs = append(errs, l.kept.errs...)
-	l.kept.mu.Unlock()
-	errs = append(errs, l.stream.passed(0), l.latest.passed(0), l.churn.failed())
-	if err := errors.Join(errs...); err != nil {
+	if err := errors.Join(append(errs, l.churn.failed())...); err != nil {
 		t.Fatal(err)
+	}
+	if t.Failed() { // a load has reported a violation
+		t.FailNow()
 	}
 }
 
@@ -144,8 +148,10 @@ func (l *mixture) healthy(t *testing.T) {
 func (l *mixture) end(t *testing.T) map[string]any {
 	t.Helper()
 	l.kept.end(t)
-	l.stream.end(t)
-	l.latest.end(t)
+	l.stream.Stop(t)
+	l.tail.AwaitAcked(t)
+	l.latest.Stop(t)
+	l.latest.Verify(t)
 	l.members[0].stop()
 	promised := l.commits.promised()
 	for _, stop := range l.stops[:len(l.stops)-1] { // not yet who watches
@@ -157,269 +163,8 @@ func (l *mixture) end(t *testing.T) map[string]any {
 	l.churn.gone(t)
 	l.healthy(t)
 	return map[string]any{
-		"stream_records": total64(l.stream.acked), "stream_bytes": total64(l.stream.acked) * streamBytes, "kept_records": l.kept.numAcked(),
-		"table_records": l.latest.acked, "commits": l.commits.numRequests(), "topics_made": l.churn.made, "settings_changed": l.churn.changed,
-	}
-}
-
-func total64(list []int64) (sum int64) {
-	for _, n := range list {
-		sum += n
-	}
-	return sum
-}
-
-// stream is a topic that is written and read at the same time, so that retention may take what has been read. Records of a
-// partition are numbered from 1.
-type stream struct {
-	topic  string
-	cancel func()
-	work   sync.WaitGroup
-	client *kgo.Client
-
-	mu          sync.Mutex
-	sent, acked []int64           // by partition: records
-	read        []int64           // by partition: the number of the last record that was read
-	open        []map[int64]int64 // by partition: offsets, by number, that only the producer or only the reader was told
-	errs        []error
-}
-
-// streamBytes is the size of a record of a stream.
-const streamBytes = 1000
-
-func newStream(t *testing.T, s *cast, topic string, partitions int32, g *gate) *stream {
-	t.Helper()
-	x := &stream{topic: topic, sent: make([]int64, partitions), acked: make([]int64, partitions), read: make([]int64, partitions)}
-	for range partitions {
-		x.open = append(x.open, map[int64]int64{})
-	}
-	x.client = s.Client(t, slices.Concat(prompt, []kgo.Opt{
-		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(5 * time.Millisecond), kgo.ProducerBatchCompression(kgo.NoCompression()),
-		kgo.StopProducerOnDataLossDetected(), kgo.MaxBufferedRecords(20_000),
-	})...)
-	reader := s.Client(t, slices.Concat(prompt, []kgo.Opt{kgo.ConsumeTopics(topic), kgo.FetchMaxWait(100 * time.Millisecond)})...)
-	ctx, cancel := context.WithCancel(t.Context())
-	x.work.Go(func() { x.write(ctx, g) })
-	reading, end := context.WithCancel(t.Context())
-	var reads sync.WaitGroup
-	reads.Go(func() { x.follow(reading, reader) })
-	x.cancel = cancel
-	t.Cleanup(func() {
-		cancel()
-		end()
-		x.work.Wait()
-		reads.Wait()
-	})
-	return x
-}
-
-// write sends about two megabytes a second.
-func (x *stream) write(ctx context.Context, g *gate) {
-	filler := make([]byte, streamBytes)
-	for i := range filler {
-		filler[i] = byte(rand.IntN(256))
-	}
-	pace := time.NewTicker(25 * time.Millisecond)
-	defer pace.Stop()
-	for ctx.Err() == nil {
-		<-pace.C
-		if g.shut() {
-			continue
-		}
-		for i := range 48 {
-			x.client.Produce(context.WithoutCancel(ctx), x.next(int32(i)%int32(len(x.sent)), filler), x.told)
-		}
-	}
-}
-
-func (x *stream) next(p int32, filler []byte) *kgo.Record {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	x.sent[p]++
-	value := slices.Clone(filler)
-	binary.BigEndian.PutUint64(value, uint64(x.sent[p]))
-	return &kgo.Record{Topic: x.topic, Partition: p, Value: value}
-}
-
-func (x *stream) told(r *kgo.Record, err error) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if err != nil {
-		x.errs = append(x.errs, fmt.Errorf("%s-%d: an idempotent producer gave up: %w", r.Topic, r.Partition, err))
-		return
-	}
-	x.acked[r.Partition]++
-	x.match(r, "acked")
-}
-
-// match compares what producer and reader are told of one record, when both have been.
-func (x *stream) match(r *kgo.Record, how string) {
-	n := int64(binary.BigEndian.Uint64(r.Value))
-	other, ok := x.open[r.Partition][n]
-	if !ok {
-		x.open[r.Partition][n] = r.Offset
-		return
-	}
-	delete(x.open[r.Partition], n)
-	if other != r.Offset {
-		x.errs = append(x.errs, fmt.Errorf("%s-%d: number %d is %s at offset %d, and was told to be at %d", x.topic, r.Partition, n, how, r.Offset, other))
-	}
-}
-
-// follow reads the topic to its end, all the time.
-func (x *stream) follow(ctx context.Context, c *kgo.Client) {
-	for ctx.Err() == nil {
-		fetches := c.PollFetches(ctx)
-		x.mu.Lock()
-		fetches.EachError(func(topic string, p int32, err error) {
-			if lost := (*kgo.ErrDataLoss)(nil); errors.As(err, &lost) {
-				x.errs = append(x.errs, fmt.Errorf("%s-%d: %w", topic, p, err))
-			}
-		})
-		for _, r := range fetches.Records() {
-			if n := int64(binary.BigEndian.Uint64(r.Value)); n != x.read[r.Partition]+1 {
-				x.errs = append(x.errs, fmt.Errorf("%s-%d: offset %d holds number %d after %d", x.topic, r.Partition, r.Offset, n, x.read[r.Partition]))
-			}
-			x.read[r.Partition]++
-			x.match(r, "read")
-		}
-		x.mu.Unlock()
-	}
-}
-
-// passed is nil when so many records have been read and nothing was wrong.
-func (x *stream) passed(records int64) error {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if len(x.errs) > 0 {
-		return x.errs[0]
-	}
-	if n := total64(x.read); n < records {
-		return fmt.Errorf("%d of %d records read", n, records)
-	}
-	return nil
-}
-
-// end stops the producer; all that was sent has been acked once and read once.
-func (x *stream) end(t *testing.T) {
-	t.Helper()
-	x.cancel()
-	x.work.Wait()
-	ctx, cancel := context.WithTimeout(t.Context(), testnode.Patience)
-	defer cancel()
-	if err := x.client.Flush(ctx); err != nil {
-		t.Fatal(err)
-	}
-	testnode.Until(t, testnode.Patience, x.topic+": all is read", func() error {
-		x.mu.Lock()
-		defer x.mu.Unlock()
-		for p := range x.sent {
-			if x.sent[p] != x.acked[p] || x.read[p] != x.sent[p] || len(x.open[p]) > 0 {
-				return fmt.Errorf("partition %d: sent %d, acked %d, read %d, %d of them only one of both", p, x.sent[p], x.acked[p], x.read[p], len(x.open[p]))
-			}
-		}
-		return nil
-	})
-}
-
-// latest is a compacted topic of a few keys whose values count.
-type latest struct {
-	topic  string
-	cancel func()
-	work   sync.WaitGroup
-	client *kgo.Client
-	s      *cast
-
-	mu    sync.Mutex
-	sent  map[string]int
-	acked int
-	errs  []error
-}
-
-const latestKeys = 200
-
-func newLatest(t *testing.T, s *cast, topic string, partitions int32, g *gate) *latest {
-	t.Helper()
-	x := &latest{topic: topic, s: s, sent: map[string]int{}}
-	x.client = s.Client(t, slices.Concat(prompt, []kgo.Opt{kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.StopProducerOnDataLossDetected()})...)
-	ctx, cancel := context.WithCancel(t.Context())
-	x.cancel = cancel
-	x.work.Go(func() {
-		pace := time.NewTicker(20 * time.Millisecond)
-		defer pace.Stop()
-		for i := 0; ctx.Err() == nil; i++ {
-			<-pace.C
-			if !g.shut() {
-				x.client.Produce(context.WithoutCancel(ctx), x.next(i%latestKeys, partitions), x.told)
-			}
-		}
-	})
-	t.Cleanup(func() { cancel(); x.work.Wait() })
-	return x
-}
-
-func (x *latest) next(i int, partitions int32) *kgo.Record {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	key := strconv.Itoa(i)
-	x.sent[key]++
-	return &kgo.Record{Topic: x.topic, Partition: int32(i) % partitions, Key: []byte(key), Value: strconv.AppendInt(nil, int64(x.sent[key]), 10)}
-}
-
-func (x *latest) told(r *kgo.Record, err error) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if err != nil {
-		x.errs = append(x.errs, fmt.Errorf("%s-%d: an idempotent producer gave up: %w", r.Topic, r.Partition, err))
-		return
-	}
-	x.acked++
-}
-
-func (x *latest) passed(records int) error {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if len(x.errs) > 0 {
-		return x.errs[0]
-	}
-	if x.acked < records {
-		return fmt.Errorf("%d of %d records acked", x.acked, records)
-	}
-	return nil
-}
-
-// end stops the producer; the values of a key never go back, and the last of each key is the last that was sent.
-func (x *latest) end(t *testing.T) {
-	t.Helper()
-	x.cancel()
-	x.work.Wait()
-	ctx, cancel := context.WithTimeout(t.Context(), testnode.Patience)
-	defer cancel()
-	if err := x.client.Flush(ctx); err != nil {
-		t.Fatal(err)
-	}
-	x.mu.Lock()
-	want := maps.Clone(x.sent)
-	x.mu.Unlock()
-	reader := x.s.Client(t, slices.Concat(prompt, []kgo.Opt{kgo.ConsumeTopics(x.topic), kgo.FetchMaxWait(100 * time.Millisecond)})...)
-	have := map[string]int{}
-	for !maps.Equal(have, want) {
-		fetches := reader.PollFetches(ctx)
-		if ctx.Err() != nil {
-			break
-		}
-		for _, r := range fetches.Records() {
-			n, err := strconv.Atoi(string(r.Value))
-			if err != nil || n <= have[string(r.Key)] {
-				t.Errorf("%s-%d: offset %d: key %s has %q after %d", x.topic, r.Partition, r.Offset, r.Key, r.Value, have[string(r.Key)])
-			}
-			have[string(r.Key)] = n
-		}
-	}
-	for key, n := range want {
-		if have[key] != n {
-			t.Errorf("%s: key %s ends with %d, sent was %d", x.topic, key, have[key], n)
-		}
+		"stream_records": l.stream.NumAcked(), "stream_bytes": l.stream.NumAcked() * l.stream.Size, "kept_records": l.kept.NumAcked(),
+		"table_records": l.latest.NumAcked(), "commits": l.commits.numRequests(), "topics_made": l.churn.made, "settings_changed": l.churn.changed,
 	}
 }
 

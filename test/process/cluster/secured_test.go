@@ -68,7 +68,7 @@ func TestSecuredClusterFailsOver(t *testing.T) {
 					t.Errorf("broker %d was not declared silent", frozen)
 				}
 			}
-			x.probe.stop()
+			x.probe.Stop()
 			x.load.end(t)
 			s.checkNoRefusals(t)
 		})
@@ -250,7 +250,7 @@ func TestCertificatesAndCAAreRotatedUnderLoad(t *testing.T) {
 			says(t, n, at, "reloaded TLS", "listener=CONTROLLER")
 			lasting.note(producer.ProduceSync(t.Context(), &kgo.Record{Topic: "fresh", Partition: n.ID - 1}).FirstErr())
 		}
-		load.flows(t, testnode.Patience)
+		load.AwaitProgress(t, testnode.Patience)
 	}
 
 	old, next := s.Secured.CA, testcert.NewCA(t, "next CA")
@@ -265,7 +265,7 @@ func TestCertificatesAndCAAreRotatedUnderLoad(t *testing.T) {
 	}
 
 	s.Node(1).Restart(t) // every connection to and from it is new, and only the new authority is trusted
-	load.flows(t, testnode.Patience)
+	load.AwaitProgress(t, testnode.Patience)
 	load.end(t)
 	s.checkNoRefusals(t)
 }
@@ -284,17 +284,17 @@ func TestSecuredClusterWithApacheKafka(t *testing.T) {
 			s.Start(t)
 			s.place(t, "load", [][]int32{{1, 2, 3}, {2, 3, 1}, {3, 1, 2}}, "min.insync.replicas=3")
 			load := s.burdenOn(t, "load", 3)
-			load.flows(t, testnode.Patience)
+			load.AwaitProgress(t, testnode.Patience)
 			since := mark(t, s.Node(2))
 			for end := time.Now().Add(9 * time.Second); time.Now().Before(end); {
-				load.flows(t, testnode.Patience)
+				load.AwaitProgress(t, testnode.Patience)
 			}
 			if text := s.Node(2).LogText(t)[since:]; strings.Contains(text, "fetch from leader failed") {
 				t.Errorf("a fetch failed while sessions were renewed:\n%s", text)
 			}
 			s.Node(3).Kill(t)
 			s.back(t, 3, "load")
-			load.flows(t, testnode.Patience)
+			load.AwaitProgress(t, testnode.Patience)
 			load.end(t)
 			s.checkNoRefusals(t)
 		})

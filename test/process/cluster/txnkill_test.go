@@ -118,7 +118,7 @@ func newCopier(c *testnode.Cluster, id, source, target string) (*kgo.GroupTransa
 		kgo.SeedBrokers(c.Node(1).Addr, c.Node(2).Addr, c.Node(3).Addr), kgo.TransactionalID(id), kgo.TransactionTimeout(10 * time.Second),
 		kgo.ConsumerGroup("etl"), kgo.ConsumeTopics(source), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.RequireStableFetchOffsets(), kgo.SessionTimeout(6 * time.Second), kgo.HeartbeatInterval(500 * time.Millisecond),
-		kgo.MetadataMinAge(200 * time.Millisecond), kgo.AlwaysRetryEOF(), kgo.DefaultProduceTopic(target),
+		kgo.MetadataMinAge(200 * time.Millisecond), kgo.AlwaysRetryEOF(), kgo.DefaultProduceTopic(target), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 	}, silence...)...)
 }
 
@@ -138,7 +138,7 @@ func transform(ctx context.Context, s *kgo.GroupTransactSession) error {
 		}
 		var failed kgo.FirstErrPromise
 		for r := range fs.RecordsAll() {
-			s.Produce(ctx, &kgo.Record{Key: r.Key, Value: r.Value}, failed.Promise())
+			s.Produce(ctx, &kgo.Record{Partition: r.Partition, Key: r.Key, Value: r.Value}, failed.Promise())
 		}
 		how := kgo.TransactionEndTry(failed.Err() == nil)
 		if _, err := s.End(ctx, how); err != nil && ctx.Err() == nil {
