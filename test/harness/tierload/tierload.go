@@ -7,10 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"strconv"
-	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -18,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/test/harness/load"
 	"weir/test/harness/testnode"
 )
 
@@ -39,26 +37,10 @@ func Props(replicas int) map[string]string {
 	}
 }
 
-type outcome int
-
-const (
-	aborted outcome = iota
-	committed
-	unknown // its commit failed
-)
-
-// Load is a running producer. Its transaction n writes the number n to every partition.
+// Load is a running producer. Each transaction writes a record to every partition, and every third is aborted.
 type Load struct {
+	*load.Load
 	Admin *kadm.Client
-
-	cluster *testnode.Cluster
-	options []kgo.Opt
-	user    string
-	stop    func()
-
-	mu       sync.Mutex
-	outcomes []outcome
-	failure  error // of the latest transaction
 }
 
 // Start creates the topic and starts the producer, which runs until Stop or the end of the test.
@@ -68,8 +50,8 @@ func Start(t *testing.T, c *testnode.Cluster, replicas int16) *Load {
 
 // StartAs is Start with a producer and consumer that log in as user, with other values for the topic's configs, and with client options.
 func StartAs(t *testing.T, c *testnode.Cluster, user string, replicas int16, overrides map[string]*string, options ...kgo.Opt) *Load {
-	l := &Load{cluster: c, user: user, options: append([]kgo.Opt{kgo.MetadataMinAge(100 * time.Millisecond)}, options...)}
-	l.Admin = kadm.NewClient(c.Client(t, l.options...))
+	options = append([]kgo.Opt{kgo.MetadataMinAge(100 * time.Millisecond)}, options...)
+	l := &Load{Admin: kadm.NewClient(c.Client(t, options...))}
 	configs := map[string]*string{
 		"remote.storage.enable": new("true"), "segment.ms": new("500"), "local.retention.ms": new("1000"), "min.insync.replicas": new("1"),
 	}
@@ -80,87 +62,18 @@ func StartAs(t *testing.T, c *testnode.Cluster, user string, replicas int16, ove
 		}
 		return nil
 	})
-	opts := l.newClient(t, kgo.TransactionalID(Topic), kgo.RecordPartitioner(kgo.ManualPartitioner())).Opts()
-	ctx, cancel := context.WithCancel(t.Context())
-	var running sync.WaitGroup
-	running.Go(func() {
-		for ctx.Err() == nil {
-			l.produce(ctx, opts)
-		}
+	l.Load = load.Start(t, load.Config{
+		Topic: Topic, Partitions: Partitions, Client: c.ClientAs(t, user, options...).Opts(), Size: 1000, Patience: timeout, RetryReads: true,
+		Writers:  []load.Writer{{TransactionalID: Topic, AbortEvery: 3, MayFail: true, Timeout: testnode.Patience}},
+		Interval: 100 * time.Millisecond, // lets segments end within transactions
 	})
-	l.stop = func() { cancel(); running.Wait() }
-	t.Cleanup(l.stop)
 	return l
 }
-
-func (l *Load) newClient(t *testing.T, opts ...kgo.Opt) *kgo.Client {
-	return l.cluster.ClientAs(t, l.user, append(opts, l.options...)...)
-}
-
-// Stop ends the producer.
-func (l *Load) Stop() { l.stop() }
-
-// produce returns at the first error. The next producer aborts what this one has left open.
-func (l *Load) produce(ctx context.Context, opts []kgo.Opt) {
-	producer, err := kgo.NewClient(opts...)
-	if err != nil {
-		panic(err) // another client was made from the same options
-	}
-	defer producer.Close()
-	for err == nil && ctx.Err() == nil {
-		var result outcome
-		result, err = transact(ctx, producer, len(l.snapshot()))
-		l.mu.Lock()
-		l.outcomes, l.failure = append(l.outcomes, result), err
-		l.mu.Unlock()
-	}
-}
-
-func transact(ctx context.Context, producer *kgo.Client, n int) (outcome, error) {
-	var records []*kgo.Record
-	for p := range int32(Partitions) {
-		records = append(records, &kgo.Record{Topic: Topic, Partition: p, Value: fmt.Appendf(nil, "%-1000d", n)})
-	}
-	err := producer.BeginTransaction()
-	if err == nil {
-		err = producer.ProduceSync(ctx, records...).FirstErr()
-	}
-	time.Sleep(100 * time.Millisecond) // paces the load, and lets segments end within transactions
-	if err != nil {
-		return aborted, err
-	}
-	end, cancel := context.WithTimeout(context.WithoutCancel(ctx), testnode.Patience)
-	defer cancel()
-	if n%3 == 2 {
-		return aborted, producer.EndTransaction(end, kgo.TryAbort)
-	}
-	if err := producer.EndTransaction(end, kgo.TryCommit); err != nil {
-		return unknown, err
-	}
-	return committed, nil
-}
-
-func (l *Load) snapshot() []outcome {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return slices.Clip(l.outcomes)
-}
-
-// Transactions returns how many transactions have ended.
-func (l *Load) Transactions() int { return len(l.snapshot()) }
 
 // AwaitCommits waits for five more commits.
 func (l *Load) AwaitCommits(t *testing.T) {
 	t.Helper()
-	from := len(l.snapshot())
-	testnode.Until(t, timeout, "commits", func() error {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		if len(slices.DeleteFunc(slices.Clone(l.outcomes[from:]), func(o outcome) bool { return o != committed })) < 5 {
-			return errors.Join(errors.New("too few"), l.failure)
-		}
-		return nil
-	})
+	l.AwaitAcks(t, timeout, 5*Partitions)
 }
 
 // Offsets returns an offset of every partition, such as that of l.Admin.ListEndOffsets.
@@ -197,36 +110,10 @@ func (l *Load) AwaitOffload(t *testing.T) {
 // Verify reads every partition from its start to the latest commit.
 func (l *Load) Verify(t *testing.T) {
 	t.Helper()
-	outcomes := l.snapshot()
-	for len(outcomes) > 0 && outcomes[len(outcomes)-1] != committed {
-		outcomes = outcomes[:len(outcomes)-1]
+	if starts := Offsets(t, l.Admin.ListStartOffsets); l.NumAcked() == 0 || starts != [Partitions]int64{} {
+		t.Fatalf("%d committed records, and the log starts are %v", l.NumAcked(), starts)
 	}
-	if starts := Offsets(t, l.Admin.ListStartOffsets); len(outcomes) == 0 || starts != [Partitions]int64{} {
-		t.Fatalf("%d transactions, and the log starts are %v", len(outcomes), starts)
-	}
-	consumer := l.newClient(t, kgo.ConsumeTopics(Topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(200*time.Millisecond))
-	defer consumer.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), timeout)
-	defer cancel()
-	var next [Partitions]int
-	for slices.Min(next[:]) < len(outcomes) {
-		fetches := consumer.PollFetches(ctx)
-		if ctx.Err() != nil {
-			t.Fatalf("read up to transactions %v of %d", next, len(outcomes))
-		}
-		fetches.EachError(func(_ string, p int32, err error) { t.Logf("partition %d: %v", p, err) })
-		for _, r := range fetches.Records() {
-			from := next[r.Partition]
-			if from == len(outcomes) {
-				continue
-			}
-			n, err := strconv.Atoi(strings.TrimSpace(string(r.Value)))
-			if err != nil || n < from || n >= len(outcomes) || outcomes[n] == aborted || slices.Contains(outcomes[from:n], committed) {
-				t.Fatalf("partition %d has transaction %d at offset %d (%v), want the first commit from %d on", r.Partition, n, r.Offset, err, from)
-			}
-			next[r.Partition] = n + 1
-		}
-	}
+	l.Load.Verify(t)
 	first := func(ctx context.Context, topics ...string) (kadm.ListedOffsets, error) {
 		return l.Admin.ListOffsetsAfterMilli(ctx, 1, topics...)
 	}

@@ -42,7 +42,7 @@ func TestTieredReplaceAndReturn(t *testing.T) {
 	c.replaceAll(t, testnode.Ours, afterEach)
 	c.replaceAll(t, testnode.Apache, afterEach)
 	load.AwaitOffload(t)
-	load.Stop()
+	load.Stop(t)
 	load.Verify(t)
 }
 

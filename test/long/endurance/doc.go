@@ -13,7 +13,7 @@
 //	site_test.go       the clusters, their ACLs and their mirror links
 //	plan_test.go       which faults a seed chooses, and how many may overlap
 //	faults_test.go     what each fault does
-//	sequence_test.go   numbered records in kept, compacted and expiring topics, and the audit of a topic
+//	sequence_test.go   kept, compacted and expiring topics, and their audit by test/harness/load
 //	processor_test.go  read-process-write transactions
 //	groups_test.go     classic and consumer groups
 //	streams_test.go    a streams group

@@ -16,6 +16,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/test/harness/load"
 	"weir/test/harness/shareload"
 	"weir/test/harness/testnode"
 	"weir/test/harness/tierload"
@@ -25,7 +28,7 @@ import (
 type world struct {
 	t           *testing.T
 	main, other *site
-	sequences   []*sequence
+	sequences   []*load.Load
 	copies      []topicCopy
 	groups      []*group
 	processors  []*processor
@@ -33,8 +36,8 @@ type world struct {
 	share       *shareload.Load
 	tiered      *tierload.Load
 
-	// Writers stop first, so that readers can catch up. Churn is among the readers, and the auditor needs the writers.
-	writers, readers *workers
+	// The auditor stops first, because it needs the producers. Readers stop last, so that they can catch up. Churn is among them.
+	auditor, readers *workers
 }
 
 func TestEndurance(t *testing.T) {
@@ -183,14 +186,15 @@ func (w *workers) stop() {
 
 func (w *world) startLoads() {
 	t := w.t
-	w.writers, w.readers = newWorkers(t), newWorkers(t)
-	w.addSequence(w.main, nil, &sequence{topic: expiringTopic, cleanup: expiring, size: 2000})
-	w.addSequence(w.main, w.other, &sequence{topic: tableTopic, cleanup: compacted, size: 50})
-	input := w.addSequence(w.main, w.other, &sequence{topic: "main-log", size: 50})
+	w.auditor, w.readers = newWorkers(t), newWorkers(t)
+	w.addSequence(w.main, nil, load.Config{Topic: expiringTopic, Retention: retention, Size: 2000})
+	w.addSequence(w.main, w.other, load.Config{Topic: tableTopic, Compacted: true, Size: 50})
+	input := w.addSequence(w.main, w.other, load.Config{Topic: "main-log", Size: 50})
 	w.addProcessor(w.main, w.other, input, 2)
-	w.addProcessor(w.other, w.main, w.addSequence(w.other, w.main, &sequence{topic: "other-log", size: 50}), 1)
+	w.addProcessor(w.other, w.main, w.addSequence(w.other, w.main, load.Config{Topic: "other-log", Size: 50}), 1)
 	for _, kind := range []string{"classic", "consumer", "streams"} {
 		g := &group{site: w.main, name: "main-" + kind, kind: kind, input: input}
+		g.reader = input.NewReader(load.View{Group: g.name})
 		w.groups = append(w.groups, g)
 		for range 2 {
 			w.readers.keepMember("group "+g.name, g.runMember)
@@ -209,28 +213,31 @@ func (w *world) startLoads() {
 	w.readers.repeat("churn", time.Second, w.churn.takeTurn)
 
 	// These audits read old and remote records during the faults. They may have to wait for the end of a round.
-	w.writers.repeat("auditor", 2*time.Second, func(ctx context.Context) error {
+	w.auditor.repeat("auditor", 2*time.Second, func(ctx context.Context) error {
 		c := w.copies[rand.IntN(len(w.copies))]
-		_, err := c.read(ctx, c.of.countAcked(), 2*patience)
+		_, err := c.read(ctx, c.of.Acked(), 2*patience)
 		return err
 	})
 }
 
-func (w *world) addCopies(topic string, of *sequence, home, mirror *site) {
+func (w *world) addCopies(topic string, of *load.Load, home, mirror *site) {
 	if w.copies = append(w.copies, topicCopy{home, topic, of}); mirror != nil {
 		w.copies = append(w.copies, topicCopy{mirror, topic, of})
 	}
 }
 
-func (w *world) addSequence(home, mirror *site, q *sequence) *sequence {
-	home.createTopic(w.t, q.topic, q.configs())
+func (w *world) addSequence(home, mirror *site, c load.Config) *load.Load {
+	home.createTopic(w.t, c.Topic, topicConfigs(c))
+	c.Partitions, c.Batch, c.Interval = partitions, perTick, tick
+	c.Patience, c.RetryReads = patience, true
+	c.Client = home.appOptions(kgo.StopProducerOnDataLossDetected(), kgo.ProducerLinger(5*time.Millisecond))
+	q := load.Start(w.t, c)
 	w.sequences = append(w.sequences, q)
-	w.addCopies(q.topic, q, home, mirror)
-	w.writers.start("the producer of "+q.topic, func(ctx context.Context) error { return q.write(w.t, ctx, home) })
+	w.addCopies(q.Topic, q, home, mirror)
 	return q
 }
 
-func (w *world) addProcessor(home, mirror *site, input *sequence, members int) {
+func (w *world) addProcessor(home, mirror *site, input *load.Load, members int) {
 	p := &processor{site: home, input: input, group: home.name + "-processor", output: home.name + "-results"}
 	home.createTopic(w.t, p.output, nil)
 	w.processors = append(w.processors, p)
@@ -244,25 +251,25 @@ func (w *world) addProcessor(home, mirror *site, input *sequence, members int) {
 // awaitProgress requires every load to handle records that are sent from now on, and audits every topic up to those.
 func (w *world) awaitProgress() {
 	t := w.t
-	goals, turns := map[*sequence]counts{}, w.churn.turns.Load()
+	goals, turns := map[*load.Load]load.Counts{}, w.churn.turns.Load()
 	for _, q := range w.sequences {
-		goal := q.countSent()
+		goal := q.Sent()
 		for p := range goal {
 			goal[p]++
 		}
 		goals[q] = goal
 	}
 	for _, q := range w.sequences {
-		await(t, "acknowledgements in "+q.topic, func(context.Context) error { return q.countAcked().reaches(goals[q]) })
+		await(t, "acknowledgements in "+q.Topic, func(context.Context) error { return q.Acked().Reaches(goals[q]) })
 	}
 	w.auditAll(goals)
 	for _, g := range w.groups {
 		await(t, "commits of "+g.name, func(ctx context.Context) error {
-			offsets, err := fetchOffsets(ctx, g.site.admin, g.name, g.input.topic)
-			if delivered, _ := g.countDelivered(); delivered.reaches(offsets) != nil {
+			offsets, err := fetchOffsets(ctx, g.site.admin, g.name, g.input.Topic)
+			if delivered := g.reader.Report().Next; delivered.Reaches(offsets) != nil {
 				t.Fatalf("%s has committed %v, but was delivered only %v", g.name, offsets, delivered)
 			}
-			return errors.Join(err, offsets.reaches(goals[g.input]), g.checkKind(ctx))
+			return errors.Join(err, offsets.Reaches(goals[g.input]), g.checkKind(ctx))
 		})
 	}
 	w.share.AwaitProgress(t)
@@ -277,7 +284,7 @@ func (w *world) awaitProgress() {
 }
 
 // auditAll reads all topics from their start, and compares the offsets in a mirror with those in its source.
-func (w *world) auditAll(ends map[*sequence]counts) []*audit {
+func (w *world) auditAll(ends map[*load.Load]load.Counts) []*audit {
 	audits, errs := make([]*audit, len(w.copies)), make([]error, len(w.copies))
 	var reading sync.WaitGroup
 	for i, c := range w.copies {
@@ -286,8 +293,8 @@ func (w *world) auditAll(ends map[*sequence]counts) []*audit {
 	reading.Wait()
 	check(w.t, errors.Join(errs...))
 	for i, mirror := range audits[1:] {
-		if source := audits[i]; source.topic == mirror.topic && source.of.cleanup == kept && source.offsets != mirror.offsets {
-			w.t.Fatalf("the offsets of %v add up to %v, and those of %v to %v", source, source.offsets, mirror, mirror.offsets)
+		if source := audits[i]; source.topic == mirror.topic && source.keepsAll() && !slices.Equal(source.OffsetSums, mirror.OffsetSums) {
+			w.t.Fatalf("the offsets of %v add up to %v, and those of %v to %v", source, source.OffsetSums, mirror, mirror.OffsetSums)
 		}
 	}
 	return audits
@@ -297,51 +304,52 @@ func (w *world) auditAll(ends map[*sequence]counts) []*audit {
 func (w *world) finish() map[string]any {
 	t := w.t
 	for _, c := range w.copies {
-		if c.of.cleanup != kept {
+		if !c.keepsAll() {
 			await(t, fmt.Sprint("cleanup of ", c), func(ctx context.Context) error {
-				a, err := c.read(t.Context(), c.of.countAcked(), patience)
-				if check(t, err); a.removed == 0 {
+				a, err := c.read(t.Context(), c.of.Acked(), patience)
+				if check(t, err); a.Removed == 0 {
 					return errors.New("no record was removed")
 				}
 				return nil
 			})
 		}
 	}
-	w.writers.stop()
-	ends, figures := map[*sequence]counts{}, map[string]any{}
+	w.auditor.stop()
+	ends, figures := map[*load.Load]load.Counts{}, map[string]any{}
 	for _, q := range w.sequences {
-		ends[q] = q.countSent()
-		check(t, q.countAcked().reaches(ends[q]))
+		q.Stop(t)
+		ends[q] = q.Sent()
+		check(t, q.Acked().Reaches(ends[q]))
 	}
 	for _, a := range w.auditAll(ends) {
-		figures[a.String()] = fmt.Sprintf("%d records, %d of them compacted or expired", a.next.sum(), a.removed)
+		figures[a.String()] = fmt.Sprintf("%d records, %d of them compacted or expired", a.Next.Sum(), a.Removed)
 	}
 	for _, g := range w.groups {
 		w.awaitOffsets(g.name, g.input)
-		delivered, deliveries := g.countDelivered()
-		check(t, delivered.reaches(ends[g.input]))
-		figures["group "+g.name] = fmt.Sprintf("%d records in %d deliveries", delivered.sum(), deliveries)
+		got := g.reader.Report()
+		check(t, got.Next.Reaches(ends[g.input]))
+		figures["group "+g.name] = fmt.Sprintf("%d records in %d deliveries", got.Next.Sum(), got.Deliveries)
 	}
 	for _, p := range w.processors {
 		w.awaitOffsets(p.group, p.input)
 		figures["group "+p.group] = fmt.Sprintf("%d commits, %d aborts, %d failed transactions", p.commits.Load(), p.aborts.Load(), p.failures.Load())
 	}
 	w.readers.stop()
-	w.tiered.Stop()
+	w.tiered.Stop(t)
 	began := time.Now()
 	w.tiered.Verify(t)
-	figures[tierload.Topic] = fmt.Sprintf("%d transactions, read again in %.1f s", w.tiered.Transactions(), time.Since(began).Seconds())
+	figures[tierload.Topic] = fmt.Sprintf("%d transactions, read again in %.1f s", w.tiered.Sent()[0], time.Since(began).Seconds())
 	figures["group "+shareload.Group] = w.share.Finish(t)
 	figures["churn"] = fmt.Sprintf("%d topics", w.churn.turns.Load())
 	return figures
 }
 
 // awaitOffsets waits until a group has committed the end of its input, and the mirror has copied that.
-func (w *world) awaitOffsets(group string, input *sequence) {
+func (w *world) awaitOffsets(group string, input *load.Load) {
 	for _, s := range []*site{w.main, w.other} {
 		await(w.t, "the last offsets of "+group+" on "+s.name, func(ctx context.Context) error {
-			offsets, err := fetchOffsets(ctx, s.admin, group, input.topic)
-			if end := input.countSent(); err == nil && offsets != end {
+			offsets, err := fetchOffsets(ctx, s.admin, group, input.Topic)
+			if end := input.Sent(); err == nil && !slices.Equal(offsets, end) {
 				err = fmt.Errorf("they are %v, want %v", offsets, end)
 			}
 			return err

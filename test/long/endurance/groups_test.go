@@ -4,22 +4,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/test/harness/load"
 )
 
 // group is a group that reads a sequence. A record may be delivered again, but none may be skipped.
 type group struct {
 	site       *site
 	name, kind string // the kind is the type that ListGroups reports
-	input      *sequence
-
-	mu         sync.Mutex
-	next       counts // the first record that was never delivered
-	deliveries int64
+	input      *load.Load
+	reader     *load.Reader
 }
 
 func memberOptions(group, topic string) []kgo.Opt {
@@ -34,49 +32,16 @@ func (g *group) runMember(ctx context.Context) error {
 	if g.kind == "streams" {
 		return g.runStreamsMember(ctx)
 	}
-	opts := append(memberOptions(g.name, g.input.topic), kgo.AutoCommitInterval(500*time.Millisecond))
+	opts := append(memberOptions(g.name, g.input.Topic), kgo.AutoCommitInterval(500*time.Millisecond))
 	if g.kind == "consumer" {
 		opts = append(opts, kgo.ServerSideBalancer())
 	}
-	return g.site.withClient(func(client *kgo.Client) error {
-		for ctx.Err() == nil {
-			if err := g.deliver(client.PollFetches(ctx)); err != nil {
-				return err
-			}
-		}
-		return nil
-	}, opts...)
-}
-
-func (g *group) deliver(fetches kgo.Fetches) error {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	for _, e := range fetches.Errors() { // other errors show as a lack of progress
-		if _, lost := errors.AsType[*kgo.ErrDataLoss](e.Err); lost {
-			return e.Err
-		}
-	}
-	for _, r := range fetches.Records() {
-		if r.Offset > g.next[r.Partition] {
-			return fmt.Errorf("partition %d skips from offset %d to %d", r.Partition, g.next[r.Partition], r.Offset)
-		}
-		if err := g.input.compare(r, r.Offset); err != nil {
-			return err
-		}
-		g.next[r.Partition] = max(g.next[r.Partition], r.Offset+1)
-		g.deliveries++
-	}
-	return nil
-}
-
-func (g *group) countDelivered() (distinct counts, deliveries int64) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.next, g.deliveries
+	return g.reader.Consume(ctx, opts...)
 }
 
 // fetchOffsets returns the committed offsets of a group, with 0 for a partition that has none.
-func fetchOffsets(ctx context.Context, admin *kadm.Client, group, topic string) (offsets counts, err error) {
+func fetchOffsets(ctx context.Context, admin *kadm.Client, group, topic string) (load.Counts, error) {
+	offsets := make(load.Counts, partitions)
 	fetched, err := admin.FetchOffsets(ctx, group)
 	for p, o := range fetched[topic] {
 		offsets[p] = max(o.At, 0)

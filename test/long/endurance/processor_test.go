@@ -7,13 +7,15 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/test/harness/load"
 )
 
 // processor copies a sequence to another topic, in transactions that also commit its group's offsets. The audit of the output
 // finds a record that is lost, repeated, or visible although its transaction was aborted.
 type processor struct {
 	site          *site
-	input         *sequence
+	input         *load.Load
 	group, output string
 
 	commits, aborts, failures atomic.Int64
@@ -21,7 +23,7 @@ type processor struct {
 
 // runMember processes records until ctx ends or a transaction fails. The next member with its id ends what it has left open.
 func (p *processor) runMember(ctx context.Context, id string) error {
-	session, err := kgo.NewGroupTransactSession(p.site.appOptions(append(memberOptions(p.group, p.input.topic),
+	session, err := kgo.NewGroupTransactSession(p.site.appOptions(append(memberOptions(p.group, p.input.Topic),
 		kgo.TransactionalID(id), kgo.TransactionTimeout(15*time.Second), kgo.FetchIsolationLevel(kgo.ReadCommitted()))...)...)
 	if err != nil {
 		return err

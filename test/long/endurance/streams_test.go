@@ -82,7 +82,7 @@ func (m *streamsMember) sendHeartbeat(ctx context.Context) error {
 	if m.epoch == 0 {
 		req.ProcessID, req.RebalanceTimeoutMillis = &m.id, 6000
 		req.Topology = &kmsg.StreamsGroupHeartbeatRequestTopology{Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{
-			SubtopologyID: "0", SourceTopics: []string{m.input.topic}, StateChangelogTopics: []kmsg.TopicInfo{{Topic: changelogTopic}},
+			SubtopologyID: "0", SourceTopics: []string{m.input.Topic}, StateChangelogTopics: []kmsg.TopicInfo{{Topic: changelogTopic}},
 		}}}
 	}
 	res, err := req.RequestWith(ctx, m.coordinator)
@@ -106,7 +106,7 @@ func (m *streamsMember) switchTasks(ctx context.Context) error {
 	if slices.Equal(m.assigned, m.running) {
 		return nil
 	}
-	admin, topic := kadm.NewClient(m.client), m.input.topic
+	admin, topic := kadm.NewClient(m.client), m.input.Topic
 	topics, err := admin.ListTopics(ctx, topic)
 	if err := errors.Join(err, topics.Error()); err != nil {
 		return err
@@ -132,7 +132,7 @@ func (m *streamsMember) consume(ctx context.Context) error {
 	defer cancel()
 	for ctx.Err() == nil {
 		fetches := m.client.PollFetches(ctx)
-		if err := m.deliver(fetches); err != nil {
+		if err := m.reader.Check(fetches); err != nil {
 			return err
 		}
 		fetches.EachRecord(func(r *kgo.Record) { m.uncommitted[r.Partition] = r.Offset + 1 })
@@ -144,7 +144,7 @@ func (m *streamsMember) commit(ctx context.Context) error {
 	if len(m.uncommitted) == 0 {
 		return nil
 	}
-	topic := kmsg.OffsetCommitRequestTopic{Topic: m.input.topic, TopicID: m.topicID}
+	topic := kmsg.OffsetCommitRequestTopic{Topic: m.input.Topic, TopicID: m.topicID}
 	for p, offset := range m.uncommitted {
 		topic.Partitions = append(topic.Partitions, kmsg.OffsetCommitRequestTopicPartition{Partition: p, Offset: offset, LeaderEpoch: -1})
 	}

@@ -36,7 +36,7 @@ func TestDirectoryStore(t *testing.T) {
 	n.Kill(t)
 	n.Start(t)
 	load.AwaitCommits(t)
-	load.Stop()
+	load.Stop(t)
 	load.Verify(t)
 
 	out := runTool(t, n, "topic", "describe", tierload.Topic, "--output", "json")
