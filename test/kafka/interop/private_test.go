@@ -13,7 +13,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/test/harness/load"
 	"weir/test/harness/testnode"
 )
 
@@ -47,13 +49,19 @@ func TestNothingIsPrivate(t *testing.T) {
 			c.Start(t)
 			p := &mover{T: t, c: c, topic: "moved"}
 			p.tool("kafka-topics", "--create", "--topic", p.topic, "--replica-assignment", strings.Join(ids(x.orders[0]), ":"), "--config", "min.insync.replicas=2")
-			s := startStream(t, c, p.topic)
+			s := load.Start(t, load.Config{
+				Topic: p.topic, Partitions: 1, Interval: time.Millisecond, Patience: 2 * testnode.Patience,
+				Client: c.Client(t, kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(100*time.Millisecond), kgo.MaxBufferedRecords(500),
+					kgo.ProducerLinger(2*time.Millisecond)).Opts(),
+			})
 			for _, order := range x.orders {
 				p.move(order)
-				s.more(t, 300)
+				s.AwaitAcks(t, s.Patience, 300)
 				p.kill(s)
 			}
-			figures.add("mixed_records", s.stop(t))
+			s.Stop(t)
+			s.Verify(t)
+			figures.add("mixed_records", s.NumAcked())
 			p.sameBytes()
 			p.sameDump()
 			complain(t, c)
@@ -131,7 +139,7 @@ func (p *mover) await(what string, ok func(kadm.PartitionDetail) bool) (d kadm.P
 }
 
 // kill ends the leader, waits for another, and takes it back.
-func (p *mover) kill(s *stream) {
+func (p *mover) kill(s *load.Load) {
 	p.Helper()
 	d, err := p.state()
 	if err != nil {
@@ -141,7 +149,7 @@ func (p *mover) kill(s *stream) {
 	old.Kill(p.T)
 	began := time.Now()
 	d = p.await("another leader", func(d kadm.PartitionDetail) bool { return d.Leader >= 0 && d.Leader != old.ID })
-	s.more(p.T, 300)
+	s.AwaitAcks(p.T, s.Patience, 300)
 	p.Logf("%s node %d was killed, %s node %d leads; written again after %v", old.System(), old.ID, p.c.Node(d.Leader).System(), d.Leader, time.Since(began).Round(time.Millisecond))
 	old.Start(p.T)
 	p.await("all in sync", func(d kadm.PartitionDetail) bool { return len(d.ISR) == len(d.Replicas) })

@@ -127,7 +127,7 @@ func (r replacement) run(t *testing.T) {
 	}
 	afterEach := func() {
 		w.step(t)
-		w.awaitProgress(t)
+		w.load.AwaitProgress(t, patience)
 		apps.awaitProgress(t)
 		c.requireLevels(t, levels)
 	}

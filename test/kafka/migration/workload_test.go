@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"strconv"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -14,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/test/harness/load"
 	"weir/test/harness/testnode"
 )
 
@@ -24,10 +23,7 @@ type workload struct {
 	cluster *cluster
 	admin   *kadm.Client
 	steps   int
-
-	stop     context.CancelFunc
-	produced chan error // the producer's result
-	acked    atomic.Int64
+	load    *load.Load
 }
 
 // retiredConfigs are accepted by Kafka 3.9, and unknown since 4.0.
@@ -54,7 +50,7 @@ func retry(t *testing.T, what string, request func(context.Context) error) {
 }
 
 func newWorkload(t *testing.T, c *cluster, retired bool) *workload {
-	w := &workload{cluster: c, admin: kadm.NewClient(c.Client(t)), produced: make(chan error, 1)}
+	w := &workload{cluster: c, admin: kadm.NewClient(c.Client(t))}
 	configs := map[string]*string{"retention.ms": kadm.StringPtr("123456789")}
 	defaults := []kadm.AlterConfig{{Name: "log.retention.bytes", Value: kadm.StringPtr("987654321")}}
 	if retired {
@@ -95,36 +91,10 @@ func (w *workload) createTopic(t *testing.T, name string, partitions int32, conf
 	})
 }
 
-// start writes the numbers from 0 on, to the partitions in turn, with acks=all and idempotence.
 func (w *workload) start(t *testing.T) {
-	producer := w.cluster.ClientAs(t, appUser, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(100*time.Millisecond))
-	var running context.Context
-	running, w.stop = context.WithCancel(t.Context())
-	go func() {
-		for n := 0; running.Err() == nil; n++ {
-			record := &kgo.Record{Topic: "load", Partition: int32(n % partitions), Value: []byte(strconv.Itoa(n))}
-			if err := producer.ProduceSync(t.Context(), record).FirstErr(); err != nil {
-				w.produced <- err
-				return
-			}
-			w.acked.Add(1)
-			time.Sleep(100 * time.Millisecond) // paces the load on real processes
-		}
-		w.produced <- nil
-	}()
-}
-
-// awaitProgress waits until every partition has acknowledged another record.
-func (w *workload) awaitProgress(t *testing.T) {
-	want := w.acked.Load() + partitions
-	testnode.Until(t, patience, "progress of the producer", func() error {
-		if len(w.produced) > 0 {
-			t.Fatal("produce: ", <-w.produced)
-		}
-		if acked := w.acked.Load(); acked < want {
-			return fmt.Errorf("%d of %d records are acknowledged", acked, want)
-		}
-		return nil
+	w.load = load.Start(t, load.Config{
+		Topic: "load", Partitions: partitions, Client: w.cluster.ClientAs(t, appUser, kgo.MetadataMinAge(100*time.Millisecond)).Opts(),
+		Writers: []load.Writer{{Sync: true}}, Interval: 300 * time.Millisecond, Patience: patience, RetryReads: true,
 	})
 }
 
@@ -218,23 +188,10 @@ func (w *workload) checkRetiredKeys(t *testing.T) {
 
 // finish stops the producer and reads everything: each acknowledged record once, in order.
 func (w *workload) finish(t *testing.T) {
-	w.stop()
-	awaitResult(t, "the last record", w.produced)
-	acked := int(w.acked.Load())
+	w.load.Stop(t)
+	w.load.Verify(t)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	consumer := w.cluster.ClientAs(t, appUser, kgo.ConsumeTopics("load"))
-	for read := 0; read < acked; {
-		for _, r := range consumer.PollFetches(ctx).Records() {
-			if want := strconv.Itoa(int(r.Offset)*partitions + int(r.Partition)); string(r.Value) != want {
-				t.Fatalf("partition %d has %s at offset %d, want %s", r.Partition, r.Value, r.Offset, want)
-			}
-			read++
-		}
-		if ctx.Err() != nil {
-			t.Fatalf("read %d of %d acknowledged records", read, acked)
-		}
-	}
 	check(t, w.compareTopic(ctx, "steps", map[string]*string{"max.message.bytes": kadm.StringPtr("500000")}))
-	t.Logf("%d acknowledged records read back", acked)
+	t.Logf("%d acknowledged records read back", w.load.NumAcked())
 }

@@ -3,139 +3,62 @@ package mirroring
 import (
 	"context"
 	"errors"
-	"fmt"
-	"math/rand/v2"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/test/harness/testnode"
+	"weir/test/harness/load"
 )
 
 const (
 	events     = "events" // transactions and plain records, interleaved
 	state      = "state"  // the same, and compacted
 	partitions = 2
-	// abortedHeader marks the records of a transaction that its writer will abort.
-	abortedHeader = "aborted"
 )
 
-// writer is one producer of the load. An empty id stands for one without transactions.
-type writer struct {
-	id     string
-	codec  kgo.CompressionCodec
-	rounds atomic.Int64
-	failed atomic.Value // the text of its last error
+// sourceLoad writes to a source until it is stopped. What the source holds in the end is what the mirror must hold, so errors only restart a writer.
+type sourceLoad struct {
+	source *site
+	topics []*load.Load
 }
 
-// load writes to a source until it is stopped. What the source holds in the end is what the mirror must hold, so errors only restart a writer.
-type load struct {
-	source  *site
-	writers []*writer
-	cancel  context.CancelFunc
-	running sync.WaitGroup
-}
-
-func startLoad(t *testing.T, source *site) *load {
-	ctx, cancel := context.WithCancel(t.Context())
-	l := &load{source: source, cancel: cancel, writers: []*writer{
-		{id: "first", codec: kgo.GzipCompression()}, {id: "second", codec: kgo.NoCompression()}, {codec: kgo.Lz4Compression()},
-	}}
-	for i, w := range l.writers {
-		l.running.Go(func() {
-			random := rand.New(rand.NewPCG(uint64(i), 0))
-			for ctx.Err() == nil {
-				w.failed.Store(fmt.Sprint(w.run(ctx, source, random)))
-				pause(ctx)
-			}
+func startLoad(t *testing.T, source *site) *sourceLoad {
+	writer := func(id string, abortEvery int, codec kgo.CompressionCodec) load.Writer {
+		return load.Writer{
+			TransactionalID: id, AbortEvery: abortEvery, Options: []kgo.Opt{kgo.ProducerBatchCompression(codec)},
+			Sync: true, MayFail: true, Timeout: 15 * time.Second,
+		}
+	}
+	start := func(topic, id, otherID string) *load.Load {
+		return load.Start(t, load.Config{
+			Topic: topic, Partitions: partitions, Client: source.clientOptions(), Batch: 4, Interval: 50 * time.Millisecond, Patience: patience,
+			Compacted: true, // both topics get keys and tombstones
+			Writers:   []load.Writer{writer(id, 3, kgo.GzipCompression()), writer(otherID, 3, kgo.NoCompression()), writer("", 0, kgo.Lz4Compression())},
 		})
 	}
-	t.Cleanup(l.running.Wait)
-	return l
-}
-
-// pause limits the rate.
-func pause(ctx context.Context) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(50 * time.Millisecond):
-	}
-}
-
-func (w *writer) run(ctx context.Context, source *site, random *rand.Rand) error {
-	opts := []kgo.Opt{kgo.ProducerBatchCompression(w.codec)}
-	if w.id != "" {
-		opts = append(opts, kgo.TransactionalID(w.id))
-	}
-	client, err := source.connect(opts...)
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	defer context.AfterFunc(ctx, client.Close)() // an idempotent producer does not give up by itself
-	for ctx.Err() == nil {
-		if err := w.writeRound(ctx, client, random); err != nil {
-			return err
-		}
-		w.rounds.Add(1)
-	}
-	return nil
-}
-
-func (w *writer) writeRound(ctx context.Context, client *kgo.Client, random *rand.Rand) error {
-	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
-	defer cancel()
-	if w.id != "" {
-		if err := client.BeginTransaction(); err != nil {
-			return err
-		}
-	}
-	headers, commit := []kgo.RecordHeader{{Key: "writer", Value: []byte(w.id)}}, w.id == "" || random.IntN(3) > 0
-	if !commit {
-		headers = append(headers, kgo.RecordHeader{Key: abortedHeader})
-	}
-	var records []kgo.Record
-	for i := range 16 {
-		r := kgo.Record{
-			Topic: []string{events, state}[i%2], Partition: random.Int32N(partitions), Key: fmt.Append(nil, "key-", random.IntN(200)),
-			Headers: headers,
-		}
-		if random.IntN(10) > 0 { // else a tombstone
-			r.Value = fmt.Appendf(nil, "round %064d", w.rounds.Load())
-		}
-		records = append(records, r)
-	}
-	err := send(ctx, client, records)
-	if pause(ctx); err != nil || w.id == "" {
-		return err
-	}
-	return client.EndTransaction(ctx, kgo.TransactionEndTry(commit))
+	return &sourceLoad{source, []*load.Load{start(events, "first", "second"), start(state, "third", "fourth")}}
 }
 
 // awaitProgress waits until every writer has finished some more rounds.
-func (l *load) awaitProgress(t *testing.T) {
+func (l *sourceLoad) awaitProgress(t *testing.T) {
 	t.Helper()
-	for _, w := range l.writers {
-		want := w.rounds.Load() + 5
-		testnode.Until(t, patience, "progress of the writer "+w.id, func() error {
-			if w.rounds.Load() < want {
-				return errors.New(fmt.Sprint("its last error: ", w.failed.Load()))
-			}
-			return nil
-		})
+	for _, topic := range l.topics {
+		topic.AwaitAcks(t, patience, 5*partitions*topic.Batch)
 	}
 }
 
-// stop ends the writers wherever they are, and aborts what they leave open.
-func (l *load) stop(t *testing.T) {
-	l.cancel()
-	l.running.Wait()
-	for _, w := range l.writers {
-		if w.id != "" {
-			l.source.fence(t, w.id)
-		}
+// stop ends the writers, and has the coordinator abort a last transaction that spans both topics.
+func (l *sourceLoad) stop(t *testing.T) {
+	for _, topic := range l.topics {
+		topic.Stop(t)
+	}
+	l.source.retry(t, "an open transaction", func(ctx context.Context, client *kgo.Client) error {
+		key, headers := []byte("1"), []kgo.RecordHeader{{Key: load.AbortedHeader}}
+		records := []kgo.Record{{Topic: events, Key: key, Headers: headers}, {Topic: state, Key: key, Headers: headers}}
+		return errors.Join(client.BeginTransaction(), send(ctx, client, records))
+	}, kgo.TransactionalID("first"))
+	for _, id := range []string{"first", "second", "third", "fourth"} {
+		l.source.fence(t, id)
 	}
 }

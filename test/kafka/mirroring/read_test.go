@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/test/harness/load"
 )
 
 // lastKey marks the last record of each partition.
@@ -29,7 +31,7 @@ type record struct {
 	tombstone, txn, marker      bool
 }
 
-func (r record) isAborted() bool { return strings.Contains(r.headers, abortedHeader) }
+func (r record) isAborted() bool { return strings.Contains(r.headers, load.AbortedHeader) }
 
 // logs is what a consumer reads with one isolation level.
 type logs map[place][]record

@@ -61,10 +61,14 @@ func siteOf(c *testnode.Cluster) *site {
 
 // connect returns a client that the caller closes.
 func (s *site) connect(opts ...kgo.Opt) (*kgo.Client, error) {
-	return kgo.NewClient(slices.Concat(s.secured.ClientOptions(testnode.AdminUser), []kgo.Opt{
+	return kgo.NewClient(append(s.clientOptions(), opts...)...)
+}
+
+func (s *site) clientOptions() []kgo.Opt {
+	return slices.Concat(s.secured.ClientOptions(testnode.AdminUser), []kgo.Opt{
 		kgo.SeedBrokers(s.servers...), kgo.MetadataMinAge(100 * time.Millisecond), kgo.FetchMaxWait(200 * time.Millisecond),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.UnknownTopicRetries(-1), kgo.ProducerLinger(0),
-	}, opts)...)
+	})
 }
 
 // retry repeats a step, with a new client each time, until it succeeds.

@@ -1,18 +1,15 @@
 package compat
 
 import (
-	"context"
 	"fmt"
 	"os/exec"
-	"strconv"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/test/harness/load"
 	"weir/test/harness/testnode"
 )
 
@@ -21,8 +18,6 @@ const (
 	loadPartitions = 6
 	stepTimeout    = 2 * time.Minute
 )
-
-var loadWriters = [...]string{"idempotent", "transactional"}
 
 // The procedure is that of docs/operate/upgrading.md.
 func TestRollingUpgradeUnderLoad(t *testing.T) {
@@ -70,7 +65,7 @@ func (r release) upgradeUnderLoad(t *testing.T) {
 				awaitBalance(t, admin)
 				l.awaitProgress(t)
 			}
-			l.verify(t, connect(t, c.Nodes[0]))
+			l.verify(t, admin)
 		})
 	}
 }
@@ -101,139 +96,42 @@ func awaitBalance(t *testing.T, admin *kadm.Client) {
 	})
 }
 
-// load is two writers and a consumer group of each protocol. In each round a writer sends the round's number to every partition.
-type load struct {
-	stopping atomic.Bool
-	writers  sync.WaitGroup
-	acked    atomic.Int64 // records, without those of aborted transactions
-	rounds   [len(loadWriters)]atomic.Int64
-	consumed [2]atomic.Int64 // distinct records, by group
+// upgradeLoad is an idempotent and a transactional writer, and a consumer group of each protocol.
+type upgradeLoad struct {
+	*load.Load
+	classic, consumer *load.Reader
 }
 
-func startLoad(t *testing.T, c *testnode.Cluster) *load {
-	l, ctx := new(load), t.Context()
-	fastMetadata := kgo.MetadataMinAge(100 * time.Millisecond)
-	var readers sync.WaitGroup
-	for i, name := range loadWriters {
-		opts := []kgo.Opt{fastMetadata, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.StopProducerOnDataLossDetected()}
-		write := writeRound
-		if name == "transactional" {
-			opts, write = append(opts, kgo.TransactionalID(name)), abortThenCommitRound
-		}
-		client := c.Client(t, opts...)
-		l.writers.Go(func() {
-			for !l.stopping.Load() {
-				if err := write(ctx, client, name, l.rounds[i].Load()); err != nil {
-					t.Errorf("%s writer: %v", name, err)
-					return
-				}
-				l.acked.Add(loadPartitions)
-				l.rounds[i].Add(1)
-			}
-		})
+func startLoad(t *testing.T, c *testnode.Cluster) upgradeLoad {
+	l := load.Start(t, load.Config{
+		Topic: loadTopic, Partitions: loadPartitions, Interval: time.Millisecond, Patience: stepTimeout,
+		Client:  c.Client(t, kgo.MetadataMinAge(100*time.Millisecond), kgo.StopProducerOnDataLossDetected()).Opts(),
+		Writers: []load.Writer{{Sync: true}, {TransactionalID: "transactional", AbortEvery: 2}},
+	})
+	commits := kgo.AutoCommitInterval(100 * time.Millisecond)
+	refresh := kgo.MetadataMaxAge(time.Second) // see the known client faults in docs/use/clients.md
+	return upgradeLoad{
+		Load:     l,
+		classic:  l.Follow(load.View{Group: "classic"}, commits),
+		consumer: l.Follow(load.View{Group: "consumer"}, commits, refresh, kgo.ServerSideBalancer()),
 	}
-	for i, group := range []string{"classic", "consumer"} {
-		opts := []kgo.Opt{
-			fastMetadata,
-			kgo.ConsumerGroup(group),
-			kgo.ConsumeTopics(loadTopic),
-			kgo.FetchIsolationLevel(kgo.ReadCommitted()),
-			kgo.FetchMaxWait(100 * time.Millisecond),
-			kgo.AutoCommitInterval(100 * time.Millisecond),
-		}
-		if group == "consumer" {
-			opts = append(opts, kgo.ServerSideBalancer(), kgo.MetadataMaxAge(time.Second)) // see the known client faults in docs/use/clients.md
-		}
-		client := c.Client(t, opts...)
-		readers.Go(func() {
-			var next [loadPartitions]int64 // a rebalance may repeat records
-			for ctx.Err() == nil {
-				client.PollFetches(ctx).EachRecord(func(r *kgo.Record) {
-					if r.Offset >= next[r.Partition] {
-						next[r.Partition] = r.Offset + 1
-						l.consumed[i].Add(1)
-					}
-				})
-			}
-		})
-		t.Cleanup(readers.Wait)
-	}
-	t.Cleanup(l.writers.Wait)
-	return l
-}
-
-func writeRound(ctx context.Context, client *kgo.Client, key string, round int64) error {
-	var records []*kgo.Record
-	for p := range int32(loadPartitions) {
-		records = append(records, &kgo.Record{Topic: loadTopic, Partition: p, Key: []byte(key), Value: strconv.AppendInt(nil, round, 10)})
-	}
-	return client.ProduceSync(ctx, records...).FirstErr()
-}
-
-func abortThenCommitRound(ctx context.Context, client *kgo.Client, key string, round int64) error {
-	for _, end := range []kgo.TransactionEndTry{kgo.TryAbort, kgo.TryCommit} {
-		if err := client.BeginTransaction(); err != nil {
-			return err
-		}
-		if err := writeRound(ctx, client, key, round); err != nil {
-			return err
-		}
-		if err := client.EndTransaction(ctx, end); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // awaitProgress waits until each writer has completed more rounds and each group has caught up with them.
-func (l *load) awaitProgress(t *testing.T) {
+func (l upgradeLoad) awaitProgress(t *testing.T) {
 	t.Helper()
-	for i, name := range loadWriters {
-		awaitCount(t, "rounds of the "+name+" writer", &l.rounds[i], l.rounds[i].Load()+20)
-	}
-	for i := range l.consumed {
-		awaitCount(t, "consumed records", &l.consumed[i], l.acked.Load())
-	}
-}
-
-func awaitCount(t *testing.T, what string, count *atomic.Int64, want int64) {
-	t.Helper()
-	testnode.Until(t, stepTimeout, what, func() error {
-		if t.Failed() {
-			t.FailNow() // a writer has stopped
-		}
-		if got := count.Load(); got < want {
-			return fmt.Errorf("%d of %d", got, want)
-		}
-		return nil
-	})
+	l.AwaitAcks(t, stepTimeout, 20*loadPartitions)
+	l.classic.AwaitAcked(t)
+	l.consumer.AwaitAcked(t)
 }
 
 // verify stops the writers and checks that each acknowledged record is stored once, in order, and has reached both groups.
-func (l *load) verify(t *testing.T, s *session) {
-	l.stopping.Store(true)
-	l.writers.Wait()
-	for i := range l.consumed {
-		awaitCount(t, "consumed records", &l.consumed[i], l.acked.Load())
-		if got := l.consumed[i].Load(); got != l.acked.Load() {
-			t.Errorf("a group consumed %d records of %d", got, l.acked.Load())
-		}
-	}
-	groups, err := s.admin.DescribeConsumerGroups(t.Context(), "consumer") // fails if the client fell back to the classic protocol
+func (l upgradeLoad) verify(t *testing.T, admin *kadm.Client) {
+	l.Stop(t)
+	l.classic.AwaitAcked(t)
+	l.consumer.AwaitAcked(t)
+	groups, err := admin.DescribeConsumerGroups(t.Context(), "consumer") // fails if the client fell back to the classic protocol
 	check(t, err, groups.Error())
-	for p := range int32(loadPartitions) {
-		next := map[string]int64{}
-		for _, r := range s.read(loadTopic, p, readCommitted) {
-			if want := next[string(r.Key)]; string(r.Value) != fmt.Sprint(want) {
-				t.Fatalf("partition %d, offset %d: round %s of the %s writer, want %d", p, r.Offset, r.Value, r.Key, want)
-			}
-			next[string(r.Key)]++
-		}
-		for i, name := range loadWriters {
-			if want := l.rounds[i].Load(); next[name] != want {
-				t.Errorf("partition %d holds %d rounds of the %s writer, want %d", p, next[name], name, want)
-			}
-		}
-	}
-	t.Logf("%d records acknowledged, stored and consumed", l.acked.Load())
+	l.Verify(t)
+	t.Logf("%d records acknowledged, stored and consumed", l.NumAcked())
 }

@@ -67,7 +67,7 @@ func TestSecuredClusterIsReplacedInPlace(t *testing.T) {
 		}
 	}
 	r.checkAccess(t, r.allLogins()...)
-	load.stopAndVerify(t, r)
+	load.stopAndVerify(t)
 }
 
 func startReplacement(t *testing.T) *replacement {

@@ -4,10 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/test/harness/load"
 	"weir/test/harness/testnode"
 )
 
@@ -48,8 +50,8 @@ func permute(t *testing.T, dynamic bool, places [3]int32) {
 		Named:   true,
 	})
 	c.Start(t)
-	l := newLedger(t, c)
-	l.awaitWrites(t)
+	l, updateAddresses := startLoad(t, c)
+	l.AwaitProgress(t, waitLimit)
 	moving := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *testnode.Node) bool { return places[n.ID-1] == n.ID })
 	restarting := moving
 	if len(moving) == 0 {
@@ -62,19 +64,17 @@ func permute(t *testing.T, dynamic bool, places [3]int32) {
 		c.Hosts.Move(n, places[n.ID-1])
 		n.Launch(t)
 	}
+	updateAddresses()
 
-	late, cancel := context.WithTimeout(t.Context(), dnsDelay)
-	defer cancel()
-	for pace := time.Tick(time.Second); late.Err() == nil; <-pace {
-		l.write(late, t) // whatever is acknowledged meanwhile must last too
-	}
+	time.Sleep(dnsDelay) // whatever is acknowledged while DNS is wrong must last too
 	c.Hosts.UpdateDNS()
 	right := time.Now()
-	l.awaitWrites(t)
+	l.AwaitProgress(t, waitLimit)
 	testnode.CheckDuration(t, "writes resume after DNS is right", time.Since(right), resumeLimit)
 
-	l.awaitFullISRs(t)
-	l.check(t)
+	awaitFullISRs(t, c)
+	l.Stop(t)
+	l.Verify(t)
 	var logs strings.Builder
 	for _, n := range c.Nodes {
 		logs.WriteString(n.LogText(t))
@@ -90,16 +90,17 @@ func TestZooKeeperMembersThatCallThemselvesTheWildcard(t *testing.T) {
 	members, brokers := testnode.NewZooKeeperEraHosts(t, "0.0.0.0")
 	members.Start(t)
 	brokers.Start(t)
-	l := newLedger(t, brokers)
-	l.awaitWrites(t)
+	l, _ := startLoad(t, brokers)
+	l.AwaitProgress(t, waitLimit)
 	for i, member := range members.Nodes {
 		member.Kill(t)
 		createTopic(t, brokers, "without-"+strconv.Itoa(i))
-		l.awaitWrites(t)
+		l.AwaitProgress(t, waitLimit)
 		member.Start(t)
 	}
-	l.awaitFullISRs(t)
-	l.check(t)
+	awaitFullISRs(t, brokers)
+	l.Stop(t)
+	l.Verify(t)
 	for _, n := range slices.Concat(members.Nodes, brokers.Nodes) {
 		if text := n.LogText(t); strings.Contains(text, "localhost") || strings.Contains(text, "reached the wrong node") {
 			t.Errorf("node %d was given an address that is not the other node's", n.ID)
@@ -119,66 +120,30 @@ func createTopic(t *testing.T, c *testnode.Cluster, name string) {
 	})
 }
 
-// ledger writes numbered records and remembers where each acknowledged one is.
-type ledger struct {
-	cluster *testnode.Cluster
-	sent    int
-	acked   map[position]string
-}
-
-type position struct {
-	partition int32
-	offset    int64
-}
-
-func newLedger(t *testing.T, c *testnode.Cluster) *ledger {
+// startLoad writes each round with a new client that knows the right addresses, so that only the nodes are tested.
+// Call updateAddresses after nodes have moved.
+func startLoad(t *testing.T, c *testnode.Cluster) (l *load.Load, updateAddresses func()) {
 	t.Helper()
 	createTopic(t, c, topic)
-	return &ledger{cluster: c, acked: map[position]string{}}
-}
-
-// client returns a new client that knows the right addresses, so that only the nodes are tested.
-func (l *ledger) client(t *testing.T, opts ...kgo.Opt) *kgo.Client {
-	return l.cluster.Client(t, append(opts, kgo.Dialer(l.cluster.Hosts.Dialer()))...)
-}
-
-// write tries for a moment to write one record to each partition.
-func (l *ledger) write(ctx context.Context, t *testing.T) error {
-	client := l.client(t, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DisableIdempotentWrite(), kgo.ProducerLinger(0))
-	limit := 2 * time.Second
+	var dialer atomic.Pointer[func(context.Context, string, string) (net.Conn, error)]
+	updateAddresses = func() { dialer.Store(new(c.Hosts.Dialer())) }
+	updateAddresses()
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		return (*dialer.Load())(ctx, network, address)
+	}
+	w := load.Writer{Plain: true, MayFail: true, Sync: true, Reconnect: true, Timeout: 2 * time.Second}
 	if testnode.Timed() {
-		limit = 500 * time.Millisecond
+		w.Timeout = 300 * time.Millisecond
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	context.AfterFunc(ctx, client.Close) // also ends requests that are under way
-	var records []*kgo.Record
-	for p := range int32(partitions) {
-		l.sent++
-		records = append(records, &kgo.Record{Topic: topic, Partition: p, Value: []byte(strconv.Itoa(l.sent))})
-	}
-	results := client.ProduceSync(ctx, records...)
-	for _, r := range results {
-		if r.Err != nil {
-			continue
-		}
-		at := position{r.Record.Partition, r.Record.Offset}
-		if earlier, taken := l.acked[at]; taken {
-			t.Errorf("records %s and %s were both acknowledged at %+v", earlier, r.Record.Value, at)
-		}
-		l.acked[at] = string(r.Record.Value)
-	}
-	return results.FirstErr()
+	return load.Start(t, load.Config{
+		Topic: topic, Partitions: partitions, Client: c.Client(t, kgo.Dialer(dial)).Opts(), Writers: []load.Writer{w},
+		Interval: 200 * time.Millisecond, Patience: waitLimit, RetryReads: true,
+	}), updateAddresses
 }
 
-func (l *ledger) awaitWrites(t *testing.T) {
+func awaitFullISRs(t *testing.T, c *testnode.Cluster) {
 	t.Helper()
-	testnode.Until(t, waitLimit, "a write to every partition", func() error { return l.write(t.Context(), t) })
-}
-
-func (l *ledger) awaitFullISRs(t *testing.T) {
-	t.Helper()
-	admin := kadm.NewClient(l.client(t, kgo.MetadataMinAge(100*time.Millisecond)))
+	admin := kadm.NewClient(c.Client(t, kgo.Dialer(c.Hosts.Dialer()), kgo.MetadataMinAge(100*time.Millisecond)))
 	testnode.Until(t, waitLimit, "full ISRs", func() error {
 		topics, err := admin.ListTopics(t.Context(), topic)
 		for p := range int32(partitions) {
@@ -188,23 +153,4 @@ func (l *ledger) awaitFullISRs(t *testing.T) {
 		}
 		return err
 	})
-}
-
-// check reads every acknowledged record back.
-func (l *ledger) check(t *testing.T) {
-	t.Helper()
-	client := l.client(t, kgo.ConsumeTopics(topic))
-	ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
-	defer cancel()
-	missing := maps.Clone(l.acked)
-	for len(missing) > 0 && ctx.Err() == nil {
-		for _, r := range client.PollFetches(ctx).Records() {
-			if at := (position{r.Partition, r.Offset}); missing[at] == string(r.Value) {
-				delete(missing, at)
-			}
-		}
-	}
-	if len(missing) > 0 {
-		t.Errorf("%d of %d acknowledged records are lost: %v", len(missing), len(l.acked), missing)
-	}
 }
