@@ -5,11 +5,13 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -18,10 +20,14 @@ import (
 	"weir/test/harness/testnode"
 )
 
-const transcriptFile = "commandlines.txt"
+const (
+	transcriptFile = "commandlines.txt"
+	kafkaPrefix    = "kafka-" // marks a second entry for a line whose result differs under that name
+	failedSuffix   = " # exit code "
+)
 
-// Every line of commandLines exited with 0 in the release, whose standard output is in testdata. Starting from the same data,
-// it still does both under each name, except for intendedDifferences.
+// testdata holds the standard output and exit code that each line of commandLines had in the release. Starting from the same data,
+// it still has both under each name, except for intendedDifferences.
 func TestReleasedCommandLinesDoTheSame(t *testing.T) {
 	t.Parallel() // after any fixtures are generated
 	for line := range intendedDifferences {
@@ -36,11 +42,14 @@ func TestReleasedCommandLinesDoTheSame(t *testing.T) {
 		if r.generating() {
 			r.recordCommandLines(t)
 		}
-		released := r.readTranscript(t)
+		released, differences := r.readTranscript(t), intendedDifferences
+		if r.hasFormat3() {
+			differences = format3Differences
+		}
 		for _, name := range []program{asWeir, asKafka} {
 			t.Run(r.commit+"/"+string(name), func(t *testing.T) {
 				t.Parallel()
-				r.newTerminal(t, testnode.Binary(t), name).compare(released)
+				r.newTerminal(t, testnode.Binary(t), name).compare(released, differences)
 			})
 		}
 	}
@@ -52,27 +61,44 @@ func (r release) recordCommandLines(t *testing.T) {
 	var lines []string
 	for _, c := range commandLines {
 		got := weir.run(c)
-		if got.code != 0 {
+		if got.code != 0 && !r.hasFormat3() {
 			t.Errorf("%s failed in the release, so it is no part of the promise: %+v", c.line, got)
 		}
-		if !c.onlyWeir {
-			if other := kafka.run(c); other.code != got.code || sortWords(other.stdout) != sortWords(got.stdout) {
-				t.Errorf("%s: the release's names disagree: %+v and %+v", c.line, got, other)
-			}
+		lines = append(lines, got.transcribe(c.line))
+		if c.onlyWeir {
+			continue
 		}
-		lines = append(lines, "$ "+c.line, got.stdout)
+		switch other := kafka.run(c); {
+		case r.hasFormat3() && (other.code != got.code || other.stdout != got.stdout):
+			lines = append(lines, other.transcribe(kafkaPrefix+c.line))
+		case other.code != got.code || sortWords(other.stdout) != sortWords(got.stdout):
+			t.Errorf("%s: the release's names disagree: %+v and %+v", c.line, got, other)
+		}
 	}
 	r.writeLines(t, transcriptFile, lines)
 }
 
-func (r release) readTranscript(t *testing.T) map[string]string {
-	outputs := map[string]string{}
+func (r result) transcribe(line string) string {
+	if r.code != 0 {
+		line += failedSuffix + strconv.Itoa(r.code)
+	}
+	return "$ " + line + "\n" + r.stdout
+}
+
+func (r release) readTranscript(t *testing.T) map[string]result {
+	outputs := map[string]result{}
 	for _, block := range strings.Split("\n"+strings.Join(r.readLines(t, transcriptFile), "\n"), "\n$ ")[1:] {
 		line, stdout, _ := strings.Cut(block, "\n")
+		released := result{stdout: stdout}
+		line, code, failed := strings.Cut(line, failedSuffix)
+		if failed {
+			_, err := fmt.Sscan(code, &released.code)
+			check(t, err)
+		}
 		if _, repeated := outputs[line]; repeated {
 			t.Fatalf("%s runs twice; reorder its flags", line)
 		}
-		outputs[line] = stdout
+		outputs[line] = released
 	}
 	return outputs
 }
@@ -123,15 +149,20 @@ type result struct {
 
 var numbers = regexp.MustCompile(`\s*-?\d[\d.]*\s*`)
 
-func (term *terminal) run(c commandLine) result {
-	var args []string
-	for _, word := range strings.Fields(c.line) {
-		if words, ok := term.words[word]; ok {
-			args = append(args, words...)
-		} else {
-			args = append(args, word)
-		}
+var storedPath = regexp.MustCompile(`\bdata-[*\d]/[^ ,]+`)
+
+// locate resolves a pattern, because releases differ in where they place a partition and when they take a snapshot.
+func (term *terminal) locate(pattern string) string {
+	paths, err := fs.Glob(os.DirFS(term.dir), pattern)
+	check(term.t, err)
+	if len(paths) == 0 {
+		term.t.Fatalf("the fixture has no %s", pattern)
 	}
+	return paths[len(paths)-1]
+}
+
+func (term *terminal) run(c commandLine) result {
+	args := expand(storedPath.ReplaceAllStringFunc(c.line, term.locate), term.words)
 	cmd := exec.CommandContext(term.t.Context(), term.binary, args...)
 	if term.program == asKafka {
 		cmd.Args = slices.Concat([]string{"kafka-" + args[0] + ".sh"}, args[1:])
@@ -158,7 +189,7 @@ func (term *terminal) run(c commandLine) result {
 	return result{cmd.ProcessState.ExitCode(), text, stderr.String()}
 }
 
-func (term *terminal) compare(released map[string]string) {
+func (term *terminal) compare(released map[string]result, differences map[string]difference) {
 	t := term.t
 	for _, c := range commandLines {
 		if c.onlyWeir && term.program == asKafka {
@@ -168,12 +199,15 @@ func (term *terminal) compare(released map[string]string) {
 		if !recorded {
 			t.Fatalf("%s is not in %s; run the test with -generate", c.line, transcriptFile)
 		}
-		d, differs := intendedDifferences[c.line]
+		if own, ok := released[kafkaPrefix+c.line]; ok && term.program == asKafka {
+			want = own
+		}
+		d, differs := differences[c.line]
 		differs = differs && (d.bothNames || term.program == asWeir)
 		match := func() error {
-			got, code, stdout := term.run(c), 0, want
+			got, code, stdout := term.run(c), want.code, want.stdout
 			if differs {
-				code, stdout, got.stdout = d.code, dropLines(want, d.omits), dropLines(got.stdout, "")
+				code, stdout, got.stdout = d.code, dropLines(want.stdout, d.omits), dropLines(got.stdout, "")
 			}
 			if differs && d.reordered {
 				stdout, got.stdout = sortWords(stdout), sortWords(got.stdout)

@@ -3,6 +3,7 @@ package compat
 import "strings"
 
 // A commandLine begins with the tool's name. NODE, CONTROLLER and LOGIN stand for the flags that connect, ADDRESS for the broker's.
+// A path that begins with data- is a pattern, and stands for its last match in the fixture.
 type commandLine struct {
 	line     string
 	stdin    string
@@ -65,10 +66,10 @@ var commandLines = []commandLine{
 	{line: "consumer-groups NODE --reset-offsets --group fresh --topic events:0 --to-offset 3 --export --dry-run"},
 	{line: "consumer-groups --validate-regex a.*"},
 	{line: "delegation-tokens LOGIN --describe --output table", compared: withoutNumbers},
-	{line: "dump-log --files data-2/transactions-0/00000000000000000000.log --print-data-log"},
-	{line: "dump-log --files data-2/events-0/00000000000000000002.index,data-2/events-0/00000000000000000002.timeindex --verify-index-only"},
-	{line: "dump-log --files data-1/__consumer_offsets-0/00000000000000000000.log --offsets-decoder"},
-	{line: "dump-log --files data-2/events-0/00000000000000000011.snapshot"},
+	{line: "dump-log --files data-*/transactions-0/00000000000000000000.log --print-data-log"},
+	{line: "dump-log --files data-*/events-0/00000000000000000002.index,data-*/events-0/00000000000000000002.timeindex --verify-index-only"},
+	{line: "dump-log --files data-*/__consumer_offsets-0/00000000000000000000.log --offsets-decoder"},
+	{line: "dump-log --files data-*/events-0/00000000000000000011.snapshot"},
 	{line: "features NODE describe --output table", compared: firstLine},
 	{line: "features version-mapping --release-version 4.0"},
 	{line: "features feature-dependencies --feature eligible.leader.replicas.version=1"},
@@ -78,7 +79,7 @@ var commandLines = []commandLine{
 	{line: "groups NODE --list --share"},
 	{line: "log-dirs NODE --describe --topic-list queue --broker-list 1", compared: withoutNumbers},
 	{line: "metadata-quorum NODE describe --status --output table", compared: withoutNumbers},
-	{line: "metadata-shell --snapshot data-1/__cluster_metadata-0/00000000000000000069-0000000001.checkpoint ls image/topics/byName"},
+	{line: "metadata-shell --snapshot data-1/__cluster_metadata-0/*.checkpoint ls image/topics/byName"},
 	{line: "plan --data 10TB --broker-capacity 2TB --replication-factor 2", onlyWeir: true},
 	{line: "plan --rate 50MB/s --retention 7d --broker-capacity 4TB --output json", onlyWeir: true},
 	{line: "doctor partition queue-0 NODE", compared: exitCodeOnly, onlyWeir: true},
@@ -166,7 +167,7 @@ var commandLines = []commandLine{
 	{line: "delete-records NODE --offset-json-file unknown.json"},
 	{line: "delete-records NODE --offset-json-file unknown.json --output json"},
 	{line: "dump-log --files client.properties"},
-	{line: "metadata-shell --snapshot data-1/__cluster_metadata-0/00000000000000000069-0000000001.checkpoint ls none"},
+	{line: "metadata-shell --snapshot data-1/__cluster_metadata-0/*.checkpoint ls none"},
 	{line: "producer-perf-test NODE --topic idempotent --num-records 1 --record-size 2000000 --throughput -1", compared: withoutNumbers},
 	{line: "share-groups NODE --describe --group none --state"},
 	{line: "share-groups NODE --delete --group share"},
@@ -199,6 +200,11 @@ var (
 	refusedChange = difference{code: 1, omits: ".", bothNames: true}
 )
 
+// format3Differences replace intendedDifferences, which that release already has.
+var format3Differences = map[string]difference{
+	"acls NODE --list --topic new.topic": {reordered: true, bothNames: true}, // the order of new ACLs varies from run to run
+}
+
 var intendedDifferences = map[string]difference{
 	"configs NODE --describe --entity-type users":                               sortedByName,
 	"log-dirs NODE --describe --topic-list queue --broker-list 1":               sortedByName,
@@ -218,15 +224,15 @@ var intendedDifferences = map[string]difference{
 	"storage format --config node.properties --cluster-id 4L6g3nShT-eMCtK--X86sw --release-version 4.0": {omits: "^Bootstrap metadata: "},
 
 	"console-producer NODE --topic new.topic": failure,
-	"console-consumer NODE --topic queue --partition 0 --offset 99 --command-property auto.offset.reset=none":  failure,
-	"consumer-groups NODE --delete --group classic --output json":                                              failure,
-	"delete-records NODE --offset-json-file unknown.json":                                                      failure,
-	"delete-records NODE --offset-json-file unknown.json --output json":                                        failure,
-	"consumer-groups NODE --reset-offsets --group fresh --from-file other.csv --execute":                       failure,
-	"reassign-partitions NODE --verify --reassignment-json-file lost.json --preserve-throttles":                failure,
-	"dump-log --files client.properties":                                                                       failure,
-	"metadata-shell --snapshot data-1/__cluster_metadata-0/00000000000000000069-0000000001.checkpoint ls none": failure,
-	"producer-perf-test NODE --topic idempotent --num-records 1 --record-size 2000000 --throughput -1":         failure,
+	"console-consumer NODE --topic queue --partition 0 --offset 99 --command-property auto.offset.reset=none": failure,
+	"consumer-groups NODE --delete --group classic --output json":                                             failure,
+	"delete-records NODE --offset-json-file unknown.json":                                                     failure,
+	"delete-records NODE --offset-json-file unknown.json --output json":                                       failure,
+	"consumer-groups NODE --reset-offsets --group fresh --from-file other.csv --execute":                      failure,
+	"reassign-partitions NODE --verify --reassignment-json-file lost.json --preserve-throttles":               failure,
+	"dump-log --files client.properties":                                                                      failure,
+	"metadata-shell --snapshot data-1/__cluster_metadata-0/*.checkpoint ls none":                              failure,
+	"producer-perf-test NODE --topic idempotent --num-records 1 --record-size 2000000 --throughput -1":        failure,
 
 	"configs NODE --describe --topic none":                                                           errorOnStderr,
 	"client-metrics NODE --describe --name none":                                                     errorOnStderr,

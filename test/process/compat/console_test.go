@@ -23,6 +23,9 @@ var consolePages = []string{
 	"/transactions", "/transactions/open", "/transactions/hanging",
 	"/brokers", "/brokers/broker?id=1", "/brokers/safe-to-stop?id=1", "/brokers/moves", "/brokers/rebalance", "/brokers/decommission",
 	"/security", "/security/users", "/security/quotas",
+	"/topics/groups?name=events", "/groups/readers?name=events", "/records/export?topic=events&records=0.1&format=csv",
+	"/brokers/config?id=1", "/brokers/configure?id=1&key=message.max.bytes", "/mirrors", "/mirrors/links",
+	"/security/acl", "/security/user", "/security/quota",
 }
 
 // consoleChanges are the released POST routes. Without a form, none of them changes anything.
@@ -31,6 +34,8 @@ var consoleChanges = []string{
 	"/topics/create", "/topics/configure", "/topics/add-partitions", "/topics/replication", "/topics/delete", "/records/produce",
 	"/groups/reset", "/groups/delete", "/transactions/abort", "/transactions/abort-hanging",
 	"/brokers/rebalance", "/brokers/decommission", "/brokers/cancel",
+	"/topics/empty", "/brokers/configure",
+	"/security/acl", "/security/acl/delete", "/security/user", "/security/user/delete", "/security/quota", "/security/quota/delete",
 }
 
 func (s *session) consoleRoutes() (f facts) {

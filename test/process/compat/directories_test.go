@@ -27,6 +27,9 @@ func TestReleasedDirectoriesOpenWhole(t *testing.T) {
 				}
 			})
 		}
+	}
+	t.Parallel() // only now, because the other tests need the fixtures
+	for _, r := range releases {
 		for _, f := range r.fixtures() {
 			t.Run(r.commit+"/"+f.name(), func(t *testing.T) {
 				t.Parallel()

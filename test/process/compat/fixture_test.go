@@ -27,6 +27,12 @@ const (
 	staticVoter  layout = "static"
 	dynamicVoter layout = "dynamic"   // the voter set is in the metadata log
 	zooKeeperEra layout = "zookeeper" // a controller with a zookeeper.properties, and a broker with zookeeper.connect
+
+	// These hold only the state of one feature; see features_test.go.
+	tiered      layout = "tiered"
+	mirroring   layout = "mirror"
+	converted   layout = "converted"
+	deadLetters layout = "dead-letters"
 )
 
 func (r release) fixtures() (all []fixture) {
@@ -95,21 +101,26 @@ type cluster struct {
 	broker, controller *testnode.Node
 	nodes              []*testnode.Node // the controller first
 	saslAddr           string           // the broker's second listener; empty unless the release is extended
+	extraDirs          []string         // archived with the log directories
 }
 
-const chroot = "/kafka"
+const (
+	chroot         = "/kafka"
+	otherClusterID = "iyIG-Zt_SbKplMPq-psy3A"
+)
 
 func freeAddress(t *testing.T) string { return fmt.Sprintf("127.0.0.1:%d", testnode.FreePort(t)) }
 
 func (f fixture) newCluster(t *testing.T, binary string) *cluster {
 	c := &cluster{fixture: f, binary: binary}
-	if f.layout == zooKeeperEra {
-		o := testnode.ZooKeeperEraOptions{Binary: binary, LogDirs: 2, Chroot: chroot, Props: f.props(), FirstPort: 21810}
-		if f.killed {
-			o.FirstPort += 10
-		}
+	switch f.layout {
+	case zooKeeperEra, converted:
+		o := testnode.ZooKeeperEraOptions{Binary: binary, LogDirs: 2, Chroot: chroot, Props: f.props(), FirstPort: f.firstPort()}
 		c.controller, c.broker = testnode.NewZooKeeperEra(t, o)
-	} else {
+	case mirroring:
+		c.broker = testnode.New(t, testnode.Options{Binary: binary, ClusterID: otherClusterID, Props: f.props()})
+		c.controller = c.broker
+	default:
 		c.broker = testnode.New(t, testnode.Options{Binary: binary, Dynamic: f.layout == dynamicVoter, LogDirs: 2, Props: f.props()})
 		c.controller = c.broker
 	}
@@ -117,6 +128,9 @@ func (f fixture) newCluster(t *testing.T, binary string) *cluster {
 	c.controller.SetProp(t, "weir.metrics.listener", freeAddress(t))
 	if f.extended() {
 		c.secure(t)
+	}
+	if f.layout == tiered {
+		c.addBucket(t)
 	}
 	return c
 }
@@ -145,6 +159,12 @@ func (c *cluster) kill(t *testing.T) {
 	}
 }
 
+// The record of a conversion names the node's directories, so an archive has a placeholder for their parent.
+const (
+	adoptionFile = ".weir-adopted"
+	nodeDir      = "NODEDIR"
+)
+
 // restore returns a stopped cluster with a copy of the fixture's directories.
 func (f fixture) restore(t *testing.T, binary string) *cluster {
 	c := f.newCluster(t, binary)
@@ -154,6 +174,9 @@ func (f fixture) restore(t *testing.T, binary string) *cluster {
 		files, err := fs.Sub(archive, filepath.Base(dir))
 		check(t, err, os.RemoveAll(dir))
 		check(t, os.CopyFS(dir, files))
+		if record, err := fs.ReadFile(files, adoptionFile); err == nil {
+			check(t, os.WriteFile(filepath.Join(dir, adoptionFile), bytes.ReplaceAll(record, []byte(nodeDir), []byte(filepath.Dir(dir))), 0o644))
+		}
 	}
 	check(t, archive.Close())
 	return c
@@ -163,7 +186,7 @@ func (c *cluster) dirs() (dirs []string) {
 	for _, n := range c.nodes {
 		dirs = append(dirs, n.LogDirs...)
 	}
-	return dirs
+	return append(dirs, c.extraDirs...)
 }
 
 // save archives the directories of a stopped cluster.
@@ -182,6 +205,9 @@ func (c *cluster) save(t *testing.T) {
 			}
 			data, err := fs.ReadFile(files, path)
 			check(t, err)
+			if entry.Name() == adoptionFile {
+				data = bytes.ReplaceAll(data, []byte(filepath.Dir(dir)), []byte(nodeDir))
+			}
 			if bytes.Contains(data, []byte(filepath.Base(filepath.Dir(dir)))) {
 				t.Fatalf("%s holds a path of this machine", path)
 			}

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"testing"
 )
 
 // jsonCommands run in this order. NODE stands for the bootstrap flag, PARTITIONS for a file that names a partition.
@@ -63,6 +64,33 @@ var extendedJSONCommands = []string{
 	"streams-groups NODE --describe --group streams --state --verbose --output json",
 }
 
+// format3JSONCommands run last. Those that need a bucket, a link, an export or a profile run with that fixture.
+var format3JSONCommands = []string{
+	"cluster api-versions NODE --output json",
+	"cluster brokers NODE --output json",
+	"cluster config message.max.bytes NODE --output json",
+	"cluster health NODE --output json",
+	"cluster info NODE --output json",
+	"cluster set message.max.bytes=3000000 NODE --yes --output json",
+	"cluster unset message.max.bytes NODE --yes --output json",
+	"group list NODE --output json",
+	"group describe classic consumer share streams NODE --output json",
+	"topic list NODE --output json",
+	"topic describe events NODE --output json",
+	"topic config compacted NODE --output json",
+	"topic create short NODE --output json",
+	"produce short tea --key alice --header source=shop NODE --output json",
+	"consume short --group short NODE --output json",
+	"group seek short start --topic short NODE --yes --output json",
+	"group delete short NODE --yes --output json",
+	"topic set short retention.ms=7d NODE --yes --output json",
+	"topic unset short retention.ms NODE --yes --output json",
+	"topic trim events --offset 3 --partitions 0 NODE --yes --output json",
+	"topic empty short NODE --yes --output json",
+	"topic add-partitions short 1 NODE --yes --output json",
+	"topic delete short NODE --yes --output json",
+}
+
 // jsonFields lists the paths and types of the fields that the tools print and that every log line has.
 func (s *session) jsonFields(binary string) (f facts) {
 	file := filepath.Join(s.t.TempDir(), "partitions.json")
@@ -79,30 +107,11 @@ func (s *session) jsonFields(binary string) (f facts) {
 	if s.cluster.extended() {
 		commands, placeholders["LOGIN"] = slices.Concat(extendedJSONCommands, commands), s.loginFlags(users[0])
 	}
+	if s.cluster.hasFormat3() {
+		commands = slices.Concat(commands, format3JSONCommands)
+	}
 	for _, command := range commands {
-		var args []string
-		for _, word := range strings.Fields(command) {
-			if values, ok := placeholders[word]; ok {
-				args = append(args, values...)
-			} else {
-				args = append(args, word)
-			}
-		}
-		out, before := run(s.t, binary, args...), len(f)
-		if !strings.Contains(command, "--output json") { // Apache Kafka's formats may begin with text
-			out = out[max(strings.Index(out, "{"), 0):]
-		}
-		for decoder := json.NewDecoder(strings.NewReader(out)); decoder.More(); {
-			var value any
-			if err := decoder.Decode(&value); err != nil {
-				s.t.Errorf("%s: %v in %q", command, err, out)
-				break
-			}
-			f.addFields(command+": ", value)
-		}
-		if len(f) == before {
-			s.t.Errorf("%s printed no field: %q", command, out)
-		}
+		f.addJSON(s.t, command, run(s.t, binary, expand(command, placeholders)...))
 	}
 	_, log, _ := strings.Cut(s.node.LogText(s.t), "\n") // the first line is testnode's
 	var entry map[string]any
@@ -111,6 +120,37 @@ func (s *session) jsonFields(binary string) (f facts) {
 		f.addFields("server --log-format json: ."+key, entry[key])
 	}
 	return f
+}
+
+// expand splits a command into arguments, and replaces the placeholders among them.
+func expand(command string, placeholders map[string][]string) (args []string) {
+	for _, word := range strings.Fields(command) {
+		if values, ok := placeholders[word]; ok {
+			args = append(args, values...)
+		} else {
+			args = append(args, word)
+		}
+	}
+	return args
+}
+
+// addJSON adds the fields of a command's output.
+func (f *facts) addJSON(t *testing.T, command, out string) {
+	before := len(*f)
+	if !strings.Contains(command, "--output json") { // Apache Kafka's formats may begin with text
+		out = out[max(strings.Index(out, "{"), 0):]
+	}
+	for decoder := json.NewDecoder(strings.NewReader(out)); decoder.More(); {
+		var value any
+		if err := decoder.Decode(&value); err != nil {
+			t.Errorf("%s: %v in %q", command, err, out)
+			break
+		}
+		f.addFields(command+": ", value)
+	}
+	if len(*f) == before {
+		t.Errorf("%s printed no field: %q", command, out)
+	}
 }
 
 func (f *facts) addFields(path string, value any) {

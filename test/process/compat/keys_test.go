@@ -55,6 +55,18 @@ func (c *cluster) setWeirKeys(t *testing.T) {
 			"weir.zookeeper.writes.enable":                "false",
 		})
 	}
+	if c.hasFormat3() { // the tiered fixture has weir.remote.storage.url
+		maps.Copy(props, map[string]string{
+			"weir.clock.max.skew.ms":           "600000",
+			"weir.delegation.tokens.max.bytes": "8388608",
+			"weir.groups.max.bytes":            "8388608",
+			"weir.min.insync.racks":            "1",
+			"weir.min.insync.racks.strict":     "false",
+			"weir.mirror.credentials.dir":      t.TempDir(),
+			"weir.producer.ids.max":            "100000",
+			"weir.transactional.ids.max.bytes": "8388608",
+		})
+	}
 	for key, value := range props {
 		n.SetProp(t, key, value)
 	}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -20,17 +21,26 @@ type release struct {
 var releases = []release{
 	{commit: "0b27501", format: 1},
 	{commit: "d75e5c74", format: 2},
+	{commit: "90783bea", format: 3},
 }
 
 // extended reports whether the release has format version 2: security, share and streams state, ZooKeeper-era clusters and
 // the hints that prove a killed broker intact. The console came with them.
 func (r release) extended() bool { return r.format >= 2 }
 
+// hasFormat3 reports whether the release has Kafka 4.4's levels, tiered buckets, mirror links, ZooKeeper exports and profiles.
+// The short commands and the promise about the chart's values came with them.
+func (r release) hasFormat3() bool { return r.format >= 3 }
+
 var generate = flag.String("generate", "", "rewrite the testdata of this release with its binary")
 
 func (r release) generating() bool { return *generate == r.commit }
 
 func TestMain(m *testing.M) {
+	// The tests spend much of their time waiting for nodes. A -parallel on the command line overrides this.
+	if err := flag.Set("test.parallel", fmt.Sprint(max(6, runtime.GOMAXPROCS(0)))); err != nil {
+		panic(err)
+	}
 	flag.Parse()
 	if *generate != "" && !slices.ContainsFunc(releases, release.generating) {
 		fmt.Fprintf(os.Stderr, "-generate=%s: no such release\n", *generate)

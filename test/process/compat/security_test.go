@@ -60,11 +60,15 @@ func (s *session) login(mechanism sasl.Mechanism) *kadm.Client {
 
 // loginFlags returns the flags with which a tool logs in.
 func (s *session) loginFlags(u user) []string {
+	return []string{"--bootstrap-server", s.cluster.saslAddr, "--command-config", s.loginFile(u)}
+}
+
+func (s *session) loginFile(u user) string {
 	file := filepath.Join(s.t.TempDir(), "client.properties")
 	text := fmt.Sprintf("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=%s\nsasl.jaas.config=%s\n",
 		u.mechanism, testnode.JAAS(u.mechanism.String(), u.name, testnode.Password(u.name)))
 	check(s.t, os.WriteFile(file, []byte(text), 0o600))
-	return []string{"--bootstrap-server", s.cluster.saslAddr, "--command-config", file}
+	return file
 }
 
 // writeUser leaves a credential, a quota, a delegation token and ACLs. A prefix allows two topics, and a denial takes one away.
@@ -79,9 +83,13 @@ func (s *session) writeUser(u user) {
 	}})
 	check(t, err)
 	check(t, quotas[0].Err)
+	host := "127.0.0.1"
+	if s.cluster.hasFormat3() && u == users[1] {
+		host = "127.0.0.0/8"
+	}
 	for _, acl := range []*kadm.ACLBuilder{
 		kadm.NewACLs().Allow(principal).Topics("e").ResourcePatternType(kadm.ACLPatternPrefixed).Operations(kadm.OpRead),
-		kadm.NewACLs().Deny(principal).DenyHosts("127.0.0.1").Topics("emptied").ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpAll),
+		kadm.NewACLs().Deny(principal).DenyHosts(host).Topics("emptied").ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpAll),
 	} {
 		created, err := s.admin.CreateACLs(ctx, acl)
 		check(t, err)
@@ -92,7 +100,7 @@ func (s *session) writeUser(u user) {
 	check(t, err)
 }
 
-func (s *session) securityState() (f facts) {
+func (s *session) accessState() (f facts) {
 	t, ctx := s.t, s.t.Context()
 	acls, err := s.admin.DescribeACLs(ctx,
 		kadm.NewACLs().AnyResource().ResourcePatternType(kadm.ACLPatternAny).Operations(kadm.OpAny).Allow().AllowHosts().Deny().DenyHosts())
@@ -113,6 +121,10 @@ func (s *session) securityState() (f facts) {
 	for _, q := range quotas {
 		f.addf("quota %s %s", q.Entity, q.Values)
 	}
+	return f
+}
+
+func (s *session) tokenState() (f facts) {
 	for _, u := range users {
 		token := s.token(s.login(u.password()))
 		f.addf("token %s owner=%s expiry=%d hmac=%x", token.TokenID, token.Owner.Name, token.ExpiryTimestamp.UnixMilli(), token.HMAC[:8])

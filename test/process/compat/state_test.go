@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -19,13 +20,26 @@ func (f *facts) addf(format string, args ...any) { *f = append(*f, fmt.Sprintf(f
 func (s *session) state() []string {
 	lines := slices.Concat(s.topicState(), s.groupState(), s.transactionState())
 	if s.cluster.extended() {
-		lines = slices.Concat(lines, s.securityState(), s.shareState(), s.streamsState())
+		lines = slices.Concat(lines, s.accessState(), s.tokenState(), s.shareState(), s.streamsState())
+	}
+	if s.cluster.hasFormat3() {
+		lines = append(lines, s.levelState()...)
 	}
 	if s.cluster.layout == zooKeeperEra {
 		lines = append(lines, s.znodeState()...)
 	}
 	slices.Sort(lines)
 	return lines
+}
+
+func (s *session) levelState() (f facts) {
+	versions, err := s.admin.ApiVersions(s.t.Context())
+	check(s.t, err, versions[s.node.ID].Err)
+	broker := versions[s.node.ID]
+	for _, feature := range broker.Raw().FinalizedFeatures {
+		f.addf("level %s=%d", feature.Name, feature.MaxVersionLevel)
+	}
+	return f
 }
 
 func (s *session) topicState() (f facts) {
@@ -53,13 +67,16 @@ func (s *session) topicState() (f facts) {
 			f.addf("partition %s-%d start=%d stable=%d end=%d committed-records=%d", name, p,
 				starts[name][p].Offset, stable[name][p].Offset, ends[name][p].Offset, len(s.read(name, p, readCommitted)))
 			for _, r := range s.read(name, p, readUncommitted) {
-				f.addf("record %s-%d@%02d key=%s crc=%08x null=%t headers=%s time=%d codec=%d epoch=%d producer=%d", name, p, r.Offset, r.Key,
-					crc32.ChecksumIEEE(r.Value), r.Value == nil, r.Headers, r.Timestamp.UnixMilli(), r.Attrs.CompressionType(),
-					r.LeaderEpoch, r.ProducerID)
+				f.addRecord(name, p, r)
 			}
 		}
 	}
 	return f
+}
+
+func (f *facts) addRecord(topic string, partition int32, r *kgo.Record) {
+	f.addf("record %s-%d@%02d key=%s crc=%08x null=%t headers=%s time=%d codec=%d epoch=%d producer=%d", topic, partition, r.Offset, r.Key,
+		crc32.ChecksumIEEE(r.Value), r.Value == nil, r.Headers, r.Timestamp.UnixMilli(), r.Attrs.CompressionType(), r.LeaderEpoch, r.ProducerID)
 }
 
 func (f *facts) addConfigs(resources kadm.ResourceConfigs, source kmsg.ConfigSource) {
@@ -72,15 +89,21 @@ func (f *facts) addConfigs(resources kadm.ResourceConfigs, source kmsg.ConfigSou
 	}
 }
 
-func (s *session) groupState() (f facts) {
+func (s *session) offsetState(groups ...string) (f facts) {
 	t, ctx := s.t, s.t.Context()
-	for _, group := range []string{"classic", "consumer", "empty"} {
+	for _, group := range groups {
 		offsets, err := s.admin.FetchOffsets(ctx, group)
 		check(t, err, offsets.Error())
 		for _, o := range offsets.Sorted() {
 			f.addf("offset %s %s-%d@%d metadata=%s", group, o.Topic, o.Partition, o.At, o.Metadata)
 		}
 	}
+	return f
+}
+
+func (s *session) groupState() facts {
+	t, ctx := s.t, s.t.Context()
+	f := s.offsetState("classic", "consumer", "empty")
 	classic, err := s.admin.DescribeGroups(ctx, "classic", "empty")
 	check(t, err, classic.Error())
 	for name, g := range classic {

@@ -1,0 +1,91 @@
+package compat
+
+import (
+	"bytes"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+
+	"weir/test/harness/testnode"
+)
+
+// features are the kinds of stored data that format version 3 added. write stores one with the release's binary. Each use
+// goes on from there, and must observe at least what it observed with that binary (NAME.txt).
+var features = []struct {
+	name  string
+	write func(r release, t *testing.T, binary string)
+	uses  map[string]use
+}{
+	{"bucket", release.writeBucket, map[string]use{"tiered": release.resumeTiering, "restored": release.restoreFromBucket}},
+	{"link", release.writeLink, map[string]use{"promoted": release.resumeAndPromote, "failed-over": release.failOver}},
+	{"export", release.writeExport, map[string]use{"converted-broker": release.convertBroker, "converted-controller": release.convertController}},
+	{"profiles", release.writeProfiles, map[string]use{"profiles": release.useProfiles}},
+	{"dead-letters", release.writeDeadLetter, map[string]use{"dead-letters": release.deliverDeadLetter}},
+}
+
+type use func(r release, t *testing.T, binary string) facts
+
+func TestReleasedFeaturesContinue(t *testing.T) {
+	t.Parallel() // after any fixtures are generated
+	for _, r := range releases {
+		if !r.hasFormat3() {
+			continue
+		}
+		if r.generating() {
+			r.recordFeatures(t)
+		}
+		for _, feature := range features {
+			for name, observe := range feature.uses {
+				t.Run(r.commit+"/"+name, func(t *testing.T) {
+					t.Parallel()
+					r.expectOffered(t, map[string]facts{name + ".txt": observe(r, t, testnode.Binary(t))})
+				})
+			}
+		}
+	}
+}
+
+func (r release) recordFeatures(t *testing.T) {
+	binary := r.binary(t)
+	for _, feature := range features {
+		if !t.Run("generate/"+feature.name, func(t *testing.T) { feature.write(r, t, binary) }) {
+			continue
+		}
+		for name, observe := range feature.uses {
+			t.Run("record/"+name, func(t *testing.T) { r.record(t, map[string]facts{name + ".txt": observe(r, t, binary)}) })
+		}
+	}
+}
+
+// mustRun returns the standard output of a command that has to exit with 0.
+func mustRun(t *testing.T, binary string, args ...string) string {
+	t.Helper()
+	var stderr bytes.Buffer
+	cmd := exec.CommandContext(t.Context(), binary, args...)
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%s: %v\n%s%s", cmd, err, out, &stderr)
+	}
+	return string(out)
+}
+
+// runTool runs a command against the session's node.
+func (s *session) runTool(command string, args ...string) string {
+	s.t.Helper()
+	return mustRun(s.t, s.cluster.binary, slices.Concat(strings.Fields(command), args, []string{"--bootstrap-server", s.node.Addr})...)
+}
+
+// addToolJSON runs a command, and adds the fields of its JSON output.
+func (f *facts) addToolJSON(s *session, command string, args ...string) {
+	s.t.Helper()
+	command += " --output json"
+	f.addJSON(s.t, command, s.runTool(command, args...))
+}
+
+// metricsWith lists the metrics that have a word in their names.
+func (s *session) metricsWith(word string) facts {
+	all := routesAndMetrics(s.t, s.node.Prop("weir.metrics.listener"))
+	return slices.DeleteFunc(all, func(line string) bool { return !strings.Contains(line, word) })
+}
