@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -74,6 +75,28 @@ func TestChartValues(t *testing.T) {
 	} {
 		_, err := local.try("helm", "template", chart, "--set", value)
 		wantText(t, fmt.Sprint(err), want)
+	}
+}
+
+// test/process/compat records the values of each release.
+func TestChartRendersReleasedValues(t *testing.T) {
+	needsSandbox(t)
+	files, err := filepath.Glob(source(t, "test/process/compat/testdata") + "/*/values.yaml")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("no released values: %v", err)
+	}
+	samples := map[string]string{"string": `"sample"`, "list": `[{"name":"sample"}]`, "map": `{"key":"sample"}`, "int": "4"}
+	for _, file := range files {
+		// With five replicas, the sample is valid for both numbers.
+		helm := []string{"helm", "template", "weir", source(t, "packaging/helm/weir"), "-f", file, "--set-json", "replicas=5"}
+		unchanged := local.run(t, helm...)
+		for line := range strings.Lines(read(t, filepath.Join(filepath.Dir(file), "chart.txt"))) {
+			name, kind, _ := strings.Cut(strings.TrimSpace(line), " ")
+			text := local.run(t, append(helm, "--set-json", name+"="+samples[kind])...)
+			if text == unchanged || kind != "int" && !strings.Contains(text, "sample") {
+				t.Errorf("%s: %s does not reach the manifests", file, name)
+			}
+		}
 	}
 }
 
