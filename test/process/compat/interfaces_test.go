@@ -112,6 +112,9 @@ func help(t *testing.T, binary string, path []string) string {
 // commands lists a command, its flags and its subcommands by their help, which is generated from the parsers' definitions.
 func commands(t *testing.T, binary string, path ...string) facts {
 	name := strings.TrimSpace("weir " + strings.Join(path, " "))
+	if len(path) > 1 && (path[0] == "zookeeper-shell" || path[0] == "zkCli") {
+		return facts{name} // a shell's commands have no help, and the shell would try to connect to a server
+	}
 	f, listsCommands := facts{name}, false
 	for line := range strings.SplitSeq(help(t, binary, path), "\n") {
 		if !strings.HasPrefix(line, " ") {
