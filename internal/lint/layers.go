@@ -118,6 +118,7 @@ func thirdParty() map[string]struct{ allowed, why string } {
 		"github.com/klauspost/compress":       {"internal/protocol/batch internal/metrics internal/tier/layout", "the codecs of records are reached through package batch"},
 		"github.com/minio/minio-go/v7":        {"internal/tier/store/s3 test/harness/seaweed", "the client of S3 must stay replaceable"},
 		"github.com/pierrec/lz4":              {"internal/protocol/batch", "codecs are reached through package batch"},
+		"github.com/tidwall/btree":            {"internal/base/sorted", "use sorted.Map; every package that can reach a generic tree compiles it again"},
 		"github.com/cockroachdb/datadriven":   {"tests", "it is a test library"},
 		"github.com/google/go-cmp":            {"tests", "it is a test library"},
 	}

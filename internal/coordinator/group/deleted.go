@@ -1,6 +1,7 @@
 package group
 
 import (
+	"weir/internal/base/sorted"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
 )
@@ -38,13 +39,13 @@ func (s *State) MissingTopics(img *image.Image) []DeletedTopic {
 			add(DeletedTopic{Name: o.Key.Topic, ID: o.Value.TopicID, OnlyByID: exists})
 		}
 	}
-	for o := range s.offsets.Scan {
-		check(o)
+	for k, o := range sorted.All(s.offsets) {
+		check(OffsetRecord{k, o})
 	}
-	for p := range s.open.Scan {
-		check(p.OffsetRecord)
+	for k, o := range sorted.All(s.open) {
+		check(OffsetRecord{k.OffsetKey, o})
 	}
-	for _, g := range s.shares.Scan {
+	for _, g := range sorted.All(s.shares) {
 		for _, id := range g.StateTopics() {
 			if _, exists := img.TopicByID(id); !exists {
 				add(DeletedTopic{ID: id, OnlyByID: true})
@@ -76,17 +77,17 @@ func (c *Core) TopicsDeleted(s Step, topics []DeletedTopic) Result {
 			return
 		}
 		for _, p := range s.State.pending(o.Key) {
-			if !isDeleted(p.OffsetRecord) {
+			if v, _ := s.State.open.Get(p); !isDeleted(OffsetRecord{o.Key, v}) {
 				return
 			}
 		}
 		r.tombstone(o.Key.Group, o.Key.TopicPartition)
 	}
-	for o := range s.State.offsets.Scan {
-		forget(o)
+	for k, o := range sorted.All(s.State.offsets) {
+		forget(OffsetRecord{k, o})
 	}
-	for p := range s.State.open.Scan {
-		forget(p.OffsetRecord)
+	for k, o := range sorted.All(s.State.open) {
+		forget(OffsetRecord{k.OffsetKey, o})
 	}
 	c.stats.Deletions += int64(len(r.Records))
 	c.forgetShareTopics(s, topics, &r)

@@ -19,7 +19,7 @@ func (c *Core) Demand(s Step, id string, request kmsg.Request, clientID string) 
 		for i := range q.Topics {
 			for _, p := range q.Topics[i].Partitions {
 				key := OffsetKey{id, TopicPartition{q.Topics[i].Topic, p.Partition}}
-				old, _ := s.State.offsets.Get(OffsetRecord{Key: key})
+				old := OffsetRecord{key, s.State.Offset(key.Group, key.TopicPartition)}
 				n += max(newOffsetBytes(key, p.Metadata)-old.bytes(), 0) // a request may name a partition twice
 			}
 		}

@@ -3,6 +3,7 @@ package group
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"weir/internal/base/sorted"
 	"weir/internal/coordinator/group/consumer"
 )
 
@@ -30,8 +31,8 @@ func wrongType(id, groupType string) *consumer.Error {
 
 // freeID removes the group of any type that has the id. A log can reuse an id without tombstones, and the later group counts.
 func (s *State) freeID(id string) {
-	s.groups.Delete(id)
-	s.consumers.Delete(id)
-	s.shares.Delete(id)
-	s.streams.Delete(id)
+	sorted.Remove(s.draft, &s.groups, id)
+	sorted.Remove(s.draft, &s.consumers, id)
+	sorted.Remove(s.draft, &s.shares, id)
+	sorted.Remove(s.draft, &s.streams, id)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/internal/base/rng"
+	"weir/internal/base/sorted"
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/group/consumer"
 	"weir/internal/protocol/records"
@@ -160,11 +161,11 @@ func (s *sim) checkSizes() error {
 			}
 		}
 	}
-	for r := range s.state.offsets.Scan {
-		want[r.Key.Group] += r.bytes()
+	for k, o := range sorted.All(s.state.offsets) {
+		want[k.Group] += OffsetRecord{k, o}.bytes()
 	}
-	for p := range s.state.open.Scan {
-		want[p.Key.Group] += p.bytes()
+	for k, o := range sorted.All(s.state.open) {
+		want[k.Group] += OffsetRecord{k.OffsetKey, o}.bytes()
 	}
 	for id, g := range s.core.soft.groups {
 		want[id] += g.Bytes()

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/rng"
+	"weir/internal/base/sorted"
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/group/consumer"
 	"weir/internal/metadata/image"
@@ -244,11 +245,11 @@ func (s *State) dump() string {
 			fmt.Fprintf(&b, "  instance %s\n", opt(v.Members[i].GroupInstanceID))
 		}
 	}
-	for r := range s.offsets.Scan {
-		fmt.Fprintf(&b, "offset %s %v %+v\n", r.Key.Group, r.Key.TopicPartition, *r.Value)
+	for k, o := range sorted.All(s.offsets) {
+		fmt.Fprintf(&b, "offset %s %v %+v\n", k.Group, k.TopicPartition, *o)
 	}
-	for p := range s.open.Scan {
-		fmt.Fprintf(&b, "open %d %v %+v\n", p.producer, p.Key, *p.Value)
+	for k, o := range sorted.All(s.open) {
+		fmt.Fprintf(&b, "open %d %v %+v\n", k.producer, k.OffsetKey, *o)
 	}
 	return b.String()
 }

@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/sorted"
 	"weir/internal/coordinator/deadline"
 	"weir/internal/coordinator/group/share"
 	"weir/internal/protocol/uuid"
@@ -27,9 +28,9 @@ func (s *State) isShareGroup(id string) bool { return s.Share(id) != nil }
 func (s *State) applyShare(r *share.Record) {
 	if g := share.Apply(s.Share(r.Group), r); g != nil {
 		s.freeID(r.Group)
-		s.shares.Set(r.Group, g)
+		sorted.Put(s.draft, &s.shares, r.Group, g)
 	} else {
-		s.shares.Delete(r.Group)
+		sorted.Remove(s.draft, &s.shares, r.Group)
 	}
 }
 
@@ -107,7 +108,7 @@ func (c *Core) pruneShare(s Step, id string) {
 }
 
 func (c *Core) activateShares(s Step) {
-	for _, g := range s.State.shares.Scan {
+	for _, g := range sorted.All(s.State.shares) {
 		if g.Size() > 0 {
 			c.shareStep(s, g).StartSessions()
 		}
@@ -134,7 +135,7 @@ func (c *Core) forgetShareTopics(s Step, topics []DeletedTopic, r *Result) {
 	for i, t := range topics {
 		ids[i] = t.ID
 	}
-	for id, g := range s.State.shares.Scan {
+	for id, g := range sorted.All(s.State.shares) {
 		st := c.shareStep(s, g)
 		st.ForgetTopics(ids)
 		r.takeShare(c, id, st)
@@ -155,7 +156,7 @@ func (s *State) listShares(states, types []string) (out []kmsg.ListGroupsRespons
 	if !matches(types, share.Type) {
 		return nil
 	}
-	for id, g := range s.shares.Scan {
+	for id, g := range sorted.All(s.shares) {
 		if matches(states, g.State()) {
 			out = append(out, kmsg.ListGroupsResponseGroup{Group: id, ProtocolType: share.Type, GroupType: share.Type, GroupState: g.State()})
 		}
@@ -173,7 +174,7 @@ type ShareStats struct {
 // ShareStats returns the counts of this partition.
 func (c *Core) ShareStats(s Step) ShareStats {
 	out := ShareStats{Rebalances: c.soft.shares.rebalances}
-	for _, g := range s.State.shares.Scan {
+	for _, g := range sorted.All(s.State.shares) {
 		if g.Size() == 0 {
 			out.Empty++
 		} else {

@@ -1,10 +1,10 @@
 package group
 
 import (
+	"cmp"
 	"strings"
 
-	"github.com/tidwall/btree"
-
+	"weir/internal/base/sorted"
 	"weir/internal/coordinator/group/consumer"
 	"weir/internal/coordinator/group/share"
 	"weir/internal/coordinator/group/streams"
@@ -29,15 +29,13 @@ const (
 // sizes estimates the memory of a State from its records, so it does not depend on how each type of group stores them.
 type sizes struct {
 	total int64
-	parts *btree.BTreeG[part]
-	owned bool // parts is not shared with an earlier state
+	parts sorted.Map[part, int64] // the size of the latest record with each key
 }
 
-// part is the size of the latest record with one key.
+// part is the key of a record.
 type part struct {
 	group, member string
 	kind          int16
-	bytes         int64
 }
 
 // Kinds of parts that are no record types.
@@ -46,58 +44,52 @@ const (
 	kindGroup int16 = -1 // the group's own record, of any type
 )
 
-func newSizes() sizes {
-	return sizes{parts: btree.NewBTreeGOptions(func(a, b part) bool {
-		if c := strings.Compare(a.group, b.group); c != 0 {
-			return c < 0
-		}
-		return a.kind < b.kind || a.kind == b.kind && a.member < b.member
-	}, btree.Options{Degree: treeDegree, NoLocks: true})}
-}
+var noParts = sorted.New[part, int64](func(a, b part) int {
+	if c := strings.Compare(a.group, b.group); c != 0 {
+		return c
+	}
+	return cmp.Or(cmp.Compare(a.kind, b.kind), strings.Compare(a.member, b.member))
+})
 
 func (z *sizes) get(group string, kind int16, member string) int64 {
-	p, _ := z.parts.Get(part{group: group, kind: kind, member: member})
-	return p.bytes
+	n, _ := z.parts.Get(part{group: group, kind: kind, member: member})
+	return n
 }
 
 // set replaces a part; a size of 0 removes it.
-func (z *sizes) set(p part) {
-	if old := z.get(p.group, p.kind, p.member); old != p.bytes {
-		z.store(p)
-		z.add(p.group, p.bytes-old)
+func (z *sizes) set(d *sorted.Draft, p part, size int64) {
+	if old, _ := z.parts.Get(p); old != size {
+		z.store(d, p, size)
+		z.add(d, p.group, size-old)
 	}
 }
 
-func (z *sizes) add(group string, n int64) {
+func (z *sizes) add(d *sorted.Draft, group string, n int64) {
 	if n != 0 {
 		z.total += n
-		z.store(part{group: group, kind: kindSum, bytes: z.get(group, kindSum, "") + n})
+		z.store(d, part{group: group, kind: kindSum}, z.get(group, kindSum, "")+n)
 	}
 }
 
-func (z *sizes) store(p part) {
-	if !z.owned {
-		z.parts, z.owned = z.parts.Copy(), true
-	}
-	if p.bytes == 0 {
-		z.parts.Delete(p)
+func (z *sizes) store(d *sorted.Draft, p part, size int64) {
+	if size == 0 {
+		sorted.Remove(d, &z.parts, p)
 	} else {
-		z.parts.Set(p)
+		sorted.Put(d, &z.parts, p, size)
 	}
 }
 
 // clear removes the parts of a group, but not its offsets.
-func (z *sizes) clear(group string) {
+func (z *sizes) clear(d *sorted.Draft, group string) {
 	var found []part
-	z.parts.Ascend(part{group: group, kind: kindGroup}, func(p part) bool {
-		if p.group == group {
-			found = append(found, p)
+	for p := range sorted.From(z.parts, part{group: group, kind: kindGroup}) {
+		if p.group != group {
+			break
 		}
-		return p.group == group
-	})
+		found = append(found, p)
+	}
 	for _, p := range found {
-		p.bytes = 0
-		z.set(p)
+		z.set(d, p, 0)
 	}
 }
 
@@ -152,15 +144,16 @@ func (s *State) measure(r *Record) {
 	if own {
 		p.kind = kindGroup
 	}
+	var size int64
 	if value != nil {
-		p.bytes = recordBytes(p.group, p.member, value)
+		size = recordBytes(p.group, p.member, value)
 		if own {
-			p.bytes += groupBytes
+			size += groupBytes
 		}
 	} else if !s.inUse(p.group) {
-		s.sizes.clear(p.group) // a log may lack the tombstones of its parts
+		s.sizes.clear(s.draft, p.group) // a log may lack the tombstones of its parts
 	}
-	s.sizes.set(p)
+	s.sizes.set(s.draft, p, size)
 }
 
 // bytes estimates the memory of an offset; the zero record has none.

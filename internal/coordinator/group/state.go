@@ -1,12 +1,12 @@
 package group
 
 import (
+	"cmp"
 	"iter"
 	"math"
 	"strings"
 
-	"github.com/tidwall/btree"
-
+	"weir/internal/base/sorted"
 	"weir/internal/coordinator/group/consumer"
 	"weir/internal/coordinator/group/share"
 	"weir/internal/coordinator/group/streams"
@@ -19,38 +19,32 @@ import (
 // which applies thousands at a time, several times cheaper than a path copied for each record.
 type State struct {
 	// groups are the classic groups, consumers those of KIP-848. An id is in at most one of the four maps.
-	groups    *btree.Map[string, *records.GroupMetadataValue]
-	consumers *btree.Map[string, *consumer.Group]
-	shares    *btree.Map[string, *share.Group]
-	streams   *btree.Map[string, *streams.Group]
-	offsets   *btree.BTreeG[OffsetRecord]
-	open      *btree.BTreeG[pendingOffset]
+	groups    sorted.Map[string, *records.GroupMetadataValue]
+	consumers sorted.Map[string, *consumer.Group]
+	shares    sorted.Map[string, *share.Group]
+	streams   sorted.Map[string, *streams.Group]
+	offsets   sorted.Map[OffsetKey, *Offset]
+	open      sorted.Map[pendingKey, *Offset]
 	sizes     sizes
+	draft     *sorted.Draft // of the Apply that made this state
 }
 
-// pendingOffset is an offset of a transaction that has not ended.
-type pendingOffset struct {
+// pendingKey names an offset of a transaction that has not ended.
+type pendingKey struct {
+	OffsetKey
 	producer int64
-	OffsetRecord
 }
 
-// treeDegree keeps nodes small: a single commit copies one on each level.
-const treeDegree = 8
+var (
+	noOffsets = sorted.New[OffsetKey, *Offset](compareOffsetKeys)
+	noPending = sorted.New[pendingKey, *Offset](func(a, b pendingKey) int {
+		return cmp.Or(compareOffsetKeys(a.OffsetKey, b.OffsetKey), cmp.Compare(a.producer, b.producer))
+	})
+)
 
 // NewState is the state before the first record.
 func NewState() *State {
-	o := btree.Options{Degree: treeDegree, NoLocks: true}
-	return &State{
-		sizes:     newSizes(),
-		groups:    btree.NewMap[string, *records.GroupMetadataValue](treeDegree),
-		consumers: btree.NewMap[string, *consumer.Group](treeDegree),
-		shares:    btree.NewMap[string, *share.Group](treeDegree),
-		streams:   btree.NewMap[string, *streams.Group](treeDegree),
-		offsets:   btree.NewBTreeGOptions(func(a, b OffsetRecord) bool { return a.Key.before(&b.Key) }, o),
-		open: btree.NewBTreeGOptions(func(a, b pendingOffset) bool {
-			return a.Key.before(&b.Key) || a.Key == b.Key && a.producer < b.producer
-		}, o),
-	}
+	return &State{offsets: noOffsets, open: noPending, sizes: sizes{parts: noParts}}
 }
 
 // Group returns the stored state of a classic group, nil when there is no such
@@ -67,10 +61,10 @@ func (s *State) Consumer(id string) *consumer.Group {
 }
 
 // Consumers yields all consumer groups by id.
-func (s *State) Consumers() iter.Seq2[string, *consumer.Group] { return s.consumers.Scan }
+func (s *State) Consumers() iter.Seq2[string, *consumer.Group] { return sorted.All(s.consumers) }
 
 // Groups yields all classic groups by id.
-func (s *State) Groups() iter.Seq2[string, *records.GroupMetadataValue] { return s.groups.Scan }
+func (s *State) Groups() iter.Seq2[string, *records.GroupMetadataValue] { return sorted.All(s.groups) }
 
 // NumGroups counts the groups that can have offsets.
 func (s *State) NumGroups() int { return s.groups.Len() + s.consumers.Len() + s.streams.Len() }
@@ -80,14 +74,18 @@ func (s *State) NumOffsets() int { return s.offsets.Len() }
 
 // Offset returns a committed offset, nil when there is none.
 func (s *State) Offset(group string, tp TopicPartition) *Offset {
-	r, _ := s.offsets.Get(OffsetRecord{Key: OffsetKey{group, tp}})
-	return r.Value
+	o, _ := s.offsets.Get(OffsetKey{group, tp})
+	return o
 }
 
 // Offsets yields the committed offsets of a group by topic and partition.
 func (s *State) Offsets(group string) iter.Seq2[TopicPartition, *Offset] {
 	return func(yield func(TopicPartition, *Offset) bool) {
-		s.offsets.Ascend(firstOf(group), func(r OffsetRecord) bool { return r.Key.Group == group && yield(r.Key.TopicPartition, r.Value) })
+		for k, o := range sorted.From(s.offsets, firstOf(group)) {
+			if k.Group != group || !yield(k.TopicPartition, o) {
+				return
+			}
+		}
 	}
 }
 
@@ -97,37 +95,32 @@ func (s *State) Unstable(group string, tp TopicPartition) bool {
 }
 
 // pending lists what open transactions commit for a key.
-func (s *State) pending(k OffsetKey) []pendingOffset {
-	var out []pendingOffset
-	s.open.Ascend(pendingOffset{math.MinInt64, OffsetRecord{Key: k}}, func(p pendingOffset) bool {
-		if p.Key == k {
-			out = append(out, p)
+func (s *State) pending(k OffsetKey) []pendingKey {
+	var out []pendingKey
+	for p := range sorted.From(s.open, pendingKey{k, math.MinInt64}) {
+		if p.OffsetKey != k {
+			break
 		}
-		return p.Key == k
-	})
+		out = append(out, p)
+	}
 	return out
 }
 
 // unstableIn lists the offsets of a group that open transactions commit.
 func (s *State) unstableIn(group string) []TopicPartition {
 	var out []TopicPartition
-	for p := range s.open.Scan {
-		if p.Key.Group == group {
-			out = append(out, p.Key.TopicPartition)
+	for p := range sorted.All(s.open) {
+		if p.Group == group {
+			out = append(out, p.TopicPartition)
 		}
 	}
 	return out
 }
 
-// Apply returns the state after the records of a batch that begins at offset base. States share trees, so only one
-// goroutine at a time may call it on a state and those derived from it.
+// Apply returns the state after the records of a batch that begins at offset base.
 func (s *State) Apply(base int64, recs []Record) *State {
 	n := *s
-	n.offsets, n.sizes.owned = s.offsets.Copy(), false
-	if !s.changesOnlyOffsets(recs) {
-		n.groups, n.consumers, n.shares, n.streams = s.groups.Copy(), s.consumers.Copy(), s.shares.Copy(), s.streams.Copy()
-		n.open = s.open.Copy()
-	}
+	n.draft = new(sorted.Draft)
 	for i := range recs {
 		n.apply(&recs[i], base+int64(recs[i].Delta))
 		n.measure(&recs[i])
@@ -135,23 +128,12 @@ func (s *State) Apply(base int64, recs []Record) *State {
 	return &n
 }
 
-// changesOnlyOffsets reports whether recs are commits of one existing group outside of a transaction, as most batches are.
-func (s *State) changesOnlyOffsets(recs []Record) bool {
-	for i := range recs {
-		r := &recs[i]
-		if r.Offset == nil || r.Offset.Value == nil || r.Producer != noProducer || r.Offset.Key.Group != recs[0].Offset.Key.Group {
-			return false
-		}
-	}
-	return len(recs) == 0 || s.canHaveOffsets(recs[0].Offset.Key.Group)
-}
-
 func (s *State) apply(r *Record, at int64) {
 	switch {
 	case r.Group != nil:
 		s.freeID(r.Group.ID)
 		if r.Group.Value != nil {
-			s.groups.Set(r.Group.ID, r.Group.Value)
+			sorted.Put(s.draft, &s.groups, r.Group.ID, r.Group.Value)
 		}
 	case r.Consumer != nil:
 		s.applyConsumer(r.Consumer)
@@ -165,14 +147,14 @@ func (s *State) apply(r *Record, at int64) {
 		r.Offset.Value.at = at
 		if !s.canHaveOffsets(r.Offset.Key.Group) {
 			v := records.NewGroupMetadataValue()
-			s.groups.Set(r.Offset.Key.Group, &v)
+			sorted.Put(s.draft, &s.groups, r.Offset.Key.Group, &v)
 			s.measure(&Record{Group: &GroupRecord{ID: r.Offset.Key.Group, Value: &v}})
 		}
 		if r.Producer == noProducer {
 			s.setOffset(*r.Offset)
 		} else {
-			old, _ := s.open.Set(pendingOffset{r.Producer, *r.Offset})
-			s.sizes.add(r.Offset.Key.Group, r.Offset.bytes()-old.bytes())
+			old := OffsetRecord{r.Offset.Key, sorted.Put(s.draft, &s.open, pendingKey{r.Offset.Key, r.Producer}, r.Offset.Value)}
+			s.sizes.add(s.draft, r.Offset.Key.Group, r.Offset.bytes()-old.bytes())
 		}
 	case r.Marker != nil:
 		s.end(r.Producer, r.Marker.Commit)
@@ -182,64 +164,68 @@ func (s *State) apply(r *Record, at int64) {
 // applyConsumer applies a record of a consumer group. The offsets of such a group may
 // stand before it in the log: then they have made a classic one, whose place it takes.
 func (s *State) applyConsumer(r *consumer.Record) {
-	s.shares.Delete(r.Group) // as in freeID
-	s.streams.Delete(r.Group)
+	sorted.Remove(s.draft, &s.shares, r.Group) // as in freeID
+	sorted.Remove(s.draft, &s.streams, r.Group)
 	old := s.Consumer(r.Group)
 	g := consumer.Apply(old, r)
 	switch {
 	case g != nil:
-		s.consumers.Set(r.Group, g)
-		s.groups.Delete(r.Group)
+		sorted.Put(s.draft, &s.consumers, r.Group, g)
+		sorted.Remove(s.draft, &s.groups, r.Group)
 	case old != nil:
-		s.consumers.Delete(r.Group)
+		sorted.Remove(s.draft, &s.consumers, r.Group)
 	}
 }
 
 func (s *State) setOffset(r OffsetRecord) {
-	old, _ := s.offsets.Set(r)
-	s.sizes.add(r.Key.Group, r.bytes()-old.bytes())
+	old := OffsetRecord{r.Key, sorted.Put(s.draft, &s.offsets, r.Key, r.Value)}
+	s.sizes.add(s.draft, r.Key.Group, r.bytes()-old.bytes())
 }
 
-func (s *State) deletePending(p pendingOffset) {
-	s.open.Delete(p)
-	s.sizes.add(p.Key.Group, -p.bytes())
+func (s *State) takePending(p pendingKey) OffsetRecord {
+	r := OffsetRecord{p.OffsetKey, sorted.Remove(s.draft, &s.open, p)}
+	s.sizes.add(s.draft, p.Group, -r.bytes())
+	return r
 }
 
 // forget removes an offset, also from transactions that have not ended.
 func (s *State) forget(k OffsetKey) {
-	old, _ := s.offsets.Delete(OffsetRecord{Key: k})
-	s.sizes.add(k.Group, -old.bytes())
+	old := OffsetRecord{k, sorted.Remove(s.draft, &s.offsets, k)}
+	s.sizes.add(s.draft, k.Group, -old.bytes())
 	for _, p := range s.pending(k) {
-		s.deletePending(p)
+		s.takePending(p)
 	}
 }
 
 // end finishes a transaction. What was committed outside of it after it keeps
 // its place.
 func (s *State) end(producer int64, commit bool) {
-	var ended []pendingOffset
-	for p := range s.open.Scan {
+	var ended []pendingKey
+	for p := range sorted.All(s.open) {
 		if p.producer == producer {
 			ended = append(ended, p)
 		}
 	}
 	for _, p := range ended {
-		s.deletePending(p)
-		if old, ok := s.offsets.Get(p.OffsetRecord); commit && (!ok || p.Value.at > old.Value.at) {
-			s.setOffset(p.OffsetRecord)
+		r := s.takePending(p)
+		if old, ok := s.offsets.Get(r.Key); commit && (!ok || r.Value.at > old.at) {
+			s.setOffset(r)
 		}
 	}
 }
 
 // firstOf stands before all offsets of a group.
-func firstOf(group string) OffsetRecord {
-	return OffsetRecord{Key: OffsetKey{group, TopicPartition{Partition: math.MinInt32}}}
+func firstOf(group string) OffsetKey {
+	return OffsetKey{group, TopicPartition{Partition: math.MinInt32}}
 }
 
-// before orders keys by group, topic and partition.
-func (k *OffsetKey) before(other *OffsetKey) bool {
-	if c := strings.Compare(k.Group, other.Group); c != 0 {
-		return c < 0
+// compareOffsetKeys orders keys by group, topic and partition.
+func compareOffsetKeys(a, b OffsetKey) int {
+	if c := strings.Compare(a.Group, b.Group); c != 0 {
+		return c
 	}
-	return k.Topic < other.Topic || k.Topic == other.Topic && k.Partition < other.Partition
+	if a.Topic != b.Topic {
+		return strings.Compare(a.Topic, b.Topic)
+	}
+	return cmp.Compare(a.Partition, b.Partition)
 }

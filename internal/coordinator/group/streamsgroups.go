@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/sorted"
 	"weir/internal/coordinator/deadline"
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/group/consumer"
@@ -22,15 +23,15 @@ func (s *State) Streams(id string) *streams.Group {
 }
 
 // StreamsGroups yields all streams groups by id.
-func (s *State) StreamsGroups() iter.Seq2[string, *streams.Group] { return s.streams.Scan }
+func (s *State) StreamsGroups() iter.Seq2[string, *streams.Group] { return sorted.All(s.streams) }
 
 // applyStreams applies a record of a streams group. The group's offsets may precede it in the log and have made a classic group.
 func (s *State) applyStreams(r *streams.Record) {
 	if g := streams.Apply(s.Streams(r.Group), r); g != nil {
 		s.freeID(r.Group)
-		s.streams.Set(r.Group, g)
+		sorted.Put(s.draft, &s.streams, r.Group, g)
 	} else {
-		s.streams.Delete(r.Group)
+		sorted.Remove(s.draft, &s.streams, r.Group)
 	}
 }
 

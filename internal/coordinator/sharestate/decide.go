@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"weir/internal/base/sorted"
 	"weir/internal/protocol/uuid"
 )
 
@@ -128,7 +129,7 @@ func (s Step) SnapshotCold(age time.Duration) (recs []Record) {
 	if s.State.end-s.State.RedundantBelow() == int64(s.State.Len()) {
 		return nil
 	}
-	for k, e := range s.State.all() {
+	for k, e := range sorted.All(s.State.entries) {
 		// A timestamp in the future comes from a wrong clock, and must not keep the log.
 		if e.WrittenMs > s.NowMs || s.NowMs-e.WrittenMs >= age.Milliseconds() {
 			v := e.Value
@@ -151,7 +152,7 @@ func (s Step) DeleteOrphans() []Record {
 }
 
 func (s Step) deleteWhere(gone func(Key) bool) (recs []Record) {
-	for k := range s.State.all() {
+	for k := range sorted.All(s.State.entries) {
 		if gone(k) {
 			recs = s.add(recs, KindTombstone, k, Value{})
 		}

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/internal/base/sorted"
 )
 
 func TestStateBatchesAreBoundedSoThatASnapshotFits(t *testing.T) {
@@ -47,7 +49,7 @@ func FuzzParseRecord(f *testing.F) {
 		if again, _, err := ParseRecord(0, key, value); err != nil || !reflect.DeepEqual(again, r) {
 			t.Fatalf("%+v was read back as %+v: %v", r, again, err)
 		}
-		for _, e := range NewState().Apply([]Record{r, r}).all() {
+		for _, e := range sorted.All(NewState().Apply([]Record{r, r}).entries) {
 			if !disjoint(e.Batches) {
 				t.Fatalf("loaded %v", e.Batches)
 			}

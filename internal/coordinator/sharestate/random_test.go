@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/internal/base/rng"
+	"weir/internal/base/sorted"
 	"weir/internal/protocol/uuid"
 )
 
@@ -163,7 +164,7 @@ func (w *world) checkLoad() {
 	if loaded.Len() != len(w.models) {
 		w.Fatalf("%d share partitions loaded, want %d", loaded.Len(), len(w.models))
 	}
-	for k, e := range w.step.State.all() {
+	for k, e := range sorted.All(w.step.State.entries) {
 		got := *loaded.get(k)
 		got.leaderFence = max(got.leaderFence, e.leaderFence) // an initialization stores leader epoch 0
 		if !reflect.DeepEqual(&got, e) {

@@ -2,10 +2,9 @@ package sharestate
 
 import (
 	"cmp"
-	"iter"
 	"strings"
 
-	"github.com/benbjohnson/immutable"
+	"weir/internal/base/sorted"
 )
 
 // entry is the state of one share partition. It is immutable.
@@ -21,26 +20,28 @@ type entry struct {
 
 // State is the share partitions in one partition of __share_group_state. It is immutable.
 type State struct {
-	entries *immutable.SortedMap[Key, *entry]
+	entries sorted.Map[Key, *entry]
 	end     int64 // the offset after the last record
 }
 
+var noEntries = sorted.New[Key, *entry](compareKeys)
+
 // NewState returns the state before the first record.
-func NewState() *State { return &State{entries: immutable.NewSortedMap[Key, *entry](keyOrder{})} }
+func NewState() *State { return &State{entries: noEntries} }
 
 // Len returns the number of share partitions.
 func (s *State) Len() int { return s.entries.Len() }
 
 // Apply returns the state after the records.
 func (s *State) Apply(recs []Record) *State {
-	next := *s
+	next, draft := *s, new(sorted.Draft)
 	for i := range recs {
 		r := &recs[i]
 		next.end = r.Offset + 1
 		if r.Kind == KindTombstone {
-			next.entries = next.entries.Delete(r.Key)
+			sorted.Remove(draft, &next.entries, r.Key)
 		} else {
-			next.entries = next.entries.Set(r.Key, applyRecord(next.get(r.Key), r))
+			sorted.Put(draft, &next.entries, r.Key, applyRecord(next.get(r.Key), r))
 		}
 	}
 	return &next
@@ -79,7 +80,7 @@ func (v Value) updated(u *Value) Value {
 // RedundantBelow returns the offset below which no record is needed to load this state.
 func (s *State) RedundantBelow() int64 {
 	offset := s.end
-	for _, e := range s.all() {
+	for _, e := range sorted.All(s.entries) {
 		offset = min(offset, e.needed)
 	}
 	return offset
@@ -90,19 +91,7 @@ func (s *State) get(k Key) *entry {
 	return e
 }
 
-func (s *State) all() iter.Seq2[Key, *entry] {
-	return func(yield func(Key, *entry) bool) {
-		for it := s.entries.Iterator(); !it.Done(); {
-			if k, e, ok := it.Next(); !ok || !yield(k, e) {
-				return
-			}
-		}
-	}
-}
-
-type keyOrder struct{}
-
-func (keyOrder) Compare(a, b Key) int {
+func compareKeys(a, b Key) int {
 	if c := strings.Compare(a.Group, b.Group); c != 0 {
 		return c
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/benbjohnson/immutable"
+	"weir/internal/base/sorted"
 )
 
 // Status is where a transactional id stands; the numbers are those of the records.
@@ -101,14 +101,12 @@ func (t *Txn) with(more []TopicPartition) []TopicPartition {
 // never changes.
 type State struct {
 	// invariant: open holds those of ids that are Ongoing or ending.
-	ids, open *immutable.SortedMap[string, *Txn]
+	ids, open sorted.Map[string, *Txn]
 	bytes     int64
 }
 
 // NewState is the state before the first record.
-func NewState() *State {
-	return &State{ids: immutable.NewSortedMap[string, *Txn](stringOrder{}), open: immutable.NewSortedMap[string, *Txn](stringOrder{})}
-}
+func NewState() *State { return &State{} }
 
 // Txn returns a transactional id's state, nil when there is none.
 func (s *State) Txn(id string) *Txn {
@@ -117,10 +115,10 @@ func (s *State) Txn(id string) *Txn {
 }
 
 // All yields all transactional ids in order.
-func (s *State) All() iter.Seq[*Txn] { return values(s.ids) }
+func (s *State) All() iter.Seq[*Txn] { return sorted.Values(s.ids) }
 
 // Open yields those whose transaction has not come to its end.
-func (s *State) Open() iter.Seq[*Txn] { return values(s.open) }
+func (s *State) Open() iter.Seq[*Txn] { return sorted.Values(s.open) }
 
 // Len counts the transactional ids, NumOpen those with an open transaction.
 func (s *State) Len() int { return s.ids.Len() }
@@ -130,34 +128,21 @@ func (s *State) NumOpen() int { return s.open.Len() }
 
 // Apply returns the state after some records.
 func (s *State) Apply(recs []Record) *State {
-	n := *s
+	n, draft := *s, new(sorted.Draft)
 	for i := range recs {
 		r := &recs[i]
 		n.bytes += r.Txn.Bytes() - n.Txn(r.ID).Bytes()
 		if r.Txn == nil {
-			n.ids, n.open = n.ids.Delete(r.ID), n.open.Delete(r.ID)
+			sorted.Remove(draft, &n.ids, r.ID)
+			sorted.Remove(draft, &n.open, r.ID)
 			continue
 		}
-		n.ids = n.ids.Set(r.ID, r.Txn)
+		sorted.Put(draft, &n.ids, r.ID, r.Txn)
 		if r.Txn.Status.complete() {
-			n.open = n.open.Delete(r.ID)
+			sorted.Remove(draft, &n.open, r.ID)
 		} else {
-			n.open = n.open.Set(r.ID, r.Txn)
+			sorted.Put(draft, &n.open, r.ID, r.Txn)
 		}
 	}
 	return &n
 }
-
-func values(m *immutable.SortedMap[string, *Txn]) iter.Seq[*Txn] {
-	return func(yield func(*Txn) bool) {
-		for it := m.Iterator(); !it.Done(); {
-			if _, t, ok := it.Next(); !ok || !yield(t) {
-				return
-			}
-		}
-	}
-}
-
-type stringOrder struct{}
-
-func (stringOrder) Compare(a, b string) int { return strings.Compare(a, b) }

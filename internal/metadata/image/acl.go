@@ -21,7 +21,7 @@ func ACLRecord(e acl.Entry) records.Versioned {
 }
 
 func (i *Image) addACL(r *records.AccessControlEntryRecord, v records.Versioned) {
-	i.aclRecords.set(r.ID, v)
+	i.aclRecords = i.aclRecords.Set(r.ID, v)
 	i.acls = i.acls.With(acl.Entry{
 		ID:           r.ID,
 		ResourceType: kmsg.ACLResourceType(r.ResourceType),
@@ -35,6 +35,6 @@ func (i *Image) addACL(r *records.AccessControlEntryRecord, v records.Versioned)
 }
 
 func (i *Image) removeACL(id uuid.UUID) {
-	i.aclRecords.remove(id)
+	i.aclRecords = i.aclRecords.Delete(id)
 	i.acls = i.acls.Without(id)
 }

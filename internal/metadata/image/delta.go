@@ -4,8 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/benbjohnson/immutable"
-
+	"weir/internal/base/sorted"
 	"weir/internal/protocol/uuid"
 )
 
@@ -16,7 +15,7 @@ type Delta struct {
 	changed changes
 	atBegin *changes // what had changed when the open metadata transaction began in this delta
 
-	draft    *draft // nil until a partition changes after freeze
+	draft    *sorted.Draft // nil until a topic changes after freeze
 	snapshot bool
 	shared   map[uint64]*Partition // see share
 }
@@ -108,15 +107,13 @@ func (d *Delta) FinishSnapshot() {
 }
 
 // diff calls changed for each key whose value differs between two maps or is missing in one.
-func diff[K, V any](a, b *immutable.SortedMap[K, V], changed func(K), equal func(V, V) bool) {
-	for it := a.Iterator(); !it.Done(); {
-		k, v, _ := it.Next()
+func diff[K, V any](a, b sorted.Map[K, V], changed func(K), equal func(V, V) bool) {
+	for k, v := range sorted.All(a) {
 		if w, ok := b.Get(k); !ok || !equal(v, w) {
 			changed(k)
 		}
 	}
-	for it := b.Iterator(); !it.Done(); {
-		k, _, _ := it.Next()
+	for k := range sorted.All(b) {
 		if _, ok := a.Get(k); !ok {
 			changed(k)
 		}
@@ -164,7 +161,7 @@ func (d *Delta) RemovedTopics() []*Topic { return d.changed.removed }
 
 // ChangedConfigs returns the resources of which a value was set or removed, ordered by type and name.
 func (d *Delta) ChangedConfigs() []Resource {
-	return slices.SortedFunc(maps.Keys(d.changed.configs), resourceOrder{}.Compare)
+	return slices.SortedFunc(maps.Keys(d.changed.configs), compareResources)
 }
 
 // ChangedBrokers returns the ids of brokers that were registered, changed or unregistered, ascending.

@@ -3,6 +3,8 @@ package image
 import (
 	"maps"
 	"slices"
+
+	"weir/internal/base/sorted"
 )
 
 // Equal reports whether two partitions are in the same state.
@@ -41,7 +43,7 @@ func (f Features) Equal(g Features) bool {
 func (i *Image) Equal(j *Image) bool {
 	same := i.features.Equal(j.features) && i.nextProducerID == j.nextProducerID && i.partitions == j.partitions &&
 		i.brokers.Len() == j.brokers.Len() && i.controllers.Len() == j.controllers.Len() && i.topics.Len() == j.topics.Len() &&
-		i.topicNames.Len() == j.topicNames.Len() && i.configs.Len() == j.configs.Len() && i.placed.Len() == j.placed.Len()
+		i.topicsByID.Len() == j.topicsByID.Len() && i.configs.Len() == j.configs.Len() && i.placed.Len() == j.placed.Len()
 	if !same {
 		return false
 	}
@@ -59,13 +61,12 @@ func (i *Image) Equal(j *Image) bool {
 		})
 		return ok
 	})
-	return same && i.equalIndex(j) && i.quotas.equal(&j.quotas) && i.aclRecords.equal(&j.aclRecords) &&
-		i.scram.equal(&j.scram) && i.tokens.equal(&j.tokens) && i.unknown.equal(&j.unknown)
+	return same && i.equalIndex(j) && equalStored(i.quotas, j.quotas) && equalStored(i.aclRecords, j.aclRecords) &&
+		equalStored(i.scram, j.scram) && equalStored(i.tokens, j.tokens) && equalStored(i.unknown, j.unknown)
 }
 
 func (i *Image) equalIndex(j *Image) bool {
-	for it := i.placed.Iterator(); !it.Done(); {
-		set, s, _ := it.Next()
+	for set, s := range sorted.All(i.placed) {
 		t, ok := j.placed.Get(set)
 		if !ok || s.size != t.size {
 			return false

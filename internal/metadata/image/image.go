@@ -7,8 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/benbjohnson/immutable"
-
+	"weir/internal/base/sorted"
 	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
@@ -33,6 +32,10 @@ type Resource struct {
 	Name string
 }
 
+func compareResources(a, b Resource) int {
+	return cmp.Or(cmp.Compare(a.Type, b.Type), strings.Compare(a.Name, b.Name))
+}
+
 // Provenance says up to where in the metadata log an image reaches.
 type Provenance struct {
 	Offset      int64 // of the last record contained; -1 when nothing is
@@ -46,19 +49,19 @@ type Image struct {
 	Provenance
 
 	features    Features
-	brokers     *immutable.SortedMap[int32, *Broker]
-	controllers *immutable.SortedMap[int32, *Controller]
-	topics      *immutable.SortedMap[string, *Topic]
-	topicNames  *immutable.Map[uuid.UUID, string]
-	configs     *immutable.SortedMap[Resource, map[string]string]
-	placed      *immutable.Map[int32, partitionSet] // the partitions of each broker, and the sets of index.go
+	brokers     sorted.Map[int32, *Broker]
+	controllers sorted.Map[int32, *Controller]
+	topics      sorted.Map[string, *Topic]
+	topicsByID  sorted.Map[sorted.ID, *Topic]
+	configs     sorted.Map[Resource, map[string]string]
+	placed      sorted.Map[int32, partitionSet] // the partitions of each broker, and the sets of index.go
 	partitions  int
 	mirrors     mirror.Set
 
 	nextProducerID int64 // -1 until a block has been handed out
 
 	quotas     stored[quotaKey]
-	aclRecords stored[uuid.UUID]
+	aclRecords stored[sorted.ID]
 	acls       acl.Set // indexes aclRecords
 	scram      stored[scramKey]
 	tokens     stored[string]
@@ -68,23 +71,20 @@ type Image struct {
 	beforeTxn *Image // non-nil while a metadata transaction is open: the state that readers still see
 }
 
+var (
+	noConfigs     = sorted.New[Resource, map[string]string](compareResources)
+	noQuotas      = sorted.New[quotaKey, records.Versioned](compareQuotaKeys)
+	noCredentials = sorted.New[scramKey, records.Versioned](compareScramKeys)
+)
+
 // New returns the image of an empty log: offset -1, no features.
 func New() *Image {
 	return &Image{
 		Provenance:     Provenance{Offset: -1, Epoch: -1, TimestampMs: -1},
-		brokers:        immutable.NewSortedMap[int32, *Broker](int32Order{}),
-		controllers:    immutable.NewSortedMap[int32, *Controller](int32Order{}),
-		topics:         immutable.NewSortedMap[string, *Topic](stringOrder{}),
-		topicNames:     immutable.NewMap[uuid.UUID, string](uuidHash{}),
-		configs:        immutable.NewSortedMap[Resource, map[string]string](resourceOrder{}),
-		placed:         immutable.NewMap[int32, partitionSet](int32Hash{}),
+		configs:        noConfigs,
 		nextProducerID: -1,
-		quotas:         newStored(compareQuotaKeys),
-		aclRecords:     newStored(uuid.UUID.Compare),
-		scram:          newStored(compareScramKeys),
-		tokens:         newStored(strings.Compare),
-		tokenUse:       tokenUse{byRequester: immutable.NewSortedMap[string, int64](stringOrder{})},
-		unknown:        newStored(cmp.Compare[int]),
+		quotas:         noQuotas,
+		scram:          noCredentials,
 	}
 }
 
@@ -117,39 +117,32 @@ func (i *Image) Broker(id int32) (*Broker, bool) { return i.brokers.Get(id) }
 func (i *Image) NumBrokers() int { return i.brokers.Len() }
 
 // Brokers yields the registered brokers by ascending id.
-func (i *Image) Brokers() iter.Seq[*Broker] { return values(i.brokers) }
+func (i *Image) Brokers() iter.Seq[*Broker] { return sorted.Values(i.brokers) }
 
 // Controller returns a registered controller.
 func (i *Image) Controller(id int32) (*Controller, bool) { return i.controllers.Get(id) }
 
 // Controllers yields the registered controllers by ascending id.
-func (i *Image) Controllers() iter.Seq[*Controller] { return values(i.controllers) }
+func (i *Image) Controllers() iter.Seq[*Controller] { return sorted.Values(i.controllers) }
 
 // Topic returns a topic by name.
 func (i *Image) Topic(name string) (*Topic, bool) { return i.topics.Get(name) }
 
 // TopicByID returns a topic by id.
-func (i *Image) TopicByID(id uuid.UUID) (*Topic, bool) {
-	name, ok := i.topicNames.Get(id)
-	if !ok {
-		return nil, false
-	}
-	return i.topics.Get(name)
-}
+func (i *Image) TopicByID(id uuid.UUID) (*Topic, bool) { return i.topicsByID.Get(id) }
 
 // NumTopics and NumPartitions count what exists.
 func (i *Image) NumTopics() int     { return i.topics.Len() }
 func (i *Image) NumPartitions() int { return i.partitions }
 
 // Topics yields the topics in name order.
-func (i *Image) Topics() iter.Seq[*Topic] { return values(i.topics) }
+func (i *Image) Topics() iter.Seq[*Topic] { return sorted.Values(i.topics) }
 
 // TopicsFrom yields the topics whose name is at least start, in name order.
 func (i *Image) TopicsFrom(start string) iter.Seq[*Topic] {
 	return func(yield func(*Topic) bool) {
-		it := i.topics.Iterator()
-		for it.Seek(start); !it.Done(); {
-			if _, t, ok := it.Next(); !ok || !yield(t) {
+		for _, t := range sorted.From(i.topics, start) {
+			if !yield(t) {
 				return
 			}
 		}
@@ -174,14 +167,7 @@ func (i *Image) Configs(resType int8, name string) map[string]string {
 
 // ConfigResources yields each resource that has values, ordered by type and name.
 func (i *Image) ConfigResources() iter.Seq2[Resource, map[string]string] {
-	return func(yield func(Resource, map[string]string) bool) {
-		for it := i.configs.Iterator(); !it.Done(); {
-			r, m, ok := it.Next()
-			if !ok || !yield(r, m) {
-				return
-			}
-		}
-	}
+	return sorted.All(i.configs)
 }
 
 // NextProducerID is the first producer id of the next block; 0 when none has been handed out yet.
@@ -214,17 +200,6 @@ func (i *Image) partitionsOf(set int32) iter.Seq2[PartitionID, *Partition] {
 		s, _ := i.placed.Get(set)
 		for id := range s.all {
 			if p := i.Partition(id); p != nil && !yield(id, p) {
-				return
-			}
-		}
-	}
-}
-
-// values iterates the values of a sorted map in key order.
-func values[K, V any](m *immutable.SortedMap[K, V]) iter.Seq[V] {
-	return func(yield func(V) bool) {
-		for it := m.Iterator(); !it.Done(); {
-			if _, v, ok := it.Next(); !ok || !yield(v) {
 				return
 			}
 		}

@@ -1,11 +1,9 @@
 package image
 
 import (
-	"cmp"
-	"encoding/binary"
 	"slices"
 
-	"weir/internal/protocol/uuid"
+	"weir/internal/base/sorted"
 )
 
 // Keys of Image.placed that are no broker id.
@@ -63,49 +61,8 @@ func (d *Delta) putInSet(set int32, id PartitionID, in bool) {
 	i := d.next
 	s, _ := i.placed.Get(set)
 	if s = s.with(id, in, d.openDraft()); s.size == 0 {
-		i.placed = i.placed.Delete(set)
+		sorted.Remove(d.draft, &i.placed, set)
 		return
 	}
-	i.placed = i.placed.Set(set, s)
+	sorted.Put(d.draft, &i.placed, set, s)
 }
-
-// Orders and hashes of the persistent maps.
-type (
-	int32Order     struct{}
-	stringOrder    struct{}
-	resourceOrder  struct{}
-	partitionOrder struct{}
-	int32Hash      struct{}
-	uuidHash       struct{}
-)
-
-// Compare orders broker, controller and partition numbers.
-func (int32Order) Compare(a, b int32) int { return cmp.Compare(a, b) }
-
-// Compare orders topic names by their bytes.
-func (stringOrder) Compare(a, b string) int { return cmp.Compare(a, b) }
-
-// Compare orders resources by type, then name.
-func (resourceOrder) Compare(a, b Resource) int {
-	return cmp.Or(cmp.Compare(a.Type, b.Type), cmp.Compare(a.Name, b.Name))
-}
-
-// Compare orders partitions by topic id, then number.
-func (partitionOrder) Compare(a, b PartitionID) int {
-	return cmp.Or(a.Topic.Compare(b.Topic), cmp.Compare(a.Partition, b.Partition))
-}
-
-// Hash spreads small numbers over the trie.
-func (int32Hash) Hash(k int32) uint32 { return uint32(k) * 0x9e3779b1 }
-
-// Equal compares numbers.
-func (int32Hash) Equal(a, b int32) bool { return a == b }
-
-// Hash folds an id; ids are random already, except in tests.
-func (uuidHash) Hash(k uuid.UUID) uint32 {
-	h := binary.BigEndian.Uint64(k[:8])*0x9e3779b97f4a7c15 ^ binary.BigEndian.Uint64(k[8:])*0xc2b2ae3d27d4eb4f
-	return uint32(h>>32) ^ uint32(h)
-}
-
-// Equal compares ids.
-func (uuidHash) Equal(a, b uuid.UUID) bool { return a == b }

@@ -4,20 +4,17 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/benbjohnson/immutable"
+	"weir/internal/base/sorted"
 )
 
 // A failover changes most partitions of most topics in one delta. To spare it a copy for each record, partitions are kept in
 // chunks, and a delta changes in place the topics, chunks and index words that it has copied since it last handed out an image.
 
-// draft marks what one delta may still change in place. It has a size, so that each has its own address.
-type draft struct{ _ byte }
-
 const chunkSize = 64
 
 // chunk holds up to chunkSize partitions with consecutive numbers. Missing ones are nil.
 type chunk struct {
-	draft      *draft
+	draft      *sorted.Draft
 	partitions []*Partition
 }
 
@@ -37,8 +34,7 @@ func (t *Topic) NumPartitions() int { return t.count }
 // Partitions yields the partitions by ascending number.
 func (t *Topic) Partitions() iter.Seq2[int32, *Partition] {
 	return func(yield func(int32, *Partition) bool) {
-		for it := t.chunks.Iterator(); !it.Done(); {
-			n, c, _ := it.Next()
+		for n, c := range sorted.All(t.chunks) {
 			for i, p := range c.partitions {
 				if p != nil && !yield(n*chunkSize+int32(i), p) {
 					return
@@ -48,15 +44,16 @@ func (t *Topic) Partitions() iter.Seq2[int32, *Partition] {
 	}
 }
 
-func newChunks() *immutable.SortedMap[int32, *chunk] {
-	return immutable.NewSortedMap[int32, *chunk](int32Order{})
+func (d *Delta) putTopic(t *Topic) {
+	sorted.Put(d.openDraft(), &d.next.topics, t.Name, t)
+	sorted.Put(d.draft, &d.next.topicsByID, sorted.ID(t.ID), t)
 }
 
 // putPartition stores a partition in t, which is a topic of the working copy, and returns the one that it replaces.
 func (d *Delta) putPartition(t *Topic, i int32, p *Partition) (before *Partition) {
 	if t.draft != d.openDraft() {
 		t = &Topic{Name: t.Name, ID: t.ID, chunks: t.chunks, count: t.count, draft: d.draft}
-		d.next.topics = d.next.topics.Set(t.Name, t)
+		d.putTopic(t)
 	}
 	c, ok := t.chunks.Get(i / chunkSize)
 	if !ok || c.draft != d.draft {
@@ -64,7 +61,8 @@ func (d *Delta) putPartition(t *Topic, i int32, p *Partition) (before *Partition
 		if ok {
 			copied.partitions = slices.Clone(c.partitions)
 		}
-		c, t.chunks = copied, t.chunks.Set(i/chunkSize, copied)
+		c = copied
+		sorted.Put(d.draft, &t.chunks, i/chunkSize, c)
 	}
 	at := int(i % chunkSize)
 	for len(c.partitions) <= at {
@@ -76,9 +74,9 @@ func (d *Delta) putPartition(t *Topic, i int32, p *Partition) (before *Partition
 	return before
 }
 
-func (d *Delta) openDraft() *draft {
+func (d *Delta) openDraft() *sorted.Draft {
 	if d.draft == nil {
-		d.draft = new(draft)
+		d.draft = new(sorted.Draft)
 	}
 	return d.draft
 }

@@ -3,53 +3,52 @@ package image
 import (
 	"math/bits"
 
-	"github.com/benbjohnson/immutable"
+	"weir/internal/base/sorted"
 )
 
 // partitionSet is a persistent set of partitions, a bit for each. The zero value is empty.
 type partitionSet struct {
-	words *immutable.SortedMap[PartitionID, *word] // by the first partition that a word covers; no word is zero
+	words sorted.Map[PartitionID, *word] // by the first partition that a word covers; no word is zero
 	size  int
 }
 
 // word is changed in place by the delta that holds its draft.
 type word struct {
-	draft *draft
+	draft *sorted.Draft
 	bits  uint64
 }
 
 const wordBits = 64
+
+var noWords = sorted.New[PartitionID, *word](PartitionID.Compare)
 
 func locate(id PartitionID) (first PartitionID, bit uint64) {
 	return PartitionID{id.Topic, id.Partition &^ (wordBits - 1)}, 1 << (id.Partition & (wordBits - 1))
 }
 
 func (s partitionSet) has(id PartitionID) bool {
-	if s.size == 0 {
-		return false
-	}
 	first, bit := locate(id)
 	w, ok := s.words.Get(first)
 	return ok && w.bits&bit != 0
 }
 
 // with returns the set with or without id. It invalidates s if that was made with the same draft.
-func (s partitionSet) with(id PartitionID, in bool, d *draft) partitionSet {
+func (s partitionSet) with(id PartitionID, in bool, d *sorted.Draft) partitionSet {
 	if s.size == 0 {
-		s.words = immutable.NewSortedMap[PartitionID, *word](partitionOrder{})
+		s.words = noWords
 	}
 	first, bit := locate(id)
 	switch w, ok := s.words.Get(first); {
 	case in == (ok && w.bits&bit != 0):
 		return s
 	case !ok:
-		s.words = s.words.Set(first, &word{d, bit})
+		sorted.Put(d, &s.words, first, &word{d, bit})
 	case w.bits == bit:
-		s.words = s.words.Delete(first)
+		sorted.Remove(d, &s.words, first)
 	case w.draft == d:
 		w.bits ^= bit
 	default:
-		s.words = s.words.Set(first, &word{d, w.bits ^ bit})
+		sorted.Put(d, &s.words, first, &word{d, w.bits ^ bit})
 	}
 	if in {
 		s.size++
@@ -61,11 +60,7 @@ func (s partitionSet) with(id PartitionID, in bool, d *draft) partitionSet {
 
 // all yields the members by topic id and number.
 func (s partitionSet) all(yield func(PartitionID) bool) {
-	if s.size == 0 {
-		return
-	}
-	for it := s.words.Iterator(); !it.Done(); {
-		first, w, _ := it.Next()
+	for first, w := range sorted.All(s.words) {
 		for rest := w.bits; rest != 0; rest &= rest - 1 {
 			if !yield(PartitionID{first.Topic, first.Partition + int32(bits.TrailingZeros64(rest))}) {
 				return

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"weir/internal/base/sorted"
 	"weir/internal/protocol/uuid"
 )
 
@@ -18,12 +19,12 @@ func TestPartitionSetAgreesWithAMap(t *testing.T) {
 	for range 2000 {
 		before, members := set, slices.Collect(set.all)
 		id, in := PartitionID{uuid.UUID{byte(r.IntN(2))}, numbers[r.IntN(len(numbers))]}, r.IntN(3) == 0
-		if set = set.with(id, in, new(draft)); in {
+		if set = set.with(id, in, new(sorted.Draft)); in {
 			model[id] = true
 		} else {
 			delete(model, id)
 		}
-		want := slices.SortedFunc(maps.Keys(model), partitionOrder{}.Compare)
+		want := slices.SortedFunc(maps.Keys(model), PartitionID.Compare)
 		if got := slices.Collect(set.all); !slices.Equal(got, want) || set.size != len(want) || set.has(id) != in {
 			t.Fatalf("after with(%v, %v): %v of size %d, want %v", id, in, got, set.size, want)
 		}

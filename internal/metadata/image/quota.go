@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"weir/internal/base/sorted"
 	"weir/internal/protocol/records"
 )
 
@@ -135,7 +136,7 @@ func (d *Delta) ClientQuotasChanged() bool { return d.changed.quotas }
 
 // Value returns the limit that is set for exactly this entity. It does not fall back to a default.
 func (q ClientQuotas) Value(entity QuotaEntity, key string) (float64, bool) {
-	v, ok := q.stored.m.Get(quotaKey{entity: entity, key: key})
+	v, ok := q.stored.Get(quotaKey{entity: entity, key: key})
 	if !ok {
 		return 0, false
 	}
@@ -145,7 +146,7 @@ func (q ClientQuotas) Value(entity QuotaEntity, key string) (float64, bool) {
 // All yields every quota, ordered by entity and key. Entities with a part of an unknown type are left out.
 func (q ClientQuotas) All() iter.Seq[ClientQuota] {
 	return func(yield func(ClientQuota) bool) {
-		for k, v := range q.stored.all() {
+		for k, v := range sorted.All(q.stored) {
 			if k.unknownParts == "" && !yield(ClientQuota{k.entity, k.key, v.Record.(*records.ClientQuotaRecord).Value}) {
 				return
 			}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 
+	"weir/internal/base/sorted"
 	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/records"
 )
@@ -154,9 +155,8 @@ func (d *Delta) topic(r *records.TopicRecord) error {
 	if old, ok := d.next.Topic(r.Name); ok {
 		return fmt.Errorf("topic %s exists with id %s, the record says %s", r.Name, old.ID, r.TopicID)
 	}
-	t := &Topic{Name: r.Name, ID: r.TopicID, chunks: newChunks()}
-	d.next.topics = d.next.topics.Set(t.Name, t)
-	d.next.topicNames = d.next.topicNames.Set(t.ID, t.Name)
+	t := &Topic{Name: r.Name, ID: r.TopicID}
+	d.putTopic(t)
 	d.changed.touchTopic(t.ID)
 	return nil
 }
@@ -170,8 +170,8 @@ func (d *Delta) removeTopic(r *records.RemoveTopicRecord) error {
 		d.reindex(PartitionID{t.ID, i}, p, nil)
 	}
 	d.next.partitions -= t.NumPartitions()
-	d.next.topics = d.next.topics.Delete(t.Name)
-	d.next.topicNames = d.next.topicNames.Delete(t.ID)
+	sorted.Remove(d.openDraft(), &d.next.topics, t.Name)
+	sorted.Remove(d.openDraft(), &d.next.topicsByID, sorted.ID(t.ID))
 	delete(d.changed.topics, t.ID)
 	if old, existed := d.base.TopicByID(t.ID); existed {
 		d.changed.deleted[t.ID] = old
@@ -282,23 +282,23 @@ func (d *Delta) store(v records.Versioned) {
 		next.removeACL(r.ID)
 	case *records.ClientQuotaRecord:
 		if r.Remove {
-			next.quotas.remove(quotaKeyOf(r))
+			next.quotas = next.quotas.Delete(quotaKeyOf(r))
 		} else {
-			next.quotas.set(quotaKeyOf(r), v)
+			next.quotas = next.quotas.Set(quotaKeyOf(r), v)
 		}
 		d.changed.quotas = true
 	case *records.UserScramCredentialRecord:
-		next.scram.set(scramKey{r.Mechanism, r.Name}, v)
+		next.scram = next.scram.Set(scramKey{r.Mechanism, r.Name}, v)
 	case *records.RemoveUserScramCredentialRecord:
-		next.scram.remove(scramKey{r.Mechanism, r.Name})
+		next.scram = next.scram.Delete(scramKey{r.Mechanism, r.Name})
 	case *records.DelegationTokenRecord:
 		next.countToken(r.TokenID, -1)
-		next.tokens.set(r.TokenID, v)
+		next.tokens = next.tokens.Set(r.TokenID, v)
 		next.countToken(r.TokenID, +1)
 	case *records.RemoveDelegationTokenRecord:
 		next.countToken(r.TokenID, -1)
-		next.tokens.remove(r.TokenID)
+		next.tokens = next.tokens.Delete(r.TokenID)
 	default:
-		next.unknown.set(next.unknown.m.Len(), v)
+		next.unknown = next.unknown.Set(next.unknown.Len(), v)
 	}
 }

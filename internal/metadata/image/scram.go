@@ -34,7 +34,7 @@ func compareScramKeys(a, b scramKey) int {
 
 // ScramCredential returns a user's credential for ScramSHA256 or ScramSHA512.
 func (i *Image) ScramCredential(user string, mechanism int8) (ScramCredential, bool) {
-	v, ok := i.scram.m.Get(scramKey{mechanism, user})
+	v, ok := i.scram.Get(scramKey{mechanism, user})
 	if !ok {
 		return ScramCredential{}, false
 	}
@@ -44,7 +44,7 @@ func (i *Image) ScramCredential(user string, mechanism int8) (ScramCredential, b
 // ScramCredentials yields all credentials, ordered by mechanism and user.
 func (i *Image) ScramCredentials() iter.Seq[ScramCredential] {
 	return func(yield func(ScramCredential) bool) {
-		i.scram.write(func(v records.Versioned) bool { return yield(scramCredential(v)) })
+		writeStored(i.scram, func(v records.Versioned) bool { return yield(scramCredential(v)) })
 	}
 }
 

@@ -45,7 +45,7 @@ func (t DelegationToken) Record() records.Versioned {
 
 // DelegationToken returns a token by id. An expired token is returned until the controller has removed it.
 func (i *Image) DelegationToken(id string) (DelegationToken, bool) {
-	v, ok := i.tokens.m.Get(id)
+	v, ok := i.tokens.Get(id)
 	if !ok {
 		return DelegationToken{}, false
 	}
@@ -55,7 +55,7 @@ func (i *Image) DelegationToken(id string) (DelegationToken, bool) {
 // DelegationTokens yields all tokens, ordered by id.
 func (i *Image) DelegationTokens() iter.Seq[DelegationToken] {
 	return func(yield func(DelegationToken) bool) {
-		i.tokens.write(func(v records.Versioned) bool { return yield(delegationToken(v)) })
+		writeStored(i.tokens, func(v records.Versioned) bool { return yield(delegationToken(v)) })
 	}
 }
 

@@ -1,8 +1,7 @@
 package image
 
 import (
-	"github.com/benbjohnson/immutable"
-
+	"weir/internal/base/sorted"
 	"weir/internal/protocol/records"
 	"weir/internal/security/principal"
 )
@@ -16,7 +15,7 @@ const (
 // tokenUse is the memory of the delegation tokens, which is derived from them.
 type tokenUse struct {
 	total       int64
-	byRequester *immutable.SortedMap[string, int64]
+	byRequester sorted.Map[string, int64]
 }
 
 func tokenRecordBytes(r *records.DelegationTokenRecord) int64 {
@@ -43,16 +42,12 @@ func (i *Image) DelegationTokenBytesOf(requester principal.Principal) int64 {
 
 // countToken adds the token with an id, if there is one, to the use; with a sign of -1 it takes it out.
 func (i *Image) countToken(id string, sign int64) {
-	v, ok := i.tokens.m.Get(id)
+	v, ok := i.tokens.Get(id)
 	if !ok {
 		return
 	}
 	r, use := v.Record.(*records.DelegationTokenRecord), &i.tokenUse
 	n := sign * tokenRecordBytes(r)
 	use.total += n
-	if held, _ := use.byRequester.Get(r.Requester); held+n == 0 {
-		use.byRequester = use.byRequester.Delete(r.Requester)
-	} else {
-		use.byRequester = use.byRequester.Set(r.Requester, held+n)
-	}
+	use.byRequester = sorted.AddCount(use.byRequester, r.Requester, n)
 }

@@ -1,11 +1,11 @@
 package image
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
-	"github.com/benbjohnson/immutable"
-
+	"weir/internal/base/sorted"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 )
@@ -16,14 +16,19 @@ type PartitionID struct {
 	Partition int32
 }
 
+// Compare orders partitions by topic id, then number.
+func (p PartitionID) Compare(q PartitionID) int {
+	return cmp.Or(p.Topic.Compare(q.Topic), cmp.Compare(p.Partition, q.Partition))
+}
+
 // Topic is one topic. Immutable.
 type Topic struct {
 	Name string
 	ID   uuid.UUID
 
-	chunks *immutable.SortedMap[int32, *chunk] // by partition number divided by chunkSize
+	chunks sorted.Map[int32, *chunk] // by partition number divided by chunkSize
 	count  int
-	draft  *draft
+	draft  *sorted.Draft
 }
 
 // Partition is the state of one partition (Kafka's PartitionRegistration). Immutable once in an image: neither the struct nor its slices are written to.

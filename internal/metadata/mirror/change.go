@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"weir/internal/base/sorted"
 	"weir/internal/protocol/uuid"
 )
 
@@ -155,7 +156,7 @@ func Retire(below int64) Edit { return set(RetiredKey, strconv.FormatInt(below, 
 func (s Set) Effective(edits []Edit) ([]Edit, error) {
 	var out []Edit
 	for _, e := range edits {
-		switch old, stored := s.values.get(e.Key); {
+		switch old, stored := s.values.Get(e.Key); {
 		case e.Value == nil && !stored, e.Value != nil && stored && old == *e.Value:
 		case e.Value != nil && len(*e.Value) > MaxValueBytes:
 			return nil, fmt.Errorf("%s would have %d bytes, and the limit is %d", e.Key, len(*e.Value), MaxValueBytes)
@@ -184,9 +185,7 @@ func (s Set) DeleteTopic(id uuid.UUID) []Edit {
 	edits := []Edit{{Key: topicPrefix + id.String()}}
 	for _, kind := range []string{startsPrefix, cutsPrefix} {
 		prefix := kind + id.String() + "."
-		it := s.values.m.Iterator()
-		for it.Seek(prefix); !it.Done(); {
-			key, _, _ := it.Next()
+		for key := range sorted.From(s.values, prefix) {
 			if !strings.HasPrefix(key, prefix) {
 				break
 			}

@@ -7,17 +7,16 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/benbjohnson/immutable"
-
+	"weir/internal/base/sorted"
 	"weir/internal/protocol/uuid"
 )
 
 // Set is all links and mirror topics of a cluster. It never changes, and the zero value is empty. Sets that compare equal with ==
 // have the same contents, and a link or topic keeps its pointer until it changes or a snapshot is loaded.
 type Set struct {
-	values       sorted[string, string]
-	links        sorted[string, *Link]
-	topics       sorted[uuid.UUID, *Topic]
+	values       sorted.Map[string, string]
+	links        sorted.Map[string, *Link]
+	topics       sorted.Map[sorted.ID, *Topic]
 	active       int
 	retiredBelow int64
 }
@@ -38,9 +37,9 @@ func Parse(configs map[string]string) Set {
 func (s Set) With(edits ...Edit) Set {
 	for _, e := range edits {
 		if e.Value == nil {
-			s.values.delete(e.Key)
+			s.values = s.values.Delete(e.Key)
 		} else {
-			s.values.set(e.Key, *e.Value, strings.Compare)
+			s.values = s.values.Set(e.Key, *e.Value)
 		}
 	}
 	var lastID uuid.UUID
@@ -51,7 +50,7 @@ func (s Set) With(edits ...Edit) Set {
 			s.readTopic(id)
 			lastID = id
 		} else if e.Key == RetiredKey {
-			value, _ := s.values.get(RetiredKey)
+			value, _ := s.values.Get(RetiredKey)
 			n, err := strconv.ParseUint(value, 10, 63)
 			if s.retiredBelow = int64(n); err != nil {
 				s.retiredBelow = 0
@@ -83,57 +82,57 @@ func TopicOf(key string) (uuid.UUID, bool) {
 }
 
 func (s *Set) readLink(name string) {
-	value, ok := s.values.get(linkPrefix + name)
+	value, ok := s.values.Get(linkPrefix + name)
 	if !ok {
-		s.links.delete(name)
+		s.links = s.links.Delete(name)
 		return
 	}
 	var source *string
-	if text, ok := s.values.get(sourcePrefix + name); ok {
+	if text, ok := s.values.Get(sourcePrefix + name); ok {
 		source = &text
 	}
-	s.links.set(name, parseLink(name, value, source), strings.Compare)
+	s.links = s.links.Set(name, parseLink(name, value, source))
 }
 
 func (s *Set) readTopic(id uuid.UUID) {
 	if !s.Topic(id).Writable() {
 		s.active--
 	}
-	value, ok := s.values.get(topicPrefix + id.String())
+	value, ok := s.values.Get(topicPrefix + id.String())
 	if !ok {
-		s.topics.delete(id)
+		s.topics = s.topics.Delete(id)
 		return
 	}
-	t := parseTopic(id, value, s.values.get)
-	s.topics.set(id, t, uuid.UUID.Compare)
+	t := parseTopic(id, value, s.values.Get)
+	s.topics = s.topics.Set(id, t)
 	if !t.Writable() {
 		s.active++
 	}
 }
 
 // IsEmpty reports whether no key is stored.
-func (s Set) IsEmpty() bool { return s.values.len() == 0 }
+func (s Set) IsEmpty() bool { return s.values.Len() == 0 }
 
 // Link returns a link, or nil.
 func (s Set) Link(name string) *Link {
-	l, _ := s.links.get(name)
+	l, _ := s.links.Get(name)
 	return l
 }
 
 // NumLinks counts the links.
-func (s Set) NumLinks() int { return s.links.len() }
+func (s Set) NumLinks() int { return s.links.Len() }
 
 // Links yields the links by name.
-func (s Set) Links() iter.Seq[*Link] { return s.links.values }
+func (s Set) Links() iter.Seq[*Link] { return sorted.Values(s.links) }
 
 // Topic returns a topic's state, or nil if it never was a mirror.
 func (s Set) Topic(id uuid.UUID) *Topic {
-	t, _ := s.topics.get(id)
+	t, _ := s.topics.Get(id)
 	return t
 }
 
 // Topics yields the topics by id, including those that have ended.
-func (s Set) Topics() iter.Seq[*Topic] { return s.topics.values }
+func (s Set) Topics() iter.Seq[*Topic] { return sorted.Values(s.topics) }
 
 // NumActive counts the topics that have not ended.
 func (s Set) NumActive() int { return s.active }
@@ -194,12 +193,12 @@ func (s Set) Summarize(t *Topic) Summary {
 func (s Set) RetiredBelow() int64 { return s.retiredBelow }
 
 // Stored yields all keys in order, with their values. These include credentials.
-func (s Set) Stored() iter.Seq2[string, string] { return s.values.all }
+func (s Set) Stored() iter.Seq2[string, string] { return sorted.All(s.values) }
 
 // Public yields the keys and values that may be shown.
 func (s Set) Public() iter.Seq2[string, string] {
 	return func(yield func(key, value string) bool) {
-		for key, value := range s.values.all {
+		for key, value := range sorted.All(s.values) {
 			_, ofTopic := TopicOf(key)
 			if (ofTopic || strings.HasPrefix(key, linkPrefix) || key == RetiredKey) && !yield(key, value) {
 				return
@@ -214,67 +213,15 @@ func (s Set) Diff(other Set) iter.Seq[string] {
 		if s == other {
 			return
 		}
-		for key, value := range s.values.all {
-			if v, ok := other.values.get(key); (!ok || v != value) && !yield(key) {
+		for key, value := range sorted.All(s.values) {
+			if v, ok := other.values.Get(key); (!ok || v != value) && !yield(key) {
 				return
 			}
 		}
-		for key := range other.values.all {
-			if _, ok := s.values.get(key); !ok && !yield(key) {
+		for key := range sorted.All(other.values) {
+			if _, ok := s.values.Get(key); !ok && !yield(key) {
 				return
 			}
 		}
 	}
-}
-
-// sorted is a persistent map whose zero value is empty.
-type sorted[K, V any] struct{ m *immutable.SortedMap[K, V] }
-
-type order[K any] func(a, b K) int
-
-func (o order[K]) Compare(a, b K) int { return o(a, b) }
-
-func (s sorted[K, V]) len() int {
-	if s.m == nil {
-		return 0
-	}
-	return s.m.Len()
-}
-
-func (s sorted[K, V]) get(key K) (value V, ok bool) {
-	if s.m == nil {
-		return value, false
-	}
-	return s.m.Get(key)
-}
-
-func (s *sorted[K, V]) set(key K, value V, compare order[K]) {
-	if s.m == nil {
-		s.m = immutable.NewSortedMap[K, V](compare)
-	}
-	s.m = s.m.Set(key, value)
-}
-
-func (s *sorted[K, V]) delete(key K) {
-	if s.m != nil {
-		s.m = s.m.Delete(key)
-	}
-	if s.len() == 0 {
-		s.m = nil
-	}
-}
-
-func (s sorted[K, V]) all(yield func(K, V) bool) {
-	if s.m == nil {
-		return
-	}
-	for it := s.m.Iterator(); !it.Done(); {
-		if key, value, ok := it.Next(); !ok || !yield(key, value) {
-			return
-		}
-	}
-}
-
-func (s sorted[K, V]) values(yield func(V) bool) {
-	s.all(func(_ K, value V) bool { return yield(value) })
 }

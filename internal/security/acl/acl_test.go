@@ -270,3 +270,17 @@ func BenchmarkDecide(b *testing.B) {
 		})
 	}
 }
+
+func TestGranteesWithOneHashStayApart(t *testing.T) {
+	a, b := grantee{hash: 1, unusable: "a"}, grantee{hash: 1, unusable: "b"}
+	var both grants
+	both = both.with(a, make([]rule, 1))
+	both = both.with(b, make([]rule, 2))
+	onlyB := both.with(a, nil)
+	if len(both.get(a)) != 1 || len(both.get(b)) != 2 || len(onlyB.get(a)) != 0 || len(onlyB.get(b)) != 2 {
+		t.Errorf("rules %v and %v; without the first %v and %v", both.get(a), both.get(b), onlyB.get(a), onlyB.get(b))
+	}
+	if none := onlyB.with(b, nil); !none.empty() {
+		t.Error("rules are left")
+	}
+}

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/benbjohnson/immutable"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/zeebo/xxh3"
 
+	"weir/internal/base/sorted"
 	"weir/internal/protocol/uuid"
 	"weir/internal/security/principal"
 )
@@ -104,7 +104,7 @@ type rule struct {
 
 // grantee is the principal and host of an ACL.
 type grantee struct {
-	hash      uint32
+	hash      int32
 	principal principal.Principal
 	host      netip.Addr // zero for every host
 	isRange   bool       // host is the first address of a network
@@ -116,7 +116,7 @@ type grantee struct {
 func newGrantee(p principal.Principal, host netip.Addr) grantee {
 	address := host.As16()
 	return grantee{
-		hash:      uint32(xxh3.HashString(p.Name) ^ xxh3.Hash(address[:])),
+		hash:      int32(xxh3.HashString(p.Name) ^ xxh3.Hash(address[:])),
 		principal: principal.Principal{Type: p.Type, Name: p.Name},
 		host:      host,
 	}
@@ -132,19 +132,20 @@ func granteeOf(e Entry) grantee {
 	host, validHost := parseHost(e.Host)
 	if !validPrincipal || !validHost && e.Host != Wildcard {
 		text := e.Principal + "\x00" + e.Host
-		return grantee{hash: uint32(xxh3.HashString(text)), unusable: text}
+		return grantee{hash: int32(xxh3.HashString(text)), unusable: text}
 	}
 	return newGrantee(p, host)
 }
 
-type granteeHasher struct{}
-
-func (granteeHasher) Hash(g grantee) uint32   { return g.hash }
-func (granteeHasher) Equal(a, b grantee) bool { return a.hash == b.hash && a == b }
+// grant is the rules of one grantee.
+type grant struct {
+	who   grantee
+	rules []rule
+}
 
 // grants are the ACLs of one resource pattern.
 type grants struct {
-	rules *immutable.Map[grantee, []rule]
+	byHash sorted.Map[int32, []grant] // hashes are much cheaper to compare than grantees
 	// shapes has the bit of each shape of grantee that was ever added, so that a decision skips lookups that cannot succeed.
 	shapes uint8
 	// lengths has the prefix length of each range that was ever added.
@@ -169,23 +170,23 @@ func (g grantee) shape() int {
 	return shape
 }
 
-func (g *grants) empty() bool { return g.rules == nil }
+func (g *grants) empty() bool { return g.byHash.Len() == 0 }
 
 func (g *grants) get(who grantee) []rule {
-	if g.empty() {
-		return nil
+	bucket, _ := g.byHash.Get(who.hash)
+	for i := range bucket {
+		if bucket[i].who == who {
+			return bucket[i].rules
+		}
 	}
-	rules, _ := g.rules.Get(who)
-	return rules
+	return nil
 }
 
 func (g *grants) with(who grantee, rules []rule) grants {
-	m := g.rules
-	if m == nil {
-		m = immutable.NewMap[grantee, []rule](granteeHasher{})
-	}
+	bucket, _ := g.byHash.Get(who.hash)
+	others := slices.DeleteFunc(slices.Clone(bucket), func(old grant) bool { return old.who == who })
 	if len(rules) > 0 {
-		next := grants{m.Set(who, rules), g.shapes, g.lengths}
+		next := grants{g.byHash.Set(who.hash, append(others, grant{who, rules})), g.shapes, g.lengths}
 		if !who.isRange {
 			next.shapes |= 1 << who.shape()
 		} else if !slices.Contains(g.lengths, who.bits) {
@@ -193,7 +194,11 @@ func (g *grants) with(who grantee, rules []rule) grants {
 		}
 		return next
 	}
-	if m = m.Delete(who); m.Len() == 0 {
+	if len(others) > 0 {
+		return grants{g.byHash.Set(who.hash, others), g.shapes, g.lengths}
+	}
+	m := g.byHash.Delete(who.hash)
+	if m.Len() == 0 {
 		return grants{}
 	}
 	return grants{m, g.shapes, g.lengths}

@@ -1,57 +1,36 @@
 package acl
 
 import (
-	"bytes"
 	"iter"
 	"maps"
 	"slices"
 
-	"github.com/benbjohnson/immutable"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/sorted"
 	"weir/internal/protocol/uuid"
 )
 
 // Set is an immutable set of ACLs. The zero value is empty. A change copies only one path of the index.
 type Set struct {
-	byID  *immutable.SortedMap[uuid.UUID, Entry]
+	byID  sorted.Map[sorted.ID, Entry]
 	roots map[kmsg.ACLResourceType]*node
 
 	ranges bool // see WithRanges
 }
 
-type idOrder struct{}
-
-func (idOrder) Compare(a, b uuid.UUID) int { return bytes.Compare(a[:], b[:]) }
-
 // Len returns the number of ACLs.
-func (s Set) Len() int {
-	if s.byID == nil {
-		return 0
-	}
-	return s.byID.Len()
-}
+func (s Set) Len() int { return s.byID.Len() }
 
 // Get returns the ACL with an id.
-func (s Set) Get(id uuid.UUID) (Entry, bool) {
-	if s.byID == nil {
-		return Entry{}, false
-	}
-	return s.byID.Get(id)
-}
+func (s Set) Get(id uuid.UUID) (Entry, bool) { return s.byID.Get(id) }
 
 // All yields the ACLs in the order of their ids.
-func (s Set) All() iter.Seq[Entry] {
-	return func(yield func(Entry) bool) {
-		if s.byID == nil {
-			return
-		}
-		for it := s.byID.Iterator(); !it.Done(); {
-			if _, e, _ := it.Next(); !yield(e) {
-				return
-			}
-		}
-	}
+func (s Set) All() iter.Seq[Entry] { return sorted.Values(s.byID) }
+
+// Equal compares two sets. It takes constant time if one is an unchanged copy of the other.
+func (s Set) Equal(other Set) bool {
+	return s.ranges == other.ranges && sorted.Equal(s.byID, other.byID)
 }
 
 // Contains reports whether the set has an ACL that equals e in everything but the id.
@@ -68,9 +47,6 @@ func (s Set) Contains(e Entry) bool {
 // With returns the set with e, which replaces an ACL of the same id.
 func (s Set) With(e Entry) Set {
 	s = s.Without(e.ID)
-	if s.byID == nil {
-		s.byID = immutable.NewSortedMap[uuid.UUID, Entry](idOrder{})
-	}
 	s.byID = s.byID.Set(e.ID, e)
 	return s.changeRules(e, func(rules []rule) []rule { return append(rules, rule{e.ID, e.Host, e.Operation, e.Permission}) })
 }

@@ -1,12 +1,10 @@
 package znodes
 
 import (
-	"reflect"
 	"slices"
 	"strings"
 
-	"github.com/benbjohnson/immutable"
-
+	"weir/internal/base/sorted"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 )
@@ -50,16 +48,14 @@ type stamp struct {
 	created  mark
 	modified mark
 	listed   int64
-	children *immutable.Map[string, *stamp]
+	children sorted.Map[string, *stamp]
 }
 
 func newStamp(at mark) *stamp { return &stamp{created: at, modified: at, listed: at.zxid} }
 
 func (s *stamp) child(name string) *stamp {
-	if s.children != nil {
-		if c, ok := s.children.Get(name); ok {
-			return c
-		}
+	if c, ok := s.children.Get(name); ok {
+		return c
 	}
 	return newStamp(s.created)
 }
@@ -77,9 +73,6 @@ func (s *stamp) record(names []string, change changeType, at mark) *stamp {
 	if len(names) == 0 {
 		next.modified = at
 		return &next
-	}
-	if next.children == nil {
-		next.children = immutable.NewMap[string, *stamp](nil)
 	}
 	switch name := strings.Clone(names[0]); {
 	case len(names) > 1 || change == modified:
@@ -122,7 +115,7 @@ func (t *Tree) Next(img *image.Image, delta *image.Delta, voters []Voter, catchi
 	if catchingUp || delta.IsSnapshot() {
 		next.floor = at
 	}
-	if !reflect.DeepEqual(t.img.ACLs(), img.ACLs()) { // constant time while both share their structure
+	if !t.img.ACLs().Equal(img.ACLs()) {
 		next.aclZxid = at.zxid
 	}
 	if next.chroot != t.chroot {

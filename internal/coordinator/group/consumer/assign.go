@@ -3,6 +3,7 @@ package consumer
 import (
 	"slices"
 
+	"weir/internal/base/sorted"
 	"weir/internal/coordinator/group/assignor"
 	"weir/internal/coordinator/group/subscription"
 	"weir/internal/metadata/image"
@@ -23,7 +24,7 @@ func (u *update) computeTargets() error {
 		return err
 	}
 	for _, m := range in.Members {
-		if had, stored := get(u.targets, m.ID); stored && had.Equal(targets[m.ID]) {
+		if had, stored := u.targets.Get(m.ID); stored && had.Equal(targets[m.ID]) {
 			continue
 		}
 		if r := targetRecord(u.ID, m.ID, targets[m.ID]); m.ID == u.next.ID {
@@ -39,7 +40,7 @@ func (u *update) computeTargets() error {
 func (u *update) assignorMembers() []assignor.Member {
 	members := make([]assignor.Member, 0, u.Size()+1)
 	lists := map[[2]*string][]uuid.UUID{}
-	for id, m := range all(u.members) {
+	for id, m := range sorted.All(u.members) {
 		named, matched := u.topicsOf(m)
 		key := [2]*string{subscription.Identity(named), subscription.Identity(matched)}
 		if lists[key] == nil {
@@ -78,7 +79,7 @@ func (u *update) assignorChanged() bool {
 // electAssignor returns the assignor that most members prefer. The last name wins a tie: uniform, which moves least.
 func (g *Group) electAssignor(fallback string) string {
 	winner, most := fallback, 0
-	for name, votes := range all(g.assignors) {
+	for name, votes := range sorted.All(g.assignors) {
 		if votes >= most {
 			winner, most = name, votes
 		}

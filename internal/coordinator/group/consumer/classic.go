@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/sorted"
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/group/subscription"
 	"weir/internal/protocol/records"
@@ -69,7 +70,7 @@ func (g *Group) checkJoin(s *Step, q *kmsg.JoinGroupRequest) *Error {
 		return err
 	}
 	common := func(p kmsg.JoinGroupRequestProtocol) bool {
-		supporters, _ := get(g.protocols, p.Name)
+		supporters, _ := g.protocols.Get(p.Name)
 		return supporters == g.classic
 	}
 	if q.ProtocolType != classic.Consumer || !slices.ContainsFunc(q.Protocols, common) {
@@ -101,7 +102,7 @@ func (u *update) unfinished() string {
 	if u.AssignmentEpoch < u.Epoch {
 		return "the consumer group's targets were out of date"
 	}
-	for id, m := range all(u.members) {
+	for id, m := range sorted.All(u.members) {
 		if id != u.next.ID && m.State == Unreleased {
 			return "member " + id + " was waiting for partitions"
 		}

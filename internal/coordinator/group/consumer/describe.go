@@ -3,6 +3,7 @@ package consumer
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/sorted"
 	"weir/internal/coordinator/group/assignor"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
@@ -14,7 +15,7 @@ func (g *Group) Describe(img *image.Image, defaultAssignor string) kmsg.Consumer
 	d.Group, d.State, d.Epoch, d.AssignmentEpoch = g.ID, g.State().String(), g.Epoch, g.AssignmentEpoch
 	d.AssignorName = g.electAssignor(defaultAssignor)
 	d.Members = []kmsg.ConsumerGroupDescribeResponseGroupMember{}
-	for id, m := range all(g.members) {
+	for id, m := range sorted.All(g.members) {
 		d.Members = append(d.Members, m.describe(img, g.Target(id)))
 	}
 	return d

@@ -3,6 +3,7 @@ package consumer
 import (
 	"slices"
 
+	"weir/internal/base/sorted"
 	"weir/internal/coordinator/group/classic"
 )
 
@@ -24,7 +25,7 @@ func (g *Group) Classic(s *Step, out []*Member, d *Downgrade) *classic.Group {
 	for _, m := range out {
 		leaving[m] = true
 	}
-	ids := keys(g.members)
+	ids := sorted.Keys(g.members)
 	var members []*classic.Member
 	for _, id := range ids {
 		s.cancelTimers(g, id)

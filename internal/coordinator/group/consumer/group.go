@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"weir/internal/base/sorted"
 	"weir/internal/coordinator/group/assignor"
 	"weir/internal/coordinator/group/subscription"
 	"weir/internal/metadata/image"
@@ -23,17 +24,18 @@ type Group struct {
 	// oldMetadata: there is a record of kind KindPartitionMetadata, to be removed.
 	oldMetadata bool
 
-	members *table[*Member]
-	targets *table[assignor.Assignment]
-	static  *table[string] // instance id → member id
-	regexes *table[*Resolved]
-	owned   *owners
+	members sorted.Map[string, *Member]
+	targets sorted.Map[string, assignor.Assignment]
+	static  sorted.Map[string, string] // instance id → member id
+	regexes sorted.Map[string, *Resolved]
+	// owned counts the holders of each partition. Only a compacted log can make them more than one.
+	owned sorted.Map[image.PartitionID, int]
 
-	names     subscription.Index // the members' names and the patterns' results
-	patterns  *table[int]        // members with each regular expression
-	assignors *table[int]        // members that prefer each assignor
-	classic   int                // members of the classic protocol
-	protocols *table[int]        // classic members that support each protocol
+	names     subscription.Index      // the members' names and the patterns' results
+	patterns  sorted.Map[string, int] // members with each regular expression
+	assignors sorted.Map[string, int] // members that prefer each assignor
+	classic   int                     // members of the classic protocol
+	protocols sorted.Map[string, int] // classic members that support each protocol
 }
 
 // Resolved is the topics that a regular expression matched.
@@ -59,8 +61,10 @@ var stateNames = [...]string{"Empty", "Assigning", "Reconciling", "Stable"}
 // String is Kafka's name of the state.
 func (s State) String() string { return stateNames[s] }
 
+var noOwners = sorted.New[image.PartitionID, int](image.PartitionID.Compare)
+
 // New is a group without members, of which there is no record.
-func New(id string) *Group { return &Group{ID: id, Epoch: 1, AssignmentEpoch: 1} }
+func New(id string) *Group { return &Group{ID: id, Epoch: 1, AssignmentEpoch: 1, owned: noOwners} }
 
 // State is where the group stands. It looks at all members.
 func (g *Group) State() State {
@@ -70,7 +74,7 @@ func (g *Group) State() State {
 	case g.Epoch > g.AssignmentEpoch:
 		return Assigning
 	}
-	for _, m := range all(g.members) {
+	for _, m := range sorted.All(g.members) {
 		if !m.reconciled(g.AssignmentEpoch) {
 			return Reconciling
 		}
@@ -79,11 +83,11 @@ func (g *Group) State() State {
 }
 
 // Size is the number of members.
-func (g *Group) Size() int { return size(g.members) }
+func (g *Group) Size() int { return g.members.Len() }
 
 // Member returns a member, nil when there is none of that id.
 func (g *Group) Member(id string) *Member {
-	m, _ := get(g.members, id)
+	m, _ := g.members.Get(id)
 	return m
 }
 
@@ -92,7 +96,7 @@ func (g *Group) Subscribed(topic string) bool { return g.names.Has(topic) }
 
 // Target is what a member shall have.
 func (g *Group) Target(id string) assignor.Assignment {
-	a, _ := get(g.targets, id)
+	a, _ := g.targets.Get(id)
 	return a
 }
 
@@ -101,7 +105,7 @@ func (g *Group) staticMember(instance *string) *Member {
 	if instance == nil {
 		return nil
 	}
-	id, ok := get(g.static, *instance)
+	id, ok := g.static.Get(*instance)
 	if !ok {
 		return nil
 	}
@@ -109,7 +113,7 @@ func (g *Group) staticMember(instance *string) *Member {
 }
 
 func (g *Group) resolved(regex string) *Resolved {
-	r, _ := get(g.regexes, regex)
+	r, _ := g.regexes.Get(regex)
 	return r
 }
 
@@ -141,7 +145,7 @@ func Apply(g *Group, r *Record) *Group {
 	case *records.ConsumerGroupTargetAssignmentMetadataValue:
 		n.AssignmentEpoch, n.AssignmentMs = v.AssignmentEpoch, v.AssignmentTimestamp
 	case *records.ConsumerGroupTargetAssignmentMemberValue:
-		n.targets = set(n.targets, r.Of, targetFrom(v))
+		n.targets = n.targets.Set(r.Of, targetFrom(v))
 	case *records.ConsumerGroupCurrentMemberAssignmentValue:
 		n.putCurrent(n.orNew(r.Of).withCurrent(v))
 	case *records.ConsumerGroupRegularExpressionValue:
@@ -169,7 +173,7 @@ func (g *Group) bury(r *Record) {
 	case KindTarget:
 		g.AssignmentEpoch, g.AssignmentMs = -1, 0
 	case KindTargetMember:
-		g.targets = remove(g.targets, r.Of)
+		g.targets = g.targets.Delete(r.Of)
 	case KindCurrent:
 		if m := g.Member(r.Of); m != nil {
 			left := *m
@@ -225,9 +229,9 @@ func (g *Group) putCurrent(m *Member) {
 }
 
 func (g *Group) put(m *Member) {
-	g.members = set(g.members, m.ID, m)
+	g.members = g.members.Set(m.ID, m)
 	if m.InstanceID != nil && g.staticMember(m.InstanceID) != m {
-		g.static = set(g.static, *m.InstanceID, m.ID)
+		g.static = g.static.Set(*m.InstanceID, m.ID)
 	}
 }
 
@@ -236,7 +240,7 @@ func (g *Group) drop(m *Member) {
 	g.names, _ = g.names.Replace(m.Topics, nil)
 	g.tally(m, -1)
 	g.movePartitions(m, &Member{})
-	g.members = remove(g.members, m.ID)
+	g.members = g.members.Delete(m.ID)
 	g.leaveInstance(m)
 }
 
@@ -245,8 +249,8 @@ func (g *Group) leaveInstance(m *Member) {
 	if m.InstanceID == nil {
 		return
 	}
-	if id, ok := get(g.static, *m.InstanceID); ok && id == m.ID {
-		g.static = remove(g.static, *m.InstanceID)
+	if id, ok := g.static.Get(*m.InstanceID); ok && id == m.ID {
+		g.static = g.static.Delete(*m.InstanceID)
 	}
 }
 
@@ -257,7 +261,7 @@ func (g *Group) movePartitions(old, now *Member) {
 			others := from[topic]
 			for p := range ps {
 				if _, both := others[p]; !both {
-					g.owned = countHolders(g.owned, image.PartitionID{Topic: topic, Partition: p}, by)
+					g.owned = sorted.AddCount(g.owned, image.PartitionID{Topic: topic, Partition: p}, by)
 				}
 			}
 		}
@@ -271,10 +275,10 @@ func (g *Group) movePartitions(old, now *Member) {
 // tally counts a member's pattern, assignor and protocols, or takes them back.
 func (g *Group) tally(m *Member, by int) {
 	if r := m.regex(); r != "" {
-		g.patterns = count(g.patterns, r, by)
+		g.patterns = sorted.AddCount(g.patterns, r, by)
 	}
 	if m.Assignor != nil {
-		g.assignors = count(g.assignors, *m.Assignor, by)
+		g.assignors = sorted.AddCount(g.assignors, *m.Assignor, by)
 	}
 	if m.Classic != nil {
 		g.classic += by
@@ -282,7 +286,7 @@ func (g *Group) tally(m *Member, by int) {
 		for _, p := range m.Classic.SupportedProtocols {
 			if !seen[p.Name] {
 				seen[p.Name] = true
-				g.protocols = count(g.protocols, p.Name, by)
+				g.protocols = sorted.AddCount(g.protocols, p.Name, by)
 			}
 		}
 	}
@@ -293,15 +297,15 @@ func (g *Group) resolve(regex string, r *Resolved) {
 	had := g.matched(regex)
 	if r == nil {
 		g.names, _ = g.names.Replace(had, nil)
-		g.regexes = remove(g.regexes, regex)
+		g.regexes = g.regexes.Delete(regex)
 		return
 	}
 	g.names, r.Topics = g.names.Replace(had, r.Topics)
-	g.regexes = set(g.regexes, regex, r)
+	g.regexes = g.regexes.Set(regex, r)
 }
 
 // Tombstones are the records that remove the group.
-func (g *Group) Tombstones() []Record { return g.tombstones(keys(g.members)) }
+func (g *Group) Tombstones() []Record { return g.tombstones(sorted.Keys(g.members)) }
 
 func (g *Group) tombstones(ids []string) []Record {
 	var out []Record
@@ -314,7 +318,7 @@ func (g *Group) tombstones(ids []string) []Record {
 	each(KindTargetMember)
 	out = append(out, Record{Kind: KindTarget, Group: g.ID})
 	each(KindMember)
-	for regex := range all(g.regexes) {
+	for regex := range sorted.All(g.regexes) {
 		out = append(out, Record{Kind: KindRegex, Group: g.ID, Of: regex})
 	}
 	return append(out, Record{Kind: KindPartitionMetadata, Group: g.ID}, Record{Kind: KindGroup, Group: g.ID})
@@ -323,22 +327,22 @@ func (g *Group) tombstones(ids []string) []Record {
 // Valid checks what Group says of its fields, by counting again. It is costly, for tests.
 func (g *Group) Valid() error {
 	n := New(g.ID)
-	for _, m := range all(g.members) {
+	for _, m := range sorted.All(g.members) {
 		n.putMetadata(new(*m))
 		n.movePartitions(&Member{}, m)
 	}
-	for regex, r := range all(g.regexes) {
+	for regex, r := range sorted.All(g.regexes) {
 		n.resolve(regex, new(*r))
 	}
 	switch {
 	case n.classic != g.classic:
 		return fmt.Errorf("%d classic members, counted as %d", n.classic, g.classic)
-	case !slices.Equal(n.names.Names(), g.names.Names()), !same(n.patterns, g.patterns),
-		!same(n.assignors, g.assignors), !same(n.protocols, g.protocols):
+	case !slices.Equal(n.names.Names(), g.names.Names()), !sorted.Equal(n.patterns, g.patterns),
+		!sorted.Equal(n.assignors, g.assignors), !sorted.Equal(n.protocols, g.protocols):
 		return fmt.Errorf("what the members of %s say is counted wrongly", g.ID)
-	case !same(n.static, g.static):
+	case !sorted.Equal(n.static, g.static):
 		return fmt.Errorf("the static members of %s are not what they say", g.ID)
-	case !same(n.owned, g.owned):
+	case !sorted.Equal(n.owned, g.owned):
 		return fmt.Errorf("partitions of %s are owned by others than its members say", g.ID)
 	}
 	return nil

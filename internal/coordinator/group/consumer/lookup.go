@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"weir/internal/base/sorted"
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/group/subscription"
 	"weir/internal/protocol/records"
@@ -84,21 +85,21 @@ func (l *lookups) fail(s *Step, group, text, why string) {
 
 // lookupDue reports whether the update starts a lookup. newPattern is set if it brought a pattern that was not in use.
 func (u *update) lookupDue(l *lookups, newPattern bool) bool {
-	if size(u.patterns) == 0 || l.running {
+	if u.patterns.Len() == 0 || l.running {
 		return false
 	}
-	if size(u.before.regexes) == 0 && !l.lost {
+	if u.before.regexes.Len() == 0 && !l.lost {
 		return true
 	}
 	var version, atMs int64
 	if l.last != nil {
 		version, atMs = l.last.Version, l.last.TimestampMs
 	} else {
-		_, first, _ := u.before.regexes.Iterator().Next()
+		_, first, _ := sorted.First(u.before.regexes)
 		version, atMs = first.Version, first.TimestampMs
 	}
 	lifetime := max(lookupPause, u.s.Config.RegexRefresh)
-	if newPattern || size(u.patterns) != size(u.before.regexes) || u.s.NewTopicsAt > version || l.lost || len(l.failed) > 0 {
+	if newPattern || u.patterns.Len() != u.before.regexes.Len() || u.s.NewTopicsAt > version || l.lost || len(l.failed) > 0 {
 		lifetime = lookupPause
 	}
 	age := u.s.Now.UnixMilli() - atMs
@@ -108,7 +109,7 @@ func (u *update) lookupDue(l *lookups, newPattern bool) bool {
 // startLookup requests a lookup of the patterns that have not failed recently.
 func (u *update) startLookup(l *lookups) {
 	maps.DeleteFunc(l.failed, func(_ string, f failure) bool { return !u.s.Now.Before(f.until) })
-	texts := slices.DeleteFunc(keys(u.patterns), func(text string) bool { _, failed := l.failed[text]; return failed })
+	texts := slices.DeleteFunc(sorted.Keys(u.patterns), func(text string) bool { _, failed := l.failed[text]; return failed })
 	if len(texts) > 0 {
 		l.running, u.s.Resolve = true, &Resolve{Group: u.ID, Regexes: texts, Sender: u.sender, Previous: l.last}
 	}
@@ -127,13 +128,13 @@ func (g *Group) RegexResolved(s *Step, soft *Soft, found *Lookup) (oneBatch bool
 	l.running, l.last, l.lost = false, found, found.Incomplete
 	// A member that changed to an unresolved pattern started no epoch, and still has the target of its old subscription.
 	stale := map[string]bool{}
-	for id, m := range all(g.members) {
+	for id, m := range sorted.All(g.members) {
 		if g.resolved(m.regex()) == nil && len(g.Target(id)) > 0 {
 			stale[m.regex()] = true
 		}
 	}
 	d, reason := draft{g, s}, ""
-	for text := range all(g.patterns) {
+	for text := range sorted.All(g.patterns) {
 		if why, failed := found.Failures[text]; failed {
 			l.fail(s, g.ID, text, why)
 		}

@@ -109,7 +109,7 @@ func (u *update) trimToFree(goal Owned) MemberState {
 
 // held reports whether any member holds a partition.
 func (g *Group) held(topic uuid.UUID, p int32) bool {
-	_, ok := get(g.owned, image.PartitionID{Topic: topic, Partition: p})
+	_, ok := g.owned.Get(image.PartitionID{Topic: topic, Partition: p})
 	return ok
 }
 

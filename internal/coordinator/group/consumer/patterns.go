@@ -23,7 +23,7 @@ func checkPattern(text string) *Error {
 
 // UsesPattern reports whether a member subscribes with a pattern.
 func (g *Group) UsesPattern(text string) bool {
-	_, ok := get(g.patterns, text)
+	_, ok := g.patterns.Get(text)
 	return ok
 }
 

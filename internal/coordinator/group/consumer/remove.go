@@ -1,10 +1,13 @@
 package consumer
 
-import "weir/internal/base/notice"
+import (
+	"weir/internal/base/notice"
+	"weir/internal/base/sorted"
+)
 
 // Load starts the timers of a group that this node has begun to coordinate.
 func (g *Group) Load(s *Step) {
-	for id, m := range all(g.members) {
+	for id, m := range sorted.All(g.members) {
 		s.setTimer(MemberSession, g, id, s.Settings.Session)
 		if m.mustRevoke() {
 			s.setTimer(MemberRevoke, g, id, ms(m.RebalanceTimeout))

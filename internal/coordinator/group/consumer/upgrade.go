@@ -3,6 +3,7 @@ package consumer
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"weir/internal/base/sorted"
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
@@ -39,10 +40,10 @@ func Upgrade(s *Step, old *classic.Group) (*Group, *Error) {
 		m.Classic, m.Epoch, m.PreviousEpoch = classicMetadata(c.SessionTimeout, c.Protocols), epoch, epoch
 		m.Assigned = taken.claim(s.Image, &given, epoch)
 		m.readSubscription(&sub)
-		next.members = set(next.members, m.ID, m)
+		next.members = next.members.Set(m.ID, m)
 	}
 
-	d, order := draft{New(old.ID), s}, keys(next.members)
+	d, order := draft{New(old.ID), s}, sorted.Keys(next.members)
 	for _, id := range order {
 		d.apply(next.Member(id).metadataRecord(d.ID))
 	}
@@ -59,7 +60,7 @@ func Upgrade(s *Step, old *classic.Group) (*Group, *Error) {
 	for _, id := range order {
 		d.apply(next.Member(id).currentRecord(d.ID))
 	}
-	for id, m := range all(d.members) {
+	for id, m := range sorted.All(d.members) {
 		s.setTimer(MemberSession, d.Group, id, ms(m.Classic.SessionTimeoutMs))
 	}
 	s.note("group %s: upgrading to a consumer group at epoch %d", d.ID, epoch)

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/sorted"
 	"weir/internal/coordinator/sharestate"
 	"weir/internal/protocol/uuid"
 )
@@ -277,7 +278,7 @@ func (s *Step) Finish(c *Change) *Error {
 // writeTombstones deletes a group without members, in the order that Kafka demands when it loads them.
 func (s *Step) writeTombstones() {
 	s.note("deleted")
-	for id := range all(s.Group.targets) {
+	for id := range sorted.All(s.Group.targets) {
 		s.write(KindTargetMember, id, nil)
 	}
 	for _, kind := range []Kind{KindTarget, KindLedger, KindGroup} {

@@ -3,6 +3,7 @@ package share
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/sorted"
 	"weir/internal/metadata/image"
 )
 
@@ -10,7 +11,7 @@ import (
 func (g *Group) Describe(img *image.Image) kmsg.ShareGroupDescribeResponseGroup {
 	d := kmsg.NewShareGroupDescribeResponseGroup()
 	d.GroupID, d.GroupState, d.GroupEpoch, d.AssignmentEpoch, d.Assignor = g.ID, g.State(), g.Epoch, g.assignmentEpoch, assignorName
-	for id, m := range all(g.members) {
+	for id, m := range sorted.All(g.members) {
 		row := kmsg.ShareGroupDescribeResponseGroupMember{
 			MemberID: id, RackID: m.rack, MemberEpoch: m.epoch, ClientID: m.clientID, ClientHost: m.clientHost, SubscribedTopicNames: m.topics,
 		}

@@ -2,12 +2,10 @@ package share
 
 import (
 	"fmt"
-	"iter"
 	"maps"
 	"slices"
 
-	"github.com/benbjohnson/immutable"
-
+	"weir/internal/base/sorted"
 	"weir/internal/coordinator/group/subscription"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
@@ -32,9 +30,9 @@ type Group struct {
 	metadataHash    int64 // of the subscribed topics
 	assignmentEpoch int32
 	assignmentMs    int64 // when the targets were computed; 0 if unknown
-	members         *immutable.SortedMap[string, *member]
-	targets         *immutable.SortedMap[string, Partitions] // in a compacted log a target can precede its member
-	names           subscription.Index                       // of the members' topics
+	members         sorted.Map[string, *member]
+	targets         sorted.Map[string, Partitions] // in a compacted log a target can precede its member
+	names           subscription.Index             // of the members' topics
 	ledger          *ledger
 }
 
@@ -50,12 +48,7 @@ type member struct {
 }
 
 // New returns a group that has no record yet.
-func New(id string) *Group {
-	return &Group{
-		ID: id, Epoch: 1, assignmentEpoch: 1, ledger: &ledger{},
-		members: immutable.NewSortedMap[string, *member](nil), targets: immutable.NewSortedMap[string, Partitions](nil),
-	}
-}
+func New(id string) *Group { return &Group{ID: id, Epoch: 1, assignmentEpoch: 1, ledger: &ledger{}} }
 
 // Size returns the number of members.
 func (g *Group) Size() int { return g.members.Len() }
@@ -156,15 +149,4 @@ func (g *Group) editMember(id string) *member {
 	}
 	g.members = g.members.Set(id, m)
 	return m
-}
-
-// all yields a map in the order of its keys.
-func all[V any](m *immutable.SortedMap[string, V]) iter.Seq2[string, V] {
-	return func(yield func(string, V) bool) {
-		for it := m.Iterator(); !it.Done(); {
-			if k, v, ok := it.Next(); !ok || !yield(k, v) {
-				return
-			}
-		}
-	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/notice"
+	"weir/internal/base/sorted"
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/group/consumer"
 	"weir/internal/coordinator/group/subscription"
@@ -179,7 +180,7 @@ func (s *Step) splitByState(topics []string) (missing, ready Partitions) {
 // targeted returns the partitions that are in any member's target.
 func (g *Group) targeted() Partitions {
 	union := Partitions{}
-	for id := range all(g.members) {
+	for id := range sorted.All(g.members) {
 		for topic, ps := range g.target(id) {
 			union[topic] = append(union[topic], ps...)
 		}
@@ -200,7 +201,7 @@ func (s *Step) computeTargets() {
 	var ids []string
 	var subscribers []subscriber
 	lists := map[*string][]uuid.UUID{}
-	for id, m := range all(g.members) {
+	for id, m := range sorted.All(g.members) {
 		key := subscription.Identity(m.topics)
 		if lists[key] == nil {
 			lists[key] = consumer.TopicIDs(s.Image, m.topics)
@@ -236,7 +237,7 @@ func (s *Step) moveToTarget(id string) {
 // StartSessions starts the session of each member of a group that was just loaded.
 func (s *Step) StartSessions() {
 	until := s.Now.Add(s.settings().Session)
-	for id := range all(s.Group.members) {
+	for id := range sorted.All(s.Group.members) {
 		s.Timers.Set(Timer{s.Group.ID, id}, until)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/sorted"
 	"weir/internal/coordinator/deadline"
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/group/consumer"
@@ -228,10 +229,10 @@ func dump(g *Group) string {
 		return "no group"
 	}
 	text := fmt.Sprint(g.Epoch, g.metadataHash, g.assignmentEpoch, g.assignmentMs, g.ledger.value())
-	for id, m := range all(g.members) {
+	for id, m := range sorted.All(g.members) {
 		text += fmt.Sprintln(id, *m)
 	}
-	for id, target := range all(g.targets) {
+	for id, target := range sorted.All(g.targets) {
 		text += fmt.Sprintln(id, target)
 	}
 	return text
@@ -351,7 +352,7 @@ func (w *world) settle() {
 		return
 	}
 	got, want := Partitions{}, Partitions{}
-	for id, m := range all(w.group.members) {
+	for id, m := range sorted.All(w.group.members) {
 		for topic, ps := range w.views[id] {
 			got.add(topic, ps)
 		}

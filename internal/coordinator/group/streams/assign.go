@@ -3,6 +3,7 @@ package streams
 import (
 	"slices"
 
+	"weir/internal/base/sorted"
 	"weir/internal/coordinator/group/streams/sticky"
 	"weir/internal/protocol/records"
 )
@@ -19,7 +20,7 @@ func (d *draft) updateTargets(layout *resolution) (delay string) {
 	case d.assignedAtMs != 0 && age >= 0 && age < d.s.Settings.AssignmentInterval.Milliseconds():
 		return "assignment interval"
 	}
-	ids := d.members.Keys()
+	ids := sorted.Keys(d.members)
 	for i, target := range d.assign(ids, layout.Tasks) {
 		if old, stored := d.targets.Get(ids[i]); !stored || !slices.Equal(old, target) {
 			d.write(KindTargetMember, ids[i], targetValue(target))

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/sorted"
 	"weir/internal/coordinator/group/streams/sticky"
 	"weir/internal/coordinator/group/streams/topology"
 	"weir/internal/metadata/image"
@@ -19,7 +20,7 @@ func (g *Group) Describe(img *image.Image, reported Progress) kmsg.StreamsGroupD
 	if g.topology != nil {
 		d.Topology = describeTopology(g.topology, img)
 	}
-	for id, m := range g.members.Scan {
+	for id, m := range sorted.All(g.members) {
 		row := kmsg.StreamsGroupDescribeResponseGroupMember{
 			MemberID: id, MemberEpoch: m.epoch, InstanceID: m.meta.InstanceID, RackID: m.meta.RackID,
 			ClientID: m.meta.ClientID, ClientHost: m.meta.ClientHost, TopologyEpoch: m.meta.TopologyEpoch, ProcessID: m.meta.ProcessID,

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/zeebo/xxh3"
 
+	"weir/internal/base/sorted"
 	"weir/internal/coordinator/group/streams/topology"
 	"weir/internal/metadata/image"
 )
@@ -45,7 +46,7 @@ func (c *endpointCache) table(g *Group, img *image.Image) []endpointRow {
 	}
 	old, at := *c, 0
 	*c = endpointCache{epoch: g.endpointEpoch(), rows: make([]endpointRow, 0, len(old.rows)+1), members: make([]*member, 0, len(old.rows)+1)}
-	for id, m := range g.members.Scan {
+	for id, m := range sorted.All(g.members) {
 		if m.meta.UserEndpoint == nil {
 			continue
 		}

@@ -5,8 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/tidwall/btree"
-
+	"weir/internal/base/sorted"
 	"weir/internal/coordinator/group/streams/topology"
 	"weir/internal/protocol/records"
 )
@@ -14,8 +13,7 @@ import (
 // Protocol is the type and the protocol type with which a streams group is listed.
 const Protocol = "streams"
 
-// Group is one streams group. It is never changed, and any goroutine may read it. Groups share trees, so only one goroutine
-// at a time may apply records to a group and to those derived from it.
+// Group is one streams group. It is never changed, and any goroutine may read it.
 type Group struct {
 	ID string
 
@@ -23,11 +21,11 @@ type Group struct {
 	topology        *topology.Topology // nil only in a log that has lost the record
 	assignmentEpoch int32
 	assignedAtMs    int64 // 0 if unknown
-	members         *btree.Map[string, *member]
-	targets         *btree.Map[string, tasks]
+	members         sorted.Map[string, *member]
+	targets         sorted.Map[string, tasks]
 	// Derived from the members:
-	holdings  *btree.BTreeG[holding]
-	claims    *btree.BTreeG[claim]
+	holdings  sorted.Map[holding, struct{}]
+	claims    sorted.Map[claim, struct{}]
 	endpoints uint32 // the sum of their endpoint digests
 }
 
@@ -60,9 +58,9 @@ type holding struct {
 	member      string
 }
 
-func (a holding) before(b holding) bool {
+func (a holding) compare(b holding) int {
 	return cmp.Or(cmp.Compare(a.partition, b.partition), cmp.Compare(a.subtopology, b.subtopology),
-		cmp.Compare(a.role, b.role), cmp.Compare(a.member, b.member)) < 0
+		cmp.Compare(a.role, b.role), cmp.Compare(a.member, b.member))
 }
 
 // State is the state of a group, which is derived from it.
@@ -82,19 +80,16 @@ func (s State) String() string {
 	return [...]string{"Empty", "NotReady", "Assigning", "Reconciling", "Stable"}[s]
 }
 
-// treeDegree keeps nodes small: a record copies one on each level.
-const treeDegree = 8
+var (
+	noHoldings = sorted.New[holding, struct{}](holding.compare)
+	noClaims   = sorted.New[claim, struct{}](claim.compare)
+)
 
 // New returns a group of which there is no record.
 func New(id string) *Group {
 	meta := records.NewStreamsGroupMetadataValue()
 	meta.Epoch = 1
-	return &Group{
-		ID: id, meta: &meta, assignmentEpoch: 1,
-		members: btree.NewMap[string, *member](treeDegree), targets: btree.NewMap[string, tasks](treeDegree),
-		holdings: btree.NewBTreeGOptions(holding.before, btree.Options{Degree: treeDegree, NoLocks: true}),
-		claims:   btree.NewBTreeGOptions(claim.before, btree.Options{Degree: treeDegree, NoLocks: true}),
-	}
+	return &Group{ID: id, meta: &meta, assignmentEpoch: 1, holdings: noHoldings, claims: noClaims}
 }
 
 // Size returns the number of members.
@@ -110,7 +105,7 @@ func (g *Group) State() State {
 	case g.meta.Epoch > g.assignmentEpoch:
 		return Assigning
 	}
-	for _, m := range g.members.Scan {
+	for _, m := range sorted.All(g.members) {
 		if m.phase != stable || m.epoch != g.assignmentEpoch {
 			return Reconciling
 		}
@@ -174,8 +169,7 @@ func Apply(g *Group, r *Record) *Group {
 	case *records.StreamsGroupTargetAssignmentMetadataValue:
 		n.assignmentEpoch, n.assignedAtMs = v.AssignmentEpoch, v.AssignmentTimestamp
 	case *records.StreamsGroupTargetAssignmentMemberValue:
-		n.targets = n.targets.Copy()
-		n.targets.Set(r.Member, readTarget(v))
+		n.targets = n.targets.Set(r.Member, readTarget(v))
 	case nil:
 		n.deletePart(r)
 	default:
@@ -192,8 +186,7 @@ func (g *Group) deletePart(r *Record) {
 	case KindTarget:
 		g.assignmentEpoch, g.assignedAtMs = 1, 0
 	case KindTargetMember:
-		g.targets = g.targets.Copy()
-		g.targets.Delete(r.Member)
+		g.targets = g.targets.Delete(r.Member)
 	case KindMember:
 		g.replace(r.Member, nil)
 	case KindCurrent:
@@ -206,27 +199,27 @@ func (g *Group) deletePart(r *Record) {
 // replace sets a member of Apply's working copy, or removes it if m is nil.
 func (g *Group) replace(id string, m *member) {
 	old := cmp.Or(g.member(id), &member{})
-	if g.members = g.members.Copy(); m == nil {
-		g.members.Delete(id)
+	if m == nil {
+		g.members = g.members.Delete(id)
 		m = &member{}
 	} else {
 		m.digest = m.endpointDigest()
-		g.members.Set(id, m)
+		g.members = g.members.Set(id, m)
 	}
 	g.moveClaim(id, old.instance(), m.instance())
 	g.endpoints += m.digest - old.digest
 	if slices.Equal(old.assigned, m.assigned) && slices.Equal(old.revoking, m.revoking) {
 		return
 	}
-	g.holdings = g.holdings.Copy()
+	changes := new(sorted.Draft)
 	for _, t := range slices.Concat(old.assigned, old.revoking) {
 		if !m.holds(t) {
-			g.holdings.Delete(holding{t.subtopology, t.partition, t.role, id})
+			sorted.Remove(changes, &g.holdings, holding{t.subtopology, t.partition, t.role, id})
 		}
 	}
 	for _, t := range slices.Concat(m.assigned, m.revoking) {
 		if !old.holds(t) {
-			g.holdings.Set(holding{t.subtopology, t.partition, t.role, id})
+			sorted.Put(changes, &g.holdings, holding{t.subtopology, t.partition, t.role, id}, struct{}{})
 		}
 	}
 }
@@ -235,7 +228,7 @@ func (m *member) holds(t task) bool { return m.assigned.has(t) || m.revoking.has
 
 // Tombstones returns the records that delete a group without members. Kafka checks their order when it loads them.
 func (g *Group) Tombstones() (out []Record) {
-	for id := range g.targets.Scan {
+	for id := range sorted.All(g.targets) {
 		out = append(out, Record{Kind: KindTargetMember, Group: g.ID, Member: id})
 	}
 	for _, kind := range []Kind{KindTarget, KindGroup, KindTopology} {

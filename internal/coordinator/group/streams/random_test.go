@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/sorted"
 	"weir/internal/coordinator/deadline"
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/group/consumer"
@@ -189,7 +190,7 @@ func (w *world) failOver() {
 		loaded = Apply(loaded, &w.log[i])
 	}
 	if !reflect.DeepEqual(loaded.Describe(w.image, nil), w.group.Describe(w.image, nil)) || loaded.endpoints != w.group.endpoints ||
-		!slices.Equal(loaded.holdings.Items(), w.group.holdings.Items()) || !slices.Equal(loaded.claims.Items(), w.group.claims.Items()) {
+		!slices.Equal(sorted.Keys(loaded.holdings), sorted.Keys(w.group.holdings)) || !slices.Equal(sorted.Keys(loaded.claims), sorted.Keys(w.group.claims)) {
 		w.Fatalf("loaded %+v, want %+v", loaded.Describe(w.image, nil), w.group.Describe(w.image, nil))
 	}
 	w.group, w.soft, w.timers = loaded, &Soft{}, &deadline.Queue[Timer]{}

@@ -1,6 +1,10 @@
 package streams
 
-import "slices"
+import (
+	"slices"
+
+	"weir/internal/base/sorted"
+)
 
 // reconcile takes a member one step towards its target: first it gives up what lies outside, then it is granted what is free.
 func (d *draft) reconcile(id string, owned report) {
@@ -38,13 +42,14 @@ func (d *draft) reconcile(id string, owned report) {
 }
 
 // blocked reports whether another member holds a copy of t that m's must not run beside.
-func (g *Group) blocked(t task, m *member) (blocked bool) {
-	g.holdings.Ascend(holding{subtopology: t.subtopology, partition: t.partition}, func(h holding) bool {
+func (g *Group) blocked(t task, m *member) bool {
+	for h := range sorted.From(g.holdings, holding{subtopology: t.subtopology, partition: t.partition}) {
 		if h.subtopology != t.subtopology || h.partition != t.partition {
-			return false
+			break
 		}
-		blocked = h.member != m.id && (h.role == active && t.role == active || g.member(h.member).meta.ProcessID == m.meta.ProcessID)
-		return !blocked
-	})
-	return blocked
+		if h.member != m.id && (h.role == active && t.role == active || g.member(h.member).meta.ProcessID == m.meta.ProcessID) {
+			return true
+		}
+	}
+	return false
 }

@@ -2,13 +2,14 @@ package streams
 
 import (
 	"weir/internal/base/notice"
+	"weir/internal/base/sorted"
 	"weir/internal/protocol/records"
 )
 
 // Load starts the timers of a group that this node has begun to coordinate.
 func (g *Group) Load(s *Step) {
 	d := draft{g, s}
-	for id, m := range g.members.Scan {
+	for id, m := range sorted.All(g.members) {
 		d.setTimer(Session, id, s.Settings.Session)
 		if m.phase == unrevoked {
 			d.startRevocationTimer(m)

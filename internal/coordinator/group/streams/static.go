@@ -1,10 +1,12 @@
 package streams
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"weir/internal/base/sorted"
 	"weir/internal/protocol/records"
 )
 
@@ -13,8 +15,8 @@ import (
 // claim says that a member has an instance id. Only a compacted log gives one to two members.
 type claim struct{ instance, member string }
 
-func (a claim) before(b claim) bool {
-	return a.instance < b.instance || a.instance == b.instance && a.member < b.member
+func (a claim) compare(b claim) int {
+	return cmp.Or(cmp.Compare(a.instance, b.instance), cmp.Compare(a.member, b.member))
 }
 
 // moveClaim updates the claims of Apply's working copy for a member whose instance id was old.
@@ -22,11 +24,11 @@ func (g *Group) moveClaim(id string, old, instance *string) {
 	if sameText(old, instance) {
 		return
 	}
-	if g.claims = g.claims.Copy(); old != nil {
-		g.claims.Delete(claim{*old, id})
+	if old != nil {
+		g.claims = g.claims.Delete(claim{*old, id})
 	}
 	if instance != nil {
-		g.claims.Set(claim{*instance, id})
+		g.claims = g.claims.Set(claim{*instance, id}, struct{}{})
 	}
 }
 
@@ -47,12 +49,12 @@ func (g *Group) holder(q *request) (m *member) {
 	if own := g.member(q.MemberID); own != nil && sameText(own.instance(), q.InstanceID) {
 		return own
 	}
-	g.claims.Ascend(claim{instance: *q.InstanceID}, func(c claim) bool {
+	for c := range sorted.From(g.claims, claim{instance: *q.InstanceID}) {
 		if c.instance == *q.InstanceID {
 			m = g.member(c.member)
 		}
-		return false
-	})
+		break
+	}
 	return m
 }
 

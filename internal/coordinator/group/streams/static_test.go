@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"weir/internal/base/sorted"
 	"weir/internal/coordinator/group/classic"
 )
 
@@ -42,7 +43,7 @@ func TestStaticMemberThatStaysAwayExpires(t *testing.T) {
 	w.threads = w.threads[1:]
 	w.settle()
 	if w.group.claims.Len() != 0 {
-		t.Fatalf("claims %v", w.group.claims.Items())
+		t.Fatalf("claims %v", sorted.Keys(w.group.claims))
 	}
 }
 

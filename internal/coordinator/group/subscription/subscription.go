@@ -7,13 +7,13 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/benbjohnson/immutable"
+	"weir/internal/base/sorted"
 )
 
 // Index is an immutable collection of lists, in which a list may occur many times. The zero value is empty.
 type Index struct {
-	lists *immutable.SortedMap[string, list] // by digest
-	names *immutable.SortedMap[string, int]  // how many distinct lists have each name
+	lists sorted.Map[string, list] // by digest
+	names sorted.Map[string, int]  // how many distinct lists have each name
 }
 
 type list struct {
@@ -23,9 +23,9 @@ type list struct {
 
 // Sorted returns the distinct names in ascending order, which is the form of a list. It is never nil.
 func Sorted(names []string) []string {
-	sorted := append([]string{}, names...)
-	slices.Sort(sorted)
-	return slices.Compact(sorted)
+	out := append([]string{}, names...)
+	slices.Sort(out)
+	return slices.Compact(out)
 }
 
 // Contains reports whether a list has a name.
@@ -62,9 +62,6 @@ func (x *Index) count(names []string, by int) (shared []string) {
 	if len(names) == 0 {
 		return names
 	}
-	if x.lists == nil {
-		x.lists, x.names = immutable.NewSortedMap[string, list](nil), immutable.NewSortedMap[string, int](nil)
-	}
 	key := digest(names)
 	l, known := x.lists.Get(key)
 	if !known {
@@ -79,11 +76,7 @@ func (x *Index) count(names []string, by int) (shared []string) {
 		return l.names
 	}
 	for _, name := range names {
-		if n, _ := x.names.Get(name); n+by > 0 {
-			x.names = x.names.Set(name, n+by)
-		} else {
-			x.names = x.names.Delete(name)
-		}
+		x.names = sorted.AddCount(x.names, name, by)
 	}
 	return l.names
 }
@@ -100,22 +93,9 @@ func digest(names []string) string {
 
 // Has reports whether any list has a name.
 func (x Index) Has(name string) bool {
-	if x.names == nil {
-		return false
-	}
 	_, ok := x.names.Get(name)
 	return ok
 }
 
 // Names returns the names of all lists in ascending order.
-func (x Index) Names() []string {
-	if x.names == nil {
-		return nil
-	}
-	out := make([]string, 0, x.names.Len())
-	for it := x.names.Iterator(); !it.Done(); {
-		name, _, _ := it.Next()
-		out = append(out, name)
-	}
-	return out
-}
+func (x Index) Names() []string { return sorted.Keys(x.names) }

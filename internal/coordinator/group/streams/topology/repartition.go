@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/tidwall/btree"
+	"weir/internal/base/sorted"
 )
 
 // sizeRepartitionTopics gives each repartition topic without a fixed count that of the widest known input of its first
@@ -16,18 +16,20 @@ import (
 func (r *resolver) sizeRepartitionTopics() error {
 	n := len(r.Subtopologies)
 	r.wanted = maps.Clone(r.fixed)
-	var turns btree.Set[int] // round*n + index
+	var turns sorted.Map[int, struct{}] // round*n + index
 	scheduled, writers := make([]bool, n), map[string]int{}
 	for i := range r.Subtopologies {
 		if scheduled[i] = r.widestInput(i) > 0; scheduled[i] {
-			turns.Insert(i)
+			turns = turns.Set(i, struct{}{})
 		}
 		for _, sink := range r.Subtopologies[i].RepartitionSinkTopics {
 			writers[sink]++
 		}
 	}
 	orderMatters := map[string]bool{}
-	for turn, ok := turns.PopMin(); ok; turn, ok = turns.PopMin() {
+	for turns.Len() > 0 {
+		turn, _, _ := sorted.First(turns)
+		turns = turns.Delete(turn)
 		s := &r.Subtopologies[turn%n]
 		widest, merges := r.widestInput(turn%n), len(s.SourceTopics)+len(s.RepartitionSourceTopics) > 1
 		inherits := slices.ContainsFunc(s.RepartitionSourceTopics, func(t InternalTopic) bool {
@@ -41,7 +43,7 @@ func (r *resolver) sizeRepartitionTopics() error {
 			for _, reader := range r.readers[sink] {
 				if !scheduled[reader] {
 					scheduled[reader] = true
-					turns.Insert(turn + (reader-turn%n+n)%n)
+					turns = turns.Set(turn+(reader-turn%n+n)%n, struct{}{})
 				}
 			}
 		}
