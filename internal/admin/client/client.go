@@ -1,6 +1,7 @@
 // Package client connects command-line tools to a cluster, Weir's or Apache Kafka's: they are plain Kafka clients.
 //
 //	client.go      Connect, and requests to a broker, to the controller, to all brokers
+//	library.go     access to franz-go's clients
 //	find.go        which cluster a command means; pipe.go: settings that can be read only once
 //	announce.go    naming that cluster before a change
 //	address.go     the spellings of host:port
@@ -32,7 +33,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -62,8 +62,7 @@ type Options struct {
 
 // Client is a connection to a cluster. Close it.
 type Client struct {
-	*kgo.Client
-	Admin *kadm.Client
+	library
 	Props Properties
 
 	waits       *waitReporter
@@ -113,7 +112,7 @@ func Open(o Options, props Properties, more ...kgo.Opt) (*Client, error) {
 		kgo.MetadataMinAge(10 * time.Millisecond),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 50*time.Millisecond + rand.N(50*time.Millisecond) }),
 	}
-	conf, secure, err := props.security(o.Login)
+	conf, secure, err := readSecurity(props, o.Login)
 	if err != nil {
 		return nil, err
 	}
@@ -126,12 +125,10 @@ func Open(o Options, props Properties, more ...kgo.Opt) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{
-		Client: kc, Admin: kadm.NewClient(kc), Props: props, waits: waits,
+	return &Client{
+		library: kc, Props: props, waits: waits,
 		name: o.Name, bootstrap: o.Bootstrap, controllers: o.Controllers, avoidSilent: o.AvoidSilent, login: o.Login, seeds: seeds,
-	}
-	c.Admin.SetTimeoutMillis(c.TimeoutMs())
-	return c, nil
+	}, nil
 }
 
 // OpenAt returns a client of another address, with the same settings and credentials.
@@ -194,7 +191,7 @@ func AskNode[R kmsg.Response](ctx context.Context, c *Client, call string, id in
 	if c.controllers {
 		resp, err = c.askController(ctx, call, id, req)
 	} else {
-		resp, err = c.Broker(int(id)).RetriableRequest(ctx, req)
+		resp, err = c.requestNode(ctx, id, req)
 	}
 	return typed[R](resp, c.Explain(call, err))
 }
@@ -256,7 +253,7 @@ func (c *Client) askController(ctx context.Context, call string, id int32, req k
 		return nil, err
 	}
 	defer direct.Close()
-	return direct.SeedBrokers()[0].RetriableRequest(ctx, req)
+	return Library(direct).SeedBrokers()[0].RetriableRequest(ctx, req)
 }
 
 // Cluster describes the nodes of the kind that was given as bootstrap: brokers, or controllers with the active one's id.

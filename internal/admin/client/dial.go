@@ -83,7 +83,10 @@ func (d *dialer) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, _ n
 }
 
 // OnClientClosed implements kgo.HookClientClosed.
-func (d *dialer) OnClientClosed(*kgo.Client) { d.stop() }
+func (d *dialer) OnClientClosed(*kgo.Client) {
+	d.stop()
+	d.waits.close()
+}
 
 func (d *dialer) dial(ctx context.Context, _, address string) (net.Conn, error) {
 	d.start()

@@ -76,7 +76,7 @@ func TestProducersRetryWhenAStoppingBrokerClosesANewConnection(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer p.Client.Close()
-	if p.OptValue(kgo.AlwaysRetryEOF) != true {
+	if Library(p.Client).OptValue(kgo.AlwaysRetryEOF) != true {
 		t.Error("it fails the records")
 	}
 }

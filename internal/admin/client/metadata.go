@@ -22,7 +22,7 @@ func (c *Client) QuickMetadata(ctx context.Context, topics ...string) (*kmsg.Met
 
 // AskFirst sends a read-only request that any broker can serve to one after another, and returns the first response.
 func AskFirst[R kmsg.Response](ctx context.Context, c *Client, call string, build func() kmsg.Request) (R, error) {
-	brokers := slices.Concat(c.SeedBrokers(), c.DiscoveredBrokers())
+	brokers := slices.Concat(Library(c).SeedBrokers(), Library(c).DiscoveredBrokers())
 	responses := make([]kmsg.Response, len(brokers))
 	first, err := firstToAnswer(ctx, len(brokers), func(ctx context.Context, i int) (err error) {
 		responses[i], err = brokers[i].RetriableRequest(ctx, build())
@@ -61,7 +61,7 @@ func newProbe() *kmsg.ApiVersionsRequest {
 
 // askResponsive sends a request to the first broker that responds to a probe, and to no other, so it also suits changes.
 func (c *Client) askResponsive(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-	brokers := slices.Concat(c.SeedBrokers(), c.DiscoveredBrokers())
+	brokers := slices.Concat(Library(c).SeedBrokers(), Library(c).DiscoveredBrokers())
 	versions := make([]*kmsg.ApiVersionsResponse, len(brokers))
 	first, err := firstToAnswer(ctx, len(brokers), func(ctx context.Context, i int) (err error) {
 		versions[i], err = typed[*kmsg.ApiVersionsResponse](brokers[i].RetriableRequest(ctx, newProbe()))

@@ -89,7 +89,7 @@ func (p *Producer) open() error {
 
 func (p *Producer) watch(topic string) {
 	c := p.Client
-	go c.watchTopic(topic, func() bool { return c.BufferedProduceRecords() > 0 })
+	go c.watchTopic(topic, func() bool { return Library(c).BufferedProduceRecords() > 0 })
 }
 
 // delivery are the settings that say when a record counts as written.

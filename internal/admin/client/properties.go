@@ -66,8 +66,8 @@ func (p Properties) Duration(key string, without time.Duration) time.Duration {
 	return without
 }
 
-// security returns the TLS configuration, nil for none, and the options for SASL.
-func (p Properties) security(login sasl.Mechanism) (conf *tls.Config, opts []kgo.Opt, err error) {
+// readSecurity returns the TLS configuration, nil for none, and the options for SASL.
+func readSecurity(p Properties, login sasl.Mechanism) (conf *tls.Config, opts []kgo.Opt, err error) {
 	protocol := p.Protocol()
 	switch protocol {
 	case "PLAINTEXT", "SASL_PLAINTEXT":

@@ -19,7 +19,7 @@ func AskSeed[R kmsg.Response](ctx context.Context, c *Client, call string, req k
 	var resp kmsg.Response
 	err := c.chooseSeedLocked(ctx)
 	if err == nil {
-		resp, err = c.SeedBrokers()[0].RetriableRequest(ctx, req)
+		resp, err = Library(c).SeedBrokers()[0].RetriableRequest(ctx, req)
 	}
 	return typed[R](resp, c.Explain(call, err))
 }
@@ -30,10 +30,10 @@ func (c *Client) chooseSeedLocked(ctx context.Context) error {
 	if len(c.seeds) == 1 {
 		return nil
 	}
-	if err := c.UpdateSeedBrokers(c.seeds...); err != nil {
+	if err := Library(c).UpdateSeedBrokers(c.seeds...); err != nil {
 		return err
 	}
-	brokers := c.SeedBrokers()
+	brokers := Library(c).SeedBrokers()
 	first, err := firstToAnswer(ctx, len(brokers), func(ctx context.Context, i int) error {
 		_, err := brokers[i].RetriableRequest(ctx, newProbe())
 		return err
@@ -42,7 +42,7 @@ func (c *Client) chooseSeedLocked(ctx context.Context) error {
 		return err
 	}
 	c.seeds[0], c.seeds[first] = c.seeds[first], c.seeds[0]
-	return c.UpdateSeedBrokers(c.seeds[0])
+	return Library(c).UpdateSeedBrokers(c.seeds[0])
 }
 
 // firstToAnswer starts n probes, each seedHeadStart after the one before, and returns the index of the first that succeeds.

@@ -53,7 +53,7 @@ func (c *Client) DeleteTopics(ctx context.Context, topics []string) error {
 	if len(topics) == 0 {
 		return nil
 	}
-	done, err := c.Admin.DeleteTopics(ctx, topics...)
+	done, err := Admin(c).DeleteTopics(ctx, topics...)
 	if err != nil {
 		return c.Explain("deleteTopics", err)
 	}

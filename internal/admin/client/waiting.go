@@ -145,8 +145,7 @@ func (w *waitReporter) OnBrokerDisconnect(b kgo.BrokerMetadata, _ net.Conn) {
 	}
 }
 
-// OnClientClosed implements kgo.HookClientClosed.
-func (w *waitReporter) OnClientClosed(*kgo.Client) {
+func (w *waitReporter) close() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.closed = true
@@ -170,7 +169,7 @@ func (c *Client) watchTopic(topic string, stalled func() bool) {
 func (c *Client) hintTopic(ctx context.Context, topic string) {
 	req := kmsg.NewPtrMetadataRequest()
 	req.Topics, req.AllowAutoTopicCreation = []kmsg.MetadataRequestTopic{{Topic: &topic}}, false
-	resp, err := req.RequestWith(ctx, c.Client)
+	resp, err := req.RequestWith(ctx, c.library)
 	if err != nil || len(resp.Topics) != 1 { // failed connections have hints of their own
 		return
 	}

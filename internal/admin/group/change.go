@@ -51,6 +51,6 @@ func (s *Status) Reset(ctx context.Context, c *client.Client, before, after Offs
 
 // Delete deletes a group of any kind that has no members.
 func Delete(ctx context.Context, c *client.Client, id string) error {
-	resp, err := c.Admin.DeleteGroup(ctx, id)
+	resp, err := client.Admin(c).DeleteGroup(ctx, id)
 	return c.Explain("deleteGroups", cmp.Or(err, resp.Err))
 }

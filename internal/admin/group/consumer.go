@@ -102,7 +102,7 @@ func describeConsumers(ctx context.Context, c *client.Client, ids []string) ([]C
 // Coordinators finds the brokers that coordinate groups.
 func Coordinators(ctx context.Context, c *client.Client, ids []string) (map[string]Node, error) {
 	out := map[string]Node{}
-	for id, at := range c.Admin.FindGroupCoordinators(ctx, ids...) {
+	for id, at := range client.Admin(c).FindGroupCoordinators(ctx, ids...) {
 		if at.Err != nil {
 			return nil, c.Explain("findCoordinator", at.Err)
 		}

@@ -76,7 +76,7 @@ type Commit struct {
 
 // Committed are the offsets that a group has committed.
 func Committed(ctx context.Context, c *client.Client, group string) (map[client.Partition]Commit, error) {
-	all, err := c.Admin.FetchOffsets(ctx, group)
+	all, err := client.Admin(c).FetchOffsets(ctx, group)
 	if err != nil {
 		return nil, c.Explain("listConsumerGroupOffsets", err)
 	}
@@ -107,7 +107,7 @@ func Store(ctx context.Context, c *client.Client, group string, offsets Offsets)
 	for p, o := range offsets {
 		commit.AddOffset(p.Topic, p.Partition, o, -1)
 	}
-	done, err := c.Admin.CommitOffsets(ctx, group, commit)
+	done, err := client.Admin(c).CommitOffsets(ctx, group, commit)
 	if err != nil {
 		return c.Explain("alterConsumerGroupOffsets", err)
 	}

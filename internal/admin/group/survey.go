@@ -181,7 +181,7 @@ func (s survey) readShare(ctx context.Context, ids []string) error {
 
 func (s survey) readStreams(ctx context.Context, ids []string) (failure error) {
 	coordinated := map[int32][]string{} // the client library does not route this request
-	for id, at := range s.c.Admin.FindGroupCoordinators(ctx, ids...) {
+	for id, at := range client.Admin(s.c).FindGroupCoordinators(ctx, ids...) {
 		if at.Err != nil {
 			s.get(id).MembersErr = s.c.Explain("findCoordinator", at.Err)
 			continue
@@ -224,7 +224,7 @@ func (s survey) describeStreams(app kmsg.StreamsGroupDescribeResponseGroup) {
 }
 
 func (s survey) readCommits(ctx context.Context, ids []string) error {
-	for id, fetched := range s.c.Admin.FetchManyOffsets(ctx, ids...) {
+	for id, fetched := range client.Admin(s.c).FetchManyOffsets(ctx, ids...) {
 		commits, err := commitsOf(fetched.Fetched)
 		g := s.get(id)
 		g.OffsetsErr = cmp.Or(s.c.Explain("listConsumerGroupOffsets", fetched.Err), err)

@@ -173,7 +173,7 @@ func (r *runner) reassign(ctx context.Context, moves []balance.Move) error {
 	for _, m := range moves {
 		req.Assign(m.Topic, m.Partition, m.To)
 	}
-	res, err := r.Admin.AlterPartitionAssignments(ctx, req)
+	res, err := client.Admin(r.Client).AlterPartitionAssignments(ctx, req)
 	for _, p := range res.Sorted() {
 		if ignoreDeleted(p.Err) != nil && !errors.Is(p.Err, kerr.NoReassignmentInProgress) {
 			return fmt.Errorf("cannot reassign %s-%d: %w %s", p.Topic, p.Partition, r.Explain("", p.Err), p.ErrMessage)
@@ -183,7 +183,7 @@ func (r *runner) reassign(ctx context.Context, moves []balance.Move) error {
 }
 
 func (r *runner) elect(ctx context.Context, partitions kadm.TopicsSet) error {
-	res, err := r.Admin.ElectLeaders(ctx, kadm.ElectPreferredReplica, partitions)
+	res, err := client.Admin(r.Client).ElectLeaders(ctx, kadm.ElectPreferredReplica, partitions)
 	for _, topic := range res {
 		for _, p := range topic {
 			if p.Err != nil && !errors.Is(p.Err, kerr.ElectionNotNeeded) {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/internal/admin/client"
 	"weir/internal/admin/decode"
 	"weir/internal/console/pagetest"
 	"weir/internal/console/web"
@@ -136,7 +137,7 @@ func TestBrowseAndSearch(t *testing.T) {
 		t.Errorf("the search found %d and then %d records, %d distinct", len(listed(first)), len(listed(rest)), len(all))
 	}
 
-	topics, err := r.Client.Admin.ListTopicsWithInternal(t.Context())
+	topics, err := client.Admin(r.Client).ListTopicsWithInternal(t.Context())
 	if r.check(err); len(topics) != 1 {
 		t.Errorf("browsing has created topics: %v", topics.Names())
 	}

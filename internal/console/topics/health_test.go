@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/internal/admin/client"
 	"weir/internal/admin/doctor"
 	"weir/internal/console/pagetest"
 	"weir/weirtest"
@@ -20,7 +21,7 @@ import (
 func TestPagesAndDoctorAgreeWhileATopicGrows(t *testing.T) {
 	cluster := weirtest.Start(t, weirtest.Nodes(3))
 	c := pagetest.New(t, cluster.Bootstrap(), Register)
-	ctx, adm := t.Context(), c.Client.Admin
+	ctx, adm := t.Context(), client.Admin(c.Client)
 	must := func(_ any, err error) {
 		t.Helper()
 		if err != nil {

@@ -34,7 +34,7 @@ func (p *pool) add(addresses []string) error {
 	if len(p.addresses) == known {
 		return nil
 	}
-	err := p.client.UpdateSeedBrokers(p.addresses...)
+	err := client.Library(p.client).UpdateSeedBrokers(p.addresses...)
 	if err != nil {
 		p.addresses = p.addresses[:known]
 	}
@@ -47,7 +47,7 @@ func send[R kmsg.Response](ctx context.Context, p *pool, address string, req kms
 		return none, err
 	}
 	p.mu.Lock()
-	broker := p.client.SeedBrokers()[slices.Index(p.addresses, address)]
+	broker := client.Library(p.client).SeedBrokers()[slices.Index(p.addresses, address)]
 	p.mu.Unlock()
 	resp, err := broker.Request(ctx, req)
 	if err != nil {

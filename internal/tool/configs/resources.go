@@ -148,7 +148,7 @@ func (t *tool) names(ctx context.Context, kind string) ([]string, error) {
 		slices.SortFunc(out, func(a, b string) int { return cmp.Or(len(a)-len(b), strings.Compare(a, b)) })
 		return out, nil
 	case "groups":
-		groups, err := t.Admin.ListGroups(ctx)
+		groups, err := client.Admin(t.Client).ListGroups(ctx)
 		if err != nil {
 			return nil, t.Explain("listGroups", err)
 		}

@@ -187,7 +187,7 @@ func (m *member) commit(ctx context.Context) (failure error) {
 	}
 	ctx, cancel := context.WithTimeout(client.WithoutMetadata(context.WithoutCancel(ctx)), commitTimeout)
 	defer cancel()
-	m.consumer.CommitOffsetsSync(ctx, offsets, func(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse, err error) {
+	client.Library(m.consumer.Client).CommitOffsetsSync(ctx, offsets, func(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse, err error) {
 		if failure = err; err != nil {
 			return
 		}

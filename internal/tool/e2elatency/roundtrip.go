@@ -41,7 +41,7 @@ func (r *roundTrips) run(ctx context.Context, e *cli.Env, bootstrap string, prop
 	if err := r.create(ctx, e, p); err != nil {
 		return err
 	}
-	ends, err := p.Admin.ListEndOffsets(ctx, r.topic)
+	ends, err := client.Admin(p.Client).ListEndOffsets(ctx, r.topic)
 	if err != nil {
 		return p.Explain("listOffsets", err)
 	}
@@ -62,7 +62,7 @@ func (r *roundTrips) run(ctx context.Context, e *cli.Env, bootstrap string, prop
 
 // create makes the topic if it is not there.
 func (r *roundTrips) create(ctx context.Context, e *cli.Env, p *client.Producer) error {
-	topics, err := p.Admin.ListTopics(ctx, r.topic)
+	topics, err := client.Admin(p.Client).ListTopics(ctx, r.topic)
 	if err != nil {
 		return p.Explain("listTopics", err)
 	}
@@ -70,7 +70,7 @@ func (r *roundTrips) create(ctx context.Context, e *cli.Env, p *client.Producer)
 		return nil
 	}
 	e.Printf("Topic \"%s\" does not exist. Will create topic with 1 partition(s) and replication factor = 1\n", r.topic)
-	if _, err := p.Admin.CreateTopic(ctx, 1, 1, nil, r.topic); err != nil {
+	if _, err := client.Admin(p.Client).CreateTopic(ctx, 1, 1, nil, r.topic); err != nil {
 		return p.Explain("createTopics", err)
 	}
 	return p.Find(ctx, r.topic)

@@ -96,7 +96,7 @@ func TestStreamsGroup(t *testing.T) {
 		Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SubtopologyID: "0", SourceTopics: []string{"t"}}},
 	}
 	heartbeat := func() {
-		resp, err := req.RequestWith(t.Context(), c.Broker(1))
+		resp, err := req.RequestWith(t.Context(), client.Library(c.Client).Broker(1))
 		c.Check(err)
 		c.Check(client.Refused(resp.ErrorCode, resp.ErrorMessage))
 	}

@@ -49,7 +49,7 @@ func describe(ctx context.Context, e *cli.Env, c *client.Client, p *cli.Parsed) 
 		return cli.Failf("Failed to describe transaction state of transactional-id `%s`: DescribeTransactions request for transactionalId `%s` "+
 			"failed because the ID could not be found", id, id)
 	}
-	at := c.Admin.FindTxnCoordinators(ctx, id)[id]
+	at := client.Admin(c).FindTxnCoordinators(ctx, id)[id]
 	if at.Err != nil {
 		return c.Explain("findCoordinator", at.Err)
 	}

@@ -147,8 +147,8 @@ func headerSum(b []byte) byte { return byte(xxh32(b) >> 8) }
 type lz4Writer struct {
 	dst   []byte
 	block []byte
-	fast  *lz4.Compressor   // hash tables of some hundred KiB: made on first use
-	high  *lz4.CompressorHC // the same
+	fast  lz4Compressor // hash tables of some hundred KiB: made on first use
+	high  lz4Compressor // the same
 	hc    bool
 }
 
@@ -161,7 +161,7 @@ func (l *lz4Writer) reset(dst []byte, level int, broken bool) {
 		l.fast = new(lz4.Compressor)
 	}
 	if l.hc {
-		l.high.Level = lz4.CompressionLevel(1 << (8 + min(level, 9)))
+		l.high.(*lz4.CompressorHC).Level = lz4.CompressionLevel(1 << (8 + min(level, 9)))
 	}
 	at := len(dst)
 	dst = binary.LittleEndian.AppendUint32(dst, lz4Magic)

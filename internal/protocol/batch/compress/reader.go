@@ -29,7 +29,7 @@ type Reader struct {
 	out  io.Reader
 	left int64
 	gz   *gzip.Reader
-	zs   *zstd.Decoder
+	zs   zstdDecoder
 	zsrc zstdSource
 	big  bool // zs holds an unusually large window: drop it
 	lz   lz4Reader

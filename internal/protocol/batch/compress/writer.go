@@ -14,7 +14,7 @@ type Writer struct {
 	dst   sink
 	gz    *gzip.Writer
 	gzLvl int
-	zs    *zstd.Encoder
+	zs    zstdEncoder
 	zsLvl zstd.EncoderLevel
 	lz    lz4Writer
 	sn    snappyWriter
@@ -79,8 +79,11 @@ func (w *Writer) resetZstd(level int) error {
 	}
 	zs, err := zstd.NewWriter(&w.dst, zstd.WithEncoderLevel(lvl), zstd.WithEncoderConcurrency(1),
 		zstd.WithLowerEncoderMem(true), zstd.WithWindowSize(zstdWindow))
+	if err != nil {
+		return err
+	}
 	w.zs, w.zsLvl = zs, lvl
-	return err
+	return nil
 }
 
 // Write compresses p. The output may lag behind until Close.
