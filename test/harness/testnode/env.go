@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -41,57 +40,11 @@ func Root() (string, error) {
 	}
 }
 
-// Binary is the path of the weir that is under test.
-func Binary(t testing.TB) string {
-	t.Helper()
-	path, err := binary()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return path
-}
-
-// binary builds once per test process.
-var binary = sync.OnceValues(func() (string, error) {
-	if path := os.Getenv("WEIR_BIN"); path != "" {
-		return filepath.Abs(path)
-	}
-	return faultyBinary()
-})
-
-// FaultyBinary is a weir whose disk can be made to fail (-tags faults).
-func FaultyBinary(t testing.TB) string {
-	t.Helper()
-	path, err := faultyBinary()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return path
-}
-
-var faultyBinary = sync.OnceValues(buildWeir)
-
-// buildWeir builds to a name of its own and renames it, since several test packages may do this at the same time.
-func buildWeir() (string, error) {
-	root, err := Root()
-	if err != nil {
-		return "", err
-	}
-	path := filepath.Join(root, "bin", "weir-under-test")
-	fresh := path + "." + strconv.Itoa(os.Getpid())
-	build := exec.Command("go", "build", "-tags", "faults", "-o", fresh, "./cmd/weir")
-	build.Dir, build.Env = root, append(os.Environ(), "CGO_ENABLED=0") // also under the race detector, which needs cgo
-	if out, err := build.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("go build ./cmd/weir: %w\n%s", err, out)
-	}
-	return path, os.Rename(fresh, path)
-}
-
 // NeedsInterop marks a test that needs more than Go. Only an explicit -short skips it.
 func NeedsInterop(t testing.TB) {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("needs Apache Kafka or other clients: make interop")
+		t.Skip("needs Apache Kafka or other clients: make test-long")
 	}
 }
 
