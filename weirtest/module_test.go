@@ -1,3 +1,5 @@
+//go:build interop
+
 package weirtest_test
 
 import (
@@ -11,9 +13,6 @@ import (
 
 // TestSeparateModule runs the test of docs/use/weirtest.md in a module of its own.
 func TestSeparateModule(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles Weir again, as a dependency: make interop")
-	}
 	t.Parallel()
 	root, err := filepath.Abs("..")
 	must(t, err)

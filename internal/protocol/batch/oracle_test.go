@@ -1,10 +1,16 @@
+//go:build interop
+
 package batch
 
 import (
+	"bytes"
 	"encoding/binary"
+	"flag"
+	"fmt"
 	"io"
 	"net"
 	"os"
+	"path/filepath"
 	"regexp"
 	"testing"
 	"time"
@@ -131,4 +137,36 @@ func deref(s *string) string {
 		return "<null>"
 	}
 	return *s
+}
+
+var javaDir = flag.String("java", "", "write files there for testdata/Golden.java to read")
+
+// TestWriteForJava writes what testdata/Golden.java shall read; see testdata/README.md.
+func TestWriteForJava(t *testing.T) {
+	if *javaDir == "" {
+		t.Skip("-java DIR is not given")
+	}
+	for _, c := range []Codec{None, Gzip, Snappy, Lz4, Zstd} {
+		o := NewOptions()
+		o.Codec, o.BaseOffset = c, 100
+		b := buildOf(o, goldenRecs()...)
+		write := func(name string, data []byte) {
+			if err := os.WriteFile(filepath.Join(*javaDir, name+".ours"), data, 0o644); err != nil {
+				t.Fatal(err)
+			}
+		}
+		write("v2-"+c.String(), b)
+		bl := NewBuilder(o)
+		for i := range 5000 {
+			bl.Append(nowMs, fmt.Appendf(nil, "key%d", i), bytes.Repeat([]byte{byte(i), byte(i >> 8)}, 40), nil)
+		}
+		write("v2-large-"+c.String(), bl.Build())
+		for magic := int8(0); magic < 2 && c != Zstd; magic++ {
+			out, err := DownConvert(nil, b, magic, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			write(fmt.Sprintf("v%d-%s", magic, c), out)
+		}
+	}
 }

@@ -121,41 +121,6 @@ func TestPKCS12InBER(t *testing.T) {
 	}
 }
 
-func TestLegacySchemesOfOpenSSL(t *testing.T) {
-	w := newWorkshop(t)
-	w.run("openssl req -x509 -newkey ed25519 -nodes -keyout own.key -out own.pem -subj /CN=own")
-	for _, scheme := range []string{
-		"-v1 PBE-MD5-DES", "-v1 PBE-SHA1-DES", "-v1 PBE-SHA1-RC2-128", "-v1 PBE-SHA1-RC2-40", "-v1 PBE-SHA1-RC4-128", "-v1 PBE-SHA1-RC4-40",
-		"-v2 des3", "-v2 aes-128-cbc -v2prf hmacWithSHA384",
-	} {
-		w.run("openssl pkcs8 -topk8 -provider legacy -provider default -in own.key -passout pass:secret -out encrypted.key " + scheme)
-		if _, err := PrivateKey(w.file("encrypted.key", "").Text, "secret"); err != nil {
-			t.Errorf("%s: %v", scheme, err)
-		}
-		if _, err := PrivateKey(w.file("encrypted.key", "").Text, "wrong"); !errors.Is(err, errKeyPassword) {
-			t.Errorf("%s with a wrong password: %v", scheme, err)
-		}
-	}
-}
-
-func TestJavaFormatsAndPasswords(t *testing.T) {
-	w := newWorkshop(t)
-	t.Setenv("LC_ALL", "C.UTF-8")
-	const generate = "keytool -genkeypair -alias a -keyalg EC -dname CN=a "
-	w.run(generate+"-keystore s.jceks -storetype JCEKS -keypass key-secret",
-		"keytool -genkeypair -alias b -keyalg DSA -dname CN=b -keystore s.jceks -storetype JCEKS -keypass key-secret",
-		generate+"-keystore s.jks -storetype JKS -keypass clé-密码-🔑",
-		"keytool -storepasswd -keystore s.jks -new sécret-密码")
-	jceks, jks := w.file("s.jceks", "store-secret"), w.file("s.jks", "sécret-密码")
-	jceks.Type, jceks.KeyPassword, jks.KeyPassword = "JCEKS", "key-secret", "clé-密码-🔑"
-	if keys, skipped, err := jceks.Identities(); err != nil || len(keys) != 1 || len(skipped) != 1 || !strings.Contains(skipped[0], `entry "b"`) {
-		t.Errorf("JCEKS: %d keys, skipped %q, %v", len(keys), skipped, err)
-	}
-	if _, _, err := jks.Identities(); err != nil {
-		t.Errorf("JKS: %v", err)
-	}
-}
-
 func TestJKSKeysAreInTheOrderOfTheirAliases(t *testing.T) {
 	ca := testcert.NewCA(t, "ca")
 	text := ca.Issue(testcert.Spec{Name: "z"}).KeystoreBytes(testcert.JKS, ca.Issue(testcert.Spec{Name: "a"}))
@@ -173,4 +138,12 @@ func FuzzJKS(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text []byte) {
 		checkAnyStore(t, File{Text: text, KeyPassword: testcert.Password}) // without a password the digest does not stop the fuzzer
 	})
+}
+
+func commonNames(certs []*x509.Certificate) []string {
+	var names []string
+	for _, c := range certs {
+		names = append(names, c.Subject.CommonName)
+	}
+	return slices.Sorted(slices.Values(names))
 }

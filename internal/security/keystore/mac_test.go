@@ -1,9 +1,7 @@
 package keystore
 
 import (
-	"bytes"
 	"encoding/asn1"
-	"errors"
 	"strings"
 	"testing"
 
@@ -11,31 +9,6 @@ import (
 
 	"weir/internal/security/testcert"
 )
-
-func TestEveryMACOfOpenSSLIsVerified(t *testing.T) {
-	w := newWorkshop(t)
-	w.run("openssl req -x509 -newkey ed25519 -nodes -keyout own.key -out own.pem -subj /CN=genuine")
-	const password, export = "sécret-🔑", "openssl pkcs12 -export -inkey own.key -in own.pem -certpbe NONE -out s.p12 -passout pass:"
-	for _, digest := range []string{"md5", "sha1", "sha224", "sha256", "sha384", "sha512", "sha512-224", "sha512-256"} {
-		w.run(export + password + " -macalg " + digest)
-		for _, given := range []string{password, ""} { // Java reads unencrypted certificates without a password
-			if _, skipped, err := w.file("s.p12", given).Trusted(); err != nil || skipped != nil {
-				t.Errorf("%s with password %q: skipped %q, %v", digest, given, skipped, err)
-			}
-		}
-		changed := w.file("s.p12", password)
-		changed.Text = bytes.ReplaceAll(changed.Text, []byte("genuine"), []byte("altered"))
-		for name, f := range map[string]File{"a wrong password": w.file("s.p12", "wrong"), "changed content": changed} {
-			if _, _, err := f.Trusted(); !errors.Is(err, errPassword) {
-				t.Errorf("%s with %s: %v", digest, name, err)
-			}
-		}
-	}
-	w.run(export + password + " -macalg sha3-256")
-	if _, skipped, err := w.file("s.p12", password).Trusted(); err != nil || len(skipped) != 1 || !strings.Contains(skipped[0], "MAC") {
-		t.Errorf("an unknown MAC: skipped %q, %v", skipped, err)
-	}
-}
 
 func TestChangedMACs(t *testing.T) {
 	own := testcert.NewCA(t, "ca").Issue(testcert.Spec{})

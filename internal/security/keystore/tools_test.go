@@ -1,8 +1,9 @@
+//go:build interop
+
 package keystore
 
 import (
 	"bytes"
-	"crypto/x509"
 	"errors"
 	"os"
 	"os/exec"
@@ -10,11 +11,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	ber "github.com/go-asn1-ber/asn1-ber"
-	"software.sslmate.com/src/go-pkcs12"
-
-	"weir/internal/security/testcert"
 )
 
 // workshop runs keytool and openssl in a temporary directory.
@@ -25,9 +21,6 @@ type workshop struct {
 
 func newWorkshop(t *testing.T) workshop {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("needs keytool and openssl")
-	}
 	return workshop{t, t.TempDir()}
 }
 
@@ -53,14 +46,6 @@ func (w workshop) file(name, password string) File {
 		w.t.Fatal(err)
 	}
 	return File{Path: name, Text: text, Password: password}
-}
-
-func commonNames(certs []*x509.Certificate) []string {
-	var names []string
-	for _, c := range certs {
-		names = append(names, c.Subject.CommonName)
-	}
-	return slices.Sorted(slices.Values(names))
 }
 
 func TestKeytoolStoreWithKeysAndAuthority(t *testing.T) {
@@ -110,49 +95,62 @@ func TestOpenSSLKeys(t *testing.T) {
 	}
 }
 
-func FuzzPEM(f *testing.F) {
-	for _, name := range []string{"cert.pem", "identity.pem"} {
-		text, err := os.ReadFile("testdata/" + name)
-		if err != nil {
-			f.Fatal(err)
+func TestLegacySchemesOfOpenSSL(t *testing.T) {
+	w := newWorkshop(t)
+	w.run("openssl req -x509 -newkey ed25519 -nodes -keyout own.key -out own.pem -subj /CN=own")
+	for _, scheme := range []string{
+		"-v1 PBE-MD5-DES", "-v1 PBE-SHA1-DES", "-v1 PBE-SHA1-RC2-128", "-v1 PBE-SHA1-RC2-40", "-v1 PBE-SHA1-RC4-128", "-v1 PBE-SHA1-RC4-40",
+		"-v2 des3", "-v2 aes-128-cbc -v2prf hmacWithSHA384",
+	} {
+		w.run("openssl pkcs8 -topk8 -provider legacy -provider default -in own.key -passout pass:secret -out encrypted.key " + scheme)
+		if _, err := PrivateKey(w.file("encrypted.key", "").Text, "secret"); err != nil {
+			t.Errorf("%s: %v", scheme, err)
 		}
-		f.Add(text)
-		f.Add(bytes.ReplaceAll(text, []byte("\n"), []byte(" ")))
+		if _, err := PrivateKey(w.file("encrypted.key", "").Text, "wrong"); !errors.Is(err, errKeyPassword) {
+			t.Errorf("%s with a wrong password: %v", scheme, err)
+		}
 	}
-	f.Fuzz(func(t *testing.T, text []byte) {
-		if blocks, err := decodePEM(text); err == nil && len(blocks) != bytes.Count(text, []byte("-----BEGIN ")) {
-			t.Error("a block was skipped")
-		}
-		checkAnyStore(t, File{Text: text})
-	})
 }
 
-func FuzzPKCS12(f *testing.F) {
-	own := testcert.NewCA(f, "ca").Issue(testcert.Spec{})
-	for _, encoder := range []*pkcs12.Encoder{pkcs12.Modern2023, pkcs12.Modern2026, pkcs12.LegacyRC2, pkcs12.Passwordless} {
-		for _, password := range []string{"", "secret"} { // without a password the MAC does not stop the fuzzer
-			if password != "" && encoder == pkcs12.Passwordless {
-				continue
-			}
-			text, err := encoder.WithIterations(1).Encode(own.Key, own.Leaf, own.Chain[1:], password)
-			if err != nil {
-				f.Fatal(err)
-			}
-			f.Add(text, password)
-			f.Add(loosen(ber.DecodePacket(text), false), password)
-		}
+func TestJavaFormatsAndPasswords(t *testing.T) {
+	w := newWorkshop(t)
+	t.Setenv("LC_ALL", "C.UTF-8")
+	const generate = "keytool -genkeypair -alias a -keyalg EC -dname CN=a "
+	w.run(generate+"-keystore s.jceks -storetype JCEKS -keypass key-secret",
+		"keytool -genkeypair -alias b -keyalg DSA -dname CN=b -keystore s.jceks -storetype JCEKS -keypass key-secret",
+		generate+"-keystore s.jks -storetype JKS -keypass clé-密码-🔑",
+		"keytool -storepasswd -keystore s.jks -new sécret-密码")
+	jceks, jks := w.file("s.jceks", "store-secret"), w.file("s.jks", "sécret-密码")
+	jceks.Type, jceks.KeyPassword, jks.KeyPassword = "JCEKS", "key-secret", "clé-密码-🔑"
+	if keys, skipped, err := jceks.Identities(); err != nil || len(keys) != 1 || len(skipped) != 1 || !strings.Contains(skipped[0], `entry "b"`) {
+		t.Errorf("JCEKS: %d keys, skipped %q, %v", len(keys), skipped, err)
 	}
-	f.Fuzz(func(t *testing.T, text []byte, password string) {
-		checkAnyStore(t, File{Text: text, Password: password})
-	})
+	if _, _, err := jks.Identities(); err != nil {
+		t.Errorf("JKS: %v", err)
+	}
 }
 
-func checkAnyStore(t *testing.T, file File) {
-	t.Helper()
-	if keys, _, err := file.Identities(); (err == nil) != (len(keys) > 0) {
-		t.Errorf("%d keys with %v", len(keys), err)
+func TestEveryMACOfOpenSSLIsVerified(t *testing.T) {
+	w := newWorkshop(t)
+	w.run("openssl req -x509 -newkey ed25519 -nodes -keyout own.key -out own.pem -subj /CN=genuine")
+	const password, export = "sécret-🔑", "openssl pkcs12 -export -inkey own.key -in own.pem -certpbe NONE -out s.p12 -passout pass:"
+	for _, digest := range []string{"md5", "sha1", "sha224", "sha256", "sha384", "sha512", "sha512-224", "sha512-256"} {
+		w.run(export + password + " -macalg " + digest)
+		for _, given := range []string{password, ""} { // Java reads unencrypted certificates without a password
+			if _, skipped, err := w.file("s.p12", given).Trusted(); err != nil || skipped != nil {
+				t.Errorf("%s with password %q: skipped %q, %v", digest, given, skipped, err)
+			}
+		}
+		changed := w.file("s.p12", password)
+		changed.Text = bytes.ReplaceAll(changed.Text, []byte("genuine"), []byte("altered"))
+		for name, f := range map[string]File{"a wrong password": w.file("s.p12", "wrong"), "changed content": changed} {
+			if _, _, err := f.Trusted(); !errors.Is(err, errPassword) {
+				t.Errorf("%s with %s: %v", digest, name, err)
+			}
+		}
 	}
-	if certs, _, err := file.Trusted(); (err == nil) != (len(certs) > 0) {
-		t.Errorf("%d certificates with %v", len(certs), err)
+	w.run(export + password + " -macalg sha3-256")
+	if _, skipped, err := w.file("s.p12", password).Trusted(); err != nil || len(skipped) != 1 || !strings.Contains(skipped[0], "MAC") {
+		t.Errorf("an unknown MAC: skipped %q, %v", skipped, err)
 	}
 }

@@ -1,3 +1,5 @@
+//go:build interop
+
 package testcert
 
 import (
@@ -7,9 +9,6 @@ import (
 )
 
 func TestJavaReadsTheStores(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs keytool")
-	}
 	for _, format := range []Format{PKCS12, JKS} {
 		settings := NewCA(t, "ca").Settings(format, Spec{Key: Ed25519})
 		for key, want := range map[string]string{"ssl.keystore.location": "PrivateKeyEntry", "ssl.truststore.location": "trustedCertEntry"} {
