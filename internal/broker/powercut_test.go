@@ -3,11 +3,9 @@ package broker_test
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"log/slog"
 	"os"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -25,27 +23,15 @@ import (
 	"weir/internal/config"
 	"weir/internal/metadata/format"
 	"weir/internal/protocol/uuid"
+	"weir/test/harness/testseed"
 )
 
-// cuts is how many times the power fails in each run, from which seed:
-//
-//	go test ./internal/broker -run PowerCut -args -cuts 100 -seed 7
-var (
-	cuts = flag.Int("cuts", 0, "power cuts in each run; 0: 4, WEIR_SEEDS or, with WEIR_FULL=1, 60")
-	seed = flag.Uint64("seed", 1, "first seed of the power cuts")
-)
-
-func numCuts() int {
-	n, _ := strconv.Atoi(os.Getenv("WEIR_SEEDS")) // "" is none
-	switch {
-	case *cuts > 0:
-		return *cuts
-	case n > 0:
-		return n
-	case os.Getenv("WEIR_FULL") != "":
-		return 60
+// numCuts returns how many times the power fails in each run.
+func numCuts(t *testing.T) int {
+	if os.Getenv("WEIR_FULL") != "" {
+		return testseed.Count(t, 60)
 	}
-	return 4
+	return testseed.Count(t, 4)
 }
 
 const (
@@ -363,7 +349,7 @@ func TestPowerCut(t *testing.T) {
 
 func powerCuts(t *testing.T, flush int64) {
 	properties := nodeProperties + fmt.Sprintf("log.flush.interval.messages=%d\n", flush)
-	dice := rng.New(*seed)
+	dice := rng.New(testseed.First(t))
 	disk, h := formatted(t, properties), newHistory()
 	var logs logBuffer
 	b, err := startNode(t, properties, disk, &logs)
@@ -372,7 +358,7 @@ func powerCuts(t *testing.T, flush int64) {
 	}
 	t.Cleanup(func() {
 		if t.Failed() {
-			t.Logf("seed %d, the node's log:\n%s", *seed, logs.String())
+			t.Logf("the node's log:\n%s", logs.String())
 		}
 	})
 	ctx, cancel := context.WithCancelCause(t.Context())
@@ -385,7 +371,7 @@ func powerCuts(t *testing.T, flush int64) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for cut := range numCuts() {
+	for cut := range numCuts(t) {
 		stalled.Reset(time.Minute)
 		have := 0
 		for _, m := range h.promised() {

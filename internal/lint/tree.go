@@ -69,7 +69,7 @@ func loadTree(files fs.FS) (*tree, error) {
 			return nil
 		}
 		switch path.Ext(base) {
-		case ".go", ".md", ".yml", ".sh", ".txt", ".properties", "":
+		case ".go", ".md", ".mk", ".yml", ".sh", ".txt", ".properties", "":
 		default:
 			return nil
 		}

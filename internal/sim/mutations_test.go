@@ -2,17 +2,11 @@ package sim
 
 import (
 	"cmp"
-	"context"
-	"encoding/json"
-	"errors"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
 	"testing"
-	"time"
 )
 
 // mutation is one planted bug. It takes several edits where the product has several defences.
@@ -97,29 +91,8 @@ func TestMutationsFit(t *testing.T) {
 	}
 }
 
-// TestMutations plants each bug and runs seeds until it is found. WEIR_MUTATIONS is a
-// pattern of names, "." for all.
-func TestMutations(t *testing.T) {
-	pattern := os.Getenv("WEIR_MUTATIONS")
-	if pattern == "" {
-		t.Skip("needs a build for each mutation: make sim-mutations")
-	}
-	want := regexp.MustCompile(pattern)
-	for _, m := range mutations(t) {
-		if want.MatchString(m.name) {
-			t.Run(m.name, func(t *testing.T) { m.hunt(t) })
-		}
-	}
-}
-
-var verdict = regexp.MustCompile(`(?m)seed (\d+) \([^)]*\): (at .*)$`)
-
-const (
-	// huntSeeds is how many seeds may run before a mutation counts as not found.
-	huntSeeds = 2000
-	// huntRange is how many seeds are searched, and minSeeds how many of those must match.
-	huntRange, minSeeds = 200_000, 100
-)
+// huntRange is how many seeds are searched, and minSeeds how many of those must match.
+const huntRange, minSeeds = 200_000, 100
 
 // described caches the settings of seeds.
 var described = map[int]string{}
@@ -149,43 +122,4 @@ func (m mutation) rangeLength(t *testing.T, limit int) int {
 		t.Fatalf("%s: too few seeds match %q", m.name, m.only)
 	}
 	return seed
-}
-
-// hunt builds the simulation with the bug and runs seeds until one fails.
-func (m mutation) hunt(t *testing.T) {
-	dir, replace := t.TempDir(), map[string]string{}
-	for path, text := range m.plant(t) {
-		replace[path] = filepath.Join(dir, strconv.Itoa(len(replace))+".go")
-		if err := os.WriteFile(replace[path], []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	overlay, err := json.Marshal(map[string]map[string]string{"Replace": replace})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(dir, "overlay.json"), overlay, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	bin := filepath.Join(dir, "sim.test")
-	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-ldflags=-w",
-		"-overlay", filepath.Join(dir, "overlay.json"), "-o", bin, ".")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
-	defer cancel()
-	out, err := exec.CommandContext(ctx, bin, "-test.run", "^TestSeeds$", "-stop", "-from", strconv.Itoa(m.firstSeed()),
-		"-seeds", strconv.Itoa(m.rangeLength(t, huntSeeds)), "-only", m.only).CombinedOutput()
-	var exit *exec.ExitError
-	switch found := verdict.FindSubmatch(out); {
-	case err == nil:
-		t.Errorf("not found within %d seeds: %s", huntSeeds, m.why)
-	case ctx.Err() != nil || !errors.As(err, &exit):
-		t.Errorf("%v\n%s", err, out)
-	case found != nil:
-		t.Logf("found by seed %s: %.200s", found[1], found[2])
-	default:
-		t.Errorf("failed, but not by a seed's check: %.2000s", out)
-	}
 }

@@ -6,12 +6,10 @@ import (
 	"flag"
 	"fmt"
 	"log/slog"
-	"os"
 	"regexp"
 	"runtime"
 	"runtime/debug"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -19,14 +17,15 @@ import (
 
 	"weir/test/harness/cputime"
 	"weir/test/harness/testnode"
+	"weir/test/harness/testseed"
 )
 
 var (
-	seedFlag  = flag.Uint64("seed", 0, "the seed that TestSeed runs")
+	seedFlag  = flag.Uint64("seed", 1, "the seed that TestSeed runs")
 	seedsFlag = flag.Int("seeds", 0, "how many seeds TestSeeds runs, from -from on; 0: WEIR_SEEDS, or a few")
 	stopFlag  = flag.Bool("stop", false, "TestSeeds ends at the first seed that fails")
 	onlyFlag  = flag.String("only", "", "TestSeeds runs only seeds whose settings match this pattern, such as Workers:true")
-	fromFlag  = flag.Uint64("from", 1, "the first seed of TestSeeds")
+	fromFlag  = flag.Uint64("from", 0, "the first seed of TestSeeds; 0: WEIR_SEED, or 1")
 )
 
 // defaultSeeds is 100 storage runs, 12 of them tiered, and 100 others.
@@ -34,12 +33,12 @@ const defaultSeeds = 200
 
 const defaultMirrorSeeds = 20
 
+// With -short, the seeds include each kind of run, but not each rare case.
+const shortSeeds, shortMirrorSeeds = 2 * tieredEvery, 2
+
 // TestSeed runs one seed with its log.
 func TestSeed(t *testing.T) {
-	if *seedFlag == 0 {
-		t.Skip("no -seed")
-	}
-	c, err := Run(*seedFlag, slog.New(slog.NewTextHandler(os.Stdout, nil)))
+	c, err := Run(*seedFlag, slog.New(slog.NewTextHandler(t.Output(), nil)))
 	t.Logf("\n%s", c)
 	if err != nil {
 		t.Fatal(err)
@@ -49,19 +48,15 @@ func TestSeed(t *testing.T) {
 // TestSeeds runs fixed seeds, or as many as it is told; a long run writes what happened.
 func TestSeeds(t *testing.T) {
 	n := defaultSeeds
-	if s := os.Getenv("WEIR_SEEDS"); s != "" {
-		var err error
-		if n, err = strconv.Atoi(s); err != nil {
-			t.Fatal(err)
-		}
+	if testing.Short() {
+		n = shortSeeds
 	}
-	if *seedsFlag > 0 {
-		n = *seedsFlag
-	}
+	n = cmp.Or(*seedsFlag, testseed.Count(t, n))
+	first := firstSeed(t)
 	var seeds []uint64
 	only := regexp.MustCompile(*onlyFlag)
 	for i := range n {
-		if seed := *fromFlag + uint64(i); only.MatchString(settingsOf(seed).String()) {
+		if seed := first + uint64(i); only.MatchString(settingsOf(seed).String()) {
 			seeds = append(seeds, seed)
 		}
 	}
@@ -69,6 +64,13 @@ func TestSeeds(t *testing.T) {
 	if *seedsFlag == 0 && *onlyFlag == "" && n >= defaultSeeds {
 		requireEveryCase(t, total, seeds[len(seeds)-1])
 	}
+}
+
+func firstSeed(t *testing.T) uint64 {
+	if *fromFlag != 0 {
+		return *fromFlag
+	}
+	return testseed.First(t)
 }
 
 // measureSeeds runs seeds and logs what happened. A long run stores that under a name.
@@ -92,8 +94,12 @@ func measureSeeds(t *testing.T, seeds []uint64, name string) Counters {
 func TestMirrorSeeds(t *testing.T) {
 	var seeds []uint64
 	only := regexp.MustCompile(*onlyFlag)
-	for i := range uint64(cmp.Or(*seedsFlag, defaultMirrorSeeds)) {
-		if seed := FirstMirrorSeed + *fromFlag - 1 + i; only.MatchString(settingsOf(seed).String()) {
+	n, first := defaultMirrorSeeds, firstSeed(t)
+	if testing.Short() {
+		n = shortMirrorSeeds
+	}
+	for i := range uint64(cmp.Or(*seedsFlag, n)) {
+		if seed := FirstMirrorSeed + first - 1 + i; only.MatchString(settingsOf(seed).String()) {
 			seeds = append(seeds, seed)
 		}
 	}
@@ -103,7 +109,7 @@ func TestMirrorSeeds(t *testing.T) {
 			t.Errorf("no seed had any %s: the simulation has lost that case", x.name)
 		}
 	}
-	if *onlyFlag != "" || *seedsFlag != 0 {
+	if *onlyFlag != "" || *seedsFlag != 0 || testing.Short() {
 		return
 	}
 	// Any change of the product moves cases to other seeds, so the short run continues while a main one is missing.

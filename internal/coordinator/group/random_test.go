@@ -14,6 +14,7 @@ import (
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/group/consumer"
 	"weir/internal/protocol/records"
+	"weir/test/harness/testseed"
 )
 
 var seed = flag.Uint64("seed", 0, "run only this seed of the random sequences, and print it")
@@ -24,10 +25,11 @@ var seed = flag.Uint64("seed", 0, "run only this seed of the random sequences, a
 func TestRandomSequences(t *testing.T) {
 	seeds := []uint64{*seed}
 	if *seed == 0 {
-		seeds = seeds[:0]
-		for i := range uint64(60) {
-			seeds = append(seeds, i+1)
+		n := 60
+		if testing.Short() {
+			n = 10
 		}
+		seeds = testseed.List(t, n)
 	}
 	for _, n := range seeds {
 		t.Run(fmt.Sprint(n), func(t *testing.T) { randomSequence(t, n) })

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/internal/base/rng"
+	"weir/test/harness/testseed"
 )
 
 var seed = flag.Uint64("seed", 0, "run only this seed of the random sequences, and print it")
@@ -27,10 +28,7 @@ var seed = flag.Uint64("seed", 0, "run only this seed of the random sequences, a
 func TestRandomSequences(t *testing.T) {
 	seeds := []uint64{*seed}
 	if *seed == 0 {
-		seeds = seeds[:0]
-		for i := range uint64(40) {
-			seeds = append(seeds, i+1)
-		}
+		seeds = testseed.List(t, 40)
 	}
 	for _, n := range seeds {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {

@@ -3,6 +3,8 @@ package kraft
 import (
 	"fmt"
 	"testing"
+
+	"weir/test/harness/testseed"
 )
 
 // TestSimulation runs random clusters with loss, cuts and power cuts. The
@@ -14,8 +16,8 @@ func TestSimulation(t *testing.T) {
 	if testing.Short() {
 		seeds = 8
 	}
-	for seed := range seeds {
-		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { simulate(t, uint64(seed)) })
+	for _, seed := range testseed.List(t, seeds) {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { simulate(t, seed) })
 	}
 }
 

@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/test/harness/testseed"
 )
 
 func options() Options {
@@ -270,12 +270,10 @@ func TestKinds(t *testing.T) {
 // changes its history and moves partitions away, and checks that it ends with the
 // leader's logs and never appends out of place.
 func TestRandomCopies(t *testing.T) {
-	seeds := 50
-	if s, err := strconv.Atoi(os.Getenv("WEIR_SEEDS")); err == nil {
-		seeds = s * 10
-	}
-	for seed := range seeds {
-		w := newWorld(t, uint64(seed))
+	first := testseed.First(t)
+	for i := range uint64(10 * testseed.Count(t, 5)) {
+		seed := first + i
+		w := newWorld(t, seed)
 		for range 200 {
 			w.act(true)
 		}

@@ -4,9 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
-	"strconv"
 	"testing"
 	"time"
 
@@ -16,6 +14,7 @@ import (
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
+	"weir/test/harness/testseed"
 )
 
 // known is what the test knows of one partition.
@@ -36,17 +35,9 @@ type cutter struct {
 // TestPowerCut: whatever call of the file system the power fails at, the directories load again, what a flush has
 // confirmed is there, nothing that was deleted comes back, and no log holds what was never appended.
 func TestPowerCut(t *testing.T) {
-	seeds := 40
-	if s := os.Getenv("WEIR_SEEDS"); s != "" {
-		n, err := strconv.Atoi(s)
-		if err != nil {
-			t.Fatal(err)
-		}
-		seeds = n
-	}
-	for seed := range seeds {
+	for _, seed := range testseed.List(t, 40) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			c := &cutter{newNode(t), rng.New(uint64(seed)), map[checkpoint.TopicPartition]known{}, 0}
+			c := &cutter{newNode(t), rng.New(seed), map[checkpoint.TopicPartition]known{}, 0}
 			c.start()
 			for range 60 {
 				c.step()

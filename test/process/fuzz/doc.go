@@ -4,7 +4,7 @@
 //	go test ./test/process/fuzz                                                       a fixed number of requests
 //	WEIR_FULL=1 go test ./test/process/fuzz -run TestRequestFuzzer -v -timeout 45m    30 minutes
 //
-// WEIR_FUZZ_TIME (such as 5m) sets the length and WEIR_FUZZ_SEED the first seed. A run consists of rounds, each with the next
+// WEIR_FUZZ_TIME (such as 5m) sets the length and WEIR_SEED the first seed. A run consists of rounds, each with the next
 // seed and a new directory, which bounds disk use. A seed fixes the random choices, but not the ids that the node assigns or
 // the interleaving of connections.
 //

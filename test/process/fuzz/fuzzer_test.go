@@ -1,7 +1,6 @@
 package fuzz
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,7 +14,6 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"slices"
-	"strconv"
 	"sync"
 	"syscall"
 	"testing"
@@ -26,6 +24,7 @@ import (
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/wire"
 	"weir/test/harness/testnode"
+	"weir/test/harness/testseed"
 )
 
 const (
@@ -37,10 +36,10 @@ const (
 )
 
 func TestRequestFuzzer(t *testing.T) {
-	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("WEIR_FUZZ_SEED"), "1"), 10, 64)
-	must(t, err)
+	seed := testseed.First(t)
 	length := time.Duration(testnode.Rounds(0, 30)) * time.Minute
 	if text := os.Getenv("WEIR_FUZZ_TIME"); text != "" {
+		var err error
 		length, err = time.ParseDuration(text)
 		must(t, err)
 	}
