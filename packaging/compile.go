@@ -33,7 +33,7 @@ func parseTargets(platforms []string) ([]target, error) {
 
 // env overrides the caller's Go settings that would change the binary.
 func (t target) env() []string {
-	return []string{"GOOS=" + t.os, "GOARCH=" + t.arch, "GOAMD64=v1", "GOARM64=v8.0", "CGO_ENABLED=0", "GOFLAGS=-trimpath", "GOWORK=off"}
+	return []string{"GOOS=" + t.os, "GOARCH=" + t.arch, "GOAMD64=v1", "GOARM64=v8.0", "CGO_ENABLED=0", "GOFLAGS=-trimpath -gcflags=all=-dwarf=false", "GOWORK=off"}
 }
 
 // program is a compiled binary and the licences of the code in it.

@@ -12,9 +12,13 @@ import (
 const makefile = `good:
 	@echo good >>ran; echo '=== SKIP: test/x TestA (0.00s)'; echo '    --- SKIP: TestB/case (0.00s)'; echo '--- SKIP: TestA (0.00s)'
 bad:
-	@echo bad >>ran; test -e mended
+	@echo bad >>ran; echo $$WEIR_SEED >>test/seeds; test -e mended
 stopped:
-	@echo stopped >>ran; kill $$(cat pid); false
+	@echo stopped >>ran; kill $$(cat pid); sleep 600
+writes:
+	@echo >test/pipe
+reads:
+	@cat test/pipe
 `
 
 func TestContinuesAfterAFailureAndResumes(t *testing.T) {
@@ -36,7 +40,7 @@ func TestContinuesAfterAFailureAndResumes(t *testing.T) {
 	}
 	expect := func(passes bool, table, ran string) {
 		t.Helper()
-		out, err := run(script, "bad", "good")
+		out, err := run(script, "bad good")
 		got, _ := os.ReadFile(filepath.Join(dir, "ran"))
 		if (err == nil) != passes || !regexp.MustCompile(table).MatchString(out) || string(got) != ran {
 			t.Fatalf("error %v, ran %q, output:\n%s", err, got, out)
@@ -48,20 +52,31 @@ func TestContinuesAfterAFailureAndResumes(t *testing.T) {
 	if out, err := run("sh", "-c", "git init -q && git add . && git -c user.name=t -c user.email=t@example.com commit -qm t"); err != nil {
 		t.Fatal(err, out)
 	}
-	for _, typo := range []string{"goo", "full-good"} {
+	for _, typo := range []string{"goo", "full-good", "Makefile"} {
 		out, err := run(script, "good", typo)
 		if _, statErr := os.Stat(filepath.Join(dir, "ran")); err == nil || statErr == nil || !strings.Contains(out, "there is no part "+typo) {
 			t.Fatalf("%s: error %v, the file of parts that ran: %v, output:\n%s", typo, err, statErr, out)
 		}
 	}
-	out, err := run("sh", "-c", `echo $$ >pid; exec "$0" stopped good`, script)
+	out, err := run("sh", "-c", `echo $$ >pid; exec "$0" "stopped good"`, script)
 	if ran, _ := os.ReadFile(filepath.Join(dir, "ran")); err == nil || string(ran) != "stopped\n" || !strings.Contains(out, "interrupted") {
 		t.Fatalf("error %v, ran %q, output:\n%s", err, ran, out)
 	}
 	write("ran", "")
+	if err := os.RemoveAll(filepath.Join(dir, "test")); err != nil {
+		t.Fatal(err)
+	}
 	expect(false, `bad +FAILED +0:\d\d +0\ngood +passed +0:\d\d +2\n`, "bad\ngood\n")
 	write("mended", "")
 	expect(true, `bad +passed .*\ngood +passed `, "bad\n")
+	expect(true, `bad +passed .*\ngood +passed `, "bad\ngood\n")
+	text, _ := os.ReadFile(filepath.Join(dir, "test/seeds"))
+	if seeds := strings.Fields(string(text)); len(seeds) != 3 || seeds[0] != seeds[1] || seeds[1] == seeds[2] {
+		t.Fatalf("the seeds were %q; want the same one until the run passes, and then a new one", seeds)
+	}
+	if out, err := run("sh", "-c", `mkfifo test/pipe && timeout 60 "$0" writes reads`, script); err != nil {
+		t.Fatalf("two lanes that wait for each other: %v\n%s", err, out)
+	}
 	write("Makefile", makefile+"\n")
 	expect(true, `commit \w+-dirty`, "bad\ngood\n")
 	expect(true, `commit \w+-dirty`, "bad\ngood\n")

@@ -1,0 +1,37 @@
+# The benchmarks, and the tests that hold durations to limits. All need an idle machine. The Makefile includes this file.
+.PHONY: bench bench-limits bench-console bench-faults soak-detector bench-go
+
+# make bench QUICK=1 ONLY=franz,commits REPLACE=1 BASELINE=FILE SYSTEM=weir ROUNDS=9 SET=KEY=VALUE SMALL=1 LOCK=FILE
+bench: build $(if $(BASELINE)$(filter weir,$(SYSTEM)),,kafka) ## run the same loads on Weir and Apache Kafka (45 minutes, or five with QUICK=1)
+	@mkdir -p bin && $(GO) test -c -o bin/weir-bench ./bench
+	@data=$$(mktemp -d) && trap 'rm -rf "$$data"' EXIT && trap 'exit 130' INT TERM HUP && cd bench && \
+	  TMPDIR=$$data WEIR_BIN=$(abspath $(BIN)) $(if $(findstring site,$(ONLY)),WEIR_NAMESPACES=1 unshare --net --mount) \
+	  ../bin/weir-bench -test.run '^TestBench$$' -test.timeout 120m -full \
+	  -only '$(ONLY)' -system '$(SYSTEM)' -lock '$(LOCK)' -baseline '$(abspath $(BASELINE))' -set '$(SET)' \
+	  $(if $(SMALL),-small='$(SMALL)') $(if $(QUICK),-quick='$(QUICK)') $(if $(REPLACE),-replace='$(REPLACE)') $(if $(ROUNDS),-rounds '$(ROUNDS)')
+
+# Failover and stop times against their promised values, and a group's load against Apache Kafka's; wants an idle machine.
+bench-limits: interop-deps
+	WEIR_TIMED=1 $(GO) test -count=1 -v -timeout 60m -p 1 -parallel 1 ./test/process/cluster ./test/kafka/clients \
+	  -run '^TestThreeNodes$$/(C3|C5_unclean)|^Test(QuorumLeader.*|SecuredClusterFailsOver|Frozen.*|RestartedContainers.*|SlowFsyncs.*|KilledAndBack|CoordinatorFaults|StopUnderLoad|StopDuringLongPoll|Gaps)$$'
+	WEIR_TIMED=1 WEIR_FULL=1 $(GO) test -count=1 -v ./test/process/damage -run '^TestBitRot$$'
+	WEIR_TIMED=1 $(GO) test -count=1 -v ./bench -run '^TestConversion$$' -conversion
+	WEIR_TIMED=1 $(GO) test -count=1 -v ./test/browser/console -run '^TestOverviewShowsKilledLeader$$'
+	$(GO) test -count=1 -v -timeout 30m ./bench -run '^TestGroupLoad$$' -group-load
+
+# The web console's pages with 10,000 partitions and 1,000 groups, and its idle load; needs Chromium and an idle machine.
+bench-console: build
+	WEIR_TIMED=1 WEIR_BIN=$(abspath $(BIN)) $(GO) test -count=1 -v -timeout 30m ./test/browser/console -run '^TestPagesAndIdleLoad$$' -partitions 10000 -groups 1000
+
+# Write gaps after silent faults, beside Apache Kafka's; needs root, iproute2, nftables and an idle machine.
+bench-faults: interop-deps
+	$(IN_NAMESPACES) -parallel 4 ./bench -run '^Test(Faults|SlowDisk|IdleCPU)$$'
+	$(IN_NAMESPACES) ./test/kafka/clients -run '^TestDeadMachine$$'
+
+# No failover under overload, pauses or delays; 90 minutes, and needs the same.
+soak-detector: build
+	$(IN_NAMESPACES) ./bench -run '^TestNoFalseAlarms$$'
+
+# Benchmarks beside the code.
+bench-go:
+	$(GO) test -run '^$$' -bench . -benchmem ./internal/... ./weirtest

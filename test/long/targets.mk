@@ -1,0 +1,114 @@
+# The release check, its parts, and their exhaustive forms. The Makefile includes this file.
+
+# For each package test/GROUP/NAME, test-NAME runs its usual form with all outside programs, and full-NAME its exhaustive form.
+PACKAGES := $(patsubst %/,./%,$(sort $(dir $(wildcard test/*/*/*_test.go))))
+AS_ROOT  := $(notdir $(filter ./test/root/%,$(PACKAGES)))
+NAMES    := $(filter-out $(AS_ROOT),$(notdir $(PACKAGES)))
+# These need no outside program.
+ONLY_GO  := compat cutover damage endurance fuzz load overload telemetry
+# These have parts of their own in the release check. Every other package, also a new one, runs there in its exhaustive form.
+SHORTENED := clients cluster endurance fuzz interop migration overload suites
+
+# The lanes of the release check run side by side. The third only computes, in the processor time that the others leave.
+LANE_1 := release-cluster $(addprefix full-,$(filter-out $(SHORTENED),$(NAMES))) full-internal release-endurance
+LANE_2 := kafka-diff $(AS_ROOT:%=test-%) release-interop test-clients test-migration release-overload release-fuzz $(if $(WEIR_SUITES),test-suites)
+LANE_3 := release-sim fuzz race-faults
+IDLE   := nice -n 19
+
+FUZZTIME ?= 10000x
+SIM := $(IDLE) $(GO) test -count=1 -vet=off -timeout 240m -v ./internal/sim
+override WEIR_SUITES := $(abspath $(WEIR_SUITES))
+export WEIR_SUITES
+
+.PHONY: test-long $(sort $(LANE_1) $(LANE_2) $(LANE_3) $(NAMES:%=test-%) $(NAMES:%=full-%)) \
+	sim sim-tiered sim-mirror sim-sites sim-mutations newest-librdkafka
+
+# A recipe that names MAKE itself would run even under `make -n`.
+PART_MAKE := $(MAKE)
+
+test-long: ## run the release check with new random seeds; it needs root and Java, and PARTS="A B" runs some parts
+	@test -n '$(PARTS)$(WEIR_SUITES)' || echo "other projects' suites do not run, because WEIR_SUITES is not set (go doc ./test/kafka/suites)"
+	@MAKE='$(PART_MAKE)' ALL_PARTS='$(LANE_1) $(LANE_2) $(LANE_3)' test/long/run $(if $(PARTS),'$(PARTS)','$(LANE_1)' '$(LANE_2)' '$(LANE_3)')
+
+$(foreach name,$(filter-out $(ONLY_GO),$(NAMES)),test-$(name) full-$(name)): interop-deps
+
+$(NAMES:%=test-%): test-%:
+	$(TEST) -timeout 120m $(filter %/$*,$(PACKAGES))
+
+$(NAMES:%=full-%): full-%:
+	WEIR_FULL=1 $(TEST) -timeout 240m $(filter %/$*,$(PACKAGES))
+
+# The packages whose tests do more than in make test. The simulation has its own parts.
+full-internal: kafka
+	WEIR_FULL=1 $(TEST) -tags interop -timeout 60m $$(grep -rlE --include='*_test.go' \
+	  '^//go:build interop|WEIR_FULL|testing\.Short|test/harness/test' $(UNITS:/...=) | xargs dirname | sort -u | grep -vx ./internal/sim)
+
+RANDOM_FAULTS := '^Test(FaultRounds|PowerCuts|.*WithRaceDetector)$$'
+release-cluster: kafka
+	$(TEST) -timeout 60m -parallel 4 ./test/process/cluster -skip $(RANDOM_FAULTS)
+	WEIR_FULL=1 $(TEST) -timeout 60m ./test/process/cluster -run $(RANDOM_FAULTS)
+
+# Kafka's tools on Kafka only test the recordings, which change with Kafka's version. full-interop runs them.
+release-interop: test-interop
+	WEIR_FULL=1 $(TEST) -timeout 60m ./test/kafka/interop -run '^TestTools(OfClusters|OfStaticVoters)?$$/weir-on-kafka'
+
+release-endurance: export WEIR_ENDURANCE_MINUTES ?= 30
+release-endurance: full-endurance
+release-overload: export WEIR_OVERLOAD_MINUTES ?= 4
+release-overload: full-overload
+release-fuzz: export WEIR_FUZZ_TIME ?= 2m
+release-fuzz: full-fuzz
+
+release-sim:
+	$(SIM) -run 'TestSeeds$$' -seeds 1000
+	$(SIM) -run 'TestMirrorSeeds$$' -seeds 200
+
+# Installs and runs the packages, image, samples, compose file and chart; needs root (go doc ./test/root/packaging).
+test-packaging: build
+	$(GO) -C packaging vet ./...
+	$(GO) -C packaging test -vet=off ./shell
+	WEIR_PACKAGING=1 WEIR_BIN=$(abspath $(BIN)) $(IN_NAMESPACES) ./test/root/packaging
+
+# Nodes in network namespaces that swap addresses under late DNS; needs root, iproute2 and nftables.
+test-addresses: build
+	WEIR_BIN=$(abspath $(BIN)) $(IN_NAMESPACES) -parallel 13 ./test/root/addresses
+
+# What the Kafka release KAFKA_VERSION has and Weir lacks; prints nothing if only documented differences remain.
+kafka-diff:
+	@$(PART_MAKE) -s --no-print-directory build && $(WEIR_ORACLE) install
+	@KAFKA_FAST=1 $(GO) run ./internal/lint/kafkadiff $(WEIR_ORACLE) $(BIN)
+
+# Transactions of the librdkafka release that can hang when a coordinator dies (docs/use/clients.md).
+newest-librdkafka: interop-deps
+	$(TEST) ./test/kafka/clients -run '^TestConfluentTransactions$$' -newest-librdkafka
+
+race-faults:
+	CGO_ENABLED=1 WEIR_SEEDS=5 $(IDLE) $(TEST) -short -race -timeout 120m ./internal/sim
+	CGO_ENABLED=1 $(TEST) -short -race -timeout 30m ./test/process/damage
+
+# Each fuzz target for FUZZTIME: a number of inputs, or a duration such as 30s.
+fuzz:
+	@grep -roE --include='*_test.go' '^func Fuzz\w+' $(UNITS:/...=) | sort | while IFS=': ' read -r file _ name; do \
+	  echo "== $$file $$name"; \
+	  $(IDLE) $(GO) test -vet=off -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 100x "$${file%/*}" || exit 1; done
+
+# 2,000 seeds of a whole cluster, and 200 of the power-cut and scenario tests.
+sim:
+	WEIR_SEEDS=2000 $(SIM) -run 'TestSeeds$$'
+	WEIR_SEEDS=200 $(TEST) -timeout 60m -run 'PowerCut|Scenario|Random|Simulation' ./internal/...
+
+# 10,000 seeds with tiered storage on a store that fails.
+sim-tiered:
+	$(SIM) -run 'TestSeeds$$' -only Tiered:true -seeds 160000
+
+# 5,000 seeds with two clusters, of which one mirrors the other and takes over.
+sim-mirror:
+	$(SIM) -run 'TestMirrorSeeds$$' -seeds 5000
+
+# 1,000 seeds of a cluster that spans sites, and loses one.
+sim-sites:
+	$(SIM) -run 'TestSeeds$$' -only Sites:a -seeds 16000
+
+# Plants each bug of internal/sim/mutations.txt, or those that match ONLY, and lets the simulation find it.
+sim-mutations:
+	$(SIM) -tags mutations -run 'TestMutations$$/$(or $(ONLY),.)'
