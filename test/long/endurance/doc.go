@@ -5,7 +5,7 @@
 // its ISR, every load must make progress, and every topic is read again from its start. Broker 1 is never restarted. It is measured
 // after each round, and its memory, goroutines and open files must stop growing.
 //
-// WEIR_ENDURANCE_MINUTES sets the length; growth is judged from about 35 minutes on. WEIR_ENDURANCE_SEED repeats the faults of
+// WEIR_ENDURANCE_MINUTES sets the length; growth is judged from 30 minutes on. WEIR_SEED repeats the faults of
 // an earlier run, but not their exact timing. The folder test/out/endurance gets the times of the faults, broker 1's profiles, and
 // the nodes' logs. WEIR_KEEP=1 also keeps their data.
 //

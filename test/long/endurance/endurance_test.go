@@ -21,6 +21,7 @@ import (
 	"weir/test/harness/load"
 	"weir/test/harness/shareload"
 	"weir/test/harness/testnode"
+	"weir/test/harness/testseed"
 	"weir/test/harness/tierload"
 )
 
@@ -47,9 +48,7 @@ func TestEndurance(t *testing.T) {
 	minutes, err := strconv.ParseFloat(cmp.Or(os.Getenv("WEIR_ENDURANCE_MINUTES"), "60"), 64)
 	check(t, err)
 	length := time.Duration(minutes * float64(time.Minute))
-	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("WEIR_ENDURANCE_SEED"), fmt.Sprint(rand.Uint32())), 10, 64)
-	check(t, err)
-	t.Logf("WEIR_ENDURANCE_SEED=%d", seed)
+	seed := testseed.First(t)
 
 	store := filepath.Join(testnode.TempDir(t), "store")
 	check(t, os.Symlink(testnode.TempDir(t), store))
@@ -70,7 +69,7 @@ func TestEndurance(t *testing.T) {
 	var samples []sample
 	began := time.Now()
 	t.Logf("round minute faults recovery  %14s %14s %14s %14s", gauges[0].name, gauges[1].name, gauges[2].name, gauges[3].name)
-	for round := 0; time.Since(began) < length; round++ {
+	for round := 0; needsRound(samples, time.Since(began), length); round++ {
 		timeline.Printf("round %d", round)
 		struck := time.Now()
 		x.run(planRound(seed, round))

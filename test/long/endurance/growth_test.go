@@ -23,9 +23,10 @@ import (
 const (
 	// warmUp is not judged. In it, caches fill and the first ids, groups and tombstones expire.
 	warmUp = 15 * time.Minute
-	// minSamples are needed after the warm-up. A run of mustJudge or longer fails without them.
+	// minSamples are needed after the warm-up. A run of mustJudge or longer continues until it has them, and fails
+	// if it lacks them after an hour.
 	minSamples = 18
-	mustJudge  = 55 * time.Minute
+	mustJudge  = 30 * time.Minute
 )
 
 // gauge is something that must stop growing.
@@ -111,8 +112,16 @@ func readGauges(t *testing.T, n *testnode.Node, elapsed time.Duration, dir strin
 	return s
 }
 
+func dropWarmUp(samples []sample) []sample {
+	return slices.DeleteFunc(slices.Clone(samples), func(s sample) bool { return s.Minute < warmUp.Minutes() })
+}
+
+func needsRound(samples []sample, elapsed, length time.Duration) bool {
+	return elapsed < length || length >= mustJudge && elapsed < time.Hour && len(dropWarmUp(samples)) < minSamples
+}
+
 func checkGrowth(t *testing.T, samples []sample, length time.Duration) {
-	samples = slices.DeleteFunc(slices.Clone(samples), func(s sample) bool { return s.Minute < warmUp.Minutes() })
+	samples = dropWarmUp(samples)
 	if len(samples) < minSamples {
 		t.Logf("the run was too short to judge growth: it has %d of the %d samples that are needed after the first %v", len(samples), minSamples, warmUp)
 		if length >= mustJudge {

@@ -14,13 +14,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"weir/test/harness/testnode"
+	"weir/test/harness/testseed"
 )
 
 // go test ./test/process/cluster -run TestFaultRounds -faults SIGSTOP -rounds 10
 var (
 	faultKinds  = flag.String("faults", "", "TestFaultRounds: only the kinds that match")
 	faultRounds = flag.Int("rounds", 0, "TestFaultRounds: how many rounds; 0: as always")
-	faultSeed   = flag.Uint64("fault-seed", 0, "TestFaultRounds: the seed; 0: fixed, or random in a long run")
 )
 
 // tally counts faults and the worst gap of each kind.
@@ -31,7 +31,7 @@ type tally struct {
 
 // TestFaultRounds mixes all faults under load, one after the other, on three combined nodes whose network and disks can be made
 // to fail. After each round all is in sync again and nothing acked is lost, doubled or out of order; replicas are equal.
-// Which node is struck, and in which order, follows from the seed, which is logged.
+// Which node is struck, and in which order, follows from WEIR_SEED.
 func TestFaultRounds(t *testing.T) {
 	t.Parallel()
 	s := hire(t, testnode.ClusterOptions{
@@ -40,8 +40,7 @@ func TestFaultRounds(t *testing.T) {
 	})
 	s.Start(t)
 	x := s.scene(t, "rounds", 6)
-	seed := cmp.Or(*faultSeed, uint64(testnode.Rounds(1, rand.Int())))
-	t.Logf("-fault-seed %d", seed)
+	seed := testseed.First(t)
 	dice := rand.New(rand.NewPCG(seed, 0))
 	var kinds []string
 	for kind := range plagues {

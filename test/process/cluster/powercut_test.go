@@ -3,7 +3,6 @@ package cluster
 import (
 	"bytes"
 	"context"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -16,16 +15,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/test/harness/testnode"
+	"weir/test/harness/testseed"
 )
-
-var powerCutSeed = flag.Uint64("powercut-seed", 1, "the seed of TestPowerCuts")
 
 // TestPowerCuts cuts the power of a whole cluster under load. One or two nodes lose a random part of what they had not synced, and
 // the nodes start in random order. Every acknowledged record that some disk still held must be served at its offset.
 func TestPowerCuts(t *testing.T) {
 	t.Parallel()
 	const topic, partitions = "power", 3
-	random := rand.New(rand.NewPCG(*powerCutSeed, 0))
+	random := rand.New(rand.NewPCG(testseed.First(t), 0))
 	s := startTrio(t, false)
 	s.place(t, topic, [][]int32{{1, 2, 3}, {2, 3, 1}, {3, 1, 2}}, "min.insync.replicas=2")
 	var held []*kgo.Record
@@ -42,8 +40,8 @@ func TestPowerCuts(t *testing.T) {
 		if round == 0 { // the worst case is always among the rounds
 			short, lastIsLate = order[1:], true
 		}
-		t.Logf("seed %d, round %d: node indexes %v lose their tails, start order %v, last is late: %v",
-			*powerCutSeed, round, short, order, lastIsLate)
+		t.Logf("round %d: node indexes %v lose their tails, start order %v, last is late: %v",
+			round, short, order, lastIsLate)
 		var disks []byte
 		for i, n := range s.Nodes {
 			for p := range partitions {
