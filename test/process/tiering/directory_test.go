@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"weir/test/harness/testnode"
 	"weir/test/harness/tierload"
@@ -60,7 +61,8 @@ func TestDirectoryStore(t *testing.T) {
 
 	_, err := load.Admin.DeleteTopic(t.Context(), tierload.Topic)
 	check(t, err)
-	testnode.Until(t, testnode.Patience, "the deletion of the topic's objects", func() error {
+	// If the kill interrupted an upload, its objects stay for a minute.
+	testnode.Until(t, time.Minute+testnode.Patience, "the deletion of the topic's objects", func() error {
 		if left, err := filepath.Glob(filepath.Join(store, "*", "*", "*")); err != nil || len(left) > 0 {
 			return errors.Join(err, fmt.Errorf("left: %v", left))
 		}
