@@ -18,7 +18,9 @@ COMPLETIONS := bash:bash-completion/completions/weir zsh:zsh/site-functions/_wei
 # the compiler is faster when it collects garbage less often.
 export CGO_ENABLED := 0
 export GOFLAGS += -trimpath -gcflags=all=-dwarf=false '-toolexec=env GOGC=400 GOMEMLIMIT=1GiB'
-override WEIR_ORACLE := $(abspath $(or $(WEIR_ORACLE),test/kafka/run))
+# Unlike abspath, this allows spaces.
+absolute = $(if $(filter-out /%,$(firstword $1)),$(CURDIR)/)$1
+override WEIR_ORACLE := $(call absolute,$(or $(WEIR_ORACLE),test/kafka/run))
 export WEIR_ORACLE
 
 # go test, ending with every skipped test and its reason. `make lint` does the vetting.
@@ -28,7 +30,7 @@ TEST := $(CACHED_TEST) -count=1
 # Links, routes and mounts of these tests end with the test process.
 IN_NAMESPACES := WEIR_NAMESPACES=1 $(GO) test -exec 'unshare --net --mount' -count=1 -vet=off -v -timeout 180m
 UNITS := ./cmd/... ./internal/... ./weirtest
-PKG   ?= ./test/quick $(UNITS) ./test/harness/load
+PKG   := ./test/quick $(UNITS) ./test/harness/load
 # Many tests wait, so more of them run at a time than there are cores.
 JOBS  ?= $(shell expr $$(getconf _NPROCESSORS_ONLN) + 2)
 TAGS  := interop,mutations
@@ -72,13 +74,13 @@ dist: build
 
 # test/harness/testnode runs the same command, and then finds the binary up to date.
 test-server:
-	$(GO) build -tags faults -ldflags=-w -o bin/weir-under-test ./cmd/weir
+	$(GO) build -buildvcs=false -tags faults -ldflags=-w -o bin/weir-under-test ./cmd/weir
 
-test: test-server ## run the unit tests, a short simulation and a failover; PKG=./internal/storage runs one package
+test: $(if $(filter file,$(origin PKG)),test-server) ## run the unit tests, a short simulation and a failover; PKG=./internal/storage runs one package
 	$(CACHED_TEST) -short -p $(JOBS) -parallel 4 $(PKG)
 
 test-process: test-server ## run the other tests that need only Go: real nodes, and more seeds of the simulation
-	$(TEST) -short -timeout 20m -p 3 -parallel 6 ./test/process/... ./test/kafka/... ./test/harness/testnode ./test/long/... ./bench
+	$(TEST) -short -timeout 20m -p 3 -parallel 6 ./test/process/... ./test/kafka/... ./test/harness/testnode ./test/long/... ./test/root/packaging ./bench
 	$(CACHED_TEST) -run 'Seeds$$|RandomSequences' ./internal/sim ./internal/coordinator/group
 
 lint: ## check the formatting, and run go vet and golangci-lint

@@ -5,7 +5,7 @@
 bench: build $(if $(BASELINE)$(filter weir,$(SYSTEM)),,kafka) ## run the same loads on Weir and Apache Kafka (45 minutes, or five with QUICK=1)
 	@mkdir -p bin && $(GO) test -c -o bin/weir-bench ./bench
 	@data=$$(mktemp -d) && trap 'rm -rf "$$data"' EXIT && trap 'exit 130' INT TERM HUP && cd bench && \
-	  TMPDIR=$$data WEIR_BIN=$(abspath $(BIN)) $(if $(findstring site,$(ONLY)),WEIR_NAMESPACES=1 unshare --net --mount) \
+	  TMPDIR=$$data WEIR_BIN='$(abspath $(BIN))' $(if $(findstring site,$(ONLY)),WEIR_NAMESPACES=1 unshare --net --mount) \
 	  ../bin/weir-bench -test.run '^TestBench$$' -test.timeout 120m -full \
 	  -only '$(ONLY)' -system '$(SYSTEM)' -lock '$(LOCK)' -baseline '$(abspath $(BASELINE))' -set '$(SET)' \
 	  $(if $(SMALL),-small='$(SMALL)') $(if $(QUICK),-quick='$(QUICK)') $(if $(REPLACE),-replace='$(REPLACE)') $(if $(ROUNDS),-rounds '$(ROUNDS)')
@@ -21,7 +21,7 @@ bench-limits: interop-deps
 
 # The web console's pages with 10,000 partitions and 1,000 groups, and its idle load; needs Chromium and an idle machine.
 bench-console: build
-	WEIR_TIMED=1 WEIR_BIN=$(abspath $(BIN)) $(GO) test -count=1 -v -timeout 30m ./test/browser/console -run '^TestPagesAndIdleLoad$$' -partitions 10000 -groups 1000
+	WEIR_TIMED=1 WEIR_BIN='$(abspath $(BIN))' $(GO) test -count=1 -v -timeout 30m ./test/browser/console -run '^TestPagesAndIdleLoad$$' -partitions 10000 -groups 1000
 
 # Write gaps after silent faults, beside Apache Kafka's; needs root, iproute2, nftables and an idle machine.
 bench-faults: interop-deps

@@ -52,10 +52,18 @@ func TestContinuesAfterAFailureAndResumes(t *testing.T) {
 	if out, err := run("sh", "-c", "git init -q && git add . && git -c user.name=t -c user.email=t@example.com commit -qm t"); err != nil {
 		t.Fatal(err, out)
 	}
-	for _, typo := range []string{"goo", "full-good", "Makefile"} {
+	for _, typo := range []string{"goo", "full-good", "Makefile", "A=1"} {
 		out, err := run(script, "good", typo)
 		if _, statErr := os.Stat(filepath.Join(dir, "ran")); err == nil || statErr == nil || !strings.Contains(out, "there is no part "+typo) {
 			t.Fatalf("%s: error %v, the file of parts that ran: %v, output:\n%s", typo, err, statErr, out)
+		}
+	}
+	for line, want := range map[string]string{
+		`WEIR_SEED=abc "$0" good`:                                      "must be a number",
+		`mkdir -p test/out/long && flock test/out/long/lock "$0" good`: "another release check",
+	} {
+		if out, err := run("sh", "-c", line, script); err == nil || !strings.Contains(out, want) {
+			t.Fatalf("%s: error %v, output:\n%s", line, err, out)
 		}
 	}
 	out, err := run("sh", "-c", `echo $$ >pid; exec "$0" "stopped good"`, script)

@@ -1,6 +1,7 @@
 # The release check, its parts, and their exhaustive forms. The Makefile includes this file.
 
 # For each package test/GROUP/NAME, test-NAME runs its usual form with all outside programs, and full-NAME its exhaustive form.
+# Those in test/root have only the first.
 PACKAGES := $(patsubst %/,./%,$(sort $(dir $(wildcard test/*/*/*_test.go))))
 AS_ROOT  := $(notdir $(filter ./test/root/%,$(PACKAGES)))
 NAMES    := $(filter-out $(AS_ROOT),$(notdir $(PACKAGES)))
@@ -9,7 +10,7 @@ ONLY_GO  := compat cutover damage endurance fuzz load overload telemetry
 # These have parts of their own in the release check. Every other package, also a new one, runs there in its exhaustive form.
 SHORTENED := clients cluster endurance fuzz interop migration overload suites
 
-# The lanes of the release check run side by side. The third only computes, in the processor time that the others leave.
+# The lanes of the release check run side by side. The third mostly computes, in the processor time that the others leave.
 LANE_1 := release-cluster $(addprefix full-,$(filter-out $(SHORTENED),$(NAMES))) full-internal release-endurance
 LANE_2 := kafka-diff $(AS_ROOT:%=test-%) release-interop test-clients test-migration release-overload release-fuzz $(if $(WEIR_SUITES),test-suites)
 LANE_3 := release-sim fuzz race-faults
@@ -17,7 +18,7 @@ IDLE   := nice -n 19
 
 FUZZTIME ?= 10000x
 SIM := $(IDLE) $(GO) test -count=1 -vet=off -timeout 240m -v ./internal/sim
-override WEIR_SUITES := $(abspath $(WEIR_SUITES))
+override WEIR_SUITES := $(call absolute,$(WEIR_SUITES))
 export WEIR_SUITES
 
 .PHONY: test-long $(sort $(LANE_1) $(LANE_2) $(LANE_3) $(NAMES:%=test-%) $(NAMES:%=full-%)) \
@@ -31,6 +32,9 @@ test-long: ## run the release check with new random seeds; it needs root and Jav
 	@MAKE='$(PART_MAKE)' ALL_PARTS='$(LANE_1) $(LANE_2) $(LANE_3)' test/long/run $(if $(PARTS),'$(PARTS)','$(LANE_1)' '$(LANE_2)' '$(LANE_3)')
 
 $(foreach name,$(filter-out $(ONLY_GO),$(NAMES)),test-$(name) full-$(name)): interop-deps
+
+# These report their progress and their measurements.
+full-endurance full-overload: TEST := $(GO) test -count=1 -vet=off -v
 
 $(NAMES:%=test-%): test-%:
 	$(TEST) -timeout 120m $(filter %/$*,$(PACKAGES))
@@ -48,8 +52,9 @@ release-cluster: kafka
 	$(TEST) -timeout 60m -parallel 4 ./test/process/cluster -skip $(RANDOM_FAULTS)
 	WEIR_FULL=1 $(TEST) -timeout 60m ./test/process/cluster -run $(RANDOM_FAULTS)
 
-# Kafka's tools on Kafka only test the recordings, which change with Kafka's version. full-interop runs them.
-release-interop: test-interop
+# Kafka's tools are slow to start, so they run a sample of their scenarios, and only on Weir. full-interop runs all pairings.
+release-interop: kafka
+	$(TEST) -timeout 60m ./test/kafka/interop
 	WEIR_FULL=1 $(TEST) -timeout 60m ./test/kafka/interop -run '^TestTools(OfClusters|OfStaticVoters)?$$/weir-on-kafka'
 
 release-endurance: export WEIR_ENDURANCE_MINUTES ?= 30
@@ -67,16 +72,16 @@ release-sim:
 test-packaging: build
 	$(GO) -C packaging vet ./...
 	$(GO) -C packaging test -vet=off ./shell
-	WEIR_PACKAGING=1 WEIR_BIN=$(abspath $(BIN)) $(IN_NAMESPACES) ./test/root/packaging
+	WEIR_PACKAGING=1 WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) ./test/root/packaging
 
 # Nodes in network namespaces that swap addresses under late DNS; needs root, iproute2 and nftables.
 test-addresses: build
-	WEIR_BIN=$(abspath $(BIN)) $(IN_NAMESPACES) -parallel 13 ./test/root/addresses
+	WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) -parallel 13 ./test/root/addresses
 
 # What the Kafka release KAFKA_VERSION has and Weir lacks; prints nothing if only documented differences remain.
 kafka-diff:
-	@$(PART_MAKE) -s --no-print-directory build && $(WEIR_ORACLE) install
-	@KAFKA_FAST=1 $(GO) run ./internal/lint/kafkadiff $(WEIR_ORACLE) $(BIN)
+	@$(PART_MAKE) -s --no-print-directory build && flock test/kafka "$$WEIR_ORACLE" install
+	@KAFKA_FAST=1 $(GO) run ./internal/lint/kafkadiff "$$WEIR_ORACLE" $(BIN)
 
 # Transactions of the librdkafka release that can hang when a coordinator dies (docs/use/clients.md).
 newest-librdkafka: interop-deps

@@ -61,7 +61,7 @@ func buildWeir() (string, error) {
 		return "", fmt.Errorf("wait for other builds of the server: %w", err)
 	}
 	path := filepath.Join(root, "bin", "weir-under-test")
-	build := exec.Command("go", "build", "-tags", "faults", "-ldflags=-w", "-o", path, "./cmd/weir")
+	build := exec.Command("go", "build", "-buildvcs=false", "-tags", "faults", "-ldflags=-w", "-o", path, "./cmd/weir")
 	build.Dir, build.Env = root, append(os.Environ(), "CGO_ENABLED=0") // also under the race detector, which needs cgo
 	if out, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("go build ./cmd/weir: %w\n%s", err, out)

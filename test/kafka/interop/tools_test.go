@@ -15,6 +15,7 @@ import (
 	"github.com/cockroachdb/datadriven"
 
 	"weir/test/harness/testnode"
+	"weir/test/harness/testseed"
 	"weir/test/kafka/interop/normal"
 )
 
@@ -48,8 +49,9 @@ import (
 //
 // member and leave join a classic consumer to a group, with NAME as its client id, and take it out again; streams and
 // streams-end do so with the one instance of a Kafka Streams application; the last ones are for
-// the nodes with these ids. Apache Kafka's tools run the scenarios of testdata/tools-long and of testdata/tools-cluster in
-// long runs only. Those of testdata/tools-apache run one after the other on one node, in TestToolsOnApache and TestToolsOnWeir.
+// the nodes with these ids. Apache Kafka's tools run an eighth of testdata/tools-long, which WEIR_SEED chooses; the rest and
+// testdata/tools-cluster need WEIR_FULL=1.
+// Those of testdata/tools-apache run one after the other on one node, in TestToolsOnApache and TestToolsOnWeir.
 //
 // sort sorts the lines of the output, only keeps the lines that match, find keeps what matches (its groups, if it has
 // some) and sorts it, on is for the cluster of one system and by for the tools of one, until repeats the tool until its output matches: brokers hear of changes a little later than the
@@ -61,12 +63,12 @@ func TestTools(t *testing.T) {
 	for _, p := range pairs() {
 		t.Run(p.String(), func(t *testing.T) {
 			p.require(t)
-			scenarios := []string{"tools"}
-			if !p.short() {
-				scenarios = append(scenarios, "tools-long")
-			}
-			for _, folder := range scenarios {
+			turn := testseed.First(t)
+			for _, folder := range []string{"tools", "tools-long"} {
 				datadriven.Walk(t, filepath.Join("testdata", folder), func(t *testing.T, path string) {
+					if turn++; folder == "tools-long" && p.short() && turn%8 != 0 {
+						t.Skip("not in this seed's sample: make full-interop")
+					}
 					if testing.Short() { // without JVMs, scenarios mostly wait
 						t.Parallel()
 					}
@@ -147,7 +149,7 @@ func (p pair) require(t *testing.T) {
 	}
 }
 
-// short says that only the scenarios of testdata/tools are run: Apache Kafka's tools take a second each.
+// short says that only some scenarios are run: Apache Kafka's tools take a second each.
 func (p pair) short() bool { return p.tools == testnode.Apache && !recording() && !testnode.Full() }
 
 // pairs are those that scenarios run with: both kinds of tools on our nodes; the real ones where they are recorded; all in a

@@ -26,7 +26,7 @@ func folder(t *testing.T) string {
 	testnode.NeedsInterop(t)
 	dir := os.Getenv("WEIR_SUITES")
 	if dir == "" {
-		t.Skip("third-party suites are optional: make suites WEIR_SUITES=FOLDER")
+		t.Skip("third-party suites are optional: make test-suites WEIR_SUITES=FOLDER")
 	}
 	dir, err := filepath.Abs(dir)
 	if err != nil {
