@@ -11,6 +11,7 @@ import (
 	"weir/internal/base/rng"
 	"weir/internal/base/sorted"
 	"weir/internal/protocol/uuid"
+	"weir/test/harness/testseed"
 )
 
 // model is a share partition with one element for each offset.
@@ -181,7 +182,7 @@ func newWorld(t *testing.T, seed uint64) *world {
 }
 
 func TestRandomRequestsMatchTheModelAndThePrunedLog(t *testing.T) {
-	for seed := range uint64(16) {
+	for _, seed := range testseed.List(t, 16) {
 		w := newWorld(t, seed)
 		for range 400 {
 			w.act()

@@ -8,6 +8,7 @@ import (
 
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
+	"weir/test/harness/testseed"
 )
 
 // story writes random but valid records.
@@ -122,7 +123,7 @@ func throughBytes(t testing.TB, v records.Versioned) records.Versioned {
 }
 
 func TestRandomStories(t *testing.T) {
-	for seed := range uint64(20) {
+	for _, seed := range testseed.List(t, 20) {
 		s := &story{r: rand.New(rand.NewPCG(seed, 1))}
 		img := New()
 		d := NewDelta(img)

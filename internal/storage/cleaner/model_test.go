@@ -16,6 +16,7 @@ import (
 	"weir/internal/protocol/batch"
 	"weir/internal/storage"
 	"weir/internal/storage/producer"
+	"weir/test/harness/testseed"
 )
 
 // written is a record as it was produced.
@@ -256,7 +257,7 @@ func (m *model) step(t *testing.T) {
 }
 
 func TestModel(t *testing.T) {
-	for seed := range uint64(12) {
+	for _, seed := range testseed.List(t, 12) {
 		e := newEnv(t, func(c *config.Topic) {
 			c.SegmentBytes = 1500 // groups of one to a few
 			c.MaxMessageBytes = 1000

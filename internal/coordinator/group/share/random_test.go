@@ -19,6 +19,7 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
+	"weir/test/harness/testseed"
 )
 
 const (
@@ -370,7 +371,7 @@ func (w *world) settle() {
 }
 
 func TestRandomHistories(t *testing.T) {
-	for seed := range uint64(120) {
+	for _, seed := range testseed.List(t, 120) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			w := &world{
 				T: t, rand: rand.New(rand.NewPCG(seed, 1)), faults: true, now: time.Unix(1e9, 0), image: image.New(),

@@ -19,6 +19,7 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
+	"weir/test/harness/testseed"
 )
 
 // world is a group, its log, and the stream threads that use it. Subtopology 0 is stateful.
@@ -244,7 +245,7 @@ func (w *world) settle() {
 }
 
 func TestRandomHistories(t *testing.T) {
-	for seed := range uint64(100) {
+	for _, seed := range testseed.List(t, 100) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 0))
 			w := newWorld(t, 1+r.Int32N(7))
