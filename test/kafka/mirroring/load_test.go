@@ -48,11 +48,19 @@ func (l *sourceLoad) awaitProgress(t *testing.T) {
 	}
 }
 
-// stop ends the writers, and has the coordinator abort a last transaction that spans both topics.
+// stop ends the writers, commits a transaction that spans both topics, and has the coordinator abort another.
 func (l *sourceLoad) stop(t *testing.T) {
 	for _, topic := range l.topics {
 		topic.Stop(t)
 	}
+	l.source.retry(t, "a committed transaction", func(ctx context.Context, client *kgo.Client) error {
+		text := []byte("both")
+		records := []kgo.Record{{Topic: events, Key: text, Value: text}, {Topic: state, Key: text, Value: text}}
+		if err := errors.Join(client.BeginTransaction(), send(ctx, client, records)); err != nil {
+			return err
+		}
+		return client.EndTransaction(ctx, kgo.TryCommit)
+	}, kgo.TransactionalID("second"))
 	l.source.retry(t, "an open transaction", func(ctx context.Context, client *kgo.Client) error {
 		key, headers := []byte("1"), []kgo.RecordHeader{{Key: load.AbortedHeader}}
 		records := []kgo.Record{{Topic: events, Key: key, Headers: headers}, {Topic: state, Key: key, Headers: headers}}
