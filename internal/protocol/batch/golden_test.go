@@ -2,12 +2,15 @@ package batch
 
 import (
 	"bytes"
+	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 )
+
+var javaDir = flag.String("java", "", "write files there for testdata/Golden.java to read")
 
 func goldenFiles(t testing.TB) map[string][]byte {
 	names, err := filepath.Glob("testdata/*.bin")

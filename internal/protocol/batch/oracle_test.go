@@ -5,7 +5,6 @@ package batch
 import (
 	"bytes"
 	"encoding/binary"
-	"flag"
 	"fmt"
 	"io"
 	"net"
@@ -138,8 +137,6 @@ func deref(s *string) string {
 	}
 	return *s
 }
-
-var javaDir = flag.String("java", "", "write files there for testdata/Golden.java to read")
 
 // TestWriteForJava writes what testdata/Golden.java shall read; see testdata/README.md.
 func TestWriteForJava(t *testing.T) {
