@@ -27,6 +27,7 @@ func New[K, V any](compare func(a, b K) int) Map[K, V] {
 
 // Draft lets a series of changes copy each node once, instead of once for each change. A map that was made with a draft is
 // changed in place by the next call with that draft, so stop using the draft before sharing the map or deriving another from it.
+// A loop over the map may replace the entry that it is visiting; it may or may not see other changes.
 type Draft struct{ _ byte } // with a size, so that each has its own address
 
 // Len returns the number of keys.

@@ -83,7 +83,7 @@ func change[K any](t *tree[K], d *Draft, key K, value any) (next *tree[K], old a
 
 // scan yields all entries, or with seek those from start on.
 func scan[K, V any](t *tree[K], start K, seek bool, yield func(K, V) bool) {
-	if t == nil {
+	if t == nil || t.count == 0 {
 		return
 	}
 	for {

@@ -55,7 +55,9 @@ func (i *Image) Equal(j *Image) bool {
 	diff(i.controllers, j.controllers, func(int32) { differs() }, (*Controller).Equal)
 	diff(i.configs, j.configs, func(Resource) { differs() }, maps.Equal[map[string]string])
 	diff(i.topics, j.topics, func(string) { differs() }, func(t, u *Topic) bool {
-		ok := t.ID == u.ID && t.Name == u.Name && t.NumPartitions() == u.NumPartitions()
+		tByID, _ := i.TopicByID(t.ID)
+		uByID, _ := j.TopicByID(u.ID)
+		ok := tByID == t && uByID == u && t.ID == u.ID && t.Name == u.Name && t.NumPartitions() == u.NumPartitions()
 		diff(t.chunks, u.chunks, func(int32) { ok = false }, func(a, b *chunk) bool {
 			return slices.EqualFunc(a.partitions, b.partitions, (*Partition).Equal)
 		})

@@ -155,7 +155,7 @@ func (d *Delta) topic(r *records.TopicRecord) error {
 	if old, ok := d.next.Topic(r.Name); ok {
 		return fmt.Errorf("topic %s exists with id %s, the record says %s", r.Name, old.ID, r.TopicID)
 	}
-	t := &Topic{Name: r.Name, ID: r.TopicID}
+	t := &Topic{Name: r.Name, ID: r.TopicID, draft: d.openDraft()}
 	d.putTopic(t)
 	d.changed.touchTopic(t.ID)
 	return nil
