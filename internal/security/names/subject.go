@@ -2,6 +2,7 @@
 // ACLs hold these names, so they must equal Java's to the byte.
 //
 //	subject.go      a subject as Java prints it
+//	directory.go    a subject as name constraints compare it
 //	certificate.go  ssl.principal.mapping.rules
 //	kerberos.go     sasl.kerberos.principal.to.local.rules
 //	rules.go        the steps that both kinds of rules compile to
@@ -35,13 +36,9 @@ var keywords = map[string]string{
 // Subject returns a DER name, such as x509.Certificate.RawSubject, as Java's X500Principal.getName prints it.
 // pkix.Name.String differs: it reorders the components and escapes other characters.
 func Subject(der []byte) (string, error) {
-	var components []attributeSET
-	rest, err := asn1.Unmarshal(der, &components)
+	components, err := parseComponents(der)
 	if err != nil {
-		return "", fmt.Errorf("malformed subject: %w", err)
-	}
-	if len(rest) > 0 {
-		return "", errors.New("malformed subject: trailing data")
+		return "", err
 	}
 	var out strings.Builder
 	for i, component := range slices.Backward(components) {
@@ -58,6 +55,17 @@ func Subject(der []byte) (string, error) {
 		}
 	}
 	return out.String(), nil
+}
+
+func parseComponents(der []byte) (components []attributeSET, err error) {
+	rest, err := asn1.Unmarshal(der, &components)
+	if err != nil {
+		return nil, fmt.Errorf("malformed subject: %w", err)
+	}
+	if len(rest) > 0 {
+		return nil, errors.New("malformed subject: trailing data")
+	}
+	return components, nil
 }
 
 func (a attribute) write(out *strings.Builder) error {

@@ -29,6 +29,9 @@ func verifyChain(chain []*x509.Certificate, roots *x509.CertPool, usage x509.Ext
 	if err != nil {
 		return err
 	}
+	if verified, err = selectPermitted(verified, usage); err != nil {
+		return err
+	}
 	if len(chain[0].UnhandledCriticalExtensions) > 0 && !slices.ContainsFunc(verified, isUnconstrained) {
 		return errors.New("an issuer has name constraints, and the critical subjectAltName has no name that can be checked against them")
 	}

@@ -6,7 +6,7 @@
 //	stores.go     keystore and truststore
 //	policy.go     versions, cipher suites, client authentication
 //	java.go       Java's system properties
-//	peer.go       the chain of a client or server
+//	peer.go       the chain of a client or server; constraints.go: the subjects that its issuers permit
 //	verify.go     a server's host name
 //	source.go     Source: a listener's configurations, reloaded when files or settings change
 //	checks.go     whether new stores may replace the present ones
@@ -96,12 +96,18 @@ func (s settings) list(key string) []string {
 
 func clientConfig(p policy, st stores) *tls.Config {
 	conf := &tls.Config{
-		MinVersion:       p.minVersion,
-		MaxVersion:       p.maxClientVersion,
-		CipherSuites:     p.suites12,
-		Certificates:     st.keys,
-		RootCAs:          st.pool,
-		VerifyConnection: p.checkSuite,
+		MinVersion:   p.minVersion,
+		MaxVersion:   p.maxClientVersion,
+		CipherSuites: p.suites12,
+		Certificates: st.keys,
+		RootCAs:      st.pool,
+		VerifyConnection: func(state tls.ConnectionState) error {
+			// There are verified chains only where crypto/tls has checked the server itself, as for HTTPS.
+			if _, err := selectPermitted(state.VerifiedChains, x509.ExtKeyUsageServerAuth); err != nil {
+				return &tls.CertificateVerificationError{UnverifiedCertificates: state.PeerCertificates, Err: err}
+			}
+			return p.checkSuite(state)
+		},
 	}
 	if !p.checkHost {
 		verifyWith(conf, func(state tls.ConnectionState) error {

@@ -69,7 +69,7 @@ func (e commonNameError) Error() string {
 func newPool(certs []*x509.Certificate) *x509.CertPool {
 	pool := x509.NewCertPool()
 	for _, c := range certs {
-		pool.AddCert(c)
+		pool.AddCert(markConstraintsHandled(c))
 	}
 	return pool
 }
