@@ -54,13 +54,8 @@ const (
 // IsKey reports whether a config's key belongs to mirroring.
 func IsKey(key string) bool { return strings.HasPrefix(key, Prefix) }
 
-// Redact returns a config's value as a tool that reads the metadata log may print it.
-func Redact(key string, value *string) *string {
-	if value != nil && strings.HasPrefix(key, sourcePrefix) {
-		return new(hidden)
-	}
-	return value
-}
+// IsSecret reports whether a key's value holds the credentials of a link.
+func IsSecret(key string) bool { return strings.HasPrefix(key, sourcePrefix) }
 
 // Edit sets a config of the default broker, or deletes it if Value is nil. The edits of one IncrementalAlterConfigs request are
 // applied together or not at all. If a counter is not the stored one plus one, the error is INVALID_UPDATE_VERSION.

@@ -8,17 +8,17 @@ import (
 	"strings"
 
 	"weir/internal/cli"
-	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/records/schema"
+	"weir/internal/tool/internal/redact"
 )
 
 // parser reads a record for printing; nil is for what is not shown.
 type parser func(batch.Record) (key, value *string, err error)
 
 // chooseParser goes by the flags; the first of these counts. It is nil when none asks for keys and values.
-func chooseParser(g *cli.Given) (parser, error) {
+func chooseParser(g *cli.Given, inMetadata bool) (parser, error) {
 	for _, d := range []struct {
 		flag string
 		read func(schemas) parser
@@ -50,7 +50,7 @@ func chooseParser(g *cli.Given) (parser, error) {
 		if err != nil {
 			return nil, nil, err
 		}
-		v, err := shown(r.Value, value)
+		v, err := shown(hideCredentials(r, inMetadata), value)
 		return k, v, err
 	}, nil
 }
@@ -158,10 +158,8 @@ func (p metadata) parse(r batch.Record) (key, value *string, err error) {
 	if m, version, err := framed(p.messages, "metadata", r.Value); err != nil {
 		text = fmt.Sprintf("Error at %d, skipping. %v", r.Offset, err)
 	} else {
-		if config, ok := m.(*records.ConfigRecord); ok {
-			config.Value = mirror.Redact(config.Name, config.Value)
-		}
-		text = fmt.Sprintf(`{"type":"%s","version":%d,"data":%s}`, records.TypeName(m.(records.Metadata)), version, m.AppendJSON(nil, version))
+		record := redact.Record(m.(records.Metadata))
+		text = fmt.Sprintf(`{"type":"%s","version":%d,"data":%s}`, records.TypeName(record), version, record.AppendJSON(nil, version))
 	}
 	return nil, &text, nil
 }

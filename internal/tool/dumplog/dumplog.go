@@ -17,7 +17,7 @@ func syntax() *cli.Jopt {
 		About: "Prints the contents of files in a log directory: segments, indexes, snapshots. Nothing is changed; the node may run.",
 		Options: []cli.Option{
 			{Name: "files", Arg: "file1,file2,...", Help: "(required) what to print: .log, .index, .timeindex, .txnindex, .snapshot, .checkpoint"},
-			{Name: "print-data-log", Help: "keys and values too, as text; in the metadata log that includes stored passwords and credentials"},
+			{Name: "print-data-log", Help: "keys and values too, as text; credentials in the metadata log are hidden"},
 			{Name: "deep-iteration", Help: "each record, not only each batch"},
 			{Name: "skip-record-metadata", Help: "of records only keys and values, no offsets and sizes"},
 			{Name: "cluster-metadata-decoder", Help: "the file is of __cluster_metadata: show its records"},

@@ -15,7 +15,7 @@ func (d *dump) log(path, title string) (err error) {
 	if err != nil {
 		return err
 	}
-	if d.content, err = chooseParser(d.given); err != nil {
+	if d.content, err = chooseParser(d.given, isMetadataFile(path)); err != nil {
 		return err
 	}
 	fmt.Fprintln(d.out, title)

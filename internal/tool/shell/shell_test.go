@@ -25,6 +25,8 @@ func TestTree(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// Unlike Kafka's shell, this one hides SCRAM credentials.
+	want = bytes.ReplaceAll(want, []byte("salt=01c8, storedKey=03, serverKey=0405"), []byte("salt=[hidden], storedKey=[hidden], serverKey=[hidden]"))
 	var out bytes.Buffer
 	e := &cli.Env{Name: "kafka-metadata-shell", Stdout: &out, Stderr: &out}
 	if code := cli.Main(t.Context(), e, Command(), []string{"--snapshot", log, "tree", "image"}); code != 0 || out.String() != string(want) {

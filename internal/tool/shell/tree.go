@@ -9,8 +9,8 @@ import (
 
 	"weir/internal/metadata/format"
 	"weir/internal/metadata/image"
-	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/records"
+	"weir/internal/tool/internal/redact"
 )
 
 // node is a folder when it has children, else a file. Texts are made when they are looked at: a cluster may have many partitions.
@@ -53,7 +53,7 @@ func build(img *image.Image, version, commit string) *node {
 	t.dir("producerIds").value("nextProducerId", "-1")
 	t.value("provenance", fmt.Sprintf("offset %d, epoch %d, time %s[UTC]", img.Offset, img.Epoch, instant(img.TimestampMs)))
 	for r := range img.Records {
-		t.add(r.Record)
+		t.add(redact.Record(r.Record))
 	}
 	return root
 }
@@ -83,7 +83,7 @@ func (t tree) add(r records.Metadata) {
 		}
 		value := ""
 		if r.Value != nil {
-			value = *mirror.Redact(r.Name, r.Value)
+			value = *r.Value
 		}
 		t.dir("configs", resource(r.ResourceType, r.ResourceName)).value(r.Name, value)
 	case *records.ClientQuotaRecord:
@@ -92,8 +92,8 @@ func (t tree) add(r records.Metadata) {
 		t.dir("producerIds").value("nextProducerId", strconv.FormatInt(r.NextProducerID, 10))
 	case *records.UserScramCredentialRecord:
 		mechanism := map[int8]string{1: "SCRAM-SHA-256", 2: "SCRAM-SHA-512"}[r.Mechanism]
-		t.dir("scram", mechanism).value(r.Name, fmt.Sprintf("ScramCredentialData(salt=%x, storedKey=%x, serverKey=%x, iterations=%d)",
-			r.Salt, r.StoredKey, r.ServerKey, r.Iterations))
+		t.dir("scram", mechanism).value(r.Name, fmt.Sprintf("ScramCredentialData(salt=%[1]s, storedKey=%[1]s, serverKey=%[1]s, iterations=%d)",
+			redact.Hidden, r.Iterations))
 	case *records.AccessControlEntryRecord:
 		t.dir("acls", "byId").value(r.ID.String(), aclText(r))
 	case *records.DelegationTokenRecord:
