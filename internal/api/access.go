@@ -27,6 +27,8 @@ type Authorizer interface {
 	PermitsAny(who acl.Subject, op kmsg.ACLOperation, kind kmsg.ACLResourceType) bool
 	// Ready reports false while the ACLs are not loaded, unless who is a super user.
 	Ready(who acl.Subject) bool
+	// AdmitsEarly reports whether who may send the quorum's requests although Ready is false.
+	AdmitsEarly(who acl.Subject) bool
 }
 
 // Subject returns the client's principal and address. Inside an Envelope they are those of the original client.

@@ -228,6 +228,24 @@ func TestRequestsBeforeTheACLsAreLoaded(t *testing.T) {
 	}
 }
 
+func TestOnlyTheQuorumsRequestsAreAdmittedEarly(t *testing.T) {
+	r := newSecuredRig(t)
+	r.grants.loading, r.grants.early = true, true
+	ofQuorum := []kmsg.Key{kmsg.Vote, kmsg.BeginQuorumEpoch, kmsg.EndQuorumEpoch, kmsg.Fetch, kmsg.FetchSnapshot}
+	for s := range r.everyAPI() {
+		req, guard, reached := sample(s.key, s.version), s.table.rules[s.key], false
+		call := r.callAs("alice", req)
+		call.authorizer = r.node.Authorizer
+		guard.enforce(t.Context(), call, req, executorFunc(func(context.Context, *Call, kmsg.Request) wire.Response {
+			reached = true
+			return nil
+		}))
+		if reached != (guard.public || s.onController && slices.Contains(ofQuorum, s.key)) {
+			t.Errorf("%v: reaches its handler: %t", s, reached)
+		}
+	}
+}
+
 func TestTableRefusesAHandlerWithoutARule(t *testing.T) {
 	defer func() {
 		if p := recover(); p != "BUG: no authorization rule for Vote" {

@@ -58,7 +58,7 @@ func (*Envelope) rule() rule {
 func (*QuorumRequest) rule() rule {
 	return onCluster(kmsg.ACLOperationClusterAction, func(req kmsg.Request, err error) kmsg.Response {
 		return rpc.Refuse(req, kraft.Code(code(err)))
-	})
+	}).exempting(isAdmittedEarly)
 }
 
 func (*MetadataFetch) rule() rule {
@@ -77,8 +77,11 @@ func (*MetadataFetch) rule() rule {
 			res.Topics = append(res.Topics, row)
 		}
 		return res
-	})
+	}).exempting(isAdmittedEarly)
 }
+
+// isAdmittedEarly lets controllers elect the leader without which they cannot load the ACLs.
+func isAdmittedEarly(c *Call, _ kmsg.Request) bool { return c.authorizer.AdmitsEarly(c.Subject()) }
 
 func (*DescribeQuorum) rule() rule { return onCluster(kmsg.ACLOperationDescribe, refusedByController) }
 

@@ -56,8 +56,8 @@ func (*DescribeConfigs) rule() rule {
 // asksIdentity recognizes a node that verifies whom it has reached. It needs no DESCRIBE_CONFIGS: CLUSTER_ACTION already lets it read
 // the whole metadata log.
 func asksIdentity(c *Call, req kmsg.Request) bool {
-	return peer.IsIdentityRequest(as[*kmsg.DescribeConfigsRequest](req)) && c.authorizer.Ready(c.Subject()) &&
-		c.permitsCluster(kmsg.ACLOperationClusterAction)
+	return peer.IsIdentityRequest(as[*kmsg.DescribeConfigsRequest](req)) &&
+		(isAdmittedEarly(c, req) || c.authorizer.Ready(c.Subject()) && c.permitsCluster(kmsg.ACLOperationClusterAction))
 }
 
 func (*ListConfigResources) rule() rule {

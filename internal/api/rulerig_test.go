@@ -28,6 +28,7 @@ type grants struct {
 	set     acl.Set
 	policy  acl.Policy
 	loading bool
+	early   bool // the stored ACLs admit everybody
 	denials int
 }
 
@@ -50,6 +51,8 @@ func (g *grants) PermitsAny(who acl.Subject, op kmsg.ACLOperation, kind kmsg.ACL
 func (g *grants) Ready(who acl.Subject) bool {
 	return !g.loading || g.policy.IsSuperUser(who.Principal)
 }
+
+func (g *grants) AdmitsEarly(who acl.Subject) bool { return g.early && !g.Ready(who) }
 
 // permission is written "READ TOPIC t", or "ALTER CLUSTER".
 type permission string

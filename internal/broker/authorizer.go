@@ -3,6 +3,7 @@ package broker
 import (
 	"weir/internal/base/loggers"
 	"weir/internal/broker/authorizer"
+	"weir/internal/metadata/metalog"
 )
 
 func (b *Broker) openAuthorizer() error {
@@ -13,6 +14,14 @@ func (b *Broker) openAuthorizer() error {
 	b.authorizer = authorizer.New(authorizer.Options{
 		Policy: policy, Image: b.image, CaughtUp: b.metalog.CaughtUp, Clock: b.clock, Logger: b.log(loggers.Authorizer),
 	})
+	if b.o.Node.Controller {
+		meta := b.dirs.MetadataDir()
+		if stored, err := metalog.Inspect(b.o.FS, meta.Path, meta.ID); err != nil {
+			b.logger.Warn("cannot read the stored ACLs; only super.users are served until the quorum has a leader", "err", err)
+		} else {
+			b.authorizer.UseStored(stored.Image, stored.End.Offset, b.peers.Controllers().Security.Plaintext())
+		}
+	}
 	b.quorum.Subscribe(b.authorizer)
 	return nil
 }

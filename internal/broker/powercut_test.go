@@ -73,6 +73,11 @@ func settings(t *testing.T, text string) (*config.Static, *config.Node) {
 // formatted makes a file system that holds the formatted directories of a node.
 func formatted(t *testing.T, properties string) *memfs.FS {
 	t.Helper()
+	return formatForCluster(t, properties, uuid.Random(rng.System()).String())
+}
+
+func formatForCluster(t *testing.T, properties, clusterID string) *memfs.FS {
+	t.Helper()
 	_, node := settings(t, properties)
 	fsys := memfs.New()
 	q, err := format.QuorumFor(node, format.Choice{})
@@ -84,7 +89,7 @@ func formatted(t *testing.T, properties string) *memfs.FS {
 	}
 	if err == nil {
 		err = format.Format(format.Options{
-			FS: fsys, NowMs: time.Now().UnixMilli(), Rand: rng.System(), ClusterID: uuid.Random(rng.System()).String(),
+			FS: fsys, NowMs: time.Now().UnixMilli(), Rand: rng.System(), ClusterID: clusterID,
 			NodeID: node.NodeID, LogDirs: node.LogDirs, MetadataDir: node.MetadataDir, Quorum: q,
 		})
 	}

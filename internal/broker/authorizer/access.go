@@ -23,6 +23,9 @@ const (
 	auditBurst     = 200
 	auditPerSecond = 20
 	auditNameLimit = 300
+
+	earlyBurst     = 3
+	earlyPerSecond = 0.1
 )
 
 // Authorizer decides requests by the ACLs of the current image, and logs denials.
@@ -33,6 +36,9 @@ type Authorizer struct {
 	clock    clock.Clock
 	logger   *slog.Logger
 	limiter  *loggers.Limiter
+
+	stored       *storedACLs // nil if only super users may form the quorum
+	earlyLimiter *loggers.Limiter
 
 	loaded  atomic.Bool
 	denials atomic.Int64
@@ -48,11 +54,11 @@ type Options struct {
 	Logger   *slog.Logger
 }
 
-// New returns an Authorizer that serves only super users until its image has caught up.
+// New returns an Authorizer that serves only super users until its image has caught up; see also UseStored.
 func New(o Options) *Authorizer {
 	return &Authorizer{
 		policy: o.Policy, image: o.Image, caughtUp: o.CaughtUp, clock: o.Clock, logger: o.Logger,
-		limiter: loggers.NewLimiter(auditBurst, auditPerSecond),
+		limiter: loggers.NewLimiter(auditBurst, auditPerSecond), earlyLimiter: loggers.NewLimiter(earlyBurst, earlyPerSecond),
 	}
 }
 

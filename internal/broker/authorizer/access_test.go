@@ -26,6 +26,8 @@ func newAuthorizer(open bool, caughtUp *bool, log *strings.Builder) *Authorizer 
 		clock:    clock.System{},
 		logger:   slog.New(slog.NewTextHandler(log, nil)),
 		limiter:  loggers.NewLimiter(auditBurst, auditPerSecond),
+
+		earlyLimiter: loggers.NewLimiter(earlyBurst, earlyPerSecond),
 	}
 }
 

@@ -1,0 +1,53 @@
+package authorizer
+
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/metadata/image"
+	"weir/internal/security/acl"
+	"weir/internal/security/principal"
+)
+
+// Loading the ACLs needs a quorum leader, and electing one needs authorized requests. So a controller that is starting decides
+// the quorum's own requests by the ACLs in its metadata log.
+
+// storedACLs are the ACLs in a controller's log when it started.
+type storedACLs struct {
+	set acl.Set
+	end int64
+}
+
+// UseStored takes what a controller's log holds below the offset end, committed or not. anonymousPeers says that the
+// controllers do not log in to each other. Call it before the first request.
+func (a *Authorizer) UseStored(stored *image.Image, end int64, anonymousPeers bool) {
+	// An empty log may be a new disk in a cluster that has ACLs. It counts only where no super user could found the cluster.
+	mayBeSuperUsers := len(a.policy.SuperUsers) > 0 && (!anonymousPeers || a.policy.IsSuperUser(principal.Anonymous()))
+	if (end == 0 || stored.IsEmpty()) && mayBeSuperUsers {
+		return
+	}
+	a.stored = &storedACLs{stored.ACLs(), end}
+}
+
+// AdmitsEarly reports whether who, for whom the Authorizer is not Ready, may send the quorum's requests all the same.
+func (a *Authorizer) AdmitsEarly(who acl.Subject) bool {
+	if a.Ready(who) {
+		return false
+	}
+	reason := "its metadata log is empty or unreadable"
+	if a.stored != nil {
+		set := a.stored.set
+		if img := a.image(); !img.IsEmpty() && img.Provenance.Offset >= a.stored.end {
+			set = img.ACLs()
+		}
+		if a.policy.Decide(set, who, kmsg.ACLOperationClusterAction, kmsg.ACLResourceTypeCluster, acl.ClusterName) == acl.Allowed {
+			return true
+		}
+		reason = "the ACLs in its metadata log do not allow CLUSTER_ACTION"
+	}
+	if _, ok := a.earlyLimiter.Admit(a.clock.Now()); ok {
+		a.logger.Warn("this controller refuses a node until the quorum has a leader",
+			"principal", auditText(who.Principal.String()), "host", acl.FormatHost(who.Host), "reason", reason,
+			"hint", "if that node is a controller, give the controllers a login and list its principal in super.users on each")
+	}
+	return false
+}
