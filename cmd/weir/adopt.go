@@ -111,7 +111,7 @@ func (f *adoptFlags) run(ctx context.Context, e *cli.Env, file string) error {
 
 // examineNode returns an error only when ctx ends.
 func examineNode(ctx context.Context, report *adopt.Report, f serverFlags, file string) error {
-	logs, fsys := loggers.New(report.LogHandler(), slog.LevelWarn), openDisk()
+	fsys := openDisk()
 	static, node := examineSettings(report, f, file)
 	if node == nil {
 		report.Skip("the directories, because the configuration cannot be used")
@@ -122,11 +122,18 @@ func examineNode(ctx context.Context, report *adopt.Report, f serverFlags, file 
 		examineJoiningBroker(ctx, report, f, file, adopt.Node{FS: fsys, Static: static, Config: node, User: adopt.CurrentUser()})
 		return ctx.Err()
 	}
-	o := broker.Options{Static: static, Node: node, FS: fsys, Clock: clock.System{}, Loggers: logs, JavaProperties: client.Host().Properties}
-	return report.Examine(ctx, adopt.Node{
-		FS: fsys, Static: static, Config: node, User: adopt.CurrentUser(),
-		CheckStart: func(img *image.Image) []error { return broker.Preflight(o, img) },
-	})
+	return report.Examine(ctx, withServerChecks(report, adopt.Node{FS: fsys, Static: static, Config: node, User: adopt.CurrentUser()}))
+}
+
+// withServerChecks gives a node the server's own checks, whose warnings go to the report.
+func withServerChecks(report *adopt.Report, n adopt.Node) adopt.Node {
+	o := broker.Options{
+		Static: n.Static, Node: n.Config, FS: n.FS, Clock: clock.System{},
+		Loggers: loggers.New(report.LogHandler(), slog.LevelWarn), JavaProperties: client.Host().Properties,
+	}
+	n.CheckStart = func(img *image.Image) []error { return broker.Preflight(o, img) }
+	n.LoadBrokerLogin = func() error { return broker.CheckBrokerLogin(o) }
+	return n
 }
 
 // examineSettings returns nil if the settings do not say which node this is.

@@ -107,7 +107,7 @@ func convertNode(ctx context.Context, report *adopt.Report, f serverFlags, file,
 			return
 		}
 	}
-	c := adopt.Conversion{Node: *n, Rand: rand.Reader, ExportedAt: origin.Time}
+	c := adopt.Conversion{Node: withServerChecks(report, *n), Rand: rand.Reader, ExportedAt: origin.Time}
 	cluster := adopt.Cluster{FS: n.FS, Host: client.Host()}
 	if ensemble == nil && n.Static.JoinsByZooKeeper() {
 		cluster, err = readCluster(f, file)

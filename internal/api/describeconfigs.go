@@ -16,6 +16,7 @@ import (
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/network"
+	"weir/internal/protocol/logend"
 	"weir/internal/protocol/wire"
 	"weir/internal/tier"
 )
@@ -39,18 +40,20 @@ type DescribeConfigs struct {
 	Notices    *notice.Journal   // may be nil
 	Tiers      RemoteReporter    // may be nil
 	Mirrors    MirrorReporter    // may be nil
+	Obstacles  ObstacleFinder    // may be nil
 }
 
 // Key is DescribeConfigs.
 func (*DescribeConfigs) Key() kmsg.Key { return kmsg.DescribeConfigs }
 
 // Handle answers each resource on its own.
-func (h *DescribeConfigs) Handle(_ context.Context, c *Call, r kmsg.Request) wire.Response {
+func (h *DescribeConfigs) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
 	req := as[*kmsg.DescribeConfigsRequest](r)
 	res := responseTo[*kmsg.DescribeConfigsResponse](r)
 	img, eff := h.Images.Image(), h.Configs.Effective()
 	broker := brokerEntries{own: sync.OnceValue(eff.DescribeBroker), defaults: sync.OnceValue(eff.DescribeClusterDefault), call: c}
 	broker.remote = sync.OnceValue(h.remoteUsageByTopic)
+	broker.obstacles = sync.OnceValue(func() []logend.Obstacle { return h.Obstacles(ctx) })
 	for i := range req.Resources {
 		q := &req.Resources[i]
 		row := kmsg.NewDescribeConfigsResponseResource()
@@ -82,6 +85,7 @@ func (h *DescribeConfigs) Handle(_ context.Context, c *Call, r kmsg.Request) wir
 type brokerEntries struct {
 	own, defaults func() []config.Entry
 	remote        func() map[string][]tier.Usage
+	obstacles     func() []logend.Obstacle
 	call          *Call
 }
 
@@ -129,6 +133,9 @@ func (h *DescribeConfigs) entries(img *image.Image, broker brokerEntries, q *kms
 		}
 		entries, err := h.withLinkStatus(withDetectionKey(eff, broker.own(), q.ConfigNames), q.ConfigNames)
 		if err != nil {
+			return nil, err
+		}
+		if entries, err = h.withObstacles(entries, q.ConfigNames, broker.obstacles); err != nil {
 			return nil, err
 		}
 		return h.withReports(broker.call, entries, q.ConfigNames)

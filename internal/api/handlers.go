@@ -93,6 +93,9 @@ type Node struct {
 	SessionSlots     int                      // max.incremental.fetch.session.cache.slots
 	MaxPartitions    int32                    // max.request.partition.size.limit
 	Unstable         bool                     // unstable.api.versions.enable
+
+	// FindObstacles serves the controller listeners, and CollectObstacles the others. Both may be nil.
+	FindObstacles, CollectObstacles ObstacleFinder
 }
 
 // BrokerTable is what the listeners for clients serve.
@@ -121,7 +124,7 @@ func (n *Node) BrokerTable() *Table {
 		&DescribeProducers{Images: n.Images, Replicas: n.Replicas},
 		&DescribeConfigs{
 			Images: n.Images, Configs: n.Configs, NodeID: n.NodeID, Loggers: n.Loggers, ClockGuard: n.ClockGuard, Limits: n.Limits, Notices: n.Notices,
-			Tiers: n.Tiers, Mirrors: n.Mirrors,
+			Tiers: n.Tiers, Mirrors: n.Mirrors, Obstacles: n.CollectObstacles,
 		},
 		&ListConfigResources{Images: n.Images},
 		&GetTelemetrySubscriptions{n.Telemetry},

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"encoding/json"
 	"slices"
 
@@ -10,6 +11,7 @@ import (
 	"weir/internal/base/limit"
 	"weir/internal/base/notice"
 	"weir/internal/config"
+	"weir/internal/protocol/logend"
 	"weir/internal/storage/salvage"
 )
 
@@ -52,6 +54,17 @@ func (h *DescribeConfigs) withReports(c *Call, entries []config.Entry, names []s
 		entries = append(entries, entry)
 	}
 	return h.withRemoteStore(entries, names), nil
+}
+
+// ObstacleFinder tries whether controllers can ask the brokers for their log ends. It may take seconds.
+type ObstacleFinder func(context.Context) []logend.Obstacle
+
+func (h *DescribeConfigs) withObstacles(entries []config.Entry, names []string, find func() []logend.Obstacle) ([]config.Entry, error) {
+	if h.Obstacles == nil || !slices.Contains(names, logend.ObstaclesKey) {
+		return entries, nil
+	}
+	entry, err := jsonEntry(logend.ObstaclesKey, "Why controllers cannot ask brokers for their log ends.", find())
+	return append(slices.Clip(entries), entry), err
 }
 
 func jsonEntry(key, doc string, report any) (config.Entry, error) {

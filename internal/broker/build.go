@@ -128,6 +128,7 @@ func (b *Broker) openNetwork() error {
 		Configs: b.configs, Quorum: b.quorum, Leader: func() int32 { return b.quorum.Leader().ID },
 		Supported: b.served(), KRaft: b.kraftVersion, Clock: b.clock, Buffers: b.buffers, Logger: b.log(loggers.Network), Loggers: b.o.Loggers,
 		Quotas: b.quotas, ClockGuard: b.clockGuard, Limits: b.limits, Notices: b.notices, Cores: b.o.Cores,
+		FindObstacles: b.peers.FindObstacles, CollectObstacles: b.collectObstacles,
 	}
 	if b.authorizer != nil {
 		node.Authorizer = b.authorizer

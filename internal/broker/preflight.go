@@ -20,6 +20,9 @@ func CheckFiles(o Options) []error {
 	return withoutNil(append([]error{b.checkDirs()}, b.security.CheckListeners()...))
 }
 
+// CheckBrokerLogin returns why a node cannot load its keys or login for the inter-broker listener. It only reads.
+func CheckBrokerLogin(o Options) error { return errorOf(newBroker(o).peers.LoadBrokerLogin()) }
+
 func (b *Broker) data() preflight.Data {
 	return preflight.Data{Static: b.o.Static, Node: b.o.Node, FS: b.o.FS, Served: b.served(), Logger: b.logger}
 }

@@ -20,6 +20,7 @@ import (
 	"weir/internal/metadata/liveness"
 	"weir/internal/metadata/metalog"
 	"weir/internal/metadata/quorum"
+	"weir/internal/protocol/logend"
 	"weir/internal/protocol/uuid"
 	"weir/internal/quota/clients"
 )
@@ -160,4 +161,13 @@ func (b *Broker) controllerRegistration() lifecycle.ControllerOptions {
 func (b *Broker) kraftVersion() int16 {
 	_, level := b.metalog.Voters()
 	return level
+}
+
+func (b *Broker) collectObstacles(ctx context.Context) []logend.Obstacle {
+	voters, _ := b.metalog.Voters()
+	var ids []int32
+	for _, v := range voters.Voters() {
+		ids = append(ids, v.ID)
+	}
+	return b.peers.CollectObstacles(ctx, ids, b.quorum.ControllerAddresses)
 }

@@ -17,6 +17,7 @@ import (
 	"weir/internal/base/limit"
 	"weir/internal/base/notice"
 	"weir/internal/config"
+	"weir/internal/protocol/logend"
 	"weir/internal/storage/salvage"
 )
 
@@ -162,6 +163,11 @@ var dataCauses = []cause{
 }
 
 var nodeCauses = []cause{
+	{func(c *Cluster) {
+		const absent = 77
+		c.Obstacles = []logend.Obstacle{{Controller: 1, Broker: 2, Cause: "wrong password"}, {Controller: 1, Broker: absent, Cause: "refused"}}
+	},
+		Risk, "controller 1 could not elect leaders after a power cut", "brokers [2]; at broker 2: wrong password"},
 	{func(c *Cluster) {
 		c.Brokers[0].Limits = []limit.Pressure{{Name: "group_bytes", Full: true, Holders: "10.0.0.7"}}
 	},

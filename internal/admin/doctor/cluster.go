@@ -15,6 +15,7 @@ import (
 	"weir/internal/base/notice"
 	"weir/internal/metadata/balance"
 	"weir/internal/mirror/survey"
+	"weir/internal/protocol/logend"
 )
 
 // The model's types, which every check uses.
@@ -51,6 +52,7 @@ type Cluster struct {
 	Disabled      []string // features that are off although every live broker supports them
 	Disputes      []Dispute
 	Access        Access
+	Obstacles     []logend.Obstacle
 	Unread        []string // what could not be read, and why
 	Unauthorized  bool     // some of Unread is for lack of rights
 }

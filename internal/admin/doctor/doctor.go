@@ -4,7 +4,7 @@
 //	cluster.go    the evidence that it adds to admin.Cluster: plain data
 //	collect.go    reads it, as any client can;  readsettings.go, watch.go, groups.go, logs.go  read parts of it
 //	findings.go   Finding and Cure; the order of danger
-//	nodes.go, addresses.go, votes.go, clocks.go    checks of brokers, controllers and disks
+//	nodes.go, addresses.go, votes.go, clocks.go, obstacles.go    checks of brokers, controllers and disks
 //	replicas.go, durability.go, reassignments.go, damage.go, rack*.go    checks of partitions
 //	membership.go, progress.go, positions.go, share.go, streams.go    checks of groups: who reads, how fast, and what may be missed
 //	coordinators.go, statetopics.go, transactions.go, settings.go, features.go, tiering.go, mirrors.go    other checks
@@ -25,7 +25,7 @@ import (
 
 // checks, the most dangerous causes first: findings of equal severity stay in this order.
 var checks = []func(*Cluster) []Finding{
-	stalledDisks, cutLinks, unequalAccess,
+	stalledDisks, cutLinks, unequalAccess, obstructedRecovery,
 	sharedAddresses, deadBrokers, silentBrokers, unreachableBrokers, damagedReplicas, damagedRecords,
 	leaderless, failedDirs, shortOfInSync, shortOfRacks, stoppedCoordinators, lagging, deadControllers, laggingControllers, fullDisks,
 	unequalClocks, doubtedClocks, endangeredState, reachedLimits,

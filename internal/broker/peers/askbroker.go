@@ -14,22 +14,29 @@ import (
 
 // AskBroker implements quorum.Options.AskBroker. Unclean recovery is rare, so each request has its own connection.
 func (d *Dialer) AskBroker(to *image.Broker, req kmsg.Request, done func(kmsg.Response, error)) {
-	timeout := clock.Duration(d.o.Static.Long("broker.session.timeout.ms"), time.Millisecond)
+	c := d.connectForRecovery(to)
+	go func() {
+		ctx, cancel := clock.WithTimeout(context.Background(), d.o.Clock, d.sessionTimeout())
+		defer cancel()
+		defer c.Close()
+		done(c.Do(ctx, req))
+	}()
+}
+
+func (d *Dialer) connectForRecovery(to *image.Broker) *peer.Client {
 	routes := d.requestRoutes(d.o.Image(), to)
-	c := peer.New(peer.Options{
+	return peer.New(peer.Options{
 		Node:        to.ID,
 		Cluster:     d.cluster,
 		ClientID:    "controller-" + strconv.Itoa(int(d.o.Node.NodeID)) + "-recovery",
 		Routes:      func() []peer.Route { return routes },
 		Failures:    d.brokers.Failures,
-		DialTimeout: timeout / 4,
+		DialTimeout: d.sessionTimeout() / 4,
 		Clock:       d.o.Clock,
 		Logger:      d.o.PeerLogger,
 	})
-	go func() {
-		ctx, cancel := clock.WithTimeout(context.Background(), d.o.Clock, timeout)
-		defer cancel()
-		defer c.Close()
-		done(c.Do(ctx, req))
-	}()
+}
+
+func (d *Dialer) sessionTimeout() time.Duration {
+	return clock.Duration(d.o.Static.Long("broker.session.timeout.ms"), time.Millisecond)
 }

@@ -51,8 +51,7 @@ func (d *Dialer) LoadCredentials() (err error) {
 	if p.controllers.Security, err = d.securityFor(controllers, "sasl.mechanism.controller.protocol"); err != nil {
 		return err
 	}
-	brokers := config.Listener{Name: n.InterBroker, Protocol: n.InterBrokerProtocol}
-	p.brokers.Security, err = d.securityFor(brokers, "sasl.mechanism.inter.broker.protocol")
+	p.brokers.Security, err = d.LoadBrokerLogin()
 	if n.Broker {
 		p.brokers.Failures = p.controllers.Failures
 		return err
@@ -62,6 +61,11 @@ func (d *Dialer) LoadCredentials() (err error) {
 		p.noBrokerLogin = errors.New("inter.broker.listener.name names no secured listener")
 	}
 	return nil
+}
+
+// LoadBrokerLogin loads the keys and the login for the inter-broker listener.
+func (d *Dialer) LoadBrokerLogin() (peer.Security, error) {
+	return d.securityFor(config.Listener{Name: d.o.Node.InterBroker, Protocol: d.o.Node.InterBrokerProtocol}, "sasl.mechanism.inter.broker.protocol")
 }
 
 // securityFor returns the security of connections to a listener of other nodes.
@@ -130,21 +134,27 @@ func (d *Dialer) requestRoutes(img *image.Image, of *image.Broker) []peer.Route 
 		}
 		routes = append(routes, route)
 	}
-	usable := func(e image.Endpoint) bool { return e.Protocol == peer.ProtocolPlaintext || d.canLogIn(e) }
-	if !slices.ContainsFunc(of.Endpoints, usable) {
-		d.warnOnce.Do(func() { d.warnOfNoLogin(of) })
+	if err := d.checkLogin(of); err != nil {
+		d.warnOnce.Do(func() { d.warnOfNoLogin(of, err) })
 	}
 	return routes
 }
 
-func (d *Dialer) warnOfNoLogin(at *image.Broker) {
-	cause := d.noBrokerLogin
-	if cause == nil {
-		cause = fmt.Errorf("the broker has no listener %s with the protocol %s", d.o.Node.InterBroker, d.o.Node.InterBrokerProtocol)
+// checkLogin returns why this node's settings fit none of a broker's listeners.
+func (d *Dialer) checkLogin(at *image.Broker) error {
+	switch {
+	case slices.ContainsFunc(at.Endpoints, func(e image.Endpoint) bool { return e.Protocol == peer.ProtocolPlaintext || d.canLogIn(e) }):
+		return nil
+	case d.noBrokerLogin != nil:
+		return d.noBrokerLogin
 	}
-	d.o.Logger.Warn("this controller cannot log in at brokers: a silent broker is fenced only when its session ends, "+
-		"and unclean recovery and balancing get no reports from it", "broker", at.ID, "cause", cause, "hint",
-		"give controllers the brokers' inter.broker.listener.name, its listener.Security.protocol.map entry, and its ssl.* and sasl.* settings")
+	return fmt.Errorf("the broker has no listener %s with the protocol %s", d.o.Node.InterBroker, d.o.Node.InterBrokerProtocol)
+}
+
+func (d *Dialer) warnOfNoLogin(at *image.Broker, cause error) {
+	d.o.Logger.Warn("this controller cannot log in at brokers: replicated partitions get no leader after a power cut, "+
+		"a silent broker is fenced only when its session ends, and balancing gets no reports", "broker", at.ID, "cause", cause, "hint",
+		"give controllers the brokers' inter.broker.listener.name, its listener.security.protocol.map entry, and its ssl.* and sasl.* settings")
 }
 
 // LivenessRoutes returns the routes on which a controller watches for a broker's exit.

@@ -4,6 +4,7 @@
 //	report.go    findings, the verdict and their output
 //	metadata.go  features, plug-ins and stored configurations
 //	logs.go      old message formats
+//	login.go     a dedicated controller's login at the brokers
 //	owner.go     file ownership and permissions
 //
 // A cluster in ZooKeeper mode is exported once, and each node is converted with that export:
@@ -39,6 +40,8 @@ type Node struct {
 	User   User
 	// CheckStart returns the server's reasons not to start on the stored metadata.
 	CheckStart func(*image.Image) []error
+	// LoadBrokerLogin tries to load the keys and the login for the inter-broker listener. It may be nil.
+	LoadBrokerLogin func() error
 }
 
 // Examine adds the findings about a node's directories. It returns an error only when ctx ends.
@@ -55,6 +58,7 @@ func (r *Report) Examine(ctx context.Context, n Node) error {
 	r.describe(n, img)
 	r.checkFeatures(img)
 	r.checkRanges(img)
+	r.checkLoginAtRegistered(n, img)
 	r.checkBrokerConfigs(n, img)
 	r.checkTopicConfigs(n, img)
 	r.checkOwnership(ctx, n)

@@ -81,6 +81,7 @@ func (r *Report) checkSettings(p *plan) {
 	if p.Config.Controller {
 		r.checkControllerKeys(p)
 		r.checkControllerPort(p)
+		r.checkLoginAtExported(p.Node, p.export.Settings)
 	}
 	if !p.Config.Broker {
 		return

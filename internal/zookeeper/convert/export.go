@@ -38,6 +38,7 @@ func controllerSettings(broker map[string]string) map[string]string {
 		"delete.topic.enable", "num.partitions", "default.replication.factor", "auto.leader.rebalance.enable",
 		"leader.imbalance.check.interval.seconds", "offsets.topic.replication.factor", "transaction.state.log.replication.factor",
 		"log.message.timestamp.difference.max.ms", "log.message.timestamp.before.max.ms", "log.message.timestamp.after.max.ms",
+		"inter.broker.listener.name", "security.inter.broker.protocol", "listener.security.protocol.map", "sasl.mechanism.inter.broker.protocol",
 	} {
 		if value, set := broker[key]; set {
 			settings[key] = config.Trim(value)

@@ -109,7 +109,8 @@ func (c *oldCluster) startCombinedKafka(t *testing.T, export string) {
 // startWithOldFiles leaves the brokers' files as they are. The controller's file gets the lines of the manual's "SASL and ACLs".
 func (c *oldCluster) startWithOldFiles(t *testing.T, export string) {
 	lines := []string{
-		fmt.Sprint("weir.controller.port=", testnode.FreePort(t)), "listener.security.protocol.map=QUORUM:SASL_PLAINTEXT",
+		fmt.Sprint("weir.controller.port=", testnode.FreePort(t)), "listener.security.protocol.map=QUORUM:SASL_PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT",
+		"inter.broker.listener.name=SASL_PLAINTEXT", "sasl.mechanism.inter.broker.protocol=PLAIN",
 		"sasl.enabled.mechanisms=PLAIN", "sasl.mechanism.controller.protocol=PLAIN",
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:admin",
 	}
