@@ -13,19 +13,19 @@ import (
 
 // storedACLs are the ACLs in a controller's log when it started.
 type storedACLs struct {
-	set acl.Set
-	end int64
+	set   acl.Set
+	end   int64
+	empty bool // the log had no records
 }
 
 // UseStored takes what a controller's log holds below the offset end, committed or not. anonymousPeers says that the
 // controllers do not log in to each other. Call it before the first request.
 func (a *Authorizer) UseStored(stored *image.Image, end int64, anonymousPeers bool) {
-	// An empty log may be a new disk in a cluster that has ACLs. It counts only where no super user could found the cluster.
-	mayBeSuperUsers := len(a.policy.SuperUsers) > 0 && (!anonymousPeers || a.policy.IsSuperUser(principal.Anonymous()))
-	if (end == 0 || stored.IsEmpty()) && mayBeSuperUsers {
-		return
+	// An empty log may be a new disk in a cluster that has ACLs. It counts only for User:ANONYMOUS, and only where the
+	// controllers are that user, because then a working cluster allows it, at least from their hosts.
+	if empty := end == 0 || stored.IsEmpty(); !empty || anonymousPeers {
+		a.stored = &storedACLs{set: stored.ACLs(), end: end, empty: empty}
 	}
-	a.stored = &storedACLs{stored.ACLs(), end}
 }
 
 // AdmitsEarly reports whether who, for whom the Authorizer is not Ready, may send the quorum's requests all the same.
@@ -34,7 +34,7 @@ func (a *Authorizer) AdmitsEarly(who acl.Subject) bool {
 		return false
 	}
 	reason := "its metadata log is empty or unreadable"
-	if a.stored != nil {
+	if a.stored != nil && (!a.stored.empty || who.Principal == principal.Anonymous()) {
 		set := a.stored.set
 		if img := a.image(); !img.IsEmpty() && img.Provenance.Offset >= a.stored.end {
 			set = img.ACLs()

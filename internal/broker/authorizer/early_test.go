@@ -43,8 +43,8 @@ func TestStoredACLsDecideOnlyTheQuorumsRequests(t *testing.T) {
 		"no ACLs":                     {stored: imageGranting(t)},
 		"no ACLs, open":               {stored: imageGranting(t), superUser: "root", open: true, admitted: true},
 		"empty":                       {stored: image.New()},
-		"empty, no super user":        {stored: image.New(), open: true, admitted: true},
-		"empty, no login":             {stored: image.New(), superUser: "root", open: true, anonymous: true, admitted: true},
+		"empty, no super user":        {stored: image.New(), open: true},
+		"empty, another listener":     {stored: image.New(), superUser: "root", open: true, anonymous: true},
 		"empty, login and super user": {stored: image.New(), superUser: "root", open: true},
 		"empty, anonymous super user": {stored: image.New(), superUser: "ANONYMOUS", open: true, anonymous: true},
 	} {
@@ -59,6 +59,18 @@ func TestStoredACLsDecideOnlyTheQuorumsRequests(t *testing.T) {
 		}
 		if a.Permits(from("node"), kmsg.ACLOperationClusterAction, kmsg.ACLResourceTypeCluster, acl.ClusterName) {
 			t.Errorf("%s: other requests are permitted", name)
+		}
+	}
+}
+
+func TestEmptyLogAdmitsOnlyControllersWithoutALogin(t *testing.T) {
+	for _, open := range []bool{false, true} {
+		for _, anonymousPeers := range []bool{false, true} {
+			a := newAuthorizer(open, new(false), new(strings.Builder))
+			a.UseStored(image.New(), 0, anonymousPeers)
+			if got := a.AdmitsEarly(from("ANONYMOUS")); got != (open && anonymousPeers) {
+				t.Errorf("open %t, anonymous peers %t: admitted is %t", open, anonymousPeers, got)
+			}
 		}
 	}
 }
