@@ -59,3 +59,20 @@ func TestCheckAsksForTheControllersLogin(t *testing.T) {
 		requireFindings(t, &r, c.want...)
 	}
 }
+
+func TestExportOfAnEarlierBuildCanBeRepeated(t *testing.T) {
+	const path = "/earlier.export"
+	fsys, e := newStoppedBroker().build(t)
+	e.Settings = map[string]string{}
+	digest := e.Digest()
+	must(t, writeExport(fsys, path, e, ""))
+	e.Settings[keyPeerMechanism] = "PLAIN"
+	must(t, writeExport(fsys, path, e, ""))
+	kept, err := ReadExport(fsys, path)
+	if must(t, err); kept.Digest() != digest {
+		t.Error("the export was replaced")
+	}
+	if e.Settings[keyMinISR] = "2"; writeExport(fsys, path, e, "") == nil {
+		t.Error("a different export is accepted")
+	}
+}

@@ -31,15 +31,19 @@ type Export struct {
 	Secrets      []string        // the encrypted settings that were left out, as BROKER/KEY or <default>/KEY
 }
 
+// listenerKeys serve only to check a dedicated controller's login. The exports of earlier builds lack them.
+var listenerKeys = []string{
+	"inter.broker.listener.name", "security.inter.broker.protocol", "listener.security.protocol.map", "sasl.mechanism.inter.broker.protocol",
+}
+
 func controllerSettings(broker map[string]string) map[string]string {
 	settings := map[string]string{}
-	for _, key := range []string{
+	for _, key := range append([]string{
 		"authorizer.class.name", "super.users", "allow.everyone.if.no.acl.found", "min.insync.replicas", "unclean.leader.election.enable",
 		"delete.topic.enable", "num.partitions", "default.replication.factor", "auto.leader.rebalance.enable",
 		"leader.imbalance.check.interval.seconds", "offsets.topic.replication.factor", "transaction.state.log.replication.factor",
 		"log.message.timestamp.difference.max.ms", "log.message.timestamp.before.max.ms", "log.message.timestamp.after.max.ms",
-		"inter.broker.listener.name", "security.inter.broker.protocol", "listener.security.protocol.map", "sasl.mechanism.inter.broker.protocol",
-	} {
+	}, listenerKeys...) {
 		if value, set := broker[key]; set {
 			settings[key] = config.Trim(value)
 		}
@@ -127,6 +131,17 @@ func (e *Export) readNote(r *records.ConfigRecord) (err error) {
 		err = fmt.Errorf("it has the entry %q, which only a later release of Weir knows", r.Name)
 	}
 	return err
+}
+
+// Repeats reports whether e equals old, apart from the settings that an earlier build did not export.
+func (e *Export) Repeats(old *Export) bool {
+	earlier := *e
+	earlier.Settings = maps.Clone(e.Settings)
+	for _, key := range listenerKeys {
+		delete(earlier.Settings, key)
+	}
+	digest := old.Digest()
+	return digest == e.Digest() || digest == earlier.Digest()
 }
 
 // Digest identifies the export: it is the SHA-256 of its records, in hexadecimal.
