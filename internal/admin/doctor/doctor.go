@@ -5,7 +5,7 @@
 //	collect.go    reads it, as any client can;  readsettings.go, watch.go, groups.go, logs.go  read parts of it
 //	findings.go   Finding and Cure; the order of danger
 //	nodes.go, addresses.go, votes.go, clocks.go, obstacles.go    checks of brokers, controllers and disks
-//	replicas.go, durability.go, reassignments.go, damage.go, rack*.go    checks of partitions
+//	replicas.go, durability.go, flushing.go, reassignments.go, damage.go, rack*.go    checks of partitions
 //	membership.go, progress.go, positions.go, share.go, streams.go    checks of groups: who reads, how fast, and what may be missed
 //	coordinators.go, statetopics.go, transactions.go, settings.go, features.go, tiering.go, mirrors.go    other checks
 //	notices.go    events that brokers report;  grouprules.go, recordrules.go, clientrules.go  what each kind means
@@ -33,7 +33,7 @@ var checks = []func(*Cluster) []Finding{
 	hangingTransactions, openTransactions, shareGroupsWithoutState, unreadyStreamsGroups,
 	blockedGroups, stalledGroups, wrongAssignments, commitsBeyondEnd, expiringUnread, crowdedOutUnread,
 	votersByRack, replicasByRack, brokersWithoutRack, misspeltRacks,
-	singleReplicas, noSpareReplica, weakAcks, uncleanAllowed,
+	singleReplicas, noSpareReplica, weakAcks, uncleanAllowed, unflushedState,
 	votelessControllers, singleController, evenControllers, orphanThrottles, strayLeaders,
 	unfinishedBalancing, emptyBrokers, cordonedBrokers,
 	lostRecords, droppedRecords, repairedRecords, strayFolders, disabledFeatures,

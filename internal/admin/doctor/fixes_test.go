@@ -107,6 +107,14 @@ var troubles = []trouble{
 		},
 	},
 	{
+		name: "flushed", title: "offsets or transactions are not: NAME", fix: "flush all topics", works: resumesAt(2),
+		props: map[string]string{"offsets.topic.num.partitions": "1"},
+		cause: func(p *patient) {
+			p.backlog(2, 0, "flush.messages=1")
+			p.weir("configs --alter --topic __consumer_offsets --add-config flush.messages=1000")
+		},
+	},
+	{
 		name: "weekly", slow: true, title: "the offsets of group NAME expire soon", fix: "save the offsets",
 		props: map[string]string{"offsets.retention.minutes": "1", "offsets.retention.check.interval.ms": "200"},
 		cause: func(p *patient) {

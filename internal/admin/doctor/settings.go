@@ -56,7 +56,7 @@ const maxDecompressedKey = "max.decompressed.message.bytes"
 
 var topicKeys = []string{
 	"min.insync.replicas", uncleanKey, timestampTypeKey, timestampAgeKey, "message.timestamp.after.max.ms", maxBatchKey, maxDecompressedKey,
-	config.TieredKey, localRetentionKey, copyDisabledKey,
+	config.TieredKey, localRetentionKey, copyDisabledKey, flushKey,
 }
 
 // slowFailover has nothing to say about a single broker, which has no other to fail over to.
