@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"math"
 	"slices"
 	"sync"
@@ -54,6 +55,8 @@ type fetcher struct {
 	// being asked about: nothing else is asked meanwhile.
 	astray   []inquiry
 	adopting []adoption
+	// unflushed holds the partitions that may not be fetched until Tick has flushed them: a fetch acknowledges the whole log.
+	unflushed map[follower.Key]bool
 }
 
 // adoption is an append of the current response whose log start is not durable yet.
@@ -113,7 +116,7 @@ func (f *fetcher) empty() bool {
 // open prepares the conversation.
 func (f *fetcher) open() {
 	s := f.m.o.Fetch
-	f.parts = map[follower.Key]*copied{}
+	f.parts, f.unflushed = map[follower.Key]*copied{}, map[follower.Key]bool{}
 	f.size = f.m.o.Window.Open(s.PartitionMax)
 	if !s.MaxBytesGrows {
 		f.size.Limit(s.MaxBytes)
@@ -254,12 +257,22 @@ func (f *fetcher) answered(res kmsg.Response) {
 	f.adopting = nil
 }
 
-// hold tells what the throttle of followers holds back; nil: nothing.
+// hold tells what a missing flush or the throttle of followers holds back; nil: nothing.
 func (f *fetcher) hold() func(follower.Key) bool {
-	if !f.m.throttles.follower.Exceeded() {
+	exceeded := f.m.throttles.follower.Exceeded()
+	if !exceeded && len(f.unflushed) == 0 {
 		return nil
 	}
-	return f.throttled
+	maps.DeleteFunc(f.unflushed, func(k follower.Key, _ bool) bool {
+		return f.parts[k] == nil || !f.parts[k].replica.Log().AwaitsFlush()
+	})
+	return func(k follower.Key) bool { return f.unflushed[k] || exceeded && f.throttled(k) }
+}
+
+func (f *fetcher) noteUnflushed(k follower.Key, r *partition.Replica) {
+	if r.Log().AwaitsFlush() {
+		f.unflushed[k] = true
+	}
 }
 
 func (f *fetcher) throttled(k follower.Key) bool {
@@ -314,6 +327,7 @@ func (f *fetcher) takeChanges() {
 			f.m.o.Logger.Debug("not following", "partition", c.replica.String(), "leader_epoch", c.epoch, "err", err)
 			continue
 		}
+		f.noteUnflushed(c.key, c.replica)
 		f.core.Add(c.key, follower.Start{LeaderEpoch: c.epoch, Offset: at.Offset, LastEpoch: at.LastEpoch, LogStart: at.LogStart})
 	}
 }
@@ -440,6 +454,7 @@ func (f *fetcher) done(a follower.Action, p *copied, at partition.Place, err err
 		f.m.o.Logger.Error("cannot replicate a partition; retrying", "partition", p.replica.String(), "leader", f.key.leader, "err", err)
 		out.Failed = true
 	}
+	f.noteUnflushed(a.Key, p.replica)
 	f.core.Done(f.nowMs(), out)
 }
 

@@ -288,7 +288,7 @@ func finishCopy(old, future *storage.Log, buf *[]byte) (done bool, err error) {
 	if future.LogEnd() != old.LogEnd() {
 		return false, nil
 	}
-	if future.RecoveryPoint() < old.RecoveryPoint() { // producers that wait here wait for fsyncs anyway
+	if future.RecoveryPoint() < old.RecoveryPoint() || future.AwaitsFlush() { // producers that wait here wait for fsyncs anyway
 		if err := future.Flush(-1); err != nil {
 			return false, err
 		}

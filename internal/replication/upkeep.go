@@ -79,11 +79,12 @@ func (m *Manager) duties(now time.Time) []duty {
 	}
 }
 
-// Tick flushes what flush.ms asks for, and removes what was deleted long enough
+// Tick flushes what flush.ms and flush.messages ask for, and removes what was deleted long enough
 // ago.
 func (m *Manager) Tick(now time.Time) {
 	for _, r := range m.takeChanged(m.changed) {
 		m.report(r, r.Log().Tick(now))
+		r.CommitFlushed()
 		if r.Log().HasSuspects() {
 			m.repairer.Wake()
 		}

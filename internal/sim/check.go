@@ -192,6 +192,9 @@ func (c *checker) replica(n *node, t *truth, r *partition.Replica) {
 	if s.Leading && v.run == n.run && v.epoch == s.LeaderEpoch && o.LastStable < v.stable {
 		c.w.fail("node %d: the last stable offset of %s went back from %d to %d", n.id, t.name, v.stable, o.LastStable)
 	}
+	if s.Leading && v.log == log && o.HighWatermark > max(v.hw, log.CommitLimit()) {
+		c.w.fail("node %d: %s is committed up to %d, but flushed only up to %d", n.id, t.name, o.HighWatermark, log.CommitLimit())
+	}
 	v.stable = o.LastStable
 	begins := s.Leading && (v.epoch != s.LeaderEpoch || v.run != n.run)
 	v.run, v.log, v.epoch, v.hw, v.end = n.run, log, s.LeaderEpoch, o.HighWatermark, o.LogEnd

@@ -46,7 +46,8 @@ type Settings struct {
 	Balance      bool // the controller moves replicas by itself
 	Sites        layout
 	Strict       strictness
-	Cores        int // what a broker sizes its fetchers, cleaners and files of extents for
+	Flushed      bool // log.flush.interval.messages=1
+	Cores        int  // what a broker sizes its fetchers, cleaners and files of extents for
 
 	Shares        bool // a share group reads, too
 	Deliveries    int  // its delivery limit
@@ -69,6 +70,9 @@ const (
 	endTiering  ending = "tiering off"
 )
 
+// flushedEvery is odd, so that every kind of run is sometimes flushed.
+const flushedEvery = 7
+
 // draw returns a seed's settings and the random source for the rest of its run. Even seeds are storage runs.
 func draw(seed uint64) (s Settings, d *rng.Source) {
 	switch d = rng.New(seed); {
@@ -84,6 +88,7 @@ func draw(seed uint64) (s Settings, d *rng.Source) {
 		s = drawCluster(d)
 	}
 	s.Cores = oneOf(rng.New(^seed), 1, 1, 1, 1, 1, 1, 8, 16) // from a source of its own, which leaves the other choices as they are
+	s.Flushed = seed%flushedEvery == 0
 	return s, d
 }
 

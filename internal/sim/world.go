@@ -365,6 +365,9 @@ func (w *World) configure() (err error) {
 	if w.set.Storage { // a segment counts as 128 KiB, and the scrub's second is shortened by speedup
 		text += fmt.Sprintf("transaction.partition.verification.enable=false\nweir.scrub.bytes.per.second=%d\n", (128<<10)*time.Second/speedup/w.set.Logs.ScrubEvery)
 	}
+	if w.set.Flushed {
+		text += "log.flush.interval.messages=1\n"
+	}
 	if w.set.Mirrored { // for the topics that a link creates
 		text += fmt.Sprintf("min.insync.replicas=%d\nlog.index.interval.bytes=150\nlog.segment.delete.delay.ms=%d\nlog.cleaner.min.cleanable.ratio=0.01\n",
 			w.set.MinISR, w.set.Logs.FileDeleteDelay.Milliseconds())

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"errors"
 	"math"
 	"path/filepath"
@@ -15,6 +16,35 @@ import (
 
 // never is a time that Tick does not reach.
 const never = math.MaxInt64
+
+// tailFlushMs is how long after the last flush Tick takes over the records that AwaitsFlush reports. Under load, appends flush
+// more often, so Tick does not queue behind them.
+const tailFlushMs = 50
+
+// FlushesEveryRecord reports whether flush.messages is 1.
+func (l *Log) FlushesEveryRecord() bool { return l.cfg.Load().FlushMessages == 1 }
+
+// CommitLimit is the offset from which this replica's records must not count as stored: the first that a power cut can take if
+// the log flushes every record, and otherwise math.MaxInt64.
+func (l *Log) CommitLimit() int64 {
+	if !l.FlushesEveryRecord() {
+		return math.MaxInt64
+	}
+	return max(l.recovery.Load(), l.syncedEnd.Load(), l.LocalStart())
+}
+
+// AwaitsFlush reports whether there are records beyond CommitLimit. Outside an append, they are left by a killed process, a failed
+// flush or an earlier setting.
+func (l *Log) AwaitsFlush() bool { return l.CommitLimit() < l.LogEnd() }
+
+// flushMs is how long after the last flush Tick flushes the active segment.
+func (l *Log) flushMs() int64 {
+	ms := l.cfg.Load().FlushMs
+	if l.AwaitsFlush() {
+		return min(ms, tailFlushMs)
+	}
+	return ms
+}
 
 // Flush makes everything below upTo survive a power cut, and raises the
 // recovery point; upTo < 0 or above the log end means the log end. Many callers
@@ -109,6 +139,7 @@ func (l *Log) restoreFlush(w *flushWork) {
 	defer l.mu.Unlock()
 	l.mu.unsyncedSnapshots = append(w.snapshots, l.mu.unsyncedSnapshots...)
 	l.mu.unsyncedNames = l.mu.unsyncedNames || w.names
+	l.wakeTickLocked() // syncedEnd may have risen all the same
 }
 
 // synced notes what sync has made sure.
@@ -125,24 +156,51 @@ func (l *Log) sync(w *flushWork) error {
 		return l.syncErr
 	}
 	err := l.syncFiles(w)
+	if diskFull(err) && l.FlushesEveryRecord() {
+		err = cmp.Or(l.syncRecords(w), err)
+	}
 	if errors.Is(err, segment.ErrWriteback) {
 		l.syncErr = err
 	}
 	return err
 }
 
-// syncFiles does the fsyncs of a flush: whose log it is, the data, then what describes
-// it, and the directory that names it all.
-func (l *Log) syncFiles(w *flushWork) error {
+// syncRecords syncs what recovery cannot rebuild, when there is no room for an index or the epochs. Replication must go on
+// then, because a follower learns by fetching what it may delete.
+func (l *Log) syncRecords(w *flushWork) error {
+	if err := l.syncIdentity(w); err != nil {
+		return err
+	}
+	for _, s := range w.segments {
+		if err := s.FlushRecords(); err != nil {
+			return err
+		}
+	}
+	if err := l.fs.SyncDir(w.dir); err != nil {
+		return syncError(err)
+	}
+	l.syncedEnd.Store(max(l.syncedEnd.Load(), w.end))
+	return nil
+}
+
+// syncIdentity syncs the topic id and the name of the log's directory.
+func (l *Log) syncIdentity(w *flushWork) error {
 	if !w.topicID.IsZero() {
 		if err := l.saveTopicID(w.dir, w.topicID); err != nil {
 			return err
 		}
 	}
 	if w.newDir {
-		if err := l.fs.SyncDir(filepath.Dir(w.dir)); err != nil {
-			return syncError(err)
-		}
+		return syncError(l.fs.SyncDir(filepath.Dir(w.dir)))
+	}
+	return nil
+}
+
+// syncFiles does the fsyncs of a flush: whose log it is, the data, then what describes
+// it, and the directory that names it all.
+func (l *Log) syncFiles(w *flushWork) error {
+	if err := l.syncIdentity(w); err != nil {
+		return err
 	}
 	for _, s := range w.segments {
 		if err := s.Flush(); err != nil {
@@ -188,7 +246,7 @@ func (l *Log) wakeTickLocked() {
 	case from < min(v.active().BaseOffset(), v.logEnd):
 		at = 0
 	case from < v.logEnd:
-		if ms := l.cfg.Load().FlushMs; ms < never-l.lastFlushMs.Load() {
+		if ms := l.flushMs(); ms < never-l.lastFlushMs.Load() {
 			at = l.lastFlushMs.Load() + ms
 		}
 	}
@@ -199,7 +257,7 @@ func (l *Log) wakeTickLocked() {
 	l.noteChange()
 }
 
-// Tick does what is due at now: it flushes rolled segments and, by flush.ms,
+// Tick does what is due at now: it flushes rolled segments and, by flushMs,
 // the active one, and deletes renamed files after file.delete.delay.ms. The
 // owner calls it once in a while for as long as NeedsUpkeep says; when nothing
 // is due it costs one atomic load.
@@ -220,7 +278,7 @@ func (l *Log) flushDue(now time.Time) int64 {
 	if v.gone != nil {
 		return 0
 	}
-	if ms := l.cfg.Load().FlushMs; from < v.logEnd && clock.Millis(now)-l.lastFlushMs.Load() >= ms {
+	if ms := l.flushMs(); from < v.logEnd && clock.Millis(now)-l.lastFlushMs.Load() >= ms {
 		return v.logEnd
 	}
 	return min(v.active().BaseOffset(), v.logEnd)

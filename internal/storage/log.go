@@ -57,6 +57,8 @@ type Log struct {
 	// Written under mu, raised only by the holder of flushMu.
 	recovery    atomic.Int64
 	lastFlushMs atomic.Int64
+	// syncedEnd passes the recovery point on a full disk; see syncRecords. Written under flushMu.
+	syncedEnd atomic.Int64
 	// nextTick is when Tick has something to do, in ms; far away when idle.
 	nextTick atomic.Int64
 	watchers watchers

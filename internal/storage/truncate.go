@@ -166,6 +166,7 @@ func (l *Log) endAtLocked(end int64, keep int, size int64) error {
 	}
 	v.logStart, v.hw, v.logEnd = min(v.logStart, end), min(v.hw, end), end
 	l.recovery.Store(min(l.recovery.Load(), end))
+	l.syncedEnd.Store(min(l.syncedEnd.Load(), end))
 	l.mu.cuts++
 	if keep == 0 {
 		l.requestedStart.Store(0)

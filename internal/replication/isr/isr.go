@@ -29,6 +29,7 @@ package isr
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -130,6 +131,7 @@ type Leader struct {
 	followers     map[int32]*progress
 	logStart      int64
 	logEnd        int64
+	commitLimit   int64 // see SetCommitLimit
 	epochStart    int64 // log end when this leader epoch began
 	highWatermark int64
 	minISR        int32
@@ -146,6 +148,7 @@ type Start struct {
 	HighWatermark int64
 	MinISR        int32 // min.insync.replicas
 	Now           time.Time
+	CommitLimit   *int64 // see SetCommitLimit; nil: none
 }
 
 // NewLeader begins a leader epoch: the followers' positions are unknown, and
@@ -154,8 +157,11 @@ func NewLeader(s Start) *Leader {
 	l := &Leader{
 		self: s.Self, a: s.Assignment,
 		followers: make(map[int32]*progress, len(s.Assignment.Replicas)),
-		logStart:  s.LogStart, logEnd: s.LogEnd, epochStart: s.LogEnd,
+		logStart:  s.LogStart, logEnd: s.LogEnd, epochStart: s.LogEnd, commitLimit: math.MaxInt64,
 		highWatermark: min(s.HighWatermark, s.LogEnd), minISR: s.MinISR, racks: s.Assignment.Racks,
+	}
+	if s.CommitLimit != nil {
+		l.commitLimit = *s.CommitLimit
 	}
 	l.trackFollowers(s.Now)
 	l.recomputeMaximal()
@@ -223,6 +229,14 @@ func (l *Leader) SetMinISR(n int32) (moved bool) {
 	return l.advance()
 }
 
+// SetCommitLimit keeps the high watermark from rising beyond an offset, because the leader has yet to flush the records there.
+// Followers may fetch them meanwhile.
+func (l *Leader) SetCommitLimit(offset int64) (moved bool) {
+	rises := offset > l.commitLimit
+	l.commitLimit = offset
+	return rises && l.advance()
+}
+
 // Appended notes the leader's own log after an append, and tells whether the
 // high watermark moved. Followers that had everything until now were caught up
 // until now: an idle partition is not mentioned in fetches, so the last fetch
@@ -283,7 +297,7 @@ func (l *Leader) advance() bool {
 	if !l.Enough() {
 		return false
 	}
-	to := l.logEnd
+	to := min(l.logEnd, l.commitLimit)
 	for _, id := range l.maximal {
 		if id == l.self {
 			continue

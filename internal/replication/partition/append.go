@@ -192,8 +192,20 @@ func (r *Replica) Tell() { r.notify(Readable) }
 // that concurrent appends report it in order.
 func (r *Replica) appended() {
 	r.mu.Lock()
-	if l := r.mu.leader; l != nil && l.Appended(r.Log().LogEnd(), r.clock.Now()) {
-		r.publishLocked()
+	if l := r.mu.leader; l != nil {
+		end := r.Log().LogEnd() // it may include a concurrent append that still waits for its fsync
+		moved := l.SetCommitLimit(r.Log().CommitLimit())
+		if l.Appended(end, r.clock.Now()) || moved {
+			r.publishLocked()
+		}
 	}
 	r.unlockChanged()
+}
+
+// CommitFlushed lets a leader count the records whose flush no append has reported. The owner calls it for logs that have changed.
+func (r *Replica) CommitFlushed() {
+	if r.Log().FlushesEveryRecord() && r.status.Load().Leading {
+		r.appended()
+		r.Tell()
+	}
 }

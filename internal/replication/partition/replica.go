@@ -210,7 +210,7 @@ func (r *Replica) Lead(a isr.Assignment, now time.Time) {
 	end := r.Log().LogEnd()
 	r.Log().AssignEpoch(a.LeaderEpoch, end)
 	leader := isr.NewLeader(isr.Start{
-		Self: r.self, Assignment: a, LogStart: r.Log().LogStart(), LogEnd: end,
+		Self: r.self, Assignment: a, LogStart: r.Log().LogStart(), LogEnd: end, CommitLimit: new(r.Log().CommitLimit()),
 		HighWatermark: r.Log().HighWatermark(), MinISR: r.Log().Config().MinInsyncReplicas, Now: now,
 	})
 	r.mu.Lock()
@@ -298,7 +298,11 @@ func (r *Replica) SetConfig(c *config.Topic) {
 	start := r.Log().LogStart()
 	r.Log().SetConfig(c)
 	r.mu.Lock()
-	moved := r.mu.leader != nil && r.mu.leader.SetMinISR(c.MinInsyncReplicas)
+	moved := false
+	if l := r.mu.leader; l != nil {
+		moved = l.SetCommitLimit(r.Log().CommitLimit())
+		moved = l.SetMinISR(c.MinInsyncReplicas) || moved
+	}
 	if moved {
 		r.publishLocked()
 	}

@@ -19,6 +19,16 @@ func (s *Segment) Flush() error {
 	return s.CheckPresent()
 }
 
+// FlushRecords is Flush without the indexes, so it needs no disk space.
+func (s *Segment) FlushRecords() error {
+	s.flushMu.Lock()
+	defer s.flushMu.Unlock()
+	if err := s.log.sync(); err != nil {
+		return err
+	}
+	return s.CheckPresent()
+}
+
 // CheckPresent returns ErrMissing if another program has removed or replaced the open log file. Reads, writes and syncs of
 // such a file succeed, but its content is lost when it is closed.
 func (s *Segment) CheckPresent() error { return s.log.checkName() }
