@@ -261,15 +261,13 @@ func (c *Core) unwritten() {
 // settleChange answers a change that is committed; a leader that it has removed
 // resigns.
 func (c *Core) settleChange() {
-	ch := c.lead.change
-	if ch == nil || c.hw <= ch.offset {
-		return
+	if ch := c.lead.change; ch != nil && c.hw > ch.offset {
+		c.lead.change = nil
+		if !ch.told {
+			c.reply(ch.ref, ChangeResponse{Head: c.head(OK)})
+		}
 	}
-	c.lead.change = nil
-	if !ch.told {
-		c.reply(ch.ref, ChangeResponse{Head: c.head(OK)})
-	}
-	if !c.isVoter() {
+	if !c.isElectable() { // the removal may be of an earlier epoch
 		c.enterResigned()
 	}
 }

@@ -136,7 +136,7 @@ func New(o Options) *Core {
 	if last := c.log.lastEpoch(); last > c.state.Epoch { // quorum-state was lost or is older than the log
 		c.state = QuorumState{Epoch: last, Leader: None, Voted: Replica{ID: None}}
 	}
-	voter := c.set.Has(c.self)
+	electable := c.isElectable()
 	switch {
 	case c.set.IsOnly(c.self) && c.state.Voted.ID != c.self.ID:
 		// Nobody to wait for: the first Step stands for election.
@@ -144,13 +144,13 @@ func New(o Options) *Core {
 		if c.state.Leader != c.self.ID {
 			c.role = Unattached
 		}
-	case c.state.Leader == c.self.ID && voter:
+	case c.state.Leader == c.self.ID && electable:
 		// The records of this epoch may have gone further than our disk remembers:
 		// never lead in it again.
 		c.role = Resigned
 		c.electionAt = c.now + c.electionWait()
 		c.ending = c.others()
-	case c.state.Voted.ID == c.self.ID && c.state.Voted.is(c.self) && voter:
+	case c.state.Voted.ID == c.self.ID && c.state.Voted.is(c.self) && electable:
 		c.enterCandidate(c.state.Epoch) // go on with the election that we stood for
 	case c.state.Leader != None && c.state.Leader != c.self.ID:
 		c.enterFollower(c.state.Epoch, c.state.Leader)
@@ -292,7 +292,7 @@ func (c *Core) poll() {
 func (c *Core) Deadline() int64 {
 	switch c.role {
 	case Unattached:
-		if !c.isVoter() {
+		if !c.isElectable() {
 			return c.nextFetch()
 		}
 		return min(c.electionAt, c.nextFetch())
@@ -307,6 +307,20 @@ func (c *Core) Deadline() int64 {
 }
 
 func (c *Core) isVoter() bool { return c.set.Has(c.self) }
+
+// isElectable reports whether this replica stands for election: it is a voter, or does not know its removal to be committed.
+// Voters that lack the removal may need its vote, which it refuses to their shorter logs. It has no ballot in its own election.
+func (c *Core) isElectable() bool {
+	if c.isVoter() {
+		return true
+	}
+	_, _, at := c.members.current()
+	if at < max(c.hw, 0) {
+		return false
+	}
+	before, _ := c.members.At(at)
+	return before.Has(c.self)
+}
 
 // electionWait is a random wait between one and two election timeouts: equal
 // ones would let two candidates meet again and again.

@@ -26,8 +26,9 @@
 //	leader       appends; moves the high watermark
 //	resigned     led this epoch and no longer does
 //
-// An observer is a replica outside the voter set: unattached or follower, never
-// more. One voter alone is the same machine: its own vote is a majority, so it
+// An observer is a replica outside the voter set: unattached or follower. Only
+// a voter whose removal may be uncommitted still stands, and leads until it is.
+// One voter alone is the same machine: its own vote is a majority, so it
 // goes from start to leader in one step, with a new epoch at each start.
 //
 // # When a record is committed

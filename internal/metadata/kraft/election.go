@@ -108,8 +108,10 @@ func (c *Core) lose() {
 	switch {
 	case c.role == Candidate:
 		c.enterProspective()
+		// Rivals learn of a split vote at the same moment. Without a random pause, they would split the next one too.
+		c.retryAt = c.now + int64(c.rand.IntN(quickMs/2))
 	case c.quick: // ask again when the short wait ends
-	case c.state.Leader != None && c.state.Leader != c.self.ID:
+	case c.state.Leader != None && c.state.Leader != c.self.ID && c.isVoter(): // no new leader announces itself to a removed voter
 		c.enterFollower(c.state.Epoch, c.state.Leader)
 	default:
 		c.electionAt = c.now + c.electionWait()
@@ -119,7 +121,7 @@ func (c *Core) lose() {
 
 func (c *Core) pollUnattached() {
 	switch {
-	case !c.isVoter():
+	case !c.isElectable():
 		c.pollFetch()
 	case c.now >= c.electionAt:
 		c.enterProspective()
@@ -129,7 +131,7 @@ func (c *Core) pollUnattached() {
 }
 
 func (c *Core) pollNominee() {
-	if !c.isVoter() {
+	if !c.isElectable() {
 		c.enterUnattached(c.state.Epoch)
 		return
 	}

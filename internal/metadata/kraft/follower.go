@@ -3,15 +3,14 @@ package kraft
 import "math"
 
 func (c *Core) pollFollower() {
-	if c.isVoter() && c.now >= c.fetch.timeoutAt {
+	switch {
+	case c.now < c.fetch.timeoutAt:
+		c.pollFetch()
+	case c.isElectable():
 		c.enterProspective()
-		return
-	}
-	if !c.isVoter() && c.now >= c.fetch.timeoutAt { // an observer looks for the leader elsewhere
+	default: // an observer looks for the leader elsewhere
 		c.enterUnattached(c.state.Epoch)
-		return
 	}
-	c.pollFetch()
 }
 
 // mayFetch: one fetch at a time, and a voter's next one acknowledges what it has

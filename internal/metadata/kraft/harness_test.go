@@ -294,13 +294,14 @@ func (h *harness) crash(id int32) {
 	var rest []packet
 	for _, p := range h.net {
 		switch {
-		case p.from == id && p.resp != nil: // the asker sees the connection close
+		case p.from == id && p.req == nil: // the asker sees the connection close
 			rest = append(rest, packet{from: id, to: p.to, id: p.id})
 		case p.from != id:
 			rest = append(rest, p)
 		}
 	}
-	for _, p := range n.pending {
+	for _, ref := range slices.Sorted(maps.Keys(n.pending)) {
+		p := n.pending[ref]
 		rest = append(rest, packet{from: id, to: p.from, id: p.id})
 	}
 	h.net = rest
