@@ -25,6 +25,30 @@ type background struct {
 	running int
 }
 
+// checkedCheckpoints fails a run in which a cleaner skips records that it has never seen. Few runs last until a deleted key returns.
+type checkedCheckpoints struct {
+	*dirs.Set
+	n *node
+}
+
+// SetCleaned implements cleaner.Checkpoints.
+func (c checkedCheckpoints) SetCleaned(p checkpoint.TopicPartition, log *storage.Log, offset int64) error {
+	if c.n.cleaned == nil {
+		c.n.cleaned = checkpoint.Offsets{}
+	}
+	c.n.cleaned[p] = max(c.n.cleaned[p], offset)
+	return c.Set.SetCleaned(p, log, offset)
+}
+
+// Cleaned implements cleaner.Checkpoints.
+func (c checkedCheckpoints) Cleaned(p checkpoint.TopicPartition) (int64, bool) {
+	offset, known := c.Set.Cleaned(p)
+	if known && offset > c.n.cleaned[p] {
+		c.n.w.fail("node %d: compaction of %s resumes at %d, but it has only reached %d", c.n.id, p, offset, c.n.cleaned[p])
+	}
+	return offset, known
+}
+
 // startBackground starts what package broker runs beside the requests.
 func (n *node) startBackground(recovering bool) {
 	s := n.w.set.Logs
@@ -33,7 +57,7 @@ func (n *node) startBackground(recovering bool) {
 	n.background = b
 	threads := cleaner.ConfigOf(n.w.effective, n.w.set.Cores).Threads
 	b.cleaner = cleaner.New(cleaner.Options{
-		Clock: n.clock, Logger: n.logger, Checkpoints: n.dirs, Paused: n.replicas.Moving,
+		Clock: n.clock, Logger: n.logger, Checkpoints: checkedCheckpoints{n.dirs, n}, Paused: n.replicas.Moving,
 		DeletionTime: n.guard.DeletionTime, StampTime: n.guard.StampTime,
 		Config: func() cleaner.Config {
 			if n.w.healed { // slow settings cannot keep up with the writers

@@ -42,6 +42,22 @@ func (n *node) flipBits() {
 	for range 1 + n.w.random().IntN(4) {
 		n.flipBit()
 	}
+	n.raiseCleanerCheckpoints()
+}
+
+// raiseCleanerCheckpoints turns one digit in each of these files into a higher one. Random flips rarely leave such a valid entry.
+func (n *node) raiseCleanerCheckpoints() {
+	for _, dir := range n.logDirs() {
+		name := path.Join(dir, checkpoint.CleanerOffsetFile)
+		raw, err := vfs.ReadFile(n.disk, name)
+		if err != nil || len(raw) <= len("0\n0\n") {
+			continue
+		}
+		pos, bit := len(raw)-2-n.w.random().IntN(2), uint(n.w.random().IntN(3)) // the last two digits of the last entry
+		if was, now := raw[pos], raw[pos]|1<<bit; '0' <= was && was < now && now <= '9' && n.spendFlip(name, nil, false) {
+			n.flipAt(name, pos, bit)
+		}
+	}
 }
 
 // fieldEnds are the lowest bytes of the fields in an index entry, where a flip leaves a plausible value.
@@ -81,12 +97,15 @@ func (n *node) flipBit() {
 	if l != nil && records {
 		pos = l.pickByte(n, name, raw, bit)
 	}
-	if pos < 0 || !n.spendFlip(name, l, records) {
-		return
+	if pos >= 0 && n.spendFlip(name, l, records) {
+		n.flipAt(name, pos, bit)
 	}
+}
+
+func (n *node) flipAt(name string, pos int, bit uint) {
 	n.logger.Info("- bit flipped", "file", name, "position", pos, "bit", bit)
-	w.count.Flips++
-	w.must(n.disk.FlipBit(name, int64(pos), bit))
+	n.w.count.Flips++
+	n.w.must(n.disk.FlipBit(name, int64(pos), bit))
 }
 
 // spendFlip reports whether the fault budget allows damage to a file, and notes it. l is nil for a file outside a log.

@@ -72,6 +72,7 @@ type node struct {
 	cut                              bool // the process is dead, although its step may go on: see intercept
 	guard                            *clockguard.Guard
 	background                       *background
+	cleaned                          checkpoint.Offsets // the highest checkpoints that its cleaners have ever set
 
 	up, starting bool
 	run          int // counts processes

@@ -18,8 +18,16 @@ func (s *Set) Cleaned(p checkpoint.TopicPartition) (int64, bool) {
 	if e == nil {
 		return 0, false
 	}
-	offset, known := e.dir.cleaned[p]
-	return offset, known
+	return e.dir.trustedLocked(p)
+}
+
+// trustedLocked returns the cleaner's checkpoint as far as the inventory confirms it. The file has no checksum, and with too high
+// an entry the cleaner would remove tombstones but not the values that they delete. Too low a result only repeats work.
+// Recovery uses the file's entry, which also explains the gaps that another program's cleaner has left.
+func (d *Dir) trustedLocked(p checkpoint.TopicPartition) (int64, bool) {
+	offset, known := d.cleaned[p]
+	learned, confirmed := d.learned[p.String()]
+	return min(offset, learned), known && confirmed
 }
 
 // SetCleaned moves the cleaner's checkpoint of a log and writes cleaner-offset-checkpoint. A log that is not the
@@ -34,7 +42,10 @@ func (s *Set) SetCleaned(p checkpoint.TopicPartition, log *storage.Log, offset i
 	if e.dir.cleaned == nil {
 		e.dir.cleaned = checkpoint.Offsets{}
 	}
-	e.dir.cleaned[p] = offset
+	if e.dir.learned == nil {
+		e.dir.learned = map[string]int64{}
+	}
+	e.dir.cleaned[p], e.dir.learned[p.String()] = offset, offset
 	s.mu.Unlock()
 	return s.judgeWrite(e.dir, s.writeCleaned(e.dir))
 }
@@ -65,7 +76,7 @@ func (s *Set) judgeWrite(d *Dir, err error) error {
 	return err
 }
 
-// writeCleaned replaces cleaner-offset-checkpoint of d.
+// writeCleaned replaces cleaner-offset-checkpoint of d, and its copy in the inventory.
 func (s *Set) writeCleaned(d *Dir) error {
 	d.writeMu.Lock()
 	defer d.writeMu.Unlock()
@@ -79,11 +90,19 @@ func (s *Set) writeCleaned(d *Dir) error {
 	})
 	maps.Copy(offsets, kept)
 	maps.Copy(offsets, d.cleaned)
+	inv := d.saved
+	inv.Learned = make(map[string]int64, len(d.learned))
+	for p := range d.cleaned {
+		if offset, ok := d.trustedLocked(p); ok {
+			inv.Learned[p.String()] = offset
+		}
+	}
+	d.learned = maps.Clone(inv.Learned)
 	s.mu.Unlock()
 	if err := checkpoint.WriteOffsets(s.o.FS, filepath.Join(d.Path, checkpoint.CleanerOffsetFile), offsets); err != nil {
 		return fmt.Errorf("writing %s of %s: %w", checkpoint.CleanerOffsetFile, d.Path, err)
 	}
-	return nil
+	return s.updateInventory(d, inv)
 }
 
 // dropCleaned forgets the checkpoint of a log that is in d no more. Apache Kafka's cleaner ends for good when two
@@ -120,6 +139,15 @@ func (s *Set) forgetCleaned(p checkpoint.TopicPartition, d *Dir) error {
 	if !known {
 		return nil
 	}
+	return s.writeCleaned(d)
+}
+
+// distrustCleaned withdraws the confirmation of a checkpoint beyond the end of its log, which may be an older copy. The log could
+// grow past the checkpoint before the cleaner looks at it.
+func (s *Set) distrustCleaned(p checkpoint.TopicPartition, d *Dir) error {
+	s.mu.Lock()
+	delete(d.learned, p.String())
+	s.mu.Unlock()
 	return s.writeCleaned(d)
 }
 

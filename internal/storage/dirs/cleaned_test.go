@@ -1,12 +1,14 @@
 package dirs
 
 import (
+	"errors"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"weir/internal/base/vfs"
 	"weir/internal/protocol/uuid"
+	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
 )
 
@@ -19,7 +21,8 @@ func TestCleanerCheckpoint(t *testing.T) {
 	if _, known := s.Cleaned(p); known {
 		t.Error("a new log has a checkpoint")
 	}
-	n.append(log, "a", "b", "c", "d")
+	n.append(log, "a", "b")
+	n.append(log, "c", "d")
 	log.SetHighWatermark(4)
 	if err := log.Flush(-1); err != nil {
 		t.Fatal(err)
@@ -103,5 +106,52 @@ func TestCleanerCheckpointGoesWithTheLog(t *testing.T) {
 	n.start()
 	if text := n.read(file); text != "0\n1\nt 0 1\n" {
 		t.Errorf("after a start: %q", text)
+	}
+}
+
+func TestCleanerCheckpointCountsAsFarAsTheInventoryConfirmsIt(t *testing.T) {
+	for _, x := range []struct {
+		name, entry string
+		noInventory bool
+		want        int64 // 0: compaction begins at the log start
+	}{
+		{name: "intact", entry: "t 0 2", want: 2},
+		{name: "raised", entry: "t 0 3", want: 2},
+		{name: "beyond the end", entry: "t 0 6"},
+		{name: "lowered", entry: "t 0 1", want: 1},
+		{name: "of another partition", entry: "t 1 2"},
+		{name: "of another program", entry: "t 0 3", noInventory: true},
+	} {
+		for how, stop := range map[string]func(*Set) error{"killed": (*Set).Crash, "stopped": func(s *Set) error { return s.Close(1) }} {
+			t.Run(x.name+", "+how, func(t *testing.T) {
+				n := newNode(t)
+				s := n.start()
+				log, d := n.create(tp("t", 0), uuid.Zero)
+				n.create(tp("t", 1), d.ID)
+				n.create(tp("other", 0), d.ID)
+				n.append(log, "a", "b", "c", "d")
+				err := errors.Join(log.Flush(-1), s.SetCleaned(tp("t", 0), log, 2), stop(s))
+				if x.noInventory {
+					err = errors.Join(err, n.disk.Remove(filepath.Join(d.Path, storage.InventoryFile)))
+				}
+				if err != nil {
+					t.Fatal(err)
+				}
+				n.write(filepath.Join(d.Path, checkpoint.CleanerOffsetFile), "0\n1\n"+x.entry+"\n")
+				for range 2 { // writing the files for another log must not confirm the entry
+					s = n.start()
+					if at, known := s.Cleaned(tp("t", 0)); at != x.want || known != (x.want > 0) {
+						t.Errorf("checkpoint %d, %t; want %d", at, known, x.want)
+					}
+					if at, known := s.Cleaned(tp("t", 1)); known {
+						t.Errorf("a log that was never compacted has the checkpoint %d", at)
+					}
+					other, _ := s.Log(tp("other", 0))
+					if err := errors.Join(s.SetCleaned(tp("other", 0), other, 0), stop(s)); err != nil {
+						t.Fatal(err)
+					}
+				}
+			})
+		}
 	}
 }

@@ -109,6 +109,7 @@ func (l *loading) find() error {
 	l.starts, _ = l.readOffsets(checkpoint.LogStartFile, "logs start at their first segment")
 	l.highs, _ = l.readOffsets(checkpoint.HighWatermarkFile, "high watermarks start at the log start")
 	d.writeMu.Lock()
+	learned := maps.Clone(d.saved.Learned)
 	d.pointsLost = l.pointsLost
 	d.onDisk = map[string]checkpoint.Offsets{
 		checkpoint.RecoveryPointFile: l.recovery, checkpoint.LogStartFile: l.starts, checkpoint.HighWatermarkFile: l.highs,
@@ -120,7 +121,7 @@ func (l *loading) find() error {
 	l.queue = slices.Clone(l.found)
 	l.cleaned, _ = l.readOffsets(checkpoint.CleanerOffsetFile, "compaction starts again")
 	s.mu.Lock()
-	d.cleaned = maps.Clone(l.cleaned)
+	d.cleaned, d.learned = maps.Clone(l.cleaned), learned
 	s.mu.Unlock()
 	how := "no clean shutdown, recovering from the recovery points"
 	switch {

@@ -29,6 +29,8 @@ type inventory struct {
 	Listings map[string]storage.Listing
 	// Always, by partition name. Outdated entries can only lower a high watermark, as an older checkpoint would.
 	Committed map[string]committedEpochs
+	// Always, by partition name: the cleaner's checkpoints that Weir has set. Outdated entries can only lower those of the file.
+	Learned map[string]int64 `json:",omitempty"`
 }
 
 func checksum(b []byte) string { return fmt.Sprintf("%08x", crc32.ChecksumIEEE(b)) }
@@ -36,7 +38,7 @@ func checksum(b []byte) string { return fmt.Sprintf("%08x", crc32.ChecksumIEEE(b
 // writeInventory describes the logs of a directory that is being closed.
 func (s *Set) writeInventory(d *Dir, logs []*storage.Log, brokerEpoch int64) error {
 	d.writeMu.Lock()
-	inv := inventory{BrokerEpoch: brokerEpoch, Logs: map[string]*storage.Inventory{}, Committed: d.saved.Committed}
+	inv := inventory{BrokerEpoch: brokerEpoch, Logs: map[string]*storage.Inventory{}, Committed: d.saved.Committed, Learned: d.saved.Learned}
 	d.writeMu.Unlock()
 	for _, l := range logs {
 		inv.Logs[filepath.Base(l.Dir())] = new(l.Inventory())
@@ -47,7 +49,7 @@ func (s *Set) writeInventory(d *Dir, logs []*storage.Log, brokerEpoch int64) err
 // updateInventory saves the inventory of the running node if it has changed; writeMu is held.
 func (s *Set) updateInventory(d *Dir, inv inventory) error {
 	same := func(a, b storage.Listing) bool { return a.Cleaned == b.Cleaned && slices.Equal(a.Segments, b.Segments) }
-	if inv.LogStarts == d.saved.LogStarts && inv.LogStartsStamp == d.saved.LogStartsStamp &&
+	if inv.LogStarts == d.saved.LogStarts && inv.LogStartsStamp == d.saved.LogStartsStamp && maps.Equal(inv.Learned, d.saved.Learned) &&
 		maps.EqualFunc(inv.Listings, d.saved.Listings, same) && maps.EqualFunc(inv.Committed, d.saved.Committed, slices.Equal) {
 		return nil
 	}
@@ -113,6 +115,7 @@ func (l *loading) useInventory() error {
 	// Opening the logs finishes interrupted deletions, after which the listings would be wrong.
 	l.dir.writeMu.Lock()
 	defer l.dir.writeMu.Unlock()
-	l.dir.saved = inventory{LogStarts: onDisk.LogStarts, LogStartsStamp: onDisk.LogStartsStamp, Listings: onDisk.Listings, Committed: onDisk.Committed}
-	return l.set.updateInventory(l.dir, inventory{LogStarts: inv.LogStarts, LogStartsStamp: inv.LogStartsStamp, Committed: l.committed})
+	onDisk.BrokerEpoch, onDisk.Logs = 0, nil
+	l.dir.saved = onDisk
+	return l.set.updateInventory(l.dir, inventory{LogStarts: inv.LogStarts, LogStartsStamp: inv.LogStartsStamp, Committed: l.committed, Learned: inv.Learned})
 }

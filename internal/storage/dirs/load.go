@@ -219,6 +219,11 @@ func (l *loading) openAndEnter(f found, o storage.Options) error {
 		l.pointsBehind.Store(true)
 	}
 	l.restoreHighWatermark(f, log)
+	if o.Cleaned > log.LogEnd() {
+		if err := l.set.distrustCleaned(f.p, l.dir); err != nil && !storage.Transient(err) {
+			return giveUp(log, err)
+		}
+	}
 	if err := l.set.enter(f, log, l.dir); err != nil {
 		return giveUp(log, err)
 	}

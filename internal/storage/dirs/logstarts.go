@@ -34,7 +34,7 @@ func (s *Set) saveLogStart(d *Dir, p checkpoint.TopicPartition, start int64) err
 	if removeErr := s.removeInventory(d); removeErr != nil {
 		return errors.Join(err, removeErr)
 	}
-	d.saved = inventory{Committed: d.saved.Committed}
+	d.saved = inventory{Committed: d.saved.Committed, Learned: d.saved.Learned}
 	return write()
 }
 

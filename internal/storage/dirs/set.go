@@ -87,6 +87,8 @@ type Dir struct {
 	linked map[string]bool
 	// cleaned is what cleaner-offset-checkpoint says. Guarded by Set.mu once Find has returned.
 	cleaned checkpoint.Offsets
+	// learned is how far Weir's own cleaner has come, by partition name; see trustedLocked. Guarded like cleaned.
+	learned map[string]int64
 	extents extentFiles
 }
 
