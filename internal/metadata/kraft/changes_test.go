@@ -173,6 +173,36 @@ func TestRemovedFollowerWithTheLongestLogFinishesItsRemoval(t *testing.T) {
 	}
 }
 
+// A restart forgets the high watermark, so the log alone makes every removal since the last snapshot look uncommitted.
+func TestFormerVoterDoesNotStandAfterARestart(t *testing.T) {
+	for name, prepare := range map[string]func(*node){
+		"it saw its removal committed": func(n *node) { n.committed = Position{Offset: n.core.HighWatermark(), Epoch: n.core.State().Epoch} },
+		"it is only a broker now":      func(n *node) { n.endpoints = nil },
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newHarness(1)
+			h.startDynamic(t, 3, 3)
+			leader := h.requireProgress(t)
+			removed := h.nodes[leader.id%3+1]
+			h.toggleVoter(leader, removed)
+			h.requireProgress(t)
+			prepare(removed)
+			for _, id := range h.ids() {
+				h.crash(id)
+			}
+			h.start(removed.id)
+			for range 50 {
+				h.run(100, 0)
+				if role := removed.core.Role(); role != Follower && role != Unattached {
+					t.Fatalf("the former voter is %s", role)
+				}
+			}
+			h.repair()
+			h.requireProgress(t)
+		})
+	}
+}
+
 func TestSplitVoteDoesNotRepeatForever(t *testing.T) {
 	h := newHarness(1)
 	h.startDynamic(t, 2, 2)

@@ -314,8 +314,11 @@ func (c *Core) isElectable() bool {
 	if c.isVoter() {
 		return true
 	}
+	if len(c.endpoints) == 0 { // it is only a broker, so no voter could fetch from it
+		return false
+	}
 	_, _, at := c.members.current()
-	if at < max(c.hw, 0) {
+	if at < max(c.hw, c.committed.Offset) { // a restart forgets the high watermark
 		return false
 	}
 	before, _ := c.members.At(at)

@@ -65,6 +65,9 @@ type node struct {
 	snap    *Position
 	quiet   Role
 	full    bool // no room for a change of the voters
+
+	endpoints []Endpoint
+	committed Position // Options.Committed
 }
 
 type dice struct{ r *rand.Rand }
@@ -83,6 +86,7 @@ func (h *harness) ids() []int32 { return slices.Sorted(maps.Keys(h.nodes)) }
 
 func (h *harness) add(id int32, dir uuid.UUID, static VoterSet, boot []Control) {
 	h.nodes[id] = &node{id: id, self: Replica{ID: id, Dir: dir}, static: static, boot: boot}
+	h.nodes[id].endpoints = []Endpoint{{Name: "CONTROLLER", Host: fmt.Sprint("node", id), Port: 9093}}
 }
 
 // start makes a core out of what the disk holds.
@@ -105,7 +109,10 @@ func (h *harness) start(id int32) {
 		}
 		m.Log = append(m.Log, h.control(int64(i), e)...)
 	}
-	n.core = New(Options{Self: n.self, Timeouts: h.t, State: n.state, Log: o, Members: m, Rand: dice{h.rnd}, NowMs: h.now})
+	n.core = New(Options{
+		Self: n.self, Endpoints: n.endpoints, Timeouts: h.t, State: n.state, Log: o, Members: m,
+		Rand: dice{h.rnd}, NowMs: h.now, Committed: n.committed,
+	})
 	n.quiet = 255
 	h.step(n, Tick{})
 }
