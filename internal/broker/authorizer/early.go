@@ -13,9 +13,10 @@ import (
 
 // storedACLs are the ACLs in a controller's log when it started.
 type storedACLs struct {
-	set   acl.Set
-	end   int64
-	empty bool // the log had no records
+	set            acl.Set
+	end            int64
+	empty          bool // the log had no records
+	anonymousPeers bool
 }
 
 // UseStored takes what a controller's log holds below the offset end, committed or not. anonymousPeers says that the
@@ -24,7 +25,7 @@ func (a *Authorizer) UseStored(stored *image.Image, end int64, anonymousPeers bo
 	// An empty log may be a new disk in a cluster that has ACLs. It counts only for User:ANONYMOUS, and only where the
 	// controllers are that user, because then a working cluster allows it, at least from their hosts.
 	if empty := end == 0 || stored.IsEmpty(); !empty || anonymousPeers {
-		a.stored = &storedACLs{set: stored.ACLs(), end: end, empty: empty}
+		a.stored = &storedACLs{set: stored.ACLs(), end: end, empty: empty, anonymousPeers: anonymousPeers}
 	}
 }
 
@@ -39,7 +40,11 @@ func (a *Authorizer) AdmitsEarly(who acl.Subject) bool {
 		if img := a.image(); !img.IsEmpty() && img.Provenance.Offset >= a.stored.end {
 			set = img.ACLs()
 		}
-		if a.policy.Decide(set, who, kmsg.ACLOperationClusterAction, kmsg.ACLResourceTypeCluster, acl.ClusterName) == acl.Allowed {
+		// The log may end before the cluster's first ACL, so a lack of ACLs admits only those who have no other way in.
+		policy := a.policy
+		anonymousPeer := a.stored.anonymousPeers && who.Principal == principal.Anonymous()
+		policy.AllowIfNoACL = policy.AllowIfNoACL && (anonymousPeer || len(policy.SuperUsers) == 0)
+		if policy.Decide(set, who, kmsg.ACLOperationClusterAction, kmsg.ACLResourceTypeCluster, acl.ClusterName) == acl.Allowed {
 			return true
 		}
 		reason = "the ACLs in its metadata log do not allow CLUSTER_ACTION"
