@@ -1,5 +1,5 @@
 # Cases for promtool test rules. Each series has one sample a minute.
-rule_files: [../../../monitoring/alerts.yml]
+rule_files: [../../../../monitoring/alerts.yml]
 tests:
   - name: mirrors
     interval: 1m
