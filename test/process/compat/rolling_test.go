@@ -65,7 +65,7 @@ func (r release) upgradeUnderLoad(t *testing.T) {
 				awaitBalance(t, admin)
 				l.awaitProgress(t)
 			}
-			l.verify(t, admin)
+			l.verify(t, kadm.NewClient(c.Client(t))) // admin may still have connections to the old processes
 		})
 	}
 }
