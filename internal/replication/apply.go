@@ -388,6 +388,11 @@ func (m *Manager) open(img *image.Image, p *placement, c *config.Topic) (*partit
 		return nil, err
 	}
 	log.ConfirmLocal()
+	if log.AwaitsFlush() { // otherwise a new leader hides acknowledged records until the next tick
+		if err := log.Flush(-1); err != nil { // Tick retries, and acts on a failed disk
+			m.o.Logger.Warn("cannot flush a recovered log; retrying", "partition", name.String(), "err", err)
+		}
+	}
 	o := m.common
 	o.Topic, o.TopicID, o.ID, o.Log = t.Name, t.ID, id, log
 	r := partition.New(o)

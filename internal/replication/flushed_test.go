@@ -27,13 +27,25 @@ func newFlushedEnv(t *testing.T, replicas ...int32) (*env, *errfs.FS) {
 	return e, faults
 }
 
-// killedBeforeFlush restarts a broker whose only record was never flushed.
+// killedBeforeFlush restarts a broker whose only record was never flushed, and fails the flush at the start.
 func killedBeforeFlush(t *testing.T, replicas ...int32) *env {
 	e := newEnv(t)
 	e.replay(topic("a", t1), part(t1, 0, 1, 0, dirA, 1))
 	e.produce(e.get(t1, 0), "x")
-	e.restart(e.dirs.Crash, func() {}, flushedTopic(1, replicas...)...)
+	faults := errfs.Wrap(e.fs)
+	faults.Set(errfs.Rule{Op: errfs.SyncDir, Path: "a-0", Err: syscall.EMFILE})
+	e.restart(e.dirs.Crash, func() { e.disk = faults }, flushedTopic(1, replicas...)...)
+	faults.Set()
 	return e
+}
+
+func TestRestartedLeaderFlushesBeforeItServes(t *testing.T) {
+	e := newEnv(t)
+	e.replay(topic("a", t1), part(t1, 0, 1, 0, dirA, 1))
+	e.produce(e.get(t1, 0), "x")
+	e.restart(e.dirs.Crash, func() {}, flushedTopic(1, 1)...)
+	e.wantCommitted(1, 1)
+	e.wantAfterPowerCut(1)
 }
 
 func singleRecord() []byte {
