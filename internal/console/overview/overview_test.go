@@ -65,7 +65,11 @@ func TestFailoverOfTheBootstrapBrokerThenIdle(t *testing.T) {
 	}
 	await("All replicas in sync")
 	cluster.Node(1).Kill()
-	await("Leader moved from 1 to")
+	eventually(t, "the change of leader", func() (bool, string) {
+		_, html := request(http.MethodGet, "/")
+		inTwoSteps := strings.Contains(html, "Leader 1 was lost") && strings.Contains(html, "was elected leader") // after a slow election
+		return inTwoSteps || strings.Contains(html, "Leader moved from 1 to"), html
+	})
 	await("<strong>broker 1 ")
 
 	eventually(t, "the collection to end", func() (bool, string) {
