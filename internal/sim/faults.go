@@ -360,25 +360,6 @@ func (w *World) failDisk(n *node) {
 	n.errfs.Set(errfs.Rule{Op: op, Skip: w.dice.IntN(20), Err: syscall.EIO})
 }
 
-// fillDisk lets writes to a node's logs fail for want of room for a while. The process
-// goes on.
-func (w *World) fillDisk(n *node) {
-	if !n.up || n.faulty {
-		return
-	}
-	w.count.Full++
-	run := n.run
-	n.errfs.Set(
-		errfs.Rule{Op: errfs.Write, Path: "*.log", Err: syscall.ENOSPC},
-		errfs.Rule{Op: errfs.Write, Path: ".weir-probe", Err: syscall.ENOSPC},
-	)
-	w.after(w.between(20, 500), func() {
-		if n.run == run && !n.faulty {
-			n.errfs.Set()
-		}
-	})
-}
-
 // well tells whether the cluster has recovered: everything is written, and every replica
 // is in sync and holds the same.
 func (w *World) well() bool {

@@ -265,17 +265,6 @@ func (n *node) replaceDisks() {
 	}
 }
 
-func (w *World) fillVolume(n *node) {
-	v := oneOf(w.random(), n.volumes...)
-	n.logger.Info("- disk full", "dir", v.path)
-	w.count.Full++
-	v.full = true
-	w.after(w.between(20, 600), func() {
-		v.full = false
-		n.logger.Info("- disk has space again", "dir", v.path)
-	})
-}
-
 // skewClock makes a wall clock wrong for a while. It is the same node's each time: two wrong clocks may confirm each other.
 func (w *World) skewClock(n *node) {
 	if w.clockError != 0 {
