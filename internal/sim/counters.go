@@ -67,29 +67,40 @@ type Counters struct {
 
 	MirrorCounters
 
-	Events    tally // further faults and their effects
-	Acts      tally // of the operator
-	EarlyEnds tally // runs whose checks ended before the run did
+	Events    tally[string]    // further faults and their effects
+	Acts      tally[allowance] // of the operator
+	EarlyEnds tally[allowance] // runs whose checks ended before the run did
 }
 
 // tally counts by kind.
-type tally map[string]int
+type tally[K string | allowance] map[K]int
 
-func (t *tally) add(kind string) { t.merge(tally{kind: 1}) }
+func (t *tally[K]) add(kind K) { t.merge(tally[K]{kind: 1}) }
 
-func (t *tally) merge(other tally) {
+func (t *tally[K]) merge(other tally[K]) {
 	if *t == nil {
-		*t = tally{}
+		*t = tally[K]{}
 	}
 	for kind, n := range other {
 		(*t)[kind] += n
 	}
 }
 
-func (t *tally) format(b *strings.Builder, prefix string) {
-	for _, kind := range slices.Sorted(maps.Keys(*t)) {
-		fmt.Fprintf(b, "%-42s %d\n", prefix+kind, (*t)[kind])
+func (t *tally[K]) kinds() []K {
+	return slices.SortedFunc(maps.Keys(*t), func(a, b K) int { return strings.Compare(fmt.Sprint(a), fmt.Sprint(b)) })
+}
+
+func (t *tally[K]) counts(prefix string) []named {
+	out := make([]named, 0, len(*t))
+	for _, kind := range t.kinds() {
+		out = append(out, named{prefix + fmt.Sprint(kind), new((*t)[kind])})
 	}
+	return out
+}
+
+// report returns all counters and tallies.
+func (c *Counters) report() []named {
+	return slices.Concat(c.counts(), c.Events.counts(""), c.Acts.counts("operator: "), c.EarlyEnds.counts("ended early: "))
 }
 
 // counts are the counters with their names, in the order in which they are told.
@@ -179,11 +190,8 @@ func (c *Counters) Add(o Counters) {
 
 func (c Counters) String() string {
 	var b strings.Builder
-	for _, x := range c.counts() {
+	for _, x := range c.report() {
 		fmt.Fprintf(&b, "%-42s %d\n", x.name, *x.n)
 	}
-	c.Events.format(&b, "")
-	c.Acts.format(&b, "operator: ")
-	c.EarlyEnds.format(&b, "ended early: ")
 	return b.String()
 }

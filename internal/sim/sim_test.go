@@ -84,6 +84,11 @@ func measureSeeds(t *testing.T, seeds []uint64, name string) Counters {
 	total := runSeeds(t, seeds)
 	each := ((cputime.Read(t) - before) / time.Duration(len(seeds))).Round(10 * time.Microsecond)
 	t.Logf("%d seeds, each %v of a processor\n%s", len(seeds), each, total)
+	if *onlyFlag == "" && !t.Failed() { // the rates do not hold for a selection
+		if err := total.checkAllowances(len(seeds), seeds[0] >= FirstMirrorSeed); err != nil {
+			t.Error(err)
+		}
+	}
 	if len(seeds) >= 2000 && !t.Failed() {
 		testnode.WriteResult(t, name, time.Since(began), map[string]any{"seeds": len(seeds), "cpu_ms_each": float64(each.Microseconds()) / 1000, "happened": byName(total)})
 	}
@@ -185,7 +190,7 @@ func runSeeds(t *testing.T, seeds []uint64) (total Counters) {
 
 func byName(c Counters) map[string]int {
 	out := map[string]int{}
-	for _, x := range c.counts() {
+	for _, x := range c.report() {
 		out[x.name] = *x.n
 	}
 	return out
