@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"weir/test/harness/loopfs"
 	"weir/test/harness/testnode"
 )
 
@@ -138,7 +139,7 @@ var faults = []struct {
 func measureFault(t *testing.T, system testnode.System, inject injector) (gaps []time.Duration) {
 	c := newHostedCluster(t, system)
 	for _, n := range c.Nodes {
-		c.volumes[n.ID] = n.MoveToVolume(t)
+		c.volumes[n.ID] = n.MoveToVolume(t, loopfs.Ext4, 256<<20)
 	}
 	c.start(t)
 	for run := range int32(*faultRuns) {
