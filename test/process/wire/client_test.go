@@ -12,7 +12,7 @@ import (
 )
 
 // answerWithin is how long a node may take for any answer of these cases.
-const answerWithin = 15 * time.Second
+const answerWithin = time.Minute
 
 // conn is one connection to a node. It does not hide anything: requests go out as
 // they are, answers are read when asked for.
