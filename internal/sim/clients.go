@@ -88,7 +88,7 @@ func (a *admin) step() {
 	switch active := activeBrokers(img); {
 	case a.ready:
 		req = a.change()
-	case active < 3 || !w.readyForTopics(img):
+	case active < w.set.controllers() || !w.readyForTopics(img):
 		return
 	case w.set.Shares && len(img.Configs(image.ResourceGroup, shareGroup)) == 0:
 		req = w.configureShareGroup()

@@ -12,12 +12,12 @@ import (
 	"weir/internal/protocol/records"
 )
 
-const voters = 3 // the first nodes
+const voters = 3 // at most
 
 func (n *node) openQuorum() (err error) {
 	w, set := n.w, n.w.set
 	var members []kraft.Voter
-	for id := int32(1); id <= voters; id++ {
+	for id := int32(1); id <= int32(set.Voters); id++ {
 		members = append(members, kraft.Voter{Replica: kraft.Replica{ID: id}})
 	}
 	n.log, err = metalog.Open(metalog.Options{
@@ -45,7 +45,7 @@ func (n *node) openQuorum() (err error) {
 			NodeID: n.id, ClusterID: w.clusterID(), BrokerHere: true, FastDetection: set.Detection != "",
 			SessionTimeoutMs: w.timeoutMs(sessionMs, 9000), NoOpIntervalMs: w.timeoutMs(noOpMs, 500), UncleanIntervalMs: uncleanMs,
 			RebalanceIntervalMs: 400, RebalanceAfterReturnMs: 200, Balancer: set.balancerOptions(),
-			DefaultPartitions: 1, DefaultReplicationFactor: 3, Supported: format.Served(false),
+			DefaultPartitions: 1, DefaultReplicationFactor: int16(set.controllers()), Supported: format.Served(false),
 			Bootstrap: bootstrap(w.set.TxnVersion), BootstrapSource: "sim", Config: w.rules,
 		})
 	}
@@ -76,7 +76,7 @@ func (t transport) Send(s kraft.Send) {
 	n, w := t.n, t.n.w
 	to := s.To
 	if to == kraft.None {
-		to = int32(1 + w.dice.IntN(3))
+		to = int32(1 + w.dice.IntN(w.set.controllers()))
 	}
 	kind := "vote"
 	switch s.Body.(type) {

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -13,7 +14,8 @@ type Settings struct {
 	Storage      bool          // a run of the logs' maintenance under overlapping faults, as Logs describes
 	Tiered       bool          // a storage run with tiered topics, as Tier describes
 	Mirrored     bool          // a storage run with a second cluster that mirrors the first, as Mirror describes
-	Nodes        int           // the first three are voters and brokers, a fourth is a broker alone
+	Nodes        int           // all are brokers, and the first three are controllers too
+	Voters       int           // how many of the controllers vote at the start; all, unless a kind of run chooses fewer
 	Length       time.Duration // of the time of faults
 	DelayMs      int           // a message takes up to this long
 	LossPercent  int           // how many messages in a hundred cut their connection
@@ -86,7 +88,9 @@ func draw(seed uint64) (s Settings, d *rng.Source) {
 		s = drawSites(d)
 	default:
 		s = drawCluster(d)
+		s.drawSingleNode(d)
 	}
+	s.Voters = cmp.Or(s.Voters, s.controllers())
 	s.Cores = oneOf(rng.New(^seed), 1, 1, 1, 1, 1, 1, 8, 16) // from a source of its own, which leaves the other choices as they are
 	s.Flushed = seed%flushedEvery == 0
 	return s, d
@@ -140,6 +144,27 @@ func (s *Settings) drawHazards(d *rng.Source) {
 		s.Ending = []ending{endDeletion, endNewVoter, endFork}[d.IntN(3)]
 	}
 }
+
+// drawSingleNode shrinks some clusters to one node.
+func (s *Settings) drawSingleNode(d *rng.Source) {
+	if s.Detection.scripted() || d.IntN(6) > 0 {
+		return
+	}
+	s.useSingleNode()
+	s.FaultEvery *= 2 // every fault hits the same node
+}
+
+// useSingleNode leaves one node, and drops the settings that need a second.
+func (s *Settings) useSingleNode() {
+	s.Nodes, s.Voters, s.MinISR = 1, 1, 1
+	s.Standing, s.Distant, s.Balance, s.Depose = false, 0, false, false
+	if s.Ending == endNewVoter || s.Ending == endFork {
+		s.Ending = ""
+	}
+}
+
+// controllers returns how many nodes, from the first on, have the controller role.
+func (s Settings) controllers() int { return min(s.Nodes, voters) }
 
 func (s Settings) String() string {
 	type fields Settings // without this method

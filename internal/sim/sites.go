@@ -64,7 +64,7 @@ func (s Settings) replicas() int16 {
 	if s.Sites == twoAndAHalf {
 		return 4
 	}
-	return 3
+	return int16(min(s.Nodes, 3))
 }
 
 func (n *node) site() byte { return n.w.set.Sites[n.id-1] }
