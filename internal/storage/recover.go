@@ -124,6 +124,9 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 		_, err = ld.recoverSegment(i, unsafe, remaining)
 		return unsafe, err
 	}
+	if err == nil && i+1 < len(ld.segments) && !unsafe {
+		err = syncRebuiltIndexes(s)
+	}
 	if err != nil {
 		return false, l.segmentError(ld.o.Dir, "recover", s, base, err)
 	}
@@ -140,6 +143,18 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 	l.mu.unsyncedNames = true
 	ld.progress(Progress{Dir: ld.o.Dir, Remaining: remaining - 1, Segment: base, Size: s.Size(), Offset: r.NextOffset, Read: size})
 	return r.Cut > 0 || ld.overlapsNext(i, last) || ld.endsAtGap(i, r.NextOffset), nil
+}
+
+// syncRebuiltIndexes syncs what recovery has rewritten of a segment below the recovery point. Once another segment follows it,
+// no flush or recovery covers it again. On a full disk the log stays in use, and a read finds an index that a power cut has torn.
+func syncRebuiltIndexes(s *segment.Segment) error {
+	if !s.Dirty() {
+		return nil
+	}
+	if err := s.Flush(); !diskFull(err) {
+		return err
+	}
+	return nil
 }
 
 // overlapsNext reports whether the last batch of segment i reaches into the next segment, although the batch before it confirms its

@@ -102,6 +102,11 @@ func (l *Log) rollLocked(base int64, why string) error {
 	if old.BaseOffset() == base && v.activeEnd == 0 {
 		return nil
 	}
+	if l.recovery.Load() >= v.logEnd {
+		if err := syncRebuiltIndexes(old); err != nil {
+			return l.diskLocked("roll", err)
+		}
+	}
 	next, err := l.createSegment(base)
 	if err != nil {
 		return l.diskLocked("roll", err)
