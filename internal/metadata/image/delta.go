@@ -129,7 +129,7 @@ func (d *Delta) Image() *Image { return d.Apply(d.base.Provenance) }
 // Apply returns the next image, which reaches up to the given place of the log.
 func (d *Delta) Apply(p Provenance) *Image {
 	n := d.freeze()
-	n.Provenance = p
+	n.Provenance, n.latestMs = p, max(n.latestMs, p.TimestampMs)
 	return n
 }
 

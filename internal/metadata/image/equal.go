@@ -54,6 +54,7 @@ func (i *Image) Equal(j *Image) bool {
 	diff(i.brokers, j.brokers, func(int32) { differs() }, (*Broker).Equal)
 	diff(i.controllers, j.controllers, func(int32) { differs() }, (*Controller).Equal)
 	diff(i.configs, j.configs, func(Resource) { differs() }, maps.Equal[map[string]string])
+	diff(i.losses, j.losses, func(PartitionID) { differs() }, slices.Equal[Losses])
 	diff(i.topics, j.topics, func(string) { differs() }, func(t, u *Topic) bool {
 		tByID, _ := i.TopicByID(t.ID)
 		uByID, _ := j.TopicByID(u.ID)

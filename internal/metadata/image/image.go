@@ -57,6 +57,9 @@ type Image struct {
 	placed      sorted.Map[int32, partitionSet] // the partitions of each broker, and the sets of index.go
 	partitions  int
 	mirrors     mirror.Set
+	losses      sorted.Map[PartitionID, Losses]
+	lostBelow   int64
+	latestMs    int64 // the highest TimestampMs since the snapshot
 
 	nextProducerID int64 // -1 until a block has been handed out
 
@@ -82,6 +85,7 @@ func New() *Image {
 	return &Image{
 		Provenance:     Provenance{Offset: -1, Epoch: -1, TimestampMs: -1},
 		configs:        noConfigs,
+		losses:         noLosses,
 		nextProducerID: -1,
 		quotas:         noQuotas,
 		scram:          noCredentials,

@@ -168,6 +168,9 @@ func (d *Delta) removeTopic(r *records.RemoveTopicRecord) error {
 	}
 	for i, p := range t.Partitions() {
 		d.reindex(PartitionID{t.ID, i}, p, nil)
+		if d.next.HasLosses() {
+			sorted.Remove(d.openDraft(), &d.next.losses, PartitionID{t.ID, i})
+		}
 	}
 	d.next.partitions -= t.NumPartitions()
 	sorted.Remove(d.openDraft(), &d.next.topics, t.Name)
@@ -248,6 +251,10 @@ func (d *Delta) clearELR(r *records.ClearElrRecord) error {
 }
 
 func (d *Delta) config(r *records.ConfigRecord) {
+	if id, losses, ok := decodeLosses(r); ok {
+		d.setLosses(id, losses)
+		return
+	}
 	res := Resource{r.ResourceType, r.ResourceName}
 	if res == (Resource{Type: ResourceBroker}) && mirror.IsKey(r.Name) {
 		d.next.mirrors = d.next.mirrors.With(mirror.Edit{Key: r.Name, Value: r.Value})
