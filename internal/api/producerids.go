@@ -26,7 +26,7 @@ type ProducerIDs struct {
 }
 
 // Next returns an id that no other producer has. It asks the controller for a new block when the present one is used up, or a
-// new mirror link has retired it.
+// new mirror link or a loss has retired it.
 func (p *ProducerIDs) Next(ctx context.Context) (int64, error) {
 	p.once.Do(func() {
 		p.turn = make(chan struct{}, 1)
@@ -36,7 +36,7 @@ func (p *ProducerIDs) Next(ctx context.Context) (int64, error) {
 		return 0, err
 	}
 	defer func() { p.turn <- struct{}{} }()
-	for p.next == p.last || p.next < p.Images.Image().Mirrors().RetiredBelow() {
+	for p.next == p.last || p.next < p.Images.Image().RetiredBelow() {
 		if err := p.refill(ctx); err != nil {
 			return 0, err
 		}

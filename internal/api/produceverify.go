@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -125,7 +126,8 @@ func (x *verification) round(ctx context.Context) (concurrent bool) {
 		if p.row.err == nil {
 			p.row.guard, p.row.err = replica.StartVerification(x.is.ProducerID, p.batch.BaseSequence(), x.is.Epoch, x.add)
 		}
-		if p.row.err == nil && p.row.guard != producer.NoGuard {
+		// A coordinator that accepts an epoch which is stale here has lost its tail. It learns of that from the refusal of its marker.
+		if p.row.err == nil && p.row.guard != producer.NoGuard || x.add && errors.Is(p.row.err, producer.ErrInvalidEpoch) {
 			ask, rows = append(ask, p.tp), append(rows, p.row)
 		}
 	}
@@ -133,7 +135,7 @@ func (x *verification) round(ctx context.Context) (concurrent bool) {
 		return false
 	}
 	for i, err := range x.v.Txns.Ask(ctx, x.id, x.is.ProducerID, x.is.Epoch, ask, x.add) {
-		if err == nil {
+		if err == nil || rows[i].err != nil {
 			continue
 		}
 		rows[i].err = err

@@ -76,7 +76,7 @@ func (w *Markers) Write(ctx context.Context, req *kmsg.WriteTxnMarkersRequest) *
 				rp := &rt.Partitions[j]
 				rp.Default()
 				rp.Partition = p
-				if wait := w.one(img, m, t.Topic, p, &rp.ErrorCode); wait != nil {
+				if wait := w.one(img, req.Version, m, t.Topic, p, &rp.ErrorCode); wait != nil {
 					waits = append(waits, *wait)
 				}
 			}
@@ -90,7 +90,7 @@ func (w *Markers) Write(ctx context.Context, req *kmsg.WriteTxnMarkersRequest) *
 
 // one appends one marker. An error is put into code; else what to wait for is
 // returned, nil for nothing.
-func (w *Markers) one(img *image.Image, m *kmsg.WriteTxnMarkersRequestMarker, topic string, p int32, code *int16) *markerWait {
+func (w *Markers) one(img *image.Image, version int16, m *kmsg.WriteTxnMarkersRequestMarker, topic string, p int32, code *int16) *markerWait {
 	t, ok := img.Topic(topic)
 	if !ok {
 		*code = kerr.UnknownTopicOrPartition.Code
@@ -101,19 +101,34 @@ func (w *Markers) one(img *image.Image, m *kmsg.WriteTxnMarkersRequestMarker, to
 		*code = kerr.UnknownTopicOrPartition.Code // as Kafka tells of what is not online here
 		return nil
 	}
+	if commitsLaterTxn(replica, m, version) {
+		id := image.PartitionID{Topic: t.ID, Partition: p}
+		if replica.CheckEpoch(img.Partition(id).LeaderEpoch) != nil { // the image may lack the loss
+			*code = kerr.NotLeaderForPartition.Code
+			return nil
+		}
+		// After a loss, the marker that the open transaction lacks may have been an abort.
+		m = new(*m)
+		m.Committed = m.ProducerID >= img.Losses(id).Last().NextProducerID
+	}
+	return w.appendMarker(replica, m, producer.NoGuard, code)
+}
+
+func (w *Markers) appendMarker(replica *partition.Replica, m *kmsg.WriteTxnMarkersRequestMarker, guard producer.Guard, code *int16) *markerWait {
 	version := int16(m.TransactionVersion)
-	if topic == groups.OffsetsTopic {
+	if replica.Topic() == groups.OffsetsTopic {
 		if m.ProducerID == batch.NoProducerID { // it would be stored as a plain record that no coordinator can read
 			*code = kerr.InvalidRequest.Code
 			return nil
 		}
 		done := make(chan error, 1)
-		w.Groups.EndTxn(p, m.ProducerID, m.ProducerEpoch, group.Marker{Commit: m.Committed, CoordinatorEpoch: m.CoordinatorEpoch, Version: version}, func(err error) { done <- err })
+		marker := group.Marker{Commit: m.Committed, CoordinatorEpoch: m.CoordinatorEpoch, Version: version, Guard: uint64(guard)}
+		w.Groups.EndTxn(replica.ID(), m.ProducerID, m.ProducerEpoch, marker, func(err error) { done <- err })
 		return &markerWait{code: code, done: done}
 	}
 	a, err := replica.AppendAsLeader(partition.AppendRequest{
 		Records: markerBatch(m, w.Clock.Now().UnixMilli()), Version: markerProduce, Acks: partition.AcksAll,
-		Origin: producer.OriginCoordinator, TxnVersion: version,
+		Origin: producer.OriginCoordinator, TxnVersion: version, Guard: guard,
 	})
 	// The transaction has no records in a mirror; coordinators take this code for done, and administrators see it. But one that is
 	// ending may have ended, with another leader that has taken the transaction's records.

@@ -2,20 +2,24 @@ package broker
 
 import (
 	"context"
+	"fmt"
 
 	"weir/internal/api"
 	"weir/internal/base/loggers"
 	"weir/internal/base/rng"
+	"weir/internal/coordinator"
 	"weir/internal/coordinator/groups"
 	"weir/internal/metadata/image"
 )
 
 // openGroups makes the group coordinator. It leads what package replication tells it.
 func (b *Broker) openGroups() error {
+	clientID := fmt.Sprintf("broker-%d-offsets", b.o.Node.NodeID)
 	o, err := groups.Options{
 		Image: b.image, CatchUp: b.quorum.CatchUp, Txns: b.txns, ShareState: b.shareState.Client,
 		Buffers: b.buffers, Clock: b.clock, ClockGuard: b.clockGuard, Rand: rng.System(), Logger: b.log(loggers.Coordinator),
 		Pool: b.state.groups, Limits: b.limits,
+		Connect: func(node int32) coordinator.Node { return b.peers.Connect(node, clientID) },
 	}.WithSettings(b.o.Static, b.eff)
 	if err != nil {
 		return err

@@ -15,7 +15,7 @@ func (b *Broker) openShareState() {
 	s, logger := b.o.Static, b.log(loggers.Coordinator)
 	topic := api.NewCoordinated(nil, api.ShareStateTopic(s))
 	b.shareState = sharestore.New(sharestore.Options{
-		NodeID: b.o.Node.NodeID, Image: b.image,
+		NodeID: b.o.Node.NodeID, Image: b.image, CatchUp: b.quorum.CatchUp,
 		CreateTopic: func() { topic.CreateTopic(b.quorum.Images(), b.quorum, logger) },
 		Connect:     func(node int32, clientID string) coordinator.Node { return b.peers.Connect(node, clientID) },
 		Buffers:     b.buffers, Clock: b.clock, Logger: logger,

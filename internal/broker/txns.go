@@ -1,10 +1,6 @@
 package broker
 
 import (
-	"context"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"weir/internal/api"
 	"weir/internal/coordinator/txns"
 )
@@ -15,19 +11,19 @@ func (b *Broker) openTxns() {
 		Controller: b.quorum, NodeID: b.o.Node.NodeID, Epoch: func() int64 { return b.lifecycle.Epoch() }, Images: b.quorum.Images(),
 		Clock: b.clock,
 	}
+	b.markers = &api.Markers{Images: b.quorum.Images(), Clock: b.clock}
 	b.txns = txns.New(txns.Options{
 		NodeID: b.o.Node.NodeID, Image: b.image, NewID: b.ids.Next,
 		Connect: func(node int32, who string) txns.Node { return b.peers.Connect(node, who) },
-		Write: func(ctx context.Context, q *kmsg.WriteTxnMarkersRequest) *kmsg.WriteTxnMarkersResponse {
-			return b.markers.Write(ctx, q)
-		},
+		Write:   b.markers.Write, Leaders: b.markers, CatchUp: b.quorum.CatchUp,
 		Buffers: b.buffers, Clock: b.clock, ClockGuard: b.clockGuard, Logger: b.logger,
 		Pool: b.state.txns,
 	}.WithSettings(b.o.Static))
+	b.quorum.Subscribe(b.txns)
 }
 
-// openMarkers makes what writes markers into this broker's partitions.
+// openMarkers completes what writes markers into this broker's partitions.
 func (b *Broker) openMarkers() {
-	b.markers = &api.Markers{Images: b.quorum.Images(), Replicas: b.replicas, Groups: b.groups, Clock: b.clock}
+	b.markers.Replicas, b.markers.Groups = b.replicas, b.groups
 	b.markers.Configure(b.o.Static)
 }

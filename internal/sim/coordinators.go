@@ -39,20 +39,16 @@ func (n *node) openCoordinators() *coordinators {
 	if w.set.Depose {
 		timeout += maxStall // the request must still be waiting when its coordinator goes on
 	}
+	ids := &api.ProducerIDs{Controller: forwarder{n}, NodeID: n.id, Epoch: func() int64 { return n.member.Epoch() }, Images: images, Clock: n.clock}
 	c.txns = txns.New(txns.Options{
 		Config: &txn.Config{MaxTimeout: time.Minute, AbortEvery: 50 * time.Millisecond, Expiration: time.Hour, ExpireEvery: time.Hour},
 		NodeID: n.id, Partitions: 1, LoadBuffer: 300, Timeout: timeout, Image: images.Image,
-		NewID: func(ctx context.Context) (int64, error) {
-			if w.set.Mirrored {
-				return n.mirroring.ids.Next(ctx)
-			}
-			w.producerID++
-			return w.producerID, nil
-		},
+		NewID:   ids.Next,
 		Connect: func(to int32, who string) txns.Node { return link{n, to, who} },
-		Write:   c.markers.Write,
+		Write:   c.markers.Write, Leaders: c.markers, CatchUp: n.catchUp,
 		Buffers: w.batches, Clock: stallingClock{n.clock, &w.states}, Logger: n.logger,
 	})
+	n.q.Subscribe(c.txns)
 	n.openShares(c)
 	members := func(*image.Image, string) kip848.Settings {
 		return kip848.Settings{Session: memberMs * time.Millisecond, Heartbeat: memberMs / 5 * time.Millisecond}
@@ -67,6 +63,7 @@ func (n *node) openCoordinators() *coordinators {
 		},
 		Partitions: 1, Timeout: timeout, LoadBuffer: 300, Image: images.Image, Txns: c.txns, ShareState: c.shareState.Client,
 		Buffers: w.batches, Clock: stallingClock{n.clock, &w.offsets}, Rand: w.dice.Split(), Logger: n.logger, CatchUp: n.catchUp,
+		Connect: func(to int32) txns.Node { return link{n, to, "offsets"} },
 	})
 	c.markers.Groups = c.groups
 	return c

@@ -8,6 +8,21 @@ import (
 
 var clientRules = []noticeRule{
 	{
+		kind: notice.TransactionInterrupted, title: "%s could not commit after a power cut or an unclean election",
+		effect: "its transaction may have lost records, so the application had to abort it",
+		fix:    "restart the application if it has not continued by itself",
+	},
+	{
+		kind: notice.TransactionResolved, title: "a hanging transaction in topic %s was ended",
+		effect: "it was aborted unless its commit was stored, and may have another outcome in other partitions",
+		fix:    "if transactions must survive a power cut whole, set log.flush.interval.messages=1 for all brokers",
+	},
+	{
+		kind: notice.TransactionsUnchecked, title: "broker %s cannot check whether open transactions hang",
+		effect: "read_committed consumers stop at a hanging transaction",
+		fix:    "bring the replicas of __transaction_state back, and with ACLs allow the brokers to READ that topic",
+	},
+	{
 		kind: notice.TransactionTimedOut, title: "a transaction of %s was aborted by its timeout",
 		effect: "read_committed consumers had to wait for it, and never get its records",
 		fix:    "unless its producer had died, commit sooner or raise the producer's transaction.timeout.ms",

@@ -64,6 +64,11 @@ var groupRules = []noticeRule{
 		fix:    "start the group before then, or raise offsets.retention.minutes on all brokers and restart them", refine: refineExpiring,
 	},
 	{
+		kind: notice.GroupPositionLowered, title: "group %s had read records that a power cut or an unclean election took",
+		effect: "it continues with the first record that was written afterwards",
+		fix:    "if acknowledged records must survive a power cut, set log.flush.interval.messages=1 for all brokers",
+	},
+	{
 		kind: notice.GroupOffsetsExpired, lasting: true, title: "the offsets of group %s have expired",
 		effect: "it starts where auto.offset.reset says, and skips or repeats records",
 		fix: "if it is still used, set its position with weir consumer-groups --reset-offsets before it starts, " +

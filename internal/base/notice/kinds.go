@@ -24,6 +24,7 @@ const (
 	GroupCommitRefused    Kind = "group_commit_refused"
 	GroupOffsetsExpired   Kind = "group_offsets_expired"
 	GroupOffsetsExpiring  Kind = "group_offsets_expiring"
+	GroupPositionLowered  Kind = "group_position_lowered"
 	ShareDeliveryLimit    Kind = "share_delivery_limit"
 	ShareLocksExpired     Kind = "share_locks_expired"
 	ShareRecordsSkipped   Kind = "share_records_skipped"
@@ -66,6 +67,9 @@ const (
 
 	TransactionTimedOut       Kind = "transaction_timed_out"
 	TransactionTimeoutRefused Kind = "transaction_timeout_refused"
+	TransactionInterrupted    Kind = "transaction_interrupted"
+	TransactionResolved       Kind = "transaction_resolved"
+	TransactionsUnchecked     Kind = "transactions_unchecked"
 	TransactionalIDExpired    Kind = "transactional_id_expired"
 
 	AccessDenied        Kind = "access_denied"
@@ -128,6 +132,7 @@ var specs = map[Kind]spec{
 	GroupRebalancing:      {scope: Group, message: "a group rebalances again and again", level: slog.LevelWarn, crowded: true, frequent: true},
 	GroupOffsetsExpired:   {scope: Group, message: "committed offsets have expired", everyLine: true, crowded: true},
 	GroupOffsetsExpiring:  {scope: Group, message: "committed offsets expire soon", interval: keep, crowded: true},
+	GroupPositionLowered:  {scope: Group, message: "a position in the lost tail of a log was lowered", level: slog.LevelWarn, everyLine: true},
 	ShareDeliveryLimit:    warning(Group, "Records reached the delivery limit and are given up"),
 	ShareLocksExpired:     routine(Group, "records were not acknowledged before their locks expired"),
 	ShareRecordsSkipped:   warning(Group, "records were deleted before a share group had finished them"),
@@ -173,6 +178,9 @@ var specs = map[Kind]spec{
 
 	TransactionTimedOut:       {scope: TransactionalID, message: "a transaction was aborted by its timeout", level: slog.LevelWarn, everyLine: true},
 	TransactionTimeoutRefused: warning(TransactionalID, "a producer was refused because its transaction timeout is out of range"),
+	TransactionInterrupted:    warning(TransactionalID, "a commit was refused because a power cut or an unclean election may have damaged it"),
+	TransactionResolved:       {scope: Topic, message: "a hanging transaction was ended", level: slog.LevelWarn, everyLine: true},
+	TransactionsUnchecked:     warning(Broker, "cannot check whether open transactions hang; retrying"),
 	TransactionalIDExpired:    warning(TransactionalID, "a producer was refused because its transactional id has expired or has another producer id"),
 
 	AccessDenied:        {scope: Principal, message: "request denied"},

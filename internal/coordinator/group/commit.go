@@ -36,7 +36,7 @@ func (c *Core) Commit(s Step, q *kmsg.OffsetCommitRequest, to classic.Waiter) Re
 			} else {
 				r.Records = append(r.Records, Record{
 					Producer: noProducer, Delta: int32(len(r.Records)),
-					Offset: &OffsetRecord{Key: OffsetKey{q.Group, TopicPartition{t.Topic, p.Partition}}, Value: commitOf(s.stampTime(), q, t, p)},
+					Offset: &OffsetRecord{Key: OffsetKey{q.Group, TopicPartition{t.Topic, p.Partition}}, Value: commitOf(s, q, t, p)},
 				})
 			}
 			row.Partitions = append(row.Partitions, e)
@@ -82,7 +82,8 @@ func (c *Core) mayCommit(s Step, q *kmsg.OffsetCommitRequest) (check consumer.Pa
 	return consumer.Any, nil
 }
 
-func commitOf(now time.Time, q *kmsg.OffsetCommitRequest, t *kmsg.OffsetCommitRequestTopic, p *kmsg.OffsetCommitRequestTopicPartition) *Offset {
+func commitOf(s Step, q *kmsg.OffsetCommitRequest, t *kmsg.OffsetCommitRequestTopic, p *kmsg.OffsetCommitRequestTopicPartition) *Offset {
+	now := s.stampTime()
 	o := &Offset{Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, CommitMs: now.UnixMilli(), ExpireMs: -1, TopicID: t.TopicID}
 	if p.Metadata != nil {
 		o.Metadata = *p.Metadata
@@ -90,6 +91,7 @@ func commitOf(now time.Time, q *kmsg.OffsetCommitRequest, t *kmsg.OffsetCommitRe
 	if q.Version == 1 && p.Timestamp != -1 {
 		o.CommitMs = p.Timestamp
 	}
+	o.CommitMs = s.stampCommit(t.TopicID, p.Partition, o.CommitMs)
 	if q.Version >= 2 && q.Version <= 4 && q.RetentionTimeMillis != -1 {
 		o.ExpireMs = now.UnixMilli() + q.RetentionTimeMillis
 	}

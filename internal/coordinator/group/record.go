@@ -70,6 +70,7 @@ type Marker struct {
 	Commit           bool
 	CoordinatorEpoch int32
 	Version          int16
+	Guard            uint64 // see producer.Producer.Guard; 0 for none
 }
 
 // OffsetKey says whose offset of what.

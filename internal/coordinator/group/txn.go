@@ -32,7 +32,8 @@ func (c *Core) TxnCommit(s Step, q *kmsg.TxnOffsetCommitRequest, guard uint64, t
 			} else if err := check(t.TopicID, p.Partition); err != nil {
 				return Result{Answers: []classic.Answer{{To: to, Response: TxnCommitRefused(q, txnCommitError(q, err))}}}
 			} else {
-				o := &Offset{Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, CommitMs: s.Wall.StampMs(s.Now), ExpireMs: -1, TopicID: t.TopicID}
+				o := &Offset{Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, ExpireMs: -1, TopicID: t.TopicID}
+				o.CommitMs = s.stampCommit(t.TopicID, p.Partition, s.Wall.StampMs(s.Now))
 				if p.Metadata != nil {
 					o.Metadata = *p.Metadata
 				}
@@ -103,5 +104,5 @@ func TxnCommitRefused(q *kmsg.TxnOffsetCommitRequest, err *kerr.Error) *kmsg.Txn
 // EndTxn applies or drops the offsets that a producer's transaction has committed
 // here, if any: the marker is written in any case.
 func (c *Core) EndTxn(producerID int64, epoch int16, m Marker) Result {
-	return Result{Records: []Record{{Producer: producerID, Epoch: epoch, Marker: &m}}}
+	return Result{Records: []Record{{Producer: producerID, Epoch: epoch, Guard: m.Guard, Marker: &m}}}
 }

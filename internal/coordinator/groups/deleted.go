@@ -18,6 +18,7 @@ func (g *Groups) Apply(img *image.Image, d *image.Delta) {
 		goneAfterLoad = append(goneAfterLoad, group.DeletedTopic{Name: t.Name, ID: t.ID, OnlyByID: reused})
 	}
 	g.seen.Store(g.seen.Load().next(img, d))
+	g.reconciler.Apply(img, d)
 	if len(gone) > 0 {
 		g.rt.SubmitAll(deleteOffsetsWrite, g.deleteOffsetsOf(gone), g.deleteOffsetsOf(goneAfterLoad))
 	}

@@ -43,6 +43,8 @@ type Options struct {
 	Clock       clock.Clock
 	Rand        *rng.Source
 	Logger      *slog.Logger
+	// Connect returns a connection to a broker, which may be this one.
+	Connect func(node int32) coordinator.Node
 	// CatchUp waits until Image has all that the controller had committed before the call; nil if Image never lags.
 	CatchUp func(context.Context) error
 	// ClockGuard bounds the times by which offsets and groups expire; nil trusts Clock.
@@ -60,11 +62,16 @@ type Groups struct {
 	// seen is the image that Apply was given last.
 	seen    atomic.Pointer[topicView]
 	matcher *matcher
+
+	reconciler *coordinator.Reconciler
 }
 
 // New makes a coordinator that leads nothing yet.
 func New(o Options) *Groups {
 	g := &Groups{o: o, matcher: newMatcher(o.Clock, o.Limits)}
+	g.reconciler = coordinator.NewReconciler(coordinator.ReconcilerOptions{
+		Reconcile: g.reconcileOffsets, Image: g.image, Connect: o.Connect, Timeout: o.Timeout, Clock: o.Clock, Logger: o.Logger,
+	})
 	dice := make(chan *rng.Source, 1) // whoever starts a partition takes its own dice out of it
 	dice <- o.Rand
 	g.rt = coordinator.New(coordinator.Options[*member, *group.State, group.Record]{
@@ -160,6 +167,9 @@ func (g *Groups) program(m *member) coordinator.Program[*member, *group.State, g
 		Activate: func(v groupView) (groupResult, error) {
 			m.post("open the ledger", m.openLedger)
 			m.post(deleteOffsetsWrite, func(v groupView) (groupResult, error) { return g.deleteOrphans(m, v) })
+			if g.image().HasLosses() {
+				g.reconciler.Wake()
+			}
 			return g.decide(m, v, m.core.Activate)
 		},
 		Lost: func() { m.resign(); m.ledger.Close(); give(m.core.Lost()) },
@@ -261,7 +271,10 @@ func (g *Groups) Leads(r *partition.Replica, epoch int32) { g.rt.Leads(r, epoch)
 func (g *Groups) LeadsNot(r *partition.Replica) { g.rt.LeadsNot(r) }
 
 // Stop ends everything.
-func (g *Groups) Stop() { g.rt.Stop() }
+func (g *Groups) Stop() {
+	g.reconciler.Stop()
+	g.rt.Stop()
+}
 
 // Partition is the partition of __consumer_offsets that a group belongs to.
 func (g *Groups) Partition(id string) int32 {

@@ -119,7 +119,12 @@ func (g *Groups) fetchFrom(s *group.State, id, epoch int32, q *kmsg.OffsetFetchR
 	if err := s.MayFetch(q); err != nil {
 		return kmsg.OffsetFetchResponseGroup{}, err
 	}
-	return s.Fetch(q, stable, img), nil
+	res := s.Fetch(q, stable, img)
+	// A consumer names its partitions, and must not resume in a lost tail. A tool that lists all offsets need not wait.
+	if img != nil && img.HasLosses() && !s.ReconcileFetched(&res, img, g.reconciler.End) && q.Topics != nil {
+		return kmsg.OffsetFetchResponseGroup{}, kerr.CoordinatorLoadInProgress
+	}
+	return res, nil
 }
 
 // read asks a core for what is committed, and waits for no commit.

@@ -19,6 +19,7 @@ import (
 type ShareState interface {
 	Initialize(ctx context.Context, partitions []sharestate.Init) []sharestate.Result
 	Delete(ctx context.Context, partitions []sharestate.Key) []sharestate.Result
+	Summary(ctx context.Context, partitions []sharestate.Key) []sharestate.Result
 }
 
 // shareBusyBackoff is how often an operator's request checks whether the group's previous change has ended.
@@ -140,10 +141,13 @@ type committedChange struct {
 // the request, as the group takes no other Change until then. done must not block.
 func (g *Groups) carryOut(id string, c *committedChange, done func(*share.Error)) {
 	clock.Go(g.o.Clock, func() {
-		if len(c.Initialize) > 0 {
+		switch {
+		case len(c.Initialize) > 0:
 			c.Results = g.o.ShareState.Initialize(c.leading, c.Initialize)
-		} else if len(c.Delete) > 0 {
+		case len(c.Delete) > 0:
 			c.Results = g.o.ShareState.Delete(c.leading, c.Delete)
+		case len(c.Verify) > 0:
+			c.Results = g.o.ShareState.Summary(c.leading, c.Verify)
 		}
 		finish := func(s *share.Step) *share.Error { return s.Finish(c.Change) }
 		g.stepShare(id, group.ShareExisting, nil, finish, func(_ *committedChange, err *share.Error) { done(err) })

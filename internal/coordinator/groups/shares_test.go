@@ -201,3 +201,7 @@ func TestShareStateChangeEndsWithTheLeadership(t *testing.T) {
 		}
 	})
 }
+
+func (h heldState) Summary(ctx context.Context, keys []sharestate.Key) []sharestate.Result {
+	return h.hold(heldCall{ctx: ctx, deletes: keys})
+}

@@ -67,6 +67,7 @@ func (g *Groups) verify(ctx context.Context, q *kmsg.TxnOffsetCommitRequest, add
 	switch {
 	case errors.As(err, &moved):
 		return producer.NoGuard, kerr.NotCoordinator
+	case add && errors.Is(err, producer.ErrInvalidEpoch): // the coordinator may be behind, and learns of that from its marker
 	case err != nil:
 		return producer.NoGuard, coordinator.KindOf(err)
 	case guard == producer.NoGuard:
@@ -74,6 +75,8 @@ func (g *Groups) verify(ctx context.Context, q *kmsg.TxnOffsetCommitRequest, add
 	}
 	refused := g.o.Txns.Ask(ctx, q.TransactionalID, q.ProducerID, q.ProducerEpoch, []txn.TopicPartition{{Topic: OffsetsTopic, Partition: id}}, add)[0]
 	switch {
+	case err != nil:
+		return producer.NoGuard, coordinator.KindOf(err)
 	case refused == nil:
 		return guard, nil
 	case refused == kerr.ProducerFenced:

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/internal/base/sorted"
+	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
 )
 
@@ -22,6 +23,8 @@ type Step struct {
 	UpdatesPerSnapshot int
 	// Exists reports whether the cluster has a partition.
 	Exists func(topic uuid.UUID, partition int32) bool
+	// Image has the losses of partitions; nil means none.
+	Image *image.Image
 }
 
 // Decide returns the records that a request adds, and its result, which holds once they are committed.
@@ -65,12 +68,14 @@ func (s Step) check(r *Request, e *entry) Result {
 		return Failure(kerr.FencedStateEpoch)
 	case !s.Exists(r.Key.Topic, r.Key.Partition):
 		return Failure(kerr.UnknownTopicOrPartition)
+	case fromLeader && len(s.unreconciled(r.Key, e)) > 0:
+		return Failure(kerr.CoordinatorLoadInProgress)
 	}
 	return Result{}
 }
 
 func (s Step) initialize(r *Request, e *entry) []Record {
-	v := Value{StateEpoch: r.StateEpoch, StartOffset: r.StartOffset, CreatedMs: s.NowMs, WrittenMs: s.NowMs}
+	v := Value{StateEpoch: r.StateEpoch, StartOffset: r.StartOffset, CreatedMs: s.lossesOf(r.Key).Stamp(s.NowMs), WrittenMs: s.NowMs}
 	if r.StartOffset == Unset {
 		v.DeliveryCompleteCount = Unset
 	}

@@ -1,6 +1,7 @@
 package sharestore
 
 import (
+	"context"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -27,7 +28,9 @@ type Options struct {
 	Image       func() *image.Image
 	// CreateTopic asks the controller for the topic. It does not block, and is called until the topic exists.
 	CreateTopic func()
-	// Connect returns a connection to another broker.
+	// CatchUp waits until Image has all that the controller had committed before the call; nil if Image never lags.
+	CatchUp func(context.Context) error
+	// Connect returns a connection to a broker, which may be this one.
 	Connect func(node int32, clientID string) coordinator.Node
 	Buffers *batch.Pool
 	Clock   clock.Clock
@@ -44,6 +47,8 @@ type Coordinator struct {
 	applied atomic.Pointer[image.Image]
 	exists  func(topic uuid.UUID, partition int32) bool // partitionExists, bound once
 	jobs    jobs
+
+	reconciler *coordinator.Reconciler
 
 	writes    atomic.Int64
 	writeTime atomic.Int64 // nanoseconds
@@ -62,20 +67,28 @@ type (
 func New(o Options) *Coordinator {
 	c := &Coordinator{o: o}
 	c.Client, c.exists = newClient(c), c.partitionExists
+	c.reconciler = coordinator.NewReconciler(coordinator.ReconcilerOptions{
+		Reconcile: c.reconcileState, Image: c.newestImage, Connect: c.Client.connect, Timeout: o.Config.WriteTimeout, Clock: o.Clock, Logger: o.Logger,
+	})
 	c.rt = coordinator.New(coordinator.Options[stateless, *sharestate.State, sharestate.Record]{
-		Topic: Topic, Program: program, Codec: codec{}, LoadBuffer: o.Config.LoadBuffer, Compression: o.Compression,
+		Topic: Topic, Program: c.program, Codec: codec{}, LoadBuffer: o.Config.LoadBuffer, Compression: o.Compression,
 		Buffers: o.Buffers, Clock: o.Clock, Logger: o.Logger,
 	})
 	return c
 }
 
-func program(int32, func(string, write)) coordinator.Program[stateless, *sharestate.State, sharestate.Record] {
+func (c *Coordinator) program(int32, func(string, write)) coordinator.Program[stateless, *sharestate.State, sharestate.Record] {
 	return coordinator.Program[stateless, *sharestate.State, sharestate.Record]{
 		Initial: sharestate.NewState(),
 		Apply: func(s *sharestate.State, b statemachine.Batch[sharestate.Record]) (*sharestate.State, error) {
 			return s.Apply(b.Records), nil
 		},
-		Activate: func(view) (result, error) { return result{}, nil },
+		Activate: func(view) (result, error) {
+			if c.newestImage().HasLosses() {
+				c.reconciler.Wake()
+			}
+			return result{}, nil
+		},
 	}
 }
 
@@ -93,6 +106,7 @@ func (c *Coordinator) LeadsNot(r *partition.Replica) { c.rt.LeadsNot(r) }
 // Stop fails all requests and calls that are in progress, and all later ones.
 func (c *Coordinator) Stop() {
 	c.jobs.stop()
+	c.reconciler.Stop()
 	c.Client.stop()
 	c.rt.Stop()
 }
@@ -109,6 +123,7 @@ func (c *Coordinator) Partition(key string) int32 {
 // Apply deletes the state of deleted topics. It implements quorum.Subscriber.
 func (c *Coordinator) Apply(img *image.Image, d *image.Delta) {
 	c.applied.Store(img)
+	c.reconciler.Apply(img, d)
 	deleted := map[uuid.UUID]bool{}
 	for _, t := range d.DeletedTopics() {
 		deleted[t.ID] = true
@@ -121,19 +136,23 @@ func (c *Coordinator) Apply(img *image.Image, d *image.Delta) {
 	}
 }
 
-// partitionExists prefers the image of Apply, which readers see only later: otherwise a deleted topic could get new state
+// newestImage prefers the image of Apply, which readers see only later: otherwise a deleted topic could get new state
 // after its tombstones.
-func (c *Coordinator) partitionExists(topic uuid.UUID, partition int32) bool {
-	img := c.applied.Load()
-	if img == nil {
-		img = c.o.Image()
+func (c *Coordinator) newestImage() *image.Image {
+	if img := c.applied.Load(); img != nil {
+		return img
 	}
-	return img.Partition(image.PartitionID{Topic: topic, Partition: partition}) != nil
+	return c.o.Image()
+}
+
+func (c *Coordinator) partitionExists(topic uuid.UUID, partition int32) bool {
+	return c.newestImage().Partition(image.PartitionID{Topic: topic, Partition: partition}) != nil
 }
 
 func (c *Coordinator) step(v view) sharestate.Step {
 	return sharestate.Step{
 		State: v.State, NowMs: v.Now.UnixMilli(), NextOffset: v.NextOffset, UpdatesPerSnapshot: c.o.Config.UpdatesPerSnapshot, Exists: c.exists,
+		Image: c.newestImage(),
 	}
 }
 

@@ -2,6 +2,7 @@ package sharestore
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,6 +16,9 @@ import (
 
 // Serve runs requests from another broker, in their order, and returns their results.
 func (c *Coordinator) Serve(ctx context.Context, reqs []sharestate.Request) []sharestate.Result {
+	if err := c.awaitElections(ctx, reqs); err != nil {
+		return slices.Repeat([]sharestate.Result{unavailable(err.Error())}, len(reqs))
+	}
 	return gather(ctx, c.o.Clock, len(reqs), func(i int, done func(sharestate.Result)) {
 		c.submit(c.Partition(reqs[i].Key.String()), &reqs[i], done)
 	})

@@ -11,6 +11,7 @@ import (
 	"weir/internal/base/clockguard"
 	"weir/internal/base/notice"
 	"weir/internal/coordinator/deadline"
+	"weir/internal/metadata/image"
 )
 
 // Config is what the core depends on.
@@ -35,7 +36,8 @@ type Core struct {
 type soft struct {
 	// marking are the ended transactions whose markers are on their way.
 	marking map[string]*marking
-	starts  map[string]start // of open transactions, by id
+	starts  map[string]start                         // of open transactions, by id
+	cleaned map[string]map[TopicPartition]image.Loss // by id; see cleanup
 	timers  deadline.Queue[timer]
 	// told is the transaction that the log was told of last for being open for long.
 	told struct {
@@ -44,13 +46,16 @@ type soft struct {
 	}
 }
 
-func newSoft() soft { return soft{marking: map[string]*marking{}, starts: map[string]start{}} }
+func newSoft() soft {
+	return soft{marking: map[string]*marking{}, starts: map[string]start{}, cleaned: map[string]map[TopicPartition]image.Loss{}}
+}
 
 // marking is one transaction whose outcome is committed.
 type marking struct {
 	producerID int64
 	epoch      int16
 	left       map[TopicPartition]struct{} // partitions without a marker so far
+	overtaken  bool                        // see NoteOvertaken
 }
 
 // timer is one deadline: a sweep over the partition, or an id whose last record
@@ -91,8 +96,9 @@ type Step struct {
 	Level int16
 	// NewID is a producer id that nobody has, -1 when none is at hand.
 	NewID int64
-	// RetiredBelow bounds the producer ids that mirrored records may also have.
+	// RetiredBelow bounds the producer ids that mirrored records may also have, or that are older than a loss.
 	RetiredBelow int64
+	Losses       Losses
 	// Reversed reports whether a partition has become a mirror since a producer id was handed out; nil if none has.
 	Reversed func(p TopicPartition, producerID int64) bool
 }
@@ -112,6 +118,7 @@ type Result struct {
 	Notes   []string
 	Notices []notice.Event
 	swept   Stats // what a sweep did, to be counted when Records are committed
+	cleanup *cleanup
 }
 
 // Ended is a transaction whose outcome stands.
@@ -300,8 +307,8 @@ func (c *Core) Marked(s Step, e Ended) Result {
 	return r
 }
 
-// GiveUp tells that a marker of e was refused for good: a newer coordinator or
-// producer has been there. Nothing more is done about it here, as in Kafka; the
+// GiveUp tells that a marker of e was refused for good: a newer coordinator
+// has been there. Nothing more is done about it here, as in Kafka; the
 // next leader of this partition tries again.
 func (c *Core) GiveUp(e Ended) {
 	if m := c.soft.marking[e.ID]; m != nil && m.producerID == e.ProducerID && m.epoch == e.Epoch {
@@ -348,12 +355,17 @@ func (c *Core) complete(s Step, id string, r *Result) {
 		n.Status = CompleteCommit
 	}
 	n.Previous, n.Next, n.Partitions, n.UpdateMs = t.ProducerID, NoProducerID, nil, s.ms()
-	if t.Version >= 2 && t.Next != NoProducerID {
-		// The epochs are used up: the producer was told to go on as another one.
+	c.soft.timers.Set(timer{completion, id}, s.Now.Add(againAfter))
+	switch {
+	case t.Version >= 2 && t.Next != NoProducerID: // the producer was told to go on as another one
 		n.ProducerID, n.Epoch = t.Next, 0
+	case m.overtaken && s.NewID < 0:
+		r.WantID = true
+		return
+	case m.overtaken:
+		n.ProducerID, n.Epoch, n.LastEpoch = s.NewID, 0, NoEpoch
 	}
 	r.store(s, &n)
-	c.soft.timers.Set(timer{completion, id}, s.Now.Add(againAfter))
 }
 
 // Committed tells that the records of r are committed; what has ended goes to
@@ -361,8 +373,14 @@ func (c *Core) complete(s Step, id string, r *Result) {
 func (c *Core) Committed(r *Result) {
 	c.stats.TimedOut += r.swept.TimedOut
 	c.stats.Expired += r.swept.Expired
+	if r.cleanup != nil {
+		c.noteCleanup(r.cleanup)
+	}
 	for i := range r.Records {
-		if t := r.Records[i].Txn; t != nil {
+		t := r.Records[i].Txn
+		if t == nil || t.Status == Empty {
+			delete(c.soft.cleaned, r.Records[i].ID)
+		} else {
 			c.completed(t)
 		}
 	}
@@ -431,6 +449,8 @@ func (c *Core) Add(s Step, id string, producerID int64, epoch int16, partitions 
 	}
 	t, err := known(s, id, producerID)
 	switch {
+	case isAhead(s, t, Identity{producerID, epoch}):
+		return r, abortableError(version)
 	case err != nil:
 		return r, err
 	case t.Epoch != epoch:

@@ -38,7 +38,10 @@ type Options struct {
 	Image      func() *image.Image
 	// NewID gives a producer id that nobody has.
 	NewID func(ctx context.Context) (int64, error)
-	// Connect makes a connection to another broker; who is the client id.
+	// CatchUp waits until Image has all that the controller had committed before the call.
+	CatchUp func(context.Context) error
+	Leaders Leaders
+	// Connect makes a connection to a broker; who is the client id.
 	Connect func(node int32, who string) Node
 	// Write writes markers into partitions that this broker leads.
 	Write   func(ctx context.Context, q *kmsg.WriteTxnMarkersRequest) *kmsg.WriteTxnMarkersResponse
@@ -60,11 +63,14 @@ type Coordinator struct {
 	end     context.CancelFunc
 	markers *markers
 	asks    *coordinator.Outbox[*question]
+	hanging *resolver
+	applied atomic.Pointer[image.Image]
 }
 
 // member is the core of one partition.
 type member struct {
-	core *txn.Core
+	core      *txn.Core
+	partition int32
 	// over: the partition is not led any more, or has been loaded anew, be it in the
 	// same epoch. Set in the loop, read anywhere.
 	over atomic.Bool
@@ -85,13 +91,14 @@ type (
 func New(o Options) *Coordinator {
 	c := &Coordinator{o: o}
 	c.life, c.end = context.WithCancel(context.Background())
-	c.markers = newMarkers(c)
+	c.markers, c.hanging = newMarkers(c), newResolver(c)
+	c.applied.Store(image.New())
 	c.asks = coordinator.NewOutbox(o.Clock, func(node int32) Node { return c.connect(node, "-txn-partitions") }, c.inquire)
 	c.rt = coordinator.New(coordinator.Options[*member, *txn.State, txn.Record]{
 		Topic: Topic, Codec: codec{}, LoadBuffer: o.LoadBuffer, Compression: batch.None, BaseSequence: batch.NoSequence,
 		Buffers: o.Buffers, Clock: o.Clock, Logger: o.Logger,
-		Program: func(_ int32, post func(string, write)) coordinator.Program[*member, *txn.State, txn.Record] {
-			return c.program(&member{core: txn.New(o.Config), spare: txn.NoProducerID}, post)
+		Program: func(id int32, post func(string, write)) coordinator.Program[*member, *txn.State, txn.Record] {
+			return c.program(&member{core: txn.New(o.Config), partition: id, spare: txn.NoProducerID}, post)
 		},
 	})
 	return c
@@ -129,9 +136,9 @@ func (c *Coordinator) program(m *member, post func(string, write)) coordinator.P
 // decide takes one step of a core with a producer id that it may use, -1 for none.
 // When its records are committed, the markers of what has ended are sent.
 func (c *Coordinator) decide(m *member, v view, id int64, take func(txn.Step) txn.Result) result {
-	r := take(c.step(v, id))
+	r := take(c.step(m, v, id))
 	if r.WantID {
-		c.want(m, c.Partition(v.State.Oldest().ID)) // some transaction is late
+		c.want(m)
 	}
 	if c.unused(&r, id) {
 		m.spare = id
@@ -149,14 +156,14 @@ func (c *Coordinator) decide(m *member, v view, id int64, take func(txn.Step) tx
 			e.Report(c.o.Logger)
 		}
 		for _, e := range r.Ended {
-			m.core.Begin(c.step(v, txn.NoProducerID), e)
+			m.core.Begin(c.step(m, v, txn.NoProducerID), e)
 			c.markers.send(marker{mem: m, epoch: v.Epoch, e: e})
 		}
 		m.core.Committed(&r)
 	}}
 }
 
-func (c *Coordinator) step(v view, id int64) txn.Step {
+func (c *Coordinator) step(m *member, v view, id int64) txn.Step {
 	img := c.o.Image()
 	s := txn.Step{
 		Now: c.o.Clock.Now(), Wall: c.o.ClockGuard.Bounds(), State: v.State, Level: img.Features().Level(image.FeatureTransaction), NewID: id,
@@ -166,6 +173,12 @@ func (c *Coordinator) step(v view, id int64) txn.Step {
 		s.Reversed = func(p txn.TopicPartition, producerID int64) bool {
 			return img.MirrorOf(p.Topic).ReversedSince(p.Partition, producerID)
 		}
+	}
+	if newest := c.applied.Load(); newest.HasLosses() {
+		s.RetiredBelow = max(s.RetiredBelow, newest.LostBelow())
+		s.Losses = txn.Losses{Below: newest.LostBelow(), Own: newest.LossesOf(Topic, m.partition).Last(), Of: func(p txn.TopicPartition) image.Loss {
+			return newest.LossesOf(p.Topic, p.Partition).Last()
+		}}
 	}
 	return s
 }
@@ -183,8 +196,8 @@ func (c *Coordinator) unused(r *txn.Result, id int64) bool {
 	return true
 }
 
-// want gets a producer id for the next step of m, which is of a partition.
-func (c *Coordinator) want(m *member, part int32) {
+// want gets a producer id for the next step of m.
+func (c *Coordinator) want(m *member) {
 	if m.wanting {
 		return
 	}
@@ -197,7 +210,7 @@ func (c *Coordinator) want(m *member, part int32) {
 			c.o.Logger.Warn("transaction coordinator: no producer id", "err", err)
 			id = txn.NoProducerID
 		}
-		c.rt.Submit(part, "producer id", func(now *member, _ view) (result, error) {
+		c.rt.Submit(m.partition, "producer id", func(now *member, _ view) (result, error) {
 			if now != m {
 				return result{}, nil // loaded anew: that one asks for itself
 			}
@@ -214,8 +227,19 @@ func (c *Coordinator) want(m *member, part int32) {
 	})
 }
 
-// Leads and LeadsNot follow the leaderships of __transaction_state.
-func (c *Coordinator) Leads(r *partition.Replica, epoch int32) { c.rt.Leads(r, epoch) }
+// Apply implements quorum.Subscriber. It must get an image before the replicas do, so that a new coordinator knows of its own loss.
+func (c *Coordinator) Apply(img *image.Image, d *image.Delta) {
+	c.applied.Store(img)
+	if t, ok := img.Topic(Topic); ok && d.AddsLoss(t.ID) {
+		c.hanging.checkAll(img)
+	}
+}
+
+// Leads loads a partition of __transaction_state, and looks for hanging transactions in any other.
+func (c *Coordinator) Leads(r *partition.Replica, epoch int32) {
+	c.rt.Leads(r, epoch)
+	c.hanging.checkInherited(c.applied.Load(), r)
+}
 
 // LeadsNot ends what Leads began.
 func (c *Coordinator) LeadsNot(r *partition.Replica) { c.rt.LeadsNot(r) }
@@ -223,6 +247,7 @@ func (c *Coordinator) LeadsNot(r *partition.Replica) { c.rt.LeadsNot(r) }
 // Stop ends everything.
 func (c *Coordinator) Stop() {
 	c.end()
+	c.hanging.job.Stop()
 	c.rt.Stop()
 	c.markers.out.Stop()
 	c.asks.Stop()

@@ -17,6 +17,8 @@
 // its end when it loses its partition, the next one does: it finds the outcome in
 // the log.
 //
+// A leader also ends the transactions that hang in its partitions (hanging.go), by what the coordinators have stored (statereader.go).
+//
 // # Locks
 //
 // A queue's lock is a leaf: nothing is called under it.

@@ -235,8 +235,15 @@ func (k *markers) outcome(m marker, told map[txn.TopicPartition]int16) {
 		switch kerr.ErrorForCode(code) {
 		case nil, kerr.UnsupportedForMessageFormat, kerr.UnsupportedVersion:
 			done = append(done, p)
-		case kerr.InvalidProducerEpoch, kerr.TransactionCoordinatorFenced:
-			k.c.o.Logger.Warn("transaction coordinator: marker fenced by a newer coordinator or producer epoch", "id", m.e.ID, "partition", p, "error", kerr.ErrorForCode(code))
+		case kerr.InvalidProducerEpoch: // the partition has had this marker and later ones; its leader ends what is still open
+			k.c.o.Logger.Info("transaction coordinator: a partition knows a later epoch of the producer", "id", m.e.ID, "partition", p)
+			k.tell(m, "overtaken", func(mem *member, s txn.Step) txn.Result {
+				mem.core.NoteOvertaken(s, m.e)
+				return txn.Result{}
+			})
+			done = append(done, p)
+		case kerr.TransactionCoordinatorFenced:
+			k.c.o.Logger.Warn("transaction coordinator: marker fenced by a newer coordinator", "id", m.e.ID, "partition", p, "error", kerr.ErrorForCode(code))
 			k.giveUp(m)
 			return
 		case kerr.UnknownTopicOrPartition, kerr.NotLeaderForPartition, kerr.NotEnoughReplicas, kerr.NotEnoughReplicasAfterAppend, kerr.RequestTimedOut, kerr.KafkaStorageError:

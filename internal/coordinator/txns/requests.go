@@ -152,7 +152,7 @@ func (c *Coordinator) End(ctx context.Context, id string, was txn.Identity, comm
 // look asks a core for what is committed, and waits for no commit.
 func look[T any](ctx context.Context, c *Coordinator, part int32, f func(m *member, s txn.Step) T) (T, *kerr.Error) {
 	var out T
-	if c.rt.ReadOnly(part, func(m *member, v view, _ *txn.State) { out = f(m, c.step(v, txn.NoProducerID)) }) {
+	if c.rt.ReadOnly(part, func(m *member, v view, _ *txn.State) { out = f(m, c.step(m, v, txn.NoProducerID)) }) {
 		return out, nil
 	}
 	type answer struct {
@@ -163,7 +163,7 @@ func look[T any](ctx context.Context, c *Coordinator, part int32, f func(m *memb
 	c.rt.Submit(part, "look", func(m *member, v view) (result, error) {
 		var a answer
 		if v.State, a.err = c.rt.Committed(part); a.err == nil {
-			a.value = f(m, c.step(v, txn.NoProducerID))
+			a.value = f(m, c.step(m, v, txn.NoProducerID))
 		}
 		done <- a
 		return result{}, nil

@@ -84,6 +84,8 @@ func (p *Producer) check(e *event, w Writer, v verification) error {
 		return p.refuse(ErrInvalidEpoch, "a marker of transaction version %d must raise epoch %d", w.TxnVersion, epoch)
 	case coordinatorMarker && e.coordinatorEpoch < p.CoordinatorEpoch:
 		return p.refuse(ErrCoordinatorFenced, "coordinator epoch %d is below %d", e.coordinatorEpoch, p.CoordinatorEpoch)
+	case coordinatorMarker && w.Guard != NoGuard && (!p.InTxn() || w.Guard != p.Guard()):
+		return p.refuse(ErrInvalidTxnState, "the transaction has changed since its outcome was looked up")
 	case e.kind == txnData && !verified:
 		return p.refuse(ErrInvalidTxnState, "the transaction of epoch %d is neither open nor verified", epoch)
 	}

@@ -8,6 +8,12 @@ type Guard uint64
 // NoGuard matches no verification.
 const NoGuard Guard = 0
 
+// Guard returns what a marker presents to show that the producer has written nothing since this call.
+func (p *Producer) Guard() Guard {
+	last, _ := p.Last()
+	return Guard(max(p.TxnStart, last.LastOffset) + 1)
+}
+
 // verification is a pending question to the coordinator: does the producer's transaction include this partition?
 type verification struct {
 	guard       Guard

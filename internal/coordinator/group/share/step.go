@@ -42,6 +42,8 @@ type Soft struct {
 	change        *Change
 	retryAt       time.Time // no initialization starts before
 	backoff       time.Duration
+
+	verifiedLosses int64 // see verifyState
 }
 
 // inputs identifies all that a look at the subscribed topics depends on. Every change of a subscription raises the epoch.

@@ -1,0 +1,91 @@
+package group
+
+import (
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/base/notice"
+	"weir/internal/base/sorted"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/uuid"
+)
+
+// LogEnd returns the offset below which a partition's log has survived some losses, if that is known yet.
+type LogEnd func(image.PartitionID, image.Losses) (end int64, known bool)
+
+// stampCommit returns the time of a commit at ms, by which it is later told from those before a loss.
+func (s Step) stampCommit(topic uuid.UUID, partition int32, ms int64) int64 {
+	if s.Image == nil {
+		return ms
+	}
+	return s.Image.Losses(image.PartitionID{Topic: topic, Partition: partition}).Stamp(ms)
+}
+
+// reconcile returns the offset as it must be after the losses since its commit. That is o itself if there were none, and nil while
+// the log's end is unknown. A mirror copies lost records again, so its offsets stay right.
+func (o *Offset) reconcile(img *image.Image, tp TopicPartition, logEnd LogEnd) *Offset {
+	t, exists := img.Topic(tp.Topic)
+	if !exists || o.orphaned(img) {
+		return o
+	}
+	id := image.PartitionID{Topic: t.ID, Partition: tp.Partition}
+	losses := img.Losses(id).Since(o.CommitMs)
+	if len(losses) == 0 || !img.Mirrors().Topic(t.ID).Writable() {
+		return o
+	}
+	end, known := logEnd(id, losses)
+	if !known {
+		return nil
+	}
+	next := &Offset{
+		Offset: o.Offset, LeaderEpoch: o.LeaderEpoch, Metadata: o.Metadata, CommitMs: losses.Stamp(o.CommitMs), ExpireMs: o.ExpireMs, TopicID: o.TopicID,
+	}
+	if o.Offset > end {
+		next.Offset, next.LeaderEpoch = end, -1
+	}
+	return next
+}
+
+// Reconcile stores the offsets from before a loss again, lowered to where their logs then ended. Their new time shows that this
+// is done. If a power cut takes the new records, it is done again. again reports that some offsets have to wait for a transaction.
+func (s Step) Reconcile(logEnd LogEnd) (r Result, again bool) {
+	for k, o := range sorted.All(s.State.open) {
+		again = again || o.reconcile(s.Image, k.TopicPartition, logEnd) != o
+	}
+	for k, o := range sorted.All(s.State.offsets) {
+		next := o.reconcile(s.Image, k.TopicPartition, logEnd)
+		switch {
+		case next == o, next == nil:
+			continue
+		case s.State.Unstable(k.Group, k.TopicPartition): // a new record would outrank the transaction's
+			again = true
+			continue
+		case next.Offset < o.Offset:
+			r.Notices = append(r.Notices, notice.New(notice.GroupPositionLowered, k.Group,
+				"partition", fmt.Sprintf("%s-%d", k.Topic, k.Partition), "from", o.Offset, "to", next.Offset))
+		}
+		r.Records = append(r.Records, Record{Producer: noProducer, Offset: &OffsetRecord{Key: k, Value: next}})
+	}
+	return r, again
+}
+
+// ReconcileFetched lowers the offsets in a result of Fetch that Reconcile has not stored yet, and reports whether all were checked.
+func (s *State) ReconcileFetched(res *kmsg.OffsetFetchResponseGroup, img *image.Image, logEnd LogEnd) (checked bool) {
+	checked = true
+	for _, t := range res.Topics {
+		for i := range t.Partitions {
+			p := &t.Partitions[i]
+			if p.Offset <= 0 {
+				continue
+			}
+			tp := TopicPartition{t.Topic, p.Partition}
+			if o := s.Offset(res.Group, tp).reconcile(img, tp, logEnd); o != nil {
+				p.Offset, p.LeaderEpoch = o.Offset, o.LeaderEpoch
+			} else {
+				checked = false
+			}
+		}
+	}
+	return checked
+}

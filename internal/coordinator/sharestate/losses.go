@@ -1,0 +1,83 @@
+package sharestate
+
+import (
+	"fmt"
+	"math"
+
+	"weir/internal/base/notice"
+	"weir/internal/base/sorted"
+	"weir/internal/metadata/image"
+)
+
+// PartitionID returns the partition that the share partition reads.
+func (k Key) PartitionID() image.PartitionID {
+	return image.PartitionID{Topic: k.Topic, Partition: k.Partition}
+}
+
+func (s Step) lossesOf(k Key) image.Losses {
+	if s.Image == nil {
+		return nil
+	}
+	return s.Image.Losses(k.PartitionID())
+}
+
+// unreconciled returns the losses that came after a state was stored. Every leader stores its epoch before it delivers. An
+// operator's start offset has no epoch, so its time decides.
+func (s Step) unreconciled(k Key, e *entry) image.Losses {
+	losses := s.lossesOf(k)
+	switch {
+	case len(losses) == 0, e.StartOffset == Unset:
+		return nil
+	case e.LeaderEpoch <= 0:
+		return losses.Since(e.CreatedMs)
+	}
+	for len(losses) > 0 && losses[0].Epoch <= e.LeaderEpoch {
+		losses = losses[1:]
+	}
+	return losses
+}
+
+// Reconcile returns snapshots of the share partitions whose log has had a loss, without what they say about lost offsets. logEnd
+// returns where those begin, if that is known yet.
+func (s Step) Reconcile(logEnd func(image.PartitionID, image.Losses) (int64, bool)) (recs []Record, lowered []notice.Event) {
+	for k, e := range sorted.All(s.State.entries) {
+		losses := s.unreconciled(k, e)
+		if len(losses) == 0 {
+			continue
+		}
+		end, known := logEnd(k.PartitionID(), losses)
+		if !known {
+			continue
+		}
+		v, reach := e.Value, e.StartOffset
+		if n := len(e.Batches); n > 0 {
+			reach = e.Batches[n-1].Last + 1
+		}
+		if reach > end {
+			v.truncate(end)
+			t, _ := s.Image.TopicByID(k.Topic)
+			lowered = append(lowered, notice.New(notice.GroupPositionLowered, k.Group,
+				"partition", fmt.Sprintf("%s-%d", t.Name, k.Partition), "from", reach, "to", end))
+		}
+		v.SnapshotEpoch, v.LeaderEpoch, v.WrittenMs = e.SnapshotEpoch+1, losses.Last().Epoch, s.NowMs
+		recs = s.add(recs, KindSnapshot, k, v)
+	}
+	return recs, lowered
+}
+
+// truncate forgets the offsets from end on.
+func (v *Value) truncate(end int64) {
+	var kept []Batch
+	var complete int64
+	for _, b := range v.Batches {
+		if b.First >= end {
+			break
+		}
+		b.Last = min(b.Last, end-1)
+		kept = append(kept, b)
+		if b.State == Acknowledged || b.State == Archived {
+			complete += b.Last - b.First + 1
+		}
+	}
+	v.StartOffset, v.Batches, v.DeliveryCompleteCount = min(v.StartOffset, end), kept, int32(min(complete, math.MaxInt32))
+}

@@ -1,0 +1,178 @@
+package txn
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/internal/metadata/image"
+)
+
+// lossRig has producer 7 in a transaction on the topics a and b. New producer ids begin at 100.
+type lossRig struct {
+	*testing.T
+	core    *Core
+	step    Step
+	version int16
+	losses  map[string]image.Loss
+}
+
+const ownLog = "the coordinator's log"
+
+func newLossRig(t *testing.T, version int16) *lossRig {
+	c, s := withOpenTransaction(t, version)
+	return &lossRig{t, c, s, version, map[string]image.Loss{}}
+}
+
+func (r *lossRig) lose(topic string) {
+	r.losses[topic] = image.Loss{Epoch: r.losses[topic].Epoch + 1, NextProducerID: 100}
+	r.step.Losses = Losses{Below: 100, Own: r.losses[ownLog], Of: func(p TopicPartition) image.Loss { return r.losses[p.Topic] }}
+}
+
+// finish commits a result and delivers its markers.
+func (r *lossRig) finish(res Result, got, want *kerr.Error) {
+	r.Helper()
+	if !errors.Is(got, want) {
+		r.Fatalf("version %d, losses %v: got %v, want %v", r.version, r.losses, got, want)
+	}
+	r.step.State = r.step.State.Apply(res.Records)
+	r.core.Committed(&res)
+	for _, e := range res.Ended {
+		r.core.Begin(r.step, e)
+		r.finish(r.core.Marked(r.step, e), nil, nil)
+	}
+}
+
+func (r *lossRig) end(is Identity, commit bool, want *kerr.Error) Identity {
+	r.Helper()
+	res, next, err := r.core.End(r.step, "id", is, commit, r.version)
+	r.finish(res, err, want)
+	return next
+}
+
+func (r *lossRig) initialize(was Identity, want *kerr.Error) Identity {
+	r.Helper()
+	res, next, err := r.core.Init(r.step, "id", 60_000, was)
+	r.finish(res, err, want)
+	return next
+}
+
+func (r *lossRig) add(is Identity, topic string, want *kerr.Error) {
+	r.Helper()
+	res, err := r.core.Add(r.step, "id", is.ProducerID, is.Epoch, []TopicPartition{{topic, 0}}, r.version)
+	r.finish(res, err, want)
+}
+
+func TestRunningProducerAbortsAndContinuesAfterALoss(t *testing.T) {
+	for _, version := range []int16{0, 2} {
+		for _, x := range []struct {
+			lost string
+			is   Identity
+		}{{"b", Identity{7, 0}}, {ownLog, Identity{7, 0}}, {ownLog, Identity{7, 40}}} {
+			r := newLossRig(t, version)
+			r.lose(x.lost)
+			r.end(x.is, true, abortableError(version))
+			next := r.end(x.is, false, nil)
+			retried := r.end(x.is, false, nil)
+			if version < 2 {
+				next, retried = r.initialize(x.is, nil), r.initialize(x.is, nil)
+			}
+			if next != (Identity{100, 0}) || retried != next {
+				t.Fatalf("version %d, %v: the new identity is %v, and %v for a retry", version, x, next, retried)
+			}
+			r.end(Identity{7, 3}, false, kerr.ProducerFenced)
+			r.add(next, "b", nil)
+			r.end(x.is, false, kerr.ProducerFenced)
+			r.end(next, true, nil)
+		}
+	}
+}
+
+func TestLossElsewhereLetsATransactionCommit(t *testing.T) {
+	r := newLossRig(t, 2)
+	r.lose("other")
+	r.add(Identity{7, 40}, "a", kerr.ProducerFenced)
+	r.end(Identity{7, 0}, true, nil)
+}
+
+func TestNewProducerFencesOneThatTheCoordinatorForgot(t *testing.T) {
+	r := newLossRig(t, 2)
+	r.lose(ownLog)
+	r.initialize(NoIdentity(), kerr.ConcurrentTransactions)
+	if is := r.initialize(NoIdentity(), nil); is != (Identity{100, 0}) {
+		t.Fatalf("got %v, want a new producer id", is)
+	}
+	r.initialize(Identity{7, 40}, kerr.ProducerFenced)
+	r.end(Identity{7, 40}, false, kerr.ProducerFenced)
+}
+
+func TestClientThatKeepsItsIDCommitsWhereItHasAborted(t *testing.T) {
+	r, is := newLossRig(t, 0), Identity{7, 0}
+	r.lose(ownLog)
+	r.end(is, false, nil)
+	r.add(is, "a", nil)
+	r.end(is, true, nil)
+	r.end(is, true, nil)
+	r.lose("a")
+	for _, topic := range []string{"a", "c"} {
+		r.add(is, topic, nil)
+		r.end(is, true, kerr.UnknownProducerID)
+		r.end(is, false, nil)
+		r.add(is, topic, nil)
+		r.end(is, true, nil)
+	}
+}
+
+func TestForgottenTransactionIsNotTakenForARetriedCommit(t *testing.T) {
+	r := newLossRig(t, 0)
+	r.end(Identity{7, 0}, true, nil)
+	r.lose(ownLog)
+	r.end(Identity{7, 0}, true, kerr.ProducerFenced)
+}
+
+func TestOvertakenProducerIDIsReplacedWithoutAKnownLoss(t *testing.T) {
+	r := newLossRig(t, 2)
+	res, _, _ := r.core.End(r.step, "id", Identity{7, 0}, false, 2)
+	r.step.State, r.step.NewID = r.step.State.Apply(res.Records), NoProducerID
+	r.core.Begin(r.step, res.Ended[0])
+	r.core.NoteOvertaken(r.step, res.Ended[0])
+	if res := r.core.Marked(r.step, res.Ended[0]); !res.WantID || len(res.Records) > 0 {
+		t.Fatalf("without a producer id at hand: %+v", res)
+	}
+	r.step.Now, r.step.NewID = r.core.Next(), 100
+	r.finish(r.core.Due(r.step), nil, nil)
+	if got := r.step.State.Txn("id"); got.Status != CompleteAbort || got.ProducerID != 100 {
+		t.Errorf("got %+v", got)
+	}
+}
+
+func TestHistoryJudgesAnOpenTransaction(t *testing.T) {
+	state := func(status Status, epoch, version int16, topic string) *Txn {
+		return &Txn{ProducerID: 7, Status: status, Epoch: epoch, Version: version, Partitions: []TopicPartition{{topic, 0}}}
+	}
+	complete, successor := &Txn{ProducerID: 7, Status: CompleteCommit}, &Txn{ProducerID: 100}
+	for name, x := range map[string]struct {
+		log  []*Txn
+		want Verdict
+	}{
+		"another producer":              {[]*Txn{successor}, Unmentioned},
+		"ongoing":                       {[]*Txn{state(Ongoing, 4, 2, "a")}, Running},
+		"ongoing elsewhere":             {[]*Txn{state(Ongoing, 4, 2, "b")}, Abandoned},
+		"the coordinator is behind":     {[]*Txn{state(Ongoing, 1, 2, "a")}, Abandoned},
+		"markers are on their way":      {[]*Txn{state(PrepareCommit, 4, 0, "a")}, Ending},
+		"committed":                     {[]*Txn{state(PrepareCommit, 5, 2, "a"), complete, successor}, Committed},
+		"aborted before a commit":       {[]*Txn{state(PrepareAbort, 5, 2, "a"), state(PrepareCommit, 6, 2, "a"), complete}, Abandoned},
+		"a commit in a shared epoch":    {[]*Txn{state(PrepareCommit, 4, 0, "a"), complete}, Abandoned},
+		"a commit of the next producer": {[]*Txn{state(PrepareCommit, 5, 0, "a"), complete}, Abandoned},
+		"expired":                       {[]*Txn{state(Ongoing, 4, 2, "a"), nil}, Abandoned},
+	} {
+		h := NewHistory([]Identity{{7, 4}})
+		for _, stored := range x.log {
+			h.Add(Record{ID: "id", Txn: stored})
+		}
+		if got := h.Judge(Identity{7, 4}, TopicPartition{"a", 0}); got != x.want {
+			t.Errorf("%s: got verdict %d, want %d", name, got, x.want)
+		}
+	}
+}
