@@ -39,7 +39,7 @@ func (m *Manager) admitCopyLocked(j *job, now time.Time, limits limits) bool {
 	if m.mu.quota.bytes > float64(limits.bytesPerSecond)*m.o.Tick.Seconds() {
 		return false
 	}
-	// Each attempt adds to the metadata topic for good. A few must still be made, since a store may refuse only the probe.
+	// A few attempts must still be made, since a store may refuse only the probe.
 	if h := &m.mu.health; h.down {
 		if now.Before(h.nextTrial) {
 			return false
@@ -66,11 +66,14 @@ func (m *Manager) copyNext(ctx context.Context, j *job) error {
 	if err = m.checkSameStore(ctx, j, s); err == nil {
 		u, err = j.replica.OpenUpload(j.ctx, j.epoch, ready[0].Base)
 	}
+	rehearsal := uuid.Zero
 	if err == nil {
-		err = m.copySegment(ctx, j, s.feed, u)
+		rehearsal = m.findRehearsal(j, s.feed, u)
+		err = m.copySegment(ctx, j, s.feed, u, rehearsal)
 		u.Close()
 	}
 	switch {
+	case err == nil && !rehearsal.IsZero(): // the real attempt follows at once
 	case err == nil:
 		m.count(j, func(a *tier.Activity) { a.Copies, a.CopiedBytes = a.Copies+1, a.CopiedBytes+u.Size })
 	case j.ctx.Err() == nil && j.replica.CheckEpoch(j.epoch) == nil && !errors.Is(err, storage.ErrChanged):
@@ -82,8 +85,26 @@ func (m *Manager) copyNext(ctx context.Context, j *job) error {
 	return err
 }
 
-// copySegment makes one attempt, under a new id.
-func (m *Manager) copySegment(ctx context.Context, j *job, f *feed, u *storage.Upload) error {
+// recordedFailures is how many attempts in a row may fail before the next ones are rehearsed.
+const recordedFailures = 3
+
+// findRehearsal returns the id of a failed attempt under which to test the store, or zero if a new attempt is due. Each new one
+// grows the metadata topic, and a long outage must not use up the disk space that the uploads after it need. A rehearsal is never
+// finished, because a request that timed out could still overwrite its objects.
+func (m *Manager) findRehearsal(j *job, f *feed, u *storage.Upload) uuid.UUID {
+	m.mu.Lock()
+	refused, failures := j.refused, j.retries[copying].failures
+	m.mu.Unlock()
+	if view := f.view(j.id); view != nil && refused != nil && failures >= recordedFailures {
+		if s := view.Lookup(u.Base, refused.ID); s != nil && s.State == tier.CopyStarted {
+			return s.ID
+		}
+	}
+	return uuid.Zero
+}
+
+// copySegment makes one attempt under a new id, or rehearses one under the given id.
+func (m *Manager) copySegment(ctx context.Context, j *job, f *feed, u *storage.Upload, rehearsal uuid.UUID) error {
 	s := &tier.Segment{
 		Partition: j.name, StartOffset: u.Base, EndOffset: u.End - 1, MaxTimestamp: u.TimestampMs, Epochs: u.Epochs, Size: u.Size,
 		TxnIndexEmpty: len(u.TxnIndex) == 0, Broker: m.o.NodeID, EventTime: m.o.Clock.Now().UnixMilli(),
@@ -92,24 +113,32 @@ func (m *Manager) copySegment(ctx context.Context, j *job, f *feed, u *storage.U
 		return err
 	}
 	m.mu.Lock()
-	s.ID = uuid.Random(m.o.Rand)
+	if s.ID = rehearsal; rehearsal.IsZero() {
+		s.ID = uuid.Random(m.o.Rand)
+	}
 	j.attempts[s.ID] = attempt{running: true}
 	m.mu.Unlock()
 	finishing := false
+	var refused *tier.Segment
 	defer func() {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		j.attempts[s.ID] = attempt{since: m.o.Clock.Now(), abandoned: !finishing}
+		j.refused = refused
 	}()
 
-	if err := m.write(j.ctx, f, tier.CopyStarted, s); err != nil {
-		return err
+	if rehearsal.IsZero() {
+		if err := m.write(j.ctx, f, tier.CopyStarted, s); err != nil {
+			return err
+		}
 	}
 	err := m.upload(ctx, j, s, u)
 	if err == nil {
 		err = m.checkStillCopying(j)
+	} else {
+		refused = s
 	}
-	if finishing = err == nil; finishing {
+	if finishing = err == nil && rehearsal.IsZero(); finishing {
 		err = m.finish(j, f, s)
 	}
 	var now *tier.Segment
@@ -122,7 +151,7 @@ func (m *Manager) copySegment(ctx context.Context, j *job, f *feed, u *storage.U
 		m.deleteAbandoned(ctx, j, s)
 		return storage.ErrChanged
 	}
-	if err == nil {
+	if err == nil && finishing {
 		m.o.Logger.Info("copied a segment to remote storage", "partition", j.name, "start", s.StartOffset, "end", s.EndOffset, "bytes", s.Size, "id", s.ID)
 	}
 	return err

@@ -166,6 +166,23 @@ func TestFailingStoreIsNamedAndBarelyGrowsTheMetadata(t *testing.T) {
 	})
 }
 
+func TestLongOutageDoesNotGrowTheMetadata(t *testing.T) {
+	for _, ops := range [][]string{{"put"}, {"put .rsm-manifest"}, {"put", "probe", "delete"}} {
+		run(t, "", func(r *rig) {
+			r.failStore(failing(store.ErrDenied, ops...))
+			r.fill(1)
+			r.pass(5 * time.Minute)
+			before := r.records()
+			if r.pass(time.Hour); r.records() != before {
+				r.Errorf("%v: %d records have become %d", ops, before, r.records())
+			}
+			r.failStore(nil)
+			r.pass(3 * time.Minute)
+			r.want(0)
+		})
+	}
+}
+
 func TestAnyLostRequestOrResponseIsSurvived(t *testing.T) {
 	for lost := range int32(8) {
 		run(t, "", func(r *rig) {

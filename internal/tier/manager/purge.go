@@ -75,6 +75,7 @@ func (m *Manager) findGarbage(j *job, s *snapshot, now time.Time) garbage {
 		// A request to the store that timed out may still be applied, so its objects are not deleted at once.
 		switch safe := a.since.Add(m.o.Grace); {
 		case a.running || !a.abandoned && !isUnneeded[x]:
+		case j.refused != nil && j.refused.ID == x.ID && !isUnneeded[x] && copies(s.config): // kept for rehearsals
 		case now.Before(safe):
 			g.postpone(safe)
 		default:

@@ -45,7 +45,8 @@ type job struct {
 	busy      [lanes]bool
 	retries   [lanes]retry
 	attempts  map[uuid.UUID]attempt
-	usage     *tier.Usage // nil while the view is not loaded
+	refused   *tier.Segment // the last attempt, if the store did not take it; see findRehearsal
+	usage     *tier.Usage   // nil while the view is not loaded
 	waiting   []backlog
 	nextBytes int64 // of the segment to copy next
 	tookOver  bool  // the deletion of a deleted topic's segments
