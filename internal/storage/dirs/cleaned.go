@@ -76,7 +76,8 @@ func (s *Set) judgeWrite(d *Dir, err error) error {
 	return err
 }
 
-// writeCleaned replaces cleaner-offset-checkpoint of d, and its copy in the inventory.
+// writeCleaned replaces cleaner-offset-checkpoint of d. Its copy in the inventory, which is much larger, follows at once only
+// if an entry has fallen. Higher ones wait for the next log start checkpoint, so a crash repeats some compaction.
 func (s *Set) writeCleaned(d *Dir) error {
 	d.writeMu.Lock()
 	defer d.writeMu.Unlock()
@@ -90,19 +91,37 @@ func (s *Set) writeCleaned(d *Dir) error {
 	})
 	maps.Copy(offsets, kept)
 	maps.Copy(offsets, d.cleaned)
-	inv := d.saved
-	inv.Learned = make(map[string]int64, len(d.learned))
-	for p := range d.cleaned {
-		if offset, ok := d.trustedLocked(p); ok {
-			inv.Learned[p.String()] = offset
-		}
-	}
-	d.learned = maps.Clone(inv.Learned)
+	learned := d.listLearnedLocked()
+	d.learned = maps.Clone(learned)
 	s.mu.Unlock()
 	if err := checkpoint.WriteOffsets(s.o.FS, filepath.Join(d.Path, checkpoint.CleanerOffsetFile), offsets); err != nil {
 		return fmt.Errorf("writing %s of %s: %w", checkpoint.CleanerOffsetFile, d.Path, err)
 	}
-	return s.updateInventory(d, inv)
+	for name, saved := range d.saved.Learned {
+		if learned[name] < saved {
+			inv := d.saved
+			inv.Learned = learned
+			return s.updateInventory(d, inv)
+		}
+	}
+	return nil
+}
+
+// listLearned returns the cleaner's checkpoints that belong in the inventory.
+func (s *Set) listLearned(d *Dir) map[string]int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return d.listLearnedLocked()
+}
+
+func (d *Dir) listLearnedLocked() map[string]int64 {
+	learned := make(map[string]int64, len(d.learned))
+	for p := range d.cleaned {
+		if offset, ok := d.trustedLocked(p); ok {
+			learned[p.String()] = offset
+		}
+	}
+	return learned
 }
 
 // dropCleaned forgets the checkpoint of a log that is in d no more. Apache Kafka's cleaner ends for good when two
@@ -143,12 +162,20 @@ func (s *Set) forgetCleaned(p checkpoint.TopicPartition, d *Dir) error {
 }
 
 // distrustCleaned withdraws the confirmation of a checkpoint beyond the end of its log, which may be an older copy. The log could
-// grow past the checkpoint before the cleaner looks at it.
+// grow past the checkpoint before the cleaner looks at it. The inventory loses all confirmations until the logs are loaded, so that
+// many such logs cost one write.
 func (s *Set) distrustCleaned(p checkpoint.TopicPartition, d *Dir) error {
 	s.mu.Lock()
 	delete(d.learned, p.String())
 	s.mu.Unlock()
-	return s.writeCleaned(d)
+	d.writeMu.Lock()
+	defer d.writeMu.Unlock()
+	inv := d.saved
+	if _, confirmed := inv.Learned[p.String()]; !confirmed {
+		return nil
+	}
+	inv.Learned = nil
+	return s.updateInventory(d, inv)
 }
 
 // lowerCleaned keeps the cleaner's checkpoint at or below the recovery point, which a truncation has lowered: records

@@ -27,7 +27,7 @@ func TestCleanerCheckpoint(t *testing.T) {
 	if err := log.Flush(-1); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.SetCleaned(p, log, 3); err != nil {
+	if err := errors.Join(s.SetCleaned(p, log, 3), s.WriteLogStarts()); err != nil {
 		t.Fatal(err)
 	}
 	if text := n.read(file); text != "0\n1\nt 0 3\n" {
@@ -130,7 +130,7 @@ func TestCleanerCheckpointCountsAsFarAsTheInventoryConfirmsIt(t *testing.T) {
 				n.create(tp("t", 1), d.ID)
 				n.create(tp("other", 0), d.ID)
 				n.append(log, "a", "b", "c", "d")
-				err := errors.Join(log.Flush(-1), s.SetCleaned(tp("t", 0), log, 2), stop(s))
+				err := errors.Join(log.Flush(-1), s.SetCleaned(tp("t", 0), log, 2), s.WriteLogStarts(), stop(s))
 				if x.noInventory {
 					err = errors.Join(err, n.disk.Remove(filepath.Join(d.Path, storage.InventoryFile)))
 				}
@@ -147,7 +147,7 @@ func TestCleanerCheckpointCountsAsFarAsTheInventoryConfirmsIt(t *testing.T) {
 						t.Errorf("a log that was never compacted has the checkpoint %d", at)
 					}
 					other, _ := s.Log(tp("other", 0))
-					if err := errors.Join(s.SetCleaned(tp("other", 0), other, 0), stop(s)); err != nil {
+					if err := errors.Join(s.SetCleaned(tp("other", 0), other, 0), s.WriteLogStarts(), stop(s)); err != nil {
 						t.Fatal(err)
 					}
 				}

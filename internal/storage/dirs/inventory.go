@@ -38,7 +38,7 @@ func checksum(b []byte) string { return fmt.Sprintf("%08x", crc32.ChecksumIEEE(b
 // writeInventory describes the logs of a directory that is being closed.
 func (s *Set) writeInventory(d *Dir, logs []*storage.Log, brokerEpoch int64) error {
 	d.writeMu.Lock()
-	inv := inventory{BrokerEpoch: brokerEpoch, Logs: map[string]*storage.Inventory{}, Committed: d.saved.Committed, Learned: d.saved.Learned}
+	inv := inventory{BrokerEpoch: brokerEpoch, Logs: map[string]*storage.Inventory{}, Committed: d.saved.Committed, Learned: s.listLearned(d)}
 	d.writeMu.Unlock()
 	for _, l := range logs {
 		inv.Logs[filepath.Base(l.Dir())] = new(l.Inventory())
@@ -69,7 +69,10 @@ func (s *Set) saveInventory(d *Dir, inv inventory) error {
 	path := filepath.Join(d.Path, storage.InventoryFile)
 	if err = vfs.WriteFileAtomic(s.o.FS, path, fmt.Appendf(nil, "%s\n%s", checksum(body), body)); storage.Transient(err) {
 		s.log.Warn("cannot write the inventory of logs; the next start checks less", "file", path, "err", err)
-		return s.removeInventory(d)
+		if removeErr := s.removeInventory(d); removeErr != nil || !vfs.OutOfSpace(err) {
+			return removeErr
+		}
+		return s.o.FS.SyncDir(d.Path) // a power cut must not bring back a listing of deleted segments
 	}
 	return err
 }

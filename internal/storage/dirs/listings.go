@@ -28,7 +28,7 @@ func (s *Set) saveListings(d *Dir) error {
 	d.writeMu.Lock()
 	defer d.writeMu.Unlock()
 	inv := d.saved
-	inv.Listings = s.listSegments(d)
+	inv.Listings, inv.Learned = s.listSegments(d), s.listLearned(d)
 	return s.updateInventory(d, inv)
 }
 

@@ -58,6 +58,7 @@ func (s *Set) readWriteStamp(d *Dir) writeStamp {
 func (s *Set) copyLogStarts(d *Dir, starts checkpoint.Offsets) error {
 	inv := d.saved
 	inv.LogStarts, inv.LogStartsStamp, inv.Listings = string(checkpoint.EncodeOffsets(starts)), s.readWriteStamp(d), s.listSegments(d)
+	inv.Learned = s.listLearned(d)
 	return s.updateInventory(d, inv)
 }
 
