@@ -49,6 +49,7 @@ func (b *Broker) openDirs(ctx context.Context) error {
 			}
 		},
 		Offline: b.dirOffline, Loaded: b.logLoaded, Adopted: adoption != nil, Cores: b.o.Cores,
+		ReserveBytes: dirs.DefaultReserveBytes, Full: b.disks.NoteFull,
 	}.WithSettings(initial, b.o.Node))
 	if err != nil {
 		return err

@@ -30,6 +30,7 @@ func (b *Broker) parts() []part {
 			start: try(b.openQuorum), run: func(ctx context.Context) error { return b.quorum.Run(ctx) },
 			stop: stops{detaching: b.closeQuorum, closing: b.closeMetalog},
 		},
+		{skip: !broker, run: b.keepReserve},
 		{run: func(ctx context.Context) error { return b.silence.Watch(ctx, b.quorum) }},
 		{skip: !controller, run: func(ctx context.Context) error { return b.liveness.Run(ctx) }},
 		// The controller resigns after the broker has drained, which needs a controller to ask.
@@ -69,7 +70,6 @@ func (b *Broker) parts() []part {
 		{skip: !broker, start: try(func() error { return b.security.ApplyStored(b.clients) })},
 		{skip: !broker, start: do(func() { format.WarnOfUnserved(b.served(), b.image(), b.logger) })},
 		{skip: !broker, start: do(func() { statetopics.WarnOfFragile(b.image(), b.logger) })},
-		{start: do(func() { b.metalog.KeepReserve(reserveBytes) })}, // before clients can take the space
 		{skip: !broker, start: do(func() { b.clients.Start() })},
 		{skip: !broker, start: do(func() { close(b.caughtUp) })},
 	}

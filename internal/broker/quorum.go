@@ -57,6 +57,7 @@ func (b *Broker) openQuorum() error {
 	if err != nil {
 		return fmt.Errorf("metadata log in %s: %w", filepath.Join(meta.Path, metalog.PartitionDir), err)
 	}
+	b.resizeReserve()
 	b.transport.Bind(b.metalog)
 	o := quorum.Options{
 		NodeID: n.NodeID, ClusterID: b.dirs.ClusterID(), Log: b.metalog, Book: book, Transport: b.transport,
@@ -146,9 +147,6 @@ func ControllerEndpoints(n *config.Node) []kraft.Endpoint {
 	}
 	return out
 }
-
-// reserveBytes of disk space are kept for the metadata log.
-const reserveBytes = 1 << 20
 
 // controllerRegistration is what this node's controller tells of itself.
 func (b *Broker) controllerRegistration() lifecycle.ControllerOptions {

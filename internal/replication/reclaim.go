@@ -1,9 +1,7 @@
 package replication
 
 import (
-	"math"
 	"path/filepath"
-	"time"
 
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
@@ -53,16 +51,16 @@ func (m *Manager) deleteLogsOf(name checkpoint.TopicPartition, topic uuid.UUID) 
 
 // reclaim removes what is deleted from the directories that are short of space, without waiting for file.delete.delay.ms.
 // Reads under way keep their files open.
-func (m *Manager) reclaim(now time.Time) {
+func (m *Manager) reclaim() {
 	for _, d := range m.o.Dirs.Dirs() {
 		free, total, err := m.o.FS.Free(d.Path)
-		if err != nil || handover.HasRoom(free, total) { // a directory that fails is reported by its logs
+		if err != nil || handover.HasRoom(free, total) && !d.UsesReserve() { // a directory that fails is reported by its logs
 			continue
 		}
 		m.o.Dirs.ExpediteDeletions(d)
 		m.Each(func(r *partition.Replica) {
 			if log := r.Log(); filepath.Dir(log.Dir()) == filepath.Clean(d.Path) {
-				m.report(r, log.RunDeletes(now.Add(math.MaxInt64)))
+				m.report(r, log.Reclaim())
 			}
 		})
 	}

@@ -97,7 +97,7 @@ func (m *Manager) Tick(now time.Time) {
 			m.changed.Add(log)
 		}
 	}
-	m.reclaim(now)
+	m.reclaim()
 	m.o.Dirs.Tick(now)
 	m.placeAgain(m.ledger.takeRetries())
 	m.startDrops()

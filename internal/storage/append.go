@@ -82,6 +82,9 @@ func (l *Log) appendLocked(b []byte, a Append) (Appended, error) {
 		out.LogAppendTimeMs = original.TimestampMs
 		return out, nil
 	}
+	if err := l.admitRecords(in.bytes); err != nil {
+		return Appended{}, err
+	}
 	if err := l.maybeRollLocked(&in); err != nil {
 		return Appended{}, err
 	}

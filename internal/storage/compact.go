@@ -183,7 +183,7 @@ func (c *Compaction) Replace(old []*segment.Segment, with *segment.Segment, modi
 		return err
 	}
 	l.mu.Lock()
-	if err = with.Rename(""); err != nil {
+	if err = l.retryWithRoomLocked(func() error { return with.Rename("") }); err != nil {
 		err = l.failLocked("compact", err)
 	}
 	l.mu.Unlock()

@@ -109,7 +109,7 @@ func (l *Log) enterHead(h Head, producers []*producer.Producer, earlier error) e
 	if earlier != nil {
 		return l.failLocked("restart", earlier)
 	}
-	fresh, err := l.createSegment(h.End)
+	fresh, err := l.createOnlySegmentLocked(h.End)
 	if err != nil {
 		return l.failLocked("restart", err)
 	}

@@ -12,6 +12,7 @@ import (
 	"weir/internal/base/invariant"
 	"weir/internal/base/limit"
 	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/space"
 	"weir/internal/config"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/uuid"
@@ -34,6 +35,7 @@ type Log struct {
 	buffers   *segment.Buffers
 	batches   *batch.Pool // may be nil
 	files     *FileLimiter
+	gate      *space.Gate // may be nil
 	lowered   func(recoveryPoint int64) error
 	deleting  func(remaining []int64) error
 

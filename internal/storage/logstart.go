@@ -2,7 +2,6 @@ package storage
 
 import (
 	"slices"
-	"time"
 
 	"weir/internal/storage/audit"
 	"weir/internal/storage/checkpoint"
@@ -81,10 +80,7 @@ func (l *Log) CommitLogStart() error {
 	if !diskFull(err) {
 		return err
 	}
-	if _, err := l.dropBelowStart(retentionPlan{}); err != nil {
-		return err
-	}
-	if err := l.RunDeletes(time.UnixMilli(never)); err != nil {
+	if err := l.Reclaim(); err != nil && !diskFull(err) {
 		return err
 	}
 	return l.applyLogStart()

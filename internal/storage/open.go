@@ -27,7 +27,7 @@ func Open(o Options) (*Log, error) {
 	l := &Log{
 		fs: o.FS, dir: segment.NewDir(o.Dir), topic: o.Topic, partition: o.Partition, name: DirName(o.Topic, o.Partition),
 		clock: o.Clock, rand: o.Rand, logger: o.Logger, buffers: o.Buffers, files: o.Files, lowered: o.Lowered, deleting: o.Deleting,
-		saveLogStart: o.SaveLogStart, deletionTime: o.DeletionTime, producerIDs: o.Producer.Pool, batches: o.Batches,
+		saveLogStart: o.SaveLogStart, deletionTime: o.DeletionTime, producerIDs: o.Producer.Pool, batches: o.Batches, gate: o.Gate,
 	}
 	if l.logger == nil {
 		l.logger = slog.New(slog.DiscardHandler)

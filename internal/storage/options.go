@@ -6,6 +6,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/space"
 	"weir/internal/config"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/uuid"
@@ -74,6 +75,8 @@ type Options struct {
 	Producer     producer.Config
 	Files        *FileLimiter // open files shared by all logs; nil: files stay open until CloseIdle
 
+	// Gate refuses records on a nearly full disk. May be nil.
+	Gate *space.Gate
 	// Lowered is told, before Truncate returns, that the recovery point has
 	// fallen: the checkpoint must not stay above it, or records that are appended
 	// next would be believed to be fsynced. May be nil.

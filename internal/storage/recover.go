@@ -131,7 +131,7 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 		return false, l.segmentError(ld.o.Dir, "recover", s, base, err)
 	}
 	ld.producersAt = r.NextOffset
-	l.snapshotLocked(r.NextOffset)
+	l.snapshotIfRoomLocked(r.NextOffset)
 	if r.Cut > 0 {
 		l.logger.Warn("cut the torn end of a segment", "partition", l.name, "segment", base, "bytes", r.Cut, "logEnd", r.NextOffset, "reason", r.Reason)
 		ld.changed = true

@@ -30,7 +30,7 @@ func (l *Log) revisitProducersLocked(segs []*segment.Segment, logStart, at, end 
 		}
 	}
 	l.mu.producers.Release(logStart) // recovery replays whole segments, also below the log start
-	l.snapshotLocked(end)
+	l.snapshotIfRoomLocked(end)
 	return nil
 }
 
@@ -79,7 +79,7 @@ func (l *Log) replayLocked(v *view, from int64) (*walk, error) {
 	var newestMs int64
 	for err == nil && w.offset() < v.logEnd {
 		l.mu.producers.DropExpired(l.producerExpiryMs(newestMs)) // or each snapshot would hold every producer that the log has had
-		l.snapshotLocked(w.offset())                             // as at the roll, so that no later rebuild reads more than one segment
+		l.snapshotIfRoomLocked(w.offset())                       // as at the roll, so that no later rebuild reads more than one segment
 		err = w.finishSegment(v, func(e segment.Entry) error {
 			if e.LastOffset() >= v.logEnd {
 				return errStop

@@ -28,7 +28,7 @@ func (ld *loader) resume() (bool, error) {
 	next := base
 	for i, s := range ld.segments[unsafe:] {
 		if i > 0 { // as at the roll; the restore has removed the one that was there
-			l.snapshotLocked(s.BaseOffset())
+			l.snapshotIfRoomLocked(s.BaseOffset())
 		}
 		if s.BaseOffset() < next {
 			return ld.notResumed(&segment.CorruptError{File: s.LogPath(), Reason: "it begins below the end of the one before"})

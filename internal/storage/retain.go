@@ -46,7 +46,7 @@ func (l *Log) Retain(now time.Time) (int, error) {
 
 func (l *Log) retainTotal(now time.Time) (int, error) {
 	plan, planErr := l.requestRetention(now)
-	if plan.total() == 0 {
+	if plan.total() == 0 && !plan.expiredPart {
 		return 0, planErr
 	}
 	// On a full disk the names of the remaining segments have to do until the checkpoint can be written.
@@ -94,6 +94,9 @@ func (l *Log) requestRetention(now time.Time) (retentionPlan, error) {
 	if plan.total() > plan.belowStart { // the first segment of a tiered log lies above its start
 		l.requestLogStartLocked(v.segments[plan.total()].BaseOffset())
 	}
+	if plan.expiredPart {
+		l.requestLogStartLocked(v.hw)
+	}
 	return plan, err
 }
 
@@ -116,7 +119,12 @@ func (l *Log) PauseRetention() (resume func(now time.Time) error) {
 }
 
 // retentionPlan counts the oldest segments that go: three consecutive runs, in this order.
-type retentionPlan struct{ belowStart, overSize, expired int }
+type retentionPlan struct {
+	belowStart, overSize, expired int
+	// expiredPart means that the next segment has expired too, but is only committed in part. Its committed records are deleted,
+	// because a follower with a full disk cannot take the rest before that.
+	expiredPart bool
+}
 
 func (p retentionPlan) total() int { return p.belowStart + p.overSize + p.expired }
 
@@ -149,13 +157,18 @@ func (v *view) planRetention(cfg *config.Topic, nowMs int64, follows bool) (rete
 	}
 	// A follower leaves age to its leader, whose log start it takes over. Its own clock then cannot cost it a record.
 	if cfg.RetentionMs >= 0 && (!follows || v.logStart == v.logEnd) {
-		for _, s := range v.segments[p.total():committed] {
+		for _, s := range v.segments[p.total():] {
+			partial := p.total() == committed
+			if partial && v.hw <= max(v.logStart, s.BaseOffset()) {
+				break
+			}
 			old, err := segmentExpired(s, nowMs, cfg.RetentionMs)
 			if err != nil {
 				p.expired = 0
 				return p, s, err
 			}
-			if !old {
+			if !old || partial {
+				p.expiredPart = old
 				break
 			}
 			p.expired++
@@ -212,6 +225,7 @@ func (l *Log) dropBelowStart(plan retentionPlan) (int, error) {
 const noSnapshot = -1
 
 // doomLocked renames segments and the snapshots at their base to be deleted, but for the snapshot at offset keep.
+// It needs no disk space: what cannot be renamed is deleted at once.
 func (l *Log) doomLocked(segs []*segment.Segment, keep int64) error {
 	if len(segs) == 0 {
 		return nil
@@ -220,10 +234,15 @@ func (l *Log) doomLocked(segs []*segment.Segment, keep int64) error {
 	d := doomed{due: l.clock.Now().Add(time.Duration(min(delay, math.MaxInt64/int64(time.Millisecond))) * time.Millisecond)}
 	l.mu.unsyncedNames = true
 	for _, s := range segs {
-		if err := s.Rename(segment.SuffixDeleted); err != nil {
+		err := s.Rename(segment.SuffixDeleted)
+		if diskFull(err) {
+			d.due, err = l.clock.Now(), l.unlinkLocked(s)
+		} else {
+			d.segments = append(d.segments, s)
+		}
+		if err != nil {
 			return err
 		}
-		d.segments = append(d.segments, s)
 		base := s.BaseOffset()
 		if base == keep {
 			continue
@@ -275,7 +294,7 @@ func (l *Log) RunDeletes(now time.Time) error {
 	return storageError(dir, "delete", errors.Join(errs...))
 }
 
-// deleteAllLocked deletes the renamed files of a log that has no other segments, without the delay; flushMu is held.
+// deleteAllLocked deletes the renamed files without the delay; flushMu is held.
 func (l *Log) deleteAllLocked() error {
 	if l.deleting != nil {
 		if err := l.deleting(nil); err != nil {

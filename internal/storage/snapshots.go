@@ -40,6 +40,15 @@ func (l *Log) snapshotLocked(offset int64) {
 	}
 }
 
+// snapshotIfRoomLocked is snapshotLocked for a state that was read from the log, and can be read again. The recovery of many logs
+// must not use up a nearly full disk.
+func (l *Log) snapshotIfRoomLocked(offset int64) {
+	const blockBytes = 4 << 10
+	if l.gate.AdmitUpkeep(blockBytes) == nil {
+		l.snapshotLocked(offset)
+	}
+}
+
 // writeSnapshotLocked stores the producer state, which is that at offset, if a snapshot is needed there. The next flush syncs it.
 func (l *Log) writeSnapshotLocked(offset int64) error {
 	s := &l.mu.snapshots
@@ -119,6 +128,9 @@ func (l *Log) doomSnapshotLocked(offset int64) (bool, error) {
 		return false, nil
 	}
 	err := l.fs.Rename(snapshotPath(l.Dir(), offset, ""), snapshotPath(l.Dir(), offset, segment.SuffixDeleted))
+	if diskFull(err) {
+		return false, l.removeSnapshotsLocked(func(o int64) bool { return o == offset })
+	}
 	if ignoreMissing(err) != nil {
 		return false, err
 	}

@@ -164,6 +164,11 @@ func (l *Log) endAtLocked(end int64, keep int, size int64) error {
 	if err := l.doomLocked(removed, noSnapshot); err != nil {
 		return err
 	}
+	if keep > 0 && len(removed) > 0 { // a power cut must not bring them back after a shortened segment
+		if err := syncError(l.fs.SyncDir(l.Dir())); err != nil {
+			return err
+		}
+	}
 	v.logStart, v.hw, v.logEnd = min(v.logStart, end), min(v.hw, end), end
 	l.recovery.Store(min(l.recovery.Load(), end))
 	l.syncedEnd.Store(min(l.syncedEnd.Load(), end))
@@ -200,12 +205,7 @@ func (l *Log) endAtLocked(end int64, keep int, size int64) error {
 
 // startEmptyLocked gives a log whose segments were all removed a new one, and forgets what described them.
 func (l *Log) startEmptyLocked(start int64) error {
-	fresh, err := l.createSegment(start)
-	if diskFull(err) { // some file systems then create no file, not even an empty one
-		if err = l.deleteAllLocked(); err == nil {
-			fresh, err = l.createSegment(start)
-		}
-	}
+	fresh, err := l.createOnlySegmentLocked(start)
 	if err != nil {
 		return err
 	}

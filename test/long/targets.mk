@@ -78,6 +78,10 @@ test-packaging: build
 test-addresses: build
 	WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) -parallel 13 ./test/root/addresses
 
+# Full ext4 and XFS file systems on loop devices; needs root and xfsprogs.
+test-fulldisk: build kafka
+	WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) ./test/root/fulldisk
+
 # What the Kafka release KAFKA_VERSION has and Weir lacks; prints nothing if only documented differences remain.
 kafka-diff:
 	@$(PART_MAKE) -s --no-print-directory build && flock test/kafka "$$WEIR_ORACLE" install

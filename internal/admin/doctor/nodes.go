@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/internal/admin"
+	"weir/internal/base/vfs/space"
 	"weir/internal/cli"
 	"weir/internal/config"
 )
@@ -166,7 +167,8 @@ func fullDisks(c *Cluster) []Finding {
 			}
 			f := Finding{
 				Severity: Risk, Title: fmt.Sprintf("the disk below %s of broker %d is %.0f %% full", d.Path, b.ID, used*100),
-				Why: fmt.Sprintf("%s of %s are free; when it is full the broker takes no more records", cli.Size(d.Free), cli.Size(d.Total)),
+				Why: fmt.Sprintf("%s of %s are free; with less than %s the broker takes no more records from clients",
+					cli.Size(d.Free), cli.Size(d.Total), cli.Size(int64(space.Headroom(uint64(d.Total))))),
 			}
 			if used >= nearlyFull {
 				f.Severity = Broken

@@ -141,7 +141,9 @@ func writeFile(fsys FS, name string, data []byte, sync bool) error {
 		return err
 	}
 	if len(data) > 0 {
-		if _, err := f.WriteAt(data, 0); err != nil {
+		if _, err := f.WriteAt(data, 0); OutOfSpace(err) { // the part that was written must not keep its space
+			return errors.Join(err, f.Close(), fsys.Remove(name))
+		} else if err != nil {
 			return errors.Join(err, f.Close())
 		}
 	}

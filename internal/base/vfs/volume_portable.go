@@ -20,3 +20,6 @@ func (osFS) Session(dir string) (string, error) {
 func DeviceCounters(FS, string) func() Transferred {
 	return func() Transferred { return Transferred{} }
 }
+
+// FindHiddenSpace knows of no space that FS.Free leaves out.
+func FindHiddenSpace(File, bool) (uint64, error) { return 0, nil }

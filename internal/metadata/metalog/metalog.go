@@ -120,7 +120,7 @@ type Log struct {
 	o         Options
 	dir       string       // of the partition
 	store     *storage.Log // replaced by a trim: use it under mu, or in the goroutine that polls
-	reserve   *reserve     // o.FS, by its own type
+	reserve   *reserve     // lends space to o.FS
 	listeners []Listener   // fixed from the first Poll on
 	wake      chan struct{}
 

@@ -25,11 +25,8 @@ func Open(o Options) (*Log, error) {
 	if o.Limits.CleanIntervalMs == 0 {
 		o.Limits.CleanIntervalMs = 60_000
 	}
-	reserve, err := openReserve(o.FS, o.Dir)
-	if err != nil {
-		return nil, err
-	}
-	o.FS = reserve
+	reserve, fsys := openReserve(o.FS, o.Dir)
+	o.FS = fsys
 	l := &Log{o: o, reserve: reserve, dir: filepath.Join(o.Dir, PartitionDir), wake: make(chan struct{}, 1),
 		requests: map[uint64]func(kraft.ResponseBody, []vfs.Region){}, cleanAt: o.Clock.Now()}
 	if err := o.FS.MkdirAll(l.dir, 0o755); err != nil {
@@ -38,6 +35,7 @@ func Open(o Options) (*Log, error) {
 	if err := o.FS.SyncDir(o.Dir); err != nil {
 		return nil, err
 	}
+	var err error
 	if l.snapshots, err = l.listSnapshots(); err != nil {
 		return nil, err
 	}

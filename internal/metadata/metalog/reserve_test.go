@@ -8,7 +8,10 @@ import (
 	"weir/internal/base/vfs/memfs"
 )
 
-const testReserve = 32 << 10
+const (
+	testReserve  = 32 << 10
+	reserveBlock = 4 << 10
+)
 
 // fill takes all free space, as producers would.
 func fill(t *testing.T, disk *memfs.FS) {

@@ -42,6 +42,9 @@ func Observe(fsys vfs.FS, dirs ...string) *FS {
 	return f
 }
 
+// NoteFull counts a write that was refused for lack of space before it reached the file system.
+func (f *FS) NoteFull(dir string) { f.activityOf(dir).noSpace.Store(true) }
+
 func (f *FS) activityOf(name string) *activity {
 	for _, a := range f.dirs {
 		if name == a.path || strings.HasPrefix(name, a.prefix) {

@@ -133,6 +133,9 @@ func (w *rewriter) keep(r *batch.Record) bool {
 }
 
 func (w *rewriter) flush() error {
+	if err := w.c.Admit(len(w.pending)); err != nil {
+		return err
+	}
 	_, err := w.out.Append(w.pending, w.pendingLast)
 	w.unpaid += len(w.pending)
 	w.pending = w.pending[:0]

@@ -349,7 +349,7 @@ func (l *loading) keepLocked(p checkpoint.TopicPartition) {
 func (s *Set) logOptions(p checkpoint.TopicPartition, d *Dir, path string) storage.Options {
 	o := s.options(p)
 	o.FS, o.Dir, o.Topic, o.Partition, o.Clock, o.Logger = s.o.FS, path, p.Topic, p.Partition, s.o.Clock, s.log
-	o.Extents = d.extents.recorder(p)
+	o.Extents, o.Gate = d.extents.recorder(p), d.gate
 	o.Lowered = func(point int64) error { return s.joinLowered(p, d, point) }
 	o.SaveLogStart = func(start int64) error { return s.saveLogStart(d, p, start) }
 	o.Deleting = func(remaining []int64) error { return s.withdrawListings(d, p, remaining) }

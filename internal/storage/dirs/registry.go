@@ -70,6 +70,13 @@ func (s *Set) Logs(f func(p checkpoint.TopicPartition, log *storage.Log, d *Dir,
 	}
 }
 
+// CountLogs returns about how many partitions have a log here, open or not.
+func (s *Set) CountLogs() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.current) + len(s.loading) + len(s.failures)
+}
+
 // Failures returns the partitions that Load could not open.
 func (s *Set) Failures() []Failure {
 	s.mu.Lock()
@@ -157,6 +164,9 @@ func (s *Set) createIn(candidates []*Dir, p checkpoint.TopicPartition, topicID u
 	for _, d := range candidates {
 		o := s.logOptions(p, d, filepath.Join(d.Path, name))
 		o.TopicID, o.HadCleanShutdown = topicID, true
+		if err = d.admitLog(p); err != nil {
+			continue
+		}
 		if err = s.forget(d, p); err != nil {
 			err = &storage.DiskError{Dir: o.Dir, Op: "create", Err: err}
 		} else {
@@ -262,7 +272,9 @@ func (s *Set) retire(p checkpoint.TopicPartition, future bool, kind storage.Kind
 		_, err := s.retireFailed(p, future, kind)
 		return err
 	}
-	if err := e.log.Rename(kind, s.o.Rand); err != nil {
+	if err := e.log.Rename(kind, s.o.Rand); kind == storage.Deleted && vfs.OutOfSpace(err) {
+		return s.removeOpenInPlace(p, e)
+	} else if err != nil {
 		err = s.judge(e.dir, err)
 		s.putBack(from, p, e)
 		return err
@@ -310,7 +322,9 @@ func (s *Set) renameFailed(f Failure, kind storage.Kind) (string, error) {
 	f.Dir.forgetKeptLocked(p)
 	s.mu.Unlock()
 	to := filepath.Join(f.Dir.Path, storage.RenamedDirName(p.Topic, p.Partition, kind, s.o.Rand))
-	if err := errors.Join(s.o.FS.Rename(f.Path, to), s.o.FS.SyncDir(f.Dir.Path)); err != nil {
+	if err := errors.Join(s.o.FS.Rename(f.Path, to), s.o.FS.SyncDir(f.Dir.Path)); kind == storage.Deleted && vfs.OutOfSpace(err) {
+		return "", s.removeInPlace(f.Dir, f.Path)
+	} else if err != nil {
 		return "", s.judge(f.Dir, &storage.DiskError{Dir: f.Path, Op: "rename", Err: err})
 	}
 	if kind == storage.Deleted {
@@ -378,14 +392,19 @@ func (s *Set) Promote(p checkpoint.TopicPartition, future *storage.Log) error {
 	if old == nil {
 		return nil
 	}
-	if err := old.log.Rename(storage.Deleted, s.o.Rand); err != nil {
+	if err = old.log.Rename(storage.Deleted, s.o.Rand); err == nil {
+		return s.retired(p, old, storage.Deleted)
+	}
+	if vfs.OutOfSpace(err) {
+		err = s.removeOpenInPlace(p, old)
+	}
+	if err != nil {
 		// The copy is in use already: the move stands.
 		s.log.Error("cannot rename the log that was moved away: remove it by hand before the next start",
 			"partition", p.String(), "dir", old.log.Dir(), "err", s.judge(old.dir, err))
 		old.log.Abandon()
-		return nil
 	}
-	return s.retired(p, old, storage.Deleted)
+	return nil
 }
 
 func (s *Set) doom(d doomed) {
@@ -402,6 +421,7 @@ const deleteFor = 200 * time.Millisecond
 func (s *Set) Tick(now time.Time) {
 	s.Secure()
 	defer s.retryFailures(now) // after the removals, which make room
+	defer s.refillReserves()
 	due, start := s.takeDue(now), s.o.Clock.Now()
 	for i, d := range due {
 		if s.o.Clock.Now().Sub(start) > deleteFor {

@@ -54,8 +54,8 @@ func TestRenameFails(t *testing.T) {
 	if err := s.Promote(tp("foo", 0), next); !errors.Is(err, storage.ErrNoSpace) {
 		t.Errorf("promoted: %v", err)
 	}
-	if err := s.Delete(tp("foo", 0), false); !errors.Is(err, storage.ErrNoSpace) {
-		t.Errorf("deleted: %v", err)
+	if err := s.MarkStray(tp("foo", 0), false); !errors.Is(err, storage.ErrNoSpace) {
+		t.Errorf("set aside: %v", err)
 	}
 	if l, d := s.Log(tp("foo", 0)); l != old || d != a {
 		t.Errorf("the log is %v in %v", l, d)

@@ -15,6 +15,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/space"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
@@ -47,6 +48,10 @@ type Options struct {
 	// Offline is told once for each directory that fails, from the goroutine that met the error and with no lock held.
 	// logs are those that were open in it; they are closed when it returns. It may be nil.
 	Offline func(d *Dir, logs []*storage.Log, err error)
+	// ReserveBytes is the size of each log directory's reserve, up to 1 % of its volume. With 0 the logs may fill the volume.
+	ReserveBytes int64
+	// Full is called when a directory refuses records for lack of space. It may be nil.
+	Full func(dir string)
 	// Loaded is told of each partition whose logs Load has opened, or given up, with no lock held. It may be nil.
 	Loaded func(p checkpoint.TopicPartition)
 }
@@ -90,6 +95,7 @@ type Dir struct {
 	// learned is how far Weir's own cleaner has come, by partition name; see trustedLocked. Guarded like cleaned.
 	learned map[string]int64
 	extents extentFiles
+	gate    *space.Gate // nil without a reserve; fixed after Open
 }
 
 // Set is the log directories of this node. Its methods may be used concurrently.
@@ -178,6 +184,9 @@ func open(o Options, readOnly bool) (*Set, error) {
 	}
 	if err := s.takeAll(); err != nil {
 		return nil, errors.Join(err, s.unlock())
+	}
+	if !readOnly && o.ReserveBytes > 0 {
+		s.reserveSpace()
 	}
 	return s, nil
 }

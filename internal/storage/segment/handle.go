@@ -58,6 +58,9 @@ func (h *handle) at(f func(path string) error) error {
 }
 
 func (h *handle) atLocked(f func(path string) error) error {
+	if h.gone && h.seg.evicted.Load() {
+		return errEvicted
+	}
 	dir := h.seg.dir
 	dir.mu.RLock()
 	defer dir.mu.RUnlock()
@@ -192,7 +195,11 @@ func (h *handle) retire() error {
 
 // remove closes the file for good and deletes it, if it is there.
 func (h *handle) remove() error {
-	return errors.Join(h.retire(), h.at(func(path string) error { return removeIfThere(h.seg.fs, path) }))
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	err := errors.Join(h.closeLocked(), h.atLocked(func(path string) error { return removeIfThere(h.seg.fs, path) }))
+	h.gone = true
+	return err
 }
 
 // rename gives the file another suffix. With optional a missing file is passed over.

@@ -1,6 +1,10 @@
 package segment
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+	"syscall"
+)
 
 // Flush makes everything appended before the call survive a power cut: log and indexes. The files' names are the
 // owner's business (vfs.FS.SyncDir). After an error nothing is known about what is on disk, and retrying does not help:
@@ -128,4 +132,13 @@ func (s *Segment) Delete() error {
 		err = errors.Join(err, h.remove())
 	}
 	return err
+}
+
+var errEvicted = fmt.Errorf("the segment was deleted while in use: %w", syscall.ENOSPC)
+
+// Evict is Delete for a full disk, which cannot wait for reads and flushes under way. They fail as for a lack of space, so they
+// are retried, and nobody takes the missing files for damage.
+func (s *Segment) Evict() error {
+	s.evicted.Store(true)
+	return s.Delete()
 }

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"math"
+
+	"weir/internal/base/vfs"
 )
 
 // TruncateTo removes every batch that holds offset or a later one, and their index entries, and returns how many bytes
@@ -239,7 +241,8 @@ func (s *Segment) checkOffsets(e Entry, next int64) error {
 func (s *Segment) takeRecovered(e Entry) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := errors.Join(s.offsets.spill(group), s.times.spill(group)); err != nil {
+	// On a full disk the entries stay in memory: a log that does not open cannot delete anything.
+	if err := errors.Join(s.offsets.spill(group), s.times.spill(group)); err != nil && !vfs.OutOfSpace(err) {
 		return err
 	}
 	s.size.Store(e.Pos + int64(e.Len()))

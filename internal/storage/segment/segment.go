@@ -54,6 +54,8 @@ type Segment struct {
 	recent  recent
 	cuts    atomic.Int64 // calls of TruncateTo
 
+	evicted atomic.Bool // see Evict
+
 	unverified unverified
 	intact     atomic.Pointer[intact] // nil while nothing is known
 	badIndex   func(error)

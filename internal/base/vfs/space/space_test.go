@@ -1,0 +1,53 @@
+package space
+
+import (
+	"testing"
+
+	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/errfs"
+	"weir/internal/base/vfs/memfs"
+)
+
+func TestGateRarelyMeasuresALargeVolume(t *testing.T) {
+	disk, measured := errfs.Wrap(memfs.New()), 0
+	disk.Intercept = func(errfs.Op, string) error { measured++; return nil }
+	g := &Gate{FS: disk, Dir: "/", Reserve: NewReserve(disk, "/reserve")}
+	for range 100_000 {
+		if err := g.Admit(1000); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if measured != 2 {
+		t.Errorf("%d file operations for 100 MB", measured)
+	}
+}
+
+func TestClaimsLeaveTheRestAndOutliveTheProcess(t *testing.T) {
+	disk := memfs.New()
+	disk.SetCapacity(100_000)
+	r := NewReserve(disk, "/reserve")
+	if err := r.Resize(100_000); err != nil {
+		t.Fatal(err)
+	}
+	write := func(file string, size int, c Claim) error {
+		return vfs.WriteFileAtomic(Lend(disk, func(string) (Claim, Claim) { return c, c }), file, make([]byte, size))
+	}
+	if err := write("/a", 40_000, Claim{r, 50}); err != nil || r.Held() != 60_000 {
+		t.Fatalf("%d bytes are held: %v", r.Held(), err)
+	}
+	if err := write("/b", 20_000, Claim{r, 50}); !vfs.OutOfSpace(err) || r.Held() != 60_000 {
+		t.Fatalf("beyond the claim, %d bytes are held: %v", r.Held(), err)
+	}
+	if err := write("/b", 60_000, Claim{NewReserve(disk, "/reserve"), 100}); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func BenchmarkAdmit(b *testing.B) {
+	g := &Gate{FS: vfs.OS(), Dir: b.TempDir(), Reserve: new(Reserve)}
+	for b.Loop() {
+		if err := g.Admit(1000); err != nil {
+			b.Fatal(err)
+		}
+	}
+}

@@ -1,0 +1,24 @@
+package broker
+
+import (
+	"context"
+	"time"
+
+	"weir/internal/base/clock"
+)
+
+// resizeReserve sets the disk space that is kept for the metadata log. A start after a crash stores records for each partition.
+func (b *Broker) resizeReserve() {
+	const baseBytes, bytesPerLog = 1 << 20, 512
+	b.metalog.KeepReserve(baseBytes + bytesPerLog*int64(b.dirs.CountLogs()))
+}
+
+func (b *Broker) keepReserve(ctx context.Context) error {
+	for logs := -1; ctx.Err() == nil; clock.Sleep(ctx, b.clock, 5*time.Second) {
+		if now := b.dirs.CountLogs(); now != logs {
+			logs = now
+			b.resizeReserve()
+		}
+	}
+	return nil
+}

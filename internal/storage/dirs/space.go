@@ -1,0 +1,128 @@
+package dirs
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/space"
+	"weir/internal/config"
+	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
+	"weir/internal/storage/segment"
+)
+
+// ReserveFile holds the disk space that the logs of a directory need in order to free more.
+const ReserveFile = ".weir-log-reserve"
+
+// DefaultReserveBytes is enough to replace a checkpoint of 50,000 partitions.
+const DefaultReserveBytes = 2 << 20
+
+// How far a file may empty the reserve, in percent. Each use leaves a part to those that free space more directly.
+const (
+	forUpkeep   = 50
+	forUploads  = 75
+	forDeletion = 100
+)
+
+// reserveSpace gives each log directory its reserve and its gate, before recovery writes anything.
+func (s *Set) reserveSpace() {
+	for _, d := range s.Dirs() {
+		reserve, size := space.NewReserve(s.o.FS, filepath.Join(d.Path, ReserveFile)), s.o.ReserveBytes
+		if _, total, err := s.o.FS.Free(d.Path); err == nil && total > 0 { // loading the logs reports a failed disk
+			size = min(size, int64(total/100))
+		}
+		if err := reserve.Resize(size); err != nil {
+			s.log.Warn("cannot reserve disk space", "dir", d.Path, "err", err)
+		}
+		d.gate = &space.Gate{FS: s.o.FS, Dir: d.Path, Reserve: reserve, Refused: s.o.Full}
+	}
+	s.o.FS = space.Lend(s.o.FS, s.findClaims)
+}
+
+// refillReserves also makes the gates notice what others have written.
+func (s *Set) refillReserves() {
+	for _, d := range s.Dirs() {
+		if d.gate == nil {
+			continue
+		}
+		d.gate.Expire()
+		if err := d.gate.Reserve.Refill(); err != nil {
+			s.Fail(d, err)
+		}
+	}
+}
+
+// UsesReserve reports whether the directory has run out of space. Unlike statfs, it also shows an exhausted quota.
+func (d *Dir) UsesReserve() bool { return d.gate != nil && d.gate.Reserve.Missing() > 0 }
+
+// admitLog refuses a new partition of a client's topic on a nearly full disk.
+func (d *Dir) admitLog(p checkpoint.TopicPartition) error {
+	const emptyLogBytes = 8 << 10 // a block for its folder, and one for its topic id
+	if config.HoldsState(p.Topic) {
+		return nil
+	}
+	if err := d.gate.Admit(emptyLogBytes); err != nil {
+		return &storage.DiskError{Dir: filepath.Join(d.Path, p.String()), Op: "create", Err: fmt.Errorf("%w (%w)", storage.ErrNoSpace, err)}
+	}
+	return nil
+}
+
+// findClaims is the space.Policy of the log directories.
+func (s *Set) findClaims(path string) (name, content space.Claim) {
+	parent, file := filepath.Dir(path), filepath.Base(path)
+	d := s.byPath(parent)
+	if d != nil {
+		name.Percent, content.Percent = rankTopLevel(file)
+	} else {
+		d = s.byPath(filepath.Dir(parent))
+		name.Percent, content.Percent = rankInLog(filepath.Base(parent), file)
+	}
+	if d == nil || d.gate == nil {
+		return space.Claim{}, space.Claim{}
+	}
+	name.Reserve, content.Reserve = d.gate.Reserve, d.gate.Reserve
+	return name, content
+}
+
+// rankTopLevel returns the claims of a hint, a checkpoint or the folder of a log.
+func rankTopLevel(file string) (name, content int64) {
+	switch {
+	case strings.HasPrefix(file, extentsFile):
+		return 0, 0
+	case strings.HasSuffix(strings.TrimSuffix(file, vfs.StagedName("")), "-checkpoint"):
+		return forDeletion, forDeletion
+	}
+	if _, _, kind, err := storage.ParseDirName(file); err == nil && kind != storage.Current && kind != storage.Future {
+		return forDeletion, 0
+	}
+	return forUpkeep, forUpkeep
+}
+
+// rankInLog returns the claims of a file in the folder of a log.
+func rankInLog(folder, file string) (name, content int64) {
+	_, ext, suffix, ofSegment := segment.ParseName(file)
+	switch {
+	case strings.HasSuffix(file, vfs.StagedName(segment.ExtSnapshot)): // an upload and a local deletion need it
+		return forUploads, forUploads
+	case suffix != "", strings.HasSuffix(folder, "-future"):
+		return 0, 0
+	case strings.HasSuffix(folder, "-stray"), strings.HasSuffix(file, ".stray"):
+		return forUpkeep, 0
+	case !ofSegment:
+		return forUpkeep, forUpkeep
+	case ext == segment.ExtSnapshot:
+		return forUploads, 0
+	case listsRemoteSegments(folder):
+		return forDeletion, forUploads
+	case ext == segment.ExtLog: // an empty segment replaces the last one that is deleted
+		return forDeletion, 0
+	}
+	return forDeletion, forUpkeep
+}
+
+func listsRemoteSegments(folder string) bool {
+	topic, _, _, err := storage.ParseDirName(folder)
+	return err == nil && config.HoldsState(topic) && !config.IsStateTopic(topic)
+}

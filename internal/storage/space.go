@@ -1,0 +1,126 @@
+package storage
+
+import (
+	"slices"
+	"time"
+
+	"weir/internal/base/vfs"
+	"weir/internal/config"
+	"weir/internal/protocol/batch"
+	"weir/internal/storage/segment"
+)
+
+// admitRecords refuses clients' records on a nearly full disk. Internal topics and transaction markers may use the rest.
+func (l *Log) admitRecords(batches []byte) error {
+	if config.HoldsState(l.topic) || holdsOnlyMarkers(batches) {
+		return nil
+	}
+	if err := l.gate.Admit(len(batches)); err != nil {
+		return diskError(l.Dir(), "append", err)
+	}
+	return nil
+}
+
+func holdsOnlyMarkers(batches []byte) bool {
+	for len(batches) > 0 {
+		e, rest, err := batch.NextEntry(batches)
+		if err != nil {
+			return false
+		}
+		if b, ok := e.Batch(); !ok || !b.IsControl() {
+			return false
+		}
+		batches = rest
+	}
+	return true
+}
+
+// Admit returns ErrNoSpace if size more bytes of output would take the disk space of the internal topics.
+func (c *Compaction) Admit(size int) error {
+	if size == 0 || config.HoldsState(c.l.topic) {
+		return nil
+	}
+	return diskError(c.dir, "compact", c.l.gate.AdmitUpkeep(size))
+}
+
+// Reclaim frees the space of deleted records now, without waiting for the next retention run or for file.delete.delay.ms.
+func (l *Log) Reclaim() error {
+	if err := l.deleteBelowStart(); err != nil || !l.view.Load().holdsOnlyDeleted() {
+		return err
+	}
+	if err := l.rollIf(rollForRetention, func(v *view) (bool, error) { return v.holdsOnlyDeleted(), nil }); err != nil {
+		return err
+	}
+	return l.deleteBelowStart()
+}
+
+func (v *view) holdsOnlyDeleted() bool { return v.activeEnd > 0 && v.logStart == v.logEnd }
+
+func (l *Log) deleteBelowStart() error {
+	if _, err := l.dropBelowStart(retentionPlan{}); err != nil {
+		return err
+	}
+	return l.RunDeletes(time.UnixMilli(never))
+}
+
+// unlinkLocked deletes a segment at once, because the disk has no space for its longer name.
+func (l *Log) unlinkLocked(s *segment.Segment) error {
+	if l.deleting != nil {
+		if err := l.deleting(nil); err != nil {
+			return err
+		}
+	}
+	l.files.closed(s)
+	return s.Evict()
+}
+
+// retryWithRoomLocked runs a step that cannot be left out, and repeats it without the renamed files if the disk is full.
+// flushMu is held.
+func (l *Log) retryWithRoomLocked(step func() error) error {
+	if err := step(); !diskFull(err) {
+		return err
+	}
+	if err := l.deleteAllLocked(); err != nil {
+		return err
+	}
+	return step()
+}
+
+// createOnlySegmentLocked creates the segment of a log whose others were all removed; flushMu is held.
+func (l *Log) createOnlySegmentLocked(base int64) (s *segment.Segment, err error) {
+	err = l.retryWithRoomLocked(func() error {
+		s, err = l.createSegment(base)
+		return err
+	})
+	return s, err
+}
+
+// Discard closes a log that is about to be removed in place. It waits for a flush under way, which may create files.
+func (l *Log) Discard() {
+	l.flushMu.Lock()
+	defer l.flushMu.Unlock()
+	l.Abandon()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.forgetExtentLocked()
+}
+
+// RemoveInPlace deletes the folder of a closed log without renaming it. The newest segments go first and the topic id goes last, so
+// a crash leaves a shorter log of the same topic, which no later topic of that name can adopt.
+func RemoveInPlace(fsys vfs.FS, dir string) error {
+	files, err := fsys.ReadDir(dir)
+	if err != nil {
+		return ignoreMissing(err)
+	}
+	for _, f := range slices.Backward(files) {
+		if base, ext, suffix, ok := segment.ParseName(f.Name()); ok && ext == segment.ExtLog {
+			if err := segment.Remove(fsys, dir, base, suffix); err != nil {
+				return err
+			}
+		}
+	}
+	if err := fsys.SyncDir(dir); err != nil {
+		return err
+	}
+	return fsys.RemoveAll(dir)
+}
