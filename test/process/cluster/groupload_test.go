@@ -176,7 +176,7 @@ func (s *seat) sit(ctx context.Context, c *commits, addrs ...string) error {
 	}
 	opts = append(opts, silence...)
 	if s.modern {
-		opts = append(opts, kgo.ServerSideBalancer(), kgo.MetadataMaxAge(time.Second)) // see the known client faults in docs/use/clients.md
+		opts = append(opts, kgo.ServerSideBalancer(), kgo.MetadataMaxAge(time.Second)) // see the known client faults in docs/reference/clients.md
 	}
 	if s.instance != "" {
 		opts = append(opts, kgo.InstanceID(s.instance))
