@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
+	"strconv"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -46,8 +48,8 @@ func kernelAtLeast(major, minor int) bool {
 // bootIDFile holds a random id of this run of the kernel.
 const bootIDFile = "/proc/sys/kernel/random/boot_id"
 
-// Session is made of the kernel's boot id, the id of the mount, which is never given twice in a boot, and the identity of
-// the directory: a reboot, an unmounted volume, another container and a copy of the directory all change it.
+// Session is made of the kernel's boot id and the identities of the mounted file system and of the directory. A reboot, an
+// unmounted volume and a copy of the directory all change it.
 func (osFS) Session(dir string) (string, error) {
 	if local, err := keepsPages(dir); err != nil || !local {
 		return "", err
@@ -57,7 +59,8 @@ func (osFS) Session(dir string) (string, error) {
 	if err != nil {
 		return "", &fs.PathError{Op: "statx", Path: dir, Err: err}
 	}
-	if st.Mask&unix.STATX_MNT_ID_UNIQUE == 0 { // before Linux 6.8
+	mount := identifyMount(&st)
+	if mount == "" {
 		return "", nil
 	}
 	boot, err := os.ReadFile(bootIDFile)
@@ -67,8 +70,31 @@ func (osFS) Session(dir string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("boot %s mount %d device %d:%d inode %d born %d.%09d", strings.TrimSpace(string(boot)), st.Mnt_id,
+	return fmt.Sprintf("boot %s %s device %d:%d inode %d born %d.%09d", strings.TrimSpace(string(boot)), mount,
 		st.Dev_major, st.Dev_minor, st.Ino, st.Btime.Sec, st.Btime.Nsec), nil
+}
+
+// Since Linux 5.5, a 64-bit kernel never gives two nodes of sysfs the same inode number.
+const uniqueInodesMajor, uniqueInodesMinor = 5, 5
+
+// identifyMount returns a name that changes whenever the file system's page cache is dropped, or "" if there is none.
+//
+// A new container or systemd sandbox has new mounts of a file system that stayed mounted. But its folder in sysfs lasts from the
+// first mount to the last unmount, as the page cache does. Without such a folder, only the same mount is proof.
+func identifyMount(st *unix.Statx_t) string {
+	device, err := os.Readlink(fmt.Sprintf("/sys/dev/block/%d:%d", st.Dev_major, st.Dev_minor))
+	if err == nil && strconv.IntSize == 64 && kernelAtLeast(uniqueInodesMajor, uniqueInodesMinor) {
+		for _, kind := range []string{"ext4", "xfs", "f2fs"} {
+			var folder unix.Stat_t
+			if unix.Stat(filepath.Join("/sys/fs", kind, filepath.Base(device)), &folder) == nil {
+				return fmt.Sprintf("%s %d", kind, folder.Ino)
+			}
+		}
+	}
+	if st.Mask&unix.STATX_MNT_ID_UNIQUE == 0 { // before Linux 6.8
+		return ""
+	}
+	return fmt.Sprintf("mount %d", st.Mnt_id)
 }
 
 // keepsPages tells whether dir is on a file system whose unsynced writes stay in this kernel's page cache, whatever

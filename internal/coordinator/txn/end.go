@@ -18,15 +18,6 @@ func (c *Core) End(s Step, id string, is Identity, commit bool, version int16) (
 			return abortReversed(s, t, t.Partitions[i])
 		}
 	}
-	switch t := s.State.Txn(id); {
-	case t == nil:
-	case !commit && t.Status == CompleteAbort && isRenewed(s, t, is):
-		return Result{}, Identity{t.ProducerID, t.Epoch}, nil
-	case commit && c.isAffected(s, t, is):
-		return refuseCommit(t, version)
-	case !commit && c.isAffected(s, t, is):
-		return abortAffected(s, t, is, version)
-	}
 	if version < 2 {
 		r, err := c.endV1(s, id, is, commit)
 		return r, NoIdentity(), err

@@ -38,11 +38,7 @@ func (c *Core) Init(s Step, id string, timeoutMs int32, was Identity) (Result, I
 	if t.Status.ending() {
 		return r, NoIdentity(), kerr.ConcurrentTransactions
 	}
-	if t.Status == Empty && isRenewed(s, t, was) {
-		return r, Identity{t.ProducerID, t.Epoch}, nil
-	}
-	rotated := was.ProducerID == t.Previous && exhausted(was.Epoch)
-	if was != NoIdentity() && was.ProducerID != t.ProducerID && !rotated && !isAhead(s, t, was) {
+	if was != NoIdentity() && was.ProducerID != t.ProducerID && !(was.ProducerID == t.Previous && exhausted(was.Epoch)) {
 		return r, NoIdentity(), kerr.ProducerFenced
 	}
 	if t.Status == Ongoing {
@@ -62,13 +58,7 @@ func (c *Core) Init(s Step, id string, timeoutMs int32, was Identity) (Result, I
 // producer id.
 func (c *Core) bump(s Step, t *Txn, timeoutMs int32, was Identity) (Result, Identity, *kerr.Error) {
 	known := was != NoIdentity()
-	if t.ProducerID < s.Losses.Below && (was.Epoch == t.Epoch || was.Epoch == t.LastEpoch || isAhead(s, t, was)) {
-		if s.NewID < 0 {
-			return Result{WantID: true}, NoIdentity(), nil
-		}
-		return c.initialized(s, t, timeoutMs, Identity{s.NewID, 0}, was.Epoch)
-	}
-	// A running producer keeps an id that only a mirror has retired, because a new coordinator would fence its retry.
+	// A running producer keeps a retired id, because its repeated request could not be told from that of a fenced one.
 	if exhausted(t.Epoch) || !known && t.ProducerID < s.RetiredBelow {
 		switch {
 		case known && was.Epoch != t.Epoch:
