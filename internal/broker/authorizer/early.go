@@ -1,6 +1,8 @@
 package authorizer
 
 import (
+	"time"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/metadata/image"
@@ -11,12 +13,16 @@ import (
 // Loading the ACLs needs a quorum leader, and electing one needs authorized requests. So a controller that is starting decides
 // the quorum's own requests by the ACLs in its metadata log.
 
+// leaderlessFor is how long a starting controller waits for a leader before it concludes that the quorum needs its vote.
+const leaderlessFor = 10 * time.Second
+
 // storedACLs are the ACLs in a controller's log when it started.
 type storedACLs struct {
 	set            acl.Set
 	end            int64
 	empty          bool // the log had no records
 	anonymousPeers bool
+	since          time.Time
 }
 
 // UseStored takes what a controller's log holds below the offset end, committed or not. anonymousPeers says that the
@@ -25,7 +31,7 @@ func (a *Authorizer) UseStored(stored *image.Image, end int64, anonymousPeers bo
 	// An empty log may be a new disk in a cluster that has ACLs. It counts only for User:ANONYMOUS, and only where the
 	// controllers are that user, because then a working cluster allows it, at least from their hosts.
 	if empty := end == 0 || stored.IsEmpty(); !empty || anonymousPeers {
-		a.stored = &storedACLs{set: stored.ACLs(), end: end, empty: empty, anonymousPeers: anonymousPeers}
+		a.stored = &storedACLs{set: stored.ACLs(), end: end, empty: empty, anonymousPeers: anonymousPeers, since: a.clock.Now()}
 	}
 }
 
@@ -43,7 +49,8 @@ func (a *Authorizer) AdmitsEarly(who acl.Subject) bool {
 		// The log may end before the cluster's first ACL, so a lack of ACLs admits only those who have no other way in.
 		policy := a.policy
 		anonymousPeer := a.stored.anonymousPeers && who.Principal == principal.Anonymous()
-		policy.AllowIfNoACL = policy.AllowIfNoACL && (anonymousPeer || len(policy.SuperUsers) == 0)
+		stuck := a.clock.Now().Sub(a.stored.since) >= leaderlessFor
+		policy.AllowIfNoACL = policy.AllowIfNoACL && (anonymousPeer || stuck || len(policy.SuperUsers) == 0)
 		if policy.Decide(set, who, kmsg.ACLOperationClusterAction, kmsg.ACLResourceTypeCluster, acl.ClusterName) == acl.Allowed {
 			return true
 		}

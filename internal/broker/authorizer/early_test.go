@@ -3,9 +3,11 @@ package authorizer
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clock"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
@@ -87,5 +89,18 @@ func TestStoredACLsGiveWayToNewerOnes(t *testing.T) {
 	}
 	if a.MarkLoaded(); a.AdmitsEarly(from("node")) {
 		t.Error("the stored ACLs count after the current ones are loaded")
+	}
+}
+
+func TestOpenClusterAdmitsControllersThatLogInOnceNoLeaderAppears(t *testing.T) {
+	for stored, want := range map[*image.Image]bool{imageGranting(t): true, imageGranting(t, "other"): false, image.New(): false} {
+		a, now := newAuthorizer(true, new(false), new(strings.Builder)), clock.NewManual(time.Unix(0, 0))
+		a.clock, a.policy.SuperUsers[principal.User("admin")] = now, true
+		a.UseStored(stored, 5, false)
+		atOnce := a.AdmitsEarly(from("node"))
+		now.Advance(leaderlessFor)
+		if later := a.AdmitsEarly(from("node")); atOnce || later != want {
+			t.Errorf("admitted at once: %t; later: %t, want %t", atOnce, later, want)
+		}
 	}
 }
