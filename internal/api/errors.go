@@ -119,6 +119,8 @@ func kindOfSentinel(err error) *kerr.Error {
 	switch {
 	case errors.Is(err, storage.ErrOutOfOrderSequence):
 		return kerr.OutOfOrderSequenceNumber
+	case errors.Is(err, partition.ErrGapUnconfirmed):
+		return kerr.NotEnoughReplicas // which every client retries
 	case errors.Is(err, storage.ErrInvalidEpoch):
 		return kerr.InvalidProducerEpoch
 	case errors.Is(err, storage.ErrInvalidTxnState):

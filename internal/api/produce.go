@@ -279,6 +279,9 @@ func (d *produced) appendOne(ctx context.Context, t *image.Topic, q *kmsg.Produc
 	if d.early(ctx, t, err) {
 		a, err = replica.AppendAsLeader(r)
 	}
+	if errors.Is(err, producer.ErrOutOfOrderSequence) {
+		a, err = d.resumeAfterLoss(replica, r, err)
+	}
 	if err != nil {
 		replica.Stats().FailedProduce.Add(1)
 		// With acks=0 any error closes the connection, so there is nothing to confirm.

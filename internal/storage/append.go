@@ -71,7 +71,7 @@ func (l *Log) appendLocked(b []byte, a Append) (Appended, error) {
 		return Appended{}, &TooLargeError{Name: l.name, Size: len(in.bytes), Limit: int(cfg.SegmentBytes)}
 	}
 	original, duplicate, err := l.mu.producers.Check(in.bytes, producer.Writer{
-		Origin: a.Origin, Guard: a.Guard, Unverified: a.Unverified, TxnVersion: a.TxnVersion,
+		Origin: a.Origin, Guard: a.Guard, Unverified: a.Unverified, TxnVersion: a.TxnVersion, AfterGap: a.AfterGap,
 	})
 	if err != nil {
 		return Appended{}, fmt.Errorf("partition %s: %w", l.name, err)

@@ -120,6 +120,8 @@ type Append struct {
 	TxnVersion int16
 	// Unverified lets transactional batches in that have no Guard.
 	Unverified bool
+	// AfterGap accepts any sequence number, because the batches before this one are lost.
+	AfterGap bool
 }
 
 // Appended is what an append did.

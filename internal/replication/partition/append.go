@@ -31,6 +31,8 @@ type AppendRequest struct {
 	// Unverified lets transactional batches in without a guard
 	// (transaction.partition.verification.enable=false).
 	Unverified bool
+	// AfterGap accepts any sequence number; see ConfirmGap.
+	AfterGap bool
 	// Quiet leaves it to the caller to tell the watchers, with Tell: one that appends
 	// to several replicas wakes readers once, who find all of it.
 	Quiet bool
@@ -104,7 +106,10 @@ func (r *Replica) append(q AppendRequest, checked batch.Checked) (Appended, erro
 			return Appended{}, err
 		}
 	}
-	a, err := r.Log().Append(checked.Batch, storage.Append{LeaderEpoch: s.LeaderEpoch, Origin: q.Origin, Assign: true, Guard: q.Guard, TxnVersion: q.TxnVersion, Unverified: q.Unverified})
+	a, err := r.Log().Append(checked.Batch, storage.Append{
+		LeaderEpoch: s.LeaderEpoch, Origin: q.Origin, Assign: true, Guard: q.Guard, TxnVersion: q.TxnVersion, Unverified: q.Unverified,
+		AfterGap: q.AfterGap,
+	})
 	if err == nil && a.Duplicate && m != nil {
 		err = r.checkDuplicate(m, checked.Batch.ProducerID(), a.LastOffset)
 	}

@@ -120,7 +120,8 @@ type Replica struct {
 		sync.Mutex
 		leader *isr.Leader // nil unless this replica leads
 		waits  commitQueue
-		listed bool // see Options.Unsettled
+		gaps   map[int64]writer // see ConfirmGap
+		listed bool             // see Options.Unsettled
 	}
 	watch struct {
 		sync.Mutex
@@ -214,7 +215,7 @@ func (r *Replica) Lead(a isr.Assignment, now time.Time) {
 		HighWatermark: r.Log().HighWatermark(), MinISR: r.Log().Config().MinInsyncReplicas, Now: now,
 	})
 	r.mu.Lock()
-	r.mu.leader = leader
+	r.mu.leader, r.mu.gaps = leader, nil
 	r.failWaitsLocked(&NotLeaderError{Topic: r.topic, Partition: r.id, Leader: r.self, LeaderEpoch: a.LeaderEpoch})
 	r.status.Store(&Status{Leader: r.self, LeaderEpoch: a.LeaderEpoch, PartitionEpoch: a.PartitionEpoch, Leading: true, EpochStart: end})
 	r.Log().SetHighWatermark(leader.HighWatermark())

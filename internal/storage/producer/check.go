@@ -23,6 +23,7 @@ type Writer struct {
 	Origin     Origin
 	Guard      Guard
 	Unverified bool  // transactional data needs no guard
+	AfterGap   bool  // the batches before this one are lost
 	TxnVersion int16 // of markers
 }
 
@@ -89,7 +90,7 @@ func (p *Producer) check(e *event, w Writer, v verification) error {
 	case e.kind == txnData && !verified:
 		return p.refuse(ErrInvalidTxnState, "the transaction of epoch %d is neither open nor verified", epoch)
 	}
-	if w.Origin == OriginClient && !e.IsControl() {
+	if w.Origin == OriginClient && !e.IsControl() && !w.AfterGap {
 		if err := p.checkSequence(epoch, e.BaseSequence(), v); err != nil {
 			return err
 		}

@@ -1,0 +1,22 @@
+package api
+
+import (
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/batch"
+	"weir/internal/replication/partition"
+)
+
+// resumeAfterLoss appends a batch that was refused as out of order, if a loss explains the gap. Otherwise it returns the refusal.
+func (d *produced) resumeAfterLoss(r *partition.Replica, q partition.AppendRequest, refusal error) (partition.Appended, error) {
+	id := image.PartitionID{Topic: r.TopicID(), Partition: r.ID()}
+	loss := d.img.Losses(id).Last()
+	b, err := batch.Single(q.Records, q.Version)
+	if err != nil || b.ProducerID() >= loss.NextProducerID || !r.FollowsLostBatches(b, loss.Epoch) {
+		return partition.Appended{}, refusal
+	}
+	if err := r.ConfirmGap(b); err != nil {
+		return partition.Appended{}, err
+	}
+	q.AfterGap, q.InEpoch = true, new(d.img.Partition(id).LeaderEpoch)
+	return r.AppendAsLeader(q)
+}

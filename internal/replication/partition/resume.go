@@ -1,0 +1,42 @@
+package partition
+
+import (
+	"errors"
+	"math"
+
+	"weir/internal/protocol/batch"
+)
+
+// ErrGapUnconfirmed asks an idempotent producer to retry a batch that follows lost ones.
+var ErrGapUnconfirmed = errors.New("the producer's earlier batches may have been lost; retry")
+
+// FollowsLostBatches reports whether a batch that is out of order comes from an idempotent producer whose latest batches may have
+// been lost at the election of lossEpoch. Some clients never recover from the usual error.
+func (r *Replica) FollowsLostBatches(b batch.Batch, lossEpoch int32) bool {
+	p, _ := r.Log().Producer(b.ProducerID())
+	last, ok := p.Last()
+	if written, known := r.Log().EpochAt(last.LastOffset); !ok || !known || written >= lossEpoch || b.IsTransactional() {
+		return false
+	}
+	return b.ProducerEpoch() > p.Epoch || b.ProducerEpoch() == p.Epoch && isLater(b.BaseSequence(), last.LastSequence)
+}
+
+// ConfirmGap returns ErrGapUnconfirmed until a producer's earliest such batch arrives for the second time. The first to arrive may
+// have overtaken one that was refused, but a producer retries from its oldest unacknowledged batch on.
+func (r *Replica) ConfirmGap(b batch.Batch) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	w := writerOf(b)
+	switch first, seen := r.mu.gaps[w.id]; {
+	case seen && first == w:
+		return nil
+	case r.mu.gaps == nil:
+		r.mu.gaps = map[int64]writer{w.id: w}
+	case !seen || w.epoch > first.epoch || isLater(first.sequence, w.sequence):
+		r.mu.gaps[w.id] = w
+	}
+	return ErrGapUnconfirmed
+}
+
+// isLater compares sequence numbers, which wrap.
+func isLater(a, b int32) bool { return a != b && (a-b)&math.MaxInt32 <= math.MaxInt32/2 }

@@ -1,0 +1,31 @@
+package partition
+
+import (
+	"testing"
+
+	"weir/internal/protocol/batch"
+)
+
+func TestProducerResumesAtItsOldestBatchAfterALoss(t *testing.T) {
+	e := newReplica(t, nil)
+	at := func(sequence int32) batch.Batch { return produced(0, 7, 0, sequence, false) }
+	e.lead(1, 1)
+	if _, err := e.write(at(3)); err != nil {
+		t.Fatal(err)
+	}
+	e.lead(2, 1)
+	if !e.FollowsLostBatches(at(9), 2) || e.FollowsLostBatches(at(1), 2) || e.FollowsLostBatches(produced(0, 7, 0, 9, true), 2) {
+		t.Error("exactly the later batches outside of transactions follow lost ones")
+	}
+	for i, sequence := range []int32{10, 9, 10, 9} {
+		if err := e.ConfirmGap(at(sequence)); (err == nil) != (i == 3) {
+			t.Errorf("request %d with sequence %d: %v", i, sequence, err)
+		}
+	}
+	if _, err := e.AppendAsLeader(AppendRequest{Records: at(9), Version: 12, AfterGap: true}); err != nil {
+		t.Fatal(err)
+	}
+	if e.FollowsLostBatches(at(11), 2) {
+		t.Error("the loss explains a second gap")
+	}
+}
