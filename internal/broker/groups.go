@@ -19,13 +19,20 @@ func (b *Broker) openGroups() error {
 		Image: b.image, CatchUp: b.quorum.CatchUp, Txns: b.txns, ShareState: b.shareState.Client,
 		Buffers: b.buffers, Clock: b.clock, ClockGuard: b.clockGuard, Rand: rng.System(), Logger: b.log(loggers.Coordinator),
 		Pool: b.state.groups, Limits: b.limits,
-		Connect: func(node int32) coordinator.Node { return b.peers.Connect(node, clientID) },
+		Connect: func(node int32) coordinator.Node { return b.connectCoordinator(node, clientID) },
 	}.WithSettings(b.o.Static, b.eff)
 	if err != nil {
 		return err
 	}
 	b.groups = groups.New(o)
 	return nil
+}
+
+func (b *Broker) connectCoordinator(node int32, clientID string) coordinator.Node {
+	if node == b.o.Node.NodeID {
+		return &api.LocalNode{OffsetForLeaderEpoch: api.OffsetForLeaderEpoch{Images: b.quorum.Images(), Replicas: b.replicas}}
+	}
+	return b.peers.Connect(node, clientID)
 }
 
 func (b *Broker) shareGroupAPIs() api.ShareGroups {

@@ -17,7 +17,7 @@ func (b *Broker) openShareState() {
 	b.shareState = sharestore.New(sharestore.Options{
 		NodeID: b.o.Node.NodeID, Image: b.image, CatchUp: b.quorum.CatchUp,
 		CreateTopic: func() { topic.CreateTopic(b.quorum.Images(), b.quorum, logger) },
-		Connect:     func(node int32, clientID string) coordinator.Node { return b.peers.Connect(node, clientID) },
+		Connect:     b.connectCoordinator,
 		Buffers:     b.buffers, Clock: b.clock, Logger: logger,
 	}.WithSettings(s))
 }

@@ -25,6 +25,7 @@ type Job struct {
 	life     context.Context
 	cancel   context.CancelFunc
 	woken    chan struct{}
+	work     sync.WaitGroup
 
 	mu              sync.Mutex
 	wanted, running bool
@@ -47,16 +48,23 @@ func (j *Job) Retry() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.wanted = true
-	if !j.running {
+	if !j.running && j.life.Err() == nil {
 		j.running = true
+		j.work.Add(1)
 		clock.Go(j.clock, j.run)
 	}
 }
 
-// Stop cancels the current round and prevents further ones.
-func (j *Job) Stop() { j.cancel() }
+// Stop cancels the current round, waits for it, and prevents further ones.
+func (j *Job) Stop() {
+	j.mu.Lock()
+	j.cancel()
+	j.mu.Unlock()
+	j.work.Wait()
+}
 
 func (j *Job) run() {
+	defer j.work.Done()
 	failures := 0
 	for pause := firstPause; ; pause = min(2*pause, max(j.maxPause, firstPause)) {
 		over, stop := clock.After(j.clock, pause)

@@ -8,8 +8,8 @@ import (
 
 var clientRules = []noticeRule{
 	{
-		kind: notice.TransactionInterrupted, title: "%s could not commit after a power cut or an unclean election",
-		effect: "its transaction may have lost records, so the application had to abort it",
+		kind: notice.TransactionInterrupted, title: "a transaction of %s was aborted after a power cut or an unclean election",
+		effect: "it may have lost records, so its producer is fenced",
 		fix:    "restart the application if it has not continued by itself",
 	},
 	{
@@ -18,7 +18,7 @@ var clientRules = []noticeRule{
 		fix:    "if transactions must survive a power cut whole, set log.flush.interval.messages=1 for all brokers",
 	},
 	{
-		kind: notice.TransactionsUnchecked, title: "broker %s cannot check whether open transactions hang",
+		kind: notice.TransactionsUnchecked, severity: Risk, title: "broker %s cannot check whether open transactions hang",
 		effect: "read_committed consumers stop at a hanging transaction",
 		fix:    "bring the replicas of __transaction_state back, and with ACLs allow the brokers to READ that topic",
 	},

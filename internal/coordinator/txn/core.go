@@ -11,7 +11,6 @@ import (
 	"weir/internal/base/clockguard"
 	"weir/internal/base/notice"
 	"weir/internal/coordinator/deadline"
-	"weir/internal/metadata/image"
 )
 
 // Config is what the core depends on.
@@ -36,8 +35,7 @@ type Core struct {
 type soft struct {
 	// marking are the ended transactions whose markers are on their way.
 	marking map[string]*marking
-	starts  map[string]start                         // of open transactions, by id
-	cleaned map[string]map[TopicPartition]image.Loss // by id; see cleanup
+	starts  map[string]start // of open transactions, by id
 	timers  deadline.Queue[timer]
 	// told is the transaction that the log was told of last for being open for long.
 	told struct {
@@ -46,9 +44,7 @@ type soft struct {
 	}
 }
 
-func newSoft() soft {
-	return soft{marking: map[string]*marking{}, starts: map[string]start{}, cleaned: map[string]map[TopicPartition]image.Loss{}}
-}
+func newSoft() soft { return soft{marking: map[string]*marking{}, starts: map[string]start{}} }
 
 // marking is one transaction whose outcome is committed.
 type marking struct {
@@ -118,7 +114,6 @@ type Result struct {
 	Notes   []string
 	Notices []notice.Event
 	swept   Stats // what a sweep did, to be counted when Records are committed
-	cleanup *cleanup
 }
 
 // Ended is a transaction whose outcome stands.
@@ -129,10 +124,17 @@ type Ended struct {
 	Commit     bool
 	Version    int16 // of the client, for the rules by which partitions check markers
 	Partitions []TopicPartition
+
+	// For Losses.MayCommitAnother.
+	startMs      int64
+	followsAbort bool
 }
 
 func ended(t *Txn) Ended {
-	return Ended{ID: t.ID, ProducerID: t.ProducerID, Epoch: t.Epoch, Commit: t.Status == PrepareCommit, Version: t.Version, Partitions: t.Partitions}
+	return Ended{
+		ID: t.ID, ProducerID: t.ProducerID, Epoch: t.Epoch, Commit: t.Status == PrepareCommit, Version: t.Version, Partitions: t.Partitions,
+		startMs: t.StartMs, followsAbort: t.followsAbort,
+	}
 }
 
 // store makes t the state of its id.
@@ -373,14 +375,8 @@ func (c *Core) complete(s Step, id string, r *Result) {
 func (c *Core) Committed(r *Result) {
 	c.stats.TimedOut += r.swept.TimedOut
 	c.stats.Expired += r.swept.Expired
-	if r.cleanup != nil {
-		c.noteCleanup(r.cleanup)
-	}
 	for i := range r.Records {
-		t := r.Records[i].Txn
-		if t == nil || t.Status == Empty {
-			delete(c.soft.cleaned, r.Records[i].ID)
-		} else {
+		if t := r.Records[i].Txn; t != nil {
 			c.completed(t)
 		}
 	}
@@ -449,8 +445,6 @@ func (c *Core) Add(s Step, id string, producerID int64, epoch int16, partitions 
 	}
 	t, err := known(s, id, producerID)
 	switch {
-	case isAhead(s, t, Identity{producerID, epoch}):
-		return r, abortableError(version)
 	case err != nil:
 		return r, err
 	case t.Epoch != epoch:

@@ -26,7 +26,7 @@ func newLossRig(t *testing.T, version int16) *lossRig {
 }
 
 func (r *lossRig) lose(topic string) {
-	r.losses[topic] = image.Loss{Epoch: r.losses[topic].Epoch + 1, NextProducerID: 100}
+	r.losses[topic] = image.Loss{Epoch: r.losses[topic].Epoch + 1, TimeMs: r.step.Now.UnixMilli(), NextProducerID: 100}
 	r.step.Losses = Losses{Below: 100, Own: r.losses[ownLog], Of: func(p TopicPartition) image.Loss { return r.losses[p.Topic] }}
 }
 
@@ -64,26 +64,19 @@ func (r *lossRig) add(is Identity, topic string, want *kerr.Error) {
 	r.finish(res, err, want)
 }
 
-func TestRunningProducerAbortsAndContinuesAfterALoss(t *testing.T) {
+func TestProducerFromBeforeALossIsFencedAndReplaced(t *testing.T) {
 	for _, version := range []int16{0, 2} {
-		for _, x := range []struct {
-			lost string
-			is   Identity
-		}{{"b", Identity{7, 0}}, {ownLog, Identity{7, 0}}, {ownLog, Identity{7, 40}}} {
+		for _, lost := range []string{"b", ownLog} {
 			r := newLossRig(t, version)
-			r.lose(x.lost)
-			r.end(x.is, true, abortableError(version))
-			next := r.end(x.is, false, nil)
-			retried := r.end(x.is, false, nil)
-			if version < 2 {
-				next, retried = r.initialize(x.is, nil), r.initialize(x.is, nil)
+			r.lose(lost)
+			r.end(Identity{7, 0}, true, kerr.ProducerFenced)
+			if got := r.step.State.Txn("id").Status; got != CompleteAbort {
+				t.Fatalf("version %d, loss in %s: the state is %v", version, lost, got)
 			}
-			if next != (Identity{100, 0}) || retried != next {
-				t.Fatalf("version %d, %v: the new identity is %v, and %v for a retry", version, x, next, retried)
-			}
-			r.end(Identity{7, 3}, false, kerr.ProducerFenced)
+			r.end(Identity{7, 0}, false, kerr.ProducerFenced)
+			r.initialize(Identity{7, 0}, kerr.ProducerFenced)
+			next := r.initialize(NoIdentity(), nil)
 			r.add(next, "b", nil)
-			r.end(x.is, false, kerr.ProducerFenced)
 			r.end(next, true, nil)
 		}
 	}
@@ -107,20 +100,24 @@ func TestNewProducerFencesOneThatTheCoordinatorForgot(t *testing.T) {
 	r.end(Identity{7, 40}, false, kerr.ProducerFenced)
 }
 
-func TestClientThatKeepsItsIDCommitsWhereItHasAborted(t *testing.T) {
-	r, is := newLossRig(t, 0), Identity{7, 0}
-	r.lose(ownLog)
-	r.end(is, false, nil)
-	r.add(is, "a", nil)
-	r.end(is, true, nil)
-	r.end(is, true, nil)
-	r.lose("a")
-	for _, topic := range []string{"a", "c"} {
-		r.add(is, topic, nil)
-		r.end(is, true, kerr.UnknownProducerID)
-		r.end(is, false, nil)
-		r.add(is, topic, nil)
-		r.end(is, true, nil)
+func TestCommitInFlightAcrossALossCoversNoOtherTransaction(t *testing.T) {
+	for _, x := range []struct {
+		version         int16
+		lost            string
+		aborted, doubts bool
+	}{{0, ownLog, false, true}, {0, "a", true, true}, {0, "a", false, false}, {0, "b", true, false}, {2, ownLog, true, false}} {
+		r, is := newLossRig(t, x.version), Identity{7, 0}
+		for _, commit := range []bool{!x.aborted, true} {
+			if next := r.end(is, commit, nil); x.version == 2 {
+				is = next
+			}
+			r.add(is, "a", nil)
+		}
+		res, _, _ := r.core.End(r.step, "id", is, true, x.version)
+		r.lose(x.lost)
+		if got := r.step.Losses.MayCommitAnother(res.Ended[0], TopicPartition{"a", 0}); got != x.doubts {
+			t.Errorf("%+v: got %t", x, got)
+		}
 	}
 }
 
@@ -136,7 +133,7 @@ func TestOvertakenProducerIDIsReplacedWithoutAKnownLoss(t *testing.T) {
 	res, _, _ := r.core.End(r.step, "id", Identity{7, 0}, false, 2)
 	r.step.State, r.step.NewID = r.step.State.Apply(res.Records), NoProducerID
 	r.core.Begin(r.step, res.Ended[0])
-	r.core.NoteOvertaken(r.step, res.Ended[0])
+	r.core.NoteOvertaken(res.Ended[0])
 	if res := r.core.Marked(r.step, res.Ended[0]); !res.WantID || len(res.Records) > 0 {
 		t.Fatalf("without a producer id at hand: %+v", res)
 	}

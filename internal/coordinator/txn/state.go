@@ -79,6 +79,8 @@ type Txn struct {
 	// Version is the transaction.version of the client, as far as it can be told
 	// from its requests: 2 or 0.
 	Version int16
+
+	followsAbort bool // derived from earlier records; see inheritAbort
 }
 
 // exhausted tells that the last epoch but one is in use: the last one is kept for
@@ -131,17 +133,19 @@ func (s *State) Apply(recs []Record) *State {
 	n, draft := *s, new(sorted.Draft)
 	for i := range recs {
 		r := &recs[i]
-		n.bytes += r.Txn.Bytes() - n.Txn(r.ID).Bytes()
+		before := n.Txn(r.ID)
+		n.bytes += r.Txn.Bytes() - before.Bytes()
 		if r.Txn == nil {
 			sorted.Remove(draft, &n.ids, r.ID)
 			sorted.Remove(draft, &n.open, r.ID)
 			continue
 		}
-		sorted.Put(draft, &n.ids, r.ID, r.Txn)
+		t := inheritAbort(before, r.Txn)
+		sorted.Put(draft, &n.ids, r.ID, t)
 		if r.Txn.Status.complete() {
 			sorted.Remove(draft, &n.open, r.ID)
 		} else {
-			sorted.Put(draft, &n.open, r.ID, r.Txn)
+			sorted.Put(draft, &n.open, r.ID, t)
 		}
 	}
 	return &n

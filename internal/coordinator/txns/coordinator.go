@@ -174,13 +174,19 @@ func (c *Coordinator) step(m *member, v view, id int64) txn.Step {
 			return img.MirrorOf(p.Topic).ReversedSince(p.Partition, producerID)
 		}
 	}
-	if newest := c.applied.Load(); newest.HasLosses() {
-		s.RetiredBelow = max(s.RetiredBelow, newest.LostBelow())
-		s.Losses = txn.Losses{Below: newest.LostBelow(), Own: newest.LossesOf(Topic, m.partition).Last(), Of: func(p txn.TopicPartition) image.Loss {
-			return newest.LossesOf(p.Topic, p.Partition).Last()
-		}}
-	}
+	s.Losses = c.lossesOf(m)
+	s.RetiredBelow = max(s.RetiredBelow, s.Losses.Below)
 	return s
+}
+
+func (c *Coordinator) lossesOf(m *member) txn.Losses {
+	img := c.applied.Load()
+	if !img.HasLosses() {
+		return txn.Losses{}
+	}
+	return txn.Losses{Below: img.LostBelow(), Own: img.LossesOf(Topic, m.partition).Last(), Of: func(p txn.TopicPartition) image.Loss {
+		return img.LossesOf(p.Topic, p.Partition).Last()
+	}}
 }
 
 // unused tells that a step had a producer id and did not take it.

@@ -122,7 +122,7 @@ func (h *resolver) listSuspects(done map[image.PartitionID]*check) (suspects []s
 		if err != nil || !r.Status().Leading || !r.Mirror().Writable() { // the next leader checks them, or the mirror's source
 			continue
 		}
-		epoch := r.Status().LeaderEpoch
+		epoch, end := r.Status().LeaderEpoch, r.Log().LogEnd()
 		open, err := r.Log().OpenTransactions()
 		if err != nil {
 			failure = err
@@ -131,6 +131,9 @@ func (h *resolver) listSuspects(done map[image.PartitionID]*check) (suspects []s
 			delete(done, id)
 			continue
 		}
+		h.mu.Lock()
+		c.below = min(c.below, end) // or each later transaction would have the logs read again
+		h.mu.Unlock()
 		for _, p := range open {
 			if p.TxnStart < c.below {
 				suspects = append(suspects, suspect{p, id, r, epoch})

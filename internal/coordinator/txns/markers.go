@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/notice"
 	"weir/internal/coordinator"
 	"weir/internal/coordinator/txn"
 	"weir/internal/metadata/image"
@@ -136,6 +137,7 @@ func (k *markers) deliver(n Node, ms []marker) (later []marker) {
 	if ms = slices.DeleteFunc(ms, func(m marker) bool { return !k.present(&m) }); len(ms) == 0 {
 		return nil
 	}
+	ms = k.abortAmbiguous(ms)
 	req := kmsg.NewPtrWriteTxnMarkersRequest()
 	for i := range ms {
 		req.Markers = append(req.Markers, row(&ms[i]))
@@ -156,6 +158,24 @@ func (k *markers) deliver(n Node, ms []marker) (later []marker) {
 		k.outcome(m, told[i])
 	}
 	return nil
+}
+
+// abortAmbiguous turns commit markers into aborts for the partitions in which they could cover another transaction.
+func (k *markers) abortAmbiguous(ms []marker) []marker {
+	for i, m := range ms {
+		losses := k.c.lossesOf(m.mem)
+		isAmbiguous := func(p txn.TopicPartition) bool { return losses.MayCommitAnother(m.e, p) }
+		if !slices.ContainsFunc(m.e.Partitions, isAmbiguous) {
+			continue
+		}
+		if rest := slices.DeleteFunc(slices.Clone(m.e.Partitions), isAmbiguous); len(rest) > 0 {
+			ms = append(ms, m.of(rest))
+		}
+		ms[i] = m.of(slices.DeleteFunc(slices.Clone(m.e.Partitions), func(p txn.TopicPartition) bool { return !isAmbiguous(p) }))
+		ms[i].e.Commit = false
+		notice.New(notice.TransactionInterrupted, m.e.ID, "producer_id", m.e.ProducerID, "aborted_in", ms[i].e.Partitions).Report(k.c.o.Logger)
+	}
+	return ms
 }
 
 func row(m *marker) kmsg.WriteTxnMarkersRequestMarker {
@@ -237,8 +257,8 @@ func (k *markers) outcome(m marker, told map[txn.TopicPartition]int16) {
 			done = append(done, p)
 		case kerr.InvalidProducerEpoch: // the partition has had this marker and later ones; its leader ends what is still open
 			k.c.o.Logger.Info("transaction coordinator: a partition knows a later epoch of the producer", "id", m.e.ID, "partition", p)
-			k.tell(m, "overtaken", func(mem *member, s txn.Step) txn.Result {
-				mem.core.NoteOvertaken(s, m.e)
+			k.tell(m, "overtaken", func(mem *member, _ txn.Step) txn.Result {
+				mem.core.NoteOvertaken(m.e)
 				return txn.Result{}
 			})
 			done = append(done, p)

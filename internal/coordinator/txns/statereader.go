@@ -14,6 +14,7 @@ import (
 	"weir/internal/coordinator/txn"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
+	"weir/internal/replication/partition"
 )
 
 const (
@@ -68,6 +69,9 @@ func (r *stateReader) readToEnd(ctx context.Context, leader int32) error {
 	if p := r.c.o.Image().Partition(r.id); leader == image.NoLeader || p == nil || p.Leader != leader {
 		return kerr.LeaderNotAvailable
 	}
+	if leader == r.c.o.NodeID {
+		return r.readLocal(ctx)
+	}
 	node := r.c.connect(leader, "-txn-state")
 	defer node.Close()
 	ctx, cancel := clock.WithTimeout(ctx, r.c.o.Clock, r.c.o.Timeout)
@@ -82,6 +86,35 @@ func (r *stateReader) readToEnd(ctx context.Context, leader int32) error {
 		}
 	}
 	return err
+}
+
+// readLocal needs no connection, which a single broker may be unable to make to itself.
+func (r *stateReader) readLocal(ctx context.Context) error {
+	replica, err := r.c.o.Leaders.Replica(r.id)
+	if err != nil {
+		return err
+	}
+	for ctx.Err() == nil {
+		r.next = max(r.next, replica.Log().LogStart())
+		end, err := replica.Latest(r.epoch, partition.ReadUncommitted)
+		if err != nil || r.next >= end {
+			return err
+		}
+		read, err := replica.Read(partition.ReadRequest{
+			Offset: r.next, MaxBytes: fetchBytes, MinOne: true, CurrentLeaderEpoch: r.epoch, LastFetchedEpoch: partition.None,
+		})
+		if err != nil {
+			return err
+		}
+		raw, err := coordinator.AppendRead(nil, read.ReadResult)
+		if err == nil {
+			err = r.advance(raw, end)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return context.Cause(ctx)
 }
 
 func (r *stateReader) listOffset(ctx context.Context, node Node, timestamp int64) (int64, error) {
@@ -116,11 +149,15 @@ func (r *stateReader) fetch(ctx context.Context, node Node) (int64, error) {
 	if p.ErrorCode != 0 {
 		return 0, kerr.ErrorForCode(p.ErrorCode)
 	}
-	err = r.addBatches(p.RecordBatches)
-	if err == nil && r.next == row.FetchOffset && r.next < p.HighWatermark {
-		err = fmt.Errorf("the leader returns nothing at offset %d", r.next)
+	return p.HighWatermark, r.advance(p.RecordBatches, p.HighWatermark)
+}
+
+func (r *stateReader) advance(raw []byte, end int64) error {
+	from := r.next
+	if err := r.addBatches(raw); err != nil || r.next > from || from >= end {
+		return err
 	}
-	return p.HighWatermark, err
+	return fmt.Errorf("the leader returns nothing at offset %d", from)
 }
 
 func (r *stateReader) addBatches(raw []byte) error {

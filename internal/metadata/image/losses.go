@@ -24,7 +24,7 @@ const (
 type Loss struct {
 	Epoch          int32 // the winner's leader epoch
 	TimeMs         int64
-	NextProducerID int64 // every lower id may have been in use
+	NextProducerID int64 // every lower id may have lost records
 }
 
 // Losses lists those of one partition, oldest first.
@@ -96,7 +96,8 @@ func (d *Delta) AddsLoss(topic uuid.UUID) bool {
 }
 
 // WithLosses returns a controller's records, preceded by a loss for each election among them that leaves its leader recovering.
-func (i *Image) WithLosses(recs []records.Versioned, nowMs int64) []records.Versioned {
+// A loss of a durable partition retires no producer ids, because that would abort transactions which are whole.
+func (i *Image) WithLosses(recs []records.Versioned, nowMs int64, durable func(PartitionID) bool) []records.Versioned {
 	if i.latestMs > nowMs { // a machine without a battery for its clock returns from a power cut in the past
 		nowMs = i.latestMs + idleWriteMs
 	}
@@ -111,6 +112,9 @@ func (i *Image) WithLosses(recs []records.Versioned, nowMs int64) []records.Vers
 		if p != nil && r.Leader != p.Leader && (r.LeaderRecoveryState == 1 || p.Recovering && r.LeaderRecoveryState != 0) {
 			earlier := i.Losses(id)
 			loss := Loss{Epoch: p.LeaderEpoch + 1, TimeMs: earlier.Stamp(nowMs), NextProducerID: i.NextProducerID()}
+			if durable(id) {
+				loss.NextProducerID = earlier.Last().NextProducerID
+			}
 			out = append(out, encodeLosses(id, slices.Concat(earlier[max(len(earlier)+1-maxLosses, 0):], Losses{loss})))
 		}
 	}
