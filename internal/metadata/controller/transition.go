@@ -41,7 +41,7 @@ func (c *Core) change(img *image.Image, topic *image.Topic, i int32, p *image.Pa
 		left: nobody, unfenced: nobody, lossyID: nobody, winner: nobody}
 	e.propose(t)
 	n, hasELR, rule := &t.next, t.features.ELR(), racks.Of(img)
-	if len(p.ISR) == 1 && t.lossy(p.ISR[0]) && len(p.Replicas) > 1 && (!hasELR || p.Leader == image.NoLeader) {
+	if len(p.ISR) == 1 && t.lossy(p.ISR[0]) && (!hasELR || p.Leader == image.NoLeader) {
 		t.untrusted = true
 	}
 
