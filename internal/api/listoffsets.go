@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/protocol/uuid"
 	"weir/internal/protocol/wire"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
@@ -35,6 +36,11 @@ type ListOffsets struct {
 	// Remote is nil without tiered storage, and Clock is then not needed.
 	Remote *reader.Reader
 	Clock  clock.Clock
+}
+
+// DamagedLogs is implemented by Replicas that can measure the logs which they have closed; see replication.Manager.
+type DamagedLogs interface {
+	DamagedReach(topic uuid.UUID, partition, leaderEpoch int32) (storage.Reach, bool)
 }
 
 // parallelLookups is how many partitions of one request wait for the store at a time.
@@ -111,6 +117,7 @@ func (l *ListOffsets) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.
 				err = kerr.InvalidRequest
 			}
 			rp.ErrorCode = code(err)
+			l.addDamagedReach(req, t.Topic, q, &rp)
 			if req.Version == 0 && rp.OldStyleOffsets == nil {
 				rp.OldStyleOffsets = []int64{}
 			}
@@ -125,6 +132,21 @@ func (l *ListOffsets) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.
 	}
 	l.awaitRemote(ctx, req, res, remote)
 	return reply(res)
+}
+
+// addDamagedReach puts the end of a damaged replica beside its error, so that an election need not wait for it.
+func (l *ListOffsets) addDamagedReach(
+	req *kmsg.ListOffsetsRequest, topic string, q *kmsg.ListOffsetsRequestTopicPartition, rp *kmsg.ListOffsetsResponseTopicPartition,
+) {
+	if rp.ErrorCode == 0 || req.ReplicaID != debuggingReplica || q.Timestamp != tsLatest {
+		return
+	}
+	logs, measures := l.Replicas.(DamagedLogs)
+	if t, ok := l.Images.Image().Topic(topic); ok && measures {
+		if reach, known := logs.DamagedReach(t.ID, q.Partition, q.CurrentLeaderEpoch); known {
+			rp.ErrorCode, rp.Offset, rp.LeaderEpoch = kerr.KafkaStorageError.Code, reach.Offset, reach.Epoch
+		}
+	}
 }
 
 func (l *ListOffsets) mayWait(req *kmsg.ListOffsetsRequest, r *partition.Replica, q *kmsg.ListOffsetsRequestTopicPartition) bool {

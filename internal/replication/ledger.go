@@ -35,6 +35,7 @@ type state struct {
 	active  bool
 	witness int32
 	verdict fitness.Verdict
+	reach   measurement
 
 	staleEpoch int32 // the leader epoch for which Stale and Lagging hold
 
@@ -83,6 +84,9 @@ func (m *Manager) update(k key, change func(*state)) state {
 	if p.LeaderEpoch != s.staleEpoch {
 		s.set(fitness.Stale|fitness.Lagging, 0)
 	}
+	if s.reasons.Has(fitness.Refilling) && fitness.AwaitsComparison(p, m.o.NodeID) {
+		s.set(fitness.Refilling, 0)
+	}
 	change(s)
 	s.verdict = fitness.Decide(m.facts(img, p, s), s.verdict)
 	if s.mustSend(p, m.o.NodeID) {
@@ -109,6 +113,10 @@ func (m *Manager) facts(img *image.Image, p *image.Partition, s *state) fitness.
 	if s.reasons != 0 {
 		f.Returning, f.Racks = s.unseen != uuid.Zero, racks.Of(img)
 		f.MinISR, f.CanReport = m.MinISR(img, s.topic), img.Features().Directories()
+		f.Standby = slices.ContainsFunc(p.ELR, func(id int32) bool {
+			b, ok := img.Broker(id)
+			return ok && b.Active() && b.HasOnlineDir(p.Directory(id))
+		})
 		f.Uptime = m.o.Clock.Now().Sub(m.began) * time.Duration(max(m.o.Pace.Speedup, 1))
 	}
 	return f

@@ -122,3 +122,16 @@ func TestStaleFollowerReturnsIfTheGapIsGone(t *testing.T) {
 		})
 	}
 }
+
+func TestRefillingReplicaReturnsWhenLogsAreCompared(t *testing.T) {
+	e := newStaleEnv(t, []int32{2, 3}, nil)
+	e.meetGap(1, false)
+	e.expectSent(uuid.DirLost)
+	e.list(uuid.DirLost, []int32{2, 3}, nil)
+	e.meetGap(1, true)
+	e.state.Leader, e.state.LeaderEpoch = partition.None, 2
+	e.list(uuid.DirLost, nil, []int32{2})
+	e.expectSent()
+	e.list(uuid.DirLost, nil, nil)
+	e.expectSent(dirA)
+}

@@ -80,6 +80,8 @@ func (c *Core) Probed(s Step, probe Probe, reports []logend.Report) Result {
 		case x == nil || x.brokerEpoch != b.Epoch:
 		case report.Err == nil:
 			x.end, pr.backoffMs = &report.End, 0
+		case report.Damaged:
+			x.bound = &report.End
 		case report.Loading():
 			x.silentSinceMs = s.NowMs
 		case s.NowMs-x.silentSinceMs >= c.o.SessionTimeoutMs/2 && due(&pr.nextWarnMs, recoveryWarnMs, s.NowMs):

@@ -8,6 +8,7 @@ import (
 
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/logend"
+	"weir/internal/protocol/uuid"
 )
 
 // Unclean recovery (KIP-966) elects a leader when no member of the ISR or ELR can lead. The replicas report where their logs end
@@ -18,6 +19,7 @@ import (
 //	unclean election, enabled or requested   every live replica
 //
 // A live replica that stays silent for a session timeout no longer counts as live. One that is loading its log does.
+// A damaged replica cannot win, and is waited for only if it may reach further than the winner.
 
 const (
 	recoveryCheckMs = 1000   // how often leaderless partitions are checked when nothing happens
@@ -33,11 +35,13 @@ type recovery struct {
 	replicas      map[int32]*candidate
 }
 
-// candidate is a replica that could lead.
+// candidate is a replica on a live broker.
 type candidate struct {
 	brokerEpoch   int64
+	withdrawn     bool // it is in the LOST directory
 	silentSinceMs int64
 	end           *logend.End // nil until it has reported
+	bound         *logend.End // in place of end, if it is damaged
 }
 
 // tally sorts the replicas of a partition, in assignment order, by what is known about them.
@@ -45,6 +49,7 @@ type tally struct {
 	reported []int32
 	silent   []int32 // could lead, but have not reported
 	absent   []int32 // registered or awaited, but cannot lead now
+	unasked  []int32 // those of both kinds that are to be probed
 	expected bool    // a live replica may still report
 }
 
@@ -92,7 +97,7 @@ func (c *Core) recoverLeaderless(nowMs int64, d *image.Delta, res *Result) {
 		if c.electRecovered(nowMs, img, id, t, res) {
 			continue
 		}
-		for _, b := range t.silent {
+		for _, b := range t.unasked {
 			wanted[b] = append(wanted[b], id)
 		}
 		if nowMs-r.sinceMs >= c.o.SessionTimeoutMs {
@@ -112,7 +117,8 @@ func (c *Core) count(img *image.Image, p *image.Partition, r *recovery, nowMs in
 	var t tally
 	for _, id := range p.Replicas {
 		b, registered := img.Broker(id)
-		if !acceptable(img, p, id) {
+		withdrawn := active(img, id) && p.Directory(id) == uuid.DirLost
+		if !acceptable(img, p, id) && !withdrawn {
 			delete(r.replicas, id)
 			if registered || awaitsArrival(img, p, id) {
 				t.absent, t.expected = append(t.absent, id), t.expected || c.starting(id)
@@ -120,13 +126,19 @@ func (c *Core) count(img *image.Image, p *image.Partition, r *recovery, nowMs in
 			continue
 		}
 		x := r.replicas[id]
-		if x == nil || x.brokerEpoch != b.Epoch {
-			x = &candidate{brokerEpoch: b.Epoch, silentSinceMs: nowMs}
+		if x == nil || x.brokerEpoch != b.Epoch || x.withdrawn != withdrawn {
+			x = &candidate{brokerEpoch: b.Epoch, withdrawn: withdrawn, silentSinceMs: nowMs}
 			r.replicas[id] = x
 		}
-		if x.end != nil {
+		if x.end == nil { // also a damaged one, which may recover
+			t.unasked = append(t.unasked, id)
+		}
+		switch {
+		case withdrawn:
+			t.absent = append(t.absent, id)
+		case x.end != nil:
 			t.reported = append(t.reported, id)
-		} else {
+		default:
 			t.silent, t.expected = append(t.silent, id), t.expected || nowMs-x.silentSinceMs < c.o.SessionTimeoutMs
 		}
 	}
@@ -137,7 +149,7 @@ func (c *Core) count(img *image.Image, p *image.Partition, r *recovery, nowMs in
 func (c *Core) electRecovered(nowMs int64, img *image.Image, id image.PartitionID, t tally, res *Result) bool {
 	topic, _ := img.TopicByID(id.Topic)
 	p, r := img.Partition(id), c.soft.recoveries[id]
-	complete := len(t.silent)+len(t.absent) == 0
+	complete := r.covers(t.reported, slices.Concat(t.silent, t.absent))
 	majority := c.o.RecoveryTimeoutMs > 0 && nowMs-r.sinceMs >= c.o.RecoveryTimeoutMs && 2*len(t.reported) > len(p.Replicas)
 	e := uncleanElection{requested: nowMs < r.forcedUntilMs, winner: nobody}
 	if complete || (e.requested || c.uncleanEnabled(img, topic.Name) || majority) && !t.expected {
@@ -158,10 +170,18 @@ func (c *Core) electRecovered(nowMs int64, img *image.Image, id image.PartitionI
 	return true
 }
 
+// covers reports whether each of the other replicas is damaged, and reaches no further than one that has reported.
+func (r *recovery) covers(reported, others []int32) bool {
+	return !slices.ContainsFunc(others, func(id int32) bool {
+		x := r.replicas[id]
+		return x == nil || x.bound == nil || !slices.ContainsFunc(reported, func(b int32) bool { return r.replicas[b].end.Covers(*x.bound) })
+	})
+}
+
 // winner returns the most complete replica. If none has reported records, a silent one cannot be worse: the last leader, if possible.
 func (r *recovery) winner(p *image.Partition, t tally) int32 {
 	ids := t.reported
-	if len(t.silent) > 0 && !slices.ContainsFunc(ids, func(b int32) bool { return r.replicas[b].end.Offset > 0 }) {
+	if !r.covers(ids, t.silent) && !slices.ContainsFunc(ids, func(b int32) bool { return r.replicas[b].end.Offset > 0 }) {
 		return t.silent[max(0, slices.IndexFunc(t.silent, func(b int32) bool { return slices.Contains(p.LastKnownELR, b) }))]
 	}
 	ends := make([]logend.End, len(ids))
@@ -177,6 +197,8 @@ func (r *recovery) list(p *image.Partition) string {
 	for _, id := range p.Replicas {
 		if x := r.replicas[id]; x != nil && x.end != nil {
 			out = append(out, fmt.Sprintf("broker %d ends at offset %d in epoch %d", id, x.end.Offset, x.end.Epoch))
+		} else if x != nil && x.bound != nil {
+			out = append(out, fmt.Sprintf("broker %d is damaged and reaches offset %d in epoch %d", id, x.bound.Offset, x.bound.Epoch))
 		} else {
 			out = append(out, fmt.Sprintf("broker %d has not reported", id))
 		}

@@ -11,6 +11,9 @@ type End struct {
 	Offset int64
 }
 
+// Covers reports whether the other log would not win against this one.
+func (e End) Covers(other End) bool { return Best([]End{e, other}) == 0 }
+
 // Best returns the index of the most complete log: the highest last epoch, then the highest end offset, then the first.
 // A log without epochs may still hold records, so it competes by its end offset alone. Best returns -1 for no logs.
 func Best(ends []End) int {

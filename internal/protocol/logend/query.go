@@ -28,10 +28,12 @@ type Partition struct {
 	LeaderEpoch int32
 }
 
-// Report is what a broker said about one partition. End is valid when Err is nil.
+// Report is what a broker said about one partition. End is valid when Err is nil, or with Damaged.
 type Report struct {
 	End End
 	Err error
+	// Damaged accompanies KAFKA_STORAGE_ERROR if the replica cannot lead, but is known to hold nothing beyond End.
+	Damaged bool
 }
 
 // Loading reports whether the broker is still opening the log.
@@ -135,6 +137,8 @@ func (q *Query) handleOffsets(res *kmsg.ListOffsetsResponse) {
 			i, ok := asked[name{t.Topic, p.Partition}]
 			switch {
 			case !ok:
+			case p.ErrorCode == kerr.KafkaStorageError.Code && p.Offset >= 0: // Apache Kafka has -1 there
+				q.reports[i] = Report{End: End{p.LeaderEpoch, p.Offset}, Err: kerr.KafkaStorageError, Damaged: true}
 			case p.ErrorCode != 0:
 				q.reports[i].Err = kerr.ErrorForCode(p.ErrorCode)
 			case p.Offset < 0:

@@ -76,6 +76,7 @@ type Facts struct {
 	MinISR    int
 	Racks     racks.Rule
 	CanReport bool // the metadata version has directories
+	Standby   bool // a member of the ELR could be elected now
 	Uptime    time.Duration
 
 	Reasons Reasons

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/racks"
 	"weir/internal/protocol/uuid"
 )
 
@@ -40,6 +41,7 @@ var rules = []rule{
 	{unfit, both((*situation).dispensable, (*situation).mayHaveReturned), Close, home},
 	{unfit, (*situation).dispensable, SetAside, lost},
 	{unfit, (*situation).hasSuccessor, Close, lost},
+	{Unreadable, (*situation).blocksElection, Close, lost},
 	{Unreadable, nil, Close, unchanged},
 	{Incomplete | Partial, (*situation).lastResort, AcceptLoss, unchanged},
 	{Incomplete, nil, Close, unchanged},
@@ -102,6 +104,16 @@ func Refetch(f Facts) (after Reasons, allowed bool) {
 	return after, s.bystander()
 }
 
+// AwaitsComparison reports whether the next leader will be chosen by comparing the logs, without trust in this replica. That
+// ends Refilling: no leader knows the replica's old end, and its new log may be the longest.
+func AwaitsComparison(p *image.Partition, self int32) bool {
+	if p.Leader != image.NoLeader || slices.Contains(p.ISR, self) || slices.Contains(p.ELR, self) {
+		return false
+	}
+	// Without the ELR feature the last member of the ISR stays listed, and Recovering says that it is not trusted.
+	return p.Recovering && len(p.ISR) == 1 || CountOthers(p, self, 1, racks.Rule{}, func(int32) bool { return true }).Complete == 0
+}
+
 type situation struct {
 	Facts
 	previous Verdict
@@ -119,6 +131,11 @@ func (s *situation) matches(r rule) bool {
 func (s *situation) listedLost() bool { return s.Partition.Directory(s.Self) == uuid.DirLost }
 
 func (s *situation) hasSuccessor() bool { return s.others.Complete > 0 }
+
+// blocksElection means that it is the leader, so that the logs of the other replicas are not compared with its own.
+func (s *situation) blocksElection() bool {
+	return s.CanReport && s.Partition.Leader == s.Self && len(s.Partition.Replicas) > 1
+}
 
 // lastResort means that there is no other replica, or that the controller has elected this one for want of a better.
 func (s *situation) lastResort() bool {
@@ -161,7 +178,8 @@ func (s *situation) replaceable() bool {
 func (s *situation) readyToReplace() bool { return s.replaceable() && s.dispensable() }
 
 func (s *situation) mustGiveWay() bool {
-	return s.CanReport && s.Partition.Leader == s.Self && s.others.InSync > 0 && (s.Uptime >= s.previous.pauseEnd || s.previous.Lost())
+	return s.CanReport && s.Partition.Leader == s.Self && (s.others.InSync > 0 || s.Standby) &&
+		(s.Uptime >= s.previous.pauseEnd || s.previous.Lost())
 }
 
 // mayRest lets a replica leave only a full ISR. If all left at once while a broker is down, the partition would wait for that broker.

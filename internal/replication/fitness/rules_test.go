@@ -23,6 +23,7 @@ func TestRules(t *testing.T) {
 	const none = image.NoLeader
 	all, gone, same := ids(1, 2, 3), uuid.DirLost, uuid.Zero
 	idle := func(f Facts) Facts { f.Active = false; return f }
+	standby := func(f Facts) Facts { f.Standby = true; return f }
 	returning := func(f Facts) Facts { f.Returning = true; return f }
 	for name, c := range map[string]struct {
 		facts  Facts
@@ -44,7 +45,10 @@ func TestRules(t *testing.T) {
 		"unreadable, known to the leader": {facts(Unreadable, 2, ids(2), nil, here), Close, gone},
 		"unreadable and withdrawn":        {facts(Unreadable, 2, ids(2), nil, gone), SetAside, gone},
 		"unreadable while returning":      {returning(facts(Unreadable, 2, ids(2), nil, gone)), Close, here},
-		"unreadable and elected":          {facts(Unreadable, 1, ids(1), nil, here), Close, same},
+		"unreadable and elected":          {facts(Unreadable, 1, ids(1), nil, here), Close, gone},
+		"unreadable without a leader":     {facts(Unreadable, none, nil, nil, here), Close, same},
+		"blocking, the ELR is down":       {facts(Damaged|Blocking, 1, ids(1), ids(2), here), Serve, here},
+		"blocking, the ELR runs":          {standby(facts(Damaged|Blocking, 1, ids(1), ids(2), here)), Withdraw, gone},
 		"refilling and elected":           {facts(Refilling, 1, all, nil, here), Refill, gone},
 		"unavailable":                     {facts(Unavailable, 2, ids(2), nil, gone), Serve, same},
 		"damaged in a full ISR":           {facts(Damaged, 1, all, nil, here), Withdraw, gone},

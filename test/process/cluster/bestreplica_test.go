@@ -105,6 +105,40 @@ func TestReplicaThatShrankAfterACleanStopDoesNotLead(t *testing.T) {
 	}
 }
 
+func TestElectionPassesADamagedReplicaUnlessItHoldsMore(t *testing.T) {
+	t.Parallel()
+	s := startBrokers(t, testnode.Ours, testnode.Ours)
+	topics := []string{"equal", "longer"}
+	for _, topic := range topics {
+		s.place(t, topic, [][]int32{{2, 3}})
+		s.must(t, topic, "one")
+		s.must(t, topic, "two")
+	}
+	damaged, intact := s.Node(2), s.Node(3)
+	cutPower(t, intact)
+	s.until(t, testnode.Patience, "longer", "one replica is in sync", func(p kadm.PartitionDetail) bool { return len(p.ISR) == 1 })
+	s.must(t, "longer", "three")
+	damaged.Stop(t)
+	for _, topic := range topics {
+		path := firstSegment(damaged, topic, 0)
+		raw := readWhole(t, path)
+		raw[16] ^= 0x40 // the first batch's magic
+		noError(t, os.WriteFile(path, raw, 0o644))
+	}
+	startTogether(t, damaged, intact)
+	s.full(t, "equal")
+	s.expectValues(t, "equal", "one", "two")
+	leaderless(t, s, "longer")
+	expectDoctor(t, intact, "let broker 3 lead longer-0")
+	noError(t, s.elect(t, "longer", 1))
+	s.full(t, "longer")
+	s.expectValues(t, "longer", "one", "two")
+	kept, err := filepath.Glob(filepath.Join(damaged.LogDirs[0], "longer-0.*-stray", "*.log"))
+	if err != nil || len(kept) != 1 || !strings.Contains(string(readWhole(t, kept[0])), "three") {
+		t.Errorf("the damaged log is not kept: %v, %v", kept, err)
+	}
+}
+
 func TestFailedStartKeepsTheReplicaEligible(t *testing.T) {
 	t.Parallel()
 	s := startBrokers(t, testnode.Ours, testnode.Ours)

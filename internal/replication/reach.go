@@ -1,0 +1,97 @@
+package replication
+
+import (
+	"sync"
+
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/uuid"
+	"weir/internal/replication/fitness"
+	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
+)
+
+// measurement is the reach of a closed replica's files, which do not change during a leader epoch without a leader.
+type measurement struct {
+	leaderEpoch int32
+	result      func() (storage.Reach, error)
+}
+
+// DamagedReach returns how far the files of a replica reach that damage keeps from leading, if that is known and the partition
+// has no leader in leaderEpoch. The first call reads a whole segment.
+func (m *Manager) DamagedReach(topic uuid.UUID, partition, leaderEpoch int32) (storage.Reach, bool) {
+	k := key{topic, partition}
+	if p := m.image.Load().Partition(k.id()); p == nil || p.Leader != image.NoLeader || p.LeaderEpoch != leaderEpoch {
+		return storage.Reach{}, false
+	}
+	if reach, blocked := m.reachAfterDrop(k); blocked {
+		return reach, true
+	}
+	var measure func() (storage.Reach, error)
+	m.update(k, func(s *state) {
+		if s.replica != nil || !s.reasons.Has(fitness.Broken|fitness.Unreadable|fitness.Incomplete) {
+			return
+		}
+		if s.reach.result == nil || s.reach.leaderEpoch != leaderEpoch {
+			name := checkpoint.TopicPartition{Topic: s.topic, Partition: partition}
+			s.reach = measurement{leaderEpoch, sync.OnceValues(func() (storage.Reach, error) { return m.measureReach(name) })}
+		}
+		measure = s.reach.result
+	})
+	if measure == nil {
+		return storage.Reach{}, false
+	}
+	reach, err := measure()
+	if storage.Transient(err) {
+		m.update(k, func(s *state) { s.reach = measurement{} })
+	}
+	return reach, err == nil
+}
+
+// reachAfterDrop returns what a reversal will leave of a replica that takes no role, because it has failed to drop its records.
+func (m *Manager) reachAfterDrop(k key) (reach storage.Reach, blocked bool) {
+	m.drops.mu.Lock()
+	d := m.drops.pending[k]
+	blocked = d != nil && d.err != nil
+	m.drops.mu.Unlock()
+	if !blocked || !m.isOpen(d.replica) {
+		return reach, false
+	}
+	log := d.replica.Log()
+	if reach.Epoch = -1; log.Config().CleanupCompact { // it is emptied
+		return reach, true
+	}
+	reach.Offset = min(log.LogEnd(), d.start.Offset)
+	if epoch, known := log.EpochAt(reach.Offset - 1); known {
+		reach.Epoch = epoch
+	}
+	return reach, true
+}
+
+// measureReach covers every folder of the partition: the copy of a move may hold what the log has lost.
+func (m *Manager) measureReach(name checkpoint.TopicPartition) (storage.Reach, error) {
+	var folders []string
+	if log, _ := m.o.Dirs.Log(name); log != nil {
+		folders = append(folders, log.Dir())
+	}
+	for _, f := range m.o.Dirs.Failures() {
+		if f.Partition == name {
+			folders = append(folders, f.Path)
+		}
+	}
+	if len(folders) == 0 { // its log directory has failed
+		return storage.Reach{}, storage.ErrClosed
+	}
+	if future, _ := m.o.Dirs.FutureLog(name); future != nil {
+		folders = append(folders, future.Dir())
+	}
+	all := storage.Reach{Epoch: -1}
+	for _, dir := range folders {
+		reach, err := storage.MeasureReach(m.o.FS, dir)
+		if err != nil {
+			m.o.Logger.Error("cannot find the end of a damaged log; the election waits for it", "partition", name.String(), "err", err)
+			return storage.Reach{}, err
+		}
+		all = storage.Reach{Epoch: max(all.Epoch, reach.Epoch), Offset: max(all.Offset, reach.Offset)}
+	}
+	return all, nil
+}

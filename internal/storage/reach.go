@@ -1,0 +1,114 @@
+package storage
+
+import (
+	"bufio"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"weir/internal/base/vfs"
+	"weir/internal/protocol/batch"
+	"weir/internal/storage/segment"
+)
+
+// Reach is an upper bound on the end of a damaged log.
+type Reach struct {
+	Epoch  int32 // the last leader epoch; -1 without an intact batch
+	Offset int64
+}
+
+// MeasureReach reads the newest segments of a log that is not in use, past any damage. It changes nothing, and returns an error
+// if the files do not show where the log ends.
+func MeasureReach(fsys vfs.FS, dir string) (Reach, error) {
+	files, err := fsys.ReadDir(dir)
+	if err != nil {
+		return Reach{}, err
+	}
+	reach := Reach{Epoch: -1}
+	for _, file := range slices.Backward(files) {
+		base, ext, suffix, ok := segment.ParseName(file.Name())
+		if !ok || ext != segment.ExtLog || suffix != "" && suffix != segment.SuffixSwap {
+			continue
+		}
+		info, err := file.Info()
+		if err != nil {
+			return Reach{}, err
+		}
+		path := filepath.Join(dir, file.Name())
+		f, err := fsys.Open(path, os.O_RDONLY, 0)
+		if err != nil {
+			return Reach{}, err
+		}
+		own := Reach{Epoch: -1, Offset: base}
+		if err := errors.Join(own.addSegment(f, info.Size()), f.Close()); err != nil {
+			return Reach{}, fmt.Errorf("%s: %w", path, err)
+		}
+		if reach = (Reach{own.Epoch, max(reach.Offset, own.Offset)}); reach.Epoch >= 0 && suffix == "" {
+			break
+		}
+	}
+	return reach, nil
+}
+
+func (r *Reach) addSegment(f io.ReaderAt, size int64) error {
+	for pos := int64(0); ; {
+		end, err := r.addIntact(f, pos, size)
+		if err != nil || size-end < batch.HeaderLen {
+			return err
+		}
+		if pos, _, err = findIntactBatch(f, end+1, size); err != nil {
+			return err
+		}
+		if pos < 0 {
+			return r.addDamagedEnd(f, end, size)
+		}
+	}
+}
+
+// addIntact takes the batches from pos on, and returns the position after the last intact one.
+func (r *Reach) addIntact(f io.ReaderAt, pos, size int64) (int64, error) {
+	const bufferBytes = 64 << 10
+	in, buf := bufio.NewReaderSize(io.NewSectionReader(f, pos, size-pos), bufferBytes), make([]byte, bufferBytes)
+	header, sum := make(batch.Batch, batch.HeaderLen), crc32.New(crc32.MakeTable(crc32.Castagnoli))
+	for size-pos >= batch.HeaderLen {
+		if _, err := io.ReadFull(in, header); err != nil {
+			return pos, err
+		}
+		length, ok := plausibleBatch(header, size-pos)
+		if !ok {
+			break
+		}
+		sum.Reset()
+		sum.Write(header[headerAttributes:])
+		if _, err := io.CopyBuffer(sum, io.LimitReader(in, length-batch.HeaderLen), buf); err != nil || sum.Sum32() != header.CRC() {
+			return pos, err
+		}
+		// The CRC covers neither the epoch nor the base offset, so they may only raise the bound.
+		r.Epoch = max(r.Epoch, header.LeaderEpoch())
+		r.Offset = max(r.Offset, header.BaseOffset()) + int64(header.LastOffsetDelta()) + 1
+		pos += length
+	}
+	return pos, nil
+}
+
+// addDamagedEnd takes the rest of a file, which has no intact batch.
+func (r *Reach) addDamagedEnd(f io.ReaderAt, pos, size int64) error {
+	var raw [batch.HeaderLen]byte
+	if n, err := f.ReadAt(raw[:], pos); n < len(raw) {
+		return err
+	}
+	header := batch.Batch(raw[:])
+	switch end := pos + batch.OverheadLen + int64(binary.BigEndian.Uint32(raw[headerLength:])); {
+	case raw == [batch.HeaderLen]byte{}: // preallocated, or never written back
+	case header.Magic() == 2 && end >= size: // one batch: a replica that has its first record has all of it
+		r.Epoch, r.Offset = max(r.Epoch, header.LeaderEpoch()), max(r.Offset, header.BaseOffset())+1
+	default:
+		return fmt.Errorf("the %d bytes from position %d on hold an unknown number of records", size-pos, pos)
+	}
+	return nil
+}

@@ -1,0 +1,50 @@
+package storage
+
+import (
+	"bytes"
+	"slices"
+	"testing"
+
+	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/memfs"
+	"weir/internal/protocol/batch"
+	"weir/internal/storage/segment"
+)
+
+func TestReachOfADamagedLog(t *testing.T) {
+	pair := func(base int64, epoch int32) []byte {
+		builder := batch.NewBuilder(batch.NewOptions())
+		builder.Append(1, nil, []byte("a"), nil)
+		builder.Append(1, nil, []byte("b"), nil)
+		b := builder.Build()
+		b.SetBaseOffset(base)
+		b.SetLeaderEpoch(epoch)
+		return b
+	}
+	flip := func(b []byte, at int) []byte { b[at] ^= 1; return b }
+	const inRecords = batch.HeaderLen + 2
+	for name, c := range map[string]struct {
+		last [][]byte
+		want Reach // zero: unknown
+	}{
+		"empty last segment":  {nil, Reach{1, 2}},
+		"damaged records":     {[][]byte{flip(pair(2, 1), inRecords), pair(4, 3)}, Reach{3, 6}},
+		"damaged length":      {[][]byte{flip(pair(2, 1), headerLength), pair(4, 3)}, Reach{3, 6}},
+		"lowered header":      {[][]byte{pair(2, 3), pair(0, 2)}, Reach{3, 6}},
+		"damaged last batch":  {[][]byte{pair(2, 1), flip(pair(4, 3), inRecords)}, Reach{3, 5}},
+		"preallocated":        {[][]byte{pair(2, 1), make([]byte, 500)}, Reach{1, 4}},
+		"records after zeros": {[][]byte{make([]byte, 500), pair(8, 2)}, Reach{2, 10}},
+		"two damaged batches": {[][]byte{flip(pair(2, 1), inRecords), flip(pair(4, 1), inRecords)}, Reach{}},
+		"another format":      {[][]byte{bytes.Repeat([]byte{1}, 500)}, Reach{}},
+	} {
+		disk := memfs.New()
+		for base, raw := range map[int64][]byte{0: pair(0, 1), 2: slices.Concat(c.last...)} {
+			if err := vfs.WriteFrom(disk, segment.Path("/", base, segment.ExtLog, ""), bytes.NewReader(raw)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got, err := MeasureReach(disk, "/"); got != c.want || (err != nil) != (c.want == Reach{}) {
+			t.Errorf("%s: %+v, %v; want %+v", name, got, err, c.want)
+		}
+	}
+}
