@@ -73,6 +73,7 @@ func (n *node) restoreVolumes() {
 	}
 	n.logger.Info("- backup restored", "directories", len(volumes), "first", volumes[0].path, "over", over, "times", keepTimes)
 	w.count.Restores++
+	n.forgetHeld()
 	for _, v := range volumes {
 		if !over {
 			w.must(n.disk.RemoveAll(v.path))

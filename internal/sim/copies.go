@@ -126,13 +126,14 @@ func (cs *copies) checkFinished(c *remoteCopy) error {
 		return fmt.Errorf("its records end at %d", next)
 	case l.t.wild || l.retired: // the model may have been rewound or stopped since the upload began
 	case l.hasFlippedEpoch(c):
-		cs.w.count.Void++
-		cs.w.err = errVoid
+		cs.w.endChecks(flippedEpoch)
 	case c.agreesUpTo(l.model) < next || l.firstUndecided(c) < next:
 		return fmt.Errorf("only offsets below %d are committed and decided", min(c.agreesUpTo(l.model), l.firstUndecided(c)))
 	}
 	return nil
 }
+
+var flippedEpoch = allowance{name: "a flipped leader epoch was uploaded", perSeed: 0.001, perMirrorSeed: 0.001}
 
 // hasFlippedEpoch reports whether a copy first differs from the model in one bit of a leader epoch, and not in the records.
 // Recovery cannot always notice that; docs/internals/damage.md lists the limit.

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"errors"
 	"io/fs"
 	"maps"
 	"path"
@@ -13,8 +12,6 @@ import (
 	"weir/internal/base/vfs/memfs"
 	"weir/internal/metadata/metalog"
 	"weir/internal/protocol/batch"
-	"weir/internal/protocol/uuid"
-	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
 )
 
@@ -111,7 +108,7 @@ func (n *node) flipAt(name string, pos int, bit uint) {
 // spendFlip reports whether the fault budget allows damage to a file, and notes it. l is nil for a file outside a log.
 func (n *node) spendFlip(name string, l *ledger, records bool) bool {
 	if n.volumeOf(name) == nil {
-		n.metadataFlipped = true
+		n.metadataFlipped, n.identityFlipped = true, n.identityFlipped || path.Base(name) == checkpoint.MetaFile
 		return true
 	}
 	affected := n.w.ledgers
@@ -197,82 +194,28 @@ func (l *ledger) staysInGap(batches []batch.Batch, i int, base int64) bool {
 	return base >= 0 && (i == 0 || base > batches[i-1].LastOffset()) && (i == len(batches)-1 && last < l.end() || i+1 < len(batches) && last < batches[i+1].BaseOffset())
 }
 
+var (
+	restoredIdentity = allowance{name: "restored meta.properties", perSeed: 0.06, perMirrorSeed: 0.15}
+	removedMetadata  = allowance{name: "moved damaged metadata away", perSeed: 0.015}
+)
+
 // fixRefusedStart does what the manual prescribes for an operator whose node refuses to run on a damaged meta.properties or metadata
-// log. It reports whether the node had such damage.
-func (n *node) fixRefusedStart() bool {
+// log. It reports whether the node had such damage, and its error names the place.
+func (n *node) fixRefusedStart(err error) bool {
 	switch {
-	case n.identityFlipped:
+	case n.identityFlipped && strings.Contains(err.Error(), checkpoint.MetaFile):
+		n.w.countAct(restoredIdentity, err)
 		n.identityFlipped = false
+		n.w.must(n.writeIdentity(logDir, dirOf(n.id)))
 		for _, v := range n.volumes {
 			n.w.must(n.writeIdentity(v.path, v.id))
 		}
-	case n.metadataFlipped:
+	case n.metadataFlipped && strings.Contains(err.Error(), metalog.PartitionDir):
+		n.w.countAct(removedMetadata, err)
 		n.metadataFlipped = false
 		n.w.must(n.disk.RemoveAll(path.Join(logDir, metalog.PartitionDir)))
-		n.w.must(n.writeIdentity(logDir, dirOf(n.id)))
 	default:
 		return false
 	}
 	return true
-}
-
-// unblockElection does what the manual prescribes when, after a crash of all replicas, the election waits for
-// one that is offline with damage: it stops that node and moves the partition's folder away.
-func (l *ledger) unblockElection() {
-	const timeout = 2 * time.Second
-	w, p := l.w, l.t.newest
-	if p.Leader >= 0 || l.leaderlessSince.IsZero() {
-		l.leaderlessSince = w.clock.Now()
-	}
-	if len(p.ISR) > 0 || w.clock.Now().Sub(l.leaderlessSince) < timeout {
-		return
-	}
-	awaited := p.Replicas
-	if len(p.ELR) > 0 {
-		awaited = p.ELR
-	}
-	for _, id := range awaited {
-		n := w.node(id)
-		if !n.serving() || !l.notes(n).flipped && n.saved == nil {
-			continue
-		}
-		if _, err := n.replicas.Replica(l.t.id.Topic, l.t.id.Partition); errors.As(err, new(*storage.CorruptError)) {
-			n.logger.Info("- operator removes a damaged log", "partition", l.t.name)
-			n.halt(false, time.Millisecond)
-			for _, v := range n.volumes {
-				w.must(n.disk.RemoveAll(path.Join(v.path, l.t.name)))
-			}
-		}
-	}
-}
-
-// restartRefilling does what the manual leaves to an operator: an election waits for a replica that was being fetched again, until
-// its broker is restarted.
-func (l *ledger) restartRefilling() {
-	w, p := l.w, l.t.newest
-	if p.Leader >= 0 || len(p.ISR)+len(p.ELR) > 0 || l.restarted {
-		return
-	}
-	for _, n := range w.nodes {
-		if r := l.replicaOn(n); r != nil && p.Directory(n.id) == uuid.DirLost && r.Log().LogEnd() < l.end() {
-			n.logger.Info("- operator restarts a replica that was being fetched again", "partition", l.t.name)
-			l.restarted = true
-			n.shutDown()
-		}
-	}
-}
-
-// deposeDamagedLeader stops a leader with damaged records that nobody repairs: they were never replicated and keep the
-// followers out of the ISR.
-func (l *ledger) deposeDamagedLeader() {
-	p := l.t.newest
-	n := l.w.node(max(p.Leader, 1))
-	log := n.logOf(l.t)
-	if n.id != p.Leader || log == nil || !n.serving() || !l.notes(n).corrupt {
-		return
-	}
-	if len(p.ISR) == 1 && len(p.ELR) > 0 && log.HasSuspects() {
-		n.logger.Info("- operator stops a damaged leader", "partition", l.t.name)
-		n.halt(false, 2*sessionMs*time.Millisecond)
-	}
 }

@@ -137,12 +137,13 @@ func (w *World) stop(n *node) {
 	n.halt(w.losesPower(), n.downtime())
 }
 
-// halt kills the process. Beyond the fault budget a power cut finds everything written back.
+// halt kills the process, or cuts the power.
 func (n *node) halt(power bool, downtime time.Duration) {
-	if power && !n.w.mayDestroy(n) {
-		n.w.must(n.disk.SyncVolume(logDir))
+	if n.kill(power); power {
+		for _, l := range n.w.ledgers {
+			l.notePowerCut(n)
+		}
 	}
-	n.kill(power)
 	n.restartIn(downtime)
 }
 
@@ -224,6 +225,7 @@ func (w *World) loseDisk(n *node) {
 			n.logger.Info("- disk lost", "dir", v.path)
 			w.count.LostDisks++
 			v.dead = true
+			n.forgetHeld()
 			w.restartUntilReplaced(n, v)
 		}
 	}
@@ -243,6 +245,8 @@ func (w *World) restartUntilReplaced(n *node, v *volume) {
 	})
 }
 
+var replacedDisk = allowance{name: "replaced a failed disk", perSeed: 0.5, perMirrorSeed: 1.3}
+
 // replaceDisks takes each dead disk of a stopped node out of log.dirs, or puts an empty one in its place.
 func (n *node) replaceDisks() {
 	w := n.w
@@ -252,6 +256,7 @@ func (n *node) replaceDisks() {
 			continue
 		}
 		v.dead, v.full = false, false
+		w.countAct(replacedDisk, v.path)
 		if others && w.oneIn(3) {
 			n.logger.Info("- disk removed", "dir", v.path)
 			n.volumes = slices.DeleteFunc(n.volumes, func(o *volume) bool { return o == v })
@@ -320,7 +325,7 @@ func (n *node) prepareStart() {
 func (n *node) failStart(err error) {
 	w := n.w
 	n.logger.Info("- does not start", "err", err)
-	if !n.cut && !n.diskTrouble() && !n.fixRefusedStart() {
+	if !n.cut && !n.diskTrouble() && !n.fixRefusedStart(err) {
 		w.fail("node %d does not start: %v", n.id, err)
 	}
 	n.halt(n.cut && n.dark, w.between(20, 100))

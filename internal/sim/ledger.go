@@ -25,18 +25,24 @@ type ledger struct {
 	// Of a run with two clusters.
 	mirror    *mirrored // nil unless the partition is or was a mirror
 	branches  branches  // nil without unclean elections
-	closed    bool      // producers leave it alone
-	restarted bool      // see restartRefilling
+	discarded []discardedHistory
+	closed    bool // producers leave it alone
 
-	highestStart    int64     // of any replica, in any history
-	forkedAt        int64     // where the log of the last unclean leader ended
-	leaderlessSince time.Time // see unblockElection
+	highestStart int64 // of any replica, in any history
+	forkedAt     int64 // where the log of the last unclean leader ended
+
+	assured   int64 // committed records below this offset must survive the next election
+	lostTail  bool
+	electedAt []int64         // the log ends of leaders from outside the ISR and ELR
+	ended     map[int64]int16 // the epochs of the producers that have ended a transaction, and begun no other
 }
 
 // replicaNotes is what the ledger knows about one node's replica.
 type replicaNotes struct {
 	written        map[int64]writtenBatch // by base offset
 	ledIn          int                    // the process that led at the last check, as node.run counts
+	held           int64                  // it has the model's records below this offset, unless it is flipped
+	flushed        int64                  // its recovery point
 	inSync         bool                   // at the last check
 	missedDeletion bool                   // it was fenced when a DeleteRecords was acknowledged, or is a backup from before
 	overwritten    bool                   // a backup was copied over it, and it has not been in sync since
@@ -60,6 +66,7 @@ type writtenBatch struct {
 
 func newLedger(w *World, t *truth, kind topicKind) *ledger {
 	l := &ledger{model: newModel(w.set.policy(kind), 0), w: w, t: t, kind: kind, nodes: make([]replicaNotes, len(w.nodes))}
+	l.assured, l.ended = allAssured, map[int64]int16{}
 	for i := range l.nodes {
 		l.nodes[i].written = map[int64]writtenBatch{}
 	}
@@ -109,6 +116,7 @@ func (l *ledger) inSync(n *node) *partition.Replica {
 func (l *ledger) observe(n *node) {
 	w, notes, r := l.w, l.notes(n), l.replicaOn(n)
 	if log := n.logOf(l.t); log != nil { // also while the partition waits for an election
+		notes.flushed = log.RecoveryPoint()
 		if l.t.wild && log.Tiers().Settled {
 			// What retention deletes in a history that an unclean election discards stays deleted up to where the two diverge.
 			l.highestStart = max(l.highestStart, log.LogStart())
@@ -153,7 +161,8 @@ func (l *ledger) observe(n *node) {
 	}
 	justified := !o.Settled || l.justify(n, log)
 	joined := !notes.inSync
-	if notes.inSync = l.inSync(n) != nil; !notes.inSync {
+	notes.inSync = l.inSync(n) != nil
+	if l.noteHeld(n, log); !notes.inSync {
 		return
 	}
 	notes.overwritten = false
@@ -245,6 +254,7 @@ func (l *ledger) learn(n *node, highWatermark int64) {
 	if l.isMirror() && !l.mirror.followRestart(n, highWatermark) {
 		return
 	}
+	l.discountTails()
 	for l.end() < highWatermark && l.w.err == nil {
 		b, ok := l.notes(n).written[l.end()]
 		if !ok {
@@ -273,16 +283,16 @@ func (l *ledger) accept(b batch.Batch) error {
 	return err
 }
 
-// electedUncleanly begins the model again with the winner's log if the topic allows losses. For other topics the fault
-// budget has kept a complete replica, so every guarantee holds.
+// electedUncleanly begins the model again with the winner's log if the topic allows losses. Other topics may lose
+// only what a power cut has taken.
 func (l *ledger) electedUncleanly(n *node, log *storage.Log, epoch int32) {
-	l.t.cut = epoch
+	l.t.cut, l.electedAt = epoch, append(l.electedAt, log.LogEnd())
 	if l.mirror != nil && l.mirror.dropping {
 		l.mirror.rewind(log)
 		return
 	}
 	if !l.t.wild {
-		l.checkSuperseded(log)
+		l.checkWinner(n, log)
 		return
 	}
 	o, first := log.Offsets(), log.LogStart()
@@ -300,18 +310,6 @@ func (l *ledger) electedUncleanly(n *node, log *storage.Log, epoch int32) {
 		l.nodes[i].ledIn = 0
 	}
 	n.logger.Info("- model rewound", "partition", l.t.name, "start", o.LogStart, "end", o.LogEnd)
-}
-
-// checkSuperseded ends the run if the winner holds a record of a later epoch in place of the last committed one. No log
-// shows that this epoch was discarded when nothing was written since; docs/internals/unclean-recovery.md lists the limit.
-func (l *ledger) checkSuperseded(log *storage.Log) {
-	last, ok := l.at(l.end() - 1)
-	epoch, known := log.EpochAt(l.end() - 1)
-	written := slices.ContainsFunc(l.nodes, func(n replicaNotes) bool { return n.wrote(l.end()-1, epoch) }) // and is no flipped bit
-	if ok && known && written && epoch > last.batch.leaderEpoch && (l.kind == copiesTopic || l.w.set.Mirrored) && l.w.err == nil {
-		l.w.count.Void++
-		l.w.err = errVoid
-	}
 }
 
 // checkAck requires that a batch that is acknowledged to its producer is committed, and at the offset given.

@@ -11,6 +11,7 @@ import (
 	"weir/internal/metadata/kraft"
 	"weir/internal/metadata/metalog"
 	"weir/internal/protocol/records"
+	"weir/internal/protocol/uuid"
 	"weir/internal/storage/checkpoint"
 )
 
@@ -226,7 +227,9 @@ func (c *checker) partition(t *truth, p *image.Partition, at int64) {
 		return
 	}
 	others := slices.Concat(was.ISR, was.ELR) // whoever comes back from an unclean stop is out of both in the same moment
-	others = slices.DeleteFunc(others, func(id int32) bool { return slices.Contains(c.meta.arrived, id) })
+	others = slices.DeleteFunc(others, func(id int32) bool {
+		return slices.Contains(c.meta.arrived, id) || c.w.set.Storage && was.Directory(id) == uuid.DirLost // damaged; the ledger checks the winner
+	})
 	distrusted := was.Leader < 0 && was.Recovering // the last member of the ISR has lost its directory
 	if !p.Recovering || !t.wild && len(others) > 0 && !distrusted {
 		c.w.fail("%s: at offset %d %d was elected, recovering %t, although ISR %v, ELR %v and last leader %v are others", t.name, at, p.Leader, p.Recovering, was.ISR, was.ELR, was.LastKnownELR)

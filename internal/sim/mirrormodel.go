@@ -106,7 +106,7 @@ func (m *mirrored) accept(b batch.Batch) error {
 	case m.state.State.HasCuts():
 		return m.acceptAbort(b)
 	}
-	if !m.isFromSource(b) { // a batch of the old topic may be committed after its deletion
+	if !m.source.begins(b) { // a batch of the old topic may be committed after its deletion
 		m.followRecreation()
 	}
 	d := describe(b, l.w.clock.Now())
@@ -121,10 +121,10 @@ func (m *mirrored) accept(b batch.Batch) error {
 	return l.add(b, d)
 }
 
-// isFromSource reports whether the source's model has the batch's first record.
-func (m *mirrored) isFromSource(b batch.Batch) bool {
+// begins reports whether the model has the batch's first record.
+func (m *model) begins(b batch.Batch) bool {
 	for r, err := range b.Records(nil) {
-		want, ok := m.source.at(r.Offset)
+		want, ok := m.at(r.Offset)
 		return err == nil && ok && want.is(b, r)
 	}
 	return false
@@ -140,10 +140,11 @@ func (m *mirrored) followRecreation() {
 	}
 }
 
-// acceptAbort allows nothing after the cut but the end of a transaction that a failover found open.
+// acceptAbort allows nothing after the cut but the end of a transaction that a failover or a lost tail left open.
 func (m *mirrored) acceptAbort(b batch.Batch) error {
 	l, open := m.l, m.l.open[b.ProducerID()]
-	if !b.IsControl() || outcomeOf(b) != aborted || len(open) == 0 || m.state.How != mirror.Failover {
+	mayBeOpen := m.state.How == mirror.Failover || l.lostBelow(m.state.Cuts[l.t.id.Partition].Offset)
+	if !b.IsControl() || outcomeOf(b) != aborted || len(open) == 0 || !mayBeOpen {
 		return fmt.Errorf("%v is committed after the cut of a %s, and aborts no open transaction of a failover", entryOf(b), m.state.How)
 	}
 	m.aborted = append(m.aborted, open[len(open)-1])
@@ -174,6 +175,10 @@ func (m *mirrored) compare(b batch.Batch, d *committedData) error {
 		m.batches = append(m.batches, entryOf(b))
 		return nil
 	}
+	history, err := m.findHistory(b)
+	if err != nil {
+		return err
+	}
 	next := d.base
 	for r, err := range b.Records(nil) {
 		if err == nil {
@@ -182,7 +187,7 @@ func (m *mirrored) compare(b batch.Batch, d *committedData) error {
 		if err != nil {
 			return err
 		}
-		want, ok := m.source.at(r.Offset)
+		want, ok := history.at(r.Offset)
 		if !ok || want.absent {
 			return fmt.Errorf("the source has not committed offset %d; it ends at %d", r.Offset, m.source.end())
 		}
@@ -297,7 +302,7 @@ func (m *mirrored) checkCut() error {
 // checkSameHistory requires the mirror to follow the source's present history, if the source has several.
 func (m *mirrored) checkSameHistory() error {
 	bs := m.source.branches
-	if len(bs) > 0 && !bs[slices.Max(slices.Collect(maps.Keys(bs)))].agreesWithAll(m.batches) {
+	if !m.follows(m.source.model) || len(bs) > 0 && !bs[slices.Max(slices.Collect(maps.Keys(bs)))].agreesWithAll(m.batches) {
 		return errors.New("it holds records that the source has lost")
 	}
 	return nil
@@ -318,7 +323,7 @@ func (m *mirrored) checkEnded() error {
 	got, want := g.stored, m.source.w.side.group(l.t.name).lowest
 	// An offset from before a reversal stays until the link replaces it, which only a promotion waits for. The manual lists this limit.
 	left := m.start != nil && !g.copied && (!m.promised() || want < 0)
-	if got > l.end() && !left || m.promised() && got < min(want, l.end()) {
+	if got > l.highestEnd() && !left || m.promised() && got < min(want, l.end()) {
 		return fmt.Errorf("it has ended at offset %d with the group at %d; at the source the group had reached %d", l.end(), got, want)
 	}
 	clear(l.open)
@@ -343,7 +348,7 @@ func (m *mirrored) checkStop(s mirror.Status, logEnd int64) error {
 	switch cause := s.Stop.Cause; {
 	case source.retired:
 		counter = &count.Recreated
-	case cause == mirror.Diverged && source.branches.forked(logEnd):
+	case cause == mirror.Diverged && m.mayDiverge(logEnd):
 		counter = &count.Diverged
 	case cause == mirror.Gap && m.deletedBelow() > s.End:
 		counter = &count.Gaps

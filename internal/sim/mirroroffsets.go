@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -58,7 +59,7 @@ func (s *side) learnOffsets(b batch.Batch) error {
 			parsed, err = group.ParseRecord(b.ProducerID(), r.Key, r.Value)
 		}
 		if err == nil && parsed.Offset != nil {
-			err = s.learnOffset(parsed.Offset)
+			err = s.learnOffset(r.Offset, parsed.Offset)
 		}
 		if err != nil {
 			return fmt.Errorf("offset %d: %w", r.Offset, err)
@@ -67,14 +68,20 @@ func (s *side) learnOffsets(b batch.Batch) error {
 	return nil
 }
 
-func (s *side) learnOffset(r *group.OffsetRecord) error {
+func (s *side) learnOffset(at int64, r *group.OffsetRecord) error {
 	name := fmt.Sprintf("%s-%d", r.Key.Topic, r.Key.Partition)
 	g, l, v := s.group(name), s.ledger(name), r.Value
+	s.stored = append(s.stored, storedOffset{at, g, *g})
 	if v == nil {
 		g.stored = -1
 		return nil
 	}
-	g.stored, g.lowest = v.Offset, min(g.lowest, v.Offset)
+	// After a possible loss the coordinator stores each offset again, lowered to where the log ended.
+	reconciled := l != nil && len(l.electedAt) > 0 && v.LeaderEpoch < 0 &&
+		(v.Offset == g.stored || v.Offset < g.stored && slices.Contains(l.electedAt, v.Offset))
+	if g.stored, g.lowest = v.Offset, min(g.lowest, v.Offset); reconciled {
+		return nil
+	}
 	if g.copied = v.LeaderEpoch < 0 || v.Metadata != s.name; !g.copied {
 		if g.own = l != nil && !l.mirror.active(); g.own && l.mirror != nil {
 			s.w.count.LaterCommits++
@@ -87,7 +94,7 @@ func (s *side) learnOffset(r *group.OffsetRecord) error {
 		return fmt.Errorf("%+v is stored for %s, which is no mirror, or with a leader epoch of the source", *v, name)
 	case g.own:
 		return fmt.Errorf("the mirrored offset %d of %s replaces one that was committed after the mirror ended", v.Offset, name)
-	case v.Offset > l.end():
+	case v.Offset > l.highestEnd():
 		return fmt.Errorf("the mirrored offset %d of %s lies beyond its committed records, which end at %d", v.Offset, name, l.end())
 	case v.Offset > max(theirs.sent, g.sent):
 		return fmt.Errorf("the mirrored offset %d of %s lies beyond the consumer, which has reached %d", v.Offset, name, theirs.sent)

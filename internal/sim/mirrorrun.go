@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"path"
 	"slices"
 	"time"
 
@@ -34,6 +33,7 @@ type side struct {
 	oldIDs    []int64         // given out before the link
 	oldTxnPID int64
 	offsets   map[string]*groupOffset // by name of partition
+	stored    []storedOffset
 }
 
 // addSides makes both clusters, and returns the source.
@@ -252,25 +252,6 @@ func (l *ledger) loseRecords() {
 			n.halt(false, away)
 		}
 	})
-}
-
-// removeDamagedLogs does what the manual leaves to an operator: it moves away a damaged log that a reversal cannot keep aside, and
-// that of a lone leader whose damaged records were never replicated, when no other replica is eligible.
-func (l *ledger) removeDamagedLogs() {
-	w, p := l.w, l.t.newest
-	for _, n := range w.nodes {
-		log := n.logOf(l.t)
-		if !w.set.Mirrored || log == nil || !l.notes(n).corrupt {
-			continue
-		}
-		if alone := n.id == p.Leader && len(p.ISR)+len(p.ELR) == 1; alone && log.HasSuspects() || n.id != p.Leader && l.mirror.mustDrop(log) {
-			n.logger.Info("- operator removes a damaged log", "partition", l.t.name)
-			n.halt(false, time.Millisecond)
-			for _, v := range n.volumes {
-				w.must(n.disk.RemoveAll(path.Join(v.path, l.t.name)))
-			}
-		}
-	}
 }
 
 // checkSettled requires an idle cluster to serve all of its models, and its mirrors to have caught up or stopped.

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -65,7 +66,8 @@ type committedData struct {
 	timestampMs int64
 	committedAt time.Time
 	visibility  visibility
-	decidedAt   int64 // the offset of its marker
+	decidedAt   int64       // the offset of its marker
+	lostOutcome *visibility // of a marker that a power cut has taken
 
 	copied   bool           // from another cluster, so it may lack offsets
 	original *committedData // in that cluster
@@ -164,6 +166,31 @@ func (m *model) add(b batch.Batch, d *committedData) error {
 	return nil
 }
 
+// truncate takes back the records from an offset on. Producers that lose a batch may be refused, and transactions that lose
+// their marker are open again.
+func (m *model) truncate(end int64) {
+	for _, r := range m.records[end-m.first:] {
+		m.forgotten[r.batch.pid] = true
+	}
+	m.records, m.mayStart, m.mustStart = slices.Clone(m.records[:end-m.first]), min(m.mayStart, end), min(m.mustStart, end)
+	maps.DeleteFunc(m.sent, func(_ sentBatch, base int64) bool { return base >= end })
+	maps.DeleteFunc(m.last, func(_ int64, d *committedData) bool { return d.base >= end })
+	for key, offsets := range m.byKey {
+		m.byKey[key] = slices.DeleteFunc(offsets, func(o int64) bool { return o >= end })
+	}
+	wasOpen := m.open
+	m.open = map[int64][]*committedData{}
+	for _, r := range m.records {
+		d := r.batch
+		if d.decidedAt >= end {
+			d.lostOutcome, d.visibility, d.decidedAt = new(d.visibility), pending, 0
+		} else if !slices.Contains(wasOpen[d.pid], d) || slices.Contains(m.open[d.pid], d) {
+			continue
+		}
+		m.open[d.pid] = append(m.open[d.pid], d)
+	}
+}
+
 var abortKey = string(records.EndTxn{}.ControlKey())
 
 // outcomeOf returns what a marker makes of its transaction.
@@ -213,6 +240,9 @@ func (m *model) newest(key string) int64 {
 
 // outcome is a batch's visibility once the markers that are under way are committed. A restarted replica compacts by them.
 func (m *model) outcome(d *committedData) visibility {
+	if d.lostOutcome != nil && d.visibility == pending {
+		return *d.lostOutcome
+	}
 	if v, ok := m.ending[d.pid]; ok && d.visibility == pending {
 		return v
 	}

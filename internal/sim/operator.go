@@ -143,6 +143,8 @@ func (o *operator) end(how mirror.Ending) {
 	}
 }
 
+var droppedWithoutCopy = allowance{name: "reversed without a copy", perMirrorSeed: 0.02}
+
 // reverse makes the old source a mirror of the other cluster.
 func (o *operator) reverse() {
 	old, w := o.source, o.source.w
@@ -155,7 +157,11 @@ func (o *operator) reverse() {
 		// Damaged records cannot be kept aside, so the operator accepts their loss in the end.
 		damaged := old.hasMirror(func(m *mirrored) bool { return m.l.isDamaged() })
 		plan := o.planReversal()
-		err := o.command(cutover.Options{Goal: cutover.Reverse, Plan: plan, DropWithoutCopy: damaged && attempt > 1 && old.w.healed})
+		withoutCopy := damaged && attempt > 1 && old.w.healed
+		if withoutCopy {
+			w.countAct(droppedWithoutCopy, old.name)
+		}
+		err := o.command(cutover.Options{Goal: cutover.Reverse, Plan: plan, DropWithoutCopy: withoutCopy})
 		if err == nil {
 			break
 		}
@@ -281,7 +287,7 @@ func (m *mirrored) checkReport(report cutover.Report, sawCut bool) error {
 	if cut := m.state.Cuts[id.Partition].Offset; p.Cut != cut {
 		return fmt.Errorf("does not have the cut %d", cut)
 	}
-	if end := max(m.source.end(), m.source.branches.committed()); p.SourceEnd > end && !m.source.retired {
+	if end := m.source.highestEnd(); p.SourceEnd > end && !m.source.retired {
 		return fmt.Errorf("has the source beyond its end %d", end)
 	}
 	if sawCut && !p.OpenKnown {

@@ -78,14 +78,14 @@ func (m *mirrored) rewind(log *storage.Log) {
 	}
 	l.w.count.Reversals++
 	// The replicas of a compacted log empty it.
-	if o.LogEnd < min(m.start.Offset, l.end()) {
+	if o.LogEnd < min(m.start.Offset, l.end(), l.assured) {
 		if l.w.count.Recopied++; !l.compacted || o.LogEnd > 0 {
 			l.w.fail("%s: a reversal from offset %d leaves the offsets %d to %d", l.t.name, m.start.Offset, o.LogStart, o.LogEnd)
 		}
 	}
-	l.model, m.holds = l.prefix(o.LogEnd), o.LogEnd > 0
+	l.model, m.holds = l.prefix(min(o.LogEnd, l.end())), o.LogEnd > 0
 	for i := range l.nodes {
-		l.nodes[i].ledIn = 0
+		l.nodes[i].ledIn, l.nodes[i].held = 0, min(l.nodes[i].held, o.LogEnd)
 	}
 	l.w.logger.Info("- model rewound", "partition", l.t.name, "start", o.LogStart, "end", o.LogEnd)
 }
@@ -109,7 +109,7 @@ func (m *model) prefix(end int64) *model {
 	return p
 }
 
-// checkKept requires that some disk has each committed record from an offset on, unless compaction or retention had removed it.
+// checkKept requires that some disk has each committed record from an offset on, unless compaction, retention or a power cut took it.
 func (m *mirrored) checkKept(from int64) error {
 	l, kept := m.l, map[int64]bool{}
 	// The first leader has made a copy. If that may be gone or damaged, a replica that has yet to make its own counts too.
@@ -119,7 +119,7 @@ func (m *mirrored) checkKept(from int64) error {
 			return err
 		}
 	}
-	for offset := max(from, l.mayStart); offset < l.end(); offset++ {
+	for offset := max(from, l.mayStart); offset < min(l.end(), l.assured); offset++ {
 		r, _ := l.at(offset)
 		if kept[offset] {
 			l.w.count.Dropped++

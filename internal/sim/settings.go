@@ -93,6 +93,7 @@ func draw(seed uint64) (s Settings, d *rng.Source) {
 	s.Voters = cmp.Or(s.Voters, s.controllers())
 	s.Cores = oneOf(rng.New(^seed), 1, 1, 1, 1, 1, 1, 8, 16) // from a source of its own, which leaves the other choices as they are
 	s.Flushed = seed%flushedEvery == 0
+	s.drawSingleStorage(seed)
 	return s, d
 }
 

@@ -85,6 +85,22 @@ func drawStorage(d *rng.Source) Settings {
 	return s
 }
 
+// drawSingleStorage puts some storage runs on a single node. Power cuts take the place of the hazards that only another node
+// can make up for: lost data, and a clock that is wrong at a start.
+func (s *Settings) drawSingleStorage(seed uint64) {
+	const every = 9
+	if !s.Storage || s.Mirrored || seed%every != 0 || slices.Contains(s.Logs.Topics, lossyTopic) {
+		return
+	}
+	s.useSingleNode()
+	s.Balance, s.Detection = false, ""
+	for i, h := range s.Logs.Hazards {
+		if h == flipHazard || h == lostDiskHazard || h == restoreHazard || h == clockHazard {
+			s.Logs.Hazards[i] = powerHazard
+		}
+	}
+}
+
 func (s Settings) policy(k topicKind) (p policy) {
 	age, size := 1200*time.Millisecond, int64(1500)
 	if s.Tiered || s.Mirror.MirrorTiered {
@@ -175,6 +191,7 @@ func (w *World) runStorage() {
 	}
 	w.awaitProgress(func() error {
 		for i, l := range w.ledgers {
+			stable[i] = min(stable[i], l.end()) // an election may yet show that a tail is lost
 			if err := l.checkEach(func(n *node, r *partition.Replica) error { return l.checkBackgroundWork(n, r, stable[i]) }); err != nil {
 				return err
 			}
@@ -209,7 +226,7 @@ func (w *World) checkAllSettled() error {
 
 // awaitProgress lets time pass until check succeeds.
 func (w *World) awaitProgress(check func() error) {
-	began, restarted, timeout := w.clock.Now(), map[*World]bool{}, recoveryTimeout
+	began, nextAct, timeout := w.clock.Now(), operatorDelay, recoveryTimeout
 	if w.set.Mirrored {
 		timeout = mirrorTimeout
 	}
@@ -222,21 +239,8 @@ func (w *World) awaitProgress(check func() error) {
 		if waited > timeout {
 			w.fail("no progress after %v without faults: %v\n  %s", timeout, err, w.illness())
 		}
-		// A process fetches a whole log again at most once an hour. The operator does not wait for that.
-		for _, each := range w.worlds {
-			if i := slices.IndexFunc(each.nodes, (*node).needsRestart); i >= 0 && waited > recoveryTimeout/2 && !restarted[each] {
-				restarted[each] = true
-				each.nodes[i].shutDown()
-			}
-			for _, l := range each.ledgers {
-				l.unblockElection()
-				if waited > recoveryTimeout/2 {
-					l.deposeDamagedLeader()
-					l.removeDamagedLogs()
-					l.restartRefilling()
-					l.repeatDeletion()
-				}
-			}
+		if waited > nextAct && slices.ContainsFunc(w.worlds, (*World).applyRemedy) {
+			nextAct, timeout = waited+operatorPause, min(timeout+operatorPause, 2*mirrorTimeout)
 		}
 		w.settle()
 		w.pass(100 * time.Millisecond)

@@ -110,7 +110,7 @@ func (w *World) exerciseTiers() {
 		return nil
 	}
 	w.awaitProgress(func() error { return errors.Join(w.requireLocalRetention(), readRemote()) })
-	if w.count.RemoteStarts == 0 {
+	if w.count.RemoteStarts == 0 && w.set.Nodes > 1 {
 		w.awaitProgress(func() error { return errors.Join(w.requireLocalRetention(), l.forceRemoteStart()) })
 	}
 	if w.set.Tier.Outage != storeWorks {

@@ -83,6 +83,11 @@ func (c *writer) build() pendingBatch {
 func (c *writer) send(batches []pendingBatch) (stored bool) {
 	const maxRefusals = 6 // a deposed leader may refuse for a while
 	w := c.w
+	w.clients.Until(func() bool { // repeatMarkers may be ending its last transaction
+		_, ending := c.l.ending[c.next.pid]
+		return !ending
+	})
+	delete(c.l.ended, c.next.pid)
 	for refusals := 0; len(batches) > 0; {
 		to, _ := w.leaderOf(c.l.t.id)
 		window := batches
@@ -144,18 +149,27 @@ func (c *writer) produce(to int32, batches []pendingBatch) []error {
 
 // endTxn retries a marker until it is committed. With bump it begins a new producer epoch.
 func (c *writer) endTxn(commit, bump bool) {
-	w := c.w
 	if bump {
 		c.next.epoch, c.next.seq = c.next.epoch+1, 0
 	}
-	if c.l.ending[c.next.pid] = aborted; commit {
-		c.l.ending[c.next.pid] = shown
-	}
+	c.sendMarker(commit)
+	c.l.ended[c.next.pid] = c.next.epoch
+}
+
+// sendMarker repeats the outcome of a lost marker, if there is one.
+func (c *writer) sendMarker(commit bool) {
+	w := c.w
 	defer delete(c.l.ending, c.next.pid)
 	for ; !c.l.retired; w.pause(10, 50) {
 		to, _ := w.leaderOf(c.l.t.id)
-		if to < 0 {
+		if to < 0 || c.l.t.cut < c.l.t.unclean && !c.l.isMirror() {
 			continue
+		}
+		if open := c.l.open[c.next.pid]; len(open) > 0 && open[0].lostOutcome != nil {
+			commit = *open[0].lostOutcome == shown
+		}
+		if c.l.ending[c.next.pid] = aborted; commit {
+			c.l.ending[c.next.pid] = shown
 		}
 		req, responded := kmsg.NewPtrWriteTxnMarkersRequest(), false
 		req.Version, req.Markers = 1, []kmsg.WriteTxnMarkersRequestMarker{{
@@ -194,9 +208,11 @@ func (l *ledger) deleteSome() {
 	l.deleteBefore(to, max(m.end()-int64(w.random().IntN(20)), 0))
 }
 
+var repeatedDeletion = allowance{name: "repeated a deletion", perSeed: 0.001, perMirrorSeed: 0.001}
+
 // repeatDeletion does what the manual leaves to an operator after a full disk and a crash have undone a part of a deletion
 // and left a gap.
-func (l *ledger) repeatDeletion() {
+func (l *ledger) repeatDeletion() bool {
 	before := min(l.unstoredStart, l.mayStart)
 	remembers := func(n *node) bool { // the leader must take the start from such a replica by itself
 		r := l.inSync(n)
@@ -208,8 +224,11 @@ func (l *ledger) repeatDeletion() {
 	}
 	to, _ := l.w.leaderOf(l.t.id)
 	if to >= 0 && before > 0 && !l.isMirror() && slices.ContainsFunc(l.w.nodes, hasGap) && !slices.ContainsFunc(l.w.nodes, remembers) {
+		l.w.countAct(repeatedDeletion, l.t.name)
 		l.deleteBefore(to, before)
+		return true
 	}
+	return false
 }
 
 // deleteBefore sends a DeleteRecords request to a broker.
