@@ -4,12 +4,13 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
 	"testing"
+
+	"weir/test/harness/released"
 )
 
 // A release is a commit whose promises later versions keep. To add one, list it here and run the tests with -generate=COMMIT.
@@ -52,36 +53,13 @@ func TestMain(m *testing.M) {
 // source returns a directory with the release's files from git history: those below paths, or all.
 func (r release) source(t *testing.T, paths ...string) string {
 	t.Helper()
-	dir := t.TempDir()
-	archive := filepath.Join(dir, "source.tar")
-	r.prepare(t, append([]string{"git", "-C", "../../..", "archive", "-o", archive, r.commit}, paths...)...)
-	r.prepare(t, "tar", "-C", dir, "-xf", archive)
-	return dir
+	return released.Source(t, r.commit, paths...)
 }
 
 // binary returns the path of the released weir.
 func (r release) binary(t *testing.T) string {
 	t.Helper()
-	variable := "WEIR_RELEASE_BIN_" + r.commit
-	if path := os.Getenv(variable); path != "" {
-		path, err := filepath.Abs(path)
-		check(t, err)
-		if _, err := exec.LookPath(path); err != nil {
-			t.Fatalf("%s must name the binary of that commit: %v", variable, err)
-		}
-		return path
-	}
-	dir := r.source(t)
-	r.prepare(t, "go", "-C", dir, "build", "-buildvcs=false", "-o", "weir", "./cmd/weir")
-	return filepath.Join(dir, "weir")
-}
-
-func (r release) prepare(t *testing.T, args ...string) {
-	t.Helper()
-	if out, err := exec.CommandContext(t.Context(), args[0], args[1:]...).CombinedOutput(); err != nil {
-		t.Fatalf("cannot build release %s: fetch the full git history (git fetch --unshallow) or set WEIR_RELEASE_BIN_%[1]s to its binary\n"+
-			"%s: %v\n%s", r.commit, strings.Join(args, " "), err, out)
-	}
+	return released.Binary(t, r.commit)
 }
 
 func (r release) testdata(name string) string { return filepath.Join("testdata", r.commit, name) }

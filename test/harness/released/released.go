@@ -1,0 +1,53 @@
+// Package released gives tests the sources and binaries of earlier releases, from the git history.
+package released
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"weir/test/harness/testnode"
+)
+
+// Source returns a directory with a commit's files: those below paths, or all.
+func Source(t *testing.T, commit string, paths ...string) string {
+	t.Helper()
+	root, err := testnode.Root()
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	archive := filepath.Join(dir, "source.tar")
+	run(t, commit, append([]string{"git", "-C", root, "archive", "-o", archive, commit}, paths...)...)
+	run(t, commit, "tar", "-C", dir, "-xf", archive)
+	return dir
+}
+
+// Binary returns the path of a commit's weir. It builds one unless WEIR_RELEASE_BIN_<commit> names it.
+func Binary(t *testing.T, commit string) string {
+	t.Helper()
+	variable := "WEIR_RELEASE_BIN_" + commit
+	if path := os.Getenv(variable); path != "" {
+		path, err := filepath.Abs(path)
+		if err == nil {
+			_, err = exec.LookPath(path)
+		}
+		if err != nil {
+			t.Fatalf("%s must name the binary of that commit: %v", variable, err)
+		}
+		return path
+	}
+	dir := Source(t, commit)
+	run(t, commit, "go", "-C", dir, "build", "-buildvcs=false", "-o", "weir", "./cmd/weir")
+	return filepath.Join(dir, "weir")
+}
+
+func run(t *testing.T, commit string, args ...string) {
+	t.Helper()
+	if out, err := exec.CommandContext(t.Context(), args[0], args[1:]...).CombinedOutput(); err != nil {
+		t.Fatalf("cannot build release %s: fetch the full git history (git fetch --unshallow) or set WEIR_RELEASE_BIN_%[1]s to its binary\n"+
+			"%s: %v\n%s", commit, strings.Join(args, " "), err, out)
+	}
+}
