@@ -74,6 +74,10 @@ test-packaging: build
 	$(GO) -C packaging test -vet=off ./shell
 	WEIR_PACKAGING=1 WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) ./test/root/packaging
 
+# Groups and transactions after power cuts of ext4 on loop devices; needs root and the git history.
+test-powercut: build kafka
+	WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) ./test/root/powercut
+
 # Nodes in network namespaces that swap addresses under late DNS; needs root, iproute2 and nftables.
 test-addresses: build
 	WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) -parallel 13 ./test/root/addresses
