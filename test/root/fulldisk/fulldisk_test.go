@@ -59,8 +59,8 @@ func TestRemedies(t *testing.T) {
 				r.survive(a)
 			}
 			r.checkRecords()
-			n.Kill(t)
-			n.Become(t, testnode.Kafka)
+			n.Stop(t)
+			n.Become(t, testnode.Apache)
 			n.Start(t)
 			r.checkRecords()
 		})
