@@ -142,6 +142,9 @@ func (m *Manager) join(img *image.Image) {
 		m.judge(img, p, l, future)
 		return true
 	})
+	for _, f := range m.o.Dirs.Failures() {
+		m.judgeFailed(img, f.Partition)
+	}
 	m.o.Dirs.First(func(p checkpoint.TopicPartition) bool {
 		t := m.mine(img, p)
 		return t != nil && m.shared(img, t, p.Partition)
@@ -225,6 +228,16 @@ func (m *Manager) judge(img *image.Image, p checkpoint.TopicPartition, l *storag
 	}
 	if err := m.o.Dirs.MarkStray(p, future); err != nil {
 		m.o.Logger.Error("cannot move a stray log", "dir", l.Dir(), "err", err)
+	}
+}
+
+// judgeFailed is judge for a log that cannot be opened. Under its own name nobody may remove it, and it would block a later replica.
+func (m *Manager) judgeFailed(img *image.Image, p checkpoint.TopicPartition) {
+	if m.mine(img, p) != nil {
+		return
+	}
+	if err := m.o.Dirs.MarkStray(p, false); err != nil {
+		m.o.Logger.Error("cannot move a stray log", "partition", p.String(), "err", err)
 	}
 }
 

@@ -40,7 +40,7 @@ func (m *Manager) deleteLogsOf(name checkpoint.TopicPartition, topic uuid.UUID) 
 		if future {
 			log, _ = m.o.Dirs.FutureLog(name)
 		}
-		if log == nil || log.TopicID() != topic {
+		if log == nil && m.o.Dirs.ReadFailedTopicID(name, future) != topic || log != nil && log.TopicID() != topic {
 			continue
 		}
 		if err := m.o.Dirs.Delete(name, future); err != nil {

@@ -1,11 +1,13 @@
 package replication
 
 import (
+	"errors"
 	"io/fs"
 	"slices"
 	"strings"
 	"testing"
 
+	"weir/internal/base/vfs"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
 )
@@ -59,5 +61,23 @@ func TestFullDiskDoesNotWaitForTheDeleteDelay(t *testing.T) {
 			t.Errorf("%d deleted logs and %d deleted segments are left, want %d", logs, segments, want)
 		}
 		e.o.FS = noRoom{e.fs}
+	}
+}
+
+func TestDamagedLogGoesWithItsTopic(t *testing.T) {
+	created := []records.Metadata{topic("a", t1), part(t1, 0, 1, 0, dirA, 1)}
+	for suffix, history := range map[string][]records.Metadata{"-delete": append(created, remove(t1)), "-stray": {topic("b", t2)}} {
+		e := newEnv(t)
+		e.replay(created...)
+		e.produce(e.get(t1, 0), "x")
+		e.noError(errors.Join(e.get(t1, 0).Log().Flush(-1), e.dirs.WriteRecoveryPoints(), e.dirs.Crash()))
+		e.noError(vfs.WriteFileAtomic(e.fs, "/a/a-0/00000000000000000000.log", []byte(strings.Repeat("damage", 20))))
+		e.img = registered(e.epoch)
+		if e.open(); len(e.dirs.Failures()) != 1 {
+			t.Fatalf("failures: %v", e.dirs.Failures())
+		}
+		if e.replay(history...); e.count("/a", suffix) != 1 {
+			t.Errorf("no folder ends in %s", suffix)
+		}
 	}
 }

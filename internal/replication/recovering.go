@@ -32,6 +32,7 @@ func (m *Manager) Loaded(p checkpoint.TopicPartition) {
 	if l, _ := m.o.Dirs.Log(p); l != nil {
 		m.judge(img, p, l, false)
 	}
+	m.judgeFailed(img, p)
 	if t := m.mine(img, p); t != nil {
 		part, _ := t.Partition(p.Partition)
 		m.placeAll(img, []placement{{topic: t, id: p.Partition, part: part}})

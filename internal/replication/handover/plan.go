@@ -68,7 +68,9 @@ func (s *Situation) Troubled() bool {
 func (s *Situation) Needed() (ids []image.PartitionID) {
 	for _, r := range s.Replicas {
 		onlyHope := r.Leader == image.NoLeader && (slices.Contains(r.ISR, s.Self) || slices.Contains(r.ELR, s.Self))
-		if active := s.others(r, s.Active); onlyHope || r.writable() && !active.CouldTakeWrites() {
+		// An unclean election waits for every replica's log, and a full disk may need that leader in order to delete records.
+		awaited := r.Leader == image.NoLeader && len(r.ISR)+len(r.ELR) == 0 && (r.Fault == Full || s.Metadata == Full)
+		if active := s.others(r, s.Active); onlyHope || awaited || r.writable() && !active.CouldTakeWrites() {
 			ids = append(ids, r.ID)
 		}
 	}

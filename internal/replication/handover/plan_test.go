@@ -84,10 +84,11 @@ func TestNeeded(t *testing.T) {
 		active  string
 		want    int
 	}{
-		"others suffice":          {replica("123", "23", Slow), "23", 0},
-		"slow beats unwritable":   {replica("123", "2", Slow), "2", 1},
-		"hung would not help":     {replica("123", "2", Hung), "2", 0},
-		"full still serves reads": {leaderless, "", 1},
+		"others suffice":            {replica("123", "23", Slow), "23", 0},
+		"slow beats unwritable":     {replica("123", "2", Slow), "2", 1},
+		"hung would not help":       {replica("123", "2", Hung), "2", 0},
+		"an election compares logs": {Replica{Partition: &image.Partition{Replicas: ids("123"), Leader: image.NoLeader}, Fault: Full}, "23", 1},
+		"full still serves reads":   {leaderless, "", 1},
 	} {
 		s := Situation{Self: 1, Replicas: []Replica{c.replica}, Active: brokers(c.active)}
 		if got := len(s.Needed()); got != c.want {

@@ -1,8 +1,10 @@
 package dirs
 
 import (
+	"path/filepath"
 	"time"
 
+	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
 )
@@ -38,4 +40,22 @@ func (s *Set) removeInPlace(d *Dir, path string) error {
 	s.mu.Unlock()
 	s.log.Info("deleted log", "dir", path)
 	return nil
+}
+
+// ReadFailedTopicID returns the topic id of a log that could not be opened, or zero if there is no such log or its id is unknown.
+func (s *Set) ReadFailedTopicID(p checkpoint.TopicPartition, future bool) uuid.UUID {
+	s.mu.Lock()
+	i := s.findFailureLocked(p, future)
+	if i < 0 {
+		s.mu.Unlock()
+		return uuid.Zero
+	}
+	dir := s.failures[i].Path
+	s.mu.Unlock()
+	m, err := checkpoint.ReadPartitionMetadata(s.o.FS, filepath.Join(dir, checkpoint.PartitionFile))
+	if err != nil {
+		s.log.Warn("cannot tell which topic an offline log belongs to; keeping it", "dir", dir, "err", err)
+		return uuid.Zero
+	}
+	return m.TopicID
 }

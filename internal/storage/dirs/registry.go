@@ -301,10 +301,7 @@ func (s *Set) retireFailed(p checkpoint.TopicPartition, future bool, kind storag
 	s.retries.Lock()
 	defer s.retries.Unlock()
 	s.mu.Lock()
-	i := slices.IndexFunc(s.failures, func(f Failure) bool {
-		_, _, found, err := storage.ParseDirName(filepath.Base(f.Path))
-		return f.Partition == p && f.Dir.failed == nil && err == nil && future == (found == storage.Future)
-	})
+	i := s.findFailureLocked(p, future)
 	if i < 0 {
 		s.mu.Unlock()
 		return "", nil
@@ -313,6 +310,16 @@ func (s *Set) retireFailed(p checkpoint.TopicPartition, future bool, kind storag
 	s.failures = slices.Delete(s.failures, i, i+1)
 	s.mu.Unlock()
 	return s.renameFailed(f, kind)
+}
+
+func (s *Set) findFailureLocked(p checkpoint.TopicPartition, future bool) int {
+	return slices.IndexFunc(s.failures, func(f Failure) bool {
+		if f.Partition != p || f.Dir.failed != nil {
+			return false
+		}
+		_, _, found, err := storage.ParseDirName(filepath.Base(f.Path))
+		return err == nil && future == (found == storage.Future)
+	})
 }
 
 // renameFailed renames the directory of a log that is not open and not among the failures any more.
