@@ -16,9 +16,9 @@ import (
 
 // mount gives the stopped node another disk.
 func (n *node) mount(disk *memfs.FS) {
-	n.disk, n.errfs = disk, errfs.Wrap(unlocked{disk})
+	n.disk, n.errfs = disk, errfs.Wrap(unlocked{n.limit(disk)})
 	if n.w.set.Storage {
-		n.errfs.FS, n.errfs.Intercept = tap{unlocked{disk}, n}, n.intercept
+		n.errfs.FS, n.errfs.Intercept = tap{unlocked{n.limit(disk)}, n}, n.intercept
 	}
 }
 

@@ -39,7 +39,8 @@
 //	background.go  the background tasks of a process
 //	writer.go      idempotent and transactional producers of keys and tombstones, and DeleteRecords
 //	hazards.go     the faults, and the budget that keeps one complete replica; flips.go, backups.go
-//	volumes.go     dead and full disks, and kills between two file operations
+//	volumes.go     dead disks, and kills between two file operations
+//	space.go       full disks, in every kind of run, which stay full until a remedy has worked
 //	model.go       what clients were promised
 //	ledger.go      feeds the model, and checks offsets and acknowledgements after every step
 //	served.go      compares what in-sync replicas serve with the model

@@ -87,7 +87,7 @@ func (w *World) hit(n *node) {
 	case restoreHazard:
 		w.backUpOrRestore(n)
 	case fullHazard:
-		w.fillVolume(n)
+		w.fillDisk(n)
 	case clockHazard:
 		w.skewClock(n)
 	case moveHazard:
@@ -255,7 +255,7 @@ func (n *node) replaceDisks() {
 		if !v.dead || others && !w.healed && w.oneIn(4) {
 			continue
 		}
-		v.dead, v.full = false, false
+		v.dead = false
 		w.countAct(replacedDisk, v.path)
 		if others && w.oneIn(3) {
 			n.logger.Info("- disk removed", "dir", v.path)
@@ -304,7 +304,7 @@ func (w *World) move(n *node) {
 	w.touch(n)
 }
 
-// endHazards cancels what has not happened yet. Full disks, wrong clocks and absences end by their own timers.
+// endHazards cancels what has not happened yet. Wrong clocks and absences end by their own timers.
 func (w *World) endHazards() {
 	for _, n := range w.nodes {
 		n.tripwire, n.beforeStart = nil, nil
@@ -325,7 +325,7 @@ func (n *node) prepareStart() {
 func (n *node) failStart(err error) {
 	w := n.w
 	n.logger.Info("- does not start", "err", err)
-	if !n.cut && !n.diskTrouble() && !n.fixRefusedStart(err) {
+	if !n.cut && !n.hasDeadVolume() && !n.fixRefusedStart(err) {
 		w.fail("node %d does not start: %v", n.id, err)
 	}
 	n.halt(n.cut && n.dark, w.between(20, 100))

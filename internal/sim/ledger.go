@@ -134,9 +134,6 @@ func (l *ledger) observe(n *node) {
 		return
 	}
 	s, log := r.Status(), r.Log()
-	if start := log.LogStart(); l.remote != nil && log.DurableLogStart() < start { // not of a discarded history
-		l.unstoredStart = max(l.unstoredStart, start)
-	}
 	if s.Leading {
 		w.check.leads(n, l.t, s.LeaderEpoch)
 		if l.t.cut < l.t.unclean {

@@ -74,7 +74,7 @@ func (s *side) follow(img *image.Image) {
 		state := img.Mirrors().Topic(t.ID)
 		for p := range t.Partitions() {
 			id, name := image.PartitionID{Topic: t.ID, Partition: p}, fmt.Sprintf("%s-%d", t.Name, p)
-			if slices.ContainsFunc(w.retired, func(l *ledger) bool { return l.t.id == id }) {
+			if isBulk(t.Name) || slices.ContainsFunc(w.retired, func(l *ledger) bool { return l.t.id == id }) {
 				continue
 			}
 			if w.check.byID[id] == nil {

@@ -29,8 +29,6 @@ type model struct {
 
 	mayStart  int64 // the highest log start that retention or DeleteRecords has justified
 	mustStart int64 // of the highest acknowledged DeleteRecords
-	// unstoredStart is the highest start of a tiered log that a full disk could not store. A crash can leave a gap below it.
-	unstoredStart int64
 }
 
 // policy is the configuration of a topic as far as it allows records to go. Zero is no limit.

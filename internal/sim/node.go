@@ -2,9 +2,11 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -40,7 +42,7 @@ const (
 func dirOf(id int32) uuid.UUID { return uuid.UUID{0: 7, 15: byte(id)} }
 
 // unlocked is a disk whose locks end with the process, which here nobody tells it.
-type unlocked struct{ *memfs.FS }
+type unlocked struct{ vfs.FS }
 
 type noLock struct{}
 
@@ -59,7 +61,8 @@ type node struct {
 	errfs  *errfs.FS
 	logger *slog.Logger
 
-	volumes []*volume
+	volumes  []*volume
+	shortage *shortage // nil unless a disk is full, or about to be
 	// Of a storage run.
 	saved                            *backup
 	tripwire                         *tripwire
@@ -134,6 +137,7 @@ func (n *node) start() {
 		n.damage()
 	}
 	n.prepareStart()
+	n.fitDisk()
 	n.run++
 	n.cut, n.dirs = false, nil
 	n.clock = &processClock{tasks: &n.tasks, n: n, run: n.run}
@@ -161,7 +165,7 @@ func (n *node) openDirs() (recovering bool, err error) {
 		Log: func(checkpoint.TopicPartition) storage.Options {
 			return storage.Options{Config: w.topic, Buffers: w.buffers, Rand: w.dice.Split(), Producer: sequences.Config{ExpirationMs: 1 << 40, MaxTxnTimeoutMs: 900_000}}
 		},
-		Offline: n.dirOffline,
+		Offline: n.dirOffline, ReserveBytes: logReserveBytes, Full: n.observed.NoteFull,
 		Loaded: func(p checkpoint.TopicPartition) {
 			if n.up {
 				n.replicas.Loaded(p)
@@ -474,9 +478,9 @@ func (n *node) upkeep() {
 	if n.chores%4 == 0 && err == nil {
 		err = n.dirs.WriteRecoveryPoints()
 	}
-	if n.chores%3 == 0 && err == nil && n.w.set.Deletes {
+	if n.chores%3 == 0 && (n.w.set.Deletes || slices.ContainsFunc(n.w.nodes, (*node).hasFullDisk)) {
 		n.replicas.Retain(n.replicas.DeletionTime())
-		err = n.dirs.WriteLogStarts()
+		err = errors.Join(err, n.dirs.WriteLogStarts())
 	}
 	if err != nil && n.failed == nil && !n.faulty {
 		n.w.fail("node %d: checkpoint: %v", n.id, err)

@@ -88,7 +88,7 @@ func (o *operator) createLink() {
 	address := func(id int) string { return fmt.Sprintf("%s:%d", o.source.name, basePort+id) }
 	source, err := mirror.NewSource([]string{address(1), address(2), address(3)}, nil)
 	s.w.must(err)
-	link := mirror.Link{Name: linkName, Counter: 1, Topics: ".*", Groups: ".*", Source: source}
+	link := mirror.Link{Name: linkName, Counter: 1, Topics: ".*", ExcludeTopics: bulkPrefix + ".*", Groups: ".*", Source: source}
 	for s.mirrors().Link(linkName) == nil {
 		s.change(func(*survey.View) []mirror.Edit { return link.Edits() })
 	}

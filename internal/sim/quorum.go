@@ -54,7 +54,7 @@ func (n *node) openQuorum() (err error) {
 	o.Contacts = n.monitor
 	n.q = quorum.New(o)
 	n.log.Register(n.meta)
-	n.log.KeepReserve(8 << 10)
+	n.log.KeepReserve(64 << 10)
 	return nil
 }
 

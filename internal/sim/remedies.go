@@ -28,7 +28,7 @@ const (
 // applyRemedy makes at most one attempt to end a stall, and reports whether it did.
 func (w *World) applyRemedy() bool {
 	return slices.ContainsFunc(w.nodes, (*node).restartIfAdvised) || slices.ContainsFunc(w.ledgers, func(l *ledger) bool {
-		return l.forceElection() || slices.ContainsFunc(w.nodes, l.removeDamagedLog) || l.repeatDeletion()
+		return l.forceElection() || slices.ContainsFunc(w.nodes, l.removeDamagedLog)
 	})
 }
 

@@ -155,10 +155,10 @@ func (s *scan) takeRecord(b batch.Batch, r batch.Record, dropped bool) error {
 	return nil
 }
 
-// skipTo requires that nothing is missing up to an offset but what compaction may remove, or an unfinished deletion has removed.
+// skipTo requires that nothing is missing up to an offset but what compaction may remove.
 func (s *scan) skipTo(offset int64) error {
 	for ; s.next < offset; s.next++ {
-		if r, ok := s.at(s.next); ok && !s.mayLack(s.next, s.now) && s.next >= min(s.unstoredStart, s.mayStart) {
+		if r, ok := s.at(s.next); ok && !s.mayLack(s.next, s.now) {
 			return fmt.Errorf("%v is missing at offset %d", r, s.next)
 		}
 	}

@@ -1,37 +1,274 @@
 package sim
 
 import (
-	"syscall"
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"time"
 
-	"weir/internal/base/vfs/errfs"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/base/vfs/memfs"
+	"weir/internal/base/vfs/space"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/batch"
+	"weir/internal/replication/handover"
+	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
+	"weir/internal/storage/dirs"
 )
 
-func (w *World) fillVolume(n *node) {
-	v := oneOf(w.random(), n.volumes...)
-	n.logger.Info("- disk full", "dir", v.path)
-	w.count.Full++
-	v.full = true
-	w.after(w.between(20, 600), func() {
-		v.full = false
-		n.logger.Info("- disk has space again", "dir", v.path)
+// A disk fills with a topic of its own, so that every workload can meet a full disk without losing records to the remedy.
+// It has a capacity from then on, until Weir has freed that topic's space.
+const (
+	bulkPrefix      = "bulk"
+	bulkRecords     = 6
+	bulkRecordBytes = 16 << 10
+	bulkAge         = 24 * time.Hour // more than a clock steps back
+	diskBytes       = 800 << 10
+	logReserveBytes = diskBytes / 100
+)
+
+// The manual's remedies for a full disk. One is chosen for each.
+var (
+	loweredRetention = allowance{name: "full disk: lowered retention", perSeed: 0.35, perMirrorSeed: 0.8}
+	trimmedTopic     = allowance{name: "full disk: trimmed a topic", perSeed: 0.35, perMirrorSeed: 0.8}
+	deletedTopic     = allowance{name: "full disk: deleted a topic", perSeed: 0.35, perMirrorSeed: 0.8}
+	// Retention and trims need a log that opens.
+	deletedDamaged = allowance{name: "full disk: deleted a damaged topic", perSeed: 0.004, perMirrorSeed: 0.01}
+	// A broker that learns of a deletion only from a snapshot keeps the log as a stray.
+	removedStray = allowance{name: "full disk: removed a stray folder", perSeed: 0.02, perMirrorSeed: 0.03}
+)
+
+// shortage is one full disk, from the creation of the topic that fills it to its deletion.
+type shortage struct {
+	n      *node
+	topic  string
+	remedy allowance
+	volume *volume       // that holds the topic
+	disk   *memfs.Volume // nil unless it is full
+}
+
+func isBulk(topic string) bool { return strings.HasPrefix(topic, bulkPrefix) }
+
+// limit applies the capacity of the node's full disk, whenever it has one.
+func (n *node) limit(disk *memfs.FS) memfs.Limited {
+	return memfs.Limited{FS: disk, VolumeOf: func(name string) *memfs.Volume {
+		if n.hasFullDisk() && slices.ContainsFunc(n.shortage.disk.Dirs, func(dir string) bool { return isBelow(name, dir) }) {
+			return n.shortage.disk
+		}
+		return nil
+	}}
+}
+
+func (n *node) hasFullDisk() bool { return n.shortage != nil && n.shortage.disk != nil }
+
+// fillDisk fills one of a node's disks as soon as the cluster lets it.
+func (w *World) fillDisk(n *node) {
+	if n.shortage != nil {
+		return
+	}
+	s := &shortage{n: n, topic: fmt.Sprintf("%s%d", bulkPrefix, w.seq), remedy: oneOf(w.random(), loweredRetention, trimmedTopic, deletedTopic)}
+	n.shortage = s
+	w.clients.Go(func() {
+		if s.writeTopic() {
+			s.fill()
+			w.pause(20, 600)
+			s.free()
+		}
+		for ; s.partition() != nil; w.pause(40, 80) {
+			s.deleteTopic()
+		}
+		n.shortage = nil
 	})
 }
 
-// fillDisk lets writes to a node's logs fail for want of room for a while. The process
-// goes on.
-func (w *World) fillDisk(n *node) {
-	if !n.up || n.faulty {
-		return
-	}
-	w.count.Full++
-	run := n.run
-	n.errfs.Set(
-		errfs.Rule{Op: errfs.Write, Path: "*.log", Err: syscall.ENOSPC},
-		errfs.Rule{Op: errfs.Write, Path: ".weir-probe", Err: syscall.ENOSPC},
-	)
-	w.after(w.between(20, 500), func() {
-		if n.run == run && !n.faulty {
-			n.errfs.Set()
+// awaitFreedDisks requires that the remedies work once the other faults have ended.
+func (w *World) awaitFreedDisks() {
+	for _, n := range w.nodes {
+		if s := n.shortage; s != nil {
+			w.await(func() bool { return n.shortage == nil }, fmt.Sprintf("node %d does not free %s (%s)", n.id, s.topic, s.remedy))
 		}
-	})
+	}
+}
+
+// partition returns the topic's only partition as it is committed, or nil.
+func (s *shortage) partition() *image.Partition {
+	img := s.n.w.check.meta.image
+	if t, ok := img.Topic(s.topic); ok {
+		return img.Partition(image.PartitionID{Topic: t.ID})
+	}
+	return nil
+}
+
+func (s *shortage) log() *storage.Log {
+	if !s.n.up {
+		return nil
+	}
+	log, _ := s.n.dirs.Log(checkpoint.TopicPartition{Topic: s.topic})
+	return log
+}
+
+// writeTopic reports whether the node has got the topic's records before the faults ended.
+func (s *shortage) writeTopic() bool {
+	w, create := s.n.w, s.describeTopic()
+	for !w.healed {
+		switch log := s.log(); {
+		case s.partition() == nil:
+			w.askController(create)
+			w.pause(10, 30)
+		case log != nil && log.HighWatermark() >= bulkRecords:
+			s.volume = s.n.volumeOf(log.Dir())
+			return true
+		case log != nil && log.LogEnd() < bulkRecords && slices.Contains(s.partition().ISR, s.n.id):
+			s.produce()
+		}
+		w.pause(1, 5)
+	}
+	return false
+}
+
+// describeTopic chooses one segment or many, and whether the node leads, follows or is the only replica.
+func (s *shortage) describeTopic() *kmsg.CreateTopicsRequest {
+	w, own, other := s.n.w, s.n.id, s.n.w.anyNode().id
+	t := kmsg.CreateTopicsRequestTopic{Topic: s.topic, NumPartitions: -1, ReplicationFactor: -1}
+	t.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{{
+		Replicas: slices.Compact(oneOf(w.random(), []int32{own, other}, []int32{other, own})),
+	}}
+	t.Configs = []kmsg.CreateTopicsRequestTopicConfig{
+		{Name: "internal.segment.bytes", Value: new(fmt.Sprint(oneOf(w.random(), bulkRecordBytes*3/2, diskBytes)))},
+		{Name: "min.insync.replicas", Value: new("1")},
+		{Name: "unclean.leader.election.enable", Value: new("true")}, // the fault budget does not protect its replicas
+	}
+	return &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: requestMs, Topics: []kmsg.CreateTopicsRequestTopic{t}}
+}
+
+func (s *shortage) produce() {
+	b := batch.NewBuilder(batch.NewOptions())
+	b.Append(begin.Add(-bulkAge).UnixMilli(), nil, make([]byte, bulkRecordBytes), nil)
+	s.askLeader("produce", &kmsg.ProduceRequest{Version: 11, Acks: -1, TimeoutMillis: requestMs / 2, Topics: []kmsg.ProduceRequestTopic{{
+		Topic: s.topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: b.Build()}},
+	}}})
+}
+
+// askLeader sends a request once. Its caller looks at the effect, and repeats it.
+func (s *shortage) askLeader(kind string, req kmsg.Request) {
+	w := s.n.w
+	if p := s.partition(); p != nil && p.Leader != image.NoLeader {
+		if _, err := w.wait(context.Background(), &w.clients, laneKey{-1000 - s.n.id, p.Leader, kind}, req); err != nil {
+			w.logger.Info("- no response", "topic", s.topic, "err", err)
+		}
+	}
+}
+
+// fill leaves the disk as clients would, or as another program would.
+func (s *shortage) fill() {
+	n, w := s.n, s.n.w
+	s.disk = &memfs.Volume{Dirs: []string{s.volume.path}, Capacity: diskBytes}
+	if s.volume.path != logDir && w.oneIn(2) {
+		s.disk.Dirs = append(s.disk.Dirs, logDir)
+	}
+	left := oneOf(w.random(), 0, 0, w.random().Int64N(300), int64(space.Headroom(diskBytes)))
+	s.disk.Foreign = n.disk.Room(s.disk) - left
+	n.logger.Info("- disk full", "dirs", s.disk.Dirs, "left", left, "topic", s.topic)
+	w.count.Full++
+	if slices.Contains(s.disk.Dirs, logDir) {
+		w.count.Events.add("full disk with the metadata log")
+	}
+}
+
+// fitDisk precedes a start. A power cut or a restored backup may have brought back more than fits, which no real disk does.
+func (n *node) fitDisk() {
+	if n.hasFullDisk() {
+		n.shortage.disk.Foreign += min(0, n.disk.Room(n.shortage.disk))
+		n.w.count.Events.add("start on a full disk")
+	}
+}
+
+// free repeats the remedy's request until it has worked.
+func (s *shortage) free() {
+	n, w := s.n, s.n.w
+	n.logger.Info("- remedy", "topic", s.topic, "kind", s.remedy)
+	w.count.Acts.add(s.remedy)
+	key := oneOf(w.random(), "retention.ms", "retention.bytes")
+	for ; !s.isFreed(); w.pause(40, 80) {
+		if s.remedy != deletedTopic && s.isDamaged() {
+			w.count.Acts.add(deletedDamaged)
+			s.remedy = deletedTopic
+		}
+		switch s.remedy {
+		case loweredRetention:
+			if slices.ContainsFunc(w.nodes, (*node).suspendsDeletion) {
+				key = "retention.bytes"
+			}
+			s.lowerRetention(key)
+		case trimmedTopic:
+			s.askLeader(deleteKind, &kmsg.DeleteRecordsRequest{Version: 2, TimeoutMillis: requestMs / 2, Topics: []kmsg.DeleteRecordsRequestTopic{{
+				Topic: s.topic, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: -1}},
+			}}})
+		default:
+			s.deleteTopic()
+		}
+		s.removeStrays()
+	}
+	n.logger.Info("- disk freed", "topic", s.topic)
+	s.disk = nil
+}
+
+// isDamaged reports whether a flipped bit keeps the node's log closed, and no other replica leads.
+func (s *shortage) isDamaged() bool {
+	p := s.partition()
+	return s.n.up && p != nil && (p.Leader == image.NoLeader || p.Leader == s.n.id) &&
+		slices.ContainsFunc(s.n.dirs.Failures(), func(f dirs.Failure) bool {
+			return f.Partition.Topic == s.topic && errors.As(f.Err, new(*storage.CorruptError))
+		})
+}
+
+// suspendsDeletion reports whether the node doubts its clock, which the doctor shows, so that retention.ms frees nothing.
+func (n *node) suspendsDeletion() bool {
+	return n.up && n.guard.DeletionTime().Before(begin.Add(-bulkAge))
+}
+
+func (s *shortage) lowerRetention(key string) {
+	if w := s.n.w; w.check.meta.image.Configs(image.ResourceTopic, s.topic)[key] == "" {
+		w.askController(&kmsg.IncrementalAlterConfigsRequest{Version: 1, Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: s.topic,
+			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: key, Value: new("0")}},
+		}}})
+	}
+}
+
+func (s *shortage) deleteTopic() {
+	s.n.w.askController(&kmsg.DeleteTopicsRequest{Version: 5, TopicNames: []string{s.topic}})
+}
+
+func (s *shortage) removeStrays() {
+	for _, dir := range s.listFolders() {
+		if strings.HasSuffix(dir, "-stray") && s.n.w.healed {
+			s.n.w.count.Acts.add(removedStray)
+			s.n.w.must(s.n.disk.RemoveAll(dir))
+		}
+	}
+}
+
+// listFolders returns the topic's folders on the full disk.
+func (s *shortage) listFolders() (folders []string) {
+	entries, err := s.n.disk.ReadDir(s.volume.path)
+	s.n.w.must(err)
+	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), s.topic+"-") {
+			folders = append(folders, path.Join(s.volume.path, e.Name()))
+		}
+	}
+	return folders
+}
+
+// isFreed also holds if the topic's records are gone and others have taken their space, or if the disk has failed.
+func (s *shortage) isFreed() bool {
+	n := s.n
+	return s.volume.dead || !slices.Contains(n.volumes, s.volume) || handover.HasRoom(uint64(max(0, n.disk.Room(s.disk))), diskBytes) ||
+		n.disk.Room(&memfs.Volume{Dirs: s.listFolders(), Capacity: bulkRecordBytes}) > 0
 }

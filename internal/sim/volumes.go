@@ -14,12 +14,12 @@ import (
 	"weir/internal/storage/checkpoint"
 )
 
-// volume is a log directory on a disk of its own. In a storage run the metadata log has another one, so that a voter
+// volume is a log directory on a disk of its own. In a storage run the metadata log has another one, which can only share its space, so that a voter
 // can lose its partitions without forgetting its votes.
 type volume struct {
-	path       string
-	id         uuid.UUID
-	dead, full bool
+	path string
+	id   uuid.UUID
+	dead bool
 }
 
 // tripwire fires just before a file operation.
@@ -41,11 +41,16 @@ func (n *node) logDirs() (paths []string) {
 // volumeOf returns the volume that holds a file, or nil.
 func (n *node) volumeOf(name string) *volume {
 	for _, v := range n.volumes {
-		if rest, ok := strings.CutPrefix(name, v.path); ok && (rest == "" || rest[0] == '/') {
+		if isBelow(name, v.path) {
 			return v
 		}
 	}
 	return nil
+}
+
+func isBelow(name, dir string) bool {
+	rest, ok := strings.CutPrefix(name, dir)
+	return ok && (rest == "" || rest[0] == '/')
 }
 
 // formatDir empties a directory and gives it an identity.
@@ -69,11 +74,8 @@ func (n *node) intercept(op errfs.Op, name string) error {
 			t.fire()
 		}
 	}
-	switch {
-	case n.cut && op.Changes(), v != nil && v.dead:
+	if n.cut && op.Changes() || v != nil && v.dead {
 		return syscall.EIO
-	case v != nil && v.full && (op == errfs.Write || op == errfs.Mkdir):
-		return syscall.ENOSPC
 	}
 	return nil
 }
@@ -90,7 +92,7 @@ func (n *node) hasDeadVolume() bool {
 }
 
 func (n *node) diskTrouble() bool {
-	return n.cut || slices.ContainsFunc(n.volumes, func(v *volume) bool { return v.dead || v.full })
+	return n.cut || n.hasDeadVolume() || n.hasFullDisk()
 }
 
 // ledgerOf returns the ledger of the partition whose log, or copy in a move, holds a file, or nil.

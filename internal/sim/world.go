@@ -341,6 +341,7 @@ func (w *World) heal() {
 		w.touch(n)
 	}
 	w.settle()
+	w.awaitFreedDisks()
 }
 
 func (w *World) touch(n *node) { w.dirty[n.id-1] = true }

@@ -208,29 +208,6 @@ func (l *ledger) deleteSome() {
 	l.deleteBefore(to, max(m.end()-int64(w.random().IntN(20)), 0))
 }
 
-var repeatedDeletion = allowance{name: "repeated a deletion", perSeed: 0.001, perMirrorSeed: 0.001}
-
-// repeatDeletion does what the manual leaves to an operator after a full disk and a crash have undone a part of a deletion
-// and left a gap.
-func (l *ledger) repeatDeletion() bool {
-	before := min(l.unstoredStart, l.mayStart)
-	remembers := func(n *node) bool { // the leader must take the start from such a replica by itself
-		r := l.inSync(n)
-		return r != nil && r.Log().LogStart() >= before
-	}
-	hasGap := func(n *node) bool {
-		r := l.inSync(n)
-		return r != nil && l.copiedFrom(r.Log().LogStart()) < r.Log().Tiers().LocalStart
-	}
-	to, _ := l.w.leaderOf(l.t.id)
-	if to >= 0 && before > 0 && !l.isMirror() && slices.ContainsFunc(l.w.nodes, hasGap) && !slices.ContainsFunc(l.w.nodes, remembers) {
-		l.w.countAct(repeatedDeletion, l.t.name)
-		l.deleteBefore(to, before)
-		return true
-	}
-	return false
-}
-
 // deleteBefore sends a DeleteRecords request to a broker.
 func (l *ledger) deleteBefore(to int32, before int64) {
 	w := l.w
