@@ -114,7 +114,7 @@ func (c *Core) consumerFor(s Step, st *consumer.Step, id string, create bool, r 
 	case s.State.isShareGroup(id), s.State.Streams(id) != nil:
 		return nil, notConsumer(id)
 	case old == nil && !create:
-		return nil, &consumer.Error{Kind: kerr.GroupIDNotFound, Text: "Consumer group " + id + " not found."}
+		return nil, &consumer.Error{Kind: s.missingGroupError(), Text: "Consumer group " + id + " not found."}
 	case old == nil:
 		return consumer.New(id), nil
 	case !create:

@@ -3,6 +3,7 @@ package group
 import (
 	"fmt"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/notice"
@@ -10,6 +11,18 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
 )
+
+// OffsetsTopic holds the groups and their offsets.
+const OffsetsTopic = "__consumer_offsets"
+
+// missingGroupError returns the error for a member whose group does not exist. Clients give up on GROUP_ID_NOT_FOUND, so they
+// are told to join again if a loss may have taken the group.
+func (s Step) missingGroupError() *kerr.Error {
+	if s.Image.SumLosses(OffsetsTopic) > 0 {
+		return kerr.UnknownMemberID
+	}
+	return kerr.GroupIDNotFound
+}
 
 // LogEnd returns the offset below which a partition's log has survived some losses, if that is known yet.
 type LogEnd func(image.PartitionID, image.Losses) (end int64, known bool)

@@ -1,7 +1,6 @@
 package group
 
 import (
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/sorted"
@@ -52,7 +51,7 @@ func (c *Core) StepShare(s Step, id string, lookup ShareLookup, decide func(*sha
 	case s.State.inUse(id), lookup == ShareExisting:
 		return Result{}, nil, s.State.notFound(id, share.Type)
 	case lookup == ShareMember:
-		return Result{}, nil, &share.Error{Kind: kerr.GroupIDNotFound, Text: "Share group " + id + " not found."}
+		return Result{}, nil, &share.Error{Kind: s.missingGroupError(), Text: "Share group " + id + " not found."}
 	default:
 		g = share.New(id)
 	}

@@ -120,7 +120,7 @@ func (c *Core) runStreamsHeartbeat(
 	case q.MemberEpoch == 0 && (!inUse || old != nil && old.State() == classic.Empty):
 		g = streams.New(q.Group)
 	case !inUse: // Kafka has another text for this case
-		return nil, &streams.Error{Kind: kerr.GroupIDNotFound, Text: "Streams group " + q.Group + " not found."}
+		return nil, &streams.Error{Kind: s.missingGroupError(), Text: "Streams group " + q.Group + " not found."}
 	case g == nil:
 		return nil, s.State.notFound(q.Group, streams.Protocol)
 	}

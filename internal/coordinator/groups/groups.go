@@ -26,7 +26,7 @@ import (
 )
 
 // OffsetsTopic is where groups and committed offsets are kept.
-const OffsetsTopic = "__consumer_offsets"
+const OffsetsTopic = group.OffsetsTopic
 
 // Options is what Groups is made of.
 type Options struct {

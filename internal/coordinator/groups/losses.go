@@ -1,6 +1,13 @@
 package groups
 
-import "weir/internal/coordinator/group"
+import (
+	"context"
+
+	"weir/internal/base/escape"
+	"weir/internal/coordinator/group"
+	"weir/internal/coordinator/group/share"
+	"weir/internal/coordinator/sharestate"
+)
 
 // reconcileOffsets lowers the offsets that point into the lost tail of a log.
 func (g *Groups) reconcileOffsets() {
@@ -13,4 +20,31 @@ func (g *Groups) reconcileOffsets() {
 			return r
 		})
 	}, g.reconciler.Retry)
+}
+
+// initializeMissing initializes the share partitions that have no state. For the others it returns their summaries.
+func (g *Groups) initializeMissing(ctx context.Context, inits []sharestate.Init) []sharestate.Result {
+	keys := make([]sharestate.Key, len(inits))
+	for i, in := range inits {
+		keys[i] = in.Key
+	}
+	results := g.o.ShareState.Summary(ctx, keys)
+	var missing []sharestate.Init
+	var places []int
+	for i, in := range inits {
+		if share.Replaces(in, results[i]) {
+			missing, places = append(missing, in), append(places, i)
+		}
+	}
+	if len(missing) == 0 {
+		return results
+	}
+	if first := missing[0]; first.StartOffset != sharestate.Unset {
+		g.o.Logger.Warn("group coordinator: share state was lost; delivering again from the log start",
+			"group", escape.Name(first.Key.Group), "partitions", len(missing))
+	}
+	for i, r := range g.o.ShareState.Initialize(ctx, missing) {
+		results[places[i]] = r
+	}
+	return results
 }

@@ -142,12 +142,12 @@ type committedChange struct {
 func (g *Groups) carryOut(id string, c *committedChange, done func(*share.Error)) {
 	clock.Go(g.o.Clock, func() {
 		switch {
+		case len(c.Initialize) > 0 && c.SparesState(g.image().SumLosses(OffsetsTopic) > 0):
+			c.Results = g.initializeMissing(c.leading, c.Initialize)
 		case len(c.Initialize) > 0:
 			c.Results = g.o.ShareState.Initialize(c.leading, c.Initialize)
 		case len(c.Delete) > 0:
 			c.Results = g.o.ShareState.Delete(c.leading, c.Delete)
-		case len(c.Verify) > 0:
-			c.Results = g.o.ShareState.Summary(c.leading, c.Verify)
 		}
 		finish := func(s *share.Step) *share.Error { return s.Finish(c.Change) }
 		g.stepShare(id, group.ShareExisting, nil, finish, func(_ *committedChange, err *share.Error) { done(err) })

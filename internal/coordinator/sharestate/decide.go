@@ -25,6 +25,8 @@ type Step struct {
 	Exists func(topic uuid.UUID, partition int32) bool
 	// Image has the losses of partitions; nil means none.
 	Image *image.Image
+	// Partition is the one of Topic that holds State. Only Decide needs it.
+	Partition int32
 }
 
 // Decide returns the records that a request adds, and its result, which holds once they are committed.
@@ -75,7 +77,8 @@ func (s Step) check(r *Request, e *entry) Result {
 }
 
 func (s Step) initialize(r *Request, e *entry) []Record {
-	v := Value{StateEpoch: r.StateEpoch, StartOffset: r.StartOffset, CreatedMs: s.lossesOf(r.Key).Stamp(s.NowMs), WrittenMs: s.NowMs}
+	v := Value{StateEpoch: r.StateEpoch, StartOffset: r.StartOffset, CreatedMs: s.ownLosses().Stamp(s.NowMs), WrittenMs: s.NowMs}
+	v.LeaderEpoch = s.lossesOf(r.Key).Last().Epoch
 	if r.StartOffset == Unset {
 		v.DeliveryCompleteCount = Unset
 	}
@@ -88,10 +91,11 @@ func (s Step) initialize(r *Request, e *entry) []Record {
 // read stores a new leader's epoch, which fences the writes of earlier leaders. A write never raises that epoch.
 // After an initialization it is stored again, because the records that held it can then be pruned.
 func (s Step) read(r *Request, e *entry) (recs []Record, _ Result) {
+	start := s.startOf(e)
 	if r.LeaderEpoch != Unset && r.LeaderEpoch > e.LeaderEpoch {
-		recs = s.change(r.Key, e, Value{LeaderEpoch: r.LeaderEpoch, StartOffset: e.StartOffset, DeliveryCompleteCount: e.DeliveryCompleteCount})
+		recs = s.change(r.Key, e, Value{LeaderEpoch: r.LeaderEpoch, StartOffset: start, DeliveryCompleteCount: e.DeliveryCompleteCount})
 	}
-	return recs, Result{StateEpoch: e.StateEpoch, StartOffset: e.StartOffset, Batches: e.Batches}
+	return recs, Result{StateEpoch: e.StateEpoch, StartOffset: start, Batches: e.Batches}
 }
 
 func (s Step) write(r *Request, e *entry) ([]Record, Result) {
@@ -124,7 +128,7 @@ func (s Step) change(k Key, e *entry, u Value) []Record {
 		return s.add(nil, KindUpdate, k, u)
 	}
 	v := e.updated(&u)
-	v.SnapshotEpoch, v.CreatedMs, v.WrittenMs = e.SnapshotEpoch+1, s.NowMs, s.NowMs
+	v.SnapshotEpoch, v.CreatedMs, v.WrittenMs = e.SnapshotEpoch+1, s.ownLosses().Stamp(s.NowMs), s.NowMs
 	return s.add(nil, KindSnapshot, k, v)
 }
 

@@ -21,16 +21,29 @@ func (s Step) lossesOf(k Key) image.Losses {
 	return s.Image.Losses(k.PartitionID())
 }
 
-// unreconciled returns the losses that came after a state was stored. Every leader stores its epoch before it delivers. An
-// operator's start offset has no epoch, so its time decides.
-func (s Step) unreconciled(k Key, e *entry) image.Losses {
-	losses := s.lossesOf(k)
-	switch {
-	case len(losses) == 0, e.StartOffset == Unset:
+func (s Step) ownLosses() image.Losses {
+	if s.Image == nil {
 		return nil
-	case e.LeaderEpoch <= 0:
-		return losses.Since(e.CreatedMs)
 	}
+	return s.Image.LossesOf(Topic, s.Partition)
+}
+
+// startOf returns the start offset for a leader that reads. If a loss may have taken the one that an earlier leader chose, it is
+// the log start: choosing the latest offset again would skip the records in between.
+func (s Step) startOf(e *entry) int64 {
+	if e.StartOffset == Unset && len(s.ownLosses().Since(e.CreatedMs)) > 0 {
+		return 0
+	}
+	return e.StartOffset
+}
+
+// unreconciled returns the losses that came after a state was stored. Every leader stores its epoch before it delivers, and
+// an initialization stores that of the last loss.
+func (s Step) unreconciled(k Key, e *entry) image.Losses {
+	if e.StartOffset == Unset {
+		return nil
+	}
+	losses := s.lossesOf(k)
 	for len(losses) > 0 && losses[0].Epoch <= e.LeaderEpoch {
 		losses = losses[1:]
 	}

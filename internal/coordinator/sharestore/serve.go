@@ -2,6 +2,7 @@ package sharestore
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -27,7 +28,7 @@ func (c *Coordinator) Serve(ctx context.Context, reqs []sharestate.Request) []sh
 // submit runs a request on a partition of the topic. It calls done once: after the commit, on an error, or after
 // share.coordinator.write.timeout.ms. In the last case the records may still be committed.
 func (c *Coordinator) submit(id int32, r *sharestate.Request, done func(sharestate.Result)) {
-	w := &waiter{c: c, request: r, done: done, began: c.o.Clock.Now()}
+	w := &waiter{c: c, part: id, request: r, done: done, began: c.o.Clock.Now()}
 	c.rt.Submit(id, "share state", w.decide, w.complete)
 	// Without other replicas the request is complete by now, and needs no timer.
 	w.mu.Lock()
@@ -42,6 +43,7 @@ type waiter struct {
 	c       *Coordinator
 	request *sharestate.Request
 	began   time.Time
+	part    int32
 	done    func(sharestate.Result)
 	result  sharestate.Result // used in the partition's loop only
 
@@ -54,7 +56,12 @@ func (w *waiter) decide(_ stateless, v view) (r result, _ error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !w.finished { // after a timeout the request belongs to the caller again
-		r.Records, w.result = w.c.step(v).Decide(w.request)
+		s := w.c.step(v)
+		s.Partition = w.part
+		r.Records, w.result = s.Decide(w.request)
+		if w.result.Err != nil && errors.Is(w.result.Err, kerr.CoordinatorLoadInProgress) { // a former leader may have written since the last round
+			w.c.reconciler.Retry()
+		}
 	}
 	return r, nil
 }

@@ -82,6 +82,19 @@ func (i *Image) LossesOf(topic string, partition int32) Losses {
 	return nil
 }
 
+// SumLosses returns a number that rises with each loss in a topic, and is 0 before the first.
+func (i *Image) SumLosses(topic string) (sum int64) {
+	if i == nil || !i.HasLosses() {
+		return 0
+	}
+	if t, ok := i.Topic(topic); ok {
+		for p := range t.Partitions() {
+			sum += int64(i.Losses(PartitionID{t.ID, p}).Last().Epoch)
+		}
+	}
+	return sum
+}
+
 // AddsLoss reports whether a partition of a topic has a loss that the base lacks.
 func (d *Delta) AddsLoss(topic uuid.UUID) bool {
 	if !d.next.HasLosses() {

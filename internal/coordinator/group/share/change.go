@@ -19,18 +19,17 @@ const firstBackoff = 500 * time.Millisecond
 // ErrBusy refuses a request that has to wait for the group's current Change. Clients retry on its code.
 var ErrBusy = &Error{Kind: kerr.CoordinatorLoadInProgress, Text: "The share state of the group is being changed."}
 
-// Change is a request to the share coordinator. One of Initialize, Delete and Verify is used.
+// Change is a request to the share coordinator. Either Initialize or Delete is used.
 type Change struct {
 	Initialize []sharestate.Init
 	Delete     []sharestate.Key
-	Verify     []sharestate.Key
 	// Results has one entry for each of them. The driver sets it.
 	Results []sharestate.Result
 
 	exclusive   bool        // an operator's change: no member may join meanwhile
 	deleted     []uuid.UUID // the topics of Delete, and those that no longer exist
 	deleteGroup bool
-	losses      int64 // sumStateLosses when a verification began
+	losses      int64 // of the share state, if this change restores it
 }
 
 // Failure returns the first result with an error, or nil.
@@ -267,7 +266,7 @@ func (s *Step) Finish(c *Change) *Error {
 		l.initializing.remove(topic, ps)
 		l.initialized.add(topic, ps)
 	}
-	s.finishVerification(c, l)
+	s.adoptState(c)
 	failed := c.failedDeletions()
 	for _, topic := range c.deleted {
 		if failed[topic] == nil {

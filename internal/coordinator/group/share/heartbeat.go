@@ -77,7 +77,7 @@ func (s *Step) Heartbeat(q *kmsg.ShareGroupHeartbeatRequest, from classic.Client
 	if len(missing) > 0 {
 		s.beginInitialization(missing)
 	}
-	s.verifyState()
+	s.restoreState()
 	s.Timers.Set(Timer{s.Group.ID, q.MemberID}, s.Now.Add(settings.Session))
 
 	m := s.Group.member(q.MemberID)

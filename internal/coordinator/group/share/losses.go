@@ -2,48 +2,49 @@ package share
 
 import (
 	"weir/internal/coordinator/sharestate"
-	"weir/internal/metadata/image"
+	"weir/internal/protocol/records"
 )
 
-// sumStateLosses returns a number that rises with each loss in the share coordinators' topic.
-func sumStateLosses(img *image.Image) (sum int64) {
-	if t, ok := img.Topic(sharestate.Topic); ok && img.HasLosses() {
-		for p := range t.Partitions() {
-			sum += int64(img.Losses(image.PartitionID{Topic: t.ID, Partition: p}).Last().Epoch)
-		}
-	}
-	return sum
-}
+// After a loss, the ledger and the share coordinator may disagree on which partitions have state. Surviving state always stays,
+// because share.auto.offset.reset could skip records that the group has not had.
 
-// verifyState asks whether the initialized partitions still have share state after a loss. Members could never read one without.
-func (s *Step) verifyState() {
-	losses := sumStateLosses(s.Image)
-	if losses == s.Soft.verifiedLosses || s.Soft.change != nil || s.Now.Before(s.Soft.retryAt) {
+// restoreState gives state to the initialized partitions that have lost theirs. Where they stood is unknown, so they begin at the
+// log start.
+func (s *Step) restoreState() {
+	losses := s.Image.SumLosses(sharestate.Topic)
+	if losses == s.Soft.restoredLosses || s.Soft.change != nil || s.Now.Before(s.Soft.retryAt) {
 		return
 	}
 	c := &Change{losses: losses}
 	for topic, ps := range s.Group.ledger.initialized.sorted() {
 		for _, p := range ps {
-			c.Verify = append(c.Verify, sharestate.Key{Group: s.Group.ID, Topic: topic, Partition: p})
+			c.Initialize = append(c.Initialize, s.initAt(topic, p, 0))
 		}
 	}
 	s.begin(c, s.Group.ledger)
 }
 
-// finishVerification marks the partitions without state in l, so that the next heartbeat initializes them again.
-func (s *Step) finishVerification(c *Change, l *ledger) {
+// SparesState reports whether Initialize applies only to the partitions for which Replaces holds. groupLost says that the
+// group's own log has had a loss. An operator's change replaces any state.
+func (c *Change) SparesState(groupLost bool) bool { return c.losses > 0 || groupLost && !c.exclusive }
+
+// Replaces reports whether to initialize a partition of which the share coordinator has returned a summary.
+func Replaces(in sharestate.Init, stored sharestate.Result) bool {
+	if stored.Err != nil || stored.StartOffset != sharestate.Unset {
+		return false
+	}
+	// The unused state of an earlier attempt gets the higher epoch, which fences that attempt's late requests.
+	return stored.StateEpoch == 0 || in.StartOffset == sharestate.Unset && stored.StateEpoch < in.StateEpoch
+}
+
+// adoptState raises the group epoch to that of the state that was spared, which would otherwise fence later changes.
+func (s *Step) adoptState(c *Change) {
 	if c.Failure() == nil {
-		s.Soft.verifiedLosses = max(s.Soft.verifiedLosses, c.losses)
+		s.Soft.restoredLosses = max(s.Soft.restoredLosses, c.losses)
 	}
-	lost := Partitions{}
-	for i, k := range c.Verify {
-		if r := c.Results[i]; r.Err == nil && r.StateEpoch == 0 && r.StartOffset == sharestate.Unset && l.initialized.has(k.Topic, k.Partition) {
-			lost[k.Topic] = append(lost[k.Topic], k.Partition)
+	for _, r := range c.Results {
+		if r.StateEpoch > s.Group.Epoch {
+			s.write(KindGroup, "", &records.ShareGroupMetadataValue{Epoch: r.StateEpoch, MetadataHash: s.Group.metadataHash})
 		}
-	}
-	for topic, ps := range lost.sorted() {
-		s.note("the state of %d partitions of %s was lost, and starts again by share.auto.offset.reset", len(ps), l.names[topic])
-		l.initialized.remove(topic, ps)
-		l.initializing.add(topic, ps)
 	}
 }

@@ -43,7 +43,7 @@ type Soft struct {
 	retryAt       time.Time // no initialization starts before
 	backoff       time.Duration
 
-	verifiedLosses int64 // see verifyState
+	restoredLosses int64 // see restoreState
 }
 
 // inputs identifies all that a look at the subscribed topics depends on. Every change of a subscription raises the epoch.
