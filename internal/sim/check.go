@@ -20,7 +20,7 @@ type checker struct {
 	outcomes *outcomes // of the workers' transactions
 	offsets  offsets
 	shares   *deliveries // nil without a share group
-	void     bool        // of what workers rely on, something committed may be lost: nothing is promised to them any more
+	applied  moment      // see now
 	meta     metaTruth
 	fork     *fork           // nil while there is one metadata history
 	leaders  map[int32]int32 // of the quorum, by epoch
@@ -46,6 +46,9 @@ type truth struct {
 	forgot     bool    // a leader did not know a producer, because all its batches were deleted
 	pruned     bool    // its coordinator deletes records
 	isrChanges int
+
+	uncleanAt moment // of the last unclean election
+	losses    []loss
 }
 
 // view is what of a node's log has been compared.
@@ -78,6 +81,9 @@ type sequence struct {
 
 // after is what comes after a batch of the producer.
 func (s sequence) after(e entry) sequence {
+	if e.pepoch > s.epoch {
+		s.next = 0
+	}
 	if e.control {
 		return sequence{e.pepoch, s.next, e.base}
 	}
@@ -93,7 +99,7 @@ func (e entry) String() string {
 }
 
 func newChecker(w *World) *checker {
-	return &checker{w: w, offsets: offsets{w: w, floors: map[offsetKey][]floor{}}, byID: map[image.PartitionID]*truth{}, leaders: map[int32]int32{}, meta: newMetaTruth()}
+	return &checker{w: w, offsets: offsets{w: w, floors: map[offsetKey][]floor{}, commits: map[offsetKey][]*offsetCommit{}}, byID: map[image.PartitionID]*truth{}, leaders: map[int32]int32{}, meta: newMetaTruth()}
 }
 
 // follow begins to look at partitions.
@@ -111,12 +117,6 @@ func (c *checker) started(n *node) {
 	for _, t := range c.parts {
 		t.views[n.id-1] = view{run: n.run}
 	}
-}
-
-// uncleanly tells whether a partition has ever had an unclean election.
-func (c *checker) uncleanly(id image.PartitionID) bool {
-	t := c.byID[id]
-	return t != nil && t.unclean >= 0
 }
 
 // present tells whether a node leads a partition by the newest metadata; one that was replaced may not know it yet, and lacks what
@@ -173,7 +173,7 @@ func (c *checker) replica(n *node, t *truth, r *partition.Replica) {
 		return
 	}
 	if v.log != log && c.outcomes != nil && t.id == c.w.output {
-		c.noteLoadedCommits(n, log)
+		c.outcomes.noteLoadedCommits(n, log)
 	}
 	if s.Leading {
 		c.leads(n, t, s.LeaderEpoch)
@@ -201,9 +201,9 @@ func (c *checker) replica(n *node, t *truth, r *partition.Replica) {
 	if begins {
 		c.begins(n, t, log, s.LeaderEpoch)
 	}
-	// After an unclean election only leaders of that epoch or later are believed: others
+	// After an unclean election only in-sync replicas of that epoch or later are believed: others
 	// may hold, for a while, what is not any more.
-	if t.unclean >= 0 && (s.LeaderEpoch < t.unclean || !s.Leading || t.cut < t.unclean) {
+	if t.unclean >= 0 && (s.LeaderEpoch < t.unclean || !s.Leading && !slices.Contains(t.newest.ISR, n.id) || t.awaitsLeader()) {
 		v.compared = min(v.compared, o.LogStart)
 		return
 	}
@@ -340,6 +340,8 @@ func (c *checker) learn(n *node, t *truth, e entry, b batch.Batch) {
 			ok, want = false, sequence{epoch: e.pepoch}
 		case ok && want.offset < t.deleted && want.next != e.seq: // as in Kafka, an unknown producer may begin anywhere
 			t.forgot, want.next = true, e.seq
+		case e.seq > want.next && t.lostAfter(want.offset): // the batches in between may be lost
+			want.next = e.seq
 		}
 		if !e.control && (ok && want.next != e.seq || !ok && e.seq != 0 && t.unclean < 0) {
 			c.w.fail("node %d: %s: producer %d has sequence %d at offset %d, expected %d: something is lost, doubled or out of order", n.id, t.name, e.pid, e.seq, e.base, want.next)
@@ -353,9 +355,10 @@ func (c *checker) learn(n *node, t *truth, e entry, b batch.Batch) {
 		c.shares.learn(t.part, b)
 	}
 	if t.id == c.w.output && c.outcomes != nil {
-		if err := c.outcomes.learn(b); err != nil {
-			c.w.fail("node %d: %s: %s cannot be read: %v", n.id, t.name, e, err)
-		}
+		c.outcomes.learn(b)
+	}
+	if t.id == c.w.states && c.outcomes != nil {
+		c.outcomes.learnState(b)
 	}
 }
 
@@ -397,7 +400,7 @@ func (c *checker) each(n *node, log *storage.Log, from, upTo int64, f func(b bat
 // acked: what is acked with acks=all is committed, where the answer says.
 func (c *checker) acked(p *producer, s *sending, first int64) {
 	t := c.byID[p.part.id]
-	if t.unclean >= 0 {
+	if t.lostSince(s.at) || first < t.floor {
 		return
 	}
 	for i := len(t.committed) - 1; i >= 0; i-- {
@@ -414,10 +417,10 @@ func (c *checker) acked(p *producer, s *sending, first int64) {
 // consumed: what a consumer gets is committed, and nothing is left out.
 func (c *checker) consumed(who *consumer, p part, b batch.Batch, want int64) {
 	t := c.byID[p.id]
-	if t.unclean >= 0 {
+	e := entryOf(b)
+	if e.base < t.floor && t.unclean >= 0 { // a rolled-back disk has brought deleted records back
 		return
 	}
-	e := entryOf(b)
 	if e.base > want {
 		c.w.fail("consumer %d: %s has a hole: %s instead of offset %d", who.index, t.name, e, want)
 	}

@@ -2,12 +2,14 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/metadata/image"
+	"weir/internal/protocol/batch"
 	"weir/internal/replication/partition"
 )
 
@@ -18,6 +20,9 @@ type client struct {
 	served int32  // leader epoch of __consumer_offsets, as who answered last knows it
 	doing  string // its last request, for illness
 	mishap func() // nil, or what may happen to it while it waits
+
+	refusal    string // the last one
+	extraTries int    // to outlast an outage
 }
 
 // pause waits between two attempts, or two steps.
@@ -37,21 +42,30 @@ func (c *client) ask(of image.PartitionID, kind string, req kmsg.Request) (res k
 // askEach is ask with a request of its own for each attempt.
 func (c *client) askEach(of image.PartitionID, kind string, request func(again bool) kmsg.Request) (res kmsg.Response, refused *kerr.Error) {
 	w := c.w
-	for try := range 25 {
+	for try := range 25 + c.extraTries {
 		if to, _ := w.leaderOf(of); to > 0 {
-			req := request(try > 0)
-			c.doing = kmsg.NameForKey(req.Key())
-			a, err := w.wait(context.Background(), &w.clients, laneKey{c.lanes, to, kind}, req)
-			if err == nil {
-				c.served = a.epoch
-				if refused = codeIn(a.res); !patience[refused] {
-					return a.res, refused
-				}
+			if res = c.send(to, kind, request(try > 0)); res != nil && !patience[codeIn(res)] {
+				return res, codeIn(res)
 			}
 		}
 		c.pause(5, 40)
 	}
 	return nil, kerr.RequestTimedOut
+}
+
+// send tries once. It returns nil if there is no response.
+func (c *client) send(to int32, kind string, req kmsg.Request) kmsg.Response {
+	c.doing = kmsg.NameForKey(req.Key())
+	a, err := c.w.wait(context.Background(), &c.w.clients, laneKey{c.lanes, to, kind}, req)
+	if err != nil {
+		return nil
+	}
+	if refused := codeIn(a.res); refused != nil {
+		c.refusal = c.doing + ": " + refused.Message
+		c.w.logger.Info("- refused", "client", c.lanes, "node", to, "request", c.refusal)
+	}
+	c.served = a.epoch
+	return a.res
 }
 
 // patience: after these errors a client tries again.
@@ -136,14 +150,36 @@ func (c *client) fetchOffsets(group string, partitions []int32, stable bool, as 
 	t.Topic, t.Partitions = safeTopic, partitions
 	g.Topics = append(g.Topics, t)
 	req.Groups = append(req.Groups, g)
-	asked := w.clock.Now()
+	asked, at := w.clock.Now(), w.check.now()
 	res, refused := c.ask(w.offsets, "group", req)
 	if refused != nil {
 		return nil, refused
 	}
 	rows := res.(*kmsg.OffsetFetchResponse).Groups[0].Topics[0].Partitions
 	for _, p := range rows {
-		w.check.offsets.told(offsetKey{group, p.Partition}, p.Offset, c.served, asked, w.clock.Now())
+		w.check.offsets.checkFetched(offsetKey{group, p.Partition}, floor{offset: p.Offset, epoch: c.served, read: at, at: at, asked: asked})
 	}
 	return rows, nil
+}
+
+// readInput returns the offsets that one fetch brings of a partition of the input. A position that is out of range is reset.
+func (c *client) readInput(p int32, position int64) (from, to int64) {
+	t := c.w.check.byID[c.w.inputs[p].id]
+	leader, epoch := c.w.leaderOf(t.id)
+	if leader < 0 {
+		return position, position
+	}
+	got, _ := c.w.consume(laneKey{c.lanes, leader, "consume"}, t.id, position, epoch, partition.ReadUncommitted)
+	if errors.Is(got.err, kerr.OffsetOutOfRange) {
+		position = min(max(position, t.deleted), t.end())
+	}
+	to = position
+	for raw := got.raw; len(raw) > 0; {
+		b, rest, err := batch.Next(raw)
+		if err != nil {
+			break // the last one is cut
+		}
+		raw, to = rest, b.NextOffset()
+	}
+	return position, to
 }

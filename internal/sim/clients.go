@@ -86,12 +86,14 @@ func (a *admin) step() {
 	}
 	var req kmsg.Request
 	switch active := activeBrokers(img); {
+	case a.ready && w.set.ResetLatest && w.check.shares.maySwitchToLatest(img):
+		req = w.configureShareGroup("latest")
 	case a.ready:
 		req = a.change()
 	case active < w.set.controllers() || !w.readyForTopics(img):
 		return
 	case w.set.Shares && len(img.Configs(image.ResourceGroup, shareGroup)) == 0:
-		req = w.configureShareGroup()
+		req = w.configureShareGroup("earliest")
 	default:
 		if _, ok := img.Topic(w.topics()[0]); ok {
 			return
@@ -121,7 +123,7 @@ func (a *admin) lookAt(img *image.Image) {
 		}
 		for p := range t.Partitions() {
 			id := image.PartitionID{Topic: t.ID, Partition: p}
-			parts = append(parts, part{id: id, topic: name, name: fmt.Sprintf("%s-%d", name, p), wild: name == wildTopic})
+			parts = append(parts, part{id: id, topic: name, name: fmt.Sprintf("%s-%d", name, p), wild: a.w.set.allowsUnclean(name)})
 		}
 	}
 	if a.ready = true; a.w.side != nil { // it follows all topics
@@ -176,7 +178,7 @@ func (w *World) createTopics() *kmsg.CreateTopicsRequest {
 		if w.set.Storage {
 			w.configureStorageTopic(&t)
 		}
-		if name == wildTopic {
+		if w.set.allowsUnclean(name) {
 			set("unclean.leader.election.enable", "true")
 		}
 		req.Topics = append(req.Topics, t)
@@ -234,15 +236,17 @@ type producer struct {
 	to     int32 // the leader that it is connected to, -1
 	try    int   // counts connections, so that answers of earlier ones are known
 	resend bool
-	begun  bool  // a batch of this pid was acked
-	err    error // of the last attempt
-	odd    int   // refusals for an unexpected sequence, in a row
+	begun  bool   // a batch of this pid was acked
+	err    error  // of the last attempt
+	acked  moment // of the last acknowledged attempt
+	odd    int    // refusals for an unexpected sequence, in a row
 }
 
 // sending is one batch on its way.
 type sending struct {
 	seq, count int32
 	sent       bool
+	at         moment // of the last attempt
 }
 
 func (w *World) startClients() {
@@ -251,7 +255,7 @@ func (w *World) startClients() {
 		if i >= 3 {
 			acks = []partition.Acks{partition.AcksAll, partition.AcksLeader}[w.dice.IntN(2)]
 		}
-		w.producers = append(w.producers, &producer{w: w, index: i, acks: acks, pid: int64(1000 * (i + 1)), to: -1})
+		w.producers = append(w.producers, &producer{w: w, index: i, acks: acks, pid: int64(i+1) << 32, to: -1})
 	}
 	consumers := 2
 	if w.set.coordinated() {
@@ -306,7 +310,7 @@ func (p *producer) send() {
 		if i > 0 && !p.begun { // a log that does not know the producer takes any sequence as its first
 			break
 		}
-		s.sent = true
+		s.sent, s.at = true, w.check.now()
 		try := p.try
 		w.request(p.key(), p.request(s), func(a answer, err error) { p.answered(s, try, a.res, err) })
 	}
@@ -353,7 +357,7 @@ func (p *producer) answered(s *sending, try int, res kmsg.Response, err error) {
 	}
 	if err == nil {
 		w.count.Acked++
-		p.begun = true
+		p.begun, p.acked = true, s.at
 		w.check.acked(p, s, first)
 		p.odd = 0
 		p.remove(s)
@@ -365,7 +369,7 @@ func (p *producer) answered(s *sending, try int, res kmsg.Response, err error) {
 			// What was acked before may be lost, after an unclean election. And a log that was
 			// loaded from a producer snapshot knows the last batch of each producer alone, as the
 			// format has it: a batch before that one, sent again, is then not known as a duplicate.
-			if w.set.Window == 1 && !w.check.uncleanly(p.part.id) && !w.check.byID[p.part.id].forgot {
+			if t := w.check.byID[p.part.id]; w.set.Window == 1 && !t.lostSince(p.acked) && !t.forgot {
 				w.fail("%s: producer %d is refused for ever: %v", p.part.name, p.pid, err)
 			}
 			p.pid, p.odd, p.begun = p.pid+1, 0, false
@@ -400,11 +404,12 @@ type consumer struct {
 	next   []int64 // by partition
 	latest []int64
 	epoch  []int32 // the highest leader epoch that it has heard of, as Kafka's consumers keep it
+	asked  []moment
 	turn   int
 }
 
 func (c *consumer) begin(parts []part) {
-	c.parts = parts
+	c.parts, c.asked = parts, make([]moment, len(parts))
 	c.next, c.latest, c.epoch = make([]int64, len(parts)), make([]int64, len(parts)), make([]int32, len(parts))
 	c.w.after(c.w.between(0, 30), c.tick)
 }
@@ -421,11 +426,16 @@ func (c *consumer) tick() {
 		return
 	}
 	c.epoch[i] = epoch
+	t := w.check.byID[p.id]
+	if t.lostSince(c.asked[i]) { // as a consumer does that validates its position by leader epoch
+		c.next[i], c.latest[i] = t.lower(c.next[i], c.asked[i]), 0
+	}
+	c.asked[i] = w.check.now()
 	offset := c.next[i]
 	w.ask(laneKey{-int32(50 + c.index), to, "consume"}, func(dst *node, reply func(any)) {
 		dst.serveConsumer(p.id, offset, epoch, partition.ReadUncommitted, reply)
 	}, func(res any, err error) {
-		if r, ok := res.(consumed); ok && err == nil {
+		if r, ok := res.(consumed); ok && err == nil && !t.lostSince(c.asked[i]) {
 			c.take(i, r)
 		}
 		again()
@@ -434,9 +444,6 @@ func (c *consumer) tick() {
 
 func (c *consumer) take(i int, r consumed) {
 	w, p := c.w, c.parts[i]
-	if w.check.uncleanly(p.id) {
-		c.latest[i] = 0
-	}
 	switch {
 	case r.latest < 0:
 	case r.latest < c.latest[i]:
@@ -445,12 +452,9 @@ func (c *consumer) take(i int, r consumed) {
 		c.latest[i] = r.latest
 	}
 	if errors.Is(r.err, kerr.OffsetOutOfRange) {
-		switch deleted := w.check.byID[p.id].deleted; {
-		case w.check.uncleanly(p.id):
-			c.next[i] = max(r.latest, 0)
-		case c.next[i] < deleted:
-			c.next[i] = deleted
-		default:
+		if t := w.check.byID[p.id]; c.next[i] < t.deleted {
+			c.next[i] = t.pastDeletions()
+		} else {
 			w.fail("consumer %d: %s: offset %d, below the high watermark before, is out of range", c.index, p.name, c.next[i])
 		}
 	}

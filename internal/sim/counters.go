@@ -25,7 +25,7 @@ type Counters struct {
 	Committed      int // transactions of workers, as they know
 	Zombies        int // workers that died or hung
 	Shown          int // batches read with read_committed
-	Runs, Void     int // with workers; those in which an unclean election may have lost records
+	Runs           int // with workers
 	Blackouts      int
 	Wipes          int
 	Rollbacks      int
@@ -114,7 +114,7 @@ func (c *Counters) clusterCounts() []named {
 		{"failed disks", &c.Disks}, {"full disks", &c.Full}, {"nodes parted", &c.Parted}, {"elections of the quorum", &c.Elections},
 		{"batches acked with acks=all", &c.Acked}, {"batches read", &c.Read}, {"steps", &c.Steps},
 		{"transactions committed", &c.Committed}, {"workers that died or hung", &c.Zombies}, {"batches read with read_committed", &c.Shown},
-		{"runs with workers", &c.Runs}, {"runs voided by an unclean election", &c.Void},
+		{"runs with workers", &c.Runs},
 		{"power cuts of the whole cluster", &c.Blackouts},
 		{"wiped disks", &c.Wipes},
 		{"rolled-back disks", &c.Rollbacks},

@@ -15,7 +15,7 @@ func (w *World) deleteSometimes() {
 	w.after(w.between(30, 200), w.deleteSometimes)
 	t := w.check.parts[1+w.dice.IntN(len(w.check.parts)-1)] // the first partition keeps all its records
 	kept := 6
-	if w.set.Shares { // the group reads on, so some records go before, some during and some after their delivery
+	if w.set.coordinated() { // the group reads on, so some records go before, some during and some after their delivery
 		t, kept = w.check.parts[1], 40
 	}
 	if to, _ := w.leaderOf(t.id); to > 0 {
@@ -61,3 +61,6 @@ func (w *World) deleteWhileIdle() {
 	})
 	w.run(w.clock.Now().Add(2*time.Second), func() bool { return done })
 }
+
+// pastDeletions returns the offset at which a consumer continues that has fallen behind the log start.
+func (t *truth) pastDeletions() int64 { return min(t.deleted, t.end()) }

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -26,7 +27,7 @@ type deliveries struct {
 	away    bool // the members wait for the dead letters
 	members []*sharer
 	records []map[int64]*shared // by partition and offset
-	starts  []int64             // by partition: the highest stored start offset seen
+	starts  []shareStart        // by partition
 }
 
 // shared is the history of one record.
@@ -37,6 +38,9 @@ type shared struct {
 	confirmed   int32 // the leader epoch of the first confirmed one; -1 for none
 	confirmedAt time.Time
 	letter      letterHistory
+	inherited   bool // an unclean leader had it already, so its history is unknown
+
+	firstFetch, lastFetch, confirmation moment
 
 	// Of the delivery by the newest leader.
 	epoch       int32
@@ -51,6 +55,7 @@ type acknowledgement struct {
 	offset    int64
 	record    *shared
 	epoch     int32
+	at        moment
 }
 
 func (d *deliveries) record(partition int32, offset int64) *shared {
@@ -72,7 +77,7 @@ func (d *deliveries) leaderEpoch(n *node, partition int32) int32 {
 
 // serve handles a request, and checks it if it is one of a share session.
 func (d *deliveries) serve(n *node, req kmsg.Request) kmsg.Response {
-	verdicts, arrived := d.arrive(n, req), d.w.clock.Now()
+	verdicts, arrived, at := d.arrive(n, req), d.w.clock.Now(), d.w.check.now()
 	res := n.handle(req)
 	switch r := res.(type) {
 	case *kmsg.ShareAcknowledgeResponse:
@@ -87,7 +92,7 @@ func (d *deliveries) serve(n *node, req kmsg.Request) kmsg.Response {
 		for _, t := range r.Topics {
 			for _, p := range t.Partitions {
 				d.conclude(verdicts, p.Partition, p.AcknowledgeErrorCode)
-				d.deliver(n, *req.(*kmsg.ShareFetchRequest).MemberID, &p, arrived)
+				d.deliver(n, *req.(*kmsg.ShareFetchRequest).MemberID, &p, arrived, at)
 			}
 		}
 	}
@@ -99,6 +104,9 @@ func (d *deliveries) arrive(n *node, req kmsg.Request) (verdicts []acknowledgeme
 	note := func(member string, partition int32, first int64, types []int8) {
 		for i, kind := range types {
 			offset := first + int64(i)
+			if d.lost(partition, offset, d.leaderEpoch(n, partition)) {
+				continue
+			}
 			r := d.record(partition, offset)
 			if r.holder == member && kind != share.Renew {
 				r.holder = ""
@@ -106,7 +114,7 @@ func (d *deliveries) arrive(n *node, req kmsg.Request) (verdicts []acknowledgeme
 			r.letter.accepted = r.letter.accepted || kind == share.Accept
 			if kind == share.Accept || kind == share.Reject {
 				r.verdicts++
-				verdicts = append(verdicts, acknowledgement{partition, offset, r, d.leaderEpoch(n, partition)})
+				verdicts = append(verdicts, acknowledgement{partition, offset, r, d.leaderEpoch(n, partition), d.w.check.now()})
 			}
 		}
 	}
@@ -156,34 +164,34 @@ func (d *deliveries) conclude(verdicts []acknowledgement, partition int32, code 
 		case a.partition != partition:
 		case code == kerr.InvalidRecordState.Code, code == kerr.InvalidRequest.Code:
 			r.verdicts--
-		case code == 0 && r.confirmed < 0:
-			r.confirmed, r.confirmedAt = a.epoch, d.w.clock.Now()
+		case code == 0 && (r.confirmed < 0 || d.stateLostSince(r.confirmation)):
+			r.confirmed, r.confirmedAt, r.confirmation = a.epoch, d.w.clock.Now(), a.at
+			d.starts[partition].written = max(d.starts[partition].written, a.at)
 			d.w.count.ShareConfirmed++
-			if r.epoch > a.epoch {
+			if r.epoch > a.epoch && !d.stateLostSince(min(a.at, r.lastFetch)) {
 				d.broken(partition, a.offset, "is confirmed in leader epoch %d, but was delivered in epoch %d", a.epoch, r.epoch)
 			}
 		}
 	}
 }
 
-func (d *deliveries) deliver(n *node, member string, p *kmsg.ShareFetchResponseTopicPartition, arrived time.Time) {
+func (d *deliveries) deliver(n *node, member string, p *kmsg.ShareFetchResponseTopicPartition, arrived time.Time, at moment) {
+	d.w.check.node(n) // the leader or the high watermark may have changed within this step
 	epoch, now, sent := d.leaderEpoch(n, p.Partition), d.w.clock.Now(), d.sentOffsets(n, p)
 	for _, a := range p.AcquiredRecords {
 		for offset := a.FirstOffset; offset <= a.LastOffset; offset++ {
+			if d.lost(p.Partition, offset, epoch) {
+				continue
+			}
 			r := d.record(p.Partition, offset)
-			r.times++
-			switch count := a.DeliveryCount; {
-			case !sent[offset]:
+			if r.times++; r.times == 1 {
+				r.firstFetch = at
+			}
+			if !sent[offset] {
 				d.broken(p.Partition, offset, "is acquired, but is not in the response")
-			case r.confirmed >= 0 && (r.confirmed <= epoch || arrived.Sub(r.confirmedAt) > delivery.Lease+time.Millisecond):
-				d.broken(p.Partition, offset, "returns in leader epoch %d after a confirmed accept or reject in epoch %d", epoch, r.confirmed)
-			case !r.letter.writtenAt.IsZero() && arrived.Sub(r.letter.writtenAt) > delivery.Lease+time.Millisecond:
-				d.broken(p.Partition, offset, "returns although it is in the dead-letter queue")
-			case int(count) > min(r.times, d.w.set.Deliveries), count < 1, r.epoch == epoch && count <= r.count:
-				d.broken(p.Partition, offset, "has the count %d at delivery %d in leader epoch %d, after %d in epoch %d",
-					count, r.times, epoch, r.count, r.epoch)
-			case r.epoch == epoch && r.holder != "" && now.Before(r.lockedUntil):
-				d.broken(p.Partition, offset, "goes to %s while %s holds it", member, r.holder)
+			}
+			if err := d.checkDelivery(r, a.DeliveryCount, epoch, arrived); err != nil {
+				d.broken(p.Partition, offset, "goes to %s in leader epoch %d: %v", member, epoch, err)
 			}
 			if r.epoch >= 0 && r.epoch < epoch {
 				d.w.count.ShareMoved++
@@ -194,9 +202,27 @@ func (d *deliveries) deliver(n *node, member string, p *kmsg.ShareFetchResponseT
 			}
 			if r.epoch <= epoch { // the product counts whole milliseconds
 				r.epoch, r.count, r.holder, r.lockedUntil = epoch, a.DeliveryCount, member, now.Add((shareLockMs-1)*time.Millisecond)
+				r.lastFetch = at
 			}
 		}
 	}
+}
+
+// checkDelivery compares a delivery with the record's history.
+func (d *deliveries) checkDelivery(r *shared, count int16, epoch int32, arrived time.Time) error {
+	leaseOver := func(since time.Time) bool { return arrived.Sub(since) > delivery.Lease+time.Millisecond }
+	remembered := r.epoch == epoch && !d.stateLostSince(r.lastFetch)
+	switch {
+	case r.confirmed >= 0 && !d.stateLostSince(r.confirmation) && (r.confirmed <= epoch || leaseOver(r.confirmedAt)):
+		return fmt.Errorf("an accept or reject was confirmed in epoch %d", r.confirmed)
+	case !r.letter.writtenAt.IsZero() && !d.stateLostSince(r.firstFetch) && leaseOver(r.letter.writtenAt):
+		return errors.New("it is in the dead-letter queue")
+	case int(count) > min(r.times, d.w.set.Deliveries), count < 1, remembered && count <= r.count:
+		return fmt.Errorf("it has the count %d at delivery %d, after %d in epoch %d", count, r.times, r.count, r.epoch)
+	case remembered && r.holder != "" && d.w.clock.Now().Before(r.lockedUntil):
+		return fmt.Errorf("%s holds it", r.holder)
+	}
+	return nil
 }
 
 // sentOffsets returns the offsets of a response's batches, which must be committed.
@@ -205,13 +231,12 @@ func (d *deliveries) sentOffsets(n *node, p *kmsg.ShareFetchResponseTopicPartiti
 	for raw := p.Records; len(raw) > 0; {
 		b, rest, err := batch.Next(raw)
 		if err != nil {
-			d.w.broken("%s: a share fetch returns a broken batch: %v", t.name, err)
+			d.w.fail("%s: a share fetch returns a broken batch: %v", t.name, err)
 			break
 		}
-		d.w.check.node(n) // the high watermark may have moved within this step
 		e := entryOf(b)
-		if at := t.at(e.base); at != any(e) {
-			d.w.broken("%s: a share fetch returns %s; committed is %v", t.name, e, at)
+		if at := t.at(e.base); at != any(e) && !d.mayDiffer(n, p.Partition, e) {
+			d.w.fail("%s: a share fetch returns %s; committed is %v", t.name, e, at)
 		}
 		for offset := e.base; offset <= e.last; offset++ {
 			sent[offset] = true
@@ -223,14 +248,15 @@ func (d *deliveries) sentOffsets(n *node, p *kmsg.ShareFetchResponseTopicPartiti
 
 // passed checks the records below a stored start offset.
 func (d *deliveries) passed(partition int32, start int64) {
-	for ; d.starts[partition] < start; d.starts[partition]++ {
-		if r := d.record(partition, d.starts[partition]); d.deleted(partition, d.starts[partition]) && !r.owedLetter() {
+	s := &d.starts[partition]
+	for s.last = start; s.checked < start; s.checked++ {
+		if r := d.record(partition, s.checked); d.deleted(partition, s.checked) && !d.owesLetter(r) || d.mayBeNew() {
 			continue
 		} else if r.times == 0 || r.verdicts == 0 && !r.exhausted {
-			d.broken(partition, d.starts[partition], "is lost: the start offset is %d, and nobody has accepted or rejected it in %d deliveries",
+			d.broken(partition, s.checked, "is lost: the start offset is %d, and nobody has accepted or rejected it in %d deliveries",
 				start, r.times)
-		} else if d.w.set.DeadLetters && r.letter.missing() {
-			d.broken(partition, d.starts[partition], "is lost: the start offset is %d, and it is neither accepted nor in the dead-letter queue", start)
+		} else if d.lacksLetter(r) {
+			d.broken(partition, s.checked, "is lost: the start offset is %d, and it is neither accepted nor in the dead-letter queue", start)
 		}
 	}
 }
@@ -243,22 +269,25 @@ func (d *deliveries) deleted(partition int32, offset int64) bool {
 // drained reports whether the start offsets have passed every record.
 func (d *deliveries) drained() bool {
 	for p, in := range d.w.inputs {
-		if d.starts[p] != d.w.check.byID[in.id].end() {
-			return d.w.check.void
+		if d.starts[p].last != d.w.check.byID[in.id].end() {
+			return false
 		}
 	}
 	return true
 }
 
 func (d *deliveries) broken(partition int32, offset int64, format string, args ...any) {
-	d.w.broken("share group: offset %d of %s %s", offset, d.w.inputs[partition].name, fmt.Sprintf(format, args...))
+	if d.record(partition, offset).inherited {
+		return
+	}
+	d.w.fail("share group: offset %d of %s %s", offset, d.w.inputs[partition].name, fmt.Sprintf(format, args...))
 }
 
 // String describes what the group waits for.
 func (d *deliveries) String() string {
 	text := fmt.Sprintf("share group: start offsets %v", d.starts)
 	for p, start := range d.starts {
-		text += fmt.Sprintf("; %+v", *d.record(int32(p), start))
+		text += fmt.Sprintf("; %+v", *d.record(int32(p), start.last))
 	}
 	for _, c := range d.members {
 		text += fmt.Sprintf("; %s in epoch %d has %v and sends %s", c.member, c.epoch, c.assigned, c.doing)

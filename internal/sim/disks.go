@@ -35,23 +35,7 @@ func (n *node) format() error {
 			n.volumes, err = append(n.volumes, v), errors.Join(err, n.formatDir(dir, v.id))
 		}
 	}
-	return errors.Join(err, n.disk.SyncVolume(logDir))
-}
-
-// blackout cuts the power of all nodes at once. Some disks have written everything back, the others lose a random part.
-func (w *World) blackout() {
-	w.count.Blackouts++
-	for _, n := range w.nodes {
-		if w.dice.IntN(3) == 0 {
-			w.must(n.disk.SyncVolume(logDir))
-		}
-		if !n.up {
-			n.mount(n.disk.Crash(w.dice))
-			continue
-		}
-		n.kill(true)
-		n.restartIn(n.downtime())
-	}
+	return errors.Join(err, n.formatQuorum(), n.disk.SyncVolume(logDir))
 }
 
 // backUp copies the disk as it is now.

@@ -13,15 +13,18 @@
 //	  clients.go  producers, and consumers that read below the high watermark
 //	  worker.go   in some runs: applications that read, transform and write in transactions,
 //	              as members of a group (workergroup.go, workertxn.go)
+//	  visitor.go  beside them, a consumer that commits bare offsets and is sometimes away
 //	  shares.go   in other runs: a share group (sharer.go); deliveries.go and letters.go check its promises
 //	  coordinators.go  the brokers' side of that: the real coordinators
 //	  tasks.go    who waits, and goes on when it may
 //	  faults.go   crashes, power cuts, network faults, pauses, failing disks, wall clock steps
-//	  disks.go    power cuts of the whole cluster, wiped and rolled-back disks
+//	  blackouts.go  power cuts of the whole cluster; disks.go: wiped and rolled-back disks
+//	  voters.go   a single node, or voters that are added and removed
 //	  deletions.go  DeleteRecords at any offset
 //	  stall.go    coordinators deposed in the middle of a step
 //	  check.go    what must hold after every step; meta.go: of the metadata log;
-//	              outcomes.go: of transactions and committed offsets
+//	              outcomes.go: of transactions; offsets.go: of committed offsets
+//	  losses.go   what still holds after a log has lost its tail (sharelosses.go, losslimits.go)
 //	  elections.go  no election destroys committed records that a live replica holds
 //	  balance.go  automatic balancing empties and refills a broker across controller failovers
 //	  history.go  a node that meets another metadata history stops
@@ -75,7 +78,8 @@
 //
 // The connections (packages peer and network) and the wiring of package broker are this
 // package's own. Handlers and the lifecycle wait through package clock: here a wait ends
-// the step of a task. Voters are static. A voter loses its metadata only while no other
+// the step of a task. Changes of voters go straight to the metadata log.
+// A voter loses its metadata only while no other
 // fault is active. In a storage run, producers write their own transaction markers.
 //
 // # Running

@@ -65,9 +65,14 @@ func (c *checker) electedUncleanly(n *node, t *truth, log *storage.Log, epoch in
 		c.w.count.Lossless++
 		return
 	}
-	if !t.wild && c.w.set.coordinated() && !c.void {
-		c.void = true
-		c.w.count.Void++
+	kept := winner.committed
+	if kept == 0 {
+		kept = min(log.LogStart(), t.end())
+	}
+	rivalled := t.wild && len(t.newest.Replicas) > 1    // a replaced leader may still commit records
+	revived := len(t.losses) > 0 && log.LogEnd() > kept // what an earlier loss took may be back
+	if kept < t.end() || rivalled || revived {
+		c.noteLoss(t, loss{at: t.uncleanAt, epoch: epoch, kept: kept, end: log.LogEnd()})
 	}
 	t.cut = epoch
 	t.committed = slices.DeleteFunc(t.committed, func(e entry) bool { return e.last >= winner.committed })
@@ -84,11 +89,12 @@ func (c *checker) electedUncleanly(n *node, t *truth, log *storage.Log, epoch in
 
 // rivals lists the replicas that an unclean election has to consider now. A topic that allows such elections waits only
 // briefly, so there a replica counts if it is unfenced, not offline, and no fault has kept the controller from querying it.
-func (c *checker) rivals(t *truth) []int32 {
+// The last members of the ISR are being fenced, which a later batch may record.
+func (c *checker) rivals(t *truth, lastISR []int32) []int32 {
 	return slices.DeleteFunc(slices.Clone(t.newest.Replicas), func(id int32) bool {
 		n := c.w.node(id)
 		b, ok := c.meta.image.Broker(id)
 		return t.wild && (!ok || !b.Active() || !b.HasOnlineDir(t.newest.Directory(id)) ||
-			!n.serving() || n.member.Epoch() != b.Epoch || n.unprobed)
+			!n.serving() || n.member.Epoch() != b.Epoch || n.unprobed || slices.Contains(lastISR, id))
 	})
 }

@@ -22,7 +22,10 @@ func (w *World) startFaults() {
 	}
 	length := int(w.set.Length.Milliseconds())
 	for range w.set.Blackouts {
-		w.after(w.between(100, length-1), w.blackout)
+		w.after(w.between(100, max(length-150, 100)), w.planBlackout)
+	}
+	if w.set.DynamicQuorum {
+		w.changeVoters()
 	}
 	if w.set.Depose {
 		w.after(w.between(0, length/2), func() { w.deposing = true })
@@ -175,15 +178,14 @@ func endsInTransaction(raw []byte) (open bool) {
 	return open
 }
 
-// crash ends a process; with power the machine goes with it, and what it did not sync. With workers it must not be the
-// last in-sync replica of anything: an unclean election would end all that is promised to them.
+// crash ends a process; with power the machine goes with it, and what it did not sync.
 func (w *World) crash(n *node, power bool) {
-	if !n.up || w.stalled > 0 || w.set.coordinated() && !w.mayLosePower(n) {
+	if !n.up || w.stalled > 0 {
 		return
 	}
 	n.kill(power)
 	n.restartIn(n.downtime())
-	if !w.set.coordinated() && w.dice.IntN(12) == 0 { // all of them, as in a rack
+	if w.dice.IntN(12) == 0 { // all of them, as in a rack
 		for _, o := range w.nodes {
 			if o.up {
 				o.kill(false)
@@ -200,12 +202,13 @@ func (n *node) downtime() time.Duration {
 	return n.w.between(20, 700)
 }
 
-// mayLosePower: Kafka does not sync what it acks but relies on other replicas, so it
-// promises nothing when all that hold a record lose power. Another in-sync replica must
-// be running.
+// mayLosePower reports whether the run permits a power cut of the node now. Most runs require another running in-sync replica.
 func (w *World) mayLosePower(n *node) bool {
 	if !n.up || n.w.newest() == nil {
 		return false
+	}
+	if w.set.LastReplica || w.set.Nodes == 1 {
+		return true
 	}
 	img := w.newest().q.Images().Image()
 	for _, t := range w.check.parts {
@@ -396,7 +399,7 @@ func (w *World) well() bool {
 			if r.Status().LeaderEpoch != t.newest.LeaderEpoch {
 				return false
 			}
-			if o.LogEnd != end || o.HighWatermark != end || o.LastStable != end && !w.check.void {
+			if o.LogEnd != end || o.HighWatermark != end || o.LastStable != end {
 				return false
 			}
 		}
@@ -410,7 +413,7 @@ func (w *World) finish() {
 		return
 	}
 	if w.set.Workers {
-		w.check.outcomes.finish(w)
+		w.check.outcomes.finish()
 	}
 	for _, t := range w.check.parts {
 		for _, id := range t.newest.Replicas {

@@ -36,18 +36,19 @@ func (w *World) illness() string {
 					continue
 				}
 				o := r.Log().Offsets()
-				line += fmt.Sprintf("; %d: leading %t in %d, start %d, HW %d, end %d",
-					id, r.Status().Leading, r.Status().LeaderEpoch, o.LogStart, o.HighWatermark, o.LogEnd)
+				line += fmt.Sprintf("; %d: leading %t in %d, start %d, stable %d, HW %d, end %d",
+					id, r.Status().Leading, r.Status().LeaderEpoch, o.LogStart, o.LastStable, o.HighWatermark, o.LogEnd)
 			}
 		}
 		out = append(out, line)
 	}
 	for _, s := range w.slots {
 		c := s.worker
-		out = append(out, fmt.Sprintf("%s, instance %d: %v, in the group as %q %d, owns %v, is at %v, asks %s; last epoch given out %d", c.id(), c.life, c.is, c.member, c.epoch, c.owned, c.next, c.doing, s.newest))
+		out = append(out, fmt.Sprintf("%s, instance %d: %v, in the group as %q %d, owns %v, is at %v, asks %s; last refused %s", c.id(), c.life, c.is, c.member, c.epoch, c.owned, c.next, c.doing, c.refusal))
 	}
 	if w.set.Workers && w.check.outcomes != nil {
 		out = append(out, fmt.Sprintf("the output is read to %d and has the input to %v", w.check.outcomes.read, w.check.outcomes.next))
+		out = append(out, fmt.Sprintf("the visitor is at %d and has committed %d; last refused %s", w.visitor.next, w.visitor.stored, w.visitor.refusal))
 	}
 	if w.check.shares != nil {
 		out = append(out, w.check.shares.String())

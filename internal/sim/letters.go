@@ -24,10 +24,15 @@ type letterHistory struct {
 	writtenAt time.Time
 }
 
-func (l letterHistory) missing() bool { return !l.accepted && l.writtenAt.IsZero() }
+// lacksLetter reports whether a record is neither accepted nor known to have reached the queue.
+func (d *deliveries) lacksLetter(r *shared) bool {
+	return d.w.set.DeadLetters && !r.letter.accepted && r.letter.writtenAt.IsZero() && !d.w.check.byID[d.queue.id].lostSince(r.lastFetch)
+}
 
-// owedLetter reports whether a confirmed reject has not reached the queue yet.
-func (r *shared) owedLetter() bool { return r.confirmed >= 0 && r.letter.missing() }
+// owesLetter reports whether a confirmed reject has not reached the queue yet.
+func (d *deliveries) owesLetter(r *shared) bool {
+	return r.confirmed >= 0 && !r.inherited && !d.stateLostSince(r.confirmation) && d.lacksLetter(r)
+}
 
 // learn looks at a batch that has just been committed.
 func (d *deliveries) learn(in part, b batch.Batch) {
@@ -38,7 +43,7 @@ func (d *deliveries) learn(in part, b batch.Batch) {
 		content := string(r.Key) + "=" + string(r.Value)
 		switch {
 		case err != nil:
-			d.w.broken("%s: a committed batch cannot be read: %v", in.name, err)
+			d.w.fail("%s: a committed batch cannot be read: %v", in.name, err)
 		case in == d.queue:
 			d.checkLetter(r.Headers, content)
 		default:
@@ -55,10 +60,14 @@ func (d *deliveries) checkLetter(headers batch.Headers, content string) {
 		}
 	}
 	partition, offset := int32(numbers["__dlq.errors.partition"]), numbers["__dlq.errors.offset"]
-	switch r := d.record(partition, offset); {
+	r := d.record(partition, offset)
+	matches := content == r.letter.content || content == "=" && d.deleted(partition, offset)
+	mayBeLost := offset >= d.input(partition).lower(offset+1, 0)
+	switch {
+	case mayBeLost && (!matches || content == "=" && r.verdicts == 0 && !r.exhausted): // of the record that had the offset before
 	case r.verdicts == 0 && !r.exhausted:
 		d.broken(partition, offset, "is in the dead-letter queue, but was neither rejected nor exhausted")
-	case content != r.letter.content && (content != "=" || !d.deleted(partition, offset)):
+	case !matches:
 		d.broken(partition, offset, "is %q, but its dead letter is %q", r.letter.content, content)
 	case r.letter.writtenAt.IsZero():
 		r.letter.writtenAt = d.w.clock.Now()
@@ -88,7 +97,7 @@ func (d *deliveries) disturbLetters(from, to *node) {
 
 // keepsMembersAway holds until the letters are written, so a run in which that needs a member does not end.
 func (d *deliveries) keepsMembersAway() bool {
-	d.away = d.away && d.owesLetters() && !d.w.check.void
+	d.away = d.away && d.owesLetters()
 	return d.away
 }
 
@@ -96,7 +105,7 @@ func (d *deliveries) keepsMembersAway() bool {
 func (d *deliveries) owesLetters() bool {
 	for _, records := range d.records {
 		for _, r := range records {
-			if r.owedLetter() {
+			if d.owesLetter(r) {
 				return true
 			}
 		}

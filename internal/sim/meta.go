@@ -234,7 +234,7 @@ func (c *checker) partition(t *truth, p *image.Partition, at int64) {
 	if !p.Recovering || !t.wild && len(others) > 0 && !distrusted {
 		c.w.fail("%s: at offset %d %d was elected, recovering %t, although ISR %v, ELR %v and last leader %v are others", t.name, at, p.Leader, p.Recovering, was.ISR, was.ELR, was.LastKnownELR)
 	}
-	t.unclean, t.rivals = p.LeaderEpoch, c.rivals(t)
+	t.unclean, t.uncleanAt, t.rivals = p.LeaderEpoch, moment(at), c.rivals(t, was.ISR)
 	t.uncleanRun++
 	c.w.count.Unclean++
 }

@@ -1,9 +1,8 @@
 package sim
 
 import (
-	"fmt"
 	"slices"
-	"time"
+	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -14,18 +13,46 @@ import (
 	"weir/internal/storage"
 )
 
-// outcomes is what is known of the transactions in the output's partition: what the
-// markers say that stand in the committed log.
+// outcomes checks the workers' transactions against the committed log of the output, and against what read_committed shows.
+//
+//   - A record is committed or shown only if its producer asked for the commit, and no marker has ever aborted it.
+//   - An acknowledged commit has its records in the log and takes effect, unless a loss follows the request.
+//   - Each record of the input comes through exactly once between two losses.
 type outcomes struct {
-	open  map[int64][]int64 // batches of the open transaction of a producer, by base offset
-	fates map[int64]fate    // of each batch, by base offset
-	sent  map[sentBatch]int64
-	acked map[sentBatch]bool // how a producer was told that it has ended: with a commit or not
-	next  []int64            // by partition of the input: how far its records have come through
-	read  int64              // the output up to here has been read
+	w    *World
+	txns []*workerTxn // by the number in their records
+	log  []*outputBatch
 
-	loaded []sentBatch // batches whose commit marker was in a log when it was opened
-	early  []int64     // base offsets of those that were read before the marker was replicated
+	prepared map[int64]preparedCommit
+
+	// Of the consumer, which starts again after a loss of the output.
+	read, stable int64
+	next         []int64  // by partition of the input: how far its records have come through
+	began        []moment // by partition of the input: of the transaction that got there
+}
+
+// workerTxn is one transaction, with one batch in the output.
+type workerTxn struct {
+	number       int
+	ranges       []inputRange
+	began, asked moment // asked: of the request to commit
+
+	wantsCommit bool
+	committed   bool // as acknowledged, or as shown to the consumer
+	aborted     bool // as acknowledged, or by a marker
+	loaded      bool // its commit marker was in a log when that was opened
+}
+
+// inputRange is what a transaction has read of one partition.
+type inputRange struct {
+	partition int32
+	from, to  int64
+}
+
+type outputBatch struct {
+	txn               *workerTxn
+	pid, base, marker int64
+	fate              fate
 }
 
 type fate uint8
@@ -43,39 +70,93 @@ type sentBatch struct {
 	seq   int32
 }
 
-func newOutcomes(inputs int) *outcomes {
-	return &outcomes{open: map[int64][]int64{}, fates: map[int64]fate{}, sent: map[sentBatch]int64{}, acked: map[sentBatch]bool{}, next: make([]int64, inputs)}
+func (o *outcomes) begin(ranges []inputRange, at moment) *workerTxn {
+	x := &workerTxn{number: len(o.txns), ranges: ranges, began: at}
+	o.txns = append(o.txns, x)
+	return x
+}
+
+// parse returns the transaction of a data batch, or the outcome of a marker.
+func (o *outcomes) parse(b batch.Batch) (x *workerTxn, f fate) {
+	for r, err := range b.Records(nil) {
+		o.w.must(err)
+		if !b.IsControl() {
+			number, err := strconv.Atoi(string(r.Value))
+			o.w.must(err)
+			return o.txns[number], undecided
+		}
+		m, err := records.ParseControl(r.Key, r.Value)
+		o.w.must(err)
+		if end, ok := m.(records.EndTxn); ok && end.Commit {
+			return nil, isCommitted
+		}
+	}
+	return nil, isAborted
+}
+
+// apply adds a batch to a log, and calls ended for each batch whose transaction it ends.
+func (o *outcomes) apply(log []*outputBatch, b batch.Batch, ended func(*outputBatch)) []*outputBatch {
+	x, f := o.parse(b)
+	if x != nil {
+		return append(log, &outputBatch{txn: x, pid: b.ProducerID(), base: b.BaseOffset()})
+	}
+	for _, s := range log {
+		if s.pid == b.ProducerID() && s.fate == undecided {
+			s.fate, s.marker = f, b.BaseOffset()
+			ended(s)
+		}
+	}
+	return log
 }
 
 // learn takes a batch of the output that is committed now.
-func (o *outcomes) learn(b batch.Batch) error {
-	pid := b.ProducerID()
-	if !b.IsControl() {
-		o.open[pid] = append(o.open[pid], b.BaseOffset())
-		o.fates[b.BaseOffset()] = undecided
-		o.sent[sentBatch{pid, b.ProducerEpoch(), b.BaseSequence()}] = b.BaseOffset()
-		return nil
-	}
-	for r, err := range b.Records(nil) {
-		if err != nil {
-			return err
-		}
-		m, err := records.ParseControl(r.Key, r.Value)
-		if err != nil {
-			return err
-		}
-		if end, ok := m.(records.EndTxn); ok {
-			f := isAborted
-			if end.Commit {
-				f = isCommitted
-			}
-			for _, base := range o.open[pid] {
-				o.fates[base] = f
-			}
-			delete(o.open, pid)
+func (o *outcomes) learn(b batch.Batch) {
+	o.w.logger.Info("- output", "batch", entryOf(b), "marker", b.IsControl())
+	o.log = o.apply(o.log, b, o.checkFate)
+}
+
+// rewind forgets the output from an offset on.
+func (o *outcomes) rewind(end int64) {
+	o.log = slices.DeleteFunc(o.log, func(s *outputBatch) bool { return s.base >= end })
+	for _, s := range o.log {
+		if s.marker >= end {
+			s.fate = undecided
 		}
 	}
-	return nil
+	o.read, o.stable = 0, 0
+	clear(o.next)
+	clear(o.began)
+}
+
+func (o *outcomes) checkFate(s *outputBatch) {
+	w, x := o.w, s.txn
+	switch s.fate {
+	case isCommitted:
+		if !x.wantsCommit || x.aborted {
+			if o.resumesCommit(s.pid) {
+				w.endChecks(ambiguousCommit)
+			}
+			w.fail("the marker at %d commits the output at %d, which was aborted or never to be committed: %+v", s.marker, s.base, *x)
+		}
+	case isAborted:
+		x.aborted = true
+		if x.committed && !w.check.byID[w.output].lostSince(x.asked) && !w.check.byID[w.states].lostSince(x.asked) {
+			w.fail("the marker at %d aborts the output at %d, whose commit was acknowledged: %+v", s.marker, s.base, *x)
+		}
+	case undecided:
+	}
+}
+
+// checkEnd checks an acknowledged end of a transaction.
+func (o *outcomes) checkEnd(x *workerTxn, commit bool) {
+	// A coordinator that has lost a commit refuses its retry, although some markers may have survived.
+	forgotten := x.wantsCommit && o.w.check.byID[o.w.states].lostSince(x.asked)
+	x.committed, x.aborted = x.committed || commit, x.aborted || !commit && !forgotten
+	if i := slices.IndexFunc(o.log, func(s *outputBatch) bool { return s.txn == x }); i >= 0 {
+		o.checkFate(o.log[i])
+	} else if commit && !o.w.check.byID[o.w.output].lostSince(x.asked) {
+		o.w.fail("a commit is acknowledged whose records were gone before it was requested: %+v", *x)
+	}
 }
 
 // sendsMarker: a marker leaves its coordinator only when the outcome is committed, or the next coordinator could decide otherwise.
@@ -94,108 +175,52 @@ func (c *checker) sendsMarker(n *node, m kmsg.WriteTxnMarkersRequestMarker) {
 				stored, _, err = txn.ParseRecord(rec.Key, rec.Value)
 			}
 			if err != nil {
-				c.w.broken("%s cannot be read at %d: %v", txns.Topic, b.BaseOffset(), err)
+				c.w.fail("%s cannot be read at %d: %v", txns.Topic, b.BaseOffset(), err)
 			} else if x := stored.Txn; x != nil && x.ProducerID == m.ProducerID && (x.Status == txn.PrepareCommit || x.Status == txn.PrepareAbort) {
-				c.w.broken("node %d sends a marker of producer %d while its %s at %d is not committed", n.id, m.ProducerID, x.Status, rec.Offset)
+				c.w.fail("node %d sends a marker of producer %d while its %s at %d is not committed", n.id, m.ProducerID, x.Status, rec.Offset)
 			}
 		}
 		return true
 	})
 }
 
-// ended notes what a producer was told.
-func (c *checker) ended(s sentBatch, commit bool) { c.outcomes.acked[s] = commit }
-
 // noteLoadedCommits finds the commit markers in a newly opened log of the output. Kafka's producer snapshot lists only open
 // transactions, so these no longer hold back the last stable offset, replicated or not. Their outcome is final: see sendsMarker.
-func (c *checker) noteLoadedCommits(n *node, log *storage.Log) {
-	local := newOutcomes(0)
-	c.each(n, log, log.LogStart(), log.LogEnd(), func(b batch.Batch) bool {
-		c.w.must(local.learn(b))
+func (o *outcomes) noteLoadedCommits(n *node, log *storage.Log) {
+	var local []*outputBatch
+	o.w.check.each(n, log, log.LogStart(), log.LogEnd(), func(b batch.Batch) bool {
+		local = o.apply(local, b, func(s *outputBatch) { s.txn.loaded = s.txn.loaded || s.fate == isCommitted })
 		return true
 	})
-	for s, base := range local.sent {
-		if local.fates[base] == isCommitted {
-			c.outcomes.loaded = append(c.outcomes.loaded, s)
+}
+
+// checkVisible checks a batch that a consumer with read_committed gets to see.
+func (o *outcomes) checkVisible(b batch.Batch) {
+	w := o.w
+	x, _ := o.parse(b)
+	ended := slices.ContainsFunc(o.log, func(s *outputBatch) bool {
+		return s.base == b.BaseOffset() && s.txn == x && (s.fate == isCommitted || x.loaded)
+	})
+	if !ended || !x.wantsCommit || x.aborted {
+		w.fail("read_committed shows %s, whose transaction is open or aborted: %+v", entryOf(b), *x)
+	}
+	x.committed = true
+	for _, r := range x.ranges {
+		p := r.partition
+		deleted := r.from > o.next[p] && r.from <= w.check.byID[w.inputs[p].id].deleted
+		if r.from != o.next[p] && !deleted && !w.check.lostSince(min(x.began, o.began[p])) {
+			w.fail("exactly once: the output at %d has records %d to %d of the input's partition %d; the next should be %d",
+				b.BaseOffset(), r.from, r.to-1, p, o.next[p])
 		}
+		o.next[p], o.began[p] = r.to, x.began
 	}
 }
 
-// visible is a batch that a consumer with read_committed gets to see.
-func (c *checker) visible(b batch.Batch) {
-	o := c.outcomes
-	f, replicated := o.fates[b.BaseOffset()]
-	if replicated && f == undecided && slices.Contains(o.loaded, sentBatch{b.ProducerID(), b.ProducerEpoch(), b.BaseSequence()}) {
-		o.early = append(o.early, b.BaseOffset())
-	} else if f != isCommitted {
-		c.w.broken("read_committed shows the batch at %d of producer %d epoch %d: %s", b.BaseOffset(), b.ProducerID(), b.ProducerEpoch(), [...]string{"its transaction has not ended", "", "its transaction was aborted"}[f])
-		return
-	}
-	for r, err := range b.Records(nil) {
-		var p int32
-		var from, to int64
-		if err == nil {
-			_, err = fmt.Sscanf(string(r.Value), "%d %d %d", &p, &from, &to)
-		}
-		if err != nil {
-			c.w.broken("the output at %d cannot be read: %v", b.BaseOffset(), err)
-			return
-		}
-		if from != o.next[p] {
-			c.w.broken("exactly once: the output at %d has records %d to %d of the input's partition %d; the next should be %d", r.Offset, from, to-1, p, o.next[p])
-			return
-		}
-		o.next[p] = to
-	}
-}
-
-// finish: what was acked has come about.
-func (o *outcomes) finish(w *World) {
-	for _, base := range o.early {
-		if o.fates[base] != isCommitted {
-			w.broken("read_committed showed the batch at %d, but its transaction was never committed", base)
+// finish requires a marker for every batch.
+func (o *outcomes) finish() {
+	for _, s := range o.log {
+		if s.fate == undecided {
+			o.w.fail("the output at %d is below the last stable offset, but has no marker: %+v", s.base, *s.txn)
 		}
 	}
-	for s, commit := range o.acked {
-		base, there := o.sent[s]
-		if f := o.fates[base]; !there || commit != (f == isCommitted) {
-			w.broken("producer %d epoch %d was told that the transaction with sequence %d has ended, commit %t: in the log %t, outcome %d", s.pid, s.epoch, s.seq, commit, there, f)
-			return
-		}
-	}
-}
-
-// offsetKey is one committed offset: of a group and a partition of the input.
-type offsetKey struct {
-	group     string
-	partition int32
-}
-
-// offsets is what clients were told of committed offsets. A coordinator that has been
-// replaced and does not know it yet may tell what was true before (as in Kafka): an answer
-// counts for those of the same leader epoch and later ones.
-type offsets struct {
-	w      *World
-	floors map[offsetKey][]floor
-}
-
-type floor struct {
-	offset int64
-	epoch  int32
-	since  time.Time
-}
-
-// committed: a commit was acked by the coordinator of an epoch.
-func (o *offsets) committed(k offsetKey, offset int64, epoch int32, now time.Time) {
-	o.floors[k] = append(o.floors[k], floor{offset, epoch, now})
-}
-
-// told: the coordinator of an epoch has told an offset to whoever asked at a time.
-func (o *offsets) told(k offsetKey, offset int64, epoch int32, asked, now time.Time) {
-	for _, f := range o.floors[k] {
-		if f.epoch <= epoch && f.since.Before(asked) && offset < f.offset {
-			o.w.broken("group %s, partition %d of the input: the committed offset went back from %d, in epoch %d of the coordinator, to %d in %d", k.group, k.partition, f.offset, f.epoch, offset, epoch)
-		}
-	}
-	o.committed(k, offset, epoch, now)
 }

@@ -17,11 +17,16 @@ const voters = 3 // at most
 func (n *node) openQuorum() (err error) {
 	w, set := n.w, n.w.set
 	var members []kraft.Voter
-	for id := int32(1); id <= int32(set.Voters); id++ {
-		members = append(members, kraft.Voter{Replica: kraft.Replica{ID: id}})
+	var endpoints []kraft.Endpoint
+	if !set.DynamicQuorum {
+		for id := int32(1); id <= int32(set.Voters); id++ {
+			members = append(members, kraft.Voter{Replica: kraft.Replica{ID: id}})
+		}
+	} else if n.id <= voters {
+		endpoints = voterOf(n.id).Endpoints
 	}
 	n.log, err = metalog.Open(metalog.Options{
-		FS: n.observed, Dir: logDir, Self: kraft.Replica{ID: n.id, Dir: dirOf(n.id)}, Voters: members,
+		FS: n.observed, Dir: logDir, Self: kraft.Replica{ID: n.id, Dir: dirOf(n.id)}, Voters: members, Endpoints: endpoints,
 		Timeouts: kraft.Timeouts{
 			ElectionMs:   w.timeoutMs(electionMs, 1000),
 			FetchMs:      w.timeoutMs(fetchMs, 2000),

@@ -4,15 +4,12 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"weir/internal/protocol/batch"
 	"weir/internal/replication/partition"
 )
 
 // readOutput is a consumer with isolation.level=read_committed.
 func (w *World) readOutput() {
-	var latest int64
 	var known int32
 	for o := w.check.outcomes; ; w.pause(5, 40) {
 		to, epoch := w.leaderOf(w.output)
@@ -20,14 +17,15 @@ func (w *World) readOutput() {
 			continue
 		}
 		known = epoch
+		asked := w.check.now()
 		got, ok := w.consume(laneKey{-90, to, "consume"}, w.output, o.read, epoch, partition.ReadCommitted)
-		if !ok {
+		if !ok || w.check.byID[w.output].lostSince(asked) {
 			continue
 		}
-		if got.latest >= 0 && got.latest < latest {
-			w.broken("the last stable offset of the output went back from %d to %d", latest, got.latest)
+		if got.latest >= 0 && got.latest < o.stable {
+			w.fail("the last stable offset of the output went back from %d to %d", o.stable, got.latest)
 		}
-		latest = max(latest, got.latest)
+		o.stable = max(o.stable, got.latest)
 		w.show(got)
 	}
 }
@@ -55,31 +53,9 @@ func (w *World) show(got consumed) {
 		case b.IsControl():
 			delete(dropped, b.ProducerID())
 		case !dropped[b.ProducerID()]:
-			w.check.visible(b)
+			o.checkVisible(b)
 			w.count.Shown++
 		}
 		o.read = b.NextOffset()
-	}
-}
-
-// keepOffsets is a client that keeps offsets in a group without members: each is higher
-// than the one before.
-func (w *World) keepOffsets() {
-	const keeper = "keeper"
-	c := &client{w: w, lanes: -91}
-	for offset := int64(1); !w.healed; offset++ {
-		req := kmsg.NewPtrOffsetCommitRequest()
-		req.Version, req.Group, req.Generation = 9, keeper, -1
-		t := kmsg.NewOffsetCommitRequestTopic()
-		t.Topic = safeTopic
-		p := kmsg.NewOffsetCommitRequestTopicPartition()
-		p.Offset = offset
-		t.Partitions = append(t.Partitions, p)
-		req.Topics = append(req.Topics, t)
-		if _, refused := c.ask(w.offsets, "group", req); refused == nil {
-			w.check.offsets.committed(offsetKey{keeper, 0}, offset, c.served, w.clock.Now())
-		}
-		w.pause(10, 60)
-		c.fetchOffsets(keeper, []int32{0}, w.dice.IntN(2) == 0, nil)
 	}
 }

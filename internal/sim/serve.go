@@ -127,6 +127,8 @@ func (n *node) serve(req kmsg.Request) answer {
 	if n.w.check.shares != nil {
 		return answer{res: n.w.check.shares.serve(n, req)}
 	}
+	defer n.w.check.offsets.noteCommits(n, req)()
+	arrived := n.w.check.now()
 	var from int64
 	written := n.w.check.writtenBy(req)
 	if written != nil {
@@ -134,7 +136,7 @@ func (n *node) serve(req kmsg.Request) answer {
 	}
 	a := answer{res: n.handle(req), epoch: -1}
 	n.writer = nil
-	if written != nil && a.res != nil && codeIn(a.res) == nil {
+	if written != nil && a.res != nil && codeIn(a.res) == nil && !written.lostSince(arrived) {
 		n.w.check.ackedWrite(n, written, req, from)
 	}
 	if r, err := n.replicas.Replica(n.w.offsets.Topic, 0); err == nil {

@@ -51,9 +51,14 @@ type Settings struct {
 	Flushed      bool // log.flush.interval.messages=1
 	Cores        int  // what a broker sizes its fetchers, cleaners and files of extents for
 
+	DynamicQuorum bool // kraft.version 1: voters are added and removed
+	LastReplica   bool // power cuts and failing disks also hit the last in-sync replica
+	Unclean       uncleanTopics
+
 	Shares        bool // a share group reads, too
 	Deliveries    int  // its delivery limit
 	DeadLetters   bool // the share group has a dead-letter queue
+	ResetLatest   bool // share.auto.offset.reset becomes latest once the group has begun
 	SnapshotEvery int  // updates between two snapshots of a share partition
 
 	Logs   LogSettings
@@ -88,7 +93,7 @@ func draw(seed uint64) (s Settings, d *rng.Source) {
 		s = drawSites(d)
 	default:
 		s = drawCluster(d)
-		s.drawSingleNode(d)
+		s.drawQuorum(d)
 	}
 	s.Voters = cmp.Or(s.Voters, s.controllers())
 	s.Cores = oneOf(rng.New(^seed), 1, 1, 1, 1, 1, 1, 8, 16) // from a source of its own, which leaves the other choices as they are
@@ -110,25 +115,27 @@ func drawCluster(d *rng.Source) Settings {
 		s.FetchBytes = 100 // one batch at a time
 	}
 	s.MinISR, s.SessionSlots = 2, pick(0, 1000, 1000, 1000)
-	if s.Workers = d.IntN(6) == 0; s.Workers {
+	if s.Workers = d.IntN(5) == 0; s.Workers {
 		s.Modern, s.TxnVersion, s.Producers = pick(0, 0, 3, 3, 1), int16(pick(0, 1, 2, 2)), 1
 		// A transaction is a dozen requests: it needs some time without faults.
 		s.Nodes, s.Length, s.FaultEvery, s.DelayMs = 3, 2*time.Second, time.Duration(pick(200, 400))*time.Millisecond, pick(2, 5)
 		s.Depose = d.IntN(2) == 0
-	} else {
-		s.drawHazards(d)
 	}
+	s.drawHazards(d)
 	s.AtomicBytes = min(s.AtomicBytes, int(s.BatchBytes)-250) // what is atomic must fit into a batch
 	s.drawDetection(d)
 	s.drawBalance(d)
 	s.drawShares(d)
+	if s.coordinated() {
+		s.drawLosses(d)
+	}
 	return s
 }
 
-// drawHazards chooses what runs with workers leave out, since a lost record would end all their checks.
+// drawHazards chooses the faults that only some runs have.
 func (s *Settings) drawHazards(d *rng.Source) {
 	oneIn := func(n int) bool { return d.IntN(n) == 0 }
-	s.Deletes, s.Damage, s.Standing = oneIn(3), oneIn(4), oneIn(10)
+	s.Deletes, s.Damage, s.LastReplica, s.Standing = oneIn(3), oneIn(4), oneIn(4), oneIn(10)
 	if s.Standing {
 		s.Length -= time.Second
 	}
@@ -146,22 +153,11 @@ func (s *Settings) drawHazards(d *rng.Source) {
 	}
 }
 
-// drawSingleNode shrinks some clusters to one node.
-func (s *Settings) drawSingleNode(d *rng.Source) {
-	if s.Detection.scripted() || d.IntN(6) > 0 {
-		return
-	}
-	s.useSingleNode()
-	s.FaultEvery *= 2 // every fault hits the same node
-}
-
 // useSingleNode leaves one node, and drops the settings that need a second.
 func (s *Settings) useSingleNode() {
 	s.Nodes, s.Voters, s.MinISR = 1, 1, 1
 	s.Standing, s.Distant, s.Balance, s.Depose = false, 0, false, false
-	if s.Ending == endNewVoter || s.Ending == endFork {
-		s.Ending = ""
-	}
+	s.dropVoterEndings()
 }
 
 // controllers returns how many nodes, from the first on, have the controller role.

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -99,16 +98,6 @@ func (c *sharer) heartbeat() {
 			}
 		}
 	}
-}
-
-// send returns nil if there is no response.
-func (c *sharer) send(to int32, kind string, req kmsg.Request) kmsg.Response {
-	c.doing = kmsg.NameForKey(req.Key())
-	a, err := c.w.wait(context.Background(), &c.w.clients, laneKey{c.lanes, to, kind}, req)
-	if err != nil {
-		return nil
-	}
-	return a.res
 }
 
 // poll fetches from a broker. The acknowledgements go with the next fetch, or in a request of their own.
@@ -227,9 +216,10 @@ func (w *World) watchStartOffsets() {
 			t.Partitions = append(t.Partitions, kmsg.ReadShareGroupStateSummaryRequestTopicPartition{Partition: int32(p)})
 		}
 		req := &kmsg.ReadShareGroupStateSummaryRequest{GroupID: shareGroup, Topics: []kmsg.ReadShareGroupStateSummaryRequestTopic{t}}
+		before, current := slices.Clone(check.starts), w.check.present(check.state.id, to)
 		if res, ok := c.send(to, "share", req).(*kmsg.ReadShareGroupStateSummaryResponse); ok {
 			for _, p := range res.Topics[0].Partitions {
-				if p.ErrorCode == 0 {
+				if p.ErrorCode == 0 && current && check.reconciled(p.Partition, before[p.Partition].written) {
 					check.passed(p.Partition, p.StartOffset)
 				}
 			}

@@ -19,25 +19,24 @@ const (
 	shareLockMs = 1000 // the lowest that the key allows
 )
 
-// drawShares gives some runs a share group. Its promises end if an unclean election loses committed records.
+// drawShares gives some runs a share group.
 func (s *Settings) drawShares(d *rng.Source) {
-	if s.Workers || s.Detection.scripted() || d.IntN(8) > 0 {
+	if s.Workers || s.Detection.scripted() || d.IntN(6) > 0 {
 		return
 	}
 	s.Shares, s.Deliveries, s.SnapshotEvery = true, 2+d.IntN(4), []int{0, 3, 500}[d.IntN(3)]
-	s.DeadLetters = d.IntN(3) > 0
-	s.Producers, s.MinISR, s.Length = 1, 2, 2500*time.Millisecond
+	s.DeadLetters, s.ResetLatest = d.IntN(3) > 0, d.IntN(2) == 0
+	s.Producers, s.Length = 1, 2500*time.Millisecond
 	s.FaultEvery, s.DelayMs = time.Duration(200+100*d.IntN(3))*time.Millisecond, min(s.DelayMs, 5)
-	s.Standing, s.Distant, s.Ending = false, 0, ""
 }
 
 // coordinated reports whether the run has clients of coordinators.
 func (s Settings) coordinated() bool { return s.Workers || s.Shares }
 
 // configureShareGroup comes before the topics in the metadata log, so that every leader knows it.
-func (w *World) configureShareGroup() kmsg.Request {
+func (w *World) configureShareGroup(reset string) kmsg.Request {
 	r := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceType(image.ResourceGroup), ResourceName: shareGroup}
-	configs := [][2]string{{"share.auto.offset.reset", "earliest"}, {"share.delivery.count.limit", fmt.Sprint(w.set.Deliveries)}}
+	configs := [][2]string{{"share.auto.offset.reset", reset}, {"share.delivery.count.limit", fmt.Sprint(w.set.Deliveries)}}
 	if w.set.DeadLetters {
 		configs = append(configs, [2]string{"errors.deadletterqueue.topic.name", queueTopic},
 			[2]string{"errors.deadletterqueue.copy.record.enable", "true"})
@@ -51,7 +50,7 @@ func (w *World) configureShareGroup() kmsg.Request {
 func (w *World) startSharers(parts []part) {
 	w.count.ShareRuns++
 	w.inputs, w.offsets = parts[:2], parts[2].id
-	d := &deliveries{w: w, state: parts[3], records: []map[int64]*shared{{}, {}}, starts: make([]int64, len(w.inputs))}
+	d := &deliveries{w: w, state: parts[3], records: []map[int64]*shared{{}, {}}, starts: make([]shareStart, len(w.inputs))}
 	if w.set.DeadLetters {
 		d.queue = parts[4]
 	}
@@ -73,7 +72,7 @@ func (n *node) openShares(c *coordinators) {
 			Partitions: 1, LoadBuffer: 300, UpdatesPerSnapshot: w.set.SnapshotEvery, WriteTimeout: requestMs * time.Millisecond,
 			PruneInterval: 400 * time.Millisecond, ColdSnapshotInterval: 300 * time.Millisecond,
 		},
-		NodeID: n.id, RetryFor: 2 * requestMs * time.Millisecond, Image: images.Image,
+		NodeID: n.id, RetryFor: 2 * requestMs * time.Millisecond, Image: images.Image, CatchUp: n.catchUp,
 		CreateTopic: func() {}, // the simulation's admin creates it
 		Connect:     func(to int32, who string) coordinator.Node { return link{n, to, who} },
 		Buffers:     w.batches, Clock: n.clock, Logger: n.logger,

@@ -133,7 +133,7 @@ func requireEveryCase(t *testing.T, total Counters, last uint64) {
 	t.Helper()
 	for seed := last + 1; ; seed += 2 {
 		counts := total.clusterCounts()
-		i := slices.IndexFunc(counts, func(x named) bool { return *x.n == 0 && x.n != &total.Void })
+		i := slices.IndexFunc(counts, func(x named) bool { return *x.n == 0 })
 		if i < 0 {
 			return
 		}

@@ -80,6 +80,6 @@ func (c *checker) ackedWrite(n *node, t *truth, req kmsg.Request, from int64) {
 			return
 		}
 	}
-	c.w.broken("node %d acknowledges %s, but nothing it wrote to %s from offset %d on is committed",
+	c.w.fail("node %d acknowledges %s, but nothing it wrote to %s from offset %d on is committed",
 		n.id, kmsg.NameForKey(req.Key()), t.name, from)
 }

@@ -2,12 +2,10 @@ package sim
 
 import (
 	"fmt"
-
-	"github.com/twmb/franz-go/pkg/kerr"
+	"slices"
+	"time"
 
 	"weir/internal/coordinator/txn"
-	"weir/internal/protocol/batch"
-	"weir/internal/replication/partition"
 )
 
 // A worker is one instance of an application: a member of a group that reads one topic
@@ -28,14 +26,37 @@ type worker struct {
 	owned  []int32         // partitions of the input
 	next   map[int32]int64 // by partition of owned
 	stored int32           // leader epoch of the coordinator that took its offsets last
+
+	positioned moment // when it fetched next
+	killed     bool   // it dies at its next wait
+	keepsID    bool   // like KafkaJS, it sends no InitProducerId after an abort
+	unsure     bool   // a failed batch may be in the log or not, so the sequence must start again
 }
 
 // slot is what is known of a transactional id.
 type slot struct {
-	lives  int32           // instances so far
-	worker *worker         // the newest
-	newest int16           // epoch that an instance was told last
-	told   map[int16]int32 // the instance that was told an epoch
+	lives     int32   // instances so far
+	worker    *worker // the newest
+	newest    grant
+	grants    map[txn.Identity]grant
+	committed moment // when its last committed transaction began
+}
+
+// grant is an identity that an instance was given.
+type grant struct {
+	txn.Identity
+	life int32
+	at   moment
+
+	asked, given time.Time
+}
+
+// fences reports whether the identity is later than another.
+func (g grant) fences(other grant) bool {
+	if g.ProducerID == other.ProducerID {
+		return g.Epoch > other.Epoch
+	}
+	return g.asked.After(other.given)
 }
 
 // workers is the group of the workers.
@@ -44,29 +65,27 @@ const workers = "workers"
 func (w *World) startWorkers(parts []part) {
 	w.count.Runs++
 	w.inputs, w.output, w.offsets, w.states = parts[:2], parts[2].id, parts[3].id, parts[4].id
-	w.check.outcomes = newOutcomes(len(w.inputs))
+	w.check.outcomes = &outcomes{w: w, next: make([]int64, len(w.inputs)), began: make([]moment, len(w.inputs))}
+	w.check.outcomes.prepared = map[int64]preparedCommit{}
 	w.slots = make([]slot, 2)
 	for i := range w.slots {
-		w.slots[i].told = map[int16]int32{}
+		w.slots[i].grants = map[txn.Identity]grant{}
 		w.hire(i)
 	}
 	w.clients.Go(w.readOutput)
-	w.clients.Go(w.keepOffsets)
+	w.visitor = &visitor{client: client{w: w, lanes: -91}}
+	w.clients.Go(w.visitor.run)
 }
 
-// broken notes a broken promise to workers.
-func (w *World) broken(format string, args ...any) {
-	if !w.check.void {
-		w.fail(format, args...)
-	}
+// workersResumed reports whether each transactional id and each partition of the input has had a commit since the last loss.
+func (w *World) workersResumed() bool {
+	return !slices.ContainsFunc(w.slots, func(s slot) bool { return w.check.lostSince(s.committed) }) &&
+		!slices.ContainsFunc(w.check.outcomes.began, w.check.lostSince)
 }
 
 // settled tells whether the workers have done all there was to do: each partition of the
 // input belongs to one of them, who has come to its end, and the output was read.
 func (w *World) settled() bool {
-	if w.check.void {
-		return true
-	}
 	for p, in := range w.inputs {
 		owners := 0
 		for _, s := range w.slots {
@@ -74,11 +93,11 @@ func (w *World) settled() bool {
 				owners++
 			}
 		}
-		if owners != 1 || w.check.outcomes.next[p] != w.check.byID[in.id].end() {
+		if t := w.check.byID[in.id]; owners != 1 || max(w.check.outcomes.next[p], t.pastDeletions()) != t.end() {
 			return false
 		}
 	}
-	return true
+	return w.visitor.stored == w.check.byID[w.inputs[0].id].end()
 }
 
 // hire begins a new instance of a slot.
@@ -87,6 +106,7 @@ func (w *World) hire(i int) {
 	s.lives++
 	c := &worker{client: client{w: w, lanes: -int32(100+10*i) - s.lives%10}, slot: i, life: s.lives, modern: w.set.Modern&(1<<i) != 0, is: txn.NoIdentity()}
 	s.worker, c.client.mishap = c, func() { c.mishap(80) }
+	c.extraTries, c.keepsID = oneOf(w.random(), 0, 100, 100), w.random().IntN(3) == 0
 	w.clients.Go(c.live)
 }
 
@@ -107,6 +127,9 @@ func (c *worker) live() {
 // mishap lets something happen to the instance now and then, one time in so many.
 func (c *worker) mishap(rarity int) {
 	w := c.w
+	if c.killed {
+		w.clients.die()
+	}
 	if w.healed || !c.present() || w.dice.IntN(rarity) > 0 {
 		return
 	}
@@ -130,51 +153,27 @@ func (c *worker) round() bool {
 	if !c.beat() {
 		return false
 	}
-	out := batch.NewOptions()
-	out.Transactional, out.ProducerID, out.ProducerEpoch, out.BaseSequence = true, c.is.ProducerID, c.is.Epoch, c.seq
-	b := batch.NewBuilder(out)
-	read := map[int32]int64{}
+	stale := func(in part) bool { return w.check.byID[in.id].lostSince(c.positioned) }
+	if slices.ContainsFunc(w.inputs, stale) && !c.position() { // in place of a consumer's detection of truncation
+		return false
+	}
+	began := w.check.now()
+	if slices.ContainsFunc(w.inputs, stale) {
+		began = c.positioned
+	}
+	var ranges []inputRange
 	for _, p := range c.owned {
-		if to := c.read(p); to > c.next[p] {
-			b.Append(w.clock.Now().UnixMilli(), nil, fmt.Appendf(nil, "%d %d %d", p, c.next[p], to), nil)
-			read[p] = to
+		from, to := c.readInput(p, c.next[p])
+		if c.next[p] = from; to > from {
+			ranges = append(ranges, inputRange{p, from, to})
 		}
 	}
-	if len(read) == 0 {
+	if len(ranges) == 0 {
 		if w.healed && !c.present() {
 			w.clients.die() // somebody has looked after it
 		}
 		c.pause(10, 40)
 		return true
 	}
-	switch refused := c.transaction(b.Build(), int32(len(read)), read); {
-	case refused == nil:
-		for p, to := range read {
-			c.next[p] = to
-		}
-		return true
-	case refused == kerr.IllegalGeneration || refused == kerr.UnknownMemberID || refused == kerr.RebalanceInProgress || refused == kerr.FencedInstanceID:
-		// Another member may have the partitions now. What was written is aborted.
-		c.end(false)
-	}
-	c.is = txn.NoIdentity()
-	return false
-}
-
-// read finds how far there is something to read of a partition of the input.
-func (c *worker) read(p int32) int64 {
-	id, end := c.w.inputs[p].id, c.next[p]
-	to, epoch := c.w.leaderOf(id)
-	if to < 0 {
-		return end
-	}
-	got, _ := c.w.consume(laneKey{c.lanes, to, "consume"}, id, end, epoch, partition.ReadUncommitted)
-	for raw := got.raw; len(raw) > 0; {
-		b, rest, err := batch.Next(raw)
-		if err != nil {
-			break // the last one is cut
-		}
-		raw, end = rest, b.NextOffset()
-	}
-	return end
+	return c.transact(w.check.outcomes.begin(ranges, began))
 }

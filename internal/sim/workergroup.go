@@ -69,7 +69,7 @@ func (c *worker) joinClassic() *kerr.Error {
 	var got kmsg.ConsumerMemberAssignment
 	raw := res.(*kmsg.SyncGroupResponse).MemberAssignment
 	if err := got.ReadFrom(raw); err != nil && len(raw) > 0 {
-		w.broken("%s: an assignment that cannot be read: %v", c.id(), err)
+		w.fail("%s: an assignment that cannot be read: %v", c.id(), err)
 		return kerr.UnknownServerError
 	}
 	c.owned = nil
@@ -179,15 +179,16 @@ func (c *worker) beat() bool {
 
 // position finds where the group has come to in the partitions that the worker owns.
 func (c *worker) position() bool {
-	c.next = map[int32]int64{}
+	c.next, c.positioned = map[int32]int64{}, c.w.check.now()
 	if len(c.owned) == 0 {
 		return true
 	}
+	joined := c.served
 	rows, refused := c.fetchOffsets(workers, c.owned, true, c.asMember)
 	for _, p := range rows {
 		c.next[p.Partition] = max(p.Offset, 0)
 	}
-	return refused == nil
+	return refused == nil && c.served >= joined // a real member asks only the coordinator that it has joined
 }
 
 // asMember names the member that asks for offsets, which KIP-848 wants to know.

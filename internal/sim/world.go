@@ -60,6 +60,8 @@ type World struct {
 	output, offsets, states image.PartitionID // that workers use
 	stalled                 int32             // the node whose coordinator stalls, while other faults pause; 0: none
 	deposing                bool              // the next coordinator that writes for a request stalls
+	blackoutDue             bool              // see planBlackout
+	visitor                 *visitor
 
 	// Of a storage run.
 	ledgers     []*ledger
@@ -302,6 +304,7 @@ func (w *World) live() {
 		w.replaceBroker()
 	}
 	w.loseSite()
+	w.awaitClients()
 	w.draining = true
 	w.finish()
 	if w.err != nil {

@@ -1,0 +1,54 @@
+package sim
+
+import (
+	"slices"
+
+	"weir/internal/coordinator/txn"
+	"weir/internal/protocol/batch"
+)
+
+// The limits of docs/internals/lost-tails.md. A run ends when it has met one and a promise is broken.
+var (
+	ambiguousCommit = allowance{name: "a commit before version 2 is dated after the loss that followed it", perSeed: 0.001}
+	commitAhead     = allowance{name: "an offset is dated after the loss that followed it", perSeed: 0.001}
+)
+
+// preparedCommit is where and when the last PrepareCommit of a producer id was committed.
+type preparedCommit struct {
+	epoch int32
+	at    moment
+}
+
+// learnState takes a batch of __transaction_state that is committed now.
+func (o *outcomes) learnState(b batch.Batch) {
+	for r, err := range b.Records(nil) {
+		o.w.must(err)
+		stored, _, err := txn.ParseRecord(r.Key, r.Value)
+		o.w.must(err)
+		if x := stored.Txn; x != nil && x.Status == txn.PrepareCommit {
+			o.prepared[x.ProducerID] = preparedCommit{b.LeaderEpoch(), moment(o.w.check.meta.next - 1)}
+		}
+	}
+}
+
+// resumesCommit reports whether a producer's commit marker was decided before a loss, which a wrong clock may have hidden.
+func (o *outcomes) resumesCommit(pid int64) bool {
+	w := o.w
+	p, prepared := o.prepared[pid]
+	states := w.check.byID[w.states]
+	return w.set.TxnVersion < 2 && w.count.ClockSteps > 0 && prepared && (p.epoch < states.unclean || w.check.byID[w.output].lostSince(p.at))
+}
+
+// isDatedAhead reports whether a wrong clock has made the commit of an offset look newer than a loss that followed it.
+func (o *offsets) isDatedAhead(k offsetKey, offset int64) bool {
+	t := o.input(k)
+	for _, stored := range o.w.check.meta.image.Losses(t.id) {
+		ahead := func(c *offsetCommit) bool {
+			return c.offset >= offset && c.epoch < stored.Epoch && c.wallMs > stored.TimeMs
+		}
+		if o.w.count.ClockSteps > 0 && slices.ContainsFunc(o.commits[k], ahead) {
+			return true
+		}
+	}
+	return false
+}

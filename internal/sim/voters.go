@@ -1,0 +1,98 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+
+	"weir/internal/base/rng"
+	"weir/internal/metadata/kraft"
+	"weir/internal/metadata/metalog"
+)
+
+// drawQuorum gives some clusters a single node, and others voters that change.
+func (s *Settings) drawQuorum(d *rng.Source) {
+	switch n := d.IntN(12); {
+	case s.Detection.scripted():
+	case n == 0, n < 4 && s.coordinated():
+		s.useSingleNode()
+		s.FaultEvery *= 2 // every fault hits the same node
+	case n >= 10:
+		s.DynamicQuorum, s.Voters = true, 1+d.IntN(voters)
+		s.dropVoterEndings()
+	}
+}
+
+// dropVoterEndings drops the endings that need three voters.
+func (s *Settings) dropVoterEndings() {
+	if s.Ending == endNewVoter || s.Ending == endFork {
+		s.Ending = ""
+	}
+}
+
+func voterOf(id int32) kraft.Voter {
+	return kraft.Voter{
+		Replica:    kraft.Replica{ID: id, Dir: dirOf(id)},
+		Endpoints:  []kraft.Endpoint{{Name: "C", Host: fmt.Sprintf("node-%d", id), Port: 9093}},
+		MaxVersion: kraft.MaxVersion,
+	}
+}
+
+// formatQuorum stores the first voters of a dynamic quorum on each of them.
+func (n *node) formatQuorum() error {
+	if !n.w.set.DynamicQuorum || int(n.id) > n.w.set.Voters {
+		return nil
+	}
+	var first []kraft.Voter
+	for i := range int32(n.w.set.Voters) {
+		first = append(first, voterOf(i+1))
+	}
+	set, err := kraft.NewVoterSet(first)
+	if err != nil {
+		return err
+	}
+	return metalog.WriteFirstSnapshot(n.disk, logDir, &set, nil, n.wall.Now().UnixMilli())
+}
+
+// changeVoters adds and removes voters while faults last. A further fault often hits while the change is uncommitted.
+func (w *World) changeVoters() {
+	if w.healed {
+		return
+	}
+	w.after(w.between(40, 300), w.changeVoters)
+	i := slices.IndexFunc(w.nodes, func(n *node) bool { return n.up && n.q.Active() })
+	if i < 0 || w.stalled > 0 {
+		return
+	}
+	change, kind := w.drawVoterChange(w.nodes[i])
+	w.logger.Info("- changing voters", "kind", kind, "request", change)
+	w.ask(laneKey{-3, w.nodes[i].id, "admin"}, func(dst *node, reply func(any)) {
+		dst.serveQuorum(kraft.None, change, reply)
+		w.after(w.between(0, w.set.DelayMs), w.disturbVoterChange)
+	}, func(res any, _ error) {
+		if r, ok := res.(kraft.ChangeResponse); ok && r.Code == kraft.OK {
+			w.count.Events.add(kind)
+		}
+	})
+}
+
+func (w *World) drawVoterChange(leader *node) (change kraft.ChangeRequest, kind string) {
+	set, _ := leader.log.Voters()
+	switch v := voterOf(int32(1 + w.random().IntN(voters))); {
+	case !set.Has(v.Replica):
+		return kraft.AddVoterRequest{Voter: v, AckEarly: w.random().IntN(4) == 0}, "voters added"
+	case v.ID == leader.id:
+		return kraft.RemoveVoterRequest{Voter: v.Replica}, fmt.Sprintf("leaders removed from %d voters", set.Len())
+	default:
+		return kraft.RemoveVoterRequest{Voter: v.Replica}, "followers removed from the voters"
+	}
+}
+
+func (w *World) disturbVoterChange() {
+	switch n, kind := w.anyNode(), w.random().IntN(6); {
+	case w.healed:
+	case kind == 0:
+		w.crash(n, w.mayLosePower(n))
+	case kind == 1:
+		w.isolate(n, w.between(20, 600))
+	}
+}
