@@ -51,6 +51,7 @@ func newRig(t *testing.T, nodes int) *rig {
 	for _, n := range r.cluster.Nodes {
 		r.volumes = append(r.volumes, n.MoveToVolume(t, loopfs.Ext4, 300<<20))
 	}
+	r.writeBack() // the move does not sync
 	return r
 }
 
