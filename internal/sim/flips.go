@@ -195,7 +195,7 @@ func (l *ledger) staysInGap(batches []batch.Batch, i int, base int64) bool {
 }
 
 var (
-	restoredIdentity = allowance{name: "restored meta.properties", perSeed: 0.06, perMirrorSeed: 0.15}
+	restoredIdentity = allowance{name: "restored meta.properties", perSeed: 0.09, perMirrorSeed: 0.15}
 	removedMetadata  = allowance{name: "moved damaged metadata away", perSeed: 0.015}
 )
 

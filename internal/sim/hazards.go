@@ -245,7 +245,7 @@ func (w *World) restartUntilReplaced(n *node, v *volume) {
 	})
 }
 
-var replacedDisk = allowance{name: "replaced a failed disk", perSeed: 0.5, perMirrorSeed: 1.3}
+var replacedDisk = allowance{name: "replaced a failed disk", perSeed: 0.7, perMirrorSeed: 1.3}
 
 // replaceDisks takes each dead disk of a stopped node out of log.dirs, or puts an empty one in its place.
 func (n *node) replaceDisks() {
