@@ -17,6 +17,9 @@ func (d *produced) resumeAfterLoss(r *partition.Replica, q partition.AppendReque
 	if err := r.ConfirmGap(b); err != nil {
 		return partition.Appended{}, err
 	}
+	// The refused append has stamped the batch in place with what a client may not send.
+	b.SetBaseOffset(0)
+	b.SetMaxTimestamp(batch.CreateTime, b.MaxTimestamp())
 	q.AfterGap, q.InEpoch = true, new(d.img.Partition(id).LeaderEpoch)
 	return r.AppendAsLeader(q)
 }

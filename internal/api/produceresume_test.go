@@ -1,0 +1,40 @@
+package api
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/records"
+	"weir/internal/replication/isr"
+)
+
+func TestProducerContinuesAfterLostBatches(t *testing.T) {
+	for _, timestamps := range []string{"CreateTime", "LogAppendTime"} {
+		r := newRig(t, 1, 1)
+		replica, err := r.replicas.Replica(rigTopic, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		replica.Log().Config().TimestampType = timestamps
+		produce := func(sequence int32) error {
+			req := produceRequest(-1, 0)
+			req.Topics[0].Partitions[0].Records = buildSequencedBatch(sequence)
+			return kerr.ErrorForCode(r.rows(r.produce(t.Context(), req))[0].ErrorCode)
+		}
+		if err := produce(0); err != nil {
+			t.Fatal(err)
+		}
+		r.change(records.Versioned{Record: &records.ProducerIdsRecord{NextProducerID: 1000}})
+		for _, leader := range []int32{image.NoLeader, 1} {
+			c := records.NewPartitionChangeRecord()
+			c.TopicID, c.PartitionID, c.Leader, c.LeaderRecoveryState = rigTopic, 0, leader, 1
+			r.change(r.images.Image().WithLosses([]records.Versioned{{Record: &c}}, 0, func(image.PartitionID) bool { return false })...)
+		}
+		replica.Lead(isr.Assignment{Replicas: []int32{1, 2}, ISR: []int32{1}, LeaderEpoch: 6, PartitionEpoch: 6}, r.clock.Now())
+		if first, retry, next := produce(5), produce(5), produce(6); !kerr.IsRetriable(first) || retry != nil || next != nil {
+			t.Errorf("%s: got %v, then %v and %v", timestamps, first, retry, next)
+		}
+	}
+}
