@@ -340,7 +340,7 @@ func (c *checker) learn(n *node, t *truth, e entry, b batch.Batch) {
 			ok, want = false, sequence{epoch: e.pepoch}
 		case ok && want.offset < t.deleted && want.next != e.seq: // as in Kafka, an unknown producer may begin anywhere
 			t.forgot, want.next = true, e.seq
-		case e.seq > want.next && t.lostAfter(want.offset): // the batches in between may be lost
+		case e.seq > want.next && t.everLost() && !b.IsTransactional() && !c.overtakesRetry(e, want.next): // the batches in between may be lost
 			want.next = e.seq
 		}
 		if !e.control && (ok && want.next != e.seq || !ok && e.seq != 0 && t.unclean < 0) {

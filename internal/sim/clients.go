@@ -92,6 +92,8 @@ func (a *admin) step() {
 		req = a.change()
 	case active < w.set.controllers() || !w.readyForTopics(img):
 		return
+	case !w.set.Storage && img.NextProducerID() <= 0: // the producers take their ids from the first block
+		req = &kmsg.AllocateProducerIDsRequest{BrokerID: n.id, BrokerEpoch: n.member.Epoch()}
 	case w.set.Shares && len(img.Configs(image.ResourceGroup, shareGroup)) == 0:
 		req = w.configureShareGroup("earliest")
 	default:
@@ -255,7 +257,7 @@ func (w *World) startClients() {
 		if i >= 3 {
 			acks = []partition.Acks{partition.AcksAll, partition.AcksLeader}[w.dice.IntN(2)]
 		}
-		w.producers = append(w.producers, &producer{w: w, index: i, acks: acks, pid: int64(i+1) << 32, to: -1})
+		w.producers = append(w.producers, &producer{w: w, index: i, acks: acks, pid: int64(100 * (i + 1)), to: -1})
 	}
 	consumers := 2
 	if w.set.coordinated() {
@@ -364,6 +366,9 @@ func (p *producer) answered(s *sending, try int, res kmsg.Response, err error) {
 		return
 	}
 	p.err = err
+	if refused, ok := errors.AsType[*kerr.Error](err); ok && !refused.Retriable && !errors.Is(err, kerr.OutOfOrderSequenceNumber) {
+		w.fail("%s: producer %d gets a fatal error: %v", p.part.name, p.pid, err)
+	}
 	if errors.Is(err, kerr.OutOfOrderSequenceNumber) && len(p.open) > 0 && p.open[0] == s && w.check.present(p.part.id, p.to) {
 		if p.odd++; p.odd > 8 {
 			// What was acked before may be lost, after an unclean election. And a log that was

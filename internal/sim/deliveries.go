@@ -56,6 +56,7 @@ type acknowledgement struct {
 	record    *shared
 	epoch     int32
 	at        moment
+	held      bool // by its sender
 }
 
 func (d *deliveries) record(partition int32, offset int64) *shared {
@@ -108,13 +109,14 @@ func (d *deliveries) arrive(n *node, req kmsg.Request) (verdicts []acknowledgeme
 				continue
 			}
 			r := d.record(partition, offset)
+			held := r.holder == member && r.epoch == d.leaderEpoch(n, partition) && d.w.clock.Now().Before(r.lockedUntil)
 			if r.holder == member && kind != share.Renew {
 				r.holder = ""
 			}
 			r.letter.accepted = r.letter.accepted || kind == share.Accept
 			if kind == share.Accept || kind == share.Reject {
 				r.verdicts++
-				verdicts = append(verdicts, acknowledgement{partition, offset, r, d.leaderEpoch(n, partition), d.w.check.now()})
+				verdicts = append(verdicts, acknowledgement{partition, offset, r, d.leaderEpoch(n, partition), d.w.check.now(), held})
 			}
 		}
 	}
@@ -167,6 +169,7 @@ func (d *deliveries) conclude(verdicts []acknowledgement, partition int32, code 
 		case code == 0 && (r.confirmed < 0 || d.stateLostSince(r.confirmation)):
 			r.confirmed, r.confirmedAt, r.confirmation = a.epoch, d.w.clock.Now(), a.at
 			d.starts[partition].written = max(d.starts[partition].written, a.at)
+			r.letter.skipped = !a.held && d.deleted(partition, a.offset)
 			d.w.count.ShareConfirmed++
 			if r.epoch > a.epoch && !d.stateLostSince(min(a.at, r.lastFetch)) {
 				d.broken(partition, a.offset, "is confirmed in leader epoch %d, but was delivered in epoch %d", a.epoch, r.epoch)

@@ -21,6 +21,7 @@ const queueTopic = "dlq.sim"
 type letterHistory struct {
 	content   string
 	accepted  bool // a broker has received an accept, whatever came of it
+	skipped   bool // it was deleted while no member held it, so a late reject may have been ignored
 	writtenAt time.Time
 }
 
@@ -31,7 +32,7 @@ func (d *deliveries) lacksLetter(r *shared) bool {
 
 // owesLetter reports whether a confirmed reject has not reached the queue yet.
 func (d *deliveries) owesLetter(r *shared) bool {
-	return r.confirmed >= 0 && !r.inherited && !d.stateLostSince(r.confirmation) && d.lacksLetter(r)
+	return r.confirmed >= 0 && !r.inherited && !r.letter.skipped && !d.stateLostSince(r.confirmation) && d.lacksLetter(r)
 }
 
 // learn looks at a batch that has just been committed.

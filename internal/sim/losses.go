@@ -63,9 +63,11 @@ func (t *truth) lostSince(m moment) bool {
 
 func (t *truth) everLost() bool { return t.lostSince(0) }
 
-// lostAfter reports whether there has been a loss since the record at an offset was written.
-func (t *truth) lostAfter(offset int64) bool {
-	return len(t.losses) > 0 && offset < t.losses[len(t.losses)-1].end
+// overtakesRetry reports whether a batch skips a sequence, from next on, that its producer is still sending.
+func (c *checker) overtakesRetry(e entry, next int32) bool {
+	return slices.ContainsFunc(c.w.producers, func(p *producer) bool {
+		return p.pid == e.pid && slices.ContainsFunc(p.open, func(s *sending) bool { return next <= s.seq && s.seq < e.seq })
+	})
 }
 
 // lower returns what the losses since m have left of an offset.

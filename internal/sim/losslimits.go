@@ -9,9 +9,17 @@ import (
 
 // The limits of docs/internals/lost-tails.md. A run ends when it has met one and a promise is broken.
 var (
-	ambiguousCommit = allowance{name: "a commit before version 2 is dated after the loss that followed it", perSeed: 0.001}
-	commitAhead     = allowance{name: "an offset is dated after the loss that followed it", perSeed: 0.001}
+	ambiguousCommit = allowance{name: "a commit before version 2 is dated after the loss that followed it", perSeed: 0.0002}
+	commitAhead     = allowance{name: "an offset is dated after the loss that followed it", perSeed: 0.0002}
+	flushedRestore  = allowance{name: "a flushed log is restored and fences no producer", perSeed: 0.0002}
 )
+
+// excuseFlushedRestore ends the run if a wipe or rollback has taken flushed records since a transaction began.
+func (w *World) excuseFlushedRestore(began moment) {
+	if w.set.Flushed && w.count.Wipes+w.count.Rollbacks > 0 && w.check.lostSince(began) {
+		w.endChecks(flushedRestore)
+	}
+}
 
 // preparedCommit is where and when the last PrepareCommit of a producer id was committed.
 type preparedCommit struct {

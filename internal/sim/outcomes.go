@@ -136,6 +136,7 @@ func (o *outcomes) checkFate(s *outputBatch) {
 			if o.resumesCommit(s.pid) {
 				w.endChecks(ambiguousCommit)
 			}
+			w.excuseFlushedRestore(x.began)
 			w.fail("the marker at %d commits the output at %d, which was aborted or never to be committed: %+v", s.marker, s.base, *x)
 		}
 	case isAborted:
@@ -155,6 +156,7 @@ func (o *outcomes) checkEnd(x *workerTxn, commit bool) {
 	if i := slices.IndexFunc(o.log, func(s *outputBatch) bool { return s.txn == x }); i >= 0 {
 		o.checkFate(o.log[i])
 	} else if commit && !o.w.check.byID[o.w.output].lostSince(x.asked) {
+		o.w.excuseFlushedRestore(x.began)
 		o.w.fail("a commit is acknowledged whose records were gone before it was requested: %+v", *x)
 	}
 }
