@@ -69,3 +69,27 @@ func TestNodeThatCannotDialItself(t *testing.T) {
 	r.expectOffset("orders", 1)
 	r.expectCommitted("orders", "new")
 }
+
+func TestIdempotentProducerContinues(t *testing.T) {
+	r := newRig(t, 1)
+	r.start()
+	topics := []string{"CreateTime", "LogAppendTime"}
+	for _, topic := range topics {
+		r.create(map[string]*string{"message.timestamp.type": &topic}, topic)
+	}
+	client := r.connect(kgo.StopProducerOnDataLossDetected()) // as librdkafka does
+	send := func(value string) {
+		for _, topic := range topics {
+			r.check(client.ProduceSync(r.newContext(), &kgo.Record{Topic: topic, Value: []byte(value)}).FirstErr())
+		}
+	}
+	send("old")
+	r.writeBack()
+	send("lost")
+	r.cutPower(topics...)
+	send("new 1")
+	send("new 2")
+	for _, topic := range topics {
+		r.expectCommitted(topic, "old", "new 1", "new 2")
+	}
+}
