@@ -74,6 +74,7 @@ func (w *World) blackout() {
 			n.kill(true)
 			n.restartIn(n.downtime())
 		} else {
+			w.check.notePowerCut(n)
 			n.mount(n.disk.Crash(w.random()))
 		}
 		if durableOnly {

@@ -19,8 +19,9 @@ type checker struct {
 
 	outcomes *outcomes // of the workers' transactions
 	offsets  offsets
-	shares   *deliveries // nil without a share group
-	applied  moment      // see now
+	shares   *deliveries    // nil without a share group
+	applied  moment         // see now
+	harmed   map[int32]bool // the nodes whose disks may have lost acknowledged records
 	meta     metaTruth
 	fork     *fork           // nil while there is one metadata history
 	leaders  map[int32]int32 // of the quorum, by epoch
@@ -99,7 +100,10 @@ func (e entry) String() string {
 }
 
 func newChecker(w *World) *checker {
-	return &checker{w: w, offsets: offsets{w: w, floors: map[offsetKey][]floor{}, commits: map[offsetKey][]*offsetCommit{}}, byID: map[image.PartitionID]*truth{}, leaders: map[int32]int32{}, meta: newMetaTruth()}
+	return &checker{
+		w: w, harmed: map[int32]bool{}, offsets: offsets{w: w, floors: map[offsetKey][]floor{}, commits: map[offsetKey][]*offsetCommit{}},
+		byID: map[image.PartitionID]*truth{}, leaders: map[int32]int32{}, meta: newMetaTruth(),
+	}
 }
 
 // follow begins to look at partitions.

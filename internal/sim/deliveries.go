@@ -168,7 +168,7 @@ func (d *deliveries) conclude(verdicts []acknowledgement, partition int32, code 
 			r.verdicts--
 		case code == 0 && (r.confirmed < 0 || d.stateLostSince(r.confirmation)):
 			r.confirmed, r.confirmedAt, r.confirmation = a.epoch, d.w.clock.Now(), a.at
-			d.starts[partition].written = max(d.starts[partition].written, a.at)
+			d.noteWritten(a)
 			r.letter.skipped = !a.held && d.deleted(partition, a.offset)
 			d.w.count.ShareConfirmed++
 			if r.epoch > a.epoch && !d.stateLostSince(min(a.at, r.lastFetch)) {
@@ -253,8 +253,10 @@ func (d *deliveries) sentOffsets(n *node, p *kmsg.ShareFetchResponseTopicPartiti
 func (d *deliveries) passed(partition int32, start int64) {
 	s := &d.starts[partition]
 	for s.last = start; s.checked < start; s.checked++ {
-		if r := d.record(partition, s.checked); d.deleted(partition, s.checked) && !d.owesLetter(r) || d.mayBeNew() {
+		if r := d.record(partition, s.checked); d.deleted(partition, s.checked) && !d.owesLetter(r) {
 			continue
+		} else if d.mayBeNew(s, s.checked) {
+			d.w.count.Events.add("offsets unchecked because a share group may be new")
 		} else if r.times == 0 || r.verdicts == 0 && !r.exhausted {
 			d.broken(partition, s.checked, "is lost: the start offset is %d, and nobody has accepted or rejected it in %d deliveries",
 				start, r.times)

@@ -55,6 +55,7 @@ func (n *node) damage() {
 	if partitionsOnly { // checkpoints and the marker of a clean shutdown stay
 		lost = func(e fs.DirEntry) bool { return e.IsDir() && !strings.Contains(e.Name(), "metadata") }
 	}
+	w.check.harmed[n.id] = true
 	n.logger.Info("- disk damaged", "rolled_back", rollBack, "partitions_only", partitionsOnly)
 	entries, err := n.disk.ReadDir(logDir)
 	w.must(err)

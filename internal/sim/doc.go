@@ -44,6 +44,8 @@
 //	hazards.go     the faults, and the budget that keeps one complete replica; flips.go, backups.go
 //	volumes.go     dead disks, and kills between two file operations
 //	space.go       full disks, in every kind of run, which stay full until a remedy has worked
+//	tails.go       power cuts of the last complete replica
+//	remedies.go    what the operator does; allowances.go limits that, and the runs that end early
 //	model.go       what clients were promised
 //	ledger.go      feeds the model, and checks offsets and acknowledgements after every step
 //	served.go      compares what in-sync replicas serve with the model
@@ -71,6 +73,7 @@
 //	publishers.go      producers whose ids collide, transactions over several partitions, and writes that a mirror must refuse
 //	mirrormodel.go     compares each committed batch with the source's model, and requires a reason for each stop
 //	branches.go        the histories of a source with unclean elections
+//	mirrortails.go     lost tails in either cluster
 //	reversal.go        what a reversal drops and keeps
 //	mirroroffsets.go   a consumer, and the offsets that the link copies
 //

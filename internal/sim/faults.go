@@ -242,6 +242,7 @@ func (n *node) kill(power bool) {
 	w.count.Crashes++
 	if power {
 		w.count.Cuts++
+		w.check.notePowerCut(n)
 	}
 	if n.dirs != nil { // nil after an early end of the start
 		if power {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"weir/internal/base/rng"
+	"weir/internal/metadata/image"
 )
 
 // A power cut or an unclean election may take the tail of a log. Each promise to a client therefore carries the moment of
@@ -90,8 +91,14 @@ func (c *checker) lostSince(m moment) bool {
 
 // mayLose reports whether a fault so far permits the loss of committed records.
 func (c *checker) mayLose(t *truth) bool {
-	count := &c.w.count
-	return t.wild || count.Wipes+count.Rollbacks > 0 || !c.w.set.Flushed && count.Cuts+count.Blackouts > 0
+	return t.wild || slices.ContainsFunc(c.w.nodes, func(n *node) bool { return c.harmed[n.id] && t.reached[n.id-1] > 0 })
+}
+
+func (c *checker) notePowerCut(n *node) { c.harmed[n.id] = c.harmed[n.id] || !c.w.set.Flushed }
+
+// lostIn reports whether any of some partitions has had a loss.
+func (c *checker) lostIn(since moment, ids ...image.PartitionID) bool {
+	return slices.ContainsFunc(ids, func(id image.PartitionID) bool { return c.byID[id].lostSince(since) })
 }
 
 // noteLoss rewinds what the checks know of a partition.
@@ -117,8 +124,10 @@ func (c *checker) noteLoss(t *truth, l loss) {
 func (w *World) awaitClients() {
 	if w.set.Workers {
 		w.await(w.workersResumed, "a transactional id or a partition of the input gets no transaction through")
-		if below := w.check.meta.image.LostBelow(); below > 0 && w.set.Flushed && !slices.ContainsFunc(w.check.parts, w.check.mayLose) {
-			w.fail("the producer ids below %d are fenced, although every record was flushed", below)
+		for _, t := range w.check.parts {
+			if below := w.check.meta.image.Losses(t.id).Last().NextProducerID; below > 0 && w.set.Flushed && !t.wild && !w.set.Damage {
+				w.fail("%s fences the producer ids below %d, although every record was flushed", t.name, below)
+			}
 		}
 	}
 	if w.set.Shares {

@@ -12,6 +12,7 @@ var (
 	ambiguousCommit = allowance{name: "a commit before version 2 is dated after the loss that followed it", perSeed: 0.0002}
 	commitAhead     = allowance{name: "an offset is dated after the loss that followed it", perSeed: 0.0002}
 	flushedRestore  = allowance{name: "a flushed log is restored and fences no producer", perSeed: 0.0002}
+	tornCommit      = allowance{name: "a commit before version 2 is aborted although nothing was lost", perSeed: 0.0005}
 )
 
 // excuseFlushedRestore ends the run if a wipe or rollback has taken flushed records since a transaction began.
@@ -23,8 +24,9 @@ func (w *World) excuseFlushedRestore(began moment) {
 
 // preparedCommit is where and when the last PrepareCommit of a producer id was committed.
 type preparedCommit struct {
-	epoch int32
-	at    moment
+	epoch    int32
+	at       moment
+	complete bool
 }
 
 // learnState takes a batch of __transaction_state that is committed now.
@@ -33,9 +35,29 @@ func (o *outcomes) learnState(b batch.Batch) {
 		o.w.must(err)
 		stored, _, err := txn.ParseRecord(r.Key, r.Value)
 		o.w.must(err)
-		if x := stored.Txn; x != nil && x.Status == txn.PrepareCommit {
-			o.prepared[x.ProducerID] = preparedCommit{b.LeaderEpoch(), moment(o.w.check.meta.next - 1)}
+		switch x, meta := stored.Txn, &o.w.check.meta; {
+		case x == nil:
+		case x.Status == txn.PrepareCommit:
+			o.prepared[x.ProducerID] = preparedCommit{epoch: b.LeaderEpoch(), at: moment(meta.next - 1)}
+			o.interrupted = o.interrupted || b.LeaderEpoch() < meta.image.Losses(o.w.states).Last().Epoch
+		case x.Status == txn.CompleteCommit:
+			p := o.prepared[x.ProducerID]
+			p.complete = true
+			o.prepared[x.ProducerID] = p
 		}
+	}
+}
+
+func (o *outcomes) noteUncleanElection() {
+	for _, p := range o.prepared {
+		o.interrupted = o.interrupted || !p.complete
+	}
+}
+
+// excuseTornCommit ends the run if a coordinator may have aborted a commit, because it could not tell that nothing was lost.
+func (o *outcomes) excuseTornCommit() {
+	if o.interrupted && o.w.set.TxnVersion < 2 && o.w.check.meta.image.LostBelow() > 0 {
+		o.w.endChecks(tornCommit)
 	}
 }
 

@@ -23,7 +23,8 @@ type outcomes struct {
 	txns []*workerTxn // by the number in their records
 	log  []*outputBatch
 
-	prepared map[int64]preparedCommit
+	prepared    map[int64]preparedCommit
+	interrupted bool // a commit was in flight across an unclean election
 
 	// Of the consumer, which starts again after a loss of the output.
 	read, stable int64
@@ -141,7 +142,8 @@ func (o *outcomes) checkFate(s *outputBatch) {
 		}
 	case isAborted:
 		x.aborted = true
-		if x.committed && !w.check.byID[w.output].lostSince(x.asked) && !w.check.byID[w.states].lostSince(x.asked) {
+		if x.committed && !w.check.lostIn(x.asked, w.output, w.states) {
+			o.excuseTornCommit()
 			w.fail("the marker at %d aborts the output at %d, whose commit was acknowledged: %+v", s.marker, s.base, *x)
 		}
 	case undecided:
@@ -210,7 +212,8 @@ func (o *outcomes) checkVisible(b batch.Batch) {
 	for _, r := range x.ranges {
 		p := r.partition
 		deleted := r.from > o.next[p] && r.from <= w.check.byID[w.inputs[p].id].deleted
-		if r.from != o.next[p] && !deleted && !w.check.lostSince(min(x.began, o.began[p])) {
+		if r.from != o.next[p] && !deleted && !w.check.lostIn(min(x.began, o.began[p]), w.inputs[p].id, w.output, w.offsets, w.states) {
+			o.excuseTornCommit()
 			w.fail("exactly once: the output at %d has records %d to %d of the input's partition %d; the next should be %d",
 				b.BaseOffset(), r.from, r.to-1, p, o.next[p])
 		}

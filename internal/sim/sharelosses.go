@@ -16,6 +16,7 @@ import (
 type shareStart struct {
 	checked, last int64  // the highest and the latest one seen
 	written       moment // of the last confirmed acknowledgement
+	resumedAt     int64  // the first offset confirmed after a loss of state
 }
 
 func (d *deliveries) input(partition int32) *truth { return d.w.check.byID[d.w.inputs[partition].id] }
@@ -67,7 +68,17 @@ func (d *deliveries) maySwitchToLatest(img *image.Image) bool {
 		!slices.ContainsFunc(d.starts, func(s shareStart) bool { return s.written == 0 })
 }
 
-// mayBeNew reports whether both coordinators may have lost the group, which then begins at the latest offsets like any new one.
-func (d *deliveries) mayBeNew() bool {
-	return d.w.set.ResetLatest && d.w.check.byID[d.state.id].everLost() && d.w.check.byID[d.w.offsets].everLost()
+// noteWritten records a confirmed acknowledgement. The first after a loss shows that the partition has a start offset again.
+func (d *deliveries) noteWritten(a acknowledgement) {
+	s := &d.starts[a.partition]
+	if d.stateLostSince(s.written) {
+		s.resumedAt = max(s.resumedAt, a.offset)
+	}
+	s.written = max(s.written, a.at)
+}
+
+// mayBeNew reports whether both coordinators may have lost the group, and an offset precedes its new start at the latest one.
+func (d *deliveries) mayBeNew(s *shareStart, offset int64) bool {
+	return d.w.set.ResetLatest && d.w.check.byID[d.state.id].everLost() && d.w.check.byID[d.w.offsets].everLost() &&
+		(offset < s.resumedAt || d.stateLostSince(s.written))
 }

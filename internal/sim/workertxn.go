@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/coordinator/txn"
+	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
 )
 
@@ -56,10 +57,10 @@ func (c *worker) become(is txn.Identity, at moment, asked time.Time) {
 }
 
 // write is ask for what a producer writes: no other may have been given a later identity before.
-func (c *worker) write(kind string, ask func() (kmsg.Response, *kerr.Error)) (kmsg.Response, *kerr.Error) {
+func (c *worker) write(kind string, to image.PartitionID, ask func() (kmsg.Response, *kerr.Error)) (kmsg.Response, *kerr.Error) {
 	newest := c.w.slots[c.slot].newest
 	res, refused := ask()
-	if refused == nil && newest.fences(c.w.slots[c.slot].grants[c.is]) && !c.w.check.lostSince(newest.at) {
+	if refused == nil && newest.fences(c.w.slots[c.slot].grants[c.is]) && !c.w.check.lostIn(newest.at, c.w.states, to) {
 		c.w.fail("%s: %s of a zombie with %+v succeeds: %+v had been given out", c.id(), kind, c.is, newest.Identity)
 	}
 	return res, refused
@@ -160,7 +161,7 @@ func (c *worker) produce(x *workerTxn, implicit bool) *kerr.Error {
 			return refused
 		}
 	}
-	_, refused := c.write("a produce", func() (kmsg.Response, *kerr.Error) {
+	_, refused := c.write("a produce", w.output, func() (kmsg.Response, *kerr.Error) {
 		req := kmsg.NewPtrProduceRequest()
 		req.Version, req.TransactionID, req.Acks, req.TimeoutMillis = version, &id, -1, requestMs
 		t := kmsg.NewProduceRequestTopic()
@@ -183,7 +184,7 @@ func (c *worker) add() *kerr.Error {
 	t := kmsg.NewAddPartitionsToTxnRequestTopic()
 	t.Topic, t.Partitions = outTopic, []int32{0}
 	req.Topics = append(req.Topics, t)
-	_, refused := c.write("an addition", func() (kmsg.Response, *kerr.Error) { return c.ask(c.w.states, "txn", req) })
+	_, refused := c.write("an addition", c.w.states, func() (kmsg.Response, *kerr.Error) { return c.ask(c.w.states, "txn", req) })
 	return refused
 }
 
@@ -193,7 +194,7 @@ func (c *worker) commitOffsets(x *workerTxn, implicit bool) *kerr.Error {
 		version = 4
 		req := kmsg.NewPtrAddOffsetsToTxnRequest()
 		req.Version, req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Group = 3, c.id(), c.is.ProducerID, c.is.Epoch, workers
-		if _, refused := c.write("an addition of offsets", func() (kmsg.Response, *kerr.Error) { return c.ask(c.w.states, "txn", req) }); refused != nil {
+		if _, refused := c.write("an addition of offsets", c.w.states, func() (kmsg.Response, *kerr.Error) { return c.ask(c.w.states, "txn", req) }); refused != nil {
 			return refused
 		}
 	}
@@ -208,7 +209,7 @@ func (c *worker) commitOffsets(x *workerTxn, implicit bool) *kerr.Error {
 		t.Partitions = append(t.Partitions, row)
 	}
 	req.Topics = append(req.Topics, t)
-	_, refused := c.write("a commit of offsets", func() (kmsg.Response, *kerr.Error) { return c.ask(c.w.offsets, "group", req) })
+	_, refused := c.write("a commit of offsets", c.w.offsets, func() (kmsg.Response, *kerr.Error) { return c.ask(c.w.offsets, "group", req) })
 	c.stored = c.served
 	return refused
 }
@@ -229,7 +230,7 @@ func (c *worker) end(x *workerTxn, commit bool) *kerr.Error {
 		req.Version = 5
 	}
 	c.w.provoke(c.w.states)
-	res, refused := c.write("the end of a transaction", func() (kmsg.Response, *kerr.Error) { return c.ask(c.w.states, "txn", req) })
+	res, refused := c.write("the end of a transaction", c.w.states, func() (kmsg.Response, *kerr.Error) { return c.ask(c.w.states, "txn", req) })
 	if r, ok := res.(*kmsg.EndTxnResponse); ok && refused == nil && req.Version >= 5 {
 		c.become(txn.Identity{ProducerID: r.ProducerID, Epoch: r.ProducerEpoch}, at, asked)
 	}
