@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -52,7 +51,7 @@ func (b *Broker) AddDirs(resp LogDirs) {
 				sum += p.Size
 				dir.Receiving = dir.Receiving || p.IsFuture
 			}
-			if sum > largest && !strings.HasPrefix(t.Topic, "__") {
+			if sum > largest {
 				largest, dir.LargestTopic = sum, t.Topic
 			}
 		}

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -23,6 +24,27 @@ func TestFullDiskIsNeverGivenALongerOrUselessRetention(t *testing.T) {
 		}
 		if _, got, _ := strings.Cut(found[0].Cures[0].Command, "retention.ms="); got != want {
 			t.Errorf("%+v: proposes %q, want %q", cleanup, got, want)
+		}
+	}
+}
+
+func TestFullDiskNamesItsLargestTopicAndTheRemediesThatApply(t *testing.T) {
+	for _, x := range []struct {
+		topic        string
+		cleanup      admin.Cleanup
+		trim, remove bool
+	}{
+		{"orders", admin.Cleanup{Delete: true}, true, true},
+		{"prices", admin.Cleanup{Compact: true}, false, true},
+		{"__consumer_offsets", admin.Cleanup{Compact: true}, false, false},
+		{"__remote_log_metadata", admin.Cleanup{Delete: true}, false, false},
+	} {
+		c := healthy()
+		c.Topics[0].Name, c.Topics[0].Cleanup = x.topic, x.cleanup
+		c.Brokers[0].Dirs[0].Free, c.Brokers[0].Dirs[0].LargestTopic = 0, x.topic
+		got := fmt.Sprint(fullDisks(c)[0].Cures)
+		if !strings.Contains(got, x.topic) || strings.Contains(got, "topic trim") != x.trim || strings.Contains(got, "topic delete") != x.remove {
+			t.Errorf("%s: %s", x.topic, got)
 		}
 	}
 }

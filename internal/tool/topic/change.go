@@ -208,6 +208,7 @@ func deleteRecords(ctx context.Context, s *short.Session, name string, offsets m
 	}
 	if done := len(offsets) - len(failures); done > 0 {
 		s.Reportf("Deleted records from %s of topic %s.", short.Count(done, "partition"), name)
+		s.Reportf("Disk space is freed in whole segments only (segment.bytes).")
 	}
 	return short.Failures(failures...)
 }

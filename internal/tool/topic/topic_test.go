@@ -77,7 +77,7 @@ func TestDestructiveChangesNeedAnExactNameAndConsent(t *testing.T) {
 	c.Expect(yes, trim("kv", math.MaxInt64), 1, `cleanup.policy`)
 	c.Expect(plain, describe("a.b"), 0, `2 partitions.* 0 1 1 1 0 3 healthy 1 1 1 1 0 2 healthy`)
 
-	c.Expect(yes, trim("a.b", 1, 1), 0, `Deleted records from 1 partition`)
+	c.Expect(yes, trim("a.b", 1, 1), 0, `Deleted records from 1 partition.* whole segments only`)
 	c.Expect(shorttest.Answer("yes", func() { c.Write("a.b", 0, 1) }), trim("a.b", math.MaxInt64, 0), 0, `Deleted records`)
 	c.Expect(asJSON, describe("a.b"), 0, `"end":4,[^}]*"start":3\},\{"end":2,[^}]*"start":1\}`) // only what the preview showed
 
