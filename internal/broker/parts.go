@@ -30,7 +30,7 @@ func (b *Broker) parts() []part {
 			start: try(b.openQuorum), run: func(ctx context.Context) error { return b.quorum.Run(ctx) },
 			stop: stops{detaching: b.closeQuorum, closing: b.closeMetalog},
 		},
-		{skip: !broker, run: b.keepReserve},
+		{run: b.keepReserve},
 		{run: func(ctx context.Context) error { return b.silence.Watch(ctx, b.quorum) }},
 		{skip: !controller, run: func(ctx context.Context) error { return b.liveness.Run(ctx) }},
 		// The controller resigns after the broker has drained, which needs a controller to ask.

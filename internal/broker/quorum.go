@@ -58,6 +58,7 @@ func (b *Broker) openQuorum() error {
 		return fmt.Errorf("metadata log in %s: %w", filepath.Join(meta.Path, metalog.PartitionDir), err)
 	}
 	b.resizeReserve()
+	b.dirs.BorrowFrom(b.metalog.Reserve())
 	b.transport.Bind(b.metalog)
 	o := quorum.Options{
 		NodeID: n.NodeID, ClusterID: b.dirs.ClusterID(), Log: b.metalog, Book: book, Transport: b.transport,

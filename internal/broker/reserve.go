@@ -13,12 +13,10 @@ func (b *Broker) resizeReserve() {
 	b.metalog.KeepReserve(baseBytes + bytesPerLog*int64(b.dirs.CountLogs()))
 }
 
+// keepReserve follows the number of logs, and restores a reserve that another program has removed.
 func (b *Broker) keepReserve(ctx context.Context) error {
-	for logs := -1; ctx.Err() == nil; clock.Sleep(ctx, b.clock, 5*time.Second) {
-		if now := b.dirs.CountLogs(); now != logs {
-			logs = now
-			b.resizeReserve()
-		}
+	for ; ctx.Err() == nil; clock.Sleep(ctx, b.clock, 5*time.Second) {
+		b.resizeReserve()
 	}
 	return nil
 }

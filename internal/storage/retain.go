@@ -128,8 +128,10 @@ type retentionPlan struct {
 
 func (p retentionPlan) total() int { return p.belowStart + p.overSize + p.expired }
 
-// keepLast takes the newest segment out of a plan that has all of them.
+// keepLast takes the newest segment out of a plan that has all of them. Its records are still deleted, so Reclaim removes it
+// as soon as it can be replaced.
 func (p *retentionPlan) keepLast() {
+	p.expiredPart = true
 	if p.expired > 0 {
 		p.expired--
 	} else {

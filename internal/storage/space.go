@@ -12,10 +12,15 @@ import (
 
 // admitRecords refuses clients' records on a nearly full disk. Internal topics and transaction markers may use the rest.
 func (l *Log) admitRecords(batches []byte) error {
-	if config.HoldsState(l.topic) || holdsOnlyMarkers(batches) {
-		return nil
+	var err error
+	switch {
+	case holdsOnlyMarkers(batches):
+	case !config.HoldsState(l.topic):
+		err = l.gate.Admit(len(batches))
+	case l.cfg.Load().Compacts():
+		err = l.gate.AdmitState(len(batches), l.Size)
 	}
-	if err := l.gate.Admit(len(batches)); err != nil {
+	if err != nil {
 		return diskError(l.Dir(), "append", err)
 	}
 	return nil
@@ -44,7 +49,22 @@ func (c *Compaction) Admit(size int) error {
 }
 
 // Reclaim frees the space of deleted records now, without waiting for the next retention run or for file.delete.delay.ms.
+// It also closes an active segment that is worth compacting.
 func (l *Log) Reclaim() error {
+	if err := l.reclaimDeleted(); err != nil || !l.needsRollToCompact(l.view.Load()) {
+		return err
+	}
+	return l.rollIf("disk space", func(v *view) (bool, error) { return l.needsRollToCompact(v), nil })
+}
+
+// needsRollToCompact holds when the active segment is most of the log, so a log that does not shrink is rolled ever more rarely.
+// The last inodes are left to deletions.
+func (l *Log) needsRollToCompact(v *view) bool {
+	const minBytes = 64 << 10
+	return l.cfg.Load().Compacts() && v.activeEnd > max(minBytes, l.Size()/2) && (l.gate == nil || !l.gate.Reserve.LacksFiles())
+}
+
+func (l *Log) reclaimDeleted() error {
 	if err := l.deleteBelowStart(); err != nil || !l.view.Load().holdsOnlyDeleted() {
 		return err
 	}

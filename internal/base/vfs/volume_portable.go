@@ -21,5 +21,8 @@ func DeviceCounters(FS, string) func() Transferred {
 	return func() Transferred { return Transferred{} }
 }
 
-// FindHiddenSpace knows of no space that FS.Free leaves out.
-func FindHiddenSpace(File, bool) (uint64, error) { return 0, nil }
+// CanAllocate cannot ask the file system here, so FS.Free decides.
+func CanAllocate(File, int64) (bool, error) { return false, nil }
+
+// MeasureUnused knows of no space that FS.Free leaves out.
+func MeasureUnused(File) (uint64, error) { return 0, nil }

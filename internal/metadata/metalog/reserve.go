@@ -52,6 +52,9 @@ func (l *Log) KeepReserve(bytes int64) {
 	l.refillReserve()
 }
 
+// Reserve returns the log's reserve, for the log directories to borrow from.
+func (l *Log) Reserve() *space.Reserve { return l.reserve.Reserve }
+
 // refillReserve is called with mu held.
 func (l *Log) refillReserve() {
 	r := l.reserve

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
@@ -96,6 +97,8 @@ type Dir struct {
 	learned map[string]int64
 	extents extentFiles
 	gate    *space.Gate // nil without a reserve; fixed after Open
+	// reserveFailed means that a failure of the reserve was logged, and lasts.
+	reserveFailed atomic.Bool
 }
 
 // Set is the log directories of this node. Its methods may be used concurrently.

@@ -33,9 +33,7 @@ func (s *Set) reserveSpace() {
 		if _, total, err := s.o.FS.Free(d.Path); err == nil && total > 0 { // loading the logs reports a failed disk
 			size = min(size, int64(total/100))
 		}
-		if err := reserve.Resize(size); err != nil {
-			s.log.Warn("cannot reserve disk space", "dir", d.Path, "err", err)
-		}
+		s.reportReserve(d, reserve.Resize(size))
 		d.gate = &space.Gate{FS: s.o.FS, Dir: d.Path, Reserve: reserve, Refused: s.o.Full}
 	}
 	s.o.FS = space.Lend(s.o.FS, s.findClaims)
@@ -48,14 +46,28 @@ func (s *Set) refillReserves() {
 			continue
 		}
 		d.gate.Expire()
-		if err := d.gate.Reserve.Refill(); err != nil {
-			s.Fail(d, err)
+		s.reportReserve(d, d.gate.Reserve.Restore())
+	}
+}
+
+// reportReserve warns once of a reserve that fails. The logs can do without it, and notice a failed disk themselves.
+func (s *Set) reportReserve(d *Dir, err error) {
+	if reported := d.reserveFailed.Swap(err != nil); err != nil && !reported {
+		s.log.Warn("cannot reserve disk space", "dir", d.Path, "err", err)
+	}
+}
+
+// BorrowFrom lets deletions use another reserve after their directory's own, which is empty if the disk was full before it was made.
+func (s *Set) BorrowFrom(backup *space.Reserve) {
+	for _, d := range s.Dirs() {
+		if d.gate != nil {
+			d.gate.Reserve.BorrowFrom(backup)
 		}
 	}
 }
 
 // UsesReserve reports whether the directory has run out of space. Unlike statfs, it also shows an exhausted quota.
-func (d *Dir) UsesReserve() bool { return d.gate != nil && d.gate.Reserve.Missing() > 0 }
+func (d *Dir) UsesReserve() bool { return d.gate != nil && d.gate.Reserve.InUse() }
 
 // admitLog refuses a new partition of a client's topic on a nearly full disk.
 func (d *Dir) admitLog(p checkpoint.TopicPartition) error {
@@ -106,6 +118,8 @@ func rankInLog(folder, file string) (name, content int64) {
 	switch {
 	case strings.HasSuffix(file, vfs.StagedName(segment.ExtSnapshot)): // an upload and a local deletion need it
 		return forUploads, forUploads
+	case (suffix == segment.SuffixCleaned || suffix == segment.SuffixSwap) && belongsToCoordinator(folder): // nothing else shrinks it
+		return forUpkeep, forUpkeep
 	case suffix != "", strings.HasSuffix(folder, "-future"):
 		return 0, 0
 	case strings.HasSuffix(folder, "-stray"), strings.HasSuffix(file, ".stray"):
@@ -125,4 +139,9 @@ func rankInLog(folder, file string) (name, content int64) {
 func listsRemoteSegments(folder string) bool {
 	topic, _, _, err := storage.ParseDirName(folder)
 	return err == nil && config.HoldsState(topic) && !config.IsStateTopic(topic)
+}
+
+func belongsToCoordinator(folder string) bool {
+	topic, _, _, err := storage.ParseDirName(folder)
+	return err == nil && config.IsStateTopic(topic)
 }

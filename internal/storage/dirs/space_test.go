@@ -11,6 +11,7 @@ import (
 	"weir/internal/base/rng"
 	"weir/internal/base/vfs/errfs"
 	"weir/internal/base/vfs/memfs"
+	"weir/internal/base/vfs/space"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
@@ -247,5 +248,76 @@ func TestCompactionEndsOnADiskThatFillsMeanwhile(t *testing.T) {
 	}
 	if n.boot(n.disk.Crash(nil)); n.disk.Room(&n.volume) < recordBytes/2 {
 		t.Errorf("%v are left", n.ls("/a/t-0"))
+	}
+}
+
+func TestCoordinatorsLogCanBeCompactedOnTheDiskThatItFilled(t *testing.T) {
+	for _, byAnotherProgram := range []bool{false, true} {
+		n := newSmallNode(t, DefaultReserveBytes)
+		l, _ := n.create(tp("__consumer_offsets", 0), uuid.Zero)
+		cfg := *l.Config()
+		cfg.CleanupCompact, cfg.SegmentBytes, cfg.IndexIntervalBytes = true, smallDisk, smallDisk
+		l.SetConfig(&cfg)
+		var err error
+		for err == nil {
+			err = n.tryAppend(l, 500)
+		}
+		liveBytes := 8000 // more than its part of the reserve
+		if byAnotherProgram {
+			n.fill()
+			liveBytes = 2000
+		}
+		noError(t, errors.Join(l.Reclaim(), l.Reclaim()))
+		if l.NumSegments() != 2 {
+			t.Fatalf("%d segments", l.NumSegments())
+		}
+		c, err := l.BeginCompaction()
+		noError(t, err)
+		out, err := c.Create(0)
+		noError(t, err)
+		b := batch.NewBuilder(batch.NewOptions())
+		b.Append(0, nil, make([]byte, liveBytes), nil)
+		_, err = out.Append(b.Build(), 0)
+		noError(t, err)
+		noError(t, errors.Join(c.Replace(c.Segments(), out, 0), l.Reclaim(), n.tryAppend(l, recordBytes)))
+	}
+}
+
+func TestDiskThatWasFullBeforeItHadAReserveBorrowsAnother(t *testing.T) {
+	n := newSmallNode(t, 0)
+	noError(t, space.NewReserve(n.fs, "/a/other").Resize(16<<10))
+	n.fillWithLog(1)
+	n.reserve = DefaultReserveBytes
+	n.boot(n.disk.Crash(nil))
+	n.fill()
+	other := space.NewReserve(n.fs, "/a/other")
+	noError(t, other.Resize(16<<10))
+	n.set.BorrowFrom(other)
+	n.free(expireAll)
+}
+
+func TestRemovedReserveIsRestored(t *testing.T) {
+	n := newSmallNode(t, DefaultReserveBytes)
+	noError(t, n.disk.Remove("/a/"+ReserveFile))
+	n.set.Tick(n.clock.Now())
+	if size := len(n.read("/a/" + ReserveFile)); size != smallDisk/100 {
+		t.Errorf("%d bytes are reserved", size)
+	}
+}
+
+func TestReserveOfAnotherUserLeavesTheDirectoryOnline(t *testing.T) {
+	for rule, want := range map[*errfs.Rule]int{
+		{Op: errfs.Open, Path: ReserveFile, Err: syscall.EACCES, Count: 1}: smallDisk / 100,
+		{Op: errfs.Any, Path: ReserveFile, Err: syscall.EPERM}:             1,
+	} {
+		n := newSmallNode(t, DefaultReserveBytes)
+		noError(t, space.NewReserve(n.disk, "/a/"+ReserveFile).Resize(1))
+		n.fs.Set(*rule)
+		n.set.Tick(n.clock.Now())
+		if size := len(n.read("/a/" + ReserveFile)); size != want || len(n.set.Dirs()) != 1 || n.set.Dirs()[0].UsesReserve() {
+			t.Fatalf("%v: %d bytes are reserved in %d directories", rule.Err, size, len(n.set.Dirs()))
+		}
+		l, _ := n.create(tp("t", 0), uuid.Zero)
+		noError(t, n.tryAppend(l, recordBytes))
 	}
 }

@@ -4,7 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
+	"strconv"
+	"syscall"
 	"testing"
 	"time"
 
@@ -38,16 +42,22 @@ type accident struct {
 	remedy     func(r *rig, topic string)
 }
 
+func startRig(t *testing.T, kind loopfs.Kind, size int64) *rig {
+	testnode.NeedsNamespaces(t)
+	n := testnode.New(t, testnode.Options{Props: map[string]string{
+		"log.retention.check.interval.ms": "500", "log.initial.task.delay.ms": "0", "log.segment.bytes": "1048576",
+		"offsets.topic.num.partitions": "1",
+	}})
+	r := &rig{T: t, node: n, disk: n.MoveToVolume(t, kind, size), written: map[string][]string{}}
+	n.Start(t)
+	return r
+}
+
 func TestRemedies(t *testing.T) {
 	for _, kind := range []loopfs.Kind{loopfs.Ext4, loopfs.XFS} {
 		t.Run(string(kind), func(t *testing.T) {
-			testnode.NeedsNamespaces(t)
-			n := testnode.New(t, testnode.Options{Props: map[string]string{
-				"log.retention.check.interval.ms": "500", "log.initial.task.delay.ms": "0", "log.segment.bytes": "1048576",
-				"offsets.topic.num.partitions": "1",
-			}})
-			r := &rig{T: t, node: n, disk: n.MoveToVolume(t, kind, 300<<20), written: map[string][]string{}}
-			n.Start(t)
+			r := startRig(t, kind, 300<<20)
+			n := r.node
 			r.create("kept", 1)
 			for _, a := range []accident{
 				{topic: "produced", partitions: 1, records: 1900, byClients: true, remedy: (*rig).limitSize},
@@ -65,6 +75,28 @@ func TestRemedies(t *testing.T) {
 			r.checkRecords()
 		})
 	}
+}
+
+func TestRetentionAfterAKillWithoutInodes(t *testing.T) {
+	r := startRig(t, loopfs.Ext4, 40<<20)
+	r.create("t", 25)
+	r.check(r.produce("t", 25, 225, make([]byte, recordBytes)))
+	r.node.Kill(t)
+	var err error
+	for i := 0; err == nil; i++ {
+		err = os.WriteFile(filepath.Join(r.disk.Path, strconv.Itoa(i)), nil, 0o600)
+	}
+	if free := r.disk.Available(t); !errors.Is(err, syscall.ENOSPC) || free < 1<<20 || free >= 10<<20 {
+		t.Fatalf("%d bytes are free: %v", free, err)
+	}
+	r.node.Start(t)
+	r.set("t", "retention.ms", "1")
+	r.await("all partitions are freed", func() error {
+		if free := r.disk.Available(r); free < 225*recordBytes {
+			return fmt.Errorf("%d bytes are free", free)
+		}
+		return nil
+	})
 }
 
 func (r *rig) survive(a accident) {

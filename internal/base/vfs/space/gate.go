@@ -1,9 +1,7 @@
 package space
 
 import (
-	"errors"
 	"fmt"
-	"os"
 	"sync/atomic"
 	"syscall"
 
@@ -23,8 +21,8 @@ type Gate struct {
 	Reserve *Reserve         // must be complete before anything is admitted
 	Refused func(dir string) // called when Admit fails; may be nil
 
-	credit   atomic.Int64
-	released atomic.Bool // the costly part of findHiddenSpace has run since Expire
+	credit  atomic.Int64
+	refusal atomic.Pointer[refusal] // nil if the file system may be asked
 }
 
 // Admit returns an error that wraps ENOSPC unless there is room for size bytes of records. It usually costs one atomic addition.
@@ -32,7 +30,19 @@ func (g *Gate) Admit(size int) error {
 	if g == nil || g.credit.Add(-int64(size)) > 0 {
 		return nil
 	}
-	err := g.measure(size, 1)
+	return g.report(g.measure(size, 1))
+}
+
+// AdmitState is Admit for a coordinator's compacted log. If the log is too large to be rewritten in the reserve, it leaves a
+// quarter of the headroom for that.
+func (g *Gate) AdmitState(size int, logSize func() int64) error {
+	if g == nil || g.credit.Add(-int64(size)) > 0 || logSize() < g.Reserve.size.Load()/4 {
+		return nil
+	}
+	return g.report(g.measure(size, 4))
+}
+
+func (g *Gate) report(err error) error {
 	if err != nil && g.Refused != nil {
 		g.Refused(g.Dir)
 	}
@@ -50,7 +60,9 @@ func (g *Gate) AdmitUpkeep(size int) error {
 // Expire makes the next write measure the volume again, which others write to as well.
 func (g *Gate) Expire() {
 	g.credit.Store(0)
-	g.released.Store(false)
+	if last := g.refusal.Load(); last != nil && last.age.Add(1) >= maxRefusalAge {
+		g.refusal.CompareAndSwap(last, nil)
+	}
 }
 
 func (g *Gate) measure(size int, headroomDivisor uint64) error {
@@ -65,31 +77,22 @@ func (g *Gate) measure(size int, headroomDivisor uint64) error {
 		return nil
 	}
 	headroom := Headroom(total)
-	if free < uint64(size)+headroom {
-		usable, err := g.findHiddenSpace()
+	keep, margin := headroom/headroomDivisor, headroom/8
+	switch needed := uint64(size) + keep; {
+	case free > uint64(size)+headroom+margin:
+		g.refusal.Store(nil)
+	case free < needed:
+		granted, err := g.ask(request{size: uint64(size), keep: keep, margin: margin, free: free})
 		if err != nil {
 			return fmt.Errorf("measuring the free space: %w", err)
 		}
-		free = max(free, usable)
+		if !granted {
+			return fmt.Errorf("the last %d bytes of the volume are kept for internal topics and metadata: %w", keep, syscall.ENOSPC)
+		}
+		free = needed + margin
 	}
-	switch {
-	case free < uint64(size)+headroom/headroomDivisor:
-		return fmt.Errorf("the last %d bytes of the volume are kept for internal topics and metadata: %w", headroom/headroomDivisor, syscall.ENOSPC)
-	case free > uint64(size)+headroom:
+	if free > uint64(size)+headroom {
 		g.credit.Store(int64(min((free-uint64(size)-headroom)/8, maxCredit))) // several directories may share the volume
 	}
 	return nil
-}
-
-// findHiddenSpace keeps the gate from refusing records long before the file system would.
-func (g *Gate) findHiddenSpace() (uint64, error) {
-	r := g.Reserve
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	f, err := r.fs.Open(r.path, os.O_CREATE|os.O_WRONLY, 0o644)
-	if err != nil {
-		return 0, err
-	}
-	usable, err := vfs.FindHiddenSpace(f, !g.released.Swap(true))
-	return usable, errors.Join(err, f.Close())
 }

@@ -23,7 +23,7 @@ func (l *lender) Open(path string, flag int, perm os.FileMode) (f vfs.File, err 
 		return l.FS.Open(path, flag, perm)
 	}
 	name, content := l.policy(path)
-	err = name.run(0, func() error {
+	err = name.run(func() error {
 		f, err = l.FS.Open(path, flag, perm)
 		return err
 	})
@@ -36,13 +36,17 @@ func (l *lender) Open(path string, flag int, perm os.FileMode) (f vfs.File, err 
 // MkdirAll implements vfs.FS.
 func (l *lender) MkdirAll(path string, perm os.FileMode) error {
 	name, _ := l.policy(path)
-	return name.run(0, func() error { return l.FS.MkdirAll(path, perm) })
+	return name.run(func() error { return l.FS.MkdirAll(path, perm) })
 }
 
 // Rename implements vfs.FS.
 func (l *lender) Rename(from, to string) error {
 	name, _ := l.policy(to)
-	return name.run(0, func() error { return l.FS.Rename(from, to) })
+	err := name.run(func() error { return l.FS.Rename(from, to) })
+	if err == nil && name.Reserve != nil && name.Reserve.LacksFiles() { // a replaced file frees an inode
+		_ = name.Reserve.Refill() // the owner's next Restore reports it
+	}
+	return err
 }
 
 // Remove implements vfs.FS. The reserve gets the space before any other writer does.
@@ -52,7 +56,7 @@ func (l *lender) Remove(path string) error {
 		return err
 	}
 	if name, _ := l.policy(path); name.Reserve != nil {
-		_ = name.Reserve.Refill() // the owner's next Refill reports it
+		_ = name.Reserve.Refill() // the owner's next Restore reports it
 	}
 	return nil
 }
@@ -62,9 +66,12 @@ type borrower struct {
 	claim Claim
 }
 
-// WriteAt implements vfs.File.
+// WriteAt implements vfs.File. The claim has to cover only the part that does not fit.
 func (b borrower) WriteAt(p []byte, off int64) (n int, err error) {
-	err = b.claim.run(int64(len(p)), func() error {
+	if n, err = b.File.WriteAt(p, off); !vfs.OutOfSpace(err) {
+		return n, err
+	}
+	err = b.claim.retry(err, int64(len(p)-n), func() error {
 		n, err = b.File.WriteAt(p, off)
 		return err
 	})

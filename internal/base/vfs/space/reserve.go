@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"strconv"
 	"sync"
 	"sync/atomic"
 
@@ -17,17 +18,21 @@ import (
 const (
 	blockBytes = 4 << 10
 	chunkBytes = 64 << 10
+	spareFiles = 12 // a quarter of them makes a segment
 )
 
 // Reserve is a file of zeros. An operation that finds no space shortens it and is repeated, and the file takes back what is left.
-// It stays when the process ends, so the next one can start on a full disk.
+// It stays when the process ends, so the next one can start on a full disk. Empty files beside it do the same for inodes.
 type Reserve struct {
 	fs   vfs.FS
 	path string
 
-	mu      sync.Mutex // held while the file changes
-	size    atomic.Int64
-	missing atomic.Int64
+	mu         sync.Mutex // held while the file changes
+	size       atomic.Int64
+	missing    atomic.Int64
+	lacksFiles atomic.Bool
+	failed     bool // the last refill met another error than a lack of space. Guarded by mu
+	backup     atomic.Pointer[Reserve]
 }
 
 // NewReserve returns the reserve in the file at path. Until Resize it lends what the file holds, and takes nothing back.
@@ -36,6 +41,15 @@ func NewReserve(fsys vfs.FS, path string) *Reserve { return &Reserve{fs: fsys, p
 // Missing returns the number of bytes that the last refill could not take.
 func (r *Reserve) Missing() int64 { return r.missing.Load() }
 
+// LacksFiles reports whether the last refill could not create all empty files.
+func (r *Reserve) LacksFiles() bool { return r.lacksFiles.Load() }
+
+// InUse reports whether bytes or files are missing.
+func (r *Reserve) InUse() bool { return r.Missing() > 0 || r.LacksFiles() }
+
+// BorrowFrom lets the claims on all of r go on to half of backup, which helps if both are on one volume.
+func (r *Reserve) BorrowFrom(backup *Reserve) { r.backup.Store(backup) }
+
 // Held returns the number of bytes that are left to lend.
 func (r *Reserve) Held() int64 { return r.size.Load() - r.Missing() }
 
@@ -43,13 +57,26 @@ func (r *Reserve) Held() int64 { return r.size.Load() - r.Missing() }
 func (r *Reserve) Resize(size int64) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.size.Store(size)
+	if r.size.Swap(size) == size && !r.InUse() && !r.failed && r.looksComplete() {
+		return nil
+	}
 	return r.refillLocked()
 }
 
+// Restore is Refill that also notices when another program has removed or shortened the reserve.
+func (r *Reserve) Restore() error { return r.Resize(r.size.Load()) }
+
+func (r *Reserve) looksComplete() bool {
+	_, spareErr := r.fs.Stat(r.nameSpare(spareFiles))
+	info, err := r.fs.Stat(r.path)
+	return spareErr == nil && err == nil && info.Size() == r.size.Load()
+}
+
+func (r *Reserve) nameSpare(i int64) string { return r.path + "." + strconv.FormatInt(i, 10) }
+
 // Refill takes back what is missing, as far as there is space. A full disk is no error.
 func (r *Reserve) Refill() error {
-	if r.Missing() == 0 {
+	if !r.InUse() {
 		return nil
 	}
 	r.mu.Lock()
@@ -62,22 +89,53 @@ func (r *Reserve) refillLocked() error {
 	if want == 0 {
 		return nil
 	}
-	have, err := r.fill(want)
-	if r.missing.Store(want - have); vfs.OutOfSpace(err) {
-		return nil
+	have, err := r.fillLocked(want)
+	if vfs.OutOfSpace(err) {
+		r.missing.Store(want - have)
+		err = nil
+	} else {
+		r.missing.Store(0) // another error must not make the disk look full
 	}
+	spareErr := r.createSpares()
+	if r.lacksFiles.Store(vfs.OutOfSpace(spareErr)); err == nil && !r.LacksFiles() {
+		err = spareErr
+	}
+	r.failed = err != nil
 	return err
 }
 
-func (r *Reserve) fill(want int64) (have int64, err error) {
-	f, err := r.fs.Open(r.path, os.O_CREATE|os.O_WRONLY, 0o644)
-	if vfs.OutOfDescriptors(err) { // says nothing about the disk, so it must not look full
-		if info, statErr := r.fs.Stat(r.path); statErr == nil {
-			have = min(info.Size(), want)
+func (r *Reserve) createSpares() error {
+	for i := int64(1); i <= spareFiles; i++ {
+		_, err := r.fs.Stat(r.nameSpare(i))
+		if errors.Is(err, fs.ErrNotExist) {
+			var f vfs.File
+			if f, err = r.fs.Open(r.nameSpare(i), os.O_CREATE|os.O_WRONLY, 0o644); err == nil {
+				err = f.Close()
+			}
+		}
+		if err != nil {
+			return err
 		}
 	}
+	return nil
+}
+
+// openLocked opens or creates the file. It replaces one that a start as another user has left.
+func (r *Reserve) openLocked() (vfs.File, error) {
+	f, err := r.fs.Open(r.path, os.O_CREATE|os.O_WRONLY, 0o644)
+	if !errors.Is(err, fs.ErrPermission) {
+		return f, err
+	}
+	if failure := r.fs.Remove(r.path); failure != nil {
+		return nil, errors.Join(err, failure)
+	}
+	return r.fs.Open(r.path, os.O_CREATE|os.O_WRONLY, 0o644)
+}
+
+func (r *Reserve) fillLocked(want int64) (have int64, err error) {
+	f, err := r.openLocked()
 	if err != nil {
-		return have, err
+		return 0, err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
 	info, err := f.Stat()
@@ -106,24 +164,34 @@ type Claim struct {
 	Percent int64 // how far the reserve may be emptied
 }
 
-// run runs op, which writes about size bytes, and repeats it with space from the reserve while it finds none.
-func (c Claim) run(size int64, op func() error) error {
-	err, r := op(), c.Reserve
+// run runs op, which makes a name, and repeats it with space from the reserve while it finds none.
+func (c Claim) run(op func() error) error { return c.retry(op(), 0, op) }
+
+// retry is run for an op that has returned err, and has size bytes left to write. With 0 it may need an inode.
+func (c Claim) retry(err error, size int64, op func() error) error {
+	r := c.Reserve
 	if c.Percent == 0 || !vfs.OutOfSpace(err) {
 		return err
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	keep := r.size.Load() * (100 - c.Percent) / 100
+	needed := size
 	for piece := (size/blockBytes + 1) * blockBytes; vfs.OutOfSpace(err); piece *= 2 {
-		released, failure := r.releaseLocked(piece, size, keep)
+		released, failure := r.releaseLocked(piece, needed, keep)
+		if !released && failure == nil && size == 0 {
+			released, failure = r.releaseSpareLocked(spareFiles * (100 - c.Percent) / 100)
+		}
 		if !released {
 			err = errors.Join(err, failure)
 			break
 		}
-		err, size = op(), 0
+		err, needed = op(), 0
 	}
-	if failure := r.refillLocked(); err != nil { // otherwise the owner's next Refill reports it
+	if backup := r.backup.Load(); backup != nil && c.Percent == 100 && vfs.OutOfSpace(err) {
+		err = Claim{backup, 50}.retry(err, size, op)
+	}
+	if failure := r.refillLocked(); err != nil { // otherwise the owner's next Restore reports it
 		return errors.Join(err, failure)
 	}
 	return nil
@@ -135,6 +203,10 @@ func (r *Reserve) releaseLocked(piece, needed, keep int64) (bool, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
+	if errors.Is(err, fs.ErrPermission) { // another user's file can only be released as a whole
+		err = r.fs.Remove(r.path)
+		return err == nil, err
+	}
 	if err != nil {
 		return false, err
 	}
@@ -145,4 +217,14 @@ func (r *Reserve) releaseLocked(piece, needed, keep int64) (bool, error) {
 	}
 	err = f.Truncate(max(info.Size()-piece, keep))
 	return err == nil, err
+}
+
+// releaseSpareLocked removes one empty file, unless only keep are left.
+func (r *Reserve) releaseSpareLocked(keep int64) (bool, error) {
+	for i := int64(spareFiles); i > keep; i-- {
+		if err := r.fs.Remove(r.nameSpare(i)); !errors.Is(err, fs.ErrNotExist) {
+			return err == nil, err
+		}
+	}
+	return false, nil
 }

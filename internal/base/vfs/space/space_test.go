@@ -43,6 +43,27 @@ func TestClaimsLeaveTheRestAndOutliveTheProcess(t *testing.T) {
 	}
 }
 
+func TestRefusalHoldsUntilSpaceIsFreedOrItIsOld(t *testing.T) {
+	disk := memfs.New()
+	disk.SetCapacity(100_000)
+	g := &Gate{FS: disk, Dir: "/", Reserve: NewReserve(disk, "/reserve")}
+	asked := map[*refusal]bool{}
+	for range 2 * maxRefusalAge {
+		if err := g.Admit(99_000); !vfs.OutOfSpace(err) {
+			t.Fatal(err)
+		}
+		asked[g.refusal.Load()] = true
+		g.Expire()
+	}
+	if len(asked) != 2 {
+		t.Errorf("the file system was asked %d times", len(asked))
+	}
+	last := &refusal{keep: 100, unused: 500}
+	if last.covers(request{keep: 100, margin: 10}, 511) || last.covers(request{keep: 50}, 500) {
+		t.Error("a refusal covers freed space or a smaller request")
+	}
+}
+
 func BenchmarkAdmit(b *testing.B) {
 	g := &Gate{FS: vfs.OS(), Dir: b.TempDir(), Reserve: new(Reserve)}
 	for b.Loop() {
