@@ -206,7 +206,7 @@ func (s *Set) closeDir(d *Dir, logs []*storage.Log, brokerEpoch int64, broken bo
 		}
 	}
 	if err == nil {
-		err = s.writeInventory(d, logs, brokerEpoch)
+		err = s.writeInventory(d, logs, brokerEpoch, broken)
 	}
 	if err == nil {
 		err = s.removeHint(d)

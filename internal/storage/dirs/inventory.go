@@ -22,7 +22,9 @@ type inventory struct {
 	// After a clean shutdown. Logs counts only beside a marker of the same broker epoch.
 	BrokerEpoch int64
 	Logs        map[string]*storage.Inventory // by directory name
-	// While the node runs: a copy of the log start checkpoint, in which a wrong digit deletes records on every replica.
+	// Unmarked means that the shutdown wrote no marker, so its absence does not show that Apache Kafka has run since.
+	Unmarked bool `json:",omitempty"`
+	// Always: a copy of the log start checkpoint, in which a wrong digit deletes records on every replica.
 	LogStarts      string
 	LogStartsStamp writeStamp `json:",omitzero"`
 	// While the node runs: the segments of each log, by partition name.
@@ -36,9 +38,12 @@ type inventory struct {
 func checksum(b []byte) string { return fmt.Sprintf("%08x", crc32.ChecksumIEEE(b)) }
 
 // writeInventory describes the logs of a directory that is being closed.
-func (s *Set) writeInventory(d *Dir, logs []*storage.Log, brokerEpoch int64) error {
+func (s *Set) writeInventory(d *Dir, logs []*storage.Log, brokerEpoch int64, unmarked bool) error {
 	d.writeMu.Lock()
 	inv := inventory{BrokerEpoch: brokerEpoch, Logs: map[string]*storage.Inventory{}, Committed: d.saved.Committed, Learned: s.listLearned(d)}
+	if len(d.onDisk[checkpoint.LogStartFile]) > 0 {
+		inv.LogStarts, inv.LogStartsStamp, inv.Unmarked = d.saved.LogStarts, d.saved.LogStartsStamp, unmarked
+	}
 	d.writeMu.Unlock()
 	for _, l := range logs {
 		inv.Logs[filepath.Base(l.Dir())] = new(l.Inventory())
@@ -100,13 +105,13 @@ func (l *loading) useInventory() error {
 		return nil
 	}
 	l.committed, l.ranUnderWeir = inv.Committed, inv.Logs == nil
-	onDisk := inv
+	onDisk, expectsMarker := inv, inv.Logs != nil && !inv.Unmarked
 	switch marker, err := checkpoint.ReadCleanShutdown(fsys, filepath.Join(l.dir.Path, checkpoint.CleanShutdownFile)); {
 	case err == nil && marker.BrokerEpoch >= 0 && marker.BrokerEpoch == inv.BrokerEpoch:
-		l.inventory = inv.Logs
+		l.inventory, onDisk.LogStarts = inv.Logs, "" // so that the copy is written again, as that of a running node
 	case err == nil && marker.BrokerEpoch != inv.BrokerEpoch:
 		l.committed = nil // a later run wrote the checkpoint
-	case errors.Is(err, fs.ErrNotExist):
+	case errors.Is(err, fs.ErrNotExist) && !expectsMarker:
 		l.listings = inv.Listings
 		if inv.LogStarts != "" {
 			l.restoreLogStarts(&inv)
@@ -114,6 +119,9 @@ func (l *loading) useInventory() error {
 				l.set.log.Warn("ignoring an unreadable copy of the log start checkpoint", "file", path, "err", err)
 			}
 		}
+	}
+	if expectsMarker && l.inventory == nil { // Apache Kafka may have run since the clean shutdown
+		inv.LogStarts, inv.LogStartsStamp = "", writeStamp{}
 	}
 	// Opening the logs finishes interrupted deletions, after which the listings would be wrong.
 	l.dir.writeMu.Lock()

@@ -173,6 +173,28 @@ func TestCopyReplacesACheckpointThatCannotBeParsed(t *testing.T) {
 	}
 }
 
+func TestCopyOutlastsACleanRestart(t *testing.T) {
+	n, l := committedLog(t)
+	n.setLogStart(l, 3)
+	noError(t, n.set.Close(7))
+	n.start()
+	n.write(startsFile, "garbage\n")
+	n.restartsWith(3, 6)
+}
+
+func TestCopyOutlastsAStopDuringRecovery(t *testing.T) {
+	n, l := committedLog(t)
+	n.setLogStart(l, 3)
+	noError(t, n.set.Crash())
+	s, err := Open(n.options())
+	noError(t, err)
+	s.Find()
+	noError(t, s.Close(7))
+	n.write(startsFile, "garbage\n")
+	n.start()
+	n.restartsWith(3, 6)
+}
+
 func TestRequestedLogStartsShareOneWriteAndWaitForIt(t *testing.T) {
 	n := newNode(t)
 	n.start()
