@@ -102,13 +102,21 @@ func (r *Reach) addDamagedEnd(f io.ReaderAt, pos, size int64) error {
 	if n, err := f.ReadAt(raw[:], pos); n < len(raw) {
 		return err
 	}
-	header := batch.Batch(raw[:])
-	switch end := pos + batch.OverheadLen + int64(binary.BigEndian.Uint32(raw[headerLength:])); {
-	case raw == [batch.HeaderLen]byte{}: // preallocated, or never written back
-	case header.Magic() == 2 && end >= size: // one batch: a replica that has its first record has all of it
-		r.Epoch, r.Offset = max(r.Epoch, header.LeaderEpoch()), max(r.Offset, header.BaseOffset())+1
-	default:
-		return fmt.Errorf("the %d bytes from position %d on hold an unknown number of records", size-pos, pos)
+	if raw == [batch.HeaderLen]byte{} { // preallocated, or never written back
+		return nil
 	}
+	header := batch.Batch(raw[:])
+	if end := pos + batch.OverheadLen + int64(binary.BigEndian.Uint32(raw[headerLength:])); header.Magic() != 2 || end < size {
+		// The CRC covers neither magic nor length, so it still shows a single batch in which one of them is damaged.
+		sum := crc32.New(crc32.MakeTable(crc32.Castagnoli))
+		if _, err := io.Copy(sum, io.NewSectionReader(f, pos+headerAttributes, size-pos-headerAttributes)); err != nil {
+			return err
+		}
+		if sum.Sum32() != header.CRC() {
+			return fmt.Errorf("the %d bytes from position %d on hold an unknown number of records", size-pos, pos)
+		}
+	}
+	// A replica that has a batch's first record has all of it.
+	r.Epoch, r.Offset = max(r.Epoch, header.LeaderEpoch()), max(r.Offset, header.BaseOffset())+1
 	return nil
 }

@@ -22,7 +22,7 @@ func TestReachOfADamagedLog(t *testing.T) {
 		return b
 	}
 	flip := func(b []byte, at int) []byte { b[at] ^= 1; return b }
-	const inRecords = batch.HeaderLen + 2
+	const inMagic, inRecords = 16, batch.HeaderLen + 2
 	for name, c := range map[string]struct {
 		last [][]byte
 		want Reach // zero: unknown
@@ -32,6 +32,8 @@ func TestReachOfADamagedLog(t *testing.T) {
 		"damaged length":      {[][]byte{flip(pair(2, 1), headerLength), pair(4, 3)}, Reach{3, 6}},
 		"lowered header":      {[][]byte{pair(2, 3), pair(0, 2)}, Reach{3, 6}},
 		"damaged last batch":  {[][]byte{pair(2, 1), flip(pair(4, 3), inRecords)}, Reach{3, 5}},
+		"damaged last magic":  {[][]byte{pair(2, 1), flip(pair(4, 3), inMagic)}, Reach{3, 5}},
+		"lowered last length": {[][]byte{pair(2, 1), flip(pair(4, 3), headerLength+3)}, Reach{3, 5}},
 		"preallocated":        {[][]byte{pair(2, 1), make([]byte, 500)}, Reach{1, 4}},
 		"records after zeros": {[][]byte{make([]byte, 500), pair(8, 2)}, Reach{2, 10}},
 		"two damaged batches": {[][]byte{flip(pair(2, 1), inRecords), flip(pair(4, 1), inRecords)}, Reach{}},
