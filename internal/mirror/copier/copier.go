@@ -260,12 +260,16 @@ func (c *Copier) updateParts(ctx context.Context, due []*part, mirrors mirror.Se
 			results = append(results, result{p, done, err})
 		}
 	}
+	var unflushed []*part
 	for _, r := range results { // one write stores the log starts of a directory
 		err := cmp.Or(r.part.commitLogStart(), r.err)
-		if r.part.setLocalError(err); !r.done || err != nil {
+		if err == nil && r.part.needsFlush() {
+			unflushed = append(unflushed, r.part)
+		} else if r.part.setLocalError(err); !r.done || err != nil {
 			c.postpone(r.part)
 		}
 	}
+	c.startFlushes(ctx, unflushed)
 }
 
 // update configures a partition, and reports whether it is still a mirror that is led here.

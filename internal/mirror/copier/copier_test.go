@@ -95,6 +95,17 @@ func TestDrainsAnEmptyPartition(t *testing.T) {
 	})
 }
 
+func TestPromotionFlushesBeforeTheCut(t *testing.T) {
+	withRig(t, kafka4, 1, func(r *rig) {
+		r.fill(3)
+		r.start()
+		r.enter(mirror.Stopping, func(t *mirror.Topic) { t.How = mirror.Promote })
+		if s, flushed := r.status(), r.replicas[0].Log().RecoveryPoint(); !s.Done || s.End != 3 || flushed != 3 {
+			r.Fatalf("flushed below %d: %+v", flushed, s)
+		}
+	})
+}
+
 func TestFailoverNeedsNoSource(t *testing.T) {
 	withRig(t, kafka4, 1, func(r *rig) {
 		r.fill(2)

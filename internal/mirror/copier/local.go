@@ -103,6 +103,9 @@ func (p *part) maintain() (done bool, err error) {
 	case state.HasCuts():
 		_, err := p.replica.AbortOpen(p.epoch)
 		return err == nil, err
+	case state == mirror.Stopping: // needsFlush is final only once the replica has that state too
+		t := p.replica.Mirror()
+		return t != nil && t.State == state, nil
 	case copies && start > log.LogStart():
 		return false, p.replica.FollowLogStart(p.epoch, start)
 	}

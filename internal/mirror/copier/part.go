@@ -165,7 +165,7 @@ func (p *part) status() (mirror.Status, bool) {
 		s.Retry = mirror.Problem{Cause: mirror.Failed, Message: "cannot list the open transactions: " + err.Error()}
 	}
 	s.Dropped, s.DroppedPath = p.replica.Dropped()
-	if err == nil && progress.Settled && progress.LogEnd == log.End && progress.Topic != nil && progress.Topic.Counter == s.Counter {
+	if err == nil && progress.Settled && progress.LogEnd == log.End && progress.Topic != nil && progress.Topic.Counter == s.Counter && !p.needsFlush() {
 		s.Done = s.State == mirror.Truncating || s.State == mirror.Stopping || !open && (s.State == mirror.Aborting || s.State == mirror.Draining && drained)
 	}
 	return s, p.replica.CheckEpoch(p.epoch) == nil

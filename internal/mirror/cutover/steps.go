@@ -95,7 +95,7 @@ func explain(t survey.Topic, p survey.Partition) string {
 	case state == mirror.Truncating && problem.Cause == "":
 		return "its leader is dropping records"
 	case (state == mirror.Stopping || state == mirror.Aborting) && problem.Cause != mirror.Failed:
-		return "its last records are not committed; it needs enough replicas in sync"
+		return "its last records are not committed or flushed yet; it needs enough replicas in sync"
 	case stopped:
 		return "it has stopped: " + problem.Message
 	case problem.Cause != "":

@@ -123,6 +123,13 @@ func (r *Replica) writeAsMirror(epoch int32, allows func(mirror.State) bool, wri
 	return err
 }
 
+// Flush makes the whole log durable.
+func (r *Replica) Flush() error {
+	err := r.Log().Flush(-1)
+	r.report(err)
+	return err
+}
+
 func isCopying(s mirror.State) bool { return s == mirror.Mirroring || s == mirror.Draining }
 
 // MirrorProgress is a mirror's leader at one moment.
