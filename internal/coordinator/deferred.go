@@ -48,3 +48,17 @@ func (s *shard[C, S, R]) admitRequests() {
 	s.deferred.queue = nil
 	s.phase.Store(phaseActive)
 }
+
+// SubmitActive runs a write on every partition that is loaded, and calls retry for each on which it fails.
+func (rt *Runtime[C, S, R]) SubmitActive(name string, w Write[C, S, R], retry func()) {
+	ids, _ := rt.Active()
+	slices.Sort(ids) // for the simulation
+	for _, id := range ids {
+		rt.Submit(id, name, w, func(_ any, err error) {
+			if err != nil {
+				rt.o.Logger.Debug("coordinator: a write failed; retrying", "topic", rt.o.Topic, "partition", id, "write", name, "err", err)
+				retry()
+			}
+		})
+	}
+}

@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"context"
+	"fmt"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -95,4 +96,14 @@ func (o *Outbox[T]) Stop() {
 		}
 	}
 	o.work.Wait()
+}
+
+// Call sends a request whose response has type T.
+func Call[T kmsg.Response](ctx context.Context, node Node, req kmsg.Request) (T, error) {
+	res, err := node.Do(ctx, req)
+	typed, ok := res.(T)
+	if err == nil && !ok {
+		err = fmt.Errorf("%s returned a %T", kmsg.NameForKey(req.Key()), res)
+	}
+	return typed, err
 }

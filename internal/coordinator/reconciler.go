@@ -144,27 +144,3 @@ func (r *Reconciler) askLeader(ctx context.Context, img *image.Image, leader int
 	}
 	return err
 }
-
-// Call sends a request whose response has type T.
-func Call[T kmsg.Response](ctx context.Context, node Node, req kmsg.Request) (T, error) {
-	res, err := node.Do(ctx, req)
-	typed, ok := res.(T)
-	if err == nil && !ok {
-		err = fmt.Errorf("%s returned a %T", kmsg.NameForKey(req.Key()), res)
-	}
-	return typed, err
-}
-
-// SubmitActive runs a write on every partition that is loaded, and calls retry for each on which it fails.
-func (rt *Runtime[C, S, R]) SubmitActive(name string, w Write[C, S, R], retry func()) {
-	ids, _ := rt.Active()
-	slices.Sort(ids) // for the simulation
-	for _, id := range ids {
-		rt.Submit(id, name, w, func(_ any, err error) {
-			if err != nil {
-				rt.o.Logger.Debug("coordinator: a write failed; retrying", "topic", rt.o.Topic, "partition", id, "write", name, "err", err)
-				retry()
-			}
-		})
-	}
-}

@@ -84,7 +84,7 @@ func (m *Manager) update(k key, change func(*state)) state {
 	if p.LeaderEpoch != s.staleEpoch {
 		s.set(fitness.Stale|fitness.Lagging, 0)
 	}
-	if s.reasons.Has(fitness.Refilling) && fitness.AwaitsComparison(p, m.o.NodeID) {
+	if s.reasons.Has(fitness.Refilling) && fitness.AwaitsComparison(p, m.o.NodeID) && !m.mayWinUnfairly(img, p, s.topic) {
 		s.set(fitness.Refilling, 0)
 	}
 	change(s)
@@ -97,6 +97,14 @@ func (m *Manager) update(k key, change func(*state)) state {
 		l.retry[k] = struct{}{}
 	}
 	return *s
+}
+
+// mayWinUnfairly reports whether an unclean election could choose this replica without a comparison, although another one runs.
+func (m *Manager) mayWinUnfairly(img *image.Image, p *image.Partition, topic string) bool {
+	return m.topicConfig(img, topic).UncleanElection && slices.ContainsFunc(p.Replicas, func(id int32) bool {
+		b, registered := img.Broker(id)
+		return id != m.o.NodeID && registered && b.Active()
+	})
 }
 
 // updateOpen is update for callers that hold a replica, which may have been closed or replaced meanwhile.

@@ -48,7 +48,8 @@ func MeasureReach(fsys vfs.FS, dir string) (Reach, error) {
 		if err := errors.Join(own.addSegment(f, info.Size()), f.Close()); err != nil {
 			return Reach{}, fmt.Errorf("%s: %w", path, err)
 		}
-		if reach = (Reach{own.Epoch, max(reach.Offset, own.Offset)}); reach.Epoch >= 0 && suffix == "" {
+		reach = Reach{max(reach.Epoch, own.Epoch), max(reach.Offset, own.Offset)}
+		if own.Epoch >= 0 && suffix == "" {
 			break
 		}
 	}

@@ -15,7 +15,7 @@ func ReservePort() (port int, release func() error, err error) {
 		return 0, nil, err
 	}
 	release = func() error { return unix.Close(fd) }
-	bindErr := unix.Bind(fd, &unix.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}})
+	bindErr := unix.Bind(fd, &unix.SockaddrInet4{}) // on all addresses, because some tests also use 127.0.0.2
 	// Set after the bind, so that two reservations never share a port.
 	reuseErr := unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1)
 	addr, err := unix.Getsockname(fd)

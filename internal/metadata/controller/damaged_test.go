@@ -81,3 +81,16 @@ func TestSoleReplicaLeadsAsRecoveringAfterACrash(t *testing.T) {
 		}
 	}
 }
+
+func TestElectionPassesAWithdrawnReplicaThatHoldsNoMore(t *testing.T) {
+	for offset, leader := range map[int64]int32{20: 3, 21: -1} {
+		e := newRecoveryEnv(t, "")
+		e.do(createThree, killAll)
+		e.holds(1, 1, offset)
+		e.holds(2, 1, 10)
+		e.holds(3, 1, 20)
+		e.start(1, 2, 3)
+		e.withdraw(1)
+		e.expect(longMs, leader)
+	}
+}

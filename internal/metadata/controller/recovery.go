@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -19,7 +20,7 @@ import (
 //	unclean election, enabled or requested   every live replica
 //
 // A live replica that stays silent for a session timeout no longer counts as live. One that is loading its log does.
-// A damaged replica cannot win, and is waited for only if it may reach further than the winner.
+// A damaged replica wins only as a last resort, and is waited for only if it may reach further than the winner.
 
 const (
 	recoveryCheckMs = 1000   // how often leaderless partitions are checked when nothing happens
@@ -49,7 +50,7 @@ type tally struct {
 	reported []int32
 	silent   []int32 // could lead, but have not reported
 	absent   []int32 // registered or awaited, but cannot lead now
-	unasked  []int32 // those of both kinds that are to be probed
+	toProbe  []int32 // those of both kinds that are to be probed
 	expected bool    // a live replica may still report
 }
 
@@ -97,7 +98,7 @@ func (c *Core) recoverLeaderless(nowMs int64, d *image.Delta, res *Result) {
 		if c.electRecovered(nowMs, img, id, t, res) {
 			continue
 		}
-		for _, b := range t.unasked {
+		for _, b := range t.toProbe {
 			wanted[b] = append(wanted[b], id)
 		}
 		if nowMs-r.sinceMs >= c.o.SessionTimeoutMs {
@@ -131,7 +132,7 @@ func (c *Core) count(img *image.Image, p *image.Partition, r *recovery, nowMs in
 			r.replicas[id] = x
 		}
 		if x.end == nil { // also a damaged one, which may recover
-			t.unasked = append(t.unasked, id)
+			t.toProbe = append(t.toProbe, id)
 		}
 		switch {
 		case withdrawn:
@@ -170,11 +171,15 @@ func (c *Core) electRecovered(nowMs int64, img *image.Image, id image.PartitionI
 	return true
 }
 
-// covers reports whether each of the other replicas is damaged, and reaches no further than one that has reported.
+// covers reports whether each of the other replicas is known to reach no further than one that has reported.
 func (r *recovery) covers(reported, others []int32) bool {
 	return !slices.ContainsFunc(others, func(id int32) bool {
 		x := r.replicas[id]
-		return x == nil || x.bound == nil || !slices.ContainsFunc(reported, func(b int32) bool { return r.replicas[b].end.Covers(*x.bound) })
+		if x == nil {
+			return true
+		}
+		end := cmp.Or(x.end, x.bound)
+		return end == nil || !slices.ContainsFunc(reported, func(b int32) bool { return r.replicas[b].end.Covers(*end) })
 	})
 }
 
@@ -182,7 +187,11 @@ func (r *recovery) covers(reported, others []int32) bool {
 func (r *recovery) winner(p *image.Partition, t tally) int32 {
 	ids := t.reported
 	if !r.covers(ids, t.silent) && !slices.ContainsFunc(ids, func(b int32) bool { return r.replicas[b].end.Offset > 0 }) {
-		return t.silent[max(0, slices.IndexFunc(t.silent, func(b int32) bool { return slices.Contains(p.LastKnownELR, b) }))]
+		silent := slices.DeleteFunc(slices.Clone(t.silent), func(b int32) bool { return r.replicas[b].bound != nil })
+		if len(silent) == 0 {
+			silent = t.silent
+		}
+		return silent[max(0, slices.IndexFunc(silent, func(b int32) bool { return slices.Contains(p.LastKnownELR, b) }))]
 	}
 	ends := make([]logend.End, len(ids))
 	for i, id := range ids {

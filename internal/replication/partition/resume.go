@@ -32,7 +32,7 @@ func (r *Replica) ConfirmGap(b batch.Batch) error {
 		return nil
 	case r.mu.gaps == nil:
 		r.mu.gaps = map[int64]writer{w.id: w}
-	case !seen || w.epoch > first.epoch || isLater(first.sequence, w.sequence):
+	case !seen || w.epoch > first.epoch || w.epoch == first.epoch && isLater(first.sequence, w.sequence):
 		r.mu.gaps[w.id] = w
 	}
 	return ErrGapUnconfirmed
