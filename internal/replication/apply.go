@@ -322,7 +322,6 @@ func (m *Manager) openAll(img *image.Image, list []*placement) {
 // cast gives a replica the role that the image says.
 func (m *Manager) cast(r *partition.Replica, p *image.Partition) {
 	m.racks.recount.Store(true)
-	r.Log().SetSoleReplica(len(p.Replicas) == 1)
 	s := m.updateOpen(r, func(s *state) { s.active = s.active || p.Leader != partition.None })
 	if m.holdForDrop(r) {
 		return

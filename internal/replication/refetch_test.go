@@ -135,3 +135,15 @@ func TestRefillingReplicaReturnsWhenLogsAreCompared(t *testing.T) {
 	e.list(uuid.DirLost, nil, nil)
 	e.expectSent(dirA)
 }
+
+func TestRefillingReplicaStaysAwayFromAnUncleanElection(t *testing.T) {
+	e := newStaleEnv(t, []int32{2, 3}, nil)
+	e.replay(topicSetting("a", "unclean.leader.election.enable", "true"), &records.RegisterBrokerRecord{BrokerID: 2})
+	e.meetGap(1, false)
+	e.expectSent(uuid.DirLost)
+	e.list(uuid.DirLost, []int32{2, 3}, nil)
+	e.meetGap(1, true)
+	e.state.Leader, e.state.LeaderEpoch = partition.None, 2
+	e.list(uuid.DirLost, nil, nil)
+	e.expectSent()
+}

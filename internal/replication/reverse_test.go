@@ -41,7 +41,6 @@ func (e *env) fill(settings ...records.Metadata) *partition.Replica {
 	e.o.Stepped = true
 	e.replay(append([]records.Metadata{topic("a", t1), part(t1, 0, 1, 0, dirA, 1)}, settings...)...)
 	r := e.get(t1, 0)
-	r.Log().SetSoleReplica(false) // so that its extent is recorded
 	for i := range 5 {
 		b := batch.NewBuilder(batch.NewOptions())
 		b.Append(start.UnixMilli(), []byte("k"), fmt.Append(nil, i), nil)

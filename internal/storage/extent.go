@@ -19,7 +19,6 @@ type ExtentRecorder interface {
 type extentState struct {
 	recorder ExtentRecorder // may be nil
 	recorded Extent
-	sole     bool
 }
 
 // Extent returns how much the log holds now.
@@ -33,22 +32,13 @@ func (v *view) extent() Extent {
 	return e
 }
 
-// SetSoleReplica says whether the partition has no other replica. A sole replica leads whatever it holds, so its appends are
-// spared the cost of recording.
-func (l *Log) SetSoleReplica(sole bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.extent.sole = sole
-	l.recordExtentLocked()
-}
-
 func (l *Log) recordExtentLocked() {
 	s, now := &l.extent, l.mu.view.extent()
 	if s.recorder == nil {
 		return
 	}
 	now.Segments += int32(len(l.missingSegments())) // the next start must miss them too
-	if l.mu.view.gone != nil || now == s.recorded || s.sole && now.Covers(s.recorded) {
+	if l.mu.view.gone != nil || now == s.recorded {
 		return
 	}
 	s.recorded = now

@@ -66,9 +66,7 @@ func TestKilledBrokerIsTrustedOnlyWithAllItsRecords(t *testing.T) {
 			}
 			l, _ := n.create(tp("t", 0), dir)
 			n.append(l, "one")
-			l.SetSoleReplica(true)
 			n.append(l, "two")
-			l.SetSoleReplica(false)
 			if err := errors.Join(n.set.Crash(), c.after(n)); err != nil {
 				t.Fatal(err)
 			}
