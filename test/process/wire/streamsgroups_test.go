@@ -51,7 +51,9 @@ func (s *session) configureGroup(g string, configs ...string) {
 			s.Fatalf("cannot configure %s: %d", g, r.Resources[0].ErrorCode)
 		}
 		s.eventually(g+" has its configuration", func() bool {
-			return str(s.ask(describeConfigs(32, g, pair[0]), 4).(*kmsg.DescribeConfigsResponse).Resources[0].Configs[0].Value) == pair[1]
+			res, ok := s.ask(describeConfigs(32, g, pair[0]), 4).(*kmsg.DescribeConfigsResponse)
+			// Apache Kafka leaves some keys out until they are set.
+			return ok && len(res.Resources[0].Configs) > 0 && str(res.Resources[0].Configs[0].Value) == pair[1]
 		})
 	}
 	s.awaitNextUpdate()
