@@ -279,7 +279,7 @@ func (d *produced) appendOne(ctx context.Context, t *image.Topic, q *kmsg.Produc
 	if d.early(ctx, t, err) {
 		a, err = replica.AppendAsLeader(r)
 	}
-	if errors.Is(err, producer.ErrOutOfOrderSequence) {
+	if err != nil && d.img.HasLosses() {
 		a, err = d.resumeAfterLoss(replica, r, err)
 	}
 	if err != nil {

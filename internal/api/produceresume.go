@@ -1,9 +1,12 @@
 package api
 
 import (
+	"errors"
+
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
 	"weir/internal/replication/partition"
+	"weir/internal/storage/producer"
 )
 
 // resumeAfterLoss appends a batch that was refused as out of order, if a loss explains the gap. Otherwise it returns the refusal.
@@ -14,8 +17,14 @@ func (d *produced) resumeAfterLoss(r *partition.Replica, q partition.AppendReque
 	if err != nil || b.ProducerID() >= loss.NextProducerID || !r.FollowsLostBatches(b, loss.Epoch) {
 		return partition.Appended{}, refusal
 	}
-	if err := r.ConfirmGap(b); err != nil {
-		return partition.Appended{}, err
+	if !errors.Is(refusal, producer.ErrOutOfOrderSequence) {
+		if kind(refusal).Retriable { // its successor must not be taken for the first batch after a gap
+			r.NoteRefused(b)
+		}
+		return partition.Appended{}, refusal
+	}
+	if !r.NoteRefused(b) {
+		return partition.Appended{}, partition.ErrGapUnconfirmed
 	}
 	// The refused append has stamped the batch in place with what a client may not send.
 	b.SetBaseOffset(0)

@@ -31,7 +31,7 @@ type AppendRequest struct {
 	// Unverified lets transactional batches in without a guard
 	// (transaction.partition.verification.enable=false).
 	Unverified bool
-	// AfterGap accepts any sequence number; see ConfirmGap.
+	// AfterGap accepts any sequence number; see NoteRefused.
 	AfterGap bool
 	// Quiet leaves it to the caller to tell the watchers, with Tell: one that appends
 	// to several replicas wakes readers once, who find all of it.

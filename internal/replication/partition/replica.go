@@ -120,7 +120,7 @@ type Replica struct {
 		sync.Mutex
 		leader *isr.Leader // nil unless this replica leads
 		waits  commitQueue
-		gaps   map[int64]writer // see ConfirmGap
+		gaps   map[int64]writer // see NoteRefused
 		listed bool             // see Options.Unsettled
 	}
 	watch struct {

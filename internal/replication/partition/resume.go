@@ -10,7 +10,7 @@ import (
 // ErrGapUnconfirmed asks an idempotent producer to retry a batch that follows lost ones.
 var ErrGapUnconfirmed = errors.New("the producer's earlier batches may have been lost; retry")
 
-// FollowsLostBatches reports whether a batch that is out of order comes from an idempotent producer whose latest batches may have
+// FollowsLostBatches reports whether a refused batch comes from an idempotent producer whose latest batches may have
 // been lost at the election of lossEpoch. Some clients never recover from the usual error.
 func (r *Replica) FollowsLostBatches(b batch.Batch, lossEpoch int32) bool {
 	p, _ := r.Log().Producer(b.ProducerID())
@@ -21,21 +21,21 @@ func (r *Replica) FollowsLostBatches(b batch.Batch, lossEpoch int32) bool {
 	return b.ProducerEpoch() > p.Epoch || b.ProducerEpoch() == p.Epoch && isLater(b.BaseSequence(), last.LastSequence)
 }
 
-// ConfirmGap returns ErrGapUnconfirmed until a producer's earliest such batch arrives for the second time. The first to arrive may
-// have overtaken one that was refused, but a producer retries from its oldest unacknowledged batch on.
-func (r *Replica) ConfirmGap(b batch.Batch) error {
+// NoteRefused reports whether b is the producer's earliest such batch, and has been refused before. Only then may it skip a gap.
+// The first to arrive may have overtaken another, but a producer retries from its oldest unacknowledged batch on.
+func (r *Replica) NoteRefused(b batch.Batch) (again bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	w := writerOf(b)
 	switch first, seen := r.mu.gaps[w.id]; {
 	case seen && first == w:
-		return nil
+		return true
 	case r.mu.gaps == nil:
 		r.mu.gaps = map[int64]writer{w.id: w}
 	case !seen || w.epoch > first.epoch || w.epoch == first.epoch && isLater(first.sequence, w.sequence):
 		r.mu.gaps[w.id] = w
 	}
-	return ErrGapUnconfirmed
+	return false
 }
 
 // isLater compares sequence numbers, which wrap.

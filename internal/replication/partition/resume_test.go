@@ -18,8 +18,8 @@ func TestProducerResumesAtItsOldestBatchAfterALoss(t *testing.T) {
 		t.Error("exactly the later batches outside of transactions follow lost ones")
 	}
 	for i, sequence := range []int32{10, 9, 10, 9} {
-		if err := e.ConfirmGap(at(sequence)); (err == nil) != (i == 3) {
-			t.Errorf("request %d with sequence %d: %v", i, sequence, err)
+		if again := e.NoteRefused(at(sequence)); again != (i == 3) {
+			t.Errorf("request %d with sequence %d: %t", i, sequence, again)
 		}
 	}
 	if _, err := e.AppendAsLeader(AppendRequest{Records: at(9), Version: 12, AfterGap: true}); err != nil {
