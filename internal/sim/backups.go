@@ -28,6 +28,11 @@ func (b *backup) holds(v *volume, l *ledger) bool {
 }
 
 func (w *World) backUpOrRestore(n *node) {
+	if w.isSingle() {
+		n.beforeStart = append(n.beforeStart, n.restoreWhole)
+		w.stop(n)
+		return
+	}
 	if n.saved == nil || w.oneIn(4) {
 		w.nowOrBeforeStart(n, n.saveVolumes, n.saveVolumes)
 		return

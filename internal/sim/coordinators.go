@@ -45,7 +45,7 @@ func (n *node) openCoordinators() *coordinators {
 		NodeID: n.id, Partitions: 1, LoadBuffer: 300, Timeout: timeout, Image: images.Image,
 		NewID:   ids.Next,
 		Connect: func(to int32, who string) txns.Node { return link{n, to, who} },
-		Write:   c.markers.Write, Leaders: c.markers, CatchUp: n.catchUp,
+		Write:   c.markers.Write, Leaders: countedLeaders{c.markers, w}, CatchUp: n.catchUp,
 		Buffers: w.batches, Clock: stallingClock{n.clock, &w.states}, Logger: n.logger,
 	})
 	n.q.Subscribe(c.txns)

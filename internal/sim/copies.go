@@ -34,6 +34,7 @@ type remoteCopy struct {
 	tier.Segment
 	l       *ledger
 	batches []entry // once it is finished
+	decided int64   // the last stable offset when it began; a power cut may take markers later
 	// orphaned means that an upload has arrived after the deletion began. Its sender may be dead, so the object may stay.
 	orphaned bool
 }
@@ -68,6 +69,7 @@ func (cs *copies) apply(s *tier.Segment) error {
 			return fmt.Errorf("%v belongs to no tiered topic", c)
 		}
 		cs.byID[s.ID.String()], cs.all = c, append(cs.all, c)
+		c.decided = c.l.lastStable()
 		c.l.remote.add(c)
 	case c == nil:
 		return fmt.Errorf("the unknown segment %s is moved to state %d", s.ID, s.State)
@@ -151,7 +153,7 @@ func (l *ledger) hasFlippedEpoch(c *remoteCopy) bool {
 // firstUndecided returns the first offset of a transaction whose outcome the sender of a copy cannot know. It leaves out
 // the records below the copy that may be deleted, which a replica that began at the log start never had.
 func (l *ledger) firstUndecided(c *remoteCopy) int64 {
-	offset, sender := max(l.lastStable(), min(l.mayStart, c.StartOffset)), l.w.node(c.Broker)
+	offset, sender := max(l.lastStable(), c.decided, min(l.mayStart, c.StartOffset)), l.w.node(c.Broker)
 	for r, ok := l.at(offset); ok; r, ok = l.at(offset) {
 		if r.batch.visibility == pending && l.outcomeAhead(sender, r.batch.pid, math.MaxInt64) == pending {
 			break

@@ -221,11 +221,10 @@ func (w *World) disturbNetwork(n *node) {
 // loseDisk lets one of a node's disks fail permanently. The operator restarts the node until it is replaced.
 func (w *World) loseDisk(n *node) {
 	fail := func() {
-		if v := oneOf(w.random(), n.volumes...); !v.dead && w.mayDestroy(n) {
+		if v := oneOf(w.random(), n.volumes...); !v.dead && n.spendDisk(v) {
 			n.logger.Info("- disk lost", "dir", v.path)
 			w.count.LostDisks++
 			v.dead = true
-			n.forgetHeld()
 			w.restartUntilReplaced(n, v)
 		}
 	}
@@ -319,6 +318,9 @@ func (n *node) prepareStart() {
 		f()
 	}
 	n.replaceDisks()
+	if n.w.isSingle() { // it has no other clock to compare with, so it can only notice a step
+		n.w.correctClock()
+	}
 }
 
 // failStart handles a start that was killed or refused.

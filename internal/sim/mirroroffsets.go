@@ -79,7 +79,11 @@ func (s *side) learnOffset(at int64, r *group.OffsetRecord) error {
 	// After a possible loss the coordinator stores each offset again, lowered to where the log ended.
 	reconciled := l != nil && len(l.electedAt) > 0 && v.LeaderEpoch < 0 &&
 		(v.Offset == g.stored || v.Offset < g.stored && slices.Contains(l.electedAt, v.Offset))
+	if reconciled && v.Offset < g.stored {
+		s.w.count.Events.add("offsets lowered after a loss")
+	}
 	if g.stored, g.lowest = v.Offset, min(g.lowest, v.Offset); reconciled {
+		s.w.count.Reconciled++
 		return nil
 	}
 	if g.copied = v.LeaderEpoch < 0 || v.Metadata != s.name; !g.copied {

@@ -36,6 +36,7 @@ type MirrorSettings struct {
 	Pauses    bool          // the operator pauses and resumes the link
 	SkipGaps  bool          // the operator lets partitions continue after a gap
 	OldTxnID  bool          // a transactional id of the destination is older than the link
+	Resolves  bool          // both clusters have __transaction_state, so their leaders end hanging transactions
 	FetchSize int32
 
 	MirrorHazards []hazard // of the destination
@@ -71,6 +72,9 @@ func drawMirrored(d *rng.Source) Settings {
 	if m.MirrorTiered = oneIn(5) && !s.policy(s.Logs.Topics[0]).compacted; m.MirrorTiered {
 		s.Tier, s.SegmentBytes, m.MirrorHazards = drawTiered(d).Tier, min(s.SegmentBytes, 1500), append(m.MirrorHazards, storeHazard)
 	}
+	if m.Resolves = slices.ContainsFunc(s.Logs.Topics, topicKind.transactional) && oneIn(2); m.Resolves {
+		s.Logs.Topics = append(s.Logs.Topics, statesTopic)
+	}
 	s.Logs.Topics, s.Mirror = append(s.Logs.Topics, offsetsTopic), m
 	return s
 }
@@ -78,7 +82,7 @@ func drawMirrored(d *rng.Source) Settings {
 // destination returns the settings of the second cluster, which begins without topics of its own.
 func (s Settings) destination() Settings {
 	s.Logs.Topics, s.Logs.Hazards, s.Logs.Dirs = []topicKind{offsetsTopic}, s.Mirror.MirrorHazards, s.Mirror.MirrorDirs
-	if s.Mirror.OldTxnID {
+	if s.Mirror.OldTxnID || s.Mirror.Resolves {
 		s.Logs.Topics = append(s.Logs.Topics, statesTopic)
 	}
 	if s.Tiered = s.Mirror.MirrorTiered; s.Tiered {
@@ -95,6 +99,7 @@ type MirrorCounters struct {
 	Reversals, Dropped, Recopied, Returns                       int
 	ToolCrashes, ToolsTwice, Intrusions, LaterWrites            int
 	Collisions, RenewedIDs, SyncedOffsets, LaterCommits         int
+	Resolved, ResolvedCompacted, Reconciled                     int
 	TieredMirrors                                               int
 }
 
@@ -129,6 +134,9 @@ func (c *MirrorCounters) mirrorCounts() []named {
 		{"old transactional ids with a new producer id", &c.RenewedIDs},
 		{"mirrored group offsets", &c.SyncedOffsets},
 		{"offset commits after the end of a mirror", &c.LaterCommits},
+		{"transactions ended by their leader", &c.Resolved},
+		{"of those, in compacted logs", &c.ResolvedCompacted},
+		{"offsets stored again after a loss", &c.Reconciled},
 		{"mirrors with records only in the remote tier", &c.TieredMirrors},
 	}
 }

@@ -1,10 +1,14 @@
 package sim
 
 import (
+	"context"
 	"errors"
 	"slices"
 
+	"weir/internal/coordinator/txns"
 	"weir/internal/protocol/batch"
+	"weir/internal/replication/partition"
+	sequences "weir/internal/storage/producer"
 )
 
 // discardedHistory is the model of a partition as it was before it lost its tail. A mirror may still follow it.
@@ -88,4 +92,21 @@ func (s *side) rewindOffsets(fork int64) {
 			s.stored = s.stored[:i]
 		}
 	}
+}
+
+// countedLeaders counts the hanging transactions that a broker ends.
+type countedLeaders struct {
+	txns.Leaders
+	w *World
+}
+
+// EndOpen implements txns.Leaders.
+func (c countedLeaders) EndOpen(ctx context.Context, r *partition.Replica, p *sequences.Producer, commit bool) error {
+	if err := c.Leaders.EndOpen(ctx, r, p, commit); err != nil {
+		return err
+	}
+	if c.w.count.Resolved++; r.Log().Config().CleanupCompact {
+		c.w.count.ResolvedCompacted++
+	}
+	return nil
 }

@@ -105,7 +105,7 @@ func (s *side) hasMirror(is func(*mirrored) bool) bool {
 func (o *operator) awaitMoment() {
 	w, set := o.source.w, o.source.w.set
 	o.until("the mirrors", func() bool {
-		return o.target.mirrors().NumActive() == len(set.Logs.Topics)-1 || o.target.mirrors().NumActive() > 0 && set.Mirror.Cutover == mirror.Failover
+		return o.target.mirrors().NumActive() == slices.IndexFunc(set.Logs.Topics, topicKind.internal) || o.target.mirrors().NumActive() > 0 && set.Mirror.Cutover == mirror.Failover
 	})
 	if set.Mirror.Calm {
 		o.until("the end of the faults", func() bool { return w.healed })

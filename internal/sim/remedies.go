@@ -5,16 +5,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"weir/internal/protocol/logend"
 	"weir/internal/storage/salvage"
 )
 
 // The operator of a storage run follows docs/operate/recovery.md, and acts on what weir doctor or a node's log shows. What only
 // the simulation knows may keep the operator from acting, so that a fault without a cause fails the run.
 var (
-	forcedElection   = allowance{name: "elected past a longer, damaged log", perSeed: 0.003, perMirrorSeed: 0.01}
 	removedLog       = allowance{name: "moved a damaged log away", perSeed: 0.001, perMirrorSeed: 0.01}
 	hurriedRepair    = allowance{name: "restarted for a second refetch", perSeed: 0.004, perMirrorSeed: 0.01}
 	revivedDirectory = allowance{name: "restarted for an offline directory", perSeed: 0.002, perMirrorSeed: 0.004}
@@ -48,42 +44,6 @@ func (n *node) restartIfAdvised() bool {
 	n.w.countAct(act, n.id)
 	n.shutDown()
 	return true
-}
-
-// forceElection requests an unclean election if a damaged replica may hold acknowledged records that no intact one has.
-func (l *ledger) forceElection() bool {
-	w, p := l.w, l.t.newest
-	if p.Leader >= 0 || slices.ContainsFunc(p.Replicas, func(id int32) bool { return !w.node(id).serving() }) {
-		return false
-	}
-	if !slices.ContainsFunc(p.Replicas, func(id int32) bool { return l.mayReachFurthest(w.node(id)) }) {
-		return false
-	}
-	w.countAct(forcedElection, l.t.name)
-	w.askController(&kmsg.ElectLeadersRequest{
-		Version: 2, ElectionType: 1, Topics: []kmsg.ElectLeadersRequestTopic{{Topic: l.t.topic, Partitions: []int32{l.t.id.Partition}}},
-	})
-	return true
-}
-
-// mayReachFurthest reports whether a replica is offline with damage, and no open one is known to cover it.
-func (l *ledger) mayReachFurthest(n *node) bool {
-	if n.logOf(l.t) != nil || !l.notes(n).flipped && n.saved == nil {
-		return false
-	}
-	reach, known := n.replicas.DamagedReach(l.t.id.Topic, l.t.id.Partition, l.t.newest.LeaderEpoch)
-	n.logger.Info("- damaged replica", "partition", l.t.name, "reach", reach, "known", known)
-	return !known || !slices.ContainsFunc(l.w.nodes, func(o *node) bool {
-		log := o.logOf(l.t)
-		if log == nil {
-			return false
-		}
-		end := logend.End{Epoch: logend.NoEpoch, Offset: log.LogEnd()}
-		if epoch, ok := log.EpochAt(end.Offset); ok {
-			end.Epoch = epoch
-		}
-		return end.Covers(logend.End(reach))
-	})
 }
 
 // removeDamagedLog moves away the log of a lone leader whose followers cannot get past its damage, or that of a follower whose

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"path"
 	"slices"
 	"strings"
@@ -22,7 +23,7 @@ import (
 )
 
 // A disk fills with a topic of its own, so that every workload can meet a full disk without losing records to the remedy.
-// It has a capacity from then on, until Weir has freed that topic's space.
+// It has a capacity from then on, until it has room again.
 const (
 	bulkPrefix      = "bulk"
 	bulkRecords     = 6
@@ -39,8 +40,12 @@ var (
 	deletedTopic     = allowance{name: "full disk: deleted a topic", perSeed: 0.35, perMirrorSeed: 0.8}
 	// Retention and trims need a log that opens.
 	deletedDamaged = allowance{name: "full disk: deleted a damaged topic", perSeed: 0.004, perMirrorSeed: 0.01}
-	// A broker that learns of a deletion only from a snapshot keeps the log as a stray.
+	// A broker that learns of a deletion only from a snapshot keeps the log as a stray. The manual lets the operator delete it.
 	removedStray = allowance{name: "full disk: removed a stray folder", perSeed: 0.02, perMirrorSeed: 0.03}
+	// Some operators first try a topic whose records are checked.
+	shortenedChecked = allowance{name: "full disk: shortened a checked topic", perSeed: 0.2, perMirrorSeed: 0.4}
+	// Other logs have taken the space that the remedy freed.
+	enlargedDisk = allowance{name: "full disk: enlarged it", perSeed: 0.01, perMirrorSeed: 0.02}
 )
 
 // shortage is one full disk, from the creation of the topic that fills it to its deletion.
@@ -48,6 +53,7 @@ type shortage struct {
 	n      *node
 	topic  string
 	remedy allowance
+	futile int           // attempts since the faults ended and the topic's records went
 	volume *volume       // that holds the topic
 	disk   *memfs.Volume // nil unless it is full
 }
@@ -77,6 +83,7 @@ func (w *World) fillDisk(n *node) {
 		if s.writeTopic() {
 			s.fill()
 			w.pause(20, 600)
+			s.shortenChecked()
 			s.free()
 		}
 		for ; s.partition() != nil; w.pause(40, 80) {
@@ -204,7 +211,7 @@ func (s *shortage) free() {
 			if slices.ContainsFunc(w.nodes, (*node).suspendsDeletion) {
 				key = "retention.bytes"
 			}
-			s.lowerRetention(key)
+			w.requestConfig(s.topic, key, "0")
 		case trimmedTopic:
 			s.askLeader(deleteKind, &kmsg.DeleteRecordsRequest{Version: 2, TimeoutMillis: requestMs / 2, Topics: []kmsg.DeleteRecordsRequestTopic{{
 				Topic: s.topic, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: -1}},
@@ -213,6 +220,7 @@ func (s *shortage) free() {
 			s.deleteTopic()
 		}
 		s.removeStrays()
+		s.enlargeIfExhausted()
 	}
 	n.logger.Info("- disk freed", "topic", s.topic)
 	s.disk = nil
@@ -232,12 +240,40 @@ func (n *node) suspendsDeletion() bool {
 	return n.up && n.guard.DeletionTime().Before(begin.Add(-bulkAge))
 }
 
-func (s *shortage) lowerRetention(key string) {
-	if w := s.n.w; w.check.meta.image.Configs(image.ResourceTopic, s.topic)[key] == "" {
-		w.askController(&kmsg.IncrementalAlterConfigsRequest{Version: 1, Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
-			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: s.topic,
-			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: key, Value: new("0")}},
-		}}})
+// requestConfig reports whether a topic has a setting, and otherwise asks for it once.
+func (w *World) requestConfig(topic, key, value string) bool {
+	if w.check.meta.image.Configs(image.ResourceTopic, topic)[key] == value {
+		return true
+	}
+	w.askController(&kmsg.IncrementalAlterConfigsRequest{Version: 1, Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic,
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: key, Value: &value}},
+	}}})
+	return false
+}
+
+// shortenChecked applies the remedy to the checked topics on the full disk. They are too small to free it.
+func (s *shortage) shortenChecked() {
+	const retentionBytes = 700
+	n, w := s.n, s.n.w
+	for _, l := range w.ledgers {
+		log := n.logOf(l.t)
+		if s.remedy == deletedTopic || log == nil || n.volumeOf(log.Dir()) != s.volume || !l.allowsTrim() {
+			continue
+		}
+		start := log.LogStart()
+		w.countAct(shortenedChecked, l.t.name)
+		if s.remedy == trimmedTopic || l.compacted || w.set.Tiered || w.set.Mirrored { // the model cannot follow a new size limit there
+			l.deleteSome()
+		} else {
+			for l.retentionBytes = retentionBytes; !w.requestConfig(l.t.topic, "retention.bytes", fmt.Sprint(retentionBytes)); {
+				w.pause(40, 80)
+			}
+		}
+		w.pause(100, 300)
+		if log = n.logOf(l.t); log != nil && log.LogStart() > start && !s.isFreed() {
+			w.count.Events.add("checked records deleted on a full disk")
+		}
 	}
 }
 
@@ -266,9 +302,32 @@ func (s *shortage) listFolders() (folders []string) {
 	return folders
 }
 
-// isFreed also holds if the topic's records are gone and others have taken their space, or if the disk has failed.
+// enlargeIfExhausted adds space if the disk stays full without the topic's records. Weir must have removed all that it has deleted.
+func (s *shortage) enlargeIfExhausted() {
+	const attempts = 20
+	n, w := s.n, s.n.w
+	if !w.healed || s.isFreed() || n.disk.Room(&memfs.Volume{Dirs: s.listFolders(), Capacity: bulkRecordBytes}) <= 0 {
+		return
+	}
+	if s.futile++; s.futile < attempts {
+		return
+	}
+	var deleted int64
+	w.must(walk(n.disk, s.volume.path, func(name string, info fs.FileInfo) {
+		if strings.Contains(name, "-delete/") || path.Ext(name) == ".deleted" {
+			deleted += info.Size()
+		}
+	}))
+	if room := n.disk.Room(s.disk); hasRoom(room + deleted) {
+		w.fail("node %d has %d bytes left in %s, but keeps %d in deleted files", n.id, room, s.volume.path, deleted)
+	}
+	w.countAct(enlargedDisk, s.volume.path)
+	s.disk.Capacity += diskBytes
+}
+
+func hasRoom(free int64) bool { return handover.HasRoom(uint64(max(0, free)), diskBytes) }
+
+// isFreed also holds if the disk has failed.
 func (s *shortage) isFreed() bool {
-	n := s.n
-	return s.volume.dead || !slices.Contains(n.volumes, s.volume) || handover.HasRoom(uint64(max(0, n.disk.Room(s.disk))), diskBytes) ||
-		n.disk.Room(&memfs.Volume{Dirs: s.listFolders(), Capacity: bulkRecordBytes}) > 0
+	return s.volume.dead || !slices.Contains(s.n.volumes, s.volume) || hasRoom(s.n.disk.Room(s.disk))
 }

@@ -85,22 +85,6 @@ func drawStorage(d *rng.Source) Settings {
 	return s
 }
 
-// drawSingleStorage puts some storage runs on a single node. Power cuts take the place of the hazards that only another node
-// can make up for: lost data, and a clock that is wrong at a start.
-func (s *Settings) drawSingleStorage(seed uint64) {
-	const every = 9
-	if !s.Storage || s.Mirrored || seed%every != 0 || slices.Contains(s.Logs.Topics, lossyTopic) {
-		return
-	}
-	s.useSingleNode()
-	s.Balance, s.Detection = false, ""
-	for i, h := range s.Logs.Hazards {
-		if h == flipHazard || h == lostDiskHazard || h == restoreHazard || h == clockHazard {
-			s.Logs.Hazards[i] = powerHazard
-		}
-	}
-}
-
 func (s Settings) policy(k topicKind) (p policy) {
 	age, size := 1200*time.Millisecond, int64(1500)
 	if s.Tiered || s.Mirror.MirrorTiered {
@@ -205,6 +189,11 @@ func (w *World) runStorage() {
 	w.awaitProgress(w.checkAllSettled)
 	if w.set.Tiered {
 		w.finishTiers()
+	}
+	for _, l := range w.ledgers {
+		if w.isSingle() && !w.set.Tiered && l.allowsTrim() && l.retention == 0 {
+			l.damageOnlyReplica()
+		}
 	}
 	for _, n := range w.nodes {
 		if n.up {

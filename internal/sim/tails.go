@@ -20,6 +20,7 @@ var supersededEpoch = allowance{name: "a discarded epoch won an election", perSe
 func (l *ledger) noteHeld(n *node, log *storage.Log) {
 	notes, p := l.notes(n), l.t.newest
 	switch {
+	case n.hasDeadVolume() && l.w.isSingle(): // see spendDisk
 	case n.hasDeadVolume():
 		notes.held = 0
 	case notes.inSync:
@@ -113,18 +114,22 @@ func (l *ledger) loseTail(fork int64) {
 	if l.t.floor = fork; l.remote != nil {
 		l.remote.neededBelow = min(l.remote.neededBelow, fork)
 	}
-	if !l.lostTail && l.kind.transactional() {
+	if !l.lostTail && l.kind.transactional() && !slices.Contains(w.set.Logs.Topics, statesTopic) {
 		w.clients.Go(l.repeatMarkers)
 	}
 	l.lostTail = true
 }
 
-// repeatMarkers ends the transactions that a lost marker has opened again. Writers are their own coordinators, so no broker can.
+var repeatedMarker = allowance{name: "repeated a lost marker", perSeed: 0.05, perMirrorSeed: 0.05}
+
+// repeatMarkers ends the transactions that a lost marker has opened again. Brokers do that only in a cluster that has
+// __transaction_state.
 func (l *ledger) repeatMarkers() {
 	for w := l.w; !l.retired; w.pause(20, 80) {
 		for _, pid := range slices.Sorted(maps.Keys(l.open)) {
 			if epoch, ok := l.ended[pid]; ok && len(l.open[pid]) > 0 && !l.isMirror() {
 				c := &writer{w: w, l: l, lanes: -9, next: sentBatch{pid: pid, epoch: epoch}}
+				w.countAct(repeatedMarker, l.t.name)
 				c.sendMarker(false)
 			}
 		}

@@ -88,10 +88,13 @@ func (w *World) resumeTiering() {
 	w.awaitProgress(w.requireLocalRetention)
 }
 
+var limitedLocalSize = allowance{name: "clock in doubt: limited the local size", perSeed: 0.02, perMirrorSeed: 0.04}
+
 // requireLocalRetention turns tiering on. While clocks are in doubt nothing goes by age, so the operator then limits the size.
 func (w *World) requireLocalRetention() error {
 	if t := &w.set.Tier; t.LocalBytes == 0 && (w.badClock != nil || w.controllerAwaitsWitness()) {
 		t.LocalBytes = 1
+		w.countAct(limitedLocalSize, "all tiered topics")
 	}
 	return w.eachTiered(func(l *ledger) error { return l.requireMode(tieringOn) })
 }

@@ -198,11 +198,15 @@ func (w *World) call(key laneKey, req kmsg.Request, check func(*node, kmsg.Respo
 	})
 }
 
+func (l *ledger) allowsTrim() bool {
+	return l.kind != compactTopic && l.kind != compactTxnTopic && !l.kind.internal() && !l.isMirror()
+}
+
 // deleteSome deletes the records of a partition up to a recent offset.
 func (l *ledger) deleteSome() {
 	w, m := l.w, l.model
 	to, _ := w.leaderOf(l.t.id)
-	if to < 0 || l.kind == compactTopic || l.kind == compactTxnTopic || l.kind.internal() || l.isMirror() {
+	if to < 0 || !l.allowsTrim() {
 		return
 	}
 	l.deleteBefore(to, max(m.end()-int64(w.random().IntN(20)), 0))
