@@ -108,7 +108,7 @@ func (l *loading) useInventory() error {
 	onDisk, expectsMarker := inv, inv.Logs != nil && !inv.Unmarked
 	switch marker, err := checkpoint.ReadCleanShutdown(fsys, filepath.Join(l.dir.Path, checkpoint.CleanShutdownFile)); {
 	case err == nil && marker.BrokerEpoch >= 0 && marker.BrokerEpoch == inv.BrokerEpoch:
-		l.inventory, onDisk.LogStarts = inv.Logs, "" // so that the copy is written again, as that of a running node
+		l.inventory = inv.Logs
 	case err == nil && marker.BrokerEpoch != inv.BrokerEpoch:
 		l.committed = nil // a later run wrote the checkpoint
 	case errors.Is(err, fs.ErrNotExist) && !expectsMarker:
@@ -120,8 +120,11 @@ func (l *loading) useInventory() error {
 			}
 		}
 	}
-	if expectsMarker && l.inventory == nil { // Apache Kafka may have run since the clean shutdown
-		inv.LogStarts, inv.LogStartsStamp = "", writeStamp{}
+	if expectsMarker {
+		onDisk.LogStarts = ""                                     // so that the copy is written again, as that of a running node
+		if l.inventory == nil && !l.hasLogStarts(inv.LogStarts) { // Apache Kafka may have run since the shutdown
+			inv.LogStarts, inv.LogStartsStamp = "", writeStamp{}
+		}
 	}
 	// Opening the logs finishes interrupted deletions, after which the listings would be wrong.
 	l.dir.writeMu.Lock()
@@ -129,4 +132,10 @@ func (l *loading) useInventory() error {
 	onDisk.BrokerEpoch, onDisk.Logs = 0, nil
 	l.dir.saved = onDisk
 	return l.set.updateInventory(l.dir, inventory{LogStarts: inv.LogStarts, LogStartsStamp: inv.LogStartsStamp, Committed: l.committed, Learned: inv.Learned})
+}
+
+// hasLogStarts reports whether the log start checkpoint has this text. An error is reported when the file is parsed.
+func (l *loading) hasLogStarts(text string) bool {
+	raw, err := vfs.ReadFile(l.set.o.FS, filepath.Join(l.dir.Path, checkpoint.LogStartFile))
+	return err == nil && string(raw) == text
 }
