@@ -106,6 +106,7 @@ type placedBatch struct {
 
 	epoch          int32
 	continuesEpoch bool // the batch before it in its segment has the same
+	listed         bool // the epoch file has an entry that begins with it
 }
 
 func (b placedBatch) offsetDamage() string {
@@ -158,7 +159,9 @@ func (ld *loader) cutUnconfirmed(s *segment.Segment, last placedBatch) error {
 			committed = c.Epoch
 		}
 	}
-	if ld.o.RanUnderWeir && !last.continuesEpoch && bits.OnesCount32(uint32(last.epoch^committed)) == 1 {
+	// Until the first checkpoint after a lost tail, the inventory still describes the records that new ones have replaced.
+	confirmed := last.continuesEpoch || last.listed || ld.o.Intact
+	if ld.o.RanUnderWeir && !confirmed && bits.OnesCount32(uint32(last.epoch^committed)) == 1 {
 		return ld.cutBefore(s, last, s.Size(), fmt.Sprintf("it has leader epoch %d instead of %d", last.epoch, committed))
 	}
 	return nil

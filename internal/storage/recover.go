@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"weir/internal/protocol/batch"
+	"weir/internal/storage/epoch"
 	"weir/internal/storage/segment"
 )
 
@@ -104,6 +105,7 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 				pos: e.Pos, expected: next, base: b.BaseOffset(), end: b.LastOffset() + 1,
 				epoch: b.LeaderEpoch(), continuesEpoch: next > base && b.LeaderEpoch() == last.epoch,
 			}
+			last.listed = !last.continuesEpoch && slices.Contains(l.epochs.History(), epoch.Entry{Epoch: last.epoch, StartOffset: last.base})
 		}
 		if err := ld.checkBaseOffset(e, next); err != nil {
 			return err

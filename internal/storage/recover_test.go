@@ -11,6 +11,7 @@ import (
 	"weir/internal/base/vfs"
 	"weir/internal/config"
 	"weir/internal/storage/audit"
+	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/epoch"
 	"weir/internal/storage/producer"
 )
@@ -176,12 +177,17 @@ func TestWrongEpochBeforeALostTailIsCut(t *testing.T) {
 		committed, last int32
 		current         bool // otherwise Apache Kafka has run since the inventory was written
 		end             int64
-	}{{0, 0, true, 1}, {1, 1, true, 2}, {0, 1, false, 2}} {
+		epochFile       string
+	}{
+		{0, 0, true, 1, "0\n1\n0 0\n"}, {1, 1, true, 2, "0\n1\n0 0\n"}, {0, 1, false, 2, "0\n1\n0 0\n"},
+		{0, 1, true, 2, "0\n2\n0 0\n1 1\n"}, // the batch has replaced a lost tail since the last checkpoint
+	} {
 		e := newEnv(t, nil)
 		e.append(spec{})
 		e.append(spec{leader: 1})
 		e.log.Abandon()
 		o := e.options()
+		check(t, vfs.WriteFileAtomic(o.FS, o.Dir+"/"+checkpoint.LeaderEpochFile, []byte(c.epochFile)))
 		o.HighWatermark, o.RanUnderWeir, o.Committed = 10, c.current, []audit.Epoch{{Epoch: c.committed, StartOffset: int64(c.committed)}}
 		l, err := Open(o)
 		check(t, err)
