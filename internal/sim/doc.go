@@ -45,6 +45,8 @@
 //	volumes.go     dead disks, and kills between two file operations
 //	space.go       full disks, in every kind of run, which stay full until a remedy has worked
 //	tails.go       power cuts of the last complete replica
+//	single.go      the hazards that one node survives alone
+//	forced.go      the elections that may need an operator
 //	remedies.go    what the operator does; allowances.go limits that, and the runs that end early
 //	model.go       what clients were promised
 //	ledger.go      feeds the model, and checks offsets and acknowledgements after every step

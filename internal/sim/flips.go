@@ -94,7 +94,7 @@ func (n *node) flipBit() {
 	if l != nil && records {
 		pos = l.pickByte(n, name, raw, bit)
 	}
-	if pos >= 0 && (!w.isSingle() || w.survivesAlone(name, raw[pos], raw[pos]^1<<bit)) && n.spendFlip(name, l, records) {
+	if pos >= 0 && n.spendFlip(name, l, records) {
 		n.flipAt(name, pos, bit)
 	}
 }
@@ -113,7 +113,7 @@ func (n *node) spendFlip(name string, l *ledger, records bool) bool {
 	}
 	if n.w.isSingle() {
 		n.identityFlipped = n.identityFlipped || path.Base(name) == checkpoint.MetaFile
-		return true
+		return n.w.survivesAlone(name)
 	}
 	affected := n.w.ledgers
 	overwritten := slices.ContainsFunc(affected, func(l *ledger) bool { return l.notes(n).overwritten })

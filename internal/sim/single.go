@@ -24,11 +24,11 @@ func (s *Settings) drawSingleStorage(seed uint64) {
 
 func (w *World) isSingle() bool { return w.set.Nodes == 1 }
 
-// survivesAlone reports whether a node gets over a changed byte in a file without another replica.
-func (w *World) survivesAlone(name string, was, now byte) bool {
+// survivesAlone reports whether a node gets over damage to a file without another replica.
+func (w *World) survivesAlone(name string) bool {
 	switch file := path.Base(name); {
-	case file == checkpoint.RecoveryPointFile: // a torn write below a raised one looks like damaged records
-		return now < was || now < '0' || now > '9'
+	case file == checkpoint.RecoveryPointFile: // without it, a torn write looks like damaged records
+		return false
 	case path.Ext(file) == ".snapshot": // the local log does not show the producers of remote records
 		return !w.set.Tiered
 	default:

@@ -92,6 +92,9 @@ func (l *ledger) checkWinner(n *node, log *storage.Log) {
 	case !ok:
 	case fork >= l.assured:
 		n.logger.Info("- tail lost", "partition", l.t.name, "from", fork, "to", l.end(), "assured", l.assured)
+		if start := log.LogStart(); l.remote == nil { // retention just before the cut still counted the tail
+			l.allowStart(start, l.notes(n).bytes(start, l.end()), w.clock.Now())
+		}
 		l.loseTail(fork)
 	case fork < log.LogEnd() && epoch > last.batch.leaderEpoch && (l.kind == copiesTopic || w.set.Mirrored):
 		// No log shows that an epoch was discarded if nothing was written since; docs/internals/unclean-recovery.md lists the limit.
@@ -140,6 +143,6 @@ func (l *ledger) repeatMarkers() {
 func (w *World) endChecks(why allowance) {
 	if w.err == nil {
 		w.count.EarlyEnds.add(why)
-		w.err = errVoid
+		w.err = errEndedEarly
 	}
 }

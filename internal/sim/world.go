@@ -127,8 +127,8 @@ func (w *World) between(low, high int) time.Duration {
 	return time.Duration(low)*time.Millisecond + time.Duration(w.dice.IntN((high-low)*1000+1))*time.Microsecond
 }
 
-// errVoid ends a run that has met a documented limit of the product.
-var errVoid = errors.New("nothing is promised any more")
+// errEndedEarly ends a run that has met a documented limit of the product.
+var errEndedEarly = errors.New("nothing is promised any more")
 
 // fail notes the first violation.
 func (w *World) fail(format string, args ...any) {
@@ -210,7 +210,7 @@ func Run(seed uint64, logger *slog.Logger) (c Counters, err error) {
 		}
 	}()
 	w.live()
-	if w.err != nil && w.err != errVoid {
+	if w.err != nil && w.err != errEndedEarly {
 		return w.count, fmt.Errorf("seed %d (%s): %w", seed, set, w.err)
 	}
 	return w.count, nil
