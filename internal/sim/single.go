@@ -29,7 +29,7 @@ func (w *World) survivesAlone(name string) bool {
 	switch file := path.Base(name); {
 	case file == checkpoint.RecoveryPointFile: // without it, a torn write looks like damaged records
 		return false
-	case path.Ext(file) == ".snapshot": // the local log does not show the producers of remote records
+	case path.Ext(file) == ".snapshot", file == checkpoint.LeaderEpochFile: // neither is rebuilt from the remote tier
 		return !w.set.Tiered
 	default:
 		return !strings.Contains(file, ".log") && file != "partition.metadata"
