@@ -3,6 +3,7 @@ package sim
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"math/bits"
@@ -19,7 +20,7 @@ import (
 //
 //   - A record adds a new segment, or moves a known one to a state that Apache Kafka accepts. A repeated or overtaken
 //     update cannot be prevented, and both systems ignore it.
-//   - An object belongs to a segment that the topic knows, and is never given another content.
+//   - An object belongs to a segment that the topic knows, and a copy whose objects had two contents is never finished.
 //   - When a copy is finished, its objects hold exactly the committed records of its offsets, and all of those are decided.
 //   - No object of a finished copy is deleted.
 type copies struct {
@@ -37,6 +38,8 @@ type remoteCopy struct {
 	decided int64   // the last stable offset when it began; a power cut may take markers later
 	// orphaned means that an upload has arrived after the deletion began. Its sender may be dead, so the object may stay.
 	orphaned bool
+	// rewritten means that a rehearsal has given one of its objects another content.
+	rewritten bool
 }
 
 func (c *remoteCopy) String() string {
@@ -101,6 +104,9 @@ func (cs *copies) apply(s *tier.Segment) error {
 }
 
 func (cs *copies) checkFinished(c *remoteCopy) error {
+	if c.rewritten {
+		return errors.New("one of its objects was uploaded with two contents")
+	}
 	raw, err := cs.download(c)
 	if err != nil {
 		return err
@@ -200,9 +206,11 @@ func (cs *copies) ownerOf(key string) *remoteCopy {
 
 func (cs *copies) checkPut(key string, raw []byte) {
 	c := cs.ownerOf(key)
-	if old, exists := cs.w.bucket.objects[key]; c == nil || exists && !bytes.Equal(old, raw) {
-		cs.w.fail("%s is uploaded with a second content, or before the metadata topic knows its segment", key)
-	} else if c.State >= tier.DeleteStarted {
+	old, exists := cs.w.bucket.objects[key]
+	changed := exists && !bytes.Equal(old, raw)
+	if c == nil || changed && c.batches != nil {
+		cs.w.fail("%s is changed after its copy was finished, or uploaded before the metadata topic knows its segment", key)
+	} else if c.rewritten = c.rewritten || changed; c.State >= tier.DeleteStarted {
 		c.orphaned = true
 		cs.w.count.LateUploads++
 	}
