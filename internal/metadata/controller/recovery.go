@@ -162,7 +162,7 @@ func (c *Core) electRecovered(nowMs int64, img *image.Image, id image.PartitionI
 		return false
 	}
 	res.Records = append(res.Records, v)
-	if len(t.reported) == len(p.Replicas) {
+	if complete && len(t.reported)+len(t.silent)+len(t.absent) == len(p.Replicas) {
 		res.Compared = append(res.Compared, id)
 	}
 	if len(t.reported) > 0 {
