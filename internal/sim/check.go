@@ -166,7 +166,7 @@ func (c *checker) replica(n *node, t *truth, r *partition.Replica) {
 	t.reached[n.id-1] = max(t.reached[n.id-1], o.LogEnd)
 	if t.pruned && o.LogStart > t.deleted {
 		c.w.count.SharePruned++
-		if t.deleted = o.LogStart; t.deleted > t.end() { // committed and deleted within one step
+		if t.deleted = o.LogStart; t.deleted > t.end() && s.LeaderEpoch >= t.cut { // committed and deleted within one step, not in a lost tail
 			t.committed, t.floor = nil, t.deleted
 		}
 	}

@@ -228,7 +228,7 @@ func (c *checker) partition(t *truth, p *image.Partition, at int64) {
 	}
 	others := slices.Concat(was.ISR, was.ELR) // whoever comes back from an unclean stop is out of both in the same moment
 	others = slices.DeleteFunc(others, func(id int32) bool {
-		return slices.Contains(c.meta.arrived, id) || c.w.set.Storage && was.Directory(id) == uuid.DirLost // damaged; the ledger checks the winner
+		return slices.Contains(c.meta.arrived, id) || was.Directory(id) == uuid.DirLost // withdrawn; its log is compared with the winner's
 	})
 	distrusted := was.Leader < 0 && was.Recovering // the last member of the ISR has lost its directory
 	if !p.Recovering || !t.wild && len(others) > 0 && !distrusted {

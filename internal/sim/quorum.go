@@ -60,6 +60,7 @@ func (n *node) openQuorum() (err error) {
 	n.q = quorum.New(o)
 	n.log.Register(n.meta)
 	n.log.KeepReserve(64 << 10)
+	n.dirs.BorrowFrom(n.log.Reserve())
 	return nil
 }
 

@@ -309,6 +309,9 @@ func (s *shortage) enlargeIfExhausted() {
 	if !w.healed || s.isFreed() || n.disk.Room(&memfs.Volume{Dirs: s.listFolders(), Capacity: bulkRecordBytes}) <= 0 {
 		return
 	}
+	if !n.up { // only a running node can remove anything
+		s.futile = 0
+	}
 	if s.futile++; s.futile < attempts {
 		return
 	}
