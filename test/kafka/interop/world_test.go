@@ -354,6 +354,7 @@ func same(t testing.TB, what string, before, after *world) {
 			x, y := a.Partitions[p], b.Partitions[p]
 			if strings.Contains(before.Configs["topic "+name]["cleanup.policy"], "compact") {
 				x.Producers, y.Producers = withoutTimes(x.Producers), withoutTimes(y.Producers)
+				x.Size, y.Size = 0, 0 // the first compaction after a start may have rewritten batches
 			}
 			comparePartitions(diff, fmt.Sprintf("%s-%d", name, p), x, y)
 		}
