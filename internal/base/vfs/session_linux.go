@@ -59,10 +59,6 @@ func (osFS) Session(dir string) (string, error) {
 	if err != nil {
 		return "", &fs.PathError{Op: "statx", Path: dir, Err: err}
 	}
-	mount := identifyMount(&st)
-	if mount == "" {
-		return "", nil
-	}
 	boot, err := os.ReadFile(bootIDFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", nil
@@ -70,31 +66,35 @@ func (osFS) Session(dir string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("boot %s %s device %d:%d inode %d born %d.%09d", strings.TrimSpace(string(boot)), mount,
-		st.Dev_major, st.Dev_minor, st.Ino, st.Btime.Sec, st.Btime.Nsec), nil
+	var names []string
+	for _, mount := range identifyMount(&st) {
+		names = append(names, fmt.Sprintf("boot %s %s device %d:%d inode %d born %d.%09d", strings.TrimSpace(string(boot)), mount,
+			st.Dev_major, st.Dev_minor, st.Ino, st.Btime.Sec, st.Btime.Nsec))
+	}
+	return strings.Join(names, "\n"), nil
 }
 
 // Since Linux 5.5, a 64-bit kernel never gives two nodes of sysfs the same inode number.
 const uniqueInodesMajor, uniqueInodesMinor = 5, 5
 
-// identifyMount returns a name that changes whenever the file system's page cache is dropped, or "" if there is none.
+// identifyMount returns names that change whenever the file system's page cache is dropped, the most lasting one first.
 //
 // A new container or systemd sandbox has new mounts of a file system that stayed mounted. But its folder in sysfs lasts from the
-// first mount to the last unmount, as the page cache does. Without such a folder, only the same mount is proof.
-func identifyMount(st *unix.Statx_t) string {
+// first mount to the last unmount, as the page cache does. Earlier releases stored the mount's id.
+func identifyMount(st *unix.Statx_t) (names []string) {
 	device, err := os.Readlink(fmt.Sprintf("/sys/dev/block/%d:%d", st.Dev_major, st.Dev_minor))
 	if err == nil && strconv.IntSize == 64 && kernelAtLeast(uniqueInodesMajor, uniqueInodesMinor) {
 		for _, kind := range []string{"ext4", "xfs", "f2fs"} {
 			var folder unix.Stat_t
 			if unix.Stat(filepath.Join("/sys/fs", kind, filepath.Base(device)), &folder) == nil {
-				return fmt.Sprintf("%s %d", kind, folder.Ino)
+				names = append(names, fmt.Sprintf("%s %d", kind, folder.Ino))
 			}
 		}
 	}
 	if st.Mask&unix.STATX_MNT_ID_UNIQUE == 0 { // before Linux 6.8
-		return ""
+		return names
 	}
-	return fmt.Sprintf("mount %d", st.Mnt_id)
+	return append(names, fmt.Sprintf("mount %d", st.Mnt_id))
 }
 
 // keepsPages tells whether dir is on a file system whose unsynced writes stay in this kernel's page cache, whatever

@@ -50,6 +50,7 @@ type FS interface {
 	// Session names the time for which what was written below dir stays readable although it was not synced: until the
 	// machine stops or the volume is unmounted. Two equal answers, one before a process died and one after, say that no
 	// write of that process was lost. "" where that cannot be told, as on a volume of another machine.
+	// A session may have several names, one on each line, of which any suffices. The first is the one to store.
 	Session(dir string) (string, error)
 	// Lock creates the file when needed and takes a write lock on it that also excludes a JVM's FileChannel.lock.
 	// It does not wait: ErrLocked. Closing lets go; the file stays. A directory has at most one such file.

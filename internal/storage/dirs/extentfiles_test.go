@@ -96,7 +96,7 @@ func TestFirstOfSeveralExtentFilesHasAnotherIdentity(t *testing.T) {
 	n.startWithCores(32).RecordExtents(7)
 	identity, err := extentsIdentity(n.disk, "/a", extentsFile)
 	noError(t, err)
-	if decodeRows([]byte(n.read("/a/" + extentsFile)))[0].key == keyOf(identity) {
+	if decodeRows([]byte(n.read("/a/" + extentsFile)))[0].key == keyOf(identity[0]) {
 		t.Error("it has the identity of an only file")
 	}
 }

@@ -78,19 +78,23 @@ func decodeRows(raw []byte) []row {
 }
 
 // extentsIdentity changes with the session, when the file is replaced by a copy, and when a backup is copied over the directory.
-func extentsIdentity(fsys vfs.FS, dir, name string) (string, error) {
-	id, err := fsys.Session(filepath.Join(dir, name))
+// It has an element for each name of the session.
+func extentsIdentity(fsys vfs.FS, dir, name string) ([]string, error) {
+	session, err := fsys.Session(filepath.Join(dir, name))
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	info, err := fsys.Stat(filepath.Join(dir, checkpoint.MetaFile))
 	if err != nil {
-		return "", err
+		return nil, err
 	}
+	ids := splitSession(session)
 	if st, ok := info.Sys().(*syscall.Stat_t); ok {
-		id += fmt.Sprint(platform.ChangeTime(st))
+		for i := range ids {
+			ids[i] += fmt.Sprint(platform.ChangeTime(st))
+		}
 	}
-	return id, nil
+	return ids, nil
 }
 
 // extents writes one extentsFile. Until open it only collects rows, so the previous run's file stays valid.
@@ -118,7 +122,7 @@ func (x *extents) open(fsys vfs.FS, log *slog.Logger, dir string, brokerEpoch in
 	if err != nil {
 		return err
 	}
-	x.header.key = keyOf(identity + x.part.label())
+	x.header.key = keyOf(identity[0] + x.part.label())
 	if _, err := file.WriteAt(x.rows, rowBytes); err != nil {
 		return err
 	}
@@ -280,7 +284,7 @@ func readExtentFile(fsys vfs.FS, dir string, index int) (rows []row, last int, e
 		return nil, 0, err
 	}
 	for last = index; last < maxExtentFiles && !backdated(info); last++ {
-		if rows[0].key == keyOf(identity+extentPart{index, last}.label()) {
+		if slices.ContainsFunc(identity, func(id string) bool { return rows[0].key == keyOf(id+extentPart{index, last}.label()) }) {
 			return rows, last, nil
 		}
 	}

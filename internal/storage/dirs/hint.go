@@ -4,6 +4,8 @@ import (
 	"errors"
 	"io/fs"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"weir/internal/base/vfs"
 	"weir/internal/storage"
@@ -27,8 +29,10 @@ func (l *loading) intact() bool {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		l.set.log.Warn("the hint of a running machine cannot be read; logs are recovered in full", "dir", l.dir.Path, "err", err)
 	}
-	return err == nil && string(text) == l.session
+	return err == nil && slices.Contains(splitSession(l.session), string(text))
 }
+
+func splitSession(session string) (names []string) { return strings.Split(session, "\n") }
 
 // readSession asks for the present session; none is no error.
 func (l *loading) readSession() {
@@ -52,7 +56,7 @@ func (l *loading) leaveHint() error {
 		return l.set.removeHint(l.dir)
 	}
 	path := filepath.Join(l.dir.Path, hintFile)
-	err := vfs.WriteStaged(l.set.o.FS, path, []byte(l.session))
+	err := vfs.WriteStaged(l.set.o.FS, path, []byte(splitSession(l.session)[0]))
 	if err == nil {
 		err = vfs.CommitStaged(l.set.o.FS, path)
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"weir/internal/base/vfs"
@@ -33,7 +34,7 @@ func (s *Set) TakeOver(incarnation uuid.UUID) []uuid.UUID {
 	if err != nil {
 		s.log.Warn("previous holder of the metadata directory is unknown", "file", path, "err", err)
 	}
-	lines := []string{session, incarnation.String()}
+	lines := []string{splitSession(session)[0], incarnation.String()}
 	for _, id := range before {
 		lines = append(lines, id.String())
 	}
@@ -58,7 +59,7 @@ func (s *Set) readHolders(path, session string) ([]uuid.UUID, error) {
 		return nil, err
 	}
 	lines := strings.Split(strings.TrimSuffix(string(text), "\n"), "\n")
-	if lines[0] != session {
+	if !slices.Contains(splitSession(session), lines[0]) {
 		return nil, nil
 	}
 	var out []uuid.UUID

@@ -8,6 +8,7 @@ import (
 	"hash/crc32"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -21,7 +22,7 @@ const earlierBoot = "an earlier boot"
 func bootSession(t *testing.T, path string) []byte {
 	id, err := vfs.OS().Session(path)
 	check(t, err)
-	return []byte(id)
+	return []byte(id[strings.LastIndexByte(id, '\n')+1:]) // the name that the releases stored
 }
 
 // adoptHints makes restored directories look as if they had been written in place since the machine booted. It returns false
