@@ -121,7 +121,11 @@ func repeated(s *scene) {
 	next := int32(perBatch * (len(s.replays) - 1))
 	// A producer that the partition does not know may begin anywhere.
 	if next > 0 {
-		if _, err := s.send(topic, s.build(last.id, next+1)); !errors.Is(err, kerr.OutOfOrderSequenceNumber) {
+		want := kerr.OutOfOrderSequenceNumber
+		if s.unproven { // lost batches could explain the gap, so the producer is asked to retry
+			want = kerr.NotEnoughReplicas
+		}
+		if _, err := s.send(topic, s.build(last.id, next+1)); !errors.Is(err, want) {
 			s.Errorf("leg %d (%s): a gap in the sequence: %v", s.leg, s.n.System(), err)
 		}
 	}

@@ -111,6 +111,13 @@ func coordinators(s *scene) {
 // simpleCommits are those of consumers that are in no group: with and without metadata and epoch, some of them deleted.
 func simpleCommits(s *scene) {
 	s.ensure("read", 3, nil)
+	if s.leg == 0 { // offsets beyond the end would be lowered after a kill
+		var records []*kgo.Record
+		for i := range int32(3 * 1100) {
+			records = append(records, &kgo.Record{Topic: "read", Partition: i % 3})
+		}
+		s.produce(s.client(notIdempotent()), records...)
+	}
 	leg := int64(s.leg)
 	s.commit("simple", kadm.Offset{Topic: "read", Partition: 0, At: 100 + leg, LeaderEpoch: 0, Metadata: fmt.Sprint("of leg ", leg)},
 		kadm.Offset{Topic: "read", Partition: 1, At: leg, LeaderEpoch: -1}, kadm.Offset{Topic: "read", Partition: 2, At: 7, LeaderEpoch: -1})

@@ -19,6 +19,8 @@ type scene struct {
 	*testing.T
 	n   *testnode.Node
 	leg int // counts the starts, from 0
+	// unproven means that Weir has started after Apache Kafka was killed, which it cannot tell from a power cut.
+	unproven bool
 
 	acked map[tp]map[int64]string  // what was acked, by offset
 	table map[tp]map[string]string // of compacted topics the newest record by key

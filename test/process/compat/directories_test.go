@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -14,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/notice"
 	"weir/test/harness/testnode"
 )
 
@@ -57,7 +59,11 @@ func (c *cluster) openAndContinue(t *testing.T, trusted bool) {
 
 	s.resumeGroups()
 	s.resumeProducer()
-	s.commitOpenTransaction()
+	if trusted {
+		s.commitOpenTransaction()
+	} else {
+		s.expectOpenTransactionFenced()
+	}
 	s.produce(s.client, "compacted", "s2-replaced", []byte("v"))
 	s.produce(s.client, "compacted", "roll-2", filler(segmentFiller))
 	s.awaitKeys("compacted", "b", "c", "a", "s2-kept", "roll-1", "s2-replaced", "roll-2")
@@ -78,7 +84,11 @@ func (c *cluster) openAndContinue(t *testing.T, trusted bool) {
 		}
 	}
 	for _, n := range c.nodes {
-		expectNoDamage(t, n.LogText(t))
+		log := n.LogText(t)
+		if !trusted { // the open transaction is reported once
+			log = strings.Replace(log, notice.TransactionInterrupted.Message(), "", 1)
+		}
+		expectNoDamage(t, log)
 	}
 }
 
@@ -169,7 +179,7 @@ func (s *session) resumeProducer() {
 	}
 }
 
-func (s *session) commitOpenTransaction() {
+func (s *session) requestCommit() error {
 	t, ctx := s.t, s.t.Context()
 	open, err := s.admin.DescribeTransactions(ctx, "open")
 	check(t, err)
@@ -177,7 +187,29 @@ func (s *session) commitOpenTransaction() {
 	req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Commit = "open", open["open"].ProducerID, open["open"].ProducerEpoch, true
 	res, err := req.RequestWith(ctx, s.client)
 	check(t, err)
-	check(t, kerr.ErrorForCode(res.ErrorCode))
+	return kerr.ErrorForCode(res.ErrorCode)
+}
+
+// expectOpenTransactionFenced checks the end of a transaction from which a power cut may have taken records.
+func (s *session) expectOpenTransactionFenced() {
+	t, ctx := s.t, s.t.Context()
+	if err := s.requestCommit(); !errors.Is(err, kerr.ProducerFenced) {
+		t.Fatalf("the commit returns %v, want PRODUCER_FENCED", err)
+	}
+	testnode.Until(t, testnode.Patience, "the transaction is aborted", func() error {
+		described, err := s.admin.DescribeTransactions(ctx, "open")
+		check(t, err)
+		if state := described["open"].State; state != "CompleteAbort" {
+			return fmt.Errorf("state %s", state)
+		}
+		return nil
+	})
+	s.awaitKeys("transactions", "committed")
+}
+
+func (s *session) commitOpenTransaction() {
+	t, ctx := s.t, s.t.Context()
+	check(t, s.requestCommit())
 	s.awaitKeys("transactions", "committed", "open")
 	testnode.Until(t, testnode.Patience, "the transaction completes and commits its offset", func() error {
 		offsets, err := s.admin.FetchOffsets(ctx, "empty")
