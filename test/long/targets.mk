@@ -124,4 +124,4 @@ sim-sites:
 
 # Plants each bug of internal/sim/mutations.txt, or those that match ONLY, and lets the simulation find it.
 sim-mutations:
-	$(SIM) -tags mutations -run 'TestMutations$$/$(or $(ONLY),.)'
+	$(SIM) -tags mutations -run 'TestMutations$$/($(or $(ONLY),.))'
